@@ -28,6 +28,7 @@ require (
 	github.com/santhosh-tekuri/jsonschema/v6 v6.0.3 // tests: documents follow the published schemas
 	github.com/spf13/cobra v1.10.2 // commands, flags, completion, manual pages
 	github.com/spf13/pflag v1.0.10 // names the flag that was meant
+	go.etcd.io/bbolt v1.5.0 // stores tables that are too large to rewrite on every change
 	go.uber.org/goleak v1.3.0 // tests: no goroutine outlives its test
 	go.yaml.in/yaml/v4 v4.0.0 // documents, with line and column of every value
 	golang.org/x/crypto v0.58.0 // XChaCha20-Poly1305, which seals secrets

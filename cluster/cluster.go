@@ -83,6 +83,7 @@ func assemble(o Options, s *streams) (*Cluster, error) {
 	c.gossip.address, c.gossip.call = c.GossipAddr, s.call
 	s.calls.add(callRecords, c.gossip.proved)
 	s.calls.add(callPull, c.gossip.servePull)
+	s.calls.add(callFetch, c.gossip.serveFetch)
 	t.refused, t.received = c.refused, c.gossip.members.received
 	t.sent = func(kind byte, body []byte) {
 		c.gossip.metrics.sent.WithLabelValues(messageType(kind)).Inc()
@@ -151,7 +152,7 @@ func (c *Cluster) Start() error {
 	}
 	g.list.Store(list)
 	c.transport.serve()
-	for _, run := range []func(<-chan struct{}){g.receive, g.runChanged, g.sendFresh, g.runHello, g.rejoin} {
+	for _, run := range []func(<-chan struct{}){g.receive, g.runChanged, g.sendFresh, g.runHello, g.runFetches, g.rejoin} {
 		c.running.Go(func() { run(c.stop) })
 	}
 	c.streams.start()

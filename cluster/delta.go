@@ -93,8 +93,9 @@ func (l *Ledger[V]) Delta(peer []byte, limit int) [][]byte {
 
 // copied is a held record outside of the ledger's lock.
 type copied struct {
-	raw  []byte
-	born time.Duration
+	raw       []byte
+	born      time.Duration
+	estimated bool
 }
 
 // differing returns the records of the buckets that differ, the newest first,
@@ -106,12 +107,9 @@ func (l *Ledger[V]) differing(theirs digest) (all []copied, turn uint64) {
 		return nil, 0
 	}
 	l.turn++
-	for key, hs := range l.keys {
-		if b := bucketOf(key); l.digest[b] == theirs[b] {
-			continue
-		}
-		for _, h := range hs {
-			all = append(all, copied{h.raw, h.born})
+	for b := range l.keys {
+		if l.digest[b] != theirs[b] {
+			all = l.appendBucket(all, b, nil)
 		}
 	}
 	slices.SortFunc(all, func(a, b copied) int {
@@ -120,12 +118,24 @@ func (l *Ledger[V]) differing(theirs digest) (all []copied, turn uint64) {
 	return all, l.turn
 }
 
+// appendBucket appends the records of a bucket, except those with the given checksums.
+func (l *Ledger[V]) appendBucket(all []copied, bucket int, except map[uint64]bool) []copied {
+	for _, hs := range l.keys[bucket] {
+		for _, h := range hs {
+			if !except[h.sum] {
+				all = append(all, copied{h.raw, h.born, h.estimated})
+			}
+		}
+	}
+	return all
+}
+
 // messages writes records with their ages as of now.
 func (l *Ledger[V]) messages(all []copied) [][]byte {
 	var out [][]byte
 	now := time.Since(l.epoch)
 	for _, c := range all {
-		out = append(out, appendMessage(nil, now-c.born, c.raw))
+		out = append(out, newMessage(now-c.born, c.estimated, c.raw))
 	}
 	return out
 }

@@ -6,6 +6,7 @@
 //	hellos ─► digests ─► deltas ────────┴─► Ledger.Merge ─► Options.Changed     on every node
 //	Ledger.Renew ─► hellos, every second ─► Record.Renewed                      on every node
 //	Cluster.Pull ─► one node's deltas ─► Ledger.Merge ─► Options.Changed        on the caller
+//	Cluster.Fetch ─► exactly the missing records ─► Options.Changed             on the caller
 //	Cluster.Call ─► mutually authenticated TLS stream ─► Handler                from node to node
 //
 // Membership uses the SWIM protocol as implemented by memberlist, which no other
@@ -18,6 +19,4 @@
 // The router sends everything for such a node to its load balancer, packets included, and
 // the forwarder of whichever node accepts the connection passes it on. Targets are named
 // by id, so two regions may use the same addresses. forwardwire.go has the protocol.
-//
-// The only package of this module that it imports is tcp.
 package cluster

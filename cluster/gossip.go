@@ -45,6 +45,8 @@ type gossip struct {
 	changedWake  chan struct{}
 	changedFlush chan chan struct{} // each is closed when Changed has returned for all earlier changes
 
+	fetches fetchQueue
+
 	joinTried    atomic.Bool // the first round of joining is over
 	turn         []NodeID    // the live members, in the order of their next hellos
 	refusals     loglimit.Limiter
@@ -59,6 +61,7 @@ func newGossip(o Options) *gossip {
 		members: newMembers(o.Identity.ID()), in: newReceiveQueue(), out: newBroadcastQueue(), heartbeat: make(chan struct{}, 1),
 		changed: map[Kind]bool{}, changedWake: make(chan struct{}, 1), changedFlush: make(chan chan struct{}),
 	}
+	g.fetches.wake, g.fetches.from = make(chan struct{}, 1), map[Kind]NodeID{}
 	g.streamQueues = newSendQueues(g.sendStream)
 	g.metrics = newMetrics(g)
 	g.state.Store(&[]byte{})
@@ -207,7 +210,11 @@ func (g *gossip) readRecords(from NodeID, b []byte, but []Kind) bool {
 			g.refuse("unproved", errUnproved)
 			continue
 		}
-		changed, err := state.Merge(i.body)
+		merge := state.Merge
+		if from != "" {
+			merge = state.MergeVouched
+		}
+		changed, err := merge(i.body)
 		switch {
 		case err != nil:
 			g.refuse(reasonOf(err), err)
@@ -219,7 +226,9 @@ func (g *gossip) readRecords(from NodeID, b []byte, but []Kind) bool {
 	for _, i := range merged {
 		g.metrics.merged.WithLabelValues(string(i.kind)).Inc()
 		g.notify(i.kind)
-		g.forward(i)
+		if from == "" {
+			g.forward(i)
+		}
 	}
 	return ok
 }

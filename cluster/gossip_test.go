@@ -54,8 +54,9 @@ func TestEnvelopesRoundTrip(t *testing.T) {
 
 // quiet is a State that takes what begins with a envelope, and panics at "!".
 type quiet struct {
-	mu   sync.Mutex
-	held []string
+	State // the methods that gossip does not call
+	mu    sync.Mutex
+	held  []string
 }
 
 func (q *quiet) Digest() []byte { return []byte(strings.Join(q.all(), ",")) }
@@ -66,6 +67,8 @@ func (q *quiet) Delta([]byte, int) (out [][]byte) {
 	}
 	return out
 }
+
+func (q *quiet) MergeVouched(m []byte) (bool, error) { return q.Merge(m) }
 
 func (q *quiet) Expire() bool                { return false }
 func (*quiet) Renewals(time.Duration) []byte { return nil }

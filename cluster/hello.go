@@ -137,7 +137,11 @@ func (g *gossip) readHello(h hello) {
 	}
 	var differ []Kind
 	for _, i := range h.items {
-		if state := g.o.States[i.kind]; state != nil && !bytes.Equal(sumUp(state.Digest()), i.body) {
+		switch state := g.o.States[i.kind]; {
+		case state == nil || bytes.Equal(sumUp(state.Digest()), i.body):
+		case slices.Contains(g.o.Fetched, i.kind):
+			g.fetches.put(i.kind, h.from)
+		default:
 			differ = append(differ, i.kind)
 		}
 	}

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"crypto/ed25519"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"iter"
@@ -28,12 +27,8 @@ const (
 	defaultMaxBytes  = 64 << 20 // all records of a ledger
 )
 
-// minAgeChange is by how much a known record must turn out to be older to count as a
-// change: its lease then ends earlier.
-const minAgeChange = time.Second
-
 // Ledger is a State of signed records. For each key, it holds the records that no other
-// record displaces. The functions of its RecordType, except Parse and Trusted, are
+// record displaces. The functions of its RecordType, except Parse, Trusted and Retired, are
 // called with the lock held, so Displaces and Lifetime must be fast and must not call
 // other code.
 type Ledger[V any] struct {
@@ -43,13 +38,15 @@ type Ledger[V any] struct {
 	most       int       // limit on the total size of all records, in bytes
 
 	mu         sync.RWMutex
-	keys       map[string][]*held[V]
-	byChecksum map[uint64]*held[V]      // by the part of the checksum that a renewal contains
-	expired    map[uint64]time.Duration // checksums of records that Expire has dropped, and when, since epoch
+	keys       [buckets]map[string][]*held[V] // by bucketOf
+	count      int                            // of keys
+	byChecksum map[uint64]*held[V]            // by the part of the checksum that a renewal contains
+	expired    map[uint64]time.Duration       // checksums of records that Expire has dropped, and when, since epoch
 	digest     digest
 	revision   atomic.Uint64
 	bytes      int
-	turn       uint64 // counts Delta calls, so that each starts at a different record
+	turn       uint64            // counts Delta calls, so that each starts at a different record
+	trackers   []map[string]bool // see Track
 }
 
 // held is a record in the ledger. Only its times change.
@@ -60,8 +57,10 @@ type held[V any] struct {
 	sum    uint64
 	born   time.Duration // since epoch
 
-	renewed time.Duration // see Record.Renewed
-	own     bool          // Write has added it
+	renewed   time.Duration // see Record.Renewed
+	own       bool          // Write has added it
+	downtime  time.Duration // the part of an estimated age that this node's clock has added
+	estimated bool          // see Record.Estimated
 }
 
 // NewLedger makes an empty ledger of one type of records in a cluster.
@@ -70,82 +69,79 @@ func NewLedger[V any](label string, recordType RecordType[V]) *Ledger[V] {
 	recordType.MaxPerKey = cmp.Or(recordType.MaxPerKey, defaultMaxPerKey)
 	return &Ledger[V]{
 		label: label, recordType: recordType, epoch: time.Now(), most: cmp.Or(recordType.MaxBytes, defaultMaxBytes),
-		keys: map[string][]*held[V]{}, byChecksum: map[uint64]*held[V]{}, expired: map[uint64]time.Duration{},
+		byChecksum: map[uint64]*held[V]{}, expired: map[uint64]time.Duration{},
 	}
-}
-
-// Sign returns a record as a message, as Write does, without adding it.
-func (l *Ledger[V]) Sign(id *Identity, key string, v Version, body []byte) (message []byte, err error) {
-	raw, err := id.seal(l.label, &Record{Kind: l.recordType.Kind, Key: key, Version: v, Body: body})
-	if err != nil {
-		return nil, err
-	}
-	return appendMessage(nil, 0, raw), nil
-}
-
-// Write signs a record, adds it as Merge would and returns it as a message for
-// the others. It fails with ErrSuperseded if a record in the ledger displaces
-// it.
-func (l *Ledger[V]) Write(id *Identity, key string, v Version, body []byte) (message []byte, e Entry[V], err error) {
-	raw, err := id.seal(l.label, &Record{Kind: l.recordType.Kind, Key: key, Version: v, Body: body})
-	if err != nil {
-		return nil, e, err
-	}
-	message = appendMessage(nil, 0, raw)
-	h, err := l.read(raw, 0)
-	if err != nil {
-		return nil, e, err
-	}
-	h.own = true
-	changed, err := l.take(h)
-	if err == nil && !changed && !l.holds(raw) {
-		err = fmt.Errorf("writing %s/%.60q, version %d.%d: %w", l.recordType.Kind, key, v.Major, v.Minor, ErrSuperseded)
-	}
-	if err != nil {
-		return nil, e, err
-	}
-	return message, Entry[V]{Record: h.record, Value: h.value, raw: h.raw}, nil
 }
 
 // Merge adds a received message. changed reports that the set of records has
-// changed, or that a known record turned out to be older by a second or more.
+// changed, or that a known record turned out to have another age.
 // It fails with ErrMalformed, ErrUntrusted, ErrBadSignature or ErrFull, and
 // then nothing has changed. For a known record it does not verify the signature
 // again. An expired record changes nothing and is no error: nodes that compute
 // another age for it may still send it.
 func (l *Ledger[V]) Merge(message []byte) (changed bool, err error) {
+	return l.merge(message, fromGossip)
+}
+
+// MergeVouched is like Merge for a message from an authenticated, trusted node. It also
+// accepts the records of retired authors.
+func (l *Ledger[V]) MergeVouched(message []byte) (changed bool, err error) {
+	return l.merge(message, fromPeer)
+}
+
+// source says which checks a record needs.
+type source int
+
+const (
+	fromGossip source = iota
+	fromPeer          // its author may be retired
+	fromSelf          // in addition, its signature is known to be valid
+)
+
+func (l *Ledger[V]) merge(message []byte, from source) (changed bool, err error) {
 	age, raw, err := cutMessage(message)
 	if err != nil {
 		return false, err
 	}
-	return l.merge(raw, age)
+	return l.mergeRecord(raw, age, isEstimated(message), from)
 }
 
-func (l *Ledger[V]) merge(raw []byte, age time.Duration) (changed bool, err error) {
-	if known, older := l.raiseAge(raw, age); known {
-		return older, nil
-	}
-	if l.recordType.ByVersion && l.hasLaterVersion(raw) {
-		return false, nil
-	}
-	h, err := l.read(bytes.Clone(raw), age)
+func (l *Ledger[V]) mergeRecord(raw []byte, age time.Duration, estimated bool, from source) (changed bool, err error) {
+	r, err := parseRecord(raw)
 	if err != nil {
 		return false, err
 	}
+	if known, changed := l.mergeKnown(r, raw, age, estimated); known {
+		return changed, nil
+	}
+	h, err := l.read(bytes.Clone(raw), age, from)
+	if err != nil {
+		return false, err
+	}
+	h.estimated = estimated
+	l.mu.Lock()
+	defer l.mu.Unlock()
 	return l.take(h)
 }
 
-func (l *Ledger[V]) hasLaterVersion(raw []byte) bool {
-	r, err := parseRecord(raw)
-	l.mu.RLock()
-	defer l.mu.RUnlock()
-	return err == nil && slices.ContainsFunc(l.keys[r.Key], func(h *held[V]) bool {
+// mergeKnown handles duplicates and outdated versions, which need no signature check.
+func (l *Ledger[V]) mergeKnown(r Record, raw []byte, age time.Duration, estimated bool) (known, changed bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if h := l.find(r.Key, raw); h != nil {
+		changed = h.mergeAge(time.Since(l.epoch)-age, estimated)
+		if changed {
+			l.revision.Add(1)
+		}
+		return true, changed
+	}
+	return l.recordType.ByVersion && slices.ContainsFunc(l.at(r.Key), func(h *held[V]) bool {
 		return r.Version.Less(h.record.Version) && bytes.Equal(r.Author, h.record.Author)
-	})
+	}), false
 }
 
 // read checks everything about a record that does not depend on the others.
-func (l *Ledger[V]) read(raw []byte, age time.Duration) (*held[V], error) {
+func (l *Ledger[V]) read(raw []byte, age time.Duration, from source) (*held[V], error) {
 	r, err := parseRecord(raw)
 	if err != nil {
 		return nil, err
@@ -153,11 +149,13 @@ func (l *Ledger[V]) read(raw []byte, age time.Duration) (*held[V], error) {
 	if r.Kind != l.recordType.Kind {
 		return nil, fmt.Errorf("record %s/%.60q: %w: expected kind %s", r.Kind, r.Key, ErrMalformed, l.recordType.Kind)
 	}
-	if err := l.trusted(r.Author); err != nil {
+	if err := l.trusted(r.Author, from); err != nil {
 		return nil, fmt.Errorf("record %s/%.60q: %w", r.Kind, r.Key, err)
 	}
-	if r, err = open(l.label, raw); err != nil {
-		return nil, err
+	if from != fromSelf {
+		if r, err = open(l.label, raw); err != nil {
+			return nil, err
+		}
 	}
 	r.Age = age
 	value, err := l.recordType.Parse(r)
@@ -167,8 +165,8 @@ func (l *Ledger[V]) read(raw []byte, age time.Duration) (*held[V], error) {
 	return &held[V]{record: r, value: value, raw: raw, sum: sumOf(raw), born: time.Since(l.epoch) - age}, nil
 }
 
-func (l *Ledger[V]) trusted(author ed25519.PublicKey) error {
-	if l.recordType.Trusted == nil {
+func (l *Ledger[V]) trusted(author ed25519.PublicKey, from source) error {
+	if l.recordType.Trusted == nil || from != fromGossip && l.recordType.Retired != nil && l.recordType.Retired(author) {
 		return nil
 	}
 	if err := l.recordType.Trusted(author); err != nil {
@@ -177,49 +175,72 @@ func (l *Ledger[V]) trusted(author ed25519.PublicKey) error {
 	return nil
 }
 
-// take adds a record to those of its key.
-func (l *Ledger[V]) take(h *held[V]) (changed bool, err error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if known := l.find(h.record.Key, h.raw); known != nil {
-		return known.raiseAge(h.born), nil
+// at returns the records of a key.
+func (l *Ledger[V]) at(key string) []*held[V] { return l.keys[bucketOf(key)][key] }
+
+// byKey yields every key with its records.
+func (l *Ledger[V]) byKey(yield func(string, []*held[V]) bool) {
+	for _, bucket := range &l.keys {
+		for key, hs := range bucket {
+			if !yield(key, hs) {
+				return
+			}
+		}
 	}
-	if _, dropped := l.expired[h.sum]; dropped || l.over(h) {
+}
+
+// take adds a record to those of its key. The caller must hold the lock.
+func (l *Ledger[V]) take(h *held[V]) (changed bool, err error) {
+	if _, dropped := l.expired[h.sum]; dropped || l.over(h) || l.find(h.record.Key, h.raw) != nil {
 		return false, nil
 	}
-	old := l.keys[h.record.Key]
+	old := l.at(h.record.Key)
+	now := l.with(old, h)
+	if now == nil {
+		return false, nil
+	}
+	if _, err := l.room(usage{l.count, l.bytes}, old, now); err != nil {
+		return false, err
+	}
+	l.set(h.record.Key, now)
+	return true, nil
+}
+
+// with returns the records of a key after adding h, which comes last. It returns nil if one
+// of them displaces h.
+func (l *Ledger[V]) with(old []*held[V], h *held[V]) []*held[V] {
 	rest := make([]*held[V], 0, len(old)+1)
 	for _, o := range old {
 		if l.recordType.Displaces(o.value, h.value) {
-			return false, nil
+			return nil
 		}
 		if !l.recordType.Displaces(h.value, o.value) {
 			rest = append(rest, o)
 		}
 	}
-	if err := l.room(h, old, rest); err != nil {
-		return false, err
-	}
-	l.set(h.record.Key, append(rest, h))
-	return true, nil
+	return append(rest, h)
 }
 
-// room reports whether a record may replace those in old that are not in rest.
-// Whatever makes the ledger smaller is accepted.
-func (l *Ledger[V]) room(h *held[V], old, rest []*held[V]) error {
-	size := l.bytes - size(old) + size(rest) + len(h.raw)
+// usage is the size of a ledger.
+type usage struct{ keys, bytes int }
+
+// room returns the size after the records old of a key are replaced by now, or ErrFull. A
+// change that makes the ledger smaller is always accepted.
+func (l *Ledger[V]) room(before usage, old, now []*held[V]) (usage, error) {
+	after := usage{before.keys + 1 - min(len(old), 1), before.bytes - size(old) + size(now)}
 	var limit string
 	switch {
-	case len(rest) >= l.recordType.MaxPerKey:
-		limit = fmt.Sprintf("%d records for this key exceed the limit of %d", len(rest)+1, l.recordType.MaxPerKey)
-	case len(old) == 0 && len(l.keys) >= l.recordType.MaxKeys:
-		limit = fmt.Sprintf("%d keys exceed the limit of %d", len(l.keys)+1, l.recordType.MaxKeys)
-	case size > l.most && size > l.bytes:
-		limit = fmt.Sprintf("%d bytes exceed the limit of %d", size, l.most)
+	case len(now) > l.recordType.MaxPerKey:
+		limit = fmt.Sprintf("%d records for this key exceed the limit of %d", len(now), l.recordType.MaxPerKey)
+	case after.keys > l.recordType.MaxKeys:
+		limit = fmt.Sprintf("%d keys exceed the limit of %d", after.keys, l.recordType.MaxKeys)
+	case after.bytes > l.most && after.bytes > before.bytes:
+		limit = fmt.Sprintf("%d bytes exceed the limit of %d", after.bytes, l.most)
 	default:
-		return nil
+		return after, nil
 	}
-	return fmt.Errorf("record %s/%.60q of node %s: %w: %s", h.record.Kind, h.record.Key, IDOf(h.record.Author), ErrFull, limit)
+	r := now[len(now)-1].record
+	return before, fmt.Errorf("record %s/%.60q of node %s: %w: %s", r.Kind, r.Key, IDOf(r.Author), ErrFull, limit)
 }
 
 func size[V any](hs []*held[V]) (n int) {
@@ -229,12 +250,39 @@ func size[V any](hs []*held[V]) (n int) {
 	return n
 }
 
-// Revision returns a number that grows whenever a record is added or dropped.
+// Len returns the number of keys.
+func (l *Ledger[V]) Len() int {
+	l.mu.RLock()
+	defer l.mu.RUnlock()
+	return l.count
+}
+
+// Track returns a function that lists the keys whose records were added or dropped since
+// its last call. The first call lists all keys.
+func (l *Ledger[V]) Track() (changedKeys func() []string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	i := len(l.trackers)
+	l.trackers = append(l.trackers, map[string]bool{})
+	for key := range l.byKey {
+		l.trackers[i][key] = true
+	}
+	return func() []string {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		keys := slices.Collect(maps.Keys(l.trackers[i]))
+		l.trackers[i] = map[string]bool{}
+		return keys
+	}
+}
+
+// Revision returns a number that grows whenever a record is added or dropped, or its age
+// is corrected.
 func (l *Ledger[V]) Revision() uint64 { return l.revision.Load() }
 
 // set replaces the records of a key; none removes the key.
 func (l *Ledger[V]) set(key string, now []*held[V]) {
-	old := l.keys[key]
+	old := l.at(key)
 	toggle(&l.digest, key, old)
 	toggle(&l.digest, key, now)
 	for _, h := range old {
@@ -245,40 +293,22 @@ func (l *Ledger[V]) set(key string, now []*held[V]) {
 	}
 	l.revision.Add(1)
 	l.bytes += size(now) - size(old)
-	l.keys[key] = now
-	if len(now) == 0 {
-		delete(l.keys, key)
+	l.count += min(len(now), 1) - min(len(old), 1)
+	for _, changed := range l.trackers {
+		changed[key] = true
 	}
-}
-
-// raiseAge raises the age of a known record to that of a duplicate.
-func (l *Ledger[V]) raiseAge(raw []byte, age time.Duration) (known, older bool) {
-	r, err := parseRecord(raw)
-	if err != nil {
-		return false, false
+	switch b := bucketOf(key); {
+	case len(now) == 0:
+		delete(l.keys[b], key)
+	case l.keys[b] == nil:
+		l.keys[b] = map[string][]*held[V]{key: now}
+	default:
+		l.keys[b][key] = now
 	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	h := l.find(r.Key, raw)
-	if h == nil {
-		return false, false
-	}
-	return true, h.raiseAge(time.Since(l.epoch) - age)
-}
-
-func (h *held[V]) raiseAge(born time.Duration) (news bool) {
-	news = h.born-born >= minAgeChange
-	h.born = min(h.born, born)
-	return news
-}
-
-func (l *Ledger[V]) holds(raw []byte) bool {
-	known, _ := l.raiseAge(raw, 0)
-	return known
 }
 
 func (l *Ledger[V]) find(key string, raw []byte) *held[V] {
-	for _, h := range l.keys[key] {
+	for _, h := range l.at(key) {
 		if bytes.Equal(h.raw, raw) {
 			return h
 		}
@@ -287,11 +317,11 @@ func (l *Ledger[V]) find(key string, raw []byte) *held[V] {
 }
 
 // Recheck checks again whether the authors are trusted, drops the records of
-// those that are not, and returns how many.
+// those that are neither trusted nor retired, and returns how many.
 func (l *Ledger[V]) Recheck() (dropped int) {
 	bad := map[string]bool{}
-	for _, author := range l.authors() {
-		bad[author] = l.trusted(ed25519.PublicKey(author)) != nil
+	for _, author := range l.Authors() {
+		bad[string(author)] = l.trusted(author, fromPeer) != nil
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -335,7 +365,7 @@ func (l *Ledger[V]) over(h *held[V]) bool {
 
 // drop removes records and returns how many.
 func (l *Ledger[V]) drop(bad func(*held[V]) bool) (dropped int) {
-	for key, hs := range l.keys {
+	for key, hs := range l.byKey {
 		if slices.ContainsFunc(hs, bad) {
 			kept := slices.DeleteFunc(slices.Clone(hs), bad)
 			dropped += len(hs) - len(kept)
@@ -345,17 +375,17 @@ func (l *Ledger[V]) drop(bad func(*held[V]) bool) (dropped int) {
 	return dropped
 }
 
-// authors returns the public keys of all authors.
-func (l *Ledger[V]) authors() []string {
+// Authors returns the public keys of all authors.
+func (l *Ledger[V]) Authors() []ed25519.PublicKey {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
 	seen := map[string]bool{}
-	var out []string
-	for _, hs := range l.keys {
+	var out []ed25519.PublicKey
+	for _, hs := range l.byKey {
 		for _, h := range hs {
 			if a := string(h.record.Author); !seen[a] {
 				seen[a] = true
-				out = append(out, a)
+				out = append(out, h.record.Author)
 			}
 		}
 	}
@@ -368,8 +398,13 @@ func (l *Ledger[V]) Entries() []Entry[V] {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
 	now := time.Since(l.epoch)
-	out := make([]Entry[V], 0, len(l.keys))
-	for _, key := range slices.Sorted(maps.Keys(l.keys)) {
+	out := make([]Entry[V], 0, l.count)
+	keys := make([]string, 0, l.count)
+	for key := range l.byKey {
+		keys = append(keys, key)
+	}
+	slices.Sort(keys)
+	for _, key := range keys {
 		out = l.appendEntries(out, key, now)
 	}
 	return out
@@ -382,7 +417,7 @@ func (l *Ledger[V]) All() iter.Seq[Entry[V]] {
 		l.mu.RLock()
 		defer l.mu.RUnlock()
 		now := time.Since(l.epoch)
-		for _, hs := range l.keys {
+		for _, hs := range l.byKey {
 			for _, h := range hs {
 				if !yield(h.entry(now)) {
 					return
@@ -401,7 +436,7 @@ func (l *Ledger[V]) Of(key string) []Entry[V] {
 
 func (l *Ledger[V]) appendEntries(out []Entry[V], key string, now time.Duration) []Entry[V] {
 	start := len(out)
-	for _, h := range l.keys[key] {
+	for _, h := range l.at(key) {
 		out = append(out, h.entry(now))
 	}
 	slices.SortFunc(out[start:], compareEntries)
@@ -412,7 +447,7 @@ func (l *Ledger[V]) appendEntries(out []Entry[V], key string, now time.Duration)
 // epoch.
 func (h *held[V]) entry(now time.Duration) Entry[V] {
 	e := Entry[V]{Record: h.record, Value: h.value, raw: h.raw}
-	e.Record.Age, e.Record.Renewed = clampAge(now-h.born), h.renewed
+	e.Record.Age, e.Record.Renewed, e.Record.Estimated = clampAge(now-h.born), h.renewed, h.estimated
 	return e
 }
 
@@ -423,93 +458,4 @@ func compareEntries[V any](a, b Entry[V]) int {
 		cmp.Compare(a.Record.Version.Minor, b.Record.Version.Minor),
 		bytes.Compare(a.Record.Body, b.Record.Body),
 	)
-}
-
-// exportFormat is the first byte of an export: the version of its form. What
-// follows are messages, each after its length as a uvarint.
-const exportFormat = 1
-
-// Export returns everything held, with ages, for Import.
-func (l *Ledger[V]) Export() []byte { return l.ExportWith() }
-
-// ExportWith is Export with messages that are not in the ledger yet.
-func (l *Ledger[V]) ExportWith(more ...[]byte) []byte {
-	b := []byte{exportFormat}
-	for _, m := range append(l.export(), more...) {
-		b = binary.AppendUvarint(b, uint64(len(m)))
-		b = append(b, m...)
-	}
-	return b
-}
-
-// export returns messages with their ages rounded up, so that a stored record
-// never gets younger.
-func (l *Ledger[V]) export() [][]byte {
-	var all []copied
-	l.mu.RLock()
-	for _, hs := range l.keys {
-		for _, h := range hs {
-			all = append(all, copied{h.raw, h.born - (time.Millisecond - 1)})
-		}
-	}
-	l.mu.RUnlock()
-	return l.messages(all)
-}
-
-// Import merges what Export wrote; since is how much wall time has passed since
-// then, and is added to the ages (nothing if it is negative). It continues
-// after a record that is refused, and returns an error that wraps the first
-// refusal.
-func (l *Ledger[V]) Import(data []byte, since time.Duration) error {
-	if len(data) == 0 || data[0] != exportFormat {
-		return fmt.Errorf("importing %s ledger of %d bytes: %w: unknown format", l.recordType.Kind, len(data), ErrMalformed)
-	}
-	var first error
-	count, refused := 0, 0
-	for data = data[1:]; len(data) > 0; count++ {
-		n, used := binary.Uvarint(data)
-		if used <= 0 || n > uint64(len(data)-used) {
-			return fmt.Errorf("importing %s ledger: %w: truncated after %d records", l.recordType.Kind, ErrMalformed, count)
-		}
-		if err := l.importOne(data[used:used+int(n)], since); err != nil {
-			refused++
-			if first == nil {
-				first = err
-			}
-		}
-		data = data[used+int(n):]
-	}
-	if first != nil {
-		return fmt.Errorf("importing %s ledger: %d of %d records were rejected; first error: %w", l.recordType.Kind, refused, count, first)
-	}
-	return nil
-}
-
-func (l *Ledger[V]) importOne(message []byte, since time.Duration) error {
-	age, raw, err := cutMessage(message)
-	if err != nil {
-		return err
-	}
-	_, err = l.merge(raw, clampAge(age+clampAge(since)))
-	return err
-}
-
-// State is a replicated set of records that converges on every node, regardless of the
-// order in which the records arrive. Implementations must be safe for concurrent use.
-// Ledger implements it.
-//
-// Nodes exchange messages, each of which is a record with its age. Digest summarizes
-// the records in a few hundred bytes. Delta returns the messages that the owner of a
-// digest may be missing: at most limit bytes in total, but at least one message unless
-// the digests are equal. Merge adds one message and reports whether anything changed;
-// on error, nothing has. Expire is called every second. It drops expired records and
-// reports whether there were any. Renewals and MergeRenewals are used only for the kinds
-// in Options.Renewable.
-type State interface {
-	Digest() []byte
-	Delta(digest []byte, limit int) [][]byte
-	Merge(message []byte) (changed bool, err error)
-	Expire() (changed bool)
-	Renewals(limit time.Duration) []byte
-	MergeRenewals(from NodeID, renewals []byte)
 }

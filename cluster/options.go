@@ -58,6 +58,11 @@ type Options struct {
 	// repaired after the next hello. A renewal does not cause a call of Changed.
 	Renewable []Kind
 
+	// Fetched are the kinds that a node repairs with Cluster.Fetch, instead of waiting for
+	// deltas. Deltas are too small for large ledgers, and cannot carry the records of retired
+	// authors.
+	Fetched []Kind
+
 	// Changed is called when records of a kind have changed, from one goroutine;
 	// several changes may be one call. It may be nil.
 	Changed func(Kind)

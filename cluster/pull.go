@@ -21,16 +21,29 @@ func (c *Cluster) Pull(ctx context.Context, from NodeID, kinds ...Kind) error {
 	if len(kinds) == 0 {
 		kinds = g.kinds
 	}
-	response, err := g.call(ctx, from, callPull, g.digests(kinds, false)[1:])
+	request := digests{from: g.self}
+	for _, k := range kinds {
+		var digest []byte // an empty one requests all records, and so their ages
+		if state := g.o.States[k]; !state.Estimated() {
+			digest = state.Digest()
+		}
+		request.all = append(request.all, item{k, digest})
+	}
+	response, err := g.call(ctx, from, callPull, request.envelope()[1:])
 	if err != nil {
 		return err
 	}
 	if !g.readRecords(from, response, nil) {
 		return fmt.Errorf("reading the records of node %s: %w", from, ErrMalformed)
 	}
+	return c.flushChanges(ctx)
+}
+
+// flushChanges waits until Options.Changed has returned for everything merged so far.
+func (c *Cluster) flushChanges(ctx context.Context) error {
 	notified := make(chan struct{})
 	select {
-	case g.changedFlush <- notified:
+	case c.gossip.changedFlush <- notified:
 		<-notified
 		return nil
 	case <-c.stop:

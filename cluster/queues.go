@@ -161,12 +161,13 @@ type broadcastQueue struct {
 
 // broadcast is a message that is being broadcast.
 type broadcast struct {
-	kind Kind
-	name string // name of the messages it supersedes; empty: none
-	raw  []byte
-	age  time.Duration // age when it was queued
-	at   time.Time
-	left int // times still to be sent
+	kind      Kind
+	name      string // name of the messages it supersedes; empty: none
+	raw       []byte
+	age       time.Duration // age when it was queued
+	at        time.Time
+	estimated bool // see Record.Estimated
+	left      int  // times still to be sent
 }
 
 func newBroadcastQueue() *broadcastQueue { return &broadcastQueue{wake: make(chan struct{}, 1)} }
@@ -178,7 +179,7 @@ func newBroadcast(k Kind, message []byte, times int) *broadcast {
 	if err != nil {
 		return p
 	}
-	p.age, p.raw = age, raw
+	p.age, p.estimated, p.raw = age, isEstimated(message), raw
 	if r, err := parseRecord(raw); err == nil {
 		p.name = string(r.Kind) + "\x00" + r.Key + "\x00" + string(r.Author)
 	}
@@ -190,7 +191,7 @@ func (p *broadcast) item() item {
 	if p.age < 0 {
 		return item{p.kind, p.raw}
 	}
-	return item{p.kind, appendMessage(nil, p.age+time.Since(p.at), p.raw)}
+	return item{p.kind, newMessage(p.age+time.Since(p.at), p.estimated, p.raw)}
 }
 
 // size is the most bytes that the broadcast takes as an envelope.

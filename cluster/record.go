@@ -28,8 +28,11 @@ type Record struct {
 	Body    []byte
 
 	// Age is how long ago it was written, by the monotonic clocks of the nodes
-	// that carried it. It is not signed, and only grows.
+	// that carried it. It is not signed, and only grows unless it is estimated.
 	Age time.Duration
+	// Estimated is set if Age includes a node's downtime, which only a system clock can
+	// measure. See age.go.
+	Estimated bool
 	// Renewed is the Age that the record had when its author last renewed it, or 0.
 	Renewed time.Duration
 }
@@ -161,6 +164,14 @@ type RecordType[V any] struct {
 	// all authors are trusted.
 	Trusted func(ed25519.PublicKey) error
 
+	// Retired reports whether the existing records of an untrusted author are kept. They are
+	// then accepted from disk and from trusted nodes, but not from gossip, which the author
+	// could still use. It may be nil.
+	Retired func(ed25519.PublicKey) bool
+
+	// Timed declares that the effect of a record depends on its age.
+	Timed bool
+
 	// Lifetime returns how long after its creation a record expires, or 0 if it never does.
 	// If Lifetime is nil, no record expires. Expired records are dropped and are not
 	// accepted again.
@@ -179,4 +190,4 @@ type Entry[V any] struct {
 }
 
 // Message returns the record in its wire format, as Ledger.Merge accepts it.
-func (e Entry[V]) Message() []byte { return appendMessage(nil, e.Record.Age, e.raw) }
+func (e Entry[V]) Message() []byte { return newMessage(e.Record.Age, e.Record.Estimated, e.raw) }

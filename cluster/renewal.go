@@ -41,7 +41,7 @@ func (r *Record) SinceRenewal() time.Duration { return r.Age - r.Renewed }
 func (l *Ledger[V]) Renew(key string) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for _, h := range l.keys[key] {
+	for _, h := range l.at(key) {
 		age := time.Since(l.epoch) - h.born
 		if h.own && age < rewriteAfter+time.Duration(h.sum%uint64(rewriteAfter)) {
 			h.renewed = age.Truncate(renewalUnit)

@@ -11,10 +11,12 @@ import (
 	"meridian/admin/api"
 	"meridian/configs"
 	"meridian/node/current"
-	"meridian/node/delivery"
 	"meridian/node/latency"
 	"meridian/node/members"
 	"meridian/node/members/roster"
+	"meridian/node/overrides/overridetable"
+	"meridian/node/plans/planhead"
+	"meridian/node/replica"
 	"meridian/node/secretstore"
 	"meridian/node/support/journal"
 	"meridian/node/support/lifecycle"
@@ -29,7 +31,6 @@ import (
 // build others.
 type assembly struct {
 	*Node
-	delivery     *delivery.Delivery
 	secretValues *secretstore.Values
 }
 
@@ -117,22 +118,27 @@ func (n *assembly) checkFiles() error {
 
 func (n *assembly) newMembers() (err error) {
 	c := n.config
-	n.members, err = members.New(members.Options{
-		Self: members.Describe(c, n.options.Version), Cluster: c.Cluster,
-		Group: n.group, State: n.state, Startup: n.startup, Logger: n.log, Event: n.journal.Event,
-	})
-	if err != nil {
+	o := replica.Options{Name: c.Name, Location: c.Location, Group: n.group, State: n.state, Startup: n.startup, Logger: n.log}
+	if c.Cluster != nil {
+		o.Label, o.Pinned = c.Cluster.Label, c.Cluster.Pinned
+	}
+	if n.records, err = replica.New(o); err != nil {
 		return err
 	}
-	n.secretValues = secretstore.NewValues(n.members.Tables().Secrets)
-	n.delivery = delivery.New(delivery.Options{Name: c.Name, Location: c.Location, Cluster: n.members, Group: n.group, Logger: n.log})
-	n.members.Handle(delivery.Method, n.delivery.Handler(n.members.Tables().States(), n.applyPush))
+	n.registrations, n.reports = members.DeclareRegistrations(n.records), members.DeclareReports(n.records)
+	n.heads, n.overrideTable = planhead.Declare(n.records), overridetable.Declare(n.records)
+	n.secretValues = secretstore.NewValues(n.records)
+	n.members = members.New(members.Options{
+		Self: members.Describe(c, n.options.Version), Cluster: c.Cluster,
+		Records: n.records, Registrations: n.registrations, Reports: n.reports, Overrides: n.overrideTable,
+		Group: n.group, Startup: n.startup, Logger: n.log, Event: n.journal.Event,
+	})
 	return nil
 }
 
 func (n *assembly) newPublisher() (err error) {
 	c, o := n.config, current.Options{Logger: n.log, Registerer: n.registry}
-	if !n.members.Standalone() {
+	if !n.records.Standalone() {
 		o.Home = c.Location
 	}
 	if c.Roles.Probe {
@@ -155,7 +161,7 @@ func (n *assembly) newSamples() error {
 // newCluster binds the gossip and stream addresses. If that fails on a node that has
 // had a plan before, startCluster retries.
 func (n *assembly) newCluster() error {
-	if n.members.Standalone() {
+	if n.records.Standalone() {
 		return nil
 	}
 	n.relays = startup.NewLateListener("relays")
@@ -168,8 +174,7 @@ func (n *assembly) newCluster() error {
 
 func (n *assembly) newRoster() error {
 	o := roster.Options{
-		Registry: n.members, Membership: n.members, Tables: n.members.Tables(), Publisher: n.current,
-		StoreLater: n.members.StoreLater, PushAll: n.delivery.PushAll,
+		Registry: n.members, Membership: n.members, Registrations: n.registrations, Push: n.registrations.PushOnce, Publisher: n.current,
 		Primary: n.plans.Primary, ForgetAfter: n.config.ForgetAfter, GatewaysChanged: n.plans.FollowGateways,
 		DescribeGateway: n.edge.DescribeGateway, CloseListeners: n.edge.CloseListeners,
 		NodesChanged: n.edge.SetNodeIDs,
@@ -186,7 +191,7 @@ func (n *assembly) newViews() error {
 	c := n.config
 	n.views = views.New(views.Options{
 		Self: members.Describe(c, n.options.Version), Started: n.group.Started(), DataDir: c.DataDir, Probe: c.Probe, Cluster: c.Cluster,
-		Snapshots: n.current, Registry: n.members, Peers: n.members, Keys: n.members, Tables: n.members.Tables(),
+		Snapshots: n.current, Registry: n.members, Peers: n.members, Keys: n.members, Records: n.records, Rows: n.observer.Rows(),
 		Overrides: n.overrides, Plans: n.plans, Secrets: n.secrets, Gateways: n.edge, Journal: n.journal,
 		DNS: n.dns.Server(), Gateway: n.edge.Gateway(), Prober: n.observer.Prober(),
 		Slow: n.observer.Slow, Units: n.scaling.Summary, NoteSteering: n.names.NoteSteering,

@@ -25,8 +25,8 @@ import (
 
 func (n *assembly) newOverrides() error {
 	n.overrides = overrides.New(overrides.Options{
-		Node: n.config.Name, Tables: n.members.Tables(), Members: n.members, Delivery: n.delivery, Publisher: n.current,
-		CheckRelay: n.relayCheck().Relayable, Group: n.group,
+		Node: n.config.Name, Table: n.overrideTable, Members: n.members, Delivery: n.records, Publisher: n.current,
+		CheckRelay: n.relayCheck().Relayable,
 	})
 	return nil
 }
@@ -43,7 +43,7 @@ func (n *assembly) newUsage() error {
 
 func (n *assembly) newChallenges() error {
 	n.challenges = challenges.New(challenges.Options{
-		Node: n.config.Name, Tables: n.members.Tables(), Members: n.members, Publisher: n.current, Deliver: n.delivery.Deliver,
+		Node: n.config.Name, Records: n.records, Tick: n.overrideTable.Tick, Publisher: n.current,
 		Event: n.journal.Event, Logger: n.log,
 	})
 	return nil
@@ -53,7 +53,7 @@ func (n *assembly) newDNSSEC() (err error) {
 	c := n.config
 	n.dnssec, err = dnssec.New(dnssec.Options{
 		Node: c.Name, NameServer: c.Roles.DNS, Joins: c.Cluster != nil && len(c.Cluster.Join) > 0,
-		Tables: n.members.Tables(), Members: n.members, Publisher: n.current, Ring: n.secretValues.Ring, Deliver: n.delivery.Deliver,
+		Records: n.records, Members: n.members, Publisher: n.current, Ring: n.secretValues.Ring,
 		IsPrimary: func() bool { return n.plans.IsPrimary() }, // plans is created later
 		ParentDS:  n.parentDS,
 		Event:     n.journal.Event, Group: n.group, Logger: n.log, Registerer: n.registry,
@@ -79,8 +79,8 @@ func (n *assembly) newPlans() (err error) {
 	n.plans, err = plans.New(plans.Options{
 		Node: c.Name, File: c.Service, Source: c.PlanSource,
 		Clustered: c.Cluster != nil, Pinned: c.Cluster != nil && c.Cluster.Pinned, HadPlan: n.startup.HadPlan(),
-		Compiler: compiler, Tables: n.members.Tables(), Publisher: n.current, Serve: n.applyPlan,
-		Members: n.members, RPC: n.members, Replicator: n.members, Deliver: n.delivery.Deliver,
+		Compiler: compiler, Heads: n.heads, Held: n.overrideTable.Held, Publisher: n.current, Serve: n.applyPlan,
+		Members: n.members, RPC: n.members,
 		Overrides: n.overrides, DNSSEC: n.dnssec, CheckTraffic: n.usage.Check, SafeToRemove: n.edge.Drained,
 		WatchFiles: n.options.system.WatchFiles, ReadDocument: n.options.readDocument,
 		Event: n.journal.Event, Group: n.group, State: n.state, Logger: n.log, Registerer: n.registry,
@@ -99,7 +99,7 @@ func (n *assembly) newForecasts() error {
 func (n *assembly) newCertificates() (err error) {
 	n.certs, err = certificates.New(certificates.Options{
 		Node: n.config.Name, Version: n.options.Version, Gateway: n.config.Gateway != nil,
-		Tables: n.members.Tables(), Members: n.members, Challenges: n.challenges,
+		Records: n.records, Members: n.members, Challenges: n.challenges,
 		Live: n.current.Load, Ring: n.secretValues.Ring, Secret: n.secretValues.Value, Files: n.edge.CertificateFiles,
 		Event: n.journal.Event, Group: n.group, Logger: n.log, Registerer: n.registry,
 	})
@@ -110,22 +110,22 @@ func (n *assembly) newSecrets() error {
 	c := n.config
 	n.secrets = secretstore.New(secretstore.Options{
 		Node: c.Name, KeyFile: c.SecretsKeyFile, Admin: c.Admin,
-		Values: n.secretValues, Tables: n.members.Tables(), Members: n.members, Deliver: n.delivery.Deliver,
-		Plans: n.plans, Live: n.current.Load, Startup: n.startup, Problems: n.problems,
+		Values: n.secretValues,
+		Plans:  n.plans, Live: n.current.Load, Startup: n.startup, Problems: n.problems,
 	})
 	return n.secrets.Open()
 }
 
 func (n *assembly) newSubscriptions() error {
 	n.subscriptions = subscriptions.New(subscriptions.Options{
-		Node: n.config.Name, Tables: n.members.Tables(), Members: n.members, Serving: n.current.Serving, Deliver: n.delivery.Deliver,
+		Node: n.config.Name, Records: n.records, Serving: n.current.Serving,
 	})
 	return nil
 }
 
 func (n *assembly) newNotices() (err error) {
 	n.notices, err = notify.New(notify.Options{
-		Node: n.config.Name, Timing: n.options.notices, Tables: n.members.Tables(), Members: n.members,
+		Node: n.config.Name, Timing: n.options.notices, Records: n.records, Heads: n.heads, Members: n.members,
 		Serving: n.current.Serving, Findings: n.tracker.Findings, Drills: n.drills.Drills, Transport: n.guardedTransport(),
 		Event: n.journal.Event, Group: n.group, Logger: n.log, Registerer: n.registry,
 	})

@@ -77,7 +77,7 @@ func (n *assembly) newObserver() error {
 	n.observer = observer.New(observer.Options{
 		Node: c.Name, Location: c.Location, Config: c.Probe, Dialer: n.options.system.ProbeDialer,
 		Live: n.current.Load, Publisher: n.current, LastQueries: n.lastQueries,
-		Registry: n.members, Gossip: n.members, Records: n.members, Tables: n.members.Tables(),
+		Registry: n.members, Gossip: n.members, Records: n.records, Reports: n.reports, AllowForgetting: n.registrations.AllowForgetting,
 		Changed: n.journal.Observe, Event: n.journal.Event, Group: n.group, State: n.state, Logger: n.log, Registerer: n.registry,
 	})
 	n.handle(n.observer.Handlers())
@@ -134,7 +134,7 @@ func (n *assembly) newScaling() (err error) {
 	c := n.config
 	n.scaling, err = scaling.New(scaling.Options{
 		Node: c.Name, Location: c.Location, Display: c.Display, Config: c.Scaling, OpenDriver: n.options.driver,
-		Snapshots: n.current, Peers: n.members, Tables: n.members.Tables(),
+		Snapshots: n.current, Peers: n.members, Heads: n.heads, Registrations: n.registrations,
 		Metrics: n.load, Query: load.NewPrometheus(n.guardedTransport(), n.secretValues.Value).Query, Transport: n.guardedTransport(),
 		Override: n.overrides.Execute, SendReport: n.sendReport, InTouch: n.observer.InTouch,
 		Event: n.journal.Event, Group: n.group, State: n.state, Startup: n.startup, Logger: n.log, Registerer: n.registry,

@@ -9,7 +9,7 @@ import (
 	"meridian/node/current"
 	"meridian/node/latency"
 	"meridian/node/members"
-	"meridian/node/replica"
+	"meridian/node/members/nodereport"
 	"meridian/routing/geo/rtt"
 )
 
@@ -83,7 +83,7 @@ func (c latencyCluster) Nodes() []latency.Node {
 }
 
 func (c latencyCluster) Seniority() []cluster.NodeID {
-	return c.members.Candidates(time.Now(), func(r *replica.Report) bool { return r.Hash != "" })
+	return c.members.Candidates(time.Now(), func(r *nodereport.Report) bool { return r.Hash != "" })
 }
 
 func (c latencyCluster) Call(ctx context.Context, to cluster.NodeID, method string, body []byte) ([]byte, error) {

@@ -8,7 +8,8 @@ import (
 
 	"meridian/cluster/intent"
 	"meridian/internal/testing/clocktest"
-	"meridian/node/replica"
+	"meridian/node/overrides/overridetable"
+	"meridian/node/support/nodetest"
 )
 
 // TestClockSetBackBeforeStart starts a node with a clock that is behind that of
@@ -19,27 +20,28 @@ func TestClockSetBackBeforeStart(t *testing.T) {
 	w := newWorld(t, plain("192.0.2.1"))
 	n := w.start(t, nil)
 	id := string(n.members.ID())
-	state := func() intent.NodeState { return n.members.Tables().Registry.Of(id)[0].Value.State }
+	state := func() intent.NodeState { return n.registrations.Of(id)[0].Value.State }
 
-	gone := n.members.Tables().Registry.Of(id)[0].Value.Node
+	gone := n.registrations.Of(id)[0].Value.Node
 	gone.State = intent.Left
 	body := must[[]byte](t)(gone.Encode())
-	later := n.members.Tables().Next()
+	later := n.registrations.NextVersion()
 
 	for _, from := range []struct {
-		name string
-		hear func()
+		name    string
+		receive func(message []byte)
 	}{
-		{"this node's disk", n.members.Register},
-		{"other nodes", func() { n.stateChanged(replica.KindRegistry) }},
+		{"this node's disk", func(message []byte) {
+			must[bool](t)(n.registrations.Merge(message))
+			n.members.Register()
+		}},
+		{"other nodes", func(message []byte) { must[any](t)(nil, n.registrations.Receive([][]byte{message})) }},
 	} {
 		later.Major += uint64(time.Hour)
-		farewell := must[[]byte](t)(n.members.Tables().Registry.Sign(n.members.Tables().Self, id, later, body))
-		if changed, err := n.members.Tables().Registry.Merge(farewell); !changed || err != nil || state() != intent.Left {
-			t.Fatalf("%s: got %v, %v, %v, want the farewell of an earlier life held", from.name, changed, err, state())
-		}
-		from.hear()
-		wait(t, "the node is registered as active again, after a farewell from "+from.name, func() bool { return state() == intent.Active })
+		from.receive(nodetest.Signed(t, nodetest.IdentityIn(t, n.state), n.registrations.Kind, id, later, body))
+		wait(t, "the node is registered as active again, after a farewell from "+from.name, func() bool {
+			return state() == intent.Active && later.Less(n.registrations.Of(id)[0].Record.Version)
+		})
 	}
 }
 
@@ -48,15 +50,15 @@ func TestClockSetBackBeforeStart(t *testing.T) {
 func TestReturnAfterDays(t *testing.T) {
 	w := newWorld(t, plain("192.0.2.1"))
 	n := w.start(t, nil)
-	r := n.members.Tables()
-	own := func() intent.Node { return r.Registry.Of(string(r.ID()))[0].Value.Node }
+	r := n.registrations
+	own := func() intent.Node { return r.Of(string(r.ID()))[0].Value.Node }
 	for _, away := range []time.Duration{23 * time.Hour, 25 * time.Hour} {
 		before := own()
 		gone := before
 		gone.State = intent.Leaving
-		message := must[[]byte](t)(r.Registry.Sign(r.Self, string(r.ID()), r.Next(), must[[]byte](t)(gone.Encode())))
+		message := nodetest.Signed(t, nodetest.IdentityIn(t, n.state), r.Kind, string(r.ID()), r.NextVersion(), must[[]byte](t)(gone.Encode()))
 		aged := append(binary.AppendUvarint(nil, uint64(away/time.Millisecond)), message[1:]...) // the age is before the record
-		if changed, err := r.Registry.Merge(aged); !changed || err != nil || own().State != intent.Leaving {
+		if changed, err := r.Merge(aged); !changed || err != nil || own().State != intent.Leaving {
 			t.Fatalf("got %v, %v, want the farewell held", changed, err)
 		}
 		n.members.Register()
@@ -82,11 +84,11 @@ func TestClockSetWhileRunning(t *testing.T) {
 		{"left alone since", 56 * 365 * 24 * time.Hour, false},
 		{"set back", time.Hour, true},
 	} {
-		if err := os.RemoveAll(w.path("data/" + replica.OverrideFile + ".current")); err != nil {
+		if err := os.RemoveAll(w.path("data/" + overridetable.File + ".current")); err != nil {
 			t.Fatal(err)
 		}
 		n.observer.Tick(clocktest.Set(time.Now(), tt.set))
-		if _, err := os.Stat(w.path("data/" + replica.OverrideFile + ".current")); (err == nil) != tt.save {
+		if _, err := os.Stat(w.path("data/" + overridetable.File + ".current")); (err == nil) != tt.save {
 			t.Errorf("%s: got %v, want orders saved: %t", tt.name, err, tt.save)
 		}
 	}

@@ -28,11 +28,14 @@ import (
 	"meridian/node/latency"
 	"meridian/node/latency/beacon"
 	"meridian/node/members"
+	"meridian/node/members/nodereport"
 	"meridian/node/members/roster"
 	"meridian/node/notify"
 	"meridian/node/observer"
 	"meridian/node/overrides"
+	"meridian/node/overrides/overridetable"
 	"meridian/node/plans"
+	"meridian/node/plans/planhead"
 	"meridian/node/plans/preview"
 	"meridian/node/plans/usage"
 	"meridian/node/replica"
@@ -60,6 +63,13 @@ type Node struct {
 	state    *statefile.Dir
 	startup  *startup.Starter
 	journal  *journal.Journal
+
+	records *replica.Set
+	// The tables that several components read. The others belong to their components.
+	heads         *planhead.Table
+	overrideTable *overridetable.Table
+	registrations *members.Registrations
+	reports       *replica.Table[nodereport.Report]
 
 	current       *current.Publisher
 	members       *members.Members
@@ -91,8 +101,8 @@ type Node struct {
 	relays *startup.LateListener      // accepts relayed connections; nil without a cluster
 	audit  func(api.AuditEntry) error // writes to the audit log; nil if there is none
 
-	reportMu   sync.Mutex     // serializes sendReport
-	lastReport replica.Report // the last report that was written
+	reportMu   sync.Mutex        // serializes sendReport
+	lastReport nodereport.Report // the last report that was written
 
 	stopped struct {
 		sync.Once
@@ -105,7 +115,7 @@ type Node struct {
 // it does.
 func (n *Node) Start() error {
 	n.current.Start(current.Hooks{
-		Overrides: n.members.Tables().Held,
+		Overrides: n.overrideTable.Held,
 		Texts:     n.challenges.Texts,
 		ZoneKeys:  n.dnssec.ZoneKeys,
 		Prepare:   n.drills.CountBefore,
@@ -254,23 +264,13 @@ func (n *Node) applyPlan(g *current.Generation, durable bool, rejected string) {
 	if !n.current.Apply(g, durable, rejected, localRow) {
 		return
 	}
-	n.updateTrust(g.Service)
+	n.records.SetNodeKeys(plans.TrustedNodes(g.Service))
 	if err := n.names.Follow(g); err != nil {
 		n.log.Error("endpoint names not watched", "error", err)
 	}
 	n.switchGeoSource(before, g)
 	if before == nil {
 		n.roster.GatewayReady()
-	}
-}
-
-// updateTrust trusts the nodes that a plan lists, if trust is pinned.
-func (n *Node) updateTrust(s *configs.Service) {
-	if n.members.Trust(plans.TrustedNodes(s)) {
-		n.roster.Update()
-		n.secrets.Changed()
-		n.subscriptions.Reload()
-		n.current.Republish()
 	}
 }
 

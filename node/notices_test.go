@@ -75,7 +75,7 @@ func notifySoon(o *Options) {
 func startWithNews(t *testing.T, w *world) *Node {
 	t.Helper()
 	n := w.start(t, notifySoon)
-	wait(t, "the record of what is known", func() bool { return len(n.members.Tables().Notices.Entries()) == 1 })
+	wait(t, "the record of what is known", func() bool { return len(n.recordsOf("notice")) == 1 })
 	must[api.Change](t)(n.overrides.Switch(t.Context(), []api.Switch{{Object: "endpoint/shop/a", Property: "endpointStatus", Text: "Disabled"}}, api.Terms{By: "alice", Wait: api.WaitReachable, Timeout: patience}))
 	return n
 }
@@ -91,7 +91,7 @@ func TestNotifications(t *testing.T) {
 	}
 	c := startRegions(t, threePlaces+"notifications: [{name: ops, type: Webhook, url: \""+r.URL+"/token-of-the-channel\", events: [orders, problems]}]\n", list)
 	eu, jp := c.list[1], c.list[2]
-	wait(t, "the record of what is known", func() bool { return len(jp.members.Tables().Notices.Entries()) == 1 })
+	wait(t, "the record of what is known", func() bool { return len(jp.recordsOf("notice")) == 1 })
 
 	jp.switched(t, "westeurope", true)
 	const first = "West Europe is disabled, by alice: test"
@@ -241,7 +241,7 @@ func TestReceiverRemoved(t *testing.T) {
 	w.write(t, "service.yaml", one)
 	must[api.AnswerChanges](t)(n.plans.Reload(t.Context()))
 	wait(t, "the message waits for the other one alone", func() bool {
-		return strings.Contains(string(n.members.Tables().Notices.Entries()[0].Value.Data), `["kept"]`)
+		return strings.Contains(string(n.recordsOf("notice")[0]), `["kept"]`)
 	})
 	if got := must[[]api.Notification](t)(n.notices.Notifications(t.Context())); len(got) != 1 || got[0].Waiting != 1 {
 		t.Errorf("got %+v, want one receiver with one message waiting", got)

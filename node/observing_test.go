@@ -25,7 +25,7 @@ func TestAlone(t *testing.T) {
 		t.Error("alone at once")
 	}
 	wait(t, "the other's last word being old", func() bool {
-		for _, e := range us.members.Tables().Reports.Entries() {
+		for _, e := range us.reports.Entries() {
 			if e.Record.Key != string(us.members.ID()) && e.Record.SinceRenewal() > members.ContactTime {
 				return true
 			}

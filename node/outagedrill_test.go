@@ -9,7 +9,6 @@ import (
 
 	"meridian/admin/api"
 	"meridian/internal/drill"
-	"meridian/node/replica"
 	"meridian/routing"
 )
 
@@ -60,7 +59,7 @@ func TestOutageDrill(t *testing.T) {
 	}
 
 	old := must[[]byte](t)(withoutFeatures(t, jp))
-	must[struct{}](t)(struct{}{}, jp.members.Write(replica.KindRegistry, string(jp.members.ID()), old))
+	must[struct{}](t)(struct{}{}, jp.registrations.CommitOwn(string(jp.members.ID()), old))
 	_, err := jp.drills.StartDrill(t.Context(), api.DrillOrder{Location: "westus2", Mode: "outage", For: "1m", Force: true}, asked())
 	refused(t, "with a node of an earlier release", err, api.Conflict, "release running on jp-1")
 }

@@ -18,7 +18,6 @@ import (
 	"meridian/internal/testing/geotest"
 	"meridian/node/current"
 	"meridian/node/overrides"
-	"meridian/node/replica"
 	"meridian/routing"
 	"meridian/routing/geo"
 	"meridian/routing/geo/rtt"
@@ -412,25 +411,6 @@ func TestPlanByFile(t *testing.T) {
 func statusOf(t *testing.T, n *Node, code string) string {
 	t.Helper()
 	return problem(must[api.Status](t)(n.views.Status(t.Context())), code)
-}
-
-// TestForks: of two plans of one version the greater hash displaces the other,
-// and both sides see that there were two.
-func TestForks(t *testing.T) {
-	a := replica.Head{Term: 1, Seq: 7, Hash: strings.Repeat("a", 64)}
-	b := replica.Head{Term: 1, Seq: 7, Hash: strings.Repeat("b", 64)}
-	later := replica.Head{Term: 1, Seq: 8, Hash: strings.Repeat("0", 64)}
-	r := &replica.Set{}
-	if r.Newer(a, b) || r.Fork.Load() != nil {
-		t.Errorf("the lesser displaces: fork %v", r.Fork.Load())
-	}
-	if !r.Newer(b, a) || r.Fork.Load() == nil || r.Fork.Load().Hash != a.Hash {
-		t.Errorf("the greater: got fork %v, want %.8s", r.Fork.Load(), a.Hash)
-	}
-	r.Fork.Store(nil)
-	if !r.Newer(later, b) || r.Newer(b, later) || r.Fork.Load() != nil {
-		t.Errorf("a later plan is no fork: got %v", r.Fork.Load())
-	}
 }
 
 // TestStalePlan: a plan older than the one in service is not taken up, and

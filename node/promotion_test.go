@@ -10,7 +10,7 @@ import (
 
 	"meridian/admin/api"
 	"meridian/internal/testing/porttest"
-	"meridian/node/replica"
+	"meridian/node/plans/planhead"
 )
 
 // noWait are the terms of a change that does not wait for other nodes.
@@ -228,7 +228,7 @@ func TestRefusedPlanChangesNothing(t *testing.T) {
 		_, err := us.plans.Promote(t.Context(), "eu-1", terms)
 		refused(t, "promoting a dead node", err, api.Unavailable, "eu-1 cannot be promoted because node us-1 cannot reach it")
 	}
-	for _, blob := range []string{"plan-1-2", replica.HeadFile} { // the disk fills up at either step
+	for _, blob := range []string{"plan-1-2", planhead.File} { // the disk fills up at either step
 		obstacle := us.world.path("data/" + blob + ".new")
 		must[struct{}](t)(struct{}{}, os.MkdirAll(obstacle+"/taken", 0o700))
 		_, err := us.apply(t, "192.0.2.2", noWait())

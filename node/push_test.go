@@ -2,6 +2,7 @@ package node
 
 import (
 	"encoding/json"
+	"slices"
 	"strings"
 	"testing"
 
@@ -9,22 +10,20 @@ import (
 	"meridian/cluster"
 	"meridian/cluster/intent"
 	"meridian/node/current"
-	"meridian/node/delivery"
-	"meridian/node/members"
 	"meridian/node/replica"
+	"meridian/node/support/nodetest"
 )
 
 // stranger is another node, as one that never met this one writes.
 type stranger struct {
-	self   *cluster.Identity
-	ledger *replica.Set
-	clock  intent.Clock
+	self  *cluster.Identity
+	clock intent.Clock
 }
 
 func newStranger(t *testing.T, seed string) *stranger {
 	t.Helper()
-	id := must[*cluster.Identity](t)(cluster.NewIdentity([]byte(strings.Repeat(seed, members.IdentityBytes))))
-	return &stranger{self: id, ledger: replica.New(members.SoloLabel, id, 1, false)}
+	id := must[*cluster.Identity](t)(cluster.NewIdentity([]byte(strings.Repeat(seed, replica.IdentityBytes))))
+	return &stranger{self: id}
 }
 
 // says is a message with what the stranger wants of a location, having seen
@@ -36,19 +35,15 @@ func (s *stranger) says(t *testing.T, n *Node, location, text string) []byte {
 		Key: intent.Key{Object: intent.LocationObject(location), Property: intent.DisableGateway, Layer: intent.Standing}, Text: text, By: "bob",
 	}
 	body := must[[]byte](t)(v.Encode())
-	message, _, err := s.ledger.Overrides.Write(s.self, v.Key.String(), cluster.Version{Major: uint64(v.ID.Time)}, body)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return message
+	return nodetest.Signed(t, s.self, n.overrideTable.Kind, v.Key.String(), cluster.Version{Major: uint64(v.ID.Time)}, body)
 }
 
 // pushes hands messages to a node as another would.
 func (s *stranger) pushes(t *testing.T, n *Node, messages ...[]byte) error {
 	t.Helper()
-	body := must[[]byte](t)(json.Marshal(delivery.Push{Kind: replica.KindIntent, Messages: messages}))
+	body := must[[]byte](t)(json.Marshal(replica.Push{Kind: n.overrideTable.Kind, Messages: messages}))
 	answer, err := n.members.Handlers()["push"](t.Context(), s.self.ID(), body)
-	var r delivery.Reply
+	var r replica.Reply
 	if err == nil && (json.Unmarshal(answer, &r) != nil || !r.Applied || !r.Durable) {
 		t.Errorf("got %s, want it applied and durable", answer)
 	}
@@ -137,8 +132,14 @@ func TestPushInPart(t *testing.T) {
 	if _, err := n.members.Handlers()["push"](t.Context(), s.self.ID(), []byte(`{"kind":"weather","messages":[]}`)); err == nil {
 		t.Error("an unknown kind: got no error")
 	}
-	many := must[[]byte](t)(json.Marshal(delivery.Push{Kind: replica.KindIntent, Messages: make([][]byte, delivery.MaxPush+1)}))
+	many := must[[]byte](t)(json.Marshal(replica.Push{Kind: n.overrideTable.Kind, Messages: make([][]byte, replica.MaxPush+1)}))
 	if _, err := n.members.Handlers()["push"](t.Context(), s.self.ID(), many); err == nil {
 		t.Error("too many records: got no error")
 	}
+}
+
+// recordsOf returns the records of a kind as messages.
+func (n *Node) recordsOf(kind cluster.Kind) [][]byte {
+	tables := n.records.Tables()
+	return tables[slices.IndexFunc(tables, func(t *replica.AnyTable) bool { return t.Kind == kind })].State().Delta(nil, cluster.MaxBody)
 }

@@ -7,11 +7,8 @@ import (
 	"time"
 
 	"meridian/admin/api"
-	"meridian/cluster"
 	"meridian/cluster/intent"
 	"meridian/node/current"
-	"meridian/node/members"
-	"meridian/node/replica"
 )
 
 // TestQuorum: three locations probe one target, agree on it, and show who says
@@ -144,29 +141,5 @@ func TestNameTakenOver(t *testing.T) {
 	}
 	if jp.members.ID() == former {
 		t.Errorf("got the identity %s again, want a new one", former)
-	}
-}
-
-// TestPins: with pinned trust only those that a plan lists are believed, from
-// when it lists them until it does not any more.
-func TestPins(t *testing.T) {
-	self, s := newStranger(t, "m"), newStranger(t, "s")
-	r := replica.New(members.SoloLabel, self.self, 1, true)
-	n := newWorld(t, threePlaces).start(t, nil)
-	message := s.says(t, n, "westus2", current.True)
-	if _, err := r.Overrides.Merge(message); err == nil || len(r.Held()) != 0 {
-		t.Errorf("a stranger: got %v and %d values", err, len(r.Held()))
-	}
-	if !r.Pin([]cluster.NodeID{s.self.ID()}) || r.Pin([]cluster.NodeID{s.self.ID()}) {
-		t.Error("listing the stranger is not news, or is twice")
-	}
-	if _, err := r.Overrides.Merge(message); err != nil || len(r.Held()) != 1 {
-		t.Errorf("listed: got %v and %d values", err, len(r.Held()))
-	}
-	if r.Pin(nil); len(r.Held()) != 0 {
-		t.Errorf("not listed any more: got %d values", len(r.Held()))
-	}
-	if err := r.Trusted(self.self.Public()); err != nil {
-		t.Errorf("itself: got %v", err)
 	}
 }

@@ -8,7 +8,7 @@ import (
 
 	"meridian/admin/api"
 	"meridian/node/current"
-	"meridian/node/replica"
+	"meridian/node/overrides/overridetable"
 )
 
 // TestDamagedStateIsReplaced: what a node holds in common is whole on disk again
@@ -24,7 +24,7 @@ func TestDamagedStateIsReplaced(t *testing.T) {
 	}, api.Terms{By: "alice", Reason: "test"})).Until
 	r.switched(t, "westus2", false)
 	stop(t, n)
-	file := w.path("data/" + replica.OverrideFile + ".current")
+	file := w.path("data/" + overridetable.File + ".current")
 	damaged := must[[]byte](t)(os.ReadFile(file))
 	damaged[len(damaged)/2] ^= 1
 	if err := os.WriteFile(file, damaged, 0o600); err != nil {
@@ -34,7 +34,7 @@ func TestDamagedStateIsReplaced(t *testing.T) {
 	if !hasEvent(n, "state_damaged", "previous generation") {
 		t.Fatalf("got %v, want the damage told of", kinds(n))
 	}
-	if err := os.Remove(w.path("data/" + replica.OverrideFile + ".previous")); err != nil {
+	if err := os.Remove(w.path("data/" + overridetable.File + ".previous")); err != nil {
 		t.Fatal(err)
 	}
 	stop(t, n)

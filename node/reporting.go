@@ -6,7 +6,7 @@ import (
 
 	"meridian/gateway"
 	"meridian/node/current"
-	"meridian/node/replica"
+	"meridian/node/members/nodereport"
 )
 
 // arrivalCounts returns the number of requests that this node's gateway has received,
@@ -73,24 +73,24 @@ func (n *Node) sendReport() {
 	defer n.reportMu.Unlock()
 	report, live := n.report(), n.current.Load()
 	autoscaled := live != nil && live.Service.Autoscale[n.config.Location] != nil
-	if report.Repeats(n.lastReport, autoscaled) && n.members.CanRenew() && n.members.Tables().Reports.Renew(string(n.members.ID())) {
+	if report.Repeats(n.lastReport, autoscaled) && n.members.CanRenew() && n.reports.Renew(string(n.members.ID())) {
 		return
 	}
 	body, err := json.Marshal(report)
 	if err == nil {
-		err = n.members.Write(replica.KindReport, string(n.members.ID()), body)
+		err = n.reports.CommitOwn(string(n.members.ID()), body)
 	}
 	if err != nil {
-		n.log.Error("cluster state not updated", "kind", string(replica.KindReport), "error", err)
+		n.log.Error("cluster state not updated", "kind", string(n.reports.Kind), "error", err)
 		return
 	}
 	n.lastReport = report
 }
 
 // report builds this node's report.
-func (n *Node) report() replica.Report {
+func (n *Node) report() nodereport.Report {
 	now, found := time.Now(), n.tracker.Findings()
-	r := replica.Report{
+	r := nodereport.Report{
 		Started: n.group.RunningSince(now).UTC(), Alone: n.current.Isolated(),
 		Breakers: n.edge.BreakerRow(now), Unresponsive: n.edge.OwnUnresponsive(now), Load: n.load.Own(), Scaling: n.scaling.Report(now),
 		Certificates: n.certs.CanOrder(), Notifies: n.current.Load() != nil, Own: found.Own, Critical: found.Critical, Latency: n.latency.Report(),

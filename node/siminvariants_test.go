@@ -98,7 +98,7 @@ func (s *simulation) published(p *simProcess, prev, next *current.Live) {
 	for _, h := range next.Overrides {
 		s.markServed(s.changeOf(h.Reason))
 	}
-	if head, known := p.node.members.Tables().Newest(); known && head.Version() == now.version {
+	if head, known := p.node.heads.Newest(); known && head.Version() == now.version {
 		s.markServed(s.changeOf(head.Reason))
 	}
 	if both := now.regions & now.disabled; both != 0 {
@@ -241,7 +241,7 @@ func (s *simulation) converged() bool {
 		if !r.serving() {
 			return true
 		}
-		head, known := p.node.members.Tables().Newest()
+		head, known := p.node.heads.Newest()
 		return !known || head.Version() != p.answers.version || p.answers != first.answers || p.answers.down != 0 ||
 			p.answers.regions|p.answers.disabled != s.allRegions() || p.node.plans.Primary() != first.node.plans.Primary() ||
 			len(p.node.members.Reachable()) != len(s.regions)-1 || !slices.Equal(overrideIDs(p.node), overrideIDs(first.node))
@@ -249,7 +249,7 @@ func (s *simulation) converged() bool {
 }
 
 func overrideIDs(n *Node) (ids []string) {
-	for _, h := range n.members.Tables().Held() {
+	for _, h := range n.overrideTable.Held() {
 		ids = append(ids, h.ID.String())
 	}
 	slices.Sort(ids)

@@ -10,7 +10,6 @@ import (
 
 	"meridian/admin/api"
 	"meridian/internal/testing/porttest"
-	"meridian/node/replica"
 )
 
 // TestUnresponsiveIsReported: of a backend without a breaker that refuses every request of
@@ -49,7 +48,7 @@ apis: [{name: lone, path: /page, backend: Lone}]
 	t.Cleanup(unlock)
 	r := jp.report()
 	r.Unresponsive = jp.edge.OwnUnresponsive(later)
-	if err := jp.members.Write(replica.KindReport, string(jp.members.ID()), must[[]byte](t)(json.Marshal(r))); err != nil {
+	if err := jp.reports.CommitOwn(string(jp.members.ID()), must[[]byte](t)(json.Marshal(r))); err != nil {
 		t.Fatal(err)
 	}
 	wait(t, "the word of jp-1", func() bool { return out(eu) != "" })

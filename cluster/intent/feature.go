@@ -18,11 +18,16 @@ const (
 
 	FeatureSubscriptions Feature = "subscriptions" // it replicates subscriptions and checks their keys
 	FeatureDNSSEC        Feature = "dnssec"        // it replicates DNSSEC keys and signs answers
+
+	FeatureRetirement Feature = "retirement" // it keeps the records of retired nodes, and drops those of discarded ones
 )
 
 // Features returns the features of this build.
 func Features() []Feature {
-	return []Feature{FeatureOutageDrills, FeatureDrillReports, FeatureLearnedLatency, FeatureCloseConnections, FeatureRenewals, FeatureSubscriptions, FeatureDNSSEC}
+	return []Feature{
+		FeatureOutageDrills, FeatureDrillReports, FeatureLearnedLatency, FeatureCloseConnections, FeatureRenewals, FeatureSubscriptions, FeatureDNSSEC,
+		FeatureRetirement,
+	}
 }
 
 // Supports reports whether a node has a feature.

@@ -16,6 +16,7 @@ type library struct {
 // finding.
 func libraries() []library {
 	return []library{
+		{path: "go.etcd.io/bbolt", in: "internal/storage/store"},
 		{path: "github.com/mholt/acmez", in: "node/edge/certificates"},
 		{path: "github.com/go-jose/go-jose", in: "gateway/policy/jwt"},
 		{path: "github.com/miekg/dns", in: "internal/dnssec node/dns/dnssec internal/network/dnswire dnsserver internal/network/resolver cmd/meridian/demo internal/testing/dnstest node/dns/delegation e2e/bench"},

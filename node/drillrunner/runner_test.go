@@ -44,7 +44,7 @@ func newTestNode(t *testing.T, f *nodetest.Fixture) *testNode {
 			c := commands[0]
 			n.overrides = []intent.Held{{Value: intent.Value{
 				Key:  intent.Key{Object: c.Object, Property: c.Property, Layer: intent.Drill},
-				ID:   intent.ID{Time: f.Members.Tick(time.Now()), Node: intent.NodeID(f.Members.ID())},
+				ID:   intent.ID{Time: f.Overrides.Tick(time.Now()), Node: intent.NodeID(f.Members.ID())},
 				Text: c.Text, Clear: c.Reset, For: c.For, By: c.By, Reason: c.Reason, Detail: c.Detail,
 			}}}
 			p.Republish()

@@ -14,14 +14,14 @@ import (
 	"meridian/cluster/intent"
 	"meridian/internal/drill"
 	"meridian/node/current"
-	"meridian/node/delivery"
 	"meridian/node/members"
+	"meridian/node/replica"
 	"meridian/routing"
 )
 
 // termsOf returns the terms for a change whose caller does not wait for other nodes.
 func termsOf(by, why string) api.Terms {
-	return api.Terms{By: by, Reason: why, Wait: api.WaitNone, Timeout: delivery.NodeTimeout}
+	return api.Terms{By: by, Reason: why, Wait: api.WaitNone, Timeout: replica.NodeTimeout}
 }
 
 // StartDrill starts a drill.

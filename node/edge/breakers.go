@@ -13,7 +13,7 @@ import (
 	"meridian/gateway/backend"
 	"meridian/gateway/backend/breaker"
 	"meridian/node/members"
-	"meridian/node/replica"
+	"meridian/node/members/nodereport"
 )
 
 // breakerReportInterval is the minimum time between two reports caused by circuit
@@ -60,7 +60,7 @@ func (ed *Edge) Breakers(context.Context) (api.Breakers, error) {
 	}
 	now := time.Now()
 	reports := ed.opts.Registry.Reports()
-	reports[ed.opts.Transport.ID()] = members.Report{Report: replica.Report{Breakers: ed.BreakerRow(now)}, LastSeen: now}
+	reports[ed.opts.Transport.ID()] = members.Report{Report: nodereport.Report{Breakers: ed.BreakerRow(now)}, LastSeen: now}
 	var out api.Breakers
 	for _, r := range ed.opts.Registry.Registered() {
 		if !r.Has(intent.RoleGateway) || r.State == intent.Left {

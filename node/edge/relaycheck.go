@@ -9,9 +9,9 @@ import (
 	"meridian/admin/api"
 	"meridian/cluster/intent"
 	"meridian/node/current"
-	"meridian/node/delivery"
 	"meridian/node/members"
 	"meridian/node/overrides"
+	"meridian/node/replica"
 	"meridian/node/support/lifecycle"
 	"meridian/routing"
 )
@@ -51,7 +51,7 @@ func (c RelayCheck) Relayable(ctx context.Context, l *current.Live, off routing.
 // returns the errors seen until then, so there is one error per relay only if all of
 // them failed.
 func (c RelayCheck) dialRelays(ctx context.Context, relays []members.Registration) (errs []string) {
-	ctx, cancel := context.WithTimeout(ctx, delivery.NodeTimeout)
+	ctx, cancel := context.WithTimeout(ctx, replica.NodeTimeout)
 	defer cancel()
 	outcomes := make(chan error, len(relays))
 	for _, r := range relays {

@@ -9,7 +9,7 @@ import (
 
 	"meridian/gateway/backend/breaker"
 	"meridian/node/members"
-	"meridian/node/replica"
+	"meridian/node/members/nodereport"
 )
 
 // TestBreakerNews checks how a report is described, depending on its age and content.
@@ -28,7 +28,7 @@ func TestBreakerNews(t *testing.T) {
 		{"nothing", nil, 0, 0, "not reported"},
 		{"of another version", []byte{9}, 0, 0, "unknown format"},
 	} {
-		h := members.Report{Report: replica.Report{Breakers: tt.report}, LastSeen: now.Add(-tt.age)}
+		h := members.Report{Report: nodereport.Report{Breakers: tt.report}, LastSeen: now.Add(-tt.age)}
 		news, open := breakersIn(&h, now, true)
 		if news.Shown != tt.shown || len(open) != tt.shown || !strings.Contains(news.Problem, tt.problem) || (tt.problem == "") != (news.Problem == "") {
 			t.Errorf("%s: got %+v and %d, want %d shown, problem %q", tt.name, news, len(open), tt.shown, tt.problem)
@@ -46,13 +46,13 @@ func TestBreakerNews(t *testing.T) {
 // grow with the age of the report.
 func TestUnresponsiveAtOthers(t *testing.T) {
 	now := time.Unix(1_700_000_000, 0)
-	var r replica.Report
+	var r nodereport.Report
 	text := `{"silent":[{"backend":"B","sinceMs":60000,"lastMs":1000,"attempts":3,"why":"x"},{"backend":"past","sinceMs":-9,"lastMs":9000000000000000000},{"backend":"swapped","sinceMs":1,"lastMs":2}]}`
 	if err := json.Unmarshal([]byte(text), &r); err != nil {
 		t.Fatal(err)
 	}
 	for len(r.Unresponsive) < 5*maxUnresponsive {
-		r.Unresponsive = append(r.Unresponsive, replica.Unreachable{Backend: strings.Repeat("x", len(r.Unresponsive)), SinceMs: math.MaxInt64})
+		r.Unresponsive = append(r.Unresponsive, nodereport.Unreachable{Backend: strings.Repeat("x", len(r.Unresponsive)), SinceMs: math.MaxInt64})
 	}
 	h := members.Report{Report: r, LastSeen: now.Add(-3 * time.Second)}
 	got := UnresponsiveIn(&h, now)

@@ -8,7 +8,7 @@ import (
 
 	"meridian/cluster/intent"
 	"meridian/node/members"
-	"meridian/node/replica"
+	"meridian/node/members/nodereport"
 )
 
 const (
@@ -19,27 +19,27 @@ const (
 
 // OwnUnresponsive lists the backends that do not respond to this gateway, for the
 // node's report. The backends with the most failed attempts come first.
-func (ed *Edge) OwnUnresponsive(now time.Time) (out []replica.Unreachable) {
+func (ed *Edge) OwnUnresponsive(now time.Time) (out []nodereport.Unreachable) {
 	if ed.apis == nil {
 		return nil
 	}
 	for _, s := range ed.apis.Backends().Unresponsive(now) {
 		why := cmp.Or(s.Detail, s.Reason.String())
-		out = append(out, replica.Unreachable{
+		out = append(out, nodereport.Unreachable{
 			Backend: s.Backend, SinceMs: now.Sub(s.Since).Milliseconds(), LastMs: now.Sub(s.Last).Milliseconds(),
-			Attempts: s.Attempts, Why: replica.Cut(why, maxReason),
+			Attempts: s.Attempts, Why: nodereport.Cut(why, maxReason),
 		})
 	}
-	slices.SortStableFunc(out, func(a, b replica.Unreachable) int { return cmp.Compare(b.Attempts, a.Attempts) })
+	slices.SortStableFunc(out, func(a, b nodereport.Unreachable) int { return cmp.Compare(b.Attempts, a.Attempts) })
 	return out[:min(len(out), maxUnresponsive)]
 }
 
 // Unresponsive returns the unresponsive backends of every gateway that has reported
 // recently, by node name and then by lower-case backend name.
-func (ed *Edge) Unresponsive(now time.Time) map[string]map[string]replica.Unreachable {
+func (ed *Edge) Unresponsive(now time.Time) map[string]map[string]nodereport.Unreachable {
 	reports := ed.opts.Registry.Reports()
-	reports[ed.opts.Transport.ID()] = members.Report{Report: replica.Report{Unresponsive: ed.OwnUnresponsive(now)}, LastSeen: now}
-	out := map[string]map[string]replica.Unreachable{}
+	reports[ed.opts.Transport.ID()] = members.Report{Report: nodereport.Report{Unresponsive: ed.OwnUnresponsive(now)}, LastSeen: now}
+	out := map[string]map[string]nodereport.Unreachable{}
 	for _, r := range ed.opts.Registry.Registered() {
 		if h := reports[r.ID]; r.Has(intent.RoleGateway) && r.State != intent.Left && now.Sub(h.LastSeen) < members.ContactTime {
 			out[r.Name] = UnresponsiveIn(&h, now)
@@ -50,13 +50,13 @@ func (ed *Edge) Unresponsive(now time.Time) map[string]map[string]replica.Unreac
 
 // UnresponsiveIn lists the unresponsive backends in a report, with times
 // relative to now.
-func UnresponsiveIn(h *members.Report, now time.Time) map[string]replica.Unreachable {
-	out := map[string]replica.Unreachable{}
+func UnresponsiveIn(h *members.Report, now time.Time) map[string]nodereport.Unreachable {
+	out := map[string]nodereport.Unreachable{}
 	age := max(0, now.Sub(h.LastSeen)).Milliseconds()
 	for _, s := range h.Unresponsive[:min(len(h.Unresponsive), maxUnresponsive)] {
 		s.LastMs = clampMillis(clampMillis(s.LastMs) + age)
 		s.SinceMs = max(clampMillis(clampMillis(s.SinceMs)+age), s.LastMs)
-		s.Why = replica.Cut(s.Why, maxReason)
+		s.Why = nodereport.Cut(s.Why, maxReason)
 		out[strings.ToLower(s.Backend)] = s
 	}
 	return out

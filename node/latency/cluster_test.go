@@ -18,7 +18,7 @@ import (
 	"meridian/configs"
 	"meridian/internal/storage/store"
 	"meridian/internal/testing/clocktest"
-	"meridian/node/replica"
+	"meridian/node/members/nodereport"
 	"meridian/routing"
 	"meridian/routing/geo/rtt"
 )
@@ -75,7 +75,7 @@ type testNode struct {
 }
 
 type testReport struct {
-	replica.Latency
+	nodereport.Latency
 	at time.Time
 }
 
@@ -256,7 +256,7 @@ func (n *testNode) known() []*testNode {
 		case !other.Supported:
 			n.heard[other] = testReport{at: time.Now()}
 		case other.service != nil:
-			n.heard[other] = testReport{replica.Latency{Table: other.service.version(), Measuring: other.Measuring}, time.Now()}
+			n.heard[other] = testReport{nodereport.Latency{Table: other.service.version(), Measuring: other.Measuring}, time.Now()}
 		}
 	}
 	return nodes

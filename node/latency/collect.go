@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"meridian/cluster"
-	"meridian/node/replica"
+	"meridian/node/members/nodereport"
 	"meridian/routing/geo/rtt"
 )
 
@@ -24,8 +24,8 @@ const (
 
 // takeHeader is the header of a request for samples, and of the reply.
 type takeHeader struct {
-	Version replica.TableVersion `json:"version"` // of the sender's table
-	Clock   time.Time            `json:"clock,omitzero"`
+	Version nodereport.TableVersion `json:"version"` // of the sender's table
+	Clock   time.Time               `json:"clock,omitzero"`
 }
 
 // reply is the result of asking one node for its samples.
@@ -38,7 +38,7 @@ type reply struct {
 
 // take returns this node's version and, for a learner that has seen the same resets
 // as this node, its samples.
-func (s *Service) take(learner replica.TableVersion) (replica.TableVersion, *rtt.Batch) {
+func (s *Service) take(learner nodereport.TableVersion) (nodereport.TableVersion, *rtt.Batch) {
 	s.collecting.Lock()
 	defer s.collecting.Unlock()
 	own := s.version()

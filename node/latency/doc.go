@@ -21,7 +21,7 @@
 //
 // # The order of versions
 //
-// Versions are totally ordered (replica.TableVersion), and a node only ever moves
+// Versions are totally ordered (nodereport.TableVersion), and a node only ever moves
 // to a higher one, so all nodes converge. A later reset ranks first. Next comes the
 // number of versions published in contact with at least half of the nodes: a
 // small side of a partition, or a node that knows no other, cannot raise it, however

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"meridian/cluster"
-	"meridian/node/replica"
+	"meridian/node/members/nodereport"
 	"meridian/routing/geo/rtt"
 )
 
@@ -35,7 +35,7 @@ type learner struct {
 // model is an estimator and the version that it continues from.
 type model struct {
 	estimator Estimator
-	base      replica.TableVersion
+	base      nodereport.TableVersion
 	pacer     pacer
 	empty     bool // it has neither entries nor samples
 	sampled   bool // it has samples that are not in the published table
@@ -164,8 +164,8 @@ func (l *learner) step(c rtt.Conditions, current *rtt.Table) (next *rtt.Table, d
 	return next, m.posted || !next.SameRoutes(current) || changed && m.pacer.refreshDue(now)
 }
 
-func nextVersion(v replica.TableVersion, nodes nodeList, inContact int) replica.TableVersion {
-	next := replica.TableVersion{Reset: v.Reset, Confirmed: v.Confirmed, Number: nodes.nextNumber(v)}
+func nextVersion(v nodereport.TableVersion, nodes nodeList, inContact int) nodereport.TableVersion {
+	next := nodereport.TableVersion{Reset: v.Reset, Confirmed: v.Confirmed, Number: nodes.nextNumber(v)}
 	if nodes.confirms(inContact) {
 		next.Confirmed++
 	}

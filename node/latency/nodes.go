@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"meridian/cluster"
-	"meridian/node/replica"
+	"meridian/node/members/nodereport"
 	"meridian/routing"
 )
 
@@ -29,7 +29,7 @@ type Node struct {
 	Leaving    bool // it is shutting down
 	Reachable  bool // its last report is recent
 
-	replica.Latency // from its last report
+	nodereport.Latency // from its last report
 }
 
 type nodeList []Node
@@ -59,7 +59,7 @@ func (nodes nodeList) peers(self cluster.NodeID) nodeList {
 }
 
 // newest returns the highest version that a reachable node has.
-func (nodes nodeList) newest() (v replica.TableVersion) {
+func (nodes nodeList) newest() (v nodereport.TableVersion) {
 	for _, n := range nodes {
 		if n.Reachable && n.Table.After(v) {
 			v = n.Table
@@ -69,7 +69,7 @@ func (nodes nodeList) newest() (v replica.TableVersion) {
 }
 
 // nextNumber returns a version number that no known node uses.
-func (nodes nodeList) nextNumber(previous replica.TableVersion) uint64 {
+func (nodes nodeList) nextNumber(previous nodereport.TableVersion) uint64 {
 	highest := previous.Number
 	for _, n := range nodes {
 		highest = max(highest, n.Table.Number)

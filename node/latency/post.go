@@ -8,7 +8,7 @@ import (
 	"meridian/admin/api"
 	"meridian/cluster"
 	"meridian/configs"
-	"meridian/node/replica"
+	"meridian/node/members/nodereport"
 	"meridian/routing/geo/rtt"
 )
 
@@ -33,8 +33,8 @@ type post struct {
 
 // postHeader is the header of a posted batch, and of the reply.
 type postHeader struct {
-	Version  replica.TableVersion `json:"version"` // of the sender's table
-	Accepted bool                 `json:"accepted,omitempty"`
+	Version  nodereport.TableVersion `json:"version"` // of the sender's table
+	Accepted bool                    `json:"accepted,omitempty"`
 }
 
 // Post delivers samples to the learner. The batch must not be changed afterwards. The

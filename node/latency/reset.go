@@ -5,7 +5,7 @@ import (
 
 	"meridian/admin/api"
 	"meridian/cluster/intent"
-	"meridian/node/replica"
+	"meridian/node/members/nodereport"
 )
 
 // Reset empties the table on all nodes. When it returns, the reachable nodes have the
@@ -17,7 +17,7 @@ func (s *Service) Reset(ctx context.Context) error {
 	for _, n := range nodes {
 		clock.Had(n.Table.Reset)
 	}
-	version := replica.TableVersion{Reset: clock.Next(now), Number: nodes.nextNumber(own)}
+	version := nodereport.TableVersion{Reset: clock.Next(now), Number: nodes.nextNumber(own)}
 	empty, err := newSnapshot(snapshotHeader{Version: version, Published: now.UTC()}, nil)
 	if err != nil {
 		return err

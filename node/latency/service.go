@@ -13,7 +13,7 @@ import (
 	"meridian/cluster"
 	"meridian/configs"
 	"meridian/internal/storage/store"
-	"meridian/node/replica"
+	"meridian/node/members/nodereport"
 	"meridian/routing/geo/rtt"
 )
 
@@ -137,11 +137,11 @@ func (s *Service) Run(ctx context.Context) {
 // Table returns the learned table that this node has. It is nil if that is empty.
 func (s *Service) Table() *rtt.Table { return s.current.Load().table }
 
-func (s *Service) version() replica.TableVersion { return s.current.Load().Version }
+func (s *Service) version() nodereport.TableVersion { return s.current.Load().Version }
 
 // Report returns what this node tells the others in its report.
-func (s *Service) Report() replica.Latency {
-	return replica.Latency{Table: s.version(), Measuring: s.o.Samples.Measuring()}
+func (s *Service) Report() nodereport.Latency {
+	return nodereport.Latency{Table: s.version(), Measuring: s.o.Samples.Measuring()}
 }
 
 // Conditions returns the present conditions of the service, or false if no plan is

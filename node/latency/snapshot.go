@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"meridian/cluster"
-	"meridian/node/replica"
+	"meridian/node/members/nodereport"
 	"meridian/routing/geo/rtt"
 )
 
@@ -26,8 +26,8 @@ type snapshot struct {
 }
 
 type snapshotHeader struct {
-	Version   replica.TableVersion `json:"version"`
-	Published time.Time            `json:"published"`
+	Version   nodereport.TableVersion `json:"version"`
+	Published time.Time               `json:"published"`
 }
 
 // newSnapshot encodes a table, and fills in the hash and size of its version.

@@ -3,14 +3,14 @@ package latency
 import (
 	"testing"
 
-	"meridian/node/replica"
+	"meridian/node/members/nodereport"
 	"meridian/routing/geo/rtt"
 )
 
 // Whatever a file or another node holds, it is either refused or matches its version.
 func FuzzParseSnapshot(f *testing.F) {
 	for _, table := range []*rtt.Table{nil, rtt.NewTable([]rtt.Entry{{Scope: rtt.Scope{Network: testNetwork(1)}}})} {
-		s, err := newSnapshot(snapshotHeader{Version: replica.TableVersion{Number: 1}}, table)
+		s, err := newSnapshot(snapshotHeader{Version: nodereport.TableVersion{Number: 1}}, table)
 		if err != nil {
 			f.Fatal(err)
 		}

@@ -9,7 +9,7 @@ import (
 	"meridian/admin/api"
 	"meridian/cluster"
 	"meridian/configs"
-	"meridian/node/replica"
+	"meridian/node/members/nodereport"
 	"meridian/routing"
 )
 
@@ -57,7 +57,7 @@ func (s *Service) State() State {
 
 // lag records since when a node has kept a version although there is a newer one.
 type lag struct {
-	version replica.TableVersion
+	version nodereport.TableVersion
 	since   time.Time
 }
 

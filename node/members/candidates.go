@@ -7,7 +7,7 @@ import (
 
 	"meridian/cluster"
 	"meridian/cluster/intent"
-	"meridian/node/replica"
+	"meridian/node/members/nodereport"
 )
 
 const (
@@ -21,7 +21,7 @@ const (
 // Candidates lists the nodes that are still reporting and whose report satisfies can,
 // longest-running first. The first one performs the task for the whole cluster. The list
 // is empty while a starting node is still waiting for reports.
-func (m *Members) Candidates(now time.Time, can func(*replica.Report) bool) []cluster.NodeID {
+func (m *Members) Candidates(now time.Time, can func(*nodereport.Report) bool) []cluster.NodeID {
 	type candidate struct {
 		id      cluster.NodeID
 		started time.Time

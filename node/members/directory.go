@@ -38,7 +38,7 @@ func (m *Members) Voters() map[cluster.NodeID]routing.LocationName {
 func (m *Members) peers() []cluster.Peer { return m.currentDirectory().peers }
 
 func (m *Members) currentDirectory() *directory {
-	now := revision{registrations: m.tables.Registry.Revision(), overrides: m.tables.Overrides.Revision()}
+	now := revision{registrations: m.o.Registrations.Revision(), overrides: m.o.Overrides.Revision()}
 	if c := m.transport.Load(); c != nil {
 		now.membership = c.Revision()
 	}
@@ -64,13 +64,13 @@ func (m *Members) buildRegistry() intent.Registry {
 	var nodes []intent.Node
 	var unreachable, forgotten []intent.NodeID
 	c := m.transport.Load()
-	for _, e := range m.tables.Registry.Entries() {
+	for _, e := range m.o.Registrations.Entries() {
 		nodes = append(nodes, e.Value.Node)
 		if id := cluster.NodeID(e.Value.ID); id != m.ID() && (c == nil || !c.Reaches(id)) {
 			unreachable = append(unreachable, e.Value.ID)
 		}
 	}
-	for _, h := range m.tables.Held() {
+	for _, h := range m.o.Overrides.Held() {
 		if h.Property == intent.Forgotten && !h.Clear && h.Text == current.True {
 			forgotten = append(forgotten, intent.NodeID(h.Object.Name()))
 		}

@@ -8,7 +8,6 @@ import (
 	"meridian/cluster"
 	"meridian/cluster/intent"
 	"meridian/configs"
-	"meridian/node/replica"
 )
 
 // Join registers this node. describe is called for this and every later registration, to
@@ -34,7 +33,6 @@ func (m *Members) Register() {
 	if err := m.writeRegistration(*describe); err != nil {
 		m.o.Logger.Error("node not registered", "error", err)
 	}
-	_ = m.Store(replica.KindRegistry)
 }
 
 // Renew registers this node again if its registration is about to expire, or if its
@@ -48,10 +46,10 @@ func (m *Members) Renew() (renewed bool) {
 	now := m.o.Self
 	(*describe)(&now)
 	after := now.ForgetAfter
-	for _, e := range m.tables.Registry.Of(string(m.ID())) {
+	for _, e := range m.o.Registrations.Of(string(m.ID())) {
 		moved := now.GatewayPort != 0 && (e.Value.GatewayPort != now.GatewayPort || e.Value.GatewayTLS != now.GatewayTLS ||
 			e.Value.GatewayHost != now.GatewayHost || !slices.Equal(e.Value.Gateways, now.Gateways))
-		if moved || e.Value.ForgetAfter != after || after > 0 && e.Record.Age >= e.Value.Renewal() {
+		if moved || m.o.Registrations.Outdated(e.Record.Key) || e.Value.ForgetAfter != after || after > 0 && e.Record.Age >= e.Value.Renewal() {
 			m.Register()
 			renewed = true
 		}
@@ -63,7 +61,7 @@ func (m *Members) writeRegistration(describe func(*intent.Node)) error {
 	m.registerMu.Lock() // so that a later version never has older content
 	defer m.registerMu.Unlock()
 	id, me := m.ID(), m.o.Self
-	me.ID, me.Key, me.State = intent.NodeID(id), m.tables.Self.Public(), intent.Active
+	me.ID, me.Key, me.State = intent.NodeID(id), m.o.Records.PublicKey(), intent.Active
 	if m.Leaving() {
 		me.State = intent.Leaving
 	}
@@ -78,18 +76,18 @@ func (m *Members) writeRegistration(describe func(*intent.Node)) error {
 	if err != nil {
 		return err
 	}
-	return m.Write(replica.KindRegistry, string(id), body)
+	return m.o.Registrations.CommitOwn(string(id), body)
 }
 
 // firstRegistered returns the time of this node's first registration. It returns the
 // current time if the node has never registered or its registration has expired.
 func (m *Members) firstRegistered(id cluster.NodeID) intent.Time {
-	for _, e := range m.tables.Registry.Of(string(id)) {
+	for _, e := range m.o.Registrations.Of(string(id)) {
 		if lifetime := e.Value.Lifetime(); lifetime == 0 || e.Record.Age < lifetime {
 			return e.Value.Registered
 		}
 	}
-	return m.Tick(time.Now())
+	return m.o.Overrides.Tick(time.Now())
 }
 
 // advertised returns the address at which other nodes reach a bound listener.

@@ -92,7 +92,7 @@ func ReachableOf(others []Registration, members map[cluster.NodeID]cluster.Membe
 // to this one. The node must be registered, which requires the gossip key. If trust is
 // pinned, the plan must also list it.
 func (m *Members) authorizeStream(key ed25519.PublicKey) error {
-	if err := m.tables.Trusted(key); err != nil {
+	if err := m.o.Records.Trusted(key); err != nil {
 		return err
 	}
 	if _, known := m.Directory().Node(intent.NodeID(cluster.IDOf(key))); !known {

@@ -6,6 +6,7 @@ import (
 
 	"meridian/cluster"
 	"meridian/cluster/intent"
+	"meridian/node/members/nodereport"
 	"meridian/node/replica"
 )
 
@@ -16,7 +17,7 @@ const ContactTime = 5 * time.Second
 // Report is a node's report together with the time it was last renewed or written, on
 // this node's clock.
 type Report struct {
-	replica.Report
+	nodereport.Report
 	LastSeen time.Time
 	Version  cluster.Version
 	Renewed  time.Duration // see cluster.Record
@@ -26,7 +27,7 @@ type Report struct {
 func (m *Members) Reports() map[cluster.NodeID]Report {
 	now := time.Now()
 	out := make(map[cluster.NodeID]Report, len(m.currentDirectory().registered))
-	for e := range m.tables.Reports.All() {
+	for e := range m.o.Reports.All() {
 		out[cluster.NodeID(e.Record.Key)] = Report{e.Value, now.Add(-e.Record.SinceRenewal()), e.Record.Version, e.Record.Renewed}
 	}
 	return out
@@ -36,4 +37,31 @@ func (m *Members) Reports() map[cluster.NodeID]Report {
 // has to write its probe results and its report every second.
 func (m *Members) CanRenew() bool {
 	return !slices.ContainsFunc(m.currentDirectory().registered, func(r Registration) bool { return !r.Supports(intent.FeatureRenewals) })
+}
+
+// DeclareReports declares the table with the last report of each node.
+func DeclareReports(s *replica.Set) *replica.Table[nodereport.Report] {
+	return replica.Declare(s, replica.Spec[nodereport.Report]{
+		Records: cluster.RecordType[nodereport.Report]{
+			Kind: "report", Parse: parseReport, ByVersion: true, Displaces: nodereport.Report.Displaces,
+			Lifetime: reportLifetime, MaxKeys: replica.MaxNodes, MaxPerKey: 1,
+		},
+		Policy: replica.Policy{Renewable: true, DropWithAuthor: true},
+	})
+}
+
+func parseReport(r cluster.Record) (nodereport.Report, error) {
+	if err := replica.CheckOwner(r); err != nil {
+		return nodereport.Report{}, err
+	}
+	return nodereport.Parse(r)
+}
+
+// reportLifetime returns how long a report is retained if it is not renewed. Reports of
+// disposable nodes expire sooner, so that rolling updates do not fill the table.
+func reportLifetime(r nodereport.Report) time.Duration {
+	if r.Disposable {
+		return 15 * time.Minute
+	}
+	return replica.StaleLifetime
 }

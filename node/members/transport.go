@@ -8,31 +8,26 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"meridian/cluster"
+	"meridian/cluster/intent"
 	"meridian/configs"
-	"meridian/node/replica"
 )
 
-// Bind creates the gossip and stream transport on network, but does not start it. changed
-// is called whenever the transport has merged records from another node. Bind must not
+// Bind creates the gossip and stream transport on network, but does not start it. It must not
 // be called on a standalone node, or again after it has succeeded.
-func (m *Members) Bind(network cluster.Network, changed func(cluster.Kind), r prometheus.Registerer) error {
+func (m *Members) Bind(network cluster.Network, r prometheus.Registerer) error {
 	c := m.o.Cluster
 	keys, err := configs.ReadGossipKeys(c.KeyFile)
 	if err != nil {
 		return err
 	}
-	var proved []cluster.Kind
-	if c.Pinned { // the ages of these records decide when leases, votes and TXT records expire
-		proved = []cluster.Kind{replica.KindIntent, replica.KindRow, replica.KindReport, replica.KindChallenge}
-	}
-	bound, err := cluster.New(cluster.Options{
-		Label: c.Label, Identity: m.tables.Self, Name: m.o.Self.Name,
+	bound, err := m.o.Records.Bind(cluster.Options{
+		Name: m.o.Self.Name,
 		Bind: c.Bind, Advertise: c.Advertise, LoadBalancer: c.LoadBalancer, Join: c.Join, Keys: keys, Streams: c.Streams,
 		Network: m.o.Startup.Network(network),
-		States:  m.tables.States(), Proved: proved, Renewable: []cluster.Kind{replica.KindRow, replica.KindReport}, Changed: changed, Trusted: m.authorizeStream, Roster: m.peers,
+		Trusted: m.authorizeStream, Roster: m.peers,
 		Handlers: m.handlers,
 		Logger:   m.o.Logger.With("component", "cluster"), Registerer: r,
-	})
+	}, m.otherNodes)
 	if err != nil {
 		return fmt.Errorf("binding the cluster: %w", err)
 	}
@@ -40,9 +35,12 @@ func (m *Members) Bind(network cluster.Network, changed func(cluster.Kind), r pr
 	return nil
 }
 
-// Standalone reports whether this node runs alone, either because no cluster is
-// configured or because the node has lost its identity.
-func (m *Members) Standalone() bool { return m.o.Cluster == nil || m.identityLost }
+func (m *Members) otherNodes() (out []intent.Node) {
+	for _, r := range m.Others() {
+		out = append(out, r.Node)
+	}
+	return out
+}
 
 // Transport returns the gossip and stream transport, or nil until Bind has succeeded.
 func (m *Members) Transport() *cluster.Cluster { return m.transport.Load() }

@@ -9,7 +9,7 @@ import (
 	"meridian/admin/api"
 	"meridian/configs"
 	"meridian/internal/network/outgoing"
-	"meridian/node/replica"
+	"meridian/node/members/nodereport"
 )
 
 // Notice is one item of a notification. Webhook receivers get it unchanged as JSON.
@@ -121,7 +121,7 @@ func (m *record) newProblems(s *snapshot, incident string) (out []Notice) {
 		}
 		n := Notice{
 			Event: categoryOf(p.Code), Kind: p.Code, State: begun, Severity: p.Severity, Subject: p.Subject, Location: p.location,
-			Text: replica.Cut(p.Text, maxText), Next: suggestedCommand(&p.Problem), Incident: incident,
+			Text: nodereport.Cut(p.Text, maxText), Next: suggestedCommand(&p.Problem), Incident: incident,
 		}
 		m.Open[keyOf(&p.Problem)] = n
 		out = append(out, n)

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"meridian/admin/api"
-	"meridian/node/replica"
+	"meridian/node/members/nodereport"
 )
 
 // drops summarizes the messages that a receiver will never get. Unlike a failure, it is
@@ -30,10 +30,10 @@ func (n *Notifier) drop(r *record, receiver, id, text, reason string) {
 	if r.Dropped == nil {
 		r.Dropped = map[string]drops{}
 	}
-	r.Dropped[receiver] = drops{r.Dropped[receiver].Count + 1, now, replica.Cut(text, maxDropText), replica.Cut(reason, maxDropText)}
+	r.Dropped[receiver] = drops{r.Dropped[receiver].Count + 1, now, nodereport.Cut(text, maxDropText), nodereport.Cut(reason, maxDropText)}
 	r.done(receiver, id)
 
-	text = replica.Cut(text, maxText)
+	text = nodereport.Cut(text, maxText)
 	n.dropped.Inc()
 	n.log.Warn("notification dropped", "notification", id, "receiver", receiver, "text", text, "reason", reason)
 	n.event("notification_failed", subjectOf(receiver), "a message for %s was dropped (%s): %s", receiver, reason, text)

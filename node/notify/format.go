@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"meridian/configs"
-	"meridian/node/replica"
+	"meridian/node/members/nodereport"
 )
 
 // requestBodies returns the request bodies that deliver a receiver's part of a message.
@@ -139,7 +139,7 @@ func alertsOf(service string, to *configs.Notification, m *Message, part []Notic
 	if len(fresh) > 0 {
 		lines := linesOf(fresh, m.More)
 		out = append(out, alert{to.Key, "trigger", dedup(fresh[0].Incident), &alertPayload{
-			Summary: replica.Cut(service+": "+strings.Join(lines, "; "), maxSummary), Source: service, Severity: worst(fresh), Time: m.At.UTC(),
+			Summary: nodereport.Cut(service+": "+strings.Join(lines, "; "), maxSummary), Source: service, Severity: worst(fresh), Time: m.At.UTC(),
 			Class: fresh[0].Kind, Part: fresh[0].Subject, Details: details{lines},
 		}})
 	}

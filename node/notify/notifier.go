@@ -18,6 +18,8 @@ import (
 	"meridian/configs"
 	"meridian/node/current"
 	"meridian/node/members"
+	"meridian/node/members/nodereport"
+	"meridian/node/plans/planhead"
 	"meridian/node/replica"
 	"meridian/node/support/lifecycle"
 	"meridian/node/support/problems"
@@ -53,7 +55,8 @@ const (
 type Options struct {
 	Node       string // name of this node
 	Timing     Timing
-	Tables     *replica.Set
+	Records    *replica.Set
+	Heads      *planhead.Table
 	Members    Members
 	Group      *lifecycle.Group
 	Logger     *slog.Logger
@@ -68,20 +71,18 @@ type Options struct {
 	Drills   func(ctx context.Context, limit int) (api.Drills, error)
 }
 
-// Members lists the nodes and their reports, and shares the record with them.
+// Members lists the nodes and their reports.
 type Members interface {
-	Candidates(now time.Time, can func(*replica.Report) bool) []cluster.NodeID
+	Candidates(now time.Time, can func(*nodereport.Report) bool) []cluster.NodeID
 	Registered() []members.Registration
 	Reports() map[cluster.NodeID]members.Report
-	StoreLater(kind cluster.Kind)
-	Broadcast(kind cluster.Kind, messages ...[]byte)
 }
 
 // Notifier sends notifications while this node is the sender. It implements
 // admin.NotificationSource.
 type Notifier struct {
 	opts      Options
-	tables    *replica.Set
+	table     *replica.Table[Notices]
 	members   Members
 	group     *lifecycle.Group
 	log       *slog.Logger
@@ -110,7 +111,7 @@ const resultDone, resultFailed = "done", "failed"
 // New returns a Notifier.
 func New(o Options) (*Notifier, error) {
 	n := &Notifier{
-		opts: o, tables: o.Tables, members: o.Members, group: o.Group, log: o.Logger, event: o.Event,
+		opts: o, table: declare(o.Records), members: o.Members, group: o.Group, log: o.Logger, event: o.Event,
 		transport: o.Transport, busy: map[string]*job{},
 		sent: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "meridian_notifications_total", Help: "Number of attempts by this node to notify a receiver, by result.",
@@ -138,8 +139,8 @@ func (n *Notifier) isSender(now time.Time) bool {
 	if now.Sub(n.group.RunningSince(now)) < n.opts.Timing.Startup {
 		return false
 	}
-	able := n.members.Candidates(now, func(r *replica.Report) bool { return r.Notifies })
-	return len(able) > 0 && able[0] == n.tables.ID()
+	able := n.members.Candidates(now, func(r *nodereport.Report) bool { return r.Notifies })
+	return len(able) > 0 && able[0] == n.table.ID()
 }
 
 // step polls for changes and delivers the queued messages, if this node is the sender.
@@ -198,7 +199,7 @@ func (n *Notifier) poll(l *current.Live, m *record, now time.Time) error {
 // record returns a copy of the replicated record, or an empty record if there is none.
 func (n *Notifier) record() *record {
 	out := &record{}
-	for _, e := range n.tables.Notices.Of(replica.NoticeKey) {
+	for _, e := range n.table.Of(NoticeKey) {
 		if err := json.Unmarshal(e.Value.Data, out); err != nil {
 			n.log.Warn("notification state damaged, starting empty", "error", err)
 			return &record{}
@@ -211,21 +212,18 @@ func (n *Notifier) record() *record {
 func (n *Notifier) update(edit func(*record)) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	m, r := n.record(), n.tables
+	m := n.record()
 	edit(m)
 	version := uint64(1)
-	for _, e := range r.Notices.Of(replica.NoticeKey) {
+	for _, e := range n.table.Of(NoticeKey) {
 		version = e.Value.Version.Major + 1
 	}
 	body, err := json.Marshal(m)
-	var message []byte
 	if err == nil {
-		message, _, err = r.Notices.Write(r.Self, replica.NoticeKey, cluster.Version{Major: version}, body)
+		draft := cluster.Draft{Key: NoticeKey, Version: cluster.Version{Major: version}, Body: body}
+		_, err = n.table.Commit(n.group.Context(), replica.Batch{Drafts: []cluster.Draft{draft}, Bypass: []string{replica.RuleStored}})
 	}
 	if err != nil {
 		n.log.Error("notification state not written", "error", err)
-		return
 	}
-	n.members.Broadcast(replica.KindNotice, message)
-	n.members.StoreLater(replica.KindNotice)
 }

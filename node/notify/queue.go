@@ -11,7 +11,7 @@ import (
 
 	"meridian/configs"
 	"meridian/internal/network/outgoing"
-	"meridian/node/replica"
+	"meridian/node/members/nodereport"
 	"meridian/routing"
 )
 
@@ -190,7 +190,7 @@ func (m *record) fail(name string, err error) (first bool) {
 	if !known {
 		f.Since = now
 	}
-	f.Last, f.Error, f.RetryAt = now, replica.Cut(err.Error(), maxText), time.Time{}
+	f.Last, f.Error, f.RetryAt = now, nodereport.Cut(err.Error(), maxText), time.Time{}
 	if busy, ok := errors.AsType[*outgoing.Busy](err); ok {
 		f.RetryAt = now.Add(busy.After)
 	}

@@ -14,7 +14,7 @@ import (
 	"meridian/cluster"
 	"meridian/internal/testing/clocktest"
 	"meridian/node/current"
-	"meridian/node/replica"
+	"meridian/node/members/nodereport"
 	"meridian/node/support/nodetest"
 	"meridian/node/support/problems"
 )
@@ -38,7 +38,7 @@ type electing struct {
 	n *testNotifier
 }
 
-func (e electing) Candidates(time.Time, func(*replica.Report) bool) []cluster.NodeID {
+func (e electing) Candidates(time.Time, func(*nodereport.Report) bool) []cluster.NodeID {
 	e.n.mu.Lock()
 	defer e.n.mu.Unlock()
 	return []cluster.NodeID{e.n.sender}
@@ -51,7 +51,7 @@ func startNotifier(t *testing.T) *testNotifier {
 	n := &testNotifier{sender: f.Members.ID()}
 	var err error
 	n.Notifier, err = New(Options{
-		Node: nodetest.Name, Timing: DefaultTiming(), Tables: f.Members.Tables(), Members: electing{f.Members, n},
+		Node: nodetest.Name, Timing: DefaultTiming(), Records: f.Records, Heads: f.Heads, Members: electing{f.Members, n},
 		Group: f.Group, Logger: f.Logger, Registerer: f.Registry, Event: f.Event,
 		Serving: func() (*current.Live, error) { return l, nil },
 		Drills:  func(context.Context, int) (api.Drills, error) { return api.Drills{}, nil },
@@ -111,7 +111,7 @@ func TestOnlyTheSenderNotifies(t *testing.T) {
 		n.run(t, n.breakCluster, 2*time.Second)
 		n.run(t, func() { n.problems = nil }, time.Minute) // resolved within one batch
 		n.run(t, func() { n.sender = "another"; n.breakCluster() }, time.Minute)
-		n.run(t, func() { n.sender = n.tables.ID() }, time.Minute, "two primaries → meridian status")
+		n.run(t, func() { n.sender = n.table.ID() }, time.Minute, "two primaries → meridian status")
 		n.run(t, func() { n.problems = nil }, time.Minute, "resolved: two primaries")
 	})
 }

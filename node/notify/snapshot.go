@@ -14,7 +14,7 @@ import (
 	"meridian/healthprobe"
 	"meridian/internal/text/duration"
 	"meridian/node/current"
-	"meridian/node/replica"
+	"meridian/node/members/nodereport"
 )
 
 const (
@@ -63,10 +63,10 @@ func (n *Notifier) snapshot(ctx context.Context, l *current.Live, now time.Time)
 	for _, r := range n.members.Registered() {
 		places["node/"+r.Name] = string(r.Place)
 		own := reports[r.ID].Own
-		if r.ID == n.tables.ID() {
+		if r.ID == n.table.ID() {
 			own = found.Own
 		}
-		for _, p := range own[:min(len(own), replica.MaxOwn)] {
+		for _, p := range own[:min(len(own), nodereport.MaxOwn)] {
 			out.problems = append(out.problems, problem{Problem: api.Problem{
 				Severity: p.Severity, Code: p.Code, Subject: "node/" + r.Name + "/" + p.Subject, Text: r.Name + ": " + p.Text,
 			}, location: string(r.Place)})
@@ -114,7 +114,7 @@ func (n *Notifier) markTransient(s *snapshot) {
 // plan describes the active plan.
 func (n *Notifier) plan(l *current.Live) plan {
 	out := plan{l.Serial, fmt.Sprintf("plan %d was applied", l.Serial)}
-	if head, known := n.tables.Newest(); known && head.Hash == l.Service.Hash {
+	if head, known := n.opts.Heads.Newest(); known && head.Hash == l.Service.Hash {
 		out.text += " by " + head.By + because(head.Reason)
 	}
 	return out

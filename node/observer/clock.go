@@ -2,8 +2,6 @@ package observer
 
 import (
 	"time"
-
-	"meridian/node/replica"
 )
 
 // clockWatch detects steps of the system clock by comparing it with the monotonic
@@ -28,13 +26,10 @@ func (w *clockWatch) step(now time.Time) time.Duration {
 	return by
 }
 
-// followClock saves the overrides again after a step of the system clock. When a node
-// restarts, it computes the age of each override from the time of the last save, and
-// sends that age to other nodes. A save time from before the step could make overrides
-// expire on all nodes.
+// followClock reports a step of the system clock, on which the stored ages of records depend.
 func (ob *Observer) followClock(now time.Time) {
 	if by := ob.clock.step(now); by != 0 {
 		ob.opts.Logger.Warn("system clock changed", "forward", by)
-		_ = ob.opts.Records.Store(replica.KindIntent)
+		ob.opts.Records.ClockStepped(by)
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"meridian/internal/storage/store"
 	"meridian/node/current"
 	"meridian/node/members"
+	"meridian/node/members/nodereport"
 	"meridian/node/replica"
 	"meridian/node/support/lifecycle"
 	"meridian/node/support/statefile"
@@ -25,6 +26,7 @@ type Registry interface {
 	Registered() []members.Registration
 	Voters() map[cluster.NodeID]routing.LocationName
 	NameOf(cluster.NodeID) string
+	CanRenew() bool
 }
 
 // Gossip is the state of the membership protocol.
@@ -33,13 +35,6 @@ type Gossip interface {
 	Gossip() map[cluster.NodeID]cluster.Member
 	Awareness() int
 	AnyUnreachable() bool
-}
-
-// Records writes replicated records and saves them to disk.
-type Records interface {
-	Write(kind cluster.Kind, key string, body []byte) error
-	CanRenew() bool
-	Store(cluster.Kind) error
 }
 
 // Publisher receives the observations, and decides the health status from them.
@@ -63,8 +58,10 @@ type Options struct {
 	Publisher Publisher
 	Registry  Registry
 	Gossip    Gossip
-	Records   Records
-	Tables    *replica.Set // the probe results and reports of all nodes
+	Records   *replica.Set
+	Reports   *replica.Table[nodereport.Report]
+
+	AllowForgetting func(until time.Time) // see members.Registrations
 
 	Changed    func(healthprobe.Transition) // called when this node's result for a target changes; may be nil
 	Event      func(kind, subject, format string, args ...any)
@@ -77,6 +74,7 @@ type Options struct {
 // Observer probes targets and passes the results of all nodes to the publisher.
 type Observer struct {
 	opts        Options
+	rows        *replica.Table[cluster.Version]
 	prober      *healthprobe.Monitor // nil unless OpenProber was called
 	frozenSaver store.Saver
 	healthSaver store.Saver
@@ -106,6 +104,8 @@ func New(o Options) *Observer {
 	ob.healthSaver.Save, ob.unsaved = ob.saveHealth, make(chan struct{}, 1)
 	ob.lastContact.Store(new(o.Group.Started()))
 	ob.clock.epoch = o.Group.Started()
+	ob.rows = declareRows(o.Records)
+	ob.rows.Watch(replica.Watcher{Changed: ob.RowsChanged})
 	return ob
 }
 

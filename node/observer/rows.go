@@ -12,17 +12,34 @@ import (
 	"meridian/routing"
 )
 
+// declareRows declares the table with the probe results of all nodes. Rows can be decoded
+// only with a plan, so the value of a record is just its version.
+func declareRows(s *replica.Set) *replica.Table[cluster.Version] {
+	return replica.Declare(s, replica.Spec[cluster.Version]{
+		Records: cluster.RecordType[cluster.Version]{
+			Kind: "row", ByVersion: true, MaxKeys: 8 * replica.MaxNodes, MaxPerKey: 1,
+			Parse:     func(r cluster.Record) (cluster.Version, error) { return r.Version, replica.CheckOwner(r) },
+			Displaces: func(a, b cluster.Version) bool { return b.Less(a) },
+			Lifetime:  func(cluster.Version) time.Duration { return replica.StaleLifetime },
+		},
+		Policy: replica.Policy{Renewable: true, DropWithAuthor: true},
+	})
+}
+
+// Rows returns the table with the encoded probe results of all nodes.
+func (ob *Observer) Rows() *replica.Table[cluster.Version] { return ob.rows }
+
 // SendRow sends this node's probe results to the other nodes, or renews the last ones if
 // nothing has changed. The publisher has added this node's current health statuses to the
 // row.
 func (ob *Observer) SendRow(row healthprobe.Row) {
-	if !ob.opts.Gossip.Connected() || ob.canWait(row) && ob.opts.Records.CanRenew() && ob.renewRow() {
+	if !ob.opts.Gossip.Connected() || ob.canWait(row) && ob.opts.Registry.CanRenew() && ob.renewRow() {
 		return
 	}
 	ob.sent, ob.sentKeys = row, nil
 	for i, part := range row.Encode(rowLimit) {
-		key := healthprobe.PartOf(string(ob.opts.Tables.ID()), i)
-		if err := ob.opts.Records.Write(replica.KindRow, key, part); err != nil {
+		key := healthprobe.PartOf(string(ob.rows.ID()), i)
+		if err := ob.rows.CommitOwn(key, part); err != nil {
 			ob.opts.Logger.Error("probe results not sent", "error", err)
 			ob.sentKeys = nil
 			return
@@ -42,7 +59,7 @@ func (ob *Observer) canWait(row healthprobe.Row) bool {
 // written again.
 func (ob *Observer) renewRow() bool {
 	for _, key := range ob.sentKeys {
-		if !ob.opts.Tables.Rows.Renew(key) {
+		if !ob.rows.Renew(key) {
 			return false
 		}
 	}
@@ -65,10 +82,10 @@ func (ob *Observer) RowsChanged() {
 	if l == nil {
 		return
 	}
-	voters, self := ob.opts.Registry.Voters(), string(ob.opts.Tables.ID())
+	voters, self := ob.opts.Registry.Voters(), string(ob.rows.ID())
 	now := time.Now()
 	var rows []current.ObserverRow
-	for _, e := range ob.opts.Tables.Rows.Entries() {
+	for _, e := range ob.rows.Entries() {
 		id, _, _ := replica.CutPart(e.Record.Key)
 		location, votes := voters[cluster.NodeID(id)]
 		last := ob.newest[e.Record.Key]

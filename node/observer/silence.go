@@ -74,7 +74,7 @@ func eachTarget(l *current.Live, locations map[routing.LocationName]bool, f func
 // reportAges returns the time since each node last renewed its report.
 func (ob *Observer) reportAges() map[cluster.NodeID]time.Duration {
 	ages := map[cluster.NodeID]time.Duration{}
-	for e := range ob.opts.Tables.Reports.All() {
+	for e := range ob.opts.Reports.All() {
 		ages[cluster.NodeID(e.Record.Key)] = e.Record.SinceRenewal()
 	}
 	return ages

@@ -48,7 +48,7 @@ func (c *silentCluster) Gossip() map[cluster.NodeID]cluster.Member {
 func options(f *nodetest.Fixture, p Publisher, l *current.Live) Options {
 	return Options{
 		Node: nodetest.Name, Location: nodetest.Location, Live: func() *current.Live { return l }, Publisher: p,
-		Registry: f.Members, Gossip: f.Members, Records: f.Members, Tables: f.Members.Tables(),
+		Registry: f.Members, Gossip: f.Members, Records: f.Records, Reports: f.Reports, AllowForgetting: f.Registrations.AllowForgetting,
 		Event: f.Event, Group: f.Group, State: f.State, Logger: f.Logger, Registerer: f.Registry,
 	}
 }
@@ -76,6 +76,7 @@ func TestIsolation(t *testing.T) {
 		c := &silentCluster{Members: f.Members, state: cluster.Alive}
 		o := options(f, p, nil)
 		o.Registry, o.Gossip = c, c
+		o.AllowForgetting = func(until time.Time) { t.Errorf("nodes may be forgotten until %v, want never", until) }
 		ob := New(o)
 		for elapsed := time.Duration(0); elapsed < 2*AloneAfter; elapsed += Interval {
 			ob.Tick(time.Now())
@@ -83,9 +84,6 @@ func TestIsolation(t *testing.T) {
 				t.Fatalf("after %v: got isolated %t, want %t", elapsed, p.isolated, want)
 			}
 			time.Sleep(Interval)
-		}
-		if until := o.Tables.Forgets.Load(); until != nil {
-			t.Errorf("nodes may be forgotten until %v, want never", until)
 		}
 
 		c.state = cluster.Suspect

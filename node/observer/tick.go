@@ -57,8 +57,7 @@ func (ob *Observer) allowForgetting(now time.Time) {
 		ob.lastIsolated = now
 	}
 	if now.Sub(ob.lastIsolated) >= AloneAfter && now.Sub(ob.opts.Group.RunningSince(now)) >= AloneAfter {
-		until := now.Add(members.ContactTime)
-		ob.opts.Tables.Forgets.Store(&until)
+		ob.opts.AllowForgetting(now.Add(members.ContactTime))
 	}
 }
 

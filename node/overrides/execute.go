@@ -11,8 +11,6 @@ import (
 	"meridian/cluster"
 	"meridian/cluster/intent"
 	"meridian/node/current"
-	"meridian/node/delivery"
-	"meridian/node/members"
 	"meridian/node/replica"
 )
 
@@ -80,8 +78,8 @@ func (o *Overrides) Execute(ctx context.Context, commands []intent.Command, t ap
 // Another node may hold a newer override, so it fetches theirs and decides again.
 // If one does not respond, a disable is written again: it then wins over any
 // enable that this node has not seen.
-func (o *Overrides) reconsider(ctx context.Context, commands []intent.Command, t api.Terms, received time.Time) (*delivery.Change, api.Change, error) {
-	missing := o.members.Refresh(ctx, replica.KindIntent)
+func (o *Overrides) reconsider(ctx context.Context, commands []intent.Command, t api.Terms, received time.Time) (*replica.Change, api.Change, error) {
+	missing := o.table.Refresh(ctx)
 	commands = slices.Clone(commands)
 	for i := range commands {
 		commands[i].Repeat = len(missing) > 0
@@ -110,7 +108,7 @@ func checkNotOvertaken(commands []intent.Command, values []intent.Held, waited t
 // accept checks commands and, if they pass, stores and delivers them. If c is nil,
 // nothing was written and out describes what would change. waitingSince is set for
 // commands that have waited for other nodes.
-func (o *Overrides) accept(ctx context.Context, commands []intent.Command, t api.Terms, waitingSince time.Time) (c *delivery.Change, out api.Change, err error) {
+func (o *Overrides) accept(ctx context.Context, commands []intent.Command, t api.Terms, waitingSince time.Time) (c *replica.Change, out api.Change, err error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	l, err := o.current.Serving()
@@ -133,7 +131,7 @@ func (o *Overrides) accept(ctx context.Context, commands []intent.Command, t api
 			return nil, out, err
 		}
 	}
-	id := intent.ID{Time: o.members.Tick(now), Node: intent.NodeID(o.tables.ID())}
+	id := intent.ID{Time: o.table.Tick(now), Node: intent.NodeID(o.table.ID())}
 	if err := o.runSafetyChecks(ctx, l, commands, drafts, before, id); err != nil {
 		return nil, out, err
 	}
@@ -149,35 +147,31 @@ func (o *Overrides) accept(ctx context.Context, commands []intent.Command, t api
 	if f := commands[0].For; f > 0 {
 		out.Until = api.Instant(now.Add(f))
 	}
-	values := intent.Stamp(drafts, id)
-	if err := o.saveDrafts(values, commands, t.Bypass); err != nil {
-		return nil, out, err
-	}
-	c, err = o.commit(values, out)
+	c, err = o.commit(ctx, intent.Stamp(drafts, id), commands, t.Bypass, out)
 	return c, out, err
 }
 
-// saveDrafts writes overrides to disk before they take effect. The end of a drill does
-// not wait for the disk.
-func (o *Overrides) saveDrafts(values []intent.Value, commands []intent.Command, bypass []string) error {
+// commit applies values on this node and starts to deliver them. A drill can always be
+// ended, even if that cannot be saved.
+func (o *Overrides) commit(ctx context.Context, values []intent.Value, commands []intent.Command, bypass []string, change api.Change) (*replica.Change, error) {
 	if slices.ContainsFunc(commands, func(c intent.Command) bool { return c.Drill && c.Reset }) {
-		return nil
+		bypass = []string{replica.RuleStored}
 	}
-	var drafts []members.Draft
+	var drafts []cluster.Draft
 	for _, v := range values {
 		body, err := v.Encode()
 		if err != nil {
-			return api.Errorf(api.Invalid, "%v", err)
+			return nil, api.Errorf(api.Invalid, "%v", err)
 		}
-		drafts = append(drafts, members.Draft{Key: v.Key.String(), Version: cluster.Version{Major: uint64(v.ID.Time)}, Body: body})
+		drafts = append(drafts, cluster.Draft{Key: v.Key.String(), Version: cluster.Version{Major: uint64(v.ID.Time)}, Body: body})
 	}
-	return o.members.Prepare(replica.OverrideFile, o.tables.Overrides, bypass, drafts...)
+	return o.table.Commit(ctx, replica.Batch{Drafts: drafts, Bypass: bypass, Change: &change})
 }
 
 // inputFor returns the input for intent.Fold, which consists of the current overrides
 // and the plan's settings for the objects that commands refer to.
 func (o *Overrides) inputFor(g *current.Generation, commands []intent.Command) intent.Input {
-	in := g.FoldInput(o.tables.Held())
+	in := g.FoldInput(o.table.Held())
 	for _, c := range commands {
 		t := intent.Target{Object: c.Object, Property: c.Property}
 		if text, known := g.PlanText(t); known {
@@ -211,39 +205,6 @@ func draft(g *current.Generation, in intent.Input, commands []intent.Command) (d
 // hasOverride reports whether an object has any override.
 func hasOverride(in intent.Input, o intent.Object) bool {
 	return slices.ContainsFunc(in.Values, func(h intent.Held) bool { return h.Object == o })
-}
-
-// commit signs values, applies them on this node, and starts to deliver them.
-func (o *Overrides) commit(values []intent.Value, ordered api.Change) (*delivery.Change, error) {
-	var messages [][]byte
-	for _, v := range values {
-		body, err := v.Encode()
-		if err != nil {
-			return nil, api.Errorf(api.Invalid, "%v", err)
-		}
-		r := o.tables
-		message, _, err := r.Overrides.Write(r.Self, v.Key.String(), cluster.Version{Major: uint64(v.ID.Time)}, body)
-		if err != nil {
-			return nil, fmt.Errorf("signing the override: %w", err)
-		}
-		messages = append(messages, message)
-	}
-	err := o.Apply()
-	if err != nil {
-		ordered.Notes = append(ordered.Notes, "the change is active on this node but could not be saved to its disk: "+err.Error())
-	}
-	o.members.Broadcast(replica.KindIntent, messages...)
-	return o.delivery.Deliver(replica.KindIntent, messages, ordered, err == nil)
-}
-
-// Apply publishes the current overrides and saves them to disk concurrently, so that
-// DNS answers do not wait for the disk. It returns when both are done.
-func (o *Overrides) Apply() error {
-	saved := make(chan error, 1)
-	o.group.Go(func() { saved <- o.members.Store(replica.KindIntent) })
-	o.current.Republish()
-	o.current.Flush()
-	return <-saved
 }
 
 // preview returns the changes to DNS answers that in would cause.

@@ -3,49 +3,39 @@ package overrides
 import (
 	"context"
 	"sync"
-	"time"
 
 	"meridian/admin/api"
 	"meridian/cluster"
-	"meridian/cluster/intent"
 	"meridian/node/current"
-	"meridian/node/delivery"
 	"meridian/node/members"
+	"meridian/node/overrides/overridetable"
 	"meridian/node/replica"
-	"meridian/node/support/lifecycle"
 	"meridian/routing"
 )
 
 // Options are the parameters of New. All are required.
 type Options struct {
 	Node      string // name of this node
-	Tables    *replica.Set
+	Table     *overridetable.Table
 	Members   Members
 	Delivery  Delivery
 	Publisher Publisher
-	Group     *lifecycle.Group
 
 	// CheckRelay is the relay safety check. It returns an error if the clients that
 	// still arrive at a location could not be relayed once it is disabled.
 	CheckRelay func(ctx context.Context, l *current.Live, off routing.LocationName) error
 }
 
-// Members stores records and shares them with the other nodes.
+// Members lists the nodes.
 type Members interface {
 	NameOf(id cluster.NodeID) string
 	Registered() []members.Registration
-	Tick(now time.Time) intent.Time
-	Refresh(ctx context.Context, kind cluster.Kind) (missing []string)
-	Prepare(file string, l members.Ledger, bypass []string, drafts ...members.Draft) error
-	Store(kind cluster.Kind) error
-	Broadcast(kind cluster.Kind, messages ...[]byte)
 }
 
-// Delivery pushes changes to the other nodes and tracks their progress.
+// Delivery tracks the progress of the changes that this node has accepted.
 type Delivery interface {
-	Deliver(kind cluster.Kind, messages [][]byte, change api.Change, durable bool) (*delivery.Change, error)
-	Accepted(id string) *delivery.Change
-	Newest(limit int) []*delivery.Change
+	Accepted(id string) *replica.Change
+	Newest(limit int) []*replica.Change
 }
 
 // Publisher provides the active plan, and rebuilds the DNS answers on request.
@@ -61,20 +51,24 @@ type Publisher interface {
 type Overrides struct {
 	Describer
 	opts     Options
-	tables   *replica.Set
+	table    *overridetable.Table
 	members  Members
 	delivery Delivery
 	current  Publisher
-	group    *lifecycle.Group
 
 	mu sync.Mutex // serializes changes
 }
 
 // New returns the Overrides of a node.
 func New(o Options) *Overrides {
+	o.Table.Watch(replica.Watcher{Changed: o.Publisher.Republish, Applied: func(context.Context) error {
+		o.Publisher.Flush()
+		_, err := o.Publisher.Serving()
+		return err
+	}})
 	return &Overrides{
 		Describer: NewDescriber(o.Members.NameOf),
-		opts:      o, tables: o.Tables, members: o.Members, delivery: o.Delivery, current: o.Publisher, group: o.Group,
+		opts:      o, table: o.Table, members: o.Members, delivery: o.Delivery, current: o.Publisher,
 	}
 }
 

@@ -32,7 +32,7 @@ safety: {minEnabledLocations: 1}
 func open(t *testing.T, f *nodetest.Fixture, relayErr error) *Overrides {
 	t.Helper()
 	return New(Options{
-		Node: nodetest.Name, Tables: f.Members.Tables(), Members: f.Members, Delivery: f.Delivery, Group: f.Group,
+		Node: nodetest.Name, Table: f.Overrides, Members: f.Members, Delivery: f.Records,
 		Publisher:  f.Publisher(t, document, current.Hooks{}),
 		CheckRelay: func(context.Context, *current.Live, routing.LocationName) error { return relayErr },
 	})
@@ -118,11 +118,11 @@ func TestSafetyChecks(t *testing.T) {
 			if _, err := o.Switch(t.Context(), tt.change, terms()); err == nil || !strings.Contains(err.Error(), "--bypass "+tt.rule) {
 				t.Errorf("got %v, want an error that names the check", err)
 			}
-			if got := o.tables.Held(); len(got) != 0 {
+			if got := o.table.Held(); len(got) != 0 {
 				t.Errorf("a rejected change wrote %+v", got)
 			}
-			if _, err := o.Switch(t.Context(), tt.change, terms(tt.rule)); err != nil || len(o.tables.Held()) < len(tt.change) {
-				t.Errorf("with a bypass: got %v and %+v, want the whole change written", err, o.tables.Held())
+			if _, err := o.Switch(t.Context(), tt.change, terms(tt.rule)); err != nil || len(o.table.Held()) < len(tt.change) {
+				t.Errorf("with a bypass: got %v and %+v, want the whole change written", err, o.table.Held())
 			}
 		})
 	}

@@ -20,7 +20,7 @@ func (o *Overrides) Simulate(ctx context.Context, l *current.Live, g *current.Ge
 	if err != nil {
 		return nil, nil, err
 	}
-	id := intent.ID{Time: o.members.Tick(time.Now()), Node: intent.NodeID(o.tables.ID())}
+	id := intent.ID{Time: o.table.Tick(time.Now()), Node: intent.NodeID(o.table.ID())}
 	var refused *api.Error
 	switch err := o.runSafetyChecks(ctx, l, commands, drafts, in, id); {
 	case errors.As(err, &refused) && refused.Kind == api.Conflict:

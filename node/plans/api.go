@@ -31,7 +31,7 @@ func (pl *Plans) Plan(context.Context) (api.PlanState, error) {
 	if out.Source == "file" && out.Writer.Here {
 		out.File = pl.path
 	}
-	if h, known := pl.tables.Newest(); known {
+	if h, known := pl.heads.Newest(); known {
 		out.At, out.By, out.Reason = api.Instant(h.At), h.By, h.Reason
 		if out.Source == "file" {
 			out.File = h.Source
@@ -46,11 +46,11 @@ func (pl *Plans) showPrimary() api.PlanWriter {
 	if id == "" {
 		return api.PlanWriter{Why: "no node in the primary location has registered yet"}
 	}
-	w := api.PlanWriter{Node: string(id), Name: pl.members.NameOf(id), Here: id == pl.tables.ID(), Reachable: true}
+	w := api.PlanWriter{Node: string(id), Name: pl.members.NameOf(id), Here: id == pl.heads.ID(), Reachable: true}
 	if r, known := pl.members.Directory().Node(intent.NodeID(id)); known {
 		w.Location = r.Location
 	}
-	switch h, known := pl.tables.Newest(); {
+	switch h, known := pl.heads.Newest(); {
 	case !pl.opts.Clustered:
 		w.Why = "it is a standalone node (its node file has no cluster block)"
 	case known:
@@ -94,7 +94,7 @@ func showProblems(lines []documentProblem) []api.PlanProblem {
 
 func (pl *Plans) planNodes(l *current.Live) []api.PlanNode {
 	newest := l.Version
-	if h, known := pl.tables.Newest(); known && h.Version().Compare(newest) > 0 {
+	if h, known := pl.heads.Newest(); known && h.Version().Compare(newest) > 0 {
 		newest = h.Version()
 	}
 	reports, gossip := pl.members.Reports(), pl.members.Gossip()
@@ -102,7 +102,7 @@ func (pl *Plans) planNodes(l *current.Live) []api.PlanNode {
 	for _, r := range pl.members.Registered() {
 		x := api.PlanNode{Node: string(r.ID), Name: r.Name, Location: string(r.Place), Reachable: gossip[r.ID].State == cluster.Alive}
 		h, known := reports[r.ID]
-		if r.ID == pl.tables.ID() {
+		if r.ID == pl.heads.ID() {
 			h, known = members.Report{LastSeen: time.Now()}, true
 			pl.FillReport(&h.Report, l)
 		}
@@ -181,7 +181,7 @@ func (pl *Plans) CheckPlan(ctx context.Context, in api.Bundle) (api.PlanCheck, e
 // overriddenSettings lists the settings of g that have no effect because an override
 // takes precedence.
 func (pl *Plans) overriddenSettings(l *current.Live, g *current.Generation) []api.HiddenSetting {
-	outcome := intent.Fold(g.FoldInput(pl.tables.Held()))
+	outcome := intent.Fold(g.FoldInput(pl.opts.Held()))
 	var out []api.HiddenSetting
 	for t, e := range outcome.Effective {
 		if by := journal.DecidingOverride(&e); by != nil && t.Property.Documented() && journal.EffectiveText(&e) != e.Plan {

@@ -13,7 +13,7 @@ import (
 	"meridian/cluster"
 	"meridian/configs"
 	"meridian/node/current"
-	"meridian/node/delivery"
+	"meridian/node/plans/planhead"
 	"meridian/node/replica"
 	"meridian/routing"
 )
@@ -29,8 +29,8 @@ type changeRequest struct {
 
 	// Restore is set if To is a superseded plan. Bundle may accompany To in any
 	// case, for a primary that does not have that plan.
-	Restore bool          `json:"restore,omitempty"`
-	Dismiss *replica.Span `json:"dismiss,omitempty"` // superseded plans to dismiss
+	Restore bool           `json:"restore,omitempty"`
+	Dismiss *planhead.Span `json:"dismiss,omitempty"` // superseded plans to dismiss
 }
 
 // PutPlan replaces the plan.
@@ -62,7 +62,7 @@ func (pl *Plans) forward(ctx context.Context, id cluster.NodeID, o changeRequest
 // check fails, the change was certainly not applied, whereas a failure while sending
 // leaves the outcome unknown.
 func (pl *Plans) checkReachable(ctx context.Context, id cluster.NodeID) error {
-	if id == pl.tables.ID() {
+	if id == pl.heads.ID() {
 		return nil
 	}
 	if m, known := pl.members.Gossip()[id]; known && !m.State.Live() {
@@ -73,7 +73,7 @@ func (pl *Plans) checkReachable(ctx context.Context, id cluster.NodeID) error {
 
 // send has the given node execute a change.
 func (pl *Plans) send(ctx context.Context, id cluster.NodeID, o changeRequest) (api.Change, error) {
-	if id == pl.tables.ID() {
+	if id == pl.heads.ID() {
 		return pl.execute(ctx, o)
 	}
 	body, err := json.Marshal(o)
@@ -185,7 +185,7 @@ func (pl *Plans) checkWritable(l *current.Live, o changeRequest) error {
 	switch {
 	case l == nil:
 		return api.Errorf(api.Unavailable, "this node has no active plan yet")
-	case pl.Primary() != pl.tables.ID():
+	case pl.Primary() != pl.heads.ID():
 		return pl.notPrimaryError(pl.Primary())
 	case o.IfMatch != "" && o.IfMatch != ShowVersion(l.Version).Text:
 		return api.Errorf(api.Precondition, "the active plan is now %s, not %s; fetch the plan again and repeat the change", ShowVersion(l.Version).Text, o.IfMatch)
@@ -251,7 +251,7 @@ func (pl *Plans) submit(ctx context.Context, p proposal, t api.Terms) (api.Chang
 
 // submitLocked commits a plan and starts to deliver it. c is nil if nothing was
 // committed. The caller must hold the load lock.
-func (pl *Plans) submitLocked(ctx context.Context, p proposal, t api.Terms) (c *delivery.Change, out api.Change, err error) {
+func (pl *Plans) submitLocked(ctx context.Context, p proposal, t api.Terms) (c *replica.Change, out api.Change, err error) {
 	out = api.Change{
 		Kind: "plan", Object: "plan", By: t.By, Reason: t.Reason, Node: pl.opts.Node, Wait: t.Wait, DryRun: t.DryRun, Reached: true,
 	}
@@ -276,18 +276,21 @@ func (pl *Plans) submitLocked(ctx context.Context, p proposal, t api.Terms) (c *
 		err = pl.dryRun(ctx, before, p, &out)
 		return nil, out, err
 	}
-	out.At = time.Now().UTC()
-	diff, err := pl.commit(ctx, before, p)
+	out.At, p.change = time.Now().UTC(), &out
+	result, err := pl.commit(ctx, before, p)
 	if err != nil {
 		return nil, out, commitError(err)
 	}
+	return result.delivery, out, nil
+}
+
+// describeCommitted completes a change once its plan is active.
+func (pl *Plans) describeCommitted(out *api.Change, diff api.AnswerChanges) {
 	after := pl.current.Load()
 	out.ID, out.Value, out.Answers = "plan-"+ShowVersion(after.Version).Text, ShowVersion(after.Version).Text, &diff
 	for _, h := range pl.overriddenSettings(after, after.Generation) {
 		out.Notes = append(out.Notes, fmt.Sprintf("%s of %s remains %s because of an override set by %s", h.Property, h.Object, h.Intent.Value, h.Intent.By))
 	}
-	c, err = pl.opts.Deliver(replica.KindPlan, pl.headMessages(), out, after.Durable)
-	return c, out, err
 }
 
 // changesNothing reports whether committing p would only give the active plan a new

@@ -10,7 +10,8 @@ import (
 	"meridian/cluster"
 	"meridian/configs"
 	"meridian/node/current"
-	"meridian/node/members"
+	"meridian/node/members/nodereport"
+	"meridian/node/plans/planhead"
 	"meridian/node/replica"
 )
 
@@ -24,8 +25,16 @@ type proposal struct {
 	bypass []string // safety checks to skip
 	term   uint64   // new term if this is a promotion, otherwise 0
 
-	fileHash string        // hash of this node's service document, recorded with the plan; may be empty
-	dismiss  *replica.Span // superseded plans to dismiss
+	fileHash string         // hash of this node's service document, recorded with the plan; may be empty
+	dismiss  *planhead.Span // superseded plans to dismiss
+
+	change *api.Change // if not nil, it is completed, and the plan is pushed to the other nodes
+}
+
+// committed is the result of a commit.
+type committed struct {
+	answers  api.AnswerChanges
+	delivery *replica.Change // nil unless the proposal has a change
 }
 
 // byFile is the author of plans that were read from the primary's file.
@@ -34,34 +43,42 @@ const byFile = "file"
 // commit checks a proposal and makes it the cluster's newest plan. This node must be
 // the primary, or be promoting itself, and the caller must hold the load lock. Every
 // step that can fail happens before the active plan changes.
-func (pl *Plans) commit(ctx context.Context, before *current.Live, p proposal) (api.AnswerChanges, error) {
+func (pl *Plans) commit(ctx context.Context, before *current.Live, p proposal) (out committed, err error) {
 	v, err := pl.versionToCommit(p.term)
 	if err != nil {
-		return api.AnswerChanges{}, err
+		return out, err
 	}
 	g, err := pl.compiler.Compile(p.bundle, p.source, v, before.GenerationOrNil())
 	if err != nil {
-		return api.AnswerChanges{}, err
+		return out, err
 	}
 	held := &HeldPlan{At: time.Now(), Version: g.Version, Dangers: pl.runSafetyChecks(ctx, before, g, p.bypass, false)}
 	if len(held.Dangers) == 0 {
 		held.Rejections = pl.compileOnPeers(ctx, g)
 	}
 	if err := ctx.Err(); err != nil { // some peers may not have responded
-		return api.AnswerChanges{}, api.Errorf(api.Unavailable, "the plan was not applied because checking it on the other nodes was interrupted: %v", err)
+		return out, api.Errorf(api.Unavailable, "the plan was not applied because checking it on the other nodes was interrupted: %v", err)
 	}
 	if len(held.Dangers)+len(held.Rejections) > 0 {
 		pl.hold(held)
-		return api.AnswerChanges{}, held
+		return out, held
 	}
-	previous, _ := pl.tables.Newest()
+	previous, _ := pl.heads.Newest()
 	h := pl.newHead(g, before, previous, p)
 	if p.term != 0 && p.fileHash != "" { // first, so that a crash cannot leave a primary without this record
 		pl.rememberFile(p.fileHash, p.term)
 	}
-	if err := pl.writeHead(g, h, p); err != nil {
-		return api.AnswerChanges{}, err
-	}
+	out.delivery, err = pl.writeHead(ctx, g, h, p, func() {
+		out.answers = pl.applyCommitted(before, g, previous, h, p)
+		if p.change != nil {
+			pl.describeCommitted(p.change, out.answers)
+		}
+	})
+	return out, err
+}
+
+// applyCommitted activates the plan g after its head h has replaced previous.
+func (pl *Plans) applyCommitted(before *current.Live, g *current.Generation, previous, h planhead.Head, p proposal) api.AnswerChanges {
 	pl.held.Store(nil)
 	pl.applyErr.Store(nil)
 	if p.term != 0 {
@@ -76,8 +93,7 @@ func (pl *Plans) commit(ctx context.Context, before *current.Live, p proposal) (
 		pl.shifts.Add(h.At, current.Shift(before, after.Snapshot, g))
 	}
 	pl.noteFile(p.fileHash, g)
-	pl.replicator.Broadcast(replica.KindPlan, pl.headMessages()...)
-	return diff, nil
+	return diff
 }
 
 // noteFile remembers the content of this node's file after a commit, and reports
@@ -94,9 +110,9 @@ func (pl *Plans) noteFile(hash string, g *current.Generation) {
 
 // newHead builds the head that announces g. before is the active plan, which g
 // replaces, and previous is the newest head so far.
-func (pl *Plans) newHead(g *current.Generation, before *current.Live, previous replica.Head, p proposal) replica.Head {
-	h := replica.Head{
-		Term: g.Version.Term, Seq: g.Version.Seq, Hash: g.Version.Hash, Writer: pl.tables.ID(), At: time.Now().UTC(),
+func (pl *Plans) newHead(g *current.Generation, before *current.Live, previous planhead.Head, p proposal) planhead.Head {
+	h := planhead.Head{
+		Term: g.Version.Term, Seq: g.Version.Seq, Hash: g.Version.Hash, Writer: pl.heads.ID(), At: time.Now().UTC(),
 		By: headText(p.by), Reason: headText(p.reason), Source: headText(p.source), Resolved: pl.resolvedBy(previous, p),
 	}
 	if before != nil && !before.Provisional() {
@@ -104,56 +120,50 @@ func (pl *Plans) newHead(g *current.Generation, before *current.Live, previous r
 		parent := previous
 		if parent.Version() != h.Parent {
 			entry, _ := pl.entryOf(h.Parent)
-			parent = replica.Head{Term: h.Parent.Term, Seq: h.Parent.Seq, Writer: entry.WriterID, Lineage: entry.Lineage}
+			parent = planhead.Head{Term: h.Parent.Term, Seq: h.Parent.Seq, Writer: entry.WriterID, Lineage: entry.Lineage}
 		}
 		h.Lineage = parent.Ancestry()
 	}
-	h.Lineage = h.Lineage.With(replica.Span{Term: h.Term, Writer: h.Writer, First: h.Seq, Last: h.Seq})
+	h.Lineage = h.Lineage.With(planhead.Span{Term: h.Term, Writer: h.Writer, First: h.Seq, Last: h.Seq})
 	return h
 }
 
 // headText returns s as valid UTF-8, truncated to fit into a head.
 func headText(s string) string {
-	return replica.Cut(strings.ToValidUTF8(s, "\uFFFD"), replica.MaxHeadText)
+	return nodereport.Cut(strings.ToValidUTF8(s, "\uFFFD"), planhead.MaxText)
 }
 
 // checkReason rejects a reason that does not fit into a head.
 func checkReason(reason string) error {
-	if len(reason) > replica.MaxHeadText {
-		return api.Errorf(api.Invalid, "reason %.20q… is %d bytes long in UTF-8; the limit is %d", reason, len(reason), replica.MaxHeadText)
+	if len(reason) > planhead.MaxText {
+		return api.Errorf(api.Invalid, "reason %.20q… is %d bytes long in UTF-8; the limit is %d", reason, len(reason), planhead.MaxText)
 	}
 	return nil
 }
 
-// writeHead makes h the newest head, which commits the plan g. If it fails,
-// nothing has changed. The document is saved first, so that a node that crashes
-// afterwards finds it by the head.
-func (pl *Plans) writeHead(g *current.Generation, h replica.Head, p proposal) error {
-	if !pl.opts.Clustered {
-		return nil
+// writeHead makes h the newest head, which commits the plan g, and calls apply before the
+// other nodes are told. If it fails, nothing has changed. The document is saved first, so
+// that a node that crashes afterwards finds it by the head.
+func (pl *Plans) writeHead(ctx context.Context, g *current.Generation, h planhead.Head, p proposal, apply func()) (*replica.Change, error) {
+	b := replica.Batch{Bypass: p.bypass, Change: p.change, Apply: func() error {
+		_ = pl.heads.Save() // first, so that after a crash this node knows who wrote its plan
+		apply()
+		return pl.checkSaved()
+	}}
+	if p.by == byFile || !pl.opts.Clustered { // the file is read again after a restart
+		b.Bypass = []string{replica.RuleStored}
 	}
-	body, err := json.Marshal(h)
-	if err != nil {
-		return err
+	if pl.opts.Clustered { // a standalone node needs no head
+		body, err := json.Marshal(h)
+		if err != nil {
+			return nil, err
+		}
+		if err := pl.archive(g); err != nil && pl.heads.MustStore(b.Bypass) {
+			return nil, replica.NotStored(err)
+		}
+		b.Drafts = []cluster.Draft{{Key: planhead.Key, Version: cluster.Version{Major: h.Term, Minor: h.Seq}, Body: body}}
 	}
-	bypass := p.bypass
-	if p.by == byFile { // the file is read again after a restart
-		bypass = []string{members.RuleStored}
-	}
-	if err := pl.archive(g); err != nil && pl.replicator.MustStore(bypass) {
-		return members.NotStored(err)
-	}
-	r := pl.tables
-	draft := members.Draft{Key: replica.HeadKey, Version: cluster.Version{Major: h.Term, Minor: h.Seq}, Body: body}
-	if err := pl.replicator.Prepare(replica.HeadFile, r.Plans, bypass, draft); err != nil {
-		return err
-	}
-	_, _, err = r.Plans.Write(r.Self, draft.Key, draft.Version, draft.Body)
-	_ = pl.replicator.Store(replica.KindPlan) // after an error, this removes the draft from disk
-	if err != nil {
-		return api.Errorf(api.Conflict, "nothing was changed because another node was promoted in the meantime; try again (%v)", err)
-	}
-	return nil
+	return pl.heads.Commit(ctx, b)
 }
 
 // restoreHead writes the head of the active plan again if this node committed that plan
@@ -167,22 +177,19 @@ func (pl *Plans) restoreHead(ctx context.Context) {
 	if !missing {
 		return
 	}
-	p := proposal{bundle: l.Bundle, source: l.Source, by: "restart", bypass: []string{members.RuleStored}}
+	p := proposal{bundle: l.Bundle, source: l.Source, by: "restart", bypass: []string{replica.RuleStored}}
 	h := pl.newHead(l.Generation, nil, previous, p)
 	h.Parent = previous.Version()
-	h.Lineage = previous.Ancestry().With(replica.Span{Term: h.Term, Writer: h.Writer, First: previous.Seq + 1, Last: h.Seq})
-	if err := pl.writeHead(l.Generation, h, p); err != nil {
+	h.Lineage = previous.Ancestry().With(planhead.Span{Term: h.Term, Writer: h.Writer, First: previous.Seq + 1, Last: h.Seq})
+	if _, err := pl.writeHead(ctx, l.Generation, h, p, func() { pl.record(l.Generation, h) }); err != nil {
 		pl.log.Error("plan not announced to peers", "error", err)
-		return
 	}
-	pl.record(l.Generation, h)
-	pl.replicator.Broadcast(replica.KindPlan, pl.headMessages()...)
 }
 
 // headMissing reports whether the active plan is newer than the newest head and belongs
 // to this node's term as primary.
-func (pl *Plans) headMissing() (h replica.Head, l *current.Live, missing bool) {
+func (pl *Plans) headMissing() (h planhead.Head, l *current.Live, missing bool) {
 	l = pl.current.Load() // read first, because a commit writes the head before it applies the plan
-	h, known := pl.tables.Newest()
-	return h, l, known && l != nil && h.Writer == pl.tables.ID() && l.Version.Term == h.Term && l.Version.Seq > h.Seq
+	h, known := pl.heads.Newest()
+	return h, l, known && l != nil && h.Writer == pl.heads.ID() && l.Version.Term == h.Term && l.Version.Seq > h.Seq
 }

@@ -12,7 +12,7 @@ import (
 	"meridian/cluster"
 	"meridian/configs"
 	"meridian/node/current"
-	"meridian/node/replica"
+	"meridian/node/plans/planhead"
 )
 
 // errFetching distinguishes a plan that could not be fetched from one that does not
@@ -22,7 +22,7 @@ var errFetching = errors.New("fetching plan")
 // compileHead returns the compiled plan that a head announces. It reuses the result of
 // the primary's compile request or the active plan if the hash matches, and fetches the
 // plan otherwise.
-func (pl *Plans) compileHead(ctx context.Context, h replica.Head, before *current.Live) (*current.Generation, error) {
+func (pl *Plans) compileHead(ctx context.Context, h planhead.Head, before *current.Live) (*current.Generation, error) {
 	if g := pl.precompiled.Swap(nil); g != nil && g.Version.Hash == h.Hash && g.GeoUpToDate() && pl.compiler.UpToDate(g) {
 		return g.WithVersion(h.Version(), "cluster"), nil
 	}
@@ -38,12 +38,12 @@ func (pl *Plans) compileHead(ctx context.Context, h replica.Head, before *curren
 
 // fetch returns a plan's bundle from the local history, or else from another node. It
 // tries the node that committed the plan first.
-func (pl *Plans) fetch(ctx context.Context, h replica.Head) (*configs.Bundle, error) {
+func (pl *Plans) fetch(ctx context.Context, h planhead.Head) (*configs.Bundle, error) {
 	if kept, err := pl.readArchived(h.Version()); err == nil {
 		return kept.bundle, nil
 	}
 	var sources []cluster.NodeID
-	if h.Writer != "" && h.Writer != pl.tables.ID() {
+	if h.Writer != "" && h.Writer != pl.heads.ID() {
 		sources = append(sources, h.Writer)
 	}
 	for _, p := range append(pl.members.Reachable(), pl.members.Others()...) {
@@ -64,7 +64,7 @@ const (
 
 // fetchFromAny requests a plan from the sources in turn, and returns the first bundle
 // that arrives.
-func (pl *Plans) fetchFromAny(ctx context.Context, sources []cluster.NodeID, h replica.Head) (*configs.Bundle, error) {
+func (pl *Plans) fetchFromAny(ctx context.Context, sources []cluster.NodeID, h planhead.Head) (*configs.Bundle, error) {
 	type result struct {
 		bundle *configs.Bundle
 		err    error
@@ -103,7 +103,7 @@ func (pl *Plans) fetchFromAny(ctx context.Context, sources []cluster.NodeID, h r
 // fetchTimeout is how long one node may take to send a plan.
 const fetchTimeout = 10 * time.Second
 
-func (pl *Plans) fetchFrom(ctx context.Context, id cluster.NodeID, h replica.Head) (*configs.Bundle, error) {
+func (pl *Plans) fetchFrom(ctx context.Context, id cluster.NodeID, h planhead.Head) (*configs.Bundle, error) {
 	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
 	defer cancel()
 	body, err := pl.opts.RPC.CallAlive(ctx, id, callPlan, []byte(h.Hash))
@@ -126,7 +126,7 @@ func (pl *Plans) handleFetch(_ context.Context, _ cluster.NodeID, body []byte) (
 	if l := pl.current.Load(); l != nil && l.Version.Hash == hash {
 		return l.Bundle.Encode()
 	}
-	newest, _ := pl.tables.Newest() // its document is saved before it becomes active
+	newest, _ := pl.heads.Newest() // its document is saved before it becomes active
 	for _, p := range append([]historyEntry{pl.entryFor(newest)}, pl.history()...) {
 		if p.Hash != hash {
 			continue

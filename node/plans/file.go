@@ -49,7 +49,7 @@ func (pl *Plans) rememberFile(hash string, term uint64) {
 // fileUnchanged reports whether b, read from the primary's file, is the document that
 // the file held before. The caller must hold the load lock.
 func (pl *Plans) fileUnchanged(b *configs.Bundle) bool {
-	head, committed := pl.tables.Newest()
+	head, committed := pl.heads.Newest()
 	switch {
 	case !pl.opts.Clustered || !committed || b.Document == nil:
 		return false
@@ -153,7 +153,7 @@ func (pl *Plans) whyIgnored() string {
 	switch primary := pl.Primary(); {
 	case pl.ignoresFile():
 		return "the file is ignored because planSource is api"
-	case primary == pl.tables.ID():
+	case primary == pl.heads.ID():
 		return staleFileAdvice
 	default:
 		return "the file is ignored because node " + pl.members.NameOf(primary) + " is the primary"

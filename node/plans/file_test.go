@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"meridian/configs"
-	"meridian/node/replica"
+	"meridian/node/plans/planhead"
 )
 
 // TestUpgradeDoesNotReapplyFile checks that a file whose hash an earlier release computed
@@ -13,8 +13,8 @@ import (
 func TestUpgradeDoesNotReapplyFile(t *testing.T) {
 	n := startNode(t, t.TempDir(), document("192.0.2.1"), func(o *Options) { o.Clustered = true })
 	active := n.publisher.Load().GenerationOrNil()
-	head := replica.Head{Term: 1, Seq: 2, Hash: active.Bundle.Hash, Writer: n.tables.ID(), At: time.Now(), By: "alice"}
-	if err := n.writeHead(active, head, proposal{}); err != nil {
+	head := planhead.Head{Term: 1, Seq: 2, Hash: active.Bundle.Hash, Writer: n.heads.ID(), At: time.Now(), By: "alice"}
+	if _, err := n.writeHead(t.Context(), active, head, proposal{}, func() {}); err != nil {
 		t.Fatal(err)
 	}
 	b, err := configs.NewBundle("service.yaml", []byte(document("192.0.2.2")+"geo: {overrides: []}\n"), nil)

@@ -7,6 +7,7 @@ import (
 
 	"meridian/cluster/intent"
 	"meridian/configs"
+	"meridian/node/plans/planhead"
 	"meridian/node/replica"
 )
 
@@ -77,10 +78,10 @@ func (pl *Plans) propose(ctx context.Context) error {
 
 // ApplyNewest applies the newest known plan, unless it is already active.
 func (pl *Plans) ApplyNewest(ctx context.Context) error {
-	if lesser := pl.tables.Fork.Swap(nil); lesser != nil {
+	if lesser := pl.heads.Fork.Swap(nil); lesser != nil {
 		pl.recordFork(lesser.Version(), lesser.Writer)
 	}
-	h, known := pl.tables.Newest()
+	h, known := pl.heads.Newest()
 	if !known || pl.isApplied(h.Version()) {
 		return nil
 	}
@@ -91,13 +92,30 @@ func (pl *Plans) ApplyNewest(ctx context.Context) error {
 		return err
 	}
 	defer pl.unlock()
-	h, _ = pl.tables.Newest()
+	h, _ = pl.heads.Newest()
 	return pl.applyHead(ctx, h)
+}
+
+// applyPushed applies the newest plan while its primary is waiting for that.
+func (pl *Plans) applyPushed(ctx context.Context) error {
+	if err := pl.ApplyNewest(ctx); err != nil {
+		return errors.New(Reason(err))
+	}
+	pl.current.Flush() // the plan may also have arrived by gossip and not have reached the gateway yet
+	return pl.checkSaved()
+}
+
+// checkSaved returns replica.ErrNotSaved unless the active plan is on disk.
+func (pl *Plans) checkSaved() error {
+	if l := pl.current.Load(); l == nil || !l.Durable {
+		return replica.ErrNotSaved
+	}
+	return nil
 }
 
 // applyHead applies the plan that a head announces, unless it is already active. The
 // caller must hold the load lock.
-func (pl *Plans) applyHead(ctx context.Context, h replica.Head) error {
+func (pl *Plans) applyHead(ctx context.Context, h planhead.Head) error {
 	if pl.isApplied(h.Version()) {
 		return nil
 	}
@@ -111,7 +129,7 @@ func (pl *Plans) applyHead(ctx context.Context, h replica.Head) error {
 		return err
 	}
 	pl.applyErr.Store(nil)
-	_ = pl.replicator.Store(replica.KindPlan) // first, so that after a crash this node knows who wrote its plan
+	_ = pl.heads.Save() // first, so that after a crash this node knows who wrote its plan
 	pl.record(g, h)
 	pl.activate(before, g)
 	return nil
@@ -123,7 +141,7 @@ const compileRetryDelay = 15 * time.Second
 
 // recentFailure returns the error with which the plan of h failed to compile within the
 // last compileRetryDelay, or nil.
-func (pl *Plans) recentFailure(h replica.Head) error {
+func (pl *Plans) recentFailure(h planhead.Head) error {
 	r := pl.applyErr.Load()
 	if r == nil || !r.invalid || r.version != h.Version() || time.Since(r.at) > compileRetryDelay {
 		return nil
@@ -147,10 +165,10 @@ type applyFailure struct {
 
 // recordApplyFailure reports that the plan of h could not be applied. The active plan
 // is unaffected.
-func (pl *Plans) recordApplyFailure(h replica.Head, err error) {
+func (pl *Plans) recordApplyFailure(h planhead.Head, err error) {
 	_, invalid := errors.AsType[configs.Problems](err)
 	wrong := invalid || !errors.Is(err, errFetching)
-	if !wrong && pl.tables.NewestAge() < fetchTimeout { // this node may not know yet which nodes have the plan
+	if !wrong && pl.heads.NewestAge() < fetchTimeout { // this node may not know yet which nodes have the plan
 		pl.log.Info("newest plan not fetched yet", "serial", h.Seq, "error", err)
 		return
 	}

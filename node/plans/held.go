@@ -98,7 +98,7 @@ func (pl *Plans) runSafetyChecks(ctx context.Context, before *current.Live, g *c
 
 // checkEffectOnTraffic runs the safety checks that do not concern DNSSEC.
 func (pl *Plans) checkEffectOnTraffic(before *current.Live, g *current.Generation, bypass []string) []current.Violation {
-	dangers := current.CheckSafety(before, g, pl.tables.Held(), pl.shifts.LastMinute(time.Now()), bypass)
+	dangers := current.CheckSafety(before, g, pl.opts.Held(), pl.shifts.LastMinute(time.Now()), bypass)
 	if before == nil || before.Provisional() || slices.Contains(bypass, current.RuleTraffic) {
 		return dangers
 	}
@@ -144,7 +144,7 @@ func (pl *Plans) compileOnPeers(ctx context.Context, g *current.Generation) []pe
 	}
 	body, err := g.Bundle.Encode()
 	if err != nil {
-		return []peerRejection{{Node: pl.tables.ID(), Name: pl.opts.Node, Problems: problemsOf(err)}}
+		return []peerRejection{{Node: pl.heads.ID(), Name: pl.opts.Node, Problems: problemsOf(err)}}
 	}
 	ctx, cancel := context.WithTimeout(ctx, peerCompileTimeout)
 	defer cancel()

@@ -12,7 +12,7 @@ import (
 	"meridian/cluster"
 	"meridian/cluster/intent"
 	"meridian/node/current"
-	"meridian/node/replica"
+	"meridian/node/plans/planhead"
 	"meridian/node/support/statefile"
 )
 
@@ -42,7 +42,7 @@ type historyEntry struct {
 
 	WriterID   cluster.NodeID     `json:"writerId,omitempty"`
 	Parent     intent.PlanVersion `json:"parent,omitzero"`
-	Lineage    replica.Spans      `json:"lineage,omitempty"`    // stored only for the most recently applied plan
+	Lineage    planhead.Spans     `json:"lineage,omitempty"`    // stored only for the most recently applied plan
 	Standalone bool               `json:"standalone,omitempty"` // written before the node joined a cluster
 	Superseded bool               `json:"superseded,omitempty"` // the newest plan does not descend from it
 	Resolved   bool               `json:"resolved,omitempty"`   // an operator has restored or dismissed it
@@ -92,7 +92,7 @@ func (pl *Plans) entryOf(v intent.PlanVersion) (historyEntry, bool) {
 }
 
 // entryFor builds the history entry for a head.
-func (pl *Plans) entryFor(h replica.Head) historyEntry {
+func (pl *Plans) entryFor(h planhead.Head) historyEntry {
 	return historyEntry{
 		Term: h.Term, Seq: h.Seq, Hash: h.Hash, At: h.At, By: h.By, Reason: h.Reason, Writer: pl.members.NameOf(h.Writer),
 		WriterID: h.Writer, Parent: h.Parent, Standalone: !pl.opts.Clustered,
@@ -102,7 +102,7 @@ func (pl *Plans) entryFor(h replica.Head) historyEntry {
 // record adds a plan to the history. It is called before the plan is applied, so that a
 // node that crashes in between can still report it as superseded. The caller must hold
 // the load lock.
-func (pl *Plans) record(g *current.Generation, h replica.Head) {
+func (pl *Plans) record(g *current.Generation, h planhead.Head) {
 	_ = pl.archive(g) // Persist tries again, and reports a failure
 	entry := pl.entryFor(h)
 	entry.Bytes, entry.Lineage = g.Bundle.Size(), h.Lineage
@@ -141,7 +141,7 @@ func (pl *Plans) updateHistory(change func([]historyEntry) []historyEntry) {
 	defer x.updating.Unlock()
 	lostBefore, failedBefore := x.unresolved, x.unsaved
 	entries, reviewed, lost := change(slices.Clone(x.entries)), x.reviewed, x.unresolved
-	if h, known := pl.tables.Newest(); known && pl.opts.Clustered {
+	if h, known := pl.heads.Newest(); known && pl.opts.Clustered {
 		markSuperseded(entries, h)
 		reviewed, lost = h.Version(), unresolvedPlans(entries, h)
 	}
@@ -165,7 +165,7 @@ func sameState(a, b historyEntry) bool {
 // reviewHistory compares the history with the newest head if the head has changed, and
 // retries a failed save.
 func (pl *Plans) reviewHistory() {
-	h, _ := pl.tables.Newest()
+	h, _ := pl.heads.Newest()
 	pl.index.mu.Lock()
 	due := pl.index.unsaved || pl.opts.Clustered && pl.index.reviewed != h.Version()
 	pl.index.mu.Unlock()
@@ -263,7 +263,7 @@ func (pl *Plans) document(ctx context.Context, p historyEntry) (*savedPlan, erro
 	if diskErr == nil {
 		return kept, nil
 	}
-	b, err := pl.fetch(ctx, replica.Head{Term: p.Term, Seq: p.Seq, Hash: p.Hash, Writer: p.WriterID})
+	b, err := pl.fetch(ctx, planhead.Head{Term: p.Term, Seq: p.Seq, Hash: p.Hash, Writer: p.WriterID})
 	if err != nil {
 		return nil, api.Errorf(api.Unavailable, "the document of plan %s, committed by node %s, is not available on any reachable node: %v",
 			ShowVersion(p.version()).Text, cmp.Or(p.Writer, "(unknown)"), diskErr)

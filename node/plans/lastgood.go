@@ -10,7 +10,6 @@ import (
 	"meridian/cluster/intent"
 	"meridian/configs"
 	"meridian/node/current"
-	"meridian/node/replica"
 	"meridian/node/support/statefile"
 )
 
@@ -144,7 +143,7 @@ func (pl *Plans) RetrySaves() {
 	}
 	pl.saved = live.Version
 	if pl.opts.Clustered {
-		_ = pl.replicator.Store(replica.KindPlan) // it probably failed together with the plan
+		_ = pl.heads.Save() // it probably failed together with the plan
 	}
 	pl.current.MarkDurable()
 	pl.noteDurable(live, true)

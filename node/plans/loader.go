@@ -168,7 +168,8 @@ func (pl *Plans) applyFile(ctx context.Context, before *current.Live, b *configs
 	case pl.IsPrimary() && pl.fileUnchanged(b):
 		pl.clearRejection(before)
 	case pl.IsPrimary():
-		return pl.commit(ctx, before, proposal{bundle: b, source: pl.path, by: byFile, fileHash: b.Hash})
+		result, err := pl.commit(ctx, before, proposal{bundle: b, source: pl.path, by: byFile, fileHash: b.Hash})
+		return result.answers, err
 	case before == nil || before.Provisional():
 		g, err := pl.compiler.Compile(b, pl.path, intent.PlanVersion{}, before.GenerationOrNil())
 		if err != nil {

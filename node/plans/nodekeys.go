@@ -27,7 +27,7 @@ func TrustedNodes(s *configs.Service) []cluster.NodeID {
 // has just started could be locked out permanently by an old plan, which gossip may
 // deliver late and which does not have the newer keys.
 func (pl *Plans) checkPrimaryTrusted(g *current.Generation, primary cluster.NodeID) error {
-	if !pl.opts.Pinned || primary == pl.tables.ID() || slices.Contains(TrustedNodes(g.Service), primary) {
+	if !pl.opts.Pinned || primary == pl.heads.ID() || slices.Contains(TrustedNodes(g.Service), primary) {
 		return nil
 	}
 	return configs.Problems{{File: g.Source, Path: "nodeKeys", Message: fmt.Sprintf(

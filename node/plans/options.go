@@ -11,9 +11,8 @@ import (
 	"meridian/cluster/intent"
 	"meridian/configs"
 	"meridian/node/current"
-	"meridian/node/delivery"
 	"meridian/node/members"
-	"meridian/node/replica"
+	"meridian/node/plans/planhead"
 	"meridian/node/support/filewatch"
 	"meridian/node/support/lifecycle"
 	"meridian/node/support/statefile"
@@ -30,25 +29,23 @@ type Options struct {
 	HadPlan   bool   // whether this node has served a plan before
 
 	Compiler   *current.Compiler
-	Tables     *replica.Set
+	Heads      *planhead.Table
+	Held       func() []intent.Held // returns the overrides
 	State      *statefile.Dir
 	Group      *lifecycle.Group
 	Logger     *slog.Logger
 	Registerer prometheus.Registerer
 	Event      func(kind, subject, format string, args ...any)
 
-	Publisher  Publisher
-	Members    Members
-	RPC        RPC
-	Replicator Replicator
-	Overrides  Overrides
-	DNSSEC     DNSSEC
+	Publisher Publisher
+	Members   Members
+	RPC       RPC
+	Overrides Overrides
+	DNSSEC    DNSSEC
 
 	// Serve makes g the active plan and returns once it is. rejected is the reason why
 	// a newer document is not used, if there is one.
 	Serve func(g *current.Generation, durable bool, rejected string)
-	// Deliver pushes a committed plan to the other nodes.
-	Deliver func(kind cluster.Kind, messages [][]byte, change api.Change, durable bool) (*delivery.Change, error)
 	// CheckTraffic is the safety check for removing something that has traffic.
 	CheckTraffic func(ctx context.Context, before, next *current.Generation) []current.Violation
 	// SafeToRemove reports whether a disabled location has stopped receiving clients.
@@ -85,14 +82,6 @@ type Members interface {
 type RPC interface {
 	CallAlive(ctx context.Context, to cluster.NodeID, method string, body []byte) ([]byte, error)
 	Handle(method string, h cluster.Handler)
-}
-
-// Replicator saves heads and sends them to the other nodes.
-type Replicator interface {
-	MustStore(bypass []string) bool
-	Prepare(file string, l members.Ledger, bypass []string, drafts ...members.Draft) error
-	Store(kind cluster.Kind) error
-	Broadcast(kind cluster.Kind, messages ...[]byte)
 }
 
 // Overrides sets the overrides that mark a location for removal, and describes those

@@ -14,6 +14,7 @@ import (
 	"meridian/cluster/intent"
 	"meridian/configs"
 	"meridian/node/current"
+	"meridian/node/plans/planhead"
 	"meridian/node/replica"
 	"meridian/node/support/lifecycle"
 	"meridian/node/support/statefile"
@@ -24,18 +25,17 @@ var ErrNotServing = errors.New("the node is not running")
 
 // Plans applies service documents at start-up, when the file changes, and on request.
 type Plans struct {
-	opts       Options
-	path       string // of the service document; may be empty
-	compiler   *current.Compiler
-	tables     *replica.Set
-	state      *statefile.Dir
-	group      *lifecycle.Group
-	log        *slog.Logger
-	event      func(kind, subject, format string, args ...any)
-	current    Publisher
-	members    Members
-	replicator Replicator
-	loads      *prometheus.CounterVec
+	opts     Options
+	path     string // of the service document; may be empty
+	compiler *current.Compiler
+	heads    *planhead.Table
+	state    *statefile.Dir
+	group    *lifecycle.Group
+	log      *slog.Logger
+	event    func(kind, subject, format string, args ...any)
+	current  Publisher
+	members  Members
+	loads    *prometheus.CounterVec
 
 	loadLock chan struct{} // semaphore that allows one load at a time
 	closed   chan struct{} // closed by Close, after which no load starts
@@ -93,14 +93,15 @@ func New(o Options) (*Plans, error) {
 		o.ReadDocument = configs.LoadBundle
 	}
 	pl := &Plans{
-		opts: o, path: o.File, compiler: o.Compiler, tables: o.Tables, state: o.State, group: o.Group, log: o.Logger, event: o.Event,
-		current: o.Publisher, members: o.Members, replicator: o.Replicator,
+		opts: o, path: o.File, compiler: o.Compiler, heads: o.Heads, state: o.State, group: o.Group, log: o.Logger, event: o.Event,
+		current: o.Publisher, members: o.Members,
 		loadLock: make(chan struct{}, 1), closed: make(chan struct{}), wake: make(chan struct{}, 1),
 		collected: map[supersededReport]bool{},
 		loads: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "meridian_plan_loads_total", Help: "Number of times the service document was loaded, by outcome.",
 		}, []string{"outcome"}),
 	}
+	o.Heads.Watch(replica.Watcher{Changed: pl.Wake, Applied: pl.applyPushed})
 	o.RPC.Handle(callCompile, pl.handleCompile)
 	o.RPC.Handle(callPlan, pl.handleFetch)
 	o.RPC.Handle(callWrite, pl.handleChange)

@@ -37,9 +37,9 @@ func newNode(t *testing.T, dir string, edit func(*Options)) *testNode {
 	p := f.Publisher(t, "", current.Hooks{})
 	o := Options{
 		Node: nodetest.Name, File: filepath.Join(dir, "service.yaml"), Source: "file",
-		Compiler: nodetest.Compiler(), Tables: f.Members.Tables(), State: f.State, Group: f.Group,
+		Compiler: nodetest.Compiler(), Heads: f.Heads, Held: f.Overrides.Held, State: f.State, Group: f.Group,
 		Logger: f.Logger, Registerer: f.Registry, Event: f.Event,
-		Publisher: p, Members: f.Members, RPC: f.Members, Replicator: f.Members, Deliver: f.Delivery.Deliver, DNSSEC: &fakeDNSSEC{},
+		Publisher: p, Members: f.Members, RPC: f.Members, DNSSEC: &fakeDNSSEC{},
 		Serve:        func(g *current.Generation, durable bool, rejected string) { p.Apply(g, durable, rejected, nil) },
 		CheckTraffic: func(context.Context, *current.Generation, *current.Generation) []current.Violation { return nil },
 	}

@@ -12,9 +12,9 @@ import (
 // Primary returns the node that commits plans, or "" if there is none yet.
 func (pl *Plans) Primary() cluster.NodeID {
 	if !pl.opts.Clustered {
-		return pl.tables.ID()
+		return pl.heads.ID()
 	}
-	if h, known := pl.tables.Newest(); known {
+	if h, known := pl.heads.Newest(); known {
 		return h.Writer
 	}
 	id, _ := pl.firstPrimary()
@@ -42,7 +42,7 @@ func (pl *Plans) firstPrimary() (id cluster.NodeID, standIn bool) {
 		}
 		id := cluster.NodeID(n.ID)
 		// A node that has not reported yet may have a document, so wait for it.
-		if r, reported := reports[id]; id == pl.tables.ID() || !reported || r.Hash != "" {
+		if r, reported := reports[id]; id == pl.heads.ID() || !reported || r.Hash != "" {
 			return id, n.ID != designated.ID && n.Location != string(l.Service.Primary)
 		}
 	}
@@ -50,7 +50,7 @@ func (pl *Plans) firstPrimary() (id cluster.NodeID, standIn bool) {
 }
 
 // IsPrimary reports whether this node is the primary and may commit plans.
-func (pl *Plans) IsPrimary() bool { return pl.Primary() == pl.tables.ID() && pl.settled() }
+func (pl *Plans) IsPrimary() bool { return pl.Primary() == pl.heads.ID() && pl.settled() }
 
 // settleTime is how long a node that has received no head waits before it assumes that
 // the cluster has no plan.
@@ -59,7 +59,7 @@ const settleTime = 3 * time.Second
 // settled reports whether this node has the newest plan head, or may assume
 // that there is none, because it has received none for a while.
 func (pl *Plans) settled() bool {
-	if _, known := pl.tables.Newest(); known || !pl.opts.Clustered {
+	if _, known := pl.heads.Newest(); known || !pl.opts.Clustered {
 		return true
 	}
 	joined := pl.joined.Load()
@@ -81,7 +81,7 @@ func (pl *Plans) noteStandIn() {
 	if pl.hasHead() {
 		return
 	}
-	if id, standIn := pl.firstPrimary(); standIn && id == pl.tables.ID() {
+	if id, standIn := pl.firstPrimary(); standIn && id == pl.heads.ID() {
 		pl.standInSince.CompareAndSwap(nil, new(time.Now()))
 		return
 	}
@@ -97,7 +97,7 @@ func (pl *Plans) shouldPropose() bool {
 
 // hasHead reports whether this node has ever received the head of a committed plan.
 func (pl *Plans) hasHead() bool {
-	_, known := pl.tables.Newest()
+	_, known := pl.heads.Newest()
 	return known
 }
 

@@ -49,7 +49,7 @@ func (pl *Plans) promote(ctx context.Context, t api.Terms) (api.Change, error) {
 	if l == nil {
 		return api.Change{}, api.Errorf(api.Unavailable, "node %s cannot be promoted because it has no plan yet", pl.opts.Node)
 	}
-	h, _ := pl.tables.Newest()
+	h, _ := pl.heads.Newest()
 	term := max(l.Version.Term, h.Term) + 1
 	return pl.submit(ctx, proposal{source: cmp.Or(h.Source, l.Source), by: t.By, reason: t.Reason, bypass: t.Bypass, term: term}, t)
 }
@@ -65,7 +65,7 @@ const catchUpTimeout = 5 * time.Second
 func (pl *Plans) catchUp(ctx context.Context, out *api.Change) {
 	ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
 	defer cancel()
-	h, known := pl.tables.Newest()
+	h, known := pl.heads.Newest()
 	if !known {
 		return
 	}

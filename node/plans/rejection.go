@@ -7,16 +7,16 @@ import (
 
 	"meridian/admin/api"
 	"meridian/node/current"
-	"meridian/node/replica"
+	"meridian/node/members/nodereport"
 )
 
 // rejection describes why this node's service document was rejected. It returns nil if
 // it was not.
-func (pl *Plans) rejection(l *current.Live) *replica.Rejection {
+func (pl *Plans) rejection(l *current.Live) *nodereport.Rejection {
 	if l == nil || l.Rejected == "" {
 		return nil
 	}
-	out := &replica.Rejection{File: pl.path, Since: pl.group.Started().UTC(), Why: l.Rejected}
+	out := &nodereport.Rejection{File: pl.path, Since: pl.group.Started().UTC(), Why: l.Rejected}
 	if since := pl.rejectedAt.Load(); since != nil {
 		out.Since = since.UTC()
 	}
@@ -29,7 +29,7 @@ func (pl *Plans) rejection(l *current.Live) *replica.Rejection {
 // findRejection returns the rejection of this node's service document, or else that of
 // the primary's, together with the node's name. r is nil if neither was rejected, or if
 // this node already reports its document as a held plan.
-func (pl *Plans) findRejection(l *current.Live) (r *replica.Rejection, name string) {
+func (pl *Plans) findRejection(l *current.Live) (r *nodereport.Rejection, name string) {
 	switch r = pl.rejection(l); {
 	case r != nil && r.Held:
 		return nil, ""
@@ -37,7 +37,7 @@ func (pl *Plans) findRejection(l *current.Live) (r *replica.Rejection, name stri
 		return r, pl.opts.Node
 	}
 	w := pl.Primary()
-	if w == "" || w == pl.tables.ID() {
+	if w == "" || w == pl.heads.ID() {
 		return nil, ""
 	}
 	return pl.members.Reports()[w].Rejected, pl.members.NameOf(w)
@@ -72,7 +72,7 @@ func (pl *Plans) RejectionProblems(l *current.Live) []api.Problem {
 
 // FillReport adds the active plan, and any rejected, failed or superseded plans, to
 // this node's report.
-func (pl *Plans) FillReport(r *replica.Report, l *current.Live) {
+func (pl *Plans) FillReport(r *nodereport.Report, l *current.Live) {
 	r.Term, r.Seq, r.Hash, r.Provisional = l.Version.Term, l.Version.Seq, l.Version.Hash, l.Provisional()
 	r.Rejected = pl.rejection(l).Short()
 	if f := pl.applyErr.Load(); f != nil {

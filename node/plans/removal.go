@@ -9,7 +9,7 @@ import (
 	"meridian/cluster/intent"
 	"meridian/configs"
 	"meridian/node/current"
-	"meridian/node/delivery"
+	"meridian/node/replica"
 	"meridian/routing"
 )
 
@@ -75,7 +75,7 @@ func Removing(t intent.Target, e *intent.Effective) bool {
 }
 
 func (pl *Plans) finishRemoval(ctx context.Context, name routing.LocationName, by *intent.Held) error {
-	terms := api.Terms{By: by.By, Reason: by.Reason, Wait: api.WaitNone, Timeout: delivery.NodeTimeout}
+	terms := api.Terms{By: by.By, Reason: by.Reason, Wait: api.WaitNone, Timeout: replica.NodeTimeout}
 	p := proposal{source: "api", by: by.By, reason: by.Reason, amend: func(l *current.Live) (*configs.Bundle, error) { return l.Bundle.RemoveLocation(name) }}
 	if _, err := pl.submit(ctx, p, terms); err != nil {
 		return err

@@ -10,12 +10,12 @@ import (
 	"meridian/admin/api"
 	"meridian/cluster"
 	"meridian/cluster/intent"
-	"meridian/node/replica"
+	"meridian/node/plans/planhead"
 )
 
 // newestFirst returns the indexes of the cluster's plans that are not newer
 // than head, by descending version.
-func newestFirst(all []historyEntry, head replica.Head) []int {
+func newestFirst(all []historyEntry, head planhead.Head) []int {
 	var order []int
 	for i := range all {
 		if !all[i].Standalone && all[i].version().Compare(head.Version()) <= 0 {
@@ -28,7 +28,7 @@ func newestFirst(all []historyEntry, head replica.Head) []int {
 
 // markSuperseded flags the entries from which head does not descend, and those
 // among them that head lists as resolved.
-func markSuperseded(all []historyEntry, head replica.Head) {
+func markSuperseded(all []historyEntry, head planhead.Head) {
 	ancestry := head.Ancestry()
 	lowest := uint64(math.MaxUint64) // lowest sequence number of the ancestors so far
 	for _, i := range newestFirst(all, head) {
@@ -52,9 +52,9 @@ func markSuperseded(all []historyEntry, head replica.Head) {
 // dismiss, newest first. Of several plans that one node committed in one term it
 // returns only the last, which includes the changes of the others. It leaves out plans
 // that changed nothing, and those whose document has been applied again.
-func unresolvedPlans(all []historyEntry, head replica.Head) []historyEntry {
+func unresolvedPlans(all []historyEntry, head planhead.Head) []historyEntry {
 	var lost []historyEntry
-	var covered replica.Spans
+	var covered planhead.Spans
 	applied := map[string]bool{head.Hash: true}
 	for _, i := range newestFirst(all, head) {
 		switch p := all[i]; {
@@ -73,8 +73,8 @@ func unresolvedPlans(all []historyEntry, head replica.Head) []historyEntry {
 
 // branch returns the span of this plan and all earlier plans that the same node
 // committed in the same term.
-func (p historyEntry) branch() replica.Span {
-	return replica.Span{Term: p.Term, Writer: p.WriterID, Last: p.Seq}
+func (p historyEntry) branch() planhead.Span {
+	return planhead.Span{Term: p.Term, Writer: p.WriterID, Last: p.Seq}
 }
 
 // unresolved returns the superseded plans that are neither restored nor dismissed.
@@ -193,7 +193,7 @@ func (pl *Plans) DismissPlan(ctx context.Context, version string, t api.Terms) (
 
 // resolvedBy returns the superseded plans that are resolved once a proposal is
 // committed on top of head.
-func (pl *Plans) resolvedBy(head replica.Head, p proposal) replica.Spans {
+func (pl *Plans) resolvedBy(head planhead.Head, p proposal) planhead.Spans {
 	resolved := head.Resolved
 	if p.dismiss != nil {
 		resolved = resolved.With(*p.dismiss)

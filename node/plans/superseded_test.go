@@ -8,7 +8,7 @@ import (
 
 	"meridian/admin/api"
 	"meridian/cluster"
-	"meridian/node/replica"
+	"meridian/node/plans/planhead"
 )
 
 func TestLostChanges(t *testing.T) {
@@ -17,17 +17,17 @@ func TestLostChanges(t *testing.T) {
 		p.Parent.Hash = parentHash
 		return p
 	}
-	span := func(term uint64, writer cluster.NodeID, first, last uint64) replica.Span {
-		return replica.Span{Term: term, Writer: writer, First: first, Last: last}
+	span := func(term uint64, writer cluster.NodeID, first, last uint64) planhead.Span {
+		return planhead.Span{Term: term, Writer: writer, First: first, Last: last}
 	}
 	base := plan(1, 1, "a", "A", "")
 	flagged := plan(1, 2, "a", "B", "A")
 	flagged.Superseded = true
-	afterPromotion := replica.Head{Term: 2, Seq: 2005, Hash: "Z", Writer: "b", Lineage: replica.Spans{span(1, "a", 1, 1), span(2, "b", 2000, 2005)}}
+	afterPromotion := planhead.Head{Term: 2, Seq: 2005, Hash: "Z", Writer: "b", Lineage: planhead.Spans{span(1, "a", 1, 1), span(2, "b", 2000, 2005)}}
 	for _, tt := range []struct {
 		name    string
 		history []historyEntry
-		head    replica.Head
+		head    planhead.Head
 		want    string
 	}{
 		{"ancestors and missed plans", []historyEntry{base, plan(2, 2001, "b", "B", "A")}, afterPromotion, ""},
@@ -38,13 +38,13 @@ func TestLostChanges(t *testing.T) {
 		{"a lost rollback", []historyEntry{base, plan(1, 2, "a", "A", "X")}, afterPromotion, "1.2"},
 		{"two first plans", []historyEntry{plan(1, 1, "c", "C", "")}, afterPromotion, "1.1"},
 		{"an entry of an earlier release", []historyEntry{plan(1, 1, "", "A", ""), plan(1, 2, "", "B", "")}, afterPromotion, "1.2"},
-		{"a promotion by an earlier release", []historyEntry{base, plan(1, 2, "a", "B", "A")}, replica.Head{Term: 2, Seq: 2, Hash: "A", Writer: "b"}, "1.2"},
-		{"a lossless one", []historyEntry{base, plan(1, 2, "a", "B", "A")}, replica.Head{Term: 2, Seq: 4, Hash: "Z", Writer: "b"}, ""},
-		{"a head without lineage keeps the flag", []historyEntry{base, flagged}, replica.Head{Term: 3, Seq: 2006, Hash: "Z", Writer: "c"}, "1.2"},
+		{"a promotion by an earlier release", []historyEntry{base, plan(1, 2, "a", "B", "A")}, planhead.Head{Term: 2, Seq: 2, Hash: "A", Writer: "b"}, "1.2"},
+		{"a lossless one", []historyEntry{base, plan(1, 2, "a", "B", "A")}, planhead.Head{Term: 2, Seq: 4, Hash: "Z", Writer: "b"}, ""},
+		{"a head without lineage keeps the flag", []historyEntry{base, flagged}, planhead.Head{Term: 3, Seq: 2006, Hash: "Z", Writer: "c"}, "1.2"},
 		{
 			"the branch wins after all",
 			[]historyEntry{base, flagged},
-			replica.Head{Term: 3, Seq: 3000, Hash: "Z", Writer: "c", Lineage: replica.Spans{span(1, "a", 1, 2), span(3, "c", 3000, 3000)}},
+			planhead.Head{Term: 3, Seq: 3000, Hash: "Z", Writer: "c", Lineage: planhead.Spans{span(1, "a", 1, 2), span(3, "c", 3000, 3000)}},
 			"",
 		},
 	} {

@@ -11,6 +11,7 @@ import (
 
 	"meridian/cluster"
 	"meridian/node/members"
+	"meridian/node/plans/planhead"
 )
 
 // syncResponse is a node's response to callSync.
@@ -37,16 +38,8 @@ func (pl *Plans) handleSync(context.Context, cluster.NodeID, []byte) ([]byte, er
 			reply.Superseded = append(reply.Superseded, p)
 		}
 	}
-	reply.Heads = pl.headMessages()
+	reply.Heads = pl.heads.Messages(planhead.Key)
 	return json.Marshal(reply)
-}
-
-// headMessages returns the newest head as a message for other nodes.
-func (pl *Plans) headMessages() (messages [][]byte) {
-	for _, e := range pl.tables.Plans.Entries() {
-		messages = append(messages, e.Message())
-	}
-	return messages
 }
 
 // syncFrom gets another node's newest head and superseded plans without waiting for
@@ -66,12 +59,8 @@ func (pl *Plans) syncFrom(ctx context.Context, id cluster.NodeID) error {
 	if err := json.Unmarshal(body, &reply); err != nil {
 		return fmt.Errorf("reading the plans of node %s: %w", pl.members.NameOf(id), err)
 	}
-	for _, message := range reply.Heads {
-		if changed, _ := pl.tables.Plans.Merge(message); changed { // gossip reports invalid heads
-			pl.Wake()
-		}
-	}
-	head, _ := pl.tables.Newest()
+	_ = pl.heads.Receive(reply.Heads) // gossip reports invalid heads
+	head, _ := pl.heads.Newest()
 	older := slices.DeleteFunc(reply.Superseded, func(p historyEntry) bool { return p.version().Compare(head.Version()) >= 0 })
 	if len(older) > 0 {
 		pl.recordSuperseded(older[:min(len(older), maxSynced)]...)

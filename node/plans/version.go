@@ -8,7 +8,7 @@ import (
 	"meridian/admin/api"
 	"meridian/cluster"
 	"meridian/cluster/intent"
-	"meridian/node/replica"
+	"meridian/node/plans/planhead"
 )
 
 // ShowVersion converts a version for the admin API.
@@ -25,13 +25,13 @@ func isNamed(v intent.PlanVersion, name string) bool {
 // NextVersion returns the version that the primary gives to the next plan. It
 // is greater than that of any plan this node has served or received.
 func (pl *Plans) NextVersion() intent.PlanVersion {
-	h, _ := pl.tables.Newest()
-	return pl.versionAfter(h, cmp.Or(h.Writer, pl.tables.ID()), 0)
+	h, _ := pl.heads.Newest()
+	return pl.versionAfter(h, cmp.Or(h.Writer, pl.heads.ID()), 0)
 }
 
 // versionAfter returns the version that primary gives to the plan after h. term is the
 // new term for a promotion, and otherwise 0.
-func (pl *Plans) versionAfter(h replica.Head, writer cluster.NodeID, term uint64) intent.PlanVersion {
+func (pl *Plans) versionAfter(h planhead.Head, writer cluster.NodeID, term uint64) intent.PlanVersion {
 	pl.lastMu.Lock()
 	last := pl.last
 	pl.lastMu.Unlock()
@@ -47,11 +47,11 @@ func (pl *Plans) versionAfter(h replica.Head, writer cluster.NodeID, term uint64
 // have been suspended since an earlier check, and another node may have committed plans
 // that a higher version would replace.
 func (pl *Plans) versionToCommit(term uint64) (intent.PlanVersion, error) {
-	h, known := pl.tables.Newest()
-	if known && term == 0 && h.Writer != pl.tables.ID() {
+	h, known := pl.heads.Newest()
+	if known && term == 0 && h.Writer != pl.heads.ID() {
 		return intent.PlanVersion{}, pl.notPrimaryError(h.Writer)
 	}
-	return pl.versionAfter(h, pl.tables.ID(), term), nil
+	return pl.versionAfter(h, pl.heads.ID(), term), nil
 }
 
 // fork returns the version under which two different plans were committed. It returns

@@ -8,7 +8,8 @@ import (
 
 	"meridian/cluster"
 	"meridian/cluster/intent"
-	"meridian/node/replica"
+	"meridian/node/plans/planhead"
+	"meridian/node/support/nodetest"
 )
 
 // nodeAtPlan2 returns a node whose last plan is number 2 of term 1.
@@ -22,13 +23,13 @@ func nodeAtPlan2(t *testing.T) *Plans {
 // writeTestHead writes the head of a plan and returns it as a message for other nodes.
 func (pl *Plans) writeTestHead(t *testing.T, term, seq uint64) []byte {
 	t.Helper()
-	r := pl.tables
-	h := replica.Head{Term: term, Seq: seq, Hash: strings.Repeat("a", 64), Writer: r.ID(), At: time.Now()}
+	r := pl.heads
+	h := planhead.Head{Term: term, Seq: seq, Hash: strings.Repeat("a", 64), Writer: r.ID(), At: time.Now()}
 	body, err := json.Marshal(h)
 	if err != nil {
 		t.Fatal(err)
 	}
-	message, _, err := r.Plans.Write(r.Self, replica.HeadKey, cluster.Version{Major: term, Minor: seq}, body)
+	message, _, err := r.Write(nodetest.IdentityIn(t, pl.state), planhead.Key, cluster.Version{Major: term, Minor: seq}, body)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -42,7 +43,7 @@ func TestVersionToCommit(t *testing.T) {
 	if v, err := one.versionToCommit(0); err != nil || v != (intent.PlanVersion{Term: 1, Seq: 3}) {
 		t.Errorf("the primary: got %+v, %v, want 1.3", v, err)
 	}
-	if _, err := one.tables.Plans.Merge(two.writeTestHead(t, 2, 7)); err != nil {
+	if _, err := one.heads.Merge(two.writeTestHead(t, 2, 7)); err != nil {
 		t.Fatal(err)
 	}
 	if v, err := one.versionToCommit(0); err == nil || !strings.Contains(err.Error(), "node node-1 is not the primary") {

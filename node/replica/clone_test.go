@@ -1,29 +1,28 @@
 package replica
 
-import "testing"
+import (
+	"testing"
 
-// TestClones: two nodes with one identity do not outdo each other without end, and
-// who is outdone for good learns of it.
+	"meridian/cluster"
+)
+
+// Two nodes with one identity stop replacing each other's records, and one of them notices.
 func TestClones(t *testing.T) {
-	self, _, one := hostile(t)
-	two := New("test", self, 2, false)
-	key := string(self.ID())
-	writes := 0
-	for range 100 {
-		for _, pair := range [][2]*Set{{one, two}, {two, one}} {
-			message, _, err := WriteOwn(pair[0], pair[0].Reports, key, []byte("{}"))
-			if err != nil {
-				continue
-			}
-			if _, err := pair[1].Reports.Merge(message); err != nil {
-				t.Fatal(err)
-			}
-			if RaiseVersion(pair[1], pair[1].Reports, key) {
-				writes++
-			}
+	one, two := open(t, t.TempDir(), false, Policy{}), open(t, t.TempDir(), false, Policy{})
+	two.self = one.self
+	spec := Spec[cluster.Version]{Records: cluster.RecordType[cluster.Version]{
+		Kind: "own", Parse: func(r cluster.Record) (cluster.Version, error) { return r.Version, nil },
+		Displaces: func(a, b cluster.Version) bool { return b.Less(a) },
+	}}
+	from, to, refused := Declare(one.Set, spec), Declare(two.Set, spec), 0
+	for range 200 {
+		if from.CommitOwn("key", nil) != nil {
+			refused++
 		}
+		must(0, to.Receive(from.Messages("key")))
+		from, to = to, from
 	}
-	if writes > 2*maxBootRaises || !one.Cloned() && !two.Cloned() {
-		t.Errorf("outdone %d times, known to %v and %v: want at most %d, and one to know", writes, one.Cloned(), two.Cloned(), 2*maxBootRaises)
+	if refused < 100-2*maxBootRaises || !one.Cloned() && !two.Cloned() {
+		t.Errorf("%d writes refused, clone noticed by %v and %v; want one node to give up and notice", refused, one.Cloned(), two.Cloned())
 	}
 }

@@ -1,12 +1,17 @@
-// Package replica defines the records that nodes replicate, and holds one node's copy
-// of them.
+// Package replica holds this node's copy of the replicated records. It stores them, sends
+// them to the other nodes, and decides whose records to trust.
 //
-// There is one ledger (see package cluster) for each kind of record: the head of the
-// newest plan, overrides, registrations, probe results, reports, secrets, temporary TXT
-// records, certificates, subscriptions and notification state. For each kind, this
-// package defines how a record is validated, who may write it, which of two records
-// wins, and when it expires.
+// The package that owns a kind of record declares a Table for it with a Spec. Everything
+// here is derived from those declarations. Every change takes the same path, in commit.go:
 //
-// A Set lives in memory only. Package members saves it to disk and exchanges its
-// records with other nodes.
+//	sign and check ─► apply ─► send ─► save ─► wait for the other nodes
+//
+// Saving comes late, so that a slow disk cannot delay a revocation or a failover. A node
+// that reaches no other node saves first, because its copy is the only one.
+//
+// A change is pushed to each node until that node has applied it (delivery.go). Gossip
+// repairs whatever a node has missed, and a starting node fetches it (catchup.go).
+//
+// A node that is removed from nodeKeys is retired: it can write nothing more, but its
+// records stay (trust.go). Only an operator can discard them (discard.go).
 package replica

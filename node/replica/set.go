@@ -2,321 +2,153 @@ package replica
 
 import (
 	"crypto/ed25519"
-	"errors"
-	"fmt"
-	"maps"
+	"log/slog"
 	"slices"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"meridian/cluster"
 	"meridian/cluster/intent"
-	"meridian/gateway/policy/subscription"
-	"meridian/internal/storage/secret"
+	"meridian/node/members/rpc"
+	"meridian/node/support/lifecycle"
+	"meridian/node/support/startup"
+	"meridian/node/support/statefile"
+	"meridian/routing"
 )
 
-// The kinds of replicated records.
-const (
-	KindPlan     cluster.Kind = "plan"     // the head of the newest plan
-	KindIntent   cluster.Kind = "intent"   // overrides
-	KindRegistry cluster.Kind = "registry" // the registration of each node
-	KindRow      cluster.Kind = "row"      // the probe results of each node
-	KindReport   cluster.Kind = "report"   // the report of each node
-	KindSecret   cluster.Kind = "secret"   // secrets and tokens
+// Options are the parameters of New. All are required, except where noted.
+type Options struct {
+	Name     string               // of this node
+	Location routing.LocationName // of this node
+	Label    string               // of the cluster; empty on a standalone node
+	Pinned   bool                 // whether only the nodes under nodeKeys are trusted
 
-	KindChallenge   cluster.Kind = "challenge"   // temporary TXT records
-	KindCertificate cluster.Kind = "certificate" // ACME certificates and their keys
-	KindNotice      cluster.Kind = "notice"      // the notification record
+	Group   *lifecycle.Group
+	State   *statefile.Dir
+	Startup *startup.Starter
+	Logger  *slog.Logger
+}
 
-	KindSubscription cluster.Kind = "subscription" // subscriptions, with the hashes of their keys
-	KindZoneKeys     cluster.Kind = "dnssec"       // the DNSSEC keys of each zone
-)
+// SoloLabel is the cluster label with which a standalone node signs its records.
+const SoloLabel = "meridian"
 
-// Set is one node's copy of the replicated records. On a standalone node it holds only
-// that node's records.
+// Set holds the tables of one node, and the identity with which it signs records.
 type Set struct {
-	label      string
-	Self       *cluster.Identity
-	boot       atomic.Uint64 // major version of own records; greater than in any known earlier run of this node
-	n          atomic.Uint64
-	bootRaises atomic.Uint32 // how often boot has been raised since the start
-	Plans      *cluster.Ledger[Head]
-	Overrides  *cluster.Ledger[intent.Value]
-	Registry   *cluster.Ledger[registration]
-	Rows       *cluster.Ledger[rowBody]
-	Reports    *cluster.Ledger[Report]
-	Secrets    *cluster.Ledger[Sealed]
+	o            Options
+	self         *cluster.Identity
+	identityLost bool
+	tables       []*AnyTable             // in order of declaration; fixed once the node has started
+	network      atomic.Pointer[network] // nil until Bind
+	incomplete   atomic.Bool             // see Complete
 
-	Challenges   *cluster.Ledger[Challenge]
-	Certificates *cluster.Ledger[secret.Secret]
-	Notices      *cluster.Ledger[Notices]
+	boot       atomic.Uint64 // major version of own records; greater than in any known earlier run
+	minor      atomic.Uint64
+	bootRaises atomic.Uint32
 
-	Subscriptions *cluster.Ledger[*subscription.Subscription]
-	ZoneKeys      *cluster.Ledger[ZoneKeys]
+	trustMu sync.Mutex       // serializes changes of trust
+	listed  []cluster.NodeID // contents of pinsFile
+	trust   atomic.Pointer[trust]
+	former  *Table[formerNode]
 
-	Forgets atomic.Pointer[time.Time]                          // registrations of active nodes may expire until this time; nil if they may not
-	removed atomic.Pointer[map[cluster.NodeID]cluster.Version] // for each node that a scale-in removed, the last removed version
-
-	Fork atomic.Pointer[Head] // the losing one of two plans with the same version; nil if that never happened
-
-	mu   sync.Mutex
-	pins map[cluster.NodeID]bool // the trusted nodes; nil if all nodes are trusted
+	history
 }
 
-// rowBody is an encoded healthprobe.Row with the version of its record.
-type rowBody struct {
-	Version cluster.Version
-	Data    []byte
+// network reaches the other nodes.
+type network struct {
+	*cluster.Cluster
+	others func() []intent.Node
 }
 
-// registration is a node's registration with the version of its record.
-type registration struct {
+// peer is another registered node with its gossip state.
+type peer struct {
 	intent.Node
-	version cluster.Version
+	id     cluster.NodeID
+	gossip cluster.Member
 }
 
-// staleLifetime is how long probe results, reports and the registration of a leaving
-// node are retained if they are not renewed.
-const staleLifetime = 24 * time.Hour
-
-// Lifetime returns how long a registration is retained, or 0 for no limit. An
-// unreachable node stays registered indefinitely unless it has set ForgetAfter.
-func (e registration) Lifetime() time.Duration {
-	if e.State == intent.Active || e.Disposable() {
-		return e.ForgetAfter + e.Renewal()
+// New loads this node's identity. Tables must be declared before the node starts.
+func New(o Options) (*Set, error) {
+	s := &Set{o: o}
+	s.boot.Store(uint64(o.Group.Started().UnixNano()))
+	s.incomplete.Store(o.State.Exists(incompleteFile))
+	if err := s.loadIdentity(); err != nil {
+		return nil, err
 	}
-	return staleLifetime
+	s.loadTrust()
+	o.Group.OnStop("replicated records", s.finalSave)
+	return s, nil
 }
 
-// Renewal returns the age at which a node must rewrite its registration to keep it from
-// expiring, or 0 if it never expires.
-func (e registration) Renewal() time.Duration { return e.ForgetAfter / 4 }
-
-// lifetime returns the lifetime that this node currently applies to a registration.
-// Active nodes do not expire while this node may itself be cut off.
-func (r *Set) lifetime(e registration) time.Duration {
-	if cluster.NodeID(e.ID) != r.ID() && r.isRemoved(e) {
-		return time.Nanosecond
-	}
-	if until := r.Forgets.Load(); e.State == intent.Active && (until == nil || time.Now().After(*until)) {
-		return 0
-	}
-	return e.Lifetime()
+// Start starts the background tasks.
+func (s *Set) Start() {
+	s.o.Group.Every("saving records", saveRetry, s.maintainStorage)
+	s.o.Group.Go(s.keepCatchingUp)
 }
 
-// New returns an empty Set. boot must be greater than in earlier runs of this node. If
-// pinned is true, only this node is trusted until Pin is called.
-func New(label string, self *cluster.Identity, boot uint64, pinned bool) *Set {
-	r := &Set{label: label, Self: self}
-	r.boot.Store(boot)
-	if pinned {
-		r.pins = map[cluster.NodeID]bool{self.ID(): true}
-	}
-	r.Plans = cluster.NewLedger(label, cluster.RecordType[Head]{
-		Kind: KindPlan, Parse: parseHead, Displaces: r.Newer, Trusted: r.Trusted, MaxKeys: 1, MaxPerKey: 1,
-	})
-	r.Overrides = cluster.NewLedger(label, cluster.RecordType[intent.Value]{
-		Kind: KindIntent, Parse: parseValue, Displaces: intent.Value.Displaces, Trusted: r.Trusted, MaxBytes: maxIntent,
-	})
-	r.Registry = cluster.NewLedger(label, cluster.RecordType[registration]{
-		Kind: KindRegistry, Parse: parseNode, ByVersion: true, Displaces: func(a, b registration) bool { return b.version.Less(a.version) },
-		Trusted: r.Trusted, Lifetime: r.lifetime, MaxKeys: maxNodes, MaxPerKey: 1,
-	})
-	r.Rows = cluster.NewLedger(label, cluster.RecordType[rowBody]{
-		Kind: KindRow, Parse: parseRow, ByVersion: true, Displaces: func(a, b rowBody) bool { return b.Version.Less(a.Version) },
-		Trusted: r.Trusted, Lifetime: func(rowBody) time.Duration { return staleLifetime }, MaxKeys: maxRows, MaxPerKey: 1,
-	})
-	r.Reports = cluster.NewLedger(label, cluster.RecordType[Report]{
-		Kind: KindReport, Parse: parseReport, ByVersion: true, Displaces: func(a, b Report) bool { return b.version.Less(a.version) },
-		Trusted: r.Trusted, Lifetime: Report.lifetime, MaxKeys: maxNodes, MaxPerKey: 1,
-	})
-	r.Secrets = cluster.NewLedger(label, cluster.RecordType[Sealed]{
-		Kind: KindSecret, Parse: parseSealed, Displaces: Sealed.displaces, Trusted: r.Trusted, MaxKeys: maxSecrets, MaxPerKey: 1,
-	})
-	r.Subscriptions = cluster.NewLedger(label, cluster.RecordType[*subscription.Subscription]{
-		Kind: KindSubscription, Parse: parseSubscription, Displaces: (*subscription.Subscription).Supersedes, Trusted: r.Trusted,
-		MaxKeys: maxSubscriptionNames, MaxBytes: maxSubscriptionBytes,
-	})
-	r.Challenges = cluster.NewLedger(label, cluster.RecordType[Challenge]{
-		Kind: KindChallenge, Parse: parseChallenge, Displaces: Challenge.displaces, Trusted: r.Trusted,
-		Lifetime: Challenge.Lifetime, MaxKeys: MaxChallenges, MaxPerKey: 1,
-	})
-	r.Certificates = cluster.NewLedger(label, cluster.RecordType[secret.Secret]{
-		Kind: KindCertificate, Parse: parseCertificate, Displaces: secret.Secret.Displaces, Trusted: r.Trusted, MaxKeys: maxSecrets, MaxPerKey: 1,
-	})
-	r.ZoneKeys = cluster.NewLedger(label, cluster.RecordType[ZoneKeys]{
-		Kind: KindZoneKeys, Parse: parseZoneKeys, Displaces: ZoneKeys.displaces, Trusted: r.Trusted, MaxKeys: maxSecrets,
-	})
-	r.Notices = cluster.NewLedger(label, cluster.RecordType[Notices]{
-		Kind: KindNotice, Parse: parseNotices, Displaces: Notices.displaces, Trusted: r.Trusted, MaxKeys: 1, MaxPerKey: 1,
-	})
-	return r
-}
+// ID returns the ID of this node.
+func (s *Set) ID() cluster.NodeID { return s.self.ID() }
 
-// Limits on the records of one service.
-const (
-	maxNodes = 512
-	maxRows  = 8 * maxNodes
+// PublicKey returns the key of this node.
+func (s *Set) PublicKey() ed25519.PublicKey { return s.self.Public() }
 
-	maxSecrets = 4096
-	maxIntent  = 8 << 20 // bytes; every override change saves all overrides to disk
-)
+// Standalone reports whether this node runs alone, either because no cluster is
+// configured or because the node has lost its identity.
+func (s *Set) Standalone() bool { return s.o.Label == "" || s.identityLost }
 
-// ID returns the id of this node.
-func (r *Set) ID() cluster.NodeID { return r.Self.ID() }
+// Tables returns all declared tables.
+func (s *Set) Tables() []*AnyTable { return slices.Clone(s.tables) }
 
-// Next returns a version that is greater than all that it returned before.
-func (r *Set) Next() cluster.Version {
-	return cluster.Version{Major: r.boot.Load(), Minor: r.n.Add(1)}
-}
-
-// maxBootRaises is how often this node raises its boot number to supersede records from
-// its earlier runs. If records with higher versions still appear, another node is
-// running with the same identity.
-const maxBootRaises = 8
-
-// RaiseVersion ensures that records written from now on have higher versions than this
-// node's existing records under a key. It reports whether it had to raise the version,
-// which means that the clock was set back after those records were written.
-func RaiseVersion[V any](r *Set, l *cluster.Ledger[V], key string) (earlier bool) {
-	for _, e := range l.Of(key) {
-		for was := r.boot.Load(); e.Record.Version.Major > was && !r.Cloned(); was = r.boot.Load() {
-			if r.boot.CompareAndSwap(was, e.Record.Version.Major+1) {
-				r.bootRaises.Add(1)
-				earlier = true
-			}
-		}
-	}
-	return earlier
-}
-
-// Cloned reports whether another node is using this node's identity.
-func (r *Set) Cloned() bool { return r.bootRaises.Load() >= maxBootRaises }
-
-// WriteOwn writes one of this node's own records, replacing any from an earlier
-// run. It reports whether a record from an earlier run had the greater version.
-func WriteOwn[V any](r *Set, l *cluster.Ledger[V], key string, body []byte) (message []byte, earlier bool, err error) {
-	v := r.Next()
-	message, _, err = l.Write(r.Self, key, v, body)
-	if errors.Is(err, cluster.ErrSuperseded) {
-		if earlier = RaiseVersion(r, l, key); r.boot.Load() > v.Major {
-			message, _, err = l.Write(r.Self, key, r.Next(), body)
-		}
-	}
-	return message, earlier, err
-}
-
-// States returns all ledgers by kind.
-func (r *Set) States() map[cluster.Kind]cluster.State {
-	return map[cluster.Kind]cluster.State{
-		KindPlan: r.Plans, KindIntent: r.Overrides, KindRegistry: r.Registry, KindRow: r.Rows, KindReport: r.Reports,
-		KindSecret: r.Secrets, KindChallenge: r.Challenges, KindCertificate: r.Certificates, KindNotice: r.Notices,
-		KindSubscription: r.Subscriptions, KindZoneKeys: r.ZoneKeys,
-	}
-}
-
-// Trusted returns an error if the records and streams of the node with this key must be
-// rejected.
-func (r *Set) Trusted(key ed25519.PublicKey) error {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.pins != nil && !r.pins[cluster.IDOf(key)] {
-		return errors.New("its key is not listed under nodeKeys in the plan")
+// table returns the table of a kind, or nil if there is none.
+func (s *Set) table(kind cluster.Kind) *AnyTable {
+	if i := slices.IndexFunc(s.tables, func(t *AnyTable) bool { return t.Kind == kind }); i >= 0 {
+		return s.tables[i]
 	}
 	return nil
 }
 
-// Pin replaces the nodes that a pinned node trusts; it always trusts itself.
-// Records of nodes that are no longer trusted are dropped.
-//
-// It reports whether the trusted nodes have changed.
-func (r *Set) Pin(ids []cluster.NodeID) bool {
-	r.mu.Lock()
-	if r.pins == nil {
-		r.mu.Unlock()
-		return false
-	}
-	next := map[cluster.NodeID]bool{r.ID(): true}
-	for _, id := range ids {
-		next[id] = true
-	}
-	same := maps.Equal(next, r.pins)
-	r.pins = next
-	r.mu.Unlock()
-	if same {
-		return false
-	}
-	r.Plans.Recheck()
-	r.Overrides.Recheck()
-	r.Registry.Recheck()
-	r.Rows.Recheck()
-	r.Reports.Recheck()
-	r.Secrets.Recheck()
-	r.Subscriptions.Recheck()
-	r.Challenges.Recheck()
-	r.Certificates.Recheck()
-	r.ZoneKeys.Recheck()
-	r.Notices.Recheck()
-	return true
+// Register registers the methods that other nodes call.
+func (s *Set) Register(r rpc.Registry) {
+	methodPush.Handle(r, s.handlePush)
+	methodComplete.Handle(r, s.handleComplete)
 }
 
-// checkOwner rejects a record that one node has written about another.
-func checkOwner(r cluster.Record) error {
-	if id, _, _ := CutPart(r.Key); id != string(cluster.IDOf(r.Author)) {
-		return fmt.Errorf("record %s/%s was signed by node %s, which may only write its own records", r.Kind, r.Key, cluster.IDOf(r.Author))
+// Bind creates a transport that replicates all tables, and uses it from then on. others
+// lists the other registered nodes.
+func (s *Set) Bind(o cluster.Options, others func() []intent.Node) (*cluster.Cluster, error) {
+	o.Label, o.Identity, o.States = s.o.Label, s.self, map[cluster.Kind]cluster.State{}
+	o.Changed = func(kind cluster.Kind) { s.table(kind).changed() }
+	for _, t := range s.tables {
+		o.States[t.Kind] = t.ledger
+		if s.o.Pinned && (t.timed || t.Renewable) { // anyone with the gossip key could forge their ages
+			o.Proved = append(o.Proved, t.Kind)
+		}
+		if t.Renewable {
+			o.Renewable = append(o.Renewable, t.Kind)
+		}
+		if t.Large || s.o.Pinned && !t.DropWithAuthor {
+			o.Fetched = append(o.Fetched, t.Kind)
+		}
 	}
-	return nil
+	c, err := cluster.New(o)
+	if err == nil {
+		s.network.Store(&network{c, others})
+	}
+	return c, err
 }
 
-func parseRow(r cluster.Record) (rowBody, error) {
-	return rowBody{Version: r.Version, Data: slices.Clone(r.Body)}, checkOwner(r)
-}
-
-func parseNode(r cluster.Record) (registration, error) {
-	if err := checkOwner(r); err != nil {
-		return registration{}, err
+// peers lists the other registered nodes. It is empty without a transport.
+func (s *Set) peers() (out []peer) {
+	n := s.network.Load()
+	if n == nil {
+		return nil
 	}
-	n, err := intent.DecodeNode(r.Body)
-	if err == nil && string(n.ID) != r.Key {
-		err = fmt.Errorf("the registry record of node %s contains the different ID %q", r.Key, n.ID)
+	gossip := map[cluster.NodeID]cluster.Member{}
+	for _, m := range n.Members() {
+		gossip[m.ID] = m
 	}
-	return registration{n, r.Version}, err
-}
-
-// maxAhead is how far in the future the timestamps in a record may be. It is far more
-// than any real clock error. A node advances its logical clock past every timestamp
-// that an override attributes to it, so an override with the largest possible
-// timestamps could never be replaced.
-const maxAhead = 100 * 365 * 24 * time.Hour
-
-func parseValue(r cluster.Record) (intent.Value, error) {
-	v, err := intent.Decode(r.Body)
-	switch {
-	case err != nil:
-		return v, err
-	case v.ID.Node != intent.NodeID(cluster.IDOf(r.Author)):
-		return v, fmt.Errorf("override %s claims to be from node %s, but was signed by node %s", r.Key, v.ID.Node, cluster.IDOf(r.Author))
-	case v.Key.String() != r.Key:
-		return v, errors.New("the key of the override record does not match its contents")
-	case v.After(intent.TimeOf(time.Now().Add(maxAhead))):
-		return v, fmt.Errorf("override %s from node %s has a timestamp more than %s in the future", r.Key, v.ID.Node, maxAhead)
-	}
-	return v, nil
-}
-
-// Held returns all stored overrides with their ages.
-func (r *Set) Held() []intent.Held {
-	entries := r.Overrides.Entries()
-	out := make([]intent.Held, 0, len(entries))
-	for _, e := range entries {
-		out = append(out, intent.Held{Value: e.Value, Age: e.Record.Age})
+	for _, node := range n.others() {
+		id := cluster.NodeID(node.ID)
+		out = append(out, peer{node, id, gossip[id]})
 	}
 	return out
 }
-
-// State files of the replicated records.
-const (
-	OverrideFile = "intent"
-	RegistryFile = "registry"
-)

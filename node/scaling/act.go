@@ -9,7 +9,7 @@ import (
 	"meridian/cluster/intent"
 	"meridian/internal/autoscale/driver"
 	"meridian/node/current"
-	"meridian/node/delivery"
+	"meridian/node/members/nodereport"
 	"meridian/node/replica"
 )
 
@@ -111,7 +111,7 @@ func (s *Scaler) task(l *current.Live, o *request, present int) driver.Order {
 // the other nodes, and notifies the setting's webhooks.
 func (s *Scaler) finish(l *current.Live, o *request, before int, answer string) {
 	s.mu.Lock()
-	s.units, s.driverOutput = &o.to, replica.Cut(answer, replica.MaxScalingText)
+	s.units, s.driverOutput = &o.to, nodereport.Cut(answer, nodereport.MaxScalingText)
 	s.mu.Unlock()
 	s.actions.WithLabelValues(resultDone).Inc()
 	s.opts.Logger.Info("location scaled", "location", string(s.opts.Location), "from", before, "to", o.to, "by", o.By, "answer", answer)
@@ -134,7 +134,7 @@ func (s *Scaler) requestByRules(f *evaluation, is *situation) error {
 	if err != nil {
 		return err
 	}
-	change, err := s.opts.Override(s.opts.Group.Context(), []intent.Command{c}, api.Terms{By: byRules, Reason: why, Wait: api.WaitNone, Timeout: delivery.NodeTimeout})
+	change, err := s.opts.Override(s.opts.Group.Context(), []intent.Command{c}, api.Terms{By: byRules, Reason: why, Wait: api.WaitNone, Timeout: replica.NodeTimeout})
 	if err != nil {
 		return fmt.Errorf("requesting %s: %w", api.Counted(f.Units, "unit"), err)
 	}

@@ -11,7 +11,6 @@ import (
 	"meridian/cluster"
 	"meridian/cluster/intent"
 	"meridian/node/current"
-	"meridian/node/delivery"
 	"meridian/node/members"
 	"meridian/node/replica"
 	"meridian/routing"
@@ -51,7 +50,7 @@ func (o *request) recentScaleIns(now time.Time) (out scaleIns) {
 // node that just disappeared is chosen only if it did so after a recent scale-in that
 // no other node accounts for; otherwise it is assumed to have crashed. keep reports
 // whether a node must stay in the registry.
-func (r *roster) scaledAway(location routing.LocationName, wanted int, recent scaleIns, earlier []replica.Removal, keep func(members.Registration) bool) []members.Registration {
+func (r *roster) scaledAway(location routing.LocationName, wanted int, recent scaleIns, earlier []members.Removal, keep func(members.Registration) bool) []members.Registration {
 	var stopped, vanished []members.Registration
 	surplus, unexplained := -wanted, recent.units
 	for _, removal := range earlier {
@@ -92,8 +91,8 @@ func (s *Scaler) removeScaledAway(l *current.Live, r *roster, is *situation) {
 	}
 	target := intent.Target{Object: intent.LocationObject(string(s.opts.Location)), Property: intent.RemovedUnits}
 	setting, gossip := l.Outcome.At(target), s.opts.Peers.Gossip()
-	earlier := replica.RemovalsIn(&setting)
-	plan, _ := s.opts.Tables.Newest()
+	earlier := members.RemovalsIn(&setting)
+	plan, _ := s.opts.Heads.Newest()
 	nodes := r.scaledAway(s.opts.Location, wanted, is.request.recentScaleIns(r.now), earlier, func(n members.Registration) bool {
 		return gossip[n.ID].State.Live() || n.ID == plan.Writer || n.Name == l.Service.PrimaryNode
 	})
@@ -106,17 +105,17 @@ func (s *Scaler) removeScaledAway(l *current.Live, r *roster, is *situation) {
 }
 
 // remove adds nodes to the removals of a location.
-func (s *Scaler) remove(target intent.Target, r *roster, nodes []members.Registration, earlier []replica.Removal) error {
-	var removals []replica.Removal
+func (s *Scaler) remove(target intent.Target, r *roster, nodes []members.Registration, earlier []members.Removal) error {
+	var removals []members.Removal
 	var names []string
 	for _, n := range nodes {
 		var version cluster.Version
-		for _, e := range s.opts.Tables.Registry.Of(string(n.ID)) {
+		for _, e := range s.opts.Registrations.Of(string(n.ID)) {
 			if e.Value.State == n.State { // otherwise the node has just restarted
 				version = e.Record.Version
 			}
 		}
-		removals = append(removals, replica.Removal{ID: n.ID, Version: version, LastSeen: r.reports[n.ID].LastSeen.UTC().Truncate(time.Millisecond)})
+		removals = append(removals, members.Removal{ID: n.ID, Version: version, LastSeen: r.reports[n.ID].LastSeen.UTC().Truncate(time.Millisecond)})
 		names = append(names, n.Name)
 	}
 	removals = append(removals, earlier[:min(len(earlier), maxRemovals-len(removals))]...)
@@ -127,7 +126,7 @@ func (s *Scaler) remove(target intent.Target, r *roster, nodes []members.Registr
 	why := sanitizeReason("scaled away: " + strings.Join(names, ", "))
 	_, err = s.opts.Override(s.opts.Group.Context(), []intent.Command{{
 		Object: target.Object, Property: target.Property, Text: strconv.Itoa(len(removals)), By: byRules, Reason: why, Detail: detail,
-	}}, api.Terms{By: byRules, Reason: why, Wait: api.WaitNone, Timeout: delivery.NodeTimeout})
+	}}, api.Terms{By: byRules, Reason: why, Wait: api.WaitNone, Timeout: replica.NodeTimeout})
 	if err == nil {
 		s.opts.Logger.Info("scaled-away nodes removed from the registry", "nodes", names)
 	}

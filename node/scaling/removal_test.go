@@ -11,7 +11,6 @@ import (
 	"meridian/cluster/intent"
 	"meridian/internal/autoscale"
 	"meridian/node/members"
-	"meridian/node/replica"
 )
 
 // TestScaledAway tells nodes that a scale-in stopped from nodes that crashed. Each
@@ -48,7 +47,7 @@ func TestScaledAway(t *testing.T) {
 			})
 			r.reports[cluster.NodeID(name)] = members.Report{LastSeen: now.Add(-kinds[name].age)}
 		}
-		earlier := []replica.Removal{{LastSeen: now.Add(-time.Hour)}, {LastSeen: now.Add(-40 * time.Second)}}[:1+c.recorded]
+		earlier := []members.Removal{{LastSeen: now.Add(-time.Hour)}, {LastSeen: now.Add(-40 * time.Second)}}[:1+c.recorded]
 		var got []string
 		for _, n := range r.scaledAway("westus2", c.wanted, scaleIns{c.step, now.Add(-time.Minute)}, earlier, func(n members.Registration) bool {
 			return kinds[n.Name].age == 0
@@ -62,9 +61,9 @@ func TestScaledAway(t *testing.T) {
 }
 
 func TestRemovalsFitInAnOrder(t *testing.T) {
-	removals := make([]replica.Removal, maxRemovals)
+	removals := make([]members.Removal, maxRemovals)
 	for i := range removals {
-		removals[i] = replica.Removal{
+		removals[i] = members.Removal{
 			ID: cluster.NodeID(strings.Repeat("a", 32)), Version: cluster.Version{Major: math.MaxUint64, Minor: math.MaxUint64},
 			LastSeen: time.UnixMilli(1797840000123).UTC(),
 		}

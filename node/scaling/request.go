@@ -10,7 +10,7 @@ import (
 	"meridian/cluster/intent"
 	"meridian/internal/autoscale"
 	"meridian/node/current"
-	"meridian/node/replica"
+	"meridian/node/members/nodereport"
 	"meridian/routing"
 )
 
@@ -130,7 +130,7 @@ func (o *request) changes() []change {
 	if o == nil {
 		return nil
 	}
-	latest := change{At: o.ID.Time.Wall().UTC(), From: o.From, To: o.to, By: o.By, Why: replica.Cut(o.Reason, maxWhy)}
+	latest := change{At: o.ID.Time.Wall().UTC(), From: o.From, To: o.to, By: o.By, Why: nodereport.Cut(o.Reason, maxWhy)}
 	return append([]change{latest}, o.Earlier...)
 }
 
@@ -167,5 +167,5 @@ func sanitizeReason(text string) string {
 		}
 		return ' '
 	}, strings.ToValidUTF8(text, "?"))
-	return replica.Cut(printable, intent.MaxReason)
+	return nodereport.Cut(printable, intent.MaxReason)
 }

@@ -17,7 +17,7 @@ import (
 	"meridian/internal/testing/clocktest"
 	"meridian/node/current"
 	"meridian/node/members"
-	"meridian/node/replica"
+	"meridian/node/members/nodereport"
 	"meridian/node/support/nodetest"
 )
 
@@ -53,7 +53,7 @@ type soloPeers struct {
 }
 
 func (p *soloPeers) Reports() map[cluster.NodeID]members.Report {
-	return map[cluster.NodeID]members.Report{p.ID(): {Report: replica.Report{Scaling: p.scaler.Report(time.Now())}, LastSeen: time.Now()}}
+	return map[cluster.NodeID]members.Report{p.ID(): {Report: nodereport.Report{Scaling: p.scaler.Report(time.Now())}, LastSeen: time.Now()}}
 }
 
 // newScaler returns the scaler of a standalone node on which alice has requested 3 units.
@@ -68,7 +68,7 @@ func newScaler(t *testing.T, f *nodetest.Fixture, d *fakeDriver) *Scaler {
 		Node: nodetest.Name, Location: nodetest.Location, Config: &driver.Options{},
 		OpenDriver: func(*driver.Options, *slog.Logger) (driver.Driver, error) { return d, nil },
 		Snapshots:  f.Publisher(t, twoLocations, current.Hooks{Overrides: func() []intent.Held { return []intent.Held{request} }}),
-		Peers:      peers, Tables: f.Members.Tables(), SendReport: func() {}, InTouch: func() bool { return true },
+		Peers:      peers, Heads: f.Heads, Registrations: f.Registrations, SendReport: func() {}, InTouch: func() bool { return true },
 		Event: f.Event, Group: f.Group, State: f.State, Startup: f.Startup, Logger: f.Logger, Registerer: f.Registry,
 	})
 	if err != nil {

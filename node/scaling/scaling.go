@@ -19,7 +19,8 @@ import (
 	"meridian/internal/network/outgoing"
 	"meridian/node/current"
 	"meridian/node/members"
-	"meridian/node/replica"
+	"meridian/node/members/nodereport"
+	"meridian/node/plans/planhead"
 	"meridian/node/support/lifecycle"
 	"meridian/node/support/startup"
 	"meridian/node/support/statefile"
@@ -69,10 +70,11 @@ type Options struct {
 	// Transport sends the requests to URLs in the plan.
 	Transport http.RoundTripper
 
-	Snapshots Snapshots
-	Peers     Peers
-	Tables    *replica.Set // for the registry and the identity of the primary
-	Metrics   Metrics
+	Snapshots     Snapshots
+	Peers         Peers
+	Heads         *planhead.Table
+	Registrations *members.Registrations
+	Metrics       Metrics
 	// Query runs a Prometheus query. See load.Prometheus.
 	Query func(ctx context.Context, s autoscale.Series, window time.Duration, now time.Time) ([]autoscale.Cell, error)
 	// Override writes overrides and sends them to the other nodes.
@@ -193,13 +195,13 @@ func (s *Scaler) close(ctx context.Context) error {
 
 // Report returns the scaling section of this node's report, or nil if the node has no
 // driver.
-func (s *Scaler) Report(now time.Time) *replica.Scaling {
+func (s *Scaler) Report(now time.Time) *nodereport.Scaling {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.driver == nil {
 		return nil
 	}
-	out := &replica.Scaling{
+	out := &nodereport.Scaling{
 		Driver: kindOf(s.opts.Config), Applied: s.applied, Units: s.units,
 		Answer: s.driverOutput, Missing: s.evaluation.metricMissing(now), Full: s.evaluation.atMaximum(),
 	}
@@ -306,7 +308,7 @@ func (s *Scaler) resetActing() {
 func (s *Scaler) recordAttempt(a attempt, pause time.Duration, err error) {
 	if err != nil {
 		pause = backoff(err, a.failed)
-		a.failed, a.err = a.failed+1, replica.Cut(err.Error(), replica.MaxScalingText)
+		a.failed, a.err = a.failed+1, nodereport.Cut(err.Error(), nodereport.MaxScalingText)
 		s.actions.WithLabelValues(resultFailed).Inc()
 		s.opts.Logger.Warn("location not scaled, retrying", "location", string(s.opts.Location), "attempts", a.failed, "retry_in", pause, "error", err)
 	} else {

@@ -16,7 +16,7 @@ import (
 	"meridian/internal/testing/clocktest"
 	"meridian/node/current"
 	"meridian/node/members"
-	"meridian/node/replica"
+	"meridian/node/members/nodereport"
 	"meridian/node/support/nodetest"
 	"meridian/routing"
 )
@@ -203,7 +203,7 @@ func TestOvertaken(t *testing.T) {
 	id := func(n intent.Time) intent.ID { return intent.ID{Time: n, Node: "a"} }
 	r := roster{
 		nodes:   []members.Registration{{ID: "a", Place: "eu"}, {ID: "b", Place: "us"}},
-		reports: map[cluster.NodeID]members.Report{"a": {Report: replica.Report{Scaling: &replica.Scaling{Applied: id(5)}}}, "b": {}},
+		reports: map[cluster.NodeID]members.Report{"a": {Report: nodereport.Report{Scaling: &nodereport.Scaling{Applied: id(5)}}}, "b": {}},
 	}
 	for _, test := range []struct {
 		time intent.Time
@@ -250,7 +250,7 @@ func TestActing(t *testing.T) {
 		out := members.Report{LastSeen: now.Add(-age)}
 		out.Started = now.Add(-runs)
 		if driver {
-			out.Scaling = &replica.Scaling{Driver: "command"}
+			out.Scaling = &nodereport.Scaling{Driver: "command"}
 		}
 		return out
 	}

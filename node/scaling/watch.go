@@ -6,7 +6,7 @@ import (
 	"meridian/admin/api"
 	"meridian/cluster/intent"
 	"meridian/configs"
-	"meridian/node/replica"
+	"meridian/node/members/nodereport"
 )
 
 // locationState is the scaling state of a location as Watch last saw it.
@@ -32,7 +32,7 @@ func (s *Scaler) Watch(now time.Time) {
 	for i := range l.Service.Regions {
 		region := &l.Service.Regions[i]
 		was, known := s.seen[region.Name]
-		is, order, report := was, latestRequest(l, region.Name), replica.Scaling{}
+		is, order, report := was, latestRequest(l, region.Name), nodereport.Scaling{}
 		if n, acted := r.acting(region.Name); acted {
 			report = *r.reports[n.ID].Scaling
 			is.node, is.failing = n.Name, report.Attempts > 0

@@ -12,14 +12,13 @@ import (
 	"meridian/cluster"
 	"meridian/internal/storage/secret"
 	"meridian/node/current"
-	"meridian/node/replica"
 	"meridian/node/support/problems"
 )
 
 // Secrets lists the secrets by name.
 func (st *Store) Secrets(context.Context) ([]api.Secret, error) {
 	var out []api.Secret
-	for _, e := range st.tables.Secrets.Entries() {
+	for _, e := range st.table.Entries() {
 		if s := e.Value.Secret; s != nil && !s.Deleted {
 			out = append(out, st.showSecret(s))
 		}
@@ -77,16 +76,16 @@ func (st *Store) SetSecret(ctx context.Context, name string, value []byte, t api
 // Put encrypts a value and sends it to all nodes, without checking it against
 // the plan.
 func (st *Store) Put(ctx context.Context, name secret.Name, value []byte, t api.Terms) (api.Change, error) {
-	key := replica.SecretPrefix + string(name)
+	key := SecretPrefix + string(name)
 	s, err := st.values.Ring().Current().Seal(name, value, st.origin(key, t))
 	if err != nil {
 		return api.Change{}, api.Errorf(api.Invalid, "%v", err)
 	}
-	return st.commit(ctx, key, replica.Sealed{Secret: &s}, t)
+	return st.commit(ctx, key, Sealed{Secret: &s}, t)
 }
 
 func (st *Store) hasSecret(name string) bool {
-	return slices.ContainsFunc(st.tables.Secrets.Of(replica.SecretPrefix+name), func(e cluster.Entry[replica.Sealed]) bool {
+	return slices.ContainsFunc(st.table.Of(SecretPrefix+name), func(e cluster.Entry[Sealed]) bool {
 		return e.Value.Secret != nil && !e.Value.Secret.Deleted
 	})
 }
@@ -104,10 +103,10 @@ func (st *Store) DeleteSecret(ctx context.Context, name string, t api.Terms) (ap
 	if places := st.referencesTo(name); len(places) > 0 {
 		return api.Change{}, api.Errorf(api.Conflict, "secret %q cannot be deleted because the plan references it at %s; remove the references first, or set a new value instead", name, strings.Join(places, ", "))
 	}
-	for _, e := range st.tables.Secrets.Of(replica.SecretPrefix + name) {
+	for _, e := range st.table.Of(SecretPrefix + name) {
 		if s := e.Value.Secret; s != nil && !s.Deleted {
-			gone := secret.Delete(s.Name, st.origin(replica.SecretPrefix+name, t))
-			return st.commit(ctx, replica.SecretPrefix+name, replica.Sealed{Secret: &gone}, t)
+			gone := secret.Delete(s.Name, st.origin(SecretPrefix+name, t))
+			return st.commit(ctx, SecretPrefix+name, Sealed{Secret: &gone}, t)
 		}
 	}
 	return api.Change{}, api.Errorf(api.NotFound, "secret %q does not exist; run meridian secret list to see the names", name)

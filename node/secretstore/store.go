@@ -2,6 +2,7 @@ package secretstore
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"sync"
@@ -13,8 +14,6 @@ import (
 	"meridian/configs"
 	"meridian/internal/storage/secret"
 	"meridian/node/current"
-	"meridian/node/delivery"
-	"meridian/node/members"
 	"meridian/node/replica"
 	"meridian/node/support/problems"
 	"meridian/node/support/startup"
@@ -26,22 +25,10 @@ type Options struct {
 	KeyFile  string // node.secretsKeyFile; if empty, the node cannot decrypt or set secrets
 	Admin    configs.NodeAdmin
 	Values   *Values
-	Tables   *replica.Set
-	Members  Members
 	Plans    Plans
 	Live     func() *current.Live // returns nil until there is a plan
 	Startup  *startup.Starter
 	Problems *problems.List
-
-	// Deliver pushes a change to the other nodes.
-	Deliver func(kind cluster.Kind, messages [][]byte, change api.Change, durable bool) (*delivery.Change, error)
-}
-
-// Members stores records and shares them with the other nodes.
-type Members interface {
-	Prepare(file string, l members.Ledger, bypass []string, drafts ...members.Draft) error
-	Store(kind cluster.Kind) error
-	Broadcast(kind cluster.Kind, messages ...[]byte)
 }
 
 // Plans keeps the compiled plan in step with the secrets that it references.
@@ -59,11 +46,10 @@ type Plans interface {
 // Store manages the secrets and tokens of a service. It implements
 // admin.SecretSource, admin.TokenSource and admin.Authenticator.
 type Store struct {
-	opts    Options
-	values  *Values
-	tables  *replica.Set
-	members Members
-	plans   Plans
+	opts   Options
+	values *Values
+	table  *replica.Table[Sealed]
+	plans  Plans
 
 	adminOnLoopback atomic.Bool
 	tokens          atomic.Pointer[secret.Tokens]
@@ -72,8 +58,20 @@ type Store struct {
 
 // New returns a Store. It must be opened before use.
 func New(o Options) *Store {
-	return &Store{opts: o, values: o.Values, tables: o.Tables, members: o.Members, plans: o.Plans}
+	st := &Store{opts: o, values: o.Values, table: o.Values.table, plans: o.Plans}
+	st.table.Watch(replica.Watcher{Changed: st.Changed, Applied: func(ctx context.Context) error {
+		ctx, cancel := context.WithTimeout(ctx, recompileTimeout)
+		defer cancel()
+		if !st.plans.SyncSecrets(ctx) {
+			return errors.New("the plan has not been recompiled with the new secret yet")
+		}
+		return nil
+	}})
+	return st
 }
+
+// recompileTimeout limits how long a change of a secret waits for the plan to use it.
+const recompileTimeout = 20 * time.Second
 
 // Open loads the tokens and reads the keys that encrypt secrets.
 func (st *Store) Open() error {
@@ -102,14 +100,14 @@ func (st *Store) Changed() {
 // origin returns the metadata for the next version of a key.
 func (st *Store) origin(key string, t api.Terms) secret.Origin {
 	version := uint64(0)
-	for _, e := range st.tables.Secrets.Of(key) {
+	for _, e := range st.table.Of(key) {
 		version = max(version, e.Record.Version.Major)
 	}
-	return secret.Origin{Version: version + 1, At: time.Now().UTC(), By: t.By, Author: string(st.tables.ID())}
+	return secret.Origin{Version: version + 1, At: time.Now().UTC(), By: t.By, Author: string(st.table.ID())}
 }
 
 // commit signs, stores and delivers a new version of a secret or token.
-func (st *Store) commit(ctx context.Context, key string, item replica.Sealed, t api.Terms) (api.Change, error) {
+func (st *Store) commit(ctx context.Context, key string, item Sealed, t api.Terms) (api.Change, error) {
 	out := api.Change{
 		Kind: kindOfKey(key), Object: key, At: time.Now().UTC(), By: t.By, Reason: t.Reason,
 		Node: st.opts.Node, Wait: t.Wait, DryRun: t.DryRun, Reached: true,
@@ -121,20 +119,9 @@ func (st *Store) commit(ctx context.Context, key string, item replica.Sealed, t 
 	if err != nil {
 		return out, api.Errorf(api.Invalid, "%v", err)
 	}
-	r := st.tables
-	if err := st.members.Prepare(replica.SecretFile, r.Secrets, t.Bypass, members.Draft{Key: key, Version: cluster.Version{Major: version}, Body: body}); err != nil {
-		return out, err
-	}
-	message, _, err := r.Secrets.Write(r.Self, key, cluster.Version{Major: version}, body)
-	if err != nil {
-		return out, fmt.Errorf("signing secret: %w", err)
-	}
-	st.Changed()
-	st.plans.SyncSecrets(ctx)
-	err = st.members.Store(replica.KindSecret)
-	st.members.Broadcast(replica.KindSecret, message)
 	out.ID = fmt.Sprintf("%s-%d", key, version)
-	c, err := st.opts.Deliver(replica.KindSecret, [][]byte{message}, out, err == nil)
+	draft := cluster.Draft{Key: key, Version: cluster.Version{Major: version}, Body: body}
+	c, err := st.table.Commit(ctx, replica.Batch{Drafts: []cluster.Draft{draft}, Bypass: t.Bypass, Change: &out})
 	if err != nil {
 		return out, err
 	}
@@ -142,7 +129,7 @@ func (st *Store) commit(ctx context.Context, key string, item replica.Sealed, t 
 }
 
 func kindOfKey(key string) string {
-	if strings.HasPrefix(key, replica.TokenPrefix) {
+	if strings.HasPrefix(key, TokenPrefix) {
 		return "token"
 	}
 	return "secret"

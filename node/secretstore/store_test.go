@@ -38,8 +38,8 @@ func (*fakePlans) RecompileError() string { return "" }
 func open(t *testing.T, f *nodetest.Fixture, key string) *Store {
 	t.Helper()
 	o := Options{
-		Node: nodetest.Name, Values: NewValues(f.Members.Tables().Secrets), Tables: f.Members.Tables(), Members: f.Members,
-		Plans: &fakePlans{}, Live: func() *current.Live { return nil }, Startup: f.Startup, Problems: f.Problems, Deliver: f.Delivery.Deliver,
+		Node: nodetest.Name, Values: NewValues(f.Records),
+		Plans: &fakePlans{}, Live: func() *current.Live { return nil }, Startup: f.Startup, Problems: f.Problems,
 	}
 	if key != "" {
 		o.KeyFile = filepath.Join(t.TempDir(), "keys")

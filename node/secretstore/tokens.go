@@ -11,7 +11,6 @@ import (
 	"meridian/admin/api"
 	"meridian/internal/network/dnswire"
 	"meridian/internal/storage/secret"
-	"meridian/node/replica"
 )
 
 // ReloadTokens rebuilds the index that Authenticate uses from the replicated records.
@@ -25,7 +24,7 @@ func (st *Store) ReloadTokens() {
 // liveTokens lists the tokens that are not deleted.
 func (st *Store) liveTokens() []secret.Token {
 	var list []secret.Token
-	for _, e := range st.tables.Secrets.Entries() {
+	for _, e := range st.table.Entries() {
 		if t := e.Value.Token; t != nil && !t.Deleted {
 			list = append(list, *t)
 		}
@@ -43,9 +42,11 @@ func (st *Store) Authenticate(_ context.Context, bearer string) (admin.Principal
 }
 
 // AnyToken reports whether callers must present a token. They must also if the
-// tokens on disk could not be read, because there may have been some.
+// tokens on disk could not be read, because there may have been some, or if a token was
+// discarded with its node.
 func (st *Store) AnyToken() bool {
-	return st.tokens.Load().Len() > 0 || slices.ContainsFunc(st.opts.Problems.All(), func(p api.Problem) bool { return p.Subject == "state/"+replica.SecretFile })
+	return st.tokens.Load().Len() > 0 || st.table.Discarded(tokenType) ||
+		slices.ContainsFunc(st.opts.Problems.All(), func(p api.Problem) bool { return p.Subject == "state/"+SecretFile })
 }
 
 // Tokens lists the tokens by name.
@@ -86,20 +87,20 @@ func (st *Store) checkAdminRemains(gone secret.Name, t api.Terms) error {
 // there is no token.
 func (st *Store) openOnLoopback() bool {
 	c := &st.opts.Admin
-	return !c.AuthRequired && c.ClientCAs == "" && st.adminOnLoopback.Load()
+	return !c.AuthRequired && c.ClientCAs == "" && st.adminOnLoopback.Load() && !st.table.Discarded(tokenType)
 }
 
 // DeleteToken deletes a token on all nodes.
 func (st *Store) DeleteToken(ctx context.Context, name string, t api.Terms) (api.Change, error) {
-	for _, e := range st.tables.Secrets.Of(replica.TokenPrefix + name) {
+	for _, e := range st.table.Of(TokenPrefix + name) {
 		if old := e.Value.Token; old != nil && !old.Deleted {
 			if err := st.checkAdminRemains(old.Name, t); err != nil {
 				return api.Change{}, err
 			}
 			gone := *old
-			o := st.origin(replica.TokenPrefix+name, t)
+			o := st.origin(TokenPrefix+name, t)
 			gone.Version, gone.By, gone.Author, gone.Deleted = o.Version, o.By, o.Author, true
-			return st.commit(ctx, replica.TokenPrefix+name, replica.Sealed{Token: &gone}, t)
+			return st.commit(ctx, TokenPrefix+name, Sealed{Token: &gone}, t)
 		}
 	}
 	return api.Change{}, api.Errorf(api.NotFound, "token %q does not exist; run meridian token list to see the names", name)
@@ -114,7 +115,7 @@ func (st *Store) AddToken(ctx context.Context, described api.Token, t api.Terms)
 	if _, err := dnswire.ParsePatterns(described.Names); err != nil {
 		return "", out, api.Errorf(api.Invalid, "%v", err)
 	}
-	for _, e := range st.tables.Secrets.Of(replica.TokenPrefix + described.Name) {
+	for _, e := range st.table.Of(TokenPrefix + described.Name) {
 		if old := e.Value.Token; old != nil && !old.Deleted {
 			return "", out, api.Errorf(api.Conflict, "token %q already exists; delete it first, or choose another name", described.Name)
 		}
@@ -124,13 +125,13 @@ func (st *Store) AddToken(ctx context.Context, described api.Token, t api.Terms)
 			return "", out, err
 		}
 	}
-	o := st.origin(replica.TokenPrefix+described.Name, t)
+	o := st.origin(TokenPrefix+described.Name, t)
 	token := secret.Token{Name: name, Role: secret.Role(described.Role), Names: described.Names, Version: o.Version, Created: o.At, By: o.By, Author: o.Author}
 	if described.Expires != nil {
 		token.Expires = described.Expires.UTC()
 	}
 	clear, token.Hash = secret.NewToken()
-	out, err = st.commit(ctx, replica.TokenPrefix+described.Name, replica.Sealed{Token: &token}, t)
+	out, err = st.commit(ctx, TokenPrefix+described.Name, Sealed{Token: &token}, t)
 	if t.DryRun || err != nil {
 		clear = ""
 	}

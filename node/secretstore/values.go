@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"sync/atomic"
 
-	"meridian/cluster"
 	"meridian/configs"
 	"meridian/internal/storage/secret"
 	"meridian/node/replica"
@@ -13,13 +12,13 @@ import (
 // Values decrypts secrets. It is separate from Store because the plan compiler needs
 // the values, while Store needs the plans.
 type Values struct {
-	table *cluster.Ledger[replica.Sealed]
+	table *replica.Table[Sealed]
 	ring  atomic.Pointer[secret.Ring] // set by Store.Open
 }
 
-// NewValues returns a reader for the secrets in table. It can decrypt them once the
+// NewValues declares the table of secrets and tokens. It can decrypt secrets once the
 // Store that uses it has been opened.
-func NewValues(table *cluster.Ledger[replica.Sealed]) *Values { return &Values{table: table} }
+func NewValues(s *replica.Set) *Values { return &Values{table: declare(s)} }
 
 // Ring returns the keys that encrypt secrets, or nil if this node has none.
 func (v *Values) Ring() *secret.Ring { return v.ring.Load() }
@@ -29,7 +28,7 @@ func (v *Values) Value(name string) (value string, ok bool) {
 	if v.Ring() == nil {
 		return "", false
 	}
-	for _, e := range v.table.Of(replica.SecretPrefix + name) {
+	for _, e := range v.table.Of(SecretPrefix + name) {
 		if s := e.Value.Secret; s != nil && !s.Deleted {
 			if clear, err := v.Ring().Open(*s); err == nil {
 				return string(clear), true

@@ -35,7 +35,7 @@ func (vw *Views) clusterProblems(l *current.Live) []api.Problem {
 	vw.o.Secrets.TokenProblems(time.Now(), add)
 	vw.diskProblem(add)
 	vw.o.Plans.ReportProblems(add)
-	if vw.o.Tables.Cloned() {
+	if vw.o.Records.Cloned() {
 		add("critical", "identity_twice", "node/"+vw.o.Self.Name,
 			"another node has the same identity as this one, because it uses a copy of the same data directory. Stop one of them, and restart it with an empty data directory and a different name")
 	}

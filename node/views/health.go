@@ -15,8 +15,8 @@ import (
 	"meridian/configs"
 	"meridian/healthprobe"
 	"meridian/node/current"
-	"meridian/node/delivery"
 	"meridian/node/observer"
+	"meridian/node/replica"
 	"meridian/node/support/problems"
 	"meridian/routing"
 )
@@ -227,7 +227,7 @@ func (vw *Views) Release(ctx context.Context, target string) (api.Released, erro
 // releaseElsewhere asks the other nodes to release a target, and returns the names of
 // those that failed to.
 func (vw *Views) releaseElsewhere(ctx context.Context, target string) []string {
-	ctx, cancel := context.WithTimeout(ctx, delivery.NodeTimeout)
+	ctx, cancel := context.WithTimeout(ctx, replica.NodeTimeout)
 	defer cancel()
 	others := vw.o.Registry.Others()
 	errs := make([]error, len(others))

@@ -36,10 +36,10 @@ func (vw *Views) matrixRows(l *current.Live) map[routing.LocationName][]observer
 		here := vw.here()
 		out[here] = append(out[here], observerRow{vw.o.Self.Name, vw.o.Prober.Row(), 0})
 	}
-	for _, e := range vw.o.Tables.Rows.Entries() {
+	for _, e := range vw.o.Rows.Entries() {
 		id, _, _ := replica.CutPart(e.Record.Key)
 		location, may := votes[cluster.NodeID(id)]
-		row, err := healthprobe.DecodeRow(e.Value.Data, l.Index.Target)
+		row, err := healthprobe.DecodeRow(e.Record.Body, l.Index.Target)
 		if !may || err != nil || id == string(vw.o.Peers.ID()) {
 			continue
 		}

@@ -12,7 +12,7 @@ import (
 	"meridian/gateway/backend/breaker"
 	"meridian/node/current"
 	"meridian/node/members"
-	"meridian/node/replica"
+	"meridian/node/members/nodereport"
 )
 
 // maxNamedGateways is the number of gateways that a problem lists by name. The rest are
@@ -35,8 +35,8 @@ type outage struct {
 // unavailableBackends holds the backends that serve no requests at one gateway, by name
 // in lower case.
 type unavailableBackends struct {
-	blocked      map[string]*api.OpenBreaker    // disabled, or the circuit breaker is open
-	unresponsive map[string]replica.Unreachable // have not responded for a while
+	blocked      map[string]*api.OpenBreaker       // disabled, or the circuit breaker is open
+	unresponsive map[string]nodereport.Unreachable // have not responded for a while
 }
 
 // outages reports pools and backends that serve no requests at some gateway.
@@ -93,7 +93,7 @@ func blockedBackends(all api.Breakers) map[string]map[string]*api.OpenBreaker {
 	return shut
 }
 
-func outages(s *configs.Service, all api.Breakers, unresponsive map[string]map[string]replica.Unreachable, now time.Time) (out []api.Problem) {
+func outages(s *configs.Service, all api.Breakers, unresponsive map[string]map[string]nodereport.Unreachable, now time.Time) (out []api.Problem) {
 	shut := blockedBackends(all)
 	type place struct{ gateway, member string }
 	reported := map[place]bool{} // members of the outages that are already reported

@@ -13,7 +13,7 @@ import (
 	"meridian/node/current"
 	"meridian/node/edge"
 	"meridian/node/members"
-	"meridian/node/replica"
+	"meridian/node/members/nodereport"
 )
 
 // TestOutages: a pool is out where all its members are, and says where, since
@@ -106,42 +106,42 @@ func TestUnresponsiveBackends(t *testing.T) {
 	}
 	now := time.Unix(2000, 0).UTC()
 	early, late := now.Add(-time.Minute), now.Add(-20*time.Second)
-	row := func(name string, since time.Time) replica.Unreachable {
-		return replica.Unreachable{Backend: name, SinceMs: now.Sub(since).Milliseconds(), LastMs: 1700, Attempts: 7, Why: "connection refused"}
+	row := func(name string, since time.Time) nodereport.Unreachable {
+		return nodereport.Unreachable{Backend: name, SinceMs: now.Sub(since).Milliseconds(), LastMs: 1700, Attempts: 7, Why: "connection refused"}
 	}
 	opened := api.OpenBreaker{Backend: "A", Breaker: api.Breaker{State: "open", Since: &early, Cause: "3 failures in 5m0s"}}
 	for _, c := range []struct {
 		name         string
 		shut         []api.OpenBreaker
-		unresponsive []replica.Unreachable
+		unresponsive []nodereport.Unreachable
 		want         []api.Problem
 	}{
-		{"the backend in no pool", nil, []replica.Unreachable{row("lone", late)}, []api.Problem{{
+		{"the backend in no pool", nil, []nodereport.Unreachable{row("lone", late)}, []api.Problem{{
 			Severity: "critical", Code: "backends_out", Subject: "backend/lone", Since: &late,
 			Text: "backend lone is not responding at one (westus): lone has not responded to any of 7 attempts since 1970-01-01T00:33:00Z (last tried 2s ago): connection refused",
 		}}},
-		{"a pool, one member with its breaker open", []api.OpenBreaker{opened}, []replica.Unreachable{row("b", late)}, []api.Problem{{
+		{"a pool, one member with its breaker open", []api.OpenBreaker{opened}, []nodereport.Unreachable{row("b", late)}, []api.Problem{{
 			Severity: "critical", Code: "backends_out", Subject: "pool/pool", Since: &late,
 			Text: "pool pool is not responding at one (westus): A is open (3 failures in 5m0s), b has not responded to any of 7 attempts since 1970-01-01T00:33:00Z (last tried 2s ago): connection refused",
 		}}},
-		{"a member without a breaker", nil, []replica.Unreachable{row("b", late)}, []api.Problem{{
+		{"a member without a breaker", nil, []nodereport.Unreachable{row("b", late)}, []api.Problem{{
 			Severity: "warning", Code: "backends_out", Subject: "backend/b", Since: &late,
 			Text: "backend b is not responding at one (westus): b has not responded to any of 7 attempts since 1970-01-01T00:33:00Z (last tried 2s ago): connection refused; it has no circuit breaker, so its pools keep sending requests to it unless it fails a probe",
 		}}},
-		{"a member whose breaker is about to open", nil, []replica.Unreachable{row("A", late)}, nil},
-		{"the node file's", nil, []replica.Unreachable{row(current.NodeFileBackend, late)}, []api.Problem{{
+		{"a member whose breaker is about to open", nil, []nodereport.Unreachable{row("A", late)}, nil},
+		{"the node file's", nil, []nodereport.Unreachable{row(current.NodeFileBackend, late)}, []api.Problem{{
 			Severity: "critical", Code: "backends_out", Subject: "backend/gateway.backend", Since: &late,
 			Text: "the node file's gateway.backend is not responding at one (westus): gateway.backend has not responded to any of 7 attempts since 1970-01-01T00:33:00Z (last tried 2s ago): connection refused",
 		}}},
-		{"a member that is disabled since", []api.OpenBreaker{{Backend: "b", Disabled: true}}, []replica.Unreachable{row("b", late)}, nil},
+		{"a member that is disabled since", []api.OpenBreaker{{Backend: "b", Disabled: true}}, []nodereport.Unreachable{row("b", late)}, nil},
 	} {
 		all := api.Breakers{Nodes: []api.BreakerNews{{Node: "one", Location: "westus"}, {Node: "two", Location: "westus"}}}
 		for _, b := range c.shut {
 			b.Node = "one"
 			all.Breakers = append(all.Breakers, b)
 		}
-		h := members.Report{Report: replica.Report{Unresponsive: c.unresponsive}, LastSeen: now}
-		got := outages(service, all, map[string]map[string]replica.Unreachable{"one": edge.UnresponsiveIn(&h, now)}, now)
+		h := members.Report{Report: nodereport.Report{Unresponsive: c.unresponsive}, LastSeen: now}
+		got := outages(service, all, map[string]map[string]nodereport.Unreachable{"one": edge.UnresponsiveIn(&h, now)}, now)
 		if diff := cmp.Diff(c.want, got); diff != "" {
 			t.Errorf("%s: -want +got:\n%s", c.name, diff)
 		}

@@ -14,7 +14,7 @@ import (
 	"meridian/node/current"
 	"meridian/node/dns/lookup"
 	"meridian/node/members"
-	"meridian/node/replica"
+	"meridian/node/members/nodereport"
 	"meridian/node/support/problems"
 	"meridian/node/support/startup"
 	"meridian/routing"
@@ -105,8 +105,8 @@ func (vw *Views) PollProblems(ctx context.Context) {
 }
 
 // currentReports returns the reports of the other active nodes that are in contact, by name.
-func (vw *Views) currentReports() map[string]replica.Report {
-	out, reports := map[string]replica.Report{}, vw.o.Registry.Reports()
+func (vw *Views) currentReports() map[string]nodereport.Report {
+	out, reports := map[string]nodereport.Report{}, vw.o.Registry.Reports()
 	for _, n := range vw.o.Registry.Others() {
 		if r := reports[n.ID]; n.State == intent.Active && time.Since(r.LastSeen) < members.ContactTime {
 			out[n.Name] = r.Report

@@ -14,6 +14,7 @@ import (
 	"meridian/healthprobe"
 	"meridian/node/current"
 	"meridian/node/members"
+	"meridian/node/members/nodereport"
 	"meridian/node/replica"
 	"meridian/node/support/problems"
 	"meridian/routing"
@@ -77,7 +78,7 @@ type Gateways interface {
 	Unassigned(*current.Generation) bool
 	ArrivalsOf(context.Context, *current.Live, routing.LocationName) *api.Arrivals
 	Breakers(context.Context) (api.Breakers, error)
-	Unresponsive(time.Time) map[string]map[string]replica.Unreachable
+	Unresponsive(time.Time) map[string]map[string]nodereport.Unreachable
 }
 
 // Journal records events and incidents.
@@ -98,7 +99,8 @@ type Options struct {
 	Registry  Registry
 	Peers     Peers
 	Keys      GossipKeys
-	Tables    *replica.Set
+	Records   *replica.Set
+	Rows      *replica.Table[cluster.Version] // the probe results of all nodes
 	Overrides Overrides
 	Plans     Plans
 	Secrets   Secrets

@@ -61,36 +61,6 @@ func hashText(key string) (text [hashLength]byte) {
 	return text
 }
 
-// Index finds subscriptions by key. It is immutable. A nil *Index is empty.
-type Index struct{ byHash map[Hash]*Subscription }
-
-// NewIndex indexes subscriptions that are not deleted. If two nodes have concurrently
-// given the same key to different subscriptions, that key belongs to neither.
-func NewIndex(all []*Subscription) *Index {
-	x := &Index{byHash: make(map[Hash]*Subscription, 2*len(all))}
-	for _, s := range all {
-		for _, h := range []Hash{s.Primary.Value, s.Secondary.Value} {
-			if _, taken := x.byHash[h]; taken {
-				x.byHash[h] = nil
-			} else {
-				x.byHash[h] = s
-			}
-		}
-	}
-	return x
-}
-
-// Find returns the subscription of a key, whatever its state, or nil if there is none.
-// primary reports which of its keys it is.
-func (x *Index) Find(key string) (s *Subscription, primary bool) {
-	if x == nil || len(key) > maxKey {
-		return nil, false
-	}
-	text := hashText(key)
-	s = x.byHash[Hash(text[:])]
-	return s, s != nil && s.Primary.Value == Hash(text[:])
-}
-
 // InQuery yields each value of a query parameter, both decoded and as it was sent. The
 // name is case-insensitive.
 func InQuery(rawQuery, name string) iter.Seq2[string, string] {

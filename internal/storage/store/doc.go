@@ -9,6 +9,8 @@
 // the new file into place and syncs the directory. Load verifies the checksum. If the
 // current generation is corrupt, it returns the previous one and marks it as such.
 //
+// State that is too large to rewrite on every change goes into a Database instead.
+//
 // Failures are returned as errors, so that the caller can continue with its in-memory
 // state. The package does not interpret the data and imports no other package of this
 // module.

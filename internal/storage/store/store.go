@@ -15,11 +15,30 @@ import (
 // Store keeps blobs in one directory, which no other process uses. Its methods
 // may be called by many goroutines at once.
 type Store struct {
+	dir  string
 	disk disk
 	lock *os.File
 
-	mu     sync.Mutex            // one Save or Load at a time
-	failed atomic.Pointer[error] // result of the last Save; nil: there was none
+	mu        sync.Mutex                // one Save or Load at a time
+	failed    atomic.Pointer[error]     // result of the last Save; nil: there was none
+	busySince atomic.Pointer[time.Time] // start of the current operation, or nil
+	databases []*Database
+}
+
+// StallTime is how long an operation may take before Failed reports ErrStalled.
+const StallTime = 5 * time.Second
+
+// ErrStalled means that the disk is frozen or extremely slow.
+var ErrStalled = errors.New("the disk has not responded for more than 5s")
+
+// begin waits for the current operation and starts the next one.
+func (s *Store) begin() (end func()) {
+	s.mu.Lock()
+	s.busySince.Store(new(time.Now()))
+	return func() {
+		s.busySince.Store(nil)
+		s.mu.Unlock()
+	}
 }
 
 // Generation is one saved state of a blob.
@@ -42,14 +61,17 @@ func Open(dir string) (*Store, error) {
 	if err != nil {
 		return nil, fmt.Errorf("locking data directory %q: %w", dir, err)
 	}
-	return &Store{disk: folder{dir}, lock: held}, nil
+	return &Store{dir: dir, disk: folder{dir}, lock: held}, nil
 }
 
 // Close unlocks the directory. The Store must not be used afterwards.
 func (s *Store) Close() error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.lock.Close()
+	defer s.begin()()
+	var err error
+	for _, d := range s.databases {
+		err = errors.Join(err, d.close())
+	}
+	return errors.Join(err, s.lock.Close())
 }
 
 // Load returns the newest undamaged generation of a blob. If there is none, it
@@ -58,8 +80,7 @@ func (s *Store) Load(name string) (Generation, error) {
 	if err := checkName(name); err != nil {
 		return Generation{}, err
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	defer s.begin()()
 	g, currentErr := s.read(name, currentFile(name))
 	if currentErr == nil {
 		return g, nil
@@ -102,8 +123,7 @@ func (s *Store) Save(name string, data []byte) error {
 	if len(data) > MaxSize {
 		return fmt.Errorf("state %q: %w: %d", name, ErrTooLarge, len(data))
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	defer s.begin()()
 	file := encode(name, time.Now(), data)
 	err := s.write(name, file, data)
 	if err != nil {
@@ -116,9 +136,11 @@ func (s *Store) Save(name string, data []byte) error {
 	return err
 }
 
-// Failed returns why the last Save failed; nil if it did not. It does not
-// block.
+// Failed returns ErrStalled, or else the result of the last write. It does not block.
 func (s *Store) Failed() error {
+	if since := s.busySince.Load(); since != nil && time.Since(*since) > StallTime {
+		return ErrStalled
+	}
 	if err := s.failed.Load(); err != nil {
 		return *err
 	}
@@ -247,8 +269,7 @@ func (s *Store) Remove(name string) error {
 	if err := checkName(name); err != nil {
 		return err
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	defer s.begin()()
 	// The current file goes last, so that a crash cannot bring back an older generation.
 	for _, file := range []string{newFile(name), keptFile(name), previousFile(name), currentFile(name)} {
 		if err := s.disk.remove(file); err != nil {

@@ -15,8 +15,6 @@ import (
 	"meridian/dnsserver"
 	"meridian/internal/network/dnswire"
 	"meridian/node/current"
-	"meridian/node/delivery"
-	"meridian/node/members"
 	"meridian/node/replica"
 )
 
@@ -35,23 +33,11 @@ const (
 // Options are the parameters of New. All are required.
 type Options struct {
 	Node      string // name of this node
-	Tables    *replica.Set
-	Members   Members
+	Records   *replica.Set
+	Tick      func(now time.Time) intent.Time // reads the logical clock
 	Publisher Publisher
 	Logger    *slog.Logger
 	Event     func(kind, subject, format string, args ...any)
-
-	// Deliver pushes a change to the other name servers.
-	Deliver func(kind cluster.Kind, messages [][]byte, change api.Change, durable bool) (*delivery.Change, error)
-}
-
-// Members stores records and shares them with the other nodes.
-type Members interface {
-	Tick(now time.Time) intent.Time
-	Prepare(file string, l members.Ledger, bypass []string, drafts ...members.Draft) error
-	Store(kind cluster.Kind) error
-	StoreLater(kind cluster.Kind)
-	Broadcast(kind cluster.Kind, messages ...[]byte)
 }
 
 // Publisher provides the active plan, and rebuilds the DNS answers on request.
@@ -65,8 +51,7 @@ type Publisher interface {
 // Challenges manages temporary TXT records.
 type Challenges struct {
 	opts    Options
-	tables  *replica.Set
-	members Members
+	table   *replica.Table[Challenge]
 	current Publisher
 	log     *slog.Logger
 	event   func(kind, subject, format string, args ...any)
@@ -77,7 +62,13 @@ type Challenges struct {
 
 // New returns the Challenges of a node.
 func New(o Options) *Challenges {
-	return &Challenges{opts: o, tables: o.Tables, members: o.Members, current: o.Publisher, log: o.Logger, event: o.Event}
+	c := &Challenges{opts: o, table: declare(o.Records), current: o.Publisher, log: o.Logger, event: o.Event}
+	c.table.Watch(replica.Watcher{Changed: func() { c.current.Republish() }, Applied: func(context.Context) error {
+		c.current.Flush()
+		_, err := c.current.Serving()
+		return err
+	}})
+	return c
 }
 
 // Edit adds or deletes one TXT record.
@@ -141,30 +132,22 @@ func (c *Challenges) Change(ctx context.Context, edits []Edit, t api.Terms) (api
 	if !edits[0].Delete {
 		out.Value, out.Until = edits[0].Text, api.Instant(out.At.Add(edits[0].Life))
 	}
-	messages, err := c.write(edits, t, &out)
-	if err != nil || len(messages) == 0 {
-		return out, err
-	}
-	c.Publish()
-	err = c.members.Store(replica.KindChallenge)
-	c.members.Broadcast(replica.KindChallenge, messages...)
-	change, err := c.opts.Deliver(replica.KindChallenge, messages, out, err == nil)
-	if err != nil {
+	change, err := c.commit(ctx, edits, t, &out)
+	if change == nil {
 		return out, err
 	}
 	return change.Await(ctx, t.Wait, t.Timeout), nil
 }
 
-// write checks edits and adds their records to this node's replica. It returns the
-// messages for the other nodes, which are empty if nothing changes.
-func (c *Challenges) write(edits []Edit, t api.Terms, out *api.Change) (messages [][]byte, err error) {
+// commit checks and commits edits. The result is nil if nothing changes.
+func (c *Challenges) commit(ctx context.Context, edits []Edit, t api.Terms, out *api.Change) (*replica.Change, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	held := c.allRecords()
 	if err := c.check(edits, held); err != nil {
 		return nil, err
 	}
-	var drafts []members.Draft
+	var drafts []cluster.Draft
 	for _, e := range edits {
 		d, needed, err := c.draft(e, held, t.By)
 		if err != nil {
@@ -179,8 +162,8 @@ func (c *Challenges) write(edits []Edit, t api.Terms, out *api.Change) (messages
 		return nil, nil
 	}
 	out.ID = fmt.Sprintf("record-%.12s-%d", drafts[0].Key, drafts[0].Version.Major)
-	r := c.tables
-	if err := c.members.Prepare(replica.ChallengeFile, r.Challenges, t.Bypass, drafts...); err != nil {
+	change, err := c.table.Commit(ctx, replica.Batch{Drafts: drafts, Bypass: t.Bypass, Change: out})
+	if err != nil {
 		return nil, err
 	}
 	for _, e := range edits {
@@ -190,18 +173,11 @@ func (c *Challenges) write(edits []Edit, t api.Terms, out *api.Change) (messages
 			c.event("record_set", out.Object, "TXT record %q at %s set for %v by %s", e.Text, e.Name, e.Life.Round(time.Second), t.By)
 		}
 	}
-	for _, d := range drafts {
-		message, _, err := r.Challenges.Write(r.Self, d.Key, d.Version, d.Body)
-		if err != nil {
-			return nil, fmt.Errorf("writing a TXT record: %w", err)
-		}
-		messages = append(messages, message)
-	}
-	return messages, nil
+	return change, nil
 }
 
 // check rejects edits that the name servers could not serve or that exceed the limits.
-func (c *Challenges) check(edits []Edit, held map[string]cluster.Entry[replica.Challenge]) error {
+func (c *Challenges) check(edits []Edit, held map[string]cluster.Entry[Challenge]) error {
 	l, err := c.current.Serving()
 	if err != nil {
 		return err
@@ -213,15 +189,15 @@ func (c *Challenges) check(edits []Edit, held map[string]cluster.Entry[replica.C
 		if err := l.View.CheckText(e.Name); err != nil {
 			return api.Errorf(api.Conflict, "%v", err)
 		}
-		if e.Life < time.Second || e.Life > replica.MaxChallengeLife {
-			return api.Errorf(api.Invalid, "the TXT record at %q cannot be set for %v; the lifetime must be between 1s and %v", e.Name, e.Life, replica.MaxChallengeLife)
+		if e.Life < time.Second || e.Life > MaxChallengeLife {
+			return api.Errorf(api.Invalid, "the TXT record at %q cannot be set for %v; the lifetime must be between 1s and %v", e.Name, e.Life, MaxChallengeLife)
 		}
 	}
 	return checkLimits(edits, held)
 }
 
 // checkLimits rejects edits that would result in too many records.
-func checkLimits(edits []Edit, held map[string]cluster.Entry[replica.Challenge]) error {
+func checkLimits(edits []Edit, held map[string]cluster.Entry[Challenge]) error {
 	texts, stored := map[string]dnswire.Name{}, len(held)
 	for key, e := range held {
 		if isLive(e) {
@@ -229,7 +205,7 @@ func checkLimits(edits []Edit, held map[string]cluster.Entry[replica.Challenge])
 		}
 	}
 	for _, e := range edits {
-		key := replica.ChallengeKey(e.Name, e.Text)
+		key := ChallengeKey(e.Name, e.Text)
 		if e.Delete {
 			delete(texts, key)
 			continue
@@ -246,8 +222,8 @@ func checkLimits(edits []Edit, held map[string]cluster.Entry[replica.Challenge])
 	for _, e := range edits {
 		switch {
 		case e.Delete:
-		case stored > replica.MaxChallenges:
-			return api.Errorf(api.Unavailable, "this would store %d TXT records, and the limit is %d. Deleted records count until they would have expired, so try again later", stored, replica.MaxChallenges)
+		case stored > MaxChallenges:
+			return api.Errorf(api.Unavailable, "this would store %d TXT records, and the limit is %d. Deleted records count until they would have expired, so try again later", stored, MaxChallenges)
 		case counts[e.Name] > MaxPerName:
 			return api.Errorf(api.Conflict, "%q would have %d TXT records, and the limit is %d per name; delete some first", e.Name, counts[e.Name], MaxPerName)
 		case len(texts) > MaxRecords:
@@ -263,8 +239,8 @@ const tombstoneMargin = time.Minute
 
 // draft builds the replicated record for an edit. needed is false if the edit deletes a
 // record that does not exist.
-func (c *Challenges) draft(e Edit, held map[string]cluster.Entry[replica.Challenge], by string) (d members.Draft, needed bool, err error) {
-	key := replica.ChallengeKey(e.Name, e.Text)
+func (c *Challenges) draft(e Edit, held map[string]cluster.Entry[Challenge], by string) (d cluster.Draft, needed bool, err error) {
+	key := ChallengeKey(e.Name, e.Text)
 	old, known := held[key]
 	if e.Delete {
 		if !known || !isLive(old) {
@@ -272,21 +248,21 @@ func (c *Challenges) draft(e Edit, held map[string]cluster.Entry[replica.Challen
 		}
 		e.Life, e.TTL = old.Value.Lifetime()-old.Record.Age+tombstoneMargin, 0
 	}
-	record := replica.Challenge{Name: e.Name, Text: e.Text, TTL: uint32(e.TTL / time.Second), LifeMs: e.Life.Milliseconds(), By: by, Deleted: e.Delete}
+	record := Challenge{Name: e.Name, Text: e.Text, TTL: uint32(e.TTL / time.Second), LifeMs: e.Life.Milliseconds(), By: by, Deleted: e.Delete}
 	body, err := record.Encode()
-	version := max(uint64(c.members.Tick(time.Now())), old.Record.Version.Major+1)
-	return members.Draft{Key: key, Version: cluster.Version{Major: version}, Body: body}, true, err
+	version := max(uint64(c.opts.Tick(time.Now())), old.Record.Version.Major+1)
+	return cluster.Draft{Key: key, Version: cluster.Version{Major: version}, Body: body}, true, err
 }
 
 // isLive reports whether a record is neither deleted nor expired.
-func isLive(e cluster.Entry[replica.Challenge]) bool {
+func isLive(e cluster.Entry[Challenge]) bool {
 	return !e.Value.Deleted && e.Record.Age < e.Value.Lifetime()
 }
 
 // allRecords returns all records by key, including deleted and expired ones.
-func (c *Challenges) allRecords() map[string]cluster.Entry[replica.Challenge] {
-	out := map[string]cluster.Entry[replica.Challenge]{}
-	for _, e := range c.tables.Challenges.Entries() {
+func (c *Challenges) allRecords() map[string]cluster.Entry[Challenge] {
+	out := map[string]cluster.Entry[Challenge]{}
+	for _, e := range c.table.Entries() {
 		out[e.Record.Key] = e
 	}
 	return out
@@ -295,7 +271,7 @@ func (c *Challenges) allRecords() map[string]cluster.Entry[replica.Challenge] {
 // Texts lists the records that the DNS server should serve.
 func (c *Challenges) Texts() []dnsserver.Text {
 	var out []dnsserver.Text
-	for _, e := range c.tables.Challenges.Entries() {
+	for _, e := range c.table.Entries() {
 		if isLive(e) {
 			out = append(out, dnsserver.Text{Name: e.Value.Name, Text: e.Value.Text, TTL: e.Value.TTL})
 		}
@@ -303,17 +279,9 @@ func (c *Challenges) Texts() []dnsserver.Text {
 	return out
 }
 
-// Publish returns once this node serves the current records.
-func (c *Challenges) Publish() {
-	c.current.Republish()
-	c.current.Flush()
-}
-
 // Expire stops serving the records that have expired.
 func (c *Challenges) Expire() {
-	if c.tables.Challenges.Expire() {
-		c.members.StoreLater(replica.KindChallenge)
-	}
+	c.table.Sweep()
 	if l := c.current.Load(); l != nil && !slices.Equal(l.Texts, c.Texts()) {
 		c.current.Republish()
 	}

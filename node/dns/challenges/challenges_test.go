@@ -25,8 +25,7 @@ func open(t *testing.T) (*Challenges, *[]api.AuditEntry) {
 	var audit []api.AuditEntry
 	p := f.Publisher(t, "", current.Hooks{Texts: func() []dnsserver.Text { return c.Texts() }})
 	c = New(Options{
-		Node: nodetest.Name, Tables: f.Members.Tables(), Members: f.Members, Publisher: p, Logger: f.Logger, Event: f.Event,
-		Deliver: f.Delivery.Deliver,
+		Node: nodetest.Name, Records: f.Records, Tick: f.Overrides.Tick, Publisher: p, Logger: f.Logger, Event: f.Event,
 	})
 	c.Start(func(e api.AuditEntry) error {
 		audit = append(audit, e)

@@ -17,7 +17,7 @@ import (
 func (c *Challenges) Records(context.Context) ([]api.TextRecord, error) {
 	now := time.Now().UTC()
 	out := []api.TextRecord{}
-	for _, e := range c.tables.Challenges.Entries() {
+	for _, e := range c.table.Entries() {
 		if r := &e.Value; isLive(e) {
 			out = append(out, api.TextRecord{
 				Name: displayName(r.Name), Text: r.Text, TTL: int(r.TTL), Expires: now.Add(r.Lifetime() - e.Record.Age).Truncate(time.Second), By: r.By,

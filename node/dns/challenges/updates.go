@@ -7,7 +7,7 @@ import (
 	"meridian/admin/api"
 	"meridian/dnsserver"
 	"meridian/internal/network/dnswire"
-	"meridian/node/replica"
+	"meridian/node/members/nodereport"
 )
 
 const (
@@ -37,7 +37,7 @@ func (c *Challenges) Update(ctx context.Context, key dnswire.Name, edits []dnsse
 		At: change.At, Principal: by, Operation: "dnsUpdate", Target: change.Object, Outcome: "done", Change: change.ID,
 	}
 	if err != nil {
-		entry.Outcome, entry.Note = "refused", replica.Cut(err.Error(), maxNote)
+		entry.Outcome, entry.Note = "refused", nodereport.Cut(err.Error(), maxNote)
 	}
 	if c.audit != nil && !change.Noop {
 		if err := c.audit(entry); err != nil {

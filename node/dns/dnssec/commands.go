@@ -11,7 +11,6 @@ import (
 	"meridian/internal/dnssec"
 	"meridian/internal/network/dnswire"
 	"meridian/node/current"
-	"meridian/node/replica"
 )
 
 // maxKeySets limits the signatures in an answer. It leaves room for an import during a rollover.
@@ -79,7 +78,7 @@ func (k *Keys) refresh(ctx context.Context) error {
 	if k.opts.Ring() == nil {
 		return api.Errorf(api.Conflict, "node %s cannot store DNSSEC keys because %v", k.opts.Node, errNoSecretsKey)
 	}
-	k.opts.Members.Refresh(ctx, replica.KindZoneKeys)
+	k.table.Refresh(ctx)
 	return nil
 }
 
@@ -99,6 +98,9 @@ func (k *Keys) add(ctx context.Context, origin dnswire.Name, keys []dnssec.Key, 
 		}
 		k.abandonLocked(r)
 		r.Zone = r.Add(out.At, keys...)
+		if !t.DryRun {
+			out.ID = "dnssec-" + r.Current().ID
+		}
 		return nil
 	}
 	r := k.record(origin)
@@ -108,24 +110,19 @@ func (k *Keys) add(ctx context.Context, origin dnswire.Name, keys []dnssec.Key, 
 	if t.DryRun {
 		return out, edit(&r)
 	}
-	messages, err := k.update([]dnswire.Name{origin}, edit)
-	if err != nil {
-		return api.Change{}, err
-	}
-	k.opts.Event("dnssec_key_added", out.Object, "%s was added to %s by %s", keys[0], origin, t.By)
-	out.ID = "dnssec-" + k.record(origin).Current().ID
 	out.Notes = append(out.Notes, "to see the next step, run: meridian dnssec status")
-	c, err := k.opts.Deliver(replica.KindZoneKeys, messages, out, k.Apply() == nil)
-	if err != nil {
+	c, err := k.update([]dnswire.Name{origin}, &out, edit)
+	if c == nil {
 		return out, err
 	}
+	k.opts.Event("dnssec_key_added", out.Object, "%s was added to %s by %s", keys[0], origin, t.By)
 	return c.Await(ctx, t.Wait, t.Timeout), nil
 }
 
 // secretsKeyLost reports whether all name servers confirm that they cannot decrypt the
 // versions of a record that this node cannot decrypt.
 func (k *Keys) secretsKeyLost(ctx context.Context, origin dnswire.Name) bool {
-	for _, e := range k.opts.Tables.ZoneKeys.Of(string(origin)) {
+	for _, e := range k.table.Of(string(origin)) {
 		id := e.Value.Sealed.Box.Key()
 		mayHaveKey := func(n polledNode) bool { return n.failure != "" || slices.Contains(n.SecretsKeys, id) }
 		if k.opts.Ring().Key(id) == nil && slices.ContainsFunc(k.poll(ctx, nil), mayHaveKey) {
@@ -141,7 +138,7 @@ func (k *Keys) abandonLocked(r *record) {
 	if r.locked == nil {
 		return
 	}
-	for _, e := range k.opts.Tables.ZoneKeys.Of(string(r.Origin)) {
+	for _, e := range k.table.Of(string(r.Origin)) {
 		r.History = dnssec.Union(r.History, e.Value.History)
 	}
 }

@@ -6,12 +6,10 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"meridian/admin/api"
 	"meridian/cluster"
 	"meridian/configs"
 	"meridian/dnsserver"
@@ -19,7 +17,6 @@ import (
 	"meridian/internal/network/dnswire"
 	"meridian/internal/storage/secret"
 	"meridian/node/current"
-	"meridian/node/delivery"
 	"meridian/node/dns/delegation"
 	"meridian/node/members"
 	"meridian/node/replica"
@@ -32,7 +29,7 @@ type Options struct {
 	NameServer bool   // whether this node has the DNS role
 	Joins      bool   // whether the node file lists other nodes to join
 
-	Tables     *replica.Set
+	Records    *replica.Set
 	Members    Members
 	Publisher  Publisher
 	Group      *lifecycle.Group
@@ -43,18 +40,13 @@ type Options struct {
 	Ring      func() *secret.Ring // returns nil if this node has no secrets key
 	IsPrimary func() bool
 	ParentDS  func(ctx context.Context, origin dnswire.Name) (delegation.ParentDS, error)
-	Deliver   func(kind cluster.Kind, messages [][]byte, change api.Change, durable bool) (*delivery.Change, error)
 }
 
-// Members calls the other nodes and shares records with them.
+// Members calls the other nodes.
 type Members interface {
 	members.Caller
 	Handle(method string, h cluster.Handler)
 	Others() []members.Registration
-	Refresh(ctx context.Context, kind cluster.Kind) (missing []string)
-	Prepare(file string, l members.Ledger, bypass []string, drafts ...members.Draft) error
-	Store(kind cluster.Kind) error
-	Broadcast(kind cluster.Kind, messages ...[]byte)
 }
 
 // Publisher publishes the DNS answers, for which it calls Keys.ZoneKeys.
@@ -68,9 +60,9 @@ type Publisher interface {
 // Keys holds the DNSSEC keys of all zones. It implements admin.DNSSECSource.
 type Keys struct {
 	opts     Options
-	stored   atomic.Uint64 // the revision of the ledger that is on disk
-	writeMu  sync.Mutex    // serializes update
-	schedule schedule      // used only by Step
+	table    *replica.Table[ZoneKeys]
+	writeMu  sync.Mutex // serializes update
+	schedule schedule   // used only by Step
 
 	mu       sync.Mutex // guards the fields below, whose maps are replaced and never modified
 	revision uint64
@@ -82,7 +74,11 @@ type Keys struct {
 
 // New returns the Keys of a node and registers its RPC handler.
 func New(o Options) (*Keys, error) {
-	k := &Keys{opts: o}
+	k := &Keys{opts: o, table: declare(o.Records)}
+	k.table.Watch(replica.Watcher{Changed: func() { k.opts.Publisher.Republish() }, Applied: func(context.Context) error {
+		k.publish()
+		return nil
+	}})
 	o.Members.Handle(methodSync, k.handleSync)
 	if err := o.Registerer.Register(newCollector(k)); err != nil {
 		return nil, fmt.Errorf("registering metrics: %w", err)
@@ -153,7 +149,7 @@ func (k *Keys) lacksKeys(s *configs.Service) bool {
 // gossip may deliver the plan first.
 func (k *Keys) Fetch(ctx context.Context, s *configs.Service) {
 	if k.opts.Ring() != nil && k.lacksKeys(s) {
-		k.opts.Members.Refresh(ctx, replica.KindZoneKeys)
+		k.table.Refresh(ctx)
 	}
 }
 

@@ -103,8 +103,8 @@ func (c *testCluster) restart(i int, document string, ring *secret.Ring) {
 	f := nodetest.Open(c, n.dir)
 	n.fixture, n.Members, n.ring = f, f.Members, ring
 	n.keys, _ = New(Options{
-		Node: fmt.Sprint("n", i), NameServer: true, Joins: true, Tables: n.Tables(), Members: n,
-		Group: f.Group, Logger: f.Logger, Registerer: f.Registry, Event: f.Event, Deliver: f.Delivery.Deliver,
+		Node: fmt.Sprint("n", i), NameServer: true, Joins: true, Records: f.Records, Members: n,
+		Group: f.Group, Logger: f.Logger, Registerer: f.Registry, Event: f.Event,
 		Ring: func() *secret.Ring { return n.ring }, IsPrimary: func() bool { return c.primary == i },
 		ParentDS: func(context.Context, dnswire.Name) (delegation.ParentDS, error) {
 			c.lookups++
@@ -253,7 +253,7 @@ func TestConcurrentRolloversKeepAllKeys(t *testing.T) {
 		c.nodes[1].keys.poll(c.Context(), c.nodes[1].keys.messages([]dnswire.Name{zone}))
 		c.restart(0, signedPlan, ringOf(1))
 		c.want(len(c.after(5).Keys), "3")
-		c.want(len(c.nodes[1].Tables().ZoneKeys.Entries()), "1")
+		c.want(len(c.nodes[1].keys.table.Entries()), "1")
 	})
 }
 

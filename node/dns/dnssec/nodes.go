@@ -38,10 +38,8 @@ func (k *Keys) handleSync(_ context.Context, _ cluster.NodeID, body []byte) ([]b
 	if err := json.Unmarshal(body, &messages); err != nil {
 		return nil, fmt.Errorf("reading DNSSEC records: %w", err)
 	}
-	for _, m := range messages {
-		if _, err := k.opts.Tables.ZoneKeys.Merge(m); err != nil {
-			return nil, err
-		}
+	if err := k.table.Receive(messages); err != nil {
+		return nil, err
 	}
 	records := k.load() // before Apply, so that only applied keys are reported
 	state := nodeState{Stored: k.Apply() == nil, Now: time.Now(), Serves: map[dnswire.Name]string{}}
@@ -71,7 +69,7 @@ type polledNode struct {
 // poll sends records to this node and to every registered name server, and returns their states.
 func (k *Keys) poll(ctx context.Context, messages [][]byte) []polledNode {
 	nodes := slices.DeleteFunc(k.opts.Members.Others(), func(r members.Registration) bool { return !r.Has(intent.RoleDNS) })
-	nodes = append(nodes, members.Registration{ID: k.opts.Tables.ID(), Node: intent.Node{Name: k.opts.Node, Features: intent.Features()}})
+	nodes = append(nodes, members.Registration{ID: k.table.ID(), Node: intent.Node{Name: k.opts.Node, Features: intent.Features()}})
 	body, _ := json.Marshal(messages) // byte slices always encode
 	states, failed := members.CallAll[nodeState](ctx, k.opts.Members, nodes, methodSync, body, syncTimeout, k.handleSync)
 	out := make([]polledNode, len(nodes))

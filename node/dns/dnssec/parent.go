@@ -10,7 +10,7 @@ import (
 	"meridian/internal/dnssec"
 	"meridian/internal/network/dnswire"
 	"meridian/node/dns/delegation"
-	"meridian/node/replica"
+	"meridian/node/members/nodereport"
 )
 
 const (
@@ -45,13 +45,13 @@ func (k *Keys) lookUpParents(ctx context.Context, origins []dnswire.Name) map[dn
 // summarize combines the answers of the parent's name servers.
 func summarize(found delegation.ParentDS, err error) dnssec.Parent {
 	if err != nil {
-		return dnssec.Parent{Error: replica.Cut(err.Error(), maxErrorText)}
+		return dnssec.Parent{Error: nodereport.Cut(err.Error(), maxErrorText)}
 	}
-	p := dnssec.Parent{Error: replica.Cut(strings.Join(found.Failed, "; "), maxErrorText)}
+	p := dnssec.Parent{Error: nodereport.Cut(strings.Join(found.Failed, "; "), maxErrorText)}
 	for i, server := range found.Servers {
 		var records []string
 		for _, ds := range server.DS {
-			records = append(records, replica.Cut(dnssec.FormatDS(ds), maxDSText))
+			records = append(records, nodereport.Cut(dnssec.FormatDS(ds), maxDSText))
 			p.TTL = max(p.TTL, time.Duration(server.TTL)*time.Second)
 		}
 		if p.DS = dnssec.Union(p.DS, records); i == 0 {

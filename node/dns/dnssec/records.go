@@ -10,11 +10,11 @@ import (
 	"slices"
 	"time"
 
+	"meridian/admin/api"
 	"meridian/cluster"
 	"meridian/internal/dnssec"
 	"meridian/internal/network/dnswire"
 	"meridian/internal/storage/secret"
-	"meridian/node/members"
 	"meridian/node/replica"
 )
 
@@ -30,7 +30,7 @@ type record struct {
 // load returns the records of all zones. A key stays in use if its record becomes
 // unreadable, or is dropped because its author is no longer trusted.
 func (k *Keys) load() map[dnswire.Name]record {
-	ledger, ring := k.opts.Tables.ZoneKeys, k.opts.Ring()
+	ledger, ring := k.table, k.opts.Ring()
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	revision := ledger.Revision()
@@ -80,12 +80,12 @@ func decrypt(ring *secret.Ring, origin dnswire.Name, s secret.Secret) (z dnssec.
 	return z, nil
 }
 
-// update edits the records of zones. It stores, serves and broadcasts those that have
-// changed, and returns them as messages. Nothing is written if edit fails.
-func (k *Keys) update(origins []dnswire.Name, edit func(*record) error) (messages [][]byte, err error) {
+// update edits the records of zones, and commits those that have changed. Nothing is written
+// if edit fails. For change and the result, see replica.Batch.
+func (k *Keys) update(origins []dnswire.Name, change *api.Change, edit func(*record) error) (*replica.Change, error) {
 	k.writeMu.Lock()
 	defer k.writeMu.Unlock()
-	var drafts []members.Draft
+	var drafts []cluster.Draft
 	for _, origin := range origins {
 		before := k.record(origin)
 		r := before
@@ -104,25 +104,12 @@ func (k *Keys) update(origins []dnswire.Name, edit func(*record) error) (message
 	if len(drafts) == 0 {
 		return nil, nil
 	}
-	tables := k.opts.Tables
-	if err := k.opts.Members.Prepare(replica.ZoneKeysFile, tables.ZoneKeys, nil, drafts...); err != nil {
-		return nil, err
-	}
-	for _, d := range drafts {
-		message, _, err := tables.ZoneKeys.Write(tables.Self, d.Key, d.Version, d.Body)
-		if err != nil {
-			return nil, fmt.Errorf("writing the DNSSEC keys of %s: %w", d.Key, err)
-		}
-		messages = append(messages, message)
-	}
-	_ = k.Apply() // no rollover advances until a later attempt has stored the keys
-	k.opts.Members.Broadcast(replica.KindZoneKeys, messages...)
-	return messages, nil
+	return k.table.Commit(k.opts.Group.Context(), replica.Batch{Drafts: drafts, Change: change})
 }
 
 // needsWrite reports whether r has to be written. An unchanged record is written to merge
 // concurrent versions, and to make this node its author, because records are dropped when
-// their author is removed from nodeKeys.
+// their author is discarded.
 func (k *Keys) needsWrite(before, r record) bool {
 	if len(r.Sets) == 0 {
 		return false
@@ -132,47 +119,39 @@ func (k *Keys) needsWrite(before, r record) bool {
 	if !bytes.Equal(was, is) || before.sealedWith != r.sealedWith {
 		return true
 	}
-	versions := k.opts.Tables.ZoneKeys.Of(string(r.Origin))
-	return r.locked == nil && (len(versions) != 1 || cluster.IDOf(versions[0].Record.Author) != k.opts.Tables.ID())
+	versions := k.table.Of(string(r.Origin))
+	return r.locked == nil && (len(versions) != 1 || cluster.IDOf(versions[0].Record.Author) != k.table.ID())
 }
 
 // seal encrypts the next version of a record. It keeps the secrets key of the last
 // version, because other nodes may not have a newer one yet.
-func (k *Keys) seal(r record) (members.Draft, error) {
+func (k *Keys) seal(r record) (cluster.Draft, error) {
 	ring := k.opts.Ring()
 	if ring == nil {
-		return members.Draft{}, errNoSecretsKey
+		return cluster.Draft{}, errNoSecretsKey
 	}
-	for _, e := range k.opts.Tables.ZoneKeys.Of(string(r.Origin)) {
+	for _, e := range k.table.Of(string(r.Origin)) {
 		r.Version = max(r.Version, e.Value.Sealed.Version)
 	}
 	r.Version++
 	plain, err := json.Marshal(r.Zone)
 	if err != nil {
-		return members.Draft{}, err
+		return cluster.Draft{}, err
 	}
-	origin := secret.Origin{Version: r.Version, At: time.Now(), By: "dnssec", Author: string(k.opts.Tables.ID())}
+	origin := secret.Origin{Version: r.Version, At: time.Now(), By: "dnssec", Author: string(k.table.ID())}
 	sealed, err := cmp.Or(ring.Key(r.sealedWith), ring.Current()).Seal("dnssec", plain, origin)
 	if err != nil {
-		return members.Draft{}, err
+		return cluster.Draft{}, err
 	}
-	body, err := json.Marshal(replica.ZoneKeys{History: r.History, Sealed: sealed})
-	return members.Draft{Key: string(r.Origin), Version: cluster.Version{Major: r.Version}, Body: body}, err
+	body, err := json.Marshal(ZoneKeys{History: r.History, Sealed: sealed})
+	return cluster.Draft{Key: string(r.Origin), Version: cluster.Version{Major: r.Version}, Body: body}, err
 }
 
 // Apply saves the records and waits until this node signs with them. It returns the error
 // of saving.
 func (k *Keys) Apply() error {
-	defer k.publish()
-	revision := k.opts.Tables.ZoneKeys.Revision()
-	if k.stored.Load() == revision {
-		return nil
-	}
-	err := k.opts.Members.Store(replica.KindZoneKeys)
-	if err == nil {
-		k.stored.Store(revision)
-	}
-	return err
+	k.publish()
+	return k.table.Save()
 }
 
 // publish waits until the DNS answers use the current keys.
@@ -185,7 +164,7 @@ func (k *Keys) publish() {
 
 // messages returns the records of zones as messages for other nodes.
 func (k *Keys) messages(origins []dnswire.Name) (out [][]byte) {
-	for _, e := range k.opts.Tables.ZoneKeys.Entries() {
+	for _, e := range k.table.Entries() {
 		if slices.Contains(origins, dnswire.Name(e.Record.Key)) {
 			out = append(out, e.Message())
 		}

@@ -68,7 +68,7 @@ func (k *Keys) advance(ctx context.Context, l *current.Live) error {
 		nodes = k.poll(ctx, k.messages(origins))
 	}
 	now, t := time.Now(), timing(l)
-	_, err := k.update(slices.Collect(maps.Keys(before)), func(r *record) error { // unsigned zones too; see needsWrite
+	_, err := k.update(slices.Collect(maps.Keys(before)), nil, func(r *record) error { // unsigned zones too; see needsWrite
 		parent, signed := parents[r.Origin]
 		// The results are outdated if the record has changed in the meantime.
 		if signed && len(r.Sets) > 0 && r.locked == nil && r.Version == before[r.Origin].Version {
@@ -121,10 +121,10 @@ func (k *Keys) reseal(ctx context.Context) error {
 	if len(obstacles(k.poll(ctx, nil), id)) > 0 {
 		return nil
 	}
-	messages, err := k.update(origins, func(r *record) error {
+	_, err := k.update(origins, nil, func(r *record) error {
 		r.sealedWith = id
 		return nil
 	})
-	k.poll(ctx, messages)
+	k.poll(ctx, k.messages(origins))
 	return err
 }

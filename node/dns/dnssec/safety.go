@@ -12,7 +12,6 @@ import (
 	"meridian/internal/dnssec"
 	"meridian/internal/network/dnswire"
 	"meridian/node/current"
-	"meridian/node/replica"
 )
 
 // PrepareSigning is the dnssecKeys safety check. For the zones that next starts to sign, it
@@ -30,7 +29,7 @@ func (k *Keys) PrepareSigning(ctx context.Context, before, next *current.Generat
 		return cannotSign("node " + k.opts.Node + " has no node.secretsKeyFile")
 	}
 	forced := slices.Contains(bypass, current.RuleDNSSECKeys)
-	k.opts.Members.Refresh(ctx, replica.KindZoneKeys)
+	k.table.Refresh(ctx)
 	if !forced {
 		if reasons := k.checkSigning(ctx, origins, first); len(reasons) > 0 {
 			return cannotSign(reasons...)
@@ -92,7 +91,7 @@ func (k *Keys) createMissing(origins []dnswire.Name, algorithm string) error {
 		progress.TTL = timing(l).TTL
 	}
 	var created []dnssec.Zone
-	_, err := k.update(origins, func(r *record) error {
+	_, err := k.update(origins, nil, func(r *record) error {
 		r.Progress = progress
 		if len(r.Sets) > 0 {
 			return nil
@@ -126,11 +125,11 @@ func (k *Keys) CheckUnsigning(ctx context.Context, before, next *current.Generat
 	})
 	parents := k.lookUpParents(ctx, origins)
 	var reasons []string
-	_, err := k.update(origins, func(r *record) error {
+	_, err := k.update(origins, nil, func(r *record) error {
 		now := time.Now()
 		r.Parent = r.Parent.Observe(now, parents[r.Origin])
 		// Holding the plan of a single node that has no key would only keep it refusing queries.
-		aloneWithoutKey := len(k.opts.Members.Others()) == 0 && len(k.opts.Tables.ZoneKeys.Of(string(r.Origin))) == 0
+		aloneWithoutKey := len(k.opts.Members.Others()) == 0 && len(k.table.Of(string(r.Origin))) == 0
 		neverSigned := (before.Provisional() || aloneWithoutKey) && len(r.Sets) == 0 && len(r.Parent.DS) == 0
 		if why, _ := needsSignatures(now, r.Parent, before.Service.DNSSEC); why != "" && !neverSigned {
 			reasons = append(reasons, fmt.Sprintf("%s must stay signed because %s", r.Origin, why))

@@ -17,7 +17,7 @@ import (
 	"meridian/configs"
 	"meridian/internal/network/outgoing"
 	"meridian/internal/storage/secret"
-	"meridian/node/replica"
+	"meridian/node/members/nodereport"
 )
 
 const (
@@ -97,7 +97,7 @@ func hasProblem(err error, problemType string) bool {
 // errorLine returns an error as one line of limited length. It may contain a whole
 // HTML page from a proxy in front of the authority.
 func errorLine(err error) string {
-	return replica.Cut(strings.Join(strings.Fields(err.Error()), " "), maxError)
+	return nodereport.Cut(strings.Join(strings.Fields(err.Error()), " "), maxError)
 }
 
 // account is the service's ACME account. It is replicated like a hostRecord.

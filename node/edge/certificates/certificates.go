@@ -20,6 +20,7 @@ import (
 	"meridian/internal/network/dnswire"
 	"meridian/internal/storage/secret"
 	"meridian/node/current"
+	"meridian/node/members/nodereport"
 	"meridian/node/replica"
 	"meridian/node/support/lifecycle"
 )
@@ -28,7 +29,7 @@ import (
 // responsible for. It implements admin.CertificateSource.
 type Certificates struct {
 	opts        Options
-	tables      *replica.Set
+	sealed      *replica.Table[secret.Secret]
 	members     Members
 	group       *lifecycle.Group
 	log         *slog.Logger
@@ -56,7 +57,7 @@ type Options struct {
 	Node       string // name of this node
 	Version    string // version of the program, for the User-Agent header
 	Gateway    bool   // whether this node runs a gateway
-	Tables     *replica.Set
+	Records    *replica.Set
 	Members    Members
 	Challenges Challenges
 	Group      *lifecycle.Group
@@ -70,12 +71,10 @@ type Options struct {
 	Files  func() []gateway.CertificateState         // certificates that the gateway loads from files
 }
 
-// Members lists the nodes that can order certificates, and shares records with them.
+// Members lists the nodes that can order certificates.
 type Members interface {
-	Candidates(now time.Time, can func(*replica.Report) bool) []cluster.NodeID
+	Candidates(now time.Time, can func(*nodereport.Report) bool) []cluster.NodeID
 	NameOf(id cluster.NodeID) string
-	Store(kind cluster.Kind) error
-	Broadcast(kind cluster.Kind, messages ...[]byte)
 }
 
 // LookupCNAME returns the target of the CNAME record at name, or "" if there is none.
@@ -101,7 +100,7 @@ const resultDone, resultFailed = "done", "failed"
 // there is a plan.
 func New(o Options) (*Certificates, error) {
 	out := &Certificates{
-		opts: o, tables: o.Tables, members: o.Members, group: o.Group, log: o.Logger, event: o.Event, changed: make(chan struct{}, 1),
+		opts: o, sealed: declare(o.Records), members: o.Members, group: o.Group, log: o.Logger, event: o.Event, changed: make(chan struct{}, 1),
 		records: map[secret.Name]*hostRecord{}, versions: map[secret.Name]recordVersion{}, running: map[string]bool{}, notBefore: map[string]time.Time{},
 		orders: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "meridian_certificate_orders_total", Help: "Number of attempts by this node to obtain a certificate, by result.",
@@ -110,6 +109,7 @@ func New(o Options) (*Certificates, error) {
 	for _, result := range []string{resultDone, resultFailed} {
 		out.orders.WithLabelValues(result)
 	}
+	out.sealed.Watch(replica.Watcher{Changed: out.Changed})
 	out.table.Store(newTable(nil, nil))
 	if err := errors.Join(o.Registerer.Register(out.orders), o.Registerer.Register(newValidityCollector(out))); err != nil {
 		return nil, fmt.Errorf("registering metrics: %w", err)
@@ -161,7 +161,7 @@ func (c *Certificates) refresh() {
 		return
 	}
 	c.decryptErr = nil
-	for _, e := range c.tables.Certificates.Entries() {
+	for _, e := range c.sealed.Entries() {
 		s, now := e.Value, recordVersion{e.Value.Version, e.Value.Author, ring}
 		if !isHost(s.Name) || c.versions[s.Name] == now {
 			continue
@@ -176,11 +176,22 @@ func (c *Certificates) refresh() {
 		}
 		c.records[s.Name], c.versions[s.Name] = it, now
 	}
+	c.rewriteDiscarded()
 	var hosts []string
 	if p := c.plan(); p != nil {
 		hosts = p.Hosts
 	}
 	c.table.Store(newTable(hosts, c.records))
+}
+
+// rewriteDiscarded signs the certificates again that were discarded with their author.
+// Gateways need them until they are renewed.
+func (c *Certificates) rewriteDiscarded() {
+	for name, it := range c.records {
+		if it != nil && len(c.sealed.Of(string(name))) == 0 {
+			_ = c.write(name, it) // it fails if another node was faster
+		}
+	}
 }
 
 // record returns the record of a host, or an empty record if there is none.
@@ -238,7 +249,7 @@ func (c *Certificates) open(name secret.Name, value any) error {
 	if ring == nil {
 		return errNoKey
 	}
-	versions := c.tables.Certificates.Of(string(name))
+	versions := c.sealed.Of(string(name))
 	if len(versions) == 0 {
 		return nil
 	}
@@ -269,10 +280,10 @@ func (c *Certificates) write(name secret.Name, value any) error {
 // origin returns the metadata for the next version of a record.
 func (c *Certificates) origin(name secret.Name) secret.Origin {
 	version := uint64(1)
-	for _, e := range c.tables.Certificates.Of(string(name)) {
+	for _, e := range c.sealed.Of(string(name)) {
 		version = e.Value.Version + 1
 	}
-	return secret.Origin{Version: version, At: time.Now(), By: "certificates", Author: string(c.tables.ID())}
+	return secret.Origin{Version: version, At: time.Now(), By: "certificates", Author: string(c.sealed.ID())}
 }
 
 func (c *Certificates) publish(s secret.Secret) error {
@@ -280,15 +291,11 @@ func (c *Certificates) publish(s secret.Secret) error {
 	if err != nil {
 		return err
 	}
-	r := c.tables
-	message, _, err := r.Certificates.Write(r.Self, string(s.Name), cluster.Version{Major: s.Version}, body)
-	if err != nil {
-		return err
-	}
-	c.members.Broadcast(replica.KindCertificate, message)
-	return nil
+	draft := cluster.Draft{Key: string(s.Name), Version: cluster.Version{Major: s.Version}, Body: body}
+	_, err = c.sealed.Commit(c.group.Context(), replica.Batch{Drafts: []cluster.Draft{draft}, Bypass: []string{replica.RuleStored}})
+	return err
 }
 
-// store writes all records to disk. Errors are logged and otherwise ignored, because
+// store waits until the records are on disk. Errors are logged and otherwise ignored, because
 // the certificates can still be served.
-func (c *Certificates) store() { _ = c.members.Store(replica.KindCertificate) }
+func (c *Certificates) store() { _ = c.sealed.Save() }

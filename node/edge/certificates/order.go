@@ -148,7 +148,7 @@ func (c *Certificates) placeOrder(ctx context.Context, a *authority, p *configs.
 	if err != nil {
 		return nil, placed, fmt.Errorf("placing the order: %w", err)
 	}
-	begun := &order{URL: placed.Location, Key: key, Terms: orderSettingsOf(p), Node: c.tables.ID()}
+	begun := &order{URL: placed.Location, Key: key, Terms: orderSettingsOf(p), Node: c.sealed.ID()}
 	if _, err = c.update(host, func(it *hostRecord) { it.Order = begun }); err != nil {
 		return nil, placed, err
 	}

@@ -1,18 +1,14 @@
 package certificates
 
 import (
-	"bytes"
-	"crypto/ed25519"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
-	"meridian/cluster"
 	"meridian/configs"
 	"meridian/internal/storage/secret"
-	"meridian/internal/storage/store"
-	"meridian/node/replica"
+	"meridian/node/support/nodetest"
 )
 
 // TestReleasedAccount opens the ACME account that f9226ea9 stored. No command
@@ -36,17 +32,8 @@ func TestReleasedAccount(t *testing.T) {
 	key, err := secret.NewKey(keys[0])
 	check(err)
 	ring := secret.NewRing(key)
-	disk, err := store.Open(dir)
-	check(err)
-	defer disk.Close()
-	stored, err := disk.Load(replica.CertificateFile)
-	check(err)
-	self, err := cluster.NewIdentity(bytes.Repeat([]byte{1}, ed25519.SeedSize))
-	check(err)
-	replicas := replica.New("meridian", self, 1, false)
-	check(replicas.Certificates.Import(stored.Data, 0))
 
-	c := &Certificates{tables: replicas, opts: Options{Ring: func() *secret.Ring { return &ring }}}
+	c := &Certificates{sealed: declare(nodetest.Open(t, dir).Records), opts: Options{Ring: func() *secret.Ring { return &ring }}}
 	var got account
 	check(c.open(recordName("account", directory+"\n"), &got))
 	_, err = parseKey(got.Key)

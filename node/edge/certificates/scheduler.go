@@ -8,7 +8,7 @@ import (
 	"meridian/admin/api"
 	"meridian/cluster"
 	"meridian/configs"
-	"meridian/node/replica"
+	"meridian/node/members/nodereport"
 )
 
 // maxOrders limits the orders that a node works on concurrently.
@@ -20,7 +20,7 @@ func (c *Certificates) CanOrder() bool { return c.opts.Ring() != nil }
 
 // eligibleNodes lists the nodes that can order certificates, longest-running first.
 func (c *Certificates) eligibleNodes(now time.Time) []cluster.NodeID {
-	return c.members.Candidates(now, func(r *replica.Report) bool { return r.Certificates })
+	return c.members.Candidates(now, func(r *nodereport.Report) bool { return r.Certificates })
 }
 
 // Step starts the orders that are due and that this node is responsible for. It is
@@ -32,7 +32,7 @@ func (c *Certificates) Step() {
 	}
 	now := time.Now()
 	nodes := c.eligibleNodes(now)
-	me := c.tables.ID()
+	me := c.sealed.ID()
 	if !slices.Contains(nodes, me) {
 		return
 	}
@@ -129,7 +129,7 @@ func (c *Certificates) RenewCertificate(_ context.Context, host string, t api.Te
 // Changing the record would then overwrite its certificate.
 func (c *Certificates) checkReadable(host string) error {
 	c.Refresh()
-	if versions := c.tables.Certificates.Of(string(hostName(host))); c.CanOrder() && len(versions) > 0 && versions[0].Value.Deleted {
+	if versions := c.sealed.Of(string(hostName(host))); c.CanOrder() && len(versions) > 0 && versions[0].Value.Deleted {
 		return nil
 	}
 	if err := c.open(hostName(host), &hostRecord{}); err != nil {

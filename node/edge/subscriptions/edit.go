@@ -15,7 +15,7 @@ func (st *Store) CreateSubscription(ctx context.Context, in api.NewSubscription,
 		switch {
 		case !s.Deleted:
 			return api.Errorf(api.Conflict, "subscription %q already exists; rotate its keys, or choose another name", in.Name)
-		case len(st.snapshot.Load().all) >= Max:
+		case st.index.Len() >= Max:
 			return api.Errorf(api.Conflict, "the limit of %d subscriptions has been reached; delete some that are no longer used", Max)
 		case in.Scope == "":
 			return api.Errorf(api.Invalid, "scope is required, and must be /products/NAME, /apis/NAME or /apis")

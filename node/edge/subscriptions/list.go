@@ -18,7 +18,7 @@ func (st *Store) Subscriptions(context.Context) (out api.Subscriptions, err erro
 		return out, err
 	}
 	scopes := scopesOf(live.Service)
-	for _, s := range st.snapshot.Load().all {
+	for _, s := range st.index.All() {
 		out.Subscriptions = append(out.Subscriptions, describe(s, scopes))
 	}
 	return out, nil
@@ -30,7 +30,7 @@ func (st *Store) Subscription(_ context.Context, name string) (api.Subscription,
 	if err != nil {
 		return api.Subscription{}, err
 	}
-	s := st.find(name)
+	s := *st.current(name)
 	if s.Deleted {
 		return api.Subscription{}, notFound(name)
 	}

@@ -6,38 +6,23 @@ import (
 	"encoding/json"
 	"fmt"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"meridian/admin/api"
 	"meridian/cluster"
 	"meridian/gateway/policy/subscription"
 	"meridian/node/current"
-	"meridian/node/delivery"
-	"meridian/node/members"
 	"meridian/node/replica"
 )
 
-// Max is the maximum number of subscriptions. Every change saves all of them to disk, and
-// a starting node verifies the signature of each.
-const Max = 10_000
+// Max is the maximum number of subscriptions. Every node keeps all of them in memory.
+const Max = 200_000
 
 // Options are the parameters of New. All are required.
 type Options struct {
 	Node    string // name of this node
-	Tables  *replica.Set
-	Members Members
+	Records *replica.Set
 	Serving func() (*current.Live, error)
-
-	// Deliver pushes a change to the other nodes.
-	Deliver func(kind cluster.Kind, messages [][]byte, change api.Change, durable bool) (*delivery.Change, error)
-}
-
-// Members stores records and shares them with the other nodes.
-type Members interface {
-	Prepare(file string, l members.Ledger, bypass []string, drafts ...members.Draft) error
-	Store(kind cluster.Kind) error
-	Broadcast(kind cluster.Kind, messages ...[]byte)
 }
 
 // Store manages the subscriptions of a service. It implements admin.SubscriptionSource.
@@ -47,48 +32,32 @@ type Store struct {
 	// because a node that is restored from a backup would use its versions again.
 	writer string
 
-	editMu   sync.Mutex // serializes this node's edits
-	reloadMu sync.Mutex // keeps an older snapshot from replacing a newer one
-	snapshot atomic.Pointer[snapshot]
+	table       *replica.Table[*subscription.Subscription]
+	index       *subscription.Index
+	changedKeys func() []string
+	editMu      sync.Mutex // serializes this node's edits
+	reloadMu    sync.Mutex // keeps an older version from replacing a newer one in the index
 }
 
-// snapshot holds the subscriptions that are not deleted.
-type snapshot struct {
-	revision uint64                       // of the ledger
-	all      []*subscription.Subscription // sorted by name
-	index    *subscription.Index
-}
-
-// New returns a Store with the subscriptions in o.Tables.
+// New declares the table of subscriptions and returns its Store.
 func New(o Options) *Store {
-	st := &Store{opts: o, writer: rand.Text()[:10]}
-	st.Reload()
+	st := &Store{opts: o, writer: rand.Text()[:10], table: declare(o.Records), index: subscription.NewIndex(nil)}
+	st.changedKeys = st.table.Track()
+	st.table.Watch(replica.Watcher{Changed: st.reload})
+	st.reload()
 	return st
 }
 
-// Index returns the current subscriptions by key.
-func (st *Store) Index() *subscription.Index { return st.snapshot.Load().index }
+// Index returns the subscriptions by key.
+func (st *Store) Index() *subscription.Index { return st.index }
 
-// Reload rebuilds the index if the replicated records have changed.
-func (st *Store) Reload() {
+// reload updates the index with the records that have changed.
+func (st *Store) reload() {
 	st.reloadMu.Lock()
 	defer st.reloadMu.Unlock()
-	next := &snapshot{revision: st.opts.Tables.Subscriptions.Revision()}
-	if last := st.snapshot.Load(); last != nil && last.revision == next.revision {
-		return
+	for _, name := range st.changedKeys() {
+		st.index.Put(st.current(name))
 	}
-	for entries := st.opts.Tables.Subscriptions.Entries(); len(entries) > 0; {
-		n := 1
-		for n < len(entries) && entries[n].Record.Key == entries[0].Record.Key {
-			n++
-		}
-		if s := merge(entries[:n]); !s.Deleted {
-			next.all = append(next.all, s)
-		}
-		entries = entries[n:]
-	}
-	next.index = subscription.NewIndex(next.all)
-	st.snapshot.Store(next)
 }
 
 func merge(entries []cluster.Entry[*subscription.Subscription]) *subscription.Subscription {
@@ -99,12 +68,13 @@ func merge(entries []cluster.Entry[*subscription.Subscription]) *subscription.Su
 	return subscription.Merge(versions)
 }
 
-// find returns a copy of a subscription. It is marked as deleted if it does not exist.
-func (st *Store) find(name string) subscription.Subscription {
-	if entries := st.opts.Tables.Subscriptions.Of(name); len(entries) > 0 {
-		return *merge(entries)
+// current returns a subscription, which must not be modified. It is marked as deleted if it
+// does not exist.
+func (st *Store) current(name string) *subscription.Subscription {
+	if entries := st.table.Of(name); len(entries) > 0 {
+		return merge(entries)
 	}
-	return subscription.Subscription{Name: name, Deleted: true}
+	return &subscription.Subscription{Name: name, Deleted: true}
 }
 
 // editFunc changes a copy of a subscription, and may describe that in change.
@@ -116,25 +86,19 @@ func (st *Store) commit(ctx context.Context, name string, t api.Terms, edit edit
 		Kind: "subscription", Object: "subscription/" + name, At: time.Now().UTC(), By: t.By, Reason: t.Reason,
 		Node: st.opts.Node, Wait: t.Wait, DryRun: t.DryRun, Reached: true,
 	}
-	message, err := st.write(name, t.Bypass, &change, edit)
-	if err != nil || t.DryRun {
-		return change, err
-	}
-	st.opts.Members.Broadcast(replica.KindSubscription, message) // first, so that a slow disk does not delay a revocation
-	durable := st.opts.Members.Store(replica.KindSubscription) == nil
-	delivered, err := st.opts.Deliver(replica.KindSubscription, [][]byte{message}, change, durable)
-	if err != nil {
+	delivered, err := st.write(ctx, name, t.Bypass, &change, edit)
+	if delivered == nil {
 		return change, err
 	}
 	return delivered.Await(ctx, t.Wait, t.Timeout), nil
 }
 
-// write applies an edit on this node and returns the record for the others.
-func (st *Store) write(name string, bypass []string, change *api.Change, edit editFunc) (message []byte, err error) {
+// write commits an edit. The result is nil for a dry run.
+func (st *Store) write(ctx context.Context, name string, bypass []string, change *api.Change, edit editFunc) (*replica.Change, error) {
 	st.editMu.Lock()
 	defer st.editMu.Unlock()
-	st.Reload()
-	s := st.find(name)
+	st.reload()
+	s := *st.current(name)
 	if err := edit(&s, change); err != nil {
 		return nil, err
 	}
@@ -146,15 +110,7 @@ func (st *Store) write(name string, bypass []string, change *api.Change, edit ed
 	if err != nil || change.DryRun {
 		return nil, err
 	}
-	tables := st.opts.Tables
-	draft := members.Draft{Key: name, Version: tables.Next(), Body: body}
-	if err := st.opts.Members.Prepare(replica.SubscriptionFile, tables.Subscriptions, bypass, draft); err != nil {
-		return nil, err
-	}
-	if message, _, err = tables.Subscriptions.Write(tables.Self, name, draft.Version, body); err != nil {
-		return nil, fmt.Errorf("writing subscription %s: %w", name, err)
-	}
-	st.Reload()
+	draft := cluster.Draft{Key: name, Version: st.table.NextVersion(), Body: body}
 	change.ID = fmt.Sprintf("subscription-%s-%d", st.writer, draft.Version.Minor)
-	return message, nil
+	return st.table.Commit(ctx, replica.Batch{Drafts: []cluster.Draft{draft}, Bypass: bypass, Change: change})
 }

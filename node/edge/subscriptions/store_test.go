@@ -21,7 +21,7 @@ apis: [{name: orders, subscriptionRequired: true}]
 products: [{name: gold, apis: [orders]}]
 `)
 	return New(Options{
-		Node: nodetest.Name, Tables: f.Members.Tables(), Members: f.Members, Deliver: f.Delivery.Deliver,
+		Node: nodetest.Name, Records: f.Records,
 		Serving: func() (*current.Live, error) { return live, nil },
 	})
 }
@@ -49,10 +49,10 @@ func TestConcurrentEdits(t *testing.T) {
 	converge := func(step string, want bool, keys ...string) {
 		t.Helper()
 		for from, to := range map[*Store]*Store{a: b, b: a} {
-			if err := to.opts.Tables.Subscriptions.Import(from.opts.Tables.Subscriptions.Export(), 0); err != nil {
+			if err := to.table.Import(from.table.Export(), 0); err != nil {
 				t.Fatal(err)
 			}
-			to.Reload()
+			to.reload()
 			for i, key := range keys {
 				if got := accepts(to, key); got != want {
 					t.Errorf("%s: key %d accepted: got %t, want %t", step, i, got, want)
@@ -125,18 +125,21 @@ func TestLimit(t *testing.T) {
 	longtest.Mark(t)
 	dir, ctx := t.TempDir(), t.Context()
 	f := nodetest.Open(t, dir)
-	st, tables := open(t, f), f.Members.Tables()
+	st, author := open(t, f), nodetest.Identity(t, 1)
 	first := must(st.CreateSubscription(ctx, request("first"), terms()))
-	s := st.find("first")
-	for i := range Max - 2 { // written directly, because each request would save the whole file
+	s := *st.current("first")
+	for i := range Max - 2 { // written directly, because each request would wait for the disk
 		s.Name = fmt.Sprint("s", i)
 		s.Primary.Value, s.Secondary.Value = subscription.HashOf(s.Name), subscription.HashOf(s.Name+"b")
-		if _, _, err := tables.Subscriptions.Write(tables.Self, s.Name, tables.Next(), must(json.Marshal(s))); err != nil {
+		if _, _, err := st.table.Write(author, s.Name, st.table.NextVersion(), must(json.Marshal(s))); err != nil {
 			t.Fatal(err)
 		}
 	}
+	f.Stop(t)
+	f = nodetest.Open(t, dir)
+	st = open(t, f)
 	must(st.CreateSubscription(ctx, request("last"), terms()))
-	if _, err := st.CreateSubscription(ctx, request("extra"), terms()); err == nil || !strings.Contains(err.Error(), "limit of 10000") {
+	if _, err := st.CreateSubscription(ctx, request("extra"), terms()); err == nil || !strings.Contains(err.Error(), "limit of 200000") {
 		t.Errorf("got %v, want the limit", err)
 	}
 	deleted := must(st.DeleteSubscription(ctx, "first", terms()))
@@ -144,7 +147,7 @@ func TestLimit(t *testing.T) {
 	f.Stop(t)
 	start := time.Now()
 	st = open(t, nodetest.Open(t, dir))
-	t.Logf("%d bytes, %.0f ms for a deletion, %v to start", len(tables.Subscriptions.Export()), deleted.Applied[0].Ms, time.Since(start))
+	t.Logf("%d bytes, %.0f ms for a deletion, %v to start", len(st.table.Export()), deleted.Applied[0].Ms, time.Since(start))
 	if got := len(must(st.Subscriptions(ctx)).Subscriptions); got != Max || accepts(st, first.PrimaryKey) || !accepts(st, extra.PrimaryKey) || !accepts(st, "s9000") {
 		t.Errorf("got %d subscriptions after a restart, want %d with their keys and without the deleted one", got, Max)
 	}

@@ -21,7 +21,7 @@ func (r *Roster) FindCrashed(now time.Time) {
 	if live == nil {
 		return
 	}
-	reachable := map[cluster.NodeID]bool{r.o.Tables.ID(): true}
+	reachable := map[cluster.NodeID]bool{r.o.Registrations.ID(): true}
 	for _, node := range r.o.Registry.Reachable() {
 		reachable[node.ID] = true
 	}

@@ -7,7 +7,6 @@ import (
 
 	"meridian/gateway"
 	"meridian/node/members"
-	"meridian/node/replica"
 )
 
 // Gateway is the HTTP gateway of this node.
@@ -41,9 +40,7 @@ func (r *Roster) announce(ctx context.Context) {
 	r.o.Publisher.Flush()
 	r.o.Membership.Register()
 	r.Update()
-	for _, e := range r.o.Tables.Registry.Of(string(r.o.Tables.ID())) {
-		r.o.PushAll(ctx, replica.KindRegistry, [][]byte{e.Message()})
-	}
+	r.o.Push(ctx, string(r.o.Registrations.ID()))
 }
 
 // drainGateway stops the gateway while the rest of the node is still running, so that DNS

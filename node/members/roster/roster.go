@@ -46,12 +46,11 @@ type Publisher interface {
 
 // Options are the parameters of New. All are required, except where noted.
 type Options struct {
-	Registry   Registry
-	Membership Membership
-	Tables     *replica.Set
-	Publisher  Publisher
-	StoreLater func(cluster.Kind)                            // saves records in the background
-	PushAll    func(context.Context, cluster.Kind, [][]byte) // pushes records to all other nodes
+	Registry      Registry
+	Membership    Membership
+	Registrations *members.Registrations
+	Publisher     Publisher
+	Push          func(ctx context.Context, key string) // pushes a registration to all other nodes
 
 	Primary     func() cluster.NodeID // returns "" if the primary is not known yet
 	ForgetAfter time.Duration         // node.forgetAfter in the node file
@@ -77,7 +76,14 @@ type Roster struct {
 }
 
 // New returns a Roster. The node is not registered until Join.
-func New(o Options) *Roster { return &Roster{o: o} }
+func New(o Options) *Roster {
+	r := &Roster{o: o}
+	o.Registrations.Watch(replica.Watcher{Changed: r.Update, Applied: func(context.Context) error {
+		o.Publisher.Flush()
+		return nil
+	}})
+	return r
+}
 
 // Join registers this node.
 func (r *Roster) Join() {
@@ -90,7 +96,7 @@ func (r *Roster) Join() {
 // automatically, and neither must a node that does not know yet whether it is the primary.
 // A disposable node does know, because it is never chosen.
 func (r *Roster) describe(n *intent.Node) {
-	if primary := r.o.Primary(); (primary != "" || n.LoadBalanced) && primary != r.o.Tables.ID() {
+	if primary := r.o.Primary(); (primary != "" || n.LoadBalanced) && primary != r.o.Registrations.ID() {
 		n.ForgetAfter = r.o.ForgetAfter
 	}
 	r.o.DescribeGateway(n)
@@ -109,7 +115,7 @@ func (r *Roster) Update() {
 	leaving, names := map[string]bool{}, map[string]cluster.NodeID{}
 	for _, node := range r.o.Registry.Registered() {
 		names[node.Name] = node.ID
-		if node.State != intent.Active || node.ID == r.o.Tables.ID() && r.o.Membership.Leaving() {
+		if node.State != intent.Active || node.ID == r.o.Registrations.ID() && r.o.Membership.Leaving() {
 			leaving[node.Name] = true
 		}
 	}
@@ -131,12 +137,11 @@ func (r *Roster) Follow(prev, next *current.Live) {
 // applyRemovals drops the registrations of nodes that a scale-in has removed. If this
 // node is one of them, it was only unreachable, and it registers again.
 func (r *Roster) applyRemovals(o *intent.Outcome) {
-	dropped, self := r.o.Tables.ApplyRemovals(o)
+	dropped, self := r.o.Registrations.ApplyRemovals(o)
 	if self && r.joined.Load() {
 		r.o.Group.Go(r.o.Membership.Register)
 	}
 	if dropped {
-		r.o.StoreLater(replica.KindRegistry)
 		r.o.Group.Go(r.Update)
 	}
 }

@@ -54,9 +54,8 @@ func (w withPeers) Reachable() []members.Registration { return w.peers }
 
 func options(f *nodetest.Fixture, r *recorder, peers ...members.Registration) Options {
 	return Options{
-		Registry: withPeers{f.Members, peers}, Membership: f.Members, Tables: f.Members.Tables(), Publisher: r, Gateway: r,
-		StoreLater:      f.Members.StoreLater,
-		PushAll:         func(context.Context, cluster.Kind, [][]byte) { r.add("push") },
+		Registry: withPeers{f.Members, peers}, Membership: f.Members, Registrations: f.Registrations, Publisher: r, Gateway: r,
+		Push:            func(context.Context, string) { r.add("push") },
 		Primary:         f.Members.ID,
 		DescribeGateway: func(*intent.Node) {},
 		CloseListeners:  func(context.Context) { r.add("close listeners") },

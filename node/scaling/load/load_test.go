@@ -17,7 +17,7 @@ import (
 	"meridian/gateway"
 	"meridian/internal/autoscale"
 	"meridian/node/members"
-	"meridian/node/replica"
+	"meridian/node/members/nodereport"
 	"meridian/routing"
 )
 
@@ -324,14 +324,14 @@ func TestWaiting(t *testing.T) {
 	t.Error("got fewer than 10 waiting goroutines, want most")
 }
 
-// TestReportIsShort: replica.Report has the load in few bytes.
+// TestReportIsShort: nodereport.Report has the load in few bytes.
 func TestReportIsShort(t *testing.T) {
 	t.Parallel()
 	load := map[string]float64{}
 	for _, metric := range autoscale.Metrics() {
 		load[metric] = 99.9
 	}
-	body, err := json.Marshal(replica.Report{Load: load})
+	body, err := json.Marshal(nodereport.Report{Load: load})
 	if err != nil || len(body) > 300 {
 		t.Errorf("got %d bytes, %v, want at most 300", len(body), err)
 	}

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"meridian/internal/autoscale"
-	"meridian/node/replica"
+	"meridian/node/members/nodereport"
 )
 
 const (
@@ -172,7 +172,7 @@ func (p *Prometheus) send(r *http.Request) (*rangeResponse, error) {
 }
 
 func cut(text string) string {
-	if short := replica.Cut(text, maxErrorText); short != text {
+	if short := nodereport.Cut(text, maxErrorText); short != text {
 		return short + " …"
 	}
 	return text

@@ -10,7 +10,7 @@ import (
 	"meridian/cluster"
 	"meridian/internal/autoscale"
 	"meridian/node/members"
-	"meridian/node/replica"
+	"meridian/node/members/nodereport"
 )
 
 // TestTraffic: counters become numbers for each step, also when a node starts a new
@@ -22,7 +22,7 @@ func TestTraffic(t *testing.T) {
 	node.ID, node.Place = "n1", "eu"
 	report := func(second int, answers, requests, errors uint64) {
 		r := members.Report{Version: cluster.Version{Minor: uint64(second) + 1}}
-		r.Report = replica.Report{
+		r.Report = nodereport.Report{
 			Answers: map[string]uint64{"us": answers}, Arrivals: map[string]uint64{"here": requests, "relayed_in": 1000}, Errors: errors,
 			Load: map[string]float64{autoscale.Latency95: float64(second)},
 		}

@@ -15,8 +15,11 @@ import (
 	"meridian/configs"
 	"meridian/internal/testing/geotest"
 	"meridian/node/current"
-	"meridian/node/delivery"
 	"meridian/node/members"
+	"meridian/node/members/nodereport"
+	"meridian/node/overrides/overridetable"
+	"meridian/node/plans/planhead"
+	"meridian/node/replica"
 	"meridian/node/support/lifecycle"
 	"meridian/node/support/problems"
 	"meridian/node/support/startup"
@@ -46,7 +49,12 @@ type Fixture struct {
 	State    *statefile.Dir
 	Startup  *startup.Starter
 	Members  *members.Members
-	Delivery *delivery.Delivery
+
+	Records       *replica.Set
+	Heads         *planhead.Table
+	Overrides     *overridetable.Table
+	Registrations *members.Registrations
+	Reports       *replica.Table[nodereport.Report]
 
 	mu     sync.Mutex
 	events []api.Event
@@ -68,12 +76,15 @@ func Open(t testing.TB, dataDir string) *Fixture {
 	check(t, err)
 	t.Cleanup(func() { f.Stop(t) })
 	f.Startup = startup.New(startup.Options{HadPlan: f.State.Exists(statefile.Plan), Group: f.Group, Logger: f.Logger, Problems: f.Problems, Event: f.Event})
-	f.Members, err = members.New(members.Options{
-		Self: members.Describe(c, "test"), Group: f.Group, State: f.State, Startup: f.Startup, Logger: f.Logger, Event: f.Event,
-	})
+	f.Records, err = replica.New(replica.Options{Name: Name, Location: Location, Group: f.Group, State: f.State, Startup: f.Startup, Logger: f.Logger})
 	check(t, err)
+	f.Registrations, f.Reports = members.DeclareRegistrations(f.Records), members.DeclareReports(f.Records)
+	f.Heads, f.Overrides = planhead.Declare(f.Records), overridetable.Declare(f.Records)
+	f.Members = members.New(members.Options{
+		Self: members.Describe(c, "test"), Records: f.Records, Registrations: f.Registrations, Reports: f.Reports, Overrides: f.Overrides,
+		Group: f.Group, Startup: f.Startup, Logger: f.Logger, Event: f.Event,
+	})
 	f.Members.Join(func(*intent.Node) {})
-	f.Delivery = delivery.New(delivery.Options{Name: Name, Location: Location, Cluster: f.Members, Group: f.Group, Logger: f.Logger})
 	return f
 }
 
@@ -98,12 +109,12 @@ func (f *Fixture) Events() []api.Event {
 	return slices.Clone(f.events)
 }
 
-// Publisher returns a running publisher that reads overrides from f.Members unless h
+// Publisher returns a running publisher that reads overrides from f.Overrides unless h
 // says otherwise. If document is not empty, it is the active plan.
 func (f *Fixture) Publisher(t testing.TB, document string, h current.Hooks) *current.Publisher {
 	t.Helper()
 	if h.Overrides == nil {
-		h.Overrides = f.Members.Tables().Held
+		h.Overrides = f.Overrides.Held
 	}
 	p := startPublisher(t, h)
 	f.Group.OnStop("publisher", func(context.Context) error {

@@ -8,13 +8,13 @@ import (
 	"time"
 
 	"meridian/admin/api"
-	"meridian/node/replica"
+	"meridian/node/members/nodereport"
 )
 
 // showsEverywhere reports whether a problem of one node belongs in the status of all. A
 // dead backend is only a warning, because others may take its requests, but it is the
 // cause that an operator looks for when traffic leaves a location.
-func showsEverywhere(p *replica.OwnProblem) bool {
+func showsEverywhere(p *nodereport.OwnProblem) bool {
 	return p.Severity == "critical" || p.Severity == "warning" && (p.Code == "backend_down" || p.Code == "backend_no_pods")
 }
 
@@ -28,7 +28,7 @@ type reported struct {
 
 // Merge adds the problems in the reports of other nodes, given by node name, to the
 // problems that the node self has found. A problem that several nodes have appears once.
-func (t *Tracker) Merge(now time.Time, self string, found []api.Problem, reports map[string]replica.Report) []api.Problem {
+func (t *Tracker) Merge(now time.Time, self string, found []api.Problem, reports map[string]nodereport.Report) []api.Problem {
 	out := slices.Clone(found)
 	index := map[key]int{}
 	for i, p := range found {
@@ -57,16 +57,16 @@ func (t *Tracker) recentlyFound(now time.Time, k key) bool {
 }
 
 // groupReported lists the reported problems that show everywhere, each with its nodes.
-func groupReported(reports map[string]replica.Report) (out []*reported) {
+func groupReported(reports map[string]nodereport.Report) (out []*reported) {
 	groups := map[key]*reported{}
-	add := func(node string, list []replica.OwnProblem, local bool) {
-		for _, p := range list[:min(len(list), replica.MaxOwn)] {
+	add := func(node string, list []nodereport.OwnProblem, local bool) {
+		for _, p := range list[:min(len(list), nodereport.MaxOwn)] {
 			if !showsEverywhere(&p) {
 				continue
 			}
 			k := keyOf(p.Severity, p.Code, p.Subject)
 			if groups[k] == nil {
-				groups[k] = &reported{key: k, text: replica.Cut(p.Text, replica.MaxProblemText), local: local}
+				groups[k] = &reported{key: k, text: nodereport.Cut(p.Text, nodereport.MaxProblemText), local: local}
 				out = append(out, groups[k])
 			}
 			groups[k].nodes = slices.Compact(append(groups[k].nodes, node))

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"meridian/admin/api"
-	"meridian/node/replica"
+	"meridian/node/members/nodereport"
 )
 
 const (
@@ -49,7 +49,7 @@ func isLocal(p *api.Problem, acmeHosts []string) bool {
 type key struct{ severity, code, subject string }
 
 func keyOf(severity, code, subject string) key {
-	return key{severity, replica.Cut(code, replica.MaxProblemSubject), replica.Cut(subject, replica.MaxProblemSubject)}
+	return key{severity, nodereport.Cut(code, nodereport.MaxProblemSubject), nodereport.Cut(subject, nodereport.MaxProblemSubject)}
 }
 
 // tracked is a problem that this node has, or had until recently.
@@ -60,9 +60,9 @@ type tracked struct {
 
 // Findings are the problems that a node found in its latest poll. They must not be modified.
 type Findings struct {
-	Own      []replica.OwnProblem // for replica.Report.Own
-	Critical []replica.OwnProblem // for replica.Report.Critical
-	Common   []api.Problem        // all problems that other nodes can detect too
+	Own      []nodereport.OwnProblem // for nodereport.Report.Own
+	Critical []nodereport.OwnProblem // for nodereport.Report.Critical
+	Common   []api.Problem           // all problems that other nodes can detect too
 }
 
 // Tracker follows the problems of this node. The zero value is ready to use. It is safe
@@ -125,7 +125,7 @@ func (t *Tracker) update(now time.Time, all []api.Problem, acmeHosts []string) {
 
 // track returns the report entry of a problem, and whether it was found before. The caller
 // must hold t.mu.
-func (t *Tracker) track(now time.Time, p *api.Problem) (entry replica.OwnProblem, known bool) {
+func (t *Tracker) track(now time.Time, p *api.Problem) (entry nodereport.OwnProblem, known bool) {
 	if t.recent == nil {
 		t.recent = map[key]tracked{}
 	}
@@ -136,36 +136,36 @@ func (t *Tracker) track(now time.Time, p *api.Problem) (entry replica.OwnProblem
 	}
 	state.seen = now
 	t.recent[k] = state
-	return replica.OwnProblem{Severity: k.severity, Code: k.code, Subject: k.subject, Text: state.text}, known
+	return nodereport.OwnProblem{Severity: k.severity, Code: k.code, Subject: k.subject, Text: state.text}, known
 }
 
 // withSuffix appends suffix to text, and shortens text so that both fit into a report.
 func withSuffix(text, suffix string) string {
-	if len(text)+len(suffix) > replica.MaxProblemText {
+	if len(text)+len(suffix) > nodereport.MaxProblemText {
 		suffix = " …" + suffix
 	}
-	return replica.Cut(text, replica.MaxProblemText-len(suffix)) + suffix
+	return nodereport.Cut(text, nodereport.MaxProblemText-len(suffix)) + suffix
 }
 
 // shortlist returns the problems that fit into a report, in a stable order. Critical
 // problems come first. The codes take turns, so that many problems of one kind do not hide
 // another kind.
-func shortlist(all []replica.OwnProblem) []replica.OwnProblem {
-	slices.SortFunc(all, func(a, b replica.OwnProblem) int {
+func shortlist(all []nodereport.OwnProblem) []nodereport.OwnProblem {
+	slices.SortFunc(all, func(a, b nodereport.OwnProblem) int {
 		return cmp.Or(cmp.Compare(a.Severity, b.Severity), cmp.Compare(a.Code, b.Code), cmp.Compare(a.Subject, b.Subject))
 	})
-	if all = slices.Compact(all); len(all) <= replica.MaxOwn {
+	if all = slices.Compact(all); len(all) <= nodereport.MaxOwn {
 		return all
 	}
-	turn, count := map[replica.OwnProblem]int{}, map[string]int{}
+	turn, count := map[nodereport.OwnProblem]int{}, map[string]int{}
 	for _, p := range all {
 		turn[p] = count[p.Code]
 		count[p.Code]++
 	}
-	slices.SortStableFunc(all, func(a, b replica.OwnProblem) int {
+	slices.SortStableFunc(all, func(a, b nodereport.OwnProblem) int {
 		return cmp.Or(cmp.Compare(a.Severity, b.Severity), cmp.Compare(turn[a], turn[b]))
 	})
-	last := &all[replica.MaxOwn-1]
-	last.Text = withSuffix(last.Text, fmt.Sprintf(" (the node's own status shows %s)", api.Counted(len(all)-replica.MaxOwn, "more problem")))
-	return all[:replica.MaxOwn]
+	last := &all[nodereport.MaxOwn-1]
+	last.Text = withSuffix(last.Text, fmt.Sprintf(" (the node's own status shows %s)", api.Counted(len(all)-nodereport.MaxOwn, "more problem")))
+	return all[:nodereport.MaxOwn]
 }

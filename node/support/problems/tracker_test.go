@@ -10,7 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"meridian/admin/api"
-	"meridian/node/replica"
+	"meridian/node/members/nodereport"
 )
 
 func second(n int) time.Time { return time.Unix(1_800_000_000+int64(n), 0) }
@@ -20,11 +20,11 @@ func critical(code, subject, text string) api.Problem {
 }
 
 // reportWith returns the report of a node that has had some problems for two polls.
-func reportWith(all ...api.Problem) replica.Report {
+func reportWith(all ...api.Problem) nodereport.Report {
 	var tr Tracker
 	tr.update(second(0), all, nil)
 	tr.update(second(1), all, nil)
-	return replica.Report{Own: tr.Findings().Own, Critical: tr.Findings().Critical}
+	return nodereport.Report{Own: tr.Findings().Own, Critical: tr.Findings().Critical}
 }
 
 // TestFindings checks that each problem reaches the notifier once, in Own or in Common.
@@ -37,7 +37,7 @@ func TestFindings(t *testing.T) {
 		critical("serving_nothing", "profile/a", ""),
 		{Severity: "critical", Code: "serving_nothing", Subject: "profile/b", FollowsFrom: "profile/a"},
 	}
-	want := Findings{Common: all[3:], Own: []replica.OwnProblem{
+	want := Findings{Common: all[3:], Own: []nodereport.OwnProblem{
 		{Severity: "critical", Code: "listener_missing", Subject: "listener/[::]:53", Text: strings.Repeat("é", 158) + " …"},
 		{Severity: "warning", Code: "certificate_expires", Subject: "certificate/cert.pem"},
 	}}
@@ -47,13 +47,13 @@ func TestFindings(t *testing.T) {
 		if diff := cmp.Diff(want, tr.Findings()); diff != "" {
 			t.Errorf("poll %d (-want +got):\n%s", poll, diff)
 		}
-		want.Critical = []replica.OwnProblem{{Severity: "critical", Code: "serving_nothing", Subject: "profile/a"}}
+		want.Critical = []nodereport.OwnProblem{{Severity: "critical", Code: "serving_nothing", Subject: "profile/a"}}
 	}
 }
 
 func TestReportIsStableAndBounded(t *testing.T) {
 	var tr Tracker
-	var last replica.Report
+	var last nodereport.Report
 	var changes []int
 	for poll := range 100 {
 		all := []api.Problem{{Severity: "warning", Code: "backend_down"}, critical("state_not_saved", "state", "disk full")}
@@ -61,14 +61,14 @@ func TestReportIsStableAndBounded(t *testing.T) {
 			all = append(all, critical("jwt_keys_unavailable", fmt.Sprint("provider/", (i+poll)%20), fmt.Sprint("attempt ", poll)))
 		}
 		tr.update(second(poll), all, nil)
-		if r := (replica.Report{Own: tr.Findings().Own}); !r.Repeats(last, false) {
+		if r := (nodereport.Report{Own: tr.Findings().Own}); !r.Repeats(last, false) {
 			last, changes = r, append(changes, poll)
 		}
 	}
 	if !slices.Equal(changes, []int{0, 60}) {
 		t.Errorf("got new reports at %v s, want one a minute", changes)
 	}
-	if own := last.Own; len(own) != replica.MaxOwn || own[1].Code != "state_not_saved" || !strings.Contains(own[len(own)-1].Text, "14 more problems") {
+	if own := last.Own; len(own) != nodereport.MaxOwn || own[1].Code != "state_not_saved" || !strings.Contains(own[len(own)-1].Text, "14 more problems") {
 		t.Errorf("got %+v, want both critical codes and the number of omitted problems", own)
 	}
 }
@@ -92,7 +92,7 @@ func TestMerge(t *testing.T) {
 		{"dead application", nil, list{dead}, nil, []string{"on eu: app is down [eu]"}},
 	} {
 		var got []string
-		for _, p := range new(Tracker).Merge(second(2), "us", c.us, map[string]replica.Report{"eu": reportWith(c.eu...), "jp": reportWith(c.jp...)}) {
+		for _, p := range new(Tracker).Merge(second(2), "us", c.us, map[string]nodereport.Report{"eu": reportWith(c.eu...), "jp": reportWith(c.jp...)}) {
 			got = append(got, fmt.Sprint(p.Text, " ", p.Nodes))
 		}
 		if !slices.Equal(got, c.want) {
@@ -109,7 +109,7 @@ func TestMergeAfterFix(t *testing.T) {
 	tr.update(second(0), []api.Problem{missing}, nil)
 	tr.update(second(1), nil, nil)
 	for at, want := range map[int]int{1: 0, 6: 1} {
-		if got := tr.Merge(second(at), "us", nil, map[string]replica.Report{"eu": reportWith(missing)}); len(got) != want {
+		if got := tr.Merge(second(at), "us", nil, map[string]nodereport.Report{"eu": reportWith(missing)}); len(got) != want {
 			t.Errorf("after %d s: got %v, want %d problems", at, got, want)
 		}
 	}

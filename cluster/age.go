@@ -1,0 +1,88 @@
+package cluster
+
+import (
+	"encoding/binary"
+	"time"
+)
+
+// Running nodes measure the ages of records with monotonic clocks. A node that restarts
+// adds its downtime by the system clock, which may be wrong, so its ages are only estimates.
+// When two copies of a record meet:
+//
+//   - of two measured ages the greater wins, because time in transit is not counted;
+//   - a measured age replaces an estimate;
+//   - of two estimates the smaller wins, so that one clock cannot end a lease early.
+
+const (
+	// minAgeChange is the smallest correction of an age that counts as a change.
+	minAgeChange = time.Second
+	// estimateTolerance is the difference up to which two estimates agree. Without it, a
+	// record would get younger with every transfer.
+	estimateTolerance = 10 * time.Second
+)
+
+// mergeAge applies the age of another copy of the record.
+func (h *held[V]) mergeAge(born time.Duration, estimated bool) (changed bool) {
+	before := h.born
+	switch {
+	case !estimated && !h.estimated:
+		h.born = min(h.born, born)
+	case !estimated:
+		h.born, h.estimated, h.downtime = born, false, 0
+	case h.estimated && born-h.born > estimateTolerance:
+		h.born, h.downtime = born, 0
+	}
+	return (h.born - before).Abs() >= minAgeChange
+}
+
+// Estimated reports whether the age of any record is an estimate.
+func (l *Ledger[V]) Estimated() bool {
+	if !l.recordType.Timed && l.recordType.Lifetime == nil {
+		return false
+	}
+	for e := range l.All() {
+		if e.Record.Estimated {
+			return true
+		}
+	}
+	return false
+}
+
+// ShortenDowntime corrects the estimated ages after the system clock was set back by d,
+// which shows that it was ahead when Import ran.
+func (l *Ledger[V]) ShortenDowntime(d time.Duration) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, hs := range l.byKey {
+		for _, h := range hs {
+			by := min(d, h.downtime)
+			h.born, h.downtime = h.born+by, h.downtime-by
+		}
+	}
+	l.revision.Add(1)
+}
+
+// newMessage encodes a record with its age. An estimate is marked by padding the varint
+// with a zero byte, which earlier releases read as the same number.
+func newMessage(age time.Duration, estimated bool, raw []byte) []byte {
+	b := appendMessage(make([]byte, 0, binary.MaxVarintLen64+len(raw)), age, nil)
+	if estimated {
+		b[len(b)-1] |= 0x80
+		b = append(b, 0)
+	}
+	return append(b, raw...)
+}
+
+func isEstimated(message []byte) bool {
+	_, n := binary.Uvarint(message)
+	return n > 1 && message[n-1] == 0
+}
+
+// Aged returns a message as it is after it has waited for d.
+func Aged(message []byte, d time.Duration) []byte {
+	age, raw, err := cutMessage(message)
+	if err != nil {
+		return message
+	}
+	return newMessage(age+d, isEstimated(message), raw)
+}

@@ -1,0 +1,106 @@
+package cluster
+
+import (
+	"cmp"
+	"encoding/binary"
+	"fmt"
+	"time"
+)
+
+// exportFormat is the first byte of an export. It is followed by messages, each preceded by
+// its length as a uvarint.
+const exportFormat = 1
+
+// Export returns all records with their ages, for Import. more are messages that are not in
+// the ledger yet.
+func (l *Ledger[V]) Export(more ...[]byte) []byte {
+	var all []copied
+	l.mu.RLock()
+	for _, hs := range l.byKey {
+		for _, h := range hs { // ages are rounded up, so that a stored record never gets younger
+			all = append(all, copied{raw: h.raw, born: h.born - (time.Millisecond - 1)})
+		}
+	}
+	l.mu.RUnlock()
+	return encodeExport(append(l.messages(all), more...))
+}
+
+// ExportKey is like Export for the records of one key, as they would be after adding p,
+// which may be nil. It omits their ages, and returns nil if there are no records.
+func (l *Ledger[V]) ExportKey(key string, p *Prepared[V]) []byte {
+	l.mu.RLock()
+	defer l.mu.RUnlock()
+	hs := l.at(key)
+	if p != nil {
+		if next, _ := l.trial(p); next[key] != nil {
+			hs = next[key]
+		}
+	}
+	if len(hs) == 0 {
+		return nil
+	}
+	messages := make([][]byte, len(hs))
+	for i, h := range hs {
+		messages[i] = appendMessage(nil, 0, h.raw)
+	}
+	return encodeExport(messages)
+}
+
+func encodeExport(messages [][]byte) []byte {
+	b := []byte{exportFormat}
+	for _, m := range messages {
+		b = append(binary.AppendUvarint(b, uint64(len(m))), m...)
+	}
+	return b
+}
+
+// Import merges what Export wrote. since is the time that has passed since then by the
+// system clock, and is added to the ages unless it is negative. Import continues after a
+// record that is refused, and returns an error that wraps the first refusal.
+func (l *Ledger[V]) Import(data []byte, since time.Duration) error {
+	err := l.importFrom(data, clampAge(since), fromPeer)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, h := range l.byChecksum {
+		if h.estimated {
+			h.downtime = clampAge(since)
+		}
+	}
+	return err
+}
+
+// ImportVerified is like Import without checking signatures, which takes most of its time.
+// It is for data that this node has exported itself and protected with a checksum.
+func (l *Ledger[V]) ImportVerified(data []byte) error { return l.importFrom(data, 0, fromSelf) }
+
+func (l *Ledger[V]) importFrom(data []byte, since time.Duration, from source) error {
+	if len(data) == 0 || data[0] != exportFormat {
+		return fmt.Errorf("importing %s ledger of %d bytes: %w: unknown format", l.recordType.Kind, len(data), ErrMalformed)
+	}
+	var first error
+	count, refused := 0, 0
+	for data = data[1:]; len(data) > 0; count++ {
+		n, used := binary.Uvarint(data)
+		if used <= 0 || n > uint64(len(data)-used) {
+			return fmt.Errorf("importing %s ledger: %w: truncated after %d records", l.recordType.Kind, ErrMalformed, count)
+		}
+		if err := l.importOne(data[used:used+int(n)], since, from); err != nil {
+			refused++
+			first = cmp.Or(first, err)
+		}
+		data = data[used+int(n):]
+	}
+	if first != nil {
+		return fmt.Errorf("importing %s ledger: %d of %d records were rejected; first error: %w", l.recordType.Kind, refused, count, first)
+	}
+	return nil
+}
+
+func (l *Ledger[V]) importOne(message []byte, since time.Duration, from source) error {
+	age, raw, err := cutMessage(message)
+	if err != nil {
+		return err
+	}
+	_, err = l.mergeRecord(raw, clampAge(age+since), l.recordType.Timed || l.recordType.Lifetime != nil, from)
+	return err
+}

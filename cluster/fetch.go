@@ -1,0 +1,215 @@
+package cluster
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+)
+
+// callFetch is the method behind Cluster.Fetch. Its request is one item, with a bit mask of
+// buckets and the checksums of the caller's records in them. Its response has the mask of
+// the buckets that it completes, the digest of the called node, and the records as items.
+const callFetch = "cluster.fetch"
+
+const (
+	fetchBytes   = 1 << 20          // of records in one response
+	fetchTimeout = 20 * time.Second // of one call
+	maskBytes    = 8
+)
+
+// ErrRefused means that Fetch has received all records, but has not accepted some of them.
+var ErrRefused = errors.New("some records were refused")
+
+// Fetch gets all records of a kind that another node has and this node lacks, however many
+// there are. It returns after Options.Changed has returned for them.
+func (c *Cluster) Fetch(ctx context.Context, from NodeID, k Kind) error {
+	err := c.gossip.fetch(ctx, from, k)
+	if _, responded := errors.AsType[*RemoteError](err); !responded {
+		return errors.Join(err, c.flushChanges(ctx))
+	}
+	// Earlier releases do not have the method, and send a random part in each pull.
+	for state := c.o.States[k]; ; {
+		before := string(state.Digest())
+		if err := c.Pull(ctx, from, k); err != nil || string(state.Digest()) == before {
+			return err
+		}
+	}
+}
+
+func (g *gossip) fetch(ctx context.Context, from NodeID, k Kind) (refused error) {
+	state := g.o.States[k]
+	var wanted, done uint64 // masks of buckets; the first call only gets the digest
+	var notKept []byte      // checksums of received records that must not be sent again
+	for {
+		request := append(binary.BigEndian.AppendUint64(nil, wanted), state.checksums(wanted)...)
+		page, err := g.fetchPage(ctx, from, item{k, append(request, notKept...)})
+		if err != nil {
+			return err
+		}
+		for _, i := range page.records {
+			changed, err := state.MergeVouched(i.body)
+			if changed {
+				g.metrics.merged.WithLabelValues(string(k)).Inc()
+				continue
+			}
+			if err != nil {
+				g.refuse(reasonOf(err), err)
+				refused = fmt.Errorf("%w: %w", ErrRefused, err)
+			}
+			_, raw, _ := cutMessage(i.body)
+			notKept = binary.BigEndian.AppendUint64(notKept, sumOf(raw))
+		}
+		if len(page.records) > 0 {
+			g.notify(k)
+		} else {
+			done |= wanted
+		}
+		done |= page.done
+		ours, _ := parseDigest(state.Digest())
+		if wanted = ours.differences(&page.digest) &^ done; wanted == 0 {
+			return refused
+		}
+	}
+}
+
+// differences returns the mask of the buckets in which another ledger may have more records.
+func (d *digest) differences(other *digest) (mask uint64) {
+	for b, sum := range other {
+		if sum != 0 && sum != d[b] {
+			mask |= 1 << b
+		}
+	}
+	return mask
+}
+
+// fetchedPage is a response to callFetch.
+type fetchedPage struct {
+	done    uint64
+	digest  digest
+	records []item
+}
+
+func (g *gossip) fetchPage(ctx context.Context, from NodeID, request item) (p fetchedPage, err error) {
+	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
+	defer cancel()
+	response, err := g.call(ctx, from, callFetch, appendItem(nil, request))
+	if err != nil {
+		return p, err
+	}
+	ok := len(response) >= maskBytes+DigestSize
+	if ok {
+		p.done = binary.BigEndian.Uint64(response)
+		p.digest, _ = parseDigest(response[maskBytes : maskBytes+DigestSize])
+		p.records, ok = cutItems(response[maskBytes+DigestSize:])
+	}
+	if !ok {
+		return p, fmt.Errorf("reading the records of node %s: %w", from, ErrMalformed)
+	}
+	return p, nil
+}
+
+func (g *gossip) serveFetch(_ context.Context, _ NodeID, request []byte) ([]byte, error) {
+	items, ok := cutItems(request)
+	if !ok || len(items) != 1 || len(items[0].body) < maskBytes {
+		return nil, ErrMalformed
+	}
+	k, body := items[0].kind, items[0].body
+	state := g.o.States[k]
+	if state == nil { // a kind of a later release, of which this node has no records
+		return make([]byte, maskBytes+DigestSize), nil
+	}
+	messages, done := state.lacking(binary.BigEndian.Uint64(body), body[maskBytes:], fetchBytes)
+	response := append(binary.BigEndian.AppendUint64(nil, done), state.Digest()...)
+	for _, m := range messages {
+		response = appendItem(response, item{k, m})
+	}
+	return response, nil
+}
+
+// checksums returns the checksums of the records in some buckets.
+func (l *Ledger[V]) checksums(mask uint64) (out []byte) {
+	l.mu.RLock()
+	defer l.mu.RUnlock()
+	for b, bucket := range &l.keys {
+		if mask>>b&1 == 0 {
+			continue
+		}
+		for _, hs := range bucket {
+			for _, h := range hs {
+				out = binary.BigEndian.AppendUint64(out, h.sum)
+			}
+		}
+	}
+	return out
+}
+
+// lacking returns up to limit bytes of the records in some buckets that have none of the
+// given checksums, and the mask of the buckets that it has covered completely.
+func (l *Ledger[V]) lacking(mask uint64, checksums []byte, limit int) (messages [][]byte, done uint64) {
+	known := map[uint64]bool{}
+	for ; len(checksums) >= 8; checksums = checksums[8:] {
+		known[binary.BigEndian.Uint64(checksums)] = true
+	}
+	l.mu.RLock()
+	defer l.mu.RUnlock()
+	var all []copied
+	for b := range l.keys {
+		if mask>>b&1 == 0 {
+			continue
+		}
+		all = l.appendBucket(all, b, known)
+		if n := fit(all, limit); n < len(all) {
+			return l.messages(all[:n]), done
+		}
+		done |= 1 << b
+	}
+	return l.messages(all), done
+}
+
+// fetchQueue holds, for each kind in Options.Fetched, the last node whose records differed.
+type fetchQueue struct {
+	mu   sync.Mutex
+	from map[Kind]NodeID
+	wake chan struct{}
+}
+
+func (q *fetchQueue) put(k Kind, from NodeID) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.from[k] = from
+	nudge(q.wake)
+}
+
+func (q *fetchQueue) take() map[Kind]NodeID {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	all := q.from
+	q.from = map[Kind]NodeID{}
+	return all
+}
+
+// repairTimeout limits a fetch after a hello, so that a node that has just failed does not
+// delay other repairs for long. The next hello continues an unfinished fetch.
+const repairTimeout = 5 * time.Second
+
+// runFetches repairs the kinds in Options.Fetched, one at a time. If a fetch fails, it
+// falls back to deltas, which need neither a new release nor a connection from this node.
+func (g *gossip) runFetches(stop <-chan struct{}) {
+	for {
+		select {
+		case <-stop:
+			return
+		case <-g.fetches.wake:
+		}
+		for k, from := range g.fetches.take() {
+			ctx, cancel := context.WithTimeout(context.Background(), repairTimeout)
+			if err := g.fetch(ctx, from, k); err != nil && !errors.Is(err, ErrRefused) {
+				g.send(from, "digests/"+string(k), g.digests([]Kind{k}, true))
+			}
+			cancel()
+		}
+	}
+}

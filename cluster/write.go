@@ -1,0 +1,86 @@
+package cluster
+
+import "fmt"
+
+// Draft is a record that has not been signed yet.
+type Draft struct {
+	Key     string
+	Version Version
+	Body    []byte
+}
+
+// Prepared holds signed records that have not been added to their ledger yet.
+type Prepared[V any] struct {
+	Keys     []string
+	Messages [][]byte // for other nodes
+	records  []*held[V]
+}
+
+// Prepare signs drafts and checks that Add would accept all of them. It leaves the ledger
+// unchanged.
+func (l *Ledger[V]) Prepare(id *Identity, drafts ...Draft) (*Prepared[V], error) {
+	p := &Prepared[V]{}
+	for _, d := range drafts {
+		raw, err := id.seal(l.label, &Record{Kind: l.recordType.Kind, Key: d.Key, Version: d.Version, Body: d.Body})
+		if err != nil {
+			return nil, err
+		}
+		h, err := l.read(raw, 0, fromSelf)
+		if err != nil {
+			return nil, err
+		}
+		h.own = true
+		p.Keys, p.Messages, p.records = append(p.Keys, d.Key), append(p.Messages, appendMessage(nil, 0, raw)), append(p.records, h)
+	}
+	l.mu.RLock()
+	defer l.mu.RUnlock()
+	_, err := l.trial(p)
+	return p, err
+}
+
+// Add adds all prepared records or none. It fails with ErrSuperseded if a record in the
+// ledger displaces one of them, or with ErrFull.
+func (l *Ledger[V]) Add(p *Prepared[V]) error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	next, err := l.trial(p)
+	for key, hs := range next {
+		l.set(key, hs)
+	}
+	return err
+}
+
+// trial returns the records of the keys that p would change. The caller must hold the lock.
+func (l *Ledger[V]) trial(p *Prepared[V]) (next map[string][]*held[V], err error) {
+	next, used := map[string][]*held[V]{}, usage{l.count, l.bytes}
+	for _, h := range p.records {
+		r := h.record
+		if l.find(r.Key, h.raw) != nil {
+			continue
+		}
+		old, changed := next[r.Key]
+		if !changed {
+			old = l.at(r.Key)
+		}
+		if next[r.Key] = l.with(old, h); next[r.Key] == nil {
+			return nil, fmt.Errorf("writing %s/%.60q, version %d.%d: %w", r.Kind, r.Key, r.Version.Major, r.Version.Minor, ErrSuperseded)
+		}
+		if used, err = l.room(used, old, next[r.Key]); err != nil {
+			return nil, err
+		}
+	}
+	return next, nil
+}
+
+// Write prepares and adds one record, and returns it as a message for other nodes.
+func (l *Ledger[V]) Write(id *Identity, key string, v Version, body []byte) (message []byte, e Entry[V], err error) {
+	p, err := l.Prepare(id, Draft{key, v, body})
+	if err == nil {
+		err = l.Add(p)
+	}
+	if err != nil {
+		return nil, e, err
+	}
+	h := p.records[0]
+	return p.Messages[0], Entry[V]{Record: h.record, Value: h.value, raw: h.raw}, nil
+}

@@ -1,0 +1,3 @@
+// Package nodereport defines the status report that each node sends to the others every
+// second.
+package nodereport

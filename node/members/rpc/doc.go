@@ -1,0 +1,8 @@
+// Package rpc gives the calls between nodes their types. A package declares each of its
+// methods once, as a constant that both the caller and the handler use:
+//
+//	const methodPush rpc.Method[push, reply] = "push"
+//
+// Values travel as JSON, except that a []byte is sent unchanged and None as an empty body.
+// Clusters are upgraded node by node, so a released method keeps its name and its encoding.
+package rpc

@@ -1,0 +1,74 @@
+package rpc
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+
+	"meridian/cluster"
+)
+
+// Method is the name of a call, with the types of its request and response.
+type Method[Req, Resp any] string
+
+// None is the type of an empty request or response.
+type None struct{}
+
+// Transport sends an encoded request to a node.
+type Transport func(ctx context.Context, to cluster.NodeID, method string, body []byte) ([]byte, error)
+
+// Registry receives the calls of other nodes.
+type Registry interface {
+	Handle(method string, h cluster.Handler)
+}
+
+// Call calls the method on a node.
+func (m Method[Req, Resp]) Call(ctx context.Context, send Transport, to cluster.NodeID, request Req) (response Resp, err error) {
+	body, err := encode(request)
+	if err == nil {
+		body, err = send(ctx, to, string(m), body)
+	}
+	if err != nil {
+		return response, err
+	}
+	if err := decode(body, &response); err != nil {
+		return response, fmt.Errorf("reading the response of node %s to %s: %w", to, m, err)
+	}
+	return response, nil
+}
+
+// Handle registers the function that serves the method.
+func (m Method[Req, Resp]) Handle(r Registry, serve func(ctx context.Context, from cluster.NodeID, request Req) (Resp, error)) {
+	r.Handle(string(m), func(ctx context.Context, from cluster.NodeID, body []byte) ([]byte, error) {
+		var request Req
+		if err := decode(body, &request); err != nil {
+			return nil, fmt.Errorf("reading the %s request of node %s: %w", m, from, err)
+		}
+		response, err := serve(ctx, from, request)
+		if err != nil {
+			return nil, err
+		}
+		return encode(response)
+	})
+}
+
+func encode(value any) ([]byte, error) {
+	switch v := value.(type) {
+	case None:
+		return nil, nil
+	case []byte:
+		return v, nil
+	}
+	return json.Marshal(value)
+}
+
+func decode(body []byte, into any) error {
+	switch v := into.(type) {
+	case *None:
+		return nil
+	case *[]byte:
+		*v = body
+		return nil
+	}
+	return json.Unmarshal(body, into)
+}

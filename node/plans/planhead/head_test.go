@@ -1,0 +1,25 @@
+package planhead
+
+import (
+	"strings"
+	"testing"
+)
+
+// TestForks: of two plans of one version the greater hash displaces the other,
+// and both sides see that there were two.
+func TestForks(t *testing.T) {
+	a := Head{Term: 1, Seq: 7, Hash: strings.Repeat("a", 64)}
+	b := Head{Term: 1, Seq: 7, Hash: strings.Repeat("b", 64)}
+	later := Head{Term: 1, Seq: 8, Hash: strings.Repeat("0", 64)}
+	r := &Table{}
+	if r.newer(a, b) || r.Fork.Load() != nil {
+		t.Errorf("the lesser displaces: fork %v", r.Fork.Load())
+	}
+	if !r.newer(b, a) || r.Fork.Load() == nil || r.Fork.Load().Hash != a.Hash {
+		t.Errorf("the greater: got fork %v, want %.8s", r.Fork.Load(), a.Hash)
+	}
+	r.Fork.Store(nil)
+	if !r.newer(later, b) || r.newer(b, later) || r.Fork.Load() != nil {
+		t.Errorf("a later plan is no fork: got %v", r.Fork.Load())
+	}
+}

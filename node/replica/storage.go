@@ -1,0 +1,121 @@
+package replica
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"meridian/cluster"
+	"meridian/internal/storage/store"
+)
+
+const lossAdvice = "its contents will be fetched from the other nodes; on a standalone node, restore a backup or repeat the lost changes"
+
+// openStorage loads the stored records and creates the saver.
+func (t *Table[V]) openStorage() {
+	switch {
+	case t.File == "":
+	case t.Large:
+		t.openDatabase()
+	default:
+		t.saver = &saver{table: t.AnyTable, write: t.saveFile, at: time.Now()}
+		_, repair := t.loadFile()
+		t.saver.revision = t.Revision()
+		_ = t.saver.start(repair).wait(saveTimeout) // the saver logs errors and retries
+	}
+}
+
+// loadFile reads the table's state file. previous is true if it had to use the previous
+// generation, which is then the only good copy.
+func (t *Table[V]) loadFile() (loaded, previous bool) {
+	state := t.set.o.State
+	loaded = state.Restore(t.File, lossAdvice, func(g store.Generation) error {
+		previous = g.Previous
+		return t.Import(g.Data, time.Since(g.SavedAt))
+	})
+	if !t.DropWithAuthor && (previous || !loaded && state.Exists(t.File)) {
+		t.set.markIncomplete()
+	}
+	return loaded, loaded && previous
+}
+
+func (t *Table[V]) saveFile() error {
+	var staged [][]byte
+	if p := t.staged.Load(); p != nil {
+		staged = p.Messages
+	}
+	return t.set.o.State.Disk().Save(t.File, t.Export(staged...))
+}
+
+// database stores a large table with one value for each key.
+type database[V any] struct {
+	table   *Table[V]
+	db      *store.Database
+	changed func() []string
+	unsaved []string // keys to write again, because the disk may differ from the ledger
+	hasFile bool     // the table's state file has been loaded, and must be removed after a save
+}
+
+// maxDowngrade is the number of keys that releases with format version 1 can hold.
+const maxDowngrade = 65_536
+
+// openDatabase loads a large table. In format version 1 it was a state file like the
+// others. That file is merged into the database and removed, and written again at a clean
+// stop, so that an older release finds either current records or none.
+func (t *Table[V]) openDatabase() {
+	state := t.set.o.State
+	d := &database[V]{table: t, db: state.Disk().Database(t.File), changed: t.Track()}
+	if err := d.load(); err != nil {
+		t.set.o.Logger.Error("state file not usable", "state", t.File, "consequence", lossAdvice, "error", err)
+		state.ReportDamage(t.File, fmt.Sprintf("%v; %s", err, lossAdvice))
+		t.set.markIncomplete()
+	} else {
+		d.changed() // these keys are on disk
+	}
+	d.hasFile, _ = t.loadFile()
+	t.saver = &saver{table: t.AnyTable, write: d.save}
+	_ = t.saver.start(true).wait(saveTimeout) // the saver logs errors and retries
+	t.set.o.Group.OnStop(t.File, func(context.Context) error {
+		if n := t.Len(); n > 0 && n <= maxDowngrade && t.Save() == nil {
+			state.LogSaveError(t.File, t.saveFile())
+		}
+		return nil
+	})
+}
+
+// load reads the database. It checks signatures only until one is valid, which shows that
+// the records belong to this cluster.
+func (d *database[V]) load() (refused error) {
+	err := d.db.Load(func(value []byte) {
+		if d.table.Len() == 0 {
+			refused = cmp.Or(refused, d.table.Import(value, 0))
+		} else {
+			refused = cmp.Or(refused, d.table.ImportVerified(value))
+		}
+	})
+	return cmp.Or(err, refused)
+}
+
+func (d *database[V]) save() error {
+	staged := cmp.Or(d.table.staged.Load(), &cluster.Prepared[V]{})
+	values := map[string][]byte{}
+	for _, keys := range [][]string{d.unsaved, d.changed(), staged.Keys} {
+		for _, key := range keys {
+			values[key] = d.table.ExportKey(key, staged)
+		}
+	}
+	d.unsaved = staged.Keys
+	if err := d.db.Put(values); err != nil {
+		d.unsaved = slices.Collect(maps.Keys(values))
+		return err
+	}
+	if !d.hasFile {
+		return nil
+	}
+	err := d.table.set.o.State.Disk().Remove(d.table.File)
+	d.hasFile = err != nil
+	return err
+}
