@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
-	"encoding/json"
 	"fmt"
 	"net/url"
 	"os"
@@ -18,11 +17,12 @@ import (
 	"meridian/gateway/pipeline"
 	"meridian/gateway/policy/cache"
 	"meridian/node/members"
+	"meridian/node/members/rpc"
 )
 
 const (
 	// callPurge is the RPC method that purges a gateway's cache.
-	callPurge = "purge"
+	callPurge rpc.Method[api.CachePurge, api.NodeCachePurged] = "purge"
 	// purgeTimeout is how long a gateway may take for that, including the scan of Redis.
 	purgeTimeout = 8 * time.Second
 )
@@ -103,8 +103,7 @@ func (ed *Edge) PurgeCache(ctx context.Context, p api.CachePurge) (api.CachePurg
 	gateways := slices.DeleteFunc(ed.opts.Registry.Registered(), func(r members.Registration) bool {
 		return !r.Has(intent.RoleGateway) || r.State == intent.Left
 	})
-	body, _ := json.Marshal(p) // strings always marshal
-	replies, failed := members.CallAll[api.NodeCachePurged](ctx, ed.opts.Transport, gateways, callPurge, body, purgeTimeout, ed.servePurge)
+	replies, failed := members.CallAll(ctx, ed.opts.Transport, gateways, callPurge, p, purgeTimeout, ed.servePurge)
 	out := api.CachePurged{Complete: true}
 	for _, r := range gateways {
 		n := replies[r.Name]
@@ -119,13 +118,9 @@ func (ed *Edge) PurgeCache(ctx context.Context, p api.CachePurge) (api.CachePurg
 }
 
 // servePurge handles callPurge.
-func (ed *Edge) servePurge(ctx context.Context, _ cluster.NodeID, body []byte) ([]byte, error) {
-	var p api.CachePurge
-	if err := json.Unmarshal(body, &p); err != nil {
-		return nil, fmt.Errorf("reading the purge request: %w", err)
-	}
+func (ed *Edge) servePurge(ctx context.Context, _ cluster.NodeID, p api.CachePurge) (api.NodeCachePurged, error) {
 	if err := p.Validate(); err != nil {
-		return nil, err
+		return api.NodeCachePurged{}, err
 	}
 	if decoded, err := url.PathUnescape(p.Path); err == nil {
 		p.Path = decoded
@@ -138,5 +133,5 @@ func (ed *Edge) servePurge(ctx context.Context, _ cluster.NodeID, body []byte) (
 		}
 		ed.opts.Logger.Info("cache purged", "api", p.API, "path", p.Path, "removed", out.Removed, "complete", err == nil)
 	}
-	return json.Marshal(out)
+	return out, nil
 }

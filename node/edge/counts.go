@@ -2,7 +2,6 @@ package edge
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"maps"
 	"net/netip"
@@ -16,6 +15,7 @@ import (
 	"meridian/gateway"
 	"meridian/node/current"
 	"meridian/node/members"
+	"meridian/node/members/rpc"
 	"meridian/routing"
 )
 
@@ -23,18 +23,18 @@ import (
 const countsTimeout = time.Second
 
 // callArrive is the RPC method that returns the request counters of a node's gateway.
-const callArrive = "arrive"
+const callArrive rpc.Method[[]byte, *gatewayCounts] = "arrive"
 
 // serveCounts handles callArrive. The body names the location whose backends the caller
 // is interested in; older versions send an empty body.
-func (ed *Edge) serveCounts(_ context.Context, _ cluster.NodeID, body []byte) ([]byte, error) {
+func (ed *Edge) serveCounts(_ context.Context, _ cluster.NodeID, body []byte) (*gatewayCounts, error) {
 	if ed.gateway == nil {
 		return nil, fmt.Errorf("node %s has no gateway", ed.opts.Node)
 	}
 	out := &gatewayCounts{Counts: ed.gateway.Counts(), Now: time.Now()}
 	out.Activity = ed.localActivity(&out.Counts, string(body), out.Now)
 	out.Streams = out.Activity.Open.TCPConnections + out.Activity.Open.UDPSessions
-	return json.Marshal(out)
+	return out, nil
 }
 
 // gatewayCounts holds the counters of a gateway and the time at which its node read
@@ -74,7 +74,7 @@ func (ed *Edge) fetchCounts(ctx context.Context, name routing.LocationName, ever
 	gateways := slices.DeleteFunc(ed.opts.Registry.Registered(), func(r members.Registration) bool {
 		return !r.Has(intent.RoleGateway) || r.Place != name && !everywhere
 	})
-	counts, _ := members.CallAll[*gatewayCounts](ctx, ed.opts.Transport, gateways, callArrive, []byte(name), countsTimeout, ed.serveCounts)
+	counts, _ := members.CallAll(ctx, ed.opts.Transport, gateways, callArrive, []byte(name), countsTimeout, ed.serveCounts)
 	now := time.Now()
 	for _, g := range gateways {
 		r := gatewayReport{node: g.Name, location: g.Place}

@@ -24,6 +24,7 @@ import (
 	"meridian/node/current"
 	"meridian/node/edge/quotasync"
 	"meridian/node/members"
+	"meridian/node/members/rpc"
 	"meridian/node/support/lifecycle"
 	"meridian/node/support/startup"
 	"meridian/node/support/statefile"
@@ -140,14 +141,14 @@ func New(o Options) *Edge {
 
 // Handlers returns the RPC methods that other nodes call.
 func (ed *Edge) Handlers() map[string]cluster.Handler {
-	handlers := map[string]cluster.Handler{
-		callLimits:    ed.receiveLimits,
-		callRequest:   ed.serveTrace,
-		callArrive:    ed.serveCounts,
-		callPurge:     ed.servePurge,
-		callBackends:  ed.backends.serve,
-		callListeners: ed.listeners.serve,
+	handlers := rpc.Mux{
+		callLimits:  ed.receiveLimits,
+		callRequest: ed.serveTrace,
 	}
+	callArrive.Handle(handlers, ed.serveCounts)
+	callPurge.Handle(handlers, ed.servePurge)
+	ed.backends.method.Handle(handlers, ed.backends.serve)
+	ed.listeners.method.Handle(handlers, ed.listeners.serve)
 	maps.Copy(handlers, ed.quotaSync.Handlers())
 	return handlers
 }

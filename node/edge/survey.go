@@ -2,7 +2,6 @@ package edge
 
 import (
 	"context"
-	"encoding/json"
 	"maps"
 	"slices"
 	"sync"
@@ -11,6 +10,7 @@ import (
 	"meridian/cluster"
 	"meridian/cluster/intent"
 	"meridian/node/members"
+	"meridian/node/members/rpc"
 )
 
 // surveyTimeout is how long another gateway may take to respond.
@@ -21,20 +21,20 @@ const surveyTimeout = time.Second
 type survey[T any] struct {
 	others func() []members.Registration
 	caller members.Caller
-	method string                           // the RPC method that returns a gateway's state
-	local  func(now time.Time) map[string]T // returns this gateway's state, or nil if the node has no gateway
+	method rpc.Method[rpc.None, map[string]T] // the RPC method that returns a gateway's state
+	local  func(now time.Time) map[string]T   // returns this gateway's state, or nil if the node has no gateway
 	mu     sync.Mutex
 	last   map[string]map[string]T // the last response of each node, by node name
 }
 
-func newSurvey[T any](o *Options, method string, local func(now time.Time) map[string]T) *survey[T] {
+func newSurvey[T any](o *Options, method rpc.Method[rpc.None, map[string]T], local func(now time.Time) map[string]T) *survey[T] {
 	return &survey[T]{others: o.Registry.Others, caller: o.Transport, method: method, local: local, last: map[string]map[string]T{}}
 }
 
 // all returns the states at all gateways.
 func (s *survey[T]) all(ctx context.Context) []map[string]T {
 	gateways := slices.DeleteFunc(s.others(), func(r members.Registration) bool { return !r.Has(intent.RoleGateway) })
-	replies, _ := members.CallAll[map[string]T](ctx, s.caller, gateways, s.method, nil, surveyTimeout, s.serve)
+	replies, _ := members.CallAll(ctx, s.caller, gateways, s.method, rpc.None{}, surveyTimeout, s.serve)
 	out := []map[string]T{s.local(time.Now())}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -48,10 +48,10 @@ func (s *survey[T]) all(ctx context.Context) []map[string]T {
 }
 
 // serve handles the RPC method.
-func (s *survey[T]) serve(context.Context, cluster.NodeID, []byte) ([]byte, error) {
+func (s *survey[T]) serve(context.Context, cluster.NodeID, rpc.None) (map[string]T, error) {
 	states := s.local(time.Now())
 	if states == nil {
-		return []byte("{}"), nil
+		return map[string]T{}, nil
 	}
-	return json.Marshal(states)
+	return states, nil
 }

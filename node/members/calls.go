@@ -2,13 +2,12 @@ package members
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
-	"fmt"
 	"sync"
 	"time"
 
 	"meridian/cluster"
+	"meridian/node/members/rpc"
 )
 
 // livenessInterval is how often CallAlive checks the gossip state of the node it calls.
@@ -77,24 +76,27 @@ type Caller interface {
 	Call(ctx context.Context, to cluster.NodeID, method string, body []byte) ([]byte, error)
 }
 
-// CallAll calls a method on several nodes concurrently and decodes their JSON replies.
-// If nodes includes this node, the local handler is called for it. A node that gossip
+// CallAll calls a method on several nodes concurrently.
+// If nodes includes this node, the local handler is called for it, and must not modify
+// the request. Otherwise local may be nil. A node that gossip
 // reports as dead or left fails immediately. Both results are keyed by node name.
-func CallAll[T any](ctx context.Context, c Caller, nodes []Registration, method string, body []byte, timeout time.Duration, local cluster.Handler) (replies map[string]T, failed map[string]error) {
+func CallAll[Req, Resp any](
+	ctx context.Context, c Caller, nodes []Registration, method rpc.Method[Req, Resp], request Req, timeout time.Duration, local rpc.Handler[Req, Resp],
+) (replies map[string]Resp, failed map[string]error) {
 	gossip := c.Gossip()
-	return collect[T](ctx, nodes, timeout, func(ctx context.Context, id cluster.NodeID) ([]byte, error) {
+	return collect(ctx, nodes, timeout, func(ctx context.Context, id cluster.NodeID) (none Resp, err error) {
 		switch state := gossip[id].State; {
 		case id == c.ID():
-			return local(ctx, id, body)
+			return local(ctx, id, request)
 		case state == cluster.Dead || state == cluster.Left:
-			return nil, errUnreachable
+			return none, errUnreachable
 		}
-		return c.Call(ctx, id, method, body)
+		return method.Call(ctx, c.Call, id, request)
 	})
 }
 
-// collect runs call for each node concurrently and decodes the JSON replies.
-func collect[T any](ctx context.Context, nodes []Registration, timeout time.Duration, call func(context.Context, cluster.NodeID) ([]byte, error)) (replies map[string]T, failed map[string]error) {
+// collect runs call for each node concurrently.
+func collect[T any](ctx context.Context, nodes []Registration, timeout time.Duration, call func(context.Context, cluster.NodeID) (T, error)) (replies map[string]T, failed map[string]error) {
 	replies, failed = map[string]T{}, map[string]error{}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
@@ -102,13 +104,7 @@ func collect[T any](ctx context.Context, nodes []Registration, timeout time.Dura
 	var calls sync.WaitGroup
 	for _, r := range nodes {
 		calls.Go(func() {
-			var value T
-			reply, err := call(ctx, r.ID)
-			if err == nil {
-				if err = json.Unmarshal(reply, &value); err != nil {
-					err = fmt.Errorf("reading the reply of node %s: %w", r.Name, err)
-				}
-			}
+			value, err := call(ctx, r.ID)
 			mu.Lock()
 			defer mu.Unlock()
 			if err != nil {

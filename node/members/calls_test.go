@@ -11,6 +11,7 @@ import (
 	"meridian/cluster"
 	"meridian/cluster/intent"
 	"meridian/internal/testing/clocktest"
+	"meridian/node/members/rpc"
 )
 
 // TestAwaitLoss: a suspicion that is refuted ends no call. If it did, a plan
@@ -64,8 +65,8 @@ func TestCallAll(t *testing.T) {
 	for _, name := range []string{"self", "alive", "suspect", "dead", "left", "new", "garbled"} {
 		nodes = append(nodes, Registration{ID: cluster.NodeID(name), Node: intent.Node{Name: name}})
 	}
-	local := func(context.Context, cluster.NodeID, []byte) ([]byte, error) { return json.Marshal("local") }
-	replies, failed := CallAll[string](t.Context(), c, nodes, "method", nil, time.Minute, local)
+	local := func(context.Context, cluster.NodeID, rpc.None) (string, error) { return "local", nil }
+	replies, failed := CallAll(t.Context(), c, nodes, rpc.Method[rpc.None, string]("method"), rpc.None{}, time.Minute, local)
 	if want := map[string]string{"self": "local", "alive": "alive", "suspect": "suspect", "new": "new"}; !maps.Equal(replies, want) {
 		t.Errorf("replies: got %v, want %v", replies, want)
 	}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
-	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
@@ -13,6 +12,7 @@ import (
 
 	"meridian/admin/api"
 	"meridian/cluster"
+	"meridian/node/members/rpc"
 )
 
 // keyRequest asks a node to list its gossip keys, optionally after changing them.
@@ -23,15 +23,11 @@ type keyRequest struct {
 }
 
 // methodKeys is the cluster method that receives a keyRequest.
-const methodKeys = "keys"
+const methodKeys rpc.Method[keyRequest, []string] = "keys"
 
 // handleKeys executes a keyRequest. It returns the fingerprints of this node's keys,
 // starting with the key in use.
-func (m *Members) handleKeys(_ context.Context, from cluster.NodeID, body []byte) ([]byte, error) {
-	var o keyRequest
-	if err := json.Unmarshal(body, &o); err != nil {
-		return nil, fmt.Errorf("reading a gossip key request: %w", err)
-	}
+func (m *Members) handleKeys(_ context.Context, from cluster.NodeID, o keyRequest) ([]string, error) {
 	if m.transport.Load() == nil {
 		return nil, cluster.ErrStopped
 	}
@@ -51,7 +47,7 @@ func (m *Members) handleKeys(_ context.Context, from cluster.NodeID, body []byte
 	if o.Do != "" {
 		m.o.Event("gossip_key", "cluster", "gossip key %s: %s, requested by node %s", cmp.Or(o.Fingerprint, "new"), o.Do, m.NameOf(from))
 	}
-	return json.Marshal(ring.Fingerprints())
+	return ring.Fingerprints(), nil
 }
 
 // keyTimeout is how long one node may take to change its keys.
@@ -60,16 +56,12 @@ const keyTimeout = 3 * time.Second
 // requestKeys sends a request to every registered node. It returns their fingerprints
 // and the errors of the nodes that failed, both by node name.
 func (m *Members) requestKeys(ctx context.Context, o keyRequest) (held map[string][]string, failed map[string]error) {
-	body, err := json.Marshal(o)
-	if err != nil {
-		return nil, map[string]error{m.o.Self.Name: err}
-	}
 	// A node with the wrong key looks dead to gossip, but can still be reached over streams.
-	return collect[[]string](ctx, m.Registered(), keyTimeout, func(ctx context.Context, id cluster.NodeID) ([]byte, error) {
+	return collect(ctx, m.Registered(), keyTimeout, func(ctx context.Context, id cluster.NodeID) ([]string, error) {
 		if id == m.ID() {
-			return m.handleKeys(ctx, id, body)
+			return m.handleKeys(ctx, id, o)
 		}
-		return m.Call(ctx, id, methodKeys, body)
+		return methodKeys.Call(ctx, m.Call, id, o)
 	})
 }
 

@@ -47,7 +47,7 @@ type Members struct {
 // New returns the Members of a node.
 func New(o Options) *Members {
 	m := &Members{o: o, handlers: map[string]cluster.Handler{}}
-	m.Handle(methodKeys, m.handleKeys)
+	methodKeys.Handle(m, m.handleKeys)
 	o.Records.Register(m)
 	o.Registrations.Watch(replica.Watcher{Changed: func() {
 		if o.Registrations.Outdated(string(m.ID())) { // another node had a newer registration of this node than the one on disk

@@ -79,7 +79,7 @@ func New(o Options) (*Keys, error) {
 		k.publish()
 		return nil
 	}})
-	o.Members.Handle(methodSync, k.handleSync)
+	methodSync.Handle(o.Members, k.handleSync)
 	if err := o.Registerer.Register(newCollector(k)); err != nil {
 		return nil, fmt.Errorf("registering metrics: %w", err)
 	}

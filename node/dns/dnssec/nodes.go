@@ -2,8 +2,6 @@ package dnssec
 
 import (
 	"context"
-	"encoding/json"
-	"fmt"
 	"slices"
 	"time"
 
@@ -13,12 +11,13 @@ import (
 	"meridian/internal/network/dnswire"
 	"meridian/internal/storage/secret"
 	"meridian/node/members"
+	"meridian/node/members/rpc"
 )
 
 const (
 	// methodSync sends a list of records to a node, which applies them and returns a nodeState.
-	methodSync  = "dnssec.sync"
-	syncTimeout = 5 * time.Second
+	methodSync  rpc.Method[[][]byte, nodeState] = "dnssec.sync"
+	syncTimeout                                 = 5 * time.Second
 	// maxClockSkew is far below the day by which signatures are backdated.
 	maxClockSkew = 10 * time.Minute
 	// unsigned takes the place of a fingerprint for a zone that is served without signatures.
@@ -33,13 +32,9 @@ type nodeState struct {
 	Serves      map[dnswire.Name]string `json:"serves"` // fingerprints; absent if the node refuses queries
 }
 
-func (k *Keys) handleSync(_ context.Context, _ cluster.NodeID, body []byte) ([]byte, error) {
-	var messages [][]byte
-	if err := json.Unmarshal(body, &messages); err != nil {
-		return nil, fmt.Errorf("reading DNSSEC records: %w", err)
-	}
+func (k *Keys) handleSync(_ context.Context, _ cluster.NodeID, messages [][]byte) (nodeState, error) {
 	if err := k.table.Receive(messages); err != nil {
-		return nil, err
+		return nodeState{}, err
 	}
 	records := k.load() // before Apply, so that only applied keys are reported
 	state := nodeState{Stored: k.Apply() == nil, Now: time.Now(), Serves: map[dnswire.Name]string{}}
@@ -56,7 +51,7 @@ func (k *Keys) handleSync(_ context.Context, _ cluster.NodeID, body []byte) ([]b
 			}
 		}
 	}
-	return json.Marshal(state)
+	return state, nil
 }
 
 // polledNode is a node with its response to methodSync.
@@ -70,8 +65,7 @@ type polledNode struct {
 func (k *Keys) poll(ctx context.Context, messages [][]byte) []polledNode {
 	nodes := slices.DeleteFunc(k.opts.Members.Others(), func(r members.Registration) bool { return !r.Has(intent.RoleDNS) })
 	nodes = append(nodes, members.Registration{ID: k.table.ID(), Node: intent.Node{Name: k.opts.Node, Features: intent.Features()}})
-	body, _ := json.Marshal(messages) // byte slices always encode
-	states, failed := members.CallAll[nodeState](ctx, k.opts.Members, nodes, methodSync, body, syncTimeout, k.handleSync)
+	states, failed := members.CallAll(ctx, k.opts.Members, nodes, methodSync, messages, syncTimeout, k.handleSync)
 	out := make([]polledNode, len(nodes))
 	for i, n := range nodes {
 		out[i] = polledNode{nodeState: states[n.Name], name: n.Name}

@@ -37,8 +37,17 @@ func (m Method[Req, Resp]) Call(ctx context.Context, send Transport, to cluster.
 	return response, nil
 }
 
+// Handler serves a method.
+type Handler[Req, Resp any] = func(ctx context.Context, from cluster.NodeID, request Req) (Resp, error)
+
+// Mux is a Registry that holds the handlers by method name.
+type Mux map[string]cluster.Handler
+
+// Handle implements Registry.
+func (m Mux) Handle(method string, h cluster.Handler) { m[method] = h }
+
 // Handle registers the function that serves the method.
-func (m Method[Req, Resp]) Handle(r Registry, serve func(ctx context.Context, from cluster.NodeID, request Req) (Resp, error)) {
+func (m Method[Req, Resp]) Handle(r Registry, serve Handler[Req, Resp]) {
 	r.Handle(string(m), func(ctx context.Context, from cluster.NodeID, body []byte) ([]byte, error) {
 		var request Req
 		if err := decode(body, &request); err != nil {

@@ -2,7 +2,6 @@ package preview
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
@@ -14,6 +13,7 @@ import (
 	"meridian/dnsserver"
 	"meridian/node/current"
 	"meridian/node/members"
+	"meridian/node/members/rpc"
 	"meridian/routing/forecast"
 )
 
@@ -27,7 +27,7 @@ const (
 )
 
 // callClients is the RPC method that returns a name server's recent clients.
-const callClients = "clients"
+const callClients rpc.Method[rpc.None, clientSample] = "clients"
 
 // clientSample is the response to callClients.
 type clientSample struct {
@@ -37,17 +37,17 @@ type clientSample struct {
 }
 
 // handleClients handles callClients.
-func (f *Forecasts) handleClients(context.Context, cluster.NodeID, []byte) ([]byte, error) {
+func (f *Forecasts) handleClients(context.Context, cluster.NodeID, rpc.None) (clientSample, error) {
 	if f.recent == nil {
-		return nil, fmt.Errorf("node %s has no DNS server", f.opts.Node)
+		return clientSample{}, fmt.Errorf("node %s has no DNS server", f.opts.Node)
 	}
 	all, since, n := f.recent()
-	out := &clientSample{Queries: n}
+	out := clientSample{Queries: n}
 	if n > 0 {
 		out.Age = time.Since(since)
 	}
 	out.Clients = forecast.Thin(forecast.Merged(clientsOf(all)), maxClients)
-	return json.Marshal(out)
+	return out, nil
 }
 
 func clientsOf(all []dnsserver.Asked) []forecast.Clients {
@@ -62,7 +62,7 @@ func clientsOf(all []dnsserver.Asked) []forecast.Clients {
 // clients of all name servers or, if there are too few, of Internet users by country.
 func (f *Forecasts) clients(ctx context.Context, l *current.Live) ([]forecast.Clients, api.ForecastClients) {
 	servers := slices.DeleteFunc(f.members.Registered(), func(r members.Registration) bool { return !r.Has(intent.RoleDNS) })
-	answers, failed := members.CallAll[clientSample](ctx, f.members, servers, callClients, nil, clientsTimeout, f.handleClients)
+	answers, failed := members.CallAll(ctx, f.members, servers, callClients, rpc.None{}, clientsTimeout, f.handleClients)
 	about := api.ForecastClients{Source: "asked", Missing: slices.Sorted(maps.Keys(failed))}
 	var all []forecast.Clients
 	var age time.Duration

@@ -56,7 +56,7 @@ type Forecasts struct {
 // New returns the Forecasts of a node.
 func New(o Options) *Forecasts {
 	f := &Forecasts{opts: o, members: o.Members}
-	o.Members.Handle(callClients, f.handleClients)
+	callClients.Handle(o.Members, f.handleClients)
 	return f
 }
 

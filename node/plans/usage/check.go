@@ -2,7 +2,6 @@ package usage
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
@@ -74,14 +73,13 @@ func (t *Tracker) queryTraffic(ctx context.Context, removals []configs.Removal) 
 	for i, r := range removals {
 		keys[i] = r.Traffic
 	}
-	body, _ := json.Marshal(keys) // strings always encode
 	m := t.opts.Members
 	others := slices.DeleteFunc(m.Others(), func(r members.Registration) bool {
 		return !r.Has(intent.RoleDNS) && !r.Has(intent.RoleGateway)
 	})
 	self := members.Registration{ID: m.ID()}
 	self.Name = t.opts.Node
-	replies, failed := members.CallAll[[]configs.TrafficKey](ctx, m, append(others, self), callUsed, body, queryTimeout, t.handleUsed)
+	replies, failed := members.CallAll(ctx, m, append(others, self), callUsed, keys, queryTimeout, t.handleUsed)
 	seen := traffic{used: map[configs.TrafficKey]bool{}}
 	seen.dns.add(t.opts.DNS, failed[self.Name] == nil)
 	seen.gateway.add(t.opts.Gateway, failed[self.Name] == nil)

@@ -2,7 +2,6 @@ package usage
 
 import (
 	"context"
-	"encoding/json"
 	"log/slog"
 	"maps"
 	"slices"
@@ -15,6 +14,7 @@ import (
 	"meridian/internal/network/dnswire"
 	"meridian/node/current"
 	"meridian/node/members"
+	"meridian/node/members/rpc"
 	"meridian/node/support/lifecycle"
 	"meridian/node/support/statefile"
 	"meridian/routing"
@@ -26,7 +26,9 @@ const (
 	saveEvery    = 5 * time.Minute // new keys are saved immediately
 
 	stateFile = "usage"
-	callUsed  = "used" // RPC method that returns those of the given keys that have had traffic
+
+	// callUsed returns those of the given keys that have had traffic.
+	callUsed rpc.Method[[]configs.TrafficKey, []configs.TrafficKey] = "used"
 )
 
 // Options are the parameters of New. All are required.
@@ -73,7 +75,7 @@ func New(o Options) *Tracker {
 	for key, age := range ages {
 		t.last[key] = time.Now().Add(-age)
 	}
-	o.Members.Handle(callUsed, t.handleUsed)
+	callUsed.Handle(o.Members, t.handleUsed)
 	return t
 }
 
@@ -161,13 +163,9 @@ func (t *Tracker) collectAndSave(maxAge time.Duration) {
 }
 
 // handleUsed handles callUsed.
-func (t *Tracker) handleUsed(_ context.Context, _ cluster.NodeID, body []byte) ([]byte, error) {
-	var keys []configs.TrafficKey
-	if err := json.Unmarshal(body, &keys); err != nil {
-		return nil, err
-	}
+func (t *Tracker) handleUsed(_ context.Context, _ cluster.NodeID, keys []configs.TrafficKey) ([]configs.TrafficKey, error) {
 	t.collect(t.opts.Live())
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return json.Marshal(slices.DeleteFunc(keys, func(key configs.TrafficKey) bool { return t.last[key].IsZero() }))
+	return slices.DeleteFunc(slices.Clone(keys), func(key configs.TrafficKey) bool { return t.last[key].IsZero() }), nil
 }
