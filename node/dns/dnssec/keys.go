@@ -182,3 +182,11 @@ func signedZones(s *configs.Service) (out []dnswire.Name) {
 }
 
 func subject(origin dnswire.Name) string { return "zone/" + string(origin) }
+
+// Refused lists the zones that this name server cannot answer correctly. l may be nil.
+func (k *Keys) Refused(l *current.Live) []dnswire.Name {
+	if l == nil || !k.opts.NameServer {
+		return nil
+	}
+	return slices.DeleteFunc(signedZones(l.Service), func(origin dnswire.Name) bool { return l.ZoneKeys[origin] != nil })
+}
