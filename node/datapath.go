@@ -38,9 +38,6 @@ func (n *assembly) newLoad() (err error) {
 	n.load, err = load.New(load.Options{
 		Peers: n.members, HasGateway: n.config.Roles.Gateway, Started: n.group.Started(), Logger: n.log, Registerer: n.registry,
 	})
-	if err == nil {
-		n.handle(n.load.Handlers())
-	}
 	return err
 }
 
@@ -77,10 +74,9 @@ func (n *assembly) newObserver() error {
 	n.observer = observer.New(observer.Options{
 		Node: c.Name, Location: c.Location, Config: c.Probe, Dialer: n.options.system.ProbeDialer,
 		Live: n.current.Load, Publisher: n.current, LastQueries: n.lastQueries,
-		Registry: n.members, Gossip: n.members, Records: n.records, Reports: n.reports, AllowForgetting: n.registrations.AllowForgetting,
+		Registry: n.members, Gossip: n.members, RPC: n.members, Records: n.records, Reports: n.reports, AllowForgetting: n.registrations.AllowForgetting,
 		Changed: n.journal.Observe, Event: n.journal.Event, Group: n.group, State: n.state, Logger: n.log, Registerer: n.registry,
 	})
-	n.handle(n.observer.Handlers())
 	return nil
 }
 
@@ -124,9 +120,6 @@ func (n *assembly) newDrills() (err error) {
 		GatewayCounts: n.edge.Counts, Arrivals: n.edge.ArrivalsOf, ClientRates: n.load.ClientRates, Gatherer: n.current.Gatherer(n.registry),
 		Event: n.journal.Event, Group: n.group, State: n.state, Logger: n.log, Registerer: n.registry,
 	})
-	if err == nil {
-		n.handle(n.drills.Handlers())
-	}
 	return err
 }
 
@@ -139,8 +132,5 @@ func (n *assembly) newScaling() (err error) {
 		Override: n.overrides.Execute, SendReport: n.sendReport, InTouch: n.observer.InTouch,
 		Event: n.journal.Event, Group: n.group, State: n.state, Startup: n.startup, Logger: n.log, Registerer: n.registry,
 	})
-	if err == nil {
-		n.handle(n.scaling.Handlers())
-	}
 	return err
 }

@@ -20,19 +20,13 @@ const catchUpTableTimeout = 250 * time.Millisecond
 // first plan is compiled, so that the first answers use the stored table.
 func (n *assembly) newLatency() (err error) {
 	n.latency, err = latency.New(latency.Options{
-		Self: n.members.ID(), Cluster: latencyCluster{n.members}, Samples: n.samples,
+		Self: n.members.ID(), Cluster: latencyCluster{n.members}, RPC: n.members, Samples: n.samples,
 		NewEstimator: func(previous *rtt.Table) latency.Estimator { return rtt.NewEstimator(previous) },
 		Settings:     n.learningSettings, Conditions: n.learningConditions, Apply: n.applyLearned, Announce: n.sendReport,
 		Disk: n.state.Disk(), Restore: n.state.Restore,
 		Now: time.Now, Event: n.journal.Event, Logger: n.log.With("component", "latency"), Registerer: n.registry,
 	})
-	if err != nil {
-		return err
-	}
-	for method, handler := range n.latency.Handlers() {
-		n.members.Handle(method, handler)
-	}
-	return nil
+	return err
 }
 
 // startLatency starts learning. It waits briefly for a table that was published while

@@ -3,10 +3,8 @@ package drillrunner
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"slices"
-	"sync"
 	"time"
 
 	"meridian/cluster"
@@ -14,6 +12,7 @@ import (
 	"meridian/internal/drill"
 	"meridian/node/current"
 	"meridian/node/members"
+	"meridian/node/members/rpc"
 	"meridian/routing"
 )
 
@@ -54,26 +53,18 @@ func (d *Runner) collect(ctx context.Context, r *drillRun) *drill.Timeline {
 // readLogs adds the logs of all registered nodes to a timeline. It returns the error of
 // every node that it asked, by name; the error is nil if the log was added.
 func (d *Runner) readLogs(ctx context.Context, t *drill.Timeline) map[string]error {
-	results := map[string]error{}
-	var mu sync.Mutex
-	add := func(node string, log drill.NodeLog, ahead, uncertainty time.Duration, err error) {
-		mu.Lock()
-		defer mu.Unlock()
-		if err == nil {
-			err = t.Add(log, ahead, uncertainty)
-		}
-		results[node] = err
-	}
 	own, err := d.drillLog(t.Spec.ID)
-	add(d.opts.Node, own, 0, 0, err)
-	var all sync.WaitGroup
-	for _, peer := range d.opts.Peers.Others() {
-		all.Go(func() {
-			log, ahead, uncertainty, err := d.fetchLog(ctx, peer.ID, t.Spec.ID)
-			add(peer.Name, log, ahead, uncertainty, err)
-		})
+	if err == nil {
+		err = t.Add(own, 0, 0)
 	}
-	all.Wait()
+	results, peers := map[string]error{d.opts.Node: err}, d.opts.Peers.Others()
+	logs, errs := rpc.Each(peers, func(p members.Registration) (peerLog, error) { return d.fetchLog(ctx, p.ID, t.Spec.ID) })
+	for i, l := range logs {
+		if errs[i] == nil {
+			errs[i] = t.Add(l.log, l.ahead, l.uncertainty)
+		}
+		results[peers[i].Name] = errs[i]
+	}
 	return results
 }
 
@@ -143,25 +134,25 @@ func stillServes(l *current.Live, n *members.Registration, live map[string]bool)
 	return false
 }
 
-// fetchLog requests a node's measurements. It also estimates how far that node's clock
-// is ahead of ours, and the uncertainty of the estimate.
-func (d *Runner) fetchLog(ctx context.Context, from cluster.NodeID, id string) (log drill.NodeLog, ahead, uncertainty time.Duration, err error) {
+// peerLog holds another node's measurements, with an estimate of how far its clock is ahead of ours.
+type peerLog struct {
+	log                drill.NodeLog
+	ahead, uncertainty time.Duration
+}
+
+func (d *Runner) fetchLog(ctx context.Context, from cluster.NodeID, id string) (l peerLog, err error) {
 	ctx, cancel := context.WithTimeout(ctx, logTimeout)
 	defer cancel()
 	sent := drill.StampOf(time.Now())
-	body, err := d.opts.Peers.CallAlive(ctx, from, callDrill, []byte(id))
+	reply, err := callDrill.Call(ctx, d.opts.Peers.CallAlive, from, []byte(id))
 	if err != nil {
-		return log, 0, 0, err
+		return l, err
 	}
 	answered := drill.StampOf(time.Now())
-	var reply drillReply
-	if err := json.Unmarshal(body, &reply); err != nil {
-		return log, 0, 0, err
-	}
 	if len(reply.Log) == 0 {
-		return log, 0, 0, errUnmeasured
+		return l, errUnmeasured
 	}
-	log, err = drill.DecodeLog(reply.Log)
-	ahead, uncertainty = drill.ClockOffset(sent, reply.Now, answered)
-	return log, ahead, uncertainty, err
+	l.log, err = drill.DecodeLog(reply.Log)
+	l.ahead, l.uncertainty = drill.ClockOffset(sent, reply.Now, answered)
+	return l, err
 }

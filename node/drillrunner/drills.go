@@ -22,6 +22,7 @@ import (
 	"meridian/internal/drill"
 	"meridian/node/current"
 	"meridian/node/members"
+	"meridian/node/members/rpc"
 	"meridian/node/support/lifecycle"
 	"meridian/node/support/statefile"
 	"meridian/routing"
@@ -41,6 +42,7 @@ const (
 
 // Peers is the runner's view of the other nodes.
 type Peers interface {
+	rpc.Registry
 	ID() cluster.NodeID
 	NameOf(cluster.NodeID) string
 	Directory() intent.Registry
@@ -153,12 +155,11 @@ func New(o Options) (*Runner, error) {
 	o.Group.OnStop("drill signals", d.watcher.Shutdown)
 	o.Group.OnStop("final save of drill measurements", d.saveUnsettled)
 	d.loadDrills()
+	callDrill.Handle(o.Peers, d.serveLog)
+	callIndex.Handle(o.Peers, d.serveIndex)
+	callGet.Handle(o.Peers, d.serveGet)
+	callPut.Handle(o.Peers, d.servePut)
 	return d, nil
-}
-
-// Handlers returns the RPC methods that other nodes call.
-func (d *Runner) Handlers() map[string]cluster.Handler {
-	return map[string]cluster.Handler{callDrill: d.serveLog, callIndex: d.serveIndex, callGet: d.serveGet, callPut: d.servePut}
 }
 
 // reader returns the reader for the block and abort signals of drills.
@@ -482,16 +483,16 @@ func isNotFound(err error) bool {
 }
 
 // serveLog handles callDrill.
-func (d *Runner) serveLog(_ context.Context, _ cluster.NodeID, body []byte) ([]byte, error) {
+func (d *Runner) serveLog(_ context.Context, _ cluster.NodeID, body []byte) (drillReply, error) {
 	log, err := d.drillLog(string(body))
 	out := drillReply{Now: drill.StampOf(time.Now())}
 	if err == nil {
 		out.Log, err = log.Encode()
 	}
 	if err != nil && !errors.Is(err, errUnmeasured) {
-		return nil, err
+		return out, err
 	}
-	return json.Marshal(out)
+	return out, nil
 }
 
 // drillReply is the response to callDrill. Log is empty if the node has no
@@ -502,4 +503,4 @@ type drillReply struct {
 }
 
 // callDrill is the RPC method that returns a node's measurements of a drill.
-const callDrill = "drill"
+const callDrill rpc.Method[[]byte, drillReply] = "drill"

@@ -2,23 +2,22 @@ package drillrunner
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"math/rand/v2"
 	"slices"
-	"sync"
 	"time"
 
 	"meridian/cluster"
 	"meridian/cluster/intent"
 	"meridian/node/members"
+	"meridian/node/members/rpc"
 )
 
 // The RPC methods that replicate stored reports.
 const (
-	callIndex = "drill-report-index" // list the stored reports
-	callGet   = "drill-report-get"   // return one record
-	callPut   = "drill-report-put"   // store a record if it is better
+	callIndex rpc.Method[rpc.None, []indexEntry] = "drill-report-index" // list the stored reports
+	callGet   rpc.Method[[]byte, []byte]         = "drill-report-get"   // return one record
+	callPut   rpc.Method[[]byte, rpc.None]       = "drill-report-put"   // store a record if it is better
 )
 
 const (
@@ -37,7 +36,7 @@ type indexEntry struct {
 	Summary summary   `json:"summary"`
 }
 
-func (d *Runner) serveIndex(context.Context, cluster.NodeID, []byte) ([]byte, error) {
+func (d *Runner) serveIndex(context.Context, cluster.NodeID, rpc.None) ([]indexEntry, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	var index []indexEntry
@@ -46,7 +45,7 @@ func (d *Runner) serveIndex(context.Context, cluster.NodeID, []byte) ([]byte, er
 			index = append(index, indexEntry{ID: r.spec.ID, Began: r.began, Summary: *r.summary})
 		}
 	}
-	return json.Marshal(index)
+	return index, nil
 }
 
 func (d *Runner) serveGet(_ context.Context, _ cluster.NodeID, id []byte) ([]byte, error) {
@@ -58,15 +57,15 @@ func (d *Runner) serveGet(_ context.Context, _ cluster.NodeID, id []byte) ([]byt
 	return data, err
 }
 
-func (d *Runner) servePut(_ context.Context, _ cluster.NodeID, data []byte) ([]byte, error) {
+func (d *Runner) servePut(_ context.Context, _ cluster.NodeID, data []byte) (rpc.None, error) {
 	_, err := d.storeIfBetter(data)
-	return nil, err
+	return rpc.None{}, err
 }
 
 // offer sends a record to the peers. A peer that misses it will fetch it later.
 func (d *Runner) offer(ctx context.Context, peers []members.Registration, data []byte) {
 	d.eachPeer(archivingPeers(peers), func(peer cluster.NodeID) error {
-		_, err := d.call(ctx, peer, callPut, data)
+		_, err := callPut.Call(ctx, d.call, peer, data)
 		return err
 	})
 }
@@ -94,13 +93,9 @@ func (d *Runner) fetch(ctx context.Context, peers []members.Registration) (faile
 }
 
 func (d *Runner) fetchFrom(ctx context.Context, peer cluster.NodeID) error {
-	body, err := d.call(ctx, peer, callIndex, nil)
+	index, err := callIndex.Call(ctx, d.call, peer, rpc.None{})
 	if err != nil {
 		return err
-	}
-	var index []indexEntry
-	if err := json.Unmarshal(body, &index); err != nil {
-		return fmt.Errorf("reading the list of reports: %w", err)
 	}
 	for _, e := range index[:min(len(index), maxDrills)] {
 		d.mu.Lock()
@@ -109,7 +104,7 @@ func (d *Runner) fetchFrom(ctx context.Context, peer cluster.NodeID) error {
 		if !wanted {
 			continue
 		}
-		data, err := d.call(ctx, peer, callGet, []byte(e.ID))
+		data, err := callGet.Call(ctx, d.call, peer, []byte(e.ID))
 		if err == nil {
 			_, err = d.storeIfBetter(data)
 		}
@@ -128,12 +123,7 @@ func archivingPeers(peers []members.Registration) []members.Registration {
 
 // eachPeer runs a function for all peers concurrently, and returns those for which it failed.
 func (d *Runner) eachPeer(peers []members.Registration, do func(cluster.NodeID) error) (failed []cluster.NodeID) {
-	errs := make([]error, len(peers))
-	var all sync.WaitGroup
-	for i, p := range peers {
-		all.Go(func() { errs[i] = do(p.ID) })
-	}
-	all.Wait()
+	_, errs := rpc.Each(peers, func(p members.Registration) (rpc.None, error) { return rpc.None{}, do(p.ID) })
 	for i, err := range errs {
 		if err != nil {
 			d.opts.Logger.Debug("drill reports not replicated", "peer", peers[i].Name, "error", err)

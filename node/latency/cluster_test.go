@@ -19,6 +19,7 @@ import (
 	"meridian/internal/storage/store"
 	"meridian/internal/testing/clocktest"
 	"meridian/node/members/nodereport"
+	"meridian/node/members/rpc"
 	"meridian/routing"
 	"meridian/routing/geo/rtt"
 )
@@ -171,7 +172,7 @@ func (n *testNode) start() {
 		n.samples, n.applied = &rtt.Batch{}, nil
 	})
 	s, err := New(Options{
-		Self: n.ID, Cluster: n, Samples: testSamples{n}, Disk: n, Announce: func() {},
+		Self: n.ID, Cluster: n, RPC: rpc.Mux{}, Samples: testSamples{n}, Disk: n, Announce: func() {},
 		NewEstimator: func(previous *rtt.Table) Estimator { return &countingEstimator{node: n, table: previous} },
 		Settings:     func() (s Settings) { c.locked(func() { s = c.settings }); return s },
 		Conditions: func(now time.Time) (rtt.Conditions, bool) {
@@ -297,7 +298,7 @@ func (n *testNode) Call(ctx context.Context, id cluster.NodeID, method string, b
 			service = to.service
 		}
 		delay = to.delay
-		damageRequest, damageReply = to.corrupts && method == callPut, n.corrupts && method == callGet
+		damageRequest, damageReply = to.corrupts && method == string(callPut), n.corrupts && method == string(callGet)
 		if !to.Supported {
 			n.c.t.Errorf("%s called %s of %s, which runs an older release", n.Name, method, to.Name)
 		}
@@ -313,7 +314,7 @@ func (n *testNode) Call(ctx context.Context, id cluster.NodeID, method string, b
 	if damageRequest {
 		body = damaged(body)
 	}
-	response, err := service.Handlers()[method](ctx, n.ID, body)
+	response, err := service.o.RPC.(rpc.Mux)[method](ctx, n.ID, body)
 	if damageReply {
 		response = damaged(response)
 	}

@@ -8,11 +8,12 @@ import (
 
 	"meridian/cluster"
 	"meridian/node/members/nodereport"
+	"meridian/node/members/rpc"
 	"meridian/routing/geo/rtt"
 )
 
 const (
-	callTake = "latency-take" // returns the samples that the node has collected
+	callTake rpc.Method[[]byte, []byte] = "latency-take" // returns the samples that the node has collected
 
 	// maxReplyWait is the longest that a round waits for samples. Later replies are
 	// used in the next round.
@@ -63,7 +64,7 @@ func (s *Service) ask(ctx context.Context, node Node) reply {
 	defer cancel()
 	body, err := encodeMessage(takeHeader{Version: s.version()}, nil)
 	if err == nil {
-		body, err = s.o.Cluster.Call(ctx, node.ID, callTake, body)
+		body, err = callTake.Call(ctx, s.o.Cluster.Call, node.ID, body)
 	}
 	if err != nil {
 		return reply{node: node, err: err}

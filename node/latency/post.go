@@ -9,11 +9,12 @@ import (
 	"meridian/cluster"
 	"meridian/configs"
 	"meridian/node/members/nodereport"
+	"meridian/node/members/rpc"
 	"meridian/routing/geo/rtt"
 )
 
 const (
-	callPost = "latency-post" // adds samples at the learner
+	callPost rpc.Method[[]byte, []byte] = "latency-post" // adds samples at the learner
 
 	// postTimeout limits Post. It allows for a change of learner.
 	postTimeout = 20 * time.Second
@@ -80,7 +81,7 @@ func (s *Service) deliver(ctx context.Context, batch *rtt.Batch) (Node, error) {
 	if err != nil {
 		return learner, err
 	}
-	if body, err = s.o.Cluster.Call(ctx, learner.ID, callPost, body); err != nil {
+	if body, err = callPost.Call(ctx, s.o.Cluster.Call, learner.ID, body); err != nil {
 		return learner, err
 	}
 	var result postHeader

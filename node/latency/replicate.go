@@ -7,16 +7,15 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
-	"sync"
-	"sync/atomic"
 	"time"
 
 	"meridian/cluster"
+	"meridian/node/members/rpc"
 )
 
 const (
-	callGet = "latency-get" // returns the node's snapshot
-	callPut = "latency-put" // installs a snapshot if it is newer
+	callGet rpc.Method[rpc.None, []byte] = "latency-get" // returns the node's snapshot
+	callPut rpc.Method[[]byte, rpc.None] = "latency-put" // installs a snapshot if it is newer
 
 	// callTimeout limits a call that carries little data.
 	callTimeout = 3 * time.Second
@@ -69,33 +68,29 @@ func (s *Service) save(next *snapshot, reset bool) (err error) {
 
 // push sends a snapshot to some nodes, and returns how many of them have saved it.
 // The others fetch it later.
-func (s *Service) push(ctx context.Context, peers nodeList, next *snapshot) int {
+func (s *Service) push(ctx context.Context, peers nodeList, next *snapshot) (saved int) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	var calls sync.WaitGroup
-	var saved atomic.Int64
-	for _, peer := range peers {
-		calls.Go(func() {
-			if _, err := s.o.Cluster.Call(ctx, peer.ID, callPut, next.encoded); err != nil {
-				s.o.Logger.Debug("learned latency table not pushed", "peer", peer.Name, "error", err)
-				return
-			}
-			saved.Add(1)
-		})
+	_, errs := rpc.Each(peers, func(peer Node) (rpc.None, error) { return callPut.Call(ctx, s.o.Cluster.Call, peer.ID, next.encoded) })
+	for i, err := range errs {
+		if err != nil {
+			s.o.Logger.Debug("learned latency table not pushed", "peer", peers[i].Name, "error", err)
+			continue
+		}
+		saved++
 	}
-	calls.Wait()
-	return int(saved.Load())
+	return saved
 }
 
-func (s *Service) servePut(_ context.Context, _ cluster.NodeID, body []byte) ([]byte, error) {
+func (s *Service) servePut(_ context.Context, _ cluster.NodeID, body []byte) (rpc.None, error) {
 	next, err := parseSnapshot(body)
 	if err != nil {
-		return nil, err
+		return rpc.None{}, err
 	}
-	return nil, s.install(next)
+	return rpc.None{}, s.install(next)
 }
 
-func (s *Service) serveGet(context.Context, cluster.NodeID, []byte) ([]byte, error) {
+func (s *Service) serveGet(context.Context, cluster.NodeID, rpc.None) ([]byte, error) {
 	return s.current.Load().encoded, nil
 }
 
@@ -167,7 +162,7 @@ func (s *Service) fetch(ctx context.Context, source Node) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, callTimeout+transferTime(source.Table.Size, minTransferRate))
 	defer cancel()
-	body, err := s.o.Cluster.Call(ctx, source.ID, callGet, nil)
+	body, err := callGet.Call(ctx, s.o.Cluster.Call, source.ID, rpc.None{})
 	if err != nil {
 		return err
 	}

@@ -14,6 +14,7 @@ import (
 	"meridian/configs"
 	"meridian/internal/storage/store"
 	"meridian/node/members/nodereport"
+	"meridian/node/members/rpc"
 	"meridian/routing/geo/rtt"
 )
 
@@ -59,6 +60,7 @@ func (s Settings) holdsTable() bool { return s.Paused && s.Mode == configs.Learn
 type Options struct {
 	Self    cluster.NodeID
 	Cluster Cluster
+	RPC     rpc.Registry
 	Samples Samples
 	// NewEstimator returns an estimator that continues from a table, which may be nil.
 	NewEstimator func(*rtt.Table) Estimator
@@ -117,12 +119,11 @@ func New(o Options) (*Service, error) {
 		}
 		return err
 	})
+	callTake.Handle(o.RPC, s.serveTake)
+	callPost.Handle(o.RPC, s.servePost)
+	callGet.Handle(o.RPC, s.serveGet)
+	callPut.Handle(o.RPC, s.servePut)
 	return s, nil
-}
-
-// Handlers returns the methods that other nodes call, by name.
-func (s *Service) Handlers() map[string]cluster.Handler {
-	return map[string]cluster.Handler{callTake: s.serveTake, callPost: s.servePost, callGet: s.serveGet, callPut: s.servePut}
 }
 
 // Run learns and replicates until ctx ends. It must be called only once.

@@ -100,20 +100,13 @@ func collect[T any](ctx context.Context, nodes []Registration, timeout time.Dura
 	replies, failed = map[string]T{}, map[string]error{}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	var mu sync.Mutex
-	var calls sync.WaitGroup
-	for _, r := range nodes {
-		calls.Go(func() {
-			value, err := call(ctx, r.ID)
-			mu.Lock()
-			defer mu.Unlock()
-			if err != nil {
-				failed[r.Name] = err
-				return
-			}
-			replies[r.Name] = value
-		})
+	values, errs := rpc.Each(nodes, func(r Registration) (T, error) { return call(ctx, r.ID) })
+	for i, r := range nodes {
+		if errs[i] != nil {
+			failed[r.Name] = errs[i]
+		} else {
+			replies[r.Name] = values[i]
+		}
 	}
-	calls.Wait()
 	return replies, failed
 }

@@ -15,6 +15,7 @@ import (
 	"meridian/node/current"
 	"meridian/node/members"
 	"meridian/node/members/nodereport"
+	"meridian/node/members/rpc"
 	"meridian/node/replica"
 	"meridian/node/support/lifecycle"
 	"meridian/node/support/statefile"
@@ -58,6 +59,7 @@ type Options struct {
 	Publisher Publisher
 	Registry  Registry
 	Gossip    Gossip
+	RPC       rpc.Registry
 	Records   *replica.Set
 	Reports   *replica.Table[nodereport.Report]
 
@@ -106,12 +108,8 @@ func New(o Options) *Observer {
 	ob.clock.epoch = o.Group.Started()
 	ob.rows = declareRows(o.Records)
 	ob.rows.Watch(replica.Watcher{Changed: ob.RowsChanged})
+	CallRelease.Handle(o.RPC, ob.serveRelease)
 	return ob
-}
-
-// Handlers returns the RPC methods that other nodes call.
-func (ob *Observer) Handlers() map[string]cluster.Handler {
-	return map[string]cluster.Handler{CallRelease: ob.serveRelease}
 }
 
 // Prober returns the monitor that runs this node's probes, or nil if the node does not

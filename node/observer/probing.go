@@ -12,6 +12,7 @@ import (
 	"meridian/internal/network/resolver"
 	"meridian/internal/storage/store"
 	"meridian/node/current"
+	"meridian/node/members/rpc"
 	"meridian/node/support/statefile"
 	"meridian/routing"
 )
@@ -147,13 +148,13 @@ func (ob *Observer) saveHealth() error {
 }
 
 // CallRelease is the RPC method that ends the hold-down of an unhealthy target.
-const CallRelease = "release"
+const CallRelease rpc.Method[[]byte, rpc.None] = "release"
 
 // serveRelease handles CallRelease, which a node sends when an operator releases a
 // target there.
-func (ob *Observer) serveRelease(_ context.Context, _ cluster.NodeID, body []byte) ([]byte, error) {
+func (ob *Observer) serveRelease(_ context.Context, _ cluster.NodeID, body []byte) (rpc.None, error) {
 	if ob.prober == nil {
-		return nil, nil
+		return rpc.None{}, nil
 	}
-	return nil, ob.prober.Release(healthprobe.TargetID(body))
+	return rpc.None{}, ob.prober.Release(healthprobe.TargetID(body))
 }

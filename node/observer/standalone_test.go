@@ -10,6 +10,7 @@ import (
 	"meridian/internal/testing/clocktest"
 	"meridian/node/current"
 	"meridian/node/members"
+	"meridian/node/members/rpc"
 	"meridian/node/support/nodetest"
 	"meridian/routing"
 )
@@ -48,7 +49,7 @@ func (c *silentCluster) Gossip() map[cluster.NodeID]cluster.Member {
 func options(f *nodetest.Fixture, p Publisher, l *current.Live) Options {
 	return Options{
 		Node: nodetest.Name, Location: nodetest.Location, Live: func() *current.Live { return l }, Publisher: p,
-		Registry: f.Members, Gossip: f.Members, Records: f.Records, Reports: f.Reports, AllowForgetting: f.Registrations.AllowForgetting,
+		Registry: f.Members, Gossip: f.Members, RPC: rpc.Mux{}, Records: f.Records, Reports: f.Reports, AllowForgetting: f.Registrations.AllowForgetting,
 		Event: f.Event, Group: f.Group, State: f.State, Logger: f.Logger, Registerer: f.Registry,
 	}
 }

@@ -3,7 +3,6 @@ package plans
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -76,21 +75,13 @@ func (pl *Plans) send(ctx context.Context, id cluster.NodeID, o changeRequest) (
 	if id == pl.heads.ID() {
 		return pl.execute(ctx, o)
 	}
-	body, err := json.Marshal(o)
-	if err != nil {
-		return api.Change{}, err
-	}
 	method := callWrite
 	if o.Dismiss != nil {
 		method = callDismiss
 	}
-	answer, err := pl.opts.RPC.CallAlive(ctx, id, method, body)
+	reply, err := method.Call(ctx, pl.opts.RPC.CallAlive, id, o)
 	if err != nil {
 		return api.Change{}, callError(pl.members.NameOf(id), o.Terms.DryRun, err)
-	}
-	var reply changeResponse
-	if err := json.Unmarshal(answer, &reply); err != nil {
-		return api.Change{}, err
 	}
 	if reply.Kind != "" {
 		return api.Change{}, &api.Error{Kind: reply.Kind, Detail: reply.Detail}
@@ -129,20 +120,16 @@ type changeResponse struct {
 }
 
 // handleChange handles callWrite and callDismiss.
-func (pl *Plans) handleChange(ctx context.Context, _ cluster.NodeID, body []byte) ([]byte, error) {
-	var o changeRequest
-	if err := json.Unmarshal(body, &o); err != nil {
-		return nil, fmt.Errorf("decoding the plan change: %w", err)
-	}
+func (pl *Plans) handleChange(ctx context.Context, _ cluster.NodeID, o changeRequest) (changeResponse, error) {
 	c, err := pl.execute(ctx, o)
 	var fault *api.Error
 	switch {
 	case errors.As(err, &fault):
-		return json.Marshal(changeResponse{Kind: fault.Kind, Detail: fault.Detail})
+		return changeResponse{Kind: fault.Kind, Detail: fault.Detail}, nil
 	case err != nil:
-		return nil, err
+		return changeResponse{}, err
 	}
-	return json.Marshal(changeResponse{Change: c})
+	return changeResponse{Change: c}, nil
 }
 
 // execute executes a change on the primary, or on the node that is being promoted.

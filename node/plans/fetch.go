@@ -106,7 +106,7 @@ const fetchTimeout = 10 * time.Second
 func (pl *Plans) fetchFrom(ctx context.Context, id cluster.NodeID, h planhead.Head) (*configs.Bundle, error) {
 	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
 	defer cancel()
-	body, err := pl.opts.RPC.CallAlive(ctx, id, callPlan, []byte(h.Hash))
+	body, err := callPlan.Call(ctx, pl.opts.RPC.CallAlive, id, []byte(h.Hash))
 	if err != nil {
 		return nil, err
 	}

@@ -2,17 +2,17 @@ package plans
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"meridian/cluster"
 	"meridian/cluster/intent"
 	"meridian/configs"
 	"meridian/node/current"
+	"meridian/node/members"
+	"meridian/node/members/rpc"
 )
 
 // HeldPlan is the error for a plan that compiles on this node but is not applied,
@@ -148,31 +148,19 @@ func (pl *Plans) compileOnPeers(ctx context.Context, g *current.Generation) []pe
 	}
 	ctx, cancel := context.WithTimeout(ctx, peerCompileTimeout)
 	defer cancel()
-	var mu sync.Mutex
+	replies, errs := rpc.Each(peers, func(peer members.Registration) (peerRejection, error) {
+		return callCompile.Call(ctx, pl.opts.RPC.CallAlive, peer.ID, body)
+	})
 	var out []peerRejection
-	var asked sync.WaitGroup
-	for _, peer := range peers {
-		asked.Go(func() {
-			answer, err := pl.opts.RPC.CallAlive(ctx, peer.ID, callCompile, body)
-			var r peerRejection
-			if err == nil {
-				err = json.Unmarshal(answer, &r)
-			}
-			if err != nil { // the peer will compile the plan when it receives the head
-				pl.log.Warn("plan not checked by peer", "serial", g.Version.Seq, "peer", peer.Name, "error", err)
-				return
-			}
-			if len(r.Problems) == 0 {
-				return
-			}
-			mu.Lock()
-			defer mu.Unlock()
-			r.Node, r.Name = peer.ID, peer.Name
+	for i, r := range replies {
+		r.Node, r.Name = peers[i].ID, peers[i].Name
+		if errs[i] != nil { // the peer will compile the plan when it receives the head
+			pl.log.Warn("plan not checked by peer", "serial", g.Version.Seq, "peer", r.Name, "error", errs[i])
+		} else if len(r.Problems) > 0 {
 			locateProblems(r.Problems, g.Bundle)
 			out = append(out, r)
-		})
+		}
 	}
-	asked.Wait()
 	return out
 }
 
@@ -194,7 +182,7 @@ const peerCompileTimeout = 20 * time.Second
 
 // handleCompile handles callCompile. It compiles a plan for the primary, and caches the
 // result until the plan is announced.
-func (pl *Plans) handleCompile(_ context.Context, writer cluster.NodeID, body []byte) ([]byte, error) {
+func (pl *Plans) handleCompile(_ context.Context, writer cluster.NodeID, body []byte) (peerRejection, error) {
 	b, err := configs.DecodeBundle(sentPlan, body)
 	var g *current.Generation
 	if err == nil {
@@ -204,8 +192,8 @@ func (pl *Plans) handleCompile(_ context.Context, writer cluster.NodeID, body []
 		err = pl.checkPrimaryTrusted(g, writer)
 	}
 	if err != nil {
-		return json.Marshal(peerRejection{Problems: problemsOf(err)})
+		return peerRejection{Problems: problemsOf(err)}, nil
 	}
 	pl.precompiled.Store(g)
-	return json.Marshal(peerRejection{})
+	return peerRejection{}, nil
 }

@@ -12,6 +12,7 @@ import (
 	"meridian/configs"
 	"meridian/node/current"
 	"meridian/node/members"
+	"meridian/node/members/rpc"
 	"meridian/node/plans/planhead"
 	"meridian/node/support/filewatch"
 	"meridian/node/support/lifecycle"
@@ -81,7 +82,7 @@ type Members interface {
 // RPC calls other nodes and receives their calls.
 type RPC interface {
 	CallAlive(ctx context.Context, to cluster.NodeID, method string, body []byte) ([]byte, error)
-	Handle(method string, h cluster.Handler)
+	rpc.Registry
 }
 
 // Overrides sets the overrides that mark a location for removal, and describes those

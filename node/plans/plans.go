@@ -14,6 +14,7 @@ import (
 	"meridian/cluster/intent"
 	"meridian/configs"
 	"meridian/node/current"
+	"meridian/node/members/rpc"
 	"meridian/node/plans/planhead"
 	"meridian/node/replica"
 	"meridian/node/support/lifecycle"
@@ -79,11 +80,11 @@ type Plans struct {
 
 // RPC methods for plans.
 const (
-	callCompile = "compile"   // compile a plan
-	callPlan    = "plan"      // fetch a plan by its hash
-	callWrite   = "write"     // have the primary change the plan
-	callDismiss = "dismiss"   // like callWrite, for a dismissal; a separate method so that earlier releases reject it
-	callSync    = "plan.sync" // fetch the newest head and the list of superseded plans
+	callCompile rpc.Method[[]byte, peerRejection]         = "compile"   // compile a plan
+	callPlan    rpc.Method[[]byte, []byte]                = "plan"      // fetch a plan by its hash
+	callWrite   rpc.Method[changeRequest, changeResponse] = "write"     // have the primary change the plan
+	callDismiss rpc.Method[changeRequest, changeResponse] = "dismiss"   // separate from callWrite, so that earlier releases reject it
+	callSync    rpc.Method[rpc.None, syncResponse]        = "plan.sync" // fetch the newest head and the list of superseded plans
 )
 
 // New returns the Plans of a node and registers its RPC handlers. Call Open to load
@@ -102,11 +103,11 @@ func New(o Options) (*Plans, error) {
 		}, []string{"outcome"}),
 	}
 	o.Heads.Watch(replica.Watcher{Changed: pl.Wake, Applied: pl.applyPushed})
-	o.RPC.Handle(callCompile, pl.handleCompile)
-	o.RPC.Handle(callPlan, pl.handleFetch)
-	o.RPC.Handle(callWrite, pl.handleChange)
-	o.RPC.Handle(callDismiss, pl.handleChange)
-	o.RPC.Handle(callSync, pl.handleSync)
+	callCompile.Handle(o.RPC, pl.handleCompile)
+	callPlan.Handle(o.RPC, pl.handleFetch)
+	callWrite.Handle(o.RPC, pl.handleChange)
+	callDismiss.Handle(o.RPC, pl.handleChange)
+	callSync.Handle(o.RPC, pl.handleSync)
 	if err := o.Registerer.Register(pl.loads); err != nil {
 		return nil, fmt.Errorf("registering metrics: %w", err)
 	}

@@ -2,15 +2,13 @@ package plans
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
-	"fmt"
 	"slices"
-	"sync"
 	"time"
 
 	"meridian/cluster"
 	"meridian/node/members"
+	"meridian/node/members/rpc"
 	"meridian/node/plans/planhead"
 )
 
@@ -30,7 +28,7 @@ const (
 )
 
 // handleSync handles callSync.
-func (pl *Plans) handleSync(context.Context, cluster.NodeID, []byte) ([]byte, error) {
+func (pl *Plans) handleSync(context.Context, cluster.NodeID, rpc.None) (syncResponse, error) {
 	pl.reviewHistory()
 	var reply syncResponse
 	for _, p := range slices.Backward(pl.history()) {
@@ -39,7 +37,7 @@ func (pl *Plans) handleSync(context.Context, cluster.NodeID, []byte) ([]byte, er
 		}
 	}
 	reply.Heads = pl.heads.Messages(planhead.Key)
-	return json.Marshal(reply)
+	return reply, nil
 }
 
 // syncFrom gets another node's newest head and superseded plans without waiting for
@@ -48,16 +46,12 @@ func (pl *Plans) handleSync(context.Context, cluster.NodeID, []byte) ([]byte, er
 func (pl *Plans) syncFrom(ctx context.Context, id cluster.NodeID) error {
 	ctx, cancel := context.WithTimeout(ctx, syncTimeout)
 	defer cancel()
-	body, err := pl.opts.RPC.CallAlive(ctx, id, callSync, nil)
+	reply, err := callSync.Call(ctx, pl.opts.RPC.CallAlive, id, rpc.None{})
 	if _, responded := errors.AsType[*cluster.RemoteError](err); responded {
 		return nil
 	}
 	if err != nil {
 		return err
-	}
-	var reply syncResponse
-	if err := json.Unmarshal(body, &reply); err != nil {
-		return fmt.Errorf("reading the plans of node %s: %w", pl.members.NameOf(id), err)
 	}
 	_ = pl.heads.Receive(reply.Heads) // gossip reports invalid heads
 	head, _ := pl.heads.Newest()
@@ -73,9 +67,5 @@ func (pl *Plans) syncFrom(ctx context.Context, id cluster.NodeID) error {
 func (pl *Plans) syncWith(ctx context.Context, peers []members.Registration) {
 	ctx, cancel := context.WithTimeout(ctx, syncAllTimeout)
 	defer cancel()
-	var all sync.WaitGroup
-	for _, peer := range peers {
-		all.Go(func() { _ = pl.syncFrom(ctx, peer.ID) })
-	}
-	all.Wait()
+	rpc.Each(peers, func(peer members.Registration) (rpc.None, error) { return rpc.None{}, pl.syncFrom(ctx, peer.ID) })
 }

@@ -20,6 +20,7 @@ import (
 	"meridian/node/current"
 	"meridian/node/members"
 	"meridian/node/members/nodereport"
+	"meridian/node/members/rpc"
 	"meridian/node/plans/planhead"
 	"meridian/node/support/lifecycle"
 	"meridian/node/support/startup"
@@ -38,10 +39,10 @@ const (
 
 // Peers is the scaler's view of the other nodes.
 type Peers interface {
+	rpc.Registry
 	members.Caller
 	Registered() []members.Registration
 	Reports() map[cluster.NodeID]members.Report
-	Gossip() map[cluster.NodeID]cluster.Member
 }
 
 // Metrics provides the time series of gateway metrics. See load.Tracker.
@@ -149,16 +150,12 @@ func New(o Options) (*Scaler, error) {
 	if err := errors.Join(o.Registerer.Register(s.actions), o.Registerer.Register(newGauges(s))); err != nil {
 		return nil, fmt.Errorf("registering metrics: %w", err)
 	}
+	callEvaluation.Handle(o.Peers, s.serveEvaluation)
 	var was stored
 	if s.opts.State.Restore(stateFile, "the last scaling request may be executed a second time", statefile.JSON(&was)) {
 		s.applied = was.Applied
 	}
 	return s, s.openDriver()
-}
-
-// Handlers returns the RPC methods that other nodes call.
-func (s *Scaler) Handlers() map[string]cluster.Handler {
-	return map[string]cluster.Handler{callEvaluation: s.serveEvaluation}
 }
 
 func (s *Scaler) openDriver() error {

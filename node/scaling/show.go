@@ -2,7 +2,6 @@ package scaling
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"math"
 	"slices"
@@ -15,6 +14,7 @@ import (
 	"meridian/configs"
 	"meridian/internal/autoscale"
 	"meridian/node/current"
+	"meridian/node/members/rpc"
 	"meridian/routing"
 )
 
@@ -133,12 +133,12 @@ func cooldownUntil(a *configs.Autoscale, state autoscale.State, now time.Time) *
 
 // callEvaluation is the RPC method that returns a node's latest rule evaluation. If the
 // body has a number of units, the rules are evaluated for that number.
-const callEvaluation = "autoscale"
+const callEvaluation rpc.Method[[]byte, *api.Evaluation] = "autoscale"
 
 // serveEvaluation handles callEvaluation.
-func (s *Scaler) serveEvaluation(_ context.Context, _ cluster.NodeID, request []byte) ([]byte, error) {
+func (s *Scaler) serveEvaluation(_ context.Context, _ cluster.NodeID, request []byte) (*api.Evaluation, error) {
 	units, _ := strconv.Atoi(string(request)) // an empty body gives 0, which means the current number
-	return json.Marshal(s.localEvaluation(units))
+	return s.localEvaluation(units), nil
 }
 
 // evaluationTimeout is how long a node may take to return its evaluation.
@@ -156,11 +156,7 @@ func (s *Scaler) evaluationAt(ctx context.Context, node cluster.NodeID, units in
 	if units > 0 {
 		request = strconv.AppendInt(nil, int64(units), 10)
 	}
-	body, err := s.opts.Peers.Call(ctx, node, callEvaluation, request)
-	var out *api.Evaluation
-	if err == nil {
-		err = json.Unmarshal(body, &out)
-	}
+	out, err := callEvaluation.Call(ctx, s.opts.Peers.Call, node, request)
 	if err != nil {
 		s.opts.Logger.Debug("rule evaluation not received", "peer_id", node, "error", err)
 		return nil

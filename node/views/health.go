@@ -8,13 +8,13 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"meridian/admin/api"
 	"meridian/configs"
 	"meridian/healthprobe"
 	"meridian/node/current"
+	"meridian/node/members"
 	"meridian/node/observer"
 	"meridian/node/replica"
 	"meridian/node/support/problems"
@@ -227,22 +227,8 @@ func (vw *Views) Release(ctx context.Context, target string) (api.Released, erro
 // releaseElsewhere asks the other nodes to release a target, and returns the names of
 // those that failed to.
 func (vw *Views) releaseElsewhere(ctx context.Context, target string) []string {
-	ctx, cancel := context.WithTimeout(ctx, replica.NodeTimeout)
-	defer cancel()
-	others := vw.o.Registry.Others()
-	errs := make([]error, len(others))
-	var all sync.WaitGroup
-	for i, peer := range others {
-		all.Go(func() { _, errs[i] = vw.o.Peers.Call(ctx, peer.ID, observer.CallRelease, []byte(target)) })
-	}
-	all.Wait()
-	var missed []string
-	for i, peer := range others {
-		if errs[i] != nil {
-			missed = append(missed, peer.Name)
-		}
-	}
-	return missed
+	_, failed := members.CallAll(ctx, vw.o.Peers, vw.o.Registry.Others(), observer.CallRelease, []byte(target), replica.NodeTimeout, nil)
+	return slices.Sorted(maps.Keys(failed))
 }
 
 // localHealth returns the health of a target according to this node's prober, or nil if

@@ -3,6 +3,8 @@
 //
 //	const methodPush rpc.Method[push, reply] = "push"
 //
+// A component registers its handlers in its constructor, with Method.Handle.
+//
 // Values travel as JSON, except that a []byte is sent unchanged and None as an empty body.
 // Clusters are upgraded node by node, so a released method keeps its name and its encoding.
 package rpc

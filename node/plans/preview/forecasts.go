@@ -15,6 +15,7 @@ import (
 	"meridian/internal/autoscale"
 	"meridian/node/current"
 	"meridian/node/members"
+	"meridian/node/members/rpc"
 	"meridian/routing"
 	"meridian/routing/forecast"
 	"meridian/routing/geo"
@@ -39,7 +40,7 @@ type Members interface {
 	members.Caller
 	Registered() []members.Registration
 	Reports() map[cluster.NodeID]members.Report
-	Handle(method string, h cluster.Handler)
+	rpc.Registry
 }
 
 // RecentClients returns the clients that have queried this node's DNS server, the

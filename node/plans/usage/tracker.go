@@ -49,7 +49,7 @@ type Options struct {
 type Members interface {
 	members.Caller
 	Others() []members.Registration
-	Handle(method string, h cluster.Handler)
+	rpc.Registry
 }
 
 // Tracker remembers the traffic of one node.

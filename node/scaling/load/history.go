@@ -2,20 +2,19 @@ package load
 
 import (
 	"context"
-	"encoding/json"
-	"fmt"
 	"slices"
 	"time"
 
 	"meridian/cluster"
 	"meridian/internal/autoscale"
 	"meridian/node/members"
+	"meridian/node/members/rpc"
 	"meridian/routing"
 )
 
 const (
 	// callLoad is the RPC method that returns a node's time series for a location.
-	callLoad = "load"
+	callLoad rpc.Method[[]byte, history] = "load"
 	// After it starts, a node tries to fetch older history from other nodes every
 	// catchUpEvery, for up to catchUpFor.
 	catchUpFor   = 5 * time.Minute
@@ -35,8 +34,8 @@ type namedSeries struct {
 }
 
 // serveHistory handles callLoad. The body is the name of a location.
-func (l *Tracker) serveHistory(_ context.Context, _ cluster.NodeID, place []byte) ([]byte, error) {
-	return json.Marshal(l.history(routing.LocationName(place), time.Now()))
+func (l *Tracker) serveHistory(_ context.Context, _ cluster.NodeID, place []byte) (history, error) {
+	return l.history(routing.LocationName(place), time.Now()), nil
 }
 
 func (l *Tracker) history(place routing.LocationName, now time.Time) history {
@@ -91,13 +90,9 @@ func (l *Tracker) unfetched() []routing.LocationName {
 // fetch copies the series of a location from the first older node that responds.
 func (l *Tracker) fetch(ctx context.Context, place routing.LocationName) (err error) {
 	for _, from := range l.olderNodes() {
-		var body []byte
-		if body, err = l.opts.Peers.CallAlive(ctx, from.ID, callLoad, []byte(place)); err != nil {
-			continue
-		}
 		var h history
-		if err = json.Unmarshal(body, &h); err != nil {
-			return fmt.Errorf("reading the load history of node %s: %w", from.Name, err)
+		if h, err = callLoad.Call(ctx, l.opts.Peers.CallAlive, from.ID, []byte(place)); err != nil {
+			continue
 		}
 		l.adopt(place, h, time.Now())
 		return nil

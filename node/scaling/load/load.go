@@ -17,6 +17,7 @@ import (
 	"meridian/gateway"
 	"meridian/internal/autoscale"
 	"meridian/node/members"
+	"meridian/node/members/rpc"
 	"meridian/routing"
 )
 
@@ -47,6 +48,7 @@ type reading struct {
 
 // Peers is the tracker's view of the other nodes.
 type Peers interface {
+	rpc.Registry
 	Registered() []members.Registration
 	Reachable() []members.Registration
 	Reports() map[cluster.NodeID]members.Report
@@ -68,6 +70,7 @@ func New(o Options) (*Tracker, error) {
 		opts: o, gauge: newGauge("/"), traffic: newTraffic(),
 		recent: map[cluster.NodeID][]reading{}, series: map[routing.LocationName]map[autoscale.Series]*series{},
 	}
+	callLoad.Handle(o.Peers, l.serveHistory)
 	if !o.HasGateway {
 		return l, nil
 	}
@@ -75,11 +78,6 @@ func New(o Options) (*Tracker, error) {
 		return nil, fmt.Errorf("registering the gateway load metrics: %w", err)
 	}
 	return l, nil
-}
-
-// Handlers returns the RPC methods that other nodes call.
-func (l *Tracker) Handlers() map[string]cluster.Handler {
-	return map[string]cluster.Handler{callLoad: l.serveHistory}
 }
 
 // Measure measures the load on this node, given the counters of its gateway. A node with a
