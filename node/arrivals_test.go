@@ -96,7 +96,7 @@ func testDirect(t *testing.T, c *regionSet) {
 	if status, body, _ := us.visit(t, "contoso-westus2-01.direct.gtm.test"); status != 200 || body != "us-1" {
 		t.Errorf("got %d %q, want us-1", status, body)
 	}
-	route := us.Node.edge.Arrive("contoso-westus2-01.direct.gtm.test", netip.MustParseAddr("203.0.113.9"))
+	route := us.Node.router.Arrive("contoso-westus2-01.direct.gtm.test", netip.MustParseAddr("203.0.113.9"))
 	if !route.Refuse || route.Reason != gateway.ReasonDirectDenied {
 		t.Errorf("a stranger: got %+v, want it refused", route)
 	}
@@ -145,7 +145,7 @@ func testUnassigned(t *testing.T, c *regionSet) {
 	us, jp := c.list[0], c.list[2]
 	us.switched(t, "japaneast", true)
 	us.world.write(t, "service.yaml", strings.Replace(ownGateways, "  - {name: Japan East}\n", "", 1))
-	wait(t, "the plan without its location", func() bool { return jp.edge.Unassigned(jp.current.Load().Generation) })
+	wait(t, "the plan without its location", func() bool { return jp.router.Unassigned(jp.current.Load().Generation) })
 	if got := jp.contoso(t); got != "REFUSED" {
 		t.Errorf("unassigned: got %s, want REFUSED", got)
 	}

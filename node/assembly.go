@@ -73,7 +73,7 @@ func New(o Options) (*Node, error) {
 		n.newCluster,
 		n.newNames,
 		n.newProber,
-		func() error { return n.edge.OpenPipeline() },
+		func() error { return n.apis.Open() },
 		func() error { return n.plans.Open() },
 		n.newGateway,
 		n.newRoster,
@@ -176,8 +176,8 @@ func (n *assembly) newRoster() error {
 	o := roster.Options{
 		Registry: n.members, Membership: n.members, Registrations: n.registrations, Push: n.registrations.PushOnce, Publisher: n.current,
 		Primary: n.plans.Primary, ForgetAfter: n.config.ForgetAfter, GatewaysChanged: n.plans.FollowGateways,
-		DescribeGateway: n.edge.DescribeGateway, CloseListeners: n.edge.CloseListeners,
-		NodesChanged: n.edge.SetNodeIDs,
+		DescribeGateway: n.advertised.DescribeGateway, CloseListeners: n.edge.CloseListeners,
+		NodesChanged: n.router.SetNodeIDs,
 		Group:        n.group, Logger: n.log,
 	}
 	if n.edge.Gateway() != nil {
@@ -192,7 +192,7 @@ func (n *assembly) newViews() error {
 	n.views = views.New(views.Options{
 		Self: members.Describe(c, n.options.Version), Started: n.group.Started(), DataDir: c.DataDir, Probe: c.Probe, Cluster: c.Cluster,
 		Snapshots: n.current, Registry: n.members, Peers: n.members, Keys: n.members, Records: n.records, Rows: n.observer.Rows(),
-		Overrides: n.overrides, Plans: n.plans, Secrets: n.secrets, Gateways: n.edge, Journal: n.journal,
+		Overrides: n.overrides, Plans: n.plans, Secrets: n.secrets, Edge: n.edge, Unassigned: n.router.Unassigned, Gateways: n.inspector, Journal: n.journal,
 		DNS: n.dns.Server(), Gateway: n.edge.Gateway(), Prober: n.observer.Prober(),
 		Slow: n.observer.Slow, Units: n.scaling.Summary, NoteSteering: n.names.NoteSteering,
 		AdminAddr: n.AdminAddr, // the admin API is created later, because it serves these views
@@ -202,7 +202,7 @@ func (n *assembly) newViews() error {
 		},
 		OtherProblems: func(l *current.Live) []api.Problem {
 			now := time.Now()
-			return slices.Concat(n.edge.Problems(l), n.scaling.Problems(l), n.certs.Problems(now), n.notices.Problems(l, now), n.latency.Problems())
+			return slices.Concat(n.edge.Problems(), n.apis.Problems(l), n.scaling.Problems(l), n.certs.Problems(now), n.notices.Problems(l, now), n.latency.Problems())
 		},
 	})
 	return nil
@@ -219,8 +219,8 @@ func (n *assembly) newAdmin() (err error) {
 		Profiles: n.views, Locations: n.views, Location: n.views, Names: n.views, Zone: n.dns.Delegation(), Events: n.journal,
 		Switches: n.overrides, Changes: n.overrides, Plan: n.plans, PlanEdit: n.plans, Past: n.plans, Subscriptions: n.subscriptions,
 		Nodes: n.views, Cluster: n.views, Secrets: n.secrets, Tokens: n.secrets, Records: n.challenges, Matrix: n.views,
-		Drills: n.drills, Reports: n.drills, Backends: n.edge, Listeners: n.edge, Requests: n.edge, Forecasts: n.forecasts,
-		Autoscale: n.scaling, Certificates: n.certs, Notified: n.notices, Cache: n.edge, DNSSEC: n.dnssec,
+		Drills: n.drills, Reports: n.drills, Backends: n.inspector, Listeners: n.inspector, Requests: n.inspector, Forecasts: n.forecasts,
+		Autoscale: n.scaling, Certificates: n.certs, Notified: n.notices, Cache: n.inspector, DNSSEC: n.dnssec,
 		Traffic: n.load, Places: n.views, APIs: n.views, Latency: learned, LatencyEdit: learned,
 	}
 	if n.observer.Prober() != nil {

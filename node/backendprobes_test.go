@@ -46,7 +46,7 @@ apis: [{name: a, path: /, backend: pool}]
 	becomes := func(health, answer string) {
 		t.Helper()
 		wait(t, health, func() bool {
-			b, err := s.edge.Backend(t.Context(), "one")
+			b, err := s.inspector.Backend(t.Context(), "one")
 			return err == nil && len(b.Nodes) == 1 && b.Nodes[0].Probe != nil && b.Nodes[0].Probe.Health == health
 		})
 		wait(t, "requests at "+answer, func() bool {
@@ -57,7 +57,7 @@ apis: [{name: a, path: /, backend: pool}]
 	becomes("up", "one")
 	sick.Store(true)
 	becomes("down", "two")
-	b, _ := s.edge.Backend(t.Context(), "one")
+	b, _ := s.inspector.Backend(t.Context(), "one")
 	if p := b.Nodes[0].Probe; p.Reason != "status" || !strings.Contains(p.Text, "503") || p.Since == nil || time.Since(*p.Since) > time.Minute {
 		t.Errorf("got %+v, want the status that it answers", p)
 	}

@@ -17,7 +17,7 @@ import (
 // state and node, and the news of one node.
 func (r *member) openAt(t *testing.T, of string) (open string, news api.BreakerNews) {
 	t.Helper()
-	all := must[api.Breakers](t)(r.Node.edge.Breakers(t.Context()))
+	all := must[api.Breakers](t)(r.Node.inspector.Breakers(t.Context()))
 	var words []string
 	for _, b := range all.Breakers {
 		words = append(words, fmt.Sprintf("%s/%s/%s/%v", b.Backend, b.Breaker.State, b.Node, b.Disabled))
@@ -79,7 +79,7 @@ apis: [{name: bad, path: /page, backend: bad}]
 		must[api.Change](t)(us.Node.overrides.Switch(t.Context(), reset, asked()))
 		known("")
 	})
-	all := must[api.Breakers](t)(us.Node.edge.Breakers(t.Context()))
+	all := must[api.Breakers](t)(us.Node.inspector.Breakers(t.Context()))
 	if b := all.Breakers[0].Breaker; b.Cause != "2 failures in 5m0s" || b.LastError == nil || b.LastError.Status != 503 || b.Until == nil || b.Since == nil {
 		t.Errorf("got %+v %+v, want cause, last error and times", b, b.LastError)
 	}

@@ -56,7 +56,7 @@ profiles: [{name: contoso, trafficRoutingMethod: Performance, ttl: 1}]
 	}
 	purge := func(p api.CachePurge, complete bool) {
 		t.Helper()
-		if got, err := list[1].edge.PurgeCache(t.Context(), p); err != nil || got.Complete != complete || len(got.Nodes) != 2 {
+		if got, err := list[1].inspector.PurgeCache(t.Context(), p); err != nil || got.Complete != complete || len(got.Nodes) != 2 {
 			t.Fatalf("%+v: got %+v, %v; want two nodes and complete %t", p, got, err, complete)
 		}
 	}

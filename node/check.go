@@ -13,6 +13,7 @@ import (
 	"meridian/node/current"
 	"meridian/node/dns/nameserver"
 	"meridian/node/edge"
+	"meridian/node/edge/apiserver"
 )
 
 // CheckReport is the result of checking a valid file.
@@ -88,7 +89,7 @@ func checkService(path string, c *configs.Node) (CheckReport, error) {
 			return CheckReport{}, fmt.Errorf("geo database %s cannot be used: %s", d.Path, d.Error)
 		}
 	}
-	out := CheckReport{Warnings: slices.Concat(g.Service.Warnings, edge.CheckBackendAddresses(path, g.Service, c), edge.CheckDependencies(g.Service, c), edge.CheckListeners(path, g.Service, c)), Summary: summary(g)}
+	out := CheckReport{Warnings: slices.Concat(g.Service.Warnings, apiserver.CheckBackendAddresses(path, g.Service, c), apiserver.CheckDependencies(g.Service, c), edge.CheckListeners(path, g.Service, c)), Summary: summary(g)}
 	for _, zone := range g.Service.Zones {
 		out.Delegation = append(out.Delegation, current.DelegationLines(zone)...)
 	}

@@ -35,7 +35,7 @@ func (n *assembly) newUsage() error {
 	c := n.config
 	n.usage = usage.New(usage.Options{
 		Node: c.Name, DNS: c.Roles.DNS, Gateway: c.Roles.Gateway, Members: n.members,
-		Live: n.current.Load, APIs: n.edge.TakeUsedAPIs, Listeners: n.edge.ListenerCounts,
+		Live: n.current.Load, APIs: n.apis.TakeUsedAPIs, Listeners: n.edge.ListenerCounts,
 		Group: n.group, State: n.state, Logger: n.log,
 	})
 	return nil
@@ -81,7 +81,7 @@ func (n *assembly) newPlans() (err error) {
 		Clustered: c.Cluster != nil, Pinned: c.Cluster != nil && c.Cluster.Pinned, HadPlan: n.startup.HadPlan(),
 		Compiler: compiler, Heads: n.heads, Held: n.overrideTable.Held, Publisher: n.current, Serve: n.applyPlan,
 		Members: n.members, RPC: n.members,
-		Overrides: n.overrides, DNSSEC: n.dnssec, CheckTraffic: n.usage.Check, SafeToRemove: n.edge.Drained,
+		Overrides: n.overrides, DNSSEC: n.dnssec, CheckTraffic: n.usage.Check, SafeToRemove: n.inspector.Drained,
 		WatchFiles: n.options.system.WatchFiles, ReadDocument: n.options.readDocument,
 		Event: n.journal.Event, Group: n.group, State: n.state, Logger: n.log, Registerer: n.registry,
 	})

@@ -10,6 +10,11 @@ import (
 	"meridian/node/dns/nameserver"
 	"meridian/node/drillrunner"
 	"meridian/node/edge"
+	"meridian/node/edge/advertise"
+	"meridian/node/edge/apiserver"
+	"meridian/node/edge/counters"
+	"meridian/node/edge/inspection"
+	"meridian/node/edge/relay"
 	"meridian/node/observer"
 	"meridian/node/plans"
 	"meridian/node/scaling"
@@ -41,23 +46,42 @@ func (n *assembly) newLoad() (err error) {
 	return err
 }
 
-func (n *assembly) relayCheck() edge.RelayCheck {
-	return edge.RelayCheck{
+func (n *assembly) relayCheck() relay.Check {
+	return relay.Check{
 		Location: n.config.Location, HasGateway: n.config.Gateway != nil, Others: n.members.Others, Transport: n.members, Group: n.group,
 	}
 }
 
 func (n *assembly) newEdge() error {
 	c := n.config
-	n.edge = edge.New(edge.Options{
+	counts := counters.New(counters.Options{
+		Node: c.Name, Location: c.Location, Live: n.current.Load, Peers: n.members, RPC: n.members,
+		Group: n.group, State: n.state, Logger: n.log, Registerer: n.registry,
+	})
+	n.apis = apiserver.New(apiserver.Options{
 		Node: c.Name, Location: c.Location, Config: c.Gateway, GossipKeyFile: n.gossipKeyFile(), Resolvers: c.Resolver.Servers,
-		QuietPeriod: plans.SafeQuiet, AvailableMemory: load.AvailableMemory(), Subscriptions: n.subscriptions.Index,
-		Snapshots: n.current, Registry: n.members, Transport: n.members, Leaving: n.members.Leaving, Reaches: n.members.Reaches, Settings: n.overrides.Settings,
-		Secret:         n.secretValues.Value,
+		AvailableMemory: load.AvailableMemory(), Subscriptions: n.subscriptions.Index,
+		Live: n.current.Load, Counters: counts, Secret: n.secretValues.Value,
 		PipelineConfig: func(s *configs.Service) pipeline.Config { return current.PipelineOf(s, c) },
 		Event:          n.journal.Event, Group: n.group, State: n.state, Startup: n.startup, Logger: n.log, Registerer: n.registry,
 	})
-	n.handle(n.edge.Handlers())
+	n.advertised = advertise.New(advertise.Options{
+		Node: c.Name, Location: c.Location, Config: c.Gateway, Live: n.current.Load, Find: n.members.Find, Group: n.group,
+	})
+	n.router = relay.New(relay.Options{
+		Node: c.Name, Location: c.Location, Config: c.Gateway, Clustered: n.gossipKeyFile() != "",
+		Live: n.current.Load, Peers: n.members, Leaving: n.members.Leaving, MayShareAddress: n.advertised.MayShare,
+	})
+	n.edge = edge.New(edge.Options{
+		Node: c.Name, Location: c.Location, Config: c.Gateway,
+		Live: n.current.Load, APIs: n.apis, Router: n.router, Address: n.advertised, Peers: n.members, CatchUp: counts.CatchUp,
+		Group: n.group, Startup: n.startup, Logger: n.log, Registerer: n.registry,
+	})
+	n.inspector = inspection.New(inspection.Options{
+		Node: c.Name, Location: c.Location, Config: c.Gateway, QuietPeriod: plans.SafeQuiet, Started: n.group.Started(),
+		Edge: n.edge, APIs: n.apis, Router: n.router, Peers: n.members, RPC: n.members,
+		Serving: n.current.Serving, Settings: n.overrides.Settings, Logger: n.log,
+	})
 	return nil
 }
 
@@ -117,7 +141,7 @@ func (n *assembly) newDrills() (err error) {
 	n.drills, err = drillrunner.New(drillrunner.Options{
 		Node: c.Name, Location: c.Location, Roles: c.Roles, Transport: n.guardedTransport(),
 		Snapshots: n.current, Peers: n.members, Primary: n.plans.Primary, Override: n.overrides.Execute,
-		GatewayCounts: n.edge.Counts, Arrivals: n.edge.ArrivalsOf, ClientRates: n.load.ClientRates, Gatherer: n.current.Gatherer(n.registry),
+		GatewayCounts: n.edge.Counts, Arrivals: n.inspector.ArrivalsOf, ClientRates: n.load.ClientRates, Gatherer: n.current.Gatherer(n.registry),
 		Event: n.journal.Event, Group: n.group, State: n.state, Logger: n.log, Registerer: n.registry,
 	})
 	return err

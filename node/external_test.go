@@ -72,7 +72,7 @@ apis:
 		w.write(t, "hook.key", strings.Repeat("2f", 32))
 		return startServed(t, w, expand(lines), nil)
 	}
-	problems := func(s *gatewayNode) string { return fmt.Sprint(s.edge.Problems(s.current.Load())) }
+	problems := func(s *gatewayNode) string { return fmt.Sprint(s.apis.Problems(s.current.Load())) }
 
 	s := start("")
 	for _, path := range []string{"/a", "/b"} {
@@ -95,7 +95,7 @@ apis:
 
 	s = start(allowLoopback + `, identities: [{clientId: me, tokenUrl: "SERVER/token", clientSecretFile: client-secret}],
   loggers: [{name: file, file: events.jsonl}, {name: hook, url: "SERVER/events", keyFile: hook.key}, {name: gone, url: "SERVER/gone?key=right-secret"}]`)
-	s.edge.Pipeline().Explain(t.Context(), httptest.NewRequest("GET", "/a", nil), pipeline.Arrival{})
+	s.apis.Pipeline().Explain(t.Context(), httptest.NewRequest("GET", "/a", nil), pipeline.Arrival{})
 	if got := checked(t, s.world, s.Node.config); len(got) > 0 || problems(s) != "[]" || requests.Load() != 0 {
 		t.Errorf("got %v, %s and %d requests; want none", got, problems(s), requests.Load())
 	}

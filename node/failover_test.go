@@ -91,7 +91,7 @@ apis:
 	us, eu := c.list[0], c.list[1]
 	wait(t, "all gateways and backends", func() bool {
 		return us.answers(t, "westeurope") != "" && us.answers(t, "japaneast") != "" &&
-			!slices.ContainsFunc(c.list, func(r *member) bool { return len(r.edge.UnusableBackends(time.Now())) > 0 })
+			!slices.ContainsFunc(c.list, func(r *member) bool { return len(r.inspector.UnusableBackends(time.Now())) > 0 })
 	})
 	send := func(at *member, method, path, body string) string {
 		r := must[*http.Request](t)(http.NewRequestWithContext(t.Context(), method, "http://"+at.edge.GatewayAddrs()[0].String()+path, strings.NewReader(body)))
@@ -127,7 +127,7 @@ apis:
 		t.Errorf("got status %d for the direct name, want 502", status)
 	}
 	wait(t, "a trace that explains the relay", func() bool {
-		got, _ := us.edge.Request(t.Context(), api.RequestQuery{URL: "http://contoso.gtm.test/"})
+		got, _ := us.inspector.Request(t.Context(), api.RequestQuery{URL: "http://contoso.gtm.test/"})
 		return got.Relay != nil && got.Relay.To == "westeurope" && strings.Contains(got.Relay.Why, "no usable backend")
 	})
 	check(eu, "DELETE", "/", "", "200 eu [1] ") // the relayed calls were counted only once
@@ -141,7 +141,7 @@ apis:
 		waiting <- send(us, "POST", "/", "a")
 	}()
 	wait(t, "a trace that avoids the hung application", func() bool {
-		got, _ := us.edge.Request(t.Context(), api.RequestQuery{URL: "http://contoso.gtm.test/"})
+		got, _ := us.inspector.Request(t.Context(), api.RequestQuery{URL: "http://contoso.gtm.test/"})
 		return got.Relay != nil && got.Relay.To == "japaneast"
 	})
 	wait(t, "relaying past the second dead application", func() bool { return send(us, "POST", "/", "a") == "200 jp [1] a" })

@@ -74,7 +74,7 @@ apis: [{name: api, path: /, backend: api}]
 			o.Config.Resolver.Servers = []netip.AddrPort{fake.Addr()}
 		})
 		s.want(t, "/x", 200, "old")
-		known := s.edge.BackendHost("http://api.example.net")
+		known := s.apis.BackendHost("http://api.example.net")
 		return s, time.Until(known.Expires)
 	}
 	if _, fresh := start(allowLoopback); fresh < time.Minute || fresh > 2*time.Minute {
@@ -105,7 +105,7 @@ policies: {file: all.xml}
 	</when></choose></on-error></policies>`)
 	s := startServed(t, w, allowLoopback, nil)
 	s.want(t, "/x", 410, "nothing at /x")
-	told, err := s.Node.edge.Request(t.Context(), api.RequestQuery{URL: "http://gateway.test/x", Explain: true})
+	told, err := s.Node.inspector.Request(t.Context(), api.RequestQuery{URL: "http://gateway.test/x", Explain: true})
 	if err != nil || told.Status != 410 || told.Reason != "no_api" || len(told.Policies) == 0 || told.Policies[0].Section != "on-error" {
 		t.Errorf("explained: got %+v %v, want the steps of on-error and 410", told, err)
 	}

@@ -51,7 +51,7 @@ apis:
 	}
 	want := []string{"api/four", "api/three", "backend/literal", "backend/named"}
 	var got []string
-	for _, p := range s.edge.Problems(s.current.Load()) {
+	for _, p := range s.apis.Problems(s.current.Load()) {
 		if got = append(got, p.Subject); p.Code != "backend_refused" || !strings.Contains(p.Text, setting) || strings.Count(p.Text, "127.0.0.1") != 1 {
 			t.Errorf("status: got %+v, want the address and %s", p, setting)
 		}
@@ -79,7 +79,7 @@ apis:
 	for _, path := range []string{"/one", "/two", "/three", "/four", "/five"} {
 		s.want(t, path, 200, "ours")
 	}
-	if got := s.edge.Problems(s.current.Load()); len(got) > 0 {
+	if got := s.apis.Problems(s.current.Load()); len(got) > 0 {
 		t.Errorf("status: got %v where it is allowed, want nothing", got)
 	}
 	if got := checked(t, s.world, s.Node.config); len(got) > 0 {

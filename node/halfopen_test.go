@@ -50,7 +50,7 @@ apis: [{name: long, path: /long, backend: long}, {name: short, path: /short, bac
 		t.Helper()
 		s.want(t, "/"+name+"/bad", 503, "")
 		wait(t, "half-open", func() bool {
-			for _, one := range s.edge.Pipeline().Backends().Status(time.Now()) {
+			for _, one := range s.apis.Pipeline().Backends().Status(time.Now()) {
 				if one.Backend == name {
 					return one.Breaker.State.String() == "halfOpen"
 				}

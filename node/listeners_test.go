@@ -61,12 +61,12 @@ backends: [{name: upper, url: "tcp://%s"}]
 listeners: [{name: loud, port: %s, backend: upper}]
 `, upper(t), port)
 	s := startServed(t, newWorld(t, plan), allowLoopback, nil)
-	problems := s.edge.Problems(s.current.Load())
+	problems := s.edge.Problems()
 	if len(problems) != 1 || problems[0].Code != "listener_not_bound" || problems[0].Subject != "listener/loud" || !strings.Contains(problems[0].Text, "in use") {
 		t.Errorf("got problems %+v while another program has the port; want one that says so", problems)
 	}
 	_ = taken.Close()
-	wait(t, "the listener being bound", func() bool { return len(s.edge.Problems(s.current.Load())) == 0 })
+	wait(t, "the listener being bound", func() bool { return len(s.edge.Problems()) == 0 })
 	if got, err := saidTo(taken.Addr().String(), "hello"); got != "HELLO" || err != nil {
 		t.Errorf("got %q, %v; want HELLO", got, err)
 	}

@@ -23,7 +23,11 @@ import (
 	"meridian/node/dns/nameserver"
 	"meridian/node/drillrunner"
 	"meridian/node/edge"
+	"meridian/node/edge/advertise"
+	"meridian/node/edge/apiserver"
 	"meridian/node/edge/certificates"
+	"meridian/node/edge/inspection"
+	"meridian/node/edge/relay"
 	"meridian/node/edge/subscriptions"
 	"meridian/node/latency"
 	"meridian/node/latency/beacon"
@@ -86,6 +90,10 @@ type Node struct {
 	notices       *notify.Notifier
 	observer      *observer.Observer
 	edge          *edge.Edge
+	apis          *apiserver.Server
+	router        *relay.Router
+	advertised    *advertise.Address
+	inspector     *inspection.Inspector
 	usage         *usage.Tracker
 	forecasts     *preview.Forecasts
 	samples       *latency.Collector
@@ -143,7 +151,7 @@ func (n *Node) Start() error {
 	}
 	n.names.StartTasks()
 	n.usage.Start()
-	n.edge.Start(n.sendReport)
+	n.apis.Start(n.sendReport)
 	n.certs.Start(n.names.Resolver().Alias)
 	n.dnssec.Start()
 	n.pollProblems() // the notifier would take empty findings to mean that all problems are resolved
@@ -168,7 +176,8 @@ func (n *Node) publishHook() func(prev, next *current.Live) {
 		n.journal.Published(prev, next)
 		n.usage.Follow(prev, next)
 		n.edge.FollowLocation(next)
-		n.edge.FollowPlan(next)
+		n.apis.FollowPlan(next)
+		n.edge.FollowListeners(next.Service)
 		n.beacon.Follow(next)
 		n.samples.SetEnabled(n.config.Gateway != nil && next.Service.Learning.Mode != configs.LearnOff)
 		n.certs.Follow(prev, next)

@@ -132,7 +132,7 @@ func TestNameTakenOver(t *testing.T) {
 	c.up(t, jp)
 	for _, r := range c.list {
 		wait(t, "the new node under its name at "+r.name, func() bool {
-			id, _ := r.edge.NodeID("jp-1")
+			id, _ := r.router.NodeID("jp-1")
 			return id == jp.members.ID()
 		})
 		if got := problem(must[api.Status](t)(r.Node.views.Status(t.Context())), "node_duplicate"); got != "" {

@@ -141,11 +141,11 @@ func testOpenTraffic(t *testing.T, c *regionSet, port uint16) {
 	if _, body, _ := us.visit(t, "contoso-westus2-01.direct.gtm.test"); body != "us" {
 		t.Errorf("direct name: got %q, want the location's own backend", body)
 	}
-	explained := must[api.RequestResult](t)(eu.edge.Request(t.Context(), api.RequestQuery{URL: "http://contoso.gtm.test/page", Explain: true}))
+	explained := must[api.RequestResult](t)(eu.inspector.Request(t.Context(), api.RequestQuery{URL: "http://contoso.gtm.test/page", Explain: true}))
 	if got := explained.Forwards[0].Members[0]; got.Backend != "us" || got.Why != "locationDisabled" {
 		t.Errorf("explained: got %+v, want us with locationDisabled", got)
 	}
-	if got := must[api.Backend](t)(eu.edge.Backend(t.Context(), "us")).LocationState; got != "disabled" {
+	if got := must[api.Backend](t)(eu.inspector.Backend(t.Context(), "us")).LocationState; got != "disabled" {
 		t.Errorf("got location state %q, want disabled", got)
 	}
 
@@ -168,7 +168,7 @@ func testLostBackends(t *testing.T, c *regionSet) {
 		out := must[api.Change](t)(eu.Node.drills.StartDrill(t.Context(), api.DrillOrder{Location: "westus2", Mode: test.mode, For: "10m", Force: true}, asked()))
 		eu.asGateway().want(t, "/page", http.StatusOK, "eu")
 		eu.asGateway().want(t, "/pinned", test.pinned, "")
-		for _, s := range eu.edge.Pipeline().Backends().Status(time.Now()) {
+		for _, s := range eu.apis.Pipeline().Backends().Status(time.Now()) {
 			if s.Backend == "us" && s.Avoided != test.avoided {
 				t.Errorf("%s: got avoided %t, want %t", test.mode, s.Avoided, test.avoided)
 			}
@@ -186,8 +186,8 @@ func testRegionalHealth(t *testing.T, c *regionSet) {
 	terms.Bypass = []string{overrides.RuleEmptyPool}
 	must[api.Change](t)(c.list[0].Node.overrides.Switch(t.Context(), []api.Switch{{Object: "backend/eu", Property: "backendStatus", Text: "Disabled"}}, terms))
 	for _, r := range c.list {
-		r.edge.Pipeline().Observe(time.Now())
-		r.edge.Pipeline().Observe(time.Now().Add(time.Minute))
+		r.apis.Pipeline().Observe(time.Now())
+		r.apis.Pipeline().Observe(time.Now().Add(time.Minute))
 		want := http.StatusOK
 		if r.location == "westeurope" {
 			want = http.StatusServiceUnavailable

@@ -92,7 +92,7 @@ func (n *Node) report() nodereport.Report {
 	now, found := time.Now(), n.tracker.Findings()
 	r := nodereport.Report{
 		Started: n.group.RunningSince(now).UTC(), Alone: n.current.Isolated(),
-		Breakers: n.edge.BreakerRow(now), Unresponsive: n.edge.OwnUnresponsive(now), Load: n.load.Own(), Scaling: n.scaling.Report(now),
+		Breakers: n.inspector.BreakerRow(now), Unresponsive: n.inspector.OwnUnresponsive(now), Load: n.load.Own(), Scaling: n.scaling.Report(now),
 		Certificates: n.certs.CanOrder(), Notifies: n.current.Load() != nil, Own: found.Own, Critical: found.Critical, Latency: n.latency.Report(),
 		Disposable: n.config.Gateway != nil && n.config.Gateway.LoadBalanced && n.config.ForgetAfter > 0,
 	}
@@ -101,8 +101,8 @@ func (n *Node) report() nodereport.Report {
 		return r
 	}
 	n.plans.FillReport(&r, l)
-	r.Unassigned = n.edge.Unassigned(l.Generation)
-	r.Unusable = n.edge.UnusableBackends(now)
+	r.Unassigned = n.router.Unassigned(l.Generation)
+	r.Unusable = n.inspector.UnusableBackends(now)
 	r.Answers = n.answerCounts(l)
 	r.Arrivals, r.Errors = n.arrivalCounts()
 	return r

@@ -86,12 +86,12 @@ func TestGossipKeys(t *testing.T) {
 	if got := us.members.Transport().Keys().Fingerprints(); len(got) != 2 || got[1] != cluster.Fingerprint(key) {
 		t.Errorf("got keys %v, want the two there were", got)
 	}
-	if _, listed := us.edge.NodeID("eu-1"); !listed {
+	if _, listed := us.router.NodeID("eu-1"); !listed {
 		t.Error("eu-1 is not listed though nobody has forgotten it")
 	}
 	must[api.Change](t)(us.Node.views.ForgetNode(t.Context(), "eu-1", asked()))
 	wait(t, "nothing follows from the forgotten node", func() bool {
-		_, listed := us.edge.NodeID("eu-1")
+		_, listed := us.router.NodeID("eu-1")
 		return !listed
 	})
 	must[api.Change](t)(us.Node.views.ChangeKeys(t.Context(), api.KeyOrder{Do: "use", Fingerprint: cluster.Fingerprint(key)}, asked()))

@@ -48,7 +48,7 @@ backends:
 apis: [{name: a, path: /, backend: pool}]
 `), `, backends: {allow: [127.0.0.0/8], kubeconfig: "`+k.Kubeconfig+`"}`, nil)
 	state := func(name string) api.BackendState {
-		return must[api.Backend](t)(s.edge.Backend(t.Context(), name)).Nodes[0]
+		return must[api.Backend](t)(s.inspector.Backend(t.Context(), name)).Nodes[0]
 	}
 	servedBy := func(pods ...string) {
 		t.Helper()
@@ -70,7 +70,7 @@ apis: [{name: a, path: /, backend: pool}]
 		t.Helper()
 		wait(t, fmt.Sprint("status ", want), func() bool {
 			now = now.Add(time.Minute)
-			s.edge.Pipeline().Observe(now)
+			s.apis.Pipeline().Observe(now)
 			got, _, _, _ := s.get("/status-0123456789abcdef?deep=1")
 			return got == want
 		})

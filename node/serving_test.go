@@ -142,14 +142,14 @@ func TestServing(t *testing.T) {
 	s.want(t, "/suffix/foo", 200, "good /api/test/foo")
 	s.want(t, "/elsewhere", 404, `{"statusCode":404,"message":"Resource not found"}`)
 	s.want(t, "/status-0123456789abcdef", 200, "")
-	b := must[api.Backend](t)(s.Node.edge.Backend(t.Context(), "TEST2"))
+	b := must[api.Backend](t)(s.Node.inspector.Backend(t.Context(), "TEST2"))
 	if len(b.Nodes) != 1 || b.Nodes[0].Breaker.State != "open" || b.Nodes[0].Breaker.LastError == nil || b.Rule == "" || len(b.Pools) != 1 {
 		t.Errorf("the open breaker is shown as %+v", b)
 	}
 	if !hasEvent(s.Node, "breaker_open", "test2") {
 		t.Error("no event tells of the trip")
 	}
-	e := must[api.RequestResult](t)(s.Node.edge.Request(t.Context(), api.RequestQuery{URL: "http://contoso.gtm.test/suffix/foo", Explain: true}))
+	e := must[api.RequestResult](t)(s.Node.inspector.Request(t.Context(), api.RequestQuery{URL: "http://contoso.gtm.test/suffix/foo", Explain: true}))
 	if len(e.Forwards) != 1 || e.Forwards[0].Chosen != "test1" || e.API != "test" || e.Forwards[0].URL != good.URL+"/api/test/foo" || len(e.Forwards[0].Members) != 2 {
 		t.Errorf("explained as %+v", e)
 	}
@@ -291,7 +291,7 @@ func (s *gatewayNode) idle(t *testing.T) time.Duration {
 	must[api.Change](t)(s.Node.overrides.Switch(t.Context(), []api.Switch{{Object: "target/shop/a", Property: "verdict", Text: "down"}}, asked()))
 	var since time.Time
 	wait(t, "the second address, without a request", func() bool {
-		a := s.edge.Pipeline().Backends().Status(time.Now())[0].Addresses
+		a := s.apis.Pipeline().Backends().Status(time.Now())[0].Addresses
 		if len(a) != 1 || a[0].Addr.Addr().String() != "127.0.3.2" {
 			return false
 		}
@@ -341,7 +341,7 @@ apis: [{name: api, path: /, backend: api}]
 	follow("old")
 	answer.Store("127.0.4.2")
 	follow("next")
-	if got := s.edge.BackendHost("http://api.example.net"); got.Source != "dns" || got.Stale {
+	if got := s.apis.BackendHost("http://api.example.net"); got.Source != "dns" || got.Stale {
 		t.Errorf("the host is shown as %+v", got)
 	}
 	stop(t, s.Node)
@@ -351,7 +351,7 @@ apis: [{name: api, path: /, backend: api}]
 	}
 	s = startServed(t, w, allowLoopback, nil)
 	s.want(t, "/x", 200, "next")
-	if got := s.edge.BackendHost("http://api.example.net"); got.Source != "kept" {
+	if got := s.apis.BackendHost("http://api.example.net"); got.Source != "kept" {
 		t.Errorf("after a cold start the host is shown as %+v", got)
 	}
 	_ = next
@@ -523,7 +523,7 @@ apis: [{name: a, path: /, backend: pool}]
 	must[api.Change](t)(s.Node.overrides.Switch(t.Context(), []api.Switch{{Object: "backend/a", Property: "backendStatus", Text: "Disabled"}}, meant))
 	now := time.Now()
 	for i := range 12 { // as time passes
-		s.edge.Pipeline().Observe(now.Add(time.Duration(i) * time.Second))
+		s.apis.Pipeline().Observe(now.Add(time.Duration(i) * time.Second))
 	}
 	s.want(t, deep, 503, "too few backends")
 	s.want(t, "/status-0123456789abcdef", 200, "")

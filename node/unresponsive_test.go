@@ -40,14 +40,14 @@ apis: [{name: lone, path: /page, backend: Lone}]
 		t.Errorf("at once: got %q", got)
 	}
 	later := time.Now().Add(10 * time.Second)
-	if got := jp.edge.Unresponsive(later); len(got["jp-1"]) != 1 || len(got["us-1"])+len(got["eu-1"]) != 0 {
+	if got := jp.inspector.Unresponsive(later); len(got["jp-1"]) != 1 || len(got["us-1"])+len(got["eu-1"]) != 0 {
 		t.Errorf("10 s later: got %+v, want one at jp-1", got)
 	}
 	jp.reportMu.Lock() // the next word is ours
 	unlock := sync.OnceFunc(jp.reportMu.Unlock)
 	t.Cleanup(unlock)
 	r := jp.report()
-	r.Unresponsive = jp.edge.OwnUnresponsive(later)
+	r.Unresponsive = jp.inspector.OwnUnresponsive(later)
 	if err := jp.reports.CommitOwn(string(jp.members.ID()), must[[]byte](t)(json.Marshal(r))); err != nil {
 		t.Fatal(err)
 	}
@@ -60,7 +60,7 @@ apis: [{name: lone, path: /page, backend: Lone}]
 	alive := at(t, addr, "alive", 200)
 	t.Cleanup(alive.Close)
 	jp.visit(t, "contoso.gtm.test")
-	if got := jp.edge.OwnUnresponsive(later); got != nil {
+	if got := jp.inspector.OwnUnresponsive(later); got != nil {
 		t.Errorf("after an answer: got %+v", got)
 	}
 	wait(t, "the all clear", func() bool { return out(eu) == "" })

@@ -1,18 +1,15 @@
-// Package edge runs a node's gateway. It connects package gateway and its subpackages to
-// the active plan and to the other nodes.
+// Package edge runs the sockets of a node's gateway: the HTTP listeners of the node file,
+// and the TCP and UDP listeners of the plan. recycle.go decides when open connections have to
+// follow a change in DNS. The subpackages do the rest of a gateway's work:
 //
-//	request ─► Arrive ─┬► APIs and policies ─► pools and circuit breakers ─► backend
-//	                   ├► relayed to another location, if this one is disabled or down
-//	                   └► refused, during a loss or outage drill
+//	relay          decides which gateway serves a request
+//	apiserver      serves it with the APIs, policies and backends of the plan
+//	upstream       finds and checks the addresses of backends
+//	counters       shares rate limits and quotas
+//	subscriptions  stores subscription keys
+//	certificates   obtains certificates with ACME
+//	advertise      determines the gateway's public address
+//	inspection     shows the state of all gateways in the admin API
 //
-// A request without a usable backend is relayed too. failover.go chooses the gateway, and
-// recycle.go decides when open connections have to follow a change in DNS.
-//
-// TCP and UDP listeners are routed in the same way (listeners.go).
-//
-// The package also provides the admin API's view of all gateways: the state of backends,
-// circuit breakers and listeners, request traces (trace.go), and whether a disabled
-// location is safe to stop (stopping.go). These work on nodes without a gateway too.
-//
-// A node calls New, OpenPipeline, OpenGateway, Serve and Start, in that order.
+// A node calls New, OpenGateway and Serve, in that order.
 package edge

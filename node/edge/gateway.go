@@ -3,15 +3,17 @@ package edge
 import (
 	"crypto/tls"
 	"fmt"
+	"io"
 	"net"
-	"net/http"
+	"os"
 
-	"meridian/cluster"
 	"meridian/gateway"
 	"meridian/gateway/l4"
 	"meridian/gateway/mtls"
 	"meridian/gateway/sampling"
 	"meridian/node/current"
+	"meridian/node/edge/relay"
+	"meridian/node/support/logfile"
 )
 
 // GatewayOptions holds the dependencies of the gateway that are created after the Edge.
@@ -30,10 +32,10 @@ func (ed *Edge) OpenGateway(g GatewayOptions) (err error) {
 	if c == nil {
 		return nil
 	}
-	ed.beacon = g.Beacon
+	ed.apis, ed.beacon = ed.opts.APIs.Pipeline(), g.Beacon
 	o := gateway.Options{
-		Local: ed.apis, Unpin: ed.apis.Unpin, Deep: ed.apis.Healthy, Claims: ed.apis.Claims, Router: ed, Peers: &relayTransports{edge: ed, transports: map[cluster.NodeID]*http.Transport{}},
-		Alternatives: ed.requestAlternatives, Streams: ed.relayedStreamHandler, Starting: ed.ListingServices, Balanced: ed.balanced, Samples: g.Samples, Beacon: g.Beacon,
+		Local: ed.apis, Unpin: ed.apis.Unpin, Deep: ed.apis.Healthy, Claims: ed.apis.Claims, Router: ed.opts.Router, Peers: ed.opts.Router,
+		Alternatives: ed.requestAlternatives, Streams: ed.relayedStreamHandler, Starting: ed.opts.APIs.ListingServices, Balanced: ed.opts.Router.Balanced, Samples: g.Samples, Beacon: g.Beacon,
 		Node: ed.opts.Node, Location: string(ed.opts.Location),
 		Limits: c.Limits, Trusted: c.TrustedProxies, Redirect: c.Redirect,
 		Logger: ed.opts.Logger.With("component", "gateway"), Registerer: ed.opts.Registerer, Issued: g.Issued, MutualTLS: ed.mutualTLS,
@@ -49,20 +51,20 @@ func (ed *Edge) OpenGateway(g GatewayOptions) (err error) {
 	}
 	o.RetryCertificates, o.Bind = ed.opts.Startup.HadPlan(), ed.opts.Startup.Listen
 	if g.Relays != nil {
-		o.Relays, o.PeerOf = g.Relays, ed.peerOf
+		o.Relays, o.PeerOf = g.Relays, ed.opts.Router.PeerOf
 	}
 	if ed.gateway, err = gateway.New(o); err != nil {
 		return fmt.Errorf("binding the gateway: %w", err)
 	}
 	ed.opts.Group.OnStop("gateway", ed.gateway.Shutdown)
-	ed.openAdvertisement()
+	ed.opts.Address.Open(ed.gateway)
 	return ed.openListeners(g.Samples)
 }
 
 // mutualTLS returns the rules for client certificates in the active plan, or nil if
 // there is no plan.
 func (ed *Edge) mutualTLS() *mtls.Config {
-	if l := ed.opts.Snapshots.Load(); l != nil {
+	if l := ed.opts.Live(); l != nil {
 		return l.Service.MutualTLS
 	}
 	return nil
@@ -74,15 +76,19 @@ func (ed *Edge) Serve() error {
 	if ed.gateway == nil {
 		return nil
 	}
-	ed.quotaSync.CatchUp(ed.opts.Group.Context())
+	ed.opts.CatchUp(ed.opts.Group.Context())
 	if err := ed.gateway.Start(); err != nil {
 		return fmt.Errorf("starting the gateway: %w", err)
 	}
+	ed.opts.Group.Every("silent backends and peers", silenceCheckInterval, ed.checkSilence)
 	return nil
 }
 
 // Gateway returns this node's gateway, or nil if the node does not have that role.
 func (ed *Edge) Gateway() *gateway.Gateway { return ed.gateway }
+
+// Proxy returns the proxy for TCP and UDP listeners, or nil without the gateway role.
+func (ed *Edge) Proxy() *l4.Proxy { return ed.proxy }
 
 // Counts returns the counters of this node's gateway, which are zero if it has none.
 func (ed *Edge) Counts() gateway.Counts {
@@ -90,17 +96,6 @@ func (ed *Edge) Counts() gateway.Counts {
 		return gateway.Counts{}
 	}
 	return ed.gateway.Counts()
-}
-
-// publicPort returns the port at which clients reach the gateway, and whether it uses
-// TLS. A TLS listener is not chosen until it has a certificate.
-func (ed *Edge) publicPort() (port int, withTLS bool) {
-	_, err := ed.gateway.GetCertificate(&tls.ClientHelloInfo{})
-	at := ed.opts.Config.Public(err == nil)
-	if a, ok := ed.gateway.Addrs()[at].(*net.TCPAddr); ok {
-		port = a.Port
-	}
-	return port, ed.opts.Config.Listen[at].TLS != nil
 }
 
 // GatewayAddrs returns the addresses the gateway is bound to.
@@ -126,12 +121,29 @@ func (ed *Edge) FollowLocation(l *current.Live) {
 		return
 	}
 	here := ed.opts.Location
-	s := gateway.State{Off: l.Off(here) || ed.Unassigned(l.Generation)}
+	s := gateway.State{Off: l.Off(here) || ed.opts.Router.Unassigned(l.Generation)}
 	if s.Off {
-		s.Since = ed.offSince(l, here)
+		s.Since = relay.OffSince(l, here)
 	}
-	ed.downGateways.Store(new(downGateways(l)))
-	ed.followAnswers(l, s.Off || ed.gatewayDown(ed.opts.Node))
+	down := ed.opts.Router.Follow(l)
+	ed.followAnswers(l, s.Off || down)
 	ed.gateway.Apply(s)
 	ed.proxy.Follow(l4.State{Off: s.Off, Since: s.Since})
+}
+
+// openAccessLog opens the access log. It returns nil if access logging is disabled.
+func (ed *Edge) openAccessLog() (io.Writer, error) {
+	path := ed.opts.Config.AccessLog
+	switch path {
+	case "":
+		return nil, nil
+	case "-":
+		return os.Stdout, nil
+	}
+	l := logfile.New(path)
+	if err := l.Open(); err != nil {
+		return nil, fmt.Errorf("opening the access log: %w", err)
+	}
+	ed.opts.Group.OnStop("access log", l.Close)
+	return l, nil
 }

@@ -1,7 +1,6 @@
 package edge
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,10 +18,6 @@ import (
 	"meridian/gateway/l4"
 	"meridian/gateway/sampling"
 )
-
-// callListeners is the RPC method that returns the state of a gateway's TCP and UDP
-// listeners.
-const callListeners = "listeners"
 
 // openListeners creates the proxy that serves the TCP and UDP listeners of the plan.
 func (ed *Edge) openListeners(samples sampling.Sink) (err error) {
@@ -57,9 +52,13 @@ func (ed *Edge) CloseListeners(ctx context.Context) {
 	}
 }
 
-// followListeners binds the listeners of a plan on the gateway's addresses. An address
+// FollowListeners binds the listeners of a plan on the gateway's addresses. An address
 // that cannot be bound is logged, reported as a problem and retried.
-func (ed *Edge) followListeners(s *configs.Service) {
+func (ed *Edge) FollowListeners(s *configs.Service) {
+	if ed.proxy == nil || ed.service == s {
+		return
+	}
+	ed.service = s
 	hosts := hostsOf(ed.opts.Config.Listen)
 	var out []l4.Listener
 	for i := range s.Listeners {
@@ -147,7 +146,7 @@ func (ed *Edge) arriveStream(serverName string, client netip.Addr) l4.Decision {
 	case <-ed.admitting:
 	case <-ed.opts.Group.Context().Done(): // Start has failed, or the node is stopping
 	}
-	r := ed.Arrive(serverName, client)
+	r := ed.opts.Router.Arrive(serverName, client)
 	if r.Late {
 		ed.gateway.ArrivedLate(r, client)
 	}
@@ -162,11 +161,11 @@ func (ed *Edge) arriveStream(serverName string, client netip.Addr) l4.Decision {
 
 // relayStream relays a connection to a node in another location.
 func (ed *Edge) relayStream(ctx context.Context, node, listener string, client backend.Client, serverName string) (net.Conn, error) {
-	id, ok := ed.NodeID(node)
+	id, ok := ed.opts.Router.NodeID(node)
 	if !ok {
 		return nil, errors.New("the node is not registered, or this node has not joined the cluster")
 	}
-	return ed.gateway.RelayStream(ctx, node, func(ctx context.Context) (net.Conn, error) { return ed.opts.Transport.DialRelay(ctx, id) }, gateway.Stream{
+	return ed.gateway.RelayStream(ctx, node, func(ctx context.Context) (net.Conn, error) { return ed.opts.Peers.DialRelay(ctx, id) }, gateway.Stream{
 		Listener: listener, Client: client.Addr, Local: client.Local, ServerName: serverName, ALPN: client.ALPN, Postgres: client.Postgres,
 	})
 }
@@ -174,7 +173,7 @@ func (ed *Edge) relayStream(ctx context.Context, node, listener string, client b
 // relayedStreamHandler returns the handler for a connection that another location
 // relays to this node, or nil if this node does not have the listener.
 func (ed *Edge) relayedStreamHandler(s gateway.Stream) func(net.Conn) {
-	l := ed.opts.Snapshots.Load()
+	l := ed.opts.Live()
 	if l == nil || !slices.ContainsFunc(l.Service.Listeners, func(c configs.Listener) bool {
 		return c.Name == s.Listener && c.Protocol == string(l4.TCP) && c.At(ed.opts.Location)
 	}) {
@@ -193,7 +192,7 @@ func (ed *Edge) logStream(c l4.Connection) {
 		Duration: c.Duration, Received: c.Received, Sent: c.Sent, RelayReason: gateway.RelayReason(c.RelayReason),
 	}
 	if c.Node != "" {
-		if r, err := ed.opts.Registry.Find(c.Node); err == nil {
+		if r, err := ed.opts.Peers.Find(c.Node); err == nil {
 			out.RelayedTo = r.Location
 		}
 	}
@@ -218,77 +217,10 @@ func (ed *Edge) unboundListeners() (out []api.Problem) {
 	return out
 }
 
-// Listeners lists the listeners of the active plan, with their state at every gateway.
-func (ed *Edge) Listeners(ctx context.Context) ([]api.Listener, error) {
-	l, err := ed.opts.Snapshots.Serving()
-	if err != nil || len(l.Service.Listeners) == 0 {
-		return nil, err
-	}
-	seen := ed.listeners.all(ctx)
-	var out []api.Listener
-	for i := range l.Service.Listeners {
-		out = append(out, showListener(&l.Service.Listeners[i], seen))
-	}
-	return out, nil
-}
-
-// Listener returns one listener, with its state at every gateway.
-func (ed *Edge) Listener(ctx context.Context, name string) (api.Listener, error) {
-	l, err := ed.opts.Snapshots.Serving()
-	if err != nil {
-		return api.Listener{}, err
-	}
-	at := slices.IndexFunc(l.Service.Listeners, func(l configs.Listener) bool { return strings.EqualFold(l.Name, name) })
-	if at < 0 {
-		return api.Listener{}, api.Errorf(api.NotFound, "listener %q is not in the plan; run `meridian listener list` to see the known listeners", name)
-	}
-	return showListener(&l.Service.Listeners[at], ed.listeners.all(ctx)), nil
-}
-
-func showListener(l *configs.Listener, seen []map[string]api.ListenerState) api.Listener {
-	out := api.Listener{
-		Name: l.Name, Protocol: l.Protocol, Port: int(l.Port), TLS: l.TLS, ALPN: l.ALPN, Backend: l.Backend,
-		IdleSeconds: l.Idle.Seconds(), DrainSeconds: l.Drain.Seconds(),
-	}
-	for _, r := range l.Routes {
-		out.Routes = append(out.Routes, api.ListenerRoute{ServerNames: r.ServerNames, Backend: r.Backend, ALPN: r.ALPN})
-	}
-	for _, s := range seen {
-		if state, known := s[l.Name]; known {
-			out.Nodes = append(out.Nodes, state)
-		}
-	}
-	slices.SortFunc(out.Nodes, func(a, b api.ListenerState) int {
-		return cmp.Or(strings.Compare(a.Location, b.Location), strings.Compare(a.Node, b.Node))
-	})
-	return out
-}
-
-// localListeners returns the state of each listener at this gateway, by name.
-func (ed *Edge) localListeners(now time.Time) map[string]api.ListenerState {
+// ListenerCounts returns the counters of this node's TCP and UDP listeners.
+func (ed *Edge) ListenerCounts() []l4.ListenerStatus {
 	if ed.proxy == nil {
 		return nil
 	}
-	out := map[string]api.ListenerState{}
-	for _, l := range ed.proxy.Status() {
-		state := api.ListenerState{
-			Node: ed.opts.Node, Location: string(ed.opts.Location), At: now.UTC(),
-			Open: l.Open, Outcomes: map[string]uint64{}, Reasons: map[string]uint64{}, Received: l.Received, Sent: l.Sent,
-		}
-		for outcome, n := range l.Outcomes {
-			state.Outcomes[string(outcome)] = n
-		}
-		for reason, n := range l.Reasons {
-			state.Reasons[string(reason)] = n
-		}
-		for _, a := range l.Addresses {
-			address := api.ListenerAddress{Address: a.Address.String(), Bound: a.Err == nil, Since: api.Instant(a.Since)}
-			if a.Err != nil {
-				address.Problem = a.Err.Error()
-			}
-			state.Addresses = append(state.Addresses, address)
-		}
-		out[l.Name] = state
-	}
-	return out
+	return ed.proxy.Status()
 }

@@ -12,8 +12,6 @@ import (
 	"time"
 
 	"meridian/gateway/backend"
-	"meridian/node/current"
-	"meridian/node/support/nodetest"
 )
 
 // TestProbeEachAddress has a backend with two addresses, one of which fails its probe.
@@ -30,42 +28,29 @@ func TestProbeEachAddress(t *testing.T) {
 		s.Start()
 		defer s.Close()
 	}
-	f := nodetest.New(t)
-	p := f.Publisher(t, twoLocations+fmt.Sprintf(`
+	ed, apis, inspector := serve(t, twoLocations+fmt.Sprintf(`
 profiles:
   - {name: app, trafficRoutingMethod: MultiValue, endpoints: [{name: a, target: 127.0.0.2, alwaysServe: Enabled}, {name: b, target: 127.0.0.3, alwaysServe: Enabled}]}
 backends: [{name: app, url: "http://app.gtm.test:%d", probe: {interval: 1s, failures: 1, expectedBody: ready}}]
-`, port), current.Hooks{})
-	o := options(f, p)
-	o.Config.AllowedBackends = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}
-	ed := New(o)
-	if err := ed.OpenPipeline(); err != nil {
-		t.Fatal(err)
-	}
-	if err := ed.OpenGateway(GatewayOptions{Beacon: noBeacon{}}); err != nil {
-		t.Fatal(err)
-	}
-	ed.FollowPlan(p.Load())
-	if err := ed.apis.probes.Start(); err != nil {
-		t.Fatal(err)
-	}
+`, port), []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")})
 	const want = "up map[127.0.0.2:up ok 127.0.0.3:down body] [backend_address_down]"
 	for got, deadline := "", time.Now().Add(30*time.Second); got != want; <-time.After(20 * time.Millisecond) {
 		if time.Now().After(deadline) {
 			t.Fatalf("got %s, want %s", got, want)
 		}
-		state, addresses, problems := ed.localBackends(time.Now())["app"], map[netip.Addr]string{}, []string{}
+		b, _ := inspector.Backend(t.Context(), "app")
+		state, addresses, problems := b.Nodes[0], map[netip.Addr]string{}, []string{}
 		for _, a := range state.Addresses {
 			if a.Probe != nil {
 				addresses[netip.MustParseAddrPort(a.Address).Addr()] = a.Probe.Health + " " + a.Probe.Reason
 			}
 		}
-		for _, problem := range ed.failingBackends(p.Load()) {
+		for _, problem := range apis.Problems(ed.opts.Live()) {
 			problems = append(problems, problem.Code)
 		}
 		got = fmt.Sprintf("%s %v %v", state.Probe.Health, addresses, problems)
 	}
-	ed.apis.followProbes()
+	apis.FollowProbes()
 	target, _ := ed.apis.Backends().Find("app")
 	for range 4 {
 		res, err := target.Do(httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/", nil), &backend.Call{})

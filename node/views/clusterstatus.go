@@ -50,7 +50,7 @@ func (vw *Views) clusterProblems(l *current.Live) []api.Problem {
 	if l == nil {
 		return out
 	}
-	if vw.o.Gateways.Unassigned(l.Generation) {
+	if vw.o.Unassigned(l.Generation) {
 		add("critical", "unassigned", "node/"+vw.o.Self.Name,
 			"this node's location %s is not in the plan, so it serves neither DNS queries nor requests", vw.here())
 	}

@@ -13,7 +13,7 @@ import (
 	"meridian/healthprobe"
 	"meridian/internal/testing/geotest"
 	"meridian/node/current"
-	"meridian/node/edge"
+	"meridian/node/edge/inspection"
 	"meridian/routing"
 	"meridian/routing/geo"
 )
@@ -151,7 +151,7 @@ func TestOneOfAKind(t *testing.T) {
 	_, path := conclude(1, 1)
 	for _, tt := range [][2]string{
 		{path, "1 observer reaches it and 1 does not, so the target is up but a network path to it is broken"},
-		{edge.RuleText(&breaker.Rule{Count: 1}), "1 failure in 0s, open for 0s"},
+		{inspection.RuleText(&breaker.Rule{Count: 1}), "1 failure in 0s, open for 0s"},
 	} {
 		if tt[0] != tt[1] {
 			t.Errorf("got %q, want %q", tt[0], tt[1])

@@ -11,7 +11,7 @@ import (
 	"meridian/gateway/backend"
 	"meridian/gateway/backend/breaker"
 	"meridian/node/current"
-	"meridian/node/edge"
+	"meridian/node/edge/inspection"
 	"meridian/node/members"
 	"meridian/node/members/nodereport"
 )
@@ -141,7 +141,7 @@ func TestUnresponsiveBackends(t *testing.T) {
 			all.Breakers = append(all.Breakers, b)
 		}
 		h := members.Report{Report: nodereport.Report{Unresponsive: c.unresponsive}, LastSeen: now}
-		got := outages(service, all, map[string]map[string]nodereport.Unreachable{"one": edge.UnresponsiveIn(&h, now)}, now)
+		got := outages(service, all, map[string]map[string]nodereport.Unreachable{"one": inspection.UnresponsiveIn(&h, now)}, now)
 		if diff := cmp.Diff(c.want, got); diff != "" {
 			t.Errorf("%s: -want +got:\n%s", c.name, diff)
 		}

@@ -27,7 +27,7 @@ func (vw *Views) Ready() api.Ready {
 	if l := vw.o.Snapshots.Load(); l == nil {
 		out = api.Ready{Reasons: []string{"this node has no active plan yet"}}
 	} else if vw.o.Gateway != nil {
-		if why := vw.o.Gateways.NotReady(l); why != "" {
+		if why := vw.o.Edge.NotReady(l); why != "" {
 			out = api.Ready{Reasons: []string{why}}
 		}
 	}
@@ -61,7 +61,7 @@ func (vw *Views) Status(ctx context.Context) (api.Status, error) {
 			out.Listeners = append(out.Listeners, "dns udp "+a.String(), "dns tcp "+a.String())
 		}
 	}
-	for _, a := range vw.o.Gateways.GatewayAddrs() {
+	for _, a := range vw.o.Edge.GatewayAddrs() {
 		out.Listeners = append(out.Listeners, "gateway tcp "+a.String())
 	}
 	if a := vw.o.AdminAddr(); a != "" {

@@ -71,11 +71,14 @@ type Secrets interface {
 	SecretProblems(*current.Live, problems.Add)
 }
 
-// Gateways reports on this node's gateway and those of other nodes.
-type Gateways interface {
+// Edge is this node's gateway.
+type Edge interface {
 	GatewayAddrs() []net.Addr
 	NotReady(*current.Live) string
-	Unassigned(*current.Generation) bool
+}
+
+// Gateways reports on this node's gateway and those of other nodes.
+type Gateways interface {
 	ArrivalsOf(context.Context, *current.Live, routing.LocationName) *api.Arrivals
 	Breakers(context.Context) (api.Breakers, error)
 	Unresponsive(time.Time) map[string]map[string]nodereport.Unreachable
@@ -95,17 +98,19 @@ type Options struct {
 	Probe   configs.NodeProbe    // the probe section of the node file
 	Cluster *configs.NodeCluster // nil on a standalone node
 
-	Snapshots Snapshots
-	Registry  Registry
-	Peers     Peers
-	Keys      GossipKeys
-	Records   *replica.Set
-	Rows      *replica.Table[cluster.Version] // the probe results of all nodes
-	Overrides Overrides
-	Plans     Plans
-	Secrets   Secrets
-	Gateways  Gateways
-	Journal   Journal
+	Snapshots  Snapshots
+	Registry   Registry
+	Peers      Peers
+	Keys       GossipKeys
+	Records    *replica.Set
+	Rows       *replica.Table[cluster.Version] // the probe results of all nodes
+	Overrides  Overrides
+	Plans      Plans
+	Secrets    Secrets
+	Gateways   Gateways
+	Edge       Edge
+	Unassigned func(*current.Generation) bool // reports whether a plan omits this node's location
+	Journal    Journal
 
 	DNS     *dnsserver.Server    // nil without the dns role
 	Gateway *gateway.Gateway     // nil without the gateway role

@@ -32,7 +32,7 @@ type Report struct {
 	Arrivals     map[string]uint64 `json:"arrivals,omitempty"` // requests received, by outcome
 	Errors       uint64            `json:"errors,omitempty"`   // requests that failed with a 5xx status or were aborted
 	Breakers     []byte            `json:"breakers,omitempty"` // breaker.EncodeRow; absent without a gateway
-	Unresponsive []Unreachable     `json:"silent,omitempty"`   // unresponsive backends; at most edge.MaxUnresponsive
+	Unresponsive []Unreachable     `json:"silent,omitempty"`   // unresponsive backends
 	Scaling      *Scaling          `json:"scaling,omitempty"`  // absent without a driver
 
 	Unusable []string `json:"unusable,omitempty"` // backends that the gateway cannot use, in lower case

@@ -1,0 +1,34 @@
+package apiserver
+
+import (
+	"time"
+
+	"meridian/gateway/backend"
+)
+
+// breakerReportInterval is the minimum time between two reports caused by circuit
+// breaker changes. The first change is reported immediately, and a burst of changes ten
+// times a second.
+const breakerReportInterval = 100 * time.Millisecond
+
+// breakerChanged records a circuit breaker transition as an event and schedules a
+// report. It must not block, because it runs on the request that caused the transition.
+func (s *Server) breakerChanged(t backend.Transition) {
+	s.scheduleReport()
+	text := ""
+	if t.Cause != "" {
+		text = ": " + t.Cause
+	}
+	if !t.Until.IsZero() {
+		text += ", until " + t.Until.UTC().Format(time.RFC3339)
+	}
+	s.opts.Event("breaker_"+t.To.String(), "backend/"+t.Backend, "the circuit breaker of backend %s changed from %s to %s%s", t.Backend, t.From, t.To, text)
+}
+
+// scheduleReport requests a report without waiting for the next tick.
+func (s *Server) scheduleReport() {
+	select {
+	case s.reportDue <- struct{}{}:
+	default: // a report is already pending and will include this change
+	}
+}

@@ -1,0 +1,184 @@
+package apiserver
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net"
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+
+	"meridian/admin/api"
+	"meridian/cluster/intent"
+	"meridian/gateway/backend"
+	"meridian/healthprobe"
+	"meridian/node/current"
+	"meridian/node/edge/upstream"
+	"meridian/routing"
+)
+
+// openProbes creates the monitor that probes backends, so that pools can skip unhealthy
+// members. Each gateway probes independently and connects the same way as for requests:
+// it uses the same addresses, and the same guard against forbidden ones.
+func (s *Server) openProbes() (err error) {
+	s.probes, err = healthprobe.New(healthprobe.Options{
+		Node: s.opts.Node, Location: s.opts.Location, Logger: s.opts.Logger.With("component", "backend probes"),
+		Prober: backendProber{s}, Notify: func(healthprobe.Row) {
+			s.FollowProbes()
+			s.scheduleReport()
+		},
+	})
+	if err == nil {
+		s.opts.Group.OnStop("backend probes", s.probes.Shutdown)
+	}
+	return err
+}
+
+// FollowProbes passes the probe results to the pools.
+func (s *Server) FollowProbes() {
+	results := map[string]backend.Probe{}
+	for _, v := range s.probes.Verdicts() {
+		one := backend.Probe{Failing: v.Health == routing.Down, FailingAddresses: failingAddresses(&v)}
+		if v.Last.OK() {
+			one.At, one.Took = v.Last.At, v.Last.Phases.Total-v.Last.Phases.Resolve
+			s.reached.Store(v.Target, true)
+		}
+		one.Unreached = s.mayBePrivate(v.Target)
+		one.Private = one.Unreached && v.Last.Reason.Failure() && !v.Last.Answered
+		results[string(v.Target)] = one
+	}
+	s.pipeline.Probed(results)
+}
+
+// mayBePrivate reports whether a backend is in another location and has never been reached
+// from this one.
+func (s *Server) mayBePrivate(id healthprobe.TargetID) bool {
+	_, reached := s.reached.Load(id)
+	remote := s.remote.Load()
+	return remote != nil && (*remote)[string(id)] && !reached
+}
+
+// failingAddresses returns the addresses of a backend whose probes fail.
+func failingAddresses(v *healthprobe.Verdict) (out []netip.Addr) {
+	for i := range v.Addresses {
+		if a := &v.Addresses[i]; a.Failing() {
+			out = append(out, a.Addr.Unmap())
+		}
+	}
+	return out
+}
+
+// ProbeResults returns the health status of each probed backend, by lower-case name.
+func (s *Server) ProbeResults() map[string]*healthprobe.Verdict {
+	out := map[string]*healthprobe.Verdict{}
+	for _, v := range s.probes.Verdicts() {
+		out[strings.ToLower(string(v.Target))] = &v
+	}
+	return out
+}
+
+// failingBackends reports the backends and backend addresses that fail this gateway's
+// probes. It omits disabled backends and backends in disabled locations, whose machines
+// may have been stopped on purpose. Private backends are left to the gateways of their own
+// location.
+func (s *Server) failingBackends(l *current.Live) (out []api.Problem) {
+	for _, v := range s.probes.Verdicts() {
+		name := string(v.Target)
+		failing := len(failingAddresses(&v))
+		switch {
+		case v.Health != routing.Down && failing == 0, isDisabled(l, name), s.mayBePrivate(v.Target):
+		case v.Health == routing.Down:
+			out = append(out, api.Problem{
+				Severity: "warning", Code: "backend_down", Subject: "backend/" + name, Since: api.Instant(v.Since),
+				Text: fmt.Sprintf("backend %s is failing this gateway's health probes (%s); for details, run `meridian backend show %s`", name, v.Last.Reason, name),
+			})
+		case failing < len(v.Addresses):
+			out = append(out, api.Problem{
+				Severity: "warning", Code: "backend_address_down", Subject: "backend/" + name,
+				Text: fmt.Sprintf("backend %s is failing this gateway's health probes at %d of its %d addresses; for details, run `meridian backend show %[1]s`", name, failing, len(v.Addresses)),
+			})
+		}
+	}
+	return out
+}
+
+// isDisabled reports whether a backend or its location is disabled.
+func isDisabled(l *current.Live, name string) bool {
+	status := intent.Target{Object: intent.BackendObject(strings.ToLower(name)), Property: intent.BackendStatus}
+	return l.Outcome.At(status).Text == current.Disabled || slices.ContainsFunc(l.Service.Backends, func(b backend.Backend) bool {
+		return b.Name == name && l.Off(routing.LocationName(b.Region))
+	})
+}
+
+// backendProber probes the addresses that the gateway uses for a backend. It fails the
+// probes of backends whose location is lost in a drill.
+type backendProber struct{ apis *Server }
+
+// Probe implements healthprobe.Prober.
+func (p backendProber) Probe(ctx context.Context, t healthprobe.Target) healthprobe.Result {
+	r := p.probe(ctx, t)
+	failWithoutRoute(&r)
+	return r
+}
+
+// failWithoutRoute turns a missing route into a failure. It says nothing about the backend
+// itself, but this gateway's requests would fail in the same way.
+func failWithoutRoute(r *healthprobe.Result) {
+	if r.Reason != healthprobe.ReasonNoRoute {
+		return
+	}
+	r.Reason = healthprobe.ReasonUnreachable
+	for i := range r.Addresses {
+		failWithoutRoute(&r.Addresses[i])
+	}
+}
+
+func (p backendProber) probe(ctx context.Context, t healthprobe.Target) healthprobe.Result {
+	if p.apis.pipeline.Backends().Lost(string(t.ID)) {
+		return healthprobe.Result{At: time.Now(), Reason: healthprobe.ReasonRefused, Detail: backend.ErrLost.Error()}
+	}
+	if service, ok := p.apis.pipeline.Backends().Service(string(t.ID)); ok {
+		return p.apis.probePods(ctx, t, service)
+	}
+	names := backendNames{inUse: p.apis.pipeline.Backends().Addresses(string(t.ID)), names: p.apis.hosts}
+	return healthprobe.NewNetProber(healthprobe.ProberOptions{Resolver: names, Dialer: probeDialer{guard: p.apis.guard}}).Probe(ctx, t)
+}
+
+// backendNames finds the addresses of a backend for its probe. It prefers those in use,
+// because the backend keeps them when its name no longer resolves.
+type backendNames struct {
+	inUse []netip.Addr
+	names *upstream.Names
+}
+
+// LookupAddrs implements healthprobe.Resolver.
+func (b backendNames) LookupAddrs(ctx context.Context, host string) ([]netip.Addr, error) {
+	if len(b.inUse) > 0 {
+		return b.inUse, nil
+	}
+	return b.names.Addresses(ctx, host)
+}
+
+// probeDialer connects probes only to addresses that requests may be sent to.
+type probeDialer struct {
+	guard   *upstream.Guard
+	targets map[netip.AddrPort]netip.AddrPort // replaces a Service's port with each pod's target port
+}
+
+// DialContext implements healthprobe.Dialer.
+func (g probeDialer) DialContext(ctx context.Context, network, address string) (net.Conn, error) {
+	to, err := netip.ParseAddrPort(address)
+	if err != nil {
+		return nil, fmt.Errorf("parsing the address to probe: %w", err)
+	}
+	return g.guard.Dial(ctx, network, cmp.Or(g.targets[to], to))
+}
+
+// ProbeSuspects probes the backends that have stopped responding to requests.
+func (s *Server) ProbeSuspects() {
+	for _, name := range s.pipeline.Backends().Suspects() {
+		s.probes.Suspect(healthprobe.TargetID(name))
+	}
+}

@@ -1,0 +1,99 @@
+package apiserver
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/netip"
+	"slices"
+	"time"
+
+	"meridian/admin/api"
+	"meridian/gateway/backend"
+	"meridian/healthprobe"
+	"meridian/internal/kube"
+	"meridian/node/current"
+	"meridian/node/edge/upstream"
+)
+
+// openServices prepares the watches for backends that name a Kubernetes Service.
+func (s *Server) openServices() {
+	s.services = upstream.NewServices(upstream.ServicesOptions{
+		Kubernetes: kube.Config{Pod: kube.CurrentPod(), Kubeconfig: s.opts.Config.Kubeconfig},
+		Logger:     s.opts.Logger.With("component", "backend services"), Renew: func() { s.pipeline.Renew() },
+	})
+	s.opts.Group.OnStop("watches of backend Services", s.services.Shutdown)
+}
+
+// ListingServices reports whether the gateway is still waiting for the first list of its
+// backends' pods.
+func (s *Server) ListingServices() bool { return s.pipeline != nil && s.services.Starting() }
+
+// AddressSource describes where the addresses of a backend come from.
+func (s *Server) AddressSource(b *backend.Status) upstream.Host {
+	service, ok := s.pipeline.Backends().Service(b.Backend)
+	if !ok {
+		return s.BackendHost(b.URL)
+	}
+	out := upstream.Host{Name: service.Name, Source: "kubernetes"}
+	if since, err := s.services.Stale(service); err != nil {
+		out.Stale, out.At, out.Why = true, since, err.Error()
+	}
+	return out
+}
+
+// serviceProblems reports the Services that this gateway cannot follow or use.
+func (s *Server) serviceProblems(l *current.Live) (out []api.Problem) {
+	for i := range l.Service.Backends {
+		name := l.Service.Backends[i].Name
+		service, ok := s.pipeline.Backends().Service(name)
+		if !ok || service.Remote || isDisabled(l, name) {
+			continue
+		}
+		add := func(p api.Problem, format string, args ...any) {
+			p.Subject, p.Text = "backend/"+name, "backend "+name+" "+fmt.Sprintf(format, args...)
+			out = append(out, p)
+		}
+		if since, err := s.services.Stale(service); err != nil {
+			add(api.Problem{Severity: "warning", Code: "backend_service_stale", Since: api.Instant(since)}, "is using its last known pods: %v", err)
+		}
+		switch pods := s.services.Pods(service); {
+		case pods == nil:
+		case errors.Is(pods.Err, upstream.ErrNoReadyPods):
+			add(api.Problem{Severity: "warning", Code: "backend_no_pods"}, "is down: %v", pods.Err)
+		case pods.Err != nil:
+			add(api.Problem{Severity: "critical", Code: "backend_service_unusable"}, "cannot be used: %v", pods.Err)
+		case len(pods.Addrs) > backend.MaxPods:
+			add(api.Problem{Severity: "warning", Code: "backend_too_many_pods"},
+				"uses only %d of its Service's %d ready pods; split the Service, or remove resolve: kubernetes to use its cluster IP", backend.MaxPods, len(pods.Addrs))
+		}
+	}
+	return out
+}
+
+// localProbes returns the probes without those of Services in other locations.
+func (s *Server) localProbes(all []healthprobe.Target) []healthprobe.Target {
+	return slices.DeleteFunc(slices.Clone(all), func(t healthprobe.Target) bool {
+		service, _ := s.pipeline.Backends().Service(string(t.ID))
+		return service.Remote
+	})
+}
+
+// probePods probes the pods of a Service. A probe of the Service's port goes to each pod's
+// target port, and any other port is used unchanged.
+func (s *Server) probePods(ctx context.Context, t healthprobe.Target, service backend.Service) healthprobe.Result {
+	s.services.Wait(ctx, service)
+	pods := s.services.Pods(service)
+	if pods == nil || len(pods.Addrs) == 0 {
+		return healthprobe.Result{At: time.Now(), Reason: healthprobe.ReasonNoAddress, Detail: "the Service has no ready pods"}
+	}
+	var names backendNames
+	dialer := probeDialer{guard: s.guard, targets: map[netip.AddrPort]netip.AddrPort{}}
+	for _, a := range pods.Addrs {
+		names.inUse = append(names.inUse, a.Addr())
+		if service.Protocol == "TCP" {
+			dialer.targets[netip.AddrPortFrom(a.Addr(), service.Port)] = a
+		}
+	}
+	return healthprobe.NewNetProber(healthprobe.ProberOptions{Resolver: names, Dialer: dialer}).Probe(ctx, t)
+}

@@ -1,0 +1,90 @@
+package inspection
+
+import (
+	"log/slog"
+	"net/netip"
+	"time"
+
+	"meridian/admin/api"
+	"meridian/cluster"
+	"meridian/cluster/intent"
+	"meridian/configs"
+	"meridian/gateway"
+	"meridian/gateway/backend"
+	"meridian/gateway/l4"
+	"meridian/gateway/pipeline"
+	"meridian/gateway/record"
+	"meridian/healthprobe"
+	"meridian/node/current"
+	"meridian/node/edge/upstream"
+	"meridian/node/members"
+	"meridian/node/members/rpc"
+	"meridian/routing"
+)
+
+// Peers describes and calls the nodes of the cluster.
+type Peers interface {
+	members.Caller
+	Registered() []members.Registration
+	Others() []members.Registration
+	Reports() map[cluster.NodeID]members.Report
+}
+
+// Edge provides this node's proxies, which are nil without the gateway role.
+type Edge interface {
+	Gateway() *gateway.Gateway
+	Proxy() *l4.Proxy
+	Alternatives(host string, client netip.Addr, why gateway.RelayReason, canServe record.CanServe) []gateway.Peer
+}
+
+// APIs provides this node's pipeline, which is nil without the gateway role.
+type APIs interface {
+	Pipeline() *pipeline.Pipeline
+	ProbeResults() map[string]*healthprobe.Verdict
+	AddressSource(*backend.Status) upstream.Host
+}
+
+// Router decides where requests are served.
+type Router interface {
+	gateway.Router
+	NodeID(name string) (cluster.NodeID, bool)
+}
+
+// Options configures an Inspector.
+type Options struct {
+	Node     string
+	Location routing.LocationName
+	Config   *configs.NodeGateway
+	// QuietPeriod is how long a disabled location must have no traffic before it is safe
+	// to stop.
+	QuietPeriod time.Duration
+	Started     time.Time
+
+	Edge    Edge
+	APIs    APIs
+	Router  Router
+	Peers   Peers
+	RPC     rpc.Registry
+	Serving func() (*current.Live, error)
+	// Settings describes the planned and overridden values of an object's properties.
+	Settings func(l *current.Live, object intent.Object, properties ...intent.Property) []api.Setting
+	Logger   *slog.Logger
+}
+
+// Inspector queries the gateways of all nodes, and responds to their queries.
+type Inspector struct {
+	opts      Options
+	backends  *survey[api.BackendState]
+	listeners *survey[api.ListenerState]
+}
+
+// New registers the methods that other nodes call.
+func New(o Options) *Inspector {
+	in := &Inspector{opts: o}
+	in.backends = newSurvey(&o, callBackends, in.localBackends)
+	in.listeners = newSurvey(&o, callListeners, in.localListeners)
+	callRequest.Handle(o.RPC, in.serveTrace)
+	callArrive.Handle(o.RPC, in.serveCounts)
+	callPurge.Handle(o.RPC, in.servePurge)
+	return in
+}

@@ -1,0 +1,56 @@
+package inspection
+
+import (
+	"encoding/json"
+	"strings"
+	"testing"
+	"time"
+
+	"meridian/admin/api"
+)
+
+func TestSafeToStop(t *testing.T) {
+	now := time.Now()
+	const notYet, notKnown = "not yet safe to stop: ", "cannot tell whether it is safe to stop: "
+	var old gatewayCounts
+	if err := json.Unmarshal([]byte(`{"InFlight":1,"Tunnels":1,"Streams":0}`), &old); err != nil {
+		t.Fatal(err)
+	}
+	for _, test := range []struct {
+		name string
+		edit func(c *stopCheck, inside, outside *gatewayReport)
+		want string
+	}{
+		{"idle", func(*stopCheck, *gatewayReport, *gatewayReport) {}, "safe to stop"},
+		{"open at its gateway", func(_ *stopCheck, in, _ *gatewayReport) {
+			in.counts.Activity.Open = api.OpenTraffic{Requests: 2, WebSockets: 1, TCPConnections: 3, UDPSessions: 1}
+		}, notYet + "open at its gateways: 2 requests or streams, 1 WebSocket, 3 TCP connections, 1 UDP session"},
+		{"another gateway is busy", func(_ *stopCheck, _, out *gatewayReport) {
+			out.counts.Activity.Open.WebSockets, out.counts.Late.Last = 1, now
+		}, "safe to stop"},
+		{"late client", func(_ *stopCheck, in, _ *gatewayReport) { in.counts.Late.Last = now.Add(-time.Minute) }, notYet + "the last late client arrived 1m0s ago"},
+		{"served while disabled", func(_ *stopCheck, in, _ *gatewayReport) { in.counts.Activity.Served = new(time.Second) }, notYet + "node eu-1 last served a client 1s ago"},
+		{"restarted", func(_ *stopCheck, in, _ *gatewayReport) { in.counts.Activity.Uptime = time.Minute }, notYet + "node eu-1 started 1m0s ago"},
+		{"open to a backend", func(_ *stopCheck, _, out *gatewayReport) {
+			out.counts.Activity.Backends = []backendActivity{{Backend: "db", Open: api.OpenTraffic{TCPConnections: 1}, Used: new(time.Hour)}}
+		}, notYet + "open from other gateways to its backends (db): 1 TCP connection"},
+		{"backend in use", func(_ *stopCheck, _, out *gatewayReport) {
+			out.counts.Activity.Backends = []backendActivity{{Backend: "app", Used: new(9 * time.Minute)}}
+		}, notYet + "node us-1 last used backend app 9m0s ago"},
+		{"its gateway is silent", func(_ *stopCheck, in, _ *gatewayReport) { in.counts = nil }, notKnown + "no response from eu-1"},
+		{"another gateway is silent", func(_ *stopCheck, _, out *gatewayReport) { out.counts = nil }, notKnown + "no response from us-1"},
+		{"another gateway is silent, no backends", func(c *stopCheck, _, out *gatewayReport) { c.hasBackends, out.counts = false, nil }, "safe to stop"},
+		{"older version", func(_ *stopCheck, _, out *gatewayReport) { out.counts = &old }, notKnown + "an older version that does not report open traffic runs on us-1"},
+		{"still in DNS", func(c *stopCheck, _, _ *gatewayReport) { c.answered = []string{"endpoint a/b is still answered"} }, notYet + "endpoint a/b"},
+		{"no gateway of ours", func(c *stopCheck, _, _ *gatewayReport) { c.unmeasured = true }, notKnown + "no Meridian gateway"},
+	} {
+		c := &stopCheck{quietPeriod: 10 * time.Minute, location: "eu", hasBackends: true, now: now}
+		inside := gatewayReport{node: "eu-1", location: "eu", counts: &gatewayCounts{Activity: &activity{Uptime: time.Hour}}}
+		outside := gatewayReport{node: "us-1", location: "us", counts: &gatewayCounts{Activity: &activity{Uptime: time.Hour}}}
+		test.edit(c, &inside, &outside)
+		c.addAll([]gatewayReport{inside, outside}, now.Add(-time.Hour))
+		if safe, text := c.result(); !strings.HasPrefix(text, test.want) || safe != (test.want == "safe to stop") {
+			t.Errorf("%s: got %t, %q; want %q", test.name, safe, text, test.want)
+		}
+	}
+}

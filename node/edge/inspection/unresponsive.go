@@ -1,0 +1,84 @@
+package inspection
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"meridian/cluster/intent"
+	"meridian/node/members"
+	"meridian/node/members/nodereport"
+)
+
+const (
+	maxUnresponsive     = 32                   // maximum number of unresponsive backends in a report
+	maxReason           = 96                   // maximum length of a reason, in bytes
+	maxUnresponsiveTime = 366 * 24 * time.Hour // longer durations in reports are clamped to this
+)
+
+// OwnUnresponsive lists the backends that do not respond to this gateway, for the
+// node's report. The backends with the most failed attempts come first.
+func (in *Inspector) OwnUnresponsive(now time.Time) (out []nodereport.Unreachable) {
+	if in.opts.APIs.Pipeline() == nil {
+		return nil
+	}
+	for _, s := range in.opts.APIs.Pipeline().Backends().Unresponsive(now) {
+		why := cmp.Or(s.Detail, s.Reason.String())
+		out = append(out, nodereport.Unreachable{
+			Backend: s.Backend, SinceMs: now.Sub(s.Since).Milliseconds(), LastMs: now.Sub(s.Last).Milliseconds(),
+			Attempts: s.Attempts, Why: nodereport.Cut(why, maxReason),
+		})
+	}
+	slices.SortStableFunc(out, func(a, b nodereport.Unreachable) int { return cmp.Compare(b.Attempts, a.Attempts) })
+	return out[:min(len(out), maxUnresponsive)]
+}
+
+// Unresponsive returns the unresponsive backends of every gateway that has reported
+// recently, by node name and then by lower-case backend name.
+func (in *Inspector) Unresponsive(now time.Time) map[string]map[string]nodereport.Unreachable {
+	reports := in.opts.Peers.Reports()
+	reports[in.opts.Peers.ID()] = members.Report{Report: nodereport.Report{Unresponsive: in.OwnUnresponsive(now)}, LastSeen: now}
+	out := map[string]map[string]nodereport.Unreachable{}
+	for _, r := range in.opts.Peers.Registered() {
+		if h := reports[r.ID]; r.Has(intent.RoleGateway) && r.State != intent.Left && now.Sub(h.LastSeen) < members.ContactTime {
+			out[r.Name] = UnresponsiveIn(&h, now)
+		}
+	}
+	return out
+}
+
+// UnresponsiveIn lists the unresponsive backends in a report, with times
+// relative to now.
+func UnresponsiveIn(h *members.Report, now time.Time) map[string]nodereport.Unreachable {
+	out := map[string]nodereport.Unreachable{}
+	age := max(0, now.Sub(h.LastSeen)).Milliseconds()
+	for _, s := range h.Unresponsive[:min(len(h.Unresponsive), maxUnresponsive)] {
+		s.LastMs = clampMillis(clampMillis(s.LastMs) + age)
+		s.SinceMs = max(clampMillis(clampMillis(s.SinceMs)+age), s.LastMs)
+		s.Why = nodereport.Cut(s.Why, maxReason)
+		out[strings.ToLower(s.Backend)] = s
+	}
+	return out
+}
+
+// clampMillis limits a duration reported by another node to the valid range.
+func clampMillis(ms int64) int64 { return min(max(0, ms), maxUnresponsiveTime.Milliseconds()) }
+
+// maxUnusableBytes limits the names of unusable backends in a report. Other gateways
+// assume that the remaining backends are usable.
+const maxUnusableBytes = 4 << 10
+
+// UnusableBackends lists the backends that this gateway cannot use, for the node's report.
+func (in *Inspector) UnusableBackends(now time.Time) []string {
+	if in.opts.APIs.Pipeline() == nil {
+		return nil
+	}
+	names, size := in.opts.APIs.Pipeline().Backends().Unusable(now), 0
+	for i, name := range names {
+		if size += len(name) + len(`"",`); size > maxUnusableBytes {
+			return names[:i]
+		}
+	}
+	return names
+}

@@ -1,9 +1,0 @@
-// Package quotasync saves a gateway's quota counters and exchanges them with the gateways
-// of all regions.
-//
-// A gateway sends its own additions to every peer five times a second, and does not repeat
-// them. Every few seconds it also sends each peer all changes that the peer has not
-// acknowledged, including those of other gateways. This repairs lost messages, and passes on
-// the usage of a gateway that has failed or cannot reach everyone. After a start, it asks
-// each peer once for all counters. Nothing is sent or saved while no counter changes.
-package quotasync

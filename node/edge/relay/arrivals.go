@@ -1,0 +1,131 @@
+package relay
+
+import (
+	"math/rand/v2"
+	"net/netip"
+	"slices"
+	"time"
+
+	"meridian/cluster/intent"
+	"meridian/gateway"
+	"meridian/internal/drill"
+	"meridian/node/current"
+	"meridian/node/support/journal"
+	"meridian/routing"
+)
+
+// Arrive decides whether a request is served here, relayed to another location, or
+// refused. It implements gateway.Router.
+func (rt *Router) Arrive(host string, client netip.Addr) gateway.Route {
+	l := rt.opts.Live()
+	here := rt.opts.Location
+	if l == nil {
+		return gateway.Route{Refuse: true, Reason: gateway.ReasonUnavailable}
+	}
+	if l.DirectHost(host, here) {
+		return rt.arriveDirect(here, client)
+	}
+	if l.DrillMode(here) == drill.Outage { // whether or not DNS still sends clients here
+		return gateway.Route{Refuse: true, Reason: gateway.ReasonDrillLoss, Late: true, OffSince: OffSince(l, here)}
+	}
+	if !l.Off(here) && !rt.handsOver() && !rt.Unassigned(l.Generation) {
+		if rt.gatewayDown(rt.opts.Node) {
+			return gateway.Route{Location: here, Here: true, Why: gateway.RelayGatewayDown}
+		}
+		return gateway.Route{Location: here, Here: true}
+	}
+	return rt.routeElsewhere(l, host, client, here)
+}
+
+// arriveDirect routes a request for the direct name of this location. Clients listed in
+// gateway.direct may use that name to test the location, even while it is disabled.
+func (rt *Router) arriveDirect(here routing.LocationName, client netip.Addr) gateway.Route {
+	for _, p := range rt.opts.Config.Direct {
+		if p.Contains(client) {
+			return gateway.Route{Location: here, Here: true}
+		}
+	}
+	return gateway.Route{Refuse: true, Reason: gateway.ReasonDirectDenied}
+}
+
+// routeElsewhere routes a request that arrived at a disabled location to the location
+// that DNS would now give the client.
+func (rt *Router) routeElsewhere(l *current.Live, host string, client netip.Addr, here routing.LocationName) gateway.Route {
+	profile, ok := l.ProfileOf(host)
+	if !ok {
+		return gateway.Route{Location: here, Here: true} // no profile routes this host to locations
+	}
+	from := routing.Client{Addr: client, Bits: uint8(client.BitLen())}
+	var d routing.Decision
+	l.Snapshot.Decide(&routing.Query{
+		Profile: profile, Family: from.Family(), Client: from, Draw: rand.Uint64(),
+		NoExploration: true, // a relayed request is not measured
+	}, &d)
+	out := gateway.Route{Late: true, OffSince: OffSince(l, here), TTL: time.Duration(d.TTL) * time.Second}
+	if d.Set == routing.NoSet {
+		out.Refuse, out.Reason = true, gateway.ReasonNoMatch
+		if d.Reason != routing.ReasonNoMatch {
+			out.Reason = gateway.ReasonUnavailable
+		}
+		return out
+	}
+	out.Location = here
+	if set := l.Snapshot.Set(d.Set); set.Location != routing.NoLocation {
+		out.Location = l.Service.Plan.Locations[set.Location].Name
+	}
+	nodes := rt.gatewaysAt(l, out.Location)
+	switch {
+	case out.Location == here && (!rt.handsOver() || len(nodes) == 0): // no other location is up
+		out.Here, out.Late = true, false
+	case l.LossDrill(here):
+		out.Refuse, out.Reason = true, gateway.ReasonDrillLoss
+	case rt.opts.Leaving():
+		out.Nodes, out.Why = nodes, gateway.RelayStopping
+	default:
+		out.Nodes, out.Why = nodes, gateway.RelayDisabled
+	}
+	return out
+}
+
+// gatewaysAt lists the other nodes whose gateways can serve a request for a location.
+// Unhealthy gateways come last.
+func (rt *Router) gatewaysAt(l *current.Live, location routing.LocationName) []string {
+	id, known := l.Structure.LocationID(location)
+	if !known {
+		return nil
+	}
+	var up, down []string
+	addresses := l.Index.Gateways[location]
+	for i, g := range l.Snapshot.LocationState(id).Gateways {
+		switch {
+		case addresses[i].Balancer:
+			if i == 0 || addresses[i-1].Name != g.Node { // once for all of its addresses
+				serving, rest := rt.relayNodes(l, addresses[i].Nodes)
+				up, down = append(up, serving...), append(down, rest...)
+			}
+		case g.Node == rt.opts.Node || slices.Contains(up, g.Node) || slices.Contains(down, g.Node):
+		case g.Health == routing.Down:
+			down = append(down, g.Node)
+		default:
+			up = append(up, g.Node)
+		}
+	}
+	return append(up, down...)
+}
+
+// OffSince returns the time at which a location was disabled, by this node's clock.
+func OffSince(l *current.Live, name routing.LocationName) time.Time {
+	e, ordered := l.Outcome.Effective[intent.Target{Object: intent.LocationObject(string(name)), Property: intent.DisableGateway}]
+	if ordered {
+		if h := journal.DecidingOverride(&e); h != nil {
+			return l.Folded.Add(-h.Age)
+		}
+	}
+	return l.Applied
+}
+
+// Unassigned reports whether the plan declares locations but does not include this
+// node's location.
+func (rt *Router) Unassigned(g *current.Generation) bool {
+	return rt.opts.Clustered && g.LeavesOut(rt.opts.Location)
+}

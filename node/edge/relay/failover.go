@@ -1,0 +1,150 @@
+package relay
+
+import (
+	"net/netip"
+	"slices"
+	"time"
+
+	"meridian/cluster"
+	"meridian/gateway"
+	"meridian/gateway/record"
+	"meridian/internal/drill"
+	"meridian/internal/network/dnswire"
+	"meridian/node/current"
+	"meridian/routing"
+)
+
+// Alternatives lists the healthy gateways that have a usable backend for a request, in the
+// order in which DNS would fail over to their locations.
+func (rt *Router) Alternatives(host string, client netip.Addr, why gateway.RelayReason, canServe record.CanServe) (out []gateway.Peer) {
+	l := rt.opts.Live()
+	if l == nil || !rt.opts.Clustered || l.DirectHost(host, rt.opts.Location) {
+		return nil
+	}
+	for _, id := range rt.failoverLocations(l, host, client, why) {
+		out = append(out, rt.servingPeers(l, l.Service.Plan.Locations[id].Name, canServe)...)
+	}
+	return out
+}
+
+// failoverLocations lists the locations that a request may be relayed to, best first.
+func (rt *Router) failoverLocations(l *current.Live, host string, client netip.Addr, why gateway.RelayReason) []routing.LocationID {
+	profile, routed := l.ProfileOf(host)
+	here, assigned := l.Structure.LocationID(rt.opts.Location)
+	switch {
+	case !routed:
+		return nil
+	case why == gateway.RelayDisabled || why == gateway.RelayStopping:
+		return l.Snapshot.Alternatives(profile, client, routing.NoLocation)
+	case !assigned || mayBeStrict(l, host, profile):
+		return nil
+	}
+	all := l.Snapshot.Alternatives(profile, client, here)
+	i := slices.Index(all, here)
+	switch {
+	case i < 0:
+		return all
+	case why == gateway.RelayNoBackend: // the other gateways here probably have the same problem
+		return append(slices.Delete(all, i, i+1), here)
+	case l.Snapshot.LocationStatus(rt.opts.Location) == routing.Degraded: // the profile ignores the health status
+		return nil
+	}
+	return slices.Insert(slices.Delete(all, i, i+1), 0, here)
+}
+
+// mayBeStrict reports whether a host is outside the service's zones, and so could be an
+// alias of another profile than the assumed one that has a strict geographic mapping.
+func mayBeStrict(l *current.Live, host string, assumed routing.ProfileID) bool {
+	if name, err := dnswire.ParseHostName(host); err == nil {
+		if _, known := l.View.Lookup(name); known {
+			return false
+		}
+	}
+	profiles := l.Structure.Plan().Profiles
+	for i := range profiles {
+		if p := &profiles[i]; p.Method == routing.Geographic && p.Strict && routing.ProfileID(i) != assumed {
+			return true
+		}
+	}
+	return false
+}
+
+// servingPeers lists the other gateways of a location that are healthy and pass canServe.
+func (rt *Router) servingPeers(l *current.Live, location routing.LocationName, canServe record.CanServe) (out []gateway.Peer) {
+	if l.Off(location) || l.DrillMode(location) == drill.Outage {
+		return nil
+	}
+	unusable := rt.peerBackends()
+	for _, node := range rt.gatewaysAt(l, location) {
+		if id, _ := rt.NodeID(node); !rt.PeerDown(node) && canServe(string(location), unusable[id]) {
+			out = append(out, gateway.Peer{Node: node, Location: location})
+		}
+	}
+	return out
+}
+
+// PeerDown reports whether another gateway is down according to gossip or its health status.
+func (rt *Router) PeerDown(node string) bool {
+	id, known := rt.NodeID(node)
+	return !known || !rt.opts.Peers.Reaches(id) || rt.gatewayDown(node)
+}
+
+// gatewayDown reports whether all addresses of a node's gateway have the health status down.
+func (rt *Router) gatewayDown(node string) bool {
+	down := rt.downGateways.Load()
+	return down != nil && (*down)[node]
+}
+
+// downGateways returns the names of the nodes for which gatewayDown is true.
+func downGateways(l *current.Live) map[string]bool {
+	down := map[string]bool{}
+	var up []string
+	for location, addresses := range l.Index.Gateways {
+		id, known := l.Structure.LocationID(location)
+		if !known {
+			continue
+		}
+		for i, g := range l.Snapshot.LocationState(id).Gateways {
+			nodes := addresses[i].Nodes
+			if !addresses[i].Balancer {
+				nodes = []string{g.Node}
+			}
+			for _, node := range nodes {
+				if g.Health == routing.Down {
+					down[node] = true
+				} else if !g.Behind {
+					up = append(up, node)
+				}
+			}
+		}
+	}
+	for _, node := range up {
+		delete(down, node)
+	}
+	return down
+}
+
+// peerBackendsTTL is how long the decoded reports of other gateways are cached.
+const peerBackendsTTL = 100 * time.Millisecond
+
+// reportedBackends is a cached result of peerBackends.
+type reportedBackends struct {
+	at       time.Time
+	unusable map[cluster.NodeID]map[string]bool
+}
+
+// peerBackends returns the backends that each gateway reports as unusable.
+func (rt *Router) peerBackends() map[cluster.NodeID]map[string]bool {
+	if r := rt.reported.Load(); r != nil && time.Since(r.at) < peerBackendsTTL {
+		return r.unusable
+	}
+	r := &reportedBackends{time.Now(), map[cluster.NodeID]map[string]bool{}}
+	for id, report := range rt.opts.Peers.Reports() {
+		r.unusable[id] = make(map[string]bool, len(report.Unusable))
+		for _, name := range report.Unusable {
+			r.unusable[id][name] = true
+		}
+	}
+	rt.reported.Store(r)
+	return r.unusable
+}

@@ -1,0 +1,81 @@
+package relay
+
+import (
+	"context"
+	"net"
+	"net/http"
+	"sync"
+	"sync/atomic"
+
+	"meridian/cluster"
+	"meridian/cluster/intent"
+	"meridian/configs"
+	"meridian/node/current"
+	"meridian/node/members"
+	"meridian/routing"
+)
+
+// Transport connects to other gateways.
+type Transport interface {
+	// Connected reports whether this node has joined a cluster.
+	Connected() bool
+	// DialRelay opens a connection to the gateway of another node.
+	DialRelay(context.Context, cluster.NodeID) (net.Conn, error)
+}
+
+// Peers describes the other nodes and connects to them.
+type Peers interface {
+	Transport
+	Reachable() []members.Registration
+	Reaches(cluster.NodeID) bool
+	Reports() map[cluster.NodeID]members.Report
+	NameOf(cluster.NodeID) string
+}
+
+// Options configures a Router.
+type Options struct {
+	Node      string
+	Location  routing.LocationName
+	Config    *configs.NodeGateway
+	Clustered bool
+	Live      func() *current.Live
+	Peers     Peers
+	Leaving   func() bool // reports whether this node is shutting down
+	// MayShareAddress reports whether a node may be behind the same load balancer as this one.
+	MayShareAddress func(*intent.Node) bool
+}
+
+// Router implements gateway.Router and gateway.Peers.
+type Router struct {
+	opts         Options
+	nodeIDs      atomic.Pointer[map[string]cluster.NodeID] // by node name
+	downGateways atomic.Pointer[map[string]bool]           // by node name
+	reported     atomic.Pointer[reportedBackends]
+
+	mu         sync.Mutex
+	transports map[cluster.NodeID]*http.Transport
+}
+
+// New returns a Router that knows no other nodes yet.
+func New(o Options) *Router {
+	rt := &Router{opts: o, transports: map[cluster.NodeID]*http.Transport{}}
+	rt.SetNodeIDs(nil)
+	return rt
+}
+
+// Follow updates the health status of all gateways, and reports whether this one is down.
+func (rt *Router) Follow(l *current.Live) (down bool) {
+	rt.downGateways.Store(new(downGateways(l)))
+	return rt.gatewayDown(rt.opts.Node)
+}
+
+// SetNodeIDs sets the IDs of the registered nodes by name. They are cached here because
+// every relayed request needs one. The caller must not modify the map afterwards.
+func (rt *Router) SetNodeIDs(ids map[string]cluster.NodeID) { rt.nodeIDs.Store(&ids) }
+
+// NodeID returns the ID of a node that requests can be relayed to. ok is false if the node
+// is not registered or this node has not joined the cluster.
+func (rt *Router) NodeID(name string) (id cluster.NodeID, ok bool) {
+	id, ok = (*rt.nodeIDs.Load())[name]
+	return id, ok && rt.opts.Peers.Connected()
+}

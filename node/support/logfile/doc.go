@@ -1,0 +1,2 @@
+// Package logfile appends to log files that another program may rotate.
+package logfile
