@@ -11,6 +11,7 @@ import (
 	"meridian/admin/api"
 	"meridian/configs"
 	"meridian/node/current"
+	"meridian/node/current/publisher"
 	"meridian/node/latency"
 	"meridian/node/members"
 	"meridian/node/members/roster"
@@ -137,14 +138,14 @@ func (n *assembly) newMembers() (err error) {
 }
 
 func (n *assembly) newPublisher() (err error) {
-	c, o := n.config, current.Options{Logger: n.log, Registerer: n.registry}
+	c, o := n.config, publisher.Options{Logger: n.log, Registerer: n.registry}
 	if !n.records.Standalone() {
 		o.Home = c.Location
 	}
 	if c.Roles.Probe {
 		o.Voters = []routing.LocationName{c.Location}
 	}
-	if n.current, err = current.NewPublisher(o); err != nil {
+	if n.current, err = publisher.New(o); err != nil {
 		return err
 	}
 	return registerMetrics(n.registry, n.options.Version, n.current.Load)

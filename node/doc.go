@@ -6,7 +6,7 @@
 //
 //	service document ─► compiled plan ──────────┐
 //	probe results ─► quorum ─► health statuses ─┤
-//	overrides and drills ───────────────────────┼► current.Publisher ─► Live ─► DNS, gateway, admin API
+//	overrides and drills ───────────────────────┼► current/publisher ─► Live ─► DNS, gateway, admin API
 //	addresses of flattened names ───────────────┘
 //
 // # Components

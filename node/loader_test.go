@@ -17,7 +17,7 @@ import (
 	"meridian/admin/api"
 	"meridian/configs"
 	"meridian/internal/network/dnswire"
-	"meridian/node/current"
+	"meridian/node/current/safety"
 	"meridian/node/plans"
 )
 
@@ -204,7 +204,7 @@ func TestReload(t *testing.T) {
 	w.write(t, "service.yaml", plain("192.0.2.9"))
 	d, err := n.plans.Reload(t.Context())
 	if d.Groups == 0 { // the watcher of the file was faster
-		d = *current.Compare(after, n.current.Load().Generation)
+		d = *safety.Compare(after, n.current.Load().Generation)
 	}
 	if err != nil || len(d.Profiles) != 1 || d.Profiles[0].Groups != d.Groups || d.Profiles[0].Examples[0].After != "192.0.2.9" {
 		t.Errorf("good document: got %+v, %v", d, err)

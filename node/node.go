@@ -17,6 +17,7 @@ import (
 	"meridian/gateway"
 	"meridian/healthprobe"
 	"meridian/node/current"
+	"meridian/node/current/publisher"
 	"meridian/node/dns/challenges"
 	"meridian/node/dns/dnssec"
 	"meridian/node/dns/lookup"
@@ -75,7 +76,7 @@ type Node struct {
 	registrations *members.Registrations
 	reports       *replica.Table[nodereport.Report]
 
-	current       *current.Publisher
+	current       *publisher.Publisher
 	members       *members.Members
 	load          *load.Tracker
 	overrides     *overrides.Overrides
@@ -122,7 +123,7 @@ type Node struct {
 // If the plan comes from other nodes and has not arrived yet, queries are refused until
 // it does.
 func (n *Node) Start() error {
-	n.current.Start(current.Hooks{
+	n.current.Start(publisher.Hooks{
 		Overrides: n.overrideTable.Held,
 		Texts:     n.challenges.Texts,
 		ZoneKeys:  n.dnssec.ZoneKeys,

@@ -17,6 +17,7 @@ import (
 	"meridian/healthprobe"
 	"meridian/internal/testing/geotest"
 	"meridian/node/current"
+	"meridian/node/current/safety"
 	"meridian/node/overrides"
 	"meridian/routing"
 	"meridian/routing/geo"
@@ -180,8 +181,8 @@ func testRefusal(t *testing.T, c *regionSet) {
 func testDangers(t *testing.T, c *regionSet) {
 	writer := c.list[0]
 	for _, tt := range []struct{ rule, old, next string }{
-		{current.RuleLive, "  - {name: Japan East, gateways: [{name: j1, addresses: [192.0.2.30]}]}\n", ""},
-		{current.RuleEmpty, "trafficRoutingMethod: Performance, ttl: 1}", "trafficRoutingMethod: Priority, ttl: 1, endpoints: [{name: a, target: 192.0.2.9, endpointStatus: Disabled}]}"},
+		{safety.RuleLive, "  - {name: Japan East, gateways: [{name: j1, addresses: [192.0.2.30]}]}\n", ""},
+		{safety.RuleEmpty, "trafficRoutingMethod: Performance, ttl: 1}", "trafficRoutingMethod: Priority, ttl: 1, endpoints: [{name: a, target: 192.0.2.9, endpointStatus: Disabled}]}"},
 	} {
 		before := writer.seq()
 		check := must[api.PlanCheck](t)(writer.Node.plans.CheckPlan(t.Context(), api.Bundle{Document: strings.Replace(threePlaces, tt.old, tt.next, 1)}))
@@ -196,11 +197,11 @@ func testDangers(t *testing.T, c *regionSet) {
 	}
 	writer.switched(t, "westeurope", true)
 	terms := asked()
-	terms.Bypass = []string{current.RuleShift}
+	terms.Bypass = []string{safety.RuleShift}
 	two := strings.NewReplacer("name: Japan East,", "name: Japan East, disableGateway: true,", "minEnabledLocations: 1", "minEnabledLocations: 2").Replace(threePlaces)
 	_, err := writer.Node.plans.PutPlan(t.Context(), api.Bundle{Document: two}, "", terms)
-	refused(t, "fewer than the minimum", err, api.Conflict, current.RuleMinEnabled)
-	terms.Bypass = []string{current.RuleShift, current.RuleMinEnabled}
+	refused(t, "fewer than the minimum", err, api.Conflict, safety.RuleMinEnabled)
+	terms.Bypass = []string{safety.RuleShift, safety.RuleMinEnabled}
 	if _, err = writer.Node.plans.PutPlan(t.Context(), api.Bundle{Document: two}, "", terms); err != nil {
 		t.Errorf("bypassed: got %v", err)
 	}
@@ -387,9 +388,9 @@ func TestPlanByFile(t *testing.T) {
 	us.world.write(t, "service.yaml", strings.ReplaceAll(threePlaces, "192.0.2.10", "192.0.2.11"))
 	wait(t, "the file as it was", func() bool { return us.plan(t).Rejected == nil && eu.plan(t).Rejected == nil })
 	us.world.write(t, "service.yaml", strings.Replace(threePlaces, "  - {name: Japan East, gateways: [{name: j1, addresses: [192.0.2.30]}]}\n", "", 1))
-	wait(t, "the dangerous file", func() bool { return hasEvent(us.Node, "plan_held", current.RuleLive) && us.plan(t).Held != nil })
-	wait(t, "the dangerous file at the other node", func() bool { return strings.Contains(statusOf(t, eu.Node, "plan_held"), current.RuleLive) })
-	if hasEvent(us.Node, "plan_rejected", current.RuleLive) || us.plan(t).Rejected != nil || statusOf(t, us.Node, "plan_rejected")+statusOf(t, eu.Node, "plan_rejected") != "" {
+	wait(t, "the dangerous file", func() bool { return hasEvent(us.Node, "plan_held", safety.RuleLive) && us.plan(t).Held != nil })
+	wait(t, "the dangerous file at the other node", func() bool { return strings.Contains(statusOf(t, eu.Node, "plan_held"), safety.RuleLive) })
+	if hasEvent(us.Node, "plan_rejected", safety.RuleLive) || us.plan(t).Rejected != nil || statusOf(t, us.Node, "plan_rejected")+statusOf(t, eu.Node, "plan_rejected") != "" {
 		t.Errorf("a held plan is told as rejected too: %v, %+v", kinds(us.Node), us.plan(t).Rejected)
 	}
 	us.world.write(t, "service.yaml", strings.ReplaceAll(threePlaces, "192.0.2.10", "192.0.2.11"))

@@ -7,6 +7,8 @@ import (
 	"meridian/configs"
 	"meridian/healthprobe"
 	"meridian/internal/network/dnswire"
+	"meridian/internal/network/resolver"
+	"meridian/routing"
 )
 
 // Meridian chooses the addresses in the answer for a flattened name, so each of them is
@@ -23,21 +25,21 @@ func (x *index) flattenedName(m *configs.Monitor) (name dnswire.Name, ok bool) {
 	return name, x.flatHosts[name]
 }
 
-// subjects returns the targets that the quorum decides on, with the current addresses of
-// flattened names and the location of an outage drill.
-func (p *Publisher) subjects() []healthprobe.Subject {
-	x, drilled := &p.plan.Index, p.drilledVoter()
+// Subjects returns the targets that the quorum decides on, with the current addresses of
+// flattened names and the location of an outage drill, if any. The result must not be modified.
+func (g *Generation) Subjects(addresses map[dnswire.Name]resolver.Answer, drilled routing.LocationName) []healthprobe.Subject {
+	x := &g.Index
 	if len(x.Flattened)+len(x.flatHosts) == 0 && drilled == "" {
 		return x.subjects
 	}
 	subjects := slices.Clone(x.subjects)
 	for i := range subjects {
 		m := x.Monitor[subjects[i].Target]
-		if drilled != "" && p.plan.isIn(m, drilled) {
+		if drilled != "" && g.isIn(m, drilled) {
 			subjects[i].Drilled = drilled
 		}
 		if name, ok := x.flattenedName(m); ok {
-			subjects[i].Addresses = p.addresses[name].Addrs
+			subjects[i].Addresses = addresses[name].Addrs
 		}
 	}
 	return subjects

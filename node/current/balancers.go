@@ -37,12 +37,7 @@ func (f *Folding) Leaving(gateway string) bool {
 }
 
 // OutOfService reports whether a node behind a load balancer is leaving or has crashed.
-func (f *Folding) OutOfService(node string) bool { return f.leaving[node] || f.crashed[node] }
-
-// UpdateCrashed sets the names of the nodes behind load balancers that have crashed.
-func (p *Publisher) UpdateCrashed(crashed map[string]bool) {
-	p.enqueue(func(p *Publisher) { p.crashed, p.changes.Nodes, p.dirty = crashed, true, true })
-}
+func (f *Folding) OutOfService(node string) bool { return f.leaving[node] || f.Crashed[node] }
 
 // staying counts the nodes that are in service.
 func (f *Folding) staying(nodes []string) (n int) {

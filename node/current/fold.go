@@ -23,8 +23,8 @@ type Folding struct {
 	Statuses  map[healthprobe.TargetID]healthprobe.Decision
 	Addresses map[dnswire.Name]resolver.Answer
 	leaving   map[string]bool
-	crashed   map[string]bool
-	Folded    time.Time // the time to which the ages of overrides and gateways refer
+	Crashed   map[string]bool // nodes behind load balancers, by name
+	Folded    time.Time       // the time to which the ages of overrides and gateways refer
 
 	drillModes map[routing.LocationName]drill.Mode
 }
@@ -64,7 +64,7 @@ func (f *Folding) SnapshotFrom(before *Live, n Changes) *routing.Snapshot {
 	switch {
 	case before == nil:
 		return f.Snapshot()
-	case n.plan, before.Structure != f.Structure:
+	case n.Plan, before.Structure != f.Structure:
 		return f.Structure.Publish(f.state(), before.Snapshot) // answers keep their IDs if the structure is unchanged
 	}
 	return before.Snapshot.Update(f.change(&before.Folding.overrides, n))
@@ -151,10 +151,10 @@ func (o *override) apply(sw *routing.Switch, shed *uint16) {
 
 // Changes lists what has changed since the last publish, apart from the overrides.
 type Changes struct {
-	plan      bool // the plan, and therefore everything
-	targets   []healthprobe.TargetID
-	names     []dnswire.Name
-	locations []routing.LocationID // locations with a gateway that is warming up
+	Plan      bool // the plan, and therefore everything
+	Targets   []healthprobe.TargetID
+	Names     []dnswire.Name
+	Locations []routing.LocationID // locations with a gateway that is warming up
 	Nodes     bool                 // the set of leaving nodes
 }
 
@@ -165,10 +165,10 @@ func (f *Folding) change(before *overrideSet, n Changes) *routing.Change {
 		Endpoints: map[routing.EndpointID]routing.EndpointState{},
 		Locations: map[routing.LocationID]routing.LocationState{},
 	}
-	for _, id := range n.targets {
+	for _, id := range n.Targets {
 		f.changeTarget(c, id)
 	}
-	for _, name := range n.names {
+	for _, name := range n.Names {
 		for _, id := range f.Index.ByName[name] {
 			c.Endpoints[id] = f.endpoint(id)
 		}
@@ -176,7 +176,7 @@ func (f *Folding) change(before *overrideSet, n Changes) *routing.Change {
 			c.Locations[id] = f.Location(id)
 		}
 	}
-	for _, id := range n.locations {
+	for _, id := range n.Locations {
 		c.Locations[id] = f.Location(id)
 	}
 	if n.Nodes {

@@ -64,11 +64,11 @@ func TestSinceIsSnapshot(t *testing.T) {
 		case 0:
 			id := g.Index.subjects[rng.IntN(len(g.Index.subjects))].Target
 			verdicts[id] = healthprobe.Decision{Target: id, Health: routing.Health(rng.IntN(3))}
-			n.targets = append(n.targets, id)
+			n.Targets = append(n.Targets, id)
 		case 1:
 			name := g.FlattenedNames()[rng.IntN(2)]
 			addrs[name] = resolver.Answer{Addrs: []netip.Addr{netip.AddrFrom4([4]byte{198, 51, 100, byte(rng.IntN(3))})}}
-			n.names = append(n.names, name)
+			n.Names = append(n.Names, name)
 		case 2:
 			leaving["w1"], n.Nodes = !leaving["w1"], true
 		default:

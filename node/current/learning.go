@@ -2,6 +2,7 @@ package current
 
 import (
 	"cmp"
+	"fmt"
 	"net/netip"
 	"time"
 
@@ -77,4 +78,30 @@ func (l *Live) fullyAvailable(endpoint routing.EndpointID, at routing.LocationID
 	location := l.Snapshot.LocationState(at)
 	return l.Snapshot.EndpointTier(endpoint) == routing.TierAvailable && l.Snapshot.EndpointState(endpoint).Shed == 0 &&
 		location.Switch == routing.On && location.Shed == 0 && !location.InDrill
+}
+
+// WithLearned returns l with a learned table and the present databases. It also
+// computes the snapshot with its minimal scopes and the view, so that the publisher
+// only has to apply the changes of health and overrides since l.
+func (l *Live) WithLearned(learned *rtt.Table) (*Live, error) {
+	g, f, next := *l.Generation, *l.Folding, *l
+	g.Learned, f.Generation, next.Folding = learned, &g, &f
+	if l.GeoUpToDate() && g.routes().SameRoutes(l.routes()) {
+		return &next, nil
+	}
+	if !l.GeoUpToDate() {
+		g.databases = g.Geo.Databases()
+		g.priors = g.Geo.Priors(g.places, g.latency)
+	}
+	table, err := g.Geo.Table(g.places, g.latency, g.routes())
+	if err != nil {
+		return nil, fmt.Errorf("building the client table: %w", err)
+	}
+	g.Structure = g.Structure.WithClients(table)
+	g.NeverChosen = g.findNeverChosen()
+	next.Snapshot = f.Snapshot().Exact()
+	if next.View, err = l.View.With(next.Snapshot, l.Isolated); err != nil {
+		return nil, fmt.Errorf("building answers: %w", err)
+	}
+	return &next, nil
 }

@@ -24,7 +24,7 @@ type Live struct {
 	Snapshot  *routing.Snapshot
 	View      *dnsserver.View
 	Texts     []dnsserver.Text // temporary TXT records
-	changes   Changes          // changes since the previous publish
+	Changes   Changes          // changes since the previous publish
 	Isolated  bool             // this node has had no contact with most locations for a while
 	Rejected  string           // why a newer service document was rejected; empty if none was
 	Durable   bool             // the plan has been saved to this node's disk
@@ -32,10 +32,10 @@ type Live struct {
 	ZoneKeys map[dnswire.Name]*dnsserver.ZoneKeys // the DNSSEC keys that View signs with
 }
 
-// viewAfter builds the DNS view that replaces that of prev, which may be nil. Its
+// ViewAfter builds the DNS view that replaces that of prev, which may be nil. Its
 // answers are marked as stale if this node is isolated. lifetimes limits the TTLs of
 // flattened names.
-func (l *Live) viewAfter(prev *Live, lifetimes map[dnswire.Name]*Lifetime) (*dnsserver.View, error) {
+func (l *Live) ViewAfter(prev *Live, lifetimes map[dnswire.Name]*Lifetime) (*dnsserver.View, error) {
 	if prev != nil && prev.Generation == l.Generation {
 		view, err := prev.View.With(l.Snapshot, l.Isolated)
 		if err == nil && !slices.Equal(prev.Texts, l.Texts) {
@@ -72,8 +72,8 @@ func (l *Live) GenerationOrNil() *Generation {
 
 // ChangedTargets lists the targets whose health status may have changed in this publish.
 func (l *Live) ChangedTargets() []healthprobe.TargetID {
-	ids := l.changes.targets
-	if l.changes.plan {
+	ids := l.Changes.Targets
+	if l.Changes.Plan {
 		ids = slices.Collect(maps.Keys(l.Statuses))
 	}
 	return slices.Compact(slices.Sorted(slices.Values(ids)))
@@ -116,11 +116,14 @@ func (l *Live) dependsOn(p routing.ProfileID, m *configs.Monitor, depth int) boo
 	})
 }
 
-// WithOverrides returns the state that would result from different overrides, treating
+// WithOverrides is like WithPlan, for the active plan.
+func (l *Live) WithOverrides(in intent.Input) *Live { return l.WithPlan(l.Generation, in) }
+
+// WithPlan returns the state that would result from a plan and overrides, treating
 // leaving nodes as present. It publishes nothing, and sets only Folding and Outcome.
-func (l *Live) WithOverrides(in intent.Input) *Live {
+func (l *Live) WithPlan(g *Generation, in intent.Input) *Live {
 	outcome := intent.Fold(in)
-	return &Live{Folding: l.refold(l.Generation, &outcome, nil), Outcome: &outcome}
+	return &Live{Folding: l.refold(g, &outcome, nil), Outcome: &outcome}
 }
 
 // SnapshotWith returns the snapshot that would result from the plan g, which may be the
@@ -133,6 +136,12 @@ func (l *Live) SnapshotWith(g *Generation, in intent.Input) *routing.Snapshot {
 // refold combines the observations in l with another plan or other overrides.
 func (l *Live) refold(g *Generation, o *intent.Outcome, leaving map[string]bool) *Folding {
 	f := g.Fold(o, l.Statuses, l.Addresses, leaving, l.Folded)
-	f.crashed = l.crashed
+	f.Crashed = l.Crashed
 	return f
+}
+
+// Recompiled reports whether the compiled plan or the geo databases differ between
+// prev, which may be nil, and l. A new learned table does not count.
+func (l *Live) Recompiled(prev *Live) bool {
+	return prev == nil || prev.Structure.Plan() != l.Structure.Plan() || !sameDatabases(prev.databases, l.databases)
 }

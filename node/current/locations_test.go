@@ -10,7 +10,7 @@ import (
 
 // TestDrillModeDoesNotAllocate: gateways call DrillMode for every request.
 func TestDrillModeDoesNotAllocate(t *testing.T) {
-	l := served(t, compiled(t, shares, nil))
+	l := served(t, compiled(t, slowDocument, nil))
 	l = l.WithOverrides(l.FoldInput([]intent.Held{{Value: intent.Value{
 		Key:  intent.Key{Object: intent.LocationObject("westus2"), Property: intent.DisableGateway, Layer: intent.Drill},
 		Text: True, For: intent.MaxFor, Detail: []byte(`{"mode":"outage"}`),

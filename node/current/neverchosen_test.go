@@ -111,7 +111,8 @@ func TestNeverChosen(t *testing.T) {
 
 func TestNeverChosenFollowsTheLearnedTable(t *testing.T) {
 	g := compileWithTable(t, geo.Countries, surrounded+"geo: {learn: apply}\n", "192.0.2", "", nil)
-	l := must[*Live](t)(served(t, g).withLearned(preferring("inner", 10)))
+	learned := rtt.NewTable([]rtt.Entry{{Scope: rtt.Scope{Network: netip.MustParsePrefix("8.8.8.0/24")}, Prefer: []routing.LocationName{"inner"}}})
+	l := must[*Live](t)(served(t, g).WithLearned(learned))
 	if len(g.NeverChosen) != 1 || len(l.NeverChosen) != 0 {
 		t.Errorf("got %v before and %v after learning, want one location and then none", g.NeverChosen, l.NeverChosen)
 	}

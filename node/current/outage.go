@@ -80,20 +80,6 @@ func (l *Live) OutageStart(location routing.LocationName) time.Time {
 	return l.Folded.Add(-e.Drill.Age)
 }
 
-// drilledVoter returns the voting location that is in an outage drill, or "". The only
-// voting location keeps its vote, because its clients could not be moved otherwise. The
-// checks before the drill warn about that.
-func (p *Publisher) drilledVoter() routing.LocationName {
-	if l := p.current.Load(); l != nil && len(p.voters) > 1 {
-		for _, location := range p.voters {
-			if l.DrillMode(location) == drill.Outage {
-				return location
-			}
-		}
-	}
-	return ""
-}
-
 // DownForDrill returns the id of the outage drill that explains why a target is down, or
 // "" if there is none. The drill is running, or has ended so recently that probes cannot
 // have brought the target back.

@@ -160,3 +160,11 @@ func Drills(o *intent.Outcome) map[string]*intent.Held {
 	}
 	return out
 }
+
+// Number returns the value of a gauge for a boolean.
+func Number(b bool) float64 {
+	if b {
+		return 1
+	}
+	return 0
+}

@@ -15,6 +15,7 @@ import (
 	"meridian/gateway"
 	"meridian/internal/testing/clocktest"
 	"meridian/node/current"
+	"meridian/node/current/publisher"
 	"meridian/node/support/nodetest"
 	"meridian/routing"
 )
@@ -35,7 +36,7 @@ type testNode struct {
 func newTestNode(t *testing.T, f *nodetest.Fixture) *testNode {
 	t.Helper()
 	n := &testNode{}
-	p := f.Publisher(t, twoLocations, current.Hooks{Overrides: func() []intent.Held { return n.overrides }})
+	p := f.Publisher(t, twoLocations, publisher.Hooks{Overrides: func() []intent.Held { return n.overrides }})
 	var err error
 	n.Runner, err = New(Options{
 		Node: nodetest.Name, Location: nodetest.Location, Roles: configs.Roles{Gateway: true},

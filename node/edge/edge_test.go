@@ -14,6 +14,7 @@ import (
 	"meridian/gateway"
 	"meridian/gateway/pipeline"
 	"meridian/node/current"
+	"meridian/node/current/publisher"
 	"meridian/node/edge/advertise"
 	"meridian/node/edge/apiserver"
 	"meridian/node/edge/counters"
@@ -33,7 +34,7 @@ locations:
 func serve(t *testing.T, document string, allow []netip.Prefix) (*Edge, *apiserver.Server, *inspection.Inspector) {
 	t.Helper()
 	f := nodetest.New(t)
-	p := f.Publisher(t, document, current.Hooks{})
+	p := f.Publisher(t, document, publisher.Hooks{})
 	c := &configs.NodeGateway{
 		Listen: []configs.GatewayListener{{Address: "127.0.0.1:0"}}, Advertise: []netip.Addr{netip.MustParseAddr("192.0.2.10")}, AllowedBackends: allow,
 	}

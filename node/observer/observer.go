@@ -13,6 +13,7 @@ import (
 	"meridian/healthprobe"
 	"meridian/internal/storage/store"
 	"meridian/node/current"
+	"meridian/node/current/publisher"
 	"meridian/node/members"
 	"meridian/node/members/nodereport"
 	"meridian/node/members/rpc"
@@ -41,7 +42,7 @@ type Gossip interface {
 // Publisher receives the observations, and decides the health status from them.
 type Publisher interface {
 	ObserveLocal(row healthprobe.Row, then func(*healthprobe.Quorum))
-	ObservePeers(rows []current.ObserverRow, gone []string)
+	ObservePeers(rows []publisher.ObserverRow, gone []string)
 	RestoreFrozen(map[healthprobe.TargetID]healthprobe.Decision)
 	SetIsolated(bool)
 }

@@ -10,7 +10,7 @@ import (
 
 	"meridian/cluster"
 	"meridian/healthprobe"
-	"meridian/node/current"
+	"meridian/node/current/publisher"
 	"meridian/node/members"
 	"meridian/routing"
 )
@@ -49,17 +49,17 @@ func TestInTouch(t *testing.T) {
 // counts as news when it votes again.
 func TestFormerVoters(t *testing.T) {
 	ob := &Observer{newest: map[string]peerRow{}}
-	p, err := current.NewPublisher(current.Options{Logger: slog.New(slog.DiscardHandler), Registerer: prometheus.NewRegistry()})
+	p, err := publisher.New(publisher.Options{Logger: slog.New(slog.DiscardHandler), Registerer: prometheus.NewRegistry()})
 	if err != nil {
 		t.Fatal(err)
 	}
-	p.Start(current.Hooks{})
+	p.Start(publisher.Hooks{})
 	defer p.Stop()
-	rows := []current.ObserverRow{}
+	rows := []publisher.ObserverRow{}
 	for i, id := range []cluster.NodeID{"a", "b"} {
 		key := healthprobe.PartOf(string(id), i)
 		ob.newest[key] = peerRow{version: cluster.Version{Major: 1, Minor: 1}}
-		rows = append(rows, current.ObserverRow{Row: healthprobe.Row{Observer: key, Location: "us", Boot: 1, N: 1}, At: time.Now()})
+		rows = append(rows, publisher.ObserverRow{Row: healthprobe.Row{Observer: key, Location: "us", Boot: 1, N: 1}, At: time.Now()})
 	}
 	p.ObservePeers(rows, nil)
 	gone := ob.withdrawn(map[cluster.NodeID]routing.LocationName{"a": "us"})

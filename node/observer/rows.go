@@ -7,6 +7,7 @@ import (
 	"meridian/cluster"
 	"meridian/healthprobe"
 	"meridian/node/current"
+	"meridian/node/current/publisher"
 	"meridian/node/members"
 	"meridian/node/replica"
 	"meridian/routing"
@@ -84,7 +85,7 @@ func (ob *Observer) RowsChanged() {
 	}
 	voters, self := ob.opts.Registry.Voters(), string(ob.rows.ID())
 	now := time.Now()
-	var rows []current.ObserverRow
+	var rows []publisher.ObserverRow
 	for _, e := range ob.rows.Entries() {
 		id, _, _ := replica.CutPart(e.Record.Key)
 		location, votes := voters[cluster.NodeID(id)]
@@ -98,7 +99,7 @@ func (ob *Observer) RowsChanged() {
 		last.row.Renewed = e.Record.Renewed
 		ob.newest[e.Record.Key] = last
 		if last.readable {
-			rows = append(rows, current.ObserverRow{Row: last.row, At: now.Add(-e.Record.Age)})
+			rows = append(rows, publisher.ObserverRow{Row: last.row, At: now.Add(-e.Record.Age)})
 		}
 	}
 	gone := ob.withdrawn(voters)

@@ -9,6 +9,7 @@ import (
 	"meridian/healthprobe"
 	"meridian/internal/testing/clocktest"
 	"meridian/node/current"
+	"meridian/node/current/publisher"
 	"meridian/node/members"
 	"meridian/node/members/rpc"
 	"meridian/node/support/nodetest"
@@ -22,7 +23,7 @@ type recordingPublisher struct {
 }
 
 func (p *recordingPublisher) ObserveLocal(healthprobe.Row, func(*healthprobe.Quorum)) {}
-func (p *recordingPublisher) ObservePeers([]current.ObserverRow, []string)            {}
+func (p *recordingPublisher) ObservePeers([]publisher.ObserverRow, []string)          {}
 func (p *recordingPublisher) SetIsolated(isolated bool)                               { p.isolated = isolated }
 
 func (p *recordingPublisher) RestoreFrozen(m map[healthprobe.TargetID]healthprobe.Decision) {

@@ -11,6 +11,7 @@ import (
 	"meridian/cluster"
 	"meridian/cluster/intent"
 	"meridian/node/current"
+	"meridian/node/current/safety"
 	"meridian/node/replica"
 )
 
@@ -209,5 +210,5 @@ func hasOverride(in intent.Input, o intent.Object) bool {
 
 // preview returns the changes to DNS answers that in would cause.
 func (o *Overrides) preview(l *current.Live, in intent.Input) *api.AnswerChanges {
-	return current.CompareSnapshots(l, l.Generation, l.WithOverrides(in).SnapshotFrom(l, current.Changes{Nodes: true}))
+	return safety.CompareSnapshots(l, l.Generation, l.WithOverrides(in).SnapshotFrom(l, current.Changes{Nodes: true}))
 }

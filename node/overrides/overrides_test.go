@@ -11,6 +11,7 @@ import (
 	"meridian/admin/api"
 	"meridian/cluster/intent"
 	"meridian/node/current"
+	"meridian/node/current/publisher"
 	"meridian/node/support/nodetest"
 	"meridian/routing"
 )
@@ -33,7 +34,7 @@ func open(t *testing.T, f *nodetest.Fixture, relayErr error) *Overrides {
 	t.Helper()
 	return New(Options{
 		Node: nodetest.Name, Table: f.Overrides, Members: f.Members, Delivery: f.Records,
-		Publisher:  f.Publisher(t, document, current.Hooks{}),
+		Publisher:  f.Publisher(t, document, publisher.Hooks{}),
 		CheckRelay: func(context.Context, *current.Live, routing.LocationName) error { return relayErr },
 	})
 }

@@ -14,6 +14,7 @@ import (
 	"meridian/configs"
 	"meridian/internal/text/textfile"
 	"meridian/node/current"
+	"meridian/node/current/safety"
 	"meridian/node/members"
 	"meridian/node/support/journal"
 )
@@ -173,7 +174,7 @@ func (pl *Plans) CheckPlan(ctx context.Context, in api.Bundle) (api.PlanCheck, e
 		out.Nodes, out.OK = append(out.Nodes, showRefusal(r)), false
 	}
 	if before != nil {
-		out.Answers, out.Hidden = current.Compare(before, g), pl.overriddenSettings(before, g)
+		out.Answers, out.Hidden = safety.Compare(before, g), pl.overriddenSettings(before, g)
 	}
 	return out, nil
 }
@@ -264,7 +265,7 @@ func (pl *Plans) PlanDiff(ctx context.Context, from, to string) (api.PlanDiff, e
 	former.Folding, former.Overrides = a.Fold(nil, l.Statuses, l.Addresses, nil, l.Folded), nil
 	former.Snapshot = former.Folding.Snapshot()
 	return api.PlanDiff{
-		From: ShowVersion(a.Version), To: ShowVersion(b.Version), Answers: *current.Compare(&former, b),
+		From: ShowVersion(a.Version), To: ShowVersion(b.Version), Answers: *safety.Compare(&former, b),
 		Document: documentDiff(a.Bundle, b.Bundle),
 	}, nil
 }

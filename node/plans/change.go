@@ -12,6 +12,7 @@ import (
 	"meridian/cluster"
 	"meridian/configs"
 	"meridian/node/current"
+	"meridian/node/current/safety"
 	"meridian/node/plans/planhead"
 	"meridian/node/replica"
 	"meridian/routing"
@@ -153,7 +154,7 @@ func (pl *Plans) execute(ctx context.Context, o changeRequest) (api.Change, erro
 		p.source = cmp.Or(pl.path, p.source)
 	}
 	if o.Edit != nil && o.Edit.Now { // --now skips this safety check
-		p.bypass = append(slices.Clone(p.bypass), current.RuleLive)
+		p.bypass = append(slices.Clone(p.bypass), safety.RuleLive)
 	}
 	p.amend = func(l *current.Live) (*configs.Bundle, error) {
 		if err := pl.checkWritable(l, o); err != nil { // the plan or the primary may have changed while waiting for the load lock
@@ -293,7 +294,7 @@ func (pl *Plans) dryRun(ctx context.Context, before *current.Live, p proposal, o
 	if err != nil {
 		return api.Errorf(api.Invalid, "%s", Reason(err))
 	}
-	out.Value, out.Answers = ShowVersion(g.Version).Text, current.Compare(before, g)
+	out.Value, out.Answers = ShowVersion(g.Version).Text, safety.Compare(before, g)
 	for _, d := range pl.runSafetyChecks(ctx, before, g, p.bypass, true) {
 		out.Notes = append(out.Notes, fmt.Sprintf("this plan would be held by %s: %s", d.Rule, d.Text))
 	}

@@ -10,6 +10,7 @@ import (
 	"meridian/cluster"
 	"meridian/configs"
 	"meridian/node/current"
+	"meridian/node/current/safety"
 	"meridian/node/members/nodereport"
 	"meridian/node/plans/planhead"
 	"meridian/node/replica"
@@ -90,7 +91,7 @@ func (pl *Plans) applyCommitted(before *current.Live, g *current.Generation, pre
 	}
 	diff := pl.activate(before, g)
 	if after := pl.current.Load(); before != nil && after != nil {
-		pl.shifts.Add(h.At, current.Shift(before, after.Snapshot, g))
+		pl.shifts.Add(h.At, safety.Shift(before, after.Snapshot, g))
 	}
 	pl.noteFile(p.fileHash, g)
 	return diff

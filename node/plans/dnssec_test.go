@@ -8,20 +8,21 @@ import (
 	"time"
 
 	"meridian/node/current"
+	"meridian/node/current/safety"
 )
 
 // fakeDNSSEC holds every plan but the first while parentHasDS is set.
 type fakeDNSSEC struct{ parentHasDS bool }
 
-func (*fakeDNSSEC) PrepareSigning(context.Context, *current.Generation, *current.Generation, []string, bool) []current.Violation {
+func (*fakeDNSSEC) PrepareSigning(context.Context, *current.Generation, *current.Generation, []string, bool) []safety.Violation {
 	return nil
 }
 
-func (f *fakeDNSSEC) CheckUnsigning(_ context.Context, before, _ *current.Generation, _ []string) []current.Violation {
+func (f *fakeDNSSEC) CheckUnsigning(_ context.Context, before, _ *current.Generation, _ []string) []safety.Violation {
 	if before == nil || !f.parentHasDS {
 		return nil
 	}
-	return []current.Violation{{Rule: current.RuleParentDS, Text: "the parent has a DS record"}}
+	return []safety.Violation{{Rule: safety.RuleParentDS, Text: "the parent has a DS record"}}
 }
 
 func TestFileHeldByDNSSECIsRetried(t *testing.T) {

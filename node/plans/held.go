@@ -11,6 +11,7 @@ import (
 	"meridian/cluster/intent"
 	"meridian/configs"
 	"meridian/node/current"
+	"meridian/node/current/safety"
 	"meridian/node/members"
 	"meridian/node/members/rpc"
 )
@@ -20,7 +21,7 @@ import (
 type HeldPlan struct {
 	At         time.Time
 	Version    intent.PlanVersion
-	Dangers    []current.Violation
+	Dangers    []safety.Violation
 	Rejections []peerRejection
 }
 
@@ -91,15 +92,15 @@ func (pl *Plans) hold(h *HeldPlan) {
 
 // runSafetyChecks returns the checks that hold g, except those in bypass. If there are none
 // and dryRun is false, it also creates the DNSSEC keys that g needs.
-func (pl *Plans) runSafetyChecks(ctx context.Context, before *current.Live, g *current.Generation, bypass []string, dryRun bool) []current.Violation {
+func (pl *Plans) runSafetyChecks(ctx context.Context, before *current.Live, g *current.Generation, bypass []string, dryRun bool) []safety.Violation {
 	dangers := pl.checkEffectOnTraffic(before, g, bypass)
 	return append(dangers, pl.checkDNSSEC(ctx, before.GenerationOrNil(), g, bypass, dryRun || len(dangers) > 0)...)
 }
 
 // checkEffectOnTraffic runs the safety checks that do not concern DNSSEC.
-func (pl *Plans) checkEffectOnTraffic(before *current.Live, g *current.Generation, bypass []string) []current.Violation {
-	dangers := current.CheckSafety(before, g, pl.opts.Held(), pl.shifts.LastMinute(time.Now()), bypass)
-	if before == nil || before.Provisional() || slices.Contains(bypass, current.RuleTraffic) {
+func (pl *Plans) checkEffectOnTraffic(before *current.Live, g *current.Generation, bypass []string) []safety.Violation {
+	dangers := safety.Check(before, g, pl.opts.Held(), pl.shifts.LastMinute(time.Now()), bypass)
+	if before == nil || before.Provisional() || slices.Contains(bypass, safety.RuleTraffic) {
 		return dangers
 	}
 	return append(dangers, pl.opts.CheckTraffic(pl.group.Context(), before.Generation, g)...)
@@ -109,7 +110,7 @@ func (pl *Plans) checkEffectOnTraffic(before *current.Live, g *current.Generatio
 // traffic under the saved plan, or fails a DNSSEC check. saved may be nil.
 func (pl *Plans) holdAtStart(saved, g *current.Generation) error {
 	ctx := pl.group.Context()
-	var dangers []current.Violation
+	var dangers []safety.Violation
 	switch {
 	case pl.opts.Clustered: // the other checks run when the primary commits the document
 		dangers = pl.opts.DNSSEC.CheckUnsigning(ctx, saved, g, nil)
@@ -125,7 +126,7 @@ func (pl *Plans) holdAtStart(saved, g *current.Generation) error {
 }
 
 // holdFor holds g and returns a *HeldPlan, unless dangers is empty.
-func (pl *Plans) holdFor(g *current.Generation, dangers []current.Violation) error {
+func (pl *Plans) holdFor(g *current.Generation, dangers []safety.Violation) error {
 	if len(dangers) == 0 {
 		return nil
 	}

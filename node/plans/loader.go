@@ -11,6 +11,7 @@ import (
 	"meridian/cluster/intent"
 	"meridian/configs"
 	"meridian/node/current"
+	"meridian/node/current/safety"
 	"meridian/node/support/lifecycle"
 	"meridian/node/support/statefile"
 )
@@ -257,7 +258,7 @@ func (pl *Plans) activate(before *current.Live, g *current.Generation) api.Answe
 	pl.logWarnings(g)
 	var diff api.AnswerChanges
 	if before != nil {
-		diff = *current.Compare(before, g)
+		diff = *safety.Compare(before, g)
 	}
 	pl.opts.Serve(g, pl.Persist(g), "")
 	pl.loads.WithLabelValues("loaded").Inc()

@@ -11,6 +11,7 @@ import (
 	"meridian/cluster/intent"
 	"meridian/configs"
 	"meridian/node/current"
+	"meridian/node/current/safety"
 	"meridian/node/members"
 	"meridian/node/members/rpc"
 	"meridian/node/plans/planhead"
@@ -48,7 +49,7 @@ type Options struct {
 	// a newer document is not used, if there is one.
 	Serve func(g *current.Generation, durable bool, rejected string)
 	// CheckTraffic is the safety check for removing something that has traffic.
-	CheckTraffic func(ctx context.Context, before, next *current.Generation) []current.Violation
+	CheckTraffic func(ctx context.Context, before, next *current.Generation) []safety.Violation
 	// SafeToRemove reports whether a disabled location has stopped receiving clients.
 	SafeToRemove func(ctx context.Context, l *current.Live, name routing.LocationName) bool
 	// WatchFiles calls changed whenever the content of one of the files changes.

@@ -14,6 +14,7 @@ import (
 	"meridian/cluster/intent"
 	"meridian/configs"
 	"meridian/node/current"
+	"meridian/node/current/safety"
 	"meridian/node/members/rpc"
 	"meridian/node/plans/planhead"
 	"meridian/node/replica"
@@ -52,7 +53,7 @@ type Plans struct {
 	last   intent.PlanVersion // highest version of any plan that this node has had
 
 	index       historyIndex
-	shifts      current.Shifts
+	shifts      safety.Shifts
 	precompiled atomic.Pointer[current.Generation] // the last plan compiled at the primary's request
 
 	// Conditions that status reports. Each is nil if it has not occurred.

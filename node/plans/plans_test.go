@@ -12,6 +12,8 @@ import (
 	"meridian/admin/api"
 	"meridian/configs"
 	"meridian/node/current"
+	"meridian/node/current/publisher"
+	"meridian/node/current/safety"
 	"meridian/node/support/nodetest"
 	"meridian/node/support/problems"
 )
@@ -21,7 +23,7 @@ import (
 type testNode struct {
 	*Plans
 	*nodetest.Fixture
-	publisher *current.Publisher
+	publisher *publisher.Publisher
 	dir       string
 }
 
@@ -34,14 +36,14 @@ func document(address string) string {
 func newNode(t *testing.T, dir string, edit func(*Options)) *testNode {
 	t.Helper()
 	f := nodetest.Open(t, filepath.Join(dir, "data"))
-	p := f.Publisher(t, "", current.Hooks{})
+	p := f.Publisher(t, "", publisher.Hooks{})
 	o := Options{
 		Node: nodetest.Name, File: filepath.Join(dir, "service.yaml"), Source: "file",
 		Compiler: nodetest.Compiler(), Heads: f.Heads, Held: f.Overrides.Held, State: f.State, Group: f.Group,
 		Logger: f.Logger, Registerer: f.Registry, Event: f.Event,
 		Publisher: p, Members: f.Members, RPC: f.Members, DNSSEC: &fakeDNSSEC{},
 		Serve:        func(g *current.Generation, durable bool, rejected string) { p.Apply(g, durable, rejected, nil) },
-		CheckTraffic: func(context.Context, *current.Generation, *current.Generation) []current.Violation { return nil },
+		CheckTraffic: func(context.Context, *current.Generation, *current.Generation) []safety.Violation { return nil },
 	}
 	if edit != nil {
 		edit(&o)
@@ -144,8 +146,8 @@ func TestRejectedDocumentIsReportedOnce(t *testing.T) {
 func TestSafetyCheckHoldsPlan(t *testing.T) {
 	n := startNode(t, t.TempDir(), document("192.0.2.1"), func(o *Options) {
 		fromAPI(o)
-		o.CheckTraffic = func(context.Context, *current.Generation, *current.Generation) []current.Violation {
-			return []current.Violation{{Rule: current.RuleTraffic, Text: "it removes traffic"}}
+		o.CheckTraffic = func(context.Context, *current.Generation, *current.Generation) []safety.Violation {
+			return []safety.Violation{{Rule: safety.RuleTraffic, Text: "it removes traffic"}}
 		}
 	})
 	next := api.Bundle{Document: document("192.0.2.2")}
@@ -158,7 +160,7 @@ func TestSafetyCheckHoldsPlan(t *testing.T) {
 	}
 
 	bypass := terms()
-	bypass.Bypass = []string{current.RuleTraffic}
+	bypass.Bypass = []string{safety.RuleTraffic}
 	if _, err := n.PutPlan(t.Context(), next, "", bypass); err != nil {
 		t.Fatal(err)
 	}

@@ -15,7 +15,7 @@ import (
 	"meridian/cluster/intent"
 	"meridian/internal/autoscale/driver"
 	"meridian/internal/testing/clocktest"
-	"meridian/node/current"
+	"meridian/node/current/publisher"
 	"meridian/node/members"
 	"meridian/node/members/nodereport"
 	"meridian/node/support/nodetest"
@@ -67,7 +67,7 @@ func newScaler(t *testing.T, f *nodetest.Fixture, d *fakeDriver) *Scaler {
 	s, err := New(Options{
 		Node: nodetest.Name, Location: nodetest.Location, Config: &driver.Options{},
 		OpenDriver: func(*driver.Options, *slog.Logger) (driver.Driver, error) { return d, nil },
-		Snapshots:  f.Publisher(t, twoLocations, current.Hooks{Overrides: func() []intent.Held { return []intent.Held{request} }}),
+		Snapshots:  f.Publisher(t, twoLocations, publisher.Hooks{Overrides: func() []intent.Held { return []intent.Held{request} }}),
 		Peers:      peers, Heads: f.Heads, Registrations: f.Registrations, SendReport: func() {}, InTouch: func() bool { return true },
 		Event: f.Event, Group: f.Group, State: f.State, Startup: f.Startup, Logger: f.Logger, Registerer: f.Registry,
 	})

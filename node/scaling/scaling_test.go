@@ -14,7 +14,7 @@ import (
 	"meridian/internal/autoscale"
 	"meridian/internal/network/outgoing"
 	"meridian/internal/testing/clocktest"
-	"meridian/node/current"
+	"meridian/node/current/publisher"
 	"meridian/node/members"
 	"meridian/node/members/nodereport"
 	"meridian/node/support/nodetest"
@@ -182,7 +182,7 @@ func TestFull(t *testing.T) {
 func TestSuspended(t *testing.T) {
 	clocktest.Bubble(t, func(t *testing.T) {
 		f := nodetest.New(t)
-		s := &Scaler{opts: Options{Location: "westus2", Group: f.Group, Snapshots: f.Publisher(t, twoLocations, current.Hooks{})}}
+		s := &Scaler{opts: Options{Location: "westus2", Group: f.Group, Snapshots: f.Publisher(t, twoLocations, publisher.Hooks{})}}
 		ctx, release := s.actionContext(intent.ID{})
 		defer release()
 		time.Sleep(time.Hour)

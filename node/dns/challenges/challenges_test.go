@@ -11,7 +11,7 @@ import (
 	"meridian/dnsserver"
 	"meridian/internal/network/dnswire"
 	"meridian/internal/testing/clocktest"
-	"meridian/node/current"
+	"meridian/node/current/publisher"
 	"meridian/node/support/nodetest"
 )
 
@@ -23,7 +23,7 @@ func open(t *testing.T) (*Challenges, *[]api.AuditEntry) {
 	f := nodetest.New(t)
 	var c *Challenges
 	var audit []api.AuditEntry
-	p := f.Publisher(t, "", current.Hooks{Texts: func() []dnsserver.Text { return c.Texts() }})
+	p := f.Publisher(t, "", publisher.Hooks{Texts: func() []dnsserver.Text { return c.Texts() }})
 	c = New(Options{
 		Node: nodetest.Name, Records: f.Records, Tick: f.Overrides.Tick, Publisher: p, Logger: f.Logger, Event: f.Event,
 	})

@@ -10,7 +10,7 @@ import (
 	"meridian/admin/api"
 	"meridian/internal/dnssec"
 	"meridian/internal/network/dnswire"
-	"meridian/node/current"
+	"meridian/node/current/safety"
 )
 
 // maxKeySets limits the signatures in an answer. It leaves room for an import during a rollover.
@@ -41,9 +41,9 @@ func (k *Keys) StartRollover(ctx context.Context, zone string, t api.Terms) (api
 	if err := k.refresh(ctx); err != nil {
 		return api.Change{}, err
 	}
-	if len(k.record(origin).Sets) == 0 && !slices.Contains(t.Bypass, current.RuleDNSSECKeys) {
+	if len(k.record(origin).Sets) == 0 && !slices.Contains(t.Bypass, safety.RuleDNSSECKeys) {
 		if reasons := k.checkSigning(ctx, []dnswire.Name{origin}, l.Provisional()); len(reasons) > 0 {
-			return api.Change{}, api.Errorf(api.Conflict, "no key was created: %s (%s)", strings.Join(reasons, "; "), current.RuleDNSSECKeys)
+			return api.Change{}, api.Errorf(api.Conflict, "no key was created: %s (%s)", strings.Join(reasons, "; "), safety.RuleDNSSECKeys)
 		}
 	}
 	return k.add(ctx, origin, []dnssec.Key{key}, 2, t)
@@ -88,10 +88,10 @@ func (k *Keys) add(ctx context.Context, origin dnswire.Name, keys []dnssec.Key, 
 		Kind: "dnssec", Object: subject(origin), Property: "key", Value: fmt.Sprint(keys[0].Tag()), At: time.Now().UTC(),
 		By: t.By, Reason: t.Reason, Node: k.opts.Node, Wait: t.Wait, DryRun: t.DryRun, Reached: true,
 	}
-	lost := slices.Contains(t.Bypass, current.RuleDNSSECKeys) && k.secretsKeyLost(ctx, origin)
+	lost := slices.Contains(t.Bypass, safety.RuleDNSSECKeys) && k.secretsKeyLost(ctx, origin)
 	edit := func(r *record) error {
 		if r.locked != nil && !lost {
-			return api.Errorf(api.Conflict, "%s. If all name servers respond and none has that key, --bypass %s discards the old DNSSEC keys", lockedText(*r), current.RuleDNSSECKeys)
+			return api.Errorf(api.Conflict, "%s. If all name servers respond and none has that key, --bypass %s discards the old DNSSEC keys", lockedText(*r), safety.RuleDNSSECKeys)
 		}
 		if len(r.Sets) >= limit {
 			return api.Errorf(api.Conflict, "a rollover of %s is already in progress; see meridian dnssec status", origin)

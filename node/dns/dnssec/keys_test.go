@@ -21,7 +21,8 @@ import (
 	"meridian/internal/network/dnswire"
 	"meridian/internal/storage/secret"
 	"meridian/internal/testing/clocktest"
-	"meridian/node/current"
+	"meridian/node/current/publisher"
+	"meridian/node/current/safety"
 	"meridian/node/dns/delegation"
 	"meridian/node/members"
 	"meridian/node/support/nodetest"
@@ -47,7 +48,7 @@ type testNode struct {
 	cluster   *testCluster
 	keys      *Keys
 	fixture   *nodetest.Fixture
-	publisher *current.Publisher
+	publisher *publisher.Publisher
 	dir       string
 	ring      *secret.Ring
 	cut, old  bool
@@ -111,7 +112,7 @@ func (c *testCluster) restart(i int, document string, ring *secret.Ring) {
 			return delegation.ParentDS{Servers: []delegation.ServerDS{{DS: c.ds, TTL: 30}}}, c.parentErr
 		},
 	})
-	n.publisher = f.Publisher(c, document, current.Hooks{ZoneKeys: n.keys.ZoneKeys})
+	n.publisher = f.Publisher(c, document, publisher.Hooks{ZoneKeys: n.keys.ZoneKeys})
 	n.keys.opts.Publisher = n.publisher
 }
 
@@ -274,10 +275,10 @@ func TestReplacingTheSecretsKey(t *testing.T) {
 
 		c.restart(0, signedPlan, ringOf(3))
 		c.want(c.after(10).Waiting, "cannot be decrypted")
-		c.want(c.rollover(0, current.RuleDNSSECKeys), "cannot be decrypted") // n1 still can
+		c.want(c.rollover(0, safety.RuleDNSSECKeys), "cannot be decrypted") // n1 still can
 		c.restart(1, signedPlan, ringOf(3))
 		c.want(c.rollover(0), "no key was created")
-		c.want(c.rollover(0, current.RuleDNSSECKeys), "<nil>")
+		c.want(c.rollover(0, safety.RuleDNSSECKeys), "<nil>")
 		c.want(c.after(25).State, "awaiting-ds")
 	})
 }

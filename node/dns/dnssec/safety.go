@@ -12,11 +12,12 @@ import (
 	"meridian/internal/dnssec"
 	"meridian/internal/network/dnswire"
 	"meridian/node/current"
+	"meridian/node/current/safety"
 )
 
 // PrepareSigning is the dnssecKeys safety check. For the zones that next starts to sign, it
 // creates the missing keys and stores them on all name servers. before may be nil.
-func (k *Keys) PrepareSigning(ctx context.Context, before, next *current.Generation, bypass []string, dryRun bool) []current.Violation {
+func (k *Keys) PrepareSigning(ctx context.Context, before, next *current.Generation, bypass []string, dryRun bool) []safety.Violation {
 	origins := signedZones(next.Service)
 	first := before == nil || before.Provisional()
 	if !first {
@@ -28,7 +29,7 @@ func (k *Keys) PrepareSigning(ctx context.Context, before, next *current.Generat
 	if k.opts.Ring() == nil {
 		return cannotSign("node " + k.opts.Node + " has no node.secretsKeyFile")
 	}
-	forced := slices.Contains(bypass, current.RuleDNSSECKeys)
+	forced := slices.Contains(bypass, safety.RuleDNSSECKeys)
 	k.table.Refresh(ctx)
 	if !forced {
 		if reasons := k.checkSigning(ctx, origins, first); len(reasons) > 0 {
@@ -47,8 +48,8 @@ func (k *Keys) PrepareSigning(ctx context.Context, before, next *current.Generat
 	return nil
 }
 
-func cannotSign(reasons ...string) []current.Violation {
-	return []current.Violation{{Rule: current.RuleDNSSECKeys, Text: "DNSSEC signing cannot start: " + strings.Join(firstFew(reasons), "; ")}}
+func cannotSign(reasons ...string) []safety.Violation {
+	return []safety.Violation{{Rule: safety.RuleDNSSECKeys, Text: "DNSSEC signing cannot start: " + strings.Join(firstFew(reasons), "; ")}}
 }
 
 // checkSigning returns the reasons why a name server could not sign the zones, or why a
@@ -114,8 +115,8 @@ func (k *Keys) createMissing(origins []dnswire.Name, algorithm string) error {
 
 // CheckUnsigning is the dnssecParentDS safety check. It fails if next stops signing a zone
 // for which a resolver may have a DS record. before may be nil.
-func (k *Keys) CheckUnsigning(ctx context.Context, before, next *current.Generation, bypass []string) []current.Violation {
-	if before == nil || slices.Contains(bypass, current.RuleParentDS) {
+func (k *Keys) CheckUnsigning(ctx context.Context, before, next *current.Generation, bypass []string) []safety.Violation {
+	if before == nil || slices.Contains(bypass, safety.RuleParentDS) {
 		return nil
 	}
 	origins := slices.DeleteFunc(without(signedZones(before.Service), signedZones(next.Service)), func(origin dnswire.Name) bool {
@@ -142,7 +143,7 @@ func (k *Keys) CheckUnsigning(ctx context.Context, before, next *current.Generat
 	if len(reasons) == 0 {
 		return nil
 	}
-	return []current.Violation{{Rule: current.RuleParentDS, Text: strings.Join(firstFew(reasons), "; ")}}
+	return []safety.Violation{{Rule: safety.RuleParentDS, Text: strings.Join(firstFew(reasons), "; ")}}
 }
 
 // needsSignatures explains why resolvers may expect a zone to be signed, and until when if

@@ -10,7 +10,7 @@ import (
 	"meridian/admin/api"
 	"meridian/internal/testing/dnstest"
 	"meridian/internal/testing/porttest"
-	"meridian/node/current"
+	"meridian/node/current/publisher"
 	"meridian/node/support/nodetest"
 )
 
@@ -26,14 +26,14 @@ profiles:
 `
 
 // start returns a running Names whose resolver is served by answer.
-func start(t *testing.T, f *nodetest.Fixture, answer func(name, rrtype string) dnstest.Answer) (*Names, *current.Publisher) {
+func start(t *testing.T, f *nodetest.Fixture, answer func(name, rrtype string) dnstest.Answer) (*Names, *publisher.Publisher) {
 	t.Helper()
 	server, err := dnstest.NewServer(porttest.Reserve(t, "127.0.0.1").String(), true, answer)
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(server.Close)
-	p := f.Publisher(t, document, current.Hooks{})
+	p := f.Publisher(t, document, publisher.Hooks{})
 	n, err := New(Options{
 		Servers: []netip.AddrPort{server.Addr()}, Live: p.Load, Publisher: p,
 		Group: f.Group, State: f.State, Logger: f.Logger, Registerer: f.Registry,

@@ -5,6 +5,6 @@
 //	published snapshot ─► dnsserver.Server ─► resolvers
 //	                   └► delegation.Checker ─► parent zone and all name servers
 //
-//	current.Publisher ─► dnsserver.Server ─► resolvers
+//	current/publisher ─► dnsserver.Server ─► resolvers
 //	                 └─► delegation.Checker ─► parent zone, all name servers
 package nameserver

@@ -14,6 +14,7 @@ import (
 	"meridian/dnsserver"
 	"meridian/internal/testing/dnstest"
 	"meridian/node/current"
+	"meridian/node/current/publisher"
 	"meridian/node/support/nodetest"
 )
 
@@ -35,7 +36,7 @@ func TestAnswersPublishedView(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	f.Publisher(t, document, current.Hooks{Swap: s.Publish})
+	f.Publisher(t, document, publisher.Hooks{Swap: s.Publish})
 	s.Start()
 	query, err := dnstest.Query("A shop.gtm.test")
 	if err != nil {
@@ -61,7 +62,7 @@ func TestWithoutRole(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	f.Publisher(t, document, current.Hooks{Swap: s.Publish})
+	f.Publisher(t, document, publisher.Hooks{Swap: s.Publish})
 	s.Start()
 	if s.Server() != nil || len(s.Addrs()) != 0 || s.Delegation() == nil {
 		t.Errorf("got server %v on %v, want only the delegation check", s.Server(), s.Addrs())

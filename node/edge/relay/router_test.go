@@ -13,6 +13,7 @@ import (
 	"meridian/cluster/intent"
 	"meridian/configs"
 	"meridian/node/current"
+	"meridian/node/current/publisher"
 	"meridian/node/members"
 	"meridian/node/support/nodetest"
 	"meridian/routing"
@@ -43,7 +44,7 @@ func TestArrive(t *testing.T) {
 		{name: "shutting down with nowhere to relay to", document: twoLocations, overrides: []intent.Held{disable("westeurope")}, leaving: true, want: "here"},
 	} {
 		f := nodetest.New(t)
-		p := f.Publisher(t, tt.document, current.Hooks{Overrides: func() []intent.Held { return tt.overrides }})
+		p := f.Publisher(t, tt.document, publisher.Hooks{Overrides: func() []intent.Held { return tt.overrides }})
 		o := Options{Node: nodetest.Name, Location: nodetest.Location, Config: &configs.NodeGateway{}, Live: p.Load, Peers: f.Members, Leaving: func() bool { return tt.leaving }}
 		r := New(o).Arrive("contoso.gtm.test", netip.MustParseAddr("8.8.8.8"))
 		got := fmt.Sprintf("relayed to %s %v", r.Location, r.Nodes)

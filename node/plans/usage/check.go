@@ -10,6 +10,7 @@ import (
 	"meridian/cluster/intent"
 	"meridian/configs"
 	"meridian/node/current"
+	"meridian/node/current/safety"
 	"meridian/node/members"
 )
 
@@ -22,7 +23,7 @@ const (
 // something that has recently had traffic on any node. Nodes that do not respond are
 // ignored, because it must be possible to change the plan during an outage, unless none
 // of the nodes that could have seen the traffic responds.
-func (t *Tracker) Check(ctx context.Context, before, next *current.Generation) []current.Violation {
+func (t *Tracker) Check(ctx context.Context, before, next *current.Generation) []safety.Violation {
 	removals := configs.Compiled{Service: before.Service, Bundle: before.Bundle}.RemovedBy(configs.Compiled{Service: next.Service, Bundle: next.Bundle})
 	if len(removals) == 0 {
 		return nil
@@ -95,7 +96,7 @@ func (t *Tracker) queryTraffic(ctx context.Context, removals []configs.Removal) 
 	return seen
 }
 
-func danger(removals []configs.Removal, why string) []current.Violation {
+func danger(removals []configs.Removal, why string) []safety.Violation {
 	var texts, entries []string
 	for _, r := range removals[:min(len(removals), maxListed)] {
 		texts = append(texts, r.Text)
@@ -106,8 +107,8 @@ func danger(removals []configs.Removal, why string) []current.Violation {
 	if more := len(removals) - maxListed; more > 0 {
 		texts = append(texts, fmt.Sprintf("%d more", more))
 	}
-	return []current.Violation{{Rule: current.RuleTraffic, Text: fmt.Sprintf(
+	return []safety.Violation{{Rule: safety.RuleTraffic, Text: fmt.Sprintf(
 		"the plan removes %s, %s. Check that the document is complete. If the removal is intended, add %s to safety.allowRemoval, or use --bypass %s with the command",
-		strings.Join(texts, ", "), why, strings.Join(entries, ", "), current.RuleTraffic,
+		strings.Join(texts, ", "), why, strings.Join(entries, ", "), safety.RuleTraffic,
 	)}}
 }

@@ -13,6 +13,7 @@ import (
 	"meridian/cluster/intent"
 	"meridian/healthprobe"
 	"meridian/node/current"
+	"meridian/node/current/safety"
 	"meridian/routing"
 )
 
@@ -140,7 +141,7 @@ func (j *Journal) overrideEvents(prev, next *current.Live) {
 // holdAndConflictEvents records the holds and conflicts that are new.
 func (j *Journal) holdAndConflictEvents(was, is *intent.Outcome) {
 	for _, h := range is.Holds {
-		if !current.HasHold(was, &h) {
+		if !safety.HasHold(was, &h) {
 			j.Event("intent_held", string(h.Object), "the override of %s on %s by %s is on hold: %s", h.Property, h.Object, h.By, h.Why)
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"meridian/configs"
 	"meridian/internal/testing/geotest"
 	"meridian/node/current"
+	"meridian/node/current/publisher"
 	"meridian/node/members"
 	"meridian/node/members/nodereport"
 	"meridian/node/overrides/overridetable"
@@ -111,7 +112,7 @@ func (f *Fixture) Events() []api.Event {
 
 // Publisher returns a running publisher that reads overrides from f.Overrides unless h
 // says otherwise. If document is not empty, it is the active plan.
-func (f *Fixture) Publisher(t testing.TB, document string, h current.Hooks) *current.Publisher {
+func (f *Fixture) Publisher(t testing.TB, document string, h publisher.Hooks) *publisher.Publisher {
 	t.Helper()
 	if h.Overrides == nil {
 		h.Overrides = f.Overrides.Held
@@ -127,9 +128,9 @@ func (f *Fixture) Publisher(t testing.TB, document string, h current.Hooks) *cur
 	return p
 }
 
-func startPublisher(t testing.TB, h current.Hooks) *current.Publisher {
+func startPublisher(t testing.TB, h publisher.Hooks) *publisher.Publisher {
 	t.Helper()
-	p, err := current.NewPublisher(current.Options{Logger: slog.New(slog.DiscardHandler), Registerer: prometheus.NewRegistry()})
+	p, err := publisher.New(publisher.Options{Logger: slog.New(slog.DiscardHandler), Registerer: prometheus.NewRegistry()})
 	check(t, err)
 	p.Start(h)
 	return p
@@ -156,7 +157,7 @@ func Compile(t testing.TB, document string) *current.Generation {
 // Live returns the state of a node that serves document with the given overrides.
 func Live(t testing.TB, document string, overrides ...intent.Held) *current.Live {
 	t.Helper()
-	p := startPublisher(t, current.Hooks{Overrides: func() []intent.Held { return overrides }})
+	p := startPublisher(t, publisher.Hooks{Overrides: func() []intent.Held { return overrides }})
 	defer p.Stop()
 	p.Apply(Compile(t, document), true, "", nil)
 	return p.Load()

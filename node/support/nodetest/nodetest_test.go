@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"meridian/internal/testing/clocktest"
-	"meridian/node/current"
+	"meridian/node/current/publisher"
 )
 
 func TestFixtureSurvivesRestart(t *testing.T) {
@@ -12,7 +12,7 @@ func TestFixtureSurvivesRestart(t *testing.T) {
 	dir := t.TempDir()
 	clocktest.Bubble(t, func(t *testing.T) {
 		first := Open(t, dir)
-		if l := first.Publisher(t, document, current.Hooks{}).Load(); l == nil || l.Service.Hash != Live(t, document).Service.Hash {
+		if l := first.Publisher(t, document, publisher.Hooks{}).Load(); l == nil || l.Service.Hash != Live(t, document).Service.Hash {
 			t.Errorf("got %v, want the document as the active plan", l)
 		}
 		first.Stop(t)

@@ -1,4 +1,4 @@
-package current
+package publisher
 
 import (
 	"fmt"
@@ -18,6 +18,8 @@ import (
 	"meridian/internal/network/dnswire"
 	"meridian/internal/testing/clocktest"
 	"meridian/internal/testing/geotest"
+	"meridian/node/current"
+	"meridian/node/current/safety"
 	"meridian/routing"
 	"meridian/routing/geo"
 	"meridian/routing/geo/rtt"
@@ -91,7 +93,7 @@ func withLearningStand(t *testing.T, test func(*testing.T, *learningStand)) {
 	t.Helper()
 	clocktest.Bubble(t, func(t *testing.T) {
 		s := &learningStand{stand: newStand(t), t: t, atlas: &gatedAtlas{}}
-		s.hooks.Published = func(prev, next *Live) {
+		s.hooks.Published = func(prev, next *current.Live) {
 			if next.Recompiled(prev) {
 				s.recompiled.Add(1)
 			}
@@ -102,15 +104,17 @@ func withLearningStand(t *testing.T, test func(*testing.T, *learningStand)) {
 	})
 }
 
-func (s *learningStand) compile(text string) *Generation {
+func (s *learningStand) compile(text string) *current.Generation {
 	s.t.Helper()
 	s.seq++
-	c := &Compiler{Atlas: func(geo.Options) (Atlas, error) { return s.atlas, nil }, Log: slog.New(slog.DiscardHandler), Learned: s.Learned}
+	c := &current.Compiler{Atlas: func(geo.Options) (current.Atlas, error) { return s.atlas, nil }, Log: slog.New(slog.DiscardHandler), Learned: s.Learned}
 	b := must[*configs.Bundle](s.t)(configs.NewBundle("service.yaml", []byte(text), nil))
-	return must[*Generation](s.t)(c.Compile(b, "service.yaml", intent.PlanVersion{Term: 1, Seq: s.seq}, s.Load().GenerationOrNil()))
+	return must[*current.Generation](s.t)(c.Compile(b, "service.yaml", intent.PlanVersion{Term: 1, Seq: s.seq}, s.Load().GenerationOrNil()))
 }
 
-func (s *learningStand) adopt(g *Generation) { s.wait(func(p *Publisher) { p.adopt(g, true, "") }) }
+func (s *learningStand) adopt(g *current.Generation) {
+	s.wait(func(p *Publisher) { p.adopt(g, true, "") })
+}
 
 // expect checks the answer for 8.8.8.0/24, with several draws, once the publisher is
 // idle.
@@ -160,10 +164,10 @@ func TestLearnedTableIsNoNewPlan(t *testing.T) {
 		if s.recompiled.Load() != 1 || !moved.Applied.Equal(before.Applied) {
 			t.Errorf("got %d new plans, applied at %v; want 1, at %v", s.recompiled.Load(), moved.Applied, before.Applied)
 		}
-		if d := Compare(moved, s.compile(learningDocument("apply")+"# a comment\n")); len(d.Profiles) > 0 {
+		if d := safety.Compare(moved, s.compile(learningDocument("apply")+"# a comment\n")); len(d.Profiles) > 0 {
 			t.Errorf("the same document again: got changes: %s", d.Text)
 		}
-		if d := Compare(moved, s.compile(learningDocument("observe"))); len(d.Profiles) != 1 || !strings.Contains(d.Text, "geo: learn") {
+		if d := safety.Compare(moved, s.compile(learningDocument("observe"))); len(d.Profiles) != 1 || !strings.Contains(d.Text, "geo: learn") {
 			t.Errorf("from apply to observe: got %q, want a changed profile and the key", d.Text)
 		}
 
@@ -190,7 +194,7 @@ func TestOverridesDoNotWaitForARebuild(t *testing.T) {
 		s.SetLearned(preferring("westeurope", 10))
 		s.expect("during the rebuild", inUS)
 
-		disabled := intent.Held{Value: intent.Value{Key: intent.Key{Object: intent.EndpointObject("shop", "us"), Property: intent.EndpointStatus}, Text: Disabled}}
+		disabled := intent.Held{Value: intent.Value{Key: intent.Key{Object: intent.EndpointObject("shop", "us"), Property: intent.EndpointStatus}, Text: current.Disabled}}
 		s.wait(func(p *Publisher) {
 			p.hooks.Overrides = func() []intent.Held { return []intent.Held{disabled} }
 			p.dirty = true
@@ -232,7 +236,11 @@ func TestConditions(t *testing.T) {
 safety: {maxShiftPerMinute: 25%}
 `, nil)
 	now := time.Unix(1000, 0)
-	got := served(t, g).Conditions(now)
+	s := newStand(t)
+	s.Start(s.hooks)
+	defer s.Stop()
+	s.Apply(g, true, "", nil)
+	got := s.Load().Conditions(now)
 	if prior := got.Prior(rtt.Scope{Network: netip.MustParsePrefix("133.0.0.0/24")}); got.Locations[prior.Rank[0]].Name != "japaneast" {
 		t.Errorf("got prior %+v, want japaneast first", prior)
 	}
@@ -262,13 +270,13 @@ func BenchmarkRebuild(b *testing.B) {
 	if err != nil {
 		b.Fatal(err)
 	}
-	g, err := (&Compiler{Atlas: OpenAtlas}).Compile(bundle, "service.yaml", intent.PlanVersion{}, nil)
+	g, err := (&current.Compiler{Atlas: current.OpenAtlas}).Compile(bundle, "service.yaml", intent.PlanVersion{}, nil)
 	if err != nil {
 		b.Fatal(err)
 	}
-	l := &Live{Folding: g.Fold(nil, nil, nil, nil, time.Time{})}
+	l := &current.Live{Folding: g.Fold(nil, nil, nil, nil, time.Time{})}
 	l.Snapshot = l.Folding.Snapshot()
-	if l.View, err = l.viewAfter(nil, nil); err != nil {
+	if l.View, err = l.ViewAfter(nil, nil); err != nil {
 		b.Fatal(err)
 	}
 	for _, n := range []int{100, 100_000} {
@@ -276,7 +284,7 @@ func BenchmarkRebuild(b *testing.B) {
 		b.Run(fmt.Sprintf("networks=%d", n), func(b *testing.B) {
 			b.ReportAllocs()
 			for b.Loop() {
-				if _, err := l.withLearned(learned); err != nil {
+				if _, err := l.WithLearned(learned); err != nil {
 					b.Fatal(err)
 				}
 			}

@@ -1,4 +1,4 @@
-package current
+package safety
 
 import (
 	"cmp"
@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"meridian/admin/api"
-	"meridian/cluster/intent"
+	"meridian/node/current"
 	"meridian/routing"
 )
 
@@ -22,14 +22,13 @@ const (
 // Compare returns the differences between the current answers and those of g, assuming
 // the same health and overrides. It tests one client from each group of clients that
 // the client tables treat alike.
-func Compare(before *Live, g *Generation) *api.AnswerChanges {
-	outcome := intent.Fold(g.FoldInput(before.Overrides))
-	return CompareSnapshots(before, g, before.refold(g, &outcome, nil).Snapshot())
+func Compare(before *current.Live, g *current.Generation) *api.AnswerChanges {
+	return CompareSnapshots(before, g, before.WithPlan(g, g.FoldInput(before.Overrides)).Folding.Snapshot())
 }
 
 // CompareSnapshots is like Compare, for a given snapshot of g.
-func CompareSnapshots(before *Live, g *Generation, after *routing.Snapshot) *api.AnswerChanges {
-	clients := representatives(g.Geo.groups.get(before.Structure.Clients(), after.Clients()))
+func CompareSnapshots(before *current.Live, g *current.Generation, after *routing.Snapshot) *api.AnswerChanges {
+	clients := representatives(g.ComparedGroups(before.Structure.Clients(), after.Clients()))
 	d := &api.AnswerChanges{Groups: len(clients)}
 	for i := range g.Service.Plan.Profiles {
 		if i >= maxProfiles {
@@ -75,9 +74,9 @@ func compareProfile(before, after *routing.Snapshot, id routing.ProfileID, clien
 }
 
 // representatives returns one client of each of the first maxGroups groups.
-func representatives(groups []comparedGroup) (out []routing.Client) {
+func representatives(groups []current.ComparedGroup) (out []routing.Client) {
 	for _, g := range groups[:min(len(groups), maxGroups)] {
-		out = append(out, g.client)
+		out = append(out, g.Client)
 	}
 	return out
 }

@@ -1,4 +1,4 @@
-package current
+package publisher
 
 import (
 	"fmt"
@@ -14,8 +14,10 @@ import (
 	"meridian/cluster/intent"
 	"meridian/dnsserver"
 	"meridian/healthprobe"
+	"meridian/internal/drill"
 	"meridian/internal/network/dnswire"
 	"meridian/internal/network/resolver"
+	"meridian/node/current"
 	"meridian/node/support/lifecycle"
 	"meridian/routing"
 	"meridian/routing/geo/rtt"
@@ -34,7 +36,7 @@ const (
 // update changes the publisher's state. It runs on the publisher's goroutine.
 type update func(*Publisher)
 
-// Options are the parameters of NewPublisher.
+// Options are the parameters of New.
 type Options struct {
 	Logger     *slog.Logger          // required
 	Registerer prometheus.Registerer // required
@@ -56,7 +58,7 @@ type Publisher struct {
 	quit    chan struct{}
 	done    chan struct{}
 
-	current    atomic.Pointer[Live]
+	current    atomic.Pointer[current.Live]
 	isolated   atomic.Bool               // copy of alone, for other goroutines
 	learned    atomic.Pointer[rtt.Table] // the newest learned table
 	checkTable chan struct{}             // requests a check whether the client table is out of date
@@ -64,9 +66,9 @@ type Publisher struct {
 	// The remaining fields belong to the publisher's goroutine.
 
 	hooks     Hooks
-	plan      *Generation // the plan to publish
-	rejected  string      // becomes Live.Rejected
-	durable   bool        // becomes Live.Durable
+	plan      *current.Generation // the plan to publish
+	rejected  string              // becomes Live.Rejected
+	durable   bool                // becomes Live.Durable
 	voters    []routing.LocationName
 	quorum    healthprobe.Quorum
 	statuses  map[healthprobe.TargetID]healthprobe.Decision
@@ -74,26 +76,26 @@ type Publisher struct {
 	uncounted bool        // votes have arrived since the last evaluation
 	frozen    bool        // automatic failover is paused
 	addresses map[dnswire.Name]resolver.Answer
-	lifetimes map[dnswire.Name]*Lifetime
+	lifetimes map[dnswire.Name]*current.Lifetime
 	leaving   map[string]bool // names of the nodes whose gateways are withdrawn from DNS
 	crashed   map[string]bool // see UpdateCrashed
 	alone     bool            // this node has lost contact with most locations
 
 	dirty   bool             // there is something to publish
-	changes Changes          // since the last publish
+	changes current.Changes  // since the last publish
 	row     *healthprobe.Row // this node's probe results, which are sent after the publish
 	lease   *time.Timer      // fires when the next override expires
 
 	exact       bool                   // the current snapshot has minimal ECS scopes
-	refining    *Live                  // the state whose scopes are being refined
+	refining    *current.Live          // the state whose scopes are being refined
 	refined     chan *routing.Snapshot // receives the refined snapshot; nil unless refining
 	refineStart time.Time              // when the last refinement began
 	refinePause <-chan time.Time       // fires when the next refinement may begin; nil if it may
 	rebuilt     chan rebuild           // receives the rebuilt client table; nil unless rebuilding
 }
 
-// NewPublisher returns a Publisher without a plan. Updates are queued until Start.
-func NewPublisher(o Options) (*Publisher, error) {
+// New returns a Publisher without a plan. Updates are queued until Start.
+func New(o Options) (*Publisher, error) {
 	m, err := newPublisherMetrics(o.Registerer)
 	if err != nil {
 		return nil, fmt.Errorf("registering metrics: %w", err)
@@ -197,7 +199,7 @@ func (p *Publisher) publish() {
 
 // publishFrom builds the new Live incrementally from base, which is either the current
 // Live or the result of a rebuild.
-func (p *Publisher) publishFrom(base *Live) {
+func (p *Publisher) publishFrom(base *current.Live) {
 	p.dirty = false
 	start := time.Now()
 	prev := p.current.Load()
@@ -205,19 +207,19 @@ func (p *Publisher) publishFrom(base *Live) {
 	now := time.Now()
 	outcome := intent.Fold(p.plan.FoldInput(overrides))
 	p.scheduleExpiry(outcome.Next)
-	p.freeze(Frozen(&outcome), start)
-	next := &Live{
-		Folding: p.plan.Fold(&outcome, p.statuses, p.addresses, p.leaving, now), Overrides: overrides, Outcome: &outcome, Texts: p.hooks.Texts(), changes: p.changes,
+	p.freeze(current.Frozen(&outcome), start)
+	next := &current.Live{
+		Folding: p.plan.Fold(&outcome, p.statuses, p.addresses, p.leaving, now), Overrides: overrides, Outcome: &outcome, Texts: p.hooks.Texts(), Changes: p.changes,
 		ZoneKeys: p.hooks.ZoneKeys(p.plan.Service),
 	}
-	next.crashed = p.crashed
+	next.Crashed = p.crashed
 	changes := p.changes
-	changes.plan = changes.plan || base != prev // anything may have changed during a rebuild
+	changes.Plan = changes.Plan || base != prev // anything may have changed during a rebuild
 	next.Snapshot = next.SnapshotFrom(base, changes)
 	if !p.swap(base, next) {
 		return
 	}
-	p.exact, p.changes = false, Changes{}
+	p.exact, p.changes = false, current.Changes{}
 	p.metrics.published(next, time.Since(start))
 	p.hooks.Published(prev, next)
 }
@@ -242,13 +244,13 @@ func (p *Publisher) freeze(frozen bool, now time.Time) {
 
 // swap builds the DNS view of next from that of base and makes next current. If that
 // fails, it keeps the previous Live and returns false.
-func (p *Publisher) swap(base, next *Live) bool {
+func (p *Publisher) swap(base, next *current.Live) bool {
 	next.Number, next.At = 1, time.Now()
 	next.Isolated, next.Rejected, next.Durable = p.alone, p.rejected, p.durable
 	if prev := p.current.Load(); prev != nil {
 		next.Number = prev.Number + 1
 	}
-	view, err := next.viewAfter(base, p.lifetimes)
+	view, err := next.ViewAfter(base, p.lifetimes)
 	if err != nil { // a bug, because the compiler has already built these answers once
 		p.log.Error("dns answers not built, keeping previous", "error", err)
 		return false
@@ -309,14 +311,15 @@ func (p *Publisher) decideHealth(now time.Time) {
 	if p.plan == nil {
 		return
 	}
-	statuses := make(map[healthprobe.TargetID]healthprobe.Decision, len(p.plan.Index.subjects))
-	for _, r := range p.quorum.Decide(now, p.voters, p.subjects()) {
+	subjects := p.plan.Subjects(p.addresses, p.drilledVoter())
+	statuses := make(map[healthprobe.TargetID]healthprobe.Decision, len(subjects))
+	for _, r := range p.quorum.Decide(now, p.voters, subjects) {
 		if before, known := p.statuses[r.Target]; p.frozen && known {
 			r.Health, r.Failing, r.Since, r.DownAddresses = before.Health, before.Failing, before.Since, before.DownAddresses
 		}
 		statuses[r.Target] = r
 		if before := p.statuses[r.Target]; before.Health != r.Health || before.Failing != r.Failing || !slices.Equal(before.DownAddresses, r.DownAddresses) {
-			p.changes.targets = append(p.changes.targets, r.Target)
+			p.changes.Targets = append(p.changes.Targets, r.Target)
 			p.dirty = true
 		}
 	}
@@ -337,27 +340,27 @@ func (p *Publisher) warmUp(now time.Time) {
 		id := routing.LocationID(i)
 		was, is := l.Snapshot.LocationState(id), later.Location(id)
 		if was.Units != is.Units || !slices.Equal(was.Gateways, is.Gateways) {
-			p.changes.locations, p.dirty = append(p.changes.locations, id), true
+			p.changes.Locations, p.dirty = append(p.changes.Locations, id), true
 		}
 	}
 }
 
 // adopt makes g the plan to publish, and returns false if a newer one is already set.
 // Plan versions are compared only here, on the publisher's goroutine.
-func (p *Publisher) adopt(g *Generation, durable bool, rejected string) bool {
+func (p *Publisher) adopt(g *current.Generation, durable bool, rejected string) bool {
 	if p.plan != nil && p.plan.Version.Compare(g.Version) > 0 {
 		p.metrics.stale.Inc()
 		p.log.Warn("outdated plan ignored", "serial", g.Serial, "in_service", p.plan.Serial)
 		return false
 	}
-	p.plan, p.rejected, p.durable, p.dirty, p.changes.plan = g, rejected, durable, true, true
-	addrs, lasting := map[dnswire.Name]resolver.Answer{}, map[dnswire.Name]*Lifetime{} // only for the names that g needs
+	p.plan, p.rejected, p.durable, p.dirty, p.changes.Plan = g, rejected, durable, true, true
+	addrs, lasting := map[dnswire.Name]resolver.Answer{}, map[dnswire.Name]*current.Lifetime{} // only for the names that g needs
 	for _, name := range g.ResolvedNames() {
 		if a, known := p.addresses[name]; known {
 			addrs[name] = a
 		}
 		if lasting[name] = p.lifetimes[name]; lasting[name] == nil {
-			lasting[name] = &Lifetime{}
+			lasting[name] = &current.Lifetime{}
 		}
 	}
 	p.addresses, p.lifetimes = addrs, lasting
@@ -461,16 +464,30 @@ func (p *Publisher) setAddresses(name dnswire.Name, a resolver.Answer) {
 	}
 	p.addresses = maps.Clone(p.addresses)
 	p.addresses[name] = a
-	p.changes.names, p.dirty = append(p.changes.names, name), true
+	p.changes.Names, p.dirty = append(p.changes.Names, name), true
 }
 
 // Load returns the current state, or nil if no plan has been applied yet.
-func (p *Publisher) Load() *Live { return p.current.Load() }
+func (p *Publisher) Load() *current.Live { return p.current.Load() }
 
 // Serving is like Load, but returns an api.Unavailable error instead of nil.
-func (p *Publisher) Serving() (*Live, error) {
+func (p *Publisher) Serving() (*current.Live, error) {
 	if l := p.current.Load(); l != nil {
 		return l, nil
 	}
 	return nil, api.Errorf(api.Unavailable, "this node has no active plan yet")
+}
+
+// drilledVoter returns the voting location that is in an outage drill, or "". The only
+// voting location keeps its vote, because its clients could not be moved otherwise. The
+// checks before the drill warn about that.
+func (p *Publisher) drilledVoter() routing.LocationName {
+	if l := p.current.Load(); l != nil && len(p.voters) > 1 {
+		for _, location := range p.voters {
+			if l.DrillMode(location) == drill.Outage {
+				return location
+			}
+		}
+	}
+	return ""
 }

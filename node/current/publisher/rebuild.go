@@ -1,8 +1,7 @@
-package current
+package publisher
 
 import (
-	"fmt"
-
+	"meridian/node/current"
 	"meridian/routing/geo/rtt"
 )
 
@@ -13,8 +12,8 @@ import (
 
 // rebuild is the result of rebuilding the client table.
 type rebuild struct {
-	from *Generation // the active plan when the rebuild started
-	next *Live       // not published yet
+	from *current.Generation // the active plan when the rebuild started
+	next *current.Live       // not published yet
 	err  error
 }
 
@@ -56,35 +55,9 @@ func (p *Publisher) startRebuild() {
 	done := make(chan rebuild, 1)
 	p.rebuilt = done
 	go func() {
-		next, err := l.withLearned(learned)
+		next, err := l.WithLearned(learned)
 		done <- rebuild{l.Generation, next, err}
 	}()
-}
-
-// withLearned returns l with a learned table and the present databases. It also
-// computes the snapshot with its minimal scopes and the view, so that the publisher
-// only has to apply the changes of health and overrides since l.
-func (l *Live) withLearned(learned *rtt.Table) (*Live, error) {
-	g, f, next := *l.Generation, *l.Folding, *l
-	g.Learned, f.Generation, next.Folding = learned, &g, &f
-	if l.GeoUpToDate() && g.routes().SameRoutes(l.routes()) {
-		return &next, nil
-	}
-	if !l.GeoUpToDate() {
-		g.databases = g.Geo.Databases()
-		g.priors = g.Geo.Priors(g.places, g.latency)
-	}
-	table, err := g.Geo.Table(g.places, g.latency, g.routes())
-	if err != nil {
-		return nil, fmt.Errorf("building the client table: %w", err)
-	}
-	g.Structure = g.Structure.WithClients(table)
-	g.NeverChosen = g.findNeverChosen()
-	next.Snapshot = f.Snapshot().Exact()
-	if next.View, err = l.View.With(next.Snapshot, l.Isolated); err != nil {
-		return nil, fmt.Errorf("building answers: %w", err)
-	}
-	return &next, nil
 }
 
 // finishRebuild publishes the result of a rebuild, unless the plan has changed in the
@@ -106,10 +79,4 @@ func (p *Publisher) finishRebuild(r rebuild) {
 		p.plan = r.next.Generation
 		p.publishFrom(r.next)
 	}
-}
-
-// Recompiled reports whether the compiled plan or the geo databases differ between
-// prev, which may be nil, and l. A new learned table does not count.
-func (l *Live) Recompiled(prev *Live) bool {
-	return prev == nil || prev.Structure.Plan() != l.Structure.Plan() || !sameDatabases(prev.databases, l.databases)
 }

@@ -1,4 +1,4 @@
-package current
+package publisher
 
 import (
 	"log/slog"
@@ -17,6 +17,7 @@ import (
 	"meridian/internal/network/dnswire"
 	"meridian/internal/network/resolver"
 	"meridian/internal/testing/clocktest"
+	"meridian/node/current"
 )
 
 // stand is a publisher without a node around it.
@@ -29,13 +30,13 @@ type stand struct {
 
 func newStand(t *testing.T) *stand {
 	t.Helper()
-	s := &stand{Publisher: must[*Publisher](t)(NewPublisher(Options{Logger: slog.New(slog.DiscardHandler), Registerer: prometheus.NewRegistry()}))}
+	s := &stand{Publisher: must[*Publisher](t)(New(Options{Logger: slog.New(slog.DiscardHandler), Registerer: prometheus.NewRegistry()}))}
 	s.hooks.Swap = func(*dnsserver.View) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		s.swaps++
 	}
-	s.hooks.Published = func(_, next *Live) {
+	s.hooks.Published = func(_, next *current.Live) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		s.order = append(s.order, next.Number)
@@ -125,21 +126,19 @@ func TestChangesCoalesce(t *testing.T) {
 // and the next good generation is served.
 func TestViewFails(t *testing.T) {
 	g := compiled(t, plain("192.0.2.1"), nil)
-	bad := *g
-	bad.zones = []dnsserver.Zone{{Origin: "gtm.test.", Records: []dnswire.Record{{Name: "elsewhere.", Type: 1}}}}
-	if _, err := dnsserver.Build(bad.content(g.Fold(nil, nil, nil, nil, time.Time{}).Snapshot()), nil); err == nil {
-		t.Fatal("the zone of the test is not bad")
-	}
+	source := compiled(t, plain("192.0.2.1"), nil)
+	source.Service.Zones = []dnsserver.Zone{{Origin: "gtm.test.", Records: []dnswire.Record{{Name: "elsewhere.", Type: 1}}}}
+	bad := source.WithVersion(g.Version, g.Source)
 	clocktest.Bubble(t, func(t *testing.T) {
 		s := newStand(t)
 		s.Start(s.hooks)
-		s.wait(func(p *Publisher) { p.adopt(&bad, true, "") })
+		s.wait(func(p *Publisher) { p.adopt(bad, true, "") })
 		if got := s.current.Load(); got != nil {
 			t.Errorf("bad first generation: got %v, want nothing in service", got)
 		}
 		s.wait(func(p *Publisher) { p.adopt(g, true, "") })
 		good := s.current.Load().View
-		s.wait(func(p *Publisher) { p.adopt(&bad, true, "") })
+		s.wait(func(p *Publisher) { p.adopt(bad, true, "") })
 		<-time.After(time.Minute)
 		if got := s.current.Load(); got.Generation != g || good == nil {
 			t.Errorf("bad generation: got %v, want the good one still in service", got.Generation)

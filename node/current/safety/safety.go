@@ -1,4 +1,4 @@
-package current
+package safety
 
 import (
 	"fmt"
@@ -8,6 +8,7 @@ import (
 
 	"meridian/admin/api"
 	"meridian/cluster/intent"
+	"meridian/node/current"
 	"meridian/routing"
 )
 
@@ -25,22 +26,22 @@ const (
 // Violation is a safety check that a plan fails, with an explanation.
 type Violation struct{ Rule, Text string }
 
-// CheckSafety runs the safety checks on a valid plan that is about to replace before, and
+// Check runs the safety checks on a valid plan that is about to replace before, and
 // returns those that fail. overrides may be newer than those in before. moved is the
 // percentage of clients whose answers other plans have changed in the last minute.
-func CheckSafety(before *Live, g *Generation, orders []intent.Held, moved float64, bypass []string) []Violation {
+func Check(before *current.Live, g *current.Generation, overrides []intent.Held, moved float64, bypass []string) []Violation {
 	if before == nil || before.Provisional() {
 		return nil
 	}
-	outcome := intent.Fold(g.FoldInput(orders))
-	after := before.refold(g, &outcome, nil).Snapshot()
+	next := before.WithPlan(g, g.FoldInput(overrides))
+	after := next.Folding.Snapshot()
 	var out []Violation
 	add := func(rule, format string, args ...any) {
 		if !slices.Contains(bypass, rule) {
 			out = append(out, Violation{rule, fmt.Sprintf(format, args...)})
 		}
 	}
-	checkMinEnabled(before, g, &outcome, add)
+	checkMinEnabled(before, g, next.Outcome, add)
 	if names := emptied(before, g, after); len(names) > 0 {
 		add(RuleEmpty, "%s would no longer return an answer, including %s", api.Counted(len(names), "profile", "profiles"), names[0])
 	}
@@ -56,7 +57,7 @@ func CheckSafety(before *Live, g *Generation, orders []intent.Held, moved float6
 // checkMinEnabled fails if fewer locations than the minimum would be enabled, or if the
 // plan would put an override on hold and so re-enable something that an operator
 // disabled.
-func checkMinEnabled(before *Live, g *Generation, outcome *intent.Outcome, add func(rule, format string, args ...any)) {
+func checkMinEnabled(before *current.Live, g *current.Generation, outcome *intent.Outcome, add func(rule, format string, args ...any)) {
 	if on := outcome.Enabled; on < min(g.Service.MinEnabledLocations, before.Outcome.Enabled) {
 		add(RuleMinEnabled, "with the current overrides only %s would be enabled, but at least %d must be", api.Counted(on, "location"), g.Service.MinEnabledLocations)
 	}
@@ -74,7 +75,7 @@ func HasHold(o *intent.Outcome, h *intent.Hold) bool {
 
 // emptied lists the profiles that return an answer now but would not with the new plan,
 // although it does not disable them.
-func emptied(before *Live, g *Generation, after *routing.Snapshot) []routing.ProfileName {
+func emptied(before *current.Live, g *current.Generation, after *routing.Snapshot) []routing.ProfileName {
 	var out []routing.ProfileName
 	for i := range g.Service.Plan.Profiles {
 		name := g.Service.Plan.Profiles[i].Name
@@ -88,7 +89,7 @@ func emptied(before *Live, g *Generation, after *routing.Snapshot) []routing.Pro
 }
 
 // abandoned lists the enabled locations that the new plan removes.
-func abandoned(before *Live, g *Generation) []routing.LocationName {
+func abandoned(before *current.Live, g *current.Generation) []routing.LocationName {
 	var out []routing.LocationName
 	for i := range before.Service.Places {
 		p := &before.Service.Places[i]
@@ -101,14 +102,14 @@ func abandoned(before *Live, g *Generation) []routing.LocationName {
 
 // Shift returns the percentage of clients that would get a different answer from the
 // service's profile. All countries are weighted equally.
-func Shift(before *Live, after *routing.Snapshot, g *Generation) float64 {
+func Shift(before *current.Live, after *routing.Snapshot, g *current.Generation) float64 {
 	name := routing.ProfileName(g.Service.Name)
 	id, known := g.Structure.ProfileID(name)
 	old, had := before.Structure.ProfileID(name)
 	if !known || !had {
 		return 0
 	}
-	return percentOfClients(g.Geo.groups.get(before.Structure.Clients(), after.Clients()), func(c routing.Client) bool {
+	return percentOfClients(g.ComparedGroups(before.Structure.Clients(), after.Clients()), func(c routing.Client) bool {
 		return answerOf(before.Snapshot, old, c) != answerOf(after, id, c)
 	})
 }
@@ -143,4 +144,21 @@ func (s *Shifts) LastMinute(now time.Time) (percent float64) {
 		percent += p.percent
 	}
 	return percent
+}
+
+// percentOfClients returns the percentage of clients that are in the selected groups.
+// All countries are weighted equally, however many groups they have. Within a country,
+// groups are weighted by size.
+func percentOfClients(groups []current.ComparedGroup, selected func(routing.Client) bool) float64 {
+	sizes := map[string]float64{}
+	for _, g := range groups {
+		sizes[g.Country] += g.Networks
+	}
+	sum := 0.0
+	for _, g := range groups {
+		if selected(g.Client) {
+			sum += g.Networks / sizes[g.Country]
+		}
+	}
+	return 100 * sum / float64(len(sizes))
 }

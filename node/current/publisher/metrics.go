@@ -1,10 +1,12 @@
-package current
+package publisher
 
 import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	dto "github.com/prometheus/client_model/go"
+
+	"meridian/node/current"
 )
 
 // publisherMetrics are the metrics of the published state.
@@ -66,7 +68,7 @@ func newPublisherMetrics(r prometheus.Registerer) (*publisherMetrics, error) {
 }
 
 // published updates the metrics after a publish.
-func (m *publisherMetrics) published(l *Live, took time.Duration) {
+func (m *publisherMetrics) published(l *current.Live, took time.Duration) {
 	m.publishes.Inc()
 	m.duration.Observe(took.Seconds())
 	m.serial.Set(float64(l.Serial))
@@ -75,10 +77,10 @@ func (m *publisherMetrics) published(l *Live, took time.Duration) {
 }
 
 // countOverrides updates the metrics about isolation, overrides and drills.
-func (m *publisherMetrics) countOverrides(l *Live) {
-	m.alone.Set(Number(l.Isolated))
-	m.frozen.Set(Number(Frozen(l.Outcome)))
-	m.drills.Set(float64(len(Drills(l.Outcome))))
+func (m *publisherMetrics) countOverrides(l *current.Live) {
+	m.alone.Set(current.Number(l.Isolated))
+	m.frozen.Set(current.Number(current.Frozen(l.Outcome)))
+	m.drills.Set(float64(len(current.Drills(l.Outcome))))
 	for state, n := range map[string]int{
 		"effective": len(l.Outcome.Effective), "held": len(l.Outcome.Holds), "disputed": len(l.Outcome.Conflicts),
 	} {
@@ -87,16 +89,9 @@ func (m *publisherMetrics) countOverrides(l *Live) {
 }
 
 // annotated updates the metrics about the active plan's metadata.
-func (m *publisherMetrics) annotated(l *Live) {
-	m.rejected.Set(Number(l.Rejected != ""))
-	m.durable.Set(Number(l.Durable))
-}
-
-func Number(b bool) float64 {
-	if b {
-		return 1
-	}
-	return 0
+func (m *publisherMetrics) annotated(l *current.Live) {
+	m.rejected.Set(current.Number(l.Rejected != ""))
+	m.durable.Set(current.Number(l.Durable))
 }
 
 // Gatherer combines a node's own metrics with those of the active geo source.

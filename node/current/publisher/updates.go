@@ -1,4 +1,4 @@
-package current
+package publisher
 
 import (
 	"net/netip"
@@ -10,6 +10,7 @@ import (
 	"meridian/healthprobe"
 	"meridian/internal/network/dnswire"
 	"meridian/internal/network/resolver"
+	"meridian/node/current"
 	"meridian/routing"
 )
 
@@ -20,12 +21,12 @@ import (
 // Hooks connect a Publisher to the rest of the node. They run on the publisher's
 // goroutine, so they must not wait for the Publisher. Any of them may be nil.
 type Hooks struct {
-	Overrides func() []intent.Held    // returns all overrides
-	Texts     func() []dnsserver.Text // returns the temporary TXT records
-	Prepare   func(*intent.Outcome)   // called just before the answers change
-	Swap      func(*dnsserver.View)   // makes the DNS server answer from a new view
-	Published func(prev, next *Live)  // called after each publish; prev is nil the first time
-	SendRow   func(healthprobe.Row)   // sends this node's probe results to the other nodes
+	Overrides func() []intent.Held           // returns all overrides
+	Texts     func() []dnsserver.Text        // returns the temporary TXT records
+	Prepare   func(*intent.Outcome)          // called just before the answers change
+	Swap      func(*dnsserver.View)          // makes the DNS server answer from a new view
+	Published func(prev, next *current.Live) // called after each publish; prev is nil the first time
+	SendRow   func(healthprobe.Row)          // sends this node's probe results to the other nodes
 
 	ZoneKeys func(*configs.Service) map[dnswire.Name]*dnsserver.ZoneKeys // returns the DNSSEC keys for a plan
 }
@@ -48,7 +49,7 @@ func (h Hooks) withDefaults() Hooks {
 		h.Swap = func(*dnsserver.View) {}
 	}
 	if h.Published == nil {
-		h.Published = func(_, _ *Live) {}
+		h.Published = func(_, _ *current.Live) {}
 	}
 	if h.SendRow == nil {
 		h.SendRow = func(healthprobe.Row) {}
@@ -71,7 +72,7 @@ func (p *Publisher) Stop() {
 // Apply makes g the active plan and waits until it is published. It returns false if
 // a newer plan is already active. durable and rejected become the fields of Live. If
 // localRow is not nil, its probe results are counted before the first answers are built.
-func (p *Publisher) Apply(g *Generation, durable bool, rejected string, localRow func() healthprobe.Row) (applied bool) {
+func (p *Publisher) Apply(g *current.Generation, durable bool, rejected string, localRow func() healthprobe.Row) (applied bool) {
 	p.wait(func(p *Publisher) {
 		if localRow != nil {
 			p.observeLocal(time.Now(), localRow())
@@ -160,4 +161,9 @@ func (p *Publisher) RestoreAddresses(saved map[dnswire.Name][]netip.Addr) {
 			p.addresses[name] = resolver.Answer{Addrs: addrs, Stale: true}
 		}
 	})
+}
+
+// UpdateCrashed sets the names of the nodes behind load balancers that have crashed.
+func (p *Publisher) UpdateCrashed(crashed map[string]bool) {
+	p.enqueue(func(p *Publisher) { p.crashed, p.changes.Nodes, p.dirty = crashed, true, true })
 }

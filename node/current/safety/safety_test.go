@@ -1,4 +1,4 @@
-package current
+package safety
 
 import (
 	"testing"

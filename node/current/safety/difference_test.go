@@ -1,39 +1,15 @@
-package current
+package safety
 
 import (
-	"log/slog"
 	"strings"
 	"testing"
-	"time"
 
 	"meridian/admin/api"
-	"meridian/cluster/intent"
-	"meridian/configs"
-	"meridian/dnsserver"
-	"meridian/internal/testing/geotest"
-	"meridian/routing"
+	"meridian/node/support/nodetest"
 	"meridian/routing/geo"
 )
 
-// compiled is a document compiled outside of any node.
-func compiled(t *testing.T, text string, prev *Generation) *Generation {
-	t.Helper()
-	b := must[*configs.Bundle](t)(configs.NewBundle("service.yaml", []byte(text), nil))
-	return must[*Generation](t)((&Compiler{Atlas: smallAtlas, Log: slog.New(slog.DiscardHandler)}).Compile(b, "service.yaml", intent.PlanVersion{Term: 1, Seq: 1}, prev))
-}
-
-func smallAtlas(geo.Options) (Atlas, error) { return geotest.Atlas{}, nil }
-
-// served is what a node that took a generation alone would serve.
-func served(t *testing.T, g *Generation) *Live {
-	t.Helper()
-	l := &Live{Folding: g.Fold(nil, nil, nil, nil, time.Time{}), Number: 1, At: time.Now()}
-	l.Snapshot = l.Folding.Snapshot()
-	l.View = must[*dnsserver.View](t)(l.viewAfter(nil, nil))
-	return l
-}
-
-const shares = head + `
+const shares = nodetest.Header + `
 locations:
   - {name: West US 2, gateways: [{name: w1, addresses: [192.0.2.10]}]}
   - {name: West Europe, gateways: [{name: e1, addresses: [192.0.2.20]}]}
@@ -58,7 +34,7 @@ profiles:
 
 // TestDifference: what a plan changes for clients is what is reported, and no more.
 func TestDifference(t *testing.T) {
-	before := served(t, compiled(t, shares, nil))
+	before := served(t, nodetest.Compile(t, shares))
 	tests := []struct {
 		name     string
 		old, new string
@@ -83,7 +59,7 @@ func TestDifference(t *testing.T) {
 			if tt.old != "" && text == shares {
 				t.Fatalf("%q is not in the document", tt.old)
 			}
-			d := Compare(before, compiled(t, text, before.Generation))
+			d := Compare(before, nodetest.Compile(t, text))
 			got := map[string]string{}
 			for _, p := range d.Profiles {
 				got[p.Name] = p.Kind
@@ -121,9 +97,9 @@ func TestOneOfAKind(t *testing.T) {
 
 // TestRepresentatives: one client for each class, which is in that class.
 func TestRepresentatives(t *testing.T) {
-	world := must[Atlas](t)(OpenAtlas(geo.Options{}))
-	table := must[*routing.ClientTable](t)(world.Table(compiled(t, shares, nil).places, nil, nil))
-	clients := representatives(comparedGroups(table, table))
+	g := compileOnWorld(t, geo.Regions, nil, shares, nil)
+	table := g.Structure.Clients()
+	clients := representatives(g.ComparedGroups(table, table))
 	if len(clients) != min(table.Classes(), maxGroups) || len(clients) < 100 {
 		t.Fatalf("got %d clients of %d classes", len(clients), table.Classes())
 	}

@@ -1,4 +1,4 @@
-package current
+package safety
 
 import (
 	"log/slog"
@@ -9,12 +9,14 @@ import (
 	"meridian/cluster/intent"
 	"meridian/configs"
 	"meridian/internal/testing/longtest"
+	"meridian/node/current"
+	"meridian/node/support/nodetest"
 	"meridian/routing"
 	"meridian/routing/geo"
 	"meridian/routing/geo/rtt"
 )
 
-const coasts = head + `
+const coasts = nodetest.Header + `
 locations:
   - {name: East US, gateways: [{name: e1, addresses: [192.0.2.10]}]}
   - {name: West US 2, gateways: [{name: w1, addresses: [192.0.2.20]}]}
@@ -25,17 +27,17 @@ locations:
 `
 
 // compileOnWorld compiles a document with a built-in table and a learned table.
-func compileOnWorld(t *testing.T, builtIn geo.BuiltIn, learned *rtt.Table, text string, prev *Generation) *Generation {
+func compileOnWorld(t *testing.T, builtIn geo.BuiltIn, learned *rtt.Table, text string, prev *current.Generation) *current.Generation {
 	t.Helper()
-	c := &Compiler{
-		Atlas: func(o geo.Options) (Atlas, error) {
+	c := &current.Compiler{
+		Atlas: func(o geo.Options) (current.Atlas, error) {
 			o.BuiltIn = builtIn
-			return OpenAtlas(o)
+			return current.OpenAtlas(o)
 		},
 		Log: slog.New(slog.DiscardHandler), Learned: func() *rtt.Table { return learned },
 	}
 	b := must[*configs.Bundle](t)(configs.NewBundle("service.yaml", []byte(text), nil))
-	return must[*Generation](t)(c.Compile(b, "service.yaml", intent.PlanVersion{Term: 1, Seq: 1}, prev))
+	return must[*current.Generation](t)(c.Compile(b, "service.yaml", intent.PlanVersion{Term: 1, Seq: 1}, prev))
 }
 
 // TestShiftDoesNotDependOnTheTable disables a location with both built-in tables. The
@@ -67,7 +69,7 @@ func TestDifferenceOfOneNetwork(t *testing.T) {
 		"learned":  "geo: {learn: apply}",
 	} {
 		moved := served(t, compileOnWorld(t, geo.Countries, learned, coasts+section, observing.Generation))
-		for direction, sides := range map[string][2]*Live{"added": {observing, moved}, "removed": {moved, observing}} {
+		for direction, sides := range map[string][2]*current.Live{"added": {observing, moved}, "removed": {moved, observing}} {
 			before, after := sides[0], sides[1]
 			if d := Compare(before, after.Generation); !strings.Contains(d.Text, "contoso: 194.25.7.0/24") {
 				t.Errorf("%s %s: got %q, want the network as an example", name, direction, d.Text)
