@@ -67,6 +67,9 @@ func (s *Server) answerUpdate(msg []byte, peer Peer) (reply []byte) {
 		return reject(refused(dns.RcodeRefused, "the update has no TSIG signature; configure the client with a key listed under updates"))
 	}
 	view, answer := s.view.Load(), new(dns.Msg).SetReply(&m)
+	if view == nil { // it was withdrawn after the update arrived
+		return reject(refused(dns.RcodeRefused, "this name server is not ready"))
+	}
 	key, invalid := view.verify(msg, signature)
 	if invalid != nil {
 		s.logUnverified(peer, signature, invalid)

@@ -95,12 +95,15 @@ func (x *exchange) serveStatus() bool {
 	if !x.requireGet() {
 		return true
 	}
+	aside, _ := x.g.notReady()
 	switch state := x.g.availability.headerValue(); {
 	case state != "":
 		h.Set(headerGateway, state)
 		x.sendOutOfService(state)
 	case x.g.opts.Starting != nil && x.g.opts.Starting():
 		x.sendOutOfService("starting")
+	case aside:
+		x.sendOutOfService("not-ready")
 	case x.failsDeepCheck():
 		h.Set(headerReason, string(ReasonPools))
 		x.w.sendText(http.StatusServiceUnavailable, "too few backends are healthy\n")
@@ -108,6 +111,13 @@ func (x *exchange) serveStatus() bool {
 		x.w.sendText(http.StatusOK, "Service Operational\n")
 	}
 	return true
+}
+
+func (g *Gateway) notReady() (aside, stale bool) {
+	if g.opts.NotReady == nil {
+		return false, false
+	}
+	return g.opts.NotReady()
 }
 
 // failsDeepCheck reports whether the request asks for the health of the pools, and too few

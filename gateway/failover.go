@@ -17,6 +17,7 @@ type RelayReason string
 const (
 	RelayDisabled    RelayReason = "location_disabled"
 	RelayStopping    RelayReason = "node_stopping"
+	RelayNotReady    RelayReason = "node_not_ready"    // see Options.NotReady
 	RelayGatewayDown RelayReason = "gateway_down"      // the health status of this gateway is down
 	RelayNoBackend   RelayReason = "no_usable_backend" // see record.Relayer
 )

@@ -57,6 +57,10 @@ type Options struct {
 	// gateway behind it is in service. It may be nil.
 	Balanced func() (behind, siblings bool)
 
+	// NotReady reports whether the gateway stands aside for another one, which fails the status
+	// paths. If its configuration is stale, it also refuses relayed traffic. It may be nil.
+	NotReady func() (aside, stale bool)
+
 	Starting func() bool // reports whether the addresses of backends are still being loaded, which fails the status paths; may be nil
 
 	Deep   func() bool                // reports whether the pools with HealthOfLocation have enough healthy members; nil if there are no such pools

@@ -260,6 +260,9 @@ func (x *exchange) acceptRelayed() bool {
 		x.record.Counted = strings.Split(ids, ".")
 	}
 	x.assignIDs()
+	if _, stale := x.g.notReady(); stale {
+		return x.refuse(ReasonNotReady)
+	}
 	if x.checkClientCertificate() { // the peer may have an older plan
 		return true
 	}

@@ -52,6 +52,7 @@ const (
 	ReasonDrillLoss     Reason = "drill_loss"        // a drill simulates the loss of a region
 	ReasonDirectDenied  Reason = "direct_denied"     // the host is a direct name, and the client is not in an allowed network
 	ReasonUnavailable   Reason = "relay_unavailable" // no node accepted a connection
+	ReasonNotReady      Reason = "node_not_ready"    // the plan or the records of this node are out of date
 	ReasonOverload      Reason = "relay_overload"    // Limits.Relays was exceeded
 	ReasonRelayFailed   Reason = "relay_failed"      // a node received at least part of the request but did not respond
 	ReasonRelayTimeout  Reason = "relay_timeout"     // a node received the request but did not respond in time
@@ -107,7 +108,7 @@ func (r Reason) retryAfter() time.Duration {
 	switch r {
 	case ReasonExhausted:
 		return time.Second
-	case ReasonDrillLoss, ReasonUnavailable, ReasonOverload:
+	case ReasonDrillLoss, ReasonUnavailable, ReasonOverload, ReasonNotReady:
 		return 5 * time.Second
 	}
 	return 0

@@ -137,6 +137,10 @@ func (g *Gateway) acceptStream(w http.ResponseWriter, r *http.Request) {
 		refuse(ReasonBadRelay)
 		return
 	}
+	if _, stale := g.notReady(); stale {
+		refuse(ReasonNotReady)
+		return
+	}
 	serve := g.opts.Streams(s)
 	if serve == nil {
 		refuse(ReasonNoListener)

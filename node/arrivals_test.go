@@ -185,7 +185,7 @@ func testLeave(t *testing.T, c *regionSet) {
 	if got := must[[]api.Node](t)(us.Node.views.Nodes(t.Context()))[0]; got.Name != "eu-1" || got.State != "leaving" {
 		t.Errorf("gone: got %+v, want eu-1 leaving", got)
 	}
-	const why = "0 of 0 gateway addresses are up; 1 other is stopping or stopped"
+	const why = "0 of 0 gateway addresses are up; 1 other is stopping, stopped or not ready"
 	if got := must[api.Location](t)(us.Node.views.Location(t.Context(), "westeurope")).Why; got != why {
 		t.Errorf("its location: got %q, want %q", got, why)
 	}

@@ -53,6 +53,7 @@ func New(o Options) (*Node, error) {
 		n.checkFiles,
 		n.newMembers,
 		n.newPublisher,
+		n.newReadiness,
 		n.newSubscriptions,
 		n.newLoad,
 		n.newSamples,
@@ -178,6 +179,7 @@ func (n *assembly) newRoster() error {
 		Registry: n.members, Membership: n.members, Registrations: n.registrations, Push: n.registrations.PushOnce, Publisher: n.current,
 		Primary: n.plans.Primary, ForgetAfter: n.config.ForgetAfter, GatewaysChanged: n.plans.FollowGateways,
 		DescribeGateway: n.advertised.DescribeGateway, CloseListeners: n.edge.CloseListeners,
+		Withdrawn:    func(node string) bool { return n.readiness.State().Withdrawn(node) },
 		NodesChanged: n.router.SetNodeIDs,
 		Group:        n.group, Logger: n.log,
 	}
@@ -195,7 +197,7 @@ func (n *assembly) newViews() error {
 		Snapshots: n.current, Registry: n.members, Peers: n.members, Keys: n.members, Records: n.records, Rows: n.observer.Rows(),
 		Overrides: n.overrides, Plans: n.plans, Secrets: n.secrets, Edge: n.edge, Unassigned: n.router.Unassigned, Gateways: n.inspector, Journal: n.journal,
 		DNS: n.dns.Server(), Gateway: n.edge.Gateway(), Prober: n.observer.Prober(),
-		Slow: n.observer.Slow, Units: n.scaling.Summary, NoteSteering: n.names.NoteSteering,
+		Readiness: n.readiness.State, Slow: n.observer.Slow, Units: n.scaling.Summary, NoteSteering: n.names.NoteSteering,
 		AdminAddr: n.AdminAddr, // the admin API is created later, because it serves these views
 		Problems:  n.problems, Tracker: &n.tracker, DiskError: n.state.Disk().Failed,
 		DNSProblems: func(l *current.Live) []api.Problem {
@@ -203,7 +205,7 @@ func (n *assembly) newViews() error {
 		},
 		OtherProblems: func(l *current.Live) []api.Problem {
 			now := time.Now()
-			return slices.Concat(n.edge.Problems(), n.apis.Problems(l), n.scaling.Problems(l), n.certs.Problems(now), n.notices.Problems(l, now), n.latency.Problems())
+			return slices.Concat(n.edge.Problems(), n.apis.Problems(l), n.scaling.Problems(l), n.certs.Problems(now), n.notices.Problems(l, now), n.latency.Problems(), n.readiness.State().Problems(now))
 		},
 	})
 	return nil

@@ -79,7 +79,7 @@ func (n *assembly) newPlans() (err error) {
 	n.plans, err = plans.New(plans.Options{
 		Node: c.Name, File: c.Service, Source: c.PlanSource,
 		Clustered: c.Cluster != nil, Pinned: c.Cluster != nil && c.Cluster.Pinned, HadPlan: n.startup.HadPlan(),
-		Compiler: compiler, Heads: n.heads, Held: n.overrideTable.Held, Publisher: n.current, Serve: n.applyPlan,
+		Compiler: compiler, Complete: n.records.Complete, Heads: n.heads, Held: n.overrideTable.Held, Publisher: n.current, Serve: n.applyPlan,
 		Members: n.members, RPC: n.members,
 		Overrides: n.overrides, DNSSEC: n.dnssec, CheckTraffic: n.usage.Check, SafeToRemove: n.inspector.Drained,
 		WatchFiles: n.options.system.WatchFiles, ReadDocument: n.options.readDocument,

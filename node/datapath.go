@@ -60,7 +60,7 @@ func (n *assembly) newEdge() error {
 	})
 	n.apis = apiserver.New(apiserver.Options{
 		Node: c.Name, Location: c.Location, Config: c.Gateway, GossipKeyFile: n.gossipKeyFile(), Resolvers: c.Resolver.Servers,
-		AvailableMemory: load.AvailableMemory(), Subscriptions: n.subscriptions.Index,
+		AvailableMemory: load.AvailableMemory(), Subscriptions: n.subscriptions.Index, Incomplete: func() bool { return n.readiness.State().Incomplete },
 		Live: n.current.Load, Counters: counts, Secret: n.secretValues.Value,
 		PipelineConfig: func(s *configs.Service) pipeline.Config { return current.PipelineOf(s, c) },
 		Event:          n.journal.Event, Group: n.group, State: n.state, Startup: n.startup, Logger: n.log, Registerer: n.registry,
@@ -70,7 +70,7 @@ func (n *assembly) newEdge() error {
 	})
 	n.router = relay.New(relay.Options{
 		Node: c.Name, Location: c.Location, Config: c.Gateway, Clustered: n.gossipKeyFile() != "",
-		Live: n.current.Load, Peers: n.members, Leaving: n.members.Leaving, MayShareAddress: n.advertised.MayShare,
+		Live: n.current.Load, Peers: n.members, Leaving: n.members.Leaving, Readiness: n.readiness.State, MayShareAddress: n.advertised.MayShare,
 	})
 	n.edge = edge.New(edge.Options{
 		Node: c.Name, Location: c.Location, Config: c.Gateway,

@@ -43,6 +43,7 @@ import (
 	"meridian/node/plans/planhead"
 	"meridian/node/plans/preview"
 	"meridian/node/plans/usage"
+	"meridian/node/readiness"
 	"meridian/node/replica"
 	"meridian/node/scaling"
 	"meridian/node/scaling/load"
@@ -103,6 +104,7 @@ type Node struct {
 	views         *views.Views
 	tracker       problems.Tracker
 	names         *lookup.Names
+	readiness     *readiness.Tracker
 	roster        *roster.Roster
 	dns           *nameserver.NameServer
 	admin         *admin.Server // nil without the admin role
@@ -216,6 +218,7 @@ func (n *Node) applyFirstPlan() error {
 
 // startListeners starts serving DNS queries and client requests.
 func (n *Node) startListeners() error {
+	n.readiness.Start(n.group.Context())
 	n.dns.Start()
 	return n.edge.Serve()
 }
@@ -279,6 +282,7 @@ func (n *Node) applyPlan(g *current.Generation, durable bool, rejected string) {
 		n.log.Error("endpoint names not watched", "error", err)
 	}
 	n.switchGeoSource(before, g)
+	n.readiness.Update()
 	if before == nil {
 		n.roster.GatewayReady()
 	}

@@ -56,6 +56,7 @@ func (n *Node) tick() {
 	if g := n.edge.Gateway(); g != nil {
 		n.load.Measure(now, g.Counts())
 	}
+	n.readiness.Update()
 	n.sendReport()
 	if c := n.members.Transport(); c != nil {
 		c.Heartbeat()
@@ -97,6 +98,7 @@ func (n *Node) report() nodereport.Report {
 		Disposable: n.config.Gateway != nil && n.config.Gateway.LoadBalanced && n.config.ForgetAfter > 0,
 	}
 	l := n.current.Load()
+	r.Readiness = n.readiness.Report(l)
 	if l == nil {
 		return r
 	}

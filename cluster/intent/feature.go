@@ -20,13 +20,14 @@ const (
 	FeatureDNSSEC        Feature = "dnssec"        // it replicates DNSSEC keys and signs answers
 
 	FeatureRetirement Feature = "retirement" // it keeps the records of retired nodes, and drops those of discarded ones
+	FeatureReadiness  Feature = "readiness"  // it reports what it lacks, and lets a new node replace an unreachable one
 )
 
 // Features returns the features of this build.
 func Features() []Feature {
 	return []Feature{
 		FeatureOutageDrills, FeatureDrillReports, FeatureLearnedLatency, FeatureCloseConnections, FeatureRenewals, FeatureSubscriptions, FeatureDNSSEC,
-		FeatureRetirement,
+		FeatureRetirement, FeatureReadiness,
 	}
 }
 

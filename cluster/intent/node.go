@@ -45,8 +45,7 @@ type Node struct {
 	GeoBuiltIn string `json:"geoBuiltIn,omitempty"`
 
 	// ForgetAfter is how long the node may be unreachable before the other nodes forget it,
-	// or 0 for never. If it is set, a new node may take over the name as soon as this one
-	// is unreachable.
+	// or 0 for never.
 	ForgetAfter time.Duration `json:"forgetAfter,omitempty"`
 }
 

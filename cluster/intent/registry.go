@@ -9,8 +9,9 @@ import (
 // Registry is an immutable list of the cluster's nodes. Its slices must not be
 // modified.
 type Registry struct {
-	nodes   []Node // by Registered, then ID
-	refused []Refused
+	nodes    []Node // by Registered, then ID
+	refused  []Refused
+	replaced []Node
 }
 
 // Refused is a node that is not accepted.
@@ -19,15 +20,19 @@ type Refused struct {
 	Why  string // human-readable explanation
 }
 
-// NewRegistry builds a registry from one registration per node, omitting forgotten
-// nodes. If two nodes have the same name, the one that registered first keeps it and
-// the other is refused. As an exception, a node that has left, or that is unreachable
-// and is either leaving or may be forgotten, yields its name to any node in none of
-// these states, and is then not listed. A disposable node that has shut down is never listed.
+// NewRegistry builds a registry from one registration per node, omitting forgotten nodes
+// and disposable nodes that have shut down.
+//
+// Of the running nodes with the same name, the one that registered first keeps it, and the
+// others are refused. A node that is unreachable or has left is replaced by a running one,
+// or else by one that registered later.
 func NewRegistry(nodes []Node, forgotten, unreachable []NodeID) Registry {
 	gone, away := setOf(forgotten), setOf(unreachable)
-	stopped := func(n Node) bool { return n.State == Left || (n.State == Leaving || n.ForgetAfter > 0) && away[n.ID] }
+	stopped := func(n Node) bool { return n.State == Left || away[n.ID] }
 	byClaim := slices.SortedFunc(slices.Values(nodes), func(a, b Node) int {
+		if stopped(a) && stopped(b) {
+			return b.compare(a)
+		}
 		return cmp.Or(cmp.Compare(count(stopped(a)), count(stopped(b))), a.compare(b))
 	})
 	var r Registry
@@ -35,7 +40,9 @@ func NewRegistry(nodes []Node, forgotten, unreachable []NodeID) Registry {
 	for _, n := range byClaim {
 		owner, taken := names[n.Name]
 		switch {
-		case gone[n.ID], taken && stopped(n), n.Disposable() && n.State != Active && away[n.ID]:
+		case gone[n.ID], n.Disposable() && n.State != Active && away[n.ID]:
+		case taken && stopped(n):
+			r.replaced = append(r.replaced, n)
 		case taken:
 			r.refused = append(r.refused, Refused{Node: n, Why: fmt.Sprintf("the name %q belongs to node %s", n.Name, owner.ID)})
 		default:
@@ -62,6 +69,14 @@ func (r Registry) Nodes() []Node { return r.nodes }
 
 // Refused returns the nodes that are not accepted, in the same order.
 func (r Registry) Refused() []Refused { return r.refused }
+
+// Replaced returns the stopped nodes that have lost a name to another node.
+func (r Registry) Replaced(name string) []Node {
+	return slices.DeleteFunc(slices.Clone(r.replaced), func(n Node) bool { return n.Name != name })
+}
+
+// ReplacedNode returns the replaced node with an id.
+func (r Registry) ReplacedNode(id NodeID) (Node, bool) { return Registry{nodes: r.replaced}.Node(id) }
 
 // Node returns the node with an id.
 func (r Registry) Node(id NodeID) (Node, bool) {

@@ -154,7 +154,7 @@ func TestNamesAreKept(t *testing.T) {
 	}
 }
 
-// TestNameIsTakenOver: a node that is leaving keeps its name while it can be
+// TestNameIsTakenOver: a node keeps its name while it can be
 // reached, since others still relay its clients. After that another has it, and
 // no duplicate is reported.
 func TestNameIsTakenOver(t *testing.T) {
@@ -168,16 +168,18 @@ func TestNameIsTakenOver(t *testing.T) {
 		refused     int
 	}{
 		{"active", Active, 0, nil, older, 1},
-		{"unreachable", Active, 0, []NodeID{older.ID}, older, 1},
-		{"interchangeable", Active, time.Hour, []NodeID{successor.ID}, older, 1},
+		{"unreachable", Active, 0, []NodeID{older.ID}, successor, 0},
+		{"both unreachable", Active, 0, []NodeID{older.ID, successor.ID}, successor, 0},
+		{"back after its successor", Active, 0, []NodeID{successor.ID}, older, 0},
+		{"interchangeable", Active, time.Hour, nil, older, 1},
 		{"interchangeable and unreachable", Active, time.Hour, []NodeID{older.ID}, successor, 0},
-		{"leaving", Leaving, 0, []NodeID{successor.ID}, older, 1},
+		{"leaving", Leaving, 0, nil, older, 1},
 		{"leaving and unreachable", Leaving, 0, []NodeID{older.ID}, successor, 0},
 		{"left", Left, 0, nil, successor, 0},
 	} {
 		older.State, older.ForgetAfter = test.state, test.forget
 		r := NewRegistry([]Node{older, successor}, nil, test.unreachable)
-		if n, _ := r.Named("a"); n.ID != test.owner.ID || len(r.Nodes()) != 1 || len(r.Refused()) != test.refused {
+		if n, _ := r.Named("a"); n.ID != test.owner.ID || len(r.Nodes()) != 1 || len(r.Refused()) != test.refused || len(r.Replaced("a")) != 1-test.refused {
 			t.Errorf("%s: got the name at %s and %d refused, want it at %s and %d", test.name, n.ID, len(r.Refused()), test.owner.ID, test.refused)
 		}
 	}

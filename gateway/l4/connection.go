@@ -110,7 +110,7 @@ func (c *connection) connect() (net.Conn, error) {
 		return c.dial()
 	}
 	d := c.proxy.opts.Route(c.clientInfo.ServerName, c.clientInfo.Addr.Addr())
-	if !d.Here && len(d.Nodes) == 0 {
+	if !d.Here && len(d.Nodes) == 0 && d.Why == "" {
 		return nil, &refusal{d.Reason, nil}
 	}
 	nodes, why := c.alternatives(d.Why, false)
@@ -123,6 +123,9 @@ func (c *connection) connect() (net.Conn, error) {
 		if upstream, err := c.relay(nodes, why); err == nil || !d.Here {
 			return upstream, err
 		}
+	}
+	if !d.Here {
+		return nil, &refusal{d.Reason, nil}
 	}
 	upstream, err := c.dial()
 	if err != nil && len(nodes) == 0 {

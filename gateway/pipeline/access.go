@@ -109,11 +109,15 @@ func (c *consumer) expose(y *policy.Exchange) {
 // denial is a failed key check. Only operators see its details.
 type denial struct {
 	missing      bool   // the request has no key
+	unchecked    bool   // the key may belong to a subscription that has not arrived yet
 	subscription string // name of the key's subscription, if it has one
 	why          string
 }
 
 func (d denial) refusal() *refusal {
+	if d.unchecked {
+		return &refusal{status: http.StatusServiceUnavailable, reason: ReasonKeyUnchecked, message: d.why}
+	}
 	if d.missing {
 		return &refusal{status: http.StatusUnauthorized, reason: ReasonKeyMissing, kind: policy.ReasonKeyNotFound, message: d.why}
 	}
@@ -140,6 +144,9 @@ func (x *exchange) identify() (d denial, ok bool) {
 		return denial{missing: true, why: "the request has no subscription key"}, false
 	}
 	s, primary := x.p.o.Subscriptions().Find(key)
+	if s == nil && x.p.o.Incomplete != nil && x.p.o.Incomplete() {
+		return denial{unchecked: true, why: "this gateway has not received all subscriptions yet"}, false
+	}
 	if s == nil {
 		return denial{why: "the key does not belong to any subscription"}, false
 	}
@@ -172,6 +179,9 @@ func (x *exchange) runChecked() (resp *http.Response, err error) {
 	} else {
 		x.rec.Subscription, x.rec.KeyError = d.subscription, d.why
 		no := d.refusal()
+		if d.unchecked {
+			return nil, x.p.refused(x.in, no)
+		}
 		resp, err = x.reject(no, x.onKeyError(no))
 	}
 	if x.rec.Subscription != "" || x.rec.Product != "" {

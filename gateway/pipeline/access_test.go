@@ -152,3 +152,21 @@ func TestConsumerCountsAreBounded(t *testing.T) {
 		t.Errorf("got %d consumers, want the first %d and one for the rest", len(c.byName), maxConsumers)
 	}
 }
+
+func TestIncompleteSubscriptions(t *testing.T) {
+	s := keyedStage(t)
+	s.o.Incomplete = func() bool { return true }
+	for key, want := range map[string]int{"": 401, "off+key1": 401, "all+key1": 200, "unknown": 503} {
+		r := httptest.NewRequest(http.MethodGet, "http://x.test/plain", http.NoBody)
+		r.RequestURI = ""
+		r.Header.Set(keyHeader, key)
+		trace := s.Explain(t.Context(), r.Clone(t.Context()), s.o.Arrival(t.Context()))
+		resp, err := s.RoundTrip(r)
+		if err == nil {
+			resp.Body.Close()
+		}
+		if max(trace.Status, 200) != want || (err != nil) != (want == 503) {
+			t.Errorf("key %q: got %d and error %v, want %d", key, trace.Status, err, want)
+		}
+	}
+}

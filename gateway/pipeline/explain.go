@@ -86,6 +86,9 @@ func (e *explaining) explain() Explanation {
 	e.names()
 	if d, ok := e.authorize(); !ok {
 		no := d.refusal()
+		if d.unchecked {
+			return explainRefusal(e.out, no)
+		}
 		e.out.Subscription = d.subscription
 		return e.rejected(no, e.onKeyError(no))
 	}

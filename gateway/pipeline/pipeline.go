@@ -196,6 +196,7 @@ type Options struct {
 	Now      func() time.Time                  // nil: time.Now
 
 	Subscriptions func() *subscription.Index // returns the current subscriptions; if nil, there are none
+	Incomplete    func() bool                // reports whether some subscriptions have not arrived yet; may be nil
 
 	Logger     *slog.Logger          // nil: no log
 	Registerer prometheus.Registerer // nil: none

@@ -29,8 +29,9 @@ const (
 	ReasonSecret   = "secret_missing"  // a policy needs a secret that is not set
 	ReasonInternal = "internal"        // a bug, or a policy that failed
 
-	ReasonKeyMissing = "subscription_key_missing" // the API requires a subscription key, and the request has none
-	ReasonKeyInvalid = "subscription_key_invalid" // the key is unknown, inactive or not valid for the API
+	ReasonKeyMissing   = "subscription_key_missing" // the API requires a subscription key, and the request has none
+	ReasonKeyInvalid   = "subscription_key_invalid" // the key is unknown, inactive or not valid for the API
+	ReasonKeyUnchecked = "subscriptions_incomplete" // the key is unknown, and this node does not have all subscriptions yet
 )
 
 // refusal is a response that is created here, in API Management's JSON format.

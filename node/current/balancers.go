@@ -26,7 +26,7 @@ func (g *Generation) BalancedWith(location routing.LocationName, node string) []
 	return nil
 }
 
-// Leaving reports whether a node is leaving or has left. For the name of a load balancer,
+// Leaving reports whether a node is leaving, has left or stands aside. For a load balancer,
 // it reports whether the last running node behind it is leaving. Crashes alone never
 // withdraw a load balancer, because its probes decide that.
 func (f *Folding) Leaving(gateway string) bool {

@@ -36,7 +36,7 @@ func (ed *Edge) OpenGateway(g GatewayOptions) (err error) {
 	o := gateway.Options{
 		Local: ed.apis, Unpin: ed.apis.Unpin, Deep: ed.apis.Healthy, Claims: ed.apis.Claims, Router: ed.opts.Router, Peers: ed.opts.Router,
 		Alternatives: ed.requestAlternatives, Streams: ed.relayedStreamHandler, Starting: ed.opts.APIs.ListingServices, Balanced: ed.opts.Router.Balanced, Samples: g.Samples, Beacon: g.Beacon,
-		Node: ed.opts.Node, Location: string(ed.opts.Location),
+		Node: ed.opts.Node, Location: string(ed.opts.Location), NotReady: ed.opts.Router.NotReady,
 		Limits: c.Limits, Trusted: c.TrustedProxies, Redirect: c.Redirect,
 		Logger: ed.opts.Logger.With("component", "gateway"), Registerer: ed.opts.Registerer, Issued: g.Issued, MutualTLS: ed.mutualTLS,
 	}

@@ -38,6 +38,9 @@ func (m *Members) Find(node string) (intent.Node, error) {
 	if r, known := dir.Named(node); known {
 		return r, nil
 	}
+	if r, known := dir.ReplacedNode(intent.NodeID(node)); known {
+		return r, nil
+	}
 	for _, r := range dir.Refused() {
 		if string(r.Node.ID) == node {
 			return r.Node, nil

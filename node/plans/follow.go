@@ -28,6 +28,7 @@ const followInterval = time.Second
 func (pl *Plans) Follow(ctx context.Context) {
 	now := time.Now()
 	pl.joined.Store(&now)
+	pl.resumeTried = now
 	ticker := time.NewTicker(followInterval)
 	defer ticker.Stop()
 	for {
@@ -46,6 +47,7 @@ func (pl *Plans) followOnce(ctx context.Context) {
 		pl.log.Debug("newest plan not applied", "error", err)
 	}
 	pl.restoreHead(ctx)
+	pl.resumeAsPrimary(ctx)
 	pl.finishRemovals(ctx)
 	if !pl.shouldPropose() {
 		return
@@ -155,6 +157,15 @@ func (pl *Plans) isApplied(v intent.PlanVersion) bool {
 	return l != nil && l.Version.Compare(v) >= 0
 }
 
+// Refused reports whether this node has the newest plan and cannot use it.
+func (pl *Plans) Refused() bool {
+	f := pl.applyErr.Load()
+	return f != nil && f.invalid
+}
+
+// refusedFormat is the text of plan_refused.
+const refusedFormat = "this node cannot apply plan %d: %s"
+
 // applyFailure describes a committed plan that this node could not apply.
 type applyFailure struct {
 	version intent.PlanVersion
@@ -175,6 +186,6 @@ func (pl *Plans) recordApplyFailure(h planhead.Head, err error) {
 	before := pl.applyErr.Swap(&applyFailure{version: h.Version(), reason: Reason(err), invalid: wrong, at: time.Now()})
 	if before == nil || before.version != h.Version() || before.reason != Reason(err) {
 		pl.log.Error("newest plan not applied, keeping previous", "serial", h.Seq, "error", err)
-		pl.event("plan_refused", "plan", "this node cannot apply plan %d and is still serving the previous plan: %s", h.Seq, Reason(err))
+		pl.event("plan_refused", "plan", refusedFormat, h.Seq, Reason(err))
 	}
 }

@@ -33,6 +33,7 @@ type Options struct {
 	Compiler   *current.Compiler
 	Heads      *planhead.Table
 	Held       func() []intent.Held // returns the overrides
+	Complete   func() bool          // see replica.Set.Complete
 	State      *statefile.Dir
 	Group      *lifecycle.Group
 	Logger     *slog.Logger

@@ -69,6 +69,7 @@ type Plans struct {
 	proposed     atomic.Bool               // set once the file has been read after start-up
 	joined       atomic.Pointer[time.Time] // when this node joined the cluster
 	standInSince atomic.Pointer[time.Time] // see noteStandIn
+	resumeTried  time.Time                 // last attempt of resumeAsPrimary
 	removalAt    time.Time                 // last check of pending removals
 
 	retriedAt time.Time // last attempt of retryHeldByDNSSEC

@@ -63,12 +63,29 @@ func (pl *Plans) settled() bool {
 		return true
 	}
 	joined := pl.joined.Load()
-	if joined == nil || time.Since(*joined) <= settleTime {
+	if joined == nil || time.Since(*joined) <= settleTime || pl.othersMayHavePlan(time.Since(*joined)) {
 		return false
 	}
 	_, standIn := pl.firstPrimary()
 	since := pl.standInSince.Load()
 	return !standIn || since != nil && time.Since(*since) > standInDelay
+}
+
+// othersMayHavePlan reports whether a node that has no head must wait for one, because the
+// cluster that it has joined is not known to be new. Otherwise a rebuilt primary could commit
+// the old document of its image.
+func (pl *Plans) othersMayHavePlan(waited time.Duration) bool {
+	if l := pl.current.Load(); l != nil && !l.Provisional() {
+		return false
+	}
+	reports := pl.members.Reports()
+	for id, m := range pl.members.Gossip() {
+		// The reports of an untrusted node never arrive.
+		if r, reported := reports[id]; m.State.Live() && (!r.Plan().Provisional() || !reported && len(reports) == 1 && waited < standInDelay) {
+			return true
+		}
+	}
+	return false
 }
 
 // standInDelay is how long a node outside the primary location waits for a node with a

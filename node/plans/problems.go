@@ -13,7 +13,7 @@ func (pl *Plans) ReportProblems(add problems.Add) {
 		add("warning", "plan_held", "plan", "%s", h.Error())
 	}
 	if r := pl.applyErr.Load(); r != nil {
-		add("critical", "plan_refused", "plan", "this node cannot apply plan %d and is still serving the previous plan: %s", r.version.Seq, r.reason)
+		add("critical", "plan_refused", "plan", refusedFormat, r.version.Seq, r.reason)
 	}
 	if hash := pl.ignored.Load(); hash != nil && pl.planHash() != *hash {
 		add("info", "plan_file_ignored", "plan", "%s differs from the plan: %s", pl.path, pl.whyIgnored())

@@ -2,7 +2,9 @@ package replica
 
 import (
 	"crypto/rand"
+	"errors"
 	"fmt"
+	"io/fs"
 
 	"meridian/cluster"
 	"meridian/node/support/statefile"
@@ -15,8 +17,8 @@ const identityFile = "identity"
 const IdentityBytes = 32
 
 // loadIdentity reads this node's identity from disk, or creates one on the first start.
-// A damaged identity is not replaced, because the node would register as a new node and
-// its old registration would never go away.
+// If the identity is unusable, the node joins with a new one and replaces its former self.
+// A file that merely cannot be read is kept, so that an operator can fix its permissions.
 func (s *Set) loadIdentity() error {
 	seed := make([]byte, IdentityBytes)
 	saved, known, err := s.o.State.Load(identityFile)
@@ -24,17 +26,16 @@ func (s *Set) loadIdentity() error {
 		err = statefile.Bytes(seed)(saved)
 	}
 	if err != nil {
-		err = fmt.Errorf("reading the node's identity: %w; restore it from a backup, or delete it and have the other nodes forget this node", err)
-		if err = s.o.Startup.ContinueWithout("state/"+identityFile, "this node has not joined the cluster", err); err != nil {
+		const consequence = "this node has a new identity, which must be added to nodeKeys if trust is pinned"
+		if err := s.o.Startup.ContinueWithout("state/"+identityFile, consequence, fmt.Errorf("reading the node's identity: %w", err)); err != nil {
 			return err
 		}
-		s.identityLost = true
 	}
-	if s.identityLost || !known {
+	if !known || err != nil {
 		_, _ = rand.Read(seed) // never returns an error
-	}
-	if !known { // the stand-in for a damaged identity is used for this run only
 		s.markIncomplete()
+	}
+	if _, unreadable := errors.AsType[*fs.PathError](err); !known || err != nil && !unreadable {
 		if err := s.o.State.Disk().Save(identityFile, seed); err != nil {
 			s.o.Logger.Error("node identity not saved", "error", err)
 		}

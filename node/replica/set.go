@@ -34,12 +34,11 @@ const SoloLabel = "meridian"
 
 // Set holds the tables of one node, and the identity with which it signs records.
 type Set struct {
-	o            Options
-	self         *cluster.Identity
-	identityLost bool
-	tables       []*AnyTable             // in order of declaration; fixed once the node has started
-	network      atomic.Pointer[network] // nil until Bind
-	incomplete   atomic.Bool             // see Complete
+	o          Options
+	self       *cluster.Identity
+	tables     []*AnyTable             // in order of declaration; fixed once the node has started
+	network    atomic.Pointer[network] // nil until Bind
+	incomplete atomic.Bool             // see Complete
 
 	boot       atomic.Uint64 // major version of own records; greater than in any known earlier run
 	minor      atomic.Uint64
@@ -91,9 +90,8 @@ func (s *Set) ID() cluster.NodeID { return s.self.ID() }
 // PublicKey returns the key of this node.
 func (s *Set) PublicKey() ed25519.PublicKey { return s.self.Public() }
 
-// Standalone reports whether this node runs alone, either because no cluster is
-// configured or because the node has lost its identity.
-func (s *Set) Standalone() bool { return s.o.Label == "" || s.identityLost }
+// Standalone reports whether this node runs without a cluster.
+func (s *Set) Standalone() bool { return s.o.Label == "" }
 
 // Tables returns all declared tables.
 func (s *Set) Tables() []*AnyTable { return slices.Clone(s.tables) }

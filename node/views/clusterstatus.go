@@ -44,7 +44,7 @@ func (vw *Views) clusterProblems(l *current.Live) []api.Problem {
 		geoTableProblem(vw.o.Registry.Registered(), add)
 		if _, known := vw.o.Registry.Directory().Node(intent.NodeID(vw.o.Peers.ID())); !known {
 			add("critical", "forgotten", "node/"+vw.o.Self.Name,
-				"the other nodes ignore this node because it was forgotten or another node has the same name. If it replaces a lost node, run \"meridian nodes forget NAME\" on another node. Otherwise, restart it with an empty data directory or a different name")
+				"the other nodes ignore this node because it was forgotten or another node has the same name. If it replaces a lost node, it is admitted as soon as that node is found to be unreachable. Otherwise, restart it with an empty data directory or a different name")
 		}
 	}
 	if l == nil {
@@ -94,6 +94,17 @@ func (vw *Views) memberProblems(add problems.Add) {
 		add("warning", "node_duplicate", "node/"+string(d.Node.ID), "node %s at %s was not admitted to the cluster: %s", d.Node.ID, d.Node.Gossip, d.Why)
 	}
 	if w := vw.o.Plans.Primary(); w != "" && gossip[w].State != cluster.Alive {
+		vw.primaryProblem(w, add)
+	}
+}
+
+// primaryProblem reports the primary w as unreachable.
+func (vw *Views) primaryProblem(w cluster.NodeID, add problems.Add) {
+	dir := vw.o.Registry.Directory()
+	if old, replaced := dir.ReplacedNode(intent.NodeID(w)); replaced {
+		add("warning", "writer_unreachable", "plan", "the primary, node %s, has been replaced by a node with a new identity, so the plan cannot be changed yet. "+
+			"If the new node does not take over automatically, run: meridian management promote %[1]s --reason WHY", old.Name)
+	} else {
 		add("warning", "writer_unreachable", "plan", "the primary, node %s, cannot be reached. Traffic and overrides are not affected, but the plan cannot be changed until it returns. If it will not return, promote another node: meridian management promote NODE --reason WHY", vw.o.Registry.NameOf(w))
 	}
 }

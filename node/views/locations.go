@@ -145,7 +145,7 @@ func (l liveView) locationStatus(out *api.Location, s routing.Switch) (status, w
 	}
 	why = fmt.Sprintf("%d of %d gateway addresses are up%s%s", up, all, l.minHealthyNote(out.ID), warming)
 	if left := len(out.Gateways) - all - behind; left > 0 {
-		why += fmt.Sprintf("; %s stopping or stopped", api.Counted(left, "other is", "others are"))
+		why += fmt.Sprintf("; %s stopping, stopped or not ready", api.Counted(left, "other is", "others are"))
 	}
 	who := "the plan"
 	if len(out.Settings) > 0 && out.Settings[0].Intent != nil {

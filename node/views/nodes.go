@@ -60,15 +60,27 @@ func (vw *Views) ForgetNode(ctx context.Context, node string, t api.Terms) (api.
 	if err != nil {
 		return api.Change{}, err
 	}
-	if cluster.NodeID(r.ID) == vw.o.Peers.ID() {
+	// The nodes that it has replaced would reappear without it. If it is running, only they are meant.
+	var targets []intent.Node
+	if r.Name == node {
+		targets = vw.o.Registry.Directory().Replaced(node)
+	}
+	self := cluster.NodeID(r.ID) == vw.o.Peers.ID()
+	alive := vw.o.Peers.Gossip()[cluster.NodeID(r.ID)].State == cluster.Alive && !slices.Contains(t.Bypass, "alive")
+	switch {
+	case alive && len(targets) > 0:
+	case self:
 		return api.Change{}, api.Errorf(api.Conflict, "node %s cannot forget itself; send the request to another node", r.Name)
-	}
-	if m, known := vw.o.Peers.Gossip()[cluster.NodeID(r.ID)]; known && m.State == cluster.Alive && !slices.Contains(t.Bypass, "alive") {
+	case alive:
 		return api.Change{}, api.Errorf(api.Conflict, "node %s is alive; stop it first, or use --bypass alive and give a reason", r.Name)
+	default:
+		targets = slices.Insert(targets, 0, r)
 	}
-	return vw.o.Overrides.Execute(ctx, []intent.Command{{
-		Object: intent.NodeObject(r.ID), Property: intent.Forgotten, Text: current.True, By: t.By, Reason: t.Reason,
-	}}, t)
+	var commands []intent.Command
+	for _, n := range targets {
+		commands = append(commands, intent.Command{Object: intent.NodeObject(n.ID), Property: intent.Forgotten, Text: current.True, By: t.By, Reason: t.Reason})
+	}
+	return vw.o.Overrides.Execute(ctx, commands, t)
 }
 
 // Promote makes a node the primary.

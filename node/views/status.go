@@ -20,14 +20,14 @@ import (
 	"meridian/routing"
 )
 
-// Ready reports whether the node is serving, and lists the addresses that it could not
-// bind.
+// Ready reports whether the node can serve correctly, and lists the addresses that it
+// could not bind.
 func (vw *Views) Ready() api.Ready {
 	out := api.Ready{Ready: vw.o.DNS == nil || len(vw.o.DNS.Addrs()) > 0}
-	if l := vw.o.Snapshots.Load(); l == nil {
-		out = api.Ready{Reasons: []string{"this node has no active plan yet"}}
+	if reasons := vw.o.Readiness().NotReady(); len(reasons) > 0 {
+		out = api.Ready{Reasons: reasons}
 	} else if vw.o.Gateway != nil {
-		if why := vw.o.Edge.NotReady(l); why != "" {
+		if why := vw.o.Edge.NotReady(vw.o.Snapshots.Load()); why != "" {
 			out = api.Ready{Reasons: []string{why}}
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"meridian/node/current"
 	"meridian/node/members"
 	"meridian/node/members/nodereport"
+	"meridian/node/readiness"
 	"meridian/node/replica"
 	"meridian/node/support/problems"
 	"meridian/routing"
@@ -116,6 +117,7 @@ type Options struct {
 	Gateway *gateway.Gateway     // nil without the gateway role
 	Prober  *healthprobe.Monitor // nil without the probe role
 
+	Readiness    func() *readiness.State             // returns which nodes stand aside
 	Slow         func() bool                         // reports whether this process is running slowly
 	AdminAddr    func() string                       // returns the address of the admin API
 	Units        func(*current.Live) []api.Autoscale // summarizes autoscaling

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/netip"
+	"sync"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -45,6 +46,10 @@ type NameServer struct {
 	opts    Options
 	server  *dnsserver.Server // nil without the DNS role
 	checker *delegation.Checker
+
+	mu       sync.Mutex      // guards the fields below
+	view     *dnsserver.View // the last one published
+	refusing bool
 }
 
 // New binds the DNS addresses. Queries are not answered until Start.
@@ -112,8 +117,27 @@ func (s *NameServer) Start() {
 
 // Publish makes the server answer from a new view. The publisher calls it.
 func (s *NameServer) Publish(v *dnsserver.View) {
-	if s.server != nil {
-		s.server.Publish(v)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.view = v
+	s.apply()
+}
+
+// SetRefusing sets whether all queries are refused, which makes resolvers ask another name server.
+func (s *NameServer) SetRefusing(refusing bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.refusing = refusing
+	s.apply()
+}
+
+func (s *NameServer) apply() {
+	switch {
+	case s.server == nil:
+	case s.refusing:
+		s.server.Publish(nil)
+	default:
+		s.server.Publish(s.view)
 	}
 }
 

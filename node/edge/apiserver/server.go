@@ -65,6 +65,8 @@ type Options struct {
 	PipelineConfig func(*configs.Service) pipeline.Config
 	// Subscriptions returns the current subscriptions by key.
 	Subscriptions func() *subscription.Index
+	// Incomplete reports whether some subscriptions have not arrived yet. It may be nil.
+	Incomplete func() bool
 
 	Event      func(kind, subject, format string, args ...any)
 	Group      *lifecycle.Group
@@ -143,7 +145,7 @@ func (s *Server) Open() (err error) {
 		return err
 	}
 	s.pipeline, err = pipeline.New(pipeline.Options{
-		Subscriptions: s.opts.Subscriptions,
+		Subscriptions: s.opts.Subscriptions, Incomplete: s.opts.Incomplete,
 		Backends: backend.Options{
 			Names: s.hosts, Services: s.services, Near: s.hosts.Near, Allowed: s.guard.Allows, Dial: s.guard.Dial, SessionKey: key, Changed: s.breakerChanged,
 			ClientOf: func(ctx context.Context) netip.Addr { return arrivalOf(ctx).Client },

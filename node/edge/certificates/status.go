@@ -9,6 +9,7 @@ import (
 
 	"meridian/admin/api"
 	"meridian/cluster"
+	"meridian/node/readiness"
 	"meridian/node/support/problems"
 )
 
@@ -76,6 +77,25 @@ func (c *Certificates) describe(host string, nodes []cluster.NodeID, now time.Ti
 
 func issuerOf(leaf *x509.Certificate) string {
 	return strings.TrimSpace(strings.Join(leaf.Issuer.Organization, " ") + " " + leaf.Issuer.CommonName)
+}
+
+// Missing reports if the gateway has no certificate for a host because it cannot decrypt it.
+func (c *Certificates) Missing() []readiness.Need {
+	p := c.plan()
+	if p == nil || !c.opts.Gateway || c.opts.Ring() == nil && len(c.opts.Files()) > 0 {
+		return nil
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.opts.Ring() != nil && c.decryptErr == nil {
+		return nil
+	}
+	for _, host := range p.Hosts {
+		if name := hostName(host); c.records[name] == nil && len(c.sealed.Of(string(name))) > 0 {
+			return []readiness.Need{{Key: "node.secretsKeyFile", Scope: readiness.Gateway, Why: "it cannot decrypt the certificate of " + host}}
+		}
+	}
+	return nil
 }
 
 // Problems reports certificates that are missing, revoked or overdue for renewal, so

@@ -156,6 +156,7 @@ func (in *Inspector) traceRelay(ctx context.Context, o traceRequest, route gatew
 		gateway.RelayDisabled:    "location " + from + " is disabled",
 		gateway.RelayStopping:    "node " + in.opts.Node + " is stopping",
 		gateway.RelayGatewayDown: "the health status of gateway " + in.opts.Node + " is down",
+		gateway.RelayNotReady:    "node " + in.opts.Node + " is not ready",
 		gateway.RelayNoBackend:   "gateway " + in.opts.Node + " has no usable backend for the request",
 	}[route.Why]}
 	out.Location = from

@@ -17,6 +17,16 @@ import (
 // Arrive decides whether a request is served here, relayed to another location, or
 // refused. It implements gateway.Router.
 func (rt *Router) Arrive(host string, client netip.Addr) gateway.Route {
+	aside, stale := rt.NotReady()
+	r := rt.route(host, client)
+	if aside && r.Here {
+		r.Here, r.Why = !stale, gateway.RelayNotReady
+	}
+	return r
+}
+
+// route returns the route of a request at a gateway that is ready.
+func (rt *Router) route(host string, client netip.Addr) gateway.Route {
 	l := rt.opts.Live()
 	here := rt.opts.Location
 	if l == nil {
@@ -110,7 +120,7 @@ func (rt *Router) gatewaysAt(l *current.Live, location routing.LocationName) []s
 			up = append(up, g.Node)
 		}
 	}
-	return append(up, down...)
+	return slices.DeleteFunc(append(up, down...), rt.opts.Readiness().Withdrawn)
 }
 
 // OffSince returns the time at which a location was disabled, by this node's clock.

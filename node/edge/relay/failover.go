@@ -46,7 +46,7 @@ func (rt *Router) failoverLocations(l *current.Live, host string, client netip.A
 		return all
 	case why == gateway.RelayNoBackend: // the other gateways here probably have the same problem
 		return append(slices.Delete(all, i, i+1), here)
-	case l.Snapshot.LocationStatus(rt.opts.Location) == routing.Degraded: // the profile ignores the health status
+	case why == gateway.RelayGatewayDown && l.Snapshot.LocationStatus(rt.opts.Location) == routing.Degraded: // the profile ignores the health status
 		return nil
 	}
 	return slices.Insert(slices.Delete(all, i, i+1), 0, here)

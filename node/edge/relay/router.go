@@ -12,6 +12,7 @@ import (
 	"meridian/configs"
 	"meridian/node/current"
 	"meridian/node/members"
+	"meridian/node/readiness"
 	"meridian/routing"
 )
 
@@ -40,7 +41,8 @@ type Options struct {
 	Clustered bool
 	Live      func() *current.Live
 	Peers     Peers
-	Leaving   func() bool // reports whether this node is shutting down
+	Leaving   func() bool             // reports whether this node is shutting down
+	Readiness func() *readiness.State // if nil, no node stands aside
 	// MayShareAddress reports whether a node may be behind the same load balancer as this one.
 	MayShareAddress func(*intent.Node) bool
 }
@@ -58,6 +60,9 @@ type Router struct {
 
 // New returns a Router that knows no other nodes yet.
 func New(o Options) *Router {
+	if o.Readiness == nil {
+		o.Readiness = func() *readiness.State { return &readiness.State{} }
+	}
 	rt := &Router{opts: o, transports: map[cluster.NodeID]*http.Transport{}}
 	rt.SetNodeIDs(nil)
 	return rt
@@ -67,6 +72,12 @@ func New(o Options) *Router {
 func (rt *Router) Follow(l *current.Live) (down bool) {
 	rt.downGateways.Store(new(downGateways(l)))
 	return rt.gatewayDown(rt.opts.Node)
+}
+
+// NotReady implements gateway.Options.NotReady.
+func (rt *Router) NotReady() (aside, stale bool) {
+	reason := rt.opts.Readiness().Gateway
+	return reason.Text != "", reason.Stale
 }
 
 // SetNodeIDs sets the IDs of the registered nodes by name. They are cached here because

@@ -192,6 +192,14 @@ func (s *Services) Wait(ctx context.Context, want backend.Service) {
 	}
 }
 
+// Listed reports whether the pods of a Service have ever been listed.
+func (s *Services) Listed(want backend.Service) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	w := s.watches[keyOf(want)]
+	return w != nil && w.service.listed && w.slices.listed
+}
+
 // Stale returns since when and why the known pods of a Service are no longer being updated.
 // The error is nil if they are up to date.
 func (s *Services) Stale(want backend.Service) (since time.Time, err error) {

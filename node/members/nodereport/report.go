@@ -42,6 +42,8 @@ type Report struct {
 	Certificates bool `json:"certificates,omitempty"` // the node can order certificates
 	Notifies     bool `json:"notifies,omitempty"`     // the node can send notifications
 
+	Readiness Readiness `json:"readiness,omitzero"`
+
 	Latency Latency `json:"latency,omitzero"` // absent in reports of earlier releases
 
 	Own []OwnProblem `json:"own,omitempty"` // problems that only this node can detect; at most MaxOwn

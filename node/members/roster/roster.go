@@ -59,6 +59,8 @@ type Options struct {
 	DescribeGateway func(*intent.Node)    // adds the gateway's addresses to a registration
 	CloseListeners  func(context.Context) // drains the TCP and UDP listeners
 
+	Withdrawn func(node string) bool // reports whether a gateway stands aside; DNS treats it like one that is leaving
+
 	NodesChanged    func(byName map[string]cluster.NodeID)
 	GatewaysChanged func([]configs.Gateway)
 
@@ -115,7 +117,7 @@ func (r *Roster) Update() {
 	leaving, names := map[string]bool{}, map[string]cluster.NodeID{}
 	for _, node := range r.o.Registry.Registered() {
 		names[node.Name] = node.ID
-		if node.State != intent.Active || node.ID == r.o.Registrations.ID() && r.o.Membership.Leaving() {
+		if node.State != intent.Active || r.o.Withdrawn(node.Name) || node.ID == r.o.Registrations.ID() && r.o.Membership.Leaving() {
 			leaving[node.Name] = true
 		}
 	}

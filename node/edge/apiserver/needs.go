@@ -1,0 +1,23 @@
+package apiserver
+
+import (
+	"meridian/node/current"
+	"meridian/node/readiness"
+)
+
+// Missing lists the dependencies of APIs that this gateway lacks.
+func (s *Server) Missing(l *current.Live) (out []readiness.Need) {
+	if s.pipeline == nil {
+		return nil
+	}
+	for name := range l.UnusableSecrets {
+		out = append(out, readiness.Need{Key: "secret/" + name, Scope: readiness.API, Why: "it cannot use the secret " + name})
+	}
+	for i := range l.Service.Backends {
+		name := l.Service.Backends[i].Name
+		if service, ok := s.pipeline.Backends().Service(name); ok && !service.Remote && !isDisabled(l, name) && !s.services.Listed(service) {
+			out = append(out, readiness.Need{Key: "backend/" + name, Scope: readiness.API, Local: true, Why: "it has not listed the pods of backend " + name})
+		}
+	}
+	return out
+}

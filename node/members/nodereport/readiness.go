@@ -1,0 +1,16 @@
+package nodereport
+
+// Readiness says what a node lacks, and whether it stands aside; see package readiness. It
+// is zero on a node that is serving and lacks nothing.
+type Readiness struct {
+	Missing    []Need `json:"missing,omitempty"`
+	Starting   bool   `json:"starting,omitempty"`   // the gateway has not served since the node started
+	Gateway    string `json:"gateway,omitempty"`    // why the gateway stands aside
+	NameServer string `json:"nameServer,omitempty"` // why the name server stands aside
+}
+
+// Need identifies a readiness.Need.
+type Need struct {
+	Key   string `json:"key"`
+	Scope string `json:"scope"`
+}

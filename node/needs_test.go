@@ -1,0 +1,177 @@
+package node
+
+import (
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"meridian/admin/api"
+	"meridian/gateway"
+	"meridian/internal/testing/dnstest"
+	"meridian/internal/testing/kubetest"
+)
+
+// crash stops a node without telling the others.
+func (r *member) crash(t *testing.T) {
+	t.Helper()
+	r.group.Cancel()
+	r.plans.Close(t.Context())
+	if err := r.stop(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	r.Node = nil
+}
+
+func (r *member) awaitReady(t *testing.T) {
+	t.Helper()
+	wait(t, r.name+" to be ready", func() bool { return r.records.Complete() && r.views.Ready().Ready })
+	r.sendReport()
+}
+
+func (r *member) statusPath(t *testing.T) int {
+	t.Helper()
+	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
+	res := must[*http.Response](t)(client.Get("http://" + r.edge.GatewayAddrs()[0].String() + gateway.StatusPath))
+	res.Body.Close()
+	return res.StatusCode
+}
+
+func (r *member) refusesQueries(t *testing.T) bool {
+	t.Helper()
+	const rcodeRefused = 5
+	reply := must[[]byte](t)(dnstest.TCP(r.DNSAddrs()[0], must[[]byte](t)(dnstest.Query("SOA gtm.test")), patience))
+	return reply[3]&0xf == rcodeRefused
+}
+
+func (c *regionSet) awaitAside(t *testing.T, r *member, why string) {
+	t.Helper()
+	for _, at := range c.list {
+		wait(t, at.name+" to report that "+why, func() bool {
+			return strings.Contains(problem(must[api.Status](t)(at.views.Status(t.Context())), "node_not_ready"), r.name+" stands aside because "+why)
+		})
+	}
+	if r.views.Ready().Ready {
+		t.Errorf("%s is ready although %s", r.name, why)
+	}
+}
+
+// A primary that is rebuilt from its first image never serves or commits that document.
+func TestRebuiltPrimary(t *testing.T) {
+	t.Parallel()
+	c := startRegions(t, ownGateways, withGateways(threeRegions()))
+	c.inReach(t)
+	us, eu := c.list[0], c.list[1]
+	us.world.write(t, "service.yaml", ownGateways+`apis: [{name: a, path: /, serviceUrl: "http://127.0.0.1:9", subscriptionRequired: true}]`)
+	for _, r := range c.list {
+		wait(t, "the second plan", func() bool { return r.seq() == 2 })
+		r.awaitReady(t)
+	}
+	want := eu.current.Load().Version.Hash
+	us.crash(t)
+	os.RemoveAll(us.world.path("data"))
+	us.world.write(t, "service.yaml", ownGateways)
+	us.edit = func(o *Options) { o.Config.Cluster.Join = []string{eu.members.Transport().GossipAddr()} }
+	c.up(t, us)
+	wait(t, "the rebuilt node to serve", func() bool {
+		status, _, _ := us.visit(t, "contoso.gtm.test")
+		if status < 400 || !us.refusesQueries(t) && us.seq() < 2 {
+			t.Fatalf("got status %d or a DNS answer from the old document", status)
+		}
+		return status == 401 && us.views.Ready().Ready
+	})
+	wait(t, "the rebuilt node to be the primary", func() bool { return eu.plans.Primary() == us.members.ID() && eu.term() == 2 })
+	must[api.AnswerChanges](t)(us.Reload(t.Context()))
+	if got := us.current.Load().Version.Hash; got != want {
+		t.Errorf("got plan %s, want the cluster's plan %s", got, want)
+	}
+	eu.calm(t)
+	must[api.Change](t)(eu.views.ForgetNode(t.Context(), us.name, asked()))
+	if dir := eu.members.Directory(); len(dir.Nodes()) != 3 || len(dir.Replaced(us.name)) != 0 {
+		t.Errorf("got %v, want only the old identity to be forgotten", dir)
+	}
+}
+
+// A node that cannot apply the newest plan relays and refuses until it is the last one.
+func TestOutdatedNode(t *testing.T) {
+	t.Parallel()
+	c := startRegions(t, ownGateways, withGateways(threeRegions()[:2]))
+	us, eu := c.list[0], c.list[1]
+	c.down(t, eu)
+	us.awaitReady(t)
+	must[api.Change](t)(us.secrets.SetSecret(t.Context(), "partner", []byte("one"), asked()))
+	us.world.write(t, "service.yaml", ownGateways+`namedValues: [{name: partner, secret: partner}]`)
+	wait(t, "the second plan", func() bool { return us.seq() == 2 })
+	eu.world.write(t, "secrets.key", randomKey())
+	c.up(t, eu)
+	c.awaitAside(t, eu, "it has plan 1.1")
+	wait(t, "the withdrawal", func() bool { return us.current.Load().Leaving(eu.name) })
+	wait(t, "a relayed request", func() bool {
+		_, body, _ := eu.visit(t, "contoso.gtm.test")
+		if body == eu.name {
+			t.Fatal("a request was served from the outdated plan")
+		}
+		return body == us.name
+	})
+	if status := eu.statusPath(t); status != 503 || !eu.refusesQueries(t) {
+		t.Errorf("got status %d, want 503 and refused queries", status)
+	}
+	c.down(t, us)
+	wait(t, "the last node to serve", func() bool { return eu.statusPath(t) == 200 && !eu.refusesQueries(t) })
+}
+
+func TestNotReadyWithoutSigningKey(t *testing.T) {
+	t.Parallel()
+	c := startRegions(t, threePlaces+dnssecOn, threeRegions()[:2])
+	eu := c.list[1]
+	for _, r := range c.list {
+		r.awaitReady(t)
+	}
+	c.down(t, eu)
+	eu.world.write(t, "secrets.key", randomKey())
+	c.up(t, eu)
+	c.awaitAside(t, eu, "it cannot sign")
+}
+
+func TestNotReadyWithoutPods(t *testing.T) {
+	t.Parallel()
+	k, list := kubetest.New(t), withGateways(threeRegions()[:2])
+	k.Put("services", "shop", "web", `{"spec":{"ports":[{"port":80}]}}`)
+	old, pod := list[0], list[1]
+	pod.location, pod.display = old.location, old.display
+	for _, r := range list {
+		r.edit = func(o *Options) { o.Config.Gateway.Kubeconfig = k.Kubeconfig }
+	}
+	c := startRegions(t, ownGateways+`backends: [{name: web, url: "http://web.shop", resolve: kubernetes}]`, list)
+	old.awaitReady(t)
+	c.down(t, pod)
+	k.Fail(http.StatusForbidden)
+	c.up(t, pod)
+	c.awaitAside(t, pod, "it has not listed the pods")
+	if status := pod.statusPath(t); status != 503 || pod.refusesQueries(t) {
+		t.Errorf("got status %d, want 503 and a working name server", status)
+	}
+	k.Fail(0)
+	pod.awaitReady(t)
+}
+
+func TestDamagedIdentityRejoins(t *testing.T) {
+	t.Parallel()
+	c := startRegions(t, threePlaces, threeRegions()[:2])
+	us, eu := c.list[0], c.list[1]
+	us.awaitReady(t)
+	c.down(t, eu)
+	for _, path := range must[[]string](t)(filepath.Glob(eu.world.path("data/identity.*"))) {
+		os.WriteFile(path, []byte("broken"), 0o600)
+	}
+	us.switched(t, "japaneast", true)
+	c.up(t, eu)
+	eu.awaitReady(t)
+	wait(t, "the override", func() bool { return eu.current.Load().Off("japaneast") })
+	id := eu.members.ID()
+	c.down(t, eu)
+	if c.up(t, eu); eu.members.ID() != id {
+		t.Error("the new identity was not saved")
+	}
+}
