@@ -21,6 +21,7 @@ type State struct {
 	planned  bool                 // this node has a plan
 	starting bool                 // see node.starting
 	nodes    map[string]finding   // by name, including this node
+	waiting  time.Time            // since when this node has lacked records although it has peers; may be zero
 	since    map[string]time.Time // when each of those nodes was first listed
 }
 
@@ -51,6 +52,10 @@ func (s *State) NotReady() (out []string) {
 // normal for a new node, so it is only information at first.
 func (s *State) Problems(now time.Time) (out []api.Problem) {
 	add := problems.Collect(&out)
+	if !s.waiting.IsZero() && now.Sub(s.waiting) > time.Minute {
+		add("warning", "records_incomplete", RecordsKey, "this node has not been able to fetch all overrides, secrets and subscriptions. "+
+			"Check that the oldest nodes are reachable with meridian nodes, and forget those that are lost")
+	}
 	for _, name := range slices.Sorted(maps.Keys(s.nodes)) {
 		f, severity := s.nodes[name], "warning"
 		if f.outdated == "" && now.Sub(s.since[name]) < minGrace {

@@ -112,7 +112,11 @@ func (t *Tracker) evaluate() (before, after *State) {
 		return before, before
 	}
 	now := time.Now()
-	t.history, after = t.history.next(t.observe(now))
+	o := t.observe(now)
+	t.history, after = t.history.next(o)
+	if o.self.lacks(RecordsKey) && len(o.peers) > 0 {
+		after.waiting = cmp.Or(before.waiting, now)
+	}
 	after.since = map[string]time.Time{}
 	for name := range after.nodes {
 		after.since[name] = cmp.Or(before.since[name], now)
