@@ -33,6 +33,8 @@ import (
 type assembly struct {
 	*Node
 	secretValues *secretstore.Values
+	owners       members.Owners
+	gossipKeys   *members.GossipKeys
 }
 
 // New creates a node and binds its sockets. Nothing is served until Start, and nothing
@@ -130,11 +132,15 @@ func (n *assembly) newMembers() (err error) {
 	n.registrations, n.reports = members.DeclareRegistrations(n.records), members.DeclareReports(n.records)
 	n.heads, n.overrideTable = planhead.Declare(n.records), overridetable.Declare(n.records)
 	n.secretValues = secretstore.NewValues(n.records)
-	n.members = members.New(members.Options{
+	m := members.Options{
 		Self: members.Describe(c, n.options.Version), Cluster: c.Cluster,
 		Records: n.records, Registrations: n.registrations, Reports: n.reports, Overrides: n.overrideTable,
-		Group: n.group, Startup: n.startup, Logger: n.log, Event: n.journal.Event,
-	})
+		Group: n.group, Startup: n.startup, Logger: n.log,
+	}
+	n.members = members.New(m)
+	n.self = members.NewRegistrar(m, n.members.Transport)
+	n.owners = members.NewOwners(n.members.Registry)
+	n.gossipKeys = members.NewGossipKeys(n.members, n.journal.Event)
 	return nil
 }
 
@@ -176,7 +182,7 @@ func (n *assembly) newCluster() error {
 
 func (n *assembly) newRoster() error {
 	o := roster.Options{
-		Registry: n.members, Membership: n.members, Registrations: n.registrations, Push: n.registrations.PushOnce, Publisher: n.current,
+		Registry: n.members, Membership: n.self, Registrations: n.registrations, Push: n.registrations.PushOnce, Publisher: n.current,
 		Primary: n.plans.Primary, ForgetAfter: n.config.ForgetAfter, GatewaysChanged: n.plans.FollowGateways,
 		DescribeGateway: n.advertised.DescribeGateway, CloseListeners: n.edge.CloseListeners,
 		Withdrawn:    func(node string) bool { return n.readiness.State().Withdrawn(node) },
@@ -194,7 +200,7 @@ func (n *assembly) newViews() error {
 	c := n.config
 	n.views = views.New(views.Options{
 		Self: members.Describe(c, n.options.Version), Started: n.group.Started(), DataDir: c.DataDir, Probe: c.Probe, Cluster: c.Cluster,
-		Snapshots: n.current, Registry: n.members, Peers: n.members, Keys: n.members, Records: n.records, Rows: n.observer.Rows(),
+		Snapshots: n.current, Registry: n.members, Peers: n.members, Leaving: n.self.Leaving, Keys: n.gossipKeys, Records: n.records, Rows: n.observer.Rows(),
 		Overrides: n.overrides, Plans: n.plans, Secrets: n.secrets, Edge: n.edge, Unassigned: n.router.Unassigned, Gateways: n.inspector, Journal: n.journal,
 		DNS: n.dns.Server(), Gateway: n.edge.Gateway(), Prober: n.observer.Prober(),
 		Readiness: n.readiness.State, Slow: n.observer.Slow, Units: n.scaling.Summary, NoteSteering: n.names.NoteSteering,

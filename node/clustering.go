@@ -11,7 +11,7 @@ import (
 )
 
 func (n *Node) stopCluster(ctx context.Context) error {
-	if c := n.members.Transport(); c != nil {
+	if c := n.members.Cluster(); c != nil {
 		return c.Shutdown(ctx)
 	}
 	return n.relays.Close()
@@ -21,7 +21,7 @@ func (n *Node) bindCluster() error {
 	if err := n.members.Bind(n.options.system.Network, n.registry); err != nil {
 		return err
 	}
-	return n.relays.Bind(func() (net.Listener, error) { return n.members.Transport().Relays(), nil })
+	return n.relays.Bind(func() (net.Listener, error) { return n.members.Cluster().Relays(), nil })
 }
 
 // startCluster registers this node, starts its periodic tasks and joins the cluster.
@@ -48,9 +48,9 @@ func (n *Node) joinCluster() error {
 		if n.group.Context().Err() != nil { // the node is stopping, and stopCluster may already have run
 			return n.stopCluster(context.Background())
 		}
-		n.members.Register() // the registration now includes the bound addresses
+		n.self.Register() // the registration now includes the bound addresses
 	}
-	if err := n.members.Transport().Start(); err != nil {
+	if err := n.members.Cluster().Start(); err != nil {
 		return fmt.Errorf("starting the cluster: %w", err)
 	}
 	n.group.Go(func() { n.plans.Follow(n.group.Context()) })

@@ -42,7 +42,7 @@ func TestWithoutGossipKey(t *testing.T) {
 	c.down(t, us)
 	must[struct{}](t)(struct{}{}, os.Remove(us.world.path("gossip.key")))
 	c.up(t, us)
-	if us.members.Transport() != nil {
+	if us.members.Cluster() != nil {
 		t.Fatal("got a cluster without a key")
 	}
 	before := us.seq()
@@ -54,7 +54,7 @@ func TestWithoutGossipKey(t *testing.T) {
 	if _, err := us.Node.views.ChangeKeys(t.Context(), api.KeyOrder{Do: "rotate"}, asked()); err == nil {
 		t.Error("keys changed: got no error")
 	}
-	if _, err := us.members.Handlers()["keys"](t.Context(), "", []byte("{}")); err == nil {
+	if _, err := us.members.Mux["keys"](t.Context(), "", []byte("{}")); err == nil {
 		t.Error("keys asked for: got no error")
 	}
 }

@@ -99,7 +99,7 @@ func (n *assembly) newForecasts() error {
 func (n *assembly) newCertificates() (err error) {
 	n.certs, err = certificates.New(certificates.Options{
 		Node: n.config.Name, Version: n.options.Version, Gateway: n.config.Gateway != nil,
-		Records: n.records, Members: n.members, Challenges: n.challenges,
+		Records: n.records, Members: n.members, Owners: n.owners, Challenges: n.challenges,
 		Live: n.current.Load, Ring: n.secretValues.Ring, Secret: n.secretValues.Value, Files: n.edge.CertificateFiles,
 		Event: n.journal.Event, Group: n.group, Logger: n.log, Registerer: n.registry,
 	})
@@ -125,7 +125,7 @@ func (n *assembly) newSubscriptions() error {
 
 func (n *assembly) newNotices() (err error) {
 	n.notices, err = notify.New(notify.Options{
-		Node: n.config.Name, Timing: n.options.notices, Records: n.records, Heads: n.heads, Members: n.members,
+		Node: n.config.Name, Timing: n.options.notices, Records: n.records, Heads: n.heads, Members: n.members, Owners: n.owners,
 		Serving: n.current.Serving, Findings: n.tracker.Findings, Drills: n.drills.Drills, Transport: n.guardedTransport(),
 		Event: n.journal.Event, Group: n.group, Logger: n.log, Registerer: n.registry,
 	})

@@ -1,7 +1,6 @@
 package node
 
 import (
-	"meridian/cluster"
 	"meridian/configs"
 	"meridian/gateway/pipeline"
 	"meridian/healthprobe"
@@ -22,14 +21,6 @@ import (
 )
 
 // This file constructs the components that measure and serve traffic.
-
-// handle registers the RPC methods of a component. It must be called before the cluster
-// is bound.
-func (n *assembly) handle(handlers map[string]cluster.Handler) {
-	for method, handler := range handlers {
-		n.members.Handle(method, handler)
-	}
-}
 
 // gossipKeyFile returns the path of the gossip keys, or "" on a standalone node.
 func (n *assembly) gossipKeyFile() string {
@@ -70,7 +61,7 @@ func (n *assembly) newEdge() error {
 	})
 	n.router = relay.New(relay.Options{
 		Node: c.Name, Location: c.Location, Config: c.Gateway, Clustered: n.gossipKeyFile() != "",
-		Live: n.current.Load, Peers: n.members, Leaving: n.members.Leaving, Readiness: n.readiness.State, MayShareAddress: n.advertised.MayShare,
+		Live: n.current.Load, Peers: n.members, Leaving: n.self.Leaving, Readiness: n.readiness.State, MayShareAddress: n.advertised.MayShare,
 	})
 	n.edge = edge.New(edge.Options{
 		Node: c.Name, Location: c.Location, Config: c.Gateway,
@@ -140,7 +131,7 @@ func (n *assembly) newDrills() (err error) {
 	c := n.config
 	n.drills, err = drillrunner.New(drillrunner.Options{
 		Node: c.Name, Location: c.Location, Roles: c.Roles, Transport: n.guardedTransport(),
-		Snapshots: n.current, Peers: n.members, Primary: n.plans.Primary, Override: n.overrides.Execute,
+		Snapshots: n.current, Peers: n.members, Owners: n.owners, Primary: n.plans.Primary, Override: n.overrides.Execute,
 		GatewayCounts: n.edge.Counts, Arrivals: n.inspector.ArrivalsOf, ClientRates: n.load.ClientRates, Gatherer: n.current.Gatherer(n.registry),
 		Event: n.journal.Event, Group: n.group, State: n.state, Logger: n.log, Registerer: n.registry,
 	})

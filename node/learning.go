@@ -9,7 +9,6 @@ import (
 	"meridian/node/current"
 	"meridian/node/latency"
 	"meridian/node/members"
-	"meridian/node/members/nodereport"
 	"meridian/routing/geo/rtt"
 )
 
@@ -20,7 +19,7 @@ const catchUpTableTimeout = 250 * time.Millisecond
 // first plan is compiled, so that the first answers use the stored table.
 func (n *assembly) newLatency() (err error) {
 	n.latency, err = latency.New(latency.Options{
-		Self: n.members.ID(), Cluster: latencyCluster{n.members}, RPC: n.members, Samples: n.samples,
+		Self: n.members.ID(), Cluster: latencyCluster{n.members}, RPC: n.members, Owners: n.owners, Samples: n.samples,
 		NewEstimator: func(previous *rtt.Table) latency.Estimator { return rtt.NewEstimator(previous) },
 		Settings:     n.learningSettings, Conditions: n.learningConditions, Apply: n.applyLearned, Announce: n.sendReport,
 		Disk: n.state.Disk(), Restore: n.state.Restore,
@@ -74,10 +73,6 @@ func (c latencyCluster) Nodes() []latency.Node {
 		})
 	}
 	return nodes
-}
-
-func (c latencyCluster) Seniority() []cluster.NodeID {
-	return c.members.Candidates(time.Now(), func(r *nodereport.Report) bool { return r.Hash != "" })
 }
 
 func (c latencyCluster) Call(ctx context.Context, to cluster.NodeID, method string, body []byte) ([]byte, error) {

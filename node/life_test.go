@@ -33,7 +33,7 @@ func TestClockSetBackBeforeStart(t *testing.T) {
 	}{
 		{"this node's disk", func(message []byte) {
 			must[bool](t)(n.registrations.Merge(message))
-			n.members.Register()
+			n.self.Register()
 		}},
 		{"other nodes", func(message []byte) { must[any](t)(nil, n.registrations.Receive([][]byte{message})) }},
 	} {
@@ -61,7 +61,7 @@ func TestReturnAfterDays(t *testing.T) {
 		if changed, err := r.Merge(aged); !changed || err != nil || own().State != intent.Leaving {
 			t.Fatalf("got %v, %v, want the farewell held", changed, err)
 		}
-		n.members.Register()
+		n.self.Register()
 		if got := own(); got.State != intent.Active || (got.Registered != before.Registered) != (away > 24*time.Hour) {
 			t.Errorf("after %v: got %s since %v, want it active, and as new after a day; before %v", away, got.State, got.Registered, before.Registered)
 		}

@@ -72,7 +72,7 @@ func TestRebuiltPrimary(t *testing.T) {
 	us.crash(t)
 	os.RemoveAll(us.world.path("data"))
 	us.world.write(t, "service.yaml", ownGateways)
-	us.edit = func(o *Options) { o.Config.Cluster.Join = []string{eu.members.Transport().GossipAddr()} }
+	us.edit = func(o *Options) { o.Config.Cluster.Join = []string{eu.members.Cluster().GossipAddr()} }
 	c.up(t, us)
 	wait(t, "the rebuilt node to serve", func() bool {
 		status, _, _ := us.visit(t, "contoso.gtm.test")

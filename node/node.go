@@ -79,6 +79,7 @@ type Node struct {
 
 	current       *publisher.Publisher
 	members       *members.Members
+	self          *members.Registrar
 	load          *load.Tracker
 	overrides     *overrides.Overrides
 	plans         *plans.Plans

@@ -42,7 +42,7 @@ func (s *stranger) says(t *testing.T, n *Node, location, text string) []byte {
 func (s *stranger) pushes(t *testing.T, n *Node, messages ...[]byte) error {
 	t.Helper()
 	body := must[[]byte](t)(json.Marshal(replica.Push{Kind: n.overrideTable.Kind, Messages: messages}))
-	answer, err := n.members.Handlers()["push"](t.Context(), s.self.ID(), body)
+	answer, err := n.members.Mux["push"](t.Context(), s.self.ID(), body)
 	var r replica.Reply
 	if err == nil && (json.Unmarshal(answer, &r) != nil || !r.Applied || !r.Durable) {
 		t.Errorf("got %s, want it applied and durable", answer)
@@ -129,11 +129,11 @@ func TestPushInPart(t *testing.T) {
 	if !must[api.Location](t)(n.views.Location(t.Context(), "westus2")).DisableGateway {
 		t.Error("what was taken in is gone after a restart")
 	}
-	if _, err := n.members.Handlers()["push"](t.Context(), s.self.ID(), []byte(`{"kind":"weather","messages":[]}`)); err == nil {
+	if _, err := n.members.Mux["push"](t.Context(), s.self.ID(), []byte(`{"kind":"weather","messages":[]}`)); err == nil {
 		t.Error("an unknown kind: got no error")
 	}
 	many := must[[]byte](t)(json.Marshal(replica.Push{Kind: n.overrideTable.Kind, Messages: make([][]byte, replica.MaxPush+1)}))
-	if _, err := n.members.Handlers()["push"](t.Context(), s.self.ID(), many); err == nil {
+	if _, err := n.members.Mux["push"](t.Context(), s.self.ID(), many); err == nil {
 		t.Error("too many records: got no error")
 	}
 }

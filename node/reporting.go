@@ -49,7 +49,7 @@ func (n *Node) tick() {
 	if n.observer.Tick(now) {
 		n.roster.Update() // a leaving node may have been replaced by another node with the same name
 	}
-	if n.members.Renew() {
+	if n.self.Renew() {
 		n.roster.Update()
 	}
 	n.roster.FindCrashed(now)
@@ -58,7 +58,7 @@ func (n *Node) tick() {
 	}
 	n.readiness.Update()
 	n.sendReport()
-	if c := n.members.Transport(); c != nil {
+	if c := n.members.Cluster(); c != nil {
 		c.Heartbeat()
 	}
 	n.load.Collect(now)

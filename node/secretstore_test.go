@@ -62,10 +62,10 @@ func TestGossipKeys(t *testing.T) {
 	c := startRegions(t, threePlaces, threeRegions()[:2])
 	c.inReach(t)
 	us, eu := c.list[0], c.list[1]
-	before := us.members.Transport().Keys().Fingerprints()
+	before := us.members.Cluster().Keys().Fingerprints()
 	out := must[api.Change](t)(eu.Node.views.ChangeKeys(t.Context(), api.KeyOrder{Do: "rotate"}, asked()))
 	for _, r := range c.list {
-		if got := r.members.Transport().Keys().Fingerprints(); len(got) != 1 || got[0] == before[0] {
+		if got := r.members.Cluster().Keys().Fingerprints(); len(got) != 1 || got[0] == before[0] {
 			t.Errorf("%s: got keys %v, want a new one in place of %v", r.name, got, before)
 		}
 	}
@@ -76,14 +76,14 @@ func TestGossipKeys(t *testing.T) {
 	must[api.Change](t)(us.Node.views.ChangeKeys(t.Context(), api.KeyOrder{Do: "add", Key: key}, asked()))
 	_, err := us.Node.views.ChangeKeys(t.Context(), api.KeyOrder{Do: "use", Fingerprint: before[0]}, asked())
 	refused(t, "a key nobody has", err, api.Conflict, "does not have it")
-	_, err = us.Node.views.ChangeKeys(t.Context(), api.KeyOrder{Do: "remove", Fingerprint: us.members.Transport().Keys().Fingerprints()[0]}, asked())
+	_, err = us.Node.views.ChangeKeys(t.Context(), api.KeyOrder{Do: "remove", Fingerprint: us.members.Cluster().Keys().Fingerprints()[0]}, asked())
 	refused(t, "removing the key in use", err, api.Conflict, "is using it")
 	c.down(t, eu)
 	for _, do := range []string{"add", "rotate", "use"} {
 		_, err = us.Node.views.ChangeKeys(t.Context(), api.KeyOrder{Do: do, Fingerprint: cluster.Fingerprint(key)}, asked())
 		refused(t, do+" with a node down", err, api.Conflict, "eu-1")
 	}
-	if got := us.members.Transport().Keys().Fingerprints(); len(got) != 2 || got[1] != cluster.Fingerprint(key) {
+	if got := us.members.Cluster().Keys().Fingerprints(); len(got) != 2 || got[1] != cluster.Fingerprint(key) {
 		t.Errorf("got keys %v, want the two there were", got)
 	}
 	if _, listed := us.router.NodeID("eu-1"); !listed {
@@ -95,7 +95,7 @@ func TestGossipKeys(t *testing.T) {
 		return !listed
 	})
 	must[api.Change](t)(us.Node.views.ChangeKeys(t.Context(), api.KeyOrder{Do: "use", Fingerprint: cluster.Fingerprint(key)}, asked()))
-	if got := us.members.Transport().Keys().Fingerprints(); got[0] != cluster.Fingerprint(key) {
+	if got := us.members.Cluster().Keys().Fingerprints(); got[0] != cluster.Fingerprint(key) {
 		t.Errorf("without the node that was forgotten: got %v", got)
 	}
 }

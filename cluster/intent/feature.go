@@ -10,6 +10,7 @@ type Feature string
 const (
 	FeatureOutageDrills Feature = "outageDrills" // it runs drills in outage mode
 	FeatureDrillReports Feature = "drillReports" // it stores and replicates drill reports
+	FeatureOwners       Feature = "owners"       // it uses members.Owners to choose who starts a drill without the primary
 
 	FeatureLearnedLatency Feature = "learnedLatency" // it collects latency samples and keeps the learned table
 
@@ -26,6 +27,7 @@ const (
 // Features returns the features of this build.
 func Features() []Feature {
 	return []Feature{
+		FeatureOwners,
 		FeatureOutageDrills, FeatureDrillReports, FeatureLearnedLatency, FeatureCloseConnections, FeatureRenewals, FeatureSubscriptions, FeatureDNSSEC,
 		FeatureRetirement, FeatureReadiness,
 	}

@@ -40,7 +40,7 @@ func decodeRecord(data []byte) (rec record, report *drill.Report, err error) {
 }
 
 const (
-	// builderDelay is how long a node waits for each node with a lower ID to build a report
+	// builderDelay is how long a node waits for each longer-running node to build a report
 	// first.
 	builderDelay = 2 * time.Second
 	// A rebuild that changes nothing is repeated after a delay that doubles.
@@ -87,16 +87,18 @@ func (d *Runner) rebuildState(r *drillRun, peers []members.Registration, now tim
 }
 
 // maintainReports fetches and rebuilds the reports that need it. All nodes do so, but
-// each waits for the ones with lower ids, whose reports usually make that unnecessary.
+// each waits for the longer-running ones, whose reports usually make that unnecessary.
 func (d *Runner) maintainReports(ctx context.Context) {
 	peers := d.opts.Peers.Reachable()
 	d.fetchPeriodically(ctx, peers)
-	var wait time.Duration
-	for _, peer := range peers {
-		if peer.Supports(intent.FeatureDrillReports) && peer.ID < d.opts.Peers.ID() {
-			wait += builderDelay
-		}
+	builders := d.opts.Owners.Candidates(members.WholeCluster, func(n members.Registration, _ members.Report) bool {
+		return n.Supports(intent.FeatureDrillReports)
+	})
+	ahead := slices.Index(builders, d.opts.Peers.ID())
+	if ahead < 0 { // this node has just started
+		ahead = len(peers)
 	}
+	wait := time.Duration(ahead) * builderDelay
 	var due []*drillRun
 	d.mu.Lock()
 	now := time.Now()

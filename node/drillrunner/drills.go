@@ -72,6 +72,7 @@ type Options struct {
 
 	Snapshots Snapshots
 	Peers     Peers
+	Owners    members.Owners
 	Primary   func() cluster.NodeID // returns the primary, which starts scheduled drills
 	// Override writes overrides and sends them to the other nodes.
 	Override func(context.Context, []intent.Command, api.Terms) (api.Change, error)

@@ -40,7 +40,7 @@ func newTestNode(t *testing.T, f *nodetest.Fixture) *testNode {
 	var err error
 	n.Runner, err = New(Options{
 		Node: nodetest.Name, Location: nodetest.Location, Roles: configs.Roles{Gateway: true},
-		Snapshots: p, Peers: f.Members, Primary: f.Members.ID, Gatherer: f.Registry,
+		Snapshots: p, Peers: f.Members, Owners: f.Owners, Primary: f.Members.ID, Gatherer: f.Registry,
 		Override: func(_ context.Context, commands []intent.Command, _ api.Terms) (api.Change, error) {
 			c := commands[0]
 			n.overrides = []intent.Held{{Value: intent.Value{

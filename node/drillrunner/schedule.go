@@ -1,12 +1,12 @@
 package drillrunner
 
 import (
-	"slices"
 	"time"
 
 	"meridian/cluster"
 	"meridian/cluster/intent"
 	"meridian/internal/drill"
+	"meridian/node/members"
 )
 
 // scheduleGrace is how late a scheduled drill may still start.
@@ -16,11 +16,12 @@ const scheduleGrace = 2 * time.Minute
 const retryEvery = 5 * time.Second
 
 // StandInAfter is how overdue a scheduled drill must be before a node other than the
-// primary starts it.
-const StandInAfter = 20 * time.Second
+// primary starts it. A node without intent.FeatureOwners stands in after 20 seconds if it has
+// the lowest ID, so this leaves time to see the drill that it has started.
+const StandInAfter = 25 * time.Second
 
 // StartDue starts the scheduled drills that are due. Normally the primary starts them.
-// If it is unreachable, the reachable node with the lowest ID does. Each occurrence has
+// If it is unreachable, the longest-running node does. Each occurrence has
 // a fixed ID, so starting it twice has no effect.
 func (d *Runner) StartDue(now time.Time) {
 	l := d.opts.Snapshots.Load()
@@ -77,11 +78,8 @@ func (d *Runner) Starts(overdue time.Duration) bool {
 	if overdue < StandInAfter || gossip[primary].State == cluster.Alive {
 		return false
 	}
-	var alive []cluster.NodeID
-	for _, r := range d.opts.Peers.Registered() {
-		if r.State == intent.Active && gossip[r.ID].State == cluster.Alive {
-			alive = append(alive, r.ID)
-		}
-	}
-	return len(alive) > 0 && slices.Min(alive) == d.opts.Peers.ID()
+	ids := d.opts.Owners.Candidates(members.WholeCluster, func(n members.Registration, r members.Report) bool {
+		return n.State == intent.Active && r.Hash != "" && n.Supports(intent.FeatureOwners)
+	})
+	return len(ids) > 0 && ids[0] == d.opts.Peers.ID()
 }

@@ -18,6 +18,7 @@ import (
 	"meridian/configs"
 	"meridian/internal/storage/store"
 	"meridian/internal/testing/clocktest"
+	"meridian/node/members"
 	"meridian/node/members/nodereport"
 	"meridian/node/members/rpc"
 	"meridian/routing"
@@ -172,7 +173,7 @@ func (n *testNode) start() {
 		n.samples, n.applied = &rtt.Batch{}, nil
 	})
 	s, err := New(Options{
-		Self: n.ID, Cluster: n, RPC: rpc.Mux{}, Samples: testSamples{n}, Disk: n, Announce: func() {},
+		Self: n.ID, Cluster: n, Owners: n, RPC: rpc.Mux{}, Samples: testSamples{n}, Disk: n, Announce: func() {},
 		NewEstimator: func(previous *rtt.Table) Estimator { return &countingEstimator{node: n, table: previous} },
 		Settings:     func() (s Settings) { c.locked(func() { s = c.settings }); return s },
 		Conditions: func(now time.Time) (rtt.Conditions, bool) {
@@ -274,17 +275,15 @@ func (n *testNode) Nodes() (nodes []Node) {
 	return nodes
 }
 
-func (n *testNode) Seniority() (ids []cluster.NodeID) {
+func (n *testNode) Candidates(scope routing.LocationName, can members.Filter) []cluster.NodeID {
 	n.c.mu.Lock()
 	defer n.c.mu.Unlock()
-	nodes := n.known()
-	slices.SortFunc(nodes, func(a, b *testNode) int { return a.started.Compare(b.started) })
-	for _, other := range nodes {
-		if time.Since(n.heard[other].at) < 10*time.Second {
-			ids = append(ids, other.ID)
-		}
+	e := members.Election{Reports: map[cluster.NodeID]members.Report{}, Now: time.Now()}
+	for _, other := range n.known() {
+		e.Nodes = append(e.Nodes, members.Registration{ID: other.ID})
+		e.Reports[other.ID] = members.Report{Report: nodereport.Report{Hash: "plan", Started: other.started}, LastSeen: n.heard[other].at}
 	}
-	return ids
+	return e.Candidates(scope, can)
 }
 
 func (n *testNode) Call(ctx context.Context, id cluster.NodeID, method string, body []byte) ([]byte, error) {

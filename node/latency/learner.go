@@ -79,7 +79,7 @@ func (l *learner) check(ctx context.Context) time.Duration {
 func (l *learner) elect(settings Settings) (nodes nodeList, acting bool) {
 	if settings.enabled() {
 		nodes = l.s.nodes()
-		if node, known := nodes.learner(l.s.o.Cluster.Seniority()); known {
+		if node, known := nodes.learner(l.s.o.Owners); known {
 			if l.elected != "" && l.elected != node.ID {
 				l.s.o.Event("latency_learner_changed", "latency", "node %s now learns the latency table", node.Name)
 			}

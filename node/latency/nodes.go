@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"meridian/cluster"
+	"meridian/node/members"
 	"meridian/node/members/nodereport"
 	"meridian/routing"
 )
@@ -13,9 +14,6 @@ import (
 type Cluster interface {
 	// Nodes returns a new list of the registered nodes, including this one.
 	Nodes() []Node
-	// Seniority lists the running nodes that serve a plan, the longest-running
-	// first. It is empty while a starting node does not know the others yet.
-	Seniority() []cluster.NodeID
 	Call(ctx context.Context, to cluster.NodeID, method string, body []byte) ([]byte, error)
 }
 
@@ -102,17 +100,20 @@ func (nodes nodeList) measuring() map[routing.LocationName]bool {
 }
 
 // learner returns the node that learns: the longest-running name server, or if there
-// is none, the longest-running node. One that is shutting down is the last choice.
-func (nodes nodeList) learner(seniority []cluster.NodeID) (Node, bool) {
+// is none, the longest-running node. One that is shutting down is the last choice, and
+// one without a plan is never chosen.
+func (nodes nodeList) learner(owners members.Owners) (Node, bool) {
 	for _, suitable := range []func(Node) bool{
 		func(n Node) bool { return !n.Leaving && n.NameServer },
 		func(n Node) bool { return !n.Leaving },
 		func(Node) bool { return true },
 	} {
-		for _, id := range seniority {
-			if n := nodes.find(id); n.Supported && suitable(n) {
-				return n, true
-			}
+		ids := owners.Candidates(members.WholeCluster, func(r members.Registration, report members.Report) bool {
+			n := nodes.find(r.ID)
+			return report.Hash != "" && n.Supported && suitable(n)
+		})
+		if len(ids) > 0 {
+			return nodes.find(ids[0]), true
 		}
 	}
 	return Node{}, false

@@ -70,7 +70,7 @@ func (s *Service) Post(ctx context.Context, batch *rtt.Batch) error {
 
 // deliver makes one attempt to hand a batch to the learner, which it returns.
 func (s *Service) deliver(ctx context.Context, batch *rtt.Batch) (Node, error) {
-	learner, known := s.nodes().learner(s.o.Cluster.Seniority())
+	learner, known := s.nodes().learner(s.o.Owners)
 	switch {
 	case !known || !learner.Reachable: // another node takes over shortly
 		return learner, errNotReady

@@ -13,6 +13,7 @@ import (
 	"meridian/cluster"
 	"meridian/configs"
 	"meridian/internal/storage/store"
+	"meridian/node/members"
 	"meridian/node/members/nodereport"
 	"meridian/node/members/rpc"
 	"meridian/routing/geo/rtt"
@@ -60,6 +61,7 @@ func (s Settings) holdsTable() bool { return s.Paused && s.Mode == configs.Learn
 type Options struct {
 	Self    cluster.NodeID
 	Cluster Cluster
+	Owners  members.Owners
 	RPC     rpc.Registry
 	Samples Samples
 	// NewEstimator returns an estimator that continues from a table, which may be nil.

@@ -13,6 +13,8 @@ import (
 	"meridian/admin/api"
 	"meridian/cluster"
 	"meridian/configs"
+	"meridian/node/members"
+	"meridian/node/members/nodereport"
 	"meridian/routing/geo/rtt"
 )
 
@@ -63,6 +65,11 @@ func TestEveryChangeOfRoutesIsPublished(t *testing.T) {
 }
 
 func TestChoiceOfLearner(t *testing.T) {
+	e := members.Election{Reports: map[cluster.NodeID]members.Report{}}
+	for i, id := range []cluster.NodeID{"old", "leaving", "gateway", "ns"} {
+		e.Nodes = append(e.Nodes, members.Registration{ID: id})
+		e.Reports[id] = members.Report{Report: nodereport.Report{Hash: "plan", Started: time.Unix(int64(i), 0)}}
+	}
 	old, gateway := Node{ID: "old", NameServer: true}, Node{ID: "gateway", Supported: true}
 	leaving, ns := Node{ID: "leaving", Supported: true, NameServer: true, Leaving: true}, Node{ID: "ns", Supported: true, NameServer: true}
 	for _, test := range []struct {
@@ -74,7 +81,7 @@ func TestChoiceOfLearner(t *testing.T) {
 		{nodeList{old, leaving}, "leaving"},
 		{nodeList{old}, ""},
 	} {
-		if got, _ := test.nodes.learner([]cluster.NodeID{"old", "leaving", "gateway", "ns"}); got.ID != test.want {
+		if got, _ := test.nodes.learner(e); got.ID != test.want {
 			t.Errorf("learner of %v: got %q, want %q", test.nodes, got.ID, test.want)
 		}
 	}

@@ -41,7 +41,7 @@ type NodeState struct {
 func (s *Service) State() State {
 	current, settings, nodes := s.current.Load(), s.o.Settings(), s.nodes()
 	state := State{Version: current.Version.Number, Published: current.Published, Paused: settings.holdsTable()}
-	if learner, known := nodes.learner(s.o.Cluster.Seniority()); known && settings.enabled() {
+	if learner, known := nodes.learner(s.o.Owners); known && settings.enabled() {
 		state.Learner = learner.Name
 	}
 	newest := nodes.newest()

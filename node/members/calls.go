@@ -19,26 +19,19 @@ const refuteTimeout = 2 * time.Second
 
 var errUnreachable = errors.New("the node is not responding to gossip")
 
-// Handle registers the handler of a method that other nodes can call. It must be called
-// before Bind.
-func (m *Members) Handle(method string, h cluster.Handler) { m.handlers[method] = h }
-
-// Handlers returns the registered handlers by method name.
-func (m *Members) Handlers() map[string]cluster.Handler { return m.handlers }
-
 // CallAlive is like Call, for methods that may take a long time. It gives up when
 // gossip reports the node as unreachable, because a frozen process keeps its streams
 // open and never replies.
-func (m *Members) CallAlive(ctx context.Context, to cluster.NodeID, method string, body []byte) ([]byte, error) {
+func (t *Transport) CallAlive(ctx context.Context, to cluster.NodeID, method string, body []byte) ([]byte, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	var watcher sync.WaitGroup
 	defer watcher.Wait()
 	defer cancel(nil)
 	watcher.Go(func() {
-		awaitLoss(ctx, func() cluster.MemberState { return m.Gossip()[to].State })
+		awaitLoss(ctx, func() cluster.MemberState { return t.Gossip()[to].State })
 		cancel(errUnreachable)
 	})
-	return m.Call(ctx, to, method, body)
+	return t.Call(ctx, to, method, body)
 }
 
 // awaitLoss waits until a node is gone, has been suspected for refuteTimeout, or ctx is
@@ -62,14 +55,14 @@ func awaitLoss(ctx context.Context, state func() cluster.MemberState) {
 }
 
 // Call calls a method on another node.
-func (m *Members) Call(ctx context.Context, to cluster.NodeID, method string, body []byte) ([]byte, error) {
-	if m.transport.Load() == nil {
+func (t *Transport) Call(ctx context.Context, to cluster.NodeID, method string, body []byte) ([]byte, error) {
+	if t.cluster.Load() == nil {
 		return nil, cluster.ErrStopped
 	}
-	return m.transport.Load().Call(ctx, to, method, body)
+	return t.cluster.Load().Call(ctx, to, method, body)
 }
 
-// Caller calls methods on other nodes. Members implements it.
+// Caller calls methods on other nodes. Transport implements it.
 type Caller interface {
 	ID() cluster.NodeID
 	Gossip() map[cluster.NodeID]cluster.Member

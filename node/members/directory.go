@@ -23,29 +23,31 @@ type directory struct {
 type revision struct{ registrations, overrides, membership uint64 }
 
 // Directory returns the registry, leaving out the nodes that an operator has forgotten.
-func (m *Members) Directory() intent.Registry { return m.currentDirectory().registry }
+func (reg *Registry) Directory() intent.Registry { return reg.currentDirectory().registry }
 
 // Registered lists the nodes that have not left.
-func (m *Members) Registered() []Registration { return slices.Clone(m.currentDirectory().registered) }
+func (reg *Registry) Registered() []Registration {
+	return slices.Clone(reg.currentDirectory().registered)
+}
 
 // Voters returns the nodes that vote on health, with their locations. The result must not
 // be modified.
-func (m *Members) Voters() map[cluster.NodeID]routing.LocationName {
-	return m.currentDirectory().voters
+func (reg *Registry) Voters() map[cluster.NodeID]routing.LocationName {
+	return reg.currentDirectory().voters
 }
 
 // peers lists the registered nodes for the transport.
-func (m *Members) peers() []cluster.Peer { return m.currentDirectory().peers }
+func (reg *Registry) peers() []cluster.Peer { return reg.currentDirectory().peers }
 
-func (m *Members) currentDirectory() *directory {
-	now := revision{registrations: m.o.Registrations.Revision(), overrides: m.o.Overrides.Revision()}
-	if c := m.transport.Load(); c != nil {
+func (reg *Registry) currentDirectory() *directory {
+	now := revision{registrations: reg.o.Registrations.Revision(), overrides: reg.o.Overrides.Revision()}
+	if c := reg.transport.Cluster(); c != nil {
 		now.membership = c.Revision()
 	}
-	if d := m.directory.Load(); d != nil && d.revision == now {
+	if d := reg.directory.Load(); d != nil && d.revision == now {
 		return d
 	}
-	d := &directory{revision: now, registry: m.buildRegistry(), voters: map[cluster.NodeID]routing.LocationName{}}
+	d := &directory{revision: now, registry: reg.buildRegistry(), voters: map[cluster.NodeID]routing.LocationName{}}
 	for _, n := range d.registry.Nodes() {
 		r := Registration{ID: cluster.NodeID(n.ID), Place: routing.LocationName(n.Location), Node: n}
 		d.peers = append(d.peers, cluster.Peer{ID: r.ID, Name: r.Name, Gossip: r.Gossip, Streams: r.Streams, LoadBalancer: r.LoadBalancer})
@@ -56,21 +58,21 @@ func (m *Members) currentDirectory() *directory {
 			d.voters[r.ID] = r.Place
 		}
 	}
-	m.directory.Store(d)
+	reg.directory.Store(d)
 	return d
 }
 
-func (m *Members) buildRegistry() intent.Registry {
+func (reg *Registry) buildRegistry() intent.Registry {
 	var nodes []intent.Node
 	var unreachable, forgotten []intent.NodeID
-	c := m.transport.Load()
-	for _, e := range m.o.Registrations.Entries() {
+	c := reg.transport.Cluster()
+	for _, e := range reg.o.Registrations.Entries() {
 		nodes = append(nodes, e.Value.Node)
-		if id := cluster.NodeID(e.Value.ID); id != m.ID() && (c == nil || !c.Reaches(id)) {
+		if id := cluster.NodeID(e.Value.ID); id != reg.transport.ID() && (c == nil || !c.Reaches(id)) {
 			unreachable = append(unreachable, e.Value.ID)
 		}
 	}
-	for _, h := range m.o.Overrides.Held() {
+	for _, h := range reg.o.Overrides.Held() {
 		if h.Property == intent.Forgotten && !h.Clear && h.Text == current.True {
 			forgotten = append(forgotten, intent.NodeID(h.Object.Name()))
 		}

@@ -3,6 +3,11 @@
 // The registry says which nodes exist, and gossip says which of them are responding. A
 // node that becomes unreachable stays registered, and that alone changes no DNS answer.
 //
-// Members also calls methods on other nodes. A standalone node uses the same code without
-// a transport.
+//   - Registry lists the nodes and their reports.
+//   - Transport calls them. Members is the pair of these two.
+//   - Registrar writes this node's own registration.
+//   - GossipKeys changes the gossip keys on all nodes.
+//   - Owners chooses the node that performs a task for a location or the cluster.
+//
+// A standalone node uses the same code, but never binds its transport.
 package members

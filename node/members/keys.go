@@ -15,6 +15,22 @@ import (
 	"meridian/node/members/rpc"
 )
 
+// GossipKeys lists and changes the gossip keys of all nodes.
+type GossipKeys struct {
+	node       string
+	standalone bool
+	registry   *Registry
+	transport  *Transport
+	event      func(kind, subject, format string, args ...any)
+}
+
+// NewGossipKeys returns the GossipKeys of a node, and registers its handler.
+func NewGossipKeys(m *Members, event func(kind, subject, format string, args ...any)) *GossipKeys {
+	g := &GossipKeys{node: m.o.Self.Name, standalone: m.o.Cluster == nil, registry: m.Registry, transport: m.Transport, event: event}
+	methodKeys.Handle(m, g.handleKeys)
+	return g
+}
+
 // keyRequest asks a node to list its gossip keys, optionally after changing them.
 type keyRequest struct {
 	Do          string `json:"do,omitempty"` // "add", "use", "remove", or empty to only list the keys
@@ -27,11 +43,11 @@ const methodKeys rpc.Method[keyRequest, []string] = "keys"
 
 // handleKeys executes a keyRequest. It returns the fingerprints of this node's keys,
 // starting with the key in use.
-func (m *Members) handleKeys(_ context.Context, from cluster.NodeID, o keyRequest) ([]string, error) {
-	if m.transport.Load() == nil {
+func (g *GossipKeys) handleKeys(_ context.Context, from cluster.NodeID, o keyRequest) ([]string, error) {
+	if g.transport.Cluster() == nil {
 		return nil, cluster.ErrStopped
 	}
-	ring := m.transport.Load().Keys()
+	ring := g.transport.Cluster().Keys()
 	var err error
 	switch o.Do {
 	case "add":
@@ -45,7 +61,7 @@ func (m *Members) handleKeys(_ context.Context, from cluster.NodeID, o keyReques
 		return nil, err
 	}
 	if o.Do != "" {
-		m.o.Event("gossip_key", "cluster", "gossip key %s: %s, requested by node %s", cmp.Or(o.Fingerprint, "new"), o.Do, m.NameOf(from))
+		g.event("gossip_key", "cluster", "gossip key %s: %s, requested by node %s", cmp.Or(o.Fingerprint, "new"), o.Do, g.registry.NameOf(from))
 	}
 	return ring.Fingerprints(), nil
 }
@@ -55,19 +71,19 @@ const keyTimeout = 3 * time.Second
 
 // requestKeys sends a request to every registered node. It returns their fingerprints
 // and the errors of the nodes that failed, both by node name.
-func (m *Members) requestKeys(ctx context.Context, o keyRequest) (held map[string][]string, failed map[string]error) {
+func (g *GossipKeys) requestKeys(ctx context.Context, o keyRequest) (held map[string][]string, failed map[string]error) {
 	// A node with the wrong key looks dead to gossip, but can still be reached over streams.
-	return collect(ctx, m.Registered(), keyTimeout, func(ctx context.Context, id cluster.NodeID) ([]string, error) {
-		if id == m.ID() {
-			return m.handleKeys(ctx, id, o)
+	return collect(ctx, g.registry.Registered(), keyTimeout, func(ctx context.Context, id cluster.NodeID) ([]string, error) {
+		if id == g.transport.ID() {
+			return g.handleKeys(ctx, id, o)
 		}
-		return methodKeys.Call(ctx, m.Call, id, o)
+		return methodKeys.Call(ctx, g.transport.Call, id, o)
 	})
 }
 
 // KeyUse reports which nodes have and use each gossip key.
-func (m *Members) KeyUse(ctx context.Context) []api.KeyUse {
-	held, failed := m.requestKeys(ctx, keyRequest{})
+func (g *GossipKeys) KeyUse(ctx context.Context) []api.KeyUse {
+	held, failed := g.requestKeys(ctx, keyRequest{})
 	uses := map[string]*api.KeyUse{}
 	for name, keys := range held {
 		for i, k := range keys {
@@ -104,26 +120,26 @@ const gossipKeyBytes = 32
 
 // ChangeKeys adds, activates, removes or rotates a gossip key on all nodes. Each step
 // starts only after every registered node has completed the previous one.
-func (m *Members) ChangeKeys(ctx context.Context, o api.KeyOrder, t api.Terms) (api.Change, error) {
+func (g *GossipKeys) ChangeKeys(ctx context.Context, o api.KeyOrder, t api.Terms) (api.Change, error) {
 	out := api.Change{
 		Kind: "cluster", Object: "cluster/keys", Value: o.Do, At: time.Now().UTC(), By: t.By, Reason: t.Reason,
-		Node: m.o.Self.Name, Wait: t.Wait, DryRun: t.DryRun, Reached: true,
+		Node: g.node, Wait: t.Wait, DryRun: t.DryRun, Reached: true,
 	}
-	if m.o.Cluster == nil {
+	if g.standalone {
 		return out, api.Errorf(api.Conflict, "this node has no gossip keys because its node file has no cluster section")
 	}
-	if m.transport.Load() == nil {
+	if g.transport.Cluster() == nil {
 		return out, api.Errorf(api.Unavailable, "the gossip keys were not changed because this node is not connected to its cluster; run \"meridian status\" for details")
 	}
 	if t.DryRun {
 		return out, nil
 	}
-	notes, err := m.changeKeys(ctx, o)
+	notes, err := g.changeKeys(ctx, o)
 	out.Notes = notes
 	return out, err
 }
 
-func (m *Members) changeKeys(ctx context.Context, o api.KeyOrder) (notes []string, err error) {
+func (g *GossipKeys) changeKeys(ctx context.Context, o api.KeyOrder) (notes []string, err error) {
 	key := o.Key
 	if len(key) == 0 && (o.Do == "add" || o.Do == "rotate") {
 		key = make([]byte, gossipKeyBytes)
@@ -131,22 +147,22 @@ func (m *Members) changeKeys(ctx context.Context, o api.KeyOrder) (notes []strin
 	}
 	switch o.Do {
 	case "add":
-		return m.addKey(ctx, key)
+		return g.addKey(ctx, key)
 	case "use", "remove":
-		return nil, m.keyStep(ctx, keyRequest{Do: o.Do, Fingerprint: o.Fingerprint})
+		return nil, g.keyStep(ctx, keyRequest{Do: o.Do, Fingerprint: o.Fingerprint})
 	}
-	old := m.transport.Load().Keys().Fingerprints()[0]
-	if notes, err = m.addKey(ctx, key); err != nil {
+	old := g.transport.Cluster().Keys().Fingerprints()[0]
+	if notes, err = g.addKey(ctx, key); err != nil {
 		return notes, err
 	}
-	if err := m.keyStep(ctx, keyRequest{Do: "use", Fingerprint: cluster.Fingerprint(key)}); err != nil {
+	if err := g.keyStep(ctx, keyRequest{Do: "use", Fingerprint: cluster.Fingerprint(key)}); err != nil {
 		return notes, err
 	}
-	return notes, m.keyStep(ctx, keyRequest{Do: "remove", Fingerprint: old})
+	return notes, g.keyStep(ctx, keyRequest{Do: "remove", Fingerprint: old})
 }
 
-func (m *Members) addKey(ctx context.Context, key []byte) (notes []string, err error) {
-	if err := m.keyStep(ctx, keyRequest{Do: "add", Key: key, Fingerprint: cluster.Fingerprint(key)}); err != nil {
+func (g *GossipKeys) addKey(ctx context.Context, key []byte) (notes []string, err error) {
+	if err := g.keyStep(ctx, keyRequest{Do: "add", Key: key, Fingerprint: cluster.Fingerprint(key)}); err != nil {
 		return nil, err
 	}
 	return []string{fmt.Sprintf("add key %s to the key file of every node, and make it the first line once it is in use: %x", cluster.Fingerprint(key), key)}, nil
@@ -154,8 +170,8 @@ func (m *Members) addKey(ctx context.Context, key []byte) (notes []string, err e
 
 // keyStep executes one step on every registered node. A key can be activated only if
 // every node has it, and removed only if no node uses it.
-func (m *Members) keyStep(ctx context.Context, o keyRequest) error {
-	held, failed := m.requestKeys(ctx, keyRequest{})
+func (g *GossipKeys) keyStep(ctx context.Context, o keyRequest) error {
+	held, failed := g.requestKeys(ctx, keyRequest{})
 	if len(failed) > 0 {
 		return api.Errorf(api.Conflict, "the gossip keys were not changed because some nodes did not respond: %s; restore or forget these nodes first", formatFailures(failed))
 	}
@@ -167,7 +183,7 @@ func (m *Members) keyStep(ctx context.Context, o keyRequest) error {
 			return api.Errorf(api.Conflict, "cannot remove gossip key %s because node %s is using it", o.Fingerprint, name)
 		}
 	}
-	if _, failed = m.requestKeys(ctx, o); len(failed) > 0 {
+	if _, failed = g.requestKeys(ctx, o); len(failed) > 0 {
 		return api.Errorf(api.Unavailable, "gossip key %s: %s failed on %s", o.Fingerprint, o.Do, formatFailures(failed))
 	}
 	return nil

@@ -1,21 +1,23 @@
 package members
 
 import (
+	"fmt"
 	"log/slog"
-	"sync"
-	"sync/atomic"
+
+	"github.com/prometheus/client_golang/prometheus"
 
 	"meridian/cluster"
 	"meridian/cluster/intent"
 	"meridian/configs"
 	"meridian/node/members/nodereport"
+	"meridian/node/members/rpc"
 	"meridian/node/overrides/overridetable"
 	"meridian/node/replica"
 	"meridian/node/support/lifecycle"
 	"meridian/node/support/startup"
 )
 
-// Options are the parameters of New. All are required, except where noted.
+// Options are the parameters of New and NewRegistrar. All are required, except where noted.
 type Options struct {
 	Self    intent.Node          // the fixed part of this node's registration; see Describe
 	Cluster *configs.NodeCluster // nil on a standalone node
@@ -28,34 +30,41 @@ type Options struct {
 	Group   *lifecycle.Group
 	Startup *startup.Starter
 	Logger  *slog.Logger
-	Event   func(kind, subject, format string, args ...any)
 }
 
 // Members is this node's view of the cluster: the registered nodes, and the transport that
 // reaches them.
 type Members struct {
-	o         Options
-	transport atomic.Pointer[cluster.Cluster] // nil until Bind has succeeded
-	directory atomic.Pointer[directory]       // see currentDirectory
-	leaving   atomic.Bool                     // MarkLeaving has been called
-	handlers  map[string]cluster.Handler      // by method name
-
-	describe   atomic.Pointer[func(*intent.Node)] // nil until Join
-	registerMu sync.Mutex
+	*Registry
+	*Transport
 }
 
 // New returns the Members of a node.
 func New(o Options) *Members {
-	m := &Members{o: o, handlers: map[string]cluster.Handler{}}
-	methodKeys.Handle(m, m.handleKeys)
-	o.Records.Register(m)
-	o.Registrations.Watch(replica.Watcher{Changed: func() {
-		if o.Registrations.Outdated(string(m.ID())) { // another node had a newer registration of this node than the one on disk
-			o.Group.Go(m.Register)
-		}
-	}})
-	return m
+	t := &Transport{Mux: rpc.Mux{}, id: o.Records.ID()}
+	o.Records.Register(t)
+	return &Members{&Registry{o: o, transport: t}, t}
 }
 
-// ID returns the ID of this node.
-func (m *Members) ID() cluster.NodeID { return m.o.Records.ID() }
+// Bind creates the gossip and stream transport on network, but does not start it. It must not
+// be called on a standalone node, or again after it has succeeded.
+func (m *Members) Bind(network cluster.Network, r prometheus.Registerer) error {
+	c := m.o.Cluster
+	keys, err := configs.ReadGossipKeys(c.KeyFile)
+	if err != nil {
+		return err
+	}
+	bound, err := m.o.Records.Bind(cluster.Options{
+		Name: m.o.Self.Name,
+		Bind: c.Bind, Advertise: c.Advertise, LoadBalancer: c.LoadBalancer, Join: c.Join, Keys: keys, Streams: c.Streams,
+		Network: m.o.Startup.Network(network),
+		Trusted: m.authorizeStream, Roster: m.peers,
+		Handlers: m.Mux,
+		Logger:   m.o.Logger.With("component", "cluster"), Registerer: r,
+	}, m.otherNodes)
+	if err != nil {
+		return fmt.Errorf("binding the cluster: %w", err)
+	}
+	m.cluster.Store(bound)
+	return nil
+}

@@ -1,93 +1,117 @@
 package members
 
 import (
+	"context"
 	"net"
 	"slices"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"meridian/cluster"
 	"meridian/cluster/intent"
 	"meridian/configs"
+	"meridian/node/replica"
 )
+
+// Registrar writes this node's own registration.
+type Registrar struct {
+	o         Options
+	transport *Transport
+	leaving   atomic.Bool                        // MarkLeaving has been called
+	describe  atomic.Pointer[func(*intent.Node)] // nil until Join
+	mu        sync.Mutex
+}
+
+// NewRegistrar returns a Registrar, which writes nothing until Join.
+func NewRegistrar(o Options, t *Transport) *Registrar {
+	r := &Registrar{o: o, transport: t}
+	o.Registrations.Watch(replica.Watcher{Changed: func() {
+		if o.Registrations.Outdated(string(t.ID())) { // another node had a newer registration of this node than the one on disk
+			o.Group.Go(r.Register)
+		}
+	}})
+	return r
+}
 
 // Join registers this node. describe is called for this and every later registration, to
 // fill in the fields that can change while the node runs.
-func (m *Members) Join(describe func(*intent.Node)) {
-	m.describe.Store(&describe)
-	m.Register()
+func (r *Registrar) Join(describe func(*intent.Node)) {
+	r.describe.Store(&describe)
+	r.Register()
 }
 
 // MarkLeaving makes later registrations say that this node is shutting down.
-func (m *Members) MarkLeaving() { m.leaving.Store(true) }
+func (r *Registrar) MarkLeaving() { r.leaving.Store(true) }
 
 // Leaving reports whether MarkLeaving has been called.
-func (m *Members) Leaving() bool { return m.leaving.Load() }
+func (r *Registrar) Leaving() bool { return r.leaving.Load() }
 
 // Register writes this node's current registration and sends it to the other nodes. It
 // does nothing before Join.
-func (m *Members) Register() {
-	describe := m.describe.Load()
+func (r *Registrar) Register() {
+	describe := r.describe.Load()
 	if describe == nil {
 		return
 	}
-	if err := m.writeRegistration(*describe); err != nil {
-		m.o.Logger.Error("node not registered", "error", err)
+	if err := r.writeRegistration(*describe); err != nil {
+		r.o.Logger.Error("node not registered", "error", err)
 	}
 }
 
 // Renew registers this node again if its registration is about to expire, or if its
 // expiry time or its gateway's address has changed, and reports whether it did. The node
 // calls it every second.
-func (m *Members) Renew() (renewed bool) {
-	describe := m.describe.Load()
+func (r *Registrar) Renew() (renewed bool) {
+	describe := r.describe.Load()
 	if describe == nil {
 		return false
 	}
-	now := m.o.Self
+	now := r.o.Self
 	(*describe)(&now)
 	after := now.ForgetAfter
-	for _, e := range m.o.Registrations.Of(string(m.ID())) {
+	for _, e := range r.o.Registrations.Of(string(r.transport.ID())) {
 		moved := now.GatewayPort != 0 && (e.Value.GatewayPort != now.GatewayPort || e.Value.GatewayTLS != now.GatewayTLS ||
 			e.Value.GatewayHost != now.GatewayHost || !slices.Equal(e.Value.Gateways, now.Gateways))
-		if moved || m.o.Registrations.Outdated(e.Record.Key) || e.Value.ForgetAfter != after || after > 0 && e.Record.Age >= e.Value.Renewal() {
-			m.Register()
+		if moved || r.o.Registrations.Outdated(e.Record.Key) || e.Value.ForgetAfter != after || after > 0 && e.Record.Age >= e.Value.Renewal() {
+			r.Register()
 			renewed = true
 		}
 	}
 	return renewed
 }
 
-func (m *Members) writeRegistration(describe func(*intent.Node)) error {
-	m.registerMu.Lock() // so that a later version never has older content
-	defer m.registerMu.Unlock()
-	id, me := m.ID(), m.o.Self
-	me.ID, me.Key, me.State = intent.NodeID(id), m.o.Records.PublicKey(), intent.Active
-	if m.Leaving() {
+func (r *Registrar) writeRegistration(describe func(*intent.Node)) error {
+	r.mu.Lock() // so that a later version never has older content
+	defer r.mu.Unlock()
+	id, me := r.transport.ID(), r.o.Self
+	me.ID, me.Key, me.State = intent.NodeID(id), r.o.Records.PublicKey(), intent.Active
+	if r.Leaving() {
 		me.State = intent.Leaving
 	}
-	me.Registered, me.Features = m.firstRegistered(id), intent.Features()
-	if c := m.transport.Load(); c != nil {
-		me.Gossip = advertised(m.o.Cluster.Advertise, c.GossipAddr())
-		me.Streams = advertised(m.o.Cluster.StreamsAdvertise, c.StreamsAddr())
-		me.LoadBalancer = m.o.Cluster.LoadBalancer
+	me.Registered, me.Features = r.firstRegistered(id), intent.Features()
+	if c := r.transport.Cluster(); c != nil {
+		me.Gossip = advertised(r.o.Cluster.Advertise, c.GossipAddr())
+		me.Streams = advertised(r.o.Cluster.StreamsAdvertise, c.StreamsAddr())
+		me.LoadBalancer = r.o.Cluster.LoadBalancer
 	}
 	describe(&me)
 	body, err := me.Encode()
 	if err != nil {
 		return err
 	}
-	return m.o.Registrations.CommitOwn(string(id), body)
+	return r.o.Registrations.CommitOwn(string(id), body)
 }
 
 // firstRegistered returns the time of this node's first registration. It returns the
 // current time if the node has never registered or its registration has expired.
-func (m *Members) firstRegistered(id cluster.NodeID) intent.Time {
-	for _, e := range m.o.Registrations.Of(string(id)) {
+func (r *Registrar) firstRegistered(id cluster.NodeID) intent.Time {
+	for _, e := range r.o.Registrations.Of(string(id)) {
 		if lifetime := e.Value.Lifetime(); lifetime == 0 || e.Record.Age < lifetime {
 			return e.Value.Registered
 		}
 	}
-	return m.o.Overrides.Tick(time.Now())
+	return r.o.Overrides.Tick(time.Now())
 }
 
 // advertised returns the address at which other nodes reach a bound listener.
@@ -124,4 +148,12 @@ func rolesOf(c *configs.Node) []string {
 		}
 	}
 	return out
+}
+
+// LeaveGossip tells the other nodes that this node is shutting down cleanly.
+func (r *Registrar) LeaveGossip(ctx context.Context) error {
+	if c := r.transport.Cluster(); c != nil {
+		return c.Leave(ctx)
+	}
+	return nil
 }

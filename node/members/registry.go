@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net/netip"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"meridian/admin/api"
@@ -15,23 +16,16 @@ import (
 	"meridian/routing"
 )
 
-// Gossip returns the gossip state of every node. This node is always included as alive.
-func (m *Members) Gossip() map[cluster.NodeID]cluster.Member {
-	out := map[cluster.NodeID]cluster.Member{}
-	if m.transport.Load() != nil {
-		for _, other := range m.transport.Load().Members() {
-			out[other.ID] = other
-		}
-	}
-	self := out[m.ID()]
-	self.ID, self.State = m.ID(), cluster.Alive
-	out[self.ID] = self
-	return out
+// Registry lists the registered nodes and their reports.
+type Registry struct {
+	o         Options
+	transport *Transport
+	directory atomic.Pointer[directory] // see currentDirectory
 }
 
 // Find looks up a registered node by ID or name.
-func (m *Members) Find(node string) (intent.Node, error) {
-	dir := m.Directory()
+func (reg *Registry) Find(node string) (intent.Node, error) {
+	dir := reg.Directory()
 	if r, known := dir.Node(intent.NodeID(node)); known {
 		return r, nil
 	}
@@ -49,16 +43,6 @@ func (m *Members) Find(node string) (intent.Node, error) {
 	return intent.Node{}, api.Errorf(api.NotFound, "no node with the ID or name %q is registered", node)
 }
 
-// AnyUnreachable reports whether some node is unreachable without having left.
-func (m *Members) AnyUnreachable() bool {
-	for _, other := range m.Gossip() {
-		if other.State != cluster.Alive && other.State != cluster.Left {
-			return true
-		}
-	}
-	return false
-}
-
 // Registration is a registered node, with its ID and location converted to their types.
 type Registration struct {
 	ID    cluster.NodeID
@@ -68,22 +52,16 @@ type Registration struct {
 
 // Others lists the registered nodes except this one. It is empty if there is no
 // transport.
-func (m *Members) Others() []Registration {
-	if m.transport.Load() == nil {
+func (reg *Registry) Others() []Registration {
+	if reg.transport.Cluster() == nil {
 		return nil
 	}
-	return slices.DeleteFunc(m.Registered(), func(r Registration) bool { return r.ID == m.ID() })
+	return slices.DeleteFunc(reg.Registered(), func(r Registration) bool { return r.ID == reg.transport.ID() })
 }
 
 // Reachable lists the other nodes that gossip reports as alive or suspected.
-func (m *Members) Reachable() []Registration {
-	return slices.DeleteFunc(m.Others(), func(r Registration) bool { return !m.transport.Load().Reaches(r.ID) })
-}
-
-// Reaches reports whether gossip reports another node as alive or suspected.
-func (m *Members) Reaches(id cluster.NodeID) bool {
-	c := m.transport.Load()
-	return c != nil && c.Reaches(id)
+func (reg *Registry) Reachable() []Registration {
+	return slices.DeleteFunc(reg.Others(), func(r Registration) bool { return !reg.transport.Cluster().Reaches(r.ID) })
 }
 
 // ReachableOf filters others in place, keeping the nodes that are alive or suspected.
@@ -94,28 +72,28 @@ func ReachableOf(others []Registration, members map[cluster.NodeID]cluster.Membe
 // authorizeStream returns an error if the node with the given key may not open streams
 // to this one. The node must be registered, which requires the gossip key. If trust is
 // pinned, the plan must also list it.
-func (m *Members) authorizeStream(key ed25519.PublicKey) error {
-	if err := m.o.Records.Trusted(key); err != nil {
+func (reg *Registry) authorizeStream(key ed25519.PublicKey) error {
+	if err := reg.o.Records.Trusted(key); err != nil {
 		return err
 	}
-	if _, known := m.Directory().Node(intent.NodeID(cluster.IDOf(key))); !known {
+	if _, known := reg.Directory().Node(intent.NodeID(cluster.IDOf(key))); !known {
 		return errors.New("it is not registered on this node")
 	}
 	return nil
 }
 
 // NameOf returns the name of a node, or its ID if it is not registered.
-func (m *Members) NameOf(id cluster.NodeID) string {
-	if r, known := m.Directory().Node(intent.NodeID(id)); known {
+func (reg *Registry) NameOf(id cluster.NodeID) string {
+	if r, known := reg.Directory().Node(intent.NodeID(id)); known {
 		return r.Name
 	}
 	return string(id)
 }
 
 // RegisteredGateways lists the gateways of all registered nodes.
-func (m *Members) RegisteredGateways() []configs.Gateway {
+func (reg *Registry) RegisteredGateways() []configs.Gateway {
 	var out []configs.Gateway
-	for _, r := range m.Registered() {
+	for _, r := range reg.Registered() {
 		if len(r.Gateways) > 0 || r.GatewayHost != "" {
 			out = append(out, gatewayOf(r))
 		}
@@ -149,3 +127,10 @@ func (r Registration) CanTakeOver() bool {
 // urgent, in a cluster of the given size. Without it, n nodes that start together would
 // each react n times. It is 0 for fewer than 12 nodes, and at most 5 seconds.
 func BatchInterval(nodes int) time.Duration { return time.Duration(min(nodes/12, 5)) * time.Second }
+
+func (reg *Registry) otherNodes() (out []intent.Node) {
+	for _, r := range reg.Others() {
+		out = append(out, r.Node)
+	}
+	return out
+}

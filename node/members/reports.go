@@ -24,10 +24,10 @@ type Report struct {
 }
 
 // Reports returns the last report of every node.
-func (m *Members) Reports() map[cluster.NodeID]Report {
+func (reg *Registry) Reports() map[cluster.NodeID]Report {
 	now := time.Now()
-	out := make(map[cluster.NodeID]Report, len(m.currentDirectory().registered))
-	for e := range m.o.Reports.All() {
+	out := make(map[cluster.NodeID]Report, len(reg.currentDirectory().registered))
+	for e := range reg.o.Reports.All() {
 		out[cluster.NodeID(e.Record.Key)] = Report{e.Value, now.Add(-e.Record.SinceRenewal()), e.Record.Version, e.Record.Renewed}
 	}
 	return out
@@ -35,8 +35,8 @@ func (m *Members) Reports() map[cluster.NodeID]Report {
 
 // CanRenew reports whether all registered nodes accept renewals. Until they do, this node
 // has to write its probe results and its report every second.
-func (m *Members) CanRenew() bool {
-	return !slices.ContainsFunc(m.currentDirectory().registered, func(r Registration) bool { return !r.Supports(intent.FeatureRenewals) })
+func (reg *Registry) CanRenew() bool {
+	return !slices.ContainsFunc(reg.currentDirectory().registered, func(r Registration) bool { return !r.Supports(intent.FeatureRenewals) })
 }
 
 // DeclareReports declares the table with the last report of each node.

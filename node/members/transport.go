@@ -2,74 +2,73 @@ package members
 
 import (
 	"context"
-	"fmt"
 	"net"
-
-	"github.com/prometheus/client_golang/prometheus"
+	"sync/atomic"
 
 	"meridian/cluster"
-	"meridian/cluster/intent"
-	"meridian/configs"
+	"meridian/node/members/rpc"
 )
 
-// Bind creates the gossip and stream transport on network, but does not start it. It must not
-// be called on a standalone node, or again after it has succeeded.
-func (m *Members) Bind(network cluster.Network, r prometheus.Registerer) error {
-	c := m.o.Cluster
-	keys, err := configs.ReadGossipKeys(c.KeyFile)
-	if err != nil {
-		return err
-	}
-	bound, err := m.o.Records.Bind(cluster.Options{
-		Name: m.o.Self.Name,
-		Bind: c.Bind, Advertise: c.Advertise, LoadBalancer: c.LoadBalancer, Join: c.Join, Keys: keys, Streams: c.Streams,
-		Network: m.o.Startup.Network(network),
-		Trusted: m.authorizeStream, Roster: m.peers,
-		Handlers: m.handlers,
-		Logger:   m.o.Logger.With("component", "cluster"), Registerer: r,
-	}, m.otherNodes)
-	if err != nil {
-		return fmt.Errorf("binding the cluster: %w", err)
-	}
-	m.transport.Store(bound)
-	return nil
+// Transport reaches the other nodes, and knows their gossip state.
+type Transport struct {
+	rpc.Mux // handlers must be registered before Bind
+	id      cluster.NodeID
+	cluster atomic.Pointer[cluster.Cluster] // nil until Bind has succeeded
 }
 
-func (m *Members) otherNodes() (out []intent.Node) {
-	for _, r := range m.Others() {
-		out = append(out, r.Node)
-	}
-	return out
-}
+// ID returns the ID of this node.
+func (t *Transport) ID() cluster.NodeID { return t.id }
 
-// Transport returns the gossip and stream transport, or nil until Bind has succeeded.
-func (m *Members) Transport() *cluster.Cluster { return m.transport.Load() }
+// Cluster returns the gossip and stream transport, or nil until Bind has succeeded.
+func (t *Transport) Cluster() *cluster.Cluster { return t.cluster.Load() }
 
 // Connected reports whether the transport exists. Other nodes may still be unreachable.
-func (m *Members) Connected() bool { return m.transport.Load() != nil }
+func (t *Transport) Connected() bool { return t.cluster.Load() != nil }
 
 // Awareness returns gossip's local health score, which rises when this node misses
 // replies. It is 0 if the node is healthy or has no transport.
-func (m *Members) Awareness() int {
-	if c := m.transport.Load(); c != nil {
+func (t *Transport) Awareness() int {
+	if c := t.cluster.Load(); c != nil {
 		return c.Awareness()
 	}
 	return 0
 }
 
 // DialRelay opens a stream that relays client requests to another node's gateway.
-func (m *Members) DialRelay(ctx context.Context, to cluster.NodeID) (net.Conn, error) {
-	c := m.transport.Load()
+func (t *Transport) DialRelay(ctx context.Context, to cluster.NodeID) (net.Conn, error) {
+	c := t.cluster.Load()
 	if c == nil {
 		return nil, cluster.ErrStopped
 	}
 	return c.DialRelay(ctx, to)
 }
 
-// LeaveGossip tells the other nodes that this node is shutting down cleanly.
-func (m *Members) LeaveGossip(ctx context.Context) error {
-	if c := m.transport.Load(); c != nil {
-		return c.Leave(ctx)
+// Gossip returns the gossip state of every node. This node is always included as alive.
+func (t *Transport) Gossip() map[cluster.NodeID]cluster.Member {
+	out := map[cluster.NodeID]cluster.Member{}
+	if t.cluster.Load() != nil {
+		for _, other := range t.cluster.Load().Members() {
+			out[other.ID] = other
+		}
 	}
-	return nil
+	self := out[t.ID()]
+	self.ID, self.State = t.ID(), cluster.Alive
+	out[self.ID] = self
+	return out
+}
+
+// AnyUnreachable reports whether some node is unreachable without having left.
+func (t *Transport) AnyUnreachable() bool {
+	for _, other := range t.Gossip() {
+		if other.State != cluster.Alive && other.State != cluster.Left {
+			return true
+		}
+	}
+	return false
+}
+
+// Reaches reports whether gossip reports another node as alive or suspected.
+func (t *Transport) Reaches(id cluster.NodeID) bool {
+	c := t.cluster.Load()
+	return c != nil && c.Reaches(id)
 }

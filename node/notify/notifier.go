@@ -18,7 +18,6 @@ import (
 	"meridian/configs"
 	"meridian/node/current"
 	"meridian/node/members"
-	"meridian/node/members/nodereport"
 	"meridian/node/plans/planhead"
 	"meridian/node/replica"
 	"meridian/node/support/lifecycle"
@@ -58,6 +57,7 @@ type Options struct {
 	Records    *replica.Set
 	Heads      *planhead.Table
 	Members    Members
+	Owners     members.Owners
 	Group      *lifecycle.Group
 	Logger     *slog.Logger
 	Registerer prometheus.Registerer
@@ -73,7 +73,6 @@ type Options struct {
 
 // Members lists the nodes and their reports.
 type Members interface {
-	Candidates(now time.Time, can func(*nodereport.Report) bool) []cluster.NodeID
 	Registered() []members.Registration
 	Reports() map[cluster.NodeID]members.Report
 }
@@ -139,7 +138,7 @@ func (n *Notifier) isSender(now time.Time) bool {
 	if now.Sub(n.group.RunningSince(now)) < n.opts.Timing.Startup {
 		return false
 	}
-	able := n.members.Candidates(now, func(r *nodereport.Report) bool { return r.Notifies })
+	able := n.opts.Owners.Candidates(members.WholeCluster, func(_ members.Registration, r members.Report) bool { return r.Notifies })
 	return len(able) > 0 && able[0] == n.table.ID()
 }
 

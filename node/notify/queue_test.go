@@ -14,9 +14,10 @@ import (
 	"meridian/cluster"
 	"meridian/internal/testing/clocktest"
 	"meridian/node/current"
-	"meridian/node/members/nodereport"
+	"meridian/node/members"
 	"meridian/node/support/nodetest"
 	"meridian/node/support/problems"
+	"meridian/routing"
 )
 
 // testNotifier is a Notifier on a standalone node, with a fake status and a fake
@@ -32,13 +33,12 @@ type testNotifier struct {
 	ids      []string // IDs of all requests
 }
 
-// electing is a Members in which the test chooses the sender.
+// electing lets the test choose the sender.
 type electing struct {
-	Members
 	n *testNotifier
 }
 
-func (e electing) Candidates(time.Time, func(*nodereport.Report) bool) []cluster.NodeID {
+func (e electing) Candidates(routing.LocationName, members.Filter) []cluster.NodeID {
 	e.n.mu.Lock()
 	defer e.n.mu.Unlock()
 	return []cluster.NodeID{e.n.sender}
@@ -51,7 +51,7 @@ func startNotifier(t *testing.T) *testNotifier {
 	n := &testNotifier{sender: f.Members.ID()}
 	var err error
 	n.Notifier, err = New(Options{
-		Node: nodetest.Name, Timing: DefaultTiming(), Records: f.Records, Heads: f.Heads, Members: electing{f.Members, n},
+		Node: nodetest.Name, Timing: DefaultTiming(), Records: f.Records, Heads: f.Heads, Members: f.Members, Owners: electing{n},
 		Group: f.Group, Logger: f.Logger, Registerer: f.Registry, Event: f.Event,
 		Serving: func() (*current.Live, error) { return l, nil },
 		Drills:  func(context.Context, int) (api.Drills, error) { return api.Drills{}, nil },

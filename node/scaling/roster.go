@@ -1,7 +1,6 @@
 package scaling
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -11,19 +10,12 @@ import (
 	"meridian/cluster"
 	"meridian/cluster/intent"
 	"meridian/node/members"
-	"meridian/node/support/lifecycle"
 	"meridian/routing"
 )
 
-const (
-	// goneAfter is how long the acting node may be silent before another node takes over.
-	// It is longer than members.ContactTime, so that an isolated node notices its isolation
-	// first.
-	goneAfter = lifecycle.SuspendThreshold
-	// settleTime is how long a node waits for reports from the other nodes in its location
-	// after it starts or resumes. They may know that a request has already been executed.
-	settleTime = 15 * time.Second
-)
+// settleTime is how long a node waits for reports from the other nodes in its location
+// after it starts or resumes. They may know that a request has already been executed.
+const settleTime = 15 * time.Second
 
 // roster is a snapshot of the registered nodes and their latest reports.
 type roster struct {
@@ -58,8 +50,7 @@ func (r *roster) age(n members.Registration) (age time.Duration, known bool) {
 }
 
 // drivers lists the nodes of a location that have a driver, whether or not they still
-// send reports. A node that is shutting down is included until it has stopped, so that
-// no other node repeats its action in progress.
+// send reports.
 func (r *roster) drivers(location routing.LocationName) (out []members.Registration) {
 	for _, n := range r.nodes {
 		if n.Place == location && r.reports[n.ID].Scaling != nil {
@@ -70,18 +61,15 @@ func (r *roster) drivers(location routing.LocationName) (out []members.Registrat
 }
 
 // acting returns the acting node of a location: the longest-running one that has a
-// driver and sends reports. Ties are broken by the lowest ID.
+// driver. A node that is shutting down keeps acting until it has stopped, so that no other
+// node repeats its action in progress.
 func (r *roster) acting(location routing.LocationName) (n members.Registration, known bool) {
-	reporting := slices.DeleteFunc(r.drivers(location), func(n members.Registration) bool {
-		age, _ := r.age(n)
-		return age >= goneAfter
-	})
-	if len(reporting) == 0 {
+	e := members.Election{Nodes: r.nodes, Reports: r.reports, Now: r.now}
+	ids := e.Candidates(location, func(_ members.Registration, report members.Report) bool { return report.Scaling != nil })
+	if len(ids) == 0 {
 		return n, false
 	}
-	return slices.MinFunc(reporting, func(a, b members.Registration) int {
-		return cmp.Or(r.reports[a.ID].Started.Compare(r.reports[b.ID].Started), cmp.Compare(a.ID, b.ID))
-	}), true
+	return r.nodes[slices.IndexFunc(r.nodes, func(n members.Registration) bool { return n.ID == ids[0] })], true
 }
 
 // requireActing returns the acting node of a location, or an error that explains why

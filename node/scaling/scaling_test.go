@@ -189,7 +189,7 @@ func TestSuspended(t *testing.T) {
 		if ctx.Err() != nil {
 			t.Fatalf("while it runs: got %v, want the action to go on", context.Cause(ctx))
 		}
-		f.Group.RunningSince(time.Now().Add(-goneAfter)) // it has not run since then
+		f.Group.RunningSince(time.Now().Add(-members.TakeoverAge)) // it has not run since then
 		time.Sleep(pollEvery)
 		if <-ctx.Done(); !errors.Is(context.Cause(ctx), errSuspended) {
 			t.Errorf("got %v, want %v", context.Cause(ctx), errSuspended)
@@ -261,7 +261,7 @@ func TestActing(t *testing.T) {
 		},
 		reports: map[cluster.NodeID]members.Report{
 			"a": report(true, time.Hour, 0), "b": report(true, 2*time.Hour, 0), "c": report(true, 2*time.Hour, 0), "d": report(true, time.Minute, 0),
-			"e": report(false, 0, 0), "f": report(true, 9*time.Hour, goneAfter), "g": report(true, time.Hour, goneAfter), "h": report(true, time.Hour, 0),
+			"e": report(false, 0, 0), "f": report(true, 9*time.Hour, members.TakeoverAge), "g": report(true, time.Hour, members.TakeoverAge), "h": report(true, time.Hour, 0),
 		},
 		now: now,
 	}

@@ -14,12 +14,12 @@ func (vw *Views) Cluster(ctx context.Context) (api.Cluster, error) {
 	if !out.Enabled {
 		return out, nil
 	}
-	out.Label, out.Trust, out.Isolated = vw.o.Cluster.Label, trustOf(vw.o.Cluster.Pinned), vw.o.Peers.Transport() == nil || vw.o.Snapshots.Isolated()
-	if vw.o.Peers.Transport() == nil {
+	out.Label, out.Trust, out.Isolated = vw.o.Cluster.Label, trustOf(vw.o.Cluster.Pinned), vw.o.Peers.Cluster() == nil || vw.o.Snapshots.Isolated()
+	if vw.o.Peers.Cluster() == nil {
 		return out, nil
 	}
-	out.Awareness = vw.o.Peers.Transport().Awareness()
-	for _, m := range vw.o.Peers.Transport().Members() {
+	out.Awareness = vw.o.Peers.Cluster().Awareness()
+	for _, m := range vw.o.Peers.Cluster().Members() {
 		if m.Name == "" && !m.State.Live() { // no longer registered, because it was forgotten or removed by a scale-in
 			continue
 		}

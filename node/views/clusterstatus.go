@@ -39,7 +39,7 @@ func (vw *Views) clusterProblems(l *current.Live) []api.Problem {
 		add("critical", "identity_twice", "node/"+vw.o.Self.Name,
 			"another node has the same identity as this one, because it uses a copy of the same data directory. Stop one of them, and restart it with an empty data directory and a different name")
 	}
-	if vw.o.Peers.Transport() != nil {
+	if vw.o.Peers.Cluster() != nil {
 		vw.memberProblems(add)
 		geoTableProblem(vw.o.Registry.Registered(), add)
 		if _, known := vw.o.Registry.Directory().Node(intent.NodeID(vw.o.Peers.ID())); !known {
@@ -71,7 +71,7 @@ func (vw *Views) clusterProblems(l *current.Live) []api.Problem {
 func (vw *Views) memberProblems(add problems.Add) {
 	gossip := vw.o.Peers.Gossip()
 	own := gossip[vw.o.Peers.ID()].LoadBalancer
-	loadBalancerProblems(vw.o.Registry.Others(), vw.o.Peers.Transport().LoadBalancerError, add)
+	loadBalancerProblems(vw.o.Registry.Others(), vw.o.Peers.Cluster().LoadBalancerError, add)
 	var away []string
 	for _, r := range vw.o.Registry.Others() {
 		m := gossip[r.ID]
@@ -86,7 +86,7 @@ func (vw *Views) memberProblems(add problems.Add) {
 			peerProblem(r, m, own, add)
 		}
 	}
-	if from := vw.o.Peers.Transport().ForeignNode(); from != "" && len(away) > 0 {
+	if from := vw.o.Peers.Cluster().ForeignNode(); from != "" && len(away) > 0 {
 		add("critical", "gossip_key_differs", "cluster", "a node at %s uses a gossip key that this node does not have, and %s cannot be reached. "+
 			"Put the same keys in cluster.keyFile on all nodes, and restart the nodes whose file was wrong", from, problems.Abbreviate(away))
 	}
@@ -218,7 +218,7 @@ func (vw *Views) nodeCountProblems(l *current.Live, add problems.Add) {
 		if n, err := strconv.Atoi(l.Outcome.At(intent.Target{Object: intent.LocationObject(string(r.Name)), Property: intent.Units}).Text); err == nil {
 			wanted = min(wanted, n) // the location was scaled in
 		}
-		if have, kind := liveCapacity(r.Name, registered, gossip); vw.o.Peers.Transport() != nil && have < wanted && !scaled {
+		if have, kind := liveCapacity(r.Name, registered, gossip); vw.o.Peers.Cluster() != nil && have < wanted && !scaled {
 			add("warning", "capacity", "location/"+string(r.Name), "only %d of %d %s in %s are alive", have, wanted, kind, r.Display)
 		}
 	}
@@ -256,7 +256,7 @@ func (vw *Views) diskProblem(add problems.Add) {
 
 // shutdownProgress reports what a node that is shutting down is still waiting for.
 func (vw *Views) shutdownProgress(add problems.Add) {
-	if !vw.o.Peers.Leaving() || vw.o.Gateway == nil {
+	if !vw.o.Leaving() || vw.o.Gateway == nil {
 		return
 	}
 	c := vw.o.Gateway.Counts()

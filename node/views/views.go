@@ -42,8 +42,7 @@ type Registry interface {
 // Peers reaches the other nodes.
 type Peers interface {
 	members.Caller
-	Transport() *cluster.Cluster // nil if this node is not connected to a cluster
-	Leaving() bool
+	Cluster() *cluster.Cluster // nil if this node is not connected to a cluster
 }
 
 // GossipKeys lists and changes the gossip keys of all nodes.
@@ -102,6 +101,7 @@ type Options struct {
 	Snapshots  Snapshots
 	Registry   Registry
 	Peers      Peers
+	Leaving    func() bool // reports whether this node is shutting down
 	Keys       GossipKeys
 	Records    *replica.Set
 	Rows       *replica.Table[cluster.Version] // the probe results of all nodes

@@ -70,7 +70,7 @@ func (n *testNode) Others() (out []members.Registration) {
 func (n *testNode) Call(ctx context.Context, to cluster.NodeID, method string, body []byte) ([]byte, error) {
 	for _, other := range n.cluster.nodes {
 		if other.ID() == to && !other.cut && !n.cut {
-			return other.Handlers()[method](ctx, n.ID(), body)
+			return other.Mux[method](ctx, n.ID(), body)
 		}
 	}
 	return nil, errors.New("unreachable")

@@ -20,7 +20,7 @@ import (
 	"meridian/internal/network/dnswire"
 	"meridian/internal/storage/secret"
 	"meridian/node/current"
-	"meridian/node/members/nodereport"
+	"meridian/node/members"
 	"meridian/node/replica"
 	"meridian/node/support/lifecycle"
 )
@@ -59,6 +59,7 @@ type Options struct {
 	Gateway    bool   // whether this node runs a gateway
 	Records    *replica.Set
 	Members    Members
+	Owners     members.Owners
 	Challenges Challenges
 	Group      *lifecycle.Group
 	Logger     *slog.Logger
@@ -71,9 +72,8 @@ type Options struct {
 	Files  func() []gateway.CertificateState         // certificates that the gateway loads from files
 }
 
-// Members lists the nodes that can order certificates.
+// Members provides the names of nodes.
 type Members interface {
-	Candidates(now time.Time, can func(*nodereport.Report) bool) []cluster.NodeID
 	NameOf(id cluster.NodeID) string
 }
 

@@ -8,7 +8,7 @@ import (
 	"meridian/admin/api"
 	"meridian/cluster"
 	"meridian/configs"
-	"meridian/node/members/nodereport"
+	"meridian/node/members"
 )
 
 // maxOrders limits the orders that a node works on concurrently.
@@ -19,8 +19,8 @@ const maxOrders = 4
 func (c *Certificates) CanOrder() bool { return c.opts.Ring() != nil }
 
 // eligibleNodes lists the nodes that can order certificates, longest-running first.
-func (c *Certificates) eligibleNodes(now time.Time) []cluster.NodeID {
-	return c.members.Candidates(now, func(r *nodereport.Report) bool { return r.Certificates })
+func (c *Certificates) eligibleNodes() []cluster.NodeID {
+	return c.opts.Owners.Candidates(members.WholeCluster, func(_ members.Registration, r members.Report) bool { return r.Certificates })
 }
 
 // Step starts the orders that are due and that this node is responsible for. It is
@@ -31,7 +31,7 @@ func (c *Certificates) Step() {
 		return
 	}
 	now := time.Now()
-	nodes := c.eligibleNodes(now)
+	nodes := c.eligibleNodes()
 	me := c.sealed.ID()
 	if !slices.Contains(nodes, me) {
 		return

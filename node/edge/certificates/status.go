@@ -19,7 +19,7 @@ func (c *Certificates) Certificates(context.Context) ([]api.Certificate, error) 
 	var out []api.Certificate
 	now := time.Now()
 	if p := c.plan(); p != nil {
-		nodes := c.eligibleNodes(now)
+		nodes := c.eligibleNodes()
 		for _, host := range p.Hosts {
 			out = append(out, c.describe(host, nodes, now))
 		}

@@ -55,7 +55,7 @@ func (w withPeers) Reachable() []members.Registration { return w.peers }
 func options(f *nodetest.Fixture, r *recorder, peers ...members.Registration) Options {
 	return Options{
 		Withdrawn: func(string) bool { return false },
-		Registry:  withPeers{f.Members, peers}, Membership: f.Members, Registrations: f.Registrations, Publisher: r, Gateway: r,
+		Registry:  withPeers{f.Members, peers}, Membership: f.Self, Registrations: f.Registrations, Publisher: r, Gateway: r,
 		Push:            func(context.Context, string) { r.add("push") },
 		Primary:         f.Members.ID,
 		DescribeGateway: func(*intent.Node) {},

@@ -50,6 +50,8 @@ type Fixture struct {
 	State    *statefile.Dir
 	Startup  *startup.Starter
 	Members  *members.Members
+	Self     *members.Registrar
+	Owners   members.Owners
 
 	Records       *replica.Set
 	Heads         *planhead.Table
@@ -81,11 +83,13 @@ func Open(t testing.TB, dataDir string) *Fixture {
 	check(t, err)
 	f.Registrations, f.Reports = members.DeclareRegistrations(f.Records), members.DeclareReports(f.Records)
 	f.Heads, f.Overrides = planhead.Declare(f.Records), overridetable.Declare(f.Records)
-	f.Members = members.New(members.Options{
+	o := members.Options{
 		Self: members.Describe(c, "test"), Records: f.Records, Registrations: f.Registrations, Reports: f.Reports, Overrides: f.Overrides,
-		Group: f.Group, Startup: f.Startup, Logger: f.Logger, Event: f.Event,
-	})
-	f.Members.Join(func(*intent.Node) {})
+		Group: f.Group, Startup: f.Startup, Logger: f.Logger,
+	}
+	f.Members = members.New(o)
+	f.Self, f.Owners = members.NewRegistrar(o, f.Members.Transport), members.NewOwners(f.Members.Registry)
+	f.Self.Join(func(*intent.Node) {})
 	return f
 }
 
