@@ -70,3 +70,18 @@ func withoutPointer(e ast.Expr) ast.Expr {
 	}
 	return e
 }
+
+// checkCalls checks that only package rpc deals with the untyped handlers of calls between nodes.
+func checkCalls(t *Tree) (out []Finding) {
+	for _, f := range t.Product() {
+		if f.Dir != "node" && !underNode(f.Dir) || f.Dir == "node/members/rpc" {
+			continue
+		}
+		for n := range ast.Preorder(f.AST) {
+			if e, ok := n.(*ast.SelectorExpr); ok && selector(e) == "cluster.Handler" {
+				out = append(out, t.at(f, e.Pos(), "uses cluster.Handler"))
+			}
+		}
+	}
+	return out
+}

@@ -10,7 +10,6 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"meridian/cluster"
 	"meridian/configs"
 	"meridian/dnsserver"
 	"meridian/internal/dnssec"
@@ -19,6 +18,7 @@ import (
 	"meridian/node/current"
 	"meridian/node/dns/delegation"
 	"meridian/node/members"
+	"meridian/node/members/rpc"
 	"meridian/node/replica"
 	"meridian/node/support/lifecycle"
 )
@@ -45,7 +45,7 @@ type Options struct {
 // Members calls the other nodes.
 type Members interface {
 	members.Caller
-	Handle(method string, h cluster.Handler)
+	rpc.Registry
 	Others() []members.Registration
 }
 
