@@ -35,6 +35,9 @@ type assembly struct {
 	secretValues *secretstore.Values
 	owners       members.Owners
 	gossipKeys   *members.GossipKeys
+
+	auditLog *admin.AuditLog            // nil if the node has none
+	audit    func(api.AuditEntry) error // writes to auditLog; nil if there is none
 }
 
 // New creates a node and binds its sockets. Nothing is served until Start, and nothing
@@ -53,6 +56,7 @@ func New(o Options) (*Node, error) {
 	}
 	for _, do := range []func() error{
 		n.checkFiles,
+		n.openAudit,
 		n.newMembers,
 		n.newPublisher,
 		n.newReadiness,
@@ -118,6 +122,25 @@ func (n *assembly) checkFiles() error {
 		return nil
 	}
 	return n.config.CheckFiles()
+}
+
+func (n *assembly) servesAdmin() bool {
+	return n.config.Roles.Admin && (n.config.Admin.Listen != "" || n.config.Admin.Socket != "")
+}
+
+func (n *assembly) openAudit() error {
+	if !n.servesAdmin() {
+		return nil
+	}
+	audit, err := admin.OpenAudit(admin.AuditOptions{
+		Dir: AuditDir(n.config.DataDir), Node: n.config.Name, Logger: n.log.With("component", "audit"),
+	})
+	if err != nil {
+		return n.startup.ContinueWithout("audit", "the audit log is not being written", fmt.Errorf("opening the audit log: %w", err))
+	}
+	n.auditLog, n.audit = audit, audit.Append
+	n.group.OnStop("audit log", func(context.Context) error { return audit.Close() })
+	return nil
 }
 
 func (n *assembly) newMembers() (err error) {
@@ -219,7 +242,7 @@ func (n *assembly) newViews() error {
 
 func (n *assembly) newAdmin() (err error) {
 	c := &n.config.Admin
-	if !n.config.Roles.Admin || c.Listen == "" && c.Socket == "" {
+	if !n.servesAdmin() {
 		return nil
 	}
 	learned := views.NewLatency(n.config.Name, n.current.Serving, n.latency)
@@ -235,21 +258,8 @@ func (n *assembly) newAdmin() (err error) {
 	if n.observer.Prober() != nil {
 		sources.Health = n.views
 	}
-	audit, err := admin.OpenAudit(admin.AuditOptions{
-		Dir: AuditDir(n.config.DataDir), Node: n.config.Name, Logger: n.log.With("component", "audit"),
-	})
-	if err != nil {
-		err = fmt.Errorf("opening the audit log: %w", err)
-	}
-	if err := n.startup.ContinueWithout("audit", "the audit log is not being written", err); err != nil {
-		return err
-	}
-	if audit != nil {
-		n.audit = audit.Append
-		n.group.OnStop("audit log", func(context.Context) error { return audit.Close() })
-	}
 	n.admin, err = admin.New(admin.Options{
-		Audit: audit, RetryCertificates: n.startup.HadPlan(), Bind: n.startup.Listen, MetricsListen: c.MetricsListen,
+		Audit: n.auditLog, RetryCertificates: n.startup.HadPlan(), Bind: n.startup.Listen, MetricsListen: c.MetricsListen,
 		Listen: c.Listen, Socket: c.Socket, TLS: adminTLS(c), Authenticator: n.secrets, RequireAuth: c.AuthRequired, Resumed: n.group.JustResumed,
 		Sources: sources, Gatherer: n.current.Gatherer(n.registry),
 		Registerer: n.registry, Logger: n.log.With("component", "admin"),

@@ -32,7 +32,7 @@ func (n *Node) startCluster() error {
 	n.group.Every("reports", observer.Interval, n.tick)
 	n.group.Every("challenges", time.Second, n.challenges.Expire)
 	n.group.Every("drills", observer.Interval, n.drills.Measure)
-	n.scaling.Start(n.audit)
+	n.scaling.Start()
 	if n.records.Standalone() {
 		return nil
 	}

@@ -3,7 +3,9 @@ package node
 import (
 	"context"
 	"net/http"
+	"time"
 
+	"meridian/dnsserver"
 	"meridian/internal/network/dnswire"
 	"meridian/internal/network/outgoing"
 	"meridian/node/current"
@@ -43,7 +45,7 @@ func (n *assembly) newUsage() error {
 
 func (n *assembly) newChallenges() error {
 	n.challenges = challenges.New(challenges.Options{
-		Node: n.config.Name, Records: n.records, Tick: n.overrideTable.Tick, Publisher: n.current,
+		Node: n.config.Name, Records: n.records, Tick: n.overrideTable.Tick, Publisher: n.current, Audit: n.audit,
 		Event: n.journal.Event, Logger: n.log,
 	})
 	return nil
@@ -89,9 +91,13 @@ func (n *assembly) newPlans() (err error) {
 }
 
 func (n *assembly) newForecasts() error {
+	var recent preview.RecentClients
+	if n.config.Roles.DNS { // the name server is created later
+		recent = func() ([]dnsserver.Asked, time.Time, uint64) { return n.dns.Server().Asked() }
+	}
 	n.forecasts = preview.New(preview.Options{
 		Node: n.config.Name, Members: n.members, Serving: n.current.Serving,
-		Simulate: n.overrides.Simulate, CompileDraft: n.plans.CompileDraft, ClientRates: n.load.ClientRates,
+		Recent: recent, Simulate: n.overrides.Simulate, CompileDraft: n.plans.CompileDraft, ClientRates: n.load.ClientRates,
 	})
 	return nil
 }

@@ -144,7 +144,7 @@ func (n *assembly) newScaling() (err error) {
 		Node: c.Name, Location: c.Location, Display: c.Display, Config: c.Scaling, OpenDriver: n.options.driver,
 		Snapshots: n.current, Peers: n.members, Heads: n.heads, Registrations: n.registrations,
 		Metrics: n.load, Query: load.NewPrometheus(n.guardedTransport(), n.secretValues.Value).Query, Transport: n.guardedTransport(),
-		Override: n.overrides.Execute, SendReport: n.sendReport, InTouch: n.observer.InTouch,
+		Override: n.overrides.Execute, SendReport: n.sendReport, InTouch: n.observer.InTouch, Audit: n.audit,
 		Event: n.journal.Event, Group: n.group, State: n.state, Startup: n.startup, Logger: n.log, Registerer: n.registry,
 	})
 	return err

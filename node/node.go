@@ -110,8 +110,7 @@ type Node struct {
 	dns           *nameserver.NameServer
 	admin         *admin.Server // nil without the admin role
 
-	relays *startup.LateListener      // accepts relayed connections; nil without a cluster
-	audit  func(api.AuditEntry) error // writes to the audit log; nil if there is none
+	relays *startup.LateListener // accepts relayed connections; nil without a cluster
 
 	reportMu   sync.Mutex        // serializes sendReport
 	lastReport nodereport.Report // the last report that was written
@@ -139,10 +138,6 @@ func (n *Node) Start() error {
 		n.current.Stop()
 		return nil
 	})
-	n.challenges.Start(n.audit)
-	if s := n.dns.Server(); s != nil {
-		n.forecasts.Start(s.Asked)
-	}
 	n.names.Start()
 	n.observer.Load()
 	if err := n.applyFirstPlan(); err != nil {

@@ -138,10 +138,10 @@ func (s *Scaler) requestByRules(f *evaluation, is *situation) error {
 	if err != nil {
 		return fmt.Errorf("requesting %s: %w", api.Counted(f.Units, "unit"), err)
 	}
-	if s.audit == nil {
+	if s.opts.Audit == nil {
 		return nil
 	}
-	if err := s.audit(api.AuditEntry{
+	if err := s.opts.Audit(api.AuditEntry{
 		At: change.At, Principal: byRules, Operation: "autoscale", Target: change.Object, Reason: why, Outcome: "done", Change: change.ID,
 		Set: change.Property + "=" + change.Value,
 	}); err != nil {

@@ -83,6 +83,7 @@ type Options struct {
 	SendReport func()      // sends this node's report immediately
 	InTouch    func() bool // reports whether this node reaches most locations
 
+	Audit      func(api.AuditEntry) error // nil if the node has no audit log
 	Event      func(kind, subject, format string, args ...any)
 	Group      *lifecycle.Group
 	State      *statefile.Dir
@@ -96,7 +97,6 @@ type Options struct {
 type Scaler struct {
 	opts    Options
 	actions *prometheus.CounterVec
-	audit   func(api.AuditEntry) error // set by Start; nil if there is no audit log
 
 	notifying chan struct{} // a semaphore that limits the notifications in progress
 
@@ -221,10 +221,8 @@ func kindOf(o *driver.Options) string {
 	return "process"
 }
 
-// Start starts executing requests and evaluating rules. audit writes the rules' requests
-// to the audit log, and may be nil.
-func (s *Scaler) Start(audit func(api.AuditEntry) error) {
-	s.audit = audit
+// Start starts executing requests and evaluating rules.
+func (s *Scaler) Start() {
 	s.opts.Group.Every("scaling", time.Second, s.step)
 }
 

@@ -30,13 +30,14 @@ const (
 	ChallengeTTL = 5 * time.Second
 )
 
-// Options are the parameters of New. All are required.
+// Options are the parameters of New. All are required, except where noted.
 type Options struct {
 	Node      string // name of this node
 	Records   *replica.Set
 	Tick      func(now time.Time) intent.Time // reads the logical clock
 	Publisher Publisher
 	Logger    *slog.Logger
+	Audit     func(api.AuditEntry) error // nil if the node has no audit log
 	Event     func(kind, subject, format string, args ...any)
 }
 
@@ -55,7 +56,6 @@ type Challenges struct {
 	current Publisher
 	log     *slog.Logger
 	event   func(kind, subject, format string, args ...any)
-	audit   func(api.AuditEntry) error // nil if the node has no audit log
 
 	mu sync.Mutex // serializes changes, so that the limits cannot be exceeded
 }

@@ -26,10 +26,10 @@ func open(t *testing.T) (*Challenges, *[]api.AuditEntry) {
 	p := f.Publisher(t, "", publisher.Hooks{Texts: func() []dnsserver.Text { return c.Texts() }})
 	c = New(Options{
 		Node: nodetest.Name, Records: f.Records, Tick: f.Overrides.Tick, Publisher: p, Logger: f.Logger, Event: f.Event,
-	})
-	c.Start(func(e api.AuditEntry) error {
-		audit = append(audit, e)
-		return nil
+		Audit: func(e api.AuditEntry) error {
+			audit = append(audit, e)
+			return nil
+		},
 	})
 	p.Apply(nodetest.Compile(t, nodetest.Header), true, "", nil)
 	return c, &audit

@@ -19,10 +19,6 @@ const (
 	updateTimeout = 5 * time.Second
 )
 
-// Start must be called before the DNS server accepts updates. audit records each
-// update, and is nil if the node has no audit log.
-func (c *Challenges) Start(audit func(api.AuditEntry) error) { c.audit = audit }
-
 // Update applies the edits of a DNS update that was signed with key. It implements
 // dnsserver.Options.Update.
 func (c *Challenges) Update(ctx context.Context, key dnswire.Name, edits []dnsserver.TextEdit) error {
@@ -39,8 +35,8 @@ func (c *Challenges) Update(ctx context.Context, key dnswire.Name, edits []dnsse
 	if err != nil {
 		entry.Outcome, entry.Note = "refused", nodereport.Cut(err.Error(), maxNote)
 	}
-	if c.audit != nil && !change.Noop {
-		if err := c.audit(entry); err != nil {
+	if c.opts.Audit != nil && !change.Noop {
+		if err := c.opts.Audit(entry); err != nil {
 			c.log.Error("audit entry not written", "error", err)
 		}
 	}

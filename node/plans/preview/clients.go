@@ -38,10 +38,10 @@ type clientSample struct {
 
 // handleClients handles callClients.
 func (f *Forecasts) handleClients(context.Context, cluster.NodeID, rpc.None) (clientSample, error) {
-	if f.recent == nil {
+	if f.opts.Recent == nil {
 		return clientSample{}, fmt.Errorf("node %s has no DNS server", f.opts.Node)
 	}
-	all, since, n := f.recent()
+	all, since, n := f.opts.Recent()
 	out := clientSample{Queries: n}
 	if n > 0 {
 		out.Age = time.Since(since)

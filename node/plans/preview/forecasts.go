@@ -25,6 +25,7 @@ import (
 type Options struct {
 	Node    string // name of this node
 	Members Members
+	Recent  RecentClients // nil if this node has no DNS server
 	Serving func() (*current.Live, error)
 
 	// Simulate returns the snapshot that would result from commands under the plan g.
@@ -51,7 +52,6 @@ type RecentClients func() (clients []dnsserver.Asked, since time.Time, queries u
 type Forecasts struct {
 	opts    Options
 	members Members
-	recent  RecentClients // nil if this node has no DNS server
 }
 
 // New returns the Forecasts of a node.
@@ -60,10 +60,6 @@ func New(o Options) *Forecasts {
 	callClients.Handle(o.Members, f.handleClients)
 	return f
 }
-
-// Start adds this node's DNS clients to forecasts. A node with a DNS server must call
-// it before it serves the admin API or joins the cluster.
-func (f *Forecasts) Start(recent RecentClients) { f.recent = recent }
 
 // maxProfiles limits a forecast to the most queried profiles.
 const maxProfiles = 200

@@ -68,14 +68,14 @@ func TestScenarioBecomesCommands(t *testing.T) {
 func TestWeightMovesClients(t *testing.T) {
 	for queries, source := range map[uint64]string{minQueries - 1: "population", minQueries: "asked"} {
 		f, _ := open(t)
-		f.Start(func() ([]dnsserver.Asked, time.Time, uint64) {
+		f.opts.Recent = func() ([]dnsserver.Asked, time.Time, uint64) {
 			clients := make([]dnsserver.Asked, queries) // one network per query
 			for i := range clients {
 				client := routing.Client{Addr: netip.AddrFrom4([4]byte{198, 18 + byte(i>>8), byte(i), 0}), Bits: 24}
 				clients[i] = dnsserver.Asked{Profile: "shop", Client: client, Queries: 1}
 			}
 			return clients, time.Now(), queries
-		})
+		}
 		out, err := f.Forecast(t.Context(), api.Scenario{Endpoints: []api.ScenarioEndpoint{{Profile: "shop", Endpoint: "b", Weight: 3}}})
 		if err != nil || out.Clients.Source != source || out.Clients.Queries != queries {
 			t.Fatalf("%d queries: got %+v, %v, want source %s", queries, out.Clients, err, source)
