@@ -115,7 +115,7 @@ apis:
   - {name: xml, path: /xml, backend: app, policies: {file: jwt.xml}}
   - {name: yaml, path: /yaml, backend: app, jwt: {issuer: "%[2]s", audience: "urn:orders", claims: [{name: scope, values: [read]}]}}
   - {name: other, path: /other, backend: app, jwt: {issuer: other, jwksUrl: "%[2]s/jwks", audience: "urn:orders"}}
-  - {name: unused, path: /unused, backend: app, jwt: {issuer: "%[2]s", jwksUrl: "%[2]s/jwks?unused", audience: "urn:orders"}}
+  - {name: keyless, path: /keyless, backend: app, jwt: {issuer: "%[2]s", jwksUrl: "%[2]s/missing", audience: "urn:orders"}}
 `, app.url, p.issuer)), "jwt.xml", `<validate-jwt header-name="Authorization">
   <openid-config url="`+discovery+`" />
   <audiences><audience>urn:orders</audience></audiences>
@@ -178,8 +178,8 @@ apis:
 	p.Kill()
 	expect("removed key during an outage", first, "401 jwt_signature")
 	expect("uncached token during an outage", unseen, "200")
-	if got := tokenResult(t, gateway+"/unused", third); got != "401 jwt_keys_unavailable" {
-		t.Errorf("no keys during an outage: got %q; want 401 jwt_keys_unavailable", got)
+	if got := tokenResult(t, gateway+"/keyless", third); got != "503 jwt_keys_unavailable" {
+		t.Errorf("no keys during an outage: got %q; want 503 jwt_keys_unavailable", got)
 	}
 	if problem, _ := n.problem(t, "jwt_keys_unavailable"); !strings.Contains(problem.Text, p.issuer) {
 		t.Errorf("got problem %+v; want one that names the provider", problem)

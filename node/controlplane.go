@@ -105,7 +105,7 @@ func (n *assembly) newForecasts() error {
 func (n *assembly) newCertificates() (err error) {
 	n.certs, err = certificates.New(certificates.Options{
 		Node: n.config.Name, Version: n.options.Version, Gateway: n.config.Gateway != nil,
-		Records: n.records, Members: n.members, Owners: n.owners, Challenges: n.challenges,
+		Records: n.records, Members: n.members, Owners: n.owners, Challenges: n.challenges, Allowed: upstream.NewControlGuard(n.config.AllowedAddresses).Allows,
 		Live: n.current.Load, Ring: n.secretValues.Ring, Secret: n.secretValues.Value, Files: n.edge.CertificateFiles,
 		Event: n.journal.Event, Group: n.group, Logger: n.log, Registerer: n.registry,
 	})

@@ -13,6 +13,7 @@ import (
 	"meridian/node/edge/apiserver"
 	"meridian/node/edge/counters"
 	"meridian/node/edge/inspection"
+	"meridian/node/edge/jwtkeys"
 	"meridian/node/edge/relay"
 	"meridian/node/observer"
 	"meridian/node/plans"
@@ -53,6 +54,7 @@ func (n *assembly) newEdge() error {
 		Node: c.Name, Location: c.Location, Config: c.Gateway, GossipKeyFile: n.gossipKeyFile(), Resolvers: c.Resolver.Servers,
 		AvailableMemory: load.AvailableMemory(), Subscriptions: n.subscriptions.Index, Incomplete: func() bool { return n.readiness.State().Incomplete },
 		Live: n.current.Load, Counters: counts, Secret: n.secretValues.Value,
+		SigningKeys:    jwtkeys.New(n.records),
 		PipelineConfig: func(s *configs.Service) pipeline.Config { return current.PipelineOf(s, c) },
 		Event:          n.journal.Event, Group: n.group, State: n.state, Startup: n.startup, Logger: n.log, Registerer: n.registry,
 	})

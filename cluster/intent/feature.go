@@ -19,6 +19,7 @@ const (
 
 	FeatureSubscriptions Feature = "subscriptions" // it replicates subscriptions and checks their keys
 	FeatureDNSSEC        Feature = "dnssec"        // it replicates DNSSEC keys and signs answers
+	FeatureJWTKeys       Feature = "jwtKeys"       // it replicates the signing keys of identity providers
 
 	FeatureRetirement Feature = "retirement" // it keeps the records of retired nodes, and drops those of discarded ones
 	FeatureReadiness  Feature = "readiness"  // it reports what it lacks, and lets a new node replace an unreachable one
@@ -29,7 +30,7 @@ func Features() []Feature {
 	return []Feature{
 		FeatureOwners,
 		FeatureOutageDrills, FeatureDrillReports, FeatureLearnedLatency, FeatureCloseConnections, FeatureRenewals, FeatureSubscriptions, FeatureDNSSEC,
-		FeatureRetirement, FeatureReadiness,
+		FeatureRetirement, FeatureJWTKeys, FeatureReadiness,
 	}
 }
 

@@ -47,7 +47,7 @@ func New(o Options) (*Pipeline, error) {
 	if err != nil {
 		return nil, err
 	}
-	if o.Services.JWT, err = jwt.New(jwt.Options{Logger: o.Logger, Registerer: o.Registerer}); err != nil {
+	if o.Services.JWT, err = jwt.New(jwt.Options{Store: o.SigningKeys, Logger: o.Logger, Registerer: o.Registerer}); err != nil {
 		return nil, err
 	}
 	o.Cache.Memory, o.Cache.Now, o.Cache.Logger, o.Cache.Registerer = o.Memory, o.Now, o.Logger, o.Registerer
@@ -172,8 +172,10 @@ func (p *Pipeline) Shutdown(ctx context.Context) error {
 	return p.backends.Shutdown(ctx)
 }
 
-// ProviderOutages returns the identity providers whose signing keys cannot be fetched.
-func (p *Pipeline) ProviderOutages() []jwt.Outage { return p.o.Services.JWT.Outages(p.o.Now()) }
+// Verifier returns the verifier of tokens, and the sender that it fetches keys with.
+func (p *Pipeline) Verifier() (*jwt.Verifier, jwt.Sender) {
+	return p.o.Services.JWT, p.o.Services.KeySender()
+}
 
 // Claims reports whether an API has an operation for a request.
 func (p *Pipeline) Claims(r *http.Request) bool {
@@ -197,6 +199,8 @@ type Options struct {
 
 	Subscriptions func() *subscription.Index // returns the current subscriptions; if nil, there are none
 	Incomplete    func() bool                // reports whether some subscriptions have not arrived yet; may be nil
+
+	SigningKeys jwt.Store // may be nil
 
 	Logger     *slog.Logger          // nil: no log
 	Registerer prometheus.Registerer // nil: none

@@ -67,6 +67,9 @@ func (c *compiler) namedCertificate(t *term) *mtls.Certificate {
 	if cert == nil && !all.MayHave(reference) {
 		c.refuse(t.src, t.at, "%s %q does not match any entry of clientCertificates in the service document", t.attr.name, reference)
 	}
+	if cert == nil || cert.Leaf == nil {
+		c.depend(t, Dependency{Kind: NeedsSecret, Name: reference})
+	}
 	return cert
 }
 

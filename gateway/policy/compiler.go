@@ -93,14 +93,17 @@ func (c *compiler) step(e *element) (step, bool) {
 	s.plain = k.name == "forward-request" && len(e.attributes) == 0
 	s.outer = k.name == "base"
 	if ok {
-		outer := c.inner
+		outer, known := c.inner, len(c.dependencies)
 		c.inner = nil
 		s.run = k.compile(c, e, t)
-		s.inner, c.inner = c.inner, outer
+		if s.inner, c.inner = c.inner, outer; len(s.inner) == 0 {
+			s.needs = slices.Clone(c.dependencies[known:])
+		}
 	}
 	s.flow, c.flow = c.flow, nil
 	if c.missing != "" {
 		s.run, s.flow = refuseWithout(c.missing), endFlow
+		s.needs = []Dependency{{Kind: NeedsSecret, Name: c.missing}}
 	}
 	return s, s.run != nil
 }

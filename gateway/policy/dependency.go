@@ -1,6 +1,6 @@
 package policy
 
-// Dependency is something that a document needs and that only a node file can provide.
+// Dependency is something that a document needs and that only a node can provide.
 type Dependency struct {
 	Kind     DependencyKind
 	Name     string
@@ -16,6 +16,7 @@ const (
 	NeedsHost     DependencyKind = iota // a host that the address guard must allow
 	NeedsIdentity                       // a client ID, or "" for the default identity
 	NeedsLogger                         // a logger-id
+	NeedsSecret                         // a named value or certificate whose secret is not set
 )
 
 // Dependencies returns what the document needs from the node file.

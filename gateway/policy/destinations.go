@@ -22,17 +22,7 @@ type Destinations struct {
 // forward-request, without a request. Conditions and backend-ids that depend
 // only on s are evaluated; for all others, every outcome is assumed to be
 // possible.
-func (p *Program) Destinations(s expr.Static) Destinations {
-	if p.Plain() {
-		return Destinations{Default: true}
-	}
-	a := &analysis{p: p, static: s}
-	state := &flowState{to: Destinations{Default: true}, variables: map[string]*expr.Value{}}
-	for a.section = inbound; a.section <= backend; a.section++ {
-		state = a.part(len(p.levels)-1, state)
-	}
-	return a.found
-}
+func (p *Program) Destinations(s expr.Static) Destinations { return p.Requirements(s).Destinations }
 
 // union returns the destinations that are in d or in o.
 func (d Destinations) union(o Destinations) Destinations {
@@ -75,13 +65,13 @@ func join(s, o *flowState) *flowState {
 	return s
 }
 
-// analysis is the state of one call of Program.Destinations.
+// analysis is the state of one call of Program.Requirements.
 type analysis struct {
 	p       *Program
 	static  expr.Static
 	section section
 	level   int
-	found   Destinations
+	found   Requirements
 }
 
 // part follows the current section of the document at a level.
@@ -103,6 +93,7 @@ func (a *analysis) part(level int, s *flowState) *flowState {
 
 func (a *analysis) steps(list []step, s *flowState) *flowState {
 	for i := 0; i < len(list) && s != nil; i++ {
+		a.found.Dependencies = append(a.found.Dependencies, list[i].needs...)
 		if list[i].flow != nil {
 			s = list[i].flow(a, s)
 		}
@@ -135,7 +126,7 @@ func endFlow(*analysis, *flowState) *flowState { return nil }
 
 // forwardFlow is the flow of <forward-request>.
 func forwardFlow(a *analysis, s *flowState) *flowState {
-	a.found = a.found.union(s.to)
+	a.found.Destinations = a.found.union(s.to)
 	return nil
 }
 
@@ -161,6 +152,7 @@ func rateFlow(t terms) flow {
 
 func (o *target) flow(a *analysis, s *flowState) *flowState {
 	if o.id == nil { // a base-url does not replace a backend-id
+		a.addBaseURL(o.address, s)
 		s.to.Default, s.to.URL = false, s.to.URL || s.to.Default
 	} else if id := a.value(o.id, s); id != nil {
 		s.to = Destinations{Backends: []string{strings.ToLower(id.String())}}

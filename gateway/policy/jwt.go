@@ -77,7 +77,7 @@ func (o *tokenCheck) compile(c *compiler, e *element) bool {
 	for _, child := range e.children {
 		ok = c.room(child) && o.compileChild(c, child) && ok
 	}
-	c.flow = outputFlow(o.t["output-token-variable-name"])
+	c.flow = o.flow
 	return ok
 }
 
@@ -173,7 +173,7 @@ func (o *tokenCheck) verify(ctx context.Context, r *run) (*jwt.Token, *Failure) 
 	}
 	var sender jwt.Sender
 	if !r.x.DryRun {
-		sender = keySender{r.x.Services}
+		sender = r.x.Services.KeySender()
 	}
 	var token *jwt.Token
 	err := r.waits(func() (err error) {
@@ -208,6 +208,9 @@ func (o *tokenCheck) providerURLs(r *run) []string {
 	}
 	return urls
 }
+
+// KeySender returns the sender for signing keys.
+func (s *Services) KeySender() jwt.Sender { return keySender{s} }
 
 // keySender fetches signing keys through the address guard.
 type keySender struct{ services *Services }
@@ -273,7 +276,10 @@ func verifierFailure(err error) *Failure {
 	case errors.Is(err, jwt.ErrUnknownKey):
 		reason, refusal = "TokenSignatureKeyNotFound", "jwt_signature"
 	case errors.Is(err, jwt.ErrUnavailable):
-		reason, refusal = "TokenSignatureKeyNotFound", "jwt_keys_unavailable"
+		return &Failure{
+			Reason: "TokenSignatureKeyNotFound", Refusal: "jwt_keys_unavailable", Message: err.Error() + ".", Text: err.Error() + ".",
+			Status: http.StatusServiceUnavailable,
+		}
 	case errors.Is(err, jwt.ErrIssuer):
 		reason, refusal = "TokenIssuerNotAllowed", "jwt_issuer"
 	case errors.Is(err, jwt.ErrExpired):
@@ -284,6 +290,9 @@ func verifierFailure(err error) *Failure {
 
 // reject adds the status and message of the element to a failure.
 func (o *tokenCheck) reject(r *run, f *Failure) error {
+	if f.Status == http.StatusServiceUnavailable { // the token may be valid, so the client must not discard it
+		return f
+	}
 	f.Status, f.Text = o.t["failed-validation-httpcode"].number(r, http.StatusUnauthorized), f.Message
 	if t := o.t["failed-validation-error-message"]; t != nil {
 		f.Text = t.text(r)

@@ -13,9 +13,10 @@ type step struct {
 	path  string // choose[1]/when[2]
 	file  string
 	at    position
-	plain bool   // the default forward-request
-	outer bool   // <base />
-	inner []step // nested steps, of all branches; only for Outline
+	plain bool         // the default forward-request
+	outer bool         // <base />
+	inner []step       // nested steps, of all branches; only for Outline
+	needs []Dependency // empty if it has nested steps
 	run   runner
 	flow  flow // nil if the element does not affect the choice of a backend
 }

@@ -1,13 +1,16 @@
 package jwt
 
 import (
+	"bytes"
 	"context"
+	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
 	"net/url"
+	"slices"
 	"time"
 
 	"github.com/go-jose/go-jose/v4"
@@ -30,12 +33,16 @@ type keySet struct {
 	issuer  string // empty if the keys were fetched without a discovery document
 	keys    []Key
 	fetched time.Time
+
+	document string // see Snapshot
+	tooLarge bool   // document has only a checksum
+	copied   bool   // it comes from the Store
 }
 
 // document is an OpenID discovery document or a JSON Web Key Set.
 type document struct {
 	Issuer  string            `json:"issuer"`
-	KeysURL string            `json:"jwks_uri"`
+	KeysURL string            `json:"jwks_uri,omitempty"`
 	Keys    []json.RawMessage `json:"keys"`
 }
 
@@ -72,9 +79,16 @@ func discover(ctx context.Context, s Sender, address string) (*keySet, error) {
 	}
 	set, err := fetchDocument(ctx, s, keysURL)
 	if err != nil {
-		return nil, fmt.Errorf("fetching %s: %w", withoutQuery(d.KeysURL), err)
+		return nil, fmt.Errorf("fetching %s: %w", WithoutQuery(d.KeysURL), err)
 	}
 	return parseKeySet(d.Issuer, set.Keys)
+}
+
+// statusError is an unexpected status in a provider's response.
+type statusError int
+
+func (e statusError) Error() string {
+	return fmt.Sprintf("the response has status %d instead of 200", int(e))
 }
 
 func fetchDocument(ctx context.Context, s Sender, u *url.URL) (*document, error) {
@@ -90,7 +104,7 @@ func fetchDocument(ctx context.Context, s Sender, u *url.URL) (*document, error)
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("the response has status %d instead of 200", resp.StatusCode)
+		return nil, statusError(resp.StatusCode)
 	}
 	d := &document{}
 	if err := json.NewDecoder(io.LimitReader(resp.Body, maxDocumentBytes)).Decode(d); err != nil {
@@ -108,18 +122,25 @@ func parseKeySet(issuer string, list []json.RawMessage) (*keySet, error) {
 		return nil, fmt.Errorf("the key set has %d keys; the limit is %d", len(list), maxKeys)
 	}
 	set := &keySet{issuer: issuer}
+	kept := []json.RawMessage{}
 	for _, text := range list {
-		if k, ok := parseJWK(text); ok {
-			set.keys = append(set.keys, k)
+		if k, compact := parseJWK(text); compact != nil {
+			set.keys, kept = append(set.keys, k), append(kept, compact)
 		}
+	}
+	slices.SortFunc(kept, func(a, b json.RawMessage) int { return bytes.Compare(a, b) })
+	text, _ := json.Marshal(document{Issuer: issuer, Keys: kept}) // it was decoded from JSON
+	if set.document = string(text); len(text) > MaxSnapshotBytes {
+		set.document, set.tooLarge = fmt.Sprintf(`{"sha256":"%x"}`, sha256.Sum256(text)), true
 	}
 	return set, nil
 }
 
-func parseJWK(text []byte) (Key, bool) {
+// parseJWK returns a key and its JSON without certificates, which is nil if the key is unusable.
+func parseJWK(text []byte) (Key, []byte) {
 	var members map[string]any
 	if json.Unmarshal(text, &members) != nil {
-		return Key{}, false
+		return Key{}, nil
 	}
 	// Certificates are not needed, and go-jose rejects the key if it cannot parse them.
 	for _, name := range []string{"x5c", "x5t", "x5t#S256", "x5u"} {
@@ -128,10 +149,13 @@ func parseJWK(text []byte) (Key, bool) {
 	text, _ = json.Marshal(members) // it was decoded from JSON
 	var jwk jose.JSONWebKey
 	if jwk.UnmarshalJSON(text) != nil || !jwk.IsPublic() || jwk.Use != "" && jwk.Use != "sig" {
-		return Key{}, false
+		return Key{}, nil
 	}
 	k, err := PublicKey(jwk.Key)
+	if err != nil {
+		return Key{}, nil
+	}
 	k.ID, k.algorithm = jwk.KeyID, jwk.Algorithm
 	k.issuer, _ = members["issuer"].(string)
-	return k, err == nil
+	return k, text
 }

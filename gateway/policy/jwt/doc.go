@@ -4,8 +4,9 @@
 // A Verifier checks the signature, issuer and lifetime of a token against the Rules of one
 // policy. The policy then checks the audience and other claims of the Token.
 //
-// The Verifier holds the signing keys of OpenID providers. Only requests trigger a fetch, so
-// an idle gateway sends nothing.
+// The Verifier holds the signing keys of OpenID providers. Those that the plan names are
+// kept up to date without traffic, and shared through a Store (planned.go). A URL that is
+// computed from a request is fetched on demand, and its keys stay in memory.
 //
 // It also caches parsed tokens, each with the fingerprint of the key that verified it. A
 // cache entry does not mean that a token is accepted: every request checks that its own Rules

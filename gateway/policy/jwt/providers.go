@@ -1,9 +1,14 @@
 package jwt
 
 import (
+	"cmp"
 	"context"
+	"errors"
+	"maps"
+	"net/http"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 )
 
@@ -18,17 +23,26 @@ const (
 	fetchInterval = 10 * time.Second
 	fetchTimeout  = 5 * time.Second
 
-	maxProviders = 2048
+	// copyWait is how long a request waits for the provider to confirm keys from the Store.
+	copyWait = time.Second
+
+	maxProviders = 2048 // planned providers may exceed it
 )
 
 // provider is the state of one URL. Verifier.mu guards it.
 type provider struct {
-	set       *keySet // from the last successful fetch; nil if there was none
+	set       *keySet // from the last successful fetch or the Store; may be nil
 	err       error   // of the last fetch
 	attempted time.Time
 	refilled  time.Time     // when the whole burst is available again
 	done      chan struct{} // closed when the running fetch ends; nil if none is running
 	cancel    context.CancelFunc
+
+	reconciling sync.Mutex // orders the uses of the Store; taken before Verifier.mu
+	planned     bool
+	saveErr     error
+	offered     string   // a newer document in the Store, which the next fetch has to confirm
+	disproved   []string // documents that the provider does not serve to this gateway
 }
 
 // heldKeys returns the last keys of a provider, or nil, and whether its last fetch failed.
@@ -44,8 +58,17 @@ func (v *Verifier) heldKeys(url string) (set *keySet, failing bool) {
 // currentKeys returns the last keys of a provider, or nil, and refreshes them if they are old.
 func (v *Verifier) currentKeys(ctx context.Context, s Sender, url string, now time.Time) *keySet {
 	set, failing := v.heldKeys(url)
+	if set == nil {
+		v.reconcile(url)
+		set, failing = v.heldKeys(url)
+	}
 	switch {
-	case set == nil || now.Sub(set.fetched) < refreshAge:
+	case set == nil:
+	case set.copied && !failing:
+		ctx, cancel := context.WithTimeout(ctx, copyWait)
+		defer cancel()
+		return v.newerKeys(ctx, s, url, set, now)
+	case now.Sub(set.fetched) < refreshAge:
 	case failing || now.Sub(set.fetched) < staleAge:
 		v.startFetch(s, url, set, now)
 	default:
@@ -88,19 +111,21 @@ func (v *Verifier) startFetch(s Sender, url string, old *keySet, now time.Time) 
 	ctx, cancel := context.WithTimeout(context.Background(), fetchTimeout)
 	done := make(chan struct{})
 	p.attempted, p.refilled, p.done, p.cancel = now, p.refilled.Add(fetchInterval), done, cancel
+	offered := p.offered
 	v.fetches.Go(func() {
 		defer close(done)
 		defer cancel()
-		v.fetch(ctx, s, url, p)
+		v.fetch(ctx, s, url, p, offered)
+		v.reconcile(url)
 	})
 	return done
 }
 
-func (v *Verifier) fetch(ctx context.Context, s Sender, url string, p *provider) {
+func (v *Verifier) fetch(ctx context.Context, s Sender, url string, p *provider, offered string) {
 	set, err := discover(ctx, s, url)
 	v.mu.Lock()
 	if err == nil {
-		set.fetched, p.set = p.attempted, set
+		p.accept(set, offered)
 	}
 	wasFailing := p.err != nil
 	p.err, p.done = err, nil
@@ -108,14 +133,31 @@ func (v *Verifier) fetch(ctx context.Context, s Sender, url string, p *provider)
 	if err != nil {
 		v.fetchResults.WithLabelValues("error").Inc()
 		if skipped, ok := v.failureLog.Allow(5, time.Minute); ok {
-			v.log.Warn("token signing keys not fetched", "url", withoutQuery(url), "error", err, "lines_skipped", skipped)
+			v.log.Warn("token signing keys not fetched", "url", WithoutQuery(url), "error", err, "lines_skipped", skipped)
 		}
 		return
 	}
 	v.fetchResults.WithLabelValues("ok").Inc()
 	if wasFailing {
-		v.log.Info("token signing keys fetched again", "url", withoutQuery(url), "keys", len(set.keys))
+		v.log.Info("token signing keys fetched again", "url", WithoutQuery(url), "keys", len(set.keys))
 	}
+}
+
+// lacksKeys reports whether the keys of one of the providers are unknown. That excludes a
+// provider that a request has named and that does not exist, such as an unknown tenant.
+func (v *Verifier) lacksKeys(urls []string, sets []*keySet) bool {
+	v.mu.RLock()
+	defer v.mu.RUnlock()
+	for i, url := range urls {
+		if p := v.providers[url]; sets[i] == nil && (p == nil || !p.nonexistent()) {
+			return true
+		}
+	}
+	return false
+}
+
+func (p *provider) nonexistent() bool {
+	return !p.planned && (errors.Is(p.err, statusError(http.StatusBadRequest)) || errors.Is(p.err, statusError(http.StatusNotFound)))
 }
 
 // provider returns the state of a URL, and creates it if there is room. The caller holds mu.
@@ -133,7 +175,7 @@ func (v *Verifier) evict() bool {
 	oldest := ""
 	for url, p := range v.providers {
 		switch {
-		case p.done != nil:
+		case p.done != nil || p.planned:
 		case p.set == nil:
 			delete(v.providers, url)
 			return true
@@ -145,28 +187,34 @@ func (v *Verifier) evict() bool {
 	return oldest != ""
 }
 
-// Outage describes a provider whose keys could not be fetched.
+// Outage describes a provider whose keys could not be fetched or saved.
 type Outage struct {
 	URL     string // without the query
 	Err     error
 	HasKeys bool // earlier keys are still in use
+	Unsaved bool // the keys were fetched, but are not in the Store
 }
 
-// Outages returns the providers whose last fetch was recent and failed, sorted by URL.
-func (v *Verifier) Outages(now time.Time) (out []Outage) {
+// Outages returns the providers with a recent failure. The planned ones come first.
+func (v *Verifier) Outages(now time.Time) []Outage {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
-	for url, p := range v.providers {
-		if p.err != nil && now.Sub(p.attempted) < refreshAge {
-			out = append(out, Outage{URL: withoutQuery(url), Err: p.err, HasKeys: p.set != nil})
+	var planned, others []Outage
+	for _, url := range slices.Sorted(maps.Keys(v.providers)) {
+		p := v.providers[url]
+		switch o := (Outage{URL: WithoutQuery(url), Err: cmp.Or(p.err, p.saveErr), HasKeys: p.set != nil, Unsaved: p.err == nil}); {
+		case o.Err == nil:
+		case p.planned:
+			planned = append(planned, o)
+		case now.Sub(p.attempted) < refreshAge:
+			others = append(others, o)
 		}
 	}
-	slices.SortFunc(out, func(a, b Outage) int { return strings.Compare(a.URL, b.URL) })
-	return out
+	return append(planned, others...)
 }
 
-// withoutQuery removes the part of a URL that may contain credentials.
-func withoutQuery(url string) string {
+// WithoutQuery removes the part of a URL that may contain credentials.
+func WithoutQuery(url string) string {
 	base, _, _ := strings.Cut(url, "?")
 	return base
 }

@@ -49,12 +49,14 @@ type Rules struct {
 
 // Options are the optional dependencies of a Verifier.
 type Options struct {
+	Store      Store
 	Logger     *slog.Logger
 	Registerer prometheus.Registerer
 }
 
 // Verifier verifies tokens. It is safe for concurrent use.
 type Verifier struct {
+	store           Store
 	log             *slog.Logger
 	failureLog      loglimit.Limiter
 	fetchResults    *prometheus.CounterVec
@@ -64,13 +66,14 @@ type Verifier struct {
 
 	mu        sync.RWMutex
 	providers map[string]*provider
+	planned   []string // see Plan
 	closed    bool
 }
 
 // New returns a Verifier. It can fail only if a Registerer is set.
 func New(o Options) (*Verifier, error) {
 	v := &Verifier{
-		log: o.Logger, providers: map[string]*provider{},
+		store: o.Store, log: o.Logger, providers: map[string]*provider{},
 		fetchResults: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "meridian_jwt_key_fetches_total", Help: "Fetches of signing keys from identity providers, by result.",
 		}, []string{"result"}),
@@ -137,6 +140,9 @@ func (v *Verifier) verifyUncached(ctx context.Context, s Sender, text string, r 
 			err = v.authenticate(t, signed, r, sets)
 		}
 	}
+	if needsFetch(err, nil) && v.lacksKeys(r.Providers, sets) {
+		return nil, ErrUnavailable
+	}
 	if err == nil {
 		err = t.checkLifetime(r, now)
 	}
@@ -201,11 +207,8 @@ func (r *Rules) candidates(t *Token, sets []*keySet) (keys []*Key, otherwise err
 			keys = append(keys, k)
 		}
 	}
-	switch {
-	case slices.ContainsFunc(keys, t.mayUse):
+	if slices.ContainsFunc(keys, t.mayUse) {
 		return keys, ErrSignature
-	case slices.Contains(sets, nil):
-		return keys, ErrUnavailable
 	}
 	return keys, ErrUnknownKey
 }

@@ -133,7 +133,7 @@ func TestVerify(t *testing.T) {
 		{"listed issuer", sign(jose.ES256, b, valid), Rules{Providers: []string{issuerB}, Issuers: []string{issuerA}}, 0, nil},
 		{"key set", good, Rules{Providers: []string{issuerA + "/keys"}, Issuers: []string{issuerA}}, 0, nil},
 		{"key set and wrong issuer", good, Rules{Providers: []string{issuerA + "/keys"}, Issuers: []string{issuerB}}, 0, ErrIssuer},
-		{"issuer not known yet", hmac, Rules{Providers: []string{"https://down.test"}, SigningKeys: symmetric}, 0, ErrIssuer},
+		{"issuer not known yet", hmac, Rules{Providers: []string{"https://down.test"}, SigningKeys: symmetric}, 0, ErrUnavailable},
 		{"one provider down", good, Rules{Providers: []string{"https://down.test", issuerA}}, 0, nil},
 		{"unsigned and allowed", unsigned, Rules{AllowUnsigned: true}, 0, nil},
 		{"unsigned", unsigned, onlyA, 0, ErrUnsigned},

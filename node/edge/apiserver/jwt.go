@@ -2,6 +2,7 @@ package apiserver
 
 import (
 	"fmt"
+	"time"
 
 	"meridian/admin/api"
 )
@@ -10,11 +11,20 @@ import (
 // compute from the request.
 const maxProviderProblems = 10
 
+func (s *Server) refreshKeys() { s.verifier.Refresh(s.keySender, time.Now()) }
+
 // providerProblems reports the identity providers whose signing keys cannot be fetched.
 func (s *Server) providerProblems() (out []api.Problem) {
-	outages := s.pipeline.ProviderOutages()
+	outages := s.verifier.Outages(time.Now())
 	for _, o := range outages[:min(len(outages), maxProviderProblems)] {
-		severity, effect := "critical", "rejects that provider's tokens"
+		if o.Unsaved {
+			out = append(out, api.Problem{
+				Severity: "warning", Code: "jwt_keys_not_saved", Subject: "provider/" + o.URL,
+				Text: fmt.Sprintf("the signing keys from %s cannot be saved or shared: %v", o.URL, o.Err),
+			})
+			continue
+		}
+		severity, effect := "critical", "responds to that provider's tokens with 503"
 		if o.HasKeys {
 			severity, effect = "warning", "continues to use the previous keys"
 		}

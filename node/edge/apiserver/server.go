@@ -24,6 +24,7 @@ import (
 	"meridian/gateway/policy"
 	"meridian/gateway/policy/eventlog"
 	"meridian/gateway/policy/identity"
+	"meridian/gateway/policy/jwt"
 	"meridian/gateway/policy/subscription"
 	"meridian/healthprobe"
 	"meridian/internal/network/dnswire"
@@ -57,8 +58,9 @@ type Options struct {
 	// AvailableMemory is how many bytes the process may use, or 0 if that is unknown.
 	AvailableMemory uint64
 
-	Live     func() *current.Live
-	Counters Counters
+	Live        func() *current.Live
+	Counters    Counters
+	SigningKeys jwt.Store
 	// Secret returns the value of a secret.
 	Secret func(name string) (value string, ok bool)
 	// PipelineConfig returns this node's pipeline configuration for a service.
@@ -92,6 +94,8 @@ type Server struct {
 	remote  atomic.Pointer[map[string]bool] // the backends in the plan's other locations, by name
 	reached sync.Map                        // has the healthprobe.TargetID of each backend that has passed a probe
 
+	verifier     *jwt.Verifier
+	keySender    jwt.Sender
 	accessTokens *identity.Tokens
 	loggers      *eventlog.Loggers
 }
@@ -146,6 +150,7 @@ func (s *Server) Open() (err error) {
 	}
 	s.pipeline, err = pipeline.New(pipeline.Options{
 		Subscriptions: s.opts.Subscriptions, Incomplete: s.opts.Incomplete,
+		SigningKeys: s.opts.SigningKeys,
 		Backends: backend.Options{
 			Names: s.hosts, Services: s.services, Near: s.hosts.Near, Allowed: s.guard.Allows, Dial: s.guard.Dial, SessionKey: key, Changed: s.breakerChanged,
 			ClientOf: func(ctx context.Context) netip.Addr { return arrivalOf(ctx).Client },
@@ -160,6 +165,7 @@ func (s *Server) Open() (err error) {
 	if err != nil {
 		return fmt.Errorf("creating the request pipeline: %w", err)
 	}
+	s.verifier, s.keySender = s.pipeline.Verifier()
 	s.opts.Group.OnStop("pipeline", s.pipeline.Shutdown)
 	return s.openProbes()
 }
@@ -205,6 +211,7 @@ func (s *Server) Start(sendReport func()) {
 		s.logRefused(s.opts.Logger)
 		s.FollowProbes()
 	})
+	s.opts.Group.Every("token signing keys", time.Second, s.refreshKeys)
 	s.opts.Counters.Start()
 	s.opts.Group.OnSignal("circuit breaker reports", s.reportDue, breakerReportInterval, sendReport)
 }
@@ -221,6 +228,7 @@ func (s *Server) FollowPlan(l *current.Live) {
 			s.opts.Logger.Error("backend names not watched", "error", err)
 		}
 		s.services.Follow(c.Backends.Backends)
+		s.verifier.Plan(c.KeyURLs())
 		if err := s.pipeline.Apply(c); err != nil { // the plan was validated when it was compiled, so this is a bug; the previous pipeline stays active
 			s.opts.Logger.Error("APIs not applied, keeping previous", "error", err)
 			return
@@ -230,6 +238,7 @@ func (s *Server) FollowPlan(l *current.Live) {
 		}
 		s.remote.Store(new(remoteBackends(l, s.opts.Location)))
 		s.FollowProbes()
+		s.refreshKeys()
 		s.version = l.Service
 		s.opts.Counters.Wake()
 	}

@@ -35,9 +35,10 @@ type authority struct {
 	http    *limitedTransport
 }
 
-// newAuthority makes a client without an account.
-func newAuthority(p *configs.Certificates, version string) *authority {
-	transport := http.DefaultTransport.(*http.Transport).Clone() //nolint:forcetypeassert // net/http says so
+// newAuthority makes a client without an account. The address guard also applies to the
+// URLs in the authority's responses.
+func newAuthority(p *configs.Certificates, o *Options) *authority {
+	transport := outgoing.NewGuardedTransport(o.Allowed)
 	if p.Roots != nil {
 		roots := x509.NewCertPool()
 		roots.AppendCertsFromPEM(p.Roots)
@@ -45,7 +46,7 @@ func newAuthority(p *configs.Certificates, version string) *authority {
 	}
 	a := &authority{http: &limitedTransport{Transport: transport}}
 	a.Client = &acme.Client{
-		Directory: p.Directory, HTTPClient: &http.Client{Transport: a.http, Timeout: requestTimeout}, UserAgent: "meridian/" + version,
+		Directory: p.Directory, HTTPClient: &http.Client{Transport: a.http, Timeout: requestTimeout}, UserAgent: "meridian/" + o.Version,
 		PollInterval: time.Second,
 	}
 	return a

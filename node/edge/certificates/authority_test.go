@@ -1,9 +1,11 @@
 package certificates
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"net/netip"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -32,7 +34,7 @@ func fakeAuthority(t *testing.T, handle http.HandlerFunc) (a *authority, o acme.
 	if err != nil {
 		t.Fatal(err)
 	}
-	a = newAuthority(&configs.Certificates{Directory: server.URL + "/directory"}, "test")
+	a = newAuthority(&configs.Certificates{Directory: server.URL + "/directory"}, &Options{Allowed: func(netip.Addr) error { return nil }})
 	t.Cleanup(a.http.CloseIdleConnections)
 	a.PollInterval, a.account.Location = time.Millisecond, server.URL+"/account"
 	if a.account.PrivateKey, err = parseKey(key); err != nil {
@@ -101,5 +103,15 @@ func TestFinalizeResponseLost(t *testing.T) {
 		if got, err := a.finalize(t.Context(), o, "a.test", key); err != nil || got.Certificate != "issued" {
 			t.Errorf("%s: got %+v, %v, want the issued certificate", refusal, got, err)
 		}
+	}
+}
+
+func TestAuthorityIsGuarded(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { t.Error("the refused address received a request") }))
+	defer server.Close()
+	refused := errors.New("not allowed")
+	a := newAuthority(&configs.Certificates{Directory: server.URL}, &Options{Allowed: func(netip.Addr) error { return refused }})
+	if _, err := a.GetDirectory(t.Context()); !errors.Is(err, refused) {
+		t.Errorf("got %v, want %v", err, refused)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"net/netip"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -65,6 +66,8 @@ type Options struct {
 	Logger     *slog.Logger
 	Registerer prometheus.Registerer
 	Event      func(kind, subject, format string, args ...any)
+
+	Allowed func(netip.Addr) error // checks the addresses of certificate authorities
 
 	Live   func() *current.Live                      // returns nil until there is a plan
 	Ring   func() *secret.Ring                       // returns nil if this node has no keys

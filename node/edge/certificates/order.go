@@ -31,7 +31,7 @@ var errUnusable = errors.New("the order cannot be completed")
 func (c *Certificates) attempt(p *configs.Certificates, host string) {
 	ctx, cancel := context.WithTimeout(c.group.Context(), attemptTimeout)
 	defer cancel()
-	a := newAuthority(p, c.opts.Version)
+	a := newAuthority(p, &c.opts)
 	defer a.http.CloseIdleConnections()
 	err := c.obtain(ctx, a, p, host)
 	switch {

@@ -112,7 +112,7 @@ const renewalInfoInterval = 6 * time.Hour
 func (c *Certificates) fetchRenewalInfo(p *configs.Certificates, host string) {
 	ctx, cancel := context.WithTimeout(c.group.Context(), requestTimeout)
 	defer cancel()
-	a := newAuthority(p, c.opts.Version)
+	a := newAuthority(p, &c.opts)
 	defer a.http.CloseIdleConnections()
 	it, task := c.record(host), "renewal of "+host
 	if it.cert == nil {

@@ -3,6 +3,7 @@ package certificates
 import (
 	"bytes"
 	"crypto/tls"
+	"net/netip"
 	"testing"
 	"time"
 
@@ -20,7 +21,7 @@ func open(t *testing.T, f *nodetest.Fixture, ring *secret.Ring) *Certificates {
 	l := nodetest.Live(t, nodetest.Header)
 	l.Service.Certificates = &configs.Certificates{Directory: "https://ca.test/dir", KeyType: "P256", Hosts: []string{"www.gtm.test"}}
 	c, err := New(Options{
-		Node: nodetest.Name, Gateway: true, Records: f.Records, Members: f.Members, Owners: f.Owners,
+		Node: nodetest.Name, Gateway: true, Records: f.Records, Members: f.Members, Allowed: func(netip.Addr) error { return nil }, Owners: f.Owners,
 		Group: f.Group, Logger: f.Logger, Registerer: f.Registry, Event: f.Event,
 		Live:  func() *current.Live { return l },
 		Ring:  func() *secret.Ring { return ring },

@@ -96,7 +96,7 @@ func (c *Certificates) revoke(ctx context.Context, p *configs.Certificates, it *
 	if err != nil {
 		return err
 	}
-	a := newAuthority(&configs.Certificates{Directory: it.Terms.Directory, Roots: p.Roots}, c.opts.Version)
+	a := newAuthority(&configs.Certificates{Directory: it.Terms.Directory, Roots: p.Roots}, &c.opts)
 	defer a.http.CloseIdleConnections()
 	var refusals []error
 	for _, s := range signers {

@@ -68,8 +68,8 @@ func NewGuard(c *configs.NodeGateway) *Guard {
 	return g
 }
 
-// NewControlGuard returns the guard for the URLs of notifications, drill signals and
-// Prometheus servers. Such receivers often run on this machine, or on a container's host
+// NewControlGuard returns the guard for the URLs of notifications, drill signals, ACME and
+// Prometheus servers. Such servers often run on this machine, or on a container's host
 // at a link-local address. Both are allowed, because clients of the gateway can neither
 // influence these requests nor see the responses. Metadata services are still refused.
 func NewControlGuard(allowed []netip.Prefix) *Guard { return &Guard{allowed: allowed, local: true} }

@@ -1,0 +1,74 @@
+package node
+
+import (
+	"crypto/ed25519"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"net/netip"
+	"strings"
+	"testing"
+
+	"github.com/go-jose/go-jose/v4"
+)
+
+// TestSigningKeysWithoutTraffic has one gateway that can reach the provider and gets no
+// requests, and one whose address guard refuses the provider.
+func TestSigningKeysWithoutTraffic(t *testing.T) {
+	public, private, _ := ed25519.GenerateKey(nil)
+	provider := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if !strings.HasPrefix(r.URL.Path, "/broken") {
+			json.NewEncoder(w).Encode(map[string]any{"issuer": "idp", "keys": []jose.JSONWebKey{{Key: public}}})
+		}
+	}))
+	defer provider.Close()
+	signer := must[jose.Signer](t)(jose.NewSigner(jose.SigningKey{Algorithm: jose.EdDSA, Key: private}, nil))
+	token := must[string](t)(must[*jose.JSONWebSignature](t)(signer.Sign([]byte(`{"iss":"idp","aud":"a","exp":9999999999}`))).CompactSerialize())
+	validate := func(url string) string {
+		return `<validate-jwt header-name="Authorization" failed-validation-httpcode="403"><openid-config url="` + url + `" /></validate-jwt>`
+	}
+	policies := map[string]string{
+		"plain":    "",
+		"fragment": `<include-fragment fragment-id="f" />`,
+		"entra":    `<validate-azure-ad-token tenant-id="URL/tenant" />`,
+		"static":   validate(`@("URL/" + context.Api.Id)`),
+		"dynamic":  validate(`@("URL/" + context.Request.Method)`),
+		"broken":   validate("URL/broken"),
+	}
+	service := head + `
+locations: [{name: West US 2, primary: true}]
+profiles: [{name: contoso, trafficRoutingMethod: Performance, ttl: 1}]
+fragments: [{name: f, file: f.xml}]
+products: [{name: p, subscriptionRequired: false, apis: [product], policies: {file: p.xml}}]
+apis:
+  - {name: switch, path: /switch, policies: {file: plain.xml}, jwt: {issuer: idp, jwksUrl: "URL/switch", audience: a}}
+  - {name: product, path: /product, policies: {file: plain.xml}}
+`
+	files := map[string]string{"f.xml": validate("URL/fragment"), "p.xml": validate("URL/product")}
+	for name, text := range policies {
+		files[name+".xml"] = "<policies><inbound><base />" + text + "<return-response /></inbound></policies>"
+		service += fmt.Sprintf("  - {name: %s, path: /%[1]s, policies: {file: %[1]s.xml}}\n", name)
+	}
+	list := withGateways([]*member{{name: "us-1", location: "westus2", display: "West US 2"}, {name: "us-2", location: "westus2", display: "West US 2"}})
+	for i, m := range list {
+		m.edit = func(o *Options) {
+			if o.Config.Gateway.AllowedBackends = nil; i == 0 {
+				o.Config.Gateway.AllowedBackends = []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")}
+			}
+			for name, text := range files {
+				m.world.write(t, name, strings.ReplaceAll(text, "URL", provider.URL))
+			}
+		}
+	}
+	startRegions(t, strings.ReplaceAll(service, "URL", provider.URL), list)
+	for path, want := range map[string]int{"switch": 200, "product": 200, "fragment": 200, "entra": 200, "static": 200, "dynamic": 503, "broken": 503} {
+		r := must[*http.Request](t)(http.NewRequest(http.MethodGet, "http://"+list[1].edge.GatewayAddrs()[0].String()+"/"+path, nil))
+		r.Header.Set("Authorization", "Bearer "+token)
+		wait(t, fmt.Sprintf("status %d from API %s", want, path), func() bool {
+			resp := must[*http.Response](t)(provider.Client().Do(r))
+			resp.Body.Close()
+			return resp.StatusCode == want
+		})
+	}
+}
