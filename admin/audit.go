@@ -31,6 +31,8 @@ const (
 // errAuditClosed is what Append returns after Close.
 var errAuditClosed = errors.New("the audit log is closed")
 
+var errAuditSlow = errors.New("the disk did not respond in time")
+
 // AuditOptions are the parameters of OpenAudit.
 type AuditOptions struct {
 	Dir      string       // created with mode 0700 if missing; must not be writable by others
@@ -74,6 +76,7 @@ type AuditLog struct {
 	mu      sync.Mutex
 	pending *auditBatch   // entries of the next commit
 	head    api.AuditHead // last entry on disk
+	dropped uint64        // entries that did not fit into pending
 
 	commit sync.Mutex // held while writing; guards the fields below
 	out    auditWriter
@@ -86,7 +89,7 @@ type AuditLog struct {
 // auditBatch holds the entries of one commit.
 type auditBatch struct {
 	entries []api.AuditEntry
-	done    bool // guarded by AuditLog.commit, as is err
+	done    chan struct{} // closed once err is set
 	err     error
 }
 
@@ -113,33 +116,50 @@ func OpenAudit(o AuditOptions) (*AuditLog, error) {
 	return l, nil
 }
 
-// Append numbers, chains and writes an entry. Concurrent callers share one fsync.
+// Limits for a slow or frozen disk, which must not keep operators from making changes.
+const (
+	auditWait       = 2 * time.Second
+	maxAuditPending = 10_000 // entries
+)
+
+// Append numbers, chains and writes an entry. Concurrent callers share one fsync. After
+// auditWait it returns an error, and the entry is written when the disk responds.
 func (l *AuditLog) Append(e api.AuditEntry) error {
 	bound(&e)
 	e.Node = l.o.Node
 	l.mu.Lock()
 	if l.pending == nil {
-		l.pending = &auditBatch{}
+		l.pending = &auditBatch{done: make(chan struct{})}
+		go l.flush() // Close waits for it
 	}
 	b := l.pending
+	if len(b.entries) >= maxAuditPending {
+		l.dropped++
+		l.mu.Unlock()
+		return errAuditSlow
+	}
 	b.entries = append(b.entries, e)
 	l.mu.Unlock()
-
-	l.commit.Lock()
-	defer l.commit.Unlock()
-	if !b.done {
-		l.flush()
+	select {
+	case <-b.done:
+		return b.err
+	case <-time.After(auditWait):
+		return errAuditSlow
 	}
-	return b.err
 }
 
-// flush commits what is pending. Callers hold commit.
+// flush commits the pending entries.
 func (l *AuditLog) flush() {
+	l.commit.Lock()
+	defer l.commit.Unlock()
 	l.mu.Lock()
-	b, head := l.pending, l.head
-	l.pending = nil
+	b, head, dropped := l.pending, l.head, l.dropped
+	l.pending, l.dropped = nil, 0
 	l.mu.Unlock()
-	b.done = true
+	defer close(b.done)
+	if dropped > 0 {
+		l.lose(dropped, errAuditSlow)
+	}
 	next, err := l.write(b.entries, head)
 	if err != nil {
 		b.err = fmt.Errorf("writing the audit log: %w", err)
@@ -219,6 +239,12 @@ func (l *AuditLog) Head() api.AuditHead {
 
 // Close closes the files. Later calls to Append fail.
 func (l *AuditLog) Close() error {
+	l.mu.Lock()
+	b := l.pending
+	l.mu.Unlock()
+	if b != nil {
+		<-b.done
+	}
 	l.commit.Lock()
 	defer l.commit.Unlock()
 	if l.closed {

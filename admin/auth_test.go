@@ -117,7 +117,7 @@ func wantRoles() map[string]api.Role {
 		"promoteNode": api.Admin, "forgetNode": api.Admin, "changeGossipKeys": api.Admin, "setSecret": api.Admin, "listSecrets": api.Admin,
 		"listSubscriptions": api.Operator, "getSubscription": api.Operator, "suspendSubscription": api.Operator,
 		"createSubscription": api.Admin, "updateSubscription": api.Admin, "rotateSubscriptionKey": api.Admin, "deleteSubscription": api.Admin,
-		"addToken": api.Admin, "deleteToken": api.Admin, "dismissPlan": api.Admin,
+		"addToken": api.Admin, "deleteToken": api.Admin, "dismissPlan": api.Admin, "discardNode": api.Admin,
 	}
 }
 

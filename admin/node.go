@@ -13,6 +13,12 @@ type forgetInput struct {
 	ID string `path:"id" minLength:"1" maxLength:"255" doc:"ID or name of the node" example:"westus2-1"`
 }
 
+type discardInput struct {
+	OrderInput
+	ID   string `path:"id" minLength:"1" maxLength:"255" doc:"ID or name of the node" example:"westus2-1"`
+	Body api.DiscardRequest
+}
+
 func (r *routes) addNodes() {
 	nodes, cluster := r.sources.Nodes, r.sources.Cluster
 	registry, gossip := source{"cluster", nodes != nil}, source{"cluster", cluster != nil}
@@ -28,6 +34,17 @@ func (r *routes) addNodes() {
 	}, func(in *forgetInput) ordered[api.Change] {
 		return ordered[api.Change]{"node/" + in.ID, in.Reason, in.Bypass, func(ctx context.Context, t api.Terms) (api.Change, error) {
 			return nodes.ForgetNode(ctx, in.ID, t)
+		}}
+	})
+	order(r, spec{
+		method: http.MethodPost, path: "/v1/nodes/{id}/discard", id: "discardNode", summary: "Discard the records of a compromised node",
+		role: api.Admin, needs: source{"cluster", r.sources.Discard != nil},
+		detail: "Lists the records that were last changed at the node. With confirm, all nodes drop these records and never trust that node again.",
+	}, func(in *discardInput) ordered[api.Discarded] {
+		return ordered[api.Discarded]{"node/" + in.ID, in.Body.Reason, in.Body.Bypass, func(ctx context.Context, t api.Terms) (api.Discarded, error) {
+			t.DryRun = t.DryRun || in.Body.Confirm == ""
+			auditOf(ctx).DryRun = t.DryRun
+			return r.sources.Discard(ctx, in.ID, in.Body.Confirm, t)
 		}}
 	})
 	order(r, spec{

@@ -32,6 +32,7 @@ type Sources struct {
 	PlanEdit  PlanWriter
 	Past      PlanArchive
 	Nodes     NodeSource
+	Discard   DiscardFunc
 	Cluster   ClusterSource
 	Secrets   SecretSource
 	Tokens    TokenSource
@@ -266,6 +267,10 @@ type NodeSource interface {
 	ForgetNode(ctx context.Context, node string, t api.Terms) (api.Change, error)
 	Promote(ctx context.Context, node string, t api.Terms) (api.Change, error)
 }
+
+// DiscardFunc lists the records of a node, given by ID or name. Unless t is a dry run, it
+// discards them if confirm identifies that list.
+type DiscardFunc func(ctx context.Context, node, confirm string, t api.Terms) (api.Discarded, error)
 
 // ClusterSource shows this node's view of the other nodes, and changes the gossip keys
 // on all nodes.

@@ -14,6 +14,7 @@ import (
 	"meridian/node/current/publisher"
 	"meridian/node/latency"
 	"meridian/node/members"
+	"meridian/node/members/discard"
 	"meridian/node/members/roster"
 	"meridian/node/overrides/overridetable"
 	"meridian/node/plans/planhead"
@@ -255,6 +256,7 @@ func (n *assembly) newAdmin() (err error) {
 		Autoscale: n.scaling, Certificates: n.certs, Notified: n.notices, Cache: n.inspector, DNSSEC: n.dnssec,
 		Traffic: n.load, Places: n.views, APIs: n.views, Latency: learned, LatencyEdit: learned,
 	}
+	sources.Discard = discard.Command{Node: n.config.Name, Records: n.records, Registry: n.members, Primary: n.plans.Primary, Event: n.journal.Event}.Run
 	if n.observer.Prober() != nil {
 		sources.Health = n.views
 	}

@@ -256,6 +256,12 @@ func (c *Client) ForgetNode(ctx context.Context, node string, t api.Terms) (api.
 	return c.remove(ctx, "/v1/nodes/"+url.PathEscape(node), nil, t)
 }
 
+// DiscardNode lists the records of a node, and discards them if confirm identifies that list.
+func (c *Client) DiscardNode(ctx context.Context, node, confirm string, t api.Terms) (api.Discarded, error) {
+	body := api.DiscardRequest{Confirm: confirm, Reason: t.Reason, Bypass: t.Bypass}
+	return mutate[api.Discarded](ctx, c, call{method: http.MethodPost, path: "/v1/nodes/" + url.PathEscape(node) + "/discard", body: body}, t)
+}
+
 // Promote makes a node, given by ID or name, the primary.
 func (c *Client) Promote(ctx context.Context, node string, t api.Terms) (api.Change, error) {
 	return c.change(ctx, http.MethodPost, "/v1/management/promote", api.PromoteOrder{Node: node, Reason: t.Reason, Bypass: t.Bypass}, t)

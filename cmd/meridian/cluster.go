@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/base64"
 	"fmt"
@@ -93,7 +94,31 @@ func writeKeys(w io.Writer, c *api.Cluster) {
 func newNodes(a *globalFlags) *cobra.Command {
 	cmd := subcommand("nodes", runQuery(a, noArgument((*client.Client).Nodes), writeNodes))
 	cmd.AddCommand(a.guardedMutation(&cobra.Command{Use: "forget NODE", Args: cobra.ExactArgs(1)}, mutateNamed((*client.Client).ForgetNode)))
+	cmd.AddCommand(newNodesDiscard(a))
 	return cmd
+}
+
+func newNodesDiscard(a *globalFlags) *cobra.Command {
+	cmd, o := &cobra.Command{Use: "discard NODE", Args: cobra.ExactArgs(1)}, &mutationFlags{}
+	o.addFlags(cmd)
+	o.addBypass(cmd)
+	confirm := cmd.Flags().String("confirm", "", "discard the records, using the `code` that was printed with their list")
+	cmd.RunE = a.withClient(func(cmd *cobra.Command, args []string, c *client.Client) error {
+		d, err := c.DiscardNode(cmd.Context(), args[0], *confirm, o.terms(a))
+		if err == nil {
+			err = a.show(cmd.OutOrStdout(), d, func(w io.Writer) { writeDiscarded(w, &d) })
+		}
+		return cmp.Or(err, incomplete(&d.Change))
+	})
+	return cmd
+}
+
+func writeDiscarded(w io.Writer, d *api.Discarded) {
+	tableOf(w, []any{"TYPE", "NAME", "DETAIL"}, d.Records, func(r *api.DiscardedRecord) []any { return []any{r.Type, r.Name, r.Detail} })
+	writeChange(w, &d.Change)
+	if d.Change.DryRun {
+		printLine(w, "to discard the node and these records, run: meridian nodes discard %s --confirm %s", d.Node, d.Confirm)
+	}
 }
 
 func writeNodes(w io.Writer, all *api.Nodes) {

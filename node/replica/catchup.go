@@ -147,10 +147,10 @@ func (s *Set) keepCatchingUp() {
 	}
 }
 
-// compareAges gets the ages of timed records from one more node, as long as some are only
+// compareAges gets the ages of records from one more node, as long as some are only
 // estimated. Gossip does not do that, because digests do not cover ages.
 func (s *Set) compareAges(ctx context.Context, compared map[cluster.NodeID]bool) {
-	kinds := s.kinds(func(t *AnyTable) bool { return t.timed && t.ledger.Estimated() })
+	kinds := s.kinds(func(t *AnyTable) bool { return t.ledger.Estimated() })
 	if len(kinds) == 0 {
 		clear(compared)
 		return

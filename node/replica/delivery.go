@@ -104,9 +104,13 @@ func (s *Set) trackLocal(c *Change, saving *pendingSave, applyErr error) {
 
 // pushTo pushes records to one node.
 func (t *AnyTable) pushTo(ctx context.Context, to cluster.NodeID, messages [][]byte) (Reply, error) {
-	ctx, cancel := context.WithTimeout(ctx, cmp.Or(t.ApplyTimeout, NodeTimeout))
+	n, timeout := t.set.network.Load(), NodeTimeout
+	if n.Reaches(to) {
+		timeout = cmp.Or(t.ApplyTimeout, timeout)
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	return methodPush.Call(ctx, t.set.network.Load().Call, to, Push{t.Kind, messages})
+	return methodPush.Call(ctx, n.Call, to, Push{t.Kind, messages})
 }
 
 // PushOnce pushes the records of a key to all other nodes, and waits until all have replied

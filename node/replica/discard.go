@@ -8,6 +8,17 @@ import (
 	"meridian/cluster"
 )
 
+// Authors lists the nodes that have written records which would outlive them.
+func (s *Set) Authors() (ids []cluster.NodeID) {
+	for _, kind := range s.kinds(func(t *AnyTable) bool { return !t.DropWithAuthor }) {
+		for _, key := range s.table(kind).ledger.Authors() {
+			ids = append(ids, cluster.IDOf(key))
+		}
+	}
+	slices.Sort(ids)
+	return slices.Compact(ids)
+}
+
 // WrittenBy lists the records whose newest version was written by a node, after fetching
 // those of the other nodes. It omits the records about that node itself. missing names the
 // nodes that did not respond.
@@ -15,7 +26,7 @@ func (s *Set) WrittenBy(ctx context.Context, id cluster.NodeID) (records []Descr
 	kinds := s.kinds(func(t *AnyTable) bool { return !t.DropWithAuthor })
 	missing = s.refresh(ctx, kinds...)
 	for _, kind := range kinds {
-		records = append(records, s.table(kind).by(id)...)
+		records = append(records, s.table(kind).typed.writtenBy(id)...)
 	}
 	return records, missing
 }

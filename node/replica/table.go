@@ -81,6 +81,7 @@ var ErrNotSaved = errors.New("the data directory cannot be written")
 type Table[V any] struct {
 	*cluster.Ledger[V]
 	*AnyTable
+	spec     Spec[V]
 	commitMu sync.Mutex
 	staged   atomic.Pointer[cluster.Prepared[V]] // records that must be saved before they are added
 }
@@ -95,7 +96,14 @@ type AnyTable struct {
 	timed    bool
 	watchers []Watcher
 	saver    *saver // nil if the records are not stored
-	by       func(cluster.NodeID) []Description
+	typed    typedTable
+}
+
+// typedTable has the methods of a Table whose signatures do not depend on the type of its values.
+type typedTable interface {
+	Commit(context.Context, Batch) (*Change, error)
+	declareIn(*Set) *AnyTable
+	writtenBy(cluster.NodeID) []Description
 }
 
 // ledger is the part of a cluster.Ledger that does not depend on the type of its values.
@@ -117,21 +125,37 @@ func Declare[V any](s *Set, spec Spec[V]) *Table[V] {
 		spec.Records.Retired = s.retired
 	}
 	l := cluster.NewLedger(cmp.Or(s.o.Label, SoloLabel), spec.Records)
-	t := &Table[V]{Ledger: l, AnyTable: &AnyTable{
+	t := &Table[V]{spec: spec, Ledger: l, AnyTable: &AnyTable{
 		Policy: spec.Policy, Kind: spec.Records.Kind, set: s, ledger: l, timed: spec.Records.Timed,
-		by: func(author cluster.NodeID) []Description { return spec.describeAll(l, author) },
 	}}
+	t.typed = t
 	t.openStorage()
 	s.tables = append(s.tables, t.AnyTable)
 	return t
 }
 
-func (spec Spec[V]) describeAll(l *cluster.Ledger[V], author cluster.NodeID) (out []Description) {
-	for _, e := range l.Entries() {
+func (t *Table[V]) declareIn(s *Set) *AnyTable { return Declare(s, t.spec).AnyTable }
+
+// In returns the table of the same kind in another Set, and declares it there if necessary.
+// The conformance test uses it to run a table without its watchers.
+func (t *AnyTable) In(s *Set) *AnyTable {
+	if declared := s.table(t.Kind); declared != nil {
+		return declared
+	}
+	return t.typed.declareIn(s)
+}
+
+// Commit is Table.Commit.
+func (t *AnyTable) Commit(ctx context.Context, b Batch) (*Change, error) {
+	return t.typed.Commit(ctx, b)
+}
+
+func (t *Table[V]) writtenBy(author cluster.NodeID) (out []Description) {
+	for _, e := range t.Entries() {
 		switch {
 		case cluster.IDOf(e.Record.Author) != author:
-		case spec.Describe != nil:
-			out = append(out, spec.Describe(e.Value))
+		case t.spec.Describe != nil:
+			out = append(out, t.spec.Describe(e.Value))
 		default:
 			out = append(out, Description{Type: string(e.Record.Kind), Name: e.Record.Key})
 		}

@@ -155,14 +155,8 @@ func (s *Set) updateTrust(listed map[cluster.NodeID]bool) {
 
 // retirements returns the records for the nodes that a new list leaves out.
 func (s *Set) retirements(before trust, listed map[cluster.NodeID]bool) (drafts []cluster.Draft) {
-	known := maps.Clone(before.listed)
-	for _, t := range s.tables {
-		for _, key := range t.ledger.Authors() {
-			if !t.DropWithAuthor {
-				known[cluster.IDOf(key)] = true
-			}
-		}
-	}
+	known := setOf(s.Authors())
+	maps.Copy(known, before.listed)
 	for id := range known {
 		if _, former := before.former[id]; !former && !listed[id] && id != s.ID() {
 			drafts = append(drafts, formerNode{}.draft(id))

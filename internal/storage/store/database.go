@@ -108,7 +108,10 @@ func (d *Database) Put(values map[string][]byte) error {
 		return nil
 	}
 	defer d.store.begin()()
-	err := guarded(func() error { return d.put(values) })
+	err := d.store.simulateFault()
+	if err == nil {
+		err = guarded(func() error { return d.put(values) })
+	}
 	if err != nil {
 		err = &SaveError{Name: d.name, Step: "writing", Err: err}
 	}

@@ -15,9 +15,10 @@ import (
 // Store keeps blobs in one directory, which no other process uses. Its methods
 // may be called by many goroutines at once.
 type Store struct {
-	dir  string
-	disk disk
-	lock *os.File
+	dir   string
+	disk  disk
+	lock  *os.File
+	fault func() error // see OpenFaulty
 
 	mu        sync.Mutex                // one Save or Load at a time
 	failed    atomic.Pointer[error]     // result of the last Save; nil: there was none
@@ -53,7 +54,11 @@ type Generation struct {
 // Open locks a directory for this process, and creates it (mode 0700) if it is
 // absent. It fails with ErrLocked while another process uses it. A read-only
 // disk can be opened; Save fails then.
-func Open(dir string) (*Store, error) {
+func Open(dir string) (*Store, error) { return OpenFaulty(dir, nil) }
+
+// OpenFaulty is like Open, for simulating a bad disk. Unless fault is nil, every write calls
+// it first and fails with its error.
+func OpenFaulty(dir string, fault func() error) (*Store, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, fmt.Errorf("creating data directory: %w", err)
 	}
@@ -61,7 +66,7 @@ func Open(dir string) (*Store, error) {
 	if err != nil {
 		return nil, fmt.Errorf("locking data directory %q: %w", dir, err)
 	}
-	return &Store{dir: dir, disk: folder{dir}, lock: held}, nil
+	return &Store{dir: dir, disk: folder{dir}, lock: held, fault: fault}, nil
 }
 
 // Close unlocks the directory. The Store must not be used afterwards.
@@ -147,12 +152,20 @@ func (s *Store) Failed() error {
 	return nil
 }
 
+func (s *Store) simulateFault() error {
+	if s.fault == nil {
+		return nil
+	}
+	return s.fault()
+}
+
 // write is one attempt: a new file, the previous generation, the switch.
 func (s *Store) write(name string, file, data []byte) error {
 	for _, step := range []struct {
 		doing string
 		do    func() error
 	}{
+		{"writing", s.simulateFault},
 		{"removing a leftover temporary file", func() error { return s.disk.remove(newFile(name)) }},
 		{"writing", func() error { return s.writeFile(newFile(name), file) }},
 		{"keeping the previous generation", func() error { return s.keepPrevious(name, data) }},

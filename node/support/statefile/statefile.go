@@ -19,13 +19,14 @@ const Plan = "plan"
 // SaveInterval is how often frequently changing state is saved.
 const SaveInterval = 15 * time.Second
 
-// Options are the parameters of Open. All are required.
+// Options are the parameters of Open. All but Fault are required.
 type Options struct {
 	Path     string    // the data directory
 	Started  time.Time // start of the node, which is reported as the time of any damage
 	Logger   *slog.Logger
 	Problems *problems.List
 	Event    func(kind, subject, format string, args ...any)
+	Fault    func() error // optional; see store.OpenFaulty
 }
 
 // Dir is an open data directory. It is safe for concurrent use.
@@ -36,7 +37,7 @@ type Dir struct {
 
 // Open opens and locks the data directory, creating it if necessary.
 func Open(o Options) (*Dir, error) {
-	disk, err := store.Open(o.Path)
+	disk, err := store.OpenFaulty(o.Path, o.Fault)
 	if err != nil {
 		return nil, fmt.Errorf("opening the data directory: %w", err)
 	}

@@ -1,0 +1,4 @@
+// Package discard implements the command that discards the records of a compromised node.
+// The operator has to confirm the exact list of records, because the loss of an override or
+// a subscription affects traffic.
+package discard
