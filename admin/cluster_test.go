@@ -22,6 +22,10 @@ type fakeCluster struct {
 // clusterSources adds a cluster's sources.
 func clusterSources(s admin.Sources, c *fakeCluster) admin.Sources {
 	s.Location, s.Switches, s.Changes, s.Plan, s.PlanEdit, s.Past = &fakeNode{}, c, c, c, c, c
+	s.Discard = func(ctx context.Context, node, confirm string, t api.Terms) (out api.Discarded, err error) {
+		out.Change, err = c.take(ctx, t, "discard %s %s, dry run %v", node, confirm, t.DryRun)
+		return out, err
+	}
 	s.Nodes, s.Cluster, s.Secrets, s.Tokens, s.Drills, s.Reports, s.Matrix = c, c, c, c, c, c, c
 	s.Subscriptions = c
 	s.Backends, s.Requests, s.Autoscale, s.Forecasts = c, c, c, c

@@ -98,6 +98,8 @@ func orderRequests() []orderRequest {
 		{"GET", "/v1/nodes", "", 200, false, ""},
 		{"DELETE", "/v1/nodes/eu-1?reason=gone&bypass=alive,other", "", 200, false, "forget eu-1"},
 		{"DELETE", "/v1/nodes/eu-1?bypass=alive", "", 422, false, ""},
+		{"POST", "/v1/nodes/eu-1/discard", `{}`, 200, false, "discard eu-1 , dry run true"},
+		{"POST", "/v1/nodes/eu-1/discard", `{"confirm":"ab"}`, 200, false, "discard eu-1 ab, dry run false"},
 		{"POST", "/v1/management/promote", `{"node":"eu-1","reason":"lost"}`, 200, false, "promote eu-1"},
 		{"POST", "/v1/management/promote", `{"node":"eu-1"}`, 422, true, ""},
 		{"GET", "/v1/cluster", "", 200, false, ""},

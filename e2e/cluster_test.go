@@ -133,6 +133,12 @@ func newCluster(t *testing.T, o clusterOptions) *cluster {
 func startCluster(t *testing.T, o clusterOptions) *cluster {
 	t.Helper()
 	c := newCluster(t, o)
+	c.start(t)
+	return c
+}
+
+func (c *cluster) start(t *testing.T) {
+	t.Helper()
 	for _, r := range c.regions {
 		r.start(t)
 	}
@@ -140,7 +146,6 @@ func startCluster(t *testing.T, o clusterOptions) *cluster {
 		r.ready(t)
 	}
 	c.settled(t, c.regions...)
-	return c
 }
 
 func randomHex() string {

@@ -3,7 +3,10 @@
 package e2e
 
 import (
+	"net/http"
 	"os/exec"
+	"strings"
+	"testing"
 
 	"meridian/internal/testing/hosttest"
 )
@@ -11,7 +14,7 @@ import (
 // command runs the CLI against the node, and expects it to succeed.
 func (n *node) command(t *testing.T, args ...string) string {
 	t.Helper()
-	return hosttest.Run(t, append([]string{binary, "--server", n.server()}, args...)...)
+	return hosttest.Run(t, append([]string{"meridian", "--server", n.server()}, args...)...)
 }
 
 // mountOwnDisk mounts a new file system at dir.
@@ -31,11 +34,7 @@ func TestFrozenDisk(t *testing.T) {
 	c := newCluster(t, clusterOptions{regions: 2, extra: "apis: [{name: app, path: /app, subscriptionRequired: true}]\n"})
 	other, frozen := c.regions[0], c.regions[1]
 	mountOwnDisk(t, frozen.path("state"))
-	other.start(t)
-	frozen.start(t)
-	other.ready(t)
-	frozen.ready(t)
-	c.settled(t, c.regions...)
+	c.start(t)
 	hosttest.Run(t, "fsfreeze", "--freeze", frozen.path("state"))
 	thaw := func() { exec.Command("fsfreeze", "--unfreeze", frozen.path("state")).Run() }
 	defer thaw()
@@ -53,6 +52,8 @@ func TestFrozenDisk(t *testing.T) {
 			return reported, r.name
 		})
 	}
+	write(t, other.dir, "service.yaml", c.service()+"records: mark TXT new\n")
+	serving(t, startTime, "new", c.regions...)
 
 	thaw()
 	frozen.command(t, "subscription", "suspend", "customer")
@@ -67,8 +68,10 @@ func TestFrozenDisk(t *testing.T) {
 // TestDiscardNode discards the node at which the only token was created.
 func TestDiscardNode(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, clusterOptions{regions: 2})
+	c := newCluster(t, clusterOptions{regions: 2})
 	survivor, compromised := c.regions[0], c.regions[1]
+	write(t, survivor.dir, "node.yaml", strings.Replace(c.nodeFile(survivor), "admin: {", "admin: {listen: '"+survivor.adminAddress()+"', ", 1))
+	c.start(t)
 	token := strings.TrimSpace(compromised.command(t, "token", "create", "intruder", "--role", "admin", "--query", "clear", "-o", "tsv"))
 	want := func(token string, want int) {
 		t.Helper()

@@ -97,6 +97,7 @@ func layers() []layer {
 		{path: "node/latency", allow: []string{"admin/api", "cluster", "cluster/intent", "configs", "gateway/sampling", "internal/network/tcp", "internal/storage/store", "node/members", "node/members/nodereport", "node/members/rpc", "routing", "routing/geo/rtt"}},
 		{path: "node/latency/beacon", allow: []string{"configs", "dnsserver", "gateway", "internal/network/dnswire", "internal/storage/secret", "node/current", "routing", "routing/geo/rtt"}},
 		{path: "node/members", allow: []string{"admin/api", "cluster", "cluster/intent", "configs", "internal/network/dnswire", "node/current", "node/members/nodereport", "node/members/rpc", "node/overrides/overridetable", "node/replica", "node/support/lifecycle", "node/support/startup", "routing"}},
+		{path: "node/members/discard", allow: []string{"admin/api", "cluster", "cluster/intent", "node/members", "node/replica"}},
 		{path: "node/members/nodereport", allow: []string{"cluster", "cluster/intent"}},
 		{path: "node/members/roster", allow: []string{"cluster", "cluster/intent", "configs", "gateway", "node/current", "node/members", "node/replica", "node/support/lifecycle", "routing"}},
 		{path: "node/members/rpc", allow: []string{"cluster"}},

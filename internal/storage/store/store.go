@@ -20,26 +20,10 @@ type Store struct {
 	lock  *os.File
 	fault func() error // see OpenFaulty
 
-	mu        sync.Mutex                // one Save or Load at a time
+	mu        sync.Mutex                // one write at a time; a Load sees whole files without it
 	failed    atomic.Pointer[error]     // result of the last Save; nil: there was none
 	busySince atomic.Pointer[time.Time] // start of the current operation, or nil
 	databases []*Database
-}
-
-// StallTime is how long an operation may take before Failed reports ErrStalled.
-const StallTime = 5 * time.Second
-
-// ErrStalled means that the disk is frozen or extremely slow.
-var ErrStalled = errors.New("the disk has not responded for more than 5s")
-
-// begin waits for the current operation and starts the next one.
-func (s *Store) begin() (end func()) {
-	s.mu.Lock()
-	s.busySince.Store(new(time.Now()))
-	return func() {
-		s.busySince.Store(nil)
-		s.mu.Unlock()
-	}
 }
 
 // Generation is one saved state of a blob.
@@ -85,7 +69,6 @@ func (s *Store) Load(name string) (Generation, error) {
 	if err := checkName(name); err != nil {
 		return Generation{}, err
 	}
-	defer s.begin()()
 	g, currentErr := s.read(name, currentFile(name))
 	if currentErr == nil {
 		return g, nil
@@ -120,7 +103,8 @@ func (s *Store) read(name, file string) (Generation, error) {
 
 // Save makes data the current generation of a blob, and the old current generation the
 // previous one. It returns nil only when the new generation is durable. After a
-// failure, it retries once with a new file, and then returns a *SaveError.
+// failure, it retries once with a new file, and then returns a *SaveError. It returns
+// ErrStalled instead of waiting for a frozen disk.
 func (s *Store) Save(name string, data []byte) error {
 	if err := checkName(name); err != nil {
 		return err
@@ -128,8 +112,11 @@ func (s *Store) Save(name string, data []byte) error {
 	if len(data) > MaxSize {
 		return fmt.Errorf("state %q: %w: %d", name, ErrTooLarge, len(data))
 	}
-	defer s.begin()()
 	file := encode(name, time.Now(), data)
+	return s.unlessStalled(func() error { return s.save(name, file, file[headerSize:]) })
+}
+
+func (s *Store) save(name string, file, data []byte) error {
 	err := s.write(name, file, data)
 	if err != nil {
 		err = s.write(name, file, data)
@@ -143,7 +130,7 @@ func (s *Store) Save(name string, data []byte) error {
 
 // Failed returns ErrStalled, or else the result of the last write. It does not block.
 func (s *Store) Failed() error {
-	if since := s.busySince.Load(); since != nil && time.Since(*since) > StallTime {
+	if s.stalled() {
 		return ErrStalled
 	}
 	if err := s.failed.Load(); err != nil {
@@ -282,7 +269,10 @@ func (s *Store) Remove(name string) error {
 	if err := checkName(name); err != nil {
 		return err
 	}
-	defer s.begin()()
+	return s.unlessStalled(func() error { return s.remove(name) })
+}
+
+func (s *Store) remove(name string) error {
 	// The current file goes last, so that a crash cannot bring back an older generation.
 	for _, file := range []string{newFile(name), keptFile(name), previousFile(name), currentFile(name)} {
 		if err := s.disk.remove(file); err != nil {
