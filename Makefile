@@ -121,6 +121,7 @@ bench: need-bench build ## the benchmarks of e2e/bench, side by side with peers
 	e2e/bench/gateway/run -protected
 	e2e/bench/l4/run
 	e2e/bench/idle
+	e2e/bench/subscriptions
 
 generate: need-npm ## everything that is generated and committed
 	$(GO) generate ./...

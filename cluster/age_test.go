@@ -172,3 +172,30 @@ func TestImport(t *testing.T) {
 		}
 	}
 }
+
+// All nodes restart after a minute, one of them with its clock nine hours ahead.
+func TestEstimatedAges(t *testing.T) {
+	clocktest.Bubble(t, func(t *testing.T) {
+		timed := latest()
+		timed.Timed = true
+		first := NewLedger("test", timed)
+		write(t, first, testIdentity(t, 1), "k", 1)
+		restart := func(ahead time.Duration) *Ledger[note] {
+			l := NewLedger("test", timed)
+			if err := l.Import(first.Export(), time.Minute+ahead); err != nil {
+				t.Fatal(err)
+			}
+			return l
+		}
+		right, wrong, alone := restart(0), restart(9*time.Hour), restart(9*time.Hour)
+		merge(t, right, wrong.Delta(nil, 1<<20)...)
+		merge(t, wrong, right.Delta(nil, 1<<20)...)
+		wrong.ShortenDowntime(9 * time.Hour)
+		alone.ShortenDowntime(9 * time.Hour)
+		for name, l := range map[string]*Ledger[note]{"right": right, "wrong": wrong, "alone": alone} {
+			if got := ageOf(t, l, "k"); got != time.Minute {
+				t.Errorf("%s: got age %v, want 1m", name, got)
+			}
+		}
+	})
+}

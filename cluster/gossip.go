@@ -45,7 +45,9 @@ type gossip struct {
 	changedWake  chan struct{}
 	changedFlush chan chan struct{} // each is closed when Changed has returned for all earlier changes
 
-	fetches fetchQueue
+	fetches     fetchQueue
+	lastBacklog atomic.Pointer[time.Time] // see overloaded
+	lastRepair  time.Time                 // used only by readHello
 
 	joinTried    atomic.Bool // the first round of joining is over
 	turn         []NodeID    // the live members, in the order of their next hellos
@@ -121,7 +123,7 @@ func (g *gossip) sendPacket(to NodeID, envelope []byte) {
 // send sends an envelope as a packet if it fits and packets arrive, else by a
 // stream.
 func (g *gossip) send(to NodeID, name string, envelope []byte) {
-	if len(envelope) <= maxPacketed && !g.members.needsStream(to) {
+	if len(envelope) <= maxPacketed && (g.overloaded() || !g.members.needsStream(to)) {
 		g.sendPacket(to, envelope)
 		return
 	}
@@ -160,10 +162,25 @@ func (g *gossip) receive(stop <-chan struct{}) {
 			return
 		case <-g.in.wake:
 		}
+		start := time.Now()
 		for _, envelope := range g.in.take() {
 			g.read(envelope)
 		}
+		if time.Since(start) > maxBacklog {
+			g.lastBacklog.Store(new(time.Now()))
+		}
 	}
+}
+
+// maxBacklog is how long received envelopes may wait before this node counts as overloaded.
+const maxBacklog = helloEvery / 2
+
+// overloaded reports whether this node has recently fallen behind with received envelopes.
+// Missing records and hellos are then probably in its own queue, and requesting them again
+// would only lengthen that.
+func (g *gossip) overloaded() bool {
+	last := g.lastBacklog.Load()
+	return last != nil && time.Since(*last) < 2*helloEvery
 }
 
 // read acts on an envelope. A bug in a State ends its processing, not the process.
@@ -315,10 +332,10 @@ func (g *gossip) readDigests(d digests) {
 	}
 	send, proved := g.missing(theirs, deltaBytes)
 	if len(send) > 0 {
-		g.send(d.from, "", recordsEnvelope(send...))
+		g.send(d.from, "repair", recordsEnvelope(send...))
 	}
 	if len(proved) > 0 {
-		g.streamQueues.put(d.from, "", provedEnvelope(proved...))
+		g.streamQueues.put(d.from, "proved repair", provedEnvelope(proved...))
 	}
 	if d.answer && len(differ) > 0 {
 		g.send(d.from, "answer", g.digests(differ, false))

@@ -127,12 +127,11 @@ func helloCycle(members int) time.Duration {
 }
 
 // readHello merges the renewals in a hello. If a checksum differs, it sends this node's
-// digests. In a large cluster it does so for only a third of the hellos, because most
-// differences there are records that are still on their way.
+// digests, unless it has just done so.
 func (g *gossip) readHello(h hello) {
 	g.members.helloFrom(h.from, h.packet, h.lastSeen)
 	g.readRenewals(h.from, h.items, g.o.Proved)
-	if g.members.count() > largeCluster && rand.N(3) > 0 {
+	if time.Since(g.lastRepair) < g.repairPause() {
 		return
 	}
 	var differ []Kind
@@ -146,6 +145,19 @@ func (g *gossip) readHello(h hello) {
 		}
 	}
 	if len(differ) > 0 {
+		g.lastRepair = time.Now()
 		g.send(h.from, "digests", g.digests(differ, true))
 	}
+}
+
+// repairPause returns the least time between two requests for a repair. In a large or
+// overloaded cluster, most differences are records that are still on their way.
+func (g *gossip) repairPause() time.Duration {
+	switch {
+	case g.overloaded():
+		return 5 * helloEvery
+	case g.members.count() > largeCluster:
+		return helloEvery
+	}
+	return 0
 }

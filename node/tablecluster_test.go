@@ -215,3 +215,6 @@ func (c *tableCluster) backdateFiles(n *tableNode, by time.Duration) {
 		must[any](c.T)(nil, os.WriteFile(path, file, 0o600))
 	}
 }
+
+// passFakeTime lets time pass on the fake clock.
+func passFakeTime(d time.Duration) { time.Sleep(d) }

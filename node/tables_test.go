@@ -23,7 +23,7 @@ func TestTables(t *testing.T) {
 			"full disk": tableBadDisk(func(*atomic.Bool) error { return syscall.ENOSPC }),
 			"frozen disk": tableBadDisk(func(bad *atomic.Bool) error {
 				for bad.Load() {
-					time.Sleep(time.Second)
+					passFakeTime(time.Second)
 				}
 				return nil
 			}),
@@ -103,14 +103,14 @@ func tableOlderPeer(c *tableCluster, a, b *tableNode) {
 
 func tableSlowDisk(c *tableCluster, a, b *tableNode) {
 	c.fault = func(*atomic.Bool) error {
-		time.Sleep(3 * time.Second)
+		passFakeTime(3 * time.Second)
 		return nil
 	}
 	a.badDisk.Store(true)
 	b.badDisk.Store(true)
 	time.AfterFunc(100*time.Millisecond, func() { c.want("before any disk has responded", true, a, b) })
 	c.commit(a, 1)
-	time.Sleep(time.Second)
+	passFakeTime(time.Second)
 	c.wantStored(true, a, b)
 }
 
@@ -123,7 +123,7 @@ func tableBadDisk(fault func(*atomic.Bool) error) func(*tableCluster, *tableNode
 			if _, err := a.table.Commit(c.Context(), c.batch(a)); kindOf(err) != api.Unavailable {
 				c.Errorf("got %v for a change that no node can store, want it refused", err)
 			}
-			if time.Sleep(time.Second); a.state.Disk().Failed() == nil {
+			if passFakeTime(time.Second); a.state.Disk().Failed() == nil {
 				c.Error("the disk is not reported")
 			}
 			a.badDisk.Store(false)
@@ -135,7 +135,7 @@ func tableBadDisk(fault func(*atomic.Bool) error) func(*tableCluster, *tableNode
 		c.commit(a, 1)
 		c.want("with one good disk", true, a, b)
 		a.badDisk.Store(false)
-		time.Sleep(10 * time.Second)
+		passFakeTime(10 * time.Second)
 		c.wantStored(true, a, b)
 	}
 }
@@ -159,7 +159,7 @@ func tableAuthorRemoved(c *tableCluster, a, b *tableNode) {
 		c.Errorf("got %v as the records to discard", listed)
 	}
 	must[*replica.Change](c.T)(b.set.Discard(c.Context(), a.set.ID(), listed, api.Change{}, nil))
-	time.Sleep(time.Second)
+	passFakeTime(time.Second)
 	c.want("after the author was discarded", false, b, last)
 	c.wantStored(false, b, last)
 }

@@ -49,11 +49,20 @@ func (ob *Observer) SendRow(row healthprobe.Row) {
 	}
 }
 
-// canWait reports whether the other nodes do not need a row yet. Changes that involve no
-// failure, such as new gateways, are sent in batches.
+// canWait reports whether the other nodes do not need a row yet.
 func (ob *Observer) canWait(row healthprobe.Row) bool {
-	recent := time.Since(ob.sent.At) < members.BatchInterval(len(ob.opts.Registry.Voters()))
-	return row.Repeats(ob.sent) || recent && row.Failures().Repeats(ob.sent.Failures())
+	return row.Repeats(ob.sent) || time.Since(ob.sent.At) < rowPause(row, ob.sent, len(ob.opts.Registry.Voters()))
+}
+
+// rowPause returns the least time between two different rows. In a large cluster, only votes
+// on failures are urgent, and even those are combined. Otherwise overloaded nodes, whose
+// probes time out, would add to the load of all others.
+func rowPause(row, sent healthprobe.Row, voters int) time.Duration {
+	batch := members.BatchInterval(voters)
+	if row.Abstains && sent.Abstains || row.Failures().Repeats(sent.Failures()) {
+		return batch
+	}
+	return min(batch, Interval)
 }
 
 // renewRow renews all parts of the last row. It returns false if the row has to be

@@ -6,6 +6,7 @@ import (
 	"meridian/cluster"
 	"meridian/healthprobe"
 	"meridian/node/current"
+	"meridian/node/members"
 	"meridian/routing"
 )
 
@@ -24,7 +25,9 @@ func (ob *Observer) followSilence(l *current.Live, now time.Time) {
 	silent := map[cluster.NodeID]bool{}
 	all, speaking := map[routing.LocationName]bool{ob.opts.Location: true}, map[routing.LocationName]bool{ob.opts.Location: true}
 	suspected, returned := map[routing.LocationName]bool{}, map[routing.LocationName]bool{}
-	for _, n := range ob.opts.Registry.Registered() {
+	nodes := ob.opts.Registry.Registered()
+	overdue := suspectAfter + members.BatchInterval(len(nodes))/2 // in a large cluster, renewals take several hops
+	for _, n := range nodes {
 		age, known := ages[n.ID]
 		if !known {
 			age = suspectFor
@@ -35,7 +38,7 @@ func (ob *Observer) followSilence(l *current.Live, now time.Time) {
 		all[n.Place] = true
 		// A node that can send but not receive still renews its report, so only gossip notices.
 		suspected[n.Place] = suspected[n.Place] || gossip[n.ID].State == cluster.Suspect
-		if age >= suspectAfter {
+		if age >= overdue {
 			silent[n.ID] = true
 			suspected[n.Place] = suspected[n.Place] || age < suspectFor
 		} else {

@@ -16,8 +16,10 @@ const (
 	// catchUpGrace is how much longer CatchUp waits once a node of another
 	// location has responded.
 	catchUpGrace = 250 * time.Millisecond
-	// catchUpRetry is the pause between attempts to catch up.
+	// catchUpRetry is the first pause between attempts to catch up.
 	catchUpRetry = 25 * time.Millisecond
+	// maxCatchUpPeers keeps nodes that start together from all connecting to each other.
+	maxCatchUpPeers = 8
 )
 
 // CatchUp fetches the records that the other nodes have and this node lacks. It
@@ -27,27 +29,27 @@ const (
 func (s *Set) CatchUp(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, pullTimeout)
 	defer cancel()
-	for ctx.Err() == nil {
+	for pause := catchUpRetry; ctx.Err() == nil; pause += catchUpRetry {
 		responded := s.pullAll(ctx)
 		if len(responded) > 0 || s.network.Load().Alone() {
 			s.fetchLarge(ctx, responded)
 			return
 		}
 		select {
-		case <-time.After(catchUpRetry):
+		case <-time.After(pause):
 		case <-ctx.Done():
 		}
 	}
 }
 
-// pullAll fetches the small tables of all registered nodes, and returns the nodes that
+// pullAll fetches the small tables of several nodes, and returns the nodes that
 // responded, fastest first.
 func (s *Set) pullAll(ctx context.Context) (responded []peer) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	grace := time.AfterFunc(pullTimeout, cancel)
 	defer grace.Stop()
-	others, shortened := s.peers(), false
+	others, shortened := spread(s.peers(), maxCatchUpPeers), false
 	results := s.pull(ctx, others, s.kinds(func(t *AnyTable) bool { return !t.Large })...)
 	for range others {
 		r := <-results
@@ -62,6 +64,21 @@ func (s *Set) pullAll(ctx context.Context) (responded []peer) {
 		}
 	}
 	return responded
+}
+
+// spread picks up to n nodes at random, from as many locations as possible. It prefers nodes
+// that gossip has found.
+func spread(nodes []peer, n int) []peer {
+	rand.Shuffle(len(nodes), func(i, j int) { nodes[i], nodes[j] = nodes[j], nodes[i] })
+	rank, seen := map[cluster.NodeID]int{}, map[string]int{}
+	for _, p := range nodes {
+		if rank[p.id] = seen[p.Location]; !p.gossip.State.Live() {
+			rank[p.id] += len(nodes)
+		}
+		seen[p.Location]++
+	}
+	slices.SortStableFunc(nodes, func(a, b peer) int { return rank[a.id] - rank[b.id] })
+	return nodes[:min(len(nodes), n)]
 }
 
 // fetchLarge fetches the large tables from one node after the other, so that each record is
