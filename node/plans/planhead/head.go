@@ -1,6 +1,7 @@
 package planhead
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"sync/atomic"
@@ -62,7 +63,11 @@ func (h Head) Version() intent.PlanVersion {
 
 // displaces reports whether h is newer than o. If the term and sequence number are
 // equal, the greater hash wins, so that all nodes choose the same plan.
-func (h Head) displaces(o Head) bool { return h.Version().Compare(o.Version()) > 0 }
+// A primary that is rebuilt while cut off can commit the same first plan again. The
+// original head then wins, so that all nodes agree on the primary.
+func (h Head) displaces(o Head) bool {
+	return cmp.Or(h.Version().Compare(o.Version()), o.At.Compare(h.At), cmp.Compare(h.Writer, o.Writer)) > 0
+}
 
 // newer is like displaces, but also records a fork if two different plans have the same
 // term and sequence number.

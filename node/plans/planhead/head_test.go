@@ -23,3 +23,12 @@ func TestForks(t *testing.T) {
 		t.Errorf("a later plan is no fork: got %v", r.Fork.Load())
 	}
 }
+
+func TestSamePlanCommittedTwice(t *testing.T) {
+	original := Head{Term: 1, Seq: 1, Hash: "h", Writer: "a"}
+	again := original
+	again.Writer, again.At = "b", original.At.AddDate(0, 0, 1)
+	if !original.displaces(again) || again.displaces(original) || original.displaces(original) {
+		t.Error("only the original head must displace the other")
+	}
+}
