@@ -46,7 +46,7 @@ type Options struct {
 	Streams string  // listen address for calls and relays, ip:port
 	Network Network // defaults to the host's network
 
-	States map[Kind]State // replicated states; at most 16 kinds
+	States map[Kind]State // replicated states; at most 32 kinds
 
 	// Proved are kinds whose records are accepted only over peer streams, from
 	// nodes that Trusted accepts. Anyone with a gossip key can send any record
@@ -77,7 +77,7 @@ type Options struct {
 
 const (
 	maxLabel = 255
-	maxKinds = 16
+	maxKinds = 32
 	maxKeys  = 8
 
 	maxHostPort = 260

@@ -88,6 +88,7 @@ func TestClockSetWhileRunning(t *testing.T) {
 			t.Fatal(err)
 		}
 		n.observer.Tick(clocktest.Set(time.Now(), tt.set))
+		must[any](t)(nil, n.overrideTable.Save()) // waits for a save in progress, but starts none
 		if _, err := os.Stat(w.path("data/" + overridetable.File + ".current")); (err == nil) != tt.save {
 			t.Errorf("%s: got %v, want orders saved: %t", tt.name, err, tt.save)
 		}

@@ -50,7 +50,7 @@ func (t *Table[V]) Commit(ctx context.Context, b Batch) (*Change, error) {
 }
 
 // add adds the records of a batch to the ledger, and returns them as messages.
-func (t *Table[V]) add(b Batch) ([][]byte, error) {
+func (t *Table[V]) add(b Batch) (messages [][]byte, err error) {
 	t.commitMu.Lock()
 	defer t.commitMu.Unlock()
 	p, err := t.Prepare(t.set.self, b.Drafts...)
@@ -61,7 +61,9 @@ func (t *Table[V]) add(b Batch) ([][]byte, error) {
 		t.staged.Store(p)
 		defer func() {
 			t.staged.Store(nil)
-			t.saver.start(true) // removes the records from the disk again, unless they were added
+			if err != nil { // the records may be on disk, and a restart must not find them
+				_ = t.saver.start(true).wait(t.set.diskPatience(saveGrace))
+			}
 		}()
 		if err := t.saver.start(true).wait(t.set.diskPatience(saveTimeout)); err != nil {
 			return nil, NotStored(err)
