@@ -45,7 +45,7 @@ type Set struct {
 	bootRaises atomic.Uint32
 
 	trustMu sync.Mutex       // serializes changes of trust
-	listed  []cluster.NodeID // contents of pinsFile
+	listed  []cluster.NodeID // contents of pinsFile; nil if it has to be written
 	trust   atomic.Pointer[trust]
 	former  *Table[formerNode]
 

@@ -113,9 +113,10 @@ func (s *Set) retired(key ed25519.PublicKey) bool {
 // pinned. It is followed regardless, because trust can be pinned at the next start. Calls
 // must not overlap.
 func (s *Set) SetNodeKeys(ids []cluster.NodeID) {
-	if s.o.Label == "" || slices.Equal(s.listed, ids) && maps.Equal(s.trust.Load().listed, setOf(ids)) {
+	if s.o.Label == "" || s.listed != nil && slices.Equal(s.listed, ids) && maps.Equal(s.trust.Load().listed, setOf(ids)) {
 		return
 	}
+	ids = append([]cluster.NodeID{}, ids...)
 	s.updateTrust(setOf(ids))
 	err := s.former.Save() // first, because the new list alone would reject the stored records
 	if err == nil {
