@@ -273,3 +273,24 @@ func TestFirstNodeWithoutDocument(t *testing.T) {
 		})
 	}
 }
+
+// Neither init nor the Helm chart gives a service document to nodes outside the first region.
+func TestPromotedNodeWithoutDocumentAcceptsPlans(t *testing.T) {
+	t.Parallel()
+	c := startRegions(t, shopPlan("192.0.2.1"), threeRegions())
+	us, eu, jp := c.list[0], c.list[1], c.list[2]
+	c.inReach(t)
+	c.down(t, us)
+	promoteWithWarning(t, jp, "eu-1", "plan_file_missing")
+	wait(t, "jp-1 shows the source of the new primary", func() bool { p := jp.plan(t); return p.Source == "api" && p.File == "" })
+	must[api.Change](t)(jp.apply(t, "192.0.2.2", noWait()))
+	c.up(t, us)
+	c.inReach(t)
+	c.allServe(t, "192.0.2.2")
+
+	promoteWithWarning(t, eu, "us-1", "plan_file_differs")
+	wait(t, "jp-1 names the file", func() bool { p := jp.plan(t); return p.Source == "file" && p.File == us.world.path("service.yaml") })
+	c.allServe(t, "192.0.2.2")
+	us.world.write(t, "service.yaml", shopPlan("192.0.2.3"))
+	c.allServe(t, "192.0.2.3")
+}

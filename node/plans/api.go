@@ -26,7 +26,7 @@ func (pl *Plans) Plan(context.Context) (api.PlanState, error) {
 		return api.PlanState{}, err
 	}
 	out := api.PlanState{
-		Version: ShowVersion(l.Version), Source: pl.opts.Source, Writer: pl.showPrimary(),
+		Version: ShowVersion(l.Version), Source: pl.primarySource(), Writer: pl.showPrimary(),
 		At: api.Instant(l.Applied), Provisional: l.Provisional(), Fork: pl.fork() != nil, Held: pl.showHeld(), Rejected: pl.showRejected(l),
 	}
 	if out.Source == "file" && out.Writer.Here {
@@ -34,7 +34,7 @@ func (pl *Plans) Plan(context.Context) (api.PlanState, error) {
 	}
 	if h, known := pl.heads.Newest(); known {
 		out.At, out.By, out.Reason = api.Instant(h.At), h.By, h.Reason
-		if out.Source == "file" {
+		if out.Source == "file" && !out.Writer.Here {
 			out.File = h.Source
 		}
 	}

@@ -1,7 +1,6 @@
 package plans
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -150,8 +149,8 @@ func (pl *Plans) execute(ctx context.Context, o changeRequest) (api.Change, erro
 		return pl.startRemoval(ctx, l, routing.LocationName(e.Remove), o.Terms)
 	}
 	p := proposal{source: "api", by: o.Terms.By, reason: o.Terms.Reason, bypass: o.Terms.Bypass, dismiss: o.Dismiss}
-	if pl.opts.Source == "file" {
-		p.source = cmp.Or(pl.path, p.source)
+	if pl.source() == "file" {
+		p.source = pl.path
 	}
 	if o.Edit != nil && o.Edit.Now { // --now skips this safety check
 		p.bypass = append(slices.Clone(p.bypass), safety.RuleLive)
@@ -177,7 +176,7 @@ func (pl *Plans) checkWritable(l *current.Live, o changeRequest) error {
 		return pl.notPrimaryError(pl.Primary())
 	case o.IfMatch != "" && o.IfMatch != ShowVersion(l.Version).Text:
 		return api.Errorf(api.Precondition, "the active plan is now %s, not %s; fetch the plan again and repeat the change", ShowVersion(l.Version).Text, o.IfMatch)
-	case pl.opts.Source == "file" && !o.Restore && o.Dismiss == nil && (o.To != "" || !pl.isIgnoredFile(o.Bundle)):
+	case pl.source() == "file" && !o.Restore && o.Dismiss == nil && (o.To != "" || !pl.isIgnoredFile(o.Bundle)):
 		return api.Errorf(api.Conflict, "the plan is managed in the file %s on node %s (planSource: file); edit that file instead", pl.path, pl.opts.Node)
 	}
 	return nil
@@ -246,6 +245,7 @@ func (pl *Plans) submitLocked(ctx context.Context, p proposal, t api.Terms) (c *
 	if p.term != 0 { // a promotion commits the current plan again
 		pl.catchUp(ctx, &out)
 		p.bundle = pl.current.Load().Bundle
+		out.Findings = append(out.Findings, pl.sourceWarning()...)
 	}
 	before := pl.current.Load()
 	if p.amend != nil {

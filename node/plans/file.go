@@ -1,6 +1,7 @@
 package plans
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"slices"
@@ -23,6 +24,23 @@ type knownFile struct {
 	Term uint64 `json:"term"` // term in which the hash was recorded
 
 	unsaved bool
+}
+
+// source returns how the plan is changed while this node is the primary. A node without a
+// service document accepts changes through the API, whatever its planSource is.
+func (pl *Plans) source() string {
+	if pl.path == "" {
+		return "api"
+	}
+	return pl.opts.Source
+}
+
+// primarySource returns the source of the primary. Earlier releases do not report theirs.
+func (pl *Plans) primarySource() string {
+	if id := pl.Primary(); id != pl.heads.ID() {
+		return cmp.Or(pl.members.Reports()[id].PlanSource, pl.opts.Source)
+	}
+	return pl.source()
 }
 
 // loadKnownFile reads the knownFile at start-up.
@@ -100,14 +118,11 @@ func (pl *Plans) fileHash() (string, error) {
 // as the primary. It also returns the hash of the file, which is empty if plans
 // do not come from files or the file is unusable.
 func (pl *Plans) fileWarnings(plan *configs.Bundle) (hash string, warnings []api.Finding) {
-	if pl.opts.Source != "file" {
+	if pl.source() != "file" {
 		return "", nil
 	}
 	hash, err := pl.fileHash()
 	switch {
-	case pl.path == "":
-		warnings = warning("plan_file_missing", "node %s has no service document (the service key in its node file), "+
-			"so the plan cannot be changed until you add one. To export the active plan, run: meridian plan show --out DIR", pl.opts.Node)
 	case err != nil:
 		warnings = warning("plan_file_missing", "node %s cannot use its service document: %s", pl.opts.Node, Reason(err))
 	case hash != plan.Hash:

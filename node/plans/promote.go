@@ -51,7 +51,11 @@ func (pl *Plans) promote(ctx context.Context, t api.Terms) (api.Change, error) {
 	}
 	h, _ := pl.heads.Newest()
 	term := max(l.Version.Term, h.Term) + 1
-	return pl.submit(ctx, proposal{source: cmp.Or(h.Source, l.Source), by: t.By, reason: t.Reason, bypass: t.Bypass, term: term}, t)
+	p := proposal{source: cmp.Or(h.Source, l.Source), by: t.By, reason: t.Reason, bypass: t.Bypass, term: term}
+	if pl.source() == "file" {
+		p.source = pl.path
+	}
+	return pl.submit(ctx, p, t)
 }
 
 // catchUpTimeout is how long a promotion tries to fetch the newest plan. It must be
@@ -83,4 +87,13 @@ func (pl *Plans) catchUp(ctx context.Context, out *api.Change) {
 		out.Findings = append(out.Findings, warning("primary_unreachable", "the current primary %s is unreachable. If it accepted plans after %s, "+
 			"they will be superseded, and status will report them as plan_superseded when that node returns", pl.members.NameOf(h.Writer), version)...)
 	}
+}
+
+// sourceWarning warns that promoting this node changes how the plan is edited.
+func (pl *Plans) sourceWarning() []api.Finding {
+	if pl.source() == pl.opts.Source {
+		return nil
+	}
+	return warning("plan_file_missing", "node %s has no service document, so while it is the primary, change the plan with: meridian plan apply FILE. "+
+		"To export the active plan, run: meridian plan show --out DIR", pl.opts.Node)
 }

@@ -74,6 +74,7 @@ func (pl *Plans) RejectionProblems(l *current.Live) []api.Problem {
 // this node's report.
 func (pl *Plans) FillReport(r *nodereport.Report, l *current.Live) {
 	r.Term, r.Seq, r.Hash, r.Provisional = l.Version.Term, l.Version.Seq, l.Version.Hash, l.Provisional()
+	r.PlanSource = pl.source()
 	r.Rejected = pl.rejection(l).Short()
 	if f := pl.applyErr.Load(); f != nil {
 		r.Refused, r.RefusedSeq = f.reason, f.version.Seq

@@ -37,6 +37,8 @@ type Report struct {
 
 	Unusable []string `json:"unusable,omitempty"` // backends that the gateway cannot use, in lower case
 
+	PlanSource string `json:"planSource,omitempty"` // how the plan is changed while the node is the primary
+
 	Superseded []intent.PlanVersion `json:"superseded,omitempty"` // superseded plans that are neither restored nor dismissed
 
 	Certificates bool `json:"certificates,omitempty"` // the node can order certificates
