@@ -106,6 +106,7 @@ func newRoutes(o Options, m *metrics, closing <-chan struct{}, mux *http.ServeMu
 	r.addBackends()
 	r.addListeners()
 	r.addCache()
+	r.addBackup()
 	r.addRequests()
 	r.addForecasts()
 	r.addAutoscale()

@@ -48,6 +48,7 @@ type Sources struct {
 
 	APIs         APISource
 	Autoscale    AutoscaleSource
+	Backup       BackupSource
 	Cache        CacheSource
 	Certificates CertificateSource
 	DNSSEC       DNSSECSource

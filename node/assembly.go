@@ -10,6 +10,7 @@ import (
 	"meridian/admin"
 	"meridian/admin/api"
 	"meridian/configs"
+	"meridian/node/backup"
 	"meridian/node/current"
 	"meridian/node/current/publisher"
 	"meridian/node/latency"
@@ -100,6 +101,9 @@ func New(o Options) (*Node, error) {
 // openDataDir creates the support objects that most components use. If it fails, there
 // is nothing to stop.
 func (n *assembly) openDataDir() (err error) {
+	if err := backup.CheckFinished(n.config.DataDir); err != nil {
+		return err
+	}
 	n.group, n.problems = lifecycle.New(n.log), &problems.List{}
 	if n.journal, err = journal.New(n.group.Started(), n.log); err != nil {
 		return fmt.Errorf("creating the event log: %w", err)
@@ -254,7 +258,7 @@ func (n *assembly) newAdmin() (err error) {
 		Nodes: n.views, Cluster: n.views, Secrets: n.secrets, Tokens: n.secrets, Records: n.challenges, Matrix: n.views,
 		Drills: n.drills, Reports: n.drills, Backends: n.inspector, Listeners: n.inspector, Requests: n.inspector, Forecasts: n.forecasts,
 		Autoscale: n.scaling, Certificates: n.certs, Notified: n.notices, Cache: n.inspector, DNSSEC: n.dnssec,
-		Traffic: n.load, Places: n.views, APIs: n.views, Latency: learned, LatencyEdit: learned,
+		Traffic: n.load, Places: n.views, APIs: n.views, Latency: learned, LatencyEdit: learned, Backup: n.backups(),
 	}
 	sources.Discard = discard.Command{Node: n.config.Name, Records: n.records, Registry: n.members, Primary: n.plans.Primary, Event: n.journal.Event}.Run
 	if n.observer.Prober() != nil {

@@ -63,7 +63,7 @@ func commandGroups() []commandGroup {
 		{"Monitoring and troubleshooting", []string{"status", "health", "events", "resolve", "request", "latency", "notify"}},
 		{"Routing and failover", []string{"location", "profile", "endpoint", "freeze", "simulate", "drill"}},
 		{"Gateways", []string{"backend", "breaker", "listener", "policy", "cache", "scale", "autoscale"}},
-		{"Plans and cluster", []string{"plan", "change", "nodes", "cluster", "management"}},
+		{"Plans and cluster", []string{"plan", "change", "nodes", "cluster", "management", "backup", "restore"}},
 		{"Security", []string{"certificate", "dnssec", "record", "secret", "subscription", "token", "audit"}},
 		{"Other", []string{"completion", "version", "help"}},
 	}

@@ -99,7 +99,7 @@ func newRoot() *cobra.Command {
 		newSecret(a), newToken(a), newSubscription(a), newRecord(a), newDrill(a),
 		newBackend(a), newBreaker(a), newListener(a), newRequest(a),
 		newAutoscale(a), newScale(a), newCertificate(a), newDNSSEC(a), newNotify(a), newCache(a),
-		newPolicy(a), newVersion(a), newShare(),
+		newBackup(a), newRestore(a), newPolicy(a), newVersion(a), newShare(),
 	)
 	a.addCommonFeatures(root)
 	return root

@@ -43,7 +43,6 @@ gateway: {listen: [{address: "$3:8080"}], peer: "$3:7947", backend: "http://127.
 probe: {references: ["127.0.0.9:9000"]}
 admin: {listen: "$3:8053"}
 cluster: {bind: "$3:7946", join: ["127.0.0.1:7946", "127.0.0.2:7946", "127.0.0.3:7946"], keyFile: gossip.key}
-planSource: api
 END
 }
 
@@ -73,7 +72,7 @@ apis:
   - {name: orders, path: /orders, backend: orders}
 END
 node_file westus2-1 "West US 2" 127.0.0.1
-echo "service: service.yaml" >>westus2-1.yaml
+printf "service: service.yaml\nplanSource: api\n" >>westus2-1.yaml
 node_file westeurope-1 "West Europe" 127.0.0.2
 node_file japaneast-1 "Japan East" 127.0.0.3
 serve westus2-1
@@ -163,6 +162,10 @@ refused shows 127.0.0.1 answer $america
 refused meridian location scale japaneast 2 --reason "needs the primary"
 #run runbooks.md#the-primary-is-lost
 meridian location scale japaneast 2 --reason "has a primary again"
+#run runbooks.md#the-primary-is-lost
+sed -i -E 's/"ttl": ?2/"ttl": 4/' plan/service.json
+#run runbooks.md#the-primary-is-lost
+shows 4 meridian profile show contoso -o json --query ttl
 #run runbooks.md#the-network-is-split
 serve westus2-1
 ready 127.0.0.1
@@ -183,3 +186,32 @@ ready 127.0.0.3
 #run runbooks.md#finding-out-what-happened
 DATA_DIR=data-westus2-1
 #run security.md#audit-log
+
+sed -i -E 's|"path": ?"/orders"|&, "subscriptionRequired": true|' plan/service.json
+meridian plan apply plan/service.json --reason "protect the API"
+meridian subscription create fabrikam --api orders >fabrikam.keys
+echo hush | meridian secret set backend-key --reason "must be restored"
+meridian location disable japaneast --for 1h --reason "must be restored"
+#run runbooks.md#taking-a-backup
+shows createBackup meridian audit -o json
+mkdir unpacked
+(cd unpacked && tar xzf ../meridian.tar.gz && sha256sum --check --quiet SHA256SUMS)
+for old in westus2-1 westeurope-1 japaneast-1; do crash $old; done
+node_file new-us "West US 2" 127.0.0.4
+node_file new-eu "West Europe" 127.0.0.5
+sed -i 's/join: .*\]/join: ["127.0.0.4:7946", "127.0.0.5:7946"]/' new-us.yaml new-eu.yaml
+sed 's/secrets.key/gossip.key/' new-us.yaml >wrong-key.yaml
+refused meridian restore meridian.tar.gz -c wrong-key.yaml
+NODE=new-us NODE_FILE=new-us.yaml
+#run runbooks.md#restoring-a-backup
+MERIDIAN_SERVERS=127.0.0.5:8053
+ready 127.0.0.4
+serve new-eu
+ready 127.0.0.5
+retry get 127.0.0.5 "/orders/7?subscription-key=$(head -1 fabrikam.keys)"
+refused get 127.0.0.5 /orders/7
+shows backend-key meridian secret list
+shows "must be restored" meridian location show japaneast
+refused shows westus2-1 meridian nodes
+meridian location scale japaneast 1 --reason "the restored node is the primary"
+#run runbooks.md#restoring-a-backup

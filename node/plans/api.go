@@ -54,6 +54,8 @@ func (pl *Plans) showPrimary() api.PlanWriter {
 	switch h, known := pl.heads.Newest(); {
 	case !pl.opts.Clustered:
 		w.Why = "it is a standalone node (its node file has no cluster block)"
+	case h.Restored != nil:
+		w.Why = "it was restored from a backup"
 	case known:
 		w.Why = fmt.Sprintf("it writes term %d", h.Term) // compared verbatim by the compatibility checks in e2e/released
 	default:

@@ -2,7 +2,6 @@ package plans
 
 import (
 	"context"
-	"encoding/json"
 	"strings"
 	"time"
 
@@ -155,14 +154,14 @@ func (pl *Plans) writeHead(ctx context.Context, g *current.Generation, h planhea
 		b.Bypass = []string{replica.RuleStored}
 	}
 	if pl.opts.Clustered { // a standalone node needs no head
-		body, err := json.Marshal(h)
+		draft, err := h.Draft()
 		if err != nil {
 			return nil, err
 		}
 		if err := pl.archive(g); err != nil && pl.heads.MustStore(b.Bypass) {
 			return nil, replica.NotStored(err)
 		}
-		b.Drafts = []cluster.Draft{{Key: planhead.Key, Version: cluster.Version{Major: h.Term, Minor: h.Seq}, Body: body}}
+		b.Drafts = []cluster.Draft{draft}
 	}
 	return pl.heads.Commit(ctx, b)
 }

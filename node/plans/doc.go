@@ -15,7 +15,8 @@
 // plan in its history was superseded by a promotion. All nodes then copy and report
 // that plan (superseded.go). Sequence numbers double as SOA serials, so each promoted
 // node takes them from a separate range (serial.go). The primary applies its service
-// document only when the file changes (file.go).
+// document only when the file changes (file.go). A plan from a backup keeps its version, so
+// it cannot replace a newer one (backup.go).
 //
 // Only one plan is loaded at a time. Comments call the semaphore that ensures this the
 // load lock.

@@ -22,6 +22,9 @@ const fileBlob = "planfile"
 type knownFile struct {
 	Hash string `json:"hash"`
 	Term uint64 `json:"term"` // term in which the hash was recorded
+	// Restored is set from a restore until the file is applied. The first start records the
+	// hash and the term. A standalone node uses the knownFile only while this is set.
+	Restored bool `json:"restored,omitempty"`
 
 	unsaved bool
 }
@@ -49,15 +52,23 @@ func (pl *Plans) loadKnownFile() {
 	if pl.state.Restore(fileBlob, "modification times are used to detect changes to the service document", statefile.JSON(&known)) {
 		pl.known = known
 	}
+	if known.Restored && known.Term == 0 {
+		head, _ := pl.heads.Newest()
+		hash, _ := pl.fileHash() // an unusable file is reported when it is loaded
+		pl.saveKnownFile(knownFile{Hash: hash, Term: max(1, head.Term), Restored: true})
+	}
 }
 
 // rememberFile records the hash of this node's service document. The caller must hold
 // the load lock.
 func (pl *Plans) rememberFile(hash string, term uint64) {
 	known := knownFile{Hash: hash, Term: term}
-	if !pl.opts.Clustered || pl.known == known {
-		return
+	if (pl.opts.Clustered || pl.known.Restored) && pl.known != known {
+		pl.saveKnownFile(known)
 	}
+}
+
+func (pl *Plans) saveKnownFile(known knownFile) {
 	err := pl.state.SaveJSON(fileBlob, known)
 	pl.state.LogSaveError(fileBlob, err)
 	known.unsaved = err != nil
@@ -69,7 +80,9 @@ func (pl *Plans) rememberFile(hash string, term uint64) {
 func (pl *Plans) fileUnchanged(b *configs.Bundle) bool {
 	head, committed := pl.heads.Newest()
 	switch {
-	case !pl.opts.Clustered || !committed || b.Document == nil:
+	case !pl.opts.Clustered:
+		return pl.known.Restored && b.Document != nil && b.Hash == pl.known.Hash
+	case !committed || b.Document == nil:
 		return false
 	case b.Hash == pl.known.Hash:
 		return true

@@ -94,8 +94,8 @@ func (pl *Plans) entryOf(v intent.PlanVersion) (historyEntry, bool) {
 // entryFor builds the history entry for a head.
 func (pl *Plans) entryFor(h planhead.Head) historyEntry {
 	return historyEntry{
-		Term: h.Term, Seq: h.Seq, Hash: h.Hash, At: h.At, By: h.By, Reason: h.Reason, Writer: pl.members.NameOf(h.Writer),
-		WriterID: h.Writer, Parent: h.Parent, Standalone: !pl.opts.Clustered,
+		Term: h.Term, Seq: h.Seq, Hash: h.Hash, At: h.At, By: h.By, Reason: h.Reason, Writer: pl.members.NameOf(h.Committer()),
+		WriterID: h.Committer(), Parent: h.Parent, Standalone: !pl.opts.Clustered,
 	}
 }
 

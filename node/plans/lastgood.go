@@ -135,7 +135,7 @@ func (pl *Plans) RetrySaves() {
 	}
 	defer pl.unlock()
 	if pl.known.unsaved && !pl.isClosed() {
-		pl.rememberFile(pl.known.Hash, pl.known.Term)
+		pl.saveKnownFile(pl.known)
 	}
 	live := pl.current.Load()
 	if pl.isClosed() || live == nil || live.Durable || pl.write(live.Generation) != nil {

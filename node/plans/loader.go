@@ -37,7 +37,8 @@ func (pl *Plans) Open() error {
 		pl.state.ReportDamage(statefile.Plan, keptErr.Error())
 	}
 	good, goodErr := pl.compileSaved(kept)
-	if pl.opts.Clustered && good != nil && pl.hasHead() {
+	pl.fileUnread = !pl.opts.Clustered && pl.known.Restored
+	if good != nil && (pl.opts.Clustered && pl.hasHead() || pl.fileUnread) {
 		return pl.resume(good)
 	}
 	g, err := pl.compileDocument(good)
@@ -90,7 +91,7 @@ func (pl *Plans) startWithoutDocument(good *current.Generation) error {
 	return nil
 }
 
-// resume starts a cluster node with the plan that was active when it last ran. Follow
+// resume starts a cluster node or a restored node with its saved plan. Follow or Start
 // checks later whether the service document has changed.
 func (pl *Plans) resume(good *current.Generation) error {
 	pl.initial = Initial{Generation: good, Durable: pl.Persist(good)}
@@ -303,6 +304,9 @@ func (pl *Plans) Start() {
 			defer done()
 			return w.Close(some)
 		})
+	}
+	if pl.fileUnread {
+		_, _ = pl.Reload(pl.group.Context()) // Reload reports the error itself
 	}
 	pl.group.Every("plan on disk", saveRetryInterval, pl.RetrySaves)
 	pl.group.Every("held plan", time.Second, pl.retryHeldByDNSSEC)

@@ -49,6 +49,8 @@ type Plans struct {
 	archived intent.PlanVersion // the plan most recently saved in the history
 	known    knownFile
 
+	fileUnread bool // Open has left the service document of a standalone node to Start
+
 	lastMu sync.Mutex         // guards last after start-up
 	last   intent.PlanVersion // highest version of any plan that this node has had
 

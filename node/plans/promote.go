@@ -31,7 +31,7 @@ func (pl *Plans) Promote(ctx context.Context, node string, t api.Terms) (api.Cha
 		return api.Change{}, api.Errorf(api.Unavailable, "node %s cannot be promoted because node %s cannot reach it (%v). "+
 			"Nothing was changed. Start that node, or promote one that meridian nodes lists as alive", r.Name, pl.opts.Node, err)
 	}
-	if pl.Primary() == id && pl.hasHead() {
+	if h, known := pl.heads.Newest(); known && h.Writer == id && h.Restored == nil {
 		return pl.noChange(t), nil
 	}
 	out, err := pl.send(ctx, id, changeRequest{Promote: true, Terms: t})

@@ -35,6 +35,9 @@ func (pl *Plans) versionAfter(h planhead.Head, writer cluster.NodeID, term uint6
 	pl.lastMu.Lock()
 	last := pl.last
 	pl.lastMu.Unlock()
+	if h.Restored != nil { // the old primary may have used the next versions after the backup
+		term = max(term, h.Term+1)
+	}
 	v := intent.PlanVersion{Term: max(1, last.Term, h.Term, term)}
 	v.Seq = nextSeq(max(last.Seq, h.Seq), v.Term, blockOf(writer, pl.members.Directory().Nodes()), term != 0)
 	return v

@@ -11,6 +11,7 @@ import (
 
 	"meridian/cluster"
 	"meridian/cluster/intent"
+	"meridian/internal/storage/secret"
 )
 
 // Limits that the parsers of records share.
@@ -34,6 +35,8 @@ type Spec[V any] struct {
 	Policy  Policy
 	// Describe describes a record to an operator. If it is nil, the kind and the key are used.
 	Describe func(V) Description
+	// Encrypted returns the part of a record that needs the secrets key. It may be nil.
+	Encrypted func(V) secret.Box
 }
 
 // Description identifies a record without revealing its secrets.
@@ -104,6 +107,7 @@ type typedTable interface {
 	Commit(context.Context, Batch) (*Change, error)
 	declareIn(*Set) *AnyTable
 	writtenBy(cluster.NodeID) []Description
+	secretsKeys() []secret.KeyID
 }
 
 // ledger is the part of a cluster.Ledger that does not depend on the type of its values.

@@ -86,5 +86,11 @@ func declare(s *replica.Set) *replica.Table[Sealed] {
 		Records:  cluster.RecordType[Sealed]{Kind: "secret", Parse: parseSealed, Displaces: Sealed.displaces, MaxKeys: 4096, MaxPerKey: 1},
 		Policy:   replica.Policy{File: SecretFile},
 		Describe: Sealed.describe,
+		Encrypted: func(s Sealed) secret.Box {
+			if s.Secret == nil {
+				return nil
+			}
+			return s.Secret.Box
+		},
 	})
 }

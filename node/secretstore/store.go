@@ -77,7 +77,7 @@ const recompileTimeout = 20 * time.Second
 func (st *Store) Open() error {
 	st.ReloadTokens()
 	return st.opts.Startup.Start(startup.Component{Subject: "node.secretsKeyFile", Consequence: "secrets cannot be decrypted", Start: func() error {
-		ring, err := openRing(st.opts.KeyFile)
+		ring, err := OpenRing(st.opts.KeyFile)
 		if err == nil {
 			st.values.ring.Store(ring)
 			st.Changed()

@@ -38,9 +38,9 @@ func (v *Values) Value(name string) (value string, ok bool) {
 	return "", false
 }
 
-// openRing reads the keys that encrypt secrets. It returns nil if no key file is
+// OpenRing reads the keys that encrypt secrets. It returns nil if no key file is
 // configured.
-func openRing(keyFile string) (*secret.Ring, error) {
+func OpenRing(keyFile string) (*secret.Ring, error) {
 	if keyFile == "" {
 		return nil, nil
 	}

@@ -281,3 +281,12 @@ func (s *Store) remove(name string) error {
 	}
 	return nil
 }
+
+// Names lists the blobs whose names match a pattern of path.Match.
+func (s *Store) Names(pattern string) ([]string, error) {
+	names, err := fs.Glob(os.DirFS(s.dir), currentFile(pattern))
+	for i, file := range names {
+		names[i] = strings.TrimSuffix(file, currentFile(""))
+	}
+	return names, err
+}

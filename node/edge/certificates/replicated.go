@@ -31,5 +31,7 @@ func declare(s *replica.Set) *replica.Table[secret.Secret] {
 	return replica.Declare(s, replica.Spec[secret.Secret]{
 		Records: cluster.RecordType[secret.Secret]{Kind: "certificate", Parse: parseCertificate, Displaces: secret.Secret.Displaces, MaxKeys: 4096, MaxPerKey: 1},
 		Policy:  replica.Policy{File: stateFile},
+
+		Encrypted: func(s secret.Secret) secret.Box { return s.Box },
 	})
 }

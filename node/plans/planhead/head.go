@@ -55,6 +55,21 @@ type Head struct {
 	Parent   intent.PlanVersion `json:"parent,omitzero"`    // the plan that it replaced
 	Lineage  Spans              `json:"lineage,omitempty"`  // the plan and its ancestors
 	Resolved Spans              `json:"resolved,omitempty"` // superseded plans that were restored or dismissed
+	Restored *Restoration       `json:"restored,omitempty"` // set if Writer has the plan from a backup
+}
+
+// Restoration marks a head that announces a plan from a backup under its original version.
+type Restoration struct {
+	Committer cluster.NodeID `json:"committer"`
+	At        time.Time      `json:"at"`
+}
+
+// Committer returns the node that committed the plan.
+func (h Head) Committer() cluster.NodeID {
+	if h.Restored != nil {
+		return h.Restored.Committer
+	}
+	return h.Writer
 }
 
 func (h Head) Version() intent.PlanVersion {
@@ -63,10 +78,20 @@ func (h Head) Version() intent.PlanVersion {
 
 // displaces reports whether h is newer than o. If the term and sequence number are
 // equal, the greater hash wins, so that all nodes choose the same plan.
-// A primary that is rebuilt while cut off can commit the same first plan again. The
-// original head then wins, so that all nodes agree on the primary.
+// A primary that is rebuilt while cut off can commit the same first plan again, and a restored
+// node announces the plan of its backup. The earliest head then wins, so that all nodes agree
+// on the primary.
 func (h Head) displaces(o Head) bool {
-	return cmp.Or(h.Version().Compare(o.Version()), o.At.Compare(h.At), cmp.Compare(h.Writer, o.Writer)) > 0
+	return cmp.Or(h.Version().Compare(o.Version()), o.At.Compare(h.At), o.restoredAt().Compare(h.restoredAt()), cmp.Compare(h.Writer, o.Writer)) > 0
+}
+
+// restoredAt returns the zero time for an original head.
+func (h Head) restoredAt() time.Time { return cmp.Or(h.Restored, &Restoration{}).At }
+
+// Draft returns the head as a record.
+func (h Head) Draft() (cluster.Draft, error) {
+	body, err := json.Marshal(h)
+	return cluster.Draft{Key: Key, Version: cluster.Version{Major: h.Term, Minor: h.Seq}, Body: body}, err
 }
 
 // newer is like displaces, but also records a fork if two different plans have the same

@@ -53,5 +53,5 @@ func (h Head) Ancestry() Spans {
 	if len(h.Lineage) > 0 {
 		return h.Lineage
 	}
-	return Spans{{Term: h.Term, Writer: h.Writer, Last: h.Seq}}
+	return Spans{{Term: h.Term, Writer: h.Committer(), Last: h.Seq}}
 }
