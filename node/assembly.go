@@ -165,6 +165,9 @@ func (n *assembly) newMembers() (err error) {
 		Records: n.records, Registrations: n.registrations, Reports: n.reports, Overrides: n.overrideTable,
 		Group: n.group, Startup: n.startup, Logger: n.log,
 	}
+	if n.options.features != nil {
+		m.Self.Features = n.options.features
+	}
 	n.members = members.New(m)
 	n.self = members.NewRegistrar(m, n.members.Transport)
 	n.owners = members.NewOwners(n.members.Registry)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"meridian/cluster/intent"
 	"meridian/configs"
 	"meridian/internal/autoscale/driver"
 	"meridian/node/current"
@@ -29,6 +30,8 @@ type Options struct {
 
 	readDocument func(path string) (*configs.Bundle, error) // reads the service document; nil means configs.LoadBundle
 	published    func(prev, next *current.Live)             // if not nil, called after each publish, before the components
+
+	features []intent.Feature // if not nil, registered instead of those of this build
 
 	notices notify.Timing // defaults to notify.DefaultTiming
 	system  *system       // defaults to the real network and file events

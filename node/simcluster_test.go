@@ -41,6 +41,9 @@ type simRegion struct {
 	port    net.Listener // of the gateway; nil while it is down
 	process *simProcess  // nil while the node is down
 	runs    int          // names the data directory of the next process
+
+	rebuilt    bool // it has lost its disk at some time
+	downgraded bool // it runs as an older release
 }
 
 func (r *simRegion) addresses() []string { return []string{r.host.IP(), r.gateway.IP()} }
@@ -109,7 +112,11 @@ func (s *simulation) writeFile(r *simRegion, name, text string) {
 func (s *simulation) document(number int) string {
 	var locations, profiles strings.Builder
 	for _, r := range s.regions {
-		fmt.Fprintf(&locations, "  - {name: %s, primary: %t, gateways: [{name: gw-%[1]s, addresses: [%[3]s]}]}\n", r.name, r.index == 0, r.gateway.IP())
+		position := ""
+		if r.index == 0 && number > 0 {
+			position = fmt.Sprintf(", latitude: %v, longitude: -119.85", simNewLatitude)
+		}
+		fmt.Fprintf(&locations, "  - {name: %s, primary: %t, gateways: [{name: gw-%[1]s, addresses: [%[3]s]}]%s}\n", r.name, r.index == 0, r.gateway.IP(), position)
 		fmt.Fprintf(&profiles, "  - name: prefer-%s\n    trafficRoutingMethod: Priority\n    endpoints:\n", r.name)
 		for _, e := range slices.Concat(s.regions[r.index:], s.regions[:r.index]) {
 			fmt.Fprintf(&profiles, "      - {name: %s, location: %[1]s}\n", e.name)
@@ -138,23 +145,28 @@ service: service.yaml
 `, r.name, r.dataDir(), simReference, r.host.IP(), s.planSource)
 }
 
+func (s *simulation) config(r *simRegion) *configs.Node {
+	config, err := configs.ParseNode(filepath.Join(r.dir, "node.yaml"), []byte(s.nodeFile(r)), func(string) (string, bool) { return "", false })
+	return must[*configs.Node](s.t)(config, err)
+}
+
 // start starts a region's node in the background, from its data directory.
 func (s *simulation) start(r *simRegion) {
 	if r.process != nil {
 		return
 	}
 	s.logf("%s starts", r.name)
-	config, err := configs.ParseNode(filepath.Join(r.dir, "node.yaml"), []byte(s.nodeFile(r)), func(string) (string, bool) { return "", false })
-	if !s.noError(err) {
-		return
-	}
 	p := &simProcess{region: r}
-	p.node, err = New(Options{
-		Config: config, Version: "test", Logger: s.logger(r), atlas: pocketAtlas,
+	o := Options{
+		Config: s.config(r), Version: "test", Logger: s.logger(r), atlas: pocketAtlas,
 		system:    &system{Network: p, ProbeDialer: p, WatchFiles: pollFiles},
 		published: func(prev, next *current.Live) { s.locked(func() { s.published(p, prev, next) }) },
-	})
-	if !s.noError(err) {
+	}
+	if r.downgraded {
+		asOlderRelease(&o)
+	}
+	var err error
+	if p.node, err = New(o); !s.noError(err) {
 		return
 	}
 	r.process = p

@@ -213,7 +213,7 @@ func (s *simulation) answersOfPeers(r *simRegion) map[*simRegion]simAnswer {
 // state: it must have whatever all reachable peers had when it began to start.
 func (s *simulation) checkFirstAnswers(p *simProcess, began time.Time, peers map[*simRegion]simAnswer) {
 	faults := s.faultsDuring(time.Since(began) + time.Second)
-	reachable, stalePlan, missed := false, true, s.allRegions()&^p.answers.disabled
+	reachable, stalePlan, missed := false, !p.region.downgraded, s.allRegions()&^p.answers.disabled
 	for peer, had := range peers {
 		if peer.serving() {
 			missed &= peer.process.answers.disabled
@@ -227,7 +227,11 @@ func (s *simulation) checkFirstAnswers(p *simProcess, began time.Time, peers map
 			missed = 0
 		}
 	}
-	if reachable && p.region.runs > 0 && (stalePlan || missed != 0) {
+	// A new identity cannot call its peers until they have given up on the old one. It must know
+	// that it is behind, because that makes its name server and gateway stand aside.
+	head, _ := p.node.heads.Newest()
+	standsAside := p.region.rebuilt && (!p.node.records.Complete() || head.Version().Compare(p.answers.version) > 0)
+	if reachable && p.region.runs > 0 && !standsAside && (stalePlan || missed != 0) {
 		s.failf("stale answers: %s begins with %v", p.region.name, p.answers)
 	}
 }
@@ -242,7 +246,7 @@ func (s *simulation) converged() bool {
 			return true
 		}
 		head, known := p.node.heads.Newest()
-		return !known || head.Version() != p.answers.version || p.answers != first.answers || p.answers.down != 0 ||
+		return !known || !p.node.records.Complete() || head.Version() != p.answers.version || p.answers != first.answers || p.answers.down != 0 ||
 			p.answers.regions|p.answers.disabled != s.allRegions() || p.node.plans.Primary() != first.node.plans.Primary() ||
 			len(p.node.members.Reachable()) != len(s.regions)-1 || !slices.Equal(overrideIDs(p.node), overrideIDs(first.node))
 	})

@@ -25,6 +25,8 @@ var (
 	simSeed  = flag.Uint64("seed", 0, "seed of the first simulation; without -seeds, the only one")
 	simSeeds = flag.Uint64("seeds", 0, "number of simulations (default 1 with -short, otherwise 4)")
 	simLogs  = flag.Bool("logs", false, "include the logs of the nodes in the steps of a failed simulation")
+
+	simRecovery = flag.Bool("recovery", false, "wipe, restore and downgrade nodes with every seed, instead of one in seven")
 )
 
 func TestSimulation(t *testing.T) {
@@ -39,7 +41,11 @@ func TestSimulation(t *testing.T) {
 	for seed := first; seed < first+count; seed++ {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			planSource := []string{"api", "file", "api", "api", "file"}[seed%5]
-			simulate(t, seed, planSource, (*simulation).randomSteps)
+			steps := (*simulation).randomSteps
+			if seed%7 == 4 || *simRecovery {
+				steps = (*simulation).recoverySteps
+			}
+			simulate(t, seed, planSource, steps)
 		})
 	}
 }
@@ -86,6 +92,7 @@ type simulation struct {
 	blocked     [simMaxRegions]simSet // by source region
 	history     []simTopology
 	changes     []*simChange
+	backups     []simBackup
 	plans       map[intent.PlanVersion]simPlan
 	lastVersion [simMaxRegions]intent.PlanVersion // of each region, across restarts
 	lastDown    [simMaxRegions]simSet             // likewise
@@ -141,14 +148,26 @@ func (s *simulation) conflictingOverrides(r *simRegion) {
 	s.pass(s.duration(0, 3*time.Second))
 }
 
-// healAndCheck ends all faults, and checks that no acknowledged change is lost.
-func (s *simulation) healAndCheck() {
+// endFaults ends all faults and waits until all nodes have all changes. It returns false
+// after a violation.
+func (s *simulation) endFaults() bool {
 	s.heal()
 	s.unlocked(s.calls.Wait)
+	for _, r := range s.regions {
+		s.upgrade(r)
+		if r.process != nil {
+			r.process.crashPending = false
+		}
+	}
 	s.settle()
 	s.pass(6 * time.Second) // for the primary to read its file, and for reports to spread
 	s.settle()
-	if s.failure != "" {
+	return s.failure == ""
+}
+
+// healAndCheck ends all faults, and checks that no acknowledged change is lost.
+func (s *simulation) healAndCheck() {
+	if !s.endFaults() {
 		return
 	}
 	r := s.anyRegion() // the operator may ask any node
@@ -305,7 +324,7 @@ func (s *simulation) problems(r *simRegion) []api.Problem {
 // that led to it.
 func (s *simulation) finish() {
 	if s.failure != "" {
-		s.t.Errorf("seed %d: %s\nreplay: go test ./node -run '%s$' -count 10 -seed %[1]d -logs\n%[4]s", s.seed, s.failure, s.t.Name(), s.transcript.String())
+		s.t.Errorf("seed %d: %s\nreplay: go test ./node -run '%s$' -count 10 -seed %[1]d -recovery=%[4]t -logs\n%s", s.seed, s.failure, s.t.Name(), *simRecovery, s.transcript.String())
 	}
 	for slices.ContainsFunc(s.regions, func(r *simRegion) bool { return r.process != nil }) {
 		for _, r := range s.regions {

@@ -25,6 +25,8 @@ const startTime = 2 * time.Minute
 type cluster struct {
 	setup
 	dir      string
+	document string // the service document of init
+	path     string // requested by the HTTP clients
 	ttl      time.Duration
 	internet hosttest.Namespace
 	regions  []*region
@@ -60,6 +62,7 @@ type node struct {
 	region  *region
 	address string
 	machine hosttest.Namespace
+	binary  string // empty for the current build
 }
 
 // startCluster runs init and follows the steps that it prints.
@@ -71,6 +74,7 @@ func startCluster(t *testing.T, s setup) *cluster {
 	command[2] = conf
 	steps := hosttest.Run(t, c.internet.Command(command...)...)
 	c.ttl = prepareTTL(t, conf)
+	c.document, c.path = hosttest.Read(t, conf+"/service.yaml"), "/orders"
 	hosttest.CopyFiles(t, c.dir, steps)
 	c.startDNS(t, regexp.MustCompile(`\S+ \d+ IN (NS|A) \S+`).FindAllString(steps, -1))
 	switch {
@@ -105,13 +109,16 @@ mkdir /run/meridian
 resolv=$(readlink -m /etc/resolv.conf)
 case $resolv in /run/*) install -D /dev/null "$resolv"; esac
 mount --bind resolv.conf "$resolv"
-exec meridian serve -c node.yaml`
+exec "${1:-meridian}" serve -c node.yaml`
+
+// dirOf returns the directory with the files of a node's machine.
+func (c *cluster) dirOf(n *node) string { return filepath.Join(c.dir, n.address) }
 
 // startNode starts a node, with its earlier data if it has run before.
 func (c *cluster) startNode(t *testing.T, n *node) {
-	dir := filepath.Join(c.dir, n.address)
+	dir := c.dirOf(n)
 	hosttest.Write(t, dir, "resolv.conf", "nameserver "+n.region.client+"\n", "boot", bootScript)
-	args := n.machine.Command("sh", "-e", dir+"/boot")
+	args := n.machine.Command("sh", "-e", dir+"/boot", n.binary)
 	cmd := exec.Command(args[0], args[1:]...)
 	cmd.Dir, cmd.Env = dir, []string{"PATH=" + os.Getenv("PATH"), "SSL_CERT_FILE=" + filepath.Join(c.dir, trustStore)}
 	p := hosttest.StartCommand(t, cmd)

@@ -24,6 +24,8 @@ type fault struct {
 	silent   bool          // the affected nodes are unreachable
 	mutual   bool          // the affected nodes report the other regions as the cause
 	lingers  bool          // requests may time out after the repair, because TCP has backed off
+
+	protected bool // the HTTP clients use an API that needs a key; see protect
 }
 
 // dark drops all packets to and from a region, whose nodes keep running.

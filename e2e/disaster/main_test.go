@@ -41,6 +41,7 @@ func TestDisaster(t *testing.T) {
 		t.Fatal(err)
 	}
 	hosttest.Need(t, "ip", "nft", "mount", "unbound")
+	t.Run("build-earlier-release", func(t *testing.T) { hosttest.Release(t, root, earlierRelease) }) // before any times are measured
 
 	// The rows mostly wait, so -parallel does not limit them.
 	var group errgroup.Group

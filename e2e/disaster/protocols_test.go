@@ -40,7 +40,7 @@ func (s *httpSession) request(ctx context.Context) (string, error) {
 		}
 	}
 	// The transport would hide a broken connection by repeating a GET.
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, s.user.url("http")+"/orders", strings.NewReader("order"))
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, s.user.url("http")+s.user.cluster.path, strings.NewReader("order"))
 	if err != nil {
 		return "", err
 	}

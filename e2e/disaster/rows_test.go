@@ -71,6 +71,11 @@ func rows() []row {
 		{setup: dns2, name: "application-killed", fault: applicationKilled(), regions: []int{1}, want: failsOver(15 * time.Second)},
 
 		{setup: readme, name: "region-disabled", fault: disabled(), regions: []int{1}, want: both(failsOver(limit), noFailures)},
+
+		{setup: three, name: "primary-wiped", fault: wiped(), regions: []int{0}, want: failuresEnd(limit)},
+		{setup: readme, name: "all-restored", fault: restored(), regions: []int{0, 1}, want: failuresEnd(limit)},
+		{setup: readme, name: "secondary-promoted", fault: promoted(), regions: []int{0}, want: failsOver(limit)},
+		{setup: three, name: "node-downgraded", fault: downgraded(), regions: []int{1}, want: noFailures},
 	}
 }
 

@@ -52,6 +52,9 @@ type trial struct {
 func runTrial(t *testing.T, r row) *result {
 	tr := &trial{cluster: startCluster(t, r.setup), row: r}
 	res := &result{row: r, named: true}
+	if r.fault.protected {
+		tr.protect(t)
+	}
 	var drillInDNS time.Duration
 	if r.drill {
 		// The drill has its own clients, so that all connections are at home in the real loss.

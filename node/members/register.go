@@ -89,7 +89,7 @@ func (r *Registrar) writeRegistration(describe func(*intent.Node)) error {
 	if r.Leaving() {
 		me.State = intent.Leaving
 	}
-	me.Registered, me.Features = r.firstRegistered(id), intent.Features()
+	me.Registered = r.firstRegistered(id)
 	if c := r.transport.Cluster(); c != nil {
 		me.Gossip = advertised(r.o.Cluster.Advertise, c.GossipAddr())
 		me.Streams = advertised(r.o.Cluster.StreamsAdvertise, c.StreamsAddr())
@@ -131,7 +131,7 @@ func advertised(configured, bound string) string {
 func Describe(c *configs.Node, version string) intent.Node {
 	return intent.Node{
 		Name: c.Name, Location: string(c.Location), Display: c.Display, Zone: c.Zone,
-		Roles: rolesOf(c), Version: version, GeoBuiltIn: string(c.Geo.BuiltIn),
+		Roles: rolesOf(c), Version: version, Features: intent.Features(), GeoBuiltIn: string(c.Geo.BuiltIn),
 		LoadBalanced: c.Gateway != nil && c.Gateway.LoadBalanced,
 	}
 }
