@@ -90,6 +90,7 @@ func TestRestoreBesideSurvivor(t *testing.T) {
 		c.allServe(t, address)
 		c.replaceMachine(t, eu, archive)
 		c.up(t, eu)
+		wait(t, "the survivor's records are fetched", func() bool { return !eu.state.Exists("restored") })
 		c.allServe(t, address)
 		for _, r := range []*member{eu, us} {
 			wait(t, r.name+" has the survivor's state", func() bool {

@@ -94,7 +94,7 @@ func (s *simulation) restoreOne(r *simRegion) {
 		s.loseDisk(r)
 		s.restoreFrom(r, pick(s.rand, s.backups...))
 	}
-	if s.rand.IntN(2) == 0 {
+	if !s.random || s.rand.IntN(2) == 0 {
 		s.withoutEffect(restore)
 	} else if s.endFaults() {
 		s.partition(only(r))

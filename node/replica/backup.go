@@ -3,12 +3,14 @@ package replica
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"math"
 	"slices"
 	"time"
 
 	"meridian/cluster"
+	"meridian/cluster/intent"
 	"meridian/internal/storage/secret"
 )
 
@@ -99,7 +101,23 @@ func (s *Set) Restore(ctx context.Context, from Snapshot, age time.Duration) err
 			return err
 		}
 	}
-	return s.o.State.Disk().Remove(incompleteFile)
+	return errors.Join(s.o.State.Disk().Save(restoredFile, nil), s.o.State.Disk().Remove(incompleteFile))
+}
+
+// restoredFile exists from a restore until the node has fetched the records of a survivor.
+const restoredFile = "restored"
+
+func (s *Set) loadRestored() {
+	if g, err := s.o.State.Disk().Load(restoredFile); err == nil {
+		s.restoredAt.Store(&g.SavedAt)
+	}
+}
+
+// behindSurvivor reports whether this node has its records from a backup, and knows a node
+// that registered before the restore. That node may have later revocations.
+func (s *Set) behindSurvivor() bool {
+	at, n := s.restoredAt.Load(), s.network.Load()
+	return at != nil && n != nil && slices.ContainsFunc(n.others(), func(o intent.Node) bool { return o.Registered < intent.TimeOf(*at) })
 }
 
 // unparsed declares a table that keeps every record.

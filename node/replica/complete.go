@@ -25,8 +25,9 @@ const (
 
 // Complete reports whether this node has had a full copy of the cluster's records. It is
 // false on a new or rebuilt node, and after a state file was damaged, until the records have
-// been fetched. It also stays false as long as the node has never met another one.
-func (s *Set) Complete() bool { return s.Standalone() || !s.incomplete.Load() }
+// been fetched. It also stays false as long as the node has never met another one. A
+// restored node is complete unless it finds nodes that have survived.
+func (s *Set) Complete() bool { return s.Standalone() || !s.incomplete.Load() && !s.behindSurvivor() }
 
 func (s *Set) handleComplete(context.Context, cluster.NodeID, rpc.None) (bool, error) {
 	return s.Complete(), nil
@@ -103,7 +104,8 @@ func (s *Set) fetch(ctx context.Context, p peer, kinds []cluster.Kind) (refused 
 
 func (s *Set) markComplete() {
 	s.incomplete.Store(false)
+	s.restoredAt.Store(nil)
 	if !slices.ContainsFunc(s.tables, func(t *AnyTable) bool { return t.saver.start(false).wait(time.Minute) != nil }) {
-		s.o.State.LogSaveError(incompleteFile, s.o.State.Disk().Remove(incompleteFile))
+		s.o.State.LogSaveError(incompleteFile, errors.Join(s.o.State.Disk().Remove(incompleteFile), s.o.State.Disk().Remove(restoredFile)))
 	}
 }

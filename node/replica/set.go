@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"meridian/cluster"
 	"meridian/cluster/intent"
@@ -40,6 +41,8 @@ type Set struct {
 	network    atomic.Pointer[network] // nil until Bind
 	incomplete atomic.Bool             // see Complete
 
+	restoredAt atomic.Pointer[time.Time] // nil unless restoredFile exists
+
 	boot       atomic.Uint64 // major version of own records; greater than in any known earlier run
 	minor      atomic.Uint64
 	bootRaises atomic.Uint32
@@ -73,6 +76,7 @@ func New(o Options) (*Set, error) {
 	if err := s.loadIdentity(); err != nil {
 		return nil, err
 	}
+	s.loadRestored()
 	s.loadTrust()
 	o.Group.OnStop("replicated records", s.finalSave)
 	return s, nil
