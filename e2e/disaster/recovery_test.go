@@ -71,7 +71,8 @@ func promoted() fault {
 	return f
 }
 
-// downgraded restarts a node with the earlier release. The repair upgrades it again.
+// downgraded restarts a node with the earlier release, which cannot compile the plan of
+// init. The repair upgrades it again.
 func downgraded() fault {
 	restart := func(t *testing.T, c *cluster, n *node, binary string) {
 		n.Signal(t, syscall.SIGTERM)
@@ -84,8 +85,8 @@ func downgraded() fault {
 		inject: func(t *testing.T, c *cluster, r *region) func() {
 			restart(t, c, r.nodes[0], hosttest.Release(t, root, earlierRelease))
 			return func() {
-				c.editPlan(t, laterAPI)
 				restart(t, c, r.nodes[0], "")
+				c.editPlan(t, laterAPI)
 			}
 		},
 	}
