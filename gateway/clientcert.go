@@ -91,6 +91,9 @@ func (x *exchange) checkClientCertificate() bool {
 	}
 	if err := config.Trust.Verify(chain, time.Now(), mtls.Skip{Revocation: len(config.Trust.RevocationLists()) == 0}); err != nil {
 		x.certError = err
+		if errors.Is(err, mtls.ErrListExpired) {
+			return x.refuse(ReasonCRLExpired)
+		}
 		return x.refuseClient(ReasonBadClientCert)
 	}
 	return false

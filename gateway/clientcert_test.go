@@ -149,6 +149,8 @@ func TestClientCertificateSessions(t *testing.T) {
 		expect("new connection", "alice", false)
 		tr.CloseIdleConnections()
 		expect("resumed", "alice", true)
+		p.configure(t, required, p.ca.Revoke(time.Now().Add(-time.Minute)))
+		expect("expired list", "503 crl_expired", true)
 		p.configure(t, required, p.ca.Revoke(time.Now().Add(time.Hour), alice))
 		expect("revoked on an open connection", "403 client_certificate_invalid", true)
 		expect("revoked and resumed", "403 client_certificate_invalid", true)

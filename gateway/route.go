@@ -73,6 +73,7 @@ const (
 	ReasonMisdirected   Reason = "misdirected"                // the TLS connection was opened for a name with a different certificate
 	ReasonNoClientCert  Reason = "client_certificate_missing" // the host requires a client certificate, and the client presented none
 	ReasonBadClientCert Reason = "client_certificate_invalid" // the client's certificate is expired, revoked or not trusted
+	ReasonCRLExpired    Reason = "crl_expired"                // the client's certificate cannot be checked
 	ReasonPools         Reason = "pool_share"                 // on status paths, too few backends are healthy
 	ReasonPanic         Reason = "internal"                   // a bug; see the log
 )

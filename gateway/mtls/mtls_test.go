@@ -119,7 +119,7 @@ func TestVerify(t *testing.T) {
 	}{
 		{"valid", good.Chain, 0, Skip{}, nil},
 		{"without its intermediate", good.Chain[:1], 0, Skip{}, nil},
-		{"expired list", good.Chain, 40 * time.Minute, Skip{}, ErrRevocationUnknown},
+		{"expired list", good.Chain, 40 * time.Minute, Skip{}, ErrListExpired},
 		{"expired list, not checked", good.Chain, 40 * time.Minute, Skip{Revocation: true}, nil},
 		{"revoked", revoked.Chain, 0, Skip{}, ErrRevoked},
 		{"revoked, trust not checked", revoked.Chain, 0, Skip{Trust: true}, ErrRevoked},

@@ -106,6 +106,6 @@ func (t *Trust) addRevocationStatus(result *verifiedChain, c *x509.Certificate) 
 		result.unknown = fmt.Errorf("%w: clientAuth.crlFile has no revocation list of %s", ErrRevocationUnknown, FormatName(c.RawIssuer))
 	default:
 		result.knownUntil = expires
-		result.unknown = fmt.Errorf("%w: the revocation list of %s expired at %s", ErrRevocationUnknown, FormatName(c.RawIssuer), expires.UTC().Format(time.RFC3339))
+		result.unknown = fmt.Errorf("%w: the revocation list of %s expired at %s", ErrListExpired, FormatName(c.RawIssuer), expires.UTC().Format(time.RFC3339))
 	}
 }

@@ -17,6 +17,7 @@ var (
 	ErrNotTrusted        = errors.New("the certificate is not trusted")
 	ErrRevoked           = errors.New("the certificate has been revoked")
 	ErrRevocationUnknown = errors.New("the revocation status of the certificate is unknown")
+	ErrListExpired       = fmt.Errorf("%w", ErrRevocationUnknown) // the cause is an expired revocation list
 )
 
 // maxCachedChains is the number of verified chains that a Trust remembers.

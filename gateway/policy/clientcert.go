@@ -212,7 +212,11 @@ func verificationFailure(err error) *Failure {
 		reason = "ClientCertificateRevoked"
 	}
 	message := err.Error()
-	return invalidCertificate(reason, strings.ToUpper(message[:1])+message[1:]+".")
+	f := invalidCertificate(reason, strings.ToUpper(message[:1])+message[1:]+".")
+	if errors.Is(err, mtls.ErrListExpired) {
+		f.Status, f.Refusal, f.Text = http.StatusServiceUnavailable, "crl_expired", "The client certificate cannot be checked"
+	}
+	return f
 }
 
 func invalidCertificate(reason, message string) *Failure {
