@@ -18,6 +18,7 @@ import (
 	"meridian/node/notify"
 	"meridian/node/overrides"
 	"meridian/node/plans"
+	"meridian/node/plans/preflight"
 	"meridian/node/plans/preview"
 	"meridian/node/plans/usage"
 	"meridian/node/secretstore"
@@ -78,12 +79,15 @@ func (n *assembly) newPlans() (err error) {
 		Changed: n.current.CheckClientTable, Learned: n.current.Learned, Node: c, Secret: n.secretValues.Value,
 	}
 	compiler.SetGateways(n.members.RegisteredGateways()) // from the previous run, so that the first answers include them
+	dependencies := preflight.New(preflight.Options{
+		Node: c, Gateway: n.apis, Members: n.members, Compiler: compiler, Live: n.current.Load, Used: n.usage.Used, Logger: n.log,
+	})
 	n.plans, err = plans.New(plans.Options{
 		Node: c.Name, File: c.Service, Source: c.PlanSource,
 		Clustered: c.Cluster != nil, Pinned: c.Cluster != nil && c.Cluster.Pinned, HadPlan: n.startup.HadPlan(),
 		Compiler: compiler, Complete: n.records.Complete, Heads: n.heads, Held: n.overrideTable.Held, Publisher: n.current, Serve: n.applyPlan,
 		Members: n.members, RPC: n.members,
-		Overrides: n.overrides, DNSSEC: n.dnssec, CheckTraffic: n.usage.Check, SafeToRemove: n.inspector.Drained,
+		Overrides: n.overrides, DNSSEC: n.dnssec, CheckTraffic: n.usage.Check, CheckDependencies: dependencies.Check, SafeToRemove: n.inspector.Drained,
 		WatchFiles: n.options.system.WatchFiles, ReadDocument: n.options.readDocument,
 		Event: n.journal.Event, Group: n.group, State: n.state, Logger: n.log, Registerer: n.registry,
 	})

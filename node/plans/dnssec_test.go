@@ -35,12 +35,12 @@ func TestFileHeldByDNSSECIsRetried(t *testing.T) {
 	n.Stop(t)
 
 	n = startNode(t, dir, document("192.0.2.2"), edit)
-	n.retryHeldByDNSSEC()
+	n.retryHeld()
 	n.wantActive(t, 1, "192.0.2.1")
 	if got := n.countEvents("plan_held"); got != 1 {
 		t.Errorf("got %d plan_held events, want 1", got)
 	}
 	checks.parentHasDS, n.retriedAt = false, time.Time{}
-	n.retryHeldByDNSSEC()
+	n.retryHeld()
 	n.wantActive(t, 2, "192.0.2.2")
 }

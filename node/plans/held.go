@@ -100,13 +100,26 @@ func (pl *Plans) runSafetyChecks(ctx context.Context, before *current.Live, g *c
 // checkEffectOnTraffic runs the safety checks that do not concern DNSSEC.
 func (pl *Plans) checkEffectOnTraffic(before *current.Live, g *current.Generation, bypass []string) []safety.Violation {
 	dangers := safety.Check(before, g, pl.opts.Held(), pl.shifts.LastMinute(time.Now()), bypass)
-	if before == nil || before.Provisional() || slices.Contains(bypass, safety.RuleTraffic) {
+	if before == nil || before.Provisional() {
 		return dangers
 	}
-	return append(dangers, pl.opts.CheckTraffic(pl.group.Context(), before.Generation, g)...)
+	return append(dangers, pl.checkLiveTraffic(before.Generation, g, bypass)...)
 }
 
-// holdAtStart holds the document that a node starts with if it removes something that had
+// checkLiveTraffic runs the safety checks that protect whatever has recently had traffic.
+func (pl *Plans) checkLiveTraffic(before, g *current.Generation, bypass []string) (dangers []safety.Violation) {
+	if !slices.Contains(bypass, safety.RuleTraffic) {
+		dangers = pl.opts.CheckTraffic(pl.group.Context(), before, g)
+	}
+	// A plan that is held for its dependencies is retried. A removal must not be, because it would
+	// pass after an hour without traffic.
+	if len(dangers) == 0 && !slices.Contains(bypass, safety.RuleDependencies) {
+		dangers = pl.opts.CheckDependencies(pl.group.Context(), before, g)
+	}
+	return dangers
+}
+
+// holdAtStart holds the document that a node starts with if it breaks something that had
 // traffic under the saved plan, or fails a DNSSEC check. saved may be nil.
 func (pl *Plans) holdAtStart(saved, g *current.Generation) error {
 	ctx := pl.group.Context()
@@ -119,7 +132,7 @@ func (pl *Plans) holdAtStart(saved, g *current.Generation) error {
 			pl.log.Error("dnssec keys not created", "reason", d.Text)
 		}
 	default:
-		dangers = pl.opts.CheckTraffic(ctx, saved, g)
+		dangers = pl.checkLiveTraffic(saved, g, nil)
 		dangers = append(dangers, pl.checkDNSSEC(ctx, saved, g, nil, len(dangers) > 0)...)
 	}
 	return pl.holdFor(g, dangers)

@@ -309,6 +309,6 @@ func (pl *Plans) Start() {
 		_, _ = pl.Reload(pl.group.Context()) // Reload reports the error itself
 	}
 	pl.group.Every("plan on disk", saveRetryInterval, pl.RetrySaves)
-	pl.group.Every("held plan", time.Second, pl.retryHeldByDNSSEC)
+	pl.group.Every("held plan", time.Second, pl.retryHeld)
 	pl.group.Every("superseded plans", collectInterval, pl.collectSuperseded)
 }

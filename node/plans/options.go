@@ -51,6 +51,8 @@ type Options struct {
 	Serve func(g *current.Generation, durable bool, rejected string)
 	// CheckTraffic is the safety check for removing something that has traffic.
 	CheckTraffic func(ctx context.Context, before, next *current.Generation) []safety.Violation
+	// CheckDependencies is the safety check for breaking an API that has traffic.
+	CheckDependencies func(ctx context.Context, before, next *current.Generation) []safety.Violation
 	// SafeToRemove reports whether a disabled location has stopped receiving clients.
 	SafeToRemove func(ctx context.Context, l *current.Live, name routing.LocationName) bool
 	// WatchFiles calls changed whenever the content of one of the files changes.

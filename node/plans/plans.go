@@ -74,7 +74,7 @@ type Plans struct {
 	resumeTried  time.Time                 // last attempt of resumeAsPrimary
 	removalAt    time.Time                 // last check of pending removals
 
-	retriedAt time.Time // last attempt of retryHeldByDNSSEC
+	retriedAt time.Time // last attempt of retryHeld
 
 	// State of collectSuperseded.
 	collected     map[supersededReport]bool // superseded plans copied from other nodes

@@ -42,8 +42,9 @@ func newNode(t *testing.T, dir string, edit func(*Options)) *testNode {
 		Compiler: nodetest.Compiler(), Heads: f.Heads, Held: f.Overrides.Held, State: f.State, Group: f.Group,
 		Logger: f.Logger, Registerer: f.Registry, Event: f.Event,
 		Publisher: p, Members: f.Members, RPC: f.Members, DNSSEC: &fakeDNSSEC{},
-		Serve:        func(g *current.Generation, durable bool, rejected string) { p.Apply(g, durable, rejected, nil) },
-		CheckTraffic: func(context.Context, *current.Generation, *current.Generation) []safety.Violation { return nil },
+		Serve:             func(g *current.Generation, durable bool, rejected string) { p.Apply(g, durable, rejected, nil) },
+		CheckDependencies: func(context.Context, *current.Generation, *current.Generation) []safety.Violation { return nil },
+		CheckTraffic:      func(context.Context, *current.Generation, *current.Generation) []safety.Violation { return nil },
 	}
 	if edit != nil {
 		edit(&o)

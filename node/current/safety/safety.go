@@ -14,13 +14,14 @@ import (
 
 // Names of the safety checks that put a new plan on hold unless they are bypassed.
 const (
-	RuleMinEnabled = "minEnabledLocations"
-	RuleEmpty      = "emptyAnswer"
-	RuleLive       = "liveLocation"
-	RuleShift      = "maxShiftPerMinute"
-	RuleTraffic    = "liveTraffic"
-	RuleDNSSECKeys = "dnssecKeys"
-	RuleParentDS   = "dnssecParentDS"
+	RuleMinEnabled   = "minEnabledLocations"
+	RuleEmpty        = "emptyAnswer"
+	RuleLive         = "liveLocation"
+	RuleShift        = "maxShiftPerMinute"
+	RuleTraffic      = "liveTraffic"
+	RuleDependencies = "apiDependencies"
+	RuleDNSSECKeys   = "dnssecKeys"
+	RuleParentDS     = "dnssecParentDS"
 )
 
 // Violation is a safety check that a plan fails, with an explanation.

@@ -172,6 +172,18 @@ func (s *Services) Pods(want backend.Service) *backend.Pods {
 	return w.pods[want]
 }
 
+// Lookup returns the pods of a Service, even if the active plan does not use it.
+func (s *Services) Lookup(ctx context.Context, want backend.Service) *backend.Pods {
+	if pods := s.Pods(want); pods != nil {
+		return pods
+	}
+	once := NewServices(ServicesOptions{Kubernetes: s.opts.Kubernetes, Logger: slog.New(slog.DiscardHandler), Renew: func() {}})
+	defer func() { _ = once.Shutdown(ctx) }() // it cannot fail
+	once.Follow([]backend.Backend{{Service: want}})
+	once.Wait(ctx, want)
+	return cmp.Or(once.Pods(want), &backend.Pods{Err: fmt.Errorf("the Kubernetes API server did not list %s in time", keyOf(want))})
+}
+
 func missingServiceError(key serviceKey) error {
 	if key.namespace == "" {
 		return fmt.Errorf("%s does not exist in the gateway's namespace; for another namespace, use the host %s.NAMESPACE", key, key.name)

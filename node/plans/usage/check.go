@@ -3,6 +3,7 @@ package usage
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -28,7 +29,11 @@ func (t *Tracker) Check(ctx context.Context, before, next *current.Generation) [
 	if len(removals) == 0 {
 		return nil
 	}
-	seen := t.queryTraffic(ctx, removals)
+	keys := make([]configs.TrafficKey, len(removals))
+	for i, r := range removals {
+		keys[i] = r.Traffic
+	}
+	seen := t.queryTraffic(ctx, keys)
 	if live := slices.DeleteFunc(slices.Clone(removals), func(r configs.Removal) bool { return !seen.used[r.Traffic] }); len(live) > 0 {
 		return danger(live, "which had traffic in the last hour")
 	}
@@ -36,6 +41,11 @@ func (t *Tracker) Check(ctx context.Context, before, next *current.Generation) [
 		return danger(unknown, "whose traffic is unknown because no node that serves it responded")
 	}
 	return nil
+}
+
+// Used returns those of the keys that have recently had traffic on any node that responds.
+func (t *Tracker) Used(ctx context.Context, keys []configs.TrafficKey) []configs.TrafficKey {
+	return slices.Sorted(maps.Keys(t.queryTraffic(ctx, keys).used))
 }
 
 // traffic is what the nodes have reported.
@@ -68,12 +78,8 @@ func (t traffic) known(r configs.Removal) bool {
 }
 
 // queryTraffic calls this node and all name servers and gateways to find out which of
-// the removals have had traffic.
-func (t *Tracker) queryTraffic(ctx context.Context, removals []configs.Removal) traffic {
-	keys := make([]configs.TrafficKey, len(removals))
-	for i, r := range removals {
-		keys[i] = r.Traffic
-	}
+// the keys have had traffic.
+func (t *Tracker) queryTraffic(ctx context.Context, keys []configs.TrafficKey) traffic {
 	m := t.opts.Members
 	others := slices.DeleteFunc(m.Others(), func(r members.Registration) bool {
 		return !r.Has(intent.RoleDNS) && !r.Has(intent.RoleGateway)

@@ -1,0 +1,187 @@
+package preflight
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"meridian/cluster"
+	"meridian/cluster/intent"
+	"meridian/configs"
+	"meridian/gateway/backend"
+	"meridian/node/current"
+	"meridian/node/current/safety"
+	"meridian/node/members"
+	"meridian/node/members/rpc"
+	"meridian/routing"
+)
+
+const (
+	callCheck   rpc.Method[request, response] = "preflight"
+	callTimeout                               = 8 * time.Second
+	maxListed                                 = 5 // limit on the faults listed in a message
+)
+
+type request struct {
+	Plan []byte               `json:"plan"`
+	Used []configs.TrafficKey `json:"used"` // APIs and operations that have had traffic on any node
+}
+
+type response struct {
+	Faults []fault  `json:"faults,omitempty"`
+	Shared []string `json:"shared,omitempty"` // IDs of the needs that this gateway can meet for all others
+}
+
+// Gateway tries the things that a plan refers to, without putting them into service.
+type Gateway interface {
+	CheckBackend(context.Context, *configs.Service, *backend.Backend) error
+	CheckKeys(ctx context.Context, s *configs.Service, url string) error
+	// BackendDown reports whether a backend of the active plan is known to be unusable.
+	BackendDown(name string) bool
+}
+
+// Members calls the other nodes and receives their calls.
+type Members interface {
+	Reachable() []members.Registration
+	CallAlive(ctx context.Context, to cluster.NodeID, method string, body []byte) ([]byte, error)
+	rpc.Registry
+}
+
+// Options are the parameters of New. All are required.
+type Options struct {
+	Node     *configs.Node
+	Gateway  Gateway
+	Members  Members
+	Compiler *current.Compiler
+	Live     func() *current.Live
+	// Used returns those of the keys that have recently had traffic on any node.
+	Used   func(context.Context, []configs.TrafficKey) []configs.TrafficKey
+	Logger *slog.Logger
+}
+
+// Checker runs the check on the primary, and responds to it on gateways.
+type Checker struct{ opts Options }
+
+// New registers the method that the primary calls.
+func New(o Options) *Checker {
+	c := &Checker{o}
+	callCheck.Handle(o.Members, c.serve)
+	return c
+}
+
+// Check fails if replacing before with next would break an API that has recently had traffic.
+func (c *Checker) Check(ctx context.Context, before, next *current.Generation) []safety.Violation {
+	if before.Bundle.Hash == next.Bundle.Hash || len(before.Service.APIs) == 0 {
+		return nil
+	}
+	used := c.opts.Used(ctx, trafficKeys(before.Service))
+	if len(used) == 0 {
+		return nil
+	}
+	plan, _ := next.Bundle.Encode() // compiling the plan on the other nodes reports this error
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	gateways := c.gateways()
+	responses, errs := rpc.Each(gateways, func(r members.Registration) (response, error) {
+		if r.ID == "" {
+			return c.findFaults(ctx, before, next, used), nil
+		}
+		return callCheck.Call(ctx, c.opts.Members.CallAlive, r.ID, request{plan, used})
+	})
+	byNode := map[string]response{}
+	for i, r := range gateways {
+		if byNode[r.Name] = responses[i]; errs[i] != nil {
+			c.opts.Logger.Info("dependencies of plan not checked by peer", "peer", r.Name, "error", errs[i])
+		}
+	}
+	return violations(byNode)
+}
+
+func trafficKeys(s *configs.Service) (keys []configs.TrafficKey) {
+	for i := range s.APIs {
+		a := &s.APIs[i]
+		keys = append(keys, configs.APITraffic(a.Name, ""))
+		for _, op := range a.Operations {
+			keys = append(keys, configs.APITraffic(a.Name, op.Name))
+		}
+	}
+	return keys
+}
+
+// gateways lists the gateways that are in service. The entry of this node has no ID.
+func (c *Checker) gateways() []members.Registration {
+	all := slices.DeleteFunc(c.opts.Members.Reachable(), func(r members.Registration) bool {
+		return !r.Has(intent.RoleGateway) || r.State != intent.Active
+	})
+	if n := c.opts.Node; n.Gateway != nil {
+		all = append(all, members.Registration{Node: intent.Node{Name: n.Name}, Place: n.Location})
+	}
+	l := c.opts.Live()
+	serving := slices.DeleteFunc(slices.Clone(all), func(r members.Registration) bool { return !inService(l, r.Place) })
+	if len(serving) == 0 { // failed health checks never empty a DNS answer
+		return all
+	}
+	return serving
+}
+
+// inService reports whether a location is neither disabled nor down. l may be nil.
+func inService(l *current.Live, name routing.LocationName) bool {
+	return l == nil || !l.Off(name) && l.Snapshot.LocationStatus(name) != routing.Degraded
+}
+
+func (c *Checker) serve(ctx context.Context, _ cluster.NodeID, r request) (response, error) {
+	l := c.opts.Live()
+	if l == nil || c.opts.Node.Gateway == nil {
+		return response{}, nil
+	}
+	b, err := configs.DecodeBundle("plan", r.Plan)
+	if err != nil {
+		return response{}, err
+	}
+	next, err := c.opts.Compiler.Compile(b, "cluster", intent.PlanVersion{}, l.Generation)
+	if err != nil {
+		return response{}, err
+	}
+	return c.findFaults(ctx, l.Generation, next, r.Used), nil
+}
+
+// violations combines the responses of the gateways, which are keyed by node name.
+func violations(responses map[string]response) []safety.Violation {
+	var shared []string
+	for _, r := range responses {
+		shared = append(shared, r.Shared...)
+	}
+	// A source port would make every retry look like a new reason.
+	sourceAddress := regexp.MustCompile(`\S+:\d+->`)
+	nodes := map[string][]string{}
+	for _, node := range slices.Sorted(maps.Keys(responses)) {
+		for _, f := range responses[node].Faults {
+			if text := sourceAddress.ReplaceAllString(f.Text, ""); !slices.Contains(shared, f.Need) {
+				nodes[text] = slices.Compact(append(nodes[text], node))
+			}
+		}
+	}
+	if len(nodes) == 0 {
+		return nil
+	}
+	var texts []string
+	for _, text := range slices.Sorted(maps.Keys(nodes)) {
+		texts = append(texts, "On "+firstFew(nodes[text], ", ")+", "+text)
+	}
+	return []safety.Violation{{Rule: safety.RuleDependencies, Text: fmt.Sprintf(
+		"the plan would break an API that had traffic in the last hour. %s. To apply it anyway, use plan apply with --bypass %s",
+		firstFew(texts, ". "), safety.RuleDependencies,
+	)}}
+}
+
+func firstFew(all []string, separator string) string {
+	if more := len(all) - maxListed; more > 0 {
+		return fmt.Sprintf("%s (and %d more)", strings.Join(all[:maxListed], separator), more)
+	}
+	return strings.Join(all, separator)
+}

@@ -1,0 +1,33 @@
+package plans
+
+import (
+	"slices"
+	"time"
+
+	"meridian/node/current/safety"
+)
+
+// maxDependencyPause limits the time between two checks of the dependencies of a held document.
+const maxDependencyPause = 15 * time.Second
+
+// retryHeld reloads a service document that is held for a cause which can go away without a
+// change to the file. The pause grows with the time that it has been held.
+func (pl *Plans) retryHeld() {
+	h, l := pl.held.Load(), pl.current.Load()
+	if h == nil || l == nil || l.Rejected == "" || !pl.IsPrimary() || !slices.ContainsFunc(h.Dangers, func(v safety.Violation) bool {
+		return v.Rule == safety.RuleDNSSECKeys || v.Rule == safety.RuleParentDS || v.Rule == safety.RuleDependencies
+	}) {
+		return
+	}
+	pause := min(time.Since(h.At)/4, l.Service.DNSSEC.CheckInterval)
+	if slices.ContainsFunc(h.Dangers, func(v safety.Violation) bool { return v.Rule == safety.RuleDependencies }) {
+		pause = min(time.Since(h.At)/4+time.Second, maxDependencyPause)
+	}
+	if l.Provisional() { // the name servers may be refusing queries
+		pause = min(pause, settleTime)
+	}
+	if time.Since(pl.retriedAt) >= pause {
+		_, _ = pl.Reload(pl.group.Context()) // Reload reports the error itself
+		pl.retriedAt = time.Now()
+	}
+}
