@@ -75,7 +75,7 @@ func rows() []row {
 		{setup: three, name: "primary-wiped", fault: wiped(), regions: []int{0}, want: failuresEnd(limit)},
 		{setup: readme, name: "all-restored", fault: restored(), regions: []int{0, 1}, want: failuresEnd(limit)},
 		{setup: readme, name: "secondary-promoted", fault: promoted(), regions: []int{0}, want: failsOver(limit)},
-		{setup: three, name: "node-downgraded", fault: downgraded(), regions: []int{1}, want: noFailures},
+		{setup: three, name: "node-downgraded", fault: downgraded(), regions: []int{1}, want: drains},
 	}
 }
 
@@ -105,6 +105,13 @@ func failuresEnd(limit time.Duration) expectation {
 func noFailures(t *testing.T, e effect) {
 	if len(e.failed) > 0 {
 		t.Errorf("requests failed: %s", e.failed.describe(e.start))
+	}
+}
+
+// drains expects no failure but the end of one WebSocket, which cannot outlive its node.
+func drains(t *testing.T, e effect) {
+	if len(e.failed) != 1 || e.failed[0].source != overWebSocket {
+		noFailures(t, e)
 	}
 }
 
