@@ -32,6 +32,24 @@ func (r *routes) addDNSSEC() {
 			return auditKey(ctx, change), err
 		}}
 	})
+	order(r, spec{
+		method: http.MethodPost, path: "/v1/dnssec/rollover/cancel", id: "cancelKeyRollover", summary: "Cancel a DNSSEC key rollover", role: api.Admin, needs: needs,
+		detail: "The previous key becomes current again. The new key keeps signing while resolvers may depend on it.",
+	}, func(in *orderOf[api.DNSSECRollover]) ordered[api.Change] {
+		return ordered[api.Change]{"dnssec", in.Body.Reason.Reason, in.Body.Bypass, func(ctx context.Context, t api.Terms) (api.Change, error) {
+			change, err := keys.CancelRollover(ctx, in.Body.Zone, t)
+			return auditKey(ctx, change), err
+		}}
+	})
+	order(r, spec{
+		method: http.MethodPost, path: "/v1/dnssec/ds", id: "confirmDS", summary: "Confirm the DS record of a zone", role: api.Admin, needs: needs,
+		detail: "Use this if the primary cannot check the parent zone. A wrong confirmation can make validation fail.",
+	}, func(in *orderOf[api.DSConfirmation]) ordered[api.Change] {
+		return ordered[api.Change]{"dnssec", in.Body.Reason.Reason, in.Body.Bypass, func(ctx context.Context, t api.Terms) (api.Change, error) {
+			change, err := keys.ConfirmDS(ctx, in.Body, t)
+			return auditKey(ctx, change), err
+		}}
+	})
 }
 
 // auditKey adds the zone and the key tag of a change to the audit entry.

@@ -356,5 +356,7 @@ type CertificateSource interface {
 type DNSSECSource interface {
 	DNSSEC(ctx context.Context) (api.DNSSEC, error)
 	StartRollover(ctx context.Context, zone string, t api.Terms) (api.Change, error)
+	CancelRollover(ctx context.Context, zone string, t api.Terms) (api.Change, error)
+	ConfirmDS(ctx context.Context, c api.DSConfirmation, t api.Terms) (api.Change, error)
 	ImportKeys(ctx context.Context, keys []api.DNSSECKeyFiles, t api.Terms) (api.Change, error)
 }

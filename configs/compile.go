@@ -75,6 +75,7 @@ func (b *Bundle) Compile(o Options) (*Service, error) {
 	c.generatedProfiles()
 	c.checkCoordinates()
 	c.zones()
+	c.nameServerTTL()
 	c.dnssec()
 	c.monitors()
 	c.httpsRecords()

@@ -14,6 +14,8 @@ type DNSSEC struct {
 	CacheTime        time.Duration // 0 for the largest TTL in the zones
 	PropagationDelay time.Duration
 	CheckInterval    time.Duration
+
+	IgnoreUnreachableServers bool
 }
 
 // dnssec converts the DNSSEC settings and marks the zones as signed.
@@ -21,7 +23,7 @@ func (c *compiler) dnssec() {
 	const day = 24 * time.Hour
 	d, p := &c.doc.DNSSEC, top("dnssec")
 	c.out.DNSSEC = DNSSEC{
-		Enabled: d.Enabled, Algorithm: cmp.Or(d.Algorithm, "ECDSAP256SHA256"), DeleteDS: d.DeleteDS,
+		Enabled: d.Enabled, Algorithm: cmp.Or(d.Algorithm, "ECDSAP256SHA256"), DeleteDS: d.DeleteDS, IgnoreUnreachableServers: d.IgnoreUnreachableServers,
 		KeyTTL:           c.durationOr(d.KeyTTL, time.Hour, time.Second, day, p.key("keyTTL")),
 		CacheTime:        c.durationOr(d.CacheTime, 0, time.Second, 7*day, p.key("cacheTime")),
 		PropagationDelay: time.Hour,

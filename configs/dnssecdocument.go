@@ -20,7 +20,11 @@ type DNSSECDocument struct {
 	// Safety margin that is added whenever a key change waits for caches to expire, between
 	// 0s and 168h. Default: 1h.
 	PropagationDelay *Duration `json:"propagationDelay,omitempty"`
-	// Interval at which the primary checks the name servers and the parents' DS records,
+	// Interval at which nodes check the name servers and the parents' DS records,
 	// between 1s and 1h. Default: 5m.
 	CheckInterval Duration `json:"checkInterval,omitempty"`
+	// Whether key changes continue although a delegated name server does not answer the
+	// primary's DNS queries. Set this if the primary cannot reach the public addresses of
+	// its own cluster. Default: false.
+	IgnoreUnreachableServers bool `json:"ignoreUnreachableServers,omitempty"`
 }

@@ -10,6 +10,9 @@ type ServiceDocument struct {
 	Zone string `json:"zone" rule:"required"`
 	// Name servers of the zone. They should match the delegation in the parent zone.
 	NameServers []NameServerDocument `json:"nameServers" rule:"required,items=13"`
+	// TTL of the NS records and of the name servers' addresses, in seconds or with units as
+	// in zone files, between 1m and 7d. Default: 1d.
+	NameServerTTL *ZoneTime `json:"nameServerTTL,omitempty"`
 	// Host names outside the zone that point to the gateway profile, such as
 	// api.example.com.
 	Hostnames []HostnameDocument `json:"hostnames,omitempty" rule:"items=1000"`

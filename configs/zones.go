@@ -161,7 +161,15 @@ func (c *compiler) soa() {
 	}
 }
 
-// zoneTime returns an SOA timer in seconds, or 0 if it is not set. It reports an error
+// nameServerTTL sets the TTL of the NS records in all zones.
+func (c *compiler) nameServerTTL() {
+	ttl := c.zoneTime(c.doc.NameServerTTL, "1m", "7d", top("nameServerTTL"))
+	for i := range c.out.Zones {
+		c.out.Zones[i].NameServerTTL = ttl
+	}
+}
+
+// zoneTime returns a timer in seconds, or 0 if it is not set. It reports an error
 // unless the timer is between least and most.
 func (c *compiler) zoneTime(z *ZoneTime, least, most string, p *path) uint32 {
 	if z == nil {

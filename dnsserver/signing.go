@@ -124,12 +124,15 @@ func (x *exchange) signingFailed(err error) {
 // selectKeys finds the keys of a signed zone. It returns false if the reply needs them and
 // they are missing.
 func (x *exchange) selectKeys() bool {
-	if !x.zone.signed || !x.query.edns.do && !isKeyType(x.query.rrtype) {
+	if !x.query.edns.do && !isKeyType(x.query.rrtype) {
 		return true
 	}
-	x.keys = x.view.content.ZoneKeys[x.zone.name]
-	x.signs = x.query.edns.do
-	return x.keys != nil
+	keys, signed := x.view.content.ZoneKeys[x.zone.name]
+	if !signed {
+		return true
+	}
+	x.keys, x.signs = keys, x.query.edns.do
+	return keys != nil
 }
 
 // answerFromKeys answers a query for the keys at an apex, or for the NSEC record or
@@ -156,18 +159,20 @@ func (v *View) signedParent(apex *node) *zone {
 	if len(apex.name) == 1 {
 		return nil
 	}
-	if up, _ := v.tree.find(parentName(apex.name)); up != nil && up.cut == nil && up.zone.signed {
-		return up.zone
+	if up, _ := v.tree.find(parentName(apex.name)); up != nil && up.cut == nil {
+		if _, signed := v.content.ZoneKeys[up.zone.name]; signed {
+			return up.zone
+		}
 	}
 	return nil
 }
 
 // answerChildDS answers a DS query for one of our zones from its parent zone.
 func (x *exchange) answerChildDS(apex *node) {
-	switch keys := x.view.content.ZoneKeys[apex.zone.name]; {
-	case apex.zone.signed && keys == nil:
+	switch keys, signed := x.view.content.ZoneKeys[apex.zone.name]; {
+	case signed && keys == nil:
 		x.refuseWithoutKeys()
-	case apex.zone.signed && keys.ds.count > 0:
+	case signed && keys.ds.count > 0:
 		x.add(sectionAnswer, &keys.ds, x.asked(), keys.ds.ttl)
 	default:
 		x.node, x.owner = apex, x.asked()

@@ -45,7 +45,6 @@ func newSignedWorld(t testing.TB, budget int) *signedWorld {
 	o := unlimited()
 	o.SignaturesPerSecond = budget
 	w := &signedWorld{world: newWorld(t), t: t, worker: newTestWorker(t, o, nil), now: time.Unix(1_800_000_000, 0), peer: someClient(UDP)}
-	w.content.Zones[0].Signed = true
 	w.content.Texts = []Text{{Name: "_acme-challenge.x.wild.gtm.test.", Text: "token", TTL: 5}, {Name: testZone, Text: "token", TTL: 5}}
 	w.useKeys(false, newSigningKey(t, testZone, dns.ECDSAP256SHA256))
 	return w
@@ -199,7 +198,7 @@ func TestKeyChanges(t *testing.T) {
 	if got := w.ask("CDS gtm.test.").Answer[0].String(); !strings.HasSuffix(got, "\t0 0 0 00") {
 		t.Errorf("got %s, want the delete record", got)
 	}
-	w.content.ZoneKeys = nil
+	w.content.ZoneKeys[testZone] = nil
 	w.publish()
 	w.expect("A mail.gtm.test.", "REFUSED")
 
@@ -215,7 +214,6 @@ func TestDSOfOwnChildZone(t *testing.T) {
 	w.content.Zones = append(w.content.Zones, Zone{Origin: child, NameServers: w.content.Zones[0].NameServers})
 	w.publish()
 	w.expect("DS "+child, `NOERROR SOA (child\000.gtm.test. NS RRSIG NSEC)`)
-	w.content.Zones[1].Signed = true
 	w.content.ZoneKeys[child], _ = NewZoneKeys(child, []SigningKey{newSigningKey(t, child, dns.ED25519)}, 60, false)
 	w.publish()
 	w.expect("DS "+child, "NOERROR DS")
@@ -359,13 +357,13 @@ func TestSignedDataIsTheServedData(t *testing.T) {
 
 func TestLargestTTL(t *testing.T) {
 	w := newWorld(t)
-	for _, ttl := range []uint32{60, 2 * nameServerTTL} {
+	for _, ttl := range []uint32{60, 2 * defaultNSTTL} {
 		w.content.Zones[0].Records[0].TTL = ttl
 		view, err := Build(w.content, nil)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got, want := view.LargestTTL(), max(ttl, nameServerTTL); got != want {
+		if got, want := view.LargestTTL(), max(ttl, defaultNSTTL); got != want {
 			t.Errorf("with a record of TTL %d: got %d, want %d", ttl, got, want)
 		}
 	}

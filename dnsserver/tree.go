@@ -122,7 +122,7 @@ func (b *zoneBuild) build() {
 		b.fail("is defined twice")
 		return
 	}
-	b.zone = &zone{name: b.in.Origin, signed: b.in.Signed, origin: origin, labels: uint8(countLabels(origin)), serial: b.in.Serial}
+	b.zone = &zone{name: b.in.Origin, origin: origin, labels: uint8(countLabels(origin)), serial: b.in.Serial}
 	b.tree.connect(origin)
 	b.zone.apex = b.tree.insert(b.zone, origin)
 	b.addSOA()
@@ -217,7 +217,6 @@ type glue struct {
 // zone is the data that all names of a zone share.
 type zone struct {
 	name    dnswire.Name
-	signed  bool
 	origin  []byte // wire form, lower case
 	labels  uint8
 	apex    *node
@@ -270,7 +269,7 @@ func (b *zoneBuild) soaTTL() uint32 {
 // addServers makes the NS set at the apex and the addresses of name servers in
 // the zone.
 func (b *zoneBuild) addServers() {
-	servers := &rrset{rrtype: dns.TypeNS, ttl: nameServerTTL}
+	servers := &rrset{rrtype: dns.TypeNS, ttl: b.in.NSTTL()}
 	for _, ns := range b.in.NameServers {
 		servers.add(ns.Name.AppendWire(nil), 0, b.zone.origin)
 		if !ns.Name.IsSubdomainOf(b.in.Origin) {
@@ -285,7 +284,7 @@ func (b *zoneBuild) addServers() {
 			if addr.Is6() {
 				rrtype = dns.TypeAAAA
 			}
-			b.node(ns.Name).ensure(rrtype, nameServerTTL).add(addr.AsSlice(), -1, nil)
+			b.node(ns.Name).ensure(rrtype, b.in.NSTTL()).add(addr.AsSlice(), -1, nil)
 		}
 	}
 	if servers.count > 0 {

@@ -1,6 +1,7 @@
 package dnsserver
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/netip"
@@ -18,7 +19,8 @@ type Content struct {
 	Snapshot *routing.Snapshot
 	Texts    []Text // TXT records besides those of the zones
 	Keys     []Key  // keys that may sign updates of Texts; empty disables updates
-	// ZoneKeys has the DNSSEC keys of the signed zones, by origin.
+	// ZoneKeys has the DNSSEC keys of the signed zones, by origin. If an entry is nil, queries
+	// that need the keys are refused. A zone without an entry is unsigned.
 	ZoneKeys map[dnswire.Name]*ZoneKeys
 	// HTTPS and LocationHTTPS have the endpoints and the locations with a TLS
 	// listener. HTTPS records are answered if all endpoints of an answer have one,
@@ -55,10 +57,13 @@ type Zone struct {
 	Profiles map[dnswire.Name]routing.ProfileID
 	Serial   uint32      // of the SOA record; also what ZONEVERSION shows
 	SOA      dnswire.SOA // zero fields: hostmaster below Origin, and our default timers
-	// Signed enables DNSSEC. While the zone has no ZoneKeys, queries that need them are
-	// refused.
-	Signed bool
+	// Signed is set if the plan enables DNSSEC. Answers depend only on Content.ZoneKeys.
+	Signed        bool
+	NameServerTTL uint32 // 0 for the default
 }
+
+// NSTTL returns the TTL of the zone's NS records and of its name servers' addresses.
+func (z Zone) NSTTL() uint32 { return cmp.Or(z.NameServerTTL, defaultNSTTL) }
 
 // NameServer is one of a zone's name servers. Its addresses are published if
 // its name lies in the zone.
@@ -75,7 +80,7 @@ type ServiceBinding struct {
 
 // Times to live, in seconds.
 const (
-	nameServerTTL = 86400
+	defaultNSTTL  = 86400
 	minSOATTL     = 5
 	maxSOATTL     = 30
 	clientSOATTL  = 10 // longest for a negative answer that depends on the client

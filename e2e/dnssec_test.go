@@ -12,7 +12,8 @@ import (
 )
 
 // TestDNSSECAnswers has Unbound, BIND, delv and DNSViz validate every kind of answer and denial
-// from each of three nodes. The TTLs are long, so that denials stay in the caches.
+// from each of three nodes. The TTLs are long, so that denials stay in the caches. PowerDNS
+// Recursor does the same with all nodes together.
 func TestDNSSECAnswers(t *testing.T) {
 	t.Parallel()
 	need(t, "delv", "dnsviz")
@@ -26,6 +27,7 @@ func TestDNSSECAnswers(t *testing.T) {
 			t.Run("delv through "+v.String(), func(t *testing.T) { w.delv(t, v) })
 		}
 	}
+	t.Run("pdns_recursor", func(t *testing.T) { w.validateAll(t, w.startRecursor(t)) })
 	t.Run("dnsviz", w.dnsviz)
 	t.Run("denials and other clients", w.denialsAllowOtherClients)
 	t.Run("denials and later changes", w.denialsAllowLaterChanges)

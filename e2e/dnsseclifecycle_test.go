@@ -29,12 +29,13 @@ func shortTimes(settings string) string {
 }
 
 // TestDNSSECLifecycle signs a running cluster, operates it, and turns DNSSEC off again, while
-// Unbound and BIND resolve continuously. One wrong or missing reply fails the test.
+// the validators resolve continuously. One wrong or missing reply fails the test.
 func TestDNSSECLifecycle(t *testing.T) {
 	t.Parallel()
 	w := newSignedWorld(t, shortTTL)
 	w.startNodes(t, "{enabled: false}")
 	w.startValidators(t, append(nameServerNumbers(), "")...)
+	w.validators = append(w.validators, w.startRecursor(t))
 	l := &lifecycle{signedWorld: w, running: map[string]*sync.RWMutex{"": {}, atNS1: {}, atNS2: {}, atNS3: {}}}
 	ctx, cancel := context.WithCancel(t.Context())
 	var clients sync.WaitGroup

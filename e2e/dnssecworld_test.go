@@ -18,6 +18,7 @@ import (
 
 const (
 	atNS3      = "13" // our third name server
+	atRecursor = "28" // PowerDNS Recursor
 	atResolver = "29" // the resolver that the nodes use
 )
 
@@ -282,4 +283,29 @@ func (w *signedWorld) startValidators(t *testing.T, nodes ...string) {
 			"dnssec-validation yes; synth-from-dnssec yes; qname-minimization strict; allow-recursion { any; }; max-cache-size 32m; prefetch 0;", 1)+named)
 		start(t, nil, w.ns.Command("named", "-g", "-n", "1", "-c", w.dir+"/"+name+".conf")...).Says(t, startTime, " running\n")
 	}
+}
+
+// startRecursor starts PowerDNS Recursor with an empty cache. It uses all nodes.
+func (w *signedWorld) startRecursor(t *testing.T) validator {
+	t.Helper()
+	need(t, "pdns_recursor")
+	v, dir := validator{program: "pdns_recursor", number: atRecursor}, folder(t)
+	write(t, dir, "anchor.lua", fmt.Sprintf("clearTA()\nreadTrustAnchorsFromFile(%q, 0)\n", w.dir+"/anchor.key"),
+		"recursor.conf", fmt.Sprintf(`local-address=%[1]s
+query-local-address=%[1]s
+socket-dir=%[2]s
+lua-config-file=%[2]s/anchor.lua
+hint-file=%[3]s/hints
+dnssec=validate
+dnssec-log-bogus=yes
+dont-query=
+security-poll-suffix=
+disable-syslog=yes
+disable-packetcache=yes
+threads=1
+max-mthreads=64
+`, v4(v.number), dir, w.dir))
+	start(t, nil, w.ns.Command("pdns_recursor", "--config-dir="+dir)...)
+	w.await(t, v.number, "SOA test", "the AD bit", func(m *dns.Msg) bool { return m.AuthenticatedData })
+	return v
 }

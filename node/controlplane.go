@@ -1,12 +1,10 @@
 package node
 
 import (
-	"context"
 	"net/http"
 	"time"
 
 	"meridian/dnsserver"
-	"meridian/internal/network/dnswire"
 	"meridian/internal/network/outgoing"
 	"meridian/node/current"
 	"meridian/node/dns/challenges"
@@ -57,19 +55,19 @@ func (n *assembly) newDNSSEC() (err error) {
 	n.dnssec, err = dnssec.New(dnssec.Options{
 		Node: c.Name, NameServer: c.Roles.DNS, Joins: c.Cluster != nil && len(c.Cluster.Join) > 0,
 		Records: n.records, Members: n.members, Publisher: n.current, Ring: n.secretValues.Ring,
-		IsPrimary: func() bool { return n.plans.IsPrimary() }, // plans is created later
-		ParentDS:  n.parentDS,
-		Event:     n.journal.Event, Group: n.group, Logger: n.log, Registerer: n.registry,
+		IsPrimary:  func() bool { return n.plans.IsPrimary() }, // plans is created later
+		Delegation: n.delegation,
+		Event:      n.journal.Event, Group: n.group, Logger: n.log, Registerer: n.registry,
 	})
 	return err
 }
 
-// parentDS looks up the DS records of a zone.
-func (n *Node) parentDS(ctx context.Context, origin dnswire.Name) (delegation.ParentDS, error) {
+// delegation returns the checker that queries the parents and name servers of the zones.
+func (n *Node) delegation() dnssec.Delegation {
 	if n.dns == nil { // the first plan is checked before the name server is created
-		return delegation.New(delegation.Options{Live: n.current.Serving, Resolver: n.names.Resolver()}).ParentDS(ctx, origin)
+		return delegation.New(delegation.Options{Live: n.current.Serving, Resolver: n.names.Resolver()})
 	}
-	return n.dns.Delegation().ParentDS(ctx, origin)
+	return n.dns.Delegation()
 }
 
 func (n *assembly) newPlans() (err error) {

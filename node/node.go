@@ -143,7 +143,7 @@ func (n *Node) Start() error {
 	if err := n.applyFirstPlan(); err != nil {
 		return err
 	}
-	for _, start := range []func() error{n.startCluster, n.catchUp, n.startLatency, n.startListeners, n.observer.Start} {
+	for _, start := range []func() error{n.startCluster, n.catchUp, n.dnssec.CheckParents, n.startLatency, n.startListeners, n.observer.Start} {
 		if err := start(); err != nil {
 			return err
 		}

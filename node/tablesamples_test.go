@@ -43,6 +43,8 @@ func sampleRecord(t *testing.T, kind cluster.Kind, author *replica.Set) cluster.
 		d.Key, d.Body = "name", body(sealed.Encode())
 	case "dnssec":
 		d.Key, d.Body = "gtm.test.", body(json.Marshal(map[string]any{"sealed": sealed}))
+	case "ds":
+		d.Key, d.Body = "gtm.test.", body(json.Marshal(map[string]any{"writes": map[string]int{id: 1}}))
 	case "challenge":
 		c := challenges.Challenge{Name: "a.gtm.test.", Text: "text", LifeMs: time.Hour.Milliseconds()}
 		d.Key, d.Body = challenges.ChallengeKey(c.Name, c.Text), body(c.Encode())

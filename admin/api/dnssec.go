@@ -17,6 +17,15 @@ type DNSSECZone struct {
 	DS       List[string]    `json:"ds" nullable:"false" doc:"DS records that the parent zone should have now. Empty until one is safe to publish"`
 	ParentDS List[string]    `json:"parentDS" nullable:"false" doc:"Data of the DS records that were last seen in the parent zone"`
 	Keys     List[DNSSECKey] `json:"keys" nullable:"false"`
+
+	DSMayExist  bool               `json:"dsMayExist,omitempty" doc:"Whether resolvers may have a DS record. If so, name servers sign or refuse, even if the plan turns DNSSEC off"`
+	DeletedKeys []DNSSECDeletedKey `json:"deletedKeys,omitempty" doc:"Keys that sign again if their DS record returns"`
+}
+
+// DNSSECDeletedKey is a key in its grace period.
+type DNSSECDeletedKey struct {
+	Tag       int       `json:"tag"`
+	KeptUntil time.Time `json:"keptUntil"`
 }
 
 // DNSSECKey is the public part of a key.
@@ -29,10 +38,19 @@ type DNSSECKey struct {
 	DNSKEY    string    `json:"dnskey" doc:"Data of the DNSKEY record"`
 }
 
-// DNSSECRollover is a request to replace the keys of a zone.
+// DNSSECRollover is a request to start or cancel the replacement of a zone's keys.
 type DNSSECRollover struct {
 	Reason
 	Zone string `json:"zone,omitempty" maxLength:"255" doc:"Defaults to the zone of the service"`
+}
+
+// DSConfirmation is an operator's statement about the DS records in a zone's parent.
+type DSConfirmation struct {
+	Reason
+	Zone   string `json:"zone,omitempty" maxLength:"255" doc:"Defaults to the zone of the service"`
+	Key    int    `json:"key,omitempty" minimum:"0" maximum:"65535" doc:"Tag of the only key for which the parent has a DS record. Either key or absent is required"`
+	TTL    int    `json:"ttl,omitempty" minimum:"0" maximum:"604800" doc:"TTL of the parent's DS records in seconds. Defaults to dnssec.cacheTime, or else to two days"`
+	Absent bool   `json:"absent,omitempty" doc:"The parent has no DS record, none is about to be published, and earlier ones have expired from caches"`
 }
 
 // DNSSECImport is a request to add existing keys to their zone.

@@ -24,3 +24,16 @@ func (c *Client) ImportKeys(ctx context.Context, keys []api.DNSSECKeyFiles, t ap
 	body := api.DNSSECImport{Reason: api.Reason{Reason: t.Reason, Bypass: t.Bypass}, Keys: keys}
 	return c.change(ctx, http.MethodPost, "/v1/dnssec/keys", body, t)
 }
+
+// CancelRollover returns to the previous DNSSEC keys of a zone, or of the service's zone if
+// zone is empty.
+func (c *Client) CancelRollover(ctx context.Context, zone string, t api.Terms) (api.Change, error) {
+	body := api.DNSSECRollover{Reason: api.Reason{Reason: t.Reason, Bypass: t.Bypass}, Zone: zone}
+	return c.change(ctx, http.MethodPost, "/v1/dnssec/rollover/cancel", body, t)
+}
+
+// ConfirmDS states which DS record the parent of a zone has.
+func (c *Client) ConfirmDS(ctx context.Context, body api.DSConfirmation, t api.Terms) (api.Change, error) {
+	body.Reason = api.Reason{Reason: t.Reason, Bypass: t.Bypass}
+	return c.change(ctx, http.MethodPost, "/v1/dnssec/ds", body, t)
+}

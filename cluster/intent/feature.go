@@ -19,6 +19,7 @@ const (
 
 	FeatureSubscriptions Feature = "subscriptions" // it replicates subscriptions and checks their keys
 	FeatureDNSSEC        Feature = "dnssec"        // it replicates DNSSEC keys and signs answers
+	FeatureDSState       Feature = "dsState"       // it stores whether a zone may have a DS record
 	FeatureJWTKeys       Feature = "jwtKeys"       // it replicates the signing keys of identity providers
 
 	FeatureRetirement Feature = "retirement" // it keeps the records of retired nodes, and drops those of discarded ones
@@ -29,7 +30,7 @@ const (
 func Features() []Feature {
 	return []Feature{
 		FeatureOwners,
-		FeatureOutageDrills, FeatureDrillReports, FeatureLearnedLatency, FeatureCloseConnections, FeatureRenewals, FeatureSubscriptions, FeatureDNSSEC,
+		FeatureOutageDrills, FeatureDrillReports, FeatureLearnedLatency, FeatureCloseConnections, FeatureRenewals, FeatureSubscriptions, FeatureDNSSEC, FeatureDSState,
 		FeatureRetirement, FeatureJWTKeys, FeatureReadiness,
 	}
 }

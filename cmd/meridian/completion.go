@@ -79,7 +79,7 @@ func nameSources() map[string]nameSource {
 		"token":       namesFrom((*client.Client).Tokens, "tokens[].name"),
 		"record":      namesFrom((*client.Client).Records, "records[].name"),
 
-		"dnssec ds": zones, "dnssec rollover": zones,
+		"dnssec ds": zones, "dnssec rollover": zones, "dnssec cancel": zones, "dnssec confirm-ds": zones,
 		"subscription": namesFrom((*client.Client).Subscriptions, "subscriptions[].name"),
 	}
 }

@@ -28,8 +28,25 @@ func newDNSSEC(a *globalFlags) *cobra.Command {
 				return c.StartRollover(ctx, cmp.Or(args...), t)
 			}),
 		a.guardedMutation(&cobra.Command{Use: "import FILE...", Args: cobra.MinimumNArgs(1)}, importDNSSECKeys),
+		a.guardedMutation(&cobra.Command{Use: "cancel [ZONE]", Args: cobra.MaximumNArgs(1)},
+			func(ctx context.Context, c *client.Client, args []string, t api.Terms) (api.Change, error) {
+				return c.CancelRollover(ctx, cmp.Or(args...), t)
+			}),
+		newConfirmDS(a),
 	)
 	return cmd
+}
+
+func newConfirmDS(a *globalFlags) *cobra.Command {
+	var body api.DSConfirmation
+	cmd := &cobra.Command{Use: "confirm-ds [ZONE]", Args: cobra.MaximumNArgs(1)}
+	cmd.Flags().IntVar(&body.Key, "key", 0, "tag of the only key for which the parent has a DS record")
+	cmd.Flags().IntVar(&body.TTL, "ttl", 0, "TTL of the parent's DS records in seconds (default: dnssec.cacheTime, or else two days)")
+	cmd.Flags().BoolVar(&body.Absent, "absent", false, "confirm that neither the parent nor any cache has a DS record")
+	return a.mutationWithReason(cmd, func(ctx context.Context, c *client.Client, args []string, t api.Terms) (api.Change, error) {
+		body.Zone = cmp.Or(args...)
+		return c.ConfirmDS(ctx, body, t)
+	})
 }
 
 // fetchDS returns the DS records of the zone in args, or of the service's zone.
@@ -89,6 +106,9 @@ func writeDNSSEC(w io.Writer, status *api.DNSSEC) {
 			tableOf(w, []any{"KEY", "ALGORITHM", "ROLE", "STATE", "CREATED"}, z.Keys, func(k *api.DNSSECKey) []any {
 				return []any{fmt.Sprint(k.Tag), k.Algorithm, k.Role, k.State, formatTime(&k.Created)}
 			})
+		}
+		for _, k := range z.DeletedKeys {
+			printLine(w, "Deleted key %d is kept until %s", k.Tag, formatTime(&k.KeptUntil))
 		}
 		for _, ds := range z.ParentDS {
 			printLine(w, "DS in the parent zone: %s", ds)

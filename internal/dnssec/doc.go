@@ -10,5 +10,8 @@
 //  3. Retiring: wait until the old DS record has expired, and then delete the old key.
 //
 // A new algorithm's key and signatures appear together, which RFC 6840 §5.11 requires
-// validators to accept.
+// validators to accept. Deleted keys are kept for a grace period (deleted.go).
+//
+// DSState is a second, smaller state machine, which decides whether a zone may be served
+// without signatures.
 package dnssec

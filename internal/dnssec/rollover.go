@@ -6,11 +6,21 @@ import (
 	"time"
 )
 
+const (
+	// MaxClockSkew is the tolerated difference between clocks. It is far below the day by
+	// which signatures are backdated.
+	MaxClockSkew = 10 * time.Minute
+	// maxCacheTime is the limit that resolvers put on TTLs (RFC 8767 §4).
+	maxCacheTime = 7 * 24 * time.Hour
+)
+
 // Timing holds the times for which resolvers may use outdated records.
 type Timing struct {
 	TTL    time.Duration // the longest time for which any record of the zone is cached
 	Capped bool          // TTL also applies to records that were served with a larger one
 	Margin time.Duration // added to each wait
+
+	Registrar time.Duration // how long a registrar may take to publish a DS record
 }
 
 // Progress records for how long the name servers have been using the zone's keys.
@@ -28,6 +38,9 @@ type Servers struct {
 	Behind    []string `json:"behind,omitempty"`    // describes each one that did not confirm the keys
 	Skewed    []string `json:"skewed,omitempty"`    // the names of those whose clock differs from the observer's
 	Different bool     `json:"different,omitempty"` // one of them answers with other keys, or unsigned
+	// ForeignTTL is the TTL of the delegation, if that includes another provider's server
+	// without the keys.
+	ForeignTTL time.Duration `json:"foreignTTL,omitempty"`
 }
 
 // Parent describes the DS records in the parent zone, in the form of FormatDS.
@@ -35,19 +48,40 @@ type Parent struct {
 	DS         []string      `json:"ds,omitempty"`         // on any server; sorted
 	Everywhere []string      `json:"everywhere,omitempty"` // on all servers; sorted
 	TTL        time.Duration `json:"ttl,omitempty"`
-	Error      string        `json:"error,omitempty"`  // set unless all servers answered
+	Error      string        `json:"error,omitempty"`  // set unless all servers gave a proven answer
 	Settled    time.Time     `json:"settled,omitzero"` // when all earlier DS sets have expired from caches
+	Changed    time.Time     `json:"changed,omitzero"` // when Settled was computed
+	// Confirmed is set if the records come from an operator. Failed lookups do not change them.
+	Confirmed bool `json:"confirmed,omitempty"`
+}
+
+// Absent reports whether a lookup has proved that there is no record.
+func (p Parent) Absent() bool { return p.Error == "" && len(p.DS) == 0 }
+
+// unconfirmed returns p without an operator's confirmation, which may be outdated.
+func (p Parent) unconfirmed() Parent {
+	if p.Confirmed {
+		p.Confirmed, p.Everywhere = false, nil
+	}
+	return p
 }
 
 // Observe returns p updated with the result of a lookup that ended at now.
 func (p Parent) Observe(now time.Time, seen Parent) Parent {
+	if p.Changed.Sub(now) > MaxClockSkew { // the clock was ahead
+		p.Settled, p.Changed = now.Add(p.Settled.Sub(p.Changed)), now
+	}
+	p.Settled = earlier(p.Settled, now.Add(maxCacheTime))
+	if seen.Error != "" && p.Confirmed {
+		return p
+	}
 	if seen.Error != "" { // a partial result cannot show that a record is gone, or is everywhere
 		seen.DS, seen.Everywhere, seen.TTL = Union(p.DS, seen.DS), p.Everywhere, max(p.TTL, seen.TTL)
 		seen.Error = cmp.Or(p.Error, seen.Error) // varying details must not cause a write each time
 	}
-	seen.Settled = p.Settled
+	seen.Settled, seen.Changed = p.Settled, p.Changed
 	if !slices.Equal(p.DS, seen.DS) || !slices.Equal(p.Everywhere, seen.Everywhere) || p.TTL != seen.TTL {
-		seen.Settled = later(p.Settled, now.Add(max(p.TTL, seen.TTL)))
+		seen.Settled, seen.Changed = later(p.Settled, now.Add(max(p.TTL, seen.TTL))), now
 	}
 	return seen
 }
@@ -100,16 +134,18 @@ func (z Zone) propagated(t Timing) time.Time {
 // Advance records what the name servers and the parent were serving just before now, and
 // takes the next step if that is safe. The zone must have keys.
 func (z Zone) Advance(now time.Time, t Timing, servers Servers, parent Parent) Zone {
-	z.Parent = z.Parent.Observe(now, parent)
 	p := &z.Progress
-	if t.TTL < p.TTL {
-		p.OldTTLUntil = later(p.OldTTLUntil, now.Add(p.TTL))
-	}
-	p.TTL, p.Servers = t.TTL, servers
 	if servers.Different {
 		p.Served = ""
 	}
-	if len(servers.Behind)+len(servers.Skewed) > 0 {
+	if len(servers.Skewed) > 0 { // now may be wrong, so nothing that depends on it is stored
+		servers.ForeignTTL = max(servers.ForeignTTL, p.Servers.ForeignTTL)
+		p.Servers, p.TTL = servers, max(p.TTL, t.TTL)
+		return z
+	}
+	z.Parent = z.Parent.Observe(now, parent)
+	p.followTTLs(now, t, servers)
+	if p.Servers = servers; len(servers.Behind) > 0 {
 		return z
 	}
 	if p.Served != z.Fingerprint() {
@@ -123,11 +159,22 @@ func (z Zone) Advance(now time.Time, t Timing, servers Servers, parent Parent) Z
 		p.Offered = z.Current().ID
 	case phase == Retiring && z.Parent.Error == "":
 		for _, s := range z.Old() {
-			z.History = Union(z.History, []string{"-" + s.ID})
+			z = z.retire(now, s)
 		}
-		z.Sets = []KeySet{z.Current()}
 	}
-	return z
+	return z.eraseExpired(now)
+}
+
+// followTTLs extends the wait for caches after a TTL was lowered, or a server has left the
+// delegation. It also limits times that were stored while the clock was ahead.
+func (p *Progress) followTTLs(now time.Time, t Timing, servers Servers) {
+	if t.TTL < p.TTL {
+		p.OldTTLUntil = later(p.OldTTLUntil, now.Add(p.TTL))
+	}
+	if servers.ForeignTTL < p.Servers.ForeignTTL {
+		p.OldTTLUntil = later(p.OldTTLUntil, now.Add(p.Servers.ForeignTTL+t.TTL))
+	}
+	p.TTL, p.OldTTLUntil, p.ServedSince = t.TTL, earlier(p.OldTTLUntil, now.Add(maxCacheTime)), earlier(p.ServedSince, now)
 }
 
 // Stalled reports whether a rollover has made no progress for twice as long as a step
@@ -143,4 +190,11 @@ func later(a, b time.Time) time.Time {
 		return a
 	}
 	return b
+}
+
+func earlier(a, b time.Time) time.Time {
+	if a.After(b) {
+		return b
+	}
+	return a
 }

@@ -164,3 +164,46 @@ func TestMerge(t *testing.T) {
 		}
 	}
 }
+
+func TestMergeOfCancelledAndCompletedRollover(t *testing.T) {
+	now := time.Unix(0, 0)
+	z := Zone{}.Add(now, Key{}).Add(now, Key{})
+	a, b := z.retire(now, z.Sets[0]), z.retire(now, z.Sets[1])
+	if got := Merge(Merge(a, b), a); len(got.Sets) != 2 || got.Fingerprint() != Merge(b, a).Fingerprint() {
+		t.Errorf("got %+v, want both keys", got)
+	}
+}
+
+func TestGracePeriod(t *testing.T) {
+	now := time.Unix(0, 0)
+	z := Zone{Origin: "gtm.test."}.Add(now, generate(t, "ED25519")).Add(now, generate(t, "ED25519"))
+	old := []string{z.Sets[0].Keys[0].DS(z.Origin)}
+	z = z.retire(now, z.Sets[0])
+	for age, want := range map[time.Duration]bool{GracePeriod: true, GracePeriod + time.Second: false} {
+		got := Merge(z, Merge(z, z.Advance(now.Add(age), Timing{}, Servers{}, Parent{})).Revive(Parent{DS: old}))
+		if got.Mismatch(old) == want || len(got.Deleted) > 0 || got.Current().ID != z.Current().ID {
+			t.Errorf("after %v: got %+v, want the old key to sign: %t", age, got, want)
+		}
+	}
+}
+
+func TestWrongClockLeavesNoTrace(t *testing.T) {
+	const year = 365 * 24 * time.Hour
+	now, p := time.Unix(1e9, 0), Parent{DS: []string{"1 13 2 00"}, TTL: time.Hour}
+	z := Zone{Origin: "gtm.test."}.Add(now, generate(t, "ED25519"))
+	for offset, skewed := range map[time.Duration][]string{year: nil, 2 * year: {"b"}, -year: {"b"}} {
+		got := z.Advance(now.Add(offset), Timing{TTL: time.Hour}, Servers{Skewed: skewed}, p).Advance(now, Timing{TTL: time.Hour}, Servers{}, p)
+		if !got.Parent.Settled.Equal(now.Add(time.Hour)) || !got.Progress.ServedSince.Equal(now) {
+			t.Errorf("offset %v: got %+v and %+v, want waits that start at %v", offset, got.Parent, got.Progress, now)
+		}
+	}
+}
+
+func TestOldDelegationExpiresBeforeOffer(t *testing.T) {
+	now, timing := time.Unix(0, 0), Timing{TTL: time.Hour}
+	z := Zone{Origin: "gtm.test."}.Add(now, generate(t, "ED25519"))
+	z = z.Advance(now, timing, Servers{Behind: []string{"old"}, ForeignTTL: 48 * time.Hour}, Parent{}).Advance(now, timing, Servers{}, Parent{})
+	if _, until := z.Phase(timing); until.Sub(now) != 49*time.Hour {
+		t.Errorf("got a wait of %v, want 49h", until.Sub(now))
+	}
+}

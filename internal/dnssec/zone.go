@@ -26,16 +26,20 @@ type Zone struct {
 	Origin  dnswire.Name `json:"origin"`
 	Version uint64       `json:"version"`
 	Sets    []KeySet     `json:"sets"` // the last one replaces the others
-	// History has "+ID" for each set that was ever added and "-ID" for each that was
-	// deleted. It is sorted.
+	// History has "+ID" for each set that was ever added, "-ID" for each that was deleted,
+	// and "~ID" for each that has left Deleted. It is sorted.
 	History  []string `json:"history"`
 	Progress Progress `json:"progress"`
 	Parent   Parent   `json:"parent"`
+
+	Deleted []DeletedSet `json:"deleted,omitempty"` // oldest first
 }
+
+func newID() string { return rand.Text()[:12] }
 
 // Add returns z with new keys, which will replace the existing ones.
 func (z Zone) Add(now time.Time, keys ...Key) Zone {
-	s := KeySet{ID: rand.Text()[:12], Sequence: z.Current().Sequence + 1, Created: now, Keys: keys}
+	s := KeySet{ID: newID(), Sequence: z.Current().Sequence + 1, Created: now, Keys: keys}
 	z.Sets, z.History = append(slices.Clone(z.Sets), s), Union(z.History, []string{"+" + s.ID})
 	return z
 }
@@ -50,6 +54,16 @@ func (z Zone) Current() KeySet {
 
 // Old returns the sets that are being replaced.
 func (z Zone) Old() []KeySet { return z.Sets[:max(len(z.Sets)-1, 0)] }
+
+// OfferedDS returns the DS record that is safe to publish, or "" if there is none.
+func (z Zone) OfferedDS() string {
+	for _, s := range z.Sets {
+		if s.ID == z.Progress.Offered {
+			return s.Keys[0].DS(z.Origin)
+		}
+	}
+	return ""
+}
 
 // Fingerprint identifies the zone's keys. It is empty if there are none.
 func (z Zone) Fingerprint() string {
@@ -75,6 +89,23 @@ func Merge(a, b Zone) Zone {
 		return cmp.Or(cmp.Compare(x.Sequence, y.Sequence), y.Created.Compare(x.Created), cmp.Compare(x.ID, y.ID))
 	})
 	out.Sets = slices.CompactFunc(sets, func(x, y KeySet) bool { return x.ID == y.ID })
+	deleted := slices.Concat(a.Deleted, b.Deleted)
+	slices.SortFunc(deleted, func(x, y DeletedSet) int {
+		return cmp.Or(cmp.Compare(x.Sequence, y.Sequence), cmp.Compare(x.ID, y.ID), y.At.Compare(x.At))
+	})
+	out.Deleted = nil
+	for _, s := range deleted {
+		if !slices.Contains(out.History, "~"+s.ID) && !slices.ContainsFunc(out.Deleted, func(d DeletedSet) bool { return d.ID == s.ID }) {
+			out.Deleted = append(out.Deleted, s)
+		}
+	}
+	if len(out.Sets) == 0 { // one version has cancelled the rollover that the other has completed
+		for _, s := range out.Deleted {
+			out = out.erase(s.ID)
+			s.ID += "r"
+			out.Sets, out.History = append(out.Sets, s.KeySet), Union(out.History, []string{"+" + s.ID})
+		}
+	}
 	return out
 }
 
@@ -85,15 +116,30 @@ func Union(lists ...[]string) []string {
 
 // Matches reports whether any of the DS records refers to any of the sets.
 func (z Zone) Matches(records []string, sets ...KeySet) bool {
-	for _, s := range sets {
-		for _, digest := range []uint8{dns.SHA256, dns.SHA384, dns.SHA1} {
-			if slices.Contains(records, FormatDS(s.Keys[0].DNSKEY(z.Origin).ToDS(digest))) {
-				return true
-			}
-		}
-	}
-	return false
+	return slices.ContainsFunc(sets, func(s KeySet) bool { return RefersTo(records, s.Keys[0].DNSKEY(z.Origin)) })
 }
 
-// Mismatch reports whether the parent has DS records, none of which refers to a key of z.
-func (z Zone) Mismatch() bool { return len(z.Parent.DS) > 0 && !z.Matches(z.Parent.DS, z.Sets...) }
+// RefersTo reports whether any of the DS records refers to a key.
+func RefersTo(records []string, key *dns.DNSKEY) bool {
+	return slices.ContainsFunc([]uint8{dns.SHA256, dns.SHA384, dns.SHA1}, func(digest uint8) bool {
+		ds := key.ToDS(digest)
+		return ds != nil && slices.Contains(records, FormatDS(ds))
+	})
+}
+
+// Find returns the set, which may be a deleted one, whose DS record has a key tag.
+func (z Zone) Find(tag int) (KeySet, bool) {
+	sets := slices.Clone(z.Sets)
+	for _, s := range z.Deleted {
+		sets = append(sets, s.KeySet)
+	}
+	if i := slices.IndexFunc(sets, func(s KeySet) bool { return int(s.Keys[0].Tag()) == tag }); i >= 0 {
+		return sets[i], true
+	}
+	return KeySet{}, false
+}
+
+// Mismatch reports whether there are DS records, none of which refers to a key of z.
+func (z Zone) Mismatch(records []string) bool {
+	return len(records) > 0 && !z.Matches(records, z.Sets...)
+}

@@ -15,7 +15,7 @@ const NSTTL = 86400
 func DelegationLines(zone dnsserver.Zone) []string {
 	var lines []string
 	for _, s := range zone.NameServers {
-		lines = append(lines, fmt.Sprintf("%s %d IN NS %s", zone.Origin, NSTTL, s.Name))
+		lines = append(lines, fmt.Sprintf("%s %d IN NS %s", zone.Origin, zone.NSTTL(), s.Name))
 	}
 	for _, s := range zone.NameServers {
 		if !s.Name.IsSubdomainOf(zone.Origin) {
@@ -26,7 +26,7 @@ func DelegationLines(zone dnsserver.Zone) []string {
 			if a.Is6() {
 				kind = dnswire.TypeAAAA
 			}
-			lines = append(lines, fmt.Sprintf("%s %d IN %s %s", s.Name, NSTTL, dnswire.TypeName(kind), a))
+			lines = append(lines, fmt.Sprintf("%s %d IN %s %s", s.Name, zone.NSTTL(), dnswire.TypeName(kind), a))
 		}
 	}
 	return lines

@@ -18,6 +18,10 @@ func (*fakeDNSSEC) PrepareSigning(context.Context, *current.Generation, *current
 	return nil
 }
 
+func (*fakeDNSSEC) Accept(context.Context, *current.Generation, *current.Generation) []safety.Violation {
+	return nil
+}
+
 func (f *fakeDNSSEC) CheckUnsigning(_ context.Context, before, _ *current.Generation, _ []string) []safety.Violation {
 	if before == nil || !f.parentHasDS {
 		return nil

@@ -49,6 +49,27 @@ func (r *Resolver) Unvalidated(ctx context.Context, name dnswire.Name) []netip.A
 	return addrs
 }
 
+// DS returns the DS records of a zone according to the recursive servers, with DNSSEC
+// validation disabled. They are not cached. An error is an *Error.
+func (r *Resolver) DS(ctx context.Context, zone dnswire.Name) ([]*dns.DS, error) {
+	ctx, cancel := context.WithTimeout(ctx, r.budget())
+	defer cancel()
+	var records []*dns.DS
+	_, fail := r.attempt(ctx, zone, dns.TypeDS, 0, true, func(msg *dns.Msg) reading {
+		records = nil
+		for _, rr := range msg.Answer {
+			if ds, ok := rr.(*dns.DS); ok && owner(rr) == zone {
+				records = append(records, ds)
+			}
+		}
+		return reading{kind: failure(msg)}
+	})
+	if fail != nil {
+		return nil, fail
+	}
+	return records, nil
+}
+
 // nameServers reads the NS records of zone.
 func nameServers(msg *dns.Msg, zone dnswire.Name) ([]dnswire.Name, Kind) {
 	var names []dnswire.Name

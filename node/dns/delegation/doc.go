@@ -5,6 +5,9 @@
 // A Checker runs periodically and on request. It queries the parent's name servers and
 // the zone's own name servers over UDP and TCP, and returns its findings as an
 // api.ZoneCheck. For DNSSEC, it compares the DS records with each server's keys (trust.go)
-// and validates sample answers (signatures.go). The parent's own signatures are not
-// validated. Key rollovers use the same DS lookup through Checker.ParentDS.
+// and validates sample answers (signatures.go).
+//
+// Key changes depend on two lookups. Checker.ParentDS follows the delegations from the root
+// (public.go) and validates the parent's answers (proof.go). Checker.ServerKeys shows how
+// each delegated server signs.
 package delegation

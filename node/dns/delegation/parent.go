@@ -9,6 +9,8 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/miekg/dns"
+
 	"meridian/dnsserver"
 	"meridian/internal/network/dnswire"
 	"meridian/internal/network/resolver"
@@ -22,6 +24,9 @@ type parent struct {
 	zone  dnswire.Name
 	own   bool // it is one of the plan's zones
 	hosts []host
+
+	keys     []*dns.DNSKEY // nil unless they were fetched and are valid
+	insecure bool          // the chain of trust from the root provably ends above this zone
 }
 
 // host is a name server with its addresses.
@@ -39,19 +44,25 @@ func (z *Checker) findParent(ctx context.Context, zones []dnsserver.Zone, origin
 	}
 	for up := origin; up != "." && up != ""; {
 		up = up.Parent()
-		names, err := z.opts.Resolver.NameServers(ctx, up)
+		found, err := z.resolveZone(ctx, up)
 		if err != nil {
 			return parent{}, noParent(origin, err)
 		}
-		var servers []dnsserver.NameServer
-		for _, name := range names {
-			servers = append(servers, dnsserver.NameServer{Name: name})
-		}
-		if len(servers) > 0 {
-			return parent{zone: up, hosts: z.hosts(ctx, servers, z.opts.Port)}, nil
+		if len(found.hosts) > 0 {
+			return found, nil
 		}
 	}
 	return parent{}, noParent(origin, errors.New("no enclosing domain has NS records"))
+}
+
+// resolveZone asks the resolver for the servers of a zone. There are none if name is not an apex.
+func (z *Checker) resolveZone(ctx context.Context, name dnswire.Name) (parent, error) {
+	names, err := z.opts.Resolver.NameServers(ctx, name)
+	var servers []dnsserver.NameServer
+	for _, name := range names {
+		servers = append(servers, dnsserver.NameServer{Name: name})
+	}
+	return parent{zone: name, hosts: z.hosts(ctx, servers, z.opts.Port)}, err
 }
 
 func noParent(origin dnswire.Name, err error) error {

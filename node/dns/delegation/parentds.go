@@ -8,6 +8,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/miekg/dns"
 
@@ -26,6 +27,17 @@ type ParentDS struct {
 	// Failed describes the name servers that answered at none of their addresses. It omits
 	// those that only have addresses of an IP version that this host lacks.
 	Failed []string
+
+	// Proven is set if all answers have a valid signature, or provably need none.
+	Proven bool
+	// Enforced is set if there is a DS record that validating resolvers act on.
+	Enforced bool
+	Validity Validity // of one of the parent's signatures; zero if there is none
+
+	NameServers []dnsserver.NameServer // the delegation, with its glue
+	NSTTL       uint32
+
+	source parent
 }
 
 // ServerDS is the answer from one address of the parent's name servers.
@@ -36,11 +48,19 @@ type ServerDS struct {
 
 	transport         string
 	delegated, signed bool
+	validity          Validity
+	nameServers       []dnsserver.NameServer
+	nsTTL             uint32
 }
 
 // Absent reports whether every name server of the parent confirmed that it has no DS record.
 func (p ParentDS) Absent() bool {
 	return p.all(func(s ServerDS) bool { return len(s.DS) == 0 })
+}
+
+// hasDS reports whether any server of the parent has a DS record.
+func (p ParentDS) hasDS() bool {
+	return slices.ContainsFunc(p.Servers, func(s ServerDS) bool { return len(s.DS) > 0 })
 }
 
 func (p ParentDS) all(holds func(ServerDS) bool) bool {
@@ -61,15 +81,50 @@ func matches(ds *dns.DS, key *dns.DNSKEY) bool {
 
 // ParentDS queries every name server of the parent of origin for its DS records. It fails
 // if the parent cannot be found, or if none of its servers answers.
+//
+// The public parent takes precedence. The parent that the resolver sees is used for private
+// zones, on hosts that cannot reach the root servers, and if only that parent has a record.
 func (z *Checker) ParentDS(ctx context.Context, origin dnswire.Name) (ParentDS, error) {
 	var zones []dnsserver.Zone
 	if l, err := z.opts.Live(); err == nil { // a starting node has no plan yet
 		zones = l.Service.Zones
 	}
+	if ownParent(zones, origin) != nil {
+		return z.resolvedDS(ctx, zones, origin)
+	}
+	up, err := z.publicParent(ctx, origin)
+	if err != nil {
+		return z.resolvedDS(ctx, zones, origin)
+	}
+	public, err := z.askParent(ctx, up, origin)
+	if public.hasDS() {
+		return public, nil
+	}
+	private, privateErr := z.resolvedDS(ctx, zones, origin)
+	absent := public.Proven && public.Absent()
+	if private.hasDS() || absent && !public.Delegated {
+		private.Proven = absent
+		return private, privateErr
+	}
+	return public, err
+}
+
+// resolvedDS queries the parent that the plan or the resolver names.
+func (z *Checker) resolvedDS(ctx context.Context, zones []dnsserver.Zone, origin dnswire.Name) (ParentDS, error) {
 	up, err := z.findParent(ctx, zones, origin)
 	if err != nil {
 		return ParentDS{}, err
 	}
+	if !up.own {
+		// The DS records expose an internal copy that is signed with other keys.
+		if ds, err := z.opts.Resolver.DS(ctx, up.zone); err == nil {
+			up.keys, _ = z.zoneKeys(ctx, up, ds) // without keys, the result is not Proven
+		}
+	}
+	return z.askParent(ctx, up, origin)
+}
+
+func (z *Checker) askParent(ctx context.Context, up parent, origin dnswire.Name) (ParentDS, error) {
 	p := z.collectDS(ctx, up, origin)
 	if len(p.Servers) == 0 {
 		return p, fmt.Errorf("no name server of %s answered the DS query for %s: %s", up.zone, origin, strings.Join(p.Failed, "; "))
@@ -90,15 +145,14 @@ func (z *Checker) collectDS(ctx context.Context, up parent, origin dnswire.Name)
 			return dsResult{s, err}
 		})
 	})
-	p := ParentDS{Parent: up.zone, Own: up.own}
+	p := ParentDS{Parent: up.zone, Own: up.own, Proven: true, source: up}
 	routed := map[int]bool{} // by address length
 	for _, r := range slices.Concat(results...) {
 		if !noRoute(r.err) {
 			routed[r.Addr.Addr().BitLen()] = true
 		}
 		if r.err == nil {
-			p.Servers = append(p.Servers, r.ServerDS)
-			p.Delegated, p.Signed = p.Delegated || r.delegated, p.Signed || r.signed
+			p.add(r.ServerDS)
 		}
 	}
 	for i, h := range up.hosts {
@@ -111,6 +165,17 @@ func (z *Checker) collectDS(ctx context.Context, up parent, origin dnswire.Name)
 		}
 	}
 	return p
+}
+
+func (p *ParentDS) add(s ServerDS) {
+	p.Servers = append(p.Servers, s)
+	p.Delegated, p.Signed = p.Delegated || s.delegated, p.Signed || s.signed
+	p.Proven = p.Proven && (p.Own || p.source.insecure || s.validity.Contains(time.Now()))
+	p.Enforced = p.Enforced || !s.validity.To.IsZero() && len(usableDS(s.DS)) > 0
+	if s.validity.To.After(p.Validity.To) {
+		p.Validity = s.validity
+	}
+	p.NameServers, p.NSTTL = mergeServers(p.NameServers, s.nameServers), max(p.NSTTL, s.nsTTL)
 }
 
 func noRoute(err error) bool {
@@ -140,16 +205,28 @@ func (z *Checker) queryDS(ctx context.Context, server netip.AddrPort, up parent,
 			s.signed = s.signed || !strings.EqualFold(rr.SignerName, string(origin))
 		}
 	}
-	if len(s.DS) == 0 {
-		if r, _, err = z.querySigned(ctx, server, origin, dns.TypeNS); err != nil {
-			return s, err
-		}
-		if !isDefinite(r) {
-			return s, fmt.Errorf("%s answered the NS query with %s", server, r.RcodeName)
-		}
+	s.validity = up.proof(r, origin)
+	if err := z.queryNS(ctx, &s, origin); err != nil && len(s.DS) == 0 {
+		return s, err
 	}
-	s.delegated = len(s.DS) > 0 || len(recordsAt[*dns.NS](slices.Concat(r.Answer, r.Authority), origin)) > 0
+	s.delegated = len(s.DS) > 0 || len(s.nameServers) > 0
 	return s, nil
+}
+
+// queryNS adds the delegation to the answer of a server.
+func (z *Checker) queryNS(ctx context.Context, s *ServerDS, origin dnswire.Name) error {
+	r, _, err := z.querySigned(ctx, s.Addr, origin, dns.TypeNS)
+	if err != nil {
+		return err
+	}
+	if !isDefinite(r) {
+		return fmt.Errorf("%s answered the NS query with %s", s.Addr, r.RcodeName)
+	}
+	s.nameServers = nameServersIn(r, origin)
+	for _, ns := range recordsAt[*dns.NS](slices.Concat(r.Answer, r.Authority), origin) {
+		s.nsTTL = max(s.nsTTL, ns.Hdr.Ttl)
+	}
+	return nil
 }
 
 func orderDS(a, b *dns.DS) int {

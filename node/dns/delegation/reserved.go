@@ -14,3 +14,9 @@ func reserved(zone dnswire.Name) bool {
 		"test.", "example.", "invalid.", "localhost.", "local.", "onion.", "alt.", "internal.", "home.arpa.",
 	}, zone.IsSubdomainOf)
 }
+
+// NeverPublic reports whether a zone cannot have a public delegation, because its name is
+// reserved or is meant for documentation (RFC 2606 §3).
+func NeverPublic(zone dnswire.Name) bool {
+	return reserved(zone) || slices.ContainsFunc([]dnswire.Name{"example.com.", "example.net.", "example.org."}, zone.IsSubdomainOf)
+}

@@ -123,10 +123,10 @@ func (c *zoneCheck) fetchKeys(ctx context.Context, server netip.AddrPort) (keySe
 	if r == nil {
 		return keySet{}, false
 	}
-	keys := recordsAt[*dns.DNSKEY](r.Answer, q.name)
-	set := keySet{server: server, keys: keys[:min(len(keys), maxKeys)]}
+	keys := keysIn(r, q.name)
+	set := keySet{server: server, keys: keys}
 	if len(keys) == 0 {
-		if !c.hasDS() { // otherwise compareDS reports it
+		if !c.ds.hasDS() { // otherwise compareDS reports it
 			c.addFinding("%s has no DNSKEY for %s, although DNSSEC is enabled; check that it serves the current plan before you add a DS record", server, q.name)
 		}
 		return set, true

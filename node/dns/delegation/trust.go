@@ -32,14 +32,9 @@ func (c *zoneCheck) findDS(ctx context.Context, up parent, reportFailures bool) 
 	}
 }
 
-// hasDS reports whether any server of the parent has a DS record for the zone.
-func (c *zoneCheck) hasDS() bool {
-	return slices.ContainsFunc(c.ds.Servers, func(s ServerDS) bool { return len(s.DS) > 0 })
-}
-
 // addBogus records a fault that makes validation fail once the parent has a DS record.
 func (c *zoneCheck) addBogus(fault, advice string) {
-	if !c.hasDS() {
+	if !c.ds.hasDS() {
 		c.addFinding("%s; %s", fault, advice)
 		return
 	}
@@ -49,7 +44,7 @@ func (c *zoneCheck) addBogus(fault, advice string) {
 // checkTrust validates the chain from the parent's DS records to the answers of each name
 // server (RFC 4035 §5).
 func (c *zoneCheck) checkTrust(ctx context.Context) {
-	if !c.zone.Signed && !c.hasDS() {
+	if !c.zone.Signed && !c.ds.hasDS() {
 		return
 	}
 	var sets []keySet
@@ -67,6 +62,9 @@ func (c *zoneCheck) checkTrust(ctx context.Context) {
 	sets = slices.DeleteFunc(sets, func(set keySet) bool { return len(set.keys) == 0 })
 	for _, set := range sets {
 		c.checkAnswers(ctx, set, sets)
+	}
+	if len(sets) > 0 && c.ds.hasDS() && c.differs {
+		c.checkOtherServers(ctx, sets[0].server)
 	}
 	c.noteParent(distinct)
 }

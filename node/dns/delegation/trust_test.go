@@ -98,7 +98,10 @@ func (n network) serve(t *testing.T, ip string, change replyFunc) {
 func (n network) sign(t *testing.T, ip string, l *current.Live, keys ...dnsserver.SigningKey) *dnsserver.View {
 	content := dnsserver.Content{Zones: l.Service.Zones, Snapshot: l.Snapshot, ZoneKeys: map[dnswire.Name]*dnsserver.ZoneKeys{}}
 	for _, zone := range content.Zones {
-		if len(keys) > 0 {
+		if !zone.Signed {
+			continue
+		}
+		if content.ZoneKeys[zone.Origin] = nil; len(keys) > 0 {
 			content.ZoneKeys[zone.Origin] = must(dnsserver.NewZoneKeys(zone.Origin, keys, 60, false))
 		}
 	}

@@ -140,7 +140,8 @@ type zoneCheck struct {
 	parentZone dnswire.Name // the parent zone
 	out        *api.ZoneCheck
 
-	delegating, notDelegating int // the number of the parent's answers with and without a delegation
+	delegating, notDelegating int  // the number of the parent's answers with and without a delegation
+	differs                   bool // there are findings about the delegation
 
 	ds            ParentDS
 	authoritative []netip.AddrPort // the name servers that serve the zone
@@ -185,6 +186,11 @@ func (c *zoneCheck) query(ctx context.Context, server netip.AddrPort, role, tran
 // with the plan.
 func (c *zoneCheck) checkParent(ctx context.Context, zones []dnsserver.Zone) {
 	up, err := c.checker.findParent(ctx, zones, c.zone.Origin)
+	if c.zone.Signed { // check the parent on which key changes depend
+		if p, failed := c.checker.ParentDS(ctx, c.zone.Origin); failed == nil {
+			up, err = p.source, nil
+		}
+	}
 	if err != nil {
 		c.addFinding("%v", err)
 		return
@@ -205,7 +211,8 @@ func (c *zoneCheck) checkParent(ctx context.Context, zones []dnsserver.Zone) {
 			}
 		}
 	}
-	c.findDS(ctx, up, len(c.out.Text) == before) // do not report a faulty server twice
+	c.differs = len(c.out.Text) > before
+	c.findDS(ctx, up, !c.differs) // do not report a faulty server twice
 }
 
 // aliased reports whether a parent has a CNAME or DNAME in place of the

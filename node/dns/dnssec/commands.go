@@ -2,6 +2,7 @@ package dnssec
 
 import (
 	"context"
+	"crypto/rand"
 	"fmt"
 	"slices"
 	"strings"
@@ -10,23 +11,55 @@ import (
 	"meridian/admin/api"
 	"meridian/internal/dnssec"
 	"meridian/internal/network/dnswire"
+	"meridian/node/current"
 	"meridian/node/current/safety"
+	"meridian/node/replica"
 )
 
 // maxKeySets limits the signatures in an answer. It leaves room for an import during a rollover.
 const maxKeySets = 3
 
-// StartRollover adds a new key to a zone, which defaults to the service's zone.
-func (k *Keys) StartRollover(ctx context.Context, zone string, t api.Terms) (api.Change, error) {
+// findZone parses the name of a zone, which defaults to the service's zone.
+func (k *Keys) findZone(zone string) (*current.Live, dnswire.Name, error) {
 	l, err := k.opts.Publisher.Serving()
 	if err != nil {
-		return api.Change{}, err
+		return nil, "", err
 	}
-	origin := l.Service.Zones[0].Origin
-	if zone != "" {
-		if origin, err = dnswire.ParseHostName(zone); err != nil {
-			return api.Change{}, api.Errorf(api.Invalid, "zone: %v", err)
-		}
+	if zone == "" {
+		return l, l.Service.Zones[0].Origin, nil
+	}
+	origin, err := dnswire.ParseHostName(zone)
+	if err != nil {
+		return nil, "", api.Errorf(api.Invalid, "zone: %v", err)
+	}
+	return l, origin, nil
+}
+
+func (k *Keys) newChange(origin dnswire.Name, property, value string, t api.Terms) api.Change {
+	out := api.Change{
+		Kind: "dnssec", Object: subject(origin), Property: property, Value: value, At: time.Now().UTC(),
+		By: t.By, Reason: t.Reason, Node: k.opts.Node, Wait: t.Wait, DryRun: t.DryRun, Reached: true,
+	}
+	if !t.DryRun {
+		out.ID = "dnssec-" + rand.Text()[:12]
+	}
+	return out
+}
+
+// await waits for the result of update or updateDS.
+func await(ctx context.Context, c *replica.Change, out api.Change, t api.Terms, err error) (api.Change, error) {
+	if c == nil {
+		out.ID, out.Noop = "", err == nil
+		return out, err
+	}
+	return c.Await(ctx, t.Wait, t.Timeout), nil
+}
+
+// StartRollover adds a new key to a zone, which defaults to the service's zone.
+func (k *Keys) StartRollover(ctx context.Context, zone string, t api.Terms) (api.Change, error) {
+	l, origin, err := k.findZone(zone)
+	if err != nil {
+		return api.Change{}, err
 	}
 	switch {
 	case !slices.Contains(signedZones(l.Service), origin):
@@ -42,11 +75,39 @@ func (k *Keys) StartRollover(ctx context.Context, zone string, t api.Terms) (api
 		return api.Change{}, err
 	}
 	if len(k.record(origin).Sets) == 0 && !slices.Contains(t.Bypass, safety.RuleDNSSECKeys) {
-		if reasons := k.checkSigning(ctx, []dnswire.Name{origin}, l.Provisional()); len(reasons) > 0 {
+		if reasons := k.checkSigning(ctx, l.Service, []dnswire.Name{origin}, l.Provisional()); len(reasons) > 0 {
 			return api.Change{}, api.Errorf(api.Conflict, "no key was created: %s (%s)", strings.Join(reasons, "; "), safety.RuleDNSSECKeys)
 		}
 	}
 	return k.add(ctx, origin, []dnssec.Key{key}, 2, t)
+}
+
+// CancelRollover makes the previous keys of a zone current again.
+func (k *Keys) CancelRollover(ctx context.Context, zone string, t api.Terms) (api.Change, error) {
+	_, origin, err := k.findZone(zone)
+	if err == nil {
+		err = k.refresh(ctx)
+	}
+	if err != nil {
+		return api.Change{}, err
+	}
+	out, p := k.newChange(origin, "rollover", "cancelled", t), k.lookUpParent(ctx, origin)
+	out.Notes = append(out.Notes, "to see the next step, run: meridian dnssec status")
+	edit := func(r *record) error {
+		switch {
+		case r.locked != nil:
+			return api.Errorf(api.Conflict, "%s", lockedText(*r))
+		case len(r.Sets) < 2:
+			return api.Errorf(api.Conflict, "no rollover of %s is in progress", origin)
+		}
+		r.Zone = r.Cancel(time.Now(), p.Parent)
+		return nil
+	}
+	if t.DryRun {
+		return out, edit(new(k.record(origin)))
+	}
+	c, err := k.update([]dnswire.Name{origin}, &out, edit)
+	return await(ctx, c, out, t, err)
 }
 
 // ImportKeys adds existing keys to the zone that they name, which need not be in the plan yet.
@@ -70,7 +131,31 @@ func (k *Keys) ImportKeys(ctx context.Context, files []api.DNSSECKeyFiles, t api
 	if err := k.refresh(ctx); err != nil {
 		return api.Change{}, err
 	}
-	return k.add(ctx, origin, keys, maxKeySets, t)
+	if why := k.checkImport(ctx, origin, keys, t.Bypass); why != "" {
+		return api.Change{}, api.Errorf(api.Conflict, "no key was imported: %s (%s)", why, safety.RuleDNSSECKeys)
+	}
+	out, err := k.add(ctx, origin, keys, maxKeySets, t)
+	if err == nil && !t.DryRun && !out.Noop {
+		k.poll(ctx, k.messages([]dnswire.Name{origin})) // first, or the name servers would refuse queries
+		_, err = k.updateDS([]dnswire.Name{origin}, nil, func(_ dnswire.Name, s dnssec.DSState) dnssec.DSState { return s.Raise() })
+	}
+	return out, err
+}
+
+// checkImport explains why the first keys of a zone must not be imported, or returns "".
+func (k *Keys) checkImport(ctx context.Context, origin dnswire.Name, keys []dnssec.Key, bypass []string) string {
+	if k.hasRecord(origin) || slices.Contains(bypass, safety.RuleDNSSECKeys) {
+		return ""
+	}
+	ctx, cancel := context.WithTimeout(ctx, commandTimeout)
+	defer cancel()
+	if !k.dsState(origin).MayExist { // the import would make a name server without the keys refuse queries
+		nodes := slices.DeleteFunc(k.poll(ctx, nil), func(n polledNode) bool { return n.failure != "" })
+		if reasons := k.checkNodes(nodes, []dnswire.Name{origin}); len(reasons) > 0 {
+			return strings.Join(firstFew(reasons), "; ")
+		}
+	}
+	return k.checkMigration(ctx, dnssec.Zone{Origin: origin}.Add(time.Now(), keys...), k.lookUpParent(ctx, origin))
 }
 
 // refresh fetches the newest records before a command changes them.
@@ -84,27 +169,22 @@ func (k *Keys) refresh(ctx context.Context) error {
 
 // add makes keys the current keys of a zone, unless it would then have more than limit sets.
 func (k *Keys) add(ctx context.Context, origin dnswire.Name, keys []dnssec.Key, limit int, t api.Terms) (api.Change, error) {
-	out := api.Change{
-		Kind: "dnssec", Object: subject(origin), Property: "key", Value: fmt.Sprint(keys[0].Tag()), At: time.Now().UTC(),
-		By: t.By, Reason: t.Reason, Node: k.opts.Node, Wait: t.Wait, DryRun: t.DryRun, Reached: true,
-	}
+	out := k.newChange(origin, "key", fmt.Sprint(keys[0].Tag()), t)
 	lost := slices.Contains(t.Bypass, safety.RuleDNSSECKeys) && k.secretsKeyLost(ctx, origin)
 	edit := func(r *record) error {
 		if r.locked != nil && !lost {
 			return api.Errorf(api.Conflict, "%s. If all name servers respond and none has that key, --bypass %s discards the old DNSSEC keys", lockedText(*r), safety.RuleDNSSECKeys)
 		}
 		if len(r.Sets) >= limit {
-			return api.Errorf(api.Conflict, "a rollover of %s is already in progress; see meridian dnssec status", origin)
+			return api.Errorf(api.Conflict, "a rollover of %s is already in progress; see meridian dnssec status, or end it with meridian dnssec cancel", origin)
 		}
 		k.abandonLocked(r)
 		r.Zone = r.Add(out.At, keys...)
-		if !t.DryRun {
-			out.ID = "dnssec-" + r.Current().ID
-		}
 		return nil
 	}
 	r := k.record(origin)
 	if out.Noop = r.locked == nil && slices.Equal(r.Current().Keys, keys); out.Noop {
+		out.ID = ""
 		return out, nil
 	}
 	if t.DryRun {

@@ -37,9 +37,15 @@ type Options struct {
 	Registerer prometheus.Registerer
 	Event      func(kind, subject, format string, args ...any)
 
-	Ring      func() *secret.Ring // returns nil if this node has no secrets key
-	IsPrimary func() bool
-	ParentDS  func(ctx context.Context, origin dnswire.Name) (delegation.ParentDS, error)
+	Ring       func() *secret.Ring // returns nil if this node has no secrets key
+	IsPrimary  func() bool
+	Delegation func() Delegation
+}
+
+// Delegation queries the parents and the name servers of zones.
+type Delegation interface {
+	ParentDS(ctx context.Context, origin dnswire.Name) (delegation.ParentDS, error)
+	ServerKeys(ctx context.Context, origin dnswire.Name, servers []dnsserver.NameServer) []delegation.ServerKeys
 }
 
 // Members calls the other nodes.
@@ -64,21 +70,32 @@ type Keys struct {
 	writeMu  sync.Mutex // serializes update
 	schedule schedule   // used only by Step
 
-	mu       sync.Mutex // guards the fields below, whose maps are replaced and never modified
+	dsTable    *replica.Table[dsRecord]
+	dsWriteMu  sync.Mutex // serializes updateDS, and guards releasedAt
+	releasedAt time.Time  // when this node last set DSState.ReleasedBy
+
+	mu       sync.Mutex // guards the fields below; all maps but observations are replaced and never modified
 	revision uint64
 	ring     *secret.Ring
 	records  map[dnswire.Name]record
 	signing  map[dnswire.Name]*dnsserver.ZoneKeys // built from records and config; nil if outdated
 	config   configs.DNSSEC
+
+	dsRevision   uint64
+	dsStates     map[dnswire.Name]dnssec.DSState
+	observations map[dnswire.Name]observation
 }
 
-// New returns the Keys of a node and registers its RPC handler.
+// New returns the Keys of a node and registers its RPC handlers.
 func New(o Options) (*Keys, error) {
-	k := &Keys{opts: o, table: declare(o.Records)}
-	k.table.Watch(replica.Watcher{Changed: func() { k.opts.Publisher.Republish() }, Applied: func(context.Context) error {
+	k := &Keys{opts: o, table: declare(o.Records), dsTable: declareDS(o.Records), observations: map[dnswire.Name]observation{}}
+	watcher := replica.Watcher{Changed: func() { k.opts.Publisher.Republish() }, Applied: func(context.Context) error {
 		k.publish()
 		return nil
-	}})
+	}}
+	k.table.Watch(watcher)
+	k.dsTable.Watch(watcher)
+	methodStoreDS.Handle(o.Members, k.handleStoreDS)
 	methodSync.Handle(o.Members, k.handleSync)
 	if err := o.Registerer.Register(newCollector(k)); err != nil {
 		return nil, fmt.Errorf("registering metrics: %w", err)
@@ -86,62 +103,14 @@ func New(o Options) (*Keys, error) {
 	return k, nil
 }
 
-// Start starts the task that advances rollovers while this node is the primary.
+// Start starts the task that checks the parents and, on the primary, advances rollovers.
 func (k *Keys) Start() {
 	k.opts.Group.Every("DNSSEC keys", time.Second, func() { k.Step(k.opts.Group.Context()) })
 }
 
-// ZoneKeys returns the keys with which the zones of a plan are signed.
-func (k *Keys) ZoneKeys(s *configs.Service) map[dnswire.Name]*dnsserver.ZoneKeys {
-	if !s.DNSSEC.Enabled {
-		return nil
-	}
-	k.load()
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	if k.signing != nil && k.config == s.DNSSEC {
-		return k.signing
-	}
-	k.signing, k.config = map[dnswire.Name]*dnsserver.ZoneKeys{}, s.DNSSEC
-	for origin, r := range k.records {
-		if len(r.Sets) == 0 {
-			continue
-		}
-		keys, err := signingKeys(r.Zone, s.DNSSEC)
-		if err != nil {
-			k.opts.Logger.Error("dnssec keys not usable", "zone", string(origin), "error", err)
-			continue
-		}
-		k.signing[origin] = keys
-	}
-	return k.signing
-}
-
-func signingKeys(z dnssec.Zone, c configs.DNSSEC) (*dnsserver.ZoneKeys, error) {
-	var keys []dnsserver.SigningKey
-	for _, set := range z.Sets {
-		for i, key := range set.Keys {
-			private, err := key.Signer()
-			if err != nil {
-				return nil, err
-			}
-			public := key.DNSKEY(z.Origin)
-			at := slices.IndexFunc(keys, func(s dnsserver.SigningKey) bool { return *s.Public == *public })
-			if at < 0 { // an imported key can be in several sets
-				at, keys = len(keys), append(keys, dnsserver.SigningKey{Public: public, Private: private})
-			}
-			s := &keys[at]
-			s.SignsKeys = s.SignsKeys || i == 0
-			s.SignsZone = s.SignsZone || i == len(set.Keys)-1
-			s.InParent = s.InParent || i == 0 && set.ID == z.Progress.Offered
-		}
-	}
-	return dnsserver.NewZoneKeys(z.Origin, keys, uint32(c.KeyTTL.Seconds()), c.DeleteDS)
-}
-
-// lacksKeys reports whether this node would have to refuse queries under a plan.
+// lacksKeys reports whether this node cannot sign a zone that a plan signs.
 func (k *Keys) lacksKeys(s *configs.Service) bool {
-	keys := k.ZoneKeys(s)
+	keys := k.usableKeys(s.DNSSEC)
 	return k.opts.NameServer && slices.ContainsFunc(signedZones(s), func(origin dnswire.Name) bool { return keys[origin] == nil })
 }
 
@@ -171,6 +140,13 @@ func (k *Keys) AwaitFirst(ctx context.Context) {
 	k.publish()
 }
 
+func allZones(s *configs.Service) (out []dnswire.Name) {
+	for i := range s.Zones {
+		out = append(out, s.Zones[i].Origin)
+	}
+	return out
+}
+
 // signedZones lists the zones that a plan signs.
 func signedZones(s *configs.Service) (out []dnswire.Name) {
 	for i := range s.Zones {
@@ -182,11 +158,3 @@ func signedZones(s *configs.Service) (out []dnswire.Name) {
 }
 
 func subject(origin dnswire.Name) string { return "zone/" + string(origin) }
-
-// Refused lists the zones that this name server cannot answer correctly. l may be nil.
-func (k *Keys) Refused(l *current.Live) []dnswire.Name {
-	if l == nil || !k.opts.NameServer {
-		return nil
-	}
-	return slices.DeleteFunc(signedZones(l.Service), func(origin dnswire.Name) bool { return l.ZoneKeys[origin] != nil })
-}

@@ -17,6 +17,7 @@ import (
 	"meridian/admin/api"
 	"meridian/cluster"
 	"meridian/cluster/intent"
+	"meridian/dnsserver"
 	"meridian/internal/dnssec"
 	"meridian/internal/network/dnswire"
 	"meridian/internal/storage/secret"
@@ -29,8 +30,9 @@ import (
 )
 
 const (
-	zone       = dnswire.Name("gtm.test.")
-	signedPlan = nodetest.Header + "dnssec: {enabled: true, keyTTL: 10s, cacheTime: 20s, propagationDelay: 0s, checkInterval: 2s}\n"
+	zone         = dnswire.Name("gtm.corp.zz.")
+	unsignedPlan = "name: shop\nzone: gtm.corp.zz\nnameServers: [{name: ns1.gtm.corp.zz, addresses: [127.0.0.1]}]\n"
+	signedPlan   = unsignedPlan + "dnssec: {enabled: true, keyTTL: 10s, cacheTime: 20s, propagationDelay: 0s, checkInterval: 2s}\n"
 )
 
 // testCluster connects nodes by function calls, and plays the parent zone.
@@ -41,6 +43,23 @@ type testCluster struct {
 	ds        []*dns.DS
 	parentErr error
 	lookups   int
+
+	unproven, standalone bool
+	servers              []delegation.ServerKeys // delegated servers outside the cluster
+}
+
+func (c *testCluster) ParentDS(context.Context, dnswire.Name) (delegation.ParentDS, error) {
+	if c.lookups++; c.parentErr != nil {
+		return delegation.ParentDS{}, c.parentErr
+	}
+	return delegation.ParentDS{
+		Servers: []delegation.ServerDS{{DS: c.ds, TTL: 30}}, Proven: !c.unproven, Enforced: !c.unproven && len(c.ds) > 0,
+		NameServers: []dnsserver.NameServer{{Name: "ns1." + zone}},
+	}, nil
+}
+
+func (c *testCluster) ServerKeys(context.Context, dnswire.Name, []dnsserver.NameServer) []delegation.ServerKeys {
+	return c.servers
 }
 
 type testNode struct {
@@ -52,6 +71,7 @@ type testNode struct {
 	dir       string
 	ring      *secret.Ring
 	cut, old  bool
+	gossiped  uint64
 }
 
 func (n *testNode) Others() (out []members.Registration) {
@@ -90,7 +110,7 @@ func withCluster(t *testing.T, size int, test func(*testCluster)) {
 		c := &testCluster{T: t}
 		for i := range size {
 			c.nodes = append(c.nodes, &testNode{cluster: c, dir: t.TempDir()})
-			c.restart(i, nodetest.Header, ringOf(1))
+			c.restart(i, unsignedPlan, ringOf(1))
 		}
 		test(c)
 	})
@@ -102,29 +122,27 @@ func (c *testCluster) restart(i int, document string, ring *secret.Ring) {
 		n.fixture.Stop(c)
 	}
 	f := nodetest.Open(c, n.dir)
-	n.fixture, n.Members, n.ring = f, f.Members, ring
+	n.fixture, n.Members, n.ring, n.gossiped = f, f.Members, ring, 0
 	n.keys, _ = New(Options{
-		Node: fmt.Sprint("n", i), NameServer: true, Joins: true, Records: f.Records, Members: n,
+		Node: fmt.Sprint("n", i), NameServer: true, Joins: !c.standalone, Records: f.Records, Members: n,
 		Group: f.Group, Logger: f.Logger, Registerer: f.Registry, Event: f.Event,
 		Ring: func() *secret.Ring { return n.ring }, IsPrimary: func() bool { return c.primary == i },
-		ParentDS: func(context.Context, dnswire.Name) (delegation.ParentDS, error) {
-			c.lookups++
-			return delegation.ParentDS{Servers: []delegation.ServerDS{{DS: c.ds, TTL: 30}}}, c.parentErr
-		},
+		Delegation: func() Delegation { return c },
 	})
 	n.publisher = f.Publisher(c, document, publisher.Hooks{ZoneKeys: n.keys.ZoneKeys})
 	n.keys.opts.Publisher = n.publisher
 }
 
 // apply applies a plan on all nodes, or returns why it is held.
-func (c *testCluster) apply(document string) string {
+func (c *testCluster) apply(document string, bypass ...string) string {
 	c.Helper()
 	p := c.nodes[c.primary]
 	before := p.publisher.Load().Generation
 	next := nodetest.Compile(c, document).WithVersion(intent.PlanVersion{Term: 1, Seq: before.Version.Seq + 1, Hash: document}, "test")
-	if held := append(p.keys.CheckUnsigning(c.Context(), before, next, nil), p.keys.PrepareSigning(c.Context(), before, next, nil, false)...); held != nil {
+	if held := append(p.keys.CheckUnsigning(c.Context(), before, next, bypass), p.keys.PrepareSigning(c.Context(), before, next, bypass, false)...); held != nil {
 		return fmt.Sprint(held)
 	}
+	c.want(p.keys.Accept(c.Context(), before, next), "[]")
 	for i, n := range c.nodes {
 		if n.publisher.Apply(next, true, "", nil); n.signs() != next.Service.DNSSEC.Enabled {
 			c.Fatalf("node %d: signs is %v, contrary to the plan", i, n.signs())
@@ -137,12 +155,20 @@ func (n *testNode) signs() bool { return n.publisher.Load().ZoneKeys[zone] != ni
 
 func (n *testNode) problems() string { return fmt.Sprint(n.keys.Problems(n.publisher.Load())) }
 
+// gossipDS passes the node's DS states on if they have changed.
+func (n *testNode) gossipDS() {
+	if revision := n.keys.dsTable.Revision(); revision != n.gossiped && n.keys.storeDS(n.cluster.Context()) == nil {
+		n.gossiped = revision
+	}
+}
+
 // after lets time pass and returns the primary's status.
 func (c *testCluster) after(seconds int) api.DNSSECZone {
 	for range seconds {
 		<-time.After(time.Second)
 		for _, n := range c.nodes {
 			n.keys.Step(c.Context())
+			n.gossipDS()
 		}
 	}
 	status, _ := c.nodes[c.primary].keys.DNSSEC(c.Context())
@@ -195,15 +221,15 @@ func TestRolloverAndTurningOff(t *testing.T) {
 			c.Fatalf("got %+v, want only a new key", second)
 		}
 
-		c.want(c.apply(nodetest.Header), "still has a DS record")
+		c.want(c.apply(unsignedPlan), "still has a DS record")
 		c.want(c.apply(strings.Replace(signedPlan, "true", "true, deleteDS: true", 1)), "applied")
 		c.ds, c.parentErr = nil, errors.New("timeout")
 		c.want(c.after(40).DS, "[]")
-		c.want(c.apply(nodetest.Header), "could not be checked")
+		c.want(c.apply(unsignedPlan), "could not be checked")
 		c.parentErr = nil
-		c.want(c.apply(nodetest.Header), "may have cached")
+		c.want(c.apply(unsignedPlan), "may have cached")
 		c.want(c.after(31).Waiting, "dnssec.enabled: false")
-		c.want(c.apply(nodetest.Header), "applied")
+		c.want(c.apply(unsignedPlan), "applied")
 		c.want(c.apply(signedPlan), "applied")
 		c.want(c.after(19).DS, "[]")
 		c.want(c.after(5).DS, second.DS[0])
@@ -240,9 +266,11 @@ func TestSingleNodeWithoutKeyCanTurnOff(t *testing.T) {
 	withCluster(t, 1, func(c *testCluster) {
 		c.restart(0, signedPlan, nil)
 		c.ds = []*dns.DS{{KeyTag: 1}}
-		c.want(c.apply(nodetest.Header), "still has a DS record")
+		c.want(c.apply(unsignedPlan), "still has a DS record")
 		c.parentErr = errors.New("timeout")
-		c.want(c.apply(nodetest.Header), "applied")
+		c.want(c.apply(unsignedPlan), "could not be checked")
+		c.wipe(0, signedPlan)
+		c.want(c.apply(unsignedPlan), "applied")
 	})
 }
 
@@ -316,11 +344,11 @@ func TestImportBeforeEnabling(t *testing.T) {
 
 func TestIdleClusterIsQuiet(t *testing.T) {
 	withCluster(t, 2, func(c *testCluster) {
-		c.apply(nodetest.Header + "dnssec: {enabled: true}\n")
+		c.apply(unsignedPlan + "dnssec: {enabled: true}\n")
 		c.after(600)
 		lookups, version := c.lookups, c.nodes[0].keys.record(zone).Version
 		c.after(900)
-		c.want([]any{c.lookups - lookups, c.nodes[0].keys.record(zone).Version - version}, "[3 0]")
+		c.want([]any{c.lookups - lookups, c.nodes[0].keys.record(zone).Version - version}, "[6 0]")
 	})
 }
 

@@ -39,7 +39,10 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 	for _, p := range c.keys.Problems(l) {
 		present[[2]string{p.Code, p.Subject}] = p.Severity != "info"
 	}
-	for _, origin := range signedZones(l.Service) {
+	for _, origin := range allZones(l.Service) {
+		if _, signed := l.ZoneKeys[origin]; !signed && !l.Service.DNSSEC.Enabled {
+			continue
+		}
 		for code, d := range c.byCode {
 			ch <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, current.Number(present[[2]string{code, subject(origin)}]), string(origin))
 		}

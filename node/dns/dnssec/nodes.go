@@ -18,8 +18,6 @@ const (
 	// methodSync sends a list of records to a node, which applies them and returns a nodeState.
 	methodSync  rpc.Method[[][]byte, nodeState] = "dnssec.sync"
 	syncTimeout                                 = 5 * time.Second
-	// maxClockSkew is far below the day by which signatures are backdated.
-	maxClockSkew = 10 * time.Minute
 	// unsigned takes the place of a fingerprint for a zone that is served without signatures.
 	unsigned = "unsigned"
 )
@@ -42,12 +40,12 @@ func (k *Keys) handleSync(_ context.Context, _ cluster.NodeID, messages [][]byte
 		state.SecretsKeys = ring.IDs()
 	}
 	if l := k.opts.Publisher.Load(); l != nil {
-		for i := range l.Service.Zones {
-			switch z := &l.Service.Zones[i]; {
-			case !z.Signed:
-				state.Serves[z.Origin] = unsigned
-			case l.ZoneKeys[z.Origin] != nil:
-				state.Serves[z.Origin] = records[z.Origin].Fingerprint()
+		for _, origin := range allZones(l.Service) {
+			switch keys, signed := l.ZoneKeys[origin]; {
+			case !signed:
+				state.Serves[origin] = unsigned
+			case keys != nil:
+				state.Serves[origin] = records[origin].Fingerprint()
 			}
 		}
 	}
@@ -61,10 +59,20 @@ type polledNode struct {
 	failure string // why there is no response
 }
 
+// signs reports whether the node answers for a zone with signatures.
+func (n *polledNode) signs(origin dnswire.Name) bool {
+	return n.Serves[origin] != "" && n.Serves[origin] != unsigned
+}
+
+// nameServers returns every registered name server, and this node.
+func (k *Keys) nameServers() []members.Registration {
+	nodes := slices.DeleteFunc(k.opts.Members.Others(), func(r members.Registration) bool { return !r.Has(intent.RoleDNS) })
+	return append(nodes, members.Registration{ID: k.table.ID(), Node: intent.Node{Name: k.opts.Node, Features: intent.Features()}})
+}
+
 // poll sends records to this node and to every registered name server, and returns their states.
 func (k *Keys) poll(ctx context.Context, messages [][]byte) []polledNode {
-	nodes := slices.DeleteFunc(k.opts.Members.Others(), func(r members.Registration) bool { return !r.Has(intent.RoleDNS) })
-	nodes = append(nodes, members.Registration{ID: k.table.ID(), Node: intent.Node{Name: k.opts.Node, Features: intent.Features()}})
+	nodes := k.nameServers()
 	states, failed := members.CallAll(ctx, k.opts.Members, nodes, methodSync, messages, syncTimeout, k.handleSync)
 	out := make([]polledNode, len(nodes))
 	for i, n := range nodes {
@@ -115,7 +123,7 @@ func compareNodes(now time.Time, nodes []polledNode, r record) (out dnssec.Serve
 			out.Behind = append(out.Behind, "node "+n.name+" does not sign with the current keys yet")
 		}
 		out.Different = out.Different || serves != "" && serves != r.Fingerprint()
-		if n.failure == "" && n.Now.Sub(now).Abs() > maxClockSkew {
+		if n.failure == "" && n.Now.Sub(now).Abs() > dnssec.MaxClockSkew {
 			out.Skewed = append(out.Skewed, n.name)
 		}
 	}

@@ -1,7 +1,6 @@
 package dnssec
 
 import (
-	"bytes"
 	"cmp"
 	"encoding/json"
 	"errors"
@@ -66,6 +65,20 @@ func (k *Keys) record(origin dnswire.Name) record {
 	return r
 }
 
+// hasRecord reports whether a zone has keys, even if this node cannot decrypt them.
+func (k *Keys) hasRecord(origin dnswire.Name) bool {
+	_, ok := k.load()[origin]
+	return ok
+}
+
+// rewriteDropped writes the keys again whose record was dropped with its author. Every node
+// does so, because that author is usually the primary.
+func (k *Keys) rewriteDropped() error {
+	dropped := slices.DeleteFunc(k.knownZones(), func(origin dnswire.Name) bool { return len(k.table.Of(string(origin))) > 0 })
+	_, err := k.update(dropped, nil, func(*record) error { return nil })
+	return err
+}
+
 func decrypt(ring *secret.Ring, origin dnswire.Name, s secret.Secret) (z dnssec.Zone, err error) {
 	if ring == nil {
 		return z, errNoSecretsKey
@@ -114,9 +127,7 @@ func (k *Keys) needsWrite(before, r record) bool {
 	if len(r.Sets) == 0 {
 		return false
 	}
-	was, _ := json.Marshal(before.Zone)
-	is, _ := json.Marshal(r.Zone)
-	if !bytes.Equal(was, is) || before.sealedWith != r.sealedWith {
+	if !sameJSON(before.Zone, r.Zone) || before.sealedWith != r.sealedWith {
 		return true
 	}
 	versions := k.table.Of(string(r.Origin))

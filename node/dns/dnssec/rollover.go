@@ -3,12 +3,14 @@ package dnssec
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
 	"time"
 
+	"meridian/configs"
 	"meridian/internal/dnssec"
 	"meridian/internal/network/dnswire"
 	"meridian/node/current"
@@ -17,7 +19,10 @@ import (
 // resealInterval is how often the nodes are polled while the secrets key is being replaced.
 const resealInterval = 5 * time.Second
 
-// schedule spaces out the primary's checks. After a change, the pause between them grows
+// registrarDelay is how long a DS record may take from the operator to the parent zone.
+const registrarDelay = 48 * time.Hour
+
+// schedule spaces out the checks. After a change, the pause between them grows
 // from one second to dnssec.checkInterval.
 type schedule struct {
 	state                      string
@@ -38,54 +43,131 @@ func (s *schedule) due(now time.Time, state string, interval time.Duration) bool
 
 // Step does the periodic work that is due. It must not be called concurrently.
 func (k *Keys) Step(ctx context.Context) {
-	l, records := k.opts.Publisher.Load(), k.load()
-	if l == nil || len(records) == 0 {
+	l := k.opts.Publisher.Load()
+	if l == nil {
 		return
 	}
 	k.publish() // the secrets key may have become readable
-	if l.Provisional() || k.opts.Ring() == nil || !k.opts.IsPrimary() {
+	primary := !l.Provisional() && k.opts.IsPrimary()
+	hasRing := k.opts.Ring() != nil
+	k.logFailure(errors.Join(k.rewriteDropped(), k.followPlan(l.Service, primary), k.noteUnsigned()))
+	if primary && hasRing {
+		k.logFailure(k.reseal(ctx))
+	}
+	origins := k.watchedZones(l)
+	var state strings.Builder
+	for _, origin := range origins {
+		r := k.record(origin)
+		fmt.Fprint(&state, r.Fingerprint(), r.Progress.Servers, r.Parent.DS, k.dsState(origin).MayExist)
+	}
+	if !primary && !k.opts.NameServer || !k.schedule.due(time.Now(), l.Version.Hash+state.String(), l.Service.DNSSEC.CheckInterval) {
 		return
 	}
-	err := k.reseal(ctx)
-	var state strings.Builder
-	for _, origin := range signedZones(l.Service) {
-		fmt.Fprint(&state, records[origin].Fingerprint(), records[origin].Progress.Servers)
+	before := k.load()
+	parents := k.lookUpParents(ctx, origins)
+	if k.opts.Publisher.Load().Service.Hash != l.Service.Hash {
+		return
 	}
-	if k.schedule.due(time.Now(), l.Version.Hash+state.String(), l.Service.DNSSEC.CheckInterval) {
-		err = cmp.Or(k.advance(ctx, l), err)
+	k.logFailure(k.survey(ctx, l, parents, primary))
+	if primary && hasRing {
+		k.logFailure(errors.Join(k.advance(ctx, l, before, parents), k.createPostponed(l, parents)))
 	}
-	if err != nil && ctx.Err() == nil {
+}
+
+func (k *Keys) logFailure(err error) {
+	if err != nil && k.opts.Group.Context().Err() == nil {
 		k.opts.Logger.Error("dnssec state not updated", "error", err)
 	}
 }
 
-// advance checks the parents and the name servers, and takes the steps that are safe.
-func (k *Keys) advance(ctx context.Context, l *current.Live) error {
-	origins, before := signedZones(l.Service), k.load()
-	parents := k.lookUpParents(ctx, origins)
+// noteUnsigned records the signed zones that this name server serves without their key. A
+// primary that lacks the key cannot note that in the record of the keys.
+func (k *Keys) noteUnsigned() error {
+	l := k.opts.Publisher.Load()
+	origins := slices.DeleteFunc(signedZones(l.Service), func(origin dnswire.Name) bool {
+		_, signed := l.ZoneKeys[origin]
+		return signed || !k.opts.NameServer || !k.hasRecord(origin)
+	})
+	_, err := k.updateDS(origins, nil, func(_ dnswire.Name, s dnssec.DSState) dnssec.DSState {
+		s.ServedUnsigned = true
+		return s
+	})
+	return err
+}
+
+// advance checks the name servers, and takes the steps that are safe. before has the records
+// from before the parents were queried.
+func (k *Keys) advance(ctx context.Context, l *current.Live, before map[dnswire.Name]record, parents map[dnswire.Name]lookup) error {
+	origins := slices.DeleteFunc(slices.Collect(maps.Keys(parents)), func(origin dnswire.Name) bool {
+		return len(before[origin].Sets) == 0 || before[origin].locked != nil
+	})
 	var nodes []polledNode
 	if len(origins) > 0 {
 		nodes = k.poll(ctx, k.messages(origins))
 	}
-	now, t := time.Now(), timing(l)
-	_, err := k.update(slices.Collect(maps.Keys(before)), nil, func(r *record) error { // unsigned zones too; see needsWrite
-		parent, signed := parents[r.Origin]
+	next := forEach(ctx, origins, func(ctx context.Context, origin dnswire.Name) dnssec.Zone {
+		return k.nextZone(ctx, l, before[origin], parents[origin], nodes)
+	})
+	if err := k.announceOffers(ctx, l, before, next); err != nil {
+		return err
+	}
+	var advanced []dnswire.Name
+	_, err := k.update(slices.Collect(maps.Keys(before)), nil, func(r *record) error { // all zones; see needsWrite
 		// The results are outdated if the record has changed in the meantime.
-		if signed && len(r.Sets) > 0 && r.locked == nil && r.Version == before[r.Origin].Version {
-			r.Zone = r.Advance(now, t, compareNodes(now, nodes, *r), parent)
+		if z, ok := next[r.Origin]; ok && r.locked == nil && sameJSON(r.Zone, before[r.Origin].Zone) {
+			r.Zone, advanced = z, append(advanced, r.Origin)
 		}
 		return ctx.Err()
 	})
-	for _, origin := range origins {
-		k.reportSteps(before[origin].Zone, k.record(origin).Zone)
+	if err != nil {
+		return err
 	}
+	for _, origin := range advanced {
+		k.reportSteps(before[origin].Zone, next[origin])
+	}
+	_, err = k.updateDS(advanced, nil, func(origin dnswire.Name, s dnssec.DSState) dnssec.DSState {
+		if servers := next[origin].Progress.Servers; servers.Different && len(servers.Behind) == 0 { // the wait has restarted
+			s.ServedUnsigned = false
+		}
+		return s
+	})
 	return err
+}
+
+func (k *Keys) nextZone(ctx context.Context, l *current.Live, r record, p lookup, nodes []polledNode) dnssec.Zone {
+	if r.Zone = r.Revive(p.Parent); !l.Service.DNSSEC.Enabled {
+		return r.Zone
+	}
+	servers := compareNodes(time.Now(), nodes, r)
+	servers.Different = servers.Different || k.dsState(r.Origin).ServedUnsigned
+	if p.contradictsClock() {
+		servers.Behind = append(servers.Behind, "the parent's signatures are not valid by the clock of node "+k.opts.Node)
+	}
+	if len(r.Sets) > 1 || !r.Matches(p.DS, r.Current()) { // otherwise there is no step to take
+		servers = k.compareDelegated(ctx, l.Service, r.Zone, servers)
+	}
+	return r.Advance(time.Now(), timing(l), servers, p.Parent)
+}
+
+// announceOffers stores on all name servers that a DS record may exist, before it is offered.
+func (k *Keys) announceOffers(ctx context.Context, l *current.Live, before map[dnswire.Name]record, next map[dnswire.Name]dnssec.Zone) error {
+	origins := slices.DeleteFunc(slices.Collect(maps.Keys(next)), func(origin dnswire.Name) bool { return next[origin].OfferedDS() == before[origin].OfferedDS() })
+	if len(origins) == 0 || !offers(l.Service.DNSSEC) {
+		return nil
+	}
+	if _, err := k.updateDS(origins, nil, func(origin dnswire.Name, s dnssec.DSState) dnssec.DSState { return s.Offer(next[origin].OfferedDS()) }); err != nil {
+		return err
+	}
+	return k.storeDS(ctx)
 }
 
 func (k *Keys) reportSteps(before, after dnssec.Zone) {
 	origin := after.Origin
 	if id := after.Progress.Offered; id != "" && id != before.Progress.Offered && id == after.Current().ID {
 		k.opts.Event("dnssec_ds_ready", subject(origin), "the parent zone can now publish %s DS %s", origin, after.Current().Keys[0].DS(origin))
+	}
+	if len(after.Sets) > len(before.Sets) {
+		k.opts.Event("dnssec_key_added", subject(origin), "the deleted %s signs %s again, because the parent zone has its DS record", after.Sets[0].Keys[0], origin)
 	}
 	for _, s := range before.Sets {
 		if slices.Contains(after.History, "-"+s.ID) {
@@ -97,7 +179,14 @@ func (k *Keys) reportSteps(before, after dnssec.Zone) {
 func timing(l *current.Live) dnssec.Timing {
 	c := l.Service.DNSSEC
 	ttl := cmp.Or(c.CacheTime, time.Duration(l.View.LargestTTL())*time.Second)
-	return dnssec.Timing{TTL: max(ttl, c.KeyTTL), Capped: c.CacheTime > 0, Margin: c.PropagationDelay}
+	t := dsTiming(c)
+	t.TTL, t.Capped = max(ttl, c.KeyTTL), c.CacheTime > 0
+	return t
+}
+
+// dsTiming returns the times that the DS state depends on.
+func dsTiming(c configs.DNSSEC) dnssec.Timing {
+	return dnssec.Timing{Margin: c.PropagationDelay, Registrar: cmp.Or(c.CacheTime, registrarDelay)}
 }
 
 // sealedWithOldKey lists the zones whose records are not encrypted with the first secrets key.

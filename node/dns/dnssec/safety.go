@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -13,6 +14,7 @@ import (
 	"meridian/internal/network/dnswire"
 	"meridian/node/current"
 	"meridian/node/current/safety"
+	"meridian/node/dns/delegation"
 )
 
 // PrepareSigning is the dnssecKeys safety check. For the zones that next starts to sign, it
@@ -32,7 +34,7 @@ func (k *Keys) PrepareSigning(ctx context.Context, before, next *current.Generat
 	forced := slices.Contains(bypass, safety.RuleDNSSECKeys)
 	k.table.Refresh(ctx)
 	if !forced {
-		if reasons := k.checkSigning(ctx, origins, first); len(reasons) > 0 {
+		if reasons := k.checkSigning(ctx, next.Service, origins, first); len(reasons) > 0 {
 			return cannotSign(reasons...)
 		}
 	}
@@ -54,7 +56,7 @@ func cannotSign(reasons ...string) []safety.Violation {
 
 // checkSigning returns the reasons why a name server could not sign the zones, or why a
 // zone may have a key that this node lacks. first is true if no plan was committed yet.
-func (k *Keys) checkSigning(ctx context.Context, origins []dnswire.Name, first bool) []string {
+func (k *Keys) checkSigning(ctx context.Context, s *configs.Service, origins []dnswire.Name, first bool) []string {
 	if first && k.opts.Joins && len(k.opts.Members.Others()) == 0 && len(k.load()) == 0 {
 		return []string{"node " + k.opts.Node + " has not reached any node in cluster.join, and those nodes may already have keys. " +
 			"Start another node or, if this is the only one, run: meridian dnssec rollover --bypass dnssecKeys --reason WHY"}
@@ -62,18 +64,55 @@ func (k *Keys) checkSigning(ctx context.Context, origins []dnswire.Name, first b
 	if reasons := k.checkNodes(k.poll(ctx, nil), origins); len(reasons) > 0 {
 		return reasons
 	}
-	var reasons []string
+	l := k.opts.Publisher.Load()
 	parents := k.lookUpParents(ctx, origins)
-	for _, origin := range origins {
-		r := k.record(origin)
-		switch r.Parent = parents[origin]; {
-		case r.locked != nil:
-			reasons = append(reasons, lockedText(r))
-		case r.Mismatch():
-			reasons = append(reasons, mismatchText(r.Zone))
-		}
+	reasons := forEach(ctx, origins, func(ctx context.Context, origin dnswire.Name) string {
+		// A new key does no harm to a zone that was unsigned, or whose DS record comes from the plan.
+		mayHaveLostKey := (first || l != nil && slices.Contains(signedZones(l.Service), origin)) && !nested(s, origin)
+		return k.checkKeys(ctx, k.record(origin), parents[origin], mayHaveLostKey)
+	})
+	return slices.DeleteFunc(slices.Sorted(maps.Values(reasons)), func(why string) bool { return why == "" })
+}
+
+// checkKeys explains why a zone cannot be signed with its keys or, if it has none, with a new
+// one. It returns "" if it can.
+func (k *Keys) checkKeys(ctx context.Context, r record, p lookup, mayHaveLostKey bool) string {
+	state, ds := k.dsState(r.Origin), p.DS
+	if p.Error != "" {
+		ds = dnssec.Union(ds, state.Seen)
 	}
-	return reasons
+	switch {
+	case r.locked != nil:
+		return lockedText(r)
+	case r.Mismatch(ds):
+		return mismatchText(r.Origin, ds)
+	case len(r.Sets) == 0 && mayHaveLostKey && len(p.found.Servers) == 0 && !state.Confirmed && !delegation.NeverPublic(r.Origin):
+		return fmt.Sprintf("%s may have a DS record for an earlier key, because its parent could not be checked (%s). "+
+			"If it has none, run: meridian dnssec confirm-ds %[1]s --absent --reason WHY", r.Origin, p.Error)
+	}
+	return k.checkMigration(ctx, r.Zone, p)
+}
+
+// createPostponed creates the keys that a standalone node could not create at its first start.
+// A cluster retries its first plan instead.
+func (k *Keys) createPostponed(l *current.Live, parents map[dnswire.Name]lookup) error {
+	if k.opts.Joins || len(k.opts.Members.Others()) > 0 {
+		return nil
+	}
+	return k.createMissing(slices.DeleteFunc(signedZones(l.Service), func(origin dnswire.Name) bool {
+		state := k.dsState(origin)
+		if k.hasRecord(origin) || state.MayExist {
+			return true
+		}
+		return !state.Confirmed && !parents[origin].found.Absent() && !k.outerHasKey(l.Service, origin)
+	}), l.Service.DNSSEC.Algorithm)
+}
+
+// outerHasKey reports whether a zone is inside another zone of the plan that has a key.
+func (k *Keys) outerHasKey(s *configs.Service, origin dnswire.Name) bool {
+	return slices.ContainsFunc(allZones(s), func(outer dnswire.Name) bool {
+		return outer != origin && origin.IsSubdomainOf(outer) && k.hasRecord(outer)
+	})
 }
 
 // checkNodes returns the reasons why nodes cannot keep the records of zones.
@@ -113,58 +152,9 @@ func (k *Keys) createMissing(origins []dnswire.Name, algorithm string) error {
 	return nil
 }
 
-// CheckUnsigning is the dnssecParentDS safety check. It fails if next stops signing a zone
-// for which a resolver may have a DS record. before may be nil.
-func (k *Keys) CheckUnsigning(ctx context.Context, before, next *current.Generation, bypass []string) []safety.Violation {
-	if before == nil || slices.Contains(bypass, safety.RuleParentDS) {
-		return nil
-	}
-	origins := slices.DeleteFunc(without(signedZones(before.Service), signedZones(next.Service)), func(origin dnswire.Name) bool {
-		// A nested zone's DS record comes from the plan, and disappears with the zone. If DNSSEC
-		// is turned off, the outer zone's check covers it.
-		return nested(before.Service, origin)
-	})
-	parents := k.lookUpParents(ctx, origins)
-	var reasons []string
-	_, err := k.update(origins, nil, func(r *record) error {
-		now := time.Now()
-		r.Parent = r.Parent.Observe(now, parents[r.Origin])
-		// Holding the plan of a single node that has no key would only keep it refusing queries.
-		aloneWithoutKey := len(k.opts.Members.Others()) == 0 && len(k.table.Of(string(r.Origin))) == 0
-		neverSigned := (before.Provisional() || aloneWithoutKey) && len(r.Sets) == 0 && len(r.Parent.DS) == 0
-		if why, _ := needsSignatures(now, r.Parent, before.Service.DNSSEC); why != "" && !neverSigned {
-			reasons = append(reasons, fmt.Sprintf("%s must stay signed because %s", r.Origin, why))
-		}
-		return nil
-	})
-	if err != nil {
-		reasons = append(reasons, err.Error())
-	}
-	if len(reasons) == 0 {
-		return nil
-	}
-	return []safety.Violation{{Rule: safety.RuleParentDS, Text: strings.Join(firstFew(reasons), "; ")}}
-}
-
-// needsSignatures explains why resolvers may expect a zone to be signed, and until when if
-// that is known. why is empty if they do not.
-func needsSignatures(now time.Time, p dnssec.Parent, c configs.DNSSEC) (why string, until time.Time) {
-	switch until = p.Settled.Add(c.PropagationDelay); {
-	case p.Error != "":
-		return "the DS records in the parent zone could not be checked: " + p.Error, time.Time{}
-	case len(p.DS) > 0 && c.DeleteDS:
-		return "the parent zone still has a DS record", time.Time{}
-	case len(p.DS) > 0:
-		return "the parent zone still has a DS record; keep DNSSEC enabled, set dnssec.deleteDS: true, and remove the record first", time.Time{}
-	case now.Before(until):
-		return "resolvers may have cached the removed DS record until " + until.UTC().Format(time.RFC3339), until
-	}
-	return "", time.Time{}
-}
-
 // nested reports whether a zone is inside another zone of the plan.
 func nested(s *configs.Service, origin dnswire.Name) bool {
-	return slices.ContainsFunc(signedZones(s), func(outer dnswire.Name) bool { return outer != origin && origin.IsSubdomainOf(outer) })
+	return slices.ContainsFunc(allZones(s), func(outer dnswire.Name) bool { return outer != origin && origin.IsSubdomainOf(outer) })
 }
 
 // without filters origins in place.

@@ -24,37 +24,38 @@ func (k *Keys) DNSSEC(context.Context) (out api.DNSSEC, err error) {
 	if err != nil {
 		return out, err
 	}
-	var origins []dnswire.Name
-	for i := range l.Service.Zones {
-		origins = append(origins, l.Service.Zones[i].Origin)
-	}
-	signed, t := signedZones(l.Service), timing(l)
+	origins := allZones(l.Service)
 	for _, origin := range slices.Concat(origins, without(slices.Sorted(maps.Keys(k.load())), origins)) {
-		out.Zones = append(out.Zones, describe(k.record(origin), slices.Contains(signed, origin), l.Service.DNSSEC, t))
+		out.Zones = append(out.Zones, describe(l, k.record(origin), k.dsState(origin), slices.Contains(origins, origin)))
 	}
 	return out, nil
 }
 
-func describe(r record, signed bool, c configs.DNSSEC, t dnssec.Timing) api.DNSSECZone {
+func describe(l *current.Live, r record, state dnssec.DSState, served bool) api.DNSSECZone {
+	c, t := l.Service.DNSSEC, timing(l)
 	out := api.DNSSECZone{Zone: string(r.Origin), Rollover: len(r.Sets) > 1, ParentDS: r.Parent.DS, Keys: describeKeys(r.Zone)}
+	out.DSMayExist = state.Requires(l.Service.Hash)
+	for _, s := range r.Deleted {
+		out.DeletedKeys = append(out.DeletedKeys, api.DNSSECDeletedKey{Tag: int(s.Keys[0].Tag()), KeptUntil: s.At.Add(dnssec.GracePeriod).UTC()})
+	}
 	var until time.Time
 	switch {
-	case !signed:
+	case served && !c.Enabled && out.DSMayExist:
+		out.State, out.ParentDS, out.Waiting = "unsigned", state.Seen, requiredText(state, c)
+	case !served || !c.Enabled:
 		out.State, out.ParentDS = "unsigned", nil
 	case len(r.Sets) == 0:
-		out.State, out.Waiting = "no-key", missingText(r)
+		out.State, out.Waiting = "no-key", missingText(l, r)
 	case c.DeleteDS:
 		out.State = "removing-ds"
-		out.Waiting, until = needsSignatures(time.Now(), r.Parent, c)
+		out.Waiting, until = needsSignatures(time.Now(), state, r.Parent.Error, c)
 		out.Waiting = cmp.Or(out.Waiting, "the DS record is gone, so you can set dnssec.enabled: false")
 	default:
 		var phase dnssec.Phase
 		phase, until = r.Phase(t)
 		out.State, out.Waiting = string(phase), waitingText(r.Zone, t)
-		for _, s := range r.Sets {
-			if s.ID == r.Progress.Offered {
-				out.DS = append(out.DS, fmt.Sprintf("%s %d IN DS %s", r.Origin, int(c.KeyTTL.Seconds()), s.Keys[0].DS(r.Origin)))
-			}
+		if ds := r.OfferedDS(); ds != "" {
+			out.DS = append(out.DS, fmt.Sprintf("%s %d IN DS %s", r.Origin, int(c.KeyTTL.Seconds()), ds))
 		}
 	}
 	if !until.IsZero() {
@@ -98,7 +99,7 @@ func waitingText(z dnssec.Zone, t dnssec.Timing) string {
 	case phase == dnssec.Publishing:
 		return fmt.Sprintf("waiting for the primary's first check after %s, when answers without a signature by key %d have expired from caches", at, tag)
 	case z.Parent.Error != "":
-		return "waiting for all servers of the parent zone to answer: " + z.Parent.Error
+		return "waiting for all servers of the parent zone to answer, or for meridian dnssec confirm-ds: " + z.Parent.Error
 	case phase == dnssec.Retiring:
 		return fmt.Sprintf("waiting for the primary's first check after %s, when the old DS record has expired from caches", at)
 	case z.Matches(z.Parent.DS, z.Old()...):
@@ -108,7 +109,7 @@ func waitingText(z dnssec.Zone, t dnssec.Timing) string {
 }
 
 func skewText(nodes []string) string {
-	return fmt.Sprintf("the clock of %s differs from the primary's by more than %.0f minutes, so key changes are paused", strings.Join(nodes, ", "), maxClockSkew.Minutes())
+	return fmt.Sprintf("the clock of %s differs from the primary's by more than %.0f minutes, so key changes are paused", strings.Join(nodes, ", "), dnssec.MaxClockSkew.Minutes())
 }
 
 func lockedText(r record) string {
@@ -118,16 +119,29 @@ func lockedText(r record) string {
 	return fmt.Sprintf("the keys of %s cannot be decrypted (%v); add the secrets key that encrypted them to node.secretsKeyFile and restart the node", r.Origin, r.locked)
 }
 
-func missingText(r record) string {
-	if r.locked != nil {
-		return lockedText(r)
+func missingText(l *current.Live, r record) string {
+	effect := "This node answers without signatures, because the zone has no DS record"
+	if keys, signed := l.ZoneKeys[r.Origin]; keys != nil {
+		effect = "This node signs with the keys that it had before"
+	} else if signed {
+		effect = "This node refuses DNSSEC queries, because the zone may have a DS record"
 	}
-	return fmt.Sprintf("this node has no key for %s and refuses DNSSEC queries; reconnect it to the cluster, "+
-		"restore the key with meridian dnssec import, or create one with meridian dnssec rollover", r.Origin)
+	if r.locked != nil {
+		return lockedText(r) + ". " + effect
+	}
+	return fmt.Sprintf("this node has no key for %s; reconnect it to the cluster, "+
+		"restore the key with meridian dnssec import, or create one with meridian dnssec rollover. %s", r.Origin, effect)
 }
 
-func mismatchText(z dnssec.Zone) string {
-	return fmt.Sprintf("the parent of %s has a DS record for an unknown key (%s); add that key with meridian dnssec import, or remove the record", z.Origin, z.Parent.DS[0])
+// requiredText explains why the plan's setting is not in effect.
+func requiredText(s dnssec.DSState, c configs.DNSSEC) string {
+	why, _ := needsSignatures(time.Now(), s, "", c)
+	return "the plan does not enable DNSSEC, but the zone needs signatures because " + cmp.Or(why, "the primary has not checked the parent zone again") +
+		". Set dnssec.enabled: true or, if there is no DS record, run meridian dnssec confirm-ds --absent"
+}
+
+func mismatchText(origin dnswire.Name, ds []string) string {
+	return fmt.Sprintf("the parent of %s has a DS record for an unknown key (%s); add that key with meridian dnssec import, or remove the record", origin, ds[0])
 }
 
 // Problems returns the DNSSEC problems for the node's status.
@@ -137,20 +151,44 @@ func (k *Keys) Problems(l *current.Live) (out []api.Problem) {
 		add("warning", "dnssec_old_secrets_key", "node/"+k.opts.Node, "the DNSSEC keys are not encrypted with the first key in node.secretsKeyFile. "+
 			"Keep the other keys in that file until the primary has re-encrypted them, which it does once all name servers have the new key")
 	}
-	if l == nil || !l.Service.DNSSEC.Enabled {
+	if l == nil {
 		return out
 	}
-	t := timing(l)
-	for _, origin := range signedZones(l.Service) {
-		r := k.record(origin)
-		if (l.ZoneKeys[origin] == nil || r.locked != nil) && (k.opts.NameServer || k.opts.IsPrimary()) {
-			add("critical", "dnssec_key_missing", subject(origin), "%s", missingText(r))
-		}
-		if len(r.Sets) > 0 {
-			reportZone(add, r.Zone, l.Service.DNSSEC, t)
+	for _, origin := range allZones(l.Service) {
+		if _, signed := l.ZoneKeys[origin]; signed || l.Service.DNSSEC.Enabled {
+			k.reportSigning(add, l, k.record(origin))
 		}
 	}
 	return out
+}
+
+// reportSigning reports the problems of a zone that should be signed.
+func (k *Keys) reportSigning(add problems.Add, l *current.Live, r record) {
+	name, c, state, o := subject(r.Origin), l.Service.DNSSEC, k.dsState(r.Origin), k.observation(r.Origin)
+	if (k.usableKeys(c)[r.Origin] == nil || r.locked != nil) && (k.opts.NameServer || k.opts.IsPrimary()) {
+		add("critical", "dnssec_key_missing", name, "%s", missingText(l, r))
+	}
+	if !c.Enabled {
+		add("warning", "dnssec_still_required", name, "%s", requiredText(state, c))
+	}
+	if len(r.Sets) == 0 {
+		return
+	}
+	if o.wrongClock {
+		add("critical", "dnssec_clock_skew", "node/"+k.opts.Node, "this node's clock is wrong by more than %.0f hours, so it cannot sign %s reliably", maxClockError.Hours(), r.Origin)
+	}
+	ds := r.Parent.DS
+	if !c.Enabled { // the primary does not update the record of the keys
+		ds = state.Seen
+	}
+	if r.Mismatch(o.othersMatch) {
+		add("critical", "dnssec_ds_mismatch", name, "this node leaves DNSSEC queries to the other name servers because %s", mismatchText(r.Origin, o.othersMatch))
+	} else if r.Mismatch(ds) {
+		add("critical", "dnssec_ds_mismatch", name, "validating resolvers reject all answers because %s", mismatchText(r.Origin, ds))
+	}
+	if c.Enabled {
+		reportZone(add, r.Zone, c, timing(l))
+	}
 }
 
 func reportZone(add problems.Add, z dnssec.Zone, c configs.DNSSEC, t dnssec.Timing) {
@@ -160,15 +198,13 @@ func reportZone(add problems.Add, z dnssec.Zone, c configs.DNSSEC, t dnssec.Timi
 	}
 	if len(servers.Skewed) > 0 {
 		add("warning", "dnssec_clock_skew", name, "%s. Resolvers reject the signatures of a node whose clock is a day ahead", skewText(servers.Skewed))
-	} else if created := z.Current().Created; time.Until(created) > maxClockSkew {
+	} else if created := z.Current().Created; time.Until(created) > dnssec.MaxClockSkew {
 		add("warning", "dnssec_clock_skew", name, "this node's clock may be wrong, because the current key was created in the future, at %s", created.UTC().Format(time.RFC3339))
 	}
 	if !c.DeleteDS && z.Stalled(time.Now(), t) {
 		add("warning", "dnssec_rollover_stalled", name, "the key rollover is overdue: %s", waitingText(z, t))
 	}
 	switch {
-	case z.Mismatch():
-		add("critical", "dnssec_ds_mismatch", name, "validating resolvers reject all answers because %s", mismatchText(z))
 	case z.Parent.Error != "":
 		add("info", "dnssec_parent_unknown", name, "the DS records in the parent zone could not be checked: %s", z.Parent.Error)
 	case len(z.Parent.DS) > 0 || c.DeleteDS:

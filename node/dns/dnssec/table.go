@@ -11,9 +11,11 @@ import (
 	"meridian/node/replica"
 )
 
+const maxZones = 4096
+
 func declare(s *replica.Set) *replica.Table[ZoneKeys] {
 	return replica.Declare(s, replica.Spec[ZoneKeys]{
-		Records: cluster.RecordType[ZoneKeys]{Kind: "dnssec", Parse: parseZoneKeys, Displaces: ZoneKeys.displaces, MaxKeys: 4096},
+		Records: cluster.RecordType[ZoneKeys]{Kind: "dnssec", Parse: parseZoneKeys, Displaces: ZoneKeys.displaces, MaxKeys: maxZones},
 		Policy:  replica.Policy{File: "dnssec", Feature: intent.FeatureDNSSEC},
 
 		Encrypted: func(z ZoneKeys) secret.Box { return z.Sealed.Box },

@@ -1,0 +1,92 @@
+package dnssec
+
+import (
+	"slices"
+
+	"meridian/configs"
+	"meridian/dnsserver"
+	"meridian/internal/dnssec"
+	"meridian/internal/network/dnswire"
+	"meridian/node/current"
+)
+
+// ZoneKeys decides how each zone of a plan is served: signed with the keys in its entry,
+// refused if the entry is nil, or unsigned if it has none.
+func (k *Keys) ZoneKeys(s *configs.Service) map[dnswire.Name]*dnsserver.ZoneKeys {
+	if len(k.load())+len(k.loadDS()) == 0 && !s.DNSSEC.Enabled {
+		return nil
+	}
+	usable, out := k.usableKeys(s.DNSSEC), map[dnswire.Name]*dnsserver.ZoneKeys{}
+	for _, origin := range allZones(s) {
+		state, o, keys := k.dsState(origin), k.observation(origin), usable[origin]
+		switch required := state.Requires(s.Hash); {
+		case required && (o.wrongClock || k.record(origin).Mismatch(o.othersMatch)):
+			out[origin] = nil
+		case required:
+			out[origin] = keys
+		case !s.DNSSEC.Enabled:
+		case keys != nil || !o.absent && !state.Confirmed:
+			out[origin] = keys
+		}
+	}
+	return out
+}
+
+// Refused lists the zones that this name server cannot answer correctly. l may be nil.
+func (k *Keys) Refused(l *current.Live) (out []dnswire.Name) {
+	if l == nil || !k.opts.NameServer {
+		return nil
+	}
+	for origin, keys := range l.ZoneKeys {
+		if keys == nil {
+			out = append(out, origin)
+		}
+	}
+	slices.Sort(out)
+	return out
+}
+
+// usableKeys returns the keys of all zones that this node can sign.
+func (k *Keys) usableKeys(c configs.DNSSEC) map[dnswire.Name]*dnsserver.ZoneKeys {
+	k.load()
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if k.signing != nil && k.config == c {
+		return k.signing
+	}
+	k.signing, k.config = map[dnswire.Name]*dnsserver.ZoneKeys{}, c
+	for origin, r := range k.records {
+		if len(r.Sets) == 0 {
+			continue
+		}
+		keys, err := signingKeys(r.Zone, c)
+		if err != nil {
+			k.opts.Logger.Error("dnssec keys not usable", "zone", string(origin), "error", err)
+			continue
+		}
+		k.signing[origin] = keys
+	}
+	return k.signing
+}
+
+func signingKeys(z dnssec.Zone, c configs.DNSSEC) (*dnsserver.ZoneKeys, error) {
+	var keys []dnsserver.SigningKey
+	for _, set := range z.Sets {
+		for i, key := range set.Keys {
+			private, err := key.Signer()
+			if err != nil {
+				return nil, err
+			}
+			public := key.DNSKEY(z.Origin)
+			at := slices.IndexFunc(keys, func(s dnsserver.SigningKey) bool { return *s.Public == *public })
+			if at < 0 { // an imported key can be in several sets
+				at, keys = len(keys), append(keys, dnsserver.SigningKey{Public: public, Private: private})
+			}
+			s := &keys[at]
+			s.SignsKeys = s.SignsKeys || i == 0
+			s.SignsZone = s.SignsZone || i == len(set.Keys)-1
+			s.InParent = s.InParent || c.Enabled && i == 0 && set.ID == z.Progress.Offered
+		}
+	}
+	return dnsserver.NewZoneKeys(z.Origin, keys, uint32(c.KeyTTL.Seconds()), c.DeleteDS)
+}
