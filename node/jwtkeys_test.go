@@ -2,29 +2,28 @@ package node
 
 import (
 	"crypto/ed25519"
-	"encoding/json"
+	"encoding/base64"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
 	"strings"
 	"testing"
-
-	"github.com/go-jose/go-jose/v4"
 )
 
 // TestSigningKeysWithoutTraffic has one gateway that can reach the provider and gets no
 // requests, and one whose address guard refuses the provider.
 func TestSigningKeysWithoutTraffic(t *testing.T) {
+	encode := base64.RawURLEncoding.EncodeToString
 	public, private, _ := ed25519.GenerateKey(nil)
 	provider := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !strings.HasPrefix(r.URL.Path, "/broken") {
-			json.NewEncoder(w).Encode(map[string]any{"issuer": "idp", "keys": []jose.JSONWebKey{{Key: public}}})
+			fmt.Fprintf(w, `{"issuer":"idp","keys":[{"kty":"OKP","crv":"Ed25519","x":%q}]}`, encode(public))
 		}
 	}))
 	defer provider.Close()
-	signer := must[jose.Signer](t)(jose.NewSigner(jose.SigningKey{Algorithm: jose.EdDSA, Key: private}, nil))
-	token := must[string](t)(must[*jose.JSONWebSignature](t)(signer.Sign([]byte(`{"iss":"idp","aud":"a","exp":9999999999}`))).CompactSerialize())
+	token := encode([]byte(`{"alg":"EdDSA"}`)) + "." + encode([]byte(`{"iss":"idp","aud":"a","exp":9999999999}`))
+	token += "." + encode(ed25519.Sign(private, []byte(token)))
 	validate := func(url string) string {
 		return `<validate-jwt header-name="Authorization" failed-validation-httpcode="403"><openid-config url="` + url + `" /></validate-jwt>`
 	}

@@ -214,6 +214,7 @@ func (n *Node) applyFirstPlan() error {
 
 // startListeners starts serving DNS queries and client requests.
 func (n *Node) startListeners() error {
+	n.apis.RefreshKeys() // a saved key may have been withdrawn while this node was down
 	n.readiness.Start(n.group.Context())
 	n.dns.Start()
 	return n.edge.Serve()

@@ -26,6 +26,8 @@ func sampleRecord(t *testing.T, kind cluster.Kind, author *replica.Set) cluster.
 	case "report", "row":
 	case "former":
 		d.Key = strings.Repeat("0", len(id))
+	case "jwtkeys":
+		d.Body = []byte(`{"document":{"keys":[]}}`)
 	case "notice":
 		d.Key = notify.NoticeKey
 	case "registry":

@@ -63,6 +63,7 @@ func written() []string {
 		"gateway/policy/cache/entry.go",     // the ages of responses, in Redis
 		"routing/geo/rtt/series.go",         // the dates of samples, in the learned table
 		"gateway/policy/quota/window.go",    // windows and runs, on disk and between nodes
+		"node/edge/jwtkeys/store.go",        // the versions of replicated records
 		"node/dns/delegation/signatures.go", // the validity periods in RRSIG records
 		"dnsserver/optreply.go", "dnsserver/respond.go", "dnsserver/tsig.go", "dnsserver/worker.go", "dnsserver/zonekeys.go",
 		"internal/drill/stamp.go", "gateway/accesslog.go", "gateway/policy/identity/source.go",

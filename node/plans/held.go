@@ -100,8 +100,11 @@ func (pl *Plans) runSafetyChecks(ctx context.Context, before *current.Live, g *c
 // checkEffectOnTraffic runs the safety checks that do not concern DNSSEC.
 func (pl *Plans) checkEffectOnTraffic(before *current.Live, g *current.Generation, bypass []string) []safety.Violation {
 	dangers := safety.Check(before, g, pl.opts.Held(), pl.shifts.LastMinute(time.Now()), bypass)
-	if before == nil || before.Provisional() {
+	if before == nil {
 		return dangers
+	}
+	if before.Provisional() {
+		bypass = append(slices.Clip(bypass), safety.RuleTraffic)
 	}
 	return append(dangers, pl.checkLiveTraffic(before.Generation, g, bypass)...)
 }

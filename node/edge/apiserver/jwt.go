@@ -11,7 +11,13 @@ import (
 // compute from the request.
 const maxProviderProblems = 10
 
-func (s *Server) refreshKeys() { s.verifier.Refresh(s.keySender, time.Now()) }
+// RefreshKeys applies the signing keys that other nodes have sent, and starts the fetches that
+// are due.
+func (s *Server) RefreshKeys() {
+	if s.pipeline != nil {
+		s.verifier.Refresh(s.keySender, time.Now())
+	}
+}
 
 // providerProblems reports the identity providers whose signing keys cannot be fetched.
 func (s *Server) providerProblems() (out []api.Problem) {

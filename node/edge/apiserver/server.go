@@ -211,7 +211,7 @@ func (s *Server) Start(sendReport func()) {
 		s.logRefused(s.opts.Logger)
 		s.FollowProbes()
 	})
-	s.opts.Group.Every("token signing keys", time.Second, s.refreshKeys)
+	s.opts.Group.Every("token signing keys", time.Second, s.RefreshKeys)
 	s.opts.Counters.Start()
 	s.opts.Group.OnSignal("circuit breaker reports", s.reportDue, breakerReportInterval, sendReport)
 }
@@ -238,7 +238,7 @@ func (s *Server) FollowPlan(l *current.Live) {
 		}
 		s.remote.Store(new(remoteBackends(l, s.opts.Location)))
 		s.FollowProbes()
-		s.refreshKeys()
+		s.RefreshKeys()
 		s.version = l.Service
 		s.opts.Counters.Wake()
 	}

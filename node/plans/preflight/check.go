@@ -80,8 +80,8 @@ func (c *Checker) Check(ctx context.Context, before, next *current.Generation) [
 		return nil
 	}
 	used := c.opts.Used(ctx, trafficKeys(before.Service))
-	if len(used) == 0 {
-		return nil
+	if len(used) == 0 { // as in a new or rebuilt cluster, nothing shows which APIs are unused
+		used = trafficKeys(before.Service)
 	}
 	plan, _ := next.Bundle.Encode() // compiling the plan on the other nodes reports this error
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
@@ -174,7 +174,7 @@ func violations(responses map[string]response) []safety.Violation {
 		texts = append(texts, "On "+firstFew(nodes[text], ", ")+", "+text)
 	}
 	return []safety.Violation{{Rule: safety.RuleDependencies, Text: fmt.Sprintf(
-		"the plan would break an API that had traffic in the last hour. %s. To apply it anyway, use plan apply with --bypass %s",
+		"the plan would break a working API. %s. To apply it anyway, use plan apply with --bypass %s",
 		firstFew(texts, ". "), safety.RuleDependencies,
 	)}}
 }

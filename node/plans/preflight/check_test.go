@@ -77,6 +77,7 @@ func TestCheck(t *testing.T) {
 		{"disabled peer", good, "a, backend: only-us", "disabled", ""},
 		{"renamed", good, `b, serviceUrl: "http://b.not-us.test"`, "", "host b.not-us.test"},
 		{"no traffic", "idle, backend: good", "idle, backend: bad", "", ""},
+		{"no API has traffic", good, "a, backend: bad", "new", "backend bad"},
 		{"already unusable", "a, backend: bad", "a, backend: only-us", "", ""},
 		{"already down", "a, backend: down", "a, backend: only-us", "", ""},
 		{"private to another region", good, "a, backend: private", "", ""},
@@ -96,7 +97,12 @@ func TestCheck(t *testing.T) {
 			return New(Options{
 				Node: &configs.Node{Name: name + "-1", Location: at, Gateway: &configs.NodeGateway{}}, Gateway: fakeGateway("not-" + name),
 				Members: m, Compiler: nodetest.Compiler(), Live: func() *current.Live { return l }, Logger: slog.New(slog.DiscardHandler),
-				Used: func(context.Context, []configs.TrafficKey) []configs.TrafficKey { return []configs.TrafficKey{"api/a"} },
+				Used: func(context.Context, []configs.TrafficKey) []configs.TrafficKey {
+					if tt.peer == "new" {
+						return nil
+					}
+					return []configs.TrafficKey{"api/a"}
+				},
 			})
 		}
 		if tt.peer != "older" {
