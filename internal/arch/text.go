@@ -65,6 +65,7 @@ func written() []string {
 		"gateway/policy/quota/window.go",    // windows and runs, on disk and between nodes
 		"node/edge/jwtkeys/store.go",        // the versions of replicated records
 		"node/dns/delegation/signatures.go", // the validity periods in RRSIG records
+		"node/dns/dnssec/dsstate.go",        // the versions of replicated records
 		"dnsserver/optreply.go", "dnsserver/respond.go", "dnsserver/tsig.go", "dnsserver/worker.go", "dnsserver/zonekeys.go",
 		"internal/drill/stamp.go", "gateway/accesslog.go", "gateway/policy/identity/source.go",
 		"gateway/policy/expr/time.go", "healthprobe/options.go", "healthprobe/row.go", "healthprobe/schedule.go",
