@@ -96,6 +96,9 @@ func (s *rrset) addRecord(rr dns.RR, origin []byte) error {
 	if err != nil {
 		return err
 	}
+	if s.rrtype == dns.TypeSVCB || s.rrtype == dns.TypeHTTPS {
+		lowerServiceTarget(data)
+	}
 	probe := rrset{rrtype: s.rrtype, ttl: s.ttl}
 	probe.add(data, nameOffset(s.rrtype), origin)
 	for off := 0; off < len(s.bodies); off += s.bodySize(off) {
@@ -105,6 +108,18 @@ func (s *rrset) addRecord(rr dns.RR, origin []byte) error {
 	}
 	s.add(data, nameOffset(s.rrtype), origin)
 	return nil
+}
+
+// lowerServiceTarget puts the target name in the data of an SVCB or HTTPS record in lower
+// case. PowerDNS Recursor 4.8 rejects the signature otherwise.
+func lowerServiceTarget(data []byte) {
+	for label := 2; label < len(data) && data[label] != 0; label += 1 + int(data[label]) {
+		for i := label + 1; i < len(data) && i <= label+int(data[label]); i++ {
+			if 'A' <= data[i] && data[i] <= 'Z' {
+				data[i] += 'a' - 'A'
+			}
+		}
+	}
 }
 
 // nameOffset returns where a record's data has a name that may be compressed:
