@@ -107,7 +107,7 @@ func (g *gossip) sendStream(to NodeID, envelope []byte) error {
 	switch {
 	case !ok:
 		return errGone
-	case envelope[0] == envelopeProved:
+	case isProved(envelope):
 		return g.prove(to, envelope[1:])
 	}
 	return g.list.Load().SendReliable(&n, envelope)
@@ -332,7 +332,7 @@ func (g *gossip) readDigests(d digests) {
 	}
 	send, proved := g.missing(theirs, deltaBytes)
 	if len(send) > 0 {
-		g.send(d.from, "repair", recordsEnvelope(send...))
+		g.send(d.from, "repair/"+string(send[0].kind), recordsEnvelope(send...)) // runFetches requests each kind separately
 	}
 	if len(proved) > 0 {
 		g.streamQueues.put(d.from, "proved repair", provedEnvelope(proved...))

@@ -512,3 +512,22 @@ func TestLinesOfTheLibrary(t *testing.T) {
 		}
 	})
 }
+
+func TestRefusedStreamKeepsGossip(t *testing.T) {
+	queued, sent := make(chan struct{}), 0
+	c := newSendQueues(func(_ NodeID, envelope []byte) error {
+		if <-queued; isProved(envelope) {
+			return ErrUntrusted
+		}
+		sent++
+		return nil
+	})
+	for _, envelope := range [][]byte{provedEnvelope(), recordsEnvelope(), provedEnvelope()} {
+		c.put("a", "", envelope)
+	}
+	close(queued)
+	c.wg.Wait()
+	if _, dropped := c.depth(); sent != 1 || dropped != 1 {
+		t.Errorf("got %d envelopes sent and %d dropped, want 1 of each", sent, dropped)
+	}
+}

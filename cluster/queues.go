@@ -94,7 +94,7 @@ func (c *sendQueues) drain(to NodeID) {
 		err := c.send(to, envelope)
 		<-c.sending
 		if err != nil {
-			c.clear(to)
+			c.clear(to, isProved(envelope))
 		}
 	}
 }
@@ -114,12 +114,22 @@ func (c *sendQueues) next(to NodeID) ([]byte, bool) {
 	return first.envelope, true
 }
 
-func (c *sendQueues) clear(to NodeID) {
+func isProved(envelope []byte) bool { return envelope[0] == envelopeProved }
+
+// clear drops the envelopes that need the kind of stream that has just failed. A member
+// refuses proved envelopes until it has this node's registration, which the others may carry.
+func (c *sendQueues) clear(to NodeID, proved bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	b := c.queues[to]
-	c.dropped += len(b.envelopes)
-	b.envelopes, b.bytes = nil, 0
+	b.envelopes = slices.DeleteFunc(b.envelopes, func(n namedEnvelope) bool {
+		if isProved(n.envelope) != proved {
+			return false
+		}
+		c.dropped++
+		b.bytes -= len(n.envelope)
+		return true
+	})
 }
 
 // depth returns the bytes in the fullest queue, and how many envelopes were
