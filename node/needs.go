@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"meridian/cluster/intent"
 	"meridian/configs"
 	"meridian/node/current"
 	"meridian/node/members"
@@ -16,6 +17,10 @@ func (n *assembly) newReadiness() error {
 	n.readiness = readiness.New(readiness.Options{
 		Self: members.Describe(n.config, n.options.Version), Registry: n.members, Live: n.current.Load,
 		Missing: n.missing, Changed: n.applyReadiness,
+		NewestPlan: func() intent.PlanVersion {
+			h, _ := n.heads.Newest()
+			return h.Version()
+		},
 		PlanRefused: func() bool { return n.plans.Refused() }, // plans is created later
 		Event:       n.journal.Event, Logger: n.log,
 	})

@@ -2,6 +2,7 @@ package node
 
 import (
 	"fmt"
+	"os"
 	"strings"
 	"testing"
 )
@@ -58,4 +59,36 @@ func TestPinned(t *testing.T) {
 		t.Fatal(err)
 	}
 	wait(t, "the next plan that lists all", func() bool { return eu.seq() >= 4 })
+}
+
+// A rebuilt node gets no reports until it is listed, but knows that its plan is outdated.
+func TestUnlistedNodeStandsAside(t *testing.T) {
+	t.Parallel()
+	c := startRegions(t, ownGateways, withGateways(threeRegions()[:2]))
+	us, eu := c.list[0], c.list[1]
+	c.inReach(t)
+	const protected = `apis: [{name: a, path: /, serviceUrl: "http://127.0.0.1:9", subscriptionRequired: true}]`
+	image := ownGateways + keysOf(us, eu)
+	us.world.write(t, "service.yaml", image+protected)
+	wait(t, "the plan with keys", func() bool { return eu.seq() == 2 })
+	us.awaitReady(t)
+	eu.crash(t)
+	us.crash(t)
+	us.edit = func(o *Options) { o.Config.Cluster.Pinned = true }
+	c.up(t, us)
+	os.RemoveAll(eu.world.path("data"))
+	eu.world.write(t, "service.yaml", image)
+	eu.edit = func(o *Options) {
+		o.Config.Cluster.Pinned, o.Config.Cluster.Join = true, []string{us.members.Cluster().GossipAddr()}
+		o.Config.Service = eu.world.path("service.yaml")
+	}
+	c.up(t, eu)
+	wait(t, "the outdated plan to be noticed", func() bool {
+		return strings.Contains(statusOf(t, eu.Node, "node_not_ready"), "only its local service document")
+	})
+	if status, _, _ := eu.visit(t, "contoso.gtm.test"); status < 500 || !eu.refusesQueries(t) {
+		t.Errorf("got status %d or a DNS answer from the old document", status)
+	}
+	us.world.write(t, "service.yaml", ownGateways+keysOf(us, eu)+protected)
+	eu.awaitReady(t)
 }

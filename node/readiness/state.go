@@ -54,7 +54,7 @@ func (s *State) Problems(now time.Time) (out []api.Problem) {
 	add := problems.Collect(&out)
 	if !s.waiting.IsZero() && now.Sub(s.waiting) > time.Minute {
 		add("warning", "records_incomplete", RecordsKey, "this node has not been able to fetch all overrides, secrets and subscriptions. "+
-			"Check that the oldest nodes are reachable with meridian nodes, and forget those that are lost")
+			"Check that the oldest nodes are reachable with meridian nodes, and forget those that are lost. If trust is pinned, add this node to nodeKeys")
 	}
 	for _, name := range slices.Sorted(maps.Keys(s.nodes)) {
 		f, severity := s.nodes[name], "warning"

@@ -29,6 +29,8 @@ const (
 
 // Registry reads the state of the other nodes.
 type Registry interface {
+	ID() cluster.NodeID
+	Registered() []members.Registration
 	Others() []members.Registration
 	Reports() map[cluster.NodeID]members.Report
 	Gossip() map[cluster.NodeID]cluster.Member
@@ -41,6 +43,7 @@ type Options struct {
 	Live     func() *current.Live // returns nil if there is no plan yet
 
 	Missing     func(*current.Live) []Need // lists what this node lacks; its argument may be nil
+	NewestPlan  func() intent.PlanVersion  // returns the newest plan that a primary has announced
 	PlanRefused func() bool                // reports whether this node has failed to apply the newest plan
 	Changed     func()                     // called when a node starts or stops standing aside
 
@@ -141,7 +144,28 @@ func (t *Tracker) observe(now time.Time) observation {
 		}
 	}
 	o.uninformed = len(gossip) > 1 && len(o.peers) == 0 && o.self.lacks(RecordsKey) && now.Sub(t.started) < minGrace
+	if o.self.lacks(RecordsKey) {
+		o.peers = append(o.peers, t.silentPeers(l, reports, gossip)...)
+	}
 	return o
+}
+
+// silentPeers describes the running nodes that have sent no report, which is how a cluster
+// with pinned trust treats a node that is not listed. They are assumed to be up to date. Only
+// nodes that registered before this one count, so that the oldest node always keeps serving.
+func (t *Tracker) silentPeers(l *current.Live, reports map[cluster.NodeID]members.Report, gossip map[cluster.NodeID]cluster.Member) (out []*node) {
+	newest := t.o.NewestPlan()
+	for _, r := range t.o.Registry.Registered() {
+		if r.ID == t.o.Registry.ID() || newest.Provisional() {
+			break
+		}
+		if _, reported := reports[r.ID]; !reported && r.Name != t.o.Self.Name && gossip[r.ID].State.Live() {
+			n := describe(r.Node, l)
+			n.plan, n.inactive = newest, r.State != intent.Active
+			out = append(out, n)
+		}
+	}
+	return out
 }
 
 // missing returns this node's needs in a stable order, with those of APIs last.
