@@ -41,7 +41,41 @@ func (s *Set) Discard(ctx context.Context, id cluster.NodeID, records []Descript
 			n.Lost = append(n.Lost, r.Type)
 		}
 	}
-	return s.former.Commit(ctx, Batch{Drafts: []cluster.Draft{n.draft(id)}, Bypass: bypass, Change: &change})
+	revocations := map[*AnyTable][]cluster.Draft{}
+	for _, t := range s.tables {
+		revocations[t] = t.typed.revocations(id)
+	}
+	c, err := s.former.Commit(ctx, Batch{Drafts: []cluster.Draft{n.draft(id)}, Bypass: bypass, Change: &change})
+	if err != nil {
+		return nil, err
+	}
+	for t, drafts := range revocations {
+		for _, d := range drafts { // one at a time, so that a forged version affects only its own record
+			if _, err := t.Commit(ctx, Batch{Drafts: []cluster.Draft{d}, Bypass: []string{RuleStored}}); err != nil {
+				s.o.Logger.Warn("discarded record not marked as deleted", "error", err)
+			}
+		}
+		_ = t.Save() // the saver logs errors and retries
+	}
+	return c, nil
+}
+
+// revocations returns the deletions for the keys that have only records by one author.
+func (t *Table[V]) revocations(author cluster.NodeID) (drafts []cluster.Draft) {
+	if t.spec.Revoke == nil {
+		return nil
+	}
+	byOther := func(e cluster.Entry[V]) bool { return cluster.IDOf(e.Record.Author) != author }
+	for _, e := range t.Entries() {
+		if slices.ContainsFunc(t.Of(e.Record.Key), byOther) {
+			continue
+		}
+		// A version near the limit is forged, and deleting it would block the name forever.
+		if d, ok := t.spec.Revoke(e.Value); ok && d.Version.Major < MaxVersion/2 {
+			drafts = append(drafts, d)
+		}
+	}
+	return drafts
 }
 
 // Discarded reports whether a record with this Description.Type has ever been discarded.

@@ -51,6 +51,7 @@ type Set struct {
 	listed  []cluster.NodeID // contents of pinsFile; nil if it has to be written
 	trust   atomic.Pointer[trust]
 	former  *Table[formerNode]
+	loading atomic.Bool // a table is being read from disk
 
 	history
 }

@@ -37,6 +37,9 @@ type Spec[V any] struct {
 	Describe func(V) Description
 	// Encrypted returns the part of a record that needs the secrets key. It may be nil.
 	Encrypted func(V) secret.Box
+	// Revoke returns the deletion that replaces a discarded credential. Without one, a node
+	// that has missed the discarded version would bring back an earlier one. It may be nil.
+	Revoke func(V) (deletion cluster.Draft, ok bool)
 }
 
 // Description identifies a record without revealing its secrets.
@@ -107,6 +110,7 @@ type typedTable interface {
 	Commit(context.Context, Batch) (*Change, error)
 	declareIn(*Set) *AnyTable
 	writtenBy(cluster.NodeID) []Description
+	revocations(cluster.NodeID) []cluster.Draft
 	secretsKeys() []secret.KeyID
 }
 
@@ -133,8 +137,11 @@ func Declare[V any](s *Set, spec Spec[V]) *Table[V] {
 		Policy: spec.Policy, Kind: spec.Records.Kind, set: s, ledger: l, timed: spec.Records.Timed,
 	}}
 	t.typed = t
+	s.loading.Store(true)
 	t.openStorage()
+	s.loading.Store(false)
 	s.tables = append(s.tables, t.AnyTable)
+	s.retireUnlisted()
 	return t
 }
 

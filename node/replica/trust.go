@@ -103,9 +103,19 @@ func (s *Set) Trusted(key ed25519.PublicKey) error {
 	return nil
 }
 
+// retired reports whether the existing records of a node are kept although it is not trusted.
+// That includes the authors of stored records, which were trusted when those were saved.
 func (s *Set) retired(key ed25519.PublicKey) bool {
 	n, known := s.trust.Load().former[cluster.IDOf(key)]
-	return known && !n.Discarded
+	return (known || s.loading.Load()) && !n.Discarded
+}
+
+// retireUnlisted retires the authors of stored records that are not listed. There are some if
+// trust has just been pinned, or if the files about trust were lost.
+func (s *Set) retireUnlisted() {
+	if t := s.trust.Load(); s.o.Pinned && len(s.retirements(*t, t.listed)) > 0 {
+		s.updateTrust(t.listed)
+	}
 }
 
 // SetNodeKeys sets the nodes that the plan lists under nodeKeys, and retires all others that

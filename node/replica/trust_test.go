@@ -54,3 +54,20 @@ func TestPinningKeepsRecords(t *testing.T) {
 	n.stop()
 	open(t, dir, true, policy).want(t, "pinned", "a1")
 }
+
+// Trust is pinned before this node has seen a list that leaves the author out.
+func TestPinningWithoutListKeepsRecords(t *testing.T) {
+	for _, policy := range []Policy{{File: "texts"}, {File: "texts", Large: true}} {
+		dir := t.TempDir()
+		n, other := open(t, dir, false, policy), open(t, t.TempDir(), false, policy)
+		n.texts.Merge(other.put("a", "1"))
+		n.stop()
+		n = open(t, dir, true, policy)
+		n.SetNodeKeys([]cluster.NodeID{n.ID()})
+		n.texts.Merge(other.put("a", "2"))
+		n.texts.MergeVouched(open(t, t.TempDir(), false, policy).put("b", "1"))
+		if n.want(t, "pinned", "a1"); len(n.problems.All()) > 0 {
+			t.Errorf("got problems %v", n.problems.All())
+		}
+	}
+}

@@ -81,11 +81,23 @@ func (a Sealed) describe() replica.Description {
 	return replica.Description{Type: "secret", Name: string(a.Secret.Name), Detail: verb[a.Secret.Deleted] + a.Secret.By}
 }
 
+// revoke returns the deletion of a token. See replica.Spec.Revoke.
+func (a Sealed) revoke(author cluster.NodeID) (cluster.Draft, bool) {
+	if a.Token == nil {
+		return cluster.Draft{}, false
+	}
+	t := *a.Token
+	t.Version, t.By, t.Author, t.Deleted = t.Version+1, "discard", string(author), true
+	body, err := t.Encode()
+	return cluster.Draft{Key: TokenPrefix + string(t.Name), Version: cluster.Version{Major: t.Version}, Body: body}, err == nil
+}
+
 func declare(s *replica.Set) *replica.Table[Sealed] {
 	return replica.Declare(s, replica.Spec[Sealed]{
 		Records:  cluster.RecordType[Sealed]{Kind: "secret", Parse: parseSealed, Displaces: Sealed.displaces, MaxKeys: 4096, MaxPerKey: 1},
 		Policy:   replica.Policy{File: SecretFile},
 		Describe: Sealed.describe,
+		Revoke:   func(a Sealed) (cluster.Draft, bool) { return a.revoke(s.ID()) },
 		Encrypted: func(s Sealed) secret.Box {
 			if s.Secret == nil {
 				return nil

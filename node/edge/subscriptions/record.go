@@ -22,6 +22,7 @@ func declare(s *replica.Set) *replica.Table[*subscription.Subscription] {
 			Kind: "subscription", Parse: parseSubscription, Displaces: (*subscription.Subscription).Supersedes, MaxKeys: maxNames, MaxBytes: maxBytes,
 		},
 		Policy: replica.Policy{File: "subscriptions", Large: true, Feature: intent.FeatureSubscriptions},
+		Revoke: revoke,
 		Describe: func(s *subscription.Subscription) replica.Description {
 			d := replica.Description{Type: "subscription", Name: s.Name, Detail: string(s.State)}
 			if s.Deleted {
@@ -30,6 +31,15 @@ func declare(s *replica.Set) *replica.Table[*subscription.Subscription] {
 			return d
 		},
 	})
+}
+
+// revoke returns the deletion of a subscription. See replica.Spec.Revoke.
+func revoke(s *subscription.Subscription) (cluster.Draft, bool) {
+	deleted := *s
+	deleted.Delete()
+	deleted.Version = s.Version.Next(newWriter())
+	body, err := json.Marshal(deleted)
+	return cluster.Draft{Key: s.Name, Body: body}, err == nil
 }
 
 func parseSubscription(r cluster.Record) (*subscription.Subscription, error) {

@@ -41,12 +41,14 @@ type Store struct {
 
 // New declares the table of subscriptions and returns its Store.
 func New(o Options) *Store {
-	st := &Store{opts: o, writer: rand.Text()[:10], table: declare(o.Records), index: subscription.NewIndex(nil)}
+	st := &Store{opts: o, writer: newWriter(), table: declare(o.Records), index: subscription.NewIndex(nil)}
 	st.changedKeys = st.table.Track()
 	st.table.Watch(replica.Watcher{Changed: st.reload})
 	st.reload()
 	return st
 }
+
+func newWriter() string { return rand.Text()[:10] }
 
 // Index returns the subscriptions by key.
 func (st *Store) Index() *subscription.Index { return st.index }

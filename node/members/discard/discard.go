@@ -19,6 +19,7 @@ import (
 type Registry interface {
 	Find(node string) (intent.Node, error)
 	Registered() []members.Registration
+	Directory() intent.Registry
 }
 
 // Command discards nodes.
@@ -88,10 +89,13 @@ func (c Command) notes(id cluster.NodeID, missing []string) (notes []string) {
 	for _, n := range c.Registry.Registered() {
 		switch {
 		case n.ID == id:
+			for _, old := range c.Registry.Directory().Replaced(n.Name) {
+				notes = append(notes, "node "+n.Name+" has been rebuilt, and this is its new identity. To discard the earlier one, give its ID: "+string(old.ID))
+			}
 		case !n.Supports(intent.FeatureRetirement):
 			notes = append(notes, "node "+n.Name+" runs an older release, and may keep the records until it is upgraded")
 		case slices.Contains(missing, n.Name):
-			notes = append(notes, "node "+n.Name+" did not respond, and may hold further records that will be discarded")
+			notes = append(notes, "node "+n.Name+" did not respond, and may hold further records that will be discarded, or earlier overrides and secrets that will take effect again")
 		}
 	}
 	return append(notes, "a compromised node knows the gossip key, and every secret and private key that it could decrypt; replace all of them")

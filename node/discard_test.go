@@ -1,0 +1,51 @@
+package node
+
+import (
+	"testing"
+
+	"meridian/admin/api"
+)
+
+// Credentials that were revoked at a discarded node stay revoked when a node returns that
+// has missed the revocation.
+func TestDiscardKeepsRevocations(t *testing.T) {
+	t.Parallel()
+	c := startRegions(t, threePlaces, threeRegions())
+	c.inReach(t)
+	us, discarded, absent, ctx := c.list[0], c.list[1], c.list[2], t.Context()
+	request := api.NewSubscription{Name: "s", SubscriptionSettings: api.SubscriptionSettings{Scope: "/apis"}}
+	create := func() (key, token string) {
+		token, _, err := us.secrets.AddToken(ctx, api.Token{Name: "t", Role: "admin"}, asked())
+		if err != nil {
+			t.Fatal(err)
+		}
+		return must[api.SubscriptionKeys](t)(us.subscriptions.CreateSubscription(ctx, request, asked())).PrimaryKey, token
+	}
+	key, token := create()
+	await := func(what string, valid bool, nodes ...*member) {
+		for _, r := range nodes {
+			wait(t, what+" at "+r.name, func() bool {
+				s, _ := r.subscriptions.Index().Find(key)
+				_, err := r.secrets.Authenticate(ctx, token)
+				return (s != nil) == valid && (err == nil) == valid
+			})
+		}
+	}
+	await("the credentials", true, c.list...)
+	c.down(t, absent)
+	terms := asked()
+	terms.Wait = api.WaitNone
+	must[api.Change](t)(discarded.subscriptions.DeleteSubscription(ctx, "s", terms))
+	must[api.Change](t)(discarded.secrets.DeleteToken(ctx, "t", terms))
+	await("the revocations", false, us)
+	id := discarded.members.ID()
+	c.down(t, discarded)
+	records, _ := us.records.WrittenBy(ctx, id)
+	if _, err := us.records.Discard(ctx, id, records, api.Change{}, nil); err != nil {
+		t.Fatal(err)
+	}
+	c.up(t, absent)
+	await("the revocations after the discard", false, absent, us)
+	key, token = create()
+	await("new credentials with the same names", true, absent, us)
+}
