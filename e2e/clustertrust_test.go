@@ -54,7 +54,6 @@ func (c *cluster) stranger(t *testing.T, secret string) *region {
 	private(t, r.path("gossip.key"), secret)
 	private(t, r.path("secrets.key"), randomHex())
 	r.start(t)
-	r.ready(t)
 	return r
 }
 
@@ -68,6 +67,11 @@ func TestInsider(t *testing.T) {
 	one := c.regions[0]
 	before := one.plan(t).Version
 	evil := c.stranger(t, c.secret)
+	eventually(t, startTime, "the insider standing aside", func() (bool, string) {
+		status, err := evil.api.Status(t.Context())
+		seen := fmt.Sprint(status.Problems, err)
+		return strings.Contains(seen, "only its local service document"), seen
+	})
 	eventually(t, startTime, "the insider being in gossip", func() (bool, string) {
 		alive, seen := evil.members(t)
 		return alive == 4, seen
@@ -139,6 +143,7 @@ func TestInsider(t *testing.T) {
 func TestStranger(t *testing.T) {
 	c := startCluster(t, clusterOptions{})
 	evil := c.stranger(t, randomHex())
+	evil.ready(t)
 	one := c.regions[0]
 	lines := strings.Count(one.Log.String(), "\n")
 	begin := time.Now()
