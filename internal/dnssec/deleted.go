@@ -70,7 +70,9 @@ func (z Zone) Revive(p Parent) Zone {
 func (z Zone) Cancel(now time.Time, p Parent) Zone {
 	newest, previous := z.Current(), z.Sets[len(z.Sets)-2]
 	offered := z.Progress.Offered
-	if offered == previous.ID && !z.Matches(Union(p.DS, z.Parent.DS), newest) {
+	// An earlier cancellation has made older keys current, whose DS record may still be cached.
+	reinstated := newest.Created.Before(previous.Created)
+	if offered == previous.ID && !reinstated && !z.Matches(Union(p.DS, z.Parent.DS), newest) {
 		return z.retire(now, newest)
 	}
 	z = z.Add(previous.Created, previous.Keys...).remove(previous.ID)

@@ -207,3 +207,21 @@ func TestOldDelegationExpiresBeforeOffer(t *testing.T) {
 		t.Errorf("got a wait of %v, want 49h", until.Sub(now))
 	}
 }
+
+func TestSecondCancelKeepsKeyWithCachedDS(t *testing.T) {
+	now := time.Unix(1e9, 0)
+	z := Zone{Origin: "gtm.test."}.Add(now.Add(-time.Hour), generate(t, "ED25519")).Add(now, generate(t, "ED25519"))
+	parentOf := func(s KeySet) Parent {
+		ds := []string{s.Keys[0].DS(z.Origin)}
+		return Parent{DS: ds, Everywhere: ds, TTL: time.Hour}
+	}
+	before, after := parentOf(z.Sets[0]), parentOf(z.Sets[1])
+	z = z.Advance(now, Timing{}, Servers{}, before).Advance(now, Timing{}, Servers{}, after)
+	z = z.Cancel(now, after).Cancel(now, after)
+	for age, want := range map[time.Duration]bool{time.Minute: true, time.Hour: false} {
+		got := z.Advance(now.Add(age), Timing{}, Servers{}, after)
+		if got.Mismatch(before.DS) == want || got.Mismatch(after.DS) {
+			t.Errorf("after %v: got %d keys, want the old key to sign: %t", age, len(got.Sets), want)
+		}
+	}
+}
