@@ -99,6 +99,17 @@ func TestStateIsDerivedFromKeys(t *testing.T) {
 	}
 }
 
+func TestStatusExplainsUnknownDS(t *testing.T) {
+	key, err := dnssec.Generate("ED25519")
+	if err != nil {
+		t.Fatal(err)
+	}
+	z := dnssec.Zone{Origin: "gtm.test.", Parent: dnssec.Parent{DS: []string{"1 13 2 00"}}}.Add(time.Now(), key)
+	if got := waitingText(z, dnssec.Timing{}); !strings.Contains(got, "reject all answers") {
+		t.Errorf("got %q, want it to say that validation fails", got)
+	}
+}
+
 func TestStateFromBeforeSigning(t *testing.T) {
 	withCluster(t, 1, func(c *testCluster) {
 		c.after(900)
@@ -107,6 +118,8 @@ func TestStateFromBeforeSigning(t *testing.T) {
 		c.wipe(0, unsignedPlan)
 		c.nodes[0].keys.CheckParents()
 		c.wantAnswers("refused")
+		c.want(c.after(1).State, "no-key")
+		c.want(c.after(1).Waiting, "remove the DS record from the parent zone. This node refuses")
 		c.want(c.confirm(api.DSConfirmation{Absent: true}), "nothing was confirmed")
 		c.ds = nil
 		c.after(29)

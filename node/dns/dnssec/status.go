@@ -40,6 +40,8 @@ func describe(l *current.Live, r record, state dnssec.DSState, served bool) api.
 	}
 	var until time.Time
 	switch {
+	case served && !c.Enabled && out.DSMayExist && len(r.Sets) == 0:
+		out.State, out.ParentDS, out.Waiting = "no-key", state.Seen, missingText(l, r)
 	case served && !c.Enabled && out.DSMayExist:
 		out.State, out.ParentDS, out.Waiting = "unsigned", state.Seen, requiredText(state, c)
 	case !served || !c.Enabled:
@@ -90,6 +92,8 @@ func waitingText(z dnssec.Zone, t dnssec.Timing) string {
 	switch {
 	case phase == dnssec.Secure:
 		return ""
+	case z.Mismatch(z.Parent.DS):
+		return "validating resolvers reject all answers because " + mismatchText(z.Origin, z.Parent.DS)
 	case len(servers.Behind) > 0:
 		return "waiting for all name servers to use the keys: " + strings.Join(servers.Behind, "; ")
 	case len(servers.Skewed) > 0:
@@ -129,8 +133,12 @@ func missingText(l *current.Live, r record) string {
 	if r.locked != nil {
 		return lockedText(r) + ". " + effect
 	}
+	lastResort := "create one with meridian dnssec rollover"
+	if !l.Service.DNSSEC.Enabled {
+		lastResort = "remove the DS record from the parent zone"
+	}
 	return fmt.Sprintf("this node has no key for %s; reconnect it to the cluster, "+
-		"restore the key with meridian dnssec import, or create one with meridian dnssec rollover. %s", r.Origin, effect)
+		"restore the key with meridian restore or meridian dnssec import, or %s. %s", r.Origin, lastResort, effect)
 }
 
 // requiredText explains why the plan's setting is not in effect.
