@@ -104,14 +104,16 @@ func (s *Set) Trusted(key ed25519.PublicKey) error {
 }
 
 // retired reports whether the existing records of a node are kept although it is not trusted.
-// That includes the authors of stored records, which were trusted when those were saved.
+// Without a list, that includes the authors of stored records. With one it does not, because
+// earlier releases left records on disk that they had dropped with a removed node.
 func (s *Set) retired(key ed25519.PublicKey) bool {
-	n, known := s.trust.Load().former[cluster.IDOf(key)]
-	return (known || s.loading.Load()) && !n.Discarded
+	t := s.trust.Load()
+	n, known := t.former[cluster.IDOf(key)]
+	return (known || s.loading.Load() && len(t.listed) == 0) && !n.Discarded
 }
 
 // retireUnlisted retires the authors of stored records that are not listed. There are some if
-// trust has just been pinned, or if the files about trust were lost.
+// trust has just been pinned, or if the list was lost.
 func (s *Set) retireUnlisted() {
 	if t := s.trust.Load(); s.o.Pinned && len(s.retirements(*t, t.listed)) > 0 {
 		s.updateTrust(t.listed)

@@ -71,3 +71,14 @@ func TestPinningWithoutListKeepsRecords(t *testing.T) {
 		}
 	}
 }
+
+// An earlier release has removed a node, which may have been compromised, and has not saved
+// the table since.
+func TestUpgradeDoesNotReviveDroppedRecords(t *testing.T) {
+	dir, policy := t.TempDir(), Policy{File: "texts"}
+	n := open(t, dir, false, policy)
+	n.texts.Merge(open(t, t.TempDir(), false, policy).put("a", "1"))
+	must(0, n.o.State.SaveJSON(pinsFile, []cluster.NodeID{n.ID()}))
+	n.stop()
+	open(t, dir, true, policy).want(t, "upgraded", "")
+}
