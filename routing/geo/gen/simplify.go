@@ -1,6 +1,7 @@
 package main
 
 import (
+	"math"
 	"slices"
 
 	"meridian/routing/geo/internal/compact"
@@ -30,8 +31,8 @@ type chain struct {
 // becomes part of the range before it. The first and the last range are kept.
 //
 // This is the Viterbi algorithm. For each area it tracks the cheapest candidate
-// that ends in that area, unless starting a new range after the overall
-// cheapest candidate would cost less.
+// that ends in that area. A dearer candidate cannot be dropped early, because its
+// area may suit the next ranges better than starting a new one does.
 func simplify(ranges []compact.Range, c costs) []compact.Range {
 	if len(ranges) < 2 {
 		return ranges
@@ -41,7 +42,9 @@ func simplify(ranges []compact.Range, c costs) []compact.Range {
 	for i := 1; i < len(ranges)-1; i++ {
 		r := ranges[i]
 		limit := best.cost + c.perRange
-		open = slices.DeleteFunc(open, func(o candidate) bool { return o.cost >= limit })
+		open = slices.DeleteFunc(open, func(o candidate) bool {
+			return o.last.Area == r.Area && o.cost >= limit || o.cost > math.MaxInt64/2 // the sum must not overflow
+		})
 		if !slices.ContainsFunc(open, func(o candidate) bool { return o.last.Area == r.Area }) {
 			open = append(open, candidate{limit, &chain{r, best.last}})
 		}
