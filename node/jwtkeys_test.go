@@ -9,6 +9,8 @@ import (
 	"net/netip"
 	"strings"
 	"testing"
+
+	"meridian/internal/testing/porttest"
 )
 
 // TestSigningKeysWithoutTraffic has one gateway that can reach the provider and gets no
@@ -70,4 +72,23 @@ apis:
 			return resp.StatusCode == want
 		})
 	}
+}
+
+// A provider that only one location uses, and that is down, does not withdraw that location.
+func TestRegionalProviderDown(t *testing.T) {
+	t.Parallel()
+	list, dead := withGateways(threeRegions()[:2]), porttest.Reserve(t, "127.0.0.1").String()
+	list[0].edit = func(*Options) {
+		list[0].world.write(t, "app.xml", `<policies><inbound><choose><when condition="@(context.Deployment.GatewayId == "westeurope")">
+<validate-jwt header-name="Authorization"><openid-config url="http://`+dead+`/keys"/></validate-jwt>
+</when></choose></inbound></policies>`)
+	}
+	c := startRegions(t, ownGateways+"apis: [{name: app, path: /app, policies: {file: app.xml}}]\n", list)
+	c.inReach(t)
+	eu := c.list[1]
+	c.down(t, eu)
+	c.up(t, eu)
+	wait(t, "a ready gateway that lacks the keys", func() bool {
+		return len(eu.apis.Missing(eu.current.Load())) == 1 && len(eu.readiness.State().NotReady()) == 0
+	})
 }

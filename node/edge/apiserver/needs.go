@@ -14,9 +14,10 @@ func (s *Server) Missing(l *current.Live) (out []readiness.Need) {
 	for name := range l.UnusableSecrets {
 		out = append(out, readiness.Need{Key: "secret/" + name, Scope: readiness.API, Why: "it cannot use the secret " + name})
 	}
+	// Another location may use another provider. If it uses the same one, its keys are replicated.
 	for _, url := range s.verifier.Missing() {
 		url = jwt.WithoutQuery(url)
-		out = append(out, readiness.Need{Key: "provider/" + url, Scope: readiness.API, Why: "it has no signing keys from " + url})
+		out = append(out, readiness.Need{Key: "provider/" + url, Scope: readiness.API, Local: true, Why: "it has no signing keys from " + url})
 	}
 	for i := range l.Service.Backends {
 		name := l.Service.Backends[i].Name
