@@ -87,9 +87,9 @@ func (s DSState) Observe(now time.Time, t Timing, p Parent, offering bool) DSSta
 	return s
 }
 
-// Expiry returns when no resolver can have a record any more, or zero if that is unknown.
+// Expiry returns when no resolver can expect signatures any more, or zero if that is unknown.
 func (s DSState) Expiry(t Timing) time.Time {
-	ttl := min(s.TTL, maxCacheTime)
+	ttl := min(s.TTL, maxCacheTime) + t.Trust
 	switch {
 	case s.GoneSince.IsZero():
 		return time.Time{}

@@ -21,6 +21,7 @@ type Timing struct {
 	Margin time.Duration // added to each wait
 
 	Registrar time.Duration // how long a registrar may take to publish a DS record
+	Trust     time.Duration // how long resolvers trust validated keys after their DS record has expired
 }
 
 // Progress records for how long the name servers have been using the zone's keys.

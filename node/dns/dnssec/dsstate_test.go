@@ -72,7 +72,7 @@ func TestOlderPlanDoesNotUnsign(t *testing.T) {
 		c.want(c.after(4000).DSMayExist, "true")
 		c.want(c.nodes[0].problems(), "dnssec_still_required")
 		c.ds, c.parentErr = nil, nil
-		c.want(c.after(3600).DSMayExist, "true")
+		c.want(c.after(3*3600).DSMayExist, "true")
 		c.after(700)
 		c.wantAnswers("unsigned unsigned")
 	})

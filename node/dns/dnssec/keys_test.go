@@ -228,7 +228,8 @@ func TestRolloverAndTurningOff(t *testing.T) {
 		c.want(c.apply(unsignedPlan), "could not be checked")
 		c.parentErr = nil
 		c.want(c.apply(unsignedPlan), "may have cached")
-		c.want(c.after(31).Waiting, "dnssec.enabled: false")
+		c.want(c.after(49).Waiting, "may have cached")
+		c.want(c.after(2).Waiting, "dnssec.enabled: false")
 		c.want(c.apply(unsignedPlan), "applied")
 		c.want(c.apply(signedPlan), "applied")
 		c.want(c.after(19).DS, "[]")

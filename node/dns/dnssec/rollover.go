@@ -184,9 +184,10 @@ func timing(l *current.Live) dnssec.Timing {
 	return t
 }
 
-// dsTiming returns the times that the DS state depends on.
+// dsTiming returns the times that the DS state depends on. A cached key can outlive its DS
+// record by one TTL, and can validate the key of a nested zone just before it expires.
 func dsTiming(c configs.DNSSEC) dnssec.Timing {
-	return dnssec.Timing{Margin: c.PropagationDelay, Registrar: cmp.Or(c.CacheTime, registrarDelay)}
+	return dnssec.Timing{Margin: c.PropagationDelay, Registrar: cmp.Or(c.CacheTime, registrarDelay), Trust: 2 * c.KeyTTL}
 }
 
 // sealedWithOldKey lists the zones whose records are not encrypted with the first secrets key.
