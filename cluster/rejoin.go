@@ -30,6 +30,7 @@ const (
 func (g *gossip) rejoin(stop <-chan struct{}) {
 	wait := firstRejoin
 	for {
+		_, failures := g.members.counts()
 		targets := g.absent(stop)
 		rand.Shuffle(len(targets), func(i, j int) { targets[i], targets[j] = targets[j], targets[i] })
 		joined := g.join(targets[:min(len(targets), rejoinRound)])
@@ -42,8 +43,15 @@ func (g *gossip) rejoin(stop <-chan struct{}) {
 		default:
 			wait = min(2*wait, maxRejoin)
 		}
-		if !rest(stop, wait+rand.N(wait/4+1)) {
-			return
+		for left := wait + rand.N(wait/4+1); left > 0; left -= time.Second {
+			if !rest(stop, min(left, time.Second)) {
+				return
+			}
+			// A new failure may be a short partition. In a large cluster, some node retries soon anyway.
+			if _, now := g.members.counts(); now > failures && len(g.o.Roster()) <= largeCluster {
+				wait = firstRejoin
+				break
+			}
 		}
 	}
 }
