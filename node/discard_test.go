@@ -49,3 +49,29 @@ func TestDiscardKeepsRevocations(t *testing.T) {
 	key, token = create()
 	await("new credentials with the same names", true, absent, us)
 }
+
+// A node that has missed the discarded version of an override or a secret does not bring
+// back the earlier one.
+func TestDiscardSupersedesEarlierVersions(t *testing.T) {
+	t.Parallel()
+	c := startRegions(t, threePlaces, threeRegions())
+	c.inReach(t)
+	us, discarded, absent, ctx := c.list[0], c.list[1], c.list[2], t.Context()
+	us.switched(t, "westus2", true)
+	must[api.Change](t)(us.secrets.SetSecret(ctx, "db", []byte("leaked"), asked()))
+	c.down(t, absent)
+	discarded.switched(t, "westus2", false)
+	must[api.Change](t)(discarded.secrets.SetSecret(ctx, "db", []byte("rotated"), asked()))
+	id := discarded.members.ID()
+	c.down(t, discarded)
+	records, _ := us.records.WrittenBy(ctx, id)
+	if _, err := us.records.Discard(ctx, id, records, api.Change{}, nil); err != nil {
+		t.Fatal(err)
+	}
+	c.up(t, absent)
+	for _, r := range []*member{absent, us} {
+		wait(t, "the reset and the deletion at "+r.name, func() bool {
+			return !r.current.Load().Off("westus2") && len(must[[]api.Secret](t)(r.secrets.Secrets(ctx))) == 0
+		})
+	}
+}

@@ -12,6 +12,7 @@ import (
 	"meridian/cluster/intent"
 	"meridian/node/current"
 	"meridian/node/current/safety"
+	"meridian/node/overrides/overridetable"
 	"meridian/node/replica"
 )
 
@@ -160,11 +161,11 @@ func (o *Overrides) commit(ctx context.Context, values []intent.Value, commands 
 	}
 	var drafts []cluster.Draft
 	for _, v := range values {
-		body, err := v.Encode()
+		draft, err := overridetable.Draft(v)
 		if err != nil {
 			return nil, api.Errorf(api.Invalid, "%v", err)
 		}
-		drafts = append(drafts, cluster.Draft{Key: v.Key.String(), Version: cluster.Version{Major: uint64(v.ID.Time)}, Body: body})
+		drafts = append(drafts, draft)
 	}
 	return o.table.Commit(ctx, replica.Batch{Drafts: drafts, Bypass: bypass, Change: &change})
 }

@@ -37,7 +37,7 @@ type Spec[V any] struct {
 	Describe func(V) Description
 	// Encrypted returns the part of a record that needs the secrets key. It may be nil.
 	Encrypted func(V) secret.Box
-	// Revoke returns the deletion that replaces a discarded credential. Without one, a node
+	// Revoke returns the deletion that replaces a discarded record. Without one, a node
 	// that has missed the discarded version would bring back an earlier one. It may be nil.
 	Revoke func(V) (deletion cluster.Draft, ok bool)
 }

@@ -81,15 +81,20 @@ func (a Sealed) describe() replica.Description {
 	return replica.Description{Type: "secret", Name: string(a.Secret.Name), Detail: verb[a.Secret.Deleted] + a.Secret.By}
 }
 
-// revoke returns the deletion of a token. See replica.Spec.Revoke.
+// revoke returns the deletion of a token or secret. See replica.Spec.Revoke.
 func (a Sealed) revoke(author cluster.NodeID) (cluster.Draft, bool) {
-	if a.Token == nil {
-		return cluster.Draft{}, false
+	var key string
+	if a.Token != nil {
+		t := *a.Token
+		t.Version, t.By, t.Author, t.Deleted = t.Version+1, "discard", string(author), true
+		a.Token, key = &t, TokenPrefix+string(t.Name)
+	} else {
+		s := *a.Secret
+		s.Version, s.By, s.Author, s.Deleted, s.Box = s.Version+1, "discard", string(author), true, nil
+		a.Secret, key = &s, SecretPrefix+string(s.Name)
 	}
-	t := *a.Token
-	t.Version, t.By, t.Author, t.Deleted = t.Version+1, "discard", string(author), true
-	body, err := t.Encode()
-	return cluster.Draft{Key: TokenPrefix + string(t.Name), Version: cluster.Version{Major: t.Version}, Body: body}, err == nil
+	body, version, err := a.Encode()
+	return cluster.Draft{Key: key, Version: cluster.Version{Major: version}, Body: body}, err == nil
 }
 
 func declare(s *replica.Set) *replica.Table[Sealed] {

@@ -95,7 +95,7 @@ func (c Command) notes(id cluster.NodeID, missing []string) (notes []string) {
 		case !n.Supports(intent.FeatureRetirement):
 			notes = append(notes, "node "+n.Name+" runs an older release, and may keep the records until it is upgraded")
 		case slices.Contains(missing, n.Name):
-			notes = append(notes, "node "+n.Name+" did not respond, and may hold further records that will be discarded, or earlier overrides and secrets that will take effect again")
+			notes = append(notes, "node "+n.Name+" did not respond, and may hold further records that will be discarded")
 		}
 	}
 	return append(notes, "a compromised node knows the gossip key, and every secret and private key that it could decrypt; replace all of them")

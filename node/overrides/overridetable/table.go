@@ -3,6 +3,7 @@ package overridetable
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"sync"
 	"time"
 
@@ -27,17 +28,35 @@ type Table struct {
 
 // Declare declares the table.
 func Declare(s *replica.Set) *Table {
-	t := &Table{Table: replica.Declare(s, replica.Spec[intent.Value]{
+	t := &Table{}
+	t.Table = replica.Declare(s, replica.Spec[intent.Value]{
 		Records:  cluster.RecordType[intent.Value]{Kind: "intent", Parse: parseValue, Displaces: intent.Value.Displaces, Timed: true, MaxBytes: maxBytes},
 		Policy:   replica.Policy{File: File},
 		Describe: describe,
-	})}
+		Revoke:   t.revoke,
+	})
 	for _, h := range t.Held() {
 		if h.ID.Node == intent.NodeID(s.ID()) {
 			t.clock.Had(h.ID.Time)
 		}
 	}
 	return t
+}
+
+// Draft returns an override as a record.
+func Draft(v intent.Value) (cluster.Draft, error) {
+	body, err := v.Encode()
+	return cluster.Draft{Key: v.Key.String(), Version: cluster.Version{Major: uint64(v.ID.Time)}, Body: body}, err
+}
+
+// revoke returns a reset that supersedes v and its predecessors. See replica.Spec.Revoke.
+func (t *Table) revoke(v intent.Value) (cluster.Draft, bool) {
+	seen := intent.Seen{}
+	maps.Copy(seen, v.Seen)
+	seen[v.ID.Node] = max(seen[v.ID.Node], v.ID.Time)
+	id := intent.ID{Time: t.Tick(time.Now()), Node: intent.NodeID(t.ID())}
+	d, err := Draft(intent.Value{Key: v.Key, ID: id, Seen: seen, Clear: true, By: "discard"})
+	return d, err == nil
 }
 
 func describe(v intent.Value) replica.Description {
