@@ -175,10 +175,8 @@ func (k *Keys) publish() {
 
 // messages returns the records of zones as messages for other nodes.
 func (k *Keys) messages(origins []dnswire.Name) (out [][]byte) {
-	for _, e := range k.table.Entries() {
-		if slices.Contains(origins, dnswire.Name(e.Record.Key)) {
-			out = append(out, e.Message())
-		}
+	for _, origin := range origins {
+		out = append(out, k.table.Messages(string(origin))...)
 	}
 	return out
 }
