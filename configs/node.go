@@ -183,6 +183,7 @@ type NodeCluster struct {
 	Bind             string   // gossip listen address, host:port or :port
 	Advertise        string   // advertised gossip address, IP:port; if empty, the bound address is used
 	Join             []string // gossip addresses, host:port
+	Existing         bool     // the node must not start a new cluster
 	KeyFile          string   // holds the gossip keys (ReadGossipKeys)
 	Pinned           bool     // only nodes in Service.NodeKeys are trusted
 	Streams          string   // listen address for streams and relays between nodes, host:port or :port

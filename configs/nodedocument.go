@@ -402,6 +402,10 @@ type ClusterSection struct {
 	// Gossip addresses of the nodes to join, each as host:port. Host names are resolved
 	// again periodically. Default: none, so the node waits for others to join it.
 	Join []string `json:"join,omitempty" rule:"items=64,env"`
+	// Whether the cluster already has a plan. If so, a node that has lost its data serves
+	// nothing until it has received that plan, instead of starting a new cluster from its
+	// own service document. Set it after the first start. Default: false.
+	Existing bool `json:"existing,omitempty"`
 	// Path of the file with the gossip encryption keys, relative to the node file. Each
 	// line holds a key of 16, 24 or 32 bytes in base64 or hexadecimal. The first key
 	// encrypts, and all keys can decrypt. Other users must not have access.

@@ -233,7 +233,7 @@ func (c *nodeCompiler) cluster() *NodeCluster {
 	out := &NodeCluster{
 		Label: cmp.Or(d.Label, "meridian"), Bind: cmp.Or(d.Bind, ":7946"), Streams: cmp.Or(c.doc.Gateway.Peer, ":7947"),
 		Advertise: d.Advertise, StreamsAdvertise: d.PeerAdvertise,
-		Join: parseEach(c.r, d.Join, p.key("join"), parseJoin), KeyFile: c.file(d.KeyFile), Pinned: d.Trust == "pinned",
+		Join: parseEach(c.r, d.Join, p.key("join"), parseJoin), KeyFile: c.file(d.KeyFile), Pinned: d.Trust == "pinned", Existing: d.Existing,
 	}
 	if d.LoadBalancer != "" {
 		out.LoadBalancer = strings.ToLower(parsed(c.r, d.LoadBalancer, p.key("loadBalancer"), parseJoin))

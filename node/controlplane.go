@@ -82,7 +82,7 @@ func (n *assembly) newPlans() (err error) {
 	})
 	n.plans, err = plans.New(plans.Options{
 		Node: c.Name, File: c.Service, Source: c.PlanSource,
-		Clustered: c.Cluster != nil, Pinned: c.Cluster != nil && c.Cluster.Pinned, HadPlan: n.startup.HadPlan(),
+		Clustered: c.Cluster != nil, Pinned: c.Cluster != nil && c.Cluster.Pinned, Existing: c.Cluster != nil && c.Cluster.Existing, HadPlan: n.startup.HadPlan(),
 		Compiler: compiler, Complete: n.records.Complete, Heads: n.heads, Held: n.overrideTable.Held, Publisher: n.current, Serve: n.applyPlan,
 		Members: n.members, RPC: n.members,
 		Overrides: n.overrides, DNSSEC: n.dnssec, CheckTraffic: n.usage.Check, CheckDependencies: dependencies.Check, SafeToRemove: n.inspector.Drained,

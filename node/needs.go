@@ -16,7 +16,7 @@ import (
 func (n *assembly) newReadiness() error {
 	n.readiness = readiness.New(readiness.Options{
 		Self: members.Describe(n.config, n.options.Version), Registry: n.members, Live: n.current.Load,
-		Missing: n.missing, Changed: n.applyReadiness,
+		Missing: n.missing, Changed: n.applyReadiness, Existing: n.config.Cluster != nil && n.config.Cluster.Existing,
 		NewestPlan: func() intent.PlanVersion {
 			h, _ := n.heads.Newest()
 			return h.Version()

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"meridian/admin/api"
 	"meridian/gateway"
@@ -91,6 +92,35 @@ func TestRebuiltPrimary(t *testing.T) {
 	if dir := eu.members.Directory(); len(dir.Nodes()) != 3 || len(dir.Replaced(us.name)) != 0 {
 		t.Errorf("got %v, want only the old identity to be forgotten", dir)
 	}
+}
+
+// With cluster.existing, a rebuilt primary that is alone waits for the cluster's plan.
+func TestRebuiltPrimaryAlone(t *testing.T) {
+	t.Parallel()
+	c := startRegions(t, ownGateways, withGateways(threeRegions()[:2]))
+	us, eu := c.list[0], c.list[1]
+	us.world.write(t, "service.yaml", ownGateways+`apis: [{name: a, path: /, serviceUrl: "http://127.0.0.1:9", subscriptionRequired: true}]`)
+	wait(t, "the second plan", func() bool { return eu.seq() == 2 && eu.records.Complete() })
+	c.down(t, eu, us)
+	os.RemoveAll(us.world.path("data"))
+	us.world.write(t, "service.yaml", ownGateways)
+	us.edit = func(o *Options) { o.Config.Cluster.Existing = true }
+	c.up(t, us)
+	started := time.Now()
+	wait(t, "the time after which a new cluster has its first plan", func() bool {
+		if status, _, _ := us.visit(t, "contoso.gtm.test"); status != 503 || !us.refusesQueries(t) || us.term() != 0 {
+			t.Fatalf("got status %d and term %d, want 503, refused queries and no committed plan", status, us.term())
+		}
+		return time.Since(started) > 5*time.Second
+	})
+	c.up(t, eu)
+	wait(t, "the rebuilt node to serve", func() bool {
+		status, _, _ := us.visit(t, "contoso.gtm.test")
+		if status < 400 {
+			t.Fatalf("got status %d from the old document", status)
+		}
+		return status == 401 && us.views.Ready().Ready
+	})
 }
 
 // A node that cannot apply the newest plan relays and refuses until it is the last one.

@@ -28,6 +28,7 @@ type Options struct {
 	Source    string // planSource, either "file" or "api"
 	Clustered bool   // whether the node file has a cluster block
 	Pinned    bool   // whether cluster.trust is pinned
+	Existing  bool   // whether cluster.existing forbids committing the first plan
 	HadPlan   bool   // whether this node has served a plan before
 
 	Compiler   *current.Compiler

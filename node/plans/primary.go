@@ -63,7 +63,7 @@ func (pl *Plans) settled() bool {
 		return true
 	}
 	joined := pl.joined.Load()
-	if joined == nil || time.Since(*joined) <= settleTime || pl.othersMayHavePlan(time.Since(*joined)) {
+	if pl.opts.Existing || joined == nil || time.Since(*joined) <= settleTime || pl.othersMayHavePlan(time.Since(*joined)) {
 		return false
 	}
 	_, standIn := pl.firstPrimary()

@@ -13,8 +13,15 @@ type observation struct {
 	grace time.Duration // how long a serving node may take to catch up with a change
 	self  *node
 	peers []*node
-	// uninformed is set while this node has joined others whose reports have not arrived.
+	// uninformed is set while this node knows that a cluster exists, but not its state.
 	uninformed bool
+}
+
+// awaitsRecords reports whether this node lacks records that its peers may have, although
+// none has said so. Either no report has arrived, or the cluster is older than this node and
+// its founder has never had a peer to compare records with.
+func (o observation) awaitsRecords() bool {
+	return slices.ContainsFunc(o.self.missing, func(m Need) bool { return m.Key == RecordsKey && (m.Urgent || len(o.peers) == 0) })
 }
 
 // history holds what one evaluation remembers for the next.

@@ -39,6 +39,7 @@ type Registry interface {
 // Options are the parameters of New. All are required.
 type Options struct {
 	Self     intent.Node // this node's name, location and roles
+	Existing bool        // cluster.existing
 	Registry Registry
 	Live     func() *current.Live // returns nil if there is no plan yet
 
@@ -143,7 +144,7 @@ func (t *Tracker) observe(now time.Time) observation {
 			o.peers = append(o.peers, describePeer(r, &report, l))
 		}
 	}
-	o.uninformed = len(gossip) > 1 && len(o.peers) == 0 && o.self.lacks(RecordsKey) && now.Sub(t.started) < minGrace
+	o.uninformed = t.o.Existing && o.self.plan.Provisional() || len(gossip) > 1 && now.Sub(t.started) < minGrace && o.awaitsRecords()
 	if o.self.lacks(RecordsKey) {
 		o.peers = append(o.peers, t.silentPeers(l, reports, gossip)...)
 	}
