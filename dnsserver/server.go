@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"meridian/internal/loglimit"
+	"meridian/internal/network/fdlimit"
 	"meridian/internal/network/udp"
 )
 
@@ -53,7 +54,7 @@ func New(o Options) (*Server, error) {
 	if err := o.validate(); err != nil {
 		return nil, fmt.Errorf("checking options of the dns server: %w", err)
 	}
-	o.Limits.Connections = o.affordable(descriptorLimit())
+	o.Limits.Connections = o.affordable(fdlimit.Get())
 	s := &Server{
 		options: o, limiter: newLimiter(o.RateLimit, time.Now()),
 		conns: newConnTable(o.Limits), tcp: newSocketCounters(), stop: make(chan struct{}),

@@ -34,6 +34,9 @@
 // served, but not passed on. A suspected failure is confirmed without waiting for the
 // schedule if the check allows that (confirm.go).
 //
+// Targets with identical probes share them (share.go). One probe of a gateway also gives
+// the health of every service behind it (services.go).
+//
 // Of this module, it imports only routing and panics. Names are looked up
 // through a Resolver that the caller provides.
 package healthprobe

@@ -58,7 +58,7 @@ func (q *Quorum) absent(now time.Time, locations []routing.LocationName, subject
 func everyGateway(subjects []Subject, so func(*Subject) bool) map[routing.LocationName]bool {
 	all := make(map[routing.LocationName]bool)
 	for i := range subjects {
-		if s := &subjects[i]; s.Own != "" {
+		if s := &subjects[i]; s.Own != "" && !s.Service {
 			before, seen := all[s.Own]
 			all[s.Own] = (before || !seen) && so(s)
 		}

@@ -1,6 +1,7 @@
 package healthprobe
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -109,7 +110,8 @@ func (m *Monitor) Shutdown(ctx context.Context) error {
 	}
 }
 
-// Release lets a target that is down come back (Tracker.Release).
+// Release lets a target that is down come back (Tracker.Release). Releasing a gateway also
+// releases the services that went down with it.
 func (m *Monitor) Release(id TargetID) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -117,8 +119,13 @@ func (m *Monitor) Release(id TargetID) error {
 	if !ok {
 		return fmt.Errorf("releasing %q: %w", id, ErrUnknownTarget)
 	}
-	if change, ok := w.tracker.Release(time.Now()); ok {
-		m.announce(w, change)
+	for _, o := range m.watches {
+		if o != w && !o.target.isServiceOf(w.target) {
+			continue
+		}
+		if change, ok := o.tracker.Release(time.Now()); ok {
+			m.announce(o, change)
+		}
 	}
 	return nil
 }
@@ -349,7 +356,7 @@ func (m *Monitor) adopt(t Target) {
 
 // launch starts w's worker. The lock is held.
 func (m *Monitor) launch(w *watch) {
-	w.plan = newSchedule(m.opt.Node, w.target.ID, w.target.Check.Interval, w.target.Check.Gateway, time.Now())
+	w.plan = newSchedule(m.opt.Node, cmp.Or(w.target.Shared, w.target.ID), w.target.Check.Interval, w.target.Check.Gateway, time.Now())
 	ctx, cancel := context.WithCancel(context.Background())
 	w.cancel = cancel
 	m.wg.Go(func() { m.work(ctx, w) })

@@ -250,6 +250,12 @@ func (x *exchange) judgeResponse() (Reason, string) {
 	if x.target.Check.Gateway && x.response.Header.Get("Meridian-Balancer") == "serving" {
 		return ReasonOK, detail + ", but other gateways behind the load balancer are in service"
 	}
+	switch unhealthy := x.unhealthyServices(); {
+	case listsService(unhealthy, x.target.Service):
+		return ReasonStatus, detailUnhealthy
+	case unhealthy != "" && x.response.StatusCode == http.StatusServiceUnavailable:
+		return ReasonOK, detail + ", but only for the backends of some services"
+	}
 	if !x.target.Check.accepts(x.response.StatusCode) {
 		if to := x.response.Header.Get("Location"); to != "" {
 			detail += ", redirect not followed: " + strconv.Quote(to)
@@ -297,7 +303,7 @@ func (x *exchange) result() Result {
 		Answered: x.connected || x.reason.Answered(),
 	}
 	if x.response != nil {
-		r.Status, r.Leaving = x.response.StatusCode, x.says("leaving")
+		r.Status, r.Leaving, r.unhealthy = x.response.StatusCode, x.says("leaving"), x.unhealthyServices()
 	}
 	return r
 }
@@ -421,6 +427,9 @@ func (p *NetProber) newRequest(x *exchange) (*http.Request, error) {
 		Method: http.MethodGet, URL: u, Host: x.target.hostHeader(), Close: true,
 		Proto: "HTTP/1.1", ProtoMajor: 1, ProtoMinor: 1,
 		Header: http.Header{"User-Agent": {p.opt.Agent}, "Accept": {"*/*"}},
+	}
+	if x.target.Check.Gateway {
+		req.Header.Set(HeaderProbe, "1")
 	}
 	maps.Copy(req.Header, x.target.Check.header())
 	var wire bytes.Buffer

@@ -49,6 +49,9 @@ type Result struct {
 	Leaving  bool   // the target is one of our gateways that is being stopped
 
 	Addresses []Result // with Target.EachAddress, the result for each address, in ascending order
+
+	unhealthy string // the value of headerUnhealthy
+	reused    bool   // another target has started the probe
 }
 
 // Phases are the durations of a probe's steps; a step not reached is 0.

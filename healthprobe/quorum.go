@@ -30,7 +30,8 @@ var ErrTooManyObservers = errors.New("too many observers")
 // Subject is a target a Quorum decides about.
 type Subject struct {
 	Target   TargetID
-	Own      routing.LocationName // its location if it is one of our gateways; else empty
+	Own      routing.LocationName // the location that it belongs to, if any
+	Service  bool                 // it stands for one service, so it does not show whether Own is lost
 	Interval time.Duration
 	Initial  Initial // status before any decision has been made
 	Extended bool    // Target.Extended; only votes with Entry.Extended count

@@ -36,6 +36,12 @@ type Target struct {
 	// EachAddress gives each address of Host its own health status. It is set where
 	// Meridian, rather than the client, chooses among the addresses.
 	EachAddress bool
+
+	// Service makes the probe of a gateway fail if the gateway lists this key among its
+	// unhealthy services.
+	Service string
+	// Shared is equal for targets whose probes are identical, and otherwise empty. See Share.
+	Shared TargetID
 }
 
 // Validate reports the first thing wrong with t.
@@ -57,7 +63,7 @@ func (t Target) Validate() error {
 // same reports whether o is probed and judged exactly as t is.
 func (t Target) same(o Target) bool {
 	return t.ID == o.ID && t.place() == o.place() && t.Roots == o.Roots && t.Check.fingerprint() == o.Check.fingerprint() &&
-		t.EachAddress == o.EachAddress && reflect.DeepEqual(t.certificateChain(), o.certificateChain())
+		t.EachAddress == o.EachAddress && t.Service == o.Service && t.Shared == o.Shared && reflect.DeepEqual(t.certificateChain(), o.certificateChain())
 }
 
 func (t Target) certificateChain() [][]byte {

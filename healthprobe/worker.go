@@ -89,7 +89,7 @@ func (m *Monitor) probe(ctx context.Context, t Target) (r Result) {
 			r = Result{At: start, Reason: ReasonPanic, Detail: clip(fmt.Sprint(p))}
 			panics.Log(m.opt.Logger, "probe panicked", p, "target", t.ID)
 		}
-		if ctx.Err() == nil {
+		if ctx.Err() == nil && !r.reused {
 			m.metrics.probed(r)
 		}
 	}()
