@@ -1,6 +1,7 @@
 package routing
 
 import (
+	"cmp"
 	"net/netip"
 	"slices"
 )
@@ -30,7 +31,7 @@ func (p *publisher) assessPlace(id nodeID) {
 	if pl.byHost {
 		st.rings.size = 1
 	}
-	gateways := pl.answerable(&p.next.locations[pl.location])
+	gateways := pl.answerable(p.next.gatewaysOf(pl))
 	st.status, st.failed = pl.status(gateways)
 	var up, failing, every [2][]member
 	var succeeded [2]bool
@@ -68,6 +69,15 @@ func (p *publisher) assessPlace(id nodeID) {
 		w.ids[f] = st.rings.intern(&p.next.dynamic, Family(f))
 	}
 	p.next.picks[id] = &pick{kind: pickRing, windows: w}
+}
+
+// gatewaysOf returns the state that holds the gateways of a place.
+func (s *Snapshot) gatewaysOf(pl *place) *LocationState {
+	shared := &s.locations[pl.location]
+	if o := pl.owner; o.profile != nil {
+		return cmp.Or(s.profile[o.profile.id].endpoints[o.ordinal].given.Location, shared)
+	}
+	return shared
 }
 
 // better reports whether a is healthier than b. From best to worst, the order is up,
@@ -152,7 +162,7 @@ func (p *publisher) assessEndpoint(n *profileNode, st *profileState, i int) (suc
 	// Both the endpoint and its location can be disabled or partly drained. The stricter
 	// setting applies.
 	sw, shed := max(is.given.Switch, min(st.given, Drill)), is.given.Shed
-	if l := n.stands[i]; l != NoLocation {
+	if l := n.homes[i]; l != NoLocation {
 		sw = max(sw, p.next.locations[l].Switch)
 		if e.Serve != ServePinned {
 			shed = max(shed, p.next.locations[l].Shed)
@@ -173,6 +183,29 @@ func (st *profileState) yield() {
 			e.tier = min(e.tier, TierDegraded)
 		}
 	}
+}
+
+// markLost narrows the choice of a profile that fails open. A service that is unhealthy
+// everywhere may still work in part, but not in a location whose gateways are down as well.
+// Such an endpoint is left out if another one can take all of its clients.
+func (p *publisher) markLost(n *profileNode, st *profileState) {
+	failsOpen := st.top == TierDegraded && !n.confinesClients()
+	substitute := false
+	for i := range st.endpoints {
+		e, given := &st.endpoints[i], &n.Endpoints[i]
+		applies := failsOpen && e.tier == TierDegraded && given.OwnHealth
+		e.lost = applies && p.next.LocationStatus(given.Target.Location) == Degraded
+		substitute = substitute || applies && !e.lost && e.skipped == [2]bool{}
+	}
+	for i := range st.endpoints {
+		st.endpoints[i].lost = st.endpoints[i].lost && substitute
+	}
+}
+
+// confinesClients reports whether some clients can get only some of the endpoints. They may
+// then get one that is down, or none.
+func (n *profileNode) confinesClients() bool {
+	return n.Method == Subnet || n.Method == Geographic && n.Strict
 }
 
 // switched combines the status from health checks with the overrides of the profile and

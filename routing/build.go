@@ -15,7 +15,7 @@ type Structure struct {
 	nodes      []node
 	order      []ProfileID   // children before parents
 	parents    [][]ProfileID // by ProfileID: the profiles that nest it
-	dependents [][]ProfileID // by LocationID: the profiles that name its gateways
+	dependents [][]ProfileID // by LocationID: the profiles with an endpoint that belongs to it
 	placesAt   [][]nodeID    // by LocationID
 	profiles   map[ProfileName]ProfileID
 	places     map[placeKey]nodeID
@@ -30,6 +30,7 @@ type placeKey struct {
 	location LocationID
 	gateway  string
 	byHost   bool
+	owner    placeOwner
 }
 
 // Build compiles a plan. If Check finds errors, Build returns all of them as Issues.
@@ -95,7 +96,7 @@ func (s *Structure) connect() {
 	for _, id := range s.order {
 		n := s.nodes[id].profile
 		n.name = s.answersNames(n)
-		for i, l := range n.stands {
+		for i, l := range n.homes {
 			if l != NoLocation {
 				s.dependents[l] = appendOnce(s.dependents[l], id)
 			}
@@ -157,7 +158,7 @@ func (s *Structure) addPlaces(n *profileNode) {
 		if t.Kind != TargetLocation && t.Kind != TargetGateway {
 			continue
 		}
-		key := s.placeKey(t)
+		key := s.placeKey(n, i)
 		if _, ok := s.places[key]; ok {
 			continue
 		}
@@ -167,14 +168,18 @@ func (s *Structure) addPlaces(n *profileNode) {
 		}
 		s.places[key] = nodeID(len(s.nodes))
 		s.nodes = append(s.nodes, node{place: &place{
-			location: key.location, gateway: key.gateway, byHost: key.byHost, minimum: minimum,
+			location: key.location, gateway: key.gateway, byHost: key.byHost, minimum: minimum, owner: key.owner,
 			seed: hashString(string(t.Location)),
 		}})
 	}
 }
 
-func (s *Structure) placeKey(t *Target) placeKey {
+func (s *Structure) placeKey(n *profileNode, i int) placeKey {
+	t := &n.Endpoints[i].Target
 	key := placeKey{location: s.location[t.Location], byHost: t.ByHost}
+	if n.Endpoints[i].OwnHealth {
+		key.owner = placeOwner{n, i}
+	}
 	if t.Kind == TargetGateway {
 		key.gateway = t.Node
 	}
@@ -195,6 +200,7 @@ func (s *Structure) compile(n *profileNode, tables slotTables, models map[string
 		e := &n.Endpoints[i]
 		n.where = append(n.where, s.locationOf(cmp.Or(e.Location, e.Target.Location)))
 		n.stands = append(n.stands, s.locationOf(e.Target.Location))
+		n.homes = append(n.homes, s.locationOf(e.Home()))
 		n.static = append(n.static, s.staticChoice(n, i))
 	}
 	if n.algorithm.prepare != nil {
@@ -224,7 +230,7 @@ func (s *Structure) staticChoice(n *profileNode, i int) Choice {
 	case TargetProfile:
 		return choose(nodeID(s.profiles[t.Profile]))
 	case TargetLocation, TargetGateway:
-		return choose(s.places[s.placeKey(t)])
+		return choose(s.places[s.placeKey(n, i)])
 	case TargetAddress:
 		set.add(t.Addr)
 	case TargetName:

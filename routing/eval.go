@@ -65,7 +65,7 @@ func (s *Snapshot) contestAt(n *profileNode, f Family, slot uint16) contest {
 	for i := range c.endpoints {
 		var tier Tier
 		switch e := &c.endpoints[i]; {
-		case e.skipped[f] && (n.Method != Geographic || !n.Strict): // see mappedOption
+		case e.lost, e.skipped[f] && (n.Method != Geographic || !n.Strict): // see mappedOption
 			tier = TierOff
 		case slot < e.shed && e.tier == TierAvailable:
 			tier = TierDrill

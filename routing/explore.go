@@ -45,13 +45,11 @@ func (k *key) either(usual, exploring option) option {
 // is optional, so it must be as good as any other: the endpoint is available to
 // all clients and has every address family that the profile answers.
 func (p *publisher) markExplorable(n *profileNode, st *profileState) {
-	// These methods can give a client an endpoint that is down, or none.
-	st.explorable = n.Method != Subnet && !(n.Method == Geographic && n.Strict) && st.top == TierAvailable
+	st.explorable = !n.confinesClients() && st.top == TierAvailable
 	for i := range st.endpoints {
 		e := &st.endpoints[i]
-		has := p.answersOf(e.choice)
-		e.explorable = e.tier == TierAvailable && e.shed == 0 && !e.failed && p.targetExplorable(n.static[i]) &&
-			(has.IPv4 || !st.answers.IPv4) && (has.IPv6 || !st.answers.IPv6)
+		has, drilled := p.answersOf(e.choice), n.homes[i] != NoLocation && p.next.locations[n.homes[i]].InDrill
+		e.explorable = e.tier == TierAvailable && e.shed == 0 && !e.failed && !drilled && p.targetExplorable(n.static[i]) && has.covers(st.answers)
 		st.explorable = st.explorable && (e.explorable || e.tier != TierAvailable)
 	}
 }
@@ -64,7 +62,7 @@ func (p *publisher) targetExplorable(target Choice) bool {
 	case !isNode:
 		return true
 	case p.next.nodes[id].place != nil:
-		return !p.next.placeAt(id).failsOpen && !p.next.locations[p.next.nodes[id].place.location].InDrill
+		return !p.next.placeAt(id).failsOpen
 	}
 	return p.next.profile[id].explorable
 }

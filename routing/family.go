@@ -29,3 +29,6 @@ func (p *publisher) markSkipped(n *profileNode, st *profileState) {
 func (st *profileState) differsByFamily() bool {
 	return slices.ContainsFunc(st.endpoints, func(e endpointState) bool { return e.skipped[IPv4] != e.skipped[IPv6] })
 }
+
+// covers reports whether a has every address family of b.
+func (a Answers) covers(b Answers) bool { return (a.IPv4 || !b.IPv4) && (a.IPv6 || !b.IPv6) }

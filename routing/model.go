@@ -13,10 +13,10 @@ func modelKey(p *Profile) (key string, ok bool) {
 	b = appendNumbers(b, int(p.TTL), p.MaxReturn, len(p.Endpoints))
 	for i := range p.Endpoints {
 		e := &p.Endpoints[i]
-		if e.Target.Kind == TargetAddress || e.Target.Kind == TargetName {
+		if e.Target.Kind == TargetAddress || e.Target.Kind == TargetName || e.OwnHealth {
 			return "", false
 		}
-		b = append(b, byte(e.Target.Kind), flag(e.Target.ByHost), byte(e.Serve))
+		b = append(b, byte(e.Target.Kind), flag(e.Target.ByHost), byte(e.Serve), flag(e.Bound))
 		b = appendText(b, string(e.Name), string(e.Target.Location), e.Target.Node, string(e.Target.Profile), string(e.Location))
 		b = appendNumbers(b, e.Weight, e.Unit, e.Priority, e.MinChild, e.MinChildIPv4, e.MinChildIPv6, len(e.Geo), len(e.Subnets))
 		for _, code := range e.Geo {

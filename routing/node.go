@@ -56,6 +56,14 @@ type place struct {
 	byHost   bool   // as in Target
 	minimum  int    // nodes that must be up
 	seed     uint64
+	owner    placeOwner
+}
+
+// placeOwner is the endpoint with OwnHealth that a place belongs to. It is zero for a place
+// that profiles share.
+type placeOwner struct {
+	profile *profileNode
+	ordinal int
 }
 
 // profileNode is a profile as Build compiled it.
@@ -76,6 +84,7 @@ type profileNode struct {
 	groups   [][]uint8         // sorted members that the method may treat as equal: clients are distributed evenly over them
 	order    []uint8           // Priority: ordinals, most preferred first
 	stands   []LocationID      // by ordinal: the location whose gateways it stands for, or NoLocation
+	homes    []LocationID      // by ordinal: the location that it belongs to, or NoLocation
 	where    []LocationID      // Performance: by ordinal
 	byPlace  []uint8           // Performance: ordinals, by where
 	mapping  map[GeoCode]uint8 // Geographic

@@ -64,9 +64,24 @@ type Endpoint struct {
 	Geo      []GeoCode    // Geographic: the codes mapped here
 	Subnets  []AddrRange  // Subnet: the client ranges mapped here; none makes it the fallback
 
+	// Bound makes an address, host name or nested profile belong to Location, so that it is
+	// disabled and drained with it.
+	Bound bool
+	// OwnHealth gives a TargetLocation the gateways in its EndpointState, whose health is
+	// that of this profile's service.
+	OwnHealth bool
+
 	// Nested: the least number of available endpoints in the child; 0 means 1
 	// for MinChild and "no such minimum" for the families.
 	MinChild, MinChildIPv4, MinChildIPv6 int
+}
+
+// Home returns the location that the endpoint belongs to, or "" if there is none.
+func (e *Endpoint) Home() LocationName {
+	if e.Bound {
+		return e.Location
+	}
+	return e.Target.Location
 }
 
 // TargetKind is what an endpoint points at.

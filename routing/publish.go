@@ -2,7 +2,6 @@ package routing
 
 import (
 	"maps"
-	"net/netip"
 	"slices"
 )
 
@@ -60,6 +59,7 @@ type publisher struct {
 	todo      [MaxDepth + 1][]ProfileID // touched, by height
 	alike     map[likeness]*profileState
 	moved     []LocationID // whose gateways have changed
+	places    []nodeID     // of endpoints with OwnHealth that have changed
 	tables    slotTables   // made for this Snapshot
 	projOwned bool
 }
@@ -166,12 +166,16 @@ func (p *publisher) setEndpoint(id ProfileID, i int, e *EndpointState) {
 		given := &p.edit(id).endpoints[i].given
 		*given = *e
 		given.Addrs = slices.Clone(e.Addrs)
+		if n := p.next.nodes[id].profile; n.Endpoints[i].OwnHealth && p.prev != nil {
+			at, _ := n.static[i].node()
+			p.places = append(p.places, at)
+		}
 	}
 }
 
 func (p *publisher) setLocation(id LocationID, l *LocationState) {
 	old := &p.next.locations[id]
-	same := slices.Equal(old.Gateways, l.Gateways) && maps.EqualFunc(old.HostAddrs, l.HostAddrs, slices.Equal[[]netip.Addr])
+	same := old.sameGateways(l)
 	if same && old.Switch == l.Switch && old.Shed == l.Shed && old.Units == l.Units && old.InDrill == l.InDrill {
 		return
 	}
@@ -191,9 +195,10 @@ func (p *publisher) setLocation(id LocationID, l *LocationState) {
 // finish computes everything that depends on the changes.
 func (p *publisher) finish() *Snapshot {
 	for _, l := range p.moved {
-		for _, id := range p.next.placesAt[l] {
-			p.assessPlace(id)
-		}
+		p.places = append(p.places, p.next.placesAt[l]...)
+	}
+	for _, id := range p.places {
+		p.assessPlace(id)
 	}
 	for height := range p.todo {
 		for _, id := range p.todo[height] {
@@ -244,6 +249,7 @@ func (p *publisher) assessProfile(n *profileNode) *profileState {
 	}
 	p.summarize(n, st)
 	p.markSkipped(n, st)
+	p.markLost(n, st)
 	if p.next.exploring != 0 {
 		p.markExplorable(n, st)
 	}
@@ -260,7 +266,7 @@ func (p *publisher) assessProfile(n *profileNode) *profileState {
 // for this one: they depend only on the fields compared here.
 func (st *profileState) decidesAs(was *profileState) bool {
 	return st.lacking == was.lacking && st.slots == was.slots && slices.EqualFunc(st.endpoints, was.endpoints, func(a, b endpointState) bool {
-		return a.tier == b.tier && a.choice == b.choice && a.shed == b.shed && a.explorable == b.explorable && a.skipped == b.skipped
+		return a.tier == b.tier && a.choice == b.choice && a.shed == b.shed && a.explorable == b.explorable && a.skipped == b.skipped && a.lost == b.lost
 	})
 }
 

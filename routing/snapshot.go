@@ -60,6 +60,7 @@ type endpointState struct {
 
 	explorable bool    // see markExplorable; false if the plan does not explore
 	skipped    [2]bool // by Family; see markSkipped
+	lost       bool    // see markLost
 }
 
 // summary is the part of a profile's state that its parents depend on.

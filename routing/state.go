@@ -1,6 +1,7 @@
 package routing
 
 import (
+	"maps"
 	"net/netip"
 	"slices"
 )
@@ -67,10 +68,14 @@ type EndpointState struct {
 	Health Health
 	Shed   uint16       // of Slots: the share of clients sent elsewhere; 0 none
 	Addrs  []netip.Addr // current addresses of a flattened name; empty if it cannot be returned yet
+
+	// Location replaces the gateways of an endpoint with OwnHealth, unless it is nil. Only its
+	// Gateways and HostAddrs are used, and it must not be changed later.
+	Location *LocationState
 }
 
 func (e *EndpointState) equal(o *EndpointState) bool {
-	return e.Switch == o.Switch && e.Health == o.Health && e.Shed == o.Shed && slices.Equal(e.Addrs, o.Addrs)
+	return e.Switch == o.Switch && e.Health == o.Health && e.Shed == o.Shed && slices.Equal(e.Addrs, o.Addrs) && e.Location.sameGateways(o.Location)
 }
 
 // LocationState is the state of one location.
@@ -82,6 +87,14 @@ type LocationState struct {
 	Units    int // WeightByCapacity: the gateways that count, in WarmupSteps of one; 0 means one gateway
 
 	HostAddrs map[string][]netip.Addr // the present addresses of the gateways' host names
+}
+
+// sameGateways compares the gateways of two states, which may be nil.
+func (l *LocationState) sameGateways(o *LocationState) bool {
+	if l == nil || o == nil {
+		return l == o
+	}
+	return slices.Equal(l.Gateways, o.Gateways) && maps.EqualFunc(l.HostAddrs, o.HostAddrs, slices.Equal[[]netip.Addr])
 }
 
 // WarmupSteps is the number of steps in which a gateway that has just come up
