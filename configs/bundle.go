@@ -216,9 +216,7 @@ func (b *Bundle) fileRefs() []fileRef {
 		}
 	}
 	for i := range b.doc.Profiles {
-		if d := b.doc.Profiles[i].MonitorConfig; d != nil {
-			add(d.TLS.CAFile, top("profiles").item(i).key("monitorConfig").key("tls").key("caFile"))
-		}
+		b.doc.Profiles[i].eachCAFile(top("profiles").item(i), add)
 	}
 	if d := b.doc.ClientAuth; d != nil {
 		add(d.CAFile, top("clientAuth").key("caFile"))

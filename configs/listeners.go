@@ -187,3 +187,14 @@ func (c *compiler) claimPort(l *Listener, ports map[string]string, p *path) {
 func portKey(protocol string, port uint16, location routing.LocationName) string {
 	return fmt.Sprintf("%s %d %s", protocol, port, location)
 }
+
+// Backends lists the backends and pools that the listener uses.
+func (l *Listener) Backends() (names []string) {
+	if l.Backend != "" {
+		names = append(names, l.Backend)
+	}
+	for _, r := range l.Routes {
+		names = append(names, r.Backend)
+	}
+	return names
+}

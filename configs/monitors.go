@@ -2,12 +2,10 @@ package configs
 
 import (
 	"cmp"
-	"net/url"
+	"reflect"
 	"slices"
 	"strings"
 	"time"
-
-	"golang.org/x/net/http/httpguts"
 
 	"meridian/healthprobe"
 	"meridian/routing"
@@ -16,76 +14,160 @@ import (
 // Monitor is a probe target together with the endpoint or gateway that it belongs to.
 type Monitor struct {
 	// Target.ID is stable across plan changes. It has the form "shop/us" for an endpoint
-	// and "@westus2/westus2-1/203.0.113.10" for an address of a gateway.
+	// and "@westus2/westus2-1/203.0.113.10" for an address of a gateway. An endpoint's own
+	// check of that address has both parts, followed by "/backends" for the health of pools.
 	healthprobe.Target
 
 	Profile  routing.ProfileName  // empty for a gateway
 	Endpoint routing.EndpointName // empty for a gateway
 	Position routing.EndpointID   // index of the endpoint in the plan; unused for a gateway
 
-	Location routing.LocationName // empty for an endpoint
+	Location routing.LocationName // empty for an endpoint that belongs to no location
 	Gateway  string               // name of the gateway; empty for an endpoint
+
+	// Refines is the gateway's target if this is an endpoint's own check of its address.
+	Refines healthprobe.TargetID
+	// Indirect is set if the probed host is not the one in the answer.
+	Indirect bool
 }
 
-// monitors builds the probe targets: every target endpoint without alwaysServe, and
-// every address of every gateway.
+// monitors builds the probe targets: every target endpoint without alwaysServe, every
+// address of every gateway, and the checks that services make of those addresses.
 func (c *compiler) monitors() {
+	var shared probeCertificates
+	var locations []probedEndpoint
 	next := routing.EndpointID(0)
-	var gatewayCertificates probeCertificates
 	for i := range c.out.Plan.Profiles {
 		profile, o := &c.out.Plan.Profiles[i], c.origins[i]
 		var certificates probeCertificates
 		if o.doc != nil && o.doc.MonitorConfig != nil {
 			certificates = c.probeCertificates(&o.doc.MonitorConfig.TLS, o.at.key("monitorConfig").key("tls"))
+			c.warnIfUnprobed(profile, o.at.key("monitorConfig"))
 		}
 		if profile.Name == c.gatewayName() {
-			gatewayCertificates = certificates
+			shared = certificates
 		}
-		probed := false
 		for j := range profile.Endpoints {
-			if m, ok := c.endpointMonitor(profile, o.doc, j); ok {
-				m.Position = next
-				certificates.addTo(&m.Target)
-				c.out.Monitors = append(c.out.Monitors, m)
-				probed = true
+			if isProbed(profile.Endpoints[j]) && !c.out.Derived[profile.Name] {
+				if e := c.probedEndpoint(routing.ProfileID(i), j, next, certificates); e.Target.Kind == routing.TargetLocation {
+					locations = append(locations, e)
+				} else {
+					c.out.Monitors = append(c.out.Monitors, c.endpointMonitor(&e))
+				}
 			}
 			next++
 		}
-		if o.doc != nil && o.doc.MonitorConfig != nil && !probed && profile.Name != c.gatewayName() && len(profile.Endpoints) > 0 {
-			c.r.warn(o.at.key("monitorConfig"), "has no effect because it applies to none of this profile's endpoints; it is not used for locations, nested profiles or endpoints with alwaysServe")
-		}
 	}
-	c.gatewayMonitors(gatewayCertificates)
+	c.gatewayMonitors(shared)
+	c.serviceMonitors(locations)
 }
 
-// endpointMonitor returns the monitor for endpoint j of a profile. ok is false if the
-// endpoint is not probed.
-func (c *compiler) endpointMonitor(profile *routing.Profile, d *ProfileDocument, j int) (m Monitor, ok bool) {
-	e := &profile.Endpoints[j]
-	named, addressed := e.Target.Kind == routing.TargetName, e.Target.Kind == routing.TargetAddress
-	if d == nil || e.Serve != routing.ServeProbed || !named && !addressed || j >= len(d.Endpoints) {
-		return Monitor{}, false
+func isProbed(e routing.Endpoint) bool {
+	return e.Serve == routing.ServeProbed && e.Target.Kind != routing.TargetProfile
+}
+
+func (c *compiler) warnIfUnprobed(profile *routing.Profile, p *path) {
+	if profile.Name != c.gatewayName() && len(profile.Endpoints) > 0 && !slices.ContainsFunc(profile.Endpoints, isProbed) {
+		c.r.warn(p, "has no effect because it applies to none of this profile's endpoints; it is not used for nested profiles or endpoints with alwaysServe")
 	}
-	doc := orDefault(d.MonitorConfig, MonitorDocument{})
-	return Monitor{
-		Target: healthprobe.Target{
-			ID:    healthprobe.TargetID(string(profile.Name) + "/" + string(e.Name)),
-			Host:  strings.TrimSuffix(e.Target.Name, "."),
-			Addr:  e.Target.Addr,
-			Check: checkOf(&doc, d.Endpoints[j].CustomHeaders, profile.Name == c.gatewayName()),
-		},
-		Profile:  profile.Name,
-		Endpoint: e.Name,
-	}, true
+}
+
+// probedEndpoint is an endpoint with its health check settings.
+type probedEndpoint struct {
+	*routing.Endpoint
+	profile routing.ProfileID
+	monitor Monitor // without a destination and a check
+
+	doc          MonitorDocument
+	headers      []HeaderDocument
+	certificates probeCertificates
+	ownCheck     bool // for a location, doc replaces the check of the gateway profile
+}
+
+// probedEndpoint returns endpoint j of a profile, whose monitorConfig has the given certificates.
+func (c *compiler) probedEndpoint(id routing.ProfileID, j int, position routing.EndpointID, certificates probeCertificates) probedEndpoint {
+	profile, o := &c.out.Plan.Profiles[id], c.origins[id]
+	e := probedEndpoint{Endpoint: &profile.Endpoints[j], profile: id, certificates: certificates}
+	e.monitor = Monitor{Profile: profile.Name, Endpoint: e.Name, Position: position, Location: e.Home()}
+	e.monitor.ID = healthprobe.TargetID(string(profile.Name) + "/" + string(e.Name))
+	if o.doc == nil || j >= len(o.doc.Endpoints) {
+		return e
+	}
+	d := &o.doc.Endpoints[j]
+	e.doc, e.headers = o.doc.monitorOf(d), d.CustomHeaders
+	// Beside targets, the profile's check is written for those, and the gateways would fail it.
+	e.ownCheck = d.MonitorConfig != nil || o.doc.MonitorConfig != nil && profile.Name != c.gatewayName() && !o.doc.probesTargets()
+	if d.MonitorConfig != nil && d.MonitorConfig.TLS != (ProbeTLSDocument{}) {
+		e.certificates = c.probeCertificates(&e.doc.TLS, o.at.key("endpoints").item(j).key("monitorConfig").key("tls"))
+	}
+	return e
+}
+
+// probesTargets reports whether an endpoint of the profile has a target that is probed.
+func (d *ProfileDocument) probesTargets() bool {
+	return slices.ContainsFunc(d.Endpoints, func(e EndpointDocument) bool { return e.Target != "" && e.AlwaysServe != Enabled })
+}
+
+// monitorOf returns the profile's monitorConfig with the changes of one endpoint.
+func (d *ProfileDocument) monitorOf(e *EndpointDocument) MonitorDocument {
+	m := orDefault(d.MonitorConfig, MonitorDocument{})
+	own := e.MonitorConfig
+	if own == nil {
+		return m
+	}
+	if own.Protocol != "" && protocolOf(own) != protocolOf(&m) {
+		m = m.withoutRequest()
+	}
+	return m.with(*own)
+}
+
+// withoutRequest returns only the keys that say when to probe and how to count the results.
+func (m MonitorDocument) withoutRequest() MonitorDocument {
+	return MonitorDocument{
+		IntervalInSeconds: m.IntervalInSeconds, TimeoutInSeconds: m.TimeoutInSeconds, FastInterval: m.FastInterval,
+		ToleratedNumberOfFailures: m.ToleratedNumberOfFailures, Rise: m.Rise, Failback: m.Failback, Initial: m.Initial, HoldDown: m.HoldDown,
+	}
+}
+
+// with returns m with the keys that own sets. Inherited times are limited to own's interval.
+func (m MonitorDocument) with(own MonitorDocument) MonitorDocument {
+	if n := own.IntervalInSeconds; n > 0 {
+		m.TimeoutInSeconds, m.FastInterval = min(m.TimeoutInSeconds, n), min(m.FastInterval, Duration(time.Duration(n)*time.Second))
+	}
+	to, from := reflect.ValueOf(&m).Elem(), reflect.ValueOf(own)
+	for i := range from.NumField() {
+		// An empty list is not distributed to other nodes, so it must not count here either.
+		if f := from.Field(i); !f.IsZero() && (f.Kind() != reflect.Slice || f.Len() > 0) {
+			to.Field(i).Set(f)
+		}
+	}
+	return m
+}
+
+// endpointMonitor returns the monitor of an endpoint's target, or of monitorConfig.host.
+func (c *compiler) endpointMonitor(e *probedEndpoint) Monitor {
+	m, target := e.monitor, e.Target
+	if m.Indirect = e.doc.Host != ""; m.Indirect {
+		target, _ = parseTarget(e.doc.Host) // checkMonitorConfigs reports errors
+	}
+	m.Host, m.Addr = strings.TrimSuffix(target.Name, "."), target.Addr
+	m.Check = checkOf(&e.doc, e.headers, m.Profile == c.gatewayName())
+	e.certificates.addTo(&m.Target)
+	return m
+}
+
+// gatewayMonitorConfig returns the monitorConfig of the gateway profile.
+func (c *compiler) gatewayMonitorConfig() (doc MonitorDocument) {
+	if at, ok := c.byName[c.gatewayName()]; ok && c.origins[at].doc != nil {
+		return orDefault(c.origins[at].doc.MonitorConfig, doc)
+	}
+	return doc
 }
 
 // gatewayMonitors lists the addresses and host names of gateways, with the probe
 // settings of the gateway profile.
 func (c *compiler) gatewayMonitors(certificates probeCertificates) {
-	doc := MonitorDocument{}
-	if at, ok := c.byName[c.gatewayName()]; ok && c.origins[at].doc != nil {
-		doc = orDefault(c.origins[at].doc.MonitorConfig, doc)
-	}
+	doc := c.gatewayMonitorConfig()
 	host := c.out.Name + "." + strings.TrimSuffix(string(c.zone), ".")
 	for i := range c.out.Gateways {
 		g := &c.out.Gateways[i]
@@ -214,110 +296,4 @@ func intervalOf(m *MonitorDocument, gateway bool) int {
 		return cmp.Or(m.IntervalInSeconds, 5)
 	}
 	return cmp.Or(m.IntervalInSeconds, 30)
-}
-
-// checkMonitorConfig validates the monitorConfig of a profile.
-func (c *compiler) checkMonitorConfig(d *ProfileDocument, gateway bool, p *path) {
-	m := d.MonitorConfig
-	if m == nil {
-		return
-	}
-	if interval := intervalOf(m, gateway); m.TimeoutInSeconds > interval {
-		c.r.fail(p.key("timeoutInSeconds"), "%d is longer than the probe interval of %d seconds; must be between 1 and %d", m.TimeoutInSeconds, interval, interval)
-	}
-	if m.FastInterval != 0 {
-		c.r.checkDuration(time.Duration(m.FastInterval), healthprobe.MinFastInterval, time.Duration(intervalOf(m, gateway))*time.Second, p.key("fastInterval"))
-	}
-	c.checkProbeRequest(m, p)
-	c.r.checkDuration(time.Duration(orDefault(m.HoldDown, 0)), 0, time.Hour, p.key("holdDown"))
-	protocol := m.Protocol
-	if !gateway && m.TLS.CAFile+m.TLS.ClientCertificate != "" { // released documents may have the other keys without a protocol
-		protocol = protocolOf(m).String()
-	}
-	c.checkProbeTLS(&m.TLS, protocol, p.key("tls"))
-}
-
-// checkProbeRequest validates the path, headers and expected response of a probe.
-func (c *compiler) checkProbeRequest(m *MonitorDocument, p *path) {
-	c.rejectUnusedProbeKeys(m, p)
-	c.checkExpectedBody(m.ExpectedBody, p.key("expectedBody"))
-	if m.Path != "" && !validPath(m.Path) {
-		c.r.fail(p.key("path"), "%s must be a path that starts with a single slash and has no spaces or fragment", quote(m.Path))
-	}
-	for i, r := range m.ExpectedStatusCodeRanges {
-		if r.Min > r.Max && r.Max != 0 {
-			c.r.fail(p.key("expectedStatusCodeRanges").item(i), "min %d is greater than max %d", r.Min, r.Max)
-		}
-	}
-	c.headers(m.CustomHeaders, p.key("customHeaders"))
-}
-
-// rejectUnusedProbeKeys reports keys that the protocol of a probe does not use.
-func (c *compiler) rejectUnusedProbeKeys(m *MonitorDocument, p *path) {
-	protocol := protocolOf(m)
-	if m.GRPCService != "" && !protocol.IsGRPC() && !c.r.hasError(p.key("protocol")) {
-		c.r.fail(p.key("grpcService"), "%s requires protocol GRPC or GRPCS", quote(m.GRPCService))
-	}
-	if protocol.IsHTTP() {
-		return
-	}
-	if m.Path != "" {
-		c.r.fail(p.key("path"), "%s cannot be used with protocol %s; a path requires HTTP or HTTPS", quote(m.Path), protocol)
-	}
-	if len(m.ExpectedStatusCodeRanges) > 0 {
-		c.r.fail(p.key("expectedStatusCodeRanges"), "cannot be used with protocol %s; status codes require HTTP or HTTPS", protocol)
-	}
-	if m.ExpectedBody != nil {
-		c.r.fail(p.key("expectedBody"), "cannot be used with protocol %s; matching the body requires HTTP or HTTPS", protocol)
-	}
-	if len(m.CustomHeaders) > 0 && protocol == healthprobe.TCP {
-		c.r.fail(p.key("customHeaders"), "cannot be used with protocol TCP; headers require HTTP, HTTPS, GRPC or GRPCS")
-	}
-}
-
-// checkExpectedBody validates the conditions for a probe's response body. d may be nil.
-func (c *compiler) checkExpectedBody(d *ExpectedBodyDocument, p *path) {
-	if d == nil || c.r.hasErrorWithin(p) {
-		return
-	}
-	if *d == (ExpectedBodyDocument{}) {
-		c.r.fail(p, "contains, regex or both must be set")
-	}
-	if err := healthprobe.ValidateRegex(d.Regex); err != nil {
-		c.r.fail(p.key("regex"), "%s %v", quote(d.Regex), err)
-	}
-}
-
-func validPath(s string) bool {
-	if !strings.HasPrefix(s, "/") || strings.HasPrefix(s, "//") || strings.ContainsAny(s, " #") {
-		return false
-	}
-	_, err := url.ParseRequestURI(s)
-	return err == nil
-}
-
-// headers checks request headers of probes.
-func (c *compiler) headers(docs []HeaderDocument, p *path) {
-	taken := map[string]int{}
-	for i, h := range docs {
-		at := p.item(i)
-		c.r.unique(taken, lower(h.Name), i, at.key("name"), "%s is already listed as customHeaders[%d]", quote(h.Name))
-		c.headerName(h.Name, at.key("name"))
-		if lower(h.Name) == "host" && (!httpguts.ValidHostHeader(h.Value) || strings.ContainsAny(h.Value, "*/ ") || len(h.Value) > 260) {
-			c.r.fail(at.key("value"), "%s must be a host name with an optional port, and cannot contain a wildcard", quote(h.Value))
-		}
-		if !httpguts.ValidHeaderFieldValue(h.Value) {
-			c.r.fail(at.key("value"), "%s is not a valid header value; it must not contain line breaks or control characters", quote(h.Value))
-		}
-	}
-}
-
-func (c *compiler) headerName(name string, p *path) {
-	switch lower(name) {
-	case "connection", "content-length", "transfer-encoding", "upgrade", "te", "trailer":
-		c.r.fail(p, "the %s header cannot be set because it controls the connection or the message framing", quote(name))
-	}
-	if !httpguts.ValidHeaderFieldName(name) {
-		c.r.fail(p, "%s is not a valid header name; use letters, digits and hyphens", quote(name))
-	}
 }

@@ -43,3 +43,16 @@ func (c *compiler) checkProbeTLS(d *ProbeTLSDocument, protocol string, p *path) 
 	}
 	c.certificateChecks(d.ValidateCertificateChain, d.ValidateCertificateName, d.ServerName, p)
 }
+
+// eachCAFile calls f with the caFile of every monitorConfig of the profile at p.
+func (d *ProfileDocument) eachCAFile(p *path, f func(string, *path)) {
+	visit := func(m *MonitorDocument, at *path) {
+		if m != nil {
+			f(m.TLS.CAFile, at.key("monitorConfig").key("tls").key("caFile"))
+		}
+	}
+	visit(d.MonitorConfig, p)
+	for i := range d.Endpoints {
+		visit(d.Endpoints[i].MonitorConfig, p.key("endpoints").item(i))
+	}
+}

@@ -13,7 +13,9 @@ type ProfileDocument struct {
 	// Maximum number of endpoints in a MultiValue answer, between 1 and 10. Other methods
 	// accept only 0, which is ignored. Default: 2.
 	MaxReturn *int `json:"maxReturn,omitempty" rule:"min=0,max=10"`
-	// Health check settings for the endpoints.
+	// Health check settings for the endpoints. They apply to endpoints that answer with a
+	// location's gateways only if no endpoint has a probed target, or if such an endpoint has
+	// a monitorConfig too. Default for those endpoints: the check of the gateway profile.
 	MonitorConfig *MonitorDocument `json:"monitorConfig,omitempty"`
 	// Endpoints that the profile chooses from. If the gateway profile lists none, it gets
 	// one endpoint for each location.
@@ -43,16 +45,16 @@ type ProfileDocument struct {
 	ProfileMonitorStatus Ignored `json:"-" ignored:"profileMonitorStatus"`
 }
 
-// EndpointDocument is one possible answer of a profile. Exactly one of target, location
-// and profile must be set.
+// EndpointDocument is one possible answer of a profile. It needs a target, a location
+// or a profile.
 type EndpointDocument struct {
 	// Name of the endpoint, unique within the profile.
 	Name string `json:"name" rule:"required,length=128"`
-	// Host name or IP address to answer with, without a scheme, port or path. Set exactly
-	// one of target, location and profile.
+	// Host name or IP address to answer with, without a scheme, port or path. Cannot be
+	// combined with profile.
 	Target string `json:"target,omitempty"`
-	// Name of a location of this service. The endpoint answers with that location's
-	// gateways.
+	// Name of a location of this service. The endpoint is disabled, drained and drilled
+	// with that location. Without target or profile, it answers with the location's gateways.
 	Location string `json:"location,omitempty" rule:"length=255"`
 	// Name of another profile in this document to nest. That profile then chooses the
 	// answer.
@@ -77,6 +79,9 @@ type EndpointDocument struct {
 	// Headers to send when probing this endpoint. They replace headers of the same name in
 	// the profile's monitorConfig.
 	CustomHeaders []HeaderDocument `json:"customHeaders,omitempty" rule:"items=8"`
+	// Health check settings that replace those in the profile's monitorConfig, key by key.
+	// With a different protocol, the keys that describe the request are not inherited.
+	MonitorConfig *MonitorDocument `json:"monitorConfig,omitempty"`
 	// Minimum number of available endpoints that the nested profile needs for this endpoint
 	// to be available. Default: 1.
 	MinChildEndpoints int `json:"minChildEndpoints,omitempty" rule:"min=1,max=200"`
@@ -109,6 +114,9 @@ type MonitorDocument struct {
 	// Protocol of the probe. GRPC and GRPCS use the gRPC health checking protocol, without
 	// and with TLS. Default: HTTP, or HTTPS for gateways with tls.
 	Protocol string `json:"protocol,omitempty" rule:"enum=HTTP|HTTPS|TCP|GRPC|GRPCS"`
+	// Host name or IP address to probe instead of the one in the answer. Allowed only in the
+	// monitorConfig of an endpoint.
+	Host string `json:"host,omitempty" rule:"length=253"`
 	// Port to probe. Default: 443 for HTTPS and GRPCS, otherwise 80; for gateways, the
 	// gateway's port.
 	Port int `json:"port,omitempty" rule:"min=1,max=65535"`

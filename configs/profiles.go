@@ -95,7 +95,7 @@ func (c *compiler) profile(name routing.ProfileName, d *ProfileDocument, p *path
 		c.r.fail(p.key("maxReturn"), "%d cannot be used with the %s method; maxReturn requires MultiValue", out.MaxReturn, method)
 		out.MaxReturn = 0
 	}
-	c.checkMonitorConfig(d, name == c.gatewayName(), p.key("monitorConfig"))
+	c.checkMonitorConfigs(d, name == c.gatewayName(), p)
 	if len(d.Endpoints) == 0 && name == c.gatewayName() {
 		out.Endpoints = c.locationEndpoints()
 	} else {
@@ -213,25 +213,26 @@ func (c *compiler) endpoint(d *EndpointDocument, method routing.Method, p *path)
 
 // target reads the target of an endpoint: target, location or profile.
 func (c *compiler) target(d *EndpointDocument, p *path) routing.Target {
-	given, broken := 0, false
-	for key, text := range map[string]string{"target": d.Target, "location": d.Location, "profile": d.Profile} {
-		broken = broken || c.r.hasError(p.key(key))
-		if text != "" {
-			given++
-		}
-	}
 	switch {
-	case broken:
+	case c.r.hasError(p.key("target")) || c.r.hasError(p.key("location")) || c.r.hasError(p.key("profile")):
 		return routing.Target{}
-	case given != 1:
-		c.r.fail(p, "endpoint %s must have exactly one of target, location and profile, but has %d", quote(d.Name), given)
+	case d.Target+d.Location+d.Profile == "":
+		c.r.fail(p, "endpoint %s must have a target, a location or a profile", quote(d.Name))
 		return routing.Target{}
-	case d.Location != "":
+	case d.Target != "" && d.Profile != "":
+		c.r.fail(p, "endpoint %s cannot have both a target and a profile", quote(d.Name))
+		return routing.Target{}
+	case d.answersGateways():
 		return c.locationTarget(c.declared(d.Location, p.key("location")))
 	case d.Profile != "":
 		return routing.Target{Kind: routing.TargetProfile, Profile: routing.ProfileName(lower(d.Profile))}
 	}
 	return parsed(c.r, d.Target, p.key("target"), parseTarget)
+}
+
+// answersGateways reports whether an endpoint stands for the gateways of its location.
+func (d *EndpointDocument) answersGateways() bool {
+	return d.Location != "" && d.Target+d.Profile == ""
 }
 
 // parseTarget reads a target that is a host name or an address.
@@ -250,6 +251,9 @@ func parseTarget(text string) (routing.Target, error) {
 // endpointLocation sets the location of an endpoint. It adds a place to the plan if the
 // location is not one of the service's.
 func (c *compiler) endpointLocation(d *EndpointDocument, out *routing.Endpoint, p *path) {
+	if out.Bound = d.Location != "" && !d.answersGateways(); out.Bound {
+		c.declared(d.Location, p.key("location"))
+	}
 	p = p.key("endpointLocation")
 	if d.Location != "" {
 		out.Location, _ = c.out.Names.Find(d.Location)
@@ -275,7 +279,7 @@ func (c *compiler) endpointLocation(d *EndpointDocument, out *routing.Endpoint, 
 func (c *compiler) rejectInapplicableKeys(d *EndpointDocument, method routing.Method, p *path) {
 	nested, target := d.Profile != "", d.Target != ""
 	id, _ := c.out.Names.Find(d.Location)
-	internal := c.internal(id)
+	internal := c.internal(id) && d.answersGateways()
 	fields := []struct {
 		name    string
 		present bool
@@ -286,7 +290,9 @@ func (c *compiler) rejectInapplicableKeys(d *EndpointDocument, method routing.Me
 		{"minChildEndpoints", d.MinChildEndpoints != 0 && !nested, "it applies only to nested profiles"},
 		{"minChildEndpointsIPv4", d.MinChildEndpointsIPv4 != 0 && !nested, "it applies only to nested profiles"},
 		{"minChildEndpointsIPv6", d.MinChildEndpointsIPv6 != 0 && !nested, "it applies only to nested profiles"},
-		{"customHeaders", len(d.CustomHeaders) > 0 && !target, "it applies only to target endpoints; locations and nested profiles have their own probe settings"},
+		{"customHeaders", len(d.CustomHeaders) > 0 && !target, "it applies only to target endpoints; for a location, use monitorConfig.customHeaders"},
+		{"monitorConfig", d.MonitorConfig != nil && nested, "a nested profile has its own health checks"},
+		{"monitorConfig", d.MonitorConfig != nil && d.AlwaysServe == Enabled, "alwaysServe turns health checks off"},
 	}
 	for _, f := range fields {
 		if f.present {

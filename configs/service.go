@@ -48,6 +48,13 @@ type Service struct {
 
 	Derived map[routing.ProfileName]bool // the generated profiles of locations and gateways
 
+	// Services are the profiles that clients use. That excludes the Derived ones, and those
+	// that are nested and have no API of their own.
+	Services   []routing.ProfileID
+	Hosts      map[string]routing.ProfileID // the profile of each host name, in lower case and without a trailing dot
+	Uses       []Uses                       // by ProfileID
+	PoolHealth []pipeline.Service           // empty if all profiles depend on the same pools
+
 	Overrides []geo.Override
 	Latency   *File // the geo.latency file; nil if not set
 	Learning  Learning

@@ -72,10 +72,7 @@ func (l *locator) listEndpoints() {
 			path := string(profile.Name) + "/" + string(e.Name)
 			u := Unbound{
 				Location: location, IsEndpoint: true, Endpoint: id, Subject: fmt.Sprintf("endpoint %s (%s)", path, why),
-				Remedy: "remove it from DNS with: meridian endpoint disable " + shellWord(path),
-			}
-			if profile.Method != routing.MultiValue { // MultiValue profiles cannot have location endpoints
-				u.Remedy = fmt.Sprintf("to make it follow the location, %s; until then, %s", l.bindingAdvice(e, location), u.Remedy)
+				Remedy: fmt.Sprintf("to make it follow the location, %s; until then, remove it from DNS with: meridian endpoint disable %s", bindingAdvice(e, location), shellWord(path)),
 			}
 			l.out.Unbound = append(l.out.Unbound, u)
 			if l.out.Switches.Profiles[i] == routing.On && l.out.Switches.Endpoints[id] == routing.On && !l.nodes[e.Target] {
@@ -87,14 +84,11 @@ func (l *locator) listEndpoints() {
 
 // bindingAdvice says how to bind an endpoint to a location without changing the
 // servers that it leads to.
-func (l *locator) bindingAdvice(e *routing.Endpoint, location routing.LocationName) string {
-	switch t := &e.Target; {
-	case l.gateways[*t] != "", l.direct[t.Profile] != "":
-		return fmt.Sprintf(`use "location: %s" in the endpoint`, location)
-	case t.Kind == routing.TargetProfile:
-		return fmt.Sprintf(`list the targets of profile %s under the location's gateways and use "location: %s" in that profile`, t.Profile, location)
+func bindingAdvice(e *routing.Endpoint, location routing.LocationName) string {
+	if e.Location != "" {
+		return fmt.Sprintf(`replace its endpointLocation with "location: %s"`, location)
 	}
-	return fmt.Sprintf(`list its target under the location's gateways and use "location: %s" in the endpoint`, location)
+	return fmt.Sprintf(`add "location: %s" to the endpoint`, location)
 }
 
 func (u *Unbound) warning() string {
@@ -104,6 +98,9 @@ func (u *Unbound) warning() string {
 // endpointIn returns the location that an endpoint leads to without being bound to it,
 // and the evidence for that. The location is empty if there is none.
 func (l *locator) endpointIn(e *routing.Endpoint) (location routing.LocationName, why string) {
+	if e.Bound {
+		return "", ""
+	}
 	t := &e.Target
 	if location := l.gateways[*t]; location != "" {
 		return location, "its target is a gateway of the location"

@@ -48,7 +48,7 @@ records: |
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
-	for i, advice := range map[int]string{0: "list its target under", 2: "targets of profile targets", 3: `follow the location, use "location: westus2"`, 4: `follow the location, use "location: westeurope"`} {
+	for i, advice := range map[int]string{0: `replace its endpointLocation with "location: westus2"`, 2: `with "location: westeurope"`, 3: `with "location: westus2"`, 4: `add "location: westeurope"`} {
 		if u := s.Unbound[i]; !strings.Contains(u.Remedy, advice) {
 			t.Errorf("%s: got %q, want %q in it", u.Subject, u.Remedy, advice)
 		}

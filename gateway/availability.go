@@ -104,13 +104,35 @@ func (x *exchange) serveStatus() bool {
 		x.sendOutOfService("starting")
 	case aside:
 		x.sendOutOfService("not-ready")
-	case x.failsDeepCheck():
-		h.Set(headerReason, string(ReasonPools))
-		x.w.sendText(http.StatusServiceUnavailable, "too few backends are healthy\n")
 	default:
-		x.w.sendText(http.StatusOK, "Service Operational\n")
+		x.sendInService()
 	}
 	return true
+}
+
+// sendInService responds on a status path while the gateway wants clients. The status of a
+// deep check is that of the worst pool, and a header tells probes which services it applies to.
+func (x *exchange) sendInService() {
+	x.listUnhealthy()
+	if x.failsDeepCheck() {
+		x.w.Header().Set(headerReason, string(ReasonPools))
+		x.w.sendText(http.StatusServiceUnavailable, "too few backends are healthy\n")
+		return
+	}
+	x.w.sendText(http.StatusOK, "Service Operational\n")
+}
+
+// listUnhealthy adds the unhealthy services to the response to a deep check. It returns false
+// if services are not checked separately.
+func (x *exchange) listUnhealthy() bool {
+	if x.g.opts.Unhealthy == nil || x.r.URL.RawQuery != "deep=1" {
+		return false
+	}
+	services := x.g.opts.Unhealthy()
+	if services != "" {
+		x.w.Header().Set("Meridian-Unhealthy", services)
+	}
+	return services != ""
 }
 
 func (g *Gateway) notReady() (aside, stale bool) {
@@ -138,7 +160,7 @@ func (x *exchange) sendOutOfService(state string) {
 	}
 	status := http.StatusServiceUnavailable
 	switch {
-	case !behind, state == "leaving" && x.failsDeepCheck():
+	case !behind, state == "leaving" && x.failsDeepCheck() && !x.listUnhealthy():
 	case state == "disabled", state == "leaving" && !siblings:
 		status = http.StatusOK
 	case siblings:

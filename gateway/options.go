@@ -63,8 +63,9 @@ type Options struct {
 
 	Starting func() bool // reports whether the addresses of backends are still being loaded, which fails the status paths; may be nil
 
-	Deep   func() bool                // reports whether the pools with HealthOfLocation have enough healthy members; nil if there are no such pools
-	Claims func(r *http.Request) bool // reports whether an API handles a request for StatusPathShort; if nil, none does
+	Deep      func() bool                // reports whether the pools with HealthOfLocation have enough healthy members; nil if there are no such pools
+	Unhealthy func() string              // lists the services with too few healthy backends, or returns "" if they are not checked separately; may be nil
+	Claims    func(r *http.Request) bool // reports whether an API handles a request for StatusPathShort; if nil, none does
 
 	Trusted   []netip.Prefix // proxies whose Forwarded and X-Forwarded-* headers are trusted; those from other peers are replaced
 	AccessLog io.Writer      // receives lines of JSON; if it blocks, lines are dropped rather than delaying requests; nil disables the access log

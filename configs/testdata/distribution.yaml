@@ -11,7 +11,7 @@ profiles:
   - name: www
     trafficRoutingMethod: Priority
     monitorConfig: {protocol: HTTPS, path: /, expectedBody: {contains: ok}}
-    endpoints: [{name: one, target: 192.0.2.9}]
+    endpoints: [{name: one, target: 192.0.2.9, monitorConfig: {host: health.test, expectedBody: {contains: ok}}}]
 products: [{name: trial, policies: {file: policies/create.xml}}]
 clientCertificates: [{name: client, secret: client}]
 clientAuth: {hosts: [{name: "*", mode: request}]}

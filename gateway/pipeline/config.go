@@ -20,8 +20,16 @@ type Config struct {
 	Default    string          // optional backend for requests that match no API; it receives the client's Host
 
 	// These decide which pools the health of this gateway depends on.
-	Listened []string // backends and pools of the TCP and UDP listeners in this location
-	Others   []Site   // all other locations of the service
+	Listened []string  // backends and pools of the TCP and UDP listeners in this location
+	Others   []Site    // all other locations of the service
+	Services []Service // if not empty, each of them has its own health
+}
+
+// Service is a set of APIs whose pools determine the health of one or more profiles.
+type Service struct {
+	Key      string   // identifies it to probes
+	APIs     []int    // positions in Config.APIs
+	Listened []string // backends and pools of its listeners, in any location
 }
 
 // Site is what distinguishes the gateways of one location from those of others.

@@ -69,30 +69,40 @@ type poolTraffic struct {
 }
 
 // used returns the pools that the health of the gateway depends on now.
-func (t *traffic) used(g *generation) (out []*backend.Target) {
+func (t *traffic) used(set *backend.Set, pools []healthPool) (out []*backend.Target) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	targets, added := make([]*backend.Target, len(g.health)), make([]float64, len(g.health))
-	next, allAdded, allRecent := make(map[string]poolTraffic, len(g.health)), 0.0, 0.0
-	for i, p := range g.health {
-		targets[i], _ = g.set.Find(p.name)
+	targets, added := make([]*backend.Target, len(pools)), make([]float64, len(pools))
+	next, allAdded, allRecent := make(map[string]poolTraffic, len(pools)), 0.0, 0.0
+	for i, p := range pools {
+		targets[i], _ = set.Find(p.name)
 		total := targets[i].Requests()
 		added[i] = float64(total - min(total, t.pools[p.name].total))
 		allAdded += added[i]
 		next[p.name] = poolTraffic{total: total}
 	}
-	for i, p := range g.health {
+	for i, p := range pools {
 		recent := t.pools[p.name].recent*math.Exp(-allAdded/trafficWindow) + added[i]
 		next[p.name] = poolTraffic{next[p.name].total, recent}
 		allRecent += recent
 	}
 	t.pools = next
-	for i, p := range g.health {
+	for i, p := range pools {
 		if !p.byTraffic || next[p.name].recent > trafficShare*allRecent {
 			out = append(out, targets[i])
 		}
 	}
 	return out
+}
+
+// worstShare returns the numbers of healthy and of all members of the worst pool.
+func worstShare(pools []*backend.Target, now time.Time) (healthy, all int) {
+	for _, pool := range pools {
+		if h, n := pool.Share(now); all == 0 || h*all < healthy*n {
+			healthy, all = h, n
+		}
+	}
+	return healthy, all
 }
 
 // Observe checks the pools with HealthOfLocation that this gateway uses. It is
@@ -102,12 +112,8 @@ func (p *Pipeline) Observe(now time.Time) {
 	if g == nil {
 		return
 	}
-	healthy, all := 0, 0 // of the worst pool
-	for _, pool := range p.traffic.used(g) {
-		if h, n := pool.Share(now); all == 0 || h*all < healthy*n {
-			healthy, all = h, n
-		}
-	}
+	p.services.observe(g, now)
+	healthy, all := worstShare(p.traffic.used(g.set, g.health), now)
 	up := 1.0
 	if p.watch.observe(healthy, all, now) {
 		up = 0

@@ -34,6 +34,7 @@ type Pipeline struct {
 	sender   *sender
 	watch    watch
 	traffic  traffic
+	services serviceHealth
 	limitLog loglimit.Limiter
 }
 
@@ -244,6 +245,7 @@ type generation struct {
 	number    uint64
 	urls      map[string]*url.URL // of backends, by name in lower case
 	health    []healthPool
+	byService map[string][]healthPool // by Service.Key
 
 	candidates sync.Map // caches *candidates by locatedDemand
 }
@@ -273,7 +275,7 @@ func newGeneration(c Config, t *table, set *backend.Set, services policy.Service
 			a.about.ServiceURL = a.serviceURL.String()
 		}
 	}
-	g.health = c.healthPools(t)
+	g.health, g.byService = c.healthPools(t, nil), c.servicePools(t)
 	return g
 }
 

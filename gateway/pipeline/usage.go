@@ -21,13 +21,22 @@ const (
 )
 
 // usageAt returns how a site's gateways use the backends and pools, by name in
-// lower case.
-func (c *Config) usageAt(site Site, t *table) map[string]usage {
+// lower case. If only is not nil, it considers just that service.
+func (c *Config) usageAt(site Site, t *table, only *Service) map[string]usage {
 	out := map[string]usage{}
 	for _, name := range site.Listened {
-		out[strings.ToLower(name)] = always
+		if only == nil || slices.Contains(only.Listened, name) {
+			out[strings.ToLower(name)] = always
+		}
 	}
-	for _, a := range t.apis {
+	apis := t.apis
+	if only != nil {
+		apis = nil
+		for _, i := range only.APIs {
+			apis = append(apis, t.apis[i])
+		}
+	}
+	for _, a := range apis {
 		s := expr.Static{API: a.about, Deployment: site.Deployment, Consumers: a.keys != nil}
 		if len(a.config.Operations) == 0 {
 			c.addUsage(out, a.destinations(a.program, s), a.config.Backend)
@@ -117,17 +126,18 @@ type healthPool struct {
 	byTraffic bool   // it counts only while this gateway sends requests to it
 }
 
-// healthPools returns the pools that determine this gateway's health. Where possible
-// they are derived from the plan, so that the result does not depend on traffic.
+// healthPools returns the pools that determine this gateway's health, or that of one
+// service if only is not nil. Where possible they are derived from the plan, so that the
+// result does not depend on traffic.
 //
 // Pools that this gateway never uses are excluded. If the gateway has a dedicated pool,
 // pools in other locations that all gateways share are excluded too, because their
 // failure would otherwise mark every location down.
-func (c *Config) healthPools(t *table) (out []healthPool) {
-	here := sync.OnceValue(func() map[string]usage { return c.usageAt(Site{c.Deployment, c.Listened}, t) })
+func (c *Config) healthPools(t *table, only *Service) (out []healthPool) {
+	here := sync.OnceValue(func() map[string]usage { return c.usageAt(Site{c.Deployment, c.Listened}, t, only) })
 	others := sync.OnceValue(func() (all []map[string]usage) {
 		for _, site := range c.Others {
-			all = append(all, c.usageAt(site, t))
+			all = append(all, c.usageAt(site, t, only))
 		}
 		return all
 	})

@@ -17,7 +17,10 @@ import (
 
 // flattenedName returns the host name of a target if some answers contain its addresses.
 func (x *index) flattenedName(m *configs.Monitor) (name dnswire.Name, ok bool) {
-	if m.Gateway == "" {
+	if m.Indirect {
+		return "", false
+	}
+	if m.Gateway == "" && m.Refines == "" {
 		name, ok = x.Flattened[m.Position]
 		return name, ok
 	}

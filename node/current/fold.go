@@ -95,8 +95,10 @@ func (f *Folding) profile(id routing.ProfileID) routing.Switch {
 func (f *Folding) endpoint(id routing.EndpointID) routing.EndpointState {
 	e := routing.EndpointState{Switch: f.Service.Switches.Endpoints[id]}
 	var target healthprobe.TargetID // empty if the endpoint is not probed
-	for _, target = range f.Index.byEndpoint[id] {
-		e.Health = f.Health(target)
+	if location, own := f.Index.ownHealth[id]; own {
+		e.Location = f.serviceLocation(id, location)
+	} else if targets := f.Index.byEndpoint[id]; len(targets) > 0 {
+		target, e.Health = targets[0], f.Health(targets[0])
 	}
 	if name, flattened := f.Index.Flattened[id]; flattened {
 		e.Addrs = f.usableAddresses(name, target)
@@ -186,6 +188,11 @@ func (f *Folding) change(before *overrideSet, n Changes) *routing.Change {
 	}
 	f.changeOverridden(c, before)
 	f.changeOverridden(c, &f.overrides)
+	for location := range c.Locations {
+		for _, id := range f.Index.ownHealthAt[location] {
+			c.Endpoints[id] = f.endpoint(id)
+		}
+	}
 	return c
 }
 

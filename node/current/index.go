@@ -16,6 +16,9 @@ const MaxFlattened = 1 << 15
 type index struct {
 	balancers map[string][]string // the nodes behind each gateway that is a load balancer
 
+	ownHealth   map[routing.EndpointID]routing.LocationID // the endpoints with routing.Endpoint.OwnHealth
+	ownHealthAt map[routing.LocationID][]routing.EndpointID
+
 	Monitor      map[healthprobe.TargetID]*configs.Monitor
 	byEndpoint   map[routing.EndpointID][]healthprobe.TargetID
 	byLocation   map[routing.LocationName][]healthprobe.TargetID
@@ -45,6 +48,7 @@ func newIndex(s *configs.Service) index {
 	}
 	x.addProfiles(s.Plan.Profiles)
 	x.addHosts(s)
+	x.addOwnHealth(s)
 	for i := range s.Monitors {
 		m := &s.Monitors[i]
 		x.Monitor[m.ID], x.hashes[healthprobe.TargetHash(m.ID)] = m, m.ID
@@ -65,7 +69,7 @@ func (x *index) addProfiles(profiles []routing.Profile) {
 		x.byCapacity = x.byCapacity || p.ByCapacity
 		for j := range p.Endpoints {
 			t := &p.Endpoints[j].Target
-			if t.Kind == routing.TargetLocation {
+			if t.Kind == routing.TargetLocation || p.Endpoints[j].Bound {
 				x.LargestTTL = max(x.LargestTTL, time.Duration(p.TTL)*time.Second)
 			}
 			switch name := dnswire.Name(t.Name); {
@@ -114,13 +118,13 @@ func (x *index) Target(hash uint64) (healthprobe.TargetID, bool) {
 // TargetsOf lists the targets that determine the health of a profile's i-th endpoint.
 func (g *Generation) TargetsOf(profile routing.ProfileID, i int) []healthprobe.TargetID {
 	p := &g.Structure.Plan().Profiles[profile]
-	switch t := &p.Endpoints[i].Target; t.Kind {
-	case routing.TargetLocation:
-		return g.Index.byLocation[t.Location]
-	case routing.TargetGateway:
-		return g.Index.byGateway[t.Node]
-	case routing.TargetName, routing.TargetAddress, routing.TargetProfile:
-	}
 	id, _ := g.Structure.EndpointID(p.Name, p.Endpoints[i].Name)
-	return g.Index.byEndpoint[id]
+	switch t, own := &p.Endpoints[i].Target, g.Index.byEndpoint[id]; {
+	case t.Kind == routing.TargetLocation && len(own) == 0:
+		return g.Index.byLocation[t.Location]
+	case t.Kind == routing.TargetGateway:
+		return g.Index.byGateway[t.Node]
+	default:
+		return own
+	}
 }

@@ -43,8 +43,8 @@ func (g *Generation) TargetsNear(location routing.LocationName) []healthprobe.Ta
 	return out
 }
 
-// isIn reports whether a target is a gateway of a location, or an endpoint with the
-// address or host name of such a gateway.
+// isIn reports whether a target belongs to a location, or is an endpoint with the address
+// or host name of one of its gateways.
 func (g *Generation) isIn(m *configs.Monitor, location routing.LocationName) bool {
 	if m.Location != "" {
 		return m.Location == location

@@ -23,7 +23,7 @@ const NodeFileBackend = "gateway.backend/"
 // and the node file.
 func PipelineOf(s *configs.Service, c *configs.Node) pipeline.Config {
 	out := pipeline.Config{
-		Deployment: deploymentOf(s, c), Program: s.Policies, APIs: slices.Clone(s.APIs),
+		Deployment: deploymentOf(s, c), Program: s.Policies, APIs: slices.Clone(s.APIs), Services: s.PoolHealth,
 		Backends: backend.Config{Backends: backendsAt(s, c.Location), Pools: s.Pools, RetryBudget: s.RetryBudget},
 	}
 	out.Listened = listenedAt(s, c.Location)
@@ -62,15 +62,8 @@ func backendsAt(s *configs.Service, location routing.LocationName) []backend.Bac
 // listenedAt lists the backends and pools of the listeners in a location.
 func listenedAt(s *configs.Service, location routing.LocationName) (names []string) {
 	for i := range s.Listeners {
-		l := &s.Listeners[i]
-		if !l.At(location) {
-			continue
-		}
-		if l.Backend != "" {
-			names = append(names, l.Backend)
-		}
-		for _, r := range l.Routes {
-			names = append(names, r.Backend)
+		if l := &s.Listeners[i]; l.At(location) {
+			names = append(names, l.Backends()...)
 		}
 	}
 	return names

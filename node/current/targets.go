@@ -97,6 +97,7 @@ func (g *Generation) Targets() ([]healthprobe.Target, error) {
 		}
 		out = append(out, t)
 	}
+	healthprobe.Share(out)
 	return out, nil
 }
 
@@ -115,7 +116,7 @@ func subjectsOf(service *configs.Service) []healthprobe.Subject {
 	var out []healthprobe.Subject
 	for i := range service.Monitors {
 		m := &service.Monitors[i]
-		out = append(out, healthprobe.Subject{Target: m.ID, Own: m.Location, Interval: m.Check.Interval, Initial: m.Check.Initial, Extended: m.Extended()})
+		out = append(out, healthprobe.Subject{Target: m.ID, Own: m.Location, Service: m.Gateway == "", Interval: m.Check.Interval, Initial: m.Check.Initial, Extended: m.Extended()})
 	}
 	return out
 }

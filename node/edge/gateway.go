@@ -34,7 +34,7 @@ func (ed *Edge) OpenGateway(g GatewayOptions) (err error) {
 	}
 	ed.apis, ed.beacon = ed.opts.APIs.Pipeline(), g.Beacon
 	o := gateway.Options{
-		Local: ed.apis, Unpin: ed.apis.Unpin, Deep: ed.apis.Healthy, Claims: ed.apis.Claims, Router: ed.opts.Router, Peers: ed.opts.Router,
+		Local: ed.apis, Unpin: ed.apis.Unpin, Deep: ed.apis.Healthy, Unhealthy: ed.apis.UnhealthyServices, Claims: ed.apis.Claims, Router: ed.opts.Router, Peers: ed.opts.Router,
 		Alternatives: ed.requestAlternatives, Streams: ed.relayedStreamHandler, Starting: ed.opts.APIs.ListingServices, Balanced: ed.opts.Router.Balanced, Samples: g.Samples, Beacon: g.Beacon,
 		Node: ed.opts.Node, Location: string(ed.opts.Location), NotReady: ed.opts.Router.NotReady,
 		Limits: c.Limits, Trusted: c.TrustedProxies, Redirect: c.Redirect,

@@ -9,6 +9,7 @@ import (
 	"meridian/cluster"
 	"meridian/healthprobe"
 	"meridian/internal/network/dnswire"
+	"meridian/internal/network/fdlimit"
 	"meridian/internal/network/resolver"
 	"meridian/internal/storage/store"
 	"meridian/node/current"
@@ -62,7 +63,9 @@ func (ob *Observer) OpenProber(r *resolver.Resolver) (err error) {
 	prober := healthprobe.NewNetProber(healthprobe.ProberOptions{Resolver: names, Dialer: o.Dialer})
 	ob.prober, err = healthprobe.New(healthprobe.Options{
 		Node: o.Node, Location: o.Location, References: references, RequireReference: o.Config.RequireReference, LastQueries: o.LastQueries,
-		Prober:          outageProber{real: prober, outageOf: ob.outageOf},
+		// When a region is lost, the probes of all its services wait for their timeouts together.
+		Concurrency:     int(min(max(fdlimit.Get()/4, healthprobe.DefaultConcurrency), healthprobe.MaxConcurrency)),
+		Prober:          outageProber{real: &healthprobe.SharingProber{NetProber: prober}, outageOf: ob.outageOf},
 		ReferenceProber: healthprobe.NetReferenceProber{Resolver: names, Dialer: o.Dialer},
 		Notify:          ob.onRow, Changed: ob.onTransition, Logger: o.Logger.With("component", "prober"), Registerer: o.Registerer,
 	})
@@ -106,6 +109,11 @@ func (ob *Observer) Follow(prev, next *current.Live) {
 	for _, gateways := range next.Index.Gateways {
 		for _, gw := range gateways {
 			ob.prober.SetStopping(gw.Target, next.Leaving(gw.Name))
+		}
+	}
+	for i := range next.Service.Monitors {
+		if m := &next.Service.Monitors[i]; m.Refines != "" {
+			ob.prober.SetStopping(m.ID, next.Leaving(next.Index.Monitor[m.Refines].Gateway))
 		}
 	}
 }

@@ -1,0 +1,142 @@
+package configs
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/hex"
+	"reflect"
+	"slices"
+	"strings"
+	"time"
+
+	"meridian/gateway/backend"
+	"meridian/gateway/pipeline"
+	"meridian/healthprobe"
+	"meridian/routing"
+)
+
+// serviceMonitors gives location endpoints a health of their own, from their profile's
+// monitorConfig and from the pools of its APIs. The monitors of the gateways must exist.
+func (c *compiler) serviceMonitors(endpoints []probedEndpoint) {
+	addresses, gateways := map[routing.LocationName][]Monitor{}, map[string]*Gateway{}
+	for i := range c.out.Monitors {
+		if m := &c.out.Monitors[i]; m.Gateway != "" {
+			addresses[m.Location] = append(addresses[m.Location], *m)
+		}
+	}
+	for i := range c.out.Gateways {
+		gateways[c.out.Gateways[i].Name] = &c.out.Gateways[i]
+	}
+	keys, services := c.poolServices(endpoints)
+	all := c.out.Monitors
+	for i := range endpoints {
+		e := &endpoints[i]
+		all = append(all, c.ownChecks(e, addresses[e.Location], gateways)...)
+		all = append(all, e.poolChecks(addresses[e.Location], keys[e.profile])...)
+		if len(all) > healthprobe.MaxTargets { // registering a gateway must not make the document invalid
+			c.r.warn(top("profiles"), "checking each profile at each gateway would need more than %d targets, so all profiles follow the check of the gateway profile", healthprobe.MaxTargets)
+			return
+		}
+	}
+	for i := range endpoints {
+		endpoints[i].OwnHealth = endpoints[i].ownCheck || keys[endpoints[i].profile] != ""
+	}
+	c.out.Monitors, c.out.PoolHealth = all, services
+}
+
+// refining returns a monitor of the endpoint that repeats the check of a gateway address.
+func (e *probedEndpoint) refining(address *Monitor) Monitor {
+	m := e.monitor
+	m.Target, m.Refines = address.Target, address.ID
+	m.ID = e.monitor.ID + address.ID
+	if len(m.ID) > maxOwnID {
+		m.ID = e.monitor.ID + "@" + healthprobe.TargetID(shortHash(string(address.ID)))
+	}
+	return m
+}
+
+// maxOwnID keeps the ID of a target within the limit of the prober.
+const maxOwnID = 400
+
+func shortHash(s string) string {
+	sum := sha256.Sum256([]byte(s))
+	return hex.EncodeToString(sum[:6])
+}
+
+// ownChecks returns the monitors for the monitorConfig of a location endpoint.
+func (c *compiler) ownChecks(e *probedEndpoint, addresses []Monitor, gateways map[string]*Gateway) (out []Monitor) {
+	switch {
+	case !e.ownCheck:
+		return nil
+	case e.doc.Host != "":
+		return []Monitor{c.endpointMonitor(e)}
+	}
+	doc, host := c.locationCheck(e)
+	for i := range addresses {
+		m := e.refining(&addresses[i])
+		m.Check = gatewayCheck(doc, gateways[addresses[i].Gateway], host)
+		m.Check.Interval = max(m.Check.Interval, m.Check.Timeout, time.Duration(doc.FastInterval)) // if only the interval is inherited
+		if e.doc.TLS != (ProbeTLSDocument{}) || !m.Check.Protocol.UsesTLS() {
+			m.Roots, m.Certificate = "", nil
+			e.certificates.addTo(&m.Target)
+		}
+		out = append(out, m)
+	}
+	return out
+}
+
+// locationCheck completes an endpoint's check of a location with that of the gateway profile,
+// and returns its default Host header. A check that only changes the timing keeps the request.
+func (c *compiler) locationCheck(e *probedEndpoint) (doc MonitorDocument, host string) {
+	shared, own := c.gatewayMonitorConfig(), MonitorDocument{}.with(e.doc)
+	shared.Initial = "" // the status of the gateway applies until this check has one
+	if reflect.DeepEqual(own, own.withoutRequest()) {
+		return shared.with(own), c.out.HostOf(c.gatewayName())
+	}
+	doc = shared.withoutRequest()
+	doc.TLS = shared.TLS
+	doc.TLS.ServerName = ""
+	doc = doc.with(own)
+	if protocolOf(&doc).IsHTTP() {
+		doc.Path = cmp.Or(doc.Path, shared.Path)
+	}
+	return doc, strings.Replace(c.out.HostOf(e.monitor.Profile), "*", "health-check", 1)
+}
+
+// poolChecks returns the monitors that ask the gateways about the pools of a service.
+func (e *probedEndpoint) poolChecks(addresses []Monitor, key string) (out []Monitor) {
+	for i := range addresses {
+		if key != "" && strings.HasPrefix(addresses[i].Check.Path, "/status") {
+			m := e.refining(&addresses[i])
+			m.ID, m.Service, m.Check.Initial = m.ID+"/backends", key, healthprobe.InitialServe
+			out = append(out, m)
+		}
+	}
+	return out
+}
+
+// poolServices returns the services whose pools the gateways check separately, and the key of
+// each profile. There are none if the health of the gateways is right for every profile.
+func (c *compiler) poolServices(endpoints []probedEndpoint) (keys map[routing.ProfileID]string, services []pipeline.Service) {
+	if !slices.ContainsFunc(c.out.Pools, func(p backend.Pool) bool { return p.HealthOfLocation }) {
+		return nil, nil
+	}
+	keys, differ := map[routing.ProfileID]string{}, false
+	for i := range endpoints {
+		e := &endpoints[i]
+		if differ = differ || e.ownCheck; keys[e.profile] != "" {
+			continue
+		}
+		uses := c.out.Uses[e.profile]
+		s := pipeline.Service{Key: shortHash(string(e.monitor.Profile)), APIs: uses.APIs}
+		for _, i := range uses.Listeners {
+			s.Listened = append(s.Listened, c.out.Listeners[i].Backends()...)
+		}
+		keys[e.profile], services = s.Key, append(services, s)
+		differ = differ || len(uses.APIs) < len(c.out.APIs) || len(uses.Listeners) < len(c.out.Listeners)
+	}
+	if !differ {
+		return nil, nil
+	}
+	return keys, services
+}

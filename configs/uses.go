@@ -1,0 +1,105 @@
+package configs
+
+import (
+	"slices"
+
+	"meridian/routing"
+)
+
+// Uses lists the parts of the gateways that a profile's clients reach. The lists are sorted
+// positions in Service.APIs and Service.Listeners, and must not be changed.
+type Uses struct {
+	APIs      []int
+	Listeners []int
+}
+
+// findUses fills Service.Services and Service.Uses.
+func (c *compiler) findUses() {
+	profiles := c.out.Plan.Profiles
+	c.out.Uses = make([]Uses, len(profiles))
+	named, shared := c.apisByHost()
+	nested := map[routing.ProfileID]bool{}
+	for id := range routing.ProfileID(len(profiles)) {
+		for _, child := range c.children(id) {
+			nested[child] = true
+		}
+	}
+	isService := func(id routing.ProfileID) bool {
+		name := profiles[id].Name
+		return !c.out.Derived[name] && (!nested[id] || len(named[id]) > 0 || name == c.gatewayName())
+	}
+	for id := range routing.ProfileID(len(profiles)) {
+		if isService(id) {
+			c.out.Services = append(c.out.Services, id)
+			c.out.Uses[id] = c.usesOf(id, named[id], shared)
+			c.passUsesDown(id, isService)
+		}
+	}
+}
+
+// apisByHost returns the APIs that list a host of each profile, and what is served on all hosts.
+func (c *compiler) apisByHost() (named map[routing.ProfileID][]int, shared Uses) {
+	named = map[routing.ProfileID][]int{}
+	for i := range c.out.APIs {
+		hosts := c.out.APIs[i].Hosts
+		if len(hosts) == 0 {
+			shared.APIs = append(shared.APIs, i)
+		}
+		for _, host := range hosts {
+			for _, id := range c.profilesOfPattern(host) {
+				if c.out.Derived[c.out.Plan.Profiles[id].Name] {
+					id = routing.ProfileID(c.byName[c.gatewayName()])
+				}
+				named[id] = append(named[id], i)
+			}
+		}
+	}
+	for i := range c.out.Listeners {
+		shared.Listeners = append(shared.Listeners, i)
+	}
+	return named, shared
+}
+
+// usesOf returns the uses of a service. Its clients also reach the APIs for all hosts, unless
+// one of its own takes every path.
+func (c *compiler) usesOf(id routing.ProfileID, named []int, shared Uses) Uses {
+	switch own := (Uses{APIs: slices.Compact(named)}); {
+	case len(named) == 0:
+		return shared
+	case c.out.Plan.Profiles[id].Name == c.gatewayName():
+		return own.union(shared)
+	case slices.ContainsFunc(own.APIs, func(i int) bool { return c.out.APIs[i].Path == "/" }):
+		return own
+	default:
+		return own.union(Uses{APIs: shared.APIs})
+	}
+}
+
+// passUsesDown adds the uses of a service to the profiles that are only parts of it. It
+// tolerates nesting loops, because it runs before the plan is checked.
+func (c *compiler) passUsesDown(service routing.ProfileID, isService func(routing.ProfileID) bool) {
+	seen := map[routing.ProfileID]bool{}
+	for todo := c.children(service); len(todo) > 0; todo = todo[1:] {
+		if id := todo[0]; !seen[id] && !isService(id) {
+			seen[id], todo = true, append(todo, c.children(id)...)
+			c.out.Uses[id] = c.out.Uses[id].union(c.out.Uses[service])
+		}
+	}
+}
+
+// children lists the profiles that a profile of the document nests.
+func (c *compiler) children(id routing.ProfileID) (out []routing.ProfileID) {
+	p := &c.out.Plan.Profiles[id]
+	for i := range p.Endpoints {
+		t := &p.Endpoints[i].Target
+		if child, known := c.byName[t.Profile]; known && t.Kind == routing.TargetProfile && !c.out.Derived[p.Name] {
+			out = append(out, routing.ProfileID(child))
+		}
+	}
+	return out
+}
+
+func (u Uses) union(o Uses) Uses {
+	merge := func(a, b []int) []int { return slices.Compact(slices.Sorted(slices.Values(slices.Concat(a, b)))) }
+	return Uses{APIs: merge(u.APIs, o.APIs), Listeners: merge(u.Listeners, o.Listeners)}
+}

@@ -1,0 +1,64 @@
+package current
+
+import (
+	"slices"
+
+	"meridian/configs"
+	"meridian/healthprobe"
+	"meridian/routing"
+)
+
+// serviceLocation returns the gateways of a location with the health that they have for an
+// endpoint with its own checks.
+func (f *Folding) serviceLocation(id routing.EndpointID, location routing.LocationID) *routing.LocationState {
+	l := f.Location(location)
+	for i, gw := range f.Index.Gateways[f.Service.Plan.Locations[location].Name] {
+		if f.Leaving(gw.Name) {
+			continue
+		}
+		check, pools := f.decidingTargets(id, gw.Target)
+		if l.Gateways[i].Health = f.Health(check); f.Health(pools) == routing.Down {
+			l.Gateways[i].Health = routing.Down
+		}
+		if gw.Host != "" {
+			l.HostAddrs[string(gw.Host)] = f.Statuses[pools].UsableAddresses(f.usableAddresses(gw.Host, check))
+		}
+	}
+	return &l
+}
+
+// decidingTargets returns the targets that decide the health of a gateway address for an
+// endpoint. pools may be empty.
+//
+// The gateway's own target stands in while the endpoint's has no status, which is also the case
+// if most nodes run an earlier release. Forcing its status applies to all profiles.
+func (f *Folding) decidingTargets(id routing.EndpointID, gateway healthprobe.TargetID) (check, pools healthprobe.TargetID) {
+	check = gateway
+	_, forced := f.overrides.health[gateway]
+	for _, target := range f.Index.byEndpoint[id] {
+		_, ownForced := f.overrides.health[target]
+		switch m := f.Index.Monitor[target]; {
+		case m.Refines != gateway && !m.Indirect, forced && !ownForced:
+		case m.Service != "":
+			pools = target
+		case f.Health(target).Judged(), f.Health(target) == routing.Failing && f.Health(gateway) != routing.Down:
+			check = target
+		}
+	}
+	return check, pools
+}
+
+// addOwnHealth indexes the endpoints that have their own checks of a location.
+func (x *index) addOwnHealth(s *configs.Service) {
+	x.ownHealth, x.ownHealthAt = map[routing.EndpointID]routing.LocationID{}, map[routing.LocationID][]routing.EndpointID{}
+	id := routing.EndpointID(0)
+	for i := range s.Plan.Profiles {
+		for j := range s.Plan.Profiles[i].Endpoints {
+			if e := &s.Plan.Profiles[i].Endpoints[j]; e.OwnHealth {
+				at := routing.LocationID(slices.IndexFunc(s.Plan.Locations, func(l routing.Location) bool { return l.Name == e.Location }))
+				x.ownHealth[id], x.ownHealthAt[at] = at, append(x.ownHealthAt[at], id)
+			}
+			id++
+		}
+	}
+}
