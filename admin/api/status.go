@@ -22,6 +22,8 @@ type Status struct {
 	Locations Count `json:"locations" doc:"Location counts. A location is bad if it is Degraded, and off if it is disabled"`
 	Targets   Count `json:"targets" doc:"Target counts. A target is bad if it is down"`
 
+	Services List[ServiceStatus] `json:"services,omitempty" nullable:"false" doc:"Up to 1000 profiles that clients use, with their state in each location. Those with problems come first"`
+
 	Units List[Autoscale] `json:"units,omitempty" nullable:"false" doc:"Scaling state of the locations that can be scaled or have a scaling operation"`
 
 	Nodes   Count  `json:"nodes" doc:"Counts of registered nodes, including this one. A node is good if it is alive, and off if it is leaving or has left"`
@@ -32,6 +34,13 @@ type Status struct {
 	Generation uint64 `json:"generation" doc:"Generation of the current routing state"`
 
 	Audit *AuditHead `json:"audit,omitempty" doc:"Last entry of this node's audit log. Store it elsewhere to detect later truncation or rewriting"`
+}
+
+// ServiceStatus is one row of the grid of services by location.
+type ServiceStatus struct {
+	Profile   string            `json:"profile"`
+	Host      string            `json:"host" example:"pay.gtm.example.com"`
+	Locations map[string]string `json:"locations" doc:"State by location ID: up, checking, draining, drill, degraded, down or disabled"`
 }
 
 // Count counts things by their state.

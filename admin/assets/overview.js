@@ -11,6 +11,7 @@ import { hasCoordinates, locationStatus } from "./locations.js";
 import { map } from "./map.js";
 import { problemSection } from "./problems.js";
 import { readProfiles } from "./profiles.js";
+import { serviceSection } from "./services.js";
 
 export const title = "Overview";
 
@@ -23,6 +24,7 @@ export function render(page) {
     problemSection(page),
     section("Locations", whenLoaded(read("/v1/locations"), () => h("div", { class: "split" }, locationMap(page), locationTable(page, rates))),
       traffic.data && note(`Rates are averages over the last ${recentSteps * traffic.data.stepSeconds} s.`)),
+    serviceSection(page),
     section("Traffic", whenLoaded(traffic, (data) => trafficCharts(data, page.locations)), legend(page.locations)),
   ];
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"strings"
 
@@ -57,11 +58,44 @@ func writeStatus(w io.Writer, s *api.Status) {
 		line("profiles", s.Profiles), line("endpoints", s.Endpoints), line("locations", s.Locations), line("targets", s.Targets),
 		line("nodes", s.Nodes),
 	})
+	writeServices(w, s.Services)
 	if len(s.Units) > 0 {
 		fmt.Fprintln(w)
 		tableOf(w, []any{"LOCATION", "UNITS", "WANTED", "WHY"}, s.Units, func(u *api.Autoscale) []any {
 			return []any{locationLabel(u.Location), u.Units, u.Wanted, u.Why}
 		})
+	}
+}
+
+// maxServiceRows keeps the status on one screen.
+const maxServiceRows = 20
+
+// writeServices writes the grid of services by location, if there are several services.
+func writeServices(w io.Writer, services []api.ServiceStatus) {
+	if len(services) < 2 {
+		return
+	}
+	shown := services[:min(len(services), maxServiceRows)]
+	var locations []string
+	for _, s := range shown {
+		locations = slices.AppendSeq(locations, maps.Keys(s.Locations))
+	}
+	slices.Sort(locations)
+	locations = slices.Compact(locations)
+	header := []any{"SERVICE"}
+	for _, id := range locations {
+		header = append(header, locationLabel(id))
+	}
+	fmt.Fprintln(w)
+	tableOf(w, header, shown, func(s *api.ServiceStatus) []any {
+		row := []any{s.Profile}
+		for _, id := range locations {
+			row = append(row, cmp.Or(s.Locations[id], "-"))
+		}
+		return row
+	})
+	if len(services) > len(shown) {
+		fmt.Fprintf(w, "The first %d services are shown, worst first. Run \"meridian profile list\" for all.\n", len(shown))
 	}
 }
 

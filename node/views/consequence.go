@@ -22,7 +22,7 @@ func (vw *Views) linkCauses(l *current.Live, problems []api.Problem) {
 	gateways := liveView{l}.gateways()
 	for id, m := range l.Index.Monitor {
 		gw := gateways[m.Addr]
-		if name := cmp.Or(m.Gateway, gw.name); name != "" {
+		if name := cmp.Or(m.Gateway, gw.name); name != "" || m.Location != "" {
 			causes["target/"+string(id)] = []string{"location/" + string(cmp.Or(m.Location, gw.location)), "node/" + name}
 		}
 	}

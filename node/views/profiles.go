@@ -106,6 +106,9 @@ func (l liveView) endpoint(profile routing.ProfileID, i int) api.Endpoint {
 	case routing.TargetLocation, routing.TargetGateway:
 		out.Location = string(t.Location)
 	}
+	if e.Bound {
+		out.Location = string(e.Location)
+	}
 	for _, code := range e.Geo {
 		out.GeoMapping = append(out.GeoMapping, string(code))
 	}

@@ -71,6 +71,7 @@ func (vw *Views) Status(ctx context.Context) (api.Status, error) {
 		out.Queries = vw.o.DNS.Queries()
 	}
 	liveView{l}.count(&out)
+	out.Services = liveView{l}.services()
 	vw.countNodes(&out)
 	out.Units = vw.o.Units(l)
 	out.OK = !slices.ContainsFunc(out.Problems, func(p api.Problem) bool { return p.Severity != "info" })
@@ -307,7 +308,7 @@ func (l liveView) problems() []api.Problem {
 	add := problems.Collect(&out)
 	gateways := l.gateways()
 	for id, m := range l.Index.Monitor {
-		if l.Health(id) != routing.Down {
+		if l.Health(id) != routing.Down || l.Health(m.Refines) == routing.Down { // a dead gateway is reported once
 			continue
 		}
 		severity := "warning"

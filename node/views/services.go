@@ -1,0 +1,109 @@
+package views
+
+import (
+	"cmp"
+	"slices"
+
+	"meridian/admin/api"
+	"meridian/routing"
+)
+
+// maxServices limits the rows of the grid in a status.
+const maxServices = 1000
+
+// serviceState is the state of a service in a location. Greater values need more attention.
+type serviceState uint8
+
+const (
+	serviceUp serviceState = iota
+	serviceChecking
+	serviceDraining
+	serviceDisabled
+	serviceDrill
+	serviceDegraded // some of its endpoints there are down
+	serviceDown
+)
+
+func (s serviceState) String() string {
+	return [...]string{"up", "checking", "draining", "disabled", "drill", "degraded", "down"}[s]
+}
+
+// with combines the states of two endpoints in one location. Disabled ones do not count.
+func (s serviceState) with(o serviceState) serviceState {
+	switch {
+	case s == o, o == serviceDisabled:
+		return s
+	case s == serviceDisabled:
+		return o
+	}
+	return min(max(s, o), serviceDegraded)
+}
+
+// services returns the grid of services by location.
+func (l liveView) services() (out []api.ServiceStatus) {
+	worst, known := map[string]serviceState{}, map[routing.ProfileID]map[routing.LocationName]serviceState{}
+	for _, id := range l.Service.Services {
+		name := l.Service.Plan.Profiles[id].Name
+		row := api.ServiceStatus{Profile: string(name), Host: l.Service.HostOf(name), Locations: map[string]string{}}
+		for location, state := range l.serviceStates(id, known) {
+			row.Locations[string(location)], worst[row.Profile] = state.String(), max(worst[row.Profile], state)
+		}
+		if len(row.Locations) > 0 {
+			out = append(out, row)
+		}
+	}
+	slices.SortStableFunc(out, func(a, b api.ServiceStatus) int { return cmp.Compare(worst[b.Profile], worst[a.Profile]) })
+	return out[:min(len(out), maxServices)]
+}
+
+// serviceStates returns the state of a profile in each of its locations. known caches those
+// of nested profiles.
+func (l liveView) serviceStates(profile routing.ProfileID, known map[routing.ProfileID]map[routing.LocationName]serviceState) map[routing.LocationName]serviceState {
+	p, states := &l.Service.Plan.Profiles[profile], map[routing.LocationName]serviceState{}
+	add := func(location routing.LocationName, s serviceState) {
+		if other, seen := states[location]; seen {
+			s = s.with(other)
+		}
+		states[location] = s
+	}
+	for i := range p.Endpoints {
+		first, _ := l.Structure.EndpointID(p.Name, p.Endpoints[0].Name)
+		e := &p.Endpoints[i]
+		state := l.endpointState(first+routing.EndpointID(i), e.Home())
+		if at := cmp.Or(e.Home(), e.Location); l.Declares(at) {
+			add(at, state)
+		} else if child, nested := l.Structure.ProfileID(e.Target.Profile); nested {
+			if known[child] == nil {
+				known[child] = l.serviceStates(child, known)
+			}
+			for location, s := range known[child] {
+				if state == serviceDisabled {
+					s = state
+				}
+				add(location, s)
+			}
+		}
+	}
+	return states
+}
+
+func (l liveView) endpointState(id routing.EndpointID, home routing.LocationName) serviceState {
+	own := l.Snapshot.EndpointState(id)
+	var location routing.LocationState
+	if at, known := l.Structure.LocationID(home); known {
+		location = l.Snapshot.LocationState(at)
+	}
+	switch status, sw := l.Snapshot.EndpointStatus(id), max(own.Switch, location.Switch); {
+	case sw == routing.Off, status == routing.Inactive:
+		return serviceDisabled
+	case sw == routing.Drill, location.InDrill:
+		return serviceDrill
+	case l.Snapshot.EndpointTier(id) <= routing.TierDegraded:
+		return serviceDown
+	case max(own.Shed, location.Shed) > 0:
+		return serviceDraining
+	case status == routing.CheckingEndpoint:
+		return serviceChecking
+	}
+	return serviceUp
+}
