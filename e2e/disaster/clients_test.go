@@ -9,6 +9,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"os"
+	"strconv"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -133,13 +134,13 @@ func (u *user) connect(ctx context.Context) (net.Conn, error) {
 	u.server.Store(&addresses[0])
 	port := "443"
 	if u.cluster.dnsOnly {
-		port = "80"
+		port = strconv.Itoa(int(u.home.backend.Port()))
 	}
 	return u.cluster.dial(ctx, "tcp", u.home.client, net.JoinHostPort(addresses[0], port))
 }
 
 func (u *user) tlsConfig() *tls.Config {
-	return &tls.Config{RootCAs: u.cluster.roots, ServerName: serviceHost}
+	return &tls.Config{RootCAs: u.cluster.roots, ServerName: u.cluster.host}
 }
 
 // url returns the service's URL for the scheme http or ws, with TLS if it has gateways.
@@ -147,5 +148,5 @@ func (u *user) url(scheme string) string {
 	if !u.cluster.dnsOnly {
 		scheme += "s"
 	}
-	return scheme + "://" + serviceHost
+	return scheme + "://" + u.cluster.host
 }

@@ -24,6 +24,8 @@ const startTime = 2 * time.Minute
 // cluster is a running setup.
 type cluster struct {
 	setup
+	host     string     // the name that clients look up
+	others   []*cluster // the same nodes, with the applications and clients of another service
 	dir      string
 	document string // the service document of init
 	path     string // requested by the HTTP clients
@@ -68,11 +70,14 @@ type node struct {
 // startCluster runs init and follows the steps that it prints.
 func startCluster(t *testing.T, s setup) *cluster {
 	command := s.command(t)
-	c := &cluster{setup: s, dir: hosttest.Folder(t), regions: parseRegions(t, command), roots: x509.NewCertPool()}
+	c := &cluster{setup: s, host: serviceHost, dir: hosttest.Folder(t), regions: parseRegions(t, command), roots: x509.NewCertPool()}
 	c.buildNetwork(t)
 	conf := filepath.Join(c.dir, command[2])
 	command[2] = conf
 	steps := hosttest.Run(t, c.internet.Command(command...)...)
+	if s.services {
+		c.addServices(t, conf)
+	}
 	c.ttl = prepareTTL(t, conf)
 	c.document, c.path = hosttest.Read(t, conf+"/service.yaml"), "/orders"
 	hosttest.CopyFiles(t, c.dir, steps)
@@ -87,6 +92,7 @@ func startCluster(t *testing.T, s setup) *cluster {
 		r.startApplication(t)
 		c.nodes = append(c.nodes, r.nodes...)
 	}
+	c.startServices(t)
 	for _, n := range c.nodes {
 		c.startNode(t, n)
 	}

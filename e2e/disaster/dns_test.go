@@ -59,7 +59,7 @@ func (c *cluster) lookup(ctx context.Context, home *region, server string) (addr
 		return nil, err
 	}
 	defer conn.Close()
-	query := new(dns.Msg).SetQuestion(serviceHost+".", dns.TypeA)
+	query := new(dns.Msg).SetQuestion(c.host+".", dns.TypeA)
 	reply, _, err := (&dns.Client{Timeout: time.Second}).ExchangeWithConnContext(ctx, query, &dns.Conn{Conn: conn})
 	if err != nil {
 		return nil, err

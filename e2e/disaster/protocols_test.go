@@ -75,7 +75,7 @@ func (s *grpcSession) request(ctx context.Context) (_ string, err error) {
 		if s.user.cluster.dnsOnly {
 			security = insecure.NewCredentials()
 		}
-		s.conn, err = grpc.NewClient("passthrough:///"+serviceHost, grpc.WithTransportCredentials(security),
+		s.conn, err = grpc.NewClient("passthrough:///"+s.user.cluster.host, grpc.WithTransportCredentials(security),
 			grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) { return s.user.connect(ctx) }))
 		if err != nil {
 			return "", err

@@ -33,6 +33,9 @@ func rows() []row {
 		three  = setup{name: "gateways-3", nodes: []int{1, 1, 1}, noRoute: true, roundTrip: 80 * time.Millisecond}
 		five   = setup{name: "gateways-5", nodes: []int{1, 1, 1, 1, 1}}
 		pairs  = setup{name: "pairs-2", nodes: []int{2, 2}, noRoute: true}
+
+		services    = setup{name: "services-2", services: true}
+		dnsServices = setup{name: "dns-services-3", nodes: []int{1, 1, 1}, dnsOnly: true, services: true}
 	)
 	lossTime := 10 * time.Minute
 	if testing.Short() {
@@ -69,6 +72,12 @@ func rows() []row {
 		{setup: pairs, name: "application-killed", fault: applicationKilled(), regions: []int{1}, want: failuresEnd(limit)},
 		// Without gateways, only the next scheduled probe notices, up to 10 s later.
 		{setup: dns2, name: "application-killed", fault: applicationKilled(), regions: []int{1}, want: failsOver(15 * time.Second)},
+
+		// Gateways relay immediately, but withdraw a service only when its pool has been unhealthy for 10 s.
+		{setup: services, name: "two-services-killed", fault: twoServicesKilled(), regions: []int{0}, want: both(failuresEnd(limit), failsOver(40*time.Second))},
+		{setup: dnsServices, name: "two-services-killed", fault: twoServicesKilled(), regions: []int{0}, want: failsOver(15 * time.Second)},
+		{setup: services, name: "secondary-dark", fault: dark(), regions: []int{1}, want: failsOver(limit)},
+		{setup: dnsServices, name: "primary-dark", fault: dark(), regions: []int{0}, want: failsOver(limit)},
 
 		{setup: readme, name: "region-disabled", fault: disabled(), regions: []int{1}, want: both(failsOver(limit), noFailures)},
 

@@ -19,6 +19,7 @@ type setup struct {
 	name      string
 	nodes     []int // number of nodes in each region; if nil, the README's command is used
 	dnsOnly   bool
+	services  bool          // two more services are added to the document; see addServices
 	noRoute   bool          // nodes have no route to other regions' backends; otherwise those packets vanish
 	roundTrip time.Duration // between regions
 }
@@ -37,7 +38,7 @@ func places() []place {
 	}
 }
 
-// serviceHost is the name that clients look up.
+// serviceHost is the name of the service that init creates.
 const serviceHost = "www.gtm.example.com"
 
 // command returns the init command, whose third word is the output directory.
@@ -93,7 +94,6 @@ func parseRegions(t *testing.T, command []string) (regions []*region) {
 }
 
 // prepareTTL returns the TTL of a service document, after shortening it for -short.
-// The suite makes no other change to the files of init.
 func prepareTTL(t *testing.T, dir string) time.Duration {
 	pattern, document := regexp.MustCompile(`\bttl: (\d+)`), hosttest.Read(t, dir+"/service.yaml")
 	if testing.Short() {

@@ -64,6 +64,9 @@ func runTrial(t *testing.T, r row) *result {
 		stop()
 	}
 	tr.startTraffic(t)
+	for _, other := range tr.others {
+		other.startTraffic(t)
+	}
 	tr.awaitHealthy(t)
 
 	for _, regions := range [][]int{r.regions, r.then} {
@@ -76,20 +79,26 @@ func runTrial(t *testing.T, r row) *result {
 	}
 	res.back = tr.repair(t)
 
-	for _, s := range tr.stages {
-		e := tr.effectOf(s)
-		r.want(t, e)
-		res.outOfDNS, res.lastFailure = max(res.outOfDNS, e.outOfDNS), max(res.lastFailure, e.failed.last(s.start))
-	}
+	tr.judge(t, r.want, res)
 	if r.drill {
 		checkDrill(t, "the drill's detection time", res.drill, res.outOfDNS)
 		checkDrill(t, "time until out of DNS in the drill", drillInDNS, res.outOfDNS)
 	}
-	tr.checkBystanders(t)
-	requests := tr.requests.since(tr.stages[0].start.Add(-requestTimeout))
-	res.sent, res.failed = len(requests), len(requests.where(sample.failed))
+	tr.checkServices(t, res)
 	tr.awaitHealthy(t)
 	return res
+}
+
+// judge checks what the clients of one service saw, and adds their figures to a result.
+func (tr *trial) judge(t *testing.T, want expectation, res *result) {
+	for _, s := range tr.stages {
+		e := tr.effectOf(s)
+		want(t, e)
+		res.outOfDNS, res.lastFailure = max(res.outOfDNS, e.outOfDNS), max(res.lastFailure, e.failed.last(s.start))
+	}
+	tr.checkBystanders(t)
+	requests := tr.requests.since(tr.stages[0].start.Add(-requestTimeout))
+	res.sent, res.failed = res.sent+len(requests), res.failed+len(requests.where(sample.failed))
 }
 
 // settle waits until every client is served by its own region.
