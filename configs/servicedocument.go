@@ -40,7 +40,7 @@ type ServiceDocument struct {
 	// chooses its answer.
 	Profiles []ProfileDocument `json:"profiles,omitempty" rule:"items=10000"`
 	// Servers, and pools of servers, that the gateways forward traffic to.
-	Backends []BackendDocument `json:"backends,omitempty" rule:"items=2000"`
+	Backends []BackendDocument `json:"backends,omitempty" rule:"items=10000"`
 	// Values that policies and credentials can refer to as {{name}}.
 	NamedValues []NamedValueDocument `json:"namedValues,omitempty" rule:"items=2000"`
 	// Reusable policy fragments, which policies include with include-fragment.

@@ -15,7 +15,7 @@ import (
 // Limits and defaults of a Monitor.
 const (
 	MaxConcurrency     = 8192
-	DefaultConcurrency = 512
+	defaultConcurrency = 512
 
 	// notifyEvery is the mean time between two reports while there are many
 	// changes, notifyBurst how many reports may be sent before it applies.
@@ -74,7 +74,7 @@ func (o *Options) validate() error {
 // orDefaults fills in default values.
 func (o Options) orDefaults() Options {
 	o.Boot = cmp.Or(o.Boot, uint64(time.Now().UnixNano()))
-	o.Concurrency = cmp.Or(o.Concurrency, DefaultConcurrency)
+	o.Concurrency = cmp.Or(o.Concurrency, defaultConcurrency)
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	if o.Prober == nil {
 		o.Prober = NewNetProber(ProberOptions{Resolver: o.Resolver})
@@ -92,4 +92,10 @@ func (o Options) orDefaults() Options {
 		o.Changed = func(Transition) {}
 	}
 	return o
+}
+
+// ConcurrencyFor returns the Options.Concurrency that a limit on open files allows. It should
+// be high, because the probes of all services in a lost region wait for their timeouts together.
+func ConcurrencyFor(openFiles uint64) int {
+	return int(min(max(openFiles/8, defaultConcurrency), MaxConcurrency))
 }

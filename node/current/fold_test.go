@@ -23,6 +23,11 @@ locations:
 profiles:
   - name: near
     endpoints: [{name: w, location: West US 2}, {name: e, location: West Europe}]
+  - name: checked
+    monitorConfig: {path: /app}
+    endpoints: [{name: w, location: West US 2}, {name: e, location: West Europe, monitorConfig: {host: 192.0.2.99}}]
+  - name: bound
+    endpoints: [{name: w, location: West US 2, target: 192.0.2.30}, {name: e, location: West Europe, profile: flat}]
   - name: flat
     trafficRoutingMethod: Priority
     flatten: true

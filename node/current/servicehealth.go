@@ -24,7 +24,7 @@ func (f *Folding) serviceLocation(id routing.EndpointID, location routing.Locati
 			l.HostAddrs[string(gw.Host)] = f.Statuses[pools].UsableAddresses(f.usableAddresses(gw.Host, check))
 		}
 	}
-	return &l
+	return &routing.LocationState{Gateways: l.Gateways, HostAddrs: l.HostAddrs}
 }
 
 // decidingTargets returns the targets that decide the health of a gateway address for an

@@ -63,8 +63,7 @@ func (ob *Observer) OpenProber(r *resolver.Resolver) (err error) {
 	prober := healthprobe.NewNetProber(healthprobe.ProberOptions{Resolver: names, Dialer: o.Dialer})
 	ob.prober, err = healthprobe.New(healthprobe.Options{
 		Node: o.Node, Location: o.Location, References: references, RequireReference: o.Config.RequireReference, LastQueries: o.LastQueries,
-		// When a region is lost, the probes of all its services wait for their timeouts together.
-		Concurrency:     int(min(max(fdlimit.Get()/4, healthprobe.DefaultConcurrency), healthprobe.MaxConcurrency)),
+		Concurrency:     healthprobe.ConcurrencyFor(fdlimit.Get()),
 		Prober:          outageProber{real: &healthprobe.SharingProber{NetProber: prober}, outageOf: ob.outageOf},
 		ReferenceProber: healthprobe.NetReferenceProber{Resolver: names, Dialer: o.Dialer},
 		Notify:          ob.onRow, Changed: ob.onTransition, Logger: o.Logger.With("component", "prober"), Registerer: o.Registerer,

@@ -14,6 +14,7 @@ import (
 	"meridian/cluster/intent"
 	"meridian/gateway/backend"
 	"meridian/healthprobe"
+	"meridian/internal/network/fdlimit"
 	"meridian/node/current"
 	"meridian/node/edge/upstream"
 	"meridian/routing"
@@ -25,7 +26,8 @@ import (
 func (s *Server) openProbes() (err error) {
 	s.probes, err = healthprobe.New(healthprobe.Options{
 		Node: s.opts.Node, Location: s.opts.Location, Logger: s.opts.Logger.With("component", "backend probes"),
-		Prober: backendProber{s}, Notify: func(healthprobe.Row) {
+		Concurrency: healthprobe.ConcurrencyFor(fdlimit.Get()),
+		Prober:      backendProber{s}, Notify: func(healthprobe.Row) {
 			s.FollowProbes()
 			s.scheduleReport()
 		},
@@ -88,7 +90,7 @@ func (s *Server) failingBackends(l *current.Live) (out []api.Problem) {
 		name := string(v.Target)
 		failing := len(failingAddresses(&v))
 		switch {
-		case v.Health != routing.Down && failing == 0, isDisabled(l, name), s.mayBePrivate(v.Target):
+		case v.Health != routing.Down && failing == 0, s.mayBePrivate(v.Target), isDisabled(l, name):
 		case v.Health == routing.Down:
 			out = append(out, api.Problem{
 				Severity: "warning", Code: "backend_down", Subject: "backend/" + name, Since: api.Instant(v.Since),
