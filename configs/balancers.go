@@ -103,11 +103,11 @@ func (g *Gateway) defaultPort(doc *ServiceDocument) bool {
 	return false
 }
 
-// isServiceName reports whether host is in the service's zone or is one of its hostnames.
+// isServiceName reports whether host is in the service's zone, or is one of its hostnames or profiles.
 func (r *registration) isServiceName(host dnswire.Name) bool {
 	zone, _ := dnswire.ParseHostName(r.doc.Zone)
 	return zone != "" && host.IsSubdomainOf(zone) || slices.ContainsFunc(r.doc.Hostnames, func(d HostnameDocument) bool {
 		name, _ := dnswire.ParseHostName(d.Name)
 		return name == host
-	})
+	}) || slices.ContainsFunc(r.doc.Profiles, func(d ProfileDocument) bool { return lower(d.Name) == string(host) })
 }

@@ -69,7 +69,7 @@ func TestBundlesComeBack(t *testing.T) {
 				if b.Hash != first.Hash || !bytes.Equal(b.Document, first.Document) {
 					t.Errorf("%s: got hash %s of\n%s\nwant %s of\n%s", how, b.Hash, b.Document, first.Hash, first.Document)
 				}
-				if diff := cmp.Diff(want, compileBundle(t, b), cmpAddr(), samePrograms(), positions); diff != "" {
+				if diff := cmp.Diff(want, compileBundle(t, b), cmpAddr(), samePrograms(), cmpIndexes(), positions); diff != "" {
 					t.Errorf("%s compiled (-want +got):\n%s", how, diff)
 				}
 			}
@@ -197,7 +197,7 @@ func TestMissingDocument(t *testing.T) {
 // broken.
 func TestCompileAgain(t *testing.T) {
 	sound := loadBundle(t, "examples/gateways.yaml")
-	if diff := cmp.Diff(compileBundle(t, sound), compileBundle(t, sound), cmpAddr()); diff != "" {
+	if diff := cmp.Diff(compileBundle(t, sound), compileBundle(t, sound), cmpAddr(), cmpIndexes()); diff != "" {
 		t.Errorf("compiled again (-first +second):\n%s", diff)
 	}
 	broken := loadBundle(t, "testdata/invalid-everything-at-once.yaml")

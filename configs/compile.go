@@ -31,6 +31,9 @@ type compiler struct {
 	hosts     map[routing.LocationName]hostUse // only for locations whose listed gateways have host names
 	addressed map[routing.ProfileName]bool     // profiles that cannot answer with a CNAME
 
+	zoneAt    map[dnswire.Name]int // index into out.Zones, by origin
+	hostnames []hostname
+
 	backendAt    map[string]int    // index into doc.Backends, by lowercase name
 	namedValues  map[string]string // value of each named value
 	namedSecrets map[string]string // secret name of each named value that is a secret
@@ -59,10 +62,12 @@ func (b *Bundle) Compile(o Options) (*Service, error) {
 		byName:         map[routing.ProfileName]int{},
 		internalRanges: map[routing.LocationName][]routing.AddrRange{},
 		hosts:          map[routing.LocationName]hostUse{},
+		zoneAt:         map[dnswire.Name]int{},
 
 		backendAt: map[string]int{}, namedValues: map[string]string{}, namedSecrets: map[string]string{},
 	}
 	c.out.Derived = map[routing.ProfileName]bool{}
+	c.out.profileAt = c.byName
 	c.out.Name = lower(b.doc.Name)
 	c.r.check(top("name"), checkLabel(c.out.Name))
 	c.zone = parsed(c.r, b.doc.Zone, top("zone"), dnswire.ParseHostName)
@@ -93,6 +98,8 @@ func (b *Bundle) Compile(o Options) (*Service, error) {
 	c.warnOfBypass()
 	c.listeners()
 	c.indexHosts()
+	c.checkTargetLoops()
+	c.checkGatewayLoops()
 	c.findUses()
 	c.monitors()
 	c.certificates()

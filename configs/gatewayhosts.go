@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 
-	"meridian/dnsserver"
 	"meridian/internal/network/dnswire"
 	"meridian/routing"
 )
@@ -63,8 +62,10 @@ func (c *compiler) chooseHostAnswers() {
 // spreads to every profile that is connected by nesting.
 func (c *compiler) addressedProfiles() map[routing.ProfileName]bool {
 	todo := []routing.ProfileName{apexProfile}
-	if slices.ContainsFunc(c.doc.Hostnames, func(h HostnameDocument) bool { return h.DNS == "zone" }) {
-		todo = append(todo, c.gatewayName())
+	for i := range c.doc.Hostnames {
+		if d := &c.doc.Hostnames[i]; d.DNS == "zone" {
+			todo = append(todo, c.hostnameProfile(d))
+		}
 	}
 	for _, r := range c.out.Regions { // the generated profiles are added later, but other profiles may already nest them
 		if c.hosts[r.Name] != onlyHosts {
@@ -101,16 +102,14 @@ func (c *compiler) hasAddresses(e routing.Endpoint) bool {
 
 // checkGatewayLoops reports gateway host names that are names of this service, which
 // would create a loop.
-func (c *compiler) checkGatewayLoops(zone *dnsserver.Zone) {
+func (c *compiler) checkGatewayLoops() {
 	own := map[dnswire.Name]bool{}
-	for _, d := range c.doc.Hostnames {
-		if name, err := dnswire.ParseHostName(d.Name); err == nil {
-			own[name] = true
-		}
+	for _, h := range c.hostnames {
+		own[h.name] = true
 	}
 	for i := range c.out.Gateways {
 		for _, host := range c.out.Gateways[i].Hosts {
-			if _, isProfile := zone.Profiles[host]; c.gatewayPaths[i] != nil && (isProfile || own[host]) {
+			if _, isProfile := c.profileAnswering(host); c.gatewayPaths[i] != nil && (isProfile || own[host]) {
 				c.r.fail(c.gatewayPaths[i].key("addresses"), "%s is a name of this service, which would cause a loop; use the host name of the gateway or its load balancer", quote(string(host)))
 			}
 		}

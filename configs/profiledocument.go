@@ -2,7 +2,8 @@ package configs
 
 // ProfileDocument defines a DNS name and the routing method that chooses its answer.
 type ProfileDocument struct {
-	// DNS name of the profile, relative to the zone. Use @ for the zone apex.
+	// DNS name of the profile, relative to the zone. Use @ for the zone apex. A name with a
+	// trailing dot is a full name in any served zone. The first label may be * for a wildcard.
 	Name string `json:"name" rule:"required,length=253"`
 	// Set to Disabled to stop answering queries for this name. Default: Enabled.
 	ProfileStatus Toggle `json:"profileStatus,omitempty"`

@@ -20,23 +20,7 @@ func (c *compiler) profiles() {
 	for i := range c.doc.Profiles {
 		d, p := &c.doc.Profiles[i], top("profiles").item(i)
 		c.checkProfileName(d.Name, p.key("name"))
-		c.addProfile(c.profile(routing.ProfileName(lower(d.Name)), d, p), origin{at: p, doc: d})
-	}
-}
-
-// apexProfile is the name of the profile at the zone apex.
-const apexProfile = "@"
-
-// checkProfileName checks that a profile's name is a valid, unique DNS name relative to
-// the zone.
-func (c *compiler) checkProfileName(text string, p *path) {
-	name := lower(text)
-	if _, err := dnswire.ParseHostName(name + ".x"); name != apexProfile && (err != nil || strings.HasSuffix(name, ".")) {
-		c.r.fail(p, "%s must be a DNS name relative to the zone, such as shop or eu.shop, or @ for the zone apex; use only letters, digits, hyphens and dots", quote(text))
-	} else if at, taken := c.byName[routing.ProfileName(name)]; taken {
-		c.r.fail(p, "%s is already the name of %s; names must be unique", quote(text), c.origins[at].at)
-	} else if c.zone != "" {
-		parsed(c.r, name, p, c.zone.Child)
+		c.addProfile(c.profile(c.profileName(d.Name), d, p), origin{at: p, doc: d})
 	}
 }
 
@@ -225,7 +209,7 @@ func (c *compiler) target(d *EndpointDocument, p *path) routing.Target {
 	case d.answersGateways():
 		return c.locationTarget(c.declared(d.Location, p.key("location")))
 	case d.Profile != "":
-		return routing.Target{Kind: routing.TargetProfile, Profile: routing.ProfileName(lower(d.Profile))}
+		return routing.Target{Kind: routing.TargetProfile, Profile: c.profileName(d.Profile)}
 	}
 	return parsed(c.r, d.Target, p.key("target"), parseTarget)
 }

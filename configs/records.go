@@ -33,17 +33,11 @@ func (c *compiler) records() {
 		c.recordProblem(e.Line, e.Column, false, e.Problem)
 	}
 	c.warnPastedRecords()
-	origins := make([]dnswire.Name, len(c.out.Zones))
-	for i := range c.out.Zones {
-		origins[i] = c.out.Zones[i].Origin
-	}
 	for i := range records {
-		origin, _ := dnswire.ZoneOf(origins, records[i].Name)
-		at := slices.Index(origins, origin)
-		if at < 0 {
+		zone := c.zoneOf(records[i].Name)
+		if zone == nil {
 			continue
 		}
-		zone := &c.out.Zones[at]
 		if soa, ok := records[i].SOA(); ok {
 			soa.Minimum = min(soa.Minimum, maxMinimum)
 			zone.SOA = soa
@@ -206,6 +200,9 @@ func (s *wildcardChecker) read() {
 	}
 	for name := range s.zone.Profiles {
 		s.holds[name] = true
+		if name.IsWildcard() {
+			s.wildcards[name.Parent()] = &wildcard{name: name, address: true}
+		}
 	}
 	for _, server := range s.zone.NameServers {
 		s.holds[server.Name] = true

@@ -210,7 +210,7 @@ profiles: [{name: d.node, trafficRoutingMethod: Weighted, endpoints: [{name: x, 
 		if issues := routing.Check(s.Plan); len(issues.Errors()) > 0 {
 			t.Errorf("routing refuses the plan: %v", issues)
 		}
-		if diff := cmp.Diff(s, compileWith(t, text, rapid.Permutation(all).Draw(t, "order")), cmpAddr()); diff != "" {
+		if diff := cmp.Diff(s, compileWith(t, text, rapid.Permutation(all).Draw(t, "order")), cmpAddr(), cmpIndexes()); diff != "" {
 			t.Errorf("registered in another order (-first +second):\n%s", diff)
 		}
 	})

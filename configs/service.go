@@ -49,11 +49,14 @@ type Service struct {
 	Derived map[routing.ProfileName]bool // the generated profiles of locations and gateways
 
 	// Services are the profiles that clients use. That excludes the Derived ones, and those
-	// that are nested and have no API of their own.
+	// that are nested and have no API or hostnames entry of their own.
 	Services   []routing.ProfileID
-	Hosts      map[string]routing.ProfileID // the profile of each host name, in lower case and without a trailing dot
+	Hosts      map[string]routing.ProfileID // the hosts and wildcards that are assigned to a profile; to look one up, use ProfileOf
 	Uses       []Uses                       // by ProfileID
 	PoolHealth []pipeline.Service           // empty if all profiles depend on the same pools
+
+	hostIndex hostIndex
+	profileAt map[routing.ProfileName]int // index into Plan.Profiles
 
 	Overrides []geo.Override
 	Latency   *File // the geo.latency file; nil if not set

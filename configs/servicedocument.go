@@ -81,14 +81,18 @@ type NameServerDocument struct {
 	Addresses []string `json:"addresses,omitempty" rule:"items=16"`
 }
 
-// HostnameDocument is a host name outside the zone that points to the gateway profile.
+// HostnameDocument is a host name outside the zone that points to a profile.
 type HostnameDocument struct {
-	// Fully qualified host name.
+	// Fully qualified host name. With dns: cname, it may be a wildcard such as *.example.com.
 	Name string `json:"name" rule:"required"`
-	// How the name points to the service. With cname, you create a CNAME record for it that
-	// points to the service's name. With zone, you delegate it to the service's name
-	// servers as a separate zone.
+	// How the name points to its profile. With cname, you create a CNAME record for it that
+	// points to the profile's name. With zone, you delegate it to the service's name
+	// servers as a separate zone, which can also hold profiles and records.
 	DNS string `json:"dns" rule:"required,enum=cname|zone"`
+	// Profile that the name belongs to. It decides where requests for the name are relayed,
+	// and answers at the apex of a zone. Default: the profile that has this name, or else the
+	// gateway profile.
+	Profile string `json:"profile,omitempty" rule:"length=254"`
 }
 
 // SOADocument sets fields of the SOA records. The serial number is always the plan

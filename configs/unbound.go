@@ -167,8 +167,8 @@ func (l *locator) recordIn(r *dnswire.Record) routing.LocationName {
 		return ""
 	}
 	target, _ := r.Target()
-	if id, isProfile := l.out.Zones[0].Profiles[target]; isProfile {
-		return l.direct[l.out.Plan.Profiles[id].Name]
+	if profile, isProfile := l.profileAnswering(target); isProfile {
+		return l.direct[profile]
 	}
 	return l.gateways[routing.Target{Kind: routing.TargetName, Name: string(target)}]
 }

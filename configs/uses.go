@@ -24,6 +24,11 @@ func (c *compiler) findUses() {
 			nested[child] = true
 		}
 	}
+	for _, h := range c.hostnames {
+		if h.profile != "" {
+			delete(nested, routing.ProfileID(c.byName[h.profile]))
+		}
+	}
 	isService := func(id routing.ProfileID) bool {
 		name := profiles[id].Name
 		return !c.out.Derived[name] && (!nested[id] || len(named[id]) > 0 || name == c.gatewayName())
@@ -46,8 +51,8 @@ func (c *compiler) apisByHost() (named map[routing.ProfileID][]int, shared Uses)
 			shared.APIs = append(shared.APIs, i)
 		}
 		for _, host := range hosts {
-			for _, id := range c.profilesOfPattern(host) {
-				if c.out.Derived[c.out.Plan.Profiles[id].Name] {
+			for _, id := range c.out.ProfilesOf(host) {
+				if c.isDerived(id) {
 					id = routing.ProfileID(c.byName[c.gatewayName()])
 				}
 				named[id] = append(named[id], i)

@@ -14,34 +14,63 @@ func (c *compiler) zones() {
 	if c.zone == "" {
 		return
 	}
-	// Map each name to the first profile that has it. The profiles of registered gateways
-	// are added later. Invalid names were reported when the profile was added.
-	zone := dnsserver.Zone{Origin: c.zone, NameServers: servers, Profiles: map[dnswire.Name]routing.ProfileID{}}
+	c.addZone(c.zone, servers)
+	c.readHostnames(servers)
 	for i := range c.out.Plan.Profiles {
-		name, err := c.zone.Child(string(c.out.Plan.Profiles[i].Name))
-		if _, taken := zone.Profiles[name]; err == nil && !taken && !c.origins[i].node {
-			zone.Profiles[name] = routing.ProfileID(i)
+		if !c.origins[i].node { // the profiles of registered gateways are added last
+			c.placeProfile(routing.ProfileID(i))
 		}
 	}
 	for i, d := range c.doc.NameServers {
 		name, err := dnswire.ParseHostName(d.Name)
-		if id, clash := zone.Profiles[name]; err == nil && clash {
+		if id, clash := c.byName[c.profileName(string(name))]; err == nil && clash && !c.origins[id].node {
 			c.r.fail(top("nameServers").item(i).key("name"), "%s is already the name of a profile (%s); use a different name", quote(d.Name), c.origins[id].at)
 		}
 	}
-	c.checkTargetLoops(&zone)
-	c.checkGatewayLoops(&zone)
-	if id, steered := zone.Profiles[zone.Origin]; steered && c.answersCNAME(id) {
-		c.r.fail(c.origins[id].at.key("name"), "profile %s answers with a CNAME, which is not allowed at the zone apex; set flatten: true", quote(apexProfile))
+	for i := range c.hostnames {
+		c.linkHostname(&c.hostnames[i])
 	}
-	c.out.Zones = append(c.out.Zones, zone)
-	c.hostnames(servers)
 	c.records()
 	for i := range c.out.Zones {
 		c.warnShadowedWildcards(&c.out.Zones[i])
 	}
 	c.soa()
 	c.nodeNames(&c.out.Zones[0])
+}
+
+func (c *compiler) addZone(origin dnswire.Name, servers []dnsserver.NameServer) {
+	c.zoneAt[origin] = len(c.out.Zones)
+	c.out.Zones = append(c.out.Zones, dnsserver.Zone{Origin: origin, NameServers: servers, Profiles: map[dnswire.Name]routing.ProfileID{}})
+}
+
+// zoneOf returns the innermost served zone that contains a name, or nil if there is none.
+func (c *compiler) zoneOf(name dnswire.Name) *dnsserver.Zone {
+	for ; name != "" && name != dnswire.Root; name = name.Parent() {
+		if at, ok := c.zoneAt[name]; ok {
+			return &c.out.Zones[at]
+		}
+	}
+	return nil
+}
+
+// placeProfile adds a profile to the zone that contains its name.
+func (c *compiler) placeProfile(id routing.ProfileID) {
+	profile, p := c.out.Plan.Profiles[id].Name, c.origins[id].at.key("name")
+	name, err := qualify(c.zone, profile)
+	if err != nil || c.byName[profile] != int(id) { // already reported
+		return
+	}
+	text, zone := quote(string(profile)), c.zoneOf(name)
+	switch {
+	case zone == nil:
+		c.r.fail(p, "%s is not in a served zone; list its zone under hostnames with dns: zone, or remove the trailing dot for a name in %s", text, c.doc.Zone)
+		return
+	case name == zone.Origin && c.answersCNAME(id):
+		c.r.fail(p, "profile %s answers with a CNAME, which is not allowed at the zone apex; set flatten: true", text)
+	case zone.Origin == c.zone && c.origins[id].doc != nil && c.zoneOf(dnswire.Name(profile+".")) != nil:
+		c.r.warn(p, "%s is relative to the zone, so its DNS name is %s; add a trailing dot if it is a full name", text, hostText(name))
+	}
+	zone.Profiles[name] = id
 }
 
 // nameServers converts the zone's name servers; those inside the zone need
@@ -71,9 +100,9 @@ func (c *compiler) nameServers() []dnsserver.NameServer {
 	return out
 }
 
-// checkTargetLoops reports targets that are names of profiles in this zone. They could
+// checkTargetLoops reports targets that are names of profiles. They could
 // form a loop, so the user should nest the profile instead.
-func (c *compiler) checkTargetLoops(zone *dnsserver.Zone) {
+func (c *compiler) checkTargetLoops() {
 	for i := range c.out.Plan.Profiles {
 		profile := &c.out.Plan.Profiles[i]
 		for j := range profile.Endpoints {
@@ -81,52 +110,12 @@ func (c *compiler) checkTargetLoops(zone *dnsserver.Zone) {
 			if target.Kind != routing.TargetName {
 				continue
 			}
-			if id, own := zone.Profiles[dnswire.Name(target.Name)]; own {
+			if name, own := c.profileAnswering(dnswire.Name(target.Name)); own {
 				c.r.fail(c.origins[i].at.key("endpoints").item(j).key("target"), "%s is a profile in this zone; nest it with \"profile: %s\" instead of using target",
-					quote(target.Name), c.out.Plan.Profiles[id].Name)
+					quote(target.Name), name)
 			}
 		}
 	}
-}
-
-// hostnames converts the names outside the zone.
-func (c *compiler) hostnames(servers []dnsserver.NameServer) {
-	taken := map[string]int{}
-	for i, d := range c.doc.Hostnames {
-		p := top("hostnames").item(i)
-		name, err := dnswire.ParseHostName(d.Name)
-		if !c.r.check(p.key("name"), err) ||
-			!c.r.unique(taken, string(name), i, p.key("name"), "%s is already listed as hostnames[%d]", quote(d.Name)) {
-			continue
-		}
-		gateway, ok := c.byName[c.gatewayName()]
-		switch {
-		case name.IsSubdomainOf(c.zone):
-			c.r.fail(p.key("name"), "%s is inside the zone %s; hostnames is for names outside the zone, so use a profile or a static record instead", quote(d.Name), c.doc.Zone)
-		case !ok:
-			c.r.fail(p, "%s points to the gateway profile, which does not exist; add locations, or a profile named %s", quote(d.Name), c.out.Name)
-		case d.DNS == "zone":
-			c.addHostnameZone(name, servers, routing.ProfileID(gateway), p)
-		default:
-			c.out.Aliases = append(c.out.Aliases, name)
-		}
-	}
-}
-
-// addHostnameZone adds a zone whose apex is answered by the gateway profile.
-func (c *compiler) addHostnameZone(name dnswire.Name, servers []dnsserver.NameServer, gateway routing.ProfileID, p *path) {
-	if c.answersNames(c.gatewayName(), map[routing.ProfileName]bool{}) {
-		c.r.fail(p.key("dns"), "zone cannot be used because profile %s answers with a CNAME, which is not allowed at a zone apex; set flatten: true on the profile, or use dns: cname", c.out.Name)
-		return
-	}
-	for _, s := range servers {
-		if len(s.Addresses) == 0 && s.Name.IsSubdomainOf(name) {
-			c.r.fail(p.key("name"), "name server %s is inside this zone, so it needs glue records; list 1 to 16 addresses for it under nameServers", s.Name)
-		}
-	}
-	c.out.Zones = append(c.out.Zones, dnsserver.Zone{
-		Origin: name, NameServers: servers, Profiles: map[dnswire.Name]routing.ProfileID{name: gateway},
-	})
 }
 
 // Default SOA timers in seconds. They are needed here to compare a timer that is set

@@ -6,6 +6,7 @@ zone: gtm.example.com
 nameServers:
   - {name: ns1.gtm.example.com, addresses: [203.0.113.10]}
   - {name: ns2.gtm.example.com, addresses: [198.51.100.7]}
+hostnames: [{name: api.contoso.com, dns: cname}]
 locations:
   - name: West US 2
     primary: true

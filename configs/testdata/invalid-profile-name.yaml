@@ -5,4 +5,4 @@ nameServers:
   - {name: ns2.gtm.example.com, addresses: [198.51.100.7]}
 profiles:
   - {name: "shop.", trafficRoutingMethod: Weighted, endpoints: [{name: a, target: 192.0.2.1}]}
-  - {name: "*", trafficRoutingMethod: Weighted, endpoints: [{name: a, target: 192.0.2.1}]}
+  - {name: "a*", trafficRoutingMethod: Weighted, endpoints: [{name: a, target: 192.0.2.1}]}

@@ -9,6 +9,7 @@ import (
 
 	"meridian/admin/api"
 	"meridian/cluster/intent"
+	"meridian/configs"
 	"meridian/internal/drill"
 	"meridian/internal/network/dnswire"
 	"meridian/routing"
@@ -120,13 +121,9 @@ func (l *Live) DirectHost(host string, here routing.LocationName) bool {
 	return ok && dnswire.Name(rest+".") == l.Service.Zones[0].Origin
 }
 
-// ProfileOf returns the profile for a host name. For a host that is no profile's name,
-// it returns the service's own profile.
+// ProfileOf returns the profile that a host name belongs to, which is the gateway profile for
+// an unknown host. Service.ProfileOf also tells these cases apart.
 func (l *Live) ProfileOf(host string) (routing.ProfileID, bool) {
-	if name, err := dnswire.ParseHostName(host); err == nil {
-		if id, ok := l.View.Lookup(name); ok {
-			return id, true
-		}
-	}
-	return l.Structure.ProfileID(routing.ProfileName(l.Service.Name))
+	id, match := l.Service.ProfileOf(host)
+	return id, match != configs.HostUnmatched
 }

@@ -5,7 +5,6 @@ import (
 	"maps"
 	"net/netip"
 	"slices"
-	"strings"
 
 	"meridian/admin/api"
 	"meridian/node/current"
@@ -21,7 +20,7 @@ func (vw *Views) Places(_ context.Context, profile string) ([]api.Place, error) 
 	if err != nil {
 		return nil, err
 	}
-	id, known := l.Structure.ProfileID(routing.ProfileName(strings.ToLower(profile)))
+	id, known := l.Service.FindProfile(profile)
 	if profile != "" && !known {
 		return nil, api.Errorf(api.NotFound, "profile %q is not in plan %d; run \"meridian profile list\" to see the profiles", profile, l.Serial)
 	}

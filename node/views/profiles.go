@@ -36,7 +36,7 @@ func (vw *Views) Profile(_ context.Context, name string) (api.Profile, error) {
 	if err != nil {
 		return api.Profile{}, err
 	}
-	id, ok := l.Structure.ProfileID(routing.ProfileName(strings.ToLower(name)))
+	id, ok := l.Service.FindProfile(name)
 	if !ok {
 		return api.Profile{}, api.Errorf(api.NotFound, "profile %q is not in plan %d; run \"meridian profile list\" to see the profiles", name, l.Serial)
 	}
@@ -55,9 +55,8 @@ func (vw *Views) profile(l *current.Live, id routing.ProfileID) api.Profile {
 
 func (l liveView) profile(id routing.ProfileID) api.Profile {
 	p := &l.Snapshot.Plan().Profiles[id]
-	fqdn, _ := l.Service.Zones[0].Origin.Child(string(p.Name)) // the compiler has checked that the name is not too long
 	out := api.Profile{
-		Name: string(p.Name), FQDN: fqdn.String(),
+		Name: string(p.Name), FQDN: l.Service.HostOf(p.Name) + ".",
 		Status: enabled(l.Snapshot.ProfileSwitch(id)), Method: p.Method.String(), TTL: p.TTL,
 		MonitorStatus: l.Snapshot.ProfileStatus(id).ProfileString(),
 		Serving:       journal.ServingOf(l.Snapshot.ProfileTier(id)),

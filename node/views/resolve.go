@@ -6,8 +6,10 @@ import (
 	"math/rand/v2"
 	"net/netip"
 	"slices"
+	"strings"
 
 	"meridian/admin/api"
+	"meridian/configs"
 	"meridian/dnsserver"
 	"meridian/internal/network/dnswire"
 	"meridian/node/current"
@@ -101,7 +103,10 @@ func (l liveView) qualify(s string) (dnswire.Name, error) {
 	if err != nil {
 		return "", err
 	}
-	if _, known := l.View.Lookup(child); known || !slices.Contains([]byte(s), '.') {
+	id, match := l.Service.ProfileOf(strings.TrimSuffix(string(child), "."))
+	// A wildcard at the apex would also match the full names of other zones.
+	known := match == configs.HostDeclared && l.Service.Plan.Profiles[id].Name != "*"
+	if known || !slices.Contains([]byte(s), '.') {
 		return child, nil
 	}
 	return name, nil
