@@ -159,6 +159,10 @@ type Principal struct {
 	// Names lists the DNS names for which the record role may set records, separated by
 	// spaces, in the form of api.TokenOrder.Names. If empty, all names are allowed.
 	Names string
+
+	// Profiles lists the profiles that the caller is limited to, separated by spaces. If
+	// empty, the caller is unrestricted.
+	Profiles string
 }
 
 // Authenticator checks bearer tokens. Package node implements it on top of the secret

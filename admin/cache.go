@@ -17,7 +17,8 @@ type CacheSource interface {
 func (r *routes) addCache() {
 	add(r, spec{
 		method: http.MethodPost, path: "/v1/cache/purge", id: "purgeCache", summary: "Purge cached responses and values on all gateways",
-		role: api.Operator, needs: source{"cache", r.sources.Cache != nil},
+		limited: checked,
+		role:    api.Operator, needs: source{"cache", r.sources.Cache != nil},
 		detail: "A gateway that cannot be reached keeps its entries, and complete is then false.",
 	}, func(ctx context.Context, in *struct{ Body api.CachePurge }) (api.CachePurged, error) {
 		p := in.Body
@@ -31,6 +32,9 @@ func (r *routes) addCache() {
 			e.Target = "cache/value" // the key may contain a credential
 		default:
 			e.Target = "cache/responses/" + cmp.Or(p.API, "*") + p.Path
+		}
+		if err := r.mustOwn(ctx, "api/"+p.API); err != nil {
+			return api.CachePurged{}, err
 		}
 		return r.sources.Cache.PurgeCache(ctx, p)
 	})

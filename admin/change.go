@@ -21,16 +21,23 @@ func (r *routes) addChanges() {
 	record := source{"record of changes", r.sources.Changes != nil}
 	add(r, spec{
 		method: http.MethodGet, path: "/v1/changes", id: "listChanges", summary: "List the changes that this node accepted or received, newest first", needs: record,
+		limited: filtered,
 	}, func(ctx context.Context, in *limitInput) (api.Changes, error) {
 		all, err := r.sources.Changes.Changes(ctx, in.Limit)
+		all, _ = listed(all, len(all), func(c *api.Change) bool { return r.seesChange(ctx, c) })
 		return api.Changes{Changes: all}, err
 	})
 	order(r, spec{
 		method: http.MethodGet, path: "/v1/changes/{id}", id: "getChange", summary: "Get a change and the nodes that have applied it", needs: record,
-		detail: "Returns 200 if the requested nodes have applied the change, and 202 if some have not.",
+		limited: checked,
+		detail:  "Returns 200 if the requested nodes have applied the change, and 202 if some have not.",
 	}, func(in *changeInput) ordered[api.Change] {
 		return ordered[api.Change]{do: func(ctx context.Context, t api.Terms) (api.Change, error) {
-			return r.sources.Changes.Change(ctx, in.ID, api.Terms{Wait: t.Wait, Timeout: t.Timeout})
+			c, err := r.sources.Changes.Change(ctx, in.ID, api.Terms{Wait: t.Wait, Timeout: t.Timeout})
+			if err == nil && !r.seesChange(ctx, &c) {
+				return api.Change{}, mustBeUnrestricted(ctx, "reading the changes of others")
+			}
+			return c, err
 		}}
 	})
 }

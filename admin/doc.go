@@ -6,7 +6,7 @@
 // audit trail (written when the response is ready), panic recovery, metrics,
 // authentication (gate), Host and path checks, cross-origin check, rejection of
 // unauthenticated callers, rate limit for changes, concurrency limit, body size limit,
-// ServeMux, role check, huma's validation, handler and source. Every error response is
+// ServeMux, role and profile check, huma's validation, handler and source. Every error response is
 // a problem document (RFC 9457), and api.Kind.Status maps its kind to an HTTP status.
 //
 // Options determines when callers must authenticate. They always must on a non-loopback

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"math"
 	"net/http"
 	"reflect"
 	"strconv"
@@ -38,16 +39,23 @@ func (r *routes) addEvents() {
 	list := r.huma.OpenAPI().Components.Schemas.Schema(reflect.TypeFor[api.Events](), true, "")
 	serve(r, spec{
 		method: http.MethodGet, path: "/v1/events", id: "listEvents", summary: "List or stream events", needs: source{"event log", r.sources.Events != nil},
-		detail: "Returns the stored events. With Accept: text/event-stream, it returns server-sent events instead, starting with the stored events after Last-Event-ID. The data of each is an Event. If some events are no longer stored, the stream starts with an event of the kind events_lost.",
+		limited: filtered,
+		detail:  "Returns the stored events. With Accept: text/event-stream, it returns server-sent events instead, starting with the stored events after Last-Event-ID. The data of each is an Event. If some events are no longer stored, the stream starts with an event of the kind events_lost.",
 		responses: map[string]*huma.Response{"200": {Description: "Events, oldest first", Content: map[string]*huma.MediaType{
 			"application/json": {Schema: list}, eventStream: {Schema: &huma.Schema{Type: huma.TypeString}},
 		}}},
 	}, r.events)
 }
 
-func (r *routes) events(_ context.Context, in *eventsInput) (*huma.StreamResponse, error) {
+func (r *routes) events(ctx context.Context, in *eventsInput) (*huma.StreamResponse, error) {
 	if in.Accept != eventStream {
-		events, lost := r.sources.Events.Since(in.start(), in.Limit)
+		limit := in.Limit
+		if isLimited(ctx) { // a page of the events of others would look like the end of the list
+			limit = math.MaxInt
+		}
+		events, lost := r.sources.Events.Since(in.start(), limit)
+		events = r.ownEvents(ctx, events)
+		events = events[:min(len(events), in.Limit)]
 		return jsonStream(r.huma, api.Events{Events: events, Lost: lost}), nil
 	}
 	select {
@@ -63,6 +71,7 @@ func (r *routes) events(_ context.Context, in *eventsInput) (*huma.StreamRespons
 		s := &stream{
 			w: w, control: http.NewResponseController(w), source: r.sources.Events, after: in.start(),
 			heartbeat: r.limits.Heartbeat, patience: r.limits.StreamWrite,
+			filter: func(all []api.Event) []api.Event { return r.ownEvents(c.Context(), all) },
 		}
 		s.run(c.Context().Done(), r.closing)
 	}}, nil
@@ -164,7 +173,8 @@ type stream struct {
 	w         http.ResponseWriter
 	control   *http.ResponseController
 	source    EventSource
-	after     string        // id of the last event written
+	filter    func([]api.Event) []api.Event
+	after     string        // id of the last event read
 	heartbeat time.Duration // interval between keep-alive lines on an idle stream
 	patience  time.Duration // timeout of one write
 }
@@ -201,13 +211,15 @@ func (s *stream) writeEvents(events []api.Event, lost bool) error {
 		out = fmt.Appendf(out, "event: %s\ndata: {\"id\":\"\",\"at\":%q,\"kind\":%q,\"text\":\"events before this point are no longer kept\"}\n\n",
 			api.EventLost, time.Now().UTC().Format(time.RFC3339Nano), api.EventLost)
 	}
-	for _, e := range events {
+	if len(events) > 0 {
+		s.after = events[len(events)-1].ID
+	}
+	for _, e := range s.filter(events) {
 		data, err := json.Marshal(e)
 		if err != nil {
 			return fmt.Errorf("writing event %q: %w", e.ID, err)
 		}
 		out = fmt.Appendf(out, "id: %s\nevent: %s\ndata: %s\n\n", e.ID, e.Kind, data)
-		s.after = e.ID
 	}
 	if len(out) == 0 {
 		return nil

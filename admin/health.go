@@ -30,7 +30,8 @@ func (r *routes) addHealth() {
 	prober := source{"prober", r.sources.Health != nil}
 	add(r, spec{
 		method: http.MethodGet, path: "/v1/health", id: "listHealth", summary: "List the health of all probed targets", needs: prober,
-		detail: "Returns each target's health status, the reason for it, the last probe and the timeline of the last change.",
+		limited: filtered,
+		detail:  "Returns each target's health status, the reason for it, the last probe and the timeline of the last change.",
 	}, r.health)
 	add(r, spec{
 		method: http.MethodPost, path: "/v1/health/{target}/probe", id: "probeTarget", summary: "Probe a target now", role: api.Operator, needs: prober,
@@ -38,6 +39,7 @@ func (r *routes) addHealth() {
 	}, r.probe)
 	add(r, spec{
 		method: http.MethodPost, path: "/v1/health/{target}/release", id: "releaseTarget", summary: "Release a target that is held down", role: api.Operator, needs: prober,
+		limited: ownerOf("target/{target}"),
 		detail: "Ends manual failback or hold-down for a target that is down. If its last probes succeeded, it is up immediately. Otherwise it is up as soon as they do. " +
 			"The release applies to this node's prober until the target goes down again. It has no effect on a target that is not down.",
 	}, func(ctx context.Context, in *TargetPath) (api.Released, error) {
@@ -53,6 +55,7 @@ func (r *routes) health(ctx context.Context, in *healthInput) (api.Health, error
 	if in.Location != "" {
 		in.Location = r.locationID(in.Location)
 	}
+	h.Targets = owned(ctx, r, h.Targets, func(v *api.TargetHealth) string { return "target/" + v.ID })
 	h.Targets, h.Total = listed(h.Targets, in.Limit, in.matches)
 	return h, nil
 }
@@ -75,7 +78,8 @@ type matrixInput struct {
 func (r *routes) addMatrix() {
 	add(r, spec{
 		method: http.MethodGet, path: "/v1/health/matrix", id: "getHealthMatrix", summary: "Get each location's probe results for each target", needs: source{"observers", r.sources.Matrix != nil},
-		detail: "The matrix distinguishes a target that is down from a broken network path and from a location that is cut off.",
+		limited: filtered,
+		detail:  "The matrix distinguishes a target that is down from a broken network path and from a location that is cut off.",
 	}, r.matrix)
 }
 
@@ -84,6 +88,7 @@ func (r *routes) matrix(ctx context.Context, in *matrixInput) (api.Matrix, error
 	if err != nil {
 		return api.Matrix{}, err
 	}
+	m.Targets = owned(ctx, r, m.Targets, func(v *api.MatrixTarget) string { return "target/" + v.ID })
 	m.Targets, m.Total = listed(m.Targets, in.Limit, func(t *api.MatrixTarget) bool {
 		return in.Conclusion == "" || in.Conclusion == t.Conclusion
 	})

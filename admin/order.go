@@ -75,9 +75,12 @@ func (o *ordered[O]) run(ctx context.Context, in *OrderInput) (out O, err error)
 	if len(o.bypass) > 0 && o.reason == "" {
 		return out, api.Errorf(api.Invalid, "bypass %q: skipping a safety check requires a reason", o.bypass)
 	}
+	if err := checkBypass(ctx, o.bypass); err != nil {
+		return out, err
+	}
 	caller := PrincipalOf(ctx)
 	return o.do(ctx, api.Terms{
-		By: caller.Name, Names: caller.Names, Reason: o.reason, Bypass: o.bypass,
+		By: caller.Name, Names: caller.Names, Profiles: caller.profiles(), Reason: o.reason, Bypass: o.bypass,
 		Wait: in.Wait, Timeout: timeout, DryRun: in.DryRun, Key: in.Key,
 	})
 }
@@ -202,8 +205,12 @@ type replays struct {
 	keys []replayKey // oldest first
 }
 
-// replayKey identifies a request. Keys are scoped to the caller.
-type replayKey struct{ caller, key string }
+// replayKey identifies a request. Keys are scoped to the caller and its permissions,
+// because a token can be replaced by a more limited one of the same name.
+type replayKey struct {
+	caller Principal
+	key    string
+}
 
 // replay is one mutating request and its result.
 type replay struct {
@@ -263,7 +270,7 @@ func once[O any](ctx context.Context, r *replays, s spec, in any, key string, do
 	if err != nil {
 		return none, fmt.Errorf("encoding the request: %w", err)
 	}
-	k := replayKey{caller: PrincipalOf(ctx).Name, key: key}
+	k := replayKey{caller: PrincipalOf(ctx), key: key}
 	sum := sha256.Sum256(append([]byte(s.id+"\n"), order...))
 	p, fresh := r.begin(k, sum)
 	if fresh {

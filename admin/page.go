@@ -7,6 +7,7 @@ import (
 	"html/template"
 	"log/slog"
 	"net/http"
+	"strings"
 
 	"meridian/admin/api"
 )
@@ -52,6 +53,7 @@ func addPage(r *routes, g *gate, mux *http.ServeMux) error {
 type pageView struct {
 	Principal string
 	Role      api.Role
+	Profiles  string   // set if the caller is limited to profiles
 	Session   bool     // the caller has logged in here
 	CSRF      string   // of the session
 	CanSwitch bool     // the caller may make changes, and this node accepts them
@@ -66,7 +68,7 @@ func (p *page) show(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	v := pageView{
-		Principal: who.Name, Role: who.Role, Modules: p.files.named(".js"),
+		Principal: who.Name, Role: who.Role, Profiles: strings.Join(who.profiles(), ", "), Modules: p.files.named(".js"),
 		CanSwitch: who.Role.Allows(api.Operator) && p.routes.sources.Switches != nil,
 	}
 	if one, ok := p.gate.sessions.find(r); ok {

@@ -28,7 +28,8 @@ type resolveInput struct {
 func (r *routes) addResolve() {
 	add(r, spec{
 		method: http.MethodGet, path: "/v1/resolve", id: "resolve", summary: "Resolve a name as a given client",
-		detail: "Returns the answer that the name server would give now. The query is not counted in metrics.", needs: source{"DNS server", r.sources.Resolver != nil},
+		limited: checked,
+		detail:  "Returns the answer that the name server would give now. The query is not counted in metrics.", needs: source{"DNS server", r.sources.Resolver != nil},
 	}, r.resolve)
 }
 
@@ -41,7 +42,11 @@ func (r *routes) resolve(ctx context.Context, in *resolveInput) (api.ResolveResu
 	if q.Resolver, err = parseAddress("resolver", in.Resolver); err != nil {
 		return api.ResolveResult{}, err
 	}
-	return r.sources.Resolver.Resolve(ctx, q)
+	out, err := r.sources.Resolver.Resolve(ctx, q)
+	if out.Profile != "" && !r.owns(ctx, "profile/"+out.Profile) { // other answers are public DNS data
+		return api.ResolveResult{}, mustBeUnrestricted(ctx, "resolving the names of other profiles")
+	}
+	return out, err
 }
 
 // parseClient parses an address or a network, and returns the zero Prefix for "". It

@@ -40,8 +40,8 @@ func restrict(op *huma.Operation, need api.Role) {
 	}
 }
 
-// withRole is a huma middleware: it refuses callers whose role is too low, and
-// records the operation.
+// withRole is a huma middleware: it refuses callers whose role or profiles do not permit
+// the request, and records the operation.
 func (r *routes) withRole(c huma.Context, next func(huma.Context)) {
 	op := c.Operation()
 	v := visitOf(c.Context())
@@ -50,7 +50,13 @@ func (r *routes) withRole(c huma.Context, next func(huma.Context)) {
 	if lower, ok := op.Extensions[dryRunRoleExtension].(string); ok && c.Query("dryRun") == "true" {
 		need = lower
 	}
-	if f := refusal(v, api.Role(need)); f != nil {
+	f := refusal(v, api.Role(need))
+	if f == nil {
+		if err := r.checkLimited(c); err != nil {
+			f = faultOf(c.Context(), r.log, err)
+		}
+	}
+	if f != nil {
 		c.SetHeader("Content-Type", f.ContentType(""))
 		c.SetStatus(f.Status)
 		_ = json.NewEncoder(c.BodyWriter()).Encode(f) // fails only if the client has disconnected

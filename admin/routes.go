@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -54,7 +55,7 @@ func newHandler(o Options, m *metrics, closing <-chan struct{}, gate *gate) (htt
 		w.Header().Set("Content-Type", "application/openapi+json")
 		_, _ = w.Write(document) // fails only if the client has disconnected
 	})))
-	mux.Handle("GET /metrics", metricsHandler(o))
+	mux.Handle("GET /metrics", unrestricted(metricsHandler(o)))
 	if err := addPage(r, gate, mux); err != nil {
 		return nil, err
 	}
@@ -169,7 +170,8 @@ type spec struct {
 	unkept                            bool                      // do not store results for a repeated Idempotency-Key
 	responses                         map[string]*huma.Response // added to the default response, replacing those that huma generates
 
-	dryRunRole api.Role // if set, this role is enough for a dry run
+	dryRunRole api.Role      // if set, this role is enough for a dry run
+	limited    limitedAccess // how a token that is limited to profiles may use it; denied by default
 }
 
 func (r *routes) operation(s spec) huma.Operation {
@@ -193,6 +195,7 @@ func (r *routes) operation(s spec) huma.Operation {
 	}
 	maps.Copy(op.Responses, s.responses)
 	restrict(&op, s.least())
+	op.Extensions[limitedExtension] = cmp.Or(s.limited, denied)
 	if s.dryRunRole != "" {
 		op.Extensions[dryRunRoleExtension] = string(s.dryRunRole)
 	}
@@ -276,14 +279,14 @@ func finishDocument(doc *huma.OpenAPI) {
 	}
 	text := &huma.Schema{Type: huma.TypeString}
 	doc.AddOperation(&huma.Operation{
-		OperationID: "getMetrics", Method: http.MethodGet, Path: "/metrics", Summary: "Metrics", Extensions: map[string]any{roleExtension: string(api.Viewer)},
+		OperationID: "getMetrics", Method: http.MethodGet, Path: "/metrics", Summary: "Metrics", Extensions: map[string]any{roleExtension: string(api.Viewer), limitedExtension: denied},
 		Description: "Returns this node's metrics in the Prometheus format that the client accepts. No authentication is needed over loopback or the Unix socket.",
 		Responses: map[string]*huma.Response{"200": {
 			Description: "Metrics", Content: map[string]*huma.MediaType{"text/plain": {Schema: text}},
 		}},
 	})
 	doc.AddOperation(&huma.Operation{
-		OperationID: "getOpenAPI", Method: http.MethodGet, Path: "/openapi.json", Summary: "Get this OpenAPI document", Extensions: map[string]any{roleExtension: string(api.Viewer)},
+		OperationID: "getOpenAPI", Method: http.MethodGet, Path: "/openapi.json", Summary: "Get this OpenAPI document", Extensions: map[string]any{roleExtension: string(api.Viewer), limitedExtension: allowed},
 		Responses: map[string]*huma.Response{"200": {
 			Description: "OpenAPI 3.1", Content: map[string]*huma.MediaType{"application/openapi+json": {Schema: &huma.Schema{Type: huma.TypeObject}}},
 		}},

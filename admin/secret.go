@@ -3,6 +3,9 @@ package admin
 import (
 	"context"
 	"net/http"
+	"regexp"
+	"slices"
+	"strings"
 	"time"
 
 	"meridian/admin/api"
@@ -40,12 +43,14 @@ func (r *routes) addSecrets() {
 	store := source{"secrets", secrets != nil}
 	add(r, spec{
 		method: http.MethodGet, path: "/v1/secrets", id: "listSecrets", summary: "List secrets without their values", role: api.Admin, needs: store,
+		limited: filtered,
 	}, func(ctx context.Context, _ *struct{}) (api.Secrets, error) {
 		all, err := secrets.Secrets(ctx)
-		return api.Secrets{Secrets: all}, err
+		return api.Secrets{Secrets: owned(ctx, r, all, func(v *api.Secret) string { return "secret/" + v.Name })}, err
 	})
 	order(r, spec{
 		method: http.MethodPut, path: "/v1/secrets/{name}", id: "setSecret", summary: "Set a secret", role: api.Admin, needs: store,
+		limited: ownerOf("secret/{name}"),
 	}, func(in *setSecretInput) ordered[api.Change] {
 		return ordered[api.Change]{"secret/" + in.Name, in.Body.Reason, nil, func(ctx context.Context, t api.Terms) (api.Change, error) {
 			if n := len(in.Body.Value); n < 1 || n > maxSecret {
@@ -56,7 +61,8 @@ func (r *routes) addSecrets() {
 	})
 	order(r, spec{
 		method: http.MethodPost, path: "/v1/secrets/{name}/rotate", id: "rotateSecret", summary: "Replace a secret with a random value", role: api.Admin, needs: store,
-		detail: "The value is returned only in this response.",
+		limited: ownerOf("secret/{name}"),
+		detail:  "The value is returned only in this response.",
 	}, func(in *rotateSecretInput) ordered[api.Change] {
 		return ordered[api.Change]{"secret/" + in.Name, orNone(in.Body).Reason, nil, func(ctx context.Context, t api.Terms) (api.Change, error) {
 			return secrets.SetSecret(ctx, in.Name, nil, t)
@@ -64,7 +70,8 @@ func (r *routes) addSecrets() {
 	})
 	order(r, spec{
 		method: http.MethodDelete, path: "/v1/secrets/{name}", id: "deleteSecret", summary: "Delete a secret", role: api.Admin, needs: store,
-		detail: "Fails with 409 if the plan refers to the secret.",
+		limited: ownerOf("secret/{name}"),
+		detail:  "Fails with 409 if the plan refers to the secret.",
 	}, func(in *deleteInput) ordered[api.Change] {
 		return ordered[api.Change]{"secret/" + in.Name, in.Reason, in.Bypass, func(ctx context.Context, t api.Terms) (api.Change, error) {
 			return secrets.DeleteSecret(ctx, in.Name, t)
@@ -111,9 +118,28 @@ func (r *routes) addToken(ctx context.Context, o api.TokenOrder, t api.Terms) (a
 		return api.NewToken{}, api.Errorf(api.Invalid, "%v", err)
 	}
 	out := api.NewToken{Token: api.Token{Name: o.Name, Role: string(role), Names: o.Names, Created: time.Now().UTC(), By: t.By}}
+	if out.Token.Profiles, err = tokenProfiles(o); err != nil {
+		return api.NewToken{}, err
+	}
 	if life > 0 {
 		out.Token.Expires = new(out.Token.Created.Add(life))
 	}
 	out.Clear, out.Change, err = r.sources.Tokens.AddToken(ctx, out.Token, t)
 	return out, err
+}
+
+// tokenProfiles returns the profiles of a new token in canonical form. They need not exist yet.
+func tokenProfiles(o api.TokenOrder) (names []string, err error) {
+	valid := regexp.MustCompile(`^[A-Za-z0-9_@*][A-Za-z0-9_.-]{0,252}$`)
+	for _, name := range o.Profiles {
+		switch {
+		case api.Role(o.Role) == api.RecordWriter:
+			return nil, api.Errorf(api.Invalid, "profiles cannot be used with the role %s; use names instead", o.Role)
+		case !valid.MatchString(name):
+			return nil, api.Errorf(api.Invalid, "profile %.80q: must be the name of a profile, such as shop", name)
+		}
+		names = append(names, strings.ToLower(name))
+	}
+	slices.Sort(names)
+	return slices.Compact(names), nil
 }

@@ -45,6 +45,7 @@ type Sources struct {
 	Forecasts ForecastSource
 
 	Subscriptions SubscriptionSource
+	Owners        Ownership // if nil, limited tokens own nothing
 
 	APIs         APISource
 	Autoscale    AutoscaleSource

@@ -66,12 +66,14 @@ func (r *routes) addSwitches() {
 	})
 	order(r, spec{
 		method: http.MethodPatch, path: "/v1/profiles/{name}", id: "patchProfile", summary: "Disable or enable a profile", role: api.Operator, needs: switches,
+		limited: ownerOf("profile/{name}"),
 	}, func(in *patchProfileInput) ordered[api.Change] {
 		b := in.Body
 		return r.set(setting{object: "profile/" + in.Name, property: "profileStatus", value: b.Status, lease: b.For}, b.Reason, b.Bypass)
 	})
 	order(r, spec{
 		method: http.MethodPatch, path: "/v1/profiles/{name}/endpoints/{endpoint}", id: "patchEndpoint", summary: "Disable or enable an endpoint", role: api.Operator, needs: switches,
+		limited: ownerOf("profile/{name}"),
 	}, func(in *patchEndpointInput) ordered[api.Change] {
 		b := in.Body
 		return r.set(setting{
@@ -81,7 +83,8 @@ func (r *routes) addSwitches() {
 	})
 	order(r, spec{
 		method: http.MethodPatch, path: "/v1/targets/{target}", id: "patchTarget", summary: "Force the health status of a target", role: api.Operator, needs: switches,
-		detail: "Every node uses the forced status instead of the probe results, until the override is removed or expires.",
+		limited: ownerOf("target/{target}"),
+		detail:  "Every node uses the forced status instead of the probe results, until the override is removed or expires.",
 	}, func(in *patchTargetInput) ordered[api.Change] {
 		b := in.Body
 		return r.set(setting{object: "target/" + in.Target, property: "verdict", value: b.Verdict, lease: b.For}, b.Reason, b.Bypass)
@@ -93,6 +96,7 @@ func (r *routes) addFreeze() {
 	switches := r.switches()
 	add(r, spec{
 		method: http.MethodGet, path: "/v1/freeze", id: "getFreeze", summary: "Show whether automatic failover is paused", needs: switches,
+		limited: allowed,
 	}, func(ctx context.Context, _ *struct{}) (api.Freeze, error) { return r.sources.Switches.ReadFreeze(ctx) })
 	order(r, spec{
 		method: http.MethodPost, path: "/v1/freeze", id: "freeze", summary: "Pause automatic failover", role: api.Operator, needs: switches,

@@ -21,20 +21,23 @@ type readyAnswer struct {
 func (r *routes) addStatus() {
 	add(r, spec{
 		method: http.MethodGet, path: "/healthz", id: "getAlive", summary: "Check that the process is alive", role: open,
-		detail: "Succeeds as long as the process can handle requests, regardless of any other problem.",
+		limited: allowed,
+		detail:  "Succeeds as long as the process can handle requests, regardless of any other problem.",
 	}, func(context.Context, *struct{}) (api.Alive, error) { return api.Alive{Status: "alive"}, nil })
 
 	add(r, spec{
 		method: http.MethodGet, path: "/v1/status", id: "getStatus", summary: "Get node and cluster status",
+		limited: filtered,
 	}, func(ctx context.Context, _ *struct{}) (api.Status, error) {
 		s, err := r.sources.Status.Status(ctx)
-		return r.trail.status(s), err
+		return r.ownStatus(ctx, r.trail.status(s)), err
 	})
 
 	schema := r.huma.OpenAPI().Components.Schemas.Schema(reflect.TypeFor[api.Ready](), true, "")
 	serve(r, spec{
 		method: http.MethodGet, path: "/readyz", id: "getReady", summary: "Check that the node is ready", role: open,
-		detail: "Returns 200 if the node has a plan and its name server is listening on at least one address. Otherwise it returns 503 with the reasons.",
+		limited: allowed,
+		detail:  "Returns 200 if the node has a plan and its name server is listening on at least one address. Otherwise it returns 503 with the reasons.",
 		responses: map[string]*huma.Response{"503": {
 			Description: "The node has no plan or is not listening",
 			Content:     map[string]*huma.MediaType{"application/json": {Schema: schema}},
@@ -60,9 +63,11 @@ func (r *routes) addProfiles() {
 	plan := source{"plan", r.sources.Profiles != nil}
 	add(r, spec{
 		method: http.MethodGet, path: "/v1/profiles", id: "listProfiles", summary: "List profiles", needs: plan,
+		limited: filtered,
 	}, r.profiles)
 	add(r, spec{
 		method: http.MethodGet, path: "/v1/profiles/{name}", id: "getProfile", summary: "Get a profile", needs: plan,
+		limited: ownerOf("profile/{name}"),
 	}, func(ctx context.Context, in *profileInput) (api.Profile, error) {
 		p, err := r.sources.Profiles.Profile(ctx, in.Name)
 		return withFailover(p), err
@@ -74,6 +79,7 @@ func (r *routes) profiles(ctx context.Context, in *profilesInput) (api.Profiles,
 	if err != nil {
 		return api.Profiles{}, err
 	}
+	all = owned(ctx, r, all, func(v *api.Profile) string { return "profile/" + v.Name })
 	out := api.Profiles{Total: len(all)}
 	for _, p := range all[:min(len(all), in.Limit)] {
 		out.Profiles = append(out.Profiles, withFailover(p))
@@ -119,6 +125,7 @@ type LocationPath struct {
 func (r *routes) addLocations() {
 	add(r, spec{
 		method: http.MethodGet, path: "/v1/locations", id: "listLocations", summary: "List locations", needs: source{"plan", r.sources.Locations != nil},
+		limited: allowed,
 	}, func(ctx context.Context, _ *struct{}) (api.Locations, error) {
 		all, err := r.sources.Locations.Locations(ctx)
 		return api.Locations{Locations: all}, err
@@ -145,6 +152,7 @@ type geoInput struct {
 func (r *routes) addGeo() {
 	add(r, spec{
 		method: http.MethodGet, path: "/v1/geo", id: "lookUpAddress", summary: "Locate a client address", needs: source{"client table", r.sources.Geo != nil},
+		limited: allowed,
 	}, func(ctx context.Context, in *geoInput) (api.GeoResult, error) {
 		a, err := parseAddress("address", in.Address)
 		if err != nil {

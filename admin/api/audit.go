@@ -11,6 +11,7 @@ type AuditEntry struct {
 	Node      string       `json:"node,omitempty"`
 	Principal string       `json:"principal,omitempty" doc:"Authenticated caller. Absent if the caller is unknown" example:"token:alice"`
 	Role      Role         `json:"role,omitempty"`
+	Profiles  List[string] `json:"profiles,omitempty" nullable:"false" doc:"Profiles that the caller is limited to"`
 	Remote    string       `json:"remote,omitempty" doc:"Address that the request came from, or socket for the Unix socket" example:"203.0.113.7"`
 	Method    string       `json:"method,omitempty"`
 	Path      string       `json:"path,omitempty"`

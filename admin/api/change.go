@@ -14,8 +14,8 @@ const (
 	WaitAll       = "all"       // every registered node
 )
 
-// Terms holds the parameters common to all mutating calls. The server sets By and
-// Names, and the caller provides the rest.
+// Terms holds the parameters common to all mutating calls. The server sets By, Names
+// and Profiles, and the caller provides the rest.
 type Terms struct {
 	By      string        // the caller: a token name, a certificate name or "socket:0", for example
 	Reason  string        // reason for the change
@@ -25,6 +25,9 @@ type Terms struct {
 	DryRun  bool          // return what would change, without changing it
 	Names   string        // names whose records the caller may set, as Principal.Names; not sent
 	Key     string        // Idempotency-Key; used by client and server, not by sources
+
+	// Profiles limits the caller to the objects of these profiles. It is empty if the caller is unrestricted.
+	Profiles []string `json:",omitempty"`
 }
 
 // Reason is the body of mutating calls that have no other content.

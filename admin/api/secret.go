@@ -32,6 +32,8 @@ type Token struct {
 	Created time.Time    `json:"createdAt"`
 	By      string       `json:"by"`
 	Expires *time.Time   `json:"expiresAt,omitempty"`
+
+	Profiles List[string] `json:"profiles,omitempty" nullable:"false" doc:"Profiles that the token is limited to. Absent if it is unrestricted"`
 }
 
 // Tokens lists tokens by name.
@@ -46,6 +48,8 @@ type TokenOrder struct {
 	Names  []string `json:"names,omitempty" maxItems:"64" nullable:"false" doc:"For the record role, the names at which the token can set records, including all names below them. An asterisk matches any labels, as in _acme-challenge.*. By default, any name is allowed"`
 	For    string   `json:"for,omitempty" maxLength:"32" doc:"Lifetime of the token, such as P90D or 2160h. By default, it does not expire"`
 	Reason string   `json:"reason,omitempty" maxLength:"1024"`
+
+	Profiles []string `json:"profiles,omitempty" minItems:"1" maxItems:"64" nullable:"false" doc:"Limits the token to these profiles, and to the APIs, backends and secrets that only they use"`
 }
 
 // NewToken is a newly created token.

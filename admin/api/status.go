@@ -24,6 +24,8 @@ type Status struct {
 
 	Services List[ServiceStatus] `json:"services,omitempty" nullable:"false" doc:"Up to 1000 profiles that clients use, with their state in each location. Those with problems come first"`
 
+	LimitedTo List[string] `json:"limitedTo,omitempty" nullable:"false" doc:"Profiles that the caller is limited to. If present, ok, problems and services cover only those"`
+
 	Units List[Autoscale] `json:"units,omitempty" nullable:"false" doc:"Scaling state of the locations that can be scaled or have a scaling operation"`
 
 	Nodes   Count  `json:"nodes" doc:"Counts of registered nodes, including this one. A node is good if it is alive, and off if it is leaving or has left"`

@@ -33,8 +33,18 @@ async function request(path, timeoutSeconds, options) {
   return { body, location: response.headers.get("Location") };
 }
 
+// refusals holds the errors of paths that the session may not read. They are not polled
+// again, because every attempt would be written to the audit log.
+const refusals = new Map();
+
 export async function get(path) {
-  return (await request(path, 5)).body;
+  if (refusals.has(path)) throw refusals.get(path);
+  try {
+    return (await request(path, 5)).body;
+  } catch (err) {
+    if (err.status === 403) refusals.set(path, err);
+    throw err;
+  }
 }
 
 // optional resolves to null if this node does not support the request.

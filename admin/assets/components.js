@@ -19,6 +19,7 @@ export const loading = (text = "Loading…") => h("p", { class: "loading quiet",
 // Outdated data is still shown if the last attempt to reload it failed.
 export function whenLoaded({ data, error }, render) {
   if (data) return [render(data), error?.status > 0 && h("p", { class: "bad" }, `This data may be out of date: ${error.message}`)];
+  if (error?.status === 403) return h("p", { class: "quiet" }, "Not available with this token.");
   if (error) return h("p", { class: "bad", role: "alert" }, `Error: ${error.message}`);
   return data === null ? h("p", { class: "quiet" }, "Not available on this node.") : loading();
 }

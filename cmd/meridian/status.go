@@ -40,6 +40,9 @@ func writeReady(w io.Writer, r *api.Ready) {
 }
 
 func writeStatus(w io.Writer, s *api.Status) {
+	if len(s.LimitedTo) > 0 {
+		fmt.Fprintf(w, "showing only the problems and services of %s\n", strings.Join(s.LimitedTo, ", "))
+	}
 	writeProblems(w, s)
 	fmt.Fprintf(w, "node %s in %s, roles %s, version %s, up since %s\n", s.Node, cmp.Or(s.Display, s.Location), strings.Join(s.Roles, " "), s.Version, formatTime(&s.Started))
 	fmt.Fprintf(w, "zone %s, plan %d from %s (%.12s)", s.Zone, s.Plan.Serial, s.Plan.Source, s.Plan.Hash)
@@ -58,7 +61,9 @@ func writeStatus(w io.Writer, s *api.Status) {
 		line("profiles", s.Profiles), line("endpoints", s.Endpoints), line("locations", s.Locations), line("targets", s.Targets),
 		line("nodes", s.Nodes),
 	})
-	writeServices(w, s.Services)
+	if len(s.Services) > 1 || len(s.LimitedTo) > 0 {
+		writeServices(w, s.Services)
+	}
 	if len(s.Units) > 0 {
 		fmt.Fprintln(w)
 		tableOf(w, []any{"LOCATION", "UNITS", "WANTED", "WHY"}, s.Units, func(u *api.Autoscale) []any {
@@ -70,9 +75,9 @@ func writeStatus(w io.Writer, s *api.Status) {
 // maxServiceRows keeps the status on one screen.
 const maxServiceRows = 20
 
-// writeServices writes the grid of services by location, if there are several services.
+// writeServices writes the grid of services by location.
 func writeServices(w io.Writer, services []api.ServiceStatus) {
-	if len(services) < 2 {
+	if len(services) == 0 {
 		return
 	}
 	shown := services[:min(len(services), maxServiceRows)]

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"io"
 	"strings"
 
@@ -21,8 +22,8 @@ func newToken(a *globalFlags) *cobra.Command {
 }
 
 func writeTokens(w io.Writer, all *api.Tokens) {
-	tableOf(w, []any{"TOKEN", "ROLE", "CREATED", "BY", "EXPIRES", "NAMES"}, all.Tokens, func(t *api.Token) []any {
-		return []any{t.Name, t.Role, formatTime(&t.Created), t.By, formatTime(t.Expires), orDash(strings.Join(t.Names, " "))}
+	tableOf(w, []any{"TOKEN", "ROLE", "CREATED", "BY", "EXPIRES", "NAMES", "PROFILES"}, all.Tokens, func(t *api.Token) []any {
+		return []any{t.Name, t.Role, formatTime(&t.Created), t.By, formatTime(t.Expires), orDash(strings.Join(t.Names, " ")), orDash(strings.Join(t.Profiles, " "))}
 	})
 }
 
@@ -33,6 +34,9 @@ func newTokenCreate(a *globalFlags) *cobra.Command {
 		Use: "create NAME --role ROLE", Args: cobra.ExactArgs(1),
 		RunE: a.withClient(func(cmd *cobra.Command, args []string, c *client.Client) error {
 			body.Name = args[0]
+			if cmd.Flags().Changed("profile") && len(body.Profiles) == 0 { // an unset shell variable must not lift the limit
+				return errors.New("--profile must name at least one profile")
+			}
 			made, err := c.AddToken(cmd.Context(), body, o.terms(a))
 			if err != nil {
 				return err
@@ -43,6 +47,7 @@ func newTokenCreate(a *globalFlags) *cobra.Command {
 	o.addFlags(cmd)
 	cmd.Flags().StringVar(&body.Role, "role", "viewer", "role of the token: viewer, operator, admin, or record (can only set and delete TXT records)")
 	cmd.Flags().StringSliceVar(&body.Names, "names", nil, "DNS names that a token with the role \"record\" may set, such as _acme-challenge.* or www.example.com; subdomains are included")
+	cmd.Flags().StringSliceVar(&body.Profiles, "profile", nil, "limit the token to these profiles, and to the APIs, backends and secrets that only they use")
 	cmd.Flags().StringVar(&body.For, "for", "", "lifetime of the token, such as P90D (default: no expiry)")
 	return cmd
 }

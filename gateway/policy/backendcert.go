@@ -18,8 +18,8 @@ func backendCertificateKind() kind {
 	return kind{
 		name: "authentication-certificate", in: in(inbound),
 		attributes: []attr{
-			{name: "certificate-id", code: true, want: wantName},
-			{name: "thumbprint", code: true, want: wantName},
+			{name: "certificate-id", code: true, want: wantName, refers: RefCertificate},
+			{name: "thumbprint", code: true, want: wantName, refers: RefCertificate},
 			{name: "body", code: true, want: wantName},
 			{name: "password", code: true},
 		},

@@ -55,7 +55,7 @@ func cacheLookupValueKind() kind {
 	return kind{
 		name: "cache-lookup-value", in: everywhere,
 		attributes: []attr{
-			{name: "key", required: true, code: true},
+			{name: "key", required: true, code: true, refers: RefKey},
 			{name: "variable-name", required: true, want: wantName},
 			{name: "default-value", code: true},
 			cachingTypeAttr(),
@@ -96,7 +96,7 @@ func cacheStoreValueKind() kind {
 	duration.min = math.MinInt32 // a duration that is computed from a token's expiry can be negative
 	return kind{
 		name: "cache-store-value", in: everywhere,
-		attributes: []attr{{name: "key", required: true, code: true}, {name: "value", required: true, code: true}, duration, cachingTypeAttr()},
+		attributes: []attr{{name: "key", required: true, code: true, refers: RefKey}, {name: "value", required: true, code: true}, duration, cachingTypeAttr()},
 		compile: func(_ *compiler, _ *element, t terms) runner {
 			return func(ctx context.Context, r *run) error {
 				key, ttl := t["key"].text(r), time.Duration(t["duration"].number(r, 0))*time.Second
@@ -122,7 +122,7 @@ func cacheRemoveValueKind() kind {
 	return kind{
 		name: "cache-remove-value", in: everywhere,
 		attributes: []attr{
-			{name: "key", required: true, code: true},
+			{name: "key", required: true, code: true, refers: RefKey},
 			{name: "fail-on-cache-removal-error", code: true, want: wantBool},
 			cachingTypeAttr(),
 		},

@@ -13,6 +13,7 @@ import (
 // compiler converts the elements of one document and its fragments to steps.
 type compiler struct {
 	dependencies []Dependency
+	references   []Reference
 
 	o         *Options
 	report    *report
@@ -195,6 +196,7 @@ func (c *compiler) terms(e *element, table []attr) (terms, bool) {
 		t := c.term(e.src, row, a.at, a.parts)
 		ok = ok && t != nil
 		out[row.name] = t
+		c.refer(t)
 	}
 	return out, c.known(e, table) && ok
 }
@@ -357,6 +359,7 @@ func (c *compiler) value(e *element, row attr) *term {
 			return nil
 		}
 	}
+	c.refer(t)
 	return t
 }
 
@@ -393,6 +396,7 @@ func (c *compiler) lacks(src *source, p part) bool {
 	name := mentioned(src.missing, p)
 	if name != "" {
 		c.missing = name
+		c.references = append(c.references, Reference{Kind: RefUnset, Name: name, Scope: c.scope})
 	}
 	return name != ""
 }

@@ -13,7 +13,7 @@ func concurrencyKind() kind {
 	return kind{
 		name: "limit-concurrency", in: everywhere, content: elements,
 		attributes: []attr{
-			{name: "key", required: true, code: true, client: true},
+			{name: "key", required: true, code: true, client: true, refers: RefKey},
 			{name: "max-count", required: true, want: wantNumber, min: 1, max: 1 << 30},
 		},
 		compile: func(c *compiler, e *element, t terms) runner {

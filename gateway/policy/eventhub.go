@@ -12,7 +12,7 @@ import (
 func eventHubKind() kind {
 	return kind{
 		name: "log-to-eventhub", in: everywhere, content: anything,
-		attributes: []attr{{name: "logger-id", required: true, want: wantName}, {name: "partition-id", code: true}, {name: "partition-key", code: true}},
+		attributes: []attr{{name: "logger-id", required: true, want: wantName, refers: RefLogger}, {name: "partition-id", code: true}, {name: "partition-key", code: true}},
 		compile:    compileEventHub,
 	}
 }

@@ -10,7 +10,7 @@ import (
 func includeKind() kind {
 	return kind{
 		name: "include-fragment", in: everywhere,
-		attributes: []attr{{name: "fragment-id", required: true, want: wantName}},
+		attributes: []attr{{name: "fragment-id", required: true, want: wantName, refers: RefFragment}},
 		compile:    compileInclude,
 	}
 }

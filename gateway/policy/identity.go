@@ -41,6 +41,7 @@ func managedIdentityKind() kind {
 func compileManagedIdentity(c *compiler, _ *element, t terms) runner {
 	resource, client, variable := t["resource"], t["client-id"], t["output-token-variable-name"].constant()
 	c.dependOnIdentity(client, resource)
+	c.referToIdentity(client, resource)
 	c.flow = outputFlow(t["output-token-variable-name"])
 	return func(ctx context.Context, r *run) error {
 		clientID, audience := "", strings.TrimSpace(resource.name(r))

@@ -37,7 +37,7 @@ func (l *keyList) compile(c *compiler, e *element, decrypts bool) bool {
 }
 
 func compileKeySource(c *compiler, e *element, decrypts bool) (keySource, bool) {
-	table, forms := []attr{{name: "id"}, {name: "certificate-id", code: true, want: wantName}}, "a Base64 value or certificate-id"
+	table, forms := []attr{{name: "id"}, {name: "certificate-id", code: true, want: wantName, refers: RefCertificate}}, "a Base64 value or certificate-id"
 	if !decrypts {
 		table = append(table, attr{name: "n", code: true, want: wantName}, attr{name: "e", code: true, want: wantName})
 		forms = "a Base64 value, certificate-id, or both n and e"

@@ -31,6 +31,7 @@ type Tree struct {
 	bases   []BaseURL
 
 	dependencies []Dependency
+	references   []Reference
 	cacheKey     *documentKey
 
 	readsCertificate bool

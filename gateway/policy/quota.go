@@ -122,7 +122,7 @@ func quotaByKeyKind() kind {
 	return kind{
 		name: "quota-by-key", in: in(inbound),
 		attributes: append(quotaAttrs(true),
-			attr{name: "counter-key", required: true, code: true, client: true},
+			attr{name: "counter-key", required: true, code: true, client: true, refers: RefKey},
 			attr{name: "increment-condition", code: true, want: wantBool},
 			attr{name: "increment-count", code: true, want: wantNumber, min: 0, max: 1 << 30},
 			attr{name: "first-period-start"},

@@ -199,7 +199,7 @@ func rateByKeyKind() kind {
 	return kind{
 		name: "rate-limit-by-key", in: in(inbound),
 		attributes: append(limitAttrs(true),
-			attr{name: "counter-key", required: true, code: true, client: true},
+			attr{name: "counter-key", required: true, code: true, client: true, refers: RefKey},
 			attr{name: "increment-condition", code: true, want: wantBool},
 			attr{name: "increment-count", code: true, want: wantNumber, min: 0, max: 1 << 30},
 		),

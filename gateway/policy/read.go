@@ -25,7 +25,7 @@ func Read(d Document, s Scope, o Options) (*Tree, Problems) {
 		t.parts[inbound] = block{steps: []step{{name: inbound.String(), scope: s, file: src.name, at: src.position(root.at), run: refuseWithout(c.missing)}}}
 	}
 	t.secrets, t.bases, t.readsCertificate, t.limitsRate = c.secrets, c.bases, c.readsCertificate, c.limitsRate
-	t.dependencies = c.dependencies
+	t.dependencies, t.references = c.dependencies, c.references
 	t.usesQuotas = c.usesQuotas
 	problems := r.sorted()
 	if len(problems) > 0 && len(c.secrets) > 0 {

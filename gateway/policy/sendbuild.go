@@ -141,7 +141,7 @@ func (c *externalCall) complete() error {
 // urlKind is <set-url>.
 func urlKind() kind {
 	return kind{name: "set-url", content: anything, compile: func(c *compiler, e *element, _ terms) runner {
-		value := c.value(e, attr{name: "url", code: true, want: wantName})
+		value := c.value(e, attr{name: "url", code: true, want: wantName, refers: RefCallURL})
 		if value == nil {
 			return nil
 		}
@@ -159,7 +159,7 @@ func urlKind() kind {
 func proxyKind() kind {
 	return kind{
 		name:       "proxy",
-		attributes: []attr{{name: "url", required: true, code: true, want: wantName}, {name: "username", code: true}, {name: "password", code: true}},
+		attributes: []attr{{name: "url", required: true, code: true, want: wantName, refers: RefCallURL}, {name: "username", code: true}, {name: "password", code: true}},
 		compile: func(c *compiler, _ *element, t terms) runner {
 			c.checkExternalURL(t["url"])
 			user, password := t["username"], cmp.Or(t["password"], &term{})

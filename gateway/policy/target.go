@@ -14,8 +14,8 @@ func backendKind() kind {
 	return kind{
 		name: "set-backend-service", in: in(inbound, backend),
 		attributes: []attr{
-			{name: "base-url", code: true, want: wantName},
-			{name: "backend-id", code: true, want: wantName},
+			{name: "base-url", code: true, want: wantName, refers: RefBaseURL},
+			{name: "backend-id", code: true, want: wantName, refers: RefBackend},
 		},
 		compile: compileTarget,
 	}

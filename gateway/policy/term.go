@@ -18,6 +18,8 @@ type attr struct {
 	want     want     // type of the value
 	min, max int      // of a number
 	choices  []string // of a choice
+
+	refers ReferenceKind // set if the value names something that documents share
 }
 
 // want is the type of an attribute's value.

@@ -17,7 +17,7 @@ import (
 // tokenLimitKind is <llm-token-limit> or its synonym <azure-openai-token-limit>.
 func tokenLimitKind(name string) kind {
 	attributes := []attr{
-		{name: "counter-key", required: true, code: true, client: true},
+		{name: "counter-key", required: true, code: true, client: true, refers: RefKey},
 		{name: "tokens-per-minute", code: true, want: wantNumber, min: 1, max: 1 << 30},
 		{name: "token-quota", code: true, want: wantNumber, min: 1, max: maxQuota},
 		{name: "token-quota-period", code: true, want: wantChoice, choices: quota.CalendarPeriods()},

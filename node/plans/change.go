@@ -79,6 +79,9 @@ func (pl *Plans) send(ctx context.Context, id cluster.NodeID, o changeRequest) (
 	if o.Dismiss != nil {
 		method = callDismiss
 	}
+	if len(o.Terms.Profiles) > 0 {
+		method = callLimited
+	}
 	reply, err := method.Call(ctx, pl.opts.RPC.CallAlive, id, o)
 	if err != nil {
 		return api.Change{}, callError(pl.members.NameOf(id), o.Terms.DryRun, err)
@@ -242,6 +245,7 @@ func (pl *Plans) submitLocked(ctx context.Context, p proposal, t api.Terms) (c *
 	out = api.Change{
 		Kind: "plan", Object: "plan", By: t.By, Reason: t.Reason, Node: pl.opts.Node, Wait: t.Wait, DryRun: t.DryRun, Reached: true,
 	}
+	p.profiles = t.Profiles
 	if p.term != 0 { // a promotion commits the current plan again
 		pl.catchUp(ctx, &out)
 		p.bundle = pl.current.Load().Bundle
@@ -273,10 +277,13 @@ func (pl *Plans) submitLocked(ctx context.Context, p proposal, t api.Terms) (c *
 }
 
 // describeCommitted completes a change once its plan is active.
-func (pl *Plans) describeCommitted(out *api.Change, diff api.AnswerChanges) {
+func (pl *Plans) describeCommitted(out *api.Change, diff api.AnswerChanges, profiles []string) {
 	after := pl.current.Load()
 	out.ID, out.Value, out.Answers = "plan-"+ShowVersion(after.Version).Text, ShowVersion(after.Version).Text, &diff
 	for _, h := range pl.overriddenSettings(after, after.Generation) {
+		if len(profiles) > 0 && !pl.Owns(profiles, string(h.Object)) {
+			continue
+		}
 		out.Notes = append(out.Notes, fmt.Sprintf("%s of %s remains %s because of an override set by %s", h.Property, h.Object, h.Intent.Value, h.Intent.By))
 	}
 }
@@ -290,7 +297,10 @@ func (p proposal) changesNothing(before *current.Live) bool {
 // dryRun fills out with the version that a plan would get, its effect on DNS answers,
 // and the safety checks that would hold it.
 func (pl *Plans) dryRun(ctx context.Context, before *current.Live, p proposal, out *api.Change) error {
-	g, err := pl.compiler.Compile(p.bundle, p.source, pl.NextVersion(), before.GenerationOrNil())
+	g, err := pl.compileProposal(before, p, pl.NextVersion())
+	if refused, ok := errors.AsType[*api.Error](err); ok {
+		return refused
+	}
 	if err != nil {
 		return api.Errorf(api.Invalid, "%s", Reason(err))
 	}

@@ -25,6 +25,7 @@ type proposal struct {
 	bypass []string // safety checks to skip
 	term   uint64   // new term if this is a promotion, otherwise 0
 
+	profiles []string       // if not empty, the author may change only the objects of these profiles
 	fileHash string         // hash of this node's service document, recorded with the plan; may be empty
 	dismiss  *planhead.Span // superseded plans to dismiss
 
@@ -48,7 +49,7 @@ func (pl *Plans) commit(ctx context.Context, before *current.Live, p proposal) (
 	if err != nil {
 		return out, err
 	}
-	g, err := pl.compiler.Compile(p.bundle, p.source, v, before.GenerationOrNil())
+	g, err := pl.compileProposal(before, p, v)
 	if err != nil {
 		return out, err
 	}
@@ -71,7 +72,7 @@ func (pl *Plans) commit(ctx context.Context, before *current.Live, p proposal) (
 	out.delivery, err = pl.writeHead(ctx, g, h, p, func() {
 		out.answers = pl.applyCommitted(before, g, previous, h, p)
 		if p.change != nil {
-			pl.describeCommitted(p.change, out.answers)
+			pl.describeCommitted(p.change, out.answers, p.profiles)
 		}
 	})
 	return out, err

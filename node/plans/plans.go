@@ -57,6 +57,7 @@ type Plans struct {
 	index       historyIndex
 	shifts      safety.Shifts
 	precompiled atomic.Pointer[current.Generation] // the last plan compiled at the primary's request
+	indexed     atomic.Pointer[indexedPlan]
 
 	// Conditions that status reports. Each is nil if it has not occurred.
 	held           atomic.Pointer[HeldPlan]
@@ -88,6 +89,7 @@ const (
 	callPlan    rpc.Method[[]byte, []byte]                = "plan"      // fetch a plan by its hash
 	callWrite   rpc.Method[changeRequest, changeResponse] = "write"     // have the primary change the plan
 	callDismiss rpc.Method[changeRequest, changeResponse] = "dismiss"   // separate from callWrite, so that earlier releases reject it
+	callLimited rpc.Method[changeRequest, changeResponse] = "limited"   // callWrite with Terms.Profiles, which earlier releases would ignore
 	callSync    rpc.Method[rpc.None, syncResponse]        = "plan.sync" // fetch the newest head and the list of superseded plans
 )
 
@@ -111,6 +113,7 @@ func New(o Options) (*Plans, error) {
 	callPlan.Handle(o.RPC, pl.handleFetch)
 	callWrite.Handle(o.RPC, pl.handleChange)
 	callDismiss.Handle(o.RPC, pl.handleChange)
+	callLimited.Handle(o.RPC, pl.handleChange)
 	callSync.Handle(o.RPC, pl.handleSync)
 	if err := o.Registerer.Register(pl.loads); err != nil {
 		return nil, fmt.Errorf("registering metrics: %w", err)

@@ -76,7 +76,8 @@ const tokenType = "token"
 func (a Sealed) describe() replica.Description {
 	verb := map[bool]string{false: "set by ", true: "deleted by "}
 	if t := a.Token; t != nil {
-		return replica.Description{Type: tokenType, Name: string(t.Name), Detail: string(t.Role) + " role, " + verb[t.Deleted] + t.By}
+		role, _ := t.Permissions()
+		return replica.Description{Type: tokenType, Name: string(t.Name), Detail: string(role) + " role, " + verb[t.Deleted] + t.By}
 	}
 	return replica.Description{Type: "secret", Name: string(a.Secret.Name), Detail: verb[a.Secret.Deleted] + a.Secret.By}
 }

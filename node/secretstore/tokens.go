@@ -38,7 +38,8 @@ func (st *Store) Authenticate(_ context.Context, bearer string) (admin.Principal
 	if err != nil {
 		return admin.Principal{}, api.Errorf(api.Unauthorized, "%v", err)
 	}
-	return admin.Principal{Name: string(t.Name), Role: api.Role(t.Role), Names: strings.Join(t.Names, " ")}, nil
+	role, profiles := t.Permissions()
+	return admin.Principal{Name: string(t.Name), Role: api.Role(role), Names: strings.Join(t.Names, " "), Profiles: strings.Join(profiles, " ")}, nil
 }
 
 // AnyToken reports whether callers must present a token. They must also if the
@@ -53,8 +54,9 @@ func (st *Store) AnyToken() bool {
 func (st *Store) Tokens(context.Context) ([]api.Token, error) {
 	var out []api.Token
 	for _, t := range st.liveTokens() {
+		role, profiles := t.Permissions()
 		out = append(out, api.Token{
-			Name: string(t.Name), Role: string(t.Role), Names: t.Names, Created: t.Created.UTC(), By: t.By, Expires: api.Instant(t.Expires),
+			Name: string(t.Name), Role: string(role), Profiles: profiles, Names: t.Names, Created: t.Created.UTC(), By: t.By, Expires: api.Instant(t.Expires),
 		})
 	}
 	slices.SortFunc(out, func(a, b api.Token) int { return cmp.Compare(a.Name, b.Name) })
@@ -115,12 +117,10 @@ func (st *Store) AddToken(ctx context.Context, described api.Token, t api.Terms)
 	if _, err := dnswire.ParsePatterns(described.Names); err != nil {
 		return "", out, api.Errorf(api.Invalid, "%v", err)
 	}
-	for _, e := range st.table.Of(TokenPrefix + described.Name) {
-		if old := e.Value.Token; old != nil && !old.Deleted {
-			return "", out, api.Errorf(api.Conflict, "token %q already exists; delete it first, or choose another name", described.Name)
-		}
+	if slices.ContainsFunc(st.liveTokens(), func(old secret.Token) bool { return old.Name == name }) {
+		return "", out, api.Errorf(api.Conflict, "token %q already exists; delete it first, or choose another name", described.Name)
 	}
-	if secret.Role(described.Role) != secret.Admin {
+	if secret.Role(described.Role) != secret.Admin || len(described.Profiles) > 0 {
 		if err := st.checkAdminRemains("", t); err != nil {
 			return "", out, err
 		}
@@ -131,6 +131,9 @@ func (st *Store) AddToken(ctx context.Context, described api.Token, t api.Terms)
 		token.Expires = described.Expires.UTC()
 	}
 	clear, token.Hash = secret.NewToken()
+	if len(described.Profiles) > 0 {
+		token.LimitTo(described.Profiles)
+	}
 	out, err = st.commit(ctx, TokenPrefix+described.Name, Sealed{Token: &token}, t)
 	if t.DryRun || err != nil {
 		clear = ""

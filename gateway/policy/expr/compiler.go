@@ -48,6 +48,7 @@ type compiler struct {
 	want     Type
 	problems []Problem
 	warnings []Problem
+	prefix   string
 	regions  []Literal
 	absent   absences
 	locals   []local // innermost last
@@ -89,6 +90,7 @@ func (c *compiler) source(block bool) typed {
 	}
 	tree := p.expression()
 	p.end()
+	c.prefix = constantPrefix(tree)
 	return c.wanted(tree.at(), c.value(tree))
 }
 

@@ -121,3 +121,21 @@ func path(n node) string {
 
 // lastName returns what follows the last dot.
 func lastName(path string) string { return path[strings.LastIndexByte(path, '.')+1:] }
+
+// Prefix returns text that every result begins with. It is empty unless the expression is a
+// concatenation that starts with a string literal.
+func (p *Program) Prefix() string { return p.prefix }
+
+func constantPrefix(n node) string {
+	switch n := n.(type) {
+	case *literalNode:
+		if n.v.k == kString {
+			return n.v.s
+		}
+	case *binaryNode:
+		if n.op == "+" {
+			return constantPrefix(n.x)
+		}
+	}
+	return ""
+}

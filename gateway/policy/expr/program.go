@@ -26,6 +26,7 @@ type Program struct {
 	slots   int
 	steps   int
 	bytes   int
+	prefix  string
 	regions []Literal
 	absent  absences
 	warned  []Problem
@@ -46,7 +47,7 @@ func Compile(src string, block bool, want Type) (p *Program, problems []Problem)
 	if len(c.problems) > 0 {
 		return nil, c.problems
 	}
-	p = &Program{run: x.run, slots: c.slots, steps: maxSteps, bytes: maxBytes, regions: c.regions, absent: c.absent, warned: c.warnings}
+	p = &Program{run: x.run, slots: c.slots, steps: maxSteps, bytes: maxBytes, prefix: c.prefix, regions: c.regions, absent: c.absent, warned: c.warnings}
 	p.frames = &sync.Pool{New: func() any { return &frame{locals: make([]Value, p.slots), stack: make([]Value, 0, 8)} }}
 	return p, nil
 }

@@ -43,6 +43,7 @@ type Token struct {
 	Name    Name      `json:"name"`
 	Role    Role      `json:"role"`
 	Names   []string  `json:"names,omitempty"` // dnswire.Patterns for the names that a RecordWriter may set; empty allows all
+	Limit   *Limit    `json:"limit,omitempty"` // set by LimitTo
 	Hash    Hash      `json:"hash"`
 	Version uint64    `json:"version"` // from 1
 	Created time.Time `json:"created"`
@@ -50,6 +51,43 @@ type Token struct {
 	By      string    `json:"by"`
 	Author  string    `json:"author"` // the node that wrote it; the receiver compares it with the record's author
 	Deleted bool      `json:"deleted,omitempty"`
+}
+
+// Limit restricts a token to some profiles.
+type Limit struct {
+	Role     Role     `json:"role"` // takes precedence over Token.Role
+	Profiles []string `json:"profiles"`
+}
+
+// LimitTo restricts a new token, which must have its role and hash, to some profiles.
+//
+// Earlier releases ignore Limit. They must keep the record and require authentication, but
+// neither accept the token nor count it as an administrator's. So they see a viewer token
+// whose hash matches no text.
+func (t *Token) LimitTo(profiles []string) {
+	t.Limit = &Limit{Role: t.Role, Profiles: profiles}
+	t.Role, t.Hash = Viewer, limitedHash(t.Hash)
+}
+
+func limitedHash(h Hash) Hash { return Derive(h[:], "meridian limited token", 0) }
+
+// Permissions returns the effective role, and the profiles if the token is limited.
+func (t Token) Permissions() (Role, []string) {
+	if t.Limit != nil {
+		return t.Limit.Role, t.Limit.Profiles
+	}
+	return t.Role, nil
+}
+
+func (l *Limit) validate() error {
+	if l == nil {
+		return nil
+	}
+	if len(l.Profiles) == 0 || slices.ContainsFunc(l.Profiles, func(p string) bool { return p == "" || strings.Contains(p, " ") }) {
+		return fmt.Errorf("profiles %.80q: must be one or more profile names", l.Profiles)
+	}
+	_, err := ParseRole(string(l.Role))
+	return err
 }
 
 // Live reports whether the token is valid at a time.
@@ -71,7 +109,7 @@ func (t Token) Validate() error {
 	if !t.Expires.IsZero() && t.Expires.Before(t.Created) {
 		expiryErr = fmt.Errorf("token expiry %s: must be after its creation time, %s", t.Expires.Format(time.RFC3339), t.Created.Format(time.RFC3339))
 	}
-	return errors.Join(nameErr, roleErr, expiryErr, checkOrigin(t.Version, t.By, t.Author, t.Created))
+	return errors.Join(nameErr, roleErr, expiryErr, t.Limit.validate(), checkOrigin(t.Version, t.By, t.Author, t.Created))
 }
 
 // Encode writes a token as the body of a record.
@@ -168,9 +206,13 @@ func (t Tokens) Lookup(clear string, now time.Time) (Token, error) {
 	if err != nil {
 		return Token{}, err
 	}
-	at := -1
+	at, limited := -1, limitedHash(hash)
 	for i := range t.list {
-		same := subtle.ConstantTimeCompare(t.list[i].Hash[:], hash[:])
+		want := hash
+		if t.list[i].Limit != nil {
+			want = limited
+		}
+		same := subtle.ConstantTimeCompare(t.list[i].Hash[:], want[:])
 		at = subtle.ConstantTimeSelect(same, i, at)
 	}
 	if at < 0 {

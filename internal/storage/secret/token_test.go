@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"encoding/json"
 	"errors"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -174,4 +175,30 @@ func FuzzHashOf(f *testing.F) {
 			t.Errorf("%q: got %x", text, hash)
 		}
 	})
+}
+
+func TestLimitedToken(t *testing.T) {
+	now := time.Now()
+	clear, hash := NewToken()
+	token := Token{Name: "team", Role: Admin, Hash: hash, Version: 1, Created: now}
+	token.LimitTo([]string{"pay"})
+	body, err := token.Encode()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if token, err = DecodeToken(body); err != nil {
+		t.Fatal(err)
+	}
+	found, err := NewTokens([]Token{token}).Lookup(clear, now)
+	if role, profiles := found.Permissions(); err != nil || role != Admin || !slices.Equal(profiles, []string{"pay"}) {
+		t.Errorf("got role %q, profiles %q and error %v; want an admin of pay", role, profiles, err)
+	}
+	token.Limit = &Limit{Role: Admin}
+	if token.Validate() == nil {
+		t.Error("a limit without profiles is valid")
+	}
+	token.Limit = nil // as earlier releases read it
+	if _, err := NewTokens([]Token{token}).Lookup(clear, now); !errors.Is(err, ErrUnknownToken) || token.Role != Viewer {
+		t.Errorf("without its limit: got role %q and error %v; want an unknown viewer token", token.Role, err)
+	}
 }

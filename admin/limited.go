@@ -1,0 +1,105 @@
+package admin
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/danielgtaylor/huma/v2"
+
+	"meridian/admin/api"
+)
+
+// Ownership reports whether an object, such as "backend/pay-us", belongs only to the given
+// profiles in the active plan.
+type Ownership interface {
+	Owns(profiles []string, object string) bool
+}
+
+// limitedExtension is the OpenAPI extension that holds an operation's limitedAccess.
+const limitedExtension = "x-meridian-limited-token"
+
+// limitedAccess says how a token that is limited to profiles may use an operation. The zero
+// value means denied.
+type limitedAccess string
+
+const (
+	denied           limitedAccess = "denied"
+	allowed          limitedAccess = "allowed"            // the operation does not concern any profile
+	filtered         limitedAccess = "filtered"           // the handler leaves out the objects of others
+	checked          limitedAccess = "checked"            // the handler requires ownership of the objects in the request
+	checkedOnPrimary limitedAccess = "checked on primary" // the source passes Terms.Profiles to the primary
+)
+
+const ownerPrefix = "owner of "
+
+// ownerOf requires ownership of the object that a path parameter names, as in "profile/{name}".
+func ownerOf(template string) limitedAccess { return limitedAccess(ownerPrefix + template) }
+
+// profiles returns the profiles that the caller is limited to.
+func (p Principal) profiles() []string {
+	if p.Profiles == "" {
+		return nil
+	}
+	return strings.Split(p.Profiles, " ")
+}
+
+func isLimited(ctx context.Context) bool { return PrincipalOf(ctx).Profiles != "" }
+
+// checkLimited enforces the limitedAccess of an operation before its body is read.
+func (r *routes) checkLimited(c huma.Context) error {
+	access, _ := c.Operation().Extensions[limitedExtension].(limitedAccess)
+	if template, ok := strings.CutPrefix(string(access), ownerPrefix); ok {
+		kind, parameter, _ := strings.Cut(template, "/")
+		return r.mustOwn(c.Context(), kind+"/"+c.Param(strings.Trim(parameter, "{}")))
+	}
+	if slices.Contains([]limitedAccess{allowed, filtered, checked, checkedOnPrimary}, access) {
+		return nil
+	}
+	return mustBeUnrestricted(c.Context(), "this request")
+}
+
+// unrestricted denies a handler that does not use huma to limited tokens.
+func unrestricted(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if err := mustBeUnrestricted(r.Context(), "this request"); err != nil {
+			writeFault(w, api.NotPermitted, err.Error())
+			return
+		}
+		next.ServeHTTP(w, r)
+	})
+}
+
+// owns reports whether the caller is unrestricted or owns an object.
+func (r *routes) owns(ctx context.Context, object string) bool {
+	return !isLimited(ctx) || r.sources.Owners != nil && r.sources.Owners.Owns(PrincipalOf(ctx).profiles(), object)
+}
+
+func (r *routes) mustOwn(ctx context.Context, object string) error {
+	if r.owns(ctx, object) {
+		return nil
+	}
+	return mustBeUnrestricted(ctx, fmt.Sprintf("access to %q", shown(object)))
+}
+
+// mustBeUnrestricted refuses an action if the caller is limited to profiles.
+func mustBeUnrestricted(ctx context.Context, action string) error {
+	if !isLimited(ctx) {
+		return nil
+	}
+	v := visitOf(ctx)
+	v.refused = api.NotPermitted
+	return api.Errorf(api.NotPermitted, "%s is limited to %s, which does not permit %s", v.principal.Name, strings.Join(v.principal.profiles(), ", "), action)
+}
+
+// checkBypass lets a limited token skip only the safety checks that protect its own objects.
+func checkBypass(ctx context.Context, rules []string) error {
+	for _, rule := range rules {
+		if !slices.Contains([]string{"emptyAnswer", "emptyPool", "liveTraffic", "apiDependencies", "degraded"}, rule) {
+			return mustBeUnrestricted(ctx, "skipping the safety check "+rule)
+		}
+	}
+	return nil
+}

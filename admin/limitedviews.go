@@ -1,0 +1,45 @@
+package admin
+
+import (
+	"context"
+	"slices"
+
+	"meridian/admin/api"
+)
+
+// This file removes the objects of others from the responses to limited tokens.
+
+// owned returns the entries of a list whose object the caller owns.
+func owned[T any](ctx context.Context, r *routes, all []T, object func(*T) string) []T {
+	if !isLimited(ctx) {
+		return all
+	}
+	out, _ := listed(all, len(all), func(v *T) bool { return r.owns(ctx, object(v)) })
+	return out
+}
+
+// ownStatus keeps the caller's services and problems. The counts remain those of the cluster.
+func (r *routes) ownStatus(ctx context.Context, s api.Status) api.Status {
+	if !isLimited(ctx) {
+		return s
+	}
+	s.LimitedTo, s.Plan.Rejected, s.Units, s.Audit = PrincipalOf(ctx).profiles(), "", nil, nil
+	s.Services = owned(ctx, r, s.Services, func(s *api.ServiceStatus) string { return "profile/" + s.Profile })
+	s.Problems, _ = listed(s.Problems, len(s.Problems), func(p *api.Problem) bool { return p.Code == "no_plan" || r.owns(ctx, p.Subject) })
+	for i := range s.Problems {
+		if p := &s.Problems[i]; !r.owns(ctx, p.FollowsFrom) {
+			p.FollowsFrom = ""
+		}
+	}
+	s.OK = !slices.ContainsFunc(s.Problems, func(p api.Problem) bool { return p.Severity != "info" })
+	return s
+}
+
+func (r *routes) ownEvents(ctx context.Context, all []api.Event) []api.Event {
+	return owned(ctx, r, all, func(e *api.Event) string { return e.Subject })
+}
+
+// seesChange reports whether the caller made a change or owns its object.
+func (r *routes) seesChange(ctx context.Context, c *api.Change) bool {
+	return c.By == PrincipalOf(ctx).Name || r.owns(ctx, c.Object)
+}

@@ -1,0 +1,193 @@
+package scope
+
+import (
+	"fmt"
+	"net/url"
+	"slices"
+	"strings"
+
+	"meridian/configs"
+	"meridian/gateway/policy"
+)
+
+// kind is a type of object, as error messages name it.
+type kind string
+
+const (
+	profile     kind = "profile"
+	api         kind = "API"
+	backend          = kind(policy.RefBackend)
+	certificate      = kind(policy.RefCertificate)
+	fragment         = kind(policy.RefFragment)
+	logger           = kind(policy.RefLogger)
+	key              = kind(policy.RefKey)
+	unset            = kind(policy.RefUnset)
+	secret      kind = "secret"
+	namedValue  kind = "named value"
+	product     kind = "product"
+	file        kind = "file"
+	section     kind = "section"  // any other top-level key of the document
+	address     kind = "address"  // host and port of a backend
+	call        kind = "call"     // host and port of a probe or an external call; it does not claim the address
+	nested      kind = "nested"   // a nested profile, which keeps its owner
+	computed    kind = "computed" // a reference that depends on the request
+)
+
+// object is a node of the graph.
+type object struct {
+	kind kind
+	name string
+}
+
+// named returns an object of the kind, with its name in canonical form.
+func (k kind) named(name string) object {
+	if slices.Contains([]kind{profile, api, backend, certificate, product}, k) {
+		name = strings.ToLower(name)
+	}
+	return object{k, name}
+}
+
+func (o object) String() string {
+	if o == defaultBackend() {
+		return "the default backend"
+	}
+	return fmt.Sprintf("%s %q", o.kind, o.name)
+}
+
+// defaultBackend is gateway.backend of the node files.
+func defaultBackend() object { return object{kind: backend} }
+
+// cluster owns the objects that no limited token can own. It is not a valid profile name.
+const cluster = ""
+
+// Index holds the objects of a plan and their owners. It is immutable.
+type Index struct {
+	service *configs.Service
+	content map[object]string // the definition of each object in the bundle
+	uses    map[object][]object
+	owners  map[object]map[string]bool
+	targets map[string]string // the profile of each health target
+}
+
+// NewIndex indexes a bundle and the service that it compiles to. fallback is the URL of the
+// default backend, or nil.
+func NewIndex(b *configs.Bundle, s *configs.Service, fallback *url.URL) (*Index, error) {
+	x := &Index{
+		service: s, content: map[object]string{}, uses: map[object][]object{},
+		owners: map[object]map[string]bool{}, targets: map[string]string{},
+	}
+	if err := x.addDocument(b); err != nil {
+		return nil, fmt.Errorf("indexing the plan: %w", err)
+	}
+	x.addProfiles()
+	x.addBackends()
+	x.addAPIs()
+	x.linkURL(defaultBackend(), address, fallback)
+	x.assignOwners()
+	return x, nil
+}
+
+func (x *Index) link(from, to object) { x.uses[from] = append(x.uses[from], to) }
+
+func (x *Index) assignOwners() {
+	x.assign(defaultBackend(), cluster)
+	for i := range x.service.APIs {
+		a := &x.service.APIs[i]
+		for _, owner := range x.ownersOfHosts(a.Hosts) {
+			x.assign(api.named(a.Name), owner)
+		}
+	}
+	used := map[object]bool{}
+	for _, list := range x.uses {
+		for _, o := range list {
+			used[o] = true
+		}
+	}
+	for o := range x.content {
+		switch {
+		case o.kind == profile:
+			x.assign(o, o.name)
+		case o.kind != api && !used[o]:
+			x.assign(o, x.ownerByPrefix(o))
+		}
+	}
+}
+
+// assign adds an owner to an object and to everything that it uses.
+func (x *Index) assign(o object, owner string) {
+	if x.owners[o][owner] {
+		return
+	}
+	if x.owners[o] == nil {
+		x.owners[o] = map[string]bool{}
+	}
+	x.owners[o][owner] = true
+	for _, next := range x.uses[o] {
+		x.assign(next, owner)
+	}
+}
+
+// ownerByPrefix returns the owner of an unused object. The longest profile name takes precedence.
+func (x *Index) ownerByPrefix(o object) string {
+	if !slices.Contains([]kind{backend, secret, namedValue, certificate, fragment, logger}, o.kind) {
+		return cluster
+	}
+	for i := len(o.name) - 1; i > 0; i-- {
+		if p := profile.named(o.name[:i]); o.name[i] == '-' && x.has(p) {
+			return p.name
+		}
+	}
+	return cluster
+}
+
+func (x *Index) has(o object) bool {
+	_, defined := x.content[o]
+	return defined
+}
+
+// owns reports whether profiles includes all owners of an object.
+func (x *Index) owns(profiles []string, o object) bool {
+	isListed := func(owner string) bool { return owner != cluster && slices.Contains(profiles, owner) }
+	switch {
+	case o.kind == profile:
+		return isListed(o.name)
+	case x.owners[o] == nil:
+		return isListed(x.ownerByPrefix(o))
+	}
+	for owner := range x.owners[o] {
+		if !isListed(owner) {
+			return false
+		}
+	}
+	return true
+}
+
+// Owns reports whether an object of the admin API, such as "endpoint/pay/us", belongs only
+// to the given profiles. It is false for all kinds of object that cannot belong to a profile.
+func (x *Index) Owns(profiles []string, subject string) bool {
+	switch prefix, name, _ := strings.Cut(subject, "/"); prefix {
+	case "profile", "endpoint":
+		name, _, _ = strings.Cut(name, "/")
+		return x.owns(profiles, profile.named(name))
+	case "target":
+		return x.owns(profiles, profile.named(x.targets[name]))
+	case "api":
+		return x.owns(profiles, api.named(name))
+	case "backend", "pool":
+		return x.owns(profiles, backend.named(name))
+	case "secret":
+		return x.owns(profiles, secret.named(name)) && !x.isNamedValue(secret.named(name))
+	}
+	return false
+}
+
+// isNamedValue reports whether a named value holds a secret. Such a secret becomes part of
+// the text of policies, so setting it could change them without passing Check.
+func (x *Index) isNamedValue(s object) bool {
+	for o, uses := range x.uses {
+		if o.kind == namedValue && slices.Contains(uses, s) {
+			return true
+		}
+	}
+	return false
+}
