@@ -37,7 +37,7 @@ func (r *routes) addForecasts() {
 				return api.Forecast{}, api.Errorf(f.Code, "plan: %s", f.Detail)
 			}
 		}
-		for _, names := range [][]string{in.Body.Disable, in.Body.Enable} {
+		for _, names := range [][]string{in.Body.Disable, in.Body.Enable, in.Body.Down} {
 			for i := range names {
 				names[i] = r.locationID(names[i])
 			}

@@ -65,6 +65,8 @@ func orderRequests() []orderRequest {
 		{"PATCH", "/v1/profiles/shop", `{"profileStatus":null}`, 200, false, "switch [{profile/shop profileStatus  true 0s}]"},
 		{"PATCH", "/v1/profiles/shop", `{"profileStatus":"Off"}`, 422, true, ""},
 		{"PATCH", "/v1/profiles/shop", `{"profileStatus":null,"for":"1h"}`, 422, false, ""},
+		{"PATCH", "/v1/profiles/shop/locations/westus2", `{"disableGateway":true,"share":"100%"}`, 200, false, "switch [{profileLocation/shop/westus2 shedLocation 4096 false 0s}]"},
+		{"PATCH", "/v1/profiles/shop/locations/westus2", `{"disableGateway":false}`, 200, false, "switch [{profileLocation/shop/westus2 disableLocation false false 0s} {profileLocation/shop/westus2 shedLocation  true 0s}]"},
 		{"PATCH", "/v1/profiles/shop/endpoints/us", `{"endpointStatus":"Disabled","share":"100%"}`, 200, false, "switch [{endpoint/shop/us shed 4096 false 0s}]"},
 		{"PATCH", "/v1/profiles/shop/endpoints/us", `{"endpointStatus":"Enabled"}`, 200, false, "switch [{endpoint/shop/us endpointStatus Enabled false 0s} {endpoint/shop/us shed  true 0s}]"},
 		{"PATCH", "/v1/targets/shop%2Fus", `{"verdict":"down","for":"5m"}`, 200, false, "switch [{target/shop/us verdict down false 5m0s}]"},

@@ -19,6 +19,13 @@ type patchLocationInput struct {
 	Body api.LocationPatch
 }
 
+type patchProfileLocationInput struct {
+	OrderInput
+	Name string `path:"name" minLength:"1" maxLength:"253" doc:"Profile name, relative to the zone" example:"shop"`
+	LocationPath
+	Body api.LocationPatch
+}
+
 type patchProfileInput struct {
 	OrderInput
 	Name string `path:"name" minLength:"1" maxLength:"253" doc:"Name relative to the zone" example:"shop"`
@@ -49,20 +56,13 @@ func (r *routes) addSwitches() {
 		method: http.MethodPatch, path: "/v1/locations/{id}", id: "patchLocation", summary: "Disable or enable a location", role: api.Operator, needs: switches,
 		detail: "Any node accepts the request. Setting disableGateway to false removes the override, or adds an enabling override if the plan disables the location. Setting it to null always removes the override.",
 	}, func(in *patchLocationInput) ordered[api.Change] {
-		b := in.Body
-		id := r.locationID(in.ID)
-		change := r.set(setting{
-			object: "location/" + id, property: "disableGateway", value: oneOf(b.DisableGateway, "true", "false"),
-			off: "true", lease: b.For, share: b.Share,
-		}, b.Reason, b.Bypass)
-		switch {
-		case b.DisableGateway == nil || b.Share != "":
-			return change
-		case *b.DisableGateway:
-			return r.foreseen(change, api.Scenario{Disable: []string{id}})
-		default:
-			return r.foreseen(change, api.Scenario{Enable: []string{id}})
-		}
+		return r.setLocation("", r.locationID(in.ID), in.Body)
+	})
+	order(r, spec{
+		method: http.MethodPatch, path: "/v1/profiles/{name}/locations/{id}", id: "patchProfileLocation", summary: "Disable or enable a location for one profile", role: api.Operator, needs: switches,
+		detail: "Moves the profile's DNS answers and late requests. The overrides of the whole location and of single endpoints still apply.",
+	}, func(in *patchProfileLocationInput) ordered[api.Change] {
+		return r.setLocation(in.Name, r.locationID(in.ID), in.Body)
 	})
 	order(r, spec{
 		method: http.MethodPatch, path: "/v1/profiles/{name}", id: "patchProfile", summary: "Disable or enable a profile", role: api.Operator, needs: switches,
@@ -78,7 +78,7 @@ func (r *routes) addSwitches() {
 		b := in.Body
 		return r.set(setting{
 			object: "endpoint/" + in.Name + "/" + in.Endpoint, property: "endpointStatus", value: b.Status,
-			off: "Disabled", lease: b.For, share: b.Share,
+			off: "Disabled", shed: "shed", lease: b.For, share: b.Share,
 		}, b.Reason, b.Bypass)
 	})
 	order(r, spec{
@@ -90,6 +90,26 @@ func (r *routes) addSwitches() {
 		return r.set(setting{object: "target/" + in.Target, property: "verdict", value: b.Verdict, lease: b.For}, b.Reason, b.Bypass)
 	})
 	r.addFreeze()
+}
+
+// setLocation disables or enables a location for one profile or, if that is empty, for all.
+func (r *routes) setLocation(profile, id string, b api.LocationPatch) ordered[api.Change] {
+	s := setting{
+		object: "location/" + id, property: "disableGateway", shed: "shed", value: oneOf(b.DisableGateway, "true", "false"),
+		off: "true", lease: b.For, share: b.Share,
+	}
+	if profile != "" {
+		s.object, s.property, s.shed = "profileLocation/"+profile+"/"+id, "disableLocation", "shedLocation"
+	}
+	change := r.set(s, b.Reason, b.Bypass)
+	switch {
+	case b.DisableGateway == nil || b.Share != "":
+		return change
+	case *b.DisableGateway:
+		return r.foreseen(change, api.Scenario{Profile: profile, Disable: []string{id}})
+	default:
+		return r.foreseen(change, api.Scenario{Profile: profile, Enable: []string{id}})
+	}
 }
 
 func (r *routes) addFreeze() {
@@ -117,6 +137,7 @@ type setting struct {
 	object, property string
 	value            *string       // nil clears the override
 	off              string        // the value that disables the object, if it can be disabled for a share of its clients
+	shed             string        // the property that holds that share
 	lease, share     string        // as given in the request
 	longest          time.Duration // maximum lease; 0 means no limit
 	closeConnections bool          // also close the open connections of a backend that is being disabled
@@ -149,7 +170,7 @@ func (s *setting) switches() ([]api.Switch, error) {
 		if err != nil {
 			return nil, api.Errorf(api.Invalid, "%v", err)
 		}
-		out.Property, out.Text = "shed", strconv.Itoa(parts)
+		out.Property, out.Text = s.shed, strconv.Itoa(parts)
 	}
 	var err error
 	if out.For, err = parseLease(s.lease); err != nil {
@@ -163,7 +184,7 @@ func (s *setting) switches() ([]api.Switch, error) {
 	case out.Reset && out.For > 0:
 		return nil, api.Errorf(api.Invalid, "for %q: is not allowed when removing an override", s.lease)
 	case back:
-		return []api.Switch{out, {Object: s.object, Property: "shed", Reset: true}}, nil
+		return []api.Switch{out, {Object: s.object, Property: s.shed, Reset: true}}, nil
 	}
 	return []api.Switch{out}, nil
 }

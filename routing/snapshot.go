@@ -1,6 +1,9 @@
 package routing
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+	"strconv"
+)
 
 // Snapshot is a Structure in one State: the tables Decide reads. It is
 // immutable.
@@ -37,6 +40,7 @@ func (st *profileState) givenKey() string {
 	for i := range st.endpoints {
 		e := &st.endpoints[i].given
 		b = append(b, byte(e.Switch), byte(e.Health), byte(e.Shed>>8), byte(e.Shed))
+		b = strconv.AppendBool(b, e.InDrill)
 		b = binary.AppendUvarint(b, uint64(len(e.Addrs)))
 		for _, a := range e.Addrs {
 			b = append(append(b, byte(a.BitLen())), a.AsSlice()...)

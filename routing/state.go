@@ -64,10 +64,11 @@ const Slots = 4096
 // nested, location and gateway targets: theirs follow from the child or from
 // the location.
 type EndpointState struct {
-	Switch Switch
-	Health Health
-	Shed   uint16       // of Slots: the share of clients sent elsewhere; 0 none
-	Addrs  []netip.Addr // current addresses of a flattened name; empty if it cannot be returned yet
+	Switch  Switch
+	InDrill bool // as in LocationState, for a drill of one profile
+	Health  Health
+	Shed    uint16       // of Slots: the share of clients sent elsewhere; 0 none
+	Addrs   []netip.Addr // current addresses of a flattened name; empty if it cannot be returned yet
 
 	// Location replaces the gateways of an endpoint with OwnHealth, unless it is nil. Only its
 	// Gateways and HostAddrs are used, and it must not be changed later.
@@ -75,7 +76,7 @@ type EndpointState struct {
 }
 
 func (e *EndpointState) equal(o *EndpointState) bool {
-	return e.Switch == o.Switch && e.Health == o.Health && e.Shed == o.Shed && slices.Equal(e.Addrs, o.Addrs) && e.Location.sameGateways(o.Location)
+	return e.Switch == o.Switch && e.InDrill == o.InDrill && e.Health == o.Health && e.Shed == o.Shed && slices.Equal(e.Addrs, o.Addrs) && e.Location.sameGateways(o.Location)
 }
 
 // LocationState is the state of one location.

@@ -6,6 +6,7 @@ import "time"
 // measures the effect.
 type DrillOrder struct {
 	Location   string            `json:"location" minLength:"1" maxLength:"255" doc:"ID or name of the location"`
+	Profile    string            `json:"profile,omitempty" minLength:"1" maxLength:"253" doc:"Profile to drill. By default, the drill covers the whole location"`
 	Mode       string            `json:"mode,omitempty" enum:"drain,loss,outage" default:"drain" doc:"drain: DNS changes immediately and late requests are relayed. loss: DNS changes immediately and late requests are refused. outage: probes and requests fail, and health checks have to detect it"`
 	For        string            `json:"for" minLength:"1" maxLength:"32" doc:"Duration of the drill, such as 10m or PT10M" example:"10m"`
 	Share      string            `json:"share,omitempty" maxLength:"16" doc:"Share of the location's clients to move. The default is all" example:"20%"`
@@ -42,6 +43,7 @@ type DrillSignal struct {
 type Drill struct {
 	ID         string            `json:"id"`
 	Location   string            `json:"location"`
+	Profile    string            `json:"profile,omitempty" doc:"Profile that is drilled. Absent if the drill covers the whole location"`
 	Mode       string            `json:"mode" enum:"drain,loss,outage"`
 	State      string            `json:"state" enum:"running,ended"`
 	End        string            `json:"end,omitempty" enum:"expired,aborted,yielded,superseded" doc:"Way in which the drill ended"`
@@ -66,6 +68,7 @@ type Drill struct {
 	Provisional      bool         `json:"provisional,omitempty" doc:"The drill has just ended, and requests in progress can still change the result"`
 	Incomplete       List[string] `json:"incomplete,omitempty" nullable:"false" doc:"Reasons why some requests were not counted, which makes the error counts lower bounds. Not included in lists"`
 	Regressions      List[string] `json:"regressions,omitempty" nullable:"false" doc:"Request counts that are clearly worse than before the drill. If there are any, the hypothesis is not met"`
+	Stayed           List[string] `json:"stayed,omitempty" nullable:"false" doc:"Profiles whose DNS answers still contained the location. Not included in lists"`
 	DetectionSeconds *float64     `json:"detectionSeconds,omitempty" doc:"Outage mode: time until the last node marked the location as down. Not included in lists"`
 }
 
@@ -96,6 +99,7 @@ type Drills struct {
 type DrillSchedule struct {
 	Name     string     `json:"name"`
 	Location string     `json:"location"`
+	Profile  string     `json:"profile,omitempty" doc:"Profile that is drilled. Absent if the drill covers the whole location"`
 	Mode     string     `json:"mode" enum:"drain,loss,outage"`
 	Window   string     `json:"window" doc:"Description of the time window" example:"Tue 10:00 to 11:00 Europe/Berlin"`
 	Next     *time.Time `json:"next,omitempty"`

@@ -7,6 +7,8 @@ import "time"
 type Scenario struct {
 	Disable   List[string]           `json:"disable,omitempty" nullable:"false" maxItems:"1000" doc:"Locations to disable, by ID or name" example:"[\"westeurope\"]"`
 	Enable    List[string]           `json:"enable,omitempty" nullable:"false" maxItems:"1000" doc:"Locations to enable, by ID or name"`
+	Down      List[string]           `json:"down,omitempty" nullable:"false" maxItems:"1000" doc:"Locations whose health checks fail, by ID or name"`
+	Profile   string                 `json:"profile,omitempty" minLength:"1" maxLength:"253" doc:"Profile to which disable, enable and down apply. By default, they apply to all"`
 	Endpoints List[ScenarioEndpoint] `json:"endpoints,omitempty" nullable:"false" maxItems:"1000"`
 	Plan      *Bundle                `json:"plan,omitempty" doc:"Plan to use instead of the active one"`
 }

@@ -4,25 +4,32 @@ import "time"
 
 // Location is one region of the service with its present state.
 type Location struct {
-	ID             string        `json:"id" doc:"The location's name in lower case, with only its letters and digits" example:"westus2"`
-	Name           string        `json:"name" example:"West US 2"`
-	Primary        bool          `json:"primary,omitempty"`
-	DisableGateway bool          `json:"disableGateway"`
-	Status         string        `json:"status" enum:"CheckingEndpoint,Online,Degraded,Disabled,Inactive,Stopped,Unmonitored"`
-	Why            string        `json:"why" doc:"Explanation of the status"`
-	Latitude       *float64      `json:"latitude,omitempty"`
-	Longitude      *float64      `json:"longitude,omitempty"`
-	MinHealthy     int           `json:"minHealthyGateways"`
-	Gateways       List[Gateway] `json:"gateways" nullable:"false"`
-	Settings       List[Setting] `json:"settings" nullable:"false" doc:"Effective values, plan values and overrides of disableGateway and shed"`
-	Capacity       int           `json:"capacity,omitempty" doc:"Expected number of nodes (sku.capacity), if it is set"`
-	LiveNodes      int           `json:"liveNodes" doc:"Number of registered nodes that are reachable"`
-	Nodes          List[string]  `json:"nodes" nullable:"false" doc:"Names of the location's registered nodes"`
-	Zones          List[string]  `json:"zones" nullable:"false"`
-	NetworkType    string        `json:"virtualNetworkType,omitempty" enum:"External,Internal"`
-	Arrivals       *Arrivals     `json:"arrivals,omitempty" doc:"Traffic that arrives at the location. Not included in lists"`
-	Regional       string        `json:"regionalName,omitempty" doc:"DNS name that returns this location, even if it is unhealthy"`
-	Direct         string        `json:"directName,omitempty" doc:"DNS name that always returns this location, even if it is disabled"`
+	ID             string                `json:"id" doc:"The location's name in lower case, with only its letters and digits" example:"westus2"`
+	Name           string                `json:"name" example:"West US 2"`
+	Primary        bool                  `json:"primary,omitempty"`
+	DisableGateway bool                  `json:"disableGateway"`
+	Status         string                `json:"status" enum:"CheckingEndpoint,Online,Degraded,Disabled,Inactive,Stopped,Unmonitored"`
+	Why            string                `json:"why" doc:"Explanation of the status"`
+	Latitude       *float64              `json:"latitude,omitempty"`
+	Longitude      *float64              `json:"longitude,omitempty"`
+	MinHealthy     int                   `json:"minHealthyGateways"`
+	Gateways       List[Gateway]         `json:"gateways" nullable:"false"`
+	Settings       List[Setting]         `json:"settings" nullable:"false" doc:"Effective values, plan values and overrides of disableGateway and shed"`
+	Profiles       List[ProfileSettings] `json:"profiles,omitempty" nullable:"false" doc:"Profiles that have their own overrides in this location"`
+	Capacity       int                   `json:"capacity,omitempty" doc:"Expected number of nodes (sku.capacity), if it is set"`
+	LiveNodes      int                   `json:"liveNodes" doc:"Number of registered nodes that are reachable"`
+	Nodes          List[string]          `json:"nodes" nullable:"false" doc:"Names of the location's registered nodes"`
+	Zones          List[string]          `json:"zones" nullable:"false"`
+	NetworkType    string                `json:"virtualNetworkType,omitempty" enum:"External,Internal"`
+	Arrivals       *Arrivals             `json:"arrivals,omitempty" doc:"Traffic that arrives at the location. Not included in lists"`
+	Regional       string                `json:"regionalName,omitempty" doc:"DNS name that returns this location, even if it is unhealthy"`
+	Direct         string                `json:"directName,omitempty" doc:"DNS name that always returns this location, even if it is disabled"`
+}
+
+// ProfileSettings holds the overrides of one profile in a location.
+type ProfileSettings struct {
+	Profile  string        `json:"profile"`
+	Settings List[Setting] `json:"settings" nullable:"false" doc:"Effective values and overrides of disableLocation and shedLocation"`
 }
 
 // Gateway is one address of a node's gateway or of a load balancer.

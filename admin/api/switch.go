@@ -14,6 +14,9 @@ import "time"
 //	backend/test1     backendStatus   Enabled, Disabled
 //	backend/test1     breaker         open, closed
 //	service           frozen          true
+//
+// For one profile in a location, the object is profileLocation/shop/westus2, and the
+// properties are disableLocation and shedLocation.
 type Switch struct {
 	Object   string
 	Property string

@@ -415,6 +415,12 @@ func (c *Client) PatchLocation(ctx context.Context, id string, p api.LocationPat
 	return c.change(ctx, http.MethodPatch, "/v1/locations/"+url.PathEscape(id), p, t)
 }
 
+// PatchProfileLocation is like PatchLocation, for one profile.
+func (c *Client) PatchProfileLocation(ctx context.Context, profile, id string, p api.LocationPatch, t api.Terms) (api.Change, error) {
+	p.Reason, p.Bypass = t.Reason, t.Bypass
+	return c.change(ctx, http.MethodPatch, "/v1/profiles/"+url.PathEscape(profile)+"/locations/"+url.PathEscape(id), p, t)
+}
+
 // PatchProfile disables or enables a profile, or removes its overrides.
 func (c *Client) PatchProfile(ctx context.Context, name string, p api.ProfilePatch, t api.Terms) (api.Change, error) {
 	p.Reason, p.Bypass = t.Reason, t.Bypass

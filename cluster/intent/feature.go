@@ -12,6 +12,8 @@ const (
 	FeatureDrillReports Feature = "drillReports" // it stores and replicates drill reports
 	FeatureOwners       Feature = "owners"       // it uses members.Owners to choose who starts a drill without the primary
 
+	FeatureProfileLocations Feature = "profileLocations" // it disables and drills a location for one profile
+
 	FeatureLearnedLatency Feature = "learnedLatency" // it collects latency samples and keeps the learned table
 
 	FeatureCloseConnections Feature = "closeConnections" // it acts on CloseConnectionsDetail
@@ -29,7 +31,7 @@ const (
 // Features returns the features of this build.
 func Features() []Feature {
 	return []Feature{
-		FeatureOwners,
+		FeatureOwners, FeatureProfileLocations,
 		FeatureOutageDrills, FeatureDrillReports, FeatureLearnedLatency, FeatureCloseConnections, FeatureRenewals, FeatureSubscriptions, FeatureDNSSEC, FeatureDSState,
 		FeatureRetirement, FeatureJWTKeys, FeatureReadiness,
 	}

@@ -13,6 +13,10 @@ type Input struct {
 	Plan       map[Target]string // settings of the plan; absent: none
 	Locations  []Object          // MinEnabled of these have to stay enabled
 	MinEnabled int               // safety.minEnabledLocations
+
+	// Alternatives maps a profile's location to its other locations, one of which has to stay
+	// enabled. Objects without an entry are not restricted.
+	Alternatives map[Object][]Object
 }
 
 // Effective is the setting in force for one target.
@@ -164,6 +168,12 @@ func (f *folding) take(h *Held) {
 		f.targets[t] = s
 	}
 	s.set[h.Layer] = h
+	if f.emptiesProfile(h) {
+		profile, _, _ := h.Object.ProfileLocation()
+		why := fmt.Sprintf("profile %s would have no enabled location (%s)", profile, BypassMinEnabled)
+		f.out.Holds = append(f.out.Holds, Hold{Held: *h, Rule: BypassMinEnabled, Why: why})
+		return
+	}
 	on, counts := f.places[h.Object]
 	if !counts || h.Property != DisableGateway {
 		s.effective[h.Layer] = h
@@ -179,6 +189,20 @@ func (f *folding) take(h *Held) {
 		return
 	}
 	f.out.Enabled, f.places[h.Object] = enabled, !s.out()
+}
+
+// emptiesProfile reports whether a value would disable the last location of a profile without
+// a bypass. Drills do not count, because they never empty an answer.
+func (f *folding) emptiesProfile(h *Held) bool {
+	others, restricted := f.in.Alternatives[h.Object]
+	if !restricted || h.Property != DisableLocation || h.Layer == Drill || !h.Off() || h.bypasses(BypassMinEnabled) {
+		return false
+	}
+	enabled := func(o Object) bool {
+		s := f.targets[Target{o, DisableLocation}]
+		return s == nil || !DisableLocation.Off(s.text())
+	}
+	return enabled(h.Object) && !slices.ContainsFunc(others, enabled)
 }
 
 // count returns 1 for true.

@@ -25,6 +25,11 @@ const (
 	Breaker        Property = "breaker"        // of backends: "open" or "closed", in place of the state by the breaker's rule
 	Units          Property = "units"          // of locations: how many gateways they are to have, "0" .. "512"
 	RemovedUnits   Property = "removedUnits"   // of locations: the number of scaled-away nodes that the detail lists
+
+	// These are DisableGateway and Shed for one profile in a location. They have their own names
+	// because earlier releases store unknown properties, but reject known ones on other objects.
+	DisableLocation Property = "disableLocation"
+	ShedLocation    Property = "shedLocation"
 )
 
 const (
@@ -57,6 +62,10 @@ func (p Property) definition() (d definition, ok bool) {
 	switch p {
 	case DisableGateway:
 		d = definition{kinds: locationKind, normal: "false", texts: "true false", off: "true"}
+	case DisableLocation:
+		d = definition{kinds: profileLocationKind, normal: "false", texts: "true false", off: "true"}
+	case ShedLocation:
+		d = definition{kinds: profileLocationKind, normal: "0", most: maxShed}
 	case EndpointStatus:
 		d = definition{kinds: endpointKind, normal: "Enabled", texts: "Enabled Disabled", off: "Disabled"}
 	case ProfileStatus:
@@ -86,6 +95,9 @@ func (p Property) Documented() bool {
 	return p == DisableGateway || p == EndpointStatus || p == ProfileStatus
 }
 
+// Sheds reports whether the property is a share of clients that are sent elsewhere.
+func (p Property) Sheds() bool { return p == Shed || p == ShedLocation }
+
 // Off reports whether a text disables something, wholly or in part. For Frozen
 // and Forgotten it is "true", which wins over "false".
 func (p Property) Off(text string) bool { return p.offness(text) > 0 }
@@ -93,7 +105,7 @@ func (p Property) Off(text string) bool { return p.offness(text) > 0 }
 // offness returns how much a text disables, or 0 if it disables nothing. Among numeric
 // texts, a greater number disables more.
 func (p Property) offness(text string) int {
-	if p == Shed {
+	if p.Sheds() {
 		n, _ := strconv.Atoi(text) // text that is no number disables nothing
 		return n
 	}

@@ -12,7 +12,8 @@ import (
 )
 
 // Object identifies the subject of a value: "location/westus2", "profile/shop",
-// "endpoint/shop/us", "target/shop/us", "node/<id>", "backend/test1" or "service".
+// "endpoint/shop/us", "target/shop/us", "node/<id>", "backend/test1",
+// "profileLocation/shop/westus2" or "service".
 type Object string
 
 // ServiceObject is the service as a whole.
@@ -26,6 +27,8 @@ const (
 	targetKind   = "target"
 	nodeKind     = "node"
 	backendKind  = "backend"
+
+	profileLocationKind = "profileLocation"
 )
 
 // LocationObject returns the object of a location, given its id ("westus2").
@@ -33,6 +36,19 @@ func LocationObject(location string) Object { return object(locationKind, locati
 
 // ProfileObject returns the object of a profile.
 func ProfileObject(profile string) Object { return object(profileKind, profile) }
+
+// ProfileLocationObject returns the object of one profile in one location.
+func ProfileLocationObject(profile, location string) Object {
+	return object(profileLocationKind, profile, location)
+}
+
+// ProfileLocation is the inverse of ProfileLocationObject. ok is false for other objects.
+func (o Object) ProfileLocation() (profile, location string, ok bool) {
+	if o.Kind() != profileLocationKind {
+		return "", "", false
+	}
+	return strings.Cut(o.Name(), "/")
+}
 
 // EndpointObject returns the object of an endpoint of a profile.
 func EndpointObject(profile, endpoint string) Object { return object(endpointKind, profile, endpoint) }

@@ -35,6 +35,10 @@ type overrideSet struct {
 	endpoints map[routing.EndpointID]override
 	locations map[routing.LocationID]override
 	health    map[healthprobe.TargetID]routing.Health // forced health statuses
+
+	disabledBy map[routing.LocationName]*intent.Held
+	profilesAt map[routing.LocationName]map[routing.ProfileID]ProfileOverride
+	byProfile  map[routing.EndpointID]ProfileOverride // profilesAt, for each endpoint that it affects
 }
 
 // override is the combined override of an endpoint or a location.
@@ -93,7 +97,8 @@ func (f *Folding) profile(id routing.ProfileID) routing.Switch {
 }
 
 func (f *Folding) endpoint(id routing.EndpointID) routing.EndpointState {
-	e := routing.EndpointState{Switch: f.Service.Switches.Endpoints[id]}
+	own := f.overrides.byProfile[id]
+	e := routing.EndpointState{Switch: max(f.EndpointSwitch(id), own.Switch), Shed: max(f.overrides.endpoints[id].shed, own.Shed), InDrill: own.Mode != ""}
 	var target healthprobe.TargetID // empty if the endpoint is not probed
 	if location, own := f.Index.ownHealth[id]; own {
 		e.Location = f.serviceLocation(id, location)
@@ -103,10 +108,15 @@ func (f *Folding) endpoint(id routing.EndpointID) routing.EndpointState {
 	if name, flattened := f.Index.Flattened[id]; flattened {
 		e.Addrs = f.usableAddresses(name, target)
 	}
-	if o, ordered := f.overrides.endpoints[id]; ordered {
-		o.apply(&e.Switch, &e.Shed)
-	}
 	return e
+}
+
+// EndpointSwitch returns an endpoint's own setting, regardless of its location.
+func (f *Folding) EndpointSwitch(id routing.EndpointID) routing.Switch {
+	if o := f.overrides.endpoints[id]; o.switched {
+		return o.to
+	}
+	return f.Service.Switches.Endpoints[id]
 }
 
 func (f *Folding) Location(id routing.LocationID) routing.LocationState {
@@ -204,6 +214,9 @@ func (f *Folding) changeOverridden(c *routing.Change, o *overrideSet) {
 	for id := range o.endpoints {
 		c.Endpoints[id] = f.endpoint(id)
 	}
+	for id := range o.byProfile {
+		c.Endpoints[id] = f.endpoint(id)
+	}
 	for id := range o.locations {
 		c.Locations[id] = f.Location(id)
 	}
@@ -232,6 +245,8 @@ func (g *Generation) overridesOf(o *intent.Outcome) overrideSet {
 	out := overrideSet{
 		profiles: map[routing.ProfileID]routing.Switch{}, endpoints: map[routing.EndpointID]override{},
 		locations: map[routing.LocationID]override{}, health: map[healthprobe.TargetID]routing.Health{},
+		disabledBy: map[routing.LocationName]*intent.Held{}, byProfile: map[routing.EndpointID]ProfileOverride{},
+		profilesAt: map[routing.LocationName]map[routing.ProfileID]ProfileOverride{},
 	}
 	for t, e := range o.Effective {
 		rest := t.Object.Name()
@@ -240,6 +255,11 @@ func (g *Generation) overridesOf(o *intent.Outcome) overrideSet {
 			if id, ok := g.Structure.LocationID(routing.LocationName(rest)); ok {
 				out.locations[id] = out.locations[id].with(t.Property, intent.DisableGateway, True, &e)
 			}
+			if t.Property == intent.DisableGateway {
+				out.disabledBy[routing.LocationName(rest)] = disabledBy(&e)
+			}
+		case "profileLocation":
+			g.addProfileOverride(&out, t, &e)
 		case "profile":
 			if id, ok := g.Structure.ProfileID(routing.ProfileName(rest)); ok {
 				out.profiles[id] = switchOf(&e, Disabled)

@@ -14,6 +14,7 @@ const MaxFlattened = 1 << 15
 
 // index holds lookup tables that are derived from the service document alone.
 type index struct {
+	nesting
 	balancers map[string][]string // the nodes behind each gateway that is a load balancer
 
 	ownHealth   map[routing.EndpointID]routing.LocationID // the endpoints with routing.Endpoint.OwnHealth
@@ -37,6 +38,7 @@ type index struct {
 
 func newIndex(s *configs.Service) index {
 	x := index{
+		nesting:    newNesting(s),
 		Monitor:    map[healthprobe.TargetID]*configs.Monitor{},
 		byEndpoint: map[routing.EndpointID][]healthprobe.TargetID{},
 		byLocation: map[routing.LocationName][]healthprobe.TargetID{},

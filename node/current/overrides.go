@@ -21,7 +21,7 @@ const (
 // FoldInput builds the input of intent.Fold from the overrides and the plan's settings
 // for the objects that they apply to.
 func (g *Generation) FoldInput(values []intent.Held) intent.Input {
-	in := intent.Input{Values: values, Plan: map[intent.Target]string{}, MinEnabled: g.Service.MinEnabledLocations}
+	in := intent.Input{Values: values, Plan: map[intent.Target]string{}, Alternatives: map[intent.Object][]intent.Object{}, MinEnabled: g.Service.MinEnabledLocations}
 	for i := range g.Service.Places {
 		if p := &g.Service.Places[i]; p.Declared {
 			o := intent.LocationObject(string(p.Name))
@@ -30,12 +30,19 @@ func (g *Generation) FoldInput(values []intent.Held) intent.Input {
 		}
 	}
 	for i := range values {
-		t := intent.Target{Object: values[i].Object, Property: values[i].Property}
-		if text, known := g.PlanText(t); known {
-			in.Plan[t] = text
-		}
+		g.AddTarget(in, values[i].Target())
 	}
 	return in
+}
+
+// AddTarget adds the plan's value and limits for a setting to the result of FoldInput.
+func (g *Generation) AddTarget(in intent.Input, t intent.Target) {
+	if text, known := g.PlanText(t); known {
+		in.Plan[t] = text
+	}
+	if others, restricted := g.alternatives(t.Object); restricted {
+		in.Alternatives[t.Object] = others
+	}
 }
 
 // PlanText returns the plan's value for a setting. known is false if the object is not
@@ -48,6 +55,12 @@ func (g *Generation) PlanText(t intent.Target) (text string, known bool) {
 	case "profile":
 		id, ok := g.Structure.ProfileID(routing.ProfileName(rest))
 		return statusText(ok && g.Service.Switches.Profiles[id] == routing.Off), ok
+	case "profileLocation":
+		_, _, ok := g.ProfileLocationOf(t.Object)
+		if t.Property.Sheds() {
+			return "0", ok
+		}
+		return False, ok
 	case "endpoint":
 		id, ok := g.EndpointOf(rest)
 		if t.Property == intent.Shed {
@@ -150,8 +163,8 @@ func Frozen(o *intent.Outcome) bool {
 // Drills returns the overrides of the running drills, by drill ID.
 func Drills(o *intent.Outcome) map[string]*intent.Held {
 	out := map[string]*intent.Held{}
-	for t, e := range o.Effective {
-		if t.Object.Kind() != "location" || e.Drill == nil {
+	for _, e := range o.Effective {
+		if e.Drill == nil {
 			continue
 		}
 		if s, err := drill.DecodeSpec(e.Drill.Detail); err == nil {

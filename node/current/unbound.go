@@ -2,6 +2,7 @@ package current
 
 import (
 	"fmt"
+	"slices"
 
 	"meridian/admin/api"
 	"meridian/routing"
@@ -11,10 +12,16 @@ import (
 const maxUnbound = 50
 
 // StillAnswered describes, one sentence each, the endpoints and records that keep
-// sending clients to a location when it is disabled. s is a snapshot of g.
-func (g *Generation) StillAnswered(s *routing.Snapshot, location routing.LocationName) []string {
+// sending clients to a location when it is disabled. s is a snapshot of g. If profiles
+// are given, only their endpoints are described.
+func (g *Generation) StillAnswered(s *routing.Snapshot, location routing.LocationName, profiles ...routing.ProfileID) []string {
 	var out []string
 	for _, u := range g.Service.Unbound {
+		if len(profiles) > 0 {
+			if owner, _ := g.Structure.Endpoint(u.Endpoint); !u.IsEndpoint || !slices.Contains(profiles, owner) {
+				continue
+			}
+		}
 		if u.Location == location && (!u.IsEndpoint || s.EndpointTier(u.Endpoint) != routing.TierOff) {
 			out = append(out, fmt.Sprintf("DNS answers still point to %s through %s; %s", location, u.Subject, u.Remedy))
 		}

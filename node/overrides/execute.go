@@ -25,7 +25,7 @@ func (o *Overrides) Switch(ctx context.Context, s []api.Switch, t api.Terms) (ap
 			detail = []byte(intent.CloseConnectionsDetail)
 		}
 		commands = append(commands, intent.Command{
-			Object: intent.Object(x.Object), Property: intent.Property(x.Property), Text: x.Text, Reset: x.Reset, For: x.For,
+			Object: o.canonical(intent.Object(x.Object)), Property: intent.Property(x.Property), Text: x.Text, Reset: x.Reset, For: x.For,
 			By: t.By, Reason: t.Reason, Bypass: t.Bypass, Detail: detail,
 		})
 	}
@@ -127,7 +127,8 @@ func (o *Overrides) accept(ctx context.Context, commands []intent.Command, t api
 	if err != nil {
 		return nil, out, ExplainPool(l, commands[0].Object, err)
 	}
-	out.Notes = slices.Concat(notes, stillAnswered(l, commands), o.unableToClose(commands[0]))
+	stranded, _ := checkStranded(l, commands[0]) // runSafetyChecks reports the error
+	out.Notes = slices.Concat(notes, stranded, stillDisabled(l, commands[0]), stillAnswered(l, commands), o.unableToClose(commands[0]))
 	if len(drafts) > 0 && !waitingSince.IsZero() {
 		if err := checkNotOvertaken(commands, before.Values, now.Sub(waitingSince)); err != nil {
 			return nil, out, err
@@ -175,10 +176,7 @@ func (o *Overrides) commit(ctx context.Context, values []intent.Value, commands 
 func (o *Overrides) inputFor(g *current.Generation, commands []intent.Command) intent.Input {
 	in := g.FoldInput(o.table.Held())
 	for _, c := range commands {
-		t := intent.Target{Object: c.Object, Property: c.Property}
-		if text, known := g.PlanText(t); known {
-			in.Plan[t] = text
-		}
+		g.AddTarget(in, intent.Target{Object: c.Object, Property: c.Property})
 	}
 	return in
 }
@@ -189,6 +187,11 @@ func draft(g *current.Generation, in intent.Input, commands []intent.Command) (d
 		if err := c.Validate(); err != nil {
 			return nil, nil, api.Errorf(api.Invalid, "%v", err)
 		}
+		more, err := checkProfileLocation(g, in, c)
+		if err != nil {
+			return nil, nil, err
+		}
+		notes = append(notes, more...)
 		if _, known := in.Plan[intent.Target{Object: c.Object, Property: c.Property}]; !known && !(c.Reset && hasOverride(in, c.Object)) {
 			if c.Object == intent.LocationObject(c.Object.Name()) {
 				return nil, nil, g.NoLocation(c.Object.Name())

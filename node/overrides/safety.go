@@ -23,6 +23,9 @@ const (
 
 // runSafetyChecks returns an error if the drafts fail a safety check.
 func (o *Overrides) runSafetyChecks(ctx context.Context, l *current.Live, commands []intent.Command, drafts []intent.Value, in intent.Input, id intent.ID) error {
+	if err := o.checkSupport(commands); err != nil {
+		return err
+	}
 	var refused *intent.Refusal
 	switch err := intent.Admit(drafts, in, id); {
 	case errors.As(err, &refused):
@@ -38,6 +41,8 @@ func (o *Overrides) runSafetyChecks(ctx context.Context, l *current.Live, comman
 		switch {
 		case c.Property == intent.DisableGateway && c.Object.Kind() == "location":
 			err = o.checkLocation(ctx, l, next, c)
+		case c.Property == intent.DisableLocation:
+			err = o.checkProfile(ctx, l, next, c)
 		case c.Property == intent.BackendStatus:
 			err = checkBackend(l, next, c)
 		}
@@ -56,6 +61,9 @@ func (o *Overrides) checkLocation(ctx context.Context, l, next *current.Live, c 
 	at, known := l.Structure.LocationID(name)
 	if !known {
 		return nil
+	}
+	if _, err := checkStranded(l, c); err != nil {
+		return err
 	}
 	is := next.Location(at)
 	was, off := l.Off(name), is.Switch != routing.On

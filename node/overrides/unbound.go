@@ -10,6 +10,9 @@ import (
 // locations that commands disable or drain.
 func stillAnswered(l *current.Live, commands []intent.Command) (notes []string) {
 	for _, c := range commands {
+		if id, location, ok := l.ProfileLocationOf(c.Object); ok && movesProfile(c) {
+			notes = append(notes, l.StillAnswered(l.Snapshot, location, l.Tree(id)...)...)
+		}
 		disables := c.Property == intent.DisableGateway && c.Text == current.True
 		drains := c.Property == intent.Shed && c.Text != "0"
 		if c.Object.Kind() == "location" && !c.Reset && (disables || drains) {

@@ -1,0 +1,173 @@
+package current
+
+import (
+	"cmp"
+	"fmt"
+	"iter"
+	"slices"
+
+	"meridian/admin/api"
+	"meridian/configs"
+	"meridian/routing"
+)
+
+// nesting indexes how the profiles of the document nest each other, and where their endpoints are.
+type nesting struct {
+	first             []routing.EndpointID   // by ProfileID
+	parents, children [][]routing.ProfileID  // by ProfileID
+	homes             []routing.LocationName // by EndpointID, as in routing.Plan.Homes
+	positions         []routing.LocationName // like homes, but including configs.Service.Unbound
+}
+
+func newNesting(s *configs.Service) nesting {
+	profiles := s.Plan.Profiles
+	n := nesting{parents: make([][]routing.ProfileID, len(profiles)), children: make([][]routing.ProfileID, len(profiles)), homes: s.Plan.Homes()}
+	ids, next := map[routing.ProfileName]routing.ProfileID{}, routing.EndpointID(0)
+	for id := range routing.ProfileID(len(profiles)) {
+		ids[profiles[id].Name], n.first = id, append(n.first, next)
+		next += routing.EndpointID(len(profiles[id].Endpoints))
+	}
+	for id := range routing.ProfileID(len(profiles)) {
+		for i := range profiles[id].Endpoints {
+			if t := &profiles[id].Endpoints[i].Target; t.Kind == routing.TargetProfile && !s.Derived[profiles[id].Name] {
+				child := ids[t.Profile]
+				n.parents[child], n.children[id] = append(n.parents[child], id), append(n.children[id], child)
+			}
+		}
+	}
+	unbound := map[routing.EndpointID]routing.LocationName{}
+	for _, u := range s.Unbound {
+		if u.IsEndpoint {
+			unbound[u.Endpoint] = u.Location
+		}
+	}
+	n.positions = s.Plan.Locate(func(id routing.EndpointID, e *routing.Endpoint) routing.LocationName {
+		return cmp.Or(e.Home(), unbound[id])
+	})
+	return n
+}
+
+// IsService reports whether clients use a profile directly.
+func (g *Generation) IsService(id routing.ProfileID) bool {
+	_, found := slices.BinarySearch(g.Service.Services, id)
+	return found
+}
+
+// Endpoints iterates over the endpoints of profiles.
+func (g *Generation) Endpoints(profiles ...routing.ProfileID) iter.Seq2[routing.EndpointID, *routing.Endpoint] {
+	return func(yield func(routing.EndpointID, *routing.Endpoint) bool) {
+		for _, p := range profiles {
+			endpoints := g.Service.Plan.Profiles[p].Endpoints
+			for i := range endpoints {
+				if !yield(g.Index.first[p]+routing.EndpointID(i), &endpoints[i]) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// Tree returns a profile, followed by all profiles that it nests.
+func (g *Generation) Tree(id routing.ProfileID) []routing.ProfileID {
+	return closure(id, g.Index.children, nil)
+}
+
+// Parts returns a profile, followed by the profiles that are used only through it.
+func (g *Generation) Parts(id routing.ProfileID) []routing.ProfileID {
+	return closure(id, g.Index.children, func(child routing.ProfileID, parts map[routing.ProfileID]bool) bool {
+		return !g.IsService(child) && !slices.ContainsFunc(g.Index.parents[child], func(p routing.ProfileID) bool { return !parts[p] })
+	})
+}
+
+// Users returns the names of the services whose answers depend on a profile, apart from except.
+func (g *Generation) Users(id, except routing.ProfileID) (names []string) {
+	for _, p := range closure(id, g.Index.parents, nil) {
+		if p != except && g.IsService(p) {
+			names = append(names, string(g.Service.Plan.Profiles[p].Name))
+		}
+	}
+	return names
+}
+
+// closure returns start and the profiles that can be reached from it. If admit is not nil, it
+// selects the profiles to add, given those found so far.
+func closure(start routing.ProfileID, edges [][]routing.ProfileID, admit func(routing.ProfileID, map[routing.ProfileID]bool) bool) []routing.ProfileID {
+	out, found := []routing.ProfileID{start}, map[routing.ProfileID]bool{start: true}
+	for i := 0; i < len(out); i++ {
+		for _, next := range edges[out[i]] {
+			if !found[next] && (admit == nil || admit(next, found)) {
+				found[next], out = true, append(out, next)
+			}
+		}
+	}
+	return out
+}
+
+// EndpointsIn lists the endpoints of profiles that belong to a location.
+func (g *Generation) EndpointsIn(location routing.LocationName, profiles ...routing.ProfileID) (out []routing.EndpointID) {
+	for id, e := range g.Endpoints(profiles...) {
+		if e.Home() == location {
+			out = append(out, id)
+		}
+	}
+	return out
+}
+
+// NamedProfile finds the profile that a user has named.
+func (g *Generation) NamedProfile(text string) (routing.ProfileID, error) {
+	id, known := g.Service.FindProfile(text)
+	if !known {
+		return 0, api.Errorf(api.NotFound, "profile %q is not in the plan; run \"meridian profile list\" to see the profiles", text)
+	}
+	return id, nil
+}
+
+// CheckMovable returns an error if a profile cannot be moved out of a location on its own. The
+// notes name other services that move with it, and nested profiles that stay.
+func (g *Generation) CheckMovable(id routing.ProfileID, location routing.LocationName) (notes []string, err error) {
+	name, parts := g.Service.Plan.Profiles[id].Name, g.Parts(id)
+	switch {
+	case !g.Declares(location):
+		return nil, g.NoLocation(string(location))
+	case g.Service.Derived[name]:
+		return nil, api.Errorf(api.Invalid, "profile %s is the generated name of a location or node, so it only follows the whole location", name)
+	}
+	for _, e := range g.Endpoints(parts...) {
+		child, nested := g.Structure.ProfileID(e.Target.Profile)
+		if nested && e.Home() != location && !slices.Contains(parts, child) && len(g.EndpointsIn(location, g.Tree(child)...)) > 0 {
+			notes = append(notes, fmt.Sprintf("profile %s reaches %s through the nested profile %s, which cannot move without also moving %s",
+				name, location, e.Target.Profile, configs.Listed(g.Users(child, id))))
+		}
+	}
+	if len(g.EndpointsIn(location, parts...)) == 0 {
+		if len(notes) > 0 {
+			return nil, api.Errorf(api.Conflict, "%s. Give %s its own endpoints, or move the nested profile", notes[0], name)
+		}
+		return nil, api.Errorf(api.Conflict, `no endpoint of profile %s belongs to %s. To bind one, give it "location: %[2]s"; endpointLocation only sets its position`, name, location)
+	}
+	if users := g.Users(id, id); len(users) > 0 {
+		notes = append(notes, fmt.Sprintf("profile %s is nested in %s, whose DNS answers move with it", name, configs.Listed(users)))
+	}
+	return notes, nil
+}
+
+// LocationTiers returns the best tier of a profile's endpoints in each location, in a snapshot
+// of g. Endpoints that belong to no location are listed under "".
+func (g *Generation) LocationTiers(s *routing.Snapshot, profile routing.ProfileID) map[routing.LocationName]routing.Tier {
+	tiers := map[routing.LocationName]routing.Tier{}
+	limits := map[routing.ProfileID]routing.Tier{profile: routing.TierAvailable} // a nested profile is no better than the endpoint that nests it
+	for todo := []routing.ProfileID{profile}; len(todo) > 0; todo = todo[1:] {
+		for id, e := range g.Endpoints(todo[0]) {
+			tier := min(limits[todo[0]], s.EndpointTier(id))
+			if e.Home() != "" || e.Target.Kind != routing.TargetProfile {
+				tiers[e.Home()] = max(tiers[e.Home()], tier)
+				continue
+			}
+			child, _ := g.Structure.ProfileID(e.Target.Profile)
+			if limit, seen := limits[child]; !seen || tier > limit {
+				limits[child], todo = tier, append(todo, child)
+			}
+		}
+	}
+	return tiers
+}

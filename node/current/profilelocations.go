@@ -1,0 +1,129 @@
+package current
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"meridian/cluster/intent"
+	"meridian/internal/drill"
+	"meridian/routing"
+)
+
+// ProfileOverride is the combined effect of the overrides for one profile in one location.
+// The zero value has no effect.
+type ProfileOverride struct {
+	Switch routing.Switch
+	Shed   uint16
+	Mode   drill.Mode   // of the drill that affects all clients, if there is one
+	By     *intent.Held // the override that takes the location out of service or, failing that, drains it
+
+	outage string // ID of the outage drill
+}
+
+// with adds the effective value of a property. The stricter setting wins.
+func (o ProfileOverride) with(p intent.Property, e *intent.Effective) ProfileOverride {
+	switch p {
+	case intent.ShedLocation:
+		o.Shed, o.By = max(o.Shed, shedOf(e)), cmp.Or(o.By, e.Drill, e.By)
+	case intent.DisableLocation:
+		o.Mode, o.outage = cmp.Or(drillModeOf(e.Drill), o.Mode), cmp.Or(outageID(e.Drill), o.outage)
+		if to := switchOf(e, True); to >= o.Switch {
+			o.Switch, o.By = to, cmp.Or(disabledBy(e), o.By)
+		}
+	}
+	return o
+}
+
+// disabledBy returns the override that takes a location out of service, or nil.
+func disabledBy(e *intent.Effective) *intent.Held {
+	if e.Text == True && e.By != nil {
+		return e.By
+	}
+	return e.Drill
+}
+
+// ProfileLocationOf resolves an intent.ProfileLocationObject. ok is false for other objects,
+// and if the profile or the location is not in the plan.
+func (g *Generation) ProfileLocationOf(o intent.Object) (id routing.ProfileID, location routing.LocationName, ok bool) {
+	profile, at, ok := o.ProfileLocation()
+	id, known := g.Structure.ProfileID(routing.ProfileName(profile))
+	location = routing.LocationName(at)
+	return id, location, ok && known && g.Declares(location)
+}
+
+// addProfileOverride applies an override to a profile and its parts.
+func (g *Generation) addProfileOverride(set *overrideSet, t intent.Target, e *intent.Effective) {
+	id, location, ok := g.ProfileLocationOf(t.Object)
+	if !ok || e.By == nil && e.Drill == nil {
+		return
+	}
+	if set.profilesAt[location] == nil {
+		set.profilesAt[location] = map[routing.ProfileID]ProfileOverride{}
+	}
+	for _, part := range g.Parts(id) {
+		o := set.profilesAt[location][part].with(t.Property, e)
+		set.profilesAt[location][part] = o
+		for _, endpoint := range g.EndpointsIn(location, part) {
+			set.byProfile[endpoint] = o
+		}
+	}
+}
+
+// alternatives returns the entry of intent.Input.Alternatives for an object. There is none if
+// the profile has an endpoint that its overrides cannot disable.
+func (g *Generation) alternatives(o intent.Object) (others []intent.Object, restricted bool) {
+	id, location, ok := g.ProfileLocationOf(o)
+	if !ok || g.Service.MinEnabledLocations == 0 {
+		return nil, false
+	}
+	parts := g.Parts(id)
+	for endpoint, e := range g.Endpoints(parts...) {
+		child, nested := g.Structure.ProfileID(e.Target.Profile)
+		switch home := g.Index.homes[endpoint]; {
+		case home == "" && !(nested && slices.Contains(parts, child)):
+			return nil, false
+		case home != "" && home != location:
+			others = append(others, intent.ProfileLocationObject(string(g.Service.Plan.Profiles[id].Name), string(home)))
+		}
+	}
+	return others, true
+}
+
+// ProfileOverride returns a profile's own overrides in a location.
+func (f *Folding) ProfileOverride(profile routing.ProfileID, location routing.LocationName) ProfileOverride {
+	return f.overrides.profilesAt[location][profile]
+}
+
+// HasProfileOverrides reports whether any profile has its own override in a location.
+func (l *Live) HasProfileOverrides(location routing.LocationName) bool {
+	return len(l.overrides.profilesAt[location]) > 0
+}
+
+// OffFor is like Off, but includes the overrides of one profile.
+func (l *Live) OffFor(profile routing.ProfileID, location routing.LocationName) bool {
+	return l.Off(location) || l.ProfileOverride(profile, location).Switch != routing.On
+}
+
+// DrillModeFor is like DrillMode, but includes the drills of one profile. Of two drills, it
+// returns the more severe mode.
+func (l *Live) DrillModeFor(profile routing.ProfileID, location routing.LocationName) drill.Mode {
+	whole, own := l.DrillMode(location), l.ProfileOverride(profile, location).Mode
+	if whole == drill.Outage || own == drill.Drain {
+		return cmp.Or(whole, own)
+	}
+	return cmp.Or(own, whole)
+}
+
+// OffSinceFor returns when a location was taken out of service for a profile, by this node's
+// clock. If the whole location is out of service, that time takes precedence.
+func (l *Live) OffSinceFor(profile routing.ProfileID, location routing.LocationName) time.Time {
+	by := l.overrides.disabledBy[location]
+	if by == nil && !l.Off(location) {
+		by = l.ProfileOverride(profile, location).By
+	}
+	if by == nil {
+		return l.Applied
+	}
+	return l.Folded.Add(-by.Age)
+}

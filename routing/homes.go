@@ -1,0 +1,47 @@
+package routing
+
+import "cmp"
+
+// Homes returns the location that each endpoint belongs to, by EndpointID. It is like
+// Endpoint.Home, but includes the endpoints of a nested profile that is bound to a location.
+func (p *Plan) Homes() []LocationName {
+	return p.Locate(func(_ EndpointID, e *Endpoint) LocationName { return e.Home() })
+}
+
+// Locate returns a location for each endpoint, by EndpointID. If own returns "" for an endpoint,
+// it inherits the location of the endpoints that nest its profile, provided that they agree.
+func (p *Plan) Locate(own func(EndpointID, *Endpoint) LocationName) []LocationName {
+	var out []LocationName
+	var owners []ProfileName
+	nestedBy := map[ProfileName][]int{}
+	for i := range p.Profiles {
+		for j := range p.Profiles[i].Endpoints {
+			e := &p.Profiles[i].Endpoints[j]
+			if e.Target.Kind == TargetProfile {
+				nestedBy[e.Target.Profile] = append(nestedBy[e.Target.Profile], len(out))
+			}
+			out, owners = append(out, own(EndpointID(len(out)), e)), append(owners, p.Profiles[i].Name)
+		}
+	}
+	known := map[ProfileName]LocationName{}
+	var inherited func(ProfileName) LocationName
+	inherited = func(profile ProfileName) LocationName {
+		common, done := known[profile]
+		if done {
+			return common
+		}
+		for i, parent := range nestedBy[profile] {
+			if at := cmp.Or(out[parent], inherited(owners[parent])); i == 0 {
+				common = at
+			} else if at != common {
+				common = ""
+			}
+		}
+		known[profile] = common
+		return common
+	}
+	for i := range out {
+		out[i] = cmp.Or(out[i], inherited(owners[i]))
+	}
+	return out
+}
