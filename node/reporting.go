@@ -104,7 +104,7 @@ func (n *Node) report() nodereport.Report {
 	}
 	n.plans.FillReport(&r, l)
 	r.Unassigned = n.router.Unassigned(l.Generation)
-	r.Unusable = n.inspector.UnusableBackends(now)
+	r.SetUnusable(n.inspector.UnusableBackends(now), l.Index.Backends)
 	r.Answers = n.answerCounts(l)
 	r.Arrivals, r.Errors = n.arrivalCounts()
 	return r

@@ -1,6 +1,7 @@
 package current
 
 import (
+	"strings"
 	"time"
 
 	"meridian/configs"
@@ -32,6 +33,7 @@ type index struct {
 	Flattened    map[routing.EndpointID]dnswire.Name   // the host name of each flattened endpoint
 	ByName       map[dnswire.Name][]routing.EndpointID
 	Unprobed     map[dnswire.Name]routing.EndpointID // host names that are returned unflattened and without probes, each with one endpoint that uses it
+	Backends     []string                            // the names of Service.Backends, in lower case
 	LargestTTL   time.Duration                       // among the profiles that return locations
 	byCapacity   bool                                // some weights depend on the number of gateways
 }
@@ -51,6 +53,9 @@ func newIndex(s *configs.Service) index {
 	x.addProfiles(s.Plan.Profiles)
 	x.addHosts(s)
 	x.addOwnHealth(s)
+	for i := range s.Backends {
+		x.Backends = append(x.Backends, strings.ToLower(s.Backends[i].Name))
+	}
 	for i := range s.Monitors {
 		m := &s.Monitors[i]
 		x.Monitor[m.ID], x.hashes[healthprobe.TargetHash(m.ID)] = m, m.ID

@@ -65,20 +65,10 @@ func UnresponsiveIn(h *members.Report, now time.Time) map[string]nodereport.Unre
 // clampMillis limits a duration reported by another node to the valid range.
 func clampMillis(ms int64) int64 { return min(max(0, ms), maxUnresponsiveTime.Milliseconds()) }
 
-// maxUnusableBytes limits the names of unusable backends in a report. Other gateways
-// assume that the remaining backends are usable.
-const maxUnusableBytes = 4 << 10
-
 // UnusableBackends lists the backends that this gateway cannot use, for the node's report.
 func (in *Inspector) UnusableBackends(now time.Time) []string {
 	if in.opts.APIs.Pipeline() == nil {
 		return nil
 	}
-	names, size := in.opts.APIs.Pipeline().Backends().Unusable(now), 0
-	for i, name := range names {
-		if size += len(name) + len(`"",`); size > maxUnusableBytes {
-			return names[:i]
-		}
-	}
-	return names
+	return in.opts.APIs.Pipeline().Backends().Unusable(now)
 }

@@ -139,11 +139,9 @@ func (rt *Router) peerBackends() map[cluster.NodeID]map[string]bool {
 		return r.unusable
 	}
 	r := &reportedBackends{time.Now(), map[cluster.NodeID]map[string]bool{}}
+	l := rt.opts.Live()
 	for id, report := range rt.opts.Peers.Reports() {
-		r.unusable[id] = make(map[string]bool, len(report.Unusable))
-		for _, name := range report.Unusable {
-			r.unusable[id][name] = true
-		}
+		r.unusable[id] = report.UnusableSet(l.Version.Hash, l.Index.Backends)
 	}
 	rt.reported.Store(r)
 	return r.unusable

@@ -35,7 +35,8 @@ type Report struct {
 	Unresponsive []Unreachable     `json:"silent,omitempty"`   // unresponsive backends
 	Scaling      *Scaling          `json:"scaling,omitempty"`  // absent without a driver
 
-	Unusable []string `json:"unusable,omitempty"` // backends that the gateway cannot use, in lower case
+	Unusable     []string `json:"unusable,omitempty"`     // backends that the gateway cannot use, in lower case
+	MoreUnusable []byte   `json:"moreUnusable,omitempty"` // see SetUnusable
 
 	PlanSource string `json:"planSource,omitempty"` // how the plan is changed while the node is the primary
 
