@@ -41,12 +41,15 @@ func (c *compiler) backendRegion(text string, p *path) string {
 	}
 	const effect = "so pools with prefer: region treat this backend as the farthest"
 	at, isPlace := c.places[id]
+	if isPlace && c.out.Places[at].Coordinates != nil {
+		return string(id)
+	}
 	_, knownByID := geo.Region(id)
 	_, knownByName := geo.RegionOf(text)
 	switch {
-	case isPlace && c.out.Places[at].Coordinates == nil:
+	case isPlace:
 		c.r.warn(p, "%s has no known coordinates, %s; set the latitude and longitude of the location", quote(text), effect)
-	case isPlace || knownByID:
+	case knownByID:
 	case knownByName:
 		c.r.warn(p, "%s has the id %s, which AWS and Google Cloud both use, %s; put aws or gcp in front of the name, or add it under locations", quote(text), id, effect)
 	default:

@@ -13,6 +13,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"sync/atomic"
 
 	"meridian/internal/text/textfile"
 )
@@ -34,6 +35,8 @@ type Bundle struct {
 	// FormerHash is the hash that earlier releases computed from the same text. It differs
 	// from Hash only for documents that they encoded incorrectly.
 	FormerHash string
+
+	fields atomic.Pointer[jsonFields] // caches sections
 
 	doc ServiceDocument
 	r   *report // problems found while decoding; Compile adds to a copy

@@ -106,7 +106,7 @@ func TestHostWarnings(t *testing.T) {
 		`"pay.example.edu" has no DNS name`:                          true,
 		`"both.pay.example.edu" could belong to profile pay or shop`: true,
 		`so the wildcard *.apps.gtm.example.com. does not match it`:  true,
-		`"mail.example.io" has`:                                     false,
+		`"mail.example.io" has`:                                      false,
 		`"x.lab.gtm.example.com" has`:                                false,
 		`"*.direct.gtm.example.com" has`:                             false,
 		`"*.apps.gtm.example.com" has`:                               false,

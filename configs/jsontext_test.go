@@ -4,16 +4,14 @@ import (
 	"encoding/json"
 	"testing"
 
-	"go.yaml.in/yaml/v4"
 	"pgregory.net/rapid"
 )
 
-// TestJSONIsRead: any JSON string, laid out with tabs, comes through the YAML
-// parser as it was.
+// TestJSONIsRead: any JSON string, laid out with tabs, is read unchanged.
 func TestJSONIsRead(t *testing.T) {
 	read := func(text string) (string, error) {
 		var out []string
-		err := yaml.Load(yamlText([]byte(text)), &out)
+		err := composeJSON([]byte(text)).Decode(&out)
 		if err != nil || len(out) != 1 {
 			return "", err
 		}

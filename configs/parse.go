@@ -7,10 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strconv"
 	"strings"
-	"unicode/utf16"
-	"unicode/utf8"
 
 	"go.yaml.in/yaml/v4"
 	"go.yaml.in/yaml/v4/plugin/loaderlimits"
@@ -97,13 +94,16 @@ func oversize(data []byte) string {
 // compose runs the YAML parser; second is a second document, if there is one.
 // The error is io.EOF if there is none at all.
 func compose(data []byte) (doc, second *yaml.Node, err error) {
+	if json.Valid(data) {
+		return composeJSON(data), nil, nil
+	}
 	defer func() {
 		if caught := recover(); caught != nil {
 			err = panics.Error("the YAML parser panicked", caught)
 		}
 	}()
 	limits := yaml.WithPlugin(loaderlimits.New(loaderlimits.DepthValue(4 * maxDepth)))
-	loader, err := yaml.NewLoader(bytes.NewReader(yamlText(data)), limits)
+	loader, err := yaml.NewLoader(bytes.NewReader(data), limits)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -291,50 +291,6 @@ func (p *treeBuilder) scalar(v *value, n *yaml.Node, at *path) {
 		p.r.failAt(v.pos, at, "YAML tags such as %s are not supported", strings.TrimSpace(v.tag))
 		v.tag = "!!str"
 	}
-}
-
-// yamlText makes a JSON document acceptable to the YAML parser, and returns other text
-// unchanged. JSON is valid YAML with three exceptions. Tabs between tokens are replaced
-// with spaces, Unicode line breaks in strings are escaped, and surrogate pairs of \u
-// escapes (RFC 8259 §7) are joined into one \U escape.
-func yamlText(data []byte) []byte {
-	if !json.Valid(data) {
-		return data
-	}
-	return joinSurrogates(escapeForYAML(bytes.ReplaceAll(data, []byte("\t"), []byte(" "))))
-}
-
-// joinSurrogates writes pairs of \u escapes as one \U. In JSON, every backslash
-// is followed by a character.
-func joinSurrogates(text []byte) []byte {
-	out := make([]byte, 0, len(text))
-	for len(text) > 0 {
-		size := 1
-		if text[0] == '\\' {
-			size = 2
-		}
-		if r := surrogates(text); r != utf8.RuneError {
-			out, size = fmt.Appendf(out, `\U%08X`, r), 12
-		} else {
-			out = append(out, text[:size]...)
-		}
-		text = text[size:]
-	}
-	return out
-}
-
-// surrogates parses the two escapes at the beginning of text; utf8.RuneError if
-// there are none.
-func surrogates(text []byte) rune {
-	if len(text) < 12 || text[0] != '\\' || text[1] != 'u' || text[6] != '\\' || text[7] != 'u' {
-		return utf8.RuneError
-	}
-	high, err := strconv.ParseUint(string(text[2:6]), 16, 16)
-	low, err2 := strconv.ParseUint(string(text[8:12]), 16, 16)
-	if err != nil || err2 != nil {
-		return utf8.RuneError
-	}
-	return utf16.DecodeRune(rune(high), rune(low))
 }
 
 // oddSpace describes the first character in text that looks like a space, or is

@@ -50,7 +50,7 @@ func (b *Bundle) OtherChanges(next *Bundle) []string {
 		{"notifications", "notification"},
 	})
 	// A missing geo section counts as an empty one, so that the keys are always named.
-	if keys := differing(fieldsOf(fieldsOf(b.Document)["geo"]), fieldsOf(fieldsOf(next.Document)["geo"])); len(keys) > 0 {
+	if keys := differing(fieldsOf(b.sections()["geo"]), fieldsOf(next.sections()["geo"])); len(keys) > 0 {
 		out = append(out, "~ geo: "+strings.Join(keys, ", "))
 	}
 	return out
@@ -60,11 +60,21 @@ func (b *Bundle) changesOf(next *Bundle, sections []section) (out []string) {
 	if b.Hash == next.Hash {
 		return nil
 	}
-	before, after := fieldsOf(b.Document), fieldsOf(next.Document)
+	before, after := b.sections(), next.sections()
 	for _, s := range sections {
-		out = append(out, entryChanges(entriesOf(before[s.key], s.word), entriesOf(after[s.key], s.word))...)
+		if !bytes.Equal(before[s.key], after[s.key]) {
+			out = append(out, entryChanges(entriesOf(before[s.key], s.word), entriesOf(after[s.key], s.word))...)
+		}
 	}
 	return out
+}
+
+// sections returns the top-level values of the document. The result must not be changed.
+func (b *Bundle) sections() jsonFields {
+	if b.fields.Load() == nil {
+		b.fields.Store(new(fieldsOf(b.Document)))
+	}
+	return *b.fields.Load()
 }
 
 // jsonFields are JSON values by name.

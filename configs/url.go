@@ -22,13 +22,10 @@ func parseDestination(text string) (*url.URL, error) {
 
 // parseBackend parses an http or https URL without credentials, query or fragment.
 func parseBackend(text string) (*url.URL, error) {
-	wrong := fmt.Errorf("%s must be a URL such as http://127.0.0.1:8080 or https://backend.example.com/api, without credentials, a query or a fragment", quoteURL(text))
 	u, err := url.Parse(text)
-	if err != nil || u.Scheme != "http" && u.Scheme != "https" || strings.ContainsAny(text, "?#@") {
-		return nil, wrong
-	}
-	if !validHostPort(u.Hostname(), u.Port(), false) || strings.HasSuffix(u.Host, ":") {
-		return nil, wrong
+	if err != nil || u.Scheme != "http" && u.Scheme != "https" || strings.ContainsAny(text, "?#@") ||
+		!validHostPort(u.Hostname(), u.Port(), false) || strings.HasSuffix(u.Host, ":") {
+		return nil, fmt.Errorf("%s must be a URL such as http://127.0.0.1:8080 or https://backend.example.com/api, without credentials, a query or a fragment", quoteURL(text))
 	}
 	return u, nil
 }

@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -31,6 +33,7 @@ type Monitor struct {
 
 	mu       sync.Mutex // guards all below and every watch's judged fields
 	watches  map[TargetID]*watch
+	sorted   []*watch                // by ID
 	warm     map[TargetID]warmTarget // imported verdicts whose targets are not set yet
 	started  bool
 	closed   bool
@@ -279,37 +282,34 @@ func (m *Monitor) SetTargets(targets []Target) error {
 	for _, t := range targets {
 		m.adopt(t)
 	}
+	m.sorted = slices.SortedFunc(maps.Values(m.watches), func(a, b *watch) int { return cmp.Compare(a.target.ID, b.target.ID) })
 	m.wake()
 	return nil
 }
 
-// prune ends the watches of targets that have changed, and forgets those that
-// are gone.
-func (m *Monitor) prune(wanted map[TargetID]Target) {
+// prune ends and forgets the watches of targets that are gone.
+func (m *Monitor) prune(wanted map[TargetID]bool) {
 	for id, w := range m.watches {
-		t, stays := wanted[id]
-		if !stays || !w.target.same(t) {
+		if !wanted[id] {
 			m.retire(w)
-		}
-		if !stays {
 			delete(m.watches, id)
 			m.metrics.up.DeleteLabelValues(string(id))
 		}
 	}
 }
 
-// index checks the targets and makes a map of them.
-func index(targets []Target) (map[TargetID]Target, error) {
+// index checks the targets and returns their IDs.
+func index(targets []Target) (map[TargetID]bool, error) {
 	if len(targets) > MaxTargets {
 		return nil, fmt.Errorf("%d targets: at most %d are allowed", len(targets), MaxTargets)
 	}
-	wanted := make(map[TargetID]Target, len(targets))
+	wanted := make(map[TargetID]bool, len(targets))
 	var errs []error
 	for _, t := range targets {
-		if _, twice := wanted[t.ID]; twice {
+		if wanted[t.ID] {
 			errs = append(errs, fmt.Errorf("target %q is listed twice", t.ID))
 		}
-		wanted[t.ID] = t
+		wanted[t.ID] = true
 		errs = append(errs, t.Validate())
 	}
 	return wanted, errors.Join(errs...)
@@ -329,6 +329,9 @@ func (m *Monitor) adopt(t Target) {
 	old, known := m.watches[t.ID]
 	if known && old.target.same(t) {
 		return
+	}
+	if known {
+		m.retire(old)
 	}
 	now := time.Now()
 	w := &watch{

@@ -1,12 +1,14 @@
 package healthprobe
 
 import (
+	"bytes"
 	"cmp"
 	"crypto/tls"
 	"fmt"
 	"net"
 	"net/netip"
 	"reflect"
+	"slices"
 	"strings"
 )
 
@@ -62,8 +64,9 @@ func (t Target) Validate() error {
 
 // same reports whether o is probed and judged exactly as t is.
 func (t Target) same(o Target) bool {
-	return t.ID == o.ID && t.place() == o.place() && t.Roots == o.Roots && t.Check.fingerprint() == o.Check.fingerprint() &&
-		t.EachAddress == o.EachAddress && t.Service == o.Service && t.Shared == o.Shared && reflect.DeepEqual(t.certificateChain(), o.certificateChain())
+	sameChain := slices.EqualFunc(t.certificateChain(), o.certificateChain(), bytes.Equal)
+	t.Certificate, o.Certificate = nil, nil
+	return sameChain && reflect.DeepEqual(&t, &o)
 }
 
 func (t Target) certificateChain() [][]byte {

@@ -30,7 +30,7 @@ func (m *Monitor) Verdicts() []Verdict {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	all := make([]Verdict, 0, len(m.watches))
-	for _, w := range m.watches {
+	for _, w := range m.sorted {
 		t := &w.tracker
 		all = append(all, Verdict{
 			Target: w.target.ID, Health: t.health, Since: t.since, Reason: t.reason, First: t.down,
@@ -38,7 +38,6 @@ func (m *Monitor) Verdicts() []Verdict {
 			Addresses: w.addressVerdicts(),
 		})
 	}
-	slices.SortFunc(all, func(a, b Verdict) int { return cmp.Compare(a.Target, b.Target) })
 	return all
 }
 
@@ -57,12 +56,12 @@ func (m *Monitor) row(now time.Time) Row {
 		Anchor: m.currentAnchor(now), Abstains: m.self.isolated || m.slow,
 		Entries: make([]Entry, 0, len(m.watches)),
 	}
-	for _, w := range m.watches {
+	for _, w := range m.sorted {
 		e := w.tracker.entry(w.observed, now, w.target.Check.Interval)
 		e.Extended = w.target.Extended()
 		r.Entries = append(r.Entries, e)
 	}
-	for _, w := range m.watches {
+	for _, w := range m.sorted {
 		r.Entries = w.appendAddressEntries(r.Entries, now)
 	}
 	slices.SortFunc(r.Entries, func(a, b Entry) int { return cmp.Compare(a.Target, b.Target) })
@@ -97,7 +96,7 @@ func (m *Monitor) currentAnchor(now time.Time) Anchor {
 		return AnchorNone
 	}
 	longest := referenceEvery
-	for _, w := range m.watches {
+	for _, w := range m.sorted {
 		longest = max(longest, w.target.Check.Interval)
 	}
 	if m.anchored.IsZero() || now.Sub(m.anchored) > 2*longest {

@@ -1,6 +1,9 @@
 package routing
 
-import "slices"
+import (
+	"reflect"
+	"slices"
+)
 
 // Changed lists the profiles of which some client gets another answer than in
 // prev, a snapshot of the same Plan, or the same for another reason. It
@@ -23,6 +26,23 @@ func (s *Snapshot) Changed(prev *Snapshot) []ProfileID {
 	}
 	slices.Sort(out)
 	return out
+}
+
+// SameInputs reports whether a profile certainly answers as it does in prev, which may be a
+// snapshot of another plan. It is false for a profile that nests others.
+func (s *Snapshot) SameInputs(prev *Snapshot, id ProfileID) bool {
+	n := s.nodes[id].profile
+	old, known := prev.profiles[n.Name]
+	if !known || n.height > 0 || s.clients != prev.clients || s.exploring != prev.exploring || s.profile[id].given != prev.profile[old].given ||
+		!slices.Equal(s.plan.Locations, prev.plan.Locations) || !reflect.DeepEqual(&s.plan.Profiles[id], &prev.plan.Profiles[old]) {
+		return false
+	}
+	for i, l := range n.homes {
+		if !s.profile[id].endpoints[i].given.equal(&prev.profile[old].endpoints[i].given) || l != NoLocation && !s.locations[l].equal(&prev.locations[l]) {
+			return false
+		}
+	}
+	return true
 }
 
 // differs reports whether two tables of one node, of these snapshots, decide

@@ -175,11 +175,10 @@ func (p *publisher) setEndpoint(id ProfileID, i int, e *EndpointState) {
 
 func (p *publisher) setLocation(id LocationID, l *LocationState) {
 	old := &p.next.locations[id]
-	same := old.sameGateways(l)
-	if same && old.Switch == l.Switch && old.Shed == l.Shed && old.Units == l.Units && old.InDrill == l.InDrill {
+	if old.equal(l) {
 		return
 	}
-	if !same && p.prev != nil { // else all are there already
+	if !old.sameGateways(l) && p.prev != nil { // else all are there already
 		p.moved = append(p.moved, id)
 	}
 	*old = *l

@@ -90,6 +90,10 @@ type LocationState struct {
 	HostAddrs map[string][]netip.Addr // the present addresses of the gateways' host names
 }
 
+func (l *LocationState) equal(o *LocationState) bool {
+	return l.Switch == o.Switch && l.Shed == o.Shed && l.Units == o.Units && l.InDrill == o.InDrill && l.sameGateways(o)
+}
+
 // sameGateways compares the gateways of two states, which may be nil.
 func (l *LocationState) sameGateways(o *LocationState) bool {
 	if l == nil || o == nil {

@@ -112,10 +112,11 @@ func (b *Backends) adhocOriginFor(config Backend) (*origin, error) {
 	if err := config.validate(b.options.Names != nil); err != nil {
 		return nil, err
 	}
-	dial, key, err := newDialConfig(config)
+	dial, err := newDialConfig(config)
 	if err != nil {
 		return nil, err
 	}
+	key := originKey(config, dial)
 	if dial.kind != Requests {
 		return nil, fmt.Errorf("URL scheme must be http or https, got %q", config.URL.Scheme)
 	}

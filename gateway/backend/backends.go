@@ -236,10 +236,11 @@ func (b *Backends) buildSet(c Config, near map[string]int, before, next sharedSt
 
 func (b *Backends) newEndpoint(cfg Backend, before, next sharedState) (*endpoint, error) {
 	name := strings.ToLower(cfg.Name)
-	dial, identity, err := newDialConfig(cfg)
+	dial, err := newDialConfig(cfg)
 	if err != nil {
 		return nil, err
 	}
+	identity := originKey(cfg, dial)
 	n := reuseOrCreate(name, before.counts, next.counts, func() *counters { return &counters{} })
 	rule, _ := json.Marshal(cfg.Breaker) // a Rule has only numbers and strings, so this cannot fail
 	e := &endpoint{

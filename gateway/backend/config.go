@@ -170,7 +170,7 @@ func (b Backend) validate(names bool) error {
 			return err
 		}
 	}
-	_, _, err = newDialConfig(b)
+	_, err = newDialConfig(b)
 	return err
 }
 

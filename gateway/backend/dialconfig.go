@@ -34,11 +34,11 @@ type dialConfig struct {
 	proxyProtocol uint8  // PROXY protocol version; 0 if disabled
 }
 
-// newDialConfig returns the dialConfig of b, and the key that identifies its origin.
-func newDialConfig(b Backend) (dialConfig, string, error) {
+// newDialConfig returns the dialConfig of b.
+func newDialConfig(b Backend) (dialConfig, error) {
 	s, err := schemeOf(b.URL)
 	if err != nil {
-		return dialConfig{}, "", err
+		return dialConfig{}, err
 	}
 	cfg := dialConfig{kind: s.kind, network: s.network, proxyProtocol: b.ProxyProtocol, secure: s.secure, proxy: b.Proxy, tlsSettings: b.TLS, timeouts: Timeouts{
 		Connect: cmp.Or(b.Timeouts.Connect, 5*time.Second),
@@ -48,14 +48,14 @@ func newDialConfig(b Backend) (dialConfig, string, error) {
 	}}
 	host, port, err := hostPort(b.URL)
 	if err != nil {
-		return dialConfig{}, "", err
+		return dialConfig{}, err
 	}
 	cfg.target = net.JoinHostPort(host, strconv.Itoa(int(port)))
 	cfg.host, cfg.port = host, port
 	if b.Proxy != nil {
 		cfg.host, cfg.port, err = hostPort(b.Proxy)
 		if err != nil {
-			return dialConfig{}, "", fmt.Errorf("invalid proxy URL: %w", err)
+			return dialConfig{}, fmt.Errorf("invalid proxy URL: %w", err)
 		}
 	}
 	cfg.lookupName = strings.ToLower(cmp.Or(b.Proxy, b.URL).Hostname())
@@ -63,7 +63,7 @@ func newDialConfig(b Backend) (dialConfig, string, error) {
 	if cfg.secure {
 		cfg.tls, err = b.TLS.config(host)
 	}
-	return cfg, originKey(b, cfg), err
+	return cfg, err
 }
 
 // absoluteForm reports whether requests are sent to a proxy with an absolute URL as

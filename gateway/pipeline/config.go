@@ -23,6 +23,8 @@ type Config struct {
 	Listened []string  // backends and pools of the TCP and UDP listeners in this location
 	Others   []Site    // all other locations of the service
 	Services []Service // if not empty, each of them has its own health
+
+	byName map[string]*backend.Backend // by name in lower case; filled by backend
 }
 
 // Service is a set of APIs whose pools determine the health of one or more profiles.

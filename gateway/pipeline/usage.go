@@ -97,8 +97,13 @@ func (c *Config) requestPools() (names []string) {
 
 // backend returns a member of a pool. The Config must have been checked.
 func (c *Config) backend(name string) *backend.Backend {
-	all := c.Backends.Backends
-	return &all[slices.IndexFunc(all, func(b backend.Backend) bool { return strings.EqualFold(b.Name, name) })]
+	if c.byName == nil {
+		c.byName = make(map[string]*backend.Backend, len(c.Backends.Backends))
+		for i := range c.Backends.Backends {
+			c.byName[strings.ToLower(c.Backends.Backends[i].Name)] = &c.Backends.Backends[i]
+		}
+	}
+	return c.byName[strings.ToLower(name)]
 }
 
 // placement reports whether one of the members with a pool's best priority is in

@@ -34,6 +34,7 @@ type Compiler struct {
 	Secret    func(name string) (value string, ok bool) // if nil, all secrets are assumed to exist
 
 	registered atomic.Pointer[[]configs.Gateway]
+	proposed   atomic.Pointer[proposed]
 }
 
 // SetGateways sets the registered gateways that later compilations use. It is safe

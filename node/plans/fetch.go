@@ -110,7 +110,7 @@ func (pl *Plans) fetchFrom(ctx context.Context, id cluster.NodeID, h planhead.He
 	if err != nil {
 		return nil, err
 	}
-	b, err := configs.DecodeBundle(sentPlan, body)
+	b, err := configs.DecodeBundle(current.ProposedFile, body)
 	if err != nil {
 		return nil, err
 	}

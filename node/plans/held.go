@@ -185,14 +185,11 @@ func (pl *Plans) compileOnPeers(ctx context.Context, g *current.Generation) []pe
 // files. The peer has only the canonical form of the document.
 func locateProblems(found []documentProblem, plan *configs.Bundle) {
 	for i := range found {
-		if p := &found[i]; p.File == sentPlan {
+		if p := &found[i]; p.File == current.ProposedFile {
 			p.File, p.Line, p.Column = plan.Place(p.Path)
 		}
 	}
 }
-
-// sentPlan is the file name used when compiling a plan from another node.
-const sentPlan = "plan"
 
 // peerCompileTimeout is how long other nodes may take to compile a plan.
 const peerCompileTimeout = 20 * time.Second
@@ -200,11 +197,7 @@ const peerCompileTimeout = 20 * time.Second
 // handleCompile handles callCompile. It compiles a plan for the primary, and caches the
 // result until the plan is announced.
 func (pl *Plans) handleCompile(_ context.Context, writer cluster.NodeID, body []byte) (peerRejection, error) {
-	b, err := configs.DecodeBundle(sentPlan, body)
-	var g *current.Generation
-	if err == nil {
-		g, err = pl.compiler.Compile(b, "cluster", intent.PlanVersion{}, pl.current.Load().GenerationOrNil())
-	}
+	g, err := pl.compiler.CompileProposed(body, pl.current.Load().GenerationOrNil())
 	if err == nil {
 		err = pl.checkPrimaryTrusted(g, writer)
 	}

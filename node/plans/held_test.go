@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"meridian/admin/api"
+	"meridian/node/current"
 )
 
 // TestPlacedRefusals: what another node finds in a plan is reported where its author
@@ -13,7 +14,7 @@ func TestPlacedRefusals(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	found := []documentProblem{{File: sentPlan, Line: 1, Column: 70, Path: "profiles[0].ttl", Message: "no"}, {Message: "neither"}}
+	found := []documentProblem{{File: current.ProposedFile, Line: 1, Column: 70, Path: "profiles[0].ttl", Message: "no"}, {Message: "neither"}}
 	locateProblems(found, b)
 	held := &HeldPlan{Rejections: []peerRejection{{Name: "eu-1", Problems: found}}}
 	const want = "plan held: node eu-1 cannot compile it: mine.yaml:5:10: profiles[0].ttl: no; node eu-1 cannot compile it: neither"

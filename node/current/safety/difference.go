@@ -35,6 +35,9 @@ func CompareSnapshots(before *current.Live, g *current.Generation, after *routin
 			d.Skipped = len(g.Service.Plan.Profiles) - maxProfiles
 			break
 		}
+		if after.SameInputs(before.Snapshot, routing.ProfileID(i)) {
+			continue
+		}
 		if p, changed := compareProfile(before.Snapshot, after, routing.ProfileID(i), clients); changed {
 			d.Profiles = append(d.Profiles, p)
 		}

@@ -139,11 +139,7 @@ func (c *Checker) serve(ctx context.Context, _ cluster.NodeID, r request) (respo
 	if l == nil || c.opts.Node.Gateway == nil {
 		return response{}, nil
 	}
-	b, err := configs.DecodeBundle("plan", r.Plan)
-	if err != nil {
-		return response{}, err
-	}
-	next, err := c.opts.Compiler.Compile(b, "cluster", intent.PlanVersion{}, l.Generation)
+	next, err := c.opts.Compiler.CompileProposed(r.Plan, l.Generation)
 	if err != nil {
 		return response{}, err
 	}

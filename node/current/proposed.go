@@ -1,0 +1,38 @@
+package current
+
+import (
+	"crypto/sha256"
+
+	"meridian/cluster/intent"
+	"meridian/configs"
+)
+
+// ProposedFile is the file name in the problems of a plan from another node.
+const ProposedFile = "plan"
+
+// proposed is the last result of CompileProposed.
+type proposed struct {
+	sum      [sha256.Size]byte
+	replaces intent.PlanVersion
+	*Generation
+}
+
+// CompileProposed compiles an encoded bundle that the primary has not committed yet. The
+// primary sends it for two checks, which share one result. prev may be nil.
+func (c *Compiler) CompileProposed(encoded []byte, prev *Generation) (*Generation, error) {
+	next := &proposed{sum: sha256.Sum256(encoded)}
+	if prev != nil {
+		next.replaces = prev.Version
+	}
+	if last := c.proposed.Swap(nil); last != nil && last.sum == next.sum && last.replaces == next.replaces && last.GeoUpToDate() && c.UpToDate(last.Generation) {
+		return last.Generation, nil
+	}
+	b, err := configs.DecodeBundle(ProposedFile, encoded)
+	if err != nil {
+		return nil, err
+	}
+	if next.Generation, err = c.Compile(b, "cluster", intent.PlanVersion{}, prev); err == nil {
+		c.proposed.Store(next)
+	}
+	return next.Generation, err
+}
