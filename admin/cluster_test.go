@@ -27,7 +27,7 @@ func clusterSources(s admin.Sources, c *fakeCluster) admin.Sources {
 		return out, err
 	}
 	s.Nodes, s.Cluster, s.Secrets, s.Tokens, s.Drills, s.Reports, s.Matrix = c, c, c, c, c, c, c
-	s.Subscriptions = c
+	s.Subscriptions, s.Resources = c, c
 	s.Backends, s.Requests, s.Autoscale, s.Forecasts = c, c, c, c
 	s.Certificates, s.DNSSEC, s.Listeners, s.Records, s.Notified = c, c, c, c, c
 	s.Cache, s.Backup = c, c

@@ -109,11 +109,15 @@ type outcome interface{ Ordered() api.Change }
 type orderAnswer[O outcome] struct {
 	Status   int
 	Location string `header:"Location" doc:"With status 202, the URL at which to poll the progress of the change"`
+	ETag     string `header:"ETag" hidden:"true"`
 	Body     O
 }
 
 func newOrderAnswer[O outcome](out O) *orderAnswer[O] {
 	a := &orderAnswer[O]{Status: http.StatusOK, Body: out}
+	if tag := out.Ordered().ETag; tag != "" {
+		a.ETag = `"` + tag + `"`
+	}
 	if c := out.Ordered(); !c.Reached && !c.Noop && !c.DryRun {
 		a.Status, a.Location = http.StatusAccepted, "/v1/changes/"+url.PathEscape(c.ID)
 	}

@@ -194,8 +194,8 @@ func (r *routes) fewPlans(ctx huma.Context, next func(huma.Context)) {
 	}
 }
 
-// fewPlansIfLarge is fewPlans for operations that viewers may call. Only large bodies
-// count towards the limit, so that viewers cannot block a plan from being applied.
+// fewPlansIfLarge is fewPlans for operations that many may call. Only large bodies
+// count towards the limit, so that small requests cannot block a plan from being applied.
 func (r *routes) fewPlansIfLarge(ctx huma.Context, next func(huma.Context)) {
 	req, w := humago.Unwrap(ctx)
 	head, err := io.ReadAll(io.LimitReader(req.Body, r.limits.Body+1))

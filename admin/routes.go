@@ -96,6 +96,7 @@ func newRoutes(o Options, m *metrics, closing <-chan struct{}, mux *http.ServeMu
 	r.addChanges()
 	r.addPlan()
 	r.addPlanEdits()
+	r.addResources()
 	r.addNodes()
 	r.addSecrets()
 	r.addTokens()
@@ -170,6 +171,7 @@ type spec struct {
 	unkept                            bool                      // do not store results for a repeated Idempotency-Key
 	responses                         map[string]*huma.Response // added to the default response, replacing those that huma generates
 
+	oftenSmall bool          // with large, small bodies do not count towards Limits.Plans
 	dryRunRole api.Role      // if set, this role is enough for a dry run
 	limited    limitedAccess // how a token that is limited to profiles may use it; denied by default
 }
@@ -188,7 +190,7 @@ func (r *routes) operation(s spec) huma.Operation {
 		r.large[s.method+" "+s.path] = true
 		op.MaxBodyBytes, op.BodyReadTimeout = r.limits.Plan, r.limits.Read
 		limit := r.fewPlans
-		if s.least() == api.Viewer {
+		if s.least() == api.Viewer || s.oftenSmall {
 			limit = r.fewPlansIfLarge
 		}
 		op.Middlewares = append(op.Middlewares, limit)

@@ -30,6 +30,7 @@ type Sources struct {
 	Changes   ChangeSource
 	Plan      PlanSource
 	PlanEdit  PlanWriter
+	Resources ResourceStore
 	Past      PlanArchive
 	Nodes     NodeSource
 	Discard   DiscardFunc

@@ -86,6 +86,14 @@ func NewBundle(name string, data []byte, read func(file string) ([]byte, error))
 	return b, nil
 }
 
+// Err returns the errors that were found while loading, as Problems, or nil. Compile may find more.
+func (b *Bundle) Err() error {
+	if !b.r.problems.Fatal() {
+		return nil
+	}
+	return slices.DeleteFunc(b.r.sorted(), func(p Problem) bool { return p.Warning })
+}
+
 // hash returns the SHA-256 of the document and its files. Each part is prefixed with
 // its length, so that different bundles cannot produce the same input.
 func (b *Bundle) hash() string {

@@ -325,3 +325,8 @@ func within(ranges, networks []routing.AddrRange) bool {
 	}
 	return len(ranges) > 0
 }
+
+// locationAt returns the index of the location with the given id, or -1.
+func locationAt(doc *ServiceDocument, id routing.LocationName) int {
+	return slices.IndexFunc(doc.Locations, func(l LocationDocument) bool { return id != "" && l.id() == id })
+}

@@ -14,8 +14,8 @@ import (
 
 const recordsKey = "records"
 
-// recordTTL is the default TTL of static records, in seconds.
-const recordTTL = 3600
+// RecordTTL is the default TTL of static records, in seconds.
+const RecordTTL = 3600
 
 // records parses the static records and adds them to their zones.
 func (c *compiler) records() {
@@ -28,7 +28,7 @@ func (c *compiler) records() {
 			delegated = append(delegated, name)
 		}
 	}
-	records, errs := dnswire.ParseRecordsBeside(c.generatedNames(), c.doc.Records, c.zone, recordTTL, delegated...)
+	records, errs := dnswire.ParseRecordsBeside(c.generatedNames(), c.doc.Records, c.zone, RecordTTL, delegated...)
 	for _, e := range errs {
 		c.recordProblem(e.Line, e.Column, false, e.Problem)
 	}

@@ -19,6 +19,7 @@ import (
 	"meridian/node/current"
 	"meridian/node/current/safety"
 	"meridian/node/overrides"
+	"meridian/node/plans/resource"
 	"meridian/routing"
 	"meridian/routing/geo"
 	"meridian/routing/geo/rtt"
@@ -452,7 +453,9 @@ func TestRestartTells(t *testing.T) {
 	c := startRegions(t, threePlaces, threeRegions()[:2])
 	us, eu := c.list[0], c.list[1]
 	before := us.current.Load()
-	b := must[*configs.Bundle](t)(before.Bundle.ScaleLocation("westus2", 7))
+	b := must[*configs.Bundle](t)(resource.Apply(before.Bundle, api.ResourceEdit{Changes: []api.ResourceChange{
+		{Action: api.ActionUpdate, Kind: "location", Name: "westus2", Set: []api.Assignment{{Key: "sku.capacity", Value: 7}}},
+	}}))
 	v := us.plans.NextVersion()
 	g := must[*current.Generation](t)(us.plans.CompileDraft(api.Bundle{Document: string(b.Document)})).WithVersion(v, before.Source)
 	stopped := us.plans

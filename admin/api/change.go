@@ -43,6 +43,7 @@ type Change struct {
 	Object   string         `json:"object" doc:"Object that was changed" example:"location/westus2"`
 	Property string         `json:"property,omitempty" example:"disableGateway"`
 	Value    string         `json:"value,omitempty" doc:"New value. Absent if an override was removed" example:"true"`
+	ETag     string         `json:"etag,omitempty" doc:"New ETag of the resource, if the change wrote exactly one"`
 	Clear    string         `json:"clear,omitempty" doc:"Plain text of a generated secret. It is returned only once"`
 	At       time.Time      `json:"acceptedAt"`
 	Until    *time.Time     `json:"until,omitempty" doc:"Time at which the change expires"`

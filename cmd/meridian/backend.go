@@ -33,7 +33,7 @@ func newBackend(a *globalFlags) *cobra.Command {
 		}
 	}
 	cmd.AddCommand(switches...)
-	cmd.AddCommand(editCommands(a, backendKind())...)
+	cmd.AddCommand(editCommands(a, "backend", "NAME")...)
 	return cmd
 }
 

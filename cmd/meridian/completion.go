@@ -80,6 +80,8 @@ func nameSources() map[string]nameSource {
 		"record":      namesFrom((*client.Client).Records, "records[].name"),
 
 		"dnssec ds": zones, "dnssec rollover": zones, "dnssec cancel": zones, "dnssec confirm-ds": zones,
+		"api":          namesFrom(listResources("api"), "resources[].name"),
+		"recordset":    namesFrom(listResources("recordSet"), "resources[].name"),
 		"subscription": namesFrom((*client.Client).Subscriptions, "subscriptions[].name"),
 	}
 }

@@ -29,7 +29,7 @@ func newEndpoint(a *globalFlags) *cobra.Command {
 			return c.PatchEndpoint(ctx, profile, endpoint, p, t)
 		},
 	})...)
-	cmd.AddCommand(editCommands(a, endpointKind())...)
+	cmd.AddCommand(editCommands(a, "endpoint", "PROFILE/ENDPOINT")...)
 	return cmd
 }
 

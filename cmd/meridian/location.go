@@ -28,7 +28,7 @@ func newLocation(a *globalFlags) *cobra.Command {
 			return c.PatchLocation(ctx, name, api.LocationPatch{DisableGateway: isDisabled(p.Status), For: p.For, Share: p.Share}, t)
 		},
 	})...)
-	cmd.AddCommand(editCommands(a, locationKind())...)
+	cmd.AddCommand(editCommands(a, "location", "NAME")...)
 	return cmd
 }
 

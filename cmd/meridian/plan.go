@@ -58,11 +58,11 @@ func newPlanShow(a *globalFlags) *cobra.Command {
 	return cmd
 }
 
-// exportPlan writes a plan's service document and files to dir.
-func exportPlan(cmd *cobra.Command, a *globalFlags, c *client.Client, version, dir string) error {
-	sent, err := c.PlanDocument(cmd.Context(), version)
+// fetchPlan downloads a plan. An empty version selects the active one.
+func fetchPlan(ctx context.Context, c *client.Client, version string) (*configs.Bundle, *api.PlanVersion, error) {
+	sent, err := c.PlanDocument(ctx, version)
 	if err != nil {
-		return err
+		return nil, nil, err
 	}
 	files := map[string][]byte{}
 	for _, f := range sent.Files {
@@ -76,20 +76,26 @@ func exportPlan(cmd *cobra.Command, a *globalFlags, c *client.Client, version, d
 		return data, nil
 	})
 	if err != nil {
-		return err
+		return nil, nil, err
 	}
-	if b.Document == nil {
-		return problemsOf(b)
+	return b, sent.Version, b.Err()
+}
+
+// exportPlan writes a plan's service document and files to dir.
+func exportPlan(cmd *cobra.Command, a *globalFlags, c *client.Client, version, dir string) error {
+	b, found, err := fetchPlan(cmd.Context(), c, version)
+	if err != nil {
+		return err
 	}
 	if err := b.WriteTo(dir); err != nil {
 		return err
 	}
 	name := "plan"
-	if sent.Version != nil {
-		name += " " + sent.Version.Text
+	if found != nil {
+		name += " " + found.Text
 	}
 	document := filepath.Join(dir, "service.json")
-	return a.show(cmd.OutOrStdout(), map[string]any{"version": sent.Version, "document": document, "files": len(b.Files)}, func(w io.Writer) {
+	return a.show(cmd.OutOrStdout(), map[string]any{"version": found, "document": document, "files": len(b.Files)}, func(w io.Writer) {
 		fmt.Fprintf(w, "%s written to %s, with %s\n", name, document, api.Counted(len(b.Files), "file"))
 	})
 }
@@ -198,14 +204,20 @@ func readPlan(file string) (api.Bundle, error) {
 	if err != nil {
 		return api.Bundle{}, err
 	}
-	if !utf8.Valid(text) { // JSON can carry only UTF-8
-		text = b.Document
+	out := canonicalPlan(b)
+	if utf8.Valid(text) { // JSON can carry only UTF-8
+		out.Name, out.Document = filepath.Base(file), string(text)
 	}
-	out := api.Bundle{Name: filepath.Base(file), Document: string(text)}
+	return out, nil
+}
+
+// canonicalPlan returns a bundle for a request, with its document as JSON.
+func canonicalPlan(b *configs.Bundle) api.Bundle {
+	out := api.Bundle{Name: "service.json", Document: string(b.Document)}
 	for _, f := range b.Files {
 		out.Files = append(out.Files, api.File{Path: f.Name, Data: f.Data})
 	}
-	return out, nil
+	return out
 }
 
 // problemsOf returns the errors of a bundle whose document could not be parsed.

@@ -35,7 +35,7 @@ apis:
   - {name: orders, path: /orders, backend: pool}
 `
 
-// planServer serves a plan, and records the plan that replaces it.
+// planServer acts as a node of an earlier release. It serves a plan, and records the plan that replaces it.
 func planServer(t *testing.T, source, file string) (address string, put func() (document, ifMatch string)) {
 	t.Helper()
 	b, err := configs.LoadBundle(file)
@@ -51,6 +51,10 @@ func planServer(t *testing.T, source, file string) (address string, put func() (
 			answer = api.PlanState{Version: version, Source: source, File: file, Writer: api.PlanWriter{Name: "westus2-1"}}
 		case "GET /v1/plan/document":
 			answer = api.Bundle{Version: &version, Document: string(b.Document)}
+		case "POST /v1/plan/edit":
+			w.Header().Set("Content-Type", "application/problem+json")
+			w.WriteHeader(http.StatusNotFound)
+			answer = api.Fault{Status: http.StatusNotFound, Code: api.NotFound, Detail: `path "/v1/plan/edit" was not found`}
 		case "PUT /v1/plan":
 			var o api.PlanOrder
 			data, _ := io.ReadAll(r.Body)
@@ -84,6 +88,8 @@ func TestPlanEdits(t *testing.T) {
 		{"profile set shop ttl=5 monitorConfig.path=/health trafficRoutingMethod=", "    trafficRoutingMethod: Priority\n", "    ttl: 5\n    monitorConfig: {path: /health}\n"},
 		{"profile delete all", "  - {name: all, trafficRoutingMethod: Priority, endpoints: [{name: shop, profile: shop}]}\n", ""},
 		{"backend set b1 region=japaneast", "region: eastus", "region: japaneast"},
+		{"api set orders path=/v2", "path: /orders", "path: /v2"},
+		{"recordset create @:MX values=[10|mail] ttl=60", "apis:\n", "records: |\n  gtm.test. 60 IN MX 10 mail.gtm.test.\napis:\n"},
 		{"backend set b1 region=", ", region: eastus", ""},
 		{"backend create b2 url=http://192.0.2.31", "apis:\n", "  - {name: b2, url: \"http://192.0.2.31\"}\napis:\n"},
 	} {
@@ -133,8 +139,8 @@ func TestPlanEditRefusals(t *testing.T) {
 		{"profile delete shop", "still used by profile all endpoint shop"},
 		{"backend delete b1", "still used by backend pool service"},
 		{"backend delete pool", "still used by api orders"},
-		{"endpoint delete shop/mars", `endpoint "shop/mars" is not in the plan; known endpoints: us, eu`},
-		{"endpoint set store/us weight=1", `profile "store" is not in the plan; known profiles: shop, all`},
+		{"endpoint delete shop/mars", `endpoint "shop/mars" is not in the plan`},
+		{"endpoint set store/us weight=1", `profile "store" is not in the plan`},
 		{"endpoint create shop/us target=192.0.2.9", "already exists"},
 		{"endpoint set shop/us weight", `"weight": must be KEY=VALUE`},
 		{"endpoint set shop/us name.first=a", "name has no nested keys"},
@@ -154,17 +160,16 @@ func TestPlanEditsInFile(t *testing.T) {
 	file := write(t, t.TempDir(), "service.yaml", editedPlan)
 	server, put := planServer(t, "file", file)
 	for _, tt := range []struct{ args, want string }{
-		{"endpoint set shop/us weight=5", file + ":13\n-      - {name: us, target: 192.0.2.10}  # stays\n+      - {name: us, target: 192.0.2.10, weight: 5} # stays\n"},
-		{"endpoint set shop/eu weight=5", file + ":14\n-      - name: eu\n-        location: West Europe\n+      - name: eu\n+        location: West Europe\n+        weight: 5\n"},
-		{"endpoint create shop/asia target=192.0.2.12", file + ", after line 15\n+      - name: asia\n+        target: 192.0.2.12\n"},
-		{"profile delete all", file + ":16\n-  - {name: all,"},
+		{"endpoint set shop/us weight=5", file + ":13\n- {name: us, target: 192.0.2.10}\n+ {name: us, target: 192.0.2.10, weight: 5}\n"},
+		{"endpoint create shop/asia target=192.0.2.12", file + ":13\n+ {name: asia, target: 192.0.2.12}\n"},
+		{"profile delete all", file + ":16\n- {name: all,"},
 	} {
 		if code, _, errs := lineOf(append([]string{"--server", server}, strings.Fields(tt.args)...)...); code != exitRefused || !strings.Contains(errs, tt.want) {
 			t.Errorf("%s: got exit %d\n%s\nwant 1 and\n%s", tt.args, code, errs, tt.want)
 		}
 	}
 	write(t, strings.TrimSuffix(file, "/service.yaml"), "service.yaml", strings.Replace(editedPlan, "192.0.2.10", "192.0.2.99", 1))
-	want := file + " on node westus2-1\n+  - {name: us,"
+	want := file + " on node westus2-1\n- {name: us,"
 	if _, _, errs := lineOf("--server", server, "endpoint", "set", "shop/us", "weight=5"); !strings.Contains(strings.ReplaceAll(errs, `"`, ""), want) {
 		t.Errorf("another machine's file: got\n%s\nwant %s", errs, want)
 	}

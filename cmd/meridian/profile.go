@@ -23,7 +23,7 @@ func newProfile(a *globalFlags) *cobra.Command {
 			return c.PatchProfile(ctx, name, api.ProfilePatch{Status: p.Status, For: p.For}, t)
 		},
 	})...)
-	cmd.AddCommand(editCommands(a, profileKind())...)
+	cmd.AddCommand(editCommands(a, "profile", "NAME")...)
 	return cmd
 }
 

@@ -13,6 +13,7 @@ import (
 	"meridian/node/current"
 	"meridian/node/current/safety"
 	"meridian/node/plans/planhead"
+	"meridian/node/plans/resource"
 	"meridian/node/replica"
 	"meridian/routing"
 )
@@ -25,6 +26,8 @@ type changeRequest struct {
 	To      string        `json:"to,omitempty"` // version to roll back to
 	IfMatch string        `json:"ifMatch,omitempty"`
 	Terms   api.Terms     `json:"terms"`
+
+	Resources *api.ResourceEdit `json:"resources,omitempty"`
 
 	// Restore is set if To is a superseded plan. Bundle may accompany To in any
 	// case, for a primary that does not have that plan.
@@ -79,6 +82,9 @@ func (pl *Plans) send(ctx context.Context, id cluster.NodeID, o changeRequest) (
 	if o.Dismiss != nil {
 		method = callDismiss
 	}
+	if o.Resources != nil {
+		method = callEdit
+	}
 	if len(o.Terms.Profiles) > 0 {
 		method = callLimited
 	}
@@ -105,7 +111,7 @@ func callError(node string, dryRun bool, err error) error {
 	case !responded:
 		return api.Errorf(api.Timeout, "the change was sent to node %s, which did not respond (%v). Check meridian plan history before retrying", node, err)
 	case remote.Kind == cluster.RemoteUnknown:
-		return api.Errorf(api.Conflict, "nothing was changed because node %s runs a release that does not support this command; upgrade it first", node)
+		return api.Errorf(api.Conflict, "nothing was changed because node %s %s; upgrade it first", node, api.OlderRelease)
 	}
 	return api.Errorf(api.Internal, "node %s: %v", node, err)
 }
@@ -122,7 +128,7 @@ type changeResponse struct {
 	Detail string     `json:"detail,omitempty"`
 }
 
-// handleChange handles callWrite and callDismiss.
+// handleChange handles the calls that carry a changeRequest.
 func (pl *Plans) handleChange(ctx context.Context, _ cluster.NodeID, o changeRequest) (changeResponse, error) {
 	c, err := pl.execute(ctx, o)
 	var fault *api.Error
@@ -151,6 +157,14 @@ func (pl *Plans) execute(ctx context.Context, o changeRequest) (api.Change, erro
 	if e := o.Edit; e != nil && e.Remove != "" && !e.Now {
 		return pl.startRemoval(ctx, l, routing.LocationName(e.Remove), o.Terms)
 	}
+	if o.Resources != nil || o.Edit != nil {
+		return pl.submitEdit(ctx, pl.proposalFor(ctx, o), o)
+	}
+	return pl.submit(ctx, pl.proposalFor(ctx, o), o.Terms)
+}
+
+// proposalFor returns a proposal that applies a request to the plan that is active when its turn comes.
+func (pl *Plans) proposalFor(ctx context.Context, o changeRequest) proposal {
 	p := proposal{source: "api", by: o.Terms.By, reason: o.Terms.Reason, bypass: o.Terms.Bypass, dismiss: o.Dismiss}
 	if pl.source() == "file" {
 		p.source = pl.path
@@ -164,7 +178,7 @@ func (pl *Plans) execute(ctx context.Context, o changeRequest) (api.Change, erro
 		}
 		return pl.requestedBundle(ctx, l, o)
 	}
-	return pl.submit(ctx, p, o.Terms)
+	return p
 }
 
 // checkWritable rejects a request if this node is not the primary, or if it was based
@@ -201,29 +215,16 @@ func (pl *Plans) requestedBundle(ctx context.Context, l *current.Live, o changeR
 		return parseBundle(*o.Bundle)
 	case o.Bundle != nil:
 		return parseBundle(*o.Bundle)
+	case o.Resources != nil:
+		return resource.Apply(l.Bundle, *o.Resources)
 	case o.Edit == nil:
 		return nil, api.Errorf(api.Invalid, "the request contains no change")
 	}
-	b, err := applyEdit(l.Bundle, o.Edit)
+	b, err := editLocation(l.Bundle, o.Edit)
 	if err != nil {
 		return nil, api.Errorf(api.Invalid, "%v", err)
 	}
 	return b, nil
-}
-
-func applyEdit(b *configs.Bundle, e *api.PlanEdit) (*configs.Bundle, error) {
-	switch {
-	case e.Add != nil:
-		a := e.Add
-		return b.AddLocation(configs.NewLocation{
-			Name: a.Name, ID: a.ID, Latitude: a.Latitude, Longitude: a.Longitude, Capacity: a.Capacity, Zones: a.Zones,
-			Enabled: a.Disabled != nil && !*a.Disabled,
-		})
-	case e.Remove != "":
-		return b.RemoveLocation(routing.LocationName(e.Remove))
-	default:
-		return b.ScaleLocation(routing.LocationName(e.Scale), e.To)
-	}
 }
 
 // submit commits a plan and waits for the nodes that t asks for.

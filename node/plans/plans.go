@@ -90,6 +90,7 @@ const (
 	callWrite   rpc.Method[changeRequest, changeResponse] = "write"     // have the primary change the plan
 	callDismiss rpc.Method[changeRequest, changeResponse] = "dismiss"   // separate from callWrite, so that earlier releases reject it
 	callLimited rpc.Method[changeRequest, changeResponse] = "limited"   // callWrite with Terms.Profiles, which earlier releases would ignore
+	callEdit    rpc.Method[changeRequest, changeResponse] = "edit"      // callWrite with Resources, which earlier releases must reject
 	callSync    rpc.Method[rpc.None, syncResponse]        = "plan.sync" // fetch the newest head and the list of superseded plans
 )
 
@@ -114,6 +115,7 @@ func New(o Options) (*Plans, error) {
 	callWrite.Handle(o.RPC, pl.handleChange)
 	callDismiss.Handle(o.RPC, pl.handleChange)
 	callLimited.Handle(o.RPC, pl.handleChange)
+	callEdit.Handle(o.RPC, pl.handleChange)
 	callSync.Handle(o.RPC, pl.handleSync)
 	if err := o.Registerer.Register(pl.loads); err != nil {
 		return nil, fmt.Errorf("registering metrics: %w", err)

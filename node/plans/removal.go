@@ -43,7 +43,7 @@ func (pl *Plans) startRemoval(ctx context.Context, l *current.Live, name routing
 
 // checkRemovable returns an error if the plan would be invalid without the location.
 func (pl *Plans) checkRemovable(l *current.Live, name routing.LocationName) error {
-	b, err := l.Bundle.RemoveLocation(name)
+	b, err := removeLocation(l.Bundle, name)
 	if err == nil {
 		_, err = pl.compiler.Compile(b, "api", l.Version, l.Generation)
 	}
@@ -76,7 +76,7 @@ func Removing(t intent.Target, e *intent.Effective) bool {
 
 func (pl *Plans) finishRemoval(ctx context.Context, name routing.LocationName, by *intent.Held) error {
 	terms := api.Terms{By: by.By, Reason: by.Reason, Wait: api.WaitNone, Timeout: replica.NodeTimeout}
-	p := proposal{source: "api", by: by.By, reason: by.Reason, amend: func(l *current.Live) (*configs.Bundle, error) { return l.Bundle.RemoveLocation(name) }}
+	p := proposal{source: "api", by: by.By, reason: by.Reason, amend: func(l *current.Live) (*configs.Bundle, error) { return removeLocation(l.Bundle, name) }}
 	if _, err := pl.submit(ctx, p, terms); err != nil {
 		return err
 	}

@@ -116,9 +116,15 @@ func TestOwns(t *testing.T) {
 func TestCheck(t *testing.T) {
 	replace := func(old, with string) string { return strings.Replace(plan, old, with, 1) }
 	add := func(list, item string) string { return replace("\n"+list+":\n", "\n"+list+":\n  - {"+item+"}\n") }
-	backend := func(keys string) string { return add("backends", `name: pay-new, url: "https://new.example.net", `+keys) }
-	hosts := func(list string) string { return add("apis", "name: new, path: /new, backend: pay-spare, hosts: ["+list+"]") }
-	api := func(keys string) string { return add("apis", "name: new, path: /new, hosts: [pay.gtm.example.com], "+keys) }
+	backend := func(keys string) string {
+		return add("backends", `name: pay-new, url: "https://new.example.net", `+keys)
+	}
+	hosts := func(list string) string {
+		return add("apis", "name: new, path: /new, backend: pay-spare, hosts: ["+list+"]")
+	}
+	api := func(keys string) string {
+		return add("apis", "name: new, path: /new, hosts: [pay.gtm.example.com], "+keys)
+	}
 	policy := func(xml string) string { return replace("<!--pay-->", xml) }
 	send := func(to string) string {
 		return policy(`<send-one-way-request><set-url>` + to + `</set-url></send-one-way-request>`)

@@ -1,0 +1,34 @@
+package dnswire
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/miekg/dns"
+)
+
+// Data returns the data of a record in zone file syntax, with full names.
+func (r *Record) Data() string {
+	if null, ok := r.RR.(*dns.NULL); ok { // it has no text form of its own
+		return fmt.Sprintf(`\# %d %x`, len(null.Data), null.Data)
+	}
+	fields := strings.SplitN(r.RR.String(), "\t", 5) // after the name, TTL, class and type
+	return fields[len(fields)-1]
+}
+
+// ParseData checks the data of one record with the name and type of head, and returns it in
+// the form of Record.Data. It rejects comments, which would silently cut a text short.
+func ParseData(head Record, data string, origin Name) (string, error) {
+	if strings.ContainsAny(data, "\r\n") || len(data) > MaxEntryOctets {
+		return "", fmt.Errorf("must be one line of at most %d bytes", MaxEntryOctets)
+	}
+	if !strings.Contains(data, `"`) && (head.Type == dns.TypeTXT && strings.Contains(data, " ") || strings.Contains(strings.ReplaceAll(data, `\;`, ""), ";")) {
+		return "", errors.New("text with spaces or semicolons must be in double quotes")
+	}
+	z := &zoneText{origin: origin, owner: head.Name, buf: make([]byte, 2048+2*len(data)), sets: map[setKey]uint32{}}
+	if z.read(" 0 IN " + TypeName(head.Type) + " " + data); len(z.errs) > 0 {
+		return "", errors.New(z.errs[0].Problem)
+	}
+	return z.records[0].Data(), nil
+}

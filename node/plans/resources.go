@@ -1,0 +1,90 @@
+package plans
+
+import (
+	"context"
+
+	"meridian/admin/api"
+	"meridian/configs"
+	"meridian/node/current"
+	"meridian/node/plans/resource"
+	"meridian/routing"
+)
+
+// Resources lists the resources of a kind in the active plan.
+func (pl *Plans) Resources(_ context.Context, kind, parent string) ([]api.Resource, error) {
+	d, err := pl.activeDocument()
+	if err != nil {
+		return nil, err
+	}
+	return d.List(kind, parent)
+}
+
+// Resource returns one resource of the active plan.
+func (pl *Plans) Resource(_ context.Context, kind, name string) (api.Resource, error) {
+	d, err := pl.activeDocument()
+	if err != nil {
+		return api.Resource{}, err
+	}
+	return d.Get(kind, name)
+}
+
+func (pl *Plans) activeDocument() (*resource.Document, error) {
+	l, err := pl.current.Serving()
+	if err != nil {
+		return nil, err
+	}
+	return resource.Open(l.Bundle)
+}
+
+// EditResources has the primary apply changes to the newest plan.
+func (pl *Plans) EditResources(ctx context.Context, e api.ResourceEdit, t api.Terms) (api.Change, error) {
+	return pl.forward(ctx, pl.Primary(), changeRequest{Resources: &e, Terms: t})
+}
+
+// submitEdit is like submit, but names resources in its errors, and returns the new ETag.
+func (pl *Plans) submitEdit(ctx context.Context, p proposal, o changeRequest) (api.Change, error) {
+	var edited *configs.Bundle
+	amend := p.amend
+	p.amend = func(l *current.Live) (_ *configs.Bundle, err error) {
+		edited, err = amend(l)
+		return edited, err
+	}
+	out, failure := pl.submit(ctx, p, o.Terms)
+	if edited == nil {
+		return out, failure
+	}
+	d, err := resource.Open(edited)
+	if err != nil {
+		return out, err
+	}
+	if e := o.Resources; e != nil && len(e.Changes) == 1 && !out.DryRun {
+		changed, _ := d.Get(e.Changes[0].Kind, e.Changes[0].Name) // a deleted resource has no ETag
+		out.ETag = changed.ETag
+	}
+	return out, d.Explain(failure)
+}
+
+// editLocation applies a request to /v1/locations. Nodes forward these as an api.PlanEdit,
+// which primaries of earlier releases understand too.
+func editLocation(b *configs.Bundle, e *api.PlanEdit) (*configs.Bundle, error) {
+	c := api.ResourceChange{Action: api.ActionUpdate, Kind: "location", Name: e.Scale, Set: []api.Assignment{{Key: "sku.capacity", Value: e.To}}}
+	switch {
+	case e.Remove != "":
+		return removeLocation(b, routing.LocationName(e.Remove))
+	case e.Add != nil:
+		c = e.Add.Change()
+	}
+	return resource.Apply(b, api.ResourceEdit{Changes: []api.ResourceChange{c}})
+}
+
+// removeLocation returns b without a location, which must not be the primary one.
+func removeLocation(b *configs.Bundle, id routing.LocationName) (*configs.Bundle, error) {
+	d, err := resource.Open(b)
+	if err != nil {
+		return nil, err
+	}
+	if l, _ := d.Get("location", string(id)); l.Value["primary"] == true {
+		return nil, api.Errorf(api.Invalid, "%q is the primary location; make another location primary first", l.Name)
+	}
+	return resource.Apply(b, api.ResourceEdit{Changes: []api.ResourceChange{{Action: api.ActionDelete, Kind: "location", Name: string(id)}}})
+}
