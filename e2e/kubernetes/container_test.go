@@ -136,9 +136,13 @@ func (p *pod) command(ctx context.Context, args []string) *exec.Cmd {
 
 // exec runs a command in the container, like `kubectl exec`.
 func (p *pod) exec(ctx context.Context, args ...string) (string, error) {
+	return p.execWithInput(ctx, "", args...)
+}
+
+func (p *pod) execWithInput(ctx context.Context, input string, args ...string) (string, error) {
 	var stdout, stderr strings.Builder
 	cmd := p.command(ctx, args)
-	cmd.Stdout, cmd.Stderr = &stdout, &stderr
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(input), &stdout, &stderr
 	if err := cmp.Or(p.sandbox.do(cmd.Start), cmd.Wait()); err != nil {
 		return "", fmt.Errorf("%s in pod %s: %w\n%s%s", cmd, p, err, &stdout, &stderr)
 	}
