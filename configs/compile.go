@@ -94,6 +94,7 @@ func (b *Bundle) Compile(o Options) (*Service, error) {
 	c.backends()
 	c.clientAuth()
 	c.apis()
+	c.warnOfHiddenAPIs()
 	c.askForPolicies()
 	c.warnOfBypass()
 	c.listeners()
