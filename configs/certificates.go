@@ -11,7 +11,7 @@ import (
 	"slices"
 	"strings"
 
-	"meridian/internal/network/dnswire"
+	"meridian/routing"
 )
 
 // DefaultDirectory is the default ACME directory, that of Let's Encrypt.
@@ -19,6 +19,10 @@ const DefaultDirectory = "https://acme-v02.api.letsencrypt.org/directory"
 
 // maxCertificates is the maximum number of certificates of a service.
 const maxCertificates = 1000
+
+// maxSiblings is how many optional hosts below one name get their own certificates. More share a
+// wildcard, because CAs limit the new certificates for each domain.
+const maxSiblings = 10
 
 // Certificates is the compiled ACME configuration of a service.
 type Certificates struct {
@@ -34,6 +38,9 @@ type Certificates struct {
 	// Hosts are the lowercase names and wildcards that each get a certificate. The first
 	// one is served to clients that send no server name.
 	Hosts []string
+	// Optional marks the last entries of Hosts, which the document does not list for TLS: the
+	// names of further services, and the direct names. Clients may not need them.
+	Optional map[string]bool
 }
 
 // certificates compiles the ACME configuration.
@@ -62,7 +69,52 @@ func (c *compiler) certificates() {
 	if len(out.Hosts) > maxCertificates {
 		c.r.fail(p, "%d host names need a certificate, but the limit is %d; use a wildcard such as *.example.com to cover several", len(out.Hosts), maxCertificates)
 	}
+	out.addOptional(c.optionalHosts(out, d.Roots == ""))
 	c.out.Certificates = out
+}
+
+// optionalHosts returns the names that lead to the gateways and have no certificate yet.
+func (c *compiler) optionalHosts(listed *Certificates, public bool) (out []string) {
+	if len(c.out.Regions) > 0 {
+		out = append(out, c.out.HostOf("*.direct"))
+	}
+	for _, id := range c.out.Services {
+		if c.reachesGateways(id, map[routing.ProfileID]bool{}) {
+			out = append(out, c.out.HostOf(c.out.Plan.Profiles[id].Name))
+		}
+	}
+	return slices.DeleteFunc(out, func(host string) bool {
+		return host == "" || strings.Contains(host, "_") || public && !isPublic(host) || listed.covers(host)
+	})
+}
+
+// reachesGateways reports whether a profile can answer with the gateways of a location.
+func (c *compiler) reachesGateways(id routing.ProfileID, visited map[routing.ProfileID]bool) bool {
+	if visited[id] {
+		return false
+	}
+	visited[id] = true
+	return c.isDerived(id) ||
+		slices.ContainsFunc(c.out.Plan.Profiles[id].Endpoints, func(e routing.Endpoint) bool { return e.Target.Kind == routing.TargetLocation }) ||
+		slices.ContainsFunc(c.children(id), func(child routing.ProfileID) bool { return c.reachesGateways(child, visited) })
+}
+
+// addOptional appends hosts as far as the limit allows. They never replace a listed host.
+func (c *Certificates) addOptional(hosts []string) {
+	siblings := map[string]int{}
+	for _, host := range hosts {
+		_, parent, _ := strings.Cut(host, ".")
+		siblings[parent]++
+	}
+	c.Optional = map[string]bool{}
+	for _, host := range hosts {
+		if _, parent, _ := strings.Cut(host, "."); siblings[parent] > maxSiblings {
+			host = "*." + parent
+		}
+		if !c.Optional[host] && len(c.Hosts) < maxCertificates {
+			c.Hosts, c.Optional[host] = append(c.Hosts, host), true
+		}
+	}
 }
 
 func parseDirectory(text string) (string, error) {
@@ -110,9 +162,9 @@ func (c *compiler) tlsHosts() (all []string) {
 			all = append(all, "*.regional."+string(c.zone))
 		}
 	}
-	for _, h := range c.doc.Hostnames {
-		if name, err := dnswire.ParseHostName(h.Name); err == nil {
-			all = append(all, string(name))
+	for _, h := range c.hostnames {
+		if at, ok := c.byName[h.profile]; ok && (h.profile == c.gatewayName() || c.reachesGateways(routing.ProfileID(at), map[routing.ProfileID]bool{})) {
+			all = append(all, hostText(h.name))
 		}
 	}
 	for i := range c.out.APIs {

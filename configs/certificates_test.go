@@ -55,3 +55,20 @@ listeners:
 		}
 	}
 }
+
+func TestOptionalCertificates(t *testing.T) {
+	const rest = `  - {name: dns-only, trafficRoutingMethod: Priority, endpoints: [{name: a, target: 192.0.2.9}]}
+hostnames: [{name: shop.de, dns: zone, profile: dns-only}]
+certificates: {hosts: [contoso-westus-01.direct.gtm.example.com]}
+`
+	for profiles, want := range map[string]string{
+		"pay *.apps pay.shop.de. _x": "pay *.apps pay.shop.de",
+		"a b c d e f g h i j k":      "*",
+	} {
+		c := mustCompile(t, withProfiles(strings.Fields(profiles)...)+rest).Certificates
+		got := strings.ReplaceAll(strings.Join(c.Hosts, " "), ".gtm.example.com", "")
+		if want = "contoso contoso-westus-01.direct *.direct " + want; got != want || len(c.Optional) != len(c.Hosts)-2 {
+			t.Errorf("got %q with %v optional, want %q with all but two optional", got, c.Optional, want)
+		}
+	}
+}

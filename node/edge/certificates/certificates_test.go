@@ -285,3 +285,24 @@ func TestNewKey(t *testing.T) {
 		t.Errorf("RSA2048: got %d bytes, %v", len(text), err)
 	}
 }
+
+func TestReplacedCertificatesBridgeTheOrder(t *testing.T) {
+	for _, c := range []struct{ planned, stored, want string }{
+		{"*.own.test", "a.own.test", "a.own.test"},
+		{"*.own.test", "a.own.test *.own.test", "*.own.test"},
+		{"a.own.test", "*.own.test", "*.own.test"},
+		{"a.own.test", "a.own.test *.own.test", "a.own.test"},
+		{"b.own.test", "a.own.test *.own.test", ""},
+	} {
+		items, got := map[secret.Name]*hostRecord{}, ""
+		for host := range strings.FieldsSeq(c.stored) {
+			items[hostName(host)] = certified(t, host, time.Now(), time.Hour)
+		}
+		if cert := newTable([]string{c.planned}, items).find("a.own.test"); cert != nil {
+			got = cert.Leaf.DNSNames[0]
+		}
+		if got != c.want {
+			t.Errorf("%+v: got the certificate of %q", c, got)
+		}
+	}
+}

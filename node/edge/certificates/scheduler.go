@@ -36,9 +36,11 @@ func (c *Certificates) Step() {
 	if !slices.Contains(nodes, me) {
 		return
 	}
+	untried := false // listed hosts have the first claim on the CA's rate limits
 	for _, host := range p.Hosts {
 		it := c.record(host)
-		if responsibleNode(it, nodes) != me {
+		untried = untried || !p.Optional[host] && it.cert == nil && it.Error == ""
+		if responsibleNode(it, nodes) != me || untried && p.Optional[host] && it.cert == nil {
 			continue
 		}
 		if it.due(p, now) {

@@ -14,14 +14,16 @@ import (
 )
 
 // Certificates lists the service's automatic certificates in plan order, followed by
-// those that this node loads from files.
+// those that this node loads from files. Optional ones are listed once they are issued.
 func (c *Certificates) Certificates(context.Context) ([]api.Certificate, error) {
 	var out []api.Certificate
 	now := time.Now()
 	if p := c.plan(); p != nil {
 		nodes := c.eligibleNodes()
 		for _, host := range p.Hosts {
-			out = append(out, c.describe(host, nodes, now))
+			if cert := c.describe(host, nodes, now); cert.State != stateMissing || !p.Optional[host] {
+				out = append(out, cert)
+			}
 		}
 	}
 	for _, f := range c.opts.Files() {
@@ -118,7 +120,11 @@ func (c *Certificates) Problems(now time.Time) (out []api.Problem) {
 		add("critical", "certificates_locked", "node.secretsKeyFile", "this node cannot decrypt the service's certificates (%v); copy the other nodes' keys into its node.secretsKeyFile", locked)
 	}
 	for _, host := range p.Hosts {
-		c.record(host).report(now, add)
+		if it := c.record(host); it.cert != nil || !p.Optional[host] {
+			it.report(now, add)
+		} else if it.Error != "" {
+			add("info", "certificate_missing", "certificate/"+host, "there is no certificate for %s, which matters only if clients use TLS with that name: %s", host, it.Error)
+		}
 	}
 	return out
 }

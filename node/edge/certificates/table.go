@@ -18,9 +18,11 @@ type table struct {
 // newTable indexes the certificates of hosts, which must be in plan order.
 func newTable(hosts []string, items map[secret.Name]*hostRecord) *table {
 	t := &table{exact: map[string]*tls.Certificate{}, wildcard: map[string]*tls.Certificate{}}
+	missing := map[string]bool{}
 	for _, host := range hosts {
 		it := items[hostName(host)]
 		if it == nil || it.cert == nil {
+			missing[host] = true
 			continue
 		}
 		if t.first == nil {
@@ -32,7 +34,29 @@ func newTable(hosts []string, items map[secret.Name]*hostRecord) *table {
 			t.exact[host] = it.cert
 		}
 	}
+	t.addReplaced(missing, items)
 	return t
+}
+
+// addReplaced keeps serving a certificate that has left the plan until its replacement is
+// issued: a host's own in place of a new wildcard, and a wildcard in place of a host's own.
+func (t *table) addReplaced(missing map[string]bool, items map[secret.Name]*hostRecord) {
+	usable := func(it *hostRecord) bool { return it != nil && it.cert != nil && it.Revoked.IsZero() }
+	for _, it := range items {
+		if usable(it) && missing[wildcardOf(it.Host)] {
+			t.exact[it.Host] = it.cert
+		}
+	}
+	for host := range missing {
+		if it := items[hostName(wildcardOf(host))]; usable(it) {
+			t.exact[host] = it.cert
+		}
+	}
+}
+
+func wildcardOf(host string) string {
+	_, parent, _ := strings.Cut(host, ".")
+	return "*." + parent
 }
 
 // find returns the certificate for a lower-case name, or nil if there is none.
