@@ -2,7 +2,11 @@ package configs
 
 import (
 	"cmp"
+	"slices"
 	"time"
+
+	"meridian/dnsserver"
+	"meridian/internal/network/dnswire"
 )
 
 // DNSSEC is a DNSSECDocument with its defaults filled in.
@@ -32,7 +36,43 @@ func (c *compiler) dnssec() {
 	if d.PropagationDelay != nil {
 		c.out.DNSSEC.PropagationDelay = c.durationOr(*d.PropagationDelay, time.Hour, 0, 7*day, p.key("propagationDelay"))
 	}
+	c.dnssecZones(p.key("zones"))
 	for i := range c.out.Zones {
-		c.out.Zones[i].Signed = d.Enabled
+		zone := &c.out.Zones[i]
+		zone.Signed = c.out.DNSSECOf(zone.Origin).Enabled
+		if outer := c.zoneOf(zone.Origin.Parent()); zone.Signed && outer != nil && !c.out.DNSSECOf(outer.Origin).Enabled {
+			c.r.warn(p.key("zones"), "resolvers cannot validate %s because it is inside the unsigned zone %s", hostText(zone.Origin), hostText(outer.Origin))
+		}
 	}
+}
+
+func (c *compiler) dnssecZones(list *path) {
+	c.out.ZoneDNSSEC = map[dnswire.Name]DNSSEC{}
+	taken := map[string]int{}
+	for i, d := range c.doc.DNSSEC.Zones {
+		p := list.item(i).key("name")
+		origin, err := dnswire.ParseHostName(d.Name)
+		if !c.r.check(p, err) || !c.r.unique(taken, string(origin), i, p, "%s is already listed as zones[%d]", quote(d.Name)) {
+			continue
+		}
+		if _, served := c.zoneAt[origin]; !served && c.zone != "" {
+			c.r.fail(p, "%s is not a served zone; must be %s or an entry of hostnames with dns: zone", quote(d.Name), c.doc.Zone)
+		}
+		own := c.out.DNSSEC
+		own.Enabled, own.DeleteDS = orDefault(d.Enabled, own.Enabled), orDefault(d.DeleteDS, own.DeleteDS)
+		c.out.ZoneDNSSEC[origin] = own
+	}
+}
+
+// DNSSECOf returns the DNSSEC settings of a zone.
+func (s *Service) DNSSECOf(origin dnswire.Name) DNSSEC {
+	if own, ok := s.ZoneDNSSEC[origin]; ok {
+		return own
+	}
+	return s.DNSSEC
+}
+
+// SignsAnyZone reports whether DNSSEC is enabled for at least one zone.
+func (s *Service) SignsAnyZone() bool {
+	return slices.ContainsFunc(s.Zones, func(z dnsserver.Zone) bool { return z.Signed })
 }

@@ -2,8 +2,8 @@ package configs
 
 // DNSSECDocument configures DNSSEC for the zone and for hostnames with dns: zone.
 type DNSSECDocument struct {
-	// Whether answers are signed. The primary and all name servers need the same
-	// node.secretsKeyFile. Default: false.
+	// Whether answers are signed, unless zones says otherwise. The primary and all name servers
+	// need the same node.secretsKeyFile. Default: false.
 	Enabled bool `json:"enabled,omitempty"`
 	// Algorithm of new keys. Existing keys stay in use until you run meridian dnssec
 	// rollover. Default: ECDSAP256SHA256.
@@ -27,4 +27,16 @@ type DNSSECDocument struct {
 	// primary's DNS queries. Set this if the primary cannot reach the public addresses of
 	// its own cluster. Default: false.
 	IgnoreUnreachableServers bool `json:"ignoreUnreachableServers,omitempty"`
+	// Settings for individual zones, which take precedence over enabled and deleteDS.
+	Zones []DNSSECZoneDocument `json:"zones,omitempty" rule:"items=1001"`
+}
+
+// DNSSECZoneDocument switches DNSSEC for one zone.
+type DNSSECZoneDocument struct {
+	// Name of the zone: the value of zone, or an entry of hostnames with dns: zone.
+	Name string `json:"name" rule:"required,length=254"`
+	// Whether this zone is signed. Default: dnssec.enabled.
+	Enabled *bool `json:"enabled,omitempty"`
+	// Whether the parent of this zone is asked to delete its DS record. Default: dnssec.deleteDS.
+	DeleteDS *bool `json:"deleteDS,omitempty"`
 }

@@ -151,6 +151,8 @@ func TestInvalidHosts(t *testing.T) {
 		{withProfiles("pay") + "hostnames: [{name: example.io, dns: cname, profile: pya}]", "not a profile"},
 		{withProfiles("pay") + "hostnames: [{name: '*.example.io', dns: zone}]", "cannot be a zone"},
 		{withProfiles("pay", "example.io.") + "hostnames: [{name: example.io, dns: zone, profile: pay}]", "already answered"},
+		{withProfiles("pay") + "dnssec: {zones: [{name: example.io, enabled: true}]}", "not a served zone"},
+		{withProfiles("pay") + zone + "dnssec: {zones: [{name: example.io}, {name: Example.io.}]}", "already listed"},
 		{alias("example.io.", "lb.example.org"), "not allowed at the zone apex"},
 		{alias("*.example.io.", "lb.example.io"), "nest it"},
 	} {

@@ -42,7 +42,8 @@ type Service struct {
 	Aliases    []dnswire.Name                                  // hostnames with dns: cname, in their order
 	HTTPS      map[routing.EndpointID]dnsserver.ServiceBinding // HTTPS record data for endpoints whose gateways all use TLS
 
-	DNSSEC DNSSEC
+	DNSSEC     DNSSEC                  // the defaults; use DNSSECOf for Enabled and DeleteDS
+	ZoneDNSSEC map[dnswire.Name]DNSSEC // the zones that have their own settings
 
 	Unbound []Unbound // endpoints and records that stay in the answers when their location is disabled
 

@@ -40,6 +40,18 @@ const (
   - name: paused-alias
     trafficRoutingMethod: Priority
     endpoints: [{name: a, target: www.example.test}]
+  - name: "*.tenants"
+    trafficRoutingMethod: Priority
+    endpoints: [{name: a, target: 198.51.100.104}]
+  - name: "*.hosted.api.example.test."
+    trafficRoutingMethod: Priority
+    endpoints: [{name: a, target: www.example.test}]
+  - name: pay.inner.api.example.test.
+    trafficRoutingMethod: Priority
+    endpoints: [{name: a, target: 198.51.100.105}]
+  - name: pay.plain.api.example.test.
+    trafficRoutingMethod: Priority
+    endpoints: [{name: a, target: 198.51.100.105}]
   - name: toggled
     trafficRoutingMethod: Performance
     endpoints: [{name: us, location: West US 2}, {name: eu, location: West Europe}]
@@ -49,6 +61,8 @@ const (
   ns1.secure  AAAA  fd53::3
   *.aliases   CNAME chain1
   to-wild     CNAME target.wild
+  to-tenant   CNAME a.tenants
+  own.tenants TXT   "hides the wildcard"
   to-child    CNAME host.secure
   to-insecure CNAME host.sub
   to-zone     CNAME api.example.test.
@@ -112,6 +126,12 @@ func signedNames() []resolved {
 	add("NOERROR", 0, "", "DS sub.gtm.test", "DS mail.gtm.test", "DNSKEY mail.gtm.test", "NSEC3PARAM gtm.test", "A gtm.test",
 		"A wild.gtm.test", "AAAA x.wild.gtm.test", "MX *.wild.gtm.test", "A _acme-challenge.mail.gtm.test", "CNAME priority.gtm.test",
 		"A japan-only.gtm.test", "A japan-alias.gtm.test", "CNAME japan-alias.gtm.test")
+	add("NOERROR", 1, "198.51.100.104", "A a.tenants.gtm.test", "A a.b.tenants.gtm.test", "A *.tenants.gtm.test")
+	add("NOERROR", 2, "198.51.100.104", "A to-tenant.gtm.test")
+	add("NOERROR", 2, "198.51.100.200", "A a.hosted.api.example.test")
+	add("NOERROR", 1, "198.51.100.105", "A pay."+innerZone, "A pay."+unsignedZone)
+	add("NOERROR", 0, "", "A tenants.gtm.test", "A own.tenants.gtm.test", "AAAA a.tenants.gtm.test", "DS "+unsignedZone)
+	add("NXDOMAIN", 0, "", "A a.own.tenants.gtm.test")
 	add("NOERROR", 0, "", "A off.gtm.test") // NXNAME would deny the other types of a disabled profile
 	add("NXDOMAIN", 0, "", "A nothing.secure.gtm.test", "A nothing.api.example.test", "A nothing."+innerZone, "DS nothing.gtm.test", `A sub\000.gtm.test`, `A \000.mail.gtm.test`)
 	for _, label := range []string{"*", "*x", "x*", "*.x", "MiXeD", `\000`, `a\.b`, `a\009b`, `a\\b`, `\200\255`, strings.Repeat("z", 63)} {
@@ -127,7 +147,7 @@ func signedNames() []resolved {
 
 // secure reports whether the answer has a chain of trust once our zones have DS records.
 func (q *resolved) secure() bool {
-	return !strings.HasSuffix(q.question, ".sub.gtm.test") && !strings.Contains(q.question, "to-insecure")
+	return !strings.HasSuffix(q.question, ".sub.gtm.test") && !strings.HasSuffix(q.question, "."+unsignedZone) && !strings.Contains(q.question, "to-insecure")
 }
 
 // differsSigned compares a validator's reply with the expected one. It ignores signatures, and

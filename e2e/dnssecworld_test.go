@@ -34,6 +34,9 @@ type signedWorld struct {
 // innerZone is inside another of our zones, so the nodes serve its DS records themselves.
 const innerZone = "inner.api.example.test"
 
+// unsignedZone is also inside one of our zones, but is never signed.
+const unsignedZone = "plain.api.example.test"
+
 // parentZones maps each of our other zones to its parent.
 func parentZones() map[string]string {
 	return map[string]string{"gtm.test.": "test.", "api.example.test.": "example.test."}
@@ -112,12 +115,13 @@ func (w *signedWorld) signZone(t *testing.T, zone, records string) *dns.DNSKEY {
 func (w *signedWorld) service(t *testing.T, dnssec string) string {
 	t.Helper()
 	text := strings.NewReplacer(
-		"hostnames:\n", fmt.Sprintf("  - {name: ns3.gtm.test, addresses: [%s, %q]}\nhostnames:\n  - {name: %s, dns: zone}\n", v4(atNS3), v6(atNS3), innerZone),
+		"hostnames:\n", fmt.Sprintf("  - {name: ns3.gtm.test, addresses: [%s, %q]}\nhostnames:\n  - {name: %s, dns: zone}\n  - {name: %s, dns: zone}\n", v4(atNS3), v6(atNS3), innerZone, unsignedZone),
 		"  - name: West US 2\n", "  - name: West US 2\n    primary: true\n",
 		"records: |\n", fmt.Sprintf("%srecords: |\n  $TTL %d\n  %s", signedProfiles, w.ttl, strings.ReplaceAll(w.childDS, "\t", " ")),
 	).Replace(read(t, "testdata/zone/service.yaml"))
 	text = regexp.MustCompile(`    ttl: \d+\n`).ReplaceAllString(text, "")
 	text = strings.ReplaceAll(text, "    trafficRoutingMethod:", fmt.Sprintf("    ttl: %d\n    trafficRoutingMethod:", w.ttl))
+	dnssec = strings.Replace(dnssec, "{", "{zones: [{name: "+unsignedZone+", enabled: false}], ", 1)
 	return text + signedRecords + fmt.Sprintf("soa: {minimum: %d}\ndnssec: %s\n", w.ttl, dnssec)
 }
 

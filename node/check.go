@@ -81,7 +81,7 @@ func checkService(path string, c *configs.Node) (CheckReport, error) {
 	if _, err := g.Targets(); err != nil {
 		return CheckReport{}, err
 	}
-	if c != nil && c.Roles.DNS && c.SecretsKeyFile == "" && g.Service.DNSSEC.Enabled {
+	if c != nil && c.Roles.DNS && c.SecretsKeyFile == "" && g.Service.SignsAnyZone() {
 		return CheckReport{}, fmt.Errorf("%s enables DNSSEC, so node %s needs node.secretsKeyFile to store the keys", path, c.Name)
 	}
 	for _, d := range g.Geo.Databases() {

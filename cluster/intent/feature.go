@@ -22,6 +22,7 @@ const (
 	FeatureSubscriptions Feature = "subscriptions" // it replicates subscriptions and checks their keys
 	FeatureDNSSEC        Feature = "dnssec"        // it replicates DNSSEC keys and signs answers
 	FeatureDSState       Feature = "dsState"       // it stores whether a zone may have a DS record
+	FeatureZoneDNSSEC    Feature = "zoneDNSSEC"    // it switches DNSSEC for each zone
 	FeatureJWTKeys       Feature = "jwtKeys"       // it replicates the signing keys of identity providers
 
 	FeatureRetirement Feature = "retirement" // it keeps the records of retired nodes, and drops those of discarded ones
@@ -33,7 +34,7 @@ func Features() []Feature {
 	return []Feature{
 		FeatureOwners, FeatureProfileLocations,
 		FeatureOutageDrills, FeatureDrillReports, FeatureLearnedLatency, FeatureCloseConnections, FeatureRenewals, FeatureSubscriptions, FeatureDNSSEC, FeatureDSState,
-		FeatureRetirement, FeatureJWTKeys, FeatureReadiness,
+		FeatureRetirement, FeatureJWTKeys, FeatureReadiness, FeatureZoneDNSSEC,
 	}
 }
 

@@ -2,6 +2,8 @@
 name: contoso
 zone: gtm.test
 nameServers: [{name: ns1.gtm.test, addresses: [192.0.2.1]}]
+hostnames: [{name: shop.test, dns: zone, profile: www}]
+dnssec: {enabled: true, deleteDS: true, zones: [{name: shop.test, enabled: false}]}
 locations: [{name: West US, primary: true}]
 backends:
   - {name: one, url: "https://one.test", region: West US, probe: {expectedBody: {contains: ok}}}

@@ -89,18 +89,30 @@ func (z *Checker) ParentDS(ctx context.Context, origin dnswire.Name) (ParentDS, 
 	if l, err := z.opts.Live(); err == nil { // a starting node has no plan yet
 		zones = l.Service.Zones
 	}
-	if ownParent(zones, origin) != nil {
-		return z.resolvedDS(ctx, zones, origin)
+	if ownParent(zones, origin) == nil {
+		return z.externalDS(ctx, origin)
 	}
+	own, err := z.resolvedDS(ctx, zones, origin)
+	if err == nil && !own.hasDS() {
+		// Until the outer zone is delegated to us, its present servers may have a record.
+		if external, _ := z.externalDS(ctx, origin); external.hasDS() {
+			return external, nil
+		}
+	}
+	return own, err
+}
+
+// externalDS is ParentDS without regard to the zones of the plan.
+func (z *Checker) externalDS(ctx context.Context, origin dnswire.Name) (ParentDS, error) {
 	up, err := z.publicParent(ctx, origin)
 	if err != nil {
-		return z.resolvedDS(ctx, zones, origin)
+		return z.resolvedDS(ctx, nil, origin)
 	}
 	public, err := z.askParent(ctx, up, origin)
 	if public.hasDS() {
 		return public, nil
 	}
-	private, privateErr := z.resolvedDS(ctx, zones, origin)
+	private, privateErr := z.resolvedDS(ctx, nil, origin)
 	absent := public.Proven && public.Absent()
 	if private.hasDS() || absent && !public.Delegated {
 		private.Proven = absent

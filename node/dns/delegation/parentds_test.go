@@ -102,3 +102,15 @@ func (p ParentDS) Everywhere(key *dns.DNSKEY) bool {
 func (p ParentDS) Nowhere(key *dns.DNSKEY) bool {
 	return p.all(func(s ServerDS) bool { return !s.has(key) })
 }
+
+func TestOwnParentThatIsNotDelegatedYet(t *testing.T) {
+	checker, n, l := newSignedWorld(t)
+	l.Service.Zones[0].Signed = false
+	l.Service.Zones = append(l.Service.Zones, dnsserver.Zone{Origin: "test.", NameServers: l.Service.Zones[0].NameServers})
+	n.serve(t, parentA, parentWith(testKey(1).Public.ToDS(dns.SHA256)))
+	n.sign(t, ns1, l, testKey(1))
+	n[parentB], n[ns2] = n[parentA], n[ns1]
+	if p, err := checker.ParentDS(t.Context(), "gtm.test."); err != nil || p.Own || !p.hasDS() {
+		t.Errorf("got %+v, %v, want the DS record of the present parent", p, err)
+	}
+}

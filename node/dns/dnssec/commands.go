@@ -64,7 +64,7 @@ func (k *Keys) StartRollover(ctx context.Context, zone string, t api.Terms) (api
 	switch {
 	case !slices.Contains(signedZones(l.Service), origin):
 		return api.Change{}, api.Errorf(api.Conflict, "%s is not a signed zone of this service; list the zones with meridian dnssec status", origin)
-	case l.Service.DNSSEC.DeleteDS:
+	case l.Service.DNSSECOf(origin).DeleteDS:
 		return api.Change{}, api.Errorf(api.Conflict, "a rollover cannot start while dnssec.deleteDS is set")
 	}
 	key, err := dnssec.Generate(l.Service.DNSSEC.Algorithm)

@@ -170,7 +170,7 @@ func (k *Keys) followPlan(s *configs.Service, primary bool) error {
 
 // offer returns the DS record that this node offers under a plan, or "" if there is none.
 func (k *Keys) offer(s *configs.Service, origin dnswire.Name) string {
-	if !offers(s.DNSSEC) {
+	if !offers(s.DNSSECOf(origin)) {
 		return ""
 	}
 	return k.record(origin).OfferedDS()

@@ -78,8 +78,9 @@ type Keys struct {
 	revision uint64
 	ring     *secret.Ring
 	records  map[dnswire.Name]record
-	signing  map[dnswire.Name]*dnsserver.ZoneKeys // built from records and config; nil if outdated
+	signing  map[dnswire.Name]*dnsserver.ZoneKeys // built from records, config and byZone; nil if outdated
 	config   configs.DNSSEC
+	byZone   map[dnswire.Name]configs.DNSSEC
 
 	dsRevision   uint64
 	dsStates     map[dnswire.Name]dnssec.DSState
@@ -110,7 +111,7 @@ func (k *Keys) Start() {
 
 // lacksKeys reports whether this node cannot sign a zone that a plan signs.
 func (k *Keys) lacksKeys(s *configs.Service) bool {
-	keys := k.usableKeys(s.DNSSEC)
+	keys := k.usableKeys(s)
 	return k.opts.NameServer && slices.ContainsFunc(signedZones(s), func(origin dnswire.Name) bool { return keys[origin] == nil })
 }
 

@@ -43,12 +43,16 @@ type testCluster struct {
 	ds        []*dns.DS
 	parentErr error
 	lookups   int
+	withoutDS dnswire.Name // a second zone, to which ds does not apply
 
 	unproven, standalone bool
 	servers              []delegation.ServerKeys // delegated servers outside the cluster
 }
 
-func (c *testCluster) ParentDS(context.Context, dnswire.Name) (delegation.ParentDS, error) {
+func (c *testCluster) ParentDS(_ context.Context, origin dnswire.Name) (delegation.ParentDS, error) {
+	if origin == c.withoutDS {
+		return delegation.ParentDS{Servers: []delegation.ServerDS{{}}, Proven: true}, nil
+	}
 	if c.lookups++; c.parentErr != nil {
 		return delegation.ParentDS{}, c.parentErr
 	}
@@ -144,7 +148,7 @@ func (c *testCluster) apply(document string, bypass ...string) string {
 	}
 	c.want(p.keys.Accept(c.Context(), before, next), "[]")
 	for i, n := range c.nodes {
-		if n.publisher.Apply(next, true, "", nil); n.signs() != next.Service.DNSSEC.Enabled {
+		if n.publisher.Apply(next, true, "", nil); n.signs() != next.Service.DNSSECOf(zone).Enabled {
 			c.Fatalf("node %d: signs is %v, contrary to the plan", i, n.signs())
 		}
 	}

@@ -40,7 +40,7 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 		present[[2]string{p.Code, p.Subject}] = p.Severity != "info"
 	}
 	for _, origin := range allZones(l.Service) {
-		if _, signed := l.ZoneKeys[origin]; !signed && !l.Service.DNSSEC.Enabled {
+		if _, signed := l.ZoneKeys[origin]; !signed && !l.Service.DNSSECOf(origin).Enabled {
 			continue
 		}
 		for code, d := range c.byCode {

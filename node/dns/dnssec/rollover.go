@@ -135,7 +135,7 @@ func (k *Keys) advance(ctx context.Context, l *current.Live, before map[dnswire.
 }
 
 func (k *Keys) nextZone(ctx context.Context, l *current.Live, r record, p lookup, nodes []polledNode) dnssec.Zone {
-	if r.Zone = r.Revive(p.Parent); !l.Service.DNSSEC.Enabled {
+	if r.Zone = r.Revive(p.Parent); !l.Service.DNSSECOf(r.Origin).Enabled {
 		return r.Zone
 	}
 	servers := compareNodes(time.Now(), nodes, r)
@@ -151,8 +151,10 @@ func (k *Keys) nextZone(ctx context.Context, l *current.Live, r record, p lookup
 
 // announceOffers stores on all name servers that a DS record may exist, before it is offered.
 func (k *Keys) announceOffers(ctx context.Context, l *current.Live, before map[dnswire.Name]record, next map[dnswire.Name]dnssec.Zone) error {
-	origins := slices.DeleteFunc(slices.Collect(maps.Keys(next)), func(origin dnswire.Name) bool { return next[origin].OfferedDS() == before[origin].OfferedDS() })
-	if len(origins) == 0 || !offers(l.Service.DNSSEC) {
+	origins := slices.DeleteFunc(slices.Collect(maps.Keys(next)), func(origin dnswire.Name) bool {
+		return next[origin].OfferedDS() == before[origin].OfferedDS() || !offers(l.Service.DNSSECOf(origin))
+	})
+	if len(origins) == 0 {
 		return nil
 	}
 	if _, err := k.updateDS(origins, nil, func(origin dnswire.Name, s dnssec.DSState) dnssec.DSState { return s.Offer(next[origin].OfferedDS()) }); err != nil {

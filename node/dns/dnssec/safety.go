@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"meridian/cluster/intent"
 	"meridian/configs"
 	"meridian/internal/dnssec"
 	"meridian/internal/network/dnswire"
@@ -20,6 +21,10 @@ import (
 // PrepareSigning is the dnssecKeys safety check. For the zones that next starts to sign, it
 // creates the missing keys and stores them on all name servers. before may be nil.
 func (k *Keys) PrepareSigning(ctx context.Context, before, next *current.Generation, bypass []string, dryRun bool) []safety.Violation {
+	forced := slices.Contains(bypass, safety.RuleDNSSECKeys)
+	if held := k.checkZoneSettings(before, next); held != nil && !forced {
+		return held
+	}
 	origins := signedZones(next.Service)
 	first := before == nil || before.Provisional()
 	if !first {
@@ -31,7 +36,6 @@ func (k *Keys) PrepareSigning(ctx context.Context, before, next *current.Generat
 	if k.opts.Ring() == nil {
 		return cannotSign("node " + k.opts.Node + " has no node.secretsKeyFile")
 	}
-	forced := slices.Contains(bypass, safety.RuleDNSSECKeys)
 	k.table.Refresh(ctx)
 	if !forced {
 		if reasons := k.checkSigning(ctx, next.Service, origins, first); len(reasons) > 0 {
@@ -41,11 +45,30 @@ func (k *Keys) PrepareSigning(ctx context.Context, before, next *current.Generat
 	if dryRun {
 		return nil
 	}
-	if err := k.createMissing(origins, next.Service.DNSSEC.Algorithm); err != nil {
+	return k.distributeKeys(ctx, origins, next.Service.DNSSEC.Algorithm, forced)
+}
+
+// distributeKeys creates the missing keys of zones, and stores all their keys on the name servers.
+func (k *Keys) distributeKeys(ctx context.Context, origins []dnswire.Name, algorithm string, forced bool) []safety.Violation {
+	if err := k.createMissing(origins, algorithm); err != nil {
 		return cannotSign(err.Error())
 	}
 	if reasons := k.checkNodes(k.poll(ctx, k.messages(origins)), origins); len(reasons) > 0 && !forced {
 		return cannotSign(reasons...)
+	}
+	return nil
+}
+
+// checkZoneSettings holds a plan that starts to use dnssec.zones while a name server cannot read
+// it. That server would keep its last plan, and disagree with the others about what is signed.
+func (k *Keys) checkZoneSettings(before, next *current.Generation) []safety.Violation {
+	if len(next.Service.ZoneDNSSEC) == 0 || before != nil && len(before.Service.ZoneDNSSEC) > 0 {
+		return nil
+	}
+	for _, n := range k.nameServers() {
+		if !n.Supports(intent.FeatureZoneDNSSEC) {
+			return []safety.Violation{{Rule: safety.RuleDNSSECKeys, Text: "node " + n.Name + " runs a release without dnssec.zones and must be upgraded first"}}
+		}
 	}
 	return nil
 }
@@ -153,8 +176,10 @@ func (k *Keys) createMissing(origins []dnswire.Name, algorithm string) error {
 }
 
 // nested reports whether a zone is inside another zone of the plan.
-func nested(s *configs.Service, origin dnswire.Name) bool {
-	return slices.ContainsFunc(allZones(s), func(outer dnswire.Name) bool { return outer != origin && origin.IsSubdomainOf(outer) })
+func nested(s *configs.Service, origin dnswire.Name) bool { return inside(allZones(s), origin) }
+
+func inside(zones []dnswire.Name, origin dnswire.Name) bool {
+	return slices.ContainsFunc(zones, func(outer dnswire.Name) bool { return outer != origin && origin.IsSubdomainOf(outer) })
 }
 
 // without filters origins in place.

@@ -1,6 +1,7 @@
 package dnssec
 
 import (
+	"maps"
 	"slices"
 
 	"meridian/configs"
@@ -13,10 +14,10 @@ import (
 // ZoneKeys decides how each zone of a plan is served: signed with the keys in its entry,
 // refused if the entry is nil, or unsigned if it has none.
 func (k *Keys) ZoneKeys(s *configs.Service) map[dnswire.Name]*dnsserver.ZoneKeys {
-	if len(k.load())+len(k.loadDS()) == 0 && !s.DNSSEC.Enabled {
+	if len(k.load())+len(k.loadDS()) == 0 && !s.SignsAnyZone() {
 		return nil
 	}
-	usable, out := k.usableKeys(s.DNSSEC), map[dnswire.Name]*dnsserver.ZoneKeys{}
+	usable, out := k.usableKeys(s), map[dnswire.Name]*dnsserver.ZoneKeys{}
 	for _, origin := range allZones(s) {
 		state, o, keys := k.dsState(origin), k.observation(origin), usable[origin]
 		switch required := state.Requires(s.Hash); {
@@ -24,7 +25,7 @@ func (k *Keys) ZoneKeys(s *configs.Service) map[dnswire.Name]*dnsserver.ZoneKeys
 			out[origin] = nil
 		case required:
 			out[origin] = keys
-		case !s.DNSSEC.Enabled:
+		case !s.DNSSECOf(origin).Enabled:
 		case keys != nil || !o.absent && !state.Confirmed:
 			out[origin] = keys
 		}
@@ -47,19 +48,19 @@ func (k *Keys) Refused(l *current.Live) (out []dnswire.Name) {
 }
 
 // usableKeys returns the keys of all zones that this node can sign.
-func (k *Keys) usableKeys(c configs.DNSSEC) map[dnswire.Name]*dnsserver.ZoneKeys {
+func (k *Keys) usableKeys(s *configs.Service) map[dnswire.Name]*dnsserver.ZoneKeys {
 	k.load()
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if k.signing != nil && k.config == c {
+	if k.signing != nil && k.config == s.DNSSEC && maps.Equal(k.byZone, s.ZoneDNSSEC) {
 		return k.signing
 	}
-	k.signing, k.config = map[dnswire.Name]*dnsserver.ZoneKeys{}, c
+	k.signing, k.config, k.byZone = map[dnswire.Name]*dnsserver.ZoneKeys{}, s.DNSSEC, s.ZoneDNSSEC
 	for origin, r := range k.records {
 		if len(r.Sets) == 0 {
 			continue
 		}
-		keys, err := signingKeys(r.Zone, c)
+		keys, err := signingKeys(r.Zone, s.DNSSECOf(origin))
 		if err != nil {
 			k.opts.Logger.Error("dnssec keys not usable", "zone", string(origin), "error", err)
 			continue

@@ -32,7 +32,7 @@ func (k *Keys) DNSSEC(context.Context) (out api.DNSSEC, err error) {
 }
 
 func describe(l *current.Live, r record, state dnssec.DSState, served bool) api.DNSSECZone {
-	c, t := l.Service.DNSSEC, timing(l)
+	c, t := l.Service.DNSSECOf(r.Origin), timing(l)
 	out := api.DNSSECZone{Zone: string(r.Origin), Rollover: len(r.Sets) > 1, ParentDS: r.Parent.DS, Keys: describeKeys(r.Zone)}
 	out.DSMayExist = state.Requires(l.Service.Hash)
 	for _, s := range r.Deleted {
@@ -51,7 +51,7 @@ func describe(l *current.Live, r record, state dnssec.DSState, served bool) api.
 	case c.DeleteDS:
 		out.State = "removing-ds"
 		out.Waiting, until = needsSignatures(time.Now(), state, r.Parent.Error, c)
-		out.Waiting = cmp.Or(out.Waiting, "the DS record is gone, so you can set dnssec.enabled: false")
+		out.Waiting = cmp.Or(out.Waiting, "the DS record is gone, so you can set dnssec.enabled: false, or the same under dnssec.zones for this zone alone")
 	default:
 		var phase dnssec.Phase
 		phase, until = r.Phase(t)
@@ -134,7 +134,7 @@ func missingText(l *current.Live, r record) string {
 		return lockedText(r) + ". " + effect
 	}
 	lastResort := "create one with meridian dnssec rollover"
-	if !l.Service.DNSSEC.Enabled {
+	if !l.Service.DNSSECOf(r.Origin).Enabled {
 		lastResort = "remove the DS record from the parent zone"
 	}
 	return fmt.Sprintf("this node has no key for %s; reconnect it to the cluster, "+
@@ -163,7 +163,7 @@ func (k *Keys) Problems(l *current.Live) (out []api.Problem) {
 		return out
 	}
 	for _, origin := range allZones(l.Service) {
-		if _, signed := l.ZoneKeys[origin]; signed || l.Service.DNSSEC.Enabled {
+		if _, signed := l.ZoneKeys[origin]; signed || l.Service.DNSSECOf(origin).Enabled {
 			k.reportSigning(add, l, k.record(origin))
 		}
 	}
@@ -172,8 +172,8 @@ func (k *Keys) Problems(l *current.Live) (out []api.Problem) {
 
 // reportSigning reports the problems of a zone that should be signed.
 func (k *Keys) reportSigning(add problems.Add, l *current.Live, r record) {
-	name, c, state, o := subject(r.Origin), l.Service.DNSSEC, k.dsState(r.Origin), k.observation(r.Origin)
-	if (k.usableKeys(c)[r.Origin] == nil || r.locked != nil) && (k.opts.NameServer || k.opts.IsPrimary()) {
+	name, c, state, o := subject(r.Origin), l.Service.DNSSECOf(r.Origin), k.dsState(r.Origin), k.observation(r.Origin)
+	if (k.usableKeys(l.Service)[r.Origin] == nil || r.locked != nil) && (k.opts.NameServer || k.opts.IsPrimary()) {
 		add("critical", "dnssec_key_missing", name, "%s", missingText(l, r))
 	}
 	if !c.Enabled {

@@ -64,7 +64,7 @@ func (k *Keys) watchedZones(l *current.Live) []dnswire.Name {
 }
 
 func (k *Keys) usesDNSSEC(l *current.Live, origin dnswire.Name) bool {
-	return l.Service.DNSSEC.Enabled || k.hasRecord(origin) || k.dsState(origin).MayExist
+	return l.Service.DNSSECOf(origin).Enabled || k.hasRecord(origin) || k.dsState(origin).MayExist
 }
 
 // survey applies the results of lookups to the DS states and to this node's observations.
@@ -102,7 +102,7 @@ func (k *Keys) nextDSState(l *current.Live, origin dnswire.Name, s dnssec.DSStat
 		return s.Observe(now, dnssec.Timing{}, p.Parent, false)
 	case primary && len(compareNodes(now, nodes, r).Skewed) == 0:
 		othersMaySign := slices.ContainsFunc(nodes, func(n polledNode) bool { return n.failure != "" || n.signs(origin) })
-		return s.Observe(now, dsTiming(l.Service.DNSSEC), p.Parent, offers(l.Service.DNSSEC) && (len(r.Sets) > 0 || othersMaySign))
+		return s.Observe(now, dsTiming(l.Service.DNSSEC), p.Parent, offers(l.Service.DNSSECOf(origin)) && (len(r.Sets) > 0 || othersMaySign))
 	case primary || len(s.Seen) == 0:
 		return s.See(p.Parent)
 	}

@@ -20,16 +20,11 @@ func (k *Keys) CheckUnsigning(ctx context.Context, before, next *current.Generat
 	if before == nil || slices.Contains(bypass, safety.RuleParentDS) {
 		return nil
 	}
-	origins := slices.DeleteFunc(without(signedZones(before.Service), signedZones(next.Service)), func(origin dnswire.Name) bool {
-		// A nested zone's DS record comes from the plan, and disappears with the zone. If DNSSEC
-		// is turned off, the outer zone's check covers it.
-		return nested(before.Service, origin)
-	})
+	origins := zonesToCheck(before.Service, next.Service)
 	parents := k.lookUpParents(ctx, origins)
-	c := before.Service.DNSSEC
 	var reasons []string
 	_, err := k.updateDS(origins, nil, func(origin dnswire.Name, s dnssec.DSState) dnssec.DSState {
-		now, p := time.Now(), parents[origin]
+		now, p, c := time.Now(), parents[origin], before.Service.DNSSECOf(origin)
 		if ds := k.offer(before.Service, origin); ds != "" {
 			s = s.Offer(ds)
 		}
@@ -51,6 +46,16 @@ func (k *Keys) CheckUnsigning(ctx context.Context, before, next *current.Generat
 		return nil
 	}
 	return []safety.Violation{{Rule: safety.RuleParentDS, Text: strings.Join(firstFew(reasons), "; ")}}
+}
+
+// zonesToCheck lists the zones that next stops signing, and whose DS records could outlive that.
+func zonesToCheck(before, next *configs.Service) []dnswire.Name {
+	signed, remaining := signedZones(before), allZones(next)
+	stopped := slices.DeleteFunc(without(signedZones(before), signedZones(next)), func(origin dnswire.Name) bool {
+		return inside(signed, origin) && !slices.Contains(remaining, origin) // its DS record disappears with it
+	})
+	// If an outer zone passes the check, no chain of trust leads to the zones inside it.
+	return slices.DeleteFunc(slices.Clone(stopped), func(origin dnswire.Name) bool { return inside(stopped, origin) })
 }
 
 // needsLookup reports whether a zone has to stay signed until its parent answers, although no
@@ -92,15 +97,15 @@ func (k *Keys) Accept(ctx context.Context, before, next *current.Generation) []s
 	if before == nil {
 		return nil
 	}
-	was, enabled, revision := signedZones(before.Service), next.Service.DNSSEC.Enabled, k.dsTable.Revision()
-	if len(was) > 0 && !enabled {
+	was, revision := signedZones(before.Service), k.dsTable.Revision()
+	if len(without(slices.Clone(was), signedZones(next.Service))) > 0 {
 		k.dsTable.Refresh(ctx) // a concurrent version would undo the release
 	}
 	_, err := k.updateDS(allZones(next.Service), nil, func(origin dnswire.Name, s dnssec.DSState) dnssec.DSState {
 		if s.MayExist && !s.Requires(before.Service.Hash) {
 			s = s.Clear()
 		}
-		switch signed := slices.Contains(was, origin); {
+		switch signed, enabled := slices.Contains(was, origin), next.Service.DNSSECOf(origin).Enabled; {
 		case signed && !enabled && s.MayExist:
 			s.ReleasedBy, k.releasedAt = next.Service.Hash, time.Now()
 		case !signed && enabled:
