@@ -21,7 +21,7 @@ type patchLocationInput struct {
 
 type patchProfileLocationInput struct {
 	OrderInput
-	Name string `path:"name" minLength:"1" maxLength:"253" doc:"Profile name, relative to the zone" example:"shop"`
+	Name string `path:"name" minLength:"1" maxLength:"253" doc:"Profile name, relative to the zone or in full" example:"shop"`
 	LocationPath
 	Body api.LocationPatch
 }
@@ -34,7 +34,7 @@ type patchProfileInput struct {
 
 type patchEndpointInput struct {
 	OrderInput
-	Name     string `path:"name" minLength:"1" maxLength:"253" doc:"Profile name, relative to the zone" example:"shop"`
+	Name     string `path:"name" minLength:"1" maxLength:"253" doc:"Profile name, relative to the zone or in full" example:"shop"`
 	Endpoint string `path:"endpoint" minLength:"1" maxLength:"253" example:"us"`
 	Body     api.EndpointPatch
 }

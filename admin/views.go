@@ -56,7 +56,7 @@ type profilesInput struct {
 }
 
 type profileInput struct {
-	Name string `path:"name" minLength:"1" maxLength:"253" pattern:"^[A-Za-z0-9_@*]([A-Za-z0-9_.-]*[A-Za-z0-9_])?$" doc:"Name relative to the zone" example:"shop"`
+	Name string `path:"name" minLength:"1" maxLength:"253" pattern:"^[A-Za-z0-9_@*]([A-Za-z0-9_.-]*[A-Za-z0-9_][.]?)?$" doc:"Profile name, relative to the zone or in full" example:"shop"`
 }
 
 func (r *routes) addProfiles() {

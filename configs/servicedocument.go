@@ -13,8 +13,8 @@ type ServiceDocument struct {
 	// TTL of the NS records and of the name servers' addresses, in seconds or with units as
 	// in zone files, between 1m and 7d. Default: 1d.
 	NameServerTTL *ZoneTime `json:"nameServerTTL,omitempty"`
-	// Host names outside the zone that point to the gateway profile, such as
-	// api.example.com.
+	// Host names outside the zone that point to a profile, such as api.example.com, and
+	// further zones to serve.
 	Hostnames []HostnameDocument `json:"hostnames,omitempty" rule:"items=1000"`
 	// Fields of the zones' SOA records. Default: the values of an SOA record in records, if
 	// there is one.

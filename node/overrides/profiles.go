@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"meridian/admin/api"
 	"meridian/cluster/intent"
@@ -14,9 +15,19 @@ import (
 
 // canonical returns an object with the name of its profile as the plan spells it.
 func (o *Overrides) canonical(object intent.Object) intent.Object {
-	profile, location, ok := object.ProfileLocation()
-	if l := o.current.Load(); ok && l != nil {
-		return intent.ProfileLocationObject(string(l.Service.ProfileName(profile)), location)
+	l := o.current.Load()
+	if l == nil {
+		return object
+	}
+	text, rest, _ := strings.Cut(object.Name(), "/")
+	profile := string(l.Service.ProfileName(text))
+	switch object {
+	case intent.ProfileObject(text):
+		return intent.ProfileObject(profile)
+	case intent.EndpointObject(text, rest):
+		return intent.EndpointObject(profile, rest)
+	case intent.ProfileLocationObject(text, rest):
+		return intent.ProfileLocationObject(profile, rest)
 	}
 	return object
 }

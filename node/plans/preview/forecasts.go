@@ -139,8 +139,8 @@ func (f *Forecasts) resolveScenario(l *current.Live, s *api.Scenario) (g *curren
 // endpointCommands returns the override commands for one endpoint of a scenario, and
 // adds its new weight to weights.
 func endpointCommands(g *current.Generation, e *api.ScenarioEndpoint, weights map[routing.EndpointID]int) ([]intent.Command, error) {
-	path := e.Profile + "/" + e.Endpoint
-	at, known := g.Structure.ProfileID(routing.ProfileName(e.Profile))
+	path := string(g.Service.ProfileName(e.Profile)) + "/" + e.Endpoint
+	at, known := g.Service.FindProfile(e.Profile)
 	if !known {
 		return nil, api.Errorf(api.NotFound, "endpoint %q refers to unknown profile %q; known profiles are %s", path, e.Profile, configs.Listed(profileNames(g)))
 	}
@@ -168,7 +168,7 @@ func endpointCommands(g *current.Generation, e *api.ScenarioEndpoint, weights ma
 		return nil, nil
 	case "enabled", "disabled":
 		text := map[string]string{"enabled": "Enabled", "disabled": current.Disabled}[e.State]
-		return []intent.Command{{Object: intent.EndpointObject(e.Profile, e.Endpoint), Property: intent.EndpointStatus, Text: text}}, nil
+		return []intent.Command{{Object: intent.EndpointObject(string(p.Name), e.Endpoint), Property: intent.EndpointStatus, Text: text}}, nil
 	}
 	var out []intent.Command
 	for _, target := range g.TargetsOf(at, i) {
