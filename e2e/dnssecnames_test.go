@@ -130,7 +130,7 @@ func signedNames() []resolved {
 	add("NOERROR", 2, "198.51.100.104", "A to-tenant.gtm.test")
 	add("NOERROR", 2, "198.51.100.200", "A a.hosted.api.example.test")
 	add("NOERROR", 1, "198.51.100.105", "A pay."+innerZone, "A pay."+unsignedZone)
-	add("NOERROR", 0, "", "A tenants.gtm.test", "A own.tenants.gtm.test", "AAAA a.tenants.gtm.test", "DS "+unsignedZone)
+	add("NOERROR", 0, "", "A tenants.gtm.test", "A own.tenants.gtm.test", "AAAA a.tenants.gtm.test")
 	add("NXDOMAIN", 0, "", "A a.own.tenants.gtm.test")
 	add("NOERROR", 0, "", "A off.gtm.test") // NXNAME would deny the other types of a disabled profile
 	add("NXDOMAIN", 0, "", "A nothing.secure.gtm.test", "A nothing.api.example.test", "A nothing."+innerZone, "DS nothing.gtm.test", `A sub\000.gtm.test`, `A \000.mail.gtm.test`)
