@@ -132,15 +132,21 @@ func (l *lifecycle) keepsKeys(t *testing.T, keys int) {
 	})
 }
 
-// awaitState waits until `meridian dnssec status` shows all zones in one state.
+// awaitState waits until `meridian dnssec status` shows all signed zones in one state.
 func (w *signedWorld) awaitState(t *testing.T, want string) {
 	t.Helper()
 	eventually(t, 2*startTime, "state "+want, func() (bool, string) {
 		out := w.nodes[0].fetch(t, "/v1/dnssec")
-		var status struct{ Zones []struct{ State string } }
-		ok := json.Unmarshal([]byte(out), &status) == nil && len(status.Zones) == len(parentZones())+1
+		var status struct {
+			Zones []struct{ Zone, State string }
+		}
+		ok := json.Unmarshal([]byte(out), &status) == nil && len(status.Zones) == len(parentZones())+2
 		for _, zone := range status.Zones {
-			ok = ok && zone.State == want
+			if zone.Zone == unsignedZone+"." {
+				ok = ok && zone.State == "unsigned"
+			} else {
+				ok = ok && zone.State == want
+			}
 		}
 		return ok, out
 	})
