@@ -8,6 +8,7 @@ import (
 
 	"meridian/internal/drill"
 	"meridian/internal/text/calendar"
+	"meridian/routing"
 )
 
 // Limits for the duration of a drill.
@@ -39,6 +40,9 @@ func (c *compiler) drills() {
 		if !c.r.hasError(p.key("location")) {
 			out.Spec.Location = c.declared(d.Location, p.key("location"))
 		}
+		if d.Profile != "" {
+			out.Spec.Profile = c.drilledProfile(d.Profile, out.Spec.Location, p.key("profile"))
+		}
 		if out.Spec.Mode == drill.Outage && out.Spec.Portion() < 1 {
 			c.r.fail(p.key("share"), "%d%% is not allowed in outage mode, which affects all clients of the location", d.Share)
 		}
@@ -50,6 +54,27 @@ func (c *compiler) drills() {
 		}
 		c.out.Drills = append(c.out.Drills, out)
 	}
+}
+
+// drilledProfile resolves the profile of a drill, which needs an endpoint in the location.
+func (c *compiler) drilledProfile(text string, location routing.LocationName, p *path) routing.ProfileName {
+	name := c.profileName(text)
+	id, known := c.byName[name]
+	if !known || c.out.Derived[name] {
+		c.r.fail(p, "%s is not a profile of this document", quote(text))
+		return name
+	}
+	seen := map[routing.ProfileID]bool{}
+	for todo := []routing.ProfileID{routing.ProfileID(id)}; len(todo) > 0; todo = todo[1:] {
+		if location == "" || slices.ContainsFunc(c.out.Plan.Profiles[todo[0]].Endpoints, func(e routing.Endpoint) bool { return e.Home() == location }) {
+			return name
+		}
+		if !seen[todo[0]] {
+			seen[todo[0]], todo = true, append(todo, c.children(todo[0])...)
+		}
+	}
+	c.r.fail(p, "no endpoint of profile %s belongs to location %s", quote(text), location)
+	return name
 }
 
 // window compiles the weekly time window of a drill.

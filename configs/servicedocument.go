@@ -271,6 +271,8 @@ type DrillDocument struct {
 	Name string `json:"name" rule:"required,length=63"`
 	// Location to take out of service.
 	Location string `json:"location" rule:"required,length=255"`
+	// Profile to drill. Other profiles keep using the location. Default: all profiles.
+	Profile string `json:"profile,omitempty" rule:"length=253"`
 	// Kind of drill. Both drain and loss remove the location from DNS answers immediately.
 	// Requests that still arrive are relayed to other locations with drain, and rejected
 	// with loss. With outage, the location fails its probes and requests, so health checks

@@ -167,11 +167,15 @@ const countShards = 4
 type answerCounts struct {
 	plan   *routing.Plan
 	shards [countShards]answerShard
+
+	homes   []routing.LocationID // by EndpointID, as in routing.Plan.Homes
+	regions int                  // the first so many locations include all homes
 }
 
 type answerShard struct {
 	endpoints []atomic.Uint64 // by EndpointID
 	locations []atomic.Uint64 // by LocationID
+	profiles  []atomic.Uint64 // by queried profile, then by LocationID
 }
 
 // answerKey names a counter across plans.
@@ -192,12 +196,18 @@ func newAnswerCounts(plan *routing.Plan, prev *View) *answerCounts {
 	if plan == nil {
 		return c
 	}
-	endpoints := 0
-	for i := range plan.Profiles {
-		endpoints += len(plan.Profiles[i].Endpoints)
+	ids := map[routing.LocationName]routing.LocationID{"": routing.NoLocation}
+	for i := range plan.Locations {
+		ids[plan.Locations[i].Name] = routing.LocationID(i)
+	}
+	for _, home := range plan.Homes() {
+		if c.homes = append(c.homes, ids[home]); home != "" {
+			c.regions = max(c.regions, int(ids[home])+1)
+		}
 	}
 	for i := range c.shards {
-		c.shards[i].endpoints = makeCounters(endpoints)
+		c.shards[i].endpoints = makeCounters(len(c.homes))
+		c.shards[i].profiles = makeCounters(len(plan.Profiles) * c.regions)
 		c.shards[i].locations = makeCounters(len(plan.Locations))
 	}
 	if prev != nil {
@@ -213,27 +223,33 @@ func makeCounters(n int) []atomic.Uint64 { return make([]atomic.Uint64, n, (n+7)
 // carry copies the endpoint counts from another plan.
 func (c *answerCounts) carry(old *answerCounts) {
 	sums := map[answerKey]uint64{}
-	old.walk(func(key answerKey, of shardCounter) {
+	old.walkAll(func(key answerKey, of shardCounter) {
 		if sum := old.sum(of); sum > 0 {
 			sums[key] = sum
 		}
 	})
-	c.walk(func(key answerKey, of shardCounter) {
+	c.walkAll(func(key answerKey, of shardCounter) {
 		if sum := sums[key]; sum > 0 {
 			of(&c.shards[0]).Store(sum)
 		}
 	})
 }
 
-// count notes an answer.
-func (s *answerShard) count(set *routing.AnswerSet) {
-	if int(set.Location) < len(s.locations) {
-		s.locations[set.Location].Add(1)
-	}
+// count notes an answer to a query for a profile.
+func (c *answerCounts) count(s *answerShard, profile routing.ProfileID, set *routing.AnswerSet) {
+	c.countLocation(s, profile, set.Location)
 	for _, e := range set.Endpoints {
 		if int(e) < len(s.endpoints) {
 			s.endpoints[e].Add(1)
+			c.countLocation(s, profile, c.homes[e])
 		}
+	}
+}
+
+func (c *answerCounts) countLocation(s *answerShard, profile routing.ProfileID, at routing.LocationID) {
+	if int(at) < c.regions {
+		s.locations[at].Add(1)
+		s.profiles[int(profile)*c.regions+int(at)].Add(1)
 	}
 }
 
@@ -268,14 +284,35 @@ func (c *answerCounts) walk(f func(answerKey, shardCounter)) {
 	}
 }
 
-// LocationAnswers returns how many answers named each location, over all plans
-// with that location since the server started.
+// walkAll is like walk, but also calls f for every profile in every location.
+func (c *answerCounts) walkAll(f func(answerKey, shardCounter)) {
+	c.walk(f)
+	for i := range c.shards[0].profiles {
+		f(answerKey{profile: c.plan.Profiles[i/c.regions].Name, location: c.plan.Locations[i%c.regions].Name},
+			func(s *answerShard) *atomic.Uint64 { return &s.profiles[i] })
+	}
+}
+
+// LocationAnswers returns how many answers named each location or an endpoint that belongs to
+// it, over all plans with that location since the server started.
 func (v *View) LocationAnswers() map[routing.LocationName]uint64 {
-	out := map[routing.LocationName]uint64{}
-	v.counts.walk(func(key answerKey, of shardCounter) {
-		if key.location != "" {
-			out[key.location] = v.counts.sum(of)
+	c, out := v.counts, map[routing.LocationName]uint64{}
+	for i := range c.shards[0].locations {
+		out[c.plan.Locations[i].Name] = c.sum(func(s *answerShard) *atomic.Uint64 { return &s.locations[i] })
+	}
+	return out
+}
+
+// ProfileAnswers is like LocationAnswers, for the queries of one profile. It returns nil if there were none.
+func (v *View) ProfileAnswers(id routing.ProfileID) (out map[routing.LocationName]uint64) {
+	c := v.counts
+	for i := range c.regions {
+		if n := c.sum(func(s *answerShard) *atomic.Uint64 { return &s.profiles[int(id)*c.regions+i] }); n > 0 {
+			if out == nil {
+				out = map[routing.LocationName]uint64{}
+			}
+			out[c.plan.Locations[i].Name] = n
 		}
-	})
+	}
 	return out
 }

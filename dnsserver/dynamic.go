@@ -89,7 +89,7 @@ func (x *exchange) answerDecided(o owner, hop int, pick func(*answer) *rrset) {
 	x.scope = scope
 	// The signature has the TTL of the profile, so it stays the same while a TTL counts down.
 	if ttl := x.ttl(); x.addUnsigned(sectionAnswer, s, o, ttl, true) && (!x.signs || x.addSignatures(sectionAnswer, s, o, ttl, x.decision.TTL)) {
-		x.view.counts.shards[x.worker.id%countShards].count(&x.view.answers.at(x.decision.Set).from)
+		x.view.counts.count(&x.view.counts.shards[x.worker.id%countShards], x.question.Profile, &x.view.answers.at(x.decision.Set).from)
 	}
 }
 

@@ -53,13 +53,17 @@ func (l *lateTracker) arrived(since time.Time, client netip.Addr, at time.Time) 
 	if !since.IsZero() || p == nil {
 		p = l.begin(cmp.Or(since, at))
 	}
-	age := max(0, at.Sub(cmp.Or(since, p.since)))
+	p.observe(max(0, at.Sub(cmp.Or(since, p.since))), client, at)
+	storeMax(&p.last, int64(max(1, at.Sub(p.since))))
+	return p
+}
+
+// observe counts a request that arrived the given time after the location was disabled.
+func (p *latePeriod) observe(age time.Duration, client netip.Addr, at time.Time) {
 	p.requests.Add(1)
 	p.ages.observe(age)
 	p.seconds[min(int(age/time.Second), EvenBuckets-1)].Add(1)
-	storeMax(&p.last, int64(max(1, at.Sub(p.since))))
 	p.networks.add(clientNetwork(client), at)
-	return p
 }
 
 // ArrivedLate counts a layer 4 connection that arrives at a disabled location or node

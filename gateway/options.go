@@ -17,6 +17,7 @@ import (
 	"meridian/gateway/mtls"
 	"meridian/gateway/record"
 	"meridian/gateway/sampling"
+	"meridian/routing"
 )
 
 // Options configures a Gateway.
@@ -33,6 +34,10 @@ type Options struct {
 	// MutualTLS returns the rules for the certificates of clients in the active plan. It is
 	// called for every handshake and request. Both it and its result may be nil.
 	MutualTLS func() *mtls.Config
+
+	// ProfileOf returns the profile under which the requests for a host are counted, and whether
+	// it has its own override in this location. It may be nil.
+	ProfileOf func(host string) (name routing.ProfileName, overridden bool)
 
 	Local  http.RoundTripper   // serves requests on this node, and can call ArrivalOf for details about them
 	Unpin  func(record.ConnID) // closes the backend connections that Local has pinned to a client connection; may be nil

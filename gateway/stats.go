@@ -109,6 +109,7 @@ type Network struct {
 type stats struct {
 	outcomes      map[Outcome]*outcomeStats // the map itself is never modified
 	clients       clientStats
+	profiles      sync.Map // maps routing.ProfileName to *profileStats
 	relayed       counterMap[routing.LocationName]
 	relayReasons  counterMap[RelayReason]
 	refused       counterMap[Reason]
@@ -181,7 +182,7 @@ func (x *exchange) count(interrupted bool) {
 	now := time.Now()
 	took := now.Sub(x.start)
 	x.interrupted = interrupted
-	aborted := false
+	aborted, failed := false, false
 	switch {
 	case x.w.tunnel:
 		s.tunnels.Add(-1)
@@ -189,6 +190,7 @@ func (x *exchange) count(interrupted bool) {
 		aborted = true
 		o.aborted.Add(1)
 	case interrupted, x.effectiveStatus() >= http.StatusInternalServerError && x.outcome.isTraffic():
+		failed = true
 		o.errors.Add(1)
 	}
 	if !x.w.tunnel {
@@ -200,6 +202,7 @@ func (x *exchange) count(interrupted bool) {
 	if x.outcome.isTraffic() {
 		s.apis.get(x.seriesKey()).count(x, took)
 		s.clients.count(x, aborted)
+		x.countProfile(took, aborted, failed)
 	}
 	if x.grpc != nil {
 		s.grpcCalls[x.grpc.code].Add(1)

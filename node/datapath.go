@@ -134,7 +134,8 @@ func (n *assembly) newDrills() (err error) {
 	n.drills, err = drillrunner.New(drillrunner.Options{
 		Node: c.Name, Location: c.Location, Roles: c.Roles, Transport: n.guardedTransport(),
 		Snapshots: n.current, Peers: n.members, Owners: n.owners, Primary: n.plans.Primary, Override: n.overrides.Execute,
-		GatewayCounts: n.edge.Counts, Arrivals: n.inspector.ArrivalsOf, ClientRates: n.load.ClientRates, Gatherer: n.current.Gatherer(n.registry),
+		GatewayCounts: n.edge.Counts, ProfileCounts: n.edge.ProfileCounts,
+		Arrivals: n.inspector.ArrivalsOf, ClientRates: n.load.ClientRates, Gatherer: n.current.Gatherer(n.registry),
 		Event: n.journal.Event, Group: n.group, State: n.state, Logger: n.log, Registerer: n.registry,
 	})
 	return err

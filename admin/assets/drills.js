@@ -15,15 +15,15 @@ export const title = "Drills";
 const maxPoints = 400; // in the chart
 
 export function render(page) {
-  const name = (id) => locationName(page.locations, id);
+  const name = (drill) => subject(drill, page);
   return whenLoaded(readDrills(), ({ drills, schedules }) => [
     h("div", null, drills.length > 0 && drillSection(drills.find((d) => d.state === "running") ?? drills[0], page)),
     section("History", table("Drill history", ["Location", "Started", "Mode", "Status", "Hypothesis", "Report"], drills.map((d) => [
-      name(d.location), [timestamp(d.startedAt), note(`by ${caller(d.by)}`, d.reason && `: ${d.reason}`)], [d.mode, d.share && note(`${d.share} of clients`)],
+      name(d), [timestamp(d.startedAt), note(`by ${caller(d.by)}`, d.reason && `: ${d.reason}`)], [d.mode, d.share && note(`${d.share} of clients`)],
       [badge(d.state === "running" ? "busy" : "plain", d.end ?? d.state), d.why && note(d.why)], hypothesisResult(d), reportLinks(d),
     ]), "No drills have run yet."), page.canChange && startDrill(page.locations)),
     section("Schedule", table("Drill schedule", ["Name", "Location", "Mode", "Window", "Next run"], schedules.map((s) => [
-      s.name, name(s.location), s.mode, s.window, [s.next ? timestamp(s.next) : "–", s.blocked && h("div", null, badge("warn", "blocked"), " ", s.blocked)],
+      s.name, name(s), s.mode, s.window, [s.next ? timestamp(s.next) : "–", s.blocked && h("div", null, badge("warn", "blocked"), " ", s.blocked)],
     ]), "No drills are scheduled. You can schedule them in the service document.")),
   ]);
 }
@@ -35,9 +35,12 @@ const reportLinks = (d) => [["html", "HTML"], ["markdown", "Markdown"], ["json",
   i > 0 && ", ", h("a", { href: `${path("drills", d.id)}/report?format=${format}`, target: "_blank", rel: "noopener" }, label),
 ]);
 
+// subject names the location of a drill or a schedule, and its profile if it has one.
+const subject = (d, page) => locationName(page.locations, d.location) + (d.profile ? ` (profile ${d.profile})` : "");
+
 // drillSection shows one drill. Its measurements come from all nodes, so they load separately.
 function drillSection(d, page) {
-  const [running, name] = [d.state === "running", locationName(page.locations, d.location)];
+  const [running, name] = [d.state === "running", subject(d, page)];
   return section(`${running ? "Running" : "Latest"} drill in ${name}`, [
     h("p", null, running ? badge(refusesRequests(d) ? "bad" : "warn", `ends in ${remaining(d.until)}`) : badge("plain", d.end ?? "ended"),
       ` ${capitalize(d.mode)} drill: ${drillEffect(d)}.`),
@@ -55,6 +58,7 @@ function measurements(d) {
     h("div", null,
       h("p", null, failureText(failed, complete), d.detectionSeconds !== undefined && ` Health checks detected the outage after ${number(d.detectionSeconds)} s.`),
       d.verdict && h("p", null, "Hypothesis: ", hypothesisResult(d)),
+      d.stayed?.length > 0 && h("p", null, badge("bad", "stayed"), ` Profiles that have not left the location: ${d.stayed.join(", ")}.`),
       d.regressions?.length > 0 && h("p", null, badge("bad", "clients affected"), ` ${d.regressions.join("; ")}.`),
       !complete && h("p", null, badge("warn", "incomplete"), ` Some requests were not counted: ${d.incomplete.join("; ")}.`),
       complete && d.missing?.length > 0 && h("p", null, badge("warn", "incomplete"), ` No measurements from ${d.missing.join(", ")}.`),

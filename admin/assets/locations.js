@@ -11,7 +11,7 @@ export const readDrills = () => read("/v1/drills?limit=20");
 export function readLocations() {
   const running = readDrills().data?.drills.filter((d) => d.state === "running") ?? [];
   return (read("/v1/locations").data?.locations ?? []).map((l, i) => ({
-    ...l, colour: i % colours, drill: running.find((d) => d.location === l.id),
+    ...l, colour: i % colours, drill: running.find((d) => d.location === l.id && !d.profile),
   }));
 }
 

@@ -15,6 +15,7 @@ import (
 
 	"meridian/admin/api"
 	"meridian/admin/client"
+	"meridian/configs"
 )
 
 func newDrill(a *globalFlags) *cobra.Command {
@@ -73,8 +74,16 @@ func runningDrill(all []api.Drill) (string, error) {
 	return "", fmt.Errorf("%d drills are running; specify one of %s", len(found), strings.Join(found, ", "))
 }
 
+// drillSubject formats the location of a drill, with its profile if it has one.
+func drillSubject(location, profile string) string {
+	if profile == "" {
+		return locationLabel(location)
+	}
+	return locationLabel(location) + " (profile " + profile + ")"
+}
+
 func writeDrill(w io.Writer, d *api.Drill) {
-	fmt.Fprintf(w, "drill %s of %s, mode %s, %s %s\n", d.ID, locationLabel(d.Location), d.Mode, d.State, strings.TrimSpace(d.End+" "+d.Why))
+	fmt.Fprintf(w, "drill %s of %s, mode %s, %s %s\n", d.ID, drillSubject(d.Location, d.Profile), d.Mode, d.State, strings.TrimSpace(d.End+" "+d.Why))
 	fmt.Fprintf(w, "by %s %q, %s to %s, ended %s\n", d.By, d.Reason, formatTime(&d.At), formatTime(&d.Until), formatTime(d.Ended))
 	for i := range d.Findings {
 		printLine(w, "%s: %s", d.Findings[i].Severity, d.Findings[i].Text)
@@ -97,6 +106,13 @@ func writeDrill(w io.Writer, d *api.Drill) {
 	}
 	if d.Verdict != "" {
 		fmt.Fprintln(w, "hypothesis: "+strings.ReplaceAll(d.Verdict, "_", " "))
+	}
+	writeDrillWarnings(w, d)
+}
+
+func writeDrillWarnings(w io.Writer, d *api.Drill) {
+	if len(d.Stayed) > 0 {
+		printLine(w, "warning: profiles that have not left the location: %s", configs.Listed(d.Stayed))
 	}
 	if len(d.Missing) > 0 {
 		printLine(w, "warning: the measurements of %s could not be read and are not included", strings.Join(d.Missing, ", "))
@@ -139,11 +155,11 @@ func drillResult(d *api.Drill) string {
 
 func writeDrills(w io.Writer, all *api.Drills) {
 	tableOf(w, []any{"DRILL", "LOCATION", "MODE", "STATE", "END", "STARTED", "HYPOTHESIS", "BY", "REASON"}, all.Drills, func(d *api.Drill) []any {
-		return []any{d.ID, locationLabel(d.Location), d.Mode, d.State, orDash(d.End), formatTime(&d.At), drillResult(d), d.By, d.Reason}
+		return []any{d.ID, drillSubject(d.Location, d.Profile), d.Mode, d.State, orDash(d.End), formatTime(&d.At), drillResult(d), d.By, d.Reason}
 	})
 	for i := range all.Schedules {
 		s := &all.Schedules[i]
-		fmt.Fprintf(w, "schedule %s of %s: %s, next %s %s\n", s.Name, locationLabel(s.Location), s.Window, formatTime(s.Next), s.Blocked)
+		fmt.Fprintf(w, "schedule %s of %s: %s, next %s %s\n", s.Name, drillSubject(s.Location, s.Profile), s.Window, formatTime(s.Next), s.Blocked)
 	}
 }
 
@@ -191,7 +207,7 @@ func newDrillReport(a *globalFlags) *cobra.Command {
 	}
 	cmd.Flags().StringVar(&r.format, "format", "markdown", "report format: markdown, html or json; -o json implies json")
 	cmd.Flags().StringVar(&r.out, "out", "", "write the report to this file instead of standard output")
-	cmd.Flags().BoolVar(&r.check, "check", false, "exit 0 only if the drill has ended and stayed within the limits that were set for it")
+	cmd.Flags().BoolVar(&r.check, "check", false, "exit 0 only if the drill has ended within its limits, and no profile stayed in the location")
 	return cmd
 }
 
@@ -241,6 +257,8 @@ func drillProblem(d *api.Drill) string {
 	switch {
 	case d.State != "ended":
 		return "the drill is still running, so it has no result yet"
+	case len(d.Stayed) > 0 && d.End == "expired":
+		return "these profiles stayed in the drilled location: " + configs.Listed(d.Stayed)
 	case d.Verdict == "met":
 		return ""
 	case d.Verdict == "not_met":
@@ -279,6 +297,7 @@ func (s *drillStart) addFlags(cmd *cobra.Command) {
 	f := cmd.Flags()
 	f.StringVar(&s.body.For, "for", "", "duration of the drill, such as 10m")
 	f.StringVar(&s.body.Mode, "mode", "drain", "how to take the location out of service: drain, loss or outage")
+	f.Var((*profileFlag)(&s.body.Profile), "profile", "drill only this profile")
 	f.StringVar(&s.body.Share, "share", "", "move only this percentage of the clients, such as 20%")
 	f.BoolVar(&s.body.Force, "force", false, "start the drill even if the precheck fails")
 	f.Float64Var(&s.errorRate, "max-error-rate", 0, "maximum fraction of requests that may fail, between 0 and 1")

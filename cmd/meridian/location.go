@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -22,14 +23,41 @@ func newLocation(a *globalFlags) *cobra.Command {
 		subcommand("show NAME", runQuery(a, firstArgument((*client.Client).Location), writeLocation)),
 		newLocationAdd(a), newLocationRemove(a), newLocationScale(a),
 	)
-	cmd.AddCommand(a.switchCommands(switchable{
+	var profile string
+	switches := a.switchCommands(switchable{
 		argument: "NAME", shares: true, resettable: true,
 		patch: func(ctx context.Context, c *client.Client, name string, p api.EndpointPatch, t api.Terms) (api.Change, error) {
-			return c.PatchLocation(ctx, name, api.LocationPatch{DisableGateway: isDisabled(p.Status), For: p.For, Share: p.Share}, t)
+			patch := api.LocationPatch{DisableGateway: isDisabled(p.Status), For: p.For, Share: p.Share}
+			if profile != "" {
+				return c.PatchProfileLocation(ctx, profile, name, patch, t)
+			}
+			return c.PatchLocation(ctx, name, patch, t)
 		},
-	})...)
+	})
+	for _, s := range switches {
+		s.Flags().Var((*profileFlag)(&profile), "profile", s.Name()+" the location only for this profile")
+	}
+	cmd.AddCommand(switches...)
 	cmd.AddCommand(editCommands(a, "location", "NAME")...)
 	return cmd
+}
+
+// profileFlag is a flag that narrows a command to one profile. It rejects an empty value, so that
+// an unset shell variable cannot move a whole region.
+type profileFlag string
+
+func (p *profileFlag) String() string { return string(*p) }
+func (*profileFlag) Type() string     { return "string" }
+
+func (p *profileFlag) Set(name string) error {
+	switch {
+	case strings.Trim(name, ". ") == "":
+		return errors.New("must be the name of a profile")
+	case *p != "":
+		return errors.New("only one profile can be given")
+	}
+	*p = profileFlag(name)
+	return nil
 }
 
 // isDisabled reports whether status is "Disabled". It returns nil if status is nil.
@@ -59,6 +87,13 @@ func writeLocation(w io.Writer, l *api.Location) {
 	printLine(w, "%s (%s), %s: %s", l.ID, l.Name, l.Status, l.Why)
 	fmt.Fprintf(w, "capacity %s, live nodes %d of %d: %s\n", cmp.Or(nonZero(l.Capacity), "not set"), l.LiveNodes, len(l.Nodes), orDash(strings.Join(l.Nodes, " ")))
 	writeSettings(w, l.Settings)
+	for _, p := range l.Profiles {
+		for i := range p.Settings {
+			for _, line := range overrideLines(&p.Settings[i]) {
+				printLine(w, "profile %s: %s", p.Profile, line)
+			}
+		}
+	}
 	tableOf(w, []any{"NODE", "GATEWAY", "VERDICT", "STATE"}, l.Gateways, func(g *api.Gateway) []any {
 		state := orDash(g.State)
 		if len(g.Nodes) > 0 {

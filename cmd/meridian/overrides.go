@@ -51,14 +51,14 @@ func overrideLines(s *api.Setting) (out []string) {
 // valueText formats the value of a setting as human-readable text.
 func valueText(property, value string) string {
 	switch property + " " + value {
-	case "disableGateway true":
+	case "disableGateway true", "disableLocation true":
 		return "disabled"
-	case "disableGateway false":
+	case "disableGateway false", "disableLocation false":
 		return "enabled"
 	case "frozen true":
 		return "frozen"
 	}
-	if parts, err := strconv.Atoi(value); property == "shed" && err == nil {
+	if parts, err := strconv.Atoi(value); (property == "shed" || property == "shedLocation") && err == nil {
 		return fmt.Sprintf("%.4g%% sent elsewhere", float64(parts)/api.Shares*100)
 	}
 	return value

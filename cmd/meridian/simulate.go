@@ -22,8 +22,8 @@ func newSimulate(a *globalFlags) *cobra.Command {
 		Use:  "simulate",
 		Args: cobra.NoArgs,
 		RunE: runQuery(a, func(ctx context.Context, c *client.Client, _ []string) (out api.Forecast, err error) {
-			if len(s.Disable)+len(s.Enable)+len(endpoints) == 0 && plan == "" {
-				return out, errors.New("nothing to simulate; use --disable, --enable, --endpoint or --plan")
+			if len(s.Disable)+len(s.Enable)+len(s.Down)+len(endpoints) == 0 && plan == "" {
+				return out, errors.New("nothing to simulate; use --disable, --enable, --down, --endpoint or --plan")
 			}
 			s.Endpoints = nil
 			for _, text := range endpoints {
@@ -46,9 +46,11 @@ func newSimulate(a *globalFlags) *cobra.Command {
 	f := cmd.Flags()
 	f.StringArrayVar((*[]string)(&s.Disable), "disable", nil, "location to disable; can be repeated")
 	f.StringArrayVar((*[]string)(&s.Enable), "enable", nil, "location to enable; can be repeated")
+	f.StringArrayVar((*[]string)(&s.Down), "down", nil, "location whose health checks fail; can be repeated")
+	f.Var((*profileFlag)(&s.Profile), "profile", "apply --disable, --enable and --down only to this profile")
 	f.StringArrayVar(&endpoints, "endpoint", nil, "endpoint to change, as PROFILE/ENDPOINT=STATE, where STATE is up, down, enabled, disabled or weight:N; can be repeated")
 	f.StringVar(&plan, "plan", "", "service document to use instead of the active plan")
-	for _, flag := range []string{"disable", "enable"} {
+	for _, flag := range []string{"disable", "enable", "down"} {
 		_ = cmd.RegisterFlagCompletionFunc(flag, func(cmd *cobra.Command, _ []string, _ string) ([]string, cobra.ShellCompDirective) {
 			return a.fetchNames(cmd.Context(), nameSources()["--location"]), cobra.ShellCompDirectiveNoFileComp
 		})

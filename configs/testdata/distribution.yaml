@@ -5,6 +5,7 @@ nameServers: [{name: ns1.gtm.test, addresses: [192.0.2.1]}]
 hostnames: [{name: shop.test, dns: zone, profile: www}]
 dnssec: {enabled: true, deleteDS: true, zones: [{name: shop.test, enabled: false}]}
 locations: [{name: West US, primary: true}]
+drills: [{name: one, location: West US, profile: contoso, for: 5m, window: {days: [Monday], start: "10:00", duration: 1h}}]
 backends:
   - {name: one, url: "https://one.test", region: West US, probe: {expectedBody: {contains: ok}}}
   - {name: pool, type: Pool, pool: {prefer: latency, latencySensitivity: 0s, services: [{id: one}]}}

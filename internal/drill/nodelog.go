@@ -43,6 +43,8 @@ type NodeLog struct {
 	StepMillis    int64                `json:"stepMillis,omitempty"`    // between samples, after thinning
 	Doubt         int64                `json:"doubtMillis,omitempty"`   // how far its clock may be off the reader's, after alignment
 
+	Profiles []ProfileResult `json:"profiles,omitempty"`
+
 	// HasRejections is false in logs of releases that did not count rejected and abandoned
 	// requests.
 	HasRejections bool `json:"hasRejections,omitempty"`
@@ -72,10 +74,12 @@ func (l NodeLog) Validate() error {
 	p.add(l.StepMillis < 0 || l.Doubt < 0, "stepMillis (%d) and doubtMillis (%d) must not be negative", l.StepMillis, l.Doubt)
 	most(&p, "samples", len(l.Samples), maxSamples+maxPinned)
 	most(&p, "marks", len(l.Marks), maxMarks+1)
+	most(&p, "profiles", len(l.Profiles), maxProfiles)
 	most(&p, "networks", len(l.Networks), maxNetworks)
 	if len(p.list) == 0 {
 		l.checkSamples(&p)
 		checkEach(&p, "marks", l.Marks, Mark.check)
+		checkEach(&p, "profiles", l.Profiles, ProfileResult.check)
 		checkEach(&p, "networks", l.Networks, Network.check)
 	}
 	return p.err()

@@ -24,12 +24,15 @@ func (c *inquiry) outage() {
 	if len(o.Unsupported) > 0 {
 		c.refuse(false, RuleVersion, "outage mode is not supported by the release running on %s; upgrade all nodes first, or use loss mode", strings.Join(o.Unsupported, ", "))
 	}
-	if len(o.Monitors) == 0 {
+	if len(o.Monitors) == 0 && c.Spec.Profile != "" {
+		c.refuse(false, RuleDetection, "profile %s has no health check of its own in %s, so its probes cannot fail without moving other profiles; "+
+			"use loss mode, or give its endpoint there a monitorConfig", c.Spec.Profile, name)
+	} else if len(o.Monitors) == 0 {
 		c.refuse(false, RuleDetection, "no profile probes the gateways of %s, so an outage cannot be detected", name)
 	}
 	if !o.Probing {
 		c.refuse(false, RuleDetection, "no node has the probe role, so an outage cannot be detected")
-	} else if !o.ProbedFromOutside {
+	} else if !o.ProbedFromOutside && c.Spec.Profile == "" {
 		c.warn(RuleDetection, "all probing nodes are in %s, so they would detect this drill but not a real loss of the location", name)
 	}
 	if o.Frozen {

@@ -34,10 +34,11 @@ type Standing struct {
 type Inquiry struct {
 	Spec       Spec
 	Now        time.Time
-	Locations  []LocationState // all of the service
+	Locations  []LocationState // all of the service, or those of the drilled profile
+	Elsewhere  bool            // the drilled profile has an available endpoint that belongs to no location
 	MinEnabled int             // safety.minEnabledLocations
 	Bypass     bool            // of minEnabledLocations
-	Running    []Standing      // drills that have not ended; the spec's own id is skipped
+	Running    []Standing      // drills that have not ended and affect the same clients; the spec's own id is skipped
 	Blocked    []Interval      // times without drills
 	Signals    []Reading       // the blocking signals, just read
 	Outage     OutageInquiry
@@ -112,7 +113,7 @@ func (c *inquiry) minEnabled() {
 			left++
 		}
 	}
-	if c.Spec.Portion() == 1 && left < c.MinEnabled {
+	if c.Spec.Portion() == 1 && left < c.MinEnabled && !c.Elsewhere {
 		c.refuse(c.Bypass, RuleMinEnabled, "%s would remain, but safety.minEnabledLocations requires at least %d", count(left, "enabled location"), c.MinEnabled)
 	}
 }
@@ -134,7 +135,7 @@ func (c *inquiry) health() {
 		}
 		c.refuse(c.Spec.Force, RuleHealth, "%s is not healthy", l.Name.Label())
 	}
-	if up == 0 {
+	if up == 0 && !c.Elsewhere {
 		c.refuse(c.Spec.Force, RuleHealth, "no other location is up, so the drill would end immediately")
 	}
 }
@@ -170,6 +171,13 @@ func (c *inquiry) capacity() {
 	}
 	if len(unknown) > 0 {
 		c.warn(RuleCapacity, "cannot check capacity without knowing the %s", strings.Join(unknown, ", the "))
+		return
+	}
+	if c.Spec.Profile != "" { // its share of the load is not known
+		if load > room {
+			c.warn(RuleCapacity, "if profile %s has all traffic of %s, the load of %s rps would exceed the remaining locations' capacity of %s rps",
+				c.Spec.Profile, c.own.Name.Label(), group(load), group(room))
+		}
 		return
 	}
 	if load > room {
@@ -268,7 +276,7 @@ const (
 // Rules of the precheck.
 const (
 	RuleLocation   = "location"            // there is no such location, or it is disabled or down already
-	RuleOther      = "otherDrill"          // one drill at a time
+	RuleOther      = "otherDrill"          // one drill at a time for each profile
 	RuleCapacity   = "capacity"            // the remaining locations could not serve the load
 	RuleHealth     = "remainingHealth"     // a remaining location is not healthy
 	RuleMinEnabled = "minEnabledLocations" // the safety rule of the plan

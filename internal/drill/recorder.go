@@ -1,6 +1,7 @@
 package drill
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"sync"
@@ -43,6 +44,7 @@ func NewRecorder(drill, node string, location routing.LocationName, before *Base
 func Resume(log NodeLog, now time.Time) *Recorder {
 	r := &Recorder{log: log, first: now, zero: max(StampOf(now), log.end())}
 	r.tally.restarted = true
+	r.log.Profiles = nil // out of date; the drill may even have ended
 	if n := len(log.Samples); n > 0 {
 		r.tally.sum = log.Samples[n-1]
 	}
@@ -328,6 +330,8 @@ const baselineLength = 300
 // Baseline keeps a node's last five minutes of counters, so that a report can
 // compare the drill with the time before it. It is safe for concurrent use.
 type Baseline struct {
+	Length int // number of readings to keep, if fewer are enough
+
 	mu   sync.Mutex
 	ring []reading
 	next int
@@ -344,12 +348,12 @@ func (b *Baseline) Add(now time.Time, c Counts) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	r := reading{at: now, counts: c.clone()}
-	if len(b.ring) < baselineLength {
+	if len(b.ring) < cmp.Or(b.Length, baselineLength) {
 		b.ring = append(b.ring, r)
 		return
 	}
 	b.ring[b.next] = r
-	b.next = (b.next + 1) % baselineLength
+	b.next = (b.next + 1) % len(b.ring)
 }
 
 // readings returns the stored readings, oldest first.

@@ -36,7 +36,8 @@ type Report struct {
 	Detection  Detection `json:"detection"`
 	Incomplete []string  `json:"incomplete,omitempty"` // why some requests were not counted
 
-	Comparisons []Comparison `json:"comparisons,omitempty"` // with the time before the drill
+	Profiles    []ProfileResult `json:"profiles,omitempty"`    // those with an endpoint in the location, worst first
+	Comparisons []Comparison    `json:"comparisons,omitempty"` // with the time before the drill
 
 	Verdict Verdict  `json:"verdict"`
 	Clauses []Clause `json:"clauses,omitempty"`
@@ -82,7 +83,7 @@ type Event struct {
 
 // NewReport makes the report. It depends only on the timeline.
 func NewReport(t *Timeline) *Report {
-	r := &Report{Spec: t.Spec, Missing: t.Missing}
+	r := &Report{Spec: t.Spec, Missing: t.Missing, Profiles: t.profiles()}
 	spans := t.spans()
 	r.moments(t)
 	r.Outcome = t.outcome()
@@ -143,6 +144,9 @@ func (t *Timeline) notes() []string {
 	}
 	for _, node := range t.Missing {
 		say("The log of node %s could not be read, so the figures and the result do not include its measurements.", node)
+	}
+	if t.Spec.Profile != "" {
+		say("All figures cover only the DNS answers and HTTP requests of profile %s.", t.Spec.Profile)
 	}
 	marks := 0
 	for _, l := range t.Nodes {

@@ -35,6 +35,7 @@ type Spec struct {
 	ID         string               `json:"id"`                 // lower case letters, digits and hyphens, ≤ 63
 	Schedule   string               `json:"schedule,omitempty"` // name of the schedule that started it; "" when a person did
 	Location   routing.LocationName `json:"location"`
+	Profile    routing.ProfileName  `json:"profile,omitempty"` // empty if the drill covers the whole location
 	Mode       Mode                 `json:"mode"`
 	For        time.Duration        `json:"for"`             // 1 s .. 24 h
 	Share      float64              `json:"share,omitempty"` // share of the location's clients that are sent elsewhere, (0,1]; 0: all
@@ -58,6 +59,14 @@ type Hypothesis struct {
 type Signals struct {
 	Block []Signal `json:"block,omitempty"` // read once, before it starts: a red one refuses it
 	Abort []Signal `json:"abort,omitempty"` // read all the time: a red one ends it
+}
+
+// Subject names what the drill takes out of service.
+func (s Spec) Subject() string {
+	if s.Profile == "" {
+		return string(s.Location)
+	}
+	return fmt.Sprintf("profile %s in %s", s.Profile, s.Location)
 }
 
 // Portion is the share of the location's clients that are sent elsewhere, in
@@ -135,6 +144,7 @@ func (s Spec) Validate() error {
 	p.span("for", s.For, minFor, maxFor)
 	p.number("share", &s.Share, 0, 1)
 	p.text("reason", s.Reason, maxReason)
+	p.text("profile", string(s.Profile), maxProfileName)
 	p.text("by", s.By, maxBy)
 	s.Hypothesis.check(&p)
 	s.Signals.check(&p)

@@ -50,6 +50,9 @@ func judge(r *Report) (Verdict, []Clause) {
 			Claim: "clients are served as well as before the drill", Verdict: NotMet, Measured: strings.Join(worse, "; "), How: comparisonMethod,
 		})
 	}
+	if c, violated := stayedClause(r); violated {
+		list = append(list, c)
+	}
 	verdict := Met
 	for _, c := range list {
 		if c.Verdict == NotMet || c.Verdict == NotMeasurable && verdict == Met {

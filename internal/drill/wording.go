@@ -26,6 +26,12 @@ func (r *Report) lead() []string {
 	if worse := r.Regressions(); len(worse) > 0 {
 		out = slices.Insert(out, 3, "Clients were affected: "+strings.Join(worse, "; ")+".")
 	}
+	if stayed := r.stayedText(); stayed != "" {
+		out = slices.Insert(out, 3, stayed+".")
+	}
+	if s.Profile != "" {
+		out[0] = fmt.Sprintf("For profile %s only, %s", s.Profile, out[0])
+	}
 	if s.By != "" {
 		out[0] += " Started by " + s.By + "."
 	}

@@ -36,6 +36,7 @@ type overrideSet struct {
 	locations map[routing.LocationID]override
 	health    map[healthprobe.TargetID]routing.Health // forced health statuses
 
+	outages    map[routing.LocationName]string // IDs of the outage drills of whole locations
 	disabledBy map[routing.LocationName]*intent.Held
 	profilesAt map[routing.LocationName]map[routing.ProfileID]ProfileOverride
 	byProfile  map[routing.EndpointID]ProfileOverride // profilesAt, for each endpoint that it affects
@@ -246,7 +247,7 @@ func (g *Generation) overridesOf(o *intent.Outcome) overrideSet {
 		profiles: map[routing.ProfileID]routing.Switch{}, endpoints: map[routing.EndpointID]override{},
 		locations: map[routing.LocationID]override{}, health: map[healthprobe.TargetID]routing.Health{},
 		disabledBy: map[routing.LocationName]*intent.Held{}, byProfile: map[routing.EndpointID]ProfileOverride{},
-		profilesAt: map[routing.LocationName]map[routing.ProfileID]ProfileOverride{},
+		profilesAt: map[routing.LocationName]map[routing.ProfileID]ProfileOverride{}, outages: map[routing.LocationName]string{},
 	}
 	for t, e := range o.Effective {
 		rest := t.Object.Name()
@@ -257,6 +258,9 @@ func (g *Generation) overridesOf(o *intent.Outcome) overrideSet {
 			}
 			if t.Property == intent.DisableGateway {
 				out.disabledBy[routing.LocationName(rest)] = disabledBy(&e)
+				if id := outageID(e.Drill); id != "" {
+					out.outages[routing.LocationName(rest)] = id
+				}
 			}
 		case "profileLocation":
 			g.addProfileOverride(&out, t, &e)

@@ -124,15 +124,16 @@ func sameDatabases(a, b []geo.Database) bool {
 	return slices.EqualFunc(a, b, func(a, b geo.Database) bool { return a.SHA256 == b.SHA256 })
 }
 
-// WithWeights returns a copy of g with different endpoint weights.
-func (g *Generation) WithWeights(weights map[routing.EndpointID]int) (*Generation, error) {
+// WithEndpoints returns a copy of g in which some endpoints are replaced, for a simulation. Only
+// their Weight and OwnHealth may differ.
+func (g *Generation) WithEndpoints(changed map[routing.EndpointID]routing.Endpoint) (*Generation, error) {
 	next, service, plan := *g, *g.Service, *g.Service.Plan
 	plan.Profiles = slices.Clone(plan.Profiles)
-	for id, weight := range weights {
+	for id, e := range changed {
 		profile, i := g.Structure.Endpoint(id)
 		p := &plan.Profiles[profile]
 		p.Endpoints = slices.Clone(p.Endpoints)
-		p.Endpoints[i].Weight = weight
+		p.Endpoints[i] = e
 	}
 	service.Plan, next.Service = &plan, &service
 	var err error

@@ -34,6 +34,8 @@ func (l *Live) LocationTier(id routing.LocationID) routing.Tier {
 	switch {
 	case l.Snapshot.LocationState(id).Switch == routing.Off:
 		return routing.TierOff
+	case len(l.Snapshot.LocationState(id).Gateways) == 0:
+		return l.boundTier(l.Service.Places[id].Name)
 	case l.Snapshot.LocationStatus(l.Service.Places[id].Name) == routing.Degraded, l.Snapshot.LocationStatus(l.Service.Places[id].Name) == routing.Stopped:
 		return routing.TierDegraded
 	case l.Snapshot.LocationState(id).Switch == routing.Drill:
@@ -48,6 +50,17 @@ func (l *Live) LocationTier(id routing.LocationID) routing.Tier {
 func (l *Live) LossDrill(name routing.LocationName) bool {
 	mode := l.DrillMode(name)
 	return mode == drill.Loss || mode == drill.Outage
+}
+
+// boundTier returns the tier of an enabled location without gateways, which is the best of its endpoints.
+func (l *Live) boundTier(location routing.LocationName) routing.Tier {
+	best := routing.TierDegraded
+	for _, id := range l.Service.Services {
+		if best < routing.TierAvailable {
+			best = max(best, l.LocationTiers(l.Snapshot, id)[location])
+		}
+	}
+	return best
 }
 
 // DrillMode returns the mode of the drill that takes a whole location out of service,
@@ -80,7 +93,7 @@ func drillModeOf(h *intent.Held) drill.Mode {
 func (l *Live) DrillStarted(spec drill.Spec) bool {
 	for i := range l.Overrides {
 		h := &l.Overrides[i]
-		if h.Layer != intent.Drill || h.Object != intent.LocationObject(string(spec.Location)) {
+		if h.Layer != intent.Drill || h.Object != ObjectOf(spec.Profile, spec.Location) {
 			continue
 		}
 		var detail struct{ ID, Drill string }
@@ -95,7 +108,7 @@ func (l *Live) DrillStarted(spec drill.Spec) bool {
 func (l *Live) Schedules() []api.DrillSchedule {
 	var out []api.DrillSchedule
 	for _, s := range l.Service.Drills {
-		x := api.DrillSchedule{Name: s.Spec.Schedule, Location: string(s.Spec.Location), Mode: string(s.Spec.Mode), Window: s.String()}
+		x := api.DrillSchedule{Name: s.Spec.Schedule, Location: string(s.Spec.Location), Profile: string(s.Spec.Profile), Mode: string(s.Spec.Mode), Window: s.String()}
 		if next, ok := s.Next(time.Now()); ok {
 			x.Next = api.Instant(next)
 		}

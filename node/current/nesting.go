@@ -113,6 +113,14 @@ func (g *Generation) EndpointsIn(location routing.LocationName, profiles ...rout
 	return out
 }
 
+// PositionOf returns the location that an endpoint leads to, or "", and whether it belongs to it.
+func (g *Generation) PositionOf(id routing.EndpointID) (location routing.LocationName, bound bool) {
+	if home := g.Index.homes[id]; home != "" {
+		return home, true
+	}
+	return g.Index.positions[id], false
+}
+
 // NamedProfile finds the profile that a user has named.
 func (g *Generation) NamedProfile(text string) (routing.ProfileID, error) {
 	id, known := g.Service.FindProfile(text)

@@ -43,11 +43,29 @@ func (g *Generation) TargetsNear(location routing.LocationName) []healthprobe.Ta
 	return out
 }
 
+// OwnTargetsIn lists the targets in a location that affect only one profile.
+func (g *Generation) OwnTargetsIn(profile routing.ProfileID, location routing.LocationName) (out []healthprobe.TargetID) {
+	for id := range g.Endpoints(g.Parts(profile)...) {
+		if g.Index.homes[id] == location {
+			out = append(out, g.Index.byEndpoint[id]...)
+		}
+	}
+	return out
+}
+
+// HomeOf returns the location that a target belongs to, or "".
+func (g *Generation) HomeOf(m *configs.Monitor) routing.LocationName {
+	if m.Gateway != "" {
+		return m.Location
+	}
+	return g.Index.homes[m.Position]
+}
+
 // isIn reports whether a target belongs to a location, or is an endpoint with the address
 // or host name of one of its gateways.
 func (g *Generation) isIn(m *configs.Monitor, location routing.LocationName) bool {
-	if m.Location != "" {
-		return m.Location == location
+	if home := g.HomeOf(m); home != "" {
+		return home == location
 	}
 	return slices.ContainsFunc(g.Index.byLocation[location], func(id healthprobe.TargetID) bool {
 		gateway := g.Index.Monitor[id]
@@ -62,12 +80,16 @@ func (l *Live) OutageOf(target healthprobe.TargetID) string {
 	if m == nil {
 		return ""
 	}
-	for t, e := range l.Outcome.Effective {
-		if id := outageID(e.Drill); id != "" && l.isIn(m, routing.LocationName(t.Object.Name())) {
+	for location, id := range l.overrides.outages {
+		if l.isIn(m, location) {
 			return id
 		}
 	}
-	return ""
+	if m.Gateway != "" {
+		return ""
+	}
+	profile, _ := l.Structure.Endpoint(m.Position)
+	return l.ProfileOverride(profile, l.HomeOf(m)).outage
 }
 
 // OutageStart returns when the running outage drill of a location began, or the zero time
@@ -97,11 +119,19 @@ func (l *Live) DownForDrill(target healthprobe.TargetID, now time.Time) string {
 		if h.Layer != intent.Drill || !h.Clear && !h.Ended() || h.Age-h.For+now.Sub(l.Folded) > recovery {
 			continue
 		}
-		if id := outageID(h); id != "" && l.isIn(m, routing.LocationName(h.Object.Name())) {
+		if id := outageID(h); id != "" && l.covers(h.Object, m) {
 			return id
 		}
 	}
 	return ""
+}
+
+// covers reports whether an outage drill of an object affects a target.
+func (g *Generation) covers(o intent.Object, m *configs.Monitor) bool {
+	if profile, location, ok := g.ProfileLocationOf(o); ok {
+		return slices.Contains(g.OwnTargetsIn(profile, location), m.ID)
+	}
+	return g.isIn(m, routing.LocationName(o.Name()))
 }
 
 // outageID returns the id of the outage drill that an override starts or ends, or "".

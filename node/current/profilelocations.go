@@ -43,6 +43,14 @@ func disabledBy(e *intent.Effective) *intent.Held {
 	return e.Drill
 }
 
+// ObjectOf returns the object of a profile in a location or, if profile is empty, of the whole location.
+func ObjectOf(profile routing.ProfileName, location routing.LocationName) intent.Object {
+	if profile == "" {
+		return intent.LocationObject(string(location))
+	}
+	return intent.ProfileLocationObject(string(profile), string(location))
+}
+
 // ProfileLocationOf resolves an intent.ProfileLocationObject. ok is false for other objects,
 // and if the profile or the location is not in the plan.
 func (g *Generation) ProfileLocationOf(o intent.Object) (id routing.ProfileID, location routing.LocationName, ok bool) {

@@ -28,13 +28,13 @@ func (d *Runner) collect(ctx context.Context, r *drillRun) *drill.Timeline {
 	t.Participants, t.Monitors = slices.Clone(r.participants), r.monitors
 	ended := cmp.Or(r.ended, time.Now())
 	for _, other := range d.runs {
-		if !other.ended.IsZero() && other.began.Before(r.began) {
+		if !other.ended.IsZero() && other.began.Before(r.began) && overlap(d.opts.Snapshots.Load(), &r.spec, &other.spec) {
 			t.PreviousEnd = max(t.PreviousEnd, drill.StampOf(other.ended))
 		}
 	}
 	d.mu.Unlock()
 	if t.Monitors == nil { // an earlier release recorded the drill
-		t.Monitors = monitorsOf(d.opts.Snapshots.Load(), r.spec.Location)
+		t.Monitors = monitorsOf(d.opts.Snapshots.Load(), &r.spec)
 	}
 	failed := d.readLogs(ctx, t)
 	if t.Participants == nil {

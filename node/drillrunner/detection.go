@@ -3,7 +3,6 @@ package drillrunner
 import (
 	"cmp"
 	"slices"
-	"strings"
 	"time"
 
 	"meridian/cluster/intent"
@@ -16,14 +15,25 @@ import (
 // maxMonitors is the maximum number of profiles whose detection time a report lists.
 const maxMonitors = 20
 
-// monitorsOf returns the monitor settings of the profiles that depend on the health of a
-// location, slowest first. l may be nil.
-func monitorsOf(l *current.Live, location routing.LocationName) []drill.Monitor {
+// drilledTargets returns the targets whose probes fail if a drill is in outage mode.
+func drilledTargets(l *current.Live, s *drill.Spec) (out []healthprobe.TargetID) {
+	if s.Profile == "" {
+		return l.TargetsIn(s.Location)
+	}
+	for _, id := range drilledProfiles(l, s) {
+		out = append(out, l.OwnTargetsIn(id, s.Location)...)
+	}
+	return out
+}
+
+// monitorsOf returns the monitor settings of the profiles that depend on the health of the
+// drilled targets, slowest first. l may be nil.
+func monitorsOf(l *current.Live, s *drill.Spec) []drill.Monitor {
 	if l == nil {
 		return nil
 	}
 	probed := map[healthprobe.TargetID]bool{}
-	for _, id := range l.TargetsIn(location) {
+	for _, id := range drilledTargets(l, s) {
 		probed[id] = true
 	}
 	var out []drill.Monitor
@@ -44,7 +54,7 @@ func monitorsOf(l *current.Live, location routing.LocationName) []drill.Monitor 
 		}
 	}
 	// The generated profiles of single locations and gateways would only repeat the settings.
-	generated := func(m drill.Monitor) bool { return strings.Contains(m.Profile, ".") }
+	generated := func(m drill.Monitor) bool { return l.Service.Derived[routing.ProfileName(m.Profile)] }
 	if declared := slices.DeleteFunc(slices.Clone(out), generated); len(declared) > 0 {
 		out = declared
 	}
@@ -55,24 +65,37 @@ func monitorsOf(l *current.Live, location routing.LocationName) []drill.Monitor 
 // noteDetection records when health checks mark the location of an outage drill as
 // unhealthy, and when they mark it as healthy again. The caller must hold d.mu.
 func (d *Runner) noteDetection(r *drillRun, l *current.Live, now time.Time) {
-	id, known := l.Structure.LocationID(r.spec.Location)
-	if !known || r.spec.Mode != drill.Outage || r.recorder == nil || r.settled {
+	if !l.Declares(r.spec.Location) || r.spec.Mode != drill.Outage || r.recorder == nil || r.settled {
 		return
 	}
-	down := l.Structure.StatusWith(r.spec.Location, l.Snapshot.LocationState(id).Gateways) == routing.Degraded
+	down := markedDown(l, &r.spec)
 	switch running := r.ended.IsZero(); {
 	case running && down && !r.detected:
 		r.detected = true
-		r.recorder.Mark(now, drill.Mark{Kind: drill.Detected}, d.drillCounts(l))
+		r.recorder.Mark(now, drill.Mark{Kind: drill.Detected}, d.drillCounts(l, &r.spec))
 	case !running && !down && r.detected:
 		r.detected = false
-		r.recorder.Mark(now, drill.Mark{Kind: drill.Recovered}, d.drillCounts(l))
+		r.recorder.Mark(now, drill.Mark{Kind: drill.Recovered}, d.drillCounts(l, &r.spec))
 	}
 }
 
+// markedDown reports whether health checks consider the subject of a drill to be down. A whole
+// location is judged by its gateways if it has any, and otherwise like a profile, by its endpoints.
+func markedDown(l *current.Live, s *drill.Spec) bool {
+	if s.Profile == "" && len(l.Index.Gateways[s.Location]) > 0 {
+		return l.Snapshot.LocationStatus(s.Location) == routing.Degraded
+	}
+	best := routing.TierOff
+	for _, target := range drilledTargets(l, s) {
+		best = max(best, l.Snapshot.EndpointTier(l.Index.Monitor[target].Position))
+	}
+	return best == routing.TierDegraded
+}
+
 // outageInquiry collects the input for the precheck of an outage drill.
-func (d *Runner) outageInquiry(l *current.Live, location routing.LocationName) drill.OutageInquiry {
-	out := drill.OutageInquiry{Monitors: monitorsOf(l, location), Frozen: current.Frozen(l.Outcome)}
+func (d *Runner) outageInquiry(l *current.Live, s *drill.Spec) drill.OutageInquiry {
+	location := s.Location
+	out := drill.OutageInquiry{Monitors: monitorsOf(l, s), Frozen: current.Frozen(l.Outcome)}
 	for _, n := range d.opts.Peers.Registered() {
 		if !n.Supports(intent.FeatureOutageDrills) {
 			out.Unsupported = append(out.Unsupported, n.Name)
@@ -81,7 +104,7 @@ func (d *Runner) outageInquiry(l *current.Live, location routing.LocationName) d
 		out.ProbedFromOutside = out.ProbedFromOutside || n.Has(intent.RoleProbe) && n.Place != location
 		out.Counted = out.Counted || n.Place == location && n.Has(intent.RoleGateway)
 	}
-	for _, id := range l.TargetsIn(location) {
+	for _, id := range drilledTargets(l, s) {
 		if l.Outcome.At(intent.Target{Object: intent.TargetObject(string(id)), Property: intent.Verdict}).Text == routing.Up.String() {
 			out.ForcedUp = append(out.ForcedUp, string(id))
 		}

@@ -8,6 +8,9 @@
 // node does so in the background and stores the report (archive.go). The report is
 // rebuilt when there are more measurements or a missing node has returned.
 //
+// A drill of one profile is judged by that profile's counters (counts.go). Every drill
+// records which profiles have left the location (profiles.go).
+//
 // Stored reports are sent to all nodes, and nodes periodically fetch the ones they
 // missed (replicate.go). The versions of a report are totally ordered by
 // summary.compare, so all nodes keep the same one, and a conclusive result is never

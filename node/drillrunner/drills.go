@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"log/slog"
-	"math"
 	"net/http"
 	"slices"
 	"sync"
@@ -80,6 +79,8 @@ type Options struct {
 	// GatewayCounts returns the counters of this node's gateway. It is called only if the
 	// node has the gateway role.
 	GatewayCounts func() gateway.Counts
+	// ProfileCounts is like GatewayCounts, for one profile.
+	ProfileCounts func(name routing.ProfileName, detailed bool) gateway.ProfileCounts
 	// Arrivals adds up the requests that arrive at the gateways of a location.
 	Arrivals func(context.Context, *current.Live, routing.LocationName) *api.Arrivals
 	// ClientRates returns the current requests per second of each location.
@@ -96,10 +97,9 @@ type Options struct {
 
 // Runner starts and ends drills, and holds this node's measurements and stored reports.
 type Runner struct {
-	opts     Options
-	baseline drill.Baseline
-	watcher  *drill.Watcher
-	before   drill.Counts // the counters just before the active snapshot was published; only the publisher's goroutine uses them
+	opts    Options
+	watcher *drill.Watcher
+	before  counters // the counters just before the active snapshot was published; only the publisher's goroutine uses them
 
 	maintaining atomic.Bool             // maintainReports is running
 	fetched     time.Time               // last periodic fetch of reports; owned by maintainReports
@@ -111,6 +111,8 @@ type Runner struct {
 	runs    []*drillRun        // oldest first
 	evicted []string           // IDs of drills whose files have yet to be removed
 	tried   map[string]attempt // the last attempt to start each schedule's drill
+
+	baselines map[routing.ProfileName]*drill.Baseline // "" stands for all profiles together
 }
 
 // drillRun is one drill as this node sees it.
@@ -129,6 +131,12 @@ type drillRun struct {
 	readings map[string]drill.Reading // the latest reading of each abort signal
 	detected bool                     // in outage mode, whether this node considers the location unhealthy
 
+	// These are set while the drill is running.
+	live     *current.Live         // the latest snapshot with the drill
+	before   counters              // at its start
+	results  []drill.ProfileResult // without request counts
+	examined uint64                // the number of the snapshot that results describe
+
 	participants []drill.Participant // nil if an earlier release recorded the drill
 	monitors     []drill.Monitor     // the monitor settings at the start of the drill
 
@@ -140,7 +148,7 @@ type drillRun struct {
 
 // New returns a Runner with the drills that this node has saved.
 func New(o Options) (*Runner, error) {
-	d := &Runner{opts: o, tried: map[string]attempt{}, synced: map[cluster.NodeID]bool{}}
+	d := &Runner{opts: o, tried: map[string]attempt{}, synced: map[cluster.NodeID]bool{}, baselines: map[routing.ProfileName]*drill.Baseline{"": {}}}
 	var err error
 	d.watcher, err = drill.NewWatcher(drill.WatcherOptions{
 		Reader: d.reader(),
@@ -202,9 +210,19 @@ func (d *Runner) add(r *drillRun) {
 // CountBefore reads the counters just before a snapshot is published, so that a drill's
 // report includes every request that the snapshot affects. The publisher calls it.
 func (d *Runner) CountBefore(next *intent.Outcome) {
-	if l := d.opts.Snapshots.Load(); l != nil && len(current.Drills(next)) > 0 {
-		d.before = d.drillCounts(l)
+	if l, drills := d.opts.Snapshots.Load(), runningSpecs(next); l != nil && len(drills) > 0 {
+		d.before = d.readCounters(l, drills...)
 	}
+}
+
+// runningSpecs lists the drills that overrides have started.
+func runningSpecs(o *intent.Outcome) (out []drill.Spec) {
+	for _, h := range current.Drills(o) {
+		if s, err := drill.DecodeSpec(h.Detail); err == nil {
+			out = append(out, s)
+		}
+	}
+	return out
 }
 
 // Follow records the drills that have started or ended in a new snapshot. The publisher
@@ -216,12 +234,16 @@ func (d *Runner) Follow(next *current.Live) {
 	defer d.mu.Unlock()
 	for id, h := range is {
 		if r := d.find(id); r == nil || !r.ended.IsZero() {
-			d.beginDrill(h, next, now, d.before)
+			d.beginDrill(h, next, now)
 		}
 	}
 	for _, r := range d.runs {
 		if _, on := is[r.spec.ID]; !on && r.ended.IsZero() {
-			d.drillOver(r, next, now, d.drillCounts(next))
+			d.drillOver(r, next, now, d.drillCounts(next, &r.spec))
+		}
+		if r.ended.IsZero() {
+			d.endIfRemoved(r, next)
+			r.live = next
 		}
 		d.noteDetection(r, next, now)
 	}
@@ -241,16 +263,17 @@ func (d *Runner) specs() []drill.Spec {
 }
 
 // beginDrill starts measuring a drill. The caller must hold d.mu.
-func (d *Runner) beginDrill(h *intent.Held, l *current.Live, now time.Time, counts drill.Counts) {
+func (d *Runner) beginDrill(h *intent.Held, l *current.Live, now time.Time) {
 	spec, err := drill.DecodeSpec(h.Detail)
 	if err != nil {
 		return
 	}
 	spec.By = h.By
+	counts := d.before.of(&spec)
 	r := &drillRun{
 		spec: spec, node: d.opts.Peers.NameOf(cluster.NodeID(h.ID.Node)), began: h.ID.Time.Wall(), applied: now.Add(-h.Age),
-		recorder: drill.NewRecorder(spec.ID, d.opts.Node, d.opts.Location, &d.baseline, now),
-		monitors: monitorsOf(l, spec.Location),
+		recorder: drill.NewRecorder(spec.ID, d.opts.Node, d.opts.Location, d.baselines[spec.Profile], now),
+		monitors: monitorsOf(l, &spec), before: d.before,
 	}
 	d.noteParticipants(r)
 	// If this node has restarted since the drill began, it has already recorded the
@@ -264,7 +287,7 @@ func (d *Runner) beginDrill(h *intent.Held, l *current.Live, now time.Time, coun
 	}
 	r.recorder.Mark(now, drill.Mark{Kind: drill.Applied}, counts)
 	d.add(r)
-	d.opts.Event("drill_started", "drill/"+spec.ID, "%s drill of %s started for %s by %s%s", spec.Mode, spec.Location, spec.For, h.By, because(h.Reason))
+	d.opts.Event("drill_started", "drill/"+spec.ID, "%s drill of %s started for %s by %s%s", spec.Mode, spec.Subject(), spec.For, h.By, because(h.Reason))
 }
 
 func because(reason string) string {
@@ -276,10 +299,12 @@ func because(reason string) string {
 
 // drillOver records that a drill has ended. The caller must hold d.mu.
 func (d *Runner) drillOver(r *drillRun, l *current.Live, now time.Time, counts drill.Counts) {
+	d.noteProfiles(r)
+	r.live, r.before, r.results = nil, counters{}, nil
 	r.ended, r.cause, r.saved = now, drill.Expired, time.Time{}
 	for i := range l.Overrides {
 		h := &l.Overrides[i]
-		if h.Layer != intent.Drill || !h.Clear || h.Object != intent.LocationObject(string(r.spec.Location)) {
+		if h.Layer != intent.Drill || !h.Clear || h.Object != current.ObjectOf(r.spec.Profile, r.spec.Location) {
 			continue
 		}
 		var end drillEnd
@@ -289,7 +314,7 @@ func (d *Runner) drillOver(r *drillRun, l *current.Live, now time.Time, counts d
 		}
 	}
 	r.recorder.Mark(now, drill.Mark{Kind: drill.Lifted}, counts)
-	d.opts.Event("drill_ended", "drill/"+r.spec.ID, "%s drill of %s has ended: %s%s", r.spec.Mode, r.spec.Location, r.cause, because(r.why))
+	d.opts.Event("drill_ended", "drill/"+r.spec.ID, "%s drill of %s has ended: %s%s", r.spec.Mode, r.spec.Subject(), r.cause, because(r.why))
 }
 
 // drillEnd is the detail stored with the override that ends a drill.
@@ -300,25 +325,34 @@ type drillEnd struct {
 	Why   string      `json:"why,omitempty"`
 }
 
+// endIfRemoved ends the drill of a profile if a new plan lacks the profile or the location. The
+// caller must hold d.mu.
+func (d *Runner) endIfRemoved(r *drillRun, next *current.Live) {
+	has := func(l *current.Live) bool {
+		_, _, ok := l.ProfileLocationOf(current.ObjectOf(r.spec.Profile, r.spec.Location))
+		return ok
+	}
+	if r.live != nil && has(r.live) && !has(next) {
+		d.opts.Group.Go(func() {
+			d.endDrill(r.spec.ID, drill.Aborted, "drill", "its profile or location was removed from the plan")
+		})
+	}
+}
+
 // yieldIfNeeded ends any drill that keeps the last available location out of service.
 // The caller must hold d.mu.
 func (d *Runner) yieldIfNeeded(l *current.Live) {
 	if time.Since(d.opts.Group.Started()) < yieldGrace {
 		return
 	}
-	var locations []drill.Member
-	for i := range l.Service.Places {
-		if p := &l.Service.Places[i]; p.Declared {
-			locations = append(locations, drill.Member{Location: p.Name, Tier: l.LocationTier(routing.LocationID(i))})
-		}
-	}
 	for _, r := range d.runs {
-		why, yields := drill.Yields(r.spec.Location, locations)
-		if !yields || r.yielding || !r.ended.IsZero() {
+		if r.yielding || !r.ended.IsZero() {
 			continue
 		}
-		r.yielding = true
-		d.opts.Group.Go(func() { d.endDrill(r.spec.ID, drill.Yielded, "drill", why) })
+		if why, must := yields(l, &r.spec); must {
+			r.yielding = true
+			d.opts.Group.Go(func() { d.endDrill(r.spec.ID, drill.Yielded, "drill", why) })
+		}
 	}
 }
 
@@ -329,12 +363,12 @@ func (d *Runner) Measure() {
 	if l == nil {
 		return
 	}
-	now, counts := time.Now(), d.drillCounts(l)
-	d.baseline.Add(now, counts)
 	d.mu.Lock()
+	now := time.Now()
+	d.addBaselines(now, d.readCounters(l))
 	var toSave []*drillRun
 	for _, r := range d.runs {
-		if r.recorder != nil && !r.settled && d.sample(r, now, counts) {
+		if r.recorder != nil && !r.settled && d.sample(r, now, d.drillCounts(l, &r.spec)) {
 			toSave = append(toSave, r)
 		}
 	}
@@ -361,6 +395,7 @@ func (d *Runner) sample(r *drillRun, now time.Time, counts drill.Counts) (save b
 		d.noteNetworks(r)
 	}
 	if running {
+		d.noteProfiles(r)
 		d.noteParticipants(r)
 	}
 	progressed := !running && stageOf(now.Sub(r.ended)) != stageOf(r.saved.Sub(r.ended))
@@ -377,7 +412,11 @@ func (d *Runner) noteNetworks(r *drillRun) {
 		return
 	}
 	var list []drill.Network
-	for _, w := range d.opts.GatewayCounts().Late.Networks {
+	late := d.opts.GatewayCounts().Late
+	if r.spec.Profile != "" {
+		late = d.opts.ProfileCounts(r.spec.Profile, true).Late
+	}
+	for _, w := range late.Networks {
 		if w.Last.Before(r.applied) { // the client arrived during an earlier period out of service
 			continue
 		}
@@ -388,59 +427,6 @@ func (d *Runner) noteNetworks(r *drillRun) {
 		list = append(list, x)
 	}
 	r.recorder.SetNetworks(list, false)
-}
-
-// drillCounts returns this node's counters in the form that drills use.
-func (d *Runner) drillCounts(l *current.Live) drill.Counts {
-	out := drill.Counts{}
-	if d.opts.Roles.DNS && l.View != nil {
-		out.Answers = l.View.LocationAnswers()
-	}
-	if !d.opts.Roles.Gateway {
-		return out
-	}
-	c := d.opts.GatewayCounts()
-	here, relayed := c.Outcomes[gateway.OutcomeHere], c.Outcomes[gateway.OutcomeRelayed]
-	out.Arrivals, out.Served, out.Relayed = c.Clients.Requests, here.Requests, relayed.Requests
-	out.Refused, out.Rejected, out.Abandoned = c.Clients.Refused, c.Clients.Rejected, c.Clients.Abandoned
-	out.Errors = here.Errors + relayed.Errors
-	out.Late, out.Latency = lateHistogram(c.Late.Seconds), drillHistogram(here.Latency.Plus(relayed.Latency))
-	return out
-}
-
-// drillHistogram converts a gateway's latency histogram to one with bounds in seconds.
-func drillHistogram(h gateway.Histogram) drill.Histogram {
-	out := drill.Histogram{Counts: make([]uint64, gateway.Buckets)}
-	for i := range gateway.Buckets - 1 {
-		out.Bounds = append(out.Bounds, gateway.BucketStart(i+1).Seconds())
-	}
-	copy(out.Counts, h.Buckets)
-	return out
-}
-
-// The histogram of late requests has one bucket per second up to lateSeconds. After
-// that, each bound is lateFactor times the previous one.
-const lateSeconds, lateFactor = 100, 1.18
-
-// lateHistogram converts a gateway's histogram with one bucket per second to one that
-// is small enough for a drill's log.
-func lateHistogram(h gateway.Histogram) drill.Histogram {
-	var out drill.Histogram
-	for bound := 1.0; bound < gateway.EvenBuckets; {
-		out.Bounds = append(out.Bounds, bound)
-		if bound++; bound > lateSeconds {
-			bound = math.Ceil(bound * lateFactor)
-		}
-	}
-	out.Counts = make([]uint64, len(out.Bounds)+1)
-	at := 0
-	for second, n := range h.Buckets {
-		for at < len(out.Bounds) && float64(second) >= out.Bounds[at] {
-			at++
-		}
-		out.Counts[at] += n
-	}
-	return out
 }
 
 // signalRead stores the reading of an abort signal, and marks a failed one in the log.
@@ -457,7 +443,7 @@ func (d *Runner) signalRead(id string, reading drill.Reading) {
 	}
 	r.readings[reading.Signal] = reading
 	if !reading.Green && r.recorder != nil && l != nil {
-		r.recorder.Mark(reading.At, drill.Mark{Kind: drill.SignalRed, By: drill.SignalBy(reading.Signal), Text: reading.Text}, d.drillCounts(l))
+		r.recorder.Mark(reading.At, drill.Mark{Kind: drill.SignalRed, By: drill.SignalBy(reading.Signal), Text: reading.Text}, d.drillCounts(l, &r.spec))
 	}
 }
 

@@ -34,7 +34,7 @@ func (d *Runner) Drills(_ context.Context, limit int) (api.Drills, error) {
 func (d *Runner) showDrill(r *drillRun) api.Drill {
 	s := &r.spec
 	out := api.Drill{
-		ID: s.ID, Location: string(s.Location), Mode: string(s.Mode), State: string(drill.Running), By: s.By, Reason: s.Reason,
+		ID: s.ID, Location: string(s.Location), Profile: string(s.Profile), Mode: string(s.Mode), State: string(drill.Running), By: s.By, Reason: s.Reason,
 		Schedule: s.Schedule, At: r.began.UTC(), Until: r.began.Add(s.For).UTC(), Hypothesis: showHypothesis(s.Hypothesis),
 		Ended: api.Instant(r.ended), AbortedBy: r.by, Why: r.why,
 	}
@@ -88,12 +88,12 @@ func (d *Runner) Drill(ctx context.Context, id string) (api.Drill, error) {
 	out, location := d.showDrill(r), r.spec.Location // before the report is read, so that the report is at least as recent
 	d.mu.Unlock()
 	var counting sync.WaitGroup // concurrently, so that an unresponsive node is waited for only once
-	if l := d.opts.Snapshots.Load(); l != nil && l.Declares(location) {
+	if l := d.opts.Snapshots.Load(); l != nil && l.Declares(location) && out.Profile == "" {
 		counting.Go(func() { out.Arrivals = d.opts.Arrivals(ctx, l, location) })
 	}
 	report := d.reportOf(ctx, r)
 	counting.Wait()
-	out.Incomplete, out.Regressions = report.Incomplete, report.Regressions()
+	out.Incomplete, out.Regressions, out.Stayed = report.Incomplete, report.Regressions(), report.Stayed()
 	if detected := report.Detection.Last; detected.Known {
 		out.DetectionSeconds = new(detected.After.Seconds())
 	}

@@ -56,9 +56,10 @@ func newTestNode(t *testing.T, f *nodetest.Fixture) *testNode {
 		GatewayCounts: func() gateway.Counts {
 			return gateway.Counts{Clients: gateway.ClientCounts{Requests: n.served}, Outcomes: map[gateway.Outcome]gateway.OutcomeCounts{gateway.OutcomeHere: {Requests: n.served}}}
 		},
-		Arrivals:    func(context.Context, *current.Live, routing.LocationName) *api.Arrivals { return nil },
-		ClientRates: func() map[routing.LocationName]float64 { return nil },
-		Event:       f.Event, Group: f.Group, State: f.State, Logger: f.Logger, Registerer: f.Registry,
+		ProfileCounts: func(routing.ProfileName, bool) gateway.ProfileCounts { return gateway.ProfileCounts{} },
+		Arrivals:      func(context.Context, *current.Live, routing.LocationName) *api.Arrivals { return nil },
+		ClientRates:   func() map[routing.LocationName]float64 { return nil },
+		Event:         f.Event, Group: f.Group, State: f.State, Logger: f.Logger, Registerer: f.Registry,
 	})
 	if err != nil {
 		t.Fatal(err)

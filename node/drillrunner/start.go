@@ -1,10 +1,12 @@
 package drillrunner
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"slices"
 	"strings"
 	"time"
@@ -29,6 +31,9 @@ func (d *Runner) StartDrill(ctx context.Context, o api.DrillOrder, t api.Terms) 
 	if !routing.LocationName(o.Location).Valid() {
 		return api.Change{}, api.Errorf(api.NotFound, "location %q is not in the plan; run `meridian location list` to see the known locations", o.Location)
 	}
+	if l := d.opts.Snapshots.Load(); l != nil && o.Profile != "" {
+		o.Profile = cmp.Or(string(l.Service.ProfileName(o.Profile)), o.Profile)
+	}
 	spec, err := specOf(o, t, time.Now())
 	if err != nil {
 		return api.Change{}, api.Errorf(api.Invalid, "%v", err)
@@ -45,9 +50,12 @@ func specOf(o api.DrillOrder, t api.Terms, now time.Time) (drill.Spec, error) {
 	}
 	spec := drill.Spec{
 		ID:       fmt.Sprintf("%s-%s", name, strings.ToLower(now.UTC().Format("20060102t150405.000z"))),
-		Location: name, Mode: drill.Mode(o.Mode), For: length, Force: o.Force, Reason: t.Reason, By: t.By,
+		Location: name, Profile: routing.ProfileName(o.Profile), Mode: drill.Mode(o.Mode), For: length, Force: o.Force, Reason: t.Reason, By: t.By,
 	}
 	spec.ID = strings.ReplaceAll(spec.ID, ".", "-")
+	if o.Profile != "" { // drills of different profiles can start at the same time
+		spec.ID = fmt.Sprintf("%s-%08x", spec.ID[max(0, len(spec.ID)-54):], crc32.ChecksumIEEE([]byte(o.Profile)))
+	}
 	if o.Mode == "" {
 		spec.Mode = drill.Drain
 	}
@@ -95,24 +103,37 @@ func (d *Runner) startDrill(ctx context.Context, spec drill.Spec, t api.Terms, b
 	if err != nil {
 		return api.Change{}, err
 	}
+	if err := checkProfile(l, &spec); err != nil {
+		return api.Change{}, err
+	}
 	findings := d.precheck(ctx, l, spec, t, blocked)
 	if f, refused := drill.Refusal(findings); refused && !t.DryRun {
-		return api.Change{}, api.Errorf(api.Conflict, "cannot start a drill of %s, because safety check %s failed: %s", spec.Location, f.Rule, f.Text)
+		return api.Change{}, api.Errorf(api.Conflict, "cannot start a drill of %s, because safety check %s failed: %s", spec.Subject(), f.Rule, f.Text)
 	}
-	detail, err := spec.Encode()
+	command, err := commandOf(&spec, t)
 	if err != nil {
 		return api.Change{}, api.Errorf(api.Invalid, "%v", err)
-	}
-	command := intent.Command{
-		Object: intent.LocationObject(string(spec.Location)), Property: intent.DisableGateway, Text: current.True,
-		For: spec.For, Drill: true, By: t.By, Reason: t.Reason, Bypass: t.Bypass, Detail: detail,
-	}
-	if spec.Portion() < 1 {
-		command.Property, command.Text = intent.Shed, fmt.Sprint(int(spec.Portion()*routing.Slots))
 	}
 	out, err := d.opts.Override(ctx, []intent.Command{command}, t)
 	out.Kind, out.Object, out.Findings = "drill", "drill/"+spec.ID, showFindings(findings)
 	return out, err
+}
+
+// commandOf returns the command that starts a drill.
+func commandOf(spec *drill.Spec, t api.Terms) (intent.Command, error) {
+	detail, err := spec.Encode()
+	disable, shed := intent.DisableGateway, intent.Shed
+	if spec.Profile != "" {
+		disable, shed = intent.DisableLocation, intent.ShedLocation
+	}
+	command := intent.Command{
+		Object: current.ObjectOf(spec.Profile, spec.Location), Property: disable, Text: current.True,
+		For: spec.For, Drill: true, By: t.By, Reason: t.Reason, Bypass: t.Bypass, Detail: detail,
+	}
+	if spec.Portion() < 1 {
+		command.Property, command.Text = shed, fmt.Sprint(int(spec.Portion()*routing.Slots))
+	}
+	return command, err
 }
 
 // precheck runs the safety checks for a drill and returns their findings.
@@ -128,11 +149,16 @@ func (d *Runner) precheck(ctx context.Context, l *current.Live, spec drill.Spec,
 			in.Locations = append(in.Locations, d.locationState(l, routing.LocationID(i), loads, gossip))
 		}
 	}
-	for id, h := range current.Drills(l.Outcome) {
-		in.Running = append(in.Running, drill.Standing{ID: id, Location: routing.LocationName(h.Object.Name())})
+	if id, known := l.Structure.ProfileID(spec.Profile); known && spec.Profile != "" {
+		narrowInquiry(&in, l, id)
+	}
+	for _, other := range runningSpecs(l.Outcome) {
+		if overlap(l, &spec, &other) {
+			in.Running = append(in.Running, drill.Standing{ID: other.ID, Location: other.Location})
+		}
 	}
 	if spec.Mode == drill.Outage {
-		in.Outage = d.outageInquiry(l, spec.Location)
+		in.Outage = d.outageInquiry(l, &spec)
 	}
 	in.Signals = d.reader().ReadAll(ctx, spec.Signals.Block)
 	return drill.Precheck(in)
@@ -195,7 +221,8 @@ func (d *Runner) clearDrill(ctx context.Context, id string, cause drill.Cause, w
 	if h == nil {
 		return api.Change{}, api.Errorf(api.NotFound, "drill %q is not running; run `meridian drill list` to see its state", id)
 	}
-	detail, err := json.Marshal(drillEnd{Drill: id, Mode: l.DrillMode(routing.LocationName(h.Object.Name())), Cause: cause, Why: why})
+	spec, _ := drill.DecodeSpec(h.Detail) // Drills has checked it
+	detail, err := json.Marshal(drillEnd{Drill: id, Mode: spec.Mode, Cause: cause, Why: why})
 	if err != nil {
 		return api.Change{}, err
 	}

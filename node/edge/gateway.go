@@ -14,6 +14,7 @@ import (
 	"meridian/node/current"
 	"meridian/node/edge/relay"
 	"meridian/node/support/logfile"
+	"meridian/routing"
 )
 
 // GatewayOptions holds the dependencies of the gateway that are created after the Edge.
@@ -37,7 +38,7 @@ func (ed *Edge) OpenGateway(g GatewayOptions) (err error) {
 		Local: ed.apis, Unpin: ed.apis.Unpin, Deep: ed.apis.Healthy, Unhealthy: ed.apis.UnhealthyServices, Claims: ed.apis.Claims, Router: ed.opts.Router, Peers: ed.opts.Router,
 		Alternatives: ed.requestAlternatives, Streams: ed.relayedStreamHandler, Starting: ed.opts.APIs.ListingServices, Balanced: ed.opts.Router.Balanced, Samples: g.Samples, Beacon: g.Beacon,
 		Node: ed.opts.Node, Location: string(ed.opts.Location), NotReady: ed.opts.Router.NotReady,
-		Limits: c.Limits, Trusted: c.TrustedProxies, Redirect: c.Redirect,
+		Limits: c.Limits, Trusted: c.TrustedProxies, Redirect: c.Redirect, ProfileOf: ed.countedProfile,
 		Logger: ed.opts.Logger.With("component", "gateway"), Registerer: ed.opts.Registerer, Issued: g.Issued, MutualTLS: ed.mutualTLS,
 	}
 	for _, l := range c.Listen {
@@ -96,6 +97,24 @@ func (ed *Edge) Counts() gateway.Counts {
 		return gateway.Counts{}
 	}
 	return ed.gateway.Counts()
+}
+
+// ProfileCounts is like Counts, for one profile.
+func (ed *Edge) ProfileCounts(name routing.ProfileName, detailed bool) gateway.ProfileCounts {
+	if ed.gateway == nil {
+		return gateway.ProfileCounts{}
+	}
+	return ed.gateway.ProfileCounts(name, detailed)
+}
+
+// countedProfile implements gateway.Options.ProfileOf.
+func (ed *Edge) countedProfile(host string) (name routing.ProfileName, overridden bool) {
+	if l := ed.opts.Live(); l != nil {
+		if id, known := l.ProfileOf(host); known {
+			return l.Service.Plan.Profiles[id].Name, l.ProfileOverride(id, ed.opts.Location).By != nil
+		}
+	}
+	return "", false
 }
 
 // GatewayAddrs returns the addresses the gateway is bound to.

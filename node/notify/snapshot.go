@@ -145,22 +145,19 @@ func overrideChanges(l *current.Live) (out []overrideChange) {
 	}
 	more := map[part]bool{} // commands that change more than an object's traffic share
 	for i := range l.Overrides {
-		if h := &l.Overrides[i]; h.Property != intent.Shed {
+		if h := &l.Overrides[i]; !h.Property.Sheds() {
 			more[part{h.ID, h.Object}] = true
 		}
 	}
 	for i := range l.Overrides {
 		h := &l.Overrides[i]
 		scaling := slices.Contains([]intent.Property{intent.Units, intent.RemovedUnits}, h.Property)
-		if h.Layer == intent.Drill || scaling || h.Clear && h.Property == intent.Shed && more[part{h.ID, h.Object}] {
+		if h.Layer == intent.Drill || scaling || h.Clear && h.Property.Sheds() && more[part{h.ID, h.Object}] {
 			continue
 		}
 		o := overrideChange{id: h.ID.String() + " " + h.Key.String(), subject: string(h.Object), at: h.ID.Time.Wall()}
-		name := string(h.Object)
-		if h.Object.Kind() == "location" {
-			o.location = h.Object.Name()
-			name = displayName(l, o.location)
-		}
+		var name string
+		name, o.location = describeObject(l, h.Object)
 		text := h.Text
 		if h.Clear {
 			text = l.Outcome.At(h.Target()).Text
@@ -178,6 +175,17 @@ func overrideChanges(l *current.Live) (out []overrideChange) {
 		}
 	}
 	return out
+}
+
+// describeObject returns the name of an object in notifications, and its location if it has one.
+func describeObject(l *current.Live, o intent.Object) (name, location string) {
+	if profile, location, ok := o.ProfileLocation(); ok {
+		return "profile " + profile + " in " + displayName(l, location), location
+	}
+	if o.Kind() == "location" {
+		return displayName(l, o.Name()), o.Name()
+	}
+	return string(o), ""
 }
 
 // displayName returns the display name of a location.

@@ -57,6 +57,9 @@ func withoutAdvice(text string) string {
 // drillText describes the new state of a drill.
 func drillText(d *api.Drill, location, state string) string {
 	name := "drill of " + location
+	if d.Profile != "" {
+		name = "drill of profile " + d.Profile + " in " + location
+	}
 	switch state {
 	case "running":
 		return fmt.Sprintf("a %s is running until %s at the latest, started by %s%s", name, d.Until.UTC().Format("15:04 MST"), d.By, because(d.Reason))
@@ -87,7 +90,7 @@ func settingText(name string, p intent.Property, text string) string {
 		return name + " " + no
 	}
 	switch p {
-	case intent.DisableGateway:
+	case intent.DisableGateway, intent.DisableLocation:
 		return set("true", "is disabled", "is enabled")
 	case intent.EndpointStatus, intent.ProfileStatus, intent.BackendStatus:
 		return set("Disabled", "is disabled", "is enabled")
@@ -105,7 +108,7 @@ func settingText(name string, p intent.Property, text string) string {
 			return name + " follows its health checks again"
 		}
 		return name + " is forced " + text
-	case intent.Shed:
+	case intent.Shed, intent.ShedLocation:
 		if slots, _ := strconv.Atoi(text); slots > 0 {
 			return fmt.Sprintf("%s has %d %% of its clients sent elsewhere", name, (100*slots+routing.Slots/2)/routing.Slots)
 		}

@@ -32,6 +32,11 @@ safety: {minEnabledLocations: 1}
 // open returns the Overrides of a standalone node. Its relay check returns relayErr.
 func open(t *testing.T, f *nodetest.Fixture, relayErr error) *Overrides {
 	t.Helper()
+	return openWith(t, f, document, relayErr)
+}
+
+func openWith(t *testing.T, f *nodetest.Fixture, document string, relayErr error) *Overrides {
+	t.Helper()
 	return New(Options{
 		Node: nodetest.Name, Table: f.Overrides, Members: f.Members, Delivery: f.Records,
 		Publisher:  f.Publisher(t, document, publisher.Hooks{}),

@@ -20,6 +20,12 @@ func (o *Overrides) Simulate(ctx context.Context, l *current.Live, g *current.Ge
 	if err != nil {
 		return nil, nil, err
 	}
+	for _, c := range commands {
+		if g.Bundle == l.Bundle { // the forecast itself covers only the most queried profiles
+			stranded, _ := checkStranded(l, c)
+			notes = append(notes, stranded...)
+		}
+	}
 	id := intent.ID{Time: o.table.Tick(time.Now()), Node: intent.NodeID(o.table.ID())}
 	var refused *api.Error
 	switch err := o.runSafetyChecks(ctx, l, commands, drafts, in, id); {

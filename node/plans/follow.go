@@ -49,6 +49,7 @@ func (pl *Plans) followOnce(ctx context.Context) {
 	pl.restoreHead(ctx)
 	pl.resumeAsPrimary(ctx)
 	pl.finishRemovals(ctx)
+	pl.clearRemoved(ctx)
 	if !pl.shouldPropose() {
 		return
 	}

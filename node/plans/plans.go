@@ -73,6 +73,7 @@ type Plans struct {
 	joined       atomic.Pointer[time.Time] // when this node joined the cluster
 	standInSince atomic.Pointer[time.Time] // see noteStandIn
 	resumeTried  time.Time                 // last attempt of resumeAsPrimary
+	lastPlan     *current.Generation       // as of the last call of clearRemoved
 	removalAt    time.Time                 // last check of pending removals
 
 	retriedAt time.Time // last attempt of retryHeld

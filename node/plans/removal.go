@@ -89,3 +89,26 @@ func (pl *Plans) finishRemoval(ctx context.Context, name routing.LocationName, b
 	}, terms)
 	return err
 }
+
+// clearRemoved resets the overrides of a profile in a location after a new plan has removed
+// either, so that they do not apply to a later one of the same name. Only the primary does so.
+func (pl *Plans) clearRemoved(ctx context.Context) {
+	l, before := pl.current.Load(), pl.lastPlan
+	if pl.lastPlan = l.GenerationOrNil(); before == nil || before == pl.lastPlan || !pl.IsPrimary() {
+		return
+	}
+	terms := api.Terms{By: "plan", Reason: "the profile or the location was removed", Wait: api.WaitNone, Timeout: replica.NodeTimeout}
+	var commands []intent.Command
+	for t := range l.Outcome.Effective {
+		_, _, had := before.ProfileLocationOf(t.Object)
+		if _, _, has := l.ProfileLocationOf(t.Object); had && !has {
+			commands = append(commands, intent.Command{Object: t.Object, Property: t.Property, Reset: true, By: terms.By, Reason: terms.Reason})
+		}
+	}
+	if len(commands) == 0 {
+		return
+	}
+	if _, err := pl.opts.Overrides.Execute(ctx, commands, terms); err != nil {
+		pl.log.Error("overrides of removed profile not reset", "error", err)
+	}
+}

@@ -20,8 +20,12 @@ func (l liveView) diversions() []api.Problem {
 	add := problems.Collect(&out)
 	for id, h := range current.Drills(l.Outcome) {
 		if s, err := drill.DecodeSpec(h.Detail); err == nil {
-			add("info", "drill_running", "drill/"+id, "drill %s is running in %s, so %s. It was started by %s and ends at %s. To end it now, run: meridian drill abort",
-				id, l.display(s.Location), drillEffect(&s), h.By, h.ID.Time.Wall().Add(s.For).UTC().Format(time.RFC3339))
+			where, abort := l.display(s.Location), ""
+			if s.Profile != "" {
+				where, abort = where+" for profile "+string(s.Profile), " "+id
+			}
+			add("info", "drill_running", "drill/"+id, "drill %s is running in %s, so %s. It was started by %s and ends at %s. To end it now, run: meridian drill abort%s",
+				id, where, drillEffect(&s), h.By, h.ID.Time.Wall().Add(s.For).UTC().Format(time.RFC3339), abort)
 		}
 	}
 	for t, e := range l.Outcome.Effective {
@@ -30,6 +34,7 @@ func (l liveView) diversions() []api.Problem {
 				t.Object.Kind(), t.Object.Name(), l.describeOverride(e.By), sentElsewhere(float64(slots)/routing.Slots))
 		}
 	}
+	l.movedProfiles(add)
 	return sorted(out)
 }
 

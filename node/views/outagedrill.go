@@ -1,7 +1,7 @@
 package views
 
 import (
-	"slices"
+	"cmp"
 	"time"
 
 	"meridian/healthprobe"
@@ -36,25 +36,13 @@ func (l liveView) outageDrillNote(targets ...healthprobe.TargetID) string {
 // noteOutageDrills adds a note to a trace for each outage drill that affects a profile
 // or its nested profiles.
 func (l liveView) noteOutageDrills(profile routing.ProfileID, trace *routing.Trace) {
-	if len(trace.Steps) == 0 {
-		return
-	}
-	step := &trace.Steps[0]
-	for i := range l.Service.Places {
-		location := l.Service.Places[i].Name
-		for _, id := range l.TargetsOfGateways(location) {
-			drill := l.outageDrillOf(id)
-			note := "the probes of " + location.Label() + " fail because of outage drill " + drill
-			if drill != "" && !slices.Contains(step.Notes, note) && l.dependsOnLocation(profile, location) {
-				step.Notes = append(step.Notes, note)
+	for _, p := range l.Tree(profile) {
+		for i := range l.Service.Plan.Profiles[p].Endpoints {
+			for _, id := range l.TargetsOf(p, i) {
+				if drill := l.outageDrillOf(id); drill != "" {
+					addNote(trace, "the probes of "+cmp.Or(l.HomeOf(l.Index.Monitor[id]).Label(), string(id))+" fail because of outage drill "+drill)
+				}
 			}
 		}
 	}
-}
-
-func (l liveView) dependsOnLocation(profile routing.ProfileID, location routing.LocationName) bool {
-	return slices.ContainsFunc(l.TargetsIn(location), func(id healthprobe.TargetID) bool {
-		_, dependent := l.DependentProfiles(id, []routing.ProfileID{profile})
-		return len(dependent) > 0
-	})
 }

@@ -90,7 +90,7 @@ func (l liveView) endpoint(profile routing.ProfileID, i int) api.Endpoint {
 	id, _ := l.Structure.EndpointID(l.Snapshot.Plan().Profiles[profile].Name, e.Name)
 	tier := l.Snapshot.EndpointTier(id)
 	out := api.Endpoint{
-		Name: string(e.Name), Place: string(e.Location), Status: enabled(l.Snapshot.EndpointState(id).Switch),
+		Name: string(e.Name), Place: string(e.Location), Status: enabled(l.EndpointSwitch(id)),
 		MonitorStatus: l.Snapshot.EndpointStatus(id).String(), Tier: tier.String(),
 		Candidate: tier != routing.TierOff && tier == l.Snapshot.ProfileTier(profile),
 		Weight:    e.Weight, Priority: e.Priority, MinChild: e.MinChild, AlwaysServe: e.Serve != routing.ServeProbed,
@@ -121,6 +121,11 @@ func (l liveView) endpoint(profile routing.ProfileID, i int) api.Endpoint {
 		out.HealthTargets = append(out.HealthTargets, string(t))
 	}
 	out.Why = l.whyEndpoint(&out, id, e) + l.outageDrillNote(l.TargetsOf(profile, i)...)
+	if own := l.ProfileOverride(profile, e.Home()); own.Switch != routing.On && l.EndpointSwitch(id) == routing.On && !l.Off(e.Home()) {
+		out.Why = l.describeMove(own.By)
+	} else if own.By != nil {
+		out.Why += "; " + l.describeMove(own.By)
+	}
 	return out
 }
 
@@ -128,7 +133,7 @@ func (l liveView) endpoint(profile routing.ProfileID, i int) api.Endpoint {
 func (l liveView) whyEndpoint(e *api.Endpoint, id routing.EndpointID, plan *routing.Endpoint) string {
 	switch l.Snapshot.EndpointStatus(id) {
 	case routing.Disabled:
-		if l.Snapshot.EndpointState(id).Switch == routing.Off {
+		if l.EndpointSwitch(id) == routing.Off {
 			return "disabled by an operator"
 		}
 		return "its location is disabled"

@@ -96,7 +96,7 @@ func (l liveView) endpointState(id routing.EndpointID, home routing.LocationName
 	switch status, sw := l.Snapshot.EndpointStatus(id), max(own.Switch, location.Switch); {
 	case sw == routing.Off, status == routing.Inactive:
 		return serviceDisabled
-	case sw == routing.Drill, location.InDrill:
+	case sw == routing.Drill, location.InDrill, own.InDrill:
 		return serviceDrill
 	case l.Snapshot.EndpointTier(id) <= routing.TierDegraded:
 		return serviceDown

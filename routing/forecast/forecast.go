@@ -14,6 +14,7 @@ import (
 type Input struct {
 	Before, After Side
 	Profiles      []routing.ProfileName // those to show
+	Focus         routing.ProfileName   // if not empty, the summary describes only this one
 	Clients       []Clients
 	Loads         map[routing.LocationName]Load // now; locations without gateways that report it are absent
 }
@@ -55,6 +56,9 @@ func Make(in *Input) *api.Forecast {
 		}
 		t := m.tally(name, clients)
 		all.add(t, share)
+		if name == in.Focus {
+			out.Text = fmt.Sprintf("profile %s: %s", name, textOf(t))
+		}
 		out.Profiles = append(out.Profiles, api.ForecastProfile{
 			Name: string(name), Share: rounded(share), Moved: rounded(t.moved), Unanswered: rounded(t.at(0).after),
 			Latency: t.latency(), Locations: m.locations(t),
@@ -67,7 +71,7 @@ func Make(in *Input) *api.Forecast {
 	if more := len(out.Warnings) - maxWarnings; more > 0 {
 		out.Warnings = append(out.Warnings[:maxWarnings], fmt.Sprintf("and %d more warnings", more))
 	}
-	out.Text = textOf(all)
+	out.Text = cmp.Or(out.Text, textOf(all))
 	return out
 }
 
@@ -128,9 +132,10 @@ func (m *maker) portion(p *portions, c *indexed, profile routing.ProfileName, cl
 		p.add(0, 1, 0)
 		return
 	}
-	var times []float64
-	if c.Times != nil {
+	times, cached := c.times[client.Addr]
+	if !cached && c.Times != nil {
 		times = c.Times(client.Addr)
+		c.times[client.Addr] = times
 	}
 	c.Odds(&routing.Query{Profile: id, Client: client}, func(o routing.Chance) {
 		stops := c.stops(o.Set)

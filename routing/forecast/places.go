@@ -44,12 +44,13 @@ type stop struct {
 type indexed struct {
 	Side
 	destinations *destinations
-	endpoints    []stop // by EndpointID
+	endpoints    []stop                   // by EndpointID
+	times        map[netip.Addr][]float64 // results of Times, because most profiles have the same clients
 	sets         map[routing.SetID][]stop
 }
 
 func chart(s Side, g *destinations) *indexed {
-	c := &indexed{Side: s, destinations: g, sets: map[routing.SetID][]stop{}}
+	c := &indexed{Side: s, destinations: g, sets: map[routing.SetID][]stop{}, times: map[netip.Addr][]float64{}}
 	inherited := c.inherited()
 	plan := s.Plan()
 	for i := range plan.Profiles {

@@ -63,8 +63,9 @@ func compareProfile(before, after *routing.Snapshot, id routing.ProfileID, clien
 		p.Kind, p.Groups = "added", len(clients)
 		return p, true
 	}
+	oldAnswer, newAnswer := answersOf(before, old), answersOf(after, id)
 	for _, c := range clients {
-		was, is := answerOf(before, old, c), answerOf(after, id, c)
+		was, is := oldAnswer(c), newAnswer(c)
 		if was == is {
 			continue
 		}
@@ -97,6 +98,28 @@ func (a comparableAnswer) versus(b comparableAnswer) string {
 		return fmt.Sprintf("%s ttl %d", a.text, a.ttl)
 	}
 	return a.text
+}
+
+// answersOf is like answerOf for many clients. It formats each distinct answer only once.
+func answersOf(s *routing.Snapshot, id routing.ProfileID) func(routing.Client) comparableAnswer {
+	type key struct {
+		v4, v6 routing.SetID
+		ttl    uint32
+	}
+	known, hasIPv6 := map[key]comparableAnswer{}, s.Answers(id).IPv6
+	return func(c routing.Client) comparableAnswer {
+		var v4, v6 routing.Decision
+		if s.Decide(&routing.Query{Profile: id, Client: c}, &v4); hasIPv6 {
+			s.Decide(&routing.Query{Profile: id, Family: routing.IPv6, Client: c}, &v6)
+		}
+		k := key{v4.Set, v6.Set, v4.TTL}
+		answer, found := known[k]
+		if !found {
+			answer = answerOf(s, id, c)
+			known[k] = answer
+		}
+		return answer
+	}
 }
 
 func answerOf(s *routing.Snapshot, id routing.ProfileID, c routing.Client) comparableAnswer {

@@ -65,25 +65,30 @@ func New(o Options) *Forecasts {
 const maxProfiles = 200
 
 // Forecast returns the effect of a scenario on clients.
-func (f *Forecasts) Forecast(ctx context.Context, s api.Scenario) (api.Forecast, error) {
+func (f *Forecasts) Forecast(ctx context.Context, in api.Scenario) (api.Forecast, error) {
 	l, err := f.opts.Serving()
 	if err != nil {
 		return api.Forecast{}, err
 	}
-	g, commands, err := f.resolveScenario(l, &s)
+	s, err := f.resolveScenario(l, &in)
 	if err != nil {
 		return api.Forecast{}, err
 	}
-	after, notes, err := f.opts.Simulate(ctx, l, g, commands)
+	g := s.plan
+	after, notes, err := f.opts.Simulate(ctx, l, g, s.commands)
 	if err != nil {
 		return api.Forecast{}, err
 	}
+	after = s.withHealth(after)
 	clients, about := f.clients(ctx, l)
 	profiles, left := selectProfiles(l, g, clients)
+	if s.profile != "" && !slices.Contains(profiles, s.profile) {
+		profiles = append(profiles, s.profile)
+	}
 	out := forecast.Make(&forecast.Input{
 		Before:   forecast.Side{Snapshot: l.Snapshot, Times: l.Times()},
 		After:    forecast.Side{Snapshot: after, Times: g.Times()},
-		Profiles: profiles, Clients: clients, Loads: f.loads(time.Now(), l.Service, g.Service),
+		Profiles: profiles, Focus: s.profile, Clients: clients, Loads: f.loads(time.Now(), l.Service, g.Service),
 	})
 	out.Clients = about
 	out.Warnings = append(out.Warnings, notes...)
@@ -96,88 +101,6 @@ func (f *Forecasts) Forecast(ctx context.Context, s api.Scenario) (api.Forecast,
 		out.Warnings = append(out.Warnings, "this forecast omits "+api.Counted(left, "profile")+" with the fewest queries")
 	}
 	return *out, nil
-}
-
-// resolveScenario returns the plan and the override commands that a scenario describes.
-func (f *Forecasts) resolveScenario(l *current.Live, s *api.Scenario) (g *current.Generation, commands []intent.Command, err error) {
-	g = l.Generation
-	if s.Plan != nil {
-		if g, err = f.opts.CompileDraft(*s.Plan); err != nil {
-			return nil, nil, err
-		}
-	}
-	for _, to := range []struct {
-		text  string
-		names []string
-	}{{current.True, s.Disable}, {current.False, s.Enable}} {
-		for _, name := range to.names {
-			if !g.Declares(routing.LocationName(name)) {
-				return nil, nil, g.NoLocation(name)
-			}
-			if to.text == current.False && slices.Contains(s.Disable, name) {
-				return nil, nil, api.Errorf(api.Invalid, "location %q cannot be both disabled and enabled", name)
-			}
-			commands = append(commands, intent.Command{Object: intent.LocationObject(name), Property: intent.DisableGateway, Text: to.text})
-		}
-	}
-	weights := map[routing.EndpointID]int{}
-	for i := range s.Endpoints {
-		more, err := endpointCommands(g, &s.Endpoints[i], weights)
-		if err != nil {
-			return nil, nil, err
-		}
-		commands = append(commands, more...)
-	}
-	if len(weights) > 0 {
-		if g, err = g.WithWeights(weights); err != nil {
-			return nil, nil, api.Errorf(api.Invalid, "%v", err)
-		}
-	}
-	return g, commands, nil
-}
-
-// endpointCommands returns the override commands for one endpoint of a scenario, and
-// adds its new weight to weights.
-func endpointCommands(g *current.Generation, e *api.ScenarioEndpoint, weights map[routing.EndpointID]int) ([]intent.Command, error) {
-	path := string(g.Service.ProfileName(e.Profile)) + "/" + e.Endpoint
-	at, known := g.Service.FindProfile(e.Profile)
-	if !known {
-		return nil, api.Errorf(api.NotFound, "endpoint %q refers to unknown profile %q; known profiles are %s", path, e.Profile, configs.Listed(profileNames(g)))
-	}
-	p := &g.Service.Plan.Profiles[at]
-	i := slices.IndexFunc(p.Endpoints, func(o routing.Endpoint) bool { return string(o.Name) == e.Endpoint })
-	if i < 0 {
-		var names []string
-		for j := range p.Endpoints {
-			names = append(names, string(p.Endpoints[j].Name))
-		}
-		return nil, api.Errorf(api.NotFound, "endpoint %q is not in profile %s%s; known endpoints are %s", path, p.Name, configs.Meant(e.Endpoint, names), configs.Listed(names))
-	}
-	if e.Weight > 0 {
-		if p.Method != routing.Weighted {
-			return nil, api.Errorf(api.Invalid, "a weight has no effect on endpoint %q because profile %s uses %s routing; weights apply only to Weighted profiles", path, p.Name, p.Method)
-		}
-		id, _ := g.EndpointOf(path)
-		weights[id] = e.Weight
-	}
-	switch e.State {
-	case "":
-		if e.Weight == 0 {
-			return nil, api.Errorf(api.Invalid, "endpoint %q needs a state or a weight", path)
-		}
-		return nil, nil
-	case "enabled", "disabled":
-		text := map[string]string{"enabled": "Enabled", "disabled": current.Disabled}[e.State]
-		return []intent.Command{{Object: intent.EndpointObject(string(p.Name), e.Endpoint), Property: intent.EndpointStatus, Text: text}}, nil
-	}
-	var out []intent.Command
-	for _, target := range g.TargetsOf(at, i) {
-		out = append(out, intent.Command{Object: intent.TargetObject(string(target)), Property: intent.Verdict, Text: e.State})
-	}
-	if len(out) == 0 {
-		return nil, api.Errorf(api.Invalid, "endpoint %q cannot be marked %s because it has no health check; use enabled or disabled instead", path, e.State)
-	}
-	return out, nil
 }
 
 // profileNames lists all profiles except those generated for a single location or node.

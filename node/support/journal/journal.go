@@ -228,7 +228,7 @@ func DecidingOverride(e *intent.Effective) *intent.Held {
 
 // EffectiveText returns the effective value of a setting, taking drills into account.
 func EffectiveText(e *intent.Effective) string {
-	if e.Drill != nil && e.Drill.Property == intent.DisableGateway {
+	if e.Drill != nil && !e.Drill.Property.Sheds() {
 		return current.True
 	}
 	return e.Text

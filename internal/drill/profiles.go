@@ -1,0 +1,126 @@
+package drill
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"meridian/routing"
+)
+
+// Limits of the results by profile. Profiles that stayed are the last to be left out.
+const (
+	maxProfiles    = 2000
+	keptProfiles   = 100 // in a report that was too large
+	namedProfiles  = 10  // in a sentence
+	maxProfileName = 255
+)
+
+// Movement says whether a profile left the drilled location.
+type Movement string
+
+// The movements.
+const (
+	Moved  Movement = "moved"  // no DNS answer contains the location
+	Stayed Movement = "stayed" // some clients are still sent there
+)
+
+// ProfileResult is the state of one profile at the end of a drill, or so far.
+type ProfileResult struct {
+	Profile  routing.ProfileName `json:"profile"`
+	Result   Movement            `json:"result"`
+	Why      string              `json:"why,omitempty"`      // reason that it stayed
+	Requests uint64              `json:"requests,omitempty"` // at all gateways during the drill
+	Failed   uint64              `json:"failed,omitempty"`
+}
+
+func (r ProfileResult) check(p *problems, at string) {
+	p.text(at+".profile", string(r.Profile), maxProfileName)
+	p.text(at+".result", string(r.Result), maxText)
+	p.text(at+".why", r.Why, maxText)
+	p.add(r.Requests > maxCount || r.Failed > maxCount, "%s: a counter exceeds %d", at, int64(maxCount))
+}
+
+// worstFirst sorts results, and cuts them off after maxProfiles.
+func worstFirst(list []ProfileResult) []ProfileResult {
+	slices.SortFunc(list, func(a, b ProfileResult) int {
+		return cmp.Or(cmp.Compare(b.Result, a.Result), cmp.Compare(b.Failed, a.Failed), cmp.Compare(a.Profile, b.Profile))
+	})
+	return list[:min(len(list), maxProfiles)]
+}
+
+// SetProfiles replaces the results by profile. It keeps list.
+func (r *Recorder) SetProfiles(list []ProfileResult) {
+	for i := range list {
+		list[i].Why = line(list[i].Why)
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.log.Profiles = worstFirst(list)
+}
+
+// profiles combines the results of the nodes. A profile stayed if it did on any of them.
+func (t *Timeline) profiles() []ProfileResult {
+	all := map[routing.ProfileName]ProfileResult{}
+	for _, l := range t.Nodes {
+		for _, p := range l.Profiles {
+			sum := all[p.Profile]
+			if sum.Result == Stayed {
+				p.Result, p.Why = Stayed, sum.Why
+			}
+			p.Requests, p.Failed = p.Requests+sum.Requests, p.Failed+sum.Failed
+			all[p.Profile] = p
+		}
+	}
+	return worstFirst(slices.Collect(maps.Values(all)))
+}
+
+// Stayed lists the profiles whose DNS answers still contained the location.
+func (r *Report) Stayed() (names []string) {
+	for _, p := range r.Profiles {
+		if p.Result == Stayed {
+			names = append(names, string(p.Profile))
+		}
+	}
+	return names
+}
+
+// stayedText names the profiles that stayed. It is empty if none did.
+func (r *Report) stayedText() string {
+	names := r.Stayed()
+	if len(names) == 0 {
+		return ""
+	}
+	list := strings.Join(names[:min(len(names), namedProfiles)], ", ")
+	if more := len(names) - namedProfiles; more > 0 {
+		list += fmt.Sprintf(" and %d more", more)
+	}
+	return fmt.Sprintf("%s stayed in %s: %s", count(len(names), "profile"), r.Spec.Location.Label(), list)
+}
+
+const profileMethod = "each node examined the DNS answers that it could give at the end of the drill"
+
+// stayedClause returns the violation if a profile stayed for the whole duration of the drill.
+// Every hypothesis implies that none does.
+func stayedClause(r *Report) (c Clause, violated bool) {
+	c = Clause{Claim: "every drilled profile leaves the location", Verdict: NotMet, Measured: r.stayedText(), How: profileMethod}
+	return c, c.Measured != "" && r.Outcome.Cause == Expired
+}
+
+// profilesSection is empty in reports of releases that had no results by profile.
+func (r *Report) profilesSection() section {
+	if len(r.Profiles) == 0 {
+		return section{}
+	}
+	t := &table{Caption: "Result by profile", Head: []string{"Profile", "Result", "Requests", "Failed", "Why it stayed"}}
+	for _, p := range r.Profiles {
+		requests, failed := none, none
+		if p.Requests > 0 {
+			requests, failed = fmt.Sprint(p.Requests), fmt.Sprint(p.Failed)
+		}
+		t.add(string(p.Profile), string(p.Result), requests, failed, text(p.Why))
+	}
+	return section{Title: "Profiles", Table: t, Text: []string{"Method: " + profileMethod + "."}}
+}

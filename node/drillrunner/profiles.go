@@ -1,0 +1,163 @@
+package drillrunner
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"meridian/admin/api"
+	"meridian/configs"
+	"meridian/internal/drill"
+	"meridian/node/current"
+	"meridian/routing"
+)
+
+// drilledProfiles returns the services that a drill covers.
+func drilledProfiles(l *current.Live, s *drill.Spec) []routing.ProfileID {
+	if s.Profile == "" {
+		return l.Service.Services
+	}
+	if id, known := l.Structure.ProfileID(s.Profile); known {
+		return []routing.ProfileID{id}
+	}
+	return nil
+}
+
+// checkProfile returns an error if the profile of a drill cannot be drilled on its own.
+func checkProfile(l *current.Live, s *drill.Spec) error {
+	if s.Profile == "" {
+		return nil
+	}
+	id, err := l.NamedProfile(string(s.Profile))
+	if err == nil {
+		_, err = l.CheckMovable(id, s.Location)
+	}
+	if err == nil && !l.IsService(id) {
+		return api.Errorf(api.Conflict, "profile %s has no clients of its own to measure, because it is only nested in %s; drill that instead", s.Profile, configs.Listed(l.Users(id, id)))
+	}
+	return err
+}
+
+// overlap reports whether two drills affect the same clients.
+func overlap(l *current.Live, a, b *drill.Spec) bool {
+	nests := func(parent, child routing.ProfileName) bool {
+		id, known := l.Structure.ProfileID(child)
+		return known && slices.Contains(l.Users(id, id), string(parent))
+	}
+	return a.Profile == "" || b.Profile == "" || a.Profile == b.Profile || l != nil && (nests(a.Profile, b.Profile) || nests(b.Profile, a.Profile))
+}
+
+// narrowInquiry restricts the input of the precheck to the locations of a profile, and to its health there.
+func narrowInquiry(in *drill.Inquiry, l *current.Live, id routing.ProfileID) {
+	tiers := l.LocationTiers(l.Snapshot, id)
+	in.MinEnabled, in.Elsewhere = min(in.MinEnabled, 1), tiers[""] == routing.TierAvailable
+	for i := range in.Locations {
+		at := &in.Locations[i]
+		at.Enabled, at.Healthy, at.Drilled = tiers[at.Name] != routing.TierOff, tiers[at.Name] >= routing.TierDrill, l.DrillModeFor(id, at.Name) != ""
+	}
+}
+
+// yields reports whether a drill must end because its clients have nowhere else to go.
+func yields(l *current.Live, s *drill.Spec) (why string, yields bool) {
+	var locations []drill.Member
+	if s.Profile == "" {
+		for i := range l.Service.Places {
+			if p := &l.Service.Places[i]; p.Declared {
+				locations = append(locations, drill.Member{Location: p.Name, Tier: l.LocationTier(routing.LocationID(i))})
+			}
+		}
+		return drill.Yields(s.Location, locations)
+	}
+	id, known := l.Structure.ProfileID(s.Profile)
+	if !known {
+		return "", false
+	} // this node's plan may be out of date
+	for location, tier := range l.LocationTiers(l.Snapshot, id) {
+		locations = append(locations, drill.Member{Location: location, Tier: tier})
+	}
+	return drill.Yields(s.Location, locations)
+}
+
+// noteProfiles records the result of each profile, as of the last snapshot with the drill. The
+// caller must hold d.mu.
+func (d *Runner) noteProfiles(r *drillRun) {
+	if r.live == nil {
+		return
+	}
+	if r.examined != r.live.Number {
+		r.results, r.examined = profileResults(r.live, &r.spec), r.live.Number
+	}
+	results := slices.Clone(r.results)
+	for i := range results {
+		p := &results[i]
+		before, now := r.before.profiles[p.Profile], d.requestCounts(p.Profile, false)
+		p.Requests, p.Failed = now.Arrivals-before.Arrivals, now.Errors+now.Refused-before.Errors-before.Refused
+	}
+	r.recorder.SetProfiles(results)
+}
+
+// profileResults examines the drilled profiles that have an endpoint in the location.
+func profileResults(l *current.Live, s *drill.Spec) (out []drill.ProfileResult) {
+	for _, id := range drilledProfiles(l, s) {
+		var there []routing.EndpointID
+		for endpoint := range l.Endpoints(l.Tree(id)...) {
+			if at, _ := l.PositionOf(endpoint); at == s.Location {
+				there = append(there, endpoint)
+			}
+		}
+		if len(there) == 0 || l.Snapshot.ProfileSwitch(id) == routing.Off {
+			continue
+		}
+		result := drill.ProfileResult{Profile: l.Service.Plan.Profiles[id].Name, Result: drill.Moved}
+		if endpoint, found := stillAnswered(l, s, id, there); found {
+			result.Result, result.Why = drill.Stayed, whyStayed(l, s, id, endpoint)
+		}
+		out = append(out, result)
+	}
+	return out
+}
+
+// stillAnswered returns one of a profile's endpoints in the drilled location that is still in its answers.
+func stillAnswered(l *current.Live, s *drill.Spec, profile routing.ProfileID, there []routing.EndpointID) (_ routing.EndpointID, found bool) {
+	at, _ := l.Structure.LocationID(s.Location)
+	slices.SortStableFunc(there, func(a, b routing.EndpointID) int {
+		return cmp.Compare(l.Snapshot.EndpointTier(b), l.Snapshot.EndpointTier(a))
+	})
+	for _, answer := range l.Snapshot.PossibleAnswers(profile, s.Portion() < 1) {
+		set := l.Snapshot.Set(answer)
+		for _, id := range there {
+			if slices.Contains(set.Endpoints, id) {
+				return id, true
+			}
+			if _, e := endpointOf(l, id); set.Location == at && e.Target.Location == s.Location {
+				return id, true
+			}
+		}
+		if set.Location == at {
+			return there[0], true
+		} // through a generated name
+	}
+	return 0, false
+}
+
+func endpointOf(l *current.Live, id routing.EndpointID) (routing.ProfileID, *routing.Endpoint) {
+	profile, i := l.Structure.Endpoint(id)
+	return profile, &l.Service.Plan.Profiles[profile].Endpoints[i]
+}
+
+// whyStayed explains why an endpoint is still in the answers of a profile.
+func whyStayed(l *current.Live, s *drill.Spec, profile routing.ProfileID, id routing.EndpointID) string {
+	owner, e := endpointOf(l, id)
+	name := fmt.Sprintf("endpoint %s/%s", l.Service.Plan.Profiles[owner].Name, e.Name)
+	switch _, bound := l.PositionOf(id); {
+	case !bound:
+		return fmt.Sprintf(`%s does not follow the location, because it has no "location: %s"`, name, s.Location)
+	case s.Profile != "" && !slices.Contains(l.Parts(profile), owner):
+		return name + " is shared with another service"
+	case s.Mode == drill.Outage && e.Serve != routing.ServeProbed:
+		return name + " has alwaysServe, so health checks do not remove it"
+	case s.Mode == drill.Outage && l.Snapshot.EndpointTier(id) == routing.TierAvailable:
+		return "health checks have not marked " + name + " as down"
+	}
+	return "some clients have no usable alternative to " + name
+}

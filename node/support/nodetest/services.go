@@ -1,0 +1,24 @@
+package nodetest
+
+// Services is a document with two locations, and a service for each way of using them.
+const Services = Header + `
+locations:
+  - {name: West US 2, primary: true, gateways: [{name: w1, addresses: [192.0.2.10]}]}
+  - {name: West Europe, gateways: [{name: e1, addresses: [192.0.2.20]}]}
+profiles:
+  - {name: contoso, trafficRoutingMethod: Performance}
+  - {name: alias, trafficRoutingMethod: Priority, endpoints: [{name: all, profile: contoso}]}
+  - {name: blog, endpoints: [{name: us, location: westus2}, {name: eu, location: westeurope}]}
+  - name: pay
+    endpoints: [{name: us, target: 192.0.2.1, location: westus2}, {name: eu, profile: pay-eu, location: westeurope}]
+  - {name: pay-eu, trafficRoutingMethod: Priority, endpoints: [{name: a, target: 192.0.2.2}]}
+  - {name: shop, trafficRoutingMethod: Priority, endpoints: [{name: all, profile: shop-all}]}
+  - name: shop-all
+    endpoints: [{name: us, target: 192.0.2.3, location: westus2}, {name: eu, target: 192.0.2.4, location: westeurope, alwaysServe: Enabled}]
+  - name: loose
+    endpoints: [{name: us, target: 192.0.2.5, endpointLocation: westus2}, {name: eu, target: 192.0.2.6, endpointLocation: westeurope}]
+  - name: standby
+    trafficRoutingMethod: Priority
+    endpoints: [{name: us, target: 192.0.2.7}, {name: eu, target: 192.0.2.8, endpointLocation: westeurope}]
+  - {name: single, endpoints: [{name: eu, target: 192.0.2.9, location: westeurope}]}
+`
