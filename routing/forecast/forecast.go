@@ -26,6 +26,9 @@ const (
 	ownClients = 500
 	// maxOthers is how many clients stand for those of all profiles.
 	maxOthers = 4000
+	// sharedOthers is their limit for all profiles together, which keeps a forecast of
+	// hundreds of profiles fast.
+	sharedOthers = 80_000
 	// maxWarnings is how many warnings are written out.
 	maxWarnings = 20
 )
@@ -40,6 +43,7 @@ func Make(in *Input) *api.Forecast {
 		own[c.Profile] = append(own[c.Profile], c)
 	}
 	everybody := Thin(anonymous(in.Clients), maxOthers)
+	fewer := Thin(everybody, max(1, sharedOthers/max(1, len(in.Profiles))))
 	asked := make([]float64, len(in.Profiles))
 	for i, name := range in.Profiles {
 		asked[i] = weigh(own[name])
@@ -49,7 +53,10 @@ func Make(in *Input) *api.Forecast {
 	for i, name := range in.Profiles {
 		clients, share := own[name], 1/float64(len(in.Profiles))
 		if asked[i] < ownClients {
-			clients = everybody
+			clients = fewer
+			if name == in.Focus {
+				clients = everybody
+			}
 		}
 		if total > 0 {
 			share = asked[i] / total
