@@ -26,22 +26,37 @@ func drilledTargets(l *current.Live, s *drill.Spec) (out []healthprobe.TargetID)
 	return out
 }
 
+// affectedProfiles returns the drilled profile and those that it nests, or else all profiles.
+func affectedProfiles(l *current.Live, s *drill.Spec) (out []routing.ProfileID) {
+	if id, known := l.Structure.ProfileID(s.Profile); known {
+		return l.Tree(id)
+	}
+	for id := range routing.ProfileID(len(l.Service.Plan.Profiles)) {
+		out = append(out, id)
+	}
+	return out
+}
+
 // monitorsOf returns the monitor settings of the profiles that depend on the health of the
 // drilled targets, slowest first. l may be nil.
 func monitorsOf(l *current.Live, s *drill.Spec) []drill.Monitor {
 	if l == nil {
 		return nil
 	}
+	targets := l.TargetsIn(s.Location) // those that would detect a real loss
+	if s.Mode == drill.Outage {
+		targets = drilledTargets(l, s)
+	}
 	probed := map[healthprobe.TargetID]bool{}
-	for _, id := range drilledTargets(l, s) {
+	for _, id := range targets {
 		probed[id] = true
 	}
 	var out []drill.Monitor
-	for i := range l.Service.Plan.Profiles {
+	for _, i := range affectedProfiles(l, s) {
 		p := &l.Service.Plan.Profiles[i]
 		var slowest drill.Monitor
 		for j := range p.Endpoints {
-			for _, id := range l.TargetsOf(routing.ProfileID(i), j) {
+			for _, id := range l.TargetsOf(i, j) {
 				c := &l.Index.Monitor[id].Check
 				m := drill.Monitor{Profile: string(p.Name), Interval: c.Interval, FastInterval: c.FastInterval, Timeout: c.Timeout, Tolerated: c.Tolerated, TTL: time.Duration(p.TTL) * time.Second}
 				if probed[id] && p.Endpoints[j].Serve == routing.ServeProbed && m.Slowest() > slowest.Slowest() {
