@@ -121,7 +121,10 @@ func (w *signedWorld) service(t *testing.T, dnssec string) string {
 	).Replace(read(t, "testdata/zone/service.yaml"))
 	text = regexp.MustCompile(`    ttl: \d+\n`).ReplaceAllString(text, "")
 	text = strings.ReplaceAll(text, "    trafficRoutingMethod:", fmt.Sprintf("    ttl: %d\n    trafficRoutingMethod:", w.ttl))
-	dnssec = strings.Replace(dnssec, "{", "{zones: [{name: "+unsignedZone+", enabled: false}], ", 1)
+	if !strings.Contains(dnssec, "zones: [") {
+		dnssec = strings.Replace(dnssec, "{", "{zones: [], ", 1)
+	}
+	dnssec = strings.Replace(dnssec, "zones: [", "zones: [{name: "+unsignedZone+", enabled: false}, ", 1)
 	return text + signedRecords + fmt.Sprintf("soa: {minimum: %d}\ndnssec: %s\n", w.ttl, dnssec)
 }
 
