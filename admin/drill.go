@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -42,11 +43,12 @@ func (r *routes) addDrills() {
 	runner := source{"drills", drills != nil}
 	order(r, spec{
 		method: http.MethodPost, path: "/v1/drills", id: "startDrill", summary: "Start a drill", role: api.Operator, needs: runner,
-		detail: "Takes a location out of service for a limited time and measures the effect. The response includes the findings of the checks that run first. If a check fails, the status is 409 unless force is set. With dryRun, only the checks run.",
+		limited: checked,
+		detail:  "Takes a location out of service for a limited time and measures the effect. The response includes the findings of the checks that run first. If a check fails, the status is 409 unless force is set. With dryRun, only the checks run.",
 	}, func(in *orderOf[api.DrillOrder]) ordered[api.Change] {
 		in.Body.Location = r.locationID(in.Body.Location)
 		return ordered[api.Change]{"location/" + in.Body.Location, in.Body.Reason, in.Body.Bypass, func(ctx context.Context, t api.Terms) (api.Change, error) {
-			if err := checkDrill(&in.Body); err != nil {
+			if err := cmp.Or(r.authorizeDrill(ctx, &in.Body), checkDrill(&in.Body)); err != nil {
 				return api.Change{}, err
 			}
 			return drills.StartDrill(ctx, in.Body, t)
@@ -54,7 +56,8 @@ func (r *routes) addDrills() {
 	})
 	order(r, spec{
 		method: http.MethodPost, path: "/v1/drills/{id}/abort", id: "abortDrill", summary: "Abort a drill", role: api.Operator, needs: runner,
-		detail: "Any node accepts the request.",
+		limited: ownerOf("drill/{id}"),
+		detail:  "Any node accepts the request.",
 	}, func(in *abortDrillInput) ordered[api.Change] {
 		return ordered[api.Change]{"drill/" + in.ID, orNone(in.Body).Reason, nil, func(ctx context.Context, t api.Terms) (api.Change, error) {
 			return drills.AbortDrill(ctx, in.ID, t)
@@ -68,9 +71,11 @@ func (r *routes) addReports() {
 	archive := source{"drills", reports != nil}
 	add(r, spec{
 		method: http.MethodGet, path: "/v1/drills", id: "listDrills", summary: "List drills, newest first, and drill schedules", needs: archive,
-	}, func(ctx context.Context, in *limitInput) (api.Drills, error) { return reports.Drills(ctx, in.Limit) })
+		limited: filtered,
+	}, func(ctx context.Context, in *limitInput) (api.Drills, error) { return r.ownDrills(ctx, in.Limit) })
 	add(r, spec{
 		method: http.MethodGet, path: "/v1/drills/{id}", id: "getDrill", summary: "Get a drill and its traffic over time", needs: archive,
+		limited: ownerOf("drill/{id}"),
 	}, func(ctx context.Context, in *getDrillInput) (api.Drill, error) {
 		ctx, cancel := in.limit(ctx)
 		defer cancel()
@@ -79,6 +84,7 @@ func (r *routes) addReports() {
 	text := &huma.MediaType{Schema: &huma.Schema{Type: huma.TypeString}}
 	serve(r, spec{
 		method: http.MethodGet, path: "/v1/drills/{id}/report", id: "getDrillReport", summary: "Get the report of a drill", needs: archive,
+		limited: ownerOf("drill/{id}"),
 		responses: map[string]*huma.Response{"200": {Description: "The report", Content: map[string]*huma.MediaType{
 			"application/json": {Schema: &huma.Schema{Type: huma.TypeObject}}, "text/markdown": text, "text/html": text,
 		}}},

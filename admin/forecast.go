@@ -17,6 +17,7 @@ func (r *routes) foreseen(o ordered[api.Change], s api.Scenario) ordered[api.Cha
 		if err != nil || !t.DryRun || r.sources.Forecasts == nil {
 			return c, err
 		}
+		s.Only = t.Profiles
 		if f, err := r.sources.Forecasts.Forecast(ctx, s); err == nil {
 			f.Warnings = slices.DeleteFunc(f.Warnings, func(w string) bool { return slices.Contains(c.Notes, w) })
 			c.Forecast = &f
@@ -29,9 +30,14 @@ func (r *routes) foreseen(o ordered[api.Change], s api.Scenario) ordered[api.Cha
 func (r *routes) addForecasts() {
 	add(r, spec{
 		method: http.MethodPost, path: "/v1/simulate", id: "simulate", summary: "Simulate the effect of a change on clients", role: api.Viewer, large: true,
-		detail: "Returns where clients would be sent, their round-trip times, and which locations would exceed their capacity. Nothing is changed. Simulating a plan requires the operator role.",
-		needs:  source{"plan", r.sources.Forecasts != nil},
+		limited: checked,
+		detail:  "Returns where clients would be sent, their round-trip times, and which locations would exceed their capacity. Nothing is changed. Simulating a plan requires the operator role.",
+		needs:   source{"plan", r.sources.Forecasts != nil},
 	}, func(ctx context.Context, in *struct{ Body api.Scenario }) (api.Forecast, error) {
+		if err := r.authorizeScenario(ctx, &in.Body); err != nil {
+			return api.Forecast{}, err
+		}
+		in.Body.Only = PrincipalOf(ctx).profiles()
 		if in.Body.Plan != nil { // compiling a plan requires the same role as checking one
 			if f := refusal(visitOf(ctx), api.Operator); f != nil {
 				return api.Forecast{}, api.Errorf(f.Code, "plan: %s", f.Detail)

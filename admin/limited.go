@@ -3,6 +3,7 @@ package admin
 import (
 	"context"
 	"fmt"
+	"math"
 	"net/http"
 	"slices"
 	"strings"
@@ -12,10 +13,12 @@ import (
 	"meridian/admin/api"
 )
 
-// Ownership reports whether an object, such as "backend/pay-us", belongs only to the given
-// profiles in the active plan.
+// Ownership describes the owners of objects in the active plan.
 type Ownership interface {
+	// Owns reports whether an object, such as "backend/pay-us", belongs only to the profiles.
 	Owns(profiles []string, object string) bool
+	// ProfileName returns the canonical name of a profile, which need not exist.
+	ProfileName(text string) string
 }
 
 // limitedExtension is the OpenAPI extension that holds an operation's limitedAccess.
@@ -74,7 +77,25 @@ func unrestricted(next http.Handler) http.Handler {
 
 // owns reports whether the caller is unrestricted or owns an object.
 func (r *routes) owns(ctx context.Context, object string) bool {
-	return !isLimited(ctx) || r.sources.Owners != nil && r.sources.Owners.Owns(PrincipalOf(ctx).profiles(), object)
+	if !isLimited(ctx) {
+		return true
+	}
+	if id, isDrill := strings.CutPrefix(object, "drill/"); isDrill {
+		object = "profile/" + r.profileOfDrill(ctx, id)
+	}
+	return r.sources.Owners != nil && r.sources.Owners.Owns(PrincipalOf(ctx).profiles(), object)
+}
+
+// profileOfDrill returns "" if a drill is unknown or covers a whole location.
+func (r *routes) profileOfDrill(ctx context.Context, id string) string {
+	if r.sources.Reports == nil {
+		return ""
+	}
+	all, _ := r.sources.Reports.Drills(ctx, math.MaxInt)
+	if i := slices.IndexFunc(all.Drills, func(d api.Drill) bool { return d.ID == id }); i >= 0 {
+		return all.Drills[i].Profile
+	}
+	return ""
 }
 
 func (r *routes) mustOwn(ctx context.Context, object string) error {
@@ -102,4 +123,37 @@ func checkBypass(ctx context.Context, rules []string) error {
 		}
 	}
 	return nil
+}
+
+// mustOwnProfile refuses a request for another's profile, or for all if name is empty.
+func (r *routes) mustOwnProfile(ctx context.Context, name string) error {
+	if name == "" {
+		return mustBeUnrestricted(ctx, "a request for all profiles; name one with --profile")
+	}
+	return r.mustOwn(ctx, "profile/"+name)
+}
+
+func (r *routes) authorizeDrill(ctx context.Context, o *api.DrillOrder) error {
+	switch {
+	case o.Force:
+		return mustBeUnrestricted(ctx, "forcing a drill")
+	case slices.ContainsFunc(slices.Concat(o.Block, o.Abort), func(s api.DrillSignal) bool { return s.URL != "" }):
+		return mustBeUnrestricted(ctx, "signals with a URL") // the node would call any backend
+	}
+	return r.mustOwnProfile(ctx, o.Profile)
+}
+
+func (r *routes) authorizeScenario(ctx context.Context, s *api.Scenario) error {
+	if s.Plan != nil {
+		return mustBeUnrestricted(ctx, "simulating a plan")
+	}
+	for _, e := range s.Endpoints {
+		if err := r.mustOwnProfile(ctx, e.Profile); err != nil {
+			return err
+		}
+	}
+	if s.Profile == "" && len(s.Disable)+len(s.Enable)+len(s.Down) == 0 {
+		return nil
+	}
+	return r.mustOwnProfile(ctx, s.Profile)
 }

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"math"
 	"slices"
 
 	"meridian/admin/api"
@@ -42,4 +43,22 @@ func (r *routes) ownEvents(ctx context.Context, all []api.Event) []api.Event {
 // seesChange reports whether the caller made a change or owns its object.
 func (r *routes) seesChange(ctx context.Context, c *api.Change) bool {
 	return c.By == PrincipalOf(ctx).Name || r.owns(ctx, c.Object)
+}
+
+func (r *routes) ownDrills(ctx context.Context, limit int) (api.Drills, error) {
+	if !isLimited(ctx) {
+		return r.sources.Reports.Drills(ctx, limit)
+	}
+	out, err := r.sources.Reports.Drills(ctx, math.MaxInt)
+	out.Drills, _ = listed(out.Drills, limit, func(d *api.Drill) bool { return r.owns(ctx, "profile/"+d.Profile) })
+	out.Schedules = owned(ctx, r, out.Schedules, func(s *api.DrillSchedule) string { return "profile/" + s.Profile })
+	return out, err
+}
+
+func (r *routes) ownLocations(ctx context.Context, all []api.Location) []api.Location {
+	all = slices.Clone(all)
+	for i := range all {
+		all[i].Profiles = owned(ctx, r, all[i].Profiles, func(s *api.ProfileSettings) string { return "profile/" + s.Profile })
+	}
+	return all
 }

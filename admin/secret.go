@@ -5,7 +5,6 @@ import (
 	"net/http"
 	"regexp"
 	"slices"
-	"strings"
 	"time"
 
 	"meridian/admin/api"
@@ -118,7 +117,7 @@ func (r *routes) addToken(ctx context.Context, o api.TokenOrder, t api.Terms) (a
 		return api.NewToken{}, api.Errorf(api.Invalid, "%v", err)
 	}
 	out := api.NewToken{Token: api.Token{Name: o.Name, Role: string(role), Names: o.Names, Created: time.Now().UTC(), By: t.By}}
-	if out.Token.Profiles, err = tokenProfiles(o); err != nil {
+	if out.Token.Profiles, err = r.tokenProfiles(o); err != nil {
 		return api.NewToken{}, err
 	}
 	if life > 0 {
@@ -129,16 +128,18 @@ func (r *routes) addToken(ctx context.Context, o api.TokenOrder, t api.Terms) (a
 }
 
 // tokenProfiles returns the profiles of a new token in canonical form. They need not exist yet.
-func tokenProfiles(o api.TokenOrder) (names []string, err error) {
+func (r *routes) tokenProfiles(o api.TokenOrder) (names []string, err error) {
 	valid := regexp.MustCompile(`^[A-Za-z0-9_@*][A-Za-z0-9_.-]{0,252}$`)
 	for _, name := range o.Profiles {
 		switch {
 		case api.Role(o.Role) == api.RecordWriter:
 			return nil, api.Errorf(api.Invalid, "profiles cannot be used with the role %s; use names instead", o.Role)
+		case r.sources.Owners == nil:
+			return nil, source{name: "plan"}.absent()
 		case !valid.MatchString(name):
 			return nil, api.Errorf(api.Invalid, "profile %.80q: must be the name of a profile, such as shop", name)
 		}
-		names = append(names, strings.ToLower(name))
+		names = append(names, r.sources.Owners.ProfileName(name))
 	}
 	slices.Sort(names)
 	return slices.Compact(names), nil

@@ -60,7 +60,8 @@ func (r *routes) addSwitches() {
 	})
 	order(r, spec{
 		method: http.MethodPatch, path: "/v1/profiles/{name}/locations/{id}", id: "patchProfileLocation", summary: "Disable or enable a location for one profile", role: api.Operator, needs: switches,
-		detail: "Moves the profile's DNS answers and late requests. The overrides of the whole location and of single endpoints still apply.",
+		limited: ownerOf("profile/{name}"),
+		detail:  "Moves the profile's DNS answers and late requests. The overrides of the whole location and of single endpoints still apply.",
 	}, func(in *patchProfileLocationInput) ordered[api.Change] {
 		return r.setLocation(in.Name, r.locationID(in.ID), in.Body)
 	})

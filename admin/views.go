@@ -125,10 +125,10 @@ type LocationPath struct {
 func (r *routes) addLocations() {
 	add(r, spec{
 		method: http.MethodGet, path: "/v1/locations", id: "listLocations", summary: "List locations", needs: source{"plan", r.sources.Locations != nil},
-		limited: allowed,
+		limited: filtered,
 	}, func(ctx context.Context, _ *struct{}) (api.Locations, error) {
 		all, err := r.sources.Locations.Locations(ctx)
-		return api.Locations{Locations: all}, err
+		return api.Locations{Locations: r.ownLocations(ctx, all)}, err
 	})
 	add(r, spec{
 		method: http.MethodGet, path: "/v1/locations/{id}", id: "getLocation", summary: "Get a location and its incoming traffic", needs: source{"plan", r.sources.Location != nil},

@@ -11,6 +11,8 @@ type Scenario struct {
 	Profile   string                 `json:"profile,omitempty" minLength:"1" maxLength:"253" doc:"Profile to which disable, enable and down apply. By default, they apply to all"`
 	Endpoints List[ScenarioEndpoint] `json:"endpoints,omitempty" nullable:"false" maxItems:"1000"`
 	Plan      *Bundle                `json:"plan,omitempty" doc:"Plan to use instead of the active one"`
+
+	Only []string `json:"-"` // set by the server if the caller may see only these profiles
 }
 
 // ScenarioEndpoint is a scenario's change to one endpoint.

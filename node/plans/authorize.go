@@ -1,13 +1,13 @@
 package plans
 
 import (
-	"net/url"
 	"strings"
 
 	"meridian/admin/api"
 	"meridian/cluster/intent"
 	"meridian/configs"
 	"meridian/node/current"
+	"meridian/node/plans/resource"
 	"meridian/node/plans/scope"
 )
 
@@ -18,11 +18,7 @@ type indexedPlan struct {
 }
 
 func (pl *Plans) newIndex(g *current.Generation) (*scope.Index, error) {
-	var fallback *url.URL
-	if n := pl.compiler.Node; n != nil && n.Gateway != nil {
-		fallback = n.Gateway.Backend
-	}
-	return scope.NewIndex(g.Bundle, g.Service, fallback)
+	return scope.NewIndex(g.Bundle, g.Service, pl.compiler.Node)
 }
 
 func (pl *Plans) activeIndex(l *current.Live) (*scope.Index, error) {
@@ -46,6 +42,35 @@ func (pl *Plans) Owns(profiles []string, object string) bool {
 	return err == nil && x.Owns(profiles, object)
 }
 
+// ProfileName implements admin.Ownership.
+func (pl *Plans) ProfileName(text string) string {
+	if l := pl.current.Load(); l != nil {
+		return scope.ProfileName(l.Service, text)
+	}
+	return strings.ToLower(text)
+}
+
+// applyEdit applies an edit to the active plan, unless it names the resources of another owner.
+func (pl *Plans) applyEdit(l *current.Live, e api.ResourceEdit, t api.Terms) (*configs.Bundle, error) {
+	if len(t.Profiles) == 0 {
+		return resource.Apply(l.Bundle, e)
+	}
+	active, err := pl.activeIndex(l)
+	if err != nil {
+		return nil, err
+	}
+	for _, c := range e.Changes {
+		if parent := api.ResourceKindOf(c.Kind).Parent; parent != "" {
+			c.Kind = parent
+			c.Name, _, _ = strings.Cut(c.Name, "/")
+		}
+		if err := scope.CheckName(t.Profiles, active, c.Kind, c.Name); err != nil {
+			return nil, notPermitted(t.By, t.Profiles, err)
+		}
+	}
+	return resource.Apply(l.Bundle, e)
+}
+
 // compileProposal compiles a proposal, and rejects it if it changes more than its author may.
 func (pl *Plans) compileProposal(before *current.Live, p proposal, v intent.PlanVersion) (*current.Generation, error) {
 	if len(p.profiles) == 0 {
@@ -56,7 +81,7 @@ func (pl *Plans) compileProposal(before *current.Live, p proposal, v intent.Plan
 		return nil, err
 	}
 	if err := scope.CheckFiles(p.profiles, active, p.bundle); err != nil {
-		return nil, p.notPermitted(err)
+		return nil, notPermitted(p.by, p.profiles, err)
 	}
 	g, err := pl.compiler.Compile(p.bundle, p.source, v, before.Generation)
 	if err != nil {
@@ -67,11 +92,11 @@ func (pl *Plans) compileProposal(before *current.Live, p proposal, v intent.Plan
 		return nil, err
 	}
 	if err := scope.Check(p.profiles, active, proposed); err != nil {
-		return nil, p.notPermitted(err)
+		return nil, notPermitted(p.by, p.profiles, err)
 	}
 	return g, nil
 }
 
-func (p proposal) notPermitted(err error) error {
-	return api.Errorf(api.NotPermitted, "%s is limited to %s: %v", p.by, strings.Join(p.profiles, ", "), err)
+func notPermitted(by string, profiles []string, err error) error {
+	return api.Errorf(api.NotPermitted, "%s is limited to %s: %v", by, strings.Join(profiles, ", "), err)
 }

@@ -13,7 +13,6 @@ import (
 	"meridian/node/current"
 	"meridian/node/current/safety"
 	"meridian/node/plans/planhead"
-	"meridian/node/plans/resource"
 	"meridian/node/replica"
 	"meridian/routing"
 )
@@ -216,7 +215,7 @@ func (pl *Plans) requestedBundle(ctx context.Context, l *current.Live, o changeR
 	case o.Bundle != nil:
 		return parseBundle(*o.Bundle)
 	case o.Resources != nil:
-		return resource.Apply(l.Bundle, *o.Resources)
+		return pl.applyEdit(l, *o.Resources, o.Terms)
 	case o.Edit == nil:
 		return nil, api.Errorf(api.Invalid, "the request contains no change")
 	}

@@ -15,6 +15,7 @@ type Input struct {
 	Before, After Side
 	Profiles      []routing.ProfileName // those to show
 	Focus         routing.ProfileName   // if not empty, the summary describes only this one
+	Only          []string              // if not empty, other profiles count only towards the totals
 	Clients       []Clients
 	Loads         map[routing.LocationName]Load // now; locations without gateways that report it are absent
 }
@@ -49,6 +50,9 @@ func Make(in *Input) *api.Forecast {
 		asked[i] = weigh(own[name])
 	}
 	total := sum(asked)
+	hidden := func(name routing.ProfileName) bool {
+		return len(in.Only) > 0 && !slices.Contains(in.Only, string(name))
+	}
 	out, all := &api.Forecast{}, &tally{}
 	for i, name := range in.Profiles {
 		clients, share := own[name], 1/float64(len(in.Profiles))
@@ -63,6 +67,9 @@ func Make(in *Input) *api.Forecast {
 		}
 		t := m.tally(name, clients)
 		all.add(t, share)
+		if hidden(name) {
+			continue
+		}
 		if name == in.Focus {
 			out.Text = fmt.Sprintf("profile %s: %s", name, textOf(t))
 		}
@@ -74,7 +81,7 @@ func Make(in *Input) *api.Forecast {
 	}
 	out.Locations = m.locations(all)
 	addLoads(out.Locations, m.unanswered(all), in.Loads)
-	out.Warnings = slices.Concat(overloads(out.Locations), out.Warnings, m.lastOnes(in.Profiles))
+	out.Warnings = slices.Concat(overloads(out.Locations), out.Warnings, m.lastOnes(slices.DeleteFunc(slices.Clone(in.Profiles), hidden)))
 	if more := len(out.Warnings) - maxWarnings; more > 0 {
 		out.Warnings = append(out.Warnings[:maxWarnings], fmt.Sprintf("and %d more warnings", more))
 	}

@@ -82,18 +82,21 @@ func (f *Forecasts) Forecast(ctx context.Context, in api.Scenario) (api.Forecast
 	after = s.withHealth(after)
 	clients, about := f.clients(ctx, l)
 	profiles, left := selectProfiles(l, g, clients)
-	if s.profile != "" && !slices.Contains(profiles, s.profile) {
-		profiles = append(profiles, s.profile)
+	for _, text := range append([]string{string(s.profile)}, in.Only...) {
+		name := routing.ProfileName(text)
+		if _, known := g.Structure.ProfileID(name); known && !slices.Contains(profiles, name) {
+			profiles = append(profiles, name)
+		}
 	}
 	out := forecast.Make(&forecast.Input{
 		Before:   forecast.Side{Snapshot: l.Snapshot, Times: l.Times()},
 		After:    forecast.Side{Snapshot: after, Times: g.Times()},
-		Profiles: profiles, Focus: s.profile, Clients: clients, Loads: f.loads(time.Now(), l.Service, g.Service),
+		Profiles: profiles, Focus: s.profile, Only: in.Only, Clients: clients, Loads: f.loads(time.Now(), l.Service, g.Service),
 	})
 	out.Clients = about
 	out.Warnings = append(out.Warnings, notes...)
 	for i := range g.Service.Regions {
-		if after.LocationState(routing.LocationID(i)).Switch != routing.On {
+		if len(in.Only) == 0 && after.LocationState(routing.LocationID(i)).Switch != routing.On {
 			out.Warnings = append(out.Warnings, g.StillAnswered(after, g.Service.Regions[i].Name)...)
 		}
 	}

@@ -10,8 +10,18 @@ import (
 
 	"meridian/configs"
 	"meridian/gateway/policy"
-	"meridian/routing"
 )
+
+// CheckName rejects an edit that names the resource of another owner. Check would reject the
+// result, but an edit that fails or changes nothing would reveal the resource's content.
+func CheckName(profiles []string, before *Index, resourceKind, name string) error {
+	k, claimable := map[string]kind{"api": api, "backend": backend}[resourceKind]
+	isNew := claimable && !before.has(k.named(name))
+	if strings.Contains(name, "/") || !isNew && !before.Owns(profiles, resourceKind+"/"+name) {
+		return fmt.Errorf("%s %q does not belong only to the token's profiles", resourceKind, name)
+	}
+	return nil
+}
 
 // CheckFiles rejects changed files that mention the secrets of others. It must pass before
 // the bundle is compiled, because whether a policy compiles reveals something about the
@@ -89,7 +99,7 @@ func (c change) hint(o object) string {
 	case api:
 		return "; set hosts to their host names"
 	case backend:
-		return fmt.Sprintf("; the name of a new backend must begin with %q", c.profiles[0]+"-")
+		return fmt.Sprintf("; the name of a new backend must begin with %q", strings.TrimSuffix(c.profiles[0], ".")+"-")
 	}
 	return ""
 }
@@ -165,9 +175,9 @@ func (c change) checkHosts() error {
 	for _, host := range slices.Sorted(maps.Keys(all)) {
 		from, to := c.before.ownerOfHost(host), c.after.ownerOfHost(host)
 		had, has := slices.Contains(c.profiles, from), slices.Contains(c.profiles, to)
-		switch {
-		case had == has, had && !c.after.has(profile.named(from)):
-		case has && from == cluster && host == c.after.service.HostOf(routing.ProfileName(to)):
+		switch _, match := c.after.service.ProfileOf(host); {
+		case from == to, had && (has || to == cluster || !c.after.has(profile.named(from))):
+		case has && from == cluster && match == configs.HostDeclared:
 		default:
 			return fmt.Errorf("host name %q would change its owner", host)
 		}

@@ -88,7 +88,7 @@ func index(t *testing.T, text string) *scope.Index {
 	if err != nil {
 		t.Fatal(err)
 	}
-	x, err := scope.NewIndex(b, s, &url.URL{Scheme: "http", Host: "127.0.0.1:9000"})
+	x, err := scope.NewIndex(b, s, &configs.Node{Gateway: &configs.NodeGateway{Backend: &url.URL{Scheme: "http", Host: "127.0.0.1:9000"}}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -98,7 +98,7 @@ func index(t *testing.T, text string) *scope.Index {
 func TestOwns(t *testing.T) {
 	x := index(t, plan)
 	for want, objects := range map[bool]string{
-		true: "profile/pay endpoint/pay/own api/PAY backend/ledger backend/ledgers backend/pay-spare backend/pay-new secret/ledger-key secret/pay-new",
+		true: "profile/pay profile/PAY.gtm.example.com profileLocation/pay/westus backend/pay endpoint/pay/own api/PAY backend/ledger backend/ledgers backend/pay-spare backend/pay-new secret/ledger-key secret/pay-new",
 		false: "profile/pay-eu profile/ endpoint/shop/pay target/pay-eu/eu target/@westus/us-1/192.0.2.1 api/all api/pay-new api/ backend/ backend/cart backend/common " +
 			"backend/idle backend/pay-lent backend/pay-eu-new secret/common-key secret/Ledger-key secret/payroll secret/pay-policy-key location/pay token/pay plan",
 	} {
@@ -132,10 +132,14 @@ func TestCheck(t *testing.T) {
 	profile := func(name string) string {
 		return add("profiles", `name: "`+name+`", trafficRoutingMethod: Weighted, endpoints: [{name: us, location: West US}]`)
 	}
+	wildcard := replace("name: pay-eu", `name: "*.apps"`)
 	for _, tt := range []struct{ name, token, before, after, want string }{
 		{name: "own profile", after: replace("ttl: 30", "ttl: 5")},
 		{name: "new own profile", token: "blog", after: profile("blog")},
 		{name: "delete own profile", token: "blog", before: profile("blog"), after: plan},
+		{name: "profile written as a full name", token: "blog", after: profile("Blog.gtm.example.com.")},
+		{name: "host under own wildcard", token: "pay *.apps", before: wildcard, after: strings.Replace(hosts("a.apps.gtm.example.com"), "name: pay-eu", `name: "*.apps"`, 1)},
+		{name: "giving up an inferred host", before: hosts("pay.gtm.example.com, www.example.org"), after: plan},
 		{name: "own backend", after: replace("ledger.example", "ledger2.example")},
 		{name: "new backend with a new secret", after: backend("credentials: {query: {k: [{secret: pay-new}]}}")},
 		{name: "new API and file", after: api("backend: pay-spare, policies: {file: new.xml}")},
@@ -159,7 +163,11 @@ func TestCheck(t *testing.T) {
 		{name: "other host", after: hosts("pay.gtm.example.com, SHOP.gtm.example.com."), want: "set hosts"},
 		{name: "unassigned host", after: hosts("www.example.org"), want: "set hosts"},
 		{name: "unassigned host of the gateway profile", token: "pay gw", after: hosts("www.example.org"), want: "set hosts"},
+		{name: "inferred host", after: hosts("pay.gtm.example.com, www.example.org"), want: `host name "www.example.org"`},
+		{name: "inferred wildcard", after: hosts(`pay.gtm.example.com, "*.example.org"`), want: `host name "*.example.org"`},
+		{name: "name under another's wildcard", token: "a.apps", before: wildcard, after: strings.Replace(profile("a.apps"), "name: pay-eu", `name: "*.apps"`, 1), want: `host name "a.apps.`},
 		{name: "wildcard host", after: hosts(`"*.gtm.example.com"`), want: "set hosts"},
+		{name: "name that folds to another's", after: add("apis", "name: \u017fhop, path: /new, backend: cart"), want: `API "shop" would change`},
 		{name: "all hosts", after: hosts(""), want: "set hosts"},
 		{name: "taking over an API", after: replace("path: /all,", "path: /all, hosts: [pay.gtm.example.com],"), want: `API "all" would change`},
 		{name: "backend without the prefix", after: add("backends", `name: new, url: "https://new.example.net"`), want: `must begin with "pay-"`},

@@ -55,6 +55,9 @@ func (r documentReader) addList(k kind, text []byte) error {
 		if err := json.Unmarshal(item, &head); err != nil {
 			return err
 		}
+		if k == profile {
+			head.Name = ProfileName(r.index.service, head.Name)
+		}
 		if err := r.add(k.named(head.Name), item); err != nil {
 			return err
 		}
@@ -65,7 +68,7 @@ func (r documentReader) addList(k kind, text []byte) error {
 func (r documentReader) add(o object, text []byte) error {
 	var value any
 	err := json.Unmarshal(text, &value)
-	r.index.content[o] = string(text)
+	r.index.content[o] += string(text) // names that fold to the same must not hide each other
 	r.walk(o, "", value)
 	return err
 }

@@ -1,7 +1,8 @@
 package scope
 
 import (
-	"strings"
+	"meridian/configs"
+	"meridian/routing"
 )
 
 // ownersOfHosts returns the owners of an API with these hosts.
@@ -11,22 +12,32 @@ func (x *Index) ownersOfHosts(patterns []string) (owners []string) {
 	}
 	for _, pattern := range patterns {
 		owners = append(owners, x.ownerOfHost(pattern))
-		if suffix, wildcard := strings.CutPrefix(pattern, "*"); wildcard {
-			for host := range x.service.Hosts {
-				if strings.HasSuffix(host, suffix) {
-					owners = append(owners, x.ownerOfHost(host))
-				}
-			}
+		for _, id := range x.service.ProfilesOf(pattern) {
+			owners = append(owners, x.nameOf(id))
 		}
 	}
 	return owners
 }
 
-// ownerOfHost returns the profile of a host name, or cluster if it has none.
+// ownerOfHost returns the profile of a host name, or cluster if the name is unassigned.
 func (x *Index) ownerOfHost(host string) string {
-	id, known := x.service.Hosts[host]
-	if !known {
-		return cluster
+	if id, match := x.service.ProfileOf(host); match > configs.HostFallback {
+		return x.nameOf(id)
 	}
-	return string(x.service.Plan.Profiles[id].Name)
+	return cluster
+}
+
+func (x *Index) nameOf(id routing.ProfileID) string { return string(x.service.Plan.Profiles[id].Name) }
+
+// profile resolves any spelling of a profile's name. The profile need not exist.
+func (x *Index) profile(text string) object {
+	return profile.named(ProfileName(x.service, text))
+}
+
+// ProfileName returns the name under which a token stores a profile, which need not exist.
+func ProfileName(s *configs.Service, text string) string {
+	if text == "" {
+		return ""
+	}
+	return string(configs.CanonicalProfileName(string(s.Zones[0].Origin), string(s.ProfileName(text))))
 }

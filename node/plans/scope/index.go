@@ -2,7 +2,6 @@ package scope
 
 import (
 	"fmt"
-	"net/url"
 	"slices"
 	"strings"
 
@@ -42,7 +41,7 @@ type object struct {
 // named returns an object of the kind, with its name in canonical form.
 func (k kind) named(name string) object {
 	if slices.Contains([]kind{profile, api, backend, certificate, product}, k) {
-		name = strings.ToLower(name)
+		name = strings.ToLower(strings.ToUpper(name)) // equal wherever strings.EqualFold is true
 	}
 	return object{k, name}
 }
@@ -69,9 +68,9 @@ type Index struct {
 	targets map[string]string // the profile of each health target
 }
 
-// NewIndex indexes a bundle and the service that it compiles to. fallback is the URL of the
-// default backend, or nil.
-func NewIndex(b *configs.Bundle, s *configs.Service, fallback *url.URL) (*Index, error) {
+// NewIndex indexes a bundle and the service that it compiles to. The default backend and the
+// secrets in the node file, which may be nil, belong to the cluster.
+func NewIndex(b *configs.Bundle, s *configs.Service, n *configs.Node) (*Index, error) {
 	x := &Index{
 		service: s, content: map[object]string{}, uses: map[object][]object{},
 		owners: map[object]map[string]bool{}, targets: map[string]string{},
@@ -82,7 +81,12 @@ func NewIndex(b *configs.Bundle, s *configs.Service, fallback *url.URL) (*Index,
 	x.addProfiles()
 	x.addBackends()
 	x.addAPIs()
-	x.linkURL(defaultBackend(), address, fallback)
+	if n != nil && n.Gateway != nil {
+		x.linkURL(defaultBackend(), address, n.Gateway.Backend)
+		if r := n.Gateway.Redis; r != nil {
+			x.assign(secret.named(r.PasswordSecret), cluster)
+		}
+	}
 	x.assignOwners()
 	return x, nil
 }
@@ -132,8 +136,8 @@ func (x *Index) ownerByPrefix(o object) string {
 	if !slices.Contains([]kind{backend, secret, namedValue, certificate, fragment, logger}, o.kind) {
 		return cluster
 	}
-	for i := len(o.name) - 1; i > 0; i-- {
-		if p := profile.named(o.name[:i]); o.name[i] == '-' && x.has(p) {
+	for end := len(o.name); end > 0; end = strings.LastIndexByte(o.name[:end], '-') {
+		if p := x.profile(o.name[:end]); x.has(p) {
 			return p.name
 		}
 	}
@@ -166,9 +170,9 @@ func (x *Index) owns(profiles []string, o object) bool {
 // to the given profiles. It is false for all kinds of object that cannot belong to a profile.
 func (x *Index) Owns(profiles []string, subject string) bool {
 	switch prefix, name, _ := strings.Cut(subject, "/"); prefix {
-	case "profile", "endpoint":
+	case "profile", "endpoint", "profileLocation":
 		name, _, _ = strings.Cut(name, "/")
-		return x.owns(profiles, profile.named(name))
+		return x.owns(profiles, x.profile(name))
 	case "target":
 		return x.owns(profiles, profile.named(x.targets[name]))
 	case "api":
