@@ -106,6 +106,7 @@ func (b *Bundle) Compile(o Options) (*Service, error) {
 	c.certificates()
 	c.notifications()
 	c.checkPlan()
+	c.checkResidency()
 	c.findUnbound()
 	if b.doc.Geo.Latency != "" {
 		c.out.Latency = b.file(b.doc.Geo.Latency)

@@ -32,6 +32,10 @@ type ListenerDocument struct {
 	// How long existing connections stay open after their location is disabled, between 1s
 	// and 24h. Default: 10m.
 	DrainTimeout Duration `json:"drainTimeout,omitempty"`
+	// Profile that the listener belongs to. Connections follow its overrides, failover order
+	// and residency boundaries. Default: the profile of the TLS server name, or else the
+	// gateway profile.
+	Profile string `json:"profile,omitempty" rule:"length=253"`
 	// Locations whose gateways open this listener. Default: all locations.
 	Locations []string `json:"locations,omitempty" rule:"items=300,length=255"`
 }

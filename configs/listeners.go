@@ -23,6 +23,7 @@ type Listener struct {
 	AcceptProxy bool                          // trusted proxies send the client's address with the PROXY protocol
 	Idle, Drain time.Duration                 // timeouts, with defaults applied
 	Locations   map[routing.LocationName]bool // nil means all locations
+	Profile     routing.ProfileName           // empty if it depends on the server name
 }
 
 // ListenerRoute sends clients to a backend by TLS server name.
@@ -51,6 +52,7 @@ func (c *compiler) listeners() {
 			c.r.unique(names, lower(d.Name), i, p.key("name"), "%s is already the name of listeners[%d]; names must be unique", quote(d.Name))
 		}
 		out := c.listener(d, p)
+		c.listenerProfile(d.Profile, &out, p.key("profile"))
 		c.claimPort(&out, ports, p.key("port"))
 		c.out.Listeners = append(c.out.Listeners, out)
 	}
@@ -80,6 +82,21 @@ func (c *compiler) listener(d *ListenerDocument, p *path) Listener {
 	out.ALPN = c.alpn(d.ALPN, &out, p.key("alpn"))
 	out.Routes = c.listenerRoutes(d, &out, p.key("routes"))
 	return out
+}
+
+// listenerProfile assigns a listener to the profile that the document names.
+func (c *compiler) listenerProfile(text string, l *Listener, p *path) {
+	if text == "" {
+		return
+	}
+	l.Profile = c.profileName(text)
+	if _, known := c.byName[l.Profile]; !known || c.out.Derived[l.Profile] {
+		c.r.fail(p, "%s is not a profile of this document", quote(text))
+	}
+	if c.out.ListenerHosts == nil {
+		c.out.ListenerHosts = map[string]string{}
+	}
+	c.out.ListenerHosts[l.Name] = c.out.HostOf(l.Profile)
 }
 
 // rejectTCPKeys reports keys of a UDP listener that apply only to TCP.

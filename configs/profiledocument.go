@@ -21,13 +21,15 @@ type ProfileDocument struct {
 	// Endpoints that the profile chooses from. If the gateway profile lists none, it gets
 	// one endpoint for each location.
 	Endpoints []EndpointDocument `json:"endpoints,omitempty" rule:"items=200"`
-	// Failover behavior of the Geographic method. With strict, a client always gets its
-	// mapped endpoint, even an unhealthy one, and unmapped clients get no answer, as in
-	// Azure. With fallback, the next broader match is tried, and then any endpoint.
+	// Failover behavior of the Geographic method. With fallback, the next broader match is
+	// tried, and then any endpoint. With strict, a client keeps an unhealthy endpoint, as in
+	// Azure, but moves to the next broader match, including WORLD, if its endpoint is disabled,
+	// drained or in a drill. With residency, DNS answers, relays and pools use only the
+	// endpoints whose mapping includes the client, and WORLD covers only otherwise unmapped clients.
 	// Default: fallback.
-	Geographic string `json:"geographic,omitempty" rule:"enum=strict|fallback"`
+	Geographic string `json:"geographic,omitempty" rule:"enum=strict|fallback|residency"`
 	// Set to nodata to accept that clients who match no endpoint get an empty answer. This
-	// can happen with geographic: strict, the Subnet method, and Internal locations.
+	// can happen with geographic: strict or residency, the Subnet method, and Internal locations.
 	NoMatch string `json:"noMatch,omitempty" rule:"enum=nodata"`
 	// Seed that the Weighted method uses to assign clients to endpoints. Changing it
 	// reassigns all clients. Default: 0.
@@ -65,7 +67,8 @@ type EndpointDocument struct {
 	// Relative share of the clients, for the Weighted method. To send no clients to an
 	// endpoint, set endpointStatus: Disabled. Default: 1.
 	Weight int `json:"weight,omitempty" rule:"min=1,max=1000"`
-	// Priority for the Priority method. The available endpoint with the lowest number is
+	// Priority for the Priority method, and among endpoints that share a code under
+	// geographic: residency. The available endpoint with the lowest number is
 	// returned. Default: the position in the list.
 	Priority int `json:"priority,omitempty" rule:"min=1,max=1000"`
 	// Location or cloud region of a target or nested profile, such as "North Europe" or

@@ -68,6 +68,7 @@ func (c *compiler) profile(name routing.ProfileName, d *ProfileDocument, p *path
 		Reroll:          d.Reroll,
 		ByCapacity:      d.WeightByCapacity,
 		Strict:          d.Geographic == "strict",
+		Residency:       d.Geographic == "residency",
 		NoMatchNoData:   d.NoMatch == "nodata",
 		PartialFamilies: d.PartialFamilies,
 		Flatten:         d.Flatten,

@@ -56,6 +56,8 @@ type Service struct {
 	Uses       []Uses                       // by ProfileID
 	PoolHealth []pipeline.Service           // empty if all profiles depend on the same pools
 
+	ListenerHosts map[string]string // by listener name, the host of its profile if it has one
+
 	hostIndex hostIndex
 	profileAt map[routing.ProfileName]int // index into Plan.Profiles
 

@@ -29,14 +29,19 @@ func (c *compiler) findUses() {
 			delete(nested, routing.ProfileID(c.byName[h.profile]))
 		}
 	}
+	listeners := map[routing.ProfileName][]int{}
+	for i := range c.out.Listeners {
+		listeners[c.out.Listeners[i].Profile] = append(listeners[c.out.Listeners[i].Profile], i)
+	}
+	shared.Listeners = listeners[""]
 	isService := func(id routing.ProfileID) bool {
 		name := profiles[id].Name
-		return !c.out.Derived[name] && (!nested[id] || len(named[id]) > 0 || name == c.gatewayName())
+		return !c.out.Derived[name] && (!nested[id] || len(named[id])+len(listeners[name]) > 0 || name == c.gatewayName())
 	}
 	for id := range routing.ProfileID(len(profiles)) {
 		if isService(id) {
 			c.out.Services = append(c.out.Services, id)
-			c.out.Uses[id] = c.usesOf(id, named[id], shared)
+			c.out.Uses[id] = c.usesOf(id, named[id], listeners[profiles[id].Name], shared)
 			c.passUsesDown(id, isService)
 		}
 	}
@@ -59,17 +64,14 @@ func (c *compiler) apisByHost() (named map[routing.ProfileID][]int, shared Uses)
 			}
 		}
 	}
-	for i := range c.out.Listeners {
-		shared.Listeners = append(shared.Listeners, i)
-	}
 	return named, shared
 }
 
 // usesOf returns the uses of a service. Its clients also reach the APIs for all hosts, unless
 // one of its own takes every path.
-func (c *compiler) usesOf(id routing.ProfileID, named []int, shared Uses) Uses {
-	switch own := (Uses{APIs: slices.Compact(named)}); {
-	case len(named) == 0:
+func (c *compiler) usesOf(id routing.ProfileID, named, listeners []int, shared Uses) Uses {
+	switch own := (Uses{APIs: slices.Compact(named), Listeners: listeners}); {
+	case len(named)+len(listeners) == 0:
 		return shared
 	case c.out.Plan.Profiles[id].Name == c.gatewayName():
 		return own.union(shared)

@@ -137,6 +137,7 @@ func (x *exchange) dispatch() bool {
 		return x.refuse(ReasonBadRequest)
 	}
 	x.route = x.g.opts.Router.Arrive(x.arrival.Host, x.arrival.Client.Addr())
+	x.restrict()
 	if x.route.Late {
 		x.latePeriod = x.g.stats.late.arrived(x.route.OffSince, x.arrival.Client.Addr(), x.start)
 	}
@@ -150,6 +151,12 @@ func (x *exchange) dispatch() bool {
 		x.relay()
 	}
 	return true
+}
+
+func (x *exchange) restrict() {
+	if x.g.opts.Restrict != nil {
+		x.record.Restriction = x.g.opts.Restrict(x.arrival.Host, x.arrival.Client.Addr(), x.arrival.Via)
+	}
 }
 
 func (x *exchange) serveLocal() {

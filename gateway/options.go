@@ -44,6 +44,10 @@ type Options struct {
 	Router Router
 	Peers  Peers // if nil, requests cannot be relayed
 
+	// Restrict returns the limits on the backends of a request, or nil. via is Arrival.Via.
+	// Restrict may be nil.
+	Restrict func(host string, client netip.Addr, via string) record.Restriction
+
 	// Alternatives returns the peers that have a usable backend for a request, best first.
 	// canServe is nil unless Local has supplied it. If Alternatives is nil, requests are
 	// relayed only to Route.Nodes.

@@ -267,6 +267,7 @@ func (x *exchange) acceptRelayed() bool {
 		return true
 	}
 	x.outcome = OutcomeRelayedIn
+	x.restrict()
 	x.serveLocal()
 	return true
 }

@@ -48,7 +48,7 @@ type Reason string
 // The reasons for refusing a request. The first three come from the Router, and the
 // others from the gateway.
 const (
-	ReasonNoMatch       Reason = "no_match"          // strict geographic routing has no location for the client
+	ReasonNoMatch       Reason = "no_match"          // a strict or residency profile has no location for the client
 	ReasonDrillLoss     Reason = "drill_loss"        // a drill simulates the loss of a region
 	ReasonDirectDenied  Reason = "direct_denied"     // the host is a direct name, and the client is not in an allowed network
 	ReasonUnavailable   Reason = "relay_unavailable" // no node accepted a connection

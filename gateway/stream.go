@@ -22,6 +22,7 @@ type Stream struct {
 	ServerName string         // SNI that the client sent, if any
 	ALPN       string         // application protocol that was negotiated with the client, if any
 	Postgres   bool           // the client began with a PostgreSQL SSLRequest
+	Via        string         // location of the node that relays it; older releases leave it empty
 }
 
 // A stream starts as an HTTP upgrade request on a relay connection, with the client's
@@ -41,6 +42,9 @@ func (s *Stream) encode() string {
 	if s.ALPN != "" {
 		v.Set("alpn", s.ALPN)
 	}
+	if s.Via != "" {
+		v.Set("via", s.Via)
+	}
 	if s.Postgres {
 		v.Set("postgres", "1")
 	}
@@ -58,6 +62,7 @@ func parseStreamHeader(value string) (s Stream, err error) {
 		return s, fmt.Errorf("invalid %s header: %w", headerStream, err)
 	}
 	s.Listener, s.ServerName, s.ALPN, s.Postgres = v.Get("listener"), v.Get("server_name"), v.Get("alpn"), v.Has("postgres")
+	s.Via = v.Get("via")
 	for key, into := range map[string]*netip.AddrPort{"client": &s.Client, "local": &s.Local} {
 		a, err := netip.ParseAddrPort(v.Get(key))
 		if err != nil || a.Addr().Zone() != "" {

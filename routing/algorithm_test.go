@@ -258,7 +258,7 @@ func (w *world) hasNoMatch(id ProfileID) bool {
 	}
 	return slices.ContainsFunc(p.Endpoints, func(e Endpoint) bool {
 		child, ok := w.s.ProfileID(e.Target.Profile)
-		return ok && e.Target.Kind == TargetProfile && w.hasNoMatch(child)
+		return ok && e.Target.Kind == TargetProfile && (w.hasNoMatch(child) || w.s.Plan().Profiles[child].HasResidency())
 	})
 }
 

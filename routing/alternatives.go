@@ -7,12 +7,13 @@ import (
 
 // Alternatives lists the healthy, enabled locations that a profile could return to a
 // client. The first is the current answer, and each further one is the answer if those
-// before it were down. Endpoints that are not locations or gateways are passed over.
+// before it were down. Endpoints that belong to no location are passed over.
 // Locations that lack the client's address family come last, because a relay can reach them.
 //
 // from is the location that the client has reached, or NoLocation. DNS may have seen
 // another address than client. If a strict geographic mapping leads to from, the result
-// therefore never follows a different mapping of that profile.
+// therefore never follows a different mapping of that profile. It also stays within the
+// Boundary of the request.
 func (s *Snapshot) Alternatives(profile ProfileID, client netip.Addr, from LocationID) []LocationID {
 	k := key{class: s.clients.Class(s.clients.Find(client)), addr: client, subnet: true, block: blockOf(client)}
 	families := [...]Family{IPv4, IPv6}
@@ -21,25 +22,39 @@ func (s *Snapshot) Alternatives(profile ProfileID, client netip.Addr, from Locat
 	}
 	var out []LocationID
 	for _, k.family = range families {
-		out, _ = s.appendAlternatives(out, s.nodes[profile].profile, &k, from)
+		out, _ = s.appendAlternatives(out, s.nodes[profile].profile, &k, from, NoLocation)
 	}
-	return out
+	b := s.boundaryFrom(profile, client, from)
+	return slices.DeleteFunc(out, func(l LocationID) bool { return !b.Allows(s.plan.Locations[l].Name) })
+}
+
+// boundaryFrom is Boundary for a LocationID, which may be NoLocation.
+func (s *Structure) boundaryFrom(profile ProfileID, client netip.Addr, from LocationID) *Boundary {
+	if from == NoLocation {
+		return s.Boundary(profile, client, "")
+	}
+	return s.Boundary(profile, client, s.plan.Locations[from].Name)
 }
 
 // appendAlternatives appends the locations of one profile. exhausted is false if the profile
-// would stay healthy without them, so that its parent would not fail over.
-func (s *Snapshot) appendAlternatives(out []LocationID, n *profileNode, k *key, from LocationID) (_ []LocationID, exhausted bool) {
-	order, exhausted := s.failoverOrder(n, k)
+// would stay healthy without them, so that its parent would not fail over. home is the
+// location that the parent has bound the profile to, or NoLocation.
+func (s *Snapshot) appendAlternatives(out []LocationID, n *profileNode, k *key, from, home LocationID) (_ []LocationID, exhausted bool) {
+	order, exhausted := s.failoverOrder(n, k, from)
 	for _, e := range order {
 		if n.Method == Geographic && n.Strict && !s.leadsTo(n, from, e) && s.leadsTo(n, from, n.everyone...) {
 			return out, false
 		}
+		l := n.homes[e]
+		if l == NoLocation {
+			l = home
+		}
 		if child := s.nestedProfile(n, e); child != nil {
 			var more bool
-			if out, more = s.appendAlternatives(out, child, k, from); !more {
+			if out, more = s.appendAlternatives(out, child, k, from, l); !more {
 				return out, false
 			}
-		} else if l := n.stands[e]; l != NoLocation && s.locations[l].Switch == On && !slices.Contains(out, l) {
+		} else if l != NoLocation && s.locations[l].Switch == On && !slices.Contains(out, l) {
 			out = append(out, l)
 		}
 	}
@@ -48,11 +63,14 @@ func (s *Snapshot) appendAlternatives(out []LocationID, n *profileNode, k *key, 
 
 // failoverOrder returns the healthy, enabled endpoints that n would choose for a client if
 // they failed one after the other, and whether no healthy endpoint would be left.
-func (s *Snapshot) failoverOrder(n *profileNode, k *key) (order []uint8, exhausted bool) {
+func (s *Snapshot) failoverOrder(n *profileNode, k *key, from LocationID) (order []uint8, exhausted bool) {
 	if n.Method == MultiValue { // its endpoints are plain addresses
 		return nil, true
 	}
 	c := s.contest(n, k)
+	if n.HasResidency() {
+		c.territory = s.boundaryFrom(n.id, k.addr, from).territory
+	}
 	c.endpoints = slices.Clone(c.endpoints)
 	for e := range c.endpoints {
 		c.endpoints[e].choice = Choice(e) // makes the method return the ordinal
@@ -75,7 +93,7 @@ func (s *Snapshot) failoverOrder(n *profileNode, k *key) (order []uint8, exhaust
 }
 
 // nestedProfile returns the profile that endpoint e refers to, or nil.
-func (s *Snapshot) nestedProfile(n *profileNode, e uint8) *profileNode {
+func (s *Structure) nestedProfile(n *profileNode, e uint8) *profileNode {
 	if id, isNode := n.static[e].node(); isNode {
 		return s.nodes[id].profile
 	}
@@ -86,6 +104,6 @@ func (s *Snapshot) nestedProfile(n *profileNode, e uint8) *profileNode {
 func (s *Snapshot) leadsTo(n *profileNode, l LocationID, endpoints ...uint8) bool {
 	return l != NoLocation && slices.ContainsFunc(endpoints, func(e uint8) bool {
 		child := s.nestedProfile(n, e)
-		return n.stands[e] == l || child != nil && s.leadsTo(child, l, child.everyone...)
+		return n.homes[e] == l || child != nil && s.leadsTo(child, l, child.everyone...)
 	})
 }

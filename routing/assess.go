@@ -205,7 +205,7 @@ func (p *publisher) markLost(n *profileNode, st *profileState) {
 // confinesClients reports whether some clients can get only some of the endpoints. They may
 // then get one that is down, or none.
 func (n *profileNode) confinesClients() bool {
-	return n.Method == Subnet || n.Method == Geographic && n.Strict
+	return n.Method == Subnet || n.ConfinesByGeography()
 }
 
 // switched combines the status from health checks with the overrides of the profile and

@@ -24,6 +24,9 @@ type Structure struct {
 	seeds      []uint64    // by nodeID: seeds for distributing clients
 	ends       int         // number of endpoints
 	chains     map[GeoCode][]GeoCode
+
+	boundaries map[ProfileID]*boundaries // nil if no profile has Residency
+	reach      [][]LocationName          // by ProfileID, the locations of its tree; set with boundaries
 }
 
 type placeKey struct {
@@ -82,6 +85,7 @@ func build(p *Plan, clients *ClientTable) *Structure {
 	}
 	s.order = postOrder(s)
 	s.connect()
+	s.findBoundaries()
 	return s
 }
 
@@ -121,15 +125,19 @@ func chainsOf(clients *ClientTable) map[GeoCode][]GeoCode {
 	chains := map[GeoCode][]GeoCode{}
 	for i := range clients.Classes() {
 		leaf := clients.Info(ClassID(i)).Geo
-		if chains[leaf] != nil {
-			continue
+		if chains[leaf] == nil {
+			chains[leaf] = chainOf(leaf)
 		}
-		for c := leaf; c != "" && c != World; c = c.Parent() {
-			chains[leaf] = append(chains[leaf], c)
-		}
-		chains[leaf] = append(chains[leaf], World)
 	}
 	return chains
+}
+
+// chainOf returns a code and those above it.
+func chainOf(code GeoCode) (chain []GeoCode) {
+	for c := code; c != "" && c != World; c = c.Parent() {
+		chain = append(chain, c)
+	}
+	return append(chain, World)
 }
 
 func (s *Structure) addProfile(p Profile, a *algorithm) {

@@ -20,6 +20,9 @@
 // A Performance profile may answer a small share of a client's queries with a location
 // other than the nearest, in order to measure its latency (explore.go).
 //
+// A Geographic profile with Residency never fails over out of a client's boundary
+// (residency.go). Gateways apply the same limit to requests with Structure.Boundary.
+//
 // To add a routing method, add a constant and an entry in algorithms (method.go), and
 // implement it in a new file like priority.go. The method must choose by a key with a
 // finite number of values, such as a client class, a hash slot or an address range. The

@@ -50,6 +50,7 @@ type contest struct {
 	n         *profileNode
 	endpoints []endpointState
 	slots     *slotTable // Weighted
+	territory *territory // Residency: replaces the territory of the client, unless it is nil
 }
 
 // contest returns n's contest for a client. An endpoint that sends the client's

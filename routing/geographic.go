@@ -16,6 +16,9 @@ func (c *contest) geographic(k *key, t *Step) option {
 	for e := range c.n.Endpoints {
 		t.remark(uint8(e), "mapped to %v", c.n.Endpoints[e].Geo)
 	}
+	if c.n.Residency {
+		return c.resident(chain, t)
+	}
 	if e, code, ok := c.geoRounds().match(chain, c.n.mapping); ok {
 		t.choose(e, "client is in %s", code)
 		return c.mappedOption(e)
@@ -72,6 +75,9 @@ func (r geoRounds) match(chain []GeoCode, mapping map[GeoCode]uint8) (uint8, Geo
 // geographicPick has an option for each endpoint, and one for clients without a
 // match.
 func (p *publisher) geographicPick(c *contest) *pick {
+	if c.n.Residency {
+		return p.residencyPick(c)
+	}
 	rest := noMatch()
 	if !c.n.Strict {
 		if rest = c.equal(c.n.everyone, c.top()); len(c.candidates()) == 1 {
@@ -109,19 +115,27 @@ func (c *checker) geo(p *Profile) {
 			if _, err := ParseGeoCode(string(code)); err != nil {
 				c.add(p, e, "geoMapping", code, "%v", err)
 			}
-			if first, taken := owner[code]; taken {
+			if first, taken := owner[code]; taken && (!p.Residency || first == e.Name) {
 				c.add(p, e, "geoMapping", code, "endpoint %q already has this code; a code can be mapped to only one endpoint", first)
 			}
 			owner[code] = e.Name
 		}
 	}
-	if _, all := owner[World]; p.Strict && !all && !p.NoMatchNoData && len(p.Endpoints) > 0 {
-		c.add(p, nil, "geographic", "strict", "clients that match no geoMapping would get no answer; map %s to an endpoint, or set noMatch: nodata to allow this", World)
+	if _, all := owner[World]; p.ConfinesByGeography() && !all && !p.NoMatchNoData && len(p.Endpoints) > 0 {
+		mode := "strict"
+		if p.Residency {
+			mode = "residency"
+		}
+		c.add(p, nil, "geographic", mode, "clients that match no geoMapping would get no answer; map %s to an endpoint, or set noMatch: nodata to allow this", World)
 	}
 }
 
 // prepareMapping finds endpoints by code.
 func (n *profileNode) prepareMapping(slotTables) {
+	if n.Residency {
+		n.prepareTerritories()
+		return
+	}
 	n.mapping = map[GeoCode]uint8{}
 	var parts []string
 	for e := range n.Endpoints {
@@ -134,5 +148,13 @@ func (n *profileNode) prepareMapping(slotTables) {
 	n.geoKey = strings.Join(parts, "")
 }
 
-// all lists the endpoints as one group.
-func (n *profileNode) all([][]LocationID) [][]uint8 { return [][]uint8{n.everyone} }
+// geoGroups lists the groups of all territories, or else all endpoints as one group.
+func (n *profileNode) geoGroups([][]LocationID) (groups [][]uint8) {
+	if !n.Residency {
+		return [][]uint8{n.everyone}
+	}
+	for i := range n.territories {
+		groups = append(groups, n.territories[i].groups...)
+	}
+	return groups
+}

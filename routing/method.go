@@ -54,7 +54,7 @@ func algorithms() [methodCount]algorithm {
 		},
 		Geographic: {
 			name: "Geographic", answer: (*contest).geographic, table: (*publisher).geographicPick,
-			check: (*checker).geo, prepare: (*profileNode).prepareMapping, equals: (*profileNode).all,
+			check: (*checker).geo, prepare: (*profileNode).prepareMapping, equals: (*profileNode).geoGroups,
 		},
 		MultiValue: {
 			name: "MultiValue", answer: (*contest).multiValue, table: (*publisher).multiValuePick,

@@ -91,6 +91,9 @@ type profileNode struct {
 	geoKey   string            // Geographic: equal for equal mappings
 	spans    [2][]span         // Subnet: by family, sorted, disjoint
 	slots    *slotTable        // Weighted
+
+	territories []territory     // Residency: sorted by code
+	territoryAt map[GeoCode]int // Residency: position in territories
 }
 
 // setPeers groups the ordinals that of maps to the same number.

@@ -45,6 +45,7 @@ type Profile struct {
 	Reroll          int    // Weighted: another number redistributes all clients
 	ByCapacity      bool   // Weighted: weights are multiplied by the gateways that locations have up
 	Strict          bool   // Geographic: no fallback beyond the mapping, no failover (Azure)
+	Residency       bool   // Geographic: fail over only to endpoints whose mapping includes the client
 	NoMatchNoData   bool   // accept that some clients get NODATA (strict Geographic, Subnet)
 	PartialFamilies bool   // answer a family that only some endpoints have
 	SameEndpoint    bool   // with PartialFamilies, choose an endpoint even if it lacks the queried family
@@ -59,7 +60,7 @@ type Endpoint struct {
 	Serve    Serve
 	Weight   int          // Weighted: 1 .. 1000; 0 means 1
 	Unit     int          // ByCapacity: what one gateway of the location counts; 0 means 1
-	Priority int          // Priority: 1 .. 1000, lower first; 0 means its place in the list
+	Priority int          // Priority, Residency: 1 .. 1000, lower first; 0 means its place in the list
 	Location LocationName // Performance: where the endpoint is; a location target implies it
 	Geo      []GeoCode    // Geographic: the codes mapped here
 	Subnets  []AddrRange  // Subnet: the client ranges mapped here; none makes it the fallback

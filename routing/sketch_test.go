@@ -110,6 +110,8 @@ func (p *Profile) sketch(words []string) error {
 			p.Reroll = int(n)
 		case "strict":
 			p.Strict = true
+		case "residency":
+			p.Residency = true
 		case "nodata":
 			p.NoMatchNoData = true
 		case "partial":

@@ -108,6 +108,9 @@ func (s *Snapshot) nothing(n *profileNode) option {
 	if s.profile[n.id].lacking {
 		return noAddress()
 	}
+	if n.HasResidency() && s.profile[n.id].given != Off {
+		return noMatch()
+	}
 	return off()
 }
 

@@ -124,6 +124,11 @@ func (w *world) randomProfile(plan *Plan, i int) Profile {
 		e.Subnets = w.randomRanges(j)
 		p.Endpoints = append(p.Endpoints, e)
 	}
+	if p.Residency = !p.Strict && p.TTL%2 == 0; p.Residency {
+		for j := range p.Endpoints {
+			p.Endpoints[j].Geo = []GeoCode{geo[j/2]}
+		}
+	}
 	return p
 }
 

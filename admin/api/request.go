@@ -39,6 +39,7 @@ type RequestResult struct {
 
 	Subscription string `json:"subscription,omitempty" doc:"Subscription that the key of the request belongs to"`
 	Product      string `json:"product,omitempty" doc:"Product whose policies apply"`
+	Residency    string `json:"residency,omitempty" doc:"Residency boundary of the request, as a sentence"`
 }
 
 // RequestRelay is the destination to which a disabled location relays a request.
@@ -82,7 +83,7 @@ type RequestMember struct {
 	Priority   int     `json:"priority"`
 	Weight     int     `json:"weight"`
 	Rank       int     `json:"rank,omitempty" doc:"Rank of the member's region with prefer: region. Lower is nearer"`
-	Why        string  `json:"why" doc:"Reason that the member was or was not chosen: chosen, next, standby, probesFail, noReadyPods, locationDisabled, locationLost, refused, disabled, or the state of its breaker" example:"open"`
+	Why        string  `json:"why" doc:"Reason that the member was or was not chosen: chosen, next, standby, probesFail, noReadyPods, locationDisabled, locationLost, outsideBoundary, refused, disabled, or the state of its breaker" example:"open"`
 	RetryAfter float64 `json:"retryAfterSeconds,omitempty"`
 	Breaker    Breaker `json:"breaker"`
 	Pods       []Pod   `json:"pods,omitempty" doc:"Pods that share the traffic, if the backend is a Kubernetes Service"`

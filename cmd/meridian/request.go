@@ -52,6 +52,9 @@ func parseHeader(text string) (name, value string, err error) {
 
 func writeRequest(w io.Writer, r *api.RequestResult) {
 	fmt.Fprintf(w, "%s %s at %s, traced by %s (generation %d)\n", r.Method, r.URL, locationLabel(r.Location), r.Node, r.Generation)
+	if r.Residency != "" {
+		fmt.Fprintln(w, "residency:", r.Residency)
+	}
 	if r.Relay != nil {
 		fmt.Fprintf(w, "relay to %s: %s\n", strings.TrimSpace(orDash(r.Relay.To)+" "+r.Relay.Node), r.Relay.Why)
 	}

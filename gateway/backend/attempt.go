@@ -88,7 +88,7 @@ func (x *callState) send(e *endpoint, result *Attempt, now time.Time) (*http.Res
 	v, pinned := x.choosePinning(&out.req, e, v)
 	for {
 		a := addrs.nextPreferring(pinned, e.origin, now)
-		if a == nil && addrs.limit == maxTries && !x.target.hasAlternative(e, x.tried, now) {
+		if a == nil && addrs.limit == maxTries && !x.target.hasAlternative(e, x.tried|x.selector.denied, now) {
 			a = addrs.nextAfterRefresh(x.req.Context(), e.origin) // Nothing else is left to try, so check once for new addresses.
 		}
 		if a == nil {

@@ -28,6 +28,8 @@ type selector struct {
 	session string  // value of the client's session cookie
 	balance Balance // RoundRobin if the pool hashes a value that the request lacks
 	hash    uint64  // set if balance is Hash
+
+	restricted
 }
 
 // selectorFor returns the selector of a request. It calls clientOf only if the pool

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"meridian/gateway/backend/breaker"
+	"meridian/gateway/record"
 )
 
 // Client describes the client on whose behalf Dial connects to a backend.
@@ -25,6 +26,10 @@ type Client struct {
 	TLSVersion uint16         // TLS version as in crypto/tls; 0 if the gateway does not terminate TLS
 	ALPN       string         // application protocol that the gateway negotiated with the client; empty if there is none
 	Postgres   bool           // the client began with a PostgreSQL SSLRequest, so Dial sends one too
+
+	Listener    string             // name of the listener that accepted the client
+	Via         string             // location that relayed the connection, if any
+	Restriction record.Restriction // nil if the client may use every backend
 }
 
 // Conn is a connection to a backend. The embedded net.Conn is the unwrapped
@@ -68,9 +73,10 @@ func (t *Target) Dial(ctx context.Context, client Client) (*Conn, error) {
 	}
 	start := time.Now()
 	s := t.pool.selectorForClient(client.Addr.Addr())
+	s.restricted = t.restrict(client.Restriction)
 	e, m, permit := t.choose(s, 0, start)
 	if e == nil {
-		return nil, t.rejectCall(start)
+		return nil, t.rejectCall(s, start)
 	}
 	tried := uint64(0)
 	for now := start; ; now = time.Now() {

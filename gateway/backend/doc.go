@@ -37,6 +37,9 @@
 // loss a drill simulates. Backends.Activity reports the traffic that a location still
 // receives.
 //
+// A record.Restriction narrows the choice for one request or connection. No attempt goes to
+// a backend that it denies, and shared state such as circuit breakers is not affected.
+//
 // The package does not resolve host names itself. It uses Options.Names for that, and
 // Options.Services for the pods of a Kubernetes Service.
 package backend

@@ -12,7 +12,7 @@ import (
 	"meridian/gateway/backend/breaker"
 )
 
-// OpenError is returned when no attempt was made because every backend is disabled or
+// OpenError is returned when no attempt was made because every backend is disabled, is denied or
 // has an open circuit breaker.
 type OpenError struct {
 	Target  string
@@ -24,7 +24,7 @@ type OpenError struct {
 // Skip describes a backend that was skipped.
 type Skip struct {
 	Member string
-	Why    string        // one of open, halfOpen, forcedOpen and disabled
+	Why    string        // one of open, halfOpen, forcedOpen, disabled, WhyOutside and WhyLost
 	Wait   time.Duration // time until it may be available; breaker.Never if indefinitely
 }
 

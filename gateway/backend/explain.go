@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"meridian/gateway/backend/breaker"
+	"meridian/gateway/record"
 )
 
 // Explanation describes which backend a target would choose now, and why.
@@ -30,7 +31,7 @@ type MemberExplanation struct {
 	Priority int
 	Weight   int
 	Rank     int    // proximity rank of its region, if PreferRegion is set
-	Why      string // one of chosen, next, standby, probesFail, noReadyPods, locationDisabled, locationLost, refused, open, halfOpen, forcedOpen and disabled
+	Why      string // one of chosen, next, standby, probesFail, noReadyPods, locationDisabled, locationLost, outsideBoundary, refused, open, halfOpen, forcedOpen and disabled
 	Refused  string // why a connection would fail: it has no pods or no allowed address, or its location is lost
 	NoPods   bool   // it is a Service without any pod to connect to
 	Wait     time.Duration
@@ -50,6 +51,7 @@ func (t *Target) ExplainRequest(r *http.Request, client netip.Addr, now time.Tim
 	if t.pool != nil {
 		s = t.pool.selectorFor(r, func(context.Context) netip.Addr { return client })
 	}
+	s.restricted = t.restrict(record.Of(r.Context()).Restriction)
 	t.listMembers(&out, s, now)
 	t.skipRefused(&out, s, now)
 	out.Retry = breaker.Never
@@ -74,7 +76,7 @@ func (t *Target) listMembers(out *Explanation, s selector, now time.Time) {
 	case t.invalid != nil:
 		out.Refused = t.invalid.Error()
 	case t.single != nil:
-		out.Members = []MemberExplanation{t.single.explain(now)}
+		out.Members = []MemberExplanation{t.single.explain(s.whyDenied(1), now)}
 		if out.Members[0].Why == "" {
 			out.Members[0].Why = whyChosen
 		}
@@ -144,10 +146,13 @@ func (t *Target) describeChoice(out *Explanation, s selector, i int, now time.Ti
 
 // explain describes one backend in isolation. Why is empty if its circuit admits
 // requests.
-func (e *endpoint) explain(now time.Time) MemberExplanation {
+func (e *endpoint) explain(denied string, now time.Time) MemberExplanation {
 	out := MemberExplanation{Backend: e.name, Why: e.circuit.rejectReason(now), Wait: e.circuit.wait(now), Status: e.status(now), Refused: e.origin.refusalReason()}
 	if out.Refused == "" && e.origin.noReadyPods() && len(out.Status.Addresses) == 0 {
 		out.Refused, out.NoPods = out.Status.Lookup, true
+	}
+	if denied != "" {
+		out.Why, out.Wait = denied, breaker.Never
 	}
 	if out.Status.Lost {
 		out.Refused = ErrLost.Error()
@@ -158,9 +163,9 @@ func (e *endpoint) explain(now time.Time) MemberExplanation {
 // peek returns the member outside tried that would be picked next, without advancing the
 // cursor. It also returns the member's group, unless the session cookie selects it.
 func (p *pool) peek(s selector, tried uint64, now time.Time) (*member, *group) {
-	all, n := p.exclusions()
+	all, n := p.exclusions(s.avoided)
 	for _, skip := range all[:n] {
-		skip |= tried
+		skip |= tried | s.denied
 		if m := p.sessions[s.session]; m != nil && skip&m.bit == 0 && m.circuit.wait(now) == 0 {
 			return m, nil
 		}
@@ -178,7 +183,7 @@ func (p *pool) explain(s selector, now time.Time) []MemberExplanation {
 	first, firstGroup := p.peek(s, 0, now)
 	out := make([]MemberExplanation, len(p.members))
 	for i, m := range p.members {
-		out[i] = m.endpoint.explain(now)
+		out[i] = m.endpoint.explain(s.whyDenied(m.bit), now)
 		out[i].Priority, out[i].Weight, out[i].Rank = m.priority, m.weight, m.rank
 		switch {
 		case out[i].Why != "":
@@ -190,7 +195,7 @@ func (p *pool) explain(s selector, now time.Time) []MemberExplanation {
 			out[i].Why = whyNoReadyPods
 		case m.probes.failing.Load():
 			out[i].Why = whyProbesFail
-		case out[i].Status.Avoided:
+		case out[i].Status.Avoided, s.avoided&m.bit != 0:
 			out[i].Why = whyLocationDisabled
 		case firstGroup != nil && slices.Contains(firstGroup.schedule, m):
 			out[i].Why = whyNext

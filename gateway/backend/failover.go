@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"meridian/gateway/backend/breaker"
+	"meridian/gateway/record"
 )
 
 // Failover is offered a request that has not been sent and has no usable backend left. body
@@ -28,11 +29,16 @@ func (e *endpoint) usable(now time.Time) bool {
 
 // Usable reports whether the target has a backend that is enabled and healthy, and whose
 // circuit breaker admits requests.
-func (t *Target) Usable(now time.Time) bool { return t.invalid == nil && t.usableExcept(0, now) }
+func (t *Target) Usable(now time.Time) bool { return t.UsableFor(nil, now) }
+
+// UsableFor is like Usable, but ignores the backends that r denies. r may be nil.
+func (t *Target) UsableFor(r record.Restriction, now time.Time) bool {
+	return t.invalid == nil && t.usableExcept(t.restrict(r).denied, now)
+}
 
 func (t *Target) usableExcept(tried uint64, now time.Time) bool {
 	if t.pool == nil {
-		return t.single.usable(now)
+		return tried == 0 && t.single.usable(now)
 	}
 	return slices.ContainsFunc(t.pool.members, func(m *member) bool { return tried&m.bit == 0 && m.usable(now) })
 }
@@ -58,7 +64,7 @@ func (x *callState) failOver(failure error, now time.Time) bool {
 	if f == nil || x.sends > 0 || failure != nil && !x.nothingSent(failure) {
 		return false
 	}
-	if (failure == nil || t.pool != nil) && t.usableExcept(x.tried, now) {
+	if (failure == nil || t.pool != nil) && t.usableExcept(x.tried|x.selector.denied, now) {
 		return false
 	}
 	var body []byte
@@ -74,8 +80,11 @@ func (x *callState) failOver(failure error, now time.Time) bool {
 //
 // A backend whose own responses have opened its circuit breaker here does not count.
 // Reaching it through another gateway would defeat the breaker.
-func (t *Target) UsableElsewhere(unusable map[string]bool, now time.Time) bool {
+func (t *Target) UsableElsewhere(r record.Restriction, unusable map[string]bool, now time.Time) bool {
 	usable := func(e *endpoint) bool {
+		if r != nil && e.region != "" && r.Access(e.region, "").Denied() { // other backends depend on the gateway
+			return false
+		}
 		return !unusable[strings.ToLower(e.name)] && (e.circuit.wait(now) == 0 || e.connectFailure() != nil)
 	}
 	if t.pool == nil {

@@ -81,7 +81,7 @@ func TestRelayRespectsBreaker(t *testing.T) {
 	for name, want := range map[string]bool{"overloaded": false, "unreachable": true} {
 		target := find(t, s, name)
 		ask(t, target, &backend.Call{})
-		if got := target.UsableElsewhere(nil, time.Now()); got != want {
+		if got := target.UsableElsewhere(nil, nil, time.Now()); got != want {
 			t.Errorf("%s: got usable through another gateway %t, want %t", name, got, want)
 		}
 	}

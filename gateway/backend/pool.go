@@ -117,9 +117,9 @@ func (p *pool) pick(s selector, tried uint64, now time.Time) (*member, breaker.P
 // pickUntried picks a member that is not in tried, in the order of preference that
 // exclusions defines.
 func (p *pool) pickUntried(s selector, tried uint64, now time.Time) (*member, breaker.Permit) {
-	all, n := p.exclusions()
+	all, n := p.exclusions(s.avoided)
 	for _, skip := range all[:n] {
-		if m, permit := p.pickExcept(tried|skip, s, now); m != nil {
+		if m, permit := p.pickExcept(tried|skip|s.denied, s, now); m != nil {
 			return m, permit
 		}
 	}
@@ -129,8 +129,9 @@ func (p *pool) pickUntried(s selector, tried uint64, now time.Time) (*member, br
 // exclusions returns n bit sets of members to skip. The caller tries each in turn until
 // it finds an available member. This prefers healthy members in enabled locations, then
 // healthy members in avoided locations, and then members that are down.
-func (p *pool) exclusions() (sets [4]uint64, n int) {
-	switch failing, avoided := p.impaired(); {
+func (p *pool) exclusions(alsoAvoided uint64) (sets [4]uint64, n int) {
+	failing, avoided := p.impaired()
+	switch avoided |= alsoAvoided; {
 	case failing|avoided == 0:
 		return sets, 1
 	case failing == 0 || avoided == 0:

@@ -140,6 +140,9 @@ func (t *Target) run(x *callState) (*http.Response, error) {
 		x.selector, x.tried = t.pool.selectorFor(x.req, t.pool.clientOf), t.pool.memberBits(x.call.AlreadyTried)
 	}
 	x.loadPins()
+	if x.record != nil && x.record.Restriction != nil {
+		x.selector.restricted = t.restrict(x.record.Restriction)
+	}
 	e, m, permit, err := t.first(x, now)
 	if err != nil {
 		return nil, err
@@ -177,7 +180,7 @@ func (t *Target) first(x *callState, now time.Time) (*endpoint, *member, breaker
 		}
 		return nil, nil, permit, record.ErrRelayed
 	case e == nil:
-		return nil, nil, permit, t.rejectCall(now)
+		return nil, nil, permit, t.rejectCall(x.selector, now)
 	}
 	return e, m, permit, nil
 }
@@ -193,7 +196,7 @@ func (t *Target) next(x *callState, e *endpoint, failure error, now time.Time) (
 	x.tried |= private
 	switch {
 	case t.pool == nil || !x.nothingSent(failure):
-		if x.retryable && (private == 0 || t.Usable(now)) && t.allowRetry(x, failure, now) {
+		if x.retryable && (private == 0 || t.usableExcept(x.selector.denied, now)) && t.allowRetry(x, failure, now) {
 			return t.choose(x.selector, x.tried, now)
 		}
 	case now.Sub(x.start) < maxAttempts*e.origin.config.timeouts.Connect:
@@ -209,6 +212,9 @@ func (t *Target) next(x *callState, e *endpoint, failure error, now time.Time) (
 // the target is a pool, and the endpoint is nil if no backend is available.
 func (t *Target) choose(s selector, tried uint64, now time.Time) (*endpoint, *member, breaker.Permit) {
 	if t.pool == nil {
+		if s.denied != 0 {
+			return nil, nil, breaker.Permit{}
+		}
 		if p, ok := t.single.circuit.admit(now); ok {
 			return t.single, nil, p
 		}
@@ -223,18 +229,18 @@ func (t *Target) choose(s selector, tried uint64, now time.Time) (*endpoint, *me
 
 // rejectCall counts a call for which no backend was available, and returns its
 // *OpenError.
-func (t *Target) rejectCall(now time.Time) error {
+func (t *Target) rejectCall(s selector, now time.Time) error {
 	t.counts.refused.Add(1)
 	e := &OpenError{Target: t.name, Retry: breaker.Never}
 	if t.pool == nil {
-		e.addSkipped(t.single, now)
-		if rule := t.single.circuit.rule; rule != nil {
+		e.addSkipped(t.single, s.whyDenied(1), now)
+		if rule := t.single.circuit.rule; rule != nil && s.denied == 0 {
 			e.Status = rule.FailureStatus
 		}
 	} else {
 		e.Status = t.pool.failureStatus
 		for _, m := range t.pool.members {
-			e.addSkipped(m.endpoint, now)
+			e.addSkipped(m.endpoint, s.whyDenied(m.bit), now)
 		}
 	}
 	if e.Retry == breaker.Never {
@@ -245,7 +251,11 @@ func (t *Target) rejectCall(now time.Time) error {
 }
 
 // addSkipped adds a backend to e.Skipped.
-func (e *OpenError) addSkipped(m *endpoint, now time.Time) {
+func (e *OpenError) addSkipped(m *endpoint, denied string, now time.Time) {
+	if denied != "" {
+		e.Skipped = append(e.Skipped, Skip{Member: m.name, Why: denied, Wait: breaker.Never})
+		return
+	}
 	wait := m.circuit.wait(now)
 	why := m.circuit.rejectReason(now)
 	if why == "" { // it is half-open, or has only just begun to admit requests again

@@ -87,6 +87,7 @@ func (c *connection) setUp(relayed *preamble) error {
 			return err
 		}
 	}
+	c.clientInfo.Listener = c.listener.Name
 	upstream, err := c.connect()
 	if err != nil {
 		return err
@@ -109,7 +110,7 @@ func (c *connection) connect() (net.Conn, error) {
 	if c.record.Outcome == OutcomeRelayedIn {
 		return c.dial()
 	}
-	d := c.proxy.opts.Route(c.clientInfo.ServerName, c.clientInfo.Addr.Addr())
+	d := c.proxy.opts.Route(c.listener.Name, c.clientInfo.ServerName, c.clientInfo.Addr.Addr())
 	if !d.Here && len(d.Nodes) == 0 && d.Why == "" {
 		return nil, &refusal{d.Reason, nil}
 	}

@@ -24,7 +24,7 @@ type Options struct {
 	// Route decides where a connection is served. It is called once per connection and must
 	// not block. serverName is empty if the client sent no SNI or the listener does not
 	// read it. If Route is nil, all connections are served by this node.
-	Route func(serverName string, client netip.Addr) Decision
+	Route func(listener, serverName string, client netip.Addr) Decision
 
 	// Alternatives returns the nodes to try before a Decision is followed, and the reason for
 	// relaying. why is Decision.Why. If it returns none and Dial fails, it is called again with
@@ -185,7 +185,7 @@ func (o Options) withDefaults() Options {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
 	if o.Route == nil {
-		o.Route = func(string, netip.Addr) Decision { return Decision{Here: true} }
+		o.Route = func(string, string, netip.Addr) Decision { return Decision{Here: true} }
 	}
 	if o.Alternatives == nil {
 		o.Alternatives = func(_, _ string, _ backend.Client, why string, _ bool) ([]string, string) { return nil, why }

@@ -81,13 +81,13 @@ func (s *session) connect() *refusal {
 		local = netip.AddrPortFrom(to.Unmap(), local.Port())
 	}
 	s.record.Outcome, s.record.Client = OutcomeHere, client
-	if d := s.port.proxy.opts.Route("", client.Addr()); !d.Here && (len(d.Nodes) == 0 || s.port.proxy.drained(s.listener)) {
+	if d := s.port.proxy.opts.Route(s.listener.Name, "", client.Addr()); !d.Here && (len(d.Nodes) == 0 || s.port.proxy.drained(s.listener)) {
 		return &refusal{cmp.Or(d.Reason, ReasonDrained), nil}
 	}
 	if s.listener.Target == "" {
 		return &refusal{ReasonNoRoute, nil}
 	}
-	c, err := s.port.proxy.opts.Dial(s.port.proxy.baseContext(), s.listener.Target, backend.Client{Addr: client, Local: local})
+	c, err := s.port.proxy.opts.Dial(s.port.proxy.baseContext(), s.listener.Target, backend.Client{Addr: client, Local: local, Listener: s.listener.Name})
 	if err != nil {
 		return &refusal{ReasonBackend, err}
 	}

@@ -13,19 +13,13 @@ import (
 // Cache returns the cache that the policies use.
 func (p *Pipeline) Cache() *cache.Cache { return p.o.Services.Cache }
 
-// backgroundRecord is the record.Holder of a request that no client is waiting for.
-type backgroundRecord struct{ record record.Record }
-
-// Record implements record.Holder.
-func (b *backgroundRecord) Record() *record.Record { return &b.record }
-
 // Detach implements policy.Detacher.
 func (h *host) Detach(y *policy.Exchange, f policy.Forward) cache.Send {
 	request := y.Request.HTTP.Clone(context.Background())
 	request.Body, request.GetBody = http.NoBody, nil
-	holder := &backgroundRecord{record.Record{Client: record.Client{Addr: h.x.rec.Client.Addr}}}
+	holder := &record.Record{Client: record.Client{Addr: h.x.rec.Client.Addr}, Restriction: h.x.rec.Restriction}
 	detached := &host{x: h.x}
-	detached.x.in, detached.x.rec = request, holder.Record()
+	detached.x.in, detached.x.rec = request, holder
 	z := &policy.Exchange{Target: y.Target, BackendCertificate: y.BackendCertificate}
 	z.Request = &expr.Request{HTTP: request}
 	return func(ctx context.Context, header http.Header) (*http.Response, error) {

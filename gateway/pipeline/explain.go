@@ -155,8 +155,8 @@ func explainRefusal(out Explanation, r *refusal) Explanation {
 // send records the request that would be sent.
 func (e *explaining) send(t *backend.Target, r *http.Request) error {
 	f := Forwarding{Method: r.Method, Host: r.Host, Path: r.URL.Path, Query: e.g.maskKeys(r.URL.RawQuery), Explanation: t.ExplainRequest(r, e.arrival.Client, e.now)}
-	if len(e.out.Forwards) == 0 && (f.URL == "" || !t.Usable(e.now)) {
-		e.out.Failover = e.demand().canServe(t)
+	if limits := record.Of(r.Context()).Restriction; len(e.out.Forwards) == 0 && (f.URL == "" || !t.UsableFor(limits, e.now)) {
+		e.out.Failover = e.demand().canServe(limits, t)
 	}
 	e.out.Forwards = append(e.out.Forwards, f)
 	switch {

@@ -77,10 +77,10 @@ func (c *candidates) mayWork(usable func(*backend.Target) bool) bool {
 
 // canServe returns the test for other gateways. chosen is the target that this gateway has
 // chosen for the request, or nil.
-func (d demand) canServe(chosen *backend.Target) record.CanServe {
+func (d demand) canServe(r record.Restriction, chosen *backend.Target) record.CanServe {
 	now := time.Now()
 	return func(location string, unusable map[string]bool) bool {
-		usable := func(t *backend.Target) bool { return t.UsableElsewhere(unusable, now) }
+		usable := func(t *backend.Target) bool { return t.UsableElsewhere(r, unusable, now) }
 		c := d.at(location)
 		if chosen != nil && (c.computed || slices.Contains(c.targets, chosen)) {
 			return usable(chosen)
@@ -99,7 +99,7 @@ func (p *Pipeline) CanServe(r *http.Request) record.CanServe {
 	if x.g.find(&x.match, r) {
 		x.authorize() // the product's policies can choose the backend
 	}
-	return x.demand().canServe(nil)
+	return x.demand().canServe(record.Of(r.Context()).Restriction, nil)
 }
 
 // plainFailover implements backend.Failover for a request without policies, which needs the
@@ -110,7 +110,9 @@ type plainFailover struct{ rec *record.Record }
 func (f plainFailover) Relay(t *backend.Target, body []byte) bool {
 	now := time.Now()
 	return f.rec.Relayer != nil && f.rec.Relayer.Relay(record.Failover{
-		Body: body, CanServe: func(_ string, unusable map[string]bool) bool { return t.UsableElsewhere(unusable, now) },
+		Body: body, CanServe: func(_ string, unusable map[string]bool) bool {
+			return t.UsableElsewhere(f.rec.Restriction, unusable, now)
+		},
 	})
 }
 
@@ -122,7 +124,7 @@ func (h *host) Relay(t *backend.Target, body []byte) bool {
 	if received, buffered := h.state.Request.Received(); buffered {
 		body = received
 	}
-	h.state.Relayed = h.x.rec.Relayer.Relay(record.Failover{CanServe: h.x.demand().canServe(t), Body: body, Counted: h.state.Counted()})
+	h.state.Relayed = h.x.rec.Relayer.Relay(record.Failover{CanServe: h.x.demand().canServe(h.x.rec.Restriction, t), Body: body, Counted: h.state.Counted()})
 	return h.state.Relayed
 }
 
@@ -133,8 +135,8 @@ func (x *exchange) relayLargeBody() bool {
 		return false
 	}
 	d, now := x.demand(), time.Now()
-	if d.at(x.g.config.Deployment.GatewayID).mayWork(func(t *backend.Target) bool { return t.Usable(now) }) {
+	if d.at(x.g.config.Deployment.GatewayID).mayWork(func(t *backend.Target) bool { return t.UsableFor(x.rec.Restriction, now) }) {
 		return false
 	}
-	return x.rec.Relayer.Relay(record.Failover{CanServe: d.canServe(nil)})
+	return x.rec.Relayer.Relay(record.Failover{CanServe: d.canServe(x.rec.Restriction, nil)})
 }

@@ -1,6 +1,7 @@
 package pipeline
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -21,6 +22,8 @@ const (
 	ReasonNoTarget = "no_backend"      // neither the API nor a policy sets a backend
 	ReasonOpen     = "breaker_open"    // every breaker is open
 	ReasonDisabled = "backend_off"     // operators have disabled every backend
+	ReasonOutside  = "residency"       // every backend is outside the residency boundary
+	ReasonLost     = "drill_loss"      // a drill of the profile simulates the loss of its backends
 	ReasonConnect  = "backend_connect" // no address of the backend accepted a connection
 	ReasonTimeout  = "backend_timeout" // no response from the backend in time
 	ReasonBroken   = "backend_broken"  // the backend closed the connection before a response
@@ -86,7 +89,7 @@ func (r *refusal) failure() *policy.Failure {
 // show sets a response that conditions can read if no backend was tried:
 // Azure's policies compare its status with 503.
 func (r *refusal) show(y *policy.Exchange) {
-	if r.reason == ReasonOpen || r.reason == ReasonDisabled {
+	if r.reason == ReasonOpen || r.reason == ReasonDisabled || r.reason == ReasonOutside || r.reason == ReasonLost {
 		y.Response = policy.NewResponse(&y.Context, r.status)
 	}
 }
@@ -137,13 +140,26 @@ func openRefusal(open *backend.OpenError) *refusal {
 	if open.Retry > 0 && open.Retry < breaker.Never {
 		out.retry = open.Retry
 	}
-	for _, s := range open.Skipped {
-		if s.Why != "disabled" {
-			return out
+	out.reason = skipReason(open.Skipped)
+	return out
+}
+
+// skipReason returns the reason for a refusal, preferably that of the backends within the boundary.
+func skipReason(skipped []backend.Skip) string {
+	reason := ""
+	for _, s := range skipped {
+		switch s.Why {
+		case backend.WhyOutside:
+			reason = cmp.Or(reason, ReasonOutside)
+		case backend.WhyLost:
+			reason = ReasonLost
+		case "disabled":
+			reason = ReasonDisabled
+		default:
+			return ReasonOpen
 		}
 	}
-	out.reason = ReasonDisabled
-	return out
+	return cmp.Or(reason, ReasonDisabled)
 }
 
 func attemptRefusal(attempt *backend.AttemptError) *refusal {

@@ -29,12 +29,17 @@ type Record struct {
 	Relayer Relayer  // nil if the request cannot be relayed, or a backend may have received it
 	Counted []string // Failover.Counted of the gateway that relayed the request
 
+	Restriction Restriction // set by the gateway; nil if the request may use every backend
+
 	Client Client // set by the gateway
 	Pinned bool   // the client's connection has pinned backend connections; set by the gateway for earlier requests, and by the code that pins one
 }
 
 // Holder provides a Record.
 type Holder interface{ Record() *Record }
+
+// Record implements Holder for a request that no client is waiting for.
+func (r *Record) Record() *Record { return r }
 
 // key is the context key of a Holder.
 type key struct{}

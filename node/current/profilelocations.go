@@ -108,6 +108,19 @@ func (l *Live) HasProfileOverrides(location routing.LocationName) bool {
 	return len(l.overrides.profilesAt[location]) > 0
 }
 
+// AnyProfileOverrides reports whether HasProfileOverrides is true for any location.
+func (l *Live) AnyProfileOverrides() bool { return len(l.overrides.profilesAt) > 0 }
+
+// HasLocationOverrides reports whether a profile has its own override in any location.
+func (l *Live) HasLocationOverrides(profile routing.ProfileID) bool {
+	for _, overrides := range l.overrides.profilesAt {
+		if _, found := overrides[profile]; found {
+			return true
+		}
+	}
+	return false
+}
+
 // OffFor is like Off, but includes the overrides of one profile.
 func (l *Live) OffFor(profile routing.ProfileID, location routing.LocationName) bool {
 	return l.Off(location) || l.ProfileOverride(profile, location).Switch != routing.On

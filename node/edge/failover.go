@@ -29,18 +29,20 @@ func (ed *Edge) requestAlternatives(r *http.Request, a gateway.Arrival, why gate
 func (ed *Edge) streamAlternatives(listener, target string, client backend.Client, cause string, failed bool) (nodes []string, reason string) {
 	why, now := gateway.RelayReason(cause), time.Now()
 	t, known := ed.apis.Backends().Find(target)
+	host := ed.streamHost(listener, client.ServerName)
+	limits := ed.opts.Router.Restrict(host, client.Addr.Addr(), "")
 	switch {
-	case !known, why == "" && !failed && t.Usable(now):
+	case !known, why == "" && !failed && t.UsableFor(limits, now):
 		return nil, cause
 	case why == "":
 		why = gateway.RelayNoBackend
 	}
 	canServe := func(location string, unusable map[string]bool) bool {
-		return t.UsableElsewhere(unusable, now) && slices.ContainsFunc(ed.opts.Live().Service.Listeners, func(l configs.Listener) bool {
+		return t.UsableElsewhere(limits, unusable, now) && slices.ContainsFunc(ed.opts.Live().Service.Listeners, func(l configs.Listener) bool {
 			return l.Name == listener && l.At(routing.LocationName(location))
 		})
 	}
-	for _, p := range ed.Alternatives(client.ServerName, client.Addr.Addr(), why, canServe) {
+	for _, p := range ed.Alternatives(host, client.Addr.Addr(), why, canServe) {
 		nodes = append(nodes, p.Node)
 	}
 	return nodes, string(why)

@@ -131,7 +131,19 @@ func (ed *Edge) dialBackend(ctx context.Context, target string, client backend.C
 	if !known {
 		return nil, fmt.Errorf("backend %q is not in the plan", target)
 	}
+	client.Restriction = ed.opts.Router.Restrict(ed.streamHost(client.Listener, client.ServerName), client.Addr.Addr(), client.Via)
 	return t.Dial(ctx, client)
+}
+
+// streamHost returns the host by which a connection is routed. That is the name of the listener's
+// profile if it has one, unless the client asks for the direct name of this location.
+func (ed *Edge) streamHost(listener, serverName string) string {
+	if l := ed.opts.Live(); l != nil {
+		if host := l.Service.ListenerHosts[listener]; host != "" && !l.DirectHost(serverName, ed.opts.Location) {
+			return host
+		}
+	}
+	return serverName
 }
 
 // admitConnections starts serving the clients of TCP and UDP listeners. The listeners
@@ -140,13 +152,13 @@ func (ed *Edge) dialBackend(ctx context.Context, target string, client backend.C
 func (ed *Edge) admitConnections() { close(ed.admitting) }
 
 // arriveStream decides where a connection is served. It is routed like a request for
-// its TLS server name, or for the service if it has no server name.
-func (ed *Edge) arriveStream(serverName string, client netip.Addr) l4.Decision {
+// the result of streamHost.
+func (ed *Edge) arriveStream(listener, serverName string, client netip.Addr) l4.Decision {
 	select {
 	case <-ed.admitting:
 	case <-ed.opts.Group.Context().Done(): // Start has failed, or the node is stopping
 	}
-	r := ed.opts.Router.Arrive(serverName, client)
+	r := ed.opts.Router.Arrive(ed.streamHost(listener, serverName), client)
 	if r.Late {
 		ed.gateway.ArrivedLate(r, client)
 	}
@@ -167,6 +179,7 @@ func (ed *Edge) relayStream(ctx context.Context, node, listener string, client b
 	}
 	return ed.gateway.RelayStream(ctx, node, func(ctx context.Context) (net.Conn, error) { return ed.opts.Peers.DialRelay(ctx, id) }, gateway.Stream{
 		Listener: listener, Client: client.Addr, Local: client.Local, ServerName: serverName, ALPN: client.ALPN, Postgres: client.Postgres,
+		Via: string(ed.opts.Location),
 	})
 }
 
@@ -180,7 +193,7 @@ func (ed *Edge) relayedStreamHandler(s gateway.Stream) func(net.Conn) {
 		return nil
 	}
 	return func(c net.Conn) {
-		ed.proxy.Relayed(c, s.Listener, backend.Client{Addr: s.Client, Local: s.Local, ALPN: s.ALPN, Postgres: s.Postgres}, s.ServerName)
+		ed.proxy.Relayed(c, s.Listener, backend.Client{Addr: s.Client, Local: s.Local, ALPN: s.ALPN, Postgres: s.Postgres, Via: s.Via}, s.ServerName)
 	}
 }
 

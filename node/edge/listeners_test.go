@@ -19,7 +19,7 @@ func TestConnectionsWaitForCatchUp(t *testing.T) {
 		f := nodetest.New(t)
 		ed := New(Options{Router: relay.New(relay.Options{Live: f.Publisher(t, "", publisher.Hooks{}).Load}), Group: f.Group})
 		routed := make(chan l4.Decision, 1)
-		go func() { routed <- ed.arriveStream("", netip.MustParseAddr("192.0.2.1")) }()
+		go func() { routed <- ed.arriveStream("", "", netip.MustParseAddr("192.0.2.1")) }()
 		synctest.Wait()
 		if len(routed) > 0 {
 			t.Error("the connection was routed before admitConnections")

@@ -37,16 +37,16 @@ func attractions(l *current.Live, here routing.LocationName) map[endpointKey]att
 	for i := range profiles {
 		p := &profiles[i]
 		if len(p.Endpoints) < 2 || !slices.ContainsFunc(p.Endpoints, func(e routing.Endpoint) bool {
-			return e.Target.Location == here && here != "" || e.Target.Kind == routing.TargetProfile
+			return e.Home() == here && here != "" || e.Target.Kind == routing.TargetProfile
 		}) {
 			continue
 		}
 		for j := range p.Endpoints {
 			e := &p.Endpoints[j]
-			a := attraction{method: p.Method, priority: e.Priority, weight: e.Weight, local: e.Target.Location == here, ttl: time.Duration(p.TTL) * time.Second}
+			a := attraction{method: p.Method, priority: e.Priority, weight: e.Weight, local: e.Home() == here, ttl: time.Duration(p.TTL) * time.Second}
 			if id, _ := l.Structure.EndpointID(p.Name, e.Name); l.Snapshot.EndpointTier(id) == routing.TierAvailable {
 				shed := l.Snapshot.EndpointState(id).Shed
-				if at, known := l.Structure.LocationID(e.Target.Location); known {
+				if at, known := l.Structure.LocationID(e.Home()); known {
 					shed = max(shed, l.Snapshot.LocationState(at).Shed)
 				}
 				a.slots = routing.Slots - int(shed)

@@ -138,6 +138,9 @@ func (o *Overrides) accept(ctx context.Context, commands []intent.Command, t api
 	if err := o.runSafetyChecks(ctx, l, commands, drafts, before, id); err != nil {
 		return nil, out, err
 	}
+	if len(drafts) > 0 {
+		out.Notes = append(out.Notes, geographyNotesFor(l, before.With(drafts, id))...)
+	}
 	switch {
 	case t.DryRun:
 		out.Noop, out.Answers = len(drafts) == 0, o.preview(l, before.With(drafts, id))

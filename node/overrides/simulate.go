@@ -37,5 +37,6 @@ func (o *Overrides) Simulate(ctx context.Context, l *current.Live, g *current.Ge
 	case err != nil:
 		return nil, nil, err
 	}
-	return l.SnapshotWith(g, in.With(drafts, id)), notes, nil
+	after = l.SnapshotWith(g, in.With(drafts, id))
+	return after, append(notes, geographyNotes(l.Snapshot, after)...), nil
 }

@@ -47,6 +47,7 @@ type APIs interface {
 // Router decides where requests are served.
 type Router interface {
 	gateway.Router
+	Restrict(host string, client netip.Addr, via string) record.Restriction
 	NodeID(name string) (cluster.NodeID, bool)
 }
 

@@ -19,7 +19,9 @@ import (
 	"meridian/gateway/backend/breaker"
 	"meridian/gateway/pipeline"
 	"meridian/gateway/policy"
+	"meridian/gateway/record"
 	"meridian/node/current"
+	"meridian/node/edge/relay"
 	"meridian/node/members/rpc"
 	"meridian/routing"
 )
@@ -37,6 +39,7 @@ const (
 type traceRequest struct {
 	Query   api.RequestQuery `json:"query"`
 	Relayed bool             `json:"relayed,omitempty"` // the request was relayed, so it is served even if the location is disabled
+	Via     string           `json:"via,omitempty"`     // the location that relayed it
 }
 
 // Request traces a request through a location's gateway without sending it.
@@ -106,7 +109,10 @@ func (in *Inspector) trace(ctx context.Context, o traceRequest) (api.RequestResu
 		Node: in.opts.Node, Location: string(in.opts.Location), Method: r.Method, URL: in.opts.APIs.Pipeline().MaskKeys(o.Query.URL),
 		Forwards: api.List[api.Forward]{},
 	}
-	route := in.opts.Router.Arrive(gateway.HostOf(r.Host), a.Client)
+	host := gateway.HostOf(r.Host)
+	route, limits := in.opts.Router.Arrive(host, a.Client), in.opts.Router.Restrict(host, a.Client, o.Via)
+	out.Residency = relay.DescribeBoundary(limits)
+	r = r.WithContext(record.With(ctx, &record.Record{Restriction: limits}))
 	switch {
 	case in.opts.Edge.Gateway().ServesBeacon(r.URL.Path):
 		out.Text = "served by the gateway itself, because geo.beacon is enabled"
@@ -115,14 +121,14 @@ func (in *Inspector) trace(ctx context.Context, o traceRequest) (api.RequestResu
 		out.Status, out.Text = http.StatusPermanentRedirect, "redirected to HTTPS, because gateway.redirectToHttps is enabled"
 		return out, nil
 	case !o.Relayed && route.Refuse:
-		out.Relay = &api.RequestRelay{Why: "the location is disabled, so the request is refused"}
+		out.Relay = &api.RequestRelay{Why: "the location is disabled" + in.disabledFor(host) + ", so the request is refused"}
 		out.Status, out.Reason, out.Text = route.Reason.Status(), string(route.Reason), "refused: "+string(route.Reason)
 		return out, nil
 	}
-	e := in.opts.APIs.Pipeline().Explain(ctx, r, a)
+	e := in.opts.APIs.Pipeline().Explain(r.Context(), r, a)
 	if !o.Relayed {
 		if route = in.traceFailover(r, a.Client, route, &e); !route.Here {
-			return in.traceRelay(ctx, o, route)
+			return in.traceRelay(ctx, o, host, route)
 		}
 	}
 	return explainedRequest(out, &e, o.Query.Explain), nil
@@ -145,15 +151,15 @@ func (in *Inspector) traceFailover(r *http.Request, client netip.Addr, route gat
 
 // traceRelay describes how another location would handle a request that is relayed to
 // it.
-func (in *Inspector) traceRelay(ctx context.Context, o traceRequest, route gateway.Route) (api.RequestResult, error) {
+func (in *Inspector) traceRelay(ctx context.Context, o traceRequest, host string, route gateway.Route) (api.RequestResult, error) {
 	from, to := string(in.opts.Location), string(route.Location)
-	o.Query.Location, o.Relayed = to, true
+	o.Query.Location, o.Relayed, o.Via = to, true, from
 	out, err := in.traceRemotely(ctx, route.Nodes, o)
 	if err != nil {
 		return out, err
 	}
 	out.Relay = &api.RequestRelay{To: to, Node: out.Node, Why: map[gateway.RelayReason]string{
-		gateway.RelayDisabled:    "location " + from + " is disabled",
+		gateway.RelayDisabled:    "location " + from + " is disabled" + in.disabledFor(host),
 		gateway.RelayStopping:    "node " + in.opts.Node + " is stopping",
 		gateway.RelayGatewayDown: "the health status of gateway " + in.opts.Node + " is down",
 		gateway.RelayNotReady:    "node " + in.opts.Node + " is not ready",
@@ -161,6 +167,18 @@ func (in *Inspector) traceRelay(ctx context.Context, o traceRequest, route gatew
 	}[route.Why]}
 	out.Location = from
 	return out, nil
+}
+
+// disabledFor names the profile of a host, if this location is out of service only for that one.
+func (in *Inspector) disabledFor(host string) string {
+	l, err := in.opts.Serving()
+	if err != nil || l.Off(in.opts.Location) {
+		return ""
+	}
+	if id, ok := l.ProfileOf(host); ok && l.ProfileOverride(id, in.opts.Location).By != nil {
+		return " for profile " + string(l.Service.Plan.Profiles[id].Name)
+	}
+	return ""
 }
 
 // requestOf builds the HTTP request that a query describes, in the form in which it

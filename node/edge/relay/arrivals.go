@@ -35,10 +35,17 @@ func (rt *Router) route(host string, client netip.Addr) gateway.Route {
 	if l.DirectHost(host, here) {
 		return rt.arriveDirect(here, client)
 	}
-	if l.DrillMode(here) == drill.Outage { // whether or not DNS still sends clients here
-		return gateway.Route{Refuse: true, Reason: gateway.ReasonDrillLoss, Late: true, OffSince: OffSince(l, here)}
+	off, mode := l.Off(here), l.DrillMode(here)
+	if l.HasProfileOverrides(here) || l.Structure.HasResidency() {
+		if profile, ok := l.ProfileOf(host); ok {
+			off, mode = l.OffFor(profile, here) || l.Snapshot.Closed(l.Snapshot.Boundary(profile, client, here)), l.DrillModeFor(profile, here)
+		}
 	}
-	if !l.Off(here) && !rt.handsOver() && !rt.Unassigned(l.Generation) {
+	if mode == drill.Outage { // whether or not DNS still sends clients here
+		profile, _ := l.ProfileOf(host)
+		return gateway.Route{Refuse: true, Reason: gateway.ReasonDrillLoss, Late: true, OffSince: offSinceFor(l, profile, here)}
+	}
+	if !off && !rt.handsOver() && !rt.Unassigned(l.Generation) {
 		if rt.gatewayDown(rt.opts.Node) {
 			return gateway.Route{Location: here, Here: true, Why: gateway.RelayGatewayDown}
 		}
@@ -71,23 +78,23 @@ func (rt *Router) routeElsewhere(l *current.Live, host string, client netip.Addr
 		Profile: profile, Family: from.Family(), Client: from, Draw: rand.Uint64(),
 		NoExploration: true, // a relayed request is not measured
 	}, &d)
-	out := gateway.Route{Late: true, OffSince: OffSince(l, here), TTL: time.Duration(d.TTL) * time.Second}
-	if d.Set == routing.NoSet {
+	out := gateway.Route{Late: true, OffSince: offSinceFor(l, profile, here), TTL: time.Duration(d.TTL) * time.Second}
+	out.Location = rt.locationOf(l, profile, d.Set)
+	if b := boundaryOf(l, profile, client, here); !b.Allows(out.Location) { // DNS may have seen another address
+		out.Location, d.Reason = l.Snapshot.BestWithin(b), routing.ReasonNoMatch
+	}
+	if out.Location == "" {
 		out.Refuse, out.Reason = true, gateway.ReasonNoMatch
 		if d.Reason != routing.ReasonNoMatch {
 			out.Reason = gateway.ReasonUnavailable
 		}
 		return out
 	}
-	out.Location = here
-	if set := l.Snapshot.Set(d.Set); set.Location != routing.NoLocation {
-		out.Location = l.Service.Plan.Locations[set.Location].Name
-	}
 	nodes := rt.gatewaysAt(l, out.Location)
 	switch {
 	case out.Location == here && (!rt.handsOver() || len(nodes) == 0): // no other location is up
 		out.Here, out.Late = true, false
-	case l.LossDrill(here):
+	case simulatesLoss(l.DrillModeFor(profile, here)):
 		out.Refuse, out.Reason = true, gateway.ReasonDrillLoss
 	case rt.opts.Leaving():
 		out.Nodes, out.Why = nodes, gateway.RelayStopping
@@ -95,6 +102,26 @@ func (rt *Router) routeElsewhere(l *current.Live, host string, client netip.Addr
 		out.Nodes, out.Why = nodes, gateway.RelayDisabled
 	}
 	return out
+}
+
+// locationOf returns the location whose gateways serve the clients of an answer, or "" if the
+// answer is empty. If the answer leads to no gateways, it returns this node's location.
+func (rt *Router) locationOf(l *current.Live, profile routing.ProfileID, answer routing.SetID) routing.LocationName {
+	if answer == routing.NoSet {
+		return ""
+	}
+	if home := l.Snapshot.HomeOf(profile, answer); len(l.Index.Gateways[home]) > 0 {
+		return home
+	}
+	return rt.opts.Location
+}
+
+// offSinceFor is like OffSince, but includes the overrides of one profile.
+func offSinceFor(l *current.Live, profile routing.ProfileID, here routing.LocationName) time.Time {
+	if l.Off(here) || l.ProfileOverride(profile, here).By == nil {
+		return OffSince(l, here)
+	}
+	return l.OffSinceFor(profile, here)
 }
 
 // gatewaysAt lists the other nodes whose gateways can serve a request for a location.

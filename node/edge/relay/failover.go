@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"meridian/cluster"
+	"meridian/configs"
 	"meridian/gateway"
 	"meridian/gateway/record"
 	"meridian/internal/drill"
-	"meridian/internal/network/dnswire"
 	"meridian/node/current"
 	"meridian/routing"
 )
@@ -21,22 +21,30 @@ func (rt *Router) Alternatives(host string, client netip.Addr, why gateway.Relay
 	if l == nil || !rt.opts.Clustered || l.DirectHost(host, rt.opts.Location) {
 		return nil
 	}
-	for _, id := range rt.failoverLocations(l, host, client, why) {
-		out = append(out, rt.servingPeers(l, l.Service.Plan.Locations[id].Name, canServe)...)
+	profile, match := l.Service.ProfileOf(host)
+	late := why == gateway.RelayDisabled || why == gateway.RelayStopping
+	if match == configs.HostUnmatched || match == configs.HostFallback && !late && othersConfine(l, profile) {
+		return nil
+	}
+	b := boundaryOf(l, profile, client, rt.opts.Location)
+	for _, id := range rt.failoverLocations(l, profile, client, why, b) {
+		if at := l.Service.Plan.Locations[id].Name; b.Allows(at) {
+			out = append(out, rt.servingPeers(l, profile, at, canServe)...)
+		}
 	}
 	return out
 }
 
 // failoverLocations lists the locations that a request may be relayed to, best first.
-func (rt *Router) failoverLocations(l *current.Live, host string, client netip.Addr, why gateway.RelayReason) []routing.LocationID {
-	profile, routed := l.ProfileOf(host)
+func (rt *Router) failoverLocations(l *current.Live, profile routing.ProfileID, client netip.Addr, why gateway.RelayReason, b *routing.Boundary) []routing.LocationID {
 	here, assigned := l.Structure.LocationID(rt.opts.Location)
 	switch {
-	case !routed:
-		return nil
 	case why == gateway.RelayDisabled || why == gateway.RelayStopping:
-		return l.Snapshot.Alternatives(profile, client, routing.NoLocation)
-	case !assigned || mayBeStrict(l, host, profile):
+		if b == nil || !assigned { // late requests follow DNS out of a strict mapping
+			here = routing.NoLocation
+		}
+		return l.Snapshot.Alternatives(profile, client, here)
+	case !assigned:
 		return nil
 	}
 	all := l.Snapshot.Alternatives(profile, client, here)
@@ -52,17 +60,12 @@ func (rt *Router) failoverLocations(l *current.Live, host string, client netip.A
 	return slices.Insert(slices.Delete(all, i, i+1), 0, here)
 }
 
-// mayBeStrict reports whether a host is outside the service's zones, and so could be an
-// alias of another profile than the assumed one that has a strict geographic mapping.
-func mayBeStrict(l *current.Live, host string, assumed routing.ProfileID) bool {
-	if name, err := dnswire.ParseHostName(host); err == nil {
-		if _, known := l.View.Lookup(name); known {
-			return false
-		}
-	}
+// othersConfine reports whether a profile other than the assumed one is strict or has
+// residency. An unknown host could be an alias of that profile.
+func othersConfine(l *current.Live, assumed routing.ProfileID) bool {
 	profiles := l.Structure.Plan().Profiles
 	for i := range profiles {
-		if p := &profiles[i]; p.Method == routing.Geographic && p.Strict && routing.ProfileID(i) != assumed {
+		if profiles[i].ConfinesByGeography() && routing.ProfileID(i) != assumed {
 			return true
 		}
 	}
@@ -70,8 +73,8 @@ func mayBeStrict(l *current.Live, host string, assumed routing.ProfileID) bool {
 }
 
 // servingPeers lists the other gateways of a location that are healthy and pass canServe.
-func (rt *Router) servingPeers(l *current.Live, location routing.LocationName, canServe record.CanServe) (out []gateway.Peer) {
-	if l.Off(location) || l.DrillMode(location) == drill.Outage {
+func (rt *Router) servingPeers(l *current.Live, profile routing.ProfileID, location routing.LocationName, canServe record.CanServe) (out []gateway.Peer) {
+	if l.OffFor(profile, location) || l.DrillModeFor(profile, location) == drill.Outage {
 		return nil
 	}
 	unusable := rt.peerBackends()

@@ -1,6 +1,7 @@
 package upstream
 
 import (
+	"fmt"
 	"net/netip"
 	"slices"
 	"sync"
@@ -38,11 +39,23 @@ func (n *Names) answerLocally(name dnswire.Name) (answer current.OwnAnswer, ours
 	if known, ok := d.names.Load(name); ok {
 		return known.(current.OwnAnswer), true //nolint:forcetypeassert // nothing else is stored
 	}
-	answer = l.AnswerOwn(name, n.client(l))
+	answer = n.resolveOwn(l, name)
 	if d.count.Add(1) <= maxCachedAnswers {
 		d.names.Store(name, answer)
 	}
 	return answer, true
+}
+
+// resolveOwn resolves a name without the cache. If its profile has residency, the answer is
+// within the boundary of this node's location.
+func (n *Names) resolveOwn(l *current.Live, name dnswire.Name) current.OwnAnswer {
+	client := n.client(l)
+	if profile, ok := l.Service.ProfileResolving(string(name)); ok {
+		if client, ok = l.Structure.ResidentClient(profile, client, n.opts.Location); !ok {
+			return current.OwnAnswer{Err: fmt.Errorf("resolving %s: no known network is in the residency boundary of %s", name, n.opts.Location)}
+		}
+	}
+	return l.AnswerOwn(name, client)
 }
 
 // placement is a client network that represents this node's location. It is reused when

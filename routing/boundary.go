@@ -1,0 +1,166 @@
+package routing
+
+import (
+	"cmp"
+	"net/netip"
+	"slices"
+)
+
+// Boundary is the set of locations that may handle a request of a profile with Residency.
+// A nil Boundary allows every location. It must not be changed.
+type Boundary struct {
+	Profile   ProfileID
+	Code      GeoCode        // empty for clients that no endpoint is mapped to
+	Locations []LocationName // sorted
+
+	territory *territory // gives the order of failover; nil if Code is empty
+}
+
+// Allows reports whether a location is within the boundary.
+func (b *Boundary) Allows(l LocationName) bool { return b == nil || slices.Contains(b.Locations, l) }
+
+// boundaries are those of one profile.
+type boundaries struct {
+	profile     *profileNode
+	byTerritory []Boundary                 // the last is for clients without a territory
+	byLocation  map[LocationName]*Boundary // the intersection of all that contain the location
+}
+
+// HasResidency reports whether any profile has boundaries.
+func (s *Structure) HasResidency() bool { return len(s.boundaries) > 0 }
+
+// Boundary returns the locations that may handle a request which has reached a location, or
+// nil if the profile has no residency. It does not depend on health, and does not allocate.
+//
+// DNS may have seen another address than client. So if the client's own boundary does not
+// contain the location, or its country is unknown, the request stays within all boundaries
+// that do contain the location.
+func (s *Structure) Boundary(profile ProfileID, client netip.Addr, reached LocationName) *Boundary {
+	all := s.boundaries[profile]
+	if all == nil {
+		return nil
+	}
+	chain := s.chainAt(s.clients.Find(client))
+	own := &all.byTerritory[all.profile.territoryOf(chain)]
+	if chain[0] != World && own.Allows(reached) {
+		return own
+	}
+	return cmp.Or(all.byLocation[reached], own)
+}
+
+func (s *Structure) chainAt(b BlockID) []GeoCode {
+	return s.chains[s.clients.info[s.clients.Class(b)].Geo]
+}
+
+// findBoundaries fills s.reach and s.boundaries. A profile whose only endpoint nests another
+// has the boundaries of that one.
+func (s *Structure) findBoundaries() {
+	if !slices.ContainsFunc(s.plan.Profiles, func(p Profile) bool { return p.HasResidency() }) {
+		return
+	}
+	s.reach, s.boundaries = make([][]LocationName, len(s.plan.Profiles)), map[ProfileID]*boundaries{}
+	for _, id := range s.order {
+		n := s.nodes[id].profile
+		s.reach[id] = s.locationsOf(n, n.everyone)
+		if n.HasResidency() {
+			s.boundaries[id] = s.boundariesOf(n)
+		} else if len(n.Endpoints) == 1 {
+			if child := s.nestedProfile(n, 0); child != nil && s.boundaries[child.id] != nil {
+				s.boundaries[id] = s.boundaries[child.id]
+			}
+		}
+	}
+}
+
+// locationsOf returns the sorted locations of some endpoints and of the profiles that they nest.
+func (s *Structure) locationsOf(n *profileNode, endpoints []uint8) (out []LocationName) {
+	for _, e := range endpoints {
+		at := n.Endpoints[e].Home()
+		if child := s.nestedProfile(n, e); child != nil {
+			out = append(out, s.reach[child.id]...)
+		} else {
+			at = cmp.Or(at, n.Endpoints[e].Location)
+		}
+		if at != "" {
+			out = append(out, at)
+		}
+	}
+	slices.Sort(out)
+	return slices.Compact(out)
+}
+
+func (s *Structure) boundariesOf(n *profileNode) *boundaries {
+	out := &boundaries{profile: n, byLocation: map[LocationName]*Boundary{}}
+	for i := range n.territories {
+		t := &n.territories[i]
+		out.byTerritory = append(out.byTerritory, Boundary{n.id, t.code, s.locationsOf(n, t.members), t})
+	}
+	smallestFirst := func(a, b Boundary) int { return len(a.Locations) - len(b.Locations) }
+	for _, b := range slices.SortedStableFunc(slices.Values(out.byTerritory), smallestFirst) {
+		for _, l := range b.Locations {
+			if common := out.byLocation[l]; common != nil {
+				common.Locations = slices.DeleteFunc(common.Locations, func(o LocationName) bool { return !b.Allows(o) })
+			} else {
+				out.byLocation[l] = &Boundary{n.id, b.Code, slices.Clone(b.Locations), b.territory}
+			}
+		}
+	}
+	out.byTerritory = append(out.byTerritory, Boundary{Profile: n.id})
+	return out
+}
+
+// StaysWithin reports whether all answers of a profile for a gateway in a location are within
+// b, in any state. The gateway must resolve the name for the result of ResidentClient.
+func (s *Structure) StaysWithin(b *Boundary, profile ProfileID, gateway LocationName) bool {
+	reach := s.reach[profile]
+	if all := s.boundaries[profile]; all != nil && all.byLocation[gateway] != nil {
+		reach = all.byTerritory[all.profile.territoryAt[all.byLocation[gateway].Code]].Locations
+	}
+	return !slices.ContainsFunc(reach, func(l LocationName) bool { return !b.Allows(l) })
+}
+
+// ResidentClient returns the client network for which a gateway resolves a profile's name. That
+// is usual, unless it is outside the smallest boundary that contains the gateway's location.
+// ok is false if no network is in that boundary.
+func (s *Structure) ResidentClient(profile ProfileID, usual netip.Prefix, gateway LocationName) (_ netip.Prefix, ok bool) {
+	all := s.boundaries[profile]
+	if all == nil || all.byLocation[gateway] == nil {
+		return usual, true
+	}
+	want := all.profile.territoryAt[all.byLocation[gateway].Code]
+	if usual.IsValid() && all.profile.territoryOf(s.chainAt(s.clients.Find(usual.Addr()))) == want {
+		return usual, true
+	}
+	for b := range BlockID(s.clients.Len()) {
+		if chain := s.chainAt(b); chain[0] != World && all.profile.territoryOf(chain) == want {
+			return s.clients.Prefix(b), true
+		}
+	}
+	return usual, false
+}
+
+// Closed reports whether all endpoints of a boundary are disabled.
+func (s *Snapshot) Closed(b *Boundary) bool {
+	if b == nil || b.territory == nil {
+		return false
+	}
+	return !slices.ContainsFunc(b.territory.members, func(e uint8) bool {
+		is, child := &s.profile[b.Profile].endpoints[e], s.nestedProfile(s.nodes[b.Profile].profile, e)
+		return is.tier != TierOff || is.status == Stopped && (child == nil || s.profile[child.id].lacking)
+	})
+}
+
+// BestWithin returns the location of the first endpoint with the highest tier in a boundary,
+// even if it is down or in a drill. It returns "" if all are disabled.
+func (s *Snapshot) BestWithin(b *Boundary) (best LocationName) {
+	if b.territory == nil {
+		return ""
+	}
+	top := TierOff
+	for _, l := range s.leaves(s.nodes[b.Profile].profile, b.territory.members) {
+		if l.tier > top && b.Allows(l.home) {
+			best, top = l.home, l.tier
+		}
+	}
+	return best
+}

@@ -1,0 +1,51 @@
+package routing
+
+import (
+	"cmp"
+	"slices"
+)
+
+// leaf is an endpoint, combined with the endpoints that nest it.
+type leaf struct {
+	id   EndpointID
+	home LocationName // the innermost location that it belongs to, or ""
+	tier Tier         // the lowest tier; a drain or an outage drill counts as TierDrill
+}
+
+// leaves lists the given endpoints of a profile, replacing nested profiles by their endpoints.
+func (s *Snapshot) leaves(root *profileNode, endpoints []uint8) (out []leaf) {
+	seen := map[leaf]bool{}
+	var visit func(*profileNode, []uint8, leaf)
+	visit = func(n *profileNode, endpoints []uint8, parent leaf) {
+		for _, e := range endpoints {
+			is := &s.profile[n.id].endpoints[e]
+			l := leaf{n.first + EndpointID(e), cmp.Or(n.Endpoints[e].Home(), parent.home), min(parent.tier, is.tier)}
+			if is.shed > 0 || is.given.InDrill || n.homes[e] != NoLocation && s.locations[n.homes[e]].InDrill {
+				l.tier = min(l.tier, TierDrill)
+			}
+			if child := s.nestedProfile(n, e); child == nil {
+				out = append(out, l)
+			} else if !seen[l] {
+				seen[l] = true
+				visit(child, child.everyone, l)
+			}
+		}
+	}
+	visit(root, endpoints, leaf{tier: TierAvailable})
+	return out
+}
+
+// HomeOf returns the location that an answer of a profile belongs to, or "" if there is none.
+func (s *Snapshot) HomeOf(profile ProfileID, id SetID) LocationName {
+	set, n := s.set(id), s.nodes[profile].profile
+	if set.Location != NoLocation {
+		return s.plan.Locations[set.Location].Name
+	}
+	var best leaf
+	for _, l := range s.leaves(n, n.everyone) {
+		if l.home != "" && l.tier > best.tier && slices.Contains(set.Endpoints, l.id) {
+			best = l
+		}
+	}
+	return best.home
+}
