@@ -7,6 +7,7 @@ import (
 
 	"meridian/gateway/l4"
 	"meridian/internal/testing/clocktest"
+	"meridian/node/current"
 	"meridian/node/current/publisher"
 	"meridian/node/edge/relay"
 	"meridian/node/support/nodetest"
@@ -17,7 +18,7 @@ import (
 func TestConnectionsWaitForCatchUp(t *testing.T) {
 	clocktest.Bubble(t, func(t *testing.T) {
 		f := nodetest.New(t)
-		ed := New(Options{Router: relay.New(relay.Options{Live: f.Publisher(t, "", publisher.Hooks{}).Load}), Group: f.Group})
+		ed := New(Options{Live: func() *current.Live { return nil }, Router: relay.New(relay.Options{Live: f.Publisher(t, "", publisher.Hooks{}).Load}), Group: f.Group})
 		routed := make(chan l4.Decision, 1)
 		go func() { routed <- ed.arriveStream("", "", netip.MustParseAddr("192.0.2.1")) }()
 		synctest.Wait()
