@@ -38,6 +38,9 @@ type Bundle struct {
 
 	fields atomic.Pointer[jsonFields] // caches sections
 
+	dir      string   // directory of the document; empty unless it was read from a file
+	patterns []string // the valid entries of include
+
 	doc ServiceDocument
 	r   *report // problems found while decoding; Compile adds to a copy
 }
@@ -54,7 +57,7 @@ func LoadBundle(name string) (*Bundle, error) {
 	if err != nil {
 		return nil, fmt.Errorf("reading service document: %w", err)
 	}
-	return NewBundle(name, data, func(file string) ([]byte, error) {
+	return newBundle(filepath.Dir(name), name, data, func(file string) ([]byte, error) {
 		return textfile.ReadInside(filepath.Dir(name), filepath.FromSlash(file), MaxBundle)
 	})
 }
@@ -63,12 +66,20 @@ func LoadBundle(name string) (*Bundle, error) {
 // each file that the document refers to. name appears in problems. Errors are as for
 // LoadBundle.
 func NewBundle(name string, data []byte, read func(file string) ([]byte, error)) (*Bundle, error) {
+	return newBundle("", name, data, read)
+}
+
+func newBundle(dir, name string, data []byte, read func(file string) ([]byte, error)) (*Bundle, error) {
 	r := newReport(&source{name: name, data: data})
 	if r.root = parse(r.src, r); r.root == nil {
 		return nil, r.sorted()
 	}
-	b := &Bundle{r: r}
+	b := &Bundle{r: r, dir: dir}
+	if r.root.lookup("include") != nil {
+		b.mergeIncludes(read)
+	}
 	decode(r.root, &b.doc, r, nil)
+	b.doc.Include = nil
 	b.mergeRegionKeys()
 	b.readFiles(read)
 	if r.problems.Fatal() {
@@ -124,7 +135,7 @@ func (b *Bundle) Size() int {
 // Callers use it for problems that another node found in the canonical form.
 func (b *Bundle) Place(problem string) (file string, line, column int) {
 	at := b.r.place(parsePath(problem))
-	return b.r.src.name, at.line, at.column
+	return b.r.sourceOf(at).name, at.line, at.column
 }
 
 // file returns a file of the bundle; nil if there is none.

@@ -8,7 +8,7 @@
 //
 // A file passes through these stages:
 //
-//	bytes ─► YAML tree with positions (parse.go)
+//	bytes ─► YAML tree with positions (parse.go), merged with included files (include.go)
 //	      ─► document structs, with types and ranges checked (decode.go)
 //	      ─► Node (nodefile.go) or Bundle (bundle.go)
 //	Bundle ─► Service, with names and references checked (compile.go)

@@ -13,7 +13,7 @@ import (
 // some JSON, such as tabs and surrogate pairs. It is also much slower, and every node
 // reads the whole plan as JSON for each change.
 func composeJSON(data []byte) *yaml.Node {
-	s := jsonScanner{rest: data, at: pos{1, 1}}
+	s := jsonScanner{rest: data, at: pos{line: 1, column: 1}}
 	return &yaml.Node{Kind: yaml.DocumentNode, Content: []*yaml.Node{s.value()}}
 }
 
@@ -28,7 +28,7 @@ func (s *jsonScanner) peek() byte {
 	for ; ; s.rest = s.rest[1:] {
 		switch c := s.rest[0]; {
 		case c == '\n', c == '\r' && s.rest[1] != '\n':
-			s.at = pos{s.at.line + 1, 1}
+			s.at = pos{line: s.at.line + 1, column: 1}
 		case c <= ' ', c == ',', c == ':':
 			s.at.column++
 		default:

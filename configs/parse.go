@@ -37,7 +37,7 @@ func parse(src *source, r *report) *value {
 // if there are any.
 func read(src *source, r *report) *yaml.Node {
 	if problem := oversize(src.data); problem != "" {
-		r.add(pos{1, 1}, "", false, problem)
+		r.add(pos{line: 1, column: 1}, "", false, problem)
 		return nil
 	}
 	if at, bad := src.firstInvalidUTF8(); bad {
@@ -47,7 +47,7 @@ func read(src *source, r *report) *yaml.Node {
 	doc, second, err := compose(src.data)
 	switch {
 	case errors.Is(err, io.EOF) || err == nil && len(doc.Content) != 1:
-		r.add(pos{1, 1}, "", false, "the document is empty")
+		r.add(pos{line: 1, column: 1}, "", false, "the document is empty")
 	case err != nil:
 		syntaxProblems(err, r)
 	case second != nil:
@@ -129,18 +129,18 @@ func syntaxProblems(err error, r *report) {
 	} else if one, ok := errors.AsType[*yaml.LoadError](err); ok {
 		syntaxProblem(one, r)
 	} else {
-		r.add(pos{1, 1}, "", false, err.Error())
+		r.add(pos{line: 1, column: 1}, "", false, err.Error())
 	}
 }
 
 func syntaxProblem(e *yaml.LoadError, r *report) {
-	at := pos{max(e.Mark.Line, 1), max(e.Mark.Column, 1)}
+	at := pos{line: max(e.Mark.Line, 1), column: max(e.Mark.Column, 1)}
 	if strings.Contains(e.Message, "control characters") { // the parser gives no position
 		at = cmp.Or(r.src.firstControl(), at)
 	}
 	for _, line := range []int{at.line, at.line - 1} { // an unterminated value is detected one line later
 		if space, column := findOddSpace(r.src.line(line)); space != "" {
-			r.add(pos{line, column}, "", false, space+" precedes a key or value; use plain spaces instead")
+			r.add(pos{line: line, column: column}, "", false, space+" precedes a key or value; use plain spaces instead")
 			return
 		}
 	}
@@ -216,7 +216,7 @@ func (p *treeBuilder) build(n *yaml.Node, at *path) *value {
 	return v
 }
 
-func posOf(n *yaml.Node) pos { return pos{max(n.Line, 1), max(n.Column, 1)} }
+func posOf(n *yaml.Node) pos { return pos{line: max(n.Line, 1), column: max(n.Column, 1)} }
 
 func (p *treeBuilder) alias(n *yaml.Node, at *path) *value {
 	if n.Alias == nil || p.open[n.Alias] {

@@ -65,7 +65,7 @@ func (s *source) pastedCause(failed pos, began int) (pos, pasted.Char, bool) {
 	for n, column := failed.line, failed.column; n >= first; n, column = n-1, 1 {
 		line, _, _ := strings.Cut(s.line(n), "# ")
 		if c, found := pasted.Nearest(line, byteOffset(line, column)); found {
-			return pos{n, utf8.RuneCountInString(line[:c.Offset]) + 1}, c, true
+			return pos{line: n, column: utf8.RuneCountInString(line[:c.Offset]) + 1}, c, true
 		}
 	}
 	return pos{}, pasted.Char{}, false
@@ -80,7 +80,7 @@ func (s *source) firstControl() pos {
 		return pos{}
 	}
 	start := strings.LastIndexByte(text[:i], '\n') + 1
-	return pos{strings.Count(text[:i], "\n") + 1, utf8.RuneCountInString(text[start:i]) + 1}
+	return pos{line: strings.Count(text[:i], "\n") + 1, column: utf8.RuneCountInString(text[start:i]) + 1}
 }
 
 // byteOffset returns the offset of a column, which counts characters from 1.

@@ -145,7 +145,7 @@ func (c *compiler) recordProblem(line, column int, warning bool, problem string)
 // position in the file. The block's text starts on the line after the indicator, and is
 // indented.
 func (c *compiler) literalPlace(v *value, line, column int) pos {
-	at := pos{v.pos.line + line, max(column, 1)}
+	at := pos{line: v.pos.line + line, column: max(column, 1)}
 	text := v.text
 	for range line - 1 {
 		_, text, _ = strings.Cut(text, "\n")

@@ -191,13 +191,11 @@ func (r *report) checkDuration(d, least, most time.Duration, p *path) {
 
 // add reports a problem without looking for others at the same path.
 func (r *report) add(at pos, name string, warning bool, message string) {
-	if !warning {
-		message += pastedHint(message, r.src.line(at.line), at.column)
+	p := r.problemAt(at, name, message)
+	if p.Warning = warning; !warning {
+		p.Message += pastedHint(message, p.Source, at.column)
 	}
-	r.addProblem(Problem{
-		File: r.src.name, Line: at.line, Column: at.column,
-		Path: name, Message: message, Warning: warning, Source: r.src.line(at.line),
-	})
+	r.addProblem(p)
 }
 
 // addProblem adds a problem, of this document or of a file that it names.
@@ -231,7 +229,7 @@ func (r *report) hasErrorWithin(p *path) bool {
 // place returns the position of the value at p, or of its nearest existing parent.
 func (r *report) place(p *path) pos {
 	if r.root == nil {
-		return pos{1, 1}
+		return pos{line: 1, column: 1}
 	}
 	found, _ := r.root.find(p)
 	return found.pos

@@ -8,6 +8,10 @@ type ServiceDocument struct {
 	Name string `json:"name" rule:"required,length=63"`
 	// DNS zone that is delegated to the service, such as gtm.example.com.
 	Zone string `json:"zone" rule:"required"`
+	// Files whose lists, such as profiles, backends and apis, are appended to those of this
+	// document. Each entry is a path or a pattern such as `teams/*.yaml`, inside the document's
+	// directory.
+	Include []string `json:"include,omitempty" rule:"items=1000,length=1024"`
 	// Name servers of the zone. They should match the delegation in the parent zone.
 	NameServers []NameServerDocument `json:"nameServers" rule:"required,items=13"`
 	// TTL of the NS records and of the name servers' addresses, in seconds or with units as

@@ -19,7 +19,7 @@ import (
 func (c *compiler) switches(d *APIDocument, p *path) (out []policy.Switch) {
 	add := func(key string, s policy.Switch) {
 		at := c.r.place(p.key(key))
-		out = append(out, s.At(filepath.Base(c.r.src.name), at.line, at.column))
+		out = append(out, s.At(filepath.Base(c.r.sourceOf(at).name), at.line, at.column))
 	}
 	compile := func(key string, l policy.Literal) {
 		s, problems := policy.NewSwitch(l)
@@ -127,7 +127,7 @@ func (c *compiler) providerURL(d *JWTDocument, p *path) string {
 	where := c.r.place(at)
 	c.out.Dependencies = append(c.out.Dependencies, policy.Dependency{
 		Kind: policy.NeedsHost, Name: host,
-		At: Problem{File: c.r.src.name, Line: where.line, Column: where.column, Path: at.String(), Source: c.r.src.line(where.line)},
+		At: c.r.problemAt(where, at.String(), ""),
 	})
 	return out
 }

@@ -9,7 +9,10 @@ import (
 )
 
 // pos is a position in a document.
-type pos struct{ line, column int } // both start at 1
+type pos struct {
+	line, column int     // both start at 1
+	file         *source // nil unless the position is in an included file
+}
 
 // shape is the kind of a tree value.
 type shape uint8
@@ -162,14 +165,14 @@ func (s *source) line(n int) string {
 
 // firstInvalidUTF8 returns the position of the first byte that is not valid UTF-8.
 func (s *source) firstInvalidUTF8() (pos, bool) {
-	at := pos{1, 1}
+	at := pos{line: 1, column: 1}
 	for i := 0; i < len(s.data); {
 		r, size := utf8.DecodeRune(s.data[i:])
 		switch {
 		case r == utf8.RuneError && size == 1:
 			return at, true
 		case r == '\n':
-			at = pos{at.line + 1, 1}
+			at = pos{line: at.line + 1, column: 1}
 		default:
 			at.column++
 		}

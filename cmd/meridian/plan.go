@@ -2,9 +2,11 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"unicode/utf8"
 
@@ -33,7 +35,9 @@ func newPlan(a *globalFlags) *cobra.Command {
 				if err != nil {
 					return api.PlanCheck{}, err
 				}
-				return c.CheckPlan(ctx, b)
+				found, err := c.CheckPlan(ctx, b)
+				locateProblems(args[0], &found)
+				return found, err
 			}, writePlanCheck, func(found *api.PlanCheck) bool { return found.OK })),
 		a.mutationWithReason(&cobra.Command{Use: "rollback VERSION --reason TEXT", Args: cobra.ExactArgs(1)}, mutateNamed((*client.Client).RollbackPlan)),
 		a.mutation(&cobra.Command{Use: "dismiss VERSION", Args: cobra.ExactArgs(1)}, mutateNamed((*client.Client).DismissPlan)),
@@ -191,7 +195,8 @@ func writePlanDiff(w io.Writer, d *api.PlanDiff) {
 
 // readPlan reads a service document and the files that it refers to. It returns an
 // error with line numbers if the document cannot be parsed. The original text is sent
-// to the node, so that the node's errors have the same line numbers as the file.
+// to the node, so that the node's errors have the same line numbers as the file. A document
+// with includes is sent merged.
 func readPlan(file string) (api.Bundle, error) {
 	b, err := configs.LoadBundle(file)
 	if err != nil {
@@ -205,7 +210,7 @@ func readPlan(file string) (api.Bundle, error) {
 		return api.Bundle{}, err
 	}
 	out := canonicalPlan(b)
-	if utf8.Valid(text) { // JSON can carry only UTF-8
+	if !b.HasIncludes() && utf8.Valid(text) { // JSON can carry only UTF-8
 		out.Name, out.Document = filepath.Base(file), string(text)
 	}
 	return out, nil
@@ -218,6 +223,38 @@ func canonicalPlan(b *configs.Bundle) api.Bundle {
 		out.Files = append(out.Files, api.File{Path: f.Name, Data: f.Data})
 	}
 	return out
+}
+
+// locateProblems maps the problems of a merged document to the files that it came from.
+func locateProblems(file string, found *api.PlanCheck) {
+	b, err := configs.LoadBundle(file)
+	if err != nil || !b.HasIncludes() {
+		return
+	}
+	for _, n := range append([]api.PlanRefusal{{Problems: found.Problems}}, found.Nodes...) {
+		for i := range n.Problems {
+			if p := &n.Problems[i]; p.File == "service.json" {
+				at := b.Locate(p.Path, p.Message)
+				p.File, p.Line, p.Column, p.Path, p.Message = at.File, at.Line, at.Column, at.Path, at.Message
+			}
+		}
+	}
+}
+
+// locateError is like locateProblems, for the text of a rejection.
+func locateError(file string, rejection error) error {
+	if kind := client.KindOf(rejection); kind != api.Invalid && kind != api.Conflict {
+		return rejection
+	}
+	b, err := configs.LoadBundle(file)
+	if err != nil || !b.HasIncludes() {
+		return rejection
+	}
+	problem := regexp.MustCompile(`service\.json:\d+:\d+: (\S+): (.*)`)
+	return errors.New(problem.ReplaceAllStringFunc(rejection.Error(), func(line string) string {
+		parts := problem.FindStringSubmatch(line)
+		return b.Locate(parts[1], parts[2]).String()
+	}))
 }
 
 // problemsOf returns the errors of a bundle whose document could not be parsed.
@@ -243,7 +280,8 @@ func newPlanApply(a *globalFlags) *cobra.Command {
 			}
 			version = p.Version.Text
 		}
-		return c.PutPlan(ctx, b, version, t)
+		out, err := c.PutPlan(ctx, b, version, t)
+		return out, locateError(args[0], err)
 	})
 	cmd.Flags().StringVar(&version, "if-version", "", "apply only if this version is still the active plan")
 	return cmd

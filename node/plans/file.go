@@ -117,7 +117,7 @@ func (pl *Plans) fileHash() (string, error) {
 	if pl.path == "" {
 		return "", errNoDocument
 	}
-	b, err := pl.opts.ReadDocument(pl.path)
+	b, err := pl.readDocument()
 	if err != nil {
 		return "", err
 	}

@@ -105,7 +105,7 @@ func (pl *Plans) compileDocument(good *current.Generation) (*current.Generation,
 	if pl.path == "" {
 		return nil, errNoDocument
 	}
-	b, err := pl.opts.ReadDocument(pl.path)
+	b, err := pl.readDocument()
 	if err != nil {
 		return nil, err
 	}
@@ -137,7 +137,7 @@ func (pl *Plans) Reload(ctx context.Context) (api.AnswerChanges, error) {
 	if before == nil && !pl.opts.Clustered || pl.path == "" {
 		return api.AnswerChanges{}, ErrNotServing
 	}
-	b, err := pl.opts.ReadDocument(pl.path)
+	b, err := pl.readDocument()
 	switch {
 	case pl.isClosed(): // the node stopped while the document was read
 		return api.AnswerChanges{}, ErrNotServing
@@ -271,13 +271,23 @@ func (pl *Plans) activate(before *current.Live, g *current.Generation) api.Answe
 	return diff
 }
 
-// files lists the service document and the files that the active plan references.
+// readDocument reads this node's service document.
+func (pl *Plans) readDocument() (*configs.Bundle, error) {
+	b, err := pl.opts.ReadDocument(pl.path)
+	if err == nil {
+		pl.lastRead.Store(b)
+	}
+	return b, err
+}
+
+// files lists the files to watch. They follow the document that was read last, even if it
+// was rejected, because the fix may be in one of them.
 func (pl *Plans) files() []string {
 	if pl.path == "" {
 		return nil
 	}
-	if live := pl.current.Load(); live != nil {
-		return pl.pathsOf(live.Bundle)
+	if b := pl.lastRead.Load(); b != nil {
+		return pl.pathsOf(b)
 	}
 	return []string{pl.path}
 }
@@ -285,8 +295,8 @@ func (pl *Plans) files() []string {
 // pathsOf lists the service document and the files that b references.
 func (pl *Plans) pathsOf(b *configs.Bundle) []string {
 	out := []string{pl.path}
-	for _, f := range b.Files {
-		out = append(out, filepath.Join(filepath.Dir(pl.path), filepath.FromSlash(f.Name)))
+	for _, name := range b.Sources() {
+		out = append(out, filepath.Join(filepath.Dir(pl.path), filepath.FromSlash(name)))
 	}
 	return out
 }

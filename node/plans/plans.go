@@ -56,6 +56,7 @@ type Plans struct {
 
 	index       historyIndex
 	shifts      safety.Shifts
+	lastRead    atomic.Pointer[configs.Bundle]     // this node's service document
 	precompiled atomic.Pointer[current.Generation] // the last plan compiled at the primary's request
 	indexed     atomic.Pointer[indexedPlan]
 

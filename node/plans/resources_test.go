@@ -3,6 +3,9 @@ package plans
 import (
 	"encoding/json"
 	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -86,4 +89,17 @@ func TestLocationEdits(t *testing.T) {
 			t.Errorf("got %s, want %s", got, tt.want)
 		}
 	}
+}
+
+func TestIncludedFilesAreWatched(t *testing.T) {
+	n := startNode(t, t.TempDir(), document("192.0.2.1")+"include: [team-*.yaml]", nil)
+	team := filepath.Join(n.dir, "team-a.yaml")
+	for _, text := range []string{"{", "namedValues: [{name: a, value: included}]"} {
+		os.WriteFile(team, []byte(text), 0o600)
+		if !slices.Contains(n.files(), team) {
+			t.Errorf("got watched files %v, want %s", n.files(), team)
+		}
+		n.Reload(t.Context())
+	}
+	n.wantActive(t, 2, "included")
 }
