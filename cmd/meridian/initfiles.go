@@ -75,6 +75,7 @@ type nodeFileData struct {
 	*setup
 	Node          machine
 	Others        []machine
+	Join          []string // gossip addresses
 	Primary       bool
 	LocalBackends []netip.Addr
 }
@@ -82,6 +83,9 @@ type nodeFileData struct {
 func (s *setup) nodeData(i int) nodeFileData {
 	d := nodeFileData{setup: s, Node: s.Machines[i], Primary: i == 0, LocalBackends: s.backendsOn(s.Machines[i])}
 	d.Others = slices.Delete(slices.Clone(s.Machines), i, i+1)
+	for _, m := range d.Others {
+		d.Join = append(d.Join, joinAddrPort(m.Public, s.Ports().Gossip))
+	}
 	return d
 }
 

@@ -236,7 +236,7 @@ func (s *setup) generateCertificate() ([]initFile, error) {
 	}
 	leaf := &x509.Certificate{
 		Subject: pkix.Name{CommonName: "Meridian"}, NotBefore: from, NotAfter: until,
-		DNSNames: append([]string{s.Domain(), "*.regional." + s.Zone, "*.direct." + s.Zone}, s.Hostnames...),
+		DNSNames: append([]string{s.Domain(), "*." + s.Zone, "*.regional." + s.Zone, "*.direct." + s.Zone}, s.Hostnames...),
 		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth},
 	}
 	for _, m := range s.Machines {

@@ -125,28 +125,6 @@ func gatewayHealth(g *api.Gateway) string {
 	return fmt.Sprintf("%s, warming up, %d/%d", g.Verdict, g.Warmup, api.WarmupSteps)
 }
 
-func newLocationAdd(a *globalFlags) *cobra.Command {
-	o := api.LocationOrder{}
-	disabled := true
-	var latitude, longitude float64
-	cmd := &cobra.Command{Use: "add NAME", Args: cobra.ExactArgs(1)}
-	f := cmd.Flags()
-	f.StringVar(&o.ID, "id", "", "ID of the location, consisting of a-z and 0-9 (default: derived from the name)")
-	f.IntVar(&o.Capacity, "capacity", 0, "number of nodes that the location is expected to have")
-	f.StringSliceVar((*[]string)(&o.Zones), "zones", nil, "availability zones of the location")
-	f.BoolVar(&disabled, "disabled", true, "add the location in the disabled state")
-	f.Float64Var(&latitude, "latitude", 0, "latitude in degrees; not needed for well-known cloud regions")
-	f.Float64Var(&longitude, "longitude", 0, "longitude in degrees; not needed for well-known cloud regions")
-	cmd.MarkFlagsRequiredTogether("latitude", "longitude")
-	return a.mutation(cmd, func(ctx context.Context, c *client.Client, args []string, t api.Terms) (api.Change, error) {
-		o.Name, o.Disabled = args[0], &disabled
-		if f.Changed("latitude") {
-			o.Latitude, o.Longitude = &latitude, &longitude
-		}
-		return c.AddLocation(ctx, o, t)
-	})
-}
-
 func newLocationRemove(a *globalFlags) *cobra.Command {
 	now := false
 	cmd := a.guardedMutation(&cobra.Command{Use: "remove NAME", Args: cobra.ExactArgs(1)}, func(ctx context.Context, c *client.Client, args []string, t api.Terms) (api.Change, error) {

@@ -97,7 +97,7 @@ func newRoot() *cobra.Command {
 		newStatus(a), newResolve(a), newHealth(a), newProfile(a), newLocation(a), newSimulate(a), newLatency(a), newZone(a), newEvents(a), newAudit(a),
 		newEndpoint(a), newFreeze(a), newChange(a), newPlan(a), newManagement(a), newNodes(a), newCluster(a),
 		newSecret(a), newToken(a), newSubscription(a), newRecord(a), newDrill(a),
-		newResourceGroup(a, "api", "NAME"), newResourceGroup(a, "recordSet", "NAME:TYPE"),
+		newService(a), newResourceGroup(a, "api", "NAME"), newResourceGroup(a, "recordSet", "NAME:TYPE"),
 		newBackend(a), newBreaker(a), newListener(a), newRequest(a),
 		newAutoscale(a), newScale(a), newCertificate(a), newDNSSEC(a), newNotify(a), newCache(a),
 		newBackup(a), newRestore(a), newPolicy(a), newVersion(a), newShare(),

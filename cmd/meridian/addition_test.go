@@ -1,0 +1,79 @@
+package main
+
+import (
+	"os"
+	"strings"
+	"testing"
+)
+
+func mustSucceed(t *testing.T, line string) {
+	t.Helper()
+	if code, out, errs := lineOf(strings.Fields(line)...); code != exitOK {
+		t.Fatalf("%s: got exit %d\n%s%s", line, code, out, errs)
+	}
+}
+
+func fileTexts(names ...string) (all string) {
+	for _, name := range names {
+		data, _ := os.ReadFile(name)
+		all += string(data)
+	}
+	return all
+}
+
+func TestAddToFilesOfInit(t *testing.T) {
+	const gateways, region = "--backend eastus=http://10.0.0.1 ", "--backend http://10.0.0.3 --backend pay=http://10.0.0.4"
+	for _, tt := range []struct{ init, service, location, want string }{
+		{gateways + "--tls none", gateways, region, "{id: japaneast-backend1}"},
+		{gateways + "--tls private-ca", gateways, region, "certificate: generated.crt"},
+		{gateways + "--tls acme --acme-agree-terms", gateways, region, "tls: true\n  redirectToHttps"},
+		{"--target eastus=192.0.2.9 --port 81", "--path /pay", "--target 192.0.2.8 --profile pay", "[192.0.2.8], port: 81"},
+		{"--target eastus=192.0.2.9", "--target eastus=192.0.2.7", "--target pay=192.0.2.6", "location: japaneast, target: 192.0.2.6"},
+	} {
+		t.Run(tt.init, func(t *testing.T) {
+			t.Chdir(t.TempDir())
+			mustSucceed(t, "init --zone gtm.contoso.com --node eastus=192.0.2.1 --node westeurope=192.0.2.2 "+tt.init)
+			before := fileTexts("service.yaml") + "include: [teams/*.yaml]\n"
+			write(t, ".", "service.yaml", before)
+			os.Mkdir("teams", 0o755)
+			service, location := "service add pay --file service.yaml "+tt.service, "location add japaneast --file service.yaml --node 192.0.2.3 "+tt.location
+			mustSucceed(t, service+" --dry-run")
+			for _, bad := range []string{" --hostname a..b", " --into other.yaml", " --into eastus-1.yaml"} {
+				if code, _, _ := lineOf(strings.Fields(service + bad)...); code != exitRefused || fileTexts("service.yaml", "other.yaml") != before {
+					t.Errorf("%s: got exit %d, want 1 and no change", bad, code)
+				}
+			}
+			mustSucceed(t, service+" --into teams/pay.yaml --hostname pay.contoso.com")
+			mustSucceed(t, location)
+			mustSucceed(t, "check japaneast-1.yaml")
+			if got := fileTexts("service.yaml"); strings.Contains(got, "pay") {
+				t.Errorf("got\n%s\nwant the service only in its own file", got)
+			}
+			got := fileTexts("service.yaml", "teams/pay.yaml", "japaneast-1.yaml")
+			for _, want := range append(strings.SplitAfter(before, "\n"), tt.want, "ns3.gtm", "{name: japaneast, location: japaneast", `"192.0.2.1:7946"`) {
+				if !strings.Contains(got, want) {
+					t.Errorf("got\n%s\nwant %q", got, want)
+				}
+			}
+		})
+	}
+}
+
+func TestAppendYAML(t *testing.T) {
+	for _, want := range []string{ // the inserted text is between « and »
+		"«a:\n  - {id: x}\n»",
+		"b: 1«\na:\n  - {id: x}\n»",
+		"a:\n- b: |\n    - c\n\n    # d«\n- {id: x}»\n\n# next\ne: 1\n",
+		"\ufeffa: &l\r\n    - b # c«\r\n    - {id: x}»\r\n",
+		"a: [«{id: x}»]",
+		"a: [it's, \"]\",« {id: x}» # ]\n ]",
+		`{"é":1,"a":[{"b":"]"}«, {"id":"x"}»]}`,
+		`{"b":1«, "a": [{"id":"x"}]»}`,
+	} {
+		head, rest, _ := strings.Cut(want, "«")
+		added, tail, _ := strings.Cut(rest, "»")
+		if got, err := appendYAML([]byte(head+tail), "a", object{"id": "x"}); err != nil || string(got) != head+added+tail {
+			t.Errorf("got %q and error %v, want %q", got, err, want)
+		}
+	}
+}

@@ -1,0 +1,218 @@
+package main
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"go.yaml.in/yaml/v4"
+
+	"meridian/configs"
+)
+
+// maxNameServers is the limit of nameServers in a service document.
+const maxNameServers = 13
+
+// modelNode is an existing node file, from which the choices made in `meridian init` are recovered.
+type modelNode struct {
+	*configs.Node
+	file string
+	text []byte
+	keys struct {
+		Gateway struct {
+			Listen []struct {
+				TLS         bool
+				Certificate string
+			}
+		}
+		DNS   struct{ Listen []string }
+		Admin struct{ TLS struct{ Certificate string } }
+		Probe struct{ References []string }
+	}
+}
+
+func readModelNode(file string) (m *modelNode, err error) {
+	m = &modelNode{file: file}
+	if m.text, err = configs.ReadDocument(file); err != nil {
+		return nil, err
+	}
+	if m.Node, err = configs.ParseNode(file, m.text, os.LookupEnv); err != nil {
+		return nil, err
+	}
+	return m, yaml.Unmarshal(m.text, &m.keys)
+}
+
+// findModel prefers the file of a node that has the service document.
+func (l *locationAdd) findModel(dir string) (found *modelNode, err error) {
+	if l.like != "" {
+		return readModelNode(l.like)
+	}
+	entries, _ := os.ReadDir(dir) // the error below says what to do
+	for _, e := range entries {
+		if filepath.Ext(e.Name()) != ".yaml" {
+			continue
+		}
+		if m, err := readModelNode(filepath.Join(dir, e.Name())); err == nil && (found == nil || m.Service != "") {
+			found = m
+		}
+	}
+	if found == nil {
+		return nil, errors.New("--node needs the node file of an existing node to base the new ones on; name it with --like")
+	}
+	return found, nil
+}
+
+// addedNodeData is the input of init's template for a node that joins a running cluster.
+// Its fields replace the values that init derives from its flags.
+type addedNodeData struct {
+	nodeFileData
+	Clustered                                bool
+	GatewayCertificate, DashboardCertificate string
+}
+
+func (m *modelNode) templateData(x *addition) addedNodeData {
+	s := &setup{Gateways: m.Gateway != nil, PlanSource: m.PlanSource, References: m.keys.Probe.References, Dir: x.dir}
+	s.Local = slices.ContainsFunc(m.keys.DNS.Listen, func(text string) bool {
+		a, err := netip.ParseAddrPort(text)
+		return err == nil && a.Addr().IsLoopback() && a.Port() != 53
+	})
+	stem := func(file string) string { return strings.TrimSuffix(file, filepath.Ext(file)) }
+	d := addedNodeData{nodeFileData: nodeFileData{setup: s}, Clustered: true, DashboardCertificate: stem(m.keys.Admin.TLS.Certificate)}
+	s.TLS = tlsNone
+	for _, listener := range m.keys.Gateway.Listen {
+		if listener.TLS {
+			s.TLS, d.GatewayCertificate = tlsFiles, stem(listener.Certificate) // there is no file with ACME
+		}
+	}
+	if c := m.Cluster; c != nil {
+		d.Join = slices.Clone(c.Join)
+		if a, err := netip.ParseAddrPort(cmp.Or(c.Advertise, c.Bind)); err == nil && !a.Addr().IsUnspecified() {
+			d.Join = append(d.Join, a.String())
+		}
+	}
+	return d
+}
+
+// addNodes adds a node file and a name server for each --node.
+func (l *locationAdd) addNodes(x *addition, location object) error {
+	if len(l.nodes) == 0 {
+		return nil
+	}
+	model, err := l.findModel(x.dir)
+	if err != nil {
+		return err
+	}
+	x.dir = cmp.Or(l.out, x.dir)
+	d := model.templateData(x)
+	if len(d.Join) == 0 {
+		return fmt.Errorf("%s has no cluster address for new nodes to join; first add a cluster section with bind and keyFile to it, and restart that node", model.file)
+	}
+	if err := l.addMachines(x, d.setup); err != nil {
+		return err
+	}
+	if d.Gateways {
+		location["sku"] = object{"capacity": cmp.Or(l.Capacity, len(l.nodes))}
+	}
+	for _, d.Node = range d.Machines {
+		d.LocalBackends = d.backendsOn(d.Node)
+		if err := x.addNodeFile(d, model); err != nil {
+			return err
+		}
+		x.addNameServer(d.Node, d.Local)
+	}
+	return nil
+}
+
+func (l *locationAdd) addMachines(x *addition, s *setup) error {
+	at := &site{Name: l.Name, ID: l.id}
+	s.Sites = []*site{at}
+	for _, b := range x.plan.Backends {
+		if server, _ := b["url"].(string); parseBackendURL(server) != nil {
+			at.Servers = append(at.Servers, server)
+		}
+	}
+	for _, text := range l.nodes {
+		_, address := l.splitService(text)
+		if err := s.addMachine(l.id, address); err != nil {
+			return fmt.Errorf("--node %q: %w", text, err)
+		}
+		for _, server := range x.plan.NameServers {
+			if slices.Contains(server.Addresses, s.Machines[len(s.Machines)-1].Public.String()) {
+				return fmt.Errorf("--node %q: %s already has this address", text, server.Name)
+			}
+		}
+	}
+	return errors.Join(s.checkBackends(), s.checkSocketPaths())
+}
+
+// addNodeFile adds a file that names no service document, so the node waits for the cluster's plan.
+func (x *addition) addNodeFile(d addedNodeData, model *modelNode) error {
+	name := d.Node.Name + ".yaml"
+	if _, err := os.Lstat(filepath.Join(x.dir, name)); err == nil {
+		return fmt.Errorf("nothing was changed, because %s already exists; remove it, or choose another directory with --out", d.Path(name))
+	}
+	text, err := renderInitTemplate("node.yaml.tmpl", d)
+	if err != nil {
+		return err
+	}
+	if _, err := configs.ParseNode(filepath.Join(x.dir, name), text, os.LookupEnv); err != nil {
+		return err
+	}
+	x.files = append(x.files, initFile{name: name, data: text})
+	if keys := missingKeys(model.text, text); len(keys) > 0 {
+		x.step("Copy these settings from %s to %s if the new node needs them: %s", model.file, d.Path(name), strings.Join(keys, ", "))
+	}
+	if d.Local {
+		x.step("Start the node:\nmeridian serve -c %s", d.Path(name))
+		return nil
+	}
+	shared := "gossip.key secrets.key"
+	for _, stem := range slices.Compact([]string{"", d.GatewayCertificate, cmp.Or(d.DashboardCertificate, d.GatewayCertificate)})[1:] {
+		shared += " " + stem + ".crt " + stem + ".key"
+	}
+	x.step("Install Meridian on %s, and copy its node file and the cluster's keys to it:\nscp %s root@%[1]s:/etc/meridian/node.yaml\n(cd %[3]s && scp %[4]s root@%[1]s:/etc/meridian/)",
+		d.Node.Host(), d.Path(name), shellWord(filepath.Dir(model.file)), shared)
+	x.step("On %s, open the same ports as on the other nodes, including 7946 and 7947 between all nodes. Then start it:\nchown meridian /etc/meridian/*.key\nsystemctl enable --now meridian", d.Node.Public)
+	return nil
+}
+
+// missingKeys lists the settings of one valid node file that another lacks.
+func missingKeys(from, in []byte) (keys []string) {
+	var a, b object
+	_, _ = yaml.Unmarshal(from, &a), yaml.Unmarshal(in, &b)
+	for _, name := range orderedKeys(a) {
+		section, _ := a[name].(object)
+		other, _ := b[name].(object)
+		for _, key := range orderedKeys(section) {
+			if other[key] == nil && key != "advertise" && key != "existing" {
+				keys = append(keys, name+"."+key)
+			}
+		}
+	}
+	return keys
+}
+
+func (x *addition) addNameServer(m machine, local bool) {
+	if len(x.plan.NameServers) >= maxNameServers {
+		return
+	}
+	name := unusedName(func(i int) string { return x.plan.host(fmt.Sprint("ns", i)) }, func(name string) bool {
+		return slices.ContainsFunc(x.plan.NameServers, func(s configs.NameServerDocument) bool {
+			return strings.EqualFold(strings.TrimSuffix(s.Name, "."), name)
+		})
+	})
+	x.plan.NameServers = append(x.plan.NameServers, configs.NameServerDocument{Name: name})
+	x.create("nameServer", name, object{"addresses": []netip.Addr{m.Public}})
+	kind := "A"
+	if m.Public.Is6() {
+		kind = "AAAA"
+	}
+	if !local {
+		x.step("Add these records to the parent zone, and then run meridian zone check:\n%s. NS %s.\n%[2]s. %s %s", x.plan.host("@"), name, kind, m.Public)
+	}
+}
