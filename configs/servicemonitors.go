@@ -28,20 +28,16 @@ func (c *compiler) serviceMonitors(endpoints []probedEndpoint) {
 		gateways[c.out.Gateways[i].Name] = &c.out.Gateways[i]
 	}
 	keys, services := c.poolServices(endpoints)
-	all := c.out.Monitors
+	c.out.PoolHealth = services
 	for i := range endpoints {
 		e := &endpoints[i]
-		all = append(all, c.ownChecks(e, addresses[e.Location], gateways)...)
-		all = append(all, e.poolChecks(addresses[e.Location], keys[e.profile])...)
-		if len(all) > healthprobe.MaxTargets { // registering a gateway must not make the document invalid
-			c.r.warn(top("profiles"), "checking each profile at each gateway would need more than %d targets, so all profiles follow the check of the gateway profile", healthprobe.MaxTargets)
+		own := append(c.ownChecks(e, addresses[e.Location], gateways), e.poolChecks(addresses[e.Location], keys[e.profile])...)
+		if len(own) > 0 && len(c.out.Monitors)+len(own) > healthprobe.MaxTargets { // registering a gateway must not make the document invalid
+			c.r.warn(c.origins[e.profile].at, "the plan has reached the limit of %d targets, so endpoint %s and all later ones follow the status of their location instead of their own health", healthprobe.MaxTargets, e.monitor.ID)
 			return
 		}
+		e.OwnHealth, c.out.Monitors = len(own) > 0, append(c.out.Monitors, own...)
 	}
-	for i := range endpoints {
-		endpoints[i].OwnHealth = endpoints[i].ownCheck || keys[endpoints[i].profile] != ""
-	}
-	c.out.Monitors, c.out.PoolHealth = all, services
 }
 
 // refining returns a monitor of the endpoint that repeats the check of a gateway address.

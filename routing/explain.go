@@ -82,9 +82,12 @@ func (s *Snapshot) newStep(id nodeID, members []uint8, k *key) Step {
 			Status:   s.profile[n.id].endpoints[i].status.String(),
 			Tier:     c.endpoints[i].tier.String(),
 		})
-		if c.endpoints[i].skipped[k.family] {
+		switch e := &c.endpoints[i]; {
+		case e.skipped[k.family]:
 			step.note("%s is skipped because it has no %s address", n.Endpoints[i].Name, k.family)
-		} else if c.endpoints[i].tier != s.profile[n.id].endpoints[i].tier {
+		case e.lost:
+			step.note("all endpoints are down, and %s is skipped because its whole location is down", n.Endpoints[i].Name)
+		case e.tier != s.profile[n.id].endpoints[i].tier:
 			step.note("%s is being drained for this client", n.Endpoints[i].Name)
 		}
 	}

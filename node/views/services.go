@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"meridian/admin/api"
+	"meridian/configs"
 	"meridian/routing"
 )
 
@@ -106,4 +107,21 @@ func (l liveView) endpointState(id routing.EndpointID, home routing.LocationName
 		return serviceChecking
 	}
 	return serviceUp
+}
+
+// anyServiceUp reports whether a service passes its own check of a location's gateways. If
+// the check of the gateway profile fails there, only that application is down.
+func (l liveView) anyServiceUp(location routing.LocationName) bool {
+	for i := range l.Service.Monitors {
+		if m := &l.Service.Monitors[i]; m.Location == location && m.Refines != "" && m.Service == "" && l.Health(m.ID) == routing.Up {
+			return true
+		}
+	}
+	return false
+}
+
+// repeatsGateway reports whether a service's target is down only because its gateway is, which
+// is reported once for all services.
+func (l liveView) repeatsGateway(m *configs.Monitor, lost []routing.LocationName) bool {
+	return l.Health(m.Refines) == routing.Down && (m.Service != "" || l.Off(m.Location) || l.LossDrill(m.Location) || slices.Contains(lost, m.Location))
 }

@@ -306,9 +306,9 @@ func tally(c *api.Count, t routing.Tier, off bool) {
 func (l liveView) problems() []api.Problem {
 	var out []api.Problem
 	add := problems.Collect(&out)
-	gateways := l.gateways()
+	gateways, lost := l.gateways(), l.lost()
 	for id, m := range l.Index.Monitor {
-		if l.Health(id) != routing.Down || l.Health(m.Refines) == routing.Down { // a dead gateway is reported once
+		if l.Health(id) != routing.Down || l.repeatsGateway(m, lost) {
 			continue
 		}
 		severity := "warning"
@@ -324,7 +324,7 @@ func (l liveView) problems() []api.Problem {
 		}
 		add(severity, "target_down", "target/"+string(id), "%s is down%s", id, drill)
 	}
-	for _, name := range l.lost() {
+	for _, name := range lost {
 		effect := ""
 		if service, known := l.Structure.ProfileID(routing.ProfileName(l.Service.Name)); known && l.Snapshot.ProfileTier(service) == routing.TierAvailable {
 			effect = ", so its clients are sent to other locations"
@@ -344,7 +344,7 @@ const locationLost = "location_lost"
 // cause.
 func (l liveView) lost() (out []routing.LocationName) {
 	for name := range l.Index.Gateways {
-		if l.allGatewaysDown(name) && !l.Off(name) && l.outageDrillOf(l.TargetsOfGateways(name)...) == "" {
+		if l.allGatewaysDown(name) && !l.Off(name) && !l.anyServiceUp(name) && l.outageDrillOf(l.TargetsOfGateways(name)...) == "" {
 			out = append(out, name)
 		}
 	}

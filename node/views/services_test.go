@@ -1,0 +1,37 @@
+package views
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"meridian/healthprobe"
+	"meridian/routing"
+)
+
+func TestServicesByLocation(t *testing.T) {
+	const document, us = `
+name: www
+zone: gtm.test
+nameServers: [{name: ns.example.net}]
+locations:
+  - {name: westus2, gateways: [{name: us, addresses: [192.0.2.1]}]}
+  - {name: westeurope, disableGateway: true, gateways: [{name: eu, addresses: [192.0.2.2]}]}
+profiles:
+  - {name: pay, monitorConfig: {path: /pay}, endpoints: [{name: us, location: westus2}]}
+  - {name: shop, trafficRoutingMethod: Priority, endpoints: [{name: part, profile: part}]}
+  - {name: part, endpoints: [{name: a, location: westus2, target: 192.0.2.8}, {name: b, location: westus2, target: 192.0.2.9}]}
+`, "@westus2/us/192.0.2.1"
+	up, down := healthprobe.Decision{Health: routing.Up}, healthprobe.Decision{Health: routing.Down}
+	statuses := map[healthprobe.TargetID]healthprobe.Decision{us: down, "pay/us" + us: up, "part/a": up, "part/b": down}
+	l := liveView{servingDocument(t, document, statuses)}
+	want := "[{www www.gtm.test map[westeurope:disabled westus2:down]} {shop shop.gtm.test map[westus2:degraded]} {pay pay.gtm.test map[westus2:up]}]"
+	if got := fmt.Sprint(l.services()); got != want || len(l.lost()) != 0 {
+		t.Errorf("got %s and lost locations %v, want %s and none", got, l.lost(), want)
+	}
+	statuses["pay/us"+us] = down
+	l = liveView{servingDocument(t, document, statuses)}
+	if lost := l.lost(); !slices.Contains(lost, "westus2") || !l.repeatsGateway(l.Index.Monitor["pay/us"+us], lost) {
+		t.Errorf("got lost locations %v, want westus2 as the only cause", lost)
+	}
+}
