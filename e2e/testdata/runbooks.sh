@@ -116,6 +116,9 @@ NEW=$(key '!') OLD=$(key '')
 #run security.md#access-and-secrets
 meridian --token-file prometheus.token status --ready
 refused meridian --token-file prometheus.token location disable westus2 --reason "not allowed"
+#run security.md#tokens-for-teams
+refused meridian --token-file pay.token nodes
+meridian --token-file oncall.token token delete pay-team
 #run security.md#tokens
 refused meridian --token-file prometheus.token nodes
 meridian --token-file oncall.token token delete oncall

@@ -281,7 +281,7 @@ func (pl *Plans) describeCommitted(out *api.Change, diff api.AnswerChanges, prof
 	after := pl.current.Load()
 	out.ID, out.Value, out.Answers = "plan-"+ShowVersion(after.Version).Text, ShowVersion(after.Version).Text, &diff
 	for _, h := range pl.overriddenSettings(after, after.Generation) {
-		if len(profiles) > 0 && !pl.Owns(profiles, string(h.Object)) {
+		if len(profiles) > 0 && !pl.Owns(profiles, h.Object) {
 			continue
 		}
 		out.Notes = append(out.Notes, fmt.Sprintf("%s of %s remains %s because of an override set by %s", h.Property, h.Object, h.Intent.Value, h.Intent.By))
