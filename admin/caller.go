@@ -67,6 +67,7 @@ func sourceOf(a netip.Addr) string {
 // middleware and for the audit log.
 type visit struct {
 	principal Principal
+	revoked   func() bool    // reports whether the credentials no longer give that principal; may be nil
 	operation string         // API operation; empty until the mux has matched one
 	refused   api.Kind       // why the guard rejected the request; empty if it did not
 	audit     api.AuditEntry // fields that only the handler can fill

@@ -70,7 +70,7 @@ func (r *routes) events(ctx context.Context, in *eventsInput) (*huma.StreamRespo
 		_, w := humago.Unwrap(c)
 		s := &stream{
 			w: w, control: http.NewResponseController(w), source: r.sources.Events, after: in.start(),
-			heartbeat: r.limits.Heartbeat, patience: r.limits.StreamWrite,
+			heartbeat: r.limits.Heartbeat, patience: r.limits.StreamWrite, revoked: visitOf(ctx).revoked,
 			filter: func(all []api.Event) []api.Event { return r.ownEvents(c.Context(), all) },
 		}
 		s.run(c.Context().Done(), r.closing)
@@ -174,12 +174,13 @@ type stream struct {
 	control   *http.ResponseController
 	source    EventSource
 	filter    func([]api.Event) []api.Event
+	revoked   func() bool   // may be nil
 	after     string        // id of the last event read
 	heartbeat time.Duration // interval between keep-alive lines on an idle stream
 	patience  time.Duration // timeout of one write
 }
 
-// run writes until the caller disconnects or the server shuts down.
+// run writes until the caller disconnects, its token is revoked or the server shuts down.
 func (s *stream) run(left, closing <-chan struct{}) {
 	h := s.w.Header()
 	h.Set("Content-Type", eventStream)
@@ -187,7 +188,7 @@ func (s *stream) run(left, closing <-chan struct{}) {
 	beat := time.NewTicker(s.heartbeat)
 	defer beat.Stop()
 	err := s.write([]byte("retry: 2000\n\n"))
-	for err == nil {
+	for err == nil && (s.revoked == nil || !s.revoked()) {
 		changed := s.source.Changed()
 		events, lost := s.source.Since(s.after, streamBatch)
 		if err = s.writeEvents(events, lost); err != nil || len(events) == streamBatch {

@@ -89,7 +89,11 @@ func (g *guard) identify(w http.ResponseWriter, r *http.Request) (passes bool) {
 	if err != nil {
 		return g.deny(w, r, err)
 	}
-	visitOf(r.Context()).principal = p
+	v := visitOf(r.Context())
+	v.principal, v.revoked = p, func() bool {
+		now, err := g.gate.identify(r)
+		return err != nil || now.Name != p.Name
+	}
 	return true
 }
 

@@ -4,11 +4,13 @@ package e2e
 
 import (
 	"fmt"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"meridian/admin/api"
 	"meridian/internal/testing/hosttest"
@@ -167,5 +169,23 @@ func TestLimitedTokenWithEarlierRelease(t *testing.T) {
 		team := teamCLI{t, primary, bearer}
 		team.can("profile list", "pay")
 		team.cannot("token list", "is limited to pay")
+	}
+}
+
+func TestEventStreamEndsWithItsToken(t *testing.T) {
+	t.Parallel()
+	c, _ := startTeams(t)
+	r := c.regions[0]
+	req := r.adminRequest(t, r.newToken(t, "watcher", "viewer", "pay"), "GET", "/v1/events", "")
+	req.Header.Set("Accept", "text/event-stream")
+	resp, err := (&http.Client{Timeout: time.Minute, Transport: &http.Transport{DisableKeepAlives: true}}).Do(req)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer resp.Body.Close()
+	r.command(t, "token", "delete", "watcher")
+	r.command(t, "endpoint", "disable", "pay/eu", "--reason", "unseen")
+	if events, err := io.ReadAll(resp.Body); err != nil || resp.StatusCode != http.StatusOK || strings.Contains(string(events), "unseen") {
+		t.Errorf("got status %d, error %v and %s, want the stream to end before the next event", resp.StatusCode, err, events)
 	}
 }
