@@ -152,8 +152,8 @@ func (c change) mayUse(o object, granted bool) bool {
 	switch o.kind {
 	case backend, file: // a new one is checked as a change of its own
 		return granted || !c.before.has(o) && c.after.has(o)
-	case namedValue: // an undefined name is a Liquid variable, unless another team might define it later
-		return granted || !c.before.has(o) && !strings.Contains(o.name, "-")
+	case namedValue:
+		return granted || !c.before.has(o) && isLiquidVariable(o.name)
 	case fragment:
 		owner := c.before.ownerByPrefix(o)
 		return granted || owner == cluster || slices.Contains(c.profiles, owner)
@@ -161,6 +161,12 @@ func (c change) mayUse(o object, granted bool) bool {
 		return granted
 	}
 	return false // shared credentials are never granted, because the change could send them elsewhere
+}
+
+// isLiquidVariable reports whether an undefined name in {{ }} is safe to allow. Any other could
+// later be defined as a secret, which would then be inserted into the team's policy.
+func isLiquidVariable(name string) bool {
+	return strings.HasPrefix(name, "body.") || strings.HasPrefix(name, "context.") || strings.Contains(name, " ")
 }
 
 func cannotUse(o object) error {

@@ -192,6 +192,8 @@ func TestCheck(t *testing.T) {
 		{name: "named value in credentials", after: backend(`credentials: {query: {k: ["{{ signing }}"]}}`), want: `named value "signing"`},
 		{name: "plain named value", after: policy(`<set-variable name="v" value="{{plain}}" />`), want: `named value "plain"`},
 		{name: "future named value", after: backend(`description: "{{shop-next}}"`), want: `named value "shop-next"`},
+		{name: "future shared value", after: backend(`description: "{{password}}"`), want: `named value "password"`},
+		{name: "Liquid variables", after: policy(`<set-body template="liquid">{{body.id}}{{- item }}</set-body>`)},
 		{name: "unset named value", after: policy(`<set-backend-service backend-id="{{pay-later}}" />`), want: "cannot be checked"},
 		{name: "client certificate", after: backend("credentials: {certificateIds: [/certificates/Cart-Cert]}"), want: `certificate "cart-cert"`},
 		{name: "certificate of a probe", after: replace("ttl: 30", "monitorConfig: {protocol: HTTPS, path: /, tls: {clientCertificate: cart-cert}}"), want: `certificate "cart-cert"`},
