@@ -147,14 +147,6 @@ func (b *Bundle) file(name string) *File {
 	return &b.Files[i]
 }
 
-// read returns a file of the bundle, as os.ReadFile would.
-func (b *Bundle) read(name string) ([]byte, error) {
-	if f := b.file(name); f != nil {
-		return f.Data, nil
-	}
-	return nil, fileNotFound(name)
-}
-
 // fileNotFound returns the error that os.ReadFile returns for a missing file.
 func fileNotFound(name string) error {
 	return &fs.PathError{Op: "open", Path: name, Err: fs.ErrNotExist}
