@@ -97,5 +97,5 @@ func (o Options) orDefaults() Options {
 // ConcurrencyFor returns the Options.Concurrency that a limit on open files allows. It should
 // be high, because the probes of all services in a lost region wait for their timeouts together.
 func ConcurrencyFor(openFiles uint64) int {
-	return int(min(max(openFiles/8, defaultConcurrency), MaxConcurrency))
+	return int(min(max(openFiles/4, defaultConcurrency), MaxConcurrency))
 }

@@ -20,7 +20,8 @@
 //	members       the registered nodes and the owners of tasks; rpc, nodereport, roster, discard
 //	current       compiles plans into snapshots; publisher, safety
 //	readiness     decides which nodes can serve correctly
-//	plans         loads, checks, stores and distributes plans; planhead, preview, usage
+//	plans         loads, checks, stores and distributes plans; planhead, preflight, preview,
+//	              resource (edits of single resources), scope (limited tokens), usage
 //	overrides     settings that operators put on top of the plan; overridetable
 //	secretstore   secrets and admin API tokens
 //	backup        writes and restores backups
