@@ -56,7 +56,7 @@ func (g *gate) identify(r *http.Request) (Principal, error) {
 	c := callerOf(r.Context())
 	switch {
 	case c.socket:
-		return socketPrincipal(c)
+		return g.identifyOnSocket(r, c)
 	case !g.inForce(c):
 		return Principal{Name: loopbackName, Role: api.Admin}, nil
 	case r.Header.Get("Authorization") != "":
@@ -70,6 +70,22 @@ func (g *gate) identify(r *http.Request) (Principal, error) {
 		return p, err
 	}
 	return g.certified(r)
+}
+
+// identifyOnSocket applies a token that is limited to profiles, so that a team's script stays
+// limited when it runs on a node. It ignores other tokens, because the socket must work without them.
+func (g *gate) identifyOnSocket(r *http.Request, c *caller) (Principal, error) {
+	user, err := socketPrincipal(c)
+	if err != nil || g.tokens == nil {
+		return user, err
+	}
+	if bearer, err := bearerOf(r); err == nil {
+		if p, err := g.tokens.Authenticate(r.Context(), bearer); err == nil && p.Profiles != "" {
+			p.Name = "token:" + p.Name
+			return p, nil
+		}
+	}
+	return user, nil
 }
 
 // socketPrincipal accepts root and the process's own user. The socket's mode

@@ -15,7 +15,7 @@ import (
 )
 
 // fakeTokens knows the tokens "viewer-token", "operator-token" and
-// "admin-token" while any is true.
+// "admin-token" while any is true, and the limited "team-token".
 type fakeTokens struct {
 	any   atomic.Bool
 	asked atomic.Int64
@@ -28,6 +28,9 @@ func (f *fakeTokens) Authenticate(_ context.Context, bearer string) (admin.Princ
 	f.asked.Add(1)
 	if f.err != nil {
 		return admin.Principal{}, f.err
+	}
+	if bearer == "team-token" {
+		return admin.Principal{Name: "team", Role: api.Admin, Profiles: "pay"}, nil
 	}
 	role, ok := strings.CutSuffix(bearer, "-token")
 	if _, err := api.ParseRole(role); err != nil || !ok || !f.any.Load() {
@@ -104,6 +107,22 @@ func TestSocketOutlivesTheTokens(t *testing.T) {
 	}
 	if resp, body := f.getUnix(t, "/v1/status"); resp.StatusCode != 200 {
 		t.Errorf("over the socket: got %d %s, want 200", resp.StatusCode, body)
+	}
+}
+
+func TestSocketAppliesOnlyLimitedTokens(t *testing.T) {
+	f := start(t, func(o *admin.Options) { o.Authenticator = withTokens() })
+	for token, want := range map[string]int{"team-token": 403, "viewer-token": 200, "stale": 200} {
+		r := f.request(t, "POST", "/v1/zone/check")
+		r.Header.Set("Authorization", "Bearer "+token)
+		resp, err := f.unixClient().Do(r)
+		if err != nil {
+			t.Fatal(err)
+		}
+		_ = resp.Body.Close()
+		if resp.StatusCode != want {
+			t.Errorf("%s: got %d, want %d", token, resp.StatusCode, want)
+		}
 	}
 }
 
