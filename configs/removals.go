@@ -73,7 +73,7 @@ func (c *compiler) checkAllowRemoval() {
 func (s Compiled) RemovedBy(next Compiled) []Removal {
 	var out []Removal
 	for i := range s.Bundle.doc.APIs {
-		out = append(out, removedOfAPI(&s.Bundle.doc.APIs[i], next.Bundle.doc.APIs)...)
+		out = append(out, removedOfAPI(&s.Bundle.doc.APIs[i], s.Bundle.doc.APIs, next.Bundle.doc.APIs)...)
 	}
 	if s.Bundle.doc.Policies != nil && next.Bundle.doc.Policies == nil {
 		out = append(out, Removal{"policies", "the global policies", AnyAPITraffic})
@@ -89,10 +89,10 @@ func (s Compiled) RemovedBy(next Compiled) []Removal {
 	return slices.DeleteFunc(out, func(r Removal) bool { return allowed[lower(r.Entry)] })
 }
 
-// removedOfAPI compares an API with its successor among all.
-func removedOfAPI(a *APIDocument, all []APIDocument) (out []Removal) {
+// removedOfAPI compares one of the previous APIs with its successor among all.
+func removedOfAPI(a *APIDocument, previous, all []APIDocument) (out []Removal) {
 	traffic := APITraffic(a.Name, "")
-	next := successor(a, all)
+	next := successor(a, previous, all)
 	switch {
 	case next == nil && slices.ContainsFunc(all, func(n APIDocument) bool { return n.Name == a.Name }):
 		return []Removal{{"api/" + a.Name, "the path or a host of API " + a.Name, traffic}}
@@ -110,20 +110,39 @@ func removedOfAPI(a *APIDocument, all []APIDocument) (out []Removal) {
 	return append(out, removedOperations(a, next)...)
 }
 
-// successor returns the API with the path and all hosts of a, preferably the one
-// with its name; nil if there is none.
-func successor(a *APIDocument, all []APIDocument) (found *APIDocument) {
+// successor returns the API with the path and all hosts of a, preferably the one with its
+// name, or nil. An API that a used to hide counts only if it has the same backend, because
+// otherwise the requests would fall through to a different service.
+func successor(a *APIDocument, previous, all []APIDocument) *APIDocument {
+	if n := apiNamed(all, a.Name); n != nil && n.covers(a) {
+		return n
+	}
 	for i := range all {
 		n := &all[i]
-		hosts := len(n.Hosts) == 0 || len(a.Hosts) > 0 && containsAll(n.Hosts, a.Hosts)
-		if !hosts || !strings.EqualFold(strings.Trim(a.Path, "/"), strings.Trim(n.Path, "/")) {
+		if !n.covers(a) {
 			continue
 		}
-		if found == nil || n.Name == a.Name {
-			found = n
+		sameBackend := strings.EqualFold(n.Backend, a.Backend) && n.ServiceURL == a.ServiceURL
+		if old := apiNamed(previous, n.Name); sameBackend || old == nil || !old.covers(a) {
+			return n
 		}
 	}
-	return found
+	return nil
+}
+
+func apiNamed(all []APIDocument, name string) *APIDocument {
+	for i := range all {
+		if all[i].Name == name {
+			return &all[i]
+		}
+	}
+	return nil
+}
+
+// covers reports whether d has the path and all hosts of a.
+func (d *APIDocument) covers(a *APIDocument) bool {
+	hosts := len(d.Hosts) == 0 || len(a.Hosts) > 0 && containsAll(d.Hosts, a.Hosts)
+	return hosts && strings.EqualFold(strings.Trim(a.Path, "/"), strings.Trim(d.Path, "/"))
 }
 
 // containsAll reports whether every host name in want is also in have.
@@ -254,4 +273,38 @@ func (s Compiled) removedCertificates(next Compiled) (out []Removal) {
 func (c *Certificates) covers(host string) bool {
 	_, parent, _ := strings.Cut(host, ".")
 	return slices.Contains(c.Hosts, host) || slices.Contains(c.Hosts, "*."+parent)
+}
+
+// DroppedLocations returns the locations that the gateway profile loses because next is the
+// first plan to list its endpoints.
+func (s Compiled) DroppedLocations(next *Bundle) (out []string) {
+	listed := next.gatewayEndpoints()
+	id, found := s.FindProfile(s.Name)
+	if !found || len(listed) == 0 || len(s.Bundle.gatewayEndpoints()) > 0 {
+		return nil
+	}
+	kept := map[routing.LocationName]bool{}
+	for i := range listed {
+		if location, known := s.Names.Find(listed[i].Location); known && listed[i].answersGateways() {
+			kept[location] = true
+		}
+	}
+	implicit := s.Plan.Profiles[id].Endpoints
+	for i := range implicit {
+		if !kept[implicit[i].Location] {
+			out = append(out, string(implicit[i].Location))
+		}
+	}
+	return out
+}
+
+// gatewayEndpoints returns the endpoints that the document lists for the gateway profile.
+func (b *Bundle) gatewayEndpoints() []EndpointDocument {
+	name := CanonicalProfileName(b.doc.Zone, b.doc.Name)
+	for i := range b.doc.Profiles {
+		if p := &b.doc.Profiles[i]; CanonicalProfileName(b.doc.Zone, p.Name) == name {
+			return p.Endpoints
+		}
+	}
+	return nil
 }

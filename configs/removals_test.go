@@ -84,6 +84,23 @@ func TestRemovalOfTokenCheck(t *testing.T) {
 	}
 }
 
+func TestRemovalOfAPIBesideCatchAll(t *testing.T) {
+	head, _, _ := strings.Cut(wholeDocument, "apis:")
+	const all, own = "{name: default, path: /, backend: a}, ", "serviceUrl: 'http://192.0.2.7'}"
+	before := compiled(t, head+"apis: ["+all+"{name: pay, path: /, hosts: [a.test, b.test], "+own+"]", "")
+	for apis, want := range map[string]int{
+		all: 1,
+		all + "{name: pay, path: /, hosts: [a.test], " + own:             1,
+		all + "{name: pay, path: /v2, hosts: [a.test, b.test], " + own:   1,
+		all + "{name: renamed, path: /, hosts: [a.test, b.test], " + own: 0,
+		"{name: default, path: /, " + own:                                0,
+	} {
+		if got := before.RemovedBy(compiled(t, head+"apis: ["+apis+"]", "")); len(got) != want {
+			t.Errorf("%s: got %v, want %d removals", apis, got, want)
+		}
+	}
+}
+
 func TestSectionChanges(t *testing.T) {
 	next := strings.NewReplacer("path: /orders", "path: /v2", "name: one", "name: get", "name: echo", "name: ping", "http://192.0.2.1", "http://192.0.2.7").Replace(wholeDocument)
 	a, b := compiled(t, wholeDocument, "<policies/>").Bundle, compiled(t, next+"primaryNode: n1\n", "<policies></policies>").Bundle
