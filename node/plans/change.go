@@ -263,7 +263,7 @@ func (pl *Plans) submitLocked(ctx context.Context, p proposal, t api.Terms) (c *
 	}
 	var warnings []api.Finding
 	p.fileHash, warnings = pl.fileWarnings(p.bundle)
-	out.Findings = append(out.Findings, warnings...)
+	out.Findings = slices.Concat(out.Findings, warnings, endpointWarnings(before, p.bundle))
 	if t.DryRun {
 		err = pl.dryRun(ctx, before, p, &out)
 		return nil, out, err

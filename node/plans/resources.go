@@ -64,6 +64,20 @@ func (pl *Plans) submitEdit(ctx context.Context, p proposal, o changeRequest) (a
 	return out, d.Explain(failure)
 }
 
+// endpointWarnings warns if the first endpoints of the gateway profile leave out locations.
+// This is not an error, because scripts build such a list one endpoint at a time.
+func endpointWarnings(before *current.Live, next *configs.Bundle) []api.Finding {
+	if before == nil {
+		return nil
+	}
+	dropped := configs.Compiled{Service: before.Service, Bundle: before.Bundle}.DroppedLocations(next)
+	if len(dropped) == 0 {
+		return nil
+	}
+	return warning("locations_dropped", "profile %s uses every location only while it lists no endpoints, so this change removes %s from it. "+
+		"To add one again, run: meridian endpoint create %[1]s/%[3]s location=%[3]s", before.Service.Name, configs.Listed(dropped), dropped[0])
+}
+
 // editLocation applies a request to /v1/locations. Nodes forward these as an api.PlanEdit,
 // which primaries of earlier releases understand too.
 func editLocation(b *configs.Bundle, e *api.PlanEdit) (*configs.Bundle, error) {

@@ -70,6 +70,40 @@ func TestRefusedEditChangesNothing(t *testing.T) {
 	n.wantActive(t, 1, "192.0.2.1")
 }
 
+func TestFirstEndpointOfGatewayProfile(t *testing.T) {
+	const plan = `name: www
+zone: gtm.test
+nameServers: [{name: ns1.example.net}]
+locations:
+  - {name: West US 2, gateways: [{name: a, addresses: [192.0.2.1]}]}
+  - {name: Japan East, id: jp, gateways: [{name: b, addresses: [192.0.2.2]}]}
+  - {name: West Europe, virtualNetworkType: Internal, internalNetworks: [10.0.0.0/8]}
+profiles: [{name: www, trafficRoutingMethod: Weighted}]
+`
+	for _, tt := range []struct {
+		change, want string
+		warns        bool
+	}{
+		{`"create","name":"www/x","value":{"target":"192.0.2.3"}`, "www/westus2 www/jp www/x", false},
+		{`"put","name":"www/westus2","value":{"location":"westus2","weight":5}`, "www/westus2 www/jp", false},
+		{`"create","name":"www/us","set":[{"key":"location","value":"West US 2"}]`, "www/us", true},
+	} {
+		n := startNode(t, t.TempDir(), plan, fromAPI)
+		c, err := n.edit(t, `{"kind":"endpoint","action":`+tt.change+`}`)
+		if err != nil || strings.Contains(fmt.Sprint(c.Findings), "removes jp from it") != tt.warns {
+			t.Errorf("%s: got %v and error %v, want a warning: %v", tt.change, c.Findings, err, tt.warns)
+		}
+		var names []string
+		all, _ := n.Resources(t.Context(), "endpoint", "www")
+		for _, r := range all {
+			names = append(names, r.Name)
+		}
+		if got := strings.Join(names, " "); got != tt.want {
+			t.Errorf("%s: got %s, want %s", tt.change, got, tt.want)
+		}
+	}
+}
+
 func TestLocationEdits(t *testing.T) {
 	n := startNode(t, t.TempDir(), document("192.0.2.1")+"locations: [{name: West US 2, primary: true, sku: {capacity: 1}}]", fromAPI)
 	for _, tt := range []struct {

@@ -115,7 +115,7 @@ func (d *Document) isNamed(k api.ResourceKind, entry object, name string) bool {
 	switch k.Name {
 	case "location":
 		names := routing.LocationNames{}
-		names.Add(cmp.Or(routing.LocationName(text(entry, "id")), routing.ParseLocationName(own)), own)
+		names.Add(locationID(entry), own)
 		_, found := names.Find(name)
 		return found
 	case "profile":
@@ -127,6 +127,10 @@ func (d *Document) isNamed(k api.ResourceKind, entry object, name string) bool {
 		own, name = strings.TrimSuffix(own, "."), strings.TrimSuffix(name, ".")
 	}
 	return strings.EqualFold(own, name)
+}
+
+func locationID(entry object) routing.LocationName {
+	return cmp.Or(routing.LocationName(text(entry, "id")), routing.ParseLocationName(text(entry, "name")))
 }
 
 // relative returns a DNS name in lower case, and relative to the main zone if it is inside.

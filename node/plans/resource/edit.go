@@ -65,6 +65,9 @@ func (d *Document) changeAll(given []api.ResourceChange) error {
 	}
 	var deleted []slot
 	for _, c := range changes {
+		if c.Kind == "endpoint" && c.Value != nil { // `endpoint create` sends no value, and starts a new list
+			d.listImplicitEndpoints(c.Name)
+		}
 		s, err := d.find(c.Kind, c.Name)
 		if err == nil {
 			err = d.change(s, c)
@@ -77,6 +80,22 @@ func (d *Document) changeAll(given []api.ResourceChange) error {
 		}
 	}
 	return d.checkUnused(deleted)
+}
+
+// listImplicitEndpoints writes out the endpoints that the gateway profile has while it lists
+// none, so that adding the named endpoint does not remove them. It ignores other profiles.
+func (d *Document) listImplicitEndpoints(endpoint string) {
+	s, err := d.find("endpoint", endpoint)
+	if err != nil || s.entries != nil || d.relative(text(s.owner, "name")) != d.relative(text(d.root, "name")) {
+		return
+	}
+	locations, _ := d.root["locations"].([]any)
+	for _, entry := range locations {
+		if l := asObject(entry); text(l, "virtualNetworkType") != "Internal" {
+			s.entries = append(s.entries, object{"name": string(locationID(l)), "location": l["name"]})
+		}
+	}
+	s.owner[s.kind.List] = s.entries
 }
 
 // change leaves s as it was, so that it still describes a deleted resource.
