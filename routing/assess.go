@@ -189,18 +189,34 @@ func (st *profileState) yield() {
 // everywhere may still work in part, but not in a location whose gateways are down as well.
 // Such an endpoint is left out if another one can take all of its clients.
 func (p *publisher) markLost(n *profileNode, st *profileState) {
-	failsOpen := st.top == TierDegraded && !n.confinesClients()
-	substitute := false
+	mayFailOpen := n.HasResidency() || st.top == TierDegraded && !n.confinesClients()
 	for i := range st.endpoints {
 		e, given := &st.endpoints[i], &n.Endpoints[i]
-		applies := failsOpen && e.tier == TierDegraded && given.OwnHealth
-		e.lost = applies && p.next.LocationStatus(given.Target.Location) == Degraded
-		substitute = substitute || applies && !e.lost && e.skipped == [2]bool{}
+		e.lost = mayFailOpen && e.tier == TierDegraded && given.checkedSeparately() && p.next.LocationStatus(given.Home()) == Degraded
 	}
-	for i := range st.endpoints {
-		st.endpoints[i].lost = st.endpoints[i].lost && substitute
+	needed := st.withoutSubstitute(n, n.everyone)
+	for i := range n.territories {
+		needed = slices.Concat(needed, st.withoutSubstitute(n, n.territories[i].members))
+	}
+	for _, e := range needed {
+		st.endpoints[e].lost = false
 	}
 }
+
+// withoutSubstitute returns members if none of them can take the clients of the lost ones.
+func (st *profileState) withoutSubstitute(n *profileNode, members []uint8) []uint8 {
+	for _, i := range members {
+		e := &st.endpoints[i]
+		if !e.lost && e.skipped == [2]bool{} && (e.tier > TierDegraded || e.tier == TierDegraded && n.Endpoints[i].checkedSeparately()) {
+			return nil
+		}
+	}
+	return members
+}
+
+// checkedSeparately reports whether an endpoint belongs to a location, but can be down while
+// that location is up.
+func (e *Endpoint) checkedSeparately() bool { return e.OwnHealth || e.Bound }
 
 // confinesClients reports whether some clients can get only some of the endpoints. They may
 // then get one that is down, or none.

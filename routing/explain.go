@@ -86,7 +86,7 @@ func (s *Snapshot) newStep(id nodeID, members []uint8, k *key) Step {
 		case e.skipped[k.family]:
 			step.note("%s is skipped because it has no %s address", n.Endpoints[i].Name, k.family)
 		case e.lost:
-			step.note("all endpoints are down, and %s is skipped because its whole location is down", n.Endpoints[i].Name)
+			step.note("%s is skipped because its whole location is down", n.Endpoints[i].Name)
 		case e.tier != s.profile[n.id].endpoints[i].tier:
 			step.note("%s is being drained for this client", n.Endpoints[i].Name)
 		}
