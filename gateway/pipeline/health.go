@@ -112,7 +112,7 @@ func (p *Pipeline) Observe(now time.Time) {
 	if g == nil {
 		return
 	}
-	p.services.observe(g, now)
+	p.services.observe(g, !p.Healthy(), now)
 	healthy, all := worstShare(p.traffic.used(g.set, g.health), now)
 	up := 1.0
 	if p.watch.observe(healthy, all, now) {

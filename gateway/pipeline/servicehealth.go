@@ -31,7 +31,9 @@ func (c *Config) servicePools(t *table) map[string][]healthPool {
 	return out
 }
 
-func (s *serviceHealth) observe(g *generation, now time.Time) {
+// observe updates the health of every service. When a plan first has separate services, they
+// inherit gatewayDown, so that clients do not return to pools that are still unhealthy.
+func (s *serviceHealth) observe(g *generation, gatewayDown bool, now time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	var down []string
@@ -43,6 +45,9 @@ func (s *serviceHealth) observe(g *generation, now time.Time) {
 		}
 		next[key] = w
 		healthy, all := worstShare(w.used(g.set, pools), now)
+		if len(s.services) == 0 {
+			w.down.Store(gatewayDown && 100*healthy < shareUp*all)
+		}
 		if w.observe(healthy, all, now) {
 			down = append(down, key)
 		}
@@ -55,12 +60,15 @@ func (s *serviceHealth) observe(g *generation, now time.Time) {
 }
 
 // UnhealthyServices lists the keys of the services for which Healthy would be false, or
-// returns "none" or "all". It returns "" if Config.Services is empty.
+// returns "none" or "all". It returns "" if Config.Services is empty or has not been observed yet.
 func (p *Pipeline) UnhealthyServices() string {
 	if g := p.live.Load(); g == nil || len(g.byService) == 0 {
 		return ""
 	}
 	p.services.mu.Lock()
 	defer p.services.mu.Unlock()
+	if len(p.services.services) == 0 {
+		return ""
+	}
 	return cmp.Or(p.services.unhealthy, "none")
 }

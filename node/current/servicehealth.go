@@ -17,8 +17,9 @@ func (f *Folding) serviceLocation(id routing.EndpointID, location routing.Locati
 			continue
 		}
 		check, pools := f.decidingTargets(id, gw.Target)
-		if l.Gateways[i].Health = f.Health(check); f.Health(pools) == routing.Down {
-			l.Gateways[i].Health = routing.Down
+		l.Gateways[i].Health = f.Health(check)
+		if h := f.Health(pools); h == routing.Down || h == routing.Failing && f.Health(check) != routing.Down {
+			l.Gateways[i].Health = h
 		}
 		if gw.Host != "" {
 			l.HostAddrs[string(gw.Host)] = f.Statuses[pools].UsableAddresses(f.usableAddresses(gw.Host, check))

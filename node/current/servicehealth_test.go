@@ -37,9 +37,23 @@ backends: [{name: b, url: "http://10.0.0.1"}, {name: p, type: Pool, pool: {healt
 apis: [{name: a, hosts: [plain.gtm.test], backend: p}]
 `
 
+// residentService returns a profile whose second endpoint is mapped to code.
+func residentService(code string) string {
+	return `
+  - name: resident
+    trafficRoutingMethod: Geographic
+    geographic: residency
+    endpoints:
+      - {name: us, location: westus2, geoMapping: [WORLD], monitorConfig: {path: /app}}
+      - {name: eu, location: westeurope, geoMapping: [` + code + `], monitorConfig: {path: /app}}
+      - {name: jp, target: 198.51.100.3, endpointLocation: japaneast, geoMapping: [JP]}
+`
+}
+
 func TestHealthPerProfile(t *testing.T) {
 	const us, eu = "@westus2/us/192.0.2.1", "@westeurope/eu/192.0.2.2"
 	type states = map[healthprobe.TargetID]routing.Health
+	residentDown := states{us: routing.Down, "resident/us" + us: routing.Down, "resident/eu" + eu: routing.Down}
 	for name, test := range map[string]struct {
 		extra    string
 		health   states // all other targets are up
@@ -47,16 +61,20 @@ func TestHealthPerProfile(t *testing.T) {
 		value    string
 		moved    string // the profiles that answer with their second endpoint
 	}{
-		"healthy":              {},
-		"own check fails":      {health: states{"own/us" + us: routing.Down}, moved: "own"},
-		"shared check fails":   {health: states{us: routing.Down}, moved: "www plain mixed"},
-		"no own status yet":    {health: states{us: routing.Down, "own/us" + us: routing.Unchecked}, moved: "www plain own mixed"},
-		"down everywhere":      {health: states{"own/us" + us: routing.Down, "own/eu" + eu: routing.Down}},
-		"and a region is lost": {health: states{us: routing.Down, "own/us" + us: routing.Down, "own/eu" + eu: routing.Down}, moved: "www plain own mixed"},
-		"pool fails":           {extra: servicePools, health: states{"plain/us" + us + "/backends": routing.Down}, moved: "plain"},
-		"forced":               {override: intent.Target{Object: "target/" + us, Property: intent.Verdict}, value: "down", moved: "www plain own mixed"},
-		"disabled":             {override: intent.Target{Object: "location/westus2", Property: intent.DisableGateway}, value: True, moved: "www plain own bound mixed"},
-		"drained":              {override: intent.Target{Object: "location/westus2", Property: intent.Shed}, value: "4096", moved: "www plain own bound mixed"},
+		"healthy":                {},
+		"own check fails":        {health: states{"own/us" + us: routing.Down}, moved: "own"},
+		"shared check fails":     {health: states{us: routing.Down}, moved: "www plain mixed"},
+		"no own status yet":      {health: states{us: routing.Down, "own/us" + us: routing.Unchecked}, moved: "www plain own mixed"},
+		"down everywhere":        {health: states{"own/us" + us: routing.Down, "own/eu" + eu: routing.Down}},
+		"and a region is lost":   {health: states{us: routing.Down, "own/us" + us: routing.Down, "own/eu" + eu: routing.Down}, moved: "www plain own mixed"},
+		"pool fails":             {extra: servicePools, health: states{"plain/us" + us + "/backends": routing.Down}, moved: "plain"},
+		"new pool check fails":   {extra: servicePools, health: states{"plain/us" + us + "/backends": routing.Failing}, moved: "plain"},
+		"bound to a lost region": {health: states{us: routing.Down, "bound/us": routing.Down, "bound/eu": routing.Down}, moved: "www plain bound mixed"},
+		"lost within a boundary": {extra: residentService("WORLD"), health: residentDown, moved: "www plain mixed resident"},
+		"whole boundary is lost": {extra: residentService("GEO-EU"), health: residentDown, moved: "www plain mixed"},
+		"forced":                 {override: intent.Target{Object: "target/" + us, Property: intent.Verdict}, value: "down", moved: "www plain own mixed"},
+		"disabled":               {override: intent.Target{Object: "location/westus2", Property: intent.DisableGateway}, value: True, moved: "www plain own bound mixed"},
+		"drained":                {override: intent.Target{Object: "location/westus2", Property: intent.Shed}, value: "4096", moved: "www plain own bound mixed"},
 	} {
 		g := compiled(t, severalServices+test.extra, nil)
 		statuses := map[healthprobe.TargetID]healthprobe.Decision{}
