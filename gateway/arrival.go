@@ -40,6 +40,7 @@ const (
 	internalPrefix  = "Meridian-"
 	headerRelay     = "Meridian-Relay"    // describes the client of a relayed request; see encodeRelayHeader
 	headerReason    = "Meridian-Reason"   // why the request was refused
+	headerProbe     = "Meridian-Probe"    // marks a health check; any client can set it, so it must not grant anything
 	headerGateway   = "Meridian-Gateway"  // on status paths, why the gateway is not in service
 	headerBalancer  = "Meridian-Balancer" // on status paths, "serving" if other gateways keep the load balancer in service
 	headerRequestID = "X-Request-Id"

@@ -110,6 +110,26 @@ func (x *exchange) serveStatus() bool {
 	return true
 }
 
+// interceptProbe responds to the health check of an API as the status paths do, if the gateway
+// is out of service for its host. Otherwise a drill would count the probe as a failed client
+// request and mark the service down.
+func (x *exchange) interceptProbe() bool {
+	state := "disabled"
+	switch {
+	case !x.probe:
+		return false
+	case x.route.Why == RelayNotReady:
+		state = "not-ready"
+	case !x.route.Late, x.route.Why == RelayStopping:
+		return false
+	}
+	x.outcome = OutcomeStatus
+	x.w.Header().Set("Cache-Control", "no-store")
+	x.w.Header().Set(headerGateway, state)
+	x.sendOutOfService(state)
+	return true
+}
+
 // sendInService responds on a status path while the gateway wants clients. The status of a
 // deep check is that of the worst pool, and a header tells probes which services it applies to.
 func (x *exchange) sendInService() {

@@ -45,6 +45,8 @@ type exchange struct {
 	headerValues  [numHeaderSlots]string
 	writer        responseWriter // storage for w
 	reader        requestBody    // storage for body
+
+	probe bool // the request arrived with headerProbe
 }
 
 // Record implements record.Holder.
@@ -98,6 +100,7 @@ func (g *Gateway) newExchange(w http.ResponseWriter, r *http.Request, relayed bo
 	c, _ := r.Context().Value(connKey{}).(*conn)
 	x := &exchange{g: g, in: r, conn: c, start: time.Now(), outcome: OutcomeRefused}
 	c.creditRequest(r)
+	x.probe = r.Header[headerProbe] != nil
 	x.arrival = Arrival{Client: c.client, Scheme: "http", Host: HostOf(r.Host), Relayed: relayed}
 	if r.TLS != nil {
 		x.arrival.Scheme = "https"
@@ -137,6 +140,9 @@ func (x *exchange) dispatch() bool {
 		return x.refuse(ReasonBadRequest)
 	}
 	x.route = x.g.opts.Router.Arrive(x.arrival.Host, x.arrival.Client.Addr())
+	if x.interceptProbe() {
+		return true
+	}
 	x.restrict()
 	if x.route.Late {
 		x.latePeriod = x.g.stats.late.arrived(x.route.OffSince, x.arrival.Client.Addr(), x.start)

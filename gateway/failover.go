@@ -34,9 +34,10 @@ type relayResult struct {
 	err error
 }
 
-// alternatives returns the peers that can serve the request, best first.
+// alternatives returns the peers that can serve the request, best first. A probe has none,
+// because it would then measure another gateway.
 func (x *exchange) alternatives(why RelayReason, canServe record.CanServe) []Peer {
-	if x.g.opts.Alternatives == nil {
+	if x.g.opts.Alternatives == nil || x.probe {
 		return nil
 	}
 	return x.g.opts.Alternatives(x.r, x.arrival, why, canServe)

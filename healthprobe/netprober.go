@@ -429,7 +429,7 @@ func (p *NetProber) newRequest(x *exchange) (*http.Request, error) {
 		Header: http.Header{"User-Agent": {p.opt.Agent}, "Accept": {"*/*"}},
 	}
 	if x.target.Check.Gateway {
-		req.Header.Set(HeaderProbe, "1")
+		req.Header.Set(headerProbe, "1")
 	}
 	maps.Copy(req.Header, x.target.Check.header())
 	var wire bytes.Buffer

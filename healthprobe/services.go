@@ -6,9 +6,9 @@ import (
 )
 
 const (
-	// HeaderProbe marks the probes of gateways. A gateway does not relay them when its backends
+	// headerProbe marks the probes of gateways. A gateway does not relay them when its backends
 	// fail, because they would then measure another location.
-	HeaderProbe = "Meridian-Probe"
+	headerProbe = "Meridian-Probe"
 
 	// headerUnhealthy lists the services that have too few healthy backends behind a gateway.
 	// It has keys of equal length, separated by commas, or "none" or "all".

@@ -10,15 +10,11 @@ import (
 	"meridian/gateway"
 	"meridian/gateway/backend"
 	"meridian/gateway/record"
-	"meridian/healthprobe"
 	"meridian/routing"
 )
 
 // requestAlternatives implements gateway.Options.Alternatives.
 func (ed *Edge) requestAlternatives(r *http.Request, a gateway.Arrival, why gateway.RelayReason, canServe record.CanServe) []gateway.Peer {
-	if (why == gateway.RelayNoBackend || why == gateway.RelayGatewayDown) && r.Header.Get(healthprobe.HeaderProbe) != "" {
-		return nil
-	}
 	if canServe == nil {
 		canServe = ed.apis.CanServe(r)
 	}
