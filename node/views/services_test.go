@@ -11,9 +11,6 @@ import (
 
 func TestServicesByLocation(t *testing.T) {
 	const document, us = `
-name: www
-zone: gtm.test
-nameServers: [{name: ns.example.net}]
 locations:
   - {name: westus2, gateways: [{name: us, addresses: [192.0.2.1]}]}
   - {name: westeurope, disableGateway: true, gateways: [{name: eu, addresses: [192.0.2.2]}]}
@@ -25,7 +22,7 @@ profiles:
 	up, down := healthprobe.Decision{Health: routing.Up}, healthprobe.Decision{Health: routing.Down}
 	statuses := map[healthprobe.TargetID]healthprobe.Decision{us: down, "pay/us" + us: up, "part/a": up, "part/b": down}
 	l := liveView{servingDocument(t, document, statuses)}
-	want := "[{www www.gtm.test map[westeurope:disabled westus2:down]} {shop shop.gtm.test map[westus2:degraded]} {pay pay.gtm.test map[westus2:up]}]"
+	want := "[{contoso contoso.gtm.test map[westeurope:disabled westus2:down]} {shop shop.gtm.test map[westus2:degraded]} {pay pay.gtm.test map[westus2:up]}]"
 	if got := fmt.Sprint(l.services()); got != want || len(l.lost()) != 0 {
 		t.Errorf("got %s and lost locations %v, want %s and none", got, l.lost(), want)
 	}
