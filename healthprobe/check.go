@@ -204,9 +204,12 @@ func (c Check) validateNames() error {
 	return nil
 }
 
-// header returns the custom headers; they replace those of the prober.
+// header returns the headers of the check, which replace those of the prober.
 func (c Check) header() http.Header {
 	out := make(http.Header)
+	if c.Gateway {
+		out.Set(headerProbe, "1")
+	}
 	for _, h := range c.Headers {
 		out.Add(h.Name, h.Value)
 	}

@@ -233,6 +233,10 @@ func (x *exchange) judge() {
 	switch {
 	case x.response == nil:
 		x.reason = ReasonOK
+	case x.says("disabled"):
+		x.reason, x.detail = ReasonOK, fmt.Sprintf("status %d, disabled", x.response.StatusCode)
+	case x.target.Check.Gateway && x.response.Header.Get("Meridian-Balancer") == "serving":
+		x.reason, x.detail = ReasonOK, fmt.Sprintf("status %d, but other gateways behind the load balancer are in service", x.response.StatusCode)
 	case x.target.Check.Protocol.IsGRPC():
 		x.reason, x.detail = x.judgeHealth()
 	default:
@@ -244,12 +248,6 @@ func (x *exchange) judge() {
 // judgeResponse evaluates the status and the body of an HTTP response.
 func (x *exchange) judgeResponse() (Reason, string) {
 	detail := "status " + strconv.Itoa(x.response.StatusCode)
-	if x.says("disabled") {
-		return ReasonOK, detail + ", disabled"
-	}
-	if x.target.Check.Gateway && x.response.Header.Get("Meridian-Balancer") == "serving" {
-		return ReasonOK, detail + ", but other gateways behind the load balancer are in service"
-	}
 	switch unhealthy := x.unhealthyServices(); {
 	case listsService(unhealthy, x.target.Service):
 		return ReasonStatus, detailUnhealthy
@@ -427,9 +425,6 @@ func (p *NetProber) newRequest(x *exchange) (*http.Request, error) {
 		Method: http.MethodGet, URL: u, Host: x.target.hostHeader(), Close: true,
 		Proto: "HTTP/1.1", ProtoMajor: 1, ProtoMinor: 1,
 		Header: http.Header{"User-Agent": {p.opt.Agent}, "Accept": {"*/*"}},
-	}
-	if x.target.Check.Gateway {
-		req.Header.Set(headerProbe, "1")
 	}
 	maps.Copy(req.Header, x.target.Check.header())
 	var wire bytes.Buffer

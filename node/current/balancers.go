@@ -3,7 +3,6 @@ package current
 import (
 	"slices"
 
-	"meridian/configs"
 	"meridian/routing"
 )
 
@@ -56,8 +55,3 @@ func (g *gatewayAddr) isCapacity() bool { return !g.Balancer && g.Host == "" || 
 
 // IsBalancer reports whether nodes advertise the named gateway as their load balancer.
 func (x *index) IsBalancer(gateway string) bool { return len(x.balancers[gateway]) > 0 }
-
-// HasRegisteredGateways reports whether nodes of this cluster are gateways of a location.
-func (g *Generation) HasRegisteredGateways(location routing.LocationName) bool {
-	return slices.ContainsFunc(g.registered, func(gw configs.Gateway) bool { return gw.Location == location })
-}

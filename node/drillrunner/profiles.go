@@ -4,12 +4,9 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 
 	"meridian/admin/api"
 	"meridian/configs"
-	"meridian/gateway"
-	"meridian/healthprobe"
 	"meridian/internal/drill"
 	"meridian/node/current"
 	"meridian/routing"
@@ -38,22 +35,7 @@ func checkProfile(l *current.Live, s *drill.Spec) error {
 	if err == nil && !l.IsService(id) {
 		return api.Errorf(api.Conflict, "profile %s has no clients of its own to measure, because it is only nested in %s; drill that instead", s.Profile, configs.Listed(l.Users(id, id)))
 	}
-	if err == nil && (s.Mode == drill.Loss || s.Mode == drill.Outage) && refusesSharedProbes(l, id, s.Location) {
-		return api.Errorf(api.Conflict, "the gateways of %s are probed with a request to profile %s, so refusing its requests would take them down for all profiles; "+
-			"use --mode drain, or remove the path from the monitorConfig of the gateway profile", s.Location, s.Profile)
-	}
 	return err
-}
-
-// refusesSharedProbes reports whether the probes of a location's own gateways are ordinary
-// requests of a profile.
-func refusesSharedProbes(l *current.Live, profile routing.ProfileID, location routing.LocationName) bool {
-	return l.HasRegisteredGateways(location) && slices.ContainsFunc(l.TargetsOfGateways(location), func(target healthprobe.TargetID) bool {
-		c := &l.Index.Monitor[target].Check
-		path, _, _ := strings.Cut(c.Path, "?")
-		probed, _ := l.ProfileOf(gateway.HostOf(c.Host))
-		return probed == profile && c.Protocol != healthprobe.TCP && path != gateway.StatusPath && path != gateway.StatusPathShort
-	})
 }
 
 // overlap reports whether two drills affect the same clients.

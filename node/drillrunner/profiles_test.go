@@ -1,14 +1,12 @@
 package drillrunner
 
 import (
-	"net/netip"
 	"strings"
 	"testing"
 	"time"
 
 	"meridian/admin/api"
 	"meridian/cluster/intent"
-	"meridian/configs"
 	"meridian/internal/drill"
 	"meridian/node/current"
 	"meridian/node/support/nodetest"
@@ -86,26 +84,6 @@ func TestPrecheckOfProfiles(t *testing.T) {
 		}
 		if _, got := yields(l, &spec); got != (tt.profile == "single") {
 			t.Errorf("%q: got yields %t", tt.profile, got)
-		}
-	}
-}
-
-func TestProfileDrillSparesSharedProbes(t *testing.T) {
-	for path, want := range map[string]bool{"/app": true, "/status": false} {
-		b, err := configs.NewBundle("service.yaml", []byte(`{name: www, zone: gtm.test, nameServers: [{name: ns.example.net}], locations: [{name: westus2}],
-			profiles: [{name: www, monitorConfig: {path: `+path+`}}, {name: pay, endpoints: [{name: us, location: westus2}]}]}`), nil)
-		if err != nil {
-			t.Fatal(err)
-		}
-		compiler := nodetest.Compiler()
-		compiler.SetGateways([]configs.Gateway{{Location: "westus2", Name: "us", Port: 80, Addrs: []netip.Addr{netip.MustParseAddr("192.0.2.1")}}})
-		g, err := compiler.Compile(b, "", intent.PlanVersion{}, nil)
-		if err != nil {
-			t.Fatal(err)
-		}
-		l := &current.Live{Folding: &current.Folding{Generation: g}}
-		if www, pay := refusesSharedProbes(l, 0, "westus2"), refusesSharedProbes(l, 1, "westus2"); www != want || pay {
-			t.Errorf("%s: got %t for www and %t for pay, want %t and false", path, www, pay, want)
 		}
 	}
 }
