@@ -77,7 +77,7 @@ func (d *Document) writeRecordSet(out *strings.Builder, set object) error {
 func (d *Document) recordHeader(set object) (r dnswire.Record, err error) {
 	for key := range set {
 		if !slices.Contains([]string{"name", "type", "ttl", "values"}, key) {
-			return r, fmt.Errorf("%.80s: unknown key: want one of name, type, ttl, values", key)
+			return r, fmt.Errorf("unknown key %.80q; the allowed keys are name, type, ttl and values", key)
 		}
 	}
 	r.TTL = configs.RecordTTL
