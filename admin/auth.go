@@ -179,6 +179,9 @@ type Principal struct {
 	// Profiles lists the profiles that the caller is limited to, separated by spaces. If
 	// empty, the caller is unrestricted.
 	Profiles string
+
+	// AllowedAddresses is api.TokenOrder.AllowedAddresses, separated by spaces.
+	AllowedAddresses string
 }
 
 // Authenticator checks bearer tokens. Package node implements it on top of the secret

@@ -42,11 +42,14 @@ const ownerPrefix = "owner of "
 func ownerOf(template string) limitedAccess { return limitedAccess(ownerPrefix + template) }
 
 // profiles returns the profiles that the caller is limited to.
-func (p Principal) profiles() []string {
-	if p.Profiles == "" {
+func (p Principal) profiles() []string { return splitList(p.Profiles) }
+
+// splitList splits a list of a Principal. It returns nil if the list is empty.
+func splitList(list string) []string {
+	if list == "" {
 		return nil
 	}
-	return strings.Split(p.Profiles, " ")
+	return strings.Split(list, " ")
 }
 
 func isLimited(ctx context.Context) bool { return PrincipalOf(ctx).Profiles != "" }

@@ -80,7 +80,8 @@ func (o *ordered[O]) run(ctx context.Context, in *OrderInput) (out O, err error)
 	}
 	caller := PrincipalOf(ctx)
 	return o.do(ctx, api.Terms{
-		By: caller.Name, Names: caller.Names, Profiles: caller.profiles(), Reason: o.reason, Bypass: o.bypass,
+		By: caller.Name, Names: caller.Names, Profiles: caller.profiles(), AllowedAddresses: splitList(caller.AllowedAddresses),
+		Reason: o.reason, Bypass: o.bypass,
 		Wait: in.Wait, Timeout: timeout, DryRun: in.DryRun, Key: in.Key,
 	})
 }

@@ -112,11 +112,14 @@ func (r *routes) addToken(ctx context.Context, o api.TokenOrder, t api.Terms) (a
 	if len(o.Names) > 0 && api.Role(o.Role) != api.RecordWriter {
 		return api.NewToken{}, api.Errorf(api.Invalid, "names %q cannot be used with the role %s, only with the role %s", o.Names, o.Role, api.RecordWriter)
 	}
+	if len(o.AllowedAddresses) > 0 && len(o.Profiles) == 0 {
+		return api.NewToken{}, api.Errorf(api.Invalid, "allowed addresses apply only to a token that is limited to profiles; add --profile")
+	}
 	role, err := api.ParseRole(o.Role)
 	if err != nil {
 		return api.NewToken{}, api.Errorf(api.Invalid, "%v", err)
 	}
-	out := api.NewToken{Token: api.Token{Name: o.Name, Role: string(role), Names: o.Names, Created: time.Now().UTC(), By: t.By}}
+	out := api.NewToken{Token: api.Token{Name: o.Name, Role: string(role), Names: o.Names, AllowedAddresses: o.AllowedAddresses, Created: time.Now().UTC(), By: t.By}}
 	if out.Token.Profiles, err = r.tokenProfiles(o); err != nil {
 		return api.NewToken{}, err
 	}

@@ -102,6 +102,7 @@ func TestTeamWorksAtAnyNode(t *testing.T) {
 	team.can("secret set pay-key --file @key", "")
 	app := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { fmt.Fprint(w, r.Header.Get("Authorization")) }))
 	defer app.Close()
+	team = r.grantedTeam(t, app.Listener.Addr().String())
 	team.can("backend create pay-v2 url="+app.URL+" credentials.authorization.scheme=Bearer credentials.authorization.secret=pay-key", "")
 	team.can("api set pay backend=pay-v2 --dry-run", "")
 	team.can("api set pay backend=pay-v2", "")

@@ -28,6 +28,8 @@ type Terms struct {
 
 	// Profiles limits the caller to the objects of these profiles. It is empty if the caller is unrestricted.
 	Profiles []string `json:",omitempty"`
+	// AllowedAddresses are the destinations that a limited caller may add. The server sets them from the token.
+	AllowedAddresses []string `json:",omitempty"`
 }
 
 // Reason is the body of mutating calls that have no other content.

@@ -33,7 +33,8 @@ type Token struct {
 	By      string       `json:"by"`
 	Expires *time.Time   `json:"expiresAt,omitempty"`
 
-	Profiles List[string] `json:"profiles,omitempty" nullable:"false" doc:"Profiles that the token is limited to. Absent if it is unrestricted"`
+	Profiles         List[string] `json:"profiles,omitempty" nullable:"false" doc:"Profiles that the token is limited to. Absent if it is unrestricted"`
+	AllowedAddresses List[string] `json:"allowedAddresses,omitempty" nullable:"false" doc:"Destinations that a limited token may add to the plan"`
 }
 
 // Tokens lists tokens by name.
@@ -49,7 +50,8 @@ type TokenOrder struct {
 	For    string   `json:"for,omitempty" maxLength:"32" doc:"Lifetime of the token, such as P90D or 2160h. By default, it does not expire"`
 	Reason string   `json:"reason,omitempty" maxLength:"1024"`
 
-	Profiles []string `json:"profiles,omitempty" minItems:"1" maxItems:"64" nullable:"false" doc:"Limits the token to these profiles, and to the APIs, backends and secrets that only they use"`
+	Profiles         []string `json:"profiles,omitempty" minItems:"1" maxItems:"64" nullable:"false" doc:"Limits the token to these profiles, and to the APIs, backends and secrets that only they use"`
+	AllowedAddresses []string `json:"allowedAddresses,omitempty" maxItems:"64" nullable:"false" doc:"Destinations that the token may add to the plan. Each is an IP address, a CIDR, NAME, *.SUFFIX, or NAMESPACE/NAME or NAMESPACE/* for Kubernetes, with an optional :PORT. Requires profiles"`
 }
 
 // NewToken is a newly created token.

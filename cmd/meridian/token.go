@@ -22,8 +22,11 @@ func newToken(a *globalFlags) *cobra.Command {
 }
 
 func writeTokens(w io.Writer, all *api.Tokens) {
-	tableOf(w, []any{"TOKEN", "ROLE", "CREATED", "BY", "EXPIRES", "NAMES", "PROFILES"}, all.Tokens, func(t *api.Token) []any {
-		return []any{t.Name, t.Role, formatTime(&t.Created), t.By, formatTime(t.Expires), orDash(strings.Join(t.Names, " ")), orDash(strings.Join(t.Profiles, " "))}
+	tableOf(w, []any{"TOKEN", "ROLE", "CREATED", "BY", "EXPIRES", "NAMES", "PROFILES", "ADDRESSES"}, all.Tokens, func(t *api.Token) []any {
+		return []any{
+			t.Name, t.Role, formatTime(&t.Created), t.By, formatTime(t.Expires), orDash(strings.Join(t.Names, " ")), orDash(strings.Join(t.Profiles, " ")),
+			orDash(strings.Join(t.AllowedAddresses, " ")),
+		}
 	})
 }
 
@@ -48,6 +51,7 @@ func newTokenCreate(a *globalFlags) *cobra.Command {
 	cmd.Flags().StringVar(&body.Role, "role", "viewer", "role of the token: viewer, operator, admin, or record (can only set and delete TXT records)")
 	cmd.Flags().StringSliceVar(&body.Names, "names", nil, "DNS names that a token with the role \"record\" may set, such as _acme-challenge.* or www.example.com; subdomains are included")
 	cmd.Flags().StringSliceVar(&body.Profiles, "profile", nil, "limit the token to these profiles, and to the APIs, backends and secrets that only they use")
+	cmd.Flags().StringSliceVar(&body.AllowedAddresses, "allow-address", nil, "with --profile, destinations that the token may add: IP, CIDR, NAME, *.SUFFIX, or NAMESPACE/NAME or NAMESPACE/* for Kubernetes, each with an optional :PORT")
 	cmd.Flags().StringVar(&body.For, "for", "", "lifetime of the token, such as P90D (default: no expiry)")
 	return cmd
 }

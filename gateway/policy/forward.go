@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"strings"
 	"time"
 
 	"meridian/gateway/policy/expr"
@@ -38,6 +39,9 @@ func compileForward(c *compiler, e *element, t terms) runner {
 	if t["timeout"] != nil && t["timeout-ms"] != nil {
 		c.refuse(e.src, t["timeout-ms"].at, "timeout and timeout-ms cannot both be set")
 		return nil
+	}
+	if follow := t["follow-redirects"]; follow != nil && !strings.EqualFold(follow.constant(), "false") {
+		c.references = append(c.references, Reference{Kind: RefRedirect, Scope: c.scope})
 	}
 	c.flow = forwardFlow
 	return (&forward{t: t}).run

@@ -106,7 +106,7 @@ func (o *tokenCheck) compileChild(c *compiler, e *element) bool {
 }
 
 func (o *tokenCheck) compileProvider(c *compiler, e *element) bool {
-	t, ok := c.terms(e, []attr{{name: "url", required: true, code: true, want: wantName}})
+	t, ok := c.terms(e, []attr{{name: "url", required: true, code: true, want: wantName, refers: RefProviderURL}})
 	if !ok || !c.holds(e, nothing) {
 		return false
 	}

@@ -57,6 +57,13 @@ func compileEntra(c *compiler, e *element, t terms) runner {
 		c.refuse(e.src, e.at, "%v", err)
 		return nil
 	}
+	tenant := entra.fixed
+	if tenant == nil {
+		tenant, _ = entra.parseTenant(anyOrganization) // all tenants have the same authority
+	}
+	if tenant != nil && !strings.HasPrefix(tenant.providers[0], entraAuthority+"/") {
+		c.references = append(c.references, Reference{Kind: RefProviderURL, Name: tenant.providers[0], Scope: c.scope})
+	}
 	return o.run
 }
 

@@ -20,6 +20,9 @@ func Read(d Document, s Scope, o Options) (*Tree, Problems) {
 	}
 	t := &Tree{scope: s}
 	c.document(t, root)
+	if s == ScopeGlobal {
+		c.referToCredentials(root)
+	}
 	t.cacheKey = newDocumentKey(src, c.fragments)
 	if c.missing != "" { // the sections themselves are not known
 		t.parts[inbound] = block{steps: []step{{name: inbound.String(), scope: s, file: src.name, at: src.position(root.at), run: refuseWithout(c.missing)}}}

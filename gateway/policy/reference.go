@@ -23,8 +23,11 @@ const (
 	RefFragment    ReferenceKind = "fragment"
 	RefIdentity    ReferenceKind = "identity" // the client ID and the resource
 	RefLogger      ReferenceKind = "logger"
-	RefKey         ReferenceKind = "key"               // of a cached value or a counter
-	RefUnset       ReferenceKind = "unset named value" // the references of its element are unknown
+	RefKey         ReferenceKind = "key"                // of a cached value or a counter
+	RefUnset       ReferenceKind = "unset named value"  // the references of its element are unknown
+	RefProviderURL ReferenceKind = "provider URL"       // of an OpenID provider
+	RefRedirect    ReferenceKind = "redirect"           // any host that a backend redirects to
+	RefExposed     ReferenceKind = "exposed credential" // of a global document; the name is a description
 )
 
 // References lists the references of a document and its fragments. t may be nil.

@@ -21,6 +21,9 @@ type source struct {
 	secrets []string  // values that must not appear in a trace
 	xml     bool      // everything is valid XML
 	last    place     // the last position returned: most calls are for a later one
+
+	secretNames []mention // secret named values, whether or not they are set
+	comments    [][2]int  // start and end offsets in text
 }
 
 // place is a line and column of written, both counted from 0.
@@ -75,10 +78,14 @@ func (s *source) fill(o *Options) bool {
 			if o.Missing != nil && o.Missing(strings.TrimSpace(name)) {
 				s.missing = append(s.missing, mention{at: out.Len(), name: strings.TrimSpace(name)})
 			}
+			isSecret := o.Secret != nil && o.Secret(strings.TrimSpace(name))
+			if isSecret {
+				s.secretNames = append(s.secretNames, mention{at: out.Len(), name: strings.TrimSpace(name)})
+			}
 			s.cuts = append(s.cuts, cut{at: out.Len(), from: start, value: true})
 			out.WriteString(value)
 			s.cuts = append(s.cuts, cut{at: out.Len(), from: end})
-			if o.Secret != nil && value != "" && o.Secret(strings.TrimSpace(name)) {
+			if isSecret && value != "" {
 				s.secrets = append(s.secrets, value)
 			}
 		} else {

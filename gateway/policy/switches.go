@@ -34,8 +34,9 @@ func (l *Literal) element(src *source) *element {
 // before the policy documents of all scopes, so a document without <base /> cannot skip them.
 // They must not change the request headers.
 type Switch struct {
-	step     step
-	settings string // part of the keys of cached responses
+	step       step
+	settings   string // part of the keys of cached responses
+	references []Reference
 }
 
 // NewSwitch compiles an element. The problems have no position.
@@ -45,7 +46,7 @@ func NewSwitch(l Literal) (Switch, Problems) {
 	if l.Name == "cors" {
 		s.run = varyByOrigin(s.run)
 	}
-	return Switch{step: s, settings: fmt.Sprint(l)}, c.report.sorted()
+	return Switch{step: s, settings: fmt.Sprint(l), references: c.references}, c.report.sorted()
 }
 
 // varyByOrigin adds Vary to the responses that get no CORS headers. Otherwise a browser or a CDN
@@ -111,6 +112,7 @@ func (t *Tree) WithSwitches(list []Switch) *Tree {
 	out.switches = make([]step, len(list))
 	for i := range list {
 		out.switches[i] = list[i].step
+		out.references = slices.Concat(out.references, list[i].references)
 		out.cacheKey.texts = append(out.cacheKey.texts, list[i].settings)
 	}
 	return &out

@@ -118,7 +118,7 @@ func layers() []layer {
 		{path: "node/replica", allow: []string{"admin/api", "cluster", "cluster/intent", "internal/storage/secret", "internal/storage/store", "node/members/rpc", "node/support/lifecycle", "node/support/problems", "node/support/startup", "node/support/statefile", "routing"}},
 		{path: "node/scaling", allow: []string{"admin/api", "cluster", "cluster/intent", "configs", "internal/autoscale", "internal/autoscale/driver", "internal/network/outgoing", "node/current", "node/current/publisher", "node/members", "node/members/nodereport", "node/members/rpc", "node/plans/planhead", "node/replica", "node/scaling/load", "node/support/lifecycle", "node/support/problems", "node/support/startup", "node/support/statefile", "routing"}},
 		{path: "node/scaling/load", allow: []string{"admin/api", "cluster", "cluster/intent", "configs", "gateway", "internal/autoscale", "node/members", "node/members/nodereport", "node/members/rpc", "routing"}},
-		{path: "node/secretstore", allow: []string{"admin", "admin/api", "cluster", "configs", "internal/network/dnswire", "internal/storage/secret", "node/current", "node/replica", "node/support/problems", "node/support/startup"}},
+		{path: "node/secretstore", allow: []string{"admin", "admin/api", "cluster", "configs", "internal/network/dnswire", "internal/storage/secret", "node/current", "node/plans/scope", "node/replica", "node/support/problems", "node/support/startup"}},
 		{path: "node/support/filewatch", allow: []string{"internal/text/textfile"}},
 		{path: "node/support/journal", allow: []string{"admin", "admin/api", "cluster/intent", "healthprobe", "node/current", "node/current/safety", "routing"}},
 		{path: "node/support/lifecycle"},

@@ -91,7 +91,11 @@ func (pl *Plans) compileProposal(before *current.Live, p proposal, v intent.Plan
 	if err != nil {
 		return nil, err
 	}
-	if err := scope.Check(p.profiles, active, proposed); err != nil {
+	grants, err := scope.ParseGrants(p.grants)
+	if err != nil {
+		return nil, notPermitted(p.by, p.profiles, err)
+	}
+	if err := scope.Check(p.profiles, grants, active, proposed); err != nil {
 		return nil, notPermitted(p.by, p.profiles, err)
 	}
 	return g, nil

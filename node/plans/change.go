@@ -245,7 +245,7 @@ func (pl *Plans) submitLocked(ctx context.Context, p proposal, t api.Terms) (c *
 	out = api.Change{
 		Kind: "plan", Object: "plan", By: t.By, Reason: t.Reason, Node: pl.opts.Node, Wait: t.Wait, DryRun: t.DryRun, Reached: true,
 	}
-	p.profiles = t.Profiles
+	p.profiles, p.grants = t.Profiles, t.AllowedAddresses
 	if p.term != 0 { // a promotion commits the current plan again
 		pl.catchUp(ctx, &out)
 		p.bundle = pl.current.Load().Bundle

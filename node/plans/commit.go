@@ -26,6 +26,7 @@ type proposal struct {
 	term   uint64   // new term if this is a promotion, otherwise 0
 
 	profiles []string       // if not empty, the author may change only the objects of these profiles
+	grants   []string       // with profiles, the address patterns that the author may add
 	fileHash string         // hash of this node's service document, recorded with the plan; may be empty
 	dismiss  *planhead.Span // superseded plans to dismiss
 

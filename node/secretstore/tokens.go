@@ -11,6 +11,7 @@ import (
 	"meridian/admin/api"
 	"meridian/internal/network/dnswire"
 	"meridian/internal/storage/secret"
+	"meridian/node/plans/scope"
 )
 
 // ReloadTokens rebuilds the index that Authenticate uses from the replicated records.
@@ -39,7 +40,10 @@ func (st *Store) Authenticate(_ context.Context, bearer string) (admin.Principal
 		return admin.Principal{}, api.Errorf(api.Unauthorized, "%v", err)
 	}
 	role, profiles := t.Permissions()
-	return admin.Principal{Name: string(t.Name), Role: api.Role(role), Names: strings.Join(t.Names, " "), Profiles: strings.Join(profiles, " ")}, nil
+	return admin.Principal{
+		Name: string(t.Name), Role: api.Role(role), Names: strings.Join(t.Names, " "), Profiles: strings.Join(profiles, " "),
+		AllowedAddresses: strings.Join(t.AllowedAddresses(), " "),
+	}, nil
 }
 
 // AnyToken reports whether callers must present a token. They must also if the
@@ -57,6 +61,7 @@ func (st *Store) Tokens(context.Context) ([]api.Token, error) {
 		role, profiles := t.Permissions()
 		out = append(out, api.Token{
 			Name: string(t.Name), Role: string(role), Profiles: profiles, Names: t.Names, Created: t.Created.UTC(), By: t.By, Expires: api.Instant(t.Expires),
+			AllowedAddresses: t.AllowedAddresses(),
 		})
 	}
 	slices.SortFunc(out, func(a, b api.Token) int { return cmp.Compare(a.Name, b.Name) })
@@ -114,6 +119,9 @@ func (st *Store) AddToken(ctx context.Context, described api.Token, t api.Terms)
 	if err != nil {
 		return "", out, api.Errorf(api.Invalid, "%v", err)
 	}
+	if _, err := scope.ParseGrants(described.AllowedAddresses); err != nil {
+		return "", out, api.Errorf(api.Invalid, "%v", err)
+	}
 	if _, err := dnswire.ParsePatterns(described.Names); err != nil {
 		return "", out, api.Errorf(api.Invalid, "%v", err)
 	}
@@ -132,7 +140,7 @@ func (st *Store) AddToken(ctx context.Context, described api.Token, t api.Terms)
 	}
 	clear, token.Hash = secret.NewToken()
 	if len(described.Profiles) > 0 {
-		token.LimitTo(described.Profiles)
+		token.LimitTo(described.Profiles, described.AllowedAddresses)
 	}
 	out, err = st.commit(ctx, TokenPrefix+described.Name, Sealed{Token: &token}, t)
 	if t.DryRun || err != nil {

@@ -55,8 +55,9 @@ type Token struct {
 
 // Limit restricts a token to some profiles.
 type Limit struct {
-	Role     Role     `json:"role"` // takes precedence over Token.Role
-	Profiles []string `json:"profiles"`
+	Role      Role     `json:"role"` // takes precedence over Token.Role
+	Profiles  []string `json:"profiles"`
+	Addresses []string `json:"addresses,omitempty"` // patterns for the destinations that the token may add
 }
 
 // LimitTo restricts a new token, which must have its role and hash, to some profiles.
@@ -64,8 +65,8 @@ type Limit struct {
 // Earlier releases ignore Limit. They must keep the record and require authentication, but
 // neither accept the token nor count it as an administrator's. So they see a viewer token
 // whose hash matches no text.
-func (t *Token) LimitTo(profiles []string) {
-	t.Limit = &Limit{Role: t.Role, Profiles: profiles}
+func (t *Token) LimitTo(profiles, addresses []string) {
+	t.Limit = &Limit{Role: t.Role, Profiles: profiles, Addresses: addresses}
 	t.Role, t.Hash = Viewer, limitedHash(t.Hash)
 }
 
@@ -77,6 +78,14 @@ func (t Token) Permissions() (Role, []string) {
 		return t.Limit.Role, t.Limit.Profiles
 	}
 	return t.Role, nil
+}
+
+// AllowedAddresses returns the address patterns of a limited token.
+func (t Token) AllowedAddresses() []string {
+	if t.Limit == nil {
+		return nil
+	}
+	return t.Limit.Addresses
 }
 
 func (l *Limit) validate() error {

@@ -181,7 +181,7 @@ func TestLimitedToken(t *testing.T) {
 	now := time.Now()
 	clear, hash := NewToken()
 	token := Token{Name: "team", Role: Admin, Hash: hash, Version: 1, Created: now}
-	token.LimitTo([]string{"pay"})
+	token.LimitTo([]string{"pay"}, []string{"10.1.0.0/16"})
 	body, err := token.Encode()
 	if err != nil {
 		t.Fatal(err)

@@ -43,19 +43,21 @@ func CheckFiles(profiles []string, before *Index, after *configs.Bundle) error {
 }
 
 // Check returns an error unless a token that is limited to profiles may make the change from
-// before to after. The error names objects, but never quotes their content.
-func Check(profiles []string, before, after *Index) error {
-	c := change{profiles, before, after}
-	for _, o := range c.objects() {
+// before to after. The error names objects, but never quotes a secret.
+func Check(profiles []string, grants []Grant, before, after *Index) error {
+	c := change{profiles, grants, before, after}
+	objects := c.objects()
+	for _, o := range objects {
 		if err := c.checkObject(o); err != nil {
 			return fmt.Errorf("%s %w", o, err)
 		}
 	}
-	return cmp.Or(c.checkHosts(), c.checkOtherProfiles())
+	return cmp.Or(c.checkHosts(), c.checkOtherProfiles(), c.checkTraffic(objects), c.checkDestinations(objects))
 }
 
 type change struct {
 	profiles      []string
+	grants        []Grant
 	before, after *Index
 }
 
@@ -127,12 +129,16 @@ func (c change) checkUse(to object, granted bool) error {
 		return fmt.Errorf("uses a %s that is not known until a request arrives; name it with a constant", to.name)
 	case unset:
 		return fmt.Errorf("cannot be checked until the secret of named value %q is set", to.name)
+	case exposed:
+		return fmt.Errorf("could reveal %s in the global policy; an administrator must move the credential to the backends or APIs that need it", to.name)
+	case redirect:
+		return errors.New("could be redirected to any address; remove follow-redirects from its policies and from those that it inherits")
 	case key:
 		if prefix, _, found := strings.Cut(to.name, ":"); !found || !slices.Contains(c.profiles, prefix) {
 			return fmt.Errorf("uses a cache or counter key that other APIs could share; begin it with %q", c.profiles[0]+":")
 		}
-	case address, call: // not quoted, because it may come from a secret
-		if a := address.named(to.name); !granted && c.before.owners[a] != nil && !c.before.owns(c.profiles, a) {
+	case address: // not quoted, because it may come from a secret
+		if !granted && c.before.owners[to] != nil && !c.before.owns(c.profiles, to) {
 			return errors.New("cannot use the address of a backend that does not belong only to the token's profiles")
 		}
 	case nested:

@@ -30,6 +30,7 @@ backends:
   - {name: pay-lent, url: "http://10.0.0.7:8080"}
   - {name: pay-spare, url: "https://spare.example.net"}
   - {name: common, url: "https://common.example.net"}
+  - {name: vault, url: "https://gold.example.net"}
   - {name: idle, url: "https://idle.example.net"}
 clientCertificates: [{name: cart-cert, secret: unset-cert}]
 namedValues:
@@ -41,7 +42,7 @@ fragments: [{name: sign, file: sign.xml}, {name: greet, file: greet.xml}]
 products: [{name: gold, apis: [shop, pay-gold], policies: {file: gold.xml}}]
 apis:
   - {name: pay, hosts: [pay.gtm.example.com], backend: ledgers, policies: {file: pay.xml}}
-  - {name: pay-gold, path: /gold, subscriptionRequired: true, hosts: [pay.gtm.example.com], backend: ledger}
+  - {name: pay-gold, path: /gold, subscriptionRequired: true, hosts: [pay.gtm.example.com], backend: vault}
   - {name: pay-help, path: /help, hosts: [pay.gtm.example.com], backend: common, policies: {file: common.xml}}
   - {name: shop, subscriptionRequired: true, hosts: [shop.gtm.example.com], backend: cart, policies: {file: shop.xml}}
   - {name: all, path: /all, backend: common, policies: {file: common.xml}}
@@ -201,6 +202,7 @@ func TestCheck(t *testing.T) {
 		{name: "identity", after: policy(`<authentication-managed-identity resource="https://vault.example.net" />`), want: "cannot use identity"},
 		{name: "fragment with a secret", after: policy(`<include-fragment fragment-id="sign" />`), want: `secret "signing-key"`},
 		{name: "product with a secret", after: replace("/gold", "/silver"), want: `secret "signing-key"`},
+		{name: "backend behind a product with a secret", after: replace("gold.example", "new.example"), want: `secret "signing-key"`},
 		{name: "other file", after: api("backend: ledger, policies: {file: shop.xml}"), want: "cannot use"},
 		{name: "shared file", after: replace("<!--common-->", ""), want: "would change"},
 		{name: "shared cache key", after: policy(`<cache-lookup-value key="token" variable-name="v" />`), want: `"pay:"`},
@@ -208,14 +210,7 @@ func TestCheck(t *testing.T) {
 		{name: "shared counter", after: policy(`<quota-by-key calls="1" renewal-period="300" counter-key="@(context.Request.IpAddress)" />`), want: `"pay:"`},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			before := cmp.Or(tt.before, plan)
-			if before == tt.after {
-				t.Fatal("the plan is unchanged")
-			}
-			err := scope.Check(strings.Fields(cmp.Or(tt.token, "pay")), index(t, before), index(t, tt.after))
-			if (err == nil) != (tt.want == "") || err != nil && (!strings.Contains(err.Error(), tt.want) || strings.Contains(err.Error(), secretValue)) {
-				t.Errorf("got error %v, want %q", err, tt.want)
-			}
+			expectCheck(t, cmp.Or(tt.token, "pay"), "*.example.net 10.0.0.0/8", cmp.Or(tt.before, plan), tt.after, tt.want)
 		})
 	}
 }

@@ -9,4 +9,7 @@
 //
 // A token owns an object if it names all of the object's owners. Check compares whole plans
 // instead of interpreting requests, so it also covers indirect effects and new kinds of edit.
+//
+// Ownership cannot tell that two names are the same server, so destinations are an allow-list:
+// a token adds only those that its objects already use, or that one of its Grants matches.
 package scope

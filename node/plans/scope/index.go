@@ -7,6 +7,7 @@ import (
 
 	"meridian/configs"
 	"meridian/gateway/policy"
+	"meridian/routing"
 )
 
 // kind is a type of object, as error messages name it.
@@ -21,13 +22,15 @@ const (
 	logger           = kind(policy.RefLogger)
 	key              = kind(policy.RefKey)
 	unset            = kind(policy.RefUnset)
+	identity         = kind(policy.RefIdentity)
+	exposed          = kind(policy.RefExposed)
+	redirect         = kind(policy.RefRedirect)
 	secret      kind = "secret"
 	namedValue  kind = "named value"
 	product     kind = "product"
 	file        kind = "file"
 	section     kind = "section"  // any other top-level key of the document
 	address     kind = "address"  // host and port of a backend
-	call        kind = "call"     // host and port of a probe or an external call; it does not claim the address
 	nested      kind = "nested"   // a nested profile, which keeps its owner
 	computed    kind = "computed" // a reference that depends on the request
 )
@@ -66,6 +69,12 @@ type Index struct {
 	uses    map[object][]object
 	owners  map[object]map[string]bool
 	targets map[string]string // the profile of each health target
+
+	destinations  map[object][]destination
+	resolvers     map[object][]object           // the profiles that an object's destinations resolve through
+	expanded      map[profileUse]bool           // visited by addTargets
+	endpoints     map[object][]routing.Endpoint // by profile
+	locationHosts map[string]bool               // the addresses and host names of all locations
 }
 
 // NewIndex indexes a bundle and the service that it compiles to. The default backend and the
@@ -74,6 +83,8 @@ func NewIndex(b *configs.Bundle, s *configs.Service, n *configs.Node) (*Index, e
 	x := &Index{
 		service: s, content: map[object]string{}, uses: map[object][]object{},
 		owners: map[object]map[string]bool{}, targets: map[string]string{},
+		destinations: map[object][]destination{}, resolvers: map[object][]object{}, expanded: map[profileUse]bool{},
+		endpoints: map[object][]routing.Endpoint{}, locationHosts: map[string]bool{},
 	}
 	if err := x.addDocument(b); err != nil {
 		return nil, fmt.Errorf("indexing the plan: %w", err)
@@ -82,7 +93,7 @@ func NewIndex(b *configs.Bundle, s *configs.Service, n *configs.Node) (*Index, e
 	x.addBackends()
 	x.addAPIs()
 	if n != nil && n.Gateway != nil {
-		x.linkURL(defaultBackend(), address, n.Gateway.Backend)
+		x.linkURL(defaultBackend(), n.Gateway.Backend)
 		if r := n.Gateway.Redis; r != nil {
 			x.assign(secret.named(r.PasswordSecret), cluster)
 		}

@@ -2,8 +2,6 @@ package scope
 
 import (
 	"cmp"
-	"net"
-	"net/netip"
 	"net/url"
 	"strconv"
 	"strings"
@@ -18,6 +16,7 @@ import (
 func (x *Index) addProfiles() {
 	for i := range x.service.Plan.Profiles {
 		p := &x.service.Plan.Profiles[i]
+		x.endpoints[profile.named(string(p.Name))] = p.Endpoints
 		for j := range p.Endpoints {
 			if t := &p.Endpoints[j].Target; t.Kind == routing.TargetProfile {
 				x.link(profile.named(string(p.Name)), nested.named(string(t.Profile)))
@@ -25,26 +24,37 @@ func (x *Index) addProfiles() {
 		}
 	}
 	for i := range x.service.Monitors {
-		if m := &x.service.Monitors[i]; m.Profile != "" {
+		m := &x.service.Monitors[i]
+		if d := probeDestination(&m.Target); m.Profile == "" {
+			x.locationHosts[d.host] = true
+		} else {
 			x.targets[string(m.ID)] = string(m.Profile)
-			x.linkProbe(profile.named(string(m.Profile)), &m.Target)
+			x.addDestination(profile.named(string(m.Profile)), d)
 		}
 	}
 }
 
 func (x *Index) addBackends() {
-	s := x.service
+	s, probePorts := x.service, map[string]uint16{}
+	for i := range s.Probes {
+		probePorts[string(s.Probes[i].ID)] = s.Probes[i].Check.Port
+	}
 	for i := range s.Backends {
 		b := &s.Backends[i]
-		from := backend.named(b.Name)
-		x.linkURL(from, address, b.URL)
-		x.linkURL(from, call, b.Proxy)
+		from, d := backend.named(b.Name), urlDestination(b.URL, forRequests)
+		x.link(from, d.address())
 		if k := b.Service; k.Name != "" { // a Kubernetes Service has several host names
-			x.link(from, address.named(k.Namespace+"/"+k.Name))
+			d = destination{host: k.Namespace + "/" + k.Name, port: cmp.Or(k.PortName, d.port)}
+			x.link(from, address.named(d.host))
 		}
-	}
-	for i := range s.Probes {
-		x.linkProbe(backend.named(string(s.Probes[i].ID)), &s.Probes[i])
+		x.addDestination(from, d)
+		if port := probePorts[b.Name]; port != 0 {
+			d.port = strconv.Itoa(int(port))
+			x.addDestination(from, d)
+		}
+		if b.Proxy != nil {
+			x.addDestination(from, urlDestination(b.Proxy, forRequests))
+		}
 	}
 	for i := range s.Pools {
 		for _, m := range s.Pools[i].Members {
@@ -67,7 +77,7 @@ func (x *Index) addAPIs() {
 	for i := range s.APIs {
 		a := &s.APIs[i]
 		from := api.named(a.Name)
-		if x.linkURL(from, address, a.URL); a.URL == nil {
+		if x.linkURL(from, a.URL); a.URL == nil {
 			x.link(from, backend.named(a.Backend))
 		}
 		for _, p := range a.Access.Products {
@@ -83,23 +93,25 @@ func (x *Index) addAPIs() {
 }
 
 // linkPolicies adds the references of policies. Those of the global policy are not an API's
-// own, except for computed destinations, which the API could influence.
+// own, except for the destinations that the API could influence and the credentials it can see.
 func (x *Index) linkPolicies(from object, references []policy.Reference) {
 	for _, r := range references {
-		to := x.resolve(r)
-		steerable := to.kind == computed && (r.Kind == policy.RefBackend || r.Kind == policy.RefBaseURL)
-		if from.kind != api || r.Scope != policy.ScopeGlobal || steerable {
-			x.link(from, to)
+		own := from.kind != api || r.Scope != policy.ScopeGlobal
+		switch r.Kind {
+		case policy.RefBaseURL, policy.RefCallURL, policy.RefProviderURL:
+			x.linkPolicyURL(from, r, own)
+		case policy.RefExposed, policy.RefRedirect:
+			x.link(from, x.resolve(r))
+		default:
+			if own || r.Computed && r.Kind == policy.RefBackend {
+				x.link(from, x.resolve(r))
+			}
 		}
 	}
 }
 
 func (x *Index) resolve(r policy.Reference) object {
 	switch {
-	case r.Kind == policy.RefBaseURL:
-		return resolveURL(address, r)
-	case r.Kind == policy.RefCallURL:
-		return resolveURL(call, r)
 	case r.Computed && r.Kind != policy.RefKey:
 		return computed.named(string(r.Kind))
 	case r.Kind == policy.RefCertificate:
@@ -108,44 +120,42 @@ func (x *Index) resolve(r policy.Reference) object {
 	return kind(r.Kind).named(r.Name)
 }
 
-// resolveURL accepts a computed URL if its constant prefix extends past the host and port.
-func resolveURL(k kind, r policy.Reference) object {
-	u, err := url.Parse(strings.TrimSpace(r.Name))
-	if err != nil || u.Host == "" || r.Computed && u.Path == "" {
-		return computed.named("host")
+// linkPolicyURL accepts a computed URL if its constant prefix extends past the host and port.
+func (x *Index) linkPolicyURL(from object, r policy.Reference, own bool) {
+	switch u, err := url.Parse(strings.TrimSpace(r.Name)); {
+	case err != nil || u.Host == "" || r.Computed && u.Path == "":
+		x.link(from, computed.named("host"))
+	case !own:
+	case r.Kind == policy.RefBaseURL:
+		x.linkURL(from, u)
+	case r.Kind == policy.RefProviderURL:
+		x.addDestination(from, urlDestination(u, forKeys))
+	default:
+		x.addDestination(from, urlDestination(u, forRequests))
 	}
-	return k.named(addressOf(u))
 }
 
-func (x *Index) linkURL(from object, k kind, u *url.URL) {
+// linkURL adds a URL that requests are forwarded to. Unlike a call or a probe, it claims the address.
+func (x *Index) linkURL(from object, u *url.URL) {
 	if u != nil {
-		x.link(from, k.named(addressOf(u)))
+		d := urlDestination(u, forRequests)
+		x.link(from, d.address())
+		x.addDestination(from, d)
 	}
 }
 
-func (x *Index) linkProbe(from object, t *healthprobe.Target) {
+func probeDestination(t *healthprobe.Target) destination {
 	host := t.Host
 	if t.Addr.IsValid() {
 		host = t.Addr.String()
 	}
-	x.link(from, call.named(canonicalAddress(host, strconv.Itoa(int(t.Check.Port)))))
+	return newDestination(host, strconv.Itoa(int(t.Check.Port)), forEndpointProbes)
 }
 
-func addressOf(u *url.URL) string {
+func urlDestination(u *url.URL, p purpose) destination {
 	port := "80"
 	if u.Scheme == "https" || u.Scheme == "wss" {
 		port = "443"
 	}
-	return canonicalAddress(u.Hostname(), cmp.Or(u.Port(), port))
-}
-
-// canonicalAddress gives the spellings of a host and port one form, without DNS lookups.
-func canonicalAddress(host, port string) string {
-	host = strings.TrimSuffix(strings.ToLower(host), ".")
-	if a, err := netip.ParseAddr(host); err == nil {
-		host = a.Unmap().WithZone("").String()
-	} else if host == "localhost" {
-		host = "127.0.0.1"
-	}
-	return net.JoinHostPort(host, strings.TrimLeft(port, "0"))
+	return newDestination(u.Hostname(), cmp.Or(u.Port(), port), p)
 }
