@@ -235,6 +235,14 @@ func (t *Tracker) Waiting() string {
 	}
 }
 
+// heldUntil returns when the hold-down ends if all probes succeed, or zero if there is none.
+func (t *Tracker) heldUntil() time.Time {
+	if t.Waiting() != "hold_down" {
+		return time.Time{}
+	}
+	return t.streak.first.Add(t.check.HoldDown.quiet(t.level))
+}
+
 // Excuse tolerates one more failure in the present streak before it means down.
 func (t *Tracker) Excuse(r Result) {
 	if t.streak.count == 0 || t.streak.ok {

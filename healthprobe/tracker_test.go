@@ -269,8 +269,11 @@ func TestHoldDownIsKept(t *testing.T) {
 			if !ok {
 				r.Reason, lastBad = ReasonRefused, at
 			}
-			level := tracker.level
+			level, until := tracker.level, tracker.heldUntil()
 			change, changed := tracker.Observe(at, r)
+			if ok && !until.IsZero() && changed == at.Before(until) || ok && tracker.heldUntil().IsZero() == (tracker.health == routing.Down) {
+				t.Fatalf("at %v: got %v, want down exactly until %v", at, tracker.health, until)
+			}
 			if !changed || change.Old != routing.Down {
 				continue
 			}

@@ -22,6 +22,7 @@ type Verdict struct {
 	Trouble  Result    // the last probe, if inconclusive (Reason.Unknown); else zero
 	Observed time.Time // when it counted; zero: not since start or thaw
 
+	HeldUntil time.Time        // end of the hold-down; zero unless Waiting is hold_down
 	Addresses []AddressVerdict // with Target.EachAddress, in ascending order
 }
 
@@ -35,7 +36,7 @@ func (m *Monitor) Verdicts() []Verdict {
 		all = append(all, Verdict{
 			Target: w.target.ID, Health: t.health, Since: t.since, Reason: t.reason, First: t.down,
 			Waiting: t.Waiting(), Holding: t.holding, Level: t.level, Last: w.last, Trouble: w.trouble, Observed: w.observed,
-			Addresses: w.addressVerdicts(),
+			HeldUntil: t.heldUntil(), Addresses: w.addressVerdicts(),
 		})
 	}
 	return all

@@ -41,7 +41,8 @@ type TargetHealth struct {
 	Since   time.Time `json:"since" doc:"Time at which the health status changed"`
 	Warm    bool      `json:"warm,omitempty" doc:"Whether the health status was restored from disk and has not been confirmed by a probe yet"`
 
-	AwaitsRelease bool `json:"awaitsRelease,omitempty" doc:"Whether the target has recovered and is waiting for a manual release (failback: manual)"`
+	AwaitsRelease bool       `json:"awaitsRelease,omitempty" doc:"Whether the target has recovered and is waiting for a manual release (failback: manual)"`
+	HeldUntil     *time.Time `json:"heldUntil,omitempty" doc:"End of this node's hold-down, if the target passes its probes but stays down because it has been flapping"`
 
 	Monitor    MonitorConfig `json:"monitorConfig"`
 	LastProbe  *Probe        `json:"lastProbe,omitempty" doc:"Last probe from this node"`

@@ -4,7 +4,7 @@ import { toggleEndpoint, toggleProfile } from "./actions.js";
 import { read } from "./cache.js";
 import { badge, collapsed, note, section, table, whenLoaded } from "./components.js";
 import { h } from "./dom.js";
-import { ago, count, hostname } from "./format.js";
+import { ago, count, hostname, timestamp } from "./format.js";
 
 export const title = "Profiles";
 
@@ -27,7 +27,7 @@ function healthChecks({ targets, total }) {
   return [
     h("p", null, `${count(total, "target")} monitored, ${unhealthy.filter((t) => t.verdict === "down").length || "none"} down.`),
     unhealthy.length > 0 && table("Targets that are not up", ["Target", "Status", "Last change", "Reason"], unhealthy.slice(0, maxTargets).map((t) => [
-      t.id, badge(t.verdict === "down" ? "bad" : "busy", t.verdict), ago(t.since), [t.reason, t.detail && note(t.detail)],
+      t.id, badge(t.verdict === "down" ? "bad" : "busy", t.verdict), ago(t.since), [t.reason, t.detail && note(t.detail), t.heldUntil && note(`Responding again, but held down until ${timestamp(t.heldUntil)}`)],
     ])),
   ];
 }

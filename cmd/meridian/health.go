@@ -55,14 +55,31 @@ func writeHealth(w io.Writer, h *api.Health) {
 		if t.LastProbe != nil {
 			last = fmt.Sprintf("%s in %.1f ms", t.LastProbe.Reason, t.LastProbe.TotalMs)
 		}
-		return []any{t.ID, t.Verdict, t.Reason, age(t.Since), last, t.Check}
+		reason, _ := healthReason(t)
+		return []any{t.ID, t.Verdict, reason, age(t.Since), last, t.Check}
 	})
 	for i := range h.Targets {
 		writeAddressHealth(w, &h.Targets[i])
 		if in := h.Targets[i].LastChange; in != nil {
 			writeIncident(w, in)
 		}
+		if _, hold := healthReason(&h.Targets[i]); hold != "" {
+			id := h.Targets[i].ID
+			printLine(w, "%s passes its probes, but %s. To restore it now, run: meridian health release %s", id, hold, shellWord(id))
+		}
 	}
+}
+
+// healthReason returns the reason for a target's status. If the target has recovered but is still
+// down, hold explains why.
+func healthReason(t *api.TargetHealth) (reason, hold string) {
+	switch {
+	case t.HeldUntil != nil:
+		return "held_down", "is held down until " + formatTime(t.HeldUntil) + " because it has been flapping"
+	case t.AwaitsRelease:
+		return "awaits_release", "failback is manual"
+	}
+	return t.Reason, ""
 }
 
 // writeAddressHealth writes a line for each address of a flattened name that has several.

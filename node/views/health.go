@@ -70,6 +70,9 @@ func (vw *Views) target(l *current.Live, m *configs.Monitor, v *healthprobe.Verd
 		t.Address = a
 	}
 	t.AwaitsRelease = v.Waiting == "release" && verdict.Health != routing.Up
+	if verdict.Health != routing.Up {
+		t.HeldUntil = api.Instant(v.HeldUntil)
+	}
 	last := v.Last
 	if !v.Trouble.At.IsZero() {
 		last = v.Trouble

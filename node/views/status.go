@@ -173,7 +173,8 @@ func (vw *Views) addProbeDetails(problems []api.Problem) []api.Problem {
 func recoveryNote(v *healthprobe.Verdict) string {
 	switch v.Waiting {
 	case "hold_down":
-		return "; it is responding again, but it has been flapping, so it stays down until it has been stable for a while. To restore it now, run: meridian health release " + string(v.Target)
+		return "; it is responding again, but it has been flapping, so it is held down until " + v.HeldUntil.UTC().Format(time.RFC3339) +
+			". To restore it now, run: meridian health release " + string(v.Target)
 	case "release":
 		return "; it is responding again, but failback is manual. To restore it, run: meridian health release " + string(v.Target)
 	case "rise":
