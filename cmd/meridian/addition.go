@@ -65,6 +65,9 @@ func (o *additionFlags) addFile(cmd *cobra.Command) {
 
 func (o *additionFlags) run(cmd *cobra.Command, args []string) error {
 	if o.file == "" {
+		if cmd.Flags().Changed("file") { // an unset shell variable must not change the running cluster
+			return errors.New("--file must name a service document")
+		}
 		return o.global.withClient(o.runOnCluster)(cmd, args)
 	}
 	if err := o.global.validate(); err != nil {
@@ -187,7 +190,7 @@ func (x *addition) withFiles(dryRun bool, changePlan func() error) error {
 }
 
 func (x *addition) writeSteps(w io.Writer, dryRun bool) {
-	if dryRun {
+	if dryRun || len(x.steps) == 0 {
 		return
 	}
 	fmt.Fprintln(w, "\nNext steps:")
@@ -219,10 +222,16 @@ type profileOutline struct {
 	Name, TrafficRoutingMethod string
 	TTL                        *int
 	MonitorConfig              object
-	Endpoints                  []struct {
-		Priority, Weight int
-	}
+	Endpoints                  []endpointOutline
 }
+
+type endpointOutline struct {
+	Name             string
+	Priority, Weight int
+}
+
+// isGatewayProfile accepts the relative and the full name.
+func (p *planOutline) isGatewayProfile(name string) bool { return p.host(name) == p.host(p.Name) }
 
 // profile returns the zero value if the document does not list the profile.
 func (p *planOutline) profile(name string) profileOutline {

@@ -77,3 +77,38 @@ func TestAppendYAML(t *testing.T) {
 		}
 	}
 }
+
+const twoServices = `name: www
+zone: gtm.test
+nameServers: [{name: ns1.gtm.test, addresses: [192.0.2.1]}]
+locations:
+  - {name: eastus, gateways: [{name: lb, addresses: [192.0.2.2]}]}
+profiles:
+  - {name: www, ttl: 20}
+  - {name: pay, trafficRoutingMethod: Weighted, endpoints: [{name: japaneast, target: 192.0.2.3}]}
+`
+
+// The gateway profile uses all locations only while it lists no endpoints, so it must not get one.
+func TestLocationAddEndpoints(t *testing.T) {
+	for flags, want := range map[string]string{
+		"--target www.gtm.test.=192.0.2.4":              "addresses: [192.0.2.4]",
+		"--target 192.0.2.4 --profile WWW.gtm.test.":    "addresses: [192.0.2.4]",
+		"--target pay=192.0.2.4 --target pay=192.0.2.5": "{name: japaneast-3, location: japaneast, target: 192.0.2.5}",
+	} {
+		t.Chdir(t.TempDir())
+		write(t, ".", "service.yaml", twoServices)
+		mustSucceed(t, "location add japaneast --file service.yaml "+flags)
+		if got := fileTexts("service.yaml"); !strings.Contains(got, want) || !strings.Contains(got, "{name: www, ttl: 20}") {
+			t.Errorf("%s: got\n%s\nwant %q and no change to www", flags, got, want)
+		}
+	}
+}
+
+func TestLocationAddRejectsFlags(t *testing.T) {
+	for flag, want := range map[string]string{"--file=": "--file must name", "--like=a.yaml": "require --node"} {
+		code, _, errs := lineOf("location", "add", "japaneast", flag, "--server", "unix://"+t.TempDir()+"/none.sock")
+		if code != exitRefused || !strings.Contains(errs, want) {
+			t.Errorf("%s: got exit %d and %q, want 1 and %q", flag, code, errs, want)
+		}
+	}
+}

@@ -54,6 +54,9 @@ func newLocationAdd(a *globalFlags) *cobra.Command {
 		if l.Name = args[0]; f.Changed("latitude") {
 			l.Latitude, l.Longitude = latitude, longitude
 		}
+		if len(l.nodes) == 0 && l.like+l.out != "" {
+			return errors.New("--like and --out require --node")
+		}
 		if slices.ContainsFunc([]string{"node", "backend", "target", "profile", "file", "bypass"}, f.Changed) {
 			return o.run(cmd, args)
 		}
@@ -143,9 +146,9 @@ func (p *planOutline) poolOf(service string) string {
 	if p.backend(service) != nil {
 		return service
 	}
-	first := service == "" || strings.EqualFold(service, p.Name)
+	first := service == "" || p.isGatewayProfile(service)
 	for _, a := range p.APIs {
-		if strings.EqualFold(a.Name, poolName(service)) || first && (a.Name == "default" || len(p.APIs) == 1) {
+		if strings.EqualFold(a.Name, poolName(cmp.Or(p.profile(service).Name, service))) || first && (a.Name == "default" || len(p.APIs) == 1) {
 			return a.Backend
 		}
 	}
@@ -178,7 +181,7 @@ func (l *locationAdd) addTarget(x *addition, location object, text string) error
 	if !isHost(host) {
 		return errors.New("must be an IP address or a host name, without a scheme, port or path")
 	}
-	if service != "" && !strings.EqualFold(service, x.plan.Name) {
+	if service != "" && !x.plan.isGatewayProfile(service) {
 		return l.addEndpoint(x, service, object{"target": host})
 	}
 	i := slices.IndexFunc(x.plan.Locations, func(other locationOutline) bool { return len(other.Gateways) > 0 })
@@ -217,7 +220,11 @@ func (l *locationAdd) addEndpoint(x *addition, profile string, endpoint object) 
 		endpoint["priority"] = lowest + l.endpoints[p.Name] + 1
 	}
 	endpoint["location"] = l.Name
-	x.create("endpoint", p.Name+"/"+numbered(l.id, l.endpoints[p.Name]), endpoint)
+	name := unusedName(func(i int) string { return numbered(l.id, i-1) }, func(name string) bool {
+		return slices.ContainsFunc(p.Endpoints, func(e endpointOutline) bool { return strings.EqualFold(e.Name, name) }) ||
+			slices.ContainsFunc(x.changes, func(c api.ResourceChange) bool { return c.Kind == "endpoint" && c.Name == p.Name+"/"+name })
+	})
+	x.create("endpoint", p.Name+"/"+name, endpoint)
 	l.endpoints[p.Name]++
 	return nil
 }
@@ -229,7 +236,7 @@ func (l *locationAdd) extendProfiles(x *addition, hasAddresses bool) error {
 	}
 	for _, name := range l.profiles {
 		p := x.plan.profile(name)
-		automatic := strings.EqualFold(name, x.plan.Name) && len(p.Endpoints) == 0
+		automatic := x.plan.isGatewayProfile(name) && len(p.Endpoints) == 0
 		if automatic || l.endpoints[p.Name] > 0 {
 			continue
 		}

@@ -42,7 +42,7 @@ func newService(a *globalFlags) *cobra.Command {
 
 func (s *serviceAdd) build(x *addition, name string) error {
 	s.Name, s.Gateways = name, len(s.backends) > 0
-	if x.plan.host(name) == x.plan.host(x.plan.Name) {
+	if x.plan.isGatewayProfile(name) {
 		return fmt.Errorf("profile %q already exists", name)
 	}
 	if err := choose(&s.Method, s.Method, methods()); err != nil {
