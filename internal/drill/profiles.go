@@ -51,10 +51,11 @@ func worstFirst(list []ProfileResult) []ProfileResult {
 	return list[:min(len(list), maxProfiles)]
 }
 
-// SetProfiles replaces the results by profile. It keeps list.
+// SetProfiles replaces the results by profile, and adds the requests from before a restart. It keeps list.
 func (r *Recorder) SetProfiles(list []ProfileResult) {
 	for i := range list {
-		list[i].Why = line(list[i].Why)
+		p, earlier := &list[i], r.beforeRestart[list[i].Profile]
+		p.Why, p.Requests, p.Failed = line(p.Why), p.Requests+earlier.Requests, p.Failed+earlier.Failed
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -45,3 +45,16 @@ func TestProfileThatStayed(t *testing.T) {
 		}
 	}
 }
+
+func TestProfileCountsSurviveRestart(t *testing.T) {
+	start := time.Unix(1_800_000_000, 0)
+	r := NewRecorder("test", "a", "eu", nil, start)
+	r.SetProfiles([]ProfileResult{{Profile: "pay", Result: Stayed, Requests: 100, Failed: 7}})
+	r = Resume(r.Log(), start.Add(time.Minute))
+	for requests := range uint64(3) {
+		r.SetProfiles([]ProfileResult{{Profile: "pay", Result: Moved, Requests: requests}})
+	}
+	if got, want := r.Log().Profiles, []ProfileResult{{Profile: "pay", Result: Moved, Requests: 102, Failed: 7}}; !slices.Equal(got, want) {
+		t.Errorf("got %+v, want %+v", got, want)
+	}
+}

@@ -27,6 +27,8 @@ type Recorder struct {
 	tally tally
 	first time.Time // wall and monotonic time; instants of the log are relative to it
 	zero  Stamp     // of first
+
+	beforeRestart map[routing.ProfileName]ProfileResult // for their request counts
 }
 
 // NewRecorder begins a log. before may be nil; its readings come first.
@@ -44,6 +46,10 @@ func NewRecorder(drill, node string, location routing.LocationName, before *Base
 func Resume(log NodeLog, now time.Time) *Recorder {
 	r := &Recorder{log: log, first: now, zero: max(StampOf(now), log.end())}
 	r.tally.restarted = true
+	r.beforeRestart = map[routing.ProfileName]ProfileResult{}
+	for _, p := range log.Profiles {
+		r.beforeRestart[p.Profile] = p
+	}
 	r.log.Profiles = nil // out of date; the drill may even have ended
 	if n := len(log.Samples); n > 0 {
 		r.tally.sum = log.Samples[n-1]

@@ -70,8 +70,8 @@ func yields(l *current.Live, s *drill.Spec) (why string, yields bool) {
 	}
 	id, known := l.Structure.ProfileID(s.Profile)
 	if !known {
-		return "", false
-	} // this node's plan may be out of date
+		return "", false // this node's plan may be out of date
+	}
 	for location, tier := range l.LocationTiers(l.Snapshot, id) {
 		locations = append(locations, drill.Member{Location: location, Tier: tier})
 	}
@@ -134,8 +134,8 @@ func stillAnswered(l *current.Live, s *drill.Spec, profile routing.ProfileID, th
 			}
 		}
 		if set.Location == at {
-			return there[0], true
-		} // through a generated name
+			return there[0], true // through a generated name
+		}
 	}
 	return 0, false
 }
