@@ -79,7 +79,7 @@ func (c *compiler) optionalHosts(listed *Certificates, public bool) (out []strin
 		out = append(out, c.out.HostOf("*.direct"))
 	}
 	for _, id := range c.out.Services {
-		if c.reachesGateways(id, map[routing.ProfileID]bool{}) {
+		if c.reachesGateways(id) {
 			out = append(out, c.out.HostOf(c.out.Plan.Profiles[id].Name))
 		}
 	}
@@ -89,14 +89,11 @@ func (c *compiler) optionalHosts(listed *Certificates, public bool) (out []strin
 }
 
 // reachesGateways reports whether a profile can answer with the gateways of a location.
-func (c *compiler) reachesGateways(id routing.ProfileID, visited map[routing.ProfileID]bool) bool {
-	if visited[id] {
-		return false
-	}
-	visited[id] = true
-	return c.isDerived(id) ||
-		slices.ContainsFunc(c.out.Plan.Profiles[id].Endpoints, func(e routing.Endpoint) bool { return e.Target.Kind == routing.TargetLocation }) ||
-		slices.ContainsFunc(c.children(id), func(child routing.ProfileID) bool { return c.reachesGateways(child, visited) })
+func (c *compiler) reachesGateways(profile routing.ProfileID) bool {
+	return slices.ContainsFunc(routing.WalkProfiles(profile, c.children, nil), func(id routing.ProfileID) bool {
+		return c.isDerived(id) ||
+			slices.ContainsFunc(c.out.Plan.Profiles[id].Endpoints, func(e routing.Endpoint) bool { return e.Target.Kind == routing.TargetLocation })
+	})
 }
 
 // addOptional appends hosts as far as the limit allows. They never replace a listed host.
@@ -163,7 +160,7 @@ func (c *compiler) tlsHosts() (all []string) {
 		}
 	}
 	for _, h := range c.hostnames {
-		if at, ok := c.byName[h.profile]; ok && (h.profile == c.gatewayName() || c.reachesGateways(routing.ProfileID(at), map[routing.ProfileID]bool{})) {
+		if at, ok := c.byName[h.profile]; ok && (h.profile == c.gatewayName() || c.reachesGateways(routing.ProfileID(at))) {
 			all = append(all, hostText(h.name))
 		}
 	}

@@ -64,13 +64,9 @@ func (c *compiler) drilledProfile(text string, location routing.LocationName, p 
 		c.r.fail(p, "%s is not a profile of this document", quote(text))
 		return name
 	}
-	seen := map[routing.ProfileID]bool{}
-	for todo := []routing.ProfileID{routing.ProfileID(id)}; len(todo) > 0; todo = todo[1:] {
-		if location == "" || slices.ContainsFunc(c.out.Plan.Profiles[todo[0]].Endpoints, func(e routing.Endpoint) bool { return e.Home() == location }) {
+	for _, part := range routing.WalkProfiles(routing.ProfileID(id), c.children, nil) {
+		if location == "" || slices.ContainsFunc(c.out.Plan.Profiles[part].Endpoints, func(e routing.Endpoint) bool { return e.Home() == location }) {
 			return name
-		}
-		if !seen[todo[0]] {
-			seen[todo[0]], todo = true, append(todo, c.children(todo[0])...)
 		}
 	}
 	c.r.fail(p, "no endpoint of profile %s belongs to location %s", quote(text), location)

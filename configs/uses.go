@@ -82,15 +82,11 @@ func (c *compiler) usesOf(id routing.ProfileID, named, listeners []int, shared U
 	}
 }
 
-// passUsesDown adds the uses of a service to the profiles that are only parts of it. It
-// tolerates nesting loops, because it runs before the plan is checked.
+// passUsesDown adds the uses of a service to the profiles that are only parts of it.
 func (c *compiler) passUsesDown(service routing.ProfileID, isService func(routing.ProfileID) bool) {
-	seen := map[routing.ProfileID]bool{}
-	for todo := c.children(service); len(todo) > 0; todo = todo[1:] {
-		if id := todo[0]; !seen[id] && !isService(id) {
-			seen[id], todo = true, append(todo, c.children(id)...)
-			c.out.Uses[id] = c.out.Uses[id].union(c.out.Uses[service])
-		}
+	isPart := func(id routing.ProfileID, _ map[routing.ProfileID]bool) bool { return !isService(id) }
+	for _, id := range routing.WalkProfiles(service, c.children, isPart)[1:] {
+		c.out.Uses[id] = c.out.Uses[id].union(c.out.Uses[service])
 	}
 }
 

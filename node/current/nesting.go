@@ -47,6 +47,9 @@ func newNesting(s *configs.Service) nesting {
 	return n
 }
 
+func (n *nesting) childrenOf(id routing.ProfileID) []routing.ProfileID { return n.children[id] }
+func (n *nesting) parentsOf(id routing.ProfileID) []routing.ProfileID  { return n.parents[id] }
+
 // IsService reports whether clients use a profile directly.
 func (g *Generation) IsService(id routing.ProfileID) bool {
 	_, found := slices.BinarySearch(g.Service.Services, id)
@@ -69,38 +72,24 @@ func (g *Generation) Endpoints(profiles ...routing.ProfileID) iter.Seq2[routing.
 
 // Tree returns a profile, followed by all profiles that it nests.
 func (g *Generation) Tree(id routing.ProfileID) []routing.ProfileID {
-	return closure(id, g.Index.children, nil)
+	return routing.WalkProfiles(id, g.Index.childrenOf, nil)
 }
 
 // Parts returns a profile, followed by the profiles that are used only through it.
 func (g *Generation) Parts(id routing.ProfileID) []routing.ProfileID {
-	return closure(id, g.Index.children, func(child routing.ProfileID, parts map[routing.ProfileID]bool) bool {
+	return routing.WalkProfiles(id, g.Index.childrenOf, func(child routing.ProfileID, parts map[routing.ProfileID]bool) bool {
 		return !g.IsService(child) && !slices.ContainsFunc(g.Index.parents[child], func(p routing.ProfileID) bool { return !parts[p] })
 	})
 }
 
 // Users returns the names of the services whose answers depend on a profile, apart from except.
 func (g *Generation) Users(id, except routing.ProfileID) (names []string) {
-	for _, p := range closure(id, g.Index.parents, nil) {
+	for _, p := range routing.WalkProfiles(id, g.Index.parentsOf, nil) {
 		if p != except && g.IsService(p) {
 			names = append(names, string(g.Service.Plan.Profiles[p].Name))
 		}
 	}
 	return names
-}
-
-// closure returns start and the profiles that can be reached from it. If admit is not nil, it
-// selects the profiles to add, given those found so far.
-func closure(start routing.ProfileID, edges [][]routing.ProfileID, admit func(routing.ProfileID, map[routing.ProfileID]bool) bool) []routing.ProfileID {
-	out, found := []routing.ProfileID{start}, map[routing.ProfileID]bool{start: true}
-	for i := 0; i < len(out); i++ {
-		for _, next := range edges[out[i]] {
-			if !found[next] && (admit == nil || admit(next, found)) {
-				found[next], out = true, append(out, next)
-			}
-		}
-	}
-	return out
 }
 
 // EndpointsIn lists the endpoints of profiles that belong to a location.

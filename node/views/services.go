@@ -60,17 +60,15 @@ func (l liveView) services() (out []api.ServiceStatus) {
 // serviceStates returns the state of a profile in each of its locations. known caches those
 // of nested profiles.
 func (l liveView) serviceStates(profile routing.ProfileID, known map[routing.ProfileID]map[routing.LocationName]serviceState) map[routing.LocationName]serviceState {
-	p, states := &l.Service.Plan.Profiles[profile], map[routing.LocationName]serviceState{}
+	states := map[routing.LocationName]serviceState{}
 	add := func(location routing.LocationName, s serviceState) {
 		if other, seen := states[location]; seen {
 			s = s.with(other)
 		}
 		states[location] = s
 	}
-	for i := range p.Endpoints {
-		first, _ := l.Structure.EndpointID(p.Name, p.Endpoints[0].Name)
-		e := &p.Endpoints[i]
-		state := l.endpointState(first+routing.EndpointID(i), e.Home())
+	for id, e := range l.Endpoints(profile) {
+		state := l.endpointState(id, e.Home())
 		if at := cmp.Or(e.Home(), e.Location); l.Declares(at) {
 			add(at, state)
 		} else if child, nested := l.Structure.ProfileID(e.Target.Profile); nested {
