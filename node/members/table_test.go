@@ -26,7 +26,7 @@ func TestForgotten(t *testing.T) {
 			t.Helper()
 			body, err := n.Encode()
 			if err == nil {
-				_, _, err = r.Write(pod, string(n.ID), r.NextVersion(), body)
+				_, err = nodetest.Write(r.Ledger, pod, string(n.ID), r.NextVersion(), body)
 			}
 			if err != nil {
 				t.Fatal(err)
@@ -74,7 +74,7 @@ func TestLifetimes(t *testing.T) {
 			}
 			body, err := n.Encode()
 			if err == nil {
-				_, _, err = r.Write(s, string(s.ID()), r.NextVersion(), body)
+				_, err = nodetest.Write(r.Ledger, s, string(s.ID()), r.NextVersion(), body)
 			}
 			if err != nil {
 				t.Fatal(err)
@@ -90,7 +90,7 @@ func TestLifetimes(t *testing.T) {
 		write(self, intent.Active)
 		write(gone, intent.Leaving)
 		for _, s := range []*cluster.Identity{self, gone} {
-			if _, _, err := reports.Write(s, string(s.ID()), r.NextVersion(), []byte("{}")); err != nil {
+			if _, err := nodetest.Write(reports.Ledger, s, string(s.ID()), r.NextVersion(), []byte("{}")); err != nil {
 				t.Fatal(err)
 			}
 		}

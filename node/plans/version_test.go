@@ -29,7 +29,7 @@ func (pl *Plans) writeTestHead(t *testing.T, term, seq uint64) []byte {
 	if err != nil {
 		t.Fatal(err)
 	}
-	message, _, err := r.Write(nodetest.IdentityIn(t, pl.state), planhead.Key, cluster.Version{Major: term, Minor: seq}, body)
+	message, err := nodetest.Write(r.Ledger, nodetest.IdentityIn(t, pl.state), planhead.Key, cluster.Version{Major: term, Minor: seq}, body)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -19,7 +19,7 @@ func TestRecordVersions(t *testing.T) {
 		gone := secret.Delete("key", secret.Origin{Version: version[1], At: time.Now(), Author: string(evil.ID())})
 		body, err := gone.Encode()
 		if err == nil {
-			_, _, err = r.Write(evil, SecretPrefix+"key", cluster.Version{Major: version[0]}, body)
+			_, err = nodetest.Write(r.Ledger, evil, SecretPrefix+"key", cluster.Version{Major: version[0]}, body)
 		}
 		if want := version[0] == replica.MaxVersion; (err == nil) != want {
 			t.Errorf("version %d in a record of version %d: got %v, want taken: %v", version[1], version[0], err, want)

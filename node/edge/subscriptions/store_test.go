@@ -131,7 +131,7 @@ func TestLimit(t *testing.T) {
 	for i := range Max - 2 { // written directly, because each request would wait for the disk
 		s.Name = fmt.Sprint("s", i)
 		s.Primary.Value, s.Secondary.Value = subscription.HashOf(s.Name), subscription.HashOf(s.Name+"b")
-		if _, _, err := st.table.Write(author, s.Name, st.table.NextVersion(), must(json.Marshal(s))); err != nil {
+		if _, err := nodetest.Write(st.table.Ledger, author, s.Name, st.table.NextVersion(), must(json.Marshal(s))); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -27,13 +27,13 @@ func TestOnlyListedRecordsAreDiscarded(t *testing.T) {
 		return out.Confirm
 	}
 	id := string(other.ID())
-	table.Write(other, "a", cluster.Version{}, nil)
+	nodetest.Write(table.Ledger, other, "a", cluster.Version{}, nil)
 	run(nodetest.Name, "", "itself", 1)
 	run("forgotten", "", id, 1)
 	run(id, "", "is the primary", 1)
 	c.Primary = f.Records.ID
 	code := run(id, "", "<nil>", 1)
-	table.Write(other, "b", cluster.Version{}, nil)
+	nodetest.Write(table.Ledger, other, "b", cluster.Version{}, nil)
 	run(id, code, "list them again", 2)
 	run(id, run(id, "", "<nil>", 2), "<nil>", 0)
 }

@@ -23,7 +23,7 @@ func TestLastWord(t *testing.T) {
 		say := func(by *cluster.Identity, v intent.Value) error {
 			body, err := v.Encode()
 			if err == nil {
-				_, _, err = r.Write(by, key.String(), cluster.Version{Major: 1}, body)
+				_, err = nodetest.Write(r.Ledger, by, key.String(), cluster.Version{Major: 1}, body)
 			}
 			return err
 		}

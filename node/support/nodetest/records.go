@@ -31,7 +31,16 @@ func IdentityIn(t testing.TB, state *statefile.Dir) *cluster.Identity {
 func Signed(t testing.TB, author *cluster.Identity, kind cluster.Kind, key string, v cluster.Version, body []byte) []byte {
 	t.Helper()
 	l := cluster.NewLedger(replica.SoloLabel, cluster.RecordType[bool]{Kind: kind, Parse: func(cluster.Record) (bool, error) { return true, nil }})
-	message, _, err := l.Write(author, key, v, body)
+	message, err := Write(l, author, key, v, body)
 	check(t, err)
 	return message
+}
+
+// Write signs a record and adds it to a ledger, without saving or sending it.
+func Write[V any](l *cluster.Ledger[V], author *cluster.Identity, key string, v cluster.Version, body []byte) (message []byte, err error) {
+	p, err := l.Prepare(author, cluster.Draft{Key: key, Version: v, Body: body})
+	if err != nil {
+		return nil, err
+	}
+	return p.Messages[0], l.Add(p)
 }
