@@ -28,6 +28,14 @@ type Effective struct {
 	Drill  *Held    // the drill that keeps the target out of service, if any
 }
 
+// DecidingOverride returns the override that determines the setting, or nil if the plan does.
+func (e *Effective) DecidingOverride() *Held {
+	if e.Drill != nil && (e.By == nil || !e.By.Property.Off(e.Text)) {
+		return e.Drill
+	}
+	return e.By
+}
+
 // Hold is a value that has no effect, because it would leave too few locations
 // enabled.
 type Hold struct {

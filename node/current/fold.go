@@ -37,7 +37,6 @@ type overrideSet struct {
 	health    map[healthprobe.TargetID]routing.Health // forced health statuses
 
 	outages    map[routing.LocationName]string // IDs of the outage drills of whole locations
-	disabledBy map[routing.LocationName]*intent.Held
 	profilesAt map[routing.LocationName]map[routing.ProfileID]ProfileOverride
 	byProfile  map[routing.EndpointID]ProfileOverride // profilesAt, for each endpoint that it affects
 }
@@ -246,7 +245,7 @@ func (g *Generation) overridesOf(o *intent.Outcome) overrideSet {
 	out := overrideSet{
 		profiles: map[routing.ProfileID]routing.Switch{}, endpoints: map[routing.EndpointID]override{},
 		locations: map[routing.LocationID]override{}, health: map[healthprobe.TargetID]routing.Health{},
-		disabledBy: map[routing.LocationName]*intent.Held{}, byProfile: map[routing.EndpointID]ProfileOverride{},
+		byProfile:  map[routing.EndpointID]ProfileOverride{},
 		profilesAt: map[routing.LocationName]map[routing.ProfileID]ProfileOverride{}, outages: map[routing.LocationName]string{},
 	}
 	for t, e := range o.Effective {
@@ -257,7 +256,6 @@ func (g *Generation) overridesOf(o *intent.Outcome) overrideSet {
 				out.locations[id] = out.locations[id].with(t.Property, intent.DisableGateway, True, &e)
 			}
 			if t.Property == intent.DisableGateway {
-				out.disabledBy[routing.LocationName(rest)] = disabledBy(&e)
 				if id := outageID(e.Drill); id != "" {
 					out.outages[routing.LocationName(rest)] = id
 				}

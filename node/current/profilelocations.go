@@ -28,19 +28,11 @@ func (o ProfileOverride) with(p intent.Property, e *intent.Effective) ProfileOve
 		o.Shed, o.By = max(o.Shed, shedOf(e)), cmp.Or(o.By, e.Drill, e.By)
 	case intent.DisableLocation:
 		o.Mode, o.outage = cmp.Or(drillModeOf(e.Drill), o.Mode), cmp.Or(outageID(e.Drill), o.outage)
-		if to := switchOf(e, True); to >= o.Switch {
-			o.Switch, o.By = to, cmp.Or(disabledBy(e), o.By)
+		if to := switchOf(e, True); to >= o.Switch && (to == routing.Off || e.Drill != nil) {
+			o.Switch, o.By = to, cmp.Or(e.DecidingOverride(), o.By)
 		}
 	}
 	return o
-}
-
-// disabledBy returns the override that takes a location out of service, or nil.
-func disabledBy(e *intent.Effective) *intent.Held {
-	if e.Text == True && e.By != nil {
-		return e.By
-	}
-	return e.Drill
 }
 
 // ObjectOf returns the object of a profile in a location or, if profile is empty, of the whole location.
@@ -136,15 +128,20 @@ func (l *Live) DrillModeFor(profile routing.ProfileID, location routing.Location
 	return cmp.Or(own, whole)
 }
 
-// OffSinceFor returns when a location was taken out of service for a profile, by this node's
-// clock. If the whole location is out of service, that time takes precedence.
+// OffSince returns when a location was taken out of service, by this node's clock.
+func (l *Live) OffSince(location routing.LocationName) time.Time {
+	e := l.Outcome.Effective[intent.Target{Object: ObjectOf("", location), Property: intent.DisableGateway}]
+	if by := e.DecidingOverride(); by != nil {
+		return l.Folded.Add(-by.Age)
+	}
+	return l.Applied
+}
+
+// OffSinceFor is like OffSince, but includes the overrides of one profile. If the whole location
+// is out of service, that time takes precedence.
 func (l *Live) OffSinceFor(profile routing.ProfileID, location routing.LocationName) time.Time {
-	by := l.overrides.disabledBy[location]
-	if by == nil && !l.Off(location) {
-		by = l.ProfileOverride(profile, location).By
+	if by := l.ProfileOverride(profile, location).By; by != nil && !l.Off(location) {
+		return l.Folded.Add(-by.Age)
 	}
-	if by == nil {
-		return l.Applied
-	}
-	return l.Folded.Add(-by.Age)
+	return l.OffSince(location)
 }

@@ -12,7 +12,6 @@ import (
 	"meridian/gateway/mtls"
 	"meridian/gateway/sampling"
 	"meridian/node/current"
-	"meridian/node/edge/relay"
 	"meridian/node/support/logfile"
 	"meridian/routing"
 )
@@ -142,7 +141,7 @@ func (ed *Edge) FollowLocation(l *current.Live) {
 	here := ed.opts.Location
 	s := gateway.State{Off: l.Off(here) || ed.opts.Router.Unassigned(l.Generation)}
 	if s.Off {
-		s.Since = relay.OffSince(l, here)
+		s.Since = l.OffSince(here)
 	}
 	down := ed.opts.Router.Follow(l)
 	ed.followAnswers(l, s.Off || down)

@@ -29,7 +29,7 @@ func (d Describer) Settings(l *current.Live, object intent.Object, properties ..
 		s := api.Setting{Property: string(p), Effective: plan, Plan: plan}
 		if e, ordered := l.Outcome.Effective[t]; ordered {
 			s.Effective = journal.EffectiveText(&e)
-			s.Intent = d.Describe(journal.DecidingOverride(&e), l)
+			s.Intent = d.Describe(e.DecidingOverride(), l)
 			for i := len(e.Layers) - 1; i >= 0; i-- {
 				if e.Layers[i] != nil {
 					s.Layers = append(s.Layers, *d.Describe(e.Layers[i], l))

@@ -14,7 +14,6 @@ import (
 	"meridian/cluster/intent"
 	"meridian/gateway"
 	"meridian/node/current"
-	"meridian/node/edge/relay"
 	"meridian/node/members"
 	"meridian/node/members/rpc"
 	"meridian/routing"
@@ -102,7 +101,7 @@ const shownNetworks = 20
 // location it also queries all other gateways and decides whether the location is safe
 // to stop.
 func (in *Inspector) ArrivalsOf(ctx context.Context, l *current.Live, name routing.LocationName) *api.Arrivals {
-	off, since := l.Off(name), relay.OffSince(l, name)
+	off, since := l.Off(name), l.OffSince(name)
 	reports := in.fetchCounts(ctx, name, off)
 	out := sumArrivals(l, name, reports)
 	check := newStopCheck(l, name, reports, since, time.Now(), in.opts.QuietPeriod)

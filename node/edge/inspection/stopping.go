@@ -13,7 +13,6 @@ import (
 	"meridian/gateway"
 	"meridian/gateway/backend"
 	"meridian/node/current"
-	"meridian/node/edge/relay"
 	"meridian/routing"
 )
 
@@ -212,7 +211,7 @@ func (c *stopCheck) result() (safe bool, text string) {
 func (in *Inspector) Drained(ctx context.Context, l *current.Live, name routing.LocationName) bool {
 	reports := in.fetchCounts(ctx, name, false)
 	c := &stopCheck{location: name, now: time.Now(), quietPeriod: in.opts.QuietPeriod}
-	c.addAll(reports, relay.OffSince(l, name))
+	c.addAll(reports, l.OffSince(name))
 	safe, _ := c.result()
 	return safe && l.Off(name)
 }

@@ -6,11 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"meridian/cluster/intent"
 	"meridian/gateway"
 	"meridian/internal/drill"
 	"meridian/node/current"
-	"meridian/node/support/journal"
 	"meridian/routing"
 )
 
@@ -43,7 +41,7 @@ func (rt *Router) route(host string, client netip.Addr) gateway.Route {
 	}
 	if mode == drill.Outage { // whether or not DNS still sends clients here
 		profile, _ := l.ProfileOf(host)
-		return gateway.Route{Refuse: true, Reason: gateway.ReasonDrillLoss, Late: true, OffSince: offSinceFor(l, profile, here)}
+		return gateway.Route{Refuse: true, Reason: gateway.ReasonDrillLoss, Late: true, OffSince: l.OffSinceFor(profile, here)}
 	}
 	if !off && !rt.handsOver() && !rt.Unassigned(l.Generation) {
 		if rt.gatewayDown(rt.opts.Node) {
@@ -78,7 +76,7 @@ func (rt *Router) routeElsewhere(l *current.Live, host string, client netip.Addr
 		Profile: profile, Family: from.Family(), Client: from, Draw: rand.Uint64(),
 		NoExploration: true, // a relayed request is not measured
 	}, &d)
-	out := gateway.Route{Late: true, OffSince: offSinceFor(l, profile, here), TTL: time.Duration(d.TTL) * time.Second}
+	out := gateway.Route{Late: true, OffSince: l.OffSinceFor(profile, here), TTL: time.Duration(d.TTL) * time.Second}
 	out.Location = rt.locationOf(l, profile, d.Set)
 	if b := boundaryOf(l, profile, client, here); !b.Allows(out.Location) { // DNS may have seen another address
 		out.Location, d.Reason = l.Snapshot.BestWithin(b), routing.ReasonNoMatch
@@ -116,14 +114,6 @@ func (rt *Router) locationOf(l *current.Live, profile routing.ProfileID, answer 
 	return rt.opts.Location
 }
 
-// offSinceFor is like OffSince, but includes the overrides of one profile.
-func offSinceFor(l *current.Live, profile routing.ProfileID, here routing.LocationName) time.Time {
-	if l.Off(here) || l.ProfileOverride(profile, here).By == nil {
-		return OffSince(l, here)
-	}
-	return l.OffSinceFor(profile, here)
-}
-
 // gatewaysAt lists the other nodes whose gateways can serve a request for a location.
 // Unhealthy gateways come last.
 func (rt *Router) gatewaysAt(l *current.Live, location routing.LocationName) []string {
@@ -148,17 +138,6 @@ func (rt *Router) gatewaysAt(l *current.Live, location routing.LocationName) []s
 		}
 	}
 	return slices.DeleteFunc(append(up, down...), rt.opts.Readiness().Withdrawn)
-}
-
-// OffSince returns the time at which a location was disabled, by this node's clock.
-func OffSince(l *current.Live, name routing.LocationName) time.Time {
-	e, ordered := l.Outcome.Effective[intent.Target{Object: intent.LocationObject(string(name)), Property: intent.DisableGateway}]
-	if ordered {
-		if h := journal.DecidingOverride(&e); h != nil {
-			return l.Folded.Add(-h.Age)
-		}
-	}
-	return l.Applied
 }
 
 // Unassigned reports whether the plan declares locations but does not include this

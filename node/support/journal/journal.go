@@ -159,7 +159,7 @@ func (j *Journal) settingEvents(was *intent.Outcome, next *current.Live, first b
 	for t, e := range is.Effective {
 		former := was.Effective[t]
 		if EffectiveText(&e) != EffectiveText(&former) && (!first || e.By != nil) {
-			j.settingEvent(t, EffectiveText(&e)+ByWhom(DecidingOverride(&e)))
+			j.settingEvent(t, EffectiveText(&e)+ByWhom(e.DecidingOverride()))
 		}
 	}
 	for t, former := range was.Effective {
@@ -215,15 +215,6 @@ func ServingOf(t routing.Tier) string {
 	default:
 		return "off"
 	}
-}
-
-// DecidingOverride returns the override that determines a setting, or nil if the plan
-// determines it.
-func DecidingOverride(e *intent.Effective) *intent.Held {
-	if e.Drill != nil && (e.By == nil || !e.By.Property.Off(e.Text)) {
-		return e.Drill
-	}
-	return e.By
 }
 
 // EffectiveText returns the effective value of a setting, taking drills into account.
