@@ -7,17 +7,23 @@ import (
 
 // checkTraffic checks a change against the policies that run on the requests it affects.
 func (c change) checkTraffic(objects []object) error {
+	changedBackends := slices.DeleteFunc(slices.Clone(objects), func(o object) bool {
+		return o.kind != backend || !c.after.has(o) || !slices.ContainsFunc(c.after.requestPath(o), c.reroutes)
+	})
 	for _, a := range objects {
 		if a.kind != api || !c.after.has(a) {
 			continue
 		}
 		path := c.after.requestPath(a)
+		if slices.Contains(c.after.uses[a], computed.named(string(backend))) && len(changedBackends) > 0 { // it could choose any
+			path = append(path, c.after.requestPath(changedBackends[0])...)
+		}
 		i := slices.IndexFunc(path, c.reroutes)
 		if i < 0 {
 			continue
 		}
 		if err := c.checkCredentials(a); err != nil {
-			return fmt.Errorf("%s receives the requests of %s, which %w", path[i], a, err)
+			return fmt.Errorf("%s can receive the requests of %s, which %w", path[i], a, err)
 		}
 		if c.modifies(a) && c.canBypassGlobalPolicy(a, path) {
 			return fmt.Errorf("%s has policies that could bypass the global policy on the way to a shared backend; give it a backend of its own, or use an unrestricted token", a)
@@ -26,7 +32,7 @@ func (c change) checkTraffic(objects []object) error {
 	return nil
 }
 
-// requestPath lists an API and the pools, backends, addresses and profiles that decide where
+// requestPath lists an API or a backend, and the pools, backends, addresses and profiles that decide where
 // its requests go.
 func (x *Index) requestPath(a object) []object {
 	path, seen := []object{a}, map[object]bool{}

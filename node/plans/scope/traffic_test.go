@@ -57,3 +57,12 @@ func TestGlobalPolicyProtectsSharedBackends(t *testing.T) {
 	expectCheck(t, "pay", "", before, strings.Replace(before, "file: common.xml", "file: new.xml", 1), "bypass the global policy")
 	expectCheck(t, "pay", "", before, strings.Replace(before, "file: pay.xml", "file: new.xml", 1), "")
 }
+
+func TestComputedBackendWithCredential(t *testing.T) {
+	const choose = `<set-backend-service backend-id="@(context.Request.Method)" />`
+	for xml, want := range map[string]string{choose: "", choose + `<include-fragment fragment-id="sign" />`: "can receive the requests"} {
+		before := strings.Replace(plan, "<!--common-->", xml, 1)
+		expectCheck(t, "pay", "", before, strings.Replace(before, "spare.example", "ledger.example", 1), want)
+		expectCheck(t, "pay", "", before, strings.Replace(before, "ttl: 30", "ttl: 5", 1), "")
+	}
+}
