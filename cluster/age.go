@@ -5,13 +5,16 @@ import (
 	"time"
 )
 
-// Running nodes measure the ages of records with monotonic clocks. A node that restarts
-// adds its downtime by the system clock, which may be wrong, so its ages are only estimates.
-// When two copies of a record meet:
+// Running nodes measure the ages of records with monotonic clocks. After a restart, a node adds its
+// downtime to the stored ages. It can measure the downtime only with the system clock, which may be
+// wrong, so those ages are estimates. When a node receives a copy of a record that it already has,
+// it chooses between the two ages as follows:
 //
-//   - of two measured ages the greater wins, because time in transit is not counted;
-//   - a measured age replaces an estimate;
-//   - of two estimates the smaller wins, so that one clock cannot end a lease early.
+//   - If both are measured, it keeps the greater one. Time in transit is not counted, so measured
+//     ages tend to be too low.
+//   - If only one is measured, it keeps that one.
+//   - If both are estimates, it keeps the smaller one, so that one wrong clock cannot make a
+//     record expire early.
 
 const (
 	// minAgeChange is the smallest correction of an age that counts as a change.

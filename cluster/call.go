@@ -50,7 +50,7 @@ func (s *streams) call(ctx context.Context, to NodeID, method string, body []byt
 	return nil, remote
 }
 
-// exchange finds a stream for a request and sends it.
+// exchange sends a request on an idle pooled connection, or on a new one, and returns the response.
 func (s *streams) exchange(ctx context.Context, to NodeID, r request) (callResponse, error) {
 	release, err := s.pool.acquire(ctx, to)
 	if err != nil {
@@ -88,15 +88,15 @@ const MaxBody = 16 << 20
 // maxMethod is the maximum length of a method name, in bytes.
 const maxMethod = 64
 
-// A request on a call stream is
+// A call connection carries one call at a time. A request has this format:
 //
 //	version (1 byte) ‖ length of method (1) ‖ timeout in ms (4) ‖ length of body (4) ‖ method ‖ body
 //
-// and a response
+// A response has this format:
 //
 //	version (1 byte) ‖ status (1) ‖ length of body (4) ‖ body
 //
-// On a connection there is one call at a time.
+// The numbers in parentheses are sizes in bytes.
 const (
 	frameVersion   = 1
 	requestHeader  = 10
@@ -221,7 +221,7 @@ func transferTime(length int) time.Duration {
 const (
 	RemoteFailed   = "failed"         // the handler returned an error
 	RemoteExpired  = "expired"        // the handler timed out
-	RemotePanicked = "panicked"       // the handler has a bug, logged at that node
+	RemotePanicked = "panicked"       // the handler panicked; the remote node logs the details
 	RemoteUnknown  = "unknown_method" // no handler
 	RemoteBusy     = "busy"           // the node has too many calls in progress; the request was not executed
 	RemoteTooLarge = "too_large"      // the response exceeds MaxBody

@@ -31,7 +31,7 @@ const (
 	maxBodies          = 256 << 20 // bytes of all requests that are in memory
 )
 
-// callServer answers the calls of other nodes.
+// callServer handles incoming calls from other nodes.
 type callServer struct {
 	handlers     map[string]Handler
 	logger       *slog.Logger
@@ -95,7 +95,8 @@ func (s *callServer) malformed(from NodeID, err error) {
 	}
 }
 
-// next answers one call. An error ends the stream.
+// next waits for one request, handles it and writes the response. If it returns an error, the
+// caller must close the connection.
 func (s *callStream) next(accepting, working context.Context, wait time.Duration) error {
 	if err := s.conn.SetReadDeadline(time.Now().Add(wait)); err != nil {
 		return err

@@ -247,7 +247,8 @@ func (c *Cluster) Call(ctx context.Context, to NodeID, method string, body []byt
 	return c.streams.call(ctx, to, method, body)
 }
 
-// DialRelay opens a relay connection to a node.
+// DialRelay opens a relay connection to a node. This is an authenticated byte stream, which
+// gateways use to pass client traffic to each other.
 func (c *Cluster) DialRelay(ctx context.Context, to NodeID) (net.Conn, error) {
 	return c.streams.dialRelay(ctx, to)
 }
@@ -255,7 +256,7 @@ func (c *Cluster) DialRelay(ctx context.Context, to NodeID) (net.Conn, error) {
 // Relays returns the listener for relay connections. Each connection has a method Peer() NodeID.
 func (c *Cluster) Relays() net.Listener { return c.streams.relays() }
 
-// GossipAddr is the advertised address of gossip.
+// GossipAddr returns the gossip address that this node advertises to other nodes.
 func (c *Cluster) GossipAddr() string { return c.transport.advertise.String() }
 
 // StreamsAddr returns the listen address for peer streams.

@@ -46,7 +46,8 @@ func parseDigest(b []byte) (d digest, ok bool) {
 	return d, true
 }
 
-// toggle adds records to the digest, or removes them from it.
+// toggle XORs the checksums of a key's records into the digest. This adds the records if the digest
+// does not include them yet, and removes them if it does.
 func toggle[V any](d *digest, key string, hs []*storedRecord[V]) {
 	b := bucketOf(key)
 	for _, h := range hs {

@@ -1,6 +1,10 @@
-// Package cluster connects the nodes of a service. It tracks membership, replicates
-// records and opens streams between nodes. It knows nothing about DNS: a record is an
-// opaque value, signed by the node that wrote it.
+// Package cluster connects the nodes of a service. It tracks membership, replicates records and
+// opens streams between nodes. It knows nothing about DNS: a record is an opaque value, signed by
+// the node that wrote it.
+//
+// A Ledger holds the records of one kind. Nodes send each other heartbeat messages, called hellos,
+// which reveal whether their ledgers differ. If so, the nodes exchange summaries of the ledgers
+// (digests), and then the records that may be missing (deltas).
 //
 //	Ledger.Add ───► record ─► broadcast ┐
 //	hellos ─► digests ─► deltas ────────┴─► Ledger.Merge ─► Options.Changed     on every node
@@ -9,14 +13,15 @@
 //	Cluster.Fetch ─► exactly the missing records ─► Options.Changed             on the caller
 //	Cluster.Call ─► mutually authenticated TLS stream ─► Handler                from node to node
 //
-// Membership uses the SWIM protocol as implemented by memberlist, which no other
-// package imports. It supplies addresses to connect to, and ends the forwarded
-// connections of failed nodes. Memberlist's callbacks do nothing but append to
-// bounded queues. All network access goes through Options.Network, so tests can run a
-// whole cluster in memory.
+// Membership uses the SWIM protocol as implemented by memberlist, which no other package imports.
+// The member list is used to find the addresses of other nodes, and to close forwarded connections
+// when a node fails. Memberlist's callbacks never block: they update the member list or use bounded
+// queues. All network access goes through Options.Network, so tests can run a whole cluster in
+// memory.
 //
-// Nodes whose addresses are not routable from other regions share a TCP load balancer.
-// The router sends everything for such a node to its load balancer, packets included, and
-// the forwarder of whichever node accepts the connection passes it on. Targets are named
-// by id, so two regions may use the same addresses. forwardwire.go has the protocol.
+// Nodes whose addresses are not routable from other regions share a TCP load balancer. The sender
+// (see router) directs all traffic for such a node to the load balancer, including gossip packets
+// that would normally use UDP. Whichever node accepts the connection passes the traffic on to the
+// destination (see forwarder). Destinations are identified by node ID, so two regions may use the
+// same private addresses. The protocol is described in forwardwire.go.
 package cluster

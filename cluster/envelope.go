@@ -151,8 +151,8 @@ func digestChecksum(digest []byte) []byte {
 	return sum[:sumBytes]
 }
 
-// maxAge is the upper bound for ages. It exceeds any lease and is far from overflowing
-// time.Duration.
+// maxAge is the upper bound for ages. It exceeds the lifetime of any record that expires, and is
+// far from overflowing time.Duration.
 const maxAge = 50 * 365 * 24 * time.Hour
 
 // appendMessage appends a record's age in milliseconds to b, followed by the record. The age is

@@ -7,8 +7,9 @@ import (
 	"time"
 )
 
-// exportFormat is the first byte of an export. It is followed by messages, each preceded by
-// its length as a uvarint.
+// exportFormat is the format version, stored in the first byte of the output of Export. The rest of
+// the output is a list of encoded records with their ages, each preceded by its length as a
+// uvarint.
 const exportFormat = 1
 
 // Export serializes all records with their ages, for Import. The more argument holds additional

@@ -25,7 +25,7 @@ const (
 // ErrRefused means that Fetch has received all records, but has not accepted some of them.
 var ErrRefused = errors.New("some records were refused")
 
-// Fetch downloads all records of kind k that this node is missing from another node. It waits until
+// Fetch asks another node for all records of kind k that this node does not have. It waits until
 // Options.Changed has processed the new records.
 func (c *Cluster) Fetch(ctx context.Context, from NodeID, k Kind) error {
 	err := c.gossip.fetch(ctx, from, k)

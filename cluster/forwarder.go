@@ -199,7 +199,8 @@ func (f *forwarder) packets(client net.Conn) error {
 	return nil
 }
 
-// leave declines all further requests, so that clients try another forwarder.
+// leave makes this node decline all further forwarding requests, so that clients retry and reach
+// another node behind the load balancer.
 func (f *forwarder) leave() (alreadyLeft bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

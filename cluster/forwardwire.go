@@ -8,15 +8,17 @@ import (
 	"io"
 )
 
-// A connection through a load balancer reaches the gossip port of any node behind it, the
-// forwarder. It begins with a request and a reply:
+// A connection through a load balancer reaches the gossip port of an arbitrary node behind that
+// load balancer. This node, called the forwarder, passes the data on to the target node. The
+// connection begins with a request and a reply:
 //
 //	request: wireForward, then the service and the target's id, encrypted with the gossip key
 //	reply:   a status, and the forwarder's id
 //
-// The bytes that follow are those of a direct connection to the target, so they are
-// encrypted and authenticated from end to end. A packet tunnel instead carries frames in
-// one direction and heartbeat bytes in the other:
+// After the reply, the client exchanges the same data with the target as on a direct connection, so
+// the data is encrypted and authenticated from end to end. The exception is a packet tunnel
+// (forwardPackets), which replaces UDP. There, the client sends one frame for each gossip packet,
+// and the forwarder sends back only keep-alive bytes:
 //
 //	frame:   the target's id, a 16-bit length, and a gossip packet
 const wireForward = 245

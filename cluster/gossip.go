@@ -25,7 +25,7 @@ const (
 	forwarded   = 2         // how many times to retransmit a record received from another node
 )
 
-// gossip replicates the states of a cluster over memberlist.
+// gossip uses memberlist to replicate the record sets in Options.States between nodes.
 type gossip struct {
 	o            Options
 	self         NodeID
@@ -38,7 +38,7 @@ type gossip struct {
 	metrics      *metrics
 
 	heartbeat chan struct{}          // see Cluster.Heartbeat
-	state     atomic.Pointer[[]byte] // encoded digests for memberlist's push/pull
+	state     atomic.Pointer[[]byte] // encoded digests, sent in memberlist's periodic state exchange (push/pull)
 
 	changedLock  sync.Mutex
 	changed      map[Kind]bool
@@ -113,7 +113,8 @@ func (g *gossip) sendStream(to NodeID, envelope []byte) error {
 	return g.list.Load().SendReliable(&n, envelope)
 }
 
-// sendPacket sends an envelope as a packet.
+// sendPacket sends an envelope to a member in a single gossip packet, without guaranteeing
+// delivery.
 func (g *gossip) sendPacket(to NodeID, envelope []byte) {
 	if n, ok := g.members.node(to); ok {
 		g.metrics.failedSend(g.list.Load().SendBestEffort(&n, envelope))
@@ -282,7 +283,7 @@ func (g *gossip) forward(i item) {
 	}
 }
 
-// notify schedules a call of Changed.
+// notify schedules a call of Options.Changed for records of kind k.
 func (g *gossip) notify(k Kind) {
 	g.changedLock.Lock()
 	g.changed[k] = true

@@ -28,8 +28,8 @@ const (
 	wireLabel        = 244
 )
 
-// decoder reads memberlist's messages. It caches what it learns about their types, and is
-// safe for concurrent use.
+// decoder decodes memberlist's MessagePack messages. It caches reflection data for the Go types
+// that it decodes into, and is safe for concurrent use.
 type decoder struct{ format *codec.MsgpackHandle }
 
 func newDecoder() decoder {
@@ -283,7 +283,8 @@ func headerError(n int, err error) error {
 	return fmt.Errorf("reading stream: %w", err)
 }
 
-// readSteps appends size bytes to b.
+// readSteps reads size bytes from r and appends them to b, in chunks of at most readStep bytes. It
+// calls grow to reserve memory for each chunk, and fails if grow returns false.
 func readSteps(r io.Reader, b []byte, size int, grow func(int) bool) ([]byte, error) {
 	for size > 0 {
 		n := min(size, readStep)

@@ -30,7 +30,8 @@ type KeyRing struct {
 	keys atomic.Pointer[[]gossipKey] // never empty; the first key is used for encryption
 
 	// library is memberlist's key ring, which encrypts outgoing messages. Keys need not be removed
-	// from it, because the guard rejects messages that use a removed key.
+	// from it, because incoming messages are first checked against the keys field (see guard). A
+	// message that uses a removed key therefore never reaches memberlist.
 	library *memberlist.Keyring
 }
 

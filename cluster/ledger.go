@@ -14,7 +14,7 @@ import (
 	"time"
 )
 
-// Errors of records that are valid but not accepted.
+// Errors returned when a record is valid but cannot be added to the ledger.
 var (
 	ErrFull       = errors.New("ledger full")
 	ErrSuperseded = errors.New("a newer record already exists")
@@ -31,7 +31,7 @@ const (
 // records that have not been superseded.
 //
 // RecordType.Displaces and RecordType.Lifetime run with the ledger locked. They must be fast and
-// must not call other code.
+// must not block or call methods of the ledger.
 type Ledger[V any] struct {
 	label      string
 	recordType RecordType[V]
@@ -64,7 +64,8 @@ type storedRecord[V any] struct {
 	estimated bool          // see Record.Estimated
 }
 
-// NewLedger makes an empty ledger of one type of records in a cluster.
+// NewLedger returns an empty ledger for records of the given type. label is the cluster's name (see
+// Options.Label).
 func NewLedger[V any](label string, recordType RecordType[V]) *Ledger[V] {
 	recordType.MaxKeys = cmp.Or(recordType.MaxKeys, defaultMaxKeys)
 	recordType.MaxPerKey = cmp.Or(recordType.MaxPerKey, defaultMaxPerKey)
@@ -125,7 +126,9 @@ func (l *Ledger[V]) mergeRecord(raw []byte, age time.Duration, estimated bool, f
 	return l.insert(h)
 }
 
-// mergeKnown handles duplicates and outdated versions, which need no signature check.
+// mergeKnown handles a received record that needs no signature check, because the ledger already
+// has that record or a later version of it (see RecordType.ByVersion). known is true in both cases.
+// changed reports whether the age of the stored record was corrected.
 func (l *Ledger[V]) mergeKnown(r Record, raw []byte, age time.Duration, estimated bool) (known, changed bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -225,8 +228,9 @@ func (l *Ledger[V]) with(old []*storedRecord[V], h *storedRecord[V]) []*storedRe
 // usage is the size of a ledger.
 type usage struct{ keys, bytes int }
 
-// checkCapacity returns the ledger's size after replacing a key's old records, or ErrFull. A change
-// that makes the ledger smaller is always accepted.
+// checkCapacity returns the size that the ledger would have if a key's records changed from old to
+// now. It returns ErrFull if that would exceed a limit. The limit on bytes applies only to changes
+// that make the ledger larger.
 func (l *Ledger[V]) checkCapacity(before usage, old, now []*storedRecord[V]) (usage, error) {
 	after := usage{before.keys + 1 - min(len(old), 1), before.bytes - size(old) + size(now)}
 	var limit string
@@ -353,8 +357,8 @@ func (l *Ledger[V]) Expire() (changed bool) {
 }
 
 // hasExpired reports whether a record has expired. No record expires until the node has been
-// running for a tenth of the record's lifetime. After a long outage, nodes need their old records
-// to find each other.
+// running for a tenth of the record's lifetime. Without this grace period, nodes that restart after
+// a long outage would immediately drop the old records that they need to find each other.
 func (l *Ledger[V]) hasExpired(h *storedRecord[V]) bool {
 	if l.recordType.Lifetime == nil {
 		return false
@@ -363,7 +367,7 @@ func (l *Ledger[V]) hasExpired(h *storedRecord[V]) bool {
 	return lifetime > 0 && now-h.born >= lifetime && now >= lifetime/10
 }
 
-// drop removes records and returns how many.
+// drop removes the records for which bad returns true, and returns the number removed.
 func (l *Ledger[V]) drop(bad func(*storedRecord[V]) bool) (dropped int) {
 	for key, hs := range l.byKey {
 		if slices.ContainsFunc(hs, bad) {
@@ -410,8 +414,8 @@ func (l *Ledger[V]) Entries() []Entry[V] {
 	return out
 }
 
-// All is like Entries, but yields the records in no particular order and allocates
-// nothing. The ledger is locked during the loop, whose body must not call other code.
+// All is like Entries, but yields the records in no particular order and allocates nothing. The
+// ledger is locked during the loop, so the loop body must not block or call methods of the ledger.
 func (l *Ledger[V]) All() iter.Seq[Entry[V]] {
 	return func(yield func(Entry[V]) bool) {
 		l.mu.RLock()

@@ -13,9 +13,9 @@ import (
 	"meridian/internal/loglimit"
 )
 
-// The membership settings combine timeouts that suit intercontinental links with LAN-like
-// intervals. A failure is detected in 4 to 24 s, compared with 30 to 180 s for memberlist's WAN
-// defaults.
+// Settings for memberlist. The timeouts are long enough for intercontinental links, while probes
+// and gossip are as frequent as on a LAN. A failure is detected in 4 to 24 s, compared with 30 to
+// 180 s for memberlist's WAN defaults.
 const (
 	probeInterval = time.Second
 	// probeTimeout is how long memberlist waits for a reply to a UDP ping. It then retries over TCP
@@ -24,7 +24,7 @@ const (
 	probeTimeout  = 300 * time.Millisecond
 	suspicionMult = 4
 	suspicionMax  = 6 // ratio of the longest to the shortest suspicion timeout
-	retransmit    = 8 // twice the default, so that a wrongly suspected node is heard despite 20% packet loss
+	retransmit    = 8 // twice the default, so that a live node can refute a suspicion despite 20% packet loss
 	gossipEvery   = 200 * time.Millisecond
 	gossipTo      = 4 // number of nodes to gossip to in each interval
 	exchangeEvery = 30 * time.Second
@@ -73,7 +73,7 @@ type delegate struct {
 	members  *members
 	in       *receiveQueue
 	out      *broadcastQueue
-	state    func() []byte // returns the push/pull payload
+	state    func() []byte // returns the payload for memberlist's periodic state exchange (push/pull)
 }
 
 // NodeMeta implements memberlist.Delegate. It announces this node's load balancer, so that peers
@@ -92,8 +92,8 @@ func (d *delegate) LocalState(bool) []byte { return d.state() }
 // MergeRemoteState implements memberlist.Delegate.
 func (d *delegate) MergeRemoteState(b []byte, _ bool) { d.in.put(bytes.Clone(b)) }
 
-// libraryLog forwards memberlist's log, at most one line a second of each
-// level. Lines below the log level are not even formatted.
+// libraryLog returns a logger for memberlist that forwards at most one line per second for each log
+// level. Lines below the configured level are discarded.
 func libraryLog(to *slog.Logger) *log.Logger {
 	if !to.Enabled(context.Background(), slog.LevelError) {
 		return log.New(io.Discard, "", 0)

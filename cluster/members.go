@@ -52,8 +52,8 @@ const (
 	keepMember = 24 * time.Hour   // how long dead members are kept
 )
 
-// members is this node's list of members. memberlist's callbacks write it, and
-// never block.
+// members is this node's list of cluster members. It is updated by memberlist's callbacks, which
+// must not block.
 type members struct {
 	self     NodeID
 	revision atomic.Uint64 // see Cluster.Revision
@@ -63,8 +63,8 @@ type members struct {
 	mu         sync.Mutex
 	all        map[NodeID]*member
 	live       int // members that are alive or suspected
-	suspicions int // members that became suspect, so far
-	failures   int // members that failed, so far
+	suspicions int // number of times that a member has become suspect
+	failures   int // number of times that a live member has been marked Dead
 }
 
 type member struct {
@@ -103,7 +103,8 @@ func (m *members) NotifyAlive(n *memberlist.Node) error {
 	return nil
 }
 
-// dropOldest drops the member that has been gone the longest; m.mu is held.
+// dropOldest removes the member that failed or left the longest time ago. It returns false if all
+// members are live. m.mu must be held.
 func (m *members) dropOldest() bool {
 	var oldest NodeID
 	for id, e := range m.all {
@@ -161,7 +162,8 @@ func (m *members) NotifyPingComplete(n *memberlist.Node, rtt time.Duration, _ []
 	m.with(NodeID(n.Name), func(e *member) { e.rtt = rtt })
 }
 
-// with changes a member, if it exists.
+// with calls change on the member with the given ID while holding m.mu. It does nothing if the
+// member is unknown.
 func (m *members) with(id NodeID, change func(*member)) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -211,7 +213,8 @@ func (m *members) received(kind byte, body []byte) {
 	})
 }
 
-// update reads a message about a known member.
+// update decodes an alive, suspect or dead message and calls act with the member that it refers to.
+// It ignores malformed messages and unknown members.
 func (m *members) update(body []byte, act func(*member, update)) {
 	var u update
 	if _, ok := m.decoder.decode(body, &u); ok {
@@ -345,7 +348,8 @@ func (m *members) counts() (suspicions, failures int) {
 // needsStream reports whether a member must be contacted over TCP because UDP may not reach it.
 //
 // A new member is normally contacted over TCP until UDP is known to work. That would overload a
-// large cluster at startup, so there it is enough that UDP works with any one member.
+// large cluster at startup. In a large cluster, UDP is therefore assumed to reach a new member if
+// it is known to reach any other member.
 func (m *members) needsStream(id NodeID) bool {
 	now := time.Now()
 	m.mu.Lock()

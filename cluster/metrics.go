@@ -211,7 +211,8 @@ func (m *streamMetrics) register(r prometheus.Registerer) error {
 
 func (m *streamMetrics) refuse(reason string) { m.refused.WithLabelValues(reason).Inc() }
 
-// offered counts relay connections that were refused.
+// offered takes the result of relays.offer and, if the relay connection was refused, counts the
+// refusal.
 func (m *streamMetrics) offered(greeting byte) {
 	switch greeting {
 	case greetBusy:

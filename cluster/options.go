@@ -26,7 +26,7 @@ type Handler func(ctx context.Context, from NodeID, body []byte) ([]byte, error)
 
 // Options configure a Cluster.
 type Options struct {
-	Label    string    // the cluster's name, 1 .. 255 bytes; nodes of other labels are refused
+	Label    string    // the cluster's name, 1 to 255 bytes; nodes with a different label are refused
 	Identity *Identity // identity of this node
 	Name     string    // name of this node
 
@@ -35,8 +35,8 @@ type Options struct {
 	Join      []string // gossip addresses to keep trying, host:port; a name is looked up each time
 
 	// LoadBalancer is the host:port of a TCP load balancer that forwards to the gossip ports of
-	// this node and its neighbors. Nodes behind the same load balancer connect to this node
-	// directly. All others connect through the load balancer.
+	// this node and the other nodes on its network. Nodes behind the same load balancer connect to
+	// this node directly. All others connect through the load balancer.
 	LoadBalancer string
 
 	// Keys holds 1 to 8 gossip keys of 16, 24 or 32 bytes each. The first is used for encryption,

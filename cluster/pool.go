@@ -56,7 +56,7 @@ func (p *pool) slots(to NodeID) chan struct{} {
 	return p.peer(to).slots
 }
 
-// peer returns the streams to a node; the lock is held.
+// peer returns the pool's entry for a node, creating it if necessary. p.mu must be held.
 func (p *pool) peer(to NodeID) *peerStreams {
 	s, ok := p.peers[to]
 	if !ok {
@@ -153,7 +153,7 @@ func (p *pool) keep(c *callConn, to NodeID) bool {
 	return true
 }
 
-// close ends all streams, and with them the calls that run on them.
+// close closes all connections, which makes the calls in progress fail.
 func (p *pool) close() {
 	p.mu.Lock()
 	p.closed = true

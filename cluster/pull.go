@@ -23,7 +23,7 @@ func (c *Cluster) Pull(ctx context.Context, from NodeID, kinds ...Kind) error {
 	}
 	request := digests{from: g.self}
 	for _, k := range kinds {
-		var digest []byte // an empty digest requests all records, which corrects their estimated ages
+		var digest []byte // if ages are estimated, an empty digest requests all records, so that the peer's ages can correct them
 		if state := g.o.States[k]; !state.Estimated() {
 			digest = state.Digest()
 		}

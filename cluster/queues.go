@@ -64,7 +64,8 @@ func (c *sendQueues) put(to NodeID, name string, envelope []byte) {
 	}
 }
 
-// put adds an envelope and returns how many others it displaced.
+// put adds an envelope, or replaces a queued one with the same name. It returns the number of old
+// envelopes that were dropped to stay within sendQueueBytes.
 func (b *sendQueue) put(n namedEnvelope) (dropped int) {
 	for i, old := range b.envelopes {
 		if n.name != "" && old.name == n.name {
@@ -319,7 +320,8 @@ func (i *receiveQueue) depth() (envelopes, dropped int) {
 	return len(i.envelopes), i.dropped
 }
 
-// nudge wakes the receiver of a channel with capacity 1.
+// nudge sends a wake-up signal on c without blocking. c must have capacity 1, so that one signal
+// can remain pending.
 func nudge(c chan struct{}) {
 	select {
 	case c <- struct{}{}:

@@ -169,7 +169,9 @@ type RecordType[V any] struct {
 	// rejected over gossip, where the author could still send new ones.
 	Retired func(ed25519.PublicKey) bool
 
-	// Timed declares that the effect of a record depends on its age.
+	// Timed declares that the effect of a record depends on its age, as with an override that
+	// expires. Ledger.Import marks the ages of such records as estimates, so that other nodes can
+	// correct them.
 	Timed bool
 
 	// Lifetime returns how long after its creation a record expires, or 0 if it never does.

@@ -21,7 +21,7 @@ const (
 	maxParallelJoins = 4
 	rejoinRound      = 8 // addresses tried per round
 	lookupTime       = 5 * time.Second
-	maxLookup        = 8 // addresses of one name
+	maxLookup        = 8 // maximum number of addresses used per host name
 )
 
 // rejoin keeps trying to join all configured or registered nodes that are not live members.
@@ -73,8 +73,10 @@ func (g *gossip) absent(stop <-chan struct{}) (out []string) {
 	return out
 }
 
-// present returns the live members, and the addresses that need no join attempt. A load balancer
-// needs none once any node behind it is a member, because that node reconnects to its neighbors.
+// present returns the live members, and the addresses that need no join attempt. These include the
+// addresses of any load balancer with a live member behind it, because that member reconnects to
+// the other nodes behind the load balancer. Members with broken UDP connectivity are treated as
+// absent.
 func (g *gossip) present(stop <-chan struct{}) (here map[NodeID]bool, addresses map[string]bool) {
 	here, addresses = map[NodeID]bool{g.self: true}, map[string]bool{g.address(): true}
 	balancers := map[string]bool{}
@@ -140,7 +142,8 @@ func lookUp(hostport string, stop <-chan struct{}) (out []string) {
 	return out
 }
 
-// join exchanges states with nodes and reports whether one of them answered.
+// join runs memberlist's join against each address, several at a time, and reports whether any
+// attempt succeeded.
 func (g *gossip) join(addresses []string) (joined bool) {
 	var wg sync.WaitGroup
 	var mu sync.Mutex

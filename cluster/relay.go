@@ -25,7 +25,7 @@ const (
 	greetUnserved = 3
 )
 
-// relayWait is how long an accepted connection waits for Accept.
+// relayWait is how long an incoming relay connection may wait to be returned by relays.Accept.
 const relayWait = 10 * time.Second
 
 // relays is the net.Listener of relay connections.
@@ -62,7 +62,9 @@ func (r *relays) Close() error {
 // Addr returns the listen address for peer streams.
 func (r *relays) Addr() net.Addr { return r.address }
 
-// offer passes a connection to Accept, or refuses it with the reason.
+// offer passes an incoming relay connection to Accept, or refuses and closes it. It tells the
+// client the decision with one of the greet constants, and returns the constant for the final
+// outcome.
 func (r *relays) offer(accepting context.Context, conn net.Conn, from NodeID) (greeting byte) {
 	switch {
 	case !r.serves():
@@ -143,8 +145,8 @@ func (c *relayConn) CloseWrite() error {
 	return half.CloseWrite()
 }
 
-// dialRelay opens a relay connection. It returns when the other node has
-// accepted it, or ErrRelayRefused.
+// dialRelay opens a relay connection and waits for the other node to accept it. If the node
+// refuses, the error is ErrRelayRefused.
 func (s *streams) dialRelay(ctx context.Context, to NodeID) (net.Conn, error) {
 	conn, err := s.dial(ctx, to, relayProtocol)
 	if err != nil {

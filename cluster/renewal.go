@@ -78,9 +78,10 @@ func (l *Ledger[V]) MergeRenewals(from NodeID, encoded []byte) {
 		if h == nil || renewed <= h.renewed {
 			continue
 		}
-		// If the author's machine was suspended, its clock stopped and its renewals look stale
-		// here. A further renewal sent by the author itself must be recent, so move the record's
-		// creation time forward to match.
+		// The author's monotonic clock stops while its machine is suspended. Afterwards, the ages
+		// in its renewals are too low, so the renewals look old to this node. If the record was
+		// renewed before and a newer renewal comes directly from the author, that renewal must be
+		// recent. Move the record's creation time forward to match it.
 		if earliest := now - renewed - helloEvery; h.born < earliest && h.renewed > 0 && IDOf(h.record.Author) == from {
 			h.born = earliest
 		}

@@ -70,8 +70,9 @@ type dialResult struct {
 	err  error
 }
 
-// dialBalancer returns the first connection that a forwarder accepts. Attempts overlap,
-// because a node that does not respond would otherwise use up the caller's deadline.
+// dialBalancer makes up to forwardAttempts connections to a load balancer, and returns the first
+// one that a node agrees to forward. It starts the next attempt after forwardStagger even if the
+// previous one is still pending, so that an unresponsive node cannot use up the caller's deadline.
 func (r *router) dialBalancer(ctx context.Context, balancer string, request forwardRequest) (net.Conn, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	var attempts sync.WaitGroup

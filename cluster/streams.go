@@ -22,7 +22,7 @@ var (
 	errProtocol     = errors.New("malformed stream")
 )
 
-// handshakeTimeout is for dialling and for the TLS handshake.
+// handshakeTimeout limits the time for connecting to a node and for the TLS handshake.
 const handshakeTimeout = 5 * time.Second
 
 // Limits on concurrent handshakes.
@@ -136,7 +136,8 @@ func (s *streams) accept(accepting, working context.Context) {
 	}
 }
 
-// serve authenticates a connection and passes it on by its protocol.
+// serve authenticates an incoming connection. Depending on the negotiated protocol, it then passes
+// the connection to the relay listener or to the call server.
 func (s *streams) serve(accepting, working context.Context, raw net.Conn) {
 	conn, from, protocol, err := s.admit(accepting, raw)
 	if err != nil {

@@ -140,7 +140,8 @@ func (g *inboundStream) release() {
 	})
 }
 
-// outboundStream is a stream that this node opened. Read validates the response with the guard.
+// outboundStream is a gossip connection that this node opened. Read validates the response before
+// memberlist sees it (see guard).
 type outboundStream struct {
 	net.Conn
 	transport *transport

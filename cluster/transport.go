@@ -27,8 +27,8 @@ const (
 	acceptPause    = 50 * time.Millisecond
 )
 
-// transport connects memberlist to the network. The guard checks everything
-// that arrives.
+// transport connects memberlist to the network. It validates all incoming packets and streams
+// before passing them to memberlist (see guard).
 type transport struct {
 	network   Network
 	guard     *guard
@@ -200,7 +200,7 @@ func (t *transport) admit(g *inboundStream) {
 	}
 	switch {
 	case err != nil && t.forwarder != nil:
-		err = nil // a health check of the load balancer
+		err = nil // a connection without data is probably the load balancer's health check
 	case first[0] == wireForward && t.forwarder != nil:
 		err = t.forwarder.serve(g)
 	case err == nil:

@@ -124,7 +124,8 @@ func (t *packetTunnel) write(ctx context.Context, conn net.Conn) {
 	}
 }
 
-// awaitSilence returns when the heartbeats stop.
+// awaitSilence discards the keep-alive bytes of a tunnel. It returns when none has arrived for the
+// duration tunnelSilence, or when the connection fails.
 func awaitSilence(conn net.Conn) {
 	var b [16]byte
 	for conn.SetReadDeadline(time.Now().Add(tunnelSilence)) == nil {
