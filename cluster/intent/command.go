@@ -79,8 +79,8 @@ type Refusal struct {
 
 func (r *Refusal) Error() string { return fmt.Sprintf("refused by %s: %s", r.Rule, r.Why) }
 
-// Stamp returns copies of drafts with the given ID. The ID must be later than any that its node has
-// issued before; see Clock.
+// Stamp returns copies of the proposed overrides in drafts, with their ID set to id. The timestamp
+// in id must be later than any that id.Node has issued before; see Clock.
 func Stamp(drafts []Value, id ID) []Value {
 	out := slices.Clone(drafts)
 	for i := range out {
@@ -102,7 +102,8 @@ func (in Input) With(drafts []Value, id ID) Input {
 // enabled. It also refuses to disable a location if a safety rule would then block an existing
 // override.
 //
-// Drafts that list BypassMinEnabled or end a drill are always allowed.
+// These checks are skipped if every draft either has BypassMinEnabled in its Bypass list or ends a
+// drill.
 func Admit(drafts []Value, in Input, id ID) error {
 	bound := func(v Value) bool { return !v.bypasses(BypassMinEnabled) && (v.Layer != Drill || !v.Clear) }
 	if !slices.ContainsFunc(drafts, bound) {
@@ -154,8 +155,8 @@ const (
 // command with a duration sets the Timed layer. Any other command updates the Standing layer and
 // clears a timed override that contradicts it.
 //
-// The result is empty if the same override is already set. The exceptions are overrides with a
-// duration, unit counts and Command.Repeat.
+// The result is empty if the same override is already set. However, an override is written again if
+// it has a duration or sets a unit count. See also Command.Repeat.
 func Drafts(c Command, in Input) ([]Value, Note) {
 	d := draftBuilder{c: c}
 	for _, h := range in.Values {
@@ -206,7 +207,8 @@ func (d *draftBuilder) note(e Effective) Note {
 // setStanding writes the command as an override without expiry. If the command only restores the
 // plan's setting and disables nothing, it clears the override instead.
 //
-// Repeating a blocked override writes it again, so that the safety rules are rechecked.
+// If the same override already exists but a safety rule blocks it, setStanding writes it again, so
+// that the safety rules are rechecked.
 func (d *draftBuilder) setStanding(plan string, now Outcome) {
 	c := d.c
 	if !c.Property.Off(c.Text) && c.Text == c.Property.orDefault(plan) {

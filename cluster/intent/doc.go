@@ -10,9 +10,8 @@
 //
 //	Command ─► Drafts ─► Admit ─► Stamp ─► (signed, sent) ─► Values ─► Resolve ─► Fold ─► Effective
 //
-// Values with the same key are ordered causally, by the values that their authors had
-// already seen. Value.Displaces reports whether one value supersedes another, and
-// Resolve picks the winner among the rest. Fold applies the winners to the plan one
-// layer at a time, and holds back any override that would leave too few locations
-// enabled.
+// Values with the same key are ordered causally: a new value supersedes those that its author had
+// already seen. Value.Displaces reports whether one value supersedes another, and Resolve picks the
+// winner among the values that have not been superseded. Fold applies the winners to the plan and
+// blocks any override that would leave too few locations enabled.
 package intent

@@ -26,7 +26,7 @@ type Effective struct {
 	Plan   string   // the plan's setting; empty if there is none
 	Layers [3]*Held // override in each Layer, or nil; includes overrides blocked by a safety rule
 	By     *Held    // override that Text comes from; nil if Text comes from the plan
-	Drill  *Held    // the drill that keeps the target out of service, if any
+	Drill  *Held    // override of the drill that keeps the object out of service, if any
 }
 
 // DecidingOverride returns the override that determines the setting, or nil if the plan does.
@@ -108,7 +108,8 @@ type foldState struct {
 }
 
 // resolve picks the winning override for each key. It also records conflicts and the next expiry
-// time. It keeps pointers into sorted.
+// time. The argument must be sorted by key. resolve modifies that slice and keeps pointers to its
+// elements.
 func (f *foldState) resolve(sorted []Held) {
 	var previous *Held // override chosen for the preceding key
 	for len(sorted) > 0 {
@@ -214,7 +215,7 @@ func (f *foldState) emptiesProfile(h *Held) bool {
 	return enabled(h.Object) && !slices.ContainsFunc(others, enabled)
 }
 
-// count returns 1 for true.
+// count returns 1 if b is true, and 0 otherwise.
 func count(b bool) int {
 	if b {
 		return 1
@@ -222,7 +223,7 @@ func count(b bool) int {
 	return 0
 }
 
-// layerStack holds the values of one target by layer.
+// layerStack holds the plan's setting and the override in each layer for one property of an object.
 type layerStack struct {
 	plan      string
 	set       [layers]*Held // winning value of each layer

@@ -72,9 +72,9 @@ func roles() []string { return []string{RoleDNS, RoleGateway, RoleProbe, RoleAdm
 // Has reports whether a node has a role.
 func (n Node) Has(role string) bool { return slices.Contains(n.Roles, role) }
 
-// Disposable reports whether a node is an interchangeable gateway behind a load balancer,
-// such as a pod of a Deployment. It is not expected back once it has stopped, so it cannot
-// be the primary.
+// Disposable reports whether a node is an interchangeable gateway behind a load balancer, such as a
+// pod of a Deployment. Such a node is not expected to return after it stops, so it cannot be the
+// primary.
 func (n Node) Disposable() bool { return n.LoadBalanced && n.ForgetAfter > 0 }
 
 // Encode returns the registration as JSON. It fails if the result exceeds MaxEncoded.

@@ -44,7 +44,8 @@ const (
 // in the Detail field of the BackendStatus override. Earlier releases ignore it.
 const CloseConnectionsDetail = `{"closeConnections":true}`
 
-// definition describes a property. Its lists are separated by spaces.
+// definition describes where a property applies and which values it accepts. The kinds and allowed
+// fields are space-separated lists.
 type definition struct {
 	kinds       string // object kinds that the property applies to
 	defaultText string // default value, if there is one
@@ -58,8 +59,8 @@ type definition struct {
 	once bool
 }
 
-// definition returns the definition of p; ok is false for a property of a newer
-// version.
+// definition returns the definition of p. ok is false if p is unknown, for example because a newer
+// release introduced it.
 func (p Property) definition() (d definition, ok bool) {
 	switch p {
 	case DisableGateway:
@@ -97,7 +98,8 @@ func (p Property) InDocument() bool {
 	return p == DisableGateway || p == EndpointStatus || p == ProfileStatus
 }
 
-// Sheds reports whether the property is a share of clients that are sent elsewhere.
+// Sheds reports whether the property's value is the share of clients to divert from a location or
+// endpoint.
 func (p Property) Sheds() bool { return p == Shed || p == ShedLocation }
 
 // Off reports whether setting p to text disables an object, wholly or in part. Such a setting wins

@@ -87,7 +87,8 @@ func endsRamp(h Held) bool {
 	return r.Ended
 }
 
-// replacesRamp reports whether writing over the override h would replace a nonzero Ramp.
+// replacesRamp reports whether the existing override h has a nonzero Ramp, which a new override for
+// the same key would replace.
 func replacesRamp(h Held) bool {
 	r, _ := h.Ramp()
 	return r != Ramp{}

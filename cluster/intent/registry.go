@@ -20,8 +20,9 @@ type Refused struct {
 	Why  string // human-readable explanation
 }
 
-// NewRegistry builds a registry from one registration per node. It omits forgotten nodes, and
-// Disposable nodes that have shut down.
+// NewRegistry builds a registry from one registration per node. It omits the nodes in forgotten,
+// which have been removed from the cluster. It also omits Disposable nodes that have announced
+// their departure and are now unreachable.
 //
 // If several nodes have the same name, only one is listed. A running node is preferred to a stopped
 // or unreachable one. Among running nodes, the oldest registration wins. Among stopped nodes, the
@@ -87,7 +88,7 @@ func (r Registry) Named(name string) (Node, bool) {
 	return r.find(func(n Node) bool { return n.Name == name })
 }
 
-// Members returns the nodes of a location that have not left, in order.
+// Members returns a location's nodes in registration order, except those that have left.
 func (r Registry) Members(location string) []Node {
 	var out []Node
 	for _, n := range r.nodes {

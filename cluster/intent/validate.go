@@ -25,8 +25,8 @@ const (
 	maxRule     = 64
 )
 
-// BypassMinEnabled lets a value leave fewer locations enabled than the plan's
-// safety.minEnabledLocations.
+// BypassMinEnabled names the safety rule that enforces the plan's safety.minEnabledLocations. An
+// override that lists it in Value.Bypass may leave fewer locations enabled than that minimum.
 const BypassMinEnabled = "minEnabledLocations"
 
 // Validate checks a value. It must be called before a received value is used.

@@ -303,8 +303,8 @@ func byID(a, b *Held) int {
 		slices.Compare(a.Bypass, b.Bypass), bytes.Compare(a.Detail, b.Detail), cmp.Compare(count(a.Clear), count(b.Clear)))
 }
 
-// byKey orders values by key, then as byID does. Of two copies of a value the
-// older comes first.
+// byKey orders values by key, and values with the same key as byID does. If a and b are copies of
+// the same value, the one with the greater age comes first.
 func byKey(a, b *Held) int {
 	if c := a.Key.compare(b.Key); c != 0 {
 		return c
