@@ -68,8 +68,8 @@ func (c *checker) warn(path, format string, args ...any) {
 	c.issues[len(c.issues)-1].Warning = true
 }
 
-// defaults checks that there is one default profile at most, and that it can be
-// active.
+// defaults checks that there is at most one default profile. It warns if the setting also has a
+// recurring profile, because the default profile is then never active.
 func (c *checker) defaults() {
 	first, all := -1, c.setting.Profiles
 	recurring := slices.IndexFunc(all, func(p Profile) bool { return p.Weekly != nil })
@@ -194,7 +194,8 @@ func (c *checker) conflicts(p *Profile, path string) {
 func (r *Rule) below() bool { return r.Operator == LessThan || r.Operator == LessThanOrEqual }
 func (r *Rule) above() bool { return r.Operator == GreaterThan || r.Operator == GreaterThanOrEqual }
 
-// sameMeasure reports whether two rules observe the same value under steady load.
+// sameMeasure reports whether two rules would compute the same metric value under constant load, so
+// that their thresholds can be compared.
 func (r *Rule) sameMeasure(o *Rule) bool {
 	adds := func(m Merge) bool { return m == Total || m == Count }
 	return r.Series == o.Series && r.PerUnit == o.PerUnit &&

@@ -73,8 +73,8 @@ func (r *Rule) comparison(value float64) string {
 	return text
 }
 
-// formatValue formats v with up to two decimals. It uses more if rounding would make v look like
-// zero, or like the second argument.
+// formatValue formats v with up to two decimals. It uses more decimals if rounding would make v
+// indistinguishable from zero or from other, which is typically a rule's threshold.
 func formatValue(v, other float64) string {
 	text := ""
 	for decimals := 2; decimals < 10; decimals++ {

@@ -14,10 +14,10 @@ import (
 // maxMeasurements allows nearly a year of data at one row per minute.
 const maxMeasurements = 500_000
 
-// ReadMeasurements parses a table with a time column, one column per measure and an optional
-// "units" column. Times without an offset are UTC. order resolves ambiguous dates such as
-// 01/02/2026, and is inferred from the data if empty. The warnings describe cells and columns that
-// were ignored or may have been misread.
+// ReadMeasurements parses a table with a time column, one column for each metric or query in
+// measures, and an optional "units" column. Times without an offset are UTC. order resolves
+// ambiguous dates such as 01/02/2026, and is inferred from the data if empty. The warnings describe
+// cells and columns that were ignored or may have been misread.
 func ReadMeasurements(text []byte, measures []string, order calendar.DateOrder) (out []Measurement, warnings []*table.Problem, err error) {
 	rows, err := openMeasurements(text, measures)
 	if err != nil {
@@ -216,7 +216,10 @@ func (r *measurementReader) number(row table.Row, c *valueColumn) (v float64, kn
 
 // checkValues runs the checks that need all rows to have been read.
 func (r *measurementReader) checkValues() error {
-	// In locales with a decimal comma, spreadsheets separate cells with semicolons.
+	// A number such as 1,234 may have a decimal or a thousands separator. Spreadsheets separate
+	// cells with semicolons in locales that use a decimal comma. Unless another number has resolved
+	// the ambiguity, accept a decimal comma only in a table with semicolons, and a decimal point
+	// only in a table without them.
 	if r.ambiguous != nil && !r.confirmed && (r.mark == ',') != (r.rows.Separator == ';') {
 		return r.ambiguous.Problemf("%q is ambiguous because it may contain a thousands separator; save the table without thousands separators, and with fewer than three decimals",
 			r.ambiguous.Text)

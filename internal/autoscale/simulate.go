@@ -89,7 +89,8 @@ type track struct {
 	next  time.Time // end of the next sampling interval
 }
 
-// tracks returns the series of all rules.
+// tracks returns the initial simulation state for each distinct series that the rules use. from is
+// the start of the simulation.
 func (s *Setting) tracks(from time.Time) (out []track) {
 	for i := range s.Profiles {
 		for _, r := range s.Profiles[i].Rules {
