@@ -50,7 +50,7 @@ func newProcesses(o *Process, log *slog.Logger, p timing) (*processes, error) {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		log.Warn("unit count not restored", "error", err)
 	}
-	before, _ := strconv.Atoi(string(last.Data)) // only Scale writes this value
+	before, _ := strconv.Atoi(string(last.Data)) // Scale stores only valid numbers; a missing value yields 0
 	d.change(func() { d.reached = max(before, 1); d.wanted = d.reached })
 	return d, nil
 }
