@@ -16,8 +16,8 @@ func (r *Record) KeyAlgorithm() string {
 	return ""
 }
 
-// checkKey checks that a DNSKEY record is a complete zone key, with an algorithm that Meridian
-// can sign with too.
+// checkKey checks that a DNSKEY record is at the zone apex, has the flags of a zone key, and holds
+// a public key of a valid length. Its algorithm must be one that Meridian can sign with.
 func (z *zoneCheck) checkKey(r *Record) {
 	key, ok := r.RR.(*dns.DNSKEY)
 	if !ok {

@@ -13,7 +13,7 @@ func (r *Record) Data() string {
 	if null, ok := r.RR.(*dns.NULL); ok { // NULL records have no presentation format
 		return fmt.Sprintf(`\# %d %x`, len(null.Data), null.Data)
 	}
-	fields := strings.SplitN(r.RR.String(), "\t", 5) // after the name, TTL, class and type
+	fields := strings.SplitN(r.RR.String(), "\t", 5) // the data is the fifth field, after the name, TTL, class and type
 	return fields[len(fields)-1]
 }
 

@@ -6,8 +6,8 @@ import (
 	"github.com/miekg/dns"
 )
 
-// SubnetOption returns the EDNS option of a query on behalf of a client network
-// (RFC 7871 §6).
+// SubnetOption returns the EDNS Client Subnet option for a query made on behalf of the given client
+// network (RFC 7871 §6).
 func SubnetOption(client netip.Prefix) *dns.EDNS0_SUBNET {
 	family := uint16(1)
 	if client.Addr().Is6() {
@@ -18,7 +18,9 @@ func SubnetOption(client netip.Prefix) *dns.EDNS0_SUBNET {
 	}
 }
 
-// SubnetScope returns the length of the prefix for which a reply is valid.
+// SubnetScope returns the scope prefix length in a reply's EDNS Client Subnet option, or 0 if the
+// reply has no such option. The scope is the number of client address bits that the answer depends
+// on.
 func SubnetScope(reply *dns.Msg) uint8 {
 	if opt := reply.IsEdns0(); opt != nil {
 		for _, o := range opt.Option {

@@ -277,8 +277,8 @@ func (z *zoneCheck) checkSVCB(r *Record) {
 	}
 }
 
-// checkAlias follows the CNAME of name through the zone. A loop is reported
-// once, at its first line.
+// checkAlias follows the CNAME chain that starts at name, and reports an error if it loops or is
+// too long. A loop is reported only once, for the record in the loop that comes first in the file.
 func (z *zoneCheck) checkAlias(name Name, alias []*Record) {
 	if alias == nil {
 		return
