@@ -10,7 +10,8 @@ import (
 	"time"
 )
 
-// dialTimeout ends a connection attempt that has outlived its request.
+// dialTimeout limits a connection attempt. The request's timeout is not enough, because
+// http.Transport continues dialing after a request is canceled.
 const dialTimeout = 30 * time.Second
 
 // NewGuardedTransport is like NewTransport, but refuses any address for which allowed returns an
