@@ -115,7 +115,7 @@ func overTCP(conn net.Conn, out []byte, q question) (*dns.Msg, error) {
 	}
 	msg, err := q.accept(buf)
 	if errors.Is(err, errCase) {
-		err = nil // the case check only protects against forged UDP replies
+		err = nil // accept a name in different letter case over TCP; that check only detects forged UDP replies
 	}
 	return msg, err
 }
@@ -184,7 +184,7 @@ func (q question) pack() ([]byte, error) {
 	return out, nil
 }
 
-// Replies that do not answer our query.
+// Errors for replies that are malformed or do not belong to the query.
 var (
 	errStray = errors.New("reply does not match the question")
 	errForm  = errors.New("reply is malformed")

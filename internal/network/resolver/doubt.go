@@ -28,9 +28,9 @@ type otherNames struct {
 	unchecked int // names whose last result is too old to be useful
 }
 
-// doubt returns a reason to distrust a negative DNS answer, or "" to trust it. The arguments say
-// whether the name used to resolve, whether the answer has its zone's SOA record, and how long the
-// answers have been negative.
+// doubt returns a reason to distrust a negative DNS answer, or "" to trust it. had is true if the
+// name used to resolve, and hasSOA is true if the answer includes the zone's SOA record. age is the
+// time since the first negative answer.
 func (t otherNames) doubt(had, hasSOA bool, age time.Duration) string {
 	lost := t.lost + 1
 	switch {
@@ -122,8 +122,8 @@ func (r *Resolver) compare(e *entry, now time.Time) otherNames {
 	return t
 }
 
-// Doubtful returns the number of names in use whose negative answer is not trusted, and the error
-// for one of them.
+// Doubtful counts the watched or recently used names whose negative answer is not trusted, because
+// the DNS server may be faulty. It also returns the error for one of those names.
 func (r *Resolver) Doubtful() (names int, example error) {
 	r.mu.RLock()
 	defer r.mu.RUnlock()

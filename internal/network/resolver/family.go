@@ -96,7 +96,8 @@ func (r rules) fresh(got result) time.Duration {
 	return min(max(got.ttl, r.minTTL), r.maxTTL)
 }
 
-// early returns 75 to 90 % of d.
+// early returns 75% to 90% of d, depending on jitter, which is in [0, 1). It is used to schedule a
+// query shortly before d has passed.
 func early(d time.Duration, jitter float64) time.Duration {
 	return time.Duration((0.75 + 0.15*jitter) * float64(d))
 }

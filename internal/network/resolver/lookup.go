@@ -189,8 +189,8 @@ func (r *parsedReply) follow(records []dns.RR, name dnswire.Name) (last dnswire.
 	return name, true
 }
 
-// addAddress adds the address of a record. Addresses that no host can have, such as
-// the 0.0.0.0 of block lists, are left out.
+// addAddress adds the address of an A or AAAA record to r. It skips multicast and unspecified
+// addresses, such as the 0.0.0.0 that filtering DNS servers return for blocked names.
 func (r *parsedReply) addAddress(rr dns.RR) {
 	if addr := addressOf(rr).Unmap(); addr.IsValid() && !addr.IsUnspecified() && !addr.IsMulticast() {
 		r.addrs = append(r.addrs, addr)

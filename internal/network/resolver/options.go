@@ -11,7 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// Limits.
+// Limits on addresses, aliases and servers.
 const (
 	// MaxAddrs is the maximum number of addresses per name, IPv4 and IPv6 combined.
 	MaxAddrs = 64

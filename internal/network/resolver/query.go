@@ -14,7 +14,7 @@ import (
 	"meridian/internal/network/dnswire"
 )
 
-// QueryOptions of Client.Query.
+// QueryOptions configures Client.Query.
 type QueryOptions struct {
 	EDNS   bool // use EDNS with a UDP size of 1232
 	DNSSEC bool // request signatures; requires EDNS

@@ -178,7 +178,7 @@ func (r *Resolver) Cached(name dnswire.Name) (answer Answer, ok bool) {
 	return answer, len(answer.Addrs) > 0 || answer.Err != nil
 }
 
-// pollServers takes the servers from resolv.conf if that has changed.
+// pollServers reloads the list of DNS servers if resolv.conf has changed.
 func (r *Resolver) pollServers() {
 	if r.conf == nil {
 		return

@@ -9,7 +9,8 @@ import (
 	"meridian/internal/network/dnswire"
 )
 
-// earlyRefreshPeriod is the least time between two early refreshes of a name.
+// earlyRefreshPeriod is the minimum time between two lookups of a name that are forced ahead of
+// schedule, for example by Refresh.
 const earlyRefreshPeriod = 5 * time.Second
 
 // Watch is a set of names that the resolver refreshes in the background for one caller.
