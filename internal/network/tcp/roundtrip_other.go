@@ -10,5 +10,5 @@ import (
 // HasRoundTrip reports whether RoundTrip works on this system.
 const HasRoundTrip = false
 
-// RoundTrip has no measurement on this system.
+// RoundTrip always returns false, because it is not supported on this system.
 func RoundTrip(*net.TCPConn) (time.Duration, bool) { return 0, false }
