@@ -25,9 +25,9 @@ const (
 	drainTime = 500 * time.Millisecond
 )
 
-// batched is a Socket that reads and writes many datagrams with one system call
-// (recvmmsg(2), sendmmsg(2)). Its loop waits in the kernel: a wake-up by Go's
-// poller would cost more than the rest of a query.
+// batched is a Socket that reads and writes many datagrams with one system call (recvmmsg(2),
+// sendmmsg(2)). Serve blocks in the system call instead of using Go's network poller, because a
+// wake-up through the poller would cost more than handling the query.
 type batched struct {
 	fd       int
 	addr     netip.AddrPort
@@ -94,8 +94,9 @@ func (s *batched) drops() uint64 {
 	return uint64(info[8])
 }
 
-// Stop connects the socket to itself, so that new datagrams go to another process that shares the
-// port, or cause an ICMP error. Queued datagrams are still answered.
+// Stop connects the socket to its own address, so that the kernel no longer delivers datagrams from
+// clients to it. New datagrams go to another process that shares the port, or cause an ICMP error
+// if there is none. Datagrams that are already queued are still answered.
 func (s *batched) Stop() {
 	_ = s.connectToItself() // on failure, datagrams that arrive just before Close are lost
 	by := time.Now().Add(drainTime)
@@ -208,7 +209,7 @@ func (b *batch) receive(fd int, draining bool) unix.Errno {
 	return errno
 }
 
-// answer makes the replies to the datagrams that were read.
+// answer runs the callback for each datagram in the batch, and queues the replies for send.
 func (b *batch) answer(answer Answer, now time.Time) {
 	b.replies, b.ready = b.replies[:0], 0
 	for i := range b.read {

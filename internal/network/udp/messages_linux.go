@@ -17,8 +17,7 @@ type message struct {
 	size   uint32
 }
 
-// Batch has datagrams that were read with one system call, or that will be written
-// with one.
+// Batch holds datagrams that are read or written together in a single system call.
 type Batch struct {
 	messages [batchSize]message
 	vectors  [batchSize]unix.Iovec
@@ -82,7 +81,8 @@ func (b *Batch) From(i int) Peer {
 	return p
 }
 
-// Address sets the recipient of a datagram. to must not change before Send.
+// Address sets the recipient of datagram i. The batch keeps a pointer into *to, so the caller must
+// not modify that Peer until Send has returned.
 func (b *Batch) Address(i int, to *Peer) {
 	m := &b.messages[i]
 	b.vectors[i].SetLen(int(m.size))

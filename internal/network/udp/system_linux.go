@@ -20,8 +20,8 @@ const maxControl = 64
 // Open opens a socket.
 func Open(o Options) (Socket, error) { return openBatched(o) }
 
-// Detach returns a duplicate of a socket's file descriptor. Go's poller is still woken
-// for each datagram until the caller closes c.
+// Detach returns a duplicate of c's file descriptor, for use without Go's network poller. The
+// caller should then close c, because each datagram still wakes the poller while c is open.
 func Detach(c *net.UDPConn) (fd int, err error) {
 	raw, err := c.SyscallConn()
 	if err != nil {
