@@ -66,8 +66,8 @@ func (c *compiler) invoke(m *memberNode, x typed, args []compiledArg) typed {
 	return c.emit(best, x, 1)
 }
 
-// arrayCall compiles static methods of Array, such as Array.Exists(array, x =>
-// …), as array.Any(x => …).
+// arrayCall compiles a static method of Array by rewriting it to the equivalent LINQ call. For
+// example, Array.Exists(array, test) becomes array.Any(test).
 func (c *compiler) arrayCall(n *callNode, m *memberNode) typed {
 	as := map[string]string{"Exists": "Any", "Find": "FirstOrDefault", "TrueForAll": "All"}
 	switch {
@@ -193,7 +193,8 @@ func (n *newNode) compile(c *compiler) typed {
 	return c.initialised(n, x)
 }
 
-// newRecord compiles new {a = 1, x.b}, which can only be written as JSON.
+// newRecord compiles an anonymous object, such as new {a = 1, x.b}. Its members are stored in a
+// dict, so that the object can be converted to JSON or to text.
 func (c *compiler) newRecord(n *newNode) typed {
 	names, parts := make([]Value, 0, len(n.values)), make([]code, 0, len(n.values))
 	for _, in := range n.values {
@@ -276,8 +277,9 @@ func (c *compiler) emptyArray(n *newNode, elem Type) typed {
 	})
 }
 
-// initialised compiles new T(…) {…}: each element becomes a call of Add or an
-// assignment by index.
+// initialised compiles a constructor call with a collection initializer, new T(…) {…}. x creates
+// the collection. Each element in the braces becomes a call to Add or an assignment of the form
+// x[key] = value.
 func (c *compiler) initialised(n *newNode, x typed) typed {
 	hole := &holeNode{position: n.position, t: x.t, slot: c.slot()}
 	var steps []code

@@ -258,7 +258,9 @@ type lambda struct {
 	body  code
 }
 
-// lambda compiles a lambda expression whose parameters are an element and, optionally, its index.
+// lambda compiles a lambda expression that is applied to the elements of a collection. Its first
+// parameter is the element, and its optional second parameter is the element's index. The argument
+// each is the element type.
 func (c *compiler) lambda(n *lambdaNode, each Type) *lambda {
 	if len(n.params) == 0 || len(n.params) > 2 {
 		c.problem(n.at(), "expected a lambda expression with one parameter")

@@ -68,8 +68,8 @@ func decompress(name string, data []byte, memory *membudget.Account, limit int) 
 	return nil, errors.New("data follows the compressed stream")
 }
 
-// undecodable returns the error for a body that cannot be decompressed. status is used for request
-// bodies. Response bodies always yield 502.
+// undecodable returns the error for a body that cannot be decompressed. The error has the given
+// HTTP status if m is a request, and 502 if m is a response.
 func undecodable(m Message, status int, why string) *Error {
 	subject := "request"
 	if _, ok := m.(*Response); ok {

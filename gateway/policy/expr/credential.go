@@ -10,7 +10,7 @@ import (
 func credentialMembers() []member {
 	asJWT := func(f *frame, a []Value) Value {
 		f.chargeBytes(len(a[0].s))
-		f.x.reserve(4 * len(a[0].s)) // for the parsed parts
+		f.x.reserve(4 * len(a[0].s)) // memory for the token's parsed header and claims
 		return JWT(a[0].s)
 	}
 	asBasic := func(_ *frame, a []Value) Value { // returns null for malformed credentials

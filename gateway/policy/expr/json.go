@@ -57,7 +57,8 @@ func (f *frame) tokenBelow(v Value, depth int) *Token {
 	switch v.k {
 	case kJObject, kJArray, kJValue, kJProperty:
 		t := v.token()
-		if t.parent != nil { // a token that has a parent is copied on insertion
+		// Inserting a token that already has a parent copies it, so charge for the copy.
+		if t.parent != nil {
 			f.chargeTokens(t)
 		}
 		return t

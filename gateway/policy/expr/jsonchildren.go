@@ -5,7 +5,7 @@ import "slices"
 // childList holds the children of a JSON object, array or property. To save memory, a child's Token
 // is created only when the child is first used.
 type childList struct {
-	doc       *document // nil if the token was not parsed
+	doc       *document // the parsed JSON that the token came from; nil if it was constructed in code
 	container int32     // position of the token in doc
 	pending   bool      // slots has not been filled from doc yet
 	slots     []int32   // one entry per child; n >= 0 refers to doc.tape[n], and n < 0 to tokens[^n]

@@ -41,8 +41,8 @@ func (d *document) next(at int32) int32 {
 	return d.tape[at+1]
 }
 
-// positions calls yield with the position of each element of an array, or of each name in
-// an object, until yield returns false.
+// positions iterates over the array or object at d.tape[container]. It calls yield with the index
+// in d.tape of each element or property name, until yield returns false.
 func (d *document) positions(container int32, yield func(at int32) bool) {
 	named := d.kindAt(container) == kJObject
 	for at := container + 2; at < d.tape[container+1] && yield(at); at = d.next(at) {

@@ -175,7 +175,8 @@ func countWhile(f *frame, all []Value, test Value) int {
 	return len(all)
 }
 
-// nth returns an element, counted from the end if i is negative.
+// nth returns all[i], where a negative i counts from the end. If there is no such element, it
+// throws if must is true, and returns null otherwise. test only selects the exception's message.
 func nth(all []Value, i int, test Value, must bool) Value {
 	if i < 0 {
 		i += len(all)

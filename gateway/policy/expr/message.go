@@ -171,8 +171,8 @@ func responseMembers() []member {
 }
 
 // orEmptyResponse wraps x, which evaluates to context.Response. Until a backend has been called,
-// the wrapper yields an empty 200 response instead of null. As in API Management, it is used only
-// for member accesses, not for null checks.
+// the wrapper yields an empty 200 response instead of null. Only member accesses use the wrapper,
+// so context.Response still compares equal to null, as it does in API Management.
 func orEmptyResponse(x typed) typed {
 	return x.then(x.t, func(f *frame, v Value) Value {
 		if v.k == kNull && f.x.Unanswered {
@@ -311,8 +311,8 @@ func pairsOf[T any](all map[string]T, of func(T) Value) []Value {
 	return out
 }
 
-// bodyOf reads the whole body. As in Azure, this consumes the body unless preserve is true. It
-// reserves memory for one copy, which the caller makes.
+// bodyOf reads the whole body. As in Azure, this consumes the body unless preserve is true. The
+// caller is expected to copy the data, so bodyOf charges the size of one copy to the evaluation.
 func bodyOf(f *frame, v, preserve Value) []byte {
 	msg := v.o.(Message)
 	data, err := ReadContent(msg, f.x.Memory, f.bytes)

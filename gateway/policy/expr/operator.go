@@ -138,7 +138,8 @@ func (c *compiler) unify(x, y typed) (a, b typed, ok bool) {
 	if a, ok = c.implicit(x, y.t); ok {
 		return a, y, true
 	}
-	t := max(x.t, y.t) | nullable // null and a value type
+	// If one operand is null and the other has the value type T, the result is Nullable<T>.
+	t := max(x.t, y.t) | nullable
 	return x.as(t), y.as(t), x.t.is(kNull) && y.t.isValueType() || y.t.is(kNull) && x.t.isValueType()
 }
 

@@ -24,8 +24,8 @@ func (a compiledArg) String() string {
 	return a.t.String()
 }
 
-// arguments compiles the arguments of a call. If an argument is a lambda expression, its parameter
-// gets the type given by each.
+// arguments compiles the arguments of a call. The parameter named each is the element type of the
+// receiver. It becomes the parameter type of any lambda expression among the arguments.
 func (c *compiler) arguments(list []argument, each Type) ([]compiledArg, bool) {
 	all, ok := make([]compiledArg, 0, len(list)), true
 	for _, a := range list {

@@ -74,8 +74,9 @@ type (
 		position
 		pieces []piece
 	}
-	// guardNode is a null-conditional access such as x?.Name.Length. rest is the remainder of the
-	// chain, in which the node hole stands for x.
+	// guardNode is a null-conditional access such as x?.Name.Length. rest is the expression to
+	// evaluate if x is not null, in this example hole.Name.Length. hole is a placeholder for the
+	// value of x.
 	guardNode struct {
 		position
 		x, rest node
@@ -321,7 +322,8 @@ func (p *parser) nested() node {
 	return p.unary()
 }
 
-// cast parses (T)x if the brackets hold a type and an operand follows.
+// cast tries to parse a cast, (T)x. If the next tokens are not a parenthesized type followed by an
+// operand, it consumes nothing and returns false.
 func (p *parser) cast() (node, bool) {
 	start := p.i
 	t := p.next()

@@ -73,10 +73,12 @@ func (p contextPaths) lookup(operand, parent node, t Type, key typed) {
 	}
 }
 
-// remove deletes the entry for n and returns its path. Assigning or comparing a container such as
-// context.Request does not read its contents, so it needs no entry.
+// remove is called when the expression n, of type t, is only assigned or compared. If n is a
+// container such as context.Request, that does not read its contents, so remove deletes the entry
+// for n and returns its path.
 //
-// Entries of other types are kept, because even "context.User == null" depends on the client.
+// For other types, it keeps the entry and returns "", because even a comparison such as
+// "context.User == null" depends on the client.
 func (p contextPaths) remove(n node, t Type) (path string) {
 	switch t.kind() {
 	case kContext, kRequest, kResponse, kHeaders, kURL:

@@ -291,7 +291,7 @@ func (m *regexMatch) expand(b *strings.Builder, with string) {
 }
 
 func regexMembers() []member {
-	const options = "RegexOptions options = 0, TimeSpan matchTimeout = 0" // an engine with linear run time needs no time limit
+	const options = "RegexOptions options = 0, TimeSpan matchTimeout = 0" // matchTimeout is accepted but ignored
 	rows := []member{
 		{"new(string! pattern, " + options + ")", func(f *frame, a []Value) Value { return object(kRegex, patternOf(f, a[0], a[1].n)) }},
 		{"static Escape(string str) string", bind(regexp.QuoteMeta)},

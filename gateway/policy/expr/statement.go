@@ -706,8 +706,9 @@ func (s *switchStmt) build(c *compiler) action {
 	}
 }
 
-// label compiles the test of a case label. A switch value of type object is compared by its
-// run-time value.
+// label compiles the comparison of a case label with the switch value, for which hole is the
+// placeholder. If the switch value has the static type object, the two are compared according to
+// their run-time types.
 func (c *compiler) label(hole *holeNode, label node) code {
 	if hole.t != Any {
 		return c.value(&binaryNode{position(label.at()), "==", hole, label}).run

@@ -43,8 +43,8 @@ func (x *Context) perRequest() *Context {
 	return x
 }
 
-// perConsumer returns x for reading the subscription, product or user. If those can differ between
-// requests, it aborts EvalStatic by panicking.
+// perConsumer must be called before the subscription, product or user is read. During EvalStatic,
+// it panics if these can differ between requests. Otherwise it returns x.
 func (x *Context) perConsumer() *Context {
 	if x.static != nil && x.static.Consumers {
 		panic(needsRequest{})

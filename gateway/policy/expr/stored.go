@@ -165,7 +165,8 @@ func (d *valueDecoder) join(v Value, children []Value) Value {
 		if g := nullOnError(func() Value { return parse(v.s, kGUID) }); g.k != kNull {
 			return g
 		}
-		return object(kGUID, v.s) // context.RequestId need not be a valid GUID
+		// Keep the text, because context.RequestId has the type Guid but may hold any string.
+		return object(kGUID, v.s)
 	case kURI:
 		u, err := url.Parse(v.s)
 		d.require(err == nil)

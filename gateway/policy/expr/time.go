@@ -416,7 +416,8 @@ func readExact(s, format string, k kind, today time.Time) (Value, bool) {
 			layout += run
 			return
 		case run[0] == 'f':
-			if at := len(layout); !strings.HasSuffix(layout, ".") && at <= len(s) { // Go parses a fraction only after a point
+			// Go requires a decimal point before fractional seconds.
+			if at := len(layout); !strings.HasSuffix(layout, ".") && at <= len(s) {
 				layout, s = layout+".", s[:at]+"."+s[at:]
 			}
 			layout += strings.Repeat("0", len(run))
@@ -530,7 +531,7 @@ func spanMembers() []member {
 	rows := append(formatMembers(), parseMembers(kTimeSpan)...)
 	for _, unit := range []struct {
 		name    string
-		size, n int64 // ticks per unit, and units per next larger unit
+		size, n int64 // size is the unit's length in ticks; n of these units make up the next larger unit
 	}{
 		{"Days", ticksPerDay, math.MaxInt64},
 		{"Hours", ticksPerHour, 24},
