@@ -20,7 +20,7 @@ const (
 	minDrift, driftPerMinute, maxDrift = 0.02, 0.01, 0.75
 
 	minRise = 0.05    // rise in the share of rejected or abandoned requests that counts as a regression
-	minLoss = 2.0 / 3 // it is a regression if more than this share of the diverted requests never arrives
+	minLoss = 2.0 / 3 // if more than this share of the diverted requests never arrives, that is a regression
 )
 
 // Comparison compares a request count during the drill with the time before it. It finds
@@ -141,15 +141,17 @@ func (t *Timeline) compareFailures(m Measure, all traffic, moved float64) []Comp
 // compareRise checks whether a group of gateways had more rejected or abandoned requests during the
 // drill than before it.
 //
-// own is the group to check. incoming is the group whose clients may have been diverted to it, and
-// those clients bring their usual failures with them. moved is the expected number of diverted
-// requests.
+// The parameter own holds the traffic of that group. incoming holds the traffic of the gateways
+// whose clients may have been diverted to the group. Some requests of those clients failed before
+// the drill too, so their failures are added to the expected count. moved is the expected number of
+// diverted requests.
 func compareRise(m Measure, all, own, incoming traffic, moved float64) Comparison {
 	counted, requests := own.during(m), own.during(TotalRequests)
 	failedBefore := own.before(m) + incoming.before(m)
 
-	// Some failures grow with the traffic, while others, such as those of scanners, grow with time.
-	// Scale the earlier count by the largest factor, to allow for both.
+	// Some failures are proportional to the traffic. Others, such as requests from scanners, occur
+	// at a constant rate and are proportional to the elapsed time. To allow for both, multiply the
+	// earlier count by the largest of the time and traffic ratios.
 	growth := all.during(TotalRequests) / max(1, all.before(TotalRequests))
 	scale := max(own.timeScale(), growth, requests/max(1, own.before(TotalRequests)+incoming.before(TotalRequests)))
 	expected := scale * failedBefore

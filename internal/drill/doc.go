@@ -1,10 +1,10 @@
 // Package drill implements disaster-recovery drills: their specification, prechecks,
 // abort signals, measurements and reports. It reports on real incidents with the same code.
 //
-// The package opens no sockets or files and holds no cluster state. A running drill is
-// an override on the drill layer of the register. The override carries the Spec and has
-// a lease, which each node expires by its own clock. URLs and metrics are read through
-// the Fetcher and Metrics interfaces.
+// The package opens no sockets or files and holds no cluster state. A running drill is stored as a
+// replicated override, in a separate layer from the overrides of operators. The override carries
+// the Spec and has a lease, which each node expires by its own clock. URLs and metrics are read
+// through the Fetcher and Metrics interfaces.
 //
 //	Schedule ─► Spec ─► Precheck ─► (the override is set on all nodes)
 //	Watcher: an abort signal fires ─► Abort ─► (the override is cleared)

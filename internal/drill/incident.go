@@ -13,20 +13,23 @@ import (
 
 const (
 	maxIncidents = 20
-	// incidentDistance is the quiet time that separates two incidents.
+	// incidentDistance is the longest gap between faults or failed requests that still belong to
+	// the same incident.
 	incidentDistance = 10 * oneSecond
-	// maxFaultLength keeps a lasting fault from absorbing all later incidents.
+	// maxFaultLength caps the duration of a fault when faults are grouped into incidents. Without
+	// it, one long fault would merge all later incidents into one.
 	maxFaultLength = 300 * oneSecond
 )
 
 // History is the input of an IncidentReport.
 type History struct {
 	Period
-	Profile  string               // optional
-	Location routing.LocationName // optional
-	Faults   []Fault              // of all locations, oldest first, including the period's context
+	Profile  string               // if set, limits the report to this profile
+	Location routing.LocationName // if set, limits the report to this location
+	Faults   []Fault              // the faults of all locations during Period.WithContext, oldest first
 	Events   []Event
-	// Read returns the counts of a profile, or of all if it is empty.
+	// Read returns the stored traffic counts of a profile during p. If profile is empty, it returns
+	// the counts of all profiles.
 	Read func(p Period, profile string) *Recording
 }
 
@@ -36,12 +39,12 @@ type Fault struct {
 	Ended     Stamp                  `json:"ended,omitempty"`
 	Subject   string                 `json:"subject"`
 	Text      string                 `json:"text"`
-	Nodes     []string               `json:"nodes,omitempty"` // that detected it
+	Nodes     []string               `json:"nodes,omitempty"` // the nodes that detected the fault
 	Locations []routing.LocationName `json:"locations,omitempty"`
 
 	Down       bool `json:"-"` // a gateway failed its health checks
 	ChangesDNS bool `json:"-"`
-	Hidden     bool `json:"-"` // the reader of the report may not see it
+	Hidden     bool `json:"-"` // the user who requested the report is not allowed to see this fault
 }
 
 // IncidentReport describes what went wrong in a period.
@@ -52,7 +55,7 @@ type IncidentReport struct {
 	Impact
 	Incidents []Incident `json:"incidents"`
 	Events    []Event    `json:"events,omitempty"`
-	Actions   []Event    `json:"actions,omitempty"` // the events that have an author
+	Actions   []Event    `json:"actions,omitempty"` // the events that record who caused them, in Event.By
 	Notes     []string   `json:"notes,omitempty"`
 }
 
@@ -65,14 +68,15 @@ type Impact struct {
 	ProfileResolution time.Duration `json:"profileResolution"`
 }
 
-// FailedRequests keeps counted and estimated failures apart.
+// FailedRequests holds the number of failed requests. Failures that gateways counted are listed
+// separately from those that were estimated from a drop in traffic.
 type FailedRequests struct {
-	Requests    uint64 `json:"requests"` // all that reached a gateway
+	Requests    uint64 `json:"requests"` // all requests that reached a gateway
 	Failed      uint64 `json:"failed"`   // Counted plus Estimated
 	Counted     uint64 `json:"counted"`
-	Abandoned   uint64 `json:"abandoned,omitempty"`   // part of Counted
-	Estimated   uint64 `json:"estimated"`             // never reached a gateway
-	Unconfirmed uint64 `json:"unconfirmed,omitempty"` // like Estimated, but they may have been served
+	Abandoned   uint64 `json:"abandoned,omitempty"`   // requests whose client disconnected; included in Counted
+	Estimated   uint64 `json:"estimated"`             // estimated number of requests that never reached a gateway
+	Unconfirmed uint64 `json:"unconfirmed,omitempty"` // requests that seem to be missing but may have been served; not included in Failed
 }
 
 // ProfileImpact holds the failed requests of one profile.
@@ -129,7 +133,9 @@ func (r *IncidentReport) addEvents(events []Event) {
 	}
 }
 
-// windows returns the parts of a long period that have to be read again at a finer resolution.
+// windows returns the parts of the report's period to search for incidents. If overview already has
+// a resolution of one second, that is the whole period. Otherwise it is the time around each sign
+// of a problem, which the caller reads again at a finer resolution.
 func (h *History) windows(overview *Recording) Periods {
 	if overview.Step <= oneSecond {
 		return Periods{h.Period}
@@ -144,7 +150,8 @@ func (h *History) windows(overview *Recording) Periods {
 	return slices.DeleteFunc(found, func(p Period) bool { return p.Length() == 0 }).Merge(0)
 }
 
-// examine adds the incidents of a window, and returns their losses.
+// examine finds the incidents in a time window and adds them to the report. It returns the
+// estimates of the requests that never reached a gateway in that window.
 func (r *IncidentReport) examine(h *History, window Period, counts *Recording) []attributedLoss {
 	if window != h.Period {
 		counts = h.Read(window, h.Profile)
@@ -182,7 +189,9 @@ func (r *IncidentReport) examine(h *History, window Period, counts *Recording) [
 	return losses
 }
 
-// credible leaves out what gateways reported about other locations while they were cut off themselves.
+// credible returns the faults without the likely false alarms. A gateway that is cut off from the
+// network sees the other locations as down. A fault is therefore dropped if it was detected only by
+// gateways in other locations that were receiving almost no requests at the time.
 func (r *Recording) credible(faults []Fault) []Fault {
 	silences := r.silences(faults)
 	return slices.DeleteFunc(slices.Clone(faults), func(f Fault) bool {
@@ -210,7 +219,8 @@ func (h *History) faultPeriods(faults []Fault) (out Periods) {
 // bursts returns the periods in which a considerable share of a gateway's requests failed.
 func (r *Recording) bursts(in routing.LocationName, within Period) (out Periods) {
 	step, _ := r.resolution()
-	share := minRise * min(1, incidentDistance.Since(0).Seconds()/step.Seconds()) // a long step dilutes a short burst
+	// Lower the threshold for long intervals, which average out a short burst.
+	share := minRise * min(1, incidentDistance.Since(0).Seconds()/step.Seconds())
 	for _, l := range r.gateways(in).logs {
 		g, usual := traffic{logs: []*NodeLog{l}}, l.medianFailureRate()
 		normal := func(p Period) bool {
@@ -242,7 +252,8 @@ func (l NodeLog) medianFailureRate() float64 {
 	return rates[(len(rates)-1)/2]
 }
 
-// onset goes back from a detection for as long as more requests failed than usual.
+// onset estimates when a problem began, given the time at which it was detected. It steps back in
+// time while more than twice the usual number of requests failed, for up to maxDetection.
 func (r *Recording) onset(in routing.LocationName, at Stamp) Stamp {
 	g, earliest := r.gateways(in), at-maxDetection
 	usual := g.count(failedRequests, earliest-rateBaseline, earliest) * float64(r.Step) / float64(rateBaseline)
@@ -252,13 +263,15 @@ func (r *Recording) onset(in routing.LocationName, at Stamp) Stamp {
 	return at
 }
 
-// attributedLoss is a loss with the part of each profile.
+// attributedLoss is an estimate of lost requests, broken down by profile.
 type attributedLoss struct {
 	loss
 	profiles map[string]float64
 }
 
-// attribute divides losses among the profiles by their earlier requests at the gateway, and applies the filters.
+// attribute divides each gateway's lost requests among the profiles, in proportion to the requests
+// that they had at that gateway before the outage. It keeps only the losses that match h.Profile
+// and h.Location, if those are set.
 func (h *History) attribute(losses []loss) (out []attributedLoss) {
 	for _, l := range losses {
 		if h.Location != "" && l.log.Location != h.Location {
@@ -300,7 +313,8 @@ func newFailedRequests(requests, failed float64, losses []attributedLoss, part f
 	return f
 }
 
-// impact sums the failures of the period for which counts were read.
+// impact adds up the failed requests in counts and the estimated losses, both in total and for each
+// profile.
 func (h *History) impact(counts *Recording, losses []attributedLoss) (out Impact) {
 	var all Tally
 	out.Resolution, out.ProfileResolution = counts.resolution()

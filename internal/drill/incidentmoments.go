@@ -53,7 +53,9 @@ func (h *History) incident(counts *Recording, p Period, faults []Fault, losses [
 	return in
 }
 
-// moment returns an unknown Moment if at is zero.
+// moment converts a timestamp to a Moment relative to the start of the incident. The how argument
+// describes how the time was measured. If the timestamp is zero, the Moment is unknown, and the why
+// argument gives the reason.
 func (in *Incident) moment(at Stamp, nodes []string, how, why string) Moment {
 	return newMoment(in.Began, nodeMark{strings.Join(nodes, ", "), Mark{At: at}}, at != 0, how, why)
 }
@@ -106,7 +108,7 @@ func (in *Incident) timeFailures(bursts Periods, losses []attributedLoss) {
 	in.LastFailure = in.moment(last, nil, "the end of the last interval with many failed or missing requests", "no gateway counted a considerable share of failed requests")
 }
 
-// timeMove finds out when the clients had left the location that failed first.
+// timeMove sets in.ClientsMoved, the time by which the clients had left the incident's locations.
 func (in *Incident) timeMove(counts *Recording, losses []attributedLoss) {
 	if n := len(losses); n > 0 {
 		in.ClientsMoved = Moment{How: "the requests at all gateways together were not seen to return to their earlier rate"}

@@ -225,8 +225,9 @@ func (t *Timeline) earliestOfLast(k Kind) (nodeMark, bool) {
 	return t.pick(NodeLog.last, k, false)
 }
 
-// pick selects an event of kind k across all nodes. The function of supplies one candidate per
-// node. The latest candidate wins if late is true, and the earliest otherwise.
+// pick selects an event of kind k across all nodes. It calls the given function to get one
+// candidate from each node's log. It returns the latest candidate if late is true, and the earliest
+// otherwise.
 func (t *Timeline) pick(of func(NodeLog, Kind) (Mark, bool), k Kind, late bool) (best nodeMark, found bool) {
 	for _, l := range t.Nodes {
 		m, ok := of(l, k)

@@ -27,7 +27,7 @@ type Sample struct {
 	Late      []uint64                        `json:"late,omitempty"`    // bucket counts for NodeLog.LateBounds
 	Latency   []uint64                        `json:"latency,omitempty"` // bucket counts for NodeLog.LatencyBounds
 
-	Started uint64 `json:"-"` // Arrivals plus the requests in flight; only in a Recording
+	Started uint64 `json:"-"` // Arrivals plus the requests in flight; set only in the samples of a Recording
 }
 
 // NodeLog holds one node's measurements of one drill. Its timestamps advance with the monotonic
@@ -116,8 +116,8 @@ func (l NodeLog) checkSamples(p *problems) {
 	}
 }
 
-// atLeast reports whether s can follow the sample before. No counter may have decreased or exceed
-// maxCount.
+// atLeast reports whether every counter of s is at least as large as in the earlier sample, and no
+// larger than maxCount.
 func (s Sample) atLeast(before Sample) bool {
 	return grew(s.scalars(), before.scalars()) && grewAnswers(s.Answers, before.Answers) &&
 		grew(s.Late, before.Late) && grew(s.Latency, before.Latency)

@@ -65,8 +65,9 @@ func (p buckets) quantile(q float64) Quantile {
 	return out
 }
 
-// valueAtRank returns the n-th smallest value, where n is rank. Exact values are unknown, so each
-// is approximated by the lower or upper bound of its bucket, as selected by edge.
+// valueAtRank returns the value with the given rank, where rank 1 is the smallest. A histogram does
+// not store exact values, so each value is approximated by the lower or upper bound of its bucket,
+// as selected by edge.
 func (p buckets) valueAtRank(rank uint64, edge func(bucket) float64) float64 {
 	sorted := slices.SortedFunc(slices.Values(p), func(a, b bucket) int { return cmp.Compare(edge(a), edge(b)) })
 	for _, b := range sorted {

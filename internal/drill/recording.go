@@ -15,7 +15,7 @@ type Period struct {
 	To   Stamp `json:"to"`
 }
 
-// Length is zero if the period ends before it begins.
+// Length returns the duration of the period, or zero if it ends before it begins.
 func (p Period) Length() time.Duration { return max(0, p.To.Since(p.From)) }
 
 // Clip returns the part of o that is within p, which may be empty.
@@ -24,7 +24,9 @@ func (p Period) Clip(o Period) Period {
 	return Period{from, max(from, min(p.To, o.To))}
 }
 
-// WithContext adds the time before and after p that is needed to analyze it.
+// WithContext returns p extended at both ends, as needed to analyze incidents. The time before p
+// shows the usual traffic, and the time after p covers faults that began in p but were detected
+// later.
 func (p Period) WithContext() Period { return p.widen(baselineLength*oneSecond, maxDetection) }
 
 func (p Period) widen(before, after Stamp) Period { return Period{p.From - before, p.To + after} }
@@ -50,7 +52,8 @@ func (all Periods) Merge(distance Stamp) (out Periods) {
 	return out
 }
 
-// Gaps returns the parts of p that are outside the periods, which must have been merged.
+// Gaps returns the parts of p that none of the periods covers. The periods must be sorted and must
+// not overlap, as in the result of Merge.
 func (all Periods) Gaps(p Period) (out Periods) {
 	from := p.From
 	for _, next := range slices.Concat(all, Periods{{p.To, p.To}}) {
@@ -62,29 +65,33 @@ func (all Periods) Gaps(p Period) (out Periods) {
 	return out
 }
 
-// Recording holds the stored counts of a period and its context. The samples of all nodes have the
-// same times, and their Errors include refused and abandoned requests.
+// Recording holds the stored traffic counts for a period and for the surrounding time that
+// Period.WithContext adds. The samples of all nodes have the same timestamps. In a Recording,
+// Sample.Errors includes refused and abandoned requests.
 type Recording struct {
 	Period
 	Step     Stamp
-	TTL      time.Duration // the longest of any profile
+	TTL      time.Duration // the longest DNS TTL of any profile
 	Nodes    []NodeLog
 	Coverage map[string]Coverage // by node
 }
 
-// Coverage describes the stored counts of a node.
+// Coverage says for which times and at what resolution a node has stored counts, and holds their
+// totals.
 type Coverage struct {
 	Gateway  bool
 	Recorded Periods
 	Resumed  []Stamp // when the node started, or continued after it had been suspended
 
-	// These fields exclude the context.
-	Interval, ProfileInterval time.Duration // the longest in which totals and profiles were counted
+	// The following fields cover only the requested period, without the time that
+	// Period.WithContext adds.
+	Interval, ProfileInterval time.Duration // coarsest resolution of the node's total counts and of its per-profile counts
 	Profiles                  map[string]*Tally
-	Total                     Tally // of the profile that was read, or of the node
+	Total                     Tally // counts of the requested profile, or of the whole node if none was requested
 }
 
-// Tally holds counts, which are fractional if they cover part of an interval.
+// Tally holds counts of DNS answers and requests. They can be fractional, because a stored interval
+// that lies only partly within the requested period is prorated.
 type Tally struct{ Answers, Requests, Failed, Abandoned float64 }
 
 // Plus returns the sum of two tallies.
@@ -114,7 +121,8 @@ func (c Coverage) GapNotes(node string, p Period) (out []string) {
 	return out
 }
 
-// gateways returns the traffic in some locations, or in all if none is named.
+// gateways returns the traffic of the gateways in the given locations, or of all gateways if no
+// location is given.
 func (r *Recording) gateways(in ...routing.LocationName) (g traffic) {
 	for i := range r.Nodes {
 		if l := &r.Nodes[i]; r.Coverage[l.Node].Gateway && (cmp.Or(in...) == "" || slices.Contains(in, l.Location)) {
@@ -124,7 +132,8 @@ func (r *Recording) gateways(in ...routing.LocationName) (g traffic) {
 	return g
 }
 
-// resolution returns the length of the intervals in which totals and profiles are known.
+// resolution returns the coarsest time resolution that any node has, for the total counts and for
+// the per-profile counts.
 func (r *Recording) resolution() (totals, profiles time.Duration) {
 	totals = r.Step.Since(0)
 	for _, c := range r.Coverage {
@@ -148,7 +157,8 @@ func (r *Recording) timeline(p Period) *Timeline {
 	return t
 }
 
-// answers counts the DNS answers that contained any of the locations, and all answers.
+// answers counts the DNS answers during p. out.Of is their total, and out.N is the number that
+// contained one of the given locations.
 func (r *Recording) answers(p Period, locations []routing.LocationName) (out Part) {
 	for name, n := range (&Timeline{Nodes: r.Nodes}).sumBetween(p.From, p.To, answered) {
 		if out.Of += n; slices.Contains(locations, name) {

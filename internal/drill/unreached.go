@@ -9,26 +9,30 @@ import (
 	"meridian/routing"
 )
 
-// This file estimates the requests that never reached a gateway. A drop in traffic is not enough
-// evidence for that: a gateway must have received almost nothing when its location was marked as
-// down, and the other gateways must not have received those requests instead.
+// This file estimates how many requests never reached a gateway. A drop in traffic alone does not
+// show that requests were lost, because clients may simply have sent fewer. Two conditions must
+// hold: a gateway was receiving almost no requests when its location was marked as down, and the
+// other gateways did not receive the missing requests instead.
 
 const (
 	maxDetection  = 120 * oneSecond // the longest time from a fault to its detection
-	rateBaseline  = 60 * oneSecond  // over which the usual request rate is measured
-	reconnectTime = 15 * oneSecond  // that clients need to give up a dead connection
-	// maxEstimateStep is the coarsest resolution at which a failover can be told from normal variation.
+	rateBaseline  = 60 * oneSecond  // the period over which the usual request rate is measured
+	reconnectTime = 15 * oneSecond  // the time that clients need to give up on a dead connection
+	// maxEstimateStep is the longest sample interval for which lost requests are estimated. With
+	// longer intervals, a failover cannot be distinguished from normal variation in traffic.
 	maxEstimateStep = 15 * time.Second
-	// stragglers is the share of a location's traffic that may remain when its clients count as moved.
+	// stragglers is a fraction of a location's usual traffic. The location's clients are considered
+	// to have moved once no more than this fraction is still sent there.
 	stragglers = 0.15
 )
 
-// silence is a period in which clients could be sent to a gateway that received almost nothing.
+// silence is a period in which a gateway received almost no requests, although DNS answers may
+// still have directed clients to it. Such a gateway is called silent.
 type silence struct {
 	Period
 	log        *NodeLog
 	detected   Stamp
-	unrecorded bool // the gateway's records end at From
+	unrecorded bool // the gateway stopped recording counts at From, for example because it crashed
 }
 
 // loss is an estimate of the requests that did not reach one gateway.
@@ -45,13 +49,14 @@ func (g traffic) rate(p Period) float64 {
 	return g.count(startedRequests, p.From, p.To) / float64(max(1, p.To-p.From))
 }
 
-// downtimes returns the periods between two runs of a node.
+// downtimes returns the gaps in a node's counts that ended when the node restarted or resumed.
 func (r *Recording) downtimes(node string) Periods {
 	c := r.Coverage[node]
 	return slices.DeleteFunc(c.Recorded.Gaps(r.Period), func(gap Period) bool { return gap.From == r.From || !slices.Contains(c.Resumed, gap.To) })
 }
 
-// silences returns the silences of all gateways, earliest first.
+// silences returns the periods in which a gateway received almost no requests because of a fault or
+// a restart. It covers all gateways, and sorts the periods by start time.
 func (r *Recording) silences(faults []Fault) (out []silence) {
 	for _, l := range r.gateways().logs {
 		var found Periods
@@ -74,8 +79,10 @@ func (r *Recording) silences(faults []Fault) (out []silence) {
 	return out
 }
 
-// confirms reports whether a fault explains a silence. If the nodes that detected it had lost their
-// traffic too, the clients have more likely paused.
+// confirms reports whether fault f explains why a gateway received almost no requests during s. It
+// always does if the gateway also stopped recording. Otherwise, two other explanations must be
+// ruled out. The clients may have been waiting for a backend. Or they may have stopped sending,
+// which is likely if all nodes that detected the fault lost their traffic too.
 func (r *Recording) confirms(f Fault, s silence) bool {
 	silent := r.gateways().filter(func(l *NodeLog) bool {
 		_, ok := r.silenceAt(l, f.At)
@@ -84,7 +91,9 @@ func (r *Recording) confirms(f Fault, s silence) bool {
 	return s.unrecorded || len(silent.logs) < len(f.Nodes) && !s.clientsWaited(f)
 }
 
-// clientsWaited reports whether the gateway was reachable, and its clients were waiting for a backend.
+// clientsWaited reports whether requests stopped arriving because the clients were waiting for a
+// backend. This is assumed if the gateway detected the fault itself and its number of requests in
+// flight increased.
 func (s silence) clientsWaited(f Fault) bool {
 	inFlight := func(at Stamp) float64 {
 		return s.log.interpolate(startedRequests, at) - s.log.interpolate(TotalRequests, at)
@@ -92,13 +101,15 @@ func (s silence) clientsWaited(f Fault) bool {
 	return slices.Contains(f.Nodes, s.log.Node) && inFlight((s.From+s.detected)/2) >= inFlight(s.From-recordingLag)+1
 }
 
-// undetectable reports whether a downtime was too short for health checks, or no node was left to run them.
+// undetectable reports whether health checks could have missed a node's downtime, because it was
+// too short or because no other node was running.
 func (r *Recording) undetectable(gap Period) bool {
 	middle := (gap.From + gap.To) / 2
 	return gap.To-gap.From < reconnectTime || !slices.ContainsFunc(r.Nodes, func(l NodeLog) bool { return r.Coverage[l.Node].Recorded.Touch(Period{middle, middle}) })
 }
 
-// silenceAt finds out whether a gateway was silent when a fault was detected, and since when.
+// silenceAt reports whether a gateway's traffic had almost stopped at the time when a fault was
+// detected. If so, s.From is when the traffic dropped.
 func (r *Recording) silenceAt(l *NodeLog, detected Stamp) (s silence, ok bool) {
 	s = silence{Period: Period{detected, detected}, log: l, detected: detected}
 	g, earliest := traffic{logs: []*NodeLog{l}}, max(r.From, detected-maxDetection)
@@ -110,15 +121,16 @@ func (r *Recording) silenceAt(l *NodeLog, detected Stamp) (s silence, ok bool) {
 	for at := detected; at > earliest; at -= r.Step {
 		usual = max(usual, g.rate(Period{at - recentBaseline, at}))
 		if at < s.From-recentBaseline && g.rate(Period{at, s.From}) > 10*g.rate(s.Period) && best >= minChange {
-			break // an earlier pause in the traffic is not part of this one
+			break // stop at normal traffic, so that an earlier, unrelated pause is not included
 		}
 		s.From, best = g.quietSince(Period{at, detected}, r.Step, usual/3)
 	}
 	return s, best >= minChange && g.rate(Period{max(s.From, detected-recordingLag), detected}) < usual/3
 }
 
-// quietSince returns the time from which the traffic until the end of p is furthest below a rate,
-// and by how many requests.
+// quietSince finds the time in p at which the traffic fell below the given rate. For each possible
+// start time, it computes how many requests are missing between then and p.To, compared with that
+// rate. It returns the start time with the largest shortfall, and that shortfall.
 func (g traffic) quietSince(p Period, step Stamp, rate float64) (since Stamp, shortfall float64) {
 	since = p.To
 	for at := p.To / step * step; at >= p.From; at -= step {
@@ -129,7 +141,9 @@ func (g traffic) quietSince(p Period, step Stamp, rate float64) (since Stamp, sh
 	return since, shortfall
 }
 
-// sentUntil returns the time until which clients could be sent to a location that was down.
+// sentUntil returns the latest time at which clients may still have tried a location that was down.
+// This is the time of the last DNS answer with that location, plus the TTL and reconnectTime, but
+// no later than the end of the fault.
 func (r *Recording) sentUntil(location routing.LocationName, f Fault) Stamp {
 	last, end := f.At, min(cmp.Or(f.Ended, r.To), r.To)
 	cached := Stamp(r.TTL.Milliseconds()) + reconnectTime
@@ -141,7 +155,8 @@ func (r *Recording) sentUntil(location routing.LocationName, f Fault) Stamp {
 	return min(last+cached, end)
 }
 
-// losses estimates the requests that were lost within a period. Overlapping silences are estimated together.
+// losses estimates how many requests failed to reach each gateway within a period. If several
+// gateways lost their traffic at overlapping times, that is treated as one outage.
 func (r *Recording) losses(faults []Fault, within Period) (out []loss) {
 	if step, _ := r.resolution(); step > maxEstimateStep {
 		return nil
@@ -170,7 +185,7 @@ type estimator struct {
 	silences              []silence
 	all, silent           traffic
 	before, outage, after Period
-	usual, affected       float64 // the request rates of all gateways and of the silent ones
+	usual, affected       float64 // request rates before the outage, of all gateways and of those that lost their traffic
 	moved                 bool
 }
 
@@ -178,10 +193,12 @@ func (e *estimator) isSilent(l *NodeLog) bool {
 	return slices.ContainsFunc(e.silences, func(s silence) bool { return s.log == l })
 }
 
-// measure determines the periods and rates, within bounds. It returns false if there is too little traffic.
+// measure determines the periods before, during and after the outage, and the usual request rates.
+// bounds keeps the periods clear of neighbouring outages. It returns false if there was too little
+// traffic before the outage, or if no requests are missing.
 func (e *estimator) measure(bounds Period) bool {
 	e.silent = e.all.filter(e.isSilent)
-	e.outage.From -= 2 * e.Step // the step in which the silence began is not usual
+	e.outage.From -= 2 * e.Step // keep the sample in which the traffic began to drop out of the usual rate
 	e.before = e.all.steadyBefore(bounds.Clip(Period{e.outage.From - rateBaseline, e.outage.From}), e.Step)
 	e.usual, e.affected = e.all.rate(e.before), e.silent.rate(e.before)
 	if e.before.To-e.before.From < oneSecond || e.affected == 0 {
@@ -199,20 +216,23 @@ func (e *estimator) measure(bounds Period) bool {
 	if before, after := float64(e.before.To-e.before.From), float64(e.after.To-e.after.From); after >= float64(oneSecond) {
 		change, noise := e.all.rate(e.after)-e.usual, 1.5*math.Sqrt(e.usual/before+e.usual/after)
 		e.moved = -change < max(stragglers*e.affected, min(noise, e.affected/4))
-		if e.moved && math.Abs(change) < noise { // both sides together give a better rate
+		// Average the rates before and after the outage for a better estimate.
+		if e.moved && math.Abs(change) < noise {
 			e.usual += change * after / (before + after)
 		}
 	}
 	return best > 0
 }
 
-// timeFor returns a time in which enough requests arrive to notice that their rate has halved.
+// timeFor returns how long traffic at the given rate must be observed to notice reliably that the
+// rate has halved. The result is at least one step.
 func timeFor(rate float64, step Stamp) Stamp {
 	const enough = 30
 	return max(step, Stamp(min(enough/rate, float64(rateBaseline))))
 }
 
-// steadyBefore shortens a period so that it excludes the start of the load.
+// steadyBefore returns the last part of p in which the traffic had already reached its full rate.
+// If clients only began to send during p, the idle time before that would lower the measured rate.
 func (g traffic) steadyBefore(p Period, step Stamp) Period {
 	width := timeFor(g.rate(Period{p.To - minBaseline, p.To}), step)
 	for at := p.To - step; at > p.From; at -= step {
@@ -223,8 +243,9 @@ func (g traffic) steadyBefore(p Period, step Stamp) Period {
 	return p
 }
 
-// endOfLoad returns when the clients of the other gateways stopped sending too, or else when the
-// last request arrived.
+// endOfLoad returns the time at which clients stopped sending requests, so that the idle time after
+// it is not counted as lost requests. This is when the traffic of the unaffected gateways halved,
+// or when the total traffic almost ceased. If neither happened, the result is just before end.
 func (e *estimator) endOfLoad(end Stamp) Stamp {
 	end, _ = e.all.quietSince(Period{e.outage.From, end}, e.Step, e.usual/4)
 	if others := e.all.filter(func(l *NodeLog) bool { return !e.isSilent(l) }); e.usual-e.affected > stragglers*e.usual {
@@ -238,7 +259,8 @@ func (e *estimator) endOfLoad(end Stamp) Stamp {
 	return end - 2*e.Step
 }
 
-// shortfall returns how many requests fewer than usual arrived at all gateways.
+// shortfall returns the number of requests expected during p at the usual rate, minus the number
+// that arrived at all gateways together.
 func (e *estimator) shortfall(p Period) float64 {
 	return (e.usual - e.all.rate(p)) * float64(p.To-p.From)
 }
@@ -247,12 +269,16 @@ func (e *estimator) losses(within Period) (out []loss) {
 	first, part := e.silences[0], within.Clip(e.outage)
 	lost, unconfirmed := min(e.shortfall(part), e.affected*float64(part.To-part.From)), !e.moved && e.uncounted()
 	noise := math.Sqrt(e.usual * float64(e.outage.To-e.outage.From))
-	if first.unrecorded { // it had traffic until it disappeared, so less evidence is needed
+	// The gateway had traffic until it stopped recording, so a smaller shortfall is enough
+	// evidence.
+	if first.unrecorded {
 		noise /= 2
 	}
 	undetected := e.outage.Clip(Period{first.From, first.detected})
 	if e.shortfall(e.outage) < 2*noise {
-		// Either the clients had moved already, or they are too few to show in the total.
+		// The total traffic did not drop significantly. Either the gateway's clients had already
+		// moved elsewhere, or they send too few requests to be noticed in the total. Report an
+		// unconfirmed loss only in the second case.
 		lost, unconfirmed = e.affected*float64(within.Clip(undetected).Length().Milliseconds()), true
 		if lost > 2*noise {
 			return nil
@@ -273,8 +299,12 @@ func (e *estimator) losses(within Period) (out []loss) {
 	return out
 }
 
-// correction returns the milliseconds of traffic to add to the shortfall. The requests in flight
-// had arrived but were lost. On average, a node serves for half a second after its last record.
+// correction returns an adjustment to the estimate of lost requests, in milliseconds of the
+// gateway's usual traffic.
+//
+// It adds the median request duration, because the requests in flight at the time of the failure
+// were counted as arrived but never completed. If the gateway stopped recording, it subtracts
+// 500 ms, because on average a node keeps serving for that long after its last record.
 func (s silence) correction() float64 {
 	median := buckets{}.add(s.log.LatencyBounds, s.log.between(s.From-recordingLag*2, s.From).Latency).quantile(.5)
 	if s.unrecorded {
