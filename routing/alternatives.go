@@ -6,12 +6,13 @@ import (
 )
 
 // Alternatives lists the healthy, enabled locations for a client in failover order, starting with
-// the current answer. Locations without the client's address family come last, because only a relay
-// can reach them.
+// the current answer. Locations without the client's address family come last, because the client
+// can reach them only if another gateway relays its requests.
 //
 // from is the location that received the request, or NoLocation. The result stays within the
-// request's Boundary. In a strict Geographic profile, it also stays within the mapping that
-// contains the receiving location, because DNS may have routed by the resolver's address.
+// request's Boundary. In a strict Geographic profile, it is also limited to the endpoint that
+// contains the receiving location. The client's own address may map to a different endpoint,
+// because DNS may have seen only the resolver's address.
 func (s *Snapshot) Alternatives(profile ProfileID, client netip.Addr, from LocationID) []LocationID {
 	k := s.keyOf(client)
 	return s.alternatives(profile, &k, from)
@@ -34,7 +35,8 @@ func (s *Snapshot) alternatives(profile ProfileID, k *queryKey, from LocationID)
 	return slices.DeleteFunc(out, func(l LocationID) bool { return !b.Allows(s.plan.Locations[l].Name) })
 }
 
-// boundaryFrom is Boundary for a LocationID, which may be NoLocation.
+// boundaryFrom is like Boundary, but takes the receiving location as an ID, which may be
+// NoLocation.
 func (s *Structure) boundaryFrom(profile ProfileID, client netip.Addr, from LocationID) *Boundary {
 	if from == NoLocation {
 		return s.Boundary(profile, client, "")
@@ -42,9 +44,9 @@ func (s *Structure) boundaryFrom(profile ProfileID, client netip.Addr, from Loca
 	return s.Boundary(profile, client, s.plan.Locations[from].Name)
 }
 
-// appendAlternatives appends a profile's healthy locations in failover order. home is the default
-// location for its endpoints. exhausted is true if failover may continue with the parent profile's
-// next endpoint.
+// appendAlternatives appends a profile's healthy locations to out in failover order. Endpoints
+// without a location of their own are assumed to be in the location home. exhausted is true if
+// failover may continue with the parent profile's next endpoint.
 func (s *Snapshot) appendAlternatives(out []LocationID, n *profileNode, k *queryKey, from, home LocationID) (_ []LocationID, exhausted bool) {
 	order, exhausted := s.failoverOrder(n, k, from)
 	if k.steering && !n.Steerable() && len(order) > 1 {

@@ -177,8 +177,8 @@ func (p *publisher) assessEndpoint(n *profileNode, st *profileState, i int) (suc
 	return succeeded && tier >= TierDrill
 }
 
-// demoteFailing demotes endpoints whose probes have all failed so far. This lets clients avoid
-// them before the quorum has declared them down.
+// demoteFailing lowers endpoints to TierDegraded if all their probes have failed so far. This lets
+// clients avoid them before a quorum of nodes has declared them down.
 func (st *profileState) demoteFailing() {
 	for i := range st.endpoints {
 		if e := &st.endpoints[i]; e.failed {
@@ -205,8 +205,9 @@ func (p *publisher) markLocationDown(n *profileNode, st *profileState) {
 	}
 }
 
-// withoutSubstitute returns the endpoints that must stay in DNS even if their location is down. The
-// result is nil if some member can take over their clients, and all members otherwise.
+// withoutSubstitute returns the endpoints that must stay in DNS even if their location is down.
+// members lists endpoints that serve the same clients. If one of them can take over from the
+// others, the result is nil. Otherwise it is the whole list.
 func (st *profileState) withoutSubstitute(n *profileNode, members []uint8) []uint8 {
 	for _, i := range members {
 		e := &st.endpoints[i]
@@ -289,8 +290,8 @@ func childStatus(e *Endpoint, child *summary) (status Status, drilled, failed bo
 	}
 }
 
-// shortcut returns the answer of a gateway set if it has only one, which saves a lookup in each
-// query. Otherwise it returns c.
+// shortcut takes a Choice that points to a gateway set. If the set has only one possible answer, it
+// returns that answer directly, which saves a table lookup in each query. Otherwise it returns c.
 func (p *publisher) shortcut(c Choice) Choice {
 	id, _ := c.node()
 	ring := p.next.tables[id].windows.ids

@@ -121,9 +121,10 @@ func (s *Structure) StaysWithin(b *Boundary, profile ProfileID, gateway Location
 	return !slices.ContainsFunc(reach, func(l LocationName) bool { return !b.Allows(l) })
 }
 
-// ResidentClient returns the client subnet that a gateway should use to resolve a profile's name.
-// The subnet keeps the answer inside the gateway's smallest residency boundary. The usual subnet is
-// preferred. ok is false if no subnet is suitable.
+// ResidentClient returns the client subnet that a gateway should use to resolve a profile's name,
+// so that the answer stays inside the gateway's smallest residency boundary. It returns the
+// argument usual if that subnet is suitable, and otherwise searches the client table for one. ok is
+// false if no subnet is suitable.
 func (s *Structure) ResidentClient(profile ProfileID, usual netip.Prefix, gateway LocationName) (_ netip.Prefix, ok bool) {
 	all := s.boundaries[profile]
 	if all == nil || all.byLocation[gateway] == nil {

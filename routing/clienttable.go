@@ -156,8 +156,8 @@ func (t *ClientTable) append(first uint128, prefixBits int, class ClassID, width
 	t.class = append(t.class, class)
 }
 
-// indexOf maps each /16 prefix to the first of n blocks that starts in or after that prefix. top
-// returns the first 16 bits of block i.
+// indexOf builds a search index over n sorted blocks. Entry v is the position of the first block
+// whose leading 16 address bits are at least v. top(i) must return those bits for block i.
 func indexOf(n int, top func(i int) uint64) []uint32 {
 	index := make([]uint32, 1<<16+1)
 	block := 0

@@ -101,8 +101,9 @@ func (s *Snapshot) Decide(q *Query, d *Decision) {
 	}
 	s.follow(nodeID(q.Profile), &k, d)
 	if k.hasSubnet && k.diverges {
-		// ECS scopes for a name must not overlap (RFC 7871 §7.2.1). Decide both with and without
-		// exploration, and use the longer scope.
+		// The ECS scopes returned for a name must not overlap (RFC 7871 §7.2.1), so a client must
+		// get the same scope whether or not its query is redirected to measure latency. Compute the
+		// decision for the other case too, and use the longer scope.
 		var other Decision
 		k.explore = !k.explore
 		s.follow(nodeID(q.Profile), &k, &other)

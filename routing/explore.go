@@ -26,8 +26,9 @@ func (s *Structure) explores(q *Query) bool {
 	return s.exploreThreshold != 0 && !q.NoExploration && mix(q.Draw*saltExplore) > ^s.exploreThreshold
 }
 
-// applyExploration chooses between the usual option and the one that measures another location's
-// latency. It updates k.explored and k.diverges.
+// applyExploration returns exploring if the query was selected to measure another location's
+// latency, and usual otherwise. It sets k.explored if that changes the result. It sets k.diverges
+// if the two options differ and either leads to a further lookup table.
 func (k *queryKey) applyExploration(usual, exploring option) option {
 	if usual == exploring {
 		return usual

@@ -63,7 +63,9 @@ const (
 	saltShed = 0x73686564
 	saltRing = 0x72696e67
 
-	saltExplore = 0x9e3779b97f4a7c15 // multiplied rather than XORed, so that a Draw of 0 stays 0
+	// saltExplore is multiplied with Query.Draw rather than XORed, so that a Draw of 0 stays 0 and
+	// disables exploration.
+	saltExplore = 0x9e3779b97f4a7c15
 )
 
 // queryKey holds the properties of a query that its answer depends on.

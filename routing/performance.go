@@ -88,11 +88,11 @@ func (p *publisher) performanceTable(c *chooser) *lookupTable {
 	return out
 }
 
-// nearest maps each client class to the index of its nearest location in available. Locations that
-// are not in the plan are ignored.
+// nearest returns a projection that maps each client class to the index in available of its nearest
+// location. Locations that are not in the plan are ignored.
 //
-// Higher indexes are special. len(available) means that no latency is known. len(available)+1+i
-// means that the locations in ties[i] are equally near.
+// Values beyond the end of the slice have special meanings. len(available) means that no latency is
+// known. len(available)+1+i means that the locations in the projection's ties[i] are equally near.
 func (s *Structure) nearest(available []LocationID) *projection {
 	index := make([]uint16, len(s.plan.Locations))
 	for i := range index {

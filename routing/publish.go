@@ -204,7 +204,9 @@ func (p *publisher) finish() *Snapshot {
 			st := p.stateOf(p.next.nodes[id].profile)
 			p.next.profile[id], p.next.tables[id] = st, st.table
 			if p.prev == nil || p.next.profile[id].summary == p.prev.profile[id].summary {
-				continue // the parents are either already dirty or unaffected
+				// A full rebuild recomputes the parents anyway, and an unchanged summary cannot
+				// affect them.
+				continue
 			}
 			for _, parent := range p.next.parents[id] {
 				p.markDirty(parent)
@@ -281,8 +283,9 @@ func (p *publisher) summarize(n *profileNode, st *profileState) {
 		e := &st.endpoints[i]
 		seen[e.status] = true
 		if e.tier == TierOff {
-			// Set missingAddress for a Stopped endpoint, unless it is Stopped only because its
-			// nested endpoints are all disabled.
+			// A Stopped endpoint normally has no known address. The exception is a nested profile,
+			// which is also Stopped if all its endpoints are disabled, so its own missingAddress is
+			// used.
 			child, isNode := n.static[i].node()
 			lacks := !isNode || p.next.nodes[child].profile == nil || p.next.profile[child].missingAddress
 			sum.missingAddress = sum.missingAddress || e.status == Stopped && lacks

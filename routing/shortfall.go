@@ -60,7 +60,9 @@ func (s *Snapshot) strictShortfalls(n *profileNode, add func(GeoCode, Shortfall)
 		if moved == 0 {
 			continue
 		}
-		c := s.chooserAt(n, IPv4, moved-1) // use the highest drained hash slot, which other endpoints are least likely to drain too
+		// Drains start at slot 0, so the last drained slot is the least likely to be drained at
+		// other endpoints too.
+		c := s.chooserAt(n, IPv4, moved-1)
 		rounds := c.geoRounds()
 		for _, code := range n.Endpoints[own].Geo {
 			if e, _, ok := rounds.match(chainOf(code), n.mapping); !ok {
