@@ -27,8 +27,9 @@ const (
 	minProfileQueries = 500
 	// maxPooledClients limits the size of the client sample that is combined from all profiles.
 	maxPooledClients = 4000
-	// pooledClientBudget is divided by the number of profiles to limit the client sample for each
-	// low-traffic profile. It keeps a forecast for hundreds of profiles fast.
+	// pooledClientBudget limits the total work for profiles with too few queries of their own. Each
+	// of them is forecast from at most pooledClientBudget/len(Input.Profiles) clients, which keeps
+	// a forecast for hundreds of profiles fast.
 	pooledClientBudget = 80_000
 	// maxWarnings limits the number of listed warnings.
 	maxWarnings = 20

@@ -17,10 +17,10 @@ type Load struct {
 
 // addLoads sets the load of each location before and after the change.
 //
-// Load is assumed to be proportional to the share of clients. However, some clients send more
-// requests per DNS query than others. A location that gains clients therefore gets at least its
-// part of the requests that other locations lose. Clients that lose or regain their DNS answer move
-// no requests between locations.
+// Load is assumed to be proportional to the share of clients. That underestimates the load if a
+// location's new clients are busier than its current ones. The requests that other locations lose
+// are therefore divided among the locations that gain clients, and give a lower bound for their new
+// load. Clients that lose or regain their DNS answer are not counted as moving between locations.
 func addLoads(all []api.ForecastLocation, without map[string]unanswered, loads map[routing.LocationName]Load) {
 	// gain returns the net share of clients that move to l from other locations.
 	gain := func(l *api.ForecastLocation) float64 {
@@ -33,7 +33,7 @@ func addLoads(all []api.ForecastLocation, without map[string]unanswered, loads m
 		}
 		return loads[routing.LocationName(l.ID)].Rate * share / l.Before
 	}
-	var moved, gained float64 // the request rate and the share of clients that move
+	var moved, gained float64 // total request rate and total share of the clients that change location
 	for i := range all {
 		if g := gain(&all[i]); g < 0 {
 			moved += requests(&all[i], -g)

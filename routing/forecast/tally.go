@@ -50,8 +50,9 @@ func (t *tally) at(n int) *row {
 	return &t.rows[n]
 }
 
-// count adds one client to the tally. Only the net change in each destination's share counts as
-// moved, because routing uses consistent hashing.
+// count adds one client to the tally, given its destinations before and after the change. If a
+// destination's share falls from 50% to 40%, only 10% counts as moved. The rest is assumed to stay,
+// because routing uses consistent hashing.
 func (t *tally) count(from, to *clientShares, weight float64) {
 	newMs := mean{} // the new round-trip time of the queries that move
 	moving := 0.0   // the share of the client's queries that move

@@ -54,7 +54,8 @@ func latencyChange(msSaved *float64) string {
 	}
 }
 
-// warnings warns if more clients of a profile would get no answer, or an endpoint that is down.
+// warnings returns a warning if the change leaves more of a profile's clients without an answer,
+// and another if it sends more of them to endpoints that are down.
 func (t *tally) warnings(name routing.ProfileName) (out []string) {
 	if none := t.at(0); none.after > none.before+minReportedShare {
 		out = append(out, fmt.Sprintf("%s of the clients of %s would get no answer", Percent(none.after), name))
