@@ -18,8 +18,9 @@ type chunk struct {
 	count         uint16
 }
 
-// column describes how one field of the steps is packed. Leading bytes and trailing bits are
-// omitted if they are zero in every step of the chunk.
+// column describes how one numeric field is stored for all entries of a chunk. The number is
+// shifted right by shift bits and written with the given number of bytes. This drops the low bits
+// and high bytes that are zero in every entry.
 type column struct{ shift, bytes uint8 }
 
 // columnFor returns the smallest column that fits a set of numbers, given their bitwise OR.

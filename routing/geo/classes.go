@@ -43,9 +43,9 @@ type viewpoint struct {
 // code returns the geographic code, or World if it is unknown.
 func (f *fact) code() routing.GeoCode { return cmp.Or(f.geo, routing.World) }
 
-// viewpoint returns the position from which locations are ranked for f's clients. Coordinates are
-// rounded to a grid with the cell width degrees. If f has no coordinates or degrees is negative,
-// the coordinates of the country or state are used.
+// viewpoint returns the position from which locations are ranked for f's clients. The coordinates
+// are rounded to a grid, and degrees is the width of its cells. If f has no coordinates or degrees
+// is negative, the coordinates of the country or state are used.
 func (f *fact) viewpoint(latency uint32, degrees float64) viewpoint {
 	v := viewpoint{geo: f.code(), latency: latency}
 	if f.located && degrees >= 0 {
@@ -171,8 +171,8 @@ func classify(facts []fact, groups []clientGroup, places []Place, latency *laten
 	return nil, fmt.Errorf("geo: the latency table divides clients into more than %d groups; list fewer networks in it", most.classes)
 }
 
-// addAll returns the class of views[i] for each i in viewOf, and false if there
-// are too many classes.
+// addAll assigns a class to every viewpoint, and returns the class of each client group. The
+// viewpoint of group i is views[viewOf[i]]. It returns false if there are too many classes.
 func (c *classList) addAll(views []viewpoint, viewOf []uint32) ([]routing.ClassID, bool) {
 	byView := make([]routing.ClassID, len(views))
 	for i, v := range views {

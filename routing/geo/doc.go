@@ -26,9 +26,10 @@
 // has read them. internal/mmdbfile reads a file in one pass, and the resulting layer
 // is cached in the data directory (cache.go), so that a restart only has to merge.
 //
-// A learned table (routing/geo/rtt) is laid over the finished classes, so that it cannot
-// make them coarser (learned.go). Priors tells the estimator what the classes are
-// without it.
+// Latency learned from measurements (routing/geo/rtt) is applied after the classes have been built
+// (learned.go). The number of classes is limited, and this order keeps learned data from using up
+// classes that are needed to locate clients precisely. Priors gives rtt.Estimator the rankings that
+// clients would have without learned data.
 //
 // The package does not depend on DNS or on the configuration format.
 package geo

@@ -19,15 +19,17 @@ const (
 	maxExportBytes = 6 << 20
 )
 
-// ExportLatency writes the measured times to the given places as a latency table, the
-// busiest clients first. Unless all is set, it omits times with too few samples to
-// route by, and the clients that would make the table too large for a service document.
+// ExportLatency converts a learned table to a latency table in CSV format. It includes only the
+// locations in places, and lists the busiest clients first. Unless all is set, it omits times with
+// too few samples to be used for routing, and the clients that would make the table too large for a
+// service document.
 //
-// Blocks and areas are never written. A latency table cannot describe most of them, and
-// the average of a large country would send all its clients to one location.
+// Aggregated entries (rtt.KindBlock and rtt.KindArea) are never exported. Most of them cannot be
+// expressed as a single network or geographic code. Also, a single average for a large country
+// would send all its clients to one location.
 //
-// No cell needs quoting or can be taken for a formula, because location ids consist of
-// letters and digits.
+// Location IDs consist of letters and digits, so no cell needs quoting or can be mistaken for a
+// spreadsheet formula.
 func ExportLatency(t *rtt.Table, places routing.LocationNames, all bool) (csv []byte, omittedRows int) {
 	csv = []byte(latencyColumns + ",samples,updated\n")
 	clients, full := 0, false

@@ -30,8 +30,9 @@ func (p point) coordinates() Coordinates {
 	return Coordinates{float64(p.lat) / 100, float64(p.lon) / 100}
 }
 
-// refine merges two geolocation records. The second takes precedence, but inherits missing details
-// from the first if they agree. For example, "US" does not replace "US-WA".
+// refine merges two geolocation records for the same addresses. The second takes precedence, but
+// inherits missing details from the first unless the two contradict each other. For example, if the
+// first says "US-WA" and the second says only "US", the result is "US-WA".
 //
 // As an exception, a record with coordinates never inherits a state from the built-in table,
 // because the coordinates may lie in another state.

@@ -284,9 +284,9 @@ func isLatencyRow(row table.Row) bool {
 	return timed && (err == nil || strings.Contains(row[0].Text, "/"))
 }
 
-// openLatency opens a table and finds its header. The header may be commented out, as in "#
-// client,location,ms". If such a header has more than three columns, the first data row must have
-// as many.
+// openLatency opens a table and finds its header. The header may be commented out, as in
+// "# client,location,ms". A comment with more than three columns is accepted as the header only if
+// the first data row has the same number of columns.
 func openLatency(data []byte, isRow func(table.Row) bool) *table.Reader {
 	options := table.Options{IsHeader: isLatencyHeader, IsData: isRow, Comments: true}
 	rows := table.Open(data, options)

@@ -85,7 +85,8 @@ func (r route) apply(base routing.ClassInfo) routing.ClassInfo {
 			out.Rank = append(out.Rank, id)
 		}
 	}
-	// Do not create an extra class to explore the location that these clients already get.
+	// If the location to measure is already the clients' only first choice, there is no need to
+	// redirect queries to it. Setting Explore would only create an extra class.
 	alreadyFirst := len(out.Rank) > 0 && out.Rank[0] == r.explore && !slices.Contains(out.Ties, 1)
 	if r.explores && !alreadyFirst {
 		out.Explore, out.Explores = r.explore, true

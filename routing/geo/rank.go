@@ -56,8 +56,8 @@ func (s *site) model(bias float64) float64 {
 	return max(modelStartMs+s.km/modelKmPerMs+bias, s.km/lightKmPerMs)
 }
 
-// newRanker gives all places in one city the same coordinates. Clients are then spread over them,
-// instead of all using the one that is slightly nearer.
+// newRanker returns a ranker for the places. It gives all places in one city the same coordinates,
+// so that clients are spread over them instead of all using the one that is slightly nearer.
 func newRanker(places []Place) *ranker {
 	r := &ranker{places: make([]rankPlace, len(places)), sites: make([]site, len(places))}
 	var cities []vector

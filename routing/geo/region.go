@@ -77,9 +77,9 @@ func clouds() []cloud {
 	return []cloud{{"azure", azureRegions}, {"aws", awsRegions}, {"gcp", gcpRegions}}
 }
 
-// RegionOf returns the coordinates of a well-known cloud region. It accepts names such as "West US
-// 2", "westus2", "us-east-1" and "aws us-east-1". Hyphens matter for four names. For example,
-// "us-east-1" is in AWS and "us-east1" is in Google Cloud.
+// RegionOf returns the coordinates of a well-known cloud region. It accepts names such as
+// "West US 2", "westus2", "us-east-1" and "aws us-east-1". Four names differ between providers only
+// in their hyphens. For example, "us-east-1" is in AWS and "us-east1" is in Google Cloud.
 func RegionOf(display string) (Coordinates, bool) {
 	for _, c := range clouds() {
 		if at, ok := findPoint(c.regions, display); ok {
