@@ -43,9 +43,10 @@ const (
 	wrongCountryKm = 50_000 // replaces the distance between the true and the assigned area
 )
 
-// rangeCost is the penalty for each range, which determines the size of the table. A range is kept
-// only if dropping it would cause a larger weighted error. At this value, even a /24 is kept to get
-// its country right. A range must be at least a /21 to be kept for its position within a country.
+// rangeCost is the penalty for each range in the table, so a higher value gives a smaller table. A
+// range is kept only if merging it into the previous range would cause a weighted error above
+// rangeCost. With this value, even a /24 is kept if it would otherwise end up in the wrong country.
+// A range that only improves the position within a country must be a /21 or larger.
 const rangeCost = 8000 * weightPer24
 
 // weightPer24 is the weight of an IPv4 /24. An IPv6 /40 has the same weight.
@@ -64,9 +65,10 @@ func weightIPv4(start, size uint64) int64 {
 	return weightPer24 * networks
 }
 
-// weightIPv6 is the square root of the number of /48 networks, because large
-// allocations are mostly unused. A /48 that a registry assigns directly is a
-// whole organization, so it counts as much as a provider's /32.
+// weightIPv6 returns the importance of an IPv6 range, which is the square root of the number of /48
+// networks in it. The square root discounts large allocations, which are mostly unused. A /48 that
+// a registry assigns directly serves a whole organization, so it gets the same weight as a
+// provider's /32.
 func weightIPv6(start, size uint64) int64 {
 	networks := float64(size >> (64 - 48))
 	if isDirectAssignment(start) {

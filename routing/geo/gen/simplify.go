@@ -27,12 +27,12 @@ type chain struct {
 	previous *chain
 }
 
-// simplify returns the cheapest subset of ranges. A range that is left out
-// becomes part of the range before it. The first and the last range are kept.
+// simplify returns the subset of ranges with the lowest total cost, as defined by c. A range that
+// is left out becomes part of the range before it. The first and the last range are kept.
 //
-// This is the Viterbi algorithm. For each area it tracks the cheapest candidate
-// that ends in that area. A dearer candidate cannot be dropped early, because its
-// area may suit the next ranges better than starting a new one does.
+// It uses the Viterbi algorithm. For each area, it tracks the cheapest candidate whose last range
+// is in that area. Tracking only the cheapest candidate overall would not be enough. Another one
+// may become cheaper later, if its last range can absorb the following ranges with little error.
 func simplify(ranges []compact.Range, c costs) []compact.Range {
 	if len(ranges) < 2 {
 		return ranges
