@@ -42,9 +42,9 @@ type Range struct {
 	Area  uint16 // 0 for no area, otherwise the position in the list of areas plus 1
 }
 
-// units holds the two granularities in which the distance between ranges is stored, as shift
-// counts. The coarse unit takes fewer bytes and fits most distances. The fine unit fits all of
-// them.
+// units holds the two units in which the distance between the starts of consecutive ranges is
+// stored. Each is given as an exponent of two. Most distances are a multiple of the coarse unit,
+// which gives a shorter encoding. All are a multiple of the fine unit.
 type units struct{ coarse, fine uint }
 
 func unitsIPv4() units { return units{coarse: 64 - 24, fine: 64 - 32} }
