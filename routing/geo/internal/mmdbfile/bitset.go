@@ -26,7 +26,7 @@ func (s bitset) firstNotIn(other bitset) (int, bool) {
 // offsets. It is consulted for every network, and is much faster than a map.
 type recordIndex struct {
 	offsets bitset
-	before  []uint32 // for each word of offsets, the number of records in earlier words
+	before  []uint32 // before[i] is the number of bits that are set in offsets[:i]
 	count   int
 }
 

@@ -71,8 +71,9 @@ type Visitor struct {
 	// Record is called once for each record, before the first network that has it.
 	Record func(Value) uint32
 
-	// IPv4 and IPv6 are called for every network in address order, even if it has no record. IPv6
-	// gets ::/96 and its aliases (IPv4-mapped, 6to4, Teredo) without a record.
+	// IPv4 and IPv6 are called for every network in address order, even if it has no record. The
+	// IPv6 ranges that only mirror IPv4 (::/96, IPv4-mapped, 6to4 and Teredo) are reported as
+	// having no record.
 	IPv4, IPv6 func(Network)
 }
 
@@ -103,7 +104,8 @@ type walker struct {
 
 func (w *walker) bothFamilies(v Visitor) error {
 	ipv4 := w.tree.ipv4()
-	if ipv4 >= w.tree.nodes { // one network covers all of IPv4, and is counted with IPv6
+	// One network covers all of IPv4; the IPv6 walk visits it too, so count it only there.
+	if ipv4 >= w.tree.nodes {
 		v.IPv4(Network{Value: w.value(ipv4)})
 		w.networks = 0
 		return w.family(0, 128, w.tree.nodes, v.IPv6)
@@ -141,8 +143,8 @@ func (w *walker) family(root, width, skip uint32, visit func(Network)) error {
 			}
 			w.visited.add(int(b.pointer))
 			left, right := w.tree.children(b.pointer)
-			// Set the right child's address bit in hi or lo. The other shift is out of range and
-			// yields 0.
+			// The right child's address has the bit at position b.depth set. That bit is in either
+			// hi or lo. For the other half, the shift count is out of range, so the shift yields 0.
 			stack = append(stack, branch{b.hi | 1<<63>>b.depth, b.lo | 1<<(127-b.depth), right, b.depth + 1})
 			b.pointer = left
 			b.depth++

@@ -54,7 +54,7 @@ func headerAt(data []byte, offset int) header {
 		return header{k, word, offset + 5}
 	}
 	n := 1
-	if k == 0 && b[1] != 0 { // extended type; with a second byte of 0 the kind stays invalid
+	if k == 0 && b[1] != 0 { // type 0 means that the next byte holds an extended type, which must not be 0
 		k, n = 7+kind(b[1]), 2
 	}
 	switch size {
