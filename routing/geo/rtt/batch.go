@@ -60,7 +60,8 @@ type sampleRecord struct {
 
 func (r *sampleRecord) kept() []sampleValue { return r.values[:min(r.count, windowSize)] }
 
-// add is reservoir sampling, with a hash in place of a random number.
+// add counts a sample. It uses reservoir sampling to keep at most windowSize of the samples, with a
+// hash in place of a random number.
 func (r *sampleRecord) add(v sampleValue) {
 	if r.count == math.MaxUint32 {
 		return
@@ -126,8 +127,9 @@ func (b *Batch) AddResolver(client, resolver netip.Prefix) bool {
 	if !use.client.isNetwork() || !use.resolver.isNetwork() || b.useSet[use] {
 		return true
 	}
-	// An entry without a resolver marks the client as seen. Additional resolvers of that client are
-	// stored only while the batch has plenty of room.
+	// For each client that already has a resolver in the batch, useSet also holds a key without a
+	// resolver. Further resolvers of such a client are refused once the batch has crowdedBatch
+	// records.
 	marker := resolverUse{client: use.client}
 	if b.useSet[marker] && b.Len() >= crowdedBatch || !b.reserve(use.client) {
 		return false

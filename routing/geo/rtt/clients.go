@@ -51,7 +51,7 @@ func (c *clients) isGroup() bool { return c.key.kind != KindNetwork }
 // /48). Such entries come only from samples posted to the API.
 func (c *clients) isPostedRange() bool { return !c.isGroup() && !c.key.prefix.isNetwork() }
 
-// active reports whether the clients have an entry in the table.
+// active reports whether c should be included in the published table.
 func (c *clients) active() bool {
 	if !c.prefer.empty() || c.waiting {
 		return true

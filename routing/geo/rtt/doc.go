@@ -14,11 +14,11 @@
 //  4. chooses for each entry a location that is worth measuring (explore.go);
 //  5. writes the result to a Table (publish.go).
 //
-// A ranking changes only on evidence, so clients stay where they are when their
-// times expire. An entry lists only the locations that it needs to, and inherits
-// the rest: a network from its block, a block from its area, and an area from the
-// ranking by distance. The move of a group is therefore also a move of its members,
-// and each of them waits for its own turn under the limit.
+// A ranking changes only if measurements show a faster location, so clients stay where they are
+// when their measurements expire. An entry stores only the part of its ranking that it cannot
+// inherit. A network inherits from its address block, a block from its geographic area, and an area
+// from the ranking by distance. When a group changes location, its members therefore move too. Each
+// member's move counts against Conditions.MaxShift, so some may follow later than others.
 //
 // A Table holds all that a new Estimator needs to continue on another node.
 // e2e/bench/latency measures the effect of the constants in this package.

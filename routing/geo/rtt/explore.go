@@ -167,8 +167,10 @@ func (v *entryContext) slowestInUse(current *series) float32 {
 	return ms
 }
 
-// inUseBeside reports whether a location gets substantial traffic compared with the current one. It
-// also requires recent samples, because the count stays high for hours after a failover has ended.
+// inUseBeside reports whether clients regularly use the location of s in addition to their current
+// location. s must have at least a quarter as many samples as current, and must still be receiving
+// samples. The count alone is not enough, because it stays high for hours after a failover has
+// ended.
 func (s *series) inUseBeside(current *series) bool {
 	const longestPause = 5 * time.Minute
 	pause := current.updated.since(s.updated)
@@ -207,7 +209,8 @@ func (v *entryContext) backOff() {
 	if t := v.c.seriesTo(x.location); t != nil && !v.c.isGroup() {
 		since = max(since, t.updated)
 	}
-	// Resolvers cache answers, so even a busy network may get only one a minute.
+	// Estimate how many DNS answers the clients have received. Resolvers cache answers, so assume
+	// at most one per minute, even for a busy network.
 	answers := v.now.since(since).Hours() * min(perHour(v.c.traffic), 60)
 	if answers*v.Exploration >= expectedSamples {
 		x.paused = append(x.paused, pausedLocation{x.location, v.now})
@@ -300,7 +303,8 @@ func (x *explorer) promising(t *series) bool {
 	return clearlyBelow(latest, x.current.low) || !t.known() && clearlyBelow(latest, x.toBeat)
 }
 
-// due reports whether it is time for c to measure a location again.
+// due reports whether it is time for c to measure the location of series t again. The slower that
+// location was compared with current, the longer the wait.
 func (x *explorer) due(c *clients, t, current *series) bool {
 	interval := min(recheckAfter+time.Duration(max(t.ms-current.ms, 0))*recheckStep, maxRecheck)
 	if t.location == c.left {

@@ -113,10 +113,11 @@ func independent(networks []*clients) []*clients {
 	})
 }
 
-// setMembers creates or updates a group.
+// setMembers creates or updates the group with the given key.
 //
-// Moving a group also moves networks that have no samples yet. g.weight estimates their traffic
-// from the networks that have exactly one sample.
+// When a group changes location, networks that have never been measured move with it. Their traffic
+// is unknown, so it is assumed to equal that of the networks with exactly one sample. This estimate
+// is stored as the group's weight.
 func (s *step) setMembers(key scopeKey, members []*clients) *clients {
 	g := s.index[key]
 	if g == nil {
@@ -208,9 +209,10 @@ func pairUp(buffer []seriesPair, members []*clients, reference, other locationID
 	return pairs[:min(len(pairs), maxMembers)]
 }
 
-// summarizePairs builds a group's series from one value per member. It chooses high so that two
-// thirds of the members, and at least minMembers, are at or below it. low is the corresponding
-// lower bound.
+// summarizePairs builds a group's series from one round-trip time per member, which is
+// offset + value(pair). The ms field is the median. The high field is chosen so that two thirds of
+// the members, and at least minMembers, are at or below it. Equally many members are at or above
+// the low field.
 func summarizePairs(pairs []seriesPair, offset float32, value func(seriesPair) float32) series {
 	n := len(pairs)
 	out := series{location: pairs[0].other.location, members: uint16(n)}

@@ -214,8 +214,9 @@ func (v *entryContext) promote(r ranking) ranking {
 	return r
 }
 
-// preferFor returns the shortest prefix of r that the entry must store. The rest of r follows from
-// the inherited and default rankings. An entry that stores nothing keeps following its group.
+// preferFor returns the leading locations of r that the entry must store as its own preferences. It
+// returns as few as possible, leaving out those that already follow from the inherited and default
+// rankings. An entry without preferences of its own follows any later changes of its group.
 func (v *entryContext) preferFor(r ranking) ranking {
 	n := 0
 	for n < MaxPreferred && r.head(n).then(v.inherited).then(v.nearest) != r {

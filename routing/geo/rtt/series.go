@@ -82,8 +82,9 @@ func (s *series) beats(other *series) bool {
 	return s.known() && other.known() && clearlyBelow(s.high, other.low)
 }
 
-// add records count new samples, of which values is a subset. The window shrinks as s.count decays,
-// so that a few new samples outweigh many old ones.
+// add records new samples. count is the number of samples that were taken, and values holds those
+// that the batch kept. The window of recent samples shrinks as s.count decays, so that after an
+// idle period a few new samples outweigh the old ones.
 func (s *series) add(values []sampleValue, count uint32, now timestamp) {
 	copy(s.window[len(values):], s.window[:])
 	copy(s.window[:], values)
@@ -155,8 +156,9 @@ func (s *series) estimate() Estimate {
 	}
 }
 
-// restoreSeries synthesizes a window with the median and the lower quartile of an estimate. traffic
-// is the whole entry's number of samples per hour.
+// restoreSeries rebuilds a series from an estimate in a published table. The table does not contain
+// the original samples, so the window is filled with artificial ones that have the same median and
+// lower quartile. traffic is the whole entry's number of samples per hour.
 func restoreSeries(location locationID, m Estimate, traffic float64) series {
 	s := series{location: location, samples: uint16(min(max(m.Samples, 1), windowSize)), networks: uint32(m.Networks)}
 	s.count = float32(min(float64(m.Samples), traffic/perHour(1)))

@@ -229,9 +229,11 @@ func (s *summarizer) compare(e *Entry, move Move) (from, to Estimate, found bool
 	return from, to, from.Location != "" && to.Location != ""
 }
 
-// isFastest reports whether a location is the best one for a network. Every alternative must be
-// either too distant to be clearly faster, or already measured as slow. Such alternatives are no
-// longer explored, so they never get enough samples for summarizer.compare.
+// isFastest reports whether a location is the best one for a network. That is the case if every
+// other location is either too distant to be clearly faster, or has already been measured as slow.
+//
+// summarizer.compare cannot establish this. No clients are sent to measure such locations, so they
+// never get enough samples for a comparison.
 func (s *summarizer) isFastest(e *Entry, prior Prior, location routing.LocationName) bool {
 	timeTo := func(name routing.LocationName) Estimate {
 		if i := slices.IndexFunc(e.Times, func(m Estimate) bool { return m.Location == name }); i >= 0 {

@@ -134,8 +134,8 @@ func (t *Table) All() iter.Seq[Entry] {
 }
 
 // nextRouted returns the index of the first row at or after i that can affect routing, or t.Len().
-// If t.groupExplores is set, no row is skipped, because even an empty Explore overrides that of the
-// enclosing group.
+// If any group has a location to explore (t.groupExplores), every row can affect routing, because a
+// row with an empty Explore exempts its clients from the group's exploration.
 func (t *Table) nextRouted(i int) int {
 	for ; i < t.Len(); i++ {
 		if r := &t.rows[i]; t.groupExplores || !r.prefer.empty() || r.explore != 0 || r.waiting {
