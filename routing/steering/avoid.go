@@ -12,11 +12,11 @@ const (
 	// keptClients is the share of clients that DNS still sends to a failing location. The gateways
 	// there relay most requests, but serve a few locally to detect recovery.
 	keptClients = 0.1
-	// trickleBase caps the baseline request rate (per second) that is used to size the test traffic
-	// for a failing location.
+	// A failing location keeps serving a share of its usual requests, so that its recovery can be
+	// detected. For that calculation, the usual rate is capped at trickleBase requests per second.
 	trickleBase = 20
-	// maxTrickle is the maximum number of test requests per second in the first stage of a failing
-	// location's recovery.
+	// maxTrickle is the maximum number of requests per second that a failing location serves itself
+	// in the first stage of its recovery.
 	maxTrickle = 1
 	// starvedTime is how long, beyond one TTL, a failing location may get too few requests to
 	// detect its recovery. DNS then sends it more clients.
@@ -66,8 +66,8 @@ func (s *service) detect(in *Input, elapsed time.Duration, last *Decisions) {
 }
 
 // keptShare returns the share of incoming requests that a failing location serves instead of
-// relaying. Fewer requests arrive once DNS has moved clients away, so the share is then raised. u
-// may be nil.
+// relaying. Once DNS has moved clients away, fewer requests arrive, so the share is raised to leave
+// enough requests for detecting recovery. u may be nil.
 func (st *site) keptShare(u *Usage) float64 {
 	share := st.Share()
 	if st.ShedFailures > 0 && u != nil && u.Arrived > 0 {

@@ -114,8 +114,9 @@ func calibrateAll(in *Input, services []*service) (known, regained bool) {
 	return unknown <= measured/4, regained
 }
 
-// release moves clients back immediately after a location recovers from an outage. Otherwise its
-// neighbours would keep shedding clients, which could overload the recovered location.
+// release recomputes b.shed after a location has recovered from an outage, and moves clients back
+// without the usual delay. The other locations may have been overloaded during the outage. If DNS
+// kept moving their clients away, those clients could overload the recovered location.
 func (b *balancer) release(services []*service, capacity rates) {
 	var clients []Client
 	for _, s := range services {

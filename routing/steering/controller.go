@@ -140,8 +140,9 @@ func (s *service) measure(now time.Time, elapsed time.Duration) {
 	}
 }
 
-// dnsOnly reports whether the profile's traffic bypasses the gateways. If a profile has no gateway
-// endpoints and is receiving reports, stray requests to a gateway do not change the result.
+// dnsOnly reports whether the profile's traffic bypasses the gateways, so that it can be steered
+// only through DNS. This is always true for a profile that has no gateway endpoints and has
+// recently received a Report, even if a few of its requests reach a gateway.
 func (s *service) dnsOnly() bool {
 	if s.Direct && s.used.Sub(s.reported) < idleTime {
 		return true

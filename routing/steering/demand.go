@@ -75,8 +75,9 @@ func (e *estimate) rate() float64 {
 }
 
 // attribute estimates what share of a location's requests comes from clients that have just moved
-// there. If the measured rate differs from the prediction, it assumes that moved clients caused
-// most of the difference. This keeps an underestimated resolver from being moved back and forth.
+// there. If the measured rate differs from the prediction, it assumes that the moved clients caused
+// most of the difference. This corrects the estimate for a resolver that has more traffic than
+// expected, which the solver would otherwise keep moving back and forth.
 func (g *group) attribute() {
 	if g.joined > 0 && g.stayed > 0 {
 		surprise := (g.arrived - g.stayed - g.joined) * g.joined / (g.joined + g.left + drift*g.stayed)
@@ -239,8 +240,9 @@ func (y rateRatio) plus(e *estimate) rateRatio {
 }
 
 // carryOver estimates request rates for a new sample of clients, based on the previous sample. The
-// total for each home location stays the same, and is normally divided by DNS query count. While
-// any client is routed away from home, the rates learned for similar clients are used as well.
+// clients with the same Home keep their total rate, which is normally divided among them in
+// proportion to their DNS queries. While any client is routed away from its Home, each client's
+// part is also scaled by the requests per query of similar clients in the previous sample.
 func (d *demand) carryOver(sample []Client) []estimate {
 	homes, cells := map[routing.LocationName]rateRatio{}, map[cell]rateRatio{}
 	away := slices.ContainsFunc(d.clients, func(e estimate) bool { return e.group != d.groups[e.Home] })

@@ -7,11 +7,14 @@
 //
 // Package outlier finds the locations that are worse than their peers (avoid.go).
 //
-// DNS shares for capacity are computed, because feedback through cached answers oscillates. The
-// recent DNS clients of each profile are scaled to the measured request rates (demand.go), and
-// Solve finds the shares at which they fit. The gateways correct what that model gets wrong.
-// DNS-only locations have no measured rates, so their share follows a slowly smoothed report
-// (reported.go).
+// The share of clients that DNS moves away from an overloaded location is computed from a model. A
+// feedback loop would oscillate, because cached answers delay the effect of each change. The model
+// divides the measured request rates among each profile's recent DNS clients (demand.go), and Solve
+// finds the shares that keep each location within its capacity. If the model is wrong, the gateways
+// relay the excess requests.
+//
+// Locations without gateways (DNS-only) have no measured request rates. Their share is based on a
+// moving average of the load that they report (reported.go).
 //
 // Callers decide where a client may go, with routing.Snapshot.SteeringChoices, so steering
 // cannot cross a residency boundary, undo an override or activate a standby.

@@ -13,12 +13,13 @@ const (
 	endFailOpenRate = 0.8
 )
 
-// failOpen sets Move.FailOpen on locations that are cut off from the majority and cannot serve
-// requests. Such locations see the others as down, so their name servers would otherwise send every
-// client to a failing location.
+// failOpen sets Move.FailOpen if this node is cut off from at least half of the locations, and
+// nearly all requests fail in the locations that it still sees as available. Its name servers see
+// the unreachable locations as down, so they would otherwise send every client to a failing
+// location.
 //
-// Profiles with a standby are skipped. A standby would get no more requests, so its recovery would
-// go unnoticed.
+// Profiles with a standby are skipped. Failing open would send all clients back to the preferred
+// endpoint, so the standby would get no requests that could show its recovery.
 func (s *service) failOpen(sites map[routing.LocationName]Site) {
 	silent := 0
 	for _, site := range sites {

@@ -19,9 +19,9 @@ type Limiter struct {
 	total      int
 }
 
-// Admit reports whether the gateway should serve a request, and counts the request if so. It
-// refuses only movable requests, and only when the gateway is full. capacity is in requests per
-// second.
+// Admit reports whether the gateway should serve a request, and counts the request if so. movable
+// says whether the request could be relayed to another location. Only such requests are refused,
+// and only when the gateway is at capacity. capacity is in requests per second.
 func (l *Limiter) Admit(now time.Time, capacity float64, movable bool) bool {
 	const slice, length = time.Second / limiterSlices, limiterSlices + 1
 	if l.start.IsZero() {

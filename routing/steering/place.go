@@ -80,8 +80,9 @@ func (d *Decisions) level(r *Request, choices []routing.LocationName) (level, st
 		if level = (load + here.Load) / (capacity + here.Capacity); level <= fullLevel {
 			return fullLevel, 0
 		}
-		// The cluster is overloaded, so aim for equal utilization everywhere. Divide by the whole
-		// local load, because a gateway in this state calls Place for every request.
+		// The cluster is overloaded, so aim for equal utilization everywhere. In this state, a
+		// gateway calls Place for every request, not only for those above its capacity. The share
+		// that stays is therefore relative to the whole local load.
 		return level, level * here.Capacity / max(here.Load, minRate)
 	}
 	level = max(fullLevel, (load+here.Leaving)/capacity)

@@ -85,8 +85,9 @@ func solveFrom(clients []Client, capacity rates, level float64, current shares) 
 	return best
 }
 
-// overflow returns the greedy assignment with the lowest utilization. It gives the solver a second
-// starting point, which helps when moves must cascade through a small location.
+// overflow finds the lowest utilization, starting at s.level, at which fill can place every client,
+// and returns fill's result. This gives the solver a second starting point. It helps when a small
+// location must move its own clients away to make room for those of a neighbour.
 func (s *solver) overflow() shares {
 	const step, steps = 0.01, 255
 	n := sort.Search(steps, func(n int) bool { return s.fill(s.level+step*float64(n)) != nil })
@@ -146,7 +147,8 @@ type limits func(at int) (low, high uint16)
 
 func anyShare(int) (low, high uint16) { return 0, routing.Slots }
 
-// reset sets the shares to start, or to their lower limits if those are higher.
+// reset sets the number of hash slots that each location sheds to its value in start, but no less
+// than its lower limit. It then reassigns all clients accordingly.
 func (s *solver) reset(start shares, within limits) {
 	for at, name := range s.names {
 		low, _ := within(at)
