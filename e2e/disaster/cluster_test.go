@@ -80,7 +80,7 @@ func prepareCluster(t *testing.T, s setup) *cluster {
 		c.addServices(t, conf)
 	}
 	c.declareCapacity(t, conf)
-	c.ttl = prepareTTL(t, conf)
+	c.ttl = c.prepareTTL(t, conf)
 	c.document, c.path = hosttest.Read(t, conf+"/service.yaml"), "/orders"
 	hosttest.CopyFiles(t, c.dir, steps)
 	c.startDNS(t, regexp.MustCompile(`\S+ \d+ IN (NS|A) \S+`).FindAllString(steps, -1))

@@ -104,10 +104,11 @@ func (c *cluster) declareCapacity(t *testing.T, dir string) {
 	hosttest.Write(t, dir, "service.yaml", document)
 }
 
-// prepareTTL returns the TTL of a service document, after shortening it for -short.
-func prepareTTL(t *testing.T, dir string) time.Duration {
+// prepareTTL returns the TTL of a service document, after shortening it for -short. Setups with
+// a capacity keep it, because a short outage has too few failed requests to estimate them within 10 %.
+func (s setup) prepareTTL(t *testing.T, dir string) time.Duration {
 	pattern, document := regexp.MustCompile(`\bttl: (\d+)`), hosttest.Read(t, dir+"/service.yaml")
-	if testing.Short() {
+	if testing.Short() && s.capacity == nil {
 		document = pattern.ReplaceAllString(document, "ttl: 5")
 		hosttest.Write(t, dir, "service.yaml", document)
 	}

@@ -102,7 +102,7 @@ func (tr *steeringTrial) notReturned() samples {
 
 // settleTime is the time after a fault from which DNS must be stable.
 func (tr *steeringTrial) settleTime() time.Duration {
-	if testing.Short() {
+	if testing.Short() && tr.capacity == nil {
 		// A shorter TTL does not speed up health checks, the change of owner or the estimate of demand.
 		return 3*tr.ttl + 10*time.Second
 	}
