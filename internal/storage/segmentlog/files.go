@@ -2,12 +2,11 @@ package segmentlog
 
 import (
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
 
-	"golang.org/x/sys/unix"
+	"meridian/internal/storage/diskspace"
 )
 
 const (
@@ -126,15 +125,7 @@ func (l *Log) checkSpace(size int) error {
 	if err := os.MkdirAll(l.dir, 0o700); err != nil {
 		return err
 	}
-	var disk unix.Statfs_t
-	if unix.Statfs(l.dir, &disk) != nil || disk.Blocks == 0 {
-		return nil //nolint:nilerr // not every file system reports its size
-	}
-	free, total := float64(disk.Bavail)*float64(disk.Bsize), float64(disk.Blocks)*float64(disk.Bsize)
-	if free-float64(size) < min(reservedSpace, total/10) {
-		return fmt.Errorf("the disk of %s is almost full", l.dir)
-	}
-	return nil
+	return diskspace.Reserve{Bytes: reservedSpace, Share: .1}.Check(l.dir, size)
 }
 
 // Writable reports whether a Write can be expected to succeed.

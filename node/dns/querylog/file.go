@@ -13,6 +13,8 @@ import (
 	"path/filepath"
 
 	"golang.org/x/sys/unix"
+
+	"meridian/internal/storage/diskspace"
 )
 
 const (
@@ -136,14 +138,7 @@ func (f *rotatingFile) append(frames []byte) error {
 }
 
 func (f *rotatingFile) checkSpace(size int) error {
-	var disk unix.Statfs_t
-	if unix.Fstatfs(int(f.file.Fd()), &disk) == nil && disk.Blocks > 0 { // not every file system reports its size
-		free, total := float64(disk.Bavail)*float64(disk.Bsize), float64(disk.Blocks)*float64(disk.Bsize)
-		if free-float64(size) < min(reservedSpace, total/5) {
-			return fmt.Errorf("the disk of %s is almost full", f.path)
-		}
-	}
-	return nil
+	return diskspace.Reserve{Bytes: reservedSpace, Share: .2}.Check(f.path, size)
 }
 
 // rotate starts a new file. It renames files only up to the first unused number, so that
