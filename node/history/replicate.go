@@ -12,6 +12,7 @@ import (
 
 	"meridian/cluster"
 	"meridian/cluster/intent"
+	"meridian/internal/backoff"
 	"meridian/internal/storage/segmentlog"
 	"meridian/node/members"
 	"meridian/node/members/rpc"
@@ -349,10 +350,7 @@ func (r *Replicator) fetch(ctx context.Context, peer cluster.NodeID, st *stream,
 		}
 		r.store.maintain(st, began)
 		if paced {
-			select {
-			case <-time.After(min(lifecycle.Cooldown(time.Since(began)), time.Second)):
-			case <-ctx.Done():
-			}
+			backoff.Sleep(ctx.Done(), min(lifecycle.Cooldown(time.Since(began)), time.Second))
 		}
 	}
 	return nil

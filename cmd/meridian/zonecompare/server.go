@@ -13,6 +13,7 @@ import (
 
 	"github.com/miekg/dns"
 
+	"meridian/internal/backoff"
 	"meridian/internal/network/dnswire"
 )
 
@@ -109,9 +110,6 @@ func (s *Server) wait(ctx context.Context) error {
 	delay := max(s.next.Sub(now), 0)
 	s.next = now.Add(delay + s.interval)
 	s.mu.Unlock()
-	select {
-	case <-ctx.Done():
-	case <-time.After(delay):
-	}
+	backoff.Sleep(ctx.Done(), delay)
 	return ctx.Err()
 }
