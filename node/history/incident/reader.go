@@ -9,9 +9,12 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"meridian/admin/api"
 	"meridian/cluster/intent"
 	"meridian/internal/drill"
+	"meridian/internal/panics"
 	"meridian/internal/storage/segmentlog"
 	"meridian/node/current"
 	"meridian/node/history"
@@ -21,6 +24,7 @@ import (
 
 const (
 	maxQueries  = 2
+	maxReaders  = 3 // goroutines of one query
 	maxPeriod   = 3660 * 24 * time.Hour
 	maxDetailed = 3*time.Hour + 15*time.Minute // longer periods are read from the summary
 	maxSteps    = 40_000                       // of all nodes together
@@ -50,6 +54,7 @@ type query struct {
 	period  drill.Period
 	sources [2]source // the detailed stream and the summary
 	notes   []string
+	err     error // set if reading has failed
 
 	profiles  map[string]bool // the names that occur in the records read
 	locations map[routing.LocationName]bool
@@ -69,7 +74,8 @@ func (r *Reader) run(ctx context.Context, in api.TrafficQuery, answer func(*quer
 		profiles: map[string]bool{"": true}, locations: map[routing.LocationName]bool{"": true},
 	}
 	r.refresh(ctx, q)
-	if err := cmp.Or(answer(q), ctx.Err()); err != nil {
+	err := answer(q)
+	if err = cmp.Or(err, q.err, ctx.Err()); err != nil {
 		return err
 	}
 	return r.checkNames(q, in.Profile, routing.LocationName(in.Location))
@@ -133,12 +139,14 @@ func (q *query) read(ctx context.Context, s *selection, steps int) (out []*serie
 	}
 	s.step = max(s.step, drill.Stamp(drill.RoundStep(s.Length(), min(steps, 10+maxSteps/(len(nodes)+1))).Milliseconds()))
 	s.From, s.To = s.From/s.step*s.step, (s.To+s.step-1)/s.step*s.step
-	for _, node := range slices.Sorted(maps.Keys(nodes)) {
-		one := &series{selection: *s, node: node, columns: map[string][]float64{}, Coverage: drill.Coverage{Profiles: map[string]*drill.Tally{}}}
-		one.fill(ctx, sources[0])
-		one.fill(ctx, sources[1])
+	all, err := s.readNodes(ctx, slices.Sorted(maps.Keys(nodes)), sources)
+	if err != nil {
+		q.err = err
+		return nil
+	}
+	for _, one := range all {
 		if one.damaged {
-			q.note("Some traffic counts of node %s are damaged, and were skipped.", node)
+			q.note("Some traffic counts of node %s are damaged, and were skipped.", one.node)
 		}
 		one.Recorded = one.covered[totalTable]
 		if last := len(one.Recorded) - 1; last >= 0 && one.Recorded[last].To == one.idle { // its next record is not due yet
@@ -151,4 +159,26 @@ func (q *query) read(ctx context.Context, s *selection, steps int) (out []*serie
 		}
 	}
 	return out
+}
+
+// readNodes reads the series of several nodes in parallel. A panic becomes an error.
+func (s selection) readNodes(ctx context.Context, nodes []string, sources [2]source) ([]*series, error) {
+	out := make([]*series, len(nodes))
+	var readers errgroup.Group
+	readers.SetLimit(maxReaders)
+	for i, node := range nodes {
+		readers.Go(func() (err error) {
+			defer func() {
+				if cause := recover(); cause != nil {
+					err = panics.Error("reading traffic counts panicked", cause)
+				}
+			}()
+			out[i] = &series{selection: s, node: node, columns: map[string][]float64{}, Coverage: drill.Coverage{Profiles: map[string]*drill.Tally{}}}
+			out[i].fill(ctx, sources[0])
+			out[i].fill(ctx, sources[1])
+			return nil
+		})
+	}
+	err := readers.Wait()
+	return out, err
 }
