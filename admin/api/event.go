@@ -23,6 +23,10 @@ type Event struct {
 	Key string `json:"-"`
 }
 
+// FirstHealthCheck marks the text of a backend_down event if the gateway has not seen the backend
+// up since it started. Incident reports look for it in stored events, so it must not be reworded.
+const FirstHealthCheck = " at its first health check"
+
 // EventLost is the kind of the first event in a stream if events after the requested ID
 // have already been dropped.
 const EventLost = "events_lost"

@@ -45,7 +45,7 @@ func (s *Server) healthChanged(t healthprobe.Transition) {
 	}
 	state := t.New.String()
 	if t.Old == routing.Unchecked {
-		state += " at its first health check"
+		state += api.FirstHealthCheck
 	}
 	s.opts.Event("backend_"+t.New.String(), "backend/"+string(t.Target), "backend %s is %s: %s", t.Target, state, cmp.Or(t.Detail, string(t.Reason)))
 }

@@ -92,7 +92,7 @@ func addEvents(h *drill.History, events []api.Event, visible func(*api.Event) bo
 			return h.Faults[i].Ended != 0
 		})
 		// A gateway may never be able to reach the backends of other regions.
-		if kinds := endingKinds(e.Kind); kinds != nil && !strings.Contains(e.Text, "at its first health check") {
+		if kinds := endingKinds(e.Kind); kinds != nil && !strings.Contains(e.Text, api.FirstHealthCheck) {
 			for _, kind := range kinds {
 				open[ending{kind, e.Subject}] = append(open[ending{kind, e.Subject}], len(h.Faults))
 			}
