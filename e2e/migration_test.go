@@ -14,6 +14,7 @@ func variedZone(records int) string {
 	lines := []string{
 		"$ORIGIN move.test.", "$TTL 300", "@ SOA ns.old.test. admin 2026010101 3600 600 86400 60", "@ NS ns.old.test.",
 		"@ MX 10 host0", "changed A 192.0.2.1", "shorter TXT same", `odd\.label\032\$ TXT "\"\\;\200" ""`,
+		`oblivious HTTPS \# 7 00010000080000`, // the ohttp parameter
 	}
 	for i := range 20 { // too large for UDP
 		lines = append(lines, fmt.Sprintf("large TXT %0200d", i))

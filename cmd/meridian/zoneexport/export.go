@@ -70,7 +70,7 @@ func (x *Exporter) Export(z *dnsserver.Zone) File {
 		x.options.Serial, cmp.Or(z.SOA.Refresh, 3600), cmp.Or(z.SOA.Retry, 600), cmp.Or(z.SOA.Expire, 1209600), cmp.Or(z.SOA.Minimum, 30)))
 	w.nameServers(z, x.service.Zones)
 	for _, r := range slices.SortedStableFunc(slices.Values(z.Records), func(a, b dnswire.Record) int { return a.Name.Compare(b.Name) }) {
-		w.record(r.Name, r.TTL, dnswire.TypeName(r.Type), r.Data())
+		w.record(r.Name, r.TTL, dnswire.TypeName(r.Type), r.PortableData())
 	}
 	for _, name := range slices.SortedFunc(maps.Keys(z.Profiles), dnswire.Name.Compare) {
 		if x.service.Unused(z.Profiles[name]) {
@@ -98,7 +98,7 @@ func (w *zoneWriter) warn(format string, args ...any) {
 }
 
 func (w *zoneWriter) record(name dnswire.Name, ttl uint32, rrtype, data string) {
-	if name[0] == '$' { // would start a directive
+	if name[0] == '$' || name[0] == '#' { // would start a directive, or a comment for some importers
 		name = `\` + name
 	}
 	fmt.Fprintf(&w.text, "%s\t%d\tIN\t%s\t%s\n", name, ttl, rrtype, data)
