@@ -55,7 +55,5 @@ func (c *Client) EditResources(ctx context.Context, e api.ResourceEdit, t api.Ch
 // IsOlderRelease reports whether EditResources changed nothing because the node or the primary
 // does not support it. Released nodes have no error code for that.
 func IsOlderRelease(err error) bool {
-	kind := KindOf(err)
-	return kind == api.NotFound && strings.Contains(err.Error(), `path "/v1/plan/edit"`) ||
-		kind == api.Conflict && strings.Contains(err.Error(), api.OlderRelease)
+	return IsUnsupported(err) || KindOf(err) == api.Conflict && strings.Contains(err.Error(), api.OlderRelease)
 }

@@ -3,7 +3,6 @@ package client
 import (
 	"context"
 	"errors"
-	"strings"
 	"time"
 
 	"meridian/admin/api"
@@ -14,7 +13,7 @@ import (
 func (c *Client) Timeline(ctx context.Context, q api.EventQuery) (api.Events, error) {
 	query := queryOf(append(eventFilters(q), "timeline", "true", "limit", nonZero(q.Limit))...)
 	out, err := get[api.Events](ctx, c, "/v1/events", query)
-	if KindOf(err) == api.Invalid && strings.Contains(err.Error(), "query.timeline") { // an unknown parameter
+	if IsUnsupported(err) {
 		out, err = c.Events(ctx, "", q.Limit)
 	}
 	if err == nil && !out.Timeline && q.Filtered() {

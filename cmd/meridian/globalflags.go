@@ -91,7 +91,10 @@ func (a *globalFlags) withClient(do func(*cobra.Command, []string, *client.Clien
 			return err
 		}
 		defer c.Close()
-		return suggestName(cmd, args, c, do(cmd, args, c))
+		if err = do(cmd, args, c); client.IsUnsupported(err) {
+			return fmt.Errorf("%w\nThe node may run an earlier release. Upgrade it, or use --server to connect to a newer one", err)
+		}
+		return suggestName(cmd, args, c, err)
 	}
 }
 
