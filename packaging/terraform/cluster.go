@@ -5,7 +5,6 @@ import (
 	"errors"
 	"math/rand/v2"
 	"slices"
-	"strings"
 	"time"
 
 	"meridian/admin/api"
@@ -40,17 +39,22 @@ func call[T any](ctx context.Context, c *cluster, request func(context.Context) 
 // resource reads an entry of the plan. Its Value is nil if it does not exist.
 func (c *cluster) resource(ctx context.Context, kind, name string) (api.Resource, error) {
 	found, err := call(ctx, c, func(ctx context.Context) (api.Resource, error) { return c.client.TaggedResource(ctx, kind, name) })
-	if isAbsent(err) {
-		return api.Resource{}, nil
+	if client.KindOf(err) == api.NotFound {
+		// A node that lacks the route responds with 404 too, but cannot list the entries either.
+		_, err = call(ctx, c, func(ctx context.Context) (api.Resources, error) { return c.client.Resources(ctx, kind, "") })
 	}
 	return found, err
 }
 
-// isAbsent reports whether err says that an entry does not exist. The status alone is not
-// enough, because a node that lacks the route also responds with 404.
-func isAbsent(err error) bool {
-	kind := client.KindOf(err)
-	return (kind == api.NotFound || kind == api.Precondition) && strings.HasSuffix(err.Error(), "is not in the plan")
+// remove deletes an entry of the plan. It is not an error if the entry is already gone.
+func (c *cluster) remove(ctx context.Context, kind, name, etag string) (api.Change, error) {
+	change, err := c.edit(ctx, api.ResourceChange{Action: api.ActionDelete, Kind: kind, Name: name, IfMatch: etag})
+	if code := client.KindOf(err); code == api.NotFound || code == api.Precondition {
+		if found, readErr := c.resource(ctx, kind, name); readErr == nil && found.Value == nil {
+			return change, nil
+		}
+	}
+	return change, err
 }
 
 // edit changes one entry of the plan. Unlike PUT, this route accepts entries above 64 KiB.

@@ -13,18 +13,19 @@ import (
 	"meridian/admin/api"
 )
 
-// failOnce connects to a server that rejects its first request.
-func failOnce(t *testing.T, fault api.Fault) *cluster {
+// failing connects to a server that rejects its first requests with the given faults.
+func failing(t *testing.T, faults ...api.Fault) *cluster {
 	t.Helper()
-	var done atomic.Bool
+	var requests atomic.Int32
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		if done.Swap(true) {
+		i := int(requests.Add(1)) - 1
+		if i >= len(faults) {
 			fmt.Fprint(w, "{}")
 			return
 		}
 		w.Header().Set("Content-Type", "application/problem+json")
-		w.WriteHeader(fault.Status)
-		json.NewEncoder(w).Encode(fault)
+		w.WriteHeader(faults[i].Status)
+		json.NewEncoder(w).Encode(faults[i])
 	}))
 	t.Cleanup(server.Close)
 	c, m := &cluster{}, providerModel{Servers: []string{server.URL}, Token: types.StringValue("test")}
@@ -40,7 +41,7 @@ func TestRetries(t *testing.T) {
 		status  int
 		retried bool
 	}{{api.Busy, 503, true}, {api.TooMany, 429, true}, {api.Unavailable, 503, true}, {api.Timeout, 504, false}, {api.Conflict, 409, false}} {
-		_, err := failOnce(t, api.Fault{Code: tc.kind, Status: tc.status}).edit(t.Context(), api.ResourceChange{})
+		_, err := failing(t, api.Fault{Code: tc.kind, Status: tc.status}).edit(t.Context(), api.ResourceChange{})
 		if (err == nil) != tc.retried {
 			t.Errorf("%s: got %v, want a retry = %t", tc.kind, err, tc.retried)
 		}
@@ -48,9 +49,22 @@ func TestRetries(t *testing.T) {
 }
 
 func TestMissingRouteIsNotADeletedResource(t *testing.T) {
-	c := failOnce(t, api.Fault{Code: api.NotFound, Status: 404, Detail: `unknown path "/v1/plan/profiles/shop"`})
-	if got, err := c.resource(t.Context(), profileKind, "shop"); err == nil {
-		t.Errorf("got %v, want an error", got)
+	notFound := api.Fault{Code: api.NotFound, Status: 404}
+	if got, err := failing(t, notFound, notFound).resource(t.Context(), profileKind, "shop"); err == nil {
+		t.Errorf("without the routes: got %v, want an error", got)
+	}
+	if got, err := failing(t, notFound).resource(t.Context(), profileKind, "shop"); err != nil || got.Value != nil {
+		t.Errorf("without the profile: got %v, %v, want no value and no error", got, err)
+	}
+}
+
+func TestRemoveAfterAnotherChange(t *testing.T) {
+	changed := api.Fault{Code: api.Precondition, Status: 412}
+	if _, err := failing(t, changed).remove(t.Context(), profileKind, "shop", "1"); err == nil {
+		t.Error("got no error for a profile that has changed")
+	}
+	if _, err := failing(t, changed, api.Fault{Code: api.NotFound, Status: 404}).remove(t.Context(), profileKind, "shop", "1"); err != nil {
+		t.Errorf("got %v for a profile that is already gone", err)
 	}
 }
 

@@ -94,8 +94,8 @@ func (r *planResource) Delete(ctx context.Context, req resource.DeleteRequest, r
 	if failed(&resp.Diagnostics, r.cannot("delete", id), r.cluster.protectOverrides(ctx, r.kind.name, id, endedByDeletion)) {
 		return
 	}
-	change, err := r.cluster.edit(ctx, api.ResourceChange{Action: api.ActionDelete, Kind: r.kind.name, Name: id, IfMatch: etag})
-	if !isAbsent(err) && !failed(&resp.Diagnostics, r.cannot("delete", id), err) {
+	change, err := r.cluster.remove(ctx, r.kind.name, id, etag)
+	if !failed(&resp.Diagnostics, r.cannot("delete", id), err) {
 		warn(&resp.Diagnostics, change)
 	}
 }
