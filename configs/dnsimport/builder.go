@@ -146,6 +146,7 @@ func (b *Builder) keepSOA(g *Group) {
 	contact := strings.Replace(strings.TrimSuffix(string(soa.Contact), "."), `\@`, "@", 1)
 	if _, err := dnswire.ParseContact(contact); err == nil {
 		b.soa.Set("contact", contact)
+		g.Approximate("the contact %s is kept, so change soa.contact if it is the old provider's", contact)
 	} else {
 		g.Approximate("the contact %s is not an email address, so the default is used", soa.Contact)
 	}

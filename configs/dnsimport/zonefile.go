@@ -35,7 +35,11 @@ func ZoneFile(file importing.Source, include func(name string) ([]byte, error), 
 	if len(z.errs) > 0 {
 		return &importing.Result{Changed: b.Changed, Refused: z.errs}
 	}
+	z.qualifyTargets()
 	z.addNotes(b, file.Name)
+	if last := text[strings.LastIndexAny(text, "\r\n")+1:]; strings.Trim(last, " \t\x1a") != "" {
+		b.Changed = append(b.Changed, importing.Note{File: file.Name, Message: "the last line has no line break, so check that the file was not cut off: " + importing.Printable(last)})
+	}
 	if slices.ContainsFunc(z.records, (*fileRecord).usesRoute53) {
 		b.addCLI53(z.records)
 	} else {
@@ -44,8 +48,9 @@ func ZoneFile(file importing.Source, include func(name string) ([]byte, error), 
 	return b.Finish()
 }
 
-// addNotes reports what applies to many records alike.
+// addNotes reports the findings that do not change the status of a group.
 func (z *zoneReader) addNotes(b *Builder, file string) {
+	b.Changed = append(b.Changed, z.notes...)
 	if z.automaticTTL {
 		b.Changed = append(b.Changed, importing.Note{File: file, Message: fmt.Sprintf("TTL 1 means automatic at Cloudflare, and is imported as %d seconds", cloudflareTTL)})
 	}
@@ -72,13 +77,21 @@ type fileRecord struct {
 // another name.
 func (r *fileRecord) isAlias() bool { return r.rrtype == "ALIAS" || r.rrtype == "ANAME" }
 
+func (r *fileRecord) isUnquotedText() bool {
+	return r.rrtype == "TXT" && len(r.fields) > 0 && r.fields[0] != `\#` && !strings.Contains(strings.Join(r.fields, ""), `"`)
+}
+
+func (r *fileRecord) note(message string) importing.Note {
+	return importing.Note{File: r.file, Path: r.path, Message: fmt.Sprintf("%s %s: %s", r.owner, r.rrtype, message)}
+}
+
 // data returns the record's data in canonical form, or the reason why it cannot be imported.
 func (r *fileRecord) data() (string, error) {
 	text := strings.Join(r.fields, " ")
 	rrtype, err := dnswire.ParseType(r.rrtype)
 	switch {
 	case r.class == "AZURE":
-		return "", fmt.Errorf("it is an alias of the Azure resource %q; add a profile for that resource's host name or address", text)
+		return "", fmt.Errorf("it is an alias of an Azure resource (%q); add a profile for that resource's host name or address", text)
 	case r.class != "IN":
 		return "", fmt.Errorf("class %s is not supported", r.class)
 	case slices.Contains([]string{"DNSKEY", "CDS", "CDNSKEY"}, r.rrtype):
@@ -87,7 +100,7 @@ func (r *fileRecord) data() (string, error) {
 		rrtype = dnswire.TypeCNAME
 	case err != nil:
 		return "", errors.New(`unknown record type; if it has a number, write the record as TYPE123 \# LENGTH HEX (RFC 3597)`)
-	case r.rrtype == "TXT" && text != "" && r.fields[0] != `\#` && !strings.Contains(text, `"`):
+	case r.isUnquotedText():
 		text = `"` + strings.Join(r.fields, `" "`) + `"`
 	}
 	data, err := dnswire.ParseData(dnswire.Record{Name: r.owner, Type: rrtype}, text, r.origin)
@@ -105,16 +118,20 @@ func (b *Builder) addFileRecords(records []*fileRecord) {
 	}
 	groups := map[key]*Group{}
 	var aliases []*Group
+	hasOtherTypes := map[dnswire.Name]bool{}
+	for _, r := range records {
+		hasOtherTypes[r.owner] = hasOtherTypes[r.owner] || r.rrtype != "CNAME"
+	}
 	for _, r := range records {
 		g := groups[key{r.owner, r.rrtype}]
 		if g == nil {
 			g = b.Add(r.owner, r.rrtype, r.file, r.path)
 			groups[key{r.owner, r.rrtype}], g.TTL = g, r.ttl
-			if r.isAlias() || r.rrtype == "CNAME" && r.owner == b.Zone {
+			if r.isAlias() || r.rrtype == "CNAME" && (r.owner == b.Zone || isProxied(r.comment) && hasOtherTypes[r.owner]) {
 				aliases = append(aliases, g)
 			}
 		}
-		if !g.unsupported() {
+		if !g.unsupported() || r.class == "AZURE" && len(g.Reasons) < 2 { // the aliases for A and AAAA share a group
 			g.addFileRecord(r)
 		}
 	}

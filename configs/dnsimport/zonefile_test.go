@@ -109,10 +109,37 @@ t TXT "\200"`, `t 60 TXT "\200"`,
 	}
 }
 
+// exportCases are files that a reader of the standard syntax would misread without any error.
+func exportCases() []zoneCase {
+	soa := func(server string) string { return zoneHead + "@ SOA " + server + " m.example.net. 1 2h 1h 1w 60\n" }
+	const (
+		targets = "@ MX 1 mx.example.net\na.eu A 192.0.2.1\nb CNAME a.eu"
+		inZone  = "\na.eu 60 A 192.0.2.1\nb 60 CNAME a.eu.example.com."
+		texts   = "@ TXT v=spf1 -all\nk TXT k=rsa; p=AB"
+	)
+	return []zoneCase{
+		{"targets in BIND", zoneHead + targets, "@ 60 MX 1 mx.example.net.example.com." + inZone, []string{"MX: the target has no trailing dot"}},
+		{"targets at AWS", soa("n.awsdns-1.com.") + targets, "@ 60 MX 1 mx.example.net." + inZone, []string{"approximated z: line 4"}},
+		{
+			"targets beside an alias", soa("n.awsdns-1.com.") + "@ MX 1 mx.example.net\nold AWS ALIAS Z1 x.example.net.", "@ 60 MX 1 mx.example.net.",
+			[]string{"MX: a name without a trailing dot", "older cli53"},
+		},
+		{"GoDaddy", soa("n.domaincontrol.com.") + "_a._tcp.@ SRV 1 2 3 s.example.net", "_a._tcp 60 SRV 1 2 3 s.example.net.", nil},
+		{"text in BIND", zoneHead + texts, "@ 60 TXT \"v=spf1\" \"-all\"\nk 60 TXT \"k=rsa\"", []string{"k.example.com. TXT: the text has no quotes"}},
+		{"text at DigitalOcean", soa("ns1.digitalocean.com.") + texts, "@ 60 TXT \"v=spf1 -all\"\nk 60 TXT \"k=rsa; p=AB\"", nil},
+		{"hash comments", "# SOA (old\n" + zoneHead + "# NS records\na A 192.0.2.1", "a 60 A 192.0.2.1", []string{"start with # (2)"}},
+		{
+			"Cloudflare services", zoneHead + "s CNAME example.net. ; cf_tags=cf-proxied:true\ns MX 1 route1.mx.cloudflare.net.", "s 60 MX 1 route1.mx.cloudflare.net.",
+			[]string{`"flatten":true`, "Email Routing"},
+		},
+		{"two Azure aliases", zoneHead + "w AZURE ALIAS A /v4\nw AZURE ALIAS AAAA /v6\nt TXT x", `t 60 TXT "x"`, []string{"/v4", "/v6"}},
+	}
+}
+
 func TestZoneFile(t *testing.T) {
-	for _, c := range zoneCases() {
+	for _, c := range append(zoneCases(), exportCases()...) {
 		t.Run(c.name, func(t *testing.T) {
-			r, records, report := importZoneText(t, c.text)
+			r, records, report := importZoneText(t, c.text+"\n")
 			if r.Document == nil || records != c.records {
 				t.Errorf("got\n%s\nwant\n%s\nreport: %s", records, c.records, report)
 			}
@@ -125,6 +152,14 @@ func TestZoneFile(t *testing.T) {
 				t.Errorf("with CRLF: got %s\nwant %s", windows, report)
 			}
 		})
+	}
+}
+
+func TestZoneFileCutInItsLastValue(t *testing.T) {
+	for last, want := range map[string]bool{"a A 192.0.2.1": true, "a A 192.0.2.10\n": false, "a A 192.0.2.10\r\n\x1a": false} {
+		if r, _, report := importZoneText(t, zoneHead+last); !r.Complete() || strings.Contains(report, "cut off") != want {
+			t.Errorf("%q: got %s; want a document, with a warning: %t", last, report, want)
+		}
 	}
 }
 
@@ -165,7 +200,7 @@ func TestZoneFileIsCheckedOnce(t *testing.T) {
 }
 
 func FuzzZoneFile(f *testing.F) {
-	for _, c := range zoneCases() {
+	for _, c := range append(zoneCases(), exportCases()...) {
 		f.Add(c.text)
 	}
 	f.Fuzz(func(t *testing.T, text string) { importZoneText(t, text) })

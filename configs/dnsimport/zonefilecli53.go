@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"meridian/configs/dnsimport/route53"
-	"meridian/configs/importing"
+	"meridian/internal/network/dnswire"
 )
 
 // routing returns the attributes of cli53's comment, such as `; AWS routing="WEIGHTED" weight=1`.
@@ -30,6 +30,9 @@ func (b *Builder) addCLI53(records []*fileRecord) {
 	var sets []route53.RecordSet
 	index := map[[3]string]int{}
 	for _, r := range records {
+		if r.difference != "" {
+			b.Changed = append(b.Changed, r.note(r.difference))
+		}
 		set := p.recordSet(r)
 		key := [3]string{set.Name, set.Type, r.routing()}
 		i, known := index[key]
@@ -40,7 +43,7 @@ func (b *Builder) addCLI53(records []*fileRecord) {
 		sets[i].ResourceRecords = append(sets[i].ResourceRecords, set.ResourceRecords...)
 		sets[i].Err = cmp.Or(sets[i].Err, set.Err)
 		if *set.TTL != *sets[i].TTL {
-			b.Changed = append(b.Changed, importing.Note{File: r.file, Path: r.path, Message: fmt.Sprintf("%s %s: the record gets the TTL of the first in its set, %d seconds", r.owner, r.rrtype, *sets[i].TTL)})
+			b.Changed = append(b.Changed, r.note(fmt.Sprintf("the record gets the TTL of the first in its set, %d seconds", *sets[i].TTL)))
 		}
 	}
 	b.addRoute53(&route53.Listing{Sets: sets})
@@ -73,7 +76,11 @@ func (p cli53Parser) octal(text string) string {
 
 func (p cli53Parser) readAlias(set *route53.RecordSet, r *fileRecord) error {
 	if len(r.fields) > 0 {
-		set.Type = importing.Printable(strings.ToUpper(r.fields[0]))
+		rrtype, err := dnswire.ParseType(strings.ToUpper(r.fields[0]))
+		if err != nil {
+			return errors.New("the syntax of older cli53 versions is not supported; use `meridian import route53`")
+		}
+		set.Type = dnswire.TypeName(rrtype)
 	}
 	if r.rrtype != "ALIAS" || len(r.fields) != 4 || r.fields[3] != "true" && r.fields[3] != "false" {
 		return errors.New("expected AWS ALIAS, followed by a type, a target, a hosted zone ID, and true or false")

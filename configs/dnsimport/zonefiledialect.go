@@ -2,8 +2,9 @@ package dnsimport
 
 import (
 	"regexp"
-	"slices"
 	"strings"
+
+	"meridian/internal/network/dnswire"
 )
 
 // cloudflareTTL is the TTL that Cloudflare serves for records whose TTL is automatic.
@@ -11,8 +12,9 @@ const cloudflareTTL = 300
 
 // dialect says which product wrote a zone file, where that changes its meaning.
 type dialect struct {
-	cloudflare, azure, aws bool
-	transfer               bool // output of dig axfr, which must end with a second SOA record
+	cloudflare, azure, aws, goDaddy, digitalOcean bool
+
+	transfer bool // output of dig axfr, which must end with a second SOA record
 }
 
 // header returns the part of a file in which exports identify themselves.
@@ -21,15 +23,19 @@ func header(text string) string { return text[:min(len(text), 4096)] }
 func dialectOf(text string) dialect {
 	has := func(pattern string) bool { return regexp.MustCompile(pattern).MatchString(header(text)) }
 	return dialect{
-		cloudflare: strings.Contains(text, "cf_tags=") || has(`SOA\s+\S+\.cloudflare\.com\b|;; Domain:.*\n;; Exported:`),
-		azure:      has(`Exported zone file from Azure`),
-		aws:        has(`SOA\s+\S+\.awsdns-`),
-		transfer:   has(`(?i)<<>> DiG .*\baxfr\b`) && !has(`\+onesoa`),
+		cloudflare:   strings.Contains(text, "cf_tags=") || has(`SOA\s+\S+\.cloudflare\.com\b|;; Domain:.*\n;; Exported:`),
+		azure:        has(`Exported zone file from Azure`),
+		aws:          has(`SOA\s+\S+\.awsdns-`),
+		goDaddy:      has(`SOA\s+\S+\.domaincontrol\.com\b`),
+		digitalOcean: has(`SOA\s+\S+\.digitalocean\.com\b`),
+		transfer:     has(`(?i)<<>> DiG .*\baxfr\b`) && !has(`\+onesoa`),
 	}
 }
 
-// unescape replaces Route 53's octal escape for a wildcard, which a zone file would read as "4".
+// unescape converts a provider's spelling of a name. Route 53 writes a wildcard as an octal escape,
+// which a zone file would read as "4", and GoDaddy ends some relative names with ".@".
 func (d dialect) unescape(name string) string {
+	name = strings.TrimSuffix(name, ".@")
 	if d.aws {
 		return strings.ReplaceAll(name, `\052`, "*")
 	}
@@ -41,20 +47,57 @@ func (z *zoneReader) applyDialect(r *fileRecord) {
 	if z.cloudflare && r.ttl == 1 {
 		r.ttl, z.automaticTTL = cloudflareTTL, true
 	}
-	if !z.azure || !slices.Contains([]string{"CNAME", "MX", "NS", "PTR", "SOA", "SRV"}, r.rrtype) {
+	if z.cloudflare && r.rrtype == "MX" && strings.HasSuffix(strings.Join(r.fields, " "), ".mx.cloudflare.net.") {
+		r.difference = "Cloudflare Email Routing may stop when the zone leaves Cloudflare; move the mail first"
+	}
+	if !r.isUnquotedText() {
 		return
 	}
-	for i, field := range r.fields {
-		if strings.Contains(field, ".") && !strings.HasSuffix(field, ".") {
+	if text := strings.Join(r.fields, " ") + r.comment; z.digitalOcean {
+		r.fields = []string{`"` + strings.ReplaceAll(text, `"`, `\"`) + `"`}
+		r.difference = "the text has no quotes, so the rest of the line is read as one string, as DigitalOcean exports it"
+	} else if len(r.fields) > 1 || strings.Contains(r.comment, "=") {
+		z.notes = append(z.notes, r.note("the text has no quotes, so it is split at spaces and ends at a semicolon; add quotes if that is not intended"))
+	}
+}
+
+// qualifyTargets handles targets such as "mail.example.net", which look like full names but lack the
+// trailing dot. The standard appends the origin, but some providers export full names in this way.
+func (z *zoneReader) qualifyTargets() {
+	exists := map[dnswire.Name]bool{dnswire.Root: true} // owners and their ancestors
+	for _, r := range z.records {
+		for name := r.owner; !exists[name]; name = name.Parent() {
+			exists[name] = true
+		}
+	}
+	targetField := map[string]int{"CNAME": 0, "NS": 0, "PTR": 0, "MX": 1, "SOA": 1, "SRV": 3}
+	for _, r := range z.records {
+		i, hasTarget := targetField[r.rrtype]
+		if !hasTarget || i >= len(r.fields) || r.origin == dnswire.Root {
+			continue
+		}
+		target := r.fields[i]
+		dot := strings.LastIndexByte(target, '.')
+		relative, err := r.origin.Resolve(target)
+		if err != nil || dot < 0 || dot == len(target)-1 {
+			continue
+		}
+		subtree, _ := r.origin.Resolve(target[dot+1:])
+		if z.azure || (z.aws || z.goDaddy) && !exists[subtree] {
 			r.fields[i] += "."
-			r.difference = "a name without a trailing dot is read as a full name, as Azure DNS stores it"
+			r.difference = "a name without a trailing dot is read as a full name, as the provider stores it"
+		} else if !exists[relative] && r.rrtype != "SOA" {
+			z.notes = append(z.notes, r.note("the target has no trailing dot, so it means "+string(relative)+"; add a dot if it is a full name"))
 		}
 	}
 }
 
+// isProxied reports whether a record's comment says that Cloudflare proxies it.
+func isProxied(comment string) bool { return strings.Contains(comment, "cf-proxied:true") }
+
 // applyCloudflareTags reports the Cloudflare features that a record's comment names.
 func (g *Group) applyCloudflareTags(comment, data string) {
-	switch proxied := strings.Contains(comment, "cf-proxied:true"); {
+	switch proxied := isProxied(comment); {
 	case proxied && (data == "100::" || strings.HasSuffix(data, ".cfargotunnel.com.")):
 		g.Refuse("%s can be reached only through Cloudflare's proxy", data)
 	case proxied:

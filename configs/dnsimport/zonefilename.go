@@ -21,6 +21,7 @@ func zoneName(file, text, given string) (zone dnswire.Name, guessed bool, err er
 	case start[0] == '{' || start[0] == '[':
 		return "", false, errors.New("the file is not a zone file; import the JSON of the AWS CLI with `meridian import route53`")
 	}
+	text, _ = convertHashComments(text)
 	soa, origin := declaredNames(text)
 	name := cmp.Or(given, soa, nameInHeader(text), origin)
 	if guessed = name == ""; guessed {

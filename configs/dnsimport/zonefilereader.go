@@ -34,6 +34,7 @@ type zoneReader struct {
 	fixedTTL bool   // ttl was set by $TTL, so records no longer change it
 
 	records      []*fileRecord
+	notes        []importing.Note
 	skipped      map[string]int // number of records of each generated type
 	soaCount     int
 	automaticTTL bool // some record has Cloudflare's automatic TTL
@@ -53,7 +54,18 @@ type fileScope struct {
 
 func linePath(line int) string { return "line " + strconv.Itoa(line) }
 
+// convertHashComments turns lines that start with # into comments. The standard would read
+// "# NS records" as a delegation.
+func convertHashComments(text string) (converted string, count int) {
+	text = "\n" + text
+	return strings.ReplaceAll(text, "\n#", "\n;")[1:], strings.Count(text, "\n#")
+}
+
 func (z *zoneReader) read(f *fileScope, text string) {
+	text, comments := convertHashComments(text)
+	if comments > 0 {
+		z.notes = append(z.notes, importing.Note{File: f.name, Message: fmt.Sprintf("lines that start with # (%d) are read as comments", comments)})
+	}
 	for e := range dnswire.Entries(strings.TrimSuffix(text, "\x1a")) { // Windows' copy command appends Ctrl-Z
 		var err error
 		switch {

@@ -140,7 +140,7 @@ func (g *Group) resourceEndpoint(s *RecordSet, host string) endpoint {
 	case g.Type == "CNAME":
 		g.Approximate("the alias is answered with a CNAME to %s", host)
 	case strings.HasSuffix(host, ".cloudfront.net"):
-		g.Approximate("the alias is flattened, so clients get the CloudFront servers near the name server; use a CNAME if possible")
+		g.Approximate("the alias is flattened, so clients get the CloudFront servers near the name server; below the apex, a CNAME avoids that")
 	default:
 		g.Approximate("aliases are flattened, so both A and AAAA queries get the addresses that the name server resolves")
 	}
