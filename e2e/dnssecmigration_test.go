@@ -5,14 +5,17 @@ package e2e
 import (
 	"fmt"
 	"net"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/miekg/dns"
 )
 
-// TestDNSSECForeignKeys prepares a signed zone for a move from BIND, without sharing private keys.
-// delv then validates the answers of each provider with the DNSKEY set of the other.
+// TestDNSSECForeignKeys moves a signed zone from BIND as the migration guide describes, without
+// sharing private keys. Validating resolvers must accept every answer once both
+// providers have exchanged their public keys.
 func TestDNSSECForeignKeys(t *testing.T) {
 	t.Parallel()
 	needRoot(t)
@@ -20,6 +23,7 @@ func TestDNSSECForeignKeys(t *testing.T) {
 	const zone, ours = "gtm.test.", "14"
 	w := newSignedHierarchy(t, shortTTL)
 	key, keyFile := w.generateKey(t, zone, "ECDSAP256SHA256")
+	w.delegate(t, "ns1", atNS1)
 	startOld := func(more string) func() {
 		write(t, w.dir, "old.zone", "$TTL 2\n@ SOA ns1 admin 1 60 60 60 2\n@ NS ns1\nwww A 192.0.2.1\n"+glue("ns1", atNS1)+key.String()+"\n"+more,
 			"old.conf", w.namedOptions("old", nameServerNumbers()...)+`zone "gtm.test" { type primary; notify no; file "old.zone.signed"; };`)
@@ -36,10 +40,14 @@ node: {name: new, location: West Europe, roles: [dns, admin], dataDir: state, se
 dns: {listen: ["%s:53"]}
 resolver: {servers: [%s]}
 admin: {socket: admin.sock}
+gateway: {peer: "%[1]s:7947"}
+cluster: {bind: "%[1]s:7946", keyFile: gossip.key, trust: any}
+planSource: api
 service: service.yaml
 `, v4(ours), v4(atResolver)), fmt.Sprintf(`
 name: shop
 zone: gtm.test
+primaryNode: new
 nameServers: [{name: new.gtm.test, addresses: [%s]}]
 dnssec: %s
 records: |
@@ -47,6 +55,7 @@ records: |
   @ 2 DNSKEY 257 3 13 %s
 `, v4(ours), shortTimes("enabled: true"), key.PublicKey))
 	writePrivate(t, n.path("secrets.key"), randomHex())
+	writePrivate(t, n.path("gossip.key"), randomHex())
 	n.start(t)
 	n.ready(t)
 	w.nodes = []*node{n}
@@ -61,7 +70,9 @@ records: |
 		t.Errorf("got %+v, although the zone is delegated to the other provider", p)
 	}
 	stopOld()
-	startOld("@ DNSKEY " + w.meridian(t, "dnssec", "status", "--query", "zones[0].keys[].dnskey", "-o", "tsv"))
+	stopOld = startOld("@ DNSKEY " + w.meridian(t, "dnssec", "status", "--query", "zones[0].keys[].dnskey", "-o", "tsv"))
+	w.startValidators(t, "")
+	w.validateFor(t, time.Second)
 	awaitStatus("awaiting-ds")
 	var set []*dns.DS
 	for line := range strings.Lines(w.meridian(t, "dnssec", "ds")) {
@@ -77,6 +88,52 @@ records: |
 
 	w.validateMixed(t, "15", ours, atNS1)
 	w.validateMixed(t, "16", atNS1, ours)
+
+	withoutOldKey, _, _ := strings.Cut(read(t, n.path("service.yaml")), "  @ 2 DNSKEY")
+	write(t, w.dir, "final.yaml", withoutOldKey)
+	if out, err := attempt(t, "meridian", "--server", n.server(), "--timeout", "1m", "plan", "apply", w.dir+"/final.yaml"); err == nil || !strings.Contains(out, "still delegated") {
+		t.Fatalf("removing the old key before the delegation: got %v, want the plan held\n%s", err, out)
+	}
+	w.validateFor(t, cacheExpiry)
+	w.delegate(t, "new", ours)
+	w.validateFor(t, 2*cacheExpiry)
+	stopOld()
+	w.setDS(t, zone, slices.DeleteFunc(set, func(ds *dns.DS) bool { return strings.EqualFold(ds.Digest, key.ToDS(dns.SHA256).Digest) })...)
+	w.change(t, "plan", "apply", w.dir+"/final.yaml")
+	w.validateFor(t, cacheExpiry)
+	for _, v := range w.validators {
+		w.await(t, v.number, "DNSKEY gtm.test", "only our key", func(m *dns.Msg) bool { return m.AuthenticatedData && len(recordsOf[*dns.DNSKEY](m.Answer)) == 1 })
+	}
+}
+
+// delegate replaces the NS records of gtm.test in its parent with one that has a short TTL.
+func (w *signedHierarchy) delegate(t *testing.T, host, number string) {
+	t.Helper()
+	host += ".gtm.test."
+	records := []dns.RR{
+		&dns.NS{Hdr: dns.RR_Header{Name: "gtm.test.", Rrtype: dns.TypeNS, Ttl: shortTTL}, Ns: host},
+		&dns.A{Hdr: dns.RR_Header{Name: host, Rrtype: dns.TypeA, Ttl: shortTTL}, A: net.ParseIP(v4(number))},
+	}
+	update := new(dns.Msg).SetUpdate("test.")
+	update.RemoveRRset(records)
+	update.Insert(records)
+	if m, err := w.exchange(at(atParent), update); err != nil || m.Rcode != dns.RcodeSuccess {
+		t.Fatalf("delegating to %s: %v\n%v", host, err, m)
+	}
+}
+
+// validateFor keeps asking each validator for an existing name and a missing one, while its cache expires.
+func (w *signedHierarchy) validateFor(t *testing.T, period time.Duration) {
+	t.Helper()
+	for end, ticks := time.Now().Add(period), time.Tick(150*time.Millisecond); time.Now().Before(end); <-ticks {
+		for _, v := range w.validators {
+			for question, want := range map[string]int{"A www.gtm.test": 1, "A " + randomHex()[:8] + ".gtm.test": 0} {
+				if m, err := w.query(v.number, question); err != nil || !m.AuthenticatedData || len(recordsOf[*dns.A](m.Answer)) != want {
+					t.Fatalf("%s: %s: want %d validated addresses, got %v\n%v", v.program, question, want, err, m)
+				}
+			}
+		}
+	}
 }
 
 // validateMixed runs delv against a server that acts like a cache during a migration: the DNSKEY
