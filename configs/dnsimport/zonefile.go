@@ -33,7 +33,7 @@ func ZoneFile(file importing.Source, include func(name string) ([]byte, error), 
 		z.errs = append(z.errs, importing.Note{File: file.Name, Message: "the zone transfer is incomplete because it does not end with the SOA record; transfer the zone again"})
 	}
 	if len(z.errs) > 0 {
-		return &importing.Result{Changed: b.Changed, Refused: z.errs}
+		return &importing.Result{Changed: append(b.Changed, z.notes...), Refused: z.errs}
 	}
 	z.qualifyTargets()
 	z.addNotes(b, file.Name)

@@ -127,7 +127,7 @@ func exportCases() []zoneCase {
 		{"GoDaddy", soa("n.domaincontrol.com.") + "_a._tcp.@ SRV 1 2 3 s.example.net", "_a._tcp 60 SRV 1 2 3 s.example.net.", nil},
 		{"text in BIND", zoneHead + texts, "@ 60 TXT \"v=spf1\" \"-all\"\nk 60 TXT \"k=rsa\"", []string{"k.example.com. TXT: the text has no quotes"}},
 		{"text at DigitalOcean", soa("ns1.digitalocean.com.") + texts, "@ 60 TXT \"v=spf1 -all\"\nk 60 TXT \"k=rsa; p=AB\"", nil},
-		{"hash comments", "# SOA (old\n" + zoneHead + "# NS records\na A 192.0.2.1", "a 60 A 192.0.2.1", []string{"start with # (2)"}},
+		{"hash", zoneHead + "#a A 192.0.2.1", "#a 60 A 192.0.2.1", []string{"line 3: the line is read as a record"}},
 		{
 			"Cloudflare services", zoneHead + "s CNAME example.net. ; cf_tags=cf-proxied:true\ns MX 1 route1.mx.cloudflare.net.", "s 60 MX 1 route1.mx.cloudflare.net.",
 			[]string{`"flatten":true`, "Email Routing"},
@@ -167,6 +167,7 @@ func TestZoneFileRefused(t *testing.T) {
 	const valid = zoneHead + "ok A 192.0.2.1\n"
 	for text, want := range map[string]string{
 		"":                                   "empty",
+		"# SOA record\n" + valid:             "comments start with ;",
 		"www A 192.0.2.1":                    "--zone",
 		valid + "a TXT ( x\nb A 192.0.2.1":   "z: line 4: a TXT x",
 		valid + "a TXT \"x":                  "not closed",

@@ -21,7 +21,6 @@ func zoneName(file, text, given string) (zone dnswire.Name, guessed bool, err er
 	case start[0] == '{' || start[0] == '[':
 		return "", false, errors.New("the file is not a zone file; import the JSON of the AWS CLI with `meridian import route53`")
 	}
-	text, _ = convertHashComments(text)
 	soa, origin := declaredNames(text)
 	name := cmp.Or(given, soa, nameInHeader(text), origin)
 	if guessed = name == ""; guessed {
@@ -49,11 +48,11 @@ func declaredNames(text string) (soa, firstOrigin string) {
 			origin = cmp.Or(next, origin)
 			continue
 		}
-		if !started {
+		if !started && (origin != dnswire.Root || !startsWithHash(e)) {
 			firstOrigin, started = strings.TrimSuffix(string(origin), "."), true
 		}
 		var r fileRecord
-		if owner, _, err := r.readHeader(e); err == nil && r.rrtype == "SOA" {
+		if owner, _, err := r.readHeader(e); err == nil && r.rrtype == "SOA" && !startsWithHash(e) {
 			if owner == "." {
 				return owner, firstOrigin
 			}

@@ -54,18 +54,10 @@ type fileScope struct {
 
 func linePath(line int) string { return "line " + strconv.Itoa(line) }
 
-// convertHashComments turns lines that start with # into comments. The standard would read
-// "# NS records" as a delegation.
-func convertHashComments(text string) (converted string, count int) {
-	text = "\n" + text
-	return strings.ReplaceAll(text, "\n#", "\n;")[1:], strings.Count(text, "\n#")
-}
+// startsWithHash reports whether an entry may be meant as a comment. By the standard, it is a record.
+func startsWithHash(e dnswire.Entry) bool { return len(e.Fields) > 0 && e.Fields[0][0] == '#' }
 
 func (z *zoneReader) read(f *fileScope, text string) {
-	text, comments := convertHashComments(text)
-	if comments > 0 {
-		z.notes = append(z.notes, importing.Note{File: f.name, Message: fmt.Sprintf("lines that start with # (%d) are read as comments", comments)})
-	}
 	for e := range dnswire.Entries(strings.TrimSuffix(text, "\x1a")) { // Windows' copy command appends Ctrl-Z
 		var err error
 		switch {
@@ -79,6 +71,9 @@ func (z *zoneReader) read(f *fileScope, text string) {
 			err = z.directive(f, e)
 		default:
 			err = z.record(f, e)
+		}
+		if startsWithHash(e) {
+			z.notes = append(z.notes, importing.Note{File: f.name, Path: linePath(e.Line), Message: "the line is read as a record, because comments start with ; and not with #"})
 		}
 		if err != nil {
 			z.errs = append(z.errs, importing.Note{File: f.name, Path: linePath(e.Line), Message: importing.Printable(strings.Join(e.Fields, " ")) + ": " + err.Error()})

@@ -98,7 +98,7 @@ func (w *zoneWriter) warn(format string, args ...any) {
 }
 
 func (w *zoneWriter) record(name dnswire.Name, ttl uint32, rrtype, data string) {
-	if name[0] == '$' || name[0] == '#' { // would start a directive, or a comment for some importers
+	if name[0] == '$' { // would start a directive
 		name = `\` + name
 	}
 	fmt.Fprintf(&w.text, "%s\t%d\tIN\t%s\t%s\n", name, ttl, rrtype, data)
