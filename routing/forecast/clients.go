@@ -12,9 +12,11 @@ import (
 
 // Clients is a group of clients that send the same query.
 type Clients struct {
-	Profile routing.ProfileName // the queried profile, or empty for any profile
+	// Profile is the profile that the clients query. It is empty if they represent all profiles.
+	Profile routing.ProfileName
 	Client  routing.Client
-	Weight  float64 // the number of queries or people
+	// Weight is the size of the group, as a number of DNS queries or an estimated number of people.
+	Weight float64
 }
 
 // Thin reduces a list to a representative sample of at most n entries. Entries are selected in
@@ -70,9 +72,9 @@ func Merged(all []Clients) []Clients {
 // samplesPerCountry is the minimum number of addresses that represent a country's clients.
 const samplesPerCountry = 16
 
-// Population estimates the clients from the number of people in each country. It spreads them
-// evenly over the country's IPv4 addresses in t, so that each class is weighted by its number of
-// addresses. The clients send no client subnet.
+// Population builds an estimated list of clients from the number of people in each country. It
+// spreads those people evenly over the IPv4 addresses that t assigns to the country. The returned
+// clients send no EDNS client subnet.
 func Population(t *routing.ClientTable, people map[routing.GeoCode]float64) []Clients {
 	classes := populatedClasses(t, people)
 	var out []Clients
@@ -90,15 +92,22 @@ func Population(t *routing.ClientTable, people map[routing.GeoCode]float64) []Cl
 	return out
 }
 
-// populatedClass holds the estimated population of one client class within a country.
+// populatedClass holds the estimated population of one client class. A class is a group of networks
+// with the same geographic area and the same nearest locations (see routing.ClassInfo).
 type populatedClass struct {
-	country         routing.GeoCode
-	people          float64
-	size, visited   float64 // number of IPv4 addresses, in total and visited so far
-	samples, placed float64 // number of sample addresses, in total and chosen so far
+	country routing.GeoCode
+	people  float64
+	// size is the number of IPv4 addresses in the class. visited is how many of them Population has
+	// iterated over so far.
+	size, visited float64
+	// samples is the number of addresses to pick as representatives of the class. placed is how
+	// many have been picked so far.
+	samples, placed float64
 }
 
-// populatedClasses divides the people of each country among its classes.
+// populatedClasses divides the people of each country among the groups of networks (classes) that t
+// has for the country, in proportion to their IPv4 addresses. The result is indexed by
+// routing.ClassID.
 func populatedClasses(t *routing.ClientTable, people map[routing.GeoCode]float64) []populatedClass {
 	classes := make([]populatedClass, t.Classes())
 	eachIPv4Block(t, func(class routing.ClassID, _ netip.Addr, size float64) { classes[class].size += size })

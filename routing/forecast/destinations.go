@@ -10,8 +10,8 @@ import (
 // Side is the routing state before or after a change.
 type Side struct {
 	*routing.Snapshot
-	// Times returns the round-trip times in milliseconds from a client to each location of the
-	// plan. Unknown times are 0. Times may be nil.
+	// Times returns the round-trip times in milliseconds from a client to each location, indexed by
+	// routing.LocationID. Unknown times are 0. Times may be nil.
 	Times func(client netip.Addr) []float64
 }
 
@@ -19,8 +19,8 @@ type Side struct {
 // special destination stands for clients that get no answer.
 type destination struct{ id, name string }
 
-// destinations assigns an index to each destination, which is the same before and after the change.
-// Index 0 means "no answer".
+// destinations numbers the locations and endpoints to which DNS can send a client. Each has the
+// same index before and after the routing change. Index 0 means "no answer".
 type destinations struct {
 	list []destination
 	ids  map[string]int
@@ -38,16 +38,19 @@ func (g *destinations) indexOf(of destination) int {
 // target pairs a destination with the location used to look up its round-trip time.
 type target struct {
 	destination int
-	location    routing.LocationID // NoLocation if it is unknown
+	// location is routing.NoLocation if the destination's location is unknown.
+	location routing.LocationID
 }
 
-// indexedSide is a Side with an index from answers to destinations.
+// indexedSide is a routing state with lookup tables that map each DNS answer to the locations or
+// endpoints in it.
 type indexedSide struct {
 	Side
 	destinations *destinations
-	endpoints    []target                 // by EndpointID
-	times        map[netip.Addr][]float64 // caches the results of Times, because most profiles have the same clients
-	sets         map[routing.SetID][]target
+	endpoints    []target // indexed by routing.EndpointID
+	// times caches the results of Side.Times, because most profiles have the same clients.
+	times map[netip.Addr][]float64
+	sets  map[routing.SetID][]target
 }
 
 func indexSide(s Side, g *destinations) *indexedSide {
@@ -82,8 +85,9 @@ func (c *indexedSide) locationOf(e *routing.Endpoint) routing.LocationID {
 	return routing.NoLocation
 }
 
-// inherited returns the default location for the endpoints of each nested profile. This is the
-// location that its parents specify, or NoLocation if they specify none or disagree.
+// inherited returns, for each profile, the location to assume for its endpoints that have none. A
+// nested profile inherits the location of the endpoints that point to it. The value is NoLocation
+// if those endpoints have no location or have different ones.
 func (c *indexedSide) inherited() map[routing.ProfileName]routing.LocationID {
 	out := map[routing.ProfileName]routing.LocationID{}
 	plan := c.Plan()
@@ -115,7 +119,8 @@ func (c *indexedSide) targetAt(location routing.LocationID, otherwise destinatio
 	return target{c.destinations.indexOf(otherwise), location}
 }
 
-// targets returns the destinations in an answer. Clients are assumed to use them equally.
+// targets returns the destinations in the DNS answer with the given ID. Clients are assumed to use
+// them equally.
 func (c *indexedSide) targets(id routing.SetID) []target {
 	out, known := c.sets[id]
 	if known {
@@ -137,8 +142,8 @@ func (c *indexedSide) targets(id routing.SetID) []target {
 	return out
 }
 
-// inService returns the destinations of a profile's available endpoints, including those in nested
-// profiles.
+// inService returns the destination indexes of a profile's available endpoints, including the
+// endpoints of nested profiles.
 func (c *indexedSide) inService(name routing.ProfileName) (out []int) {
 	id, known := c.ProfileID(name)
 	if !known {

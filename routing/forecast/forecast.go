@@ -13,17 +13,23 @@ import (
 // Input holds the data from which Make computes a forecast.
 type Input struct {
 	Before, After Side
-	Profiles      []routing.ProfileName // the profiles to include
-	Focus         routing.ProfileName   // if set, the summary describes only this profile
-	Only          []string              // if not empty, limits the listed profiles; the totals still cover all profiles
-	Clients       []Clients
-	Loads         map[routing.LocationName]Load // current load of each location, as reported by its gateways
+	// Profiles lists the profiles whose traffic is forecast.
+	Profiles []routing.ProfileName
+	// Focus, if set, is the only profile that the summary text describes.
+	Focus routing.ProfileName
+	// Only, if not empty, names the profiles to list in the result. The totals still cover all of
+	// Profiles.
+	Only    []string
+	Clients []Clients
+	// Loads holds the current load of each location, as reported by its gateways.
+	Loads map[routing.LocationName]Load
 }
 
 // Limits of a forecast.
 const (
-	// minProfileQueries is the number of queries that a profile needs to be forecast from its own
-	// clients. With fewer, the pooled clients of all profiles are used.
+	// minProfileQueries is the number of DNS queries needed for a representative sample of a
+	// profile's clients. For a profile with fewer queries, the forecast uses the combined clients
+	// of all profiles.
 	minProfileQueries = 500
 	// maxPooledClients limits the size of the client sample that is combined from all profiles.
 	maxPooledClients = 4000
@@ -35,7 +41,8 @@ const (
 	maxWarnings = 20
 )
 
-// Make computes a forecast. The caller fills in the description of where the clients came from.
+// Make predicts how clients and load move when routing changes from in.Before to in.After. It does
+// not know whether in.Clients was measured or estimated, so the caller must add that to the result.
 func Make(in *Input) *api.Forecast {
 	g := &destinations{ids: map[string]int{}}
 	g.indexOf(destination{name: "no answer"})
@@ -108,17 +115,23 @@ func sum(all []float64) (out float64) {
 
 // forecaster compares the routing of clients before and after a change.
 type forecaster struct {
-	before, after             *indexedSide
-	destinations              *destinations
-	sharesBefore, sharesAfter clientShares // traffic shares of the current client
+	before, after *indexedSide
+	destinations  *destinations
+	// sharesBefore and sharesAfter are scratch space that the tally method reuses for each client.
+	sharesBefore, sharesAfter clientShares
 }
 
 // clientShares describes how one client's queries are divided among the destinations.
 type clientShares struct {
-	share    []float64 // by destination
-	ms       []float64 // round-trip time by destination, or 0 if unknown
-	reached  []int     // the destinations with a nonzero share
-	failOpen float64   // the share that is sent to endpoints that are down
+	// share is the fraction of the queries that each destination gets, by destination index.
+	share []float64
+	// ms is the round-trip time to each destination in milliseconds, or 0 if it is unknown.
+	ms []float64
+	// reached lists the indexes of the destinations that get any queries.
+	reached []int
+	// failOpen is the fraction of the queries that are answered with unhealthy endpoints, because
+	// no healthy endpoint remains.
+	failOpen float64
 }
 
 func (p *clientShares) clear(destinations int) {
@@ -139,7 +152,8 @@ func (p *clientShares) add(n int, part, ms float64) {
 	p.ms[n] = ms
 }
 
-// route fills p with the destinations that a client gets in the routing state c.
+// route computes how a client's queries for a profile are divided among the destinations in routing
+// state c. It overwrites p with the result.
 func (m *forecaster) route(p *clientShares, c *indexedSide, profile routing.ProfileName, client routing.Client) {
 	p.clear(len(m.destinations.list))
 	id, known := c.ProfileID(profile)
@@ -154,7 +168,8 @@ func (m *forecaster) route(p *clientShares, c *indexedSide, profile routing.Prof
 	}
 	c.Odds(&routing.Query{Profile: id, Client: client}, func(o routing.Chance) {
 		targets := c.targets(o.Set)
-		if len(p.share) < len(m.destinations.list) { // c.targets has added a destination
+		// Grow the slices if c.targets has just registered a new destination.
+		if len(p.share) < len(m.destinations.list) {
 			p.share = append(p.share, make([]float64, len(m.destinations.list)-len(p.share))...)
 			p.ms = append(p.ms, make([]float64, len(m.destinations.list)-len(p.ms))...)
 		}
@@ -184,7 +199,8 @@ func (m *forecaster) tally(profile routing.ProfileName, clients []Clients) *tall
 	return t
 }
 
-// locations converts a tally to the API's list of locations, sorted by descending share of clients.
+// locations converts the per-destination totals in t to their API form. Locations with the most
+// clients before the change come first.
 func (m *forecaster) locations(t *tally) []api.ForecastLocation {
 	var out []api.ForecastLocation
 	for n := 1; n < len(t.rows); n++ {

@@ -7,12 +7,20 @@ import (
 
 // Load is the current load and the capacity of a location's gateways.
 type Load struct {
-	Rate      float64 // current requests per second
-	Capacity  float64 // maximum requests per second; if it is 0, Resources is used instead
-	Resources float64 // CPU or connection utilization, in percent
-	Limit     float64 // the overload threshold in percent; above 100 if autoscaling can add gateways
+	// Rate is the current number of requests per second.
+	Rate float64
+	// Capacity is the maximum number of requests per second, or 0 if it is unknown.
+	Capacity float64
+	// Resources is the CPU or connection utilization, in percent. It is used as the measure of load
+	// if Capacity is 0.
+	Resources float64
+	// Limit is the utilization, in percent, above which the location counts as overloaded. It
+	// exceeds 100 if autoscaling can add gateways.
+	Limit float64
 
-	Predicted *float64 // requests per second after the change, if steering has predicted them
+	// Predicted is the number of requests per second that package steering expects after the
+	// routing change, or nil if there is no prediction.
+	Predicted *float64
 }
 
 // addLoads sets the load of each location before and after the change.
@@ -33,7 +41,9 @@ func addLoads(all []api.ForecastLocation, without map[string]unanswered, loads m
 		}
 		return loads[routing.LocationName(l.ID)].Rate * share / l.Before
 	}
-	var moved, gained float64 // total request rate and total share of the clients that change location
+	// moved is the total request rate of the clients that change location, and gained is their
+	// share of all clients.
+	var moved, gained float64
 	for i := range all {
 		if g := gain(&all[i]); g < 0 {
 			moved += requests(&all[i], -g)

@@ -4,11 +4,15 @@ import "meridian/admin/api"
 
 // tally accumulates the share of clients that each destination gets before and after a change.
 type tally struct {
-	rows                          []row // by destination
-	moved                         float64
-	movedToHealthy                float64 // the share that moves to a healthy endpoint
-	failOpenAfter, failOpenBefore float64 // the share that is sent to endpoints that are down
-	msSaved                       mean    // round-trip time saved by the clients that move
+	rows  []row // indexed like destinations.list
+	moved float64
+	// movedToHealthy is the fraction of all clients that move to a healthy endpoint.
+	movedToHealthy float64
+	// failOpenAfter and failOpenBefore are the fractions of all clients that are sent to unhealthy
+	// endpoints, after and before the routing change.
+	failOpenAfter, failOpenBefore float64
+	// msSaved is the average drop in round-trip time for the clients that move, in milliseconds.
+	msSaved mean
 }
 
 // row holds the totals for one destination.
@@ -16,13 +20,19 @@ type row struct {
 	unanswered
 	before, after     float64
 	msBefore, msAfter mean
-	msSaved           mean // round-trip time saved by this destination's original clients
+	// msSaved is the average drop in round-trip time, in milliseconds, for the clients that used
+	// this destination before the routing change, whether or not they move.
+	msSaved mean
 }
 
 // unanswered holds the shares of a destination's clients that lose or regain their DNS answer.
 type unanswered struct {
-	stranded float64 // share of clients that used this destination and get no answer after the change
-	regained float64 // share of clients that had no answer and use this destination after the change
+	// stranded is the fraction of all clients that used this destination before the routing change
+	// and get no answer after it.
+	stranded float64
+	// regained is the fraction of all clients that got no answer before the routing change and use
+	// this destination after it.
+	regained float64
 }
 
 // mean is a weighted average.
@@ -65,7 +75,8 @@ func (t *tally) count(from, to *clientShares, weight float64) {
 			newMs.add(to.ms[n], max(0, to.share[n]-from.shareOf(n)))
 		}
 	}
-	lost := to.shareOf(0) - from.shareOf(0) // increase in the share of queries without an answer; may be negative
+	// lost is the increase in the share of unanswered queries (destination 0). It may be negative.
+	lost := to.shareOf(0) - from.shareOf(0)
 	if lost < 0 && moving > 0 {
 		for _, n := range to.reached {
 			t.at(n).regained += weight * max(0, to.share[n]-from.shareOf(n)) * -lost / moving
