@@ -12,22 +12,28 @@ const (
 	// keptClients is the share of clients that DNS still sends to a failing location. The gateways
 	// there relay most requests, but serve a few locally to detect recovery.
 	keptClients = 0.1
-	// A failing location keeps serving a share of its usual requests, so that its recovery can be
-	// detected. For that calculation, the usual rate is capped at trickleBase requests per second.
+	// trickleBase caps the value used as a failing location's usual request rate, in requests per
+	// second. The location keeps serving a fraction of that rate so that its recovery can be
+	// detected, which takes only a few requests.
 	trickleBase = 20
 	// maxTrickle is the maximum number of requests per second that a failing location serves itself
 	// in the first stage of its recovery.
 	maxTrickle = 1
-	// starvedTime is how long, beyond one TTL, a failing location may get too few requests to
-	// detect its recovery. DNS then sends it more clients.
+	// If a failing location gets too few requests to detect its recovery for longer than the DNS
+	// TTL plus starvedTime, DNS sends it more clients.
 	starvedTime = 10 * time.Second
 )
 
-// avoidance is the state of a location that is being avoided.
+// avoidance holds the state that is kept while traffic is moved away from a failing or slow
+// location.
 type avoidance struct {
-	usual          float64   // the request rate before the location was avoided
-	moved          bool      // true once DNS has moved clients away; they are moved only once, to avoid oscillation
-	lastSufficient time.Time // when the location last had enough requests to detect recovery
+	// usual is the location's request rate per second before traffic was moved away.
+	usual float64
+	// moved is true once DNS has sent clients elsewhere. This is done only once per failure, to
+	// avoid oscillation.
+	moved bool
+	// lastSufficient is when the location last received enough requests to detect its recovery.
+	lastSufficient time.Time
 }
 
 // detect finds a profile's failing or slow locations, and decides how much traffic to move away
@@ -91,7 +97,7 @@ func (s *service) anyMoved() bool {
 
 // moveClients sets the share of clients that DNS moves away from a failing location. DNS changes
 // are slow to undo, so it waits until the failure has persisted and relayed requests have done
-// better elsewhere.
+// better elsewhere. room says whether the other locations have capacity for the clients.
 func (s *service) moveClients(st *site, now time.Time, room bool) {
 	a := &st.avoidance
 	if st.arrived >= min(a.usual, trickleBase)*keptClients/2 {
@@ -102,7 +108,9 @@ func (s *service) moveClients(st *site, now time.Time, room bool) {
 		st.ShedFailures = 0
 	case !a.moved && st.Persists && (st.Helps || !s.applies()):
 		st.ShedFailures, a.moved, a.lastSufficient = slots(1-keptClients), true, now
-	case now.Sub(a.lastSufficient) > s.TTL+starvedTime: // too little traffic remains, for example because a few large resolvers have moved
+	// Bring clients back if too little traffic remains to detect a recovery. This can happen when a
+	// few large resolvers have moved.
+	case now.Sub(a.lastSufficient) > s.TTL+starvedTime:
 		st.ShedFailures, a.lastSufficient = st.ShedFailures-min(st.ShedFailures, routing.Slots/2), now
 	}
 }

@@ -12,37 +12,48 @@ import (
 // Utilization thresholds, as fractions of a location's capacity. The gaps between them prevent
 // oscillation.
 const (
-	fullLevel   = 0.95 // above this utilization, gateways relay requests and DNS moves clients away
-	targetLevel = 0.9  // DNS moves clients away until utilization falls to this value
-	returnLevel = 0.85 // clients move back as long as utilization stays below this value
+	// Above fullLevel, gateways relay requests to other locations and DNS moves clients away.
+	fullLevel = 0.95
+	// DNS moves clients away until the utilization falls to targetLevel.
+	targetLevel = 0.9
+	// Clients move back as long as the utilization stays below returnLevel.
+	returnLevel = 0.85
 )
 
 const (
-	// solveInterval is the minimum time between two runs of the solver.
+	// solveInterval is the minimum time between two computations of how many clients to move.
 	solveInterval = 3 * time.Second
-	// steadyInterval is the minimum time between solver runs while the load is stable.
+	// steadyInterval replaces solveInterval while the load is stable.
 	steadyInterval = 15 * time.Second
 	// minRelief is the smallest drop in a location's utilization that justifies moving clients.
 	minRelief = 0.04
-	// After an overload, clients move back in batches of returnStep hash slots. The first batch
-	// waits for returnTTLs * max(TTL, minTTL).
+	// After an overload, clients move back in batches. returnStep is the size of a batch, where
+	// routing.Slots means all clients. The first batch waits for returnTTLs * max(TTL, minTTL).
 	returnTTLs = 3
 	returnStep = routing.Slots / 8
 	minTTL     = 10 * time.Second
 )
 
-// shares holds the number of client hash slots that DNS moves away from each location.
+// shares holds the share of clients that DNS moves away from each location. Clients are hashed into
+// routing.Slots slots, and a value of n moves the clients in the first n slots.
 type shares = map[routing.LocationName]uint16
 
 // balancer decides what share of clients DNS moves away from each overloaded location. The same
 // share applies to all profiles, because they use the same gateways.
 type balancer struct {
-	shed     shares // hash slots moved away from each location
-	proposed shares // hash slots that would be moved for profiles in observe mode
+	// shed is the share of clients that DNS currently moves away from each location.
+	shed shares
+	// proposed is the share that would be moved if steering also applied to the profiles in observe
+	// mode, whose decisions are only reported.
+	proposed shares
 	noRoom   map[routing.LocationName]bool
 	solved   time.Time
-	levels   rates     // expected utilization when the shares were last computed
-	returnAt time.Time // earliest time for moving clients back; zero while their original locations lack capacity
+	// levels holds each location's estimated utilization at the last solver run, where 1 is full
+	// capacity.
+	levels rates
+	// returnAt is the earliest time at which the next batch of clients may move back. It is zero
+	// while the locations that they left have no capacity for them.
+	returnAt time.Time
 }
 
 func (b *balancer) restore(d *Decisions) {
@@ -54,8 +65,8 @@ func (b *balancer) restore(d *Decisions) {
 	}
 }
 
-// step updates the share of clients moved away from each overloaded location. It stores the results
-// in services and locations.
+// step updates the share of clients that DNS moves away from each overloaded location. It writes
+// the results into the elements of its services and locations arguments.
 func (b *balancer) step(in *Input, services []*service, locations map[routing.LocationName]Location) {
 	services = slices.DeleteFunc(slices.Clone(services), (*service).dnsOnly)
 	capacity := rates{}
@@ -97,8 +108,9 @@ func (b *balancer) shareOf(s *service, at routing.LocationName) uint16 {
 	return b.proposed[at]
 }
 
-// calibrateAll updates the demand estimates of all services. known is true if the estimates cover
-// at least 80% of the traffic. regained is true if a location has become available again.
+// calibrateAll updates the estimated request rates of the clients of all services. known is true if
+// the estimates cover at least 80% of the traffic. regained is true if a location has become
+// available again.
 func calibrateAll(in *Input, services []*service) (known, regained bool) {
 	var measured, unknown float64
 	for _, s := range services {
@@ -114,9 +126,10 @@ func calibrateAll(in *Input, services []*service) (known, regained bool) {
 	return unknown <= measured/4, regained
 }
 
-// release recomputes b.shed after a location has recovered from an outage, and moves clients back
-// without the usual delay. The other locations may have been overloaded during the outage. If DNS
-// kept moving their clients away, those clients could overload the recovered location.
+// release immediately moves clients back to their preferred locations, as far as capacity allows.
+//
+// It is used when a location recovers from an outage that overloaded the other locations. If DNS
+// kept moving clients away from those, the recovered location could be overloaded in turn.
 func (b *balancer) release(services []*service, capacity rates) {
 	var clients []Client
 	for _, s := range services {
@@ -182,7 +195,9 @@ func (b *balancer) solve(now time.Time, services []*service, capacity rates) {
 	}
 }
 
-// propose fills b.proposed by simulating steering for the profiles that only observe it.
+// propose computes the share of clients that would move if steering also applied to the profiles in
+// observe mode, and stores it in b.proposed. It marks the locations that would still be overloaded
+// in b.noRoom. applied is the solution for only the profiles in apply mode.
 func (b *balancer) propose(services []*service, applied shares, capacity rates) {
 	var clients []Client
 	for _, s := range services {
@@ -224,7 +239,9 @@ func (b *balancer) lowered(clients []Client, capacity rates) shares {
 		shed := b.shed[s.names[at]]
 		low = shed - min(shed, returnStep)
 		if level == returnLevel && large != nil && large.slot < shed && slices.Contains(large.choices, at) {
-			low = max(low, large.slot+1) // move a large resolver back only when there is capacity for all clients
+			// Keep the busiest resolver away until there is enough capacity for all clients to move
+			// back.
+			low = max(low, large.slot+1)
 		}
 		return low, shed
 	})

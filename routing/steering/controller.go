@@ -10,7 +10,8 @@ import (
 )
 
 const (
-	// rateSpan and resultSpan are the times over which request rates and results are averaged.
+	// rateSpan is the averaging period for request rates. resultSpan is the averaging period for
+	// request outcomes, such as errors and latency.
 	rateSpan   = 2 * time.Second
 	resultSpan = 10 * time.Second
 	// idleTime is how long the state of a profile is kept if it has no traffic and no detected
@@ -18,7 +19,8 @@ const (
 	idleTime = 2 * time.Minute
 )
 
-// Controller makes the decisions for a cluster. It is not safe for concurrent use.
+// Controller decides how much traffic to move away from each location of a cluster. It is not safe
+// for concurrent use.
 type Controller struct {
 	services map[routing.ProfileName]*service
 	balancer balancer
@@ -26,25 +28,33 @@ type Controller struct {
 	at       time.Time
 }
 
-// service is the state of one profile.
+// service holds the state that the Controller keeps for one routing profile.
 type service struct {
 	Service
 	detector outlier.Detector
 	sites    map[routing.LocationName]*site
 	demand   demand
-	used     time.Time     // when the profile last had traffic or a detected problem
-	served   time.Time     // when a gateway last received a request for the profile
-	reported time.Time     // when a location last sent a Report for the profile
-	measured time.Duration // total time over which request results have been averaged
+	// used is when the profile last had traffic or a detected problem.
+	used time.Time
+	// served is when a gateway last received a request for the profile.
+	served time.Time
+	// reported is when the input last contained a Report for the profile.
+	reported time.Time
+	// measured is how long the Controller has been measuring the profile's requests.
+	measured time.Duration
 }
 
-// site is the state of a profile in a location.
+// site holds the measurements and the steering decision for one profile in one location.
 type site struct {
 	Move
-	arrived, relayed float64        // smoothed requests per second
-	results          outlier.Totals // smoothed, per second
-	avoidance        avoidance
-	load             float64 // smoothed Report.Load
+	// arrived and relayed are moving averages of Usage.Arrived and Usage.Relayed, in requests per
+	// second.
+	arrived, relayed float64
+	// results is a moving average of the requests served here and their outcomes, per second.
+	results   outlier.Totals
+	avoidance avoidance
+	// load is a moving average of the utilization that the location submits in Report.Load.
+	load float64
 }
 
 // NewController returns a Controller that continues with earlier decisions, which may be those
@@ -110,12 +120,14 @@ func (c *Controller) Step(in *Input) *Decisions {
 	return out
 }
 
-// gain returns the weight of a new value in an average over span.
+// gain returns the weight of a new value in an exponential moving average whose time constant is
+// span. elapsed is the time since the previous value.
 func gain(elapsed, span time.Duration) float64 {
 	return -math.Expm1(-elapsed.Seconds() / span.Seconds())
 }
 
-// measure updates the averages.
+// measure adds the latest request rates and outcomes to the moving averages of each location.
+// elapsed is the time since the previous measurement.
 func (s *service) measure(now time.Time, elapsed time.Duration) {
 	for at := range s.Usage {
 		s.site(at)
@@ -198,12 +210,16 @@ func (c *Controller) loads(in *Input, services []*service) map[routing.LocationN
 // Measurement describes the recent traffic of a profile in a location.
 type Measurement struct {
 	Target
-	Arrived float64        // requests per second that came directly from clients
-	Served  outlier.Totals // results per second, including requests relayed from other locations
-	Report  Report
+	// Arrived is the number of requests per second that came directly from clients.
+	Arrived float64
+	// Served counts the requests served here and their outcomes, per second. It includes requests
+	// relayed from other locations.
+	Served outlier.Totals
+	Report Report
 }
 
-// Measurements returns the averages of about the last ten seconds, in no particular order.
+// Measurements returns the traffic of each profile in each location, averaged over about the last
+// ten seconds. The order is unspecified.
 func (c *Controller) Measurements() (out []Measurement) {
 	for s := range maps.Values(c.services) {
 		for at, st := range s.sites {

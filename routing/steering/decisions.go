@@ -7,7 +7,8 @@ import (
 	"meridian/routing"
 )
 
-// Decisions is the immutable result of a step. The zero value changes nothing.
+// Decisions says how much traffic to move away from each location. It is the result of
+// Controller.Step and is immutable. The zero value moves no traffic.
 type Decisions struct {
 	Locations map[routing.LocationName]Location `json:"locations,omitempty"`
 	Profiles  map[routing.ProfileName]Profile   `json:"profiles,omitempty"`
@@ -16,19 +17,27 @@ type Decisions struct {
 // Location describes the load of a location's gateways, in requests per second.
 type Location struct {
 	Capacity float64 `json:"capacity,omitempty"` // 0 if unknown
-	Load     float64 `json:"load,omitempty"`     // incoming requests that are served locally if capacity allows
-	Leaving  float64 `json:"leaving,omitempty"`  // incoming requests that should be relayed to other locations
-	Silent   bool    `json:"silent,omitempty"`
+	// Load is the rate of incoming requests that are served here if capacity allows.
+	Load float64 `json:"load,omitempty"`
+	// Leaving is the rate of incoming requests that should be relayed to other locations.
+	Leaving float64 `json:"leaving,omitempty"`
+	Silent  bool    `json:"silent,omitempty"`
 
-	Full   bool   `json:"full,omitempty"`   // true while the location is overloaded
-	NoRoom bool   `json:"noRoom,omitempty"` // true if moving clients with DNS cannot bring the load within capacity
-	Shed   uint16 `json:"shed,omitempty"`   // share of clients, out of routing.Slots, that DNS sends elsewhere to reduce the load
+	// Full is true while the location is overloaded.
+	Full bool `json:"full,omitempty"`
+	// NoRoom is true if moving clients with DNS cannot bring the load within capacity.
+	NoRoom bool `json:"noRoom,omitempty"`
+	// Shed is the share of clients that DNS sends elsewhere to reduce the load, from 0 (none) to
+	// routing.Slots (all).
+	Shed uint16 `json:"shed,omitempty"`
 }
 
 // Profile holds the decisions for one profile.
 type Profile struct {
-	SlowAfter time.Duration                 `json:"slowAfter,omitempty"` // duration above which a request counts as slow
-	Moves     map[routing.LocationName]Move `json:"moves,omitempty"`     // only for locations with a detected problem
+	// SlowAfter is the duration above which a request counts as slow.
+	SlowAfter time.Duration `json:"slowAfter,omitempty"`
+	// Moves says how much traffic to move away from each location that has a detected problem.
+	Moves map[routing.LocationName]Move `json:"moves,omitempty"`
 
 	// Demand is the average request rate in each available location. It lets a new Controller take
 	// over without measuring again. It is empty if no capacity is known, or while steering is
@@ -44,28 +53,37 @@ type Profile struct {
 // the routing.SteeringApply mode.
 type Move struct {
 	outlier.State
-	Relay float64 `json:"relay,omitempty"` // share of requests that gateways relay away because this location is failing or slow
+	// Relay is the fraction of requests that the gateways forward to other locations because this
+	// location is failing or slow.
+	Relay float64 `json:"relay,omitempty"`
 
-	// These fields count the hash slots that DNS moves away because of failures or overload.
+	// ShedFailures and ShedLoad are the shares of clients that DNS sends elsewhere because of
+	// failures and because of overload. Each ranges from 0 (none) to routing.Slots (all).
 	ShedFailures uint16 `json:"shedFailures,omitempty"`
 	ShedLoad     uint16 `json:"shedLoad,omitempty"`
 
-	FailOpen bool `json:"failOpen,omitempty"` // see routing.Steered
+	// FailOpen makes DNS treat the location as down. If all other locations are down too, each gets
+	// its usual clients again. See routing.Steered.
+	FailOpen bool `json:"failOpen,omitempty"`
 
-	Reported bool    `json:"reported,omitempty"` // true if the decision is based on a Report rather than on gateway measurements
-	Load     float64 `json:"load,omitempty"`     // smoothed Report.Load; set only if the location is nearly full
+	// Reported is true if the decision is based on metrics that the location submitted (see
+	// Report), rather than on gateway measurements.
+	Reported bool `json:"reported,omitempty"`
+	// Load is a moving average of the utilization that the location submitted, where 1 is full
+	// capacity. It is set only if the location is nearly full.
+	Load float64 `json:"load,omitempty"`
 }
 
 // Shed returns the share of clients, out of routing.Slots, that DNS sends elsewhere.
 func (m Move) Shed() uint16 { return max(m.ShedFailures, m.ShedLoad) }
 
-// Target is a profile in a location.
+// Target identifies the traffic of one profile in one location.
 type Target struct {
 	Profile  routing.ProfileName
 	Location routing.LocationName
 }
 
-// Shares holds the decisions that affect DNS answers.
+// Shares holds the share of clients that DNS sends elsewhere, for each profile and location.
 type Shares map[Target]routing.Steered
 
 // Shares returns the share of clients that DNS moves away from each location. For profiles with
@@ -85,5 +103,5 @@ func (d *Decisions) Shares() Shares {
 	return out
 }
 
-// slots converts a share between 0 and 1 to a number of hash slots.
+// slots converts a fraction of all clients, from 0 to 1, to the range 0 to routing.Slots.
 func slots(share float64) uint16 { return uint16(min(max(share, 0), 1) * routing.Slots) }

@@ -11,23 +11,25 @@ import (
 )
 
 const (
-	// Demand is averaged over demandSteps controller steps. The average is not used until it covers
-	// minSteps steps.
+	// Request rates are averaged over demandSteps measurements, taken about once a second. The
+	// average is not used until it has minSteps measurements.
 	demandSteps = 12
 	minSteps    = 8
 	// answerDelay is the time allowed for a change to reach all name servers.
 	answerDelay = 3 * time.Second
-	// The demand estimate is paused while clients move between locations. A pause lasts at most
-	// maxHolds * moveTime.
+	// Measured request rates are ignored while clients are following a DNS change. Further changes
+	// extend this pause, up to maxHolds times the result of moveTime.
 	maxHolds = 3
 	// minRate is the request rate per second assumed for idle clients, so that they stay in the
 	// model.
 	minRate = 1e-3
-	// minWeight is the weight below which a client is ignored, so that no ratio overflows.
+	// minWeight is the Client.Weight below which a client is ignored, because dividing by a smaller
+	// weight could overflow.
 	minWeight = 1e-12
 	// drift is the expected random fluctuation of a request rate, as a fraction of that rate.
 	drift = 0.05
-	// Clients are matched between samples in buckets of cellSlots adjacent hash slots.
+	// cellSlots is the number of adjacent Client.Slot values that are treated as equal when a new
+	// sample of clients is matched with the previous one.
 	cellSlots = 16
 )
 
@@ -36,34 +38,53 @@ type rates = map[routing.LocationName]float64
 
 // demand estimates how many requests per second each client of a profile sends. It divides each
 // location's measured request rate among the clients, starting from their DNS query counts. For
-// speed, most steps update only the location totals.
+// speed, most measurements update only the total of each location.
 type demand struct {
-	sample   []Client // the latest value of Service.Clients
-	clients  []estimate
-	groups   map[routing.LocationName]*group
-	shed     shares // hash slots moved away from each available location at the last step
-	measured shares // the value of the shed field when request rates were last measured
+	// sample is the most recent list of the profile's clients, from Service.Clients.
+	sample  []Client
+	clients []estimate
+	groups  map[routing.LocationName]*group
+	// shed is the share of clients that DNS was moving away from each location at the last update.
+	// It has an entry for every available location.
+	shed shares
+	// measured is the value that the shed field had when request rates were last measured.
+	measured shares
 
-	inherited rates // request rates from the previous controller, used until a client sample is available
+	// inherited holds the request rates that the previous Controller measured. They initialize the
+	// estimate as soon as a sample of clients is available.
+	inherited rates
 
-	held    time.Time // when the estimate was frozen, or zero if it is not frozen
-	settled time.Time // when all clients should have picked up the last DNS change
-	steps   int       // number of steps in the current average
+	// held is when measuring was paused to let clients follow a DNS change, or zero if it is not
+	// paused.
+	held time.Time
+	// settled is the time by which all clients should have followed the last DNS change.
+	settled time.Time
+	// steps is the number of measurements in the current average.
+	steps int
 }
 
-// estimate holds a client's estimated request rate and the group that the client belongs to.
+// estimate holds a client's estimated request rate. Its group field points to the totals of the
+// location to which DNS sends the client.
 type estimate struct {
 	*Client
 	base  float64
 	group *group
-	moved bool // true if steering has moved the client since the last measurement
+	// moved is true if steering has sent the client to a different location since the last
+	// measurement.
+	moved bool
 }
 
-// group holds the clients that DNS sends to one location.
+// group holds the total request rates of the clients that DNS sends to one location.
 type group struct {
-	stayed, joined, left float64 // estimated request rates of the clients that stayed, moved here and moved away
-	arrived              float64 // the request rate, first predicted and then measured
-	joinedShare          float64 // fraction of the request rate that comes from clients that moved here
+	// stayed, joined and left are the estimated requests per second of the clients that stayed
+	// here, moved here and moved away.
+	stayed, joined, left float64
+	// arrived is the location's total requests per second. It starts as a prediction, which
+	// measurements then correct.
+	arrived float64
+	// joinedShare is the fraction of the location's requests that come from clients that moved
+	// here.
+	joinedShare float64
 }
 
 func (e *estimate) rate() float64 {
@@ -86,9 +107,9 @@ func (g *group) attribute() {
 	}
 }
 
-// calibrate updates the demand estimate, and reports whether a location has become available. It
-// ignores measurements while clients are still following a DNS change, because the rates are
-// unreliable then.
+// calibrate updates the estimated request rates of the profile's clients, and reports whether a
+// location has become available. It ignores measurements while clients are still following a DNS
+// change, because the rates are unreliable then.
 func (s *service) calibrate(in *Input) (regained bool) {
 	d, shed := &s.demand, make(shares, len(s.Available))
 	if len(d.inherited) > 0 && len(s.Clients) > 0 {
@@ -133,7 +154,7 @@ func (d *demand) summary() rates {
 		if shed > 0 {
 			return nil
 		}
-		out[at] = math.Round(d.groups[at].arrived/minRate) / (1 / minRate) // keeps the JSON short
+		out[at] = math.Round(d.groups[at].arrived/minRate) / (1 / minRate) // rounding keeps the JSON short
 	}
 	return out
 }
@@ -192,8 +213,8 @@ func (s *service) followArrivals(in *Input) {
 	}
 }
 
-// regroup predicts each location's request rate after the client sample or the steered shares have
-// changed.
+// regroup assigns each client in sample to the location that DNS gives it, and predicts each
+// location's request rate. shed is the share of clients that DNS moves away from each location.
 func (d *demand) regroup(sample []Client, shed shares) {
 	if len(d.clients) == 0 {
 		d.steps, d.settled = 0, time.Time{}
@@ -224,7 +245,8 @@ func (d *demand) group(at routing.LocationName) *group {
 	return d.groups[at]
 }
 
-// cell is a key that matches similar clients across successive samples.
+// cell is a map key for finding similar clients in the previous sample. Clients are similar if they
+// have the same usual location, the same first choice and a nearby hash slot.
 type cell struct {
 	home, first routing.LocationName
 	slots       uint16
@@ -232,17 +254,20 @@ type cell struct {
 
 func (c *Client) cell() cell { return cell{c.Home, c.Choices[0], c.Slot / cellSlots} }
 
-// rateRatio sums request rates and query weights, to estimate the requests per query.
+// rateRatio sums the request rates and the DNS query counts of some clients. Dividing rate by
+// weight estimates how much traffic one query stands for.
 type rateRatio struct{ rate, weight float64 }
 
 func (y rateRatio) plus(e *estimate) rateRatio {
 	return rateRatio{y.rate + e.rate(), y.weight + e.Weight}
 }
 
-// carryOver estimates request rates for a new sample of clients, based on the previous sample. The
-// clients with the same Home keep their total rate, which is normally divided among them in
-// proportion to their DNS queries. While any client is routed away from its Home, each client's
-// part is also scaled by the requests per query of similar clients in the previous sample.
+// carryOver estimates request rates for a new sample of clients, based on the previous sample.
+//
+// Clients are grouped by their usual location (Client.Home). Each group keeps its total rate, which
+// is divided among its clients in proportion to their DNS queries. While any client is away from
+// its usual location, the division also takes into account how many requests per query similar
+// clients sent in the previous sample.
 func (d *demand) carryOver(sample []Client) []estimate {
 	homes, cells := map[routing.LocationName]rateRatio{}, map[cell]rateRatio{}
 	away := slices.ContainsFunc(d.clients, func(e estimate) bool { return e.group != d.groups[e.Home] })

@@ -9,30 +9,45 @@ import (
 
 // Input holds the measurements for Controller.Step, which runs about once a second.
 type Input struct {
-	Now      time.Time
-	Frozen   bool
-	Sites    map[routing.LocationName]Site
-	Services []Service // profiles that have traffic or reports, or for which Controller.Tracks is true
+	Now    time.Time
+	Frozen bool
+	Sites  map[routing.LocationName]Site
+	// Services lists the profiles that have traffic or submitted metrics, and those for which
+	// Controller.Tracks returns true.
+	Services []Service
 }
 
 // Site describes the gateways of a location.
 type Site struct {
-	Capacity float64 // requests per second; 0 if unknown
-	Silent   bool    // true if no gateway in the location has reported recently
+	// Capacity is the number of requests per second that the gateways can serve, or 0 if unknown.
+	Capacity float64
+	// Silent is true if no gateway in the location has sent measurements recently.
+	Silent bool
 }
 
 // Service holds the settings, the available locations and the traffic of one profile.
 type Service struct {
-	Name       routing.ProfileName
-	Mode       routing.SteeringMode
-	TTL        time.Duration
-	Fixed      bool                   // true if the routing method does not allow steering to move clients
-	HasStandby bool                   // true if the profile uses the Priority method
-	Direct     bool                   // true if no endpoint of the profile points to a location's gateways
-	Available  []routing.LocationName // the profile's healthy, enabled locations, sorted
-	Usage      map[routing.LocationName]*Usage
-	Reports    map[routing.LocationName]Report // used only if Direct is set or no gateway serves the profile
-	Clients    []Client                        // needed only if a Site has a capacity; must not be modified in place
+	Name routing.ProfileName
+	Mode routing.SteeringMode
+	TTL  time.Duration
+	// Fixed is true if the profile's routing method does not allow steering to move clients.
+	Fixed bool
+	// HasStandby is true if the profile uses Priority routing, which keeps lower-priority endpoints
+	// on standby.
+	HasStandby bool
+	// Direct is true if clients bypass the gateways, because none of the profile's endpoints points
+	// to them.
+	Direct bool
+	// Available lists the profile's healthy, enabled locations in sorted order.
+	Available []routing.LocationName
+	Usage     map[routing.LocationName]*Usage
+	// Reports holds the metrics that each location has submitted. They are used only if Direct is
+	// set or no gateway serves the profile.
+	Reports map[routing.LocationName]Report
+	// Clients is a sample of the networks that query the profile. It is needed only if some
+	// location has a known capacity. To update it, pass a new slice instead of modifying the
+	// elements.
+	Clients []Client
 
 	// Bypassed lists the locations whose local backends are all down. Outlier detection skips these
 	// locations, because their gateways already send requests elsewhere until health checks pass
@@ -42,10 +57,15 @@ type Service struct {
 
 // Usage describes the requests for one profile at the gateways of one location.
 type Usage struct {
-	Arrived float64 `json:"arrived,omitempty"` // requests per second that came directly from clients
-	Relayed float64 `json:"relayed,omitempty"` // the part of Arrived that is relayed for reasons other than steering
+	// Arrived is the number of requests per second that came directly from clients.
+	Arrived float64 `json:"arrived,omitempty"`
+	// Relayed is the part of Arrived that is forwarded to other locations for reasons other than
+	// steering.
+	Relayed float64 `json:"relayed,omitempty"`
 
-	// Served and Moved cover the time since the last step, as in outlier.Observation.
+	// Served holds the outcomes of the requests served here, and Moved those of the requests that
+	// were relayed because this location is failing or slow. Both cover the time since the previous
+	// call of Controller.Step.
 	Served outlier.Sample `json:"served,omitzero"`
 	Moved  outlier.Sample `json:"moved,omitzero"`
 }
@@ -59,8 +79,14 @@ type Report struct {
 
 // Client is a network that uses a profile.
 type Client struct {
-	Weight  float64                // the client's share of DNS queries; convert it to requests per second before calling Solve
-	Slot    uint16                 // hash slot; when a location sheds n slots, clients in slots 0 to n-1 move away
-	Home    routing.LocationName   // the client's location when all locations are in service
-	Choices []routing.LocationName // locations that the client may use now, best first; never empty
+	// Weight is the client's amount of traffic. Model sets it from DNS query counts. Convert it to
+	// requests per second before calling Solve.
+	Weight float64
+	// Slot is the client's hash value, below routing.Slots. It decides which clients move first: a
+	// location that sheds n slots loses the clients in slots 0 to n-1.
+	Slot uint16
+	// Home is the location to which DNS sends the client when all locations are in service.
+	Home routing.LocationName
+	// Choices lists the locations that the client may use now, best first. It is never empty.
+	Choices []routing.LocationName
 }

@@ -6,17 +6,19 @@ import (
 	"meridian/routing"
 )
 
-// A location starts to fail open when its error rate reaches failOpenRate, and stops below
-// endFailOpenRate.
+// These error rates apply while this node is cut off from other locations (see failOpen). A
+// location counts as broken once its error rate reaches failOpenRate, and until the rate falls
+// below endFailOpenRate.
 const (
 	failOpenRate    = 0.95
 	endFailOpenRate = 0.8
 )
 
-// failOpen sets Move.FailOpen if this node is cut off from at least half of the locations, and
-// nearly all requests fail in the locations that it still sees as available. Its name servers see
-// the unreachable locations as down, so they would otherwise send every client to a failing
-// location.
+// failOpen keeps an isolated node from sending every client to a failing location.
+//
+// It acts if this node is cut off from at least half of the locations, and nearly all requests fail
+// in the locations that it still sees as available. It then sets Move.FailOpen for the failing
+// locations. DNS now sees all locations as down, and gives each its usual clients (it fails open).
 //
 // Profiles with a standby are skipped. Failing open would send all clients back to the preferred
 // endpoint, so the standby would get no requests that could show its recovery.

@@ -12,9 +12,11 @@ const limiterSlices = 25
 // any one second. A token bucket spaces them evenly during an overload. The zero value is ready to
 // use. It is not safe for concurrent use.
 type Limiter struct {
-	start      time.Time
-	last       time.Duration // time of the last call, relative to start
-	tokensUsed float64       // tokens taken from the bucket and not yet refilled
+	start time.Time
+	// last is the time of the latest call of Admit, as an offset from the start field.
+	last time.Duration
+	// tokensUsed is the number of tokens taken from the bucket and not yet refilled.
+	tokensUsed float64
 	window     [limiterSlices + 1]int
 	total      int
 }

@@ -9,9 +9,9 @@ import (
 // extra queries for it. maxDraws limits the total number of extra queries.
 const maxDraws = 64
 
-// Model returns a sample of about n clients that queried a profile. The current snapshot determines
-// each client's Choices. The normal snapshot, in which all locations are in service, determines its
-// Home.
+// Model reduces asked, the clients that queried a profile, to a sample of about n, and looks up
+// where DNS can send each of them. Client.Choices comes from the current routing state. Client.Home
+// comes from normal, the routing state with all locations in service.
 func Model(current, normal *routing.Snapshot, profile routing.ProfileID, asked []forecast.Clients, n int) (out []Client) {
 	var total float64
 	asked = forecast.Thin(asked, n)

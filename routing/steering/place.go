@@ -23,8 +23,10 @@ type Request struct {
 	Profile routing.ProfileName
 	From    routing.LocationName
 	Reason  Reason
-	Choices []routing.LocationName // other locations that may serve the request, nearest first
-	Draw    float64                // uniformly random, from 0 to below 1
+	// Choices lists the other locations that may serve the request, nearest first.
+	Choices []routing.LocationName
+	// Draw is a uniformly random number in [0, 1), which Place uses to pick a location.
+	Draw float64
 }
 
 // Place returns the locations to relay a request to, best first. It returns nil if the request
@@ -63,7 +65,8 @@ func (d *Decisions) Place(r *Request) []routing.LocationName {
 	return nil
 }
 
-// usable filters out the locations that have stopped reporting or that steering avoids.
+// usable returns the given locations, except those whose gateways have stopped sending measurements
+// and those that are avoided as failing or slow for the profile.
 func (d *Decisions) usable(profile routing.ProfileName, all []routing.LocationName) []routing.LocationName {
 	moves := d.Profiles[profile].Moves
 	return slices.DeleteFunc(slices.Clone(all), func(at routing.LocationName) bool {

@@ -15,7 +15,8 @@ const (
 	// reportDelay is the time that a location is assumed to need to measure and report a change.
 	reportDelay = 10 * time.Second
 	// The share of clients moved away from a location is loadGain * (load - reportedLevel), up to
-	// maxLoadShare. For stability, the load is averaged over smoothingTTLs times the TTL.
+	// maxLoadShare. Here, load is the utilization that the location submits in Report.Load. For
+	// stability, it is averaged over smoothingTTLs times the DNS TTL.
 	reportedLevel = 0.8
 	loadGain      = 2
 	maxLoadShare  = 0.95
@@ -60,8 +61,9 @@ func (s *service) followReports(in *Input, elapsed time.Duration) {
 	}
 }
 
-// shedReportedLoad sheds the load that exceeds reportedLevel. If all locations exceed it, the
-// lowest load is used as the threshold instead.
+// shedReportedLoad sets the share of clients that DNS moves away from each location whose reported
+// utilization exceeds reportedLevel. If all locations exceed it, the lowest utilization is used as
+// the threshold instead.
 func (s *service) shedReportedLoad() {
 	least := math.Inf(1)
 	for _, at := range s.Available {

@@ -12,7 +12,8 @@ import (
 const (
 	// maxPasses limits how often Solve revisits each location.
 	maxPasses = 40
-	// The solver stops when a pass reduces the cost by less than the fraction minProgress.
+	// The solver stops when a pass over all locations reduces the penalty for overload by less than
+	// the fraction minProgress.
 	minProgress = 0.002
 	// A client counts as large if it sends more than this share of all requests.
 	largeShare = 0.02
@@ -21,8 +22,9 @@ const (
 	churnCost = 0.015
 )
 
-// Destination returns the location that DNS gives a client. This is the first choice that does not
-// shed the client's hash slot, or Choices[0] if there is none.
+// Destination returns the location that DNS gives the client. Each location turns away the clients
+// whose Slot is below its value in shed. The result is the first of c.Choices that accepts the
+// client, or the very first choice if none does.
 func (c *Client) Destination(shed map[routing.LocationName]uint16) routing.LocationName {
 	for _, at := range c.Choices {
 		if c.Slot >= shed[at] {
@@ -32,7 +34,8 @@ func (c *Client) Destination(shed map[routing.LocationName]uint16) routing.Locat
 	return c.Choices[0]
 }
 
-// Loads returns the requests per second that each location gets with the given shares.
+// Loads returns the requests per second that each location gets from the clients. shed is the share
+// of clients that DNS moves away from each location, as returned by Solve.
 func Loads(clients []Client, shed map[routing.LocationName]uint16) map[routing.LocationName]float64 {
 	out := rates{}
 	for i := range clients {
@@ -41,9 +44,9 @@ func Loads(clients []Client, shed map[routing.LocationName]uint16) map[routing.L
 	return out
 }
 
-// Solve returns how many client hash slots to move away from each location to keep its load below
-// level * capacity. If the total load is too high, the excess is spread evenly. Locations without a
-// capacity are unlimited.
+// Solve returns the share of clients to move away from each location to keep its load below level *
+// capacity. A share ranges from 0 (none) to routing.Slots (all). If the total load is too high, the
+// excess is spread evenly. Locations without a capacity are unlimited.
 //
 // It adjusts one location at a time to minimize the squared excess load (coordinate descent). Moves
 // can cascade through several locations.
@@ -85,9 +88,9 @@ func solveFrom(clients []Client, capacity rates, level float64, current shares) 
 	return best
 }
 
-// overflow finds the lowest utilization, starting at s.level, at which fill can place every client,
-// and returns fill's result. This gives the solver a second starting point. It helps when a small
-// location must move its own clients away to make room for those of a neighbour.
+// overflow returns a greedy solution that the solver uses as a second starting point. It finds the
+// lowest utilization limit, from s.level upwards, at which s.fill can place every client. This
+// helps when a small location must move its own clients away to make room for those of a neighbour.
 func (s *solver) overflow() shares {
 	const step, steps = 0.01, 255
 	n := sort.Search(steps, func(n int) bool { return s.fill(s.level+step*float64(n)) != nil })
@@ -95,8 +98,8 @@ func (s *solver) overflow() shares {
 }
 
 // fill greedily assigns each client to its best location that still has room. A location has room
-// until its utilization exceeds level. fill returns the hash slots to move away from each location,
-// or nil if a client fits nowhere.
+// until its utilization exceeds level. fill returns the share of clients to move away from each
+// location, or nil if a client fits nowhere.
 func (s *solver) fill(level float64) shares {
 	out, load, closed := shares{}, slices.Clone(s.load), make([]bool, len(s.load))
 	for _, c := range s.clients {
@@ -118,7 +121,8 @@ clients:
 	return out
 }
 
-// churn returns the cost of the clients that have moved, compared with before.
+// churn returns the penalty for moving clients. It is proportional to the traffic of the clients
+// whose location differs between s.clients and the earlier copy in before.
 func (s *solver) churn(before []solverClient) (sum float64) {
 	for i, c := range s.clients {
 		if c.at != before[i].at {
@@ -128,7 +132,8 @@ func (s *solver) churn(before []solverClient) (sum float64) {
 	return sum
 }
 
-// largest returns the largest movable client, or nil if all are small.
+// largest returns the movable client with the highest request rate, or nil if none sends more than
+// largeShare of all requests.
 func (s *solver) largest() (out *solverClient) {
 	var limit float64
 	for _, load := range s.load {
@@ -142,13 +147,14 @@ func (s *solver) largest() (out *solverClient) {
 	return out
 }
 
-// limits returns the minimum and maximum number of hash slots that a location may shed.
+// limits returns the smallest and largest share of clients, out of routing.Slots, that may be moved
+// away from the location with the given index.
 type limits func(at int) (low, high uint16)
 
 func anyShare(int) (low, high uint16) { return 0, routing.Slots }
 
-// reset sets the number of hash slots that each location sheds to its value in start, but no less
-// than its lower limit. It then reassigns all clients accordingly.
+// reset restarts the search from start, which holds the share of clients to move away from each
+// location. It raises shares that are below their lower limit, and reassigns all clients.
 func (s *solver) reset(start shares, within limits) {
 	for at, name := range s.names {
 		low, _ := within(at)
@@ -159,8 +165,8 @@ func (s *solver) reset(start shares, within limits) {
 	}
 }
 
-// descend runs coordinate descent from start, and returns the number of hash slots that each
-// location should shed.
+// descend returns the share of clients to move away from each location. Beginning with the shares
+// in start, it optimizes one location at a time until the overload barely improves.
 func (s *solver) descend(start shares, within limits) shares {
 	s.reset(start, within)
 	for range maxPasses {
@@ -186,8 +192,9 @@ func (s *solver) descend(start shares, within limits) shares {
 // solver holds the working state of Solve. Locations are identified by their index in names. One
 // extra index represents all locations without a capacity limit.
 type solver struct {
-	names          []routing.LocationName
-	clients        []solverClient // clients with more than one possible location, sorted by hash slot
+	names []routing.LocationName
+	// clients lists the clients that have more than one possible location, sorted by hash slot.
+	clients        []solverClient
 	capacity, load []float64
 	shed           []uint16
 	level          float64
@@ -242,7 +249,8 @@ func (s *solver) totalCost() (sum float64) {
 	return sum
 }
 
-// destination is like Client.Destination.
+// destination returns the index of the location that DNS gives c under the current solution. It
+// follows the same rule as Client.Destination.
 func (s *solver) destination(c *solverClient) int {
 	for _, at := range c.choices {
 		if c.slot >= s.shed[at] {
@@ -252,7 +260,7 @@ func (s *solver) destination(c *solverClient) int {
 	return c.choices[0]
 }
 
-// move assigns a client to a location, and returns the change in cost.
+// move assigns a client to a location, and returns the change in the total penalty for overload.
 func (s *solver) move(c *solverClient, to int) float64 {
 	from := c.at
 	if from == to {
@@ -265,8 +273,8 @@ func (s *solver) move(c *solverClient, to int) float64 {
 	return s.cost(from) + s.cost(to) - before
 }
 
-// lower reduces the number of hash slots moved away from a location, and reassigns the clients in
-// the slot range [shed, last].
+// lower brings clients back to a location by reducing its share of moved clients to shed. Only the
+// clients whose hash slot is in [shed, last] are reassigned.
 func (s *solver) lower(at int, shed, last uint16) {
 	s.shed[at] = shed
 	for i := 0; i < len(s.clients) && s.clients[i].slot <= last; i++ {
@@ -276,8 +284,8 @@ func (s *solver) lower(at int, shed, last uint16) {
 	}
 }
 
-// improve finds the best number of hash slots to move away from one location, within [low, high],
-// and applies it.
+// improve finds and applies the share of clients to move away from one location that minimizes the
+// total penalty for overload. The share stays within [low, high].
 func (s *solver) improve(at int, low, high uint16) {
 	s.lower(at, low, s.shed[at])
 	s.shed[at] = high
