@@ -12,32 +12,41 @@ import (
 // A change is a regression only if it is larger than the usual variation of the traffic,
 // and also large enough to matter.
 const (
-	minChange  = 5   // smallest change in a request count that can be a regression
-	deviations = 3.0 // standard deviations that are attributed to chance
+	// minChange is the smallest change in a request count that can be a regression.
+	minChange = 5
+	// deviations is the number of standard deviations by which a count may vary by chance.
+	deviations = 3.0
 
 	// Traffic changes with the time of day, so counts may drift from their expected value. The
 	// tolerated fraction starts at minDrift and grows with the length of the drill.
 	minDrift, driftPerMinute, maxDrift = 0.02, 0.01, 0.75
 
-	minRise = 0.05    // rise in the share of rejected or abandoned requests that counts as a regression
-	minLoss = 2.0 / 3 // if more than this share of the diverted requests never arrives, that is a regression
+	// minRise is how much the fraction of rejected or abandoned requests must rise to be a
+	// regression.
+	minRise = 0.05
+	// minLoss is a fraction of the requests diverted from the drilled location. If more than this
+	// fraction never arrives elsewhere, that is a regression.
+	minLoss = 2.0 / 3
 )
 
 // Comparison compares a request count during the drill with the time before it. It finds
 // the failures that do not show as server errors.
 type Comparison struct {
-	Measure  Measure              `json:"measure"`
-	Location routing.LocationName `json:"location,omitempty"` // empty for all locations together
-	Requests uint64               `json:"requests"`           // all requests during the drill
-	Counted  uint64               `json:"counted"`
-	Expected uint64               `json:"expected"` // count predicted from the time before the drill
-	Worse    bool                 `json:"worse"`
+	Measure Measure `json:"measure"`
+	// Location is empty if the comparison covers all locations together.
+	Location routing.LocationName `json:"location,omitempty"`
+	// Requests is the total number of requests during the drill.
+	Requests uint64 `json:"requests"`
+	Counted  uint64 `json:"counted"`
+	// Expected is the value predicted for Counted from the traffic before the drill.
+	Expected uint64 `json:"expected"`
+	Worse    bool   `json:"worse"`
 }
 
 // Measure selects the request counter to compare.
 type Measure string
 
-// The measures.
+// These are the request counters that can be compared.
 const (
 	RejectedRequests  Measure = "rejected"
 	AbandonedRequests Measure = "abandoned"

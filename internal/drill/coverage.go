@@ -7,8 +7,10 @@ import (
 
 // Participant is a node that was running during a drill.
 type Participant struct {
-	Name    string `json:"name"`
-	Gateway bool   `json:"gateway,omitempty"` // the node is a gateway, so the drill's result needs its request counts
+	Name string `json:"name"`
+	// Gateway is true if the node is a gateway, in which case the drill's result needs its request
+	// counts.
+	Gateway bool `json:"gateway,omitempty"`
 }
 
 // fromGateway reports whether the node that wrote the log counts requests.

@@ -13,16 +13,21 @@ const maxPoints = 240
 
 // Curves holds one time series of counts per location, on a shared time axis.
 type Curves struct {
-	Step      time.Duration          `json:"step"`      // interval between points
-	At        []time.Duration        `json:"at"`        // end of each step, relative to the start of the drill
-	Totals    []uint64               `json:"totals"`    // sum over all locations, per step
-	Locations []routing.LocationName `json:"locations"` // sorted by name
-	Counts    [][]uint64             `json:"counts"`    // indexed by location, then by step
-	How       string                 `json:"how"`
+	// Step is the length of the time interval that each point covers.
+	Step time.Duration `json:"step"`
+	// At holds the end of each interval, relative to the start of the drill.
+	At []time.Duration `json:"at"`
+	// Totals holds the sum over all locations for each interval.
+	Totals []uint64 `json:"totals"`
+	// Locations lists the locations that have a time series, sorted by name.
+	Locations []routing.LocationName `json:"locations"`
+	// Counts[i][j] is the count of Locations[i] in the interval that ends at At[j].
+	Counts [][]uint64 `json:"counts"`
+	How    string     `json:"how"`
 }
 
-// Share returns a location's share in a step; ok is false if nothing was
-// counted.
+// Share returns a location's fraction of the total count in one time interval. The arguments are
+// indexes into c.Locations and c.At. ok is false if the total is zero.
 func (c Curves) Share(location, step int) (share float64, ok bool) {
 	if c.Totals[step] == 0 {
 		return 0, false
@@ -43,8 +48,9 @@ func failed(l NodeLog, s Sample) map[routing.LocationName]uint64 {
 	return map[routing.LocationName]uint64{l.Location: s.Errors + s.Refused}
 }
 
-// curves sums the counts of all nodes in fixed steps. The steps are aligned so that the drill
-// starts on a step boundary.
+// curves builds a time series for each location by summing the given counter over all nodes. The
+// intervals are aligned with decided, the start of the drill. how describes the measurement method
+// for the report.
 func (t *Timeline) curves(decided Moment, of counter, how string) Curves {
 	if !decided.Known {
 		return Curves{How: "no node recorded the drill"}
@@ -66,7 +72,8 @@ func (t *Timeline) curves(decided Moment, of counter, how string) Curves {
 	return c
 }
 
-// fill sets Locations, Counts and Totals. It omits locations whose counts are all zero.
+// fill sets c.Locations, c.Counts and c.Totals from the time series of each location. It omits
+// locations whose counts are all zero.
 func (c *Curves) fill(counts map[routing.LocationName][]uint64) {
 	c.Totals = make([]uint64, len(c.At))
 	for name, row := range counts {
@@ -116,7 +123,8 @@ func (t *Timeline) extent(origin Stamp) (from, to Stamp) {
 	return from, to
 }
 
-// RoundStep returns a round step that divides d into at most the given number of points.
+// RoundStep returns a round interval, such as 5 s or 1 min, that divides d into at most the given
+// number of points.
 func RoundStep(d time.Duration, points int) time.Duration {
 	for _, s := range []int{1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600} {
 		if step := time.Duration(s) * time.Second; d/step < time.Duration(points-1) {

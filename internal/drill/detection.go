@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// Monitor holds the settings that determine how soon one profile stops sending
-// clients to a lost location.
+// Monitor holds a profile's health check settings and DNS TTL. They determine how soon clients stop
+// using a location that has failed.
 type Monitor struct {
 	Profile   string        `json:"profile"`
 	Interval  time.Duration `json:"interval"`
@@ -16,7 +16,9 @@ type Monitor struct {
 	Tolerated int           `json:"toleratedFailures"`
 	TTL       time.Duration `json:"ttl"`
 
-	FastInterval time.Duration `json:"fastInterval,omitempty"` // probe interval after the first failure; zero if not set
+	// FastInterval is the probe interval after the first failure, or zero if Interval always
+	// applies.
+	FastInterval time.Duration `json:"fastInterval,omitempty"`
 }
 
 // Fastest returns the best-case time to detect an outage. It assumes that the outage starts just
@@ -46,10 +48,12 @@ func DetectionRange(monitors []Monitor) (fastest, slowest time.Duration) {
 // The expected values follow from the monitor settings. Only an outage drill has
 // measured values.
 type Detection struct {
-	Monitors    []Monitor     `json:"monitors,omitempty"` // empty if the location is not probed
+	// Monitors holds the health check settings of each profile that probes the location.
+	Monitors    []Monitor     `json:"monitors,omitempty"`
 	ExpectedMin time.Duration `json:"expectedMin"`
 	ExpectedMax time.Duration `json:"expectedMax"`
-	RequestRate float64       `json:"requestRate,omitempty"` // requests per second at the location just before the drill
+	// RequestRate is the location's requests per second just before the drill.
+	RequestRate float64 `json:"requestRate,omitempty"`
 
 	First     Moment `json:"first,omitzero"`     // when the first node marked the location as down
 	Last      Moment `json:"last,omitzero"`      // when the last node marked the location as down

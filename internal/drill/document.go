@@ -15,9 +15,10 @@ import (
 // document is the text of a report before it is rendered as Markdown or HTML.
 // Its texts are plain; the renderer escapes them.
 type document struct {
-	Title    string
-	Verdict  Verdict
-	Lead     []string // paragraphs
+	Title   string
+	Verdict Verdict
+	// Lead holds the paragraphs of the summary that opens the report.
+	Lead     []string
 	Sections []section
 }
 

@@ -47,7 +47,8 @@ func (r *Report) abridged() *Report {
 	return &out
 }
 
-// only returns the curves without the rows of other locations. The totals are kept.
+// only returns a copy of c with just the given location's time series. The totals still cover all
+// locations.
 func (c Curves) only(location routing.LocationName) Curves {
 	if row := slices.Index(c.Locations, location); row >= 0 {
 		c.Locations, c.Counts = c.Locations[row:row+1], c.Counts[row:row+1]
@@ -76,7 +77,8 @@ func DecodeReport(data []byte) (*Report, error) {
 	return &r, nil
 }
 
-// hasPoints reports whether every location has a row and all rows have the given length.
+// hasPoints reports whether every location has a time series, and every series has the given number
+// of points.
 func (c Curves) hasPoints(points int) bool {
 	return len(c.At) == points && len(c.Totals) == points && len(c.Counts) == len(c.Locations) &&
 		!slices.ContainsFunc(c.Counts, func(row []uint64) bool { return len(row) != points })

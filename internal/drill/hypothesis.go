@@ -5,10 +5,10 @@ import (
 	"strings"
 )
 
-// Verdict is the result of comparing the measurements with the hypothesis.
+// Verdict says whether a drill stayed within the limits that the operator set in its Hypothesis.
 type Verdict string
 
-// A Verdict says whether a drill met its hypothesis.
+// These are the possible results of a drill.
 const (
 	Met           Verdict = "met"
 	NotMet        Verdict = "not met"
@@ -16,13 +16,15 @@ const (
 	NoHypothesis  Verdict = "no hypothesis stated"
 )
 
-// Clause is one claim of the hypothesis.
+// Clause holds one claim of a drill's hypothesis, such as "at most 5 requests fail", and the result
+// of checking it.
 type Clause struct {
 	Claim    string  `json:"claim"`
 	Verdict  Verdict `json:"verdict"`
 	Measured string  `json:"measured,omitempty"`
-	Why      string  `json:"why,omitempty"` // reason why the claim could not be measured
-	How      string  `json:"how"`
+	// Why explains why the claim could not be measured.
+	Why string `json:"why,omitempty"`
+	How string `json:"how"`
 }
 
 // SignalBy returns the actor name to record when the named signal ends a drill.
@@ -198,7 +200,8 @@ func signalClause(r *Report) (Clause, bool) {
 
 // Failures are the errors that clients saw.
 type Failures struct {
-	Known    bool   `json:"known"` // at least one gateway supplied a log
+	// Known is true if at least one gateway supplied a log.
+	Known    bool   `json:"known"`
 	Requests uint64 `json:"requests"`
 	Errors   uint64 `json:"errors"`  // requests that got a 5xx status or no response
 	Refused  uint64 `json:"refused"` // requests that got a 503 because the location was disabled

@@ -26,8 +26,10 @@ type History struct {
 	Period
 	Profile  string               // if set, limits the report to this profile
 	Location routing.LocationName // if set, limits the report to this location
-	Faults   []Fault              // the faults of all locations during Period.WithContext, oldest first
-	Events   []Event
+	// Faults lists the faults of all locations, oldest first. It also covers the time just before
+	// and after the period (see Period.WithContext).
+	Faults []Fault
+	Events []Event
 	// Read returns the stored traffic counts of a profile during p. If profile is empty, it returns
 	// the counts of all profiles.
 	Read func(p Period, profile string) *Recording
@@ -42,9 +44,11 @@ type Fault struct {
 	Nodes     []string               `json:"nodes,omitempty"` // the nodes that detected the fault
 	Locations []routing.LocationName `json:"locations,omitempty"`
 
-	Down       bool `json:"-"` // a gateway failed its health checks
+	// Down is true if the fault is that a gateway failed its health checks.
+	Down       bool `json:"-"`
 	ChangesDNS bool `json:"-"`
-	Hidden     bool `json:"-"` // the user who requested the report is not allowed to see this fault
+	// Hidden is true if the user who requested the report is not allowed to see this fault.
+	Hidden bool `json:"-"`
 }
 
 // IncidentReport describes what went wrong in a period.
@@ -55,14 +59,16 @@ type IncidentReport struct {
 	Impact
 	Incidents []Incident `json:"incidents"`
 	Events    []Event    `json:"events,omitempty"`
-	Actions   []Event    `json:"actions,omitempty"` // the events that record who caused them, in Event.By
-	Notes     []string   `json:"notes,omitempty"`
+	// Actions lists the operator actions, which are the events whose By field is set.
+	Actions []Event  `json:"actions,omitempty"`
+	Notes   []string `json:"notes,omitempty"`
 }
 
 // Impact holds the failed requests of a period or an incident.
 type Impact struct {
-	Failures FailedRequests  `json:"failures"`
-	Profiles []ProfileImpact `json:"profiles,omitempty"` // worst first
+	Failures FailedRequests `json:"failures"`
+	// Profiles breaks the failures down by profile, with the most failed requests first.
+	Profiles []ProfileImpact `json:"profiles,omitempty"`
 
 	Resolution        time.Duration `json:"resolution"`
 	ProfileResolution time.Duration `json:"profileResolution"`
@@ -71,12 +77,18 @@ type Impact struct {
 // FailedRequests holds the number of failed requests. Failures that gateways counted are listed
 // separately from those that were estimated from a drop in traffic.
 type FailedRequests struct {
-	Requests    uint64 `json:"requests"` // all requests that reached a gateway
-	Failed      uint64 `json:"failed"`   // Counted plus Estimated
-	Counted     uint64 `json:"counted"`
-	Abandoned   uint64 `json:"abandoned,omitempty"`   // requests whose client disconnected; included in Counted
-	Estimated   uint64 `json:"estimated"`             // estimated number of requests that never reached a gateway
-	Unconfirmed uint64 `json:"unconfirmed,omitempty"` // requests that seem to be missing but may have been served; not included in Failed
+	// Requests counts all requests that reached a gateway.
+	Requests uint64 `json:"requests"`
+	// Failed is the sum of Counted and Estimated.
+	Failed  uint64 `json:"failed"`
+	Counted uint64 `json:"counted"`
+	// Abandoned counts the requests whose client disconnected. They are included in Counted.
+	Abandoned uint64 `json:"abandoned,omitempty"`
+	// Estimated is the approximate number of requests that never reached a gateway.
+	Estimated uint64 `json:"estimated"`
+	// Unconfirmed counts the requests that seem to be missing but may have been served. They are
+	// not included in Failed.
+	Unconfirmed uint64 `json:"unconfirmed,omitempty"`
 }
 
 // ProfileImpact holds the failed requests of one profile.
@@ -133,9 +145,10 @@ func (r *IncidentReport) addEvents(events []Event) {
 	}
 }
 
-// windows returns the parts of the report's period to search for incidents. If overview already has
-// a resolution of one second, that is the whole period. Otherwise it is the time around each sign
-// of a problem, which the caller reads again at a finer resolution.
+// windows returns the parts of the report's period to search for incidents. overview holds the
+// traffic counts of the whole period. If they have a resolution of one second, the whole period is
+// searched. Otherwise, windows returns the time around each sign of a problem, which the caller
+// reads again at a finer resolution.
 func (h *History) windows(overview *Recording) Periods {
 	if overview.Step <= oneSecond {
 		return Periods{h.Period}

@@ -8,19 +8,25 @@ import (
 // Late summarizes late requests, which are those that reached the drilled location after it was
 // taken out of service.
 type Late struct {
-	Known   bool       `json:"known"` // at least one of the location's gateways supplied a log
-	N       uint64     `json:"n"`
-	T50     Quantile   `json:"t50"` // median arrival time, in seconds since the location was disabled
+	// Known is true if at least one of the location's gateways supplied a log.
+	Known bool   `json:"known"`
+	N     uint64 `json:"n"`
+	// T50, T95 and T99 are percentiles of the requests' arrival times, in seconds since the
+	// location was disabled.
+	T50     Quantile   `json:"t50"`
 	T95     Quantile   `json:"t95"`
 	T99     Quantile   `json:"t99"`
 	Ages    []AgeShare `json:"ages,omitempty"`
 	Relayed uint64     `json:"relayed"`
 	Refused uint64     `json:"refused"`
 
-	Networks        int    `json:"networks"` // number of client networks with relayed requests
-	RefusedNetworks int    `json:"cut"`      // number of client networks with refused requests
-	More            bool   `json:"more"`     // Networks and RefusedNetworks may be too low, because a log was truncated
-	How             string `json:"how"`
+	// Networks is the number of client networks that had requests relayed to another location.
+	Networks int `json:"networks"`
+	// RefusedNetworks is the number of client networks that had requests refused.
+	RefusedNetworks int `json:"cut"`
+	// More is true if a log was truncated, so Networks and RefusedNetworks may be too low.
+	More bool   `json:"more"`
+	How  string `json:"how"`
 }
 
 // AgeShare is the number of late requests that arrived within Seconds of the location being
@@ -30,7 +36,8 @@ type AgeShare struct {
 	N       uint64  `json:"n"`
 }
 
-// late sums the late requests of the drilled location's gateways.
+// late summarizes the requests that reached the drilled location after it was taken out of service.
+// spans holds the period in which each node applied the drill.
 func (t *Timeline) late(spans []span) Late {
 	out := Late{How: "no gateway in the location supplied a log"}
 	var ages buckets

@@ -8,8 +8,8 @@ import (
 
 // moments fills in the report's event times.
 //
-// Do not reword the How texts of Decided, FirstApplied and Failures. Compatibility tests compare
-// them with earlier releases.
+// Do not reword the strings in r.Decided.How, r.FirstApplied.How and r.Failures.How. Compatibility
+// tests compare them with earlier releases.
 func (r *Report) moments(t *Timeline) {
 	r.Decided = t.decided()
 	at := func(s nodeMark, ok bool, how, why string) Moment { return newMoment(r.Decided, s, ok, how, why) }
@@ -145,11 +145,12 @@ func (t *Timeline) nodeLines(decided Moment) []NodeLine {
 
 // Phase holds the request latency before, during or after the drill.
 type Phase struct {
-	Name     string   `json:"name"` // before, during, after
-	Requests uint64   `json:"requests"`
-	P50      Quantile `json:"p50"` // seconds
-	P99      Quantile `json:"p99"`
-	How      string   `json:"how"`
+	Name     string `json:"name"` // "before", "during" or "after"
+	Requests uint64 `json:"requests"`
+	// P50 and P99 are percentiles of the request latency, in seconds.
+	P50 Quantile `json:"p50"`
+	P99 Quantile `json:"p99"`
+	How string   `json:"how"`
 }
 
 func (t *Timeline) phases(spans []span) []Phase {
@@ -178,7 +179,8 @@ const Settle = 5 * time.Second
 // span is the period (from, to] in which a node applied the drill.
 type span struct {
 	from, to Stamp
-	known    bool // some node applied the drill
+	// known is false if no node applied the drill, in which case the period is meaningless.
+	known bool
 }
 
 // spans returns the period in which each node applied the drill. If a node did not record its
@@ -205,7 +207,8 @@ func (t *Timeline) spans() []span {
 	return out
 }
 
-// settled returns the span extended by Settle.
+// settled returns the period with its end extended by Settle, to include the requests that were
+// still in flight when the drill ended.
 func (s span) settled() (from, to Stamp) { return s.from, s.to + Stamp(Settle.Milliseconds()) }
 
 // nodeMark is a drill event and the node that recorded it.

@@ -14,8 +14,9 @@ import (
 // Sample holds a node's cumulative counts since the start of its log. The first sample is all zero.
 // The fields are documented in the Counts type.
 type Sample struct {
-	At        Stamp                           `json:"at"`
-	Pinned    bool                            `json:"pinned,omitempty"` // the sample was taken at a drill event, so downsampling keeps it
+	At Stamp `json:"at"`
+	// Pinned is true if the sample was taken at a drill event. Downsampling keeps pinned samples.
+	Pinned    bool                            `json:"pinned,omitempty"`
 	Answers   map[routing.LocationName]uint64 `json:"answers,omitempty"`
 	Arrivals  uint64                          `json:"arrivals,omitempty"`
 	Served    uint64                          `json:"served,omitempty"`
@@ -24,26 +25,39 @@ type Sample struct {
 	Errors    uint64                          `json:"errors,omitempty"`
 	Rejected  uint64                          `json:"rejected,omitempty"`
 	Abandoned uint64                          `json:"abandoned,omitempty"`
-	Late      []uint64                        `json:"late,omitempty"`    // bucket counts for NodeLog.LateBounds
-	Latency   []uint64                        `json:"latency,omitempty"` // bucket counts for NodeLog.LatencyBounds
+	// Late and Latency hold histogram bucket counts. The bucket bounds are in NodeLog.LateBounds
+	// and NodeLog.LatencyBounds.
+	Late    []uint64 `json:"late,omitempty"`
+	Latency []uint64 `json:"latency,omitempty"`
 
-	Started uint64 `json:"-"` // Arrivals plus the requests in flight; set only in the samples of a Recording
+	// Started is Arrivals plus the number of requests in flight. It is set only in the samples of a
+	// Recording, which incident reports use.
+	Started uint64 `json:"-"`
 }
 
 // NodeLog holds one node's measurements of one drill. Its timestamps advance with the monotonic
 // clock, so changing the system clock during the drill has no effect.
 type NodeLog struct {
-	Drill         string               `json:"drill"` // Spec.ID
-	Node          string               `json:"node"`
-	Location      routing.LocationName `json:"location"`
-	Samples       []Sample             `json:"samples"`
-	Marks         []Mark               `json:"marks,omitempty"`
-	LateBounds    []float64            `json:"lateBounds,omitempty"`    // seconds
-	LatencyBounds []float64            `json:"latencyBounds,omitempty"` // seconds
-	Networks      []Network            `json:"networks,omitempty"`      // client networks that still sent requests to the location after it was disabled
-	NetworksFull  bool                 `json:"networksFull,omitempty"`  // Networks was truncated
-	StepMillis    int64                `json:"stepMillis,omitempty"`    // sample interval after downsampling
-	Uncertainty   int64                `json:"doubtMillis,omitempty"`   // uncertainty that remains after correcting the clock offset
+	Drill    string               `json:"drill"` // the drill's ID
+	Node     string               `json:"node"`
+	Location routing.LocationName `json:"location"`
+	Samples  []Sample             `json:"samples"`
+	Marks    []Mark               `json:"marks,omitempty"`
+	// LateBounds and LatencyBounds are the upper bounds, in seconds, of the histogram buckets in
+	// Sample.Late and Sample.Latency.
+	LateBounds    []float64 `json:"lateBounds,omitempty"`
+	LatencyBounds []float64 `json:"latencyBounds,omitempty"`
+	// Networks lists the client networks that still sent requests to the location after it was
+	// disabled.
+	Networks []Network `json:"networks,omitempty"`
+	// NetworksFull is true if the Networks list was truncated.
+	NetworksFull bool `json:"networksFull,omitempty"`
+	// StepMillis is the interval between samples, in milliseconds. It doubles whenever the log is
+	// downsampled.
+	StepMillis int64 `json:"stepMillis,omitempty"`
+	// Uncertainty is how far the timestamps may still be off after correcting for the node's clock
+	// offset, in milliseconds.
+	Uncertainty int64 `json:"doubtMillis,omitempty"`
 
 	Profiles []ProfileResult `json:"profiles,omitempty"`
 
@@ -91,7 +105,8 @@ func checkLength(p *problems, field string, n, limit int) {
 	p.add(n > limit, "%s: has %d entries, but must have at most %d", field, n, limit)
 }
 
-// checkEach stops at the first element that has a problem.
+// checkEach validates the elements of list with check, and stops at the first problem. field is the
+// list's name in error messages.
 func checkEach[T any](p *problems, field string, list []T, check func(T, *problems, string)) {
 	for i, e := range list {
 		check(e, p, field+"["+strconv.Itoa(i)+"]")
@@ -229,7 +244,7 @@ func (l NodeLog) start() Stamp {
 	return l.Samples[0].At
 }
 
-// first returns the first mark of a kind.
+// first returns the first event of kind k in the log, if there is one.
 func (l NodeLog) first(k Kind) (Mark, bool) {
 	for _, m := range l.Marks {
 		if m.Kind == k {

@@ -4,14 +4,21 @@ import "strings"
 
 // OutageInput is the input of the prechecks that apply only to outage mode.
 type OutageInput struct {
-	Unsupported []string  // nodes whose release does not support outage mode
-	Monitors    []Monitor // monitors of the profiles that depend on the location's health
-	Probing     bool      // some node has the probe role
-	Frozen      bool      // automatic failover is paused
-	ForcedUp    []string  // targets in the location whose health status is overridden to up
-	Counted     bool      // the location has Meridian gateways
+	// Unsupported lists the nodes whose release does not support outage mode.
+	Unsupported []string
+	// Monitors holds the health check settings of the profiles that depend on the location.
+	Monitors []Monitor
+	// Probing is true if any node runs health checks.
+	Probing bool
+	// Frozen is true if automatic failover is paused.
+	Frozen bool
+	// ForcedUp lists the health check targets in the location that an operator has forced to be up.
+	ForcedUp []string
+	// Counted is true if the location has Meridian gateways to count its requests.
+	Counted bool
 
-	ProbedFromOutside bool // a node in another location has the probe role
+	// ProbedFromOutside is true if a node in another location runs health checks.
+	ProbedFromOutside bool
 }
 
 // outage checks that every node can simulate the outage and that health checks can

@@ -83,7 +83,7 @@ func niceStep(v float64) float64 {
 	return 10 * power
 }
 
-// path draws the known points of a line, with gaps at unknown ones.
+// path returns SVG path data that connects the points, with gaps where a value is unknown.
 func (s scale) path(points []point) string {
 	var b strings.Builder
 	pen := "M"
@@ -98,7 +98,7 @@ func (s scale) path(points []point) string {
 	return b.String()
 }
 
-// coordinate rounds to a tenth of a unit.
+// coordinate formats an SVG coordinate, rounded to one decimal place.
 func coordinate(v float64) string {
 	return strconv.FormatFloat(math.Round(v*10)/10, 'f', -1, 64)
 }
@@ -166,10 +166,11 @@ type stroke struct {
 	KeyY, TextY       string
 }
 
-// colours is how many line classes the style sheet has.
+// colours is the number of line styles that the report's CSS defines.
 const colours = 8
 
-// Draw draws the plot of the nth section.
+// Draw converts the plot to SVG coordinates for the HTML template. n is the index of the report
+// section, and makes the chart's element ID unique.
 func (p *plot) Draw(n int) drawing {
 	s := p.scale()
 	d := drawing{

@@ -13,14 +13,17 @@ import (
 
 // LocationState is the state of a location for the precheck.
 type LocationState struct {
-	Name      routing.LocationName
-	Enabled   bool    // no operator has disabled the location
-	Drilled   bool    // a drill is running in the location
-	Healthy   bool    // the location's health status is up
-	Internal  bool    // the location serves only internal clients
-	Nodes     int     // gateways that are reachable and not stopping
-	UnitRPS   float64 // declared capacity of one node in requests per second, or 0 if unknown
-	Load      float64 // current requests per second from the location's clients
+	Name     routing.LocationName
+	Enabled  bool // true unless an operator has disabled the location
+	Drilled  bool // true if a drill is running in the location
+	Healthy  bool // true if the location's health status is up
+	Internal bool // true if the location serves only internal clients
+	// Nodes is the number of gateways that are reachable and not stopping.
+	Nodes int
+	// UnitRPS is the configured capacity of one gateway in requests per second, or 0 if unknown.
+	UnitRPS float64
+	// Load is the current number of requests per second from the location's clients.
+	Load      float64
 	LoadKnown bool
 }
 
@@ -32,17 +35,29 @@ type ActiveDrill struct {
 
 // PrecheckInput is the input of Precheck.
 type PrecheckInput struct {
-	Spec       Spec
-	Now        time.Time
-	Locations  []LocationState // all locations of the service, or those of the drilled profile
-	Elsewhere  bool            // the drilled profile has an available endpoint that belongs to no location
-	MinEnabled int             // safety.minEnabledLocations
-	Bypass     bool            // skip the minEnabledLocations check
-	Running    []ActiveDrill   // other active drills that affect the same clients; an entry for this drill is ignored
-	Blocked    []Interval      // periods in which drills are not allowed
-	Signals    []Reading       // current readings of the blocking signals
-	Outage     OutageInput
-	Forecast   *Forecast // nil if no traffic is known
+	Spec Spec
+	Now  time.Time
+	// Locations lists all locations. For a drill of one profile, it lists only that profile's
+	// locations.
+	Locations []LocationState
+	// Elsewhere is true if the drilled profile can fail over to an available endpoint that belongs
+	// to no location.
+	Elsewhere bool
+	// MinEnabled is the number of locations that must stay enabled, from the
+	// safety.minEnabledLocations setting.
+	MinEnabled int
+	// Bypass allows the drill even if fewer than MinEnabled locations would stay enabled.
+	Bypass bool
+	// Running lists the active drills that affect the same clients. The drill being checked is
+	// ignored if it is listed.
+	Running []ActiveDrill
+	// Blocked lists the periods in which drills are not allowed.
+	Blocked []Interval
+	// Signals holds the results of checking the URL and metric conditions in Spec.Signals.Block.
+	Signals []Reading
+	Outage  OutageInput
+	// Forecast predicts the load on the other locations. It is nil if there is no traffic data.
+	Forecast *Forecast
 }
 
 // Precheck checks whether a drill is safe to start. It returns the findings that block the drill,
@@ -77,8 +92,9 @@ func Precheck(in PrecheckInput) []Finding {
 // prechecker is the state of a Precheck.
 type prechecker struct {
 	PrecheckInput
-	drilled   LocationState
-	remaining []LocationState // locations that take over the load
+	drilled LocationState
+	// remaining lists the locations that would take over the drilled location's traffic.
+	remaining []LocationState
 	findings  []Finding
 }
 
@@ -245,7 +261,8 @@ func formatThousands(v float64) string {
 	return sign + s
 }
 
-// Member is one of a profile's locations and its current routing tier.
+// Member is one of a profile's locations. Its Tier says whether the location is available, in a
+// drill, down or disabled.
 type Member struct {
 	Location routing.LocationName
 	Tier     routing.Tier
@@ -274,25 +291,25 @@ func Yields(location routing.LocationName, members []Member) (why string, yields
 	return fmt.Sprintf("none of the %d other locations is available", others), true
 }
 
-// Severity is the effect of a finding.
+// Severity says whether a problem that Precheck found blocks the drill or is only a warning.
 type Severity string
 
-// The severities.
+// These are the severities of a Finding.
 const (
 	Refuse Severity = "refuse" // the drill does not start
 	Warn   Severity = "warn"
 )
 
-// Rules of the precheck.
+// These values of Finding.Rule identify the check that failed.
 const (
 	RuleLocation   = "location"            // there is no such location, or it is disabled or down already
-	RuleOther      = "otherDrill"          // one drill at a time for each profile
+	RuleOther      = "otherDrill"          // another drill already affects the same clients
 	RuleCapacity   = "capacity"            // the remaining locations could not serve the load
 	RuleHealth     = "remainingHealth"     // a remaining location is not healthy
 	RuleMinEnabled = "minEnabledLocations" // too few locations would remain enabled
-	RuleSignal     = "blockingSignal"      // a blocking signal is red
+	RuleSignal     = "blockingSignal"      // a condition in Spec.Signals.Block is not met
 	RuleWindow     = "blockedWindow"       // the drill overlaps a blocked period
-	RuleVersion    = "nodeVersion"         // a node runs a release without the drill's mode
+	RuleVersion    = "nodeVersion"         // a node's release does not support the drill's mode
 	RuleDetection  = "detection"           // health checks might not detect an outage
 	RuleMeasurable = "measurable"          // the location has no gateway to count requests
 )
@@ -302,7 +319,9 @@ type Finding struct {
 	Severity Severity `json:"severity"`
 	Rule     string   `json:"rule"`
 	Text     string   `json:"text"`
-	Forced   bool     `json:"forced,omitempty"` // the finding would have blocked the drill, but was overridden
+	// Forced is true if the finding would have blocked the drill, but the operator chose to
+	// proceed.
+	Forced bool `json:"forced,omitempty"`
 }
 
 // Refusal returns the first finding that prevents the drill from starting.

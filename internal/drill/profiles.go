@@ -19,22 +19,25 @@ const (
 	maxProfileName = 255
 )
 
-// Movement says whether a profile left the drilled location.
+// Movement says whether DNS stopped sending a profile's clients to the drilled location.
 type Movement string
 
-// The movements.
+// These are the possible results of a drill for one profile.
 const (
 	Moved  Movement = "moved"  // no DNS answer contains the location
 	Stayed Movement = "stayed" // some clients are still sent to the drilled location
 )
 
-// ProfileResult is the state of one profile at the end of a drill, or so far.
+// ProfileResult says how a drill affected one profile. It is preliminary while the drill is
+// running.
 type ProfileResult struct {
-	Profile  routing.ProfileName `json:"profile"`
-	Result   Movement            `json:"result"`
-	Why      string              `json:"why,omitempty"`      // reason why the profile stayed in the drilled location
-	Requests uint64              `json:"requests,omitempty"` // the profile's requests at all gateways during the drill
-	Failed   uint64              `json:"failed,omitempty"`
+	Profile routing.ProfileName `json:"profile"`
+	Result  Movement            `json:"result"`
+	// Why explains why clients were still sent to the drilled location.
+	Why string `json:"why,omitempty"`
+	// Requests counts the profile's requests at all gateways during the drill.
+	Requests uint64 `json:"requests,omitempty"`
+	Failed   uint64 `json:"failed,omitempty"`
 }
 
 func (r ProfileResult) check(p *problems, at string) {
@@ -44,7 +47,8 @@ func (r ProfileResult) check(p *problems, at string) {
 	p.add(r.Requests > maxCount || r.Failed > maxCount, "%s: a counter exceeds %d", at, int64(maxCount))
 }
 
-// worstFirst sorts results, and cuts them off after maxProfiles.
+// worstFirst sorts list and truncates it to maxProfiles. Profiles that still sent clients to the
+// drilled location come first, and ties are ordered by most failed requests.
 func worstFirst(list []ProfileResult) []ProfileResult {
 	slices.SortFunc(list, func(a, b ProfileResult) int {
 		return cmp.Or(cmp.Compare(b.Result, a.Result), cmp.Compare(b.Failed, a.Failed), cmp.Compare(a.Profile, b.Profile))

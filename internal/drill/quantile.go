@@ -13,7 +13,7 @@ type Quantile struct {
 	N    uint64  `json:"n"`
 	Low  float64 `json:"low"`
 	High float64 `json:"high"`
-	Open bool    `json:"open,omitempty"` // there is no upper bound
+	Open bool    `json:"open,omitempty"`
 }
 
 // bucket counts the values in (low, high].
@@ -81,19 +81,22 @@ func (p buckets) valueAtRank(rank uint64, edge func(bucket) float64) float64 {
 
 // Limits of a histogram.
 const (
-	maxInputBuckets = 1024 // buckets in an input histogram
-	MaxBuckets      = 128  // buckets in a stored histogram
+	maxInputBuckets = 1024 // maximum number of buckets in an input histogram
+	MaxBuckets      = 128  // maximum number of buckets in a stored histogram
 )
 
 // These constants define the coarser buckets to which large histograms are reduced. There are four
 // buckets per power of two, starting at one millisecond. This saves space, because a long log
 // stores thousands of histograms.
 const (
-	minBound      = 1e-3 // seconds
-	minBoundRatio = 1.18 // ratio of adjacent bounds, just under the fourth root of two
+	// minBound is the smallest bucket bound, in seconds.
+	minBound = 1e-3
+	// minBoundRatio is the smallest ratio of adjacent bounds. It is just under the fourth root of
+	// two.
+	minBoundRatio = 1.18
 )
 
-// usable reports whether a histogram is consistent.
+// usable reports whether h has valid bounds, and one count per bound plus an overflow bucket.
 func (h Histogram) usable() bool {
 	return len(h.Counts) == len(h.Bounds)+1 && risingBounds(h.Bounds, maxInputBuckets)
 }

@@ -12,7 +12,8 @@ import (
 
 // Limits of a NodeLog.
 const (
-	maxSamples  = 3600 // one hour at one sample per second; longer logs are downsampled
+	// maxSamples allows for one hour at one sample per second. Longer logs are downsampled.
+	maxSamples  = 3600
 	maxPinned   = 64
 	maxMarks    = 1024
 	maxNetworks = 4096
@@ -22,16 +23,20 @@ const (
 // Recorder writes the log of one drill on one node. It is safe for concurrent
 // use, and its size is bounded.
 type Recorder struct {
-	mu      sync.Mutex
-	log     NodeLog
-	totals  accumulator
-	started time.Time // start of recording, with a monotonic clock reading
-	origin  Stamp     // log timestamp that corresponds to started
+	mu     sync.Mutex
+	log    NodeLog
+	totals accumulator
+	// started is when recording began. It includes a monotonic clock reading.
+	started time.Time
+	// origin is when recording began, as a log timestamp.
+	origin Stamp
 
-	beforeRestart map[routing.ProfileName]ProfileResult // request counts recorded before the node restarted
+	// beforeRestart holds each profile's request counts from before the node restarted.
+	beforeRestart map[routing.ProfileName]ProfileResult
 }
 
-// NewRecorder starts a log. If before is not nil, its readings become the first samples.
+// NewRecorder starts the log of a drill on a node. before holds the node's counters from the
+// minutes before the drill, which become the first samples. It may be nil.
 func NewRecorder(drill, node string, location routing.LocationName, before *Baseline, now time.Time) *Recorder {
 	r := &Recorder{log: NodeLog{Drill: drill, Node: node, Location: location, StepMillis: sampleStep.Milliseconds(), HasRejections: true}}
 	r.started, r.origin = now, StampOf(now)
@@ -41,8 +46,8 @@ func NewRecorder(drill, node string, location routing.LocationName, before *Base
 	return r
 }
 
-// Resume continues a stored log after a restart and adds a Gap mark. It assumes that the counters
-// have restarted at zero.
+// Resume continues a stored log after a restart, and records the interruption as a Gap event. It
+// assumes that the counters have restarted at zero.
 func Resume(log NodeLog, now time.Time) *Recorder {
 	r := &Recorder{log: log, started: now, origin: max(StampOf(now), log.end())}
 	r.totals.restarted = true
@@ -177,26 +182,29 @@ func (l *NodeLog) pinned() int {
 // Kind is the type of an event in a drill log.
 type Kind string
 
-// The kinds of marks.
+// These are the kinds of events in a drill log.
 const (
 	Decided   Kind = "decided"    // this node started the drill
 	Applied   Kind = "applied"    // this node has applied the drill
 	Lifted    Kind = "lifted"     // this node has restored normal routing
-	Over      Kind = "over"       // the drill was ended early; Cause has the reason
-	SignalRed Kind = "signal_red" // a signal check failed
+	Over      Kind = "over"       // the drill was ended early; Mark.Cause has the reason
+	SignalRed Kind = "signal_red" // a check of a URL or metric condition (a Signal) failed
 	Gap       Kind = "gap"        // this node recorded nothing for a while
-	Detected  Kind = "detected"   // outage mode: this node published the location as down
-	Recovered Kind = "recovered"  // outage mode: this node published the location as up again
+	Detected  Kind = "detected"   // this node marked the location as down during an outage drill
+	Recovered Kind = "recovered"  // this node marked the location as up again after an outage drill
 )
 
 // Mark is an event in a node's drill log.
 type Mark struct {
-	At       Stamp                `json:"at"`
-	Kind     Kind                 `json:"kind"`
-	Location routing.LocationName `json:"location,omitempty"` // the location concerned, if it is not the drilled one
-	Cause    Cause                `json:"cause,omitempty"`    // set if Kind is Over
-	By       string               `json:"by,omitempty"`       // who caused the event: a person or "signal <name>"
-	Text     string               `json:"text,omitempty"`
+	At   Stamp `json:"at"`
+	Kind Kind  `json:"kind"`
+	// Location is set if the event concerns a location other than the drilled one.
+	Location routing.LocationName `json:"location,omitempty"`
+	// Cause says why the drill ended early. It is set if Kind is Over.
+	Cause Cause `json:"cause,omitempty"`
+	// By names the person who caused the event, or is "signal <name>" for an abort signal.
+	By   string `json:"by,omitempty"`
+	Text string `json:"text,omitempty"`
 }
 
 func (k Kind) known() bool {
@@ -216,28 +224,42 @@ func (k Kind) pins() bool {
 // Counts are a node's counters since its process started. They only grow; a
 // smaller value means that the process was restarted.
 type Counts struct {
-	Answers   map[routing.LocationName]uint64 // DNS answers, by location
-	Arrivals  uint64                          // requests from clients to this node's gateway, without relays from peers
-	Served    uint64                          // requests served in this location
-	Relayed   uint64                          // requests relayed to another location
-	Refused   uint64                          // requests that got a 5xx from the gateway itself, as in a disabled location
-	Errors    uint64                          // served or relayed requests whose client got a 5xx or no response
-	Rejected  uint64                          // requests that got a 4xx or its gRPC equivalent from a gateway or backend
-	Abandoned uint64                          // requests whose client disconnected before the end of the response
-	Late      Histogram                       // arrival times, in seconds since the location was disabled
-	Latency   Histogram                       // durations of served and relayed requests, in seconds
+	// Answers counts the node's DNS answers by the location that they contained.
+	Answers map[routing.LocationName]uint64
+	// Arrivals counts the requests that clients sent to this node's gateway. It excludes requests
+	// relayed by other gateways.
+	Arrivals uint64
+	// Served counts the requests that were served in this location.
+	Served uint64
+	// Relayed counts the requests that were forwarded to another location.
+	Relayed uint64
+	// Refused counts the requests that got a 5xx from the gateway itself, for example because the
+	// location was disabled.
+	Refused uint64
+	// Errors counts the served or relayed requests whose client got a 5xx or no response.
+	Errors uint64
+	// Rejected counts the requests that got a 4xx or its gRPC equivalent from a gateway or backend.
+	Rejected uint64
+	// Abandoned counts the requests whose client disconnected before the end of the response.
+	Abandoned uint64
+	// Late records how many seconds after the location was disabled each further request arrived.
+	Late Histogram
+	// Latency records the durations of served and relayed requests, in seconds.
+	Latency Histogram
 }
 
 // Histogram counts values in buckets.
 type Histogram struct {
-	Bounds []float64 // upper bounds, ascending, inclusive
-	Counts []uint64  // one per bound, plus an overflow bucket
+	// Bounds holds the inclusive upper bound of each bucket, in ascending order.
+	Bounds []float64
+	// Counts has one element per bound, and a final one for the values above the last bound.
+	Counts []uint64
 }
 
 // Network counts the requests that one client network sent to the drilled location after it was
 // disabled.
 type Network struct {
-	Prefix  string `json:"prefix"` // "203.0.113.0/24"
+	Prefix  string `json:"prefix"` // in CIDR notation, such as "203.0.113.0/24"
 	Relayed uint64 `json:"relayed,omitempty"`
 	Refused uint64 `json:"refused,omitempty"`
 }
@@ -247,15 +269,22 @@ const maxAnswers = 256
 
 // accumulator turns counters that reset on restart into monotonic totals.
 type accumulator struct {
-	begun         bool      // at least one reading has been added
-	restarted     bool      // the counters restarted at zero, so the first reading is added in full
-	last          Counts    // last reading; its histograms are not used
-	late, latency *[]uint64 // previous bucket counts, or nil before the first reading
-	sum           Sample    // totals since the first reading
+	// begun is true once add has been called.
+	begun bool
+	// restarted is true if the counters restarted at zero. Their first values are then added to the
+	// totals, instead of serving only as the starting point.
+	restarted bool
+	// last holds the counters from the previous call of add. Its histograms are not used.
+	last Counts
+	// late and latency hold the previous bucket counts of the two histograms, or nil if there are
+	// none yet.
+	late, latency *[]uint64
+	// sum holds the accumulated totals.
+	sum Sample
 }
 
-// add accumulates a reading and returns the new totals. The histograms of c must be empty or use
-// the log's bounds.
+// add adds the increase of the counters since the previous call, and returns the new totals. The
+// histograms of c must be empty or use the bucket bounds of the NodeLog.
 func (t *accumulator) add(c Counts) Sample {
 	if t.begun || t.restarted {
 		t.addCounters(c)
@@ -334,7 +363,8 @@ const baselineLength = 300
 // Baseline keeps a node's last five minutes of counters, so that a report can
 // compare the drill with the time before it. It is safe for concurrent use.
 type Baseline struct {
-	Length int // number of readings to keep; defaults to baselineLength
+	// Length is the number of counter snapshots to keep. It defaults to baselineLength.
+	Length int
 
 	mu   sync.Mutex
 	ring []timedCounts
@@ -360,7 +390,7 @@ func (b *Baseline) Add(now time.Time, c Counts) {
 	b.next = (b.next + 1) % len(b.ring)
 }
 
-// readings returns the stored readings, oldest first.
+// readings returns the stored counter snapshots, oldest first. b may be nil.
 func (b *Baseline) readings() []timedCounts {
 	if b == nil {
 		return nil

@@ -73,7 +73,7 @@ type Recording struct {
 	Step     Stamp
 	TTL      time.Duration // the longest DNS TTL of any profile
 	Nodes    []NodeLog
-	Coverage map[string]Coverage // by node
+	Coverage map[string]Coverage // keyed by node name
 }
 
 // Coverage says for which times and at what resolution a node has stored counts, and holds their
@@ -81,13 +81,19 @@ type Recording struct {
 type Coverage struct {
 	Gateway  bool
 	Recorded Periods
-	Resumed  []Stamp // when the node started, or continued after it had been suspended
+	// Resumed lists the times at which the node started, or continued after it had been suspended.
+	Resumed []Stamp
 
 	// The following fields cover only the requested period, without the time that
 	// Period.WithContext adds.
-	Interval, ProfileInterval time.Duration // coarsest resolution of the node's total counts and of its per-profile counts
+
+	// Interval is the longest sampling interval of the node's total counts. ProfileInterval is the
+	// same for its per-profile counts.
+	Interval, ProfileInterval time.Duration
 	Profiles                  map[string]*Tally
-	Total                     Tally // counts of the requested profile, or of the whole node if none was requested
+	// Total holds the counts of the requested profile, or of the whole node if no profile was
+	// requested.
+	Total Tally
 }
 
 // Tally holds counts of DNS answers and requests. They can be fractional, because a stored interval
@@ -142,7 +148,7 @@ func (r *Recording) resolution() (totals, profiles time.Duration) {
 	return totals, max(totals, profiles)
 }
 
-// timeline returns the samples of a period.
+// timeline returns each node's samples during p, with the counters adjusted to start at zero.
 func (r *Recording) timeline(p Period) *Timeline {
 	t := &Timeline{Nodes: slices.Clone(r.Nodes)}
 	p = r.Clip(p)

@@ -15,11 +15,15 @@ type Report struct {
 	Spec    Spec    `json:"spec"`
 	Outcome Outcome `json:"outcome"`
 
-	Decided       Moment `json:"decided"`
-	FirstApplied  Moment `json:"firstApplied"`
-	LastApplied   Moment `json:"lastApplied"`
-	FirstChanged  Moment `json:"firstChanged"` // first DNS answer without the location
-	LastOld       Moment `json:"lastOld"`      // last DNS answer with the location
+	Decided      Moment `json:"decided"`
+	FirstApplied Moment `json:"firstApplied"`
+	LastApplied  Moment `json:"lastApplied"`
+	// FirstChanged is the time of the first DNS answer after a node had withdrawn the drilled
+	// location.
+	FirstChanged Moment `json:"firstChanged"`
+	// LastOld is the time of the last DNS answer during the drill that still contained the
+	// location.
+	LastOld       Moment `json:"lastOld"`
 	FirstRestored Moment `json:"firstRestored"`
 	LastRestored  Moment `json:"lastRestored"`
 
@@ -31,13 +35,17 @@ type Report struct {
 	Shares   []Shares   `json:"shares"`
 	Late     Late       `json:"late"`
 	Failures Failures   `json:"failures"`
-	Latency  []Phase    `json:"latency"` // before, during, after
+	// Latency has three elements, for the time before, during and after the drill.
+	Latency []Phase `json:"latency"`
 
-	Detection  Detection `json:"detection"`
-	Incomplete []string  `json:"incomplete,omitempty"` // why some requests were not counted
+	Detection Detection `json:"detection"`
+	// Incomplete lists the reasons why some requests were not counted.
+	Incomplete []string `json:"incomplete,omitempty"`
 
-	Profiles    []ProfileResult `json:"profiles,omitempty"`    // profiles with an endpoint in the location, worst first
-	Comparisons []Comparison    `json:"comparisons,omitempty"` // request counts compared with the time before the drill
+	// Profiles has a result for each profile with an endpoint in the drilled location, worst first.
+	Profiles []ProfileResult `json:"profiles,omitempty"`
+	// Comparisons compares the request counts during the drill with those before it.
+	Comparisons []Comparison `json:"comparisons,omitempty"`
 
 	Verdict Verdict  `json:"verdict"`
 	Clauses []Clause `json:"clauses,omitempty"`
@@ -65,14 +73,17 @@ type Moment struct {
 
 // NodeLine is one row of the report's node table.
 type NodeLine struct {
-	Node        string               `json:"node"`
-	Location    routing.LocationName `json:"location"`
-	Applied     Moment               `json:"applied"`
-	Lifted      Moment               `json:"lifted"`
-	Samples     int                  `json:"samples"`
-	Step        time.Duration        `json:"step"`  // sample interval
-	Uncertainty time.Duration        `json:"doubt"` // uncertainty of the node's clock offset
-	Gaps        int                  `json:"gaps"`  // number of restarts
+	Node     string               `json:"node"`
+	Location routing.LocationName `json:"location"`
+	Applied  Moment               `json:"applied"`
+	Lifted   Moment               `json:"lifted"`
+	Samples  int                  `json:"samples"`
+	Step     time.Duration        `json:"step"` // sample interval
+	// Uncertainty is how far the node's times may still be off after correcting for its clock
+	// offset.
+	Uncertainty time.Duration `json:"doubt"`
+	// Gaps is the number of times that the node restarted while recording the drill.
+	Gaps int `json:"gaps"`
 }
 
 // Event is an entry in a drill log, with the name of the node that recorded it.
@@ -128,7 +139,7 @@ func (t *Timeline) outcome() Outcome {
 // maxEvents is the maximum number of events in a report. A note says if more were omitted.
 const maxEvents = 500
 
-// events returns the first maxEvents marks of all nodes in chronological order.
+// events returns the events of all nodes in chronological order, truncated to maxEvents.
 func (t *Timeline) events() []Event {
 	var out []Event
 	for _, l := range t.Nodes {
@@ -175,7 +186,7 @@ func (t *Timeline) notes() []string {
 // State is the state of a drill.
 type State string
 
-// The states.
+// These are the states of a drill.
 const (
 	Running  State = "running"
 	Aborting State = "aborting" // the drill has ended, but some nodes still apply it
@@ -185,12 +196,12 @@ const (
 // Cause is why a drill ended.
 type Cause string
 
-// The causes.
+// These are the reasons why a drill can end.
 const (
-	Expired    Cause = "expired"    // ran for its full duration
+	Expired    Cause = "expired"    // the drill ran for its full duration
 	Aborted    Cause = "aborted"    // a person or an abort signal ended the drill
 	Yielded    Cause = "yielded"    // no other location was up
-	Superseded Cause = "superseded" // replaced by another drill of the location
+	Superseded Cause = "superseded" // another drill of the same location replaced this one
 )
 
 func endState(applied bool) State {

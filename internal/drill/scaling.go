@@ -15,16 +15,20 @@ const MaxScalingWait = 5 * time.Minute
 // Scaling records how many gateways a location needs to take over traffic during a drill.
 type Scaling struct {
 	Location routing.LocationName `json:"location"`
-	From     int                  `json:"from"`             // healthy gateways before the drill
-	To       int                  `json:"to"`               // gateways needed; autoscaling keeps at least this many during the drill
-	Healthy  int                  `json:"healthy"`          // healthy gateways when the drill started
-	Waited   time.Duration        `json:"waited,omitempty"` // time spent waiting for the new gateways
+	// From is the number of healthy gateways before scaling.
+	From int `json:"from"`
+	// To is the number of gateways needed. Autoscaling keeps at least this many during the drill.
+	To int `json:"to"`
+	// Healthy is the number of healthy gateways after scaling, when the drill started.
+	Healthy int `json:"healthy"`
+	// Waited is how long the drill waited for the new gateways.
+	Waited time.Duration `json:"waited,omitempty"`
 }
 
 // Grows reports whether the location needs more gateways.
 func (s Scaling) Grows() bool { return s.To > s.From }
 
-// String describes the outcome.
+// String describes whether the location was scaled and got the gateways that it needed.
 func (s Scaling) String() string {
 	switch name, waited := s.Location.Label(), s.Waited.Round(time.Second); {
 	case !s.Grows():
@@ -42,12 +46,14 @@ type Forecast struct {
 	// Binding is true if a predicted overload should block the drill instead of causing a warning.
 	// That is the case if any profile has traffic steering in effect.
 	Binding bool
-	// Loads and Capacity are in requests per second, after Scaling. They are nil if the current
-	// traffic is unknown.
+	// Loads and Capacity hold each location's predicted load and capacity in requests per second,
+	// assuming that the gateways in Scaling have been added. They are nil if the current traffic is
+	// unknown.
 	Loads, Capacity map[routing.LocationName]float64
 }
 
-// units returns the size to which a location will be scaled, or 0. f may be nil.
+// units returns the number of gateways that a location will have after scaling, or 0 if it is not
+// scaled. f may be nil.
 func (f *Forecast) units(at routing.LocationName) int {
 	if f != nil {
 		for _, s := range f.Scaling {

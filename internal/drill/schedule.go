@@ -12,7 +12,8 @@ import (
 // Schedule runs one drill in each occurrence of Window. The drill starts as early as possible, but
 // must fit in the window and avoid the Blocked intervals.
 type Schedule struct {
-	Spec    Spec // template for the drills; Spec.Schedule is the schedule's name
+	// Spec is the template for each drill. Its Schedule field holds the name of this schedule.
+	Spec    Spec
 	Window  Window
 	Blocked []Interval
 }
@@ -54,8 +55,8 @@ func (s Schedule) Next(after time.Time) (start time.Time, ok bool) {
 	return time.Time{}, false
 }
 
-// Due returns a start time between now-grace and now, if there is one. Starts that were missed by
-// more than grace are skipped.
+// Due returns the start time of a drill that was scheduled to begin within the grace period before
+// now, if there is one. Drills that were missed by longer are skipped.
 func (s Schedule) Due(now time.Time, grace time.Duration) (start time.Time, ok bool) {
 	start, ok = s.Next(now.Add(-grace - 1))
 	return start, ok && !start.After(now)
@@ -98,7 +99,7 @@ func (s Schedule) startOn(d calendar.Day) (time.Time, bool) {
 	return start, !start.Add(s.Spec.For).After(window.To)
 }
 
-// String returns "weekly-east: Monday, Thursday 02:30 Europe/Berlin".
+// String formats the schedule, for example as "weekly-east: Monday, Thursday 02:30 Europe/Berlin".
 func (s Schedule) String() string {
 	out := s.Spec.Schedule + ":"
 	for i, d := range s.Window.Days {
@@ -128,7 +129,7 @@ func (w Window) on(d calendar.Day) (Interval, bool) {
 	return Interval{From: from, To: from.Add(w.Duration)}, true
 }
 
-// Interval is [From, To).
+// Interval is a period of time that includes From and excludes To.
 type Interval struct {
 	From time.Time `json:"from"`
 	To   time.Time `json:"to"`

@@ -87,7 +87,7 @@ func networks(n int, more bool) string {
 	return count(n, "network")
 }
 
-// count writes a number of things: "1 request", "2 requests".
+// count formats a number with a singular or plural noun, such as "1 request" or "2 requests".
 func count[N int | uint64](n N, thing string) string {
 	if n != 1 {
 		thing += "s"
@@ -131,7 +131,7 @@ func (r *Report) timesSection() section {
 func timesSection(caption string, moments []namedMoment) section {
 	t := &table{Caption: caption, Head: []string{"Event", "At (UTC)", "Since the start", "Node", "How it was measured"}}
 	for _, m := range moments {
-		if m.at == (Moment{}) { // the event does not occur in this mode
+		if m.at == (Moment{}) { // the event does not occur in this drill's mode
 			continue
 		}
 		if !m.at.Known {
@@ -172,7 +172,7 @@ func sharesSection(shares []Shares) section {
 	return section{Title: "DNS answers and requests by location", Table: t}
 }
 
-// String writes "12.5 % (5 of 40)".
+// String formats the fraction, for example as "12.5 % (5 of 40)".
 func (p Part) String() string {
 	share, ok := p.Share()
 	if !ok {
@@ -193,7 +193,8 @@ func (r *Report) failuresSection() section {
 
 const comparisonMethod = "counted by the gateways during the drill, and compared with up to 5 min before it"
 
-// comparisonSection is empty if nothing was compared.
+// comparisonSection returns the report section that compares the request counts during and before
+// the drill. The section is empty if nothing was compared.
 func (r *Report) comparisonSection() section {
 	if len(r.Comparisons) == 0 {
 		return section{}
@@ -288,7 +289,8 @@ func arrivalsSection(c Curves, marks []plotMark) section {
 	return curvesSection("Gateway requests over time", "share of requests", c, marks)
 }
 
-// curvesSection draws the shares of locations over time.
+// curvesSection returns a report section with a chart of each location's share of the counts over
+// time. y is the label of the Y axis.
 func curvesSection(title, y string, c Curves, marks []plotMark) section {
 	s := section{Title: title, Text: []string{"Method: " + c.How + "."}}
 	if len(c.Locations) == 0 {
@@ -318,7 +320,7 @@ func plotMarks(moments []namedMoment) (out []plotMark) {
 	return out
 }
 
-// percent writes a share with three significant digits: "0.125 %".
+// percent formats a fraction as a percentage with three significant digits, such as "0.125 %".
 func percent(share float64) string {
 	return strconv.FormatFloat(round3(share*100), 'f', -1, 64) + " %"
 }
@@ -332,7 +334,7 @@ func round3(v float64) float64 {
 	return math.Round(v*scale) / scale
 }
 
-// seconds writes a time given in seconds: "850 ms", "1.25 s", "2 min 5 s".
+// seconds formats a duration of v seconds, such as "850 ms", "1.25 s" or "2 min 5 s".
 func seconds(v float64) string {
 	switch {
 	case math.Abs(v) < 1:
@@ -357,7 +359,7 @@ func formatLong(d time.Duration) string {
 	return out
 }
 
-// formatPrecise writes a time to the millisecond: "20 ms", "40.5 s", "2 min 0.03 s".
+// formatPrecise formats a duration to the millisecond, such as "20 ms", "40.5 s" or "2 min 0.03 s".
 func formatPrecise(d time.Duration) string {
 	sign := ""
 	if d < 0 {

@@ -17,14 +17,22 @@ import (
 // metric compared with a threshold. Exactly one of URL and Metric is set. A signal is green if the
 // condition is met, and red if it is not met or cannot be checked.
 type Signal struct {
-	Name      string        `json:"name"`                // lower case letters, digits and hyphens, ≤ 63
-	URL       string        `json:"url,omitempty"`       // http or https
-	Status    int           `json:"status,omitempty"`    // expected HTTP status of URL, from 100 to 599; defaults to 200
-	Metric    string        `json:"metric,omitempty"`    // metric query
-	Op        string        `json:"op,omitempty"`        // comparison that the metric must satisfy: < <= > >= == !=
-	Threshold float64       `json:"threshold,omitempty"` // right operand of Op
-	Every     time.Duration `json:"every,omitempty"`     // interval between checks, from 100 ms to 5 min; defaults to 1 s
-	Failures  int           `json:"failures,omitempty"`  // consecutive failed checks before the signal fires, from 1 to 100; defaults to 2
+	// Name consists of at most 63 lowercase letters, digits and hyphens.
+	Name string `json:"name"`
+	// URL is the HTTP or HTTPS address to fetch.
+	URL string `json:"url,omitempty"`
+	// Status is the HTTP status that the URL must return, from 100 to 599. It defaults to 200.
+	Status int `json:"status,omitempty"`
+	// Metric is a query that yields the value to check.
+	Metric string `json:"metric,omitempty"`
+	// Op is the operator in the condition "value Op Threshold". It is <, <=, >, >=, == or !=.
+	Op        string  `json:"op,omitempty"`
+	Threshold float64 `json:"threshold,omitempty"`
+	// Every is the interval between checks, from 100 ms to 5 min. It defaults to 1 s.
+	Every time.Duration `json:"every,omitempty"`
+	// Failures is the number of consecutive failed checks that abort the drill, from 1 to 100. It
+	// defaults to 2.
+	Failures int `json:"failures,omitempty"`
 }
 
 // Limits and defaults of a Signal.
@@ -37,7 +45,7 @@ const (
 	maxQuery     = 1024
 )
 
-// Interval is the time between readings.
+// Interval returns the time between two checks of the signal.
 func (s Signal) Interval() time.Duration {
 	if s.Every == 0 {
 		return defaultEvery
@@ -49,7 +57,7 @@ func (s Signal) Interval() time.Duration {
 // interval, so checks cannot pile up.
 func (s Signal) Timeout() time.Duration { return min(s.Interval(), maxTimeout) }
 
-// FailureThreshold returns the number of consecutive failed checks at which the signal fires.
+// FailureThreshold returns the number of consecutive failed checks that abort the drill.
 func (s Signal) FailureThreshold() int {
 	if s.Failures == 0 {
 		return 2
@@ -139,12 +147,13 @@ type Metrics interface {
 	Value(ctx context.Context, query string) (float64, error)
 }
 
-// Reading is the value of a signal at one time.
+// Reading is the result of checking a Signal once. Green is true if its condition was met.
 type Reading struct {
-	Signal string    `json:"signal"`
-	Green  bool      `json:"green"`
-	Text   string    `json:"text"` // observed and expected value
-	At     time.Time `json:"at"`
+	Signal string `json:"signal"`
+	Green  bool   `json:"green"`
+	// Text states the observed and the expected value, or why the check could not be made.
+	Text string    `json:"text"`
+	At   time.Time `json:"at"`
 }
 
 var (
@@ -159,7 +168,7 @@ type Reader struct {
 	Metrics Metrics
 }
 
-// Read reads one signal, within its timeout.
+// Read checks the URL or metric condition of s once, and waits at most s.Timeout() for the result.
 func (r Reader) Read(ctx context.Context, s Signal) Reading {
 	ctx, cancel := context.WithTimeout(ctx, s.Timeout())
 	defer cancel()
@@ -207,5 +216,5 @@ func (r Reader) measure(ctx context.Context, s Signal) (green bool, text string)
 	return s.green(v), fmt.Sprintf("%s is %s, expected %s", s.Metric, formatNumber(v), s.expected())
 }
 
-// formatNumber writes a number with up to four significant digits.
+// formatNumber formats a number with up to four significant digits.
 func formatNumber(v float64) string { return strconv.FormatFloat(v, 'g', 4, 64) }

@@ -13,17 +13,20 @@ import (
 	"meridian/routing"
 )
 
-// MaxSpec is the maximum size of an encoded Spec in bytes. The spec is replicated as part of the
-// drill's override.
+// MaxSpec is the maximum size of an encoded Spec in bytes. The spec is replicated to all nodes, as
+// part of the routing override that takes the location out of service.
 const MaxSpec = 16 << 10
 
 // Mode is how a drill takes its location out of service.
 type Mode string
 
-// The modes.
+// These are the modes of a drill.
 const (
-	Drain Mode = "drain" // requests that still reach the location are relayed to another one
-	Loss  Mode = "loss"  // requests that still reach the location are refused with 503
+	// Drain withdraws the location from DNS, and relays the requests that still reach it to another
+	// location.
+	Drain Mode = "drain"
+	// Loss withdraws the location from DNS, and refuses the requests that still reach it with 503.
+	Loss Mode = "loss"
 
 	// Outage makes the location's probes and requests fail. The location stays in DNS until health
 	// checks detect the failure, as in a real outage.
@@ -32,34 +35,50 @@ const (
 
 // Spec is the specification of one drill.
 type Spec struct {
-	ID         string               `json:"id"`                 // lower case letters, digits and hyphens, ≤ 63
-	Schedule   string               `json:"schedule,omitempty"` // schedule that started the drill; empty for a manual drill
-	Location   routing.LocationName `json:"location"`
-	Profile    routing.ProfileName  `json:"profile,omitempty"` // empty if the drill covers the whole location
-	Mode       Mode                 `json:"mode"`
-	For        time.Duration        `json:"for"`             // duration, from 1 s to 24 h
-	Share      float64              `json:"share,omitempty"` // fraction of the location's clients to move; 0 means all
-	Hypothesis Hypothesis           `json:"hypothesis,omitzero"`
-	Signals    Signals              `json:"signals,omitzero"`
-	Force      bool                 `json:"force,omitempty"` // turns overridable precheck failures into warnings
-	Reason     string               `json:"reason,omitempty"`
-	By         string               `json:"by,omitempty"`
-	Scaling    []Scaling            `json:"scaling,omitempty"` // set when the drill starts
+	// ID consists of at most 63 lowercase letters, digits and hyphens.
+	ID string `json:"id"`
+	// Schedule names the schedule that started the drill. It is empty for a manual drill.
+	Schedule string               `json:"schedule,omitempty"`
+	Location routing.LocationName `json:"location"`
+	// Profile limits the drill to one profile. If it is empty, the drill covers the whole location.
+	Profile routing.ProfileName `json:"profile,omitempty"`
+	Mode    Mode                `json:"mode"`
+	// For is the duration of the drill, from 1 s to 24 h.
+	For time.Duration `json:"for"`
+	// Share is the fraction of the location's clients to move. Zero means all of them.
+	Share      float64    `json:"share,omitempty"`
+	Hypothesis Hypothesis `json:"hypothesis,omitzero"`
+	Signals    Signals    `json:"signals,omitzero"`
+	// Force starts the drill even if safety checks fail. Precheck lists the exceptions.
+	Force  bool   `json:"force,omitempty"`
+	Reason string `json:"reason,omitempty"`
+	By     string `json:"by,omitempty"`
+	// Scaling records how other locations were scaled to take over the traffic. It is set when the
+	// drill starts.
+	Scaling []Scaling `json:"scaling,omitempty"`
 }
 
 // Hypothesis is what the operator expects of the drill. A nil limit is not
 // checked.
 type Hypothesis struct {
-	MaxErrorRate    *float64 `json:"maxErrorRate,omitempty"`    // fraction of all requests, from 0 to 1
-	MaxErrors       *uint64  `json:"maxErrors,omitempty"`       // number of failed requests
-	MaxShiftSeconds *float64 `json:"maxShiftSeconds,omitempty"` // limit on how long requests keep reaching the disabled location (95th percentile)
-	MaxP99Millis    *float64 `json:"maxP99Millis,omitempty"`    // 99th percentile of request latency during the drill
+	// MaxErrorRate is the fraction of all requests that may fail, from 0 to 1.
+	MaxErrorRate *float64 `json:"maxErrorRate,omitempty"`
+	// MaxErrors is the number of requests that may fail.
+	MaxErrors *uint64 `json:"maxErrors,omitempty"`
+	// MaxShiftSeconds limits how long clients take to leave the location. Of the requests that
+	// reach it after it is disabled, 95% must arrive within this time.
+	MaxShiftSeconds *float64 `json:"maxShiftSeconds,omitempty"`
+	// MaxP99Millis limits the 99th percentile of request latency during the drill.
+	MaxP99Millis *float64 `json:"maxP99Millis,omitempty"`
 }
 
 // Signals holds the conditions that can block or abort a drill.
 type Signals struct {
-	Block []Signal `json:"block,omitempty"` // checked once; a failure prevents the drill from starting
-	Abort []Signal `json:"abort,omitempty"` // checked throughout the drill, which ends if one fires
+	// Block lists the conditions that must hold for the drill to start. They are checked once.
+	Block []Signal `json:"block,omitempty"`
+	// Abort lists the conditions that are checked throughout the drill. The drill ends if one of
+	// them fails Signal.Failures times in a row.
+	Abort []Signal `json:"abort,omitempty"`
 }
 
 // Subject names what the drill takes out of service.
@@ -131,7 +150,7 @@ const (
 	maxFor     = 24 * time.Hour
 	maxReason  = 1024
 	maxBy      = 256
-	maxSignals = 16 // for each of Block and Abort
+	maxSignals = 16 // applies separately to Signals.Block and Signals.Abort
 )
 
 // Validate returns all problems of the spec, one per line.

@@ -8,7 +8,7 @@ type Stamp int64
 // maxStamp is the end of the year 9999.
 const maxStamp Stamp = 253402300799999
 
-// StampOf rounds down to a millisecond.
+// StampOf converts t to a Stamp, rounding down to a millisecond.
 func StampOf(t time.Time) Stamp { return Stamp(t.UnixMilli()) }
 
 // Time returns the instant in UTC.

@@ -12,7 +12,7 @@ import (
 
 // Limits of a Timeline.
 const (
-	MaxLog   = 12 << 20 // bytes of an encoded NodeLog
+	MaxLog   = 12 << 20 // maximum size of an encoded NodeLog, in bytes
 	maxNodes = 256
 )
 
@@ -25,10 +25,11 @@ type Timeline struct {
 	Missing []string  `json:"missing,omitempty"` // nodes whose log could not be read
 
 	Participants []Participant `json:"participants,omitempty"`
-	Monitors     []Monitor     `json:"monitors,omitempty"` // monitors of the profiles that depend on the location's health
+	// Monitors holds the health check settings of the profiles that depend on the drilled location.
+	Monitors []Monitor `json:"monitors,omitempty"`
 
-	// PreviousEnd is when the preceding drill ended. Earlier traffic is excluded from the baseline,
-	// so that the preceding drill's failures are not treated as normal.
+	// PreviousEnd is when the preceding drill ended. Earlier traffic is ignored when measuring
+	// normal traffic, so that the preceding drill's failures are not treated as normal.
 	PreviousEnd Stamp `json:"previousEnd,omitempty"`
 }
 
@@ -124,7 +125,8 @@ func (l NodeLog) shifted(by Stamp) NodeLog {
 	return l
 }
 
-// downsample drops every other sample, but keeps the first, the last and all pinned ones.
+// downsample drops every other sample, but keeps the first, the last and those taken at a drill
+// event (Sample.Pinned).
 func downsample(list []Sample) []Sample {
 	out := make([]Sample, 0, len(list)/2+maxPinned*2)
 	for i, s := range list {

@@ -8,15 +8,17 @@ import (
 )
 
 const (
-	oneSecond      Stamp = 1000
-	minBaseline          = 3 * oneSecond // minimum time before a drill needed to estimate the request rate
-	recentBaseline       = 10 * oneSecond
+	oneSecond Stamp = 1000
+	// minBaseline is how long traffic must be measured before a drill to estimate its normal rate.
+	minBaseline    = 3 * oneSecond
+	recentBaseline = 10 * oneSecond
 )
 
 // traffic is the request counts of some gateways before and during a drill.
 type traffic struct {
-	logs     []*NodeLog
-	start    Stamp // start of the baseline period that precedes the drill
+	logs []*NodeLog
+	// start is the beginning of the period before the drill in which normal traffic is measured.
+	start    Stamp
 	from, to Stamp // start and end of the drill
 }
 
@@ -78,7 +80,7 @@ func (l NodeLog) interpolate(m Measure, t Stamp) float64 {
 	return m.of(a) + (m.of(b)-m.of(a))*float64(t-a.At)/float64(b.At-a.At)
 }
 
-// timeScale returns the drill's duration divided by the time measured before the drill.
+// timeScale returns the drill's duration divided by the length of the measured period before it.
 func (g traffic) timeScale() float64 {
 	return float64(g.to-g.from) / float64(max(oneSecond, g.from-g.start))
 }

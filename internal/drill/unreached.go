@@ -15,9 +15,12 @@ import (
 // other gateways did not receive the missing requests instead.
 
 const (
-	maxDetection  = 120 * oneSecond // the longest time from a fault to its detection
-	rateBaseline  = 60 * oneSecond  // the period over which the usual request rate is measured
-	reconnectTime = 15 * oneSecond  // the time that clients need to give up on a dead connection
+	// maxDetection is the longest time that detecting a fault is assumed to take.
+	maxDetection = 120 * oneSecond
+	// rateBaseline is the period over which the usual request rate is measured.
+	rateBaseline = 60 * oneSecond
+	// reconnectTime is how long clients are assumed to need to give up on a dead connection.
+	reconnectTime = 15 * oneSecond
 	// maxEstimateStep is the longest sample interval for which lost requests are estimated. With
 	// longer intervals, a failover cannot be distinguished from normal variation in traffic.
 	maxEstimateStep = 15 * time.Second
@@ -30,18 +33,23 @@ const (
 // still have directed clients to it. Such a gateway is called silent.
 type silence struct {
 	Period
-	log        *NodeLog
-	detected   Stamp
-	unrecorded bool // the gateway stopped recording counts at From, for example because it crashed
+	log      *NodeLog
+	detected Stamp
+	// unrecorded is true if the gateway stopped recording counts at the start of the period, for
+	// example because it crashed.
+	unrecorded bool
 }
 
 // loss is an estimate of the requests that did not reach one gateway.
 type loss struct {
 	Period
-	log         *NodeLog
-	requests    float64
-	unconfirmed bool // the requests may have been served
-	moved       bool // the traffic was back to its usual level after the period
+	log      *NodeLog
+	requests float64
+	// unconfirmed is true if the counts cannot rule out that the requests were served elsewhere.
+	unconfirmed bool
+	// moved is true if the total traffic was back at its usual level after the period, which shows
+	// that the clients had reached a working gateway.
+	moved bool
 }
 
 // rate returns the requests that arrived per millisecond.
@@ -185,8 +193,10 @@ type estimator struct {
 	silences              []silence
 	all, silent           traffic
 	before, outage, after Period
-	usual, affected       float64 // request rates before the outage, of all gateways and of those that lost their traffic
-	moved                 bool
+	// usual and affected are request rates per millisecond before the outage. usual covers all
+	// gateways, and affected covers those that lost their traffic.
+	usual, affected float64
+	moved           bool
 }
 
 func (e *estimator) isSilent(l *NodeLog) bool {
@@ -198,7 +208,9 @@ func (e *estimator) isSilent(l *NodeLog) bool {
 // traffic before the outage, or if no requests are missing.
 func (e *estimator) measure(bounds Period) bool {
 	e.silent = e.all.filter(e.isSilent)
-	e.outage.From -= 2 * e.Step // keep the sample in which the traffic began to drop out of the usual rate
+	// Start the outage two samples early, so that the beginning of the drop in traffic does not
+	// lower the measured usual rate.
+	e.outage.From -= 2 * e.Step
 	e.before = e.all.steadyBefore(bounds.Clip(Period{e.outage.From - rateBaseline, e.outage.From}), e.Step)
 	e.usual, e.affected = e.all.rate(e.before), e.silent.rate(e.before)
 	if e.before.To-e.before.From < oneSecond || e.affected == 0 {
@@ -224,8 +236,8 @@ func (e *estimator) measure(bounds Period) bool {
 	return best > 0
 }
 
-// timeFor returns how long traffic at the given rate must be observed to notice reliably that the
-// rate has halved. The result is at least one step.
+// timeFor returns how long traffic must be observed to notice reliably that its rate has halved.
+// rate is in requests per millisecond, and step is the minimum result.
 func timeFor(rate float64, step Stamp) Stamp {
 	const enough = 30
 	return max(step, Stamp(min(enough/rate, float64(rateBaseline))))

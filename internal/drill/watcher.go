@@ -13,9 +13,13 @@ import (
 
 // WatcherOptions configures a Watcher.
 type WatcherOptions struct {
-	Reader     Reader
-	Abort      func(drill string, reading Reading) // called once for each drill that a signal ends; must not wait for the watcher
-	Read       func(drill string, reading Reading) // optional; called for each reading; must not wait for the watcher
+	Reader Reader
+	// Abort ends a drill because one of its abort signals has failed. It is called at most once per
+	// drill, and must not wait for the Watcher.
+	Abort func(drill string, reading Reading)
+	// Read, if not nil, receives the result of every signal check. It must not wait for the
+	// Watcher.
+	Read       func(drill string, reading Reading)
 	Logger     *slog.Logger
 	Registerer prometheus.Registerer // nil disables metrics
 }
@@ -84,8 +88,7 @@ func (w *Watcher) Set(running []Spec) {
 	w.metrics.watched.Set(float64(len(w.drills)))
 }
 
-// Shutdown stops all readings and waits for the goroutines, at most until ctx
-// ends.
+// Shutdown stops all signal checks, and waits until their goroutines exit or ctx ends.
 func (w *Watcher) Shutdown(ctx context.Context) error {
 	w.Set(nil)
 	w.mu.Lock()
@@ -114,7 +117,8 @@ func (w *Watcher) watch(s Spec) *watch {
 	return d
 }
 
-// poll reads a signal until it fires or ctx ends.
+// poll checks signal s of the drill with the given ID periodically until ctx ends. After too many
+// consecutive failures, it aborts the drill and returns.
 func (w *Watcher) poll(ctx context.Context, d *watch, id string, s Signal) {
 	ticker := time.NewTicker(s.Interval())
 	defer ticker.Stop()
@@ -136,7 +140,8 @@ func (w *Watcher) poll(ctx context.Context, d *watch, id string, s Signal) {
 	}
 }
 
-// record publishes a reading and returns the updated number of consecutive failures.
+// record passes the result of a signal check to the metrics and the Read callback. red is the
+// number of consecutive failures so far, and record returns its new value.
 func (w *Watcher) record(id string, r Reading, red int) int {
 	w.metrics.read(r.Green)
 	if w.opts.Read != nil {
