@@ -10,17 +10,21 @@ import (
 // "context.Request.Headers" means that any header may be read.
 type Reads []string
 
-// Paths that decide how a request is forwarded and cached.
+// The gateway checks whether a policy reads these paths to decide how to forward and cache a
+// request.
 const (
 	RequestHeaders = "context.request.headers"
-	RequestQuery   = "context.request.url.query" // also stands for the query of OriginalUrl
-	RequestBody    = "context.request.body"
-	ResponseBody   = "context.response.body"
-	// AnyResponseBody is the body of any IResponse, including one in a variable.
+	// RequestQuery also covers context.Request.OriginalUrl.Query.
+	RequestQuery = "context.request.url.query"
+	RequestBody  = "context.request.body"
+	ResponseBody = "context.response.body"
+	// AnyResponseBody stands for the body of any HTTP response object (the policy type IResponse),
+	// including a response stored in a variable.
 	AnyResponseBody = "iresponse.body"
 )
 
-// Add records a path.
+// Add records that path may be read. It treats OriginalUrl as Url, and treats a URL's QueryString,
+// ToString and ToUri members as reading the whole URL.
 func (r *Reads) Add(path string) {
 	const url = "context.request.url"
 	path = strings.Replace(strings.ToLower(path), "context.request.originalurl", url, 1)
@@ -48,7 +52,7 @@ func hasPathPrefix(path, parent string) bool {
 	return ok && (rest == "" || rest[0] == '.')
 }
 
-// Reads returns the parts of context that the expression may read.
+// Reads returns the parts of the policy's context object that the expression may read.
 func (p *Program) Reads() Reads { return p.reads }
 
 // contextPaths tracks which parts of the context object an expression reads. It maps syntax nodes
@@ -56,8 +60,9 @@ func (p *Program) Reads() Reads { return p.reads }
 // "context.Request.Method". Any other use counts as reading everything below the path.
 type contextPaths map[node]string
 
-// extend records a member access, such as ".Headers" on "context.Request". It replaces the entry
-// for operand with an entry for parent, whose path has suffix appended.
+// extend records a member access by appending suffix to the path of operand and moving that path to
+// parent. For example, operand is the syntax node for "context.Request", suffix is ".Headers", and
+// parent is the node for "context.Request.Headers".
 func (p contextPaths) extend(operand, parent node, suffix string) {
 	if path, ok := p[operand]; ok {
 		delete(p, operand)
@@ -73,12 +78,12 @@ func (p contextPaths) lookup(operand, parent node, t Type, key typed) {
 	}
 }
 
-// remove is called when the expression n, of type t, is only assigned or compared. If n is a
-// container such as context.Request, that does not read its contents, so remove deletes the entry
-// for n and returns its path.
+// remove stops counting expression n as a read and returns its path, if its type t is a container
+// such as context.Request. Use it when n is only assigned or compared, which does not read a
+// container's contents.
 //
-// For other types, it keeps the entry and returns "", because even a comparison such as
-// "context.User == null" depends on the client.
+// For other types, it does nothing and returns "", because even a comparison such as "context.User
+// == null" depends on the client.
 func (p contextPaths) remove(n node, t Type) (path string) {
 	switch t.kind() {
 	case kContext, kRequest, kResponse, kHeaders, kURL:
@@ -88,7 +93,8 @@ func (p contextPaths) remove(n node, t Type) (path string) {
 	return path
 }
 
-// noteMember records access to a property of a value of the type t.
+// noteMember records which part of the context object the property access n reads. t is the type of
+// the value before the dot.
 func (c *compiler) noteMember(n *memberNode, t Type) {
 	switch t.kind() {
 	case kContext, kRequest, kResponse, kURL:
