@@ -36,10 +36,13 @@ func (v sampleValue) ms() float32     { return float32(v) / 10 }
 type Batch struct {
 	locations nameList
 	records   []sampleRecord
-	index     map[recordKey]int32 // position in records
-	uses      []resolverUse
-	useSet    map[resolverUse]bool
-	perBlock  map[prefixKey]int // number of records in each IPv6 /32 that count against blockQuota
+	// index maps each client and location to its position in records.
+	index  map[recordKey]int32
+	uses   []resolverUse
+	useSet map[resolverUse]bool
+	// perBlock counts the records that each IPv6 /32 has added since the batch reached crowdedBatch
+	// records.
+	perBlock map[prefixKey]int
 }
 
 // recordKey identifies the samples from one client to one location. The client is either a prefix
@@ -127,9 +130,8 @@ func (b *Batch) AddResolver(client, resolver netip.Prefix) bool {
 	if !use.client.isNetwork() || !use.resolver.isNetwork() || b.useSet[use] {
 		return true
 	}
-	// For each client that already has a resolver in the batch, useSet also holds a key without a
-	// resolver. Further resolvers of such a client are refused once the batch has crowdedBatch
-	// records.
+	// Once the batch has crowdedBatch records, accept only one resolver per client. To mark the
+	// clients that already have one, insertUse adds a key with only the client field to useSet.
 	marker := resolverUse{client: use.client}
 	if b.useSet[marker] && b.Len() >= crowdedBatch || !b.reserve(use.client) {
 		return false
@@ -138,7 +140,8 @@ func (b *Batch) AddResolver(client, resolver netip.Prefix) bool {
 	return true
 }
 
-// reserve reports whether there is room for another record of a client.
+// reserve reports whether the batch has room for another record from a client. If the quota per
+// IPv6 /32 is in effect, it also counts the record against that quota.
 func (b *Batch) reserve(client prefixKey) bool {
 	switch {
 	case b.Len() >= maxRecords:

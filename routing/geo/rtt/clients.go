@@ -13,28 +13,45 @@ const (
 // clients is the estimator's state for one table entry. An entry is either a single network with
 // its own samples, or a group of networks.
 type clients struct {
-	key  scopeKey
-	area areaKey   // where the clients are
+	key scopeKey
+	// area is the geographic area that the clients are in.
+	area areaKey
 	seen timestamp // when the clients were last seen
 
-	times   []series
-	changed bool // times have changed since the last step
+	times []series
+	// changed is true if the measurements, resolvers or members have changed since the last call to
+	// Estimator.Step.
+	changed bool
 
-	members   []*clients                    // set only for a group
-	restored  bool                          // the group was restored from a table, and has had no members since
-	resolvers [maxResolvers]resolverContact // the resolvers that a network uses, most recent first
+	// members lists the networks or address blocks that make up a group. It is nil for a network.
+	members []*clients
+	// restored is true for a group that was loaded from a saved table and has not been given any
+	// members since.
+	restored bool
+	// resolvers lists the DNS resolvers that a network uses, the most recent first.
+	resolvers [maxResolvers]resolverContact
 
-	traffic float32 // number of recent samples, capped by step.weigh
-	weight  float32 // traffic that counts against Conditions.MaxShift when this entry changes location
+	// traffic is the number of recent samples, which serves as a measure of traffic volume.
+	// step.weigh caps it for the busiest network.
+	traffic float32
+	// weight is the amount of traffic, in samples, that moves when these clients switch to another
+	// location. It counts against the rate limit Conditions.MaxShift.
+	weight float32
 
 	prefer  ranking
 	waiting bool
-	route   ranking // the preferred locations, followed by those inherited from enclosing entries
-	routed  bool    // true once route has been computed
+	// route lists the locations in prefer, followed by those inherited from broader entries such as
+	// the clients' address block.
+	route  ranking
+	routed bool // true once route has been computed
 
-	moves, reorders damper     // moves delays repeated changes of the top location; reorders does so for the lower ranks
-	left            locationID // the location that the clients last moved away from
-	leftAt          timestamp
+	// moves delays repeated changes of the clients' first-choice location. reorders delays repeated
+	// changes to the order of their other locations.
+	moves, reorders damper
+	// left is the clients' previous first-choice location, and leftAt is when they moved away from
+	// it.
+	left   locationID
+	leftAt timestamp
 
 	exploration exploration
 }
@@ -47,8 +64,9 @@ type resolverContact struct {
 
 func (c *clients) isGroup() bool { return c.key.kind != KindNetwork }
 
-// isPostedRange reports whether the entry is a geographic code or a prefix wider than a /24 (IPv6:
-// /48). Such entries come only from samples posted to the API.
+// isPostedRange reports whether c holds samples for a whole geographic code, or for a prefix wider
+// than a /24 (IPv6: /48). Gateways do not produce these samples; they can only be posted to the
+// API.
 func (c *clients) isPostedRange() bool { return !c.isGroup() && !c.key.prefix.isNetwork() }
 
 // active reports whether c should be included in the published table.
@@ -59,7 +77,7 @@ func (c *clients) active() bool {
 	return len(c.times) > 0 && (!c.isGroup() || c.restored || len(c.members) >= minMembers)
 }
 
-// seriesTo returns the series for a location, or nil.
+// seriesTo returns the clients' measurements of a location, or nil if there are none.
 func (c *clients) seriesTo(location locationID) *series {
 	for i := range c.times {
 		if c.times[i].location == location {
@@ -69,8 +87,8 @@ func (c *clients) seriesTo(location locationID) *series {
 	return nil
 }
 
-// open returns the series for a location, creating it if necessary. If the list is full, the new
-// series replaces that of the slowest location.
+// open returns the clients' measurements of a location, adding an empty series if there are none.
+// If c.times is full, the new series replaces that of the slowest location.
 func (c *clients) open(location locationID) *series {
 	if s := c.seriesTo(location); s != nil {
 		return s
@@ -81,14 +99,17 @@ func (c *clients) open(location locationID) *series {
 		*s = series{location: location}
 		return s
 	}
-	c.times = slices.Concat(c.times, []series{{location: location}}) // append would reserve spare room
+	// Use Concat to save memory, because append would allocate spare capacity.
+	c.times = slices.Concat(c.times, []series{{location: location}})
 	return &c.times[len(c.times)-1]
 }
 
-// busiest returns the series of the location that the clients use most. c.times must not be empty.
+// busiest returns the measurements of the location that the clients use most. c.times must not be
+// empty.
 func (c *clients) busiest() *series {
 	best := &c.times[0]
-	for i := 1; i < len(c.times) && !c.isGroup(); i++ { // a group's first series is always its busiest
+	// A group needs no search, because it stores its most used location first.
+	for i := 1; i < len(c.times) && !c.isGroup(); i++ {
 		t := &c.times[i]
 		if cmp.Or(cmp.Compare(t.count, best.count), cmp.Compare(t.updated, best.updated), cmp.Compare(best.ms, t.ms)) > 0 {
 			best = t
@@ -105,7 +126,8 @@ func (c *clients) count() (n float32) {
 	return n
 }
 
-// samples returns the number of samples that the times are computed from.
+// samples returns the number of samples on which the current round-trip estimates are based, summed
+// over all locations.
 func (c *clients) samples() (n int) {
 	for i := range c.times {
 		n += int(c.times[i].samples)
@@ -113,7 +135,8 @@ func (c *clients) samples() (n int) {
 	return n
 }
 
-// useResolver makes a resolver the most recent one of a network.
+// useResolver records that the clients have just used a DNS resolver in the given network. If
+// c.resolvers is full, the least recently used resolver is dropped.
 func (c *clients) useResolver(network prefixKey, now timestamp) {
 	i := slices.IndexFunc(c.resolvers[:], func(r resolverContact) bool { return r.network == network })
 	if i < 0 {

@@ -8,7 +8,8 @@ import (
 )
 
 const (
-	// Once there are maxNetworks+evictionBatch networks, they are evicted down to maxNetworks.
+	// maxNetworks is the number of client networks that are kept after an eviction. Eviction runs
+	// only when there are evictionBatch more networks than that.
 	maxNetworks   = 1 << 17
 	evictionBatch = maxNetworks / 4
 
@@ -17,22 +18,28 @@ const (
 	republishAfter = time.Hour
 )
 
-// Estimator turns samples into tables. One goroutine at a time may use it.
+// Estimator learns from round-trip time samples which locations are fastest for which clients, and
+// publishes the result as a Table. It is not safe for concurrent use.
 type Estimator struct {
 	locations nameList
-	parents   map[areaKey]areaKey // the parent of each geographic code
-	index     map[scopeKey]*clients
-	networks  []*clients // all entries that are not groups
-	groups    []*clients
-	shifts    shiftLimiter
-	faded     timestamp // when the sample counts last decayed
+	// parents maps each geographic code to the code that contains it, such as US-WA to US.
+	parents map[areaKey]areaKey
+	index   map[scopeKey]*clients
+	// networks holds the entries that have samples of their own. groups holds the entries that
+	// aggregate them by address block, resolver or geographic area.
+	networks []*clients
+	groups   []*clients
+	shifts   shiftLimiter
+	// faded is when exponential decay was last applied to the sample counts.
+	faded timestamp
 
 	table     *Table
 	published timestamp
 	outdated  bool // true if the state has changed since table was built
 }
 
-// NewEstimator returns an estimator that continues from a table, which may be nil.
+// NewEstimator returns an estimator whose state is restored from a previously published table. If
+// previous is nil, the estimator starts empty.
 func NewEstimator(previous *Table) *Estimator {
 	e := &Estimator{parents: codeParents(), index: map[scopeKey]*clients{}, table: previous}
 	for entry := range previous.All() {
@@ -41,7 +48,7 @@ func NewEstimator(previous *Table) *Estimator {
 	return e
 }
 
-// Add takes the samples of a batch. It ignores those for unknown locations.
+// Add records the samples in b. It ignores samples for locations that are not in c.Locations.
 func (e *Estimator) Add(c Conditions, b *Batch) {
 	if b == nil {
 		return
@@ -139,9 +146,10 @@ func (e *Estimator) remove(list []*clients, drop func(*clients) bool) []*clients
 	})
 }
 
-// evict removes the least useful networks. It favours keeping networks that were seen recently,
-// have many samples or have their own route. Networks in a crowded IPv6 block score lower, so that
-// a flood from one block cannot displace the others.
+// evict removes the least useful networks until maxNetworks remain. It favours keeping networks
+// that were seen recently, have many samples or have preferred locations of their own. Networks
+// score lower if many others share their IPv6 /32, so that a flood from one /32 cannot displace the
+// rest.
 func (e *Estimator) evict(now timestamp) {
 	const fairShare = 256 // the number of /24 networks in an IPv4 /16
 	perBlock := map[prefixKey]int{}

@@ -13,16 +13,24 @@ const (
 	// make detours.
 	typicalKmPerMs = 63
 
-	// Thresholds for a network's decaying sample count. A count of 4 corresponds to about one
-	// sample per hour.
-	idleTraffic = 0.25 // a network with fewer samples does not try other locations
-	soloTraffic = 4    // a network with this many samples tries other locations even if it belongs to no group
-	busyTraffic = 200  // a network with this many samples measures locations itself instead of relying on its group
+	// The next three thresholds decide whether a network's clients are sent to other locations to
+	// measure them. They apply to the network's count of recent samples, where a count of 4
+	// corresponds to about one sample per hour.
 
-	// dismissSamples is the number of slow samples that end an exploration.
+	// A network below idleTraffic never measures other locations.
+	idleTraffic = 0.25
+	// A network that reaches soloTraffic measures other locations even if it cannot pool its
+	// samples with a group of nearby networks.
+	soloTraffic = 4
+	// A network that reaches busyTraffic measures a location even if nearby networks have already
+	// found it to be slow.
+	busyTraffic = 200
+
+	// dismissSamples is the number of slow samples after which clients stop measuring an
+	// alternative location.
 	dismissSamples = 2
-	// settledMembers is how many members of a group must measure a location before mixed results
-	// are accepted as final.
+	// settledMembers limits how long a group of networks keeps measuring a location that is faster
+	// for only some of its members. It stops once this many members have measured the location.
 	settledMembers = 8
 
 	// A slower location is measured again after recheckAfter. Each millisecond by which it was
@@ -30,18 +38,19 @@ const (
 	recheckAfter = 6 * time.Hour
 	recheckStep  = time.Hour
 	maxRecheck   = lifetime / 2
-	// The location that clients have just left may recover soon. It is measured
-	// after firstRecheck, and then at doubling intervals.
+	// firstRecheck is how long clients wait before measuring a location that they have just moved
+	// away from. The wait is short because the location may recover soon, and doubles with each
+	// check.
 	firstRecheck = 5 * time.Minute
 
-	// If measuring a location yields no samples, it is paused for the backoff period. The pause
-	// starts once expectedSamples samples should have arrived.
+	// Attempts to measure a location are paused if no sample arrives in the time in which
+	// expectedSamples samples were expected. backoff is the length of the pause.
 	expectedSamples = 5
 	backoff         = 12 * time.Hour
 )
 
-// exploration tracks the alternative location to which some of an entry's clients are sent in order
-// to measure it.
+// exploration tracks the alternative location to which a small share of clients is sent in order to
+// measure its round-trip time.
 type exploration struct {
 	location locationID
 	since    timestamp
@@ -59,7 +68,8 @@ func (s *step) setExploration(c *clients, location locationID) {
 	}
 }
 
-// explore chooses the most promising location that is worth measuring, if there is one.
+// explore chooses the alternative location that the clients should measure next, if any, and stores
+// it in v.c.exploration.
 func (v *entryContext) explore() {
 	c := v.c
 	current := v.current()
@@ -87,7 +97,9 @@ func (v *entryContext) positionUnreliable() bool {
 	return len(v.prior.Rank) == 0 || v.misplaced()
 }
 
-// expected returns the time that similar clients have to a location, or 0.
+// expected returns the expected round-trip time to a location in milliseconds, or 0 if it is
+// unknown. It uses the measurements of a broader entry, such as the clients' address block, and
+// falls back to the estimate in v.prior.
 func (v *entryContext) expected(id locationID) float32 {
 	for _, g := range v.outer {
 		if t := g.seriesTo(id); t.known() {
@@ -112,7 +124,8 @@ func (v *entryContext) mismatch(id locationID) (sum float32) {
 	return sum
 }
 
-// firstInRanking returns the first location in the clients' ranking that matches.
+// firstInRanking returns the clients' highest-ranked location for which match returns true, or 0 if
+// there is none.
 func (v *entryContext) firstInRanking(match func(locationID) bool) locationID {
 	for _, id := range v.c.route {
 		if id != 0 && match(id) {
@@ -132,8 +145,9 @@ func (v *entryContext) firstInRanking(match func(locationID) bool) locationID {
 	return 0
 }
 
-// current returns the series of the highest-ranked location that is measured and available, or nil.
-// If several rank first, it returns the busiest.
+// current returns the measurements of the location that the clients are using, or nil. This is the
+// highest-ranked location that is available and has been measured. If several locations are tied
+// for first, the most used one is chosen.
 func (v *entryContext) current() *series {
 	if v.tied && v.c.route.empty() && len(v.c.times) > 0 {
 		if t := v.c.busiest(); v.location(t.location).Candidate {
@@ -146,8 +160,9 @@ func (v *entryContext) current() *series {
 	}))
 }
 
-// hasTraffic reports whether the entry has enough traffic to measure other locations. The threshold
-// is lower for members of a group, which pool their samples.
+// hasTraffic reports whether the clients send enough traffic to measure other locations. The
+// threshold is lower for networks in a group, such as an address block, because they pool their
+// samples.
 func (v *entryContext) hasTraffic() bool {
 	count := max(v.c.traffic, v.c.count())
 	return count >= soloTraffic || count >= idleTraffic && slices.ContainsFunc(v.outer, (*clients).isGroup)
@@ -178,7 +193,8 @@ func (s *series) inUseBeside(current *series) bool {
 	return s.count >= max(current.count/4, windowSize) && !stopped
 }
 
-// floor returns the round-trip time of light to a location, or 0 if the distance is unknown.
+// floor returns the lowest physically possible round-trip time to a location in milliseconds, given
+// the speed of light in fibre. It returns 0 if the distance is unknown.
 func (v *entryContext) floor(id locationID) float32 {
 	if i := int(v.positions[id]); i < len(v.prior.Km) {
 		return float32(max(v.prior.Km[i], 0) / kmPerMs)
@@ -197,8 +213,9 @@ func (v *entryContext) misplaced() bool {
 	return false
 }
 
-// backOff pauses an exploration that gives no samples. This happens if the clients'
-// resolver sends no subnet, or if their profile does not include the location.
+// backOff pauses the attempt to measure an alternative location if no samples are arriving from it.
+// This happens if the clients' DNS resolver sends no client subnet, or if the profile they query
+// has no endpoint in that location.
 func (v *entryContext) backOff() {
 	x := &v.c.exploration
 	x.paused = slices.DeleteFunc(x.paused, func(p pausedLocation) bool { return v.now.since(p.since) >= backoff })
@@ -217,7 +234,7 @@ func (v *entryContext) backOff() {
 	}
 }
 
-// explorer decides which locations an entry needs to measure.
+// explorer decides which alternative location a network or a group of networks should measure.
 type explorer struct {
 	*entryContext
 	current            *series
@@ -252,7 +269,8 @@ func (x *explorer) bestFit(best locationID) locationID {
 			continue
 		}
 		if t := x.c.seriesTo(id); t != nil && t.ms < x.current.low/2 {
-			return id // more than twice as fast as the current location
+			// This location is more than twice as fast as the current one, so look no further.
+			return id
 		}
 		if x.mismatch(id) < x.mismatch(best) {
 			best = id
@@ -280,7 +298,8 @@ func (x *explorer) plausible(id locationID) bool {
 	return km >= 0 && clearlyBelow(km/kmPerMs, x.current.low)
 }
 
-// unsettled reports whether more samples could show that a location is faster.
+// unsettled reports whether a location needs more samples to determine whether it is faster than
+// the clients' current one.
 func (x *explorer) unsettled(id locationID) bool {
 	t := x.c.seriesTo(id)
 	switch {
@@ -294,7 +313,8 @@ func (x *explorer) unsettled(id locationID) bool {
 	return false
 }
 
-// promising reports whether the latest evidence says that a location is faster.
+// promising reports whether the measurements in t suggest that their location is faster than one
+// that the clients use now.
 func (x *explorer) promising(t *series) bool {
 	if x.c.isGroup() {
 		return int(t.members) < min(settledMembers, len(x.c.members)) && clearlyBelow(t.low, x.current.low)
@@ -303,8 +323,8 @@ func (x *explorer) promising(t *series) bool {
 	return clearlyBelow(latest, x.current.low) || !t.known() && clearlyBelow(latest, x.toBeat)
 }
 
-// due reports whether it is time for c to measure the location of series t again. The slower that
-// location was compared with current, the longer the wait.
+// due reports whether it is time for c to measure t.location again. The wait is longer the more t's
+// round-trip time exceeds that of the current location.
 func (x *explorer) due(c *clients, t, current *series) bool {
 	interval := min(recheckAfter+time.Duration(max(t.ms-current.ms, 0))*recheckStep, maxRecheck)
 	if t.location == c.left {
@@ -313,9 +333,9 @@ func (x *explorer) due(c *clients, t, current *series) bool {
 	return x.now.since(t.checked) >= interval
 }
 
-// ruledOut reports whether an enclosing group has recently found a location to be too slow. It is
-// always false for resolvers, busy networks and networks whose position seems wrong, because these
-// need their own measurements.
+// ruledOut reports whether the clients can skip measuring a location, because a broader group, such
+// as their address block, recently found it to be no faster. It is always false for resolvers, busy
+// networks and networks whose geolocation seems wrong, because these need their own measurements.
 func (x *explorer) ruledOut(id locationID) bool {
 	if x.c.key.kind == KindResolver || x.c.count() >= busyTraffic || x.positionUnreliable && len(x.prior.Rank) > 0 {
 		return false

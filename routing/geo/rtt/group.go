@@ -6,8 +6,11 @@ import (
 )
 
 const (
-	minMembers = 3  // minimum number of members needed to move a group
-	maxMembers = 32 // maximum number of members used to compute a time
+	// minMembers is how many members of a group of networks must have measured a location before
+	// the result can change the group's routing.
+	minMembers = 3
+	// maxMembers is the maximum number of members from which a group's round-trip time is computed.
+	maxMembers = 32
 
 	maxResolverGroups = 1 << 14
 )
@@ -69,8 +72,8 @@ func (s *step) regroup() {
 	s.locateGroups()
 }
 
-// locateGroups records the prefix lengths of all groups and the area of each resolver, for use by
-// step.covering.
+// locateGroups records the prefix lengths of all groups and the geographic area of each resolver.
+// step.covering needs both to find the groups that contain a network or a resolver.
 func (s *step) locateGroups() {
 	for _, g := range s.groups {
 		s.lengths.add(g.key.prefix)
@@ -115,9 +118,9 @@ func independent(networks []*clients) []*clients {
 
 // setMembers creates or updates the group with the given key.
 //
-// When a group changes location, networks that have never been measured move with it. Their traffic
-// is unknown, so it is assumed to equal that of the networks with exactly one sample. This estimate
-// is stored as the group's weight.
+// It also sets the group's weight, an estimate of the traffic from networks that have never been
+// measured but are rerouted together with the group. The estimate is the total traffic of the
+// networks that have exactly one sample.
 func (s *step) setMembers(key scopeKey, members []*clients) *clients {
 	g := s.index[key]
 	if g == nil {
@@ -180,11 +183,13 @@ func mostUsed(members []*clients) (best locationID) {
 	return best
 }
 
-// seriesPair holds a member's times to the reference location and to another one.
+// seriesPair holds one group member's round-trip times to two locations: the location that the
+// group uses most (reference), and one that is being compared with it (other).
 type seriesPair struct{ reference, other *series }
 
-// difference returns how much slower the other location is. For a network it uses
-// the lower quartiles, which outliers and brief slowdowns do not affect.
+// difference returns how many milliseconds slower p.other is than p.reference. For a single network
+// it compares the lower quartiles, which outliers and brief slowdowns do not affect. For a group it
+// compares the medians.
 func (p seriesPair) difference() float32 {
 	if p.other.members == 0 {
 		return p.other.low - p.reference.low
@@ -192,8 +197,9 @@ func (p seriesPair) difference() float32 {
 	return p.other.ms - p.reference.ms
 }
 
-// pairUp returns the times of the most recently seen members that have measured
-// both locations. It reuses buffer.
+// pairUp returns the round-trip times to the locations reference and other, for each member that
+// has measured both. It keeps only the maxMembers most recently updated pairs. The result reuses
+// buffer.
 func pairUp(buffer []seriesPair, members []*clients, reference, other locationID) []seriesPair {
 	pairs := buffer[:0]
 	for _, m := range members {
@@ -209,10 +215,11 @@ func pairUp(buffer []seriesPair, members []*clients, reference, other locationID
 	return pairs[:min(len(pairs), maxMembers)]
 }
 
-// summarizePairs builds a group's series from one round-trip time per member, which is
-// offset + value(pair). The ms field is the median. The high field is chosen so that two thirds of
-// the members, and at least minMembers, are at or below it. Equally many members are at or above
-// the low field.
+// summarizePairs combines the members' round-trip times to one location into statistics for the
+// whole group. Each member's time is offset + value(pair).
+//
+// In the result, ms is the median. high is an upper bound and low a lower bound. Each bound holds
+// for two thirds of the members, or for minMembers members if that is more.
 func summarizePairs(pairs []seriesPair, offset float32, value func(seriesPair) float32) series {
 	n := len(pairs)
 	out := series{location: pairs[0].other.location, members: uint16(n)}

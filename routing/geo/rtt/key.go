@@ -15,8 +15,8 @@ const (
 	blockBitsIPv6 = 32
 )
 
-// prefixKey is a prefix of at most /24 or /48 in one word: a byte for the address
-// family, six for the address and one for the length. Zero means no prefix.
+// prefixKey packs an IP prefix into 64 bits: one byte for the address family, six for the address
+// and one for the length. The length is at most 24 for IPv4 and 48 for IPv6. Zero means no prefix.
 type prefixKey uint64
 
 const (
@@ -24,7 +24,8 @@ const (
 	familyIPv6 prefixKey = 2 << 56
 )
 
-// packPrefix returns the key of a prefix, which it shortens to /24 or /48.
+// packPrefix converts p to a prefixKey. A prefix longer than /24 (IPv6: /48) is shortened to that
+// length.
 func packPrefix(p netip.Prefix) prefixKey {
 	if !p.IsValid() {
 		return 0
@@ -113,7 +114,7 @@ func (k areaKey) unpack() Area {
 	return Area{routing.GeoCode(strings.TrimRight(string(b[:6]), "\x00")), Cell(k)}
 }
 
-// code returns the area without its cell.
+// code returns a copy of k that holds only the geographic code, with the grid cell set to zero.
 func (k areaKey) code() areaKey { return k >> 16 << 16 }
 
 // codeParents maps each geographic code to the one that contains it. Unlike
@@ -149,8 +150,9 @@ func (k scopeKey) compare(other scopeKey) int {
 	return cmp.Or(cmp.Compare(k.area, other.area), cmp.Compare(k.kind, other.kind))
 }
 
-// locationID stands for a location's name. Unlike a routing.LocationID, it does
-// not change when the plan does. Zero means no location.
+// locationID is the number that a nameList assigns to a location's name. Unlike a
+// routing.LocationID, it stays the same when locations are added or removed. Zero means no
+// location.
 type locationID uint16
 
 // Limits of a nameList.
@@ -161,7 +163,8 @@ const (
 
 // nameList assigns IDs to the names of locations.
 type nameList struct {
-	names []routing.LocationName // by ID - 1
+	// names[id-1] is the name of the location with that ID.
+	names []routing.LocationName
 	ids   map[routing.LocationName]locationID
 }
 
@@ -187,8 +190,8 @@ func (l *nameList) name(id locationID) routing.LocationName {
 	return l.names[id-1]
 }
 
-// ranking lists the first few locations for some clients. Unused places are zero
-// and come last.
+// ranking lists up to MaxPreferred locations, the best first. Unused elements are zero and come
+// last.
 type ranking [MaxPreferred]locationID
 
 func (r ranking) empty() bool { return r[0] == 0 }
@@ -204,7 +207,7 @@ func (r ranking) add(id locationID) ranking {
 	return r
 }
 
-// then appends the locations of another ranking.
+// then returns r followed by the locations of other, skipping duplicates and any that do not fit.
 func (r ranking) then(other ranking) ranking {
 	for _, id := range other {
 		r = r.add(id)

@@ -29,7 +29,8 @@ func (s *step) decide() {
 	}
 }
 
-// follow combines the clients' own preferences with an inherited ranking.
+// follow returns the clients' own preferred locations, followed by the inherited ones. The
+// inherited ones are left out while the clients are waiting for the rate limit to allow their move.
 func (c *clients) follow(inherited ranking) ranking {
 	if c.waiting {
 		return c.prefer
@@ -46,9 +47,10 @@ func inheritedRoute(covering []*clients) (route ranking) {
 	return route
 }
 
-// decideLevel updates the routes of entries that are equally specific. Changes that move no traffic
-// always apply. The other changes apply in order of time saved, as far as Conditions.MaxShift
-// allows.
+// decideLevel updates the location rankings of entries that are equally specific, such as all
+// address blocks of one size. Changes that move no traffic are always applied. The others are
+// applied until the rate limit Conditions.MaxShift is reached, starting with the largest latency
+// saving.
 func (s *step) decideLevel(level []*clients) {
 	var moves []proposal
 	v := entryContext{step: s}
@@ -86,15 +88,21 @@ func (s *step) setRoute(c *clients, prefer ranking, waiting bool, inherited rank
 	c.route = c.follow(inherited)
 }
 
-// entryContext holds the inputs for the decisions about one entry.
+// entryContext holds the inputs for ranking the locations of one network or group of networks, and
+// for choosing the location that it measures next.
 type entryContext struct {
 	*step
-	c         *clients
-	prior     Prior
-	outer     []*clients // the entries that c inherits from
+	c     *clients
+	prior Prior
+	// outer lists the broader entries that contain c, such as its address block and its geographic
+	// area. The most specific comes first.
+	outer     []*clients
 	inherited ranking
-	nearest   ranking // the best eligible locations, ignoring learned latency
-	tied      bool    // true if the clients have no single default location, for example because two are equally near
+	// nearest is the clients' default ranking of the eligible locations, ignoring learned latency.
+	nearest ranking
+	// tied is true if the clients have no single default location, for example because two are
+	// equally near.
+	tied bool
 }
 
 func (v *entryContext) load(c *clients) {
@@ -150,7 +158,7 @@ func (v *entryContext) onlyCandidates(r ranking) (out ranking) {
 	return out
 }
 
-// own returns the entry's preferred locations, excluding inherited ones.
+// own returns the clients' preferred locations, excluding those inherited from broader entries.
 func (v *entryContext) own() ranking {
 	if v.c.waiting {
 		return ranking{}
@@ -158,24 +166,30 @@ func (v *entryContext) own() ranking {
 	return v.onlyCandidates(v.c.prefer)
 }
 
-// proposal is the route that an entry should have.
+// proposal is a new ranking of locations for some clients that has not been applied yet.
 type proposal struct {
 	clients *clients
 	prefer  ranking
-	moves   bool       // true if the proposal changes the clients' ranking
-	from    locationID // the previous first location, or 0 if it does not change
-	gain    float32    // round-trip time saved, in milliseconds
-	damper  *damper    // limits how often the route changes; nil if the change is inherited
+	moves   bool // true if the proposal changes the clients' ranking
+	// from is the first-choice location that the clients would leave, or 0 if their first choice
+	// stays the same.
+	from locationID
+	gain float32 // round-trip time saved, in milliseconds
+	// damper records the change if it is accepted, so that repeated changes are delayed. It is nil
+	// unless the clients' own measurements caused the change.
+	damper *damper
 }
 
-// propose computes an entry's next route. It starts from the current preferences and the inherited
-// ranking, and promotes the locations that the entry has measured to be clearly faster.
+// propose computes the clients' next ranking of locations. It starts from their current and
+// inherited preferences, and moves up the locations that they have measured to be clearly faster.
 func (v *entryContext) propose() proposal {
 	c, p := v.c, proposal{clients: v.c}
 	before := v.onlyCandidates(c.route).then(v.nearest)
 	start := v.own().then(v.inherited).then(v.nearest)
 	if c.seriesTo(before[0]).known() && c.seriesTo(start[0]).known() && !(v.tied && c.route.empty()) {
-		start = before.head(1).then(start) // keep the current location unless the entry's own measurements favour another
+		// The clients have measured both locations, so keep the current one first. promote replaces
+		// it only if those measurements favour another.
+		start = before.head(1).then(start)
 	}
 	after := v.promote(start)
 	if after != start && after != before {
@@ -214,9 +228,9 @@ func (v *entryContext) promote(r ranking) ranking {
 	return r
 }
 
-// preferFor returns the leading locations of r that the entry must store as its own preferences. It
-// returns as few as possible, leaving out those that already follow from the inherited and default
-// rankings. An entry without preferences of its own follows any later changes of its group.
+// preferFor returns the shortest list of preferred locations that gives the ranking r when the
+// inherited and default rankings are appended to it. Keeping the list short lets the clients follow
+// later changes to the ranking of their address block or geographic area.
 func (v *entryContext) preferFor(r ranking) ranking {
 	n := 0
 	for n < MaxPreferred && r.head(n).then(v.inherited).then(v.nearest) != r {
@@ -231,8 +245,9 @@ func (v *entryContext) preferFor(r ranking) ranking {
 	return r.head(n)
 }
 
-// gain returns the time that a move saves, according to the most specific entry
-// that has measured both locations.
+// gain returns the milliseconds of round-trip time saved by moving the clients between two
+// locations, or 0 if it is unknown. If the clients have too few samples, it uses the measurements
+// of the narrowest enclosing group that has enough.
 func (v *entryContext) gain(from, to locationID) float32 {
 	for i := -1; i < len(v.outer); i++ {
 		c := v.c

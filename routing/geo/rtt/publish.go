@@ -9,7 +9,9 @@ import (
 // entries list only their fastest locations.
 func (e *Estimator) publish() *Table {
 	byKey := func(a, b *clients) int { return a.key.compare(b.key) }
-	slices.SortFunc(e.networks, byKey) // sorting in place speeds up the next sort and later steps
+	// Sort e.networks itself, so that the sort below and future calls start from nearly sorted
+	// input.
+	slices.SortFunc(e.networks, byKey)
 	all := slices.DeleteFunc(slices.Concat(e.groups, e.networks), func(c *clients) bool { return !c.active() })
 	slices.SortFunc(all, byKey)
 	for limit := maxSeries; ; limit = limit * 2 / 3 {
@@ -29,7 +31,7 @@ func (e *Estimator) publish() *Table {
 	}
 }
 
-// describe fills in an entry, except for its scope and kind. It reuses the slices.
+// describe copies the state of c into entry, reusing entry's slices. It does not set Scope or Kind.
 func (e *Estimator) describe(c *clients, entry *Entry) {
 	*entry = Entry{
 		Prefer: entry.Prefer[:0], Times: entry.Times[:0], Resolvers: entry.Resolvers[:0],
@@ -56,8 +58,8 @@ func (e *Estimator) describe(c *clients, entry *Entry) {
 	slices.SortFunc(entry.Times, func(a, b Estimate) int { return cmp.Compare(a.Ms, b.Ms) })
 }
 
-// restore rebuilds the estimator's state for one table entry. If the entry is a group, the next
-// step recomputes its times from its members.
+// restore rebuilds the estimator's state for one table entry. If the entry is a group of networks,
+// the next call to Step recomputes its round-trip times from its members.
 func (e *Estimator) restore(entry Entry) {
 	c := e.insert(packScope(entry.Scope, entry.Kind))
 	c.restored, c.waiting = c.isGroup(), entry.Waiting

@@ -25,7 +25,8 @@ func Network(a netip.Addr) netip.Prefix {
 	return network
 }
 
-// Cell is a cell of a grid on the globe. The zero Cell means no cell.
+// Cell identifies a cell of a latitude/longitude grid, which is used to group nearby clients. Zero
+// means that the position is unknown.
 type Cell uint16
 
 // cellDegrees is the width and height of a Cell.

@@ -7,11 +7,16 @@ import (
 )
 
 const (
-	windowSize = 16 // maximum number of samples used to compute a time
-	minSamples = 5  // minimum number of samples needed to move clients
+	// windowSize is the maximum number of recent samples from which a round-trip time is computed.
+	windowSize = 16
+	// minSamples is the number of samples that a round-trip time needs before it can affect
+	// routing.
+	minSamples = 5
 
-	halfLife = 3 * time.Hour       // the half-life of sample counts
-	lifetime = 14 * 24 * time.Hour // how long a round-trip time is kept without a new sample
+	// halfLife is the time in which a count of recent samples decays to half its value.
+	halfLife = 3 * time.Hour
+	// lifetime is how long a round-trip time is kept without a new sample.
+	lifetime = 14 * 24 * time.Hour
 
 	// riseDelay is how long a location must stay slower before it loses clients.
 	riseDelay = 30 * time.Second
@@ -26,7 +31,8 @@ const (
 	minGainShare = 0.03
 )
 
-// clearlyBelow reports whether ms is lower than old by more than the minimum gain.
+// clearlyBelow reports whether the round-trip time ms is significantly lower than old. The
+// difference must exceed both minGainMs and the fraction minGainShare of old.
 func clearlyBelow(ms, old float32) bool { return ms < old-max(minGainMs, minGainShare*old) }
 
 // perHour converts a sample count that decays with halfLife to an hourly rate.
@@ -50,34 +56,49 @@ func (t timestamp) since(earlier timestamp) time.Duration {
 	return time.Duration(t-min(t, earlier)) * time.Second
 }
 
-// series holds the round-trip time from some clients to one location. A network
-// computes it from its samples, and a group from the series of its members.
+// series holds statistics on the round-trip time from some clients to one location. For a single
+// network, they are computed from its samples. For a group of networks, they are computed from the
+// members' statistics.
 type series struct {
 	location locationID
-	samples  uint16 // number of samples in window, or in the windows of a group's members
-	members  uint16 // number of group members that contributed; 0 for a single network
-	stale    bool   // true if samples were added since the last call of update
+	// samples is the number of elements of window that are in use. For a group, it is the sum over
+	// the members.
+	samples uint16
+	// members is the number of group members whose times were combined. It is 0 for a single
+	// network.
+	members uint16
+	// stale is true if samples were added since the statistics were last computed.
+	stale bool
 
-	ms float32 // the median
+	// ms is the median round-trip time in milliseconds.
+	ms float32
 	// low and high bound the estimated round-trip time. Location a counts as faster than b only if
 	// a.high is clearly below b.low, so noisy samples require a larger difference.
 	low, high float32
 
-	count    float32   // number of all samples, decaying with halfLife
+	// count is the number of samples taken, including those not kept in window. It decays by half
+	// every halfLife.
+	count    float32
 	networks uint32    // number of networks that contributed samples
 	updated  timestamp // time of the newest sample
-	checked  timestamp // when the location was last measured; for a group, the median over its members
-	rising   timestamp // when a slowdown that is not yet confirmed began; 0 if there is none
+	// checked is when the location was last measured. For a group, it is the median over the
+	// members.
+	checked timestamp
+	// rising is when the samples first showed a slowdown, or 0 if none is pending. low is raised
+	// only after the slowdown has lasted for riseDelay.
+	rising timestamp
 
 	window [windowSize]sampleValue // recent samples, newest first
 }
 
-// known reports whether there is enough evidence to move clients. s may be nil.
+// known reports whether s has enough samples, and for a group enough members, to be used for
+// routing. s may be nil.
 func (s *series) known() bool {
 	return s != nil && s.samples >= minSamples && (s.members == 0 || s.members >= minMembers)
 }
 
-// beats reports whether a location is known to be clearly faster than another.
+// beats reports whether s shows a significantly lower round-trip time than other. It is false if
+// either has too few samples.
 func (s *series) beats(other *series) bool {
 	return s.known() && other.known() && clearlyBelow(s.high, other.low)
 }
@@ -89,7 +110,8 @@ func (s *series) add(values []sampleValue, count uint32, now timestamp) {
 	copy(s.window[len(values):], s.window[:])
 	copy(s.window[:], values)
 	s.count += float32(count)
-	if s.ms == 0 { // set a provisional time, because clients.open may read it before update runs
+	// Set a provisional median, because clients.open may read it before series.update computes it.
+	if s.ms == 0 {
 		s.ms = slices.Min(values).ms()
 	}
 	size := max(minSamples, int(min(s.count+0.5, windowSize)))

@@ -5,15 +5,18 @@ import (
 	"time"
 )
 
-// shiftLimiter limits the share of the traffic that moves in any one minute.
+// shiftLimiter limits the share of all traffic that is moved between locations in any one minute.
 type shiftLimiter struct {
-	recent    []recentShift
-	inherited bool // true after taking over from another estimator, whose recent moves are unknown
+	recent []recentShift
+	// inherited is true after taking over from another estimator. Its recent moves are unknown, so
+	// the first minute's allowance is treated as used up.
+	inherited bool
 
-	now     time.Time
-	limit   float64
-	used    float64
-	refused bool // a move has been refused in this step
+	now   time.Time
+	limit float64
+	used  float64
+	// refused is true if allow has refused a move since the last call to begin.
+	refused bool
 }
 
 // recentShift records a share of traffic that has moved, and until when it counts against the rate
@@ -23,7 +26,8 @@ type recentShift struct {
 	until time.Time
 }
 
-// begin discards expired moves and totals the remaining ones. Call it once per step, before allow.
+// begin sets the time and the rate limit for the following calls to allow, and computes how much of
+// the limit recent traffic moves have used.
 func (l *shiftLimiter) begin(now time.Time, limit float64) {
 	if l.inherited {
 		l.recent, l.inherited = []recentShift{{1, now.Add(time.Minute)}}, false
@@ -35,11 +39,12 @@ func (l *shiftLimiter) begin(now time.Time, limit float64) {
 	}
 }
 
-// allow reports whether a share of the traffic may move now, and if so records it.
+// allow reports whether the given share of all traffic may move to another location now, and if so
+// records the move.
 //
 // A move larger than the limit is allowed after a minute without moves, and then blocks others for
-// share/limit minutes. After one refusal, all moves in the same step are refused, so that small
-// moves cannot starve a large one.
+// share/limit minutes. After one refusal, all moves are refused until the next call to begin, so
+// that small moves cannot starve a large one.
 func (l *shiftLimiter) allow(share float64) bool {
 	const rounding = 1e-6
 	if l.limit <= 0 || l.limit >= 1 || share <= 0 {
@@ -59,16 +64,17 @@ func (l *shiftLimiter) allow(share float64) bool {
 	return true
 }
 
-// A damper allows the first two changes immediately. The third waits for firstHold. The wait then
-// quadruples with each change, up to maxHold. The damper resets if nothing changes for the duration
-// of calmAfter.
+// These delays keep clients from flapping between locations. The first two routing changes are
+// allowed immediately. The third must wait for firstHold, and the wait then quadruples with each
+// change, up to maxHold. The count of changes is reset after a period of calmAfter without any.
 const (
 	firstHold = 2 * time.Minute
 	maxHold   = 4 * time.Hour
 	calmAfter = 12 * time.Hour
 )
 
-// damper slows down changes that keep recurring.
+// damper keeps clients from flapping between locations, by requiring longer and longer waits
+// between routing changes.
 type damper struct {
 	last    timestamp
 	changes uint8

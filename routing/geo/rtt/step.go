@@ -13,14 +13,22 @@ type step struct {
 	Conditions
 	now timestamp
 
-	ids        []locationID         // by routing.LocationID
-	positions  []routing.LocationID // by locationID; NoLocation if the service has no such location
+	// ids maps an index into Conditions.Locations to the estimator's own ID for that location.
+	ids []locationID
+	// positions is the inverse of ids. It holds routing.NoLocation for locations that the service
+	// no longer has.
+	positions  []routing.LocationID
 	candidates []locationID
-	distances  map[[2]locationID]float32 // cache of Distance
+	// distances caches the results of Conditions.Distance, in km.
+	distances map[[2]locationID]float32
 
-	total       float32       // the traffic of all networks
-	lengths     prefixLengths // prefix lengths to search when looking for enclosing entries
-	postedCodes bool          // true if samples were posted for a geographic code rather than a network
+	// total is the traffic of all networks, measured as a number of recent samples.
+	total float32
+	// lengths holds the prefix lengths to try when searching for the entries that contain a
+	// network.
+	lengths prefixLengths
+	// postedCodes is true if any samples were submitted for a geographic code instead of a network.
+	postedCodes bool
 }
 
 func newStep(e *Estimator, c Conditions) *step {
@@ -44,7 +52,7 @@ func newStep(e *Estimator, c Conditions) *step {
 	return s
 }
 
-// location returns the state of a location, which is zero if it has been removed.
+// location returns the state of a location, or the zero Location if the service no longer has it.
 func (s *step) location(id locationID) Location {
 	if s.positions[id] == routing.NoLocation {
 		return Location{}
@@ -52,7 +60,7 @@ func (s *step) location(id locationID) Location {
 	return s.Locations[s.positions[id]]
 }
 
-// idAt returns the ID of the location at a position in the plan, or zero.
+// idAt returns the estimator's ID for s.Locations[position], or 0 if position is out of range.
 func (s *step) idAt(position routing.LocationID) locationID {
 	if int(position) >= len(s.ids) {
 		return 0
@@ -126,7 +134,9 @@ func (s *step) weigh() {
 	}
 }
 
-// covering appends the entries that c inherits from, in the order of Table.Lookup.
+// covering appends to list the broader entries that contain c, such as its address block and its
+// geographic area. c inherits their preferred locations. The most specific entry comes first, as in
+// Table.Lookup.
 func (s *step) covering(list []*clients, c *clients) []*clients {
 	add := func(key scopeKey) {
 		if outer := s.index[key]; outer != nil && outer.active() && s.level(outer) < s.level(c) {
@@ -151,8 +161,8 @@ func (s *step) covering(list []*clients, c *clients) []*clients {
 	return list
 }
 
-// Levels order entries from least to most specific. Levels 0 to 3 are for geographic codes, from
-// the world down to a state.
+// An entry's level says how specific it is. Entries inherit preferred locations only from lower
+// levels. Levels 0 to 3 are for geographic codes, from the world down to a state.
 const (
 	levelArea = 4 + iota
 	levelPrefix

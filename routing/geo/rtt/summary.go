@@ -10,10 +10,10 @@ import (
 )
 
 const (
-	// ComparableSamples is the minimum number of samples for a time to be used in computing
-	// savings.
+	// ComparableSamples is the number of samples that a round-trip time needs before it is compared
+	// with the time to another location.
 	ComparableSamples = minSamples
-	// topSavings is the length of the lists of savings.
+	// topSavings is the maximum length of Summary.CountrySavings and Summary.NetworkSavings.
 	topSavings = 10
 )
 
@@ -23,27 +23,47 @@ const (
 type Summary struct {
 	Networks, Samples int
 
-	SavedMs    float64 // time saved by the clients that have moved, averaged over all traffic
-	PossibleMs float64 // additional time saved if the remaining clients moved to their fastest location
+	// SavedMs is the round-trip time saved by routing clients to faster locations, averaged over
+	// all traffic.
+	SavedMs float64
+	// PossibleMs is the additional time that would be saved if the remaining clients were routed to
+	// their fastest location.
+	PossibleMs float64
 
-	MovedShare      float64 // share of traffic that learning has moved to another location
-	MovableShare    float64 // share of traffic that has not moved although a clearly faster location exists
-	UncomparedShare float64 // share of traffic with too few samples to compare locations
-	FixedShare      float64 // share of traffic routed by the operator's latency table or overrides
+	// MovedShare is the share of traffic that is routed away from its default location.
+	MovedShare float64
+	// MovableShare is the share of traffic that still goes to its default location although another
+	// is significantly faster.
+	MovableShare float64
+	// UncomparedShare is the share of traffic from clients with too few samples to compare
+	// locations.
+	UncomparedShare float64
+	// FixedShare is the share of traffic that is routed by the operator's latency table or
+	// overrides.
+	FixedShare float64
 
-	Locations      []GroupSummary // by routing.LocationID
-	Countries      []GroupSummary // the busiest first
-	CountrySavings []Saving       // the largest first
+	// Locations has a summary for each location, indexed by routing.LocationID.
+	Locations []GroupSummary
+	// Countries has a summary for each country with measured clients, the busiest first.
+	Countries []GroupSummary
+	// CountrySavings and NetworkSavings list the actual or possible changes of location that save
+	// the most time, the largest saving first.
+	CountrySavings []Saving
 	NetworkSavings []Saving
 }
 
 // GroupSummary describes the clients of a location or a country.
 type GroupSummary struct {
-	Country           routing.GeoCode      // World if the country is unknown; empty in a location's summary
-	Location          routing.LocationName // in a country's summary, the location that gets most of the traffic
+	// Country is the clients' country, or routing.World if it is unknown. It is empty in the
+	// summary of a location.
+	Country routing.GeoCode
+	// Location is the location being summarized. In the summary of a country, it is the location
+	// that receives the most traffic from that country.
+	Location          routing.LocationName
 	Networks, Samples int
 	Share             float64
-	Ms                float64 // mean round-trip time; 0 if there is no traffic
+	// Ms is the mean round-trip time in milliseconds, or 0 if there is no traffic.
+	Ms float64
 }
 
 // Move is a change from a client's default location to another one.
@@ -53,7 +73,8 @@ type Move struct {
 	Applied  bool
 }
 
-// Saving is the effect of a move on a network or a country.
+// Saving holds the round-trip times of a network or a country before and after a change of
+// location, and the share of all traffic affected.
 type Saving struct {
 	Move
 	Client       Scope
@@ -61,8 +82,8 @@ type Saving struct {
 	Share        float64
 }
 
-// Summarize describes a table. Only entries of KindNetwork count as traffic, because all
-// other entries are made from them.
+// Summarize computes how much latency the routes in t save. It counts only the traffic of
+// KindNetwork entries, because the other kinds aggregate the same traffic.
 func Summarize(t *Table, c Conditions) Summary {
 	s := summarizer{
 		table: t, conditions: c,
@@ -111,7 +132,8 @@ func (g *groupTotals) summary(allTraffic float64) GroupSummary {
 
 type countryTotals struct {
 	groupTotals
-	byLocation []float64 // traffic per location
+	// byLocation holds the country's traffic to each location, in samples per hour.
+	byLocation []float64
 }
 
 func (s *summarizer) add(e *Entry) {
@@ -121,7 +143,9 @@ func (s *summarizer) add(e *Entry) {
 	if samples == 0 {
 		return
 	}
-	const idle = 1e-9 // minimum weight, so that averages are defined even if all networks are idle
+	// Give every network a tiny amount of traffic, so that the weighted averages are defined even
+	// if all networks are idle.
+	const idle = 1e-9
 	traffic, code := max(e.Traffic, idle), prior.Area.Country()
 	s.sum.Networks++
 	s.sum.Samples += samples
@@ -148,9 +172,9 @@ func (s *summarizer) add(e *Entry) {
 	s.addSaving(e, prior, Move{Country: code, From: from, To: to, Applied: from != to}, traffic)
 }
 
-// countSamples adds an entry's samples to the totals of each location. It returns the estimate for
-// the routed location, and the entry's sample count. If the routed location has no samples, it
-// returns the estimate with the most samples instead.
+// countSamples adds e's sample counts to the totals of each location. It returns e's total number
+// of samples, and its round-trip estimate for routed, the location that the clients are sent to. If
+// that location has no samples, it returns the estimate with the most samples instead.
 func (s *summarizer) countSamples(e *Entry, routed routing.LocationName) (used Estimate, samples int) {
 	for _, m := range e.Times {
 		id, known := s.ids[m.Location]
@@ -174,7 +198,8 @@ func (s *summarizer) addSaving(e *Entry, prior Prior, move Move, traffic float64
 		s.sum.MovedShare += traffic
 	}
 	from, to, found := s.compare(e, move)
-	if !found { // too few samples, so use those of the enclosing block or area
+	// If the network has too few samples, use those of its address block or geographic area.
+	if !found {
 		for _, group := range s.table.Lookup(e.Scope.Network, prior.Area) {
 			if group.Kind == KindResolver { // a resolver's times describe clients in other networks
 				continue
@@ -229,11 +254,12 @@ func (s *summarizer) compare(e *Entry, move Move) (from, to Estimate, found bool
 	return from, to, from.Location != "" && to.Location != ""
 }
 
-// isFastest reports whether a location is the best one for a network. That is the case if every
-// other location is either too distant to be clearly faster, or has already been measured as slow.
+// isFastest reports whether the clients of e would gain no significant time by leaving location.
+// For each alternative, it uses the measured round-trip time or, with too few samples, the lowest
+// time that the distance allows.
 //
-// summarizer.compare cannot establish this. No clients are sent to measure such locations, so they
-// never get enough samples for a comparison.
+// This covers a case that summarizer.compare cannot. Clients are not sent to measure distant or
+// slow locations, so those never get enough samples for a direct comparison.
 func (s *summarizer) isFastest(e *Entry, prior Prior, location routing.LocationName) bool {
 	timeTo := func(name routing.LocationName) Estimate {
 		if i := slices.IndexFunc(e.Times, func(m Estimate) bool { return m.Location == name }); i >= 0 {
@@ -265,7 +291,8 @@ func (s *summarizer) isFastest(e *Entry, prior Prior, location routing.LocationN
 	return true
 }
 
-// keepLargestSavings inserts a saving into a sorted list of at most topSavings.
+// keepLargestSavings inserts s into list, which is sorted with the largest saving first, and
+// truncates the result to topSavings elements.
 func keepLargestSavings(list []Saving, s Saving) []Saving {
 	i, _ := slices.BinarySearchFunc(list, s, func(a, b Saving) int {
 		return cmp.Or(cmp.Compare(b.Share*(b.FromMs-b.ToMs), a.Share*(a.FromMs-a.ToMs)),
@@ -327,8 +354,8 @@ func (a Area) Country() routing.GeoCode {
 	return routing.World
 }
 
-// Client returns a scope as the client column of a latency table: its network if it has
-// one, and otherwise its code.
+// Client formats s for the "client" column of a latency table. It returns the network if s has one,
+// and otherwise the geographic code.
 func (s Scope) Client() string {
 	if s.Network.IsValid() {
 		return s.Network.String()

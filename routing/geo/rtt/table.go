@@ -13,22 +13,32 @@ import (
 // MaxPreferred is the maximum length of Entry.Prefer.
 const MaxPreferred = 3
 
-// Kind says where the times of an entry come from.
+// Kind says how the round-trip times of an Entry were obtained.
 type Kind uint8
 
 const (
-	KindNetwork  Kind = iota // measured directly for the entry's network or geographic code
-	KindResolver             // aggregated from the client networks that use a resolver
-	KindBlock                // aggregated from the networks that share an address block and an area
-	KindArea                 // aggregated from the networks in a geographic area
+	// KindNetwork marks times that were measured directly for a network or a geographic code.
+	KindNetwork Kind = iota
+	// KindResolver marks times aggregated from the client networks that use one DNS resolver.
+	KindResolver
+	// KindBlock marks times aggregated from the networks that share an address block (an IPv4 /16
+	// or IPv6 /32) and a geographic area.
+	KindBlock
+	// KindArea marks times aggregated from the networks in a geographic area.
+	KindArea
 )
 
 // Estimate is the measured round-trip time to a location.
 type Estimate struct {
 	Location routing.LocationName
-	Ms       float64   // the median
-	LowMs    float64   // lower bound that another location must clearly beat; if 0, Ms is used
-	Samples  int       // number of samples, decaying over time
+	// Ms is the median round-trip time in milliseconds.
+	Ms float64
+	// LowMs is a low estimate of the round-trip time, such as the lower quartile. Clients leave
+	// this location only for one that is significantly faster than LowMs. If it is 0, Ms is used
+	// instead.
+	LowMs float64
+	// Samples is the number of samples taken. Older samples count for less.
+	Samples  int
 	Networks int       // number of networks that contributed samples
 	Updated  time.Time // time of the newest sample
 }
@@ -38,42 +48,52 @@ type Entry struct {
 	Scope Scope
 	Kind  Kind
 
-	// Prefer lists the locations that rank first for these clients, the fastest
-	// first. The other locations follow in the order of the less specific entries,
-	// and finally by distance. It is empty if these clients only inherit.
+	// Prefer lists the locations that rank first for these clients, the fastest first. They are
+	// followed by the preferences of broader entries, such as the clients' address block, and then
+	// by the remaining locations in order of distance. Prefer may be empty.
 	Prefer []routing.LocationName
 	// Explore is the location that gets a small share of DNS answers so that its latency can be
 	// measured. It is empty if no location needs measuring.
 	Explore routing.LocationName
-	// Waiting is true if an enclosing entry has moved, but Conditions.MaxShift does not yet allow
-	// these clients to follow. A waiting entry inherits no preferences, so locations not in Prefer
-	// are ranked by distance.
+	// Waiting is true if a broader entry has switched to another location, but the rate limit
+	// Conditions.MaxShift does not yet allow these clients to follow. A waiting entry inherits no
+	// preferences, so locations not in Prefer are ranked by distance.
 	Waiting bool
 
-	Times   []Estimate
-	Traffic float64 // recent samples per hour, including discarded samples
+	Times []Estimate
+	// Traffic is the recent number of samples per hour, including those that were counted but not
+	// stored.
+	Traffic float64
 
 	// Resolvers lists the networks of these clients' resolvers. It includes only resolvers that
 	// send no client subnet.
 	Resolvers []netip.Prefix
 }
 
-// Table is an immutable set of entries. A nil Table is empty.
+// Table holds the learned round-trip times and preferred locations of all measured clients. It is
+// immutable. A nil Table is empty.
 //
-// Every name server holds a table, so the entries stay encoded. Only the fields
-// that Route needs are also kept in an index.
+// Every name server holds a table, so the entries stay encoded to save memory. Only the fields that
+// Route needs are also kept in an index.
 type Table struct {
 	locations nameList
-	body      []byte     // the encoded entries
-	rows      []tableRow // sorted by key
+	body      []byte // the encoded entries
+	// rows is the index of the entries in body, sorted by prefix, area and kind.
+	rows []tableRow
 
-	areaRows      int // the number of rows without a prefix, which come first
-	lengths       prefixLengths
-	parents       map[areaKey]areaKey // parent of each geographic code; nil if no samples were posted for a code
-	groupExplores bool                // true if Explore is set in an entry for more than a single network
+	// areaRows is the number of rows that have a geographic area but no prefix. They sort first.
+	areaRows int
+	lengths  prefixLengths
+	// parents maps each geographic code to the code that contains it. It is nil unless an entry
+	// holds samples that were submitted for a geographic code.
+	parents map[areaKey]areaKey
+	// groupExplores is true if Entry.Explore is set in any entry that covers more than a single
+	// client network.
+	groupExplores bool
 }
 
-// tableRow is the index record of an entry.
+// tableRow holds the fields of an Entry that routing needs, so that lookups do not have to decode
+// the entry.
 type tableRow struct {
 	prefix  prefixKey
 	area    areaKey
@@ -86,8 +106,8 @@ type tableRow struct {
 
 func (r *tableRow) key() scopeKey { return scopeKey{r.prefix, r.area, r.kind} }
 
-// NewTable makes a table. A scope may have one entry of each kind. Times are
-// rounded to 0.01 ms, and dates to seconds.
+// NewTable builds a table from entries. Of several entries with the same Scope and Kind, only the
+// first is kept. Round-trip times are rounded to 0.01 ms, and timestamps to seconds.
 func NewTable(entries []Entry) *Table {
 	key := func(e Entry) scopeKey { return packScope(e.Scope, e.Kind) }
 	entries = slices.Clone(entries)
@@ -99,7 +119,7 @@ func NewTable(entries []Entry) *Table {
 	return t
 }
 
-// appendRow adds a row that sorts after all the others.
+// appendRow adds r to the index. r must sort after all existing rows.
 func (t *Table) appendRow(r tableRow) {
 	t.rows = append(t.rows, r)
 	t.lengths.add(r.prefix)
@@ -133,9 +153,11 @@ func (t *Table) All() iter.Seq[Entry] {
 	}
 }
 
-// nextRouted returns the index of the first row at or after i that can affect routing, or t.Len().
-// If any group has a location to explore (t.groupExplores), every row can affect routing, because a
-// row with an empty Explore exempts its clients from the group's exploration.
+// nextRouted returns the index of the first row at or after i that can affect routing, or t.Len()
+// if there is none.
+//
+// Rows that hold only measurements are normally skipped. They do count if any group of networks has
+// Entry.Explore set, because a network's empty Explore overrides that of its group.
 func (t *Table) nextRouted(i int) int {
 	for ; i < t.Len(); i++ {
 		if r := &t.rows[i]; t.groupExplores || !r.prefer.empty() || r.explore != 0 || r.waiting {
@@ -160,11 +182,12 @@ func (t *Table) Boundaries() iter.Seq[netip.Prefix] {
 	}
 }
 
-// Lookup returns the entries that cover a network in an area, the most specific
-// first. The network may be the zero prefix.
+// Lookup returns the entries that apply to clients in the given network and geographic area, the
+// most specific first. The network may be the zero prefix.
 //
-// An entry for a block or an area covers only the clients in exactly its area. An
-// entry with samples that were posted for a code also covers the codes within it.
+// A KindBlock or KindArea entry applies only if its area matches exactly. An entry whose samples
+// were submitted for a geographic code, such as US, also applies to the codes within it, such as
+// US-WA.
 func (t *Table) Lookup(network netip.Prefix, area Area) (entries []Entry) {
 	t.visit(packPrefix(network), packArea(area), func(r *tableRow) { entries = append(entries, t.entry(r)) })
 	return entries
@@ -219,12 +242,14 @@ func searchRows(rows []tableRow, prefix prefixKey, area areaKey) int {
 // Route holds the locations that some clients prefer and the location that they should measure
 // next. Routes can be compared with ==.
 type Route struct {
-	Prefer  [MaxPreferred]routing.LocationName // empty names at the end are unused
+	// Prefer lists the preferred locations, the best first. Unused elements at the end are empty.
+	Prefer  [MaxPreferred]routing.LocationName
 	Explore routing.LocationName
 }
 
-// Route combines the entries that Lookup returns. The most specific entry alone
-// decides about exploration. Route does not allocate.
+// Route returns the learned route for clients in the given network and geographic area. It merges
+// the preferred locations of all matching entries (see Lookup), and takes Explore from the most
+// specific one. It does not allocate.
 func (t *Table) Route(network netip.Prefix, area Area) Route {
 	var sum tableRow
 	found := false

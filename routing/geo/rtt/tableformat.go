@@ -20,11 +20,14 @@ const tableMagic = "MRTT"
 // Limits of an encoded table.
 const (
 	maxEntries = 1 << 19
-	maxCount   = math.MaxInt32 // maximum of Estimate.Samples and Estimate.Networks
-	maxFixed   = 1 << 48       // largest fixed-point value, in hundredths
+	// maxCount is the largest value stored for Estimate.Samples and Estimate.Networks.
+	maxCount = math.MaxInt32
+	// maxFixed is the largest value that toFixed returns.
+	maxFixed = 1 << 48
 )
 
-// toFixed returns a value in hundredths.
+// toFixed converts v to a fixed-point number by multiplying it by 100 and rounding. The result is
+// clamped to [0, maxFixed].
 func toFixed(v float64) uint64 {
 	if !(v > 0) { // true for NaN as well
 		return 0
@@ -103,7 +106,7 @@ func (d *decoder) measurements(locations *nameList, e *Entry) {
 	}
 }
 
-// entry decodes the entry of a row.
+// entry decodes the full Entry that the index row r points to.
 func (t *Table) entry(r *tableRow) Entry {
 	e := Entry{Scope: r.key().unpack(), Kind: r.kind, Explore: t.locations.name(r.explore), Waiting: r.waiting}
 	for _, id := range r.prefer {
