@@ -24,7 +24,7 @@ func countrySource() source {
 	}
 }
 
-// convertCountries makes a table in which each area is a country.
+// convertCountries builds a table that maps address ranges to countries.
 func convertCountries(databases []*maxminddb.Reader) (*table, error) {
 	var areas []compact.Area
 	var ipv4, ipv6 merger
@@ -51,5 +51,5 @@ func convertCountries(databases []*maxminddb.Reader) (*table, error) {
 	return &table{areas, fillGaps(ipv4.close(), 16, 32), fillGaps(ipv6.close(), 28, 32)}, nil
 }
 
-// isCountry reports whether code is a country of the geographic hierarchy.
+// isCountry reports whether code is a two-letter country code that package routing knows.
 func isCountry(code string) bool { return len(code) == 2 && routing.GeoCode(code).Parent() != "" }

@@ -8,10 +8,13 @@ import (
 	"meridian/routing/geo/internal/compact"
 )
 
-// merger joins adjacent networks into ranges. It fills the gaps with ranges that have no area.
+// merger joins adjacent networks in the same geographic area into address ranges. Gaps between
+// networks become ranges with area 0 (unknown).
 type merger struct {
 	ranges []compact.Range
-	end    uint64 // the address after the last network; wraps to 0 at the end of the address space
+	// end is the first address after the most recently added network. It wraps to 0 at the end of
+	// the address space.
+	end uint64
 }
 
 func (m *merger) add(start uint64, bits int, area uint16) {
@@ -59,8 +62,9 @@ func fillGaps(ranges []compact.Range, gapBits, holderBits int) []compact.Range {
 	return out
 }
 
-// fillGap narrows the gap between start and next by extending the ranges on both sides to a block
-// boundary. Whole blocks inside the gap get no country.
+// fillGap narrows the unrouted gap between start and next.Start. It extends the ranges on both
+// sides into the gap, up to the nearest address that is a multiple of block. The rest of the gap
+// gets no country.
 func fillGap(out []compact.Range, start uint64, next compact.Range, block uint64) []compact.Range {
 	first := (start + block - 1) &^ (block - 1)
 	last := next.Start &^ (block - 1)
@@ -73,14 +77,15 @@ func fillGap(out []compact.Range, start uint64, next compact.Range, block uint64
 	return push(out, last, next.Area)
 }
 
-// blockMerger is a merger whose ranges consist of whole blocks, such as /24
-// networks. A block that is divided among areas gets the one with the most
-// addresses.
+// blockMerger joins networks into address ranges that consist of whole blocks, such as /24
+// networks. A block that spans several geographic areas is assigned to the area with the most
+// addresses in it.
 type blockMerger struct {
-	bits   int // the prefix length of a block
-	whole  merger
-	block  uint64            // first address of the current block
-	shares map[uint16]uint64 // number of addresses that each area has in the current block
+	bits  int // the prefix length of a block
+	whole merger
+	block uint64 // first address of the current block
+	// shares holds the amount of address space that each area has in the current block.
+	shares map[uint16]uint64
 }
 
 func newBlockMerger(bits int) *blockMerger {

@@ -31,30 +31,36 @@ func regionSource() source {
 	}
 }
 
-// isLarge reports whether a country is divided into cells.
+// isLarge reports whether a country is large enough to be subdivided by a latitude/longitude grid.
 func isLarge(country string) bool {
 	return slices.Contains([]string{"AU", "BR", "CA", "CN", "ID", "IN", "MX", "RU", "US"}, country)
 }
 
-// Penalties for assigning a network to the wrong state or country. Other errors cost only the
-// distance in km, but these also affect Geographic routing.
+// When the table is simplified, the penalty for misplacing a network is normally the distance in km
+// from its true position. A wrong state or country costs more, because it also affects Geographic
+// routing.
 const (
-	wrongStateKm   = 500    // added to the distance between the true and the assigned area
-	wrongCountryKm = 50_000 // replaces the distance between the true and the assigned area
+	// wrongStateKm is added to the distance if a network is placed in the wrong state.
+	wrongStateKm = 500
+	// wrongCountryKm is used instead of the distance if a network is placed in the wrong country.
+	wrongCountryKm = 50_000
 )
 
-// rangeCost is the penalty for each range in the table, so a higher value gives a smaller table. A
-// range is kept only if merging it into the previous range would cause a weighted error above
-// rangeCost. With this value, even a /24 is kept if it would otherwise end up in the wrong country.
-// A range that only improves the position within a country must be a /21 or larger.
+// rangeCost is the penalty for keeping an address range in the table, so a higher value gives a
+// smaller table. It is traded against the penalty for dropping the range, which is the resulting
+// position error in km times the range's weight (see weightIPv4).
+//
+// With this value, even a /24 is kept if it would otherwise end up in the wrong country. A range
+// that only improves the position within a country must be a /21 or larger.
 const rangeCost = 8000 * weightPer24
 
-// weightPer24 is the weight of an IPv4 /24. An IPv6 /40 has the same weight.
+// weightPer24 is the factor by which the position error of one IPv4 /24 is multiplied when the
+// table is simplified. An IPv6 /40 has the same weight.
 const weightPer24 = 16
 
-// weightIPv4 is proportional to the number of addresses. The /24 of a well-known
-// public resolver counts as a /16, because people use these addresses to try out
-// a profile.
+// weightIPv4 returns how important it is to locate an IPv4 range correctly, in proportion to its
+// size. A range with a well-known public resolver, such as 8.8.8.8, counts as at least a /16,
+// because people use these addresses to test their routing.
 func weightIPv4(start, size uint64) int64 {
 	networks := int64(size >> (64 - 24))
 	for _, resolver := range [][4]byte{{8, 8, 4, 4}, {8, 8, 8, 8}, {9, 9, 9, 9}, {208, 67, 220, 220}, {208, 67, 222, 222}} {
@@ -117,7 +123,9 @@ func convertRegions(databases []*maxminddb.Reader) (*table, error) {
 
 // position is the location of a network in the source data.
 type position struct {
-	area  uint16 // area number, starting at 1; 0 if unknown
+	// area is the ID that cellList assigned to the network's geographic area, or 0 if it is
+	// unknown.
+	area  uint16
 	point compact.Point
 }
 
@@ -128,8 +136,9 @@ type cell struct {
 	sum      [2]int64 // the sum of the networks' coordinates
 }
 
-// cellList numbers areas from 1. Large countries are divided by code and grid cell, into the same
-// areas that package rtt uses.
+// cellList assigns IDs to geographic areas, starting at 1. An area is usually a whole country.
+// Large countries are subdivided by state, where known, and by the latitude/longitude grid of
+// package rtt.
 type cellList struct {
 	cells []cell
 	ids   map[rtt.Area]uint16
@@ -157,7 +166,7 @@ func (l *cellList) locate(r record) position {
 	return at
 }
 
-// count adds a network to its area.
+// count adds a network's coordinates to the running totals of its geographic area.
 func (l *cellList) count(at position) {
 	if at.area == 0 {
 		return

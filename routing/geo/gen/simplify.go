@@ -7,12 +7,16 @@ import (
 	"meridian/routing/geo/internal/compact"
 )
 
-// costs defines the function that simplify minimizes. Each range in the result costs perRange. Each
-// original range that ends up in the wrong area costs its error times its weight.
+// costs defines the total cost that simplify minimizes. Each address range in the output costs
+// perRange. Each input range that is assigned to the wrong geographic area costs its penalty from
+// errors, multiplied by the result of weight.
 type costs struct {
 	perRange int64
-	weight   func(start, size uint64) int64 // returns the importance of an address range, given by the first 64 bits of its addresses
-	errors   [][]int32                      // errors[a][b] is the penalty for assigning area b to a range that is really in area a
+	// weight returns how important it is to locate an address range correctly. start and size refer
+	// to the upper 64 bits of the addresses.
+	weight func(start, size uint64) int64
+	// errors[a][b] is the penalty, in km, for assigning area b to a range that is really in area a.
+	errors [][]int32
 }
 
 // candidate is one possible simplification of the ranges read so far, with its cost.
@@ -21,7 +25,7 @@ type candidate struct {
 	last *chain
 }
 
-// chain is a list of ranges, from the last to the first.
+// chain is a linked list of address ranges in reverse order.
 type chain struct {
 	compact.Range
 	previous *chain
@@ -43,7 +47,8 @@ func simplify(ranges []compact.Range, c costs) []compact.Range {
 		r := ranges[i]
 		limit := best.cost + c.perRange
 		open = slices.DeleteFunc(open, func(o candidate) bool {
-			return o.last.Area == r.Area && o.cost >= limit || o.cost > math.MaxInt64/2 // the sum must not overflow
+			// Also drop candidates that are so expensive that adding to their cost could overflow.
+			return o.last.Area == r.Area && o.cost >= limit || o.cost > math.MaxInt64/2
 		})
 		if !slices.ContainsFunc(open, func(o candidate) bool { return o.last.Area == r.Area }) {
 			open = append(open, candidate{limit, &chain{r, best.last}})

@@ -26,7 +26,7 @@ type source struct {
 // pinnedFile is a file of a package with its expected checksum.
 type pinnedFile struct{ name, sha256 string }
 
-// table is the content of a table file.
+// table holds the geographic areas and address ranges that are written to the output file.
 type table struct {
 	areas      []compact.Area
 	ipv4, ipv6 []compact.Range
