@@ -16,35 +16,45 @@ const magic = "meridian location table 2\n"
 
 // Header describes the content of a file and its source.
 type Header struct {
-	Source  string    `json:"source"`  // the data set
-	Package string    `json:"package"` // the package it was taken from
-	Version string    `json:"version"` // the package's version
-	Licence string    `json:"licence"`
-	Note    string    `json:"note"`  // how the data was changed
-	Built   time.Time `json:"built"` // when the source was built
-	IPv4    int       `json:"ipv4"`  // number of ranges, including those without an area
-	IPv6    int       `json:"ipv6"`  // number of ranges, including those without an area
+	// Source is the name of the original data set, such as "DB-IP City Lite".
+	Source string `json:"source"`
+	// Package is the npm package that supplied the data.
+	Package string `json:"package"`
+	// Version is the version of the npm package.
+	Version string `json:"version"`
+	Licence string `json:"licence"`
+	// Note describes how the table differs from the original data.
+	Note string `json:"note"`
+	// Built is when the original database was built.
+	Built time.Time `json:"built"`
+	// IPv4 and IPv6 are the numbers of address ranges, including those whose location is unknown.
+	IPv4 int `json:"ipv4"`
+	IPv6 int `json:"ipv6"`
 }
 
 // Area is a country, a state, or a part of one.
 type Area struct {
-	Code  string `json:"code"`           // such as "DE" or "US-WA"
-	Point Point  `json:"point,omitzero"` // zero if the area is a whole country
+	Code string `json:"code"` // such as "DE" or "US-WA"
+	// Point is the mean position of the area's networks. It is zero if the area is a whole country.
+	Point Point `json:"point,omitzero"`
 }
 
 // Point is a latitude and a longitude in hundredths of a degree.
 type Point [2]int16
 
-// Range begins at Start and ends before the next range of its family. Addresses
-// before the first range have no area.
+// Range assigns a geographic area to the addresses from Start until the next range begins.
+// Addresses before the first range have no area.
 type Range struct {
-	Start uint64 // the first 64 bits of the address; IPv4 uses the upper 32
-	Area  uint16 // 0 for no area, otherwise the position in the list of areas plus 1
+	// Start holds the upper 64 bits of the first address. An IPv4 address occupies the upper 32
+	// bits.
+	Start uint64
+	// Area is an index into Table.Areas plus 1, or 0 if the location is unknown.
+	Area uint16
 }
 
-// units holds the two units in which the distance between the starts of consecutive ranges is
-// stored. Each is given as an exponent of two. Most distances are a multiple of the coarse unit,
-// which gives a shorter encoding. All are a multiple of the fine unit.
+// units defines how the difference between the start addresses of consecutive ranges is encoded.
+// Most differences are stored as a multiple of 1<<coarse, which takes fewer bytes. The rest are
+// stored as a multiple of 1<<fine.
 type units struct{ coarse, fine uint }
 
 func unitsIPv4() units { return units{coarse: 64 - 24, fine: 64 - 32} }
@@ -63,8 +73,8 @@ func ParseHeader(file []byte) (h Header, err error) {
 	return h, err
 }
 
-// Decode opens a file that Encode wrote. The table refers to file, which must
-// not change. Files are part of the program, so only the checksum is verified.
+// Decode parses the output of Encode. The result shares memory with file, which must not change.
+// Only the checksum is verified, because the files are embedded in the program and so are trusted.
 func Decode(file []byte) (*Table, error) {
 	end := len(file) - crc32.Size
 	if end < len(magic) || crc32.ChecksumIEEE(file[:end]) != binary.BigEndian.Uint32(file[end:]) {

@@ -10,8 +10,8 @@ import (
 	"slices"
 )
 
-// Encode returns a file with the given areas and ranges. It fills in the counts
-// of the header.
+// Encode returns the contents of a file with the given areas and address ranges. It sets the
+// header's IPv4 and IPv6 fields to the numbers of ranges.
 func Encode(h Header, areas []Area, ipv4, ipv6 []Range) ([]byte, error) {
 	h.IPv4, h.IPv6 = len(ipv4), len(ipv6)
 	text := bytes.NewBufferString(magic)
@@ -24,9 +24,9 @@ func Encode(h Header, areas []Area, ipv4, ipv6 []Range) ([]byte, error) {
 	return binary.BigEndian.AppendUint32(file, crc32.ChecksumIEEE(file)), nil
 }
 
-// encodeRanges writes each range as varints: the distance from the previous range, then the area. A
-// distance of exactly n coarse units is written as 2n. Any other distance is written as the marker
-// 1, followed by the number of fine units.
+// encodeRanges writes each range as varints: the difference from the previous start address, then
+// the area. A difference of n<<u.coarse is written as 2n. Any other difference d is written as the
+// marker 1, followed by d>>u.fine.
 func encodeRanges(ranges []Range, u units) []byte {
 	var b []byte
 	var previous uint64
