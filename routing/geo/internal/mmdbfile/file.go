@@ -49,8 +49,9 @@ func Open(file []byte) (*File, error) {
 // Records returns the number of different records.
 func (f *File) Records() int { return f.records.count }
 
-// verified splits a file into its sections. OpenBytes has checked that the tree
-// and the separator end before the metadata.
+// verified splits a file into its sections and verifies the metadata and the data section. It
+// relies on maxminddb.OpenBytes having checked that the search tree and the separator end before
+// the metadata.
 func verified(file []byte, m *maxminddb.Metadata) (*File, error) {
 	if err := checkMetadata(m); err != nil {
 		return nil, err

@@ -12,7 +12,8 @@ import (
 type tree struct {
 	bytes []byte
 	nodes uint32
-	bits  uint // the size of a pointer, which is 24, 28 or 32
+	// bits is the size of a pointer in bits: 24, 28 or 32.
+	bits uint
 }
 
 // children returns the two pointers of a node.
@@ -50,8 +51,8 @@ func (t *tree) recordOffsets(size int) (bitset, error) {
 	return offsets, nil
 }
 
-// ipv4 returns the pointer for ::/96, where an IPv6 tree keeps IPv4. If a larger
-// network covers ::/96, it returns the pointer of that network.
+// ipv4 returns the pointer to the subtree for ::/96, which holds the IPv4 addresses in an IPv6
+// database. If a larger network covers ::/96, it returns the pointer of that network.
 func (t *tree) ipv4() uint32 {
 	pointer := uint32(0)
 	for depth := 0; depth < 96 && pointer < t.nodes; depth++ {
@@ -62,13 +63,17 @@ func (t *tree) ipv4() uint32 {
 
 // Network is a leaf of the search tree. It ends where the next one begins.
 type Network struct {
-	Hi, Lo uint64 // its first address; an IPv4 address is in the upper half of Hi
-	Value  uint32 // what Visitor.Record returned for its record, or 0 if it has none
+	// Hi and Lo are the upper and lower 64 bits of the network's first address. An IPv4 address
+	// occupies the upper half of Hi.
+	Hi, Lo uint64
+	// Value is the result of Visitor.Record for the network's record, or 0 if it has no record.
+	Value uint32
 }
 
 // Visitor receives the contents of a file.
 type Visitor struct {
-	// Record is called once for each record, before the first network that has it.
+	// Record converts a data record to the number that is reported in Network.Value. It is called
+	// only once per record, even if many networks share the record.
 	Record func(Value) uint32
 
 	// IPv4 and IPv6 are called for every network in address order, even if it has no record. The
@@ -95,10 +100,13 @@ func (f *File) Walk(v Visitor) (networks int, err error) {
 // walker is the state of a Walk.
 type walker struct {
 	*File
-	record   func(Value) uint32
-	values   []uint32 // each record's value plus 1, or 0 if it has not been decoded yet
-	decoded  int
-	visited  bitset // by node number
+	record func(Value) uint32
+	// values caches the result of Visitor.Record for each record. 1 is added to each result, so
+	// that 0 can mean not yet decoded.
+	values  []uint32
+	decoded int
+	// visited is the set of tree nodes that the walk has reached.
+	visited  bitset
 	networks int
 }
 
@@ -126,8 +134,9 @@ type branch struct {
 	depth   uint32
 }
 
-// family visits the networks below root, whose addresses have width bits. The
-// pointer skip is treated as a network without a record.
+// family calls visit for each network in the subtree at root. width is the address length in bits,
+// 32 or 128. The subtree that skip points to is not entered, but reported as one network without a
+// record.
 func (w *walker) family(root, width, skip uint32, visit func(Network)) error {
 	stack := append(make([]branch, 0, width+1), branch{pointer: root})
 	for len(stack) > 0 {
@@ -154,7 +163,8 @@ func (w *walker) family(root, width, skip uint32, visit func(Network)) error {
 	return nil
 }
 
-// value counts a network and returns the value of its record.
+// value returns the result of Visitor.Record for the record that a leaf points to, and increments
+// w.networks. If the leaf has no record, it only returns 0.
 func (w *walker) value(pointer uint32) uint32 {
 	if pointer <= w.tree.nodes {
 		return 0

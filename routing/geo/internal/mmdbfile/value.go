@@ -6,7 +6,7 @@ import (
 	"math"
 )
 
-// kind is the type of a field, with the number that the format gives it.
+// kind is the data type of a field, numbered as in the MaxMind DB specification.
 type kind uint16
 
 const (
@@ -29,10 +29,12 @@ const (
 // and three bytes of size, or a control byte and four bytes of pointer.
 const maxHeader = 5
 
-// header is the start of a field.
+// header holds the decoded type and size that precede a field's payload.
 type header struct {
 	kind kind
-	size int // bytes of the payload, entries of a map or array, or the offset that a pointer leads to
+	// size is normally the length of the payload in bytes. For a map or an array, it is the number
+	// of entries. For a pointer, it is the offset of the target.
+	size int
 	end  int // the offset after the header
 }
 
@@ -68,7 +70,8 @@ func headerAt(data []byte, offset int) header {
 	return header{k, size, offset + n}
 }
 
-// skip returns the offset after the verified field that begins with h.
+// skip returns the offset just past the field with header h. The field must already have been
+// verified.
 func skip(data []byte, h header) int {
 	children := h.size
 	switch h.kind {
@@ -87,8 +90,8 @@ func skip(data []byte, h header) int {
 	return offset
 }
 
-// Value is a field of a verified file. The zero Value is a missing field. Methods
-// for another type of field return their zero result.
+// Value is a field in a database record. The zero Value represents a missing field. A method that
+// does not match the field's type, such as Text on a number, returns a zero value.
 type Value struct {
 	data []byte
 	header
@@ -118,7 +121,7 @@ func (v Value) Text() []byte {
 	return v.data[v.end : v.end+v.size]
 }
 
-// Float returns a floating-point number of either size.
+// Float returns the value of a 32-bit or 64-bit floating-point field, or false for any other type.
 func (v Value) Float() (float64, bool) {
 	switch v.kind {
 	case kindDouble:

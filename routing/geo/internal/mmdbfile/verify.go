@@ -6,7 +6,8 @@ import (
 	"unicode/utf8"
 )
 
-// Limits of one record. They bound the stack and the time to read it.
+// Limits on the nesting depth and the number of fields in one record. They bound the stack space
+// and the time needed to read a record.
 const (
 	maxDepth  = 512
 	maxFields = 1 << 15
@@ -38,10 +39,12 @@ func verifyData(data []byte, records bitset) error {
 }
 
 type verifier struct {
-	data    []byte
-	starts  bitset // offsets of fields
-	targets bitset // offsets that pointers lead to
-	fields  int    // number of fields seen in the current record
+	data []byte
+	// starts holds the offsets at which fields begin.
+	starts bitset
+	// targets holds the offsets that pointer fields refer to.
+	targets bitset
+	fields  int // number of fields seen in the current record
 }
 
 var errTruncated = errors.New("a field extends beyond the data section")
