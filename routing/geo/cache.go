@@ -17,7 +17,8 @@ func CacheDir(dataDir string) string { return filepath.Join(dataDir, "geo-cache"
 // again. Each file is named after the SHA-256 of its database. After any cache error, the database
 // itself is read instead.
 type cache struct {
-	dir      string // empty if there is no cache
+	// dir is the cache directory. If it is empty, caching is disabled.
+	dir      string
 	readOnly bool
 	log      *slog.Logger
 }

@@ -18,15 +18,17 @@ import (
 // TestCacheVersion checks for such changes.
 const cacheVersion = 1
 
-// cacheKey returns the header of a cache file. It identifies all inputs of the layer, which are the
-// database, the version of the decoder, and the known countries and states.
+// cacheKey returns the header that a valid cache file must have for the database with the given
+// SHA-256 digest. The header also covers the decoder's version and the list of known countries and
+// states, so that a change to either invalidates the file.
 func cacheKey(digest string) []byte {
 	names := sha256.Sum256([]byte(countryPoints + statePoints))
 	return fmt.Appendf(nil, "meridian geo cache %d %x %s\n", cacheVersion, names[:8], digest)
 }
 
-// encodeLayer writes a cache file: the key, the description of the database, the
-// facts, the chunks of both families, and a CRC-32 of all that.
+// encodeLayer writes the decoded database l as a cache file. The file contains the header from
+// cacheKey, the database's metadata, the geolocation records, the IPv4 and IPv6 address ranges, and
+// a CRC-32 checksum.
 func encodeLayer(to io.Writer, digest string, l *layer, info databaseInfo) error {
 	sum := crc32.NewIEEE()
 	w := cacheWriter{bufio.NewWriterSize(io.MultiWriter(to, sum), 1<<16)}
@@ -72,8 +74,9 @@ func (w cacheWriter) bytes(b []byte) {
 
 var errCacheDamaged = errors.New("the file is damaged")
 
-// decodeLayer parses a cache file. The layer retains the file's bytes. The contents are fully
-// validated, because "meridian check" may read a file that another user wrote.
+// decodeLayer parses a cache file and returns the database stored in it. The result shares memory
+// with file. The contents are fully validated, because "meridian check" may read a file that
+// another user wrote.
 func decodeLayer(file []byte, digest string, from source) (*layer, databaseInfo, error) {
 	end := len(file) - crc32.Size
 	if end < 0 || crc32.ChecksumIEEE(file[:end]) != binary.BigEndian.Uint32(file[end:]) {
@@ -180,8 +183,9 @@ func (r *cacheReader) steps() steps {
 	return steps{chunks}
 }
 
-// validSteps checks steps read from a cache file. Their addresses must be ascending and fit in
-// width bits. Each value must be below limit and differ from the previous one.
+// validSteps reports whether the address ranges read from a cache file are valid. Their start
+// addresses must be ascending and fit in width bits. Each range's value must be below limit and
+// differ from the previous range's value.
 func validSteps(s steps, width, limit int) bool {
 	host := hostBits(128 - width)
 	var buffer [chunkSteps]step

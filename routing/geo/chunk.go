@@ -5,31 +5,36 @@ import (
 	"math/bits"
 )
 
-// chunkSteps is the maximum number of address ranges (steps) in a chunk.
+// chunkSteps is the maximum number of address ranges that are compressed together into one chunk.
 const chunkSteps = 256
 
-// chunk stores consecutive address ranges (steps) in 3 to 7 bytes each instead of 24. This matters
-// because a table can keep millions of steps in memory. All steps of a chunk have the same size,
-// which allows fast reads and binary search.
+// chunk is a compressed list of consecutive address ranges. Each range takes 3 to 7 bytes, instead
+// of the 24 bytes of a step struct, which matters because a database can have millions of ranges.
+// All ranges in a chunk take the same number of bytes, which allows binary search.
 type chunk struct {
-	first         key // the first address in the chunk
-	data          []byte
-	hi, lo, value column // encodings of the two address halves and the value; addresses are XORed with first
+	// first is the start address of the first range. The addresses in data are XORed with it, so
+	// that the leading bits they share become zero and need not be stored.
+	first key
+	data  []byte
+	// hi and lo describe how the upper and lower 64 bits of each start address are encoded in data.
+	// value does the same for each range's value.
+	hi, lo, value column
 	count         uint16
 }
 
-// column describes how one numeric field is stored for all entries of a chunk. The number is
-// shifted right by shift bits and written with the given number of bytes. This drops the low bits
-// and high bytes that are zero in every entry.
+// column describes how one numeric field of an address range is compressed. The number is shifted
+// right by shift bits and written with the given number of bytes. This drops the low bits and high
+// bytes that are zero in all the ranges stored together.
 type column struct{ shift, bytes uint8 }
 
-// columnFor returns the smallest column that fits a set of numbers, given their bitwise OR.
+// columnFor returns the most compact encoding for a set of numbers, given their bitwise OR.
 func columnFor(all uint64) column {
 	shift := bits.TrailingZeros64(all) & 63
 	return column{uint8(shift), uint8((bits.Len64(all>>shift) + 7) / 8)}
 }
 
-// put writes a number. It overwrites 8 bytes, so numbers must be written in order.
+// put encodes v at the start of b. It always overwrites 8 bytes, so the caller must fill the buffer
+// from front to back.
 func (c column) put(b []byte, v uint64) { binary.LittleEndian.PutUint64(b, v>>(c.shift&63)) }
 
 // mask returns the bit mask that extracts the column from an 8-byte read.
@@ -39,14 +44,15 @@ func (c column) get(b []byte, mask uint64) uint64 {
 	return binary.LittleEndian.Uint64(b) & mask << (c.shift & 63)
 }
 
-// offsets returns where lo and value are within a step, and the size of a step.
+// offsets returns the byte offsets of the lo and value fields within one encoded address range, and
+// the size of an encoded range in bytes.
 func (c *chunk) offsets() (lo, value, size int) {
 	lo = int(c.hi.bytes)
 	value = lo + int(c.lo.bytes)
 	return lo, value, value + int(c.value.bytes)
 }
 
-// pack stores between 1 and chunkSteps steps.
+// pack compresses a list of address ranges. The list must have between 1 and chunkSteps elements.
 func pack(list []step) chunk {
 	first := list[0].start
 	var his, los, values uint64
@@ -56,7 +62,8 @@ func pack(list []step) chunk {
 	}
 	c := chunk{first: first, hi: columnFor(his), lo: columnFor(los), value: columnFor(values), count: uint16(len(list))}
 	lo, value, size := c.offsets()
-	c.data = make([]byte, len(list)*size+8) // put and get access 8 bytes
+	// Add padding, because column.put and column.get always access 8 bytes.
+	c.data = make([]byte, len(list)*size+8)
 	for i := range list {
 		s, b := &list[i], c.data[i*size:]
 		c.hi.put(b, s.start.hi^first.hi)
@@ -66,7 +73,7 @@ func pack(list []step) chunk {
 	return c
 }
 
-// read decodes steps into out, starting at index from.
+// read fills out with decoded address ranges, starting with the range at index from.
 func (c *chunk) read(out []step, from int) {
 	lo, value, size := c.offsets()
 	hiMask, loMask, valueMask := c.hi.mask(), c.lo.mask(), c.value.mask()
@@ -83,7 +90,7 @@ func (c *chunk) read(out []step, from int) {
 	}
 }
 
-// unpack decodes all steps into buffer and returns them.
+// unpack decodes all address ranges of c into buffer, and returns the filled part.
 func (c *chunk) unpack(buffer *[chunkSteps]step) []step {
 	c.read(buffer[:c.count], 0)
 	return buffer[:c.count]

@@ -11,8 +11,8 @@ import (
 	"meridian/routing"
 )
 
-// snap moves c to the center of its grid cell. degrees is the cell width. If it is 0, c is returned
-// unchanged.
+// snap rounds c to the center of a cell in a latitude/longitude grid. degrees is the cell width. If
+// it is 0, c is returned unchanged.
 func snap(c Coordinates, degrees float64) Coordinates {
 	if degrees == 0 {
 		return c
@@ -23,21 +23,23 @@ func snap(c Coordinates, degrees float64) Coordinates {
 	return Coordinates{middle(c.Latitude, 90), middle(c.Longitude, 180)}
 }
 
-// maxPoints limits the number of distinct client positions (viewpoints) for which locations are
-// ranked.
+// maxPoints limits the number of distinct client positions for which locations are ranked.
 const maxPoints = 50_000
 
-// grids lists the cell widths, in degrees, to which client coordinates can be rounded. A width of 0
-// means no rounding. classify uses the finest grid that stays within its limits. If none does, it
-// locates clients only by country and state.
+// grids lists the precisions, in degrees, to which client coordinates can be rounded. 0 means no
+// rounding. Coarser rounding lets more clients share one ranking of locations. If even the coarsest
+// leaves too many positions or rankings, classify locates clients only by country and state.
 func grids() []float64 { return []float64{0, 0.25, 0.5, 1, 2, 4, 8} }
 
-// viewpoint holds the properties of a client that determine its class.
+// viewpoint holds the inputs for ranking locations for a client: its geographic code, its
+// coordinates and its measured round-trip times.
 type viewpoint struct {
 	geo     routing.GeoCode
 	at      Coordinates
 	located bool
-	latency uint32 // index into latencyIndex.sets, or 0 if the client's network has no measurements
+	// latency is the index in latencyIndex.sets of the round-trip times for the client's network.
+	// It is 0 if there are none.
+	latency uint32
 }
 
 // code returns the geographic code, or World if it is unknown.
@@ -56,14 +58,16 @@ func (f *fact) viewpoint(latency uint32, degrees float64) viewpoint {
 	return v
 }
 
-// classList assigns class IDs, so that clients with the same ClassInfo share a class.
+// classList assigns IDs to client classes. A class is a set of clients that are routed alike,
+// because they have the same geographic code and ranking of locations (routing.ClassInfo).
 type classList struct {
 	ranker  *ranker
 	latency *latencyIndex
 	limit   int // maximum number of classes
 	info    []routing.ClassInfo
 	ids     map[string]routing.ClassID
-	ties    map[string]bool // groups of equally near places
+	// ties holds each distinct set of locations that are tied in some class's ranking.
+	ties map[string]bool
 }
 
 func newClassList(places []Place, latency *latencyIndex, limit int) *classList {
@@ -78,14 +82,16 @@ func newClassList(places []Place, latency *latencyIndex, limit int) *classList {
 	return c
 }
 
-// add returns the class of a viewpoint, or false if the limit of classes is reached.
+// add ranks the locations for the clients described by v, and returns the ID of the resulting
+// client class. It returns false if that would exceed the maximum number of classes.
 func (c *classList) add(v viewpoint) (routing.ClassID, bool) {
 	info := routing.ClassInfo{Geo: v.geo}
 	info.Rank, info.Ties = c.ranker.rank(v.at, v.located, c.latency.times(v.geo, v.latency))
 	return c.intern(info)
 }
 
-// intern returns the ID for info, or false if the limit of classes is reached.
+// intern returns the ID of the client class described by info, adding the class if it is new. It
+// returns false if that would exceed the maximum number of classes.
 func (c *classList) intern(info routing.ClassInfo) (routing.ClassID, bool) {
 	c.limitTies(&info)
 	name := append(make([]byte, 0, 64), info.Geo...)
@@ -117,12 +123,14 @@ func (c *classList) clone() *classList {
 	return &classList{limit: c.limit, info: slices.Clone(c.info), ids: maps.Clone(c.ids), ties: maps.Clone(c.ties)}
 }
 
-// clientGroup identifies the addresses that share a geolocation record (fact) and a set of latency
-// measurements. Both fields are indexes.
+// clientGroup identifies the addresses that share a geolocation record and a set of measured
+// round-trip times. fact is an index into mergedLayers.facts, and latency is an index into
+// latencyIndex.sets.
 type clientGroup struct{ fact, latency uint32 }
 
-// limitTies enforces routing.MaxTies, the limit on groups of equally near locations. If a class
-// would exceed the limit, its ties are removed and the order of Rank decides.
+// limitTies keeps the number of distinct sets of equally ranked locations within routing.MaxTies.
+// If info would exceed that limit, info.Ties is cleared, so that its locations are ranked strictly
+// in the order of info.Rank.
 func (c *classList) limitTies(info *routing.ClassInfo) {
 	if len(info.Ties) == 0 {
 		return
@@ -140,19 +148,25 @@ func (c *classList) limitTies(info *routing.ClassInfo) {
 	}
 }
 
-// grouping holds the client classes that classify has assigned.
+// grouping is the result of dividing clients into classes that are routed alike.
 type grouping struct {
-	class   []routing.ClassID // class IDs, indexed by client group (or by variant, once learned latency is applied)
-	info    []routing.ClassInfo
-	degrees float64    // the grid's cell width, or negative if only countries and states are used
-	list    *classList // kept so that more classes can be added later
+	// class holds the class ID of each element of classification.groups. After learned latency has
+	// been applied, it is indexed like learnedLayer.variants instead.
+	class []routing.ClassID
+	info  []routing.ClassInfo
+	// degrees is the precision to which client coordinates were rounded. It is negative if clients
+	// were located only by country and state.
+	degrees float64
+	// list assigned the class IDs. It is kept so that more classes can be added later.
+	list *classList
 }
 
-// limits holds the maximum numbers of viewpoints and classes.
+// limits holds the maximum numbers of distinct client positions (points) and of client classes.
 type limits struct{ points, classes int }
 
-// classify assigns a class to every client group, using the finest grid that stays within the
-// limits.
+// classify ranks the locations for each group of clients, and puts groups with the same geographic
+// code and ranking into one class. It rounds client coordinates only as much as is needed to stay
+// within the limits in most.
 func classify(facts []fact, groups []clientGroup, places []Place, latency *latencyIndex, most limits) (*grouping, error) {
 	for _, degrees := range append(grids(), -1) {
 		limit := most.points
@@ -171,8 +185,8 @@ func classify(facts []fact, groups []clientGroup, places []Place, latency *laten
 	return nil, fmt.Errorf("geo: the latency table divides clients into more than %d groups; list fewer networks in it", most.classes)
 }
 
-// addAll assigns a class to every viewpoint, and returns the class of each client group. The
-// viewpoint of group i is views[viewOf[i]]. It returns false if there are too many classes.
+// addAll adds a class for each client position in views, and returns the class of each group of
+// clients. Group i is at views[viewOf[i]]. It returns false if there are too many classes.
 func (c *classList) addAll(views []viewpoint, viewOf []uint32) ([]routing.ClassID, bool) {
 	byView := make([]routing.ClassID, len(views))
 	for i, v := range views {
@@ -188,11 +202,15 @@ func (c *classList) addAll(views []viewpoint, viewOf []uint32) ([]routing.ClassI
 	return out, true
 }
 
-// viewpointKey identifies a viewpoint within one grid, and is quicker to hash.
+// viewpointKey is a compact map key for a client's rounded position. It is quicker to hash than the
+// viewpoint struct that it stands for.
 type viewpointKey struct {
-	code     [8]byte // fits the longest code
-	latency  uint32
-	lat, lon int16 // the grid cell; lat is math.MinInt16 if only the country or state is used
+	// code is the geographic code, such as "US-WA", padded with zero bytes.
+	code    [8]byte
+	latency uint32
+	// lat and lon are the row and column of the client's cell in a latitude/longitude grid. lat is
+	// math.MinInt16 if the client is located only by country or state.
+	lat, lon int16
 }
 
 // viewpointKey returns the key of f.viewpoint(latency, degrees).
@@ -214,7 +232,8 @@ func (f *fact) viewpointKey(latency uint32, degrees float64) viewpointKey {
 // views[viewOf[i]]. ok is false if the number of positions exceeds limit.
 func viewpoints(facts []fact, groups []clientGroup, degrees float64, limit int) (views []viewpoint, viewOf []uint32, ok bool) {
 	ids := make(map[viewpointKey]uint32, min(len(groups), limit, maxPoints))
-	var examples []clientGroup // one group for each viewpoint
+	// examples holds the first group found at each distinct position.
+	var examples []clientGroup
 	viewOf = make([]uint32, len(groups))
 	for i, j := range groups {
 		k := facts[j.fact].viewpointKey(j.latency, degrees)

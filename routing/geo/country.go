@@ -145,7 +145,7 @@ US-WV 38.80,-80.80 West Virginia
 US-WY 42.70,-107.00 Wyoming
 `
 
-// findState returns the point of the state with a code such as US-WA.
+// findState returns the representative coordinates of a state, given a code such as US-WA.
 func findState(code routing.GeoCode) (Coordinates, bool) {
 	for line := range strings.Lines(statePoints) {
 		if rest, ok := strings.CutPrefix(line, string(code)+" "); ok && code != "" {

@@ -18,13 +18,15 @@ const staleAfter = 45 * 24 * time.Hour
 
 // Database is the state of one database file.
 type Database struct {
-	Path     string    `json:"path"`
-	Type     string    `json:"type"`     // database_type from the file's metadata
-	Layout   string    `json:"layout"`   // MaxMind, DB-IP or IPinfo
-	Built    time.Time `json:"built"`    // zero if nothing is loaded
+	Path   string `json:"path"`
+	Type   string `json:"type"`   // database_type from the file's metadata
+	Layout string `json:"layout"` // MaxMind, DB-IP or IPinfo
+	// Built is when the provider built the database. It is zero if the file has never been loaded.
+	Built    time.Time `json:"built"`
 	Networks int       `json:"networks"` // number of networks in the file
 	SHA256   string    `json:"sha256"`   // checksum of the loaded version
-	Error    string    `json:"error"`    // why the current file could not be loaded, if it failed
+	// Error says why the latest attempt to load the file failed. It is empty after a success.
+	Error string `json:"error"`
 }
 
 // Stale reports whether the database was built more than 45 days before now.
@@ -35,12 +37,13 @@ func (d *Database) Stale(now time.Time) bool {
 // slot holds a configured database and the last version of it that loaded successfully.
 type slot struct {
 	Database
-	layer *layer // nil until the first successful load
+	// layer holds the decoded contents of the database. It is nil until the first successful load.
+	layer *layer
 	from  source
 }
 
-// load rereads the file and returns the updated slot. It keeps the previous layer if the file is
-// unchanged or invalid. changed reports whether the layer was replaced.
+// load rereads the database file and returns an updated copy of s. It keeps the previously loaded
+// data if the file is unchanged or invalid. changed reports whether the data was replaced.
 func (s slot) load(c *cache) (next slot, changed bool, err error) {
 	digest, err := digestFile(s.Path)
 	if err != nil {
@@ -79,7 +82,7 @@ type loadResult struct {
 	err     error
 }
 
-// loadAll loads all slots and returns the results in their order.
+// loadAll loads the given databases in parallel and returns the results in the same order.
 func loadAll(slots []slot, c *cache) []loadResult {
 	results := make([]loadResult, len(slots))
 	running := make(chan struct{}, parallelLoads)

@@ -10,13 +10,19 @@ import (
 
 // Description is the known location of an address, with its source.
 type Description struct {
-	Address           netip.Addr      `json:"address"`
-	Inner             netip.Addr      `json:"inner,omitzero"`    // the IPv4 address inside a 6to4 or Teredo address
-	Special           netip.Prefix    `json:"special,omitzero"`  // the special-purpose range that contains the address
-	Geo               routing.GeoCode `json:"geo"`               // World if it is unknown
-	GeoSource         string          `json:"geoSource"`         // "embedded", a file's name or "overrides"; empty if it is unknown
-	Coordinates       *Coordinates    `json:"coordinates"`       // nil if they are unknown
-	CoordinatesSource string          `json:"coordinatesSource"` // like GeoSource, or "country" or "state" if they are derived from Geo
+	Address netip.Addr   `json:"address"`
+	Inner   netip.Addr   `json:"inner,omitzero"`   // the IPv4 address inside a 6to4 or Teredo address
+	Special netip.Prefix `json:"special,omitzero"` // the special-purpose range that contains the address
+	// Geo is the geographic code of the address, or routing.World if it is unknown.
+	Geo routing.GeoCode `json:"geo"`
+	// GeoSource says where Geo came from: "embedded" for the built-in table, the name of a database
+	// file, or "overrides". It is empty if no source has a code for the address.
+	GeoSource string `json:"geoSource"`
+	// Coordinates is the position of the address, or nil if it is unknown.
+	Coordinates *Coordinates `json:"coordinates"`
+	// CoordinatesSource says where Coordinates came from. It has the same values as GeoSource, plus
+	// "country" and "state" when the default coordinates for Geo are used.
+	CoordinatesSource string `json:"coordinatesSource"`
 }
 
 // Describe returns the location data for an address. For a client subnet, pass its first address.
@@ -57,7 +63,7 @@ func (d *Description) fill(f *mergedLayers, known fact) {
 	d.Coordinates, d.CoordinatesSource = &v.at, f.pointSource(known)
 }
 
-// pointSource returns the source of a fact's coordinates.
+// pointSource returns the value of Description.CoordinatesSource for a geolocation record.
 func (f *mergedLayers) pointSource(known fact) string {
 	switch {
 	case known.located:

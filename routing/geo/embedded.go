@@ -57,7 +57,7 @@ func (b BuiltIn) file() ([]byte, error) {
 	return nil, fmt.Errorf("geo: built-in table %q: must be %s or %s", string(b), Regions, Countries)
 }
 
-// layer decodes the table.
+// layer decodes the built-in table into a map from addresses to geolocation records.
 func (b BuiltIn) layer() (*layer, error) {
 	file, err := b.file()
 	if err != nil {

@@ -12,21 +12,22 @@ import (
 
 // Size limits that keep an exported file usable as a latency table.
 const (
-	// maxExportClients limits the exported networks to well below maxPoints. A latency table that
-	// exceeded maxPoints would reduce the geolocation precision for all clients.
+	// maxExportClients limits the number of exported networks. When the file is used as a latency
+	// table, each network counts as a distinct client position. With more than maxPoints positions,
+	// the coordinates of all clients would be rounded more coarsely.
 	maxExportClients = 20_000
 	// maxExportBytes is below the 8 MiB limit for a service document and its files.
 	maxExportBytes = 6 << 20
 )
 
-// ExportLatency converts a learned table to a latency table in CSV format. It includes only the
-// locations in places, and lists the busiest clients first. Unless all is set, it omits times with
-// too few samples to be used for routing, and the clients that would make the table too large for a
-// service document.
+// ExportLatency writes the round-trip times in t in the CSV format that ParseLatency reads. It
+// includes only the locations in places, and lists the busiest clients first. Unless all is set, it
+// omits times that have too few samples for routing, and stops before the file becomes too large to
+// be included in a service document.
 //
-// Aggregated entries (rtt.KindBlock and rtt.KindArea) are never exported. Most of them cannot be
-// expressed as a single network or geographic code. Also, a single average for a large country
-// would send all its clients to one location.
+// Times aggregated over an address block or a geographic area are never exported. Most blocks and
+// areas cannot be expressed as a single network or geographic code. Also, a single average for a
+// large country would send all its clients to one location.
 //
 // Location IDs consist of letters and digits, so no cell needs quoting or can be mistaken for a
 // spreadsheet formula.
@@ -55,7 +56,8 @@ func ExportLatency(t *rtt.Table, places routing.LocationNames, all bool) (csv []
 	return csv, omittedRows
 }
 
-// exportedEntries returns one entry for each measured network or code, the busiest first.
+// exportedEntries returns one entry for each measured network or geographic code, the busiest
+// first.
 func exportedEntries(t *rtt.Table) []rtt.Entry {
 	var entries []rtt.Entry
 	position := map[rtt.Scope]int{}
@@ -67,7 +69,9 @@ func exportedEntries(t *rtt.Table) []rtt.Entry {
 		case !seen:
 			position[e.Scope] = len(entries)
 			entries = append(entries, e)
-		case e.Kind == rtt.KindResolver: // if a network is both a client and a resolver, use its times as a resolver
+		// If a network contains both clients and a DNS resolver, export the times of the clients
+		// that use the resolver.
+		case e.Kind == rtt.KindResolver:
 			entries[i] = e
 		}
 	}

@@ -57,7 +57,8 @@ func override(under, over fact) fact {
 	return over
 }
 
-// factList assigns IDs to facts. All empty facts have ID 0.
+// factList assigns IDs to distinct geolocation records. A record with neither a geographic code nor
+// coordinates has ID 0.
 type factList struct{ *interned[fact] }
 
 func newFactList() factList { return factList{newInterned[fact]()} }
@@ -92,7 +93,8 @@ func (l factList) merger(others []fact, rule func(under, over fact) fact) func(u
 func (l factList) refiner(others []fact) func(under, over uint32) uint32 {
 	const dependsOnUnder = math.MaxUint32
 	merge := l.merger(others, refine)
-	results := make([]uint32, len(others)) // cached result for each element of others; 0 until first use
+	// results caches result(others[i]) at index i. 0 means that it has not been computed yet.
+	results := make([]uint32, len(others))
 	isLeaf := make(map[routing.GeoCode]bool)
 	result := func(f fact) uint32 {
 		leaf, known := isLeaf[f.geo]
@@ -103,7 +105,8 @@ func (l factList) refiner(others []fact) func(under, over uint32) uint32 {
 		if !leaf || !f.located {
 			return dependsOnUnder
 		}
-		l.list = append(l.list, f) // no interning is needed, because these facts are already unique
+		// Skip the check for duplicates, because the records of one database are already distinct.
+		l.list = append(l.list, f)
 		return uint32(len(l.list) - 1)
 	}
 	return func(under, over uint32) uint32 {
@@ -124,11 +127,14 @@ type layer struct {
 	facts      []fact
 }
 
-// mergedLayers is the result of merging all layers. It is immutable.
+// mergedLayers maps addresses to geolocation records, combining the built-in table, the database
+// files and the operator's overrides. It is immutable.
 type mergedLayers struct {
-	facts      []fact
-	ipv4, ipv6 steps    // the values are indexes into facts
-	sources    []string // names of the layers, by source
+	facts []fact
+	// ipv4 and ipv6 map each address to the index of its record in facts.
+	ipv4, ipv6 steps
+	// sources holds the name of each data source. fact.geoFrom and fact.atFrom index into it.
+	sources []string
 }
 
 // fold merges the databases in order, starting with the built-in table, and then applies the

@@ -23,7 +23,7 @@ func keyOf(a netip.Addr) key {
 	return key{binary.BigEndian.Uint64(b[:8]), binary.BigEndian.Uint64(b[8:])}
 }
 
-// keysOf returns the first and the last key of a masked prefix.
+// keysOf returns the first and the last address of p. The host bits of p must be zero.
 func keysOf(p netip.Prefix) (first, last key) {
 	first = keyOf(p.Addr())
 	host := hostBits(128 - p.Bits())

@@ -32,9 +32,10 @@ type LatencyTable struct {
 
 // Mention records where a location first appears in a latency table.
 type Mention struct {
-	Location     routing.LocationName
-	Text         string // the location as spelled in the file
-	Line, Column int    // 1-based
+	Location routing.LocationName
+	Text     string // the location as spelled in the file
+	// Line and Column give the position in the file, counting from 1.
+	Line, Column int
 }
 
 // times holds round-trip times in ms.
@@ -74,9 +75,10 @@ func (t *LatencyTable) Warnings() []*table.Problem { return t.warnings }
 
 // latencyParser reads the rows of a latency table or of a file of samples.
 type latencyParser struct {
-	name      string
-	places    routing.LocationNames
-	isRow     func(table.Row) bool // distinguishes a data row from a title
+	name   string
+	places routing.LocationNames
+	// isRow reports whether a row contains data, as opposed to a title above the table.
+	isRow     func(table.Row) bool
 	maxMs     float64
 	knownOnly bool // if true, unknown locations are errors
 
@@ -91,7 +93,8 @@ type latencyParser struct {
 	errs     []error
 }
 
-// rowFunc receives a row whose client has not been parsed yet.
+// rowFunc handles one data row. The location and round-trip time are already parsed, but the
+// function must parse the client cell itself.
 type rowFunc func(client table.Cell, location routing.LocationName, ms float64)
 
 // parse passes every row to take, and returns all errors that were reported.
@@ -220,7 +223,8 @@ func (p *latencyParser) location(c table.Cell) routing.LocationName {
 	return name
 }
 
-// addRow stores a time for its client.
+// addRow parses the client cell as a network or a geographic code, and stores the row's round-trip
+// time in t.
 func (p *latencyParser) addRow(t *LatencyTable, client table.Cell, location routing.LocationName, ms float64) {
 	if strings.Contains(client.Text, "/") {
 		p.addNetworkRow(t, client, location, ms)

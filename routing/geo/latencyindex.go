@@ -9,9 +9,13 @@ import (
 
 // latencyIndex is a LatencyTable that has been prepared for lookups by address and location ID.
 type latencyIndex struct {
-	codes      map[routing.GeoCode][]measurement // sorted by place
-	sets       [][]measurement                   // the measurements of each network; sets[0] is empty
-	ipv4, ipv6 steps                             // the values are indexes into sets
+	// codes holds the round-trip times listed for each geographic code, sorted by location ID.
+	codes map[routing.GeoCode][]measurement
+	// sets holds one list of round-trip times per network. sets[0] is empty, and stands for
+	// addresses that no listed network covers.
+	sets [][]measurement
+	// ipv4 and ipv6 map each address to an index into sets.
+	ipv4, ipv6 steps
 }
 
 // indexLatency builds the index for t, which may be nil. It drops times to locations that are not
@@ -80,7 +84,7 @@ func (m *latencyIndex) times(code routing.GeoCode, set uint32) []measurement {
 	return out
 }
 
-// resolve returns the times to known places, sorted by place.
+// resolve converts t to a list sorted by location ID. Locations missing from ids are dropped.
 func (t times) resolve(ids map[routing.LocationName]routing.LocationID) []measurement {
 	var out []measurement
 	for location, ms := range t {
@@ -92,7 +96,8 @@ func (t times) resolve(ids map[routing.LocationName]routing.LocationID) []measur
 	return out
 }
 
-// refineTimes merges two sorted lists. If both have a time for a place, inner takes precedence.
+// refineTimes merges two lists of round-trip times that are sorted by location ID. If both have a
+// time for a location, the one in inner is used.
 func refineTimes(outer, inner []measurement) []measurement {
 	if len(outer) == 0 {
 		return inner

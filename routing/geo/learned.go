@@ -8,7 +8,8 @@ import (
 	"meridian/routing/geo/rtt"
 )
 
-// area returns the geographic code and grid cell of f.
+// area returns the record's geographic code and, if it has coordinates, the cell of the
+// latitude/longitude grid that contains them.
 func (f *fact) area() rtt.Area {
 	switch {
 	case f.located:
@@ -33,8 +34,9 @@ func (f *mergedLayers) fixed(j clientGroup, latency *latencyIndex) bool {
 	return f.overridden(known) || len(latency.times(known.code(), j.latency)) > 0
 }
 
-// route is an rtt.Route with location IDs instead of names. Locations that are not in the plan are
-// dropped. The zero value leaves a ranking unchanged.
+// route holds the preferred locations that were learned from round-trip times, and the location to
+// measure next. It is an rtt.Route with location IDs instead of names. The zero value leaves a
+// client's ranking of locations unchanged.
 type route struct {
 	prefer    [rtt.MaxPreferred]routing.LocationID
 	preferred uint8 // number of locations in prefer
@@ -42,15 +44,15 @@ type route struct {
 	explores  bool
 }
 
-// detail limits how much of a learned route is applied. Less detail results in fewer client
-// classes.
+// detail limits how much of a learned route is applied: how many preferred locations are kept, and
+// whether the location to measure is kept. With less detail, more clients share the same route.
 type detail struct {
 	preferred uint8
 	explores  bool
 }
 
-// details lists the levels of detail in descending order. withLearned uses the first one whose
-// classes fit into a client table.
+// details lists the ways to shorten learned routes, starting with the one that keeps the most.
+// withLearned tries them in order until the number of client classes is within the limit.
 func details() (out []detail) {
 	for n := uint8(rtt.MaxPreferred); n > 0; n-- {
 		out = append(out, detail{n, true})
@@ -58,7 +60,8 @@ func details() (out []detail) {
 	return append(out, detail{1, false})
 }
 
-// reduce returns r with no more than the given detail.
+// reduce returns a copy of r with at most d.preferred preferred locations. Unless d.explores is
+// set, it also drops the location to measure.
 func (r route) reduce(d detail) route {
 	r.preferred = min(r.preferred, d.preferred)
 	clear(r.prefer[r.preferred:])
@@ -68,8 +71,8 @@ func (r route) reduce(d detail) route {
 	return r
 }
 
-// apply returns a class with the preferred locations ranked first. The others keep
-// their order and their ties.
+// apply returns a copy of base in which r's preferred locations rank first. The other locations
+// keep their order, and those that were tied remain tied.
 func (r route) apply(base routing.ClassInfo) routing.ClassInfo {
 	prefer := r.prefer[:r.preferred]
 	out := routing.ClassInfo{Geo: base.Geo, Rank: append(make([]routing.LocationID, 0, max(len(base.Rank), len(prefer))), prefer...)}
@@ -80,7 +83,8 @@ func (r route) apply(base routing.ClassInfo) routing.ClassInfo {
 				continue
 			}
 			if len(out.Rank) > start {
-				out.Ties = append(out.Ties, uint16(len(out.Rank))) // the index fits in a uint16 because of maxPlaces
+				// The index fits in a uint16, because there are at most maxPlaces locations.
+				out.Ties = append(out.Ties, uint16(len(out.Rank)))
 			}
 			out.Rank = append(out.Rank, id)
 		}
@@ -100,21 +104,27 @@ type variant struct {
 	route route
 }
 
-// learnedLayer applies a learned table to the classes of a client table.
+// learnedLayer holds the working state of withLearned, which adjusts the clients' rankings of
+// locations according to measured round-trip times.
 type learnedLayer struct {
-	table    *rtt.Table
-	ids      map[routing.LocationName]routing.LocationID
-	networks []netip.Prefix // the zero prefix, followed by the result of table.Boundaries
-	clients  []groupInfo    // indexed by client group
+	table *rtt.Table
+	ids   map[routing.LocationName]routing.LocationID
+	// networks lists the prefixes that may have a learned route of their own. Index 0 holds the
+	// zero prefix, which stands for all other addresses.
+	networks []netip.Prefix
+	// clients has one element for each element of classification.groups.
+	clients  []groupInfo
 	variants *interned[variant]
 }
 
-// groupInfo describes a client group.
+// groupInfo holds the data needed to find the learned route of a clientGroup.
 type groupInfo struct {
-	class   routing.ClassID
-	area    rtt.Area
-	fixed   bool
-	variant uint32 // index into learnedLayer.variants, for addresses outside all learned networks
+	class routing.ClassID
+	area  rtt.Area
+	fixed bool
+	// variant is the index in learnedLayer.variants of the group's default route. The default
+	// applies to addresses whose network has no learned route of its own.
+	variant uint32
 }
 
 // withLearned applies the location preferences of a learned table on top of base. Existing class
@@ -136,7 +146,8 @@ func (f *mergedLayers) withLearned(base *classification, places []Place, latency
 	return out
 }
 
-// addClients records the class, area and default learned route of each client group.
+// addClients fills l.clients from base.groups. Each group's default route is the one that was
+// learned for its geographic area.
 func (l *learnedLayer) addClients(f *mergedLayers, base *classification, latency *latencyIndex) {
 	routes := map[rtt.Area]route{}
 	l.clients = make([]groupInfo, len(base.groups))
@@ -179,8 +190,8 @@ func (l *learnedLayer) indexNetworks() (ipv4 steps, ipv6 stepIterator) {
 // sixToFourBits is the length of 2002::/16.
 const sixToFourBits = 16
 
-// variantOf looks up the learned route for a client group's addresses within a network. It returns
-// an index into l.variants.
+// variantOf looks up the learned route for the addresses that belong to both l.clients[group] and
+// l.networks[network]. It returns an index into l.variants.
 func (l *learnedLayer) variantOf(group, network uint32) uint32 {
 	c := &l.clients[group]
 	if network == 0 || c.fixed {

@@ -13,8 +13,8 @@ func overlay(under, over stepIterator, merge func(under, over uint32) uint32) st
 	return o.next
 }
 
-// patch is a faster version of overlay that requires merge(x, 0) == x. It skips merge for batches
-// in which the second input has no data.
+// patch combines two mappings from address to value, like overlay, but requires merge(x, 0) == x.
+// It is faster, because it can skip merge for long stretches of addresses where over has no data.
 func patch(under stepIterator, over steps, merge func(under, over uint32) uint32) stepIterator {
 	if over.empty() {
 		return under
@@ -27,19 +27,22 @@ func patch(under stepIterator, over steps, merge func(under, over uint32) uint32
 type overlayIterator struct {
 	under, over cursor
 	merge       func(under, over uint32) uint32
-	keepsUnder  bool   // true if merge(x, 0) always returns x
-	last        uint32 // the value of the last step returned
-	buffer      [chunkSteps]step
+	keepsUnder  bool // true if merge(x, 0) always returns x
+	// last is the value of the most recently returned address range.
+	last   uint32
+	buffer [chunkSteps]step
 }
 
-// cursor is a read position in a step function.
+// cursor is a read position in a sorted sequence of address ranges.
 type cursor struct {
-	value uint32       // the value at the current position
-	ahead []step       // the unread steps of the current batch
-	rest  stepIterator // supplies the next batches; nil when exhausted
+	value uint32 // the value at the current position
+	// ahead holds the ranges that have been fetched but not yet read.
+	ahead []step
+	// rest fetches the next batch of ranges. It is nil once there are no more.
+	rest stepIterator
 }
 
-// fill reports whether there are steps ahead, fetching more if necessary.
+// fill reports whether any address ranges remain, fetching the next batch if necessary.
 func (f *cursor) fill() bool {
 	if len(f.ahead) == 0 && f.rest != nil {
 		if f.ahead = f.rest(); len(f.ahead) == 0 {
@@ -67,7 +70,8 @@ func (o *overlayIterator) next() []step {
 	}
 }
 
-// mergeAhead merges steps until the buffer is full or one of the cursors needs a new batch.
+// mergeAhead merges the address ranges already fetched from the two inputs, and returns the result.
+// It stops when the output buffer is full or an input needs a new batch.
 func (o *overlayIterator) mergeAhead() []step {
 	under, over := o.under.ahead, o.over.ahead
 	underValue, overValue, last := o.under.value, o.over.value, o.last
@@ -99,8 +103,8 @@ func (o *overlayIterator) mergeAhead() []step {
 	return o.buffer[:n]
 }
 
-// interval assigns a value to the keys in [first, last]. Like CIDR prefixes, two intervals in a
-// list must be either disjoint or nested.
+// interval assigns a value to the addresses in [first, last]. Like CIDR prefixes, two intervals in
+// a list must be either disjoint or nested.
 type interval struct {
 	first, last key
 	value       uint32
@@ -118,8 +122,8 @@ func (f *familyIntervals) add(p netip.Prefix, value uint32) {
 	}
 }
 
-// flatten converts nested intervals to a step function. Inside a nested interval, the value is
-// merge(outer, inner).
+// flatten converts possibly nested intervals to sorted address ranges that do not overlap. Where
+// one interval lies inside another, the value is merge(outer, inner).
 func flatten(intervals []interval, merge func(outer, inner uint32) uint32) steps {
 	intervals = slices.Clone(intervals)
 	slices.SortFunc(intervals, func(a, b interval) int {

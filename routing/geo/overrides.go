@@ -14,12 +14,18 @@ const maxOverrides = 100_000
 // matching prefix applies. An override without a code inherits it from the enclosing override, or
 // else from the databases.
 type Override struct {
-	Prefix      netip.Prefix    // its host bits must be zero
-	Geo         routing.GeoCode // empty to inherit the code, or World to make it unknown
-	Coordinates *Coordinates    // if nil, the coordinates of Geo are used
+	// Prefix is the network to which the override applies. Its host bits must be zero.
+	Prefix netip.Prefix
+	// Geo is the clients' geographic code. If it is empty, the code is inherited. routing.World
+	// marks it as unknown.
+	Geo routing.GeoCode
+	// Coordinates is the clients' position. If it is nil, the default coordinates of their country
+	// or state are used.
+	Coordinates *Coordinates
 }
 
-// overrideLayer converts overrides to a layer. The error lists every invalid override.
+// overrideLayer converts overrides to a map from addresses to geolocation records. The error lists
+// every invalid override.
 func overrideLayer(overrides []Override, from source) (*layer, error) {
 	if len(overrides) > maxOverrides {
 		return nil, fmt.Errorf("geo: there are %d overrides, but the limit is %d", len(overrides), maxOverrides)

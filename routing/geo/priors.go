@@ -22,17 +22,23 @@ func (s *Source) Priors(places []Place, latency *LatencyTable) func(rtt.Scope) r
 type priors struct {
 	folded  *mergedLayers
 	latency *latencyIndex
-	degrees float64 // the cell width that the client table uses
+	// degrees is the precision to which client coordinates are rounded. It matches the precision in
+	// Source.Table, so that both rank locations the same way.
+	degrees float64
 	centers map[rtt.Area]vector
 
 	mu      sync.Mutex
 	ranker  *ranker
 	byGroup map[clientGroup]rtt.Prior
-	byScope map[rtt.Scope]rtt.Prior // cached results for areas and large prefixes, which are slow to compute
-	sizes   map[clientGroup]float64 // scratch space for the largest method
+	// byScope caches the results for geographic areas and large prefixes, which are slow to
+	// compute.
+	byScope map[rtt.Scope]rtt.Prior
+	// sizes is scratch space in which priors.largest totals the addresses of each group.
+	sizes map[clientGroup]float64
 }
 
-// maxCachedPriors limits each cache of priors. A full cache is emptied.
+// maxCachedPriors limits the number of entries in priors.byGroup and in priors.byScope. A cache
+// that reaches the limit is emptied.
 const maxCachedPriors = 1 << 16
 
 func newPriors(f *mergedLayers, places []Place, latency *latencyIndex) *priors {
@@ -40,8 +46,8 @@ func newPriors(f *mergedLayers, places []Place, latency *latencyIndex) *priors {
 		folded: f, latency: latency, centers: f.centers(), ranker: newRanker(places),
 		byGroup: map[clientGroup]rtt.Prior{}, byScope: map[rtt.Scope]rtt.Prior{}, sizes: map[clientGroup]float64{},
 	}
-	// Use the same grid as Source.Table. An error can be ignored, because Table fails with the same
-	// error.
+	// Round client coordinates to the same precision as Source.Table. An error can be ignored here,
+	// because Source.Table fails with the same error.
 	if c, err := f.classify(places, latency, limits{maxPoints, routing.MaxClasses}); err == nil {
 		p.degrees = c.degrees
 	}
@@ -76,8 +82,8 @@ func (p *priors) compute(s rtt.Scope) rtt.Prior {
 	return p.ofArea(s.Area)
 }
 
-// largest returns the client group with the most addresses in a scope's network. If the scope has
-// an area, only addresses in that area count.
+// largest returns the clientGroup that has the most addresses in s.Network. If s.Area is set, only
+// addresses in that geographic area count.
 func (p *priors) largest(s rtt.Scope) (best clientGroup, found bool) {
 	if !s.Network.IsValid() {
 		return best, false
@@ -109,7 +115,8 @@ func (p *priors) ofGroup(j clientGroup) rtt.Prior {
 	return out
 }
 
-// ofArea returns the default ranking for an area, computed at the mean position of its addresses.
+// ofArea returns the default ranking of locations for a geographic area, computed at the mean
+// position of the area's addresses.
 func (p *priors) ofArea(a rtt.Area) rtt.Prior {
 	v := (&fact{geo: a.Code}).viewpoint(0, 0)
 	if sum, known := p.centers[a]; known && p.degrees >= 0 {
@@ -120,7 +127,8 @@ func (p *priors) ofArea(a rtt.Area) rtt.Prior {
 	return out
 }
 
-// ofViewpoint returns the ranking, times and distances of the clients at a viewpoint.
+// ofViewpoint ranks the locations for clients at position v. The result includes the expected
+// round-trip time and the distance to each location.
 func (p *priors) ofViewpoint(v viewpoint) rtt.Prior {
 	n := len(p.ranker.places)
 	out := rtt.Prior{Ms: make([]float64, n), Km: slices.Repeat([]float64{-1}, n)}
@@ -179,5 +187,6 @@ func (v vector) direction() Coordinates {
 	return pointOf(Coordinates{math.Atan2(v.z, math.Hypot(v.x, v.y)) * degrees, math.Atan2(v.y, v.x) * degrees}).coordinates()
 }
 
-// size returns the fraction of the address space that a run covers. It ignores the low 64 bits.
+// size returns the fraction of the address space that r covers. It ignores the low 64 bits of the
+// addresses.
 func (r run) size() float64 { return (float64(r.last.hi-r.first.hi) + 1) / (1 << 64) }

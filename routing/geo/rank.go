@@ -17,17 +17,17 @@ const (
 	lightKmPerMs = 100
 )
 
-// cityKm is the distance below which places are treated as equally near. It corresponds to less
-// than a millisecond.
+// cityKm is the distance within which two locations count as being in the same city, and so equally
+// near to every client. It corresponds to less than a millisecond of round-trip time.
 const cityKm = 50
 
-// measurement is a measured round-trip time to a place.
+// measurement is a measured round-trip time to a location.
 type measurement struct {
 	place routing.LocationID
 	ms    float64
 }
 
-// ranker orders places by the round-trip time that a client can expect.
+// ranker orders locations by the round-trip time that a client can expect.
 type ranker struct {
 	places []rankPlace
 	sites  []site // scratch space that is reused between calls
@@ -38,7 +38,7 @@ type rankPlace struct {
 	located bool
 }
 
-// site is a place with its distance and round-trip time for one client.
+// site holds the distance and round-trip time from one client to one location.
 type site struct {
 	id             routing.LocationID
 	ms             float64
@@ -46,12 +46,12 @@ type site struct {
 	km             float64
 }
 
-// micros is the round-trip time in whole microseconds, so that rounding errors
-// make no difference.
+// micros returns the round-trip time in whole microseconds, so that floating-point errors do not
+// affect comparisons.
 func (s *site) micros() int64 { return int64(math.Round(s.ms * 1000)) }
 
-// model estimates the round-trip time from the distance, and adds the client's bias in
-// milliseconds.
+// model estimates the round-trip time in milliseconds from the distance. bias is added to the
+// estimate, to correct for a client whose connection is slower or faster than usual.
 func (s *site) model(bias float64) float64 {
 	return max(modelStartMs+s.km/modelKmPerMs+bias, s.km/lightKmPerMs)
 }
@@ -118,14 +118,15 @@ func order(known []site) (ranking []routing.LocationID, ties []uint16) {
 	for i, s := range known {
 		ranking = append(ranking, s.id)
 		if i > 0 && s.micros() == known[i-1].micros() {
-			ties = append(ties, uint16(i)) // the index fits in a uint16 because of maxPlaces
+			// The index fits in a uint16, because there are at most maxPlaces locations.
+			ties = append(ties, uint16(i))
 		}
 	}
 	return ranking, ties
 }
 
-// measure stores the measured times in r.sites, and returns the median amount by which they exceed
-// the model.
+// measure stores the measured round-trip times in r.sites. It returns the median number of
+// milliseconds by which they exceed the times estimated from distance.
 func (r *ranker) measure(measured []measurement) float64 {
 	var excess []float64
 	for _, m := range measured {

@@ -12,12 +12,17 @@ type layout uint8
 
 const (
 	layoutUnknown layout = iota
-	layoutMaxMind        // country.iso_code, subdivisions.0.iso_code or .names.en, location.latitude
-	layoutDBIP           // country_code, state1 and latitude at the top level
-	layoutIPinfo         // country or country_code, region, lat and lng as text
+	// layoutMaxMind has nested fields, such as country.iso_code, subdivisions[0].iso_code and
+	// location.latitude.
+	layoutMaxMind
+	// layoutDBIP has the top-level fields country_code, state1, latitude and longitude.
+	layoutDBIP
+	// layoutIPinfo has the top-level fields country (or country_code), region, lat and lng. The
+	// coordinates are strings.
+	layoutIPinfo
 )
 
-// String returns the name of the provider whose layout it is.
+// String returns the name of the database provider.
 func (l layout) String() string {
 	return [...]string{"unknown", "MaxMind", "DB-IP", "IPinfo"}[l]
 }
@@ -81,7 +86,7 @@ func (r *record) setFlat(name []byte, value mmdbfile.Value) {
 	}
 }
 
-// layout returns the layout of the record, if it is recognizable.
+// layout detects which provider's schema the record uses, or returns layoutUnknown.
 func (r *record) layout() layout {
 	switch {
 	case r.country.IsContainer(), r.registeredCountry.IsContainer(), r.continent.IsContainer(),
@@ -145,21 +150,26 @@ func readNumber(v mmdbfile.Value) (float64, bool) {
 	return v.Float()
 }
 
-// recordReader converts the records of one database to facts and assigns them IDs. It ignores
-// fields that have the wrong type or are out of range.
+// recordReader converts the raw records of one database to fact structs and assigns them IDs. It
+// ignores fields that have the wrong type or are out of range.
 type recordReader struct {
-	from    source
-	layout  layout // detected from the first recognizable record
-	record  record // the record being read
-	codes   *interned[routing.GeoCode]
-	byNames map[string]uint32 // maps the file's country and state names to an index into codes
+	from source
+	// layout is the database's schema, detected from the first record that matches a known
+	// provider.
+	layout layout
+	record record // the record being read
+	codes  *interned[routing.GeoCode]
+	// byNames maps a country and a state, concatenated as the file spells them, to an index into
+	// codes.
+	byNames map[string]uint32
 	packed  *interned[packedFact]
 }
 
 // packedFact is a compact geolocation record that is quick to hash. This matters for the hundreds
 // of thousands of records in a city database.
 type packedFact struct {
-	code    uint16 // position in recordReader.codes
+	// code is the index of the geographic code in recordReader.codes.
+	code    uint16
 	located uint16 // 1 if the coordinates are known
 	at      point
 }

@@ -104,7 +104,7 @@ func Region(name routing.LocationName) (Coordinates, bool) {
 	return at, found == 1
 }
 
-// findRegion looks an id up among the regions of one provider.
+// findRegion returns the coordinates of the named region of cloud provider c.
 func findRegion(c cloud, name routing.LocationName) (Coordinates, bool) {
 	if name == "" {
 		return Coordinates{}, false

@@ -55,7 +55,8 @@ func ParseClient(text string) (rtt.Scope, error) {
 	}
 	if prefix, err := netip.ParsePrefix(text); err == nil {
 		network := rtt.Network(prefix.Addr())
-		bits := prefix.Bits() - (prefix.Addr().BitLen() - network.Addr().BitLen()) // IPv4-mapped prefixes lose 96 bits
+		// Convert the length of an IPv4-mapped prefix to an IPv4 length by subtracting 96.
+		bits := prefix.Bits() - (prefix.Addr().BitLen() - network.Addr().BitLen())
 		if bits >= 0 {
 			return rtt.Scope{Network: netip.PrefixFrom(network.Addr(), min(bits, network.Bits())).Masked()}, nil
 		}

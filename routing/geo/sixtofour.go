@@ -23,8 +23,8 @@ func withSixToFour(ipv6, ipv4 stepIterator) stepIterator {
 	})
 }
 
-// embed maps the steps of ipv4 into 2002::/16. It adds 1 to their values, so that 0 can mark
-// addresses outside that range.
+// embed maps IPv4 address ranges to their 6to4 equivalents in 2002::/16. It adds 1 to each range's
+// value, so that 0 can mark addresses outside 2002::/16.
 func embed(ipv4 stepIterator) steps {
 	var w stepWriter
 	w.push(key{hi: sixToFour << 48}, 1)
@@ -35,8 +35,9 @@ func embed(ipv4 stepIterator) steps {
 	return w.close()
 }
 
-// majority gives each /16 the value that is most common among its addresses. This coarse copy is
-// used for the rare 6to4 clients (RFC 7526), because an exact copy would double the client table.
+// majority returns a coarse copy of the IPv4 map s, in which each /16 has the value that is most
+// common among its addresses. The copy is used to locate 6to4 clients. They are rare (RFC 7526),
+// and an exact copy would double the size of the lookup table.
 func majority(s steps) steps {
 	var t tally
 	var now step
@@ -53,16 +54,18 @@ func majority(s steps) steps {
 
 // tally counts how many addresses of the current /16 have each value.
 type tally struct {
-	out    stepWriter
-	block  uint64
-	counts []uint64 // number of addresses with each value
-	values []uint32 // the values seen in this block
+	out   stepWriter
+	block uint64
+	// counts[v] is the number of addresses in the current /16 that have value v.
+	counts []uint64
+	// values lists the indexes at which counts is not zero.
+	values []uint32
 }
 
 const blockShift = 64 - 16
 
-// add counts the range [first, last], given as the upper 64 bits of its keys. Ranges must be added
-// in ascending order.
+// add records that the addresses in [first, last] have the given value. first and last hold IPv4
+// addresses in their upper 32 bits. Ranges must be added in ascending order.
 func (t *tally) add(first, last uint64, value uint32) {
 	from, to := first>>blockShift, last>>blockShift
 	if from == to {
@@ -91,7 +94,7 @@ func (t *tally) count(block, n uint64, value uint32) {
 	t.counts[value] += n
 }
 
-// close writes the most frequent value of the current block, and resets the counts.
+// close writes the most frequent value of the current /16 to t.out, and resets the counts.
 func (t *tally) close() {
 	if len(t.values) > 0 {
 		t.out.push(key{hi: t.block << blockShift}, t.winner())

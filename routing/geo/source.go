@@ -22,14 +22,19 @@ const maxDatabases = 16
 
 // Options are the parameters of Open.
 type Options struct {
-	BuiltIn   BuiltIn    // used for addresses that no database covers
-	Databases []string   // paths of mmdb files; a later one takes precedence where it has data
-	Overrides []Override // take precedence over all databases
+	// BuiltIn selects the embedded table that locates addresses not covered by any database.
+	BuiltIn BuiltIn
+	// Databases lists the paths of mmdb files. If several cover an address, the last one takes
+	// precedence.
+	Databases []string
+	// Overrides set the location of individual networks, and take precedence over all databases.
+	Overrides []Override
 
 	// CacheDir holds decoded databases, which makes the next Open faster. Nothing
 	// else may use the directory. If it is empty, there is no cache.
-	CacheDir      string
-	CacheReadOnly bool // use the cache, but do not create, change or remove files
+	CacheDir string
+	// CacheReadOnly prevents files in CacheDir from being created, changed or removed.
+	CacheReadOnly bool
 
 	Logger     *slog.Logger          // optional
 	Registerer prometheus.Registerer // optional
@@ -68,20 +73,25 @@ const (
 
 // Source locates clients. Its methods may be called concurrently.
 type Source struct {
-	log       *slog.Logger
-	changed   func()
-	embedded  *layer // the built-in table; released after Open if no databases are configured
+	log     *slog.Logger
+	changed func()
+	// embedded is the decoded built-in table. If no databases are configured, Open sets it to nil
+	// after use to save memory.
+	embedded  *layer
 	overrides *layer
 	names     []string // name of each geolocation source
 	metrics   *metrics
 	cache     cache
 
-	reload    sync.Mutex // held while the fields below are replaced
+	// reload is held while databases and current are updated.
+	reload    sync.Mutex
 	databases atomic.Pointer[[]slot]
 	current   atomic.Pointer[mergedLayers]
 
-	paths   []string
-	stamp   [sha256.Size]byte  // fingerprint of the database files, taken before Open read them
+	paths []string
+	// stamp is a fingerprint of the database files from before Open read them. It lets the watcher
+	// detect changes made between Open and Start.
+	stamp   [sha256.Size]byte
 	watcher *filewatch.Watcher // nil before Start
 }
 
@@ -147,7 +157,9 @@ func (s *Source) load() (changed bool, err error) {
 	if changed || s.current.Load() == nil {
 		s.current.Store(s.fold(slots))
 	}
-	s.databases.Store(&slots) // stored last, so that Databases never reports a version that is not yet in use
+	// Store the databases' status last, so that Databases never reports a version that is not yet
+	// in use.
+	s.databases.Store(&slots)
 	return changed, errors.Join(errs...)
 }
 

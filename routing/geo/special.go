@@ -25,7 +25,8 @@ func specialPrefixes(list string) []netip.Prefix {
 	return out
 }
 
-// withoutSpecial returns s with the value 0 in all of the listed prefixes.
+// withoutSpecial returns the address ranges of s, with the value set to 0 (no data) inside every
+// prefix in list.
 func withoutSpecial(s stepIterator, list string) stepIterator {
 	var intervals []interval
 	for _, p := range specialPrefixes(list) {
@@ -41,7 +42,7 @@ func withoutSpecial(s stepIterator, list string) stepIterator {
 	})
 }
 
-// specialRange returns the special-purpose range around a, if there is one.
+// specialRange returns the special-purpose range that contains a, if there is one.
 func specialRange(a netip.Addr) (netip.Prefix, bool) {
 	for _, list := range []string{specialIPv4, specialIPv6} {
 		for _, p := range specialPrefixes(list) {

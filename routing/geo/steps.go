@@ -5,18 +5,19 @@ import (
 	"sort"
 )
 
-// step assigns a value to all addresses from start up to the next step.
+// step is one address range in a sorted list. Its value applies to all addresses from start until
+// the next range begins.
 type step struct {
 	start key
 	value uint32
 }
 
-// stepIterator returns the next batch of steps, or an empty batch at the end. A batch is valid
-// until the next call. Steps are sorted, and each one changes the value. Batching avoids a function
-// call for each of millions of steps.
+// stepIterator returns the next batch of address ranges, or an empty batch at the end. A batch is
+// valid until the next call. The ranges are sorted, and neighbours have different values. Batching
+// avoids a function call for each of millions of ranges.
 type stepIterator func() []step
 
-// each yields the remaining steps one by one.
+// each yields the remaining address ranges one by one.
 func (next stepIterator) each() iter.Seq[step] {
 	return func(yield func(step) bool) {
 		for batch := next(); len(batch) > 0; batch = next() {
@@ -29,15 +30,15 @@ func (next stepIterator) each() iter.Seq[step] {
 	}
 }
 
-// steps is an immutable step function that maps the addresses of one family to values. The steps
-// are sorted, and each one changes the value. Before the first step the value is 0, which means no
-// data. Use stepWriter to build one.
+// steps is an immutable map from IPv4 or IPv6 addresses to values. It is stored as sorted address
+// ranges, in which neighbours have different values. Addresses before the first range have the
+// value 0, which means no data. Use stepWriter to build one.
 type steps struct{ chunks []chunk }
 
-// empty reports whether the value is 0 everywhere.
+// empty reports whether no address has any data.
 func (s steps) empty() bool { return len(s.chunks) == 0 }
 
-// all returns an iterator over all steps.
+// all returns an iterator over all address ranges.
 func (s steps) all() stepIterator {
 	var buffer [chunkSteps]step
 	rest := s.chunks
@@ -51,8 +52,9 @@ func (s steps) all() stepIterator {
 	}
 }
 
-// search returns the value at address k, and the chunk index and step index of the next range. The
-// step index may equal the length of the chunk.
+// search returns the value at address k. It also returns the position of the next address range, as
+// an index into s.chunks and an index within that chunk. The second index may be one past the end
+// of the chunk.
 func (s steps) search(k key) (value uint32, chunk, step int) {
 	chunk = sort.Search(len(s.chunks), func(i int) bool { return k.less(s.chunks[i].first) }) - 1
 	if chunk < 0 {
@@ -63,7 +65,7 @@ func (s steps) search(k key) (value uint32, chunk, step int) {
 	return c.at(step - 1).value, chunk, step
 }
 
-// find returns the value at k.
+// find returns the value at address k.
 func (s steps) find(k key) uint32 {
 	value, _, _ := s.search(k)
 	return value
@@ -87,23 +89,28 @@ func (s steps) within(first, last key, visit func(run)) {
 	visit(run{first, last, value})
 }
 
-// run is an inclusive range of keys that have the same value.
+// run is an inclusive range of addresses that have the same value.
 type run struct {
 	first, last key
 	value       uint32
 }
 
-// stepWriter builds a step function. The zero value is ready to use.
+// stepWriter builds a map from addresses to values, one address range at a time. The zero value is
+// ready to use.
 type stepWriter struct {
-	out     steps
-	held    step   // the latest step, not yet written because the next push may replace it
-	value   uint32 // the value of the last step written
+	out steps
+	// held is the most recently pushed range. It is not written yet, because the next push may
+	// replace it.
+	held step
+	// value is the value of the last range that was written to pending.
+	value   uint32
 	pending [chunkSteps]step
-	n       int // steps in pending
+	// n is the number of elements of pending that are in use.
+	n int
 }
 
-// push adds a step. Steps must be added in ascending order. If two have the same start, the second
-// replaces the first.
+// push begins a new address range at start. Ranges must be added in ascending order. If two have
+// the same start, the second replaces the first.
 func (w *stepWriter) push(start key, value uint32) {
 	if start != w.held.start {
 		w.flush()
@@ -122,7 +129,7 @@ func (w *stepWriter) flush() {
 	}
 }
 
-// close returns the steps. The writer must not be used any more.
+// close returns the finished map. The writer must not be used afterwards.
 func (w *stepWriter) close() steps {
 	w.flush()
 	if w.n > 0 {
@@ -131,7 +138,7 @@ func (w *stepWriter) close() steps {
 	return w.out
 }
 
-// stepsOf collects the steps from an iterator.
+// stepsOf reads all address ranges from an iterator and stores them in compressed form.
 func stepsOf(next stepIterator) steps {
 	var out steps
 	var pending [chunkSteps]step

@@ -28,12 +28,13 @@ func (p Place) validate() error {
 // maxPlaces is the number of places that a routing.LocationID can distinguish.
 const maxPlaces = 1 << 16
 
-// Table builds the client table. places must be in the order of Plan.Locations. The operator's
-// latency table and the learned table may both be nil. Clients about which nothing is known get
-// class 0.
+// Table builds the client table, which maps each address to a class of clients with the same
+// geographic code and ranking of locations. Clients about which nothing is known get class 0.
+// places must be in the order of Plan.Locations.
 //
-// A learned table never causes an error or coarser coordinates. If its routes would need too many
-// classes, they are shortened.
+// latency holds the round-trip times configured by the operator, and learned holds the measured
+// ones. Both may be nil. If learned would create too many classes, fewer of its location
+// preferences are applied. It never causes an error or makes client coordinates less precise.
 func (s *Source) Table(places []Place, latency *LatencyTable, learned *rtt.Table) (*routing.ClientTable, error) {
 	if err := checkPlaces(places); err != nil {
 		return nil, err
@@ -57,14 +58,17 @@ func checkPlaces(places []Place) error {
 	return errors.Join(errs...)
 }
 
-// classification assigns a class to every address.
+// classification maps every address to a class of clients that are routed alike.
 type classification struct {
-	ipv4, ipv6 steps         // the values are indexes into grouping.class
-	groups     []clientGroup // parallel to grouping.class; nil if a learned table was applied
+	// ipv4 and ipv6 map each address to an index into grouping.class.
+	ipv4, ipv6 steps
+	// groups[i] identifies the clients whose class is grouping.class[i]. The slice is nil after
+	// learned latency has been applied.
+	groups []clientGroup
 	*grouping
 }
 
-// clientTable returns a client table and its classes.
+// clientTable implements Source.Table. It also returns the client classes in the table.
 func (f *mergedLayers) clientTable(places []Place, latency *latencyIndex, learned *rtt.Table, most limits) (*routing.ClientTable, *grouping, error) {
 	c, err := f.classify(places, latency, most)
 	if err != nil {
@@ -80,7 +84,7 @@ func (f *mergedLayers) clientTable(places []Place, latency *latencyIndex, learne
 	return table, c.grouping, nil
 }
 
-// classify returns the classes of all addresses without a learned table.
+// classify assigns a client class to every address, ignoring learned latency.
 func (f *mergedLayers) classify(places []Place, latency *latencyIndex, most limits) (*classification, error) {
 	c := f.join(latency)
 	var err error

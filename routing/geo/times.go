@@ -10,25 +10,35 @@ import (
 
 // RoundTrip is the round-trip time between a client and a place.
 type RoundTrip struct {
-	Ms         float64 // the time without learned data, or 0 if unknown
-	Configured bool    // true if Ms comes from the operator's latency table rather than a distance estimate
+	// Ms is the expected round-trip time in milliseconds, ignoring learned latency. It is 0 if
+	// unknown.
+	Ms float64
+	// Configured is true if Ms comes from the operator's latency table, and false if it was
+	// estimated from distance.
+	Configured bool
 
-	// Measured is the learned estimate from the most specific entry that covers the client and the
-	// place. It is nil if there is none.
+	// Measured is the round-trip time learned from samples, or nil if there is none. If several
+	// entries of the rtt.Table have a time for this client and location, the most specific is used.
 	Measured *rtt.Estimate
-	Kind     rtt.Kind  // the kind of entry that Measured came from
-	Scope    rtt.Scope // the scope of the entry that Measured came from
+	// Kind says whether Measured was measured directly or aggregated from several networks.
+	Kind rtt.Kind
+	// Scope is the network or geographic area that Measured applies to.
+	Scope rtt.Scope
 }
 
 // RoundTrips describes the round-trip times of one client.
 type RoundTrips struct {
-	To    []RoundTrip // by routing.LocationID
-	Fixed bool        // learned times are ignored, because the latency table or an override covers the client
-	Route rtt.Route   // the learned preferences of the client
+	// To holds the round-trip time to each location, indexed by routing.LocationID.
+	To []RoundTrip
+	// Fixed is true if the operator's latency table or an override covers the client. Routing then
+	// ignores learned times.
+	Fixed bool
+	// Route holds the client's preferred locations, as learned from measurements.
+	Route rtt.Route
 }
 
-// rttCalculator computes round-trip times, and caches those that do not depend on the
-// learned table.
+// rttCalculator computes the round-trip times from clients to locations. It caches the results that
+// do not depend on learned latency.
 type rttCalculator struct {
 	folded  *mergedLayers
 	latency *latencyIndex
@@ -51,8 +61,8 @@ func (s *Source) Times(places []Place, latency *LatencyTable, learned *rtt.Table
 	return s.newRTTCalculator(places, latency, learned).times
 }
 
-// RoundTrips returns the round-trip times of a client with their sources. Both
-// tables may be nil.
+// RoundTrips returns the round-trip time from a client to each place, and where each time came
+// from. latency and learned may be nil.
 func (s *Source) RoundTrips(places []Place, latency *LatencyTable, learned *rtt.Table, client netip.Addr) RoundTrips {
 	e := s.newRTTCalculator(places, latency, learned)
 	client = client.Unmap().WithZone("")
@@ -88,8 +98,8 @@ func (e *rttCalculator) times(client netip.Addr) []float64 {
 	return e.expect(e.folded.facts[j.fact].viewpoint(0, 0), learned)
 }
 
-// groupOf returns the client group of an address, or the zero group if the address is invalid. The
-// address must not be IPv4-mapped.
+// groupOf looks up the geolocation record and the configured round-trip times of an address, which
+// must not be IPv4-mapped. It returns the zero clientGroup for an invalid address.
 func (e *rttCalculator) groupOf(client netip.Addr) clientGroup {
 	if !client.IsValid() {
 		return clientGroup{}
@@ -101,7 +111,8 @@ func (e *rttCalculator) groupOf(client netip.Addr) clientGroup {
 	return clientGroup{facts.find(keyOf(client)), latency.find(keyOf(client))}
 }
 
-// unlearned returns the times of a client group, ignoring the learned table.
+// unlearned returns the round-trip times in milliseconds from the clients in j to each location. It
+// uses only the operator's latency table and the distances.
 func (e *rttCalculator) unlearned(j clientGroup) []float64 {
 	out, done := e.cache[j]
 	if !done {
@@ -120,8 +131,9 @@ func (e *rttCalculator) expect(v viewpoint, times []measurement) []float64 {
 	return out
 }
 
-// eachEstimate calls visit with the most specific estimate for each place that has
-// one.
+// eachEstimate calls visit once for each location that has a learned round-trip time for the
+// client. If there are several times, such as for the client's network and for its geographic area,
+// the most specific is used.
 func (e *rttCalculator) eachEstimate(client netip.Addr, j clientGroup, visit func(routing.LocationID, *rtt.Entry, rtt.Estimate)) {
 	area := e.folded.facts[j.fact].area()
 	entries := e.learned.Lookup(rtt.Network(client), area)
