@@ -21,10 +21,10 @@ func TimeOf(wall time.Time) Time {
 	return Time(ms) << counterBits
 }
 
-// Wall returns the wall clock's time, to the millisecond.
+// Wall returns the wall-clock part of t, which has millisecond precision.
 func (t Time) Wall() time.Time { return time.UnixMilli(int64(t >> counterBits)) }
 
-// String returns 16 hexadecimal digits, which sort as the times do.
+// String formats t as 16 hexadecimal digits, so that sorting the strings also sorts the times.
 func (t Time) String() string { return fmt.Sprintf("%016x", uint64(t)) }
 
 // ParseTime parses the output of Time.String.

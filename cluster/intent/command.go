@@ -17,14 +17,20 @@ type Command struct {
 	Object   Object
 	Property Property
 	Text     string
-	Reset    bool          // clear the override, or end the drill if Drill is set
-	For      time.Duration // how long the override or drill lasts
-	Drill    bool          // the override belongs to a drill
-	Repeat   bool          // rewrite an existing override that disables the object, so that a concurrent enable cannot undo it
-	By       string
-	Reason   string
-	Bypass   []string
-	Detail   json.RawMessage
+	// Reset clears the override instead of setting it. If Drill is also set, it ends the drill.
+	Reset bool
+	// For is how long the override or drill lasts. Zero means that the override never expires.
+	For time.Duration
+	// Drill is true if the command starts or ends a failover drill.
+	Drill bool
+	// Repeat writes a disabling override again even if it is already set. This keeps the object
+	// disabled if another node enables it at the same time.
+	Repeat bool
+
+	By     string
+	Reason string
+	Bypass []string
+	Detail json.RawMessage
 }
 
 // ErrNoDuration is returned for a drill without a duration.
@@ -71,10 +77,14 @@ func (c Command) value(l Layer) Value {
 
 // Refusal is the error for a command that a safety check rejects.
 type Refusal struct {
-	Rule    string // such as BypassMinEnabled
-	Why     string // human-readable explanation
-	Enabled int    // locations that would be enabled
-	Minimum int    // minimum number of enabled locations
+	// Rule names the safety rule that rejected the command, such as BypassMinEnabled.
+	Rule string
+
+	Why string // human-readable explanation
+	// Enabled is the number of locations that the command would leave enabled.
+	Enabled int
+	// Minimum is the number of locations that must stay enabled.
+	Minimum int
 }
 
 func (r *Refusal) Error() string { return fmt.Sprintf("refused by %s: %s", r.Rule, r.Why) }
@@ -89,7 +99,8 @@ func Stamp(drafts []Value, id ID) []Value {
 	return out
 }
 
-// With returns a copy of the input that includes drafts, so that Fold can preview their effect.
+// With returns a copy of the input with the proposed overrides in drafts added under the given ID.
+// Pass the result to Fold to preview their effect.
 func (in Input) With(drafts []Value, id ID) Input {
 	in.Values = slices.Clone(in.Values)
 	for _, v := range Stamp(drafts, id) {
@@ -120,9 +131,10 @@ func Admit(drafts []Value, in Input, id ID) error {
 	return nil
 }
 
-// causedHold returns the first override that a safety rule would block if drafts were written. This
-// is usually one of the drafts. If the drafts disable something, it may also be an existing
-// override.
+// causedHold returns the first override that a safety rule would block if the proposed overrides in
+// drafts were written. This is usually one of the drafts, but drafts that disable something can
+// also cause an existing override to be blocked. before and after are the results of Fold without
+// and with the drafts.
 func causedHold(drafts []Value, before, after Outcome, id ID) (Hold, bool) {
 	worse := slices.ContainsFunc(drafts, func(v Value) bool { return !before.outOfService(v.Target()) && after.outOfService(v.Target()) })
 	for _, h := range after.Holds {
@@ -143,20 +155,22 @@ func (o Outcome) outOfService(t Target) bool {
 type Note string
 
 const (
-	NoteNone      Note = ""
-	NoteUnchanged Note = "unchanged" // the override is already set
-	NoteDrill     Note = "drill"     // a drill keeps the object out of service until it ends or is aborted
+	NoteNone Note = ""
+	// NoteUnchanged means that the requested override is already set.
+	NoteUnchanged Note = "unchanged"
+	// NoteDrill means that the object stays out of service until a running drill ends.
+	NoteDrill Note = "drill"
 )
 
 // Drafts returns the overrides that must be written to execute a command. They have no ID until
 // Stamp is called.
 //
-// A drill command changes only the Drill layer. Reset clears the Standing and Timed layers, and a
-// command with a duration sets the Timed layer. Any other command updates the Standing layer and
-// clears a timed override that contradicts it.
+// A drill command changes only the Drill layer. Reset clears the Standing (permanent) and Timed
+// layers, and a command with a duration sets the Timed layer. Any other command updates the
+// Standing layer and clears a timed override that contradicts it.
 //
 // The result is empty if the same override is already set. However, an override is written again if
-// it has a duration or sets a unit count. See also Command.Repeat.
+// it has a duration or sets a number of gateways. See also Command.Repeat.
 func Drafts(c Command, in Input) ([]Value, Note) {
 	d := draftBuilder{c: c}
 	for _, h := range in.Values {
@@ -178,7 +192,9 @@ func Drafts(c Command, in Input) ([]Value, Note) {
 		d.set(Timed)
 	default:
 		d.setStanding(e.Plan, now)
-		if c.Property.Sheds() && len(c.Detail) > 0 { // the command has a Ramp, which a timed override would mask
+		// If the command returns traffic gradually (see Ramp), clear any timed override, because it
+		// would take precedence and keep the traffic share fixed.
+		if c.Property.Sheds() && len(c.Detail) > 0 {
 			d.clear(Timed, "")
 		} else {
 			d.clear(Timed, c.Text)
@@ -189,9 +205,11 @@ func Drafts(c Command, in Input) ([]Value, Note) {
 
 // draftBuilder collects the overrides that one command must write.
 type draftBuilder struct {
-	c     Command
-	heads [layers][]Held // stored overrides of the property that the command changes, by layer
-	out   []Value
+	c Command
+	// heads holds the existing overrides for c.Object and c.Property, indexed by Layer.
+	heads [layers][]Held
+
+	out []Value
 }
 
 func (d *draftBuilder) note(e Effective) Note {
@@ -220,7 +238,9 @@ func (d *draftBuilder) setStanding(plan string, now Outcome) {
 		d.set(Standing)
 	} else if c.Repeat && v.Off() {
 		repeated := c.value(Standing)
-		if len(c.Bypass) == 0 { // keep the old bypass list, or a safety rule could block the new override
+		// Keep skipping the safety rules that the old override skipped. Otherwise one of them could
+		// block the new override.
+		if len(c.Bypass) == 0 {
 			repeated.Bypass = v.Bypass
 		}
 		repeated.Reason, repeated.Detail = cmp.Or(c.Reason, v.Reason), v.Detail
@@ -233,7 +253,7 @@ func (c Command) addsDetail(v Value) bool {
 	return len(c.Detail) > 0 && !bytes.Equal(c.Detail, v.Detail)
 }
 
-// set writes the command's value into a layer.
+// set adds an override with the command's value in layer l to d.out.
 func (d *draftBuilder) set(l Layer) { d.write(d.c.value(l)) }
 
 // clear removes the override in layer l, unless its text equals keep. Conflicting overrides are

@@ -8,30 +8,55 @@ type Feature string
 
 // The features that a node can announce.
 const (
-	FeatureOutageDrills Feature = "outageDrills" // the node can run drills in outage mode
-	FeatureDrillReports Feature = "drillReports" // stores and replicates drill reports
-	FeatureOwners       Feature = "owners"       // the node can take over starting drills while the primary is down (see members.Owners)
+	// FeatureOutageDrills means that the node can run drills that simulate an outage.
+	FeatureOutageDrills Feature = "outageDrills"
+	// FeatureDrillReports means that the node stores and replicates drill reports.
+	FeatureDrillReports Feature = "drillReports"
+	// FeatureOwners means that the node can start drills while the primary node is down (see
+	// members.Owners).
+	FeatureOwners Feature = "owners"
 
-	FeatureProfileLocations Feature = "profileLocations" // the node can disable or drill a location for a single profile
-	FeatureSteering         Feature = "steering"         // the node can shift traffic based on request measurements
-	FeatureRamps            Feature = "ramps"            // the node can return traffic to a location gradually (see Ramp)
+	// FeatureProfileLocations means that the node can disable a location, or run a drill on it, for
+	// one profile without affecting the others.
+	FeatureProfileLocations Feature = "profileLocations"
+	// FeatureSteering means that the node can shift traffic based on request measurements.
+	FeatureSteering Feature = "steering"
+	// FeatureRamps means that the node can return traffic to a location gradually (see Ramp).
+	FeatureRamps Feature = "ramps"
 
-	FeatureLearnedLatency Feature = "learnedLatency" // the node builds a latency table from measured samples
+	// FeatureLearnedLatency means that the node builds a latency table from measured samples.
+	FeatureLearnedLatency Feature = "learnedLatency"
 
-	FeatureCloseConnections Feature = "closeConnections" // the node can close open connections to a disabled backend
-	FeatureRenewals         Feature = "renewals"         // the node accepts renewals, which confirm that a record is still current
+	// FeatureCloseConnections means that the node can close open connections to a disabled backend.
+	FeatureCloseConnections Feature = "closeConnections"
+	// FeatureRenewals means that the node accepts renewals, which are messages confirming that a
+	// replicated record is still current.
+	FeatureRenewals Feature = "renewals"
 
-	FeatureSubscriptions Feature = "subscriptions" // replicates subscriptions and checks their keys
-	FeatureDNSSEC        Feature = "dnssec"        // replicates DNSSEC keys and signs answers
-	FeatureDSState       Feature = "dsState"       // stores whether a zone may have a DS record
-	FeatureZoneDNSSEC    Feature = "zoneDNSSEC"    // enables DNSSEC per zone
-	FeatureForeignKeys   Feature = "foreignKeys"   // publishes the DNSKEY records of another provider
-	FeatureJWTKeys       Feature = "jwtKeys"       // replicates the signing keys of identity providers
-	FeaturePurges        Feature = "purges"        // replicates cache purges
-	FeatureHistory       Feature = "history"       // records and replicates history
+	// FeatureSubscriptions means that the node replicates API subscriptions and checks their keys.
+	FeatureSubscriptions Feature = "subscriptions"
+	// FeatureDNSSEC means that the node replicates DNSSEC keys and signs answers.
+	FeatureDNSSEC Feature = "dnssec"
+	// FeatureDSState means that the node tracks whether a DNSSEC DS record may have been published
+	// for a zone.
+	FeatureDSState Feature = "dsState"
+	// FeatureZoneDNSSEC means that the node can enable DNSSEC for each zone separately.
+	FeatureZoneDNSSEC Feature = "zoneDNSSEC"
+	// FeatureForeignKeys means that the node can publish another DNS provider's DNSKEY records.
+	FeatureForeignKeys Feature = "foreignKeys"
+	// FeatureJWTKeys means that the node replicates the signing keys of identity providers.
+	FeatureJWTKeys Feature = "jwtKeys"
+	// FeaturePurges means that the node replicates requests to purge the response cache.
+	FeaturePurges Feature = "purges"
+	// FeatureHistory means that the node records and replicates history.
+	FeatureHistory Feature = "history"
 
-	FeatureRetirement Feature = "retirement" // the node can either keep or drop the records of a removed peer
-	FeatureReadiness  Feature = "readiness"  // the node reports why it is not ready; it also lets new nodes replace unreachable ones
+	// FeatureRetirement means that, when a peer is removed from the cluster, the node can either
+	// keep or drop the replicated records that the peer wrote.
+	FeatureRetirement Feature = "retirement"
+	// FeatureReadiness means that the node reports why it is not ready, and that it lets new nodes
+	// replace unreachable ones.
+	FeatureReadiness Feature = "readiness"
 )
 
 // Features returns the features of this build.

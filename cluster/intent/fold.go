@@ -9,10 +9,13 @@ import (
 // Input holds the overrides, plan settings and safety limits that Fold combines. The overrides may
 // be in any order.
 type Input struct {
-	Values     []Held
-	Plan       map[Target]string // settings that the plan specifies
-	Locations  []Object          // locations that count toward MinEnabled
-	MinEnabled int               // safety.minEnabledLocations
+	Values []Held
+	// Plan holds the configured settings, before any override is applied.
+	Plan map[Target]string
+	// Locations lists the locations that count toward MinEnabled.
+	Locations []Object
+	// MinEnabled is the number of locations that must stay enabled (safety.minEnabledLocations).
+	MinEnabled int
 
 	// Alternatives maps each location of a profile to the profile's other locations. Fold uses it
 	// to keep at least one location of each profile enabled. Locations without an entry are not
@@ -22,11 +25,18 @@ type Input struct {
 
 // Effective is the current setting of one property of an object, after overrides are applied.
 type Effective struct {
-	Text   string   // current setting, from an override or else the plan; drills do not affect it
-	Plan   string   // the plan's setting; empty if there is none
-	Layers [3]*Held // override in each Layer, or nil; includes overrides blocked by a safety rule
-	By     *Held    // override that Text comes from; nil if Text comes from the plan
-	Drill  *Held    // override of the drill that keeps the object out of service, if any
+	// Text is the current setting. It comes from an override if one applies, and otherwise from the
+	// plan. Drills do not affect it.
+	Text string
+	// Plan is the setting configured in the plan, or empty if there is none.
+	Plan string
+	// Layers holds the override in each Layer, or nil if the layer has none. An override is listed
+	// even if a safety rule blocks it.
+	Layers [3]*Held
+	// By is the override that Text comes from, or nil if Text comes from the plan.
+	By *Held
+	// Drill is the override set by a running drill, or nil if the object is not in a drill.
+	Drill *Held
 }
 
 // DecidingOverride returns the override that determines the setting, or nil if the plan does.
@@ -40,18 +50,27 @@ func (e *Effective) DecidingOverride() *Held {
 // Hold is an override that is blocked because it would leave too few locations enabled.
 type Hold struct {
 	Held
-	Rule    string // the safety rule, such as BypassMinEnabled
-	Why     string // human-readable explanation
-	Enabled int    // number of locations that the override would leave enabled
+	// Rule names the safety rule that blocks the override, such as BypassMinEnabled.
+	Rule string
+
+	Why string // human-readable explanation
+	// Enabled is the number of locations that the override would leave enabled.
+	Enabled int
 }
 
 // Outcome is the result of Fold.
 type Outcome struct {
-	Effective map[Target]Effective // settings that have overrides; use At to look up any setting
-	Holds     []Hold               // sorted by ID
-	Conflicts []Conflict           // sorted by key
-	Enabled   int                  // number of enabled locations
-	Next      time.Duration        // time until an override expires or a Ramp takes its next step; 0 if never
+	// Effective holds only the settings that have an override. Use At to look up any setting.
+	Effective map[Target]Effective
+	// Holds lists the overrides that a safety rule blocks, sorted by ID.
+	Holds []Hold
+	// Conflicts lists the concurrent overrides that disagree with each other, sorted by key.
+	Conflicts []Conflict
+	// Enabled is the number of enabled locations.
+	Enabled int
+	// Next is the time until Fold must run again, because an override expires or a Ramp returns
+	// more traffic. It is 0 if neither will happen.
+	Next time.Duration
 
 	plan map[Target]string
 }
@@ -103,8 +122,11 @@ type foldState struct {
 	in      Input
 	enabled map[Object]bool // whether each of Input.Locations is enabled
 	targets map[Target]*layerStack
-	on, off []*Held // overrides to apply, split into non-disabling (on) and disabling (off)
-	out     Outcome
+	// on and off are the overrides to apply. off has those that disable something, and on has the
+	// rest.
+	on, off []*Held
+
+	out Outcome
 }
 
 // resolve picks the winning override for each key. It also records conflicts and the next expiry
@@ -142,7 +164,8 @@ func (f *foldState) resolve(sorted []Held) {
 	}
 }
 
-// noteLeases lowers Outcome.Next to the time until the first of the given overrides expires.
+// noteLeases updates f.out.Next so that it is no later than the next expiry among the overrides in
+// heads.
 func (f *foldState) noteLeases(heads []Held) {
 	for _, h := range heads {
 		if left := h.Left(); left > 0 && (f.out.Next == 0 || left < f.out.Next) {
@@ -151,8 +174,9 @@ func (f *foldState) noteLeases(heads []Held) {
 	}
 }
 
-// yieldsTo reports whether the timed override v is ignored in favor of standing, an override
-// without expiry. This happens if standing is more restrictive and v's author had not seen it.
+// yieldsTo reports whether the timed override v is ignored in favor of the permanent override
+// standing. This happens if standing is more restrictive and had not yet reached the node that
+// wrote v.
 func (v Value) yieldsTo(standing Value) bool {
 	return v.Layer == Timed && v.Over != nil && v.Target() == standing.Target() &&
 		standing.severity() > v.severity() && !v.Over.Has(standing.ID)
@@ -225,9 +249,11 @@ func count(b bool) int {
 
 // layerStack holds the plan's setting and the override in each layer for one property of an object.
 type layerStack struct {
-	plan      string
-	set       [layers]*Held // winning value of each layer
-	effective [layers]*Held // override applied in each layer; nil if there is none or a safety rule blocks it
+	plan string
+	// set holds the override that Resolve picked in each layer, or nil if there is none.
+	set [layers]*Held
+	// effective is like set, but has nil in place of overrides that a safety rule blocks.
+	effective [layers]*Held
 }
 
 // by returns the effective override, ignoring drills, or nil if the plan's setting

@@ -15,8 +15,9 @@ type linkedShare struct {
 	Ramp     Ramp     `json:"ramp"`
 }
 
-// LinkShares copies a location's traffic limit into the draft that enables the location, so that
-// other nodes receive both together. Only limits with a Ramp are copied.
+// LinkShares copies a location's traffic limit into the override that enables the location, so that
+// other nodes receive both together. It modifies the proposed overrides in drafts in place. It
+// copies only limits that have a Ramp, which describes a gradual return of traffic.
 func LinkShares(drafts []Value) {
 	for _, share := range drafts {
 		r, ok := (&Held{Value: share}).Ramp()

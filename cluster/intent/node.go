@@ -15,16 +15,23 @@ import (
 // node is unreachable. An absent node is removed automatically only if it announced its departure
 // or set ForgetAfter.
 type Node struct {
-	ID          NodeID      `json:"id"`
-	Name        string      `json:"name"`              // a DNS label in lower case
-	Location    string      `json:"location"`          // location ID, such as "westus2"
-	Display     string      `json:"display,omitempty"` // the location's name as the node file spells it: "West US 2"
-	Zone        string      `json:"zone,omitempty"`
-	Roles       []string    `json:"roles"`
-	Key         []byte      `json:"key"`                // ed25519, 32 bytes; ID is derived from it
-	Gossip      string      `json:"gossip,omitempty"`   // host:port
-	Streams     string      `json:"streams,omitempty"`  // host:port
-	Gateways    []string    `json:"gateways,omitempty"` // the node's gateway addresses, used in DNS answers
+	ID       NodeID `json:"id"`
+	Name     string `json:"name"`     // a DNS label in lower case
+	Location string `json:"location"` // location ID, such as "westus2"
+	// Display is the location's name as written in the node's configuration, such as "West US 2".
+	Display string `json:"display,omitempty"`
+
+	Zone  string   `json:"zone,omitempty"`
+	Roles []string `json:"roles"`
+	// Key is the node's 32-byte Ed25519 public key. ID is derived from it.
+	Key []byte `json:"key"`
+	// Gossip is the host:port at which the node receives gossip messages.
+	Gossip string `json:"gossip,omitempty"`
+	// Streams is the host:port at which the node accepts connections from other nodes.
+	Streams string `json:"streams,omitempty"`
+	// Gateways lists the IP addresses that DNS answers contain for this node's gateway.
+	Gateways []string `json:"gateways,omitempty"`
+
 	GatewayPort int         `json:"gatewayPort,omitempty"`
 	GatewayTLS  bool        `json:"gatewayTLS,omitempty"`
 	Version     string      `json:"version,omitempty"` // Meridian version
@@ -35,17 +42,21 @@ type Node struct {
 	// LoadBalancer is the host:port through which nodes on other networks reach this one.
 	LoadBalancer string `json:"loadBalancer,omitempty"`
 
-	GatewayHost  string `json:"gatewayHost,omitempty"`  // gateway host name without a trailing dot; set instead of Gateways
-	LoadBalanced bool   `json:"loadBalanced,omitempty"` // the advertised gateway address belongs to a load balancer
+	// GatewayHost is the gateway's host name, without a trailing dot. It is set instead of
+	// Gateways.
+	GatewayHost string `json:"gatewayHost,omitempty"`
+	// LoadBalanced is true if the advertised gateway address belongs to a load balancer.
+	LoadBalanced bool `json:"loadBalanced,omitempty"`
 
-	Features []Feature `json:"features,omitempty"` // absent in registrations of earlier releases
+	// Features lists the node's capabilities. Nodes of earlier releases leave it empty.
+	Features []Feature `json:"features,omitempty"`
 
 	// GeoBuiltIn names the IP geolocation table built into the node. Earlier releases leave it
 	// empty and use the country table.
 	GeoBuiltIn string `json:"geoBuiltIn,omitempty"`
 
-	// ForgetAfter is how long the node may be unreachable before the other nodes forget it,
-	// or 0 for never.
+	// ForgetAfter is how long the node may be unreachable before it is automatically removed from
+	// the cluster. Zero disables automatic removal.
 	ForgetAfter time.Duration `json:"forgetAfter,omitempty"`
 }
 
@@ -53,9 +64,11 @@ type Node struct {
 type NodeState string
 
 const (
-	Active  NodeState = "active"
-	Leaving NodeState = "leaving" // withdrawn from DNS, but still serving requests
-	Left    NodeState = "left"    // the node has shut down, but may restart
+	Active NodeState = "active"
+	// Leaving means that the node is withdrawn from DNS, but still serves requests.
+	Leaving NodeState = "leaving"
+	// Left means that the node has shut down. It may restart later.
+	Left NodeState = "left"
 )
 
 // The roles of nodes.
@@ -66,7 +79,6 @@ const (
 	RoleAdmin   = "admin"
 )
 
-// roles returns all roles.
 func roles() []string { return []string{RoleDNS, RoleGateway, RoleProbe, RoleAdmin} }
 
 // Has reports whether a node has a role.

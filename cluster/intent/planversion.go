@@ -8,15 +8,19 @@ import (
 // PlanVersion identifies a plan. Term or Seq is 0 in a provisional plan, which is one loaded by a
 // node other than the primary. Any plan from a primary replaces a provisional plan.
 type PlanVersion struct {
-	Term uint64 `json:"term"` // incremented whenever a node is promoted to primary
-	Seq  uint64 `json:"seq"`  // incremented for each plan, never reset
-	Hash string `json:"hash"` // hash of the plan, or empty if there is no plan
+	// Term is incremented whenever a node is promoted to primary.
+	Term uint64 `json:"term"`
+	// Seq is incremented for each new plan. It is not reset when Term changes.
+	Seq uint64 `json:"seq"`
+	// Hash is the hash of the plan, or empty if there is no plan.
+	Hash string `json:"hash"`
 }
 
 // maxHash is the maximum length of PlanVersion.Hash.
 const maxHash = 128
 
-// Provisional reports whether any plan written by a primary would replace this one.
+// Provisional reports whether the plan was loaded by a node other than the primary. Any plan from a
+// primary replaces a provisional plan.
 func (v PlanVersion) Provisional() bool { return v.Term == 0 || v.Seq == 0 }
 
 // Compare returns -1, 0 or 1, comparing by term, sequence and hash. The absence of a

@@ -11,24 +11,38 @@ import (
 // Property is a setting of an object that an override can change.
 type Property string
 
-// The properties. Values are text; Off reports which of them disable something.
+// The properties that an override can set. Their values are strings.
 const (
-	DisableGateway Property = "disableGateway" // "true" disables a location's gateways
-	EndpointStatus Property = "endpointStatus" // "Enabled" or "Disabled"
-	ProfileStatus  Property = "profileStatus"  // "Enabled" or "Disabled"
-	Verdict        Property = "verdict"        // "up" or "down" overrides a probe target's health status
-	Removing       Property = "removing"       // "true" removes a location from the plan once it has drained
-	Shed           Property = "shed"           // share of a location's or endpoint's clients to send elsewhere, out of 4096
-	Frozen         Property = "frozen"         // "true" pauses automatic failover for the service
-	Forgotten      Property = "forgotten"      // "true" removes a node permanently
-	BackendStatus  Property = "backendStatus"  // "Enabled" or "Disabled"
-	Breaker        Property = "breaker"        // forces a backend's circuit breaker "open" or "closed"
-	Units          Property = "units"          // desired number of gateways in a location, up to MaxUnits
-	RemovedUnits   Property = "removedUnits"   // number of a location's nodes removed by scale-in; Detail lists them
+	// DisableGateway disables a location's gateways if it is "true".
+	DisableGateway Property = "disableGateway"
+	// EndpointStatus sets an endpoint to "Enabled" or "Disabled".
+	EndpointStatus Property = "endpointStatus"
+	// ProfileStatus sets a profile to "Enabled" or "Disabled".
+	ProfileStatus Property = "profileStatus"
+	// Verdict forces the health status of a probe target to "up" or "down".
+	Verdict Property = "verdict"
+	// Removing, if "true", marks a location for removal from the plan once it has drained.
+	Removing Property = "removing"
+	// Shed is the share of clients to divert from a location or endpoint, from 0 (none) to 4096
+	// (all).
+	Shed Property = "shed"
+	// Frozen pauses automatic failover if it is "true".
+	Frozen Property = "frozen"
+	// Forgotten permanently removes a node from the cluster if it is "true".
+	Forgotten Property = "forgotten"
+	// BackendStatus sets a backend to "Enabled" or "Disabled".
+	BackendStatus Property = "backendStatus"
+	// Breaker forces a backend's circuit breaker to be "open" or "closed".
+	Breaker Property = "breaker"
+	// Units is the desired number of gateways in a location, up to MaxUnits.
+	Units Property = "units"
+	// RemovedUnits is the number of nodes that scale-in has removed from a location. The override's
+	// Detail field lists the nodes.
+	RemovedUnits Property = "removedUnits"
 
-	// DisableLocation and ShedLocation are the per-profile versions of DisableGateway and Shed. The
-	// existing names cannot be reused, because earlier releases would reject them on a profile's
-	// location.
+	// DisableLocation and ShedLocation are like DisableGateway and Shed, but affect a location for
+	// only one profile. They are separate properties because earlier releases reject DisableGateway
+	// and Shed on a ProfileLocationObject.
 	DisableLocation Property = "disableLocation"
 	ShedLocation    Property = "shedLocation"
 )
@@ -36,7 +50,7 @@ const (
 const (
 	// maxShed is the Shed value that diverts all clients. It equals routing.Slots.
 	maxShed = 4096
-	// MaxUnits is the greatest number of units that a location can be given.
+	// MaxUnits is the largest number of gateways that can be requested for a location.
 	MaxUnits = 512
 )
 
@@ -47,11 +61,16 @@ const CloseConnectionsDetail = `{"closeConnections":true}`
 // definition describes where a property applies and which values it accepts. The kinds and allowed
 // fields are space-separated lists.
 type definition struct {
-	kinds       string // object kinds that the property applies to
-	defaultText string // default value, if there is one
-	allowed     string // allowed values; if empty, the value is a number up to max
-	max         int
-	off         string // the value that disables the object, if any
+	// kinds lists the kinds of object that have the property, such as "location endpoint".
+	kinds string
+	// defaultText is the default value, or empty if there is none.
+	defaultText string
+	// allowed lists the valid values. If it is empty, the value must be an integer from 0 to max.
+	allowed string
+
+	max int
+	// off is the value that disables the object, or empty if no value does.
+	off string
 
 	// once marks a property that requests a one-time action, such as scaling. Setting the same text
 	// again is a new request. If requests are concurrent, the latest wins and no conflict is
@@ -93,7 +112,8 @@ func (p Property) definition() (d definition, ok bool) {
 	return d, d.kinds != ""
 }
 
-// InDocument reports whether the property can also be set in a service document.
+// InDocument reports whether the property can also be configured in a service document, rather than
+// only by an override.
 func (p Property) InDocument() bool {
 	return p == DisableGateway || p == EndpointStatus || p == ProfileStatus
 }
@@ -102,8 +122,8 @@ func (p Property) InDocument() bool {
 // endpoint.
 func (p Property) Sheds() bool { return p == Shed || p == ShedLocation }
 
-// Off reports whether setting p to text disables an object, wholly or in part. Such a setting wins
-// if two overrides conflict. Off also returns true if Frozen or Forgotten is set to "true".
+// Off reports whether setting p to text disables an object, wholly or in part. Setting Frozen or
+// Forgotten to "true" also counts as disabling. If two overrides conflict, the disabling one wins.
 func (p Property) Off(text string) bool { return p.severity(text) > 0 }
 
 // severity ranks how restrictive it is to set p to text. Higher is more restrictive, and 0 disables
@@ -117,14 +137,14 @@ func (p Property) severity(text string) int {
 	return count(d.off != "" && text == d.off)
 }
 
-// once reports whether setting the property is a one-shot request.
+// once reports whether setting the property requests a one-time action, such as scaling.
 func (p Property) once() bool {
 	d, _ := p.definition()
 	return d.once
 }
 
-// orDefault returns the plan's setting of the property, or the default if it
-// has none.
+// orDefault returns plan, which is the property's configured value. If plan is empty, it returns
+// the property's default.
 func (p Property) orDefault(plan string) string {
 	d, _ := p.definition()
 	return cmp.Or(plan, d.defaultText)

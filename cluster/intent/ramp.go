@@ -7,8 +7,8 @@ import (
 )
 
 const (
-	// RampStart is the default share of clients that are diverted from a location at the start of a
-	// Ramp.
+	// RampStart is the default share of clients, out of 4096, that are still diverted from a
+	// location when its traffic starts to return gradually (see Ramp).
 	RampStart = maxShed * 95 / 100
 	// rampSteps is the number of steps in which traffic returns to a location. It is small because
 	// each step makes gateways recycle client connections.
@@ -19,8 +19,11 @@ const (
 // Shed override, which diverts a share of the location's clients. The diverted share starts at the
 // override's value and falls to zero in steps.
 type Ramp struct {
-	Over  time.Duration `json:"over,omitempty"`  // time until no clients are diverted; 0 keeps the diverted share constant
-	Ended bool          `json:"ended,omitempty"` // the ramp was stopped or completed automatically
+	// Over is the total duration of the ramp, after which no clients are diverted. If it is 0, the
+	// diverted share stays constant.
+	Over time.Duration `json:"over,omitempty"`
+	// Ended is true if the system, rather than an operator, has stopped or completed the ramp.
+	Ended bool `json:"ended,omitempty"`
 }
 
 type rampDetail struct {
@@ -33,7 +36,8 @@ func (r Ramp) Detail() json.RawMessage {
 	return out
 }
 
-// Ramp returns the ramp of an override, if it has one. h may be nil.
+// Ramp decodes the schedule for gradually returning traffic from h.Detail. ok is false if h is nil
+// or has no schedule.
 func (h *Held) Ramp() (r Ramp, ok bool) {
 	if h == nil || !h.Property.Sheds() || len(h.Detail) == 0 {
 		return r, false
@@ -45,8 +49,9 @@ func (h *Held) Ramp() (r Ramp, ok bool) {
 	return *d.Ramp, true
 }
 
-// At returns the share of clients still diverted after the ramp has run for age. next is the time
-// until the next step. Both results are 0 once the ramp is complete.
+// At returns the share of clients that are still diverted when the ramp has run for the duration
+// age. start is the initial share, and both shares are out of 4096. next is the time until the
+// share drops again. Both results are 0 once the ramp is complete.
 func (r Ramp) At(start int, age time.Duration) (shed int, next time.Duration) {
 	step := r.Over / rampSteps
 	if age = max(age, 0); step <= 0 || age/step >= rampSteps {
@@ -87,8 +92,7 @@ func endsRamp(h Held) bool {
 	return r.Ended
 }
 
-// replacesRamp reports whether the existing override h has a nonzero Ramp, which a new override for
-// the same key would replace.
+// replacesRamp reports whether overwriting the override h would discard a nonzero Ramp.
 func replacesRamp(h Held) bool {
 	r, _ := h.Ramp()
 	return r != Ramp{}

@@ -78,12 +78,12 @@ func (r Registry) Replaced(name string) []Node {
 // ReplacedNode looks up id among the stopped nodes whose name another node has taken over.
 func (r Registry) ReplacedNode(id NodeID) (Node, bool) { return Registry{nodes: r.replaced}.Node(id) }
 
-// Node returns the node with an id.
+// Node looks up a node by its ID.
 func (r Registry) Node(id NodeID) (Node, bool) {
 	return r.find(func(n Node) bool { return n.ID == id })
 }
 
-// Named returns the node with a name.
+// Named looks up a node by its name.
 func (r Registry) Named(name string) (Node, bool) {
 	return r.find(func(n Node) bool { return n.Name == name })
 }

@@ -9,11 +9,13 @@ type Conflict struct {
 	Values []Value // in the same order as IDs
 }
 
-// Resolve picks the effective override among those stored for one key. It ignores superseded and
-// expired overrides. The most restrictive override wins, and the latest breaks a tie.
+// Resolve picks the effective override from heads, which holds the overrides stored for one key. It
+// ignores superseded and expired overrides. The most restrictive override wins, and the latest
+// breaks a tie.
 //
 // ok is false if no override remains or the winner has Clear set. If the remaining overrides
-// disagree, conflict lists their sorted IDs. Unit counts never conflict.
+// disagree, conflict lists their sorted IDs. The scaling properties Units and RemovedUnits never
+// conflict.
 func Resolve(heads []Held) (v Held, ok bool, conflict []ID) {
 	if len(heads) == 1 {
 		v = heads[0]
@@ -23,7 +25,9 @@ func Resolve(heads []Held) (v Held, ok bool, conflict []ID) {
 	if len(live) == 0 {
 		return Held{}, false, nil
 	}
-	if slices.ContainsFunc(live, func(h Held) bool { return !endsRamp(h) }) { // an operator's override beats the automatic end of a ramp
+	// An operator's override takes precedence over one that was written automatically to end a
+	// gradual return of traffic.
+	if slices.ContainsFunc(live, func(h Held) bool { return !endsRamp(h) }) {
 		live = slices.DeleteFunc(live, endsRamp)
 	}
 	slices.SortFunc(live, func(a, b Held) int { return byID(&a, &b) })
@@ -61,7 +65,7 @@ func undisplaced(values []Held) []Held {
 // written. Each node ID maps to the timestamp of that node's latest known override.
 type Seen map[NodeID]Time
 
-// Has reports whether the version vector covers id.
+// Has reports whether s includes the write identified by id, or a later write by the same node.
 func (s Seen) Has(id ID) bool { return s[id.Node] >= id.Time }
 
 // add merges v's ID and version vector into s.

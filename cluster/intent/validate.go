@@ -11,7 +11,7 @@ import (
 	"unicode/utf8"
 )
 
-// Limits of a value, in bytes unless noted otherwise.
+// Limits on the fields of a Value, in bytes unless noted otherwise.
 const (
 	MaxFor      = 30 * 24 * time.Hour // maximum duration of a timed override or drill
 	MaxReason   = 500
@@ -84,8 +84,8 @@ func (v Value) checkText() error {
 	return nil
 }
 
-// checkLease validates v.For. Timed and drill overrides need a duration. Values in the Standing
-// layer or with Clear set must not have one.
+// checkLease validates the duration v.For. Timed and drill overrides need a duration. Permanent
+// overrides, and values that clear an override, must not have one.
 func (v Value) checkLease() error {
 	switch forever := v.Layer == Standing || v.Clear; {
 	case forever && v.For != 0:

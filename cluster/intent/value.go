@@ -11,12 +11,12 @@ import (
 	"time"
 )
 
-// Object identifies the subject of a value: "location/westus2", "profile/shop",
-// "endpoint/shop/us", "target/shop/us", "node/<id>", "backend/test1",
-// "profileLocation/shop/westus2" or "service".
+// Object identifies the resource that an override applies to. Examples are "location/westus2",
+// "profile/shop", "endpoint/shop/us", "target/shop/us", "node/<id>", "backend/test1",
+// "profileLocation/shop/westus2" and "service".
 type Object string
 
-// ServiceObject is the service as a whole.
+// ServiceObject is the Object for overrides that apply to the whole service.
 const ServiceObject Object = "service"
 
 // The kinds of objects. The kind is the part before the first slash.
@@ -31,13 +31,14 @@ const (
 	profileLocationKind = "profileLocation"
 )
 
-// LocationObject returns the object of a location, given its id ("westus2").
+// LocationObject returns the Object "location/<location>" for a location ID such as "westus2".
 func LocationObject(location string) Object { return object(locationKind, location) }
 
-// ProfileObject returns the object of a profile.
+// ProfileObject returns the Object "profile/<profile>".
 func ProfileObject(profile string) Object { return object(profileKind, profile) }
 
-// ProfileLocationObject returns the object of one profile in one location.
+// ProfileLocationObject returns the Object for overrides that affect a location for only one
+// profile.
 func ProfileLocationObject(profile, location string) Object {
 	return object(profileLocationKind, profile, location)
 }
@@ -50,16 +51,16 @@ func (o Object) ProfileLocation() (profile, location string, ok bool) {
 	return strings.Cut(o.Name(), "/")
 }
 
-// EndpointObject returns the object of an endpoint of a profile.
+// EndpointObject returns the Object "endpoint/<profile>/<endpoint>".
 func EndpointObject(profile, endpoint string) Object { return object(endpointKind, profile, endpoint) }
 
-// TargetObject returns the object of a probe target, given its id ("shop/us").
+// TargetObject returns the Object "target/<target>" for a health probe target such as "shop/us".
 func TargetObject(target string) Object { return object(targetKind, target) }
 
-// NodeObject returns the object of a node.
+// NodeObject returns the Object "node/<node>".
 func NodeObject(node NodeID) Object { return object(nodeKind, string(node)) }
 
-// BackendObject returns the object of a backend, given its name in lower case.
+// BackendObject returns the Object "backend/<backend>". The name must be in lower case.
 func BackendObject(backend string) Object { return object(backendKind, backend) }
 
 func object(parts ...string) Object { return Object(strings.Join(parts, "/")) }
@@ -84,7 +85,7 @@ type Layer uint8
 const (
 	Standing Layer = iota // the override applies until it is cleared
 	Timed                 // the override applies for a fixed duration
-	Drill                 // applies until the drill ends
+	Drill                 // the override applies until the drill ends
 	layers                // number of layers
 )
 
@@ -96,7 +97,7 @@ func (l Layer) String() string {
 	return [layers]string{"standing", "timed", "drill"}[l]
 }
 
-// ParseLayer reads a layer's name.
+// ParseLayer parses "standing", "timed" or "drill".
 func ParseLayer(s string) (Layer, error) {
 	for l := range layers {
 		if l.String() == s {
@@ -120,7 +121,7 @@ func (l *Layer) UnmarshalText(text []byte) (err error) {
 	return err
 }
 
-// Key identifies one layer of one property of an object.
+// Key identifies the setting that an override changes, and the Layer that it is stored in.
 type Key struct {
 	Object   Object   `json:"object"`
 	Property Property `json:"property"`
@@ -139,7 +140,7 @@ func (k Key) compare(o Key) int {
 	return cmp.Or(cmp.Compare(k.Object, o.Object), cmp.Compare(k.Property, o.Property), cmp.Compare(k.Layer, o.Layer))
 }
 
-// Target is a property of an object.
+// Target identifies one setting, such as the DisableGateway property of a particular location.
 type Target struct {
 	Object   Object
 	Property Property
@@ -164,7 +165,7 @@ type ID struct {
 // Less reports whether id comes before o.
 func (id ID) Less(o ID) bool { return id.Compare(o) < 0 }
 
-// Compare returns -1, 0 or 1.
+// Compare orders IDs by time and then by node. It returns -1, 0 or 1, like cmp.Compare.
 func (id ID) Compare(o ID) int {
 	return cmp.Or(cmp.Compare(id.Time, o.Time), cmp.Compare(id.Node, o.Node))
 }
@@ -197,22 +198,30 @@ func (id *ID) UnmarshalText(text []byte) (err error) {
 // NodeID is a node's permanent ID of 32 lower-case hexadecimal digits. See cluster.NodeID.
 type NodeID string
 
-// Value is one override. It is immutable.
+// Value is an override, which changes one setting without changing the plan. It is immutable.
 type Value struct {
 	Key
-	ID     ID              `json:"id"`
-	Seen   Seen            `json:"seen,omitempty"`
-	Clear  bool            `json:"clear,omitempty"` // removes the override, so that the next lower layer applies
-	Text   string          `json:"text,omitempty"`  // empty if Clear is set
-	For    time.Duration   `json:"for,omitempty"`   // time from writing the override until it expires; 0 if it never expires
-	By     string          `json:"by,omitempty"`    // who set the override: a token name, "socket" or "drill"
-	Reason string          `json:"reason,omitempty"`
-	Bypass []string        `json:"bypass,omitempty"` // safety rules to skip, such as BypassMinEnabled
-	Detail json.RawMessage `json:"detail,omitempty"` // additional data from the author, such as a drill's plan
+	ID   ID   `json:"id"`
+	Seen Seen `json:"seen,omitempty"`
+	// Clear is true if this value removes the override in its layer. A lower layer or the plan then
+	// determines the setting.
+	Clear bool `json:"clear,omitempty"`
+	// Text is the new value of the property. It is empty if Clear is set.
+	Text string `json:"text,omitempty"`
+	// For is how long the override lasts after it is written. Zero means that it never expires.
+	For time.Duration `json:"for,omitempty"`
+	// By identifies who set the override. It is the name of an API token, "socket" or "drill".
+	By string `json:"by,omitempty"`
 
-	// Over is set in timed overrides. It records which Standing overrides the author had seen. If
-	// the author missed a more restrictive Standing override, this timed override is ignored. Older
-	// releases leave Over nil, which disables that check.
+	Reason string `json:"reason,omitempty"`
+	// Bypass lists the safety rules to skip, such as BypassMinEnabled.
+	Bypass []string `json:"bypass,omitempty"`
+	// Detail holds additional data, such as the description of a drill or a Ramp.
+	Detail json.RawMessage `json:"detail,omitempty"`
+
+	// Over records which permanent (Standing) overrides a node knew of when it wrote this timed
+	// override. If the node had missed a more restrictive one, the timed override is ignored. Over
+	// is nil in other layers and in values from older releases, which disables the check.
 	Over Seen `json:"over,omitzero"`
 }
 
@@ -242,7 +251,7 @@ func (v Value) Displaces(o Value) bool {
 	return v.Key == o.Key && v.knows(o) && !o.knows(v)
 }
 
-// knows reports whether v's version vector covers both o's ID and o's version vector.
+// knows reports whether the node that wrote v had seen o, and every write recorded in o.Seen.
 func (v Value) knows(o Value) bool {
 	if v.latestFrom(o.ID.Node) < o.ID.Time {
 		return false
@@ -274,7 +283,8 @@ func (v Value) latestFrom(node NodeID) Time {
 	return t
 }
 
-// Held is a stored value with its age. See cluster.Record.Age.
+// Held is an override stored on this node, with the time since it was written. See
+// cluster.Record.Age.
 type Held struct {
 	Value
 	Age time.Duration
