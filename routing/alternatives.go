@@ -6,13 +6,13 @@ import (
 )
 
 // Alternatives lists the healthy, enabled locations for a client in failover order, starting with
-// the current answer. Locations without the client's address family come last, because the client
-// can reach them only if another gateway relays its requests.
+// the one that DNS currently returns. Locations without the client's address family come last,
+// because the client can reach them only if another gateway relays its requests.
 //
-// from is the location that received the request, or NoLocation. The result stays within the
-// request's Boundary. In a strict Geographic profile, it is also limited to the endpoint that
-// contains the receiving location. The client's own address may map to a different endpoint,
-// because DNS may have seen only the resolver's address.
+// from is the location that received the request, or NoLocation. The result includes only locations
+// that data residency allows (see Boundary). A strict Geographic profile further limits the result
+// to the endpoint that contains the receiving location. It does not select that endpoint by the
+// client's address, because DNS may have routed by the resolver's address.
 func (s *Snapshot) Alternatives(profile ProfileID, client netip.Addr, from LocationID) []LocationID {
 	k := s.keyOf(client)
 	return s.alternatives(profile, &k, from)
@@ -44,9 +44,9 @@ func (s *Structure) boundaryFrom(profile ProfileID, client netip.Addr, from Loca
 	return s.Boundary(profile, client, s.plan.Locations[from].Name)
 }
 
-// appendAlternatives appends a profile's healthy locations to out in failover order. Endpoints
-// without a location of their own are assumed to be in the location home. exhausted is true if
-// failover may continue with the parent profile's next endpoint.
+// appendAlternatives appends the healthy locations of profile n to out in failover order. from is
+// the location that received the request, and home is the default location for endpoints that have
+// none. exhausted is true if failover may continue with the parent profile's next endpoint.
 func (s *Snapshot) appendAlternatives(out []LocationID, n *profileNode, k *queryKey, from, home LocationID) (_ []LocationID, exhausted bool) {
 	order, exhausted := s.failoverOrder(n, k, from)
 	if k.steering && !n.Steerable() && len(order) > 1 {
@@ -72,10 +72,12 @@ func (s *Snapshot) appendAlternatives(out []LocationID, n *profileNode, k *query
 	return out, exhausted
 }
 
-// failoverOrder returns the healthy, enabled endpoints in the order in which a client would fail
-// over to them. exhausted is true if the profile has no other healthy endpoint.
+// failoverOrder returns the indexes of n's healthy, enabled endpoints in the order in which a
+// client would fail over to them. exhausted is false if a healthy endpoint remains that the routing
+// method does not allow for this client.
 func (s *Snapshot) failoverOrder(n *profileNode, k *queryKey, from LocationID) (order []uint8, exhausted bool) {
-	if n.Method == MultiValue { // MultiValue endpoints are plain addresses
+	// MultiValue returns several addresses at a time, so it has no failover order.
+	if n.Method == MultiValue {
 		return nil, true
 	}
 	c := s.chooserFor(n, k)
@@ -84,7 +86,9 @@ func (s *Snapshot) failoverOrder(n *profileNode, k *queryKey, from LocationID) (
 	}
 	c.endpoints = slices.Clone(c.endpoints)
 	for e := range c.endpoints {
-		c.endpoints[e].choice = Choice(e) // makes the routing method return the endpoint's index
+		// Replace the endpoint's answer with its index, so that the result of the routing method
+		// shows which endpoint was chosen.
+		c.endpoints[e].choice = Choice(e)
 		if k.steering && c.endpoints[e].tier == TierSteered {
 			c.endpoints[e].tier = TierAvailable
 		}
@@ -114,7 +118,8 @@ func (s *Structure) nestedProfile(n *profileNode, e uint8) *profileNode {
 	return nil
 }
 
-// leadsTo reports whether one of the given endpoints of n contains a location.
+// leadsTo reports whether any of the given endpoints of n belongs to location l, either directly or
+// through a nested profile.
 func (s *Snapshot) leadsTo(n *profileNode, l LocationID, endpoints ...uint8) bool {
 	return l != NoLocation && slices.ContainsFunc(endpoints, func(e uint8) bool {
 		child := s.nestedProfile(n, e)

@@ -8,19 +8,23 @@ import (
 
 // gatewaySetState holds the status and the DNS answers of a gatewaySet.
 type gatewaySetState struct {
-	status  Status
-	failed  bool // true if the minimum gateway count is met only by including gateways in the Failing state
+	status Status
+	// failed is true if the set has enough gateways only when counting those that have failed every
+	// probe so far, but have not yet been declared down.
+	failed bool
+
 	answers Answers
 	rings   rings
 
-	failsOpen bool // true if all IPv4 or all IPv6 addresses are down, but are returned anyway
+	// failsOpen is true if all IPv4 or all IPv6 addresses are down, but DNS returns them anyway.
+	failsOpen bool
 }
 
-// assessGatewaySet selects the addresses that DNS returns for a gateway set. These are the
+// assessGatewaySet selects the addresses that DNS returns for a set of gateways. These are the
 // addresses that are not down, or all addresses of a family if all of them are down.
 //
-// An answer holds up to MaxAnswer addresses of a family. If there are more, they are arranged in a
-// ring, and each client gets a window of that ring. Host names use a window of one, because a CNAME
+// An answer holds up to MaxAnswer addresses of a family. If there are more, each answer takes
+// consecutive addresses from a circular list. An answer holds only one host name, because a CNAME
 // record has a single target.
 func (p *publisher) assessGatewaySet(id nodeID) {
 	gs := p.next.nodes[id].gatewaySet
@@ -70,7 +74,8 @@ func (p *publisher) assessGatewaySet(id nodeID) {
 	p.next.tables[id] = &lookupTable{kind: tableRing, windows: w}
 }
 
-// gatewaysOf returns the LocationState that lists the gateways of a set.
+// gatewaysOf returns the LocationState that lists the gateways of gs. This is the location's shared
+// state, unless gs belongs to an endpoint that tracks gateway health separately.
 func (s *Snapshot) gatewaysOf(gs *gatewaySet) *LocationState {
 	shared := &s.locations[gs.location]
 	if o := gs.owner; o.profile != nil {
@@ -108,9 +113,9 @@ func (gs *gatewaySet) resolveGateways(l *LocationState) (out []Gateway) {
 	return out
 }
 
-// status computes the status of a gateway set from its number of healthy nodes. Each node has the
-// health of its best address. failed is true if the minimum is met only by including nodes in the
-// Failing state.
+// status computes the status of a gateway set from its number of healthy nodes. A node is as
+// healthy as its healthiest address. failed is true if reaching gs.minimum requires counting nodes
+// that have failed every probe so far.
 func (gs *gatewaySet) status(gateways []Gateway) (status Status, failed bool) {
 	nodes := map[string]Gateway{}
 	for _, g := range gateways {
@@ -140,8 +145,8 @@ func gatewaySetStatus(nodes map[string]Gateway, minimum int) (status Status, fai
 	}
 }
 
-// assessEndpoint sets an endpoint's tier and monitor status. It returns true if the endpoint is
-// usable and has passed its probes or needs none.
+// assessEndpoint computes the status and availability tier of n's i-th endpoint, and stores them in
+// st. It returns true if the endpoint is usable and has passed its probes or needs none.
 func (p *publisher) assessEndpoint(n *profileNode, st *profileState, i int) (succeeded bool) {
 	e, state := &n.Endpoints[i], &st.endpoints[i]
 	status, drilled := p.probedStatus(n, i, state)
@@ -206,8 +211,8 @@ func (p *publisher) markLocationDown(n *profileNode, st *profileState) {
 }
 
 // withoutSubstitute returns the endpoints that must stay in DNS even if their location is down.
-// members lists endpoints that serve the same clients. If one of them can take over from the
-// others, the result is nil. Otherwise it is the whole list.
+// members holds the indexes of endpoints that serve the same clients. The result is nil if any
+// member can take over the others' traffic, and all members otherwise.
 func (st *profileState) withoutSubstitute(n *profileNode, members []uint8) []uint8 {
 	for _, i := range members {
 		e := &st.endpoints[i]
@@ -228,8 +233,8 @@ func (n *profileNode) confinesClients() bool {
 	return n.Method == Subnet || n.ConfinesByGeography()
 }
 
-// applyOverrides combines the status from health checks with the overrides of the profile and
-// the endpoint.
+// applyOverrides adjusts an endpoint's status and tier if it is disabled or in a drill. profile is
+// the setting of the whole profile, and sw is the setting of the endpoint.
 func applyOverrides(profile, sw Switch, status Status, tier Tier) (Status, Tier) {
 	switch {
 	case profile == Off && sw != Off:
@@ -269,9 +274,10 @@ func (p *publisher) probedStatus(n *profileNode, i int, state *endpointState) (s
 	return status, drilled
 }
 
-// childStatus returns the status of a nested profile, following Azure's rules. failed is true if
-// the profile reaches minChildEndpoints only by counting endpoints whose probes have all failed so
-// far.
+// childStatus returns the status of endpoint e, which points to the nested profile child. As in
+// Azure, the child needs minChildEndpoints available endpoints. drilled is true if reaching that
+// minimum relies on endpoints in a drill. failed is true if it relies on endpoints that have failed
+// every probe so far.
 func childStatus(e *Endpoint, child *summary) (status Status, drilled, failed bool) {
 	possible := child.online.plus(child.checking)
 	switch {
@@ -290,8 +296,8 @@ func childStatus(e *Endpoint, child *summary) (status Status, drilled, failed bo
 	}
 }
 
-// shortcut takes a Choice that points to a gateway set. If the set has only one possible answer, it
-// returns that answer directly, which saves a table lookup in each query. Otherwise it returns c.
+// shortcut returns the answer of the gateway set that c points to, if the set has only one possible
+// answer. This saves a table lookup in each query. Otherwise it returns c.
 func (p *publisher) shortcut(c Choice) Choice {
 	id, _ := c.node()
 	ring := p.next.tables[id].windows.ids

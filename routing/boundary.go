@@ -6,24 +6,31 @@ import (
 	"slices"
 )
 
-// Boundary is the set of locations that may handle a request of a profile with Residency.
-// A nil Boundary allows every location. It must not be changed.
+// Boundary is the set of locations that may handle a request under a profile's data residency
+// rules. A nil Boundary allows every location. Callers must not modify a Boundary.
 type Boundary struct {
-	Profile   ProfileID
-	Code      GeoCode        // empty for clients that no endpoint is mapped to
+	Profile ProfileID
+	// Code is the geographic area that the boundary applies to. It is empty if the client matches
+	// no endpoint's geographic mapping.
+	Code GeoCode
+
 	Locations []LocationName // sorted
 
-	territory *territory // gives the order of failover; nil if Code is empty
+	// territory lists the allowed endpoints in failover order. It is nil if Code is empty.
+	territory *territory
 }
 
 // Allows reports whether a location is within the boundary.
 func (b *Boundary) Allows(l LocationName) bool { return b == nil || slices.Contains(b.Locations, l) }
 
-// boundaries indexes the boundaries of one profile.
+// boundaries holds the data residency boundaries of one profile, by client area and by location.
 type boundaries struct {
-	profile     *profileNode
-	byTerritory []Boundary                 // parallel to profile.territories, plus a last entry for clients that match no geographic mapping
-	byLocation  map[LocationName]*Boundary // the intersection of all boundaries that contain the location
+	profile *profileNode
+	// byTerritory holds the boundary of each geographic area in profile.territories. An extra entry
+	// at the end is for clients outside all of those areas.
+	byTerritory []Boundary
+	// byLocation maps each location to the intersection of all boundaries that contain it.
+	byLocation map[LocationName]*Boundary
 }
 
 // HasResidency reports whether any profile enforces data residency.
@@ -53,8 +60,9 @@ func (s *Structure) chainAt(b BlockID) []GeoCode {
 	return s.chains[s.clients.info[s.clients.Class(b)].Geo]
 }
 
-// findBoundaries fills s.reachable and s.boundaries. If the only endpoint of a profile is a nested
-// profile, the parent inherits the child's boundaries.
+// findBoundaries computes the locations that each profile can return (s.reachable) and its data
+// residency boundaries (s.boundaries). If a profile's only endpoint is a nested profile, the parent
+// inherits the child's boundaries.
 func (s *Structure) findBoundaries() {
 	if !slices.ContainsFunc(s.plan.Profiles, func(p Profile) bool { return p.HasResidency() }) {
 		return
@@ -111,8 +119,9 @@ func (s *Structure) boundariesOf(n *profileNode) *boundaries {
 	return out
 }
 
-// StaysWithin reports whether a gateway that resolves the profile's name will always get a location
-// inside b, even after a failover. The gateway must query with the network from ResidentClient.
+// StaysWithin reports whether resolving a profile's DNS name always yields a location that b
+// allows, even after a failover. gateway is the location that sends the query. The query must use
+// the client subnet that ResidentClient returns.
 func (s *Structure) StaysWithin(b *Boundary, profile ProfileID, gateway LocationName) bool {
 	reach := s.reachable[profile]
 	if all := s.boundaries[profile]; all != nil && all.byLocation[gateway] != nil {
@@ -121,10 +130,12 @@ func (s *Structure) StaysWithin(b *Boundary, profile ProfileID, gateway Location
 	return !slices.ContainsFunc(reach, func(l LocationName) bool { return !b.Allows(l) })
 }
 
-// ResidentClient returns the client subnet that a gateway should use to resolve a profile's name,
-// so that the answer stays inside the gateway's smallest residency boundary. It returns the
-// argument usual if that subnet is suitable, and otherwise searches the client table for one. ok is
-// false if no subnet is suitable.
+// ResidentClient returns the EDNS client subnet that a gateway should send when it resolves a
+// profile's name. The subnet keeps the answer inside the smallest data residency boundary that
+// contains the gateway's location.
+//
+// usual is the subnet that the gateway would normally send. If it is not suitable, ResidentClient
+// searches all known client networks for one that is. ok is false if it finds none.
 func (s *Structure) ResidentClient(profile ProfileID, usual netip.Prefix, gateway LocationName) (_ netip.Prefix, ok bool) {
 	all := s.boundaries[profile]
 	if all == nil || all.byLocation[gateway] == nil {
@@ -142,7 +153,7 @@ func (s *Structure) ResidentClient(profile ProfileID, usual netip.Prefix, gatewa
 	return usual, false
 }
 
-// Closed reports whether all endpoints of a boundary are disabled.
+// Closed reports whether all endpoints inside the data residency boundary b are disabled.
 func (s *Snapshot) Closed(b *Boundary) bool {
 	if b == nil || b.territory == nil {
 		return false

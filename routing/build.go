@@ -6,27 +6,42 @@ import (
 	"strconv"
 )
 
-// Structure is a compiled plan and client table. It holds the routing data that does not depend on
-// health, and is immutable.
+// Structure is a Plan compiled for use with one ClientTable. It holds the routing data that does
+// not depend on health, and is immutable.
 type Structure struct {
-	plan             *Plan
-	exploreThreshold uint64 // Plan.Exploration, scaled to the range of a uint64
-	clients          *ClientTable
-	nodes            []node
-	order            []ProfileID   // all profiles, with nested profiles before their parents
-	parents          [][]ProfileID // the parents of each profile, by ProfileID
-	dependents       [][]ProfileID // the profiles with an endpoint in each location, by LocationID
-	gatewaySetsIn    [][]nodeID    // by LocationID
-	profiles         map[ProfileName]ProfileID
-	gatewaySets      map[gatewaySetKey]nodeID
-	location         map[LocationName]LocationID
-	sets             []AnswerSet // answers that do not depend on the State; they have the lowest SetIDs
-	seeds            []uint64    // hash seeds for distributing clients, by nodeID
-	endpointCount    int
-	chains           map[GeoCode][]GeoCode
+	plan *Plan
+	// exploreThreshold is the share of queries that are redirected to measure latency
+	// (Plan.Exploration), scaled to the range of a uint64.
+	exploreThreshold uint64
 
-	boundaries map[ProfileID]*boundaries // nil if no profile has Residency
-	reachable  [][]LocationName          // the locations that each profile can return; nil if boundaries is nil
+	clients *ClientTable
+	nodes   []node
+	// order lists all profiles, with nested profiles before their parents.
+	order []ProfileID
+	// parents lists, for each ProfileID, the profiles in which that profile is nested.
+	parents [][]ProfileID
+	// dependents lists, for each LocationID, the profiles that have an endpoint there.
+	dependents [][]ProfileID
+	// gatewaySetsIn lists, for each LocationID, the gateway sets in that location.
+	gatewaySetsIn [][]nodeID
+
+	profiles    map[ProfileName]ProfileID
+	gatewaySets map[gatewaySetKey]nodeID
+	location    map[LocationName]LocationID
+	// sets holds the DNS answers that are fixed by the plan, indexed by SetID. Answers that depend
+	// on the State get higher IDs.
+	sets []AnswerSet
+	// seeds holds, for each entry of nodes, the hash seed that it uses to distribute clients.
+	seeds []uint64
+
+	endpointCount int
+	chains        map[GeoCode][]GeoCode
+
+	// boundaries holds each profile's data residency limits. It is nil if no profile has any.
+	boundaries map[ProfileID]*boundaries
+	// reachable lists, for each ProfileID, the locations that the profile can return. It is
+	// computed only if some profile enforces data residency.
+	reachable [][]LocationName
 }
 
 type gatewaySetKey struct {
@@ -52,7 +67,7 @@ func (s *Structure) WithClients(clients *ClientTable) *Structure {
 	return out
 }
 
-// build compiles a plan that has been checked.
+// build compiles a plan, which must already have passed Check.
 func build(p *Plan, clients *ClientTable) *Structure {
 	s := &Structure{
 		plan:             &Plan{Exploration: p.Exploration},
@@ -88,8 +103,8 @@ func build(p *Plan, clients *ClientTable) *Structure {
 	return s
 }
 
-// indexDependencies records which nodes depend on each profile and location, so that an update
-// recomputes only the affected nodes.
+// indexDependencies records which profiles and gateway sets are affected by a change to each
+// profile or location, so that an update can skip the rest.
 func (s *Structure) indexDependencies() {
 	s.parents = make([][]ProfileID, len(s.plan.Profiles))
 	s.dependents = make([][]ProfileID, len(s.plan.Locations))
@@ -159,7 +174,8 @@ func (s *Structure) addProfile(p Profile, a *algorithm) {
 	s.nodes = append(s.nodes, node{profile: n})
 }
 
-// addGatewaySets adds a node for every gateway set that n's endpoints refer to.
+// addGatewaySets adds an entry to s.nodes for each location or single gateway that an endpoint of n
+// points to, unless the entry already exists.
 func (s *Structure) addGatewaySets(n *profileNode) {
 	for i := range n.Endpoints {
 		t := &n.Endpoints[i].Target
@@ -229,8 +245,9 @@ func (s *Structure) locationOf(name LocationName) LocationID {
 	return NoLocation
 }
 
-// staticChoice returns the node or answer that endpoint i points to. It returns noChoice for a
-// flattened host name, whose addresses come from the State.
+// staticChoice returns the nested profile, gateway set or fixed answer that endpoint i points to.
+// It returns noChoice for a host name that the profile resolves to addresses (see Profile.Flatten),
+// because the addresses are known only at run time.
 func (s *Structure) staticChoice(n *profileNode, i int) Choice {
 	set := AnswerSet{Location: NoLocation, Endpoints: []EndpointID{n.first + EndpointID(i)}}
 	switch t := &n.Endpoints[i].Target; t.Kind {
@@ -297,7 +314,7 @@ func (s *Structure) NewState() *State {
 // Plan returns the plan the structure was built from. It must not be changed.
 func (s *Structure) Plan() *Plan { return s.plan }
 
-// Clients returns the client table.
+// Clients returns the table that maps client addresses to geographic and latency data.
 func (s *Structure) Clients() *ClientTable { return s.clients }
 
 // ProfileID returns the id of a profile.
@@ -331,7 +348,9 @@ func (s *Structure) Endpoint(id EndpointID) (ProfileID, int) {
 	if !found {
 		i--
 	}
-	for len(s.plan.Profiles[i].Endpoints) == 0 { // an empty profile has the same first ID as the next profile
+	// Skip profiles without endpoints. The search can land on one, because its first EndpointID
+	// equals that of the next profile.
+	for len(s.plan.Profiles[i].Endpoints) == 0 {
 		i++
 	}
 	return ProfileID(i), int(id - s.nodes[i].profile.first)

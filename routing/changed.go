@@ -9,7 +9,8 @@ import (
 // Both snapshots must have the same Plan. It compares their lookup tables and runs no queries.
 func (s *Snapshot) Changed(prev *Snapshot) []ProfileID {
 	if s.Structure != prev.Structure || s.generation != prev.generation {
-		return slices.Sorted(slices.Values(s.order)) // the SetIDs are not comparable
+		// The snapshots number their answers differently, so report every profile as changed.
+		return slices.Sorted(slices.Values(s.order))
 	}
 	changed := make([]bool, len(s.nodes))
 	for i := range s.gatewaySetStates {
@@ -27,8 +28,8 @@ func (s *Snapshot) Changed(prev *Snapshot) []ProfileID {
 	return out
 }
 
-// ChangeFrom returns the parts of the State that differ from those of prev, which must have the same
-// Plan. If prev is nil, it returns those that differ from NewState.
+// ChangeFrom returns the Change that turns the State of prev into the State of s. Both snapshots
+// must have the same Plan. A nil prev stands for the initial State from NewState.
 func (s *Snapshot) ChangeFrom(prev *Snapshot) *Change {
 	if prev == nil {
 		prev = s.emptySnapshot()
@@ -76,7 +77,8 @@ func (s *Snapshot) SameInputs(prev *Snapshot, id ProfileID) bool {
 }
 
 // differs reports whether a lookup table, or any table that it leads to, has changed. a is the
-// table in s, and b is the table in prev.
+// table in s, and b is the table in prev. changed holds the results for nested profiles and gateway
+// sets, indexed by nodeID.
 func (s *Snapshot) differs(prev *Snapshot, a, b *lookupTable, changed []bool) bool {
 	return !s.sameTable(prev, a, b) || a.anyOption(func(o option) bool {
 		id, isNode := o.choice.node()
@@ -87,7 +89,7 @@ func (s *Snapshot) differs(prev *Snapshot, a, b *lookupTable, changed []bool) bo
 	})
 }
 
-// anyOption reports whether any option in the table satisfies match.
+// anyOption reports whether match returns true for any routing result stored in the table.
 func (p *lookupTable) anyOption(match func(option) bool) bool {
 	switch p.kind {
 	case tableFixed:
@@ -101,13 +103,13 @@ func (p *lookupTable) anyOption(match func(option) bool) bool {
 	return slices.ContainsFunc(p.options, match)
 }
 
-// sameTable reports whether two tables of one node make the same decisions.
+// sameTable reports whether table a from s makes the same decisions as table b from prev.
 func (s *Snapshot) sameTable(prev *Snapshot, a, b *lookupTable) bool {
 	return a == b || a.kind == b.kind && slices.Equal(a.options, b.options) && s.sameDistribution(prev, a, b)
 }
 
-// sameDistribution reports whether two tables of one kind distribute clients over their
-// options in the same way.
+// sameDistribution reports whether table a from s and table b from prev divide clients among their
+// results in the same way. The tables must be of the same kind.
 func (s *Snapshot) sameDistribution(prev *Snapshot, a, b *lookupTable) bool {
 	switch a.kind {
 	case tableByClass:

@@ -18,7 +18,8 @@ func Check(p *Plan) Issues {
 		c.profile(&p.Profiles[i])
 	}
 	if len(c.issues.Errors()) > 0 {
-		return c.issues // the remaining checks walk the profile trees, which must have no loops
+		// The remaining checks follow references to profiles and locations, so those must be valid.
+		return c.issues
 	}
 	c.nesting()
 	if len(c.issues.Errors()) > 0 {
@@ -36,8 +37,11 @@ type checker struct {
 	plan      *Plan
 	profiles  map[ProfileName]*Profile
 	locations map[LocationName]*Location
-	trees     map[ProfileName]answerKinds // filled by the nesting check
-	issues    Issues
+	// trees holds the record types that each profile can return, including through its nested
+	// profiles. The nesting method fills it.
+	trees map[ProfileName]answerKinds
+
+	issues Issues
 }
 
 func (c *checker) add(p *Profile, e *Endpoint, field string, value any, format string, args ...any) {
@@ -158,8 +162,8 @@ func (t *Target) display() string {
 	return t.Name
 }
 
-// nesting rejects loops and trees that are too deep. It also fills c.trees, visiting
-// children before their parents.
+// nesting rejects profiles that are nested in themselves or nested too deeply. It also stores the
+// record types of each profile in c.trees.
 func (c *checker) nesting() {
 	depth := map[ProfileName]int{}
 	var visit func(name ProfileName, path []string) int
@@ -212,12 +216,16 @@ func (c *checker) kinds(p *Profile) {
 	}
 }
 
-// answerKinds describes the kinds of records that a profile tree can return, as far as the
-// plan determines them.
+// answerKinds describes the DNS record types that an endpoint or profile can return, judging by the
+// plan alone.
 type answerKinds struct {
-	name, address bool // whether host names and addresses can be returned; both false if there are no targets
-	families      Answers
-	known         bool // whether the families are known
+	// name is true if an answer can be a host name, and address is true if it can hold IP
+	// addresses. Both are false for a profile without endpoints.
+	name, address bool
+
+	families Answers
+	// known is false if the plan does not determine the address families, as with a host name.
+	known bool
 }
 
 // endpointKinds returns the kinds of records that an endpoint can return.
@@ -281,7 +289,7 @@ func (c *checker) families(p *Profile) {
 		return
 	}
 	var f familyCoverage
-	var having [2][]string // endpoint names, by Family
+	var having [2][]string // names of the endpoints that have an address in each Family
 	for i := range p.Endpoints {
 		a := c.endpointKinds(p, &p.Endpoints[i])
 		if !a.known {
@@ -335,10 +343,14 @@ func (c *checker) minimums(p *Profile) {
 type Issue struct {
 	Profile  ProfileName  // empty if the issue concerns the plan's locations
 	Endpoint EndpointName // empty if the issue concerns the profile itself
-	Field    string       // the key in the service document
-	Value    string
-	Problem  string // what is wrong and what is allowed
-	Warning  bool   // true if the issue does not prevent building the plan
+	// Field is the configuration key that has the problem, such as "ttl".
+	Field string
+
+	Value string
+	// Problem describes what is wrong and which values are allowed.
+	Problem string
+	// Warning is true if the plan can be built despite the issue.
+	Warning bool
 }
 
 // String formats the issue on one line.

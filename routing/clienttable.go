@@ -8,23 +8,31 @@ import (
 	"slices"
 )
 
-// ClassID is the position of a ClassInfo in a ClientTable.
+// ClassID identifies a client class, which is a group of clients with the same geographic code and
+// latency ranking. It is the index of the class's ClassInfo in a ClientTable.
 type ClassID uint16
 
 // Limits of a ClientTable.
 const (
 	MaxClasses = 65535
-	MaxTies    = 64 // distinct groups of equally near locations; each adds a table to every Performance profile
+	// MaxTies limits the number of distinct sets of locations that are equally near to some client.
+	// Each set can add a lookup table to every Performance profile.
+	MaxTies = 64
 )
 
-// ClassInfo is everything that routing knows about a group of clients. Blocks
-// with equal info share one class.
+// ClassInfo holds the geographic and latency data of a group of clients, called a class. All client
+// networks with the same data share one class.
 type ClassInfo struct {
-	Geo  GeoCode      // the most specific known code; World if there is none
-	Rank []LocationID // locations by ascending round-trip time; those with unknown latency are omitted
-	Ties []uint16     // sorted indexes of the Rank entries that tie with the previous entry
+	// Geo is the most specific geographic code known for the clients, or World if none is known.
+	Geo GeoCode
+	// Rank lists locations by round-trip time, fastest first. It omits those with unknown latency.
+	Rank []LocationID
+	// Ties lists, in ascending order, each index i for which Rank[i] is as near as Rank[i-1].
+	Ties []uint16
 
-	Explore  LocationID // the location that gets exploration queries; valid only if Explores is true
+	// Explore is a location that receives a small share of these clients' queries, so that its
+	// latency can be measured. It is valid only if Explores is true.
+	Explore  LocationID
 	Explores bool
 }
 
@@ -45,26 +53,32 @@ func (c *ClassInfo) Groups() iter.Seq[[]LocationID] {
 	}
 }
 
-// Block assigns a class to the addresses of a prefix.
+// Block assigns all addresses in a CIDR prefix to one class of clients (see ClassInfo).
 type Block struct {
 	Prefix netip.Prefix // its host bits must be zero
 	Class  ClassID
 }
 
-// BlockID is the index of a block in a ClientTable. IPv4 blocks come first.
+// BlockID is the index of a CIDR block in a ClientTable. IPv4 blocks come first.
 type BlockID uint32
 
-// ClientTable maps every IP address to a client class. It consists of disjoint CIDR blocks that
-// cover all of IPv4 and IPv6, and is immutable.
+// ClientTable maps every IP address to the geographic and latency data in a ClassInfo. It consists
+// of disjoint CIDR blocks that cover all of IPv4 and IPv6, and is immutable.
 type ClientTable struct {
 	start4 []uint32
 	start6 uint128List
-	index4 []uint32 // narrows the binary search by the first 16 address bits; see indexOf
+	// index4 and index6 map the first 16 bits of an address to the position in start4 or start6 at
+	// which the binary search begins. See indexOf.
+	index4 []uint32
 	index6 []uint32
-	bits   []uint8   // prefix lengths, by BlockID
-	class  []ClassID // by BlockID
-	info   []ClassInfo
-	ties   [][]LocationID // the distinct groups of equally near locations in all classes
+	// bits holds the prefix length of each CIDR block, indexed by BlockID.
+	bits []uint8
+	// class holds, for each BlockID, the index in info of the block's client data.
+	class []ClassID
+
+	info []ClassInfo
+	// ties lists each distinct set of locations that are equally near to some client.
+	ties [][]LocationID
 }
 
 // NewClientTable builds a table from blocks, which must be disjoint and sorted by address, IPv4
@@ -102,7 +116,7 @@ func (t *ClientTable) index() {
 	t.index6 = indexOf(len(t.start6.hi), func(i int) uint64 { return t.start6.hi[i] >> 48 })
 }
 
-// tiesOf returns the distinct groups of equally near locations in all classes.
+// tiesOf returns each distinct set of locations that are equally near to some class of clients.
 func tiesOf(classes []ClassInfo) (ties [][]LocationID) {
 	for i := range classes {
 		if len(classes[i].Ties) == 0 {
@@ -170,8 +184,8 @@ func indexOf(n int, top func(i int) uint64) []uint32 {
 	return index
 }
 
-// Find returns the block that contains a. For the zero Addr, it returns the first block of class 0,
-// or block 0 if there is none.
+// Find returns the CIDR block that contains a. For the zero Addr, it returns the first block of
+// class 0, which is the class of unknown clients. If there is no such block, it returns block 0.
 func (t *ClientTable) Find(a netip.Addr) BlockID {
 	if a.Is4() {
 		b := a.As4()
@@ -195,19 +209,19 @@ func (t *ClientTable) Find(a netip.Addr) BlockID {
 	return BlockID(len(t.start4)) + BlockID(after-1)
 }
 
-// Len returns the number of blocks.
+// Len returns the number of CIDR blocks in the table.
 func (t *ClientTable) Len() int { return len(t.bits) }
 
-// Classes returns the number of classes.
+// Classes returns the number of ClassInfo entries in the table.
 func (t *ClientTable) Classes() int { return len(t.info) }
 
-// Class returns the class of a block.
+// Class returns the ID of the ClassInfo that describes the clients in CIDR block b.
 func (t *ClientTable) Class(b BlockID) ClassID { return t.class[b] }
 
-// Info returns the data of a class.
+// Info returns the geographic and latency data of the clients in class c.
 func (t *ClientTable) Info(c ClassID) ClassInfo { return t.info[c] }
 
-// Prefix returns the addresses of a block.
+// Prefix returns the CIDR prefix of block b.
 func (t *ClientTable) Prefix(b BlockID) netip.Prefix {
 	var a netip.Addr
 	if i := int(b) - len(t.start4); i >= 0 {

@@ -10,21 +10,25 @@ const (
 	IPv6
 )
 
-// Client is the client that a query is answered for.
+// Client identifies the network that a DNS query comes from.
 type Client struct {
-	Addr netip.Addr // the client subnet, or the resolver's address if Bits is 0; never IPv4-mapped
-	Bits uint8      // ECS SOURCE PREFIX-LENGTH, or 0 if the query has no client subnet
+	// Addr is the address from the query's EDNS Client Subnet (ECS) option, or the resolver's
+	// address if Bits is 0. It must not be IPv4-mapped.
+	Addr netip.Addr
+	// Bits is the source prefix length of the ECS option, or 0 if the query has none.
+	Bits uint8
 }
 
-// Query is the input of a decision.
+// Query holds the parts of a DNS query that Decide needs to choose an answer.
 type Query struct {
 	Profile ProfileID
 	Family  Family
 	Client  Client
-	Draw    uint64 // a uniform random number, from which all random choices for this query are derived
+	// Draw is a uniform random number. All random choices for this query are derived from it.
+	Draw uint64
 
-	// NoExploration disables exploration, so that the client gets its usual answer. A Draw of 0
-	// also disables it.
+	// NoExploration prevents the client from being sent to another location to measure latency. A
+	// Draw of 0 has the same effect.
 	NoExploration bool
 }
 
@@ -37,9 +41,12 @@ const NoSet SetID = 1<<31 - 1
 
 // Decision is the outcome of a Query.
 type Decision struct {
-	Set    SetID
-	TTL    uint32 // seconds
-	Scope  uint8  // ECS SCOPE PREFIX-LENGTH, or 0 if the query has no client subnet
+	Set SetID
+	TTL uint32 // seconds
+	// Scope is the prefix length of the client network for which the answer may be cached (the EDNS
+	// Client Subnet scope). It is 0 if the query has no client subnet.
+	Scope uint8
+
 	Reason Reason
 
 	Explored bool // true if the client is sent to another location to measure its latency
@@ -49,12 +56,23 @@ type Decision struct {
 type Reason uint8
 
 const (
-	ReasonAvailable Reason = iota // an available endpoint
-	ReasonDrill                   // only endpoints in a drill were left
-	ReasonFailOpen                // all enabled endpoints are down, so one is returned anyway
-	ReasonNoMatch                 // no endpoint is mapped to this client (noMatch: nodata)
-	ReasonNoAddress               // some endpoint is enabled, but no address is known for it yet
-	ReasonOff                     // everything is disabled
+	// ReasonAvailable means that an available endpoint was chosen.
+	ReasonAvailable Reason = iota
+	// ReasonDrill means that the chosen endpoint is drained or in a failover drill, but no better
+	// one was available.
+	ReasonDrill
+	// ReasonFailOpen means that all endpoints the client may use are down, so one is returned
+	// anyway.
+	ReasonFailOpen
+	// ReasonNoMatch means that the answer is empty because no usable endpoint is mapped to the
+	// client.
+	ReasonNoMatch
+	// ReasonNoAddress means that the answer is empty because no enabled endpoint has a known
+	// address.
+	ReasonNoAddress
+	// ReasonOff means that the answer is empty because the profile or all its endpoints are
+	// disabled.
+	ReasonOff
 )
 
 // String returns the reason in snake_case, as metrics and traces show it.
@@ -68,17 +86,20 @@ func (r Reason) MarshalText() ([]byte, error) { return []byte(r.String()), nil }
 // AnswerSet is the content of an answer: either a name (CNAME) or addresses.
 // Sets are interned: equal SetIDs mean equal sets.
 type AnswerSet struct {
-	Name string // fully qualified; empty for addresses
+	// Name is the fully qualified CNAME target, or empty if the answer consists of addresses.
+	Name string
+
 	IPv4 []netip.Addr
 	IPv6 []netip.Addr
 
-	// Location is set if the answer consists of a location's gateways. Such sets are shared between
-	// profiles. Otherwise it is NoLocation, and Endpoints lists the endpoints in the answer.
+	// Location is the location whose gateways make up the answer. Profiles that point to the same
+	// location share its answers. For any other answer, Location is NoLocation and Endpoints lists
+	// the endpoints that are returned.
 	Location  LocationID
 	Endpoints []EndpointID
 }
 
-// NoLocation is the LocationID for no location.
+// NoLocation is used in place of a LocationID when the location is absent or unknown.
 const NoLocation LocationID = 1<<16 - 1
 
 // Answers lists the record types that a profile returns. They are the same for all clients. Queries
@@ -88,8 +109,8 @@ type Answers struct {
 	IPv4, IPv6 bool
 }
 
-// maxNegativeTTL limits the TTL, in seconds, of an answer that is empty because no endpoint is
-// mapped to the client or has an address.
+// maxNegativeTTL is the maximum TTL, in seconds, of an empty answer with ReasonNoMatch or
+// ReasonNoAddress.
 const maxNegativeTTL = 10
 
 // Decide chooses the answer to q and stores it in d. It only reads precomputed tables, so it never
@@ -101,9 +122,9 @@ func (s *Snapshot) Decide(q *Query, d *Decision) {
 	}
 	s.follow(nodeID(q.Profile), &k, d)
 	if k.hasSubnet && k.diverges {
-		// The ECS scopes returned for a name must not overlap (RFC 7871 §7.2.1), so a client must
-		// get the same scope whether or not its query is redirected to measure latency. Compute the
-		// decision for the other case too, and use the longer scope.
+		// The client subnet scopes returned for a name must not overlap (RFC 7871 §7.2.1). A client
+		// must therefore get the same scope whether or not its query is redirected to measure
+		// latency. Decide the query both ways, and use the longer scope.
 		var other Decision
 		k.explore = !k.explore
 		s.follow(nodeID(q.Profile), &k, &other)
@@ -139,7 +160,9 @@ func (s *Snapshot) follow(at nodeID, k *queryKey, d *Decision) {
 	}
 }
 
-// step looks up the query in one table, and returns the option and its ECS scope.
+// step looks up query k in table p, which belongs to the profile or gateway set with the ID at. The
+// result is either an answer or a reference to the next table. scope is the prefix length of the
+// client network that the result is valid for.
 func (s *Snapshot) step(at nodeID, p *lookupTable, k *queryKey) (o option, scope uint8) {
 	switch p.kind {
 	case tableByClass:

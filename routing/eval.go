@@ -2,9 +2,10 @@ package routing
 
 import "slices"
 
-// eval performs one step of a decision without using the lookup tables. It normally applies the
-// node's routing method. If members is not nil, it instead chooses among those equally ranked
-// endpoints. It records its reasons in t, which may be nil.
+// eval makes the routing choice of the profile or gateway set id, without using the precomputed
+// lookup tables. For a profile, it normally applies the routing method. If members is not nil, it
+// instead chooses among those equally ranked endpoints. It records its reasons in t, which may be
+// nil.
 //
 // Explain uses eval, and tests check that Decide agrees with it.
 func (s *Snapshot) eval(id nodeID, members []uint8, k *queryKey, t *Step) option {
@@ -43,19 +44,23 @@ func (s *Snapshot) evalGatewaySet(id nodeID, k *queryKey, t *Step) option {
 	return option{Choice(s.dynamic.byKey[set.key()]), ReasonAvailable}
 }
 
-// chooser applies a routing method to the endpoints of one profile. Their tiers have been adjusted
-// for the client's address family and hash slot.
+// chooser applies a routing method to the endpoints of one profile. It sees the endpoints as one
+// client does. For example, a partly drained endpoint has a lower Tier only if this client is in
+// the drained share.
 type chooser struct {
 	family    Family
 	snapshot  *Snapshot
 	n         *profileNode
 	endpoints []endpointState
-	slots     *slotTable // set only for the Weighted method
-	territory *territory // if not nil, overrides the residency area derived from the client's address
+	// slots assigns clients to endpoints by weight. It is set only for the Weighted method.
+	slots *slotTable
+	// territory, if not nil, is the data residency area to use instead of the client's own.
+	territory *territory
 }
 
-// chooserFor returns the chooser of profile n for a query. An endpoint that is drained for this
-// client is treated as if it were in a drill, so it is used only as a last resort.
+// chooserFor returns a chooser that selects among the endpoints of profile n for query k. An
+// endpoint that is drained for this client is lowered to TierDrill, so it is used only as a last
+// resort.
 func (s *Snapshot) chooserFor(n *profileNode, k *queryKey) chooser {
 	return s.chooserAt(n, k.family, k.shedSlot(n.seed, s.profile[n.id].sticky()))
 }
@@ -66,7 +71,8 @@ func (s *Snapshot) chooserAt(n *profileNode, f Family, slot uint16) chooser {
 	for i := range c.endpoints {
 		var tier Tier
 		switch e := &c.endpoints[i]; {
-		case e.locationDown && !open, e.skipped[f] && (n.Method != Geographic || !n.Strict): // strict Geographic profiles check the address family later, in mappedOption
+		// Strict Geographic profiles check the address family later, in mappedOption.
+		case e.locationDown && !open, e.skipped[f] && (n.Method != Geographic || !n.Strict):
 			tier = TierOff
 		case open && e.failsOpen():
 			tier = TierDegraded
@@ -85,8 +91,8 @@ func (s *Snapshot) chooserAt(n *profileNode, f Family, slot uint16) chooser {
 	return c
 }
 
-// topTier returns the highest tier of members, or of all endpoints if none are
-// given.
+// topTier returns the best availability tier among the endpoints whose indexes are in members. If
+// members is empty, it considers all endpoints.
 func (c *chooser) topTier(members ...uint8) Tier {
 	top := TierOff
 	if len(members) == 0 {
@@ -100,7 +106,7 @@ func (c *chooser) topTier(members ...uint8) Tier {
 	return top
 }
 
-// inTier returns the members that are in the given tier.
+// inTier filters the endpoint indexes in members, keeping those in the given availability tier.
 func (c *chooser) inTier(tier Tier, members []uint8) []uint8 {
 	out := make([]uint8, 0, len(members))
 	for _, e := range members {
@@ -111,7 +117,8 @@ func (c *chooser) inTier(tier Tier, members []uint8) []uint8 {
 	return out
 }
 
-// candidates returns the endpoints of the highest tier.
+// candidates returns the indexes of the endpoints that the routing method may choose, which are
+// those in the best availability tier.
 func (c *chooser) candidates() []uint8 { return c.inTier(c.topTier(), c.n.all) }
 
 // option returns the result of choosing endpoint e.
@@ -119,9 +126,9 @@ func (c *chooser) option(e uint8) option {
 	return option{c.endpoints[e].choice, reasonOf(c.endpoints[e].tier)}
 }
 
-// groupOption returns the result of choosing a group of equally ranked endpoints. If only one
-// member is in the tier, that member is chosen. Otherwise the option points to the group, and the
-// next step chooses a member.
+// groupOption returns the routing result for the equally ranked endpoints in members. If only one
+// of them is in the given availability tier, it is chosen directly. Otherwise the result refers to
+// the whole group, and a further lookup picks one endpoint.
 func (c *chooser) groupOption(members []uint8, tier Tier) option {
 	first, count := uint8(0), 0
 	for _, e := range members {

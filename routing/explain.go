@@ -37,7 +37,8 @@ func (s *Snapshot) Explain(q *Query) *Trace {
 	return t
 }
 
-// walk calls eval repeatedly, starting at c, until it reaches an answer. t may be nil.
+// walk follows the routing choices for query k, starting at c, until it reaches an answer. It
+// records each choice in t, unless t is nil.
 func (s *Snapshot) walk(c Choice, k *queryKey, t *Trace) (SetID, Reason) {
 	reason, at := ReasonAvailable, nodeID(0)
 	for {
@@ -62,8 +63,9 @@ func (s *Snapshot) walk(c Choice, k *queryKey, t *Trace) (SetID, Reason) {
 	}
 }
 
-// newStep starts the trace step for a node and lists its candidates. If members is not nil, the
-// step is for that group of the node's endpoints.
+// newStep creates the trace entry for the profile or gateway set id, and lists a profile's
+// endpoints in it. If members is not nil, the entry describes a choice among those equally ranked
+// endpoints.
 func (s *Snapshot) newStep(id nodeID, members []uint8, k *queryKey) Step {
 	if gs := s.nodes[id].gatewaySet; gs != nil {
 		name := s.plan.Locations[gs.location].Display
@@ -100,8 +102,8 @@ func (s *Snapshot) newStep(id nodeID, members []uint8, k *queryKey) Step {
 	return step
 }
 
-// explainSkipped adds a reason to each candidate that was skipped because it is disabled or in a
-// lower tier.
+// explainSkipped adds an explanation to each endpoint that was passed over because it is disabled
+// or less available than the others.
 func (t *Step) explainSkipped() {
 	if t == nil {
 		return
@@ -128,7 +130,7 @@ func (t *Step) explainSkipped() {
 	}
 }
 
-// describe writes an answer set into an outcome.
+// describe fills in the CNAME, addresses and endpoint names of o from set.
 func (s *Snapshot) describe(o *Outcome, set AnswerSet) {
 	o.CNAME = set.Name
 	for _, a := range slices.Concat(set.IPv4, set.IPv6) {
@@ -144,15 +146,19 @@ func (s *Snapshot) describe(o *Outcome, set AnswerSet) {
 	}
 }
 
-// Trace is a decision with every step, every candidate and why it was chosen or
-// not. Its JSON form is part of the admin API.
+// Trace records how a query was answered, including why each endpoint was or was not chosen. Its
+// JSON form is part of the admin API.
 type Trace struct {
 	Profile ProfileName `json:"profile"`
-	Client  string      `json:"client"` // the address, with a prefix length if the query has a client subnet
-	Geo     []GeoCode   `json:"geo"`    // known location of the client, most specific first
-	Block   string      `json:"block"`  // the block of the client table that contains the client
-	Steps   []Step      `json:"steps"`
-	Outcome Outcome     `json:"outcome"`
+	// Client is the query's client subnet in CIDR notation, or else the resolver's address.
+	Client string `json:"client"`
+	// Geo lists the geographic areas that contain the client, most specific first.
+	Geo []GeoCode `json:"geo"`
+	// Block is the CIDR prefix under which the client was found in the ClientTable.
+	Block string `json:"block"`
+
+	Steps   []Step  `json:"steps"`
+	Outcome Outcome `json:"outcome"`
 }
 
 // Outcome is the Decision in readable form.
@@ -160,22 +166,30 @@ type Outcome struct {
 	CNAME     string   `json:"cname,omitempty"`
 	Addresses []string `json:"addresses,omitempty"`
 	TTL       uint32   `json:"ttl"`
-	Scope     uint8    `json:"scope"` // ECS SCOPE PREFIX-LENGTH
-	Reason    Reason   `json:"reason"`
-	Endpoints []string `json:"endpoints,omitempty"` // the returned endpoints as "profile/endpoint", or the location's name
-	Explored  bool     `json:"explored,omitempty"`  // true if the client is sent to another location to measure its latency
+	// Scope is the prefix length of the client network for which the answer may be cached.
+	Scope uint8 `json:"scope"`
+
+	Reason Reason `json:"reason"`
+	// Endpoints names the returned endpoints as "profile/endpoint". If the answer consists of a
+	// location's gateways, it holds the location's name instead.
+	Endpoints []string `json:"endpoints,omitempty"`
+	// Explored is true if the client is sent to another location to measure its latency.
+	Explored bool `json:"explored,omitempty"`
 }
 
-// Step describes the choice made at one node of the decision.
+// Step describes one choice on the way to an answer, such as a profile choosing an endpoint.
 type Step struct {
-	Name       string       `json:"name"` // a profile, a group of equally ranked endpoints, or a location
-	Method     string       `json:"method"`
-	Candidates []Candidate  `json:"candidates,omitempty"`
-	Notes      []string     `json:"notes,omitempty"`
-	Explore    LocationName `json:"explore,omitempty"` // the location that gets a few of the client's queries to measure its latency
+	// Name identifies the profile, group of endpoints or location within which the choice is made.
+	Name string `json:"name"`
+
+	Method     string      `json:"method"`
+	Candidates []Candidate `json:"candidates,omitempty"`
+	Notes      []string    `json:"notes,omitempty"`
+	// Explore is the location that gets a few of this client's queries to measure latency, if any.
+	Explore LocationName `json:"explore,omitempty"`
 }
 
-// Candidate is an endpoint and why it was chosen or not.
+// Candidate describes an endpoint that was considered, and why it was or was not chosen.
 type Candidate struct {
 	Endpoint EndpointName `json:"endpoint"`
 	Status   string       `json:"status"`
@@ -230,7 +244,8 @@ func (t *Step) write(b *strings.Builder) {
 			mark = "*"
 		}
 		if c.Tier == TierDrill.String() {
-			c.Tier = "drained" // a partial drain has the same tier as a drill
+			// TierDrill covers drains as well as drills, so show the more general word.
+			c.Tier = "drained"
 		}
 		fmt.Fprintf(b, "  %s %-20s %-17s %-10s %s\n", mark, c.Endpoint, c.Status, c.Tier, c.Why)
 	}

@@ -5,9 +5,9 @@ import (
 	"slices"
 )
 
-// Exploration sends a small share of some clients' queries to another location
-// than their nearest, so that the round-trip time to it can be measured. The client
-// table names the location (ClassInfo.Explore), and the plan sets the share.
+// Exploration sends a small share of a client's queries to a location other than its nearest, so
+// that the round-trip time to that location can be measured. ClassInfo.Explore names the location,
+// and Plan.Exploration sets the share.
 
 // explorationThreshold scales a share between 0 and 1 to the range of a uint64.
 func explorationThreshold(share float64) uint64 {
@@ -26,9 +26,11 @@ func (s *Structure) explores(q *Query) bool {
 	return s.exploreThreshold != 0 && !q.NoExploration && mix(q.Draw*saltExplore) > ^s.exploreThreshold
 }
 
-// applyExploration returns exploring if the query was selected to measure another location's
-// latency, and usual otherwise. It sets k.explored if that changes the result. It sets k.diverges
-// if the two options differ and either leads to a further lookup table.
+// applyExploration picks between two routing results. It returns the argument exploring if the
+// query was selected to measure another location's latency, and the argument usual otherwise.
+//
+// It sets k.explored if the query was redirected. It sets k.diverges if the two results differ and
+// at least one needs a further table lookup.
 func (k *queryKey) applyExploration(usual, exploring option) option {
 	if usual == exploring {
 		return usual
@@ -41,9 +43,9 @@ func (k *queryKey) applyExploration(usual, exploring option) option {
 	return exploring
 }
 
-// markExplorable marks the endpoints that exploration may use. Exploration must not put a client at
-// risk, so the endpoint has to be fully available and have every address family that the profile
-// returns.
+// markExplorable marks the endpoints that clients may be redirected to in order to measure latency.
+// A measurement must not put a client at risk, so the endpoint has to be fully available and have
+// every address family that the profile returns.
 func (p *publisher) markExplorable(n *profileNode, st *profileState) {
 	st.explorable = !n.confinesClients() && st.topTier == TierAvailable
 	for i := range st.endpoints {
@@ -67,14 +69,16 @@ func (p *publisher) targetExplorable(target Choice) bool {
 	return p.next.profile[id].explorable
 }
 
-// canExplore reports whether exploration may use the endpoints of one location.
+// canExplore reports whether clients may be redirected to a location to measure its latency.
+// members holds the indexes of the endpoints in that location.
 func (c *chooser) canExplore(members []uint8) bool {
 	candidates := c.inTier(TierAvailable, members)
 	return len(candidates) > 0 && !slices.ContainsFunc(candidates, func(e uint8) bool { return !c.endpoints[e].explorable })
 }
 
-// explore redirects a query to info.Explore to measure the latency of that location. It returns
-// usual if the query was not selected for exploration or the location is not fully available.
+// explore redirects a query to the location info.Explore to measure its latency. It returns the
+// normal result, usual, if the query was not selected for measurement or the location is not fully
+// available.
 func (c *chooser) explore(info *ClassInfo, usual option, k *queryKey, t *Step) option {
 	if !info.Explores || c.snapshot.exploreThreshold == 0 {
 		return usual
@@ -107,9 +111,9 @@ func (c *chooser) explore(info *ClassInfo, usual option, k *queryKey, t *Step) o
 	return o
 }
 
-// addExploration fills p.explore, which says where each client class is sent to measure latency.
-// Its values are indexes into the available locations. Clients are redirected only to explorable
-// locations.
+// addExploration fills p.explore with the location that each class of clients is sent to for
+// latency measurement. Each location is stored as an index into the slice available. Clients are
+// redirected only to the locations listed in explorable.
 func (s *Structure) addExploration(p *projection, available, explorable []LocationID) {
 	if len(explorable) == 0 {
 		return

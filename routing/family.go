@@ -2,8 +2,8 @@ package routing
 
 import "slices"
 
-// A profile with PartialFamilies routes each address family separately. For a query, the
-// endpoints without an address in its family are treated as disabled.
+// A profile with PartialFamilies routes A and AAAA queries separately. An endpoint that has no
+// address of the queried type is treated as disabled for that query.
 
 // String returns IPv4 or IPv6.
 func (f Family) String() string { return [...]string{"IPv4", "IPv6"}[f] }
@@ -26,7 +26,8 @@ func (p *publisher) markSkipped(n *profileNode, st *profileState) {
 	}
 }
 
-// differsByFamily reports whether the profile needs a table for each family.
+// differsByFamily reports whether A and AAAA queries skip different endpoints, and therefore need
+// separate lookup tables.
 func (st *profileState) differsByFamily() bool {
 	return slices.ContainsFunc(st.endpoints, func(e endpointState) bool { return e.skipped[IPv4] != e.skipped[IPv6] })
 }

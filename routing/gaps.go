@@ -5,8 +5,9 @@ import (
 	"iter"
 )
 
-// fillGaps calls add for every block, and inserts blocks of class 0 so that the whole address space
-// is covered.
+// fillGaps calls add for every CIDR block, and for extra blocks that cover the gaps between them.
+// The extra blocks get class 0, the class of unknown clients. classes is the number of valid
+// ClassIDs.
 func fillGaps(blocks iter.Seq[Block], classes int, add func(first uint128, prefixBits int, class ClassID, width int)) error {
 	c := gapFiller{classes: classes, width: 32, add: add}
 	for b := range blocks {
@@ -32,7 +33,7 @@ type gapFiller struct {
 	width   int // address length in bits
 	add     func(first uint128, prefixBits int, class ClassID, width int)
 	next    uint128 // the first address not yet covered
-	started bool    // at least one block of this family has been added
+	started bool    // true once a block of this address family has been added
 }
 
 // end returns the family's last address plus one. For IPv6, this wraps to 0.
@@ -55,7 +56,8 @@ func (c *gapFiller) addBlock(b Block) error {
 	return nil
 }
 
-// finishFamily fills the remaining addresses and resets c for the next family.
+// finishFamily covers the rest of the current address family with blocks for unknown clients, and
+// resets c for the next family.
 func (c *gapFiller) finishFamily() {
 	if !c.started || c.next != c.end() {
 		c.gap(c.end())
@@ -63,7 +65,8 @@ func (c *gapFiller) finishFamily() {
 	c.next, c.started = uint128{}, false
 }
 
-// gap fills the range [c.next, to) with CIDR blocks of class 0. The range must not be empty.
+// gap covers the address range [c.next, to) with CIDR blocks for unknown clients (class 0). The
+// range must not be empty.
 func (c *gapFiller) gap(to uint128) {
 	for {
 		size := min(c.next.trailingZeros(), c.width)

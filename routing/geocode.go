@@ -28,8 +28,8 @@ const (
 	americanStates   = "AK AL AR AZ CA CO CT DC DE FL GA HI IA ID IL IN KS KY LA MA MD ME MI MN MO MS MT NC ND NE NH NJ NM NV NY OH OK OR PA RI SC SD TN TX UT VA VT WA WI WV WY"
 )
 
-// geoGroup is a node of the hierarchy. members lists its children, separated by spaces. States are
-// listed without their country prefix.
+// geoGroup is a world region with its countries, or a country with its states. members lists their
+// codes, separated by spaces. States are listed without their country prefix.
 type geoGroup struct {
 	code    GeoCode
 	members string

@@ -6,10 +6,12 @@ import (
 	"strings"
 )
 
-// geographic chooses the endpoint that is mapped to the client's most specific code.
+// geographic chooses the endpoint that is mapped to the smallest geographic area containing the
+// client.
 //
-// By default, it considers only the highest tier. If the mapped endpoint is down, the client gets
-// the endpoint for the next larger area, and finally any candidate.
+// By default, it considers only the endpoints in the best availability tier. If the mapped endpoint
+// is down, the client gets the endpoint for the next larger area, and finally any endpoint in that
+// tier.
 //
 // A strict profile behaves like Azure. It ignores health, and returns NODATA if no enabled endpoint
 // matches. An endpoint in a drill is used only if no other matches.
@@ -62,8 +64,9 @@ func (c *chooser) geoRounds() (r geoRounds) {
 	return r
 }
 
-// match returns the endpoint mapped to the most specific code in chain. It searches r[0] first, and
-// then r[1].
+// match returns the index of the endpoint for a client, and the geographic code that matched. chain
+// lists the areas that contain the client, most specific first. The endpoints in r[0] are tried
+// before those in r[1].
 func (r geoRounds) match(chain []GeoCode, mapping map[GeoCode]uint8) (uint8, GeoCode, bool) {
 	for i := range r {
 		for _, code := range chain {
@@ -75,8 +78,8 @@ func (r geoRounds) match(chain []GeoCode, mapping map[GeoCode]uint8) (uint8, Geo
 	return 0, "", false
 }
 
-// geographicTable builds a table with an option for each endpoint, and one for clients without a
-// match.
+// geographicTable builds the lookup table of a Geographic profile. It has one result for each
+// endpoint, and one for clients that match no endpoint.
 func (p *publisher) geographicTable(c *chooser) *lookupTable {
 	if c.n.Residency {
 		return p.residencyTable(c)
@@ -105,8 +108,8 @@ func (p *publisher) geographicTable(c *chooser) *lookupTable {
 	return out
 }
 
-// geo refuses unknown codes, codes mapped twice, and mappings that leave some
-// clients without an answer.
+// geo validates a Geographic profile. It reports unknown codes, codes that are mapped twice, and
+// mappings that leave some clients without an answer.
 func (c *checker) geo(p *Profile) {
 	owner := map[GeoCode]EndpointName{}
 	for i := range p.Endpoints {

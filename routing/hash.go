@@ -63,8 +63,8 @@ const (
 	saltShed = 0x73686564
 	saltRing = 0x72696e67
 
-	// saltExplore is multiplied with Query.Draw rather than XORed, so that a Draw of 0 stays 0 and
-	// disables exploration.
+	// saltExplore is used to select the queries that are redirected to measure latency. It is
+	// multiplied by Query.Draw rather than XORed, so that a Draw of 0 is never selected.
 	saltExplore = 0x9e3779b97f4a7c15
 )
 
@@ -77,10 +77,16 @@ type queryKey struct {
 	draw      uint64
 	family    Family
 
-	steering bool // true to list only the locations that automatic steering may use
-	explore  bool // true if the query may be redirected to measure latency
-	explored bool // true if the query has been redirected to measure latency
-	diverges bool // true if redirecting the query to measure latency leads to different lookup tables
+	// steering restricts the result to locations that automatic steering may move clients to. Only
+	// SteeringChoices sets it.
+	steering bool
+	// explore is true if the query may be redirected to another location to measure latency.
+	explore bool
+	// explored is set once the query has actually been redirected.
+	explored bool
+	// diverges is true if a redirected query and a normal one would read different lookup tables,
+	// and so might get different client subnet scopes.
+	diverges bool
 }
 
 // hash returns a pseudorandom number for the query. With a client subnet, it is the same for the
@@ -92,5 +98,5 @@ func (k *queryKey) hash(seed, salt uint64) uint64 {
 	return mix(k.draw ^ seed ^ salt<<20)
 }
 
-// slot reduces the result of hash to the range [0, Slots).
+// slot hashes the query into one of the Slots buckets that are used to divide traffic.
 func (k *queryKey) slot(seed, salt uint64) uint16 { return uint16(k.hash(seed, salt) >> 52) }

@@ -2,15 +2,15 @@ package routing
 
 import "cmp"
 
-// Homes returns the location that each endpoint belongs to, by EndpointID. It is like
-// Endpoint.Home, but includes the endpoints of a nested profile that is bound to a location.
+// Homes returns the location that each endpoint belongs to, indexed by EndpointID. Unlike with
+// Endpoint.Home, the endpoints of a nested profile inherit the location of their parent endpoint.
 func (p *Plan) Homes() []LocationName {
 	return p.Locate(func(_ EndpointID, e *Endpoint) LocationName { return e.Home() })
 }
 
-// Locate returns the location of each endpoint, by EndpointID. The callback supplies an endpoint's
-// own location, or "". An endpoint without one inherits the location of its parent endpoints, if
-// they all agree.
+// Locate returns the location of each endpoint, indexed by EndpointID. It calls own to get an
+// endpoint's location. If own returns "", the endpoint inherits the location of the parent
+// endpoints that point to its profile, provided that they all have the same location.
 func (p *Plan) Locate(own func(EndpointID, *Endpoint) LocationName) []LocationName {
 	var out []LocationName
 	var owners []ProfileName

@@ -1,6 +1,6 @@
 package routing
 
-// Intersection is a pair of overlapping blocks from two client tables.
+// Intersection is a pair of overlapping CIDR blocks, one from each of two ClientTables.
 type Intersection struct {
 	A, B BlockID // A is a block of the first table, and B of the second
 	Bits uint8   // prefix length of the smaller block

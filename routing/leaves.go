@@ -5,12 +5,15 @@ import (
 	"slices"
 )
 
-// leaf is an endpoint at the bottom of a profile tree, with the properties that it inherits from
-// its parents.
+// leaf is an endpoint that does not point to a nested profile. It includes the location and
+// availability that the endpoint inherits from parent profiles.
 type leaf struct {
-	id   EndpointID
-	home LocationName // the endpoint's own or inherited location, or ""
-	tier Tier         // lowest tier of the endpoint and its parents; a drain or an outage drill counts as TierDrill
+	id EndpointID
+	// home is the endpoint's own or inherited location, or empty if it has none.
+	home LocationName
+	// tier is the worst availability tier among the endpoint and its parent endpoints. It is at
+	// most TierDrill if any of them is being drained or is in a drill.
+	tier Tier
 }
 
 // leaves lists the given endpoints of a profile, replacing nested profiles by their endpoints.
@@ -36,7 +39,8 @@ func (s *Snapshot) leaves(root *profileNode, endpoints []uint8) (out []leaf) {
 	return out
 }
 
-// HomeOf returns the location that an answer of a profile belongs to, or "" if there is none.
+// HomeOf returns the location that the profile's answer id sends clients to, or "" if the answer
+// belongs to no location.
 func (s *Snapshot) HomeOf(profile ProfileID, id SetID) LocationName {
 	set, n := s.set(id), s.nodes[profile].profile
 	if set.Location != NoLocation {

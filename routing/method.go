@@ -5,7 +5,7 @@ import "fmt"
 // Method is a traffic-routing method. The names are Azure Traffic Manager's.
 type Method uint8
 
-// The traffic-routing methods. Each has a row in algorithms.
+// The traffic-routing methods. The function algorithms lists their implementations.
 const (
 	Performance Method = iota
 	Priority

@@ -2,11 +2,11 @@ package routing
 
 import "cmp"
 
-// defaultMaxReturn is the same default as in Azure.
+// defaultMaxReturn is the default number of endpoints in a MultiValue answer, as in Azure.
 const defaultMaxReturn = 2
 
 // multiValue returns up to MaxReturn endpoints of the queried address family. It takes consecutive
-// candidates from a circular list, starting at a random position.
+// entries from a circular list of the healthiest endpoints, starting at a random position.
 func (c *chooser) multiValue(k *queryKey, t *Step) option {
 	r, tiers := c.rings()
 	f := r.family(k.family)

@@ -40,8 +40,9 @@ type oddsWalker struct {
 // slotRange is the half-open range of hash slots [from, to).
 type slotRange struct{ from, to uint16 }
 
-// read visits every possible result of a lookup table. It considers only clients in the given range
-// of hash slots, because an earlier table may have sent the other clients elsewhere.
+// read visits every possible result of lookup table p. c holds the probability of reaching p. Only
+// clients that hash into the slot range in are considered, because an earlier table may have sent
+// the others elsewhere.
 func (o *oddsWalker) read(at nodeID, p *lookupTable, in slotRange, c Chance) {
 	switch {
 	case p.kind == tableByFamily:
@@ -100,7 +101,8 @@ func (o *oddsWalker) split(at nodeID, p *split, in slotRange, c Chance) {
 	}
 }
 
-// follow descends into an option that is chosen with the given probability.
+// follow yields the routing result next if it is a final answer, and otherwise visits the table
+// that it points to. part is the probability that the current table chooses next.
 func (o *oddsWalker) follow(at nodeID, next option, in slotRange, c Chance, part float64) {
 	if part == 0 {
 		return

@@ -7,12 +7,14 @@ import (
 	"strings"
 )
 
-// performance chooses the candidate nearest to the client. If several are equally near, clients are
-// spread evenly over them. If no latency is known, clients are spread over all candidates.
+// performance chooses the candidate nearest to the client. The candidates are the endpoints in the
+// best availability tier. If several are equally near, clients are spread evenly over them. If no
+// latency is known, clients are spread over all candidates.
 func (c *chooser) performance(k *queryKey, t *Step) option {
 	info := c.snapshot.clients.Info(k.class)
 	top, rank := c.topTier(), 1
-	var nearest []uint8 // the nearest group of endpoints that includes a candidate
+	// nearest will hold the closest group of endpoints in which at least one can be chosen.
+	var nearest []uint8
 	for near := range info.Groups() {
 		members := c.n.endpointsIn(near)
 		for _, e := range members {
@@ -46,9 +48,9 @@ func (c *chooser) noteNearest(candidates []uint8, t *Step) {
 	t.note("%s are in equally near locations, so clients are spread evenly over them", strings.Join(names, ", "))
 }
 
-// performanceTable builds the lookup table of a Performance profile. The table starts with an
-// option for each usable location. Next comes one option for clients with unknown latency, and then
-// one for each set of equally near locations.
+// performanceTable builds the lookup table of a Performance profile. Its list of results starts
+// with one for each usable location. Next comes one for clients with unknown latency, and then one
+// for each set of equally near locations.
 func (p *publisher) performanceTable(c *chooser) *lookupTable {
 	top := c.topTier()
 	out := &lookupTable{kind: tableByClass, options: make([]option, 0, len(c.n.byLocation)+1)}
@@ -88,11 +90,12 @@ func (p *publisher) performanceTable(c *chooser) *lookupTable {
 	return out
 }
 
-// nearest returns a projection that maps each client class to the index in available of its nearest
-// location. Locations that are not in the plan are ignored.
+// nearest maps each class of clients to the nearest of the given locations. Each location is stored
+// as an index into the slice available. Locations that are not in the plan are ignored.
 //
-// Values beyond the end of the slice have special meanings. len(available) means that no latency is
-// known. len(available)+1+i means that the locations in the projection's ties[i] are equally near.
+// Indexes beyond the end of the slice have special meanings. len(available) means that no latency
+// is known. len(available)+1+i means that several locations are equally near, and ties[i] of the
+// result lists them.
 func (s *Structure) nearest(available []LocationID) *projection {
 	index := make([]uint16, len(s.plan.Locations))
 	for i := range index {

@@ -5,7 +5,8 @@ import (
 )
 
 // PossibleAnswers returns every answer that a profile can give to any client. It assumes that any
-// client can reach each nested profile. If drained is true, partial drains are treated as complete.
+// client can reach each nested profile. If drained is true, an endpoint that is partly drained is
+// treated as fully drained.
 func (s *Snapshot) PossibleAnswers(id ProfileID, drained bool) (out []SetID) {
 	type table struct {
 		at   nodeID
@@ -34,7 +35,8 @@ func (s *Snapshot) PossibleAnswers(id ProfileID, drained bool) (out []SetID) {
 	return slices.DeleteFunc(slices.Compact(out), func(id SetID) bool { return id == NoSet })
 }
 
-// usedOptions returns a table's options, leaving out those that no client can get.
+// usedOptions returns the routing results in table p that at least one client can get. If drained
+// is true, an endpoint that is partly drained is treated as fully drained.
 func (s *Snapshot) usedOptions(p *lookupTable, drained bool) (out []option) {
 	switch p.kind {
 	case tableFixed:

@@ -2,8 +2,8 @@ package routing
 
 import "slices"
 
-// priority chooses the candidate with the lowest priority number. If several have that number,
-// clients are spread evenly over them.
+// priority chooses the endpoint with the lowest priority number among those in the best
+// availability tier. If several have that number, clients are spread evenly over them.
 func (c *chooser) priority(_ *queryKey, t *Step) option {
 	for e := range c.n.Endpoints {
 		if t == nil {
@@ -21,7 +21,7 @@ func (c *chooser) priority(_ *queryKey, t *Step) option {
 func (p *publisher) priorityTable(c *chooser) *lookupTable { return fixedTable(c.priority(nil, nil)) }
 
 // prepareOrder sorts the endpoints by priority. Endpoints without a priority come last, in list
-// order, which corresponds to the order of creation in Azure.
+// order. This matches Azure, which ranks them in the order in which they were created.
 func (n *profileNode) prepareOrder(slotTables) {
 	next := MaxPriority
 	for i := range n.Endpoints {
@@ -36,5 +36,5 @@ func (n *profileNode) prepareOrder(slotTables) {
 	n.setPeers(number)
 }
 
-// priorityGroups lists the endpoints of each priority.
+// priorityGroups returns the sets of endpoints that have the same priority.
 func (n *profileNode) priorityGroups([][]LocationID) [][]uint8 { return slices.Clone(n.peers) }

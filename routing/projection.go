@@ -2,22 +2,30 @@ package routing
 
 import "slices"
 
-// maxExact limits how many projections Snapshot.Exact optimizes, because each needs one byte per
-// client address block. The others keep longer ECS scopes.
+// maxExact limits the number of projections (mappings from client to routing result) for which
+// Snapshot.Exact computes the shortest client subnet scopes. Each one costs a byte per CIDR block
+// in the ClientTable. The rest keep longer scopes, which are correct but less cacheable.
 const maxExact = 256
 
-// projection maps every client class to an option of a lookup table. Profiles with the same mapping
-// share one projection. Projections are cached across snapshots, so returning to an earlier state
-// does not recompute them.
+// projection maps every class of clients (see ClassInfo) to one of the routing results in a lookup
+// table. Profiles with the same mapping share one projection. Projections are cached across
+// snapshots, so returning to an earlier state does not recompute them.
 type projection struct {
-	options []uint16       // indexes into lookupTable.options, by ClassID
-	ties    [][]LocationID // groups of equally near locations with more than one available member
-	bits    []uint8        // minimal ECS scopes, by BlockID; nil until Exact computes them
+	// options holds, for each ClassID, the index of its result in lookupTable.options.
+	options []uint16
+	// ties lists the sets of locations over which some clients are spread, because the locations
+	// are equally near and at least two of them are available.
+	ties [][]LocationID
+	// bits holds the shortest valid client subnet scope for each BlockID, as a prefix length. It is
+	// nil until Snapshot.Exact computes it.
+	bits []uint8
 
-	explore []uint16 // replaces options for queries redirected to measure latency; nil if identical to options
+	// explore is used instead of options for queries that are redirected to measure latency. It is
+	// nil if it would equal options.
+	explore []uint16
 }
 
-// project builds a projection by calling optionOf for each class.
+// project maps each class of clients to the result index that optionOf returns for it.
 func (s *Structure) project(optionOf func(*ClassInfo) uint16) *projection {
 	p := &projection{options: make([]uint16, s.clients.Classes())}
 	for i := range p.options {
@@ -27,7 +35,8 @@ func (s *Structure) project(optionOf func(*ClassInfo) uint16) *projection {
 	return p
 }
 
-// liveProjections reports for each projection whether a table uses it.
+// liveProjections reports, for each cached client mapping in s.proj, whether a lookup table still
+// uses it.
 func (s *Snapshot) liveProjections() []bool {
 	live := make([]bool, len(s.proj))
 	var mark func(p *lookupTable)
@@ -47,7 +56,8 @@ func (s *Snapshot) liveProjections() []bool {
 	return live
 }
 
-// onlyLiveProjections returns the interned projections that are in use.
+// onlyLiveProjections returns copies of the caches s.proj and s.projByKey without the entries that
+// no lookup table uses.
 func (s *Snapshot) onlyLiveProjections() ([]*projection, map[string]int32) {
 	live := s.liveProjections()
 	var list []*projection
@@ -61,10 +71,10 @@ func (s *Snapshot) onlyLiveProjections() ([]*projection, map[string]int32) {
 	return list, byKey
 }
 
-// Exact returns a copy of the snapshot with minimal ECS scopes. A minimal scope is the shortest
-// prefix in which all clients get the same decision. Publish may return longer scopes, which are
-// correct but less cacheable. Call Exact in the background, because each new projection takes
-// several milliseconds.
+// Exact returns a copy of the snapshot with minimal EDNS Client Subnet (ECS) scopes. A minimal
+// scope is the shortest prefix in which all clients get the same decision. Publish may return
+// longer scopes, which are correct but less cacheable. Call Exact in the background, because it
+// takes several milliseconds for each new mapping from clients to results.
 func (s *Snapshot) Exact() *Snapshot {
 	out := *s
 	out.proj = slices.Clone(s.proj)
@@ -85,7 +95,7 @@ func (s *Snapshot) Exact() *Snapshot {
 	return &out
 }
 
-// mergedPrefix is a CIDR prefix that consists of consecutive blocks.
+// mergedPrefix is a CIDR prefix formed by merging adjacent blocks of a ClientTable.
 type mergedPrefix struct {
 	first   int // index of the first block in the prefix
 	bits    uint8
@@ -93,14 +103,14 @@ type mergedPrefix struct {
 	uniform bool // true if all blocks in the prefix are routed identically
 }
 
-// minimalScopes returns, for each block, the length of the shortest enclosing prefix whose blocks
-// all have the same option.
+// minimalScopes returns, for each CIDR block, the length of the shortest enclosing prefix in which
+// all clients get the same routing result. options holds the result for each ClassID.
 //
 // It merges sibling prefixes bottom-up. The blocks are sorted, so a stack can hold each left
 // sibling until its right sibling is complete.
 //
-// Scope 0 means that the answer is valid for every client. It is therefore used only if all of IPv4
-// and IPv6 have the same option.
+// A length of 0 tells resolvers that the answer is valid for every client. It is therefore used
+// only if all of IPv4 and IPv6 get the same result.
 func (t *ClientTable) minimalScopes(options []uint16) []uint8 {
 	out := make([]uint8, len(t.bits))
 	n4 := len(t.start4)
@@ -137,8 +147,8 @@ func (t *ClientTable) merge(out []uint8, options []uint16, from, to int) {
 	}
 }
 
-// setScope sets the ECS scope of all blocks in s to the prefix length of s. It does nothing unless
-// those blocks are routed identically.
+// setScope stores the prefix length of s in out[s.first:end], as the client subnet scope of those
+// CIDR blocks. It does nothing unless all of them are routed identically.
 func setScope(out []uint8, s mergedPrefix, end int) {
 	if !s.uniform {
 		return

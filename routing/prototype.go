@@ -53,7 +53,8 @@ func appendText(b []byte, texts ...string) []byte {
 	return b
 }
 
-// copyFrom copies the compiled fields of a prototype, keeping n's identity and seed.
+// copyFrom copies the compiled fields from prototype, which is a profile with the same settings. n
+// keeps its own name, IDs and hash seed.
 func (n *profileNode) copyFrom(prototype *profileNode) {
 	own := *n
 	*n = *prototype

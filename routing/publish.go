@@ -5,8 +5,9 @@ import (
 	"slices"
 )
 
-// The caches of answer sets and projections are compacted when they exceed these sizes. Large plans
-// get a higher limit, which is four times the number of entries in use.
+// Each snapshot inherits two caches from the previous one: DNS answers, and projections (mappings
+// from client to routing result). Unused entries are dropped when a cache has more entries than its
+// limit below. For large plans, the limit grows to four times the number of entries in use.
 const (
 	maxCarriedSets        = 1 << 16
 	maxCarriedProjections = 1 << 10
@@ -50,19 +51,28 @@ func (s *Snapshot) Update(c *Change) *Snapshot {
 	return p.finish()
 }
 
-// publisher derives a new Snapshot from the previous one. It recomputes the nodes that a change
-// affects, children before parents, and reuses the rest.
+// publisher derives a new Snapshot from the previous one. It recomputes the gateway sets and
+// profiles that a change affects, nested profiles before their parents, and reuses the rest.
 type publisher struct {
-	next             *Snapshot
-	prev             *Snapshot                 // snapshot whose tables may be reused, or nil to rebuild everything
-	dirty            []bool                    // whether a profile must be recomputed, by ProfileID
-	edited           []bool                    // whether a profile's state has been copied for writing, by ProfileID
-	todo             [MaxDepth + 1][]ProfileID // profiles to recompute, by the number of nesting levels below them
+	next *Snapshot
+	// prev is the snapshot whose tables may be reused, or nil if everything must be rebuilt.
+	prev *Snapshot
+	// dirty records, for each ProfileID, whether the profile must be recomputed.
+	dirty []bool
+	// edited records, for each ProfileID, whether next has its own copy of the profile's state,
+	// which is safe to modify.
+	edited []bool
+	// todo lists the profiles to recompute. todo[h] holds those that have h levels of nested
+	// profiles below them.
+	todo [MaxDepth + 1][]ProfileID
+
 	sharedStates     map[sharedStateKey]*profileState
 	dirtyLocations   []LocationID // locations whose gateways have changed
 	dirtyGatewaySets []nodeID     // gateway sets that must be recomputed
-	slotTables       slotTables   // the slot tables built for this Snapshot
-	projOwned        bool
+	// slotTables caches the weighted assignments of clients to endpoints built in this update.
+	slotTables slotTables
+
+	projOwned bool
 }
 
 // sharedStateKey is equal for profiles that can share one profileState.
@@ -118,13 +128,14 @@ func (s *Structure) emptySnapshot() *Snapshot {
 	return out
 }
 
-// needsCompaction reports whether the cache of answer sets or projections has exceeded its limit.
+// needsCompaction reports whether the cache of DNS answers or the cache of client mappings (s.proj)
+// has exceeded its size limit.
 func (s *Snapshot) needsCompaction() bool {
 	return len(s.dynamic.sets) > s.maxSets || len(s.proj) > s.maxProjections
 }
 
-// compact drops the cached answer sets and the unused projections. It starts a new generation of
-// SetIDs.
+// compact empties the cache of DNS answers and drops the unused client mappings from s.proj. It
+// increments s.generation, because the answers will get new SetIDs.
 func (s *Snapshot) compact() {
 	s.generation++
 	s.maxSets = max(maxCarriedSets, 4*s.liveSets())
@@ -178,7 +189,8 @@ func (p *publisher) setLocation(id LocationID, l *LocationState) {
 	if old.equal(l) {
 		return
 	}
-	if !old.sameGateways(l) && p.prev != nil { // without prev, all locations are already dirty
+	// If p.prev is nil, every location is already marked for recomputation.
+	if !old.sameGateways(l) && p.prev != nil {
 		p.dirtyLocations = append(p.dirtyLocations, id)
 	}
 	*old = *l
@@ -191,7 +203,8 @@ func (p *publisher) setLocation(id LocationID, l *LocationState) {
 	}
 }
 
-// finish computes everything that depends on the changes.
+// finish recomputes the gateway sets and profiles that are marked dirty, and returns the new
+// Snapshot.
 func (p *publisher) finish() *Snapshot {
 	for _, l := range p.dirtyLocations {
 		p.dirtyGatewaySets = append(p.dirtyGatewaySets, p.next.gatewaySetsIn[l]...)
@@ -204,8 +217,8 @@ func (p *publisher) finish() *Snapshot {
 			st := p.stateOf(p.next.nodes[id].profile)
 			p.next.profile[id], p.next.tables[id] = st, st.table
 			if p.prev == nil || p.next.profile[id].summary == p.prev.profile[id].summary {
-				// A full rebuild recomputes the parents anyway, and an unchanged summary cannot
-				// affect them.
+				// The parent profiles need not be marked dirty. Either a full rebuild has already
+				// marked them, or nothing that they depend on has changed.
 				continue
 			}
 			for _, parent := range p.next.parents[id] {
@@ -217,7 +230,8 @@ func (p *publisher) finish() *Snapshot {
 	return p.next
 }
 
-// stateOf returns the state of n, shared with an equal profile if there is one.
+// stateOf computes the state of profile n. It reuses the result of another profile if both have the
+// same settings, health and overrides.
 func (p *publisher) stateOf(n *profileNode) *profileState {
 	st := p.next.profile[n.id]
 	if n.prototype == nil {
@@ -233,8 +247,7 @@ func (p *publisher) stateOf(n *profileNode) *profileState {
 	return p.sharedStates[key]
 }
 
-// assessProfile computes the state of n's endpoints and of n, and makes its
-// tables.
+// assessProfile computes the status of profile n and its endpoints, and builds its lookup tables.
 func (p *publisher) assessProfile(n *profileNode) *profileState {
 	st := p.next.profile[n.id]
 	if !p.edited[n.id] {
@@ -283,9 +296,9 @@ func (p *publisher) summarize(n *profileNode, st *profileState) {
 		e := &st.endpoints[i]
 		seen[e.status] = true
 		if e.tier == TierOff {
-			// A Stopped endpoint normally has no known address. The exception is a nested profile,
-			// which is also Stopped if all its endpoints are disabled, so its own missingAddress is
-			// used.
+			// Record whether the endpoint is unusable because it has no known address. The status
+			// Stopped normally means this. However, a nested profile is also Stopped if all its
+			// endpoints are disabled, so check the nested profile's missingAddress too.
 			child, isNode := n.static[i].node()
 			lacks := !isNode || p.next.nodes[child].profile == nil || p.next.profile[child].missingAddress
 			sum.missingAddress = sum.missingAddress || e.status == Stopped && lacks
@@ -305,7 +318,8 @@ func (p *publisher) summarize(n *profileNode, st *profileState) {
 	sum.status = profileStatus(st.override, seen)
 }
 
-// count adds an endpoint to the summary. The endpoint must not be in TierOff.
+// count adds endpoint e, which returns the record types in a, to the summary's totals. The endpoint
+// must not be in TierOff.
 func (sum *summary) count(e *endpointState, a Answers) {
 	sum.topTier = max(sum.topTier, e.tier)
 	switch {
@@ -337,7 +351,8 @@ func profileStatus(sw Switch, seen [Unmonitored + 1]bool) Status {
 	}
 }
 
-// answersOf returns the record types that a choice can return.
+// answersOf returns the DNS record types of the answer, gateway set or nested profile that choice
+// points to.
 func (p *publisher) answersOf(choice Choice) Answers {
 	id, isNode := choice.node()
 	switch {
@@ -352,8 +367,8 @@ func (p *publisher) answersOf(choice Choice) Answers {
 	}
 }
 
-// liveSets estimates the number of dynamic answer sets in use. A shared set may be counted more
-// than once.
+// liveSets estimates how many of the cached answers in s.dynamic are still in use. A shared answer
+// may be counted more than once.
 func (s *Snapshot) liveSets() int {
 	n := 0
 	for _, st := range s.profile {
@@ -371,8 +386,8 @@ func (s *Snapshot) liveSets() int {
 	return n
 }
 
-// internProjection returns the index of the projection with the given key. It calls fill to build
-// one that is not cached.
+// internProjection looks up a mapping from clients to routing results by its cache key, and returns
+// its index in p.next.proj. If the mapping is not cached, it calls fill to build it.
 func (p *publisher) internProjection(key []byte, fill func() *projection) int32 {
 	if i, ok := p.next.projByKey[string(key)]; ok {
 		return i

@@ -5,26 +5,32 @@ import (
 	"slices"
 )
 
-// A Geographic profile with Residency returns only endpoints whose mapping includes the client.
-// WORLD applies only to clients that match no other code in the profile.
+// A Geographic profile with Residency enforces data residency: it returns only endpoints that are
+// mapped to an area containing the client. An endpoint mapped to WORLD is not a fallback for other
+// areas. That code applies only to clients that match no other code in the profile.
 
 // territory lists the endpoints that may serve one geographic area. A client belongs to the
 // territory with the most specific code that matches it.
 type territory struct {
-	code    GeoCode
-	groups  [][]uint8 // groups of equally ranked endpoints, sorted by most specific code and then by priority
-	members []uint8   // the endpoints of all groups
+	code GeoCode
+	// groups lists the endpoint indexes in failover order, with equally ranked endpoints grouped
+	// together. Endpoints mapped to a smaller area come first, and priority breaks ties.
+	groups [][]uint8
+	// members holds the same endpoint indexes as groups, in a flat list.
+	members []uint8
 }
 
 // HasResidency reports whether this is a Geographic profile that enforces data residency.
 func (p *Profile) HasResidency() bool { return p.Method == Geographic && p.Residency }
 
-// ConfinesByGeography reports whether the profile is strict or has residency.
+// ConfinesByGeography reports whether clients are restricted to the endpoints mapped to their
+// geographic area, even if those endpoints are down.
 func (p *Profile) ConfinesByGeography() bool {
 	return p.Method == Geographic && (p.Strict || p.Residency)
 }
 
-// prepareTerritories makes a territory for each mapped code.
+// prepareTerritories fills n.territories with the endpoints that may serve each geographic area
+// named in the profile.
 func (n *profileNode) prepareTerritories() {
 	n.prepareOrder(nil)
 	mapped := map[GeoCode][]uint8{}
@@ -61,8 +67,9 @@ func (t *territory) add(n *profileNode, endpoints []uint8) {
 	}
 }
 
-// territoryOf returns the index in n.territories of the most specific geographic code in chain. It
-// returns len(n.territories) if no code matches.
+// territoryOf returns the index in n.territories of a client's data residency area, or
+// len(n.territories) if it has none. chain lists the geographic codes of the client, most specific
+// first.
 func (n *profileNode) territoryOf(chain []GeoCode) int {
 	for _, code := range chain {
 		if i, ok := n.territoryAt[code]; ok {
@@ -72,7 +79,8 @@ func (n *profileNode) territoryOf(chain []GeoCode) int {
 	return len(n.territories)
 }
 
-// residency chooses an endpoint from the client's territory.
+// residency chooses among the endpoints that data residency allows for a client. chain lists the
+// geographic codes of the client, most specific first.
 func (c *chooser) residency(chain []GeoCode, t *Step) option {
 	if c.territory != nil {
 		return c.inTerritory(c.territory, t)
@@ -97,9 +105,9 @@ func (c *chooser) inTerritory(in *territory, t *Step) option {
 	return c.groupOption(group, top)
 }
 
-// residencyTable builds a table with an option for each residency area, and one for all other
-// clients. Clients are assigned to options regardless of health, so an ECS scope never spans two
-// areas.
+// residencyTable builds a lookup table with one result for each data residency area, and one for
+// all other clients. Areas stay separate even if they currently get the same answer, so that a
+// client subnet scope never spans two areas.
 func (p *publisher) residencyTable(c *chooser) *lookupTable {
 	out := &lookupTable{kind: tableByClass}
 	for i := range c.n.territories {

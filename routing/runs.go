@@ -6,17 +6,22 @@ import (
 	"math/bits"
 )
 
-// Run assigns a class to the addresses from its start up to the next Run.
+// Run is a range of IP addresses whose clients share one ClassInfo. The range ends where the next
+// Run starts.
 type Run struct {
-	Hi, Lo uint64 // the first address of the run; an IPv4 address is in the upper half of Hi
-	Class  ClassID
+	// Hi and Lo are the upper and lower 64 bits of the range's first address. An IPv4 address is
+	// stored in the upper 32 bits of Hi.
+	Hi, Lo uint64
+
+	Class ClassID
 }
 
-// NewClientTableFromRuns builds a table from address ranges, using as few blocks as possible. The
-// runs come in batches and must be sorted by address. Addresses before the first run get class 0.
+// NewClientTableFromRuns builds a table from address ranges, using as few CIDR blocks as possible.
+// The iterators yield the ranges in batches, and must be sorted by address. Addresses before the
+// first range get class 0, the class of unknown clients.
 //
-// It is several times faster than NewClientTable for the millions of blocks in a city database. It
-// iterates over the runs twice, and retains the classes slice.
+// It is several times faster than NewClientTable for the millions of blocks in a city-level
+// geolocation database. It iterates over the ranges twice, and retains the classes slice.
 func NewClientTableFromRuns(ipv4, ipv6 iter.Seq[[]Run], classes []ClassInfo) (*ClientTable, error) {
 	if err := checkClassCount(len(classes)); err != nil {
 		return nil, err
@@ -42,7 +47,9 @@ func NewClientTableFromRuns(ipv4, ipv6 iter.Seq[[]Run], classes []ClassInfo) (*C
 // countBlocks validates address ranges and returns the number of CIDR blocks needed to cover them.
 // width is the address length in bits. long is true if any prefix is longer than /64.
 func countBlocks(runs iter.Seq[[]Run], width, classes int) (count int, long bool, err error) {
-	var start, least uint128 // the start of the current range, and the lowest valid start of the next run
+	// start is the first address of the range being counted. least is the address of the previous
+	// Run, and is used to check that the input is sorted.
+	var start, least uint128
 	var class ClassID
 	for batch := range runs {
 		for _, r := range batch {

@@ -27,7 +27,8 @@ func (a *AnswerSet) key() string {
 	for _, e := range a.Endpoints {
 		b = binary.BigEndian.AppendUint32(b, uint32(e))
 	}
-	b = append(b, a.Name...) // a set with a name has no addresses
+	// The name needs no delimiter, because an answer with a name has no addresses.
+	b = append(b, a.Name...)
 	b = append(b, byte(len(a.IPv4)))
 	for _, addr := range a.IPv4 {
 		b = append(b, addr.AsSlice()...)
@@ -38,13 +39,15 @@ func (a *AnswerSet) key() string {
 	return string(b)
 }
 
-// setTable interns the answer sets that depend on the State. It is copied on write, so published
-// snapshots never see it change.
+// setTable deduplicates and assigns IDs to the DNS answers that are computed at run time. It is
+// copied on write, so published snapshots never see it change.
 type setTable struct {
 	first SetID // id of sets[0]
 	sets  []AnswerSet
 	byKey map[string]SetID
-	owned bool // sets and byKey are private copies, which may be modified
+	// owned is true if sets and byKey are not shared with a published snapshot, and so may be
+	// modified.
+	owned bool
 }
 
 func (t *setTable) intern(set AnswerSet) SetID {
@@ -66,11 +69,15 @@ func (t *setTable) intern(set AnswerSet) SetID {
 
 // member is an address or host name that can appear in a DNS answer.
 type member struct {
-	addr     netip.Addr
-	host     string // set instead of addr
+	addr netip.Addr
+	// host is the member's host name. If it is set, addr is unused.
+	host string
+
 	endpoint EndpointID
 	hash     uint64
-	warmup   uint8 // see Gateway.Warmup
+	// warmup limits a newly healthy gateway to warmup/WarmupSteps of its normal share of answers.
+	// Zero means no limit.
+	warmup uint8
 }
 
 // family returns the address family of m. Host names serve both families, but are stored under
@@ -90,11 +97,12 @@ func (m *member) label() string {
 	return m.addr.String()
 }
 
-// ring holds the addresses of one family in a fixed pseudorandom order. Each answer is a window of
-// consecutive members.
+// ring is a circular list of the addresses of one family, in a fixed pseudorandom order. Each DNS
+// answer consists of consecutive entries of the list.
 type ring []member
 
-// newRing sorts members into a ring. If all of them are warming up, warm-up is ignored.
+// newRing sorts members by hash, in place, and returns them as a circular list. If all members are
+// warming up, it lifts their traffic limits, because no other member could take the traffic.
 func newRing(members []member) ring {
 	if !slices.ContainsFunc(members, func(m member) bool { return m.warmup == 0 }) {
 		for i := range members {
@@ -107,8 +115,9 @@ func newRing(members []member) ring {
 	return members
 }
 
-// steps returns how many variants of each answer are needed. Normally there is one. While a gateway
-// warms up there are WarmupSteps variants, and only some include that gateway.
+// steps returns how many variants of each DNS answer are needed. Normally there is one. While a
+// newly healthy gateway warms up, there are WarmupSteps variants. Only some of them include the
+// gateway, which reduces its share of traffic.
 func (r ring) steps() int {
 	if slices.ContainsFunc(r, func(m member) bool { return m.warmup > 0 }) {
 		return WarmupSteps
@@ -116,7 +125,9 @@ func (r ring) steps() int {
 	return 1
 }
 
-// answers returns how many answers the ring has.
+// answers returns the number of DNS answers to precompute from the address list r, if each answer
+// holds at most size addresses. There is one for each starting position, or just one if all
+// addresses fit. The number is multiplied by WarmupSteps while a gateway warms up.
 func (r ring) answers(size int) int {
 	if len(r) <= size {
 		return min(1, len(r)) * r.steps()
@@ -124,8 +135,9 @@ func (r ring) answers(size int) int {
 	return len(r) * r.steps()
 }
 
-// window adds the ring's i-th answer to set. It takes up to size consecutive members, and skips
-// those that warm-up excludes from this answer.
+// window fills set with the i-th DNS answer, which consists of up to size consecutive entries of
+// the circular list r. i must be less than r.answers(size). A gateway that is warming up is left
+// out of some answers.
 func (r ring) window(set *AnswerSet, i, size int) {
 	steps := r.steps()
 	start, step := i/steps, i%steps
@@ -148,7 +160,8 @@ func (r ring) window(set *AnswerSet, i, size int) {
 	}
 }
 
-// rings holds a ring for each address family. size is the maximum number of members in an answer.
+// rings holds the circular lists of IPv4 and IPv6 addresses from which DNS answers are taken. size
+// is the maximum number of addresses of one family in an answer.
 type rings struct {
 	ring     [2]ring
 	size     int
@@ -164,8 +177,8 @@ func (r *rings) family(f Family) Family {
 	return f
 }
 
-// set returns the i-th answer of a family. For a location, it includes addresses of the other
-// family for use as address hints.
+// set builds the i-th of the possible DNS answers for address family f. An answer for a location's
+// gateways also includes addresses of the other family, for the address hints in HTTPS records.
 func (r *rings) set(f Family, i int) AnswerSet {
 	set := AnswerSet{Location: r.location}
 	for g := range r.ring {
@@ -179,7 +192,7 @@ func (r *rings) set(f Family, i int) AnswerSet {
 	return set
 }
 
-// intern returns the ids of all answers of a family.
+// intern stores every possible DNS answer for address family f in t, and returns their IDs.
 func (r *rings) intern(t *setTable, f Family) []SetID {
 	var ids []SetID
 	for i := range r.ring[f].answers(r.size) {

@@ -11,14 +11,16 @@ type Shortfall struct {
 	// profiles with Residency. A drained endpoint counts as TierDrill.
 	Tier Tier
 
-	// To is the endpoint that the clients move to, or "" if they get no answer. Slots is the number
-	// of hash slots affected. Both are set only for Strict profiles.
+	// To is the endpoint that the areas' clients are sent to instead, or "" if they get no answer.
+	// Slots is the share of clients affected, from 0 to 4096. Both are set only for Strict
+	// profiles.
 	To    EndpointName
 	Slots uint16
 }
 
-// Shortfalls returns the shortfalls of a profile, or nil if it is disabled. Codes with the same
-// outcome are combined in one entry.
+// Shortfalls lists the geographic areas of a profile whose mapped endpoints are not fully
+// available. Areas that are affected in the same way share one entry. The result is nil if the
+// profile is disabled.
 func (s *Snapshot) Shortfalls(profile ProfileID) (out []Shortfall) {
 	n := s.nodes[profile].profile
 	if !n.ConfinesByGeography() || s.profile[profile].override == Off {
@@ -46,7 +48,7 @@ func (s *Snapshot) Shortfalls(profile ProfileID) (out []Shortfall) {
 	return out
 }
 
-// Like reports whether two shortfalls differ only in their codes.
+// Like reports whether f and o are equal in all fields except Codes.
 func (f Shortfall) Like(o Shortfall) bool {
 	return f.Tier == o.Tier && f.To == o.To && f.Slots == o.Slots
 }
@@ -60,8 +62,9 @@ func (s *Snapshot) strictShortfalls(n *profileNode, add func(GeoCode, Shortfall)
 		if moved == 0 {
 			continue
 		}
-		// Drains start at slot 0, so the last drained slot is the least likely to be drained at
-		// other endpoints too.
+		// Find out where a drained client goes. Every drain takes clients from hash slot 0 upward,
+		// so use the highest drained slot. It is the least likely to be drained from other
+		// endpoints too.
 		c := s.chooserAt(n, IPv4, moved-1)
 		rounds := c.geoRounds()
 		for _, code := range n.Endpoints[own].Geo {

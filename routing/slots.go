@@ -6,19 +6,20 @@ import (
 	"strings"
 )
 
-// preferences is the length of each slot's list of preferred endpoints. The first candidate in that
-// list is chosen.
+// preferences is the number of endpoints that are ranked in advance for each hash slot (a bucket of
+// clients). The clients get the first usable endpoint in their slot's list.
 const preferences = 4
 
-// noOrdinal pads a slot's preference list if the profile has too few endpoints.
+// noOrdinal marks an unused entry in a hash slot's list of preferred endpoints.
 const noOrdinal = 0xff
 
-// slotTable assigns the hash slots to the endpoints of a Weighted profile.
+// slotTable assigns clients to the endpoints of a Weighted profile. Clients are hashed into buckets
+// called slots, and each slot has a list of endpoints in order of preference.
 //
-// First preferences use Maglev hashing (Eisenbud et al., NSDI 2016, §3.4). Shares are therefore
-// accurate to one slot, and changing one endpoint moves few slots between the others. Later
-// preferences divide an endpoint's slots among the rest by weight, so a failure moves only the
-// failed endpoint's clients.
+// The first endpoint of each list is chosen by Maglev hashing (Eisenbud et al., NSDI 2016, §3.4).
+// Shares are therefore accurate to one slot, and changing one endpoint moves few slots between the
+// others. The later entries are fallbacks. They divide a failed endpoint's slots among the other
+// endpoints by weight, so no other clients move.
 type slotTable struct {
 	prefer [Slots][preferences]uint8
 	names  []uint64 // hash of each endpoint's name
@@ -29,7 +30,8 @@ type slotTable struct {
 // slotTables caches slot tables by the names and weights of their endpoints.
 type slotTables map[string]*slotTable
 
-// get returns the slot table for the endpoints, and builds it if necessary.
+// get returns the table that divides clients among endpoints by weight. It builds and caches the
+// table on first use.
 func (ts slotTables) get(endpoints []Endpoint) *slotTable {
 	var b strings.Builder
 	for i := range endpoints {
@@ -100,9 +102,9 @@ func (t *slotTable) quotas() []int {
 	return quota
 }
 
-// fillFirst assigns the first preference of every slot. The endpoints take turns in proportion to
-// their weights. On its turn, an endpoint claims the next free slot in its own permutation of the
-// slots.
+// fillFirst assigns every hash slot its most preferred endpoint. The endpoints take turns in
+// proportion to their weights. On its turn, an endpoint claims the next free slot in its own
+// permutation of the slots.
 func (t *slotTable) fillFirst() {
 	quota := t.quotas()
 	at := make([]uint64, len(t.weight))
@@ -125,9 +127,10 @@ func (t *slotTable) fillFirst() {
 	}
 }
 
-// fillNext fills the preference lists of a group of slots, from position k onwards. The lists must
-// be identical before position k. The slots are divided by weight among the endpoints not yet
-// listed. A pseudorandom offset keeps rounding errors from favouring one endpoint.
+// fillNext assigns fallback endpoints to the hash slots in group, by filling t.prefer[slot] from
+// position k onwards. All slots in group must have the same first k endpoints. The slots are
+// divided by weight among the remaining endpoints. A pseudorandom offset keeps rounding errors from
+// favouring one endpoint.
 func (t *slotTable) fillNext(group []uint16, k int) {
 	if len(group) == 0 || k == preferences || k >= len(t.weight) {
 		return
@@ -154,8 +157,8 @@ func (t *slotTable) fillNext(group []uint16, k int) {
 	t.fillNext(group[from:], k+1)
 }
 
-// pick returns the slot's most preferred endpoint among the candidates, of which there must be at
-// least one.
+// pick returns the index of the endpoint for the clients in a hash slot. It chooses the slot's most
+// preferred endpoint that is in candidates, which must not be empty.
 func (t *slotTable) pick(slot uint16, candidates *ordinalSet) uint8 {
 	for _, e := range t.prefer[slot] {
 		if e != noOrdinal && candidates.has(e) {
@@ -165,10 +168,10 @@ func (t *slotTable) pick(slot uint16, candidates *ordinalSet) uint8 {
 	return t.search(slot, candidates)
 }
 
-// search chooses an endpoint if none of a slot's preferences is a candidate. It samples all
-// endpoints by weight until it finds a candidate. The sequence depends only on the slot, so a
-// failure still moves only the failed endpoint's clients. After 64 attempts, it falls back to
-// unweighted rendezvous hashing.
+// search picks an endpoint from candidates for a hash slot whose preferred endpoints are all
+// unusable. It samples all endpoints by weight until it finds a candidate. The samples depend only
+// on the slot, so a failure still moves only the failed endpoint's clients. After 64 attempts, it
+// falls back to unweighted rendezvous hashing.
 func (t *slotTable) search(slot uint16, candidates *ordinalSet) uint8 {
 	word := mix(uint64(slot) + 1)
 	for range 64 {

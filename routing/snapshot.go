@@ -11,29 +11,36 @@ type Snapshot struct {
 	*Structure
 	generation       uint64
 	locations        []LocationState    // a copy of State.Locations
-	profile          []*profileState    // by ProfileID
+	profile          []*profileState    // indexed by ProfileID
 	gatewaySetStates []*gatewaySetState // indexed by nodeID minus the number of profiles
-	tables           []*lookupTable     // by nodeID
+	tables           []*lookupTable     // indexed by nodeID
 	dynamic          setTable
 	proj             []*projection
 	projByKey        map[string]int32
-	maxSets          int // number of dynamic sets above which the caches are compacted
-	maxProjections   int // number of projections above which the caches are compacted
+	// maxSets is the number of answers that the cache s.dynamic may hold before unused ones are
+	// dropped.
+	maxSets int
+	// maxProjections is the number of entries that the cache s.proj may hold before unused ones are
+	// dropped.
+	maxProjections int
 }
 
-// profileState holds a profile's input from the State, and the results computed from it. It is
-// shared between snapshots while it is unchanged, and between identical profiles.
+// profileState holds a profile's overrides and endpoint health, and the routing data computed from
+// them. It is shared between snapshots while it is unchanged, and between identical profiles.
 type profileState struct {
 	override  Switch
 	endpoints []endpointState
-	key       string     // cached result of inputKey; set only if identical profiles can share this state
-	slots     *slotTable // the current slot table of a Weighted profile
-	table     *lookupTable
+	// key caches the result of inputKey. It is set only if identical profiles can share this state.
+	key string
+	// slots assigns clients to endpoints by their current weights. Only Weighted profiles have it.
+	slots *slotTable
+
+	table *lookupTable
 	summary
 }
 
-// inputKey encodes the profile's input from the State as a map key. The key is empty for the
-// initial state.
+// inputKey encodes the profile's overrides and endpoint states as a map key. The key is empty if
+// all of them have their initial values.
 func (st *profileState) inputKey() string {
 	b, anything := []byte{byte(st.override)}, st.override != On
 	for i := range st.endpoints {
@@ -53,31 +60,46 @@ func (st *profileState) inputKey() string {
 	return string(b)
 }
 
-// endpointState holds an endpoint's input from the State, and the results computed from it.
+// endpointState holds an endpoint's health and overrides (input), and the routing data computed
+// from them.
 type endpointState struct {
-	input   EndpointState
-	choice  Choice
-	failed  bool   // true if all probes of the endpoint have failed so far
-	shed    uint16 // drained hash slots; the larger of the endpoint's and its location's value
-	steered uint16 // slots that steering moves elsewhere; 0 if the profile is not Steerable
-	status  Status
-	tier    Tier
+	input  EndpointState
+	choice Choice
+	// failed is true if the endpoint has failed every probe so far, but is not yet declared down.
+	failed bool
+	// shed is the share of clients that are drained from the endpoint, from 0 to Slots. If both the
+	// endpoint and its location are being drained, the larger share applies.
+	shed uint16
+	// steered is the share of clients that automatic steering sends elsewhere, from 0 to Slots. It
+	// is 0 if the profile does not allow steering.
+	steered uint16
 
-	explorable   bool    // true if clients may be sent to this endpoint to measure latency
-	skipped      [2]bool // skipped[f] is true if the profile serves address family f, but this endpoint has no such address
-	locationDown bool    // true if the endpoint's whole location is down, so it is skipped even as a last resort
+	status Status
+	tier   Tier
+
+	// explorable is true if clients may be redirected to this endpoint to measure latency.
+	explorable bool
+	// skipped[f] is true if queries for address family f skip this endpoint, because it has no
+	// address in that family.
+	skipped [2]bool
+	// locationDown is true if the endpoint's whole location is down. The endpoint is then not
+	// returned even as a last resort.
+	locationDown bool
 }
 
-// summary is the part of a profile's state that its parents depend on.
+// summary is the part of a profile's state that affects the profiles in which it is nested.
 type summary struct {
 	status         Status
 	topTier        Tier
 	missingAddress bool // true if an enabled endpoint has no known address
 	answers        Answers
-	// The number of endpoints in each state, which parents compare with Endpoint.MinChild.
+	// These fields count the endpoints that are online, awaiting a health status, in a drill, or
+	// failing every probe so far. A parent profile compares them with Endpoint.MinChild.
 	online, checking, drilled, failed counts
 
-	explorable bool // true if a parent profile may send any client here to measure latency
+	// explorable is true if a parent profile may redirect any client to this profile to measure
+	// latency.
+	explorable bool
 }
 
 // counts holds a number of endpoints, in total and for each address family. MaxEndpoints fits in a
@@ -106,7 +128,8 @@ func (s *Snapshot) gatewaySetAt(id nodeID) *gatewaySetState {
 	return s.gatewaySetStates[int(id)-len(s.plan.Profiles)]
 }
 
-// emptyAnswer returns an option without an answer, with the reason why n has no usable endpoint.
+// emptyAnswer returns the routing result for a profile that has no usable endpoint. The result has
+// no answer, and its reason says why.
 func (s *Snapshot) emptyAnswer(n *profileNode) option {
 	if s.profile[n.id].missingAddress {
 		return noAddress()
@@ -145,24 +168,24 @@ func (s *Snapshot) endpoint(id EndpointID) *endpointState {
 // EndpointStatus returns an endpoint's monitor status.
 func (s *Snapshot) EndpointStatus(id EndpointID) Status { return s.endpoint(id).status }
 
-// EndpointTier returns an endpoint's tier.
+// EndpointTier returns an endpoint's availability tier, which reflects its health and overrides.
 func (s *Snapshot) EndpointTier(id EndpointID) Tier { return s.endpoint(id).tier }
 
-// EndpointState returns an endpoint's part of the State. Its addresses must not
-// be changed.
+// EndpointState returns the health and overrides that were published for an endpoint. The caller
+// must not modify the Addrs slice.
 func (s *Snapshot) EndpointState(id EndpointID) EndpointState { return s.endpoint(id).input }
 
-// ProfileSwitch returns a profile's part of the State.
+// ProfileSwitch returns whether a profile is enabled, disabled or in a drill.
 func (s *Snapshot) ProfileSwitch(id ProfileID) Switch { return s.profile[id].override }
 
-// LocationState returns a location's part of the State. Its gateways must not
-// be changed.
+// LocationState returns the gateways and overrides that were published for a location. The caller
+// must not modify the Gateways slice.
 func (s *Snapshot) LocationState(id LocationID) LocationState { return s.locations[id] }
 
 // ProfileStatus returns a profile's monitor status.
 func (s *Snapshot) ProfileStatus(id ProfileID) Status { return s.profile[id].status }
 
-// ProfileTier returns the highest tier of a profile's endpoints.
+// ProfileTier returns the best availability tier among a profile's endpoints.
 func (s *Snapshot) ProfileTier(id ProfileID) Tier { return s.profile[id].topTier }
 
 // LocationStatus returns a location's status based on its gateways, ignoring overrides.
@@ -186,15 +209,20 @@ func (s *Structure) StatusWith(name LocationName, gateways []Gateway) Status {
 	return Stopped
 }
 
-// Size has the sizes of a Snapshot's tables.
+// Size holds the number of entries in each of a Snapshot's tables.
 type Size struct {
-	Profiles    int
-	Endpoints   int
-	Blocks      int // client blocks
-	Classes     int // client classes
-	Sets        int // answer sets
-	Projections int // number of mappings from client class to routing choice that are in use
-	Exact       int // how many of those have had their shortest ECS scopes computed
+	Profiles  int
+	Endpoints int
+	// Blocks is the number of CIDR blocks in the ClientTable.
+	Blocks int
+	// Classes is the number of client groups with distinct geographic and latency data.
+	Classes int
+	// Sets is the number of stored DNS answers.
+	Sets int
+	// Projections is the number of mappings from client to routing result that are in use.
+	Projections int
+	// Exact is the number of Projections whose client subnet scopes Snapshot.Exact has minimized.
+	Exact int
 }
 
 // Size returns the sizes of the snapshot's tables.

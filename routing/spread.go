@@ -1,8 +1,8 @@
 package routing
 
-// spread distributes clients evenly over the members in the highest tier. It uses rendezvous
-// hashing of the client subnet, so a failure moves only the failed member's clients. Without a
-// client subnet, it chooses at random.
+// spread chooses one of the equally ranked endpoints in members, distributing clients evenly over
+// those in the best availability tier. It uses rendezvous hashing of the client subnet, so a
+// failure moves only the failed endpoint's clients. Without a client subnet, it chooses at random.
 func (c *chooser) spread(members []uint8, k *queryKey, t *Step) option {
 	tier := c.topTier(members...)
 	if tier == TierOff {
@@ -24,7 +24,8 @@ func (c *chooser) spreadOptions(candidates []uint8) (options []option, hashes []
 	return options, hashes
 }
 
-// spreadOver returns the index in hashes of the endpoint for this query.
+// spreadOver picks an endpoint for query k, with equal probability for each. hashes holds the hash
+// of each endpoint's name, and the result is an index into it.
 func spreadOver(hashes []uint64, k *queryKey, seed uint64) int {
 	if !k.hasSubnet {
 		return reduceRange(k.hash(seed, saltSlot), len(hashes))

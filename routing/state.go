@@ -9,9 +9,9 @@ import (
 // State holds the routing inputs that can change without a new plan, such as overrides and health
 // statuses. Use Structure.NewState to create one.
 type State struct {
-	Profiles  []Switch        // by ProfileID
-	Endpoints []EndpointState // by EndpointID
-	Locations []LocationState // by LocationID
+	Profiles  []Switch        // indexed by ProfileID
+	Endpoints []EndpointState // indexed by EndpointID
+	Locations []LocationState // indexed by LocationID
 }
 
 // Change is a partial update of a State. Its entries replace the previous ones.
@@ -26,19 +26,27 @@ type Change struct {
 type Switch uint8
 
 const (
-	On    Switch = iota
-	Drill        // disabled by a drill, but still returned if nothing else is available
-	Off          // disabled and never returned
+	On Switch = iota
+	// Drill means disabled by a failover drill. DNS still returns the endpoints if nothing else is
+	// available.
+	Drill
+	// Off means disabled. DNS does not return the endpoints even as a last resort.
+	Off
 )
 
 // Health is the health status of one target, as determined by probes.
 type Health uint8
 
 const (
-	Unchecked Health = iota // no health status yet; returned in answers, like Azure's CheckingEndpoint
+	// Unchecked means that the target has not yet been declared up or down. DNS returns it, as
+	// Azure does for the status CheckingEndpoint.
+	Unchecked Health = iota
+
 	Up
 	Down
-	Failing // no health status yet, and all probes have failed; returned only if no other endpoint has passed a probe
+	// Failing means that the target has failed every probe so far, but has not yet been declared
+	// down. DNS returns it only if no other endpoint has passed a probe.
+	Failing
 )
 
 // Judged reports whether h is up or down, rather than undecided.
@@ -56,22 +64,30 @@ func (h Health) String() string {
 	return "unchecked"
 }
 
-// Slots is the number of hash slots that clients are divided into. Weights, drains and steering all
-// assign whole slots.
+// Slots is the number of buckets, called hash slots, that clients are hashed into. Shares of
+// traffic are expressed in slots. For example, draining 1024 slots moves a quarter of the clients.
 const Slots = 4096
 
 // EndpointState is the state of one endpoint. Health and Addrs apply only to address and host name
 // targets. Other targets get them from their nested profile or location.
 type EndpointState struct {
-	Switch  Switch
-	InDrill bool // true during a drill that affects only this profile; see LocationState.InDrill
-	Health  Health
-	Shed    uint16 // the drained share of clients, from 0 to Slots
-	Steered Steered
-	Addrs   []netip.Addr // resolved addresses of a flattened host name; the endpoint is not returned while this is empty
+	Switch Switch
+	// InDrill is true during a drill that affects only this endpoint's profile. Clients are then
+	// not redirected to the endpoint to measure latency.
+	InDrill bool
 
-	// Location replaces the gateways of an endpoint with OwnHealth, unless it is nil. Only its
-	// Gateways and HostAddrs are used, and it must not be changed later.
+	Health Health
+	// Shed is the share of clients to drain from the endpoint, from 0 (none) to Slots (all).
+	Shed uint16
+
+	Steered Steered
+	// Addrs holds the resolved addresses of a host name target if Profile.Flatten is set. DNS does
+	// not return that target while Addrs is empty.
+	Addrs []netip.Addr
+
+	// Location holds the gateways and their health for an endpoint that tracks them separately (see
+	// Endpoint.OwnHealth). If it is nil, the location's shared state applies. Only its Gateways and
+	// HostAddrs fields are used. It must not be modified after it is published.
 	Location *LocationState
 }
 
@@ -82,13 +98,20 @@ func (e *EndpointState) equal(o *EndpointState) bool {
 
 // LocationState is the state of one location.
 type LocationState struct {
-	Switch   Switch
-	Shed     uint16 // the drained share of clients, from 0 to Slots
-	InDrill  bool   // true during any drill; stops clients from being sent here to measure latency
-	Gateways []Gateway
-	Units    int // number of gateways times WarmupSteps, for Profile.ByCapacity; 0 means one gateway
+	Switch Switch
+	// Shed is the share of clients to drain from the location, from 0 (none) to Slots (all).
+	Shed uint16
+	// InDrill is true during any drill of the location. Clients are then not redirected to the
+	// location to measure latency.
+	InDrill bool
 
-	HostAddrs map[string][]netip.Addr // the current addresses of the gateways' host names
+	Gateways []Gateway
+	// Units is the location's capacity, which scales its weight if Profile.ByCapacity is set. Each
+	// gateway adds WarmupSteps, or less while it warms up. Zero is treated as one gateway.
+	Units int
+
+	// HostAddrs maps the host name of each gateway to its current addresses.
+	HostAddrs map[string][]netip.Addr
 }
 
 func (l *LocationState) equal(o *LocationState) bool {
@@ -110,13 +133,21 @@ const WarmupSteps = 16
 // Gateway is one address or host name of a gateway node. A node with several addresses has an entry
 // for each.
 type Gateway struct {
-	Node   string
-	Addr   netip.Addr
-	Host   string // set instead of Addr: fully qualified, lower case, with trailing dot
-	Behind bool   // true if the node is behind a load balancer; only a TargetGateway then returns its address
-	Nodes  int    // for a load balancer, the number of nodes behind it; 0 counts as 1
+	Node string
+	Addr netip.Addr
+	// Host is the gateway's host name, in lower case with a trailing dot. It is set instead of
+	// Addr.
+	Host string
+	// Behind is true if the node is behind a load balancer. Its address is then left out of the
+	// location's answers, and is returned only by an endpoint that targets this node.
+	Behind bool
+	// Nodes is the number of nodes behind this address if it is a load balancer. Zero counts as 1.
+	Nodes int
+
 	Health Health
-	Warmup uint8 // share of answers during warm-up, out of WarmupSteps; 0 if it is not warming up
+	// Warmup limits a newly healthy gateway to Warmup/WarmupSteps of its normal share of answers.
+	// Zero means no limit.
+	Warmup uint8
 }
 
 // Status is the monitor status of an endpoint or a profile, with the same names as in Azure Traffic
@@ -152,15 +183,23 @@ func (s Status) ProfileString() string {
 }
 
 // Tier ranks endpoints by availability. A routing method chooses among the endpoints in the highest
-// occupied tier, which are called the candidates. TierOff is never chosen.
+// tier that is not empty. Those endpoints are called the candidates. An endpoint in TierOff is
+// never chosen.
 type Tier uint8
 
 const (
-	TierOff       Tier = iota // disabled by an operator, Inactive or Stopped, or without an address
-	TierDegraded              // down
-	TierDrill                 // available, but in a drill
-	TierSteered               // available, but steering sends this client elsewhere; used only within a decision
-	TierAvailable             // online, checking, unmonitored
+	// TierOff is for endpoints that are disabled, are in a disabled profile, or have no address.
+	TierOff Tier = iota
+	// TierDegraded is for endpoints that are down.
+	TierDegraded
+	// TierDrill is for healthy endpoints that are in a drill, or are drained for the current
+	// client.
+	TierDrill
+	// TierSteered is for healthy endpoints from which automatic steering diverts the current
+	// client. It depends on the client, so Snapshot.EndpointTier never returns it.
+	TierSteered
+	// TierAvailable is for enabled endpoints that are up, not yet checked, or not monitored.
+	TierAvailable
 )
 
 // String returns the tier's name.

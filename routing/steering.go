@@ -2,12 +2,15 @@ package routing
 
 import "slices"
 
-// SteeringMode says what automatic steering does for a profile.
+// SteeringMode controls automatic steering for a profile. Steering moves clients away from
+// endpoints whose requests are slow or failing.
 type SteeringMode uint8
 
 // The steering modes.
 const (
-	SteeringObserve SteeringMode = iota // report decisions without applying them
+	// SteeringObserve reports what steering would do, but moves no clients.
+	SteeringObserve SteeringMode = iota
+
 	SteeringOff
 	SteeringApply
 )
@@ -19,13 +22,13 @@ func (m SteeringMode) String() string { return [...]string{"observe", "off", "ap
 // a drain, it never sends them to an endpoint that is drained or in a drill.
 type Steered struct {
 	Slots uint16
-	// Sticky makes steering always move the same resolvers, instead of random queries. It matters
-	// only for queries without a client subnet. It is ignored while any endpoint of the profile is
-	// partly drained.
+	// Sticky selects the traffic to move by the resolver's address instead of at random, so that
+	// the same resolvers are always moved. It affects only queries without a client subnet. It is
+	// ignored while any endpoint of the profile is partly drained.
 	Sticky bool
-	// FailOpen treats the endpoint as down. If all other endpoints are down too, the profile fails
-	// open, and each endpoint gets its usual clients again. When FailOpen is set, Slots must cover
-	// all clients.
+	// FailOpen makes routing treat the endpoint as down. If all other endpoints are down too,
+	// routing ignores health, and each endpoint gets its usual clients again. When FailOpen is set,
+	// the Slots field must be 4096 (all clients).
 	FailOpen bool
 }
 
@@ -38,14 +41,16 @@ func (e endpointState) failsOpen() bool {
 	return e.steered > 0 && e.input.Steered.FailOpen && e.tier == TierAvailable
 }
 
-// sticky reports whether Steered.Sticky is in effect for the profile.
+// sticky reports whether automatic steering selects the queries to move by resolver address rather
+// than at random. See Steered.Sticky.
 func (st *profileState) sticky() bool {
 	return slices.ContainsFunc(st.endpoints, func(e endpointState) bool { return e.steered > 0 && e.input.Steered.Sticky }) &&
 		!slices.ContainsFunc(st.endpoints, func(e endpointState) bool { return e.shed > 0 && e.tier == TierAvailable })
 }
 
-// shedSlot returns the client's hash slot for drains and steering. The client is moved if its slot
-// is below the drained or steered share.
+// shedSlot hashes the client to a number in [0, Slots). A drain or automatic steering moves the
+// client if this number is below the share being moved. For a query without a client subnet, the
+// number is random, unless sticky is true. In that case it is a hash of the resolver's network.
 func (k *queryKey) shedSlot(seed uint64, sticky bool) uint16 {
 	if sticky && !k.hasSubnet {
 		return (&queryKey{hasSubnet: true, block: blockOf(k.addr)}).slot(seed, saltShed)
@@ -54,8 +59,10 @@ func (k *queryKey) shedSlot(seed uint64, sticky bool) uint16 {
 }
 
 // SteeringChoices lists the locations that automatic steering may send a client to, best first. It
-// omits standbys and drained locations, and ignores current steering decisions. It also returns the
-// client's hash slot, for comparison with Steered.Slots.
+// omits standby and drained locations, and ignores current steering decisions. from is the location
+// that received the request, or NoLocation.
+//
+// slot is the client's hash bucket. Steering moves the client if slot is below Steered.Slots.
 func (s *Snapshot) SteeringChoices(q *Query, from LocationID) (choices []LocationID, slot uint16) {
 	k := s.keyOf(q.Client.Addr)
 	k.hasSubnet, k.draw, k.steering = q.Client.Bits > 0, q.Draw, true

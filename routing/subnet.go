@@ -5,7 +5,8 @@ import (
 	"slices"
 )
 
-// subnet chooses the endpoint whose range contains the client, or else the fallback.
+// subnet chooses the endpoint whose address ranges contain the client. Endpoints without ranges
+// serve as the fallback.
 func (c *chooser) subnet(k *queryKey, t *Step) option {
 	at := -1
 	w, f := addrToUint128(k.addr), familyOf(k.addr)
@@ -21,8 +22,9 @@ func (c *chooser) subnet(k *queryKey, t *Step) option {
 	return c.forRange(at, t)
 }
 
-// forRange returns the option for clients in the ranges of endpoint e. It chooses e unless the
-// fallback is in a higher tier. e is -1 for clients outside all ranges.
+// forRange returns the routing result for clients in the address ranges of endpoint e. It chooses
+// e, unless a fallback endpoint (one without ranges) is in a better availability tier. e is -1 for
+// clients outside all ranges.
 func (c *chooser) forRange(e int, t *Step) option {
 	own, fallback := TierOff, c.n.fallback()
 	if e >= 0 {
@@ -69,12 +71,16 @@ func (*publisher) subnetTable(c *chooser) *lookupTable {
 	return out
 }
 
-// ranges are consecutive ranges that cover a family's address space.
+// ranges maps every address of one family to a routing result. The addresses from start[i] up to,
+// but not including, start[i+1] get options[i].
 type ranges struct {
-	width    uint8
-	minScope uint8 // minimum ECS scope: 1 if the answer depends on the client's address, and otherwise 0
-	start    []uint128
-	options  []option
+	width uint8
+	// minScope is the shortest client subnet scope to return. It is 1 if the answer depends on the
+	// client's address, because a scope of 0 lets resolvers reuse the answer for all clients.
+	minScope uint8
+
+	start   []uint128
+	options []option
 }
 
 // add appends a range, or extends the last one if the outcome is the same.
@@ -86,8 +92,8 @@ func (r *ranges) add(start uint128, o option) {
 	r.options = append(r.options, o)
 }
 
-// find returns the option for an address and its ECS scope. The scope is the shortest prefix of the
-// address that lies within one range.
+// find returns the routing result for address w, and the client subnet scope for which it may be
+// cached. The scope is the length of the shortest prefix of w that lies within one range.
 func (r *ranges) find(w uint128) (option, uint8) {
 	lo, hi := 1, len(r.start)
 	for lo < hi {
@@ -112,13 +118,14 @@ func (r *ranges) commonPrefixLen(a, b uint128) int {
 	return int(r.width) - uint128{a.hi ^ b.hi, a.lo ^ b.lo}.bitLen()
 }
 
-// span is a range of clients mapped to an endpoint.
+// span is an inclusive range of client addresses. ordinal is the index of the endpoint that serves
+// them.
 type span struct {
 	first, last uint128
 	ordinal     uint8
 }
 
-// prepareSpans sorts the ranges of each family.
+// prepareSpans collects the client address ranges of all endpoints in n.spans, sorted by address.
 func (n *profileNode) prepareSpans(slotTables) {
 	for e := range n.Endpoints {
 		for _, r := range n.Endpoints[e].Subnets {
@@ -136,7 +143,8 @@ func (n *profileNode) prepareSpans(slotTables) {
 	}
 }
 
-// fallback lists the endpoints of a Subnet profile without a range of their own.
+// fallback lists the endpoints of a Subnet profile that have no address ranges. They serve the
+// clients that no other endpoint does.
 func (n *profileNode) fallback() []uint8 {
 	var out []uint8
 	for _, e := range n.all {
@@ -156,8 +164,8 @@ type ownedRange struct {
 	owner *Endpoint
 }
 
-// subnets refuses ranges that overlap, and plans that leave some clients
-// without an answer.
+// subnets validates a Subnet profile. It reports address ranges that overlap, or that leave some
+// clients without an answer.
 func (c *checker) subnets(p *Profile) {
 	all := c.ranges(p)
 	slices.SortStableFunc(all, func(a, b ownedRange) int { return a.First.Compare(b.First) })
@@ -167,7 +175,8 @@ func (c *checker) subnets(p *Profile) {
 			c.add(p, b.owner, "subnets", fmt.Sprintf("%v-%v", b.First, b.Last), "overlaps %v-%v of endpoint %q", a.First, a.Last, a.owner.Name)
 		}
 		if b.Last.Compare(a.Last) < 0 && b.First.BitLen() == a.First.BitLen() {
-			all[i] = a // keep the range that reaches furthest
+			// a ends after b, so compare the next range with a.
+			all[i] = a
 		}
 	}
 	fallback := slices.ContainsFunc(p.Endpoints, func(e Endpoint) bool { return len(e.Subnets) == 0 })

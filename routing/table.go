@@ -6,18 +6,29 @@ import "slices"
 type tableKind uint8
 
 const (
-	tableFixed    tableKind = iota // all clients get lookupTable.fixed
-	tableByClass                   // chooses by client class, using proj and options
-	tableWeighted                  // chooses by weight, using weights and options
-	tableSpread                    // spreads clients evenly, using hashes and options
-	tableRing                      // picks a random answer from lookupTable.windows
-	tableByRange                   // looks up the client's address in lookupTable.ranges
-	tableSplit                     // chooses a subtable of lookupTable.split by hash slot
-	tableByFamily                  // chooses a subtable of lookupTable.split by address family
+	// tableFixed gives all clients the same result, lookupTable.fixed.
+	tableFixed tableKind = iota
+	// tableByClass chooses by the client's geographic or latency data. lookupTable.proj identifies
+	// the mapping from each ClassID to an entry of lookupTable.options.
+	tableByClass
+	// tableWeighted chooses an entry of lookupTable.options in proportion to the endpoints'
+	// weights.
+	tableWeighted
+	// tableSpread distributes clients evenly over the entries of lookupTable.options.
+	tableSpread
+	// tableRing picks one of the precomputed answers in lookupTable.windows at random.
+	tableRing
+	// tableByRange looks up the client's address in lookupTable.ranges.
+	tableByRange
+	// tableSplit hashes the client to choose one of the subtables in lookupTable.split.
+	tableSplit
+	// tableByFamily has one subtable for A queries and one for AAAA queries, in lookupTable.split.
+	tableByFamily
 )
 
-// lookupTable holds the precomputed choices of one node. Decide reads one table for each step.
-// Identical profiles share a table, but use their own hash seeds.
+// lookupTable holds the precomputed routing results of a profile, endpoint group or gateway set.
+// Each result is either an answer or a reference to the next table. Identical profiles share a
+// table, but use their own hash seeds.
 type lookupTable struct {
 	kind    tableKind
 	ttl     uint32
@@ -27,31 +38,41 @@ type lookupTable struct {
 	hashes  []uint64
 	weights *weights
 	windows *windows
-	ranges  *[2]ranges // by Family
+	ranges  *[2]ranges // indexed by Family
 	split   *split
-	groups  []*lookupTable // a table for each entry of profileNode.groups
+	// groups holds a subtable for each set of equally ranked endpoints in profileNode.groups.
+	groups []*lookupTable
 }
 
 // weights holds the data for choosing an endpoint of a Weighted profile.
 type weights struct {
-	slots      *slotTable
-	mask       ordinalSet // the candidates as a bit set
-	cumulative []uint32   // running totals of the candidates' weights
+	slots *slotTable
+	// mask holds the endpoints that may be chosen. The field candidates lists the same endpoints.
+	mask ordinalSet
+	// cumulative[i] is the total weight of the endpoints in candidates[:i+1].
+	cumulative []uint32
+
 	candidates []uint8
 }
 
-// windows holds the precomputed answers from which one is picked at random, by Family.
+// windows holds the precomputed DNS answers for each address Family. A query gets one of them at
+// random.
 type windows struct {
 	ids    [2][]SetID
 	reason [2]Reason
 }
 
-// split divides the hash slots into ranges, each with its own table. It is used while a drain or
-// steering moves part of an endpoint's clients elsewhere.
+// split divides clients by their hash into ranges, each with its own lookup table. It is used while
+// a drain or automatic steering moves some of an endpoint's clients elsewhere.
 type split struct {
-	cuts   []uint16 // ascending; the slots in [cuts[i-1], cuts[i]) use parts[i]
-	parts  []*lookupTable
-	sticky bool // see Steered
+	// cuts holds the boundaries between the ranges, in ascending order. A client whose hash slot is
+	// in [cuts[i-1], cuts[i]) uses parts[i].
+	cuts []uint16
+
+	parts []*lookupTable
+	// sticky is true if a query without a client subnet is assigned to a range by its resolver's
+	// address, rather than at random.
+	sticky bool
 }
 
 func fixedTable(o option) *lookupTable { return &lookupTable{kind: tableFixed, fixed: o} }
@@ -66,7 +87,8 @@ func (p *publisher) makeTables(n *profileNode) *lookupTable {
 	return out
 }
 
-// makeTable builds the table for a profile or, if members is not nil, for one of its groups.
+// makeTable builds the lookup table for profile n. If members is not nil, it instead builds the
+// subtable that chooses among those equally ranked endpoints.
 func (p *publisher) makeTable(n *profileNode, members []uint8) *lookupTable {
 	first := p.makeFamilyTable(n, IPv4, members)
 	if !p.next.profile[n.id].differsByFamily() {
@@ -75,10 +97,12 @@ func (p *publisher) makeTable(n *profileNode, members []uint8) *lookupTable {
 	return &lookupTable{kind: tableByFamily, split: &split{parts: []*lookupTable{first, p.makeFamilyTable(n, IPv6, members)}}, ttl: n.TTL}
 }
 
-// makeFamilyTable is makeTable for the queries of one address family.
+// makeFamilyTable builds the lookup table that profile n uses for queries of address family f. If
+// members is not nil, the table chooses only among those endpoints.
 func (p *publisher) makeFamilyTable(n *profileNode, f Family, members []uint8) *lookupTable {
 	cuts := p.cuts(n)
-	if len(cuts) == 0 { // the common case
+	// Usually no endpoint is partly drained or steered, so one table serves all clients.
+	if len(cuts) == 0 {
 		c := p.next.chooserAt(n, f, 0)
 		out := p.makePart(&c, members)
 		out.ttl = n.TTL
@@ -92,7 +116,9 @@ func (p *publisher) makeFamilyTable(n *profileNode, f Family, members []uint8) *
 	return &lookupTable{kind: tableSplit, split: s, ttl: n.TTL}
 }
 
-// cuts returns the sorted hash slots at which a partial drain or a steered share ends.
+// cuts returns the sorted hash slots at which the clients of profile n must be split into separate
+// lookup tables. A partial drain or automatic steering moves the clients below a certain slot away
+// from an endpoint, and each of those slots is a cut.
 func (p *publisher) cuts(n *profileNode) (cuts []uint16) {
 	for i := range p.next.profile[n.id].endpoints {
 		e := &p.next.profile[n.id].endpoints[i]

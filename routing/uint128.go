@@ -67,7 +67,8 @@ type uint128List struct {
 	lo []uint64 // nil if the low 64 bits of all addresses are 0
 }
 
-// newUint128List returns a list with room for n addresses.
+// newUint128List returns a list with room for n addresses. It stores their low 64 bits only if
+// lower is true.
 func newUint128List(n int, lower bool) uint128List {
 	w := uint128List{hi: make([]uint64, 0, n)}
 	if lower {

@@ -6,8 +6,9 @@ import (
 	"slices"
 )
 
-// weighted chooses a candidate by weight. It uses the hash slot of the client subnet, or chooses at
-// random if the query has none.
+// weighted chooses by weight among the endpoints in the best availability tier. It hashes the
+// client subnet, so that a client keeps its endpoint. Without a client subnet, it chooses at
+// random.
 func (c *chooser) weighted(k *queryKey, t *Step) option {
 	candidates := c.candidates()
 	for e, w := range c.slots.weight {
@@ -66,8 +67,8 @@ func (*publisher) weightedTable(c *chooser) *lookupTable {
 	return p
 }
 
-// explainCapacity describes how ByCapacity arrived at an endpoint's weight. It returns "" if
-// ByCapacity does not apply.
+// explainCapacity returns trace text that shows how the weight of endpoint e follows from its
+// number of gateways. It returns "" if the weight does not depend on capacity.
 func (c *chooser) explainCapacity(e int) string {
 	endpoint := &c.n.Endpoints[e]
 	if !c.n.ByCapacity || endpoint.Target.Kind != TargetLocation {
@@ -80,8 +81,8 @@ func (c *chooser) explainCapacity(e int) string {
 	return text
 }
 
-// unitsOf returns the capacity of endpoint e as its number of gateways times WarmupSteps. An
-// endpoint that is not a location counts as one gateway.
+// unitsOf returns the capacity of endpoint e. Each gateway adds WarmupSteps, or less while it warms
+// up. An endpoint that does not point to a location counts as one gateway.
 func (s *Snapshot) unitsOf(n *profileNode, e int) int {
 	if n.Endpoints[e].Target.Kind != TargetLocation {
 		return WarmupSteps
@@ -89,8 +90,8 @@ func (s *Snapshot) unitsOf(n *profileNode, e int) int {
 	return cmp.Or(s.locations[n.targetLocations[e]].Units, WarmupSteps)
 }
 
-// slotsOf returns the table that maps a profile's hash slots to endpoints. With ByCapacity, the
-// weights depend on the current number of gateways.
+// slotsOf returns the table that divides clients among the endpoints of a Weighted profile, or nil
+// for other methods. If n.ByCapacity is set, the weights depend on the current number of gateways.
 func (p *publisher) slotsOf(n *profileNode) *slotTable {
 	if n.slots == nil || !n.ByCapacity {
 		return n.slots
@@ -103,8 +104,8 @@ func (p *publisher) slotsOf(n *profileNode) *slotTable {
 }
 
 // capacityWeights returns a copy of n's endpoints with their weights multiplied by capacity, and
-// scaled so that the largest is MaxWeight. Each endpoint gets at least two slots, because a
-// location without traffic would never scale out.
+// scaled so that the largest is MaxWeight. Each endpoint gets at least 2/Slots of the clients,
+// because a location without traffic would never scale out.
 func (s *Snapshot) capacityWeights(n *profileNode) []Endpoint {
 	out := slices.Clone(n.Endpoints)
 	product, greatest, total := make([]uint64, len(out)), uint64(1), 0
