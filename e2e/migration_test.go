@@ -15,6 +15,7 @@ func variedZone(records int) string {
 		"$ORIGIN move.test.", "$TTL 300", "@ SOA ns.old.test. admin 2026010101 3600 600 86400 60", "@ NS ns.old.test.",
 		"@ MX 10 host0", "changed A 192.0.2.1", "shorter TXT same", `odd\.label\032\$ TXT "\"\\;\200" ""`,
 		`oblivious HTTPS \# 7 00010000080000`, // the ohttp parameter
+		`rare CAA 0 issue "a\\b"`, `rare URI 1 1 "a\\b"`, "rare CERT 4 0 7 YWJj", "rare LOC 52 22 23.123 N 4 53 32.001 W 0m",
 	}
 	for i := range 20 { // too large for UDP
 		lines = append(lines, fmt.Sprintf("large TXT %0200d", i))

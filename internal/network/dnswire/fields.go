@@ -10,6 +10,7 @@ import (
 type Entry struct {
 	Line     int      // 1-based line on which the entry starts
 	Indented bool     // the entry starts with white space, so it has no owner field
+	Text     string   // the entry as written
 	Fields   []string // with their quotes and escapes, but without parentheses
 	Comment  string   // the entry's comments, each with its semicolon
 	Problem  string   // set if quotes or parentheses are unbalanced
@@ -22,6 +23,7 @@ func Entries(text string) iter.Seq[Entry] {
 			var e entry
 			out := Entry{Line: line, Indented: rest[0] == ' ' || rest[0] == '\t'}
 			e, rest, line, out.Problem = nextEntry(rest, line)
+			out.Text = e.text
 			out.Fields, out.Comment = e.fields()
 			if (len(out.Fields) > 0 || out.Problem != "") && !yield(out) {
 				return

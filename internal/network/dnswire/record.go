@@ -207,11 +207,12 @@ func RData(rr dns.RR) ([]byte, error) {
 	return buf[off+10 : end : end], nil
 }
 
-// PortableData is like Data, but uses the generic syntax of RFC 3597 for the ohttp
-// parameter, because servers that do not know its name reject the whole file.
+// PortableData is like Data, but uses the generic syntax of RFC 3597 for CERT records and the ohttp
+// parameter. Other servers may not know the mnemonics in them, and would reject the whole file.
 func (r *Record) PortableData() string {
 	var generic dns.RFC3597
-	if (r.Type == dns.TypeSVCB || r.Type == dns.TypeHTTPS) && strings.Contains(r.Data(), " ohttp=") && generic.ToRFC3597(r.RR) == nil {
+	oblivious := (r.Type == dns.TypeSVCB || r.Type == dns.TypeHTTPS) && strings.Contains(r.Data(), " ohttp=")
+	if (oblivious || r.Type == dns.TypeCERT) && generic.ToRFC3597(r.RR) == nil {
 		return fmt.Sprintf(`\# %d %s`, len(generic.Rdata)/2, generic.Rdata)
 	}
 	return r.Data()

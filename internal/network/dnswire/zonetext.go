@@ -194,6 +194,10 @@ func (z *zoneParser) record(line, skipped int, rest string) {
 	}
 	text := string(z.owner) + rest
 	rr, err := parseRR(text, z.origin, z.ttl)
+	if _, isLocation := rr.(*dns.LOC); isLocation {
+		// The parser rounds seconds down, so that 32.001 would become 32.000 without these digits.
+		rr, err = parseRR(string(z.owner)+regexp.MustCompile(`(?i)(\.\d+)(\s+[NSEW]\s)`).ReplaceAllString(rest, "${1}00001$2"), z.origin, z.ttl)
+	}
 	if err != nil {
 		at, column, problem := locate(text, err)
 		if at == 1 && column > 0 {
@@ -285,6 +289,12 @@ func (z *zoneParser) canonical(rr dns.RR, generic bool) (dns.RR, error) {
 		return nil, fmt.Errorf("cannot be decoded from wire format: %w", err)
 	}
 	out.Header().Name = string(z.owner)
+	switch out := out.(type) { // the decoder does not escape these fields, but the encoder expects that
+	case *dns.CAA:
+		out.Value = strings.ReplaceAll(out.Value, `\`, `\\`)
+	case *dns.URI:
+		out.Target = strings.ReplaceAll(out.Target, `\`, `\\`)
+	}
 	return out, nil
 }
 
