@@ -37,9 +37,6 @@ func ZoneFile(file importing.Source, include func(name string) ([]byte, error), 
 	}
 	z.qualifyTargets()
 	z.addNotes(b, file.Name)
-	if last := text[strings.LastIndexAny(text, "\r\n")+1:]; strings.Trim(last, " \t\x1a") != "" {
-		b.Changed = append(b.Changed, importing.Note{File: file.Name, Message: "the last line has no line break, so check that the file was not cut off: " + importing.Printable(last)})
-	}
 	if slices.ContainsFunc(z.records, (*fileRecord).usesRoute53) {
 		b.addCLI53(z.records)
 	} else {
@@ -100,6 +97,8 @@ func (r *fileRecord) data() (string, error) {
 		rrtype = dnswire.TypeCNAME
 	case err != nil:
 		return "", errors.New(`unknown record type; if it has a number, write the record as TYPE123 \# LENGTH HEX (RFC 3597)`)
+	case r.rrtype == "SVCB" || r.rrtype == "HTTPS":
+		text = withNamedParameters(r.fields)
 	case r.isUnquotedText():
 		text = `"` + strings.Join(r.fields, `" "`) + `"`
 	}
@@ -108,6 +107,18 @@ func (r *fileRecord) data() (string, error) {
 		return "", fmt.Errorf("%s: %w", cmp.Or(importing.Printable(text), "no data"), err)
 	}
 	return data, nil
+}
+
+// withNamedParameters joins the fields of an SVCB record. BIND writes newer parameters as numbers,
+// but the record parser accepts only their names.
+func withNamedParameters(fields []string) string {
+	names := map[string]string{"key7": "dohpath", "key8": "ohttp"}
+	fields = slices.Clone(fields)
+	for i := 2; i < len(fields); i++ {
+		key, _, _ := strings.Cut(fields[i], "=")
+		fields[i] = cmp.Or(names[key], key) + fields[i][len(key):]
+	}
+	return strings.Join(fields, " ")
 }
 
 // addFileRecords groups the records by name and type, and adds the groups.
@@ -156,6 +167,9 @@ func (g *Group) addFileRecord(r *fileRecord) {
 	g.Data = append(g.Data, data)
 	if r.ttl != g.TTL {
 		g.Approximate("the records have different TTLs, so all get that of the first, %d seconds", g.TTL)
+	}
+	if r.rrtype == "ISDN" && len(r.fields) == 1 {
+		g.Approximate("ISDN records always get a subaddress, so the data becomes %s", data)
 	}
 	if r.difference != "" {
 		g.Approximate("%s", r.difference)

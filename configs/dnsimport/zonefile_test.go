@@ -78,7 +78,7 @@ func zoneCases() []zoneCase {
 		},
 		{
 			"include", zoneHead + "x TXT x\n$INCLUDE hosts sub\n MX 1 m", "x 60 TXT \"x\"\na.sub 60 A 192.0.2.1\nx 60 MX 1 m.example.com.",
-			[]string{"unsupported hosts: line 3: b.other.sub.example.com. A"},
+			[]string{"unsupported hosts: line 3: b.other.sub.example.com. A", "hosts: the last line has no line break"},
 		},
 		{
 			"signed transfer", "; <<>> DiG 9 <<>> axfr example.com\nexample.com. 60 SOA n. m.example.com. 1 2h 1h 1w 30\n DNSKEY 257 3 13 AAAA\n NSEC @ SOA\nexample.com. 60 SOA n. m.example.com. 1 2h 1h 1w 30\nkey. 0 ANY TSIG hmac-sha256. 1",
@@ -115,18 +115,23 @@ func exportCases() []zoneCase {
 	const (
 		targets = "@ MX 1 mx.example.net\na.eu A 192.0.2.1\nb CNAME a.eu"
 		inZone  = "\na.eu 60 A 192.0.2.1\nb 60 CNAME a.eu.example.com."
-		texts   = "@ TXT v=spf1 -all\nk TXT k=rsa; p=AB"
+		texts   = "@ IN TXT v=spf1 -all\nk IN TXT k=rsa; p=AB"
 	)
 	return []zoneCase{
 		{"targets in BIND", zoneHead + targets, "@ 60 MX 1 mx.example.net.example.com." + inZone, []string{"MX: the target has no trailing dot"}},
 		{"targets at AWS", soa("n.awsdns-1.com.") + targets, "@ 60 MX 1 mx.example.net." + inZone, []string{"approximated z: line 4"}},
 		{
 			"targets beside an alias", soa("n.awsdns-1.com.") + "@ MX 1 mx.example.net\nold AWS ALIAS Z1 x.example.net.", "@ 60 MX 1 mx.example.net.",
-			[]string{"MX: a name without a trailing dot", "older cli53"},
+			[]string{"approximated z: line 4: example.com. MX: a name without a trailing dot", "older cli53"},
 		},
 		{"GoDaddy", soa("n.domaincontrol.com.") + "_a._tcp.@ SRV 1 2 3 s.example.net", "_a._tcp 60 SRV 1 2 3 s.example.net.", nil},
 		{"text in BIND", zoneHead + texts, "@ 60 TXT \"v=spf1\" \"-all\"\nk 60 TXT \"k=rsa\"", []string{"k.example.com. TXT: the text has no quotes"}},
 		{"text at DigitalOcean", soa("ns1.digitalocean.com.") + texts, "@ 60 TXT \"v=spf1 -all\"\nk 60 TXT \"k=rsa; p=AB\"", nil},
+		{"punctuation at DigitalOcean", soa("ns1.digitalocean.com.") + `k IN TXT a="b  c" (d) ; e`, `k 60 TXT "a=\"b  c\" (d) ; e"`, nil},
+		{"former provider", "; @ SOA ns1.digitalocean.com.\n" + zoneHead + "k IN TXT a ; comment", `k 60 TXT "a"`, nil},
+		{"host named like a TLD", soa("n.awsdns-1.com.") + "net CNAME example.net", "net 60 CNAME example.net.", nil},
+		{"octal escape", soa("n.awsdns-1.com.") + `k TXT "a\100b"`, `k 60 TXT "adb"`, []string{"approximated z: line 4", "octal"}},
+		{"numbered parameters", zoneHead + `s SVCB 1 . alpn=h2 key7="/{?dns}" key8`, `s 60 SVCB 1 . alpn="h2" dohpath="/{?dns}" ohttp=""`, nil},
 		{"hash", zoneHead + "#a A 192.0.2.1", "#a 60 A 192.0.2.1", []string{"line 3: the line is read as a record"}},
 		{
 			"Cloudflare services", zoneHead + "s CNAME example.net. ; cf_tags=cf-proxied:true\ns MX 1 route1.mx.cloudflare.net.", "s 60 MX 1 route1.mx.cloudflare.net.",

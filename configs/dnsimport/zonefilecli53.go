@@ -29,9 +29,10 @@ func (b *Builder) addCLI53(records []*fileRecord) {
 	p := cli53Parser{attribute: regexp.MustCompile(`^(\w+)=("(?:\\.|[^"\\])*"|[^\s"]+)\s*`), escape: regexp.MustCompile(`\\(\d{3}|.)`)}
 	var sets []route53.RecordSet
 	index := map[[3]string]int{}
+	differences := map[[2]string]string{} // by name and type
 	for _, r := range records {
 		if r.difference != "" {
-			b.Changed = append(b.Changed, r.note(r.difference))
+			differences[[2]string{string(r.owner), r.rrtype}] = r.difference
 		}
 		set := p.recordSet(r)
 		key := [3]string{set.Name, set.Type, r.routing()}
@@ -47,6 +48,11 @@ func (b *Builder) addCLI53(records []*fileRecord) {
 		}
 	}
 	b.addRoute53(&route53.Listing{Sets: sets})
+	for _, g := range b.groups {
+		if difference := differences[[2]string{g.Name, g.Type}]; difference != "" && !g.unsupported() {
+			g.Approximate("%s", difference)
+		}
+	}
 }
 
 // cli53Parser converts records to Route 53 record sets.

@@ -22,12 +22,13 @@ func header(text string) string { return text[:min(len(text), 4096)] }
 
 func dialectOf(text string) dialect {
 	has := func(pattern string) bool { return regexp.MustCompile(pattern).MatchString(header(text)) }
+	servedBy := func(domain string) bool { return has(`(?m)^[^;\n]*\sSOA\s+\S+` + regexp.QuoteMeta(domain)) }
 	return dialect{
-		cloudflare:   strings.Contains(text, "cf_tags=") || has(`SOA\s+\S+\.cloudflare\.com\b|;; Domain:.*\n;; Exported:`),
+		cloudflare:   strings.Contains(text, "cf_tags=") || servedBy(".cloudflare.com") || has(`;; Domain:.*\n;; Exported:`),
 		azure:        has(`Exported zone file from Azure`),
-		aws:          has(`SOA\s+\S+\.awsdns-`),
-		goDaddy:      has(`SOA\s+\S+\.domaincontrol\.com\b`),
-		digitalOcean: has(`SOA\s+\S+\.digitalocean\.com\b`),
+		aws:          servedBy(".awsdns-"),
+		goDaddy:      servedBy(".domaincontrol.com"),
+		digitalOcean: servedBy(".digitalocean.com"),
 		transfer:     has(`(?i)<<>> DiG .*\baxfr\b`) && !has(`\+onesoa`),
 	}
 }
@@ -43,34 +44,40 @@ func (d dialect) unescape(name string) string {
 }
 
 // applyDialect gives a record the meaning that it has at its provider.
-func (z *zoneReader) applyDialect(r *fileRecord) {
+func (z *zoneReader) applyDialect(r *fileRecord, e dnswire.Entry) {
 	if z.cloudflare && r.ttl == 1 {
 		r.ttl, z.automaticTTL = cloudflareTTL, true
 	}
 	if z.cloudflare && r.rrtype == "MX" && strings.HasSuffix(strings.Join(r.fields, " "), ".mx.cloudflare.net.") {
 		r.difference = "Cloudflare Email Routing may stop when the zone leaves Cloudflare; move the mail first"
 	}
-	if !r.isUnquotedText() {
-		return
+	if z.aws && hasOctalEscape(z.unescape(e.Fields[0])+" "+strings.Join(r.fields, " ")) {
+		r.difference = "escapes are read as decimal, but Route 53 may have written them in octal; check them, or use `meridian import route53`"
 	}
-	if text := strings.Join(r.fields, " ") + r.comment; z.digitalOcean {
-		r.fields = []string{`"` + strings.ReplaceAll(text, `"`, `\"`) + `"`}
+	_, text, found := strings.Cut(e.Text, " IN TXT ")
+	if z.digitalOcean && found && r.rrtype == "TXT" && len(r.fields) > 0 && !strings.ContainsAny(r.fields[0][:1], `"\`) {
+		r.fields = []string{`"` + strings.ReplaceAll(strings.TrimSpace(text), `"`, `\"`) + `"`}
 		r.difference = "the text has no quotes, so the rest of the line is read as one string, as DigitalOcean exports it"
-	} else if len(r.fields) > 1 || strings.Contains(r.comment, "=") {
+	} else if r.isUnquotedText() && (len(r.fields) > 1 || strings.Contains(r.comment, "=")) {
 		z.notes = append(z.notes, r.note("the text has no quotes, so it is split at spaces and ends at a semicolon; add quotes if that is not intended"))
 	}
+}
+
+// hasOctalEscape reports whether text has a backslash that is followed by three octal digits.
+func hasOctalEscape(text string) bool {
+	for _, rest := range strings.Split(strings.ReplaceAll(text, `\\`, ""), `\`)[1:] {
+		if len(rest) >= 3 && strings.Trim(rest[:3], "01234567") == "" {
+			return true
+		}
+	}
+	return false
 }
 
 // qualifyTargets handles targets such as "mail.example.net", which look like full names but lack the
 // trailing dot. The standard appends the origin, but some providers export full names in this way.
 func (z *zoneReader) qualifyTargets() {
-	exists := map[dnswire.Name]bool{dnswire.Root: true} // owners and their ancestors
-	for _, r := range z.records {
-		for name := r.owner; !exists[name]; name = name.Parent() {
-			exists[name] = true
-		}
-	}
-	targetField := map[string]int{"CNAME": 0, "NS": 0, "PTR": 0, "MX": 1, "SOA": 1, "SRV": 3}
+	exists, hasChildren := z.names()
+	targetField := map[string]int{"CNAME": 0, "NS": 0, "PTR": 0, "HTTPS": 1, "SVCB": 1, "MX": 1, "SOA": 1, "SRV": 3}
 	for _, r := range z.records {
 		i, hasTarget := targetField[r.rrtype]
 		if !hasTarget || i >= len(r.fields) || r.origin == dnswire.Root {
@@ -83,13 +90,34 @@ func (z *zoneReader) qualifyTargets() {
 			continue
 		}
 		subtree, _ := r.origin.Resolve(target[dot+1:])
-		if z.azure || (z.aws || z.goDaddy) && !exists[subtree] {
+		ambiguous := "the target has no trailing dot, so it means " + string(relative) + "; add a dot if it is a full name"
+		switch omitsDots := z.aws || z.goDaddy; {
+		case z.azure, omitsDots && !hasChildren[subtree]:
 			r.fields[i] += "."
 			r.difference = "a name without a trailing dot is read as a full name, as the provider stores it"
-		} else if !exists[relative] && r.rrtype != "SOA" {
-			z.notes = append(z.notes, r.note("the target has no trailing dot, so it means "+string(relative)+"; add a dot if it is a full name"))
+		case exists[relative], r.rrtype == "SOA":
+		case omitsDots:
+			r.difference = ambiguous
+		default:
+			z.notes = append(z.notes, r.note(ambiguous))
 		}
 	}
+}
+
+// names returns the names that have records, and those that have names below them or are delegated.
+func (z *zoneReader) names() (exists, hasChildren map[dnswire.Name]bool) {
+	exists, hasChildren = map[dnswire.Name]bool{}, map[dnswire.Name]bool{dnswire.Root: true}
+	for _, r := range z.records {
+		exists[r.owner] = true
+		name := r.owner
+		if r.rrtype != "NS" && name != dnswire.Root {
+			name = name.Parent()
+		}
+		for ; !hasChildren[name]; name = name.Parent() {
+			hasChildren[name] = true
+		}
+	}
+	return exists, hasChildren
 }
 
 // isProxied reports whether a record's comment says that Cloudflare proxies it.

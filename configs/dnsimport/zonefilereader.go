@@ -58,6 +58,9 @@ func linePath(line int) string { return "line " + strconv.Itoa(line) }
 func startsWithHash(e dnswire.Entry) bool { return len(e.Fields) > 0 && e.Fields[0][0] == '#' }
 
 func (z *zoneReader) read(f *fileScope, text string) {
+	if last := text[strings.LastIndexAny(text, "\r\n")+1:]; strings.Trim(last, " \t\x1a") != "" {
+		z.notes = append(z.notes, importing.Note{File: f.name, Message: "the last line has no line break, so check that the file was not cut off: " + importing.Printable(last)})
+	}
 	for e := range dnswire.Entries(strings.TrimSuffix(text, "\x1a")) { // Windows' copy command appends Ctrl-Z
 		var err error
 		switch {
@@ -168,7 +171,7 @@ func (z *zoneReader) record(f *fileScope, e dnswire.Entry) error {
 		z.skipped[r.rrtype]++
 		return nil
 	}
-	z.applyDialect(r)
+	z.applyDialect(r, e)
 	if z.records = append(z.records, r); len(z.records) > maxFileRecords {
 		return z.stop("the zone has too many records; the limit is %d", dnswire.MaxRecords)
 	}
