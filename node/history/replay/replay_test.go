@@ -279,7 +279,7 @@ func TestResolve(t *testing.T) {
 		{"bad JSON", "standby A", "[b] unknown [its records are damaged", write(`[]`)},
 		{"bad health", "standby A", "[b] unknown [its records are damaged", write(`{"state":[{"of":["endpoint/standby/us"],"health":"odd"}]}`)},
 		{"bad gateway", "standby A", "[b] unknown [its records are damaged", write(`{"state":[{"of":["location/westus2"],"gateways":[{}]}]}`)},
-		{"bad registration", "standby A", "[a", otherPlan(func(p *planInputs) {
+		{"bad registration", "standby A", standby, otherPlan(func(p *planInputs) {
 			p.Gateways = []registration{{}, {Location: "westus2", Name: "x", Addrs: make([]netip.Addr, 1)}}
 		})},
 	} {
