@@ -62,9 +62,9 @@ func (r *relays) Close() error {
 // Addr returns the listen address for peer streams.
 func (r *relays) Addr() net.Addr { return r.address }
 
-// offer passes an incoming relay connection to Accept, or refuses and closes it. It tells the
-// client the decision with one of the greet constants, and returns the constant for the final
-// outcome.
+// offer passes an incoming relay connection to Accept, or refuses and closes it. It sends the
+// client one of the greet constants, and returns that constant. If an accepted
+// connection cannot be passed on, it returns greetUnserved instead.
 func (r *relays) offer(accepting context.Context, conn net.Conn, from NodeID) (greeting byte) {
 	switch {
 	case !r.serves():

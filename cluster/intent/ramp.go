@@ -7,8 +7,8 @@ import (
 )
 
 const (
-	// RampStart is the default share of clients, out of 4096, that are still diverted from a
-	// location when its traffic starts to return gradually (see Ramp).
+	// RampStart is the default first step of a gradual return to a location. It is the share of
+	// clients that remain diverted, where 4096 means all of them (see Ramp).
 	RampStart = maxShed * 95 / 100
 	// rampSteps is the number of steps in which traffic returns to a location. It is small because
 	// each step makes gateways recycle client connections.

@@ -71,9 +71,9 @@ func (s *service) detect(in *Input, elapsed time.Duration, last *Decisions) {
 	}
 }
 
-// keptShare returns the share of incoming requests that a failing location serves instead of
-// relaying. Once DNS has moved clients away, fewer requests arrive, so the share is raised to leave
-// enough requests for detecting recovery. u may be nil.
+// keptShare returns the share of incoming requests that a failing location serves itself. The rest
+// are relayed to other locations. Recovery is detected only from the requests that it serves, so
+// the share rises when DNS has moved clients away and fewer arrive. u may be nil.
 func (st *site) keptShare(u *Usage) float64 {
 	share := st.Share()
 	if st.ShedFailures > 0 && u != nil && u.Arrived > 0 {

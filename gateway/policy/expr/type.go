@@ -444,7 +444,7 @@ func genericOf(k kind, e Type) Type {
 	return Type(k) | e&0xff<<8
 }
 
-// pairOf returns the generic type of kind k with these keys and elements.
+// pairOf returns the generic type of kind k with the given key type and element type.
 func pairOf(k kind, key, e Type) Type { return Type(k) | e&0xff<<8 | key&0xff<<16 }
 
 // arrayType is elem[].
