@@ -129,10 +129,7 @@ func (b *Builder) addFileRecords(records []*fileRecord) {
 	}
 	groups := map[key]*Group{}
 	var aliases []*Group
-	hasOtherTypes := map[dnswire.Name]bool{}
-	for _, r := range records {
-		hasOtherTypes[r.owner] = hasOtherTypes[r.owner] || r.rrtype != "CNAME"
-	}
+	hasOtherTypes := namesWithOtherTypes(records)
 	for _, r := range records {
 		g := groups[key{r.owner, r.rrtype}]
 		if g == nil {
@@ -155,6 +152,17 @@ func (b *Builder) addFileRecords(records []*fileRecord) {
 			b.flatten(g)
 		}
 	}
+}
+
+// namesWithOtherTypes returns the names that have a record other than a CNAME.
+func namesWithOtherTypes(records []*fileRecord) map[dnswire.Name]bool {
+	names := map[dnswire.Name]bool{}
+	for _, r := range records {
+		if r.rrtype != "CNAME" {
+			names[r.owner] = true
+		}
+	}
+	return names
 }
 
 func (g *Group) addFileRecord(r *fileRecord) {

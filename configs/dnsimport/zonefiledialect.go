@@ -54,8 +54,15 @@ func (z *zoneReader) applyDialect(r *fileRecord, e dnswire.Entry) {
 	if z.aws && hasOctalEscape(z.unescape(e.Fields[0])+" "+strings.Join(r.fields, " ")) {
 		r.difference = "escapes are read as decimal, but Route 53 may have written them in octal; check them, or use `meridian import route53`"
 	}
-	_, text, found := strings.Cut(e.Text, " IN TXT ")
-	if z.digitalOcean && found && r.rrtype == "TXT" && len(r.fields) > 0 && !strings.ContainsAny(r.fields[0][:1], `"\`) {
+	if r.rrtype == "TXT" && len(r.fields) > 0 {
+		z.readUnquotedText(r, e.Text)
+	}
+}
+
+// readUnquotedText repairs or reports a TXT record that lacks quotes. line is the record as written.
+func (z *zoneReader) readUnquotedText(r *fileRecord, line string) {
+	_, text, found := strings.Cut(line, " IN TXT ")
+	if z.digitalOcean && found && !strings.ContainsAny(r.fields[0][:1], `"\`) {
 		r.fields = []string{`"` + strings.ReplaceAll(strings.TrimSpace(text), `"`, `\"`) + `"`}
 		r.difference = "the text has no quotes, so the rest of the line is read as one string, as DigitalOcean exports it"
 	} else if r.isUnquotedText() && (len(r.fields) > 1 || strings.Contains(r.comment, "=")) {
