@@ -258,10 +258,10 @@ func (c *conn) setReadDeadline(t time.Time) error {
 	return c.nc.SetReadDeadline(t)
 }
 
-// closeIfIdle closes the connection unless it has a request or may be about to get its
-// first one. It reports whether the connection is closed.
-func (c *conn) closeIfIdle() bool {
-	if c.state.CompareAndSwap(stateIdle, stateClosed) || time.Since(c.opened) > newConnGrace && c.state.CompareAndSwap(stateNew, stateClosed) {
+// closeIfIdle closes the connection unless it has a request, or has waited less than grace
+// for its first one. It reports whether the connection is closed.
+func (c *conn) closeIfIdle(grace time.Duration) bool {
+	if c.state.CompareAndSwap(stateIdle, stateClosed) || time.Since(c.opened) >= grace && c.state.CompareAndSwap(stateNew, stateClosed) {
 		c.interrupt()
 	}
 	return c.state.Load() == stateClosed

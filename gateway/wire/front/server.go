@@ -177,23 +177,29 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	group.Go(func() error {
 		ticker := time.NewTicker(50 * time.Millisecond)
 		defer ticker.Stop()
-		for {
-			busy := false
-			for _, c := range s.drain() {
-				busy = !c.closeIfIdle() || busy
-			}
-			if !busy {
-				return nil
-			}
+		for !s.closeIdle(newConnGrace) {
 			select {
 			case <-s.emptied:
 			case <-ticker.C:
 			case <-ctx.Done():
-				return ctx.Err()
+				// Clients open spare connections that they never use. Closing those aborts nothing.
+				if !s.closeIdle(0) {
+					return ctx.Err()
+				}
 			}
 		}
+		return nil
 	})
 	return group.Wait()
+}
+
+// closeIdle calls closeIfIdle on each connection, and reports whether all are closed.
+func (s *Server) closeIdle(grace time.Duration) bool {
+	all := true
+	for _, c := range s.drain() {
+		all = c.closeIfIdle(grace) && all
+	}
+	return all
 }
 
 // Close closes the listener and all connections, and cancels their requests.

@@ -306,3 +306,24 @@ func TestLineBreakAfterPostIsIdle(t *testing.T) {
 		c.expectClosed()
 	})
 }
+
+// TestUnusedConnectionDoesNotFailShutdown checks that a connection without a request is not
+// reported as aborted if the context ends while Shutdown is still waiting for its first request.
+func TestUnusedConnectionDoesNotFailShutdown(t *testing.T) {
+	t.Parallel()
+	plainAndTLS(t, func() *http.Server { return configFor(echo) }, func(t *testing.T, s *Server, connect func() *client) {
+		unused, used := connect(), connect()
+		used.send(get)
+		used.expect("") // so the earlier connection has been accepted too
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		ended := make(chan error, 1)
+		go func() { ended <- s.Shutdown(ctx) }()
+		used.expectClosed()
+		cancel()
+		if err := <-ended; err != nil {
+			t.Errorf("got %v, want no error", err)
+		}
+		unused.expectClosed()
+	})
+}
