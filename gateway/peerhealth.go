@@ -8,7 +8,7 @@ import (
 
 // Ejection of relay peers. After three consecutive connection failures, a node gets no
 // relayed requests for ten seconds. After that, one request at a time is let through to
-// probe it.
+// probe it. The ejection ends early if the node starts to respond to pings again.
 const (
 	ejectAfter   = 3
 	ejectFor     = 10 * time.Second

@@ -264,3 +264,31 @@ func TestPortExhaustionEjectsNoPeer(t *testing.T) {
 		t.Errorf("got %d %v as soon as there are ports, want 200", res.StatusCode, res.Header)
 	}
 }
+
+// TestPingEndsEjection checks that relaying resumes as soon as an ejected node responds again.
+func TestPingEndsEjection(t *testing.T) {
+	t.Parallel()
+	p := newRelayPair(t, mirror{}, mirror{}, nil)
+	var reachable atomic.Bool
+	working := p.peers.RelayTransport("on-1").(*http.Transport)
+	tr := NewTransport(func(ctx context.Context) (net.Conn, error) {
+		if !reachable.Load() {
+			return nil, errors.New("handshake failed")
+		}
+		return working.DialContext(ctx, "", "")
+	})
+	t.Cleanup(tr.CloseIdleConnections)
+	p.peers.m["on-1"] = tr
+	p.route.set(p.away)
+	<-p.off.ping("on-1").done
+	for range ejectAfter {
+		if res, _ := get(t, h1(t), p.url()); res.StatusCode != http.StatusServiceUnavailable {
+			t.Fatalf("got %d while the node is unreachable, want 503", res.StatusCode)
+		}
+	}
+	reachable.Store(true)
+	eventually(t, "a ping succeeds", func() bool { return p.off.ping("on-1").succeeded() })
+	if res, _ := get(t, h1(t), p.url()); res.StatusCode != http.StatusOK {
+		t.Errorf("got %d %s after a successful ping, want 200", res.StatusCode, res.Header.Get("Meridian-Reason"))
+	}
+}

@@ -75,6 +75,10 @@ func (g *Gateway) ping(node string) *ping {
 		defer g.inFlight.Add(-1)
 		defer close(p.done)
 		p.ok = g.sendPing(node)
+		// Only a recovery counts. Pings can keep succeeding on an old connection while new ones fail.
+		if p.ok && last != nil && !last.ok {
+			health.connected()
+		}
 		p.ended = time.Now()
 		p.timedOut = !p.ok && p.ended.Sub(now) >= pingTimeout
 	}()
