@@ -219,7 +219,7 @@ func (z *zoneParser) record(line, skipped int, rest string) {
 		return
 	}
 	z.inheritTTL(rr, statesTTL(rest))
-	canonical, err := z.canonical(rr, strings.Contains(rest, `\#`))
+	canonical, err := z.canonical(rr, rest)
 	if err != nil {
 		z.fail(line, 0, "%s record of %q: %v", TypeName(rr.Header().Rrtype), z.owner, err)
 		return
@@ -275,13 +275,16 @@ func parseRR(text string, origin Name, ttl uint32) (rr dns.RR, err error) {
 }
 
 // canonical normalizes a record by encoding and decoding it, which preserves the case of names in
-// its data. generic is true if the data was written in RFC 3597 syntax.
-func (z *zoneParser) canonical(rr dns.RR, generic bool) (dns.RR, error) {
+// its data. text is the entry that rr came from, without the owner.
+func (z *zoneParser) canonical(rr dns.RR, text string) (dns.RR, error) {
+	if relay, ok := rr.(*dns.AMTRELAY); ok && relay.GatewayType > amtDiscovery {
+		return opaqueAMTRelay(*relay, text)
+	}
 	end, err := dns.PackRR(rr, z.buf, 0, nil, false)
 	if err != nil {
 		return nil, fmt.Errorf("cannot be encoded in wire format: %w", err)
 	}
-	if end == z.owner.WireLen()+10 && !mayBeEmpty(rr, generic) {
+	if end == z.owner.WireLen()+10 && !mayBeEmpty(rr, strings.Contains(text, `\#`)) {
 		return nil, errors.New("data is missing")
 	}
 	out, _, err := dns.UnpackRR(z.buf[:end], 0)
