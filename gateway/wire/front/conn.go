@@ -92,7 +92,7 @@ func (b *readBuffer) space() []byte {
 func (c *conn) start(base context.Context, config *tls.Config) {
 	s := c.server
 	if config != nil && !c.handshake(base, config) {
-		s.fresh.take(c.nc) // net/http serves HTTP/2, or reports the failed handshake
+		s.http2.take(c.nc) // net/http serves HTTP/2, or reports the failed handshake
 		s.remove(c)
 		return
 	}
@@ -225,9 +225,9 @@ func (c *conn) lineBreaks() int {
 // handOver passes the connection and its unread bytes to net/http.
 func (c *conn) handOver() {
 	replay := &replayConn{Conn: c.nc, origin: c, unread: bytes.Clone(c.in.unread()[c.lineBreaks():]), headDeadline: c.waitUntil}
-	to, nc := c.server.fresh, net.Conn(replay)
-	if c.used || c.lineBreaks() > 0 {
-		to = c.server.used
+	to, nc := c.server.http1, net.Conn(replay)
+	if !c.used && bytes.HasPrefix(c.in.unread(), []byte("PRI ")) { // the HTTP/2 preface (RFC 9113 §3.4)
+		to = c.server.http2
 	}
 	if c.tls != nil {
 		nc = replayTLSConn{replay, c.tls}

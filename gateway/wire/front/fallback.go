@@ -18,10 +18,23 @@ type fallback struct {
 	conns  chan net.Conn
 	closed chan struct{}
 	once   sync.Once
+	open   atomic.Int32 // connections that have been taken, and are neither closed nor hijacked
 }
 
 func newFallback(server *http.Server) *fallback {
-	return &fallback{server: server, conns: make(chan net.Conn), closed: make(chan struct{})}
+	f := &fallback{server: server, conns: make(chan net.Conn), closed: make(chan struct{})}
+	server.ConnState = f.track
+	return f
+}
+
+// track implements http.Server.ConnState.
+func (f *fallback) track(nc net.Conn, state http.ConnState) {
+	if c, ok := nc.(interface{ markHijacked() }); ok && state == http.StateHijacked {
+		c.markHijacked()
+	}
+	if state == http.StateHijacked || state == http.StateClosed {
+		f.open.Add(-1)
+	}
 }
 
 // serve runs the server until it is shut down.
@@ -34,9 +47,11 @@ func (f *fallback) serve(addr net.Addr) {
 
 // take passes a connection to the server, or closes it if the server has been shut down.
 func (f *fallback) take(c net.Conn) {
+	f.open.Add(1)
 	select {
 	case f.conns <- c:
 	case <-f.closed:
+		f.open.Add(-1)
 		_ = c.Close()
 	}
 }

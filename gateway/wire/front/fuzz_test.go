@@ -60,7 +60,7 @@ type serverPair struct{ ours, reference *fallback }
 
 func newServerPair(tb testing.TB, h http.HandlerFunc) serverPair {
 	tb.Helper()
-	p := serverPair{newFallback(nil), newFallback(configFor(h))}
+	p := serverPair{newFallback(new(http.Server)), newFallback(configFor(h))}
 	serveOn(tb, configFor(h), p.ours)
 	go p.reference.serve(nil)
 	tb.Cleanup(func() { p.reference.server.Close() })

@@ -1,10 +1,6 @@
 package front
 
-import (
-	"net"
-	"net/http"
-	"time"
-)
+import "time"
 
 // Lingering ends after lingerTime or lingerBytes, or when the client pauses for lingerPause.
 const (
@@ -44,10 +40,3 @@ func (c *replayConn) CloseWrite() error {
 }
 
 func (c *replayConn) markHijacked() { c.hijacked.Store(true) }
-
-// trackHijacking implements http.Server.ConnState.
-func trackHijacking(nc net.Conn, state http.ConnState) {
-	if c, ok := nc.(interface{ markHijacked() }); ok && state == http.StateHijacked {
-		c.markHijacked()
-	}
-}

@@ -20,8 +20,8 @@ import (
 // Server serves the connections of one listener.
 type Server struct {
 	config *http.Server
-	fresh  *fallback // for connections on which no request has been served
-	used   *fallback // for the others, which must not switch to HTTP/2
+	http1  *fallback // for unusual HTTP/1 requests
+	http2  *fallback // for HTTP/2 and failed TLS handshakes
 
 	poller   *epoll.Poller // nil if connections cannot be parked
 	warm     atomic.Int32  // number of warm connections
@@ -51,9 +51,8 @@ func New(config *http.Server) *Server {
 		ErrorLog: config.ErrorLog, BaseContext: config.BaseContext, ConnContext: config.ConnContext,
 	}
 	http1.Protocols.SetHTTP1(true)
-	config.ConnState, http1.ConnState = trackHijacking, trackHijacking
 	return &Server{
-		config: config, fresh: newFallback(config), used: newFallback(http1),
+		config: config, http2: newFallback(config), http1: newFallback(http1),
 		batcher: rawio.NewBatcher(), conns: map[uint64]*conn{}, emptied: make(chan struct{}),
 	}
 }
@@ -67,8 +66,8 @@ func (s *Server) Serve(l net.Listener, failed func(error)) {
 	}
 	base, tlsConfig := context.WithoutCancel(s.config.BaseContext(l)), s.config.TLSConfig.Clone()
 	var running sync.WaitGroup
-	running.Go(func() { s.fresh.serve(l.Addr()) })
-	running.Go(func() { s.used.serve(l.Addr()) })
+	running.Go(func() { s.http2.serve(l.Addr()) })
+	running.Go(func() { s.http1.serve(l.Addr()) })
 	if poller, err := epoll.New(); err == nil {
 		s.poller = poller
 		running.Go(func() { poller.Run(s.wake) })
@@ -169,28 +168,40 @@ func (s *Server) drain() []*conn {
 }
 
 // Shutdown closes the listener and the idle connections, and waits until the others
-// have finished their requests or ctx is done.
+// have finished their requests or ctx is done. A new connection has newConnGrace to send
+// its first request.
 func (s *Server) Shutdown(ctx context.Context) error {
 	var group errgroup.Group
-	group.Go(func() error { return s.fresh.server.Shutdown(ctx) })
-	group.Go(func() error { return s.used.server.Shutdown(ctx) })
+	group.Go(func() error { return s.http2.server.Shutdown(ctx) })
 	group.Go(func() error {
-		ticker := time.NewTicker(50 * time.Millisecond)
-		defer ticker.Stop()
-		for !s.closeIdle(newConnGrace) {
-			select {
-			case <-s.emptied:
-			case <-ticker.C:
-			case <-ctx.Done():
-				// Clients open spare connections that they never use. Closing those aborts nothing.
-				if !s.closeIdle(0) {
-					return ctx.Err()
-				}
-			}
+		// net/http drops the requests that it reads after its Shutdown is called, so wait first.
+		s.awaitHTTP1(ctx)
+		err := s.http1.server.Shutdown(ctx)
+		// Clients open spare connections that they never use. Closing them does not abort a request.
+		if !s.closeIdle(0) {
+			return ctx.Err()
 		}
-		return nil
+		return err
 	})
 	return group.Wait()
+}
+
+// awaitHTTP1 closes HTTP/1 connections as they become idle, until none is left or ctx is done.
+func (s *Server) awaitHTTP1(ctx context.Context) {
+	ticker := time.NewTicker(50 * time.Millisecond)
+	defer ticker.Stop()
+	for emptied := s.emptied; ctx.Err() == nil; {
+		s.http1.server.SetKeepAlivesEnabled(false) // also closes its idle connections
+		if s.closeIdle(newConnGrace) && s.http1.open.Load() == 0 {
+			return
+		}
+		select {
+		case <-emptied:
+			emptied = nil
+		case <-ticker.C:
+		case <-ctx.Done():
+		}
+	}
 }
 
 // closeIdle calls closeIfIdle on each connection, and reports whether all are closed.
@@ -207,5 +218,5 @@ func (s *Server) Close() error {
 	for _, c := range s.drain() {
 		c.abort()
 	}
-	return errors.Join(s.fresh.server.Close(), s.used.server.Close())
+	return errors.Join(s.http2.server.Close(), s.http1.server.Close())
 }

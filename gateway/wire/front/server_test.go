@@ -327,3 +327,31 @@ func TestUnusedConnectionDoesNotFailShutdown(t *testing.T) {
 		unused.expectClosed()
 	})
 }
+
+// TestFirstRequestDuringShutdown checks that a connection that was accepted before Shutdown may
+// send its first request, whichever server handles it.
+func TestFirstRequestDuringShutdown(t *testing.T) {
+	t.Parallel()
+	plainAndTLS(t, func() *http.Server { return configFor(echo) }, func(t *testing.T, s *Server, connect func() *client) {
+		const chunked = "POST / HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nhi\r\n0\r\n\r\n"
+		waiting := map[string]*client{
+			chunked: connect(),
+			"POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 2\r\n\r\nhi": connect(),
+			"POST / HTTP/1.0\r\nContent-Length: 2\r\n\r\nhi":            connect(),
+		}
+		idle := connect()
+		idle.send(chunked)
+		idle.expect("hi") // so the earlier connections have been accepted too
+		ended := make(chan error, 1)
+		go func() { ended <- s.Shutdown(t.Context()) }()
+		idle.expectClosed()
+		for request, c := range waiting {
+			c.send(request)
+			c.expect("hi")
+			c.expectClosed()
+		}
+		if err := <-ended; err != nil {
+			t.Errorf("got %v, want no error", err)
+		}
+	})
+}
