@@ -268,6 +268,12 @@ func TestPortExhaustionEjectsNoPeer(t *testing.T) {
 // TestPingEndsEjection checks that relaying resumes as soon as an ejected node responds again.
 func TestPingEndsEjection(t *testing.T) {
 	t.Parallel()
+	t.Run("after a failed ping", func(t *testing.T) { t.Parallel(); pingEndsEjection(t, true) })
+	t.Run("after an outage between pings", func(t *testing.T) { t.Parallel(); pingEndsEjection(t, false) })
+}
+
+func pingEndsEjection(t *testing.T, pingDuringOutage bool) {
+	t.Helper()
 	p := newRelayPair(t, mirror{}, mirror{}, nil)
 	var reachable atomic.Bool
 	working := p.peers.RelayTransport("on-1").(*http.Transport)
@@ -280,7 +286,9 @@ func TestPingEndsEjection(t *testing.T) {
 	t.Cleanup(tr.CloseIdleConnections)
 	p.peers.m["on-1"] = tr
 	p.route.set(p.away)
-	<-p.off.ping("on-1").done
+	if pingDuringOutage {
+		<-p.off.ping("on-1").done
+	}
 	for range ejectAfter {
 		if res, _ := get(t, h1(t), p.url()); res.StatusCode != http.StatusServiceUnavailable {
 			t.Fatalf("got %d while the node is unreachable, want 503", res.StatusCode)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 	"net/http"
+	"net/http/httptrace"
 	"net/url"
 	"slices"
 	"time"
@@ -74,9 +75,11 @@ func (g *Gateway) ping(node string) *ping {
 	go func() {
 		defer g.inFlight.Add(-1)
 		defer close(p.done)
-		p.ok = g.sendPing(node)
-		// Only a recovery counts. Pings can keep succeeding on an old connection while new ones fail.
-		if p.ok && last != nil && !last.ok {
+		var reused bool
+		p.ok, reused = g.sendPing(node)
+		// Pings can keep succeeding on an old connection while new connections fail, so a success
+		// on an old one ends an ejection only if the previous ping failed.
+		if p.ok && (!reused || last != nil && !last.ok) {
 			health.connected()
 		}
 		p.ended = time.Now()
@@ -85,16 +88,18 @@ func (g *Gateway) ping(node string) *ping {
 	return p
 }
 
-func (g *Gateway) sendPing(node string) bool {
+// sendPing reports whether the node responded, and whether the connection had been used before.
+func (g *Gateway) sendPing(node string) (ok, reused bool) {
 	t := g.opts.Peers.RelayTransport(node)
 	if t == nil {
-		return false
+		return false, false
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), pingTimeout)
 	defer cancel()
+	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(c httptrace.GotConnInfo) { reused = c.Reused }})
 	r := &http.Request{Method: http.MethodHead, URL: &url.URL{Scheme: "http", Host: relayHost, Path: StatusPath}, Header: http.Header{}}
 	res, err := t.RoundTrip(r.WithContext(ctx))
-	return err == nil && res.Body.Close() == nil
+	return err == nil && res.Body.Close() == nil, reused
 }
 
 // FirstResponsive returns a list with the first of peers that responds to a ping, or nil.
