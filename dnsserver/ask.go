@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/netip"
-	"strings"
 	"time"
 
 	"github.com/miekg/dns"
@@ -51,7 +50,7 @@ func (v *View) ask(q Question, explore bool) (Reply, error) {
 	w := v.asker(q.Draw)
 	w.exchange.question.NoExploration = !explore
 	var reply dns.Msg
-	if err := reply.Unpack(w.respond(nil, msg, Peer{Addr: q.Resolver, Transport: TCP}, time.Now())); err != nil {
+	if err := dnswire.Unpack(&reply, w.respond(nil, msg, Peer{Addr: q.Resolver, Transport: TCP}, time.Now())); err != nil {
 		return Reply{}, fmt.Errorf("parsing this server's reply for %q: %w", q.Name, err)
 	}
 	out := Reply{
@@ -65,7 +64,7 @@ func (v *View) ask(q Question, explore bool) (Reply, error) {
 			return Reply{}, fmt.Errorf("parsing this server's reply for %q: %w", q.Name, err)
 		}
 		out.Answers = append(out.Answers, ReplyRecord{
-			Name: name, Type: dnswire.TypeName(head.Rrtype), TTL: head.Ttl, Data: strings.TrimPrefix(rr.String(), head.String()),
+			Name: name, Type: dnswire.TypeName(head.Rrtype), TTL: head.Ttl, Data: (&dnswire.Record{RR: rr}).Data(),
 		})
 	}
 	return out, nil

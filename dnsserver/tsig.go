@@ -48,7 +48,7 @@ func (v *View) verify(msg []byte, signature *dns.TSIG) (Key, *refusal) {
 // to find the zone, so a wrong key usually shows up here and not in an update.
 func (x *exchange) signReply(msg, reply []byte) []byte {
 	var asked, answer dns.Msg
-	if asked.Unpack(msg) != nil || asked.IsTsig() == nil || answer.Unpack(reply) != nil {
+	if asked.Unpack(msg) != nil || asked.IsTsig() == nil || dnswire.Unpack(&answer, reply) != nil {
 		return reply
 	}
 	answer.Compress = true

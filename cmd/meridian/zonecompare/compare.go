@@ -97,7 +97,7 @@ func Compare(ctx context.Context, o Options) *Report {
 		Differences: []Difference{}, Expected: []Difference{}, Unanswered: []Failure{}, Notes: []string{},
 	}
 	c.inspectOld(ctx, r)
-	names := c.listNames(r)
+	names := c.listNames(ctx, r)
 	results := make([]nameResult, len(names))
 	var done, failures atomic.Int64
 	var group errgroup.Group
@@ -139,12 +139,12 @@ func (c *comparison) inspectOld(ctx context.Context, r *Report) {
 }
 
 // listNames combines the names of both servers.
-func (c *comparison) listNames(r *Report) Names {
+func (c *comparison) listNames(ctx context.Context, r *Report) Names {
 	names := Names{r.Zone: {dns.TypeSOA, dns.TypeNS}}
 	for name, types := range c.Names {
 		names.Add(name, types...)
 	}
-	switch err := c.Old.transfer(names); {
+	switch err := c.Old.transfer(ctx, names); {
 	case err == nil:
 		r.OldNames, c.transferred = "transfer", true
 	case c.HasOldNames:

@@ -2,6 +2,7 @@ package zonecompare
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"net/netip"
@@ -43,28 +44,33 @@ func isSigningType(t uint16) bool {
 	return false
 }
 
-// transfer adds the names of a zone transfer.
-func (s *Server) transfer(names Names) error {
-	t := dns.Transfer{ReadTimeout: transferTimeout}
-	messages, err := t.In(new(dns.Msg).SetAxfr(string(s.origin)), s.Address)
+// transfer adds the names of a zone transfer, which begins and ends with the SOA record.
+func (s *Server) transfer(ctx context.Context, names Names) error {
+	pending, err := s.send(ctx, "tcp", new(dns.Msg).SetAxfr(string(s.origin)))
 	if err != nil {
 		return err
 	}
-	count := 0
-	for m := range messages {
-		if count += len(m.RR); count > maxTransferRecords {
-			err = fmt.Errorf("the zone has more than %d records", maxTransferRecords)
-			_ = t.Close() // ends the loop
-			continue
+	defer pending.Close()
+	for count := 0; count <= maxTransferRecords; {
+		m, err := pending.receive(transferTimeout)
+		switch {
+		case err != nil:
+			return err
+		case m.Rcode != dns.RcodeSuccess || len(m.Answer) == 0:
+			return fmt.Errorf("the server responded with %s and no records", dns.RcodeToString[m.Rcode])
+		case count == 0 && m.Answer[0].Header().Rrtype != dns.TypeSOA:
+			return errors.New("the transfer does not begin with a SOA record")
 		}
-		err = m.Error
-		for _, rr := range m.RR {
+		for _, rr := range m.Answer {
 			if name, err := dnswire.ParseName(rr.Header().Name); err == nil {
 				names.Add(name, rr.Header().Rrtype)
 			}
+			if count++; count > 1 && rr.Header().Rrtype == dns.TypeSOA {
+				return nil
+			}
 		}
 	}
-	return err
+	return fmt.Errorf("the zone has more than %d records", maxTransferRecords)
 }
 
 // guessWildcards adds a wildcard without types below each name and its ancestors.

@@ -92,8 +92,12 @@ func (s *Server) exchange(ctx context.Context, network string, query *dns.Msg) (
 	}
 	s.queries.Add(1)
 	query.Id = dns.Id()
-	client := dns.Client{Net: network, Timeout: queryTimeout}
-	reply, _, err := client.ExchangeContext(ctx, query, s.Address)
+	pending, err := s.send(ctx, network, query)
+	if err != nil {
+		return nil, err
+	}
+	defer pending.Close()
+	reply, err := pending.receive(queryTimeout)
 	switch {
 	case reply == nil || !reply.Truncated:
 		return reply, err

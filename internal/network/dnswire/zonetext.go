@@ -277,7 +277,7 @@ func parseRR(text string, origin Name, ttl uint32) (rr dns.RR, err error) {
 // canonical normalizes a record by encoding and decoding it, which preserves the case of names in
 // its data. text is the entry that rr came from, without the owner.
 func (z *zoneParser) canonical(rr dns.RR, text string) (dns.RR, error) {
-	if relay, ok := rr.(*dns.AMTRELAY); ok && relay.GatewayType > amtDiscovery {
+	if relay, ok := rr.(*dns.AMTRELAY); ok && losesRelay(relay.GatewayType) {
 		return opaqueAMTRelay(*relay, text)
 	}
 	end, err := dns.PackRR(rr, z.buf, 0, nil, false)

@@ -243,5 +243,5 @@ func unpack(data []byte) (msg *dns.Msg, err error) {
 		}
 	}()
 	msg = new(dns.Msg)
-	return msg, msg.Unpack(data)
+	return msg, dnswire.Unpack(msg, data)
 }

@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	"github.com/miekg/dns"
+
+	"meridian/internal/network/dnswire"
 )
 
 // truncation removes data that identifies a client. ipv6Bits is at most 64, which also
@@ -33,7 +35,7 @@ func (t *truncation) message(wire []byte) []byte {
 		return nil
 	}
 	var m dns.Msg
-	if m.Unpack(wire) == nil {
+	if dnswire.Unpack(&m, wire) == nil {
 		opt := m.IsEdns0()
 		if !m.Response {
 			m.Question, m.Answer, m.Ns = m.Question[:min(len(m.Question), 1)], nil, nil
