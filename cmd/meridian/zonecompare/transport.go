@@ -11,7 +11,7 @@ import (
 )
 
 // pendingQuery is a connection on which a query has been sent. It replaces dns.Client and
-// dns.Transfer, which fail on the records that need dnswire.Unpack.
+// dns.Transfer, which fail on AMTRELAY records with the D bit (see dnswire.Unpack).
 type pendingQuery struct {
 	dns.Conn
 	id uint16

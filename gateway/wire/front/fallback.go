@@ -18,7 +18,7 @@ type fallback struct {
 	conns  chan net.Conn
 	closed chan struct{}
 	once   sync.Once
-	open   atomic.Int32 // connections that have been taken, and are neither closed nor hijacked
+	open   atomic.Int32 // connections that were passed to the server, and are neither closed nor hijacked
 }
 
 func newFallback(server *http.Server) *fallback {

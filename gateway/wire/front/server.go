@@ -168,8 +168,8 @@ func (s *Server) drain() []*conn {
 }
 
 // Shutdown closes the listener and the idle connections, and waits until the others
-// have finished their requests or ctx is done. A new connection has newConnGrace to send
-// its first request.
+// have finished their requests or ctx is done. A new HTTP/1 connection has newConnGrace to
+// send its first request. Connections that have not yet started HTTP/2 can no longer do so.
 func (s *Server) Shutdown(ctx context.Context) error {
 	var group errgroup.Group
 	group.Go(func() error { return s.http2.server.Shutdown(ctx) })

@@ -18,20 +18,21 @@ const amtDiscovery = 0x80
 // second byte. It does so if the D bit is set or the relay type is unknown. Type 0 has no relay.
 func losesRelay(b byte) bool { return b > dns.AMTRELAYHost && b != amtDiscovery }
 
-// opaqueAMTRelay converts a record to opaque data, which miekg/dns leaves unchanged. text is the
-// zone file entry that rr was parsed from.
+// opaqueAMTRelay converts an AMTRELAY record to opaque data, which miekg/dns leaves unchanged. text
+// is the zone file entry that rr was parsed from. Data in hex is not validated, because stored
+// documents may contain it and must still load.
 func opaqueAMTRelay(rr dns.AMTRELAY, text string) (dns.RR, error) {
 	words := strings.Fields(regexp.MustCompile(`;.*|[()]`).ReplaceAllString(text, " "))
 	if i := slices.Index(words, `\#`); i >= 0 && i+2 < len(words) { // RFC 3597 syntax: a length, then hex digits
 		return &dns.RFC3597{Hdr: rr.Hdr, Rdata: strings.ToLower(strings.Join(words[i+2:], ""))}, nil
 	}
-	second := rr.GatewayType
+	typeByte := rr.GatewayType
 	rr.GatewayType &^= amtDiscovery
 	data, err := RData(&rr)
 	if err != nil {
 		return nil, err
 	}
-	data[1] = second
+	data[1] = typeByte
 	return &dns.RFC3597{Hdr: rr.Hdr, Rdata: hex.EncodeToString(data)}, nil
 }
 
@@ -57,7 +58,7 @@ func Unpack(m *dns.Msg, wire []byte) error {
 }
 
 // hideAMTRelays gives an unknown type to the AMTRELAY records of a message that would lose their
-// relay. It returns their indexes, counted across all sections.
+// relay. It modifies wire, and returns their indexes, counted across all sections.
 func hideAMTRelays(wire []byte) map[int]bool {
 	const header, questionFields, recordFields = 12, 4, 10
 	if len(wire) < header {
