@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"testing"
 	"time"
+
+	"meridian/internal/testing/longtest"
 )
 
 // server is a peer with its own clients.
@@ -37,6 +39,7 @@ type loop struct {
 // eachSeed runs a test with several seeds, on servers with the given request rates.
 func eachSeed(t *testing.T, rates []int, test func(*testing.T, *loop)) {
 	t.Helper()
+	longtest.Mark(t)
 	for seed := range 20 {
 		l := &loop{rng: rand.New(rand.NewPCG(uint64(seed), 1)), now: time.Unix(1e9, 0), clients: 50, options: Options{Compare: true}}
 		for _, rate := range rates {
