@@ -350,3 +350,24 @@ func TestServedRateIsRightFromTheStart(t *testing.T) {
 		t.Errorf("got %.1f requests per second, want 100", got)
 	}
 }
+
+// TestControllerStartsDuringFailback covers a recovered node that takes over the decisions while the
+// clients of its location are still elsewhere. Their return must not be attributed to the few
+// clients that steering moves meanwhile, or those would seem too large to ever move back.
+func TestControllerStartsDuringFailback(t *testing.T) {
+	for _, delay := range []int{15, 30, 45} {
+		l := newLoop(testService("www", routing.SteeringApply, 70, 70))
+		clients := l.Services[0].Clients
+		for range delay {
+			for i := 120; i < len(clients); i++ { // the clients of b
+				l.answers[&clients[i]] = names{"a", "c"}[i%2]
+			}
+			l.run(1)
+		}
+		if l.move("www", "a").Shed() == 0 {
+			t.Fatalf("delay %d: got no move, want one away from the overloaded location", delay)
+		}
+		l.run(10 * testTTL)
+		l.wantNoShares(t)
+	}
+}

@@ -54,6 +54,9 @@ type demand struct {
 	// estimate as soon as a sample of clients is available.
 	inherited rates
 
+	// reliableFrom is the time from which measurements reflect the current DNS answers. Until then,
+	// clients may still be returning from an outage that ended just before the estimate began.
+	reliableFrom time.Time
 	// held is when measuring was paused to let clients follow a DNS change, or zero if it is not
 	// paused.
 	held time.Time
@@ -111,17 +114,11 @@ func (g *group) attribute() {
 // location has become available. It ignores measurements while clients are still following a DNS
 // change, because the rates are unreliable then.
 func (s *service) calibrate(in *Input) (regained bool) {
-	d, shed := &s.demand, make(shares, len(s.Available))
+	d := &s.demand
 	if len(d.inherited) > 0 && len(s.Clients) > 0 {
 		d.restore()
 	}
-	for _, at := range s.Available {
-		_, had := d.shed[at]
-		regained = regained || !had && d.shed != nil
-		if shed[at] = 0; s.applies() {
-			shed[at] = s.site(at).Shed()
-		}
-	}
+	shed, regained := s.currentShares()
 	changed := !maps.Equal(shed, d.shed)
 	if regained || changed && d.steps >= minSteps {
 		d.hold(in.Now, moveTime(s.TTL))
@@ -129,18 +126,33 @@ func (s *service) calibrate(in *Input) (regained bool) {
 	if regained { // restart the estimate, because retries inflated the request rates during the outage
 		d.steps = 0
 	}
+	if regained || len(d.clients) == 0 {
+		d.reliableFrom = in.Now.Add(moveTime(s.TTL))
+	}
 	if changed || !sameSlice(s.Clients, d.sample) {
 		d.regroup(s.Clients, shed)
 	}
 	if in.Now.Before(d.settled) {
 		return regained
 	}
-	if !d.held.IsZero() {
-		d.held, d.steps = time.Time{}, 0
-	}
+	d.resume()
 	d.measured, d.steps = shed, min(d.steps+1, demandSteps)
 	s.followArrivals(in)
 	return regained
+}
+
+// currentShares returns the share of clients that DNS moves away from each available location, and
+// reports whether one of these locations was unavailable at the last update.
+func (s *service) currentShares() (shed shares, regained bool) {
+	shed = make(shares, len(s.Available))
+	for _, at := range s.Available {
+		_, had := s.demand.shed[at]
+		regained = regained || !had && s.demand.shed != nil
+		if shed[at] = 0; s.applies() {
+			shed[at] = s.site(at).Shed()
+		}
+	}
+	return shed, regained
 }
 
 // summary returns the request rate of each location, for Profile.Demand. It returns nil if there
@@ -186,6 +198,20 @@ func (d *demand) hold(now time.Time, wait time.Duration) {
 	if now.Sub(d.held) < (maxHolds-1)*wait && now.Add(wait).After(d.settled) {
 		d.settled = now.Add(wait)
 	}
+}
+
+// resume ends a pause in measuring, if there is one. If the rates before the pause were unreliable,
+// the estimate starts again from DNS query counts. Otherwise the traffic of returning clients would
+// be attributed to the clients that steering moved, which would then seem too large to move back.
+func (d *demand) resume() {
+	if d.held.IsZero() {
+		return
+	}
+	if d.held.Before(d.reliableFrom) {
+		d.clients = nil
+		d.regroup(d.sample, d.shed)
+	}
+	d.held, d.steps = time.Time{}, 0
 }
 
 // followArrivals updates the average request rate of each location. A location that has stopped
