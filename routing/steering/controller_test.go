@@ -371,3 +371,11 @@ func TestControllerStartsDuringFailback(t *testing.T) {
 		l.wantNoShares(t)
 	}
 }
+
+func TestSilentLocationsKeepTheirEstimates(t *testing.T) {
+	l := newLoop(testService("www", routing.SteeringApply, 150, 60))
+	l.run(50)
+	l.Sites["a"], l.Sites["b"] = Site{Capacity: 100, Silent: true}, Site{Capacity: 100, Silent: true}
+	l.run(40 * testTTL)
+	l.wantLoad(t, "a", 80, 95)
+}

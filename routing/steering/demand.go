@@ -54,8 +54,8 @@ type demand struct {
 	// estimate as soon as a sample of clients is available.
 	inherited rates
 
-	// reliableFrom is the time from which measurements reflect the current DNS answers. Until then,
-	// clients may still be returning from an outage that ended just before the estimate began.
+	// reliableFrom is when clients should have returned from any outage that ended just before the
+	// estimate began or restarted.
 	reliableFrom time.Time
 	// held is when measuring was paused to let clients follow a DNS change, or zero if it is not
 	// paused.
@@ -135,7 +135,7 @@ func (s *service) calibrate(in *Input) (regained bool) {
 	if in.Now.Before(d.settled) {
 		return regained
 	}
-	d.resume()
+	s.resume(in)
 	d.measured, d.steps = shed, min(d.steps+1, demandSteps)
 	s.followArrivals(in)
 	return regained
@@ -200,14 +200,16 @@ func (d *demand) hold(now time.Time, wait time.Duration) {
 	}
 }
 
-// resume ends a pause in measuring, if there is one. If the rates before the pause were unreliable,
-// the estimate starts again from DNS query counts. Otherwise the traffic of returning clients would
-// be attributed to the clients that steering moved, which would then seem too large to move back.
-func (d *demand) resume() {
+// resume ends a pause in measuring, if there is one. If the pause began before reliableFrom, the
+// estimate restarts from DNS query counts. Without this restart, the traffic of returning clients is
+// attributed to the clients that steering moved, which then seem to send too much to move back.
+func (s *service) resume(in *Input) {
+	d := &s.demand
 	if d.held.IsZero() {
 		return
 	}
-	if d.held.Before(d.reliableFrom) {
+	// The rate of a silent location cannot be measured again, so its estimate must be kept.
+	if d.held.Before(d.reliableFrom) && !slices.ContainsFunc(s.Available, in.silent) {
 		d.clients = nil
 		d.regroup(d.sample, d.shed)
 	}
@@ -220,7 +222,7 @@ func (s *service) followArrivals(in *Input) {
 	d, before, after := &s.demand, minRate*minRate, minRate*minRate
 	var silent []*group
 	for at, g := range d.groups {
-		if given, known := in.Sites[at]; !known || given.Silent {
+		if in.silent(at) {
 			silent = append(silent, g)
 			continue
 		}

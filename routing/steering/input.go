@@ -17,6 +17,12 @@ type Input struct {
 	Services []Service
 }
 
+// silent reports whether there are no recent measurements from a location.
+func (in *Input) silent(at routing.LocationName) bool {
+	site, known := in.Sites[at]
+	return !known || site.Silent
+}
+
 // Site describes the gateways of a location.
 type Site struct {
 	// Capacity is the number of requests per second that the gateways can serve, or 0 if unknown.
