@@ -129,7 +129,6 @@ func TestOutdatedNode(t *testing.T) {
 	c := startRegions(t, ownGateways, withGateways(threeRegions()[:2]))
 	us, eu := c.list[0], c.list[1]
 	c.down(t, eu)
-	us.awaitReady(t)
 	must[api.Change](t)(us.secrets.SetSecret(t.Context(), "partner", []byte("one"), operatorTerms()))
 	us.files.write(t, "service.yaml", ownGateways+`namedValues: [{name: partner, secret: partner}]`)
 	wait(t, "the second plan", func() bool { return us.seq() == 2 })
@@ -155,9 +154,6 @@ func TestNotReadyWithoutSigningKey(t *testing.T) {
 	t.Parallel()
 	c := startRegions(t, threePlaces+dnssecOn, threeRegions()[:2])
 	eu := c.list[1]
-	for _, r := range c.list {
-		r.awaitReady(t)
-	}
 	c.down(t, eu)
 	eu.files.write(t, "secrets.key", randomKey())
 	c.up(t, eu)
@@ -190,7 +186,6 @@ func TestDamagedIdentityRejoins(t *testing.T) {
 	t.Parallel()
 	c := startRegions(t, threePlaces, threeRegions()[:2])
 	us, eu := c.list[0], c.list[1]
-	us.awaitReady(t)
 	c.down(t, eu)
 	for _, path := range must[[]string](t)(filepath.Glob(eu.files.path("data/identity.*"))) {
 		os.WriteFile(path, []byte("broken"), 0o600)

@@ -83,7 +83,7 @@ profiles:
 `
 
 // startRegions starts nodes; the first has the document, the others wait for it.
-// It returns when all serve the plan of term 1.
+// It returns when all are ready and serve the plan of term 1.
 func startRegions(t *testing.T, service string, list []*member) *regionSet {
 	t.Helper()
 	c := &regionSet{list: list, join: porttest.Reserve(t, "127.0.0.1").String(), key: randomKey()}
@@ -109,7 +109,27 @@ func startRegions(t *testing.T, service string, list []*member) *regionSet {
 		r.current.Flush() // its gateway follows a moment later
 		wait(t, "all nodes at "+r.name, func() bool { return len(r.members.Registered()) == len(list) })
 	}
+	c.awaitReady(t)
 	return c
+}
+
+// awaitReady waits until all nodes are ready, and each knows that the others are. On a busy machine,
+// Start returns before a node has fetched the records, so it still relays requests and refuses queries.
+func (c *regionSet) awaitReady(t *testing.T) {
+	t.Helper()
+	if len(c.list) == 1 {
+		return // a node's records are not complete until it has met another node
+	}
+	for _, r := range c.list {
+		r.awaitReady(t)
+	}
+	for _, r := range c.list {
+		wait(t, r.name+" to see all nodes as ready", func() bool {
+			r.readiness.Update()
+			return len(r.readiness.State().Problems(time.Now())) == 0
+		})
+		r.current.Flush()
+	}
 }
 
 func randomKey() string {
