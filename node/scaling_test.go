@@ -310,11 +310,12 @@ func testScaleRestart(t *testing.T, c *regionSet, f *fleet) {
 		c.up(t, r)
 	}
 	us := c.list[0]
+	// The acting node can change while nodes rejoin, and its first report has no unit count.
+	var is api.Autoscale
 	wait(t, "an evaluation after the restart", func() bool {
-		is := us.units(t, "westeurope")
+		is = us.units(t, "westeurope")
 		return is.Evaluation != nil && is.Units == 2
 	})
-	is := us.units(t, "westeurope")
 	if len(is.History) != len(want.History) || is.Wanted != 2 {
 		t.Errorf("got %+v, want the history of %+v and no order", is, want)
 	}
