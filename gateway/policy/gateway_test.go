@@ -33,13 +33,17 @@ import (
 func TestGatewayAgrees(t *testing.T) {
 	var cases sync.WaitGroup // unlike t.Parallel, this lets all retry delays overlap
 	defer cases.Wait()
+	// With all cases running together, a TLS handshake can exceed the connect timeout on a busy machine.
+	slots := make(chan struct{}, 12)
 	for _, folder := range []string{"run", "published"} {
 		paths, err := filepath.Glob("testdata/" + folder + "/*.txtar")
 		if err != nil || len(paths) == 0 {
 			t.Fatalf("no cases in %s: %v", folder, err)
 		}
 		for _, path := range paths {
+			slots <- struct{}{}
 			cases.Go(func() {
+				defer func() { <-slots }()
 				t.Run(folder+"_"+strings.TrimSuffix(filepath.Base(path), ".txtar"), func(t *testing.T) { compareRuns(t, path) })
 			})
 		}

@@ -30,6 +30,11 @@ func TestMain(m *testing.M) {
 	roots := x509.NewCertPool()
 	roots.AddCert(issue(rootName).Leaf)
 	x509.SetFallbackRoots(roots)
+	// The first use still parses the system's CAs. With the race detector on a busy machine, that
+	// takes longer than the connect timeout, so it must not happen during a handshake.
+	if _, err := x509.SystemCertPool(); err != nil {
+		panic(err)
+	}
 	m.Run()
 }
 
