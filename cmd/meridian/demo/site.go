@@ -83,14 +83,19 @@ func (s *site) shutdown(ctx context.Context) error {
 // errNoTarget means that a node does not probe a target that it should.
 var errNoTarget = errors.New("the target is not being probed")
 
-// isReady reports whether the node serves the primary's plan and sees every target as
-// healthy.
+// isReady reports whether the node serves the primary's plan, sees every target as
+// healthy, and knows of no node that is still catching up.
 func (s *site) isReady(ctx context.Context) (bool, error) {
 	p, err := s.api.Plan(ctx)
 	if err != nil || p.Provisional || p.Version.Term == 0 {
 		return false, err
 	}
-	return s.allUp(ctx)
+	if up, err := s.allUp(ctx); !up {
+		return false, err
+	}
+	status, err := s.api.Status(ctx)
+	notReady := func(p api.Problem) bool { return p.Code == "node_not_ready" }
+	return err == nil && !slices.ContainsFunc(status.Problems, notReady), err
 }
 
 // allUp reports whether the node knows the gateways of all locations and sees every
