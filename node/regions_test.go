@@ -22,6 +22,8 @@ import (
 	"meridian/configs"
 	"meridian/internal/testing/porttest"
 	"meridian/node/current"
+	"meridian/node/members/nodereport"
+	"meridian/node/readiness"
 )
 
 // member is a node of a cluster in this process.
@@ -114,7 +116,7 @@ func startRegions(t *testing.T, service string, list []*member) *regionSet {
 }
 
 // awaitReady waits until all nodes are ready, and each knows that the others are. On a busy machine,
-// Start returns before a node has fetched the records, so it still relays requests and refuses queries.
+// Start can return before a node has the records. Until then, it relays requests and refuses queries.
 func (c *regionSet) awaitReady(t *testing.T) {
 	t.Helper()
 	if len(c.list) == 1 {
@@ -124,6 +126,12 @@ func (c *regionSet) awaitReady(t *testing.T) {
 		r.awaitReady(t)
 	}
 	for _, r := range c.list {
+		for _, other := range c.list {
+			wait(t, r.name+" to learn that "+other.name+" has the records", func() bool {
+				report, known := r.members.Reports()[other.members.ID()]
+				return known && !slices.ContainsFunc(report.Readiness.Missing, func(n nodereport.Need) bool { return n.Key == readiness.RecordsKey })
+			})
+		}
 		wait(t, r.name+" to see all nodes as ready", func() bool {
 			r.readiness.Update()
 			return len(r.readiness.State().Problems(time.Now())) == 0
