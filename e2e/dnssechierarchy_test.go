@@ -30,13 +30,14 @@ type signedHierarchy struct {
 	nodes      []*node
 	validators []validator
 	childDS    string // of secure.gtm.test, which we delegate
+	unsigned   bool   // insecureZone is not signed either, which is safe only while all nodes run
 }
 
 // innerZone is inside another of our zones, so the nodes serve its DS records themselves.
 const innerZone = "inner.api.example.test"
 
-// unsignedZone is also inside one of our zones, but is never signed.
-const unsignedZone = "plain.api.example.test"
+// insecureZone is also inside one of our zones, but never has a DS record.
+const insecureZone = "plain.api.example.test"
 
 // parentZones maps each of our other zones to its parent.
 func parentZones() map[string]string {
@@ -116,7 +117,7 @@ func (w *signedHierarchy) signZone(t *testing.T, zone, records string) *dns.DNSK
 func (w *signedHierarchy) service(t *testing.T, dnssec string) string {
 	t.Helper()
 	text := strings.NewReplacer(
-		"hostnames:\n", fmt.Sprintf("  - {name: ns3.gtm.test, addresses: [%s, %q]}\nhostnames:\n  - {name: %s, dns: zone}\n  - {name: %s, dns: zone}\n", v4(atNS3), v6(atNS3), innerZone, unsignedZone),
+		"hostnames:\n", fmt.Sprintf("  - {name: ns3.gtm.test, addresses: [%s, %q]}\nhostnames:\n  - {name: %s, dns: zone}\n  - {name: %s, dns: zone}\n", v4(atNS3), v6(atNS3), innerZone, insecureZone),
 		"  - name: West US 2\n", "  - name: West US 2\n    primary: true\n",
 		"records: |\n", fmt.Sprintf("%srecords: |\n  $TTL %d\n  %s", signedProfiles, w.ttl, strings.ReplaceAll(w.childDS, "\t", " ")),
 	).Replace(read(t, "testdata/zone/service.yaml"))
@@ -125,7 +126,11 @@ func (w *signedHierarchy) service(t *testing.T, dnssec string) string {
 	if !strings.Contains(dnssec, "zones: [") {
 		dnssec = strings.Replace(dnssec, "{", "{zones: [], ", 1)
 	}
-	dnssec = strings.Replace(dnssec, "zones: [", "zones: [{name: "+unsignedZone+", enabled: false}, ", 1)
+	setting := "deleteDS: true"
+	if w.unsigned {
+		setting = "enabled: false"
+	}
+	dnssec = strings.Replace(dnssec, "zones: [", "zones: [{name: "+insecureZone+", "+setting+"}, ", 1)
 	return text + signedRecords + fmt.Sprintf("soa: {minimum: %d}\ndnssec: %s\n", w.ttl, dnssec)
 }
 

@@ -143,8 +143,8 @@ func (w *signedHierarchy) awaitState(t *testing.T, want string) {
 		}
 		ok := json.Unmarshal([]byte(out), &status) == nil && len(status.Zones) == len(parentZones())+2
 		for _, zone := range status.Zones {
-			if zone.Zone == unsignedZone+"." {
-				ok = ok && zone.State == "unsigned"
+			if zone.Zone == insecureZone+"." {
+				ok = ok && zone.State == "removing-ds"
 			} else {
 				ok = ok && zone.State == want
 			}
@@ -186,11 +186,23 @@ func (l *lifecycle) restart(t *testing.T) {
 			}
 			enough := l.replies.Load() + 100
 			eventually(t, startTime, "replies while a node is down", func() (bool, string) { return l.replies.Load() >= enough, "too few" })
+			l.resolveInsecureZone(t)
 			n.start(t)
 			n.ready(t)
 		}()
 	}
 	l.keepsKeys(t, 1)
+}
+
+// resolveInsecureZone asks the validators that use all nodes. If the answer had no signature,
+// Unbound would wait for the node that is down.
+func (l *lifecycle) resolveInsecureZone(t *testing.T) {
+	t.Helper()
+	for _, v := range l.validators {
+		if v.node == "" {
+			l.validates(t, v, resolverCase{"A pay." + insecureZone, "NOERROR", []string{"198.51.100.105"}, 1})
+		}
+	}
 }
 
 // rollover acts as a parent that follows the CDS records (RFC 7344). If the parent is slow,
@@ -241,8 +253,9 @@ func (l *lifecycle) disableInner(t *testing.T) {
 	l.mustValidate.Store(false)
 	l.change(t, "plan", "apply", plan("deleteDS: true"))
 	unsigned := plan("enabled: false")
+	exitsWith(t, 1, "dnssecInnerZone", primary, "plan", "apply", unsigned)
 	eventually(t, startTime, "applying the plan", func() (bool, string) {
-		out, code := cli(t, primary, "plan", "apply", unsigned)
+		out, code := cli(t, primary, "plan", "apply", unsigned, "--bypass", "dnssecInnerZone", "--reason", "test")
 		return code == 0, out
 	})
 	l.awaitNodes(t, "SOA "+innerZone, "no signature", func(m *dns.Msg) bool { return len(m.Answer) == 1 })

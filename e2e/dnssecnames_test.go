@@ -129,7 +129,7 @@ func signedNames() []resolverCase {
 	add("NOERROR", 1, "198.51.100.104", "A a.tenants.gtm.test", "A a.b.tenants.gtm.test", "A *.tenants.gtm.test")
 	add("NOERROR", 2, "198.51.100.104", "A to-tenant.gtm.test")
 	add("NOERROR", 2, "198.51.100.200", "A a.hosted.api.example.test")
-	add("NOERROR", 1, "198.51.100.105", "A pay."+innerZone, "A pay."+unsignedZone)
+	add("NOERROR", 1, "198.51.100.105", "A pay."+innerZone, "A pay."+insecureZone)
 	add("NOERROR", 0, "", "A tenants.gtm.test", "A own.tenants.gtm.test", "AAAA a.tenants.gtm.test")
 	add("NXDOMAIN", 0, "", "A a.own.tenants.gtm.test")
 	add("NOERROR", 0, "", "A off.gtm.test") // NXNAME would deny the other types of a disabled profile
@@ -147,7 +147,7 @@ func signedNames() []resolverCase {
 
 // secure reports whether the answer has a chain of trust once our zones have DS records.
 func (q *resolverCase) secure() bool {
-	return !strings.HasSuffix(q.question, ".sub.gtm.test") && !strings.HasSuffix(q.question, "."+unsignedZone) && !strings.Contains(q.question, "to-insecure")
+	return !strings.HasSuffix(q.question, ".sub.gtm.test") && !strings.HasSuffix(q.question, "."+insecureZone) && !strings.Contains(q.question, "to-insecure")
 }
 
 // differsSigned compares a validator's reply with the expected one. It ignores signatures, and

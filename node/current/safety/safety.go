@@ -22,6 +22,7 @@ const (
 	RuleDependencies = "apiDependencies"
 	RuleDNSSECKeys   = "dnssecKeys"
 	RuleParentDS     = "dnssecParentDS"
+	RuleInnerZone    = "dnssecInnerZone"
 )
 
 // Violation is a safety check that a plan fails, with an explanation.
@@ -43,6 +44,7 @@ func Check(before *current.Live, g *current.Generation, overrides []intent.Held,
 		}
 	}
 	checkMinEnabled(before, g, next.Outcome, add)
+	checkInnerZones(before.Generation, g, add)
 	if names := emptied(before, g, after); len(names) > 0 {
 		add(RuleEmpty, "%s would no longer return an answer, including %s", api.Counted(len(names), "profile", "profiles"), names[0])
 	}
@@ -65,6 +67,18 @@ func checkMinEnabled(before *current.Live, g *current.Generation, outcome *inten
 	for _, h := range outcome.Holds {
 		if !HasHold(before.Outcome, &h) {
 			add(RuleMinEnabled, "the override of %s on %s by %s would no longer apply: %s", h.Property, h.Object, api.DescribeCaller(h.By), h.Why)
+		}
+	}
+}
+
+// checkInnerZones fails if the plan leaves a zone unsigned inside a signed one, unless the active
+// plan already does.
+func checkInnerZones(before, g *current.Generation, add func(rule, format string, args ...any)) {
+	for i := range g.Service.Zones {
+		origin := g.Service.Zones[i].Origin
+		if risk := g.Service.UnsignedZoneRisk(origin); risk != "" && before.Service.UnsignedZoneRisk(origin) == "" {
+			add(RuleInnerZone, "%s", risk)
+			return
 		}
 	}
 }

@@ -52,7 +52,7 @@ func (k *Keys) describe(l *current.Live, r record, state dnssec.DSState, served 
 	case c.DeleteDS:
 		out.State = "removing-ds"
 		out.Waiting, until = needsSignatures(time.Now(), state, r.Parent.Error, c)
-		out.Waiting = cmp.Or(out.Waiting, "the DS record is gone, so you can set dnssec.enabled: false, or the same under dnssec.zones for this zone alone")
+		out.Waiting = cmp.Or(out.Waiting, dsRemovedText(l.Service, r.Origin))
 	default:
 		var phase dnssec.Phase
 		phase, until = r.Phase(t)
@@ -69,6 +69,13 @@ func (k *Keys) describe(l *current.Live, r record, state dnssec.DSState, served 
 		out.Until = new(until.UTC())
 	}
 	return out
+}
+
+func dsRemovedText(s *configs.Service, origin dnswire.Name) string {
+	if s.InsideSigned[origin] {
+		return "the DS record is gone, so resolvers do not validate this zone; keep it signed as long as the outer zone is signed"
+	}
+	return "the DS record is gone, so you can set dnssec.enabled: false, or the same under dnssec.zones for this zone alone"
 }
 
 func describeKeys(z dnssec.Zone) (out []api.DNSSECKey) {
