@@ -31,7 +31,7 @@ import (
 // TestGatewayAgrees sends the request of every case to a gateway over HTTP. The backend,
 // other servers and the client must receive what the offline run predicts.
 func TestGatewayAgrees(t *testing.T) {
-	var cases sync.WaitGroup // unlike t.Parallel, this lets all retry delays overlap
+	var cases sync.WaitGroup // unlike t.Parallel, this lets retry delays overlap
 	defer cases.Wait()
 	// With all cases running together, a TLS handshake can exceed the connect timeout on a busy machine.
 	slots := make(chan struct{}, 12)
