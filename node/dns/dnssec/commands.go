@@ -62,11 +62,8 @@ func (k *Keys) StartRollover(ctx context.Context, zone string, t api.ChangeOptio
 	if err != nil {
 		return api.Change{}, err
 	}
-	switch {
-	case !slices.Contains(signedZones(l.Service), origin):
+	if !slices.Contains(signedZones(l.Service), origin) {
 		return api.Change{}, api.Errorf(api.Conflict, "%s is not a signed zone of this service; list the zones with meridian dnssec status", origin)
-	case l.Service.DNSSECOf(origin).DeleteDS:
-		return api.Change{}, api.Errorf(api.Conflict, "a rollover cannot start while dnssec.deleteDS is set")
 	}
 	key, err := dnssec.Generate(l.Service.DNSSEC.Algorithm)
 	if err != nil {
@@ -78,7 +75,11 @@ func (k *Keys) StartRollover(ctx context.Context, zone string, t api.ChangeOptio
 	if err := k.refresh(ctx); err != nil {
 		return api.Change{}, err
 	}
-	if len(k.record(origin).Sets) == 0 && !slices.Contains(t.Bypass, safety.RuleDNSSECKeys) {
+	hasKey := len(k.record(origin).Sets) > 0
+	if hasKey && l.Service.DNSSECOf(origin).DeleteDS { // a lost key must still be replaceable
+		return api.Change{}, api.Errorf(api.Conflict, "a rollover cannot start while dnssec.deleteDS is set")
+	}
+	if !hasKey && !slices.Contains(t.Bypass, safety.RuleDNSSECKeys) {
 		if reasons := k.checkSigning(ctx, l.Service, []dnswire.Name{origin}, l.Provisional()); len(reasons) > 0 {
 			return api.Change{}, api.Errorf(api.Conflict, "no key was created: %s (%s)", strings.Join(reasons, "; "), safety.RuleDNSSECKeys)
 		}
