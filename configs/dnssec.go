@@ -67,7 +67,7 @@ func (s *Service) UnsignedZoneRisk(origin dnswire.Name) string {
 		return ""
 	}
 	return hostText(origin) + " is unsigned but inside a signed zone, so some resolvers time out while any name server is down. " +
-		"To turn off only its validation, set enabled: true and deleteDS: true for it in dnssec.zones"
+		"Sign it too and, if resolvers should not validate it, set deleteDS: true for it in dnssec.zones"
 }
 
 // maxForeignKeys leaves room for another provider to replace both of its keys.

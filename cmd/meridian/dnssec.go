@@ -61,7 +61,7 @@ func fetchDS(ctx context.Context, c *client.Client, args []string) (api.List[str
 		case len(z.DS) > 0:
 			return z.DS, nil
 		default:
-			return nil, fmt.Errorf("no DS record is safe to publish for %s (%s): %s", z.Zone, z.State, cmp.Or(z.Waiting, "set dnssec.enabled: true in the service document"))
+			return nil, fmt.Errorf("no DS record is safe to publish for %s (%s): %s", z.Zone, z.State, cmp.Or(z.Waiting, "set dnssec.enabled: true in the service document, and check that dnssec.zones does not override it"))
 		}
 	}
 	return nil, fmt.Errorf("%q is not a zone of this service; list the zones with meridian dnssec status", cmp.Or(args...))

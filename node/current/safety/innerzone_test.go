@@ -31,11 +31,11 @@ dnssec: `
 		{"the active plan has the same risk", outerOnly, outerOnly, false, true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			before, next := nodetest.Live(t, plan+c.before), nodetest.Compile(t, plan+c.next)
-			if got := Check(before, next, nil, 0, nil); strings.Contains(fmt.Sprint(got), RuleInnerZone) != c.held {
+			before, next := nodetest.Compile(t, plan+c.before), nodetest.Compile(t, plan+c.next)
+			if got := CheckInnerZones(before, next, nil); strings.Contains(fmt.Sprint(got), RuleInnerZone) != c.held {
 				t.Errorf("got %v, want held to be %v", got, c.held)
 			}
-			if got := Check(before, next, nil, 0, []string{RuleInnerZone}); len(got) > 0 {
+			if got := CheckInnerZones(before, next, []string{RuleInnerZone}); len(got) > 0 {
 				t.Errorf("with a bypass: got %v", got)
 			}
 			if got := fmt.Sprint(next.Service.Warnings); strings.Contains(got, "inside a signed zone") != c.warned {

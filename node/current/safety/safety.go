@@ -44,7 +44,6 @@ func Check(before *current.Live, g *current.Generation, overrides []intent.Held,
 		}
 	}
 	checkMinEnabled(before, g, next.Outcome, add)
-	checkInnerZones(before.Generation, g, add)
 	if names := emptied(before, g, after); len(names) > 0 {
 		add(RuleEmpty, "%s would no longer return an answer, including %s", api.Counted(len(names), "profile", "profiles"), names[0])
 	}
@@ -71,16 +70,19 @@ func checkMinEnabled(before *current.Live, g *current.Generation, outcome *inten
 	}
 }
 
-// checkInnerZones fails if the plan leaves a zone unsigned inside a signed one, unless the active
-// plan already does.
-func checkInnerZones(before, g *current.Generation, add func(rule, format string, args ...any)) {
+// CheckInnerZones fails for each zone that g leaves unsigned inside a signed one, unless before
+// already does. before may be nil.
+func CheckInnerZones(before, g *current.Generation, bypass []string) (out []Violation) {
+	if before == nil || slices.Contains(bypass, RuleInnerZone) {
+		return nil
+	}
 	for i := range g.Service.Zones {
 		origin := g.Service.Zones[i].Origin
 		if risk := g.Service.UnsignedZoneRisk(origin); risk != "" && before.Service.UnsignedZoneRisk(origin) == "" {
-			add(RuleInnerZone, "%s", risk)
-			return
+			out = append(out, Violation{RuleInnerZone, risk})
 		}
 	}
+	return out
 }
 
 // HasHold reports whether o already contains the hold h.

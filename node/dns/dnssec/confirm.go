@@ -40,7 +40,7 @@ func (k *Keys) ConfirmDS(ctx context.Context, c api.DSConfirmation, t api.Change
 func (k *Keys) confirmAbsent(ctx context.Context, l *current.Live, origin dnswire.Name, t api.ChangeOptions) (api.Change, error) {
 	out := k.newChange(origin, "ds", "absent", t)
 	if k.offer(l.Service, origin) != "" {
-		return out, api.Errorf(api.Conflict, "the CDS record of %s still asks the parent to publish a DS record; set dnssec.deleteDS: true first", origin)
+		return out, api.Errorf(api.Conflict, "the CDS record of %s still asks the parent to publish a DS record; set deleteDS: true for this zone in dnssec.zones first", origin)
 	}
 	p := k.lookUpParent(ctx, origin)
 	if len(p.DS) > 0 && !slices.Contains(t.Bypass, safety.RuleParentDS) {

@@ -178,6 +178,8 @@ func (k *Keys) Problems(l *current.Live) (out []api.Problem) {
 	for _, origin := range allZones(l.Service) {
 		if _, signed := l.ZoneKeys[origin]; signed || l.Service.DNSSECOf(origin).Enabled {
 			k.reportSigning(add, l, k.record(origin))
+		} else if risk := l.Service.UnsignedZoneRisk(origin); risk != "" {
+			add("warning", "dnssec_inner_zone_unsigned", subject(origin), "%s", risk)
 		}
 	}
 	return out

@@ -75,11 +75,11 @@ func needsSignatures(now time.Time, s dnssec.DSState, failure string, c configs.
 		return "the DS records in the parent zone could not be checked: " + failure, time.Time{}
 	case !s.MayExist:
 	case len(s.Seen) > 0 && offers(c):
-		return "the parent zone still has a DS record; keep DNSSEC enabled, set dnssec.deleteDS: true, and remove the record first", time.Time{}
+		return "the parent zone still has a DS record; keep DNSSEC enabled, set deleteDS: true for this zone in dnssec.zones, and remove the record first", time.Time{}
 	case len(s.Seen) > 0:
 		return "the parent zone still has a DS record", time.Time{}
 	case s.Pending && offers(c):
-		return "its DS record is on offer, and a registrar may still publish it; keep DNSSEC enabled, and set dnssec.deleteDS: true first", time.Time{}
+		return "its DS record is on offer, and a registrar may still publish it; keep DNSSEC enabled, and set deleteDS: true for this zone in dnssec.zones first", time.Time{}
 	case until.IsZero():
 		return "the parent zone has not proved yet that it has no DS record", until
 	case !now.Before(until):
