@@ -32,7 +32,7 @@ func compareWithPeers(t *testing.T) {
 	hosttest.Need(t, "gdnsd", "haproxy")
 	loss := row{setup: setup{name: "load-3", nodes: []int{1, 1, 1}}, name: "dark", fault: dark(), regions: []int{1}}
 	// A row runs three clusters, but those of the peers cost little.
-	publish(t, runRows(t, append(steeringRows(), steeringRow{row: loss}), *clusters/2, compareRow), comparisonTable)
+	publish(t, runRows(t, append(steeringRows(), steeringRow{row: loss}), *clusters, compareRow), comparisonTable)
 }
 
 func compareRow(t *testing.T, r steeringRow) *comparison {

@@ -22,7 +22,7 @@ var (
 	update   = flag.Bool("update", false, "rewrite the tables in docs/dns/failover.md")
 	peers    = flag.Bool("peers", false, "run the comparison with gdnsd and HAProxy instead of the suite")
 	timeline = flag.Bool("timeline", false, "log where the requests of the steering rows went, even if they pass")
-	clusters = flag.Int("clusters", 10, "number of rows that run at the same time; halved for the steering rows")
+	clusters = flag.Int("clusters", 5, "number of rows that run at the same time; too many saturate the CPU, and clients time out")
 )
 
 func TestMain(m *testing.M) {
@@ -56,8 +56,7 @@ func TestDisaster(t *testing.T) {
 	replay.Wait()
 	publish(t, outcomes, table)
 	t.Run("steering", func(t *testing.T) {
-		// These rows send more requests. Ten of them can saturate two cores, and then all clients time out.
-		publish(t, runRows(t, append(steeringRows(), relayRows()...), *clusters/2, runSteeringTrial), steeringTable)
+		publish(t, runRows(t, append(steeringRows(), relayRows()...), *clusters, runSteeringTrial), steeringTable)
 	})
 }
 
