@@ -10,17 +10,6 @@ func locationOf(address string) string {
 	return map[string]string{"192.0.2.10": "westus2", "192.0.2.20": "westeurope", "192.0.2.30": "japaneast"}[address]
 }
 
-// firstAnswer returns the first answer for the gateway profile after a start. A node refuses queries
-// while it catches up, so that resolvers ask another one.
-func (r *member) firstAnswer(t *testing.T) (answer string) {
-	t.Helper()
-	wait(t, r.name+" to answer", func() bool {
-		answer = r.contoso(t)
-		return answer != "REFUSED"
-	})
-	return answer
-}
-
 // TestReturningNodeIsCurrent: the first answer of a restarted node reflects the
 // override and the plan that it missed. Without other nodes it starts anyway.
 func TestReturningNodeIsCurrent(t *testing.T) {
@@ -35,7 +24,7 @@ func TestReturningNodeIsCurrent(t *testing.T) {
 	wait(t, "the second plan", func() bool { return us.seq() == 2 })
 
 	c.up(t, eu)
-	if got, want := eu.firstAnswer(t), us.contoso(t); got != want || got == stale {
+	if got, want := eu.contoso(t), us.contoso(t); got != want || got == stale {
 		t.Errorf("first answer: got %s, want %s", got, want)
 	}
 	if got := addrs(t, eu.Node, "added.gtm.test."); got != "192.0.2.99" {
@@ -66,7 +55,7 @@ func TestRebuiltNodeIsCurrent(t *testing.T) {
 	c.list = append(c.list, eu)
 	c.up(t, eu)
 	defer c.down(t, eu)
-	if got, want := eu.firstAnswer(t), us.contoso(t); got != want || got == stale {
+	if got, want := eu.contoso(t), us.contoso(t); got != want || got == stale {
 		t.Errorf("first answer: got %s, want %s", got, want)
 	}
 }
