@@ -35,11 +35,14 @@ func (l *Limiter) Admit(now time.Time, capacity float64, movable bool) bool {
 		l.window[i%length] = 0
 	}
 	l.tokensUsed, l.last = max(0, l.tokensUsed-(at-l.last).Seconds()*fullLevel*capacity), at
-	burst := max(capacity/4, 3*math.Sqrt(capacity))
+	// A backend needs a quarter of a second to catch up with a burst of this size.
+	burst := max(capacity/4, 2)
 	if movable && (float64(l.total) >= capacity || l.tokensUsed >= burst) {
 		return false
 	}
-	l.tokensUsed = min(l.tokensUsed+1, 2*burst)
+	// Requests that cannot move overdraw the bucket, so that random gaps do not hide an overload.
+	overdraft := max(capacity/4, 3*math.Sqrt(capacity))
+	l.tokensUsed = min(l.tokensUsed+1, burst+overdraft)
 	l.window[at/slice%length]++
 	l.total++
 	return true

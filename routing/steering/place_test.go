@@ -100,6 +100,22 @@ func TestLimiter(t *testing.T) {
 	}
 }
 
+// A pause in the network delivers the requests of up to a second together.
+func TestLimiterCutsBursts(t *testing.T) {
+	for capacity, want := range map[float64]int{1: 1, 4: 2, 28: 7, 100: 25, 2000: 500} {
+		var l Limiter
+		got := 0
+		for range int(capacity) {
+			if l.Admit(time.Unix(0, 0), capacity, true) {
+				got++
+			}
+		}
+		if got != want {
+			t.Errorf("capacity %v: admitted %d simultaneous requests, want %d", capacity, got, want)
+		}
+	}
+}
+
 // TestOverloadIsSpreadEvenly combines Place with a Limiter, as a gateway does.
 func TestOverloadIsSpreadEvenly(t *testing.T) {
 	const seconds, other = 100, 60
