@@ -11,12 +11,12 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
 	gocmp "github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
+	"golang.org/x/sync/errgroup"
 
 	"meridian/gateway"
 	"meridian/gateway/backend"
@@ -31,20 +31,19 @@ import (
 // TestGatewayAgrees sends the request of every case to a gateway over HTTP. The backend,
 // other servers and the client must receive what the offline run predicts.
 func TestGatewayAgrees(t *testing.T) {
-	var cases sync.WaitGroup // unlike t.Parallel, this lets retry delays overlap
+	var cases errgroup.Group // unlike t.Parallel, this lets retry delays overlap
 	defer cases.Wait()
 	// With all cases running together, a TLS handshake can exceed the connect timeout on a busy machine.
-	slots := make(chan struct{}, 12)
+	cases.SetLimit(12)
 	for _, folder := range []string{"run", "published"} {
 		paths, err := filepath.Glob("testdata/" + folder + "/*.txtar")
 		if err != nil || len(paths) == 0 {
 			t.Fatalf("no cases in %s: %v", folder, err)
 		}
 		for _, path := range paths {
-			slots <- struct{}{}
-			cases.Go(func() {
-				defer func() { <-slots }()
+			cases.Go(func() error {
 				t.Run(folder+"_"+strings.TrimSuffix(filepath.Base(path), ".txtar"), func(t *testing.T) { compareRuns(t, path) })
+				return nil
 			})
 		}
 	}
