@@ -86,7 +86,8 @@ func (tr *steeringTrial) awaitReturn(t *testing.T) {
 		tr.back = never
 	}
 	if failed := tr.requests.since(repaired).where(sample.failed); len(failed) > 0 {
-		t.Errorf("requests failed after the repair: %s", failed.describe(repaired))
+		tr.measured(t, false, "%d fail after the repair (limit 0)", len(failed))
+		t.Logf("failed requests: %s", failed.describe(repaired))
 	}
 }
 
