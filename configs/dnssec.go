@@ -37,37 +37,28 @@ func (c *compiler) dnssec() {
 		c.out.DNSSEC.PropagationDelay = c.durationOr(*d.PropagationDelay, time.Hour, 0, 7*day, p.key("propagationDelay"))
 	}
 	c.dnssecZones(p.key("zones"))
-	c.out.InsideSigned = map[dnswire.Name]bool{}
 	for i := range c.out.Zones {
 		zone := &c.out.Zones[i]
 		zone.Signed = c.out.DNSSECOf(zone.Origin).Enabled
 		c.foreignKeys(zone)
-		if outer := c.zoneOf(zone.Origin.Parent()); zone.Signed && outer != nil && !c.out.DNSSECOf(outer.Origin).Enabled {
-			c.r.warn(p.key("zones"), "resolvers cannot validate %s because it is inside the unsigned zone %s", hostText(zone.Origin), hostText(outer.Origin))
-		}
-		if c.insideSignedZone(zone.Origin) {
-			c.out.InsideSigned[zone.Origin] = true
-		}
-		if risk := c.out.UnsignedZoneRisk(zone.Origin); risk != "" {
-			c.r.warn(p.key("zones"), "%s", risk)
-		}
+		c.nestedZone(zone, p.key("zones"))
 	}
 }
 
-func (c *compiler) insideSignedZone(origin dnswire.Name) bool {
-	outer := c.zoneOf(origin.Parent())
-	return outer != nil && (c.out.DNSSECOf(outer.Origin).Enabled || c.insideSignedZone(outer.Origin))
-}
-
-// UnsignedZoneRisk describes the risk of an unsigned zone inside a signed one, and returns "" for
-// any other zone. Both zones have the same name servers, so a resolver never gets a referral, and
-// expects signatures. Unbound then discards the answers and waits for the remaining servers.
-func (s *Service) UnsignedZoneRisk(origin dnswire.Name) string {
-	if !s.InsideSigned[origin] || s.DNSSECOf(origin).Enabled {
-		return ""
+// nestedZone checks that a zone is signed like the served zone around it, if there is one.
+func (c *compiler) nestedZone(zone *dnsserver.Zone, list *path) {
+	outer := c.zoneOf(zone.Origin.Parent())
+	if outer == nil || c.out.DNSSECOf(outer.Origin).Enabled == zone.Signed {
+		return
 	}
-	return hostText(origin) + " is unsigned but inside a signed zone, so some resolvers time out while any name server is down. " +
-		"Sign it too and, if resolvers should not validate it, set deleteDS: true for it in dnssec.zones"
+	if zone.Signed {
+		c.r.warn(list, "resolvers cannot validate %s because it is inside the unsigned zone %s", hostText(zone.Origin), hostText(outer.Origin))
+		return
+	}
+	// Both zones have the same name servers, so a resolver never gets a referral, and expects
+	// signatures. Unbound discards unsigned answers and waits for the remaining servers.
+	c.r.fail(list, "%s must be signed because it is inside the signed zone %s; otherwise some resolvers time out while any name server is down. "+
+		"Set enabled: true for it here, and also deleteDS: true if resolvers should not validate it", hostText(zone.Origin), hostText(outer.Origin))
 }
 
 // maxForeignKeys leaves room for another provider to replace both of its keys.

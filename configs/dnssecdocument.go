@@ -35,7 +35,7 @@ type DNSSECDocument struct {
 type DNSSECZoneDocument struct {
 	// Name of the zone: the value of zone, or an entry of hostnames with dns: zone.
 	Name string `json:"name" rule:"required,length=254"`
-	// Whether this zone is signed. Default: dnssec.enabled.
+	// Whether this zone is signed. Must be true for a zone inside a signed one. Default: dnssec.enabled.
 	Enabled *bool `json:"enabled,omitempty"`
 	// Whether the parent of this zone is asked to delete its DS record. Default: dnssec.deleteDS.
 	DeleteDS *bool `json:"deleteDS,omitempty"`

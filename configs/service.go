@@ -44,8 +44,6 @@ type Service struct {
 
 	DNSSEC     DNSSEC                  // the defaults; use DNSSECOf for Enabled and DeleteDS
 	ZoneDNSSEC map[dnswire.Name]DNSSEC // the zones that have their own settings
-	// InsideSigned holds the zones that are inside another served zone that is signed.
-	InsideSigned map[dnswire.Name]bool
 
 	ForeignKeys map[dnswire.Name][]dnswire.Record // DNSKEY records of other providers, by zone; not part of Zones
 

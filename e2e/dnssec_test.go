@@ -18,7 +18,6 @@ func TestDNSSECAnswers(t *testing.T) {
 	t.Parallel()
 	need(t, "delv", "dnsviz")
 	w := newSignedHierarchy(t, 600)
-	w.unsigned = true
 	w.startNodes(t, "{enabled: true, keyTTL: 5s, cacheTime: 1s, propagationDelay: 0s, checkInterval: 1s}")
 	w.publishDS(t)
 	w.startValidators(t, nameServerNumbers()...)

@@ -30,7 +30,6 @@ type signedHierarchy struct {
 	nodes      []*node
 	validators []validator
 	childDS    string // of secure.gtm.test, which we delegate
-	unsigned   bool   // insecureZone is not signed either, which is safe only while all nodes run
 }
 
 // innerZone is inside another of our zones, so the nodes serve its DS records themselves.
@@ -126,11 +125,7 @@ func (w *signedHierarchy) service(t *testing.T, dnssec string) string {
 	if !strings.Contains(dnssec, "zones: [") {
 		dnssec = strings.Replace(dnssec, "{", "{zones: [], ", 1)
 	}
-	setting := "deleteDS: true"
-	if w.unsigned {
-		setting = "enabled: false"
-	}
-	dnssec = strings.Replace(dnssec, "zones: [", "zones: [{name: "+insecureZone+", "+setting+"}, ", 1)
+	dnssec = strings.Replace(dnssec, "zones: [", "zones: [{name: "+insecureZone+", deleteDS: true}, ", 1)
 	return text + signedRecords + fmt.Sprintf("soa: {minimum: %d}\ndnssec: %s\n", w.ttl, dnssec)
 }
 

@@ -56,7 +56,7 @@ func TestDNSSECLifecycle(t *testing.T) {
 			w.change(t, "plan", "apply", w.planFile(t, shortTimes("enabled: true, algorithm: ED25519")))
 			l.rollover(t, dns.ED25519, false)
 		}},
-		{"disable the inner zone", l.disableInner},
+		{"delete the inner zone's DS record", l.deleteInnerDS},
 		{"disable", l.disable},
 	} {
 		step.run(t)
@@ -243,24 +243,17 @@ func (w *signedHierarchy) awaitCDS(t *testing.T, zone, oldDigest string) *dns.DS
 	return &recordsOf[*dns.CDS](m.Answer)[0].DS
 }
 
-// disableInner stops signing one zone inside a signed one, as early as the safety check allows.
-func (l *lifecycle) disableInner(t *testing.T) {
+// deleteInnerDS turns off validation for one zone inside a signed one.
+func (l *lifecycle) deleteInnerDS(t *testing.T) {
 	primary := l.nodes[0].server()
 	plan := func(setting string) string {
 		return l.planFile(t, shortTimes("enabled: true, zones: [{name: "+innerZone+", "+setting+"}]"))
 	}
-	exitsWith(t, 1, "dnssecParentDS", primary, "plan", "apply", plan("enabled: false"))
+	exitsWith(t, 1, "must be signed", primary, "plan", "apply", plan("enabled: false"))
 	l.mustValidate.Store(false)
 	l.change(t, "plan", "apply", plan("deleteDS: true"))
-	unsigned := plan("enabled: false")
-	exitsWith(t, 1, "dnssecInnerZone", primary, "plan", "apply", unsigned)
-	eventually(t, startTime, "applying the plan", func() (bool, string) {
-		out, code := cli(t, primary, "plan", "apply", unsigned, "--bypass", "dnssecInnerZone", "--reason", "test")
-		return code == 0, out
-	})
-	l.awaitNodes(t, "SOA "+innerZone, "no signature", func(m *dns.Msg) bool { return len(m.Answer) == 1 })
 	for _, v := range l.validators {
-		l.await(t, v.number, "SOA "+innerZone, "an insecure answer", func(m *dns.Msg) bool { return len(m.Answer) == 1 && !m.AuthenticatedData })
+		l.await(t, v.number, "SOA "+innerZone, "an insecure answer", func(m *dns.Msg) bool { return len(recordsOf[*dns.SOA](m.Answer)) == 1 && !m.AuthenticatedData })
 		l.await(t, v.number, "SOA api.example.test", "AD", func(m *dns.Msg) bool { return m.AuthenticatedData })
 	}
 }

@@ -19,7 +19,7 @@ type DNSSEC interface {
 
 // checkDNSSEC runs the DNSSEC checks. It creates no keys for a plan that is held.
 func (pl *Plans) checkDNSSEC(ctx context.Context, before, g *current.Generation, bypass []string, dryRun bool) []safety.Violation {
-	dangers := append(safety.CheckInnerZones(before, g, bypass), pl.opts.DNSSEC.CheckUnsigning(ctx, before, g, bypass)...)
+	dangers := pl.opts.DNSSEC.CheckUnsigning(ctx, before, g, bypass)
 	dangers = append(dangers, pl.opts.DNSSEC.PrepareSigning(ctx, before, g, bypass, dryRun || len(dangers) > 0)...)
 	if dryRun || len(dangers) > 0 {
 		return dangers

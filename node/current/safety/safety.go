@@ -22,7 +22,6 @@ const (
 	RuleDependencies = "apiDependencies"
 	RuleDNSSECKeys   = "dnssecKeys"
 	RuleParentDS     = "dnssecParentDS"
-	RuleInnerZone    = "dnssecInnerZone"
 )
 
 // Violation is a safety check that a plan fails, with an explanation.
@@ -68,21 +67,6 @@ func checkMinEnabled(before *current.Live, g *current.Generation, outcome *inten
 			add(RuleMinEnabled, "the override of %s on %s by %s would no longer apply: %s", h.Property, h.Object, api.DescribeCaller(h.By), h.Why)
 		}
 	}
-}
-
-// CheckInnerZones fails for each zone that g leaves unsigned inside a signed one, unless before
-// already does. before may be nil.
-func CheckInnerZones(before, g *current.Generation, bypass []string) (out []Violation) {
-	if before == nil || slices.Contains(bypass, RuleInnerZone) {
-		return nil
-	}
-	for i := range g.Service.Zones {
-		origin := g.Service.Zones[i].Origin
-		if risk := g.Service.UnsignedZoneRisk(origin); risk != "" && before.Service.UnsignedZoneRisk(origin) == "" {
-			out = append(out, Violation{RuleInnerZone, risk})
-		}
-	}
-	return out
 }
 
 // HasHold reports whether o already contains the hold h.

@@ -79,7 +79,7 @@ func (c *zoneCheck) noteParent(distinct []ServerDS) {
 	case !c.ds.Signed:
 		c.addNote("the parent zone %s is not signed, so resolvers do not validate %s; sign the parent zone, or give your resolvers a trust anchor", c.parentZone, c.zone.Origin)
 	case c.ds.Absent():
-		c.addNote("%s is signed, but resolvers do not validate it because %s has no DS record for it; `meridian dnssec status` shows the next step", c.zone.Origin, c.parentZone)
+		c.addNote("%s is signed, but resolvers do not validate it because %s has no DS record for it; `meridian dnssec status` shows why", c.zone.Origin, c.parentZone)
 	}
 }
 

@@ -72,7 +72,7 @@ func (k *Keys) describe(l *current.Live, r record, state dnssec.DSState, served 
 }
 
 func dsRemovedText(s *configs.Service, origin dnswire.Name) string {
-	if s.InsideSigned[origin] {
+	if inside(signedZones(s), origin) {
 		return "the DS record is gone, so resolvers do not validate this zone; keep it signed as long as the outer zone is signed"
 	}
 	return "the DS record is gone, so you can set dnssec.enabled: false, or the same under dnssec.zones for this zone alone"
@@ -178,8 +178,6 @@ func (k *Keys) Problems(l *current.Live) (out []api.Problem) {
 	for _, origin := range allZones(l.Service) {
 		if _, signed := l.ZoneKeys[origin]; signed || l.Service.DNSSECOf(origin).Enabled {
 			k.reportSigning(add, l, k.record(origin))
-		} else if risk := l.Service.UnsignedZoneRisk(origin); risk != "" {
-			add("warning", "dnssec_inner_zone_unsigned", subject(origin), "%s", risk)
 		}
 	}
 	return out

@@ -49,13 +49,12 @@ func (k *Keys) CheckUnsigning(ctx context.Context, before, next *current.Generat
 }
 
 // zonesToCheck lists the zones that next stops signing, and whose DS records could outlive that.
+// A zone inside a signed one needs no check. Either it is removed along with its DS record, or the
+// outer zone stops signing too, and no chain of trust is left once that passes the check.
 func zonesToCheck(before, next *configs.Service) []dnswire.Name {
-	signed, remaining := signedZones(before), allZones(next)
-	stopped := slices.DeleteFunc(without(signedZones(before), signedZones(next)), func(origin dnswire.Name) bool {
-		return inside(signed, origin) && !slices.Contains(remaining, origin) // its DS record disappears with it
-	})
-	// If an outer zone passes the check, no chain of trust leads to the zones inside it.
-	return slices.DeleteFunc(slices.Clone(stopped), func(origin dnswire.Name) bool { return inside(stopped, origin) })
+	signed := signedZones(before)
+	stopped := without(slices.Clone(signed), signedZones(next))
+	return slices.DeleteFunc(stopped, func(origin dnswire.Name) bool { return inside(signed, origin) })
 }
 
 // needsLookup reports whether a zone has to stay signed until its parent answers, although no
