@@ -8,6 +8,9 @@ import (
 // limiterSlices is the number of parts into which a Limiter divides a second.
 const limiterSlices = 25
 
+// minBurst allows for the connections that one browser opens in parallel.
+const minBurst = 6
+
 // Limiter detects when a gateway has reached its capacity. A sliding window limits the requests in
 // any one second. A token bucket spaces them evenly during an overload. The zero value is ready to
 // use. It is not safe for concurrent use.
@@ -35,8 +38,7 @@ func (l *Limiter) Admit(now time.Time, capacity float64, movable bool) bool {
 		l.window[i%length] = 0
 	}
 	l.tokensUsed, l.last = max(0, l.tokensUsed-(at-l.last).Seconds()*fullLevel*capacity), at
-	// A backend needs a quarter of a second to catch up with a burst of this size.
-	burst := max(capacity/4, 2)
+	burst := max(capacity/4, minBurst) // a backend catches up within a quarter of a second
 	if movable && (float64(l.total) >= capacity || l.tokensUsed >= burst) {
 		return false
 	}
