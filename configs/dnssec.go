@@ -58,7 +58,7 @@ func (c *compiler) nestedZone(zone *dnsserver.Zone, list *path) {
 	// Both zones have the same name servers, so a resolver never gets a referral, and expects
 	// signatures. Unbound discards unsigned answers and waits for the remaining servers.
 	c.r.fail(list, "%s must be signed because it is inside the signed zone %s; otherwise some resolvers time out while any name server is down. "+
-		"Set enabled: true for it here, and also deleteDS: true if resolvers should not validate it", hostText(zone.Origin), hostText(outer.Origin))
+		"List it in dnssec.zones with enabled: true in the same plan, and add deleteDS: true if resolvers should not validate it", hostText(zone.Origin), hostText(outer.Origin))
 }
 
 // maxForeignKeys leaves room for another provider to replace both of its keys.
