@@ -165,6 +165,7 @@ func (pl *Plans) execute(ctx context.Context, o changeRequest) (api.Change, erro
 // proposalFor returns a proposal that applies a request to the plan that is active when its turn comes.
 func (pl *Plans) proposalFor(ctx context.Context, o changeRequest) proposal {
 	p := proposal{source: "api", by: o.Terms.By, reason: o.Terms.Reason, bypass: o.Terms.Bypass, dismiss: o.Dismiss}
+	p.wholePlan = o.Bundle != nil || o.To != ""
 	if pl.source() == "file" {
 		p.source = pl.path
 	}
@@ -257,7 +258,7 @@ func (pl *Plans) submitLocked(ctx context.Context, p proposal, t api.ChangeOptio
 			return nil, out, err
 		}
 	}
-	if p.changesNothing(before) {
+	if pl.changesNothing(p, before) {
 		out.Noop = true
 		return nil, out, nil
 	}
@@ -289,8 +290,12 @@ func (pl *Plans) describeCommitted(out *api.Change, diff api.AnswerChanges, prof
 }
 
 // changesNothing reports whether committing p would only give the active plan a new
-// version.
-func (p proposal) changesNothing(before *current.Live) bool {
+// version. If this node has refused the newest plan, committing the active one replaces that
+// plan on the other nodes. An edit that has no effect must not do so.
+func (pl *Plans) changesNothing(p proposal, before *current.Live) bool {
+	if p.wholePlan && pl.Refused() {
+		return false
+	}
 	return p.term == 0 && p.dismiss == nil && before != nil && p.bundle.Hash == before.Version.Hash
 }
 

@@ -159,7 +159,11 @@ func (pl *Plans) Reload(ctx context.Context) (api.AnswerChanges, error) {
 // unchanged reports whether b is already the active plan and does not need to be
 // committed.
 func (pl *Plans) unchanged(before *current.Live, b *configs.Bundle) bool {
-	return before != nil && b.Hash == before.Service.Hash && (!before.Provisional() || !pl.IsPrimary())
+	if before == nil || b.Hash != before.Service.Hash {
+		return false
+	}
+	isClusterPlan := !before.Provisional() && !pl.Refused()
+	return isClusterPlan || !pl.IsPrimary()
 }
 
 // applyFile commits this node's service document if the node is the primary, or applies
