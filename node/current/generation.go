@@ -75,7 +75,7 @@ func OpenAtlas(o geo.Options) (Atlas, error) { return geo.Open(o) }
 
 // Provisional reports whether a node other than the primary read the plan from a local
 // file. Any plan from the primary replaces it.
-func (g *Generation) Provisional() bool { return g.Version.Term == 0 }
+func (g *Generation) Provisional() bool { return g.Version.Provisional() }
 
 // WithVersion returns a copy of g with a different version and source.
 func (g *Generation) WithVersion(v intent.PlanVersion, source string) *Generation {

@@ -26,3 +26,13 @@ func TestUpgradeDoesNotReapplyFile(t *testing.T) {
 		t.Error("got a changed file, want it unchanged")
 	}
 }
+
+// A plan that was never committed has passed no safety checks, and its zones have no DNSSEC keys.
+func TestPlanStaysProvisionalAfterRestart(t *testing.T) {
+	dir, clustered := t.TempDir(), func(o *Options) { o.Clustered = true }
+	startNode(t, dir, document("192.0.2.1"), clustered).Stop(t)
+	n := startNode(t, dir, "name: {", clustered) // falls back to the saved plan
+	if l := n.publisher.Load(); !l.Provisional() {
+		t.Errorf("got the committed plan %v, want a provisional one", l.Version)
+	}
+}
