@@ -6,14 +6,15 @@ import (
 	"testing"
 
 	"meridian/admin/api"
+	"meridian/node/current/safety"
 )
 
 // TestRevertRefusedPlan restarts a primary that can no longer compile its newest plan, and so
-// serves the previous one. Reverting to that plan must still reach the other nodes.
+// serves the previous one. Reverting to that plan needs a bypass, or a primary that has recovered.
 func TestRevertRefusedPlan(t *testing.T) {
 	t.Parallel()
-	for _, source := range []string{"api", "file"} {
-		t.Run(source, func(t *testing.T) {
+	for name, source := range map[string]string{"api": "api", "file": "file", "recovered": "file"} {
+		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			list, atlas := threeRegions()[:2], limitedAtlas{lenient: new(atomic.Bool)}
 			atlas.lenient.Store(true)
@@ -24,7 +25,7 @@ func TestRevertRefusedPlan(t *testing.T) {
 			terms := api.ChangeOptions{By: "alice", Reason: "test", Wait: api.WaitNone}
 			older := us.plan(t).Version
 			const japan = "  - {name: Japan East"
-			const withBrazil = "  - {name: Brazil South}\n" + japan
+			const withBrazil = "  - {name: Brazil South, disableGateway: true}\n" + japan
 			if source == "api" {
 				must[api.Change](t)(us.put(t, "", japan, withBrazil, terms))
 			} else {
@@ -37,9 +38,19 @@ func TestRevertRefusedPlan(t *testing.T) {
 			wait(t, "us-1 refusing the plan", us.plans.Refused)
 
 			if source == "api" {
-				must[api.Change](t)(us.plans.RollbackPlan(t.Context(), older.Text, terms))
+				_, err := us.plans.RollbackPlan(t.Context(), older.Text, terms)
+				wantRefusal(t, "a rollback", err, api.Conflict, safety.RuleRefused)
 			} else {
 				us.files.write(t, "service.yaml", threePlaces)
+			}
+			wait(t, "the plan being held", func() bool { return hasEvent(us.Node, "plan_held", safety.RuleRefused) })
+
+			if name == "recovered" {
+				atlas.lenient.Store(true)
+				us.plans.FollowSecrets() // retries immediately
+			} else {
+				terms.Bypass = []string{safety.RuleRefused}
+				must[api.Change](t)(us.put(t, "", japan, japan, terms))
 			}
 			wait(t, "eu-1 serving the older plan", func() bool { return eu.plan(t).Version.Hash == older.Hash })
 		})

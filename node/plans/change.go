@@ -165,7 +165,6 @@ func (pl *Plans) execute(ctx context.Context, o changeRequest) (api.Change, erro
 // proposalFor returns a proposal that applies a request to the plan that is active when its turn comes.
 func (pl *Plans) proposalFor(ctx context.Context, o changeRequest) proposal {
 	p := proposal{source: "api", by: o.Terms.By, reason: o.Terms.Reason, bypass: o.Terms.Bypass, dismiss: o.Dismiss}
-	p.wholePlan = o.Bundle != nil || o.To != ""
 	if pl.source() == "file" {
 		p.source = pl.path
 	}
@@ -250,6 +249,7 @@ func (pl *Plans) submitLocked(ctx context.Context, p proposal, t api.ChangeOptio
 	if p.term != 0 { // a promotion commits the current plan again
 		pl.catchUp(ctx, &out)
 		p.bundle = pl.current.Load().Bundle
+		p.bypass = append(slices.Clip(p.bypass), safety.RuleRefused) // catchUp has warned about it
 		out.Findings = append(out.Findings, pl.sourceWarning()...)
 	}
 	before := pl.current.Load()
@@ -258,7 +258,7 @@ func (pl *Plans) submitLocked(ctx context.Context, p proposal, t api.ChangeOptio
 			return nil, out, err
 		}
 	}
-	if pl.changesNothing(p, before) {
+	if p.changesNothing(before) && !pl.Refused() { // other nodes may be serving the refused plan
 		out.Noop = true
 		return nil, out, nil
 	}
@@ -290,12 +290,8 @@ func (pl *Plans) describeCommitted(out *api.Change, diff api.AnswerChanges, prof
 }
 
 // changesNothing reports whether committing p would only give the active plan a new
-// version. If this node has refused the newest plan, committing the active one replaces that
-// plan on the other nodes. An edit that has no effect must not do so.
-func (pl *Plans) changesNothing(p proposal, before *current.Live) bool {
-	if p.wholePlan && pl.Refused() {
-		return false
-	}
+// version.
+func (p proposal) changesNothing(before *current.Live) bool {
 	return p.term == 0 && p.dismiss == nil && before != nil && p.bundle.Hash == before.Version.Hash
 }
 

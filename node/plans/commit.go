@@ -25,8 +25,6 @@ type proposal struct {
 	bypass []string // safety checks to skip
 	term   uint64   // new term if this is a promotion, otherwise 0
 
-	wholePlan bool // the author submitted a document or asked for a rollback, instead of making an edit
-
 	profiles []string       // if not empty, the author may change only the objects of these profiles
 	grants   []string       // with profiles, the address patterns that the author may add
 	fileHash string         // hash of this node's service document, recorded with the plan; may be empty

@@ -154,13 +154,13 @@ func warning(rule, format string, args ...any) []api.Finding {
 }
 
 // isIgnoredFile reports whether in matches this node's service document and differs
-// from the active plan.
+// from the newest plan.
 func (pl *Plans) isIgnoredFile(in *api.Bundle) bool {
 	if in == nil {
 		return false
 	}
 	b, err := parseBundle(*in)
-	if err != nil || b.Hash == pl.planHash() {
+	if err != nil || b.Hash == pl.planHash() && !pl.Refused() {
 		return false
 	}
 	hash, err := pl.fileHash()

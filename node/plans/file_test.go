@@ -35,4 +35,6 @@ func TestPlanStaysProvisionalAfterRestart(t *testing.T) {
 	if l := n.publisher.Load(); !l.Provisional() {
 		t.Errorf("got the committed plan %v, want a provisional one", l.Version)
 	}
+	n.Stop(t)
+	startNode(t, dir, "name: {", nil).wantActive(t, 1, "192.0.2.1") // unless the node has become standalone
 }

@@ -7,6 +7,7 @@ import (
 
 	"meridian/cluster/intent"
 	"meridian/configs"
+	"meridian/node/current/safety"
 	"meridian/node/plans/planhead"
 	"meridian/node/replica"
 )
@@ -132,6 +133,10 @@ func (pl *Plans) applyHead(ctx context.Context, h planhead.Head) error {
 		return err
 	}
 	pl.applyErr.Store(nil)
+	if pl.held.Load().isHeldBy(safety.RuleRefused) {
+		pl.held.Store(nil)
+		pl.proposed.Store(false) // an edited file can be checked now
+	}
 	_ = pl.heads.Save() // first, so that after a crash this node knows who wrote its plan
 	pl.record(g, h)
 	pl.activate(before, g)

@@ -37,6 +37,9 @@ func (pl *Plans) Open() error {
 		pl.state.ReportDamage(statefile.Plan, keptErr.Error())
 	}
 	good, goodErr := pl.compileSaved(kept)
+	if good != nil && good.Provisional() && !pl.opts.Clustered { // no primary will commit it
+		good = good.WithVersion(pl.NextVersion(), good.Source)
+	}
 	pl.fileUnread = !pl.opts.Clustered && pl.known.Restored
 	if good != nil && (pl.opts.Clustered && pl.hasHead() || pl.fileUnread) {
 		return pl.resume(good)

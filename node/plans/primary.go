@@ -106,7 +106,7 @@ func (pl *Plans) noteStandIn() {
 }
 
 // shouldPropose reports whether this node has to commit the first plan, or check
-// whether its file changed while it was stopped. It returns true at most once.
+// whether its file changed while it was stopped. It returns true once, until proposed is reset.
 func (pl *Plans) shouldPropose() bool {
 	pl.noteStandIn()
 	return !pl.proposed.Load() && pl.IsPrimary() && !pl.proposed.Swap(true)

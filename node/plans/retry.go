@@ -1,7 +1,6 @@
 package plans
 
 import (
-	"slices"
 	"time"
 
 	"meridian/node/current/safety"
@@ -14,13 +13,11 @@ const maxDependencyPause = 15 * time.Second
 // change to the file. The pause grows with the time that it has been held.
 func (pl *Plans) retryHeld() {
 	h, l := pl.held.Load(), pl.current.Load()
-	if h == nil || l == nil || l.Rejected == "" || !pl.IsPrimary() || !slices.ContainsFunc(h.Dangers, func(v safety.Violation) bool {
-		return v.Rule == safety.RuleDNSSECKeys || v.Rule == safety.RuleParentDS || v.Rule == safety.RuleDependencies
-	}) {
+	if l == nil || l.Rejected == "" || !h.isHeldBy(safety.RuleDNSSECKeys, safety.RuleParentDS, safety.RuleDependencies) || !pl.IsPrimary() {
 		return
 	}
 	pause := min(time.Since(h.At)/4, l.Service.DNSSEC.CheckInterval)
-	if slices.ContainsFunc(h.Dangers, func(v safety.Violation) bool { return v.Rule == safety.RuleDependencies }) {
+	if h.isHeldBy(safety.RuleDependencies) {
 		pause = min(time.Since(h.At)/4+time.Second, maxDependencyPause)
 	}
 	if l.Provisional() { // the name servers may be refusing queries

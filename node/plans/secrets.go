@@ -36,7 +36,9 @@ func (pl *Plans) CheckSecret(name, value string) error {
 // retries plans that failed to compile, since they may have been missing that secret.
 func (pl *Plans) FollowSecrets() {
 	if r := pl.applyErr.Load(); r != nil && r.invalid {
-		pl.applyErr.CompareAndSwap(r, nil)
+		expired := *r // the plan counts as refused until it compiles
+		expired.at = time.Time{}
+		pl.applyErr.CompareAndSwap(r, &expired)
 		pl.Wake()
 	}
 	l := pl.current.Load()

@@ -22,6 +22,7 @@ const (
 	RuleDependencies = "apiDependencies"
 	RuleDNSSECKeys   = "dnssecKeys"
 	RuleParentDS     = "dnssecParentDS"
+	RuleRefused      = "refusedPlan"
 )
 
 // Violation is a safety check that a plan fails, with an explanation.
