@@ -3,7 +3,6 @@ package plans
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -94,20 +93,8 @@ func (pl *Plans) hold(h *HeldPlan) {
 // runSafetyChecks returns the checks that hold g, except those in bypass. If there are none
 // and dryRun is false, it also creates the DNSSEC keys that g needs.
 func (pl *Plans) runSafetyChecks(ctx context.Context, before *current.Live, g *current.Generation, bypass []string, dryRun bool) []safety.Violation {
-	dangers := append(pl.checkRefused(bypass), pl.checkEffectOnTraffic(before, g, bypass)...)
+	dangers := append(pl.checkRefused(before, g, bypass), pl.checkEffectOnTraffic(before, g, bypass)...)
 	return append(dangers, pl.checkDNSSEC(ctx, before.GenerationOrNil(), g, bypass, dryRun || len(dangers) > 0)...)
-}
-
-// checkRefused fails while the primary cannot use the newest plan. The other checks then compare
-// with an earlier plan, and miss the effect on the nodes that serve the newest one.
-func (pl *Plans) checkRefused(bypass []string) []safety.Violation {
-	f := pl.applyErr.Load()
-	if f == nil || !f.invalid || pl.Primary() != pl.heads.ID() || slices.Contains(bypass, safety.RuleRefused) {
-		return nil
-	}
-	return []safety.Violation{{Rule: safety.RuleRefused, Text: fmt.Sprintf(
-		"node %s cannot use plan %s, so it cannot check whether replacing that plan is safe. Fix the cause that meridian status shows, "+
-			"promote another node, or run: meridian plan apply FILE --bypass %s --reason WHY", pl.opts.Node, f.version, safety.RuleRefused)}}
 }
 
 // isHeldBy reports whether the plan fails any of the given safety checks. h may be nil.

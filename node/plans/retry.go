@@ -13,7 +13,7 @@ const maxDependencyPause = 15 * time.Second
 // change to the file. The pause grows with the time that it has been held.
 func (pl *Plans) retryHeld() {
 	h, l := pl.held.Load(), pl.current.Load()
-	if l == nil || l.Rejected == "" || !h.isHeldBy(safety.RuleDNSSECKeys, safety.RuleParentDS, safety.RuleDependencies) || !pl.IsPrimary() {
+	if l == nil || l.Rejected == "" || !h.isHeldBy(safety.RuleDNSSECKeys, safety.RuleParentDS, safety.RuleDependencies, safety.RuleRefused) || !pl.IsPrimary() {
 		return
 	}
 	pause := min(time.Since(h.At)/4, l.Service.DNSSEC.CheckInterval)
