@@ -249,7 +249,7 @@ func (pl *Plans) submitLocked(ctx context.Context, p proposal, t api.ChangeOptio
 	if p.term != 0 { // a promotion commits the current plan again
 		pl.catchUp(ctx, &out)
 		p.bundle = pl.current.Load().Bundle
-		p.bypass = append(slices.Clip(p.bypass), safety.RuleRefused) // catchUp has warned about it
+		p.bypass = append(slices.Clip(p.bypass), safety.RuleRefused) // catchUp has warned if a plan will be superseded
 		out.Findings = append(out.Findings, pl.sourceWarning()...)
 	}
 	before := pl.current.Load()

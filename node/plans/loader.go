@@ -37,7 +37,7 @@ func (pl *Plans) Open() error {
 		pl.state.ReportDamage(statefile.Plan, keptErr.Error())
 	}
 	good, goodErr := pl.compileSaved(kept)
-	if good != nil && good.Provisional() && !pl.opts.Clustered { // no primary will commit it
+	if good != nil && good.Provisional() && !pl.opts.Clustered { // a standalone node is its own primary
 		good = good.WithVersion(pl.NextVersion(), good.Source)
 	}
 	pl.fileUnread = !pl.opts.Clustered && pl.known.Restored

@@ -12,8 +12,9 @@ import (
 // checkRefused fails while the primary cannot use the newest plan. The other checks then compare g
 // with an earlier plan, and miss the effect on the nodes that serve the newest one.
 //
-// If no node serves that plan, a corrected document passes, because it may end an outage. A return
-// to the earlier plan would not, and may have been held before the primary fell back to it.
+// If no node serves the newest plan, a corrected document passes, because it may end an outage.
+// A rollback to the primary's active plan is always held. It may have failed another check before
+// the restart, and would now be compared only with itself.
 func (pl *Plans) checkRefused(before *current.Live, g *current.Generation, bypass []string) []safety.Violation {
 	f := pl.applyErr.Load()
 	if f == nil || !f.invalid || pl.Primary() != pl.heads.ID() || slices.Contains(bypass, safety.RuleRefused) {

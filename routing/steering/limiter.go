@@ -38,11 +38,12 @@ func (l *Limiter) Admit(now time.Time, capacity float64, movable bool) bool {
 		l.window[i%length] = 0
 	}
 	l.tokensUsed, l.last = max(0, l.tokensUsed-(at-l.last).Seconds()*fullLevel*capacity), at
-	burst := max(capacity/4, minBurst) // a backend catches up within a quarter of a second
+	burst := max(capacity/4, minBurst) // a larger burst could overflow the backend's queue
 	if movable && (float64(l.total) >= capacity || l.tokensUsed >= burst) {
 		return false
 	}
-	// Requests that cannot move overdraw the bucket, so that random gaps do not hide an overload.
+	// Requests that cannot be relayed take tokens even from an empty bucket. This overdraft keeps
+	// the bucket empty during short pauses in an overload.
 	overdraft := max(capacity/4, 3*math.Sqrt(capacity))
 	l.tokensUsed = min(l.tokensUsed+1, burst+overdraft)
 	l.window[at/slice%length]++
