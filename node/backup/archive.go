@@ -9,9 +9,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"path"
+	"slices"
 	"time"
 
 	"meridian/admin/api"
+	"meridian/internal/storage/store"
 	"meridian/node/replica"
 )
 
@@ -24,9 +27,15 @@ const (
 	recordsDir    = "records/"
 	stateDir      = "state/"
 	sumsEntry     = "SHA256SUMS"
+)
 
-	// maxEntry limits the size of one entry. It is more than any table can hold.
-	maxEntry = 1 << 30
+// These limits are in bytes, and are well above what a node writes.
+const (
+	maxManifest   = 16 << 20
+	maxLargeTable = 1 << 30
+	maxOtherEntry = 2 * store.MaxSize
+	// maxInMemory limits the plan and the records together, because a restore holds them in memory.
+	maxInMemory = 2 << 30
 )
 
 type manifest struct {
@@ -82,12 +91,13 @@ var (
 	errDamaged = errors.New("the backup is truncated or damaged")
 )
 
-// reader reads an archive.
+// reader reads an archive. It checks the name and the size of each entry before reading its data.
 type reader struct {
 	manifest
-	gzip *gzip.Reader
-	tar  *tar.Reader
-	sums []byte
+	gzip     *gzip.Reader
+	tar      *tar.Reader
+	sums     []byte
+	inMemory int64
 }
 
 // newReader reads an archive up to the end of its manifest.
@@ -97,13 +107,20 @@ func newReader(from io.Reader) (*reader, error) {
 		return nil, fmt.Errorf("%w: %w", errForeign, err)
 	}
 	r := &reader{gzip: z, tar: tar.NewReader(z)}
-	name, data, err := r.next()
-	if err != nil {
-		return nil, fmt.Errorf("%w, or %w", errForeign, err)
+	h, err := r.tar.Next()
+	if err == nil && h.Name != manifestEntry {
+		return nil, fmt.Errorf("%w: it begins with %.80q instead of %s", errForeign, h.Name, manifestEntry)
 	}
-	r.sums = appendSum(nil, name, data)
+	var data []byte
+	if err == nil {
+		data, err = r.read(h)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%w, or %w: %w", errForeign, errDamaged, err)
+	}
+	r.sums = appendSum(nil, h.Name, data)
 	switch err := json.Unmarshal(data, &r.manifest); {
-	case name != manifestEntry || r.Format != formatName:
+	case r.Format != formatName:
 		return nil, errForeign
 	case r.Version != formatVersion:
 		return nil, fmt.Errorf("the backup has format version %d, but this release reads only version %d; use the release that wrote it", r.Version, formatVersion)
@@ -113,32 +130,58 @@ func newReader(from io.Reader) (*reader, error) {
 	return r, nil
 }
 
-func (r *reader) next() (name string, data []byte, err error) {
-	h, err := r.tar.Next()
-	if err == nil && h.Size > maxEntry {
-		err = fmt.Errorf("entry %.80q is larger than %d bytes", h.Name, maxEntry)
+// limit returns the maximum size of an entry.
+func (r *reader) limit(name string) int64 {
+	isLarge := func(t replica.TableSnapshot) bool { return t.Large && name == recordsDir+t.File }
+	switch {
+	case name == manifestEntry:
+		return maxManifest
+	case slices.ContainsFunc(r.Records.Tables, isLarge):
+		return maxLargeTable
 	}
-	if err == nil {
-		data, err = io.ReadAll(r.tar)
+	return maxOtherEntry
+}
+
+// read returns the data of the current entry.
+func (r *reader) read(h *tar.Header) ([]byte, error) {
+	if limit := r.limit(h.Name); h.Size < 0 || h.Size > limit {
+		return nil, fmt.Errorf("entry %.80q has %d bytes, and the limit is %d", h.Name, h.Size, limit)
 	}
-	if err != nil {
-		return "", nil, fmt.Errorf("%w: %w", errDamaged, err)
+	if !isStateFile(h.Name) {
+		if r.inMemory += h.Size; r.inMemory > maxInMemory {
+			return nil, fmt.Errorf("with entry %.80q, the plan and the records exceed %d bytes", h.Name, int64(maxInMemory))
+		}
 	}
-	return h.Name, data, nil
+	if len(r.sums) > maxOtherEntry {
+		return nil, fmt.Errorf("the list of its entries exceeds %d bytes", maxOtherEntry)
+	}
+	data := make([]byte, h.Size)
+	_, err := io.ReadFull(r.tar, data)
+	return data, err
+}
+
+// isStateFile reports whether a restore writes an entry straight to disk.
+func isStateFile(name string) bool {
+	dir, _ := path.Split(name)
+	return dir == stateDir
 }
 
 // each passes the remaining entries to use. They are only known to be intact if it returns nil.
 func (r *reader) each(use func(name string, data []byte) error) error {
 	for {
-		name, data, err := r.next()
-		if err != nil {
-			return err
+		var data []byte
+		h, err := r.tar.Next()
+		if err == nil {
+			data, err = r.read(h)
 		}
-		if name == sumsEntry {
+		if err != nil {
+			return fmt.Errorf("%w: %w", errDamaged, err)
+		}
+		if h.Name == sumsEntry {
 			return r.finish(data)
 		}
-		r.sums = appendSum(r.sums, name, data)
-		if err := use(name, data); err != nil {
+		r.sums = appendSum(r.sums, h.Name, data)
+		if err := use(h.Name, data); err != nil {
 			return err
 		}
 	}
@@ -148,7 +191,7 @@ func (r *reader) finish(sums []byte) error {
 	if !bytes.Equal(sums, r.sums) {
 		return fmt.Errorf("%w: its contents do not match %s", errDamaged, sumsEntry)
 	}
-	if _, err := io.Copy(io.Discard, io.LimitReader(r.gzip, maxEntry)); err != nil {
+	if _, err := io.Copy(io.Discard, io.LimitReader(r.gzip, maxOtherEntry)); err != nil {
 		return fmt.Errorf("%w: %w", errDamaged, err)
 	}
 	return nil

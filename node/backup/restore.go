@@ -9,7 +9,7 @@ import (
 	"io"
 	"io/fs"
 	"log/slog"
-	"path"
+	"strings"
 	"time"
 
 	"meridian/admin/api"
@@ -87,8 +87,8 @@ func checkKeys(keyFile string, needed []secret.KeyID) error {
 func (r *reader) unpack(ctx context.Context, state *statefile.Dir, records *replica.Set, document string) error {
 	entries := map[string][]byte{}
 	err := r.each(func(name string, data []byte) error {
-		if dir, file := path.Split(name); dir == stateDir {
-			return state.Disk().Save(file, data)
+		if isStateFile(name) {
+			return state.Disk().Save(strings.TrimPrefix(name, stateDir), data)
 		}
 		entries[name] = data
 		return nil
