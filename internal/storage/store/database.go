@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"maps"
 	"os"
@@ -14,6 +15,7 @@ import (
 	"time"
 
 	"go.etcd.io/bbolt"
+	bbolterrors "go.etcd.io/bbolt/errors"
 )
 
 // Database holds many small values by key, for state that is too large to rewrite on every
@@ -42,24 +44,46 @@ func (d *Database) path() string { return filepath.Join(d.store.dir, d.name+".db
 
 // Load passes every intact value to use, which must not keep it. If the file is damaged,
 // Load renames it to NAME.db.damaged and returns a *DamageError. The caller must then put
-// the values again. Load must be called before Put.
+// the values again. If the file is locked or cannot be read, Load preserves it and returns a
+// *ReadError. Load must be called before Put.
 func (d *Database) Load(use func(value []byte)) error {
-	if _, err := os.Stat(d.path()); errors.Is(err, fs.ErrNotExist) {
+	info, err := os.Stat(d.path())
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
 		return nil
+	case err == nil && info.Size() == 0: // bbolt would try to initialize it
+		err = ErrTruncated
+	case err == nil:
+		err = guarded(func() error { return d.read(use) })
 	}
-	err := guarded(func() error { return d.read(use) })
 	if err == nil {
 		return nil
 	}
-	if _, fromSystem := errors.AsType[*fs.PathError](err); !fromSystem || isEmpty(d.path()) { // a missing permission is not damage
-		_ = os.Rename(d.path(), d.path()+".damaged") // if this fails, so does Put
+	if cause := d.whyUnreadable(err); cause != nil {
+		err = &ReadError{File: d.name + ".db", Err: cause}
+		d.store.Preserve(d.name, err)
+		return err
 	}
+	_ = os.Rename(d.path(), d.path()+".damaged") // if this fails, so does Put
 	return &DamageError{File: d.name + ".db", Err: err}
 }
 
-func isEmpty(path string) bool {
-	info, err := os.Stat(path)
-	return err == nil && info.Size() == 0
+// whyUnreadable returns what kept Load from reading the file, or nil if err is due to its contents.
+func (d *Database) whyUnreadable(err error) error {
+	if errors.Is(err, bbolterrors.ErrTimeout) {
+		return errFileLocked
+	}
+	if fromSystem(err) {
+		return err
+	}
+	// bbolt maps the file into memory, where an I/O error looks like a truncated file.
+	f, err := os.Open(d.path())
+	if err != nil {
+		return err
+	}
+	defer func() { _ = f.Close() }() // read only
+	_, err = io.Copy(io.Discard, f)
+	return err
 }
 
 func (d *Database) read(use func([]byte)) (damage error) {
@@ -104,8 +128,8 @@ func guarded(do func() error) (err error) {
 
 // Put sets values in one durable transaction. A nil value deletes its key.
 func (d *Database) Put(values map[string][]byte) error {
-	if len(values) == 0 {
-		return nil
+	if err := d.store.checkWritable(d.name); err != nil || len(values) == 0 {
+		return err
 	}
 	defer d.store.begin()()
 	err := d.store.simulateFault()

@@ -9,6 +9,9 @@
 // the new file into place and syncs the directory. Load verifies the checksum. If the
 // current generation is corrupt, it returns the previous one and marks it as such.
 //
+// A file that cannot be read, for example because of its permissions, may still be intact.
+// That is a ReadError, not damage, and Preserve keeps such a file from being replaced.
+//
 // State that is too large to rewrite on every change goes into a Database instead.
 //
 // Failures are returned as errors, so that the caller can continue with its in-memory

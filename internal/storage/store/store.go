@@ -24,6 +24,7 @@ type Store struct {
 	failed    atomic.Pointer[error]     // result of the last Save; nil: there was none
 	busySince atomic.Pointer[time.Time] // start of the current operation, or nil
 	databases []*Database
+	preserved sync.Map // the *ReadError of each name that must not be written
 }
 
 // Generation is one saved state of a blob.
@@ -31,7 +32,7 @@ type Generation struct {
 	Data     []byte
 	SavedAt  time.Time // by the wall clock of the machine, UTC
 	Previous bool      // the current file could not be used
-	Warning  error     // why: *DamageError or fs.ErrNotExist; nil unless Previous
+	Warning  error     // why: *DamageError, *ReadError or fs.ErrNotExist; nil unless Previous
 	Note     string    // the same for people; empty unless Previous
 }
 
@@ -91,6 +92,9 @@ func (s *Store) read(name, file string) (Generation, error) {
 	if errors.Is(err, fs.ErrNotExist) {
 		return Generation{}, fmt.Errorf("state file %s: %w", file, fs.ErrNotExist)
 	}
+	if fromSystem(err) {
+		return Generation{}, &ReadError{File: file, Err: err}
+	}
 	if err != nil {
 		return Generation{}, &DamageError{File: file, Err: err}
 	}
@@ -106,7 +110,7 @@ func (s *Store) read(name, file string) (Generation, error) {
 // failure, it retries once with a new file, and then returns a *SaveError. It returns
 // ErrStalled instead of waiting for a frozen disk.
 func (s *Store) Save(name string, data []byte) error {
-	if err := checkName(name); err != nil {
+	if err := s.checkWritable(name); err != nil {
 		return err
 	}
 	if len(data) > MaxSize {
@@ -218,9 +222,8 @@ func previousFile(name string) string { return name + ".previous" }
 func newFile(name string) string      { return name + ".new" }
 func keptFile(name string) string     { return name + ".kept" } // the previous one, until it has its name
 
-// DamageError is the error of a file that exists and cannot be used. Err is or
-// wraps ErrTruncated, ErrTrailing, ErrNotOurs, ErrNewerFormat, ErrChecksum,
-// ErrTooLarge or an error of the file system.
+// DamageError is the error of a file whose contents cannot be used. Err says why, and is
+// usually ErrTruncated, ErrTrailing, ErrNotOurs, ErrNewerFormat, ErrChecksum or ErrTooLarge.
 type DamageError struct {
 	File string // name in the directory
 	Err  error
@@ -236,7 +239,7 @@ func (e *DamageError) Unwrap() error { return e.Err }
 // was one.
 type LostError struct {
 	Name              string
-	Current, Previous error // why; *DamageError or fs.ErrNotExist
+	Current, Previous error // why; *DamageError, *ReadError or fs.ErrNotExist
 }
 
 // Error implements error.
@@ -266,7 +269,7 @@ func (e *SaveError) Unwrap() error { return e.Err }
 
 // Remove deletes all files of a blob. It is not an error if there are none.
 func (s *Store) Remove(name string) error {
-	if err := checkName(name); err != nil {
+	if err := s.checkWritable(name); err != nil {
 		return err
 	}
 	return s.unlessStalled(func() error { return s.remove(name) })
