@@ -59,15 +59,17 @@ func (d *Dir) Exists(name string) bool {
 }
 
 // Load reads a state file at start-up. If the file is damaged but its previous
-// generation is intact, Load returns that generation and reports the damage.
+// generation is intact, Load returns that generation and reports the damage. The same
+// applies if the file cannot be read, but it is then not written until the next start.
 func (d *Dir) Load(name string) (g store.Generation, exists bool, err error) {
 	g, err = d.disk.Load(name)
+	d.disk.Preserve(name, errors.Join(err, g.Warning))
 	var lost *store.LostError // the file exists, but no generation is intact
 	if errors.Is(err, fs.ErrNotExist) && !errors.As(err, &lost) {
 		return g, false, nil
 	}
 	if err == nil && g.Previous {
-		d.o.Logger.Warn("state file damaged, using previous", "state", name, "note", g.Note)
+		d.o.Logger.Warn("state file damaged or unreadable, using previous", "state", name, "note", g.Note)
 		d.ReportDamage(name, g.Note)
 	}
 	return g, true, err
@@ -126,10 +128,16 @@ func (d *Dir) LogSaveError(name string, err error) {
 }
 
 // ReportDamage records an event and a status problem for a state file that was
-// found damaged at start-up.
+// found damaged or unreadable at start-up.
 func (d *Dir) ReportDamage(name, text string) {
-	d.o.Event("state_damaged", "state/"+name, "%s", text)
+	severity, code := "warning", "state_damaged"
+	if d.disk.Preserved(name) {
+		severity, code = "critical", "part_missing"
+		text += ". The file is left as it is, so changes to this state are not saved. " +
+			"Make it readable, or delete it if the disk has lost it, and restart the node"
+	}
+	d.o.Event(code, "state/"+name, "%s", text)
 	d.o.Problems.Put(api.Problem{
-		Severity: "warning", Code: "state_damaged", Subject: "state/" + name, Text: text, Since: api.Instant(d.o.Started),
+		Severity: severity, Code: code, Subject: "state/" + name, Text: text, Since: api.Instant(d.o.Started),
 	})
 }
