@@ -9,27 +9,48 @@ import (
 	"testing"
 )
 
-// TestReleased checks compatibility with each release in released/. Its stored data must open, and
-// its commands, flags, routes, keys, metrics and chart values must still exist.
+// TestReleased checks compatibility with each release in released/. Its stored data must open, its
+// backup must restore, and its commands, flags, routes, keys, metrics and chart values must still exist.
 func TestReleased(t *testing.T) {
 	t.Parallel()
-	need(t, "curl", "jq", "dig", "delv", "openssl")
-	checks, err := filepath.Glob("released/*/[cio]*.sh") // chart.sh, interfaces.sh and open.sh
+	for script, programs := range map[string][]string{
+		"open.sh": nil, "interfaces.sh": nil, "restore.sh": {"tar"}, "chart.sh": {"helm"},
+	} {
+		runReleasedChecks(t, script, programs)
+	}
+}
+
+// TestReleasedTerraform runs the current provider with the state that each release's provider wrote.
+func TestReleasedTerraform(t *testing.T) {
+	need(t, "tofu")
+	provider := filepath.Join(t.TempDir(), "terraform-provider-meridian")
+	build := exec.CommandContext(t.Context(), "go", "build", "-C", root+"/packaging/terraform",
+		"-buildvcs=false", "-ldflags=-s -w", "-o", provider)
+	if out, err := build.CombinedOutput(); err != nil {
+		t.Fatalf("building the provider: %v\n%s", err, out)
+	}
+	t.Parallel() // only now, because the compiler would disturb the timing of other tests
+	runReleasedChecks(t, "terraform.sh", nil, provider)
+}
+
+// runReleasedChecks runs a script for each release that has it, with this build and args as its
+// arguments. programs lists what the script needs besides the programs that all of them need.
+func runReleasedChecks(t *testing.T, script string, programs []string, args ...string) {
+	t.Helper()
+	checks, err := filepath.Glob("released/*/" + script)
 	if err != nil || len(checks) == 0 {
-		t.Fatalf("got %v, error %v, want the checks of at least one release", checks, err)
+		t.Fatalf("got %v, error %v, want %s for at least one release", checks, err, script)
 	}
 	program, err := exec.LookPath("meridian")
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, check := range checks {
-		t.Run(filepath.Base(filepath.Dir(check))+"/"+filepath.Base(check), func(t *testing.T) {
+		t.Run(filepath.Base(filepath.Dir(check))+"/"+script, func(t *testing.T) {
 			t.Parallel()
-			if filepath.Base(check) == "chart.sh" {
-				need(t, "helm")
-			}
-			args := newNamespace(t).Command("bash", check, program)
-			cmd := exec.CommandContext(t.Context(), args[0], args[1:]...)
+			need(t, append([]string{"curl", "jq", "dig", "delv", "openssl", "gzip"}, programs...)...)
+			line := append(newNamespace(t).Command("bash", check, program), args...)
+			cmd := exec.CommandContext(t.Context(), line[0], line[1:]...)
 			cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) } // it ends its nodes
 			if out, err := cmd.CombinedOutput(); err != nil {
 				t.Errorf("%s: %v\n%s", check, err, out)

@@ -1,8 +1,10 @@
-# nodes.sh, read by open.sh and interfaces.sh: the stored nodes of a release, started from a copy.
-# Set before: $meridian (the program), $other (the program of westeurope-1) and $here (the folder of the release).
+# shellcheck shell=bash disable=SC2154
+# Read by the checks: starts the stored nodes of a release from a copy, and compares their state with expected/.
+# Set before: $meridian (the program), $other (the program of westeurope-1), $here (the folder of the release),
+# and optionally $all (the nodes to start).
 release=${here##*/}
-all="westus2-1 westeurope-1 japaneast-1 alone"
-nodes=$(mktemp -d -t released.XXXXXX); pids=(); lost=0
+all=${all:-westus2-1 westeurope-1 japaneast-1 alone}
+nodes=$(mktemp -d -t released.XXXXXX) pids=() lost=0
 fail() { echo "LOST: $*"; lost=1; }
 end() { [ ${#pids[@]} -eq 0 ] || { kill -9 "${pids[@]}" 2>/dev/null; wait "${pids[@]}" 2>/dev/null; }; pids=(); }
 trap 'end; [ "${KEEP:-}" ] || rm -rf "$nodes"' EXIT
@@ -12,30 +14,63 @@ read_state() { local reader; for reader in "${readers[@]}"; do "$reader" "$1"; d
 cp -r "$here/nodes/." "$nodes"; chmod -R go= "$nodes"
 cd "$nodes" || exit 2 # the scaling command writes to its working directory
 
-# later FILE moves the time of the save, as if the nodes had been stopped a moment ago (store/header.go).
-hex() { printf "$(sed 's/../\\x&/g' <<< "$1")"; }
-later() {
-  local name=${1##*/} t sum
-  t=$(printf '%016x' $(( 0x$(head -c 20 "$1" | tail -c 8 | od -An -v -tx1 | tr -d ' \n') + shift )))
-  { head -c 12 "$1"; hex "$t"; head -c 28 "$1" | tail -c 8; } > "$nodes/head"
-  sum=$({ cat "$nodes/head"; printf %s "${name%.*}"; tail -c +61 "$1"; } | sha256sum)
-  { cat "$nodes/head"; hex "${sum%% *}"; tail -c +61 "$1"; } > "$nodes/whole"; cat "$nodes/whole" > "$1"
-}
-if [ ! "${AS_IS:-}" ]; then
-  shift=$(( $(date +%s%N) - $(cat "$here/expected/stopped") ))
-  for f in "$nodes"/data-*/*.current "$nodes"/data-*/*.previous; do later "$f"; done
-fi
+# shellcheck source=e2e/released/times.sh
+. "$here/../times.sh"
+for n in $all; do [ "${AS_IS:-}" ] || move_times "$nodes/data-$n"; done
 
 start() {
-  local n p
+  local n p members=0
   for n in $all; do
-    p=$meridian; [ $n = westeurope-1 ] && p=$other
+    p=$meridian; [ "$n" = westeurope-1 ] && p=$other
+    [ "$n" = alone ] || members=$((members + 1))
     "$p" serve -c "$nodes/$n.yaml" >> "$nodes/$n.log" 2>&1 < /dev/null & pids+=($!)
   done
   for n in $all; do
-    for _ in $(seq 120); do ask $n status --ready > /dev/null 2>&1 && continue 2; sleep 0.5; done
+    for _ in $(seq 120); do ask "$n" status --ready > /dev/null 2>&1 && continue 2; sleep 0.5; done
     fail "$n does not serve a plan after a minute:"; tail -3 "$nodes/$n.log"; return 1
   done
-  for _ in $(seq 60); do [ "$(ask westus2-1 nodes --query "length(nodes[?member=='alive'])")" = 3 ] && break; sleep 0.5; done
+  for _ in $(seq 60); do
+    [ "$(ask westus2-1 nodes --query "length(nodes[?member=='alive'])")" = $members ] && break
+    sleep 0.5
+  done
   sleep 3
+}
+
+# compare_left ROUND checks the remaining minutes of timed state, of which up to ten may have passed.
+compare_left() {
+  local name minutes now
+  while read -r name minutes; do
+    now=$(awk -v n="$name" '$1 == n {print $2}' "$nodes/got/left.txt")
+    [[ $now =~ ^[0-9]+$ ]] && ((minutes - now <= 10 && now - minutes <= 1)) && continue
+    fail "$1: $name had $minutes minutes left, and now has ${now:-none}"
+  done < "$here/expected/left.txt"
+}
+
+# compare ROUND [FILE...] compares the state of the running nodes with expected/, except for the given files.
+# If $answers is set, that file replaces timed-answers.txt.
+compare() {
+  local round=$1 f want
+  shift
+  read_state "$nodes/got" 2> "$nodes/errors"
+  while read -r f; do
+    [[ " $* " == *" $f "* ]] && continue
+    case $f in timed* | left.txt) [ "${AS_IS:-}" ] && continue ;; esac
+    want=$here/expected/$f
+    case $f in
+      stopped | head-*) continue ;;
+      left.txt) compare_left "$round"; continue ;;
+      timed-answers.txt) want=${answers:-$want} ;;
+    esac
+    diff -u --label "$release $f" --label "now $f" "$want" "$nodes/got/$f" > "$nodes/diff" 2>&1 && continue
+    fail "$round: $f differs"; head -40 "$nodes/diff"
+  done < <(cd "$here/expected" && find . -type f | sed 's,^\./,,' | sort)
+  [ -s "$nodes/errors" ] && [ $lost = 1 ] && head -5 "$nodes/errors"
+  rm -rf "$nodes/got"
+}
+
+# conclude TEXT ends a check.
+conclude() {
+  end
+  [ $lost = 0 ] || { echo "FAILED: something that $release had is lost, see above"; exit 1; }
+  echo "ok: $1"
 }

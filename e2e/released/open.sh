@@ -8,7 +8,10 @@ set -u
 here=$(cd "$(dirname "$0")" && pwd)
 [ $# -ge 1 ] || { sed -n '2,7s/^# //p' "$0"; exit 2; }
 meridian=$(realpath "$1") other=$(realpath "${2:-$1}")
-. "$here/../nodes.sh"; . "$here/values.sh"
+# shellcheck source=e2e/released/nodes.sh
+. "$here/../nodes.sh"
+# shellcheck source=/dev/null
+. "$here/values.sh"
 
 # The audit logs, by their files alone.
 for n in $all; do
@@ -27,26 +30,8 @@ use_regions() {
   answers=$nodes/answers.txt
 }
 
-compare() { # compare ROUND
-  local f want
-  read_state "$nodes/got" 2> "$nodes/errors"
-  while read -r f; do
-    case $f in timed*|left.txt|*/timed*) [ "${AS_IS:-}" ] && continue;; esac
-    case $f in stopped|head-*) continue;; left.txt) # minutes that are left, but for ten
-      while read -r name minutes; do
-        now=$(awk -v n="$name" '$1 == n {print $2}' "$nodes/got/left.txt")
-        [ "$now" ] && [ "$now" != none ] && [ $(( minutes - now )) -le 10 ] && [ $(( now - minutes )) -le 1 ] || fail "$1: what was said for a while of $name: $minutes minutes were left, now ${now:-none}"
-      done < "$here/expected/left.txt"; continue;;
-    esac
-    want=$here/expected/$f; [ "$f" = timed-answers.txt ] && want=$answers
-    diff -u --label "$release $f" --label "now $f" "$want" "$nodes/got/$f" > "$nodes/diff" 2>&1 || { fail "$1: $f differs"; head -40 "$nodes/diff"; }
-  done < <(cd "$here/expected" && find . -type f | sed 's,^\./,,' | sort)
-  [ -s "$nodes/errors" ] && [ $lost = 1 ] && head -5 "$nodes/errors"
-  rm -rf "$nodes/got"
-}
 start && compare "first start"
 end
 if has_regions "$meridian"; then use_regions; fi
 [ $lost = 1 ] || { start && compare "second start"; }
-end
-[ $lost = 0 ] && echo "ok: $(find "$here/expected" -type f | wc -l) files of expected values hold" || { echo "FAILED: stored state of $release is lost, see above"; exit 1; }
+conclude "$(find "$here/expected" -type f | wc -l) files of expected values hold"

@@ -1,0 +1,53 @@
+#!/bin/bash
+# RELEASE/terraform.sh BINARY PROVIDER: runs the Terraform provider PROVIDER with the configuration and the state that
+# a release's provider left, against the stored nodes. Fails if the provider's schema has lost something, if a plan
+# shows a difference, or if a change cannot be applied. Needs tofu, and what open.sh needs.
+set -u
+here=$(cd "$(dirname "$0")" && pwd)
+[ $# -eq 2 ] || { sed -n '2,4s/^# //p' "$0"; exit 2; }
+meridian=$(realpath "$1") other=$(realpath "$1") provider=$(realpath "$2") all="westus2-1 westeurope-1 japaneast-1"
+# shellcheck source=e2e/released/nodes.sh
+. "$here/../nodes.sh"
+# shellcheck source=/dev/null
+. "$here/values.sh"
+
+cp -r "$here/terraform" workspace
+mkdir plugins
+ln -s "$provider" plugins/terraform-provider-meridian
+cat > tofurc << END
+provider_installation {
+  dev_overrides { "meridian.internal/meridian/meridian" = "$nodes/plugins" }
+}
+END
+export LC_ALL=C HOME=$nodes TF_CLI_CONFIG_FILE=$nodes/tofurc TF_INPUT=0
+run_tofu() { tofu -chdir=workspace "$@" -no-color > out 2>&1 || { fail "tofu $*:"; tail -60 out; return 1; }; }
+
+# An argument may be added, but it must be optional unless its block is new too.
+compare_schema() {
+  local line released=$here/interfaces/terraform.txt
+  tofu -chdir=workspace providers schema -json | jq -r -f "$here/../terraform.jq" | sort > terraform.txt
+  while read -r line; do
+    fail "provider schema: $line"
+  done < <(comm -23 "$released" terraform.txt | grep -v ' required$')
+  while read -r line; do
+    grep -qxF "${line%.*} block" "$released" && fail "provider schema: $line is now required"
+  done < <(comm -13 "$released" terraform.txt | sed -n 's/ required$//p')
+}
+
+# Changes every resource, so that the provider writes each one again.
+apply_changes() {
+  local count got
+  mv workspace/change.hcl workspace/change_override.tf
+  run_tofu apply -auto-approve || return
+  count=$(jq '[.resources[] | select(.mode == "managed").instances[]] | length' "$here/terraform/terraform.tfstate")
+  grep -q " 0 added, $count changed, 0 destroyed" out || fail "not every resource was updated in place: $(tail -40 out)"
+  run_tofu plan -detailed-exitcode
+  terraform_records "$nodes"
+  diff -u "$here/expected/terraform-records.txt" terraform-records.txt || fail "the record sets have changed their meaning"
+  got=$(terraform_changes)
+  [ "$got" = "$(cat "$here/terraform/changed.txt")" ] || fail "the changes did not take effect: $got"
+}
+
+compare_schema
+start && run_tofu plan -detailed-exitcode && apply_changes
+conclude "the Terraform state of $release shows no difference, and can be changed"
