@@ -2,7 +2,8 @@
 # Read by the checks: the kinds of state that this release added.
 # shellcheck source=/dev/null
 . "$here/../884a5190/values.sh"
-readers+=(team_tokens former_nodes includes profile_overrides signing_state jwt_keys purges terraform_records)
+readers+=(unusable_files team_tokens former_nodes includes profile_overrides signing_state jwt_keys purges)
+readers+=(terraform_records)
 [ "${restored:-}" ] || readers+=(timeline past_answers incident_report traffic_peaks) # these are not in a backup
 
 # The period of the history that is compared, and times at which the profile pay was healthy, disabled in West Europe,
@@ -12,6 +13,14 @@ moments="16:34:30 16:34:43 16:34:49"
 
 # tally prints each distinct line once, after the number of nodes that gave it.
 tally() { LC_ALL=C sort | uniq -c | sed 's/^ *//'; }
+
+# A node recreates some state if it cannot open the file, so only its status shows that.
+unusable_files() {
+  local n
+  for n in $cluster alone; do
+    ask "$n" status -o json | jq -c '[.problems[]? | select(.subject // "" | startswith("state/")) | .subject]'
+  done > "$1/unusable-files.txt"
+}
 
 timeline() {
   local n
@@ -28,7 +37,8 @@ past_answers() {
   for n in $cluster; do
     for at in $moments; do
       ask "$n" resolve pay --client 5.9.0.0/24 --at "${history_date}T${at}Z" --explain -o json | jq -c --arg at "$at" '
-        .groups[] | {$at, nodes, status, plan: .plan.text, answers: [.possible[]?.answers[].data], causes: [.causes[]?.reason]}'
+        .groups[] | {$at, nodes, status, plan: .plan.text} +
+          {answers: [.possible[]?.answers[].data], causes: [.causes[]?.reason]}'
     done
     # This answer depends on the learned latency.
     ask "$n" resolve fastest --client 24.48.0.0/24 --at "$until" -o json |
@@ -53,7 +63,8 @@ try() {
   local url=http://127.77.0.1:8053/v1/$3 body=()
   [ "$2" = GET ] || url+='?dryRun=true'
   [ $# = 3 ] || body=(-H 'Content-Type: application/json' -d "$4")
-  curl -s -m 30 -o /dev/null -w '%{http_code} ' -X "$2" -H "Authorization: Bearer $(cat "$nodes/$1.token")" "${body[@]}" "$url"
+  curl -s -m 30 -o /dev/null -w '%{http_code} ' -X "$2" \
+    -H "Authorization: Bearer $(cat "$nodes/$1.token")" "${body[@]}" "$url"
   echo "$*"
 }
 
@@ -80,7 +91,8 @@ team_tokens() {
       try pay-admin PUT plan/backends/pay-new "{\"url\": \"http://$url\"}"
     done
     for n in pay-admin pay-oncall; do
-      ask westus2-1 --token-file "$nodes/$n.token" profile list -o json | jq -c --arg token $n '{$token, sees: [.profiles[].name]}'
+      ask westus2-1 --token-file "$nodes/$n.token" profile list -o json |
+        jq -c --arg token $n '{$token, sees: [.profiles[].name]}'
     done
   } > "$1/team-token-use.txt"
 }
@@ -92,13 +104,16 @@ in_backup() { ask westus2-1 backup - 2> /dev/null | tar -xzO "$1"; }
 former_nodes() {
   { try retired GET status
     try discarded GET status
-    in_backup manifest.json | jq -c '.records.formerNodes | to_entries[] | select(.value.node.discarded) | {discarded: .key}'
+    in_backup manifest.json |
+      jq -c '.records.formerNodes | to_entries[] | select(.value.node.discarded) | {discarded: .key}'
   } > "$1/former-nodes.txt"
 }
 
 # The cluster got its merged document through the API. The node alone merges its files at each start.
 includes() {
-  { ask alone plan show --query version.text
+  { "$meridian" check "$nodes/service.yaml" > /dev/null 2>&1 && echo "service.yaml is valid"
+    ask alone status --query "problems[?starts_with(code, 'plan_')].code" | jq -c . # it could be serving its saved plan
+    ask alone plan show --query version.text
     ask alone resolve search --query 'answers[].data' | jq -c .
     curl -s -m 30 -w '\n' http://127.77.0.5:8080/search
     curl -s -m 30 -w '\n' -H 'Host: pay.gtm.test' http://127.77.0.1:8080/team
@@ -111,7 +126,8 @@ profile_overrides() {
   local location
   for location in westeurope japaneast; do
     ask westus2-1 location show $location -o json |
-      jq -c '.profiles[] | .profile as $profile | .settings[] | select(.intent) | {$profile, property, effective} + (.intent | {id, by, reason})'
+      jq -c '.profiles[] | .profile as $profile | .settings[] | select(.intent) |
+        {$profile, property, effective} + (.intent | {id, by, reason})'
   done > "$1/profile-overrides.txt"
   ask westus2-1 status --query "problems[?code=='ramp_stopped'].subject" | jq -c . >> "$1/profile-overrides.txt"
 }
@@ -157,8 +173,9 @@ terraform_changes() {
 # The first prediction takes a few seconds. Only the recorded traffic reached 15 % of the capacity.
 traffic_peaks() {
   for _ in $(seq 60); do
-    ask westus2-1 status -o json | jq -c '.headroom[] | select(.location == "westeurope" and .load) | {result, high: (.load > 15)}' \
-      > "$1/timed-peaks.txt"
+    ask westus2-1 status -o json |
+      jq -c '.headroom[] | select(.location == "westeurope" and .load) | {result, high: (.load > 15)}' \
+        > "$1/timed-peaks.txt"
     [ -s "$1/timed-peaks.txt" ] && break
     sleep 0.5
   done
