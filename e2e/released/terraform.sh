@@ -38,7 +38,8 @@ compare_schema() {
 apply_changes() {
   local count got
   mv workspace/change.hcl workspace/change_override.tf
-  run_tofu apply -auto-approve || return
+  # Concurrent edits wait for each other on the primary, and could time out on a busy machine.
+  run_tofu apply -auto-approve -parallelism=1 || return
   count=$(jq '[.resources[] | select(.mode == "managed").instances[]] | length' "$here/terraform/terraform.tfstate")
   grep -q " 0 added, $count changed, 0 destroyed" out || fail "not every resource was updated in place: $(tail -40 out)"
   run_tofu plan -detailed-exitcode
