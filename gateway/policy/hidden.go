@@ -2,14 +2,12 @@ package policy
 
 import (
 	"encoding/base64"
-	"encoding/hex"
-	"encoding/json"
-	"html"
 	"net/http"
-	"net/url"
 	"slices"
 	"strconv"
 	"strings"
+
+	"meridian/internal/redact"
 )
 
 // Veil masks secrets that no trace may show: secret named values, results of
@@ -22,6 +20,19 @@ func (x *Exchange) Veil(s string) string {
 	return x.veil(s)
 }
 
+// mayContainSecret reports whether a literal or the code of an expression has any part of a secret
+// named value. Parsing can have trimmed the value, changed its white space or decoded its entities.
+func (t *term) mayContainSecret() bool {
+	for _, secret := range t.src.secrets {
+		for word := range strings.FieldsFuncSeq(secret, func(r rune) bool { return r <= ' ' || strings.ContainsRune(`&;<>"'`, r) }) {
+			if strings.Contains(t.literal, word) || strings.Contains(t.code, word) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // credential reports whether a header field contains credentials.
 func credential(name string) bool {
 	switch strings.ToLower(name) {
@@ -32,59 +43,29 @@ func credential(name string) bool {
 	return false
 }
 
-// Minimum lengths of what is masked: shorter strings would occur everywhere.
-const (
-	leastHidden = 3 // bytes of a secret
-	leastPiece  = 4 // base64 digits that depend on the secret only
-	leastCookie = 8 // bytes of one value in a credential that has several
-)
+// leastCookie is the length from which one value of a credential with several is masked.
+// Shorter strings would occur everywhere.
+const leastCookie = 8
 
-// hidden is the set of strings to mask in a trace, in all encodings that
-// policies may use. Its zero value masks nothing.
+const mask = redact.Mask
+
+// hidden is the set of strings to mask in a trace. Its zero value masks nothing.
 type hidden struct {
-	words  []string // longest first
-	pieces []string // base64 digits, for a secret anywhere in the encoded data
-	names  []string // quoted names of variables and fields that were computed from a secret
+	set   *redact.Set // nil while it is empty, as for every request that is not traced
+	names []string    // quoted names of variables and fields that were computed from a secret
 }
 
-// add masks a secret, also in the encodings of URLs, JSON, XML, hexadecimal
-// digits and base64.
 func (h *hidden) add(secret string) {
-	if len(secret) < leastHidden || slices.Contains(h.words, secret) {
-		return
+	if h.set == nil {
+		h.set = &redact.Set{}
 	}
-	text, _ := json.Marshal(secret) // a string always marshals
-	digits := hex.EncodeToString([]byte(secret))
-	for _, word := range []string{
-		secret, strings.ToLower(secret), strings.ToUpper(secret), url.QueryEscape(secret), url.PathEscape(secret),
-		html.EscapeString(secret), string(text[1 : len(text)-1]), digits, strings.ToUpper(digits),
-	} {
-		if !slices.Contains(h.words, word) {
-			h.words = append(h.words, word)
-		}
-	}
-	slices.SortStableFunc(h.words, func(a, b string) int { return len(b) - len(a) })
-	for before := range 3 {
-		h.piece(before, secret)
-	}
-}
-
-// piece masks the base64 encoding of a secret that starts at the given byte offset
-// within a three-byte group.
-func (h *hidden) piece(before int, secret string) {
-	all := base64.StdEncoding.EncodeToString(append(make([]byte, before), secret...))
-	its := all[(8*before+5)/6 : 8*(before+len(secret))/6]
-	for _, one := range []string{its, strings.NewReplacer("+", "-", "/", "_").Replace(its)} {
-		if len(one) >= leastPiece && !slices.Contains(h.pieces, one) {
-			h.pieces = append(h.pieces, one)
-		}
-	}
+	h.set.Add(secret)
 }
 
 // made masks the result of an expression that uses a secret. Very short results
 // and booleans are masked only in place, not wherever they occur.
 func (h *hidden) made(value string) {
-	if _, err := strconv.ParseBool(value); err != nil && len(value) > leastHidden {
+	if _, err := strconv.ParseBool(value); err != nil && len(value) > redact.ShortestMatch {
 		h.add(value)
 	}
 }
@@ -133,36 +114,8 @@ func (h *hidden) parts(value string) {
 
 // veil masks all hidden strings in s.
 func (h *hidden) veil(s string) string {
-	for _, word := range h.words {
-		s = strings.ReplaceAll(s, word, mask)
+	if h.set == nil {
+		return s
 	}
-	for _, piece := range h.pieces {
-		s = cover(s, piece)
-	}
-	return s
-}
-
-const mask = "***"
-
-// cover masks a piece of base64 and the digit on each side of it, which hold the
-// remaining bits of its first and last byte.
-func cover(s, piece string) string {
-	for from := 0; ; {
-		at := strings.Index(s[from:], piece)
-		if at < 0 {
-			return s
-		}
-		start, end := from+at, from+at+len(piece)
-		if start > 0 && inBase64(s[start-1]) {
-			start--
-		}
-		if end < len(s) && inBase64(s[end]) {
-			end++
-		}
-		s, from = s[:start]+mask+s[end:], start+len(mask)
-	}
-}
-
-func inBase64(c byte) bool {
-	return 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' || '0' <= c && c <= '9' || c == '+' || c == '/' || c == '-' || c == '_'
+	return h.set.Replace(s)
 }

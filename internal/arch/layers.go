@@ -40,7 +40,8 @@ func layers() []layer {
 		{path: "internal/certfile", allow: []string{"internal/text/textfile"}},
 		{path: "internal/loglimit"},
 		{path: "internal/outlier"},
-		{path: "internal/panics"}, // every package that is not pure may import this and the next three
+		{path: "internal/panics"}, // every package that is not pure may import this and the next four
+		{path: "internal/redact"},
 		{path: "internal/backoff"},
 		{path: "internal/lru"},
 		{path: "internal/filewatch", allow: []string{"internal/text/textfile"}},
@@ -226,7 +227,7 @@ func isTestSupport(dir string) bool {
 
 // mayImport reports whether the package in dir may import the one in target.
 func (l layer) mayImport(dir, target string) bool {
-	if slices.Contains([]string{"internal/panics", "internal/backoff", "internal/lru", "internal/filewatch"}, target) {
+	if slices.Contains([]string{"internal/panics", "internal/redact", "internal/backoff", "internal/lru", "internal/filewatch"}, target) {
 		return !l.pure
 	}
 	return related(dir, target) || slices.Contains(l.allow, target) || slices.Contains(l.allow, "*")
