@@ -11,6 +11,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"meridian/internal/redact"
 )
 
 // Description is the detailed report of an on-demand probe, with the request and
@@ -54,6 +56,34 @@ func (p *NetProber) Describe(ctx context.Context, t Target) Description {
 	}
 	for _, x := range tries {
 		d.Tries = append(d.Tries, x.describe())
+	}
+	return d.withoutCredentials()
+}
+
+// withoutCredentials masks the values of headers such as Authorization and Set-Cookie, also where
+// the response repeats them.
+func (d Description) withoutCredentials() Description {
+	var credentials redact.Set
+	for _, try := range d.Tries {
+		for _, lines := range [][]string{try.Request, try.Headers} {
+			for i, line := range lines {
+				if name, value, ok := strings.Cut(line, ": "); ok && redact.IsCredential(name) {
+					credentials.AddWithParts(value)
+					credentials.AddWithParts(value[strings.LastIndexByte(value, ' ')+1:]) // without a scheme
+					lines[i] = name + ": " + redact.Mask
+				}
+			}
+		}
+	}
+	d.Detail = credentials.Replace(d.Detail)
+	for i := range d.Tries {
+		try := &d.Tries[i]
+		for _, text := range []*string{&try.Detail, &try.StatusLine, &try.Body} {
+			*text = credentials.Replace(*text)
+		}
+		for k, line := range try.Headers {
+			try.Headers[k] = credentials.Replace(line)
+		}
 	}
 	return d
 }
