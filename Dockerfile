@@ -2,14 +2,14 @@
 # no shell, and runs as an unprivileged user. `make package` builds the same image without
 # this file, so repeat changes in packaging/package and internal/tools/ociimage.
 #
-#   docker build --build-arg VERSION=$(git describe --tags --always) -t meridian .
+#   docker build --build-arg VERSION=$(make -s version) -t meridian .
 FROM golang:1.26.8 AS build
 WORKDIR /src
 COPY go.mod go.sum ./
 RUN go mod download
 COPY . .
-ARG VERSION=devel
-RUN CGO_ENABLED=0 go build -trimpath -buildvcs=false -ldflags "-s -w -buildid= -X main.version=$VERSION" -o /out/meridian ./cmd/meridian
+ARG VERSION
+RUN CGO_ENABLED=0 go build -trimpath -buildvcs=false -ldflags "-s -w -buildid= ${VERSION:+-X main.version=$VERSION}" -o /out/meridian ./cmd/meridian
 RUN mkdir -p /out/var/lib/meridian /out/run/meridian /out/etc/meridian
 
 FROM scratch

@@ -16,8 +16,9 @@ import (
 	"meridian/node"
 )
 
-// version is set by the linker.
-var version = "devel"
+// version is the number of the next release. The Makefile reads it, and has the linker replace it
+// with the tag, or add the commit.
+var version = "0.5.0-dev"
 
 // Exit codes.
 const (

@@ -224,7 +224,7 @@ func TestCheck(t *testing.T) {
 
 func TestVersion(t *testing.T) {
 	code, out, _ := lineOf("version")
-	if code != exitOK || !strings.HasPrefix(out, "meridian devel (go") || strings.Count(out, "\n") < 2 {
+	if code != exitOK || !strings.HasPrefix(out, "meridian 0.") || strings.Count(out, "\n") < 2 {
 		t.Errorf("got exit %d, %q", code, out)
 	}
 	if code, out, _ := lineOf("completion", "bash"); code != exitOK || !strings.Contains(out, "meridian") {
