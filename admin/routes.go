@@ -17,6 +17,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"meridian/admin/api"
+	"meridian/internal/redact"
 )
 
 // apiVersion is the version of the API in the OpenAPI document; it is raised by
@@ -80,7 +81,7 @@ func newRoutes(o Options, m *metrics, closing <-chan struct{}, mux *http.ServeMu
 		sources: o.Sources, limits: o.Limits, metrics: m, log: o.Logger, closing: closing,
 		probes: make(chan struct{}, o.Limits.Probes), streams: make(chan struct{}, o.Limits.Streams),
 		plans: make(chan struct{}, o.Limits.Plans), large: map[string]bool{}, replays: newReplays(),
-		huma: humago.New(mux, humaConfig()), audit: o.Audit, trail: newTrail(o.Audit, m),
+		huma: humago.New(mux, humaConfig(o.Redactor)), audit: o.Audit, trail: newTrail(o.Audit, m),
 	}
 	r.huma.UseMiddleware(withPlainAccept, r.withRole)
 	r.addStatus()
@@ -124,12 +125,14 @@ func newRoutes(o Options, m *metrics, closing <-chan struct{}, mux *http.ServeMu
 }
 
 // humaConfig configures huma without its documentation pages, link headers and content
-// negotiation.
-func humaConfig() huma.Config {
+// negotiation. It masks secrets in every JSON response.
+func humaConfig(secrets *redact.Redactor) huma.Config {
 	c := huma.DefaultConfig("Meridian admin API", apiVersion)
 	c.OpenAPIPath, c.DocsPath, c.SchemasPath = "", "", ""
 	c.CreateHooks = nil
-	c.Transformers = []huma.Transformer{asFault}
+	c.Transformers = []huma.Transformer{asFault, func(_ huma.Context, _ string, v any) (any, error) {
+		return redact.Value(secrets, v), nil
+	}}
 	c.RejectUnknownQueryParameters = true
 	c.Info.Description = "Inspect and control a Meridian node and its cluster. Errors are returned as problem details (RFC 9457)."
 	c.Components.SecuritySchemes = securitySchemes()

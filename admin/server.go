@@ -15,6 +15,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"meridian/internal/panics"
+	"meridian/internal/redact"
 )
 
 // Options configures a Server. At least one of Listen and Socket must be set.
@@ -43,8 +44,9 @@ type Options struct {
 	// bind is called directly.
 	Bind func(address string, bind func() (net.Listener, error)) (net.Listener, error)
 
-	Logger *slog.Logger // nil disables logging
-	Limits Limits
+	Redactor *redact.Redactor // masks secrets in responses; optional
+	Logger   *slog.Logger     // nil disables logging
+	Limits   Limits
 }
 
 func (o Options) validate() error {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"time"
 
@@ -52,7 +53,9 @@ func New(o Options) (*Node, error) {
 	if err := o.validate(); err != nil {
 		return nil, err
 	}
-	n := &assembly{Node: &Node{options: o, config: o.Config, log: o.Logger, registry: o.Registry}}
+	n := &assembly{Node: &Node{options: o, config: o.Config, registry: o.Registry}}
+	n.redactor = n.newRedactor()
+	n.log = slog.New(n.redactor.Handler(o.Logger.Handler()))
 	if err := n.openDataDir(); err != nil {
 		return nil, err
 	}
@@ -98,7 +101,7 @@ func New(o Options) (*Node, error) {
 		n.newAdmin,
 	} {
 		if err := do(); err != nil {
-			return nil, errors.Join(err, n.stop(context.Background()))
+			return nil, n.redactor.Error(errors.Join(err, n.stop(context.Background())))
 		}
 	}
 	return n.Node, nil
@@ -114,7 +117,8 @@ func (n *assembly) openDataDir() (err error) {
 	n.openHistory()
 	n.openTimeline()
 	n.journal, err = journal.New(journal.Options{
-		Node: n.config.Name, Clustered: n.config.Cluster != nil, Started: n.group.Started(), Timeline: n.timeline.Add, Logger: n.log,
+		Node: n.config.Name, Clustered: n.config.Cluster != nil, Started: n.group.Started(), Timeline: n.timeline.Add,
+		Redactor: n.redactor, Logger: n.log,
 	})
 	if err != nil {
 		return fmt.Errorf("creating the event log: %w", err)
@@ -170,7 +174,7 @@ func (n *assembly) newMembers() (err error) {
 	}
 	n.registrations, n.reports = members.DeclareRegistrations(n.records), members.DeclareReports(n.records)
 	n.heads, n.overrideTable = planhead.Declare(n.records), overridetable.Declare(n.records)
-	n.secretValues = secretstore.NewValues(n.records)
+	n.secretValues = secretstore.NewValues(n.records, n.redactor)
 	m := members.Options{
 		Self: members.Describe(c, n.options.Version), Cluster: c.Cluster,
 		Records: n.records, Registrations: n.registrations, Reports: n.reports, Overrides: n.overrideTable,
@@ -247,7 +251,7 @@ func (n *assembly) newViews() error {
 		DNS: n.dns.Server(), Gateway: n.edge.Gateway(), Prober: n.observer.Prober(), Steering: n.gates,
 		Readiness: n.readiness.State, Slow: n.observer.Slow, Units: n.scaling.Summary, Headroom: n.headroom.Losses, NoteSteering: n.names.NoteSteering,
 		AdminAddr: n.AdminAddr, // the admin API is created later, because it serves these views
-		Problems:  n.problems, Tracker: &n.tracker, DiskError: n.state.Disk().Failed,
+		Problems:  n.problems, Tracker: &n.tracker, DiskError: n.state.Disk().Failed, Redactor: n.redactor,
 		DNSProblems: func(l *current.Live) []api.Problem {
 			return slices.Concat(n.dns.Delegation().Problems(), n.names.Problems(l), n.dnssec.Problems(l))
 		},
@@ -284,7 +288,7 @@ func (n *assembly) newAdmin() (err error) {
 		Audit: n.auditLog, RetryCertificates: n.startup.HadPlan(), Bind: n.startup.Listen, MetricsListen: c.MetricsListen,
 		Listen: c.Listen, Socket: c.Socket, TLS: adminTLS(c), Authenticator: n.secrets, RequireAuth: c.AuthRequired, Resumed: n.group.JustResumed,
 		Sources: sources, Gatherer: n.current.Gatherer(n.registry),
-		Registerer: n.registry, Logger: n.log.With("component", "admin"),
+		Registerer: n.registry, Redactor: n.redactor, Logger: n.log.With("component", "admin"),
 	})
 	if err != nil {
 		return fmt.Errorf("binding the admin API: %w", err)

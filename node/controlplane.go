@@ -81,7 +81,8 @@ func (n *assembly) newPlans() (err error) {
 	}
 	compiler.SetGateways(n.members.RegisteredGateways()) // from the previous run, so that the first answers include them
 	dependencies := preflight.New(preflight.Options{
-		Node: c, Gateway: n.apis, Members: n.members, Compiler: compiler, Live: n.current.Load, Used: n.usage.Used, Logger: n.log,
+		Node: c, Gateway: n.apis, Members: n.members, Compiler: compiler, Live: n.current.Load, Used: n.usage.Used,
+		Redactor: n.redactor, Logger: n.log,
 	})
 	n.plans, err = plans.New(plans.Options{
 		Node: c.Name, File: c.Service, Source: c.PlanSource,

@@ -60,7 +60,7 @@ func (n *assembly) newEdge() error {
 	n.apis = apiserver.New(apiserver.Options{
 		Node: c.Name, Location: c.Location, Config: c.Gateway, GossipKeyFile: n.gossipKeyFile(), Resolvers: c.Resolver.Servers,
 		AvailableMemory: load.AvailableMemory(), Subscriptions: n.subscriptions.Index, Incomplete: func() bool { return n.readiness.State().Incomplete },
-		Live: n.current.Load, Counters: counts, Secret: n.secretValues.Value,
+		Live: n.current.Load, Counters: counts, Secret: n.secretValues.Value, Redactor: n.redactor,
 		SigningKeys: jwtkeys.New(n.records), MissedPurges: purgeLog.TakeMissed,
 		PipelineConfig: func(s *configs.Service) pipeline.Config { return current.PipelineOf(s, c) },
 		Event:          n.journal.Event, Group: n.group, State: n.state, Startup: n.startup, Logger: n.log, Registerer: n.registry,
@@ -85,7 +85,8 @@ func (n *assembly) newEdge() error {
 	n.inspector = inspection.New(inspection.Options{
 		Node: c.Name, Location: c.Location, Config: c.Gateway, QuietPeriod: plans.SafeQuiet, Started: n.group.Started(),
 		Edge: n.edge, APIs: n.apis, Router: n.router, Peers: n.members, RPC: n.members, Purges: purgeLog,
-		Serving: n.current.Serving, Settings: n.overrides.Settings, ExplainSteering: n.gates.ExplainRelay, Logger: n.log,
+		Serving: n.current.Serving, Settings: n.overrides.Settings, ExplainSteering: n.gates.ExplainRelay,
+		Redactor: n.redactor, Logger: n.log,
 	})
 	return nil
 }

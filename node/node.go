@@ -16,6 +16,7 @@ import (
 	"meridian/configs"
 	"meridian/gateway"
 	"meridian/healthprobe"
+	"meridian/internal/redact"
 	"meridian/node/current"
 	"meridian/node/current/publisher"
 	"meridian/node/dns/challenges"
@@ -69,6 +70,7 @@ type Node struct {
 	config   *configs.Node
 	log      *slog.Logger
 	registry *prometheus.Registry
+	redactor *redact.Redactor
 
 	group    *lifecycle.Group
 	problems *problems.List
@@ -334,4 +336,7 @@ func (n *Node) applyLearned(t *rtt.Table) { n.current.SetLearned(t) }
 
 // Reload reads the service document and applies it. It returns the changes to the DNS
 // answers. If it fails, the active plan stays in effect.
-func (n *Node) Reload(ctx context.Context) (api.AnswerChanges, error) { return n.plans.Reload(ctx) }
+func (n *Node) Reload(ctx context.Context) (api.AnswerChanges, error) {
+	changes, err := n.plans.Reload(ctx)
+	return changes, n.redactor.Error(err)
+}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"meridian/gateway"
+	"meridian/internal/redact"
 	"meridian/node/current"
 	"meridian/node/members/nodereport"
 )
@@ -72,7 +73,7 @@ func (n *Node) pollProblems() { n.views.PollProblems(n.group.Context()) }
 func (n *Node) sendReport() {
 	n.reportMu.Lock() // so that a later version never has older content
 	defer n.reportMu.Unlock()
-	report, live := n.report(), n.current.Load()
+	report, live := redact.Value(n.redactor, n.report()), n.current.Load()
 	autoscaled := live != nil && live.Service.Autoscale[n.config.Location] != nil
 	if report.Repeats(n.lastReport, autoscaled) && n.members.CanRenew() && n.reports.Renew(string(n.members.ID())) {
 		return

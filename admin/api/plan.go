@@ -86,7 +86,7 @@ type PlanProblem struct {
 // Bundle is a whole plan: the service document and the files it names.
 type Bundle struct {
 	Version  *PlanVersion `json:"version,omitempty" doc:"Version of the plan. It is ignored in requests"`
-	Document string       `json:"document" minLength:"1" doc:"The service document. Requests can use YAML or JSON, and responses use canonical JSON"`
+	Document string       `json:"document" minLength:"1" redact:"no" doc:"The service document. Requests can use YAML or JSON, and responses use canonical JSON"`
 	Name     string       `json:"name,omitempty" maxLength:"255" doc:"File name to use in error messages" example:"service.yaml"`
 	Files    List[File]   `json:"files,omitempty" nullable:"false" maxItems:"10000"`
 }
@@ -142,7 +142,7 @@ type PlanDiff struct {
 	From     PlanVersion   `json:"from"`
 	To       PlanVersion   `json:"to"`
 	Answers  AnswerChanges `json:"answers"`
-	Document string        `json:"document" doc:"Unified diff of the service documents, and of the names and checksums of their files"`
+	Document string        `json:"document" redact:"no" doc:"Unified diff of the service documents, and of the names and checksums of their files"`
 }
 
 // PlanOrder is a request to replace the plan.

@@ -22,7 +22,14 @@ type Route struct {
 
 // Requirements returns what a route needs in this location: first without a product, and then
 // with each product that has policies. The Config must have been checked.
-func (c *Config) Requirements() iter.Seq2[Route, policy.Requirements] {
+func (c *Config) Requirements() iter.Seq2[Route, policy.Requirements] { return c.requirements(false) }
+
+// RequirementsWithoutSecrets is like Requirements, but leaves out whatever is computed from a secret.
+func (c *Config) RequirementsWithoutSecrets() iter.Seq2[Route, policy.Requirements] {
+	return c.requirements(true)
+}
+
+func (c *Config) requirements(noSecrets bool) iter.Seq2[Route, policy.Requirements] {
 	return func(yield func(Route, policy.Requirements) bool) {
 		t, err := newTable(c.APIs)
 		if err != nil {
@@ -34,7 +41,8 @@ func (c *Config) Requirements() iter.Seq2[Route, policy.Requirements] {
 				operations = []Operation{{Program: a.program}}
 			}
 			for i, op := range operations {
-				s := expr.Static{API: a.about, Operation: op.about(), Deployment: c.Deployment, Consumers: a.keys != nil}
+				s := expr.Static{API: a.about, Operation: op.about(), Deployment: c.Deployment}
+				s.Consumers, s.NoSecrets = a.keys != nil, noSecrets
 				if !yield(Route{a.config, op}, op.Program.Requirements(s)) {
 					return
 				}

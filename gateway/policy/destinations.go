@@ -103,6 +103,9 @@ func (a *analysis) steps(list []step, s *flowState) *flowState {
 
 // value returns the value of a term, or nil if it depends on the request.
 func (a *analysis) value(t *term, s *flowState) *expr.Value {
+	if a.static.NoSecrets && t.mayContainSecret() {
+		return nil
+	}
 	if t.program == nil {
 		return new(expr.Text(t.literal))
 	}

@@ -93,7 +93,7 @@ func (pl *Plans) hold(h *HeldPlan) {
 // runSafetyChecks returns the checks that hold g, except those in bypass. If there are none
 // and dryRun is false, it also creates the DNSSEC keys that g needs.
 func (pl *Plans) runSafetyChecks(ctx context.Context, before *current.Live, g *current.Generation, bypass []string, dryRun bool) []safety.Violation {
-	dangers := append(pl.checkRefused(before, g, bypass), pl.checkEffectOnTraffic(before, g, bypass)...)
+	dangers := append(pl.checkRefused(before, g, bypass), pl.checkEffectOnTraffic(before, g, bypass, dryRun)...)
 	return append(dangers, pl.checkDNSSEC(ctx, before.GenerationOrNil(), g, bypass, dryRun || len(dangers) > 0)...)
 }
 
@@ -103,7 +103,7 @@ func (h *HeldPlan) isHeldBy(rules ...string) bool {
 }
 
 // checkEffectOnTraffic runs the safety checks that do not concern DNSSEC.
-func (pl *Plans) checkEffectOnTraffic(before *current.Live, g *current.Generation, bypass []string) []safety.Violation {
+func (pl *Plans) checkEffectOnTraffic(before *current.Live, g *current.Generation, bypass []string, dryRun bool) []safety.Violation {
 	dangers := safety.Check(before, g, pl.opts.Held(), pl.shifts.LastMinute(time.Now()), bypass)
 	if before == nil {
 		return dangers
@@ -111,18 +111,18 @@ func (pl *Plans) checkEffectOnTraffic(before *current.Live, g *current.Generatio
 	if before.Provisional() {
 		bypass = append(slices.Clip(bypass), safety.RuleTraffic)
 	}
-	return append(dangers, pl.checkLiveTraffic(before.Generation, g, bypass)...)
+	return append(dangers, pl.checkLiveTraffic(before.Generation, g, bypass, dryRun)...)
 }
 
 // checkLiveTraffic runs the safety checks that protect whatever has recently had traffic.
-func (pl *Plans) checkLiveTraffic(before, g *current.Generation, bypass []string) (dangers []safety.Violation) {
+func (pl *Plans) checkLiveTraffic(before, g *current.Generation, bypass []string, dryRun bool) (dangers []safety.Violation) {
 	if !slices.Contains(bypass, safety.RuleTraffic) {
 		dangers = pl.opts.CheckTraffic(pl.group.Context(), before, g)
 	}
 	// A plan that is held for its dependencies is retried. A removal must not be, because it would
 	// pass after an hour without traffic.
 	if len(dangers) == 0 && !slices.Contains(bypass, safety.RuleDependencies) {
-		dangers = pl.opts.CheckDependencies(pl.group.Context(), before, g)
+		dangers = pl.opts.CheckDependencies(pl.group.Context(), before, g, dryRun)
 	}
 	return dangers
 }
@@ -140,7 +140,7 @@ func (pl *Plans) holdAtStart(saved, g *current.Generation) error {
 			pl.log.Error("dnssec keys not created", "reason", d.Text)
 		}
 	default:
-		dangers = pl.checkLiveTraffic(saved, g, nil)
+		dangers = pl.checkLiveTraffic(saved, g, nil, false)
 		dangers = append(dangers, pl.checkDNSSEC(ctx, saved, g, nil, len(dangers) > 0)...)
 	}
 	return pl.holdFor(g, dangers)

@@ -54,7 +54,7 @@ type Options struct {
 	// CheckTraffic is the safety check for removing something that has traffic.
 	CheckTraffic func(ctx context.Context, before, next *current.Generation) []safety.Violation
 	// CheckDependencies is the safety check for breaking an API that has traffic.
-	CheckDependencies func(ctx context.Context, before, next *current.Generation) []safety.Violation
+	CheckDependencies func(ctx context.Context, before, next *current.Generation, dryRun bool) []safety.Violation
 	// SafeToRemove reports whether a disabled location has stopped receiving clients.
 	SafeToRemove func(ctx context.Context, l *current.Live, name routing.LocationName) bool
 	// WatchFiles calls changed whenever the content of one of the files changes.

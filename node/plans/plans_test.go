@@ -43,7 +43,7 @@ func newNode(t *testing.T, dir string, edit func(*Options)) *testNode {
 		Logger: f.Logger, Registerer: f.Registry, Event: f.Event, Timeline: func(api.Event) {},
 		Publisher: p, Members: f.Members, RPC: f.Members, DNSSEC: &fakeDNSSEC{},
 		Serve:             func(g *current.Generation, durable bool, rejected string) { p.Apply(g, durable, rejected, nil) },
-		CheckDependencies: func(context.Context, *current.Generation, *current.Generation) []safety.Violation { return nil },
+		CheckDependencies: func(context.Context, *current.Generation, *current.Generation, bool) []safety.Violation { return nil },
 		CheckTraffic:      func(context.Context, *current.Generation, *current.Generation) []safety.Violation { return nil },
 	}
 	if edit != nil {

@@ -1,15 +1,18 @@
 package secretstore
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"crypto/rand"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
 	"meridian/admin/api"
 	"meridian/cluster"
+	"meridian/internal/redact"
 	"meridian/internal/storage/secret"
 	"meridian/node/current"
 	"meridian/node/support/problems"
@@ -69,6 +72,10 @@ func (st *Store) SetSecret(ctx context.Context, name string, value []byte, t api
 	out, err := st.Put(ctx, parsed, value, t)
 	if err == nil && !t.DryRun {
 		out.Clear = made
+	}
+	if err == nil && len(bytes.TrimSpace(value)) < redact.MinLength {
+		out.Notes = append(out.Notes, fmt.Sprintf(
+			"the value is shorter than %d bytes, so it is not masked if an error message quotes it", redact.MinLength))
 	}
 	return out, err
 }

@@ -38,7 +38,7 @@ func (*fakePlans) RecompileError() string { return "" }
 func open(t *testing.T, f *nodetest.Fixture, key string) *Store {
 	t.Helper()
 	o := Options{
-		Node: nodetest.Name, Values: NewValues(f.Records),
+		Node: nodetest.Name, Values: NewValues(f.Records, nil),
 		Plans: &fakePlans{}, Live: func() *current.Live { return nil }, Startup: f.Startup, Problems: f.Problems,
 	}
 	if key != "" {

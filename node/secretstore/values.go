@@ -5,20 +5,25 @@ import (
 	"sync/atomic"
 
 	"meridian/configs"
+	"meridian/internal/redact"
 	"meridian/internal/storage/secret"
 	"meridian/node/replica"
 )
 
 // Values decrypts secrets. It is separate from Store because the plan compiler needs
-// the values, while Store needs the plans.
+// the values, while Store needs the plans. The redactor learns each value before anything
+// else can use it.
 type Values struct {
-	table *replica.Table[Sealed]
-	ring  atomic.Pointer[secret.Ring] // set by Store.Open
+	table    *replica.Table[Sealed]
+	redactor *redact.Redactor
+	ring     atomic.Pointer[secret.Ring] // set by Store.Open
 }
 
 // NewValues declares the table of secrets and tokens. It can decrypt secrets once the
 // Store that uses it has been opened.
-func NewValues(s *replica.Set) *Values { return &Values{table: declare(s)} }
+func NewValues(s *replica.Set, r *redact.Redactor) *Values {
+	return &Values{table: declare(s), redactor: r}
+}
 
 // Ring returns the keys that encrypt secrets, or nil if this node has none.
 func (v *Values) Ring() *secret.Ring { return v.ring.Load() }
@@ -31,6 +36,7 @@ func (v *Values) Value(name string) (value string, ok bool) {
 	for _, e := range v.table.Of(SecretPrefix + name) {
 		if s := e.Value.Secret; s != nil && !s.Deleted {
 			if clear, err := v.Ring().Open(*s); err == nil {
+				v.redactor.Learn(name, string(clear))
 				return string(clear), true
 			}
 		}

@@ -11,6 +11,7 @@ import (
 	"meridian/admin/api"
 	"meridian/cluster/intent"
 	"meridian/healthprobe"
+	"meridian/internal/redact"
 	"meridian/node/current"
 	"meridian/node/dns/lookup"
 	"meridian/node/members"
@@ -78,9 +79,13 @@ func (vw *Views) Status(ctx context.Context) (api.Status, error) {
 	return out, nil
 }
 
-// findProblems returns the problems that this node detects itself. l is nil if there is no
-// plan yet.
+// findProblems returns the problems that this node detects itself, with secrets masked. l is nil
+// if there is no plan yet.
 func (vw *Views) findProblems(ctx context.Context, l *current.Live) []api.Problem {
+	return redact.Value(vw.o.Redactor, vw.collectProblems(ctx, l))
+}
+
+func (vw *Views) collectProblems(ctx context.Context, l *current.Live) []api.Problem {
 	if l == nil {
 		return append(slices.Concat(vw.clusterProblems(nil), vw.o.Problems.All()), api.Problem{
 			Severity: "critical", Code: "no_plan", Subject: "plan", Text: "this node has no active plan yet, so it refuses DNS queries",

@@ -12,6 +12,7 @@ import (
 	"meridian/dnsserver"
 	"meridian/gateway"
 	"meridian/healthprobe"
+	"meridian/internal/redact"
 	"meridian/node/current"
 	"meridian/node/members"
 	"meridian/node/members/nodereport"
@@ -134,6 +135,7 @@ type Options struct {
 
 	Problems      *problems.List
 	Tracker       *problems.Tracker
+	Redactor      *redact.Redactor                  // may be nil
 	DiskError     func() error                      // returns why the data directory cannot be written
 	DNSProblems   func(*current.Live) []api.Problem // problems of the delegation and of name lookups
 	OtherProblems func(*current.Live) []api.Problem // problems of the remaining components

@@ -7,6 +7,7 @@ type Static struct {
 	Deployment Deployment
 	Variables  map[string]*Value // a nil entry means that the value depends on the request
 	Consumers  bool              // requests can have a subscription or a product
+	NoSecrets  bool              // values that contain a secret count as unknown
 }
 
 // needsRequest is the panic value that aborts EvalStatic when an expression reads request data. It

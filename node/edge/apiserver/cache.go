@@ -36,7 +36,9 @@ func (s *Server) redisPassword() (string, error) {
 	switch c := s.opts.Config.Redis; {
 	case c.PasswordFile != "":
 		data, err := os.ReadFile(c.PasswordFile)
-		return strings.TrimRight(string(data), "\r\n"), err
+		password := strings.TrimRight(string(data), "\r\n")
+		s.opts.Redactor.Learn(c.PasswordFile, password)
+		return password, err
 	case c.PasswordSecret != "":
 		value, ok := s.opts.Secret(c.PasswordSecret)
 		if !ok {

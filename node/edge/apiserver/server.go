@@ -29,6 +29,7 @@ import (
 	"meridian/gateway/policy/subscription"
 	"meridian/healthprobe"
 	"meridian/internal/network/dnswire"
+	"meridian/internal/redact"
 	"meridian/internal/storage/secret"
 	"meridian/node/current"
 	"meridian/node/edge/upstream"
@@ -67,6 +68,8 @@ type Options struct {
 	MissedPurges func() []cache.Purge
 	// Secret returns the value of a secret.
 	Secret func(name string) (value string, ok bool)
+	// Redactor learns the secrets that are read from files. It may be nil.
+	Redactor *redact.Redactor
 	// PipelineConfig returns this node's pipeline configuration for a service.
 	PipelineConfig func(*configs.Service) pipeline.Config
 	// Subscriptions returns the current subscriptions by key.

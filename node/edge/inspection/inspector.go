@@ -15,6 +15,7 @@ import (
 	"meridian/gateway/pipeline"
 	"meridian/gateway/record"
 	"meridian/healthprobe"
+	"meridian/internal/redact"
 	"meridian/node/current"
 	"meridian/node/edge/purges"
 	"meridian/node/edge/upstream"
@@ -71,6 +72,7 @@ type Options struct {
 	Serving func() (*current.Live, error)
 	// Settings describes the planned and overridden values of an object's properties.
 	Settings func(l *current.Live, object intent.Object, properties ...intent.Property) []api.Setting
+	Redactor *redact.Redactor // may be nil
 	Logger   *slog.Logger
 
 	// ExplainSteering says why steering may relay requests for a host. It is optional.

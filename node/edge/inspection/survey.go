@@ -9,6 +9,7 @@ import (
 
 	"meridian/cluster"
 	"meridian/cluster/intent"
+	"meridian/internal/redact"
 	"meridian/node/members"
 	"meridian/node/members/rpc"
 )
@@ -19,16 +20,18 @@ const surveyTimeout = time.Second
 // survey collects the state of backends or listeners from all gateways. Each gateway
 // returns a map by name. If a gateway is unreachable, its last response is used.
 type survey[T any] struct {
-	others func() []members.Registration
-	caller members.Caller
-	method rpc.Method[rpc.None, map[string]T] // the RPC method that returns a gateway's state
-	local  func(now time.Time) map[string]T   // returns this gateway's state, or nil if the node has no gateway
-	mu     sync.Mutex
-	last   map[string]map[string]T // the last response of each node, by node name
+	others   func() []members.Registration
+	caller   members.Caller
+	method   rpc.Method[rpc.None, map[string]T] // the RPC method that returns a gateway's state
+	local    func(now time.Time) map[string]T   // returns this gateway's state, or nil if the node has no gateway
+	redactor *redact.Redactor
+	mu       sync.Mutex
+	last     map[string]map[string]T // the last response of each node, by node name
 }
 
 func newSurvey[T any](o *Options, method rpc.Method[rpc.None, map[string]T], local func(now time.Time) map[string]T) *survey[T] {
 	s := &survey[T]{others: o.Peers.Others, caller: o.Peers, method: method, local: local, last: map[string]map[string]T{}}
+	s.redactor = o.Redactor
 	method.Handle(o.RPC, s.serve)
 	return s
 }
@@ -55,5 +58,5 @@ func (s *survey[T]) serve(context.Context, cluster.NodeID, rpc.None) (map[string
 	if states == nil {
 		return map[string]T{}, nil
 	}
-	return states, nil
+	return redact.Value(s.redactor, states), nil // the caller may not have the secrets key
 }

@@ -14,6 +14,7 @@ import (
 	"meridian/cluster/intent"
 	"meridian/configs"
 	"meridian/gateway/backend"
+	"meridian/internal/redact"
 	"meridian/node/current"
 	"meridian/node/current/safety"
 	"meridian/node/members"
@@ -22,14 +23,20 @@ import (
 )
 
 const (
-	callCheck   rpc.Method[request, response] = "preflight"
-	callTimeout                               = 8 * time.Second
-	maxListed                                 = 5 // limit on the faults listed in a message
+	callCheck rpc.Method[request, response] = "preflight"
+	// callPreview is separate, so that release 0.4.0, which would use secrets, rejects it.
+	callPreview rpc.Method[request, response] = "preflight-preview"
+
+	callTimeout = 8 * time.Second
+	maxListed   = 5 // limit on the faults listed in a message
 )
 
 type request struct {
 	Plan []byte               `json:"plan"`
 	Used []configs.TrafficKey `json:"used"` // APIs and operations that have had traffic on any node
+	// Secrets allows lookups and requests that contain secrets. It is never set for a preview, whose
+	// author may not read secrets, and chooses where they would go.
+	Secrets bool `json:"secrets,omitempty"`
 }
 
 type response struct {
@@ -52,7 +59,7 @@ type Members interface {
 	rpc.Registry
 }
 
-// Options are the parameters of New. All are required.
+// Options are the parameters of New. All but Redactor are required.
 type Options struct {
 	Node     *configs.Node
 	Gateway  Gateway
@@ -60,8 +67,9 @@ type Options struct {
 	Compiler *current.Compiler
 	Live     func() *current.Live
 	// Used returns those of the keys that have recently had traffic on any node.
-	Used   func(context.Context, []configs.TrafficKey) []configs.TrafficKey
-	Logger *slog.Logger
+	Used     func(context.Context, []configs.TrafficKey) []configs.TrafficKey
+	Redactor *redact.Redactor
+	Logger   *slog.Logger
 }
 
 // Checker runs the check on the primary, and responds to it on gateways.
@@ -71,11 +79,13 @@ type Checker struct{ opts Options }
 func New(o Options) *Checker {
 	c := &Checker{o}
 	callCheck.Handle(o.Members, c.serve)
+	callPreview.Handle(o.Members, c.serve)
 	return c
 }
 
-// Check fails if replacing before with next would break an API that has recently had traffic.
-func (c *Checker) Check(ctx context.Context, before, next *current.Generation) []safety.Violation {
+// Check fails if replacing before with next would break an API that has recently had traffic. A
+// preview does not try destinations that contain a secret.
+func (c *Checker) Check(ctx context.Context, before, next *current.Generation, preview bool) []safety.Violation {
 	if before.Bundle.Hash == next.Bundle.Hash || len(before.Service.APIs) == 0 {
 		return nil
 	}
@@ -86,12 +96,15 @@ func (c *Checker) Check(ctx context.Context, before, next *current.Generation) [
 	plan, _ := next.Bundle.Encode() // compiling the plan on the other nodes reports this error
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	gateways := c.gateways()
+	gateways, call, ask := c.gateways(), callCheck, request{Plan: plan, Used: used, Secrets: !preview}
+	if preview && len(next.Service.Secrets) > 0 {
+		call = callPreview
+	}
 	responses, errs := rpc.Each(gateways, func(r members.Registration) (response, error) {
 		if r.ID == "" {
-			return c.findFaults(ctx, before, next, used), nil
+			return c.findFaults(ctx, before, next, ask), nil
 		}
-		return callCheck.Call(ctx, c.opts.Members.CallAlive, r.ID, request{plan, used})
+		return call.Call(ctx, c.opts.Members.CallAlive, r.ID, ask)
 	})
 	byNode := map[string]response{}
 	for i, r := range gateways {
@@ -143,7 +156,7 @@ func (c *Checker) serve(ctx context.Context, _ cluster.NodeID, r request) (respo
 	if err != nil {
 		return response{}, err
 	}
-	return c.findFaults(ctx, l.Generation, next, r.Used), nil
+	return c.findFaults(ctx, l.Generation, next, r), nil
 }
 
 // violations combines the responses of the gateways, which are keyed by node name.

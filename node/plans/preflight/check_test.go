@@ -108,7 +108,7 @@ func TestCheck(t *testing.T) {
 		if tt.peer != "older" {
 			checker("eu", "westeurope", fakeMembers{Mux: peer})
 		}
-		got := checker("us", "westus2", fakeMembers{rpc.Mux{}, peer}).Check(t.Context(), l.Generation, nodetest.Compile(t, fmt.Sprintf(document, tt.next)))
+		got := checker("us", "westus2", fakeMembers{rpc.Mux{}, peer}).Check(t.Context(), l.Generation, nodetest.Compile(t, fmt.Sprintf(document, tt.next)), false)
 		if (len(got) == 0) != (tt.want == "") || !strings.Contains(fmt.Sprint(got), tt.want) {
 			t.Errorf("%s: got %v, want %q", tt.name, got, tt.want)
 		}

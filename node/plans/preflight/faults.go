@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"meridian/configs"
+	"meridian/internal/redact"
 	"meridian/node/current"
 	"meridian/node/members/rpc"
 	"meridian/routing"
@@ -33,11 +34,11 @@ type change struct {
 }
 
 // findFaults tries what next adds to the routes that are in use.
-func (c *Checker) findFaults(ctx context.Context, before, next *current.Generation, used []configs.TrafficKey) (out response) {
+func (c *Checker) findFaults(ctx context.Context, before, next *current.Generation, ask request) (out response) {
 	if c.opts.Node.Cluster != nil && next.LeavesOut(c.opts.Node.Location) {
 		return out
 	}
-	changes := changesOf(c.routesOf(before), c.routesOf(next), used)
+	changes := changesOf(c.routesOf(before, ask.Secrets), c.routesOf(next, ask.Secrets), ask.Used)
 	var added, active []need
 	for _, ch := range changes {
 		added = append(added, ch.need)
@@ -58,7 +59,7 @@ func (c *Checker) findFaults(ctx context.Context, before, next *current.Generati
 			out.Faults = append(out.Faults, fault{ch.id(), fmt.Sprintf("API %s cannot use %s: %v", ch.old.API.Name, r.name, tried[r.key])})
 		}
 	}
-	return out
+	return redact.Value(c.opts.Redactor, out) // the primary may not have the secrets key
 }
 
 func changesOf(before, next map[configs.TrafficKey]route, used []configs.TrafficKey) (out []change) {

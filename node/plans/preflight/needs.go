@@ -69,12 +69,16 @@ type localPlan struct {
 }
 
 // routesOf lists what the operations of a plan need at this gateway.
-func (c *Checker) routesOf(g *current.Generation) map[configs.TrafficKey]route {
+func (c *Checker) routesOf(g *current.Generation, withSecrets bool) map[configs.TrafficKey]route {
 	config := current.PipelineOf(g.Service, c.opts.Node)
 	p := localPlan{g, c.opts.Node, c.opts.Gateway, map[string]need{}}
 	p.addTargets(config.Backends)
 	routes := map[configs.TrafficKey]route{}
-	for r, required := range config.Requirements() {
+	requirements := config.RequirementsWithoutSecrets
+	if withSecrets {
+		requirements = config.Requirements
+	}
+	for r, required := range requirements() {
 		key := configs.APITraffic(r.API.Name, r.Operation.Name)
 		if routes[key].needs == nil {
 			routes[key] = route{r, map[string]need{}}

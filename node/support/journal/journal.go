@@ -14,6 +14,7 @@ import (
 	"meridian/admin/api"
 	"meridian/cluster/intent"
 	"meridian/healthprobe"
+	"meridian/internal/redact"
 	"meridian/node/current"
 	"meridian/node/current/safety"
 	"meridian/routing"
@@ -32,6 +33,7 @@ type Options struct {
 	Clustered bool
 	Started   time.Time
 	Timeline  func(now time.Time, e api.Event) // must not block
+	Redactor  *redact.Redactor                 // optional
 	Logger    *slog.Logger
 }
 
@@ -75,9 +77,12 @@ func (j *Journal) StateEvent(kind, subject, format string, args ...any) {
 func (j *Journal) Record(e api.Event) { j.add(e, true) }
 
 // AddToTimeline records an event that the log has in another form. It must have a Key.
-func (j *Journal) AddToTimeline(e api.Event) { j.opts.Timeline(time.Now(), e) }
+func (j *Journal) AddToTimeline(e api.Event) {
+	j.opts.Timeline(time.Now(), redact.Value(j.opts.Redactor, e))
+}
 
 func (j *Journal) add(e api.Event, toTimeline bool) {
+	e = redact.Value(j.opts.Redactor, e)
 	logged := e
 	logged.At = time.Now().UTC()
 	if e.ID = j.Append(logged); toTimeline {
