@@ -1,0 +1,191 @@
+//go:build linux
+
+package traffic
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+	"testing"
+
+	"go.yaml.in/yaml/v4"
+
+	"meridian/internal/testing/hosttest"
+)
+
+// difference is an entry of differences.yaml, which explains the fields.
+type difference struct {
+	Correction, Conflict string
+	Releases             []string
+	Requests             []string
+	Want                 []string
+	Warning, Status      string
+}
+
+// readDifferences returns the entries by document.
+func readDifferences(t *testing.T, documents []document) map[string][]difference {
+	decoder := yaml.NewDecoder(strings.NewReader(hosttest.Read(t, "testdata/differences.yaml")))
+	decoder.KnownFields(true)
+	var out map[string][]difference
+	must(t, decoder.Decode(&out))
+	for name, list := range out {
+		if !slices.ContainsFunc(documents, func(d document) bool { return d.name == name }) {
+			t.Fatalf("differences.yaml: there is no document %q", name)
+		}
+		for i, d := range list {
+			correction := d.Correction != "" && d.Conflict+d.Warning+d.Status == ""
+			conflict := d.Correction == "" && d.Conflict != "" && d.Warning != "" && d.Status != ""
+			if !correction && !conflict || len(d.Releases) == 0 || len(d.Requests) == 0 {
+				t.Fatalf("differences.yaml: %s[%d]: must have releases, requests, and either correction "+
+					"or all of conflict, warning and status", name, i)
+			}
+		}
+	}
+	return out
+}
+
+// accepts reports whether got is the result that an entry promises for a request.
+func (d difference) accepts(request, got string, recordings []recording) bool {
+	if len(d.Want) > 0 {
+		return !slices.ContainsFunc(d.Want, func(text string) bool { return !strings.Contains(got, text) })
+	}
+	return slices.ContainsFunc(recordings, func(r recording) bool { return r.results[request] == got })
+}
+
+// compare describes each difference from a recording that is not allowed, and each part of an
+// entry that matches no difference.
+func compare(got results, recordings []recording, allowed []difference) []string {
+	type use struct {
+		entry            int
+		pattern, release string
+	}
+	used := map[use]bool{}
+	isAllowed := func(request, release string) bool {
+		for i, d := range allowed {
+			for _, pattern := range d.Requests {
+				matches, _ := path.Match(pattern, request)
+				if matches && slices.Contains(d.Releases, release) && d.accepts(request, got[request], recordings) {
+					used[use{entry: i, pattern: pattern}], used[use{entry: i, release: release}] = true, true
+					return true
+				}
+			}
+		}
+		return false
+	}
+
+	var problems []string
+	for _, r := range recordings {
+		if !slices.Equal(slices.Sorted(maps.Keys(r.results)), slices.Sorted(maps.Keys(got))) {
+			problems = append(problems, "the recording of "+r.version+" has other requests; record it again")
+		}
+	}
+	for _, request := range slices.Sorted(maps.Keys(got)) {
+		releases := map[string][]string{} // by result
+		for _, r := range recordings {
+			if want, ok := r.results[request]; ok && want != got[request] && !isAllowed(request, r.version) {
+				releases[want] = append(releases[want], r.version)
+			}
+		}
+		for _, want := range slices.Sorted(maps.Keys(releases)) {
+			problems = append(problems, fmt.Sprintf("%s differs from %s\ngot:\n%swant:\n%s",
+				request, strings.Join(releases[want], ", "), got[request], want))
+		}
+	}
+	for i, d := range allowed {
+		for _, pattern := range d.Requests {
+			if !used[use{entry: i, pattern: pattern}] {
+				problems = append(problems, fmt.Sprintf("differences.yaml: entry %d: %s does not differ as listed", i, pattern))
+			}
+		}
+		for _, release := range d.Releases {
+			if !used[use{entry: i, release: release}] {
+				problems = append(problems, fmt.Sprintf("differences.yaml: entry %d: %s does not differ as listed", i, release))
+			}
+		}
+	}
+	return problems
+}
+
+// checkConflicts verifies that check and status report the conflicts that are listed for the
+// document, and that status reports no conflict of another document.
+func checkConflicts(t *testing.T, s *site, allowed map[string][]difference) {
+	unexpected := map[string]bool{}
+	for _, list := range allowed {
+		for _, d := range list {
+			unexpected[d.Status] = true
+		}
+	}
+	for _, d := range allowed[s.name] {
+		if d.Conflict == "" {
+			continue
+		}
+		delete(unexpected, d.Status)
+		out, code := s.check(t)
+		warned := slices.ContainsFunc(strings.Split(out, "\n"), func(line string) bool {
+			return strings.Contains(line, "warning") && strings.Contains(line, d.Warning)
+		})
+		if code != 0 || !warned {
+			t.Errorf("check: got exit code %d, want 0 and a warning with %q\n%s", code, d.Warning, out)
+		}
+		hosttest.Eventually(t, patience/3, "status exits 1 with "+d.Status, func() (bool, string) {
+			out, code := s.run(t, "status", "-o", "json")
+			codes := problemCodes(t, out)
+			return code == 1 && slices.Contains(codes, d.Status), fmt.Sprint("exit code ", code, ", problems ", codes)
+		})
+	}
+	status, _ := s.get(t, adminAddress, "/v1/status")
+	for _, code := range problemCodes(t, status) {
+		if unexpected[code] {
+			t.Errorf("status: got the problem %s, but the document has no such conflict", code)
+		}
+	}
+}
+
+// problemCodes returns the codes of the problems for which status exits 1.
+func problemCodes(t *testing.T, text string) []string {
+	var status struct {
+		Problems []struct{ Severity, Code string }
+	}
+	if err := json.NewDecoder(strings.NewReader(text)).Decode(&status); err != nil {
+		t.Fatalf("reading the status: %v\n%s", err, text)
+	}
+	var codes []string
+	for _, p := range status.Problems {
+		if p.Severity != "info" {
+			codes = append(codes, p.Code)
+		}
+	}
+	return codes
+}
+
+func TestCompare(t *testing.T) {
+	recordings := []recording{{"0.1.0", results{"a/b": "old"}}, {"0.2.0", results{"a/b": "new"}}}
+	entry := func(releases, requests string, want ...string) []difference {
+		return []difference{{Releases: strings.Fields(releases), Requests: strings.Fields(requests), Want: want}}
+	}
+	for _, c := range []struct {
+		name    string
+		got     results
+		allowed []difference
+		want    string // the start of the first problem
+	}{
+		{"unlisted", results{"a/b": "new"}, nil, "a/b differs from 0.1.0"},
+		{"listed", results{"a/b": "new"}, entry("0.1.0", "a/*"), ""},
+		{"other release", results{"a/b": "old"}, entry("0.1.0", "a/*"), "a/b differs from 0.2.0"},
+		{"other request", results{"a/b": "new"}, entry("0.1.0", "a/c"), "a/b differs from 0.1.0"},
+		{"result of no release", results{"a/b": "third"}, entry("0.1.0 0.2.0", "a/b"), "a/b differs"},
+		{"wanted result", results{"a/b": "third"}, entry("0.1.0 0.2.0", "a/b", "third"), ""},
+		{"other result", results{"a/b": "fourth"}, entry("0.1.0 0.2.0", "a/b", "third"), "a/b differs"},
+		{"unused pattern", results{"a/b": "new"}, entry("0.1.0", "a/b a/c"), "differences.yaml: entry 0: a/c"},
+		{"unused release", results{"a/b": "new"}, entry("0.1.0 0.2.0", "a/b"), "differences.yaml: entry 0: 0.2.0"},
+		{"not recorded", results{"a/b": "new", "c": "new"}, entry("0.1.0", "a/b"), "the recording of 0.1.0"},
+	} {
+		got := strings.Join(compare(c.got, recordings, c.allowed), "\n")
+		if !strings.HasPrefix(got, c.want) || c.want == "" && got != "" {
+			t.Errorf("%s: got %q, want %q", c.name, got, c.want)
+		}
+	}
+}

@@ -1,0 +1,59 @@
+// Package traffic checks that this build serves the same traffic as every release. It sends HTTP
+// requests and DNS queries to real nodes, and compares what the client and the backend receive
+// with recordings from the releases. Each document runs in its own network namespace, so the test
+// needs root. MERIDIAN_BINARY selects an existing build.
+//
+//	testdata/documents/NAME.txtar       a service document with its files and requests
+//	testdata/recorded/VERSION/NAME.txt  the results of a release; absent if it rejects the document
+//	testdata/differences.yaml           the only differences that are allowed, with their reasons
+//	testdata/bodies.txt                 compressed and damaged bodies
+//	testdata/node.yaml                  the node file of documents that have none
+//	testdata/service.yaml               the keys that are put before each service document
+//
+// # Documents
+//
+// Besides service.yaml and the files that it names, an archive can contain:
+//
+//	requests    the requests and queries, which are sent in order
+//	node*.yaml  one file for each node; the first node must use the addresses of testdata/node.yaml
+//	setup       meridian commands to run first; "NAME = COMMAND" saves the first word of the output as $NAME
+//	www/PATH    served at http://127.0.0.11:9100/PATH; $jwks is the key set for tokens
+//	records     served at 127.0.0.11, the resolver of the nodes; a zone with an SOA record is signed
+//
+// Backends listen on ports 9000 and 9001 of 127.0.0.11. This entry of requests is sent four
+// times, with names such as upload/orders/gzip:
+//
+//	> upload api=orders,stock coding=gzip,br
+//	POST /$api
+//	Content-Type: application/json
+//	body @$coding
+//	reply 201
+//	Location: /7
+//
+// The first line is an HTTP request line, or "dns [tcp] QUERY" in the syntax of dnstest.Query.
+// Each "reply STATUS" begins the next response of the backend, and the last one is repeated.
+// The other lines are headers, or:
+//
+//	body TEXT      also a quoted Go string, COUNT*TEXT, or @NAME from bodies.txt with its coding;
+//	               in a reply, @negotiated uses the best coding that the request accepts
+//	chunked        sends the body without Content-Length
+//	token CLAIMS   signs the JSON claims as $token
+//	to HOST:PORT   sends the request to another listener
+//	http2 CLIENT   uses HTTP/2 over TLS, at port 8443; tls_test.go lists the clients and the certificate files
+//	all-headers    also records the headers that the gateway adds to every message
+//	until TEXT     first repeats the request until its result contains TEXT
+//	repeat COUNT   records the distinct results of COUNT attempts
+//
+// A reply with Accept-Ranges serves byte ranges. Values that change from run to run are masked,
+// and the records of a DNS record set are sorted.
+//
+// # Recording
+//
+// After adding a request, record its document from every release. To add a release, record
+// all documents from it, by leaving out -run. This command builds the release from its commit;
+// it also accepts the absolute path of a binary:
+//
+//	go test ./e2e/released/traffic -run TestReplay/bodies -record 0.1.0=d818933
+//
+// Keep a feature that older releases reject out of the documents that they accept.
+package traffic
