@@ -15,7 +15,6 @@ import (
 	"testing"
 
 	"meridian/internal/testing/dnstest"
-	"meridian/internal/testing/hosttest"
 )
 
 const defaultHost = "contoso.gtm.example"
@@ -25,7 +24,7 @@ func (s *site) replay(t *testing.T) results {
 	out := results{}
 	for _, r := range s.requests {
 		if r.until != "" {
-			hosttest.Eventually(t, patience, r.name+" has "+r.until, func() (bool, string) {
+			s.await(t, r.name+" has "+r.until, func() (bool, string) {
 				result := s.send(t, r)
 				return strings.Contains(result, r.until), result
 			})
@@ -40,10 +39,15 @@ func (s *site) replay(t *testing.T) results {
 }
 
 func (s *site) send(t *testing.T, r request) string {
-	if query, ok := strings.CutPrefix(r.firstLine, "dns "); ok {
-		return s.query(t, cmp.Or(r.address, dnsAddress), query)
+	query, ok := strings.CutPrefix(r.firstLine, "dns ")
+	if !ok {
+		return s.call(t, r)
 	}
-	return s.call(t, r)
+	answer := s.query(t, cmp.Or(r.address, dnsAddress), query)
+	if r.anyScope {
+		answer = subnetScope.ReplaceAllString(answer, "$1*")
+	}
+	return answer
 }
 
 func (s *site) query(t *testing.T, address, line string) string {
@@ -96,7 +100,7 @@ func (s *site) call(t *testing.T, r request) string {
 	for name, value := range variables {
 		text = strings.ReplaceAll(text, value, "$"+name)
 	}
-	return mask(text)
+	return s.maskWording(mask(text))
 }
 
 // encode returns the bytes of a request. It does not use net/http, which would correct them.

@@ -3,7 +3,6 @@
 package traffic
 
 import (
-	"encoding/json"
 	"fmt"
 	"maps"
 	"path"
@@ -21,6 +20,7 @@ type difference struct {
 	Correction, Conflict string
 	Releases             []string
 	Requests             []string
+	Was                  []string
 	Want                 []string
 	Warning, Status      string
 }
@@ -47,8 +47,12 @@ func readDifferences(t *testing.T, documents []document) map[string][]difference
 	return out
 }
 
-// accepts reports whether got is the result that an entry promises for a request.
-func (d difference) accepts(request, got string, recordings []recording) bool {
+// accepts reports whether an entry allows the result of a release for a request to become got.
+func (d difference) accepts(request, got string, old recording, recordings []recording) bool {
+	was := func(text string) bool { return strings.Contains(old.results[request], text) }
+	if !slices.Contains(d.Releases, old.version) || len(d.Was) > 0 && !slices.ContainsFunc(d.Was, was) {
+		return false
+	}
 	if len(d.Want) > 0 {
 		return !slices.ContainsFunc(d.Want, func(text string) bool { return !strings.Contains(got, text) })
 	}
@@ -63,12 +67,12 @@ func compare(got results, recordings []recording, allowed []difference) []string
 		pattern, release string
 	}
 	used := map[use]bool{}
-	isAllowed := func(request, release string) bool {
+	isAllowed := func(request string, old recording) bool {
 		for i, d := range allowed {
 			for _, pattern := range d.Requests {
 				matches, _ := path.Match(pattern, request)
-				if matches && slices.Contains(d.Releases, release) && d.accepts(request, got[request], recordings) {
-					used[use{entry: i, pattern: pattern}], used[use{entry: i, release: release}] = true, true
+				if matches && d.accepts(request, got[request], old, recordings) {
+					used[use{entry: i, pattern: pattern}], used[use{entry: i, release: old.version}] = true, true
 					return true
 				}
 			}
@@ -85,7 +89,7 @@ func compare(got results, recordings []recording, allowed []difference) []string
 	for _, request := range slices.Sorted(maps.Keys(got)) {
 		releases := map[string][]string{} // by result
 		for _, r := range recordings {
-			if want, ok := r.results[request]; ok && want != got[request] && !isAllowed(request, r.version) {
+			if want, ok := r.results[request]; ok && want != got[request] && !isAllowed(request, r) {
 				releases[want] = append(releases[want], r.version)
 			}
 		}
@@ -109,63 +113,13 @@ func compare(got results, recordings []recording, allowed []difference) []string
 	return problems
 }
 
-// checkConflicts verifies that check and status report the conflicts that are listed for the
-// document, and that status reports no conflict of another document.
-func checkConflicts(t *testing.T, s *site, allowed map[string][]difference) {
-	unexpected := map[string]bool{}
-	for _, list := range allowed {
-		for _, d := range list {
-			unexpected[d.Status] = true
-		}
-	}
-	for _, d := range allowed[s.name] {
-		if d.Conflict == "" {
-			continue
-		}
-		delete(unexpected, d.Status)
-		out, code := s.check(t)
-		warned := slices.ContainsFunc(strings.Split(out, "\n"), func(line string) bool {
-			return strings.Contains(line, "warning") && strings.Contains(line, d.Warning)
-		})
-		if code != 0 || !warned {
-			t.Errorf("check: got exit code %d, want 0 and a warning with %q\n%s", code, d.Warning, out)
-		}
-		hosttest.Eventually(t, patience/3, "status exits 1 with "+d.Status, func() (bool, string) {
-			out, code := s.run(t, "status", "-o", "json")
-			codes := problemCodes(t, out)
-			return code == 1 && slices.Contains(codes, d.Status), fmt.Sprint("exit code ", code, ", problems ", codes)
-		})
-	}
-	status, _ := s.get(t, adminAddress, "/v1/status")
-	for _, code := range problemCodes(t, status) {
-		if unexpected[code] {
-			t.Errorf("status: got the problem %s, but the document has no such conflict", code)
-		}
-	}
-}
-
-// problemCodes returns the codes of the problems for which status exits 1.
-func problemCodes(t *testing.T, text string) []string {
-	var status struct {
-		Problems []struct{ Severity, Code string }
-	}
-	if err := json.NewDecoder(strings.NewReader(text)).Decode(&status); err != nil {
-		t.Fatalf("reading the status: %v\n%s", err, text)
-	}
-	var codes []string
-	for _, p := range status.Problems {
-		if p.Severity != "info" {
-			codes = append(codes, p.Code)
-		}
-	}
-	return codes
-}
-
 func TestCompare(t *testing.T) {
 	recordings := []recording{{"0.1.0", results{"a/b": "old"}}, {"0.2.0", results{"a/b": "new"}}}
 	entry := func(releases, requests string, want ...string) []difference {
 		return []difference{{Releases: strings.Fields(releases), Requests: strings.Fields(requests), Want: want}}
 	}
+	wasWrong := entry("0.1.0", "a/b")
+	wasWrong[0].Was = []string{"wrong"}
 	for _, c := range []struct {
 		name    string
 		got     results
@@ -179,6 +133,7 @@ func TestCompare(t *testing.T) {
 		{"result of no release", results{"a/b": "third"}, entry("0.1.0 0.2.0", "a/b"), "a/b differs"},
 		{"wanted result", results{"a/b": "third"}, entry("0.1.0 0.2.0", "a/b", "third"), ""},
 		{"other result", results{"a/b": "fourth"}, entry("0.1.0 0.2.0", "a/b", "third"), "a/b differs"},
+		{"other old result", results{"a/b": "new"}, wasWrong, "a/b differs from 0.1.0"},
 		{"unused pattern", results{"a/b": "new"}, entry("0.1.0", "a/b a/c"), "differences.yaml: entry 0: a/c"},
 		{"unused release", results{"a/b": "new"}, entry("0.1.0 0.2.0", "a/b"), "differences.yaml: entry 0: 0.2.0"},
 		{"not recorded", results{"a/b": "new", "c": "new"}, entry("0.1.0", "a/b"), "the recording of 0.1.0"},

@@ -16,6 +16,7 @@
 //
 //	requests    the requests and queries, which are sent in order
 //	node*.yaml  one file for each node; the first node must use the addresses of testdata/node.yaml
+//	rolling-upgrade  if present, the data directory of the first node is recorded too, and conflicts are checked on it
 //	setup       meridian commands to run first; "NAME = COMMAND" saves the first word of the output as $NAME
 //	www/PATH    served at http://127.0.0.11:9100/PATH; $jwks is the key set for tokens
 //	records     served at 127.0.0.11, the resolver of the nodes; a zone with an SOA record is signed
@@ -41,11 +42,12 @@
 //	to HOST:PORT   sends the request to another listener
 //	http2 CLIENT   uses HTTP/2 over TLS, at port 8443; tls_test.go lists the clients and the certificate files
 //	all-headers    also records the headers that the gateway adds to every message
+//	any-scope      masks the scope of the client subnet in a DNS answer
 //	until TEXT     first repeats the request until its result contains TEXT
 //	repeat COUNT   records the distinct results of COUNT attempts
 //
-// A reply with Accept-Ranges serves byte ranges. Values that change from run to run are masked,
-// and the records of a DNS record set are sorted.
+// A reply with Accept-Ranges serves byte ranges. Values that change from run to run and the wording
+// of error messages are masked, and the records of a DNS record set are sorted.
 //
 // # Recording
 //

@@ -34,6 +34,7 @@ type request struct {
 	address     string
 	until       string
 	http2Client string
+	anyScope    bool
 	allHeaders  bool
 	repeat      int
 }
@@ -146,6 +147,8 @@ func parseRequest(name, text string) (request, error) {
 			r.until = value
 		case "http2":
 			r.http2Client = value
+		case "any-scope":
+			r.anyScope = true
 		case "all-headers":
 			r.allHeaders = true
 		case "repeat":

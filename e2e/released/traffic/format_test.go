@@ -73,13 +73,12 @@ func (known bodies) format(data string) string {
 
 // changingValues matches the text before a value that depends on time or chance, and that value.
 var changingValues = regexp.MustCompile(`(?m)` + strings.Join([]string{
-	`(  (?:Date|Age|Retry-After): ).*`,
+	`(  (?:Date|Age|Retry-After|Grpc-Message): ).*`,
 	`(  Via: .* )meridian\S*`,
 	`(  X-Request-Id: )[0-9a-f]{32}`,
 	`(  Traceparent: 00-)[0-9a-f]{32}-[0-9a-f]{16}`,
 	`(  Cache-Status: .*ttl=)-?\d+`,
 	`("activityId": ?")[^"]*`,
-	`(Try again in )\d+`,
 	`( IN SOA \S+ \S+ )\d+`,                  // the serial
 	`( IN RRSIG \S+ \d+ \d+ \d+ ).*`,         // the validity, the key and the signature
 	`( IN C?DNSKEY \d+ \d+ \d+ | IN CDS ).*`, // the key
@@ -90,6 +89,24 @@ func mask(text string) string {
 		return strings.Join(changingValues.FindStringSubmatch(match)[1:], "") + "*"
 	})
 }
+
+var errorMessage = regexp.MustCompile(`(\{"statusCode": ?\d+, ?"message": ?)("(?:[^"\\]|\\.)*")`)
+
+// maskWording hides the messages of the gateway's own errors, whose wording may change. It keeps
+// those that a file of the document sets.
+func (d document) maskWording(text string) string {
+	return errorMessage.ReplaceAllStringFunc(text, func(match string) string {
+		parts := errorMessage.FindStringSubmatch(match)
+		for _, file := range d.files {
+			if strings.Contains(file, parts[2]) {
+				return match
+			}
+		}
+		return parts[1] + `"*"`
+	})
+}
+
+var subnetScope = regexp.MustCompile(`( subnet=\S+/)\d+`)
 
 // formatAnswer masks the output of dnstest.Show, and sorts each record set, whose order has no
 // meaning (RFC 2181 §5).

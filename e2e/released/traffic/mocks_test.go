@@ -10,6 +10,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -34,7 +35,9 @@ func (s *site) serveHTTP(t *testing.T, port string, handler http.Handler) {
 	var err error
 	s.namespace.Inside(t, func() { listener, err = net.Listen("tcp", net.JoinHostPort(mockHost, port)) })
 	must(t, err)
-	server := &http.Server{Handler: handler, ReadHeaderTimeout: patience, DisableGeneralOptionsHandler: true}
+	server := &http.Server{Handler: handler, ReadHeaderTimeout: patience, Protocols: new(http.Protocols)}
+	server.Protocols.SetHTTP1(true)
+	server.Protocols.SetUnencryptedHTTP2(true) // for gRPC
 	var done sync.WaitGroup
 	done.Go(func() { server.Serve(listener) })
 	t.Cleanup(func() {
@@ -132,6 +135,10 @@ func (b *backend) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	w.Header()["Content-Type"] = nil // prevents sniffing
 	for _, line := range reply.headers {
 		name, value, _ := strings.Cut(line, ": ")
+		if slices.Contains(reply.headers, "Trailer: "+name) {
+			defer w.Header().Add(name, value) // after the body
+			continue
+		}
 		w.Header().Add(name, value)
 	}
 	if content.coding != "" {

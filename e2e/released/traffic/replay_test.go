@@ -91,6 +91,7 @@ func recordRelease(t *testing.T, documents []document) {
 			}
 			s.start(t)
 			got := s.replay(t)
+			s.saveState(t, version)
 			archive := &txtar.Archive{Comment: []byte("Recorded from Meridian " + version + ". Do not edit.\n")}
 			for _, r := range d.requests {
 				archive.Files = append(archive.Files, txtar.File{Name: r.name, Data: []byte(got[r.name])})
@@ -143,7 +144,7 @@ func compareVersions(a, b string) int {
 
 func writeFile(t *testing.T, name string, data []byte, mode fs.FileMode) {
 	t.Helper()
-	must(t, os.MkdirAll(filepath.Dir(name), 0o755))
+	must(t, os.MkdirAll(filepath.Dir(name), 0o700))
 	must(t, os.WriteFile(name, data, mode))
 }
 

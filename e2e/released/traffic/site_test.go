@@ -6,11 +6,13 @@ import (
 	"context"
 	"crypto/tls"
 	"encoding/base64"
+	"encoding/json"
 	"errors"
 	"io"
 	"maps"
 	"net"
 	"net/http"
+	"net/netip"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -39,6 +41,7 @@ type site struct {
 	binary     string
 	dir        string
 	namespace  hosttest.Namespace
+	nodes      []*hosttest.Process
 	backend    *backend
 	tlsClients map[string]*tls.Config
 	variables  map[string]string // values that differ from run to run, such as subscription keys
@@ -67,35 +70,60 @@ func (s *site) nodeFiles() []string {
 // start runs the mocks and the nodes, and returns when the results no longer depend on time.
 func (s *site) start(t *testing.T) {
 	s.startMocks(t)
-	var nodes []*hosttest.Process
+	var addresses []netip.AddrPort
 	for _, file := range s.nodeFiles() {
-		nodes = append(nodes, hosttest.StartCommand(t, s.command(t.Context(), "serve", "--config", file)))
-	}
-	for i, file := range s.nodeFiles() {
 		var config struct{ Admin struct{ Listen string } }
 		must(t, yaml.Unmarshal([]byte(s.files[file]), &config))
-		hosttest.Eventually(t, patience, file+" is ready and has checked all endpoints", func() (bool, string) {
-			if !nodes[i].Alive() {
-				t.Fatalf("the node of %s exited: %v", file, nodes[i].Err)
-			}
-			return s.settled(t, config.Admin.Listen)
-		})
+		addresses = append(addresses, netip.MustParseAddrPort(config.Admin.Listen))
+		s.startNode(t, file)
+	}
+	for _, address := range addresses {
+		s.await(t, "all health checks have a result", func() (bool, string) { return s.settled(t, address, addresses) })
 	}
 	s.runSetup(t)
 }
 
-// settled reports whether a node is ready, and knows the health of everything that it probes.
-func (s *site) settled(t *testing.T, address string) (bool, string) {
-	for _, c := range []struct{ path, pending string }{
-		{"/readyz", ""},
-		{"/v1/health?verdict=unchecked", `"verdict"`},
-		{"/v1/profiles", `"CheckingEndpoint`},
-	} {
-		if text, ok := s.get(t, address, c.path); !ok || c.pending != "" && strings.Contains(text, c.pending) {
+func (s *site) startNode(t *testing.T, file string) {
+	s.nodes = append(s.nodes, hosttest.StartCommand(t, s.command(t.Context(), "serve", "--config", file)))
+}
+
+// await polls a condition, and fails early if a node exits.
+func (s *site) await(t *testing.T, what string, ok func() (bool, string)) {
+	t.Helper()
+	hosttest.Eventually(t, patience, what, func() (bool, string) {
+		for _, node := range s.nodes {
+			if !node.Alive() {
+				t.Fatalf("%v exited: %v", node.Cmd, node.Err)
+			}
+		}
+		return ok()
+	})
+}
+
+// settled reports whether a node is ready, and knows the health of all nodes and endpoints.
+func (s *site) settled(t *testing.T, node netip.AddrPort, all []netip.AddrPort) (bool, string) {
+	if text, ok := s.get(t, node.String(), "/readyz"); !ok {
+		return false, text
+	}
+	text, _ := s.get(t, node.String(), "/v1/health")
+	var health struct {
+		Targets []struct{ Address, Verdict string }
+	}
+	if json.Unmarshal([]byte(text), &health) != nil {
+		return false, text
+	}
+	probed := map[string]bool{}
+	for _, target := range health.Targets {
+		if target.Verdict == "unchecked" {
 			return false, text
 		}
+		probed[target.Address] = true
 	}
-	return true, ""
+	if slices.ContainsFunc(all, func(a netip.AddrPort) bool { return !probed[a.Addr().String()] }) {
+		return false, text
+	}
+	text, ok := s.get(t, node.String(), "/v1/profiles")
+	return ok && !strings.Contains(text, `"CheckingEndpoint`), text
 }
 
 func (s *site) runSetup(t *testing.T) {

@@ -1,1 +1,112 @@
-{}
+# The differences from the recordings that are allowed, by document. There are two kinds:
+#
+#   correction  The release was wrong, for the reason given.
+#   conflict    Releases disagree, and both results cannot be served. "meridian check" must print a warning
+#               that contains the text in "warning", and "meridian status" must exit 1 with the code in "status".
+#
+# "requests" holds names or patterns of path.Match. With "was", the entry applies only if the old result contains
+# one of those texts. The new result must contain all texts in "want", or else equal the result of another release.
+# Every release and pattern must match a difference. Traffic that was served and now fails does not belong here.
+
+client-table:
+  - correction: All of the US had one position, so the west coast went east and mappings for states never matched.
+    releases: [0.1.0, 0.2.0]
+    requests: [seattle/*]
+
+profile-checks:
+  - conflict: The monitorConfig of a profile of locations was ignored, and takes effect since 0.4.0.
+    releases: [0.1.0, 0.2.0, 0.3.0]
+    requests: [profile/shop, profile/store]
+    warning: decides the health of this profile's locations
+    status: check_conflict
+
+stale-ds:
+  - correction: A zone that never had keys refused all queries with the DO bit.
+    releases: [0.4.0]
+    requests: [address/*/do]
+
+zone:
+  - correction: A record without a TTL has that of the previous record (RFC 1035 §5.1).
+    releases: [0.1.0]
+    requests: [ttl/after-short]
+  - correction: Names compare without case, and PowerDNS Recursor rejected signed targets in mixed case.
+    releases: [0.1.0, 0.2.0, 0.3.0]
+    requests: [record/SVCB, https/apex]
+
+relay:
+  - correction: A static CNAME for a profile was relayed to locations that the profile does not use.
+    releases: [0.1.0, 0.2.0, 0.3.0]
+    requests: [host/www]
+  - correction: A WebSocket to a serviceUrl caused a panic.
+    releases: [0.3.0]
+    requests: [websocket]
+
+proxy:
+  - correction: An escaped slash became a path separator if the path also had a character that needs escaping.
+    releases: [0.1.0, 0.2.0, 0.3.0]
+    requests: ["path/a%2fb|c"]
+
+http2:
+  - correction: A request without a body was forwarded with a chunked one.
+    releases: [0.1.0, 0.2.0]
+    requests: [method/*]
+  - correction: A failed gRPC call ended without a gRPC status.
+    releases: [0.1.0, 0.2.0]
+    requests: [grpc/closed]
+  - correction: A trace refused a body that the gateway cannot decode.
+    releases: [0.4.0]
+    requests: [body/read/snappy]
+
+policies:
+  - correction: context.Request.Url had the gateway's host. As in API Management, it has that of the backend.
+    releases: [0.1.0]
+    requests: [url]
+  - correction: The response of a rate limit lacked Meridian-Reason.
+    releases: [0.1.0, 0.2.0]
+    requests: [rate-limit/*/*/*]
+    was: ["client: 429"]
+  - correction: rewrite-uri let a client add segments to the backend's path.
+    releases: [0.1.0, 0.2.0, 0.3.0]
+    requests: [rewrite-path/a%2Fb]
+
+expressions:
+  - correction: Postfix operators and compound assignments did not evaluate as in C#.
+    releases: [0.1.0, 0.2.0, 0.3.0]
+    requests: [run/postfix, run/compound-index]
+  - correction: Uri.Host lacked the brackets that .NET gives an IPv6 address.
+    releases: [0.1.0]
+    requests: [run/uri-ipv6]
+
+subscriptions:
+  - correction: Token limits did not count the output of Bedrock or of a background response.
+    releases: [0.3.0]
+    requests: [llm/bedrock, llm/background]
+
+tokens:
+  - correction: A valid token was rejected in the only place where a browser can put it for a WebSocket.
+    releases: [0.3.0]
+    requests: [websocket/query]
+
+token-issuer:
+  - conflict: The issuer in the discovery document was accepted, and only jwt.issuer is since 0.4.0.
+    releases: [0.3.0]
+    requests: [discovered]
+    warning: is an internal address
+    status: jwt_issuer_mismatch
+
+token-tenants:
+  - conflict: A multi-tenant discovery document accepted no tenant, and accepts all since 0.4.0.
+    releases: [0.3.0]
+    requests: [any-tenant]
+    warning: accepts tokens from every tenant
+    status: jwt_any_tenant
+
+token-outage:
+  - correction: The client was blamed with 401 when the gateway lacked the keys.
+    releases: [0.3.0]
+    requests: [no-keys]
+
+expired-crl:
+  - correction: The client was blamed with 403 when the gateway's revocation list had expired.
+    releases: [0.3.0]
+    requests: [certificate/trusted]
