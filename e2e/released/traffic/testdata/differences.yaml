@@ -13,6 +13,16 @@ client-table:
     releases: [0.1.0, 0.2.0]
     requests: [seattle/*]
 
+routing:
+  - correction: With partialFamilies, AAAA queries got no answer although an IPv6 endpoint was available.
+    releases: [0.1.0, 0.2.0, 0.3.0]
+    requests: [type/families/AAAA]
+
+health:
+  - correction: A pool kept using the backend of a disabled location.
+    releases: [0.1.0, 0.2.0]
+    requests: [pool]
+
 profile-checks:
   - conflict: The monitorConfig of a profile of locations was ignored, and takes effect since 0.4.0.
     releases: [0.1.0, 0.2.0, 0.3.0]
