@@ -14,7 +14,7 @@ import (
 )
 
 // checkConflicts verifies that check and status report the conflicts that are listed for the
-// document, and that they report no conflict of another document.
+// document, and that status reports no conflict of another document.
 func checkConflicts(t *testing.T, s *site, allowed map[string][]difference) {
 	output, code := s.check(t)
 	if code != 0 {
@@ -47,7 +47,8 @@ func checkConflicts(t *testing.T, s *site, allowed map[string][]difference) {
 func checkStatus(t *testing.T, s *site, problem string) {
 	s.await(t, "status exits 1 with the problem "+problem, func() (bool, string) {
 		output, code := s.run(t, "status", "-o", "json")
-		return code == 1 && slices.Contains(problemCodes(output), problem), fmt.Sprintf("exit code %d\n%s", code, output)
+		reported := code == 1 && slices.Contains(problemCodes(output), problem)
+		return reported, fmt.Sprintf("exit code %d\n%s", code, output)
 	})
 }
 

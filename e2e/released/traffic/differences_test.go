@@ -54,7 +54,9 @@ func (d difference) accepts(request, got string, old recording, recordings []rec
 		return false
 	}
 	if len(d.Want) > 0 {
-		return !slices.ContainsFunc(d.Want, func(text string) bool { return !strings.Contains(got, text) })
+		return !slices.ContainsFunc(d.Want, func(text string) bool {
+			return !strings.Contains(got, strings.ReplaceAll(text, "$last", path.Base(request)))
+		})
 	}
 	return slices.ContainsFunc(recordings, func(r recording) bool { return r.results[request] == got })
 }
@@ -63,8 +65,8 @@ func (d difference) accepts(request, got string, old recording, recordings []rec
 // entry that matches no difference.
 func compare(got results, recordings []recording, allowed []difference) []string {
 	type use struct {
-		entry            int
-		pattern, release string
+		entry int
+		part  string // a pattern or a release
 	}
 	used := map[use]bool{}
 	isAllowed := func(request string, old recording) bool {
@@ -72,7 +74,7 @@ func compare(got results, recordings []recording, allowed []difference) []string
 			for _, pattern := range d.Requests {
 				matches, _ := path.Match(pattern, request)
 				if matches && d.accepts(request, got[request], old, recordings) {
-					used[use{entry: i, pattern: pattern}], used[use{entry: i, release: old.version}] = true, true
+					used[use{i, pattern}], used[use{i, old.version}] = true, true
 					return true
 				}
 			}
@@ -99,14 +101,10 @@ func compare(got results, recordings []recording, allowed []difference) []string
 		}
 	}
 	for i, d := range allowed {
-		for _, pattern := range d.Requests {
-			if !used[use{entry: i, pattern: pattern}] {
-				problems = append(problems, fmt.Sprintf("differences.yaml: entry %d: %s does not differ as listed", i, pattern))
-			}
-		}
-		for _, release := range d.Releases {
-			if !used[use{entry: i, release: release}] {
-				problems = append(problems, fmt.Sprintf("differences.yaml: entry %d: %s does not differ as listed", i, release))
+		for _, part := range slices.Concat(d.Requests, d.Releases) {
+			if !used[use{i, part}] {
+				problems = append(problems, fmt.Sprintf("differences.yaml: %s does not differ as listed for %q",
+					part, d.Correction+d.Conflict))
 			}
 		}
 	}
@@ -134,8 +132,8 @@ func TestCompare(t *testing.T) {
 		{"wanted result", results{"a/b": "third"}, entry("0.1.0 0.2.0", "a/b", "third"), ""},
 		{"other result", results{"a/b": "fourth"}, entry("0.1.0 0.2.0", "a/b", "third"), "a/b differs"},
 		{"other old result", results{"a/b": "new"}, wasWrong, "a/b differs from 0.1.0"},
-		{"unused pattern", results{"a/b": "new"}, entry("0.1.0", "a/b a/c"), "differences.yaml: entry 0: a/c"},
-		{"unused release", results{"a/b": "new"}, entry("0.1.0 0.2.0", "a/b"), "differences.yaml: entry 0: 0.2.0"},
+		{"unused pattern", results{"a/b": "new"}, entry("0.1.0", "a/b a/c"), "differences.yaml: a/c"},
+		{"unused release", results{"a/b": "new"}, entry("0.1.0 0.2.0", "a/b"), "differences.yaml: 0.2.0"},
 		{"not recorded", results{"a/b": "new", "c": "new"}, entry("0.1.0", "a/b"), "the recording of 0.1.0"},
 	} {
 		got := strings.Join(compare(c.got, recordings, c.allowed), "\n")

@@ -14,12 +14,12 @@
 //
 // Besides service.yaml and the files that it names, an archive can contain:
 //
-//	requests    the requests and queries, which are sent in order
-//	node*.yaml  one file for each node; the first node must use the addresses of testdata/node.yaml
-//	rolling-upgrade  if present, the data directory of the first node is recorded too, and conflicts are checked on it
-//	setup       meridian commands to run first; "NAME = COMMAND" saves the first word of the output as $NAME
-//	www/PATH    served at http://127.0.0.11:9100/PATH; $jwks is the key set for tokens
-//	records     served at 127.0.0.11, the resolver of the nodes; a zone with an SOA record is signed
+//	requests         the requests and queries, which are sent in order
+//	node*.yaml       one file for each node; the first must have the addresses of testdata/node.yaml
+//	setup            meridian commands to run first; "NAME = COMMAND" saves the first word printed as $NAME
+//	www/PATH         served at http://127.0.0.11:9100/PATH; $jwks is the key set for tokens
+//	records          served by the resolver at 127.0.0.11; a zone with an SOA record is signed
+//	rolling-upgrade  an empty file; conflicts are then checked on a node with the older release's state
 //
 // Backends listen on ports 9000 and 9001 of 127.0.0.11. This entry of requests is sent four
 // times, with names such as upload/orders/gzip:

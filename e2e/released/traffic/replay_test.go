@@ -55,7 +55,7 @@ func TestReplay(t *testing.T) {
 }
 
 func buildUnderTest(t *testing.T) string {
-	if filepath.IsAbs(build) {
+	if filepath.IsAbs(build) { // Install would also build the ACME server
 		return build
 	}
 	dir := t.TempDir()

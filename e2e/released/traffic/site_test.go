@@ -33,7 +33,7 @@ const (
 )
 
 // patience is only reached by something that hangs, even on a busy machine.
-const patience = time.Minute
+const patience = hosttest.CommandTime
 
 // site is the network namespace in which a document runs, with its nodes and mocks.
 type site struct {
@@ -152,7 +152,7 @@ func (s *site) command(ctx context.Context, args ...string) *exec.Cmd {
 // run executes a command against the first node. It returns the standard output followed by the
 // standard error, and the exit code.
 func (s *site) run(t *testing.T, args ...string) (string, int) {
-	ctx, cancel := context.WithTimeout(t.Context(), hosttest.CommandTime)
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
 	cmd := s.command(ctx, args...)
 	cmd.Env = append(cmd.Environ(), "MERIDIAN_SERVERS=http://"+adminAddress)
@@ -173,7 +173,9 @@ func (s *site) check(t *testing.T) (string, int) {
 func (s *site) get(t *testing.T, address, path string) (string, bool) {
 	client := http.Client{Timeout: patience, Transport: &http.Transport{
 		DisableKeepAlives: true,
-		DialContext:       func(_ context.Context, network, to string) (net.Conn, error) { return s.dial(t, network, to) },
+		DialContext: func(_ context.Context, network, to string) (net.Conn, error) {
+			return s.dial(t, network, to)
+		},
 	}}
 	response, err := client.Get("http://" + address + path)
 	if err != nil {

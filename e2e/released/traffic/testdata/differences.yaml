@@ -6,7 +6,117 @@
 #
 # "requests" holds names or patterns of path.Match. With "was", the entry applies only if the old result contains
 # one of those texts. The new result must contain all texts in "want", or else equal the result of another release.
+# In "want", $last is the last part of the request's name.
 # Every release and pattern must match a difference. Traffic that was served and now fails does not belong here.
+
+request-bodies:
+  - &refused
+    correction: A policy that only read a body refused it if the gateway could not decode it.
+    releases: [0.4.0]
+    was: ["client: 400", "client: 415", "client: 502"]
+    requests: [read/*/*, chunked/*/snappy, write/copy-bytes/*]
+  - &bytes
+    correction: As<byte[]>() returned decoded bytes, so signatures over the bytes that were sent did not match.
+    releases: [0.4.0]
+    requests: [read/bytes/*, chunked/bytes/*, write/copy-bytes/gzip]
+  - &decoded
+    correction: Text and JSON were not decompressed, or only from gzip and deflate.
+    releases: [0.1.0, 0.2.0, 0.3.0, 0.4.0]
+    requests: [read/text/*, read/json/*, read/try/*, chunked/text/*]
+    want: [secret tea, "body @$last\n"]
+  - &relabelled
+    correction: A replaced or consumed body kept the Content-Encoding or Content-Range of the original.
+    releases: [0.1.0, 0.2.0, 0.3.0]
+    requests: [write/replace/*, chunked/replace/*, read/consume-text/gzip]
+  - &consumed
+    correction: Consuming a compressed body left its Content-Encoding on the empty body, or refused it.
+    releases: [0.1.0, 0.2.0, 0.3.0, 0.4.0]
+    requests: [read/consume-*/br, read/consume-*/truncated, read/consume-bytes/gzip]
+    want: ["client: 20"]
+  - &rewritten
+    correction: Rewriting a compressed body failed, corrupted it or missed its text.
+    releases: [0.1.0, 0.2.0, 0.3.0]
+    requests: [write/copy-text/*, write/edit/*]
+  - &rewritten-br
+    correction: A br body could not be rewritten.
+    releases: [0.1.0, 0.2.0, 0.3.0, 0.4.0]
+    requests: [write/copy-text/br]
+    want: [body @identity]
+  - &edited-br
+    <<: *rewritten-br
+    requests: [write/edit/br]
+    want: ['body {"item":"coffee"}']
+
+response-bodies:
+  - <<: *refused
+    requests: [read/*/*, chunked/bytes/br, error/*/*, write/copy-bytes/*, unrequested-range/*]
+  - *bytes
+  - *decoded
+  - <<: *decoded
+    requests: [negotiated/text, negotiated/json, negotiated/try, only-br/text]
+    want: [secret tea, body @br]
+  - <<: *decoded
+    requests: [error/only-500/*]
+    want: ["X-Read: True", "client: 500", "body @$last\n"]
+  - <<: *relabelled
+    requests: [write/replace/*, head/replace/*, negotiated/replace, range/replace, read/consume-text/gzip]
+  - *consumed
+  - <<: *rewritten
+    requests: [write/copy-text/*, write/edit/*, negotiated/edit]
+  - *rewritten-br
+  - *edited-br
+  - &narrowed
+    correction: A policy that only read a body made the gateway drop Range, and br and zstd from Accept-Encoding.
+    releases: [0.4.0]
+    requests: [negotiated/bytes, negotiated/trace, negotiated/only-500, negotiated/on-error, only-br/*,
+      range/text, range/bytes, range/only-500]
+  - &evaded
+    correction: A client could evade a policy that rewrites the response by asking for a range or another coding.
+    releases: [0.1.0, 0.2.0, 0.3.0]
+    requests: [range/copy-bytes, range/edit, unrequested-range/copy-text]
+  - <<: *evaded
+    releases: [0.1.0, 0.2.0, 0.3.0, 0.4.0]
+    requests: [negotiated/copy-bytes]
+    want: ["Content-Encoding: gzip", body @gzip]
+
+access:
+  - <<: *bytes
+    requests: [signature/gzip, signature/snappy]
+  - <<: *rewritten
+    releases: [0.2.0, 0.3.0]
+    requests: [replace-*/gzip, replace-*/truncated]
+  - <<: *rewritten
+    releases: [0.2.0, 0.3.0, 0.4.0]
+    requests: [replace-request/snappy]
+    want: ["client: 415"]
+  - <<: *rewritten-br
+    releases: [0.2.0, 0.3.0, 0.4.0]
+    requests: [replace-*/br]
+    want: ['body {"item":"green tea"}']
+  - <<: *evaded
+    releases: [0.2.0, 0.3.0]
+    requests: [replace-range, replace-response/identity, replace-response/binary, replace-response/negotiated]
+  - correction: cors in a fragment or a choose was ignored for preflight requests only.
+    releases: [0.2.0, 0.3.0]
+    requests: [preflight/in-fragment/*, preflight/in-choose/*]
+
+body-elements:
+  - <<: *refused
+    requests: [log-request/*, log-response/*, call/br]
+  - <<: *narrowed
+    requests: [log-response/*]
+  - <<: *rewritten
+    releases: [0.3.0]
+    requests: [liquid-request/gzip, liquid-response/*]
+
+caching:
+  - <<: *refused
+    requests: [reading-range]
+  - <<: *narrowed
+    requests: [vary/reading/*/br]
+  - correction: A response that a policy built from a query parameter was served for other values of it.
+    releases: [0.3.0]
+    requests: [read-by-policy/by-query/bob]
 
 client-table:
   - correction: All of the US had one position, so the west coast went east and mappings for states never matched.
@@ -63,8 +173,7 @@ http2:
   - correction: A failed gRPC call ended without a gRPC status.
     releases: [0.1.0, 0.2.0]
     requests: [grpc/closed]
-  - correction: A trace refused a body that the gateway cannot decode.
-    releases: [0.4.0]
+  - <<: *refused
     requests: [body/read/snappy]
 
 policies:
