@@ -69,7 +69,7 @@ response-bodies:
     correction: A policy that only read a body made the gateway drop Range, and br and zstd from Accept-Encoding.
     releases: [0.4.0]
     requests: [negotiated/bytes, negotiated/trace, negotiated/only-500, negotiated/on-error, only-br/*,
-      range/text, range/bytes, range/only-500]
+      range/text, range/bytes, range/try, range/only-500]
   - &evaded
     correction: A client could evade a policy that rewrites the response by asking for a range or another coding.
     releases: [0.1.0, 0.2.0, 0.3.0]
