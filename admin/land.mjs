@@ -31,7 +31,11 @@ function fetch() {
 function borders({ arcs, transform: { scale, translate } }) {
   return arcs.map((arc) => {
     let x = 0, y = 0;
-    return simplify(arc.map(([dx, dy]) => [(x += dx) * scale[0] + translate[0], (y += dy) * scale[1] + translate[1]]));
+    return simplify(arc.map(([dx, dy]) => {
+      x += dx;
+      y += dy;
+      return [x * scale[0] + translate[0], y * scale[1] + translate[1]];
+    }));
   });
 }
 

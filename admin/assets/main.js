@@ -95,7 +95,8 @@ function otherNodes(nodes) {
 function batched(action, delay) {
   let timer = null;
   return () => {
-    timer ??= setTimeout(() => {
+    if (timer !== null) return;
+    timer = setTimeout(() => {
       timer = null;
       action();
     }, delay);

@@ -4,6 +4,8 @@
 # A line "#run PAGE#SECTION" stands for the next block marked "sh cluster" in that
 # section. The script is cut after each such line, and every piece runs in a new shell
 # that begins with the text above "#begin".
+#
+# shellcheck shell=bash disable=SC2034 # the documented commands use the variables
 
 export MERIDIAN_SERVERS=127.0.0.1:8053,127.0.0.2:8053,127.0.0.3:8053
 

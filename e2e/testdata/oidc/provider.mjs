@@ -18,12 +18,12 @@ function rotate() {
       client_id: id, client_secret: 'test', token_endpoint_auth_method: 'client_secret_post',
       grant_types: ['client_credentials'], redirect_uris: [], response_types: [],
     })),
-    ttl: { ClientCredentials: (ctx, token, client) => (client.clientId === 'brief' ? 1 : 3600) },
+    ttl: { ClientCredentials: (_ctx, _token, client) => (client.clientId === 'brief' ? 1 : 3600) },
     features: {
       devInteractions: { enabled: false },
       clientCredentials: { enabled: true },
       resourceIndicators: {
-        getResourceServerInfo: (ctx, audience) => ({ audience, scope: 'read write', accessTokenFormat: 'jwt' }),
+        getResourceServerInfo: (_ctx, audience) => ({ audience, scope: 'read write', accessTokenFormat: 'jwt' }),
       },
     },
   }).callback();

@@ -20,7 +20,7 @@
       if (Math.abs(Date.now() - localStorage.getItem(storageKey)) < interval) return false;
       localStorage.setItem(storageKey, Date.now());
       return true;
-    } catch (blocked) {
+    } catch {
       return Math.random() < 0.1; // earlier page views are unknown without storage
     }
   }
