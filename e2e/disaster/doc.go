@@ -13,5 +13,6 @@
 // and then computes every figure from the samples.
 //
 // The rows in steeringrows_test.go need more traffic, which the clients in load_test.go send.
+// With -sample, only the rows that selection_test.go chooses are run.
 // With -peers, comparison_test.go runs their faults against gdnsd and HAProxy as well.
 package disaster

@@ -22,6 +22,7 @@ var (
 	update   = flag.Bool("update", false, "rewrite the tables in docs/dns/failover.md")
 	peers    = flag.Bool("peers", false, "run the comparison with gdnsd and HAProxy instead of the suite")
 	timeline = flag.Bool("timeline", false, "log where the requests of the steering rows went, even if they pass")
+	sampleID = flag.Int("sample", allRows, "run the essential rows and the fifth of the others that this number selects")
 	clusters = flag.Int("clusters", 5, "number of rows that run at the same time; too many saturate the CPU, and clients time out")
 )
 
@@ -38,6 +39,12 @@ func TestDisaster(t *testing.T) {
 	if *update && testing.Short() {
 		t.Fatal("-update needs the default times, so it cannot be combined with -short")
 	}
+	if *sampleID < allRows {
+		t.Fatalf("-sample=%d: must be 0 or greater, or %d for all rows", *sampleID, allRows)
+	}
+	if *update && *sampleID != allRows {
+		t.Fatal("-update needs all rows, so it cannot be combined with -sample")
+	}
 	binary := os.Getenv("MERIDIAN_BINARY")
 	envtest.Clear()
 	if err := hosttest.Install(t.TempDir(), root, binary); err != nil {
@@ -52,11 +59,12 @@ func TestDisaster(t *testing.T) {
 
 	var replay sync.WaitGroup
 	replay.Go(func() { t.Run("replay", checkReplay) })
-	outcomes := runRows(t, rows(), *clusters, runTrial)
+	outcomes := runRows(t, selectRows(rows(), *sampleID), *clusters, runTrial)
 	replay.Wait()
 	publish(t, outcomes, table)
 	t.Run("steering", func(t *testing.T) {
-		publish(t, runRows(t, append(steeringRows(), relayRows()...), *clusters, runSteeringTrial), steeringTable)
+		selected := selectRows(append(steeringRows(), relayRows()...), *sampleID)
+		publish(t, runRows(t, selected, *clusters, runSteeringTrial), steeringTable)
 	})
 }
 
