@@ -1,7 +1,8 @@
 version: "2"
 
+# In `make check`, the linters get only the CPU time that the tests leave.
 run:
-  timeout: 10m
+  timeout: 30m
 
 # internal/arch holds the rules that are ours; these are the ones that are
 # everybody's.

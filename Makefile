@@ -15,6 +15,10 @@ BINARY   ?= bin/meridian
 ARCHS    ?= amd64 arm64
 DIST     ?= dist
 
+# With a number in SAMPLE, disaster and simulate run one fifth of their slow cases, and
+# disaster shortens its times. Any five consecutive numbers cover all cases.
+SAMPLE   ?=
+
 PROVIDER_PLATFORMS ?= $(addprefix linux_,$(ARCHS))
 
 # All targets use the same compiler settings, so that they share the build cache, even
@@ -35,9 +39,20 @@ e2e_flags = -count=1 -vet=off -shuffle=on -parallel=8 -timeout=30m
 
 # These packages have no concurrency, so the race target skips them.
 sequential = ^meridian/(internal/autoscale$$|routing$$|(cluster/intent|configs|gateway/backend/breaker|internal/(arch|network/dnswire|text/calendar)|routing/forecast)(/|$$))
-gotestsum  = $(TOOLS)/gotestsum --format pkgname --format-hide-empty-pkg
+race_packages = $$(grep -vE '$(sequential)' <<< "$(unit_packages)")
 
-.PHONY: help build install package terraform-provider demo test check lint fmt unit race fuzz simulate e2e e2e-jobs e2e-rest disaster e2e-kubernetes bench generate notices tools clean need-go need-binary need-package need-race need-e2e need-e2e-kubernetes need-bench need-npm
+# The race detector does not use DWARF data, and compiling is faster without it.
+race_flags = -race -gcflags=all=-dwarf=false
+
+# gotestsum repeats the output of failed tests at the end.
+gotestsum = $(TOOLS)/gotestsum --format pkgname --format-hide-empty-pkg
+
+# This command compiles packages and their tests into the build cache, without linking.
+compile = list -export -deps -test -f '{{/* no output */}}'
+
+.PHONY: help build install package terraform-provider demo test check compile-provider compile-race lint fmt unit race
+.PHONY: fuzz simulate e2e e2e-jobs e2e-rest disaster e2e-kubernetes bench generate notices tools clean
+.PHONY: need-go need-binary need-package need-lint need-race need-e2e need-e2e-kubernetes need-bench need-npm
 
 help: ## list the targets
 	@sed -n 's/^\([a-z0-9-]*\):.*## \(.*\)/\1\t\2/p' $(MAKEFILE_LIST) | expand -t 16
@@ -67,22 +82,38 @@ demo: need-go ## run three locations on loopback; needs only Go
 
 test: unit e2e-jobs ## run the unit tests and the main end-to-end tests; needs only Go
 
-check: test lint race fuzz simulate e2e-rest disaster ## run the linters and all tests except e2e-kubernetes
+# The end-to-end tests mostly wait. Work that has no real-time limits uses the CPU meanwhile.
+check: need-lint need-race need-e2e $(TOOLS)/gotestsum ## run the linters and all tests except e2e-kubernetes, with a sample of the slowest
+	@echo 'The sample of slow tests is SAMPLE=$(SAMPLE)'
+	@.ci/stages unit idle:compile-provider,lint,simulate,compile-race e2e-jobs disaster e2e-rest wait race fuzz
+
+# The number of commits selects the sample, so a commit always gets the same one.
+check: export SAMPLE := $(or $(SAMPLE),$(shell git rev-list --count HEAD 2>/dev/null),0)
 
 # Inputs that once failed run as unit tests, so a short search for new ones is enough.
-check: FUZZTIME = 2s
-check: FUZZTARGETS = 5
-check: override TESTFLAGS += -short
+check: export FUZZTIME = 2s
+check: export FUZZTARGETS = 5
+
+# The compiler trades memory for time. This setting does not reach the tests or change the cache keys.
+check: export GOFLAGS := $(GOFLAGS) '-toolexec=env GOGC=400'
+
+compile-provider: need-go
+	$(GO) -C packaging/terraform $(compile) ./...
+
+compile-race: need-race
+	CGO_ENABLED=1 $(GO) $(compile) $(race_flags) $(race_packages)
 
 # These targets are CPU-bound, and finish sooner with less frequent garbage collection.
 lint simulate: export GOGC = 300
 
-lint: tools ## run the linters in .golangci.yml
+lint: need-lint $(TOOLS)/golangci-lint $(TOOLS)/biome ## check the Go code, the shell scripts and the JavaScript
+	.ci/lint/shell
+	$(TOOLS)/biome lint --error-on-warnings
 	$(GO) mod verify >/dev/null
 	$(TOOLS)/golangci-lint run --allow-parallel-runners ./...
 	cd packaging/terraform && $(TOOLS)/golangci-lint run --allow-parallel-runners ./...
 
-fmt: tools ## format the code with gofumpt
+fmt: $(TOOLS)/golangci-lint ## format the code with gofumpt
 	$(TOOLS)/golangci-lint fmt ./...
 	cd packaging/terraform && $(TOOLS)/golangci-lint fmt ./...
 
@@ -91,14 +122,16 @@ fmt: tools ## format the code with gofumpt
 unit: need-go ## run the unit tests
 	$(GO) test -vet=off -p=4 -parallel=4 -timeout=20m -shuffle=on meridian/node meridian/cmd/meridian/demo $(unit_packages)
 
-race: need-race tools ## run the unit tests of concurrent code with the race detector
-	CGO_ENABLED=1 $(gotestsum) --hide-summary=skipped -- -race -short -vet=off -shuffle=on -p=4 -parallel=4 -timeout=20m meridian/node meridian/cmd/meridian/demo $$(grep -vE '$(sequential)' <<< "$(unit_packages)")
+race: need-race $(TOOLS)/gotestsum ## run the unit tests of concurrent code with the race detector
+	CGO_ENABLED=1 $(gotestsum) --hide-summary=skipped -- $(race_flags) -short -vet=off -shuffle=on -p=4 -parallel=4 -timeout=20m meridian/node meridian/cmd/meridian/demo $(race_packages)
 
-# A simulation uses one core, so the seeds of the slower one are split between two
-# processes.
+# The seeds are run in blocks of 20. A block uses one core, so two run at a time.
+first_seeds = $$(seq $(if $(SAMPLE),$$((1 + $(SAMPLE) % 5 * 20)) 100,1 20) 200)
 simulate: need-go ## run both cluster simulations with 200 seeds
-	$(GO) test -count=1 -timeout=20m ./cluster -run 'TestSimulation$$' -seeds 200
-	printf '%s\n' 1 101 | xargs -P 2 -I FIRST $(GO) test -count=1 -timeout=20m ./node -run 'TestSimulation$$' -seed FIRST -seeds 100
+	mkdir -p bin/simulate
+	$(GO) test -c -vet=off -ldflags='-s -w' -o bin/simulate/ ./cluster ./node
+	for package in cluster node; do printf '%s\n' $(first_seeds) | (cd $$package && xargs -t -P 2 -I FIRST \
+		../bin/simulate/$$package.test -test.timeout=20m -test.run 'TestSimulation$$' -seed FIRST -seeds 20); done
 
 fuzz: need-go ## run each fuzz target for FUZZTIME (12s)
 	GO=$(GO) .ci/fuzz $(FUZZTIME) $(FUZZTARGETS)
@@ -108,13 +141,13 @@ e2e: e2e-jobs e2e-rest ## run e2e-jobs and e2e-rest
 e2e-jobs: need-go ## test delegating a zone, disabling and enabling regions, and running a drill
 	$(GO) test $(e2e_flags) -run '$(job_tests)' ./e2e
 
-e2e-rest: need-e2e tools ## run the other end-to-end tests, including those of the packages and the Terraform provider
+e2e-rest: need-e2e $(TOOLS)/gotestsum ## run the other end-to-end tests, including those of the packages and the Terraform provider
 	$(GO) -C packaging/terraform test -vet=off -shuffle=on ./...
 	$(gotestsum) -- $(e2e_flags) -skip '$(job_tests)' ./e2e
 	$(gotestsum) -- $(e2e_flags) $$(grep -vx meridian/e2e <<< "$(e2e_packages)")
 
-disaster: need-e2e ## run the disaster suite with default timing; needs root
-	$(GO) test -count=1 -vet=off -v -timeout=60m ./e2e/disaster $(TESTFLAGS)
+disaster: need-e2e $(TOOLS)/gotestsum ## run the disaster suite with default timing; needs root
+	$(gotestsum) --format standard-verbose -- -count=1 -vet=off -timeout=60m ./e2e/disaster $(SAMPLE:%=-short -sample=%) $(TESTFLAGS)
 
 # These tests have no network, so the modules of the driver's tests are downloaded first.
 e2e-kubernetes: need-e2e-kubernetes $(if $(MERIDIAN_BINARY),,build) ## test the Helm chart and the scaling driver on a real control plane; needs root
@@ -141,9 +174,19 @@ generate: need-npm ## regenerate the generated files
 notices: need-go ## regenerate THIRD_PARTY_NOTICES
 	$(GO) run ./internal/licenses
 
-tools: $(TOOLS)/.done
-$(TOOLS)/.done: internal/tools/go.mod internal/tools/go.sum | need-go
-	GOBIN=$(TOOLS) $(GO) -C internal/tools install tool
+# Each tool is built when a target first needs it.
+go_tools = golang.org/x/perf/cmd/benchstat github.com/golangci/golangci-lint/v2/cmd/golangci-lint gotest.tools/gotestsum
+go_tool_files = $(addprefix $(TOOLS)/,$(notdir $(go_tools)))
+tools: $(go_tool_files)
+$(go_tool_files): internal/tools/go.mod internal/tools/go.sum | need-go
+	GOBIN=$(TOOLS) $(GO) -C internal/tools install $(filter %/$(@F),$(go_tools))
+	@touch $@
+
+$(TOOLS)/biome: .ci/lint/package.json .ci/lint/package-lock.json | need-lint
+	mkdir -p $(TOOLS)/npm
+	cp $^ $(TOOLS)/npm
+	npm ci --prefix $(TOOLS)/npm --prefer-offline --ignore-scripts --no-audit --no-fund
+	ln -sf npm/node_modules/.bin/biome $@
 	@touch $@
 
 clean: ## remove bin, dist and cached test results
@@ -159,6 +202,9 @@ need-binary:
 
 need-package: need-go
 	@.ci/missing package
+
+need-lint: need-go
+	@.ci/missing lint
 
 need-race: need-go
 	@.ci/missing race
