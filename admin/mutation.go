@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -152,7 +153,13 @@ func order[I any, P interface {
 				return out, err
 			}
 			o := read(in)
-			return o.run(ctx, terms)
+			out, err = o.run(ctx, terms)
+			if isNotFound(err) && r.sources.AwaitPlan != nil {
+				// The caller may have seen the object at a node that applied the newest plan sooner.
+				r.sources.AwaitPlan(ctx)
+				return o.run(ctx, terms)
+			}
+			return out, err
 		})
 		if err != nil {
 			return nil, faultOf(ctx, r.log, err)
@@ -160,6 +167,12 @@ func order[I any, P interface {
 		noteChange(auditOf(ctx), out.Ordered())
 		return newOrderAnswer(out), nil
 	})
+}
+
+// isNotFound reports whether a request was rejected because its object does not exist.
+func isNotFound(err error) bool {
+	fault, ok := errors.AsType[*api.Error](err)
+	return ok && fault.Kind == api.NotFound
 }
 
 // patient returns a context for a handler that waits for nodes. The context ends after

@@ -64,6 +64,9 @@ type Sources struct {
 	Places       PlaceSource
 	Latency      LatencySource
 	LatencyEdit  LatencyWriter
+
+	// AwaitPlan waits briefly until this node serves the cluster's newest plan. It is optional.
+	AwaitPlan func(context.Context)
 }
 
 // Readiness reports whether the node is ready to serve, and if not, why. A node that
