@@ -281,6 +281,7 @@ func (n *assembly) newAdmin() (err error) {
 	}
 	sources.Discard = discard.Command{Node: n.config.Name, Records: n.records, Registry: n.members, Primary: n.plans.Primary, Event: n.journal.Event}.Run
 	sources.Incidents = n.incidents()
+	sources.AwaitPlan = n.plans.AwaitNewest
 	if n.observer.Prober() != nil {
 		sources.Health = n.views
 	}
