@@ -20,12 +20,7 @@ import (
 func TestArrivals(t *testing.T) {
 	t.Parallel()
 	c := startRegions(t, ownGateways, withGateways(threeRegions()))
-	c.awaitReachable(t)
-	for _, r := range c.list {
-		wait(t, "all gateways in the answers of "+r.name, func() bool {
-			return r.answers(t, "westus2") == "127.0.1.1" && r.answers(t, "westeurope") == "127.0.1.2" && r.answers(t, "japaneast") == "127.0.1.3"
-		})
-	}
+	c.awaitGateways(t)
 	for _, test := range []struct {
 		name string
 		run  func(*testing.T, *regionSet)
@@ -143,7 +138,10 @@ func testUnassigned(t *testing.T, c *regionSet) {
 	us, jp := c.list[0], c.list[2]
 	us.mustSetDisabled(t, "japaneast", true)
 	us.files.write(t, "service.yaml", strings.Replace(ownGateways, "  - {name: Japan East}\n", "", 1))
-	wait(t, "the plan without its location", func() bool { return jp.router.Unassigned(jp.current.Load().Generation) })
+	c.awaitPlan(t, 2)
+	if !jp.router.Unassigned(jp.current.Load().Generation) {
+		t.Error("the gateway is not unassigned")
+	}
 	if got := jp.contoso(t); got != "REFUSED" {
 		t.Errorf("unassigned: got %s, want REFUSED", got)
 	}
@@ -160,7 +158,10 @@ func testUnassigned(t *testing.T, c *regionSet) {
 		t.Errorf("at another node: got state %q, want unassigned", state)
 	}
 	us.files.write(t, "service.yaml", ownGateways)
-	wait(t, "its answers", func() bool { return jp.contoso(t) != "REFUSED" })
+	c.awaitPlan(t, 3)
+	if got := jp.contoso(t); got == "REFUSED" {
+		t.Errorf("assigned again: got %s, want an answer", got)
+	}
 	us.mustSetDisabled(t, "japaneast", false)
 }
 

@@ -59,6 +59,7 @@ func TestBeacon(t *testing.T) {
 	wait(t, "the disabled location to leave the script", func() bool { return !listed(jp) && listed(eu) })
 
 	us.files.write(t, "service.yaml", ownGateways+"geo: {beacon: true, learn: \"off\"}\n")
+	c.awaitPlan(t, 2)
 	wait(t, "the script's path to reach the backend", func() bool { return fetch(eu, gateway.BeaconScriptPath) == eu.name })
 	before := counter(eu, taken)
 	fetch(eu, "/page")

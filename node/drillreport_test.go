@@ -35,24 +35,13 @@ func (r *member) listed(t *testing.T, id string) string {
 	return ""
 }
 
-// gatewaysAnswered waits until all nodes serve a plan with all three gateways.
-func (c *regionSet) gatewaysAnswered(t *testing.T) {
-	t.Helper()
-	c.awaitReachable(t)
-	for _, r := range c.list {
-		wait(t, "all gateways in the answers of "+r.name, func() bool {
-			return r.answers(t, "westus2") != "" && r.answers(t, "westeurope") != "" && r.answers(t, "japaneast") != ""
-		})
-	}
-}
-
 // TestDrillReportOutlivesItsRegion checks that the report is stored without being
 // requested, and reads the same at all nodes after the drilled region is gone.
 func TestDrillReportOutlivesItsRegion(t *testing.T) {
 	t.Parallel()
 	c := startRegions(t, ownGateways, withGateways(threeRegions()))
 	us, eu, jp := c.list[0], c.list[1], c.list[2]
-	c.gatewaysAnswered(t)
+	c.awaitGateways(t)
 	c.down(t, jp) // it learns of the drill only from the stored report
 	id := c.failingDrill(t, "loss")
 	must[api.Change](t)(eu.drills.AbortDrill(t.Context(), id, operatorTerms()))
@@ -84,7 +73,7 @@ func TestDrillReportWithLateLog(t *testing.T) {
 	t.Parallel()
 	c := startRegions(t, ownGateways, withGateways(threeRegions()))
 	us, eu := c.list[0], c.list[1]
-	c.gatewaysAnswered(t)
+	c.awaitGateways(t)
 	id := c.failingDrill(t, "loss")
 	wait(t, "the failure in the log", func() bool { return eu.drillReport(t, id).Failures.Refused == 1 })
 	c.down(t, us)
@@ -114,7 +103,7 @@ func TestDrillWithRejectedRequests(t *testing.T) {
 		r.backend = rejecting
 		c.up(t, r)
 	}
-	c.gatewaysAnswered(t)
+	c.awaitGateways(t)
 	for range 2 {
 		c.awaitNoSuspects(t)
 		order := api.DrillOrder{Location: "westus2", For: "1h", Force: true, Hypothesis: &api.DrillHypothesis{MaxErrors: new(int64)}}

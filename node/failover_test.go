@@ -87,11 +87,10 @@ apis:
 		}
 	}
 	c := startRegions(t, plan, list)
-	c.awaitReachable(t)
+	c.awaitGateways(t)
 	us, eu := c.list[0], c.list[1]
-	wait(t, "all gateways and backends", func() bool {
-		return us.answers(t, "westeurope") != "" && us.answers(t, "japaneast") != "" &&
-			!slices.ContainsFunc(c.list, func(r *member) bool { return len(r.inspector.UnusableBackends(time.Now())) > 0 })
+	wait(t, "all backends", func() bool {
+		return !slices.ContainsFunc(c.list, func(r *member) bool { return len(r.inspector.UnusableBackends(time.Now())) > 0 })
 	})
 	send := func(at *member, method, path, body string) string {
 		r := must[*http.Request](t)(http.NewRequestWithContext(t.Context(), method, "http://"+at.edge.GatewayAddrs()[0].String()+path, strings.NewReader(body)))

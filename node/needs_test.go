@@ -100,7 +100,7 @@ func TestRebuiltPrimaryAlone(t *testing.T) {
 	c := startRegions(t, ownGateways, withGateways(threeRegions()[:2]))
 	us, eu := c.list[0], c.list[1]
 	us.files.write(t, "service.yaml", ownGateways+`apis: [{name: a, path: /, serviceUrl: "http://127.0.0.1:9", subscriptionRequired: true}]`)
-	wait(t, "the second plan", func() bool { return eu.seq() == 2 })
+	c.awaitPlan(t, 2)
 	c.down(t, eu, us)
 	os.RemoveAll(us.files.path("data"))
 	us.files.write(t, "service.yaml", ownGateways)

@@ -38,7 +38,7 @@ func TestOutageDrill(t *testing.T) {
 	t.Parallel()
 	c := startRegions(t, strings.Replace(ownGateways, "ttl: 1}", "ttl: 1, "+quickMonitor+"}", 1), withProbes(withGateways(threeRegions())))
 	us, eu, jp := c.list[0], c.list[1], c.list[2]
-	c.gatewaysAnswered(t)
+	c.awaitGateways(t)
 	for _, location := range []routing.LocationName{"westus2", "westeurope", "japaneast"} {
 		c.awaitStatus(t, location, routing.Online)
 	}

@@ -32,7 +32,7 @@ func TestPinned(t *testing.T) {
 	if err := put(both); err != nil {
 		t.Fatal(err)
 	}
-	wait(t, "the plan with keys", func() bool { return eu.seq() == 2 })
+	c.awaitPlan(t, 2)
 	for _, r := range []*member{eu, us} {
 		c.down(t, r)
 		r.edit = func(o *Options) { o.Config.Cluster.Pinned = true }
@@ -69,7 +69,7 @@ func TestUnlistedNodeStandsAside(t *testing.T) {
 	const protected = `apis: [{name: a, path: /, serviceUrl: "http://127.0.0.1:9", subscriptionRequired: true}]`
 	image := ownGateways + keysOf(us, eu)
 	us.files.write(t, "service.yaml", image+protected)
-	wait(t, "the plan with keys", func() bool { return eu.seq() == 2 })
+	c.awaitPlan(t, 2)
 	us.awaitReady(t)
 	eu.crash(t)
 	us.crash(t)

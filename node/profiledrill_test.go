@@ -20,7 +20,7 @@ func TestProfileDrills(t *testing.T) {
 	nodes[0].lines = append(nodes[0].lines, "planSource: api")
 	c := startRegions(t, others+shop, nodes)
 	us, eu, jp := c.list[0], c.list[1], c.list[2]
-	c.gatewaysAnswered(t)
+	c.awaitGateways(t)
 	c.awaitNoSuspects(t)
 	start := func(profile, mode string) (string, error) {
 		order := api.DrillOrder{Location: "westus2", Profile: profile, Mode: mode, For: "1h", Force: true, Hypothesis: &api.DrillHypothesis{MaxErrors: new(int64)}}

@@ -66,12 +66,7 @@ apis:
 		}
 	}
 	c := startRegions(t, plan, list)
-	c.awaitReachable(t)
-	for _, r := range c.list {
-		wait(t, "all gateways in the answers of "+r.name, func() bool {
-			return r.answers(t, "westus2") == "127.0.1.1" && r.answers(t, "westeurope") == "127.0.1.2" && r.answers(t, "japaneast") == "127.0.1.3"
-		})
-	}
+	c.awaitGateways(t)
 	c.awaitNoSuspects(t)
 	t.Run("open traffic", func(t *testing.T) { testOpenTraffic(t, c, port) })
 	c.awaitNoSuspects(t)

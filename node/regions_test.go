@@ -255,6 +255,32 @@ func (c *regionSet) awaitReachable(t *testing.T) {
 	}
 }
 
+// awaitPlan waits until all running nodes, and their gateways, serve the plan with a sequence number.
+// Any node can be the last to apply a plan, even the primary.
+func (c *regionSet) awaitPlan(t *testing.T, seq uint64) {
+	t.Helper()
+	for _, r := range c.list {
+		if r.Node != nil {
+			wait(t, fmt.Sprintf("plan %d at %s", seq, r.name), func() bool { return r.seq() == seq })
+			r.current.Flush()
+		}
+	}
+}
+
+// awaitGateways waits until all nodes are reachable, and each answers with the gateways of all others.
+func (c *regionSet) awaitGateways(t *testing.T) {
+	t.Helper()
+	c.awaitReachable(t)
+	for _, r := range c.list {
+		for i, other := range c.list {
+			wait(t, "the gateway of "+other.name+" in the answers of "+r.name, func() bool {
+				return slices.Contains(strings.Fields(r.answers(t, other.location)), fmt.Sprintf("127.0.1.%d", i+1))
+			})
+		}
+		r.current.Flush()
+	}
+}
+
 // streamsOf returns the address at which r calls another node.
 func (r *member) streamsOf(other *member) string {
 	registered, _ := r.members.Directory().Node(intent.NodeID(other.members.ID()))

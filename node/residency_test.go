@@ -48,12 +48,10 @@ listeners: [{name: tcp, port: %d, backend: tcp, profile: pay}]
 		}
 	}
 	c := startRegions(t, plan, list)
-	c.awaitReachable(t)
+	c.awaitGateways(t)
 	eu := c.list[1]
 	for _, r := range c.list {
-		wait(t, "all gateways and backends", func() bool {
-			return r.answers(t, "westus2") != "" && r.answers(t, "westeurope") != "" && r.answers(t, "japaneast") != "" && len(r.inspector.UnusableBackends(time.Now())) == 0
-		})
+		wait(t, "all backends", func() bool { return len(r.inspector.UnusableBackends(time.Now())) == 0 })
 	}
 	address := netip.MustParseAddrPort(eu.edge.GatewayAddrs()[0].String())
 	web, tcp := "http://"+address.String(), "http://"+netip.AddrPortFrom(address.Addr(), port).String()

@@ -79,6 +79,7 @@ func TestGossipKeys(t *testing.T) {
 	_, err = us.Node.views.ChangeKeys(t.Context(), api.KeyOrder{Do: "remove", Fingerprint: us.members.Cluster().Keys().Fingerprints()[0]}, operatorTerms())
 	wantRefusal(t, "removing the key in use", err, api.Conflict, "is using it")
 	c.down(t, eu)
+	wait(t, "us-1 to see that eu-1 has left", func() bool { return len(us.members.Reachable()) == 0 })
 	for _, do := range []string{"add", "rotate", "use"} {
 		_, err = us.Node.views.ChangeKeys(t.Context(), api.KeyOrder{Do: do, Fingerprint: cluster.Fingerprint(key)}, operatorTerms())
 		wantRefusal(t, do+" with a node down", err, api.Conflict, "eu-1")

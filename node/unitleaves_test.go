@@ -22,10 +22,7 @@ func TestUnitLeaves(t *testing.T) {
 		unit,
 		{name: "eu-1", location: "westeurope", display: "West Europe"},
 	}))
-	c.awaitReachable(t)
-	for _, r := range c.list {
-		wait(t, "both units in the answers of "+r.name, func() bool { return len(strings.Fields(r.answers(t, "westus2"))) == 2 })
-	}
+	c.awaitGateways(t)
 	c.awaitNoSuspects(t)
 	visits, served := make(chan visitResults, 1), make(chan struct{})
 	go func() { visits <- visitUntilClosed("http://"+unit.edge.GatewayAddrs()[0].String()+"/page", served) }()
