@@ -37,9 +37,12 @@ e2e_packages  = $$($(GO) list ./e2e/... | grep -vxE 'meridian/e2e/(disaster|kube
 job_tests = ^(TestDelegateZone|TestDisableAndEnable|TestDrill)$$
 e2e_flags = -count=1 -vet=off -shuffle=on -parallel=8 -timeout=30m
 
-# These packages have no concurrency, so the race target skips them.
-sequential = ^meridian/(internal/autoscale$$|routing$$|(cluster/intent|configs|gateway/backend/breaker|internal/(arch|network/dnswire|text/calendar)|routing/forecast)(/|$$))
-race_packages = $$(grep -vE '$(sequential)' <<< "$(unit_packages)")
+# The packages that match these regular expressions have no concurrency, so the race target skips them.
+sequential  = admin/api cluster/intent.* cmd/meridian/zoneexport configs.* gateway/backend/breaker.*
+sequential += gateway/wire/(grpcwire|urlpath) internal/(arch|autoscale|dnssec|licenses|network/dnswire.*|storage/secret)
+sequential += internal/text/(calendar|duration|shorten|textfile/.*) node/plans/(resource|scope)
+sequential += routing routing/(forecast.*|geo/gen|geo/internal/compact|geo/rtt|steering)
+race_packages = $$(grep -vxE $(sequential:%=-e 'meridian/%') <<< "$(unit_packages)")
 
 # The race detector does not use DWARF data, and compiling is faster without it.
 race_flags = -race -gcflags=all=-dwarf=false
