@@ -74,7 +74,7 @@ func (n *Notifier) TestNotification(ctx context.Context, name string) (api.Notif
 	}
 	out.Accepted = true
 	if r := n.record(); !r.Failing[name].Last.IsZero() || r.Dropped[name].Count > 0 {
-		n.update(func(r *record) {
+		n.editRecord(func(r *record) {
 			delete(r.Failing, name)
 			delete(r.Dropped, name)
 		})

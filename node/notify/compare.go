@@ -9,7 +9,6 @@ import (
 	"meridian/admin/api"
 	"meridian/configs"
 	"meridian/internal/network/outgoing"
-	"meridian/node/members/nodereport"
 )
 
 // Notice is one item of a notification. Webhook receivers get it unchanged as JSON.
@@ -23,10 +22,17 @@ type Notice struct {
 	Text     string `json:"text"`
 	Next     string `json:"next,omitempty"`     // suggested command
 	Incident string `json:"incident,omitempty"` // shared by the problems that began together
+	Joins    bool   `json:"joins,omitempty"`    // an earlier message has opened the incident
 }
+
+// key identifies the problem of a notice.
+func (n *Notice) key() string { return n.Kind + " " + n.Subject }
 
 // States of a problem.
 const begun, over = "begun", "over"
+
+// Severities of a notice.
+const critical, warning, info = "critical", "warning", "info"
 
 // Message is a batch of notices that are sent together.
 type Message struct {
@@ -35,19 +41,6 @@ type Message struct {
 	Notices []Notice  `json:"notices"`
 	More    int       `json:"more,omitempty"` // number of notices that were left out
 	To      []string  `json:"to,omitempty"`   // receivers that have not accepted it yet
-}
-
-// record is the replicated state. It holds what has already been announced, and the
-// send queue.
-type record struct {
-	Since     time.Time            `json:"since"`  // earlier changes are not announced
-	Overrides map[string]time.Time `json:"orders"` // recently announced overrides and their times
-	Drills    map[string]string    `json:"drills"` // last announced state of each drill
-	Plan      uint32               `json:"plan"`   // serial of the last announced plan
-	Open      map[string]Notice    `json:"open"`   // announced problems that are unresolved, by code and subject
-	Queue     []Message            `json:"queue"`  // oldest first
-	Failing   map[string]failure   `json:"failing"`
-	Dropped   map[string]drops     `json:"dropped,omitempty"` // by receiver
 }
 
 // failure is the most recent error of a receiver that is not accepting messages.
@@ -60,9 +53,6 @@ type failure struct {
 }
 
 const (
-	// maxOpen limits the unresolved problems that are tracked, and maxNotices limits the
-	// notices in one message.
-	maxOpen, maxNotices = 100, 100
 	// maxText limits the length of a text, in bytes.
 	maxText = 300
 	// maxOverrideAge is the age beyond which a newly seen override is not announced.
@@ -82,68 +72,17 @@ func (m *record) start(s *snapshot) {
 // compare returns the changes since the last notification and marks them as announced.
 // id is the ID of the message that will carry them.
 func (m *record) compare(s *snapshot, id string) (out []Notice) {
-	ended := m.resolvedProblems(s) // first, to free space under maxOpen
-	out = append(out, m.newProblems(s, id)...)
-	out = append(out, ended...)
+	ended := append(m.resolvedProblems(s), m.closeUnlisted()...) // first, so that no problem joins an incident that ends
+	out = append(m.newProblems(s, id), ended...)
 	out = append(out, m.newOverrides(s)...)
 	out = append(out, m.drillChanges(s)...)
 	if s.plan.serial > m.Plan {
 		m.Plan = s.plan.serial
-		out = append(out, Notice{Event: configs.AboutPlans, Kind: "plan_changed", Severity: "info", Subject: "plan", Text: s.plan.text, Next: "meridian plan diff"})
+		out = append(out, Notice{Event: configs.AboutPlans, Kind: "plan_changed", Severity: info, Subject: "plan", Text: s.plan.text, Next: "meridian plan diff"})
 	}
 	for i := range out {
 		out[i].Text = outgoing.Excerpt(out[i].Text) // texts may contain input from users and servers, so force them onto one line
 	}
-	return out
-}
-
-// keyOf identifies a problem.
-func keyOf(p *api.Problem) string { return p.Code + " " + p.Subject }
-
-// newProblems returns the problems that have not been announced. It skips those that
-// are caused by another problem, are informational, or may be transient. Unreachable
-// nodes are always announced, because not every receiver subscribes to the health
-// events that report a lost location.
-func (m *record) newProblems(s *snapshot, incident string) (out []Notice) {
-	lost := map[string]bool{}  // locations with no healthy gateway, whose targets are not listed individually
-	cause := map[string]bool{} // subjects of problems that have been or are being announced
-	for i := range s.problems {
-		p := &s.problems[i]
-		lost[p.location] = lost[p.location] || p.Code == "location_lost"
-		cause[p.Subject] = cause[p.Subject] || !p.transient
-	}
-	for i := range s.problems {
-		p := &s.problems[i]
-		_, known := m.Open[keyOf(&p.Problem)]
-		follows := p.FollowsFrom != "" && cause[p.FollowsFrom] && p.Code != "node_unreachable" || p.Code == "target_down" && lost[p.location]
-		if known || follows || p.transient || p.Severity == "info" || len(m.Open) >= maxOpen {
-			continue
-		}
-		n := Notice{
-			Event: categoryOf(p.Code), Kind: p.Code, State: begun, Severity: p.Severity, Subject: p.Subject, Location: p.location,
-			Text: nodereport.Cut(p.Text, maxText), Next: suggestedCommand(&p.Problem), Incident: incident,
-		}
-		m.Open[keyOf(&p.Problem)] = n
-		out = append(out, n)
-	}
-	return out
-}
-
-// resolvedProblems returns the announced problems that are no longer present.
-func (m *record) resolvedProblems(s *snapshot) (out []Notice) {
-	present := map[string]bool{}
-	for i := range s.problems {
-		present[keyOf(&s.problems[i].Problem)] = true
-	}
-	for key, n := range m.Open {
-		if present[key] {
-			continue
-		}
-		delete(m.Open, key)
-		n.State, n.Severity, n.Next, n.Text = over, "info", "", resolvedText(&n, s)
-		out = append(out, n)
-	}
-	slices.SortFunc(out, func(a, b Notice) int { return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Subject, b.Subject)) })
 	return out
 }
 
@@ -156,7 +95,7 @@ func (m *record) newOverrides(s *snapshot) (out []Notice) {
 			continue
 		}
 		m.Overrides[o.id] = o.at
-		out = append(out, Notice{Event: configs.AboutOrders, Kind: "order", Severity: "info", Subject: o.subject, Location: o.location, Text: o.text})
+		out = append(out, Notice{Event: configs.AboutOrders, Kind: "order", Severity: info, Subject: o.subject, Location: o.location, Text: o.text})
 	}
 	return out
 }
@@ -171,12 +110,13 @@ func (m *record) drillChanges(s *snapshot) (out []Notice) {
 		present[d.ID] = true
 		was := m.Drills[d.ID]
 		judged := is == "ended" && was != "" && was != "running" // a snapshot includes the result only for a limited time
-		if was == is || judged || d.At.Before(m.Since.Add(-maxOverrideAge)) {
+		outdated := d.At.Before(m.Since.Add(-maxOverrideAge)) || d.Ended != nil && s.now.Sub(*d.Ended) > maxOverrideAge
+		if was == is || judged || was == "" && outdated {
 			continue
 		}
 		m.Drills[d.ID] = is
 		out = append(out, Notice{
-			Event: configs.AboutDrills, Kind: "drill_" + is, Severity: "info", Subject: "drill/" + d.ID, Location: d.Location,
+			Event: configs.AboutDrills, Kind: "drill_" + is, Severity: info, Subject: "drill/" + d.ID, Location: d.Location,
 			Text: drillText(d, s.name(d.Location), is), Next: drillNext(d, is),
 		})
 	}

@@ -18,12 +18,11 @@ type drops struct {
 	Reason string    `json:"reason"` // why it was dropped
 }
 
-// maxDropText limits Text and Reason, in bytes, so that the record stays within its
-// size limit with the maximum number of receivers.
+// maxDropText limits Text and Reason, in bytes.
 const maxDropText = 120
 
-// drop records in r that a receiver will not get a message, and reports it in the log,
-// the journal and the metrics. text is the part of the message meant for that receiver.
+// drop records in r that a receiver will not get a message or a part of it, and reports
+// it in the log, the journal and the metrics. text is what the receiver misses.
 func (n *Notifier) drop(r *record, receiver, id, text, reason string) {
 	now := time.Now()
 	maps.DeleteFunc(r.Dropped, func(_ string, d drops) bool { return now.Sub(d.Last) >= failureRetention })
@@ -31,7 +30,6 @@ func (n *Notifier) drop(r *record, receiver, id, text, reason string) {
 		r.Dropped = map[string]drops{}
 	}
 	r.Dropped[receiver] = drops{r.Dropped[receiver].Count + 1, now, nodereport.Cut(text, maxDropText), nodereport.Cut(reason, maxDropText)}
-	r.done(receiver, id)
 
 	text = nodereport.Cut(text, maxText)
 	n.dropped.Inc()

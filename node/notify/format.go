@@ -3,12 +3,24 @@ package notify
 import (
 	"encoding/json"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
 	"meridian/configs"
 	"meridian/node/members/nodereport"
 )
+
+// maxNotices limits the notices in one request to a webhook. A larger message takes several.
+const maxNotices = 100
+
+// requestID returns the ID of the i-th request of a message.
+func (m *Message) requestID(i int) string {
+	if i == 0 {
+		return m.ID
+	}
+	return m.ID + "-" + strconv.Itoa(i+1)
+}
 
 // requestBodies returns the request bodies that deliver a receiver's part of a message.
 // There are none if it subscribes to nothing in the message. open holds the unresolved
@@ -27,7 +39,9 @@ func requestBodies(service string, to *configs.Notification, m *Message, open ma
 	case configs.PagerDuty:
 		all = alertsOf(service, to, m, part, open)
 	default:
-		all = append(all, eventOf(service, m, part))
+		for page := range slices.Chunk(part, maxNotices) {
+			all = append(all, eventOf(service, m, len(all), page))
+		}
 	}
 	var out [][]byte
 	for _, v := range all {
@@ -117,31 +131,37 @@ type alertPayload struct {
 }
 
 type details struct {
-	Lines []string `json:"problems"`
+	Lines    []string `json:"problems"`
+	Subjects []string `json:"subjects,omitempty"` // set if the lines may summarize problems
 }
 
-// maxSummary is PagerDuty's limit on the length of a summary.
-const maxSummary = 1024
+const (
+	// maxSummary is PagerDuty's limit on the length of a summary.
+	maxSummary = 1024
+	// maxSubjects keeps an event below PagerDuty's limit of 512 KB.
+	maxSubjects = 1000
+)
 
-// alertsOf returns the PagerDuty events for a message. It triggers one alert for the
-// new problems, and resolves the incidents that have no open problem left.
+// alertsOf returns the PagerDuty events for a message. It triggers an alert for each
+// incident with new problems, critical ones first, and resolves the incidents that have no
+// open problem left.
 func alertsOf(service string, to *configs.Notification, m *Message, part []Notice, open map[string]Notice) (out []any) {
-	var fresh []Notice
-	var ended []string
-	for _, n := range part {
-		if n.State == begun {
-			fresh = append(fresh, n)
-		} else if n.State == over && !slices.Contains(ended, n.Incident) && !isOpen(to, n.Incident, open) {
+	fresh, unresolved := map[string][]Notice{}, openIncidents(to, open)
+	var begins, ended []string
+	for _, n := range criticalFirst(part) {
+		switch {
+		case n.State == begun:
+			if fresh[n.Incident] == nil {
+				begins = append(begins, n.Incident)
+			}
+			fresh[n.Incident] = append(fresh[n.Incident], n)
+		case n.State == over && !unresolved[n.Incident] && !slices.Contains(ended, n.Incident):
 			ended = append(ended, n.Incident)
 		}
 	}
 	dedup := func(incident string) string { return "meridian/" + service + "/" + incident }
-	if len(fresh) > 0 {
-		lines := linesOf(fresh, m.More)
-		out = append(out, alert{to.Key, "trigger", dedup(fresh[0].Incident), &alertPayload{
-			Summary: nodereport.Cut(service+": "+strings.Join(lines, "; "), maxSummary), Source: service, Severity: worst(fresh), Time: m.At.UTC(),
-			Class: fresh[0].Kind, Part: fresh[0].Subject, Details: details{lines},
-		}})
+	for _, incident := range begins {
+		out = append(out, alert{to.Key, "trigger", dedup(incident), payloadOf(service, m, fresh[incident])})
 	}
 	for _, incident := range ended {
 		out = append(out, alert{RoutingKey: to.Key, Action: "resolve", DedupKey: dedup(incident)})
@@ -149,15 +169,28 @@ func alertsOf(service string, to *configs.Notification, m *Message, part []Notic
 	return out
 }
 
-// isOpen reports whether an incident still has an unresolved problem that the receiver
-// subscribes to.
-func isOpen(to *configs.Notification, incident string, open map[string]Notice) bool {
-	for _, n := range open {
-		if n.Incident == incident && subscribes(to, &n) {
-			return true
+// payloadOf describes the new problems of one incident.
+func payloadOf(service string, m *Message, fresh []Notice) *alertPayload {
+	d := details{Lines: linesOf(fresh, m.More)}
+	if len(fresh) > maxUngrouped {
+		for _, n := range fresh[:min(len(fresh), maxSubjects)] {
+			d.Subjects = append(d.Subjects, n.Subject)
 		}
 	}
-	return false
+	return &alertPayload{
+		Summary: nodereport.Cut(service+": "+strings.Join(d.Lines, "; "), maxSummary), Source: service, Severity: worst(fresh),
+		Time: m.At.UTC(), Class: fresh[0].Kind, Part: fresh[0].Subject, Details: d,
+	}
+}
+
+// openIncidents returns the incidents with an unresolved problem that the receiver
+// subscribes to.
+func openIncidents(to *configs.Notification, open map[string]Notice) map[string]bool {
+	out := map[string]bool{}
+	for _, n := range open {
+		out[n.Incident] = out[n.Incident] || subscribes(to, &n)
+	}
+	return out
 }
 
 // event is the body for webhook receivers. The outer fields follow CloudEvents 1.0.
@@ -179,9 +212,9 @@ type eventData struct {
 	More     int      `json:"more,omitempty"`
 }
 
-func eventOf(service string, m *Message, part []Notice) event {
+func eventOf(service string, m *Message, page int, part []Notice) event {
 	return event{
-		"1.0", m.ID, "/meridian/" + service, "meridian.notification", m.At.UTC(), "application/json",
+		"1.0", m.requestID(page), "/meridian/" + service, "meridian.notification", m.At.UTC(), "application/json",
 		eventData{service, worst(part), strings.Join(linesOf(part, m.More), "\n"), part, m.More},
 	}
 }

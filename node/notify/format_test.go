@@ -125,21 +125,27 @@ func TestFirstOverride(t *testing.T) {
 	}
 }
 
-// TestStorm checks that the stored state is bounded for any number of problems, and that none is
-// lost.
-func TestStorm(t *testing.T) {
+// TestCriticalLinesComeFirst checks that neither the limit on lines nor a summary hides a critical
+// problem, even if it follows from another.
+func TestCriticalLinesComeFirst(t *testing.T) {
 	var m record
 	s := &snapshot{now: time.Now()}
 	m.start(s)
-	for i := range 1000 {
-		s.problems = append(s.problems, down(fmt.Sprint(i)))
+	for i := range 2 * maxLines {
+		p := down(fmt.Sprint(i))
+		p.Code = fmt.Sprint("code_", i)
+		s.problems = append(s.problems, p)
 	}
-	if got := m.compare(s, "a"); len(got) != maxOpen {
-		t.Errorf("got %d notices, want %d", len(got), maxOpen)
+	for _, name := range []string{"a", "b", "c", "d"} {
+		s.problems = append(s.problems, problem{Problem: api.Problem{
+			Severity: critical, Code: "serving_nothing", Subject: "profile/" + name, Text: "no answer", FollowsFrom: "target/shop/0",
+		}})
 	}
-	s.problems = s.problems[maxOpen:]
-	if got := m.compare(s, "b"); len(got) != 2*maxOpen {
-		t.Errorf("got %d notices, want those that are over and as many others", len(got))
+	found := m.compare(s, "id")
+	slices.Reverse(found)
+	want := "no answer → meridian status\n4 problems (serving nothing): d, c, b, a → meridian status\n"
+	if got := texts(found); !strings.HasPrefix(got, want) || !strings.HasSuffix(got, "and 22 more → meridian events") {
+		t.Errorf("got %q, want %q first and the number of omitted lines last", got, want)
 	}
 }
 

@@ -3,11 +3,12 @@ package notify
 import (
 	"context"
 	"crypto/rand"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"net/http"
+	"slices"
 	"sync"
 	"time"
 
@@ -18,6 +19,7 @@ import (
 	"meridian/configs"
 	"meridian/node/current"
 	"meridian/node/members"
+	"meridian/node/members/rpc"
 	"meridian/node/plans/planhead"
 	"meridian/node/replica"
 	"meridian/node/support/lifecycle"
@@ -39,10 +41,12 @@ func DefaultTiming() Timing {
 const (
 	// pollInterval is how often the sender checks for changes.
 	pollInterval = time.Second
-	// retryPeriod is how long a message is retried before it is dropped.
+	// retryPeriod is how long a message is retried before its outdated notices are dropped.
 	retryPeriod = time.Hour
-	// maxQueue and maxQueueBytes limit the number and total size of queued messages.
-	maxQueue, maxQueueBytes = 50, 128 << 10
+	// lateRetryPeriod replaces retryPeriod for a message that is already older.
+	lateRetryPeriod = time.Minute
+	// maxQueue limits the messages that wait for one receiver.
+	maxQueue = 50
 	// requestTimeout is how long a receiver may take to respond.
 	requestTimeout = 10 * time.Second
 	// failureRetention is how long status shows a receiver's failure after the last
@@ -73,6 +77,8 @@ type Options struct {
 
 // Members lists the nodes and their reports.
 type Members interface {
+	rpc.Registry
+	CallAlive(ctx context.Context, to cluster.NodeID, method string, body []byte) ([]byte, error)
 	Registered() []members.Registration
 	Reports() map[cluster.NodeID]members.Report
 }
@@ -93,7 +99,12 @@ type Notifier struct {
 	changed time.Time            // time of the first change not yet announced, or zero; owned by step
 	seen    map[string]time.Time // when this node, as the sender, first saw each problem; owned by step
 
-	mu     sync.Mutex // held while the record is changed
+	fetched map[cluster.NodeID]fetchedProblems // owned by step
+
+	mu     sync.Mutex // guards state and synced, and is held while the record is written
+	state  *record    // complete state; nil unless this node was the last to send
+	synced []byte     // the replicated record as it was last read or written for state
+
 	jobsMu sync.Mutex // guards busy
 	busy   map[string]*job
 }
@@ -125,6 +136,7 @@ func New(o Options) (*Notifier, error) {
 	if err := errors.Join(o.Registerer.Register(n.sent), o.Registerer.Register(n.dropped)); err != nil {
 		return nil, fmt.Errorf("registering metrics: %w", err)
 	}
+	callProblems.Handle(o.Members, n.serveProblems)
 	return n, nil
 }
 
@@ -150,24 +162,26 @@ func (n *Notifier) step() {
 		return
 	}
 	if !n.isSender(now) {
-		n.changed, n.seen = time.Time{}, nil
+		n.changed, n.seen, n.fetched = time.Time{}, nil, nil
 		n.cancelExcept(nil)
+		n.handOver()
 		return
 	}
 	to := l.Service.Notifications
 	n.cancelExcept(to)
 	switch {
 	case len(to) > 0:
-		if err := n.poll(l, n.record(), now); err != nil {
+		if err := n.poll(l, n.senderState(), now); err != nil {
 			n.log.Warn("status not read for notifications", "error", err)
 		}
 		n.deliver(l.Service.Name, to)
 	case !n.record().Since.IsZero(): // the plan no longer has receivers
+		n.senderState()
 		n.update(func(m *record) { *m = record{} })
 	}
 }
 
-// poll queues a message once changes have been batched for long enough.
+// poll queues a message once changes have been batched for long enough. m is a copy of the state.
 func (n *Notifier) poll(l *current.Live, m *record, now time.Time) error {
 	s, err := n.snapshot(n.group.Context(), l, now)
 	if err != nil {
@@ -177,52 +191,24 @@ func (n *Notifier) poll(l *current.Live, m *record, now time.Time) error {
 		n.update(func(m *record) { m.start(s) })
 		return nil
 	}
-	id := rand.Text()
+	id, open := rand.Text(), maps.Clone(m.Open)
 	switch found := m.compare(s, id); {
-	case len(found) == 0:
+	case len(found) == 0 && maps.Equal(open, m.Open):
 		n.changed = time.Time{}
 	case n.changed.IsZero():
 		n.changed = now
 	case now.Sub(n.changed) >= n.opts.Timing.Batch:
 		n.changed = time.Time{}
+		receivers := l.Service.Notifications
 		n.update(func(m *record) {
-			m.enqueue(id, now, m.compare(s, id), l.Service.Notifications)
-			for len(m.Queue) > maxQueue || len(m.Queue) > 1 && sizeOf(m.Queue) > maxQueueBytes {
-				n.dropOldest(m, l.Service.Notifications)
+			m.enqueue(id, now, m.compare(s, id), receivers)
+			for i := range receivers {
+				n.limitQueue(m, &receivers[i])
 			}
 		})
-	}
-	return nil
-}
-
-// record returns a copy of the replicated record, or an empty record if there is none.
-func (n *Notifier) record() *record {
-	out := &record{}
-	for _, e := range n.table.Of(NoticeKey) {
-		if err := json.Unmarshal(e.Value.Data, out); err != nil {
-			n.log.Warn("notification state damaged, starting empty", "error", err)
-			return &record{}
+		if slices.ContainsFunc(found, isCritical) {
+			n.retryNow(m.Failing)
 		}
 	}
-	return out
-}
-
-// update writes and broadcasts a new version of the record.
-func (n *Notifier) update(edit func(*record)) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	m := n.record()
-	edit(m)
-	version := uint64(1)
-	for _, e := range n.table.Of(NoticeKey) {
-		version = e.Value.Version.Major + 1
-	}
-	body, err := json.Marshal(m)
-	if err == nil {
-		draft := cluster.Draft{Key: NoticeKey, Version: cluster.Version{Major: version}, Body: body}
-		_, err = n.table.Commit(n.group.Context(), replica.Batch{Drafts: []cluster.Draft{draft}, Bypass: []string{replica.RuleStored}})
-	}
-	if err != nil {
-		n.log.Error("notification state not written", "error", err)
-	}
+	return nil
 }

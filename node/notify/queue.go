@@ -2,8 +2,8 @@ package notify
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
+	"maps"
 	"reflect"
 	"slices"
 	"strings"
@@ -19,6 +19,9 @@ import (
 func subscribes(to *configs.Notification, n *Notice) bool {
 	if n.Subject == subjectOf(to.Name) { // a receiver is not notified of its own failure
 		return false
+	}
+	if n.Kind == incidentClosed { // the category of its problems is no longer known
+		return slices.Contains(to.Events, configs.AboutProblems) || slices.Contains(to.Events, configs.AboutVerdicts)
 	}
 	here := to.Locations == nil || n.Location == "" || slices.ContainsFunc(to.Locations, func(l routing.LocationName) bool { return string(l) == n.Location })
 	return here && slices.Contains(to.Events, n.Event)
@@ -40,9 +43,6 @@ func (m *Message) part(to *configs.Notification) (out []Notice) {
 // enqueue queues a message for the receivers that subscribe to any of its notices.
 func (m *record) enqueue(id string, at time.Time, found []Notice, all []configs.Notification) {
 	out := Message{ID: id, At: at, Notices: found}
-	if extra := len(found) - maxNotices; extra > 0 {
-		out.Notices, out.More = found[:maxNotices], extra
-	}
 	for i := range all {
 		if len(out.part(&all[i])) > 0 {
 			out.To = append(out.To, all[i].Name)
@@ -74,22 +74,6 @@ func (m *record) next(name string) *Message {
 	return nil
 }
 
-func sizeOf(q []Message) int {
-	data, _ := json.Marshal(q)
-	return len(data)
-}
-
-// dropOldest makes room in a full queue.
-func (n *Notifier) dropOldest(r *record, all []configs.Notification) {
-	oldest := r.Queue[0]
-	r.Queue = r.Queue[1:]
-	for i := range all {
-		if slices.Contains(oldest.To, all[i].Name) {
-			n.drop(r, all[i].Name, oldest.ID, oldest.textFor(&all[i]), "too many messages are queued")
-		}
-	}
-}
-
 // textFor returns the receiver's part of a message as one line.
 func (m *Message) textFor(to *configs.Notification) string {
 	return strings.Join(linesOf(m.part(to), m.More), "; ")
@@ -108,21 +92,44 @@ func (n *Notifier) cancelExcept(to []configs.Notification) {
 	}
 }
 
+// retryNow cancels the deliveries to failing receivers, so that the next attempt does not
+// wait for the rest of a long pause.
+func (n *Notifier) retryNow(failing map[string]failure) {
+	n.jobsMu.Lock()
+	defer n.jobsMu.Unlock()
+	for name, j := range n.busy {
+		if _, fails := failing[name]; fails {
+			j.cancel()
+		}
+	}
+}
+
+// removeReceivers forgets the receivers that have left the plan.
+func (n *Notifier) removeReceivers(all []configs.Notification) {
+	left := func(name string) bool {
+		return !slices.ContainsFunc(all, func(c configs.Notification) bool { return c.Name == name })
+	}
+	m := n.senderState()
+	waiting := slices.ContainsFunc(m.Queue, func(q Message) bool { return slices.ContainsFunc(q.To, left) })
+	if !waiting && !slices.ContainsFunc(slices.Collect(maps.Keys(m.Failing)), left) {
+		return
+	}
+	n.update(func(m *record) {
+		for i := range m.Queue {
+			m.Queue[i].To = slices.DeleteFunc(m.Queue[i].To, left)
+		}
+		m.Queue = slices.DeleteFunc(m.Queue, func(q Message) bool { return len(q.To) == 0 })
+		maps.DeleteFunc(m.Failing, func(name string, _ failure) bool { return left(name) })
+	})
+}
+
 // deliver starts to send each receiver its oldest queued message. Messages are sent one
 // at a time, so that a resolution never arrives before the problem.
 func (n *Notifier) deliver(service string, all []configs.Notification) {
-	m := n.record()
-	for _, waiting := range m.Queue {
-		for _, name := range waiting.To {
-			if !slices.ContainsFunc(all, func(c configs.Notification) bool { return c.Name == name }) {
-				n.update(func(now *record) { now.done(name, waiting.ID) }) // the receiver has left the plan
-				return
-			}
-		}
-	}
+	n.removeReceivers(all)
 	n.jobsMu.Lock()
 	defer n.jobsMu.Unlock()
-	m = n.record() // a job may have finished since the first read, and its message must not be sent again
+	m := n.senderState() // under jobsMu, or the message of a job that has just finished would be sent again
 	for i := range all {
 		to, next := &all[i], m.next(all[i].Name)
 		if next == nil || n.busy[to.Name] != nil || time.Now().Before(m.Failing[to.Name].RetryAt) {
@@ -140,22 +147,29 @@ func (n *Notifier) deliver(service string, all []configs.Notification) {
 	}
 }
 
-// send retries a message until the receiver accepts it or rejects it permanently, for
-// at most retryPeriod.
+// send retries a message until the receiver accepts it or rejects it permanently. After
+// retryPeriod, only the notices that still matter stay in the queue.
 func (n *Notifier) send(ctx context.Context, service string, to *configs.Notification, m *Message, open map[string]Notice) {
 	all, err := requestBodies(service, to, m, open)
+	retryable := false
 	if err == nil {
 		var rejected error
-		err = outgoing.Repeat(ctx, max(time.Second, retryPeriod-time.Since(m.At)), func(ctx context.Context) error {
-			for ; len(all) > 0; all = all[1:] {
-				if _, err := n.post(ctx, to, m.ID, all[0]); outgoing.IsPermanent(err) {
+		next := 0
+		err = outgoing.Repeat(ctx, max(lateRetryPeriod, retryPeriod-time.Since(m.At)), func(ctx context.Context) error {
+			for ; next < len(all); next++ {
+				if _, err := n.post(ctx, to, m.requestID(next), all[next]); outgoing.IsPermanent(err) {
 					rejected = err // the other requests are still sent, since they may resolve alerts
 				} else if err != nil {
 					return err
 				}
 			}
 			return rejected
-		}, func(err error) { n.retrying(to.Name, err) })
+		}, func(err error) {
+			if ctx.Err() == nil {
+				n.retrying(to.Name, err)
+			}
+		})
+		retryable = next < len(all)
 	}
 	switch {
 	case err == nil:
@@ -163,9 +177,16 @@ func (n *Notifier) send(ctx context.Context, service string, to *configs.Notific
 			r.done(to.Name, m.ID)
 			delete(r.Failing, to.Name)
 		})
-	case ctx.Err() == nil: // if it was cancelled, the message stays in the queue
+	case ctx.Err() != nil: // the message stays in the queue
+	case retryable:
 		n.update(func(r *record) {
 			r.fail(to.Name, err)
+			n.expire(r, to, m.ID, err.Error())
+		})
+	default:
+		n.update(func(r *record) {
+			r.fail(to.Name, err)
+			r.done(to.Name, m.ID)
 			n.drop(r, to.Name, m.ID, m.textFor(to), err.Error())
 		})
 	}

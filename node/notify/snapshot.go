@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -14,16 +15,11 @@ import (
 	"meridian/healthprobe"
 	"meridian/internal/text/duration"
 	"meridian/node/current"
-	"meridian/node/members/nodereport"
 )
 
-const (
-	// maxDrills is the number of recent drills that are tracked.
-	maxDrills = 20
-	// resultDelay is how long after a drill ends its result is announced. Clients that
-	// arrive late also count towards the result.
-	resultDelay = 100 * time.Second
-)
+// resultDelay is how long after a drill ends its result is announced. Clients that arrive
+// late also count towards the result.
+const resultDelay = 100 * time.Second
 
 // snapshot is the current state, which compare checks against the record.
 type snapshot struct {
@@ -59,27 +55,12 @@ type problem struct {
 // snapshot reads the state that notifications are about.
 func (n *Notifier) snapshot(ctx context.Context, l *current.Live, now time.Time) (*snapshot, error) {
 	out := &snapshot{now: now, plan: n.plan(l), overrides: overrideChanges(l), names: map[string]string{}}
-	places, reports, found := map[string]string{}, n.members.Reports(), n.opts.Findings()
-	for _, r := range n.members.Registered() {
-		places["node/"+r.Name] = string(r.Place)
-		own := reports[r.ID].Own
-		if r.ID == n.table.ID() {
-			own = found.Own
-		}
-		for _, p := range own[:min(len(own), nodereport.MaxOwn)] {
-			out.problems = append(out.problems, problem{Problem: api.Problem{
-				Severity: p.Severity, Code: p.Code, Subject: "node/" + r.Name + "/" + p.Subject, Text: r.Name + ": " + p.Text,
-			}, location: string(r.Place)})
-		}
-	}
-	for _, p := range found.Common {
-		out.problems = append(out.problems, problem{Problem: p, location: locate(l, places, p.Subject)})
-	}
+	out.problems = n.clusterProblems(ctx, l, now)
 	n.markTransient(out)
 	for i := range l.Service.Regions {
 		out.names[string(l.Service.Regions[i].Name)] = l.Service.Regions[i].Display
 	}
-	drills, err := n.opts.Drills(ctx, maxDrills)
+	drills, err := n.opts.Drills(ctx, math.MaxInt)
 	if err != nil {
 		return nil, err
 	}
@@ -106,7 +87,7 @@ func (n *Notifier) markTransient(s *snapshot) {
 			since = s.now
 		}
 		seen[key] = since
-		p.transient = p.Severity != "critical" && categoryOf(p.Code) == configs.AboutProblems && s.now.Sub(since) < n.opts.Timing.Warning
+		p.transient = p.Severity != critical && categoryOf(p.Code) == configs.AboutProblems && s.now.Sub(since) < n.opts.Timing.Warning
 	}
 	n.seen = seen
 }

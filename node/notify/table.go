@@ -19,7 +19,7 @@ func declare(s *replica.Set) *replica.Table[Notices] {
 const NoticeKey = "notices"
 
 // maxRecordBytes is the maximum size of that record in bytes.
-const maxRecordBytes = 256 << 10
+const maxRecordBytes = cluster.MaxRecord
 
 // Notices is the notification record, which holds the notifications already sent and
 // the send queue.

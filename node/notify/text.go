@@ -94,29 +94,51 @@ const (
 	maxLines = 20
 )
 
-// linesOf formats notices as lines, and groups similar ones.
-func linesOf(notices []Notice, more int) (out []string) {
-	type kind struct{ kind, state string }
-	alike := map[kind][]*Notice{}
-	var order []kind
-	for i := range notices {
-		k := kind{notices[i].Kind, notices[i].State}
-		if alike[k] == nil {
-			order = append(order, k)
-		}
-		alike[k] = append(alike[k], &notices[i])
-	}
-	for _, k := range order {
-		if all := alike[k]; len(all) > maxUngrouped {
-			out = append(out, summarize(all))
+func isCritical(n Notice) bool { return n.Severity == critical }
+
+// criticalFirst returns the notices with the critical ones in front, and otherwise in order.
+func criticalFirst(notices []Notice) []Notice {
+	first, others := partition(notices, func(n *Notice) bool { return isCritical(*n) })
+	return append(first, others...)
+}
+
+// groupsOf groups similar notices. A problem that was part of two incidents ends only once.
+func groupsOf(notices []Notice) (out [][]*Notice) {
+	type kind struct{ kind, state, severity string }
+	index, ended := map[kind]int{}, map[string]bool{}
+	for _, n := range criticalFirst(notices) {
+		if n.State == over && ended[n.key()] {
 			continue
 		}
-		for _, n := range alike[k] {
+		ended[n.key()] = n.State == over
+		k := kind{n.Kind, n.State, n.Severity}
+		if _, known := index[k]; !known {
+			index[k], out = len(out), append(out, nil)
+		}
+		out[index[k]] = append(out[index[k]], &n)
+	}
+	return out
+}
+
+// linesOf formats notices as lines. Critical ones come first, and similar ones share a line.
+func linesOf(notices []Notice, more int) (out []string) {
+	for _, group := range groupsOf(notices) {
+		shown := group
+		if len(group) > maxUngrouped {
+			shown = nil
+			if isCritical(*group[0]) { // a summary has neither the cause nor the remedy
+				shown = group[:1]
+			}
+		}
+		for _, n := range shown {
 			line := n.Text
 			if n.Next != "" {
 				line += " → " + n.Next
 			}
 			out = append(out, line)
+		}
+		if len(shown) < len(group) {
+			out = append(out, summarize(group))
 		}
 	}
 	if extra := len(out) - maxLines; extra > 0 {
@@ -161,12 +183,12 @@ func summarize(all []*Notice) string {
 
 // worst returns the highest severity among notices.
 func worst(notices []Notice) string {
-	out := "info"
+	out := info
 	for i := range notices {
 		switch s := notices[i].Severity; s {
-		case "critical":
+		case critical:
 			return s
-		case "warning":
+		case warning:
 			out = s
 		}
 	}
@@ -176,9 +198,9 @@ func worst(notices []Notice) string {
 // severityIcon returns an emoji for the severity of a message.
 func severityIcon(notices []Notice) string {
 	switch worst(notices) {
-	case "critical":
+	case critical:
 		return "🔴"
-	case "warning":
+	case warning:
 		return "🟠"
 	}
 	for i := range notices {

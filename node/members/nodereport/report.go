@@ -59,6 +59,10 @@ type Report struct {
 	// because notifications announce Own once for each node, and all nodes may have these.
 	Critical []OwnProblem `json:"critical,omitempty"`
 
+	// ProblemsDigest is set if Own or Critical is incomplete. It changes whenever a problem
+	// begins or ends, so that the sender of notifications knows when to fetch all of them.
+	ProblemsDigest string `json:"problemsDigest,omitempty"`
+
 	// Started is the time, on the node's own clock, at which it started or resumed from a
 	// suspension. It is the same in every report, so all nodes agree on which node has run
 	// the longest.

@@ -2,9 +2,12 @@ package problems
 
 import (
 	"cmp"
+	"crypto/sha256"
+	"encoding/binary"
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -63,6 +66,25 @@ type Findings struct {
 	Own      []nodereport.OwnProblem // for nodereport.Report.Own
 	Critical []nodereport.OwnProblem // for nodereport.Report.Critical
 	Common   []api.Problem           // all problems that other nodes can detect too
+
+	Complete Lists  // Own and Critical before they were shortened; empty unless Digest is set
+	Digest   string // for nodereport.Report.ProblemsDigest
+}
+
+// Lists holds the problems that a node reports to the others, without a limit on their number.
+type Lists struct {
+	Own      []nodereport.OwnProblem `json:"own"`
+	Critical []nodereport.OwnProblem `json:"critical"`
+}
+
+// digest identifies the problems, regardless of their order and texts.
+func (l Lists) digest() string {
+	var sum uint64
+	for _, p := range slices.Concat(l.Own, l.Critical) {
+		hash := sha256.Sum256([]byte(p.Severity + " " + p.Code + " " + p.Subject))
+		sum += binary.BigEndian.Uint64(hash[:])
+	}
+	return strconv.FormatUint(sum, 36)
 }
 
 // Tracker follows the problems of this node. The zero value is ready to use. It is safe
@@ -119,6 +141,10 @@ func (t *Tracker) update(now time.Time, all []api.Problem, acmeHosts []string) {
 		}
 	}
 	maps.DeleteFunc(t.recent, func(_ key, p tracked) bool { return now.Sub(p.seen) >= resolveDelay })
+	if max(len(f.Own), len(f.Critical)) > nodereport.MaxOwn {
+		f.Complete = Lists{slices.Clone(f.Own), slices.Clone(f.Critical)}
+		f.Digest = f.Complete.digest()
+	}
 	f.Own, f.Critical = shortlist(f.Own), shortlist(f.Critical)
 	t.findings = f
 }

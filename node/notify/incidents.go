@@ -1,0 +1,178 @@
+package notify
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+
+	"meridian/admin/api"
+	"meridian/configs"
+	"meridian/node/members/nodereport"
+)
+
+const (
+	// maxIncidents is the number of open incidents from which new warnings join an existing
+	// one, so that the IDs of all fit into the record. For critical problems it is doubled.
+	maxIncidents = 200
+	// escalated ends the key under which a warning stays open after it has become critical.
+	escalated = " escalated"
+	// incidentClosed is the kind of notice that ends an incident whose problems are not known.
+	incidentClosed = "incident_closed"
+)
+
+// keyOf identifies a problem.
+func keyOf(p *api.Problem) string { return p.Code + " " + p.Subject }
+
+// announceable returns the problems that deserve a notice, once each. That includes every
+// critical one. A warning is skipped if it is caused by another problem or may be transient.
+// Unreachable nodes are announced whatever the cause, because not every receiver subscribes to
+// the health events that report a lost location.
+func announceable(s *snapshot) (out []*problem) {
+	lost := map[string]bool{}  // locations with no healthy gateway, whose targets are not listed individually
+	cause := map[string]bool{} // subjects of problems that have been or are being announced
+	for i := range s.problems {
+		p := &s.problems[i]
+		lost[p.location] = lost[p.location] || p.Code == "location_lost"
+		cause[p.Subject] = cause[p.Subject] || !p.transient
+	}
+	listed := map[string]bool{}
+	for _, severity := range []string{critical, warning} {
+		for i := range s.problems {
+			p := &s.problems[i]
+			minor := severity == warning && (p.transient || p.follows(cause, lost))
+			if key := keyOf(&p.Problem); p.Severity == severity && !minor && !listed[key] {
+				listed[key], out = true, append(out, p)
+			}
+		}
+	}
+	return out
+}
+
+// follows reports whether p is the consequence of a problem with one of the given subjects, or
+// of a lost location.
+func (p *problem) follows(cause, lost map[string]bool) bool {
+	if p.Code == "target_down" && lost[p.location] {
+		return true
+	}
+	return p.FollowsFrom != "" && cause[p.FollowsFrom] && p.Code != "node_unreachable"
+}
+
+// newProblems returns the problems that have not been announced, and those that have become
+// critical. A pager does not ring again for an open alert, so a warning that becomes critical
+// gets a second incident. Both end with the problem.
+func (m *record) newProblems(s *snapshot, id string) (out []Notice) {
+	m.noteLowered(s)
+	incidents := map[string]string{critical: m.incidentFor(critical, id), warning: m.incidentFor(warning, id)}
+	for _, p := range announceable(s) {
+		key, incident := keyOf(&p.Problem), incidents[p.Severity]
+		if earlier, known := m.Open[key]; known {
+			if p.Severity != critical || isCritical(earlier) {
+				continue
+			}
+			if _, again := m.Open[key+escalated]; again {
+				incident = earlier.Incident
+			} else {
+				m.Open[key+escalated] = earlier
+			}
+		}
+		n := Notice{
+			Event: categoryOf(p.Code), Kind: p.Code, State: begun, Severity: p.Severity, Subject: p.Subject,
+			Location: p.location, Text: nodereport.Cut(p.Text, maxText), Next: suggestedCommand(&p.Problem),
+			Incident: incident, Joins: incident != id,
+		}
+		m.Open[key] = n
+		out = append(out, n)
+	}
+	return out
+}
+
+// noteLowered marks the open problems that are no longer critical, so that they are announced
+// again if they get worse.
+func (m *record) noteLowered(s *snapshot) {
+	isStill := map[string]bool{}
+	for i := range s.problems {
+		if p := &s.problems[i]; p.Severity == critical {
+			isStill[keyOf(&p.Problem)] = true
+		}
+	}
+	for key, n := range m.Open {
+		if isCritical(n) && !isStill[key] {
+			n.Severity = warning
+			m.Open[key] = n
+		}
+	}
+}
+
+// incidentFor returns the incident for new problems of a severity. It is id unless too many
+// incidents are open.
+func (m *record) incidentFor(severity, id string) string {
+	open, alike := map[string]bool{}, ""
+	for _, n := range m.Open {
+		open[n.Incident] = true
+		if n.Severity == severity {
+			alike = max(alike, n.Incident)
+		}
+	}
+	if len(open) < maxIncidents || severity == critical && len(open) < 2*maxIncidents {
+		return id
+	}
+	return cmp.Or(alike, id)
+}
+
+// resolvedProblems returns the announced problems that are no longer present.
+func (m *record) resolvedProblems(s *snapshot) (out []Notice) {
+	present := map[string]bool{}
+	for i := range s.problems {
+		present[keyOf(&s.problems[i].Problem)] = true
+	}
+	for key, n := range m.Open {
+		if present[n.key()] {
+			continue
+		}
+		delete(m.Open, key)
+		n.State, n.Severity, n.Next, n.Joins, n.Text = over, info, "", false, resolvedText(&n, s)
+		out = append(out, n)
+	}
+	slices.SortFunc(out, func(a, b Notice) int {
+		return cmp.Or(strings.Compare(a.key(), b.key()), strings.Compare(a.Incident, b.Incident))
+	})
+	return out
+}
+
+// closeUnlisted ends the incidents whose problems are not known. Those that still exist are
+// not in Open, so they are announced again.
+func (m *record) closeUnlisted() (out []Notice) {
+	for _, incident := range m.Unlisted {
+		out = append(out, Notice{
+			Event: configs.AboutProblems, Kind: incidentClosed, State: over, Severity: info, Incident: incident,
+			Text: "earlier alerts are closed because the sending node has changed; any problems that remain are sent separately",
+		})
+	}
+	m.Unlisted = nil
+	return out
+}
+
+// incidents returns the incidents that some receiver may still consider open, in sorted order.
+func (m *record) incidents() []string {
+	all := map[string]bool{}
+	for _, n := range m.Open {
+		all[n.Incident] = true
+	}
+	for _, incident := range slices.Concat(m.Unlisted, incidentsIn(m.Queue)) {
+		all[incident] = true
+	}
+	return slices.Sorted(maps.Keys(all))
+}
+
+// incidentsIn returns the incidents that the messages mention, in sorted order.
+func incidentsIn(queue []Message) []string {
+	all := map[string]bool{}
+	for i := range queue {
+		for _, n := range queue[i].Notices {
+			all[n.Incident] = true
+		}
+	}
+	delete(all, "")
+	return slices.Sorted(maps.Keys(all))
+}
