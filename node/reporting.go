@@ -96,7 +96,8 @@ func (n *Node) report() nodereport.Report {
 		Started: n.group.RunningSince(now).UTC(), Alone: n.current.Isolated(),
 		Breakers: n.inspector.BreakerRow(now), Unresponsive: n.inspector.OwnUnresponsive(now), Load: n.load.Own(), Scaling: n.scaling.Report(now),
 		Certificates: n.certs.CanOrder(), Notifies: n.current.Load() != nil, Own: found.Own, Critical: found.Critical, Latency: n.latency.Report(),
-		Disposable: n.config.Gateway != nil && n.config.Gateway.LoadBalanced && n.config.ForgetAfter > 0,
+		ProblemsDigest: found.Digest,
+		Disposable:     n.config.Gateway != nil && n.config.Gateway.LoadBalanced && n.config.ForgetAfter > 0,
 	}
 	l := n.current.Load()
 	r.Readiness = n.readiness.Report(l)
