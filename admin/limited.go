@@ -11,6 +11,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"meridian/admin/api"
+	"meridian/internal/drill"
 )
 
 // Ownership describes the owners of objects in the active plan.
@@ -137,13 +138,31 @@ func (r *routes) mustOwnProfile(ctx context.Context, name string) error {
 }
 
 func (r *routes) authorizeDrill(ctx context.Context, o *api.DrillOrder) error {
-	switch {
-	case o.Force:
+	if o.Force {
 		return mustBeUnrestricted(ctx, "forcing a drill")
-	case slices.ContainsFunc(slices.Concat(o.Block, o.Abort), func(s api.DrillSignal) bool { return s.URL != "" }):
-		return mustBeUnrestricted(ctx, "signals with a URL") // the node would call any backend
+	}
+	for _, s := range slices.Concat(o.Block, o.Abort) {
+		if err := r.authorizeSignal(ctx, &s); err != nil {
+			return err
+		}
 	}
 	return r.mustOwnProfile(ctx, o.Profile)
+}
+
+// authorizeSignal lets a limited caller read only the series of its own objects. Hiding the value
+// would not be enough, because a few thresholds reveal it.
+func (r *routes) authorizeSignal(ctx context.Context, s *api.DrillSignal) error {
+	if s.URL != "" {
+		return mustBeUnrestricted(ctx, "signals with a URL") // the node would call any backend
+	}
+	_, labels, _ := drill.ParseMetric(s.Metric) // an invalid query has no labels
+	for _, kind := range []string{"profile", "api", "backend", "pool", "target"} {
+		if name := labels[kind]; name != "" && r.owns(ctx, kind+"/"+name) {
+			return nil
+		}
+	}
+	return mustBeUnrestricted(ctx, fmt.Sprintf(
+		"reading the metric %q; select one of the token's objects with the label profile, api, backend, pool or target", shown(s.Metric)))
 }
 
 func (r *routes) authorizeScenario(ctx context.Context, s *api.Scenario) error {

@@ -120,7 +120,11 @@ func (r *Recorder) Log() NodeLog {
 }
 
 func (r *Recorder) mark(m Mark) bool {
-	if len(r.log.Marks) >= maxMarks {
+	limit := maxMarks
+	if m.Kind == SignalRed { // a flapping signal must leave room for the end of the drill
+		limit -= maxPinned
+	}
+	if len(r.log.Marks) >= limit {
 		return false
 	}
 	r.log.Marks = append(r.log.Marks, m)

@@ -9,6 +9,7 @@ import (
 	"net/url"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
 )
@@ -145,6 +146,27 @@ type Fetcher interface {
 // Metrics evaluates the metric query of a signal.
 type Metrics interface {
 	Value(ctx context.Context, query string) (float64, error)
+}
+
+// ParseMetric splits name{label="value",...} into its parts.
+func ParseMetric(query string) (name string, labels map[string]string, err error) {
+	name, rest, labelled := strings.Cut(strings.TrimSpace(query), "{")
+	if !labelled {
+		return name, nil, nil
+	}
+	rest, ok := strings.CutSuffix(rest, "}")
+	if !ok {
+		return "", nil, fmt.Errorf("metric %q must have the form name or name{label=\"value\",...}", query)
+	}
+	labels = map[string]string{}
+	for pair := range strings.SplitSeq(rest, ",") {
+		key, value, ok := strings.Cut(pair, "=")
+		if value = strings.TrimSpace(value); !ok || len(value) < 2 || value[0] != '"' || value[len(value)-1] != '"' {
+			return "", nil, fmt.Errorf("in metric %q, the selector %q must have the form label=\"value\"", query, pair)
+		}
+		labels[strings.TrimSpace(key)] = value[1 : len(value)-1]
+	}
+	return name, labels, nil
 }
 
 // Reading is the result of checking a Signal once. Green is true if its condition was met.

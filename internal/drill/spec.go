@@ -53,6 +53,9 @@ type Spec struct {
 	Force  bool   `json:"force,omitempty"`
 	Reason string `json:"reason,omitempty"`
 	By     string `json:"by,omitempty"`
+	// Limited is true if the caller was limited to profiles. Such a drill makes way for those of
+	// other callers and of schedules.
+	Limited bool `json:"limited,omitempty"`
 	// Scaling records how other locations were scaled to take over the traffic. It is set when the
 	// drill starts.
 	Scaling []Scaling `json:"scaling,omitempty"`

@@ -47,6 +47,21 @@ func overlap(l *current.Live, a, b *drill.Spec) bool {
 	return a.Profile == "" || b.Profile == "" || a.Profile == b.Profile || l != nil && (nests(a.Profile, b.Profile) || nests(b.Profile, a.Profile))
 }
 
+// conflicts returns the running drills that affect the same clients as s. A team's drill is displaced
+// by that of an unrestricted caller or a schedule, so that no team can block those.
+func conflicts(l *current.Live, s *drill.Spec) (blocking, displaced []drill.Spec) {
+	for _, other := range runningSpecs(l.Outcome) {
+		switch {
+		case !overlap(l, s, &other):
+		case other.Limited && !s.Limited:
+			displaced = append(displaced, other)
+		default:
+			blocking = append(blocking, other)
+		}
+	}
+	return blocking, displaced
+}
+
 // narrowPrecheck restricts the input of the precheck to the locations of a profile, and to its health there.
 func narrowPrecheck(in *drill.PrecheckInput, l *current.Live, id routing.ProfileID) {
 	tiers := l.LocationTiers(l.Snapshot, id)

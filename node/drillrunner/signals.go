@@ -5,10 +5,11 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"strings"
 
 	"github.com/prometheus/client_golang/prometheus"
 	dto "github.com/prometheus/client_model/go"
+
+	"meridian/internal/drill"
 )
 
 // signalFetcher implements drill.Fetcher. It does not follow redirects.
@@ -40,7 +41,7 @@ type signalMetrics struct{ prometheus.Gatherer }
 
 // Value returns the value of a metric.
 func (n signalMetrics) Value(_ context.Context, query string) (float64, error) {
-	name, labels, err := parseMetric(query)
+	name, labels, err := drill.ParseMetric(query)
 	if err != nil {
 		return 0, err
 	}
@@ -63,27 +64,6 @@ func (n signalMetrics) Value(_ context.Context, query string) (float64, error) {
 		return 0, fmt.Errorf("this node has no metric that matches %q; see its /metrics page for names and labels", query)
 	}
 	return sum, nil
-}
-
-// parseMetric splits name{label="value",...} into its parts.
-func parseMetric(query string) (name string, labels map[string]string, err error) {
-	name, rest, labelled := strings.Cut(strings.TrimSpace(query), "{")
-	if !labelled {
-		return name, nil, nil
-	}
-	rest, ok := strings.CutSuffix(rest, "}")
-	if !ok {
-		return "", nil, fmt.Errorf("metric %q must have the form name or name{label=\"value\",...}", query)
-	}
-	labels = map[string]string{}
-	for pair := range strings.SplitSeq(rest, ",") {
-		key, value, ok := strings.Cut(pair, "=")
-		if value = strings.TrimSpace(value); !ok || len(value) < 2 || value[0] != '"' || value[len(value)-1] != '"' {
-			return "", nil, fmt.Errorf("in metric %q, the selector %q must have the form label=\"value\"", query, pair)
-		}
-		labels[strings.TrimSpace(key)] = value[1 : len(value)-1]
-	}
-	return name, labels, nil
 }
 
 func matches(m *dto.Metric, labels map[string]string) bool {

@@ -52,7 +52,7 @@ func specOf(o api.DrillOrder, t api.ChangeOptions, now time.Time) (drill.Spec, e
 		ID:       fmt.Sprintf("%s-%s", name, strings.ToLower(now.UTC().Format("20060102t150405.000z"))),
 		Location: name, Profile: routing.ProfileName(o.Profile), Mode: drill.Mode(o.Mode), For: length, Force: o.Force, Reason: t.Reason, By: t.By,
 	}
-	spec.ID = strings.ReplaceAll(spec.ID, ".", "-")
+	spec.ID, spec.Limited = strings.ReplaceAll(spec.ID, ".", "-"), len(t.Profiles) > 0
 	if o.Profile != "" { // drills of different profiles can start at the same time
 		spec.ID = fmt.Sprintf("%s-%08x", spec.ID[max(0, len(spec.ID)-54):], crc32.ChecksumIEEE([]byte(o.Profile)))
 	}
@@ -115,7 +115,7 @@ func (d *Runner) startDrill(ctx context.Context, spec drill.Spec, t api.ChangeOp
 		d.admitting.Lock() // drills that wait for the same gateways become ready together
 		defer d.admitting.Unlock()
 		l = d.opts.Snapshots.Load()
-		if l.DrillStarted(spec) || !spec.Force && slices.ContainsFunc(runningSpecs(l.Outcome), func(o drill.Spec) bool { return overlap(l, &spec, &o) }) {
+		if blocking, _ := conflicts(l, &spec); l.DrillStarted(spec) || !spec.Force && len(blocking) > 0 {
 			return api.Change{}, api.Errorf(api.Conflict, "cannot start a drill of %s, because another drill started while it waited for new gateways", spec.Subject())
 		}
 	}
@@ -123,9 +123,30 @@ func (d *Runner) startDrill(ctx context.Context, spec drill.Spec, t api.ChangeOp
 	if err != nil {
 		return api.Change{}, api.Errorf(api.Invalid, "%v", err)
 	}
+	displaced, err := d.displace(ctx, l, &spec, t)
+	if err != nil {
+		return api.Change{}, err
+	}
 	out, err := d.opts.Override(ctx, []intent.Command{command}, t)
-	out.Kind, out.Object, out.Findings = "drill", "drill/"+spec.ID, findings
+	out.Kind, out.Object, out.Findings = "drill", "drill/"+spec.ID, append(findings, displaced...)
 	return out, err
+}
+
+// displace aborts the drills that make way for spec, and lists them. In a dry run it only lists them.
+func (d *Runner) displace(ctx context.Context, l *current.Live, spec *drill.Spec, t api.ChangeOptions) (out []api.Finding, _ error) {
+	_, displaced := conflicts(l, spec)
+	for _, other := range displaced {
+		text := fmt.Sprintf("starting this drill aborts drill %s of %s by %s", other.ID, other.Subject(), api.DescribeCaller(other.By))
+		out = append(out, api.Finding{Rule: drill.RuleOther, Severity: "warning", Text: text})
+		if t.DryRun {
+			continue
+		}
+		const why = "it made way for a drill that affects the same clients"
+		if _, err := d.clearDrill(ctx, other.ID, drill.Aborted, why, termsOf(t.By, why)); err != nil && !isNotFound(err) {
+			return nil, err
+		}
+	}
+	return out, nil
 }
 
 // commandOf returns the command that starts a drill.
@@ -161,10 +182,9 @@ func (d *Runner) precheck(ctx context.Context, l *current.Live, spec drill.Spec,
 	if id, known := l.Structure.ProfileID(spec.Profile); known && spec.Profile != "" {
 		narrowPrecheck(&in, l, id)
 	}
-	for _, other := range runningSpecs(l.Outcome) {
-		if overlap(l, &spec, &other) {
-			in.Running = append(in.Running, drill.ActiveDrill{ID: other.ID, Location: other.Location})
-		}
+	blocking, _ := conflicts(l, &spec)
+	for _, other := range blocking {
+		in.Running = append(in.Running, drill.ActiveDrill{ID: other.ID, Location: other.Location})
 	}
 	if spec.Mode == drill.Outage {
 		in.Outage = d.outageInput(l, &spec)
