@@ -14,7 +14,7 @@ import (
 // Limits on the size of a comparison.
 const (
 	maxGroups   = 2000 // client groups compared; more than the built-in table has
-	maxProfiles = 2000 // profiles compared
+	maxProfiles = 2000 // changed profiles compared
 	maxExamples = 3    // examples shown per profile
 	maxLines    = 20   // lines shown per list of changes
 )
@@ -30,12 +30,13 @@ func Compare(before *current.Live, g *current.Generation) *api.AnswerChanges {
 func CompareSnapshots(before *current.Live, g *current.Generation, after *routing.Snapshot) *api.AnswerChanges {
 	clients := representatives(g.ComparedGroups(before.Structure.Clients(), after.Clients()))
 	d := &api.AnswerChanges{Groups: len(clients)}
+	compared := 0
 	for i := range g.Service.Plan.Profiles {
-		if i >= maxProfiles {
-			d.Skipped = len(g.Service.Plan.Profiles) - maxProfiles
-			break
-		}
 		if after.SameInputs(before.Snapshot, routing.ProfileID(i)) {
+			continue
+		}
+		if compared++; compared > maxProfiles {
+			d.Skipped++
 			continue
 		}
 		if p, changed := compareProfile(before.Snapshot, after, routing.ProfileID(i), clients); changed {
@@ -53,6 +54,16 @@ func CompareSnapshots(before *current.Live, g *current.Generation, after *routin
 	slices.SortStableFunc(d.Profiles, func(a, b api.ProfileChange) int { return cmp.Compare(b.Groups, a.Groups) })
 	d.Text = textOf(d)
 	return d
+}
+
+// OnlyProfiles returns a copy of d with only the profiles for which keep is true.
+func OnlyProfiles(d *api.AnswerChanges, keep func(name string) bool) *api.AnswerChanges {
+	out := *d
+	out.Profiles = slices.DeleteFunc(slices.Clone(d.Profiles), func(p api.ProfileChange) bool { return !keep(p.Name) })
+	if len(out.Profiles) < len(d.Profiles) {
+		out.Text = textOf(&out)
+	}
+	return &out
 }
 
 func compareProfile(before, after *routing.Snapshot, id routing.ProfileID, clients []routing.Client) (api.ProfileChange, bool) {

@@ -52,7 +52,7 @@ func Check(profiles []string, grants []Grant, before, after *Index) error {
 			return fmt.Errorf("%s %w", o, err)
 		}
 	}
-	return cmp.Or(c.checkHosts(), c.checkOtherProfiles(), c.checkTraffic(objects), c.checkDestinations(objects))
+	return cmp.Or(c.checkHosts(), c.checkOtherProfiles(), c.checkTTLs(), c.checkTraffic(objects), c.checkDestinations(objects))
 }
 
 type change struct {
