@@ -62,7 +62,9 @@ func (pl *Plans) commit(ctx context.Context, before *current.Live, p proposal) (
 		return out, api.Errorf(api.Unavailable, "the plan was not applied because checking it on the other nodes was interrupted: %v", err)
 	}
 	if len(held.Dangers)+len(held.Rejections) > 0 {
-		pl.hold(held)
+		if p.isShared() {
+			pl.hold(held)
+		}
 		return out, held
 	}
 	previous, _ := pl.heads.Newest()
@@ -81,7 +83,9 @@ func (pl *Plans) commit(ctx context.Context, before *current.Live, p proposal) (
 
 // applyCommitted activates the plan g after its head h has replaced previous.
 func (pl *Plans) applyCommitted(before *current.Live, g *current.Generation, previous, h planhead.Head, p proposal) api.AnswerChanges {
-	pl.held.Store(nil)
+	if p.isShared() {
+		pl.held.Store(nil)
+	}
 	pl.applyErr.Store(nil)
 	if p.term != 0 {
 		pl.proposed.Store(true) // the promotion has already read the file
