@@ -25,8 +25,8 @@ func (r *routes) addChanges() {
 		method: http.MethodGet, path: "/v1/changes", id: "listChanges", summary: "List the changes that this node accepted or received, newest first", needs: record,
 		limited: filtered,
 	}, func(ctx context.Context, in *limitInput) (api.Changes, error) {
-		all, err := r.sources.Changes.Changes(ctx, in.Limit)
-		all, _ = listed(all, len(all), func(c *api.Change) bool { return r.seesChange(ctx, c) })
+		all, err := r.sources.Changes.Changes(ctx, limitBeforeFilter(ctx, in.Limit))
+		all, _ = listed(all, in.Limit, func(c *api.Change) bool { return r.seesChange(ctx, c) })
 		return api.Changes{Changes: all}, err
 	})
 	order(r, spec{

@@ -102,13 +102,12 @@ func (r *routes) events(ctx context.Context, in *eventsInput) (*huma.StreamRespo
 		list, err := r.listEvents(ctx, in, q)
 		return jsonStream(r.huma, list), err
 	}
-	select {
-	case r.streams <- struct{}{}:
-	default:
-		return nil, api.Errorf(api.Busy, "the limit of %d open event streams has been reached", cap(r.streams))
+	release, err := r.streams.take(PrincipalOf(ctx))
+	if err != nil {
+		return nil, api.Errorf(api.Busy, "%v", err)
 	}
 	return &huma.StreamResponse{Body: func(c huma.Context) {
-		defer func() { <-r.streams }()
+		defer release()
 		r.metrics.streams.Inc()
 		defer r.metrics.streams.Dec()
 		_, w := humago.Unwrap(c)

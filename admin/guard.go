@@ -23,7 +23,7 @@ type guard struct {
 	large   map[string]bool // operations whose body may be a plan, filled by routes
 	metrics *metrics
 	log     *slog.Logger
-	slots   chan struct{} // semaphore that limits concurrent requests
+	slots   *slots // limits concurrent requests
 	gate    *gate
 	trail   *trail
 	rates   *rates // limit mutating requests, by principal and by source
@@ -44,13 +44,12 @@ func (g *guard) wrap(mux http.Handler) http.Handler {
 			}
 		}
 		if !monitors(r) { // monitors do not count towards the limit of concurrent requests
-			select {
-			case g.slots <- struct{}{}:
-				defer func() { <-g.slots }()
-			default:
-				g.refuse(w, api.Busy, fmt.Sprintf("the limit of %d concurrent requests has been reached", cap(g.slots)))
+			release, err := g.slots.take(PrincipalOf(r.Context()))
+			if err != nil {
+				g.refuse(w, api.Busy, err.Error())
 				return
 			}
+			defer release()
 		}
 		if g.limitBody(w, r) {
 			mux.ServeHTTP(w, r)
@@ -165,9 +164,13 @@ func (g *guard) limitChanges(w http.ResponseWriter, r *http.Request) (passes boo
 	if !changes(r) {
 		return true
 	}
+	p := PrincipalOf(r.Context())
 	keys := []string{"source " + callerOf(r.Context()).source}
-	if name := visitOf(r.Context()).principal.Name; name != "" {
-		keys = append(keys, "principal "+name)
+	if p.Profiles != "" { // a team may share its address with others, for example behind a proxy
+		keys[0] += " for " + p.Profiles
+	}
+	if p.Name != "" {
+		keys = append(keys, "principal "+p.Name)
 	}
 	for _, key := range keys {
 		if wait, ok := g.rates.take(key); !ok {

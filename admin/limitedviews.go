@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"math"
 	"slices"
@@ -20,6 +21,15 @@ func owned[T any](ctx context.Context, r *routes, all []T, object func(*T) strin
 	return out
 }
 
+// limitBeforeFilter returns the limit for reading a list that will be filtered for the caller,
+// so that the entries of others do not crowd out its own.
+func limitBeforeFilter(ctx context.Context, limit int) int {
+	if isLimited(ctx) {
+		return math.MaxInt
+	}
+	return limit
+}
+
 // ownStatus keeps the caller's services and problems. The counts remain those of the cluster.
 func (r *routes) ownStatus(ctx context.Context, s api.Status) api.Status {
 	if !isLimited(ctx) {
@@ -28,14 +38,34 @@ func (r *routes) ownStatus(ctx context.Context, s api.Status) api.Status {
 	s.Headroom = nil
 	s.LimitedTo, s.Plan.Rejected, s.Units, s.Audit = PrincipalOf(ctx).profiles(), "", nil, nil
 	s.Services = owned(ctx, r, s.Services, func(s *api.ServiceStatus) string { return "profile/" + s.Profile })
-	s.Problems, _ = listed(s.Problems, len(s.Problems), func(p *api.Problem) bool { return p.Code == "no_plan" || r.owns(ctx, p.Subject) })
-	for i := range s.Problems {
-		if p := &s.Problems[i]; !r.owns(ctx, p.FollowsFrom) {
-			p.FollowsFrom = ""
-		}
-	}
+	s.Problems = r.ownProblems(ctx, s.Problems)
 	s.OK = !slices.ContainsFunc(s.Problems, func(p api.Problem) bool { return p.Severity != "info" })
 	return s
+}
+
+// ownProblems keeps the caller's problems. Of several profiles that fail for the same reason, the
+// first one's text names all of them, so a group that includes other teams gets a text of its own.
+func (r *routes) ownProblems(ctx context.Context, all []api.Problem) (out []api.Problem) {
+	shared := map[string]bool{} // by the subject of the group's first problem
+	for _, p := range all {
+		if strings.HasPrefix(p.FollowsFrom, "profile/") && (!r.owns(ctx, p.Subject) || !r.owns(ctx, p.FollowsFrom)) {
+			shared[p.FollowsFrom] = true
+		}
+	}
+	for _, p := range all {
+		if p.Code != "no_plan" && !r.owns(ctx, p.Subject) {
+			continue
+		}
+		if strings.HasPrefix(p.Code, "serving_") && shared[cmp.Or(p.FollowsFrom, p.Subject)] {
+			name := strings.TrimPrefix(p.Subject, "profile/")
+			p.Text = name + " has no endpoint that is enabled and up. For details, run: meridian profile show " + name
+		}
+		if !r.owns(ctx, p.FollowsFrom) {
+			p.FollowsFrom = ""
+		}
+		out = append(out, p)
+	}
+	return out
 }
 
 func (r *routes) ownEvents(ctx context.Context, all []api.Event) []api.Event {

@@ -7,7 +7,7 @@ import (
 )
 
 // Limits bounds the resources that callers can use. A zero field selects the default,
-// which is given in parentheses.
+// which is given in parentheses. Requests, Streams and Plans apply separately to each team.
 type Limits struct {
 	Header      int           // request header size in bytes (16 KiB)
 	Body        int64         // request body size in bytes (64 KiB)

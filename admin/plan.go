@@ -184,14 +184,14 @@ func (r *routes) addPlanEdits() {
 // fewPlans limits how many plans are in memory concurrently. It runs before the request
 // body is read.
 func (r *routes) fewPlans(ctx huma.Context, next func(huma.Context)) {
-	select {
-	case r.plans <- struct{}{}:
-		defer func() { <-r.plans }()
-		next(ctx)
-	default:
+	release, err := r.plans.take(PrincipalOf(ctx.Context()))
+	if err != nil {
 		_, w := humago.Unwrap(ctx)
-		writeFault(w, api.Busy, fmt.Sprintf("the limit of %d concurrent plan requests has been reached", cap(r.plans)))
+		writeFault(w, api.Busy, err.Error())
+		return
 	}
+	defer release()
+	next(ctx)
 }
 
 // fewPlansIfLarge is fewPlans for operations that many may call. Only large bodies

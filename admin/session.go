@@ -39,18 +39,31 @@ type session struct {
 
 func newSessions() *sessions { return &sessions{} }
 
-// begin makes a session for a valid token. At the limit, the least recently
-// used one ends.
+// begin makes a session for a valid token. At the limit, the token with the most
+// sessions loses its least recently used one, so that one token cannot log out the others.
 func (s *sessions) begin(bearer, source string) (cookie string) {
 	cookie = rand.Text()
 	now := time.Now()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.live.Len() >= maxSessions {
-		s.live.Evict(nil)
+		s.evict(now)
 	}
 	s.live.Put(sha256.Sum256([]byte(cookie)), &session{bearer: bearer, source: source, csrf: rand.Text(), begun: now, used: now})
 	return cookie
+}
+
+// evict ends one session. The caller must hold s.mu.
+func (s *sessions) evict(now time.Time) {
+	if s.live.Evict(func(o *session) bool { return o.over(now) }) != nil {
+		return
+	}
+	count, most := map[string]int{}, 0
+	for _, o := range s.live.All() {
+		count[o.bearer]++
+		most = max(most, count[o.bearer])
+	}
+	s.live.Evict(func(o *session) bool { return count[o.bearer] == most })
 }
 
 func (o *session) over(now time.Time) bool {
