@@ -211,7 +211,7 @@ func withControl(ctx huma.Context, next func(huma.Context)) {
 }
 
 const (
-	maxReplays = 1024           // maximum number of stored results; the oldest are dropped
+	maxReplays = 1024           // maximum number of stored results
 	replayLife = 24 * time.Hour // how long a result is stored
 )
 
@@ -247,17 +247,33 @@ func (r *replays) begin(k replayKey, sum [sha256.Size]byte) (p *replay, fresh bo
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	now := time.Now()
-	for len(r.keys) > 0 && (len(r.keys) >= maxReplays || now.Sub(r.kept[r.keys[0]].at) > replayLife) {
+	for len(r.keys) > 0 && now.Sub(r.kept[r.keys[0]].at) > replayLife {
 		delete(r.kept, r.keys[0])
 		r.keys = r.keys[1:]
 	}
 	if p, ok := r.kept[k]; ok {
 		return p, false
 	}
+	if len(r.keys) >= maxReplays {
+		r.evict()
+	}
 	p = &replay{sum: sum, at: now, done: make(chan struct{})}
 	r.kept[k] = p
 	r.keys = append(r.keys, k)
 	return p, true
+}
+
+// evict drops the oldest result of the caller that has the most, so that one caller cannot
+// make the retries of others run twice. The caller must hold r.mu.
+func (r *replays) evict() {
+	count, most := map[Principal]int{}, 0
+	for _, k := range r.keys {
+		count[k.caller]++
+		most = max(most, count[k.caller])
+	}
+	i := slices.IndexFunc(r.keys, func(k replayKey) bool { return count[k.caller] == most })
+	delete(r.kept, r.keys[i])
+	r.keys = slices.Delete(r.keys, i, i+1)
 }
 
 // end stores a result. If the request was rejected, it drops the entry so that the

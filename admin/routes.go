@@ -32,8 +32,8 @@ type routes struct {
 	log     *slog.Logger
 	closing <-chan struct{} // ends event streams; Server closes it
 	probes  chan struct{}   // limits probes on demand
-	streams chan struct{}   // limits event streams
-	plans   chan struct{}   // limits plans that are being received
+	streams *slots          // limits event streams
+	plans   *slots          // limits plans that are being received
 	large   map[string]bool // operations whose body may be a plan, as "PUT /v1/plan"
 	replays *replays
 	trail   *trail
@@ -62,7 +62,7 @@ func newHandler(o Options, m *metrics, closing <-chan struct{}, gate *gate) (htt
 	}
 	mux.HandleFunc("/", noRoute(mux))
 	g := &guard{
-		limits: o.Limits, large: r.large, metrics: m, log: o.Logger, slots: make(chan struct{}, o.Limits.Requests),
+		limits: o.Limits, large: r.large, metrics: m, log: o.Logger, slots: newSlots(o.Limits.Requests, "concurrent requests"),
 		gate: gate, trail: r.trail, rates: newRates(float64(o.Limits.Changes), o.Limits.ChangeBurst), resumed: o.Resumed,
 	}
 	return g.wrap(mux), nil
@@ -79,8 +79,8 @@ func metricsHandler(o Options) http.Handler {
 func newRoutes(o Options, m *metrics, closing <-chan struct{}, mux *http.ServeMux) *routes {
 	r := &routes{
 		sources: o.Sources, limits: o.Limits, metrics: m, log: o.Logger, closing: closing,
-		probes: make(chan struct{}, o.Limits.Probes), streams: make(chan struct{}, o.Limits.Streams),
-		plans: make(chan struct{}, o.Limits.Plans), large: map[string]bool{}, replays: newReplays(),
+		probes: make(chan struct{}, o.Limits.Probes), streams: newSlots(o.Limits.Streams, "open event streams"),
+		plans: newSlots(o.Limits.Plans, "concurrent plan requests"), large: map[string]bool{}, replays: newReplays(),
 		huma: humago.New(mux, humaConfig(o.Redactor)), audit: o.Audit, trail: newTrail(o.Audit, m),
 	}
 	r.huma.UseMiddleware(withPlainAccept, r.withRole)
