@@ -126,7 +126,7 @@ func (k *counter) entry() usageEntry {
 
 // Limits on the reports that are accepted from peers.
 const (
-	maxPeers = 64
+	maxPeers = 512 // as many nodes as a cluster can have
 	maxNode  = 255
 )
 

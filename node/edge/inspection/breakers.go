@@ -12,7 +12,6 @@ import (
 	"meridian/cluster/intent"
 	"meridian/gateway/backend/breaker"
 	"meridian/node/members"
-	"meridian/node/members/nodereport"
 )
 
 // BreakerRow returns the state of this gateway's circuit breakers, encoded for the
@@ -32,7 +31,6 @@ func (in *Inspector) Breakers(context.Context) (api.Breakers, error) {
 	}
 	now := time.Now()
 	reports := in.opts.Peers.Reports()
-	reports[in.opts.Peers.ID()] = members.Report{Report: nodereport.Report{Breakers: in.BreakerRow(now)}, LastSeen: now}
 	var out api.Breakers
 	for _, r := range in.opts.Peers.Registered() {
 		if !r.Has(intent.RoleGateway) || r.State == intent.Left {
@@ -40,6 +38,9 @@ func (in *Inspector) Breakers(context.Context) (api.Breakers, error) {
 		}
 		received, known := reports[r.ID]
 		news, open := breakersIn(&received, now, known)
+		if r.ID == in.opts.Peers.ID() && in.opts.APIs.Pipeline() != nil {
+			news, open = in.ownBreakers(now)
+		}
 		news.Node, news.Location = r.Name, string(r.Place)
 		for i := range open {
 			open[i].Node, open[i].Location = news.Node, news.Location
@@ -71,13 +72,21 @@ func breakersIn(h *members.Report, now time.Time, known bool) (news api.BreakerN
 		news.Problem = "the node is unreachable, so its last report is shown"
 	}
 	news.Shown, news.Omitted = len(row.Entries), row.Omitted
-	for i := range row.Entries {
-		e := &row.Entries[i]
-		open = append(open, api.OpenBreaker{
-			Backend: e.Backend, Disabled: e.Disabled, AgeSeconds: news.AgeSeconds, Breaker: showBreaker(&e.Status),
-		})
+	return news, showEntries(row.Entries, news.AgeSeconds)
+}
+
+// ownBreakers is like breakersIn for this gateway. It includes those that do not fit into its report.
+func (in *Inspector) ownBreakers(now time.Time) (api.BreakerNews, []api.OpenBreaker) {
+	all := slices.DeleteFunc(in.opts.APIs.Pipeline().Backends().Breakers(now), func(e breaker.Entry) bool { return e.Normal() })
+	return api.BreakerNews{At: api.Instant(now), Shown: len(all)}, showEntries(all, 0)
+}
+
+func showEntries(entries []breaker.Entry, ageSeconds float64) (out []api.OpenBreaker) {
+	for i := range entries {
+		e := &entries[i]
+		out = append(out, api.OpenBreaker{Backend: e.Backend, Disabled: e.Disabled, AgeSeconds: ageSeconds, Breaker: showBreaker(&e.Status)})
 	}
-	return news, open
+	return out
 }
 
 func showBreaker(s *breaker.Status) api.Breaker {

@@ -21,12 +21,25 @@ const (
 )
 
 // OwnOutliers lists the pool members that this gateway avoids or would avoid, for the node's report.
-func (in *Inspector) OwnOutliers() (out []nodereport.Outlier) {
+// If there are too many, the last one says how many more this node's own status shows.
+func (in *Inspector) OwnOutliers() []nodereport.Outlier { return firstOutliers(in.allOutliers()) }
+
+func firstOutliers(all []nodereport.Outlier) []nodereport.Outlier {
+	if len(all) <= maxOutliers {
+		return all
+	}
+	note := fmt.Sprintf(" (the node's own status shows %s)", api.Counted(len(all)-maxOutliers, "more outlier"))
+	last := &all[maxOutliers-1]
+	last.Text = nodereport.Cut(last.Text, maxOutlierText-len(note)) + note
+	return all[:maxOutliers]
+}
+
+func (in *Inspector) allOutliers() (out []nodereport.Outlier) {
 	if in.opts.APIs.Pipeline() == nil {
 		return nil
 	}
 	for _, o := range in.opts.APIs.Pipeline().Backends().Outliers() {
-		if o.Avoided() && len(out) < maxOutliers {
+		if o.Avoided() {
 			out = append(out, nodereport.Outlier{Backend: o.Backend, Text: nodereport.Cut(o.String(), maxOutlierText)})
 		}
 	}
@@ -36,14 +49,14 @@ func (in *Inspector) OwnOutliers() (out []nodereport.Outlier) {
 // OutlierProblems returns one problem for each backend that is an outlier at some gateway.
 func (in *Inspector) OutlierProblems(now time.Time) (out []api.Problem) {
 	reports := in.opts.Peers.Reports()
-	reports[in.opts.Peers.ID()] = members.Report{Report: nodereport.Report{Outliers: in.OwnOutliers()}, LastSeen: now}
+	reports[in.opts.Peers.ID()] = members.Report{Report: nodereport.Report{Outliers: in.allOutliers()}, LastSeen: now}
 	listed := map[string]bool{}
 	for _, r := range in.opts.Peers.Registered() {
 		h := reports[r.ID]
 		if r.State == intent.Left || now.Sub(h.LastSeen) >= members.ContactTime {
 			continue
 		}
-		for _, o := range h.Outliers[:min(len(h.Outliers), maxOutliers)] {
+		for _, o := range h.Outliers {
 			if !listed[o.Backend] {
 				listed[o.Backend] = true
 				out = append(out, api.Problem{

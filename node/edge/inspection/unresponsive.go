@@ -19,7 +19,14 @@ const (
 
 // OwnUnresponsive lists the backends that do not respond to this gateway, for the
 // node's report. The backends with the most failed attempts come first.
-func (in *Inspector) OwnUnresponsive(now time.Time) (out []nodereport.Unreachable) {
+func (in *Inspector) OwnUnresponsive(now time.Time) []nodereport.Unreachable {
+	all := in.allUnresponsive(now)
+	return all[:min(len(all), maxUnresponsive)]
+}
+
+// allUnresponsive includes the backends that do not fit into the report. The other nodes learn
+// of those from this node's problems.
+func (in *Inspector) allUnresponsive(now time.Time) (out []nodereport.Unreachable) {
 	if in.opts.APIs.Pipeline() == nil {
 		return nil
 	}
@@ -31,14 +38,14 @@ func (in *Inspector) OwnUnresponsive(now time.Time) (out []nodereport.Unreachabl
 		})
 	}
 	slices.SortStableFunc(out, func(a, b nodereport.Unreachable) int { return cmp.Compare(b.Attempts, a.Attempts) })
-	return out[:min(len(out), maxUnresponsive)]
+	return out
 }
 
 // Unresponsive returns the unresponsive backends of every gateway that has reported
 // recently, by node name and then by lower-case backend name.
 func (in *Inspector) Unresponsive(now time.Time) map[string]map[string]nodereport.Unreachable {
 	reports := in.opts.Peers.Reports()
-	reports[in.opts.Peers.ID()] = members.Report{Report: nodereport.Report{Unresponsive: in.OwnUnresponsive(now)}, LastSeen: now}
+	reports[in.opts.Peers.ID()] = members.Report{Report: nodereport.Report{Unresponsive: in.allUnresponsive(now)}, LastSeen: now}
 	out := map[string]map[string]nodereport.Unreachable{}
 	for _, r := range in.opts.Peers.Registered() {
 		if h := reports[r.ID]; r.Has(intent.RoleGateway) && r.State != intent.Left && now.Sub(h.LastSeen) < members.ContactTime {
@@ -53,7 +60,7 @@ func (in *Inspector) Unresponsive(now time.Time) map[string]map[string]noderepor
 func UnresponsiveIn(h *members.Report, now time.Time) map[string]nodereport.Unreachable {
 	out := map[string]nodereport.Unreachable{}
 	age := max(0, now.Sub(h.LastSeen)).Milliseconds()
-	for _, s := range h.Unresponsive[:min(len(h.Unresponsive), maxUnresponsive)] {
+	for _, s := range h.Unresponsive {
 		s.LastMs = clampMillis(clampMillis(s.LastMs) + age)
 		s.SinceMs = max(clampMillis(clampMillis(s.SinceMs)+age), s.LastMs)
 		s.Why = nodereport.Cut(s.Why, maxReason)
