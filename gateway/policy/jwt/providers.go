@@ -182,6 +182,7 @@ type Outage struct {
 	Err     error
 	HasKeys bool // earlier keys are still in use
 	Unsaved bool // the keys were fetched, but are not in the Store
+	Planned bool // the URL is in the plan, and was not computed from a request
 }
 
 // Outages returns the providers with a recent failure. The planned ones come first.
@@ -194,6 +195,7 @@ func (v *Verifier) Outages(now time.Time) []Outage {
 		switch o := (Outage{URL: WithoutQuery(url), Err: cmp.Or(p.err, p.saveErr), HasKeys: p.set != nil, Unsaved: p.err == nil}); {
 		case o.Err == nil:
 		case p.planned:
+			o.Planned = true
 			planned = append(planned, o)
 		case now.Sub(p.attempted) < refreshAge:
 			others = append(others, o)

@@ -2,13 +2,15 @@ package apiserver
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"meridian/admin/api"
+	"meridian/gateway/policy/jwt"
 )
 
-// maxProviderProblems limits the problems about identity providers, whose URLs a policy may
-// compute from the request.
+// maxProviderProblems limits the problems about identity providers whose URLs a policy has
+// computed from the request.
 const maxProviderProblems = 10
 
 // RefreshKeys applies the signing keys that other nodes have sent, and starts the fetches that
@@ -20,9 +22,35 @@ func (s *Server) RefreshKeys() {
 }
 
 // providerProblems reports the identity providers whose signing keys cannot be fetched.
-func (s *Server) providerProblems() (out []api.Problem) {
-	outages := s.verifier.Outages(time.Now())
-	for _, o := range outages[:min(len(outages), maxProviderProblems)] {
+func (s *Server) providerProblems() []api.Problem {
+	outages, omitted := reportedOutages(s.verifier.Outages(time.Now()))
+	out := outageProblems(outages)
+	if omitted > 0 {
+		out[len(out)-1].Text += fmt.Sprintf(" (and %s whose URL is computed)", api.Counted(omitted, "more provider"))
+	}
+	return out
+}
+
+// reportedOutages keeps all providers of the plan. Of the others, it prefers those without keys.
+func reportedOutages(all []jwt.Outage) (out []jwt.Outage, omitted int) {
+	var withoutKeys, withKeys []jwt.Outage
+	for _, o := range all {
+		switch {
+		case o.Planned:
+			out = append(out, o)
+		case o.HasKeys:
+			withKeys = append(withKeys, o)
+		default:
+			withoutKeys = append(withoutKeys, o)
+		}
+	}
+	computed := slices.Concat(withoutKeys, withKeys)
+	omitted = max(0, len(computed)-maxProviderProblems)
+	return append(out, computed[:len(computed)-omitted]...), omitted
+}
+
+func outageProblems(outages []jwt.Outage) (out []api.Problem) {
+	for _, o := range outages {
 		if o.Unsaved {
 			out = append(out, api.Problem{
 				Severity: "warning", Code: "jwt_keys_not_saved", Subject: "provider/" + o.URL,
