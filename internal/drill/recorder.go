@@ -120,12 +120,12 @@ func (r *Recorder) Log() NodeLog {
 }
 
 func (r *Recorder) mark(m Mark) bool {
-	limit := maxMarks
-	if m.Kind == SignalRed { // a flapping signal must leave room for the end of the drill
-		limit -= maxPinned
-	}
-	if len(r.log.Marks) >= limit {
-		return false
+	if len(r.log.Marks) >= maxMarks {
+		red := slices.IndexFunc(r.log.Marks, func(m Mark) bool { return m.Kind == SignalRed })
+		if m.Kind == SignalRed || red < 0 {
+			return false
+		}
+		r.log.Marks = slices.Delete(r.log.Marks, red, red+1) // a flapping signal must not hide the end of the drill
 	}
 	r.log.Marks = append(r.log.Marks, m)
 	return true

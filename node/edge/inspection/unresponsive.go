@@ -45,10 +45,13 @@ func (in *Inspector) allUnresponsive(now time.Time) (out []nodereport.Unreachabl
 // recently, by node name and then by lower-case backend name.
 func (in *Inspector) Unresponsive(now time.Time) map[string]map[string]nodereport.Unreachable {
 	reports := in.opts.Peers.Reports()
-	reports[in.opts.Peers.ID()] = members.Report{Report: nodereport.Report{Unresponsive: in.allUnresponsive(now)}, LastSeen: now}
 	out := map[string]map[string]nodereport.Unreachable{}
 	for _, r := range in.opts.Peers.Registered() {
-		if h := reports[r.ID]; r.Has(intent.RoleGateway) && r.State != intent.Left && now.Sub(h.LastSeen) < members.ContactTime {
+		switch h := reports[r.ID]; {
+		case !r.Has(intent.RoleGateway) || r.State == intent.Left:
+		case r.ID == in.opts.Peers.ID():
+			out[r.Name] = byBackend(in.allUnresponsive(now), 0)
+		case now.Sub(h.LastSeen) < members.ContactTime:
 			out[r.Name] = UnresponsiveIn(&h, now)
 		}
 	}
@@ -58,9 +61,13 @@ func (in *Inspector) Unresponsive(now time.Time) map[string]map[string]noderepor
 // UnresponsiveIn lists the unresponsive backends in a report, with times
 // relative to now.
 func UnresponsiveIn(h *members.Report, now time.Time) map[string]nodereport.Unreachable {
+	return byBackend(h.Unresponsive[:min(len(h.Unresponsive), maxUnresponsive)], max(0, now.Sub(h.LastSeen)).Milliseconds())
+}
+
+// byBackend indexes a list that was made age milliseconds ago.
+func byBackend(list []nodereport.Unreachable, age int64) map[string]nodereport.Unreachable {
 	out := map[string]nodereport.Unreachable{}
-	age := max(0, now.Sub(h.LastSeen)).Milliseconds()
-	for _, s := range h.Unresponsive {
+	for _, s := range list {
 		s.LastMs = clampMillis(clampMillis(s.LastMs) + age)
 		s.SinceMs = max(clampMillis(clampMillis(s.SinceMs)+age), s.LastMs)
 		s.Why = nodereport.Cut(s.Why, maxReason)
