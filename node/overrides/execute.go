@@ -153,7 +153,7 @@ func (o *Overrides) accept(ctx context.Context, commands []intent.Command, t api
 	}
 	switch {
 	case t.DryRun:
-		out.Noop, out.Answers = len(drafts) == 0, o.preview(l, before.With(drafts, id))
+		out.Noop, out.Answers = len(drafts) == 0, safety.OnlyProfiles(o.preview(l, before.With(drafts, id)), t.Profiles)
 		return nil, out, nil
 	case len(drafts) == 0:
 		out.Noop = true

@@ -7,7 +7,6 @@ import (
 	"meridian/cluster/intent"
 	"meridian/configs"
 	"meridian/node/current"
-	"meridian/node/current/safety"
 	"meridian/node/plans/resource"
 	"meridian/node/plans/scope"
 )
@@ -105,15 +104,6 @@ func (pl *Plans) compileProposal(before *current.Live, p proposal, v intent.Plan
 // isShared reports whether the outcome of p concerns all operators. A team's edit that is held is
 // only refused, and one that succeeds does not settle the plan that is held for someone else.
 func (p proposal) isShared() bool { return len(p.profiles) == 0 }
-
-// ownChanges removes the profiles of other teams from a summary. They can change because they nest
-// one of the given profiles.
-func (pl *Plans) ownChanges(d *api.AnswerChanges, profiles []string) *api.AnswerChanges {
-	if len(profiles) == 0 {
-		return d
-	}
-	return safety.OnlyProfiles(d, func(name string) bool { return pl.Owns(profiles, "profile/"+name) })
-}
 
 func notPermitted(by string, profiles []string, err error) error {
 	return api.Errorf(api.NotPermitted, "%s is limited to %s: %v", by, strings.Join(profiles, ", "), err)

@@ -281,7 +281,7 @@ func (pl *Plans) submitLocked(ctx context.Context, p proposal, t api.ChangeOptio
 func (pl *Plans) describeCommitted(out *api.Change, diff api.AnswerChanges, profiles []string) {
 	after := pl.current.Load()
 	out.ID, out.Value = "plan-"+ShowVersion(after.Version).Text, ShowVersion(after.Version).Text
-	out.Answers = pl.ownChanges(&diff, profiles)
+	out.Answers = safety.OnlyProfiles(&diff, profiles)
 	for _, h := range pl.overriddenSettings(after, after.Generation) {
 		if len(profiles) > 0 && !pl.Owns(profiles, h.Object) {
 			continue
@@ -306,7 +306,7 @@ func (pl *Plans) dryRun(ctx context.Context, before *current.Live, p proposal, o
 	if err != nil {
 		return api.Errorf(api.Invalid, "%s", Reason(err))
 	}
-	out.Value, out.Answers = ShowVersion(g.Version).Text, pl.ownChanges(safety.Compare(before, g), p.profiles)
+	out.Value, out.Answers = ShowVersion(g.Version).Text, safety.OnlyProfiles(safety.Compare(before, g), p.profiles)
 	for _, d := range pl.runSafetyChecks(ctx, before, g, p.bypass, true) {
 		out.Notes = append(out.Notes, fmt.Sprintf("this plan would be held by %s: %s", d.Rule, d.Text))
 	}

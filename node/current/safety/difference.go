@@ -56,10 +56,16 @@ func CompareSnapshots(before *current.Live, g *current.Generation, after *routin
 	return d
 }
 
-// OnlyProfiles returns a copy of d with only the profiles for which keep is true.
-func OnlyProfiles(d *api.AnswerChanges, keep func(name string) bool) *api.AnswerChanges {
+// OnlyProfiles returns d for a caller that is limited to profiles, or unchanged if there are none.
+// The profiles of other teams can change too, because they may nest the caller's.
+func OnlyProfiles(d *api.AnswerChanges, profiles []string) *api.AnswerChanges {
+	if len(profiles) == 0 {
+		return d
+	}
 	out := *d
-	out.Profiles = slices.DeleteFunc(slices.Clone(d.Profiles), func(p api.ProfileChange) bool { return !keep(p.Name) })
+	out.Profiles = slices.DeleteFunc(slices.Clone(d.Profiles), func(p api.ProfileChange) bool {
+		return !slices.Contains(profiles, p.Name)
+	})
 	if len(out.Profiles) < len(d.Profiles) {
 		out.Text = textOf(&out)
 	}
