@@ -106,7 +106,7 @@ func (c *compiler) step(e *element) (step, bool) {
 		}
 	}
 	s.flow, c.flow = c.flow, nil
-	s.reads = c.reads
+	s.reads, s.variable = c.reads, resultVariable(e.name, t)
 	if c.missing != "" {
 		s.run, s.flow = refuseWithout(c.missing), endFlow
 		s.needs = []Dependency{{Kind: NeedsSecret, Name: c.missing}}
@@ -286,7 +286,7 @@ func (c *compiler) compile(t *term, p part) *term {
 	for _, w := range program.Warnings() {
 		c.warn(t.src, p.code.at+text.origin(w.At), "%s", w.Message)
 	}
-	c.reads = append(c.reads, program.Reads()...)
+	c.noteExpressionReads(program)
 	c.regions(t, p.code, text)
 	c.absent(t, p.code, text)
 	return t

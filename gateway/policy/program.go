@@ -23,6 +23,9 @@ type step struct {
 	flow  flow // nil if the element does not affect the choice of a backend
 
 	reads expr.Reads // excludes what nested steps read
+
+	variable   string // the variable in which it stores its result, if that is a constant
+	errorsOnly bool   // it is in a branch that no response with status 200 or 206 takes
 }
 
 // Tree is one compiled document: the steps of each section.
@@ -79,6 +82,8 @@ type Program struct {
 	reads             expr.Reads // everything that the policies may read
 	inputs            expr.Reads // the part of reads that can affect a successful response
 	corsUsesVariables bool
+
+	bodies *bodyUses // nil if no policy reads a body
 }
 
 // Link joins the documents that apply to a request, outermost scope first; nil

@@ -24,6 +24,8 @@ func libraries() []library {
 		{path: "github.com/farsightsec/golang-framestream", in: "node/dns/querylog"},
 		{path: "google.golang.org/protobuf/proto", in: "node/dns/querylog"},
 		{path: "github.com/oschwald/maxminddb-golang", in: "routing/geo"},
+		{path: "github.com/andybalholm/brotli", in: "gateway/policy/coding"},
+		{path: "github.com/klauspost/compress", in: "gateway/policy/coding"},
 		{path: "github.com/osteele/liquid", in: "gateway/policy/liquid"},
 		{path: "github.com/danielgtaylor/huma", in: "admin"},
 		{path: "go.yaml.in/yaml", in: "configs cmd/meridian internal/kube"},

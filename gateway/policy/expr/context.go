@@ -35,6 +35,7 @@ type Context struct {
 	Tracing      bool               // context.Tracing
 	Trace        func(text string)  // implements context.Trace; may be nil
 	Memory       *membudget.Account // account charged for bodies and allocations; nil if there is no limit
+	Encoded      EncodedBodies
 
 	metered bool    // true during an evaluation whose allocations count against Memory
 	scratch int     // bytes reserved by the running evaluation
