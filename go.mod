@@ -3,6 +3,7 @@ module meridian
 go 1.26.0
 
 require (
+	github.com/andybalholm/brotli v1.3.0 // decodes br bodies for policies
 	github.com/chromedp/cdproto v0.0.0-20250724212937-08a3db8b4327 // tests: Chrome DevTools Protocol types
 	github.com/chromedp/chromedp v0.14.2 // tests: controls the browser that tests the dashboard
 	github.com/danielgtaylor/huma/v2 v2.37.2 // the admin API, with OpenAPI 3.1 made from Go types
@@ -16,6 +17,7 @@ require (
 	github.com/hashicorp/go-msgpack/v2 v2.1.5 // validates gossip messages before memberlist decodes them
 	github.com/hashicorp/memberlist v0.7.0 // gossip (SWIM with Lifeguard), wrapped by package cluster
 	github.com/jmespath/go-jmespath v0.4.0 // evaluates the --query flag
+	github.com/klauspost/compress v1.20.1 // decodes zstd bodies for policies
 	github.com/maxmind/mmdbwriter v1.2.0 // tests: writes .mmdb files
 	github.com/maypok86/otter/v2 v2.4.0 // the in-memory cache for responses and values
 	github.com/mholt/acmez/v3 v3.1.7 // the ACME client

@@ -10,6 +10,9 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/andybalholm/brotli"
+	"github.com/klauspost/compress/zstd"
 )
 
 const hideSecret = `<find-and-replace from="secret" to="hidden"/>`
@@ -18,8 +21,13 @@ func compress(codings, text string) string {
 	for name := range strings.SplitSeq(codings, ", ") {
 		var b strings.Builder
 		var w io.WriteCloser = gzip.NewWriter(&b)
-		if name == "deflate" {
+		switch name {
+		case "deflate":
 			w = zlib.NewWriter(&b)
+		case "br":
+			w = brotli.NewWriterLevel(&b, 1)
+		case "zstd":
+			w, _ = zstd.NewWriter(&b, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderConcurrency(1))
 		}
 		_, _ = io.WriteString(w, text)
 		_ = w.Close()
@@ -70,9 +78,14 @@ func TestCompressedBodies(t *testing.T) {
 		{call + `<set-body>@(((IResponse)context.Variables["r"]).Body.As<string>())</set-body>`, "a secret", `"1"`},
 		{call + `<return-response response-variable-name="r"/>`, "", `"1"`},
 		{`<set-variable name="v" value="@(context.Request.Body.As<string>(true))"/>`, "", `"1"`},
+		{`<set-body>@(context.Request.Body.As<byte[]>())</set-body>`, "", `"1"`},
+		{`<outbound><set-body>@(context.Response.Body.As<byte[]>())</set-body></outbound>`, "", `"1"`},
+		{`<return-response><set-body>@(context.Request.Body.As<byte[]>())</set-body></return-response>`, "", ""},
+		{call + `<set-body>@(((IResponse)context.Variables["r"]).Body.As<byte[]>())</set-body>`, "", `"1"`},
+		{`<set-body>@(Encoding.UTF8.GetString(context.Request.Body.As<byte[]>()))</set-body>`, "a secret", `"1"`},
 		{`<outbound><find-and-replace from="absent" to=""/></outbound>`, "", `"1"`},
 	} {
-		for _, codings := range []string{"GZIP", "deflate", "deflate, gzip"} {
+		for _, codings := range []string{"GZIP", "deflate", "br", "zstd", "deflate, gzip", "zstd, br"} {
 			body := compress(codings, "a secret")
 			want := [3]string{c.want, "", c.etag}
 			if c.want == "" {
@@ -86,24 +99,48 @@ func TestCompressedBodies(t *testing.T) {
 	}
 }
 
-func TestUndecodableBodiesAreRefused(t *testing.T) {
-	const catches = `<set-variable name="v" value="@{try { return context.Request.Body.As<string>(true); } catch { return ""; }}"/>`
+func TestChecksRefuseUndecodableBodies(t *testing.T) {
+	const (
+		text    = `context.Request.Body.As<string>(true)`
+		catches = `@{try { return ` + text + `.Contains("secret"); } catch { return false; }}`
+		refuse  = `<return-response><set-status code="403"/></return-response>`
+	)
+	when := func(condition, steps string) string {
+		return `<choose><when condition="` + condition + `">` + steps + `</when></choose>`
+	}
+	set := func(name, value string) string { return `<set-variable name="` + name + `" value="` + value + `"/>` }
+	checks := []string{
+		hideSecret,
+		when(catches, refuse),
+		when(`@(Encoding.UTF8.GetString(context.Request.Body.As<byte[]>(true)).Contains("secret"))`, refuse),
+		set("a", catches) + set("B.b", `@(context.Variables["a"])`) + when(`@((bool)context.Variables["B.b"])`, refuse),
+		when(catches, set("a", "1")) + when(`@(context.Variables.ContainsKey("a"))`, refuse),
+		when(catches, set("a", "1")) + when(`@(context.Variables.Count > 0)`, refuse),
+		`<send-request response-variable-name="r"><set-url>BACKEND</set-url><set-body>@(` + text + `)</set-body></send-request>` +
+			`<return-response response-variable-name="r"/>`,
+	}
 	for _, c := range []struct {
 		codings, body     string
 		request, response int
 	}{
-		{"br", "secret", 415, 502},
-		{"zstd, gzip", compress("gzip", "secret"), 415, 502},
+		{"snappy", "secret", 415, 502},
+		{"compress, gzip", compress("gzip", "secret"), 415, 502},
+		{"br", "secret", 400, 502},
+		{"br", compress("br", "a") + "secret", 400, 502},
+		{"zstd", compress("zstd", "a") + "secret", 400, 502},
+		{"zstd", "\x28\xb5\x2f\xfd\x00\x88\x09\x00\x00a", 400, 502}, // a window of 128 MiB
+		{"br, gzip", compress("gzip", ""), 400, 502},
 		{"gzip, gzip, gzip, gzip", compress("gzip, gzip, gzip, gzip", "secret"), 415, 502},
 		{"gzip", "secret", 400, 502},
 		{"gzip", compress("gzip", "secret")[:20], 400, 502},
 		{"deflate", compress("deflate", "a") + "secret", 400, 502},
 		{"gzip, gzip", compress("gzip, gzip", strings.Repeat("a", 5<<20)), 500, 500},
 	} {
-		for sections, want := range map[string]int{
-			hideSecret: c.request, catches: c.request, `<outbound>` + hideSecret + `</outbound>`: c.response,
-			`<forward-request buffer-request-body="true"/>`: 200,
-		} {
+		wants := map[string]int{`<outbound>` + hideSecret + `</outbound>`: c.response}
+		for _, check := range checks {
+			wants[check] = c.request
+		}
+		for sections, want := range wants {
 			if got := postThrough(t, sections, http.Header{"Content-Encoding": {c.codings}}, c.body, echoEncoded); got.status != want {
 				t.Errorf("%s, %s: got %d %.80q; want %d", sections, c.codings, got.status, got.body, want)
 			}
@@ -150,12 +187,27 @@ func TestClientRangeCannotEvadeFilter(t *testing.T) {
 	}
 }
 
+// onStatus runs steps if the status of the response passes a comparison.
+func onStatus(comparison, steps string) string {
+	return `<choose><when condition="@(context.Response.StatusCode ` + comparison + `)">` + steps + `</when></choose>`
+}
+
 func TestBackendIsAskedForReadableBody(t *testing.T) {
 	for _, c := range []struct{ inbound, outbound, want string }{
 		{"", hideSecret, "200 gzip: a hidden"},
 		{"", `<set-body>@{var r = context.Response; return r.Body.As<string>();}</set-body>`, "200 gzip: a secret"},
 		{"", `<set-body>done</set-body>`, "200 br, gzip, zstd: done"},
-		{"", `<trace source="s"><message>@(context.Response.Body.As<string>(true))</message></trace>`, "206 gzip: a sec"},
+		{"", `<trace source="s"><message>@(context.Response.Body.As<string>(true))</message></trace>`, "206 br, gzip, zstd: a sec"},
+		{"", onStatus("== 500", hideSecret), "206 br, gzip, zstd: a sec"},
+		{"", onStatus("< 400", "</when><when condition=\"true\">"+hideSecret), "206 br, gzip, zstd: a sec"},
+		{"", onStatus(">= 400", `<set-status code="502"/>`+hideSecret), "206 br, gzip, zstd: a sec"},
+		{"", onStatus(`== 500 && context.Response.Body.As<string>(true) == ""`, hideSecret), "206 br, gzip, zstd: a sec"},
+		{"", onStatus("== 200", hideSecret), "200 gzip: a hidden"},
+		{"", onStatus(`== 500 || context.Response.Headers.ContainsKey("Offered")`, hideSecret), "200 gzip: a hidden"},
+		{"", onStatus(`== 500 || context.Api.Name != ""`, hideSecret), "200 gzip: a hidden"},
+		{`<set-variable name="v" value="1"/>`, onStatus(`== 500 || context.Variables.ContainsKey("v")`, hideSecret), "200 gzip: a hidden"},
+		{"", `<set-status code="500"/>` + onStatus("== 500", hideSecret), "500 gzip: a hidden"},
+		{"", `<set-variable name="v" value="@(context.Response.Body.As<string>())"/><set-body>@(context.Variables["v"])</set-body>`, "200 gzip: a secret"},
 		{hideSecret, `<set-variable name="v" value="@(context.Response != null)"/>`, "206 br, gzip, zstd: a sec"},
 		{`<set-header name="Range"><value>bytes=0-2</value></set-header>`, hideSecret, "206 gzip: a s"},
 		{`<set-header name="X-Range"><value>bytes=0-2</value></set-header>`, hideSecret, "502"},

@@ -28,7 +28,7 @@ func compileChoose(c *compiler, e *element, _ terms) runner {
 		return nil
 	}
 	out := &choose{}
-	last := false
+	last, remaining := false, successStatuses()
 	for i, child := range e.children {
 		if !c.room(child) {
 			return nil
@@ -39,10 +39,13 @@ func compileChoose(c *compiler, e *element, _ terms) runner {
 		if child.name == "otherwise" {
 			last = true
 			out.otherwise = c.branch(child, "otherwise", nil).steps
+			c.markErrorsOnly(out.otherwise, nil, remaining)
 			continue
 		}
 		when := []attr{{name: "condition", required: true, code: true, want: wantBool}}
-		out.branches = append(out.branches, c.branch(child, fmt.Sprintf("when[%d]", i+1), when))
+		b := c.branch(child, fmt.Sprintf("when[%d]", i+1), when)
+		out.branches = append(out.branches, b)
+		remaining = c.markErrorsOnly(b.steps, b.condition, remaining)
 	}
 	if len(out.branches) == 0 {
 		c.refuse(e.src, e.at, "<choose> must contain at least one <when>")
@@ -58,6 +61,33 @@ func (c *compiler) branch(e *element, name string, table []attr) branch {
 	t, _ := c.terms(e, table)
 	c.noText(e)
 	return branch{condition: t["condition"], line: e.src.position(e.at).Line, steps: c.steps(e.children)}
+}
+
+// markErrorsOnly marks the steps of the branch that was just compiled if responses with the given
+// statuses cannot take it. It returns the statuses that can reach the next branch. condition is nil
+// for <otherwise>.
+func (c *compiler) markErrorsOnly(steps []step, condition *term, statuses []int) (remaining []int) {
+	taken := false
+	for _, status := range statuses {
+		isTrue, known := condition.forStatus(status)
+		taken = taken || isTrue || !known
+		if !isTrue {
+			remaining = append(remaining, status)
+		}
+	}
+	for i := len(c.inner) - len(steps); i < len(c.inner); i++ {
+		c.inner[i].errorsOnly = !taken
+	}
+	return remaining
+}
+
+// forStatus evaluates a condition that may depend only on the status of the response.
+func (t *term) forStatus(status int) (isTrue, known bool) {
+	if t == nil || t.program == nil || !t.program.Reads().Names("context.Response.StatusCode") {
+		return false, false
+	}
+	v, known := t.program.EvalForStatus(status)
+	return known && v.IsTrue(), known
 }
 
 func (o *choose) run(ctx context.Context, r *run) error {

@@ -14,7 +14,8 @@
 // immutable and safe for concurrent use; per-request state is in an Exchange.
 // Program.Destinations finds the backends that a Program can select, without running a
 // request. Each step records the parts of context that it reads (reads.go), which determine
-// cache keys, and the codings and ranges that a backend may send.
+// cache keys. What the steps do with a body (bodyuse.go) determines the codings and ranges that a
+// backend may send, and whether a body that cannot be decoded is refused.
 //
 // Each policy element is one catalogue entry that defines its attributes and behaviour.
 // Related elements share a file. If a value cannot be evaluated, its term panics with

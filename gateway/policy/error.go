@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"meridian/gateway/policy/coding"
 	"meridian/gateway/policy/expr"
 )
 
@@ -29,7 +30,7 @@ func (r *run) blame(err error) {
 		last.Reason, last.Message = ReasonUnreadableBody, evaluation.Message
 		failure = &Failure{Reason: last.Reason, Message: last.Message, Text: last.Message, Status: evaluation.Status}
 		if failure.Status == http.StatusUnsupportedMediaType {
-			failure.Header = http.Header{"Accept-Encoding": {"gzip, deflate"}} // RFC 9110 §12.5.3
+			failure.Header = http.Header{"Accept-Encoding": {coding.Names}} // RFC 9110 §12.5.3
 		}
 	case errors.As(err, &evaluation):
 		last.Reason, last.Message = ReasonExpression, "Expression evaluation failed. "+evaluation.Message

@@ -30,7 +30,12 @@ func compileEventHub(c *compiler, e *element, t terms) runner {
 	return func(_ context.Context, r *run) error {
 		event := eventlog.Event{
 			Time: r.now(), Logger: logger, Region: r.x.Deployment.Region, API: r.x.API.ID, RequestID: r.x.RequestID,
-			PartitionID: id.text(r), PartitionKey: key.text(r), Message: message.text(r),
+			PartitionID: id.text(r), PartitionKey: key.text(r),
+		}
+		if err := performed(func() error { event.Message = message.text(r); return nil }); r.excuses(r.step, err) {
+			event.Message = "The message could not be evaluated, because the body is partial or cannot be decoded."
+		} else if err != nil {
+			return err
 		}
 		if r.x.DryRun || r.x.Services.LogEvent == nil {
 			return r.did("event for the logger " + logger + " (not sent)")

@@ -73,7 +73,7 @@ func (o *forward) run(ctx context.Context, r *run) error {
 // read.
 func (r *run) send(ctx context.Context, f Forward) error {
 	start := r.now()
-	whole := r.requestReadableBody(expr.ResponseBody, r.x.Request.HTTP.Method, r.x.Request.HTTP.Header)
+	whole := r.requestReadableBody(r.p.bodies.ofBackend(), r.x.Request.HTTP.Method, r.x.Request.HTTP.Header)
 	err := r.tokens.forward(ctx, r, f)
 	if resp := r.x.Response; err == nil && resp != nil {
 		if whole {

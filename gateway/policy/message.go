@@ -107,13 +107,13 @@ func compileBody(c *compiler, e *element, t terms) runner {
 		of := "the request"
 		switch {
 		case !response:
-			expr.ReplaceContent(r.x.Request, r.x.Memory, data)
+			r.x.SetContent(r.x.Request, data)
 		case r.call != nil:
 			of = "the new request"
-			expr.ReplaceContent(r.call.message, r.x.Memory, data)
+			r.x.SetContent(r.call.message, data)
 		case r.into != nil:
 			of = "the new response"
-			expr.ReplaceContent(r.into, r.x.Memory, data)
+			r.x.SetContent(r.into, data)
 		case r.x.Response == nil:
 			return r.did("there is no response to set the body of")
 		default:
@@ -122,7 +122,7 @@ func compileBody(c *compiler, e *element, t terms) runner {
 				resp.StatusCode, resp.Status = http.StatusOK, "200 OK"
 				resp.Header.Del("Content-Range")
 			}
-			expr.ReplaceContent(r.x.Response, r.x.Memory, data)
+			r.x.SetContent(r.x.Response, data)
 		}
 		return r.did(fmt.Sprintf("%d bytes as the body of %s", len(data), of))
 	}

@@ -1,24 +1,26 @@
 package policy
 
 import (
+	"errors"
 	"net/http"
 	"strings"
 
 	"meridian/gateway/policy/coding"
+	"meridian/gateway/policy/expr"
 )
 
 // ReasonUnreadableBody is the reason in context.LastError if a policy needs a body that is
 // partial or cannot be decompressed.
 const ReasonUnreadableBody = "BodyNotReadable"
 
-// requestReadableBody changes a request so that the policies can read the response's body. It
-// reports whether they need all of it. A client could otherwise evade a filter by fetching a
-// secret in several ranges.
-func (r *run) requestReadableBody(body, method string, h http.Header) (whole bool) {
-	if r.p.reads.Includes(body) {
+// requestReadableBody changes a request so that the policies can read the response's body as far
+// as they need it. It reports whether they need all of it. A client could otherwise evade a filter
+// by fetching a secret in several ranges.
+func (r *run) requestReadableBody(needs responseNeeds, method string, h http.Header) (whole bool) {
+	if needs.text {
 		coding.Restrict(h)
 	}
-	if r.policyRange || !r.p.inputs.Includes(body) {
+	if r.policyRange || !needs.whole {
 		return false
 	}
 	if method != http.MethodPut && method != http.MethodPatch && inBytes(h.Get("Range")) { // some APIs upload in ranges
@@ -26,6 +28,31 @@ func (r *run) requestReadableBody(body, method string, h http.Header) (whole boo
 		h.Del("If-Range")
 	}
 	return true
+}
+
+// acceptRawBody reports whether the running step may have the raw bytes in place of the text of a
+// body that cannot be decoded.
+func (r *run) acceptRawBody() bool {
+	s := r.step
+	if r.call != nil {
+		s = r.call.step
+	}
+	if s == nil || r.p.bodies.useOf(s) == useDecides {
+		return false
+	}
+	r.readRawBody = true
+	_ = r.did("the body cannot be decoded, so it is read as it was sent")
+	return true
+}
+
+// excuses reports whether the error of a step must not fail the request. That is the case if the
+// step only observes, and an expression has failed after a body was undecodable or partial.
+func (r *run) excuses(s *step, err error) bool {
+	if !r.readRawBody && r.clientRange == nil || r.call != nil || r.p.bodies == nil {
+		return false
+	}
+	failure, ok := errors.AsType[*expr.Error](err)
+	return ok && !failure.Budget && r.p.bodies.useOf(s) == useObserves
 }
 
 // notePolicyRange records that a policy has chosen the byte range, so a partial response is expected.

@@ -7,7 +7,7 @@ import (
 	"meridian/gateway/policy/expr"
 )
 
-// noteAttributeReads records the header or query parameter that an element's attributes name.
+// noteAttributeReads records the header, query parameter or variable that an element's attributes name.
 func (c *compiler) noteAttributeReads(element string, t terms) {
 	note := func(collection string, name *term) {
 		switch {
@@ -23,6 +23,37 @@ func (c *compiler) noteAttributeReads(element string, t terms) {
 	if element == "check-header" {
 		note(expr.RequestHeaders, t["name"])
 	}
+	if element == "return-response" {
+		note(expr.Variables, t["response-variable-name"])
+	}
+}
+
+// successBody is in the reads of a step that may read the body of a response with status 200 or
+// 206, as opposed to one that reads only error responses.
+const successBody = "success.body"
+
+// noteExpressionReads records what an expression of the current element reads.
+func (c *compiler) noteExpressionReads(p *expr.Program) {
+	c.reads = append(c.reads, p.Reads()...)
+	needsMoreThanStatus := func(status int) bool {
+		_, known := p.EvalForStatus(status)
+		return !known
+	}
+	if p.Reads().Includes(expr.ResponseBody) && slices.ContainsFunc(successStatuses(), needsMoreThanStatus) {
+		c.reads.Add(successBody)
+	}
+}
+
+// resultVariable returns the variable in which an element stores what it has computed from its
+// values, or "" if there is none or its name is computed.
+func resultVariable(element string, t terms) string {
+	switch element {
+	case "set-variable":
+		return t["name"].constant()
+	case "send-request":
+		return t["response-variable-name"].constant()
+	}
+	return ""
 }
 
 // noteBodyRead records that the current element reads the body that it replaces.
@@ -31,7 +62,7 @@ func (c *compiler) noteBodyRead() {
 	case c.response: // a response from a variable, or a copy of the request
 		c.reads = append(c.reads, expr.AnyResponseBody, expr.RequestBody)
 	case c.toResponse():
-		c.reads = append(c.reads, expr.AnyResponseBody, expr.ResponseBody)
+		c.reads = append(c.reads, expr.AnyResponseBody, expr.ResponseBody, successBody)
 	default:
 		c.reads.Add(expr.RequestBody)
 	}
@@ -74,11 +105,16 @@ func (p *Program) collectReads() {
 	slices.Sort(p.reads)
 	slices.Sort(p.inputs)
 	p.reads, p.inputs = slices.Clone(slices.Compact(p.reads)), slices.Clone(slices.Compact(p.inputs))
+	p.bodies = p.findBodyUses()
 }
 
 // onlyObserves reports whether the step logs or counts what it reads, so that this cannot
 // appear in a response.
 func (s *step) onlyObserves() bool {
-	return s.isLimit() || s.name == "trace" || s.name == "log-to-eventhub" || strings.HasSuffix(s.name, "-metric") ||
-		strings.Contains(s.path, "send-one-way-request[")
+	return s.isLimit() || s.records() || strings.Contains(s.path, "send-one-way-request[")
+}
+
+// records reports whether the step only writes a trace, a log or a metric.
+func (s *step) records() bool {
+	return s.name == "trace" || s.name == "log-to-eventhub" || strings.HasSuffix(s.name, "-metric")
 }

@@ -53,6 +53,7 @@ type run struct {
 	cacheLookup *lookupState   // set by <cache-lookup>
 	clientRange *expr.Response // the backend's response, if it is a byte range that the client requested
 	policyRange bool           // a policy has set the Range header of the request
+	readRawBody bool           // see acceptRawBody
 }
 
 // field is a header field.
@@ -86,6 +87,9 @@ func (p *Program) Run(ctx context.Context, x *Exchange, h Host) error {
 func (p *Program) begin(x *Exchange, h Host) *run {
 	r := &run{x: x, h: h, p: p, began: time.Now()}
 	x.Unanswered = true
+	if p.bodies != nil {
+		x.Encoded.AcceptRaw = r.acceptRawBody
+	}
 	if x.Trace == nil {
 		return r
 	}
@@ -172,6 +176,10 @@ func (r *run) one(ctx context.Context, s *step) error {
 	r.depth++
 	r.values = r.values[:0]
 	err := performed(func() error { return s.run(ctx, r) })
+	if err != nil && r.excuses(s, err) {
+		r.failed = nil
+		err = r.did("skipped, because the body is partial or cannot be decoded: " + err.Error())
+	}
 	if err != nil && r.failed == nil && !errors.Is(err, errReturned) {
 		r.failed = s
 		if r.x.Trace != nil {

@@ -23,6 +23,7 @@ import (
 // externalCall is the request that the children of <send-request> or
 // <send-one-way-request> build.
 type externalCall struct {
+	step    *step // the element that makes the call
 	request *http.Request
 	options SendOptions
 	// message collects the headers and the body. It is run.into while the children run, as
@@ -67,6 +68,7 @@ func compileSend(c *compiler, e *element, t terms) *sendElement {
 // discard its message.
 func (o *sendElement) prepare(ctx context.Context, r *run) (*externalCall, error) {
 	call := &externalCall{
+		step:    r.step,
 		request: &http.Request{Method: http.MethodGet, Proto: "HTTP/1.1", ProtoMajor: 1, ProtoMinor: 1},
 		options: SendOptions{Timeout: time.Duration(cmp.Or(o.t["timeout"].number(r, 0), defaultSendSeconds)) * time.Second},
 		message: NewResponse(&r.x.Context, http.StatusOK),
@@ -83,7 +85,7 @@ func (o *sendElement) prepare(ctx context.Context, r *run) (*externalCall, error
 	if err != nil {
 		return nil, err
 	}
-	if r.p.reads.Includes(expr.AnyResponseBody) {
+	if r.p.bodies.ofCalls().text {
 		coding.Restrict(call.message.HTTP.Header)
 	}
 	return call, call.complete()
@@ -98,7 +100,7 @@ func (o *sendElement) copyRequest(r *run, call *externalCall) error {
 			call.message.HTTP.Header[name] = slices.Clone(values)
 		}
 	}
-	call.needsWholeBody = r.requestReadableBody(expr.AnyResponseBody, from.HTTP.Method, call.message.HTTP.Header)
+	call.needsWholeBody = r.requestReadableBody(r.p.bodies.ofCalls(), from.HTTP.Method, call.message.HTTP.Header)
 	if o.replacesBody || r.section == outbound || r.sent && !from.Rewind() {
 		expr.ReplaceContent(call.message, nil, nil)
 		return nil

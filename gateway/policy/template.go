@@ -3,6 +3,7 @@ package policy
 import (
 	"strings"
 
+	"meridian/gateway/policy/expr"
 	"meridian/gateway/policy/liquid"
 )
 
@@ -23,6 +24,9 @@ func (c *compiler) bodySource(e *element, t terms) bodySource {
 	}
 	reads, readsBody := template.Reads()
 	c.reads = append(c.reads, reads...)
+	if reads.Includes(expr.ResponseBody) {
+		c.reads.Add(successBody)
+	}
 	if readsBody {
 		c.noteBodyRead()
 	}

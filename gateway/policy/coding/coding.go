@@ -8,13 +8,17 @@ import (
 	"io"
 	"net/http"
 	"strings"
+
+	"github.com/andybalholm/brotli"
+	"github.com/klauspost/compress/zstd"
 )
 
 // Applied returns the codings of a message in lower case, in the order in which they were applied.
 func Applied(h http.Header) (names []string) {
 	for name := range strings.SplitSeq(strings.Join(h["Content-Encoding"], ","), ",") {
 		switch name = strings.ToLower(strings.TrimSpace(name)); name {
-		case "", "identity", "none", "utf-8", "utf8": // some programs label unencoded bodies like this
+		case "", "identity", "none", "utf-8", "utf8", "iso-8859-1", "us-ascii", "7bit", "8bit", "binary":
+			// Some programs label unencoded bodies like this.
 		default:
 			names = append(names, name)
 		}
@@ -22,13 +26,43 @@ func Applied(h http.Header) (names []string) {
 	return names
 }
 
+// Names lists the supported codings in the syntax of Accept-Encoding.
+const Names = "gzip, deflate, br, zstd"
+
+// maxZstdWindow is the largest window that HTTP allows (RFC 9659).
+const maxZstdWindow = 8 << 20
+
 // Supported reports whether NewReader can decode a coding, whose name must be in lower case.
-func Supported(name string) bool { return name == "gzip" || name == "x-gzip" || name == "deflate" }
+func Supported(name string) bool { return Lightweight(name) || name == "br" || name == "zstd" }
+
+// Lightweight reports whether a coding is supported and its decoder needs little memory.
+func Lightweight(name string) bool { return name == "gzip" || name == "x-gzip" || name == "deflate" }
+
+// WindowSize returns how much memory the decoder of a supported coding may need for data, which
+// must not be empty. It is 0 for the lightweight codings.
+func WindowSize(name string, data []byte) int {
+	switch name {
+	case "br": // RFC 7932 §9.1
+		if data[0]&1 == 0 {
+			return 1 << 16
+		}
+		return 1 << (17 + data[0]>>1&7)
+	case "zstd":
+		return maxZstdWindow
+	}
+	return 0
+}
 
 // NewReader decodes a supported coding. The caller must limit how much it reads.
 func NewReader(name string, r *bufio.Reader) (io.Reader, error) {
-	if name != "deflate" {
+	switch name {
+	case "gzip", "x-gzip":
 		return gzip.NewReader(r)
+	case "br":
+		return brotli.NewReader(r), nil
+	case "zstd": // without concurrency, the decoder has no goroutines and need not be closed
+		return zstd.NewReader(r, zstd.WithDecoderConcurrency(1), zstd.WithDecoderLowmem(true),
+			zstd.WithDecoderMaxWindow(maxZstdWindow), zstd.WithDecoderMaxMemory(maxZstdWindow))
 	}
 	if first, err := r.Peek(1); err == nil && first[0]&0x0f == 8 {
 		return zlib.NewReader(r)
@@ -36,7 +70,7 @@ func NewReader(name string, r *bufio.Reader) (io.Reader, error) {
 	return flate.NewReader(r), nil // some servers omit the zlib wrapper (RFC 9110 §8.4.1.2)
 }
 
-// Restrict removes the unsupported codings from the Accept-Encoding header of a request.
+// Restrict removes all but the lightweight codings from the Accept-Encoding header of a request.
 func Restrict(h http.Header) {
 	offered := h.Values("Accept-Encoding")
 	if len(offered) == 0 {
@@ -44,7 +78,7 @@ func Restrict(h http.Header) {
 	}
 	var kept []string
 	for item := range strings.SplitSeq(strings.Join(offered, ","), ",") {
-		if name, _, _ := strings.Cut(item, ";"); Supported(strings.ToLower(strings.TrimSpace(name))) {
+		if name, _, _ := strings.Cut(item, ";"); Lightweight(strings.ToLower(strings.TrimSpace(name))) {
 			kept = append(kept, strings.TrimSpace(item))
 		}
 	}

@@ -164,9 +164,11 @@ func (r *Response) SetBody(data []byte) { r.SetReservedBody(nil, data) }
 func responseMembers() []member {
 	return []member{
 		{"StatusCode int", func(_ *frame, a []Value) Value { return integer(a[0].o.(*Response).HTTP.StatusCode) }},
-		{"StatusReason string", stringGetter((*Response).reason)},
-		{"Headers IReadOnlyDictionary<string,string[]>", func(_ *frame, a []Value) Value { return object(kHeaders, a[0].o.(*Response).HTTP.Header) }},
-		{"Body IMessageBody", func(_ *frame, a []Value) Value { return object(kBody, a[0].o) }},
+		{"StatusReason string", func(f *frame, a []Value) Value { return Text(f.x.responseDetails(a[0]).reason()) }},
+		{"Headers IReadOnlyDictionary<string,string[]>", func(f *frame, a []Value) Value {
+			return object(kHeaders, f.x.responseDetails(a[0]).HTTP.Header)
+		}},
+		{"Body IMessageBody", func(f *frame, a []Value) Value { return object(kBody, f.x.responseDetails(a[0])) }},
 	}
 }
 
@@ -311,14 +313,34 @@ func pairsOf[T any](all map[string]T, of func(T) Value) []Value {
 	return out
 }
 
-// bodyOf reads the whole body. As in Azure, this consumes the body unless preserve is true. The
-// caller is expected to copy the data, so bodyOf charges the size of one copy to the evaluation.
+// bodyOf returns the whole body, decompressed. See takeBody.
 func bodyOf(f *frame, v, preserve Value) []byte {
 	msg := v.o.(Message)
-	data, err := ReadContent(msg, f.x.Memory, f.bytes)
+	raw := rawBody(f, msg)
+	decoded, err := ReadContent(msg, f.x.Memory, f.bytes)
+	return takeBody(f, msg, f.orRaw(raw, decoded, err), preserve)
+}
+
+// sentBodyOf returns the whole body as it was sent, which is what signatures cover. See takeBody.
+func sentBodyOf(f *frame, v, preserve Value) []byte {
+	msg := v.o.(Message)
+	raw := rawBody(f, msg)
+	f.x.Encoded.remember(msg, raw)
+	return takeBody(f, msg, raw, preserve)
+}
+
+func rawBody(f *frame, msg Message) []byte {
+	data, err := msg.Body(f.x.Memory, f.bytes)
 	if err != nil {
 		panic(err)
 	}
+	return data
+}
+
+// takeBody returns data, which is the body of msg. As in Azure, it consumes the body unless
+// preserve is true. The caller is expected to copy the data, so the size of one copy is charged to
+// the evaluation.
+func takeBody(f *frame, msg Message, data []byte, preserve Value) []byte {
 	f.noteBody(len(data))
 	f.chargeBytes(len(data))
 	if !preserve.bool() {
@@ -334,11 +356,11 @@ func bodyMembers() []member {
 			if t != String && t != Any && !t.is(kBytes) && !t.json() {
 				panic(fail(Argument, "The body cannot be read as "+t.String()+": string, byte[], JObject, JArray and JToken are allowed."))
 			}
+			if t.is(kBytes) {
+				return bytesOf(bytes.Clone(sentBodyOf(f, a[0], a[2])))
+			}
 			data := bodyOf(f, a[0], a[2])
-			switch {
-			case t.is(kBytes):
-				return bytesOf(bytes.Clone(data))
-			case t.json():
+			if t.json() {
 				return tokenValue(parseAs(f.x, string(data), t.kind()))
 			}
 			return Text(strings.ToValidUTF8(strings.TrimPrefix(string(data), "\ufeff"), "\ufffd"))

@@ -21,6 +21,8 @@ const (
 	// AnyResponseBody stands for the body of any HTTP response object (the policy type IResponse),
 	// including a response stored in a variable.
 	AnyResponseBody = "iresponse.body"
+	// Variables is followed by the name of a variable, if that is a constant.
+	Variables = "context.variables"
 )
 
 // Add records that path may be read. It treats OriginalUrl as Url, and treats a URL's QueryString,
@@ -70,10 +72,10 @@ func (p contextPaths) extend(operand, parent node, suffix string) {
 	}
 }
 
-// lookup records that an expression reads only one header or query parameter, if key is a string
-// constant. operand is the collection being indexed, and t is its type.
+// lookup records that an expression reads only one header, query parameter or variable, if key is
+// a string constant. operand is the collection being indexed, and t is its type.
 func (p contextPaths) lookup(operand, parent node, t Type, key typed) {
-	if t.is(kHeaders) && key.isConst && key.v.k == kString {
+	if (t.is(kHeaders) || t.is(kVariables)) && key.isConst && key.v.k == kString {
 		p.extend(operand, parent, "."+key.v.s)
 	}
 }

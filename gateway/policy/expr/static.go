@@ -1,5 +1,10 @@
 package expr
 
+import (
+	"net/http"
+	"slices"
+)
+
 // Static is the part of a Context that is known before any request arrives.
 type Static struct {
 	API        API
@@ -8,6 +13,8 @@ type Static struct {
 	Variables  map[string]*Value // a nil entry means that the value depends on the request
 	Consumers  bool              // requests can have a subscription or a product
 	NoSecrets  bool              // values that contain a secret count as unknown
+
+	onlyStatus bool // nothing is known except the status of the response; see EvalForStatus
 }
 
 // needsRequest is the panic value that aborts EvalStatic when an expression reads request data. It
@@ -22,6 +29,32 @@ func (p *Program) EvalStatic(s *Static) (v Value, known bool) {
 	var err error
 	known = withoutRequest(func() { v, err = p.Eval(x) })
 	return v, known && err == nil
+}
+
+// EvalForStatus is like EvalStatic, but knows only the status code of context.Response.
+func (p *Program) EvalForStatus(status int) (v Value, known bool) {
+	unknown := []string{
+		"context.Api", "context.Operation", "context.Deployment", "context.LastError", "context.Tracing", "context.Elapsed",
+	}
+	if slices.ContainsFunc(unknown, p.reads.Includes) {
+		return null(), false
+	}
+	x := &Context{
+		Response: &Response{HTTP: &http.Response{StatusCode: status}},
+		static:   &Static{Consumers: true, onlyStatus: true},
+	}
+	var err error
+	known = withoutRequest(func() { v, err = p.Eval(x) })
+	return v, known && err == nil
+}
+
+// responseDetails returns the response in v. It must be used for everything except the status code,
+// and panics during EvalForStatus.
+func (x *Context) responseDetails(v Value) *Response {
+	if x != nil && x.static != nil && x.static.onlyStatus {
+		panic(needsRequest{})
+	}
+	return v.o.(*Response)
 }
 
 // IsTrue reports whether v is the boolean true.
@@ -60,7 +93,7 @@ func (x *Context) variable(name string) (Value, bool) {
 		return v, ok
 	}
 	switch v, ok := x.static.Variables[name]; {
-	case !ok:
+	case !ok && !x.static.onlyStatus:
 		return Value{}, false
 	case v != nil:
 		return *v, true

@@ -431,7 +431,7 @@ func encodingMembers() []member {
 			return bytesOf(encodeText(a[0].o, a[1].s))
 		}},
 		{"GetString(byte[]! bytes) string", func(f *frame, a []Value) Value {
-			return f.newString(decodeText(a[0].o, a[1].bytes()))
+			return f.newString(decodeText(a[0].o, f.textBytes(a[1].bytes())))
 		}},
 		{"GetByteCount(string s) int", func(_ *frame, a []Value) Value { return integer(len(encodeText(a[0].o, a[1].s))) }},
 	}

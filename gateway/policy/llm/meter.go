@@ -93,7 +93,7 @@ func HasType(h http.Header, mediaType string) bool {
 
 // isBinary reports whether a body, such as a recording or a file upload, has no text to estimate.
 func isBinary(h http.Header) bool {
-	if name := strings.Join(coding.Applied(h), ","); name != "" && !coding.Supported(name) {
+	if name := strings.Join(coding.Applied(h), ","); name != "" && !coding.Lightweight(name) {
 		return true
 	}
 	group, _, _ := strings.Cut(strings.ToLower(h.Get("Content-Type")), "/")
@@ -103,7 +103,7 @@ func isBinary(h http.Header) bool {
 func newMeter(h http.Header, s scanner, limit int64) *Meter {
 	m := &Meter{plain: lockedScanner{scanner: s}}
 	name := strings.Join(coding.Applied(h), ",")
-	if !coding.Supported(name) {
+	if !coding.Lightweight(name) {
 		return m
 	}
 	r, w := io.Pipe()
