@@ -199,9 +199,9 @@ func TestTokenCharges(t *testing.T) {
 
 func TestBackgroundStreamIsChargedOnce(t *testing.T) {
 	const done = `{"id":"r1","status":"completed","background":true,"usage":{"input_tokens":1,"output_tokens":2999}}`
-	for left, event := range map[string]string{
-		"3999": `{"type":"response.created","response":{"id":"r1","status":"queued","background":true}}`,
-		"6000": `{"type":"response.completed","response":` + done + `}`,
+	for _, event := range []string{
+		`{"type":"response.created","response":{"id":"r1","status":"queued","background":true}}`,
+		`{"type":"response.completed","response":` + done + `}`,
 	} {
 		s, _ := limitedStage(t, `<llm-token-limit counter-key="k" token-quota="9000" token-quota-period="Yearly" remaining-quota-tokens-header-name="Left" />`,
 			func(w http.ResponseWriter, r *http.Request) {
@@ -214,8 +214,37 @@ func TestBackgroundStreamIsChargedOnce(t *testing.T) {
 				io.WriteString(w, body)
 			})
 		s.ask("POST", "/a/responses", `{"input":"one","background":true,"stream":true,"max_output_tokens":5000}`)
-		if got := s.ask("GET", "/a/responses/r1", "").header.Get("Left"); got != left {
-			t.Errorf("after %s: got %s tokens left, want %s", event, got, left)
+		if got := s.ask("GET", "/a/responses/r1", "").header.Get("Left"); got != "6000" {
+			t.Errorf("after %s: got %s tokens left, want 6000", event, got)
+		}
+	}
+}
+
+func TestUnusedDepositIsRefundedOnce(t *testing.T) {
+	const (
+		queued = `{"id":"r1","object":"response","status":"queued","background":true,"usage":null}`
+		done   = `{"id":"r1","status":"completed","background":true,"usage":{"input_tokens":1,"output_tokens":499}}`
+		limit  = `<llm-token-limit counter-key="@(context.Request.Url.QueryString)" token-quota="9000"
+			token-quota-period="Yearly" remaining-quota-tokens-header-name="Left" />`
+	)
+	responses := make(chan string, 1)
+	s, _ := limitedStage(t, limit, func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		io.WriteString(w, <-responses)
+	})
+	for _, c := range []struct{ name, gateway, method, path, body, response, want string }{
+		{"deposit", "a", "POST", "/responses", `{"input":"one","max_output_tokens":4999}`, queued, "4000"},
+		{"poll", "a", "GET", "/responses/r1", "", queued, "4000"},
+		{"another key", "a", "GET", "/responses/r1?other", "", done, "9000"},
+		{"another gateway", "b", "GET", "/responses/r1", "", done, "4000"},
+		{"result", "a", "GET", "/responses/r1", "", done, "8500"},
+		{"result again", "a", "GET", "/responses/r1", "", done, "8500"},
+	} {
+		s.config.Deployment.InstanceID = c.gateway
+		s.apply()
+		responses <- c.response
+		if o := s.ask(c.method, "/a"+c.path, c.body); o.header.Get("Left") != c.want {
+			t.Fatalf("%s: got status %d and %q tokens left, want %s", c.name, o.status, o.header.Get("Left"), c.want)
 		}
 	}
 }

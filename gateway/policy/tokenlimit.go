@@ -86,7 +86,8 @@ func (b tokenBudget) balance(r *run, n int) (left int, wait time.Duration) {
 		return counters.Rates.Balance(b.key, b.limit, time.Minute, n, now)
 	}
 	window := quota.Calendar(b.period, now)
-	return int(max(int64(b.limit)-counters.Quotas.Used(window.ID(b.key).Protected(b.protected)), 0)), window.End.Sub(now)
+	charged, refunded := counters.Quotas.Used(window.ID(b.key).Protected(b.protected)), counters.Quotas.Used(b.refunds(window))
+	return int(max(int64(b.limit)-max(charged-refunded, 0), 0)), window.End.Sub(now)
 }
 
 // remaining returns the tokens that are neither charged nor held by running requests.
@@ -118,6 +119,9 @@ func (b tokenBudget) admit(r *run, u *tokenUsage, estimate int) bool {
 	release, ok := r.hold(b.key, estimate, left)
 	if ok {
 		u.budgets[b.key], u.holds = true, append(u.holds, release)
+		if b.period != "" {
+			u.quotas = append(u.quotas, b)
+		}
 		u.consumers = append(u.consumers, func(prompt, completion int) {
 			b.charge(r, prompt+completion)
 			release()

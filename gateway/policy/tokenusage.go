@@ -23,6 +23,7 @@ type tokenUsage struct {
 	request      *llm.Meter
 	attempts     []tokenAttempt
 	budgets      map[string]bool                // keys that already have a consumer
+	quotas       []tokenBudget                  // those of the budgets that have a period
 	holds        []func()                       // release the estimated prompt
 	consumers    []func(prompt, completion int) // receive each token once, on any goroutine
 	afterAttempt []func()                       // run after each response from a backend
@@ -157,6 +158,7 @@ func (u *tokenUsage) measure(r *run) (err error) {
 		meter.Scan(data)
 		meter.Close()
 		u.attempts[len(u.attempts)-1].chargeOnce(r, u.request.Usage())
+		u.settleDeposit(r, &u.attempts[len(u.attempts)-1])
 		u.charge()
 	}
 	for _, update := range u.afterAttempt {
@@ -206,6 +208,7 @@ func (u *tokenUsage) finish(r *run) {
 		}
 		if a.streamedPost {
 			a.chargeOnce(r, u.request.Usage())
+			u.settleDeposit(r, &a)
 		}
 	}
 	u.charge()
