@@ -2,6 +2,7 @@ package configs
 
 import (
 	"cmp"
+	"net/netip"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -124,12 +125,26 @@ func (c *compiler) providerURL(d *JWTDocument, p *path) string {
 	} else if warning != "" {
 		c.r.warn(at, "%s %s", quoteURL(given), warning)
 	}
+	if err == nil && d.JWKSURL == "" && isInternalHost(host) {
+		c.r.warn(at, "%s is an internal address, and tokens are rejected if their iss claim has the provider's public one; "+
+			"set issuer to that claim, and jwksUrl to the URL of the keys", quoteURL(given))
+	}
 	where := c.r.place(at)
 	c.out.Dependencies = append(c.out.Dependencies, policy.Dependency{
 		Kind: policy.NeedsHost, Name: host,
 		At: c.r.problemAt(where, at.String(), ""),
 	})
 	return out
+}
+
+// isInternalHost reports whether a host can be reached only from a private network, as far as its
+// name shows.
+func isInternalHost(host string) bool {
+	if a, err := netip.ParseAddr(host); err == nil {
+		return a.IsPrivate() || !a.IsGlobalUnicast()
+	}
+	labels := strings.Split(strings.ToLower(strings.TrimSuffix(host, ".")), ".")
+	return len(labels) == 1 || slices.Contains([]string{"internal", "local", "localhost", "svc", "consul", "lan"}, labels[len(labels)-1])
 }
 
 func (c *compiler) rateSwitch(api *APIDocument, p *path) policy.Switch {

@@ -9,6 +9,7 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"time"
 
 	"meridian/gateway/policy"
 	"meridian/gateway/policy/jwt"
@@ -129,6 +130,8 @@ func TestSwitchWithProviders(t *testing.T) {
 	}
 }
 
+const anyTenant = `<required-claims><claim name="tid" match="any" /></required-claims>`
+
 func TestMultiTenantDiscovery(t *testing.T) {
 	const (
 		base, all, personal = "https://login.test/", "{tenantid}", jwt.PersonalTenant
@@ -138,6 +141,7 @@ func TestMultiTenantDiscovery(t *testing.T) {
 	for _, c := range []struct{ name, endpoint, rules, keyTenant, issuer, tenant, want string }{
 		{"any tenant", "common", audience, all, "1", "1", ""},
 		{"audience as a claim", "common", `<required-claims><claim name="aud"><value>app</value></claim></required-claims>`, all, "1", "1", ""},
+		{"any tenant, explicitly", "common", audience + anyTenant, all, "1", "1", ""},
 		{"no audience check", "common", "", all, "1", "1", "jwt_issuer"},
 		{"other audience", "common", strings.Replace(audience, "app", "b", 1), all, "1", "1", "jwt_audience"},
 		{"tid of another tenant", "common", audience, all, "1", "2", "jwt_issuer"},
@@ -176,5 +180,78 @@ func TestWebSocketTokenInQuery(t *testing.T) {
 	}
 	if got, want := p.MaskKeys("/a?access_token="+token), "/a?access_token=***"; got != want {
 		t.Errorf("got %s in a trace, want %s", got, want)
+	}
+}
+
+// conflicts fetches the keys without a request to the API, and counts the conflicts.
+func (p *mockProvider) conflicts() int {
+	verifier := p.o.Services.JWT
+	verifier.Plan(p.config.KeyURLs())
+	verifier.Expect(p.config.IssuerExpectations())
+	for _, url := range p.config.KeyURLs() {
+		rules := &jwt.Rules{Providers: []string{url}}
+		_, _ = verifier.Verify(p.t.Context(), p.o.Services.KeySender(), p.token("", `"aud":""`), rules, time.Now())
+	}
+	if missing := verifier.Missing(); len(missing) > 0 {
+		p.t.Fatalf("the keys from %s were not fetched", missing)
+	}
+	return len(verifier.Conflicts())
+}
+
+func TestIssuerConflicts(t *testing.T) {
+	const a, b, entra = "https://a.test", "https://b.test", "https://login.microsoftonline.com/"
+	for _, c := range []struct {
+		configured, published string
+		tokens                []string // their issuers
+		want                  int
+	}{
+		{a, b, nil, 1},
+		{a, b, []string{b}, 1},
+		{a, b, []string{"https://c.test"}, 1},
+		{a, b, []string{a}, 0},
+		{a, b, []string{b, a}, 1},
+		{a, b, []string{a, b}, 1},
+		{a, a, []string{b}, 0},
+		{a, a + "/", nil, 0},
+		{a + "/1", a + "/{tenantid}", nil, 0},
+		{"https://accounts.google.com", "accounts.google.com", nil, 0},
+		{entra + "contoso.com/v2.0", entra + "1/v2.0", nil, 0},
+	} {
+		p := newMockProvider(t, c.published, "")
+		p.protectWithSwitch(c.configured, "")
+		for _, issuer := range c.tokens {
+			p.result("/a", http.Header{"Authorization": {"Bearer " + p.token(issuer, `"aud":"app"`)}})
+		}
+		if got := p.conflicts(); got != c.want {
+			t.Errorf("%+v: got %d conflicts", c, got)
+		}
+	}
+}
+
+func TestOpenTenantsAreReported(t *testing.T) {
+	const all, audience = "https://login.test/{tenantid}", `<audiences><audience>app</audience></audiences>`
+	for _, c := range []struct {
+		endpoint, published, rules string
+		warnings, conflicts        int
+	}{
+		{"common/v2.0", all, audience, 1, 1},
+		{"organizations/v2.0", all, audience, 1, 1},
+		{"common", all, `<required-claims><claim name="aud"><value>app</value></claim></required-claims>`, 1, 1},
+		{"common", all, audience + `<required-claims><claim name="tid" /></required-claims>`, 1, 1},
+		{"mirror", all, audience, 0, 1},
+		{"common", all, audience + anyTenant, 0, 0},
+		{"common", all, audience + `<required-claims><claim name="tid"><value>1</value></claim></required-claims>`, 0, 0},
+		{"common", all, audience + `<issuers><issuer>https://login.test/1</issuer></issuers>`, 0, 0},
+		{"common", all, "", 0, 0},
+		{"1", "https://login.test/1", audience, 0, 0},
+	} {
+		p := newMockProvider(t, c.published, "")
+		text := `<validate-jwt header-name="Authorization">
+			<openid-config url="` + policy.DiscoveryURL(p.url+"/"+c.endpoint) + `" />` + c.rules + `</validate-jwt>`
+		tree, warnings := policy.Read(policy.Document{Name: "api.xml", Text: []byte(text)}, policy.ScopeAPI, policy.Options{})
+		p.protect(policy.Link(tree))
+		if got := strings.Count(fmt.Sprint(warnings), "every tenant"); got != c.warnings || p.conflicts() != c.conflicts {
+			t.Errorf("%+v: got the warnings %v and %d conflicts", c, warnings, p.conflicts())
+		}
 	}
 }

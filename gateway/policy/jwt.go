@@ -64,6 +64,7 @@ func compileJWT(c *compiler, e *element, t terms) runner {
 	case len(o.providers.terms) == 0 && o.signingKeys.empty():
 		c.warn(e.src, e.at, "<validate-jwt> rejects every signed token because it has no keys; add <openid-config> or <issuer-signing-keys>")
 	}
+	o.warnOfOpenTenants(c)
 	return o.run
 }
 
@@ -200,13 +201,6 @@ func (o *tokenCheck) verify(ctx context.Context, r *run) (*jwt.Token, *Failure) 
 		_ = r.did("supply the provider's discovery document and key set with --send-response")
 	}
 	return nil, verifierFailure(err)
-}
-
-// acceptsAnyTenant reports whether a multi-tenant discovery document admits all its tenants.
-// A policy with <issuers> has chosen its tenants, and one that ignores the audience would
-// accept the tokens of every application.
-func (o *tokenCheck) acceptsAnyTenant() bool {
-	return o.entra != nil || len(o.issuers.terms) == 0 && (len(o.audiences.terms) > 0 || o.restrictsClaim("aud"))
 }
 
 func (o *tokenCheck) providerURLs(r *run) []string {

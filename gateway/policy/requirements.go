@@ -4,6 +4,7 @@ import (
 	"net/url"
 
 	"meridian/gateway/policy/expr"
+	"meridian/gateway/policy/jwt"
 )
 
 // Requirements are the things that a Program needs to serve requests, as far as they are
@@ -12,6 +13,7 @@ type Requirements struct {
 	Destinations
 	BaseURLs     []*url.URL
 	Providers    [][]string // the key URLs of each identity provider
+	Issuers      []jwt.Expectation
 	Dependencies []Dependency
 }
 
@@ -40,6 +42,9 @@ func (o *tokenCheck) flow(a *analysis, s *flowState) *flowState {
 	for _, t := range o.providers.terms {
 		if v := a.value(t, s); v != nil {
 			a.found.Providers = append(a.found.Providers, []string{v.String()})
+			if e, ok := o.expectation(v.String()); ok {
+				a.found.Issuers = append(a.found.Issuers, e)
+			}
 		}
 	}
 	if o.entra != nil {

@@ -6,7 +6,8 @@
 //
 // The Verifier holds the signing keys of OpenID providers. Those that the plan names are
 // kept up to date without traffic, and shared through a Store (planned.go). A URL that is
-// computed from a request is fetched on demand, and its keys stay in memory.
+// computed from a request is fetched on demand, and its keys stay in memory. Conflicts
+// reports the planned providers whose issuer is not what the policies expect.
 //
 // It also caches parsed tokens, each with the fingerprint of the key that verified it. A
 // cache entry does not mean that a token is accepted: every request checks that its own Rules

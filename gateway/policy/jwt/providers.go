@@ -43,6 +43,8 @@ type provider struct {
 	saveErr     error
 	offered     string   // a newer document in the Store, which the next fetch has to confirm
 	disproved   []string // documents that the provider does not serve to this gateway
+
+	seen map[Conflict]tokenIssuers // see noteIssuer
 }
 
 // heldKeys returns the last keys of a provider, or nil, and whether its last fetch failed.

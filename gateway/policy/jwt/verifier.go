@@ -73,7 +73,8 @@ type Verifier struct {
 
 	mu        sync.RWMutex
 	providers lru.Map[string, *provider]
-	planned   []string // see Plan
+	planned   []string                 // see Plan
+	expected  map[Expectation][]string // see Expect
 	closed    bool
 }
 
@@ -146,6 +147,9 @@ func (v *Verifier) verifyUncached(ctx context.Context, s Sender, text string, r 
 			sets[i] = set
 			err = v.authenticate(t, signed, r, sets)
 		}
+	}
+	if s != nil {
+		v.noteIssuer(r, sets, err)
 	}
 	if needsFetch(err, nil) && v.lacksKeys(r.Providers, sets) {
 		return nil, ErrUnavailable

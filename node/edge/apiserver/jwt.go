@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"meridian/admin/api"
+	"meridian/gateway/policy"
 	"meridian/gateway/policy/jwt"
 )
 
@@ -21,14 +22,36 @@ func (s *Server) RefreshKeys() {
 	}
 }
 
-// providerProblems reports the identity providers whose signing keys cannot be fetched.
+// issuerProblems reports the APIs whose identity provider publishes an unexpected issuer.
+func issuerProblems(conflicts []jwt.APIConflict) (out []api.Problem) {
+	for _, c := range conflicts {
+		if c.Issuer == "" {
+			out = append(out, api.Problem{
+				Severity: "warning", Code: "jwt_any_tenant", Subject: "api/" + c.API,
+				Text: fmt.Sprintf("API %s accepts tokens from every tenant of the issuer %.200q; in its <validate-jwt>, %s",
+					c.API, c.Published, policy.TenantAdvice),
+			})
+			continue
+		}
+		out = append(out, api.Problem{
+			Severity: "critical", Code: "jwt_issuer_mismatch", Subject: "api/" + c.API,
+			Text: fmt.Sprintf("API %s rejects tokens from %.200q, the issuer in its provider's discovery document, "+
+				"because jwt.issuer is %q; set jwt.issuer to the iss claim of the tokens, and jwt.jwksUrl to the URL of the keys",
+				c.API, c.Published, c.Issuer),
+		})
+	}
+	return out
+}
+
+// providerProblems reports the identity providers that contradict the policies, or whose signing
+// keys cannot be fetched.
 func (s *Server) providerProblems() []api.Problem {
 	outages, omitted := reportedOutages(s.verifier.Outages(time.Now()))
 	out := outageProblems(outages)
 	if omitted > 0 {
 		out[len(out)-1].Text += fmt.Sprintf(" (and %s whose URL is computed)", api.Counted(omitted, "more provider"))
 	}
-	return out
+	return append(issuerProblems(s.verifier.Conflicts()), out...)
 }
 
 // reportedOutages keeps all providers of the plan. Of the others, it prefers those without keys.

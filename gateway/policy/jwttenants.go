@@ -1,0 +1,49 @@
+package policy
+
+import (
+	"slices"
+	"strings"
+
+	"meridian/gateway/policy/jwt"
+)
+
+// TenantAdvice says how a <validate-jwt> states which tenants of Entra ID it accepts.
+const TenantAdvice = `list the tenants in <issuers>, or add <claim name="tid" match="any" /> to <required-claims> to accept any tenant`
+
+// acceptsAnyTenant reports whether a multi-tenant discovery document admits all its tenants.
+// A policy with <issuers> has chosen its tenants, and one that ignores the audience would
+// accept the tokens of every application.
+func (o *tokenCheck) acceptsAnyTenant() bool {
+	return o.entra != nil || len(o.issuers.terms) == 0 && (len(o.audiences.terms) > 0 || o.restrictsClaim("aud"))
+}
+
+// leavesTenantsOpen reports whether the policy would accept every tenant without saying so. Such a
+// policy accepted no tenant up to release 0.3.0. The way to say so is a required claim, because
+// older nodes accept that too.
+func (o *tokenCheck) leavesTenantsOpen() bool {
+	saysAny := func(c requiredClaim) bool { return c.name.constant() == "tid" && c.match.constant() == "any" }
+	return o.entra == nil && o.acceptsAnyTenant() &&
+		!o.restrictsClaim("tid") && !o.restrictsClaim("iss") && !slices.ContainsFunc(o.claims, saysAny)
+}
+
+// warnOfOpenTenants warns if the URL of a provider shows that it has many tenants. A gateway reports
+// the other cases once it has fetched the discovery document.
+func (o *tokenCheck) warnOfOpenTenants(c *compiler) {
+	for _, t := range o.providers.terms {
+		text := strings.ToLower(t.literal + t.code)
+		isMultiTenant := strings.Contains(text, "/common/") || strings.Contains(text, "/organizations/.well-known/") ||
+			strings.Contains(text, "/organizations/v2.0/")
+		if isMultiTenant && o.leavesTenantsOpen() {
+			c.warn(t.src, t.at, "with this multi-tenant discovery document, <validate-jwt> accepts tokens from every tenant, "+
+				"while release 0.3.0 accepted none; %s", TenantAdvice)
+		}
+	}
+}
+
+// expectation returns what the policy assumes about the issuer of the provider at a URL.
+func (o *tokenCheck) expectation(url string) (e jwt.Expectation, ok bool) {
+	if o.isSwitch && len(o.issuers.literals) == 1 {
+		return jwt.Expectation{URL: url, Issuer: o.issuers.literals[0]}, true
+	}
+	return jwt.Expectation{URL: url}, o.leavesTenantsOpen()
+}
