@@ -239,6 +239,7 @@ func (s *Server) FollowPlan(l *current.Live) {
 		}
 		s.services.Follow(c.Backends.Backends)
 		s.verifier.Plan(c.KeyURLs())
+		s.verifier.Expect(c.IssuerExpectations())
 		if err := s.pipeline.Apply(c); err != nil { // the plan was validated when it was compiled, so this is a bug; the previous pipeline stays active
 			s.opts.Logger.Error("APIs not applied, keeping previous", "error", err)
 			return
