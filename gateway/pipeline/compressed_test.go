@@ -198,6 +198,11 @@ func TestBackendIsAskedForReadableBody(t *testing.T) {
 		{"", `<set-body>@{var r = context.Response; return r.Body.As<string>();}</set-body>`, "200 gzip: a secret"},
 		{"", `<set-body>done</set-body>`, "200 br, gzip, zstd: done"},
 		{"", `<trace source="s"><message>@(context.Response.Body.As<string>(true))</message></trace>`, "206 br, gzip, zstd: a sec"},
+		{"", `<set-header name="A"><value>@(context.Response.Body.As<string>(true))</value></set-header>`, "206 br, gzip, zstd: a sec"},
+		{"", `<set-variable name="v" value="@(context.Response.Body.As<string>(true))"/>
+			<set-header name="A"><value>@(JToken.Parse("\"" + context.Variables["v"] + "\""))</value></set-header>`, "200 br, gzip, zstd: a secret"},
+		{"", `<set-header name="A"><value>@{try { return context.Response.Body.As<JObject>(true).ToString(); } catch { return ""; }}</value>
+			</set-header>`, "200 br, gzip, zstd: a secret"},
 		{"", onStatus("== 500", hideSecret), "206 br, gzip, zstd: a sec"},
 		{"", onStatus("< 400", "</when><when condition=\"true\">"+hideSecret), "206 br, gzip, zstd: a sec"},
 		{"", onStatus(">= 400", `<set-status code="502"/>`+hideSecret), "206 br, gzip, zstd: a sec"},

@@ -16,9 +16,12 @@ type use uint8
 const (
 	// useObserves is for traces, logs and metrics. They accept any coding and any range.
 	useObserves use = iota
-	// useAnnotates is for headers, the query, the choice of a backend and external calls. They
-	// accept any coding, but need the whole body.
+	// useAnnotates is for headers, the query and the choice of a backend. They accept any coding and
+	// any range, but their errors fail the request.
 	useAnnotates
+	// useNeedsWhole is for external calls, and for annotations that are taken from JSON. They accept
+	// any coding, but need the whole body.
+	useNeedsWhole
 	// useDecides is for everything else, which may refuse a request or replace a body. It needs the
 	// whole body, decoded.
 	useDecides
@@ -112,7 +115,7 @@ func (u *bodyUses) note(s *step, in bodyScope) {
 		}
 	}
 	// A limit cannot show a client what it reads, and on-error does not see a successful response.
-	need := responseNeeds{text: how == useDecides, whole: how != useObserves && !s.isLimit() && in.section != onError}
+	need := responseNeeds{text: how == useDecides, whole: how >= useNeedsWhole && !s.isLimit() && in.section != onError}
 	if s.reads.Includes(expr.AnyResponseBody) {
 		u.calls.add(need)
 	}
@@ -137,9 +140,18 @@ func variableKey(name string) string {
 	return key
 }
 
-// useOf returns the use of what a step reads. A condition has the highest use of its branches, and
-// a variable that of its readers.
-func (u *bodyUses) useOf(s *step) (how use) {
+// useOf returns the use of what a step reads.
+func (u *bodyUses) useOf(s *step) use {
+	how := u.useOfResult(s)
+	if how == useAnnotates && s.reads.Includes(expr.AnyJSON) {
+		return useNeedsWhole
+	}
+	return how
+}
+
+// useOfResult returns the use of what a step computes. A condition has the highest use of its
+// branches, and a variable that of its readers.
+func (u *bodyUses) useOfResult(s *step) (how use) {
 	switch s.name {
 	case "choose", "include-fragment":
 		for i := range s.inner {
@@ -149,7 +161,7 @@ func (u *bodyUses) useOf(s *step) (how use) {
 	case "set-variable":
 		return u.useOfVariable(s.variable)
 	case "send-request":
-		return max(useAnnotates, u.useOfVariable(s.variable))
+		return max(useNeedsWhole, u.useOfVariable(s.variable))
 	case "set-header", "set-query-parameter", "set-backend-service":
 		return useAnnotates
 	}

@@ -63,7 +63,11 @@ func (c *compiler) invoke(m *memberNode, x typed, args []compiledArg) typed {
 		c.paths.lookup(m.x, m, x.t, best.args[0])
 	}
 	c.checkLiterals(m.at(), best)
-	return c.emit(best, x, 1)
+	call := c.emit(best, x, 1)
+	if m.name == "DeserializeObject" || call.t.json() {
+		c.reads.Add(AnyJSON)
+	}
+	return call
 }
 
 // arrayCall compiles a static method of Array by rewriting it to the equivalent LINQ call. For

@@ -21,6 +21,8 @@ const (
 	// AnyResponseBody stands for the body of any HTTP response object (the policy type IResponse),
 	// including a response stored in a variable.
 	AnyResponseBody = "iresponse.body"
+	// AnyJSON is recorded for a call that may parse JSON, which fails on a part of a body.
+	AnyJSON = "json"
 	// Variables is followed by the name of a variable, if that is a constant.
 	Variables = "context.variables"
 )
