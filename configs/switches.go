@@ -144,7 +144,8 @@ func isInternalHost(host string) bool {
 		return a.IsPrivate() || !a.IsGlobalUnicast()
 	}
 	labels := strings.Split(strings.ToLower(strings.TrimSuffix(host, ".")), ".")
-	return len(labels) == 1 || slices.Contains([]string{"internal", "local", "localhost", "svc", "consul", "lan"}, labels[len(labels)-1])
+	internalDomains := []string{"internal", "local", "localhost", "svc", "consul", "lan"}
+	return len(labels) == 1 || slices.Contains(internalDomains, labels[len(labels)-1])
 }
 
 func (c *compiler) rateSwitch(api *APIDocument, p *path) policy.Switch {

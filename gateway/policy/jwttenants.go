@@ -8,7 +8,8 @@ import (
 )
 
 // TenantAdvice says how a <validate-jwt> states which tenants of Entra ID it accepts.
-const TenantAdvice = `list the tenants in <issuers>, or add <claim name="tid" match="any" /> to <required-claims> to accept any tenant`
+const TenantAdvice = `list the tenants in <issuers>, ` +
+	`or add <claim name="tid" match="any" /> to <required-claims> to accept any tenant`
 
 // acceptsAnyTenant reports whether a multi-tenant discovery document admits all its tenants.
 // A policy with <issuers> has chosen its tenants, and one that ignores the audience would
@@ -34,8 +35,8 @@ func (o *tokenCheck) warnOfOpenTenants(c *compiler) {
 		isMultiTenant := strings.Contains(text, "/common/") || strings.Contains(text, "/organizations/.well-known/") ||
 			strings.Contains(text, "/organizations/v2.0/")
 		if isMultiTenant && o.leavesTenantsOpen() {
-			c.warn(t.src, t.at, "with this multi-tenant discovery document, <validate-jwt> accepts tokens from every tenant, "+
-				"while release 0.3.0 accepted none; %s", TenantAdvice)
+			c.warn(t.src, t.at, "with this multi-tenant discovery document, <validate-jwt> "+
+				"accepts tokens from every tenant, while release 0.3.0 accepted none; %s", TenantAdvice)
 		}
 	}
 }

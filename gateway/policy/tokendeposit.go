@@ -26,8 +26,9 @@ func (u *tokenUsage) settleDeposit(r *run, a *tokenAttempt) {
 			prompt, completion := a.tokens(u.request.Usage())
 			quotas.Add(deposit, int64(prompt+completion), maxQuota)
 		case method == http.MethodGet && hasFinalUsage(used):
+			unused := quotas.Used(deposit) - int64(used.Prompt+used.Completion)
 			// A full counter is evicted later than the deposit, so no refund is repeated.
-			if unused := quotas.Used(deposit) - int64(used.Prompt+used.Completion); unused > 0 && quotas.Take(settled, 1, 1) {
+			if unused > 0 && quotas.Take(settled, 1, 1) {
 				quotas.Add(b.refunds(window), unused, int64(b.limit))
 			}
 		}

@@ -86,7 +86,8 @@ func (b tokenBudget) balance(r *run, n int) (left int, wait time.Duration) {
 		return counters.Rates.Balance(b.key, b.limit, time.Minute, n, now)
 	}
 	window := quota.Calendar(b.period, now)
-	charged, refunded := counters.Quotas.Used(window.ID(b.key).Protected(b.protected)), counters.Quotas.Used(b.refunds(window))
+	charged := counters.Quotas.Used(window.ID(b.key).Protected(b.protected))
+	refunded := counters.Quotas.Used(b.refunds(window))
 	return int(max(int64(b.limit)-max(charged-refunded, 0), 0)), window.End.Sub(now)
 }
 

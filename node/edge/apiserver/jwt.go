@@ -36,7 +36,8 @@ func issuerProblems(conflicts []jwt.APIConflict) (out []api.Problem) {
 		out = append(out, api.Problem{
 			Severity: "critical", Code: "jwt_issuer_mismatch", Subject: "api/" + c.API,
 			Text: fmt.Sprintf("API %s rejects tokens from %.200q, the issuer in its provider's discovery document, "+
-				"because jwt.issuer is %q; set jwt.issuer to the iss claim of the tokens, and jwt.jwksUrl to the URL of the keys",
+				"because jwt.issuer is %q; set jwt.issuer to the iss claim of the tokens, "+
+				"and jwt.jwksUrl to the URL of the keys",
 				c.API, c.Published, c.Issuer),
 		})
 	}
