@@ -202,7 +202,7 @@ func TestBackendIsAskedForReadableBody(t *testing.T) {
 		{"", `<set-variable name="v" value="@(context.Response.Body.As<string>(true))"/>
 			<set-header name="A"><value>@(JToken.Parse("\"" + context.Variables["v"] + "\""))</value></set-header>`, "200 br, gzip, zstd: a secret"},
 		{"", `<set-header name="A"><value>@{try { return context.Response.Body.As<JObject>(true).ToString(); } catch { return ""; }}</value>
-			</set-header>`, "200 br, gzip, zstd: a secret"},
+			</set-header>`, "206 br, gzip, zstd: a sec"},
 		{"", onStatus("== 500", hideSecret), "206 br, gzip, zstd: a sec"},
 		{"", onStatus("< 400", "</when><when condition=\"true\">"+hideSecret), "206 br, gzip, zstd: a sec"},
 		{"", onStatus(">= 400", `<set-status code="502"/>`+hideSecret), "206 br, gzip, zstd: a sec"},

@@ -143,7 +143,7 @@ func variableKey(name string) string {
 // useOf returns the use of what a step reads.
 func (u *bodyUses) useOf(s *step) use {
 	how := u.useOfResult(s)
-	if how == useAnnotates && s.reads.Includes(expr.AnyJSON) {
+	if how == useAnnotates && s.reads.Includes(expr.UncaughtJSON) {
 		return useNeedsWhole
 	}
 	return how

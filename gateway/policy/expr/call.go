@@ -65,7 +65,7 @@ func (c *compiler) invoke(m *memberNode, x typed, args []compiledArg) typed {
 	c.checkLiterals(m.at(), best)
 	call := c.emit(best, x, 1)
 	if m.name == "DeserializeObject" || call.t.json() {
-		c.reads.Add(AnyJSON)
+		c.reads.Add(UncaughtJSON)
 	}
 	return call
 }

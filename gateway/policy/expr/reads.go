@@ -21,8 +21,9 @@ const (
 	// AnyResponseBody stands for the body of any HTTP response object (the policy type IResponse),
 	// including a response stored in a variable.
 	AnyResponseBody = "iresponse.body"
-	// AnyJSON is recorded for a call that may parse JSON, which fails on a part of a body.
-	AnyJSON = "json"
+	// UncaughtJSON is recorded if JSON may be parsed outside a try that catches the error. Such an
+	// expression fails on a part of a body.
+	UncaughtJSON = "json"
 	// Variables is followed by the name of a variable, if that is a constant.
 	Variables = "context.variables"
 )

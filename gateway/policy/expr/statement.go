@@ -740,7 +740,11 @@ type handler struct {
 }
 
 func (s *tryStmt) build(c *compiler) action {
+	parsedJSON := c.reads.Includes(UncaughtJSON)
 	body := c.scoped(s.body...)
+	if !parsedJSON && slices.ContainsFunc(s.catches, func(clause catchClause) bool { return BadJSON.is(clause.kind) }) {
+		c.reads = slices.DeleteFunc(c.reads, func(path string) bool { return path == UncaughtJSON })
+	}
 	handlers := make([]handler, 0, len(s.catches))
 	for _, clause := range s.catches {
 		n := len(c.locals)
