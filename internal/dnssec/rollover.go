@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"time"
+
+	"meridian/internal/network/dnswire"
 )
 
 const (
@@ -42,7 +44,13 @@ type Servers struct {
 	// ForeignTTL is the TTL of the delegation, if that includes another provider's server
 	// without the keys.
 	ForeignTTL time.Duration `json:"foreignTTL,omitempty"`
+	// Unchecked describes those that could not be queried, which also postpones every step. They
+	// are not in Behind, because all releases report that as a fault.
+	Unchecked []string `json:"unchecked,omitempty"`
 }
+
+// Pending describes all servers that have yet to confirm the keys.
+func (s Servers) Pending() []string { return slices.Concat(s.Behind, s.Unchecked) }
 
 // Parent describes the DS records in the parent zone, in the form of FormatDS.
 type Parent struct {
@@ -54,6 +62,9 @@ type Parent struct {
 	Changed    time.Time     `json:"changed,omitzero"` // when Settled was computed
 	// Confirmed is set if the records come from an operator. Failed lookups do not change them.
 	Confirmed bool `json:"confirmed,omitempty"`
+	// Unanchored names a zone of the plan above this one that has no DS record. The records
+	// then have no effect.
+	Unanchored dnswire.Name `json:"unanchored,omitempty"`
 }
 
 // Absent reports whether a lookup has proved that there is no record.
@@ -79,6 +90,7 @@ func (p Parent) Observe(now time.Time, seen Parent) Parent {
 	if seen.Error != "" { // a partial result cannot show that a record is gone, or is everywhere
 		seen.DS, seen.Everywhere, seen.TTL = Union(p.DS, seen.DS), p.Everywhere, max(p.TTL, seen.TTL)
 		seen.Error = cmp.Or(p.Error, seen.Error) // varying details must not cause a write each time
+		seen.Unanchored = p.Unanchored
 	}
 	seen.Settled, seen.Changed = p.Settled, p.Changed
 	if !slices.Equal(p.DS, seen.DS) || !slices.Equal(p.Everywhere, seen.Everywhere) || p.TTL != seen.TTL {
@@ -146,7 +158,7 @@ func (z Zone) Advance(now time.Time, t Timing, servers Servers, parent Parent) Z
 	}
 	z.Parent = z.Parent.Observe(now, parent)
 	p.followTTLs(now, t, servers)
-	if p.Servers = servers; len(servers.Behind) > 0 {
+	if p.Servers = servers; len(servers.Pending()) > 0 {
 		return z
 	}
 	if p.Served != z.Fingerprint() {

@@ -8,6 +8,6 @@
 // and validates sample answers (signatures.go).
 //
 // Key changes depend on two lookups. Checker.ParentDS follows the delegations from the root
-// (public.go) and validates the parent's answers (proof.go). Checker.ServerKeys shows how
-// each delegated server signs.
+// (public.go) and validates the parent's answers (proof.go). The parent can be another zone of
+// the plan, if that is delegated (nested.go). Checker.ServerKeys shows how each delegated server signs.
 package delegation

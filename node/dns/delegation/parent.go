@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
-	"slices"
 	"sync"
 
 	"github.com/miekg/dns"
@@ -36,12 +35,9 @@ type host struct {
 	err   error // why it has no addresses
 }
 
-// findParent finds the nearest zone above origin. A failed lookup ends the search, because
-// skipping a name could mistake the grandparent for the parent.
-func (z *Checker) findParent(ctx context.Context, zones []dnsserver.Zone, origin dnswire.Name) (parent, error) {
-	if own := ownParent(zones, origin); own != nil {
-		return parent{zone: own.Origin, own: true, hosts: z.hosts(ctx, own.NameServers, z.localPort())}, nil
-	}
+// findParent asks the resolver for the nearest zone above origin. A failed lookup ends the
+// search, because skipping a name could mistake the grandparent for the parent.
+func (z *Checker) findParent(ctx context.Context, origin dnswire.Name) (parent, error) {
 	for up := origin; up != "." && up != ""; {
 		up = up.Parent()
 		found, err := z.resolveZone(ctx, up)
@@ -70,22 +66,6 @@ func noParent(origin dnswire.Name, err error) error {
 		err = fmt.Errorf("%w; the zone's name is reserved for testing or private networks, so no public zone delegates it", err)
 	}
 	return fmt.Errorf("cannot find the parent zone of %s: %w", origin, err)
-}
-
-// ownParent returns the parent of origin if it is among zones, or else nil.
-func ownParent(zones []dnsserver.Zone, origin dnswire.Name) *dnsserver.Zone {
-	var nearest *dnsserver.Zone
-	for i := range zones {
-		if up := zones[i].Origin; up != origin && origin.IsSubdomainOf(up) && (nearest == nil || up.IsSubdomainOf(nearest.Origin)) {
-			nearest = &zones[i]
-		}
-	}
-	if nearest == nil || slices.ContainsFunc(nearest.Records, func(r dnswire.Record) bool {
-		return r.Type == dnswire.TypeNS && r.Name != origin && origin.IsSubdomainOf(r.Name)
-	}) {
-		return nil
-	}
-	return nearest
 }
 
 // localPort returns the port of the plan's name servers on loopback addresses.

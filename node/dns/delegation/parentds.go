@@ -20,7 +20,7 @@ import (
 // ParentDS holds the DS records of a zone, as the name servers of its parent serve them.
 type ParentDS struct {
 	Parent    dnswire.Name
-	Own       bool       // the parent is one of the plan's zones
+	Own       bool       // the parent is one of the plan's zones, and is delegated to its name servers
 	Delegated bool       // at least one server delegates the zone
 	Signed    bool       // at least one server signed its answer
 	Servers   []ServerDS // one for each address that answered
@@ -33,6 +33,9 @@ type ParentDS struct {
 	// Enforced is set if there is a DS record that validating resolvers act on.
 	Enforced bool
 	Validity Validity // of one of the parent's signatures; zero if there is none
+	// Unanchored names a zone of the plan above this one that has no DS record, so that resolvers
+	// do not validate this zone either. It is set only together with Own.
+	Unanchored dnswire.Name
 
 	NameServers []dnsserver.NameServer // the delegation, with its glue
 	NSTTL       uint32
@@ -85,34 +88,25 @@ func matches(ds *dns.DS, key *dns.DNSKEY) bool {
 // The public parent takes precedence. The parent that the resolver sees is used for private
 // zones, on hosts that cannot reach the root servers, and if only that parent has a record.
 func (z *Checker) ParentDS(ctx context.Context, origin dnswire.Name) (ParentDS, error) {
-	var zones []dnsserver.Zone
 	if l, err := z.opts.Live(); err == nil { // a starting node has no plan yet
-		zones = l.Service.Zones
-	}
-	if ownParent(zones, origin) == nil {
-		return z.externalDS(ctx, origin)
-	}
-	own, err := z.resolvedDS(ctx, zones, origin)
-	if err == nil && !own.hasDS() {
-		// Until the outer zone is delegated to us, its present servers may have a record.
-		if external, _ := z.externalDS(ctx, origin); external.hasDS() {
-			return external, nil
+		if outer := enclosingZone(l.Service.Zones, origin); outer != nil {
+			return z.nestedDS(ctx, outer, origin)
 		}
 	}
-	return own, err
+	return z.externalDS(ctx, origin)
 }
 
 // externalDS is ParentDS without regard to the zones of the plan.
 func (z *Checker) externalDS(ctx context.Context, origin dnswire.Name) (ParentDS, error) {
 	up, err := z.publicParent(ctx, origin)
 	if err != nil {
-		return z.resolvedDS(ctx, nil, origin)
+		return z.resolvedDS(ctx, origin)
 	}
 	public, err := z.askParent(ctx, up, origin)
 	if public.hasDS() {
 		return public, nil
 	}
-	private, privateErr := z.resolvedDS(ctx, nil, origin)
+	private, privateErr := z.resolvedDS(ctx, origin)
 	absent := public.Proven && public.Absent()
 	if private.hasDS() || absent && !public.Delegated {
 		private.Proven = absent
@@ -121,17 +115,15 @@ func (z *Checker) externalDS(ctx context.Context, origin dnswire.Name) (ParentDS
 	return public, err
 }
 
-// resolvedDS queries the parent that the plan or the resolver names.
-func (z *Checker) resolvedDS(ctx context.Context, zones []dnsserver.Zone, origin dnswire.Name) (ParentDS, error) {
-	up, err := z.findParent(ctx, zones, origin)
+// resolvedDS queries the parent that the resolver names.
+func (z *Checker) resolvedDS(ctx context.Context, origin dnswire.Name) (ParentDS, error) {
+	up, err := z.findParent(ctx, origin)
 	if err != nil {
 		return ParentDS{}, err
 	}
-	if !up.own {
-		// The DS records expose an internal copy that is signed with other keys.
-		if ds, err := z.opts.Resolver.DS(ctx, up.zone); err == nil {
-			up.keys, _ = z.zoneKeys(ctx, up, ds) // without keys, the result is not Proven
-		}
+	// The DS records expose an internal copy that is signed with other keys.
+	if ds, err := z.opts.Resolver.DS(ctx, up.zone); err == nil {
+		up.keys, _ = z.zoneKeys(ctx, up, ds) // without keys, the result is not Proven
 	}
 	return z.askParent(ctx, up, origin)
 }

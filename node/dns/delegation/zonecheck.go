@@ -185,9 +185,9 @@ func (c *zoneCheck) query(ctx context.Context, server netip.AddrPort, role, tran
 // checkParent finds the name servers of the parent zone and compares their delegation
 // with the plan.
 func (c *zoneCheck) checkParent(ctx context.Context, zones []dnsserver.Zone) {
-	up, err := c.checker.findParent(ctx, zones, c.zone.Origin)
-	if c.zone.Signed { // check the parent on which key changes depend
-		if p, failed := c.checker.ParentDS(ctx, c.zone.Origin); failed == nil {
+	up, err := c.checker.findParent(ctx, c.zone.Origin)
+	if c.zone.Signed || enclosingZone(zones, c.zone.Origin) != nil { // check the parent on which key changes depend
+		if p, failed := c.checker.ParentDS(ctx, c.zone.Origin); failed == nil || p.Own {
 			up, err = p.source, nil
 		}
 	}

@@ -12,6 +12,7 @@
 // primary continues where the last one stopped.
 //
 // A second, unencrypted record says whether a DS record may exist (dsstate.go). While one
-// may, a node signs or refuses, whatever its plan says (signing.go). Every name server checks
-// the parents itself (survey.go), because its records may be outdated.
+// may, a node signs or refuses, whatever its plan says, unless the DS record is evidently stale
+// (signing.go). Every name server checks the parents itself (survey.go), because its records may
+// be outdated.
 package dnssec

@@ -115,18 +115,46 @@ func TestStateFromBeforeSigning(t *testing.T) {
 		c.after(900)
 		c.want([]int{c.lookups, c.nodes[0].keys.dsTable.Len()}, "[1 0]")
 		c.secure()
+		key := c.nodes[0].keys.record(zone).Current().Keys[0].DNSKEY(zone)
+		c.servers = []delegation.ServerKeys{{SignKeys: []*dns.DNSKEY{key}, SignZone: []*dns.DNSKEY{key}}}
 		c.wipe(0, unsignedPlan)
 		c.nodes[0].keys.CheckParents()
 		c.wantAnswers("refused")
 		c.want(c.after(1).State, "no-key")
 		c.want(c.after(1).Waiting, "remove the DS record from the parent zone. This node refuses")
 		c.want(c.confirm(api.DSConfirmation{Absent: true}), "nothing was confirmed")
-		c.ds = nil
-		c.after(29)
+		c.parentErr = errTimeout
+		c.after(900)
 		c.wantAnswers("refused")
-		c.after(40)
+		c.ds, c.parentErr = nil, nil
+		c.after(300)
 		c.wantAnswers("unsigned")
 	})
+}
+
+// If no server signs a zone, refusing queries would also break resolvers that do not validate.
+func TestStaleDSOfUnsignedZone(t *testing.T) {
+	other, err := dnssec.Generate("ED25519")
+	if err != nil {
+		t.Fatal(err)
+	}
+	keys := []*dns.DNSKEY{other.DNSKEY(zone)}
+	for _, server := range []delegation.ServerKeys{{}, {Silent: true}, {SignKeys: keys, SignZone: keys}} {
+		withCluster(t, 2, func(c *testCluster) {
+			c.ds, c.servers = []*dns.DS{{KeyTag: 1}}, []delegation.ServerKeys{server}
+			c.nodes[0].keys.CheckParents()
+			c.wantAnswers("unsigned unsigned")
+			c.want(c.after(600).State, "unsigned")
+			c.want(c.after(0).Waiting, "the zone is not signed")
+			c.want(c.nodes[1].problems(), "critical dnssec_ds_mismatch")
+			c.parentErr = errTimeout
+			c.restart(1, unsignedPlan, nil)
+			c.wantAnswers("unsigned unsigned")
+			c.ds, c.parentErr = nil, nil
+			c.want(c.after(300).State, "unsigned")
+			c.want(c.nodes[0].problems(), "[]")
+		})
+	}
 }
 
 func TestMissingKeyWithoutDS(t *testing.T) {
@@ -200,7 +228,7 @@ func TestBypassUnsigns(t *testing.T) {
 
 func TestConcurrentDSStates(t *testing.T) {
 	withCluster(t, 2, func(c *testCluster) {
-		c.nodes[1].keys.updateDS([]dnswire.Name{zone}, nil, func(_ dnswire.Name, s dnssec.DSState) dnssec.DSState { return s.Raise() })
+		c.nodes[1].keys.updateDS([]dnswire.Name{zone}, nil, func(_ dnswire.Name, s dnssec.DSState) dnssec.DSState { return s.Offer("1 13 2 00") })
 		<-time.After(time.Hour)
 		for _, want := range []string{"refused refused", "unsigned unsigned"} {
 			c.confirm(api.DSConfirmation{Absent: true})

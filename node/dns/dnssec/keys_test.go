@@ -45,11 +45,16 @@ type testCluster struct {
 	lookups   int
 	withoutDS dnswire.Name // a second zone, to which ds does not apply
 
+	parents map[dnswire.Name]delegation.ParentDS // the parents of further zones
+
 	unproven, standalone bool
 	servers              []delegation.ServerKeys // delegated servers outside the cluster
 }
 
 func (c *testCluster) ParentDS(_ context.Context, origin dnswire.Name) (delegation.ParentDS, error) {
+	if p, ok := c.parents[origin]; ok {
+		return p, nil
+	}
 	if origin == c.withoutDS {
 		return delegation.ParentDS{Servers: []delegation.ServerDS{{}}, Proven: true}, nil
 	}

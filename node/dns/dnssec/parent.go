@@ -95,7 +95,7 @@ func summarize(found delegation.ParentDS, err error) dnssec.Parent {
 	if err != nil {
 		return dnssec.Parent{Error: nodereport.Cut(err.Error(), maxErrorText)}
 	}
-	p := dnssec.Parent{Error: nodereport.Cut(strings.Join(found.Failed, "; "), maxErrorText)}
+	p := dnssec.Parent{Error: nodereport.Cut(strings.Join(found.Failed, "; "), maxErrorText), Unanchored: found.Unanchored}
 	if p.Error == "" && !found.Proven {
 		p.Error = "the answer of " + string(found.Parent) + " has no valid signature, and may come from an internal copy of that zone"
 	}

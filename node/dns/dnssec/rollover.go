@@ -126,7 +126,7 @@ func (k *Keys) advance(ctx context.Context, l *current.Live, before map[dnswire.
 		k.reportSteps(before[origin].Zone, next[origin])
 	}
 	_, err = k.updateDS(advanced, nil, func(origin dnswire.Name, s dnssec.DSState) dnssec.DSState {
-		if servers := next[origin].Progress.Servers; servers.Different && len(servers.Behind) == 0 { // the wait has restarted
+		if servers := next[origin].Progress.Servers; servers.Different && len(servers.Pending()) == 0 { // the wait has restarted
 			s.ServedUnsigned = false
 		}
 		return s

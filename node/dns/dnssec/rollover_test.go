@@ -118,3 +118,18 @@ func TestMismatchLeavesZoneToOtherServers(t *testing.T) {
 		c.want(c.nodes[0].problems(), "dnssec_ds_mismatch")
 	})
 }
+
+// Nodes of earlier releases show every entry of Servers.Behind as a warning, which stops an upgrade.
+func TestUnreachableServerIsNoFault(t *testing.T) {
+	withCluster(t, 2, func(c *testCluster) {
+		c.unproven, c.servers = true, []delegation.ServerKeys{{Name: "ns1." + zone, Silent: true}}
+		c.want(c.apply(signedPlan), "applied")
+		c.want(c.after(60).State, "publishing")
+		c.want(c.after(0).Waiting, "does not answer the primary's queries")
+		c.want(c.nodes[1].keys.record(zone).Progress.Servers.Behind, "[]")
+		c.want(c.nodes[1].problems(), "info dnssec_node_behind")
+		c.want(strings.Contains(c.nodes[1].problems(), "warning"), "false")
+		c.servers = nil
+		c.want(c.after(25).State, "awaiting-ds")
+	})
+}

@@ -91,7 +91,9 @@ func (k *Keys) checkSigning(ctx context.Context, s *configs.Service, origins []d
 	parents := k.lookUpParents(ctx, origins)
 	reasons := forEach(ctx, origins, func(ctx context.Context, origin dnswire.Name) string {
 		// A new key does no harm to a zone that was unsigned, or whose DS record comes from the plan.
-		mayHaveLostKey := (first || l != nil && slices.Contains(signedZones(l.Service), origin)) && !nested(s, origin)
+		// Before the first plan, an inner zone is held by the check of its outer zone.
+		wasSigned := first || l != nil && slices.Contains(signedZones(l.Service), origin)
+		mayHaveLostKey := wasSigned && !parents[origin].found.Own && (!first || !inside(allZones(s), origin))
 		return k.checkKeys(ctx, s, k.record(origin), parents[origin], mayHaveLostKey)
 	})
 	return slices.DeleteFunc(slices.Sorted(maps.Values(reasons)), func(why string) bool { return why == "" })
@@ -127,15 +129,9 @@ func (k *Keys) createPostponed(l *current.Live, parents map[dnswire.Name]lookup)
 		if k.hasRecord(origin) || state.MayExist {
 			return true
 		}
-		return !state.Confirmed && !parents[origin].found.Absent() && !k.outerHasKey(l.Service, origin)
+		p := parents[origin].found
+		return !state.Confirmed && !p.Absent() && (!p.Own || !k.hasRecord(p.Parent))
 	}), l.Service.DNSSEC.Algorithm)
-}
-
-// outerHasKey reports whether a zone is inside another zone of the plan that has a key.
-func (k *Keys) outerHasKey(s *configs.Service, origin dnswire.Name) bool {
-	return slices.ContainsFunc(allZones(s), func(outer dnswire.Name) bool {
-		return outer != origin && origin.IsSubdomainOf(outer) && k.hasRecord(outer)
-	})
 }
 
 // checkNodes returns the reasons why nodes cannot keep the records of zones.
@@ -175,9 +171,7 @@ func (k *Keys) createMissing(origins []dnswire.Name, algorithm string) error {
 	return nil
 }
 
-// nested reports whether a zone is inside another zone of the plan.
-func nested(s *configs.Service, origin dnswire.Name) bool { return inside(allZones(s), origin) }
-
+// inside reports whether origin is below one of the zones.
 func inside(zones []dnswire.Name, origin dnswire.Name) bool {
 	return slices.ContainsFunc(zones, func(outer dnswire.Name) bool { return outer != origin && origin.IsSubdomainOf(outer) })
 }

@@ -10,6 +10,7 @@ import (
 	"meridian/configs"
 	"meridian/dnsserver"
 	"meridian/internal/dnssec"
+	"meridian/internal/network/dnswire"
 	"meridian/node/dns/delegation"
 )
 
@@ -26,7 +27,7 @@ func (k *Keys) compareDelegated(ctx context.Context, s *configs.Service, z dnsse
 		switch {
 		case server.Silent:
 			if slices.ContainsFunc(o.delegated, named) && !s.DNSSEC.IgnoreUnreachableServers {
-				out.Behind = append(out.Behind, server.String()+" does not answer the primary's queries (see dnssec.ignoreUnreachableServers)")
+				out.Unchecked = append(out.Unchecked, server.String()+" does not answer the primary's queries (see dnssec.ignoreUnreachableServers)")
 			}
 		case delegation.ShareKey(server.SignZone, foreignKeys(s, z.Origin)...):
 			if zsk := keys[len(keys)-1]; !delegation.ShareKey(server.Published, zsk.DNSKEY(z.Origin)) {
@@ -39,7 +40,7 @@ func (k *Keys) compareDelegated(ctx context.Context, s *configs.Service, z dnsse
 			}
 		}
 	}
-	out.Behind = firstFew(out.Behind)
+	out.Behind, out.Unchecked = firstFew(out.Behind), firstFew(out.Unchecked)
 	return out
 }
 
@@ -61,6 +62,12 @@ func (k *Keys) checkMigration(ctx context.Context, z dnssec.Zone, p lookup, fore
 		}
 	}
 	return ""
+}
+
+// anyValidates reports whether one of the DS records leads to the signatures of any of the servers.
+func (k *Keys) anyValidates(ctx context.Context, origin dnswire.Name, servers []dnsserver.NameServer, ds []string) bool {
+	found := k.opts.Delegation().ServerKeys(ctx, origin, servers)
+	return slices.ContainsFunc(found, func(s delegation.ServerKeys) bool { return validates(s, ds) })
 }
 
 // validates reports whether one of the DS records leads to a server's signatures.

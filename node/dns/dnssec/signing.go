@@ -25,7 +25,7 @@ func (k *Keys) ZoneKeys(s *configs.Service) map[dnswire.Name]*dnsserver.ZoneKeys
 		switch required := state.Requires(s.Hash); {
 		case required && (o.wrongClock || k.record(origin).Mismatch(o.othersMatch)):
 			out[origin] = nil
-		case required:
+		case required && !k.onlyHasDS(s, origin):
 			out[origin] = keys
 		case !s.DNSSECOf(origin).Enabled:
 		case keys != nil || !o.absent && !state.Confirmed:
@@ -33,6 +33,14 @@ func (k *Keys) ZoneKeys(s *configs.Service) map[dnswire.Name]*dnsserver.ZoneKeys
 		}
 	}
 	return out
+}
+
+// onlyHasDS reports whether a DS record is the only sign that a zone should be signed. Either the
+// record is stale, or this node has lost its state. Refusing queries only helps in the second case,
+// in which other name servers sign. Otherwise it also breaks resolvers that do not validate.
+func (k *Keys) onlyHasDS(s *configs.Service, origin dnswire.Name) bool {
+	state := k.dsState(origin)
+	return state.MayExist && state.Offered == "" && !k.hasRecord(origin) && !s.DNSSECOf(origin).Enabled
 }
 
 // Refused lists the zones that this name server cannot answer correctly. l may be nil.

@@ -39,8 +39,11 @@ func (k *Keys) describe(l *current.Live, r record, state dnssec.DSState, served 
 		out.DeletedKeys = append(out.DeletedKeys, api.DNSSECDeletedKey{Tag: int(s.Keys[0].Tag()), KeptUntil: s.At.Add(dnssec.GracePeriod).UTC()})
 	}
 	var until time.Time
-	stillRequired := served && !c.Enabled && out.DSMayExist
+	_, signed := l.ZoneKeys[r.Origin]
+	stillRequired := served && signed && !c.Enabled && out.DSMayExist
 	switch {
+	case served && k.hasStaleDS(l, r.Origin):
+		out.State, out.ParentDS, out.Waiting = "unsigned", state.Seen, staleText(r.Origin, state.Seen)
 	case stillRequired && len(r.Sets) == 0:
 		out.State, out.ParentDS, out.Waiting = "no-key", state.Seen, missingText(l, r)
 	case stillRequired:
@@ -61,6 +64,10 @@ func (k *Keys) describe(l *current.Live, r record, state dnssec.DSState, served 
 			own.Parent.DS = nil
 		}
 		out.State, out.Waiting = string(phase), waitingText(own, t)
+		if outer := r.Parent.Unanchored; phase == dnssec.Secure && outer != "" {
+			out.State = string(dnssec.AwaitingDS)
+			out.Waiting = fmt.Sprintf("resolvers do not validate this zone because the outer zone %s has no DS record", outer)
+		}
 		for _, ds := range wantedDS(l.Service, r.Zone) {
 			out.DS = append(out.DS, fmt.Sprintf("%s %d IN DS %s", r.Origin, int(c.KeyTTL.Seconds()), ds))
 		}
@@ -106,8 +113,8 @@ func waitingText(z dnssec.Zone, t dnssec.Timing) string {
 		return ""
 	case z.Mismatch(z.Parent.DS):
 		return "validating resolvers reject all answers because " + mismatchText(z.Origin, z.Parent.DS)
-	case len(servers.Behind) > 0:
-		return "waiting for all name servers to use the keys: " + strings.Join(servers.Behind, "; ")
+	case len(servers.Pending()) > 0:
+		return "waiting for all name servers to use the keys: " + strings.Join(servers.Pending(), "; ")
 	case len(servers.Skewed) > 0:
 		return skewText(servers.Skewed)
 	case phase == dnssec.Publishing && until.IsZero():
@@ -178,9 +185,21 @@ func (k *Keys) Problems(l *current.Live) (out []api.Problem) {
 	for _, origin := range allZones(l.Service) {
 		if _, signed := l.ZoneKeys[origin]; signed || l.Service.DNSSECOf(origin).Enabled {
 			k.reportSigning(add, l, k.record(origin))
+		} else if k.hasStaleDS(l, origin) {
+			add("critical", "dnssec_ds_mismatch", subject(origin), "%s", staleText(origin, k.dsState(origin).Seen))
 		}
 	}
 	return out
+}
+
+// hasStaleDS reports whether this node serves a zone unsigned although its parent has a DS record.
+func (k *Keys) hasStaleDS(l *current.Live, origin dnswire.Name) bool {
+	_, signed := l.ZoneKeys[origin]
+	return !signed && k.onlyHasDS(l.Service, origin) && len(k.dsState(origin).Seen) > 0
+}
+
+func staleText(origin dnswire.Name, ds []string) string {
+	return "validating resolvers reject all answers because the zone is not signed, and " + mismatchText(origin, ds)
 }
 
 // reportSigning reports the problems of a zone that should be signed.
@@ -214,8 +233,12 @@ func (k *Keys) reportSigning(add problems.Add, l *current.Live, r record) {
 
 func reportZone(add problems.Add, z dnssec.Zone, c configs.DNSSEC, t dnssec.Timing) {
 	name, servers := subject(z.Origin), z.Progress.Servers
-	if len(servers.Behind) > 0 {
-		add("warning", "dnssec_node_behind", name, "at the primary's last check, not all name servers confirmed the keys: %s", strings.Join(servers.Behind, "; "))
+	if pending := servers.Pending(); len(pending) > 0 {
+		severity := "warning"
+		if len(servers.Behind) == 0 {
+			severity = "info"
+		}
+		add(severity, "dnssec_node_behind", name, "at the primary's last check, not all name servers confirmed the keys: %s", strings.Join(pending, "; "))
 	}
 	if len(servers.Skewed) > 0 {
 		add("warning", "dnssec_clock_skew", name, "%s. Resolvers reject the signatures of a node whose clock is a day ahead", skewText(servers.Skewed))

@@ -48,9 +48,7 @@ func (k *Keys) CheckParents() error {
 	}
 	ctx, cancel := context.WithTimeout(k.opts.Group.Context(), firstLookupTimeout)
 	defer cancel()
-	origins := slices.DeleteFunc(k.watchedZones(l), func(origin dnswire.Name) bool {
-		return delegation.NeverPublic(origin) || nested(l.Service, origin)
-	})
+	origins := slices.DeleteFunc(k.watchedZones(l), delegation.NeverPublic)
 	k.logFailure(k.survey(ctx, l, k.lookUpParents(ctx, origins), false))
 	return nil
 }
@@ -59,7 +57,7 @@ func (k *Keys) CheckParents() error {
 // with DNSSEC, one conclusive lookup is enough.
 func (k *Keys) watchedZones(l *current.Live) []dnswire.Name {
 	return slices.DeleteFunc(allZones(l.Service), func(origin dnswire.Name) bool {
-		return !k.usesDNSSEC(l, origin) && (k.observation(origin).checked || delegation.NeverPublic(origin) || nested(l.Service, origin))
+		return !k.usesDNSSEC(l, origin) && (k.observation(origin).checked || delegation.NeverPublic(origin))
 	})
 }
 
@@ -121,8 +119,9 @@ func (k *Keys) observe(ctx context.Context, l *current.Live, origin dnswire.Name
 		o.absent, ds = p.Absent(), p.DS
 	}
 	o.othersMatch = nil
-	if r := k.record(origin); len(r.Sets) > 0 && r.Mismatch(ds) && !servedElsewhere(l.Service, origin, ds, o.delegated) &&
-		slices.ContainsFunc(k.opts.Delegation().ServerKeys(ctx, origin, o.delegated), func(s delegation.ServerKeys) bool { return validates(s, ds) }) {
+	r := k.record(origin)
+	answers := len(r.Sets) > 0 || k.onlyHasDS(l.Service, origin) // otherwise it refuses anyway
+	if answers && r.Mismatch(ds) && !servedElsewhere(l.Service, origin, ds, o.delegated) && k.anyValidates(ctx, origin, o.delegated, ds) {
 		o.othersMatch = ds
 	}
 	o.wrongClock = wrongClock(time.Now(), origin, nodes, p.found.Validity)

@@ -20,8 +20,7 @@ func (k *Keys) CheckUnsigning(ctx context.Context, before, next *current.Generat
 	if before == nil || slices.Contains(bypass, safety.RuleParentDS) {
 		return nil
 	}
-	origins := zonesToCheck(before.Service, next.Service)
-	parents := k.lookUpParents(ctx, origins)
+	origins, parents := k.zonesToCheck(ctx, before.Service, next.Service)
 	var reasons []string
 	_, err := k.updateDS(origins, nil, func(origin dnswire.Name, s dnssec.DSState) dnssec.DSState {
 		now, p, c := time.Now(), parents[origin], before.Service.DNSSECOf(origin)
@@ -48,13 +47,18 @@ func (k *Keys) CheckUnsigning(ctx context.Context, before, next *current.Generat
 	return []safety.Violation{{Rule: safety.RuleParentDS, Text: strings.Join(firstFew(reasons), "; ")}}
 }
 
-// zonesToCheck lists the zones that next stops signing, and whose DS records could outlive that.
-// A zone inside a signed one needs no check. Either it is removed along with its DS record, or the
-// outer zone stops signing too, and no chain of trust is left once that passes the check.
-func zonesToCheck(before, next *configs.Service) []dnswire.Name {
-	signed := signedZones(before)
-	stopped := without(slices.Clone(signed), signedZones(next))
-	return slices.DeleteFunc(stopped, func(origin dnswire.Name) bool { return inside(signed, origin) })
+// zonesToCheck lists the zones that next stops signing, and whose DS records could outlive that,
+// with the answers of their parents.
+//
+// A zone needs no check if its parent is a signed zone of the plan. Either it is removed along with
+// its DS record, or the parent stops signing too, and no chain of trust is left once that passes the check.
+func (k *Keys) zonesToCheck(ctx context.Context, before, next *configs.Service) ([]dnswire.Name, map[dnswire.Name]lookup) {
+	stopped := without(signedZones(before), signedZones(next))
+	parents := k.lookUpParents(ctx, stopped)
+	return slices.DeleteFunc(stopped, func(origin dnswire.Name) bool {
+		p := parents[origin].found
+		return p.Own && before.DNSSECOf(p.Parent).Enabled
+	}), parents
 }
 
 // needsLookup reports whether a zone has to stay signed until its parent answers, although no

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"meridian/internal/network/dnswire"
+	"meridian/node/dns/delegation"
 	"meridian/node/support/nodetest"
 )
 
@@ -62,15 +64,50 @@ func TestNestedZonesToCheck(t *testing.T) {
 	except := func(names ...string) string {
 		return unsignedPlan + "dnssec: {enabled: true, zones: [{name: " + strings.Join(names, ", enabled: false}, {name: ") + ", enabled: false}]}\n"
 	}
-	for _, c := range []struct{ before, next, want string }{
-		{signedPlan + all, unsignedPlan + all, "[gtm.corp.zz. a.zz.]"},
-		{signedPlan + all, except("a.zz", "b.a.zz") + all, "[a.zz.]"},
-		{signedPlan + all, signedPlan + servedZones("a.zz"), "[]"},
-		{signedPlan + all, except("c.b.a.zz") + servedZones("c.b.a.zz"), "[a.zz.]"},
-		{except("a.zz") + all, except("a.zz") + servedZones("a.zz"), "[b.a.zz.]"},
+	own := func(parent dnswire.Name) delegation.ParentDS { return delegation.ParentDS{Own: true, Parent: parent} }
+	delegated := map[dnswire.Name]delegation.ParentDS{"b.a.zz.": own("a.zz."), "c.b.a.zz.": own("b.a.zz.")}
+	undelegated := map[dnswire.Name]delegation.ParentDS{"c.b.a.zz.": own("b.a.zz.")}
+	for _, tt := range []struct {
+		parents            map[dnswire.Name]delegation.ParentDS
+		before, next, want string
+	}{
+		{delegated, signedPlan + all, unsignedPlan + all, "[gtm.corp.zz. a.zz.]"},
+		{delegated, signedPlan + all, except("a.zz", "b.a.zz") + all, "[a.zz.]"},
+		{delegated, signedPlan + all, signedPlan + servedZones("a.zz"), "[]"},
+		{delegated, signedPlan + all, except("c.b.a.zz") + servedZones("c.b.a.zz"), "[a.zz.]"},
+		{delegated, except("a.zz") + all, except("a.zz") + servedZones("a.zz"), "[b.a.zz.]"},
+		{undelegated, signedPlan + all, unsignedPlan + all, "[gtm.corp.zz. a.zz. b.a.zz.]"},
+		{undelegated, signedPlan + all, signedPlan + servedZones("a.zz"), "[b.a.zz.]"},
 	} {
-		if got := fmt.Sprint(zonesToCheck(nodetest.Compile(t, c.before).Service, nodetest.Compile(t, c.next).Service)); got != c.want {
-			t.Errorf("got %s, want %s for:\n%s", got, c.want, c.next)
-		}
+		withCluster(t, 1, func(c *testCluster) {
+			c.parents, c.parentErr = tt.parents, errTimeout
+			before, next := nodetest.Compile(c, tt.before).Service, nodetest.Compile(c, tt.next).Service
+			if got, _ := c.nodes[0].keys.zonesToCheck(c.Context(), before, next); fmt.Sprint(got) != tt.want {
+				c.Errorf("got %s, want %s for:\n%s", got, tt.want, tt.next)
+			}
+		})
 	}
+}
+
+func TestInnerZoneIsOnlyAsSecureAsTheOuterOne(t *testing.T) {
+	withCluster(t, 1, func(c *testCluster) {
+		c.secure()
+		p, _ := c.ParentDS(c.Context(), zone)
+		p.Own, p.Unanchored = true, "corp.zz."
+		c.parents = map[dnswire.Name]delegation.ParentDS{zone: p}
+		c.want(c.after(3).State, "awaiting-ds")
+		c.parents, c.parentErr = nil, errTimeout
+		c.want(c.after(3).Waiting, "the outer zone corp.zz. has no DS record")
+		c.parentErr = nil
+		c.want(c.after(3).State, "secure")
+	})
+}
+
+// An unsigned plan from an old backup may hide the DS record of an inner zone too.
+func TestParentsOfInnerZonesAreChecked(t *testing.T) {
+	withCluster(t, 1, func(c *testCluster) {
+		c.restart(0, unsignedPlan+servedZones("a.zz", "b.a.zz"), ringOf(1))
+		n := c.nodes[0]
+		c.want(n.keys.watchedZones(n.publisher.Load()), "b.a.zz.")
+	})
 }
