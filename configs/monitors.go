@@ -36,13 +36,16 @@ type Monitor struct {
 func (c *compiler) monitors() {
 	var shared probeCertificates
 	var locations []probedEndpoint
-	next := routing.EndpointID(0)
+	next, maybeOld := routing.EndpointID(0), !c.requiresServiceChecks()
 	for i := range c.out.Plan.Profiles {
 		profile, o := &c.out.Plan.Profiles[i], c.origins[i]
 		var certificates probeCertificates
 		if o.doc != nil && o.doc.MonitorConfig != nil {
 			certificates = c.probeCertificates(&o.doc.MonitorConfig.TLS, o.at.key("monitorConfig").key("tls"))
 			c.warnIfUnprobed(profile, o.at.key("monitorConfig"))
+			if maybeOld {
+				c.warnIfFormerlyIgnored(profile, o.doc, o.at.key("monitorConfig"))
+			}
 		}
 		if profile.Name == c.gatewayName() {
 			shared = certificates
