@@ -93,6 +93,7 @@ func (vw *Views) collectProblems(ctx context.Context, l *current.Live) []api.Pro
 	}
 	out := slices.Concat(
 		liveView{l}.disabledProblems(vw.recentlyQueried()), vw.addProbeDetails(liveView{l}.problems()), liveView{l}.mismatches(vw.matrixRows(l)), vw.o.Plans.RejectionProblems(l),
+		vw.checkConflicts(l),
 		vw.clusterProblems(l), liveView{l}.diversions(), liveView{l}.boundaryProblems(), vw.proberProblems(), vw.o.Problems.All(), vw.o.DNSProblems(l), vw.outages(ctx, l), vw.o.OtherProblems(l),
 	)
 	vw.linkCauses(l, out)
