@@ -30,7 +30,7 @@ type Message struct {
 }
 
 // Post sends a message once and returns the start of the response body. Any 2xx status
-// counts as success.
+// counts as success. If the receiver does not support m.Type, it gets the message again as plain JSON.
 func Post(ctx context.Context, via http.RoundTripper, m *Message) (answer string, err error) {
 	r, err := m.request(ctx, time.Now())
 	if err != nil {
@@ -38,6 +38,10 @@ func Post(ctx context.Context, via http.RoundTripper, m *Message) (answer string
 	}
 	a, err := Send(via, r, m.Timeout)
 	switch {
+	case a != nil && a.Status == http.StatusUnsupportedMediaType && m.Type != "":
+		plain := *m
+		plain.Type = ""
+		return Post(ctx, via, &plain)
 	case a != nil && !a.OK() && m.Confidential:
 		return "", a.Refused(fmt.Errorf("%s responded with status %d", r.URL.Host, a.Status))
 	case a != nil && !a.OK(): // report the error status even if the body could not be read
