@@ -20,18 +20,24 @@ const (
 func newEvents(a *globalFlags) *cobra.Command {
 	var (
 		follow       bool
+		local        bool
 		since, until timeFlag
 		q            api.EventQuery
 	)
 	cmd := &cobra.Command{Use: "events", Args: cobra.NoArgs}
 	list := runQuery(a, func(ctx context.Context, c *client.Client, _ []string) (api.Events, error) {
+		if local {
+			return c.Events(ctx, "", 0)
+		}
 		q.Since, q.Until = since.Time, until.Time
 		return c.Timeline(ctx, q)
 	}, func(w io.Writer, all *api.Events) {
 		for i := range all.Events {
 			writeEvent(w, &all.Events[i])
 		}
-		writeEventNotes(cmd.ErrOrStderr(), all)
+		if !local {
+			writeEventNotes(cmd.ErrOrStderr(), all)
+		}
 	})
 	stream := a.withClient(func(cmd *cobra.Command, _ []string, c *client.Client) error {
 		q.Since = since.Time
@@ -47,7 +53,11 @@ func newEvents(a *globalFlags) *cobra.Command {
 	f.StringVar(&q.Profile, "profile", "", "show only events that concern this profile")
 	f.StringVar(&q.Location, "location", "", "show only events that concern this location")
 	f.IntVar(&q.Limit, "limit", 1000, "maximum number of past events to list, up to 10000")
+	f.BoolVar(&local, "local", false, "list the connected node's own log instead of the cluster's timeline")
 	cmd.MarkFlagsMutuallyExclusive("follow", "until")
+	for _, filter := range []string{"since", "until", "profile", "location", "limit"} {
+		cmd.MarkFlagsMutuallyExclusive("local", filter)
+	}
 	return cmd
 }
 

@@ -39,3 +39,20 @@ func TestHistoryFromEarlierRelease(t *testing.T) {
 		}
 	}
 }
+
+func TestLocalEvents(t *testing.T) {
+	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		body := `{"events":[{"kind":"plan_published"}]}`
+		if r.URL.Query().Has("timeline") {
+			body = `{"timeline":true,"events":[{"kind":"plan_changed"}]}`
+		}
+		w.Write([]byte(body))
+	}))
+	defer node.Close()
+	for line, want := range map[string]string{"events": "plan_changed", "events --local": "plan_published", "events --local --since 1h": ""} {
+		code, out, errs := lineOf(append(strings.Fields(line), "--server", node.URL)...)
+		if works := want != ""; (code == exitOK) != works || (errs == "") != works || !strings.Contains(out, want) {
+			t.Errorf("%s: got %d, %q, %q, want %q", line, code, out, errs, want)
+		}
+	}
+}
