@@ -32,7 +32,7 @@ func (k *Keys) DNSSEC(context.Context) (out api.DNSSEC, err error) {
 }
 
 func (k *Keys) describe(l *current.Live, r record, state dnssec.DSState, served bool) api.DNSSECZone {
-	c, t := l.Service.DNSSECOf(r.Origin), timing(l)
+	c := l.Service.DNSSECOf(r.Origin)
 	out := api.DNSSECZone{Zone: string(r.Origin), Rollover: len(r.Sets) > 1, ParentDS: r.Parent.DS, Keys: describeKeys(r.Zone)}
 	out.DSMayExist = state.Requires(l.Service.Hash)
 	for _, s := range r.Deleted {
@@ -40,7 +40,7 @@ func (k *Keys) describe(l *current.Live, r record, state dnssec.DSState, served 
 	}
 	var until time.Time
 	_, signed := l.ZoneKeys[r.Origin]
-	stillRequired := served && signed && !c.Enabled && out.DSMayExist
+	stillRequired := signed && !c.Enabled && out.DSMayExist
 	switch {
 	case served && k.hasStaleDS(l, r.Origin):
 		out.State, out.ParentDS, out.Waiting = "unsigned", state.Seen, staleText(r.Origin, state.Seen)
@@ -57,17 +57,7 @@ func (k *Keys) describe(l *current.Live, r record, state dnssec.DSState, served 
 		out.Waiting, until = needsSignatures(time.Now(), state, r.Parent.Error, c)
 		out.Waiting = cmp.Or(out.Waiting, dsRemovedText(l.Service, r.Origin))
 	default:
-		var phase dnssec.Phase
-		phase, until = r.Phase(t)
-		own := r.Zone
-		if servedElsewhere(l.Service, r.Origin, r.Parent.DS, k.observation(r.Origin).delegated) {
-			own.Parent.DS = nil
-		}
-		out.State, out.Waiting = string(phase), waitingText(own, t)
-		if outer := r.Parent.Unanchored; phase == dnssec.Secure && outer != "" {
-			out.State = string(dnssec.AwaitingDS)
-			out.Waiting = fmt.Sprintf("resolvers do not validate this zone because the outer zone %s has no DS record", outer)
-		}
+		out.State, out.Waiting, until = k.describePhase(l, r.Zone)
 		for _, ds := range wantedDS(l.Service, r.Zone) {
 			out.DS = append(out.DS, fmt.Sprintf("%s %d IN DS %s", r.Origin, int(c.KeyTTL.Seconds()), ds))
 		}
@@ -76,6 +66,20 @@ func (k *Keys) describe(l *current.Live, r record, state dnssec.DSState, served 
 		out.Until = new(until.UTC())
 	}
 	return out
+}
+
+// describePhase returns the state of a signed zone, what it waits for, and until when.
+func (k *Keys) describePhase(l *current.Live, z dnssec.Zone) (state, waiting string, until time.Time) {
+	t := timing(l)
+	phase, until := z.Phase(t)
+	if outer := z.Parent.Unanchored; phase == dnssec.Secure && outer != "" {
+		waiting = fmt.Sprintf("resolvers do not validate this zone because the outer zone %s has no DS record", outer)
+		return string(dnssec.AwaitingDS), waiting, until
+	}
+	if servedElsewhere(l.Service, z.Origin, z.Parent.DS, k.observation(z.Origin).delegated) {
+		z.Parent.DS = nil
+	}
+	return string(phase), waitingText(z, t), until
 }
 
 func dsRemovedText(s *configs.Service, origin dnswire.Name) string {
@@ -238,7 +242,8 @@ func reportZone(add problems.Add, z dnssec.Zone, c configs.DNSSEC, t dnssec.Timi
 		if len(servers.Behind) == 0 {
 			severity = "info"
 		}
-		add(severity, "dnssec_node_behind", name, "at the primary's last check, not all name servers confirmed the keys: %s", strings.Join(pending, "; "))
+		add(severity, "dnssec_node_behind", name,
+			"at the primary's last check, not all name servers confirmed the keys: %s", strings.Join(pending, "; "))
 	}
 	if len(servers.Skewed) > 0 {
 		add("warning", "dnssec_clock_skew", name, "%s. Resolvers reject the signatures of a node whose clock is a day ahead", skewText(servers.Skewed))

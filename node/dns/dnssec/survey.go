@@ -121,7 +121,8 @@ func (k *Keys) observe(ctx context.Context, l *current.Live, origin dnswire.Name
 	o.othersMatch = nil
 	r := k.record(origin)
 	answers := len(r.Sets) > 0 || k.onlyHasDS(l.Service, origin) // otherwise it refuses anyway
-	if answers && r.Mismatch(ds) && !servedElsewhere(l.Service, origin, ds, o.delegated) && k.anyValidates(ctx, origin, o.delegated, ds) {
+	if answers && r.Mismatch(ds) && !servedElsewhere(l.Service, origin, ds, o.delegated) &&
+		k.anyValidates(ctx, origin, o.delegated, ds) {
 		o.othersMatch = ds
 	}
 	o.wrongClock = wrongClock(time.Now(), origin, nodes, p.found.Validity)

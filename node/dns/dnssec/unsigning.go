@@ -52,7 +52,9 @@ func (k *Keys) CheckUnsigning(ctx context.Context, before, next *current.Generat
 //
 // A zone needs no check if its parent is a signed zone of the plan. Either it is removed along with
 // its DS record, or the parent stops signing too, and no chain of trust is left once that passes the check.
-func (k *Keys) zonesToCheck(ctx context.Context, before, next *configs.Service) ([]dnswire.Name, map[dnswire.Name]lookup) {
+func (k *Keys) zonesToCheck(
+	ctx context.Context, before, next *configs.Service,
+) ([]dnswire.Name, map[dnswire.Name]lookup) {
 	stopped := without(signedZones(before), signedZones(next))
 	parents := k.lookUpParents(ctx, stopped)
 	return slices.DeleteFunc(stopped, func(origin dnswire.Name) bool {
