@@ -187,9 +187,6 @@ func (c *Cache) Purge(ctx context.Context, p Purge) (int, error) {
 		return removed, nil
 	}
 	n, err := c.redis.purge(ctx, p)
-	if err != nil {
-		c.redis.backlog.add(invalidation{purge: p})
-	}
 	return removed + n, err
 }
 
@@ -204,10 +201,11 @@ func (c *Cache) Replay(p Purge) {
 }
 
 // RepeatInvalidations sends Redis the removals and purges that it has missed. It must be
-// called periodically, because every lookup in Redis is a miss until they have succeeded.
+// called periodically from one goroutine, because every lookup in Redis is a miss until they
+// have succeeded. It also looks for a failover.
 func (c *Cache) RepeatInvalidations(ctx context.Context) {
 	if c.redis != nil {
-		c.redis.backlog.drain(ctx, c.redis.repeat)
+		c.redis.maintain(ctx)
 	}
 }
 
@@ -222,7 +220,17 @@ func (c *Cache) RedisError() error {
 	return nil
 }
 
-func valueKey(key string) string { return "v:" + digest(key) }
+// DeferredPurges returns the number of purges that Redis has not executed because it denies SCAN.
+func (c *Cache) DeferredPurges() int {
+	if c.redis == nil {
+		return 0
+	}
+	return len(c.redis.deferred.list())
+}
+
+const valuePrefix = "v:"
+
+func valueKey(key string) string { return valuePrefix + digest(key) }
 
 // urlKey returns the prefix of all keys that belong to a URL.
 func urlKey(api string, u *url.URL) string {

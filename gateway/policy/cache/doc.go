@@ -13,7 +13,8 @@
 // copied while it streams to the client, so storing never holds back a response.
 //
 // Removals and purges that Redis has missed wait in a backlog, and Redis is not read until
-// they have been repeated.
+// they have been repeated. That includes those that a failover has undone (failover.go). If
+// Redis denies SCAN, a purge is applied to each key when that is looked up (deferred.go).
 //
 // The package does not import gateway/policy or configs.
 package cache

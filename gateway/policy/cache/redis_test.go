@@ -130,7 +130,7 @@ func TestFullRedisIsRead(t *testing.T) {
 
 func TestMissedInvalidationsAreRepeated(t *testing.T) {
 	admin, _ := startRedis(t)
-	redisCommand(t, admin, "ACL", "SETUSER", "gateway", "on", ">right", "~*", "+getrange", "+set", "+select")
+	redisCommand(t, admin, "ACL", "SETUSER", "gateway", "on", ">right", "~*", "+@all")
 	for i, invalidate := range []func(*Cache){
 		func(c *Cache) { expect(t, c, "PUT /", "204", "bypass 204") },
 		func(c *Cache) { c.Purge(t.Context(), NewPurge(Selection{API: "api"})) },
@@ -146,10 +146,11 @@ func TestMissedInvalidationsAreRepeated(t *testing.T) {
 		o.Username, o.Database = "gateway", i
 		c := newCache(t, Options{Redis: &o})
 		expect(t, c, "GET /", "200 old", "miss 200 old")
-		redisCommand(t, admin, "ACL", "SETUSER", "gateway", "-del", "-scan", "-unlink")
+		redisCommand(t, admin, "ACL", "SETUSER", "gateway", "off")
+		redisCommand(t, admin, "CLIENT", "KILL", "USER", "gateway")
 		invalidate(c)
 		c.RepeatInvalidations(t.Context())
-		redisCommand(t, admin, "ACL", "SETUSER", "gateway", "+del", "+scan", "+unlink")
+		redisCommand(t, admin, "ACL", "SETUSER", "gateway", "on")
 		c.redis.failure.Store(nil)
 		expect(t, c, "GET /", "200 new", "miss 200 new")
 		c.RepeatInvalidations(t.Context())
