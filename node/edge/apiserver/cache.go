@@ -72,6 +72,13 @@ func (s *Server) cacheProblems() []api.Problem {
 			Text: fmt.Sprintf("Redis at %s is unavailable, so every lookup in the external cache is a miss: %v", s.opts.Config.Redis.Address, err),
 		}}
 	}
+	if n := s.pipeline.Cache().DeferredPurges(); n > 0 {
+		return []api.Problem{{
+			Severity: "info", Code: "cache_purge_deferred", Subject: "cache",
+			Text: fmt.Sprintf("Redis at %s does not allow this gateway to run SCAN, so the entries of %s are removed only when "+
+				"they are next requested. Add +scan to the ACL of its user", s.opts.Config.Redis.Address, api.Counted(n, "purge")),
+		}}
+	}
 	return nil
 }
 
