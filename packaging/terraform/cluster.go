@@ -5,11 +5,13 @@ import (
 	"errors"
 	"math/rand/v2"
 	"slices"
+	"sync"
 	"time"
 
 	"meridian/admin/api"
 	"meridian/admin/client"
 	"meridian/internal/backoff"
+	"meridian/internal/network/dnswire"
 )
 
 // cluster is the connection to the admin API, with the settings of the provider block.
@@ -18,12 +20,20 @@ type cluster struct {
 	options          api.ChangeOptions
 	retryTimeout     time.Duration
 	discardOverrides bool
+
+	served struct { // see zones
+		sync.Once
+		zones []dnswire.Name
+		err   error
+	}
 }
+
+var errNotConfigured = errors.New("the provider block depends on values that are not known yet; apply their resources first with -target")
 
 // call makes a request, and retries it after temporary errors that guarantee that nothing was changed.
 func call[T any](ctx context.Context, c *cluster, request func(context.Context) (T, error)) (out T, err error) {
 	if c.client == nil {
-		return out, errors.New("the provider block depends on values that are not known yet; apply their resources first with -target")
+		return out, errNotConfigured
 	}
 	deadline := time.Now().Add(c.retryTimeout)
 	for attempt := 0; ; attempt++ {
@@ -36,7 +46,7 @@ func call[T any](ctx context.Context, c *cluster, request func(context.Context) 
 	}
 }
 
-// resource reads an entry of the plan. Its Value is nil if it does not exist.
+// resource reads an entry from a node's copy of the plan. Its Value is nil if it does not exist there.
 func (c *cluster) resource(ctx context.Context, kind, name string) (api.Resource, error) {
 	found, err := call(ctx, c, func(ctx context.Context) (api.Resource, error) { return c.client.TaggedResource(ctx, kind, name) })
 	if client.KindOf(err) == api.NotFound {
@@ -46,11 +56,11 @@ func (c *cluster) resource(ctx context.Context, kind, name string) (api.Resource
 	return found, err
 }
 
-// remove deletes an entry of the plan. It is not an error if the entry is already gone.
+// remove deletes an entry of the plan. It is not an error if the primary no longer has it.
 func (c *cluster) remove(ctx context.Context, kind, name, etag string) (api.Change, error) {
 	change, err := c.edit(ctx, api.ResourceChange{Action: api.ActionDelete, Kind: kind, Name: name, IfMatch: etag})
 	if code := client.KindOf(err); code == api.NotFound || code == api.Precondition {
-		if found, readErr := c.resource(ctx, kind, name); readErr == nil && found.Value == nil {
+		if exists, askErr := c.primaryHas(ctx, kind, name, anyETag); askErr == nil && !exists {
 			return change, nil
 		}
 	}

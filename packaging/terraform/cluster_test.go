@@ -63,7 +63,10 @@ func TestRemoveAfterAnotherChange(t *testing.T) {
 	if _, err := failing(t, changed).remove(t.Context(), profileKind, "shop", "1"); err == nil {
 		t.Error("got no error for a profile that has changed")
 	}
-	if _, err := failing(t, changed, api.Fault{Code: api.NotFound, Status: 404}).remove(t.Context(), profileKind, "shop", "1"); err != nil {
+	if _, err := failing(t, changed, api.Fault{Code: api.Unavailable, Status: 503}).remove(t.Context(), profileKind, "shop", "1"); err == nil {
+		t.Error("got no error although the primary has not said that the profile is gone")
+	}
+	if _, err := failing(t, changed, changed).remove(t.Context(), profileKind, "shop", "1"); err != nil {
 		t.Errorf("got %v for a profile that is already gone", err)
 	}
 }

@@ -43,6 +43,9 @@ func (d *delegationSource) Read(ctx context.Context, req datasource.ReadRequest,
 	m, err := d.read(ctx, attributeText(req.Config.Raw, "zone"))
 	if !failed(&resp.Diagnostics, "Cannot read the delegation", err) {
 		resp.Diagnostics.Append(resp.State.Set(ctx, m)...)
+		if err := d.cluster.confirmPlan(ctx); err != nil {
+			resp.Diagnostics.AddWarning("The delegation may be outdated", "Do not change the parent zone yet, because "+err.Error())
+		}
 	}
 }
 

@@ -18,19 +18,24 @@ func failed(diags *diag.Diagnostics, summary string, err error) bool {
 	return err != nil
 }
 
-// advice says how to resolve an error of the admin API in Terraform.
+// existsError means that an object cannot be created because it exists.
+type existsError struct{ error }
+
+// advice says how to resolve an error of the admin API in Terraform. A held plan and a plan in
+// a file have the same code, so only their messages tell them apart.
 func advice(err error) string {
 	_, unknown := errors.AsType[*client.UnknownError](err)
+	_, exists := errors.AsType[existsError](err)
 	switch text, kind := err.Error(), client.KindOf(err); {
 	case unknown:
 		return "Plan and apply again. If the object was created, import it first."
-	case strings.HasSuffix(text, "already exists"):
+	case exists:
 		return "Import it to manage it with Terraform."
 	case kind == api.Precondition:
 		return "The object has changed since Terraform read it. Plan again to see the difference."
-	case strings.Contains(text, "plan held:"):
+	case kind == api.Conflict && strings.Contains(text, "plan held:"):
 		return "The change was not applied. To skip a safety check, add its name to bypass in the provider block."
-	case strings.Contains(text, "planSource: file"):
+	case kind == api.Conflict && strings.Contains(text, "planSource: file"):
 		return "Terraform can change the plan only with planSource: api in the node files."
 	case client.IsUnsupported(err):
 		return "This node is too old for the provider. Upgrade it first."
@@ -40,13 +45,20 @@ func advice(err error) string {
 	return ""
 }
 
+// warnNotRefreshed says that a resource keeps its state, because a difference is unconfirmed.
+func warnNotRefreshed(diags *diag.Diagnostics, object string, err error) {
+	diags.AddWarning("Cannot refresh "+object, "It differs from the state, but "+err.Error()+"\n\nThe plan is based on the previous state.")
+}
+
 // warn adds the warnings of an accepted change to the diagnostics.
 func warn(diags *diag.Diagnostics, change api.Change) {
 	for _, note := range change.Notes {
 		diags.AddWarning("Note from Meridian", note)
 	}
 	for _, finding := range change.Findings {
-		diags.AddWarning("Finding of the check "+finding.Rule, finding.Text)
+		if !isOwnWarning(finding) {
+			diags.AddWarning("Finding of the check "+finding.Rule, finding.Text)
+		}
 	}
 	for _, node := range change.Missing {
 		diags.AddWarning("Accepted, but not yet applied on node "+node.Name, node.Reason)

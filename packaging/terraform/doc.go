@@ -8,4 +8,6 @@
 // The cluster stores values in a canonical form, which may differ from the configuration.
 // The provider does not repeat those rules. It keeps the configured values in the state for
 // as long as the entry has the ETag that writing them returned.
+//
+// A node may be outdated, so the state changes only after a confirmation; see confirm.go.
 package main

@@ -71,6 +71,9 @@ func (c *cluster) protectOverrides(ctx context.Context, kind, id string, ended f
 func (c *cluster) overrides(ctx context.Context, kind, id string) (out []override, err error) {
 	var profile api.Profile
 	if kind == profileKind {
+		if _, err := c.current(ctx, kind, id, anyETag); err != nil { // a node that lacks the profile shows none of its overrides
+			return nil, err
+		}
 		profile, err = call(ctx, c, func(ctx context.Context) (api.Profile, error) { return c.client.Profile(ctx, id) })
 		if err != nil && client.KindOf(err) != api.NotFound {
 			return nil, err

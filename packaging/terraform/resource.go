@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/terraform-plugin-go/tftypes"
 
 	"meridian/admin/api"
+	"meridian/admin/client"
 )
 
 // planResource manages the entries of one kind in the service document.
@@ -44,8 +45,14 @@ func (*planResource) ImportState(ctx context.Context, req resource.ImportStateRe
 
 func (r *planResource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
 	id, etag := attributeText(req.State.Raw, "id"), attributeText(req.State.Raw, "etag")
-	found, err := r.cluster.resource(ctx, r.kind.name, id)
+	found, err := r.cluster.current(ctx, r.kind.name, id, etag)
+	importing := etag == ""
+	if importing && found.Value != nil && isUnconfirmed(err) {
+		err = nil // there is no state to lose, and the ETag prevents writes that are based on an outdated value
+	}
 	switch {
+	case isUnconfirmed(err) && !importing:
+		warnNotRefreshed(&resp.Diagnostics, fmt.Sprintf("%s %q", api.ResourceKindOf(r.kind.name).Noun, id), err)
 	case failed(&resp.Diagnostics, r.cannot("read", id), err):
 	case found.Value == nil:
 		resp.State.RemoveResource(ctx)
@@ -64,6 +71,9 @@ func (r *planResource) Create(ctx context.Context, req resource.CreateRequest, r
 	}
 	id := r.kind.id(value)
 	change, err := r.cluster.edit(ctx, api.ResourceChange{Action: api.ActionCreate, Kind: r.kind.name, Name: id, Value: value})
+	if client.KindOf(err) == api.Precondition {
+		err = existsError{err}
+	}
 	if !failed(&resp.Diagnostics, r.cannot("create", id), err) {
 		warn(&resp.Diagnostics, change)
 		resp.Diagnostics.Append(setState(ctx, &resp.State, req.Plan.Raw, id, change.ETag)...)
@@ -100,8 +110,12 @@ func (r *planResource) Delete(ctx context.Context, req resource.DeleteRequest, r
 	}
 }
 
-// ModifyPlan replaces a resource if its new name refers to another entry.
+// ModifyPlan replaces a resource if its new name refers to another entry, and warns about the
+// names in a record set.
 func (r *planResource) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
+	if r.kind.name == recordSetKind && !req.Plan.Raw.IsNull() {
+		r.cluster.warnRelativeNames(ctx, req.Config.Raw, &resp.Diagnostics)
+	}
 	if req.State.Raw.IsNull() || req.Plan.Raw.IsNull() || req.Plan.Raw.Equal(req.State.Raw) {
 		return
 	}
@@ -134,12 +148,16 @@ func (r *planResource) namesEntry(ctx context.Context, config tftypes.Value, id 
 	if r.kind.id(value) == id {
 		return true, nil
 	}
-	named, err := r.cluster.resource(ctx, r.kind.name, r.kind.id(value))
-	if named.Value == nil {
+	// Even an outdated node can compare the names, provided that it has the entry.
+	current, err := r.cluster.resource(ctx, r.kind.name, id)
+	if err == nil && current.Value == nil {
+		current, err = r.cluster.current(ctx, r.kind.name, id, anyETag)
+	}
+	if err != nil {
 		return false, err
 	}
-	current, err := r.cluster.resource(ctx, r.kind.name, id)
-	return r.kind.id(named.Value) == r.kind.id(current.Value), err
+	named, err := r.cluster.resource(ctx, r.kind.name, r.kind.id(value))
+	return named.Value != nil && r.kind.id(named.Value) == r.kind.id(current.Value), err
 }
 
 func (r *planResource) cannot(verb, id string) string {

@@ -42,8 +42,14 @@ func (*secretResource) ImportState(ctx context.Context, req resource.ImportState
 }
 
 func (r *secretResource) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
-	found, err := r.find(ctx, attributeText(req.State.Raw, "name"))
+	found, err := r.current(ctx, req.State)
+	importing := attributeValue(req.State.Raw, "fingerprint").IsNull()
+	if importing && found.Name != "" && isUnconfirmed(err) {
+		err = nil // there is no state to lose
+	}
 	switch {
+	case isUnconfirmed(err) && !importing:
+		warnNotRefreshed(&resp.Diagnostics, fmt.Sprintf("secret %q", attributeText(req.State.Raw, "name")), err)
 	case failed(&resp.Diagnostics, "Cannot read the secret", err):
 	case found.Name == "":
 		resp.State.RemoveResource(ctx)
@@ -56,7 +62,7 @@ func (r *secretResource) Read(ctx context.Context, req resource.ReadRequest, res
 func (r *secretResource) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
 	found, err := r.find(ctx, attributeText(req.Plan.Raw, "name"))
 	if found.Name != "" {
-		err = fmt.Errorf("secret %q already exists", found.Name)
+		err = existsError{fmt.Errorf("secret %q already exists", found.Name)}
 	}
 	if !failed(&resp.Diagnostics, "Cannot create the secret", err) {
 		resp.Diagnostics.Append(r.write(ctx, req.Config, req.Plan, &resp.State)...)
@@ -76,7 +82,10 @@ func (r *secretResource) Delete(ctx context.Context, req resource.DeleteRequest,
 	change, err := call(ctx, r.cluster, func(ctx context.Context) (api.Change, error) {
 		return r.cluster.client.DeleteSecret(ctx, attributeText(req.State.Raw, "name"), r.cluster.options)
 	})
-	if client.KindOf(err) != api.NotFound && !failed(&resp.Diagnostics, "Cannot delete the secret", err) {
+	if client.KindOf(err) == api.NotFound {
+		err = r.cluster.confirmRecords(ctx, false)
+	}
+	if !failed(&resp.Diagnostics, "Cannot delete the secret", err) {
 		warn(&resp.Diagnostics, change)
 	}
 }
@@ -99,11 +108,25 @@ func (r *secretResource) write(ctx context.Context, config tfsdk.Config, plan tf
 }
 
 func (r *secretResource) checkUnchanged(ctx context.Context, state tfsdk.State) error {
-	found, err := r.find(ctx, attributeText(state.Raw, "name"))
-	if found.Name != "" && found.Fingerprint != attributeText(state.Raw, "fingerprint") {
+	found, err := r.current(ctx, state)
+	if err == nil && found.Name != "" && found.Fingerprint != attributeText(state.Raw, "fingerprint") {
 		return fmt.Errorf("secret %q has changed since Terraform read it; plan again", found.Name)
 	}
 	return err
+}
+
+// current is like find, but returns an unconfirmedError if the secret differs from the state and the
+// node may be outdated.
+func (r *secretResource) current(ctx context.Context, state tfsdk.State) (api.Secret, error) {
+	name := attributeText(state.Raw, "name")
+	found, err := r.find(ctx, name)
+	if err != nil || found.Name != "" && found.Fingerprint == attributeText(state.Raw, "fingerprint") {
+		return found, err
+	}
+	if err := r.cluster.confirmRecords(ctx, found.Name != ""); err != nil {
+		return found, err
+	}
+	return r.find(ctx, name) // the node may have only just caught up
 }
 
 // find returns a secret, or the zero value if it does not exist.
