@@ -28,9 +28,13 @@ func (c *compiler) records() {
 			delegated = append(delegated, name)
 		}
 	}
-	records, errs := dnswire.ParseRecordsBeside(c.generatedNames(), c.doc.Records, c.zone, RecordTTL, delegated...)
+	generated := c.generatedNames()
+	records, errs := dnswire.ParseRecordsBeside(generated, c.doc.Records, c.zone, RecordTTL, delegated...)
 	for _, e := range errs {
 		c.recordProblem(e.Line, e.Column, false, e.Problem)
+	}
+	for _, w := range dnswire.MissingDots(records, generated, append([]dnswire.Name{c.zone}, delegated...)) {
+		c.recordProblem(w.Line, 0, true, w.Problem)
 	}
 	c.warnPastedRecords()
 	c.warnRoutedRecords()
