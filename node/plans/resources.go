@@ -61,6 +61,9 @@ func (pl *Plans) submitEdit(ctx context.Context, p proposal, o changeRequest) (a
 		changed, _ := d.Get(e.Changes[0].Kind, e.Changes[0].Name) // a deleted resource has no ETag
 		out.ETag = changed.ETag
 	}
+	if o.Resources != nil {
+		out.Findings = append(out.Findings, d.RelativeNames(o.Resources.Changes)...)
+	}
 	return out, d.Explain(failure)
 }
 
