@@ -19,7 +19,8 @@ DIST     ?= dist
 # disaster shortens its times. Any five consecutive numbers cover all cases.
 SAMPLE   ?=
 
-PROVIDER_PLATFORMS ?= $(addprefix linux_,$(ARCHS))
+PROVIDER_SYSTEMS ?= linux darwin windows
+PROVIDER_PLATFORMS ?= $(foreach system,$(PROVIDER_SYSTEMS),$(addprefix $(system)_,$(ARCHS)))
 
 # All targets use the same compiler settings, so that they share the build cache, even
 # between clones.

@@ -25,7 +25,8 @@ func installProvider(t *testing.T) string {
 	t.Helper()
 	need(t, "tofu", "make", "zip")
 	home := folder(t)
-	build := exec.CommandContext(t.Context(), "make", "-s", "-C", root, "terraform-provider", "ARCHS="+runtime.GOARCH, "DIST="+home+"/dist")
+	build := exec.CommandContext(t.Context(), "make", "-s", "-C", root, "terraform-provider",
+		"PROVIDER_SYSTEMS=linux", "ARCHS="+runtime.GOARCH, "DIST="+home+"/dist")
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("building the provider: %v\n%s", err, out)
 	}

@@ -16,7 +16,7 @@ func TestInstallations(t *testing.T) {
 	need(t, "dpkg-deb", "ip", "tar", "zip", "make", "skopeo", "umoci", "dig", "chroot")
 	dir := folder(t)
 	dist, arch := filepath.Join(dir, "dist"), runtime.GOARCH
-	run(t, "make", "-s", "-C", root, "package", "ARCHS="+arch, "VERSION="+version, "DIST="+dist)
+	run(t, "make", "-s", "-C", root, "package", "PROVIDER_SYSTEMS=linux", "ARCHS="+arch, "VERSION="+version, "DIST="+dist)
 	checked := run(t, "sh", "-c", "cd "+dist+" && sha256sum -c SHA256SUMS")
 	if n := strings.Count(checked, ": OK"); n != 5 {
 		t.Errorf("SHA256SUMS: got %s, want five files", checked)
