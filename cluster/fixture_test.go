@@ -301,6 +301,8 @@ func (w *testCluster) tally() (suspicions, failures, messages int) {
 // plainAuthenticator trusts any claimed identity, which avoids the cost of TLS handshakes.
 type plainAuthenticator struct{ self NodeID }
 
+func (plainAuthenticator) isSelf(net.Conn) bool { return false }
+
 func (p plainAuthenticator) client(_ context.Context, conn net.Conn, _ NodeID, protocol string) (net.Conn, error) {
 	_, err := conn.Write(append([]byte{byte(len(protocol))}, string(p.self)+protocol...))
 	return conn, err

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"bytes"
 	"context"
 	"crypto/ed25519"
 	"crypto/rand"
@@ -9,7 +10,6 @@ import (
 	"crypto/x509/pkix"
 	"errors"
 	"fmt"
-	"math/big"
 	"net"
 	"slices"
 	"time"
@@ -28,6 +28,8 @@ type authenticator interface {
 	client(ctx context.Context, conn net.Conn, to NodeID, protocol string) (net.Conn, error)
 	// server authenticates the node that has connected, and returns its protocol.
 	server(ctx context.Context, conn net.Conn) (secured net.Conn, from NodeID, protocol string, err error)
+	// isSelf reports whether a connection that client has returned leads to this process.
+	isSelf(secured net.Conn) bool
 }
 
 // tlsAuthenticator uses mutual TLS 1.3 with self-signed certificates. It checks only the public
@@ -38,8 +40,7 @@ type tlsAuthenticator struct {
 }
 
 func newTLSAuthenticator(id *Identity, trusted func(ed25519.PublicKey) error) (*tlsAuthenticator, error) {
-	template := &x509.Certificate{
-		SerialNumber: big.NewInt(1),
+	template := &x509.Certificate{ // gets a random serial number, which isSelf relies on
 		Subject:      pkix.Name{CommonName: string(id.ID())},
 		NotBefore:    time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC),
 		NotAfter:     time.Date(9999, 12, 31, 23, 59, 59, 0, time.UTC), // RFC 5280, 4.1.2.5: no well-defined end
@@ -98,6 +99,11 @@ func (p *tlsAuthenticator) client(ctx context.Context, conn net.Conn, to NodeID,
 		return nil, err
 	}
 	return secured, nil
+}
+
+func (p *tlsAuthenticator) isSelf(secured net.Conn) bool {
+	conn, ok := secured.(*tls.Conn)
+	return ok && bytes.Equal(conn.ConnectionState().PeerCertificates[0].Raw, p.certificate.Certificate[0])
 }
 
 func (p *tlsAuthenticator) server(ctx context.Context, conn net.Conn) (net.Conn, NodeID, string, error) {

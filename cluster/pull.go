@@ -17,6 +17,14 @@ const pullBytes = MaxBody / 2
 // are given, it fetches all kinds. Unlike gossip, it is synchronous: it returns nil
 // after Options.Changed has returned for everything that was merged.
 func (c *Cluster) Pull(ctx context.Context, from NodeID, kinds ...Kind) error {
+	if err := c.Prefetch(ctx, from, kinds...); err != nil {
+		return err
+	}
+	return c.flushChanges(ctx)
+}
+
+// Prefetch is like Pull, but does not wait for Options.Changed, so it may be called before Start.
+func (c *Cluster) Prefetch(ctx context.Context, from NodeID, kinds ...Kind) error {
 	g := c.gossip
 	if len(kinds) == 0 {
 		kinds = g.kinds
@@ -36,7 +44,7 @@ func (c *Cluster) Pull(ctx context.Context, from NodeID, kinds ...Kind) error {
 	if !g.readRecords(from, response, nil) {
 		return fmt.Errorf("reading the records of node %s: %w", from, ErrMalformed)
 	}
-	return c.flushChanges(ctx)
+	return nil
 }
 
 // flushChanges waits until Options.Changed has returned for everything merged so far.

@@ -45,6 +45,14 @@ func TestValidateRegex(t *testing.T) {
 	}
 }
 
+func TestGatewayWithoutPlanFailsWhateverIsExpected(t *testing.T) {
+	target := httpTarget(serveRaw(t, respond("HTTP/1.1 200 OK\r\nMeridian-Gateway: no-plan\r\n\r\n")))
+	target.Check.Gateway = true
+	if got := NewNetProber(ProberOptions{}).Probe(t.Context(), target); got.Reason != ReasonStatus {
+		t.Errorf("got %s (%s), want %s", got.Reason, got.Detail, ReasonStatus)
+	}
+}
+
 func TestGatewayCause(t *testing.T) {
 	for header, want := range map[string]string{
 		"Meridian-Reason: pool_share": "status 503, because too few of the gateway's backends are healthy",

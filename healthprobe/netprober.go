@@ -262,7 +262,7 @@ func (x *exchange) judgeResponse() (Reason, string) {
 	case unhealthy != "" && x.response.StatusCode == http.StatusServiceUnavailable:
 		return ReasonOK, detail + ", but only for the backends of some services"
 	}
-	if !x.target.Check.accepts(x.response.StatusCode) {
+	if !x.target.Check.accepts(x.response.StatusCode) || x.says("no-plan") {
 		if to := x.response.Header.Get("Location"); to != "" {
 			detail += ", redirect not followed: " + strconv.Quote(to)
 		}

@@ -6,9 +6,17 @@ import (
 	"net"
 	"time"
 
+	"meridian/node/members"
 	"meridian/node/observer"
 	"meridian/node/support/startup"
 )
+
+// ErrCloned is the error of a node whose data directory was copied from a running node. The
+// caller must shut it down, and can then create it again with a new identity.
+var ErrCloned = members.ErrCloned
+
+// Cloned delivers an error if the node finds out after Start that it is a clone, and must stop.
+func (n *Node) Cloned() <-chan error { return n.self.Cloned() }
 
 func (n *Node) stopCluster(ctx context.Context) error {
 	if c := n.members.Cluster(); c != nil {
@@ -26,6 +34,9 @@ func (n *Node) bindCluster() error {
 
 // startCluster registers this node, starts its periodic tasks and joins the cluster.
 func (n *Node) startCluster() error {
+	if err := n.self.CheckIdentity(n.group.Context()); err != nil {
+		return err
+	}
 	n.roster.Join()
 	n.records.Start()
 	n.sendReport() // the admin API needs this node's own report too
@@ -53,6 +64,7 @@ func (n *Node) joinCluster() error {
 	if err := n.members.Cluster().Start(); err != nil {
 		return fmt.Errorf("starting the cluster: %w", err)
 	}
+	n.group.Go(func() { n.self.WatchIdentity(n.group.Context()) })
 	n.group.Go(func() { n.plans.Follow(n.group.Context()) })
 	n.group.Go(func() { n.load.CatchUp(n.group.Context()) })
 	return nil

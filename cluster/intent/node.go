@@ -55,6 +55,10 @@ type Node struct {
 	// empty and use the country table.
 	GeoBuiltIn string `json:"geoBuiltIn,omitempty"`
 
+	// Moved is when the node last started with another name, location or address than before. It
+	// is zero if that has never happened, and for earlier releases.
+	Moved Time `json:"moved,omitempty"`
+
 	// ForgetAfter is how long the node may be unreachable before it is automatically removed from
 	// the cluster. Zero disables automatic removal.
 	ForgetAfter time.Duration `json:"forgetAfter,omitempty"`

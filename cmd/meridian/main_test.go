@@ -392,7 +392,7 @@ func TestSignalsDuringReload(t *testing.T) {
 	r := &reloadQueue{node: h, show: func(api.AnswerChanges, error) { shown++ }}
 	stopped := make(chan struct{})
 	go func() {
-		handleSignals(t.Context(), r, signals, slog.New(slog.DiscardHandler))
+		handleSignals(t.Context(), r, signals, nil, slog.New(slog.DiscardHandler))
 		close(stopped)
 	}()
 	signals <- syscall.SIGHUP

@@ -13,6 +13,7 @@ import (
 	"runtime"
 	"runtime/debug"
 	"strconv"
+	"sync"
 	"syscall"
 	"time"
 
@@ -72,39 +73,61 @@ func serve(ctx context.Context, path string, logTo io.Writer) error {
 	defer signal.Stop(signals)
 	// A running node allocates so little that the runtime would hold on to the memory
 	// used for compiling a plan for minutes, so release it explicitly.
-	n, err := node.New(node.Options{Config: c, Version: version, Logger: log, Settled: debug.FreeOSMemory})
-	if err != nil {
-		return err
+	o := node.Options{Config: c, Version: version, Logger: log, Settled: debug.FreeOSMemory}
+	reserveProcessor := sync.OnceFunc(addProcessor)
+	for {
+		n, err := node.New(o)
+		if err != nil {
+			return err
+		}
+		if c.Roles.DNS {
+			reserveProcessor()
+		}
+		r := &reloadQueue{node: n, show: reloadReporter(c.Log.Format, logTo, log)}
+		if err = n.Start(); err == nil {
+			sdNotify("READY=1")
+			err = handleSignals(ctx, r, signals, n.Cloned(), log)
+		}
+		if !errors.Is(err, node.ErrCloned) {
+			err = errors.Join(err, shutdown(n, signals))
+			r.wait()
+			return err
+		}
+		log.Warn("node restarting with a new identity", "reason", err)
+		stopClone(n, log)
+		r.wait()
 	}
-	if c.Roles.DNS {
-		addProcessor()
-	}
-	if err := n.Start(); err != nil {
-		return errors.Join(err, shutdown(n, signals))
-	}
-	sdNotify("READY=1")
-	r := &reloadQueue{node: n, show: reloadReporter(c.Log.Format, logTo, log)}
-	handleSignals(ctx, r, signals, log)
-	err = shutdown(n, signals)
-	r.wait()
-	return err
 }
 
-// handleSignals reloads on SIGHUP, and returns when the node should stop.
-func handleSignals(ctx context.Context, r *reloadQueue, signals <-chan os.Signal, log *slog.Logger) {
+// cloneShutdownTimeout is short, because a clone uses the identity of the original until it has stopped.
+const cloneShutdownTimeout = 4 * time.Second
+
+func stopClone(n stopper, log *slog.Logger) {
+	ctx, cancel := context.WithTimeout(context.Background(), cloneShutdownTimeout)
+	defer cancel()
+	if err := n.Shutdown(ctx); err != nil {
+		log.Warn("node not stopped cleanly", "error", err)
+	}
+}
+
+// handleSignals reloads on SIGHUP, and returns when the node should stop. It returns an
+// error only if it has received one from failed.
+func handleSignals(ctx context.Context, r *reloadQueue, signals <-chan os.Signal, failed <-chan error, log *slog.Logger) error {
 	defer r.cancel()
 	for {
 		select {
 		case s := <-signals:
 			if s != syscall.SIGHUP {
 				log.Info("node stopping", "signal", s.String())
-				return
+				return nil
 			}
 			r.request(ctx)
 		case <-r.done:
 			r.finished(ctx)
+		case err := <-failed:
+			return err
 		case <-ctx.Done():
-			return
+			return nil
 		}
 	}
 }

@@ -21,12 +21,18 @@ type Registrar struct {
 	leaving   atomic.Bool                        // MarkLeaving has been called
 	describe  atomic.Pointer[func(*intent.Node)] // nil until Join
 	mu        sync.Mutex
+
+	saved  *intent.Node     // the registration of the previous run; nil if there is none
+	rivals chan intent.Node // see noteRival
+	cloned chan error       // see Cloned
 }
 
 // NewRegistrar returns a Registrar, which writes nothing until Join.
 func NewRegistrar(o Options, t *Transport) *Registrar {
-	r := &Registrar{o: o, transport: t}
+	r := &Registrar{o: o, transport: t, rivals: make(chan intent.Node, 1), cloned: make(chan error, 1)}
+	r.saved = r.registration()
 	o.Registrations.Watch(replica.Watcher{Changed: func() {
+		r.noteRival()
 		if o.Registrations.Outdated(string(t.ID())) { // another node had a newer registration of this node than the one on disk
 			o.Group.Go(r.Register)
 		}
@@ -48,10 +54,10 @@ func (r *Registrar) MarkLeaving() { r.leaving.Store(true) }
 func (r *Registrar) Leaving() bool { return r.leaving.Load() }
 
 // Register writes this node's current registration and sends it to the other nodes. It
-// does nothing before Join.
+// does nothing before Join, or on a clone that has given up its identity.
 func (r *Registrar) Register() {
 	describe := r.describe.Load()
-	if describe == nil {
+	if describe == nil || r.o.Records.IdentityDiscarded() {
 		return
 	}
 	if err := r.writeRegistration(*describe); err != nil {
@@ -84,23 +90,38 @@ func (r *Registrar) Renew() (renewed bool) {
 func (r *Registrar) writeRegistration(describe func(*intent.Node)) error {
 	r.mu.Lock() // so that a later version never has older content
 	defer r.mu.Unlock()
-	id, me := r.transport.ID(), r.o.Self
+	id, me := r.transport.ID(), r.placed()
 	me.ID, me.Key, me.State = intent.NodeID(id), r.o.Records.PublicKey(), intent.Active
 	if r.Leaving() {
 		me.State = intent.Leaving
 	}
 	me.Registered = r.firstRegistered(id)
-	if c := r.transport.Cluster(); c != nil {
-		me.Gossip = advertised(r.o.Cluster.Advertise, c.GossipAddr())
-		me.Streams = advertised(r.o.Cluster.StreamsAdvertise, c.StreamsAddr())
-		me.LoadBalancer = r.o.Cluster.LoadBalancer
-	}
 	describe(&me)
 	body, err := me.Encode()
 	if err != nil {
 		return err
 	}
 	return r.o.Registrations.CommitOwn(string(id), body)
+}
+
+// placed returns the fixed part of this node's registration, with its addresses if they are bound.
+func (r *Registrar) placed() intent.Node {
+	me := r.o.Self
+	if c := r.transport.Cluster(); c != nil {
+		me.Gossip = advertised(r.o.Cluster.Advertise, c.GossipAddr())
+		me.Streams = advertised(r.o.Cluster.StreamsAdvertise, c.StreamsAddr())
+		me.LoadBalancer = r.o.Cluster.LoadBalancer
+	}
+	me.Moved = r.moved(&me)
+	return me
+}
+
+// registration returns the newest known registration with this node's ID, or nil.
+func (r *Registrar) registration() *intent.Node {
+	if all := r.o.Registrations.Of(string(r.transport.ID())); len(all) > 0 {
+		return &all[0].Value.Node
+	}
+	return nil
 }
 
 // firstRegistered returns the time of this node's first registration. It returns the
@@ -152,7 +173,7 @@ func rolesOf(c *configs.Node) []string {
 
 // LeaveGossip tells the other nodes that this node is shutting down cleanly.
 func (r *Registrar) LeaveGossip(ctx context.Context) error {
-	if c := r.transport.Cluster(); c != nil {
+	if c := r.transport.Cluster(); c != nil && !r.o.Records.IdentityDiscarded() {
 		return c.Leave(ctx)
 	}
 	return nil

@@ -4,6 +4,8 @@ import (
 	"context"
 	"math/rand/v2"
 	"slices"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"meridian/cluster"
@@ -94,6 +96,25 @@ func (s *Set) kinds(wanted func(*AnyTable) bool) (out []cluster.Kind) {
 		}
 	}
 	return out
+}
+
+// Prefetch fetches the table's records from the first node that responds within timeout, and
+// reports whether one did. It sends no records, and may be called before the transport has started.
+func (t *AnyTable) Prefetch(ctx context.Context, timeout time.Duration) bool {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	var calls sync.WaitGroup
+	var responded atomic.Bool
+	for _, p := range spread(t.set.peers(), maxCatchUpPeers) {
+		calls.Go(func() {
+			if t.set.network.Load().Prefetch(ctx, p.id, t.Kind) == nil {
+				responded.Store(true)
+				cancel()
+			}
+		})
+	}
+	calls.Wait()
+	return responded.Load()
 }
 
 // Refresh fetches the table's records from all registered nodes. It returns the sorted

@@ -2,11 +2,13 @@ package replica
 
 import (
 	"testing"
+	"time"
 
 	"meridian/cluster"
 )
 
-// Two nodes with one identity stop replacing each other's records, and one of them notices.
+// Two nodes with one identity slow down replacing each other's records, and notice. The one that
+// remains gets its records back.
 func TestClones(t *testing.T) {
 	one, two := open(t, t.TempDir(), false, Policy{}), open(t, t.TempDir(), false, Policy{})
 	two.self = one.self
@@ -14,7 +16,8 @@ func TestClones(t *testing.T) {
 		Kind: "own", Parse: func(r cluster.Record) (cluster.Version, error) { return r.Version, nil },
 		Displaces: func(a, b cluster.Version) bool { return b.Less(a) },
 	}}
-	from, to, refused := Declare(one.Set, spec), Declare(two.Set, spec), 0
+	original, clone := Declare(one.Set, spec), Declare(two.Set, spec)
+	from, to, refused := original, clone, 0
 	for range 200 {
 		if from.CommitOwn("key", nil) != nil {
 			refused++
@@ -22,7 +25,15 @@ func TestClones(t *testing.T) {
 		must(0, to.Receive(from.Messages("key")))
 		from, to = to, from
 	}
-	if refused < 100-2*maxBootRaises || !one.Cloned() && !two.Cloned() {
-		t.Errorf("%d writes refused, clone noticed by %v and %v; want one node to give up and notice", refused, one.Cloned(), two.Cloned())
+	if refused < 100-2*fastRaises || !one.Cloned() || !two.Cloned() {
+		t.Errorf("%d writes refused, clone noticed by %v and %v; want one node to pause, and both to notice", refused, one.Cloned(), two.Cloned())
+	}
+
+	one.bootRaises.last = time.Now().Add(-slowRaise)
+	if err := original.CommitOwn("key", nil); err != nil {
+		t.Errorf("after the clone has stopped: got %v, want the record to be replaced", err)
+	}
+	if one.bootRaises.last = time.Now().Add(-2 * raiseMemory); one.Cloned() {
+		t.Error("the clone is still reported long after it has stopped")
 	}
 }

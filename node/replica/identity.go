@@ -33,6 +33,7 @@ func (s *Set) loadIdentity() error {
 	}
 	if !known || err != nil {
 		_, _ = rand.Read(seed) // never returns an error
+		s.identityIsNew = true
 		s.markIncomplete()
 	}
 	if _, unreadable := errors.AsType[*fs.PathError](err); !known || err != nil && !unreadable {
@@ -43,3 +44,15 @@ func (s *Set) loadIdentity() error {
 	s.self, err = cluster.NewIdentity(seed)
 	return err
 }
+
+// IdentityIsNew reports whether this node's identity was created in this run.
+func (s *Set) IdentityIsNew() bool { return s.identityIsNew }
+
+// DiscardIdentity makes the next run a new node. This run stops competing for its own records.
+func (s *Set) DiscardIdentity() error {
+	s.discarded.Store(true)
+	return s.o.State.Disk().Remove(identityFile)
+}
+
+// IdentityDiscarded reports whether DiscardIdentity has been called.
+func (s *Set) IdentityDiscarded() bool { return s.discarded.Load() }

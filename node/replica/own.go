@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"sync"
+	"time"
 
 	"meridian/cluster"
 )
@@ -37,10 +39,38 @@ func (t *Table[V]) CommitOwn(key string, body []byte) error {
 	return err
 }
 
-// maxBootRaises is how often this node raises its boot number to supersede records from
-// its earlier runs. If records with higher versions still appear, another node is
-// running with the same identity.
-const maxBootRaises = 8
+const (
+	// cloneRaises is more often than a node has to raise its boot number to supersede its
+	// earlier runs, so it means that another node has the same identity. Releases up to 0.4.0
+	// give up at this number.
+	cloneRaises = 8
+	// fastRaises is how many raises are made immediately. Later ones are slowRaise apart.
+	fastRaises = 2 * cloneRaises
+	slowRaise  = 5 * time.Second
+	// raiseMemory is the time without a raise after which the count starts over.
+	raiseMemory = 30 * time.Second
+)
+
+// bootRaises counts how often this node has recently raised its boot number.
+type bootRaises struct {
+	mu    sync.Mutex
+	count int
+	last  time.Time
+}
+
+// raiseBoot makes this node's versions greater than major, unless it has done so too often.
+func (s *Set) raiseBoot(major uint64) {
+	r := &s.bootRaises
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if time.Since(r.last) > raiseMemory {
+		r.count = 0
+	}
+	if major > s.boot.Load() && !s.IdentityDiscarded() && (r.count < fastRaises || time.Since(r.last) >= slowRaise) {
+		s.boot.Store(major + 1)
+		r.count, r.last = r.count+1, time.Now()
+	}
+}
 
 // Outdated reports whether one of this node's own records is from an earlier run, and can
 // be replaced. If that run's clock was ahead, it first raises this node's versions.
@@ -48,15 +78,16 @@ func (t *Table[V]) Outdated(key string) (outdated bool) {
 	s := t.set
 	for _, e := range t.Of(key) {
 		major := e.Record.Version.Major
-		for was := s.boot.Load(); major > was && !s.Cloned(); was = s.boot.Load() {
-			if s.boot.CompareAndSwap(was, major+1) {
-				s.bootRaises.Add(1)
-			}
-		}
+		s.raiseBoot(major)
 		outdated = outdated || major < s.boot.Load()
 	}
 	return outdated
 }
 
 // Cloned reports whether another node is using this node's identity.
-func (s *Set) Cloned() bool { return s.bootRaises.Load() >= maxBootRaises }
+func (s *Set) Cloned() bool {
+	r := &s.bootRaises
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.count >= cloneRaises && time.Since(r.last) <= raiseMemory
+}

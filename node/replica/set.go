@@ -45,7 +45,10 @@ type Set struct {
 
 	boot       atomic.Uint64 // major version of own records; greater than in any known earlier run
 	minor      atomic.Uint64
-	bootRaises atomic.Uint32
+	bootRaises bootRaises
+
+	identityIsNew bool
+	discarded     atomic.Bool // see DiscardIdentity
 
 	trustMu sync.Mutex       // serializes changes of trust
 	listed  []cluster.NodeID // contents of pinsFile; nil if it has to be written

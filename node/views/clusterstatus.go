@@ -37,7 +37,8 @@ func (vw *Views) clusterProblems(l *current.Live) []api.Problem {
 	vw.o.Plans.ReportProblems(add)
 	if vw.o.Records.Cloned() {
 		add("critical", "identity_twice", "node/"+vw.o.Self.Name,
-			"another node has the same identity as this one, because it uses a copy of the same data directory. Stop one of them, and restart it with an empty data directory and a different name")
+			"another node has the same identity as this one, because one of them runs with a copy of the other's data directory. "+
+				"Stop the copy, and restart it with an empty data directory and a name of its own. The original needs no restart")
 	}
 	if vw.o.Peers.Cluster() != nil {
 		vw.memberProblems(add)

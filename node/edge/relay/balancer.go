@@ -16,9 +16,11 @@ func (rt *Router) Balanced() (behind, siblings bool) {
 			return true, slices.ContainsFunc(nodes, func(node string) bool { return node != rt.opts.Node && rt.inService(l, node) })
 		}
 	}
-	// A gateway that is starting is not in the compiled plan yet.
+	// A gateway that is starting is not in the compiled plan yet. A registration with its own name
+	// belongs to the node that it replaces, whose address now leads here.
 	siblings = slices.ContainsFunc(rt.opts.Peers.Reachable(), func(r members.Registration) bool {
-		return r.Place == rt.opts.Location && r.CanTakeOver() && r.GatewayPort != 0 && rt.opts.MayShareAddress(&r.Node)
+		neighbor := r.Place == rt.opts.Location && r.Name != rt.opts.Node
+		return neighbor && r.CanTakeOver() && r.GatewayPort != 0 && rt.opts.MayShareAddress(&r.Node)
 	})
 	return siblings || rt.opts.Config.LoadBalanced, siblings
 }
