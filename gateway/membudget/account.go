@@ -12,6 +12,9 @@ type Canceler interface{ Done() <-chan struct{} }
 // Account is the memory of one request. Only one goroutine may use it at a time, and it
 // must not be copied after its first use.
 type Account struct {
+	// Busy, if not nil, is released before the account waits for memory or for a body.
+	Busy interface{ Release() }
+
 	budget  *Budget
 	request Canceler
 	used    int64 // reserved by the caller
@@ -106,12 +109,19 @@ func (a *Account) acquire(size int64, piece bool) error {
 	return err
 }
 
+func (a *Account) beforeWait() {
+	if a != nil && a.Busy != nil {
+		a.Busy.Release()
+	}
+}
+
 // await waits until a reservation is decided, the account's time is up or the request
 // is cancelled.
 func (a *Account) await(w *waiter) error {
 	if len(w.result) > 0 {
 		return <-w.result
 	}
+	a.beforeWait()
 	began := time.Now()
 	defer func() { a.waited += time.Since(began) }()
 	timeout, sweep := time.NewTimer(MaxWait-a.waited), time.NewTicker(sweepInterval)

@@ -71,6 +71,7 @@ func (t *transfer) Close() error {
 // ReadAll reads r until it ends or limit bytes have been read. The result is reserved in
 // the account. After an error, the data that was read is lost.
 func (a *Account) ReadAll(r io.Reader, limit int) ([]byte, error) {
+	a.beforeWait()
 	r = io.LimitReader(r, int64(limit))
 	if a.unlimited() {
 		return io.ReadAll(r)

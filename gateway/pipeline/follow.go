@@ -105,6 +105,7 @@ type host struct {
 	x       exchange // a copy, so that the original can stay on the stack
 	state   *policy.Exchange
 	memory  membudget.Account
+	turn    cpuTurn
 	last    *http.Response // response to the last Forward; nil: none
 	body    io.ReadCloser  // original body of last
 	refused *refusal       // refusal of the last Forward; nil: it had a response

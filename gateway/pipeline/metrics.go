@@ -30,7 +30,9 @@ func newMetrics(r prometheus.Registerer, memory *membudget.Budget) (*metrics, er
 			Name: "meridian_api_requests_total", Help: "Requests that matched an API, by response status class.",
 		}, []string{"api", "class"}),
 		exceeded: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "meridian_policy_limits_exceeded_total", Help: "Requests whose policies hit the memory budget (memory) or a fixed limit on sizes, steps or time (policy).",
+			Name: "meridian_policy_limits_exceeded_total",
+			Help: "Requests whose policies hit the memory budget (memory), waited too long for the CPU (cpu), " +
+				"or hit a fixed limit on sizes, steps or time (policy).",
 		}, []string{"limit"}),
 		healthy: prometheus.NewGauge(prometheus.GaugeOpts{
 			Name: "meridian_api_pools_healthy", Help: "Whether enough members of the pools with healthOf: location are healthy (1) or not (0), with hysteresis.",
@@ -39,6 +41,7 @@ func newMetrics(r prometheus.Registerer, memory *membudget.Budget) (*metrics, er
 	}
 	m.healthy.Set(1)
 	m.exceeded.WithLabelValues(policy.LimitMemory)
+	m.exceeded.WithLabelValues(policy.LimitCPU)
 	m.exceeded.WithLabelValues(policy.LimitPolicy)
 	if r == nil {
 		return m, nil

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/netip"
 	"net/url"
+	"runtime"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -36,6 +37,7 @@ type Pipeline struct {
 	traffic  traffic
 	services serviceHealth
 	limitLog loglimit.Limiter
+	cpu      *cpuScheduler
 }
 
 // New returns a Pipeline without a generation; Apply sets the first one.
@@ -64,7 +66,7 @@ func New(o Options) (*Pipeline, error) {
 		return nil, errors.Join(err, b.Shutdown(context.Background()))
 	}
 	o.Services.Send, o.Services.SendOneWay = s.send, s.sendOneWay
-	return &Pipeline{o: o, backends: b, sender: s, metrics: m}, nil
+	return &Pipeline{o: o, backends: b, sender: s, metrics: m, cpu: newCPUScheduler(runtime.GOMAXPROCS(0))}, nil
 }
 
 // Apply puts another Config into service. Requests in progress end on the

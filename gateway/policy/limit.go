@@ -12,6 +12,7 @@ import (
 // The kinds of ExceededLimit.
 const (
 	LimitMemory = "memory" // the node's memory budget for bodies
+	LimitCPU    = "cpu"    // the wait for a turn on the CPU
 	LimitPolicy = "policy" // a fixed limit on sizes, steps or time
 )
 
@@ -41,10 +42,16 @@ func (r *run) noteLimit(err error) error {
 		exceeded.Kind = LimitMemory
 		err = &Failure{
 			Reason: ReasonMemory, Message: "The gateway has no memory available for the body: " + evaluation.Message + ".",
-			Status: http.StatusServiceUnavailable, RetryAfter: memoryRetryAfter,
+			Status: http.StatusServiceUnavailable, RetryAfter: exhaustedRetryAfter,
 		}
 	case evaluation == nil || evaluation.Kind != expr.Limit:
 		return err
+	case r.x.CPURefused():
+		exceeded.Kind = LimitCPU
+		err = &Failure{
+			Reason: ReasonCPU, Message: evaluation.Message, Refusal: RefusalCPU,
+			Status: http.StatusServiceUnavailable, RetryAfter: exhaustedRetryAfter,
+		}
 	case evaluation.Budget:
 		exceeded.Kind = LimitMemory
 	}
@@ -57,5 +64,11 @@ func (r *run) noteLimit(err error) error {
 	return err
 }
 
-// memoryRetryAfter is how long clients are asked to wait if the memory budget is exhausted.
-const memoryRetryAfter = 2 * time.Second
+// The reasons for a request that got no turn on the CPU; see Failure.
+const (
+	ReasonCPU  = "GatewayCpuExhausted"
+	RefusalCPU = "policy_cpu"
+)
+
+// exhaustedRetryAfter is how long clients are asked to wait if there is no memory or CPU time.
+const exhaustedRetryAfter = 2 * time.Second

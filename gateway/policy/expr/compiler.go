@@ -46,6 +46,7 @@ func (x typed) as(t Type) typed {
 type compiler struct {
 	src      string
 	want     Type
+	shared   Shared
 	problems []Problem
 	warnings []Problem
 	prefix   string

@@ -35,12 +35,15 @@ type Context struct {
 	Tracing      bool               // context.Tracing
 	Trace        func(text string)  // implements context.Trace; may be nil
 	Memory       *membudget.Account // account charged for bodies and allocations; nil if there is no limit
+	CPU          CPU                // nil if heavy evaluations need no turn; requires Memory
 	Encoded      EncodedBodies
 
-	metered bool    // true during an evaluation whose allocations count against Memory
-	scratch int     // bytes reserved by the running evaluation
-	maxBody int     // size of the largest body that an expression has read
-	static  *Static // set only by EvalStatic
+	work       int // steps since the last turn on the CPU
+	cpuRefused bool
+	metered    bool    // true during an evaluation whose allocations count against Memory
+	scratch    int     // bytes reserved by the running evaluation
+	maxBody    int     // size of the largest body that an expression has read
+	static     *Static // set only by EvalStatic
 }
 
 // The string fields of the following structs are exposed as properties by stringFields.

@@ -18,6 +18,8 @@
 // Bodies, strings, collections and parsed JSON are charged to the request's memory
 // account (memory.go). Parsed JSON is its text and a compact index (jsondocument.go).
 //
+// An evaluation that does much work first waits for a turn on the CPU (cpu.go).
+//
 // To add a member, add a row to the table of its type (…Members, see member), and run
 // go generate to update the manual. To add a type, add a row to classes. To add a
 // language construct, add a node with a compile method.

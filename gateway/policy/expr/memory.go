@@ -73,6 +73,7 @@ func (x *Context) reserve(n int) {
 		panic(err)
 	}
 	x.scratch += n
+	x.compute(n / scanBytesPerStep)
 }
 
 // release returns n bytes that the running evaluation has reserved.

@@ -37,8 +37,13 @@ type Program struct {
 // Compile compiles a policy expression. src is the text inside @(…), or inside @{…} if block is
 // true. want is the required result type, which is Any, String, Bool or Int. On failure, Compile
 // returns at least one Problem.
-func Compile(src string, block bool, want Type) (p *Program, problems []Problem) {
-	c := &compiler{src: src, want: want, paths: contextPaths{}}
+func Compile(src string, block bool, want Type) (*Program, []Problem) {
+	return Shared{}.Compile(src, block, want)
+}
+
+// Compile is like the function Compile, but uses the shared patterns.
+func (s Shared) Compile(src string, block bool, want Type) (p *Program, problems []Problem) {
+	c := &compiler{src: src, want: want, shared: s, paths: contextPaths{}}
 	defer func() {
 		if e, ok := recovered[*Problem](recover()); ok {
 			p, problems = nil, []Problem{*e}
@@ -132,12 +137,14 @@ func (p *Program) eval(x *Context, convert func(*frame, Value) Value) (v Value, 
 	f.reserveAt = max(0, p.steps-stepsPerReservation)
 	x.beginMetering()
 	defer func() {
+		x.endComputing((p.steps - f.steps) % stepsPerReservation)
 		p.reset(f)
 		v = x.endMetering(v)
 		if e, ok := recovered[*Error](recover()); ok {
 			v, err = null(), e
 		}
 	}()
+	x.compute(0) // earlier evaluations may have added up
 	result := p.run(f)
 	if convert != nil {
 		result = convert(f, result)
@@ -199,13 +206,15 @@ func (f *frame) step(n int) {
 }
 
 // reserveSteps panics if the evaluation has exceeded its step limit. Otherwise it charges the
-// memory budget for the steps taken since the last call.
+// memory budget for the steps taken since the last call, and may wait for the CPU.
 func (f *frame) reserveSteps() {
 	if f.steps < 0 {
 		panic(fail(Limit, "The expression takes too many steps."))
 	}
-	f.x.reserve((f.reserveAt + stepsPerReservation - f.steps) * stepBytes)
+	steps := f.reserveAt + stepsPerReservation - f.steps
 	f.reserveAt = max(0, f.steps-stepsPerReservation)
+	f.x.reserve(steps * stepBytes)
+	f.x.compute(steps)
 }
 
 // chargeBytes subtracts n bytes from the budget. Call it before allocating them.

@@ -71,14 +71,20 @@ func groupNamed(_ *frame, x, i Value) Value {
 	return object(kMatch, &regexMatch{from: -1})
 }
 
-// compilePattern compiles a .NET pattern with its RegexOptions.
-func compilePattern(source string, options int64) *pattern {
+// goPattern converts a .NET pattern and its RegexOptions to Go's syntax.
+func goPattern(source string, options int64) string {
 	text := translatePattern(source)
 	for i, flag := range map[int64]string{1: "(?i)", 2: "(?m)", 16: "(?s)"} { // RegexOptions that affect matching
 		if options&i != 0 {
 			text = flag + text
 		}
 	}
+	return text
+}
+
+// compilePattern compiles a .NET pattern with its RegexOptions.
+func compilePattern(source string, options int64) *pattern {
+	text := goPattern(source, options)
 	re, err := regexp.Compile(text)
 	if err != nil {
 		panic(fail(Argument, "parsing \""+source+"\" - "+err.Error()+"; lookaround and backreferences are not supported"))
@@ -133,7 +139,7 @@ func wideClasses(text string) int {
 
 // literalPattern precompiles a pattern given as a string literal. patternOf recompiles it if the
 // options differ at run time.
-func literalPattern(x typed, ch overload) typed {
+func (c *compiler) literalPattern(x typed, ch overload) typed {
 	if wideClasses(x.v.s) > maxLiteralClasses {
 		return x
 	}
@@ -144,7 +150,9 @@ func literalPattern(x typed, ch overload) typed {
 		}
 	}
 	v := x.v
-	v.o = compilePattern(v.s, options)
+	if p := c.shared.pattern(v.s, options); p != nil {
+		v.o = p
+	}
 	return constant(x.t, v)
 }
 
@@ -166,7 +174,11 @@ func patternOf(f *frame, v Value, options int64) *pattern {
 // chargeSearch counts the cost of searching s toward the evaluation's step limit. times is the
 // number of passes over s.
 func (p *pattern) chargeSearch(f *frame, s string, times int) {
-	f.step(1 + times*(len(s)*(p.instructions+8)/instructionsPerStep))
+	f.step(1 + times*searchSteps(s, p.instructions))
+}
+
+func searchSteps(s string, instructions int) int {
+	return len(s) * (instructions + 8) / instructionsPerStep
 }
 
 // newMatch converts submatch indexes from package regexp. A nil slice gives a failed match.
@@ -191,11 +203,12 @@ func (p *pattern) newMatch(s string, places []int) *regexMatch {
 // such searches, it requests the matches in growing batches and checks the elapsed time after each.
 func (p *pattern) all(f *frame, s string) []*regexMatch {
 	p.chargeSearch(f, s, 2)
-	began := time.Now()
+	began, waited := time.Now(), f.x.waitedForCPU()
 	most := min(16, f.steps+1)
 	found := p.FindAllStringSubmatchIndex(s, most)
 	for len(found) == most {
-		f.step(max(int(time.Since(began)/timePerStep), most-f.steps))
+		took := time.Since(began) - (f.x.waitedForCPU() - waited)
+		f.step(max(int(took/timePerStep), most-f.steps))
 		most = min(4*most, f.steps+1)
 		found = p.FindAllStringSubmatchIndex(s, most)
 	}

@@ -276,9 +276,14 @@ func truncateWords(r *rendering, a arguments) any {
 }
 
 // patternCache holds the regular expressions of one rendering.
-type patternCache map[string]*regexp.Regexp
+type patternCache map[string]*compiledPattern
 
-func (c patternCache) compile(pattern string) *regexp.Regexp {
+type compiledPattern struct {
+	*regexp.Regexp
+	searchSteps func(text string) int
+}
+
+func (c patternCache) compile(pattern string) *compiledPattern {
 	if c[pattern] == nil {
 		if len(c) >= maxPatterns || len(pattern) > 256 {
 			panic(limitError("Replace accepts up to %d different patterns of up to 256 bytes.", maxPatterns))
@@ -287,7 +292,7 @@ func (c patternCache) compile(pattern string) *regexp.Regexp {
 		if err != nil {
 			panic(err)
 		}
-		c[pattern] = re
+		c[pattern] = &compiledPattern{re, expr.SearchSteps(pattern)}
 	}
 	return c[pattern]
 }
@@ -299,6 +304,7 @@ func replace(r *rendering, a arguments) any {
 		return s
 	}
 	re, references := r.patterns.compile(pattern), strings.Count(with, "$")
+	r.Compute(re.searchSteps(s))
 	re.ReplaceAllStringFunc(s, func(match string) string {
 		r.step()
 		r.Allocate(len(with) + references*len(match))

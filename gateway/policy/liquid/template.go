@@ -144,6 +144,7 @@ func (r *rendering) step() {
 	if r.steps++; r.steps > maxSteps {
 		panic(limitError("The Liquid template takes more than %d steps.", maxSteps))
 	}
+	r.Compute(1)
 	if time.Until(r.deadline) <= 0 {
 		panic(limitError("The Liquid template takes too long."))
 	}

@@ -307,5 +307,8 @@ func (s *Server) Problems(l *current.Live) []api.Problem {
 	if s.pipeline == nil {
 		return nil
 	}
-	return slices.Concat(s.refusedBackends(), s.externalProblems(l), s.providerProblems(), s.failingBackends(l), s.serviceProblems(l), s.cacheProblems(), s.opts.Counters.Problems())
+	return slices.Concat(
+		s.refusedBackends(), s.externalProblems(l), s.providerProblems(), s.failingBackends(l), s.serviceProblems(l),
+		s.cacheProblems(), s.overloadProblems(), s.opts.Counters.Problems(),
+	)
 }
