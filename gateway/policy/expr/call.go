@@ -94,7 +94,7 @@ func (c *compiler) checkLiterals(pos int, ch overload) {
 		failed := catchError(func() {
 			switch p.names[0] {
 			case "pattern":
-				ch.args[i] = literalPattern(x, ch)
+				ch.args[i] = c.literalPattern(x, ch)
 			case "path":
 				readPath(x.v.s)
 			}
