@@ -37,7 +37,7 @@ func (c *compiler) apis() {
 	t.products()
 	t.global = t.tree(c.doc.Policies, policy.ScopeGlobal)
 	if t.global != nil {
-		c.out.Policies = policy.Link(t.global)
+		c.out.Policies = t.link(t.global, nil, nil)
 	}
 	names, operations, hosts := map[string]int{}, 0, 0
 	for i := range c.doc.APIs {
@@ -47,6 +47,7 @@ func (c *compiler) apis() {
 		c.r.unique(names, lower(d.Name), i, p.key("name"), "%s is already the name of apis[%d]; names must be unique", quote(d.Name))
 		t.api(d, i, p)
 	}
+	t.checkMemory()
 	if operations > maxOperations {
 		c.r.fail(top("apis"), "the APIs have %d operations in total; the limit is %d", operations, maxOperations)
 	}
@@ -68,7 +69,7 @@ func (t *apiTable) api(d *APIDocument, i int, p *path) {
 	t.claimRoute(&out, i, p)
 	out.Backend, out.URL = t.destination(d, p)
 	tree := t.tree(d.Policies, policy.ScopeAPI).WithSwitches(t.switches(d, p))
-	out.Program = policy.Link(nonNilTrees(t.global, tree)...)
+	out.Program = t.link(t.global, tree, nil)
 	out.Operations = t.operationsOf(d, tree, out.Program, p.key("operations"))
 	t.warnOfSkippedChecks(out.Program, out.Products)
 	for _, op := range out.Operations {
@@ -87,11 +88,6 @@ func (t *apiTable) warnOfSkippedChecks(program *policy.Program, products []*pipe
 			t.report(program.WithProduct(product.Policies).SkippedChecks())
 		}
 	}
-}
-
-// nonNilTrees returns the trees that are not nil.
-func nonNilTrees(all ...*policy.Tree) []*policy.Tree {
-	return slices.DeleteFunc(all, func(t *policy.Tree) bool { return t == nil })
 }
 
 // apiPath validates the base path of an API and returns it with a leading slash and no
@@ -189,7 +185,7 @@ func (t *apiTable) operationsOf(d *APIDocument, api *policy.Tree, shared *policy
 			Name: o.Name, DisplayName: cmp.Or(o.DisplayName, o.Name), Method: strings.ToUpper(o.Method), URLTemplate: o.URLTemplate, Program: shared,
 		}
 		if tree := t.tree(o.Policies, policy.ScopeOperation); tree != nil {
-			op.Program = policy.Link(nonNilTrees(t.global, api, tree)...)
+			op.Program = t.link(t.global, api, tree)
 		}
 		out = append(out, op)
 	}

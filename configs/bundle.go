@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"math"
 	"os"
 	"path/filepath"
 	"slices"
@@ -37,6 +38,8 @@ type Bundle struct {
 	FormerHash string
 
 	fields atomic.Pointer[jsonFields] // caches sections
+
+	policyAllowance atomic.Int64 // see AllowPolicyMemory
 
 	dir      string   // directory of the document; empty unless it was read from a file
 	patterns []string // the valid entries of include
@@ -345,6 +348,7 @@ func DecodeBundle(name string, data []byte) (*Bundle, error) {
 	if b.Document == nil {
 		return nil, fmt.Errorf("decoding bundle: %w", b.r.sorted())
 	}
+	b.AllowPolicyMemory(math.MaxInt64) // a primary has accepted it, possibly before there was a limit
 	if b.Hash != stored.Hash {
 		// Earlier releases stored some documents in a form that is not canonical. Such a plan
 		// keeps its text, because the cluster knows it by that hash.

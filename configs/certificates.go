@@ -52,7 +52,7 @@ func (c *compiler) certificates() {
 	}
 	out := &Certificates{
 		Directory: DefaultDirectory, Email: d.Email, TermsAgreed: d.TermsAgreed,
-		Roots: c.caFile(d.Roots, p.key("roots")), KeyType: cmp.Or(d.KeyType, "P256"), Profile: d.Profile,
+		Roots: c.caFile(d.Roots, p.key("roots")).data, KeyType: cmp.Or(d.KeyType, "P256"), Profile: d.Profile,
 	}
 	if d.Directory != "" {
 		out.Directory = parsed(c.r, d.Directory, p.key("directory"), parseDirectory)
@@ -187,25 +187,42 @@ func isPublic(host string) bool {
 	return len(labels) > 1 && !slices.Contains(reserved, labels[len(labels)-1])
 }
 
-// caFile returns the content of a PEM file in the bundle, or nil if there is no such
-// file. It reports an error if the file has no valid certificate, and a warning if some
+// caFile returns the content of a PEM file in the bundle, which is empty if there is no
+// such file. It reports an error if the file has no valid certificate, and a warning if some
 // of its blocks are invalid.
-func (c *compiler) caFile(name string, p *path) []byte {
+func (c *compiler) caFile(name string, p *path) caBundle {
 	f := c.bundle.file(name)
 	if f == nil {
-		return nil
+		return caBundle{}
 	}
-	usable, all := 0, bytes.Count(f.Data, []byte("-----BEGIN "))
-	for block, rest := pem.Decode(f.Data); block != nil; block, rest = pem.Decode(rest) {
-		if _, err := x509.ParseCertificate(block.Bytes); err == nil && block.Type == "CERTIFICATE" && len(block.Headers) == 0 {
-			usable++
-		}
+	ca, known := c.caBundles[name]
+	if !known {
+		ca = parseCABundle(f.Data)
+		c.caBundles[name] = ca
 	}
+	usable, all := ca.usable, ca.blocks
 	switch {
 	case usable == 0:
 		c.r.fail(p, "%s contains no PEM certificate%s", quote(name), certfile.ConversionHint(f.Data))
 	case usable < all:
 		c.r.warn(p, "%s: %d of its %d PEM blocks are not valid certificates and are ignored", quote(name), all-usable, all)
 	}
-	return bytes.Clone(f.Data)
+	return ca
+}
+
+// caBundle is a PEM file with CA certificates. The backends and probes that use it share one copy.
+type caBundle struct {
+	data           []byte
+	text           string // the same as data
+	blocks, usable int
+}
+
+func parseCABundle(data []byte) caBundle {
+	ca := caBundle{data: bytes.Clone(data), text: string(data), blocks: bytes.Count(data, []byte("-----BEGIN "))}
+	for block, rest := pem.Decode(data); block != nil; block, rest = pem.Decode(rest) {
+		if _, err := x509.ParseCertificate(block.Bytes); err == nil && block.Type == "CERTIFICATE" && len(block.Headers) == 0 {
+			ca.usable++
+		}
+	}
+	return ca
 }

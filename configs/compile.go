@@ -38,6 +38,8 @@ type compiler struct {
 	namedValues  map[string]string // value of each named value
 	namedSecrets map[string]string // secret name of each named value that is a secret
 	usedSecrets  []string          // secrets used by the backend that is being compiled
+
+	caBundles map[string]caBundle // by file name
 }
 
 // origin records where a profile of the plan is defined, for error messages.
@@ -64,6 +66,7 @@ func (b *Bundle) Compile(o Options) (*Service, error) {
 		hosts:          map[routing.LocationName]hostUse{},
 		zoneAt:         map[dnswire.Name]int{},
 
+		caBundles: map[string]caBundle{},
 		backendAt: map[string]int{}, namedValues: map[string]string{}, namedSecrets: map[string]string{},
 	}
 	c.out.Derived = map[routing.ProfileName]bool{}

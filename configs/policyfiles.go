@@ -17,6 +17,19 @@ type policyReader struct {
 	trees   map[treeKey]*policy.Tree
 	sources map[string]*source // file contents, for quoting the line of a problem
 	seen    map[policy.Problem]bool
+
+	programs map[[3]*policy.Tree]*policy.Program // see link
+}
+
+// MaxPolicyMemory limits the estimated memory of a plan's compiled policies, in bytes.
+const MaxPolicyMemory = 256 << 20
+
+// AllowPolicyMemory lets Compile accept policies that need up to the given bytes, even if that
+// exceeds MaxPolicyMemory. It never lowers the limit.
+func (b *Bundle) AllowPolicyMemory(bytes int64) {
+	if bytes > b.policyAllowance.Load() {
+		b.policyAllowance.Store(bytes)
+	}
 }
 
 // treeKey identifies a document in a scope.
@@ -30,6 +43,7 @@ type treeKey struct {
 func (c *compiler) newPolicyReader() *policyReader {
 	r := &policyReader{
 		compiler: c, trees: map[treeKey]*policy.Tree{}, sources: map[string]*source{}, seen: map[policy.Problem]bool{},
+		programs: map[[3]*policy.Tree]*policy.Program{},
 		options: policy.Options{
 			NamedValues: c.namedValues,
 			Secret:      func(name string) bool { return c.namedSecrets[name] != "" },
@@ -37,6 +51,7 @@ func (c *compiler) newPolicyReader() *policyReader {
 				return c.namedSecrets[name] != "" && c.options.Missing != nil && c.options.Missing(c.namedSecrets[name])
 			},
 			MutualTLS: c.out.MutualTLS,
+			Library:   policy.NewLibrary(max(MaxPolicyMemory, c.bundle.policyAllowance.Load())),
 			Fragments: map[string]policy.Document{},
 			Backend: func(name string) bool {
 				b, known := c.findBackend(name)
@@ -98,6 +113,28 @@ func (r *policyReader) tree(d *PoliciesDocument, scope policy.Scope) *policy.Tre
 	}
 	r.trees[key] = tree
 	return tree
+}
+
+// link returns the program of the given trees, which may be nil. Operations with the same
+// documents share one.
+func (r *policyReader) link(global, api, operation *policy.Tree) *policy.Program {
+	key := [...]*policy.Tree{global, api, operation}
+	if r.programs[key] == nil {
+		r.programs[key] = r.options.Library.Link(key[:]...)
+	}
+	return r.programs[key]
+}
+
+// checkMemory records the memory that the policies need, and reports it if that is too much.
+func (r *policyReader) checkMemory() {
+	library := r.options.Library
+	r.out.PolicyMemory = library.Used()
+	if library.Exceeded() {
+		name, bytes := library.Largest()
+		r.r.fail(top("apis"), "the compiled policies would exceed the limit of %d MiB of memory; "+
+			"the largest contributor is %s, with at least %.1f MiB. Move what many documents repeat into a fragment or an outer scope",
+			MaxPolicyMemory>>20, name, float64(bytes)/(1<<20))
+	}
 }
 
 // report records the problems that have not been reported yet.

@@ -17,7 +17,7 @@ type probeCertificates struct {
 // probeCertificates loads the certificates that the TLS settings of a probe refer to.
 func (c *compiler) probeCertificates(d *ProbeTLSDocument, p *path) probeCertificates {
 	return probeCertificates{
-		roots: string(c.caFile(d.CAFile, p.key("caFile"))), client: c.clientCertificate(d.ClientCertificate, p.key("clientCertificate")),
+		roots: c.caFile(d.CAFile, p.key("caFile")).text, client: c.clientCertificate(d.ClientCertificate, p.key("clientCertificate")),
 	}
 }
 

@@ -86,18 +86,19 @@ type Service struct {
 
 	Notifications []Notification // receivers, in the order of the document
 
-	Backends    []backend.Backend    // in the order of the document
-	Probes      []healthprobe.Target // backend health checks; each ID is the backend's name
-	Pools       []backend.Pool       // in document order; names are unique across Backends and Pools
-	Products    []*pipeline.Product  // in the order of the document
-	APIs        []pipeline.API       // in the order of the document
-	Listeners   []Listener           // in the order of the document
-	BaseURLs    []BaseURL            // URLs that policies send requests to
-	Policies    *policy.Program      // global policies, for requests that match no API; nil if there are none
-	LimitsRate  bool                 // some policy has a rate limit, so the gateways of a location must exchange counters
-	UsesQuotas  bool                 // some policy has a quota, so all gateways must exchange counters
-	RetryBudget int                  // backend.Config.RetryBudget
-	Secrets     []string             // sorted, distinct names of the secrets that the document refers to
+	Backends     []backend.Backend    // in the order of the document
+	Probes       []healthprobe.Target // backend health checks; each ID is the backend's name
+	Pools        []backend.Pool       // in document order; names are unique across Backends and Pools
+	Products     []*pipeline.Product  // in the order of the document
+	APIs         []pipeline.API       // in the order of the document
+	Listeners    []Listener           // in the order of the document
+	BaseURLs     []BaseURL            // URLs that policies send requests to
+	Policies     *policy.Program      // global policies, for requests that match no API; nil if there are none
+	LimitsRate   bool                 // some policy has a rate limit, so the gateways of a location must exchange counters
+	UsesQuotas   bool                 // some policy has a quota, so all gateways must exchange counters
+	PolicyMemory int64                // estimated bytes of the compiled policies; see MaxPolicyMemory
+	RetryBudget  int                  // backend.Config.RetryBudget
+	Secrets      []string             // sorted, distinct names of the secrets that the document refers to
 
 	BackendSecrets map[string][]string // sorted, distinct secrets of each backend, including those in named values
 	SecretPlaces   map[string][]string // up to 16 key paths that refer to each secret

@@ -6,26 +6,30 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"meridian/gateway/policy/cache"
 	"meridian/gateway/policy/expr"
 )
 
-// documentDigest returns a hash of a document and its fragments.
-func documentDigest(document *source, fragments map[string]*element) string {
-	digest := extendDigest("", document.text)
+// documentDigest returns a function that hashes a document and its fragments. The hash is
+// computed on first use, because most documents cache nothing and their fragments may be large.
+func documentDigest(document *source, fragments map[string]*element) func() string {
+	digest := digestWith(func() string { return "" }, document.text)
 	for _, name := range slices.Sorted(maps.Keys(fragments)) {
 		if e := fragments[name]; e != nil {
-			digest = extendDigest(digest, e.src.text)
+			digest = digestWith(digest, e.src.text)
 		}
 	}
 	return digest
 }
 
-func extendDigest(digest, text string) string {
-	sum := sha256.Sum256([]byte(digest + text))
-	return string(sum[:])
+func digestWith(digest func() string, text string) func() string {
+	return sync.OnceValue(func() string {
+		sum := sha256.Sum256([]byte(digest() + text))
+		return string(sum[:])
+	})
 }
 
 // cacheRequest describes the request to the cache. Its partition covers the policies, the
@@ -42,7 +46,7 @@ func (r *run) cacheRequest() (out cache.Request, personal bool) {
 		},
 	}
 	for _, t := range r.p.levels {
-		out.Partition = append(out.Partition, t.digest)
+		out.Partition = append(out.Partition, t.digest())
 	}
 	if r.token != nil { // wherever in the request it came from
 		out.Partition, personal = append(out.Partition, "token", r.token.Text), true

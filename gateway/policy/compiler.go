@@ -3,6 +3,7 @@ package policy
 import (
 	"context"
 	"fmt"
+	"math"
 	"net/http"
 	"slices"
 	"strings"
@@ -12,34 +13,52 @@ import (
 
 // compiler converts the elements of one document and its fragments to steps.
 type compiler struct {
+	findings
+
 	isSwitch bool // the element comes from NewSwitch
 
+	o        *Options
+	report   *report
+	kinds    []kind
+	scope    Scope
+	section  section
+	path     []string
+	response bool       // inside return-response: set-header and similar elements change the new response
+	includes []string   // fragments that enclose the current element, outermost first
+	asked    []string   // parts of context that enclosing elements compare with null
+	missing  string     // a named value that the element needs and that is not set
+	inner    []step     // steps compiled so far inside the current element
+	reads    expr.Reads // the parts of context that the current element reads
+	flow     flow       // set by the compile function of the current element, after it has compiled its children
+}
+
+// findings are what the compiler has learned about a whole document or fragment. A document
+// inherits those of its fragments; see compiler.inherit.
+type findings struct {
 	dependencies []Dependency
 	references   []Reference
+	secrets      []string
+	bases        []BaseURL
 
-	o         *Options
-	report    *report
-	kinds     []kind
-	scope     Scope
-	section   section
-	path      []string
-	response  bool // inside return-response: set-header and similar elements change the new response
 	elements  int
-	once      map[string]bool
-	fragments map[string]*element // already read
-	includes  []string            // fragments that enclose the current element, outermost first
 	included  int                 // bytes of included fragments
-	secrets   []string
-	bases     []BaseURL
-	asked     []string   // parts of context that enclosing elements compare with null
-	missing   string     // a named value that the element needs and that is not set
-	inner     []step     // steps compiled so far inside the current element
-	reads     expr.Reads // the parts of context that the current element reads
-	flow      flow       // set by the compile function of the current element, after it has compiled its children
+	once      map[string]*element // the elements that are allowed only once, by name
+	fragments map[string]*element // the roots of the included fragments; nil for an unusable one
 
 	limitsRate    bool // some element uses the location's rate limit counters
 	usesQuotas    bool // some element uses the quota counters
 	usesHTTPCache bool
+}
+
+func newFindings() findings {
+	return findings{once: map[string]*element{}, fragments: map[string]*element{}}
+}
+
+func newCompiler(o Options, s Scope, r *report) *compiler {
+	if o.Library == nil {
+		o.Library = NewLibrary(math.MaxInt64)
+	}
+	return &compiler{findings: newFindings(), o: &o, report: r, kinds: catalogue(), scope: s}
 }
 
 func (c *compiler) where() string {
@@ -76,17 +95,16 @@ func (c *compiler) steps(list []*element) []step {
 // step compiles one element.
 func (c *compiler) step(e *element) (step, bool) {
 	k := c.kind(e)
-	if k == nil || !c.room(e) {
+	if k == nil || !c.room(e) || !c.chargeStep(e) {
 		return step{}, false
 	}
 	if !k.in.has(c.section) && !c.response {
 		c.refuse(e.src, e.at, "<%s> is not allowed in <%s>; it can be used in %s", e.name, c.section, k.in)
 		return step{}, false
 	}
-	if k.once && c.once[k.name] {
-		c.refuse(e.src, e.at, "<%s> can be used only once in a document", e.name)
+	if k.once {
+		c.useOnce(e)
 	}
-	c.once[k.name] = true
 	asked, missing, reads := c.asked, c.missing, c.reads
 	defer func() { c.asked, c.missing, c.reads = asked, missing, reads }()
 	c.missing, c.reads = "", nil
@@ -112,6 +130,14 @@ func (c *compiler) step(e *element) (step, bool) {
 		s.needs = []Dependency{{Kind: NeedsSecret, Name: c.missing}}
 	}
 	return s, s.run != nil
+}
+
+// useOnce records an element that a document may have only once.
+func (c *compiler) useOnce(e *element) {
+	if c.once[e.name] != nil {
+		c.refuse(e.src, e.at, "<%s> can be used only once in a document", e.name)
+	}
+	c.once[e.name] = e
 }
 
 // row returns the catalogue entry for a name, or nil.
@@ -151,8 +177,13 @@ func (c *compiler) allowed() []string {
 // room counts elements against MaxElements, those of a fragment each time it is
 // included.
 func (c *compiler) room(e *element) bool {
-	c.elements++
-	if c.elements == MaxElements+1 {
+	return c.count(e, 1) && c.charge(e.src, e.at, elementBytes)
+}
+
+// count counts n elements, and reports at e if they are the first ones beyond MaxElements.
+func (c *compiler) count(e *element, n int) bool {
+	c.elements += n
+	if c.elements > MaxElements && c.elements-n <= MaxElements {
 		c.refuse(e.src, e.at, "the document has more than %d elements, including its fragments", MaxElements)
 	}
 	return c.elements <= MaxElements
@@ -230,6 +261,9 @@ func (c *compiler) known(e *element, table []attr) bool {
 
 // term compiles a value.
 func (c *compiler) term(src *source, row attr, at int, parts []part) *term {
+	if !c.charge(src, at, termBytes) {
+		return nil
+	}
 	t := &term{attr: row, src: src, at: at}
 	parts = slices.DeleteFunc(slices.Clone(parts), func(p part) bool { return p.blank() && len(parts) > 1 })
 	if slices.ContainsFunc(parts, func(p part) bool { return p.open }) {
@@ -274,7 +308,11 @@ func (c *compiler) compile(t *term, p part) *term {
 	if t.attr.want == wantBool {
 		want = expr.Bool
 	}
-	program, problems := expr.Compile(text.value, p.code.block, want)
+	charge := func(bytes int) bool { return c.charge(t.src, p.at, bytes) }
+	if !charge(codeFactor * len(text.value)) {
+		return nil
+	}
+	program, problems := expr.Shared{Patterns: c.o.Library.patterns, Charge: charge}.Compile(text.value, p.code.block, want)
 	for _, problem := range problems {
 		c.refuse(t.src, p.code.at+text.origin(problem.At), "%s", problem.Message)
 	}

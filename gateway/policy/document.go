@@ -21,6 +21,10 @@ type Options struct {
 	Backend     func(name string) bool // reports whether a backend or pool can receive requests; if nil, all names are accepted
 	MutualTLS   *mtls.Config           // certificates and CAs of the service; if nil, references to them are not checked
 
+	// Library is shared by the documents of a plan. If it is nil, the document shares nothing, and
+	// its memory is not limited.
+	Library *Library
+
 	// Subscriptions is set if requests can have a subscription or a product. Otherwise,
 	// policies that depend on one get a warning.
 	Subscriptions bool

@@ -2,7 +2,9 @@ package policy
 
 import (
 	"context"
+	"maps"
 	"slices"
+	"strings"
 )
 
 // includeKind is <include-fragment fragment-id="…" />: it is replaced by the
@@ -29,19 +31,20 @@ func compileInclude(c *compiler, e *element, t terms) runner {
 		c.refuse(e.src, t["fragment-id"].at, "fragments are nested more than %d levels deep", MaxIncludes)
 		return nil
 	}
-	c.included += len(d.Text)
-	if c.included > maxIncluded {
-		c.refuse(e.src, t["fragment-id"].at, "the included fragments exceed %d bytes", maxIncluded)
+	if !c.countIncluded(t["fragment-id"], len(d.Text)) {
 		return nil
 	}
 	root := c.fragment(id, d)
 	if root == nil {
 		return nil
 	}
-	c.includes = append(c.includes, id)
-	steps := c.steps(root.children)
-	c.includes = c.includes[:len(c.includes)-1]
-	c.flow = nestedFlow(steps)
+	f := c.compileFragment(id, root)
+	c.report.merge(&f.report)
+	if !c.count(e, f.elements) || !c.countIncluded(t["fragment-id"], f.included) || !c.inherit(root.src, &f.findings) {
+		return nil
+	}
+	steps := f.steps
+	c.inner, c.flow = steps, nestedFlow(steps)
 	note := "fragment " + id
 	return func(ctx context.Context, r *run) error {
 		_ = r.did(note)
@@ -53,7 +56,106 @@ func compileInclude(c *compiler, e *element, t terms) runner {
 // often as it is included.
 const maxIncluded = 8 * MaxText
 
-// fragment reads a fragment, once; nil if it cannot be used.
+// countIncluded counts the bytes of a fragment against maxIncluded.
+func (c *compiler) countIncluded(id *term, bytes int) bool {
+	c.included += bytes
+	if c.included > maxIncluded {
+		c.refuse(id.src, id.at, "the included fragments exceed %d bytes", maxIncluded)
+	}
+	return c.included <= maxIncluded
+}
+
+// inclusion is everything that the steps of a fragment depend on. Documents that include a fragment
+// at the same position share its steps. Steps hold no counters or cached data, and derive the keys of
+// those from the request.
+type inclusion struct {
+	id            string
+	scope         Scope
+	section       section
+	path          string
+	asked         string
+	subscriptions bool
+}
+
+// compiledFragment is the result of compiling a fragment.
+type compiledFragment struct {
+	findings
+	steps  []step
+	report report
+}
+
+// compileFragment compiles a fragment for the current position, unless another document has done so.
+func (c *compiler) compileFragment(id string, root *element) *compiledFragment {
+	key := inclusion{
+		id: id, scope: c.scope, section: c.section, subscriptions: c.o.Subscriptions,
+		path: strings.Join(c.path, "/"), asked: strings.Join(c.asked, " "),
+	}
+	if f := c.o.Library.compiled[key]; f != nil {
+		return f
+	}
+	f, inner := &compiledFragment{}, *c
+	inner.findings, inner.report, inner.inner = newFindings(), &f.report, nil
+	inner.path, inner.includes = slices.Clone(c.path), append(slices.Clip(c.includes), id)
+	f.steps = inner.steps(root.children)
+	f.findings = inner.findings
+	seen := map[Reference]bool{}
+	f.references = slices.DeleteFunc(f.references, func(r Reference) bool {
+		repeated := seen[r]
+		seen[r] = true
+		return repeated
+	})
+	c.o.Library.compiled[key] = f
+	return f
+}
+
+// inherit adds the findings of an included fragment, except for its counts.
+func (c *compiler) inherit(fragment *source, f *findings) bool {
+	copied := len(f.dependencies) + len(f.references) + len(f.bases) + len(f.secrets) + len(f.fragments)
+	if !c.o.Library.charge(contributor{file: fragment.name}, findingBytes*copied) {
+		return false
+	}
+	c.dependencies = append(c.dependencies, f.dependencies...)
+	c.references = append(c.references, f.references...)
+	c.bases = append(c.bases, f.bases...)
+	c.secrets = append(c.secrets, f.secrets...)
+	for _, name := range slices.Sorted(maps.Keys(f.once)) {
+		c.useOnce(f.once[name])
+	}
+	maps.Copy(c.fragments, f.fragments)
+	c.limitsRate = c.limitsRate || f.limitsRate
+	c.usesQuotas = c.usesQuotas || f.usesQuotas
+	c.usesHTTPCache = c.usesHTTPCache || f.usesHTTPCache
+	return true
+}
+
+// parsedFragment is the result of parsing a fragment.
+type parsedFragment struct {
+	root   *element // nil if the fragment cannot be used
+	report report
+}
+
+// parseFragment parses a fragment, unless another document has done so.
+func (c *compiler) parseFragment(id string, d Document) *parsedFragment {
+	library := c.o.Library
+	if f := library.parsed[id]; f != nil {
+		return f
+	}
+	f := &parsedFragment{}
+	library.parsed[id] = f
+	src, ok := newSource(d, c.o)
+	if !ok {
+		f.report.refuse(src, 0, "", "the fragment exceeds %d bytes, including named values", MaxText)
+		return f
+	}
+	root, m := readMarkup(src, &f.report, MaxElements)
+	src.xml = !m.typed
+	library.chargeText(src)
+	library.charge(contributor{file: src.name}, parsedBytes*m.elements)
+	f.root = root
+	return f
+}
+
+// fragment returns the root of a fragment, or nil if it cannot be used.
 func (c *compiler) fragment(id string, d Document) *element {
 	if root, done := c.fragments[id]; done {
 		if root != nil {
@@ -62,13 +164,12 @@ func (c *compiler) fragment(id string, d Document) *element {
 		return root
 	}
 	c.fragments[id] = nil
-	src, ok := newSource(d, c.o)
-	if !ok {
-		c.report.refuse(src, 0, "", "the fragment exceeds %d bytes, including named values", MaxText)
+	parsed := c.parseFragment(id, d)
+	c.report.merge(&parsed.report)
+	if parsed.root == nil {
 		return nil
 	}
-	root, m := readMarkup(src, c.report, MaxElements)
-	src.xml = !m.typed
+	root, src := parsed.root, parsed.root.src
 	c.secrets = append(c.secrets, src.secrets...)
 	if len(root.children) > 0 && root.children[0].name == "policies" {
 		c.report.refuse(src, root.children[0].at, "", "the root element of a fragment must be <fragment>, not <policies>")

@@ -27,7 +27,7 @@ func (s *source) pastedHint(at int) string {
 // be a secret.
 func (s *source) inNamedValue(offset int) bool {
 	i := sort.Search(len(s.cuts), func(i int) bool { return s.cuts[i].at > offset })
-	return i > 0 && s.cuts[i-1].value
+	return i > 0 && s.cuts[i-1].namedValue != ""
 }
 
 // warnPasted warns about word processor characters in values and expressions, where

@@ -45,6 +45,10 @@ func (o Options) masked() Options {
 		}
 	}
 	o.Secret = nil
+	if l := o.Library; l != nil {
+		l.masked = cmp.Or(l.masked, NewLibrary(l.limit))
+		o.Library = l.masked
+	}
 	return o
 }
 
@@ -99,6 +103,14 @@ func (r *report) add(src *source, at int, p Problem) {
 	where := src.position(at)
 	p.File, p.Line, p.Column = src.name, where.Line, where.Column
 	r.problems = append(r.problems, p)
+}
+
+// merge adds the problems of another report.
+func (r *report) merge(other *report) {
+	n := min(len(other.problems), MaxProblems-len(r.problems))
+	r.problems = append(r.problems, other.problems[:n]...)
+	r.left += other.left + len(other.problems) - n
+	r.fatal = r.fatal || other.fatal
 }
 
 // sorted returns the problems in the order of the text, without duplicates,

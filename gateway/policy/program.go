@@ -32,14 +32,16 @@ type step struct {
 type Tree struct {
 	switches []step // see WithSwitches
 
-	scope   Scope
-	parts   [sectionCount]block
-	secrets []string
-	bases   []BaseURL
+	file     string
+	elements int
+	scope    Scope
+	parts    [sectionCount]block
+	secrets  []string
+	bases    []BaseURL
 
 	dependencies []Dependency
 	references   []Reference
-	digest       string // identifies the text in the keys of cached responses
+	digest       func() string // identifies the text in the keys of cached responses
 
 	limitsRate    bool
 	usesQuotas    bool

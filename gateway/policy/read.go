@@ -7,23 +7,29 @@ import "slices"
 // there are only warnings.
 func Read(d Document, s Scope, o Options) (*Tree, Problems) {
 	r := &report{file: d.Name}
+	c := newCompiler(o, s, r)
+	library := c.o.Library
+	if library.Exceeded() {
+		return nil, nil
+	}
 	src, ok := newSource(d, &o)
 	if !ok {
 		r.refuse(src, 0, "", "the document exceeds %d bytes, including named values", MaxText)
 		return nil, r.sorted()
 	}
+	library.chargeText(src)
 	root, m := readMarkup(src, r, MaxElements)
 	src.xml = !m.typed
-	c := &compiler{
-		o: &o, report: r, kinds: catalogue(), scope: s, once: map[string]bool{},
-		fragments: map[string]*element{}, secrets: src.secrets,
-	}
-	t := &Tree{scope: s}
+	c.secrets = slices.Clone(src.secrets)
+	t := &Tree{file: d.Name, scope: s}
 	c.document(t, root)
+	if library.Exceeded() {
+		return nil, nil
+	}
 	if s == ScopeGlobal {
 		c.referToCredentials(root)
 	}
-	t.digest = documentDigest(src, c.fragments)
+	t.elements, t.digest = c.elements, documentDigest(src, c.fragments)
 	if c.missing != "" { // the sections themselves are not known
 		t.parts[inbound] = block{steps: []step{{name: inbound.String(), scope: s, file: src.name, at: src.position(root.at), run: refuseWithout(c.missing)}}}
 	}

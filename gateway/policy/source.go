@@ -29,11 +29,11 @@ type source struct {
 // place is a line and column of written, both counted from 0.
 type place struct{ from, line, column int }
 
-// cut maps a piece of text to its origin: text[at:] is written[from:]. With
-// value set, the piece is a named value, and all of it maps to from.
+// cut maps a piece of text to its origin: text[at:] is written[from:]. If
+// the piece is a named value, all of it maps to from.
 type cut struct {
-	at, from int
-	value    bool
+	at, from   int
+	namedValue string // its name, or empty
 }
 
 // mention is a name between {{ and }}.
@@ -82,10 +82,10 @@ func (s *source) fill(o *Options) bool {
 			if isSecret {
 				s.secretNames = append(s.secretNames, mention{at: out.Len(), name: strings.TrimSpace(name)})
 			}
-			s.cuts = append(s.cuts, cut{at: out.Len(), from: start, value: true})
+			s.cuts = append(s.cuts, cut{at: out.Len(), from: start, namedValue: strings.TrimSpace(name)})
 			out.WriteString(value)
 			s.cuts = append(s.cuts, cut{at: out.Len(), from: end})
-			if isSecret && value != "" {
+			if isSecret && value != "" && !slices.Contains(s.secrets, value) {
 				s.secrets = append(s.secrets, value)
 			}
 		} else {
@@ -145,13 +145,22 @@ func (s *source) position(offset int) position {
 	if i := sort.Search(len(s.cuts), func(i int) bool { return s.cuts[i].at > offset }); i > 0 {
 		c := s.cuts[i-1]
 		from = c.from
-		if !c.value {
+		if c.namedValue == "" {
 			from += offset - c.at
 		}
 	}
 	from = max(0, min(from, len(s.written)))
 	p := s.place(from)
 	return position{Line: 1 + p.line, Column: 1 + p.column}
+}
+
+// contributorAt returns the file or the named value that text[offset] comes from.
+func (s *source) contributorAt(offset int) contributor {
+	i := sort.Search(len(s.cuts), func(i int) bool { return s.cuts[i].at > offset })
+	if i > 0 && s.cuts[i-1].namedValue != "" {
+		return contributor{namedValue: s.cuts[i-1].namedValue}
+	}
+	return contributor{file: s.name}
 }
 
 // place returns the position of an offset in written; a byte order mark does

@@ -41,8 +41,8 @@ type Switch struct {
 
 // NewSwitch compiles an element. The problems have no position.
 func NewSwitch(l Literal) (Switch, Problems) {
-	c := &compiler{o: &Options{}, report: &report{}, kinds: catalogue(), scope: ScopeAPI, once: map[string]bool{}, path: []string{l.Name}}
-	c.isSwitch = true
+	c := newCompiler(Options{}, ScopeAPI, &report{})
+	c.path, c.isSwitch = []string{l.Name}, true
 	s, _ := c.step(l.element(&source{lines: []int{0}}))
 	if l.Name == "cors" {
 		s.run = varyByOrigin(s.run)
@@ -114,7 +114,7 @@ func (t *Tree) WithSwitches(list []Switch) *Tree {
 		out.switches[i] = list[i].step
 		out.usesHTTPCache = out.usesHTTPCache || list[i].step.name == "http-cache"
 		out.references = slices.Concat(out.references, list[i].references)
-		out.digest = extendDigest(out.digest, list[i].settings)
+		out.digest = digestWith(out.digest, list[i].settings)
 	}
 	return &out
 }
