@@ -17,6 +17,10 @@
 // cache keys. What the steps do with a body (bodyuse.go) determines the codings and ranges that a
 // backend may send, and whether a body that cannot be decoded is refused.
 //
+// The documents of a plan share a Library, so that each fragment is parsed once, and compiled once
+// for each position at which it is included. The Library also estimates the memory that the
+// documents need, and stops the compilation at a limit.
+//
 // Each policy element is one catalogue entry that defines its attributes and behaviour.
 // Related elements share a file. If a value cannot be evaluated, its term panics with
 // the error, which aborts the element, and the run recovers the panic (see performed).
