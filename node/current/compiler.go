@@ -33,6 +33,9 @@ type Compiler struct {
 	ReadOnly  bool                                      // do not write to the node's data directory
 	Secret    func(name string) (value string, ok bool) // if nil, all secrets are assumed to exist
 
+	// Guard, if not nil, runs each compilation, or returns why the plan must not be compiled.
+	Guard func(hash string, compile func()) error
+
 	registered atomic.Pointer[[]configs.Gateway]
 	proposed   atomic.Pointer[proposed]
 	past       bool // see CompilePast
@@ -70,7 +73,20 @@ func (c *Compiler) Inputs(g *Generation) *Generation {
 // Compile compiles a service document. It reuses the unchanged parts of prev, which may
 // be nil. If prev is nil, any secret may be missing. Otherwise a secret may be missing
 // only if it was already missing for prev.
-func (c *Compiler) Compile(b *configs.Bundle, source string, v intent.PlanVersion, prev *Generation) (*Generation, error) {
+func (c *Compiler) Compile(b *configs.Bundle, source string, v intent.PlanVersion, prev *Generation) (g *Generation, err error) {
+	if c.Guard == nil {
+		return c.compile(b, source, v, prev)
+	}
+	if refusal := c.Guard(b.Hash, func() { g, err = c.compile(b, source, v, prev) }); refusal != nil {
+		return nil, refusal
+	}
+	return g, err
+}
+
+func (c *Compiler) compile(b *configs.Bundle, source string, v intent.PlanVersion, prev *Generation) (*Generation, error) {
+	if prev != nil { // so that a plan which an earlier release accepted can still be edited
+		b.AllowPolicyMemory(prev.Service.PolicyMemory)
+	}
 	registered := c.Gateways()
 	service, secrets, err := c.read(b, registered, prev)
 	if err != nil {

@@ -169,10 +169,11 @@ func (pl *Plans) CheckPlan(ctx context.Context, in api.Bundle) (api.PlanCheck, e
 	if len(g.Service.Warnings) == 0 {
 		out.Problems = nil
 	}
-	for _, d := range pl.runSafetyChecks(ctx, before, g, nil, true) {
+	held := pl.check(ctx, before, g, nil, true)
+	for _, d := range held.Dangers {
 		out.Rules, out.OK = append(out.Rules, d.Rule+": "+d.Text), false
 	}
-	for _, r := range pl.compileOnPeers(ctx, g) {
+	for _, r := range held.Rejections {
 		out.Nodes, out.OK = append(out.Nodes, showRefusal(r)), false
 	}
 	if before != nil {

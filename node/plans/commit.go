@@ -54,10 +54,7 @@ func (pl *Plans) commit(ctx context.Context, before *current.Live, p proposal) (
 	if err != nil {
 		return out, err
 	}
-	held := &HeldPlan{At: time.Now(), Version: g.Version, Dangers: pl.runSafetyChecks(ctx, before, g, p.bypass, false)}
-	if len(held.Dangers) == 0 {
-		held.Rejections = pl.compileOnPeers(ctx, g)
-	}
+	held := pl.check(ctx, before, g, p.bypass, false)
 	if err := ctx.Err(); err != nil { // some peers may not have responded
 		return out, api.Errorf(api.Unavailable, "the plan was not applied because checking it on the other nodes was interrupted: %v", err)
 	}

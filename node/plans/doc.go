@@ -10,6 +10,9 @@
 // cases the last good plan stays active indefinitely, including after a restart
 // (lastgood.go).
 //
+// A plan may also kill a node. The primary holds a plan if a node is lost while checking it
+// (peers.go), and a node refuses a plan on which it has died twice (trials.go).
+//
 // Writing the head commits a plan, so every step that can fail comes before it
 // (commit.go). The head lists the plan's ancestors, which lets a node detect that a
 // plan in its history was superseded by a promotion. All nodes then copy and report

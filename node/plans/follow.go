@@ -191,7 +191,7 @@ func (pl *Plans) recordApplyFailure(h planhead.Head, err error) {
 	}
 	before := pl.applyErr.Swap(&applyFailure{version: h.Version(), reason: Reason(err), invalid: wrong, at: time.Now()})
 	if before == nil || before.version != h.Version() || before.reason != Reason(err) {
-		pl.log.Error("newest plan not applied, keeping previous", "serial", h.Seq, "error", err)
-		pl.event("plan_refused", "plan", refusedFormat, h.Seq, Reason(err))
+		pl.log.Error("newest plan not applied, keeping previous", "serial", h.Seq, "error", err.Error()+pl.noPlanAdvice())
+		pl.event("plan_refused", "plan", refusedFormat, h.Seq, Reason(err)+pl.noPlanAdvice())
 	}
 }

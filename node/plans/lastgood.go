@@ -64,7 +64,7 @@ func decodePlan(data []byte) (stored storedPlan, kept *savedPlan, err error) {
 }
 
 // compileSaved compiles the last good plan. If that plan is lost, or this release
-// cannot compile it, it falls back to the newest plan in the history that compiles.
+// cannot compile it, it falls back to the newest older plan that compiles.
 // Both results are nil if there is no saved plan at all.
 func (pl *Plans) compileSaved(kept *savedPlan) (*current.Generation, error) {
 	var first error
@@ -76,18 +76,33 @@ func (pl *Plans) compileSaved(kept *savedPlan) (*current.Generation, error) {
 		first = fmt.Errorf("compiling the last known good plan: %w", err)
 		pl.log.Error("last known good plan not usable", "serial", kept.version.Seq, "error", err)
 	}
-	for _, p := range slices.Backward(pl.history()) {
-		older, err := pl.readArchived(p.version())
-		if err != nil || p.Superseded || kept != nil && older.version == kept.version {
+	for older := range pl.olderPlans {
+		if kept != nil && older.version == kept.version {
 			continue
 		}
 		if g, err := pl.compiler.Compile(older.bundle, "disk", older.version, nil); err == nil {
 			pl.saved = older.version // the unusable plan stays on disk
+			pl.fellBack = true
 			pl.state.ReportDamage(statefile.Plan, fmt.Sprintf("the last known good plan cannot be used, so this node fell back to plan %d from its history", older.version.Seq))
 			return g, nil
 		}
 	}
 	return nil, first
+}
+
+// olderPlans yields the plans to fall back to, newest first.
+func (pl *Plans) olderPlans(yield func(*savedPlan) bool) {
+	// The history of a standalone node lacks the plans that it loaded at start-up.
+	if g, err := pl.state.Disk().LoadPrevious(statefile.Plan); err == nil && !pl.opts.Clustered {
+		if _, previous, err := decodePlan(g.Data); err == nil && !yield(previous) {
+			return
+		}
+	}
+	for _, p := range slices.Backward(pl.history()) {
+		if older, err := pl.readArchived(p.version()); err == nil && !p.Superseded && !yield(older) {
+			return
+		}
+	}
 }
 
 // Persist writes a plan to disk and reports whether that succeeded.
@@ -117,7 +132,14 @@ func (pl *Plans) write(g *current.Generation) error {
 	if err != nil {
 		return err
 	}
-	return pl.state.Disk().Save(statefile.Plan, data)
+	if err := pl.state.Disk().Save(statefile.Plan, data); err != nil {
+		return err
+	}
+	if pl.fellBack {
+		pl.fellBack = false
+		pl.state.ClearDamage(statefile.Plan)
+	}
+	return nil
 }
 
 func encodePlan(v intent.PlanVersion, source string, b *configs.Bundle) ([]byte, error) {

@@ -31,6 +31,15 @@ type Initial struct {
 func (pl *Plans) Open() error {
 	pl.loadHistory()
 	pl.loadKnownFile()
+	pl.announceCrash()
+	err := pl.loadInitial()
+	if err != nil && pl.trials.allowRetry() { // there is no other plan to start with
+		return pl.loadInitial()
+	}
+	return err
+}
+
+func (pl *Plans) loadInitial() error {
 	kept, keptErr := pl.readLastGood()
 	if keptErr != nil {
 		pl.log.Error("last known good plan not usable", "error", keptErr)
@@ -45,7 +54,7 @@ func (pl *Plans) Open() error {
 		return pl.resume(good)
 	}
 	g, err := pl.compileDocument(good)
-	if errors.Is(err, errNoDocument) {
+	if errors.Is(err, errNoDocument) || good == nil && pl.opts.Clustered && isCrashError(err) {
 		return pl.startWithoutDocument(good)
 	}
 	if err == nil {
@@ -269,7 +278,8 @@ func (pl *Plans) activate(before *current.Live, g *current.Generation) api.Answe
 	if before != nil {
 		diff = *safety.Compare(before, g)
 	}
-	pl.opts.Serve(g, pl.Persist(g), "")
+	pl.Serve(g, pl.Persist(g), "")
+	pl.trials.dismiss()
 	pl.loads.WithLabelValues("loaded").Inc()
 	pl.group.Go(func() { pl.addToTimeline(before.GenerationOrNil(), g, diff.Summary()) }) // comparing large plans takes time
 	if before == nil {
@@ -329,5 +339,6 @@ func (pl *Plans) Start() {
 	}
 	pl.group.Every("plan on disk", saveRetryInterval, pl.RetrySaves)
 	pl.group.Every("held plan", time.Second, pl.retryHeld)
+	pl.group.Every("plan held by lost nodes", time.Second, pl.retryAfterLoss)
 	pl.group.Every("superseded plans", collectInterval, pl.collectSuperseded)
 }

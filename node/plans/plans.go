@@ -11,6 +11,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"meridian/cluster"
 	"meridian/cluster/intent"
 	"meridian/configs"
 	"meridian/node/current"
@@ -37,6 +38,7 @@ type Plans struct {
 	event    func(kind, subject, format string, args ...any)
 	current  Publisher
 	members  Members
+	trials   *trialLog
 	loads    *prometheus.CounterVec
 
 	loadLock chan struct{} // semaphore that allows one load at a time
@@ -48,6 +50,7 @@ type Plans struct {
 	saved    intent.PlanVersion // version of the plan on disk; zero if there is none or it is damaged
 	archived intent.PlanVersion // the plan most recently saved in the history
 	known    knownFile
+	fellBack bool // the node started with an older plan than its last one, and has saved no other since
 
 	fileUnread bool // Open has left the service document of a standalone node to Start
 
@@ -62,6 +65,7 @@ type Plans struct {
 
 	// Conditions that status reports. Each is nil if it has not occurred.
 	held           atomic.Pointer[HeldPlan]
+	lost           atomic.Pointer[lostNodes]
 	applyErr       atomic.Pointer[applyFailure]
 	recompileErr   atomic.Pointer[recompileFailure]
 	gatewayChanges atomic.Int64 // calls of FollowGateways that are not handled yet
@@ -87,7 +91,8 @@ type Plans struct {
 
 // RPC methods for plans.
 const (
-	callCompile rpc.Method[[]byte, peerRejection]         = "compile"   // compile a plan
+	callCompile rpc.Method[[]byte, compileResponse]       = "compile"   // compile a plan
+	callPing    rpc.Method[rpc.None, rpc.None]            = "plan.ping" // any response, even an error, shows that a node is running
 	callPlan    rpc.Method[[]byte, []byte]                = "plan"      // fetch a plan by its hash
 	callWrite   rpc.Method[changeRequest, changeResponse] = "write"     // have the primary change the plan
 	callDismiss rpc.Method[changeRequest, changeResponse] = "dismiss"   // separate from callWrite, so that earlier releases reject it
@@ -104,15 +109,17 @@ func New(o Options) (*Plans, error) {
 	}
 	pl := &Plans{
 		opts: o, path: o.File, compiler: o.Compiler, heads: o.Heads, state: o.State, group: o.Group, log: o.Logger, event: o.Event,
-		current: o.Publisher, members: o.Members,
+		current: o.Publisher, members: o.Members, trials: openTrialLog(o.State.Disk(), o.Logger),
 		loadLock: make(chan struct{}, 1), closed: make(chan struct{}), wake: make(chan struct{}, 1),
 		collected: map[supersededReport]bool{},
 		loads: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "meridian_plan_loads_total", Help: "Number of times the service document was loaded, by outcome.",
 		}, []string{"outcome"}),
 	}
+	o.Compiler.Guard = pl.tryCompile
 	o.Heads.Watch(replica.Watcher{Changed: pl.Wake, Applied: pl.applyPushed})
 	callCompile.Handle(o.RPC, pl.handleCompile)
+	callPing.Handle(o.RPC, func(context.Context, cluster.NodeID, rpc.None) (rpc.None, error) { return rpc.None{}, nil })
 	callPlan.Handle(o.RPC, pl.handleFetch)
 	callWrite.Handle(o.RPC, pl.handleChange)
 	callDismiss.Handle(o.RPC, pl.handleChange)
@@ -134,6 +141,7 @@ func (pl *Plans) Close(ctx context.Context) {
 	defer cancel()
 	select {
 	case pl.loadLock <- struct{}{}:
+		pl.trials.allowRetry() // the node may get more memory before it starts again
 		pl.unlock()
 	case <-ctx.Done():
 		pl.log.Warn("reload interrupted", "error", ctx.Err())

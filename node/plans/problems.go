@@ -13,8 +13,9 @@ func (pl *Plans) ReportProblems(add problems.Add) {
 		add("warning", "plan_held", "plan", "%s", h.Error())
 	}
 	if r := pl.applyErr.Load(); r != nil {
-		add("critical", "plan_refused", "plan", refusedFormat, r.version.Seq, r.reason)
+		add("critical", "plan_refused", "plan", refusedFormat, r.version.Seq, r.reason+pl.noPlanAdvice())
 	}
+	pl.reportCrash(add)
 	if hash := pl.ignored.Load(); hash != nil && pl.planHash() != *hash {
 		add("info", "plan_file_ignored", "plan", "%s differs from the plan: %s", pl.path, pl.whyIgnored())
 	}
@@ -27,6 +28,16 @@ func (pl *Plans) ReportProblems(add problems.Add) {
 	if l := pl.current.Load(); l != nil && pl.opts.Clustered && l.Provisional() && time.Since(pl.group.Started()) > 10*settleTime {
 		add("warning", "plan_provisional", "plan", "no node has committed a plan yet, so this node is serving its local service document. Check that the primary is running and reachable with meridian nodes")
 	}
+}
+
+// noPlanAdvice returns a sentence to append to a message if this node is a primary that can use none
+// of its plans. Without an active plan, it accepts a new one only from a file.
+func (pl *Plans) noPlanAdvice() string {
+	if pl.path != "" || pl.current.Load() != nil || !pl.Refused() || pl.Primary() != pl.heads.ID() {
+		return ""
+	}
+	return ". This node is the primary and can use none of its saved plans. Promote a node that serves the plan, " +
+		"or add service: FILE with a corrected document and planSource: file to this node's file, and restart it"
 }
 
 // planHash returns the hash of the active plan, or "" if there is none.

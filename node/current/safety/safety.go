@@ -23,6 +23,7 @@ const (
 	RuleDNSSECKeys   = "dnssecKeys"
 	RuleParentDS     = "dnssecParentDS"
 	RuleRefused      = "refusedPlan"
+	RuleNodeLost     = "nodeLost"
 )
 
 // Violation is a safety check that a plan fails, with an explanation.

@@ -127,6 +127,9 @@ func (d *Dir) LogSaveError(name string, err error) {
 	}
 }
 
+// ClearDamage ends the status problem of a state file that has been repaired.
+func (d *Dir) ClearDamage(name string) { d.o.Problems.Drop("state/" + name) }
+
 // ReportDamage records an event and a status problem for a state file that was
 // found damaged or unreadable at start-up.
 func (d *Dir) ReportDamage(name, text string) {
