@@ -228,7 +228,7 @@ func (n *Node) applyFirstPlan() error {
 		}
 		return nil
 	}
-	n.applyPlan(first.Generation, first.Durable, first.Rejected)
+	n.plans.Serve(first.Generation, first.Durable, first.Rejected)
 	l := n.current.Load()
 	if l == nil {
 		return fmt.Errorf("starting the node: %w: the DNS answers for the first plan could not be built", plans.ErrNotServing)

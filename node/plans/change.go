@@ -187,7 +187,7 @@ func (pl *Plans) proposalFor(ctx context.Context, o changeRequest) proposal {
 func (pl *Plans) checkWritable(l *current.Live, o changeRequest) error {
 	switch {
 	case l == nil:
-		return api.Errorf(api.Unavailable, "this node has no active plan yet")
+		return api.Errorf(api.Unavailable, "this node has no active plan yet%s", pl.noPlanAdvice())
 	case pl.Primary() != pl.heads.ID():
 		return pl.notPrimaryError(pl.Primary())
 	case o.IfMatch != "" && o.IfMatch != ShowVersion(l.Version).Text:

@@ -12,8 +12,6 @@ import (
 	"meridian/configs"
 	"meridian/node/current"
 	"meridian/node/current/safety"
-	"meridian/node/members"
-	"meridian/node/members/rpc"
 )
 
 // HeldPlan is the error for a plan that compiles on this node but is not applied,
@@ -154,61 +152,4 @@ func (pl *Plans) holdFor(g *current.Generation, dangers []safety.Violation) erro
 	held := &HeldPlan{At: time.Now(), Version: g.Version, Dangers: dangers}
 	pl.hold(held)
 	return held
-}
-
-// compileOnPeers sends a plan to every reachable node to compile, and returns the
-// problems that they report. Each node caches the compiled plan, so that applying it
-// later is quick.
-func (pl *Plans) compileOnPeers(ctx context.Context, g *current.Generation) []peerRejection {
-	peers := pl.members.Reachable()
-	if len(peers) == 0 {
-		return nil
-	}
-	body, err := g.Bundle.Encode()
-	if err != nil {
-		return []peerRejection{{Node: pl.heads.ID(), Name: pl.opts.Node, Problems: problemsOf(err)}}
-	}
-	ctx, cancel := context.WithTimeout(ctx, peerCompileTimeout)
-	defer cancel()
-	replies, errs := rpc.Each(peers, func(peer members.Registration) (peerRejection, error) {
-		return callCompile.Call(ctx, pl.opts.RPC.CallAlive, peer.ID, body)
-	})
-	var out []peerRejection
-	for i, r := range replies {
-		r.Node, r.Name = peers[i].ID, peers[i].Name
-		if errs[i] != nil { // the peer will compile the plan when it receives the head
-			pl.log.Warn("plan not checked by peer", "serial", g.Version.Seq, "peer", r.Name, "error", errs[i])
-		} else if len(r.Problems) > 0 {
-			locateProblems(r.Problems, g.Bundle)
-			out = append(out, r)
-		}
-	}
-	return out
-}
-
-// locateProblems maps the problems that a peer found to positions in the author's
-// files. The peer has only the canonical form of the document.
-func locateProblems(found []documentProblem, plan *configs.Bundle) {
-	for i := range found {
-		if p := &found[i]; p.File == current.ProposedFile {
-			p.File, p.Line, p.Column = plan.Place(p.Path)
-		}
-	}
-}
-
-// peerCompileTimeout is how long other nodes may take to compile a plan.
-const peerCompileTimeout = 20 * time.Second
-
-// handleCompile handles callCompile. It compiles a plan for the primary, and caches the
-// result until the plan is announced.
-func (pl *Plans) handleCompile(_ context.Context, writer cluster.NodeID, body []byte) (peerRejection, error) {
-	g, err := pl.compiler.CompileProposed(body, pl.current.Load().GenerationOrNil())
-	if err == nil {
-		err = pl.checkPrimaryTrusted(g, writer)
-	}
-	if err != nil {
-		return peerRejection{Problems: problemsOf(err)}, nil
-	}
-	pl.precompiled.Store(g)
-	return peerRejection{}, nil
 }
