@@ -6,14 +6,17 @@ import (
 	"net/http"
 	"sync"
 	"time"
+
+	"meridian/internal/network/fdlimit"
 )
 
 // limitedListener limits the number of open connections. At the limit, a new connection
 // evicts an existing one, so that a flood of connections cannot lock callers out.
 type limitedListener struct {
 	net.Listener
-	limit  int
-	beyond bool // bound to a non-loopback address
+	reserve *fdlimit.Reserve
+	limit   int
+	beyond  bool // bound to a non-loopback address
 
 	mu      sync.Mutex
 	members map[*member]struct{}
@@ -27,13 +30,25 @@ type member struct {
 	since    time.Time // when the connection opened, or a request last began or ended; guarded by listener.mu
 }
 
+// reservedFiles is how many connections a listener can have while the process has no other file
+// descriptors.
+const reservedFiles = 8
+
 func newLimitedListener(l net.Listener, limit int) *limitedListener {
-	return &limitedListener{Listener: l, limit: limit, members: make(map[*member]struct{}, limit)}
+	return &limitedListener{
+		Listener: l, reserve: fdlimit.NewReserve(reservedFiles), limit: limit, members: make(map[*member]struct{}, limit),
+	}
+}
+
+// Close closes the listener and frees its reserve.
+func (c *limitedListener) Close() error {
+	c.reserve.Close()
+	return c.Listener.Close()
 }
 
 // Accept returns the next connection, and closes another one at the limit.
 func (c *limitedListener) Accept() (net.Conn, error) {
-	conn, err := c.Listener.Accept()
+	conn, err := c.reserve.Accept(c.Listener)
 	if err != nil {
 		return nil, err
 	}
@@ -84,6 +99,7 @@ func (m *member) Close() error {
 	m.listener.mu.Lock()
 	delete(m.listener.members, m)
 	m.listener.mu.Unlock()
+	defer m.listener.reserve.Refill()
 	return m.Conn.Close()
 }
 

@@ -52,7 +52,7 @@ const maxSocketPath = 102
 // socket is a listener on a unix socket that removes its own file when it is
 // closed, but no other.
 type socket struct {
-	net.Listener
+	*net.UnixListener
 	path string
 	file fs.FileInfo
 }
@@ -71,12 +71,12 @@ func listenUnix(path string) (net.Listener, error) {
 	if err != nil {
 		return nil, fmt.Errorf("binding admin socket %q: %w", path, err)
 	}
-	return &socket{Listener: l, path: path, file: file}, nil
+	return &socket{UnixListener: l, path: path, file: file}, nil
 }
 
 // bindUnix binds to a temporary name next to path, sets the mode and renames the socket
 // to path.
-func bindUnix(path string) (net.Listener, fs.FileInfo, error) {
+func bindUnix(path string) (*net.UnixListener, fs.FileInfo, error) {
 	fresh := path + ".new"
 	if err := os.Remove(fresh); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, nil, err
@@ -126,7 +126,7 @@ func checkVacant(path string) error {
 
 // Close closes the listener and removes its file.
 func (s *socket) Close() error {
-	err := s.Listener.Close()
+	err := s.UnixListener.Close()
 	if file, statErr := os.Lstat(s.path); statErr == nil && os.SameFile(file, s.file) {
 		err = errors.Join(err, os.Remove(s.path))
 	}

@@ -1,0 +1,16 @@
+package views
+
+import (
+	"meridian/internal/network/fdlimit"
+	"meridian/node/support/problems"
+)
+
+// reportOpenFiles reports that the process has no file descriptors left, and returns whether that is so.
+func reportOpenFiles(add problems.Add) bool {
+	if !fdlimit.Exhausted() {
+		return false
+	}
+	add("critical", "open_files_exhausted", "files", "this node has reached its limit of %d open files, so it cannot accept "+
+		"connections, reach backends or save state. Raise the limit (LimitNOFILE with systemd), or allow fewer connections", fdlimit.Get())
+	return true
+}
