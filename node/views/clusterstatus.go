@@ -250,6 +250,9 @@ func (vw *Views) countNodes(out *api.Status) {
 
 // diskProblem reports a data directory that cannot be written.
 func (vw *Views) diskProblem(add problems.Add) {
+	if reportOpenFiles(add) { // then the disk is not to blame
+		return
+	}
 	if err := vw.o.DiskError(); err != nil {
 		add("critical", "state_not_saved", "state", "%v. Changes that this node receives now will be lost if it restarts. Check that the disk with %s responds, has free space and is writable", err, vw.o.DataDir)
 	}
