@@ -89,10 +89,11 @@ func hasPathPrefix(prefix, path string) bool {
 
 // adhocOriginFor returns the cached origin for config, creating it if necessary.
 func (b *Backends) adhocOriginFor(config Backend) (*origin, error) {
-	if err := config.validate(b.options.Names != nil); err != nil {
+	pools := rootPools{}
+	if err := config.validate(b.options.Names != nil, pools); err != nil {
 		return nil, err
 	}
-	dial, err := newDialConfig(config)
+	dial, err := newDialConfig(config, pools)
 	if err != nil {
 		return nil, err
 	}

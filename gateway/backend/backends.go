@@ -220,9 +220,9 @@ func (b *Backends) Shutdown(ctx context.Context) error {
 // holds mu.
 func (b *Backends) buildSet(c Config, near map[string]int, before, next sharedState) (*Set, error) {
 	s := &Set{owner: b, targets: map[string]*Target{}}
-	endpoints := map[string]*endpoint{}
+	endpoints, roots := map[string]*endpoint{}, rootPools{}
 	for _, cfg := range c.Backends {
-		e, err := b.newEndpoint(cfg, before, next)
+		e, err := b.newEndpoint(cfg, roots, before, next)
 		if err != nil {
 			return nil, fmt.Errorf("backend %q: %w", cfg.Name, err)
 		}
@@ -241,9 +241,9 @@ func (b *Backends) buildSet(c Config, near map[string]int, before, next sharedSt
 	return s, nil
 }
 
-func (b *Backends) newEndpoint(cfg Backend, before, next sharedState) (*endpoint, error) {
+func (b *Backends) newEndpoint(cfg Backend, roots rootPools, before, next sharedState) (*endpoint, error) {
 	name := strings.ToLower(cfg.Name)
-	dial, err := newDialConfig(cfg)
+	dial, err := newDialConfig(cfg, roots)
 	if err != nil {
 		return nil, err
 	}

@@ -109,10 +109,10 @@ const (
 // Validate returns all errors in c. If names is false, host names cannot be resolved,
 // so every host must be an IP address.
 func (c Config) Validate(names bool) error {
-	seen := map[string]bool{}
+	seen, pools := map[string]bool{}, rootPools{}
 	var all []error
 	for _, b := range c.Backends {
-		if err := b.validate(names); err != nil {
+		if err := b.validate(names, pools); err != nil {
 			all = append(all, fmt.Errorf("backend %q: %w", b.Name, err))
 		}
 		all = append(all, checkUniqueName(seen, b.Name))
@@ -142,7 +142,7 @@ func checkUniqueName(seen map[string]bool, name string) error {
 	return nil
 }
 
-func (b Backend) validate(names bool) error {
+func (b Backend) validate(names bool, pools rootPools) error {
 	if b.URL == nil {
 		return errors.New("a URL is required")
 	}
@@ -170,7 +170,7 @@ func (b Backend) validate(names bool) error {
 			return err
 		}
 	}
-	_, err = newDialConfig(b)
+	_, err = newDialConfig(b, pools)
 	return err
 }
 

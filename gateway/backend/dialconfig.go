@@ -35,7 +35,7 @@ type dialConfig struct {
 }
 
 // newDialConfig returns the dialConfig of b.
-func newDialConfig(b Backend) (dialConfig, error) {
+func newDialConfig(b Backend, pools rootPools) (dialConfig, error) {
 	s, err := schemeOf(b.URL)
 	if err != nil {
 		return dialConfig{}, err
@@ -61,7 +61,7 @@ func newDialConfig(b Backend) (dialConfig, error) {
 	cfg.lookupName = strings.ToLower(cmp.Or(b.Proxy, b.URL).Hostname())
 	cfg.ip, _ = parseIP(cfg.host)
 	if cfg.secure {
-		cfg.tls, err = b.TLS.config(host)
+		cfg.tls, err = b.TLS.config(host, pools)
 	}
 	return cfg, err
 }
@@ -156,22 +156,36 @@ func originKey(b Backend, cfg dialConfig) string {
 // sessionCacheSize is the number of TLS sessions that an origin keeps for resumption.
 const sessionCacheSize = 64
 
+// rootPools holds parsed CA certificates by their PEM text, so that backends share them.
+type rootPools map[string]*x509.CertPool
+
+// get returns the system's roots together with the given ones, or nil if none of those is valid.
+func (p rootPools) get(roots []byte) *x509.CertPool {
+	if pool := p[string(roots)]; pool != nil {
+		return pool
+	}
+	pool, err := x509.SystemCertPool()
+	if err != nil {
+		pool = x509.NewCertPool()
+	}
+	if !pool.AppendCertsFromPEM(roots) {
+		return nil
+	}
+	p[string(roots)] = pool
+	return pool
+}
+
 // config returns the TLS client configuration for host.
-func (t TLS) config(host string) (*tls.Config, error) {
+func (t TLS) config(host string, pools rootPools) (*tls.Config, error) {
 	name := cmp.Or(t.ServerName, host)
 	c := &tls.Config{MinVersion: tls.VersionTLS12, ServerName: name, ClientSessionCache: tls.NewLRUClientSessionCache(sessionCacheSize)}
 	if t.ClientCertificate != nil {
 		t.ClientCertificate.Present(c)
 	}
 	if t.Roots != nil {
-		pool, err := x509.SystemCertPool()
-		if err != nil {
-			pool = x509.NewCertPool()
-		}
-		if !pool.AppendCertsFromPEM(t.Roots) {
+		if c.RootCAs = pools.get(t.Roots); c.RootCAs == nil {
 			return nil, errors.New("the CA certificates contain no valid PEM certificate")
 		}
-		c.RootCAs = pool
 	}
 	if t.SkipChain || t.SkipName {
 		c.InsecureSkipVerify = true //nolint:gosec // configured by the operator; VerifyConnection does the remaining checks
