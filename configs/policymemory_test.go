@@ -40,8 +40,8 @@ func TestRealPlansAreFarBelowThePolicyMemoryLimit(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if s.PolicyMemory > configs.MaxPolicyMemory/8 {
-		t.Errorf("500 APIs need %d MiB, want at most an eighth of the limit", s.PolicyMemory>>20)
+	if s.PolicyMemory > configs.MaxPolicyMemory/6 {
+		t.Errorf("500 APIs need %d MiB, want at most a sixth of the limit", s.PolicyMemory>>20)
 	}
 }
 

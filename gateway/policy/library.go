@@ -38,10 +38,10 @@ const (
 	documentBytes   = 1024
 	textFactor      = 2 // for each byte of a document, including its named values
 	parsedBytes     = 320
-	elementBytes    = 256
-	stepBytes       = 512
-	termBytes       = 256
-	codeFactor      = 48 // for each byte of an expression or a template
+	elementBytes    = 128
+	stepBytes       = 384
+	termBytes       = 192
+	codeFactor      = 42 // for each byte of an expression or a template
 	templateBytes   = 8 << 10
 	findingBytes    = 192 // a reference, dependency or base URL that a document inherits from a fragment
 	programBytes    = 512

@@ -74,7 +74,6 @@ func TestMemoryEstimate(t *testing.T) {
 			programs = append(programs, o.Library.Link(tree))
 		}
 		heap, estimate := liveHeap()-before, o.Library.Used()
-		t.Logf("%s: %d %d", name, estimate, heap)
 		if estimate < heap*2/3 || estimate > 6*heap {
 			t.Errorf("%s: estimated %d bytes, but the heap grew by %d", name, estimate, heap)
 		}
