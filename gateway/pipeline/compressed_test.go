@@ -116,6 +116,7 @@ func TestChecksRefuseUndecodableBodies(t *testing.T) {
 		set("a", catches) + set("B.b", `@(context.Variables["a"])`) + when(`@((bool)context.Variables["B.b"])`, refuse),
 		when(catches, set("a", "1")) + when(`@(context.Variables.ContainsKey("a"))`, refuse),
 		when(catches, set("a", "1")) + when(`@(context.Variables.Count > 0)`, refuse),
+		`<set-header name="X-A"><value>` + catches + `</value></set-header>` + when(`@(context.Request.Headers["x-a"][0] == "True")`, refuse),
 		`<send-request response-variable-name="r"><set-url>BACKEND</set-url><set-body>@(` + text + `)</set-body></send-request>` +
 			`<return-response response-variable-name="r"/>`,
 	}

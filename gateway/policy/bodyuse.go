@@ -126,8 +126,17 @@ func (u *bodyUses) note(s *step, in bodyScope) {
 
 func (n *responseNeeds) add(o responseNeeds) { n.text, n.whole = n.text || o.text, n.whole || o.whole }
 
+// headerVariable precedes the name of a header in bodyUses.variables, because a header can also pass
+// a value from one policy to another.
+const headerVariable = "header:"
+
 // variableIn returns the key in bodyUses.variables for a path of expr.Reads, if it has variables.
 func variableIn(path string) (key string, ok bool) {
+	for _, headers := range []string{expr.RequestHeaders, "context.response.headers"} {
+		if name, found := strings.CutPrefix(path, headers+"."); found {
+			return variableKey(headerVariable + name), true
+		}
+	}
 	if name, found := strings.CutPrefix(path, expr.Variables+"."); found {
 		return variableKey(name), true
 	}
@@ -162,7 +171,9 @@ func (u *bodyUses) useOfResult(s *step) (how use) {
 		return u.useOfVariable(s.variable)
 	case "send-request":
 		return max(useNeedsWhole, u.useOfVariable(s.variable))
-	case "set-header", "set-query-parameter", "set-backend-service":
+	case "set-header":
+		return max(useAnnotates, u.variables[variableKey(s.variable)])
+	case "set-query-parameter", "set-backend-service":
 		return useAnnotates
 	}
 	if s.records() || s.name == "send-one-way-request" {

@@ -52,6 +52,8 @@ func resultVariable(element string, t terms) string {
 		return t["name"].constant()
 	case "send-request":
 		return t["response-variable-name"].constant()
+	case "set-header":
+		return headerVariable + strings.TrimSpace(t["name"].constant())
 	}
 	return ""
 }

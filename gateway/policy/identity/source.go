@@ -14,6 +14,7 @@ import (
 
 	"meridian/internal/certfile"
 	"meridian/internal/network/outgoing"
+	"meridian/internal/redact"
 	"meridian/internal/text/textfile"
 )
 
@@ -177,11 +178,9 @@ func errorDetail(body []byte, credential string) string {
 	if json.Unmarshal(body, &failure) != nil || failure.Code == "" {
 		return ""
 	}
-	text := failure.Code + " " + failure.Description
-	if credential != "" {
-		text = strings.NewReplacer(credential, "***", url.QueryEscape(credential), "***").Replace(text)
-	}
-	return ": " + outgoing.Excerpt(text)
+	var secret redact.Set
+	secret.Add(credential)
+	return ": " + outgoing.Excerpt(secret.Replace(failure.Code+" "+failure.Description))
 }
 
 // parseToken reads a successful response. Managed-identity endpoints write numbers as
