@@ -35,7 +35,8 @@ type index struct {
 	Unprobed     map[dnswire.Name]routing.EndpointID // host names that are returned unflattened and without probes, each with one endpoint that uses it
 	Backends     []string                            // the names of Service.Backends, in lower case
 	LargestTTL   time.Duration                       // among the profiles that return locations
-	byCapacity   bool                                // some weights depend on the number of gateways
+	Drain        DrainTTLs
+	byCapacity   bool // some weights depend on the number of gateways
 }
 
 func newIndex(s *configs.Service) index {
@@ -50,7 +51,7 @@ func newIndex(s *configs.Service) index {
 		Flattened: map[routing.EndpointID]dnswire.Name{}, ByName: map[dnswire.Name][]routing.EndpointID{},
 		Unprobed: map[dnswire.Name]routing.EndpointID{},
 	}
-	x.addProfiles(s.Plan.Profiles)
+	x.addProfiles(s)
 	x.addHosts(s)
 	x.addOwnHealth(s)
 	for i := range s.Backends {
@@ -69,15 +70,17 @@ func newIndex(s *configs.Service) index {
 	return x
 }
 
-func (x *index) addProfiles(profiles []routing.Profile) {
+func (x *index) addProfiles(s *configs.Service) {
 	id := routing.EndpointID(0)
-	for i := range profiles {
-		p := &profiles[i]
+	for i := range s.Plan.Profiles {
+		p := &s.Plan.Profiles[i]
 		x.byCapacity = x.byCapacity || p.ByCapacity
 		for j := range p.Endpoints {
 			t := &p.Endpoints[j].Target
 			if t.Kind == routing.TargetLocation || p.Endpoints[j].Bound {
-				x.LargestTTL = max(x.LargestTTL, time.Duration(p.TTL)*time.Second)
+				ttl := time.Duration(p.TTL) * time.Second
+				x.LargestTTL = max(x.LargestTTL, ttl)
+				x.Drain.add(ttl, string(p.Name) == s.Name)
 			}
 			switch name := dnswire.Name(t.Name); {
 			case t.Kind != routing.TargetName:
