@@ -71,7 +71,7 @@ func caret(line string, column int) string {
 	}
 	from, to := max(at-caretBefore, 0), min(at+caretAfter, len(runes))
 	for i, r := range runes {
-		if r < ' ' || r == 0x7f {
+		if unicode.IsControl(r) || unicode.Is(unicode.Bidi_Control, r) {
 			runes[i] = ' '
 		}
 	}

@@ -16,8 +16,8 @@ import (
 	"meridian/node"
 )
 
-// version is the number of the next release. The Makefile reads it, and has the linker replace it
-// with the tag, or add the commit.
+// version is the number of the next release. The linker replaces it with the output of
+// packaging/version, which is the tag, or this number and the commit.
 var version = "0.5.0-dev"
 
 // Exit codes.
@@ -71,6 +71,7 @@ func exitCodeOf(err error) int {
 // printError writes err to w. Problems in a document are printed with their source
 // lines.
 func printError(w io.Writer, err error) {
+	w = printerOf(w)
 	var problems configs.Problems
 	if errors.As(err, &problems) {
 		_ = problems.Print(w)

@@ -13,7 +13,6 @@ import (
 	"strings"
 
 	"github.com/jmespath/go-jmespath"
-	"go.yaml.in/yaml/v4"
 	"golang.org/x/sys/unix"
 )
 
@@ -59,8 +58,9 @@ func (a *globalFlags) applyQuery(result any) (any, error) {
 
 // encode writes a document as YAML or JSON.
 func encode(w io.Writer, format string, plain any) error {
+	w = printerOf(w)
 	if format == "yaml" {
-		data, err := yaml.Marshal(plain)
+		data, err := marshalYAML(plain)
 		if err != nil {
 			return fmt.Errorf("writing YAML: %w", err)
 		}

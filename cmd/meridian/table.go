@@ -6,7 +6,6 @@ import (
 	"io"
 	"slices"
 	"strings"
-	"unicode"
 
 	"meridian/configs"
 )
@@ -36,6 +35,12 @@ func printerOf(w io.Writer) *printer {
 		return s
 	}
 	return newPrinter(w, false)
+}
+
+// Write escapes control characters, so that no text can send commands to the terminal.
+func (s *printer) Write(text []byte) (int, error) {
+	_, err := s.Writer.Write(escapeControls(text))
+	return len(text), err
 }
 
 func (s *printer) flush() error {
@@ -147,17 +152,6 @@ func cells(line []any) (out []string) {
 		out = append(out, sanitize(fmt.Sprint(cell)))
 	}
 	return out
-}
-
-// sanitize replaces control characters with spaces, so that user-supplied text cannot
-// send escape sequences to the terminal or break a table.
-func sanitize(text string) string {
-	return strings.Map(func(r rune) rune {
-		if unicode.IsControl(r) || unicode.Is(unicode.Bidi_Control, r) {
-			return ' '
-		}
-		return r
-	}, text)
 }
 
 // minColumnWidth is the width below which a column is never shrunk.
