@@ -13,6 +13,7 @@ import (
 	"strings"
 	"sync"
 	"time"
+	"unicode"
 
 	"github.com/danielgtaylor/huma/v2"
 	"github.com/danielgtaylor/huma/v2/adapters/humago"
@@ -62,6 +63,7 @@ type ordered[O outcome] struct {
 // run validates the common parameters of a change, records them for the audit log and
 // executes the change.
 func (o *ordered[O]) run(ctx context.Context, in *MutationParams) (out O, err error) {
+	o.reason = plainReason(o.reason)
 	e := auditOf(ctx)
 	e.Target, e.Reason, e.Bypass, e.DryRun = o.target, o.reason, o.bypass, in.DryRun
 	timeout, err := parseTimeout(in.Timeout)
@@ -85,6 +87,20 @@ func (o *ordered[O]) run(ctx context.Context, in *MutationParams) (out O, err er
 		Reason: o.reason, Bypass: o.bypass,
 		Wait: in.Wait, Timeout: timeout, DryRun: in.DryRun, Key: in.Key,
 	})
+}
+
+// plainReason replaces the line breaks, special spaces and invisible characters of pasted text, which
+// nodes do not accept in an override. A reason must not keep anyone from disabling a location.
+func plainReason(reason string) string {
+	return strings.Map(func(r rune) rune {
+		switch {
+		case unicode.IsPrint(r):
+			return r
+		case unicode.IsSpace(r) || unicode.IsControl(r):
+			return ' '
+		}
+		return -1
+	}, reason)
 }
 
 // isRule reports whether the name of a safety rule to bypass is well-formed.
