@@ -60,11 +60,16 @@ func (r *Redactor) Text(text string) string {
 }
 
 // Error returns an error that wraps err and has the secrets in its text masked. It returns nil for nil.
-func (r *Redactor) Error(err error) error {
+func (r *Redactor) Error(err error) error { return maskError(err, r.Text) }
+
+// Error is like Redactor.Error.
+func (s *Set) Error(err error) error { return maskError(err, s.Replace) }
+
+func maskError(err error, mask func(string) string) error {
 	if err == nil {
 		return nil
 	}
-	if text := r.Text(err.Error()); text != err.Error() {
+	if text := mask(err.Error()); text != err.Error() {
 		return &maskedError{text, err}
 	}
 	return err

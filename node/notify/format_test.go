@@ -219,18 +219,18 @@ func TestAlerts(t *testing.T) {
 func TestRedaction(t *testing.T) {
 	to := receiverOfAll(configs.Slack)
 	for text, want := range map[string]string{
-		"404 at /services/T0000/secret-token": "404 at …",
-		"no channel secret-token":             "no channel …",
-		"key integration-key is not valid":    "key … is not valid",
-		to.URL + " is gone":                   "… is gone",
+		"404 at /services/T0000/secret-token": "404 at ***",
+		"no channel secret-token":             "no channel ***",
+		"key integration-key is not valid":    "key *** is not valid",
+		to.URL + " is gone":                   "*** is gone",
 		"hooks.example.com answered 200":      "hooks.example.com answered 200",
 	} {
-		if got := redact(to, text); got != want {
+		if got := credentialsOf(to).Replace(text); got != want {
 			t.Errorf("%q: got %q, want %q", text, got, want)
 		}
 	}
-	inner := errors.New("x")
-	if !errors.Is(&redactedError{"…", inner}, inner) {
+	inner := errors.New(to.URL)
+	if !errors.Is(credentialsOf(to).Error(inner), inner) {
 		t.Error("the error behind a text without secrets is lost")
 	}
 }

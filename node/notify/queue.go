@@ -236,8 +236,8 @@ func (n *Notifier) post(ctx context.Context, to *configs.Notification, id string
 	answer, err = outgoing.Post(ctx, n.transport, &m)
 	if err != nil {
 		n.sent.WithLabelValues(resultFailed).Inc()
-		return "", &redactedError{redact(to, err.Error()), err}
+		return "", credentialsOf(to).Error(err)
 	}
 	n.sent.WithLabelValues(resultDone).Inc()
-	return redact(to, answer), nil
+	return credentialsOf(to).Replace(answer), nil
 }

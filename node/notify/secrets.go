@@ -3,10 +3,10 @@ package notify
 import (
 	"errors"
 	"net/url"
-	"slices"
 	"strings"
 
 	"meridian/configs"
+	"meridian/internal/redact"
 	"meridian/internal/text/textfile"
 )
 
@@ -23,39 +23,27 @@ func parseSigningKeys(text string) ([][]byte, error) {
 	return out, nil
 }
 
-// redactedError wraps an error and replaces its text with one that contains no secrets.
-type redactedError struct {
-	text string
-	err  error
-}
-
-func (e *redactedError) Error() string { return e.text }
-
-func (e *redactedError) Unwrap() error { return e.err }
-
 // minSecretLength is the length from which a part of a URL is treated as a secret.
 const minSecretLength = 8
 
-// redact removes a receiver's URL and keys from text. Servers often echo parts of the
-// request in their responses.
-func redact(to *configs.Notification, text string) string {
-	secrets := []string{to.URL, to.Key}
-	secrets = append(secrets, strings.Fields(to.Key)...)
+// credentialsOf returns a receiver's URL and keys, which servers often repeat in their responses. The
+// node's redactor does not know them if they are written in the plan.
+func credentialsOf(to *configs.Notification) *redact.Set {
+	secrets := append(strings.Fields(to.Key), to.URL, to.Key)
+	var set redact.Set
 	if u, err := url.Parse(to.URL); err == nil {
-		secrets = append(secrets, u.RequestURI(), u.EscapedPath(), u.Path, u.RawQuery)
-		secrets = append(secrets, strings.Split(u.EscapedPath(), "/")...)
+		secrets = append(secrets, u.RequestURI(), u.Path, u.RawQuery)
+		secrets = append(secrets, strings.Split(u.Path, "/")...)
 		for _, values := range u.Query() {
 			secrets = append(secrets, values...)
 		}
-		if password, _ := u.User.Password(); password != "" {
-			text = strings.ReplaceAll(text, password, "…")
-		}
+		password, _ := u.User.Password()
+		set.Add(password)
 	}
-	slices.SortFunc(secrets, func(a, b string) int { return len(b) - len(a) }) // longest first, so that no part of a longer secret remains
 	for _, s := range secrets {
 		if len(s) >= minSecretLength {
-			text = strings.ReplaceAll(text, s, "…")
+			set.Add(s)
 		}
 	}
-	return text
+	return &set
 }
