@@ -2,7 +2,7 @@
 # no shell, and runs as an unprivileged user. `make package` builds the same image without
 # this file, so repeat changes in packaging/package and internal/tools/ociimage.
 #
-#   docker build --build-arg VERSION=$(make -s version) -t meridian .
+#   docker build --build-arg VERSION=$(packaging/version) -t meridian .
 FROM golang:1.26.8 AS build
 WORKDIR /src
 COPY go.mod go.sum ./

@@ -6,7 +6,7 @@ MAKEFLAGS += --no-builtin-rules
 
 GO       ?= go
 FUZZTIME ?= 12s
-VERSION  ?= $(shell git describe --tags --always --dirty --match 'v*' 2>/dev/null || echo devel)
+VERSION  ?= $(shell packaging/version)
 LDFLAGS   = -s -w -buildid= -X main.version=$(VERSION)
 TOOLS    := $(CURDIR)/bin/tools
 PREFIX   ?= /usr/local
@@ -89,7 +89,7 @@ test: unit e2e-jobs ## run the unit tests and the main end-to-end tests; needs o
 # The end-to-end tests mostly wait. Work that has no real-time limits uses the CPU meanwhile.
 check: need-lint need-race need-e2e $(TOOLS)/gotestsum ## run the linters and all tests except e2e-kubernetes, with a sample of the slowest
 	@echo 'The sample of slow tests is SAMPLE=$(SAMPLE)'
-	@.ci/stages unit idle:compile-provider,lint,simulate,compile-race e2e-jobs disaster e2e-rest wait race fuzz
+	@.ci/stages test idle:compile-provider,lint,simulate,compile-race disaster e2e-rest wait race fuzz
 
 # The number of commits selects the sample, so a commit always gets the same one.
 check: export SAMPLE := $(or $(SAMPLE),$(shell git rev-list --count HEAD 2>/dev/null),0)
