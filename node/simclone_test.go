@@ -29,7 +29,7 @@ type machine struct {
 }
 
 func newMachine(t *testing.T, net *simnet.Network, name, location, ip string) *machine {
-	m := &machine{t: t, name: name, location: location, dir: t.TempDir(), host: net.Host(ip), advertise: ip}
+	m := &machine{t: t, name: name, location: location, dir: memoryDir(t), host: net.Host(ip), advertise: ip}
 	for file, text := range map[string]string{"gossip.key": strings.Repeat("5a", 32), "service.yaml": threePlaces} {
 		must[int](t)(0, os.WriteFile(filepath.Join(m.dir, file), []byte(text), 0o600))
 	}
@@ -119,7 +119,6 @@ func TestCopiedDataDirectory(t *testing.T) {
 		"renamed":                      {name: "jp", location: "japaneast", original: retired},
 	} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
 			clocktest.Bubble(t, func(t *testing.T) {
 				net := simnet.New(1)
 				us, eu := newMachine(t, net, "us", "westus2", "10.0.0.1"), newMachine(t, net, "eu", "westeurope", "10.0.0.2")

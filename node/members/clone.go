@@ -19,8 +19,14 @@ import (
 // directory was copied from is running. It must be shut down and created again.
 var ErrCloned = errors.New("the data directory is a copy of that of a running node")
 
-// twinTimeout limits each step of the search for another node with this node's identity.
-const twinTimeout = time.Second
+const (
+	// twinTimeout limits each step of the search for another node with this node's identity.
+	twinTimeout = time.Second
+	// Gossip for an identity goes to the original, so a node that has moved asks for its own
+	// registration, at this interval and this often.
+	pollInterval = 5 * time.Second
+	polls        = 6
+)
 
 // samePlace reports whether two registrations have the same name, location and addresses.
 func samePlace(a, b *intent.Node) bool {
@@ -40,7 +46,7 @@ func (r *Registrar) moved(me *intent.Node) intent.Time {
 		return 0
 	case r.saved == nil:
 		return now
-	case samePlace(r.saved, me):
+	case samePlace(&r.saved.Node, me):
 		return r.saved.Moved
 	}
 	return max(now, r.saved.Moved+1)
@@ -50,16 +56,19 @@ func (r *Registrar) moved(me *intent.Node) intent.Time {
 // must be called before Join, so that the other nodes never hear from a clone.
 func (r *Registrar) CheckIdentity(ctx context.Context) error {
 	me := r.placed()
-	if !r.transport.Connected() || r.o.Records.IdentityIsNew() || r.saved != nil && samePlace(r.saved, &me) {
+	if !r.transport.Connected() || r.o.Records.IdentityIsNew() || r.saved != nil && samePlace(&r.saved.Node, &me) {
 		return nil
 	}
 	// The original may have moved or restarted since the copy was made.
 	upToDate := r.o.Registrations.Prefetch(ctx, twinTimeout)
 	last := r.registration()
-	if last == nil || upToDate && last.State != intent.Active || !r.isRunning(ctx, last) {
+	if upToDate {
+		r.checked = last
+	}
+	if last == nil || upToDate && last.State != intent.Active || !r.isRunning(ctx, &last.Node) {
 		return nil
 	}
-	return r.yield(last)
+	return r.yield(&last.Node)
 }
 
 // WatchIdentity runs until ctx ends or this node turns out to be a clone, which Cloned then
@@ -79,23 +88,40 @@ func (r *Registrar) awaitOriginal(ctx context.Context) *intent.Node {
 	if !r.o.Records.IdentityIsNew() && r.isRunning(ctx, &me) {
 		return &me
 	}
-	for {
+	poll := time.NewTicker(pollInterval)
+	defer poll.Stop()
+	for polled := 0; ; {
+		if r.checked == nil || polled == polls {
+			poll.Stop()
+		}
 		select {
 		case <-ctx.Done():
 			return nil
+		case <-poll.C:
+			polled++
+			r.o.Registrations.Prefetch(ctx, twinTimeout)
 		case other := <-r.rivals:
-			movedEarlier := other.State == intent.Active && other.Moved < me.Moved
-			if movedEarlier && (r.o.Records.Cloned() || r.isRunning(ctx, &other)) {
-				return &other
+			if r.isOriginal(ctx, &other, &me) {
+				return &other.Node
 			}
 		}
 	}
 }
 
+// isOriginal reports whether a registration is that of a running node that moved before this one.
+// A firewall may keep the two apart, so it is enough that the other one has registered again.
+func (r *Registrar) isOriginal(ctx context.Context, other *registration, me *intent.Node) bool {
+	if other.State != intent.Active || other.Moved >= me.Moved {
+		return false
+	}
+	registeredAgain := r.checked != nil && r.checked.version.Major < other.version.Major
+	return registeredAgain || r.o.Records.Cloned() || r.isRunning(ctx, &other.Node)
+}
+
 // noteRival passes this node's registration to WatchIdentity if it describes another place.
 func (r *Registrar) noteRival() {
 	me, other := r.placed(), r.registration()
-	if other == nil || samePlace(other, &me) {
+	if other == nil || samePlace(&other.Node, &me) {
 		return
 	}
 	select {

@@ -22,14 +22,15 @@ type Registrar struct {
 	describe  atomic.Pointer[func(*intent.Node)] // nil until Join
 	mu        sync.Mutex
 
-	saved  *intent.Node     // the registration of the previous run; nil if there is none
-	rivals chan intent.Node // see noteRival
-	cloned chan error       // see Cloned
+	checked *registration     // the newest one in the cluster when CheckIdentity ran; nil if unknown
+	saved   *registration     // the registration of the previous run; nil if there is none
+	rivals  chan registration // see noteRival
+	cloned  chan error        // see Cloned
 }
 
 // NewRegistrar returns a Registrar, which writes nothing until Join.
 func NewRegistrar(o Options, t *Transport) *Registrar {
-	r := &Registrar{o: o, transport: t, rivals: make(chan intent.Node, 1), cloned: make(chan error, 1)}
+	r := &Registrar{o: o, transport: t, rivals: make(chan registration, 1), cloned: make(chan error, 1)}
 	r.saved = r.registration()
 	o.Registrations.Watch(replica.Watcher{Changed: func() {
 		r.noteRival()
@@ -117,9 +118,9 @@ func (r *Registrar) placed() intent.Node {
 }
 
 // registration returns the newest known registration with this node's ID, or nil.
-func (r *Registrar) registration() *intent.Node {
+func (r *Registrar) registration() *registration {
 	if all := r.o.Registrations.Of(string(r.transport.ID())); len(all) > 0 {
-		return &all[0].Value.Node
+		return &all[0].Value
 	}
 	return nil
 }
