@@ -18,10 +18,10 @@ const (
 // all goroutines alike, so otherwise each DNS query, probe and ordinary request would wait for a
 // time slice of every such evaluation.
 //
-// One API cannot have all turns. If several APIs wait, the next turn goes to the one that has had
+// One API can use every processor, but cannot have all turns. If several APIs wait, the next turn goes to the one that has had
 // the least time.
 type cpuScheduler struct {
-	turns int // for all APIs together; at least 2
+	turns int // for all APIs together
 
 	mu         sync.Mutex
 	running    int
@@ -37,7 +37,7 @@ type cpuQueue struct {
 }
 
 func newCPUScheduler(processors int) *cpuScheduler {
-	return &cpuScheduler{turns: max(2, processors), queues: map[string]*cpuQueue{}, overloaded: map[string]time.Time{}}
+	return &cpuScheduler{turns: processors + 1, queues: map[string]*cpuQueue{}, overloaded: map[string]time.Time{}}
 }
 
 // acquire waits for a turn, and reports whether it got one before the timeout or canceled.

@@ -16,7 +16,7 @@ import (
 // cpuStage has one API at /a, which responds after running the given elements.
 func cpuStage(t *testing.T, elements string) *stage {
 	s := newStage(t)
-	s.cpu = newCPUScheduler(2)
+	s.cpu = newCPUScheduler(1)
 	s.config.APIs = []API{{Name: "a", Path: "/a", Program: program(t, "<inbound>"+elements+"<return-response/></inbound>")}}
 	s.apply()
 	return s
@@ -85,7 +85,7 @@ func TestSlowClientHasNoTurn(t *testing.T) {
 func TestSlowAPIsDoNotStarveAnother(t *testing.T) {
 	for _, slow := range [][]string{{"a"}, {"a", "b", "c"}} {
 		clocktest.Bubble(t, func(t *testing.T) {
-			s, served := newCPUScheduler(2), make(chan bool)
+			s, served := newCPUScheduler(1), make(chan bool)
 			request := func(api string, takes time.Duration) bool {
 				if !s.acquire(api, maxCPUWait, nil) {
 					return false
