@@ -41,9 +41,9 @@ type tlsAuthenticator struct {
 
 func newTLSAuthenticator(id *Identity, trusted func(ed25519.PublicKey) error) (*tlsAuthenticator, error) {
 	template := &x509.Certificate{ // gets a random serial number, which isSelf relies on
-		Subject:      pkix.Name{CommonName: string(id.ID())},
-		NotBefore:    time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC),
-		NotAfter:     time.Date(9999, 12, 31, 23, 59, 59, 0, time.UTC), // RFC 5280, 4.1.2.5: no well-defined end
+		Subject:   pkix.Name{CommonName: string(id.ID())},
+		NotBefore: time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC),
+		NotAfter:  time.Date(9999, 12, 31, 23, 59, 59, 0, time.UTC), // RFC 5280, 4.1.2.5: no well-defined end
 	}
 	der, err := x509.CreateCertificate(rand.Reader, template, template, id.Public(), id.key)
 	if err != nil {

@@ -101,8 +101,11 @@ func TestConfirmRecords(t *testing.T) {
 		problems         []api.Problem
 		missing, changed bool // whether that is confirmed
 	}{
-		{3, 0, nil, true, true}, {2, 1, nil, false, true}, {1, 1, nil, false, false},
-		{3, 0, notReady("this"), false, false}, {3, 0, notReady("other"), true, true},
+		{3, 0, nil, true, true},
+		{2, 1, nil, false, true},
+		{1, 1, nil, false, false},
+		{3, 0, notReady("this"), false, false},
+		{3, 0, notReady("other"), true, true},
 	} {
 		n := &laggingNode{status: api.Status{Node: "this", Nodes: api.Count{Good: tc.good, Bad: tc.bad}, Problems: tc.problems}}
 		c := n.connect(t)
