@@ -127,7 +127,10 @@ func (pl *Plans) compileOnPeers(
 // wasNotTried reports whether a call failed without the plan reaching the node's compiler.
 func wasNotTried(err error) bool {
 	remote, responded := errors.AsType[*cluster.RemoteError](err)
-	return errors.Is(err, cluster.ErrTooLarge) || responded && (remote.Kind == cluster.RemoteBusy || remote.Kind == cluster.RemoteUnknown)
+	if responded {
+		return remote.Kind == cluster.RemoteBusy || remote.Kind == cluster.RemoteUnknown
+	}
+	return errors.Is(err, cluster.ErrTooLarge)
 }
 
 // dropDeparted removes the nodes that have shut down or have been forgotten.

@@ -55,8 +55,9 @@ func patternBytes(text string) int {
 	runes := size.runes
 	// Package regexp builds a second program for an anchored pattern, which has a copy of the
 	// character class in each instruction.
-	anchored := (strings.Contains(text, "^") || strings.Contains(text, `\A`)) && (strings.Contains(text, "$") || strings.Contains(text, `\z`))
-	if anchored && size.instructions < maxOnePass {
+	begins := strings.Contains(text, "^") || strings.Contains(text, `\A`)
+	ends := strings.Contains(text, "$") || strings.Contains(text, `\z`)
+	if begins && ends && size.instructions < maxOnePass {
 		runes += size.repeatedRunes
 	}
 	return baseBytes + instructionBytes*size.instructions + runeBytes*runes
