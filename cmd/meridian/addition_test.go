@@ -4,6 +4,8 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"meridian/internal/testing/longtest"
 )
 
 func mustSucceed(t *testing.T, line string) {
@@ -22,6 +24,7 @@ func fileTexts(names ...string) (all string) {
 }
 
 func TestAddToFilesOfInit(t *testing.T) {
+	longtest.Mark(t)
 	const gateways, region = "--backend eastus=http://10.0.0.1 ", "--backend http://10.0.0.3 --backend pay=http://10.0.0.4"
 	for _, tt := range []struct{ init, service, location, want string }{
 		{gateways + "--tls none", gateways, region, "{id: japaneast-backend1}"},

@@ -9,12 +9,15 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"meridian/internal/testing/longtest"
 )
 
 // TestEveryCommandIsDocumented checks that each command has a summary, a description
 // of each flag, and an example that uses the command, and that every example is a
 // valid command line.
 func TestEveryCommandIsDocumented(t *testing.T) {
+	longtest.Mark(t)
 	summary := regexp.MustCompile(`^[A-Z].{0,75}[^.]$`)
 	unused := helpSections()
 	walk(tree(), nil, func(cmd *cobra.Command, _ []string) {
