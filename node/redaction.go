@@ -10,12 +10,12 @@ import (
 )
 
 // newRedactor returns the redactor of a node. It does not mask text that the active plan contains,
-// because that is not secret, and is usually the name of something else.
+// or the name of the command, because that is not secret, and is usually the name of something else.
 func (n *Node) newRedactor() *redact.Redactor {
 	var search planSearch
 	return redact.New(func(text string) bool {
 		l := n.current.Load()
-		return l != nil && search.contains(l.Bundle, text)
+		return text == "meridian" || l != nil && search.contains(l.Bundle, text)
 	})
 }
 

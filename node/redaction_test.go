@@ -352,7 +352,7 @@ func TestCommonSecretValuesChangeNoOutput(t *testing.T) {
 	const locations = "locations: [{name: West US 2, primary: true}]\n"
 	s := startGatewayNode(t, newNodeDir(t, head+locations), "", func(o *Options) { o.Config.PlanSource = "api" })
 	o := &outputs{t, s, map[string]string{}}
-	o.setSecrets(map[string]string{"a": "Payments", "b": "Priority", "c": "Online", "d": "192"})
+	o.setSecrets(map[string]string{"a": "Payments", "b": "Priority", "c": "Online", "d": "profile/"})
 	document := strings.Replace(plain("192.0.2.1"), "shop", "payments", 1) + locations +
 		"namedValues: [{name: a, secret: a}, {name: b, secret: b}, {name: c, secret: c}, {name: d, secret: d}]"
 	must[api.Change](t)(s.plans.PutPlan(t.Context(), api.Bundle{Document: document}, "", operatorTerms()))

@@ -46,7 +46,7 @@ type Change struct {
 	Property string         `json:"property,omitempty" example:"disableGateway"`
 	Value    string         `json:"value,omitempty" doc:"New value. Absent if an override was removed" example:"true"`
 	ETag     string         `json:"etag,omitempty" doc:"New ETag of the resource, if the change wrote exactly one"`
-	Clear    string         `json:"clear,omitempty" redact:"no" doc:"Plain text of a generated secret. It is returned only once"`
+	Clear    string         `json:"clear,omitempty" doc:"Plain text of a generated secret. It is returned only once"`
 	At       time.Time      `json:"acceptedAt"`
 	Until    *time.Time     `json:"until,omitempty" doc:"Time at which the change expires"`
 	By       string         `json:"by" doc:"Caller who requested the change"`

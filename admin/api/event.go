@@ -7,7 +7,7 @@ import "time"
 type Event struct {
 	ID      string            `json:"id" doc:"Opaque ID. Pass it as Last-Event-ID or after to continue the node's event log from this event"`
 	At      time.Time         `json:"at"`
-	Kind    string            `json:"kind" redact:"no" doc:"Stable name of the kind of event" example:"target_down"`
+	Kind    string            `json:"kind" doc:"Stable name of the kind of event" example:"target_down"`
 	Subject string            `json:"subject,omitempty" doc:"Object that the event concerns" example:"target/shop/us"`
 	Text    string            `json:"text" doc:"One-line description"`
 	Fields  map[string]string `json:"fields,omitempty" doc:"Additional details"`

@@ -57,7 +57,7 @@ type TokenOrder struct {
 // NewToken is a newly created token.
 type NewToken struct {
 	Token  Token  `json:"token"`
-	Clear  string `json:"clear" redact:"no" doc:"The token. It is returned only once and is not stored"`
+	Clear  string `json:"clear" doc:"The token. It is returned only once and is not stored"`
 	Change Change `json:"change"`
 }
 

@@ -70,7 +70,7 @@ type Plan struct {
 // Problem is something that needs attention.
 type Problem struct {
 	Severity string     `json:"severity" enum:"critical,warning,info"`
-	Code     string     `json:"code" redact:"no" doc:"Stable code of the problem" example:"serving_best_effort"`
+	Code     string     `json:"code" doc:"Stable code of the problem" example:"serving_best_effort"`
 	Subject  string     `json:"subject,omitempty" doc:"Object that the problem concerns" example:"profile/shop"`
 	Text     string     `json:"text"`
 	Since    *time.Time `json:"since,omitempty"`

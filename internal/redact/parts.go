@@ -19,15 +19,21 @@ const minKeyLength = 10
 // query and password of a URL, and anything that looks like a key, as in a connection string.
 func (s *Set) AddWithParts(secret string) {
 	secret = strings.TrimSpace(secret)
-	words := strings.FieldsFunc(secret, func(r rune) bool {
-		return unicode.IsSpace(r) || strings.ContainsRune(`/?&=;:@.,"'`, r)
-	})
-	words = slices.DeleteFunc(words, func(word string) bool { return !looksLikeKey(word) })
+	words := slices.DeleteFunc(strings.FieldsFunc(secret, isSeparator), func(word string) bool { return !looksLikeKey(word) })
+	for _, word := range words {
+		if len(word) > keyStart {
+			s.add(pattern{text: word[:keyStart], word: true})
+		}
+	}
 	for _, part := range slices.Concat([]string{secret}, urlParts(secret), words) {
 		if len(part) >= MinLength {
 			s.Add(part)
 		}
 	}
+}
+
+func isSeparator(r rune) bool {
+	return unicode.IsSpace(r) || strings.ContainsRune(`/?&=;:@.,"'()[]{}<>…`, r)
 }
 
 // looksLikeKey tells keys from ordinary words and numbers, which must stay readable elsewhere.

@@ -29,7 +29,8 @@ func TestText(t *testing.T) {
 		{key, "lookup " + strings.ToLower(key) + ".test: no such host", "lookup ***.test: no such host"},
 		{key + "\n", "/" + key + "/keys", "/***/keys"},
 		{key, fmt.Sprintf("%.12q is invalid", key), `"***" is invalid`},
-		{key, "at /" + key[:11] + "…", "at /***…"},
+		{key, "at /" + key[:13] + "…", "at /***…"},
+		{key, "guess " + key[:13] + "? guess " + key[:12] + "x?", "guess ***? guess ***?"},
 		{"https://hooks.chat.test/services/" + key, "2 services at hooks.chat.test: /" + key, "2 services at ***: /***"},
 		{"http://10.0.0.5/a?code=" + key, "dial 10.0.0.5: code=" + key, "dial 10.0.0.5: ***"},
 		{"redis://ann:hunter2@db/", "wrong password hunter2", "wrong password ***"},
@@ -94,15 +95,16 @@ func TestValue(t *testing.T) {
 	type inner struct{ Text string }
 	type response struct {
 		inner
-		List   []*inner
-		Map    map[string]string
-		State  string `enum:"a,b"`
-		Clear  string `redact:"no"`
-		Bytes  []byte
-		Stored any
+		List     []*inner
+		Map      map[string]string
+		Name     string
+		Document string `redact:"no"`
+		Bytes    []byte
+		Stored   any
 	}
 	with := func(s string) *response {
-		return &response{inner{s}, []*inner{nil, {"a"}, {s}}, map[string]string{s: s}, key, key, []byte(key), key}
+		text, url, kept := "at "+s, "http://"+s, "at "+key
+		return &response{inner{text}, []*inner{nil, {"a"}, {url}}, map[string]string{url: text}, key, kept, []byte(kept), kept}
 	}
 	original := with(key)
 	got := Value(knowing(key), any(original))

@@ -19,9 +19,8 @@ const (
 	ShortestMatch = 3
 	// minBase64 is the number of base64 digits that must depend only on the secret.
 	minBase64 = 4
-	// minTruncated is the length from which the beginning of a secret is masked, if the text is cut
-	// off there.
-	minTruncated = 10
+	// keyStart is the length of the beginning of a key that is enough to mask a word.
+	keyStart = 12
 )
 
 // Set is a set of strings to mask. The zero value is empty. It is not safe to call Add concurrently
@@ -47,6 +46,9 @@ func lower(c byte) byte {
 type pattern struct {
 	text   string
 	base64 bool
+	// word masks to the end of the word. The rest of the word is not compared, so a key that was cut
+	// off is masked too, and nobody can guess it byte by byte from what is masked.
+	word bool
 }
 
 // Add adds a secret, also as it is encoded in URLs, JSON, XML, Go strings, hexadecimal and base64.
@@ -66,8 +68,8 @@ func (s *Set) Add(secret string) {
 	for offset := range 3 { // the secret can begin anywhere in a group of three bytes
 		all := base64.StdEncoding.EncodeToString(append(make([]byte, offset), secret...))
 		if digits := all[(8*offset+5)/6 : 8*(offset+len(secret))/6]; len(digits) >= minBase64 {
-			s.add(pattern{digits, true})
-			s.add(pattern{strings.NewReplacer("+", "-", "/", "_").Replace(digits), true})
+			s.add(pattern{text: digits, base64: true})
+			s.add(pattern{text: strings.NewReplacer("+", "-", "/", "_").Replace(digits), base64: true})
 		}
 	}
 }
@@ -87,7 +89,7 @@ func (s *Set) add(p pattern) {
 
 // covers reports whether p matches wherever o does.
 func (p pattern) covers(o pattern) bool {
-	return p.base64 == o.base64 && len(p.text) == len(o.text) && p.match(o.text) == len(o.text)
+	return p.base64 == o.base64 && p.word == o.word && len(p.text) == len(o.text) && p.match(o.text) == len(o.text)
 }
 
 // match returns the length of the occurrence of p at the beginning of text, or 0 if there is none.
@@ -96,16 +98,16 @@ func (p pattern) match(text string) int {
 	for n < len(p.text) && n < len(text) && (p.text[n] == text[n] || !p.base64 && lower(p.text[n]) == lower(text[n])) {
 		n++
 	}
-	if n == len(p.text) || n >= minTruncated && isCutOff(text[n:]) {
+	switch {
+	case n < len(p.text):
+		return 0
+	case !p.word:
 		return n
 	}
-	return 0
-}
-
-// isCutOff reports whether rest is what follows a shortened value.
-func isCutOff(rest string) bool {
-	rest = strings.TrimPrefix(rest, " ")
-	return rest == "" || rest[0] == '"' || strings.HasPrefix(rest, "…") || strings.HasPrefix(rest, "...")
+	if rest := strings.IndexFunc(text[n:], isSeparator); rest >= 0 {
+		return n + rest
+	}
+	return len(text)
 }
 
 // Replace returns text with every occurrence of a secret masked.

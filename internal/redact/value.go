@@ -1,12 +1,16 @@
 package redact
 
-import "reflect"
+import (
+	"reflect"
+	"strings"
+)
 
-// Value returns v with the secrets masked in all its strings. It copies what it changes, so v may share
+// Value returns v with the secrets masked in its sentences and URLs. It copies what it changes, so v may share
 // memory with live state. v must not contain a cycle.
 //
-// It leaves alone what programs depend on: fields with an enum tag or the tag redact:"no", bytes, and
-// nested values of interface types, which hold parts of the service document.
+// It leaves alone what programs depend on, whatever value someone gives a secret. That is every other
+// string, such as a name, a code or a hash, and the parts of a plan: fields with the tag redact:"no",
+// bytes, and nested values of interface types.
 func Value[T any](r *Redactor, v T) T {
 	if r.isEmpty() {
 		return v
@@ -21,6 +25,9 @@ func Value[T any](r *Redactor, v T) T {
 func (r *Redactor) walk(v reflect.Value) (out reflect.Value, changed bool) {
 	switch v.Kind() {
 	case reflect.String:
+		if isIdentifier(v.String()) {
+			break
+		}
 		if text := r.Text(v.String()); text != v.String() {
 			out = reflect.ValueOf(text).Convert(v.Type())
 		}
@@ -54,7 +61,7 @@ func (r *Redactor) maskFields(v reflect.Value) (changed bool) {
 		case field.Kind() == reflect.Struct:
 			changed = r.maskFields(field) || changed
 		case field.CanSet():
-			if masked, ok := r.walk(field); ok && !isExempt(v.Type().Field(i).Tag) {
+			if masked, ok := r.walk(field); ok && v.Type().Field(i).Tag.Get("redact") != "no" {
 				field.Set(masked)
 				changed = true
 			}
@@ -63,7 +70,9 @@ func (r *Redactor) maskFields(v reflect.Value) (changed bool) {
 	return changed
 }
 
-func isExempt(tag reflect.StructTag) bool { return tag.Get("enum") != "" || tag.Get("redact") == "no" }
+func isIdentifier(s string) bool {
+	return !strings.ContainsAny(s, " \t\n") && !strings.Contains(s, "://")
+}
 
 func (r *Redactor) walkSlice(v reflect.Value) (out reflect.Value) {
 	if v.Type().Elem().Kind() == reflect.Uint8 {

@@ -92,7 +92,7 @@ func TestLostPeerHasNotAgreed(t *testing.T) {
 			p.compile = respondWith(`{"crashed": true, "problems": [{"message": "died"}]}`, nil)
 		}, true},
 		"dies in a safety check": {func(n *testNode, p *fakePeer) {
-			n.opts.CheckDependencies = func(context.Context, *current.Generation, *current.Generation) []safety.Violation {
+			n.opts.CheckDependencies = func(context.Context, *current.Generation, *current.Generation, bool) []safety.Violation {
 				p.state, p.down = cluster.Dead, true
 				return nil
 			}
