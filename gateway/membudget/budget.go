@@ -41,7 +41,8 @@ func DefaultLimit(available uint64) int64 {
 
 // Budget is the memory that all requests of a node share. It is safe for concurrent use.
 type Budget struct {
-	limit int64
+	limit    int64
+	decoders chan struct{} // see StartDecoder
 
 	mu        sync.Mutex
 	used      int64
@@ -64,7 +65,7 @@ type waiter struct {
 
 // New returns a budget of limit bytes.
 func New(limit int64) *Budget {
-	return &Budget{limit: limit, transfers: map[*transfer]struct{}{}}
+	return &Budget{limit: limit, decoders: make(chan struct{}, max(1, limit/budgetPerDecoder)), transfers: map[*transfer]struct{}{}}
 }
 
 // Stats is the state of a Budget.

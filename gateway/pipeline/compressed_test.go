@@ -117,6 +117,13 @@ func TestChecksRefuseUndecodableBodies(t *testing.T) {
 		when(catches, set("a", "1")) + when(`@(context.Variables.ContainsKey("a"))`, refuse),
 		when(catches, set("a", "1")) + when(`@(context.Variables.Count > 0)`, refuse),
 		`<set-header name="X-A"><value>` + catches + `</value></set-header>` + when(`@(context.Request.Headers["x-a"][0] == "True")`, refuse),
+		`<set-header name="X-A"><value>` + catches + `</value></set-header>` +
+			when(`@(context.Request.Headers.ContainsKey(context.Request.Method))`, refuse),
+		`<set-query-parameter name="a"><value>` + catches + `</value></set-query-parameter>` +
+			when(`@(context.Request.Url.Query["a"][0] == "True")`, refuse),
+		`<set-header name="X-A"><value>` + catches + `</value></set-header>` +
+			`<send-request mode="copy" response-variable-name="r"><set-url>BACKEND</set-url></send-request>` +
+			when(`@(((IResponse)context.Variables["r"]).StatusCode != 200)`, refuse),
 		`<send-request response-variable-name="r"><set-url>BACKEND</set-url><set-body>@(` + text + `)</set-body></send-request>` +
 			`<return-response response-variable-name="r"/>`,
 	}
@@ -200,6 +207,7 @@ func TestBackendIsAskedForReadableBody(t *testing.T) {
 		{"", `<set-body>done</set-body>`, "200 br, gzip, zstd: done"},
 		{"", `<trace source="s"><message>@(context.Response.Body.As<string>(true))</message></trace>`, "206 br, gzip, zstd: a sec"},
 		{"", `<set-header name="A"><value>@(context.Response.Body.As<string>(true))</value></set-header>`, "206 br, gzip, zstd: a sec"},
+		{"", `<set-header name="A"><value>@(context.Response.Body.As<string>(true).Substring(0, 7))</value></set-header>`, "206 br, gzip, zstd: a sec"},
 		{"", `<set-variable name="v" value="@(context.Response.Body.As<string>(true))"/>
 			<set-header name="A"><value>@(JToken.Parse("\"" + context.Variables["v"] + "\""))</value></set-header>`, "200 br, gzip, zstd: a secret"},
 		{"", `<set-header name="A"><value>@{try { return context.Response.Body.As<JObject>(true).ToString(); } catch { return ""; }}</value>

@@ -92,7 +92,7 @@ func (u *bodyUses) visit(steps []step, around bodyScope) {
 			u.changed, u.anyStatus = u.changed || !u.anyStatus, true
 		}
 		u.visit(s.inner, in)
-		if len(s.reads) > 0 {
+		if len(s.reads) > 0 || s.copies {
 			u.note(s, in)
 		}
 	}
@@ -109,8 +109,8 @@ func (in bodyScope) hidesSuccess(s *step) bool {
 // note records the use of the variables and the response bodies that a step reads.
 func (u *bodyUses) note(s *step, in bodyScope) {
 	how := u.useOf(cmp.Or(in.call, s))
-	for _, path := range s.reads {
-		if name, ok := variableIn(path); ok && u.variables[name] < how {
+	for _, name := range s.variablesRead() {
+		if u.variables[name] < how {
 			u.variables[name], u.changed = how, true
 		}
 	}
@@ -126,21 +126,30 @@ func (u *bodyUses) note(s *step, in bodyScope) {
 
 func (n *responseNeeds) add(o responseNeeds) { n.text, n.whole = n.text || o.text, n.whole || o.whole }
 
-// headerVariable precedes the name of a header in bodyUses.variables, because a header can also pass
-// a value from one policy to another.
-const headerVariable = "header:"
+// Headers and the query can also pass a value from one policy to another, so they have keys in
+// bodyUses.variables. headerVariable precedes the name of a header, and stands alone for any header.
+const headerVariable, queryVariable = "header:", "query:"
 
-// variableIn returns the key in bodyUses.variables for a path of expr.Reads, if it has variables.
-func variableIn(path string) (key string, ok bool) {
-	for _, headers := range []string{expr.RequestHeaders, "context.response.headers"} {
-		if name, found := strings.CutPrefix(path, headers+"."); found {
-			return variableKey(headerVariable + name), true
+// variablesRead returns the keys in bodyUses.variables that a step reads.
+func (s *step) variablesRead() (keys []string) {
+	if s.copies {
+		keys = append(keys, headerVariable)
+	}
+	if s.copies || s.reads.Includes(expr.RequestQuery) {
+		keys = append(keys, queryVariable)
+	}
+	for _, c := range []struct{ collection, prefix string }{
+		{expr.Variables, ""}, {expr.RequestHeaders, headerVariable}, {"context.response.headers", headerVariable},
+	} {
+		for _, path := range s.reads {
+			if name, found := strings.CutPrefix(path, c.collection+"."); found {
+				keys = append(keys, variableKey(c.prefix+name))
+			} else if (expr.Reads{path}).Includes(c.collection) {
+				keys = append(keys, c.prefix)
+			}
 		}
 	}
-	if name, found := strings.CutPrefix(path, expr.Variables+"."); found {
-		return variableKey(name), true
-	}
-	return "", path == expr.Variables || path == "context"
+	return keys
 }
 
 // variableKey ignores case and everything after a dot, which paths cannot tell from a member.
@@ -172,8 +181,10 @@ func (u *bodyUses) useOfResult(s *step) (how use) {
 	case "send-request":
 		return max(useNeedsWhole, u.useOfVariable(s.variable))
 	case "set-header":
-		return max(useAnnotates, u.variables[variableKey(s.variable)])
-	case "set-query-parameter", "set-backend-service":
+		return max(useAnnotates, u.variables[headerVariable], u.variables[variableKey(s.variable)])
+	case "set-query-parameter":
+		return max(useAnnotates, u.variables[queryVariable])
+	case "set-backend-service":
 		return useAnnotates
 	}
 	if s.records() || s.name == "send-one-way-request" {

@@ -125,6 +125,7 @@ func (c *compiler) step(e *element) (step, bool) {
 	}
 	s.flow, c.flow = c.flow, nil
 	s.reads, s.variable = c.reads, resultVariable(e.name, t)
+	s.copies = e.name == "send-request" && t["mode"] != nil && t["mode"].constant() != "new"
 	if c.missing != "" {
 		s.run, s.flow = refuseWithout(c.missing), endFlow
 		s.needs = []Dependency{{Kind: NeedsSecret, Name: c.missing}}

@@ -25,6 +25,7 @@ type step struct {
 	reads expr.Reads // excludes what nested steps read
 
 	variable   string // the variable in which it stores its result, if that is a constant
+	copies     bool   // it may pass the request's headers and query to an external call
 	errorsOnly bool   // it is in a branch that no response with status 200 or 206 takes
 }
 

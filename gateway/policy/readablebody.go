@@ -46,13 +46,23 @@ func (r *run) acceptRawBody() bool {
 }
 
 // excuses reports whether the error of a step must not fail the request. That is the case if the
-// step only observes, and an expression has failed after a body was undecodable or partial.
+// step only observes, and an expression has failed after a body was undecodable or partial. The
+// same holds for a response header that is computed from a partial body.
 func (r *run) excuses(s *step, err error) bool {
 	if !r.readRawBody && r.clientRange == nil || r.call != nil || r.p.bodies == nil {
 		return false
 	}
 	failure, ok := errors.AsType[*expr.Error](err)
-	return ok && !failure.Budget && r.p.bodies.useOf(s) == useObserves
+	if !ok || failure.Budget {
+		return false
+	}
+	how := r.p.bodies.useOf(s)
+	return how == useObserves || how == useAnnotates && r.readsPartialResponse(s)
+}
+
+func (r *run) readsPartialResponse(s *step) bool {
+	response := r.x.Response
+	return r.section == outbound && s.reads.Includes(expr.ResponseBody) && response != nil && isByteRange(response.HTTP)
 }
 
 // notePolicyRange records that a policy has chosen the byte range, so a partial response is expected.

@@ -54,6 +54,8 @@ func resultVariable(element string, t terms) string {
 		return t["response-variable-name"].constant()
 	case "set-header":
 		return headerVariable + strings.TrimSpace(t["name"].constant())
+	case "set-query-parameter":
+		return queryVariable
 	}
 	return ""
 }

@@ -38,21 +38,6 @@ func Supported(name string) bool { return Lightweight(name) || name == "br" || n
 // Lightweight reports whether a coding is supported and its decoder needs little memory.
 func Lightweight(name string) bool { return name == "gzip" || name == "x-gzip" || name == "deflate" }
 
-// WindowSize returns how much memory the decoder of a supported coding may need for data, which
-// must not be empty. It is 0 for the lightweight codings.
-func WindowSize(name string, data []byte) int {
-	switch name {
-	case "br": // RFC 7932 §9.1
-		if data[0]&1 == 0 {
-			return 1 << 16
-		}
-		return 1 << (17 + data[0]>>1&7)
-	case "zstd":
-		return maxZstdWindow
-	}
-	return 0
-}
-
 // NewReader decodes a supported coding. The caller must limit how much it reads.
 func NewReader(name string, r *bufio.Reader) (io.Reader, error) {
 	switch name {

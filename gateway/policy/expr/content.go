@@ -144,11 +144,13 @@ func decompress(name string, data []byte, memory *membudget.Account, limit int) 
 	if len(data) == 0 {
 		return nil, io.ErrUnexpectedEOF
 	}
-	window := coding.WindowSize(name, data)
-	if err := memory.Reserve(window); err != nil {
-		return nil, bodyError(err)
+	if !coding.Lightweight(name) {
+		done, err := memory.StartDecoder()
+		if err != nil {
+			return nil, bodyError(err)
+		}
+		defer done()
 	}
-	defer memory.Release(window)
 	source := bufio.NewReader(bytes.NewReader(data))
 	r, err := coding.NewReader(name, source)
 	if err != nil {
