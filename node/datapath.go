@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"slices"
 
 	"meridian/configs"
 	"meridian/gateway/pipeline"
@@ -19,6 +20,7 @@ import (
 	"meridian/node/edge/purges"
 	"meridian/node/edge/relay"
 	"meridian/node/edge/upstream"
+	"meridian/node/members"
 	"meridian/node/observer"
 	"meridian/node/plans"
 	"meridian/node/scaling"
@@ -62,6 +64,7 @@ func (n *assembly) newEdge() error {
 		AvailableMemory: load.AvailableMemory(), Subscriptions: n.subscriptions.Index, Incomplete: func() bool { return n.readiness.State().Incomplete },
 		Live: n.current.Load, Counters: counts, Secret: n.secretValues.Value, Redactor: n.redactor,
 		SigningKeys: jwtkeys.New(n.records), MissedPurges: purgeLog.TakeMissed,
+		HasOldNodes:    func() bool { return slices.ContainsFunc(n.members.Others(), members.Registration.IsOld) },
 		PipelineConfig: func(s *configs.Service) pipeline.Config { return current.PipelineOf(s, c) },
 		Event:          n.journal.Event, Group: n.group, State: n.state, Startup: n.startup, Logger: n.log, Registerer: n.registry,
 	})

@@ -129,3 +129,6 @@ func (reg *Registry) otherNodes() (out []intent.Node) {
 	}
 	return out
 }
+
+// IsOld reports whether a node runs release 0.3.0 or earlier, which reads some settings differently.
+func (r Registration) IsOld() bool { return !r.Supports(intent.FeatureProfileLocations) }

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"meridian/admin/api"
-	"meridian/cluster/intent"
 	"meridian/configs"
 	"meridian/healthprobe"
 	"meridian/node/current"
@@ -16,8 +15,7 @@ import (
 // checkConflicts reports the checks that services make of locations while the cluster has nodes
 // that ignore them. Those nodes do not vote, so this node's own probes are the only evidence.
 func (vw *Views) checkConflicts(l *current.Live) []api.Problem {
-	ignores := func(r members.Registration) bool { return !r.Supports(intent.FeatureProfileLocations) }
-	if vw.o.Prober == nil || !slices.ContainsFunc(vw.o.Registry.Others(), ignores) {
+	if vw.o.Prober == nil || !slices.ContainsFunc(vw.o.Registry.Others(), members.Registration.IsOld) {
 		return nil
 	}
 	return liveView{l}.checkConflicts(vw.o.Prober.Verdicts())

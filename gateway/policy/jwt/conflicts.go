@@ -23,7 +23,8 @@ type Conflict struct {
 // APIConflict is a Conflict in the policies of one API.
 type APIConflict struct {
 	Conflict
-	API string
+	API      string
+	Rejected bool // a token has been rejected because of it
 }
 
 // tokenIssuers says which issuers were in the correctly signed tokens of a provider that publishes
@@ -52,7 +53,7 @@ func (v *Verifier) Conflicts() (out []APIConflict) {
 		harmless := p.seen[c].expected && !p.seen[c].published
 		if e.Issuer == "" && isMultiTenant(c.Published) || e.rejects(c.Published) && !harmless {
 			for _, api := range apis {
-				out = append(out, APIConflict{c, api})
+				out = append(out, APIConflict{c, api, p.seen[c].published})
 			}
 		}
 	}

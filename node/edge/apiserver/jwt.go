@@ -22,8 +22,9 @@ func (s *Server) RefreshKeys() {
 	}
 }
 
-// issuerProblems reports the APIs whose identity provider publishes an unexpected issuer.
-func issuerProblems(conflicts []jwt.APIConflict) (out []api.Problem) {
+// issuerProblems reports the APIs whose identity provider publishes an unexpected issuer. Tokens may
+// still have the expected one, so that is only a note until one is rejected, or during an upgrade.
+func issuerProblems(conflicts []jwt.APIConflict, upgrading bool) (out []api.Problem) {
 	for _, c := range conflicts {
 		if c.Issuer == "" {
 			out = append(out, api.Problem{
@@ -33,8 +34,14 @@ func issuerProblems(conflicts []jwt.APIConflict) (out []api.Problem) {
 			})
 			continue
 		}
+		severity := "info"
+		if c.Rejected {
+			severity = "critical"
+		} else if upgrading {
+			severity = "warning"
+		}
 		out = append(out, api.Problem{
-			Severity: "critical", Code: "jwt_issuer_mismatch", Subject: "api/" + c.API,
+			Severity: severity, Code: "jwt_issuer_mismatch", Subject: "api/" + c.API,
 			Text: fmt.Sprintf("API %s rejects tokens from %.200q, the issuer in its provider's discovery document, "+
 				"because jwt.issuer is %q; set jwt.issuer to the iss claim of the tokens, "+
 				"and jwt.jwksUrl to the URL of the keys",
@@ -52,7 +59,8 @@ func (s *Server) providerProblems() []api.Problem {
 	if omitted > 0 {
 		out[len(out)-1].Text += fmt.Sprintf(" (and %s whose URL is computed)", api.Counted(omitted, "more provider"))
 	}
-	return append(issuerProblems(s.verifier.Conflicts()), out...)
+	upgrading := s.opts.HasOldNodes != nil && s.opts.HasOldNodes()
+	return append(issuerProblems(s.verifier.Conflicts(), upgrading), out...)
 }
 
 // reportedOutages keeps all providers of the plan. Of the others, it prefers those without keys.

@@ -35,7 +35,7 @@ func localCodes() []string {
 	return []string{
 		"part_missing", "listener_missing", "listener_not_bound", "state_damaged", "state_not_saved", "plan_not_durable", "plan_file_ignored", "records_incomplete",
 		"prober_abstains", "prober_blind", "target_unchecked", "resolver_doubtful", "isolated", "geo_unreadable", "certificates_locked", "steering_unavailable",
-		"jwt_issuer_mismatch", "jwt_any_tenant",
+		"jwt_issuer_mismatch", "jwt_any_tenant", "check_conflict",
 		"backend_refused", "backend_down", "cache_unavailable", "jwt_keys_unavailable", "beacon_certificate_missing",
 		"gateway_address_unknown", "backend_no_pods", "backend_service_stale", "backend_service_unusable", "backend_too_many_pods", "query_log_failing",
 		"identity_missing", "identity_failing", "logger_missing", "logger_failing", "dnssec_key_missing", "dnssec_old_secrets_key", "history_not_saved",

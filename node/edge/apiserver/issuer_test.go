@@ -1,0 +1,20 @@
+package apiserver
+
+import (
+	"testing"
+
+	"meridian/gateway/policy/jwt"
+)
+
+func TestSeverityOfIssuerMismatch(t *testing.T) {
+	for _, tt := range []struct {
+		rejected, upgrading bool
+		want                string
+	}{{false, false, "info"}, {false, true, "warning"}, {true, false, "critical"}} {
+		c := jwt.APIConflict{API: "a", Rejected: tt.rejected}
+		c.Issuer, c.Published = "https://a.test", "https://b.test"
+		if got := issuerProblems([]jwt.APIConflict{c}, tt.upgrading); len(got) != 1 || got[0].Severity != tt.want {
+			t.Errorf("%+v: got %v", tt, got)
+		}
+	}
+}
