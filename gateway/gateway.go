@@ -149,12 +149,13 @@ func (g *Gateway) Leave(ctx context.Context, ttl, longestTTL time.Duration) erro
 // quietPeriod is the time without a request after which Leave assumes that clients have left.
 const quietPeriod = 30 * time.Second
 
-// awaitClients waits for least, and then for up to extra while the number of requests grows.
+// awaitClients waits for least, and then for up to extra, until a quiet period has passed.
 func awaitClients(ctx context.Context, closing <-chan struct{}, least, extra time.Duration, requests func() uint64) error {
-	for wait := least; wait > 0; wait, extra = min(extra, quietPeriod), extra-quietPeriod {
+	end := time.Now().Add(least + max(extra, 0))
+	for wait := max(least, quietPeriod); time.Now().Before(end); wait = quietPeriod {
 		before := requests()
 		select {
-		case <-time.After(wait):
+		case <-time.After(min(wait, time.Until(end))):
 		case <-closing:
 			return nil
 		case <-ctx.Done():

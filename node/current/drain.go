@@ -5,9 +5,9 @@ import "time"
 const (
 	// shortTTL is the largest TTL that a stopping gateway waits for even if no requests arrive.
 	shortTTL = time.Minute
-	// longestDrainTTL is the largest TTL that is worth waiting for. A node stops after five minutes,
-	// which covers less than half of the cached answers with a longer one.
-	longestDrainTTL = 10 * time.Minute
+	// hopelessTTL is too long to be worth waiting for. A node stops after five minutes, when more than
+	// nine in ten of the cached answers are still valid.
+	hopelessTTL = time.Hour
 )
 
 // DrainTTLs says for which TTLs a stopping gateway waits.
@@ -22,7 +22,7 @@ func (d *DrainTTLs) add(ttl time.Duration, shared bool) {
 	if shared || ttl <= shortTTL {
 		d.Always = max(d.Always, ttl)
 	}
-	if shared || ttl <= longestDrainTTL {
+	if shared || ttl < hopelessTTL {
 		d.WhileUsed = max(d.WhileUsed, ttl)
 	}
 }

@@ -13,7 +13,7 @@ func TestLongTTLOfOneProfileDoesNotDelayRestarts(t *testing.T) {
 	}{
 		{30 * s, 10 * s, DrainTTLs{30 * s, 30 * s}},
 		{30 * s, 60 * s, DrainTTLs{60 * s, 60 * s}},
-		{30 * s, 300 * s, DrainTTLs{30 * s, 300 * s}},
+		{30 * s, 900 * s, DrainTTLs{30 * s, 900 * s}},
 		{30 * s, 86400 * s, DrainTTLs{30 * s, 30 * s}},
 		{3600 * s, 30 * s, DrainTTLs{3600 * s, 3600 * s}},
 	} {
