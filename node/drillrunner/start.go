@@ -123,7 +123,7 @@ func (d *Runner) startDrill(ctx context.Context, spec drill.Spec, t api.ChangeOp
 	if err != nil {
 		return api.Change{}, api.Errorf(api.Invalid, "%v", err)
 	}
-	displaced, err := d.displace(ctx, l, &spec, t)
+	displaced, err := d.displace(ctx, l, &spec, command, t)
 	if err != nil {
 		return api.Change{}, err
 	}
@@ -133,8 +133,18 @@ func (d *Runner) startDrill(ctx context.Context, spec drill.Spec, t api.ChangeOp
 }
 
 // displace aborts the drills that make way for spec, and lists them. In a dry run it only lists them.
-func (d *Runner) displace(ctx context.Context, l *current.Live, spec *drill.Spec, t api.ChangeOptions) (out []api.Finding, _ error) {
+// It aborts nothing if the command that starts spec would be refused.
+func (d *Runner) displace(
+	ctx context.Context, l *current.Live, spec *drill.Spec, start intent.Command, t api.ChangeOptions,
+) (out []api.Finding, _ error) {
 	_, displaced := conflicts(l, spec)
+	if len(displaced) > 0 && !t.DryRun {
+		preview := t
+		preview.DryRun = true
+		if _, err := d.opts.Override(ctx, []intent.Command{start}, preview); err != nil {
+			return nil, err
+		}
+	}
 	for _, other := range displaced {
 		text := fmt.Sprintf("starting this drill aborts drill %s of %s by %s", other.ID, other.Subject(), api.DescribeCaller(other.By))
 		out = append(out, api.Finding{Rule: drill.RuleOther, Severity: "warning", Text: text})

@@ -10,6 +10,7 @@ import (
 	"meridian/admin/api"
 	"meridian/cluster"
 	"meridian/cluster/intent"
+	"meridian/internal/text/shorten"
 	"meridian/node/current"
 	"meridian/node/current/safety"
 	"meridian/node/overrides/overridetable"
@@ -127,6 +128,9 @@ func (o *Overrides) accept(ctx context.Context, commands []intent.Command, t api
 	out = api.Change{
 		Kind: "intent", Object: string(commands[0].Object), Property: string(commands[0].Property), Value: commands[0].Text,
 		By: t.By, Reason: t.Reason, Node: o.opts.Node, Wait: t.Wait, DryRun: t.DryRun, Reached: true,
+	}
+	for i := range commands { // the audit log has the whole reason
+		commands[i].Reason = shorten.To(commands[i].Reason, intent.MaxReason)
 	}
 	before := o.inputFor(l.Generation, commands)
 	now := time.Now()
