@@ -12,8 +12,8 @@ import (
 )
 
 // A data directory that was copied looks like one that was moved, until the original turns out
-// to be running too. Of two running nodes with one identity, the one that moved last is the
-// clone. It gives up the identity, and restarts as a new node.
+// to be running too. Of two running nodes with one identity, the one that has just moved is
+// the clone. It gives up the identity, and restarts as a new node.
 
 // ErrCloned means that this node has given up its identity, because the node that its data
 // directory was copied from is running. It must be shut down and created again.
@@ -73,7 +73,13 @@ func (r *Registrar) CheckIdentity(ctx context.Context) error {
 
 // WatchIdentity runs until ctx ends or this node turns out to be a clone, which Cloned then
 // reports. It covers an original that was down or unreachable during CheckIdentity.
+//
+// The other node may be the old machine of one that was moved. With pinned trust, a wrong guess would
+// lock the node out, so the operator has to decide.
 func (r *Registrar) WatchIdentity(ctx context.Context) {
+	if r.o.Cluster != nil && r.o.Cluster.Pinned {
+		return
+	}
 	if original := r.awaitOriginal(ctx); original != nil {
 		r.cloned <- r.yield(original)
 	}
@@ -108,10 +114,21 @@ func (r *Registrar) awaitOriginal(ctx context.Context) *intent.Node {
 	}
 }
 
-// isOriginal reports whether a registration is that of a running node that moved before this one.
+// settleTime is how long after a move a node takes precedence over the machine that it came from.
+const settleTime = 24 * time.Hour
+
+// precedes reports whether a has the better claim to an identity that it shares with b.
+func precedes(a, b *intent.Node, now time.Time) bool {
+	if settled := now.Sub(max(a.Moved, b.Moved).Wall()) > settleTime; settled {
+		return a.Moved > b.Moved
+	}
+	return a.Moved < b.Moved
+}
+
+// isOriginal reports whether a registration is that of a running node that precedes this one.
 // A firewall may keep the two apart, so it is enough that the other one has registered again.
 func (r *Registrar) isOriginal(ctx context.Context, other *registration, me *intent.Node) bool {
-	if other.State != intent.Active || other.Moved >= me.Moved {
+	if other.State != intent.Active || !precedes(&other.Node, me, time.Now()) {
 		return false
 	}
 	registeredAgain := r.checked != nil && r.checked.version.Major < other.version.Major
