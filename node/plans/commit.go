@@ -83,6 +83,9 @@ func (pl *Plans) applyCommitted(before *current.Live, g *current.Generation, pre
 	if p.isShared() {
 		pl.held.Store(nil)
 	}
+	if lost := pl.lost.Load(); lost != nil && lost.hash == g.Version.Hash { // so that it can be rolled back to
+		pl.lost.Store(nil)
+	}
 	pl.applyErr.Store(nil)
 	if p.term != 0 {
 		pl.proposed.Store(true) // the promotion has already read the file

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"meridian/cluster"
+	"meridian/cluster/intent"
 	"meridian/configs"
 	"meridian/node/current"
 	"meridian/node/current/safety"
@@ -133,11 +134,12 @@ func wasNotTried(err error) bool {
 	return errors.Is(err, cluster.ErrTooLarge)
 }
 
-// dropDeparted removes the nodes that have shut down or have been forgotten.
+// dropDeparted removes the nodes that are shutting down or have been forgotten.
 func (pl *Plans) dropDeparted(nodes map[cluster.NodeID]bool) {
 	gossip, others := pl.members.Gossip(), pl.members.Others()
 	maps.DeleteFunc(nodes, func(id cluster.NodeID, _ bool) bool {
-		return gossip[id].State == cluster.Left || !slices.ContainsFunc(others, func(r members.Registration) bool { return r.ID == id })
+		active := func(r members.Registration) bool { return r.ID == id && r.State != intent.Leaving }
+		return gossip[id].State == cluster.Left || !slices.ContainsFunc(others, active)
 	})
 }
 
@@ -163,7 +165,7 @@ func (pl *Plans) lostViolation(lost map[cluster.NodeID]bool) safety.Violation {
 	slices.Sort(names)
 	return safety.Violation{Rule: safety.RuleNodeLost, Text: fmt.Sprintf(
 		"%s died or stopped responding while checking this plan, which may need too much memory. "+
-			"If the plan was not the cause, apply it with: meridian plan apply FILE --bypass %s --reason WHY",
+			"If the plan was not the cause, repeat the command with --bypass %s --reason WHY, or apply the file with those flags",
 		strings.Join(names, " and "), safety.RuleNodeLost)}
 }
 

@@ -125,6 +125,23 @@ func TestPlanStaysHeldWhileItsVictimIsDown(t *testing.T) {
 	}
 }
 
+func TestAppliedPlanIsNotHeldAgain(t *testing.T) {
+	n, peer := startWithPeer(t)
+	peer.compile = peer.die
+	_, _ = n.Reload(t.Context())
+	peer.state = cluster.Dead
+	terms := api.ChangeOptions{By: "ann", Reason: "test", Wait: api.WaitNone, Bypass: []string{safety.RuleNodeLost}}
+	if _, err := n.PutPlan(t.Context(), api.Bundle{Name: "service.yaml", Document: document("192.0.2.2")}, "", terms); err != nil {
+		t.Fatal(err)
+	}
+	for _, address := range []string{"192.0.2.3", "192.0.2.2"} {
+		n.writeFile(t, document(address))
+		if _, err := n.Reload(t.Context()); err != nil {
+			t.Errorf("%s, while the node is still down: %v", address, err)
+		}
+	}
+}
+
 func (n *testNode) mustCompile(t *testing.T, address string) *current.Generation {
 	t.Helper()
 	g, err := n.CompileDraft(api.Bundle{Name: "service.yaml", Document: document(address)})
