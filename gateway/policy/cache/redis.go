@@ -117,6 +117,8 @@ func (s *redisStorage) connect(ctx context.Context) (redis.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.opts.Timeout) // connecting has used a part of the caller's
+	defer cancel()
 	behind, err := s.isBehind(ctx, conn)
 	if err != nil {
 		return nil, errors.Join(err, conn.Close())
@@ -147,8 +149,7 @@ func isNotPrimary(err error) bool { return hasCode(err, "READONLY", "LOADING", "
 // not the primary, the same is likely for all open connections, so it tries again on a new one.
 func (s *redisStorage) send(ctx context.Context, timeout time.Duration, command string, args ...any) (any, error) {
 	// A client that disconnects must not cancel an invalidation or make Redis look dead.
-	deadline := time.Now().Add(timeout)
-	ctx, cancel := context.WithDeadline(context.WithoutCancel(ctx), deadline)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
 	defer cancel()
 	for retried := false; ; retried = true {
 		conn, err := s.pool.GetContext(ctx)
@@ -156,7 +157,7 @@ func (s *redisStorage) send(ctx context.Context, timeout time.Duration, command 
 			return nil, s.observe(err)
 		}
 		generation := s.generation.Load()
-		reply, err := redis.DoWithTimeout(conn, max(time.Until(deadline), 1), command, args...)
+		reply, err := redis.DoWithTimeout(conn, timeout, command, args...)
 		unusable := conn.Err() != nil || isNotPrimary(err)
 		if unusable {
 			s.generation.CompareAndSwap(generation, generation+1)
