@@ -28,7 +28,7 @@ type RedisSection struct {
 	TLS bool `json:"tls,omitempty"`
 	// PEM file with the CAs that verify the server's certificate. Default: the system's CAs.
 	CAFile string `json:"caFile,omitempty" rule:"env"`
-	// Timeout for each command, including the time to connect, between 10ms and 3s.
+	// Timeout for connecting and for each command, between 10ms and 3s.
 	// Default: 250ms.
 	Timeout Duration `json:"timeout,omitempty"`
 }

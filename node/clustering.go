@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"time"
@@ -11,9 +12,9 @@ import (
 	"meridian/node/support/startup"
 )
 
-// ErrCloned is the error of a node whose data directory was copied from a running node. The
-// caller must shut it down, and can then create it again with a new identity.
-var ErrCloned = members.ErrCloned
+// IsClone reports whether err says that the node's data directory was copied from a running node.
+// The caller must shut it down, and can then create it again with a new identity.
+func IsClone(err error) bool { return errors.Is(err, members.ErrCloned) }
 
 // Cloned delivers an error if the node finds out after Start that it is a clone, and must stop.
 func (n *Node) Cloned() <-chan error { return n.self.Cloned() }

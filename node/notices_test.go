@@ -105,7 +105,7 @@ func TestNotifications(t *testing.T) {
 		if strings.Contains(text, "token-of") {
 			t.Fatalf("got %q, want no part of the URL", text)
 		}
-		return strings.Contains(text, "503 Service Unavailable: no room at …")
+		return strings.Contains(text, "503 Service Unavailable: no room at ***")
 	})
 	c.down(t, c.list[0])
 	r.refuse(false)

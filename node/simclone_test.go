@@ -2,7 +2,6 @@ package node
 
 import (
 	"cmp"
-	"errors"
 	"os"
 	"path/filepath"
 	"slices"
@@ -55,7 +54,7 @@ service: service.yaml
 	m.Node = must[*Node](m.t)(New(Options{
 		Config: config, Version: "test", atlas: smallAtlas, system: &system{Network: p, ProbeDialer: p, WatchFiles: pollFiles},
 	}))
-	if err := m.Start(); errors.Is(err, ErrCloned) {
+	if err := m.Start(); IsClone(err) {
 		m.restart()
 	} else if err != nil {
 		m.t.Fatal(err)

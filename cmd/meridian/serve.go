@@ -88,7 +88,7 @@ func serve(ctx context.Context, path string, logTo io.Writer) error {
 			sdNotify("READY=1")
 			err = handleSignals(ctx, r, signals, n.Cloned(), log)
 		}
-		if !errors.Is(err, node.ErrCloned) {
+		if !node.IsClone(err) {
 			err = errors.Join(err, shutdown(n, signals))
 			r.wait()
 			return err

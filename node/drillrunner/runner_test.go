@@ -43,8 +43,11 @@ func newTestNode(t *testing.T, f *nodetest.Fixture) *testNode {
 	n.Runner, err = New(Options{
 		Node: nodetest.Name, Location: nodetest.Location, Roles: configs.Roles{Gateway: true},
 		Snapshots: p, Peers: f.Members, Owners: f.Owners, Primary: f.Members.ID, Gatherer: f.Registry,
-		Override: func(_ context.Context, commands []intent.Command, _ api.ChangeOptions) (api.Change, error) {
+		Override: func(_ context.Context, commands []intent.Command, terms api.ChangeOptions) (api.Change, error) {
 			c := commands[0]
+			if terms.DryRun {
+				return api.Change{}, nil
+			}
 			n.overrides = []intent.Held{{Value: intent.Value{
 				Key:  intent.Key{Object: c.Object, Property: c.Property, Layer: intent.Drill},
 				ID:   intent.ID{Time: f.Overrides.Tick(time.Now()), Node: intent.NodeID(f.Members.ID())},

@@ -133,7 +133,7 @@ func (d *Runner) startDrill(ctx context.Context, spec drill.Spec, t api.ChangeOp
 }
 
 // displace aborts the drills that make way for spec, and lists them. In a dry run it only lists them.
-// It aborts nothing if the command that starts spec would be refused.
+// It aborts nothing if the command that starts spec is invalid.
 func (d *Runner) displace(
 	ctx context.Context, l *current.Live, spec *drill.Spec, start intent.Command, t api.ChangeOptions,
 ) (out []api.Finding, _ error) {
@@ -141,7 +141,8 @@ func (d *Runner) displace(
 	if len(displaced) > 0 && !t.DryRun {
 		preview := t
 		preview.DryRun = true
-		if _, err := d.opts.Override(ctx, []intent.Command{start}, preview); err != nil {
+		_, err := d.opts.Override(ctx, []intent.Command{start}, preview)
+		if refused, ok := errors.AsType[*api.Error](err); ok && refused.Kind != api.Conflict { // those drills may be the conflict
 			return nil, err
 		}
 	}

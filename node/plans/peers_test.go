@@ -161,8 +161,9 @@ func TestHeldFileIsRetriedOnce(t *testing.T) {
 		}
 		for range 3 {
 			peer.down = false
-			lost := n.lost.Load()
-			lost.at = lost.at.Add(-lostRetryDelay)
+			if lost := n.lost.Load(); lost != nil {
+				lost.at = lost.at.Add(-lostRetryDelay)
+			}
 			n.retryAfterLoss()
 		}
 		if applied := n.publisher.Load().Serial == 2; applied == diesAgain || peer.compiled != 2 {

@@ -239,7 +239,7 @@ func reportZone(add problems.Add, z dnssec.Zone, c configs.DNSSEC, t dnssec.Timi
 	name, servers := subject(z.Origin), z.Progress.Servers
 	if pending := servers.Pending(); len(pending) > 0 {
 		severity := "warning"
-		if phase, _ := z.Phase(t); len(servers.Behind) == 0 && len(z.Sets) == 1 && phase != dnssec.Publishing { // no key change waits
+		if len(servers.Behind) == 0 && len(z.Sets) == 1 { // no rollover waits for them
 			severity = "info"
 		}
 		add(severity, "dnssec_node_behind", name,
