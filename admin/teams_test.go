@@ -31,8 +31,17 @@ func TestTeamsHaveTheirOwnSlots(t *testing.T) {
 		profiles string
 		ok       bool
 	}{
-		{"a", true}, {"a", true}, {"a", false}, {"b", true}, {"b", true}, {"", true}, {"c", true}, {"c", true},
-		{"d", false}, {"", true}, {"", false},
+		{"a", true},
+		{"a", true},
+		{"a", false},
+		{"b", true},
+		{"b", true},
+		{"", true},
+		{"c", true},
+		{"c", true},
+		{"d", false},
+		{"", true},
+		{"", false},
 	} {
 		done, err := s.take(Principal{Name: fmt.Sprint(i), Profiles: tt.profiles})
 		if (err == nil) != tt.ok {

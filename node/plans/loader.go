@@ -54,7 +54,7 @@ func (pl *Plans) loadInitial() error {
 		return pl.resume(good)
 	}
 	g, err := pl.compileDocument(good)
-	if errors.Is(err, errNoDocument) || good == nil && pl.opts.Clustered && isCrashError(err) {
+	if pl.lacksDocument(good, err) {
 		return pl.startWithoutDocument(good)
 	}
 	if err == nil {
@@ -75,6 +75,12 @@ func (pl *Plans) loadInitial() error {
 	pl.initial = Initial{good, pl.Persist(good), Reason(err)}
 	pl.event("plan_rejected", "plan", "%s was rejected, so this node is serving its saved plan %d: %s", pl.path, good.Serial, pl.initial.Rejected)
 	return nil
+}
+
+// lacksDocument reports whether the node must start without its service document. One that has
+// killed a node without a saved plan counts as missing, because other nodes can send it a plan.
+func (pl *Plans) lacksDocument(saved *current.Generation, err error) bool {
+	return errors.Is(err, errNoDocument) || saved == nil && pl.opts.Clustered && isCrashError(err)
 }
 
 // TakeInitial returns the plan that Open loaded and releases it, so it can be called
