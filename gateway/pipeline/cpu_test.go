@@ -108,6 +108,8 @@ func TestSlowAPIsDoNotStarveAnother(t *testing.T) {
 				}
 			}
 			time.Sleep(2 * maxCPUWait)
+			s.mu.Lock()
+			defer s.mu.Unlock()
 			if _, late := s.overloaded["quick"]; late || len(s.overloaded) != len(slow) || s.running != 0 {
 				t.Errorf("got overloaded %v and %d turns in use, want %v and none", s.overloaded, s.running, slow)
 			}
