@@ -57,7 +57,7 @@ func TestKeepAliveGrace(t *testing.T) {
 	open()
 	leaving, cancel := context.WithCancel(t.Context())
 	left := make(chan error, 1)
-	go func() { left <- g.Leave(leaving, time.Hour, time.Hour) }()
+	go func() { left <- g.Leave(leaving, time.Hour) }()
 	eventually(t, "the gateway is leaving", func() bool { return g.availability.headerValue() == "leaving" })
 	open()
 	cancel()

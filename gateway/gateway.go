@@ -133,49 +133,25 @@ func (g *Gateway) allFrontends() []*frontend {
 // paths report "leaving", new requests are relayed as the Router decides, and open
 // connections are gradually closed, each with a response.
 //
-// This lasts for ttl plus Limits.Linger, or until ctx is done. While requests still arrive,
-// it continues until longestTTL plus Limits.Linger. Leave then closes the client listeners
-// and returns. Call Shutdown next.
-func (g *Gateway) Leave(ctx context.Context, ttl, longestTTL time.Duration) error {
+// This lasts for ttl, the largest TTL of the service's names, plus Limits.Linger, or
+// until ctx is done. Leave then closes the client listeners and returns. Call Shutdown
+// next.
+func (g *Gateway) Leave(ctx context.Context, ttl time.Duration) error {
 	wait := ttl + g.opts.Limits.Linger
 	g.leave(wait)
-	err := awaitClients(ctx, g.closing, wait, longestTTL-ttl, g.clientRequests)
+	timer := time.NewTimer(wait)
+	defer timer.Stop()
+	var err error
+	select {
+	case <-timer.C:
+	case <-g.closing:
+	case <-ctx.Done():
+		err = fmt.Errorf("waiting for clients to leave the gateway: %w", ctx.Err())
+	}
 	for _, f := range g.frontends {
 		f.stop()
 	}
 	return err
-}
-
-// quietPeriod is the time without a request after which Leave assumes that clients have left.
-const quietPeriod = 30 * time.Second
-
-// awaitClients waits for least, and then for up to extra, until a quiet period has passed.
-func awaitClients(ctx context.Context, closing <-chan struct{}, least, extra time.Duration, requests func() uint64) error {
-	end := time.Now().Add(least + max(extra, 0))
-	for wait := max(least, quietPeriod); time.Now().Before(end); wait = quietPeriod {
-		before := requests()
-		select {
-		case <-time.After(min(wait, time.Until(end))):
-		case <-closing:
-			return nil
-		case <-ctx.Done():
-			return fmt.Errorf("waiting for clients to leave the gateway: %w", ctx.Err())
-		}
-		if requests() == before {
-			break
-		}
-	}
-	return nil
-}
-
-// clientRequests returns the number of requests so far, without probes.
-func (g *Gateway) clientRequests() (n uint64) {
-	for outcome, counts := range g.stats.outcomes {
-		if outcome != OutcomeStatus {
-			n += counts.requests.Load()
-		}
-	}
-	return n
 }
 
 // Shutdown drains the gateway. It stops accepting connections, closes keep-alive

@@ -181,3 +181,38 @@ func TestCopiedDataDirectory(t *testing.T) {
 		})
 	}
 }
+
+// A copy has the registration time of its original, which must not win it the name of a younger node.
+func TestCopyDoesNotDisplaceAThirdNode(t *testing.T) {
+	clocktest.Bubble(t, func(t *testing.T) {
+		net := simnet.New(1)
+		us, eu := newMachine(t, net, "us", "westus2", "10.0.0.1"), newMachine(t, net, "eu", "westeurope", "10.0.0.2")
+		third, clone := newMachine(t, net, "jp", "japaneast", "10.0.0.3"), newMachine(t, net, "jp", "japaneast", "10.0.0.4")
+		all := []*machine{us, eu, third, clone}
+		defer func() {
+			for _, m := range all {
+				m.stop()
+			}
+			runMachines(time.Minute, nil) // memberlist's probes outlive it
+		}()
+		for _, m := range all[:3] {
+			m.start()
+			runMachines(10*time.Second, nil)
+		}
+		original := eu.members.ID()
+		eu.stop()
+		clone.copyDataOf(eu)
+		keepsName := func() {
+			if !us.lists(third, third.members.ID()) {
+				t.Fatalf("the copy has displaced the third node: %+v", us.members.Registered())
+			}
+		}
+		clone.start()
+		runMachines(20*time.Second, keepsName, all...)
+		eu.start()
+		runMachines(45*time.Second, keepsName, all...)
+		if !us.lists(eu, original) {
+			t.Errorf("the original has not got its identity back: %+v", us.members.Registered())
+		}
+	})
+}

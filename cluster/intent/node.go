@@ -58,6 +58,8 @@ type Node struct {
 	// Moved is when the node last started with another name, location or address than before. It
 	// is zero if that has never happened, and for earlier releases.
 	Moved Time `json:"moved,omitempty"`
+	// Renamed is when the node took its name, if it first registered with another one.
+	Renamed Time `json:"renamed,omitempty"`
 
 	// ForgetAfter is how long the node may be unreachable before it is automatically removed from
 	// the cluster. Zero disables automatic removal.

@@ -25,16 +25,16 @@ type Refused struct {
 // their departure and are now unreachable.
 //
 // If several nodes have the same name, only one is listed. A running node is preferred to a stopped
-// or unreachable one. Among running nodes, the oldest registration wins. Among stopped nodes, the
-// newest wins.
+// or unreachable one. Among running nodes, the one that took the name first wins. Among stopped
+// nodes, the last wins.
 func NewRegistry(nodes []Node, forgotten, unreachable []NodeID) Registry {
 	gone, away := setOf(forgotten), setOf(unreachable)
 	stopped := func(n Node) bool { return n.State == Left || away[n.ID] }
 	byClaim := slices.SortedFunc(slices.Values(nodes), func(a, b Node) int {
 		if stopped(a) && stopped(b) {
-			return b.compare(a)
+			return b.compareClaim(a)
 		}
-		return cmp.Or(cmp.Compare(count(stopped(a)), count(stopped(b))), a.compare(b))
+		return cmp.Or(cmp.Compare(count(stopped(a)), count(stopped(b))), a.compareClaim(b))
 	})
 	var r Registry
 	names := map[string]Node{}
@@ -121,4 +121,9 @@ func (r Registry) find(match func(Node) bool) (Node, bool) {
 // compare orders nodes by registration time, then by ID.
 func (n Node) compare(o Node) int {
 	return cmp.Or(cmp.Compare(n.Registered, o.Registered), cmp.Compare(n.ID, o.ID))
+}
+
+// compareClaim orders nodes by the time at which they took their names.
+func (n Node) compareClaim(o Node) int {
+	return cmp.Or(cmp.Compare(max(n.Registered, n.Renamed), max(o.Registered, o.Renamed)), n.compare(o))
 }

@@ -1,6 +1,7 @@
 package members
 
 import (
+	"cmp"
 	"context"
 	"net"
 	"slices"
@@ -96,7 +97,7 @@ func (r *Registrar) writeRegistration(describe func(*intent.Node)) error {
 	if r.Leaving() {
 		me.State = intent.Leaving
 	}
-	me.Registered = r.firstRegistered(id)
+	me.Registered, me.Renamed = r.firstRegistered(id), r.renamed()
 	describe(&me)
 	body, err := me.Encode()
 	if err != nil {
@@ -134,6 +135,17 @@ func (r *Registrar) firstRegistered(id cluster.NodeID) intent.Time {
 		}
 	}
 	return r.o.Overrides.Tick(time.Now())
+}
+
+// renamed returns intent.Node.Renamed for a registration of this run.
+func (r *Registrar) renamed() intent.Time {
+	switch last := cmp.Or(r.saved, r.registration()); {
+	case last == nil:
+		return 0
+	case last.Name == r.o.Self.Name:
+		return last.Renamed
+	}
+	return intent.TimeOf(r.o.Group.Started())
 }
 
 // advertised returns the address at which other nodes reach a bound listener.

@@ -11,7 +11,7 @@ import (
 
 // Gateway is the HTTP gateway of this node.
 type Gateway interface {
-	Leave(ctx context.Context, ttl, longestTTL time.Duration) error
+	Leave(ctx context.Context, ttl time.Duration) error
 	Counts() gateway.Counts
 	Shutdown(context.Context) error
 }
@@ -54,11 +54,7 @@ func (r *Roster) drainGateway(ctx context.Context) {
 	defer cancel()
 	if l := r.o.Publisher.Load(); l != nil && slices.ContainsFunc(r.o.Registry.Reachable(), members.Registration.CanTakeOver) {
 		relay, done := allBut(drain, shutdownReserve) // in-flight requests need time to finish afterwards
-		ttls := l.Index.Drain
-		if len(l.Service.Listeners) > 0 { // the gateway does not see their clients
-			ttls.Always = ttls.WhileUsed
-		}
-		if err := gw.Leave(relay, ttls.Always, ttls.WhileUsed); err != nil {
+		if err := gw.Leave(relay, l.Index.LargestTTL); err != nil {
 			r.o.Logger.Warn("gateway stopped before client caches expired", "error", err)
 		}
 		done()

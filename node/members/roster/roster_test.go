@@ -34,7 +34,7 @@ func (r *recorder) UpdateVoters(voters []routing.LocationName, leaving map[strin
 
 func (r *recorder) UpdateCrashed(nodes map[string]bool) { r.add(fmt.Sprint("crashed ", nodes)) }
 
-func (r *recorder) Leave(context.Context, time.Duration, time.Duration) error {
+func (r *recorder) Leave(context.Context, time.Duration) error {
 	r.add("relay")
 	return nil
 }
