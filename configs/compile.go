@@ -90,6 +90,7 @@ func (b *Bundle) Compile(o Options) (*Service, error) {
 	c.learning()
 	c.safety()
 	c.checkAllowRemoval()
+	c.out.MaxTeamTTL = uint32(c.doc.Safety.MaxTeamTTL)
 	c.drills()
 	c.updates()
 	c.compileNamedValues()

@@ -97,6 +97,7 @@ type Service struct {
 	LimitsRate   bool                 // some policy has a rate limit, so the gateways of a location must exchange counters
 	UsesQuotas   bool                 // some policy has a quota, so all gateways must exchange counters
 	PolicyMemory int64                // estimated bytes of the compiled policies; see MaxPolicyMemory
+	MaxTeamTTL   uint32               // safety.maxTeamTTL; 0 if there is no limit
 	RetryBudget  int                  // backend.Config.RetryBudget
 	Secrets      []string             // sorted, distinct names of the secrets that the document refers to
 

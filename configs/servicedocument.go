@@ -262,6 +262,10 @@ type SafetyDocument struct {
 	// limits both the built-in retry and the retry policy. Default: 20% for the built-in
 	// retry, no limit for the retry policy.
 	RetryBudget Percent `json:"retryBudget,omitempty"`
+	// Largest ttl, in seconds, that a team's token may give a profile, unless another profile
+	// already has a larger one. Stopping gateways and DNSSEC key rollovers wait for the largest
+	// ttl. Default: no limit.
+	MaxTeamTTL int `json:"maxTeamTTL,omitempty" rule:"min=1,max=2147483647"`
 	// Parts of the previous plan that this plan may remove even though they still receive
 	// traffic, such as api/orders. When a plan is held for that reason, the message lists
 	// the entries to add.
