@@ -83,7 +83,7 @@ func TestLeave(t *testing.T) {
 	client := h1(t)
 	get(t, client, p.url())
 	left, end := make(chan error, 1), time.Now().Add(2100*time.Millisecond)
-	go func() { left <- p.off.Leave(context.Background(), 100*time.Millisecond, 0) }()
+	go func() { left <- p.off.Leave(context.Background(), 100*time.Millisecond) }()
 	eventually(t, "the status says leaving", func() bool {
 		res, _ := get(t, client, p.url()+StatusPath)
 		return res.Header.Get("Meridian-Gateway") == "leaving" && res.StatusCode == 503

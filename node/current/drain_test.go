@@ -1,26 +1,26 @@
 package current
 
 import (
+	"fmt"
 	"testing"
 	"time"
 )
 
-func TestLongTTLOfOneProfileDoesNotDelayRestarts(t *testing.T) {
-	const s = time.Second
-	for _, tt := range []struct {
-		shared, own time.Duration
-		want        DrainTTLs
-	}{
-		{30 * s, 10 * s, DrainTTLs{30 * s, 30 * s}},
-		{30 * s, 60 * s, DrainTTLs{60 * s, 60 * s}},
-		{30 * s, 900 * s, DrainTTLs{30 * s, 900 * s}},
-		{30 * s, 86400 * s, DrainTTLs{30 * s, 30 * s}},
-		{3600 * s, 30 * s, DrainTTLs{3600 * s, 3600 * s}},
+func TestHopelessTTLOfOneProfileDoesNotDelayRestarts(t *testing.T) {
+	for _, tt := range []struct{ shared, own, want int }{
+		{30, 10, 30}, {30, 900, 900}, {30, 86400, 30}, {3600, 30, 3600},
 	} {
-		var got DrainTTLs
-		got.add(tt.shared, true)
-		if got.add(tt.own, false); got != tt.want {
-			t.Errorf("TTLs %v and %v: got %+v, want %+v", tt.shared, tt.own, got, tt.want)
+		g := compiled(t, fmt.Sprintf(`
+name: www
+zone: gtm.test
+nameServers: [{name: ns.example.net}]
+locations: [{name: westus2, gateways: [{name: us, addresses: [192.0.2.1]}]}]
+profiles:
+  - {name: www, trafficRoutingMethod: Priority, ttl: %d}
+  - {name: pay, trafficRoutingMethod: Priority, ttl: %d, endpoints: [{name: us, location: westus2}]}
+`, tt.shared, tt.own), nil)
+		if got := g.Index.DrainTTL; got != time.Duration(tt.want)*time.Second {
+			t.Errorf("%+v: got %v", tt, got)
 		}
 	}
 }

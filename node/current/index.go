@@ -35,8 +35,8 @@ type index struct {
 	Unprobed     map[dnswire.Name]routing.EndpointID // host names that are returned unflattened and without probes, each with one endpoint that uses it
 	Backends     []string                            // the names of Service.Backends, in lower case
 	LargestTTL   time.Duration                       // among the profiles that return locations
-	Drain        DrainTTLs
-	byCapacity   bool // some weights depend on the number of gateways
+	DrainTTL     time.Duration                       // the largest TTL that a stopping gateway waits for
+	byCapacity   bool                                // some weights depend on the number of gateways
 }
 
 func newIndex(s *configs.Service) index {
@@ -80,7 +80,7 @@ func (x *index) addProfiles(s *configs.Service) {
 			if t.Kind == routing.TargetLocation || p.Endpoints[j].Bound {
 				ttl := time.Duration(p.TTL) * time.Second
 				x.LargestTTL = max(x.LargestTTL, ttl)
-				x.Drain.add(ttl, string(p.Name) == s.Name)
+				x.DrainTTL = max(x.DrainTTL, drainTTL(ttl, string(p.Name) == s.Name))
 			}
 			switch name := dnswire.Name(t.Name); {
 			case t.Kind != routing.TargetName:

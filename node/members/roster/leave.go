@@ -54,7 +54,7 @@ func (r *Roster) drainGateway(ctx context.Context) {
 	defer cancel()
 	if l := r.o.Publisher.Load(); l != nil && slices.ContainsFunc(r.o.Registry.Reachable(), members.Registration.CanTakeOver) {
 		relay, done := allBut(drain, shutdownReserve) // in-flight requests need time to finish afterwards
-		if err := gw.Leave(relay, l.Index.LargestTTL); err != nil {
+		if err := gw.Leave(relay, l.Index.DrainTTL); err != nil {
 			r.o.Logger.Warn("gateway stopped before client caches expired", "error", err)
 		}
 		done()
