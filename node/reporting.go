@@ -54,6 +54,7 @@ func (n *Node) tick() {
 		n.roster.Update()
 	}
 	n.roster.FindCrashed(now)
+	n.roster.FindOldNodes(now)
 	if g := n.edge.Gateway(); g != nil {
 		n.load.Measure(now, g.Counts())
 	}

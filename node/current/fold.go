@@ -25,6 +25,7 @@ type Folding struct {
 	Addresses map[dnswire.Name]resolver.Answer
 	leaving   map[string]bool
 	Crashed   map[string]bool // nodes behind load balancers, by name
+	OldNodes  bool            // a running node ignores the checks that services make of locations
 	Shares    steering.Shares // set by Steer
 	Warming   steering.Shares // of recovered locations; must be set before Steer
 	Folded    time.Time       // the time to which the ages of overrides and gateways refer

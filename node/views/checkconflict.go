@@ -34,7 +34,8 @@ func (l liveView) checkConflicts(verdicts []healthprobe.Verdict) (out []api.Prob
 		if why := l.conflict(m, v); why != "" {
 			reported[m.Profile] = true
 			add("warning", "check_conflict", "profile/"+string(m.Profile),
-				"%s %s. Nodes of release 0.3.0 or earlier ignore this check, so do not upgrade another node yet. "+
+				"%s %s. Nodes of release 0.3.0 or earlier ignore this check, and it takes effect once all are upgraded, "+
+					"so do not upgrade another node yet. "+
 					"For details, run: meridian health probe %[1]s", v.Target, why)
 		}
 	}

@@ -80,6 +80,7 @@ type Publisher struct {
 	lifetimes map[dnswire.Name]*current.Lifetime
 	leaving   map[string]bool // names of the nodes whose gateways are withdrawn from DNS
 	crashed   map[string]bool // see UpdateCrashed
+	oldNodes  bool            // see SetOldNodes
 	shares    steering.Shares
 	recovered recoveries
 	alone     bool // this node has lost contact with most locations
@@ -216,7 +217,7 @@ func (p *Publisher) publishFrom(base *current.Live) {
 		Folding: p.plan.Fold(&outcome, p.statuses, p.addresses, p.leaving, now), Overrides: overrides, Outcome: &outcome, Texts: p.hooks.Texts(), Changes: p.changes,
 		ZoneKeys: p.hooks.ZoneKeys(p.plan.Service),
 	}
-	next.Crashed, next.Warming = p.crashed, p.recovered.shares(now)
+	next.Crashed, next.OldNodes, next.Warming = p.crashed, p.oldNodes, p.recovered.shares(now)
 	next.Steer(p.shares)
 	changes := p.changes
 	changes.Plan = changes.Plan || base != prev // anything may have changed during a rebuild

@@ -173,3 +173,12 @@ func (p *Publisher) UpdateCrashed(crashed map[string]bool) {
 func (p *Publisher) UpdateShares(shares steering.Shares) {
 	p.enqueue(func(p *Publisher) { p.shares, p.dirty = shares, true })
 }
+
+// SetOldNodes sets current.Folding.OldNodes.
+func (p *Publisher) SetOldNodes(running bool) {
+	p.enqueue(func(p *Publisher) {
+		if p.oldNodes != running {
+			p.oldNodes, p.changes.Nodes, p.dirty = running, true, true
+		}
+	})
+}

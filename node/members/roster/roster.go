@@ -41,6 +41,7 @@ type Publisher interface {
 	Load() *current.Live
 	UpdateVoters(voters []routing.LocationName, leaving map[string]bool)
 	UpdateCrashed(map[string]bool)
+	SetOldNodes(running bool)
 	Flush()
 }
 
@@ -75,6 +76,7 @@ type Roster struct {
 	joined atomic.Bool // Join has been called
 
 	crashes crashDetector // used only by FindCrashed
+	old     oldNodes      // guarded by mu
 }
 
 // New returns a Roster. The node is not registered until Join.
@@ -123,6 +125,7 @@ func (r *Roster) Update() {
 	}
 	gateways := r.o.Registry.RegisteredGateways()
 	r.o.NodesChanged(names)
+	r.followOldNodes(time.Now())
 	r.o.Publisher.UpdateVoters(voters, leaving)
 	r.o.GatewaysChanged(gateways)
 }
