@@ -21,7 +21,7 @@ const (
 	maxParallelJoins = 4
 	rejoinRound      = 8 // addresses tried per round
 	lookupTime       = 5 * time.Second
-	maxLookup        = 8 // maximum number of addresses used per host name
+	maxLookup        = 8 // maximum number of addresses of a host name in one attempt
 )
 
 // rejoin keeps trying to join all configured or registered nodes that are not live members.
@@ -132,6 +132,7 @@ func lookUp(hostport string, stop <-chan struct{}) (out []string) {
 	}()
 	select {
 	case all := <-found:
+		rand.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] }) // so that retries reach every address
 		for _, ip := range all[:min(len(all), maxLookup)] {
 			out = append(out, net.JoinHostPort(ip, port))
 		}

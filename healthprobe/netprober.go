@@ -65,9 +65,12 @@ func (p *NetProber) Probe(ctx context.Context, t Target) Result {
 	start := time.Now()
 	tries, res := p.look(ctx, t, false)
 	if best := mostRelevant(tries); best != nil {
-		resolve := res.Phases.Resolve
+		lookup := res
 		res = best.result()
-		res.Phases.Resolve = resolve
+		res.Phases.Resolve = lookup.Phases.Resolve
+		if lookup.Detail != "" && res.Reason != ReasonOK {
+			res.Detail = clip(lookup.Detail + "; " + res.Detail)
+		}
 	}
 	res.At = start
 	if !t.EachAddress || len(tries) == 0 {
@@ -114,7 +117,7 @@ func (p *NetProber) look(ctx context.Context, t Target, full bool) ([]*exchange,
 }
 
 // addresses returns where to connect: t's own address, or those of its name. If
-// there is none, reason and detail are set.
+// there is none, reason and detail are set. If some are left out, only detail is.
 func (p *NetProber) addresses(ctx context.Context, t Target) ([]netip.Addr, Reason, string) {
 	if t.Addr.IsValid() {
 		return []netip.Addr{t.Addr}, "", ""
@@ -140,10 +143,14 @@ func (p *NetProber) addresses(ctx context.Context, t Target) ([]netip.Addr, Reas
 	addrs := slices.Clone(found)
 	slices.SortFunc(addrs, netip.Addr.Compare)
 	addrs = slices.Compact(addrs)
+	limit := MaxAddresses
 	if t.EachAddress {
-		return addrs[:min(len(addrs), MaxSeparateAddresses)], "", ""
+		limit = MaxSeparateAddresses
 	}
-	return addrs[:min(len(addrs), MaxAddresses)], "", ""
+	if len(addrs) > limit {
+		return addrs[:limit], "", fmt.Sprintf("only the first %d of %d addresses are probed", limit, len(addrs))
+	}
+	return addrs, "", ""
 }
 
 // mostRelevant returns the exchange to report. That is the fastest success, or else the

@@ -125,7 +125,8 @@ func (n *node) worseThan(role Scope, other *node) bool {
 
 // supplies reports whether n has something that another node must wait for.
 func (n *node) supplies(role Scope, other *node, m Need) bool {
-	if n.lacks(m.Key) || m.Local && n.location != other.location {
+	mayLack := n.lacks(m.Key) || len(n.missing) >= maxNeeds // a full list may have been cut
+	if mayLack || m.Local && n.location != other.location {
 		return false
 	}
 	return m.Scope != API || role == Gateway && other.starting && !n.starting

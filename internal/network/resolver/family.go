@@ -25,6 +25,7 @@ type rules struct {
 // as arguments, so they are deterministic.
 type family struct {
 	addrs     []netip.Addr
+	found     int           // addresses received, including those beyond MaxAddrs
 	ttl       time.Duration // TTL received with addrs
 	asked     bool          // at least one lookup has completed
 	expires   time.Time     // expiry of the positive or negative answer
@@ -40,7 +41,8 @@ func (f *family) apply(now time.Time, got result, jitter float64, rules rules) {
 	switch {
 	case got.err == nil:
 		f.failures, f.negatives = 0, 0
-		f.addrs, f.ttl = sortedUnique(got.addrs, MaxAddrs), got.ttl
+		all := sortedUnique(got.addrs)
+		f.addrs, f.found, f.ttl = all[:min(len(all), MaxAddrs)], len(all), got.ttl
 		fresh := rules.fresh(got)
 		f.expires = now.Add(fresh)
 		f.due = now.Add(early(fresh, jitter))
@@ -80,12 +82,11 @@ func (r rules) negative(got result) time.Duration {
 	return min(max(got.ttl, r.minTTL), r.maxTTL)
 }
 
-// sortedUnique returns up to limit addresses, sorted and without duplicates.
-func sortedUnique(addrs []netip.Addr, limit int) []netip.Addr {
+// sortedUnique returns the addresses sorted and without duplicates.
+func sortedUnique(addrs []netip.Addr) []netip.Addr {
 	addrs = slices.Clone(addrs)
 	slices.SortFunc(addrs, netip.Addr.Compare)
-	addrs = slices.Compact(addrs)
-	return addrs[:min(len(addrs), limit)]
+	return slices.Compact(addrs)
 }
 
 // fresh returns how long a positive answer is cached.
@@ -150,6 +151,7 @@ func merge(now time.Time, both [2]family, rules rules) Answer {
 		lists[i] = addrs
 		if len(addrs) > 0 {
 			a.Lasts[i] = Lifetime{both[i].ttl, both[i].expires}
+			a.Omitted += max(both[i].found, len(addrs))
 		}
 		a.Stale = a.Stale || stale
 		if stale && err != nil {
@@ -165,6 +167,7 @@ func merge(now time.Time, both [2]family, rules rules) Answer {
 	n6 := min(len(lists[1]), max(MaxAddrs/2, MaxAddrs-len(lists[0])))
 	n4 := min(len(lists[0]), MaxAddrs-n6)
 	a.Addrs = slices.Concat(lists[0][:n4], lists[1][:n6])
+	a.Omitted -= len(a.Addrs)
 	if len(a.Addrs) == 0 && worst != nil {
 		a.Err = worst
 	}

@@ -84,3 +84,20 @@ func TestKindNames(t *testing.T) {
 		t.Errorf("got %q, want Kind(200)", got)
 	}
 }
+
+func TestAnswerCountsOmittedAddresses(t *testing.T) {
+	now, limits := time.Now(), rules{minTTL: time.Minute, maxTTL: time.Minute}
+	for _, counts := range [][2]int{{1, 1}, {MaxAddrs, 0}, {MaxAddrs, 1}, {200, 0}, {100, 100}} {
+		var both [2]family
+		for i, next := range []netip.Addr{netip.MustParseAddr("192.0.2.0"), netip.MustParseAddr("2001:db8::")} {
+			var got result
+			for range counts[i] {
+				got.addrs, next = append(got.addrs, next), next.Next()
+			}
+			both[i].apply(now, got, 0, limits)
+		}
+		if a := merge(now, both, limits); a.Omitted != max(0, counts[0]+counts[1]-MaxAddrs) {
+			t.Errorf("%v addresses: got %d and %d omitted", counts, len(a.Addrs), a.Omitted)
+		}
+	}
+}

@@ -116,6 +116,7 @@ func (r *Resolver) Shutdown(ctx context.Context) error {
 // Answer is the cached result for a name.
 type Answer struct {
 	Addrs   []netip.Addr // at most MaxAddrs, IPv4 first, each family sorted; must not be modified
+	Omitted int          // further addresses, beyond MaxAddrs
 	Expires time.Time    // earliest expiry of the two families
 	Lasts   [2]Lifetime  // how long the addresses of each family are fresh, IPv4 first
 	Stale   bool         // some addresses have expired, or a server has reported that they no longer exist
@@ -130,7 +131,7 @@ type Lifetime struct {
 
 // Same reports whether a and b have the same addresses, staleness and kind of error.
 func (a Answer) Same(b Answer) bool {
-	return a.Stale == b.Stale && slices.Equal(a.Addrs, b.Addrs) && KindOf(a.Err) == KindOf(b.Err)
+	return a.Stale == b.Stale && a.Omitted == b.Omitted && slices.Equal(a.Addrs, b.Addrs) && KindOf(a.Err) == KindOf(b.Err)
 }
 
 // Lookup returns the addresses of a name. It returns immediately if the cached answer is fresh or

@@ -237,6 +237,8 @@ func (r *Resolver) logChange(name dnswire.Name, a Answer) {
 		r.log.Warn("name without usable addresses", "name", name, "error", a.Err)
 	case a.Stale:
 		r.log.Warn("name addresses stale", "name", name, "addresses", a.Addrs, "expires", a.Expires, "error", a.Err)
+	case a.Omitted > 0:
+		r.log.Warn("name has too many addresses", "name", name, "limit", MaxAddrs, "ignored", a.Omitted)
 	default:
 		r.log.Info("name addresses changed", "name", name, "addresses", a.Addrs)
 	}

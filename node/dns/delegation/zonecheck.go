@@ -204,6 +204,10 @@ func (c *zoneCheck) checkParent(ctx context.Context, zones []dnsserver.Zone) {
 		}
 		servers = append(servers, h.addrs...)
 	}
+	if len(servers) > maxParentNS {
+		c.addNote("only the first %d of the %d name server addresses of %s were asked for the delegation",
+			maxParentNS, len(servers), up.zone)
+	}
 	for _, server := range servers[:min(len(servers), maxParentNS)] {
 		for _, transport := range []string{"udp", "tcp"} {
 			if r := c.query(ctx, server, "parent", transport, c.zone.Origin, dnswire.TypeNS); r != nil && !c.aliased(server, transport, r) {

@@ -27,7 +27,8 @@ func (k *Keys) compareDelegated(ctx context.Context, s *configs.Service, z dnsse
 		switch {
 		case server.Silent:
 			if slices.ContainsFunc(o.delegated, named) && !s.DNSSEC.IgnoreUnreachableServers {
-				out.Unchecked = append(out.Unchecked, server.String()+" does not answer the primary's queries (see dnssec.ignoreUnreachableServers)")
+				out.Unchecked = append(out.Unchecked,
+					server.String()+" does not answer the primary's queries (see dnssec.ignoreUnreachableServers)")
 			}
 		case delegation.ShareKey(server.SignZone, foreignKeys(s, z.Origin)...):
 			if zsk := keys[len(keys)-1]; !delegation.ShareKey(server.Published, zsk.DNSKEY(z.Origin)) {

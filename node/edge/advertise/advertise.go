@@ -48,6 +48,7 @@ func New(o Options) *Address { return &Address{opts: o} }
 // advertisement says where clients reach this gateway. It is immutable.
 type advertisement struct {
 	addrs []string
+	extra []string           // addresses beyond maxAdvertised
 	host  string             // set instead of addrs
 	ports []kube.ServicePort // of gateway.advertiseService; nil until it has been read
 	port  int                // registered by the previous run, and used until ports is known
@@ -116,7 +117,8 @@ func advertisementOf(found []kube.Service) (a advertisement, err error) {
 	}
 	if len(a.addrs) > 0 {
 		slices.Sort(a.addrs)
-		a.addrs, a.host = a.addrs[:min(len(a.addrs), maxAdvertised)], ""
+		n := min(len(a.addrs), maxAdvertised)
+		a.addrs, a.extra, a.host = a.addrs[:n], a.addrs[n:], ""
 	}
 	return a, nil
 }
@@ -151,11 +153,18 @@ func (ad *Address) DescribeGateway(me *intent.Node) {
 	}
 }
 
-// Problems reports a Service whose address cannot be read.
+// Problems reports a Service whose address cannot be read, or that has too many.
 func (ad *Address) Problems() []api.Problem {
 	a := ad.advertised.Load()
-	if a == nil || a.err == nil {
+	switch {
+	case a == nil, a.err == nil && len(a.extra) == 0:
 		return nil
+	case a.err == nil:
+		return []api.Problem{{
+			Severity: "info", Code: "gateway_address_unknown", Subject: "node/" + ad.opts.Node,
+			Text: fmt.Sprintf("the gateway can advertise %d addresses of Service %s, so DNS does not return %s",
+				maxAdvertised, ad.opts.Config.ServiceName, strings.Join(a.extra, ", ")),
+		}}
 	}
 	effect := "has no address to advertise"
 	if a.known() {

@@ -154,7 +154,9 @@ func (n *Names) watchOther(name dnswire.Name) {
 	if len(n.others) >= maxOtherNames || slices.Contains(n.others, name) {
 		return
 	}
-	n.others = append(n.others, name)
+	if n.others = append(n.others, name); len(n.others) == maxOtherNames {
+		n.opts.Logger.Warn("too many computed backend names, further ones are looked up on demand", "limit", maxOtherNames)
+	}
 	if err := n.updateWatch(); err != nil {
 		n.opts.Logger.Warn("backend name not watched", "name", name, "error", err)
 	}
