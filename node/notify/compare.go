@@ -78,7 +78,10 @@ func (m *record) compare(s *snapshot, id string) (out []Notice) {
 	out = append(out, m.drillChanges(s)...)
 	if s.plan.serial > m.Plan {
 		m.Plan = s.plan.serial
-		out = append(out, Notice{Event: configs.AboutPlans, Kind: "plan_changed", Severity: info, Subject: "plan", Text: s.plan.text, Next: "meridian plan diff"})
+		out = append(out, Notice{
+			Event: configs.AboutPlans, Kind: "plan_changed", Severity: info, Subject: "plan",
+			Text: s.plan.text, Next: "meridian plan diff",
+		})
 	}
 	for i := range out {
 		out[i].Text = outgoing.Excerpt(out[i].Text) // texts may contain input from users and servers, so force them onto one line
@@ -95,7 +98,9 @@ func (m *record) newOverrides(s *snapshot) (out []Notice) {
 			continue
 		}
 		m.Overrides[o.id] = o.at
-		out = append(out, Notice{Event: configs.AboutOrders, Kind: "order", Severity: info, Subject: o.subject, Location: o.location, Text: o.text})
+		out = append(out, Notice{
+			Event: configs.AboutOrders, Kind: "order", Severity: info, Subject: o.subject, Location: o.location, Text: o.text,
+		})
 	}
 	return out
 }

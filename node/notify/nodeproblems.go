@@ -71,7 +71,9 @@ func inContact(r *members.Report, now time.Time) bool {
 
 // fetchProblems updates n.fetched for the nodes whose reports are incomplete. If a node does not
 // respond, its last response stays in use.
-func (n *Notifier) fetchProblems(ctx context.Context, nodes []members.Registration, reports map[cluster.NodeID]members.Report, now time.Time) {
+func (n *Notifier) fetchProblems(
+	ctx context.Context, nodes []members.Registration, reports map[cluster.NodeID]members.Report, now time.Time,
+) {
 	next := map[cluster.NodeID]fetchedProblems{}
 	var due []members.Registration
 	for _, r := range nodes {
