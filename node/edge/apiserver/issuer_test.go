@@ -18,3 +18,11 @@ func TestSeverityOfIssuerMismatch(t *testing.T) {
 		}
 	}
 }
+
+func TestAnyTenantFailsStatusOnlyDuringAnUpgrade(t *testing.T) {
+	for upgrading, want := range map[bool]string{false: "info", true: "warning"} {
+		if got := issuerProblems([]jwt.APIConflict{{API: "a"}}, upgrading); len(got) != 1 || got[0].Severity != want {
+			t.Errorf("upgrading = %t: got %v, want %s", upgrading, got, want)
+		}
+	}
+}

@@ -22,23 +22,25 @@ func (s *Server) RefreshKeys() {
 	}
 }
 
-// issuerProblems reports the APIs whose identity provider publishes an unexpected issuer. Tokens may
-// still have the expected one, so that is only a note until one is rejected, or during an upgrade.
+// issuerProblems reports the APIs whose identity provider publishes an unexpected issuer, or one
+// for every tenant. Both may be intended, so they are only notes until a token is rejected, or
+// while other nodes run a release that treats them differently.
 func issuerProblems(conflicts []jwt.APIConflict, upgrading bool) (out []api.Problem) {
 	for _, c := range conflicts {
+		severity := "info"
+		if upgrading {
+			severity = "warning"
+		}
 		if c.Issuer == "" {
 			out = append(out, api.Problem{
-				Severity: "warning", Code: "jwt_any_tenant", Subject: "api/" + c.API,
+				Severity: severity, Code: "jwt_any_tenant", Subject: "api/" + c.API,
 				Text: fmt.Sprintf("API %s accepts tokens from every tenant of the issuer %.200q; in its <validate-jwt>, %s",
 					c.API, c.Published, policy.TenantAdvice),
 			})
 			continue
 		}
-		severity := "info"
 		if c.Rejected {
 			severity = "critical"
-		} else if upgrading {
-			severity = "warning"
 		}
 		out = append(out, api.Problem{
 			Severity: severity, Code: "jwt_issuer_mismatch", Subject: "api/" + c.API,
