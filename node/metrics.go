@@ -70,10 +70,8 @@ func (c *tableSizes) Collect(ch chan<- prometheus.Metric) {
 			tiers[l.Snapshot.ProfileTier(id)]++
 		}
 	}
-	for t, n := range tiers {
-		if tier := routing.Tier(t); tier != routing.TierSteered {
-			ch <- prometheus.MustNewConstMetric(c.profiles, prometheus.GaugeValue, float64(n), tier.String())
-		}
+	for _, tier := range []routing.Tier{routing.TierOff, routing.TierDegraded, routing.TierDrill, routing.TierAvailable} {
+		ch <- prometheus.MustNewConstMetric(c.profiles, prometheus.GaugeValue, float64(tiers[tier]), tier.String())
 	}
 	size := l.Snapshot.Size()
 	for name, n := range map[string]int{

@@ -18,6 +18,13 @@ func (s *Snapshot) Alternatives(profile ProfileID, client netip.Addr, from Locat
 	return s.alternatives(profile, &k, from)
 }
 
+// LastResorts is like Alternatives, but includes the locations that are down, after the others.
+func (s *Snapshot) LastResorts(profile ProfileID, client netip.Addr, from LocationID) []LocationID {
+	k := s.keyOf(client)
+	k.anyHealth = true
+	return s.alternatives(profile, &k, from)
+}
+
 func (s *Snapshot) keyOf(client netip.Addr) queryKey {
 	return queryKey{class: s.clients.Class(s.clients.Find(client)), addr: client, hasSubnet: true, block: blockOf(client)}
 }
@@ -91,6 +98,11 @@ func (s *Snapshot) failoverOrder(n *profileNode, k *queryKey, from LocationID) (
 		c.endpoints[e].choice = Choice(e)
 		if k.steering && c.endpoints[e].tier == TierSteered {
 			c.endpoints[e].tier = TierAvailable
+		}
+		if tier := &c.endpoints[e].tier; tier.isDown() && k.anyHealth {
+			*tier = TierDrill
+		} else if tier.isDown() {
+			*tier = TierDegraded
 		}
 	}
 	for c.topTier() > TierDegraded {

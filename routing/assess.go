@@ -13,6 +13,7 @@ type gatewaySetState struct {
 	// probe so far, but have not yet been declared down.
 	failed bool
 
+	limits  limits
 	answers Answers
 	rings   rings
 
@@ -21,7 +22,7 @@ type gatewaySetState struct {
 }
 
 // assessGatewaySet selects the addresses that DNS returns for a set of gateways. These are the
-// addresses that are not down, or all addresses of a family if all of them are down.
+// addresses that are not down, or the likeliest to work if all addresses of a family are down.
 //
 // An answer holds up to MaxAnswer addresses of a family. If there are more, each answer takes
 // consecutive addresses from a circular list. An answer holds only one host name, because a CNAME
@@ -36,13 +37,15 @@ func (p *publisher) assessGatewaySet(id nodeID) {
 	}
 	gateways := gs.resolveGateways(p.next.gatewaysOf(gs))
 	st.status, st.failed = gs.status(gateways)
+	st.limits = gs.limits(gateways)
 	var up, failing, every [2][]member
+	var resorts [2][]Resort
 	var succeeded [2]bool
 	for _, g := range gateways {
 		m := member{addr: g.Addr, host: g.Host, warmup: g.Warmup}
 		m.hash = hashString(m.label())
 		f := m.family()
-		every[f] = append(every[f], m)
+		every[f], resorts[f] = append(every[f], m), append(resorts[f], g.Detail.Resort)
 		switch g.Health {
 		case Down:
 		case Failing:
@@ -57,7 +60,7 @@ func (p *publisher) assessGatewaySet(id nodeID) {
 			up[f] = append(up[f], failing[f]...)
 		}
 		if len(up[f]) == 0 {
-			up[f] = every[f]
+			up[f] = likeliest(every[f], resorts[f])
 			st.failsOpen = st.failsOpen || len(every[f]) > 0
 		}
 		// Two host names may resolve to the same address.
@@ -106,7 +109,11 @@ func (gs *gatewaySet) resolveGateways(l *LocationState) (out []Gateway) {
 			out = append(out, g)
 		case !gs.byHost:
 			for _, a := range l.HostAddrs[g.Host] {
-				out = append(out, Gateway{Node: g.Node, Addr: a, Nodes: g.Nodes, Health: g.Health, Warmup: g.Warmup})
+				one := Gateway{Node: g.Node, Addr: a, Nodes: g.Nodes, Health: g.Health, Warmup: g.Warmup}
+				if one.Detail.Resort = g.Detail.Resort; g.Detail.FamilyDown[familyOf(a)] {
+					one.Health = Down
+				}
+				out = append(out, one)
 			}
 		}
 	}
@@ -153,6 +160,7 @@ func (p *publisher) assessEndpoint(n *profileNode, st *profileState, i int) (suc
 	if e.Serve != ServeProbed && status != Stopped {
 		status, state.failed = Unmonitored, false
 	}
+	state.probed = status
 	succeeded = status == Online || status == Unmonitored
 	tier := TierAvailable
 	switch {
@@ -199,7 +207,8 @@ func (p *publisher) markLocationDown(n *profileNode, st *profileState) {
 	mayFailOpen := n.HasResidency() || st.topTier == TierDegraded && !n.confinesClients()
 	for i := range st.endpoints {
 		e, configured := &st.endpoints[i], &n.Endpoints[i]
-		e.locationDown = mayFailOpen && e.tier == TierDegraded && configured.checkedSeparately() && p.next.LocationStatus(configured.Home()) == Degraded
+		hopeless := e.tiers == [2]Tier{TierDegraded, TierDegraded} && configured.checkedSeparately()
+		e.locationDown = mayFailOpen && hopeless && p.next.LocationStatus(configured.Home()) == Degraded
 	}
 	needed := st.withoutSubstitute(n, n.all)
 	for i := range n.territories {

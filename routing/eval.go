@@ -76,6 +76,8 @@ func (s *Snapshot) chooserAt(n *profileNode, f Family, slot uint16) chooser {
 			tier = TierOff
 		case open && e.failsOpen():
 			tier = TierDegraded
+		case e.tiers[f] != e.tier:
+			tier = e.tiers[f]
 		case slot < e.shed && e.tier == TierAvailable:
 			tier = TierDrill
 		case slot < e.steered && e.tier == TierAvailable:
@@ -150,7 +152,7 @@ func reasonOf(t Tier) Reason {
 		return ReasonAvailable
 	case TierDrill:
 		return ReasonDrill
-	case TierDegraded:
+	case TierDegraded, tierFamilyDown, tierImpaired, tierHeld:
 		return ReasonFailOpen
 	default:
 		return ReasonOff

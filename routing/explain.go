@@ -86,6 +86,7 @@ func (s *Snapshot) newStep(id nodeID, members []uint8, k *queryKey) Step {
 			Status:   s.profile[n.id].endpoints[i].status.String(),
 			Tier:     c.endpoints[i].tier.String(),
 		})
+		rank := s.profile[n.id].endpoints[i].describeRank(k.family)
 		switch e := &c.endpoints[i]; {
 		case e.skipped[k.family]:
 			step.note("%s is skipped because it has no %s address", n.Endpoints[i].Name, k.family)
@@ -93,6 +94,8 @@ func (s *Snapshot) newStep(id nodeID, members []uint8, k *queryKey) Step {
 			step.note("automatic steering treats %s as down, because nearly all of its requests fail", n.Endpoints[i].Name)
 		case e.locationDown && e.tier == TierOff:
 			step.note("%s is skipped because its whole location is down", n.Endpoints[i].Name)
+		case rank != "":
+			step.note("%s %s", n.Endpoints[i].Name, rank)
 		case e.tier == TierSteered:
 			step.note("automatic steering sends %.0f%% of the clients of %s elsewhere, including this one", 100*float64(e.steered)/Slots, n.Endpoints[i].Name)
 		case e.tier != s.profile[n.id].endpoints[i].tier:

@@ -51,7 +51,8 @@ func (p *publisher) markExplorable(n *profileNode, st *profileState) {
 	for i := range st.endpoints {
 		e := &st.endpoints[i]
 		has, drilled := p.answersOf(e.choice), e.input.InDrill || n.homes[i] != NoLocation && p.next.locations[n.homes[i]].InDrill
-		e.explorable = e.tier == TierAvailable && e.shed+e.steered == 0 && !e.failed && !drilled && p.targetExplorable(n.static[i]) && has.covers(st.answers)
+		healthy := e.tiers == [2]Tier{TierAvailable, TierAvailable} && !e.failed
+		e.explorable = healthy && e.shed+e.steered == 0 && !drilled && p.targetExplorable(n.static[i]) && has.covers(st.answers)
 		st.explorable = st.explorable && (e.explorable || e.tier != TierAvailable)
 	}
 }

@@ -26,10 +26,12 @@ func (p *publisher) markSkipped(n *profileNode, st *profileState) {
 	}
 }
 
-// differsByFamily reports whether A and AAAA queries skip different endpoints, and therefore need
-// separate lookup tables.
+// differsByFamily reports whether A and AAAA queries skip or rank endpoints differently, and
+// therefore need separate lookup tables.
 func (st *profileState) differsByFamily() bool {
-	return slices.ContainsFunc(st.endpoints, func(e endpointState) bool { return e.skipped[IPv4] != e.skipped[IPv6] })
+	return slices.ContainsFunc(st.endpoints, func(e endpointState) bool {
+		return e.skipped[IPv4] != e.skipped[IPv6] || e.tiers[IPv4] != e.tiers[IPv6]
+	})
 }
 
 // covers reports whether a has every address family of b.

@@ -57,7 +57,7 @@ func (c *chooser) geoRounds() (r geoRounds) {
 		if c.endpoints[e].tier > TierOff {
 			r[1].add(e)
 		}
-		if c.endpoints[e].tier == TierAvailable || c.endpoints[e].tier == TierDegraded {
+		if c.endpoints[e].tier == TierAvailable || c.endpoints[e].tier.isDown() {
 			r[0].add(e)
 		}
 	}

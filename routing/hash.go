@@ -80,6 +80,8 @@ type queryKey struct {
 	// steering restricts the result to locations that automatic steering may move clients to. Only
 	// SteeringChoices sets it.
 	steering bool
+	// anyHealth includes the locations that are down. Only LastResorts sets it.
+	anyHealth bool
 	// explore is true if the query may be redirected to another location to measure latency.
 	explore bool
 	// explored is set once the query has actually been redirected.

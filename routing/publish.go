@@ -261,6 +261,7 @@ func (p *publisher) assessProfile(n *profileNode) *profileState {
 	if succeeded {
 		st.demoteFailing()
 	}
+	p.rankFamilies(n, st)
 	p.summarize(n, st)
 	p.markSkipped(n, st)
 	p.markLocationDown(n, st)
@@ -281,7 +282,7 @@ func (p *publisher) assessProfile(n *profileNode) *profileState {
 func (st *profileState) sameDecisions(prev *profileState) bool {
 	return st.override == prev.override && st.missingAddress == prev.missingAddress && st.slots == prev.slots &&
 		slices.EqualFunc(st.endpoints, prev.endpoints, func(a, b endpointState) bool {
-			return a.tier == b.tier && a.choice == b.choice && a.shed == b.shed && a.input.Steered == b.input.Steered &&
+			return a.tiers == b.tiers && a.tier == b.tier && a.choice == b.choice && a.shed == b.shed && a.input.Steered == b.input.Steered &&
 				a.explorable == b.explorable && a.skipped == b.skipped && a.locationDown == b.locationDown
 		})
 }
@@ -307,6 +308,7 @@ func (p *publisher) summarize(n *profileNode, st *profileState) {
 		a := p.answersOf(e.choice)
 		families.add(a)
 		sum.count(e, a)
+		sum.addLimits(e, a)
 	}
 	sum.answers = families.every
 	if n.PartialFamilies || n.algorithm.perFamily {

@@ -47,6 +47,7 @@ func (st *profileState) inputKey() string {
 		e := &st.endpoints[i].input
 		b = append(b, byte(e.Switch), byte(e.Health), byte(e.Shed>>8), byte(e.Shed))
 		b = append(b, byte(e.Steered.Slots>>8), byte(e.Steered.Slots), boolByte(e.Steered.Sticky)|boolByte(e.Steered.FailOpen)<<1)
+		b = append(b, byte(e.Detail.Resort), boolByte(e.Detail.FamilyDown[IPv4]), boolByte(e.Detail.FamilyDown[IPv6]))
 		b = strconv.AppendBool(b, e.InDrill)
 		b = binary.AppendUvarint(b, uint64(len(e.Addrs)))
 		for _, a := range e.Addrs {
@@ -75,7 +76,11 @@ type endpointState struct {
 	steered uint16
 
 	status Status
+	probed Status // the status without overrides
 	tier   Tier
+	limits limits
+	// tiers refines tier for each Family.
+	tiers [2]Tier
 
 	// explorable is true if clients may be redirected to this endpoint to measure latency.
 	explorable bool
@@ -93,6 +98,7 @@ type summary struct {
 	topTier        Tier
 	missingAddress bool // true if an enabled endpoint has no known address
 	answers        Answers
+	limits         limits
 	// These fields count the endpoints that are online, awaiting a health status, in a drill, or
 	// failing every probe so far. A parent profile compares them with Endpoint.MinChild.
 	online, checking, drilled, failed counts

@@ -38,8 +38,8 @@ const (
 type Health uint8
 
 const (
-	// Unchecked means that the target has not yet been declared up or down. DNS returns it, as
-	// Azure does for the status CheckingEndpoint.
+	// Unchecked means that the target has not yet been declared up or down, or that nobody can probe
+	// it. DNS returns it, as Azure does for the status CheckingEndpoint.
 	Unchecked Health = iota
 
 	Up
@@ -77,6 +77,7 @@ type EndpointState struct {
 	InDrill bool
 
 	Health Health
+	Detail HealthDetail
 	// Shed is the share of clients to drain from the endpoint, from 0 (none) to Slots (all).
 	Shed uint16
 
@@ -93,7 +94,7 @@ type EndpointState struct {
 
 func (e *EndpointState) equal(o *EndpointState) bool {
 	return e.Switch == o.Switch && e.InDrill == o.InDrill && e.Health == o.Health && e.Shed == o.Shed && e.Steered == o.Steered &&
-		slices.Equal(e.Addrs, o.Addrs) && e.Location.sameGateways(o.Location)
+		e.Detail == o.Detail && slices.Equal(e.Addrs, o.Addrs) && e.Location.sameGateways(o.Location)
 }
 
 // LocationState is the state of one location.
@@ -145,6 +146,7 @@ type Gateway struct {
 	Nodes int
 
 	Health Health
+	Detail HealthDetail
 	// Warmup limits a newly healthy gateway to Warmup/WarmupSteps of its normal share of answers.
 	// Zero means no limit.
 	Warmup uint8
@@ -192,6 +194,14 @@ const (
 	TierOff Tier = iota
 	// TierDegraded is for endpoints that are down.
 	TierDegraded
+
+	// The next three tiers order endpoints that are down for a query's address family (resort.go).
+	// Outside this package, they appear as TierDegraded.
+
+	tierFamilyDown // up, but only for the other family
+	tierImpaired   // see Impaired
+	tierHeld       // see Held
+
 	// TierDrill is for healthy endpoints that are in a drill, or are drained for the current
 	// client.
 	TierDrill
@@ -204,5 +214,17 @@ const (
 
 // String returns the tier's name.
 func (t Tier) String() string {
-	return [...]string{"off", "degraded", "drill", "steered", "available"}[t]
+	if t.isDown() {
+		return "degraded"
+	}
+	return [...]string{TierOff: "off", TierDrill: "drill", TierSteered: "steered", TierAvailable: "available"}[t]
 }
+
+// isDown reports whether t is TierDegraded or one of its refinements.
+func (t Tier) isDown() bool { return t > TierOff && t < TierDrill }
+
+// HasOverride reports whether an operator, rather than a drill, has disabled or drained the endpoint.
+func (e *EndpointState) HasOverride() bool { return e.Switch == Off || e.Shed > 0 && !e.InDrill }
+
+// HasOverride is like that of EndpointState.
+func (l *LocationState) HasOverride() bool { return l.Switch == Off || l.Shed > 0 && !l.InDrill }

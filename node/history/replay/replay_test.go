@@ -325,6 +325,10 @@ func fill(v reflect.Value, set func() bool) {
 		for i := range v.Len() {
 			fill(v.Index(i), set)
 		}
+	case kind == reflect.Array:
+		for i := range v.Len() {
+			fill(v.Index(i), set)
+		}
 	case kind == reflect.Map:
 		key, value := reflect.New(v.Type().Key()).Elem(), reflect.New(v.Type().Elem()).Elem()
 		fill(key, set)

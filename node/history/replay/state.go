@@ -20,9 +20,10 @@ type stateGroup struct {
 // objectState is the part of a routing.State for a profile, an endpoint or a location. Shares of
 // clients are out of 4096.
 type objectState struct {
-	Switch   string       `json:"switch,omitempty"`
-	InDrill  bool         `json:"inDrill,omitempty"`
-	Health   string       `json:"health,omitempty"`
+	Switch  string `json:"switch,omitempty"`
+	InDrill bool   `json:"inDrill,omitempty"`
+	Health  string `json:"health,omitempty"`
+	healthDetail
 	Drained  uint16       `json:"drained,omitempty"`
 	Steered  uint16       `json:"steered,omitempty"`
 	Sticky   bool         `json:"sticky,omitempty"`
@@ -43,6 +44,28 @@ type gatewayState struct {
 	Nodes  uint16     `json:"nodes,omitempty"`
 	Health string     `json:"health,omitempty"`
 	Warmup uint8      `json:"warmup,omitempty"`
+	healthDetail
+}
+
+// healthDetail is a routing.HealthDetail.
+type healthDetail struct {
+	Resort   string `json:"resort,omitempty"`
+	IPv4Down bool   `json:"ipv4Down,omitempty"`
+	IPv6Down bool   `json:"ipv6Down,omitempty"`
+}
+
+func resortNames() []string {
+	return []string{routing.Unresponsive: "", routing.Impaired: "impaired", routing.Held: "held"}
+}
+
+func encodeDetail(d routing.HealthDetail) healthDetail {
+	return healthDetail{resortNames()[d.Resort], d.FamilyDown[routing.IPv4], d.FamilyDown[routing.IPv6]}
+}
+
+func (d *stateDecoder) detail(st healthDetail) routing.HealthDetail {
+	return routing.HealthDetail{
+		Resort: routing.Resort(d.index(resortNames(), st.Resort)), FamilyDown: [2]bool{st.IPv4Down, st.IPv6Down},
+	}
 }
 
 func switchNames() []string {
@@ -80,6 +103,7 @@ func encodeEndpoint(e *routing.EndpointState) objectState {
 	out := objectState{
 		Switch: switchNames()[e.Switch], InDrill: e.InDrill, Health: healthNames()[e.Health], Drained: e.Shed,
 		Steered: e.Steered.Slots, Sticky: e.Steered.Sticky, FailOpen: e.Steered.FailOpen, Addrs: e.Addrs,
+		healthDetail: encodeDetail(e.Detail),
 	}
 	if e.Location != nil {
 		out.Location = new(encodeLocation(e.Location))
@@ -90,7 +114,9 @@ func encodeEndpoint(e *routing.EndpointState) objectState {
 func encodeLocation(l *routing.LocationState) objectState {
 	out := objectState{Switch: switchNames()[l.Switch], InDrill: l.InDrill, Drained: l.Shed, Units: uint32(l.Units), HostAddrs: l.HostAddrs}
 	for _, g := range l.Gateways {
-		out.Gateways = append(out.Gateways, gatewayState{g.Node, g.Addr, g.Host, g.Behind, uint16(g.Nodes), healthNames()[g.Health], g.Warmup})
+		out.Gateways = append(out.Gateways, gatewayState{
+			g.Node, g.Addr, g.Host, g.Behind, uint16(g.Nodes), healthNames()[g.Health], g.Warmup, encodeDetail(g.Detail),
+		})
 	}
 	return out
 }
@@ -140,6 +166,7 @@ func (d *stateDecoder) endpoint(st *objectState) routing.EndpointState {
 	out := routing.EndpointState{
 		Switch: routing.Switch(d.index(switchNames(), st.Switch)), Health: routing.Health(d.index(healthNames(), st.Health)),
 		InDrill: st.InDrill, Shed: st.Drained, Steered: routing.Steered{Slots: st.Steered, Sticky: st.Sticky, FailOpen: st.FailOpen}, Addrs: st.Addrs,
+		Detail: d.detail(st.healthDetail),
 	}
 	if st.Location != nil {
 		out.Location = new(d.location(st.Location))
@@ -159,7 +186,7 @@ func (d *stateDecoder) location(st *objectState) routing.LocationState {
 		d.require(g.Warmup <= routing.WarmupSteps && (g.Addr.IsValid() || g.Host != ""))
 		out.Gateways = append(out.Gateways, routing.Gateway{
 			Node: g.Node, Addr: g.Addr, Host: g.Host, Behind: g.Behind, Nodes: int(g.Nodes), Warmup: g.Warmup,
-			Health: routing.Health(d.index(healthNames(), g.Health)),
+			Health: routing.Health(d.index(healthNames(), g.Health)), Detail: d.detail(g.healthDetail),
 		})
 	}
 	return out
