@@ -57,7 +57,7 @@ func TestRestoreAfterTotalLoss(t *testing.T) {
 	c.allServe(t, "192.0.2.2")
 	for _, r := range c.list {
 		wait(t, r.name+" has the records and one primary", func() bool {
-			return r.plans.Primary() == us.records.ID() && r.current.Load().Off("japaneast") && len(must[[]api.Secret](t)(r.secrets.Secrets(t.Context()))) == 1
+			return r.plans.Primary() == us.records.ID() && r.current.Load().Assess("japaneast").OutOfService() && len(must[[]api.Secret](t)(r.secrets.Secrets(t.Context()))) == 1
 		})
 		if got := serial(t, r.Node); got != before || len(r.members.Registered()) != 3 {
 			t.Errorf("%s: got serial %d and %d nodes, want %d and 3", r.name, got, len(r.members.Registered()), before)
@@ -95,7 +95,7 @@ func TestRestoreBesideSurvivor(t *testing.T) {
 		for _, r := range []*member{eu, us} {
 			wait(t, r.name+" has the survivor's state", func() bool {
 				_, err := r.secrets.Authenticate(t.Context(), token)
-				return err != nil && !r.current.Load().Off("japaneast") && r.plans.Primary() == us.records.ID()
+				return err != nil && !r.current.Load().Assess("japaneast").OutOfService() && r.plans.Primary() == us.records.ID()
 			})
 		}
 	}
@@ -129,7 +129,7 @@ func TestRestoreWithPinnedTrust(t *testing.T) {
 	us.files.write(t, "service.yaml", listing("192.0.2.3", us, eu))
 	c.allServe(t, "192.0.2.3")
 	for _, r := range c.list {
-		wait(t, r.name+" has the override of an old node", func() bool { return r.current.Load().Off("japaneast") })
+		wait(t, r.name+" has the override of an old node", func() bool { return r.current.Load().Assess("japaneast").OutOfService() })
 	}
 }
 

@@ -71,7 +71,7 @@ func TestDiscardSupersedesEarlierVersions(t *testing.T) {
 	c.up(t, absent)
 	for _, r := range []*member{absent, us} {
 		wait(t, "the reset and the deletion at "+r.name, func() bool {
-			return !r.current.Load().Off("westus2") && len(must[[]api.Secret](t)(r.secrets.Secrets(ctx))) == 0
+			return !r.current.Load().Assess("westus2").OutOfService() && len(must[[]api.Secret](t)(r.secrets.Secrets(ctx))) == 0
 		})
 	}
 }

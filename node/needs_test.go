@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"meridian/admin/api"
-	"meridian/gateway"
 	"meridian/internal/testing/dnstest"
 	"meridian/internal/testing/kubetest"
 )
@@ -193,7 +192,7 @@ func TestDamagedIdentityRejoins(t *testing.T) {
 	us.mustSetDisabled(t, "japaneast", true)
 	c.up(t, eu)
 	eu.awaitReady(t)
-	wait(t, "the override", func() bool { return eu.current.Load().Off("japaneast") })
+	wait(t, "the override", func() bool { return eu.current.Load().Assess("japaneast").OutOfService() })
 	id := eu.members.ID()
 	c.down(t, eu)
 	if c.up(t, eu); eu.members.ID() != id {

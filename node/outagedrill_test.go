@@ -43,8 +43,8 @@ func TestOutageDrill(t *testing.T) {
 		c.awaitStatus(t, location, routing.Online)
 	}
 	id := c.failingDrill(t, "outage")
-	if l := eu.current.Load(); l.Off("westus2") || !l.LossDrill("westus2") {
-		t.Errorf("got off %t, lost %t, want the location lost but not disabled", l.Off("westus2"), l.LossDrill("westus2"))
+	if l := eu.current.Load(); l.Assess("westus2").OutOfService() || !l.Assess("westus2").Lost() {
+		t.Errorf("got off %t, lost %t, want the location lost but not disabled", l.Assess("westus2").Withheld())
 	}
 	c.awaitStatus(t, "westus2", routing.Degraded)
 	checkDrillIsNamed(t, eu, id)

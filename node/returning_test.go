@@ -83,7 +83,7 @@ func TestRepeatedDisableWins(t *testing.T) {
 	c.up(t, eu)
 	for _, r := range c.list {
 		wait(t, "the conflict at "+r.name, func() bool { return len(r.current.Load().Outcome.Conflicts) == 1 })
-		if !r.current.Load().Off("japaneast") {
+		if !r.current.Load().Assess("japaneast").OutOfService() {
 			t.Errorf("%s: japaneast is enabled, want it disabled", r.name)
 		}
 	}

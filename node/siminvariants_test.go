@@ -71,7 +71,7 @@ func (s *simulation) answersOf(l *current.Live) simAnswer {
 		if slices.Contains(query("prefer-"+r.name+".gtm.test.", "A"), r.gateway.IP()) {
 			a.regions |= only(r)
 		}
-		if l.Off(routing.LocationName(r.name)) {
+		if l.Assess(routing.LocationName(r.name)).OutOfService() {
 			a.disabled |= only(r)
 		}
 	}

@@ -44,7 +44,7 @@ type Status struct {
 type ServiceStatus struct {
 	Profile   string            `json:"profile"`
 	Host      string            `json:"host" example:"pay.gtm.example.com"`
-	Locations map[string]string `json:"locations" doc:"State by location ID: up, checking, draining, drill, degraded, down or disabled"`
+	Locations map[string]string `json:"locations" doc:"State by location ID: up, unchecked, checking, draining, drill, degraded, down or disabled"`
 	Steering  map[string]string `json:"steering,omitempty" doc:"Short description of the finding of automatic steering, by location ID"`
 }
 

@@ -6,7 +6,9 @@ import { count } from "./format.js";
 
 const maxRows = 12; // rows that are shown without a click
 
-const kinds = { up: "good", checking: "busy", draining: "warn", drill: "warn", degraded: "warn", down: "bad", disabled: "off" };
+const kinds = {
+  up: "good", unchecked: "plain", checking: "busy", draining: "warn", drill: "warn", degraded: "warn", down: "bad", disabled: "off",
+};
 
 // serviceSection is omitted for a single service, whose state is that of the locations,
 // unless automatic steering has a finding.

@@ -30,6 +30,8 @@ type Live struct {
 	Durable   bool             // the plan has been saved to this node's disk
 
 	ZoneKeys map[dnswire.Name]*dnsserver.ZoneKeys // the DNSSEC keys that View signs with
+
+	assessed assessments
 }
 
 // ViewAfter builds the DNS view that replaces that of prev, which may be nil. Its

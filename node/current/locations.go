@@ -15,60 +15,7 @@ import (
 	"meridian/routing"
 )
 
-// Off reports whether a location is disabled, by an operator or by a drill that
-// has not yielded.
-func (l *Live) Off(name routing.LocationName) bool {
-	id, known := l.Structure.LocationID(name)
-	return known && l.Snapshot.LocationState(id).Switch != routing.On
-}
-
-// SwitchedOff reports whether an operator, not only a drill, has disabled a
-// location.
-func (l *Live) SwitchedOff(name routing.LocationName) bool {
-	id, known := l.Structure.LocationID(name)
-	return known && l.Snapshot.LocationState(id).Switch == routing.Off
-}
-
-// LocationTier returns the tier of a location, which ranks it for use in answers.
-func (l *Live) LocationTier(id routing.LocationID) routing.Tier {
-	switch {
-	case l.Snapshot.LocationState(id).Switch == routing.Off:
-		return routing.TierOff
-	case len(l.Snapshot.LocationState(id).Gateways) == 0:
-		return l.boundTier(l.Service.Places[id].Name)
-	case l.Snapshot.LocationStatus(l.Service.Places[id].Name) == routing.Degraded, l.Snapshot.LocationStatus(l.Service.Places[id].Name) == routing.Stopped:
-		return routing.TierDegraded
-	case l.Snapshot.LocationState(id).Switch == routing.Drill:
-		return routing.TierDrill
-	default:
-		return routing.TierAvailable
-	}
-}
-
-// LossDrill reports whether a drill simulates the loss of a location, in loss or
-// outage mode. In outage mode the location is not Off: the failure has to be detected.
-func (l *Live) LossDrill(name routing.LocationName) bool {
-	mode := l.DrillMode(name)
-	return mode == drill.Loss || mode == drill.Outage
-}
-
-// boundTier returns the tier of an enabled location without gateways, which is the best of its endpoints.
-func (l *Live) boundTier(location routing.LocationName) routing.Tier {
-	best := routing.TierDegraded
-	for _, id := range l.Service.Services {
-		if best < routing.TierAvailable {
-			best = max(best, l.LocationTiers(l.Snapshot, id)[location])
-		}
-	}
-	return best
-}
-
-// DrillMode returns the mode of the drill that takes a whole location out of service,
-// or "" if there is none.
-func (l *Live) DrillMode(name routing.LocationName) drill.Mode { return l.drillModes[name] }
-
-// drillModesOf decodes the drill modes in advance, because DrillMode is called for
-// every request.
+// drillModesOf decodes the drill modes in advance, because requests depend on them.
 func drillModesOf(o *intent.Outcome) map[routing.LocationName]drill.Mode {
 	modes := map[routing.LocationName]drill.Mode{}
 	for t, e := range o.Effective {

@@ -147,24 +147,3 @@ func (g *Generation) CheckMovable(id routing.ProfileID, location routing.Locatio
 	}
 	return notes, nil
 }
-
-// LocationTiers returns the best tier of a profile's endpoints in each location, in a snapshot
-// of g. Endpoints that belong to no location are listed under "".
-func (g *Generation) LocationTiers(s *routing.Snapshot, profile routing.ProfileID) map[routing.LocationName]routing.Tier {
-	tiers := map[routing.LocationName]routing.Tier{}
-	limits := map[routing.ProfileID]routing.Tier{profile: routing.TierAvailable} // a nested profile is no better than the endpoint that nests it
-	for todo := []routing.ProfileID{profile}; len(todo) > 0; todo = todo[1:] {
-		for id, e := range g.Endpoints(todo[0]) {
-			tier := min(limits[todo[0]], s.EndpointTier(id))
-			if e.Home() != "" || e.Target.Kind != routing.TargetProfile {
-				tiers[e.Home()] = max(tiers[e.Home()], tier)
-				continue
-			}
-			child, _ := g.Structure.ProfileID(e.Target.Profile)
-			if limit, seen := limits[child]; !seen || tier > limit {
-				limits[child], todo = tier, append(todo, child)
-			}
-		}
-	}
-	return tiers
-}

@@ -89,13 +89,13 @@ func (l *Live) OutageOf(target healthprobe.TargetID) string {
 		return ""
 	}
 	profile, _ := l.Structure.Endpoint(m.Position)
-	return l.ProfileOverride(profile, l.HomeOf(m)).outage
+	return l.profileOverride(profile, l.HomeOf(m)).outage
 }
 
 // OutageStart returns when the running outage drill of a location began, or the zero time
 // if there is none.
 func (l *Live) OutageStart(location routing.LocationName) time.Time {
-	if l.DrillMode(location) != drill.Outage {
+	if l.drillModes[location] != drill.Outage {
 		return time.Time{}
 	}
 	e := l.Outcome.Effective[intent.Target{Object: intent.LocationObject(string(location)), Property: intent.DisableGateway}]

@@ -90,8 +90,8 @@ func (g *Generation) alternatives(o intent.Object) (others []intent.Object, rest
 	return others, true
 }
 
-// ProfileOverride returns a profile's own overrides in a location.
-func (f *Folding) ProfileOverride(profile routing.ProfileID, location routing.LocationName) ProfileOverride {
+// profileOverride returns a profile's own overrides in a location.
+func (f *Folding) profileOverride(profile routing.ProfileID, location routing.LocationName) ProfileOverride {
 	return f.overrides.profilesAt[location][profile]
 }
 
@@ -113,21 +113,6 @@ func (l *Live) HasLocationOverrides(profile routing.ProfileID) bool {
 	return false
 }
 
-// OffFor is like Off, but includes the overrides of one profile.
-func (l *Live) OffFor(profile routing.ProfileID, location routing.LocationName) bool {
-	return l.Off(location) || l.ProfileOverride(profile, location).Switch != routing.On
-}
-
-// DrillModeFor is like DrillMode, but includes the drills of one profile. Of two drills, it
-// returns the more severe mode.
-func (l *Live) DrillModeFor(profile routing.ProfileID, location routing.LocationName) drill.Mode {
-	whole, own := l.DrillMode(location), l.ProfileOverride(profile, location).Mode
-	if whole == drill.Outage || own == drill.Drain {
-		return cmp.Or(whole, own)
-	}
-	return cmp.Or(own, whole)
-}
-
 // OffSince returns when a location was taken out of service, by this node's clock.
 func (l *Live) OffSince(location routing.LocationName) time.Time {
 	e := l.Outcome.Effective[intent.Target{Object: ObjectOf("", location), Property: intent.DisableGateway}]
@@ -140,7 +125,7 @@ func (l *Live) OffSince(location routing.LocationName) time.Time {
 // OffSinceFor is like OffSince, but includes the overrides of one profile. If the whole location
 // is out of service, that time takes precedence.
 func (l *Live) OffSinceFor(profile routing.ProfileID, location routing.LocationName) time.Time {
-	if by := l.ProfileOverride(profile, location).By; by != nil && !l.Off(location) {
+	if by := l.profileOverride(profile, location).By; by != nil && !l.Assess(location).OutOfService() {
 		return l.Folded.Add(-by.Age)
 	}
 	return l.OffSince(location)

@@ -98,7 +98,7 @@ func (d *Runner) noteDetection(r *drillRun, l *current.Live, now time.Time) {
 // location is judged by its gateways if it has any, and otherwise like a profile, by its endpoints.
 func markedDown(l *current.Live, s *drill.Spec) bool {
 	if s.Profile == "" && len(l.Index.Gateways[s.Location]) > 0 {
-		return l.Snapshot.LocationStatus(s.Location) == routing.Degraded
+		return l.Assess(s.Location).Health == routing.Down
 	}
 	best := routing.TierOff
 	for _, target := range drilledTargets(l, s) {

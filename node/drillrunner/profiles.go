@@ -64,11 +64,11 @@ func conflicts(l *current.Live, s *drill.Spec) (blocking, displaced []drill.Spec
 
 // narrowPrecheck restricts the input of the precheck to the locations of a profile, and to its health there.
 func narrowPrecheck(in *drill.PrecheckInput, l *current.Live, id routing.ProfileID) {
-	tiers := l.LocationTiers(l.Snapshot, id)
-	in.MinEnabled, in.Elsewhere = min(in.MinEnabled, 1), tiers[""] == routing.TierAvailable
+	in.MinEnabled, in.Elsewhere = min(in.MinEnabled, 1), l.AssessFor(id, "").TakesClients()
 	for i := range in.Locations {
 		at := &in.Locations[i]
-		at.Enabled, at.Healthy, at.Drilled = tiers[at.Name] != routing.TierOff, tiers[at.Name] >= routing.TierDrill, l.DrillModeFor(id, at.Name) != ""
+		a := l.AssessFor(id, at.Name)
+		at.Enabled, at.Healthy, at.Drilled = a.Rank != routing.TierOff, a.Usable(), a.Drill != ""
 	}
 }
 
@@ -78,7 +78,7 @@ func yields(l *current.Live, s *drill.Spec) (why string, yields bool) {
 	if s.Profile == "" {
 		for i := range l.Service.Places {
 			if p := &l.Service.Places[i]; p.Declared {
-				locations = append(locations, drill.Member{Location: p.Name, Tier: l.LocationTier(routing.LocationID(i))})
+				locations = append(locations, drill.Member{Location: p.Name, Tier: l.Assess(p.Name).Rank})
 			}
 		}
 		return drill.Yields(s.Location, locations)
@@ -87,8 +87,8 @@ func yields(l *current.Live, s *drill.Spec) (why string, yields bool) {
 	if !known {
 		return "", false // this node's plan may be out of date
 	}
-	for location, tier := range l.LocationTiers(l.Snapshot, id) {
-		locations = append(locations, drill.Member{Location: location, Tier: tier})
+	for location, a := range l.AssessProfile(id) {
+		locations = append(locations, drill.Member{Location: location, Tier: a.Rank})
 	}
 	return drill.Yields(s.Location, locations)
 }

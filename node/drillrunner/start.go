@@ -208,10 +208,9 @@ func (d *Runner) locationState(
 	l *current.Live, id routing.LocationID, loads map[routing.LocationName]float64, gossip map[cluster.NodeID]cluster.Member,
 ) drill.LocationState {
 	name := l.Service.Places[id].Name
-	tier := l.LocationTier(id)
+	a := l.Assess(name)
 	out := drill.LocationState{
-		Name: name, Enabled: l.Snapshot.LocationState(id).Switch != routing.Off, Drilled: l.DrillMode(name) != "",
-		Healthy: tier == routing.TierAvailable || tier == routing.TierDrill,
+		Name: name, Enabled: !a.Disabled(), Drilled: a.Drill != "", Healthy: a.Usable(),
 	}
 	out.Load, out.LoadKnown = loads[name]
 	for _, r := range l.Service.Regions {

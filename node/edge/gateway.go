@@ -112,7 +112,7 @@ func (ed *Edge) ProfileCounts(name routing.ProfileName, detailed bool) gateway.P
 func (ed *Edge) countedProfile(host string) (name routing.ProfileName, overridden bool) {
 	if l := ed.opts.Live(); l != nil {
 		if id, known := l.ProfileOf(host); known {
-			return l.Service.Plan.Profiles[id].Name, l.ProfileOverride(id, ed.opts.Location).By != nil
+			return l.Service.Plan.Profiles[id].Name, l.HasProfileOverrides(ed.opts.Location) && l.AssessFor(id, ed.opts.Location).Moved != nil
 		}
 	}
 	return "", false
@@ -141,7 +141,7 @@ func (ed *Edge) FollowLocation(l *current.Live) {
 		return
 	}
 	here := ed.opts.Location
-	s := gateway.State{Off: l.Off(here) || ed.opts.Router.Unassigned(l.Generation)}
+	s := gateway.State{Off: l.Assess(here).OutOfService() || ed.opts.Router.Unassigned(l.Generation)}
 	if s.Off {
 		s.Since = l.OffSince(here)
 	}

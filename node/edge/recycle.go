@@ -44,7 +44,8 @@ func attractions(l *current.Live, here routing.LocationName) map[endpointKey]att
 		for j := range p.Endpoints {
 			e := &p.Endpoints[j]
 			a := attraction{method: p.Method, priority: e.Priority, weight: e.Weight, local: e.Home() == here, ttl: time.Duration(p.TTL) * time.Second}
-			if id, _ := l.Structure.EndpointID(p.Name, e.Name); l.Snapshot.EndpointTier(id) == routing.TierAvailable {
+			id, _ := l.Structure.EndpointID(p.Name, e.Name)
+			if own := l.AssessEndpoint(id); own.TakesClients() && own.Reason != current.ReasonDegraded {
 				state := l.Snapshot.EndpointState(id)
 				shed := max(state.Shed, state.Steered.Slots)
 				if at, known := l.Structure.LocationID(e.Home()); known {

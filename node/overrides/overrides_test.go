@@ -62,11 +62,11 @@ func TestOverrideIsAppliedAndSurvivesRestart(t *testing.T) {
 	o := open(t, f, nil)
 	dry := terms()
 	dry.DryRun = true
-	if c, err := o.Switch(t.Context(), disableLocation("westeurope"), dry); err != nil || c.Answers == nil || o.current.Load().Off("westeurope") {
+	if c, err := o.Switch(t.Context(), disableLocation("westeurope"), dry); err != nil || c.Answers == nil || o.current.Load().Assess("westeurope").OutOfService() {
 		t.Errorf("dry run: got %+v, %v, want a preview and no change", c, err)
 	}
 	c, err := o.Switch(t.Context(), disableLocation("westeurope"), terms())
-	if err != nil || !c.Reached || c.Durable != 1 || !o.current.Load().Off("westeurope") {
+	if err != nil || !c.Reached || c.Durable != 1 || !o.current.Load().Assess("westeurope").OutOfService() {
 		t.Fatalf("got %+v, %v, want the location disabled and saved", c, err)
 	}
 	if tracked, err := o.Change(t.Context(), c.ID, terms()); err != nil || tracked.Object != "location/westeurope" {

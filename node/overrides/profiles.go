@@ -73,15 +73,16 @@ func (o *Overrides) checkProfile(ctx context.Context, l, next *current.Live, c i
 		return nil
 	}
 	name, after := l.Service.Plan.Profiles[id].Name, next.SnapshotFrom(l, current.Changes{})
-	was, is := l.ProfileOverride(id, location).Switch, next.ProfileOverride(id, location).Switch
+	next.Snapshot = after
+	was, is := l.AssessFor(id, location), next.AssessFor(id, location)
 	switch tier := after.ProfileTier(id); {
-	case is > was && tier < min(l.Snapshot.ProfileTier(id), routing.TierDrill) && keepsLastLocation(l, c):
+	case is.Stricter(was) && tier < min(l.Snapshot.ProfileTier(id), routing.TierDrill) && keepsLastLocation(l, c):
 		return api.Errorf(api.Conflict, "%s is the last usable location of profile %s, because its other endpoints are disabled or down. "+
 			"Restore one of them first, or use --bypass %s with a reason", location, name, intent.BypassMinEnabled)
-	case is < was && l.LocationTiers(after, id)[location] == routing.TierDegraded && !slices.Contains(c.Bypass, RuleDegraded):
+	case was.Stricter(is) && is.LastResort() && !slices.Contains(c.Bypass, RuleDegraded):
 		return api.Errorf(api.Conflict, "profile %s is down in %s. If it is enabled, clients will be sent there whenever no other location is healthy. "+
 			"To enable it anyway, use --bypass %s with a reason", name, location, RuleDegraded)
-	case is > was && needsRelay(l, id, location) && !slices.Contains(c.Bypass, RuleRelay):
+	case is.Stricter(was) && needsRelay(l, id, location) && !slices.Contains(c.Bypass, RuleRelay):
 		return o.opts.CheckRelay(ctx, l, location)
 	}
 	return nil
@@ -95,7 +96,7 @@ func keepsLastLocation(l *current.Live, c intent.Command) bool {
 func needsRelay(l *current.Live, id routing.ProfileID, location routing.LocationName) bool {
 	for _, e := range l.Endpoints(l.Parts(id)...) {
 		if e.Target.Location == location {
-			return !l.OffFor(id, location)
+			return !l.AssessFor(id, location).OutOfService()
 		}
 	}
 	return false
@@ -111,17 +112,17 @@ func checkStranded(l *current.Live, c intent.Command) (notes []string, err error
 	location := routing.LocationName(c.Object.Name())
 	var stranded [routing.TierAvailable + 1][]string // by the best remaining tier
 	for _, id := range l.Service.Services {
-		tiers, name := l.LocationTiers(l.Snapshot, id), string(l.Service.Plan.Profiles[id].Name)
+		all, name := l.AssessProfile(id), string(l.Service.Plan.Profiles[id].Name)
 		rest, movedFrom := routing.TierOff, routing.LocationName("")
-		for other, tier := range tiers {
+		for other, a := range all {
 			if other != location {
-				rest = max(rest, tier)
+				rest = max(rest, a.Rank)
 			}
-			if l.ProfileOverride(id, other).Switch == routing.Off {
+			if a.DisabledAlone() {
 				movedFrom = max(movedFrom, other)
 			}
 		}
-		if rest >= tiers[location] {
+		if rest >= all[location].Rank {
 			continue
 		}
 		if rest == routing.TierOff && movedFrom != "" && !c.Drill && keepsLastLocation(l, c) {
@@ -153,7 +154,7 @@ func stillDisabled(l *current.Live, c intent.Command) (notes []string) {
 	if c.Drill || c.Text == current.True {
 		return nil
 	}
-	if _, location, ok := l.ProfileLocationOf(c.Object); ok && c.Property == intent.DisableLocation && l.Off(location) {
+	if _, location, ok := l.ProfileLocationOf(c.Object); ok && c.Property == intent.DisableLocation && l.Assess(location).OutOfService() {
 		return []string{fmt.Sprintf("%s stays out of service, because it is disabled for all profiles", location)}
 	}
 	if c.Property != intent.DisableGateway {
@@ -161,7 +162,7 @@ func stillDisabled(l *current.Live, c intent.Command) (notes []string) {
 	}
 	var names []string
 	for _, id := range l.Service.Services {
-		if l.ProfileOverride(id, routing.LocationName(c.Object.Name())).Switch == routing.Off {
+		if l.AssessFor(id, routing.LocationName(c.Object.Name())).DisabledAlone() {
 			names = append(names, string(l.Service.Plan.Profiles[id].Name))
 		}
 	}

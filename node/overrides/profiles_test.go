@@ -81,7 +81,7 @@ func TestConcurrentOverridesKeepALocation(t *testing.T) {
 	}
 	pay, _ := l.Structure.ProfileID("pay")
 	if n := testing.AllocsPerRun(10, func() {
-		if !l.OffFor(pay, "westeurope") || l.HasProfileOverrides("westus2") || l.DrillModeFor(pay, "westeurope") != "" || l.OffSinceFor(pay, "westeurope").IsZero() {
+		if !l.AssessFor(pay, "westeurope").OutOfService() || l.HasProfileOverrides("westus2") || l.AssessFor(pay, "westeurope").Drill != "" || l.OffSinceFor(pay, "westeurope").IsZero() {
 			t.Error("the request path does not see the same overrides")
 		}
 	}); n > 0 {

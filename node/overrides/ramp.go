@@ -60,7 +60,7 @@ func (o *Overrides) lacking(f intent.Feature) (names []string) {
 // outOfService reports whether a location, or a profile in a location, is disabled or drilled.
 func outOfService(l *current.Live, object intent.Object) bool {
 	if id, location, ok := l.ProfileLocationOf(object); ok {
-		return l.OffFor(id, location)
+		return l.AssessFor(id, location).OutOfService()
 	}
-	return l.Off(routing.LocationName(object.Name()))
+	return l.Assess(routing.LocationName(object.Name())).OutOfService()
 }

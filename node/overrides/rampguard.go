@@ -76,7 +76,7 @@ func rampFaults(l *current.Live, d *steering.Decisions, object intent.Object) (r
 	healthy, down := false, false
 	for _, id := range profiles {
 		name := l.Service.Plan.Profiles[id].Name
-		move, tier := d.Profiles[name].Moves[at], l.LocationTiers(l.Snapshot, id)[at]
+		move, tier := d.Profiles[name].Moves[at], l.AssessFor(id, at).Rank
 		healthy, down = healthy || tier > routing.TierDegraded, down || tier == routing.TierDegraded
 		switch {
 		case tier == routing.TierDegraded:

@@ -66,7 +66,7 @@ func (o *Overrides) checkLocation(ctx context.Context, l, next *current.Live, c 
 		return err
 	}
 	is := next.Location(at)
-	was, off := l.Off(name), is.Switch != routing.On
+	was, off := l.Assess(name).OutOfService(), is.Switch != routing.On
 	if was && !off && !c.Drill && l.Structure.StatusWith(name, is.Gateways) == routing.Degraded && !slices.Contains(c.Bypass, RuleDegraded) {
 		return api.Errorf(api.Conflict, "the gateways of %s are down. If it is enabled, clients will be sent there whenever no other location is healthy. To enable it anyway, use --bypass %s with a reason", name, RuleDegraded)
 	}

@@ -194,7 +194,7 @@ func describe(r intent.Node, l *current.Live) *node {
 	if l == nil {
 		return n
 	}
-	n.disabled = l.Off(n.location) || l.LossDrill(n.location)
+	n.disabled = l.Assess(n.location).Withheld()
 	for _, g := range l.Index.Gateways[n.location] {
 		if g.Name == n.name || slices.Contains(g.Nodes, n.name) {
 			if n.down = l.Health(g.Target) == routing.Down; !n.down {

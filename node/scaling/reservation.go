@@ -151,8 +151,8 @@ func (s *Scaler) applyHold(l *current.Live, f *evaluation, v *reservation) {
 }
 
 func anyDown(l *current.Live) bool {
-	for id := range routing.LocationID(len(l.Service.Regions)) {
-		if l.LocationTier(id) == routing.TierDegraded {
+	for i := range l.Service.Regions {
+		if l.Assess(l.Service.Regions[i].Name).LastResort() {
 			return true
 		}
 	}

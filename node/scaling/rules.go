@@ -65,7 +65,7 @@ func suspendReason(l *current.Live, a *configs.Autoscale, here routing.LocationN
 		return "the acting node may be isolated, because it cannot reach some nodes in its location, nor most other locations"
 	case a.Disabled:
 		return "the autoscale setting is disabled"
-	case l.Off(here), l.LossDrill(here):
+	case l.Assess(here).Withheld():
 		return "the location is disabled, and keeps its units for the clients that will return"
 	case current.Frozen(l.Outcome):
 		return "a freeze is active, which also pauses autoscaling"

@@ -24,7 +24,7 @@ func (s *Scaler) Watch(now time.Time) {
 	if l == nil {
 		return
 	}
-	if l.Off(s.opts.Location) || l.LossDrill(s.opts.Location) {
+	if l.Assess(s.opts.Location).Withheld() {
 		s.mu.Lock()
 		s.disabledAt = now
 		s.mu.Unlock()

@@ -213,8 +213,8 @@ func (o *owner) sites(l *current.Live, gateways []gatewayNode, now time.Time) ma
 
 // available lists the healthy, enabled locations of a profile.
 func available(l *current.Live, id routing.ProfileID) (out []routing.LocationName) {
-	for at, tier := range l.LocationTiers(l.Snapshot, id) {
-		if at != "" && tier == routing.TierAvailable {
+	for at, a := range l.AssessProfile(id) {
+		if at != "" && a.TakesClients() {
 			out = append(out, at)
 		}
 	}

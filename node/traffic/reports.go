@@ -100,7 +100,7 @@ func (s *Service) ReportLoad(profile, location string, values api.LoadReport) (a
 	if err != nil {
 		return api.AcceptedLoad{}, err
 	}
-	if _, used := l.LocationTiers(l.Snapshot, id)[at]; !used || at == "" {
+	if _, used := l.AssessProfile(id)[at]; !used || at == "" {
 		return api.AcceptedLoad{}, api.Errorf(api.NotFound, "profile %q has no endpoint with location %q", profile, location)
 	}
 	r := withLoad(steering.Report(values), l, at, len(serversOf(l, id)[at]))

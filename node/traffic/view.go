@@ -86,7 +86,7 @@ func (s *Service) describe(_ context.Context, from cluster.NodeID, profile strin
 	for _, id := range ids {
 		name := l.Service.Plan.Profiles[id].Name
 		decided := decisionsOf(l, d, name)
-		for _, at := range slices.Sorted(maps.Keys(l.LocationTiers(l.Snapshot, id))) {
+		for _, at := range slices.Sorted(maps.Keys(l.AssessProfile(id))) {
 			if at != "" {
 				t := withMeasurement(decided[at], measured[steering.Target{Profile: name, Location: at}], d.Locations[at])
 				out.Services = append(out.Services, api.SteeredService{Profile: string(name), Location: string(at), Mode: l.SteeringMode(id).String(), ServiceTraffic: t})

@@ -42,7 +42,7 @@ func (l liveView) diversions() []api.Problem {
 // isDisabled reports whether a location or an endpoint is disabled completely.
 func (l liveView) isDisabled(o intent.Object) bool {
 	if o.Kind() == "location" {
-		return l.SwitchedOff(routing.LocationName(o.Name()))
+		return l.Assess(routing.LocationName(o.Name())).Disabled()
 	}
 	id, known := l.EndpointOf(o.Name())
 	return known && l.Snapshot.EndpointState(id).Switch == routing.Off

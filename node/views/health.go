@@ -102,7 +102,7 @@ func showProbe(r *healthprobe.Result) api.Probe {
 func (l liveView) downAddresses() (out []api.Problem) {
 	for id, d := range l.Statuses {
 		m := l.Index.Monitor[id]
-		if m == nil || len(d.DownAddresses) == 0 || l.Health(id) != routing.Up || l.SwitchedOff(m.Location) {
+		if m == nil || len(d.DownAddresses) == 0 || l.Health(id) != routing.Up || l.Assess(m.Location).Disabled() {
 			continue
 		}
 		var addresses []string

@@ -146,7 +146,7 @@ func (l liveView) locationStatus(out *api.Location, s routing.Switch) (status, w
 	}
 	why = fmt.Sprintf("%d of %d gateway addresses are up%s%s", up, all, l.minHealthyNote(out.ID), warming)
 	if slices.Contains(l.Service.TargetsOnly, routing.LocationName(out.ID)) {
-		why = "it has no gateways, so its health is that of its healthiest endpoint"
+		why = "it has no gateways, so its health is that of the healthiest endpoint that is checked"
 	}
 	if left := len(out.Gateways) - all - behind; left > 0 {
 		why += fmt.Sprintf("; %s stopping, stopped or not ready", api.Counted(left, "other is", "others are"))
@@ -164,16 +164,5 @@ func (l liveView) locationStatus(out *api.Location, s routing.Switch) (status, w
 	case routing.Drill:
 		return routing.Disabled.String(), "disabled by a drill that was started by " + who + "; " + why
 	}
-	return l.locationHealth(routing.LocationName(out.ID)).String(), why
-}
-
-// locationHealth returns the status of a location's gateways, or of its endpoints if it needs no gateways.
-func (l liveView) locationHealth(name routing.LocationName) routing.Status {
-	if !slices.Contains(l.Service.TargetsOnly, name) {
-		return l.Snapshot.LocationStatus(name)
-	}
-	if id, _ := l.Structure.LocationID(name); l.LocationTier(id) == routing.TierDegraded {
-		return routing.Degraded
-	}
-	return routing.Online
+	return l.Assess(routing.LocationName(out.ID)).Status().String(), why
 }

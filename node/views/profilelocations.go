@@ -31,7 +31,7 @@ func (vw *Views) profileSettings(l *current.Live, location routing.LocationName)
 func (l liveView) movedProfiles(add problems.Add) {
 	for t, e := range l.Outcome.Effective {
 		id, location, ok := l.ProfileLocationOf(t.Object)
-		if !ok || !t.Property.Off(e.Text) || !l.OffFor(id, location) && l.reportReturn(add, e.By) {
+		if !ok || !t.Property.Off(e.Text) || !l.AssessFor(id, location).OutOfService() && l.reportReturn(add, e.By) {
 			continue
 		}
 		code := "switched_off"
@@ -61,7 +61,7 @@ func (l liveView) noteMoves(profile routing.ProfileID, trace *routing.Trace) {
 	for _, id := range l.Tree(profile) {
 		for _, e := range l.Endpoints(id) {
 			l.noteWarmUp(id, e.Home(), trace)
-			if by := l.ProfileOverride(id, e.Home()).By; by != nil {
+			if by := l.AssessFor(id, e.Home()).Moved; by != nil {
 				addNote(trace, l.describeMove(by))
 			}
 		}

@@ -121,10 +121,10 @@ func (l liveView) endpoint(profile routing.ProfileID, i int) api.Endpoint {
 		out.HealthTargets = append(out.HealthTargets, string(t))
 	}
 	out.Why = l.whyEndpoint(&out, id, e) + l.outageDrillNote(l.TargetsOf(profile, i)...)
-	if own := l.ProfileOverride(profile, e.Home()); own.Switch != routing.On && l.EndpointSwitch(id) == routing.On && !l.Off(e.Home()) {
-		out.Why = l.describeMove(own.By)
-	} else if own.By != nil {
-		out.Why += "; " + l.describeMove(own.By)
+	if own := l.AssessFor(profile, e.Home()); own.MovedOut() && l.EndpointSwitch(id) == routing.On && !l.Assess(e.Home()).OutOfService() {
+		out.Why = l.describeMove(own.Moved)
+	} else if own.Moved != nil {
+		out.Why += "; " + l.describeMove(own.Moved)
 	}
 	return out
 }

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"meridian/admin/api"
-	"meridian/configs"
 	"meridian/node/current"
 	"meridian/routing"
 )
@@ -13,37 +12,12 @@ import (
 // maxServices limits the rows of the grid in a status.
 const maxServices = 1000
 
-// serviceState is the state of a service in a location. Greater values need more attention.
-type serviceState uint8
-
-const (
-	serviceUp serviceState = iota
-	serviceChecking
-	serviceDraining
-	serviceDisabled
-	serviceDrill
-	serviceDegraded // some of its endpoints there are down
-	serviceDown
-)
-
-func (s serviceState) String() string {
-	return [...]string{"up", "checking", "draining", "disabled", "drill", "degraded", "down"}[s]
-}
-
-// with combines the states of two endpoints in one location. Disabled ones do not count.
-func (s serviceState) with(o serviceState) serviceState {
-	switch {
-	case s == o, o == serviceDisabled:
-		return s
-	case s == serviceDisabled:
-		return o
-	}
-	return min(max(s, o), serviceDegraded)
-}
+// reasons holds the state of a service in each location.
+type reasons = map[routing.LocationName]current.Reason
 
 // services returns the grid of services by location.
 func (l liveView) services() (out []api.ServiceStatus) {
-	worst, known := map[string]serviceState{}, map[routing.ProfileID]map[routing.LocationName]serviceState{}
+	worst, known := map[string]current.Reason{}, map[routing.ProfileID]reasons{}
 	for _, id := range l.Service.Services {
 		name := l.Service.Plan.Profiles[id].Name
 		row := api.ServiceStatus{Profile: string(name), Host: l.Service.HostOf(name), Locations: map[string]string{}}
@@ -66,7 +40,7 @@ func (vw *Views) withSteering(l *current.Live, grid []api.ServiceStatus) (out []
 		row.Steering = vw.o.Steering.Labels(l, routing.ProfileName(row.Profile))
 		notable := len(row.Steering) > 0
 		for _, state := range row.Locations {
-			notable = notable || state != serviceUp.String()
+			notable = notable || state != current.ReasonUp.String() && state != current.ReasonUnchecked.String()
 		}
 		if notable {
 			out = append(out, row)
@@ -79,16 +53,16 @@ func (vw *Views) withSteering(l *current.Live, grid []api.ServiceStatus) (out []
 
 // serviceStates returns the state of a profile in each of its locations. known caches those
 // of nested profiles.
-func (l liveView) serviceStates(profile routing.ProfileID, known map[routing.ProfileID]map[routing.LocationName]serviceState) map[routing.LocationName]serviceState {
-	states := map[routing.LocationName]serviceState{}
-	add := func(location routing.LocationName, s serviceState) {
+func (l liveView) serviceStates(profile routing.ProfileID, known map[routing.ProfileID]reasons) reasons {
+	states := reasons{}
+	add := func(location routing.LocationName, s current.Reason) {
 		if other, seen := states[location]; seen {
-			s = s.with(other)
+			s = s.With(other)
 		}
 		states[location] = s
 	}
 	for id, e := range l.Endpoints(profile) {
-		state := l.endpointState(id, e.Home())
+		state := l.AssessEndpoint(id).Reason
 		if at := cmp.Or(e.Home(), e.Location); l.Declares(at) {
 			add(at, state)
 		} else if child, nested := l.Structure.ProfileID(e.Target.Profile); nested {
@@ -96,7 +70,7 @@ func (l liveView) serviceStates(profile routing.ProfileID, known map[routing.Pro
 				known[child] = l.serviceStates(child, known)
 			}
 			for location, s := range known[child] {
-				if state == serviceDisabled {
+				if state == current.ReasonDisabled {
 					s = state
 				}
 				add(location, s)
@@ -104,27 +78,6 @@ func (l liveView) serviceStates(profile routing.ProfileID, known map[routing.Pro
 		}
 	}
 	return states
-}
-
-func (l liveView) endpointState(id routing.EndpointID, home routing.LocationName) serviceState {
-	own := l.Snapshot.EndpointState(id)
-	var location routing.LocationState
-	if at, known := l.Structure.LocationID(home); known {
-		location = l.Snapshot.LocationState(at)
-	}
-	switch status, sw := l.Snapshot.EndpointStatus(id), max(own.Switch, location.Switch); {
-	case sw == routing.Off, status == routing.Inactive:
-		return serviceDisabled
-	case sw == routing.Drill, location.InDrill, own.InDrill:
-		return serviceDrill
-	case l.Snapshot.EndpointTier(id) <= routing.TierDegraded:
-		return serviceDown
-	case max(own.Shed, location.Shed) > 0:
-		return serviceDraining
-	case status == routing.CheckingEndpoint:
-		return serviceChecking
-	}
-	return serviceUp
 }
 
 // anyServiceUp reports whether a service passes its own check of a location's gateways. If
@@ -136,10 +89,4 @@ func (l liveView) anyServiceUp(location routing.LocationName) bool {
 		}
 	}
 	return false
-}
-
-// repeatsGateway reports whether a service's target is down only because its gateway is, which
-// is reported once for all services.
-func (l liveView) repeatsGateway(m *configs.Monitor, lost []routing.LocationName) bool {
-	return l.Health(m.Refines) == routing.Down && (m.Service != "" || l.Off(m.Location) || l.LossDrill(m.Location) || slices.Contains(lost, m.Location))
 }

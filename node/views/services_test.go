@@ -29,7 +29,7 @@ profiles:
 	}
 	statuses["pay/us"+us] = down
 	l = liveView{servingDocument(t, document, statuses)}
-	if lost := l.lost(); !slices.Contains(lost, "westus2") || !l.repeatsGateway(l.Index.Monitor["pay/us"+us], lost) {
+	if lost := l.lost(); !slices.Contains(lost, "westus2") || !l.ExplainsFailure(l.Index.Monitor["pay/us"+us], true) {
 		t.Errorf("got lost locations %v, want westus2 as the only cause", lost)
 	}
 }

@@ -276,11 +276,8 @@ func (l liveView) count(out *api.Status) {
 		if !l.Service.Places[i].Declared {
 			continue
 		}
-		tier := routing.TierAvailable
-		if s := l.locationHealth(l.Service.Places[i].Name); s == routing.Degraded || s == routing.Stopped {
-			tier = routing.TierDegraded
-		}
-		tally(&out.Locations, tier, l.Snapshot.LocationState(routing.LocationID(i)).Switch == routing.Off)
+		a := l.Assess(l.Service.Places[i].Name)
+		tally(&out.Locations, a.Rank, a.Disabled())
 	}
 	for id := range l.Index.Monitor {
 		if h := l.Health(id); !h.Judged() {
@@ -316,14 +313,14 @@ func (l liveView) problems() []api.Problem {
 	add := problems.Collect(&out)
 	gateways, lost := l.gateways(), l.lost()
 	for id, m := range l.Index.Monitor {
-		if l.Health(id) != routing.Down || l.repeatsGateway(m, lost) {
+		if l.Health(id) != routing.Down || l.ExplainsFailure(m, slices.Contains(lost, m.Location)) {
 			continue
 		}
 		severity := "warning"
 		// It is only information if no clients are sent there. During a drill, a gateway fails
 		// the probes of endpoints that have its address, but not its own probes, because the
 		// drill may have to yield and use it again.
-		if l.SwitchedOff(m.Location) || m.Location == "" && l.Off(gateways[m.Addr].location) || l.Leaving(m.Gateway) {
+		if l.Assess(m.Location).Disabled() || m.Location == "" && l.Assess(gateways[m.Addr].location).OutOfService() || l.Leaving(m.Gateway) {
 			severity = "info"
 		}
 		drill := l.outageDrillNote(id)
@@ -352,7 +349,7 @@ const locationLost = "location_lost"
 // cause.
 func (l liveView) lost() (out []routing.LocationName) {
 	for name := range l.Index.Gateways {
-		if l.allGatewaysDown(name) && !l.Off(name) && !l.anyServiceUp(name) && l.outageDrillOf(l.TargetsOfGateways(name)...) == "" {
+		if l.allGatewaysDown(name) && !l.Assess(name).OutOfService() && !l.anyServiceUp(name) && l.outageDrillOf(l.TargetsOfGateways(name)...) == "" {
 			out = append(out, name)
 		}
 	}

@@ -71,7 +71,7 @@ func (l liveView) failureIsRedundant(p *routing.Profile) bool {
 			return true
 		}
 	}
-	return l.SwitchedOff(t.Location)
+	return l.Assess(t.Location).Disabled()
 }
 
 // groupProblems returns the problems of the profiles that share a cause.
@@ -123,7 +123,7 @@ func (r *remedySearch) search(id routing.ProfileID, depth int) {
 		up := func(t healthprobe.TargetID) bool { return r.Health(t) == routing.Up }
 		lives := slices.ContainsFunc(r.TargetsOf(id, i), up)
 		switch {
-		case r.SwitchedOff(at):
+		case r.Assess(at).Disabled():
 			for _, gw := range r.Index.Gateways[at] { // a disabled gateway fails the probes of endpoints, so check its own probes
 				lives = lives || up(gw.Target)
 			}

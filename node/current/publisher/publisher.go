@@ -267,6 +267,7 @@ func (p *Publisher) swap(base, next *current.Live) bool {
 		return false
 	}
 	next.View = view
+	next.CacheAssessments()
 	p.hooks.Prepare(next.Outcome)
 	p.hooks.Swap(p.servedView(view))
 	p.current.Store(next)
@@ -496,7 +497,7 @@ func (p *Publisher) Serving() (*current.Live, error) {
 func (p *Publisher) drilledVoter() routing.LocationName {
 	if l := p.current.Load(); l != nil && len(p.voters) > 1 {
 		for _, location := range p.voters {
-			if l.DrillMode(location) == drill.Outage {
+			if l.Assess(location).Drill == drill.Outage {
 				return location
 			}
 		}

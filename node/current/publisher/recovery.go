@@ -54,13 +54,13 @@ func (r *recoveries) observe(prev, next *current.Live) (found bool) {
 		if !existed || p.Steering != routing.SteeringApply || !next.Steerable(id) {
 			continue
 		}
-		was, is := prev.LocationTiers(prev.Snapshot, old), next.LocationTiers(next.Snapshot, id)
+		was, is := prev.AssessProfile(old), next.AssessProfile(id)
 		covered := slices.ContainsFunc(slices.Collect(maps.Keys(is)), func(at routing.LocationName) bool {
 			_, cold := r.recent[steering.Target{Profile: p.Name, Location: at}]
-			return min(was[at], is[at]) == routing.TierAvailable && !cold && !divertsClients(next, id, at)
+			return was[at].TakesClients() && is[at].TakesClients() && !cold && !divertsClients(next, id, at)
 		})
 		for at := range is {
-			if at != "" && was[at] == routing.TierDegraded && is[at] == routing.TierAvailable {
+			if at != "" && was[at].LastResort() && is[at].TakesClients() {
 				r.recent[steering.Target{Profile: p.Name, Location: at}] = recovery{ramp: warmUpOf(next, p, at), since: next.Folded, warms: covered}
 				found = true
 			}

@@ -15,8 +15,8 @@ func backendLocations(l *current.Live, here routing.LocationName) backend.Locati
 	out := backend.Locations{Avoided: map[string]bool{}, Lost: map[string]bool{}}
 	for i := range l.Service.Regions {
 		name := l.Service.Regions[i].Name
-		out.Avoided[string(name)] = (l.Off(name) || l.Canary(name)) && name != here
-		out.Lost[string(name)] = l.LossDrill(name)
+		out.Avoided[string(name)] = (l.Assess(name).OutOfService() || l.Canary(name)) && name != here
+		out.Lost[string(name)] = l.Assess(name).Lost()
 	}
 	return out
 }

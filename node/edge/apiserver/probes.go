@@ -122,7 +122,7 @@ func (s *Server) failingBackends(l *current.Live) (out []api.Problem) {
 func isDisabled(l *current.Live, name string) bool {
 	status := intent.Target{Object: intent.BackendObject(strings.ToLower(name)), Property: intent.BackendStatus}
 	return l.Outcome.At(status).Text == current.Disabled || slices.ContainsFunc(l.Service.Backends, func(b backend.Backend) bool {
-		return b.Name == name && l.Off(routing.LocationName(b.Region))
+		return b.Name == name && l.Assess(routing.LocationName(b.Region)).OutOfService()
 	})
 }
 

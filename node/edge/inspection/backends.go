@@ -56,7 +56,7 @@ func (in *Inspector) showBackend(l *current.Live, b *backend.Backend, seen []map
 		Name: b.Name, URL: b.URL.Redacted(), Region: b.Region, Rule: RuleText(b.Breaker),
 		Settings:      in.opts.Settings(l, object, intent.BackendStatus, intent.Breaker),
 		Disabled:      l.Outcome.At(intent.Target{Object: object, Property: intent.BackendStatus}).Text == current.Disabled,
-		LocationState: locationStateOf(l, b),
+		LocationState: l.Assess(routing.LocationName(b.Region)).Withholding(),
 	}
 	for i := range l.Service.Pools {
 		for _, m := range l.Service.Pools[i].Members {
@@ -145,15 +145,4 @@ func showAddressProbe(v *healthprobe.Verdict, addr netip.Addr) *api.BackendProbe
 		}
 	}
 	return nil
-}
-
-// locationStateOf returns the value of api.Backend.LocationState for a backend.
-func locationStateOf(l *current.Live, b *backend.Backend) string {
-	switch name := routing.LocationName(b.Region); {
-	case l.LossDrill(name):
-		return "lost"
-	case l.Off(name):
-		return "disabled"
-	}
-	return ""
 }

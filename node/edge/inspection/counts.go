@@ -101,7 +101,7 @@ const shownNetworks = 20
 // location it also queries all other gateways and decides whether the location is safe
 // to stop.
 func (in *Inspector) ArrivalsOf(ctx context.Context, l *current.Live, name routing.LocationName) *api.Arrivals {
-	off, since := l.Off(name), l.OffSince(name)
+	off, since := l.Assess(name).OutOfService(), l.OffSince(name)
 	reports := in.fetchCounts(ctx, name, off)
 	out := sumArrivals(l, name, reports)
 	check := newStopCheck(l, name, reports, since, time.Now(), in.opts.QuietPeriod)
@@ -114,7 +114,7 @@ func (in *Inspector) ArrivalsOf(ctx context.Context, l *current.Live, name routi
 		return out
 	}
 	out.OffSince, out.Mode = api.Instant(since), "relay"
-	if l.LossDrill(name) {
+	if l.Assess(name).Lost() {
 		out.Mode = "refuse"
 	}
 	out.SafeToStop, out.Text = check.result()

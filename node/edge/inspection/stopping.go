@@ -213,5 +213,5 @@ func (in *Inspector) Drained(ctx context.Context, l *current.Live, name routing.
 	c := &stopCheck{location: name, now: time.Now(), quietPeriod: in.opts.QuietPeriod}
 	c.addAll(reports, l.OffSince(name))
 	safe, _ := c.result()
-	return safe && l.Off(name)
+	return safe && l.Assess(name).OutOfService()
 }

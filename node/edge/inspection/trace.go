@@ -175,10 +175,10 @@ func (in *Inspector) traceRelay(ctx context.Context, o traceRequest, host string
 // disabledFor names the profile of a host, if this location is out of service only for that one.
 func (in *Inspector) disabledFor(host string) string {
 	l, err := in.opts.Serving()
-	if err != nil || l.Off(in.opts.Location) {
+	if err != nil || l.Assess(in.opts.Location).OutOfService() {
 		return ""
 	}
-	if id, ok := l.ProfileOf(host); ok && l.ProfileOverride(id, in.opts.Location).By != nil {
+	if id, ok := l.ProfileOf(host); ok && l.AssessFor(id, in.opts.Location).Moved != nil {
 		return " for profile " + string(l.Service.Plan.Profiles[id].Name)
 	}
 	return ""

@@ -33,10 +33,10 @@ func (rt *Router) route(host string, client netip.Addr) gateway.Route {
 	if l.DirectHost(host, here) {
 		return rt.arriveDirect(here, client)
 	}
-	off, mode := l.Off(here), l.DrillMode(here)
+	off, mode := l.Assess(here).OutOfService(), l.Assess(here).Drill
 	if l.HasProfileOverrides(here) || l.Structure.HasResidency() {
 		if profile, ok := l.ProfileOf(host); ok {
-			off, mode = l.OffFor(profile, here) || l.Snapshot.Closed(l.Snapshot.Boundary(profile, client, here)), l.DrillModeFor(profile, here)
+			off, mode = l.AssessFor(profile, here).OutOfService() || l.Snapshot.Closed(l.Snapshot.Boundary(profile, client, here)), l.AssessFor(profile, here).Drill
 		}
 	}
 	if mode == drill.Outage { // whether or not DNS still sends clients here
@@ -92,7 +92,7 @@ func (rt *Router) routeElsewhere(l *current.Live, host string, client netip.Addr
 	switch {
 	case out.Location == here && (!rt.handsOver() || len(nodes) == 0): // no other location is up
 		out.Here, out.Late = true, false
-	case simulatesLoss(l.DrillModeFor(profile, here)):
+	case l.AssessFor(profile, here).Lost():
 		out.Refuse, out.Reason = true, gateway.ReasonDrillLoss
 	case rt.opts.Leaving():
 		out.Nodes, out.Why = nodes, gateway.RelayStopping

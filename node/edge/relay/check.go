@@ -33,7 +33,7 @@ func (c Check) Relayable(ctx context.Context, l *current.Live, off routing.Locat
 		return nil
 	}
 	relays := slices.DeleteFunc(c.Others(), func(r members.Registration) bool {
-		return r.Place == off || !r.Has(intent.RoleGateway) || l.Off(r.Place)
+		return r.Place == off || !r.Has(intent.RoleGateway) || l.Assess(r.Place).OutOfService()
 	})
 	if len(relays) == 0 || c.HasGateway && c.Location != off { // or this node can serve them itself
 		return nil

@@ -9,7 +9,6 @@ import (
 	"meridian/configs"
 	"meridian/gateway"
 	"meridian/gateway/record"
-	"meridian/internal/drill"
 	"meridian/node/current"
 	"meridian/routing"
 )
@@ -54,7 +53,7 @@ func (rt *Router) failoverLocations(l *current.Live, profile routing.ProfileID, 
 		return all
 	case why == gateway.RelayNoBackend: // the other gateways here probably have the same problem
 		return append(slices.Delete(all, i, i+1), here)
-	case why == gateway.RelayGatewayDown && l.Snapshot.LocationStatus(rt.opts.Location) == routing.Degraded: // the profile ignores the health status
+	case why == gateway.RelayGatewayDown && l.Assess(rt.opts.Location).Health == routing.Down: // the profile ignores the health status
 		return nil
 	}
 	return slices.Insert(slices.Delete(all, i, i+1), 0, here)
@@ -74,7 +73,7 @@ func othersConfine(l *current.Live, assumed routing.ProfileID) bool {
 
 // servingPeers lists the other gateways of a location that are healthy and pass canServe.
 func (rt *Router) servingPeers(l *current.Live, profile routing.ProfileID, location routing.LocationName, canServe record.CanServe) (out []gateway.Peer) {
-	if l.OffFor(profile, location) || l.DrillModeFor(profile, location) == drill.Outage {
+	if !l.AssessFor(profile, location).TakesRelays() {
 		return nil
 	}
 	unusable := rt.peerBackends()

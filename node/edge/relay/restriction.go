@@ -6,7 +6,6 @@ import (
 	"net/netip"
 
 	"meridian/gateway/record"
-	"meridian/internal/drill"
 	"meridian/node/current"
 	"meridian/routing"
 )
@@ -62,13 +61,13 @@ func isDerived(l *current.Live, profile routing.ProfileID) bool {
 // disabled location only if it has nowhere else to go.
 func (r *restriction) Access(region, host string) record.Access {
 	at := cmp.Or(routing.LocationName(region), r.here)
-	switch own := r.live.ProfileOverride(r.profile, at); {
+	switch own := r.live.AssessFor(r.profile, at); {
 	case !r.boundary.Allows(at), r.mayResolveOutside(host):
 		return record.Outside
 	case at == r.here:
-	case simulatesLoss(own.Mode):
+	case own.Lost():
 		return record.Lost
-	case own.Switch != routing.On:
+	case own.MovedOut():
 		return record.Avoided
 	}
 	return record.Allowed
@@ -83,8 +82,6 @@ func (r *restriction) mayResolveOutside(host string) bool {
 	profile, ours := r.live.Service.ProfileResolving(host)
 	return ours && !r.live.Structure.StaysWithin(r.boundary, profile, r.here)
 }
-
-func simulatesLoss(m drill.Mode) bool { return m == drill.Loss || m == drill.Outage }
 
 // DescribeBoundary describes the boundary in a result of Restrict, or returns "" if there is none.
 func DescribeBoundary(of record.Restriction) string {

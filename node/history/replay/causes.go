@@ -58,7 +58,7 @@ func (g *group) addEndpointCauses(l *current.Live, root, profile routing.Profile
 		intent.EndpointObject(string(p.Name), string(e.Name)),
 		intent.ProfileLocationObject(string(p.Name), home), intent.ProfileLocationObject(string(profiles[root].Name), home),
 	}
-	g.addCauseIf(state.Switch == routing.Off || state.Shed > 0 && !state.InDrill, override(own...))
+	g.addCauseIf(state.HasOverride(), override(own...))
 	g.addCauseIf(state.InDrill, drill(home, string(profiles[root].Name)))
 	g.addCauseIf(state.Steered.Slots > 0, cause{
 		kinds:    []string{"location_avoided", "location_returning", "load_shifted", "over_capacity", "no_room", "steering_ended"},
@@ -67,14 +67,15 @@ func (g *group) addEndpointCauses(l *current.Live, root, profile routing.Profile
 	targets := l.TargetsOf(profile, i)
 	if at, known := l.Structure.LocationID(e.Home()); known {
 		state := l.Snapshot.LocationState(at)
-		g.addCauseIf(state.Switch == routing.Off || state.Shed > 0 && !state.InDrill, override(location))
+		g.addCauseIf(state.HasOverride(), override(location))
 		g.addCauseIf(state.InDrill, drill(home, ""))
 		if e.OwnHealth {
 			targets = slices.Concat(targets, l.TargetsOfGateways(e.Home()))
 		}
 	}
+	failing := l.Snapshot.EndpointStatus(id) == routing.Degraded || l.AssessEndpoint(id).Reason == current.ReasonDegraded
 	for _, target := range targets {
-		g.addCauseIf(l.Snapshot.EndpointStatus(id) == routing.Degraded, cause{
+		g.addCauseIf(failing, cause{
 			kinds: []string{"target_up", "target_down", "switched"}, subjects: []intent.Object{intent.TargetObject(string(target))},
 		})
 	}

@@ -47,7 +47,7 @@ func targetsOf(l *current.Live, registered []configs.Gateway) (out []target) {
 	for i := range l.Service.Regions {
 		r := &l.Service.Regions[i]
 		id, known := l.Structure.LocationID(r.Name)
-		if !known || l.LocationTier(id) != routing.TierAvailable || l.LossDrill(r.Name) {
+		if !known || !l.Assess(r.Name).Steady() {
 			continue
 		}
 		if t, ok := targetAt(l.Service, r.Name, l.Snapshot.LocationState(id).Gateways, ours); ok {

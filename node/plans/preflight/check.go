@@ -144,7 +144,7 @@ func (c *Checker) gateways() []members.Registration {
 
 // inService reports whether a location is neither disabled nor down. l may be nil.
 func inService(l *current.Live, name routing.LocationName) bool {
-	return l == nil || !l.Off(name) && l.Snapshot.LocationStatus(name) != routing.Degraded
+	return l == nil || l.Assess(name).Working()
 }
 
 func (c *Checker) serve(ctx context.Context, _ cluster.NodeID, r request) (response, error) {

@@ -30,7 +30,7 @@ type meter struct {
 }
 
 type profileState struct {
-	tiers   map[routing.LocationName]routing.Tier
+	tiers   map[routing.LocationName]current.Assessment
 	settled time.Time // when clients will have followed the last change of tiers
 	byHome  rates     // the last estimate while they were not moving
 }
@@ -72,10 +72,10 @@ func (m *meter) add(l *current.Live, all []steering.Measurement) profileRates {
 // report may describe clients that have already moved.
 func answered(l *current.Live, t steering.Target) bool {
 	id, known := l.Structure.ProfileID(t.Profile)
-	return known && inService(l.LocationTiers(l.Snapshot, id)[t.Location])
+	return known && l.AssessFor(id, t.Location).TakesClients()
 }
 
-func inService(t routing.Tier) bool { return t == routing.TierAvailable || t == routing.TierSteered }
+func sameRank(a, b current.Assessment) bool { return a.Rank == b.Rank }
 
 // demand attributes arrivals to homes. While clients move, the earlier proportions are used,
 // because arrivals reflect neither the old answers nor the new ones.
@@ -89,8 +89,8 @@ func (m *meter) demand(now time.Time, l *current.Live, s *scenario, arrived prof
 		if !known {
 			continue
 		}
-		st, tiers := m.profiles[name], l.LocationTiers(l.Snapshot, id)
-		if st.tiers != nil && !maps.Equal(st.tiers, tiers) {
+		st, tiers := m.profiles[name], l.AssessProfile(id)
+		if st.tiers != nil && !maps.EqualFunc(st.tiers, tiers, sameRank) {
 			st.settled = now.Add(movingTTLs*time.Duration(l.Service.Plan.Profiles[id].TTL)*time.Second + meterSamples*interval)
 		}
 		if st.tiers = tiers; !now.Before(st.settled) {

@@ -116,15 +116,17 @@ func (s *scenario) findClients(name routing.ProfileName, home routing.LocationNa
 // stay if they can, and otherwise follow the other clients as far as residency allows.
 func (s *scenario) unknownClients(name routing.ProfileName, home routing.LocationName) (out []steering.Client) {
 	id, _ := s.snapshot.ProfileID(name)
-	tiers := s.plan.LocationTiers(s.snapshot, id)
-	if inService(tiers[home]) {
+	all := s.plan.Showing(s.snapshot).AssessProfile(id)
+	if all[home].TakesClients() {
 		return []steering.Client{{Weight: 1, Choices: []routing.LocationName{home}}}
 	}
 	boundary := s.snapshot.Boundary(id, netip.IPv4Unspecified(), home)
 	if boundary == nil {
 		return s.clientsOf(name, "")
 	}
-	choices := slices.DeleteFunc(slices.Sorted(maps.Keys(tiers)), func(at routing.LocationName) bool { return !inService(tiers[at]) || !boundary.Allows(at) })
+	choices := slices.DeleteFunc(slices.Sorted(maps.Keys(all)), func(at routing.LocationName) bool {
+		return !all[at].TakesClients() || !boundary.Allows(at)
+	})
 	if len(choices) == 0 {
 		return nil
 	}
