@@ -54,3 +54,40 @@ func (s *Snapshot) HomeOf(profile ProfileID, id SetID) LocationName {
 	}
 	return best.home
 }
+
+// Chosen lists the endpoints that a profile's answers can lead to, for either address family. It
+// replaces nested profiles by their endpoints, and ignores drains and steering. It leaves out
+// profiles that confine their clients, because those are not meant to fail over freely.
+func (s *Snapshot) Chosen(profile ProfileID) (out []EndpointID) {
+	for _, f := range []Family{IPv4, IPv6} {
+		seen := map[*profileNode]bool{}
+		var visit func(*profileNode)
+		visit = func(n *profileNode) {
+			if seen[n] = true; n.confinesClients() {
+				return
+			}
+			for _, e := range s.chosenOf(n, f) {
+				if child := s.nestedProfile(n, e); child == nil {
+					out = append(out, n.first+EndpointID(e))
+				} else if !seen[child] {
+					visit(child)
+				}
+			}
+		}
+		visit(s.nodes[profile].profile)
+	}
+	slices.Sort(out)
+	return slices.Compact(out)
+}
+
+// chosenOf returns the indexes of the endpoints of n that some client gets.
+func (s *Snapshot) chosenOf(n *profileNode, f Family) []uint8 {
+	c := s.chooserAt(n, f, Slots)
+	switch top := c.topTier(); {
+	case top == TierOff:
+		return nil
+	case n.Method == Priority:
+		return c.inTier(top, n.order)[:1]
+	}
+	return c.candidates()
+}

@@ -96,10 +96,6 @@ func (p *publisher) rankFamilies(n *profileNode, st *profileState) {
 		for f := range e.tiers {
 			e.tiers[f] = e.tierFor(Family(f))
 		}
-		if n.PartialFamilies && n.SameEndpoint {
-			e.tiers[IPv4] = min(e.tiers[IPv4], e.tiers[IPv6])
-			e.tiers[IPv6] = e.tiers[IPv4]
-		}
 	}
 }
 
