@@ -75,7 +75,7 @@ func (r *registration) joinBalancer(node Gateway) string {
 	if len(b.Nodes) == 0 && b.defaultPort(r.doc) {
 		b.Port, b.TLS = node.Port, node.TLS
 	}
-	b.Balancer, b.Nodes = true, append(b.Nodes, node.Name)
+	b.Balancer, b.Registered, b.Nodes = true, true, append(b.Nodes, node.Name)
 	r.names[node.Name] = true
 	r.count[node.Location]++
 	return ""

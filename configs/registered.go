@@ -63,6 +63,7 @@ func (c *compiler) registered() {
 		r.claim(&g)
 		r.count[g.Location]++
 		g.Behind = r.fronted[g.Location] && !r.replacesListed(&g)
+		g.Registered = true
 		accepted = append(accepted, g)
 	}
 	r.supersede()

@@ -151,6 +151,8 @@ type Gateway struct {
 	Nodes    []string
 	Leaving  bool // in a registration with Balancer, the node is stopping
 
+	Registered bool // Meridian's own gateways serve its addresses
+
 	Status string // probe path, unless the document sets one; empty for the default
 }
 

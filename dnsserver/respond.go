@@ -13,7 +13,7 @@ func (w *worker) respond(dst, msg []byte, peer Peer, now time.Time) (reply []byt
 		w.counters.dropped[dropUnreadable].Add(1)
 		return dst
 	}
-	w.server.arrivals.note(peer.Addr, now)
+	w.server.arrivals.Note(peer.Addr, now)
 	x := &w.exchange
 	x.view, x.peer, x.now = w.view(), peer, now
 	defer func() {

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"meridian/internal/loglimit"
+	"meridian/internal/network/arrivals"
 	"meridian/internal/network/fdlimit"
 	"meridian/internal/network/udp"
 )
@@ -34,7 +35,7 @@ type Server struct {
 	refusals       loglimit.Limiter          // for refused messages without a valid signature
 	signingState   atomic.Pointer[signingState]
 	signingErrors  loglimit.Limiter
-	arrivals       arrivals
+	arrivals       arrivals.Log
 	collector      *collector
 	stop           chan struct{}
 	updates        chan struct{} // one for each update that is being carried out
@@ -58,7 +59,7 @@ func New(o Options) (*Server, error) {
 	s := &Server{
 		options: o, limiter: newLimiter(o.RateLimit, time.Now()),
 		conns: newConnTable(o.Limits), tcp: newSocketCounters(), stop: make(chan struct{}),
-		updates: make(chan struct{}, maxUpdates), arrivals: arrivals{start: time.Now()},
+		updates: make(chan struct{}, maxUpdates),
 	}
 	s.pool.New = func() any { return s.newWorker(s.tcp) }
 	s.SetCookies(o.Cookies)
@@ -319,3 +320,6 @@ func (s *Server) closeSockets() error {
 	}
 	return errors.Join(errs...)
 }
+
+// LastQueries returns when queries last arrived.
+func (s *Server) LastQueries() arrivals.Times { return s.arrivals.Last() }

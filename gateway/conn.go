@@ -15,6 +15,7 @@ import (
 
 	"meridian/gateway/sampling"
 	"meridian/internal/bufpool"
+	"meridian/internal/network/arrivals"
 	"meridian/internal/network/rawio"
 )
 
@@ -26,8 +27,12 @@ type connCounters struct {
 	resetCloses       atomic.Uint64 // connections closed for resetting most of their requests
 	proxyHeaderErrors atomic.Uint64 // connections closed for an invalid, late or untrusted PROXY protocol header
 	flushing          sync.Map      // set of *conn that were closed, but are still sending their pending frames
+	arrivals          arrivals.Log
 	penalties
 }
+
+// LastConnections returns when connections last arrived.
+func (g *Gateway) LastConnections() arrivals.Times { return g.stats.conns.arrivals.Last() }
 
 // maxUnsent limits how much response data the kernel buffers beyond the client's
 // receive window. The default is several megabytes, which would delay the detection of
@@ -97,7 +102,9 @@ func (c *limitedListener) wrap(raw net.Conn) *conn {
 	c.open.Add(1)
 	c.shared.open.Add(1)
 	out := &conn{Conn: raw, stream: rawio.Stream(raw), listener: c, opened: time.Now(), recycleOrder: rand.Float64()}
-	out.setClient(addrOf(raw.RemoteAddr()))
+	from := addrOf(raw.RemoteAddr())
+	out.setClient(from)
+	c.shared.arrivals.Note(from.Addr(), out.opened)
 	if tcp, ok := raw.(*net.TCPConn); ok {
 		if raw, err := tcp.SyscallConn(); err == nil {
 			_ = raw.Control(limitUnsent)

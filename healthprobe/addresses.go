@@ -153,3 +153,23 @@ func (r Decision) UsableAddresses(addrs []netip.Addr) []netip.Addr {
 		return hasUsable[a.Is4()] && slices.Contains(r.DownAddresses, a)
 	})
 }
+
+// FamiliesDown reports, by family, whether all of addrs in that family are down while the other
+// family has an address that is not.
+func (r Decision) FamiliesDown(addrs []netip.Addr) (down [2]bool) {
+	var has, usable [2]bool
+	for _, a := range addrs {
+		f := familyOf(a)
+		has[f], usable[f] = true, usable[f] || !slices.Contains(r.DownAddresses, a)
+	}
+	for f := range down {
+		down[f] = has[f] && !usable[f] && usable[1-f]
+	}
+	return down
+}
+
+// SameStatus reports whether two decisions have the same effect on answers.
+func (r Decision) SameStatus(o *Decision) bool {
+	return r.Health == o.Health && r.Failing == o.Failing && r.Resort == o.Resort && r.NotChecked == o.NotChecked &&
+		slices.Equal(r.DownAddresses, o.DownAddresses)
+}

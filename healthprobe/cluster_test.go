@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"meridian/internal/network/arrivals"
 	"meridian/internal/testing/clocktest"
 	"meridian/routing"
 )
@@ -33,7 +34,7 @@ type testCluster struct {
 	failure map[int]Result  // result of probing the gateway of a location, if it fails
 
 	silentReferences bool
-	queries          func(node int) Queries // nil if no node gets queries
+	queries          func(node int) arrivals.Times // nil if no node gets queries
 }
 
 type testNode struct {
@@ -60,11 +61,11 @@ func (p clusterProber) Reach(context.Context, string) error {
 	return nil
 }
 
-func (p clusterProber) lastQueries() Queries {
+func (p clusterProber) lastQueries() arrivals.Times {
 	p.c.mu.Lock()
 	defer p.c.mu.Unlock()
 	if p.c.queries == nil {
-		return Queries{}
+		return arrivals.Times{}
 	}
 	return p.c.queries(p.from)
 }

@@ -9,21 +9,8 @@ import (
 // Probes time out in the same way whether the other locations or this node have lost their
 // network. DNS queries tell the two cases apart, because they keep arriving only in the first.
 
-// Queries holds the times at which DNS queries last arrived. A time is zero if none has.
-type Queries struct {
-	Remote time.Time // from any address but loopback
-	Public time.Time // from an address that is not private
-}
-
 // queryEvidence is how long a query shows that this node's network works.
 const queryEvidence = time.Minute
-
-// SetLocationSilent sets whether all nodes of some other location are out of contact.
-func (m *Monitor) SetLocationSilent(silent bool) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.locationSilent = silent
-}
 
 // reachedFromInternet reports whether queries take the place of the references for a
 // failed probe of w that began at the given time. That applies only while a location is
@@ -31,8 +18,8 @@ func (m *Monitor) SetLocationSilent(silent bool) {
 func (m *Monitor) reachedFromInternet(w *watch, began time.Time) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	last := m.opt.LastQueries().Public
-	return m.locationSilent && !m.opt.RequireReference && last.After(w.tracker.failingSince(began)) && time.Since(last) < queryEvidence
+	last := m.opt.LastQueries().AnyPublic()
+	return m.around.Silent && !m.opt.RequireReference && last.After(w.tracker.failingSince(began)) && time.Since(last) < queryEvidence
 }
 
 // routeWithdrawn reports whether a missing route to w is a failure of the target rather
@@ -40,7 +27,7 @@ func (m *Monitor) reachedFromInternet(w *watch, began time.Time) bool {
 func (m *Monitor) routeWithdrawn(w *watch) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.locationSilent && w.reached
+	return m.around.Silent && w.reached
 }
 
 // outageEvidence records whether the current outage of a target may have been this node's own.
@@ -60,7 +47,7 @@ func (m *Monitor) weighOutage(w *watch, a attempt, now time.Time) {
 			w.tracker.dismissOutage()
 			m.cutOffUntil = now
 		}
-		w.reached, w.outage = true, outageEvidence{}
+		w.reached, w.outage = w.reached || !a.inferred, outageEvidence{}
 	case w.tracker.health != routing.Down:
 		last := m.opt.LastQueries().Remote
 		w.outage = outageEvidence{queriesStopped: a.unanswered() && !last.IsZero() && !last.After(since)}

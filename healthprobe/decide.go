@@ -17,6 +17,8 @@ type Vote struct {
 	Failing  bool           // health is not known yet, but every probe has failed
 	Anchored bool           // the node has no reason to doubt its own network; see Entry.anchored
 	Abstains bool
+	Blind    bool // the node cannot probe the target
+	Reason   Reason
 	RowAge   time.Duration // since its row was written or renewed, on the receiver's monotonic clock
 	Age      time.Duration // since the underlying probe, including transit time
 	Since    time.Time     // of Health, on the receiver's clock
@@ -32,6 +34,7 @@ type Elector struct {
 	Location routing.LocationName
 	Lost     bool      // a quorum has declared it down
 	Absent   bool      // it is out of contact, so the others decide without it
+	Blind    bool      // none of its nodes can probe the target
 	Returned time.Time // when it was last found up again after being lost; zero if it never was
 }
 
@@ -73,13 +76,21 @@ type Decision struct {
 	Up, Down int       // number of locations that voted up and down
 	Cause    Cause
 
+	Resort routing.Resort // applies if Health is Down
+	// NotChecked is why no location can probe the target, or "" if one can.
+	NotChecked Reason
+	// Discredited is true if the only votes against a target that stays up come from locations that
+	// are down themselves.
+	Discredited bool
+
 	DownAddresses []netip.Addr // those of Subject.Addresses that are down
 }
 
 // Cause is the reason for a Decision.
 type Cause string
 
-// The causes. All but the first three keep the previous health status.
+// The causes. The first three and CauseNeighbors can change the health status. The others keep
+// the previous health status.
 const (
 	CauseMajority   Cause = "majority"    // enough electors agree
 	CauseHeld       Cause = "held"        // the target responds, but enough electors delay its return
@@ -87,6 +98,7 @@ const (
 	CauseTie        Cause = "tie"         // as many up as down
 	CauseTooFew     Cause = "too_few"     // fewer electors than a quorum agree
 	CauseUnanchored Cause = "unanchored"  // too few locations vote, and their references do not respond
+	CauseNeighbors  Cause = "neighbors"   // nobody can probe the target, and those around it are down
 	CauseNobody     Cause = "no_electors" // no location may decide
 )
 
@@ -98,7 +110,8 @@ func FreshFor(interval time.Duration) time.Duration { return max(3*interval, 10*
 // the order of electors and votes does not matter.
 //
 //   - The electors are all locations with a probing node, except those that are
-//     absent. The target's own location is an elector only if no other is left.
+//     absent or cannot probe the target. The target's own location is an
+//     elector only if no other is left.
 //   - The health status changes when ⌊n/2⌋+1 electors agree. With two electors,
 //     one vote is enough if the other does not vote.
 //   - A single vote must be anchored. So must one of the votes if at least half
@@ -169,7 +182,7 @@ func upSince(votes []Vote) time.Time {
 func (e Electorate) deciding() []routing.LocationName {
 	all, others := make([]routing.LocationName, 0, len(e.Electors)), false
 	for _, s := range e.Electors {
-		if s.Absent {
+		if s.Absent || s.Blind {
 			continue
 		}
 		all = append(all, s.Location)

@@ -34,9 +34,13 @@
 // served, but not passed on. A suspected failure is confirmed without waiting for the
 // schedule if the check allows that (confirm.go).
 //
+// A node does not vote on failures that its own position may explain (vantage.go). A target
+// that nobody can probe follows those around it (unchecked.go). Quorum.IfLost shows what the
+// loss of a location would lead to.
+//
 // Targets with identical probes share them (share.go). One probe of a gateway also gives
 // the health of every service behind it (services.go).
 //
-// Of this module, it imports only routing, backoff and panics. Names are looked up
-// through a Resolver that the caller provides.
+// Of this module, it imports only routing, arrivals, backoff and panics. Names are
+// looked up through a Resolver that the caller provides.
 package healthprobe

@@ -54,11 +54,12 @@ func (q *Quorum) absent(now time.Time, locations []routing.LocationName, subject
 	return absent
 }
 
-// everyGateway returns the locations all of whose gateways fulfil a condition.
-func everyGateway(subjects []Subject, so func(*Subject) bool) map[routing.LocationName]bool {
+// everyGateway returns the locations all of whose gateways fulfil a condition. It ignores those
+// that nobody can check.
+func (q *Quorum) everyGateway(subjects []Subject, so func(*Subject) bool) map[routing.LocationName]bool {
 	all := make(map[routing.LocationName]bool)
 	for i := range subjects {
-		if s := &subjects[i]; s.Own != "" && !s.Service {
+		if s := &subjects[i]; s.Own != "" && !s.Service && !q.history[s.Target].notChecked {
 			before, seen := all[s.Own]
 			all[s.Own] = (before || !seen) && so(s)
 		}
@@ -76,7 +77,7 @@ func (q *Quorum) gone(now time.Time, subjects []Subject) map[routing.LocationNam
 			speaking[h.row.Location] = append(speaking[h.row.Location], h.row)
 		}
 	}
-	return everyGateway(subjects, func(s *Subject) bool { return speaking[s.Own] == nil && foundDown(s.Target, speaking) })
+	return q.everyGateway(subjects, func(s *Subject) bool { return speaking[s.Own] == nil && foundDown(s.Target, speaking) })
 }
 
 // foundDown reports whether some locations find a target down, and none up.
@@ -109,7 +110,7 @@ func (q *Quorum) updateLost(now time.Time, subjects []Subject) {
 
 // lostLocations returns the locations all of whose gateways are down.
 func (q *Quorum) lostLocations(subjects []Subject) map[routing.LocationName]bool {
-	return everyGateway(subjects, func(s *Subject) bool { return q.held[s.Target] == routing.Down })
+	return q.everyGateway(subjects, func(s *Subject) bool { return q.held[s.Target] == routing.Down })
 }
 
 // spansOf returns the position of each location in observers, which are sorted by location.

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"meridian/internal/network/arrivals"
 	"meridian/routing"
 )
 
@@ -14,11 +15,11 @@ func (c *testCluster) stopQueries(n int) {
 	stopped := time.Now()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.queries = func(node int) Queries {
+	c.queries = func(node int) arrivals.Times {
 		if node < n {
-			return Queries{Remote: time.Now(), Public: time.Now()}
+			return arrivals.Times{Remote: time.Now(), Public: [2]time.Time{time.Now()}}
 		}
-		return Queries{Remote: stopped, Public: stopped}
+		return arrivals.Times{Remote: stopped, Public: [2]time.Time{stopped}}
 	}
 }
 
@@ -112,7 +113,7 @@ func TestEvidenceForAMinority(t *testing.T) {
 				for i := range c.nodes {
 					c.crash(i)
 					c.start(i)
-					c.nodes[i].SetLocationSilent(true)
+					c.nodes[i].SetSurroundings(Surroundings{Silent: true})
 				}
 				c.run(c.detection())
 				c.mu.Lock()
@@ -177,7 +178,7 @@ func TestWithdrawnRoute(t *testing.T) {
 		pass(time.Minute)
 		b.set(ReasonNoRoute, "t0")
 		for _, want := range []string{"up", "down"} {
-			b.SetLocationSilent(want == "down")
+			b.SetSurroundings(Surroundings{Silent: want == "down"})
 			pass(time.Minute)
 			if got := b.health("t0"); got != want {
 				t.Errorf("got %s want %s", got, want)

@@ -23,13 +23,14 @@ var (
 // Monitor probes targets on a fixed schedule, tracks their health, checks its own
 // network and reports changes. It is safe for concurrent use.
 type Monitor struct {
-	opt        Options
-	metrics    *metrics
-	references references
-	slots      chan struct{} // semaphore for in-flight probes
-	changed    chan struct{} // signals the notifier; capacity 1
-	quit       chan struct{} // closed by Shutdown
-	wg         sync.WaitGroup
+	opt              Options
+	metrics          *metrics
+	references       references
+	publicReferences [2]references // by family
+	slots            chan struct{} // semaphore for in-flight probes
+	changed          chan struct{} // signals the notifier; capacity 1
+	quit             chan struct{} // closed by Shutdown
+	wg               sync.WaitGroup
 
 	mu       sync.Mutex // guards all below and every watch's judged fields
 	watches  map[TargetID]*watch
@@ -47,8 +48,11 @@ type Monitor struct {
 	epoch    uint64    // counts freezes
 	lastBeat time.Time
 
-	locationSilent bool      // see SetLocationSilent
-	cutOffUntil    time.Time // see Electorate.CutOffUntil
+	around            Surroundings
+	paths             [2]publicPath // by family
+	neighborsPrompted time.Time
+	referencesSilent  bool      // see CheckReferences
+	cutOffUntil       time.Time // see Electorate.CutOffUntil
 }
 
 // New returns a Monitor without targets. It starts nothing.
@@ -59,12 +63,14 @@ func New(o Options) (*Monitor, error) {
 	o = o.orDefaults()
 	m := &Monitor{
 		opt: o, metrics: newMetrics(),
-		references: references{prober: o.ReferenceProber, addresses: o.References, required: o.RequireReference},
+		references: references{prober: o.ReferenceProber, required: o.RequireReference},
 		slots:      make(chan struct{}, o.Concurrency),
 		changed:    make(chan struct{}, 1),
 		quit:       make(chan struct{}),
 		watches:    make(map[TargetID]*watch),
 	}
+	m.publicReferences[routing.IPv4].prober, m.publicReferences[routing.IPv6].prober = o.ReferenceProber, o.ReferenceProber
+	m.SetReferences(o.References)
 	if err := m.metrics.register(o.Registerer); err != nil {
 		return nil, fmt.Errorf("registering the metrics of the health monitor: %w", err)
 	}
@@ -147,6 +153,7 @@ func (m *Monitor) Follow(row Row, q *Quorum) {
 		if !ok {
 			continue
 		}
+		m.followOthers(w, q.history[e.Target], now)
 		if e.Health != routing.Up {
 			w.outage.provisional = w.outage.provisional || q.history[e.Target].provisional
 			continue
@@ -260,7 +267,12 @@ type watch struct {
 	prompted time.Time // when Suspect or Recheck last started a probe
 	reached  bool      // a probe has succeeded since the start
 	outage   outageEvidence
-	counted  census // what it adds to Monitor.census
+
+	hidden       bool // it may be in this location, and cannot be probed from here
+	contradicted bool // other locations reach it, although this node never has
+	doubted      bool // its silence may be a fault of this location
+
+	counted census // what it adds to Monitor.census
 
 	addresses []addressWatch // with Target.EachAddress, in ascending order
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"meridian/internal/network/arrivals"
 	"meridian/routing"
 )
 
@@ -39,7 +40,9 @@ type Options struct {
 	RequireReference bool
 	// LastQueries returns when DNS queries last arrived. It runs with the Monitor's lock
 	// held, and may be nil.
-	LastQueries func() Queries
+	LastQueries func() arrivals.Times
+	// LastConnections is like LastQueries, for connections to this node's gateway.
+	LastConnections func() arrivals.Times
 
 	Concurrency int // concurrent probes, 1 to 8192; default 512
 
@@ -83,7 +86,10 @@ func (o Options) orDefaults() Options {
 		o.ReferenceProber = NetReferenceProber{Resolver: o.Resolver}
 	}
 	if o.LastQueries == nil {
-		o.LastQueries = func() Queries { return Queries{} }
+		o.LastQueries = new(arrivals.Log).Last
+	}
+	if o.LastConnections == nil {
+		o.LastConnections = new(arrivals.Log).Last
 	}
 	if o.Notify == nil {
 		o.Notify = func(Row) {}

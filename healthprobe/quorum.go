@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
+	"slices"
 	"time"
 
 	"meridian/routing"
@@ -29,9 +30,16 @@ var ErrTooManyObservers = errors.New("too many observers")
 
 // Subject is a target a Quorum decides about.
 type Subject struct {
-	Target   TargetID
-	Own      routing.LocationName // the location that it belongs to, if any
-	Service  bool                 // it stands for one service, so it does not show whether Own is lost
+	Target  TargetID
+	Own     routing.LocationName // the location that it belongs to, if any
+	Service bool                 // it stands for one service, so it does not show whether Own is lost
+	// Near is Own, or else the location that the target is known to be in.
+	Near routing.LocationName
+	// Group names its closest neighbors there: the addresses of one gateway, or the targets of one profile.
+	Group string
+	// Relays is true for Meridian's own gateways, which are of some use as long as they respond.
+	Relays bool
+
 	Interval time.Duration
 	Initial  Initial // status before any decision has been made
 	Extended bool    // Target.Extended; only votes with Entry.Extended count
@@ -68,6 +76,10 @@ type targetHistory struct {
 	// provisional is set if the target went down while at least half of all locations were
 	// absent, and no majority has confirmed that. Other nodes must not adopt such a status.
 	provisional bool
+
+	notChecked      bool
+	reachedByAny    bool // some elector votes up
+	reachedByOthers bool // a location other than its own votes up, and none votes down
 }
 
 // received is a row with its times on this node's clock.
@@ -166,16 +178,23 @@ func (q *Quorum) Decide(now time.Time, locations []routing.LocationName, subject
 		if !known {
 			before = s.begin(adopted)
 		}
-		decision := resolve(before, p.Electorate, votes)
-		decision.Target = s.Target
+		e, blind := p.withoutBlind(votes)
+		decision := resolve(before, e, votes)
+		if decision.Target = s.Target; decision.Electors == 0 {
+			decision.NotChecked = blind
+		}
 		t.update(now, before, &decision, p.minority())
-		t.steady = p.steadySince(votes)
+		t.steady, t.notChecked = e.steadySince(votes), decision.NotChecked != ""
+		t.reachedByAny = decision.Up > 0
+		t.reachedByOthers = t.reachedByAny && decision.Down == 0 && !slices.Contains(e.deciding(), s.Own)
 		switch decision.Health {
 		case routing.Unchecked:
-			decision.Failing = onlyFailures(p.Electorate, votes)
+			decision.Failing = onlyFailures(e, votes)
 		case routing.Up:
 			decision.Since = upSince(votes)
-		case routing.Down, routing.Failing:
+		case routing.Down:
+			decision.Resort = s.resort(&decision, votes)
+		case routing.Failing:
 		}
 		held[s.Target], history[s.Target] = decision.Health, t
 		return decision
@@ -189,6 +208,7 @@ func (q *Quorum) Decide(now time.Time, locations []routing.LocationName, subject
 		}
 		decisions = append(decisions, decision)
 	}
+	followNeighbors(subjects, decisions)
 	q.held, q.history = held, history
 	q.updateLost(now, subjects)
 	return decisions
@@ -232,6 +252,7 @@ func votesOn(votes []Vote, now time.Time, observers []received, s Subject, chang
 			if e.Age >= 0 {
 				b.Age = e.AgeAt(h.row.Renewed, s.Interval) + b.RowAge
 			}
+			b.Reason, b.Blind = e.Reason, e.Reason.blind()
 			if b.RowAge < fresh {
 				balance += weigh(e.Held)
 			}

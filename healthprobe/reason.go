@@ -73,6 +73,9 @@ const (
 	ReasonNoRoute        Reason = "no_route"       // this machine has no route to that family or network
 	ReasonLocal          Reason = "local"          // this machine is out of descriptors, ports or memory, or does not allow the address
 	ReasonNoCertificate  Reason = "no_certificate" // the client certificate is not available on this node
+	ReasonNoHairpin      Reason = "no_hairpin"     // the target is in this location, and cannot be reached from inside
+	ReasonNeverReached   Reason = "never_reached"  // other locations reach the target, but this node never has
+	ReasonOwnNetwork     Reason = "own_network"    // the target is silent, but this location may be the one that has lost its path
 	ReasonCanceled       Reason = "canceled"
 	ReasonPanic          Reason = "panic" // a defect of this program
 )
@@ -82,10 +85,16 @@ const (
 func (r Reason) Unknown() bool {
 	switch r {
 	case ReasonTimeoutResolve, ReasonDNSFailure, ReasonNoAddress, ReasonNoRoute, ReasonLocal,
+		ReasonNoHairpin, ReasonNeverReached, ReasonOwnNetwork,
 		ReasonNoCertificate, ReasonCanceled, ReasonPanic, ReasonUnchecked, "":
 		return true
 	}
 	return false
+}
+
+// blind reports whether r says that the prober has tried, and cannot check the target.
+func (r Reason) blind() bool {
+	return r.Unknown() && r != ReasonUnchecked && r != ReasonCanceled && r != ""
 }
 
 // Failure reports whether r counts against the target.

@@ -12,6 +12,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"meridian/routing"
 )
 
 // Limits of references.
@@ -194,9 +196,16 @@ func (w *references) configured() bool { return w.required || len(w.list()) > 0 
 
 // SetReferences replaces Options.References.
 func (m *Monitor) SetReferences(addresses []string) {
-	m.references.mu.Lock()
-	defer m.references.mu.Unlock()
-	m.references.addresses = addresses
+	m.references.set(addresses)
+	for f := range m.publicReferences {
+		m.publicReferences[f].set(publicOnly(addresses, routing.Family(f)))
+	}
+}
+
+func (w *references) set(addresses []string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.addresses = addresses
 }
 
 // References returns the references in use. The result must not be modified.

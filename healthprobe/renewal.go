@@ -18,10 +18,10 @@ func onSchedule(interval time.Duration) time.Duration { return interval + time.S
 // renewing the earlier row is as good as sending r.
 func (r Row) Repeats(earlier Row) bool {
 	return r.Location == earlier.Location && r.Anchor == earlier.Anchor && r.Abstains == earlier.Abstains &&
-		slices.EqualFunc(r.Entries, earlier.Entries, func(a, b Entry) bool {
-			a.Age, b.Age = min(a.Age, 0), min(b.Age, 0) // only whether there has been a probe matters
-			return a == b
-		})
+		r.Unanchored == earlier.Unanchored && slices.EqualFunc(r.Entries, earlier.Entries, func(a, b Entry) bool {
+		a.Age, b.Age = min(a.Age, 0), min(b.Age, 0) // only whether there has been a probe matters
+		return a == b
+	})
 }
 
 // Failures returns r with only the targets that are failing, down or being held back. It

@@ -27,6 +27,7 @@ func resolve(previous routing.Health, e Electorate, votes []Vote) Decision {
 		// Nodes often abstain for several seconds after a partition, but their holds still apply.
 		d.Health, d.Cause = routing.Down, CauseHeld
 	}
+	d.Discredited = d.Health != routing.Down && d.Down > 0 && e.accusersLost(votes)
 	if d.Cause == CauseMajority || d.Cause == CauseHeld {
 		return d
 	}
@@ -51,10 +52,18 @@ func (e Electorate) checkDown(previous routing.Health, d *Decision, votes []Vote
 // and all other electors are down. A location that can send but not receive votes
 // everything down, and with all gateways down, DNS would return that location again.
 func (e Electorate) lastLocation(votes []Vote) bool {
-	if e.Own == "" || e.Own != e.Here || !e.reachesItself(votes) {
+	if e.Own == "" || e.Own != e.Here || !e.reachesItself(votes) && !e.elector(e.Own).Blind {
 		return false
 	}
 	return !slices.ContainsFunc(e.Electors, func(s Elector) bool { return s.Location != e.Here && !s.Lost && !s.Absent })
+}
+
+// accusersLost reports whether all electors that vote down are down themselves.
+func (e Electorate) accusersLost(votes []Vote) bool {
+	return !slices.ContainsFunc(e.deciding(), func(l routing.LocationName) bool {
+		health, _ := locationVote(l, e.Fresh, e.narrow(l, votes))
+		return health == routing.Down && !e.elector(l).Lost
+	})
 }
 
 // disputed reports whether the only vote of two electors, which is down, must not

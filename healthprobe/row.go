@@ -23,7 +23,9 @@ type Row struct {
 	Renewed  time.Duration // how long after At the observer last renewed the row; not encoded
 	Anchor   Anchor
 	Abstains bool // the observer may be isolated, so the entries do not count as votes
-	Entries  []Entry
+	// Unanchored means that the observer would not trust its network if a location fell silent.
+	Unanchored bool
+	Entries    []Entry
 }
 
 // Entry is an observer's view of one target. Entries are sorted by Target.
@@ -171,6 +173,9 @@ func (r Row) encodeHead() (head []byte, reasons []Reason) {
 	if r.Abstains {
 		flags |= 4
 	}
+	if r.Unanchored {
+		flags |= 8
+	}
 	head = append(head, rowFormat, flags)
 	head = binary.AppendVarint(head, r.At.UnixMilli())
 	head = appendText(head, string(r.Location))
@@ -231,7 +236,7 @@ func DecodeRow(data []byte, targets func(hash uint64) (TargetID, bool)) (Row, er
 		return r, fmt.Errorf("row of %d bytes: %w: unknown format", len(data), ErrRowFormat)
 	}
 	flags := d.octet()
-	r.Anchor, r.Abstains = Anchor(flags&3), flags&4 != 0
+	r.Anchor, r.Abstains, r.Unanchored = Anchor(flags&3), flags&4 != 0, flags&8 != 0
 	r.At = time.UnixMilli(d.varint()).UTC()
 	r.Location = routing.LocationName(d.text())
 	reasons := make([]Reason, min(int(d.octet()), maxReasons))

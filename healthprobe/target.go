@@ -10,6 +10,8 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+
+	"meridian/routing"
 )
 
 // TargetID is the stable identity of one check of one address or name:
@@ -38,6 +40,10 @@ type Target struct {
 	// EachAddress gives each address of Host its own health status. It is set where
 	// Meridian, rather than the client, chooses among the addresses.
 	EachAddress bool
+
+	// Location is where the target is, if that is known. Node is set if it is that node's own gateway.
+	Location routing.LocationName
+	Node     string
 
 	// Service makes the probe of a gateway fail if the gateway lists this key among its
 	// unhealthy services.

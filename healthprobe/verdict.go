@@ -54,12 +54,15 @@ func (m *Monitor) row(now time.Time) Row {
 	m.n++
 	r := Row{
 		Observer: m.opt.Node, Location: m.opt.Location, Boot: m.opt.Boot, N: m.n, At: now,
-		Anchor: m.currentAnchor(now), Abstains: m.self.isolated || m.slow,
+		Anchor: m.currentAnchor(now), Abstains: m.self.isolated || m.slow, Unanchored: m.unanchored(),
 		Entries: make([]Entry, 0, len(m.watches)),
 	}
 	for _, w := range m.sorted {
 		e := w.tracker.entry(w.observed, now, w.target.Check.Interval)
 		e.Extended = w.target.Extended()
+		if w.trouble.Reason.blind() && (e.Age < 0 || e.Age >= FreshFor(w.target.Check.Interval)) {
+			e.Reason = w.trouble.Reason
+		}
 		r.Entries = append(r.Entries, e)
 	}
 	for _, w := range m.sorted {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"meridian/internal/network/arrivals"
 	"meridian/internal/panics"
 	"meridian/routing"
 )
@@ -42,8 +43,9 @@ func (m *Monitor) work(ctx context.Context, w *watch) {
 // attempt is the result of a probe, with the state of this node when the probe began.
 type attempt struct {
 	Result
-	epoch   uint64 // number of freezes
-	queries Queries
+	epoch    uint64 // number of freezes
+	queries  arrivals.Times
+	inferred bool // the result comes from what this node knows, not from the target
 }
 
 // attempt probes w once. The caller has called enter, and attempt releases that slot.
@@ -53,6 +55,9 @@ func (m *Monitor) attempt(ctx context.Context, w *watch) attempt {
 	a.Result = m.probe(ctx, w.target)
 	if a.Reason == ReasonNoRoute && m.routeWithdrawn(w) {
 		a.Reason = ReasonUnreachable
+	}
+	if ctx.Err() == nil {
+		m.interpret(ctx, w, &a)
 	}
 	return a
 }

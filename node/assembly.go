@@ -84,6 +84,7 @@ func New(o Options) (*Node, error) {
 		n.newSecrets,
 		n.newScaling,
 		n.newHeadroom,
+		n.newFailover,
 		n.newDrills,
 		n.newNotices,
 		n.newCluster,
@@ -258,7 +259,8 @@ func (n *assembly) newViews() error {
 		OtherProblems: func(l *current.Live) []api.Problem {
 			now := time.Now()
 			return slices.Concat(n.edge.Problems(), n.apis.Problems(l), n.steering.Problems(l), n.scaling.Problems(l), n.certs.Problems(now),
-				n.history.Problems(), n.dns.Problems(now), n.notices.Problems(l, now), n.latency.Problems(), n.readiness.State().Problems(now))
+				n.history.Problems(), n.dns.Problems(now), n.notices.Problems(l, now), n.latency.Problems(), n.readiness.State().Problems(now),
+				n.failover.Problems())
 		},
 	})
 	return nil

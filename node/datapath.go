@@ -6,7 +6,7 @@ import (
 
 	"meridian/configs"
 	"meridian/gateway/pipeline"
-	"meridian/healthprobe"
+	"meridian/internal/network/arrivals"
 	"meridian/node/current"
 	"meridian/node/dns/lookup"
 	"meridian/node/dns/nameserver"
@@ -20,6 +20,7 @@ import (
 	"meridian/node/edge/purges"
 	"meridian/node/edge/relay"
 	"meridian/node/edge/upstream"
+	"meridian/node/failover"
 	"meridian/node/members"
 	"meridian/node/observer"
 	"meridian/node/plans"
@@ -27,6 +28,7 @@ import (
 	"meridian/node/scaling/headroom"
 	"meridian/node/scaling/load"
 	"meridian/node/traffic"
+	"meridian/routing"
 )
 
 // This file constructs the components that measure and serve traffic.
@@ -116,7 +118,8 @@ func (n *assembly) newObserver() error {
 	n.observer = observer.New(observer.Options{
 		Node: c.Name, Location: c.Location, Config: c.Probe, Dialer: n.options.system.ProbeDialer,
 		Allowed: upstream.NewControlGuard(c.AllowedAddresses).Allows,
-		Live:    n.current.Load, Publisher: n.current, LastQueries: n.lastQueries,
+		Live:    n.current.Load, Publisher: n.current, LastQueries: n.lastQueries, LastConnections: n.lastConnections,
+		Serving:  n.gatewayServes,
 		Registry: n.members, Gossip: n.members, RPC: n.members, Records: n.records, Reports: n.reports, AllowForgetting: n.registrations.AllowForgetting,
 		Changed: n.journal.Observe, Event: n.journal.Event, Group: n.group, State: n.state, Logger: n.log, Registerer: n.registry,
 	})
@@ -124,11 +127,34 @@ func (n *assembly) newObserver() error {
 }
 
 // lastQueries returns when this node's name server last received queries.
-func (n *Node) lastQueries() (q healthprobe.Queries) {
+func (n *Node) lastQueries() arrivals.Times {
 	if s := n.dns.Server(); s != nil {
-		q.Remote, q.Public = s.LastQueries()
+		return s.LastQueries()
 	}
-	return q
+	return arrivals.Times{}
+}
+
+// lastConnections is like lastQueries, for the gateway.
+func (n *Node) lastConnections() arrivals.Times {
+	if g := n.edge.Gateway(); g != nil {
+		return g.LastConnections()
+	}
+	return arrivals.Times{}
+}
+
+// gatewayServes reports whether this node has a gateway that neither stands aside nor is stopping.
+func (n *Node) gatewayServes() bool {
+	return n.edge.Gateway() != nil && n.readiness.State().Gateway.Text == "" && !n.self.Leaving()
+}
+
+func (n *assembly) newFailover() error {
+	n.failover = failover.New(failover.Options{
+		Publisher: n.current, Nodes: n.members.Registered,
+		LacksReference: func(f routing.Family) bool {
+			return n.observer.Prober() != nil && !n.observer.Prober().HasPublicReference(f)
+		},
+	})
+	return n.registry.Register(n.failover)
 }
 
 func (n *assembly) newProber() error {
@@ -167,7 +193,8 @@ func (n *assembly) newHeadroom() (err error) {
 func (n *assembly) newDrills() (err error) {
 	c := n.config
 	n.drills, err = drillrunner.New(drillrunner.Options{
-		Node: c.Name, Location: c.Location, Roles: c.Roles, Transport: n.guardedTransport(),
+		Obstacle: n.failover.Obstacle,
+		Node:     c.Name, Location: c.Location, Roles: c.Roles, Transport: n.guardedTransport(),
 		Snapshots: n.current, Peers: n.members, Owners: n.owners, Primary: n.plans.Primary, Override: n.overrides.Execute,
 		GatewayCounts: n.edge.Counts, ProfileCounts: n.edge.ProfileCounts,
 		Forecast: n.headroom.Drill, Gateways: n.headroom.Gateways, Reserve: n.scaling.Reserve,

@@ -31,6 +31,7 @@ import (
 	"meridian/node/edge/inspection"
 	"meridian/node/edge/relay"
 	"meridian/node/edge/subscriptions"
+	"meridian/node/failover"
 	"meridian/node/history"
 	"meridian/node/history/incident"
 	"meridian/node/history/replay"
@@ -104,6 +105,7 @@ type Node struct {
 	scaling       *scaling.Scaler
 	notices       *notify.Notifier
 	observer      *observer.Observer
+	failover      *failover.Watcher
 	edge          *edge.Edge
 	apis          *apiserver.Server
 	router        *relay.Router
@@ -178,6 +180,7 @@ func (n *Node) Start() error {
 	n.dnssec.Start()
 	n.pollProblems() // the notifier would take empty findings to mean that all problems are resolved
 	n.group.Every("problems", time.Second, n.pollProblems)
+	n.group.Every("failover", failover.Interval, n.failover.Update)
 	n.notices.Start()
 	n.plans.Start()
 	n.journal.Started(n.options.Version)

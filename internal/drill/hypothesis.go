@@ -44,6 +44,12 @@ func evaluateHypothesis(r *Report) (Verdict, []Clause) {
 	if c, stated := signalClause(r); stated {
 		list = append(list, r.requireFullDuration(c))
 	}
+	if r.Spec.Obstacle != "" {
+		list = append(list, Clause{
+			Claim: "a real loss would move the clients too", Verdict: NotMet, Measured: r.Spec.Obstacle,
+			How: "the health status and the answers were computed as if the location had gone silent when the drill started",
+		})
+	}
 	if len(list) == 0 {
 		return NoHypothesis, nil
 	}

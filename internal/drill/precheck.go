@@ -81,7 +81,7 @@ func Precheck(in PrecheckInput) []Finding {
 	}
 	for _, check := range []func(*prechecker){
 		(*prechecker).location, (*prechecker).outage, (*prechecker).minEnabled, (*prechecker).otherDrills, (*prechecker).health,
-		(*prechecker).capacity, (*prechecker).signals, (*prechecker).windows, (*prechecker).measurable,
+		(*prechecker).capacity, (*prechecker).signals, (*prechecker).windows, (*prechecker).measurable, (*prechecker).failover,
 	} {
 		check(&c)
 	}
@@ -96,6 +96,12 @@ type prechecker struct {
 	// remaining lists the locations that would take over the drilled location's traffic.
 	remaining []LocationState
 	findings  []Finding
+}
+
+func (c *prechecker) failover() {
+	if c.Spec.Obstacle != "" {
+		c.warn(RuleFailover, "the drill cannot pass, because failover is not ready: %s", c.Spec.Obstacle)
+	}
 }
 
 func (c *prechecker) warn(rule, format string, args ...any) {
@@ -311,6 +317,7 @@ const (
 	RuleWindow     = "blockedWindow"       // the drill overlaps a blocked period
 	RuleVersion    = "nodeVersion"         // a node's release does not support the drill's mode
 	RuleDetection  = "detection"           // health checks might not detect an outage
+	RuleFailover   = "failover"            // a real loss would not move the clients
 	RuleMeasurable = "measurable"          // the location has no gateway to count requests
 )
 

@@ -59,7 +59,13 @@ type Spec struct {
 	// Scaling records how other locations were scaled to take over the traffic. It is set when the
 	// drill starts.
 	Scaling []Scaling `json:"scaling,omitempty"`
+	// Obstacle says why a real loss would not have moved the clients when the drill started. Such a
+	// drill cannot pass.
+	Obstacle string `json:"obstacle,omitempty"`
 }
+
+// MaxObstacle limits Spec.Obstacle, in bytes.
+const MaxObstacle = 400
 
 // Hypothesis is what the operator expects of the drill. A nil limit is not
 // checked.

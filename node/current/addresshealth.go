@@ -56,3 +56,19 @@ func (f *Folding) usableAddresses(name dnswire.Name, target healthprobe.TargetID
 	}
 	return f.Statuses[target].UsableAddresses(f.Addresses[name].Addrs)
 }
+
+// healthDetail qualifies the result of Health. A forced status has no details.
+func (f *Folding) healthDetail(target healthprobe.TargetID) (out routing.HealthDetail) {
+	d, known := f.Statuses[target]
+	if _, forced := f.overrides.health[target]; forced || !known {
+		return out
+	}
+	if d.Health == routing.Down {
+		out.Resort = d.Resort
+	}
+	if m := f.Index.Monitor[target]; m != nil && len(d.DownAddresses) > 0 {
+		name, _ := f.Index.flattenedName(m)
+		out.FamilyDown = d.FamiliesDown(f.Addresses[name].Addrs)
+	}
+	return out
+}

@@ -1,6 +1,7 @@
 package current
 
 import (
+	"slices"
 	"sync/atomic"
 
 	"meridian/cluster/intent"
@@ -327,4 +328,13 @@ func (g *Generation) Showing(s *routing.Snapshot) *Live {
 // that one report covers all services.
 func (l *Live) ExplainsFailure(m *configs.Monitor, locationLost bool) bool {
 	return l.Health(m.Refines) == routing.Down && (m.Service != "" || locationLost || l.Assess(m.Location).Withheld())
+}
+
+// HasWorkingAlternative reports whether another location takes clients and passes its checks, so
+// that disabling this one can be recommended.
+func (l *Live) HasWorkingAlternative(location routing.LocationName) bool {
+	return slices.ContainsFunc(l.Service.Regions, func(r configs.Region) bool {
+		a := l.Assess(r.Name)
+		return r.Name != location && a.Steady() && a.Health == routing.Up
+	})
 }

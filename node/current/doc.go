@@ -6,6 +6,9 @@
 //	service document ─► Compiler ─► Generation ┐
 //	overrides, health statuses, addresses ─────┴► publisher ─► Live ─► DNS, gateway, admin API
 //
+// Live.Assess says how far a location can be used, and why (assessment.go). It is the only place
+// outside package routing that combines health, overrides and drills.
+//
 // Package publisher builds each new Live, and package safety examines a plan before it is
 // applied.
 //

@@ -110,7 +110,7 @@ func (f *Folding) endpoint(id routing.EndpointID) routing.EndpointState {
 	if location, own := f.Index.ownHealth[id]; own {
 		e.Location = f.serviceLocation(id, location)
 	} else if targets := f.Index.byEndpoint[id]; len(targets) > 0 {
-		target, e.Health = targets[0], f.Health(targets[0])
+		target, e.Health, e.Detail = targets[0], f.Health(targets[0]), f.healthDetail(targets[0])
 	}
 	if name, flattened := f.Index.Flattened[id]; flattened {
 		e.Addrs = f.usableAddresses(name, target)
@@ -130,11 +130,11 @@ func (f *Folding) Location(id routing.LocationID) routing.LocationState {
 	l := routing.LocationState{Switch: f.Service.Switches.Locations[id]}
 	_, l.InDrill = f.drillModes[f.Service.Plan.Locations[id].Name]
 	for _, gw := range f.Index.Gateways[f.Service.Plan.Locations[id].Name] {
-		found := f.Health(gw.Target)
-		if f.Leaving(gw.Name) {
-			found = routing.Down
+		g := routing.Gateway{Node: gw.Name, Addr: gw.Addr, Host: string(gw.Host), Behind: gw.Behind, Nodes: f.staying(gw.Nodes)}
+		if g.Health = routing.Down; !f.Leaving(gw.Name) {
+			g.Health, g.Detail = f.Health(gw.Target), f.healthDetail(gw.Target)
 		}
-		l.Gateways = append(l.Gateways, routing.Gateway{Node: gw.Name, Addr: gw.Addr, Host: string(gw.Host), Behind: gw.Behind, Nodes: f.staying(gw.Nodes), Health: found})
+		l.Gateways = append(l.Gateways, g)
 		if gw.Host != "" {
 			if l.HostAddrs == nil {
 				l.HostAddrs = map[string][]netip.Addr{}

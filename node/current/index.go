@@ -47,10 +47,11 @@ func newIndex(s *configs.Service) index {
 		byLocation: map[routing.LocationName][]healthprobe.TargetID{},
 		byGateway:  map[string][]healthprobe.TargetID{},
 		hashes:     map[uint64]healthprobe.TargetID{},
-		subjects:   subjectsOf(s), Gateways: gatewaysOf(s),
-		Flattened: map[routing.EndpointID]dnswire.Name{}, ByName: map[dnswire.Name][]routing.EndpointID{},
+		Gateways:   gatewaysOf(s),
+		Flattened:  map[routing.EndpointID]dnswire.Name{}, ByName: map[dnswire.Name][]routing.EndpointID{},
 		Unprobed: map[dnswire.Name]routing.EndpointID{},
 	}
+	x.subjects = subjectsOf(s, x.near)
 	x.addProfiles(s)
 	x.addHosts(s)
 	x.addOwnHealth(s)

@@ -17,6 +17,7 @@ type nesting struct {
 	parents, children [][]routing.ProfileID  // by ProfileID
 	homes             []routing.LocationName // by EndpointID, as in routing.Plan.Homes
 	positions         []routing.LocationName // like homes, but including configs.Service.Unbound
+	near              []routing.LocationName // like homes, but including every endpointLocation
 }
 
 func newNesting(s *configs.Service) nesting {
@@ -43,6 +44,9 @@ func newNesting(s *configs.Service) nesting {
 	}
 	n.positions = s.Plan.Locate(func(id routing.EndpointID, e *routing.Endpoint) routing.LocationName {
 		return cmp.Or(e.Home(), unbound[id])
+	})
+	n.near = s.Plan.Locate(func(_ routing.EndpointID, e *routing.Endpoint) routing.LocationName {
+		return cmp.Or(e.Home(), e.Location)
 	})
 	return n
 }

@@ -17,9 +17,10 @@ func (f *Folding) serviceLocation(id routing.EndpointID, location routing.Locati
 			continue
 		}
 		check, pools := f.decidingTargets(id, gw.Target)
-		l.Gateways[i].Health = f.Health(check)
-		if h := f.Health(pools); h == routing.Down || h == routing.Failing && f.Health(check) != routing.Down {
-			l.Gateways[i].Health = h
+		g := &l.Gateways[i]
+		g.Health, g.Detail = f.Health(check), f.healthDetail(check)
+		if h := f.Health(pools); (h == routing.Down || h == routing.Failing) && g.Health != routing.Down {
+			g.Health, g.Detail.Resort = h, f.healthDetail(pools).Resort
 		}
 		if gw.Host != "" {
 			l.HostAddrs[string(gw.Host)] = f.Statuses[pools].UsableAddresses(f.usableAddresses(gw.Host, check))

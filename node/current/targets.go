@@ -22,8 +22,9 @@ type gatewayAddr struct {
 	Behind bool                 // as in configs.Gateway
 	Target healthprobe.TargetID // empty if the gateway is not probed
 
-	Balancer bool     // the address is that of a load balancer
-	Nodes    []string // the nodes behind it
+	Registered bool     // as in configs.Gateway
+	Balancer   bool     // the address is that of a load balancer
+	Nodes      []string // the nodes behind it
 }
 
 // Address returns the IP address or the host name.
@@ -51,11 +52,15 @@ func gatewaysOf(s *configs.Service) map[routing.LocationName][]gatewayAddr {
 	out := map[routing.LocationName][]gatewayAddr{}
 	for i := range s.Gateways {
 		gw := &s.Gateways[i]
+		common := gatewayAddr{Name: gw.Name, Behind: gw.Behind, Registered: gw.Registered, Balancer: gw.Balancer, Nodes: gw.Nodes}
 		for _, a := range gw.Addrs {
-			out[gw.Location] = append(out[gw.Location], gatewayAddr{Name: gw.Name, Addr: a, Behind: gw.Behind, Balancer: gw.Balancer, Nodes: gw.Nodes, Target: targets[place{name: gw.Name, addr: a}]})
+			one := common
+			one.Addr, one.Target = a, targets[place{name: gw.Name, addr: a}]
+			out[gw.Location] = append(out[gw.Location], one)
 		}
 		for _, host := range gw.Hosts {
-			named := gatewayAddr{Name: gw.Name, Host: host, Behind: gw.Behind, Balancer: gw.Balancer, Nodes: gw.Nodes}
+			named := common
+			named.Host = host
 			named.Target = targets[place{name: gw.Name, host: named.Address()}]
 			out[gw.Location] = append(out[gw.Location], named)
 		}
@@ -89,6 +94,7 @@ func (g *Generation) Targets() ([]healthprobe.Target, error) {
 	for i := range g.Service.Monitors {
 		t := g.Service.Monitors[i].Target
 		_, t.EachAddress = g.Index.flattenedName(&g.Service.Monitors[i])
+		t.Location, t.Node = g.Index.subjects[i].Near, g.Service.Monitors[i].Gateway
 		if t.Check.Gateway && deep && t.Check.Path == gateway.StatusPath {
 			t.Check.Path += "?deep=1"
 		}
@@ -111,12 +117,25 @@ func healthOfLocation(s *configs.Service) bool {
 	return false
 }
 
-// subjectsOf lists the targets that the quorum decides on.
-func subjectsOf(service *configs.Service) []healthprobe.Subject {
+// subjectsOf lists the targets that the quorum decides on, in the order of the monitors.
+func subjectsOf(service *configs.Service, near []routing.LocationName) []healthprobe.Subject {
+	relays := map[routing.LocationName]bool{}
+	for i := range service.Gateways {
+		g := &service.Gateways[i]
+		relays[g.Location] = relays[g.Location] || g.Registered
+	}
 	var out []healthprobe.Subject
 	for i := range service.Monitors {
 		m := &service.Monitors[i]
-		out = append(out, healthprobe.Subject{Target: m.ID, Own: m.Location, Service: m.Gateway == "", Interval: m.Check.Interval, Initial: m.Check.Initial, Extended: m.Extended()})
+		s := healthprobe.Subject{
+			Target: m.ID, Own: m.Location, Service: m.Gateway == "", Near: m.Location, Group: "@" + m.Gateway,
+			Interval: m.Check.Interval, Initial: m.Check.Initial, Extended: m.Extended(),
+		}
+		if s.Service {
+			s.Near, s.Group = near[m.Position], string(m.Profile)
+		}
+		s.Relays = relays[m.Location] && (!s.Service || m.Refines != "")
+		out = append(out, s)
 	}
 	return out
 }

@@ -89,6 +89,8 @@ type Options struct {
 	ClientRates func() map[routing.LocationName]float64
 	// Forecast predicts the loads during a drill, after scaling if scale is set. It may return nil.
 	Forecast func(ctx context.Context, l *current.Live, spec *drill.Spec, scale bool) *drill.Forecast
+	// Obstacle returns why a real loss would not move the clients of a location or profile, or "". It may be nil.
+	Obstacle func(routing.LocationName, routing.ProfileName) string
 	// Gateways counts the healthy gateways of a location.
 	Gateways func(*current.Live, routing.LocationName) int
 	// Reserve requests gateways for a drill that will start within the given time.

@@ -9,6 +9,7 @@ import (
 	"meridian/admin/api"
 	"meridian/internal/backoff"
 	"meridian/internal/drill"
+	"meridian/internal/text/shorten"
 	"meridian/node/current"
 )
 
@@ -21,6 +22,9 @@ const applyTimeout = 5 * time.Second
 // prepare runs the prechecks, and scales the receiving locations if they pass. It waits up to
 // wait for the new gateways, and then checks again with those that are healthy.
 func (d *Runner) prepare(ctx context.Context, l *current.Live, spec *drill.Spec, t api.ChangeOptions, blocked []drill.Interval, wait time.Duration) ([]api.Finding, error) {
+	if d.opts.Obstacle != nil {
+		spec.Obstacle = shorten.To(d.opts.Obstacle(spec.Location, spec.Profile), drill.MaxObstacle)
+	}
 	forecast := d.opts.Forecast(ctx, l, spec, len(t.Profiles) == 0) // a limited caller may not scale
 	findings := d.precheck(ctx, l, *spec, t, blocked, forecast)
 	if t.DryRun {

@@ -12,6 +12,7 @@ import (
 	"meridian/cluster"
 	"meridian/configs"
 	"meridian/healthprobe"
+	"meridian/internal/network/arrivals"
 	"meridian/internal/storage/store"
 	"meridian/node/current"
 	"meridian/node/current/publisher"
@@ -56,7 +57,8 @@ type Options struct {
 	Dialer   healthprobe.Dialer     // connects to targets and references; a net.Dialer if nil
 	Allowed  func(netip.Addr) error // see healthprobe.ProberOptions
 
-	LastQueries func() healthprobe.Queries // when DNS queries last arrived; may be nil
+	LastQueries, LastConnections func() arrivals.Times // see healthprobe.Options; may be nil
+	Serving                      func() bool           // reports whether this node's gateway accepts requests; may be nil
 
 	Live      func() *current.Live // returns the active snapshot, or nil if there is none yet
 	Publisher Publisher
@@ -96,6 +98,7 @@ type Observer struct {
 	// Only Tick writes to these.
 	lastIsolated time.Time               // when this node last failed to reach most locations
 	silent       map[cluster.NodeID]bool // nodes whose reports are overdue
+	heartbeat    time.Time               // when the gateways of peered locations were last probed
 	lag          lagDetector
 	clock        clockWatch
 	memberStates map[cluster.NodeID]cluster.MemberState // the gossip states that were last logged

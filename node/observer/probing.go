@@ -62,7 +62,8 @@ func (ob *Observer) OpenProber(r *resolver.Resolver) (err error) {
 	}
 	prober := healthprobe.NewNetProber(healthprobe.ProberOptions{Resolver: names, Dialer: o.Dialer, Allowed: o.Allowed})
 	ob.prober, err = healthprobe.New(healthprobe.Options{
-		Node: o.Node, Location: o.Location, References: references, RequireReference: o.Config.RequireReference, LastQueries: o.LastQueries,
+		Node: o.Node, Location: o.Location, References: references, RequireReference: o.Config.RequireReference,
+		LastQueries: o.LastQueries, LastConnections: o.LastConnections,
 		Concurrency:     healthprobe.ConcurrencyFor(fdlimit.Get()),
 		Prober:          outageProber{real: &healthprobe.SharingProber{NetProber: prober}, outageOf: ob.outageOf},
 		ReferenceProber: healthprobe.NetReferenceProber{Resolver: names, Dialer: o.Dialer},
@@ -131,6 +132,7 @@ func (ob *Observer) Start() error {
 			ob.opts.Logger.Warn("health status not saved", "error", err)
 		}
 	}
+	ob.opts.Group.Every("references", referenceInterval, ob.checkReferences)
 	ob.opts.Group.Every("saving health status", statefile.SaveInterval, save)
 	ob.opts.Group.OnSignal("saving changed health status", ob.unsaved, savePause, save)
 	return nil

@@ -3,6 +3,7 @@ package observer
 import (
 	"net/netip"
 	"slices"
+	"time"
 
 	"meridian/configs"
 	"meridian/node/members"
@@ -41,4 +42,24 @@ func clusterAddresses(s *configs.Service, nodes []members.Registration) (out []n
 		}
 	}
 	return out
+}
+
+// referenceInterval is how often the references are tried while all targets respond.
+const referenceInterval = 10 * time.Second
+
+// checkReferences lets the cluster know beforehand if this node could not withdraw a lost location.
+func (ob *Observer) checkReferences() {
+	if ob.hasPeers() {
+		ob.prober.CheckReferences(ob.opts.Group.Context())
+	}
+}
+
+// hasPeers reports whether another location has a node that votes.
+func (ob *Observer) hasPeers() bool {
+	for _, location := range ob.opts.Registry.Voters() {
+		if location != ob.opts.Location {
+			return true
+		}
+	}
+	return false
 }

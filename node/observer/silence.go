@@ -1,10 +1,13 @@
 package observer
 
 import (
+	"cmp"
+	"net/netip"
 	"time"
 
 	"meridian/cluster"
 	"meridian/healthprobe"
+	"meridian/internal/network/arrivals"
 	"meridian/node/current"
 	"meridian/node/members"
 	"meridian/routing"
@@ -16,16 +19,19 @@ const (
 	suspectAfter = Interval + Interval/2
 	// suspectFor ends the extra probes, because a location's targets may outlive its nodes.
 	suspectFor = 15 * time.Second
+	// heartbeatInterval is how often the gateways of a peered location are probed. Its reports use a
+	// private network, so they continue when its public side is lost.
+	heartbeatInterval = 2*Interval - Interval/10
 )
 
 // followSilence probes the targets in the locations of nodes that have fallen silent, are
-// suspected by gossip or have returned. It tells the prober whether a whole location is silent.
+// suspected by gossip or have returned. It tells the prober about its surroundings.
 func (ob *Observer) followSilence(l *current.Live, now time.Time) {
 	ages, gossip := ob.reportAges(), ob.opts.Gossip.Gossip()
 	silent := map[cluster.NodeID]bool{}
 	all, speaking := map[routing.LocationName]bool{ob.opts.Location: true}, map[routing.LocationName]bool{ob.opts.Location: true}
 	suspected, returned := map[routing.LocationName]bool{}, map[routing.LocationName]bool{}
-	nodes := ob.opts.Registry.Registered()
+	nodes, peered := ob.opts.Registry.Registered(), map[routing.LocationName]bool{}
 	overdue := suspectAfter + members.BatchInterval(len(nodes))/2 // in a large cluster, renewals take several hops
 	for _, n := range nodes {
 		age, known := ages[n.ID]
@@ -43,15 +49,41 @@ func (ob *Observer) followSilence(l *current.Live, now time.Time) {
 			suspected[n.Place] = suspected[n.Place] || age < suspectFor
 		} else {
 			speaking[n.Place] = true
+			peered[n.Place] = n.Place != ob.opts.Location && gossipsPrivately(&n)
 			returned[n.Place] = returned[n.Place] || ob.silent[n.ID]
 		}
 	}
 	ob.silent = silent
-	ob.prober.SetLocationSilent(len(speaking) < len(all))
+	ob.prober.SetSurroundings(healthprobe.Surroundings{
+		Peers: ob.hasPeers(), Silent: len(speaking) < len(all), Serving: ob.opts.Serving != nil && ob.opts.Serving(), Peered: peered,
+	})
+	ob.followPeered(l, peered, now)
 	if !ob.lag.lagged.Equal(now) { // a late tick makes all reports look overdue
 		eachTarget(l, suspected, ob.prober.Suspect)
 	}
 	eachTarget(l, returned, ob.prober.Recheck)
+}
+
+// gossipsPrivately reports whether other locations reach a node at a private address.
+func gossipsPrivately(n *members.Registration) bool {
+	a, err := netip.ParseAddrPort(cmp.Or(n.LoadBalancer, n.Gossip))
+	return err == nil && !arrivals.IsPublic(a.Addr())
+}
+
+// followPeered takes the place of silence for peered locations with public gateways of our own. It
+// probes them ahead of their schedule.
+func (ob *Observer) followPeered(l *current.Live, peered map[routing.LocationName]bool, now time.Time) {
+	if now.Sub(ob.heartbeat) < heartbeatInterval+members.BatchInterval(len(l.Service.Gateways)) {
+		return
+	}
+	ob.heartbeat = now
+	for location, is := range peered {
+		for _, g := range l.Index.Gateways[location] {
+			if is && g.Registered && (g.Host != "" || arrivals.IsPublic(g.Addr)) {
+				ob.prober.Suspect(g.Target)
+			}
+		}
+	}
 }
 
 // ageWithoutRenewals returns the age that a report would have if the renewals of the last

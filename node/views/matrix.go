@@ -58,9 +58,10 @@ func (vw *Views) Matrix(context.Context) (api.Matrix, error) {
 	rows := vw.matrixRows(l)
 	locations := slices.Sorted(maps.Keys(rows))
 	var out api.Matrix
+	decisions := vw.o.Snapshots.Decisions()
 	table := map[routing.LocationName]*observerTally{}
 	for _, id := range slices.Sorted(maps.Keys(l.Index.Monitor)) {
-		t := liveView{l}.matrixTarget(id, locations, rows)
+		t := liveView{l}.matrixTarget(id, decisions[id], locations, rows)
 		for i := range t.Cells {
 			table[routing.LocationName(t.Cells[i].Observer)] = table[routing.LocationName(t.Cells[i].Observer)].count(&t, &t.Cells[i])
 		}
@@ -73,44 +74,30 @@ func (vw *Views) Matrix(context.Context) (api.Matrix, error) {
 	return out, nil
 }
 
-// matrixTarget builds the row of the matrix for one target.
-func (l liveView) matrixTarget(id healthprobe.TargetID, locations []routing.LocationName, rows map[routing.LocationName][]observerRow) api.MatrixTarget {
+// matrixTarget builds the row of the matrix for one target. The conclusion is that of the quorum.
+func (l liveView) matrixTarget(
+	id healthprobe.TargetID, d healthprobe.Decision, locations []routing.LocationName, rows map[routing.LocationName][]observerRow,
+) api.MatrixTarget {
 	m := l.Index.Monitor[id]
 	out := api.MatrixTarget{ID: string(id), Verdict: l.Health(id).String()}
 	if e, ordered := l.Outcome.Effective[intent.Target{Object: intent.TargetObject(string(id)), Property: intent.Verdict}]; ordered && e.Text != "" {
 		out.Forced, out.Verdict = true, e.Text
 	}
-	up, down := 0, 0
 	for _, location := range locations {
-		c := cell(location, id, rows[location], m.Check.Interval)
-		out.Cells = append(out.Cells, c)
-		if !c.Fresh || location == m.Location && len(locations) > 1 { // a location does not vote on its own gateways
-			continue
-		}
-		switch c.Verdict {
-		case routing.Up.String():
-			up++
-		case routing.Down.String():
-			down++
-		}
+		out.Cells = append(out.Cells, cell(location, id, rows[location], m.Check.Interval))
 	}
-	out.Conclusion, out.Text = conclude(up, down)
-	if out.Conclusion == "ok" && !out.Forced && l.Health(id) == routing.Down && onHold(id, rows) {
-		out.Text = "its probes succeed, but it stays down because of the rise, hold-down or manual failback setting. To end a hold-down or fail back, run: meridian health release " + string(id)
+	out.Conclusion, out.Text = conclude(d.Up, d.Down)
+	switch {
+	case d.Discredited && d.Up == 0:
+		out.Conclusion, out.Text = "unknown", "only locations that are down themselves see it as down"
+	case d.NotChecked != "":
+		out.Text = "no location can probe it (" + string(d.NotChecked) + ")"
+	}
+	if out.Conclusion == "ok" && !out.Forced && d.Health == routing.Down && d.Resort == routing.Held {
+		out.Text = "its probes succeed, but it stays down because of the rise, hold-down or manual failback setting. " +
+			"To end a hold-down or fail back, run: meridian health release " + string(id)
 	}
 	return out
-}
-
-// onHold reports whether any observer delays the return of a target.
-func onHold(id healthprobe.TargetID, rows map[routing.LocationName][]observerRow) bool {
-	for _, seen := range rows {
-		for i := range seen {
-			if e, _ := seen[i].row.Entry(id); e.Holding {
-				return true
-			}
-		}
-	}
-	return false
 }
 
 // conclude interprets the numbers of observers that see a target as up and as down.

@@ -1,7 +1,9 @@
 package views
 
 import (
+	"fmt"
 	"log/slog"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -50,12 +52,53 @@ func TestMismatchesOfVotes(t *testing.T) {
 		},
 	}
 	for _, tt := range tests {
-		got := liveView{l}.mismatches(tt.rows)
+		got := liveView{l}.mismatches(decide(l, tt.rows), tt.rows)
 		if tt.code == "" && len(got) == 0 {
 			continue
 		}
 		if len(got) != 1 || got[0].Code != tt.code || slices.ContainsFunc(tt.want, func(w string) bool { return !strings.Contains(got[0].Text, w) }) {
 			t.Errorf("%s: got %+v, want %s with %q", tt.name, got, tt.code, tt.want)
+		}
+	}
+}
+
+// decide returns the decisions of a quorum that found everything up before it received rows.
+func decide(l *current.Live, rows map[routing.LocationName][]observerRow) map[healthprobe.TargetID]healthprobe.Decision {
+	var q healthprobe.Quorum
+	now, out := time.Now(), map[healthprobe.TargetID]healthprobe.Decision{}
+	for location, seen := range rows {
+		for _, r := range seen {
+			r.row.Observer, r.row.Location = string(location), location
+			for i := range r.row.Entries {
+				r.row.Entries[i].Held = routing.Up
+			}
+			_, _ = q.Receive(now, r.row)
+		}
+	}
+	for _, d := range q.Decide(now, slices.Collect(maps.Keys(rows)), l.Subjects(nil, "")) {
+		out[d.Target] = d
+	}
+	return out
+}
+
+// The location that has lost its public side votes against the only one that works.
+func TestNoAdviceToDisableTheLastWorkingLocation(t *testing.T) {
+	const us, eu = "@westus2/us/192.0.2.1", "@westeurope/eu/192.0.2.2"
+	for _, tt := range []struct {
+		other       routing.Health
+		discredited bool
+		want        string
+	}{{routing.Up, false, "location disable westus2"}, {routing.Down, false, "still sent there"}, {routing.Down, true, ""}} {
+		decisions := map[healthprobe.TargetID]healthprobe.Decision{
+			us: {Health: routing.Up, Down: 1, Discredited: tt.discredited}, eu: {Health: tt.other},
+		}
+		l := servingDocument(t, `locations:
+  - {name: westus2, gateways: [{name: us, addresses: [192.0.2.1]}]}
+  - {name: westeurope, gateways: [{name: eu, addresses: [192.0.2.2]}]}
+`, decisions)
+		got := fmt.Sprint(liveView{l}.mismatches(decisions, nil))
+		if !strings.Contains(got, tt.want) || strings.Contains(got, "disable") != (tt.other == routing.Up) || (got == "[]") != tt.discredited {
+			t.Errorf("%+v: got %s", tt, got)
 		}
 	}
 }
@@ -123,7 +166,7 @@ func TestConclusions(t *testing.T) {
 	table := map[routing.LocationName]*observerTally{}
 	want := map[healthprobe.TargetID]string{"shop/a": "target_down", "shop/b": "path_broken", "shop/c": "path_broken"}
 	for id, conclusion := range want {
-		m := liveView{l}.matrixTarget(id, locations, rows)
+		m := liveView{l}.matrixTarget(id, decide(l, rows)[id], locations, rows)
 		if m.Conclusion != conclusion || len(m.Cells) != 3 {
 			t.Errorf("%s: got %+v, want %s", id, m, conclusion)
 		}
@@ -141,7 +184,7 @@ func TestConclusions(t *testing.T) {
 			t.Errorf("%s: got %+v, want %s", at, o, want)
 		}
 	}
-	if m := (liveView{l}).matrixTarget("shop/a", locations, nil); m.Conclusion != "unknown" {
+	if m := (liveView{l}).matrixTarget("shop/a", healthprobe.Decision{}, locations, nil); m.Conclusion != "unknown" {
 		t.Errorf("nobody looks: got %+v", m)
 	}
 }

@@ -17,16 +17,18 @@ import (
 
 // mismatches reports targets whose health status disagrees with the probe results. The
 // cause is an override, paused failover, too few votes or a broken network path.
-func (l liveView) mismatches(rows map[routing.LocationName][]observerRow) []api.Problem {
+func (l liveView) mismatches(
+	decisions map[healthprobe.TargetID]healthprobe.Decision, rows map[routing.LocationName][]observerRow,
+) []api.Problem {
 	locations := slices.Sorted(maps.Keys(rows))
 	var out []api.Problem
 	unreached := map[string][]string{} // by observer, the targets that only other observers reach
 	for _, id := range slices.Sorted(maps.Keys(l.Index.Monitor)) {
-		t := l.matrixTarget(id, locations, rows)
+		t := l.matrixTarget(id, decisions[id], locations, rows)
 		switch {
 		case t.Forced:
 			out = append(out, l.forced(&t))
-		case t.Verdict != routing.Up.String():
+		case t.Verdict != routing.Up.String(), decisions[id].Health != routing.Up: // the decision may be newer than l
 		case t.Conclusion == "target_down":
 			out = append(out, l.unconfirmed(&t))
 		case t.Conclusion == "path_broken":
@@ -75,8 +77,14 @@ func (l liveView) unconfirmed(t *api.MatrixTarget) api.Problem {
 	way := "meridian health force " + t.ID + " down --for 1h --reason WHY"
 	if at := l.Index.Monitor[healthprobe.TargetID(t.ID)].Location; at != "" {
 		way = "meridian location disable " + string(at) + " --reason WHY"
+		if !l.HasWorkingAlternative(at) {
+			way = ""
+		}
 	}
-	p.Text = fmt.Sprintf("%s is down for all reachable observers, but they are too few for a quorum, so clients are still sent there. If you know that it is down, run: %s", t.ID, way)
+	p.Text = t.ID + " is down for all reachable observers, but they are too few for a quorum, so clients are still sent there"
+	if way != "" {
+		p.Text += ". If you know that it is down, run: " + way
+	}
 	return p
 }
 

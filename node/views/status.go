@@ -92,9 +92,10 @@ func (vw *Views) collectProblems(ctx context.Context, l *current.Live) []api.Pro
 		})
 	}
 	out := slices.Concat(
-		liveView{l}.disabledProblems(vw.recentlyQueried()), vw.addProbeDetails(liveView{l}.problems()), liveView{l}.mismatches(vw.matrixRows(l)), vw.o.Plans.RejectionProblems(l),
-		vw.checkConflicts(l),
-		vw.clusterProblems(l), liveView{l}.diversions(), liveView{l}.boundaryProblems(), vw.proberProblems(), vw.o.Problems.All(), vw.o.DNSProblems(l), vw.outages(ctx, l), vw.o.OtherProblems(l),
+		liveView{l}.disabledProblems(vw.recentlyQueried()), vw.addProbeDetails(l, liveView{l}.problems()),
+		liveView{l}.mismatches(vw.o.Snapshots.Decisions(), vw.matrixRows(l)), vw.o.Plans.RejectionProblems(l),
+		vw.checkConflicts(l), liveView{l}.notChecked(),
+		vw.clusterProblems(l), liveView{l}.diversions(), liveView{l}.boundaryProblems(), vw.proberProblems(l), vw.o.Problems.All(), vw.o.DNSProblems(l), vw.outages(ctx, l), vw.o.OtherProblems(l),
 	)
 	vw.linkCauses(l, out)
 	sortByUrgency(out)
@@ -152,7 +153,7 @@ func impactRank(p api.Problem) int {
 
 // addProbeDetails adds the time and the reason from this node's own probes to each
 // target_down problem.
-func (vw *Views) addProbeDetails(problems []api.Problem) []api.Problem {
+func (vw *Views) addProbeDetails(l *current.Live, problems []api.Problem) []api.Problem {
 	if vw.o.Prober == nil {
 		return problems
 	}
@@ -165,6 +166,8 @@ func (vw *Views) addProbeDetails(problems []api.Problem) []api.Problem {
 		v, known := found[p.Subject]
 		switch {
 		case !known || p.Code != "target_down":
+		case l.Statuses[v.Target].Cause == healthprobe.CauseNeighbors:
+			p.Text += ", because nobody can probe it and the other targets in its location are down"
 		case v.Health == routing.Down:
 			p.Since = api.Instant(v.Since)
 			p.Text += fmt.Sprintf(" since %s (%s)%s", v.Since.UTC().Format(time.RFC3339), failureText(&v), recoveryNote(&v))
@@ -191,7 +194,7 @@ func recoveryNote(v *healthprobe.Verdict) string {
 
 // proberProblems reports when this node's prober cannot determine the health of
 // targets.
-func (vw *Views) proberProblems() []api.Problem {
+func (vw *Views) proberProblems(l *current.Live) []api.Problem {
 	if vw.o.Prober == nil {
 		return nil
 	}
@@ -202,14 +205,15 @@ func (vw *Views) proberProblems() []api.Problem {
 		}}
 	}
 	verdicts := vw.o.Prober.Verdicts()
-	return slices.Concat(inconclusiveProblem(verdicts), uncheckedProblem(verdicts), vw.referenceProblem(verdicts))
+	return slices.Concat(inconclusiveProblem(verdicts), uncheckedProblem(verdicts), vw.referenceProblem(verdicts),
+		liveView{l}.vantageProblems(verdicts))
 }
 
 // referenceProblem reports when the references prevent a failover, or would prevent one.
 func (vw *Views) referenceProblem(verdicts []healthprobe.Verdict) []api.Problem {
 	p, l := api.Problem{Severity: "warning", Code: "references_unusable", Subject: "prober"}, vw.o.Snapshots.Load()
 	kept := func(v healthprobe.Verdict) bool {
-		return v.Health == routing.Down && l.Statuses[v.Target].Health != routing.Down
+		return v.Health == routing.Down && v.Trouble.At.IsZero() && l.Statuses[v.Target].Health != routing.Down
 	}
 	switch {
 	case vw.o.Probe.RequireReference && len(vw.o.Prober.References()) == 0:
@@ -228,7 +232,7 @@ func uncheckedProblem(verdicts []healthprobe.Verdict) []api.Problem {
 	failing := 0
 	first := ""
 	for _, v := range verdicts {
-		if v.Health == routing.Unchecked && v.Last.Reason.Failure() {
+		if v.Health == routing.Unchecked && v.Last.Reason.Failure() && v.Trouble.At.IsZero() {
 			if failing++; failing == 1 {
 				first = fmt.Sprintf("%s (%s)", v.Target, v.Last.Reason)
 			}
@@ -247,7 +251,7 @@ func uncheckedProblem(verdicts []healthprobe.Verdict) []api.Problem {
 // example because it has no route, no resolver or no file descriptors.
 func inconclusiveProblem(verdicts []healthprobe.Verdict) []api.Problem {
 	for _, v := range verdicts {
-		if v.Trouble.At.IsZero() {
+		if v.Trouble.At.IsZero() || v.Trouble.Reason == healthprobe.ReasonNoHairpin && len(verdicts) == 1 {
 			return nil
 		}
 	}

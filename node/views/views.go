@@ -27,6 +27,7 @@ type Snapshots interface {
 	Load() *current.Live
 	Serving() (*current.Live, error)
 	Isolated() bool
+	Decisions() map[healthprobe.TargetID]healthprobe.Decision
 }
 
 // Registry reads the registered nodes.

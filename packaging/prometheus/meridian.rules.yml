@@ -35,6 +35,14 @@ groups:
           summary: "{{ $labels.target }} fails the probes of every node"
           description: "See why: meridian health probe {{ $labels.target }}"
           runbook: docs/operate/runbooks.md#health-status-is-wrong
+      - alert: MeridianFailoverNotReady
+        expr: max by (job, location) (meridian_failover_ready) == 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Clients would stay in {{ $labels.location }} if it were lost"
+          description: "See the cause with: meridian status"
+          runbook: docs/dns/health.md#would-failover-work
       - alert: MeridianProberIsolated
         expr: meridian_prober_isolated == 1
         for: 5m

@@ -1,4 +1,4 @@
-package dnsserver
+package arrivals
 
 import (
 	"net/netip"
@@ -6,17 +6,17 @@ import (
 	"time"
 )
 
-func TestLastQueries(t *testing.T) {
-	for from, want := range map[string][2]bool{
+func TestLast(t *testing.T) {
+	for from, want := range map[string][3]bool{
 		"127.0.0.1": {}, "10.0.0.2": {true}, "100.64.0.2": {true}, "fd00::2": {true}, "fe80::2": {true},
-		"192.0.2.1": {true, true}, "2001:db8::1": {true, true},
+		"192.0.2.1": {true, true}, "::ffff:192.0.2.1": {true, true}, "2001:db8::1": {true, false, true},
 	} {
-		s := &Server{arrivals: arrivals{start: time.Now()}}
-		at := s.arrivals.start.Add(time.Minute)
-		s.arrivals.note(netip.MustParseAddr(from), at)
-		remote, public := s.LastQueries()
-		if got := [2]bool{remote.Equal(at), public.Equal(at)}; got != want {
-			t.Errorf("%s: got remote and public %v, want %v", from, got, want)
+		var log Log
+		at := time.Now()
+		log.Note(netip.MustParseAddr(from), at)
+		last := log.Last()
+		if got := [3]bool{last.Remote.Equal(at), last.Public[0].Equal(at), last.Public[1].Equal(at)}; got != want {
+			t.Errorf("%s: got remote, IPv4 and IPv6 %v, want %v", from, got, want)
 		}
 	}
 }

@@ -60,9 +60,10 @@ type Publisher struct {
 	done    chan struct{}
 
 	current    atomic.Pointer[current.Live]
-	isolated   atomic.Bool               // copy of alone, for other goroutines
-	learned    atomic.Pointer[rtt.Table] // the newest learned table
-	checkTable chan struct{}             // requests a check whether the client table is out of date
+	isolated   atomic.Bool                                                   // copy of alone, for other goroutines
+	learned    atomic.Pointer[rtt.Table]                                     // the newest learned table
+	decisions  atomic.Pointer[map[healthprobe.TargetID]healthprobe.Decision] // copy of statuses, for other goroutines
+	checkTable chan struct{}                                                 // requests a check whether the client table is out of date
 
 	// The remaining fields belong to the publisher's goroutine.
 
@@ -328,15 +329,17 @@ func (p *Publisher) decideHealth(now time.Time) {
 	for _, r := range p.quorum.Decide(now, p.voters, subjects) {
 		if before, known := p.statuses[r.Target]; p.frozen && known {
 			r.Health, r.Failing, r.Since, r.DownAddresses = before.Health, before.Failing, before.Since, before.DownAddresses
+			r.Resort = before.Resort
 		}
 		statuses[r.Target] = r
-		if before := p.statuses[r.Target]; before.Health != r.Health || before.Failing != r.Failing || !slices.Equal(before.DownAddresses, r.DownAddresses) {
+		if before := p.statuses[r.Target]; !r.SameStatus(&before) {
 			p.changes.Targets = append(p.changes.Targets, r.Target)
 			p.dirty = true
 		}
 	}
 	p.dirty = p.dirty || len(statuses) != len(p.statuses)
 	p.statuses = statuses
+	p.decisions.Store(&statuses)
 }
 
 // warmUp marks a location as changed if it or one of its gateways has reached the next step

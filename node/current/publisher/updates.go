@@ -182,3 +182,28 @@ func (p *Publisher) SetOldNodes(running bool) {
 		}
 	})
 }
+
+// Decisions returns the latest decisions of the quorum, which must not be modified. Unlike in
+// Live.Statuses, the numbers of votes are current.
+func (p *Publisher) Decisions() map[healthprobe.TargetID]healthprobe.Decision {
+	if latest := p.decisions.Load(); latest != nil {
+		return *latest
+	}
+	return nil
+}
+
+// Evidence waits for a copy of the quorum and the voting locations. The quorum is nil after Stop.
+func (p *Publisher) Evidence() (*healthprobe.Quorum, []routing.LocationName) {
+	type evidence struct {
+		quorum *healthprobe.Quorum
+		voters []routing.LocationName
+	}
+	result := make(chan evidence, 1)
+	p.enqueue(func(p *Publisher) { result <- evidence{p.quorum.Clone(), p.voters} })
+	select {
+	case e := <-result:
+		return e.quorum, e.voters
+	case <-p.quit:
+		return nil, nil
+	}
+}

@@ -61,17 +61,18 @@ type geoIdentity struct {
 
 // registration is a gateway that a node has registered.
 type registration struct {
-	Location routing.LocationName `json:"location"`
-	Name     string               `json:"name"`
-	Addrs    []netip.Addr         `json:"addresses,omitempty"`
-	Hosts    []dnswire.Name       `json:"hosts,omitempty"`
-	Port     uint16               `json:"port,omitempty"`
-	TLS      bool                 `json:"tls,omitempty"`
-	Behind   bool                 `json:"behind,omitempty"`
-	Balancer bool                 `json:"balancer,omitempty"`
-	Nodes    []string             `json:"nodes,omitempty"`
-	Leaving  bool                 `json:"leaving,omitempty"`
-	Status   string               `json:"statusPath,omitempty"`
+	Location   routing.LocationName `json:"location"`
+	Name       string               `json:"name"`
+	Addrs      []netip.Addr         `json:"addresses,omitempty"`
+	Hosts      []dnswire.Name       `json:"hosts,omitempty"`
+	Port       uint16               `json:"port,omitempty"`
+	TLS        bool                 `json:"tls,omitempty"`
+	Behind     bool                 `json:"behind,omitempty"`
+	Balancer   bool                 `json:"balancer,omitempty"`
+	Nodes      []string             `json:"nodes,omitempty"`
+	Leaving    bool                 `json:"leaving,omitempty"`
+	Registered bool                 `json:"-"` // only the compiler sets it
+	Status     string               `json:"statusPath,omitempty"`
 }
 
 func planInputsOf(in current.DNSInputs, release string) *planInputs {

@@ -1,0 +1,253 @@
+package healthprobe
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/netip"
+	"time"
+
+	"meridian/internal/network/arrivals"
+	"meridian/routing"
+)
+
+// A failed probe can say more about the place from which it was sent than about its target. This
+// file reinterprets such results with what the node knows:
+//
+//   - Many networks cannot reach their own public addresses (NAT without hairpin). A target in
+//     this location that has never responded is left to the other locations.
+//   - A location can lose one address family, or only its public side, and stay in the cluster. It
+//     then sees all others as down, just as they see it. A node therefore votes on silence only if
+//     something shows that its own path has worked since the silence began.
+
+// Surroundings is what a node of a cluster knows besides its probes.
+type Surroundings struct {
+	Peers   bool // other locations probe too
+	Silent  bool // all nodes of some other location are out of contact
+	Serving bool // this node's gateway accepts requests
+	// Peered holds the other locations that are in contact over a private network, which says nothing
+	// about their public side or ours.
+	Peered map[routing.LocationName]bool
+}
+
+// SetSurroundings replaces the Surroundings. The caller must not modify s.Peered afterwards.
+func (m *Monitor) SetSurroundings(s Surroundings) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.around = s
+}
+
+// publicPath is the evidence about this location's public network in one address family.
+type publicPath struct {
+	used     bool      // this location has a target on it
+	hairpins bool      // one of those has responded
+	worked   time.Time // when it was last seen to work, apart from arrivals
+
+	doubtedSince    time.Time // start of the latest silence that is unexplained; void once the path works
+	silent          map[routing.LocationName]bool
+	referenceSilent bool
+}
+
+func familyOf(a netip.Addr) routing.Family { return routing.Client{Addr: a.Unmap()}.Family() }
+
+// lastWorked returns when the public path was last seen to work. The lock is held.
+func (m *Monitor) lastWorked(f routing.Family) time.Time {
+	return arrivals.Latest(m.paths[f].worked, m.opt.LastQueries().Public[f], m.opt.LastConnections().Public[f])
+}
+
+// interpret changes a result that this node's position explains.
+func (m *Monitor) interpret(ctx context.Context, w *watch, a *attempt) {
+	if w.target.Location == m.opt.Location {
+		m.interpretOwn(w, a)
+		return
+	}
+	if w.target.Location == "" && m.interpretUnplaced(w, a) {
+		return
+	}
+	since, doubtful := m.doubts(w, &a.Result)
+	if !doubtful {
+		return
+	}
+	f := familyOf(a.Addr)
+	anchor := m.publicReferences[f].check(ctx, since)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	path := &m.paths[f]
+	if anchor == AnchorAnswered {
+		path.worked = time.Now()
+	}
+	if m.lastWorked(f).After(since) {
+		return
+	}
+	if m.lastWorked(f).After(path.doubtedSince) || path.silent == nil {
+		path.silent = map[routing.LocationName]bool{}
+	}
+	path.doubtedSince, path.referenceSilent = arrivals.Latest(path.doubtedSince, since), anchor == AnchorNoResponse
+	if w.reached {
+		path.silent[w.target.Location] = true
+	}
+	w.observed, w.doubted = time.Time{}, true
+	a.Detail = fmt.Sprintf("%s, but nothing shows that this location's own public %s network works", a.Reason, f)
+	a.Reason = ReasonOwnNetwork
+}
+
+// doubts records the result of a target in another location. It reports whether the result would
+// count as down although this location may be the one that has lost its path, and since when.
+func (m *Monitor) doubts(w *watch, r *Result) (since time.Time, doubtful bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	w.doubted = false
+	if !arrivals.IsPublic(r.Addr) {
+		return since, false
+	}
+	f := familyOf(r.Addr)
+	if r.Answered || r.OK() {
+		m.paths[f].worked = time.Now()
+	}
+	// Without a target of its own on this path, a location that is wrong sees all alike.
+	if !r.unanswered() || r.Reason == ReasonDrill || !m.around.Peers || !m.paths[f].used {
+		return since, false
+	}
+	since = w.tracker.failingSince(r.At)
+	if m.lastWorked(f).After(since) {
+		return since, false
+	}
+	if w.tracker.streak.ok {
+		m.promptNeighbors(w)
+	}
+	inContact := m.around.Peered[w.target.Location] || m.lastWorked(1-f).After(since)
+	return since, inContact && (w.tracker.votesDown() || w.tracker.Drops(*r))
+}
+
+// promptNeighbors probes one address of each family in every other location, so that their results
+// are known before w is judged. The lock is held.
+func (m *Monitor) promptNeighbors(w *watch) {
+	if time.Since(m.neighborsPrompted) < w.target.Check.Timeout {
+		return
+	}
+	m.neighborsPrompted = time.Now()
+	type place struct {
+		location routing.LocationName
+		family   routing.Family
+	}
+	prompted := map[place]bool{}
+	for _, other := range m.sorted {
+		at := place{other.target.Location, familyOf(other.last.Addr)}
+		if other != w && other.last.OK() && other.target.Check.FastInterval > 0 && !prompted[at] {
+			prompted[at] = true
+			other.probeAgain()
+		}
+	}
+}
+
+// interpretOwn is interpret for a target in this node's location.
+func (m *Monitor) interpretOwn(w *watch, a *attempt) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	f, public := familyOf(a.Addr), arrivals.IsPublic(a.Addr)
+	path := &m.paths[f]
+	path.used = path.used || public
+	path.hairpins = path.hairpins || public && a.OK()
+	needsHairpin := public && !path.hairpins && a.unanswered()
+	w.hidden = m.around.Peers && !w.reached && a.Reason.Failure() && a.Reason != ReasonDrill && (needsHairpin || w.contradicted)
+	switch {
+	case public && m.hasLost(f):
+		a.Reason, a.Answered = ReasonUnreachable, true
+		a.Detail, a.inferred = fmt.Sprintf("this location has lost its public %s network", f), true
+	case !w.hidden:
+	case w.target.Node == m.opt.Node && m.around.Serving:
+		a.Detail = fmt.Sprintf("this node's gateway is serving, although its address cannot be probed from here (%s)", a.Reason)
+		a.Reason, a.Answered, a.inferred = ReasonOK, true, true
+	default:
+		a.Detail = fmt.Sprintf("%s; this location's own address has never responded from here", a.Reason)
+		m.discard(w, a, ReasonNoHairpin)
+	}
+}
+
+// interpretUnplaced handles a target whose location is unknown, and which may therefore be in this
+// one. It reports whether it has changed the result.
+func (m *Monitor) interpretUnplaced(w *watch, a *attempt) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if w.hidden = w.contradicted && !w.reached && a.Reason.Failure() && a.Reason != ReasonDrill; w.hidden {
+		a.Detail = fmt.Sprintf("%s; it has never responded here, although it does in other locations", a.Reason)
+		m.discard(w, a, ReasonNeverReached)
+	}
+	return w.hidden
+}
+
+// discard makes a failure inconclusive, and withdraws the vote that earlier ones have led to. The lock is held.
+func (m *Monitor) discard(w *watch, a *attempt, why Reason) {
+	a.Reason, a.Answered = why, false
+	w.observed, w.last = time.Time{}, Result{Reason: ReasonUnchecked}
+	if w.tracker.health != routing.Unchecked || w.tracker.reason != ReasonUnchecked {
+		w.tracker = NewTracker(w.target.ID, w.target.Check, time.Now())
+	}
+	m.recount(w)
+}
+
+// hasLost reports whether this location, rather than the others, must have lost its public path: a
+// reference on it is silent too, or several locations are while the other family works. The lock is held.
+func (m *Monitor) hasLost(f routing.Family) bool {
+	path := &m.paths[f]
+	if len(path.silent) == 0 || m.lastWorked(f).After(path.doubtedSince) {
+		return false
+	}
+	return path.referenceSilent || len(path.silent) > 1 && m.lastWorked(1-f).After(path.doubtedSince)
+}
+
+// followOthers learns from the votes of other locations. The lock is held.
+func (m *Monitor) followOthers(w *watch, h targetHistory, now time.Time) {
+	if w.doubted && m.lastWorked(familyOf(w.trouble.Addr)).After(w.tracker.failingSince(now)) {
+		w.doubted = false
+		w.probeAgain()
+	}
+	// A vote is as old as the time that it takes to change.
+	voted := now.Add(-w.target.Check.detection() - rowGrace)
+	addr := cmp.Or(w.trouble.Addr, w.last.Addr)
+	if w.target.Location == m.opt.Location && h.reachedByOthers && arrivals.IsPublic(addr) {
+		path := &m.paths[familyOf(addr)]
+		path.worked = arrivals.Latest(path.worked, voted)
+	}
+	if h.reachedByAny && !w.reached && w.tracker.votesDown() && w.tracker.failingSince(now).Before(voted) {
+		w.contradicted = true
+	}
+}
+
+// detection returns the longest time from a failure until a node votes down.
+func (c Check) detection() time.Duration {
+	return c.Interval + time.Duration(c.Tolerated)*cmp.Or(c.FastInterval, c.Interval) + c.Timeout
+}
+
+// publicOnly returns the references that have a public address of a family.
+func publicOnly(references []string, f routing.Family) (out []string) {
+	for _, r := range references {
+		if a, err := netip.ParseAddrPort(r); err == nil && arrivals.IsPublic(a.Addr()) && familyOf(a.Addr()) == f {
+			out = append(out, r)
+		}
+	}
+	return out
+}
+
+// HasPublicReference reports whether a reference can show that this location's public network works
+// in an address family.
+func (m *Monitor) HasPublicReference(f routing.Family) bool {
+	return m.publicReferences[f].configured()
+}
+
+// CheckReferences finds out whether this node would trust its network if a location fell silent now.
+// The result is Row.Unanchored.
+func (m *Monitor) CheckReferences(ctx context.Context) {
+	anchor := m.references.check(ctx, time.Now())
+	if anchor == AnchorNoResponse { // one packet may have been lost
+		anchor = m.references.probeAll(ctx)
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.referencesSilent = anchor == AnchorNoResponse
+}
+
+// unanchored returns Row.Unanchored. The lock is held.
+func (m *Monitor) unanchored() bool {
+	return m.referencesSilent && (m.opt.RequireReference || m.opt.LastQueries().AnyPublic().IsZero())
+}

@@ -1,0 +1,128 @@
+package healthprobe
+
+import (
+	"context"
+	"errors"
+	"net/netip"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"meridian/internal/network/arrivals"
+	"meridian/internal/testing/clocktest"
+	"meridian/routing"
+)
+
+// silentTargets is a network on which the targets and references with the listed names time out.
+type silentTargets struct{ names atomic.Value }
+
+func (p *silentTargets) isSilent(name string) bool {
+	names, _ := p.names.Load().(string)
+	return slices.Contains(strings.Fields(names), name)
+}
+
+func (p *silentTargets) Probe(ctx context.Context, t Target) Result {
+	r := Result{At: time.Now(), Addr: t.Addr, Reason: ReasonOK, Answered: true}
+	if p.isSilent(string(t.ID)) {
+		select {
+		case <-time.After(t.Check.Timeout):
+		case <-ctx.Done():
+		}
+		r.Reason, r.Answered = ReasonTimeoutConnect, false
+	}
+	return r
+}
+
+func (p *silentTargets) Reach(_ context.Context, reference string) error {
+	if p.isSilent(reference) {
+		return errors.New("no response")
+	}
+	return nil
+}
+
+// TestVantage runs the prober of "us" and lists its votes other than up.
+func TestVantage(t *testing.T) {
+	const reference6 = "[2001:db8::53]:53"
+	for name, tt := range map[string]struct {
+		targets, silentFirst, silent, reference string
+		around                                  Surroundings
+		traffic6                                bool
+		want                                    string
+	}{
+		"no hairpin":           {targets: "us4 eu4", silentFirst: "us4", silent: "us4 eu4", want: "eu4=down us4=no_hairpin"},
+		"own gateway serves":   {targets: "us4 eu4", silentFirst: "us4", silent: "us4", around: Surroundings{Serving: true}},
+		"own address is lost":  {targets: "us4 eu4", silent: "us4", around: Surroundings{Serving: true}, want: "us4=down"},
+		"whole region is lost": {targets: "us4 us6 eu4 eu6", silent: "eu4 eu6", want: "eu4=down eu6=down"},
+		"either lost IPv6":     {targets: "us4 us6 eu4 eu6", silent: "eu6", want: "eu6=own_network"},
+		"clients arrive":       {targets: "us4 us6 eu4 eu6", silent: "eu6", traffic6: true, want: "eu6=down"},
+		"reference responds":   {targets: "us4 us6 eu4 eu6", silent: "eu6", reference: reference6, want: "eu6=down"},
+		"third region is up":   {targets: "us4 us6 eu4 eu6 jp4 jp6", silent: "eu6", want: "eu6=down"},
+		"either lost its public side": {
+			targets: "us4 eu4", silent: "eu4", around: Surroundings{Peered: map[routing.LocationName]bool{"eu": true}}, want: "eu4=own_network",
+		},
+		"reference is silent": {
+			targets: "us4 us6 eu4 eu6", silent: "eu6 " + reference6, reference: reference6, want: "eu6=own_network us6=down",
+		},
+		"two regions are silent": {
+			targets: "us4 us6 eu4 eu6 jp4 jp6", silent: "eu6 jp6", want: "eu6=own_network jp6=own_network us6=down",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			clocktest.Bubble(t, func(t *testing.T) {
+				network := &silentTargets{}
+				network.names.Store(tt.silentFirst)
+				o := Options{Node: "us", Location: "us", Prober: network, ReferenceProber: network, References: strings.Fields(tt.reference)}
+				if tt.traffic6 {
+					o.LastConnections = func() arrivals.Times { return arrivals.Times{Public: [2]time.Time{routing.IPv6: time.Now()}} }
+				}
+				m := startDualStack(t, o, tt.targets)
+				tt.around.Peers = true
+				m.SetSurroundings(tt.around)
+				<-time.After(time.Minute)
+				network.names.Store(tt.silent)
+				<-time.After(time.Minute)
+				if got := votesOtherThanUp(m.Row()); got != tt.want {
+					t.Errorf("got %q, want %q", got, tt.want)
+				}
+				network.names.Store(tt.silentFirst)
+				<-time.After(time.Minute)
+				if got := votesOtherThanUp(m.Row()); strings.Contains(got, "down") || strings.Contains(got, "own_network") {
+					t.Errorf("got %q after the repair", got)
+				}
+			})
+		})
+	}
+}
+
+// startDualStack probes targets whose names consist of a location and an IP version.
+func startDualStack(t *testing.T, o Options, names string) *Monitor {
+	m, err := New(o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = m.Shutdown(context.Background()) })
+	check := with(tcpCheck(10*time.Second, 5*time.Second, 2), func(c *Check) { c.FastInterval = 500 * time.Millisecond })
+	var all []Target
+	for name := range strings.FieldsSeq(names) {
+		addr := map[byte]string{'4': "192.0.2.1", '6': "2001:db8::1"}[name[2]]
+		all = append(all, Target{ID: TargetID(name), Location: routing.LocationName(name[:2]), Node: name[:2], Addr: netip.MustParseAddr(addr), Check: check})
+	}
+	if err := errors.Join(m.SetTargets(all), m.Start()); err != nil {
+		t.Fatal(err)
+	}
+	return m
+}
+
+func votesOtherThanUp(r Row) string {
+	var out []string
+	for _, e := range r.Entries {
+		if e.Reason.blind() {
+			out = append(out, string(e.Target)+"="+string(e.Reason))
+		} else if e.Health != routing.Up {
+			out = append(out, string(e.Target)+"="+e.Health.String())
+		}
+	}
+	return strings.Join(out, " ")
+}

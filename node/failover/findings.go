@@ -1,0 +1,99 @@
+package failover
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"meridian/admin/api"
+	"meridian/internal/network/arrivals"
+	"meridian/node/current"
+	"meridian/node/support/problems"
+	"meridian/routing"
+)
+
+// finding is one reason why clients would stay in a lost location.
+type finding struct {
+	cause    string
+	text     string
+	profiles []string // the services that it affects; empty if it is not specific to any
+
+	blocks    bool // health checks are meant to move these clients, and would not
+	chosen    bool // an operator has asked for it, and status already says so
+	transient bool // it is normal for a moment
+
+	since   time.Time
+	settled bool
+}
+
+func (f *finding) String() string {
+	if len(f.profiles) == 0 {
+		return f.text
+	}
+	return fmt.Sprintf("clients of %s would stay, because %s", problems.Abbreviate(f.profiles), f.text)
+}
+
+func describe(o current.Obstacle, s current.Stuck) finding {
+	f := finding{profiles: s.Profiles, blocks: true}
+	switch o {
+	case current.NoAlternative:
+		f.cause, f.blocks, f.text = "no_alternative", false, "every other endpoint is disabled or down"
+	case current.NoCheck:
+		f.cause, f.blocks, f.text = "no_check", false, "its endpoint has alwaysServe, and so no health check"
+	case current.Paused:
+		f.cause, f.chosen, f.text = "paused", true, "automatic failover is paused"
+	case current.Forced:
+		f.cause, f.chosen, f.text = "forced", true, fmt.Sprintf("%s is forced up", s.Target)
+	case current.TooFewVotes:
+		f.cause, f.transient = "votes", true
+		f.text = fmt.Sprintf("too few of the other locations vote on %s. For details, run: meridian health --matrix", s.Target)
+	case current.NoObserver:
+		f.cause, f.transient = "observers", true
+		f.text = "no other location has a node with the probe role that is in contact"
+	case current.NoReference:
+		f.cause = "references"
+		f.text = "the remaining nodes would suspect their own network, since none of their references responds. " +
+			"Add an address outside your regions to probe.references"
+	case current.NotChecked:
+		f.cause = "not_checked"
+		f.text = fmt.Sprintf("no other location can probe %s (%s). To see why, run on one of their nodes: meridian health probe %[1]s",
+			s.Target, s.Reason)
+	}
+	return f
+}
+
+// ambiguousFamilies notes that two locations that cannot reach each other over one address family
+// need more evidence to tell which of them has lost it.
+func (e *evidence) ambiguousFamilies(location routing.LocationName) (out []finding) {
+	if len(e.voters) != 2 || !slices.Contains(e.voters, location) {
+		return nil
+	}
+	var probed [2]bool
+	for _, g := range e.live.Index.Gateways[location] {
+		if arrivals.IsPublic(g.Addr) && e.live.Statuses[g.Target].NotChecked == "" {
+			probed[routing.Client{Addr: g.Addr}.Family()] = true
+		}
+	}
+	for _, f := range []routing.Family{routing.IPv4, routing.IPv6} {
+		if probed == [2]bool{true, true} && e.lacksReference(f) {
+			out = append(out, finding{cause: f.String(), text: fmt.Sprintf(
+				"if only its %s network failed, clients would move only once the other location receives %[1]s traffic, "+
+					"because two locations cannot tell which of them has lost it. Add a public %[1]s address to probe.references", f)})
+		}
+	}
+	return out
+}
+
+func problemOf(location routing.LocationName, findings []finding) api.Problem {
+	p := api.Problem{Severity: "info", Code: "failover_not_ready", Subject: "location/" + string(location), Since: api.Instant(findings[0].since)}
+	var texts []string
+	for i := range findings {
+		if f := &findings[i]; f.blocks && !f.chosen {
+			p.Severity = "warning"
+		}
+		texts = append(texts, findings[i].String())
+	}
+	p.Text = fmt.Sprintf("failover from %s is not ready: %s", location, strings.Join(texts, "; "))
+	return p
+}

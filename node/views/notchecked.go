@@ -1,0 +1,54 @@
+package views
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"meridian/admin/api"
+	"meridian/healthprobe"
+	"meridian/node/support/problems"
+	"meridian/routing"
+)
+
+// notChecked notes the targets that no location can probe, grouped by reason.
+func (l liveView) notChecked() (out []api.Problem) {
+	byReason := map[healthprobe.Reason][]string{}
+	for id, d := range l.Statuses {
+		if d.NotChecked != "" {
+			byReason[d.NotChecked] = append(byReason[d.NotChecked], string(id))
+		}
+	}
+	for _, reason := range slices.Sorted(maps.Keys(byReason)) {
+		slices.Sort(byReason[reason])
+		out = append(out, api.Problem{
+			Severity: "info", Code: "target_not_checked", Subject: "prober/" + string(reason),
+			Text: fmt.Sprintf("no location can probe %s (%s), so DNS follows the other targets in the same location",
+				problems.Abbreviate(byReason[reason]), reason),
+		})
+	}
+	return out
+}
+
+// vantageProblems reports the targets on which this node does not vote because of where it is.
+func (l liveView) vantageProblems(verdicts []healthprobe.Verdict) (out []api.Problem) {
+	var silent, unplaced []string
+	for i := range verdicts {
+		switch v := &verdicts[i]; {
+		case v.Trouble.Reason == healthprobe.ReasonOwnNetwork && l.Health(v.Target) != routing.Down:
+			silent = append(silent, string(v.Target))
+		case v.Trouble.Reason == healthprobe.ReasonNeverReached:
+			unplaced = append(unplaced, string(v.Target))
+		}
+	}
+	add := problems.Collect(&out)
+	if len(silent) > 0 {
+		add("warning", "own_network_doubtful", "prober", "this node cannot reach %s, and does not vote, because its own public network "+
+			"may be at fault. For details, run: meridian health --matrix", problems.Abbreviate(silent))
+	}
+	if len(unplaced) > 0 {
+		add("warning", "target_never_reached", "prober", "this node has never reached %s, although other locations do, so it does not vote. "+
+			"Check the firewall or, if the endpoint is in this location, set its location", problems.Abbreviate(unplaced))
+	}
+	return out
+}
