@@ -37,8 +37,12 @@ func newInit() *cobra.Command {
 	f.StringVar(&c.Zone, "zone", "", "DNS zone that you will delegate to Meridian, such as gtm.example.com")
 	f.StringVar(&c.Name, "name", "www", "name of the service; clients look up NAME.ZONE")
 	f.StringArrayVar(&c.Hostnames, "hostname", nil, "additional host name of the service, such as api.example.com; point it to NAME.ZONE with a CNAME record (repeatable)")
-	f.StringArrayVar(&c.nodes, "node", nil, "machine that will run Meridian, as LOCATION=IP, or LOCATION=PUBLIC_IP/PRIVATE_IP behind NAT; with --kubernetes, the address of the DNS load balancer (repeatable)")
-	f.StringArrayVar(&c.targets, "target", nil, "server that clients connect to directly, as LOCATION=IP or LOCATION=HOSTNAME (repeatable)")
+	f.StringArrayVar(&c.nodes, "node", nil, "machine that will run Meridian, as LOCATION=IP, or LOCATION=PUBLIC_IP/PRIVATE_IP behind NAT; "+
+		"append +IPV6 for dual stack; with --kubernetes, the address of the DNS load balancer (repeatable)")
+	f.BoolVar(&c.PrivatePeering, "private-peering", false,
+		"connect the nodes to each other at their private addresses; clients still use the public ones")
+	f.StringArrayVar(&c.targets, "target", nil, "server that clients connect to directly, as LOCATION=IP, "+
+		"LOCATION=IPV4+IPV6 or LOCATION=HOSTNAME (repeatable)")
 	f.StringArrayVar(&c.backends, "backend", nil, "server that the gateways forward requests to, as LOCATION=URL (repeatable)")
 	f.StringArrayVar(&c.coordinates, "coordinates", nil, "position of a location that is not an Azure, AWS or Google Cloud region, as LOCATION=LATITUDE,LONGITUDE (repeatable)")
 	f.StringVar(&c.Method, "routing-method", "Performance", "how a location is chosen for each client: Performance, Priority or Weighted")
@@ -102,6 +106,9 @@ func (c *initCommand) run(cmd *cobra.Command) error {
 	if err := c.finish(); err != nil {
 		return err
 	}
+	for _, text := range c.warnings {
+		fmt.Fprintln(cmd.ErrOrStderr(), "warning:", text)
+	}
 	files, err := c.files()
 	if err != nil {
 		return err
@@ -134,7 +141,7 @@ func (c *initCommand) parseFlags(hasFlag func(string) bool) error {
 	}{
 		{"coordinates", c.coordinates, c.addCoordinates},
 		{"node", c.nodes, c.addMachine},
-		{"target", c.targets, c.addServer},
+		{"target", c.targets, c.addOwnServer},
 		{"backend", c.backends, c.addServer},
 		{"cluster-address", c.clusterAddresses, c.addClusterAddress},
 	} {

@@ -76,8 +76,6 @@ func (b initBackend) addrs() []netip.Addr {
 	return nil
 }
 
-func (m machine) has(a netip.Addr) bool { return a == m.Public || a == m.Private }
-
 // checkUnusedFlags rejects --port and --protocol if every backend is a URL, because
 // they would have no effect.
 func (s *setup) checkUnusedFlags(hasFlag func(string) bool) error {
@@ -93,6 +91,9 @@ func (s *setup) checkUnusedFlags(hasFlag func(string) bool) error {
 func (s *setup) checkBackends() error {
 	if s.Protocol == "TCP" {
 		return errors.New("init configures gateways for HTTP and HTTPS servers only; for TCP, use a DNS-only setup, or add listeners to service.yaml afterwards")
+	}
+	if i := slices.IndexFunc(s.servers(), isDualStack); i >= 0 {
+		return fmt.Errorf("backend %q must be one address or a host name", s.servers()[i])
 	}
 	for _, at := range s.Sites {
 		if at.Nodes == 0 {

@@ -84,7 +84,7 @@ func (s *setup) nodeData(i int) nodeFileData {
 	d := nodeFileData{setup: s, Node: s.Machines[i], Primary: i == 0, LocalBackends: s.backendsOn(s.Machines[i])}
 	d.Others = slices.Delete(slices.Clone(s.Machines), i, i+1)
 	for _, m := range d.Others {
-		d.Join = append(d.Join, joinAddrPort(m.Public, s.Ports().Gossip))
+		d.Join = append(d.Join, joinAddrPort(s.ClusterAddr(m), s.Ports().Gossip))
 	}
 	return d
 }
@@ -147,7 +147,10 @@ func (s *setup) checkSocketPaths() error {
 }
 
 func renderInitTemplate(name string, data any) ([]byte, error) {
-	functions := template.FuncMap{"inc": func(i int) int { return i + 1 }, "addr": joinAddrPort, "yaml": yamlScalar, "shell": shellWord}
+	functions := template.FuncMap{
+		"inc": func(i int) int { return i + 1 }, "addr": joinAddrPort, "yaml": yamlScalar, "shell": shellWord,
+		"targetAddresses": targetAddresses,
+	}
 	t, err := template.New(name).Funcs(functions).ParseFS(initTemplates, "inittemplates/"+name)
 	if err != nil {
 		return nil, err

@@ -74,11 +74,12 @@ func appendTo(list *[]string) func(string) error {
 // complete asks all questions, or only those about coordinates, Kubernetes and
 // certificates if the flags have set the zone, nodes and servers.
 func (p *prompter) complete() error {
-	var steps []func() error
+	steps := []func() error{p.coordinates, p.kubernetes, p.certificateSource, p.certificateDetails}
 	if len(p.setup.missingBasics()) > 0 {
-		steps = append(steps, p.names, p.locations, p.healthChecks, p.kindOfSetup)
+		steps = slices.Concat([]func() error{p.names, p.locations, p.healthChecks, p.kindOfSetup}, steps)
+		steps = append(steps, p.peering)
 	}
-	for _, step := range append(steps, p.coordinates, p.kubernetes, p.certificateSource, p.certificateDetails) {
+	for _, step := range steps {
 		if err := step(); err != nil {
 			return err
 		}
@@ -140,7 +141,8 @@ func (p *prompter) nextLocation() (at *site, err error) {
 
 func (p *prompter) location(at *site) error {
 	s := p.setup
-	nodes := "  IP addresses of the machines in " + at.Name + " that will run Meridian, if any (PUBLIC_IP/PRIVATE_IP behind NAT)"
+	nodes := "  IP addresses of the machines in " + at.Name + " that will run Meridian, if any " +
+		"(PUBLIC_IP/PRIVATE_IP behind NAT, IPV4+IPV6 for dual stack)"
 	servers := "  IP addresses or host names of your own servers in " + at.Name + ", if any"
 	if s.Kubernetes {
 		nodes = "  Static IP address for the DNS load balancer in " + at.Name + ", if Meridian will run there"
@@ -153,7 +155,7 @@ func (p *prompter) location(at *site) error {
 		}
 	}
 	if len(at.Servers) == 0 {
-		err := p.ask(servers, "", eachWord(func(word string) error { return s.addServer(at.Name, word) }))
+		err := p.ask(servers, "", eachWord(func(word string) error { return s.addOwnServer(at.Name, word) }))
 		if err != nil {
 			return err
 		}
@@ -240,6 +242,22 @@ func (p *prompter) kindOfSetup() error {
 	s.Gateways = true
 	s.inferTLS()
 	return p.askUnless("hostname", "Other host names that clients will use, such as api.example.com (optional)", "", appendTo(&s.Hostnames))
+}
+
+// peering asks whether nodes that have private addresses should use them. It is the last
+// question and may stay unanswered, because scripts for earlier releases have no reply to it.
+func (p *prompter) peering() error {
+	s := p.setup
+	if len(s.Machines) < 2 || s.Kubernetes || slices.ContainsFunc(s.Machines, func(m machine) bool { return !m.BehindNAT() }) {
+		return nil
+	}
+	var reply string
+	err := p.askUnless("private-peering", "Can the nodes reach each other at their private addresses (yes or no)", "no",
+		func(text string) error { return choose(&reply, text, []string{"yes", "no"}) })
+	if err == nil && reply == "yes" {
+		s.PrivatePeering = true
+	}
+	return nil
 }
 
 func (p *prompter) certificateSource() error {

@@ -32,24 +32,11 @@ type setup struct {
 	PlanSource string
 	tlsSetup
 
+	PrivatePeering bool // whether nodes reach each other at their private addresses
+
 	Dir        string   // where the files are written
 	Delegation []string // records for the parent zone
-}
-
-// machine is a machine that runs a node. On Kubernetes it stands for a release, and has
-// the name of its first core node and the address of its DNS load balancer.
-type machine struct {
-	Name, Site      string
-	Public, Private netip.Addr // the address that others connect to, and the one that it binds
-	File            string     // its node file or values file
-}
-
-// Host returns the public address in the form that scp and URLs use.
-func (m machine) Host() string {
-	if m.Public.Is6() {
-		return "[" + m.Public.String() + "]"
-	}
-	return m.Public.String()
+	warnings   []string
 }
 
 // site is a location.
@@ -127,46 +114,6 @@ func (s *setup) Serves(at *site) bool { return s.Gateways && !s.Kubernetes || le
 // needsCoordinates reports whether the user still has to say where a location is.
 func (s *setup) needsCoordinates(at *site) bool {
 	return s.Serves(at) && at.Coordinates == nil && !node.IsCloudRegion(at.Name)
-}
-
-func (s *setup) addMachine(location, text string) error {
-	at, err := s.site(location)
-	if err != nil {
-		return err
-	}
-	public, private, _ := strings.Cut(text, "/")
-	m := machine{Site: at.Name}
-	if m.Public, err = hostAddr(public); err != nil {
-		return err
-	}
-	if m.Private, err = hostAddr(cmp.Or(private, public)); err != nil {
-		return err
-	}
-	if s.Local && (!m.Public.IsLoopback() || m.Private != m.Public) {
-		return fmt.Errorf("with --local, each node needs one loopback address, such as 127.0.0.11, not %s", text)
-	}
-	if slices.ContainsFunc(s.Machines, func(other machine) bool { return other.Public == m.Public }) {
-		return fmt.Errorf("another node already has the address %s", m.Public)
-	}
-	if s.Kubernetes && at.Nodes > 0 {
-		return fmt.Errorf("location %q already has the address of its DNS load balancer", at.Name)
-	}
-	at.Nodes++
-	m.Name = fmt.Sprintf("%s-%d", at.ID, at.Nodes)
-	if s.Kubernetes {
-		m.Name = at.ID + "-meridian-core-0"
-	}
-	s.Machines = append(s.Machines, m)
-	return nil
-}
-
-// hostAddr parses the IP address of one machine.
-func hostAddr(text string) (netip.Addr, error) {
-	a, err := netip.ParseAddr(strings.TrimSpace(text))
-	if err != nil || a.IsUnspecified() || a.IsMulticast() || a.Zone() != "" {
-		return netip.Addr{}, fmt.Errorf("%q is not the IP address of a machine, such as 198.51.100.7", text)
-	}
-	return a.Unmap(), nil
 }
 
 // addServer adds a target, or a backend if the setup has gateways.
@@ -293,7 +240,7 @@ func (s *setup) finish() error {
 			return err
 		}
 	}
-	return errors.Join(s.checkSocketPaths(), s.checkKubernetes(), s.checkTLS())
+	return errors.Join(s.planClusterNetwork(), s.checkSocketPaths(), s.checkKubernetes(), s.checkTLS())
 }
 
 // checkNames rejects characters that no DNS name has, before the names are written to
@@ -321,15 +268,15 @@ func (s *setup) Serving() []*site {
 
 // HasHosts reports whether any target is a host name.
 func (s *setup) HasHosts() bool {
-	return slices.ContainsFunc(s.servers(), func(t string) bool { return !isAddr(t) })
+	return slices.ContainsFunc(s.servers(), func(t string) bool { return !isAddr(targetAddresses(t)[0]) })
 }
 
 // IPv6Only reports whether DNS answers for the service contain only IPv6 addresses.
 func (s *setup) IPv6Only() bool {
 	if s.Gateways {
-		return !slices.ContainsFunc(s.Machines, func(m machine) bool { return m.Public.Is4() })
+		return !slices.ContainsFunc(s.Machines, func(m machine) bool { return slices.ContainsFunc(m.PublicAddrs(), netip.Addr.Is4) })
 	}
-	return !slices.ContainsFunc(s.servers(), func(t string) bool { return !strings.Contains(t, ":") })
+	return !slices.ContainsFunc(s.servers(), func(t string) bool { return !strings.Contains(t, ":") || isDualStack(t) })
 }
 
 // MethodDescription explains the routing method in a sentence.

@@ -240,7 +240,9 @@ func (s *setup) generateCertificate() ([]initFile, error) {
 		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth},
 	}
 	for _, m := range s.Machines {
-		leaf.IPAddresses = append(leaf.IPAddresses, m.Public.AsSlice())
+		for _, a := range m.PublicAddrs() {
+			leaf.IPAddresses = append(leaf.IPAddresses, a.AsSlice())
+		}
 	}
 	caDER, err := x509.CreateCertificate(rand.Reader, ca, ca, caKey.Public(), caKey)
 	if err != nil {

@@ -39,7 +39,8 @@ func newLocationAdd(a *globalFlags) *cobra.Command {
 	l.Disabled = f.Bool("disabled", true, "add the location in the disabled state")
 	latitude := f.Float64("latitude", 0, "latitude in degrees; not needed for well-known cloud regions")
 	longitude := f.Float64("longitude", 0, "longitude in degrees; not needed for well-known cloud regions")
-	f.StringArrayVar(&l.nodes, "node", nil, "machine that will run Meridian, as IP, or PUBLIC_IP/PRIVATE_IP behind NAT (repeatable)")
+	f.StringArrayVar(&l.nodes, "node", nil, "machine that will run Meridian, as IP, or PUBLIC_IP/PRIVATE_IP behind NAT; "+
+		"append +IPV6 for dual stack (repeatable)")
 	f.StringArrayVar(&l.backends, "backend", nil, "server that the gateways forward requests to, as URL, SERVICE=URL or POOL=URL (repeatable)")
 	f.StringArrayVar(&l.targets, "target", nil, "server that clients connect to directly, as HOST, or SERVICE=HOST for a service with its own targets (repeatable)")
 	f.StringArrayVar(&l.profiles, "profile", nil, "another profile that should use the location's addresses (repeatable)")

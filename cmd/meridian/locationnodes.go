@@ -115,6 +115,7 @@ func (l *locationAdd) addNodes(x *addition, location object) error {
 	if err := l.addMachines(x, d.setup); err != nil {
 		return err
 	}
+	d.followCluster(x.plan.NameServers)
 	if d.Gateways {
 		location["sku"] = object{"capacity": cmp.Or(l.Capacity, len(l.nodes))}
 	}
@@ -126,6 +127,18 @@ func (l *locationAdd) addNodes(x *addition, location object) error {
 		x.addNameServer(d.Node, d.Local)
 	}
 	return nil
+}
+
+// followCluster makes new nodes use the same network as the nodes that they join. Those use
+// private peering if they gossip at a private address that is not a name server's.
+func (d *addedNodeData) followCluster(nameServers []configs.NameServerDocument) {
+	peer, err := netip.ParseAddrPort(d.Join[len(d.Join)-1])
+	if err != nil {
+		return // a host name
+	}
+	published := func(s configs.NameServerDocument) bool { return slices.Contains(s.Addresses, peer.Addr().String()) }
+	d.PrivatePeering = peer.Addr().IsPrivate() && !slices.ContainsFunc(nameServers, published)
+	d.useClusterAddresses(func(a nodeAddress) bool { return a.Private.Is4() == peer.Addr().Is4() })
 }
 
 func (l *locationAdd) addMachines(x *addition, s *setup) error {
@@ -142,7 +155,8 @@ func (l *locationAdd) addMachines(x *addition, s *setup) error {
 			return fmt.Errorf("--node %q: %w", text, err)
 		}
 		for _, server := range x.plan.NameServers {
-			if slices.Contains(server.Addresses, s.Machines[len(s.Machines)-1].Public.String()) {
+			taken := func(a netip.Addr) bool { return slices.Contains(server.Addresses, a.String()) }
+			if slices.ContainsFunc(s.Machines[len(s.Machines)-1].PublicAddrs(), taken) {
 				return fmt.Errorf("--node %q: %s already has this address", text, server.Name)
 			}
 		}
@@ -207,12 +221,16 @@ func (x *addition) addNameServer(m machine, local bool) {
 		})
 	})
 	x.plan.NameServers = append(x.plan.NameServers, configs.NameServerDocument{Name: name})
-	x.create("nameServer", name, object{"addresses": []netip.Addr{m.Public}})
-	kind := "A"
-	if m.Public.Is6() {
-		kind = "AAAA"
+	x.create("nameServer", name, object{"addresses": m.PublicAddrs()})
+	records := fmt.Sprintf("%s. NS %s.", x.plan.host("@"), name)
+	for _, a := range m.PublicAddrs() {
+		kind := "A"
+		if a.Is6() {
+			kind = "AAAA"
+		}
+		records += fmt.Sprintf("\n%s. %s %s", name, kind, a)
 	}
 	if !local {
-		x.step("Add these records to the parent zone, and then run meridian zone check:\n%s. NS %s.\n%[2]s. %s %s", x.plan.host("@"), name, kind, m.Public)
+		x.step("Add these records to the parent zone, and then run meridian zone check:\n%s", records)
 	}
 }
