@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"slices"
 
 	"meridian/gateway"
 	"meridian/gateway/l4"
@@ -48,6 +49,7 @@ func (ed *Edge) OpenGateway(g GatewayOptions) (err error) {
 			o.Certificates = append(o.Certificates, gateway.Certificate{CertFile: l.TLS.Certificate, KeyFile: l.TLS.Key})
 		}
 	}
+	o.Certificates = slices.Compact(o.Certificates) // the listeners of both address families name the same files
 	if o.AccessLog, err = ed.openAccessLog(); ed.opts.Startup.ContinueWithout("gateway.accessLog", "requests are not written to the access log", err) != nil {
 		return err
 	}
