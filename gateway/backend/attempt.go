@@ -60,11 +60,13 @@ func (x *callState) attempt(e *endpoint, m *member, p breaker.Permit, now time.T
 	final := true
 	if err != nil {
 		o, err = x.classifyFailure(e, err)
+		raise(&e.origin.recent.failed)
 	} else {
 		o, final = x.responseOutcome(e, p, res, end)
 		result.Status = res.StatusCode
 		e.origin.responded.note(x.grpc)
 		raise(&e.probes.traffic.responded)
+		raise(&e.origin.recent.worked)
 	}
 	recorded = true
 	if final {

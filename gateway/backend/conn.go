@@ -46,6 +46,7 @@ type Conn struct {
 	permit     breaker.Permit
 	recorded   atomic.Bool // the outcome has been reported to the circuit breaker
 	trialTimer *time.Timer
+	replies    replyWatch
 	once       sync.Once
 }
 
@@ -112,6 +113,7 @@ func (t *Target) dial(ctx context.Context, e *endpoint, client Client, p breaker
 		var o breaker.Outcome
 		o, err = e.classifyDialError(ctx, err)
 		e.record(p, o, err)
+		raise(&e.origin.recent.failed)
 		return nil, err
 	}
 	raise(&e.probes.traffic.responded)
@@ -193,6 +195,9 @@ func (e *endpoint) record(p breaker.Permit, o breaker.Outcome, err error) {
 func (c *Conn) recordSuccess() {
 	if c.recorded.CompareAndSwap(false, true) {
 		c.endpoint.record(c.permit, breaker.Outcome{Status: statusConnected}, nil)
+		if o := c.endpoint.origin; o.config.kind != Datagrams { // connecting a UDP socket proves nothing
+			raise(&o.recent.worked)
+		}
 	}
 }
 
@@ -216,6 +221,7 @@ func (c *Conn) Failed(err error) {
 		o.Reason = breaker.BackendConnectionFailure
 		c.endpoint.origin.recordFailure(c.address, err, time.Now())
 	}
+	raise(&c.endpoint.origin.recent.failed)
 	c.endpoint.record(permit, o, err)
 }
 

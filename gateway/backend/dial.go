@@ -34,12 +34,16 @@ type dialer struct {
 
 	postgres bool // send a PostgreSQL SSLRequest before the TLS handshake
 
-	onFailure func(err error) // called when a connection attempt fails
+	onFailure   func(err error) // called when a connection attempt fails
+	onAbandoned func(time.Time) // called when the caller gives up on a slow attempt
 }
 
 // dialer returns a dialer for the address a.
 func (o *origin) dialer(a *address) *dialer {
-	return &dialer{config: o.config, addr: a.addr, open: o.open, onFailure: func(err error) { o.recordFailure(a, err, time.Now()) }}
+	return &dialer{
+		config: o.config, addr: a.addr, open: o.open, onAbandoned: o.refresh,
+		onFailure: func(err error) { o.recordFailure(a, err, time.Now()) },
+	}
 }
 
 // dial connects within Timeouts.Connect and returns a *ConnectError on failure. The
@@ -48,6 +52,7 @@ func (o *origin) dialer(a *address) *dialer {
 func (d *dialer) dial(ctx context.Context) (net.Conn, error) {
 	dialCtx, cancel := context.WithTimeout(ctx, d.config.timeouts.Connect)
 	defer cancel()
+	start := time.Now()
 	c, err := d.connect(dialCtx)
 	if err == nil {
 		return c, nil
@@ -55,6 +60,9 @@ func (d *dialer) dial(ctx context.Context) (net.Conn, error) {
 	cancelled := ctx.Err() != nil && !errors.Is(context.Cause(ctx), errCallTimeout)
 	if !cancelled && !isLocalError(err) {
 		d.onFailure(err)
+	}
+	if now := time.Now(); cancelled && now.Sub(start) >= abandonedAfter {
+		d.onAbandoned(now) // older connections to the address may still work
 	}
 	return nil, &ConnectError{Addr: d.addr, Err: err}
 }

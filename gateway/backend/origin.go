@@ -52,6 +52,7 @@ type origin struct {
 	cursor      atomic.Uint32
 	nextResolve atomic.Pointer[time.Time] // earliest time for the next Names.Addresses call; nil means now
 	earlyLookup atomic.Pointer[earlyLookup]
+	recent      recentResults
 	resolving   atomic.Bool // the first lookup is running in the background
 
 	mu          sync.Mutex

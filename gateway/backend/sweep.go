@@ -84,6 +84,7 @@ func (b *Backends) renew(ctx context.Context) {
 func (b *Backends) maintain(ctx context.Context, o *origin, now time.Time) {
 	if o.current.Load() != nil {
 		o.expire(now)
+		o.refreshIfStale(now)
 		return
 	}
 	if !o.resolving.CompareAndSwap(false, true) {

@@ -115,13 +115,14 @@ func (t *flowTable) sweep(now time.Time, state locationState, quiet time.Duratio
 	t.endEvicted(now)
 }
 
-// endEvicted ends the flows that must leave their backend.
+// endEvicted reports each flow's traffic to its backend, and ends the flows that must leave it.
 func (t *flowTable) endEvicted(now time.Time) {
 	t.mu.Lock()
 	open := slices.AppendSeq(make([]*flow, 0, len(t.open)), maps.Keys(t.open))
 	t.mu.Unlock()
 	for _, f := range open {
 		if c := f.attached.Load(); c != nil {
+			c.NoteTraffic(f.received.Load(), f.sent.Load(), now)
 			if why := c.Evicted(now); why != "" {
 				f.owner.end(Reason(why))
 			}

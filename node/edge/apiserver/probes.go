@@ -157,7 +157,12 @@ func (p backendProber) probe(ctx context.Context, t healthprobe.Target) healthpr
 		return p.apis.probePods(ctx, t, service)
 	}
 	names := backendNames{inUse: p.apis.pipeline.Backends().Addresses(string(t.ID)), names: p.apis.hosts}
-	return healthprobe.NewNetProber(healthprobe.ProberOptions{Resolver: names, Dialer: probeDialer{guard: p.apis.guard}}).Probe(ctx, t)
+	dialer := probeDialer{guard: p.apis.guard}
+	r := healthprobe.NewNetProber(healthprobe.ProberOptions{Resolver: names, Dialer: dialer}).Probe(ctx, t)
+	if r.Reason.Failure() || r.Reason == healthprobe.ReasonNoRoute { // the backend may have moved
+		p.apis.hosts.Refresh(t.Host)
+	}
+	return r
 }
 
 // backendNames finds the addresses of a backend for its probe. It prefers those in use,

@@ -167,34 +167,43 @@ func (n *Names) Addresses(ctx context.Context, host string) ([]netip.Addr, error
 	if known := Literal(host); known != nil {
 		return known, nil
 	}
-	looked := strings.HasPrefix(host, current.DNSPrefix)
+	outside, addrs, err := n.resolveLocally(host)
+	if outside == "" {
+		return addrs, err
+	}
+	return n.lookUp(ctx, outside)
+}
+
+// resolveLocally follows a host through our own zones. It returns either the name that has to
+// be looked up, or the result.
+func (n *Names) resolveLocally(host string) (outside dnswire.Name, addrs []netip.Addr, err error) {
 	name, err := lookupName(host)
 	if err != nil {
-		return nil, err
+		return "", nil, err
+	}
+	if strings.HasPrefix(host, current.DNSPrefix) {
+		return name, nil, nil
 	}
 	for range maxHops {
-		if looked {
-			return n.lookUp(ctx, name)
-		}
 		answer, ours := n.answerLocally(resolver.Absolute(name))
 		switch {
 		case !ours:
-			return n.lookUp(ctx, name)
+			return name, nil, nil
 		case answer.Alias == "":
-			return answer.Addresses, answer.Err
+			return "", answer.Addresses, answer.Err
 		}
 		name = answer.Alias
 	}
-	return nil, fmt.Errorf("cannot resolve %s: its CNAME chain has a loop or is longer than %d names", host, maxHops)
+	return "", nil, fmt.Errorf("cannot resolve %s: its CNAME chain has a loop or is longer than %d names", host, maxHops)
 }
 
 // Refresh implements backend.Names.
 func (n *Names) Refresh(host string) <-chan struct{} {
-	name, err := lookupName(host)
-	if err != nil {
+	outside, _, _ := n.resolveLocally(host)
+	if outside == "" {
 		return nil
 	}
-	return n.resolver.Refresh(name)
+	return n.resolver.Refresh(outside)
 }
 
 // lookUp returns the addresses of a name outside our own zones.

@@ -184,3 +184,18 @@ func TestNamesResolveAsOnTheHost(t *testing.T) {
 		t.Errorf("orders.: got %v, want no addresses", addrs)
 	}
 }
+
+// TestRefreshFollowsAliases checks that the outside name is looked up again if a backend
+// reaches it through a name in our own zone.
+func TestRefreshFollowsAliases(t *testing.T) {
+	n := newNames(t, Options{}, onlyGood)
+	if _, err := n.Addresses(t.Context(), "alias.gtm.test"); err != nil {
+		t.Fatal(err)
+	}
+	if n.Refresh("alias.gtm.test") == nil {
+		t.Error("got no lookup of the alias's target")
+	}
+	if n.Refresh("shop.gtm.test") != nil {
+		t.Error("got a lookup of a name that the plan answers")
+	}
+}
