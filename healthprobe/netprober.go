@@ -42,6 +42,9 @@ type ProberOptions struct {
 
 	// Allowed returns an error for an address that must not be probed. It may be nil.
 	Allowed func(netip.Addr) error
+
+	// ClusterTime returns the range of the time by the clocks of all nodes. It may be nil.
+	ClusterTime func(now time.Time) (earliest, latest time.Time)
 }
 
 // NetProber probes over the network. If a target's name has several addresses, they are
@@ -180,6 +183,8 @@ type exchange struct {
 	response  *http.Response
 	body      []byte
 
+	clockDisputed bool // whether the certificate is valid depends on whose clock is used
+
 	reason Reason
 	detail string
 }
@@ -256,6 +261,9 @@ func (x *exchange) judge() {
 		x.reason, x.detail = x.judgeHealth()
 	default:
 		x.reason, x.detail = x.judgeResponse()
+	}
+	if x.reason == ReasonOK && x.clockDisputed {
+		x.reason, x.detail = ReasonLocal, detailClockDisputed
 	}
 	x.detail = clip(x.detail)
 }
@@ -363,7 +371,7 @@ func (p *NetProber) secure(ctx context.Context, x *exchange, conn net.Conn) (net
 		InsecureSkipVerify: true, //nolint:gosec // see above
 		VerifyConnection: func(state tls.ConnectionState) error {
 			x.tls = &state
-			return p.verify(x.target, state)
+			return p.verifyDated(x, state)
 		},
 	})
 	if err := secure.HandshakeContext(ctx); err != nil {
@@ -375,12 +383,12 @@ func (p *NetProber) secure(ctx context.Context, x *exchange, conn net.Conn) (net
 	return secure, nil
 }
 
-// verify checks the certificate the peer showed.
-func (p *NetProber) verify(t Target, state tls.ConnectionState) error {
+// verify checks the certificate the peer showed, at the given time.
+func (p *NetProber) verify(t Target, state tls.ConnectionState, at time.Time) error {
 	if t.Check.Verify == VerifyNone {
 		return nil
 	}
-	opts := x509.VerifyOptions{Roots: p.roots(t), Intermediates: x509.NewCertPool()}
+	opts := x509.VerifyOptions{Roots: p.roots(t), Intermediates: x509.NewCertPool(), CurrentTime: at}
 	if t.Check.Verify == VerifyFull {
 		opts.DNSName = t.serverName()
 	}

@@ -1,0 +1,30 @@
+package healthprobe
+
+import (
+	"crypto/tls"
+	"time"
+)
+
+// detailClockDisputed explains a probe that succeeded by the clocks of only half of the nodes.
+// Its reason is ReasonLocal, because earlier releases count a reason that they do not know as
+// a failure.
+const detailClockDisputed = "the certificate is valid by the clocks of some nodes, but not by this node's; synchronize the clocks"
+
+// verifyDated checks the certificate by this node's clock. If that fails, it accepts a
+// certificate that is valid at the cluster's time, or marks the exchange if the nodes disagree.
+// The probe then continues, because any other failure is conclusive.
+func (p *NetProber) verifyDated(x *exchange, state tls.ConnectionState) error {
+	now := time.Now()
+	err := p.verify(x.target, state, now)
+	if err == nil || p.opt.ClusterTime == nil {
+		return err
+	}
+	validAt := func(t time.Time) bool { return !t.Equal(now) && p.verify(x.target, state, t) == nil }
+	earliest, latest := p.opt.ClusterTime(now)
+	early, late := validAt(earliest), validAt(latest)
+	if !early && !late {
+		return err
+	}
+	x.clockDisputed = early != late
+	return nil
+}
