@@ -91,6 +91,7 @@ func layers() []layer {
 		{path: "admin/client", allow: []string{"admin/api", "internal/certfile", "internal/text/textfile"}, only: "cmd/meridian cmd/meridian/demo e2e e2e/bench"},
 		{path: "node", allow: []string{"*"}, only: "cmd/meridian e2e e2e/bench"},
 		{path: "node/backup", allow: []string{"admin/api", "cluster", "configs", "internal/backoff", "internal/storage/secret", "internal/storage/store", "node/plans", "node/plans/planhead", "node/replica", "node/secretstore", "node/support/lifecycle", "node/support/problems", "node/support/startup", "node/support/statefile"}},
+		{path: "node/clocks", allow: []string{"admin/api", "cluster", "internal/drill", "internal/text/duration", "node/members", "node/members/rpc", "node/support/problems"}},
 		{path: "node/current", allow: []string{"admin/api", "cluster/intent", "configs", "dnsserver", "gateway", "gateway/backend", "gateway/pipeline", "gateway/policy/expr", "healthprobe", "internal/drill", "internal/network/dnswire", "internal/network/resolver", "routing", "routing/geo", "routing/geo/rtt", "routing/steering"}},
 		{path: "node/current/publisher", allow: []string{"admin/api", "cluster/intent", "configs", "dnsserver", "healthprobe", "internal/drill", "internal/network/dnswire", "internal/network/resolver", "node/current", "node/current/safety", "node/support/lifecycle", "routing", "routing/geo", "routing/geo/rtt", "routing/steering"}},
 		{path: "node/current/safety", allow: []string{"admin/api", "cluster/intent", "configs", "dnsserver", "node/current", "routing", "routing/geo", "routing/geo/rtt"}},
