@@ -177,14 +177,29 @@ func (ad *Address) Problems() []api.Problem {
 }
 
 // publicPort returns the port at which clients reach the gateway, and whether it uses
-// TLS. A TLS listener is not chosen until it has a certificate.
+// TLS. A TLS listener is not chosen until it has a certificate for the name that probes
+// send, because they would fail although the gateway works.
 func (ad *Address) publicPort() (port int, withTLS bool) {
-	_, err := ad.gateway.GetCertificate(&tls.ClientHelloInfo{})
+	_, err := ad.gateway.GetCertificate(&tls.ClientHelloInfo{ServerName: probedName(ad.opts.Live())})
 	at := ad.opts.Config.Public(err == nil)
 	if a, ok := ad.gateway.Addrs()[at].(*net.TCPAddr); ok {
 		port = a.Port
 	}
 	return port, ad.opts.Config.Listen[at].TLS != nil
+}
+
+// probedName returns the server name in probes of gateways, or "" if there is none. l may be nil.
+func probedName(l *current.Live) string {
+	if l == nil {
+		return ""
+	}
+	for i := range l.Service.Monitors {
+		if m := &l.Service.Monitors[i]; m.Gateway != "" && m.Refines == "" {
+			host, _, _ := strings.Cut(m.Check.Host, ":")
+			return cmp.Or(m.Check.ServerName, host)
+		}
+	}
+	return ""
 }
 
 // NotReady returns why a load balancer must not send clients to this gateway yet, or "".

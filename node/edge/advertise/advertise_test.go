@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"meridian/internal/kube"
+	"meridian/node/support/nodetest"
 )
 
 func TestAdvertisementOf(t *testing.T) {
@@ -21,6 +22,22 @@ func TestAdvertisementOf(t *testing.T) {
 		a, err := advertisementOf(found)
 		if got := strings.Join(a.addrs, " ") + a.host; got != want || (err != nil) != (want == "") {
 			t.Errorf("%s: got %q, %v; want %q", ingress, got, err, want)
+		}
+	}
+}
+
+func TestProbedName(t *testing.T) {
+	for config, want := range map[string]string{
+		`{}`: "contoso.gtm.test",
+		`{customHeaders: [{name: Host, value: "api.example.com:443"}]}`: "api.example.com",
+		`{protocol: TCP}`: "",
+	} {
+		l := nodetest.Live(t, nodetest.Header+`
+locations: [{name: West US 2, gateways: [{name: w, addresses: [192.0.2.10]}]}]
+profiles: [{name: contoso, trafficRoutingMethod: Performance, monitorConfig: `+config+`}]
+`)
+		if got := probedName(l); got != want {
+			t.Errorf("%s: got %q, want %q", config, got, want)
 		}
 	}
 }
