@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"log/slog"
 	"strings"
@@ -77,6 +78,14 @@ func (g *Gateway) Certificates() []CertificateState {
 		})
 	}
 	return out
+}
+
+// CertificateFor returns the certificate that covers a host, or nil if there is none.
+func (g *Gateway) CertificateFor(host string) *x509.Certificate {
+	if cert := g.certs.forHost(*g.certs.loaded.Load(), host); cert != nil {
+		return cert.Leaf
+	}
+	return nil
 }
 
 func readPair(f Certificate) (*keyPair, error) {

@@ -58,12 +58,13 @@ func newAuthority(p *configs.Certificates, o *Options) *authority {
 type limitedTransport struct {
 	*http.Transport
 	until  time.Time
-	status int // of the last response; 0 if the last request got none
+	posted bool // it has sent more than requests for the directory and for nonces
+	status int  // of the last response; 0 if the last request got none
 }
 
 // RoundTrip implements http.RoundTripper.
 func (p *limitedTransport) RoundTrip(r *http.Request) (*http.Response, error) {
-	p.status = 0
+	p.status, p.posted = 0, p.posted || r.Method == http.MethodPost
 	res, err := p.Transport.RoundTrip(r)
 	if err != nil {
 		return nil, err

@@ -38,6 +38,8 @@ type Certificates struct {
 	lookupCNAME LookupCNAME
 	orders      *prometheus.CounterVec
 
+	lookupDelegation LookupDelegation
+
 	table   atomic.Pointer[table]
 	changed chan struct{} // signals that records have changed
 
@@ -68,6 +70,8 @@ type Options struct {
 	Event      func(kind, subject, format string, args ...any)
 
 	Allowed func(netip.Addr) error // checks the addresses of certificate authorities
+
+	TimeFor func(now, notBefore, notAfter time.Time) time.Time // see Validity
 
 	Live   func() *current.Live                      // returns nil until there is a plan
 	Ring   func() *secret.Ring                       // returns nil if this node has no keys
@@ -121,8 +125,8 @@ func New(o Options) (*Certificates, error) {
 }
 
 // Start begins to follow changes to the records and to order certificates.
-func (c *Certificates) Start(lookupCNAME LookupCNAME) {
-	c.lookupCNAME = lookupCNAME
+func (c *Certificates) Start(lookupCNAME LookupCNAME, lookupDelegation LookupDelegation) {
+	c.lookupCNAME, c.lookupDelegation = lookupCNAME, lookupDelegation
 	c.group.OnSignal("certificate records", c.changed, 100*time.Millisecond, c.Refresh)
 	c.group.Every("certificate orders", time.Second, c.Step)
 }

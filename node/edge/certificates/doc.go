@@ -12,7 +12,8 @@
 //
 // Among the live nodes that can decrypt the records, the longest-running one makes the
 // first attempt. After a failure the next node tries, in case only one of them cannot
-// reach the authority.
+// reach the authority. A first certificate is retried within seconds if the attempt cost
+// none of the rate limits, or if the delegation changes after a failed validation (retry.go).
 //
 // A revocation is sent by the node that receives the request. It then marks the record
 // as due, and the replacement is ordered like any other renewal.

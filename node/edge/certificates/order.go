@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/mholt/acmez/v3/acme"
@@ -34,21 +35,27 @@ func (c *Certificates) attempt(p *configs.Certificates, host string) {
 	defer cancel()
 	a := newAuthority(p, &c.opts)
 	defer a.http.CloseIdleConnections()
-	err := c.obtain(ctx, a, p, host)
+	at, err := c.resolveChallengeName(ctx, host)
+	var before *delegation // observed at the start, so that a change during the attempt is not missed
+	var observing sync.WaitGroup
+	if err == nil {
+		observing.Go(func() { before = c.observeDelegation(ctx, c.zoneOf(at)) })
+		err = c.obtain(ctx, a, p, host, at)
+	}
+	if !errors.Is(err, errNotValidated) {
+		cancel()
+	}
+	observing.Wait()
 	switch {
 	case err == nil:
 		c.orders.WithLabelValues(resultDone).Inc()
 	case c.group.Context().Err() == nil: // if this node is stopping, the next one resumes the order
-		c.recordFailure(a, p, host, err)
+		c.recordFailure(a, p, host, before, err)
 	}
 }
 
-// obtain executes the remaining steps of an order (RFC 8555 §7.1).
-func (c *Certificates) obtain(ctx context.Context, a *authority, p *configs.Certificates, host string) error {
-	at, err := c.resolveChallengeName(ctx, host)
-	if err != nil {
-		return err
-	}
+// obtain executes the remaining steps of an order (RFC 8555 §7.1). at is the name of its challenge.
+func (c *Certificates) obtain(ctx context.Context, a *authority, p *configs.Certificates, host string, at dnswire.Name) error {
 	if err := c.register(ctx, a, p); err != nil {
 		return err
 	}
@@ -178,7 +185,7 @@ func (c *Certificates) solveChallenge(ctx context.Context, a *authority, url str
 	challenge := authorization.Challenges[i]
 	text := challenge.DNS01KeyAuthorization()
 	if err := c.opts.Challenges.Set(ctx, at, text, time.Now().Add(challengeLifetime)); err != nil {
-		return fmt.Errorf("setting the TXT record %s: %w", at, err)
+		return fmt.Errorf("%w %s: %w", errNotPublished, at, err)
 	}
 	defer func() {
 		if err := c.opts.Challenges.Delete(context.WithoutCancel(ctx), at, text); err != nil {
@@ -191,7 +198,7 @@ func (c *Certificates) solveChallenge(ctx context.Context, a *authority, url str
 		}
 	}
 	if _, err := a.PollAuthorization(ctx, a.account, authorization); err != nil {
-		return fmt.Errorf("validating %s: %w", at, err)
+		return fmt.Errorf("%w %s: %w", errNotValidated, at, err)
 	}
 	return nil
 }
@@ -223,7 +230,7 @@ func (c *Certificates) install(host string, o *order, issued *acme.Certificate) 
 // recordFailure stores a failed attempt and the time of the next one. The order and its
 // key are retained unless the order has definitely failed, because its certificate may
 // already have been issued.
-func (c *Certificates) recordFailure(a *authority, p *configs.Certificates, host string, err error) {
+func (c *Certificates) recordFailure(a *authority, p *configs.Certificates, host string, before *delegation, err error) {
 	c.orders.WithLabelValues(resultFailed).Inc()
 	now := time.Now()
 	var unset *aliasError
@@ -237,13 +244,19 @@ func (c *Certificates) recordFailure(a *authority, p *configs.Certificates, host
 	if hasProblem(err, acme.ProblemTypeAccountDoesNotExist) {
 		err = errors.Join(err, c.resetAccount(p))
 	}
+	f := failure{free: !a.http.posted || errors.Is(err, errNotPublished), notBefore: a.http.until}
+	if lost && errors.Is(err, errNotValidated) {
+		f.delegation = before
+		if before.Absent {
+			err = fmt.Errorf("the zone %s is not delegated yet, and the order is repeated when it is: %w", before.Zone, err)
+		}
+	}
 	next, kept := c.update(host, func(it *hostRecord) {
 		if it.Error = errorLine(err); unset != nil {
 			return
 		}
-		it.Failed++
 		it.Settings = settingsOf(p)
-		it.Retry = later(now.Add(retryDelay(it.Failed, it.validFor(now))), a.http.until)
+		it.scheduleRetry(f, now)
 		if lost {
 			it.Order = nil
 		} else if it.Order != nil {

@@ -33,6 +33,10 @@ type hostRecord struct {
 	Retry    time.Time `json:"retry,omitzero"`     // earliest next attempt, unless the settings change
 	Settings string    `json:"settings,omitempty"` // settingsOf at the last attempt
 
+	Free       int         `json:"free,omitempty"`       // how many of the failures used up none of the authority's rate limits
+	Delegation *delegation `json:"delegation,omitempty"` // nil unless the last attempt failed its validation
+	Restarts   int         `json:"restarts,omitempty"`   // how often a changed delegation has ended the backoff
+
 	stale bool             // encrypted with an older key
 	cert  *tls.Certificate // nil without a chain
 }

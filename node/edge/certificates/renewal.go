@@ -40,6 +40,7 @@ func (it *hostRecord) needsRenewal(p *configs.Certificates, now time.Time) bool 
 // requestRenewal makes the certificate due and resets the backoff.
 func (it *hostRecord) requestRenewal(now time.Time) {
 	it.RenewAt, it.Retry, it.Failed, it.Error = now, time.Time{}, 0, ""
+	it.Free, it.Delegation, it.Restarts = 0, nil, 0
 }
 
 // clockSkew is how far ahead the clock of the node that accepted a request may be.

@@ -23,9 +23,10 @@ func open(t *testing.T, f *nodetest.Fixture, ring *secret.Ring) *Certificates {
 	c, err := New(Options{
 		Node: nodetest.Name, Gateway: true, Records: f.Records, Members: f.Members, Allowed: func(netip.Addr) error { return nil }, Owners: f.Owners,
 		Group: f.Group, Logger: f.Logger, Registerer: f.Registry, Event: f.Event,
-		Live:  func() *current.Live { return l },
-		Ring:  func() *secret.Ring { return ring },
-		Files: func() []gateway.CertificateState { return nil },
+		Live:    func() *current.Live { return l },
+		Ring:    func() *secret.Ring { return ring },
+		TimeFor: func(now, _, _ time.Time) time.Time { return now },
+		Files:   func() []gateway.CertificateState { return nil },
 	})
 	if err != nil {
 		t.Fatal(err)

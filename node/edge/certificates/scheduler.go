@@ -45,6 +45,9 @@ func (c *Certificates) Step() {
 		}
 		if it.due(p, now) {
 			c.startTask(host, now, func() { c.attempt(p, host) })
+		} else if d := it.Delegation; d != nil {
+			task := "delegation of " + string(d.Zone)
+			c.startTask(task, now, func() { c.watchDelegation(task, d.Zone) })
 		} else if !it.needsRenewal(p, now) {
 			c.startTask("renewal of "+host, now, func() { c.fetchRenewalInfo(p, host) })
 		}

@@ -120,7 +120,9 @@ func (c *Certificates) Problems(now time.Time) (out []api.Problem) {
 		add("critical", "certificates_locked", "node.secretsKeyFile", "this node cannot decrypt the service's certificates (%v); copy the other nodes' keys into its node.secretsKeyFile", locked)
 	}
 	for _, host := range p.Hosts {
-		if it := c.record(host); it.cert != nil || !p.Optional[host] {
+		if it := c.record(host); it.cert != nil {
+			it.report(c.opts.TimeFor(now, it.cert.Leaf.NotBefore, it.cert.Leaf.NotAfter), add)
+		} else if !p.Optional[host] {
 			it.report(now, add)
 		} else if it.Error != "" {
 			add("info", "certificate_missing", "certificate/"+host, "there is no certificate for %s, which matters only if clients use TLS with that name: %s", host, it.Error)
