@@ -63,6 +63,7 @@ func New(o Options) (*Node, error) {
 		n.checkFiles,
 		n.openAudit,
 		n.newMembers,
+		n.newClocks,
 		n.newHistoryReplicator,
 		n.newPublisher,
 		n.newReadiness,
@@ -251,6 +252,7 @@ func (n *assembly) newViews() error {
 		Overrides: n.overrides, Plans: n.plans, Secrets: n.secrets, Edge: n.edge, Unassigned: n.router.Unassigned, Gateways: n.inspector, Journal: n.journal,
 		DNS: n.dns.Server(), Gateway: n.edge.Gateway(), Prober: n.observer.Prober(), Steering: n.gates,
 		Readiness: n.readiness.State, Slow: n.observer.Slow, Units: n.scaling.Summary, Headroom: n.headroom.Losses, NoteSteering: n.names.NoteSteering,
+		TimeFor:   n.clocks.TimeFor,
 		AdminAddr: n.AdminAddr, // the admin API is created later, because it serves these views
 		Problems:  n.problems, Tracker: &n.tracker, DiskError: n.state.Disk().Failed, Redactor: n.redactor,
 		DNSProblems: func(l *current.Live) []api.Problem {
@@ -260,7 +262,7 @@ func (n *assembly) newViews() error {
 			now := time.Now()
 			return slices.Concat(n.edge.Problems(), n.apis.Problems(l), n.steering.Problems(l), n.scaling.Problems(l), n.certs.Problems(now),
 				n.history.Problems(), n.dns.Problems(now), n.notices.Problems(l, now), n.latency.Problems(), n.readiness.State().Problems(now),
-				n.failover.Problems())
+				n.failover.Problems(), n.clocks.Problems(now))
 		},
 	})
 	return nil

@@ -7,6 +7,7 @@ import (
 	"net"
 	"time"
 
+	"meridian/node/clocks"
 	"meridian/node/members"
 	"meridian/node/observer"
 	"meridian/node/support/startup"
@@ -18,6 +19,11 @@ func IsClone(err error) bool { return errors.Is(err, members.ErrCloned) }
 
 // Cloned delivers an error if the node finds out after Start that it is a clone, and must stop.
 func (n *Node) Cloned() <-chan error { return n.self.Cloned() }
+
+func (n *assembly) newClocks() error {
+	n.clocks = clocks.New(n.config.Name, n.members)
+	return nil
+}
 
 func (n *Node) stopCluster(ctx context.Context) error {
 	if c := n.members.Cluster(); c != nil {
@@ -67,6 +73,7 @@ func (n *Node) joinCluster() error {
 	}
 	n.group.Go(func() { n.self.WatchIdentity(n.group.Context()) })
 	n.group.Go(func() { n.plans.Follow(n.group.Context()) })
+	n.group.Every("clocks", time.Second, func() { n.clocks.Measure(n.group.Context()) })
 	n.group.Go(func() { n.load.CatchUp(n.group.Context()) })
 	return nil
 }

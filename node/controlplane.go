@@ -116,7 +116,7 @@ func (n *assembly) newCertificates() (err error) {
 		Node: n.config.Name, Version: n.options.Version, Gateway: n.config.Gateway != nil,
 		Records: n.records, Members: n.members, Owners: n.owners, Challenges: n.challenges, Allowed: upstream.NewControlGuard(n.config.AllowedAddresses).Allows,
 		Live: n.current.Load, Ring: n.secretValues.Ring, Secret: n.secretValues.Value, Files: n.edge.CertificateFiles,
-		Event: n.journal.Event, Group: n.group, Logger: n.log, Registerer: n.registry,
+		TimeFor: n.clocks.TimeFor, Event: n.journal.Event, Group: n.group, Logger: n.log, Registerer: n.registry,
 	})
 	return err
 }

@@ -119,7 +119,7 @@ func (n *assembly) newObserver() error {
 		Node: c.Name, Location: c.Location, Config: c.Probe, Dialer: n.options.system.ProbeDialer,
 		Allowed: upstream.NewControlGuard(c.AllowedAddresses).Allows,
 		Live:    n.current.Load, Publisher: n.current, LastQueries: n.lastQueries, LastConnections: n.lastConnections,
-		Serving:  n.gatewayServes,
+		Serving: n.gatewayServes, ClusterTime: n.clocks.Range,
 		Registry: n.members, Gossip: n.members, RPC: n.members, Records: n.records, Reports: n.reports, AllowForgetting: n.registrations.AllowForgetting,
 		Changed: n.journal.Observe, Event: n.journal.Event, Group: n.group, State: n.state, Logger: n.log, Registerer: n.registry,
 	})

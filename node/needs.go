@@ -7,6 +7,7 @@ import (
 	"meridian/cluster/intent"
 	"meridian/configs"
 	"meridian/node/current"
+	"meridian/node/edge/certificates"
 	"meridian/node/members"
 	"meridian/node/readiness"
 )
@@ -45,6 +46,10 @@ func (n *Node) missing(l *current.Live) (out []readiness.Need) {
 	}
 	if g := n.config.Gateway; g != nil && slices.ContainsFunc(g.Listen, func(l configs.GatewayListener) bool { return l.TLS != nil }) {
 		out = append(out, n.certs.Missing()...)
+		if running := n.edge.Gateway(); running != nil {
+			validity := certificates.Validity{Presented: running.CertificateFor, TimeFor: n.clocks.TimeFor}
+			out = append(out, validity.Missing(l.Service, time.Now())...)
+		}
 	}
 	return append(out, n.apis.Missing(l)...)
 }

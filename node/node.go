@@ -17,6 +17,7 @@ import (
 	"meridian/gateway"
 	"meridian/healthprobe"
 	"meridian/internal/redact"
+	"meridian/node/clocks"
 	"meridian/node/current"
 	"meridian/node/current/publisher"
 	"meridian/node/dns/challenges"
@@ -92,6 +93,7 @@ type Node struct {
 
 	current       *publisher.Publisher
 	members       *members.Members
+	clocks        *clocks.Clocks
 	self          *members.Registrar
 	load          *load.Tracker
 	overrides     *overrides.Overrides
@@ -176,7 +178,7 @@ func (n *Node) Start() error {
 	n.headroom.Start()
 	n.guardRamps()
 	n.apis.Start(n.sendReport)
-	n.certs.Start(n.names.Resolver().Alias)
+	n.certs.Start(n.names.Resolver().Alias, n.dns.Delegation().Current)
 	n.dnssec.Start()
 	n.pollProblems() // the notifier would take empty findings to mean that all problems are resolved
 	n.group.Every("problems", time.Second, n.pollProblems)

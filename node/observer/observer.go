@@ -57,6 +57,8 @@ type Options struct {
 	Dialer   healthprobe.Dialer     // connects to targets and references; a net.Dialer if nil
 	Allowed  func(netip.Addr) error // see healthprobe.ProberOptions
 
+	ClusterTime func(now time.Time) (earliest, latest time.Time) // see healthprobe.ProberOptions
+
 	LastQueries, LastConnections func() arrivals.Times // see healthprobe.Options; may be nil
 	Serving                      func() bool           // reports whether this node's gateway accepts requests; may be nil
 

@@ -60,7 +60,9 @@ func (ob *Observer) OpenProber(r *resolver.Resolver) (err error) {
 	for _, address := range o.Config.References {
 		references = append(references, address.String())
 	}
-	prober := healthprobe.NewNetProber(healthprobe.ProberOptions{Resolver: names, Dialer: o.Dialer, Allowed: o.Allowed})
+	prober := healthprobe.NewNetProber(healthprobe.ProberOptions{
+		Resolver: names, Dialer: o.Dialer, Allowed: o.Allowed, ClusterTime: o.ClusterTime,
+	})
 	ob.prober, err = healthprobe.New(healthprobe.Options{
 		Node: o.Node, Location: o.Location, References: references, RequireReference: o.Config.RequireReference,
 		LastQueries: o.LastQueries, LastConnections: o.LastConnections,

@@ -27,7 +27,10 @@ func (vw *Views) clusterProblems(l *current.Live) []api.Problem {
 	add := problems.Collect(&out)
 	vw.shutdownProgress(add)
 	if vw.o.Gateway != nil {
-		certificateProblems(vw.o.Gateway.Certificates(), time.Now(), add)
+		files := vw.o.Gateway.Certificates()
+		for i, c := range files {
+			certificateProblems(files[i:i+1], vw.o.TimeFor(time.Now(), c.NotBefore, c.NotAfter), add)
+		}
 	}
 	if l != nil {
 		clientCertificateProblems(l.Service.MutualTLS, time.Now(), add)

@@ -127,6 +127,8 @@ type Options struct {
 	Gateway *gateway.Gateway     // nil without the gateway role
 	Prober  *healthprobe.Monitor // nil without the probe role
 
+	TimeFor func(now, notBefore, notAfter time.Time) time.Time // see clocks.Clocks
+
 	Readiness    func() *readiness.State // returns which nodes stand aside
 	Slow         func() bool             // reports whether this process is running slowly
 	AdminAddr    func() string           // returns the address of the admin API
