@@ -53,7 +53,7 @@ func TestLookupAfterFailedRequests(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			clocktest.Bubble(t, func(t *testing.T) {
 				f := newFarm(t, nil)
-				f.answers["192.0.2.1"] = tt.answer
+				f.answers["app.example"] = tt.answer
 				checkLookups(t, lookupsWhile(t, f.options(), "http://app.example", func(target *backend.Target) {
 					ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
 					defer cancel()

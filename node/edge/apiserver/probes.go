@@ -157,19 +157,24 @@ func (p backendProber) probe(ctx context.Context, t healthprobe.Target) healthpr
 		return p.apis.probePods(ctx, t, service)
 	}
 	names := backendNames{inUse: p.apis.pipeline.Backends().Addresses(string(t.ID)), names: p.apis.hosts}
-	dialer := probeDialer{guard: p.apis.guard}
-	r := healthprobe.NewNetProber(healthprobe.ProberOptions{Resolver: names, Dialer: dialer}).Probe(ctx, t)
-	if r.Reason.Failure() || r.Reason == healthprobe.ReasonNoRoute { // the backend may have moved
-		p.apis.hosts.Refresh(t.Host)
-	}
-	return r
+	return names.probe(ctx, t, probeDialer{guard: p.apis.guard})
 }
 
 // backendNames finds the addresses of a backend for its probe. It prefers those in use,
 // because the backend keeps them when its name no longer resolves.
 type backendNames struct {
 	inUse []netip.Addr
-	names *upstream.Names
+	names backend.Names
+}
+
+// probe probes the addresses. If none of them works, the backend may have moved, so its name
+// is looked up again.
+func (b backendNames) probe(ctx context.Context, t healthprobe.Target, dialer healthprobe.Dialer) healthprobe.Result {
+	r := healthprobe.NewNetProber(healthprobe.ProberOptions{Resolver: b, Dialer: dialer}).Probe(ctx, t)
+	if r.Reason.Failure() || r.Reason == healthprobe.ReasonNoRoute {
+		b.names.Refresh(t.Host)
+	}
+	return r
 }
 
 // LookupAddrs implements healthprobe.Resolver.
