@@ -3,6 +3,7 @@ package readiness
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"meridian/cluster/intent"
@@ -21,6 +22,9 @@ const (
 )
 
 func roles() []Scope { return []Scope{Gateway, NameServer} }
+
+// CertificatePrefix begins the key of the Need for a valid certificate. The host name follows.
+const CertificatePrefix = "certificate/"
 
 // Need is something that a node requires and does not have.
 type Need struct {
@@ -57,6 +61,8 @@ type node struct {
 	missing  []Need
 	starting bool // its gateway has not served since the node started
 	aside    map[Scope]Reason
+
+	invalidCertificate bool // it runs an earlier release, which does not say for which names
 
 	inactive bool // it is leaving, or its location is not in the plan
 	down     bool // the health status of its gateway is down
@@ -126,6 +132,7 @@ func (n *node) worseThan(role Scope, other *node) bool {
 // supplies reports whether n has something that another node must wait for.
 func (n *node) supplies(role Scope, other *node, m Need) bool {
 	mayLack := n.lacks(m.Key) || len(n.missing) >= maxNeeds // a full list may have been cut
+	mayLack = mayLack || n.invalidCertificate && strings.HasPrefix(m.Key, CertificatePrefix)
 	if mayLack || m.Local && n.location != other.location {
 		return false
 	}

@@ -138,3 +138,27 @@ func TestEarlierRelease(t *testing.T) {
 		}
 	}
 }
+
+// A gateway with an expired certificate stands aside only for one that has a valid certificate.
+func TestExpiredCertificate(t *testing.T) {
+	const key = CertificatePrefix + "www.example.com"
+	r := members.Registration{Node: intent.Node{Name: "b", State: intent.Active, Roles: []string{intent.RoleGateway}}}
+	expiredFile := []nodereport.OwnProblem{{Code: "certificate_expired", Subject: "certificate//etc/tls.crt"}}
+	for name, tt := range map[string]struct {
+		readiness nodereport.Readiness
+		own       []nodereport.OwnProblem
+		aside     bool
+	}{
+		"valid":                       {nodereport.Readiness{ChecksDates: true}, nil, true},
+		"expired too":                 {nodereport.Readiness{ChecksDates: true, Missing: []nodereport.Need{{Key: key}}}, expiredFile, false},
+		"an unused file has expired":  {nodereport.Readiness{ChecksDates: true}, expiredFile, true},
+		"an earlier release, valid":   {nodereport.Readiness{}, nil, true},
+		"an earlier release, expired": {nodereport.Readiness{}, expiredFile, false},
+	} {
+		report := members.Report{Report: nodereport.Report{Term: 1, Seq: 5, Hash: "5", Readiness: tt.readiness, Own: tt.own}}
+		self := nodeWith("a", lacking(Need{Key: key, Scope: Gateway}))
+		if got := decide(Gateway, self, []*node{describePeer(r, &report, nil)}); (got.Text != "") != tt.aside {
+			t.Errorf("%s: got the reason %q, want standing aside to be %t", name, got.Text, tt.aside)
+		}
+	}
+}

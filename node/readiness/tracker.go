@@ -179,8 +179,8 @@ func (t *Tracker) missing(l *current.Live) []Need {
 func (t *Tracker) Report(l *current.Live) nodereport.Readiness {
 	s := t.State()
 	out := nodereport.Readiness{
-		Starting: s.starting,
-		Gateway:  nodereport.Cut(s.Gateway.Text, nodereport.MaxProblemText), NameServer: nodereport.Cut(s.NameServer.Text, nodereport.MaxProblemText),
+		Starting: s.starting, ChecksDates: true,
+		Gateway: nodereport.Cut(s.Gateway.Text, nodereport.MaxProblemText), NameServer: nodereport.Cut(s.NameServer.Text, nodereport.MaxProblemText),
 	}
 	for _, m := range t.missing(l) {
 		out.Missing = append(out.Missing, nodereport.Need{Key: m.Key, Scope: string(m.Scope)})
@@ -205,6 +205,10 @@ func describe(r intent.Node, l *current.Live) *node {
 	return n
 }
 
+func isAboutDates(p nodereport.OwnProblem) bool {
+	return p.Code == "certificate_expired" || p.Code == "certificate_not_yet_valid"
+}
+
 func describePeer(r members.Registration, report *members.Report, l *current.Live) *node {
 	n, own := describe(r.Node, l), &report.Readiness
 	n.seen, n.plan, n.refused = report.LastSeen, report.Plan(), report.Refused != "" && !r.Supports(intent.FeatureReadiness)
@@ -215,6 +219,7 @@ func describePeer(r members.Registration, report *members.Report, l *current.Liv
 	for _, m := range own.Missing[:min(len(own.Missing), maxNeeds)] {
 		n.missing = append(n.missing, Need{Key: m.Key, Scope: Scope(m.Scope)})
 	}
+	n.invalidCertificate = !own.ChecksDates && slices.ContainsFunc(slices.Concat(report.Own, report.Critical), isAboutDates)
 	if !r.Supports(intent.FeatureReadiness) {
 		for _, p := range slices.Concat(report.Own, report.Critical) {
 			n.missing = append(n.missing, Need{Key: p.Subject})

@@ -7,6 +7,9 @@ type Readiness struct {
 	Starting   bool   `json:"starting,omitempty"`   // the gateway has not served since the node started
 	Gateway    string `json:"gateway,omitempty"`    // why the gateway stands aside
 	NameServer string `json:"nameServer,omitempty"` // why the name server stands aside
+
+	// ChecksDates is set from 0.5.0, where Missing includes certificates with invalid dates.
+	ChecksDates bool `json:"checksDates,omitempty"`
 }
 
 // Need identifies a readiness.Need.
