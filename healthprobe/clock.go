@@ -3,6 +3,8 @@ package healthprobe
 import (
 	"crypto/tls"
 	"time"
+
+	"meridian/routing"
 )
 
 // detailClockDisputed explains a probe that succeeded by the clocks of only half of the nodes.
@@ -27,4 +29,18 @@ func (p *NetProber) verifyDated(x *exchange, state tls.ConnectionState) error {
 	}
 	x.clockDisputed = early != late
 	return nil
+}
+
+// endDisputedOutage turns a disputed success into a success while the target is down. An
+// inconclusive result keeps the status, so the dates alone would keep a repaired target down.
+func (m *Monitor) endDisputedOutage(w *watch, r Result) Result {
+	if r.Reason != ReasonLocal || r.Detail != detailClockDisputed {
+		return r
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if health, _ := w.tracker.Health(); health == routing.Down {
+		r.Reason = ReasonOK
+	}
+	return r
 }

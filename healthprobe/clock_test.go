@@ -3,6 +3,8 @@ package healthprobe
 import (
 	"testing"
 	"time"
+
+	"meridian/routing"
 )
 
 func TestCertificateDatesAndClocks(t *testing.T) {
@@ -28,6 +30,25 @@ func TestCertificateDatesAndClocks(t *testing.T) {
 		target := secureTarget(serveTLS(t, ca.issue(t, "www.example.com", tt.from, tt.until)))
 		if got := p.Probe(t.Context(), target); got.Reason != tt.want {
 			t.Errorf("%s: got %s (%s), want %s", name, got.Reason, got.Detail, tt.want)
+		}
+	}
+}
+
+func TestDisputedDatesEndAnOutage(t *testing.T) {
+	disputed := Result{Reason: ReasonLocal, Detail: detailClockDisputed}
+	for _, tt := range []struct {
+		health routing.Health
+		result Result
+		want   Reason
+	}{
+		{routing.Down, disputed, ReasonOK},
+		{routing.Up, disputed, ReasonLocal},
+		{routing.Unchecked, disputed, ReasonLocal},
+		{routing.Down, Result{Reason: ReasonLocal}, ReasonLocal},
+	} {
+		w := &watch{tracker: Tracker{health: tt.health}}
+		if got := new(Monitor).endDisputedOutage(w, tt.result); got.Reason != tt.want {
+			t.Errorf("%s, %q: got %s, want %s", tt.health, tt.result.Detail, got.Reason, tt.want)
 		}
 	}
 }

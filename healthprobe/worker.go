@@ -52,7 +52,7 @@ type attempt struct {
 func (m *Monitor) attempt(ctx context.Context, w *watch) attempt {
 	defer func() { <-m.slots }()
 	a := attempt{epoch: m.currentEpoch(), queries: m.opt.LastQueries()}
-	a.Result = m.probe(ctx, w.target)
+	a.Result = m.endDisputedOutage(w, m.probe(ctx, w.target))
 	if a.Reason == ReasonNoRoute && m.routeWithdrawn(w) {
 		a.Reason = ReasonUnreachable
 	}
