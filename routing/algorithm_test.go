@@ -192,10 +192,11 @@ func (w *generator) maximal(t *testing.T, snap *Snapshot, id ProfileID) {
 	t.Helper()
 	p := snap.tables[id]
 	proj := snap.proj[p.proj]
-	blocks, picked := make([]netip.Prefix, snap.clients.Len()), make([][2]uint16, snap.clients.Len())
+	blocks, picked := make([]netip.Prefix, snap.clients.Len()), make([][3]uint16, snap.clients.Len())
 	for b := range blocks {
 		class := snap.clients.class[b]
-		blocks[b], picked[b] = snap.clients.Prefix(BlockID(b)), [2]uint16{proj.options[class]}
+		blocks[b], picked[b] = snap.clients.Prefix(BlockID(b)), [3]uint16{proj.options[class]}
+		picked[b][2] = uint16(boolByte(snap.clients.isUnroutable(class))) // these clients follow their resolver
 		if proj.explore != nil {
 			picked[b][1] = proj.explore[class]
 		}

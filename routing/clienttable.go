@@ -34,6 +34,10 @@ type ClassInfo struct {
 	// latency can be measured. It is valid only if Explores is true.
 	Explore  LocationID
 	Explores bool
+
+	// Unroutable marks the private and reserved networks that have not been given a position. A
+	// table has at most one such class.
+	Unroutable bool
 }
 
 // Groups iterates over Rank, nearest first. Locations that are equally near are yielded together.
@@ -79,6 +83,8 @@ type ClientTable struct {
 	info []ClassInfo
 	// ties lists each distinct set of locations that are equally near to some client.
 	ties [][]LocationID
+	// unroutable is the ID of the class with ClassInfo.Unroutable, or -1 if there is none.
+	unroutable int
 }
 
 // NewClientTable builds a table from blocks, which must be disjoint and sorted by address, IPv4
@@ -154,7 +160,7 @@ func (s *clientTableSize) table(classes []ClassInfo) (*ClientTable, error) {
 		return nil, fmt.Errorf("the client table has %d groups of equally near locations, but may have at most %d", len(ties), MaxTies)
 	}
 	return &ClientTable{
-		info: classes, ties: ties,
+		info: classes, ties: ties, unroutable: slices.IndexFunc(classes, func(c ClassInfo) bool { return c.Unroutable }),
 		start4: make([]uint32, 0, s.ipv4), start6: newUint128List(s.ipv6, s.long),
 		bits: make([]uint8, 0, s.ipv4+s.ipv6), class: make([]ClassID, 0, s.ipv4+s.ipv6),
 	}, nil

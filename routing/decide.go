@@ -24,6 +24,9 @@ type Query struct {
 	Profile ProfileID
 	Family  Family
 	Client  Client
+	// Resolver is the address that sent the query, if it is known. It locates a client whose subnet
+	// is unroutable (position.go). It must not be IPv4-mapped.
+	Resolver netip.Addr
 	// Draw is a uniform random number. All random choices for this query are derived from it.
 	Draw uint64
 
@@ -116,10 +119,9 @@ const maxNegativeTTL = 10
 // Decide chooses the answer to q and stores it in d. It only reads precomputed tables, so it never
 // allocates, locks or fails.
 func (s *Snapshot) Decide(q *Query, d *Decision) {
-	k := queryKey{addr: q.Client.Addr, hasSubnet: q.Client.Bits > 0, draw: q.Draw, family: q.Family, explore: s.explores(q)}
-	if k.hasSubnet {
-		k.block = blockOf(k.addr)
-	}
+	var k queryKey
+	k.set(q)
+	k.explore = s.explores(q)
 	s.follow(nodeID(q.Profile), &k, d)
 	if k.hasSubnet && k.diverges {
 		// The client subnet scopes returned for a name must not overlap (RFC 7871 §7.2.1). A client
@@ -166,18 +168,17 @@ func (s *Snapshot) follow(at nodeID, k *queryKey, d *Decision) {
 func (s *Snapshot) step(at nodeID, p *lookupTable, k *queryKey) (o option, scope uint8) {
 	switch p.kind {
 	case tableByClass:
-		block := s.clients.Find(k.addr)
+		s.locate(k)
 		proj := s.proj[p.proj]
 		bits := proj.bits
 		if bits == nil {
 			bits = s.clients.bits
 		}
-		class := s.clients.class[block]
-		o = p.options[proj.options[class]]
+		o = p.options[proj.options[k.class]]
 		if proj.explore != nil {
-			o = k.applyExploration(o, p.options[proj.explore[class]])
+			o = k.applyExploration(o, p.options[proj.explore[k.class]])
 		}
-		return o, bits[block]
+		return o, bits[k.tableBlock]
 	case tableWeighted:
 		return p.weighted(s.seeds[at], k), blockBits(k.addr)
 	case tableSpread:
@@ -185,15 +186,39 @@ func (s *Snapshot) step(at nodeID, p *lookupTable, k *queryKey) (o option, scope
 	case tableRing:
 		return p.randomWindow(s.seeds[at], k), 0
 	case tableByRange:
-		return p.ranges[familyOf(k.addr)].find(addrToUint128(k.addr))
+		return s.stepByRange(s.nodes[at].profile, p.ranges, k)
 	case tableSplit:
-		o, scope = s.step(at, p.split.part(k.shedSlot(s.seeds[at], p.split.sticky)), k)
-		return o, max(scope, blockBits(k.addr))
+		return s.stepSplit(at, p.split, k)
 	case tableByFamily:
 		return s.step(at, p.split.parts[k.family], k)
 	case tableFixed:
 	}
 	return p.fixed, 0
+}
+
+// stepSplit looks up k in the part of a split that its hash selects. The scope is limited to the
+// hashed /24 or /48 only if another part would give this client a different result.
+func (s *Snapshot) stepSplit(at nodeID, p *split, k *queryKey) (o option, scope uint8) {
+	own := p.part(k.shedSlot(s.seeds[at], p.sticky))
+	o, scope = s.step(at, own, k)
+	if !k.hasSubnet {
+		return o, scope
+	}
+	explored := k.explored
+	for _, part := range p.parts {
+		if part == own {
+			continue
+		}
+		other, otherScope := s.step(at, part, k)
+		random := part.kind == tableRing || own.kind == tableRing // such parts agree only by chance
+		if scope = max(scope, otherScope); other != o || random {
+			scope = max(scope, blockBits(k.addr))
+		}
+	}
+	k.explored = explored
+	// The parts may agree on the usual result, but not on the one that measures latency.
+	k.diverges = k.diverges || k.located && s.exploreThreshold != 0 && s.clients.info[k.class].Explores
+	return o, scope
 }
 
 func (p *lookupTable) weighted(seed uint64, k *queryKey) option {

@@ -25,6 +25,8 @@
 // A Performance profile may answer a small share of a client's queries with a location
 // other than the nearest, in order to measure its latency (explore.go).
 //
+// A client with a private or reserved subnet is located by its resolver (position.go).
+//
 // A Geographic profile with Residency never fails over out of a client's boundary
 // (residency.go). Gateways apply the same limit to requests with Structure.Boundary.
 //

@@ -11,19 +11,16 @@ import (
 // Explain answers a query like Decide, and records the reasons for every step. It evaluates the
 // routing methods directly instead of relying on the lookup tables.
 func (s *Snapshot) Explain(q *Query) *Trace {
-	block := s.clients.Find(q.Client.Addr)
-	k := queryKey{
-		class: s.clients.Class(block), addr: q.Client.Addr, hasSubnet: q.Client.Bits > 0,
-		draw: q.Draw, family: q.Family, explore: s.explores(q),
-	}
+	k := queryKey{explore: s.explores(q)}
+	k.set(q)
+	s.locate(&k)
 	t := &Trace{
 		Profile: s.plan.Profiles[q.Profile].Name,
 		Client:  q.Client.Addr.String(),
 		Geo:     s.chains[s.clients.Info(k.class).Geo],
-		Block:   s.clients.Prefix(block).String(),
+		Block:   s.clients.Prefix(k.tableBlock).String(),
 	}
 	if k.hasSubnet {
-		k.block = blockOf(k.addr)
 		t.Client = netip.PrefixFrom(q.Client.Addr, int(q.Client.Bits)).String()
 	}
 	var d Decision
@@ -31,6 +28,9 @@ func (s *Snapshot) Explain(q *Query) *Trace {
 	t.Outcome = Outcome{TTL: d.TTL, Scope: d.Scope}
 	set, reason := s.walk(nodeChoice(nodeID(q.Profile)), &k, t)
 	t.Outcome.Reason, t.Outcome.Explored = reason, k.explored
+	if s.locatesByResolver(&k) && !s.clients.isUnroutable(k.class) {
+		t.Steps[0].note("the client subnet is private or reserved, so its position is that of the resolver %s", k.resolver)
+	}
 	if set != NoSet {
 		s.describe(&t.Outcome, s.Set(set))
 	}

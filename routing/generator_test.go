@@ -11,9 +11,10 @@ import (
 // generator creates random plans, client tables and states.
 type generator struct {
 	*rand.Rand
-	plan    *Plan
-	clients *ClientTable
-	s       *Structure
+	resolver netip.Addr
+	plan     *Plan
+	clients  *ClientTable
+	s        *Structure
 }
 
 func codes() []GeoCode {
@@ -26,12 +27,30 @@ func newGenerator(t testing.TB, seed uint64) *generator {
 	w.plan = w.randomPlan()
 	w.clients = w.randomClients(len(w.plan.Locations))
 	w.addExploration(seed)
+	w.addResolver(seed)
 	s, err := Build(w.plan, w.clients)
 	if err != nil {
 		t.Fatalf("seed %d: building a random plan: %v", seed, err)
 	}
 	w.s = s
 	return w
+}
+
+// addResolver makes the addresses outside all blocks unroutable for half of the seeds, and chooses
+// the resolver that sends all queries.
+func (w *generator) addResolver(seed uint64) {
+	if seed%2 == 0 {
+		return
+	}
+	w.clients.info[0].Unroutable, w.clients.unroutable = true, 0
+	w.resolver = w.clients.Prefix(BlockID(w.IntN(w.clients.Len()))).Addr()
+	for _, p := range w.plan.Profiles {
+		for _, e := range p.Endpoints {
+			if len(e.Subnets) > 0 && w.IntN(3) == 0 {
+				w.resolver = e.Subnets[0].First
+			}
+		}
+	}
 }
 
 // addExploration enables exploration for two thirds of the seeds, in half of the classes.
@@ -233,7 +252,7 @@ func (w *generator) randomState() *State {
 func (w *generator) randomQuery() *Query {
 	q := &Query{
 		Profile: ProfileID(w.IntN(len(w.plan.Profiles))), Family: Family(w.IntN(2)),
-		Draw: w.Uint64(), Client: Client{Addr: w.addr(w.IntN(3) == 0)},
+		Draw: w.Uint64(), Client: Client{Addr: w.addr(w.IntN(3) == 0)}, Resolver: w.resolver,
 	}
 	if w.IntN(3) > 0 {
 		bits := 1 + w.IntN(q.Client.Addr.BitLen())
@@ -245,12 +264,8 @@ func (w *generator) randomQuery() *Query {
 
 // oracle answers a query with eval, without the lookup tables.
 func (w *generator) oracle(s *Snapshot, q *Query) (SetID, Reason) {
-	k := &queryKey{
-		class: s.clients.Class(s.clients.Find(q.Client.Addr)), addr: q.Client.Addr,
-		hasSubnet: q.Client.Bits > 0, draw: q.Draw, family: q.Family, explore: s.explores(q),
-	}
-	if k.hasSubnet {
-		k.block = blockOf(k.addr)
-	}
+	k := &queryKey{explore: s.explores(q)}
+	k.set(q)
+	s.locate(k)
 	return s.walk(nodeChoice(nodeID(q.Profile)), k, nil)
 }

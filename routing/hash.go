@@ -76,6 +76,12 @@ type queryKey struct {
 	block     uint64 // the /24 or /48 that contains addr
 	draw      uint64
 	family    Family
+	resolver  netip.Addr // Query.Resolver
+
+	// tableBlock is the block of the ClientTable that contains addr. Snapshot.locate sets it, along
+	// with class and located.
+	tableBlock BlockID
+	located    bool
 
 	// steering restricts the result to locations that automatic steering may move clients to. Only
 	// SteeringChoices sets it.
@@ -89,6 +95,15 @@ type queryKey struct {
 	// diverges is true if a redirected query and a normal one would read different lookup tables,
 	// and so might get different client subnet scopes.
 	diverges bool
+}
+
+// set copies the properties of q into a zero key.
+func (k *queryKey) set(q *Query) {
+	k.addr, k.hasSubnet, k.resolver = q.Client.Addr, q.Client.Bits > 0, q.Resolver
+	k.draw, k.family = q.Draw, q.Family
+	if k.hasSubnet {
+		k.block = blockOf(k.addr)
+	}
 }
 
 // hash returns a pseudorandom number for the query. With a client subnet, it is the same for the

@@ -11,14 +11,13 @@ type Chance struct {
 // values of q.Draw. The probabilities are computed from the lookup tables, and add up to 1. An
 // answer that is reached by several paths is yielded once for each path.
 func (s *Snapshot) Odds(q *Query, yield func(Chance)) {
-	k := queryKey{addr: q.Client.Addr, hasSubnet: q.Client.Bits > 0, family: q.Family}
-	if k.hasSubnet {
-		k.block = blockOf(k.addr)
-	}
+	var k queryKey
+	k.set(q)
+	s.locate(&k)
 	o := oddsWalker{s, &k, yield}
 	at := nodeID(q.Profile)
 	share := 0.0
-	if s.exploreThreshold != 0 && !q.NoExploration && s.clients.info[s.clients.Class(s.clients.Find(k.addr))].Explores {
+	if s.exploreThreshold != 0 && !q.NoExploration && s.clients.info[k.class].Explores {
 		share = min(s.plan.Exploration, 1)
 	}
 	if share < 1 {

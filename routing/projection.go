@@ -88,7 +88,7 @@ func (s *Snapshot) Exact() *Snapshot {
 		}
 		if s.proj[i].bits == nil {
 			next := *s.proj[i]
-			next.bits = s.clients.minimalScopes(next.outcomes())
+			next.bits = s.clients.minimalScopes(s.clients.separateUnroutable(next.outcomes()))
 			out.proj[i] = &next
 		}
 	}

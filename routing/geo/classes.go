@@ -79,8 +79,17 @@ func newClassList(places []Place, latency *latencyIndex, limit int) *classList {
 		ties:    make(map[string]bool),
 	}
 	c.add(viewpoint{geo: routing.World})
+	unroutable := c.info[unknownClass]
+	unroutable.Unroutable = true
+	c.info = append(c.info, unroutable)
 	return c
 }
+
+// The classes that every table has. They have the same code and ranking.
+const (
+	unknownClass routing.ClassID = iota
+	unroutableClass
+)
 
 // add ranks the locations for the clients described by v, and returns the ID of the resulting
 // client class. It returns false if that would exceed the maximum number of classes.
@@ -108,7 +117,7 @@ func (c *classList) intern(info routing.ClassInfo) (routing.ClassID, bool) {
 	}
 	id, ok := c.ids[string(name)]
 	if !ok {
-		if len(c.info) == c.limit {
+		if len(c.info) >= c.limit {
 			return 0, false
 		}
 		id = routing.ClassID(len(c.info))

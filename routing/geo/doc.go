@@ -5,7 +5,7 @@
 //
 //	built-in table          (regions.bin or country.bin, made by routing/geo/gen)
 //	mmdb files              (MaxMind, DB-IP and IPinfo layouts, in the order given)
-//	special-purpose ranges  (private, reserved, Teredo: location unknown)
+//	special-purpose ranges  (private, reserved, Teredo: located by the resolver)
 //	6to4                    (2002::/16 repeats the data of IPv4, by /16)
 //	overrides by CIDR       (the operator's; the longest prefix wins)
 //

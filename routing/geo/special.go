@@ -28,18 +28,41 @@ func specialPrefixes(list string) []netip.Prefix {
 // withoutSpecial returns the address ranges of s, with the value set to 0 (no data) inside every
 // prefix in list.
 func withoutSpecial(s stepIterator, list string) stepIterator {
+	return patch(s, specialSteps(list), erase)
+}
+
+// specialSteps maps the addresses of every prefix in list to 1.
+func specialSteps(list string) steps {
 	var intervals []interval
 	for _, p := range specialPrefixes(list) {
 		first, last := keysOf(p)
 		intervals = append(intervals, interval{first, last, 1})
 	}
-	inner := func(_, inner uint32) uint32 { return inner }
-	return patch(s, flatten(intervals, inner), func(known, special uint32) uint32 {
-		if special != 0 {
-			return 0
-		}
-		return known
-	})
+	return flatten(intervals, func(_, inner uint32) uint32 { return inner })
+}
+
+// erase is a merge function that removes the lower value wherever the upper map has one.
+func erase(under, over uint32) uint32 {
+	if over != 0 {
+		return 0
+	}
+	return under
+}
+
+// unnamedSpecial is like specialSteps, without the networks that have a geolocation record or
+// round-trip times. In these ranges, both can only come from the operator.
+func unnamedSpecial(list string, facts, times steps) steps {
+	var named []interval
+	for _, p := range specialPrefixes(list) {
+		first, last := keysOf(p)
+		facts.within(first, last, func(r run) {
+			if r.value != 0 {
+				named = append(named, interval{r.first, r.last, 1})
+			}
+		})
+	}
+	withoutFacts := patch(specialSteps(list).all(), flatten(named, func(_, inner uint32) uint32 { return inner }), erase)
+	return stepsOf(patch(withoutFacts, times, erase))
 }
 
 // specialRange returns the special-purpose range that contains a, if there is one.

@@ -205,7 +205,7 @@ func blocksOf(s steps, ipv4 bool, class func(uint32) uint32) []routing.Block {
 	for value := range classes {
 		classes[value] = routing.ClassID(class(uint32(value)))
 	}
-	runs4, runs6 := classRuns(s, classes), classRuns(steps{}, nil)
+	runs4, runs6 := classRuns(s, classes, steps{}), classRuns(steps{}, nil, steps{})
 	if !ipv4 {
 		runs4, runs6 = runs6, runs4
 	}

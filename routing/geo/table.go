@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"slices"
 
 	"meridian/routing"
 	"meridian/routing/geo/rtt"
@@ -29,7 +30,9 @@ func (p Place) validate() error {
 const maxPlaces = 1 << 16
 
 // Table builds the client table, which maps each address to a class of clients with the same
-// geographic code and ranking of locations. Clients about which nothing is known get class 0.
+// geographic code and ranking of locations. Clients about which nothing is known get class 0, or
+// class 1 in special-purpose ranges.
+//
 // places must be in the order of Plan.Locations.
 //
 // latency holds the round-trip times configured by the operator, and learned holds the measured
@@ -77,7 +80,9 @@ func (f *mergedLayers) clientTable(places []Place, latency *latencyIndex, learne
 	if learned.Len() > 0 {
 		c = f.withLearned(c, places, latency, learned)
 	}
-	table, err := routing.NewClientTableFromRuns(classRuns(c.ipv4, c.class), classRuns(c.ipv6, c.class), c.info)
+	ipv4 := classRuns(c.ipv4, c.class, unnamedSpecial(specialIPv4, f.ipv4, latency.ipv4))
+	ipv6 := classRuns(c.ipv6, c.class, unnamedSpecial(specialIPv6, f.ipv6, latency.ipv6))
+	table, err := routing.NewClientTableFromRuns(ipv4, ipv6, c.info)
 	if err != nil {
 		return nil, nil, fmt.Errorf("making the client table: %w", err)
 	}
@@ -124,10 +129,19 @@ func (f *mergedLayers) join(latency *latencyIndex) *classification {
 }
 
 // classRuns converts address ranges to batches of routing.Run. A range with value v gets class[v].
-func classRuns(s steps, class []routing.ClassID) iter.Seq[[]routing.Run] {
+// Unknown clients get unroutableClass instead where special has a value.
+func classRuns(s steps, class []routing.ClassID, special steps) iter.Seq[[]routing.Run] {
+	unroutable := uint32(len(class))
+	class = append(slices.Clip(class), unroutableClass)
+	mark := func(v, isSpecial uint32) uint32 {
+		if isSpecial != 0 && class[v] == unknownClass {
+			return unroutable
+		}
+		return v
+	}
 	return func(yield func([]routing.Run) bool) {
 		var runs [chunkSteps]routing.Run
-		next := s.all()
+		next := patch(s.all(), special, mark)
 		for batch := next(); len(batch) > 0; batch = next() {
 			for i, at := range batch {
 				runs[i] = routing.Run{Hi: at.start.hi, Lo: at.start.lo, Class: class[at.value]}

@@ -90,12 +90,20 @@ func (o *oracle) measured(a netip.Addr, code routing.GeoCode, place int) (float6
 	return ms, best >= 0
 }
 
+// names reports whether an override or a latency row has a network that contains a.
+func (o *oracle) names(a netip.Addr) bool {
+	return slices.ContainsFunc(o.overrides, func(v Override) bool { return v.Prefix.Contains(a) }) ||
+		slices.ContainsFunc(o.latency, func(r oracleTime) bool { return r.prefix.Contains(a) })
+}
+
 func (o *oracle) info(a netip.Addr) routing.ClassInfo {
 	known := o.fact(a)
 	info := routing.ClassInfo{Geo: known.geo}
 	if info.Geo == "" {
 		info.Geo = routing.World
 	}
+	_, special := specialRange(a)
+	info.Unroutable = special && !o.names(a)
 	at, located := known.at.coordinates(), known.located
 	if !located {
 		at, located = Country(info.Geo)
@@ -351,7 +359,7 @@ func TestCoarseningKeepsTheLimits(t *testing.T) {
 		{limits{100, 1000}, 2},
 		{limits{1000, 60}, 4},
 		{limits{5, 1000}, -1},
-		{limits{1000, 2}, -1},
+		{limits{1000, 3}, -1}, // unknown, unroutable and French clients
 	}
 	for _, tt := range tests {
 		blocks, group, err := f.table(places, indexLatency(nil, places), nil, tt.most)
