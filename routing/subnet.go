@@ -9,7 +9,11 @@ import (
 // serve as the fallback.
 func (c *chooser) subnet(k *queryKey, t *Step) option {
 	at := -1
-	w, f := addrToUint128(k.addr), familyOf(k.addr)
+	addr, _ := c.snapshot.rangeAddress(c.n, k)
+	if addr != k.addr {
+		t.note("no range contains the private or reserved client subnet, so the resolver %s is matched instead", addr)
+	}
+	w, f := addrToUint128(addr), familyOf(addr)
 	for _, e := range c.n.all {
 		t.remark(e, "address ranges: %d", len(c.n.Endpoints[e].Subnets))
 	}

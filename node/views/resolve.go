@@ -45,7 +45,7 @@ func (vw *Views) explain(l *current.Live, out api.ResolveResult, q *routing.Quer
 	}
 	var err error
 	out.TraceText = trace.String()
-	if out.Latency = explainLatency(l, q.Client.Addr, trace); out.Latency != nil {
+	if out.Latency = explainLatency(l, l.Snapshot.Position(q), trace); out.Latency != nil {
 		out.TraceText += latencyText(out.Latency)
 	}
 	out.Trace, err = json.Marshal(trace)

@@ -57,7 +57,7 @@ func (g *group) ask(c *compiled, l *current.Live, q api.ResolveRequest) error {
 	g.likeliest, g.Profile = first.result, first.result.Profile
 	if q.Explain && first.trace != nil {
 		g.addCauses(l, first.Query.Profile)
-		noteLearned(l, first.Query.Client.Addr, first.trace)
+		noteLearned(l, l.Snapshot.Position(&first.Query), first.trace)
 		g.likeliest.TraceText = first.trace.String()
 		g.likeliest.Trace, err = json.Marshal(first.trace)
 	}
@@ -81,7 +81,7 @@ func (g *group) noteMissingInputs(c *compiled, l *current.Live, o *outcome) {
 	byLatency, byGeography := stepOf(o.trace, routing.Performance) != nil, stepOf(o.trace, routing.Geographic) != nil
 	g.noteIf(c.geoDiffers && (byLatency || byGeography),
 		"this node does not have the geo data of that time, so the client was located with the current data")
-	g.noteIf(c.latencyMissing && byLatency && !l.RoundTrips(o.Query.Client.Addr).Fixed,
+	g.noteIf(c.latencyMissing && byLatency && !l.RoundTrips(l.Snapshot.Position(&o.Query)).Fixed,
 		"the learned latency of that time is no longer available, so locations were ranked by distance")
 	g.noteIf(slices.ContainsFunc(o.Answers, func(r dnsserver.ReplyRecord) bool { return strings.Contains(r.Data, unknownText) }),
 		"the values of temporary TXT records are not recorded")
