@@ -39,7 +39,8 @@ type ReplyRecord struct {
 }
 
 // Ask answers a question exactly as the server would over TCP, with the same steps and
-// the same bytes. Exploration is disabled, so the result is the client's usual answer.
+// the same bytes. Exploration is disabled, so the result is the client's usual answer. An empty
+// answer has no records, even if the server sends it as a CNAME (emptyalias.go).
 func (v *View) Ask(q Question) (Reply, error) { return v.ask(q, false) }
 
 func (v *View) ask(q Question, explore bool) (Reply, error) {
@@ -56,6 +57,9 @@ func (v *View) ask(q Question, explore bool) (Reply, error) {
 	out := Reply{
 		Rcode: dns.RcodeToString[reply.Rcode], Scope: dnswire.SubnetScope(&reply),
 		Decided: w.counters.decided(), Query: w.exchange.question,
+	}
+	if w.exchange.sentAlias {
+		return out, nil
 	}
 	for _, rr := range reply.Answer {
 		head := rr.Header()

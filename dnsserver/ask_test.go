@@ -75,7 +75,8 @@ func TestAsk(t *testing.T) {
 	}
 	again, err := world.view.Ask(Question{Name: "api.gtm.test.", Type: dns.TypeA, Resolver: resolver, Draw: 7})
 	if err != nil || !cmp.Equal(first.Answers, again.Answers) || first.Query != (routing.Query{
-		Profile: first.Query.Profile, Client: routing.Client{Addr: resolver}, Draw: again.Query.Draw, NoExploration: true,
+		Profile: first.Query.Profile, Client: routing.Client{Addr: resolver}, Resolver: resolver,
+		Draw: again.Query.Draw, NoExploration: true,
 	}) {
 		t.Errorf("one draw, two answers: %+v, %+v, %v", first, again, err)
 	}

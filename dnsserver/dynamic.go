@@ -12,9 +12,9 @@ func (x *exchange) answerDynamic(n *node, o owner, hop int) bool {
 	answers := x.view.content.Snapshot.Answers(n.profile)
 	x.decide(n.profile, routing.IPv4)
 	switch rrtype := x.query.rrtype; {
-	case x.decision.Reason == routing.ReasonOff:
+	case x.decision.Reason == routing.ReasonOff && x.decision.Scope == 0:
 		return x.answerOff(n)
-	case x.decision.Reason == routing.ReasonNoAddress:
+	case x.decision.Reason == routing.ReasonNoAddress && x.decision.Scope == 0:
 		return x.answerNoAddress(n)
 	case answers.CNAME && (n.literal == nil || n.literal.set(rrtype) == nil):
 		x.answerDecided(o, hop, func(a *answer) *rrset { return a.name })
@@ -36,7 +36,8 @@ func (x *exchange) answerDynamic(n *node, o owner, hop int) bool {
 // and addresses agree.
 func (x *exchange) decide(id routing.ProfileID, family routing.Family) {
 	x.question.Profile, x.question.Family = id, family
-	x.question.Client = x.query.edns.subnet.client(x.view.resolver(x.peer.Addr))
+	x.question.Resolver = x.view.resolver(x.peer.Addr)
+	x.question.Client = x.query.edns.subnet.client(x.question.Resolver)
 	x.view.content.Snapshot.Decide(&x.question, &x.decision)
 }
 
@@ -83,7 +84,7 @@ func (x *exchange) answerDecided(o owner, hop int, pick func(*answer) *rrset) {
 		s = pick(x.view.answers.at(x.decision.Set))
 	}
 	if s == nil {
-		x.denyClient(scope)
+		x.denyClient(o, scope)
 		return
 	}
 	x.scope = scope
@@ -107,17 +108,6 @@ func varyFirstAddress(records []byte, s *rrset, random uint64) {
 	size, body := len(records)/s.count, s.bodySize(0)
 	copy(records[size-body+recordHead:size], s.bodies[i*body+recordHead:])
 	copy(records[(i+1)*size-body+recordHead:], s.bodies[recordHead:body])
-}
-
-// denyClient answers NODATA to this client. Resolvers may reuse a negative answer for
-// all clients, so its scope is 0 (RFC 7871 §7.4). A negative answer that only applies
-// to some clients must therefore not be cached at all (RFC 2308 §5).
-func (x *exchange) denyClient(scope uint8) {
-	if scope != 0 {
-		x.denyFor(rcodeSuccess, 0)
-		return
-	}
-	x.deny(rcodeSuccess, min(clientSOATTL, max(x.decision.TTL, 1)))
 }
 
 // ttl is the time to live of the decision's answer.

@@ -47,7 +47,10 @@ type exchange struct {
 	class    answerClass
 	decision routing.Decision
 	question routing.Query
-	scratch  rrset // for building HTTPS and NSEC records
+	scratch  rrset // for building HTTPS and NSEC records, and the CNAME of an empty answer
+
+	withheld  typeSet // the types that the query name lacks because it is an empty alias
+	sentAlias bool    // the reply is a CNAME to an empty alias
 
 	keys     *ZoneKeys // nil unless the zone is signed and the reply needs its keys
 	signs    bool      // the reply has signatures
@@ -91,7 +94,7 @@ func (x *exchange) start(dst, msg []byte) {
 	x.query.header(msg)
 	x.counts, x.flags, x.scope, x.edes = [3]uint16{}, 0, 0, 0
 	x.rcode, x.zone, x.cookie, x.class = rcodeSuccess, nil, cookieNone, classError
-	x.keys, x.signs = nil, false
+	x.keys, x.signs, x.withheld, x.sentAlias = nil, false, 0, false
 	x.question.Draw = x.worker.rng.Uint64()
 	x.parsed = x.query.parse(msg)
 	switch {

@@ -30,8 +30,8 @@ func drawSubnet(rt *rapid.T, label string) netip.Prefix {
 	return p
 }
 
-// subnetReply is what a query with a client subnet gets: the answer as text,
-// empty where no resolver remembers it, and the scope.
+// subnetReply is what a query with a client subnet gets: the answer as text, and
+// the scope.
 func subnetReply(rt *rapid.T, w *worker, name, rrtype string, subnet netip.Prefix) (answer string, scope netip.Prefix) {
 	query, err := dnstest.Query(fmt.Sprintf("%s %s +subnet=%s", rrtype, name, subnet))
 	if err != nil {
@@ -54,8 +54,8 @@ func subnetReply(rt *rapid.T, w *worker, name, rrtype string, subnet netip.Prefi
 	if err := m.Unpack(reply); err != nil {
 		rt.Fatal(err)
 	}
-	if len(m.Ns) > 0 && m.Ns[0].Header().Ttl == 0 {
-		return "", scope
+	if len(m.Answer) == 0 && scope.Bits() != 0 {
+		rt.Fatalf("a denial with the scope %v: want 0", scope)
 	}
 	m.Extra = nil
 	return fmt.Sprint(m.Rcode, m.Answer, m.Ns), scope
@@ -82,10 +82,7 @@ func TestScopeLaw(t *testing.T) {
 		}
 		answerA, scopeA := subnetReply(rt, w, name, rrtype, a)
 		answerB, scopeB := subnetReply(rt, w, name, rrtype, b)
-		if answerA == "" && scopeA.Bits() != 0 || answerB == "" && scopeB.Bits() != 0 {
-			rt.Fatalf("denials with the scopes %v and %v: want 0", scopeA, scopeB)
-		}
-		if answerA == "" || answerB == "" || a.Addr().BitLen() != b.Addr().BitLen() || !scopeA.Overlaps(scopeB) {
+		if a.Addr().BitLen() != b.Addr().BitLen() || !scopeA.Overlaps(scopeB) {
 			return
 		}
 		if scopeA != scopeB {
@@ -124,6 +121,9 @@ func TestAnswerIsDecision(t *testing.T) {
 		}
 		var got, want []netip.Addr
 		for _, rr := range m.Answer {
+			if alias, ok := rr.(*dns.CNAME); ok && alias.Target == "_no-a."+alias.Hdr.Name {
+				continue
+			}
 			if rr.Header().Ttl != d.TTL {
 				rt.Fatalf("got TTL %d, want %d", rr.Header().Ttl, d.TTL)
 			}

@@ -227,8 +227,8 @@ const mappedBits = 96
 // smaller than all of IPv4.
 func (c *clientSubnet) mapped() bool { return c.source > mappedBits && c.addr.Is4In6() }
 
-// client returns the client to decide for: the client subnet, private ones
-// included, or the resolver if there is none.
+// client returns the client to decide for: the client subnet, or the resolver if there is none.
+// Package routing decides whether a private subnet locates the client.
 func (c *clientSubnet) client(resolver netip.Addr) routing.Client {
 	switch {
 	case c.raw == nil || c.source == 0:

@@ -34,6 +34,9 @@ func (x *exchange) stepName() bool {
 		x.extend(edeStale())
 	}
 	if !exact {
+		if x.answerEmptyAlias() {
+			return true
+		}
 		x.reportUnknownLabel()
 	}
 	if x.zone == n.zone {

@@ -13,7 +13,6 @@ func (w *worker) respond(dst, msg []byte, peer Peer, now time.Time) (reply []byt
 		w.counters.dropped[dropUnreadable].Add(1)
 		return dst
 	}
-	w.server.arrivals.Note(peer.Addr, now)
 	x := &w.exchange
 	x.view, x.peer, x.now = w.view(), peer, now
 	defer func() {
@@ -22,6 +21,9 @@ func (w *worker) respond(dst, msg []byte, peer Peer, now time.Time) (reply []byt
 		}
 	}()
 	x.start(dst, msg)
+	if x.query.rrtype != dns.TypeSOA || x.query.edns.seen { // other nodes send these to check the port
+		w.server.arrivals.Note(peer.Addr, now)
+	}
 	x.steps()
 	if !x.stepRate() {
 		w.counters.dropped[dropLimited].Add(1)

@@ -49,7 +49,7 @@ func TestTraps(t *testing.T) {
 		}},
 		{"NODATA for some that hides others' answers", "A strict.gtm.test. +subnet=9.9.9.0/24", func(reply []byte, m *dns.Msg) bool {
 			subnet, _ := dnstest.Option(reply, dns.EDNS0SUBNET)
-			return len(m.Answer) != 0 || subnet[3] != 0 || m.Ns[0].Header().Ttl != 0
+			return len(m.Answer) == 0 || subnet[3] == 0 || len(m.Ns) != 0
 		}},
 		{"CNAME beside other data", "ANY alias.gtm.test.", func(_ []byte, m *dns.Msg) bool { return len(m.Answer) != 1 }},
 		{"SERVFAIL when everything is down", "A down.gtm.test.", func(_ []byte, m *dns.Msg) bool {

@@ -36,7 +36,7 @@ func newResolve(a *globalFlags) *cobra.Command {
 	}
 	f := cmd.Flags()
 	f.StringVar(&from, "client", "", "IP address or network of the client, sent as the EDNS client subnet")
-	f.StringVar(&through, "resolver", "", "IP address of the resolver, used for routing if --client is not set (default 127.0.0.1)")
+	f.StringVar(&through, "resolver", "", "IP address of the resolver, used if --client is private or not set (default 127.0.0.1)")
 	f.StringVar(&rrtype, "type", "A", "DNS record type to query")
 	f.BoolVar(&explain, "explain", false, "show every routing step, and why each endpoint was selected or skipped")
 	f.Var(&at, "at", "replay the answers of an earlier time, such as \"2026-12-28 14:05\" (UTC) or 90m (ago)")

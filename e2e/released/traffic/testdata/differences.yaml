@@ -128,6 +128,12 @@ routing:
     releases: [0.1.0, 0.2.0, 0.3.0]
     requests: [type/families/AAAA]
 
+empty-answers:
+  - correction: Resolvers gave one client's empty answer to other clients.
+    releases: [0.1.0, 0.2.0, 0.3.0, 0.4.0]
+    requests: [unlisted/A]
+    want: [CNAME _no-a.subnet.gtm.example.]
+
 health:
   - correction: A pool kept using the backend of a disabled location.
     releases: [0.1.0, 0.2.0]
