@@ -12,8 +12,10 @@ import (
 type entry struct {
 	name     dnswire.Name
 	families [2]family     // index 0 is IPv4, index 1 is IPv6
+	borrowed [2]family     // the addresses that Resolver.Borrow has stored
 	history  answerHistory // history of the servers' answers
 	pending  chan struct{} // closed when the in-flight lookup completes; nil if there is none
+	abort    func()        // cancels that lookup; nil if there is none
 	used     time.Time     // time of the last Lookup
 
 	foundAs dnswire.Name // the name, including any search domain, that last resolved
@@ -72,8 +74,8 @@ func (r *Resolver) cachedOrRefresh(name dnswire.Name) (e *entry, answer Answer, 
 	}
 	now := time.Now()
 	e.used = now
-	answer = merge(now, e.families, r.rules)
-	if !e.asked() || len(e.subs) == 0 && e.overdue(now) {
+	answer, known := e.answer(now, r.rules)
+	if !known || len(e.subs) == 0 && e.overdue(now) {
 		pending = r.refresh(e)
 	}
 	return e, answer, pending, nil
@@ -112,9 +114,8 @@ func (r *Resolver) Status() []NameStatus {
 	now := time.Now()
 	list := make([]NameStatus, 0, r.entries.Len())
 	for _, e := range r.entries.All() {
-		list = append(list, NameStatus{
-			Name: e.name, Answer: merge(now, e.families, r.rules), Next: e.due(), Watched: len(e.subs) > 0,
-		})
+		answer, _ := e.answer(now, r.rules)
+		list = append(list, NameStatus{Name: e.name, Answer: answer, Next: e.due(), Watched: len(e.subs) > 0})
 	}
 	r.mu.RUnlock()
 	slices.SortFunc(list, func(a, b NameStatus) int { return Absolute(a.Name).Compare(Absolute(b.Name)) })

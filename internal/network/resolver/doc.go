@@ -16,4 +16,8 @@
 //
 // If the servers fail, a name keeps its last addresses for Options.StaleFor. If the
 // servers answer negatively, it keeps them until three consecutive answers agree.
+//
+// The caller can add two other sources: the data of names for which it is authoritative
+// (local.go), and another resolver's addresses for names that the servers do not resolve
+// (borrowed.go).
 package resolver

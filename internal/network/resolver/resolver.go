@@ -40,6 +40,7 @@ type Resolver struct {
 
 	mu      sync.RWMutex
 	entries lru.Map[dnswire.Name, *entry]
+	local   map[dnswire.Name]*Local
 	started bool
 	closed  bool
 }
@@ -150,7 +151,7 @@ func (r *Resolver) Lookup(ctx context.Context, name dnswire.Name) (Answer, error
 		case <-ctx.Done():
 		}
 		r.mu.RLock()
-		answer = merge(time.Now(), e.families, r.rules)
+		answer, _ = e.answer(time.Now(), r.rules)
 		r.mu.RUnlock()
 	}
 	if len(answer.Addrs) > 0 {
@@ -172,10 +173,12 @@ func (r *Resolver) Cached(name dnswire.Name) (answer Answer, ok bool) {
 	r.mu.RLock()
 	defer r.mu.RUnlock()
 	e := r.entries.Peek(name)
-	if e == nil || !e.asked() {
+	if e == nil {
 		return Answer{}, false
 	}
-	answer = merge(time.Now(), e.families, r.rules)
+	if answer, ok = e.answer(time.Now(), r.rules); !ok {
+		return Answer{}, false
+	}
 	return answer, len(answer.Addrs) > 0 || answer.Err != nil
 }
 
@@ -205,30 +208,47 @@ func (r *Resolver) refresh(e *entry) <-chan struct{} {
 	pending := make(chan struct{})
 	e.pending = pending
 	due, shifts := e.dueFamilies(time.Now()), [2]int{e.families[0].shift(), e.families[1].shift()}
-	last := e.foundAs
+	last, local := e.foundAs, r.local[e.name]
+	aborted, abort := context.WithCancel(context.Background())
+	e.abort = abort
 	r.run(func(ctx context.Context) {
-		found := r.resolve(ctx, e.name, last, due, shifts)
+		ctx, cancel := context.WithCancel(ctx)
+		defer cancel()
+		defer context.AfterFunc(aborted, cancel)()
+		var found resolution
+		if local != nil {
+			found = r.resolveLocal(ctx, e.name, local, due, shifts)
+		} else {
+			found = r.resolve(ctx, e.name, last, due, shifts)
+		}
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		e.foundAs = cmp.Or(found.foundAs, last)
-		if found.fromHosts {
-			e.history = answerHistory{} // no DNS server was queried, so do not use this name to judge the servers
-		} else {
-			r.checkDenial(e, found.asked, &found.results, time.Now())
+		if aborted.Err() == nil {
+			r.store(e, &found)
 		}
-		jitter := rand.Float64()
-		for i, got := range found.results {
-			if found.asked[i] && (got.err == nil || got.err.Kind != Canceled) {
-				e.families[i].apply(time.Now(), got, jitter, r.rules)
-			}
-		}
-		e.pending = nil
+		e.pending, e.abort = nil, nil
 		close(pending)
 		if len(e.subs) == 0 && e.denied() {
 			r.confirm(e)
 		}
 	})
 	return pending
+}
+
+// store caches the result of a lookup. r.mu must be held.
+func (r *Resolver) store(e *entry, found *resolution) {
+	e.foundAs = cmp.Or(found.foundAs, e.foundAs)
+	if found.fromHosts {
+		e.history = answerHistory{} // no DNS server was queried, so do not use this name to judge the servers
+	} else {
+		r.checkDenial(e, found.asked, &found.results, time.Now())
+	}
+	jitter := rand.Float64()
+	for i, got := range found.results {
+		if found.asked[i] && (got.err == nil || got.err.Kind != Canceled) {
+			e.families[i].apply(time.Now(), got, jitter, r.rules)
+		}
+	}
 }
 
 // confirm schedules another lookup to verify a negative answer. Without this, a deleted name that

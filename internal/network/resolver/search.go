@@ -29,7 +29,7 @@ func Absolute(name dnswire.Name) dnswire.Name {
 type resolution struct {
 	results   [2]result    // IPv4, IPv6
 	asked     [2]bool      // which of the results are set
-	fromHosts bool         // the results come from the hosts file
+	fromHosts bool         // the results come from the hosts file or from SetLocal
 	foundAs   dnswire.Name // fully qualified name that resolved when search domains were tried, if any
 }
 

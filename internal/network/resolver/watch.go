@@ -198,8 +198,8 @@ func (r *Resolver) refreshLoop(ctx context.Context, e *entry, wakeup, gone <-cha
 // notify passes e's current answer to each watch callback that has not received it yet.
 func (r *Resolver) notify(e *entry) {
 	r.mu.Lock()
-	answer := merge(time.Now(), e.families, r.rules)
-	if !e.asked() || answer.Err == nil && (answer.Stale || len(answer.Addrs) == 0) {
+	answer, known := e.answer(time.Now(), r.rules)
+	if !known || answer.Err == nil && (answer.Stale || len(answer.Addrs) == 0) {
 		r.mu.Unlock() // there is no current answer to report until the next lookup completes
 		return
 	}
