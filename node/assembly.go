@@ -88,9 +88,10 @@ func New(o Options) (*Node, error) {
 		n.newFailover,
 		n.newDrills,
 		n.newNotices,
+		n.newNames, // these two handle calls, which requires them to exist before the transport
+		n.newReach,
 		n.newCluster,
 		n.sendLastHistory,
-		n.newNames,
 		n.newProber,
 		func() error { return n.apis.Open() },
 		func() error { return n.plans.Open() },
@@ -256,7 +257,7 @@ func (n *assembly) newViews() error {
 		AdminAddr: n.AdminAddr, // the admin API is created later, because it serves these views
 		Problems:  n.problems, Tracker: &n.tracker, DiskError: n.state.Disk().Failed, Redactor: n.redactor,
 		DNSProblems: func(l *current.Live) []api.Problem {
-			return slices.Concat(n.dns.Delegation().Problems(), n.names.Problems(l), n.dnssec.Problems(l))
+			return slices.Concat(n.dns.Delegation().Problems(), n.reach.Problems(), n.names.Problems(l), n.dnssec.Problems(l))
 		},
 		OtherProblems: func(l *current.Live) []api.Problem {
 			now := time.Now()

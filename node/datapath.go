@@ -10,6 +10,7 @@ import (
 	"meridian/node/current"
 	"meridian/node/dns/lookup"
 	"meridian/node/dns/nameserver"
+	"meridian/node/dns/reach"
 	"meridian/node/drillrunner"
 	"meridian/node/edge"
 	"meridian/node/edge/advertise"
@@ -166,10 +167,22 @@ func (n *assembly) newProber() error {
 
 func (n *assembly) newNames() (err error) {
 	n.names, err = lookup.New(lookup.Options{
-		Servers: n.config.Resolver.Servers, Live: n.current.Load, Publisher: n.current,
+		Servers: n.config.Resolver.Servers, Live: n.current.Load, Publisher: n.current, Peers: n.members,
 		Group: n.group, State: n.state, Logger: n.log, Registerer: n.registry,
 	})
 	return err
+}
+
+func (n *assembly) newReach() error {
+	o := reach.Options{
+		Location: n.config.Location, Live: n.current.Load, Peers: n.members,
+		Cached: n.names.Resolver().Cached,
+	}
+	if dialer := n.options.system.ProbeDialer; dialer != nil {
+		o.Dial = dialer.DialContext
+	}
+	n.reach = reach.New(o)
+	return nil
 }
 
 func (n *assembly) newDNS() (err error) {

@@ -24,6 +24,7 @@ import (
 	"meridian/node/dns/dnssec"
 	"meridian/node/dns/lookup"
 	"meridian/node/dns/nameserver"
+	"meridian/node/dns/reach"
 	"meridian/node/drillrunner"
 	"meridian/node/edge"
 	"meridian/node/edge/advertise"
@@ -125,6 +126,7 @@ type Node struct {
 	views         *views.Views
 	tracker       problems.Tracker
 	names         *lookup.Names
+	reach         *reach.Checker
 	readiness     *readiness.Tracker
 	roster        *roster.Roster
 	dns           *nameserver.NameServer
@@ -166,12 +168,16 @@ func (n *Node) Start() error {
 	if err := n.applyFirstPlan(); err != nil {
 		return err
 	}
-	for _, start := range []func() error{n.startCluster, n.catchUp, n.dnssec.CheckParents, n.startLatency, n.startListeners, n.observer.Start} {
+	askPeers := func() error { n.names.AskPeers(); return nil }
+	for _, start := range []func() error{
+		n.startCluster, n.catchUp, askPeers, n.dnssec.CheckParents, n.startLatency, n.startListeners, n.observer.Start,
+	} {
 		if err := start(); err != nil {
 			return err
 		}
 	}
 	n.names.StartTasks()
+	n.group.Every("name server check", reach.Interval, func() { n.reach.Check(n.group.Context()) })
 	n.usage.Start()
 	n.recorder.Start()
 	n.steering.Start()

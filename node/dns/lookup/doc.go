@@ -3,5 +3,7 @@
 // names which are returned as CNAMEs without probing still resolve.
 //
 // The last known addresses are cached in memory and on disk, so that a resolver failure
-// never causes an empty answer.
+// never causes an empty answer. A node that cannot resolve a flattened name asks the other
+// nodes for its addresses (peers.go). Static names in the plan's own zones are read from
+// the plan (static.go).
 package lookup

@@ -25,7 +25,11 @@ type Names struct {
 	flat     *resolver.Watch // flattened names
 	unprobed *resolver.Watch // names that are returned in answers without being probed
 	steered  atomic.Pointer[map[dnswire.Name]steering]
-	saved    map[dnswire.Name][]netip.Addr // the addresses that were last saved; only saveAddresses uses it
+
+	flattened atomic.Pointer[[]dnswire.Name] // the flattened names of the plan
+	followed  chan struct{}                  // signals a new plan
+
+	saved map[dnswire.Name][]netip.Addr // the addresses that were last saved; only saveAddresses uses it
 }
 
 // Publisher receives the addresses of flattened names.
@@ -41,6 +45,7 @@ type Options struct {
 	Servers    []netip.AddrPort     // recursive DNS servers
 	Live       func() *current.Live // returns the active snapshot, or nil if there is none yet
 	Publisher  Publisher
+	Peers      Peers // may be nil
 	Group      *lifecycle.Group
 	State      *statefile.Dir
 	Logger     *slog.Logger
@@ -49,7 +54,10 @@ type Options struct {
 
 // New returns a Names that sends no queries until Start.
 func New(o Options) (*Names, error) {
-	n := &Names{opts: o}
+	n := &Names{opts: o, followed: make(chan struct{}, 1)}
+	if o.Peers != nil {
+		callAddresses.Handle(o.Peers, n.shareAddresses)
+	}
 	var err error
 	n.resolver, err = resolver.New(resolver.Options{
 		Servers: o.Servers, MaxNames: 2 * current.MaxFlattened, Logger: o.Logger.With("component", "resolver"), Registerer: o.Registerer,
@@ -68,10 +76,17 @@ func New(o Options) (*Names, error) {
 // Resolver returns the node's resolver, which probes and the delegation check also use.
 func (n *Names) Resolver() *resolver.Resolver { return n.resolver }
 
-// Follow replaces the watched names with those of a plan.
+// Follow replaces the watched names with those of a plan, which must be the active one.
 func (n *Names) Follow(g *current.Generation) error {
-	unprobed := slices.Sorted(maps.Keys(g.Index.Unprobed))
-	return errors.Join(n.flat.Set(g.ResolvedNames()), n.unprobed.Set(unprobed))
+	n.resolver.SetLocal(staticNames(n.opts.Live()))
+	unprobed, flattened := slices.Sorted(maps.Keys(g.Index.Unprobed)), g.FlattenedNames()
+	err := errors.Join(n.flat.Set(g.ResolvedNames()), n.unprobed.Set(unprobed))
+	n.flattened.Store(&flattened)
+	select {
+	case n.followed <- struct{}{}:
+	default: // a signal is already pending
+	}
+	return err
 }
 
 // Start starts the resolver and restores the addresses that the last run saved.
@@ -80,9 +95,11 @@ func (n *Names) Start() {
 	n.loadAddresses()
 }
 
-// StartTasks starts saving the addresses periodically, and checking for names whose
-// answers depend on the client's location.
+// StartTasks starts saving the addresses periodically, asking other nodes for those that
+// are missing, and checking for names whose answers depend on the client's location.
 func (n *Names) StartTasks() {
 	n.startSaving()
+	n.opts.Group.Every("asking other nodes for addresses", borrowEvery, n.AskPeers)
+	n.opts.Group.OnSignal("asking other nodes for the addresses of a plan", n.followed, borrowEvery, n.AskPeers)
 	n.opts.Group.Every("geo-steering check", steeringEvery, func() { n.FindSteering(n.opts.Group.Context()) })
 }

@@ -29,6 +29,13 @@ profiles:
 // start returns a running Names whose resolver is served by answer.
 func start(t *testing.T, f *nodetest.Fixture, answer func(name, rrtype string) dnstest.Answer) (*Names, *publisher.Publisher) {
 	t.Helper()
+	return startWith(t, f, document, nil, answer)
+}
+
+func startWith(
+	t *testing.T, f *nodetest.Fixture, document string, peers Peers, answer func(name, rrtype string) dnstest.Answer,
+) (*Names, *publisher.Publisher) {
+	t.Helper()
 	server, err := dnstest.NewServer(porttest.Reserve(t, "127.0.0.1").String(), true, answer)
 	if err != nil {
 		t.Fatal(err)
@@ -36,7 +43,7 @@ func start(t *testing.T, f *nodetest.Fixture, answer func(name, rrtype string) d
 	t.Cleanup(server.Close)
 	p := f.Publisher(t, document, publisher.Hooks{})
 	n, err := New(Options{
-		Servers: []netip.AddrPort{server.Addr()}, Live: p.Load, Publisher: p,
+		Servers: []netip.AddrPort{server.Addr()}, Live: p.Load, Publisher: p, Peers: peers,
 		Group: f.Group, State: f.State, Logger: f.Logger, Registerer: f.Registry,
 	})
 	if err != nil {

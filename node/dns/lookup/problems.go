@@ -13,7 +13,7 @@ import (
 // Problems reports names that do not resolve, flattened names that are geo-steered, and
 // a resolver that appears to be broken.
 func (n *Names) Problems(l *current.Live) []api.Problem {
-	return slices.Concat(n.missingNames(l), n.steeredNames(l), n.resolverProblems())
+	return slices.Concat(n.missingNames(l), n.borrowedNames(l), n.steeredNames(l), n.resolverProblems())
 }
 
 // AddressProblems reports flattened names that have no known address, or whose
@@ -31,6 +31,21 @@ func AddressProblems(l *current.Live) []api.Problem {
 			continue
 		}
 		out = append(out, p)
+	}
+	return out
+}
+
+// borrowedNames reports flattened names that only other nodes can resolve.
+func (n *Names) borrowedNames(l *current.Live) []api.Problem {
+	var out []api.Problem
+	for _, name := range l.FlattenedNames() {
+		if err := n.resolver.Borrowing(name); err != nil {
+			out = append(out, api.Problem{
+				Severity: "warning", Code: "address_borrowed", Subject: "name/" + string(name),
+				Text: fmt.Sprintf("cannot look up %s%s, so the addresses that another node has found are used; "+
+					"check this node's resolver", name, lookupFailure(err)),
+			})
+		}
 	}
 	return out
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/netip"
+	"slices"
 	"strings"
 	"time"
 
@@ -37,7 +38,7 @@ func (n *Names) FindSteering(ctx context.Context) {
 	}
 	known, next, now := n.steering(), map[dnswire.Name]steering{}, time.Now()
 	var due []dnswire.Name
-	for _, name := range l.Generation.FlattenedNames() {
+	for _, name := range slices.DeleteFunc(l.FlattenedNames(), n.resolver.IsLocal) {
 		if s, looked := known[name]; looked {
 			next[name] = s
 		}
