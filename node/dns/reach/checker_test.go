@@ -2,6 +2,7 @@ package reach
 
 import (
 	"context"
+	"encoding/binary"
 	"fmt"
 	"net"
 	"net/netip"
@@ -9,8 +10,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-
-	"github.com/miekg/dns"
 
 	"meridian/cluster"
 	"meridian/cluster/intent"
@@ -74,16 +73,15 @@ func serve(serial uint32) net.Conn {
 	client, server := net.Pipe()
 	go func() {
 		defer server.Close()
-		var query dns.Msg
-		buf := make([]byte, 512)
-		if n, err := server.Read(buf); err != nil || query.Unpack(buf[:n]) != nil {
+		msg := make([]byte, 512)
+		n, err := server.Read(msg)
+		if err != nil {
 			return
 		}
-		reply := new(dns.Msg).SetReply(&query)
-		head := dns.RR_Header{Name: query.Question[0].Name, Rrtype: dns.TypeSOA, Class: dns.ClassINET}
-		reply.Answer = []dns.RR{&dns.SOA{Hdr: head, Ns: ".", Mbox: ".", Serial: serial}}
-		packed, _ := reply.Pack()
-		_, _ = server.Write(packed)
+		msg[2], msg[7] = 0x84, 1                                                             // an authoritative reply with one answer
+		msg = append(msg[:n], "\xc0\x0c\x00\x06\x00\x01\x00\x00\x00\x1e\x00\x16\x00\x00"...) // up to the serial
+		msg = binary.BigEndian.AppendUint32(msg, serial)
+		_, _ = server.Write(append(msg, make([]byte, 16)...))
 	}()
 	return client
 }
