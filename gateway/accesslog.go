@@ -227,12 +227,12 @@ func (x *exchange) appendLine(b []byte, ended time.Time, took time.Duration, fac
 	w.text("relayed_via", x.arrival.Via, maxLogText)
 	if x.outcome == OutcomeRelayed {
 		w.text("relayed_to", string(x.route.Location), maxLogText)
-		w.text("relay_reason", string(x.route.Why), maxLogText)
+		w.text("relay_reason", x.route.Reason.Code(), maxLogText)
 	}
 	w.number("bytes_in", x.body.size())
 	w.number("bytes_out", x.w.sent)
 	w.millis("total_ms", took)
-	w.flag("late", x.route.Late)
+	w.flag("late", x.route.Reason.Late())
 	w.flag("tunnel", x.w.tunnel)
 	w.flag("pinned", s.Pinned)
 	w.flag("aborted", x.interrupted || x.w.failed)
@@ -260,7 +260,7 @@ type Connection struct {
 	Backend     string // backend that served it
 	Address     netip.AddrPort
 	RelayedTo   string // location that it was relayed to
-	RelayReason RelayReason
+	RelayReason string
 	Duration    time.Duration
 	Received    int64 // bytes from the client
 	Sent        int64 // bytes to the client
@@ -296,7 +296,7 @@ func (c *Connection) appendLine(b []byte, ended time.Time, location string, fact
 	}
 	w.text("reason", c.Reason, maxLogText)
 	w.text("relayed_to", c.RelayedTo, maxLogText)
-	w.text("relay_reason", string(c.RelayReason), maxLogText)
+	w.text("relay_reason", c.RelayReason, maxLogText)
 	w.number("bytes_in", c.Received)
 	w.number("bytes_out", c.Sent)
 	w.millis("total_ms", c.Duration)

@@ -58,7 +58,7 @@ func TestAccessLog(t *testing.T) {
 		}
 		return mirror{}.RoundTrip(r)
 	}), mirror{}, func(off, on *Options) { off.AccessLog, off.Location, on.AccessLog = &log, "west", &log })
-	p.route.set(Route{Here: true})
+	p.route.set(Route{})
 	req, err := http.NewRequest(http.MethodPost, p.url()+"/a%2Fb?secret=1", strings.NewReader("hello"))
 	if err != nil {
 		t.Fatal(err)
@@ -82,7 +82,7 @@ func TestAccessLog(t *testing.T) {
 	}
 	p.route.set(p.away)
 	get(t, h1(t), p.url())
-	p.route.set(Route{Refuse: true, Reason: ReasonNoMatch})
+	p.route.set(routeFor(noMatch))
 	get(t, h1(t), p.url())
 	get(t, h1(t), p.url()+StatusPath)
 	eventually(t, "all are logged", func() bool { return len(log.lines(t)) == 4 })

@@ -41,7 +41,7 @@ func raw(t *testing.T, addr, data string) (status int, reason string, kept bool)
 // TestValidateTarget checks that ambiguous targets and hosts are refused before any other step
 // sees them.
 func TestValidateTarget(t *testing.T) {
-	g := start(t, Options{Local: mirror{}, Router: newSwitchable(Route{Here: true})})
+	g := start(t, Options{Local: mirror{}, Router: newSwitchable(Route{})})
 	addr := g.Addrs()[0].String()
 	for name, c := range map[string]struct {
 		target, host string
@@ -95,8 +95,8 @@ func TestValidateTarget(t *testing.T) {
 // TestSharedConnections checks that a proxy's connection is closed after a request
 // whose end the proxy may have seen elsewhere (RFC 9112 §6.3).
 func TestSharedConnections(t *testing.T) {
-	front := start(t, Options{Local: mirror{}, Router: newSwitchable(Route{Here: true}), Trusted: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}})
-	open := start(t, Options{Local: mirror{}, Router: newSwitchable(Route{Here: true})})
+	front := start(t, Options{Local: mirror{}, Router: newSwitchable(Route{}), Trusted: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}})
+	open := start(t, Options{Local: mirror{}, Router: newSwitchable(Route{})})
 	const chunked = "Transfer-Encoding: chunked\r\n"
 	for name, c := range map[string]struct {
 		trusted       bool
@@ -135,8 +135,8 @@ func TestIdentityHeaders(t *testing.T) {
 		"X-Original-URL", "X-Rewrite-URL", "X-Original-Host", "Client-Cert", "X-ARR-ClientCert", "x_arr_clientcert",
 	}
 	for trusted, g := range map[bool]*Gateway{
-		true:  start(t, Options{Local: mirror{}, Router: newSwitchable(Route{Here: true}), Trusted: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}}),
-		false: start(t, Options{Local: mirror{}, Router: newSwitchable(Route{Here: true})}),
+		true:  start(t, Options{Local: mirror{}, Router: newSwitchable(Route{}), Trusted: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}}),
+		false: start(t, Options{Local: mirror{}, Router: newSwitchable(Route{})}),
 	} {
 		for version, client := range map[string]*http.Client{"h1": h1(t), "h2c": h2c(t)} {
 			req, err := http.NewRequest(http.MethodGet, "http://"+g.Addrs()[0].String(), nil)

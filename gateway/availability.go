@@ -116,13 +116,8 @@ func (x *exchange) serveStatus() bool {
 // is out of service for its host. Otherwise a drill would count the probe as a failed client
 // request and mark the service down.
 func (x *exchange) interceptProbe() bool {
-	state := "disabled"
-	switch {
-	case !x.probe:
-		return false
-	case x.route.Why == RelayNotReady:
-		state = "not-ready"
-	case !x.route.Late, x.route.Why == RelayStopping:
+	state := x.route.Reason.ProbeState()
+	if !x.probe || state == "" {
 		return false
 	}
 	x.outcome = OutcomeStatus

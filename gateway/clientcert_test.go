@@ -87,7 +87,7 @@ func (p *mutualPair) ask(t *testing.T, tr *http.Transport, host string) (result 
 func TestClientCertificates(t *testing.T) {
 	p := newMutualPair(t)
 	alice, stranger := p.ca.Issue("Issuing", certtest.AsCA).Issue("alice"), certtest.NewCA(t, "CA").Issue("stranger")
-	for _, route := range []Route{{Here: true}, p.away} {
+	for _, route := range []Route{{}, p.away} {
 		p.route.set(route)
 		for _, c := range []struct {
 			server, host string
@@ -108,7 +108,7 @@ func TestClientCertificates(t *testing.T) {
 			for _, http2 := range []bool{false, true} {
 				tr := &http.Transport{TLSClientConfig: presenting(c.server, c.cert), ForceAttemptHTTP2: http2}
 				if got, _ := p.ask(t, tr, c.host); got != c.want {
-					t.Errorf("%s on a connection for %q, HTTP/2 %t, relayed %t: got %q, want %q", c.host, c.server, http2, !route.Here, got, c.want)
+					t.Errorf("%s on a connection for %q, HTTP/2 %t, relayed %t: got %q, want %q", c.host, c.server, http2, !route.Action.MayServe(), got, c.want)
 				}
 				tr.CloseIdleConnections()
 			}

@@ -24,6 +24,7 @@
 //  7. Determine the client address and the request ID.
 //  8. Redirect HTTP to HTTPS, if that is enabled.
 //  9. Ask the Router, and then serve the request locally, relay it or refuse it.
+//     Package disposition has the rules.
 //
 // Options.Local hands a request back through record.Relayer if it has no usable backend.
 // The request is then relayed if a peer can serve it (failover.go). Automatic steering measures

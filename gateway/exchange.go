@@ -1,11 +1,11 @@
 package gateway
 
 import (
-	"cmp"
 	"net/http"
 	"net/http/httptrace"
 	"time"
 
+	"meridian/gateway/disposition"
 	"meridian/gateway/record"
 	"meridian/gateway/wire/front"
 	"meridian/gateway/wire/grpcwire"
@@ -159,16 +159,16 @@ func (x *exchange) dispatch() bool {
 	}
 	x.restrict()
 	x.findGate()
-	if x.route.Late {
+	if x.route.Reason.Late() {
 		x.latePeriod = x.g.stats.late.arrived(x.route.OffSince, x.arrival.Client.Addr(), x.start)
 	}
-	switch {
-	case x.route.Here:
+	switch x.route.Action {
+	case disposition.Serve, disposition.PreferRelay:
 		x.outcome, x.record.Relayer = OutcomeHere, x
 		x.serveLocal()
-	case x.route.Refuse:
-		x.refuse(cmp.Or(x.route.Reason, ReasonNoMatch))
-	default:
+	case disposition.Refuse:
+		x.refuse(x.route.Refusal())
+	case disposition.Relay:
 		x.relay()
 	}
 	return true

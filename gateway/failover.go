@@ -6,22 +6,9 @@ import (
 	"io"
 	"net/http"
 
+	"meridian/gateway/disposition"
 	"meridian/gateway/record"
 	"meridian/routing"
-)
-
-// RelayReason says why a request or connection was relayed.
-type RelayReason string
-
-// The values of relay_reason in the access log.
-const (
-	RelayDisabled    RelayReason = "location_disabled"
-	RelayStopping    RelayReason = "node_stopping"
-	RelayNotReady    RelayReason = "node_not_ready"    // see Options.NotReady
-	RelayGatewayDown RelayReason = "gateway_down"      // the health status of this gateway is down
-	RelayNoBackend   RelayReason = "no_usable_backend" // see record.Relayer
-	RelayAvoided     RelayReason = "location_avoided"  // its requests fare worse than those of other locations
-	RelayFull        RelayReason = "over_capacity"
 )
 
 // Peer is a node that a request can be relayed to.
@@ -39,15 +26,15 @@ type relayResult struct {
 // alternatives returns the peers that can serve the request, best first. A probe has none,
 // because it would then measure another gateway.
 // Peers that do not respond to pings come last, or are left out if the relay is optional.
-func (x *exchange) alternatives(why RelayReason, f record.Failover) []Peer {
+func (x *exchange) alternatives(why disposition.Reason, canServe record.CanServe) []Peer {
 	if x.g.opts.Alternatives == nil || x.probe {
 		return nil
 	}
 	var responsive, silent []Peer
-	for _, p := range x.g.opts.Alternatives(x.r, x.arrival, why, f.CanServe) {
+	for _, p := range x.g.opts.Alternatives(x.r, x.arrival, why, canServe) {
 		if !x.g.ping(p.Node).unanswered() {
 			responsive = append(responsive, p)
-		} else if !f.Optional || x.conn.pins.holders.Load() != nil { // the peer may hold the client's login
+		} else if !why.Optional() || x.conn.pins.holders.Load() != nil { // the peer may hold the client's login
 			silent = append(silent, p)
 		}
 	}
@@ -61,13 +48,31 @@ func (x *exchange) Relay(f record.Failover) bool {
 	} else if read != int64(len(f.Body)) {
 		return false // the original body is lost
 	}
-	return x.tryRelay(RelayNoBackend, x.alternatives(RelayNoBackend, f), f)
+	return x.tryRelay(x.route.Then(BackendFact(f.Optional)), f)
 }
 
-// tryRelay relays a request that this node would otherwise serve, and stores the result in
-// x.failover. It returns false, and leaves the request unchanged, if no peer accepts a
-// connection.
-func (x *exchange) tryRelay(why RelayReason, peers []Peer, f record.Failover) bool {
+// BackendFact returns the fact for a request that the backends offer for relaying. optional is
+// record.Failover.Optional.
+func BackendFact(optional bool) disposition.Facts {
+	if optional {
+		return disposition.DistantBackend
+	}
+	return disposition.NoBackend
+}
+
+// divert reports whether a request that this gateway may serve was relayed before Options.Local
+// saw it.
+func (x *exchange) divert() bool {
+	return x.tryRelay(x.route.Decision, record.Failover{}) || x.steer()
+}
+
+// tryRelay relays a request if d prefers that, and stores the result in x.failover. It returns
+// false, and leaves the request unchanged, if no peer accepts a connection.
+func (x *exchange) tryRelay(d disposition.Decision, f record.Failover) bool {
+	if d.Action != disposition.PreferRelay {
+		return false
+	}
+	peers := x.alternatives(d.Reason, f.CanServe)
 	if len(peers) == 0 || !x.acquireRelay() {
 		return false
 	}
@@ -78,9 +83,11 @@ func (x *exchange) tryRelay(why RelayReason, peers []Peer, f record.Failover) bo
 		out.Body = io.NopCloser(bytes.NewReader(f.Body))
 	}
 	x.setRelayHeaders(f.Counted)
-	x.route.Why = why
+	before := x.route.Decision
+	x.route.Decision = d
 	res, err := (&relayTransport{x, peers}).RoundTrip(&out) //nolint:bodyclose // forward closes it
 	if unreachable, ok := errors.AsType[*unreachableError](err); ok && !unreachable.bodyLost {
+		x.route.Decision = before
 		x.releaseRelay()
 		stripInternal(x.r.Header)
 		return false

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"meridian/gateway/disposition"
 	"meridian/gateway/record"
 )
 
@@ -44,7 +45,7 @@ func TestGatewayDown(t *testing.T) {
 			t.Parallel()
 			gateway := make(chan *Gateway, 1)
 			p := newRelayPair(t, app(t, "here"), app(t, "there"), func(off, _ *Options) {
-				off.Alternatives = func(*http.Request, Arrival, RelayReason, record.CanServe) []Peer {
+				off.Alternatives = func(*http.Request, Arrival, disposition.Reason, record.CanServe) []Peer {
 					if tt.ping {
 						return (<-gateway).FirstResponsive(tt.peers)
 					}
@@ -53,12 +54,12 @@ func TestGatewayDown(t *testing.T) {
 			})
 			gateway <- p.off
 			frozenPeer(t, p)
-			p.route.set(Route{Here: true, Why: RelayGatewayDown})
+			p.route.set(routeFor(disposition.GatewayDown))
 			r, _ := http.NewRequest(http.MethodPost, p.url(), strings.NewReader("body"))
 			if _, got := do(t, h1(t), r); got != tt.want {
 				t.Errorf("got %q, want %q", got, tt.want)
 			}
-			if got, want := p.off.stats.relayReasons.snapshot()[RelayGatewayDown], strings.Count(tt.want, "there"); int(got) != want {
+			if got, want := p.off.stats.relayReasons.snapshot()["gateway_down"], strings.Count(tt.want, "there"); int(got) != want {
 				t.Errorf("got %d relays because the gateway is down, want %d", got, want)
 			}
 			eventually(t, "no relay is in flight", func() bool { return p.off.Counts().Relays == 0 })
@@ -73,12 +74,12 @@ func TestUnreadChunkedBody(t *testing.T) {
 		return &http.Response{StatusCode: http.StatusUnauthorized, Header: http.Header{}, Body: http.NoBody}, nil
 	})
 	p, client := newRelayPair(t, deny, deny, nil), h1(t)
-	for _, route := range []Route{{Here: true}, p.away} {
+	for _, route := range []Route{{}, p.away} {
 		p.route.set(route)
 		for range 50 {
 			r, _ := http.NewRequest(http.MethodPost, p.url(), io.MultiReader(strings.NewReader("body")))
 			if res, body := do(t, client, r); res.StatusCode != http.StatusUnauthorized {
-				t.Fatalf("served locally %t: got %d %q, want 401", route.Here, res.StatusCode, body)
+				t.Fatalf("served locally %t: got %d %q, want 401", route.Action.MayServe(), res.StatusCode, body)
 			}
 		}
 	}
@@ -87,7 +88,7 @@ func TestUnreadChunkedBody(t *testing.T) {
 func TestRelayToDeadPeerEnds(t *testing.T) {
 	t.Parallel()
 	p := newRelayPair(t, mirror{}, mirror{}, nil)
-	p.route.set(Route{Nodes: []string{frozenPeer(t, p).Node}})
+	p.route.set(lateRoute("", frozenPeer(t, p).Node))
 	status, client := make(chan int, 1), h1(t)
 	go func() {
 		if res, err := client.Get(p.url()); err == nil {
@@ -109,14 +110,16 @@ func TestSilentPeer(t *testing.T) {
 	t.Parallel()
 	frozen, healthy := Peer{"frozen", "c"}, Peer{"on-1", "b"}
 	p := newRelayPair(t, mirror{}, mirror{}, func(off, _ *Options) {
-		off.Alternatives = func(*http.Request, Arrival, RelayReason, record.CanServe) []Peer { return []Peer{frozen, healthy} }
+		off.Alternatives = func(*http.Request, Arrival, disposition.Reason, record.CanServe) []Peer {
+			return []Peer{frozen, healthy}
+		}
 	})
 	frozenPeer(t, p)
 	x := &exchange{g: p.off, conn: &conn{}}
 	eventually(t, "an optional relay leaves the silent peer out", func() bool {
-		return slices.Equal(x.alternatives(RelayFull, record.Failover{Optional: true}), []Peer{healthy})
+		return slices.Equal(x.alternatives(disposition.ReasonFull, nil), []Peer{healthy})
 	})
 	eventually(t, "a necessary relay tries the silent peer last", func() bool {
-		return slices.Equal(x.alternatives(RelayNoBackend, record.Failover{}), []Peer{healthy, frozen})
+		return slices.Equal(x.alternatives(disposition.ReasonNoBackend, nil), []Peer{healthy, frozen})
 	})
 }

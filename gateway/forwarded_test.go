@@ -80,7 +80,7 @@ func TestForwardingHeaders(t *testing.T) {
 			var asked string
 			g := start(t, Options{Trusted: c.trusted, Local: mirror{}, Router: routeFunc(func(_ string, client netip.Addr) Route {
 				asked = client.String()
-				return Route{Here: true}
+				return Route{}
 			})})
 			req, err := http.NewRequest(http.MethodGet, "http://"+g.Addrs()[0].String(), nil)
 			if err != nil {

@@ -72,7 +72,7 @@ func directAndRelayed(t *testing.T, test func(t *testing.T, connect func(local h
 			test(t, func(local http.RoundTripper, limits Limits) *grpcRoute {
 				r := connectGRPC(t, local, limits)
 				if name == "direct" {
-					r.route.set(Route{Here: true})
+					r.route.set(Route{})
 				}
 				return r
 			})
@@ -395,7 +395,7 @@ func TestGRPCClientsAreNotAbusive(t *testing.T) {
 		return nil
 	})
 	r := connectGRPC(t, local, Limits{})
-	r.route.set(Route{Here: true})
+	r.route.set(Route{})
 	for i := range freeResets + 50 {
 		running.Add(1)
 		s, cancel := r.open(t)
@@ -418,7 +418,7 @@ func TestGRPCClientsAreNotAbusive(t *testing.T) {
 	})
 	defer close(proceed)
 	r = connectGRPC(t, local, Limits{HeaderBytes: 1024})
-	r.route.set(Route{Here: true})
+	r.route.set(Route{})
 	s, _ := r.open(t)
 	s.CloseSend()
 	for i := range 10000 {

@@ -181,7 +181,7 @@ func smuggleH2(t *testing.T, fields [][2]string, body string, relayed, good bool
 	})
 	p := newRelayPair(t, plainly{tr}, plainly{tr}, nil)
 	if !relayed {
-		p.route.set(Route{Here: true})
+		p.route.set(Route{})
 	}
 	h := rawH2(t, p.off.Addrs()[0].String())
 	status := h.end(h.ask(fields, body))

@@ -18,8 +18,10 @@ import (
 
 	"go.uber.org/goleak"
 
+	"meridian/gateway/disposition"
 	"meridian/internal/testing/certtest"
 	"meridian/internal/testing/waittest"
+	"meridian/routing"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -30,7 +32,21 @@ type routeFunc func(host string, client netip.Addr) Route
 func (f routeFunc) Arrive(host string, client netip.Addr) Route { return f(host, client) }
 
 // here routes every request to this node.
-func here(string, netip.Addr) Route { return Route{Location: "a", Here: true} }
+// noMatch holds the facts of a late request that has nowhere to go.
+const noMatch = disposition.Disabled | disposition.AnswerNoMatch
+
+func routeFor(f disposition.Facts) Route {
+	return Route{Decision: disposition.Decide(f, nil), OffSince: time.Now()}
+}
+
+// lateRoute returns the route of a request at a disabled location.
+func lateRoute(to routing.LocationName, nodes ...string) Route {
+	r := routeFor(disposition.Disabled | disposition.AnswerElsewhere)
+	r.Location, r.Nodes, r.TTL = to, nodes, 30*time.Second
+	return r
+}
+
+func here(string, netip.Addr) Route { return Route{} }
 
 // switchable is a Router whose route a test can change.
 type switchable struct{ now atomic.Pointer[Route] }
@@ -157,10 +173,10 @@ func newRelayPair(t *testing.T, offLocal, onLocal http.RoundTripper, change func
 	}
 	on := Options{Local: onLocal, Router: routeFunc(func(string, netip.Addr) Route {
 		t.Error("the Router was asked about a relayed request")
-		return Route{Refuse: true}
+		return routeFor(noMatch)
 	}), Relays: l, Node: "on-1", Location: "b"}
 	p.toPeer = p.peers.add(t, "on-1", l.Addr().String())
-	p.away = Route{Location: "b", Nodes: []string{"on-1"}, Late: true, OffSince: time.Now(), TTL: 30 * time.Second}
+	p.away = lateRoute("b", "on-1")
 	p.route = newSwitchable(p.away)
 	off := Options{Local: offLocal, Router: p.route, Peers: p.peers, Node: "off-1", Location: "a"}
 	if change != nil {

@@ -8,6 +8,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"meridian/gateway/disposition"
 )
 
 // lateTracker counts late requests, which arrive at a location or node while it is
@@ -70,7 +72,7 @@ func (p *latePeriod) observe(age time.Duration, client netip.Addr, at time.Time)
 // as a late request.
 func (g *Gateway) ArrivedLate(r Route, client netip.Addr) {
 	outcome := OutcomeRelayed
-	if r.Refuse {
+	if r.Action == disposition.Refuse {
 		outcome = OutcomeRefused
 	}
 	g.stats.late.arrived(r.OffSince, client, time.Now()).countOutcome(outcome)

@@ -17,7 +17,7 @@ import (
 // one JSON object and no duplicate keys.
 func TestLogInjection(t *testing.T) {
 	var out logged
-	g := start(t, Options{Local: mirror{}, Router: newSwitchable(Route{Here: true}), AccessLog: &out, Limits: Limits{LogRate: 1000}})
+	g := start(t, Options{Local: mirror{}, Router: newSwitchable(Route{}), AccessLog: &out, Limits: Limits{LogRate: 1000}})
 	requests := []string{
 		"GET /\"},{\"status\":200,\"x\":\" HTTP/1.1\r\nHost: x\r\n\r\n",
 		"GET /a%0d%0a{\"forged\":1} HTTP/1.1\r\nHost: x\r\n\r\n",

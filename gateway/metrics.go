@@ -101,7 +101,7 @@ func (c *collector) Collect(out chan<- prometheus.Metric) {
 		counter(c.relayed, n, string(location))
 	}
 	for why, n := range c.g.stats.relayReasons.snapshot() {
-		counter(c.reasons, n, string(why))
+		counter(c.reasons, n, why)
 	}
 	for code := range grpcwire.NumCodes {
 		if n := c.g.stats.grpcCalls[code].Load(); n > 0 {

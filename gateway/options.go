@@ -14,6 +14,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"meridian/gateway/disposition"
 	"meridian/gateway/mtls"
 	"meridian/gateway/record"
 	"meridian/gateway/sampling"
@@ -58,7 +59,7 @@ type Options struct {
 	// Alternatives returns the peers that have a usable backend for a request, best first.
 	// canServe is nil unless Local has supplied it. If Alternatives is nil, requests are
 	// relayed only to Route.Nodes.
-	Alternatives func(r *http.Request, a Arrival, why RelayReason, canServe record.CanServe) []Peer
+	Alternatives func(r *http.Request, a Arrival, why disposition.Reason, canServe record.CanServe) []Peer
 
 	Node     string                // name of this node, sent with relayed requests
 	Location string                // ID of this node's location, sent with relayed requests

@@ -137,7 +137,7 @@ func TestMetrics(t *testing.T) {
 	reg := prometheus.NewPedanticRegistry()
 	p := newRelayPair(t, mirror{}, mirror{}, func(off, _ *Options) { off.Registerer = reg })
 	get(t, h1(t), p.url())
-	p.route.set(Route{Refuse: true, Reason: ReasonNoMatch, Late: true, OffSince: time.Now()})
+	p.route.set(routeFor(noMatch))
 	get(t, h1(t), p.url())
 	eventually(t, "both are counted", func() bool { return p.off.Counts().Refused[ReasonNoMatch] == 1 })
 	problems, err := testutil.GatherAndLint(reg)

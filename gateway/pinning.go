@@ -105,7 +105,7 @@ type localTransport struct{ x *exchange }
 // RoundTrip implements http.RoundTripper.
 func (t localTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	x, rec := t.x, &t.x.record
-	if why := x.route.Why; why != "" && x.tryRelay(why, x.alternatives(why, record.Failover{}), record.Failover{}) || x.steer() {
+	if x.divert() {
 		return nil, record.ErrRelayed
 	}
 	rec.Client.Addr = x.arrival.Client

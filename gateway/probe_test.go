@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"testing"
 
+	"meridian/gateway/disposition"
 	"meridian/gateway/record"
 )
 
@@ -12,16 +13,16 @@ func TestProbesAreNotRelayed(t *testing.T) {
 		route       Route
 		body, state string
 	}{
-		"in service": {Route{Here: true}, "local", ""},
-		"down":       {Route{Here: true, Why: RelayGatewayDown}, "local", ""},
-		"not ready":  {Route{Here: true, Why: RelayNotReady}, "not-ready\n", "not-ready"},
-		"disabled":   {Route{Late: true, Why: RelayDisabled}, "disabled\n", "disabled"},
-		"loss drill": {Route{Late: true, Refuse: true, Reason: ReasonDrillLoss}, "disabled\n", "disabled"},
+		"in service": {Route{}, "local", ""},
+		"down":       {routeFor(disposition.GatewayDown), "local", ""},
+		"not ready":  {routeFor(disposition.NotReady), "not-ready\n", "not-ready"},
+		"disabled":   {lateRoute(""), "disabled\n", "disabled"},
+		"loss drill": {routeFor(disposition.Outage), "disabled\n", "disabled"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			p := newRelayPair(t, backend(t, says("local")), backend(t, says("peer")), func(off, _ *Options) {
 				off.Router = newSwitchable(test.route)
-				off.Alternatives = func(*http.Request, Arrival, RelayReason, record.CanServe) []Peer {
+				off.Alternatives = func(*http.Request, Arrival, disposition.Reason, record.CanServe) []Peer {
 					t.Error("the gateway tried to relay a probe")
 					return nil
 				}

@@ -37,7 +37,7 @@ func (x *exchange) countProfile(took time.Duration, aborted, failed bool) {
 	}
 	s := entry.(*profileStats)
 	s.clients.count(x, aborted)
-	if overridden && x.route.Late { // a period is too large to keep one for every profile of a disabled location
+	if overridden && x.route.Reason.Late() { // a period is too large to keep one for every profile of a disabled location
 		s.late.begin(time.Time{}).observe(max(0, x.start.Sub(x.route.OffSince)), x.arrival.Client.Addr(), x.start)
 	}
 	switch x.outcome {

@@ -10,12 +10,12 @@ import (
 	"net/http/httptrace"
 	"net/netip"
 	"net/url"
-	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
 	"time"
 
+	"meridian/gateway/disposition"
 	"meridian/gateway/record"
 )
 
@@ -27,12 +27,7 @@ func (x *exchange) relay() {
 		return
 	}
 	x.outcome = OutcomeRelayed
-	peers := x.alternatives(x.route.Why, record.Failover{})
-	for _, node := range x.route.Nodes {
-		if p := (Peer{node, x.route.Location}); !slices.Contains(peers, p) {
-			peers = append(peers, p)
-		}
-	}
+	peers := x.route.WithNodes(x.alternatives(x.route.Reason, nil))
 	x.prepareOutgoing("http", relayHost)
 	x.setRelayHeaders(nil)
 	x.forward(relayHop(&relayTransport{x, peers}))
@@ -115,7 +110,7 @@ func (c *relayTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 		if err == nil {
 			c.x.route.Location = peer.Location
 			c.x.g.stats.relayedTo(peer.Location)
-			c.x.g.stats.relayReasons.add(c.x.route.Why)
+			c.x.g.stats.relayReasons.add(c.x.route.Reason.Code())
 			return res, nil
 		}
 		if !unsent || r.Context().Err() != nil {
@@ -260,8 +255,8 @@ func (x *exchange) acceptRelayed() bool {
 		x.record.Counted = strings.Split(ids, ".")
 	}
 	x.assignIDs()
-	if _, stale := x.g.notReady(); stale {
-		return x.refuse(ReasonNotReady)
+	if x.route = x.g.RouteRelayed(); x.route.Action == disposition.Refuse {
+		return x.refuse(x.route.Refusal())
 	}
 	if x.checkClientCertificate() { // the peer may have an older plan
 		return true

@@ -124,7 +124,7 @@ func TestRelayedEqualsLocal(t *testing.T) {
 
 func TestEscapedSlashBesideRawCharacters(t *testing.T) {
 	p := newRelayPair(t, mirror{}, mirror{}, nil)
-	for _, route := range []Route{{Here: true}, p.away} {
+	for _, route := range []Route{{}, p.away} {
 		p.route.set(route)
 		for _, client := range []*http.Client{h1(t), h2c(t)} {
 			req, err := http.NewRequest(http.MethodGet, p.url(), nil)
@@ -134,7 +134,7 @@ func TestEscapedSlashBesideRawCharacters(t *testing.T) {
 			req.URL.Opaque = "/a%2Fb|{^}"
 			_, text := do(t, client, req)
 			if got, want := parseSeen(t, text).URI, "/a%2Fb%7C%7B%5E%7D"; got != want {
-				t.Errorf("local %t: got %s, want %s", route.Here, got, want)
+				t.Errorf("local %t: got %s, want %s", route.Action.MayServe(), got, want)
 			}
 		}
 	}
@@ -143,7 +143,7 @@ func TestEscapedSlashBesideRawCharacters(t *testing.T) {
 func compareRelayed(t *testing.T, p *relayPair, client *http.Client, change func(*http.Request)) {
 	t.Helper()
 	var got [2]seen
-	for i, route := range []Route{{Here: true}, p.away} {
+	for i, route := range []Route{{}, p.away} {
 		p.route.set(route)
 		req, err := http.NewRequest(http.MethodGet, p.url()+"/x", nil)
 		if err != nil {
@@ -238,7 +238,7 @@ func TestRelayIsServedWhereItArrives(t *testing.T) {
 		other := []string{"y", "x"}[i]
 		gates[i] = start(t, Options{
 			Local: backend(t, says("served by "+name)), Peers: peers, Relays: l, Node: name,
-			Router: routeFunc(func(string, netip.Addr) Route { return Route{Location: "z", Nodes: []string{other}, Late: true} }),
+			Router: routeFunc(func(string, netip.Addr) Route { return lateRoute("z", other) }),
 		})
 		gates[i].Apply(State{Off: true, Since: time.Now()})
 	}
@@ -345,7 +345,7 @@ func TestRequestTrailers(t *testing.T) {
 	}
 	defer c.Close()
 	br := bufio.NewReader(c)
-	for _, route := range []Route{{Here: true}, p.away} {
+	for _, route := range []Route{{}, p.away} {
 		p.route.set(route)
 		fmt.Fprint(c, "POST / HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\nTrailer: X-Sum, Meridian-Relay\r\n\r\n"+
 			"3\r\nabc\r\n0\r\nX-Sum: 42\r\nMeridian-Relay: hops=1\r\nContent-Length: 7\r\n\r\n")

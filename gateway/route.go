@@ -3,8 +3,10 @@ package gateway
 import (
 	"net/http"
 	"net/netip"
+	"slices"
 	"time"
 
+	"meridian/gateway/disposition"
 	"meridian/gateway/record"
 	"meridian/routing"
 )
@@ -27,26 +29,46 @@ type Peers interface {
 	RelayTransport(node string) http.RoundTripper
 }
 
-// Route says where a request is served. Here takes precedence over Refuse, and if
-// neither is set, the request is relayed to Nodes.
+// Route is the decision for a request, with the details that are needed to execute it.
 type Route struct {
-	Location routing.LocationName // location that serves the request; may be empty if it is refused
-	Here     bool                 // serve it on this node
-	Refuse   bool                 // refuse it with Reason
-	Reason   Reason               // set if Refuse is
-	Nodes    []string             // nodes to relay to, in the order in which to try them; must not be modified
-	Why      RelayReason          // why to relay; with Here, the request is served here only if there is no alternative
-	Late     bool                 // the request arrived at a disabled location or node
-	OffSince time.Time            // if Late, when it was disabled; zero if unknown
-	TTL      time.Duration        // TTL of the DNS answers for the host
+	disposition.Decision
+	// Location and Nodes are where DNS would send a late client. The nodes are tried in order, after
+	// those of Options.Alternatives, and must not be modified.
+	Location routing.LocationName
+	Nodes    []string
+	OffSince time.Time     // for a late request, when the location was disabled; zero if unknown
+	TTL      time.Duration // TTL of the DNS answers for the host
+}
+
+// Refusal returns the reason that the client gets if the request is refused.
+func (r *Route) Refusal() Reason {
+	if r.Action == disposition.Refuse {
+		return Reason(r.Reason.Code())
+	}
+	return ReasonUnavailable
+}
+
+// WithNodes appends those of r.Nodes that peers does not have yet.
+func (r *Route) WithNodes(peers []Peer) []Peer {
+	for _, node := range r.Nodes {
+		if p := (Peer{node, r.Location}); !slices.Contains(peers, p) {
+			peers = append(peers, p)
+		}
+	}
+	return peers
+}
+
+// RouteRelayed returns the route of a request or connection that a peer has relayed.
+func (g *Gateway) RouteRelayed() Route {
+	_, stale := g.notReady()
+	return Route{Decision: disposition.Decide(disposition.Relayed|disposition.Stale.If(stale), nil)}
 }
 
 // Reason says why a request was refused or its response was cut short. It is sent in the
 // Meridian-Reason header and written to the access log.
 type Reason string
 
-// The reasons for refusing a request. The first three come from the Router, and the
-// others from the gateway.
+// The reasons for refusing a request. Some are also the codes of rules in package disposition.
 const (
 	ReasonNoMatch       Reason = "no_match"          // a strict or residency profile has no location for the client
 	ReasonDrillLoss     Reason = "drill_loss"        // a drill simulates the loss of a region

@@ -272,7 +272,7 @@ func smuggle(t *testing.T, data string, relayed bool) {
 		off.Limits = Limits{Header: 200 * time.Millisecond, Idle: 50 * time.Millisecond, Stall: 400 * time.Millisecond}
 	})
 	if !relayed {
-		p.route.set(Route{Here: true})
+		p.route.set(Route{})
 	}
 	answers := throw(t, p.off.Addrs()[0].String(), data)
 	for _, g := range []*Gateway{p.off, p.on} {

@@ -113,7 +113,7 @@ type stats struct {
 	clients       clientStats
 	profiles      sync.Map // maps routing.ProfileName to *profileStats
 	relayed       counterMap[routing.LocationName]
-	relayReasons  counterMap[RelayReason]
+	relayReasons  counterMap[string]
 	refused       counterMap[Reason]
 	late          lateTracker
 	apis          apiSeries

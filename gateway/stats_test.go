@@ -34,7 +34,7 @@ func TestClientCounts(t *testing.T) {
 	serving := start(t, Options{Local: statusRefusal{}, Peers: peers, Relays: l, Node: "serving", Router: routeFunc(here)})
 	relaying := start(t, Options{
 		Local: mirror{}, Peers: peers, Node: "relaying",
-		Router: routeFunc(func(string, netip.Addr) Route { return Route{Location: "z", Nodes: []string{"serving"}} }),
+		Router: routeFunc(func(string, netip.Addr) Route { return lateRoute("z", "serving") }),
 	})
 	for _, g := range []*Gateway{relaying, serving} {
 		for _, path := range []string{"/401", "/404", "/500"} {

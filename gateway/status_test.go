@@ -9,6 +9,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"meridian/gateway/disposition"
 )
 
 // TestStatusPaths checks that the status paths describe this gateway, are never
@@ -53,10 +55,13 @@ func TestRefusals(t *testing.T) {
 	for reason, want := range map[Reason]struct {
 		status int
 		retry  bool
+		facts  disposition.Facts
 	}{
-		ReasonNoMatch: {503, false}, ReasonDrillLoss: {503, true}, ReasonDirectDenied: {403, false},
+		ReasonNoMatch:      {503, false, noMatch},
+		ReasonDrillLoss:    {503, true, disposition.Outage},
+		ReasonDirectDenied: {403, false, disposition.DirectDenied},
 	} {
-		route.set(Route{Refuse: true, Reason: reason, Late: true, OffSince: time.Now().Add(-time.Minute)})
+		route.set(Route{Decision: routeFor(want.facts).Decision, OffSince: time.Now().Add(-time.Minute)})
 		res, _ := get(t, h1(t), "http://"+g.Addrs()[0].String()+"/")
 		if res.StatusCode != want.status || res.Header.Get("Meridian-Reason") != string(reason) || (res.Header.Get("Retry-After") != "") != want.retry {
 			t.Errorf("got %d %v, want %d %s", res.StatusCode, res.Header, want.status, reason)
@@ -64,8 +69,8 @@ func TestRefusals(t *testing.T) {
 		eventually(t, "it is counted", func() bool { return g.Counts().Refused[reason] == 1 })
 	}
 	late := g.Counts().Late
-	if late.Requests != 1 || late.Refused != 1 || g.Counts().LateTotal != 3 {
-		t.Errorf("got %d late of %d, %d refused; want 1 of the newest time off, of 3", late.Requests, g.Counts().LateTotal, late.Refused)
+	if late.Requests != 1 || late.Refused != 1 || g.Counts().LateTotal != 2 {
+		t.Errorf("got %d late of %d, %d refused; want 1 of the newest time off, of 2", late.Requests, g.Counts().LateTotal, late.Refused)
 	}
 	if len(late.Networks) != 1 || late.Networks[0].Prefix != netip.MustParsePrefix("127.0.0.0/24") {
 		t.Errorf("got networks %v", late.Networks)

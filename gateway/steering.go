@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"time"
 
+	"meridian/gateway/disposition"
 	"meridian/gateway/record"
 	"meridian/gateway/wire/grpcwire"
 	"meridian/internal/outlier"
@@ -12,9 +13,9 @@ import (
 // Gate applies automatic steering to the requests of one profile. Its methods are called
 // concurrently, and must not block.
 type Gate interface {
-	// Admit returns why a request should be relayed instead of being served here, or "". If
-	// movable is false, it only counts the request against the capacity.
-	Admit(now time.Time, movable bool) RelayReason
+	// Admit returns disposition.Avoided or disposition.Full if a request should be moved, and
+	// otherwise 0. If movable is false, it only counts the request against the capacity.
+	Admit(now time.Time, movable bool) disposition.Facts
 	// Applies reports whether the profile has `steering: apply`.
 	Applies() bool
 	// Limited reports whether it applies steering, and any location has a capacity.
@@ -24,15 +25,12 @@ type Gate interface {
 	Arrived()
 	Relayed()
 	// Meters returns the meters for requests that are served here, and for those that are relayed
-	// with RelayAvoided.
+	// because the location is avoided.
 	Meters() (served, moved *outlier.Meter)
 }
 
 // maxTimedBody is the largest request body that is assumed not to affect the latency.
 const maxTimedBody = 64 << 10
-
-// IsSteering reports whether the gateway could also serve the request itself.
-func (r RelayReason) IsSteering() bool { return r == RelayAvoided || r == RelayFull }
 
 // findGate looks up the request's Gate. Probes are neither measured nor moved.
 func (x *exchange) findGate() {
@@ -53,12 +51,13 @@ func (x *exchange) steer() bool {
 	}
 	served, moved := x.gate.Meters()
 	client, timed := x.arrival.Client.Addr(), x.r.ContentLength <= maxTimedBody
-	if why := x.gate.Admit(x.start, !x.arrival.Relayed); why != "" {
-		if why == RelayAvoided {
+	if fact := x.gate.Admit(x.start, !x.arrival.Relayed); fact != 0 {
+		d := x.route.Then(fact)
+		if d.Reason.Avoids() {
 			moved.Begin(&x.measured, client, x.start, timed)
 		}
 		pinned := x.conn.pins.holders.Load() != nil || record.HasConnectionAuth(x.r.Header)
-		if !pinned && x.tryRelay(why, x.alternatives(why, record.Failover{Optional: true}), record.Failover{}) {
+		if !pinned && x.tryRelay(d, record.Failover{}) {
 			return true
 		}
 		x.measured.End(outlier.Ignored, x.start)
@@ -74,7 +73,7 @@ func (x *exchange) endMeasurement(now time.Time, aborted, failed bool) {
 	if x.gate == nil {
 		return
 	}
-	if x.outcome == OutcomeRelayed && !x.route.Why.IsSteering() {
+	if x.outcome == OutcomeRelayed && !x.route.Reason.Steered() {
 		x.gate.Relayed()
 	}
 	result := outlier.Succeeded

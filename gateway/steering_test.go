@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"meridian/gateway/disposition"
 	"meridian/gateway/record"
 	"meridian/internal/outlier"
 )
@@ -14,15 +15,15 @@ import (
 // fixedGate gives the same reason for every request that can be moved.
 type fixedGate struct {
 	Gate
-	why           RelayReason
+	why           disposition.Facts
 	served, moved outlier.Meter
 }
 
-func (g *fixedGate) Admit(_ time.Time, movable bool) RelayReason {
+func (g *fixedGate) Admit(_ time.Time, movable bool) disposition.Facts {
 	if movable {
 		return g.why
 	}
-	return ""
+	return 0
 }
 
 func (*fixedGate) Arrived() {}
@@ -36,16 +37,16 @@ func (g *fixedGate) Meters() (served, moved *outlier.Meter) { return &g.served, 
 // TestSteering checks that a failing request reaches exactly one backend, and where it is counted.
 func TestSteering(t *testing.T) {
 	for name, tt := range map[string]struct {
-		why                RelayReason
+		why                disposition.Facts
 		peer, header, want string
 		errors             [3]float64 // served here, moved, and served by the peer
 	}{
-		"admitted":         {"", "on-1", "X-Any", "here", [3]float64{1, 0, 0}},
-		"avoided":          {RelayAvoided, "on-1", "X-Any", "there", [3]float64{0, 1, 1}},
-		"full":             {RelayFull, "on-1", "X-Any", "there", [3]float64{0, 0, 1}},
-		"unreachable peer": {RelayAvoided, "unknown", "X-Any", "here", [3]float64{1, 0, 0}},
-		"NTLM":             {RelayFull, "on-1", "Authorization", "here", [3]float64{1, 0, 0}},
-		"probe":            {RelayAvoided, "on-1", headerProbe, "here", [3]float64{}},
+		"admitted":         {0, "on-1", "X-Any", "here", [3]float64{1, 0, 0}},
+		"avoided":          {disposition.Avoided, "on-1", "X-Any", "there", [3]float64{0, 1, 1}},
+		"full":             {disposition.Full, "on-1", "X-Any", "there", [3]float64{0, 0, 1}},
+		"unreachable peer": {disposition.Avoided, "unknown", "X-Any", "here", [3]float64{1, 0, 0}},
+		"NTLM":             {disposition.Full, "on-1", "Authorization", "here", [3]float64{1, 0, 0}},
+		"probe":            {disposition.Avoided, "on-1", headerProbe, "here", [3]float64{}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			received := make(chan string, 4)
@@ -59,9 +60,11 @@ func TestSteering(t *testing.T) {
 			here, there := &fixedGate{why: tt.why}, &fixedGate{why: tt.why}
 			p := newRelayPair(t, app("here"), app("there"), func(off, on *Options) {
 				off.GateOf, on.GateOf = func(string) Gate { return here }, func(string) Gate { return there }
-				off.Alternatives = func(*http.Request, Arrival, RelayReason, record.CanServe) []Peer { return []Peer{{tt.peer, "b"}} }
+				off.Alternatives = func(*http.Request, Arrival, disposition.Reason, record.CanServe) []Peer {
+					return []Peer{{tt.peer, "b"}}
+				}
 			})
-			p.route.set(Route{Here: true})
+			p.route.set(Route{})
 			r, _ := http.NewRequest(http.MethodPost, p.url(), strings.NewReader(" body"))
 			r.Header.Set(tt.header, "NTLM TlRMTVNTUAAB")
 			do(t, h1(t), r)

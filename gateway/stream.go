@@ -11,6 +11,8 @@ import (
 	"net/netip"
 	"net/url"
 	"time"
+
+	"meridian/gateway/disposition"
 )
 
 // Stream describes a layer 4 connection that one node relays to a listener in another
@@ -142,8 +144,8 @@ func (g *Gateway) acceptStream(w http.ResponseWriter, r *http.Request) {
 		refuse(ReasonBadRelay)
 		return
 	}
-	if _, stale := g.notReady(); stale {
-		refuse(ReasonNotReady)
+	if route := g.RouteRelayed(); route.Action == disposition.Refuse {
+		refuse(route.Refusal())
 		return
 	}
 	serve := g.opts.Streams(s)

@@ -173,8 +173,8 @@ func TestConnectionsInAccessLog(t *testing.T) {
 		Listener: "db", Protocol: "TCP", Client: client, ServerName: "x\"y", Outcome: OutcomeRelayed, RelayedTo: "b",
 		Duration: 1500 * time.Millisecond, Received: 10, Sent: 20,
 	})
-	g.ArrivedLate(Route{Late: true, OffSince: time.Now().Add(-time.Minute)}, client.Addr())
-	g.ArrivedLate(Route{Late: true, Refuse: true}, client.Addr())
+	g.ArrivedLate(Route{Decision: lateRoute("").Decision, OffSince: time.Now().Add(-time.Minute)}, client.Addr())
+	g.ArrivedLate(Route{Decision: routeFor(noMatch).Decision}, client.Addr())
 	if late := g.Counts().Late; late.Requests != 2 || late.Relayed != 1 || late.Refused != 1 || late.Last.IsZero() {
 		t.Errorf("got late clients %+v; want one relayed, one refused", late)
 	}

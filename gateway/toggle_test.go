@@ -89,7 +89,7 @@ func flip(ctx context.Context, p *relayPair) int {
 			p.off.Recycle(5 * time.Millisecond)
 			continue
 		}
-		p.route.set(Route{Here: true})
+		p.route.set(Route{})
 		p.off.Apply(State{})
 	}
 }
@@ -133,7 +133,7 @@ func echoSocket(name string) http.Handler {
 func TestWebSockets(t *testing.T) {
 	t.Parallel()
 	p := newRelayPair(t, backend(t, echoSocket("here ")), backend(t, echoSocket("there ")), nil)
-	p.route.set(Route{Here: true})
+	p.route.set(Route{})
 	addr := p.off.Addrs()[0].String()
 	open := func() *websocket.Conn {
 		ws, err := websocket.Dial("ws://"+addr+"/chat", "", "http://"+addr)
@@ -160,7 +160,7 @@ func TestWebSockets(t *testing.T) {
 	second := open()
 	says(second, "b", "there b")
 	says(first, "c", "here c")
-	p.route.set(Route{Here: true})
+	p.route.set(Route{})
 	p.off.Apply(State{})
 	says(second, strings.Repeat("d", 100000), "there "+strings.Repeat("d", 100000))
 	if c := p.off.Counts(); c.Tunnels != 2 || c.TunnelsEver != 2 || c.Relays != 1 {

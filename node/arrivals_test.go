@@ -91,7 +91,7 @@ func testDirect(t *testing.T, c *regionSet) {
 		t.Errorf("got %d %q, want us-1", status, body)
 	}
 	route := us.Node.router.Arrive("contoso-westus2-01.direct.gtm.test", netip.MustParseAddr("203.0.113.9"))
-	if !route.Refuse || route.Reason != gateway.ReasonDirectDenied {
+	if route.Refusal() != gateway.ReasonDirectDenied {
 		t.Errorf("a stranger: got %+v, want it refused", route)
 	}
 	if got := us.answers(t, "westus2"); got != "127.0.1.1" {

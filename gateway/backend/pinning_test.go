@@ -17,6 +17,7 @@ import (
 
 	"meridian/gateway"
 	"meridian/gateway/backend"
+	"meridian/gateway/disposition"
 )
 
 // loginServer is a backend that authenticates connections, as NTLM does. The token
@@ -116,7 +117,7 @@ func startGateway(t *testing.T, o gateway.Options) string {
 	t.Helper()
 	o.Listen, o.Limits.KeepAliveGrace = []gateway.Listener{{Address: "127.0.0.1:0"}}, 1
 	if o.Router == nil {
-		o.Router = fixedRoute{Here: true}
+		o.Router = fixedRoute{}
 	}
 	g, err := gateway.New(o)
 	if err == nil {
@@ -145,7 +146,8 @@ func relayTo(t *testing.T, addrs ...string) string {
 		nodes[addr] = gateway.NewTransport(func(context.Context) (net.Conn, error) { return net.Dial("tcp", addr) })
 		t.Cleanup(nodes[addr].CloseIdleConnections)
 	}
-	return startGateway(t, gateway.Options{Node: "near", Local: &trip{}, Peers: nodes, Router: fixedRoute{Location: "b", Nodes: addrs}})
+	route := fixedRoute{Decision: disposition.Decision{Action: disposition.Relay}, Location: "b", Nodes: addrs}
+	return startGateway(t, gateway.Options{Node: "near", Local: &trip{}, Peers: nodes, Router: route})
 }
 
 // visitor is a client with a single connection.

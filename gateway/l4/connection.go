@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"meridian/gateway/backend"
+	"meridian/gateway/disposition"
 	"meridian/gateway/sampling"
 	"meridian/internal/network/tcp"
 )
@@ -111,34 +112,36 @@ func (c *connection) connect() (net.Conn, error) {
 		return c.dial()
 	}
 	d := c.proxy.opts.Route(c.listener.Name, c.clientInfo.ServerName, c.clientInfo.Addr.Addr())
-	if !d.Here && len(d.Nodes) == 0 && d.Why == "" {
-		return nil, &refusal{d.Reason, nil}
+	switch d.Action {
+	case disposition.Refuse:
+		return nil, &refusal{d.Refusal, nil}
+	case disposition.Relay:
+		return c.relay(d.Reason, d.Nodes)
+	case disposition.Serve, disposition.PreferRelay:
 	}
-	nodes, why := c.alternatives(d.Why, false)
-	for _, node := range d.Nodes {
-		if !slices.Contains(nodes, node) {
-			nodes = append(nodes, node)
-		}
+	if relayed := c.tryRelay(d.Decision); relayed != nil {
+		return relayed, nil
 	}
-	if len(nodes) > 0 {
-		if upstream, err := c.relay(nodes, why); err == nil || !d.Here {
-			return upstream, err
-		}
-	}
-	if !d.Here {
-		return nil, &refusal{d.Reason, nil}
+	usable := c.proxy.opts.Usable(c.listener.target(c.clientInfo.ServerName), c.clientInfo)
+	if relayed := c.tryRelay(d.Then(disposition.NoBackend.If(!usable))); relayed != nil {
+		return relayed, nil
 	}
 	upstream, err := c.dial()
-	if err != nil && len(nodes) == 0 {
-		if relayed, err := c.relay(c.alternatives(d.Why, true)); err == nil {
+	if err != nil && usable {
+		if relayed := c.tryRelay(d.Then(disposition.NoBackend)); relayed != nil {
 			return relayed, nil
 		}
 	}
 	return upstream, err
 }
 
-func (c *connection) alternatives(why string, failed bool) (nodes []string, reason string) {
-	return c.proxy.opts.Alternatives(c.listener.Name, c.listener.target(c.clientInfo.ServerName), c.clientInfo, why, failed)
+// tryRelay returns a connection to another node if d prefers that and one accepts, or else nil.
+func (c *connection) tryRelay(d disposition.Decision) net.Conn {
+	if d.Action != disposition.PreferRelay {
+		return nil
+	}
+	upstream, _ := c.relay(d.Reason, nil) // the caller continues on this node
+	return upstream
 }
 
 // dial connects to the backend for the client's server name.
@@ -156,13 +159,19 @@ func (c *connection) dial() (net.Conn, error) {
 	return upstream, nil
 }
 
-// relay connects to the first of nodes that is reachable.
-func (c *connection) relay(nodes []string, why string) (net.Conn, error) {
+// relay connects to the first node that is reachable, of the alternatives and then of fallbacks.
+func (c *connection) relay(why disposition.Reason, fallbacks []string) (net.Conn, error) {
+	nodes := c.proxy.opts.Alternatives(c.listener.Name, c.listener.target(c.clientInfo.ServerName), c.clientInfo, why)
+	for _, node := range fallbacks {
+		if !slices.Contains(nodes, node) {
+			nodes = append(nodes, node)
+		}
+	}
 	var errs []error
 	for _, node := range nodes {
 		upstream, err := c.proxy.opts.Relay(c.proxy.baseContext(), node, c.listener.Name, c.clientInfo, c.clientInfo.ServerName)
 		if err == nil {
-			c.record.Outcome, c.record.Node, c.record.RelayReason = OutcomeRelayed, node, why
+			c.record.Outcome, c.record.Node, c.record.RelayReason = OutcomeRelayed, node, why.Code()
 			return upstream, nil
 		}
 		errs = append(errs, fmt.Errorf("%s: %w", node, err))

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"meridian/gateway/backend"
+	"meridian/gateway/disposition"
 	"meridian/gateway/l4"
 )
 
@@ -213,14 +214,16 @@ func TestDrain(t *testing.T) {
 func TestRelay(t *testing.T) {
 	t.Parallel()
 	there := start(t, map[string]string{"echo": echo(t)}, func(o *l4.Options) {
-		o.Route = func(string, string, netip.Addr) l4.Decision { return l4.Decision{Reason: "disabled"} }
+		o.Route = func(string, string, netip.Addr) l4.Decision {
+			return l4.Decision{Decision: disposition.Decide(disposition.Outage, nil), Refusal: "disabled"}
+		}
 	}, l4.Listener{Name: "l", Target: "echo"})
 	var relays sync.WaitGroup
 	t.Cleanup(relays.Wait)
 	var asked []string
 	here := start(t, nil, func(o *l4.Options) {
 		o.Route = func(string, string, netip.Addr) l4.Decision {
-			return l4.Decision{Nodes: []string{"down", "up", "unused"}}
+			return relayTo("down", "up", "unused")
 		}
 		o.Relay = func(_ context.Context, node, listener string, client backend.Client, serverName string) (net.Conn, error) {
 			asked = append(asked, node)

@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"meridian/gateway/backend"
+	"meridian/gateway/disposition"
 	"meridian/gateway/sampling"
 )
 
@@ -26,10 +27,10 @@ type Options struct {
 	// read it. If Route is nil, all connections are served by this node.
 	Route func(listener, serverName string, client netip.Addr) Decision
 
-	// Alternatives returns the nodes to try before a Decision is followed, and the reason for
-	// relaying. why is Decision.Why. If it returns none and Dial fails, it is called again with
-	// failed set. It may be nil.
-	Alternatives func(listener, target string, client backend.Client, why string, failed bool) (nodes []string, reason string)
+	// Alternatives returns the nodes that can serve a connection, best first. It may be nil.
+	Alternatives func(listener, target string, client backend.Client, why disposition.Reason) []string
+	// Usable reports whether a target has a usable backend for a client. If it is nil, all have.
+	Usable func(target string, client backend.Client) bool
 
 	// Relay connects to a listener on another node, where Proxy.Relayed serves the
 	// connection. The result must implement CloseWrite. If Relay is nil, connections cannot
@@ -97,13 +98,11 @@ type Route struct {
 	ALPN        []string // if not empty, replaces Listener.ALPN
 }
 
-// Decision says where a connection is served. Here takes precedence over Nodes, and if
-// neither is set, the connection is refused.
+// Decision says where a connection is served. The zero value serves it on this node.
 type Decision struct {
-	Here   bool
-	Nodes  []string // nodes to relay to, in the order in which to try them; must not be modified
-	Reason Reason   // why the connection is refused
-	Why    string   // why the connection should be relayed; may be set together with Here
+	disposition.Decision
+	Nodes   []string // nodes to relay to after those of Options.Alternatives; must not be modified
+	Refusal Reason   // set if the connection must not be served on this node
 }
 
 // State says whether the proxy's location is disabled.
@@ -185,10 +184,13 @@ func (o Options) withDefaults() Options {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
 	if o.Route == nil {
-		o.Route = func(string, string, netip.Addr) Decision { return Decision{Here: true} }
+		o.Route = func(string, string, netip.Addr) Decision { return Decision{} }
 	}
 	if o.Alternatives == nil {
-		o.Alternatives = func(_, _ string, _ backend.Client, why string, _ bool) ([]string, string) { return nil, why }
+		o.Alternatives = func(string, string, backend.Client, disposition.Reason) []string { return nil }
+	}
+	if o.Usable == nil {
+		o.Usable = func(string, backend.Client) bool { return true }
 	}
 	if o.Relay == nil {
 		o.Relay = func(context.Context, string, string, backend.Client, string) (net.Conn, error) {

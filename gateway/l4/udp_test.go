@@ -376,7 +376,7 @@ func TestSessionDrain(t *testing.T) {
 		const drain = 2 * time.Second
 		w := open(to("echo", echoDatagrams(t)), func(o *l4.Options) {
 			o.Limits.Spread = time.Millisecond
-			o.Route = func(string, string, netip.Addr) l4.Decision { return l4.Decision{Nodes: []string{"elsewhere"}} }
+			o.Route = func(string, string, netip.Addr) l4.Decision { return relayTo("elsewhere") }
 		}, l4.Listener{Name: "l", Target: "echo", Drain: drain})
 		since := time.Now()
 		w.Follow(l4.State{Off: true, Since: since})

@@ -81,8 +81,10 @@ func (s *session) connect() *refusal {
 		local = netip.AddrPortFrom(to.Unmap(), local.Port())
 	}
 	s.record.Outcome, s.record.Client = OutcomeHere, client
-	if d := s.port.proxy.opts.Route(s.listener.Name, "", client.Addr()); !d.Here && (len(d.Nodes) == 0 || s.port.proxy.drained(s.listener)) {
-		return &refusal{cmp.Or(d.Reason, ReasonDrained), nil}
+	// Datagrams cannot be relayed, so those that would be are served until the drain time has passed.
+	d := s.port.proxy.opts.Route(s.listener.Name, "", client.Addr())
+	if !d.Action.MayServe() && (len(d.Nodes) == 0 || s.port.proxy.drained(s.listener)) {
+		return &refusal{cmp.Or(d.Refusal, ReasonDrained), nil}
 	}
 	if s.listener.Target == "" {
 		return &refusal{ReasonNoRoute, nil}

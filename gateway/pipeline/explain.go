@@ -34,6 +34,8 @@ type Explanation struct {
 	Subscription, Product string // names; empty if the request has none
 
 	Failover record.CanServe // set if this gateway has no usable backend for the request
+	// FailoverOptional is record.Failover.Optional.
+	FailoverOptional bool
 }
 
 // Forwarding is a request that would be sent to a backend.
@@ -176,6 +178,7 @@ func (e *explaining) send(t *backend.Target, r *http.Request) error {
 	}
 	if rec := record.Of(r.Context()); len(e.out.Forwards) == 0 && (f.URL == "" || t.OffersRelay(rec, e.now)) {
 		e.out.Failover = e.demand().canServe(rec.Restriction, t)
+		e.out.FailoverOptional = f.URL != "" && t.UsableFor(rec.Restriction, e.now)
 	}
 	e.out.Forwards = append(e.out.Forwards, f)
 	switch {

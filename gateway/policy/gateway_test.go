@@ -169,7 +169,7 @@ func (fixedToken) Token(context.Context, string, string) (string, error) {
 
 type localRouter struct{}
 
-func (localRouter) Arrive(string, netip.Addr) gateway.Route { return gateway.Route{Here: true} }
+func (localRouter) Arrive(string, netip.Addr) gateway.Route { return gateway.Route{} }
 
 // startGateway returns the address of a gateway that can connect only to servers.
 func startGateway(t *testing.T, o policy.TestOptions, predicted *policy.TestResult, servers *servers) string {

@@ -9,45 +9,48 @@ import (
 	"meridian/configs"
 	"meridian/gateway"
 	"meridian/gateway/backend"
+	"meridian/gateway/disposition"
 	"meridian/gateway/record"
 	"meridian/routing"
 )
 
 // requestAlternatives implements gateway.Options.Alternatives.
-func (ed *Edge) requestAlternatives(r *http.Request, a gateway.Arrival, why gateway.RelayReason, canServe record.CanServe) []gateway.Peer {
+func (ed *Edge) requestAlternatives(r *http.Request, a gateway.Arrival, why disposition.Reason, canServe record.CanServe) []gateway.Peer {
 	if canServe == nil {
 		canServe = ed.apis.CanServe(r)
 	}
 	return ed.Alternatives(a.Host, a.Client.Addr(), why, canServe)
 }
 
-// streamAlternatives implements l4.Options.Alternatives.
-func (ed *Edge) streamAlternatives(listener, target string, client backend.Client, cause string, failed bool) (nodes []string, reason string) {
-	why, now := gateway.RelayReason(cause), time.Now()
+// streamUsable implements l4.Options.Usable.
+func (ed *Edge) streamUsable(target string, client backend.Client) bool {
 	t, known := ed.apis.Backends().Find(target)
-	host := ed.streamHost(listener, client.ServerName)
-	limits := ed.opts.Router.Restrict(host, client.Addr.Addr(), "")
-	switch {
-	case !known, why == "" && !failed && t.UsableFor(limits, now):
-		return nil, cause
-	case why == "":
-		why = gateway.RelayNoBackend
+	limits := ed.opts.Router.Restrict(ed.streamHost(client.Listener, client.ServerName), client.Addr.Addr(), "")
+	return known && t.UsableFor(limits, time.Now())
+}
+
+// streamAlternatives implements l4.Options.Alternatives.
+func (ed *Edge) streamAlternatives(listener, target string, client backend.Client, why disposition.Reason) (nodes []string) {
+	t, known := ed.apis.Backends().Find(target)
+	if !known {
+		return nil
 	}
+	host, now := ed.streamHost(listener, client.ServerName), time.Now()
+	limits := ed.opts.Router.Restrict(host, client.Addr.Addr(), "")
 	canServe := func(location string, unusable map[string]bool) bool {
-		return t.UsableElsewhere(limits, unusable, now) && slices.ContainsFunc(ed.opts.Live().Service.Listeners, func(l configs.Listener) bool {
-			return l.Name == listener && l.At(routing.LocationName(location))
-		})
+		listens := func(l configs.Listener) bool { return l.Name == listener && l.At(routing.LocationName(location)) }
+		return t.UsableElsewhere(limits, unusable, now) && slices.ContainsFunc(ed.opts.Live().Service.Listeners, listens)
 	}
 	for _, p := range ed.Alternatives(host, client.Addr.Addr(), why, canServe) {
 		nodes = append(nodes, p.Node)
 	}
-	return nodes, string(why)
+	return nodes
 }
 
 // Alternatives lists the gateways to try for a request, best first.
-func (ed *Edge) Alternatives(host string, client netip.Addr, why gateway.RelayReason, canServe record.CanServe) []gateway.Peer {
+func (ed *Edge) Alternatives(host string, client netip.Addr, why disposition.Reason, canServe record.CanServe) []gateway.Peer {
 	peers := ed.opts.Router.Alternatives(host, client, why, canServe)
-	if why == gateway.RelayGatewayDown { // the cause may be a partition, and this gateway can probably serve
+	if why.FromHealth() {
 		return ed.gateway.FirstResponsive(peers)
 	}
 	return peers

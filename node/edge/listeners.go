@@ -23,7 +23,8 @@ import (
 func (ed *Edge) openListeners(samples sampling.Sink) (err error) {
 	c := ed.opts.Config
 	ed.proxy, err = l4.New(l4.Options{
-		Dial: ed.dialBackend, Route: ed.arriveStream, Alternatives: ed.streamAlternatives, Relay: ed.relayStream, Certificates: ed.gateway.GetCertificate,
+		Dial: ed.dialBackend, Route: ed.arriveStream, Alternatives: ed.streamAlternatives, Usable: ed.streamUsable,
+		Relay: ed.relayStream, Certificates: ed.gateway.GetCertificate,
 		Trusted: c.TrustedProxies, Done: ed.logStream, Samples: samples, Limits: l4.Limits{Connections: c.Limits.Connections},
 		Logger: ed.opts.Logger.With("component", "listeners"), Registerer: ed.opts.Registerer,
 	})
@@ -159,16 +160,14 @@ func (ed *Edge) arriveStream(listener, serverName string, client netip.Addr) l4.
 	case <-ed.opts.Group.Context().Done(): // Start has failed, or the node is stopping
 	}
 	r := ed.opts.Router.Arrive(ed.streamHost(listener, serverName), client)
-	if r.Late {
+	if r.Reason.Late() {
 		ed.gateway.ArrivedLate(r, client)
 	}
-	if r.Here {
+	if r.Action.MayServe() {
 		ed.gateway.NoteServed()
+		return l4.Decision{Decision: r.Decision}
 	}
-	if r.Here || r.Refuse {
-		return l4.Decision{Here: r.Here, Reason: l4.Reason(r.Reason), Why: string(r.Why)}
-	}
-	return l4.Decision{Nodes: r.Nodes, Reason: l4.ReasonRelay, Why: string(r.Why)}
+	return l4.Decision{Decision: r.Decision, Nodes: r.Nodes, Refusal: l4.Reason(r.Refusal())}
 }
 
 // relayStream relays a connection to a node in another location.
@@ -202,7 +201,7 @@ func (ed *Edge) logStream(c l4.Connection) {
 	out := gateway.Connection{
 		Listener: c.Listener, Protocol: string(c.Protocol), Client: c.Client, ServerName: c.ServerName,
 		Outcome: gateway.Outcome(c.Outcome), Reason: string(c.Reason), Backend: c.Backend, Address: c.Address,
-		Duration: c.Duration, Received: c.Received, Sent: c.Sent, RelayReason: gateway.RelayReason(c.RelayReason),
+		Duration: c.Duration, Received: c.Received, Sent: c.Sent, RelayReason: c.RelayReason,
 	}
 	if c.Node != "" {
 		if r, err := ed.opts.Peers.Find(c.Node); err == nil {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"meridian/gateway"
+	"meridian/gateway/disposition"
 	"meridian/internal/outlier"
 	"meridian/node/current"
 	"meridian/routing"
@@ -119,20 +120,20 @@ func (g *gate) follow(l *current.Live, id routing.ProfileID) {
 	g.valve.Set(1 - g.all.Decisions().Profiles[l.Service.Plan.Profiles[id].Name].Moves[g.all.location].Relay)
 }
 
-func (g *gate) Admit(now time.Time, movable bool) gateway.RelayReason {
+func (g *gate) Admit(now time.Time, movable bool) disposition.Facts {
 	if movable = movable && g.applies.Load(); movable && !g.valve.Admit() {
-		return gateway.RelayAvoided
+		return disposition.Avoided
 	}
 	capacity := g.all.capacity.Load()
 	if capacity == 0 {
-		return ""
+		return 0
 	}
 	g.all.mu.Lock()
 	defer g.all.mu.Unlock()
 	if !g.all.limiter.Admit(now, float64(capacity), movable) {
-		return gateway.RelayFull
+		return disposition.Full
 	}
-	return ""
+	return 0
 }
 
 func (g *gate) Applies() bool { return g.applies.Load() }

@@ -116,7 +116,7 @@ func (n *testNode) request(client netip.Addr) (result outlier.Result) {
 	g, now := n.service.opts.Gates.Of("contoso.gtm.test"), time.Now()
 	g.Arrived()
 	meter, moved := g.Meters()
-	if g.Admit(now, true) != "" {
+	if g.Admit(now, true) != 0 {
 		meter = moved
 	} else if n.id == eu {
 		result = outlier.Failed

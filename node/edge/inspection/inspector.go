@@ -11,6 +11,7 @@ import (
 	"meridian/configs"
 	"meridian/gateway"
 	"meridian/gateway/backend"
+	"meridian/gateway/disposition"
 	"meridian/gateway/l4"
 	"meridian/gateway/pipeline"
 	"meridian/gateway/record"
@@ -36,7 +37,7 @@ type Peers interface {
 type Edge interface {
 	Gateway() *gateway.Gateway
 	Proxy() *l4.Proxy
-	Alternatives(host string, client netip.Addr, why gateway.RelayReason, canServe record.CanServe) []gateway.Peer
+	Alternatives(host string, client netip.Addr, why disposition.Reason, canServe record.CanServe) []gateway.Peer
 }
 
 // APIs provides this node's pipeline, which is nil without the gateway role.

@@ -17,6 +17,7 @@ import (
 	"meridian/configs"
 	"meridian/gateway"
 	"meridian/gateway/backend/breaker"
+	"meridian/gateway/disposition"
 	"meridian/gateway/pipeline"
 	"meridian/gateway/policy"
 	"meridian/gateway/record"
@@ -111,6 +112,9 @@ func (in *Inspector) trace(ctx context.Context, o traceRequest) (api.RequestResu
 	}
 	host := gateway.HostOf(r.Host)
 	route, limits := in.opts.Router.Arrive(host, a.Client), in.opts.Router.Restrict(host, a.Client, o.Via)
+	if o.Relayed {
+		route = in.opts.Edge.Gateway().RouteRelayed()
+	}
 	out.Residency = relay.DescribeBoundary(limits)
 	r = r.WithContext(record.With(ctx, &record.Record{Restriction: limits, Steering: in.steeringOf(host, a.Client)}))
 	switch {
@@ -120,66 +124,79 @@ func (in *Inspector) trace(ctx context.Context, o traceRequest) (api.RequestResu
 	case !o.Relayed && in.opts.Edge.Gateway().Redirects(r, a.Scheme):
 		out.Status, out.Text = http.StatusPermanentRedirect, "redirected to HTTPS, because gateway.redirectToHttps is enabled"
 		return out, nil
-	case !o.Relayed && route.Refuse:
-		out.Relay = &api.RequestRelay{Why: "the location is disabled" + in.disabledFor(host) + ", so the request is refused"}
-		out.Status, out.Reason, out.Text = route.Reason.Status(), string(route.Reason), "refused: "+string(route.Reason)
-		return out, nil
+	case route.Action == disposition.Refuse:
+		return in.traceRefusal(out, host, route), nil
 	}
 	e := in.opts.APIs.Pipeline().Explain(r.Context(), r, a)
-	if !o.Relayed {
-		if route = in.traceFailover(r, a.Client, route, &e); !route.Here {
-			return in.traceRelay(ctx, o, host, route)
-		}
-		if in.opts.ExplainSteering != nil {
-			out.Steering = in.opts.ExplainSteering(host)
-		}
+	switch why, peers := in.relayOf(r, a.Client, route, &e); {
+	case len(peers) > 0:
+		return in.traceRelay(ctx, o, in.sentence(why, host), peers)
+	case route.Action == disposition.Relay:
+		return in.traceRefusal(out, host, route), nil
+	}
+	if !o.Relayed && in.opts.ExplainSteering != nil {
+		out.Steering = in.opts.ExplainSteering(host)
 	}
 	return explainedRequest(out, &e, o.Query.Explain), nil
 }
 
-// traceFailover returns the route of a request once the state of the backends is considered.
-func (in *Inspector) traceFailover(r *http.Request, client netip.Addr, route gateway.Route, e *pipeline.Explanation) gateway.Route {
-	canServe := e.Failover
-	if route.Why != "" {
-		canServe = in.opts.APIs.Pipeline().CanServe(r)
-	} else if canServe == nil {
-		return route
-	}
-	why := cmp.Or(route.Why, gateway.RelayNoBackend)
-	if peers := in.opts.Edge.Alternatives(gateway.HostOf(r.Host), client, why, canServe); len(peers) > 0 {
-		return gateway.Route{Location: peers[0].Location, Nodes: []string{peers[0].Node}, Why: why}
-	}
-	return route
+// traceRefusal completes the trace of a request that this gateway can neither serve nor relay.
+func (in *Inspector) traceRefusal(out api.RequestResult, host string, route gateway.Route) api.RequestResult {
+	reason := route.Refusal()
+	out.Relay = &api.RequestRelay{Why: in.sentence(route.Reason, host) + ", so the request is refused"}
+	out.Status, out.Reason, out.Text = reason.Status(), string(reason), "refused: "+string(reason)
+	return out
 }
 
-// traceRelay describes how another location would handle a request that is relayed to
-// it.
-func (in *Inspector) traceRelay(ctx context.Context, o traceRequest, host string, route gateway.Route) (api.RequestResult, error) {
-	from, to := string(in.opts.Location), string(route.Location)
+// relayOf returns the gateways that a request would be relayed to, if any, and why. It leaves out
+// steering, which moves only a share of the requests.
+func (in *Inspector) relayOf(r *http.Request, client netip.Addr, route gateway.Route, e *pipeline.Explanation) (disposition.Reason, []gateway.Peer) {
+	host := gateway.HostOf(r.Host)
+	if route.Action != disposition.Serve {
+		peers := in.opts.Edge.Alternatives(host, client, route.Reason, in.opts.APIs.Pipeline().CanServe(r))
+		if peers = route.WithNodes(peers); len(peers) > 0 || route.Action == disposition.Relay {
+			return route.Reason, peers
+		}
+	}
+	d := route.Then(gateway.BackendFact(e.FailoverOptional).If(e.Failover != nil))
+	if d.Action != disposition.PreferRelay {
+		return d.Reason, nil
+	}
+	return d.Reason, in.opts.Edge.Alternatives(host, client, d.Reason, e.Failover)
+}
+
+// traceRelay describes how the location of the first peer would handle a request that is relayed
+// to it.
+func (in *Inspector) traceRelay(ctx context.Context, o traceRequest, why string, peers []gateway.Peer) (api.RequestResult, error) {
+	from, to := string(in.opts.Location), string(peers[0].Location)
+	var nodes []string
+	for _, p := range peers {
+		if p.Location == peers[0].Location {
+			nodes = append(nodes, p.Node)
+		}
+	}
 	o.Query.Location, o.Relayed, o.Via = to, true, from
-	out, err := in.traceRemotely(ctx, route.Nodes, o)
+	out, err := in.traceRemotely(ctx, nodes, o)
 	if err != nil {
 		return out, err
 	}
-	out.Relay = &api.RequestRelay{To: to, Node: out.Node, Why: map[gateway.RelayReason]string{
-		gateway.RelayDisabled:    "location " + from + " is disabled" + in.disabledFor(host),
-		gateway.RelayStopping:    "node " + in.opts.Node + " is stopping",
-		gateway.RelayGatewayDown: "the health status of gateway " + in.opts.Node + " is down",
-		gateway.RelayNotReady:    "node " + in.opts.Node + " is not ready",
-		gateway.RelayNoBackend:   "gateway " + in.opts.Node + " has no usable backend for the request",
-	}[route.Why]}
-	out.Location = from
+	out.Location, out.Relay = from, &api.RequestRelay{To: to, Node: out.Node, Why: why}
 	return out, nil
 }
 
-// disabledFor names the profile of a host, if this location is out of service only for that one.
-func (in *Inspector) disabledFor(host string) string {
+// sentence explains a reason for a request to this gateway.
+func (in *Inspector) sentence(why disposition.Reason, host string) string {
+	return why.Sentence(in.opts.Node, string(in.opts.Location), in.movedProfile(host))
+}
+
+// movedProfile names the profile of a host, if this location is out of service only for that one.
+func (in *Inspector) movedProfile(host string) string {
 	l, err := in.opts.Serving()
 	if err != nil || l.Assess(in.opts.Location).OutOfService() {
 		return ""
 	}
 	if id, ok := l.ProfileOf(host); ok && l.AssessFor(id, in.opts.Location).Moved != nil {
-		return " for profile " + string(l.Service.Plan.Profiles[id].Name)
+		return string(l.Service.Plan.Profiles[id].Name)
 	}
 	return ""
 }

@@ -7,68 +7,67 @@ import (
 	"time"
 
 	"meridian/gateway"
+	"meridian/gateway/disposition"
 	"meridian/internal/drill"
 	"meridian/node/current"
 	"meridian/routing"
 )
 
-// Arrive decides whether a request is served here, relayed to another location, or
-// refused. It implements gateway.Router.
-func (rt *Router) Arrive(host string, client netip.Addr) gateway.Route {
-	aside, stale := rt.NotReady()
-	r := rt.route(host, client)
-	if aside && r.Here {
-		r.Here, r.Why = !stale, gateway.RelayNotReady
+// Arrive gathers the facts about a request, and returns what the rules make of them. It implements
+// gateway.Router.
+func (rt *Router) Arrive(host string, client netip.Addr) (r gateway.Route) {
+	l := rt.opts.Live()
+	if l == nil {
+		return gateway.Route{Decision: disposition.Decide(disposition.NoPlan, nil)}
+	}
+	facts := rt.nodeFacts(l) | rt.locationFacts(l, host, client)
+	r.Decision = disposition.Decide(facts, func() disposition.Facts { return rt.followDNS(l, host, client, facts, &r) })
+	if r.Action == disposition.Refuse {
+		r.Nodes = nil
+	}
+	if r.Reason.Late() {
+		profile, _ := l.ProfileOf(host)
+		r.OffSince = l.OffSinceFor(profile, rt.opts.Location)
 	}
 	return r
 }
 
-// route returns the route of a request at a gateway that is ready.
-func (rt *Router) route(host string, client netip.Addr) gateway.Route {
-	l := rt.opts.Live()
+// nodeFacts returns the facts that are the same for all requests.
+func (rt *Router) nodeFacts(l *current.Live) disposition.Facts {
+	aside, stale := rt.NotReady()
+	return disposition.NotReady.If(aside) |
+		disposition.Stale.If(stale) |
+		disposition.Stopping.If(rt.opts.Leaving()) |
+		disposition.HandsOver.If(rt.handsOver()) |
+		disposition.Unassigned.If(rt.Unassigned(l.Generation)) |
+		disposition.GatewayDown.If(rt.gatewayDown(rt.opts.Node))
+}
+
+// locationFacts returns the facts about this location that depend on the host and the client.
+func (rt *Router) locationFacts(l *current.Live, host string, client netip.Addr) disposition.Facts {
 	here := rt.opts.Location
-	if l == nil {
-		return gateway.Route{Refuse: true, Reason: gateway.ReasonUnavailable}
-	}
 	if l.DirectHost(host, here) {
-		return rt.arriveDirect(here, client)
+		allowed := slices.ContainsFunc(rt.opts.Config.Direct, func(p netip.Prefix) bool { return p.Contains(client) })
+		return disposition.Direct | disposition.DirectDenied.If(!allowed)
 	}
-	off, mode := l.Assess(here).OutOfService(), l.Assess(here).Drill
+	a, closed := l.Assess(here), false
 	if l.HasProfileOverrides(here) || l.Structure.HasResidency() {
 		if profile, ok := l.ProfileOf(host); ok {
-			off, mode = l.AssessFor(profile, here).OutOfService() || l.Snapshot.Closed(l.Snapshot.Boundary(profile, client, here)), l.AssessFor(profile, here).Drill
+			a, closed = l.AssessFor(profile, here), l.Snapshot.Closed(l.Snapshot.Boundary(profile, client, here))
 		}
 	}
-	if mode == drill.Outage { // whether or not DNS still sends clients here
-		profile, _ := l.ProfileOf(host)
-		return gateway.Route{Refuse: true, Reason: gateway.ReasonDrillLoss, Late: true, OffSince: l.OffSinceFor(profile, here)}
-	}
-	if !off && !rt.handsOver() && !rt.Unassigned(l.Generation) {
-		if rt.gatewayDown(rt.opts.Node) {
-			return gateway.Route{Location: here, Here: true, Why: gateway.RelayGatewayDown}
-		}
-		return gateway.Route{Location: here, Here: true}
-	}
-	return rt.routeElsewhere(l, host, client, here)
+	return disposition.Disabled.If(a.OutOfService() || closed) |
+		disposition.Loss.If(a.Drill == drill.Loss) |
+		disposition.Outage.If(a.Drill == drill.Outage)
 }
 
-// arriveDirect routes a request for the direct name of this location. Clients listed in
-// gateway.direct may use that name to test the location, even while it is disabled.
-func (rt *Router) arriveDirect(here routing.LocationName, client netip.Addr) gateway.Route {
-	for _, p := range rt.opts.Config.Direct {
-		if p.Contains(client) {
-			return gateway.Route{Location: here, Here: true}
-		}
-	}
-	return gateway.Route{Refuse: true, Reason: gateway.ReasonDirectDenied}
-}
-
-// routeElsewhere routes a request that arrived at a disabled location to the location
-// that DNS would now give the client.
-func (rt *Router) routeElsewhere(l *current.Live, host string, client netip.Addr, here routing.LocationName) gateway.Route {
+// followDNS returns the facts about the answer that DNS would now give the client, and adds the
+// gateways that it leads to to r.
+func (rt *Router) followDNS(l *current.Live, host string, client netip.Addr, known disposition.Facts, r *gateway.Route) disposition.Facts {
+	here := rt.opts.Location
 	profile, ok := l.ProfileOf(host)
 	if !ok {
-		return gateway.Route{Location: here, Here: true} // no profile routes this host to locations
+		return 0 // no profile routes this host to locations
 	}
 	from := routing.Client{Addr: client, Bits: uint8(client.BitLen())}
 	var d routing.Decision
@@ -76,30 +75,21 @@ func (rt *Router) routeElsewhere(l *current.Live, host string, client netip.Addr
 		Profile: profile, Family: from.Family(), Client: from, Draw: rand.Uint64(),
 		NoExploration: true, // a relayed request is not measured
 	}, &d)
-	out := gateway.Route{Late: true, OffSince: l.OffSinceFor(profile, here), TTL: time.Duration(d.TTL) * time.Second}
-	out.Location = rt.locationOf(l, profile, d.Set)
-	if b := boundaryOf(l, profile, client, here); !b.Allows(out.Location) { // DNS may have seen another address
-		out.Location, d.Reason = l.Snapshot.BestWithin(b), routing.ReasonNoMatch
+	r.TTL, r.Location = time.Duration(d.TTL)*time.Second, rt.locationOf(l, profile, d.Set)
+	if b := boundaryOf(l, profile, client, here); !b.Allows(r.Location) { // DNS may have seen another address
+		r.Location, d.Reason = l.Snapshot.BestWithin(b), routing.ReasonNoMatch
 	}
-	if out.Location == "" {
-		out.Refuse, out.Reason = true, gateway.ReasonNoMatch
-		if d.Reason != routing.ReasonNoMatch {
-			out.Reason = gateway.ReasonUnavailable
-		}
-		return out
-	}
-	nodes := rt.gatewaysAt(l, out.Location)
+	nodes := rt.gatewaysAt(l, r.Location)
 	switch {
-	case out.Location == here && (!rt.handsOver() || len(nodes) == 0): // no other location is up
-		out.Here, out.Late = true, false
-	case l.AssessFor(profile, here).Lost():
-		out.Refuse, out.Reason = true, gateway.ReasonDrillLoss
-	case rt.opts.Leaving():
-		out.Nodes, out.Why = nodes, gateway.RelayStopping
-	default:
-		out.Nodes, out.Why = nodes, gateway.RelayDisabled
+	case r.Location == "" && d.Reason == routing.ReasonNoMatch:
+		return disposition.AnswerNoMatch
+	case r.Location == "":
+		return disposition.AnswerEmpty
+	case r.Location == here && (known&disposition.HandsOver == 0 || len(nodes) == 0): // no other location is up
+		return 0
 	}
-	return out
+	r.Nodes = nodes
+	return disposition.AnswerElsewhere
 }
 
 // locationOf returns the location whose gateways serve the clients of an answer, or "" if the

@@ -11,7 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"meridian/cluster/intent"
-	"meridian/gateway"
+	"meridian/gateway/disposition"
 	"meridian/node/current"
 	"meridian/node/readiness"
 	"meridian/node/support/nodetest"
@@ -71,28 +71,18 @@ func forceDown(t *testing.T, addresses string) (out []intent.Held) {
 // describeRoute lists everything that the gateway does with a route.
 func describeRoute(rt *Router, host string, client netip.Addr) string {
 	r := rt.Arrive(host, client)
-	action, why, probe := "relay", r.Why, ""
-	switch {
-	case r.Here && why == "":
-		action, why = "serve", gateway.RelayNoBackend
-	case r.Here:
-		action = "prefer to relay"
-	case r.Refuse:
-		action = "refuse"
+	action, why, late, probe := r.Action, r.Reason, r.Reason.Late(), r.Reason.ProbeState()
+	if action == disposition.Refuse {
+		return fmt.Sprintf("%s %s late=%t probe=%s", action, r.Refusal(), late, probe)
 	}
-	if r.Why == gateway.RelayNotReady {
-		probe = "not-ready"
-	} else if r.Late && r.Why != gateway.RelayStopping {
-		probe = "disabled"
-	}
-	if r.Refuse {
-		return fmt.Sprintf("%s %s late=%t probe=%s", action, r.Reason, r.Late, probe)
+	if action == disposition.Serve {
+		why = r.Then(disposition.NoBackend).Reason
 	}
 	var peers []string
 	for _, p := range rt.Alternatives(host, client, why, anyBackend) {
 		peers = append(peers, p.Node)
 	}
-	return fmt.Sprintf("%s %s late=%t probe=%s ttl=%v nodes=%v peers=%v", action, why, r.Late, probe, r.TTL, r.Nodes, peers)
+	return fmt.Sprintf("%s %s late=%t probe=%s ttl=%v nodes=%v peers=%v", action, why.Code(), late, probe, r.TTL, r.Nodes, peers)
 }
 
 // decisionTable gives each distinct decision a letter.

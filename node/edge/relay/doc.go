@@ -1,8 +1,5 @@
-// Package relay decides which gateway serves a request or a connection.
+// Package relay connects the rules of package gateway/disposition to the state of the cluster.
 //
-//	request ─► Arrive ─┬► served here
-//	                   ├► relayed to another location, if this one is disabled or down
-//	                   └► refused, during a loss or outage drill
-//
-// A request without a usable backend is relayed too. failover.go chooses the gateway.
+// arrivals.go gathers the facts about a request, from which the rules decide whether it is served,
+// relayed or refused. failover.go chooses the gateways that it can be relayed to.
 package relay

@@ -8,6 +8,7 @@ import (
 	"meridian/cluster"
 	"meridian/configs"
 	"meridian/gateway"
+	"meridian/gateway/disposition"
 	"meridian/gateway/record"
 	"meridian/node/current"
 	"meridian/routing"
@@ -15,14 +16,13 @@ import (
 
 // Alternatives lists the healthy gateways that have a usable backend for a request, in the
 // order in which DNS would fail over to their locations.
-func (rt *Router) Alternatives(host string, client netip.Addr, why gateway.RelayReason, canServe record.CanServe) (out []gateway.Peer) {
+func (rt *Router) Alternatives(host string, client netip.Addr, why disposition.Reason, canServe record.CanServe) (out []gateway.Peer) {
 	l := rt.opts.Live()
 	if l == nil || !rt.opts.Clustered || l.DirectHost(host, rt.opts.Location) {
 		return nil
 	}
 	profile, match := l.Service.ProfileOf(host)
-	late := why == gateway.RelayDisabled || why == gateway.RelayStopping
-	if match == configs.HostUnmatched || match == configs.HostFallback && !late && othersConfine(l, profile) {
+	if match == configs.HostUnmatched || match == configs.HostFallback && !why.Late() && othersConfine(l, profile) {
 		return nil
 	}
 	b := boundaryOf(l, profile, client, rt.opts.Location)
@@ -35,10 +35,10 @@ func (rt *Router) Alternatives(host string, client netip.Addr, why gateway.Relay
 }
 
 // failoverLocations lists the locations that a request may be relayed to, best first.
-func (rt *Router) failoverLocations(l *current.Live, profile routing.ProfileID, client netip.Addr, why gateway.RelayReason, b *routing.Boundary) []routing.LocationID {
+func (rt *Router) failoverLocations(l *current.Live, profile routing.ProfileID, client netip.Addr, why disposition.Reason, b *routing.Boundary) []routing.LocationID {
 	here, assigned := l.Structure.LocationID(rt.opts.Location)
 	switch {
-	case why == gateway.RelayDisabled || why == gateway.RelayStopping:
+	case why.Late():
 		if b == nil || !assigned { // late requests follow DNS out of a strict mapping
 			here = routing.NoLocation
 		}
@@ -51,9 +51,9 @@ func (rt *Router) failoverLocations(l *current.Live, profile routing.ProfileID, 
 	switch {
 	case i < 0:
 		return all
-	case why == gateway.RelayNoBackend: // the other gateways here probably have the same problem
+	case why.FromBackends():
 		return append(slices.Delete(all, i, i+1), here)
-	case why == gateway.RelayGatewayDown && l.Assess(rt.opts.Location).Health == routing.Down: // the profile ignores the health status
+	case why.FromHealth() && l.Assess(rt.opts.Location).Health == routing.Down: // the profile ignores the health status
 		return nil
 	}
 	return slices.Insert(slices.Delete(all, i, i+1), 0, here)

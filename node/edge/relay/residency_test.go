@@ -17,8 +17,8 @@ import (
 	"meridian/cluster"
 	"meridian/cluster/intent"
 	"meridian/configs"
-	"meridian/gateway"
 	"meridian/gateway/backend"
+	"meridian/gateway/disposition"
 	"meridian/gateway/record"
 	"meridian/node/current"
 	"meridian/node/members"
@@ -241,12 +241,12 @@ func TestNothingLeavesBoundary(t *testing.T) {
 				check("late relay", here, rt.Arrive(host, client).Nodes...)
 				target := oneOf(rng, "http", "tcp") + oneOf(rng, "", "", oneOf(rng, regions()...))
 				check("backend", here, backends.tried(t.Context(), target, rt.Restrict(host, client, ""))...)
-				for _, why := range []gateway.RelayReason{
-					gateway.RelayDisabled, gateway.RelayStopping, gateway.RelayNotReady, gateway.RelayGatewayDown, gateway.RelayNoBackend,
-					gateway.RelayAvoided, gateway.RelayFull,
+				for _, why := range []disposition.Reason{
+					disposition.ReasonDisabled, disposition.ReasonStopping, disposition.ReasonNotReady, disposition.ReasonGatewayDown,
+					disposition.ReasonNoBackend, disposition.ReasonAvoided, disposition.ReasonFull,
 				} {
 					for _, p := range rt.Alternatives(host, client, why, func(string, map[string]bool) bool { return true }) {
-						check(string(why), here, p.Node)
+						check(why.Code(), here, p.Node)
 						check("backend after a relay", here, backends.tried(t.Context(), target, routerAt(l, p.Node, false).Restrict(host, client, here))...)
 					}
 				}
@@ -267,16 +267,18 @@ func TestOverrideOfOneProfile(t *testing.T) {
 	for mode, want := range map[string]record.Access{"": record.Avoided, "drain": record.Avoided, "loss": record.Lost, "outage": record.Lost} {
 		l := nodetest.Live(t, document, override(intent.ProfileLocationObject("pay", "westus2"), intent.DisableLocation, current.True, mode))
 		west, east := routerAt(l, "westus2", false), routerAt(l, "eastus", false)
-		if r := west.Arrive("pay.gtm.test", client); !r.Late || r.Refuse != (want == record.Lost) || !r.Refuse && !slices.Equal(r.Nodes, []string{"eastus"}) {
+		r := west.Arrive("pay.gtm.test", client)
+		refused := r.Action == disposition.Refuse
+		if !r.Reason.Late() || refused != (want == record.Lost) || !refused && !slices.Equal(r.Nodes, []string{"eastus"}) {
 			t.Errorf("mode %q: got %+v for the profile's request", mode, r)
 		}
 		if got := east.Restrict("pay.gtm.test", client, "").Access("westus2", ""); got != want {
 			t.Errorf("mode %q: got access %d, want %d", mode, got, want)
 		}
-		if got := east.Alternatives("pay.gtm.test", client, gateway.RelayNoBackend, func(string, map[string]bool) bool { return true }); got != nil {
+		if got := east.Alternatives("pay.gtm.test", client, disposition.ReasonNoBackend, func(string, map[string]bool) bool { return true }); got != nil {
 			t.Errorf("mode %q: got the alternatives %v, want none", mode, got)
 		}
-		if r := west.Arrive("contoso.gtm.test", client); !r.Here || r.Late || east.Restrict("contoso.gtm.test", client, "") != nil {
+		if r := west.Arrive("contoso.gtm.test", client); r.Action != disposition.Serve || east.Restrict("contoso.gtm.test", client, "") != nil {
 			t.Errorf("mode %q: got %+v for another service, want it served without a restriction", mode, r)
 		}
 	}

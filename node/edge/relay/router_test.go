@@ -12,6 +12,7 @@ import (
 	"meridian/cluster"
 	"meridian/cluster/intent"
 	"meridian/configs"
+	"meridian/gateway/disposition"
 	"meridian/node/current"
 	"meridian/node/current/publisher"
 	"meridian/node/members"
@@ -49,11 +50,11 @@ func TestArrive(t *testing.T) {
 		r := New(o).Arrive("contoso.gtm.test", netip.MustParseAddr("8.8.8.8"))
 		got := fmt.Sprintf("relayed to %s %v", r.Location, r.Nodes)
 		switch {
-		case r.Refuse:
+		case r.Action == disposition.Refuse:
 			got = "refused"
-		case r.Here:
+		case r.Action.MayServe():
 			got = "here"
-		case r.Late:
+		case r.Reason.Late():
 			got = "late, " + got
 		}
 		if got != tt.want {

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"meridian/gateway"
+	"meridian/gateway/disposition"
 	"meridian/node/current"
 	"meridian/routing"
 	"meridian/routing/steering"
@@ -14,7 +15,7 @@ import (
 
 // steer orders peers by their room and their failures, if the profile applies steering. It
 // only removes and reorders them, so every limit on relays still holds.
-func (rt *Router) steer(l *current.Live, profile routing.ProfileID, client netip.Addr, why gateway.RelayReason, peers []gateway.Peer) []gateway.Peer {
+func (rt *Router) steer(l *current.Live, profile routing.ProfileID, client netip.Addr, why disposition.Reason, peers []gateway.Peer) []gateway.Peer {
 	var out []gateway.Peer
 	for _, at := range rt.steeredLocations(l, profile, client, why, peers) {
 		for _, p := range peers {
@@ -23,14 +24,14 @@ func (rt *Router) steer(l *current.Live, profile routing.ProfileID, client netip
 			}
 		}
 	}
-	if why.IsSteering() {
+	if why.Steered() {
 		return out
 	}
 	return append(out, slices.DeleteFunc(peers, func(p gateway.Peer) bool { return slices.Contains(out, p) })...)
 }
 
 // steeredLocations returns the locations of peers that steering prefers, best first.
-func (rt *Router) steeredLocations(l *current.Live, profile routing.ProfileID, client netip.Addr, why gateway.RelayReason, peers []gateway.Peer) []routing.LocationName {
+func (rt *Router) steeredLocations(l *current.Live, profile routing.ProfileID, client netip.Addr, why disposition.Reason, peers []gateway.Peer) []routing.LocationName {
 	here, assigned := l.Structure.LocationID(rt.opts.Location)
 	if !assigned || len(peers) == 0 || rt.opts.Steering == nil || l.SteeringMode(profile) != routing.SteeringApply {
 		return nil
@@ -38,11 +39,11 @@ func (rt *Router) steeredLocations(l *current.Live, profile routing.ProfileID, c
 	d := rt.opts.Steering()
 	r := steering.Request{Profile: l.Service.Plan.Profiles[profile].Name, From: rt.opts.Location, Draw: rand.Float64()}
 	switch {
-	case why == gateway.RelayAvoided:
+	case why.Avoids():
 		r.Reason = steering.Avoiding
-	case why == gateway.RelayFull && current.Frozen(l.Outcome) && !d.Locations[r.From].Full:
+	case why.Overflows() && current.Frozen(l.Outcome) && !d.Locations[r.From].Full:
 		return nil
-	case why == gateway.RelayFull:
+	case why.Overflows():
 		r.Reason = steering.Full
 	case peers[0].Location == r.From: // another gateway here takes over
 		return nil
