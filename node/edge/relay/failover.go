@@ -15,7 +15,8 @@ import (
 )
 
 // Alternatives lists the healthy gateways that have a usable backend for a request, in the
-// order in which DNS would fail over to their locations.
+// order in which DNS would fail over to their locations. If the request cannot be served here,
+// those that are down follow.
 func (rt *Router) Alternatives(host string, client netip.Addr, why disposition.Reason, canServe record.CanServe) (out []gateway.Peer) {
 	l := rt.opts.Live()
 	if l == nil || !rt.opts.Clustered || l.DirectHost(host, rt.opts.Location) {
@@ -31,25 +32,71 @@ func (rt *Router) Alternatives(host string, client netip.Addr, why disposition.R
 			out = append(out, rt.servingPeers(l, profile, at, canServe)...)
 		}
 	}
-	return rt.steer(l, profile, client, why, out)
+	out = rt.steer(l, profile, client, why, out)
+	if !why.UsesLastResorts() {
+		return out
+	}
+	for _, id := range rt.lastResortLocations(l, profile, client, why, b) {
+		if at := l.Service.Plan.Locations[id].Name; b.Allows(at) {
+			out = append(out, rt.lastResortPeers(l, profile, at, canServe, out)...)
+		}
+	}
+	return out
+}
+
+// origin returns the location whose limits apply to a relay. ok is false if there can be no relay.
+func (rt *Router) origin(l *current.Live, why disposition.Reason, b *routing.Boundary) (_ routing.LocationID, ok bool) {
+	here, assigned := l.Structure.LocationID(rt.opts.Location)
+	if why.Late() && (b == nil || !assigned) { // late requests follow DNS out of a strict mapping
+		return routing.NoLocation, true
+	}
+	return here, assigned
+}
+
+// lastResortLocations is like failoverLocations, but includes the locations that are down.
+func (rt *Router) lastResortLocations(
+	l *current.Live, profile routing.ProfileID, client netip.Addr, why disposition.Reason, b *routing.Boundary,
+) []routing.LocationID {
+	from, ok := rt.origin(l, why, b)
+	if !ok {
+		return nil
+	}
+	return l.Snapshot.LastResorts(profile, client, from)
+}
+
+// lastResortPeers lists the other gateways of a location that can serve a request, whatever their
+// health status is, apart from those in except. The only evidence that they work is gossip, so they
+// must have a report.
+func (rt *Router) lastResortPeers(
+	l *current.Live, profile routing.ProfileID, location routing.LocationName, canServe record.CanServe, except []gateway.Peer,
+) (out []gateway.Peer) {
+	if !l.AssessFor(profile, location).TakesRelays() {
+		return nil
+	}
+	for _, node := range rt.gatewaysAt(l, location) {
+		peer := gateway.Peer{Node: node, Location: location}
+		id, known := rt.NodeID(node)
+		if !known || !rt.opts.Peers.Reaches(id) || slices.Contains(except, peer) {
+			continue
+		}
+		unusable, reported := rt.peerBackends()[id]
+		if reported && canServe(string(location), unusable) && !l.BarsLastResort(profile, location, node) {
+			out = append(out, peer)
+		}
+	}
+	return out
 }
 
 // failoverLocations lists the locations that a request may be relayed to, best first.
 func (rt *Router) failoverLocations(l *current.Live, profile routing.ProfileID, client netip.Addr, why disposition.Reason, b *routing.Boundary) []routing.LocationID {
-	here, assigned := l.Structure.LocationID(rt.opts.Location)
-	switch {
-	case why.Late():
-		if b == nil || !assigned { // late requests follow DNS out of a strict mapping
-			here = routing.NoLocation
-		}
-		return l.Snapshot.Alternatives(profile, client, here)
-	case !assigned:
+	here, ok := rt.origin(l, why, b)
+	if !ok {
 		return nil
 	}
 	all := l.Snapshot.Alternatives(profile, client, here)
 	i := slices.Index(all, here)
 	switch {
-	case i < 0:
+	case i < 0, why.Late():
 		return all
 	case why.FromBackends():
 		return append(slices.Delete(all, i, i+1), here)

@@ -45,10 +45,17 @@ func regionsDocument() string {
 // reachablePeers is a cluster in which every node is reachable.
 type reachablePeers struct{ Peers }
 
-func (reachablePeers) Connected() bool                            { return true }
-func (reachablePeers) Reaches(cluster.NodeID) bool                { return true }
-func (reachablePeers) Reachable() []members.Registration          { return nil }
-func (reachablePeers) Reports() map[cluster.NodeID]members.Report { return nil }
+func (reachablePeers) Connected() bool                   { return true }
+func (reachablePeers) Reaches(cluster.NodeID) bool       { return true }
+func (reachablePeers) Reachable() []members.Registration { return nil }
+
+func (reachablePeers) Reports() map[cluster.NodeID]members.Report {
+	all := map[cluster.NodeID]members.Report{}
+	for _, name := range regions() {
+		all[cluster.NodeID(name)] = members.Report{}
+	}
+	return all
+}
 
 func routerAt(l *current.Live, here string, leaving bool) *Router {
 	rt := New(Options{
@@ -148,7 +155,9 @@ func randomOverrides(rng *rand.Rand, s *configs.Service, profile string) (out []
 		}
 	}
 	for _, m := range s.Monitors {
-		out = append(out, override(intent.TargetObject(string(m.ID)), intent.Verdict, oneOf(rng, "up", "up", "down"), ""))
+		if status := oneOf(rng, "", "", "up", "down"); status != "" {
+			out = append(out, override(intent.TargetObject(string(m.ID)), intent.Verdict, status, ""))
+		}
 	}
 	return out
 }
@@ -213,7 +222,7 @@ func TestNothingLeavesBoundary(t *testing.T) {
 			shares[at] = routing.Steered{Slots: routing.Slots}
 		}
 		l.Steer(shares)
-		l.Snapshot = l.Folding.Snapshot()
+		l = withFailedProbes(l, oneOf(rng, regions()...), oneOf(rng, regions()...))
 		backends, hosts := newDeadBackends(t, rng), []string{profile + ".gtm.test", "alias.gtm.test"}
 		if profile == "contoso" {
 			hosts = append(hosts, "unknown.example", "contoso-westeurope-01.regional.gtm.test", "eastus.node.gtm.test")
