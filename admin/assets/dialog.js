@@ -23,12 +23,22 @@ export function confirmChange({ title, text, submitLabel, danger, method, path, 
   const reason = h("input", { id: "reason", name: "reason", required: true, maxlength: "1024", autocomplete: "off" });
   const expiry = canExpire && h("select", { id: "expiry", name: "for" }, expiries.map(([value, name]) => h("option", { value }, name)));
   const requestBody = () => ({ ...body, ...Object.fromEntries(fields.filter((f) => f.value).map((f) => [f.name, f.value])) });
-  const updatePreview = () => showPreview(preview, { method, path, body: requestBody(), scenario });
+  const lastRegion = h("div");
+  let previewed;
+  const updatePreview = () => {
+    previewed = showPreview(preview, { method, path, body: requestBody(), scenario })
+      .then((change) => change && patch(lastRegion, lastRegionConfirmation(change)));
+  };
   const submit = h("button", { class: danger ? "danger" : "primary" }, submitLabel);
   const form = h("form", {
     onsubmit: async (event) => {
       event.preventDefault();
       submit.disabled = true;
+      await previewed; // it may add a confirmation
+      if (!dialog.open || !form.isConnected || !form.reportValidity()) {
+        submit.disabled = false;
+        return;
+      }
       try {
         const response = await send(method, path, { ...requestBody(), reason: reason.value.trim(), ...(expiry?.value && { for: expiry.value }) });
         form.hidden = preview.hidden = true;
@@ -44,6 +54,7 @@ export function confirmChange({ title, text, submitLabel, danger, method, path, 
   fields.length > 0 && h("div", { onchange: updatePreview }, fields.map((f) => h("p", null, h("label", { for: f.id }, f.dataset.label), f))),
   expiry && h("p", null, h("label", { for: "expiry" }, "Duration"), expiry),
   h("p", null, h("label", { for: "reason" }, "Reason"), reason),
+  lastRegion,
   h("p", { class: "buttons" }, submit, button("Cancel", () => dialog.close())));
   dialog.replaceChildren(h("h2", { id: "confirm-title" }, title), text ? h("p", null, text) : "", preview, form, outcome);
   dialog.showModal();
@@ -51,9 +62,18 @@ export function confirmChange({ title, text, submitLabel, danger, method, path, 
   updatePreview();
 }
 
+// lastRegionConfirmation returns a required checkbox if a dry run would leave a service
+// without a working endpoint.
+function lastRegionConfirmation(change) {
+  const warnings = (change.findings ?? []).filter((f) => f.rule === "lastWorkingRegion");
+  return warnings.length > 0 && h("div", { role: "alert" },
+    warnings.map((f) => h("p", { class: "bad" }, `${capitalize(f.text)}.`)),
+    h("p", null, h("label", null, h("input", { type: "checkbox", id: "last-region", required: true }), " Disable it anyway")));
+}
+
 let latestPreview = 0;
 
-// showPreview shows the result of a dry run, and a forecast if one is available.
+// showPreview shows and returns the result of a dry run. It adds a forecast if one is available.
 async function showPreview(container, { method, path, body, scenario }) {
   const id = ++latestPreview;
   const [simulated, dryRun] = await Promise.all([
@@ -64,6 +84,7 @@ async function showPreview(container, { method, path, body, scenario }) {
   const forecast = simulated ?? dryRun.body?.forecast;
   const checks = dryRun.error ? h("p", { class: "bad" }, withCommands(dryRun.error.message)) : dryRunResult(dryRun.body);
   patch(container, forecast && forecastDetails(forecast), forecast && !dryRun.error ? collapsed("Checks and DNS changes", checks) : checks);
+  return dryRun.body;
 }
 
 function forecastDetails(forecast) {

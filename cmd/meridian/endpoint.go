@@ -20,7 +20,7 @@ func newEndpoint(a *globalFlags) *cobra.Command {
 	cmd := &cobra.Command{Use: "endpoint"}
 	cmd.AddCommand(newEndpointList(a), newEndpointShow(a))
 	cmd.AddCommand(a.switchCommands(switchable{
-		argument: "PROFILE/ENDPOINT", shares: true, resettable: true,
+		argument: "PROFILE/ENDPOINT", shares: true, resettable: true, confirms: true,
 		patch: func(ctx context.Context, c *client.Client, name string, p api.EndpointPatch, t api.ChangeOptions) (api.Change, error) {
 			profile, endpoint, err := splitEndpoint(name)
 			if err != nil {

@@ -26,7 +26,7 @@ func newLocation(a *globalFlags) *cobra.Command {
 	var profile string
 	var share, over string
 	switches := a.switchCommands(switchable{
-		argument: "NAME", shares: true, resettable: true,
+		argument: "NAME", shares: true, resettable: true, confirms: true,
 		patch: func(ctx context.Context, c *client.Client, name string, p api.EndpointPatch, t api.ChangeOptions) (api.Change, error) {
 			patch := api.LocationPatch{DisableGateway: isDisabled(p.Status), For: p.For, Share: cmp.Or(p.Share, share), Over: over}
 			if profile != "" {

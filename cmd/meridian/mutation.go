@@ -89,6 +89,7 @@ type switchable struct {
 	argument   string // placeholder for the object's name in the usage line
 	resettable bool   // the object has a reset subcommand
 	shares     bool   // disable supports --share
+	confirms   bool   // disable asks before it removes the last working region
 
 	// patch sends the override, which is expressed as an endpoint patch for every kind of
 	// object. A nil status removes all overrides.
@@ -106,9 +107,14 @@ func (a *globalFlags) switchCommands(s switchable) (out []*cobra.Command) {
 			continue
 		}
 		p := api.EndpointPatch{Status: action.status}
-		cmd := a.guardedMutation(&cobra.Command{Use: action.name + " " + s.argument, Args: cobra.ExactArgs(1)}, func(ctx context.Context, c *client.Client, args []string, t api.ChangeOptions) (api.Change, error) {
+		cmd := &cobra.Command{Use: action.name + " " + s.argument, Args: cobra.ExactArgs(1)}
+		send := func(ctx context.Context, c *client.Client, args []string, t api.ChangeOptions) (api.Change, error) {
 			return s.patch(ctx, c, args[0], p, t)
-		})
+		}
+		if action.name == "disable" && s.confirms {
+			send = confirming(cmd, send)
+		}
+		a.guardedMutation(cmd, send)
 		if action.name == "disable" {
 			cmd.Flags().StringVar(&p.For, "for", "", "duration of the override, such as 30m (default: no expiry)")
 		}

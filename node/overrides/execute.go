@@ -157,7 +157,9 @@ func (o *Overrides) accept(ctx context.Context, commands []intent.Command, t api
 	}
 	switch {
 	case t.DryRun:
-		out.Noop, out.Answers = len(drafts) == 0, safety.OnlyProfiles(o.preview(l, before.With(drafts, id)), t.Profiles)
+		after := l.WithOverrides(before.With(drafts, id)).SnapshotFrom(l, current.Changes{Nodes: true})
+		out.Answers = safety.OnlyProfiles(safety.CompareSnapshots(l, l.Generation, after), t.Profiles)
+		out.Noop, out.Findings = len(drafts) == 0, lastRegionFindings(l, after, commands[0])
 		return nil, out, nil
 	case len(drafts) == 0:
 		out.Noop = true
@@ -228,9 +230,4 @@ func draft(g *current.Generation, in intent.Input, commands []intent.Command) (d
 // hasOverride reports whether an object has any override.
 func hasOverride(in intent.Input, o intent.Object) bool {
 	return slices.ContainsFunc(in.Values, func(h intent.Held) bool { return h.Object == o })
-}
-
-// preview returns the changes to DNS answers that in would cause.
-func (o *Overrides) preview(l *current.Live, in intent.Input) *api.AnswerChanges {
-	return safety.CompareSnapshots(l, l.Generation, l.WithOverrides(in).SnapshotFrom(l, current.Changes{Nodes: true}))
 }
