@@ -15,7 +15,9 @@ import (
 )
 
 // requestAlternatives implements gateway.Options.Alternatives.
-func (ed *Edge) requestAlternatives(r *http.Request, a gateway.Arrival, why disposition.Reason, canServe record.CanServe) []gateway.Peer {
+func (ed *Edge) requestAlternatives(
+	r *http.Request, a gateway.Arrival, why disposition.Reason, canServe record.CanServe,
+) []gateway.Peer {
 	if canServe == nil {
 		canServe = ed.apis.CanServe(r)
 	}
@@ -48,7 +50,9 @@ func (ed *Edge) streamAlternatives(listener, target string, client backend.Clien
 }
 
 // Alternatives lists the gateways to try for a request, best first.
-func (ed *Edge) Alternatives(host string, client netip.Addr, why disposition.Reason, canServe record.CanServe) []gateway.Peer {
+func (ed *Edge) Alternatives(
+	host string, client netip.Addr, why disposition.Reason, canServe record.CanServe,
+) []gateway.Peer {
 	peers := ed.opts.Router.Alternatives(host, client, why, canServe)
 	if why.FromHealth() {
 		return ed.gateway.FirstResponsive(peers)

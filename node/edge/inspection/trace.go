@@ -150,7 +150,9 @@ func (in *Inspector) traceRefusal(out api.RequestResult, host string, route gate
 
 // relayOf returns the gateways that a request would be relayed to, if any, and why. It leaves out
 // steering, which moves only a share of the requests.
-func (in *Inspector) relayOf(r *http.Request, client netip.Addr, route gateway.Route, e *pipeline.Explanation) (disposition.Reason, []gateway.Peer) {
+func (in *Inspector) relayOf(
+	r *http.Request, client netip.Addr, route gateway.Route, e *pipeline.Explanation,
+) (disposition.Reason, []gateway.Peer) {
 	host := gateway.HostOf(r.Host)
 	if route.Action != disposition.Serve {
 		peers := in.opts.Edge.Alternatives(host, client, route.Reason, in.opts.APIs.Pipeline().CanServe(r))

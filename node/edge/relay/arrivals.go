@@ -63,7 +63,9 @@ func (rt *Router) locationFacts(l *current.Live, host string, client netip.Addr)
 
 // followDNS returns the facts about the answer that DNS would now give the client, and adds the
 // gateways that it leads to to r.
-func (rt *Router) followDNS(l *current.Live, host string, client netip.Addr, known disposition.Facts, r *gateway.Route) disposition.Facts {
+func (rt *Router) followDNS(
+	l *current.Live, host string, client netip.Addr, known disposition.Facts, r *gateway.Route,
+) disposition.Facts {
 	here := rt.opts.Location
 	profile, ok := l.ProfileOf(host)
 	if !ok {

@@ -154,6 +154,13 @@ func TestDecisions(t *testing.T) {
 	}
 }
 
+func TestArriveDoesNotAllocate(t *testing.T) {
+	rt, client := routerAt(nodetest.Live(t, twoLocations), "westus2", false), netip.MustParseAddr("8.8.8.8")
+	if n := testing.AllocsPerRun(10, func() { rt.Arrive("contoso.gtm.test", client) }); n != 0 {
+		t.Errorf("got %v allocations on the normal path, want 0", n)
+	}
+}
+
 func BenchmarkArrive(b *testing.B) {
 	rt, client := routerAt(nodetest.Live(b, twoLocations), "westus2", false), netip.MustParseAddr("8.8.8.8")
 	b.ReportAllocs()

@@ -17,7 +17,9 @@ import (
 // Alternatives lists the healthy gateways that have a usable backend for a request, in the
 // order in which DNS would fail over to their locations. If the request cannot be served here,
 // those that are down follow.
-func (rt *Router) Alternatives(host string, client netip.Addr, why disposition.Reason, canServe record.CanServe) (out []gateway.Peer) {
+func (rt *Router) Alternatives(
+	host string, client netip.Addr, why disposition.Reason, canServe record.CanServe,
+) (out []gateway.Peer) {
 	l := rt.opts.Live()
 	if l == nil || !rt.opts.Clustered || l.DirectHost(host, rt.opts.Location) {
 		return nil
@@ -88,7 +90,9 @@ func (rt *Router) lastResortPeers(
 }
 
 // failoverLocations lists the locations that a request may be relayed to, best first.
-func (rt *Router) failoverLocations(l *current.Live, profile routing.ProfileID, client netip.Addr, why disposition.Reason, b *routing.Boundary) []routing.LocationID {
+func (rt *Router) failoverLocations(
+	l *current.Live, profile routing.ProfileID, client netip.Addr, why disposition.Reason, b *routing.Boundary,
+) []routing.LocationID {
 	here, ok := rt.origin(l, why, b)
 	if !ok {
 		return nil

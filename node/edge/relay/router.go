@@ -63,7 +63,8 @@ type Router struct {
 // New returns a Router that knows no other nodes yet.
 func New(o Options) *Router {
 	if o.Readiness == nil {
-		o.Readiness = func() *readiness.State { return &readiness.State{} }
+		ready := &readiness.State{}
+		o.Readiness = func() *readiness.State { return ready }
 	}
 	rt := &Router{opts: o, transports: map[cluster.NodeID]*http.Transport{}}
 	rt.SetNodeIDs(nil)

@@ -15,7 +15,9 @@ import (
 
 // steer orders peers by their room and their failures, if the profile applies steering. It
 // only removes and reorders them, so every limit on relays still holds.
-func (rt *Router) steer(l *current.Live, profile routing.ProfileID, client netip.Addr, why disposition.Reason, peers []gateway.Peer) []gateway.Peer {
+func (rt *Router) steer(
+	l *current.Live, profile routing.ProfileID, client netip.Addr, why disposition.Reason, peers []gateway.Peer,
+) []gateway.Peer {
 	var out []gateway.Peer
 	for _, at := range rt.steeredLocations(l, profile, client, why, peers) {
 		for _, p := range peers {
@@ -31,7 +33,9 @@ func (rt *Router) steer(l *current.Live, profile routing.ProfileID, client netip
 }
 
 // steeredLocations returns the locations of peers that steering prefers, best first.
-func (rt *Router) steeredLocations(l *current.Live, profile routing.ProfileID, client netip.Addr, why disposition.Reason, peers []gateway.Peer) []routing.LocationName {
+func (rt *Router) steeredLocations(
+	l *current.Live, profile routing.ProfileID, client netip.Addr, why disposition.Reason, peers []gateway.Peer,
+) []routing.LocationName {
 	here, assigned := l.Structure.LocationID(rt.opts.Location)
 	if !assigned || len(peers) == 0 || rt.opts.Steering == nil || l.SteeringMode(profile) != routing.SteeringApply {
 		return nil
