@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"meridian/admin/api"
+	"meridian/gateway"
 	"meridian/internal/testing/dnstest"
 	"meridian/internal/testing/kubetest"
 )
