@@ -21,7 +21,7 @@ func inputsOfAssessment() map[string]string {
 	for kind, names := range map[string]string{
 		"health":    "routing.Up routing.Down routing.Failing routing.Online routing.Degraded LocationStatus StatusWith",
 		"overrides": "routing.On routing.Off OutOfService Withheld EndpointSwitch ProfileSwitch",
-		"drills":    "routing.Drill drill.Loss drill.Outage InDrill Lost OutageOf",
+		"drills":    "routing.Drill drill.Loss drill.Outage InDrill Lost() OutageOf",
 	} {
 		for name := range strings.FieldsSeq(names) {
 			kinds[name] = kind
@@ -70,15 +70,27 @@ func conditionsOf(n ast.Node) (out []ast.Expr) {
 
 func addKinds(kinds map[string]bool, inputs map[string]string, condition ast.Expr) {
 	ast.Inspect(condition, func(n ast.Node) bool {
-		if s, ok := n.(*ast.SelectorExpr); ok {
-			kind := inputs[s.Sel.Name]
-			if pkg, ok := s.X.(*ast.Ident); ok && kind == "" {
-				kind = inputs[pkg.Name+"."+s.Sel.Name]
-			}
-			if kind != "" {
+		for _, name := range namesOf(n) {
+			if kind := inputs[name]; kind != "" {
 				kinds[kind] = true
 			}
 		}
 		return true
 	})
+}
+
+// namesOf returns the keys of inputsOfAssessment that an expression may have.
+func namesOf(n ast.Node) []string {
+	switch n := n.(type) {
+	case *ast.CallExpr:
+		if s, ok := n.Fun.(*ast.SelectorExpr); ok {
+			return []string{s.Sel.Name + "()"}
+		}
+	case *ast.SelectorExpr:
+		if pkg, ok := n.X.(*ast.Ident); ok {
+			return []string{n.Sel.Name, pkg.Name + "." + n.Sel.Name}
+		}
+		return []string{n.Sel.Name}
+	}
+	return nil
 }
