@@ -181,6 +181,7 @@ func layers() []layer {
 		{path: "internal/testing/panictest"},
 		{path: "internal/testing/porttest"},
 		{path: "internal/testing/waittest"},
+		{path: "internal/testing/world"},
 	}
 }
 

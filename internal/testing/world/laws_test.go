@@ -1,0 +1,75 @@
+package world
+
+import (
+	"slices"
+	"testing"
+	"time"
+)
+
+// lawfulRun returns a world in which region 0 of two goes dark, and the record of a cluster that handles it well.
+// Each phase has one sample of each client, in the order of the regions.
+func lawfulRun() (World, Record) {
+	phase := func(firstState string, locations ...int) Phase {
+		var p Phase
+		for region, location := range locations {
+			p.Samples = append(p.Samples, Sample{time.Minute, Client{region, IPv4}, location, true})
+			states := map[string]string{"us": firstState, "eu": "up"}
+			p.Statuses = append(p.Statuses, Status{Region: region, OK: firstState == "up", Services: []Service{{states}}})
+		}
+		return p
+	}
+	w := World{Method: Performance, Regions: 2, Network: Flat, Faults: []Fault{{Dark, 0}}}
+	return w, Record{
+		Locations: []string{"us", "eu"}, Failover: 45 * time.Second, Recovery: time.Minute,
+		Before: phase("up", 0, 1), During: phase("down", 1, 1), After: phase("up", 0, 1),
+		Trials: []Trial{{Command{1, []string{"location", "disable", "us"}}, phase("down", 1, 1).Samples}},
+	}
+}
+
+func TestEachLawCanFail(t *testing.T) {
+	stay := func(r *Record) { r.During.Samples[0].Location, r.During.Samples[0].OK = 0, false }
+	warn := func(r *Record) {
+		r.Before.Statuses[1].Problems = []Problem{{Code: "failover_not_ready", Subject: "location/us"}}
+	}
+	failEarly := func(r *Record, region int) {
+		r.During.Samples = append(r.During.Samples, Sample{time.Second, Client{region, IPv4}, 0, false})
+	}
+	tests := []struct {
+		name   string
+		change func(*World, *Record)
+		want   Law
+	}{
+		{"lawful", func(*World, *Record) {}, ""},
+		{"failure before detection", func(_ *World, r *Record) { failEarly(r, 0) }, ""},
+		{"no failover", func(_ *World, r *Record) { stay(r) }, Served},
+		{"no late samples", func(_ *World, r *Record) { r.Failover = time.Hour }, Served},
+		{"warning about an observable fault", func(_ *World, r *Record) { stay(r); warn(r) }, Served},
+		{"unobservable fault", func(w *World, r *Record) { w.NoCertificates = true; stay(r) }, Served},
+		{"unobservable fault with a warning", func(w *World, r *Record) { w.NoCertificates = true; stay(r); warn(r) }, ""},
+		{"bystander fails", func(_ *World, r *Record) { failEarly(r, 1) }, NoHarm},
+		{"healthy world moves", func(_ *World, r *Record) { r.Before.Samples[0].Location = 1 }, NoHarm},
+		{"harmless fault moves", func(w *World, r *Record) {
+			w.Faults[0].Kind, r.During.Statuses = DNSPort, r.Before.Statuses
+		}, NoHarm},
+		{"dark shown up", func(_ *World, r *Record) { r.During.Statuses[1].Services[0].Locations["us"] = "up" }, Truth},
+		{"status ok", func(_ *World, r *Record) { r.During.Statuses[1].OK = true }, Truth},
+		{"blame", func(_ *World, r *Record) { r.During.Statuses[1].Services[0].Locations["eu"] = "down" }, Truth},
+		{"blame when cut off", func(_ *World, r *Record) { r.During.Statuses[0].Services[0].Locations["eu"] = "down" }, ""},
+		{"no status", func(_ *World, r *Record) { r.During.Statuses = nil }, Truth},
+		{"harmful advice", func(_ *World, r *Record) { r.Trials[0].Samples[1].OK = false }, Truth},
+		{"no return", func(_ *World, r *Record) { r.After.Samples[0].Location = 1 }, Recovery},
+		{"still down", func(_ *World, r *Record) { r.After.Statuses[1].Services[0].Locations["us"] = "down" }, Recovery},
+		{"lasting problem", func(_ *World, r *Record) {
+			r.After.Statuses[0].Problems = []Problem{{Severity: "warning", Code: "isolated"}}
+		}, Recovery},
+	}
+	for _, tt := range tests {
+		w, r := lawfulRun()
+		tt.change(&w, &r)
+		got := w.Judge(r)
+		otherLaw := slices.ContainsFunc(got, func(v Violation) bool { return v.Law != tt.want })
+		if otherLaw || len(got) == 0 && tt.want != "" {
+			t.Errorf("%s: got %v, want violations of %q only", tt.name, got, tt.want)
+		}
+	}
+}
