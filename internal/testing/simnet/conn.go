@@ -28,7 +28,8 @@ func connect(near, far *Host, port int) (a, b *conn) {
 	from := &net.TCPAddr{IP: net.ParseIP(near.ip), Port: near.port}
 	near.mu.Unlock()
 	to := &net.TCPAddr{IP: net.ParseIP(far.ip), Port: port}
-	there, back := newPipe(near, far), newPipe(far, near)
+	f := flow{unmapped(from.AddrPort()), unmapped(to.AddrPort())}
+	there, back := newPipe(near, far, f), newPipe(far, near, f)
 	return newConn(near, from, to, back, there), newConn(far, to, from, there, back)
 }
 
@@ -111,6 +112,7 @@ const window = 256 << 10
 // pipe is one direction of a stream.
 type pipe struct {
 	from, to *Host
+	flow     flow // of the stream
 
 	mu        sync.Mutex
 	inFlight  []piece // sent and not yet arrived, in order
@@ -132,8 +134,8 @@ type piece struct {
 	due  time.Time
 }
 
-func newPipe(from, to *Host) *pipe {
-	return &pipe{from: from, to: to, readable: make(chan struct{}, 1), writable: make(chan struct{}, 1)}
+func newPipe(from, to *Host, f flow) *pipe {
+	return &pipe{from: from, to: to, flow: f, readable: make(chan struct{}, 1), writable: make(chan struct{}, 1)}
 }
 
 func wake(c chan struct{}) {
@@ -176,6 +178,7 @@ func (p *pipe) scheduleDelivery(after time.Duration) {
 
 func (p *pipe) arrive() {
 	_, passes := p.from.net.segment(p.from, p.to)
+	passes = passes && p.from.net.allows(p.flow)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.scheduled = false

@@ -1,7 +1,7 @@
 // Package simnet is a simulated network in memory, for tests of whole clusters
 // inside a synctest bubble: packets and streams between hosts, with loss,
-// delay, duplication, one-way cuts, partitions, small MTUs, and hosts that
-// freeze or die.
+// delay, duplication, one-way cuts, partitions, small MTUs, a firewall, and
+// hosts that freeze or die.
 //
 //	Host.ListenPacket, Listen, Dial ─► Link (delay, loss and other faults) ─► the other host's socket
 //

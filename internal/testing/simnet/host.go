@@ -37,6 +37,7 @@ type Host struct {
 	conns     map[*conn]bool
 	held      []func()
 	frozen    bool
+	forward   *Host // see Forward
 	sent      Traffic
 }
 
@@ -55,6 +56,25 @@ func (h *Host) Sent() Traffic {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.sent
+}
+
+// Forward passes streams to the listeners of another host if h has none on their port. It
+// models NAT, and a machine with several addresses.
+func (h *Host) Forward(to *Host) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.forward = to
+}
+
+// listener returns the listener that accepts streams to a port, or nil.
+func (h *Host) listener(port int) *listener {
+	h.mu.Lock()
+	l, forward := h.listeners[port], h.forward
+	h.mu.Unlock()
+	if l == nil && forward != nil {
+		return forward.listener(port)
+	}
+	return l
 }
 
 // Freeze stops the host's traffic in both directions. Traffic is delivered at
@@ -187,7 +207,8 @@ func (h *Host) Dial(ctx context.Context, addr string) (net.Conn, error) {
 // the link is cut. The result is to be delivered after the round trip.
 func (h *Host) try(at netip.AddrPort) (c *conn, roundTrip time.Duration, err error) {
 	peer := h.net.host(at.Addr().String())
-	if peer == nil {
+	source, _ := netip.ParseAddr(h.ip)
+	if peer == nil || !h.net.allows(flow{netip.AddrPortFrom(source, 0), at}) {
 		return nil, 0, nil
 	}
 	out, there := h.net.segment(h, peer)
@@ -195,9 +216,7 @@ func (h *Host) try(at netip.AddrPort) (c *conn, roundTrip time.Duration, err err
 	if !there || !here {
 		return nil, 0, nil
 	}
-	peer.mu.Lock()
-	l := peer.listeners[int(at.Port())]
-	peer.mu.Unlock()
+	l := peer.listener(int(at.Port()))
 	if l == nil {
 		return nil, out + back, syscall.ECONNREFUSED
 	}

@@ -3,6 +3,7 @@ package simnet
 import (
 	"hash/fnv"
 	"math/rand/v2"
+	"net/netip"
 	"sync"
 	"time"
 )
@@ -16,6 +17,7 @@ type Network struct {
 	defaultLink Link
 	watch       func(from, to string, packet []byte)
 	freeze      map[*Host]bool
+	firewall    func(from, to netip.AddrPort) bool
 }
 
 // New returns a network without hosts whose links have a delay of 1 ms.
@@ -82,6 +84,26 @@ func (n *Network) Watch(f func(from, to string, packet []byte)) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.watch = f
+}
+
+// SetFirewall drops all traffic for which allows returns false, in addition to the faults of
+// the links. Both directions of a stream are judged as from the end that dialed. A nil
+// function allows everything.
+func (n *Network) SetFirewall(allows func(from, to netip.AddrPort) bool) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.firewall = allows
+}
+
+// flow holds the addresses of a packet or a stream.
+type flow struct{ from, to netip.AddrPort }
+
+// allows reports whether the firewall lets a flow pass.
+func (n *Network) allows(f flow) bool {
+	n.mu.Lock()
+	firewall := n.firewall
+	n.mu.Unlock()
+	return firewall == nil || firewall(f.from, f.to)
 }
 
 // linkState returns the link between two hosts; n.mu is held.

@@ -2,6 +2,7 @@ package simnet
 
 import (
 	"net"
+	"net/netip"
 	"os"
 	"slices"
 	"sync"
@@ -68,11 +69,16 @@ func (p *packetConn) WriteTo(b []byte, to net.Addr) (int, error) {
 }
 
 func (p *packetConn) send(in packet, to *net.UDPAddr) {
+	if !p.host.net.allows(flow{unmapped(p.at.AddrPort()), unmapped(to.AddrPort())}) {
+		return
+	}
 	ip := to.IP.String()
 	for _, after := range p.host.net.packet(p.host.ip, ip, in.data) {
 		time.AfterFunc(after, func() { p.host.net.deliver(ip, to.Port, in) })
 	}
 }
+
+func unmapped(a netip.AddrPort) netip.AddrPort { return netip.AddrPortFrom(a.Addr().Unmap(), a.Port()) }
 
 // deliver puts a packet into its destination socket, if there is one.
 func (n *Network) deliver(ip string, port int, in packet) {

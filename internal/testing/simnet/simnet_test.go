@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"net"
+	"net/netip"
 	"os"
 	"syscall"
 	"testing"
@@ -297,6 +298,38 @@ func TestFrozenHostSpeaksAfterThaw(t *testing.T) {
 		time.Sleep(time.Second)
 		if got := append(drain(t, a), drain(t, b)...); len(got) != 2 {
 			t.Errorf("after the thaw got %q, want both packets", got)
+		}
+	})
+}
+
+func TestFirewallSeesTheAddressBeforeForwarding(t *testing.T) {
+	clocktest.Bubble(t, func(t *testing.T) {
+		n := New(1)
+		client, server := n.Host("192.0.2.1"), n.Host("10.0.0.1")
+		n.Host("203.0.113.1").Forward(server)
+		l, err := server.Listen(":80")
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer l.Close()
+		conn, err := client.Dial(t.Context(), "203.0.113.1:80")
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer conn.Close()
+		accepted, _ := l.Accept()
+		defer accepted.Close()
+
+		n.SetFirewall(func(_, to netip.AddrPort) bool { return to.String() != "203.0.113.1:80" })
+		if _, err := client.Dial(t.Context(), "203.0.113.1:80"); !errors.Is(err, os.ErrDeadlineExceeded) {
+			t.Errorf("dialing the blocked address: got %v, want a timeout", err)
+		}
+		accepted.Write([]byte("x"))
+		if _, err := conn.Read(make([]byte, 1)); !errors.Is(err, syscall.ETIMEDOUT) {
+			t.Errorf("reading from the open stream: got %v, want a timeout", err)
+		}
+		if _, err := client.Dial(t.Context(), "203.0.113.1:81"); !errors.Is(err, syscall.ECONNREFUSED) {
+			t.Errorf("dialing another port: got %v, want a refusal", err)
 		}
 	})
 }
