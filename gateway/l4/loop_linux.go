@@ -44,11 +44,13 @@ type side struct {
 	sawEOF  bool          // EOF has been read
 }
 
-// tcpLoops holds one tcpLoop per processor.
+// tcpLoops holds one tcpLoop per processor. They start with the first connection, so a
+// gateway without TCP listeners has no goroutines that wait in the kernel.
 type tcpLoops struct {
-	all    []*tcpLoop
-	next   atomic.Uint32
-	closed sync.Once
+	all     []*tcpLoop
+	next    atomic.Uint32
+	started sync.Once
+	closed  sync.Once
 }
 
 func newTCPLoops() (*tcpLoops, error) {
@@ -77,13 +79,11 @@ func newTCPLoop() (*tcpLoop, error) {
 	return &tcpLoop{poll: poll, buffer: make([]byte, loopBufferSize), pipe: pipe, sides: map[int32]*side{}}, nil
 }
 
-// run runs all loops until close is called.
-func (s *tcpLoops) run() {
-	var all sync.WaitGroup
+// start runs all loops until close is called.
+func (s *tcpLoops) start(running *sync.WaitGroup) {
 	for _, l := range s.all {
-		all.Go(l.run)
+		running.Go(l.run)
 	}
-	all.Wait()
 }
 
 // close stops all loops. Further calls do nothing, because the pipes' file descriptors
@@ -104,6 +104,7 @@ func (s *tcpLoops) add(c *connection, upstream net.Conn) bool {
 	if client < 0 || server < 0 {
 		return false
 	}
+	s.started.Do(func() { s.start(&c.proxy.background) })
 	ends := &[2]side{
 		{conn: c, fd: client, copied: &c.received, failure: ReasonClientReset},
 		{conn: c, fd: server, copied: &c.sent, failure: ReasonBackendReset},

@@ -9,6 +9,5 @@ type tcpLoops struct{}
 
 func newTCPLoops() (*tcpLoops, error) { return &tcpLoops{}, nil }
 
-func (*tcpLoops) run()                           {}
 func (*tcpLoops) close()                         {}
 func (*tcpLoops) add(*connection, net.Conn) bool { return false }

@@ -62,7 +62,6 @@ func New(o Options) (*Proxy, error) {
 		}
 	}
 	p.background.Go(p.maintain)
-	p.background.Go(loops.run)
 	return p, nil
 }
 

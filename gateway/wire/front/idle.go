@@ -96,6 +96,7 @@ func (c *conn) park() bool {
 	if c.state.Load() == stateClosed || c.server.poller.WatchOnce(socket, c.id) != nil {
 		return false
 	}
+	c.server.startPoller()
 	c.releaseBuffer()
 	c.parked = time.AfterFunc(time.Until(c.waitUntil), c.wake)
 	return true

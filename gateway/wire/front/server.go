@@ -23,8 +23,12 @@ type Server struct {
 	http1  *fallback // for unusual HTTP/1 requests
 	http2  *fallback // for HTTP/2 and failed TLS handshakes
 
-	poller   *epoll.Poller // nil if connections cannot be parked
-	warm     atomic.Int32  // number of warm connections
+	poller *epoll.Poller // nil if connections cannot be parked
+	// startPoller is called when a socket is parked. Until then no goroutine waits in the
+	// kernel, which would stop the fake clock of a test.
+	startPoller func()
+
+	warm     atomic.Int32 // number of warm connections
 	draining atomic.Bool
 	buffers  bufpool.Pool[readBuffer]
 	outputs  bufpool.Pool[output]
@@ -70,7 +74,7 @@ func (s *Server) Serve(l net.Listener, failed func(error)) {
 	running.Go(func() { s.http1.serve(l.Addr()) })
 	if poller, err := epoll.New(); err == nil {
 		s.poller = poller
-		running.Go(func() { poller.Run(s.wake) })
+		s.startPoller = sync.OnceFunc(func() { running.Go(func() { poller.Run(s.wake) }) })
 	}
 	for {
 		nc, err := s.accept(l)
