@@ -23,6 +23,14 @@ func (w *worker) answerUDP(dst, query []byte, from netip.AddrPort, now time.Time
 	return out
 }
 
+// Respond returns the reply to a query as if it had arrived over UDP, or nothing if the query
+// is dropped. It lets a simulation use the server without sockets. Updates are not applied.
+func (s *Server) Respond(query []byte, from netip.Addr) []byte {
+	w := s.pool.Get().(*worker)
+	defer s.pool.Put(w)
+	return w.respond(nil, query, Peer{from, UDP}, time.Now())
+}
+
 // updateLater applies an update in the background and replies when it is done.
 func (w *worker) updateLater(query []byte, peer Peer) {
 	if len(w.server.updates) == cap(w.server.updates) {

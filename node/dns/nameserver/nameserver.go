@@ -27,6 +27,7 @@ import (
 type Options struct {
 	Config        configs.NodeDNS
 	Serve         bool   // whether the node has the DNS role; without it, only the delegation is checked
+	NoSockets     bool   // bind no address, because a simulation passes queries to the server
 	GossipKeyFile string // the source of shared cookie secrets; empty on a standalone node
 	Node, Version string // identify the server in the query log
 
@@ -106,6 +107,9 @@ func (s *NameServer) bind() error {
 	s.server, err = dnsserver.New(dnsserver.Options{
 		Listen: o.Config.Listen, NSID: o.Config.NSID, SignaturesPerSecond: o.Config.SignaturesPerSecond,
 		Bind: func(address string, bind func() error) error {
+			if o.NoSockets {
+				return nil
+			}
 			return o.Startup.Start(startup.Binding(address, func() error { return explainBindError(address, bind()) }))
 		},
 		Update:       o.Update,

@@ -57,6 +57,7 @@ type Options struct {
 	// standalone node.
 	GossipKeyFile string
 	Resolvers     []netip.AddrPort // recursive DNS servers for the names of backends
+	Dialer        upstream.Dialer  // connects to backends; nil means the host's network
 	// AvailableMemory is how many bytes the process may use, or 0 if that is unknown.
 	AvailableMemory uint64
 
@@ -129,7 +130,7 @@ func (s *Server) Open() (err error) {
 	if c == nil {
 		return nil
 	}
-	s.guard = upstream.NewGuard(c)
+	s.guard = upstream.NewGuard(c).WithDialer(s.opts.Dialer)
 	own := netip.IPv4Unspecified()
 	if len(c.Advertise) > 0 {
 		own = c.Advertise[0]

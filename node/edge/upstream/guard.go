@@ -21,8 +21,13 @@ type Guard struct {
 	allowed []netip.Prefix
 	own     []netip.Addr     // the addresses of this gateway
 	trusted []netip.AddrPort // gateway.backend in the node file, which is allowed on its port only
-	dialer  net.Dialer
+	dialer  Dialer
 	local   bool // this machine and link-local addresses are allowed
+}
+
+// Dialer opens connections, as a *net.Dialer does.
+type Dialer interface {
+	DialContext(ctx context.Context, network, address string) (net.Conn, error)
 }
 
 // isMetadata reports whether a is a known address of a cloud metadata or credential service.
@@ -48,7 +53,7 @@ const dialTimeout = 10 * time.Second
 
 // NewGuard returns the guard for the gateway section of a node file.
 func NewGuard(c *configs.NodeGateway) *Guard {
-	g := &Guard{allowed: c.AllowedBackends, own: slices.Clone(c.Advertise), dialer: net.Dialer{Timeout: dialTimeout, KeepAlive: -1}} // package backend configures keep-alives
+	g := &Guard{allowed: c.AllowedBackends, own: slices.Clone(c.Advertise), dialer: &net.Dialer{Timeout: dialTimeout, KeepAlive: -1}} // package backend configures keep-alives
 	for _, l := range c.Listen {
 		host, _, err := net.SplitHostPort(l.Address)
 		if a, bad := netip.ParseAddr(host); err == nil && bad == nil && !a.IsUnspecified() {
@@ -66,6 +71,16 @@ func NewGuard(c *configs.NodeGateway) *Guard {
 		g.trusted = append(g.trusted, netip.AddrPortFrom(a, uint16(port))) //nolint:gosec // a port
 	}
 	return g
+}
+
+// WithDialer returns a copy of the guard that connects with d. If d is nil, it returns g.
+func (g *Guard) WithDialer(d Dialer) *Guard {
+	if d == nil {
+		return g
+	}
+	changed := *g
+	changed.dialer = d
+	return &changed
 }
 
 // NewControlGuard returns the guard for endpoint probes, notifications, drill signals, ACME and

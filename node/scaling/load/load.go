@@ -1,6 +1,7 @@
 package load
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -60,6 +61,7 @@ type Options struct {
 	Peers      Peers
 	HasGateway bool      // whether this node runs a gateway, whose load is then exported as metrics
 	Started    time.Time // when this node started
+	Root       string    // the directory that holds proc and sys; defaults to /
 	Logger     *slog.Logger
 	Registerer prometheus.Registerer
 }
@@ -67,7 +69,7 @@ type Options struct {
 // New returns a Tracker without any samples.
 func New(o Options) (*Tracker, error) {
 	l := &Tracker{
-		opts: o, gauge: newGauge("/"), traffic: newTraffic(),
+		opts: o, gauge: newGauge(cmp.Or(o.Root, "/")), traffic: newTraffic(),
 		recent: map[cluster.NodeID][]reading{}, series: map[routing.LocationName]map[autoscale.Series]*series{},
 	}
 	callLoad.Handle(o.Peers, l.serveHistory)
