@@ -44,7 +44,8 @@ func (n *assembly) gossipKeyFile() string {
 
 func (n *assembly) newLoad() (err error) {
 	n.load, err = load.New(load.Options{
-		Peers: n.members, HasGateway: n.config.Roles.Gateway, Started: n.group.Started(), Logger: n.log, Registerer: n.registry,
+		Peers: n.members, HasGateway: n.config.Roles.Gateway, Started: n.group.Started(), Root: n.options.system.Root,
+		Logger: n.log, Registerer: n.registry,
 	})
 	return err
 }
@@ -66,7 +67,7 @@ func (n *assembly) newEdge() error {
 		Node: c.Name, Location: c.Location, Config: c.Gateway, GossipKeyFile: n.gossipKeyFile(), Resolvers: c.Resolver.Servers,
 		AvailableMemory: load.AvailableMemory(), Subscriptions: n.subscriptions.Index, Incomplete: func() bool { return n.readiness.State().Incomplete },
 		Live: n.current.Load, Counters: counts, Secret: n.secretValues.Value, Redactor: n.redactor,
-		SigningKeys: jwtkeys.New(n.records), MissedPurges: purgeLog.TakeMissed,
+		SigningKeys: jwtkeys.New(n.records), MissedPurges: purgeLog.TakeMissed, Dialer: n.options.system.BackendDialer,
 		HasOldNodes:    func() bool { return slices.ContainsFunc(n.members.Others(), members.Registration.IsOld) },
 		PipelineConfig: func(s *configs.Service) pipeline.Config { return current.PipelineOf(s, c) },
 		Event:          n.journal.Event, Group: n.group, State: n.state, Startup: n.startup, Logger: n.log, Registerer: n.registry,
@@ -99,6 +100,7 @@ func (n *assembly) newEdge() error {
 
 func (n *assembly) newGateway() error {
 	o := edge.GatewayOptions{Issued: n.certs.Get, Samples: n.samples, Beacon: n.beacon, GateOf: n.gates.Of}
+	o.Listen = n.options.system.ListenGateway
 	if n.relays != nil {
 		o.Relays = n.relays
 	}
@@ -189,7 +191,8 @@ func (n *assembly) newDNS() (err error) {
 	n.dns, err = nameserver.New(nameserver.Options{
 		Config: n.config.DNS, Serve: n.config.Roles.DNS, GossipKeyFile: n.gossipKeyFile(), Node: n.config.Name, Version: n.options.Version,
 		Serving: n.current.Serving, Resolver: n.names.Resolver(), Update: n.challenges.Update, UnknownLabel: n.beacon.Lookup,
-		Group: n.group, State: n.state, Startup: n.startup, Logger: n.log, Registerer: n.registry,
+		NoSockets: n.options.system.NoDNSSockets,
+		Group:     n.group, State: n.state, Startup: n.startup, Logger: n.log, Registerer: n.registry,
 	})
 	return err
 }

@@ -25,6 +25,7 @@ type GatewayOptions struct {
 	Samples sampling.Sink
 	Beacon  Beacon
 	GateOf  func(host string) gateway.Gate
+	Listen  func(address string) (net.Listener, error) // if not nil, replaces the host's network
 }
 
 // OpenGateway binds the gateway's addresses and creates the proxy for TCP and UDP
@@ -54,6 +55,9 @@ func (ed *Edge) OpenGateway(g GatewayOptions) (err error) {
 		return err
 	}
 	o.RetryCertificates, o.Bind = ed.opts.Startup.HadPlan(), ed.opts.Startup.Listen
+	if g.Listen != nil {
+		o.Bind = func(address string, _ func() (net.Listener, error)) (net.Listener, error) { return g.Listen(address) }
+	}
 	if g.Relays != nil {
 		o.Relays, o.PeerOf = g.Relays, ed.opts.Router.PeerOf
 	}
