@@ -16,7 +16,8 @@ ARCHS    ?= amd64 arm64
 DIST     ?= dist
 
 # With a number in SAMPLE, disaster and simulate run one fifth of their slow cases, and
-# disaster shortens its times. Any five consecutive numbers cover all cases.
+# disaster shortens its times. Any five consecutive numbers cover all cases. It also
+# selects the 200 generated worlds that simulate runs.
 SAMPLE   ?=
 
 PROVIDER_SYSTEMS ?= linux darwin windows
@@ -55,7 +56,7 @@ gotestsum = $(TOOLS)/gotestsum --format pkgname --format-hide-empty-pkg
 compile = list -export -deps -test -f '{{/* no output */}}'
 
 .PHONY: help build install package terraform-provider demo test check compile-provider compile-race lint fmt unit race
-.PHONY: fuzz simulate e2e e2e-jobs e2e-rest disaster e2e-kubernetes bench generate notices tools clean
+.PHONY: fuzz simulate worlds e2e e2e-jobs e2e-rest disaster e2e-kubernetes bench generate notices tools clean
 .PHONY: need-go need-binary need-package need-lint need-race need-e2e need-e2e-kubernetes need-bench need-npm
 
 help: ## list the targets
@@ -108,7 +109,7 @@ compile-race: need-race
 	CGO_ENABLED=1 $(GO) $(compile) $(race_flags) $(race_packages)
 
 # These targets are CPU-bound, and finish sooner with less frequent garbage collection.
-lint simulate: export GOGC = 300
+lint simulate worlds: export GOGC = 300
 
 lint: need-lint $(TOOLS)/golangci-lint $(TOOLS)/biome ## check the Go code, the shell scripts and the JavaScript
 	.ci/lint/shell
@@ -131,11 +132,20 @@ race: need-race $(TOOLS)/gotestsum ## run the unit tests of concurrent code with
 
 # The seeds are run in blocks of 20. A block uses one core, so two run at a time.
 first_seeds = $$(seq $(if $(SAMPLE),$$((1 + $(SAMPLE) % 5 * 20)) 100,1 20) 200)
-simulate: need-go ## run both cluster simulations with 200 seeds
+first_world = $$((1 + $(or $(SAMPLE),0) % 25 * 200))
+run_worlds = (cd node && xargs -t -P 2 -I FIRST \
+	../bin/simulate/node.test -test.timeout=20m -test.run 'TestWorlds$$' -seed FIRST -seeds 20)
+simulate: need-go ## run both cluster simulations with 200 seeds, and 200 generated worlds
 	mkdir -p bin/simulate
 	$(GO) test -c -vet=off -ldflags='-s -w' -o bin/simulate/ ./cluster ./node
 	for package in cluster node; do printf '%s\n' $(first_seeds) | (cd $$package && xargs -t -P 2 -I FIRST \
 		../bin/simulate/$$package.test -test.timeout=20m -test.run 'TestSimulation$$' -seed FIRST -seeds 20); done
+	seq $(first_world) 20 $$(($(first_world) + 199)) | $(run_worlds)
+
+worlds: need-go ## run 5,000 generated worlds on fake time
+	mkdir -p bin/simulate
+	$(GO) test -c -vet=off -ldflags='-s -w' -o bin/simulate/ ./node
+	seq 1 20 5000 | $(run_worlds)
 
 fuzz: need-go ## run each fuzz target for FUZZTIME (12s)
 	GO=$(GO) .ci/fuzz $(FUZZTIME) $(FUZZTARGETS)

@@ -1,0 +1,162 @@
+package node
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"meridian/internal/testing/clocktest"
+	"meridian/internal/testing/world"
+)
+
+const (
+	worldTTL = 30 * time.Second
+
+	// worldDetection allows for one probe interval, one timeout, three fast probes and the exchange of votes.
+	worldDetection = 20 * time.Second
+
+	worldSettling = 20 * time.Second // from the start of the nodes to the first observations
+	worldRecovery = 90 * time.Second // from the repair until new clients and the status are normal
+	worldHoldDown = time.Minute      // the longest hold-down, after a third outage
+)
+
+// TestWorlds runs whole nodes in generated worlds on fake time, and judges them by the four laws of package world.
+// As in TestSimulation, the seed does not fix the order of goroutines, so a failure may need several runs.
+func TestWorlds(t *testing.T) {
+	for _, seed := range worldSeeds() {
+		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
+			dir := memoryDir(t)
+			clocktest.Bubble(t, func(t *testing.T) { testWorld(t, world.New(seed), dir) })
+		})
+	}
+}
+
+// worldSeeds returns the seeds that the flags select, or else the first of those that cover all pairs of choices.
+func worldSeeds() (seeds []uint64) {
+	switch {
+	case *simSeed > 0 || *simSeeds > 0:
+		for i := range max(*simSeeds, 1) {
+			seeds = append(seeds, max(*simSeed, 1)+i)
+		}
+		return seeds
+	case testing.Short():
+		costly := func(seed uint64) bool { return world.New(seed).Regions > 2 }
+		return slices.DeleteFunc(world.PairwiseSeeds(), costly)[:10]
+	default:
+		return world.PairwiseSeeds()[:30]
+	}
+}
+
+func testWorld(t *testing.T, w world.World, dir string) {
+	cluster := newWorldCluster(t, w, dir)
+	defer cluster.stop()
+	run := worldRun{cluster: cluster, clients: newWorldClients(cluster), record: world.Record{
+		Locations: simLocations()[:w.Regions], Failover: worldDetection + worldTTL,
+	}}
+	run.settle()
+	run.flap()
+	run.injectFaults()
+	run.followAdvice()
+	run.repair()
+	if violations := w.Judge(run.record); len(violations) > 0 {
+		t.Errorf("%v\n%sTo reproduce it, run: go test ./node -run TestWorlds -seed %d -count 5 -logs",
+			w, run.describe(violations), w.Seed)
+	}
+}
+
+// worldRun takes a cluster through the phases of a world.
+type worldRun struct {
+	cluster *worldCluster
+	clients *worldClients
+	record  world.Record
+}
+
+func (r *worldRun) settle() {
+	r.cluster.setFaults()
+	r.clients.pass(worldSettling)
+	r.record.Before = world.Phase{Samples: r.clients.visit(time.Now()), Statuses: r.cluster.statuses()}
+}
+
+// flap makes the flapping regions go dark twice. The other faults begin right after their second return,
+// so that the hold-down of 30 s outlasts the detection time.
+func (r *worldRun) flap() {
+	var outages []world.Fault
+	for _, f := range r.cluster.world.Faults {
+		if f.Kind == world.Flapping {
+			outages = append(outages, world.Fault{Kind: world.Dark, Region: f.Region})
+		}
+	}
+	if len(outages) == 0 {
+		return
+	}
+	for _, pause := range []time.Duration{20 * time.Second, 4 * time.Second} {
+		r.cluster.setFaults(outages...)
+		r.clients.pass(worldDetection)
+		r.cluster.setFaults()
+		r.clients.pass(pause)
+	}
+}
+
+func (r *worldRun) injectFaults() {
+	start := time.Now()
+	r.cluster.setFaults(r.cluster.world.Faults...)
+	for _, at := range []time.Duration{time.Second, 12 * time.Second, 30 * time.Second, r.record.Failover} {
+		r.clients.pass(at - time.Since(start))
+		if at == r.record.Failover {
+			r.clients.resolveThoroughly()
+		}
+		r.clients.request(start)
+	}
+	r.record.During = world.Phase{Samples: r.clients.results(), Statuses: r.cluster.statuses()}
+}
+
+func (r *worldRun) followAdvice() {
+	const spreading = 3 * time.Second
+	for _, command := range world.Suggested(r.record.During.Statuses) {
+		undo := r.cluster.execute(command)
+		r.clients.pass(spreading)
+		r.record.Trials = append(r.record.Trials, world.Trial{Command: command, Samples: r.clients.visit(time.Now())})
+		undo()
+		r.clients.pass(spreading)
+	}
+}
+
+// repair ends the faults, and observes the cluster until it has been normal twice in a row or the time is up.
+func (r *worldRun) repair() {
+	w, start, limit := r.cluster.world, time.Now(), worldRecovery
+	if slices.ContainsFunc(w.Faults, func(f world.Fault) bool { return f.Kind == world.Flapping }) {
+		limit += worldHoldDown
+	}
+	r.cluster.setFaults()
+	for normal := 0; normal < 2 && time.Since(start) < limit; {
+		r.clients.pass(8 * time.Second)
+		r.record.Recovery = time.Since(start)
+		r.record.After = world.Phase{Samples: r.clients.visit(start), Statuses: r.cluster.statuses()}
+		normal++
+		if slices.ContainsFunc(w.Judge(r.record), func(v world.Violation) bool { return v.Law == world.Recovery }) {
+			normal = 0
+		}
+	}
+}
+
+// describe lists the violations. With -logs, it adds the statuses and the logs.
+func (r *worldRun) describe(violations []world.Violation) string {
+	var text strings.Builder
+	for _, v := range violations {
+		fmt.Fprintln(&text, v)
+	}
+	if !*simLogs {
+		return text.String()
+	}
+	for i, phase := range []world.Phase{r.record.Before, r.record.During, r.record.After} {
+		for _, s := range phase.Statuses {
+			fmt.Fprintf(&text, "status of node %d %s: %v\n", s.Region, []string{"before", "during", "after"}[i], s.Services)
+			for _, p := range s.Problems {
+				fmt.Fprintf(&text, "  %s %s %s: %s\n", p.Severity, p.Code, p.Subject, p.Text)
+			}
+		}
+	}
+	return text.String() + r.cluster.log.String()
+}

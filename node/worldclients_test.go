@@ -1,0 +1,164 @@
+package node
+
+import (
+	"bytes"
+	"context"
+	"io"
+	"maps"
+	"net/netip"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/miekg/dns"
+
+	"meridian/internal/testing/world"
+)
+
+const (
+	worldRequestTimeout = 3 * time.Second
+	worldLookupInterval = 2 * time.Second
+)
+
+// worldClients stands for all clients of a world. The clients of one region and family use many resolvers, which
+// ask every name server that they can reach. Each address in any answer is therefore in use until its TTL ends.
+type worldClients struct {
+	cluster *worldCluster
+	queries map[world.Family][]byte
+	cached  map[world.Client]map[netip.Addr]time.Time // when each address expires
+
+	requests sync.WaitGroup
+	mu       sync.Mutex // guards samples
+	samples  []world.Sample
+}
+
+func newWorldClients(c *worldCluster) *worldClients {
+	query := func(kind uint16) []byte {
+		return must[[]byte](c.t)(new(dns.Msg).SetQuestion(worldName+".", kind).Pack())
+	}
+	clients := &worldClients{
+		cluster: c, queries: map[world.Family][]byte{world.IPv4: query(dns.TypeA), world.IPv6: query(dns.TypeAAAA)},
+	}
+	clients.forget()
+	return clients
+}
+
+// forget replaces the clients with new ones, whose caches are empty.
+func (cs *worldClients) forget() {
+	cs.cached = map[world.Client]map[netip.Addr]time.Time{}
+	for _, c := range cs.cluster.world.Clients() {
+		cs.cached[c] = map[netip.Addr]time.Time{}
+	}
+}
+
+// pass lets time pass while the clients resolve the name.
+func (cs *worldClients) pass(d time.Duration) {
+	for end := time.Now().Add(d); time.Now().Before(end); {
+		cs.resolve()
+		time.Sleep(min(worldLookupInterval, time.Until(end)))
+	}
+}
+
+// resolve makes each client ask each name server over each family.
+func (cs *worldClients) resolve() {
+	w := cs.cluster.world
+	for _, c := range w.Clients() {
+		for server := range w.Regions {
+			for _, over := range w.Families() {
+				cs.ask(c, server, over)
+			}
+		}
+	}
+}
+
+// resolveThoroughly resolves the name often enough to meet every address of a Weighted profile.
+func (cs *worldClients) resolveThoroughly() {
+	cs.resolve()
+	if cs.cluster.world.Method == world.Weighted {
+		for range 30 {
+			cs.resolve()
+		}
+	}
+}
+
+// ask sends one query if the network lets it pass, and caches the answer.
+func (cs *worldClients) ask(c world.Client, server int, over world.Family) {
+	network, n := cs.cluster.net, cs.cluster.serving(server)
+	from := netip.AddrPortFrom(network.sites[c.Region].client[over], 0)
+	to := netip.AddrPortFrom(network.sites[server].public[over], worldDNSPort)
+	if n == nil || !cs.cluster.world.NodesHave(over) || !network.allows(from, to) {
+		return
+	}
+	var reply dns.Msg
+	if reply.Unpack(n.dns.Server().Respond(cs.queries[c.Family], from.Addr())) != nil || reply.Truncated {
+		return
+	}
+	if reply.Rcode == dns.RcodeSuccess && len(reply.Answer) == 0 || reply.Rcode == dns.RcodeNameError {
+		cs.cached[c][netip.Addr{}] = time.Now().Add(worldTTL) // resolvers ask no other server
+	}
+	for _, record := range reply.Answer {
+		address := netip.MustParseAddr(dns.Field(record, 1))
+		cs.cached[c][address] = time.Now().Add(time.Duration(record.Header().Ttl) * time.Second)
+	}
+}
+
+// request starts one request from each client to each address that it has cached.
+func (cs *worldClients) request(phaseStart time.Time) {
+	at := time.Since(phaseStart)
+	for _, c := range cs.cluster.world.Clients() {
+		maps.DeleteFunc(cs.cached[c], func(_ netip.Addr, expiry time.Time) bool { return !expiry.After(time.Now()) })
+		addresses := slices.SortedFunc(maps.Keys(cs.cached[c]), netip.Addr.Compare)
+		if len(addresses) == 0 {
+			addresses = []netip.Addr{{}}
+		}
+		for _, address := range addresses {
+			cs.requests.Go(func() {
+				s := world.Sample{At: at, Client: c, Location: world.Nowhere}
+				if address.IsValid() {
+					s.Location, s.OK = cs.cluster.net.regions[address], cs.get(c, address)
+				}
+				cs.mu.Lock()
+				defer cs.mu.Unlock()
+				cs.samples = append(cs.samples, s)
+			})
+		}
+	}
+}
+
+// get sends a request on a new connection, and reports whether it succeeded.
+func (cs *worldClients) get(c world.Client, address netip.Addr) bool {
+	network, port := cs.cluster.net, uint16(worldAppPort)
+	if cs.cluster.world.Gateways {
+		port = worldGatewayPort
+	}
+	deadline := time.Now().Add(worldRequestTimeout)
+	ctx, cancel := context.WithDeadline(context.Background(), deadline)
+	defer cancel()
+	conn, err := network.host(network.sites[c.Region].client[c.Family]).Dial(ctx, netip.AddrPortFrom(address, port).String())
+	if err != nil {
+		return false
+	}
+	defer conn.Close()
+	_ = conn.SetDeadline(deadline)
+	_, _ = io.WriteString(conn, "GET /x HTTP/1.1\r\nHost: "+worldName+"\r\n\r\n")
+	response := make([]byte, 512)
+	n, _ := conn.Read(response)
+	return bytes.HasPrefix(response[:n], []byte("HTTP/1.1 200 "))
+}
+
+// results waits for the requests in progress, and returns the results since the last call.
+func (cs *worldClients) results() []world.Sample {
+	cs.requests.Wait()
+	samples := cs.samples
+	cs.samples = nil
+	slices.SortStableFunc(samples, func(a, b world.Sample) int { return int(a.At - b.At) })
+	return samples
+}
+
+// visit returns the results of new clients.
+func (cs *worldClients) visit(phaseStart time.Time) []world.Sample {
+	cs.forget()
+	cs.resolveThoroughly()
+	cs.request(phaseStart)
+	return cs.results()
+}

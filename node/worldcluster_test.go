@@ -1,0 +1,238 @@
+package node
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"log/slog"
+	"net"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"meridian/admin/api"
+	"meridian/configs"
+	"meridian/internal/testing/certtest"
+	"meridian/internal/testing/world"
+	"meridian/node/current"
+	"meridian/node/overrides"
+	"meridian/routing/geo"
+)
+
+// worldCluster runs the nodes and applications of a generated world. Only the test's goroutine calls its methods.
+type worldCluster struct {
+	t     *testing.T
+	world world.World
+	dir   string
+	net   *worldNetwork
+	nodes []*worldProcess // by region; nil while the node is down
+	apps  []net.Listener  // likewise
+	kills []int           // by region; names the data directory
+	tasks sync.WaitGroup
+	log   syncedBuffer
+}
+
+func newWorldCluster(t *testing.T, w world.World, dir string) *worldCluster {
+	c := &worldCluster{
+		t: t, world: w, dir: dir, net: newWorldNetwork(w),
+		nodes: make([]*worldProcess, w.Regions), apps: make([]net.Listener, w.Regions), kills: make([]int, w.Regions),
+	}
+	files := map[string]string{
+		"service.yaml": worldDocument(w, c.net.sites),
+		"gossip.key":   strings.Repeat("5a", 32) + "\n",
+		"secrets.key":  strings.Repeat("6b", 32) + "\n",
+	}
+	if w.NoCertificates {
+		other := certtest.NewCA(t, "ca").Issue("other.example")
+		files["other.crt"], files["other.key"] = string(other.PEM()), string(other.KeyPEM())
+	}
+	for name, text := range files {
+		c.check(os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
+	}
+	return c
+}
+
+func (c *worldCluster) check(err error) {
+	c.t.Helper()
+	if err != nil {
+		c.t.Fatalf("%v: %v", c.world, err)
+	}
+}
+
+// setFaults repairs all faults except the given ones, and injects those.
+func (c *worldCluster) setFaults(faults ...world.Fault) {
+	w := c.world.With(faults...)
+	c.logf("faults %v", faults)
+	c.net.setFaults(w)
+	for region := range w.Regions {
+		c.setApp(region, !w.Has(region, world.AppDown))
+		switch wanted := !w.Has(region, world.NodeKilled); {
+		case wanted && c.nodes[region] == nil:
+			c.start(region)
+		case !wanted:
+			c.kill(region)
+		}
+	}
+}
+
+func (c *worldCluster) logf(format string, args ...any) {
+	fmt.Fprintf(&c.log, "%s %s\n", time.Now().Format("15:04:05.000"), fmt.Sprintf(format, args...))
+}
+
+func (c *worldCluster) dataDir(region int) string {
+	return filepath.Join(c.dir, fmt.Sprintf("data-%d-%d", region, c.kills[region]))
+}
+
+// start starts a region's node in the background.
+func (c *worldCluster) start(region int) {
+	text := worldNodeFile(c.world, c.net.sites, region, c.dataDir(region))
+	noVariables := func(string) (string, bool) { return "", false }
+	config, err := configs.ParseNode(filepath.Join(c.dir, "node.yaml"), []byte(text), noVariables)
+	c.check(err)
+	site := c.net.sites[region]
+	p := &worldProcess{net: c.net, site: site, gossip: gossipAddress(c.world, site)}
+	o := Options{
+		Config: config, Version: "test",
+		atlas: func(geo.Options) (current.Atlas, error) { return worldAtlas{sites: c.net.sites}, nil },
+		system: &system{
+			Network: p, ProbeDialer: p, BackendDialer: p, ListenGateway: p.Listen, NoDNSSockets: true,
+			WatchFiles: pollFiles, Root: c.dir,
+		},
+	}
+	if *simLogs {
+		o.Logger = slog.New(slog.NewTextHandler(&c.log, nil)).With("region", region)
+	}
+	p.node, err = New(o)
+	c.check(err)
+	c.nodes[region] = p
+	p.started = make(chan struct{})
+	c.tasks.Go(func() {
+		defer close(p.started)
+		if err := p.node.Start(); err != nil {
+			c.t.Errorf("%v: starting node %d: %v", c.world, region, err)
+		}
+	})
+}
+
+// kill closes a node's sockets and moves its data directory, so that nothing it does afterwards has any effect.
+func (c *worldCluster) kill(region int) {
+	p := c.nodes[region]
+	if p == nil {
+		return
+	}
+	<-p.started
+	p.killed.Store(true)
+	c.net.kill(p.site.nodeAddresses())
+	c.nodes[region] = nil
+	old := c.dataDir(region)
+	c.kills[region]++
+	c.check(os.Rename(old, c.dataDir(region)))
+	c.check(os.Remove(filepath.Join(c.dataDir(region), "lock")))
+	ctx, cancel := context.WithCancel(context.Background())
+	cancel()
+	c.tasks.Go(func() { _ = p.node.Shutdown(ctx) }) // only ends its goroutines
+}
+
+// serving returns a region's node, or nil if it is down or still starting.
+func (c *worldCluster) serving(region int) *Node {
+	if p := c.nodes[region]; p != nil {
+		select {
+		case <-p.started:
+			return p.node
+		default:
+		}
+	}
+	return nil
+}
+
+// setApp starts or stops a region's application.
+func (c *worldCluster) setApp(region int, up bool) {
+	site := c.net.sites[region]
+	if !up {
+		c.net.kill(site.appAddresses())
+		c.apps[region] = nil
+	}
+	if !up || c.apps[region] != nil {
+		return
+	}
+	l, err := c.net.host(site.backend).Listen(fmt.Sprint(":", worldAppPort))
+	c.check(err)
+	c.apps[region] = l
+	c.tasks.Go(func() {
+		for conn, err := l.Accept(); err == nil; conn, err = l.Accept() {
+			c.tasks.Go(func() { respondOK(conn) })
+		}
+	})
+}
+
+// respondOK responds to each request on a connection. A request must arrive in one piece.
+func respondOK(conn net.Conn) {
+	defer conn.Close()
+	request := make([]byte, 2048)
+	for {
+		if _, err := conn.Read(request); err != nil {
+			return
+		}
+		_, _ = io.WriteString(conn, "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok")
+	}
+}
+
+// stop ends all nodes and applications, and waits for their goroutines.
+func (c *worldCluster) stop() {
+	for region := range c.world.Regions {
+		c.kill(region)
+		c.setApp(region, false)
+	}
+	c.tasks.Wait()
+	time.Sleep(time.Minute) // for the timers of streams whose other end is gone
+}
+
+// statuses returns the status of each running node.
+func (c *worldCluster) statuses() (all []world.Status) {
+	for region := range c.world.Regions {
+		n := c.serving(region)
+		if n == nil {
+			continue
+		}
+		status, err := n.views.Status(c.t.Context())
+		c.check(err)
+		s := world.Status{Region: region}
+		c.check(json.Unmarshal(must[[]byte](c.t)(json.Marshal(status)), &s))
+		all = append(all, s)
+	}
+	return all
+}
+
+// execute runs a suggested command, and returns a function that undoes it. The node may refuse the command.
+func (c *worldCluster) execute(command world.Command) (undo func()) {
+	n, args := c.serving(command.Region), command.Args
+	var change api.Switch
+	switch args[0] + " " + args[1] {
+	case "location disable", "location enable":
+		disable := current.BoolText(args[1] == "disable")
+		change = api.Switch{Object: "location/" + args[2], Property: "disableGateway", Text: disable}
+	case "health force":
+		change = api.Switch{Object: "target/" + args[2], Property: "verdict", Text: args[3], Reset: args[3] == "auto"}
+	case "health release":
+		_, err := n.views.Release(c.t.Context(), args[2])
+		c.logf("node %d runs %v: %v", command.Region, args, err)
+		return func() {}
+	default:
+		c.t.Fatalf("%v: the simulation cannot run the suggested command %v", c.world, args)
+	}
+	options := api.ChangeOptions{By: "operator", Reason: "as suggested", Wait: api.WaitNone}
+	_, err := n.overrides.Switch(c.t.Context(), []api.Switch{change}, options)
+	c.logf("node %d runs %v: %v", command.Region, args, err)
+	if err != nil {
+		return func() {}
+	}
+	return func() {
+		change.Text, change.Reset, options.Bypass = "", true, []string{overrides.RuleDegraded}
+		_, err := n.overrides.Switch(c.t.Context(), []api.Switch{change}, options)
+		c.check(err)
+	}
+}

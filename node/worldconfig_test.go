@@ -1,0 +1,162 @@
+package node
+
+import (
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"meridian/internal/testing/geotest"
+	"meridian/internal/testing/world"
+	"meridian/routing"
+	"meridian/routing/geo"
+	"meridian/routing/geo/rtt"
+)
+
+// This file writes the configuration of a generated world, with the settings of `meridian init`.
+
+const worldName = "www.gtm.test"
+
+// worldCountry returns the country of a region's clients. The locations are those of simLocations.
+func worldCountry(region int) routing.GeoCode {
+	return []routing.GeoCode{"US", "DE", "JP", "BR", "AU"}[region]
+}
+
+// worldDocument returns the service document.
+func worldDocument(w world.World, sites []worldSite) string {
+	var servers, locations, backends, members, endpoints strings.Builder
+	for i, s := range sites {
+		name := simLocations()[i]
+		fmt.Fprintf(&servers, "  - {name: ns%d.gtm.test, addresses: %s}\n", i+1, nodeAddressList(w, s))
+		if w.Gateways {
+			fmt.Fprintf(&locations, "  - {name: %s, sku: {capacity: 1}}\n", name)
+		} else {
+			fmt.Fprintf(&locations, "  - {name: %s, gateways: [{name: %[1]s-www1, addresses: %s, port: %d}]}\n",
+				name, addressList(s.target, w.Families()), worldAppPort)
+		}
+		fmt.Fprintf(&backends, "  - {name: %s-backend1, url: 'http://%s:%d', region: %[1]s, probe: {path: /status}}\n",
+			name, s.backend, worldAppPort)
+		fmt.Fprintf(&members, "{id: %s-backend1}, ", name)
+		fmt.Fprintf(&endpoints, "      - {name: %s, location: %[1]s, geoMapping: [%s]}\n", name, worldCountry(i))
+	}
+	document := fmt.Sprintf(`name: www
+zone: gtm.test
+nameServers:
+%sprimaryNode: %s-1
+locations:
+%ssafety: {maxTeamTTL: 120}
+geo: {learn: apply}
+profiles:
+  - name: www
+    trafficRoutingMethod: %s
+    ttl: %d
+    steering: apply
+    monitorConfig:
+      intervalInSeconds: 10
+      timeoutInSeconds: 5
+      fastInterval: 500ms
+`, &servers, simLocations()[0], &locations, w.Method, int(worldTTL.Seconds()))
+	if !w.Gateways {
+		document += "      path: /status\n"
+	}
+	if w.Method == world.Geographic {
+		document += "    endpoints:\n" + endpoints.String()
+	}
+	if w.Gateways {
+		document += fmt.Sprintf(`backends:
+%s  - {name: nearest, type: Pool, pool: {prefer: region, services: [%s]}}
+apis:
+  - {name: default, path: /, backend: nearest}
+`, &backends, &members)
+	}
+	return document
+}
+
+// worldNodeFile returns the node file of a region. It has no admin role, because the test calls the views.
+func worldNodeFile(w world.World, sites []worldSite, region int, dataDir string) string {
+	s := sites[region]
+	var join []string
+	for _, other := range slices.Delete(slices.Clone(sites), region, region+1) {
+		join = append(join, fmt.Sprintf("%q", netip.AddrPortFrom(gossipAddress(w, other), worldGossipPort)))
+	}
+	roles, more := "dns, probe", ""
+	if w.Gateways {
+		roles, more = roles+", gateway", worldGatewaySection(w, s)
+	}
+	if region == 0 {
+		more += "service: service.yaml\n"
+	}
+	return fmt.Sprintf(`node: {name: %s-1, location: %[1]s, roles: [%s], dataDir: %q, secretsKeyFile: secrets.key}
+resolver: {servers: ["127.0.0.1:9"]}
+probe: {references: [%q]}
+dns: {listen: [%q]}
+cluster: {bind: %q, advertise: %q, join: [%s], keyFile: gossip.key}
+%s`, simLocations()[region], roles, dataDir,
+		netip.AddrPortFrom(s.resolver, worldDNSPort), netip.AddrPortFrom(s.private, worldDNSPort),
+		netip.AddrPortFrom(s.private, worldGossipPort), netip.AddrPortFrom(gossipAddress(w, s), worldGossipPort),
+		strings.Join(join, ", "), more)
+}
+
+// worldGatewaySection returns the gateway section of a node file. In a world without certificates, probes use a
+// TLS listener whose certificate is for another name, and clients use the plain listener.
+func worldGatewaySection(w world.World, s worldSite) string {
+	address := func(port uint16) string {
+		if w.Network == world.DualStack {
+			return fmt.Sprint(":", port)
+		}
+		return netip.AddrPortFrom(s.private, port).String()
+	}
+	listeners := fmt.Sprintf("{address: %q}", address(worldGatewayPort))
+	if w.NoCertificates {
+		listeners += fmt.Sprintf(", {address: %q, tls: true, certificate: other.crt, key: other.key}", address(worldTLSPort))
+	}
+	return fmt.Sprintf("gateway: {listen: [%s], advertise: %s}\n", listeners, nodeAddressList(w, s))
+}
+
+// gossipAddress returns the address at which other nodes reach the node of a site.
+func gossipAddress(w world.World, s worldSite) netip.Addr {
+	if w.Network == world.Peering {
+		return s.private
+	}
+	return s.public[w.NodeFamily()]
+}
+
+func nodeAddressList(w world.World, s worldSite) string {
+	return addressList(s.public, slices.DeleteFunc(w.Families(), func(f world.Family) bool { return !w.NodesHave(f) }))
+}
+
+func addressList(addresses worldAddresses, families []world.Family) string {
+	var quoted []string
+	for _, f := range families {
+		quoted = append(quoted, fmt.Sprintf("%q", addresses[f]))
+	}
+	return "[" + strings.Join(quoted, ", ") + "]"
+}
+
+// worldAtlas locates the clients of a world. The next nearest location of a client is the next one in the list.
+type worldAtlas struct {
+	geotest.Atlas
+	sites []worldSite
+}
+
+func (a worldAtlas) Table(places []geo.Place, _ *geo.LatencyTable, _ *rtt.Table) (*routing.ClientTable, error) {
+	rankFrom := func(first int) (rank []routing.LocationID) {
+		for i := range places {
+			rank = append(rank, routing.LocationID((first+i)%len(places)))
+		}
+		return rank
+	}
+	classes := []routing.ClassInfo{{Geo: routing.World, Rank: rankFrom(0)}}
+	for region := range a.sites {
+		home := slices.IndexFunc(places, func(p geo.Place) bool { return string(p.Name) == simLocations()[region] })
+		classes = append(classes, routing.ClassInfo{Geo: worldCountry(region), Rank: rankFrom(home)})
+	}
+	var blocks []routing.Block
+	for _, f := range []world.Family{world.IPv4, world.IPv6} {
+		for region, s := range a.sites {
+			network := netip.PrefixFrom(s.client[f], map[world.Family]int{world.IPv4: 24, world.IPv6: 48}[f]).Masked()
+			blocks = append(blocks, routing.Block{Prefix: network, Class: routing.ClassID(region + 1)})
+		}
+	}
+	return routing.NewClientTable(slices.Values(blocks), classes)
+}
