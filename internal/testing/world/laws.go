@@ -166,9 +166,11 @@ func (j *judge) checkStatus(w World, when string, s Status) {
 		return
 	}
 	for location, id := range j.record.Locations {
-		known := slices.ContainsFunc(w.Families(), func(f Family) bool { return w.canLearn(s.Region, location, f) })
+		known := slices.DeleteFunc(w.Families(), func(f Family) bool { return !w.canLearn(s.Region, location, f) })
+		// A gateway that relays its requests is up, although the status must report its backend.
+		fails := slices.ContainsFunc(known, func(f Family) bool { return !w.relays(location, f) })
 		switch state := s.state(id); {
-		case known && (state == "up" || s.OK):
+		case len(known) > 0 && s.OK, fails && state == "up":
 			j.report(Truth, "node %d calls the broken location %d healthy %s (state %s, ok %t)",
 				s.Region, location, when, state, s.OK)
 		case !w.impaired(location) && !w.NoCertificates && blames(s, id):

@@ -34,6 +34,10 @@ func TestEachLawCanFail(t *testing.T) {
 	failEarly := func(r *Record, region int) {
 		r.During.Samples = append(r.During.Samples, Sample{time.Second, Client{region, IPv4}, 0, false})
 	}
+	relay := func(w *World, r *Record) {
+		w.Gateways, w.Faults[0].Kind = true, AppDown
+		r.During.Statuses[0].Services[0].Locations["us"] = "up"
+	}
 	tests := []struct {
 		name   string
 		change func(*World, *Record)
@@ -52,6 +56,11 @@ func TestEachLawCanFail(t *testing.T) {
 			w.Faults[0].Kind, r.During.Statuses = DNSPort, r.Before.Statuses
 		}, NoHarm},
 		{"dark shown up", func(_ *World, r *Record) { r.During.Statuses[1].Services[0].Locations["us"] = "up" }, Truth},
+		{"relaying gateway shown up", relay, ""},
+		{"gateway that cannot relay shown up", func(w *World, r *Record) {
+			relay(w, r)
+			w.Faults = append(w.Faults, Fault{GossipPorts, 1})
+		}, Truth},
 		{"status ok", func(_ *World, r *Record) { r.During.Statuses[1].OK = true }, Truth},
 		{"blame", func(_ *World, r *Record) { r.During.Statuses[1].Services[0].Locations["eu"] = "down" }, Truth},
 		{"blame when cut off", func(_ *World, r *Record) { r.During.Statuses[0].Services[0].Locations["eu"] = "down" }, ""},

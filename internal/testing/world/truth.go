@@ -54,6 +54,15 @@ func (w World) Works(location int, f Family) bool {
 	return w.Online(location, f) && !w.Has(location, AppDown, ServicePort) && !gatewayDead
 }
 
+// relays reports whether a location's gateway gets requests of a family, and can pass them to another region whose
+// application works.
+func (w World) relays(location int, f Family) bool {
+	reachable := w.Gateways && w.Online(location, f) && !w.Has(location, ServicePort)
+	return reachable && slices.ContainsFunc(w.regions(), func(other int) bool {
+		return other != location && w.Gossips(location, other) && !w.Has(other, AppDown)
+	})
+}
+
 // Answers reports whether a region's name server can be reached from the Internet over a family.
 func (w World) Answers(region int, f Family) bool {
 	return w.NodesHave(f) && w.Online(region, f) && !w.Has(region, NodeKilled, DNSPort)
