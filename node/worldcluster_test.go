@@ -47,8 +47,9 @@ func newWorldCluster(t *testing.T, w world.World, dir string) *worldCluster {
 		"secrets.key":  strings.Repeat("6b", 32) + "\n",
 	}
 	if w.NoCertificates {
-		other := certtest.NewCA(t, "ca").Issue("other.example")
-		files["other.crt"], files["other.key"] = string(other.PEM()), string(other.KeyPEM())
+		// The only certificate is for another name, or comes from an authority that the probes do not trust.
+		bad := certtest.NewCA(t, "ca").Issue([]string{"other.example", worldName}[w.Seed%2])
+		files["bad.crt"], files["bad.key"] = string(bad.PEM()), string(bad.KeyPEM())
 	}
 	for name, text := range files {
 		c.check(os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))

@@ -97,20 +97,22 @@ cluster: {bind: %q, advertise: %q, join: [%s], keyFile: gossip.key}
 		strings.Join(join, ", "), more)
 }
 
-// worldGatewaySection returns the gateway section of a node file. In a world without certificates, probes use a
-// TLS listener whose certificate is for another name, and clients use the plain listener.
+// worldGatewaySection returns the gateway section of a node file. In a world without certificates, it has TLS
+// listeners whose certificate fails the probes, and clients use the plain listeners.
 func worldGatewaySection(w world.World, s worldSite) string {
-	address := func(port uint16) string {
-		if w.Network == world.DualStack {
-			return fmt.Sprint(":", port)
+	bound := []netip.Addr{s.private}
+	if w.Network == world.DualStack {
+		bound = append(bound, s.public[world.IPv6])
+	}
+	var listeners []string
+	for _, a := range bound {
+		listeners = append(listeners, fmt.Sprintf("{address: %q}", netip.AddrPortFrom(a, worldGatewayPort)))
+		if w.NoCertificates {
+			listeners = append(listeners, fmt.Sprintf("{address: %q, tls: true, certificate: bad.crt, key: bad.key}",
+				netip.AddrPortFrom(a, worldTLSPort)))
 		}
-		return netip.AddrPortFrom(s.private, port).String()
 	}
-	listeners := fmt.Sprintf("{address: %q}", address(worldGatewayPort))
-	if w.NoCertificates {
-		listeners += fmt.Sprintf(", {address: %q, tls: true, certificate: other.crt, key: other.key}", address(worldTLSPort))
-	}
-	return fmt.Sprintf("gateway: {listen: [%s], advertise: %s}\n", listeners, nodeAddressList(w, s))
+	return fmt.Sprintf("gateway: {listen: [%s], advertise: %s}\n", strings.Join(listeners, ", "), nodeAddressList(w, s))
 }
 
 // gossipAddress returns the address at which other nodes reach the node of a site.

@@ -171,6 +171,9 @@ func (p *worldProcess) ListenPacket(address string) (net.PacketConn, error) {
 }
 
 func (p *worldProcess) Listen(address string) (net.Listener, error) {
+	if at, err := netip.ParseAddrPort(address); err == nil && !at.Addr().IsUnspecified() {
+		return p.net.host(at.Addr()).Listen(address)
+	}
 	return p.net.host(p.site.private).Listen(address)
 }
 
