@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"crypto/x509"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -48,7 +49,8 @@ func newWorldCluster(t *testing.T, w world.World, dir string) *worldCluster {
 	}
 	if w.NoCertificates {
 		// The only certificate is for another name, or comes from an authority that the probes do not trust.
-		bad := certtest.NewCA(t, "ca").Issue([]string{"other.example", worldName}[w.Seed%2])
+		name := []string{"other.example", worldName}[w.Seed%2]
+		bad := certtest.NewCA(t, "ca").Issue(name, func(c *x509.Certificate) { c.DNSNames = []string{name} })
 		files["bad.crt"], files["bad.key"] = string(bad.PEM()), string(bad.KeyPEM())
 	}
 	for name, text := range files {
