@@ -111,12 +111,22 @@ func (w World) canLearn(node, location int, f Family) bool {
 	if w.NoCertificates {
 		return false // probes failed before the fault too
 	}
-	if w.Works(location, w.NodeFamily()) && w.Has(location, IPv6Lost) && w.Regions == 2 {
-		return false // both regions see the same failure, whichever of them lost IPv6
+	if w.familyIsAmbiguous(node, location) {
+		return false
 	}
 	return slices.ContainsFunc(w.regions(), func(other int) bool {
-		return (other == node || w.Gossips(node, other)) && w.witnesses(other, location, f)
+		// Two regions that cannot reach each other's service may just have a broken path between them.
+		mutual := node == location && w.Has(other, ServicePort)
+		return (other == node || w.Gossips(node, other) && !mutual) && w.witnesses(other, location, f)
 	})
+}
+
+// familyIsAmbiguous reports whether a location has lost one family, and a node would see the same failures if the
+// only other region had lost it instead. A resolver on the Internet settles that for IPv4.
+func (w World) familyIsAmbiguous(node, location int) bool {
+	lostIPv6 := w.Has(location, IPv6Lost) && w.Works(location, IPv4)
+	lostIPv4 := w.Has(location, IPv4Lost) && w.Works(location, IPv6) && w.NodesHave(IPv6)
+	return w.Regions == 2 && (lostIPv6 || lostIPv4 && w.ResolverInside && node == location)
 }
 
 // witnesses reports whether a node has evidence of its own that a location does not work in a family.
