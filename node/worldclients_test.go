@@ -8,10 +8,10 @@ import (
 	"net/netip"
 	"slices"
 	"sync"
+	"testing/synctest"
 	"time"
 
-	"github.com/miekg/dns"
-
+	"meridian/internal/testing/dnstest"
 	"meridian/internal/testing/world"
 )
 
@@ -33,11 +33,9 @@ type worldClients struct {
 }
 
 func newWorldClients(c *worldCluster) *worldClients {
-	query := func(kind uint16) []byte {
-		return must[[]byte](c.t)(new(dns.Msg).SetQuestion(worldName+".", kind).Pack())
-	}
+	query := func(kind string) []byte { return must[[]byte](c.t)(dnstest.Query(kind + " " + worldName + ".")) }
 	clients := &worldClients{
-		cluster: c, queries: map[world.Family][]byte{world.IPv4: query(dns.TypeA), world.IPv6: query(dns.TypeAAAA)},
+		cluster: c, queries: map[world.Family][]byte{world.IPv4: query("A"), world.IPv6: query("AAAA")},
 	}
 	clients.forget()
 	return clients
@@ -56,6 +54,7 @@ func (cs *worldClients) pass(d time.Duration) {
 	for end := time.Now().Add(d); time.Now().Before(end); {
 		cs.resolve()
 		time.Sleep(min(worldLookupInterval, time.Until(end)))
+		synctest.Wait()
 	}
 }
 
@@ -89,16 +88,12 @@ func (cs *worldClients) ask(c world.Client, server int, over world.Family) {
 	if n == nil || !cs.cluster.world.NodesHave(over) || !network.allows(from, to) {
 		return
 	}
-	var reply dns.Msg
-	if reply.Unpack(n.dns.Server().Respond(cs.queries[c.Family], from.Addr())) != nil || reply.Truncated {
-		return
+	addresses, ttl, final := dnstest.Addresses(n.dns.Server().Respond(cs.queries[c.Family], from.Addr()))
+	if final && len(addresses) == 0 {
+		addresses, ttl = []netip.Addr{{}}, worldTTL // resolvers cache an empty answer too
 	}
-	if reply.Rcode == dns.RcodeSuccess && len(reply.Answer) == 0 || reply.Rcode == dns.RcodeNameError {
-		cs.cached[c][netip.Addr{}] = time.Now().Add(worldTTL) // resolvers ask no other server
-	}
-	for _, record := range reply.Answer {
-		address := netip.MustParseAddr(dns.Field(record, 1))
-		cs.cached[c][address] = time.Now().Add(time.Duration(record.Header().Ttl) * time.Second)
+	for _, address := range addresses {
+		cs.cached[c][address] = time.Now().Add(ttl)
 	}
 }
 

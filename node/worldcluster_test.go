@@ -13,6 +13,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"meridian/admin/api"
@@ -192,6 +193,7 @@ func (c *worldCluster) stop() {
 	}
 	c.tasks.Wait()
 	time.Sleep(time.Minute) // for the timers of streams whose other end is gone
+	synctest.Wait()
 }
 
 // statuses returns the status of each running node.

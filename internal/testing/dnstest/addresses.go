@@ -1,0 +1,24 @@
+package dnstest
+
+import (
+	"net/netip"
+	"time"
+
+	"github.com/miekg/dns"
+)
+
+// Addresses returns the A and AAAA records of a reply, and their TTL. If final is false, a resolver would ask
+// again, because the reply is missing, truncated or an error other than NXDOMAIN.
+func Addresses(reply []byte) (addresses []netip.Addr, ttl time.Duration, final bool) {
+	var m dns.Msg
+	if m.Unpack(reply) != nil || m.Truncated || m.Rcode != dns.RcodeSuccess && m.Rcode != dns.RcodeNameError {
+		return nil, 0, false
+	}
+	for _, record := range m.Answer {
+		if h := record.Header(); h.Rrtype == dns.TypeA || h.Rrtype == dns.TypeAAAA {
+			addresses = append(addresses, netip.MustParseAddr(dns.Field(record, 1)))
+			ttl = time.Duration(h.Ttl) * time.Second
+		}
+	}
+	return addresses, ttl, true
+}
