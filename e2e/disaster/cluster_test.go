@@ -6,8 +6,6 @@ import (
 	"crypto/x509"
 	"fmt"
 	"net/netip"
-	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -20,6 +18,9 @@ import (
 
 // startTime limits every wait that is not a measurement.
 const startTime = 2 * time.Minute
+
+// trustStore is the file with the system roots of the nodes.
+const trustStore = "trusted.pem"
 
 // cluster is a running setup.
 type cluster struct {
@@ -86,7 +87,9 @@ func prepareCluster(t *testing.T, s setup) *cluster {
 	c.startDNS(t, regexp.MustCompile(`\S+ \d+ IN (NS|A) \S+`).FindAllString(steps, -1))
 	switch {
 	case slices.Contains(command, "acme"):
-		c.roots.AppendCertsFromPEM(c.startACME(t))
+		roots := c.internet.StartACME(t, acmeAddress, c.regions[0].client)
+		c.roots.AppendCertsFromPEM(roots)
+		hosttest.Write(t, c.dir, trustStore, string(roots))
 	case !s.dnsOnly:
 		c.roots.AppendCertsFromPEM([]byte(hosttest.Read(t, conf+"/ca.crt")))
 	}
@@ -118,48 +121,24 @@ func startCluster(t *testing.T, s setup) *cluster {
 	return c
 }
 
-// bootScript runs in the mount namespace that `ip netns exec` creates. /etc/resolv.conf
-// may be a link to a file under /run.
-const bootScript = `
-mkdir -p lib
-mount --bind lib /var/lib
-mount -t tmpfs tmpfs /run
-mkdir /run/meridian
-resolv=$(readlink -m /etc/resolv.conf)
-case $resolv in /run/*) install -D /dev/null "$resolv"; esac
-mount --bind resolv.conf "$resolv"
-exec "${1:-meridian}" serve -c node.yaml`
-
 // dirOf returns the directory with the files of a node's machine.
 func (c *cluster) dirOf(n *node) string { return filepath.Join(c.dir, n.address) }
 
 // startNode starts a node, with its earlier data if it has run before.
 func (c *cluster) startNode(t *testing.T, n *node) {
-	dir := c.dirOf(n)
-	hosttest.Write(t, dir, "resolv.conf", "nameserver "+n.region.client+"\n", "boot", bootScript)
-	args := n.machine.Command("sh", "-e", dir+"/boot", n.binary)
-	cmd := exec.Command(args[0], args[1:]...)
-	cmd.Dir, cmd.Env = dir, []string{"PATH=" + os.Getenv("PATH"), "SSL_CERT_FILE=" + filepath.Join(c.dir, trustStore)}
-	p := hosttest.StartCommand(t, cmd)
+	p := hosttest.Machine{
+		Namespace: n.machine, Dir: c.dirOf(n), Resolver: n.region.client,
+		TrustStore: filepath.Join(c.dir, trustStore), Binary: n.binary,
+	}.StartNode(t)
 	n.Process = p
 	t.Cleanup(func() {
 		if n.Process == p && !p.Alive() {
 			t.Errorf("node %s exited: %v", n.address, p.Err)
 		}
-		if line := regexp.MustCompile(`.*panic.*`).FindString(p.Log.String()); line != "" {
-			t.Errorf("node %s panicked: %s", n.address, line)
-		}
-	})
-	// Until the script has mounted /run, the path of the socket leads to the host's.
-	hosttest.Eventually(t, startTime, "starting node "+n.address, func() (bool, string) {
-		program, _ := os.Readlink(fmt.Sprintf("/proc/%d/exe", cmd.Process.Pid))
-		return filepath.Base(program) == "meridian", p.Log.String()
 	})
 }
 
-func (n *node) socket() string {
-	return fmt.Sprintf("unix:///proc/%d/root/run/meridian/admin.sock", n.Cmd.Process.Pid)
-}
+func (n *node) socket() string { return hosttest.AdminSocket(n.Process) }
 
 // run runs a meridian command on the node.
 func (n *node) run(t *testing.T, args ...string) string {

@@ -25,7 +25,7 @@ const watchInterval = 200 * time.Millisecond
 func (c *cluster) startDNS(t *testing.T, delegation []string) {
 	hints := ". 86400 IN NS root.\nroot. 86400 IN A " + rootAddress + "\n"
 	hosttest.Write(t, c.dir, "hints", hints, "root.zone", ". 86400 IN SOA root. root. 1 3600 600 86400 60\n"+hints+
-		acmeHost+". 86400 IN A "+acmeAddress+"\n"+strings.Join(delegation, "\n")+"\n")
+		hosttest.ACMEHost+". 86400 IN A "+acmeAddress+"\n"+strings.Join(delegation, "\n")+"\n")
 	c.startUnbound(t, rootAddress, "auth-zone:\n  name: .\n  zonefile: root.zone\n")
 	for _, r := range c.regions {
 		c.startUnbound(t, r.client, "")

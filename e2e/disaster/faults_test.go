@@ -72,7 +72,7 @@ func partition() fault {
 					fmt.Sprintf(match, other.uplink, strings.Join(r.public(), ",")))
 			}
 		}
-		return drop(t, c.internet, matches...)
+		return c.internet.Drop(t, matches...)
 	}}
 }
 
@@ -103,7 +103,7 @@ func applicationHung() fault {
 
 func applicationDark() fault {
 	return applicationFault(func(t *testing.T, r *region) func() {
-		return drop(t, r.router, "ip daddr "+r.backend.Addr().String())
+		return r.router.Drop(t, "ip daddr "+r.backend.Addr().String())
 	})
 }
 

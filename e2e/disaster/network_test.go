@@ -5,9 +5,7 @@ package disaster
 import (
 	"context"
 	"fmt"
-	"math/rand/v2"
 	"net"
-	"strings"
 	"testing"
 
 	"meridian/internal/testing/hosttest"
@@ -22,15 +20,15 @@ const (
 
 // buildNetwork creates a namespace for the internet, for each region and for each node.
 func (c *cluster) buildNetwork(t *testing.T) {
-	c.internet = newRouter(t, backboneAddress, rootAddress, acmeAddress)
+	c.internet = hosttest.NewRouter(t, backboneAddress, rootAddress, acmeAddress)
 	for i, r := range c.regions {
 		gateway := fmt.Sprint("192.0.2.", 100+i)
-		r.router, r.uplink = newRouter(t, gateway, r.backend.Addr().String()), fmt.Sprint("region", i)
+		r.router, r.uplink = hosttest.NewRouter(t, gateway, r.backend.Addr().String()), fmt.Sprint("region", i)
 		if c.roundTrip > 0 {
 			hosttest.DelayedLink(t, c.internet, r.router, r.uplink, c.roundTrip/2)
 			c.linkClients(t, r, gateway, 100+i)
 		} else {
-			connect(t, c.internet, r.router, r.uplink)
+			hosttest.Connect(t, c.internet, r.router, r.uplink)
 		}
 		r.router.IP(t, "route add default via %s dev %s onlink", backboneAddress, r.uplink)
 		r.router.IP(t, "route add blackhole 10.0.0.0/8")
@@ -43,7 +41,7 @@ func (c *cluster) buildNetwork(t *testing.T) {
 		for j, n := range r.nodes {
 			device := fmt.Sprint("node", j)
 			n.machine = hosttest.NewNamespace(t)
-			connect(t, r.router, n.machine, device)
+			hosttest.Connect(t, r.router, n.machine, device)
 			r.router.IP(t, "route add %s dev %s", n.address, device)
 			n.machine.IP(t, "address add %s peer %s dev %s", n.address, gateway, device)
 			n.machine.IP(t, "route add default via %s", gateway)
@@ -59,7 +57,7 @@ func (c *cluster) buildNetwork(t *testing.T) {
 // learning would explore other regions, and a few answers would move them at random.
 func (c *cluster) linkClients(t *testing.T, r *region, gateway string, table int) {
 	device := r.uplink + "clients"
-	connect(t, c.internet, r.router, device)
+	hosttest.Connect(t, c.internet, r.router, device)
 	for _, home := range c.regions {
 		r.router.IP(t, "route add %s dev %s", home.client, device)
 		c.internet.IP(t, "rule add from %s table %d", home.client, table)
@@ -69,30 +67,10 @@ func (c *cluster) linkClients(t *testing.T, r *region, gateway string, table int
 	}
 }
 
-func newRouter(t *testing.T, addresses ...string) hosttest.Namespace {
-	ns := hosttest.NewNamespace(t, addresses...)
-	hosttest.Run(t, ns.Command("sh", "-c", "echo 1 > /proc/sys/net/ipv4/ip_forward")...)
-	return ns
-}
-
-func connect(t *testing.T, a, b hosttest.Namespace, device string) {
-	a.IP(t, "link add name %s up type veth peer name %[1]s netns %s", device, b)
-	b.IP(t, "link set dev %s up", device)
-}
-
-// drop discards the packets that arrive in a namespace and match one of the nftables
-// expressions. Their sender gets no error.
-func drop(t *testing.T, ns hosttest.Namespace, matches ...string) (repair func()) {
-	table := fmt.Sprint("table ip fault", rand.Uint32())
-	rules := strings.Join(matches, " drop; ") + " drop;"
-	hosttest.Run(t, ns.Command("nft", table+" { chain arrivals { type filter hook prerouting priority 0; "+rules+" }; }")...)
-	return func() { hosttest.Run(t, ns.Command("nft", "delete "+table)...) }
-}
-
 // dropOnUplink discards matching packets to and from a region.
 func (c *cluster) dropOnUplink(t *testing.T, r *region, match string) (repair func()) {
 	match = fmt.Sprintf(`iifname "%s*" %s`, r.uplink, match)
-	outbound, inbound := drop(t, c.internet, match), drop(t, r.router, match)
+	outbound, inbound := c.internet.Drop(t, match), r.router.Drop(t, match)
 	return func() { outbound(); inbound() }
 }
 

@@ -60,7 +60,7 @@ func relayRows() []steeringRow {
 func relayBlocked() fault {
 	f := errorResponses(100)
 	f.inject = func(t *testing.T, c *cluster, r *region) func() {
-		unblock := drop(t, c.internet, fmt.Sprintf("iifname %s ip daddr {%s} tcp dport 7947", r.uplink, strings.Join(c.regions[0].public(), ",")))
+		unblock := c.internet.Drop(t, fmt.Sprintf("iifname %s ip daddr {%s} tcp dport 7947", r.uplink, strings.Join(c.regions[0].public(), ",")))
 		repair := errorResponses(100).inject(t, c, r)
 		return func() {
 			repair()

@@ -35,17 +35,15 @@ func NewNamespace(t *testing.T, addresses ...string) Namespace {
 			t.Errorf("deleting namespace %s: %v\n%s", name, err, out)
 		}
 	})
-	batch := "link set lo up\n"
+	commands := []string{"link set lo up"}
 	for _, a := range addresses {
 		flags := ""
 		if strings.Contains(a, ":") {
 			flags = " nodad"
 		}
-		batch += "address add " + a + " dev lo" + flags + "\n"
+		commands = append(commands, "address add "+a+" dev lo"+flags)
 	}
-	file := Folder(t)
-	Write(t, file, "batch", batch)
-	Run(t, "ip", "-n", name, "-batch", file+"/batch")
+	Namespace(name).Batch(t, commands...)
 	return Namespace(name)
 }
 
