@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net/netip"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"testing"
 	"time"
@@ -84,7 +83,7 @@ func prepareCluster(t *testing.T, s setup) *cluster {
 	c.ttl = c.prepareTTL(t, conf)
 	c.document, c.path = hosttest.Read(t, conf+"/service.yaml"), "/orders"
 	hosttest.CopyFiles(t, c.dir, steps)
-	c.startDNS(t, regexp.MustCompile(`\S+ \d+ IN (NS|A) \S+`).FindAllString(steps, -1))
+	c.startDNS(t, hosttest.Delegation(steps))
 	switch {
 	case slices.Contains(command, "acme"):
 		roots := c.internet.StartACME(t, acmeAddress, c.regions[0].client)

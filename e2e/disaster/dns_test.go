@@ -7,8 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"path/filepath"
-	"strings"
 	"testing"
 	"time"
 
@@ -23,30 +21,10 @@ const watchInterval = 200 * time.Millisecond
 // startDNS starts a root name server with the delegation, and a caching resolver for the
 // clients of each region.
 func (c *cluster) startDNS(t *testing.T, delegation []string) {
-	hints := ". 86400 IN NS root.\nroot. 86400 IN A " + rootAddress + "\n"
-	hosttest.Write(t, c.dir, "hints", hints, "root.zone", ". 86400 IN SOA root. root. 1 3600 600 86400 60\n"+hints+
-		hosttest.ACMEHost+". 86400 IN A "+acmeAddress+"\n"+strings.Join(delegation, "\n")+"\n")
-	c.startUnbound(t, rootAddress, "auth-zone:\n  name: .\n  zonefile: root.zone\n")
+	c.internet.StartRoot(t, rootAddress, append(delegation, hosttest.AddressRecord(hosttest.ACMEHost, acmeAddress))...)
 	for _, r := range c.regions {
-		c.startUnbound(t, r.client, "")
+		c.internet.StartResolver(t, hosttest.Resolver{Listen: r.client, Source: r.client, Root: rootAddress})
 	}
-}
-
-func (c *cluster) startUnbound(t *testing.T, address, extra string) {
-	file := "unbound-" + address + ".conf"
-	hosttest.Write(t, c.dir, file, fmt.Sprintf(`server:
-  interface: %[1]s
-  outgoing-interface: %[1]s
-  access-control: 0.0.0.0/0 allow_snoop
-  username: ""
-  chroot: ""
-  directory: %q
-  use-syslog: no
-  do-ip6: no
-  module-config: iterator
-  root-hints: hints
-%s`, address, c.dir, extra))
-	hosttest.Start(t, nil, c.internet.Command("unbound", "-d", "-p", "-c", filepath.Join(c.dir, file))...).Says(t, startTime, "start of service")
 }
 
 // errNoAddress means that a server responded, but not with an address.

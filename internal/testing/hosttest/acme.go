@@ -6,6 +6,7 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"encoding/json"
 	"fmt"
 	"io"
 	"net"
@@ -21,17 +22,20 @@ import (
 const ACMEHost = "acme-v02.api.letsencrypt.org"
 
 // StartACME runs Pebble at the URL of the default ACME directory, whose host must resolve to
-// address. Pebble validates challenges through the resolver at the given IP address. The result has
-// the PEM-encoded roots of the directory's own certificate and of those that it issues.
-func (n Namespace) StartACME(t *testing.T, address, resolver string) (roots []byte) {
+// address. Pebble validates challenges through the resolver at the given IP address, and rejects
+// orders for the refused names. The result has the PEM-encoded roots of the directory's own
+// certificate and of those that it issues.
+func (n Namespace) StartACME(t *testing.T, address, resolver string, refused ...string) (roots []byte) {
 	t.Helper()
 	dir := Folder(t)
 	ca := certtest.NewCA(t, "system root")
 	cert := ca.Issue(ACMEHost, func(c *x509.Certificate) { c.DNSNames = []string{ACMEHost} })
+	blocklist, _ := json.Marshal(refused) // strings always encode
 	Write(t, dir, "pebble.pem", string(cert.Bundle()), "pebble.json", fmt.Sprintf(`{"pebble": {
 		"listenAddress": "127.0.0.1:14000", "managementListenAddress": "127.0.0.1:15000",
 		"certificate": %[1]q, "privateKey": %[1]q, "keyAlgorithm": "ecdsa", "retryAfter": {"authz": 1, "order": 1},
-		"profiles": {"default": {"description": "90 days", "validityPeriod": 7776000}}}}`, dir+"/pebble.pem"))
+		"domainBlocklist": %[2]s,
+		"profiles": {"default": {"description": "90 days", "validityPeriod": 7776000}}}}`, dir+"/pebble.pem", blocklist))
 	pebble := n.Command("pebble", "-config", dir+"/pebble.json", "-dnsserver", net.JoinHostPort(resolver, "53"))
 	Start(t, []string{"PEBBLE_WFE_NONCEREJECT=0", "PEBBLE_VA_NOSLEEP=1"}, pebble...).Says(t, CommandTime, "Listening on")
 

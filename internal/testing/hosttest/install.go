@@ -55,7 +55,7 @@ func copyProgram(root, from, to string) error {
 // CopyFiles executes the scp commands that init printed, with a directory for each machine.
 func CopyFiles(t *testing.T, dir, output string) {
 	t.Helper()
-	lines := regexp.MustCompile(`(?m)^ +scp (.+) root@([^:]+):/etc/meridian/(\S*)$`).FindAllStringSubmatch(output, -1)
+	lines := regexp.MustCompile(`(?m)^ +scp (.+) root@\[?([^\s\]]+)\]?:/etc/meridian/(\S*)$`).FindAllStringSubmatch(output, -1)
 	if len(lines) == 0 {
 		t.Fatalf("got no scp commands:\n%s", output)
 	}
