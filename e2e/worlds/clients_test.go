@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"slices"
 	"sync"
+	"testing"
 	"time"
 
 	"github.com/miekg/dns"
@@ -83,6 +84,21 @@ func (tr *traffic) visit(ctx context.Context, client world.Client, firstServer i
 	tr.mu.Lock()
 	defer tr.mu.Unlock()
 	tr.samples = append(tr.samples, sample)
+}
+
+// queryContinuously sends every name server a query each second until the test ends. A node takes
+// queries as evidence that its own network works, so they must not pause between the phases.
+func (c *cluster) queryContinuously(t *testing.T) {
+	var senders sync.WaitGroup
+	t.Cleanup(senders.Wait)
+	ctx := t.Context()
+	for _, server := range c.nameServers() {
+		senders.Go(func() {
+			for ticks := time.Tick(time.Second); ctx.Err() == nil; <-ticks {
+				c.lookup(ctx, c.Clients()[0], server)
+			}
+		})
+	}
 }
 
 type nameServer struct {

@@ -92,7 +92,7 @@ func (c *cluster) try(t *testing.T, command world.Command) world.Trial {
 func inverse(args []string) []string {
 	switch args[0] + " " + args[1] {
 	case "location disable":
-		return []string{"location", "enable", args[2]}
+		return []string{"location", "enable", args[2], "--bypass", "degraded"}
 	case "health force":
 		return []string{"health", "force", args[2], "auto"}
 	}
@@ -102,8 +102,8 @@ func inverse(args []string) []string {
 // run runs a meridian command on the region's node.
 func (r *region) run(t *testing.T, args []string) (output string, err error) {
 	command := append([]string{"meridian", "--server", hosttest.AdminSocket(r.node)}, args...)
-	if inverse(args) != nil {
-		command = append(command, "--reason", "suggested by the status")
+	if args[1] != "release" { // which takes no reason
+		command = append(command, "--reason", "trying a suggested command")
 	}
 	output, err = hosttest.Attempt(t, r.machine.Command(command...)...)
 	return strings.TrimSpace(output), err

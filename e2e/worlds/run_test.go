@@ -48,6 +48,7 @@ func runWorld(t *testing.T, w world.World) {
 	for _, r := range c.regions {
 		record.Locations = append(record.Locations, r.id())
 	}
+	c.queryContinuously(t)
 	c.awaitStart(t)
 	record.Before = c.observe(t, healthyTime)
 
