@@ -87,6 +87,7 @@ func (c *cluster) flap(t *testing.T, index int) {
 		poll(detectionTime, func() bool { return state() == "down" && normal != "down" })
 		repair()
 		poll(recoveryTime, func() bool { return (state() == normal || isHeld()) && c.isConnected(t) })
+		t.Logf("region %d has returned from an outage, and is %s", index, state())
 	}
 	outage()
 	outage()
