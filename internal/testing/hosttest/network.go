@@ -46,7 +46,8 @@ func (n Namespace) Batch(t *testing.T, commands ...string) {
 func (n Namespace) Drop(t *testing.T, matches ...string) (repair func()) {
 	t.Helper()
 	table := fmt.Sprint("table inet fault", rand.Uint32())
-	rules := "icmpv6 type { nd-neighbor-solicit, nd-neighbor-advert } accept; " + strings.Join(matches, " drop; ") + " drop;"
+	const keepNeighbors = "icmpv6 type { nd-neighbor-solicit, nd-neighbor-advert } accept; "
+	rules := keepNeighbors + strings.Join(matches, " drop; ") + " drop;"
 	Run(t, n.Command("nft", table+" { chain arrivals { type filter hook prerouting priority 0; "+rules+" }; }")...)
 	return func() { Run(t, n.Command("nft", "delete "+table)...) }
 }
