@@ -64,6 +64,7 @@ type node struct {
 	*hosttest.Process
 	region  *region
 	address string
+	private string // the address that it binds, if it is behind NAT
 	machine hosttest.Namespace
 	binary  string // empty for the current build
 }

@@ -18,6 +18,14 @@ const (
 	acmeAddress     = "192.0.2.3"
 )
 
+// natRules translates between a node's public and private address. It does so on the node's own
+// machine, so that the faults in the network only have to match public addresses.
+const natRules = `table ip nat {
+	chain inbound { type nat hook prerouting priority -100; ip daddr %[1]s dnat to %[2]s; }
+	chain hairpin { type nat hook output priority -100; ip daddr %[1]s dnat to %[2]s; }
+	chain outbound { type nat hook postrouting priority 100; oifname != lo ip saddr %[2]s snat to %[1]s; }
+}`
+
 // buildNetwork creates a namespace for the internet, for each region and for each node.
 func (c *cluster) buildNetwork(t *testing.T) {
 	c.internet = hosttest.NewRouter(t, backboneAddress, rootAddress, acmeAddress)
@@ -45,6 +53,10 @@ func (c *cluster) buildNetwork(t *testing.T) {
 			r.router.IP(t, "route add %s dev %s", n.address, device)
 			n.machine.IP(t, "address add %s peer %s dev %s", n.address, gateway, device)
 			n.machine.IP(t, "route add default via %s", gateway)
+			if n.private != "" {
+				n.machine.IP(t, "address add %s dev lo", n.private)
+				hosttest.Run(t, n.machine.Command("nft", fmt.Sprintf(natRules, n.address, n.private))...)
+			}
 			if c.noRoute {
 				n.machine.IP(t, "route add throw 10.0.0.0/8")
 				n.machine.IP(t, "route add %s via %s", r.backend.Addr(), gateway)

@@ -84,7 +84,8 @@ func parseRegions(t *testing.T, command []string) (regions []*region) {
 		}
 		switch r := regions[at]; option {
 		case "--node":
-			r.nodes = append(r.nodes, &node{region: r, address: value})
+			public, private, _ := strings.Cut(value, "/")
+			r.nodes = append(r.nodes, &node{region: r, address: public, private: private})
 		case "--backend":
 			r.backend = netip.MustParseAddrPort(strings.TrimPrefix(value, "http://"))
 		case "--target":
