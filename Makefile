@@ -15,7 +15,7 @@ BINARY   ?= bin/meridian
 ARCHS    ?= amd64 arm64
 DIST     ?= dist
 
-# With a number in SAMPLE, disaster and simulate run one fifth of their slow cases, and
+# With a number in SAMPLE, disaster, e2e-worlds and simulate run one fifth of their slow cases, and
 # disaster shortens its times. Any five consecutive numbers cover all cases. It also
 # selects the 200 generated worlds that simulate runs.
 SAMPLE   ?=
@@ -33,7 +33,7 @@ export PATH := $(PATH):$(CURDIR)/bin/conda/bin
 
 # Every package is in one of these two lists, or has a target of its own.
 unit_packages = $$($(GO) list ./... | grep -v -e '^meridian/e2e')
-e2e_packages  = $$($(GO) list ./e2e/... | grep -vxE 'meridian/e2e/(disaster|kubernetes)')
+e2e_packages  = $$($(GO) list ./e2e/... | grep -vxE 'meridian/e2e/(disaster|kubernetes|worlds)')
 
 # The end-to-end tests of the three main jobs. e2e-jobs runs them, and e2e-rest skips them.
 job_tests = ^(TestDelegateZone|TestDisableAndEnable|TestDrill)$$
@@ -56,7 +56,7 @@ gotestsum = $(TOOLS)/gotestsum --format pkgname --format-hide-empty-pkg
 compile = list -export -deps -test -f '{{/* no output */}}'
 
 .PHONY: help build install package terraform-provider demo test check compile-provider compile-race lint fmt unit race
-.PHONY: fuzz simulate worlds e2e e2e-jobs e2e-rest disaster e2e-kubernetes bench generate notices tools clean
+.PHONY: fuzz simulate worlds e2e e2e-jobs e2e-rest disaster e2e-worlds e2e-kubernetes bench generate notices tools clean
 .PHONY: need-go need-binary need-package need-lint need-race need-e2e need-e2e-kubernetes need-bench need-npm
 
 help: ## list the targets
@@ -90,7 +90,7 @@ test: unit e2e-jobs ## run the unit tests and the main end-to-end tests; needs o
 # The end-to-end tests mostly wait. Work that has no real-time limits uses the CPU meanwhile.
 check: need-lint need-race need-e2e $(TOOLS)/gotestsum ## run the linters and all tests except e2e-kubernetes, with a sample of the slowest
 	@echo 'The sample of slow tests is SAMPLE=$(SAMPLE)'
-	@.ci/stages test idle:compile-provider,lint,simulate,compile-race disaster e2e-rest wait race fuzz
+	@.ci/stages test idle:compile-provider,lint,simulate,compile-race disaster e2e-rest e2e-worlds wait race fuzz
 
 # The number of commits selects the sample, so a commit always gets the same one.
 check: export SAMPLE := $(or $(SAMPLE),$(shell git rev-list --count HEAD 2>/dev/null),0)
@@ -162,6 +162,9 @@ e2e-rest: need-e2e $(TOOLS)/gotestsum ## run the other end-to-end tests, includi
 
 disaster: need-e2e $(TOOLS)/gotestsum ## run the disaster suite with default timing; needs root
 	$(gotestsum) --format standard-verbose -- -count=1 -vet=off -timeout=60m ./e2e/disaster $(SAMPLE:%=-short -sample=%) $(TESTFLAGS)
+
+e2e-worlds: need-e2e $(TOOLS)/gotestsum ## run generated worlds with real processes; needs root
+	$(gotestsum) --format standard-verbose -- -count=1 -vet=off -timeout=30m ./e2e/worlds $(SAMPLE:%=-sample=%) $(TESTFLAGS)
 
 # These tests have no network, so the modules of the driver's tests are downloaded first.
 e2e-kubernetes: need-e2e-kubernetes $(if $(MERIDIAN_BINARY),,build) ## test the Helm chart and the scaling driver on a real control plane; needs root
