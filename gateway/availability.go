@@ -131,7 +131,7 @@ func (x *exchange) interceptProbe() bool {
 // deep check is that of the worst pool, and a header tells probes which services it applies to.
 func (x *exchange) sendInService() {
 	x.listUnhealthy()
-	if x.failsDeepCheck() {
+	if x.failsDeepCheck() || x.probe && x.g.opts.Stranded != nil && x.g.opts.Stranded() {
 		x.w.Header().Set(headerReason, string(ReasonPools))
 		x.w.sendText(http.StatusServiceUnavailable, "too few backends are healthy\n")
 		return

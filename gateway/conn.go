@@ -31,8 +31,8 @@ type connCounters struct {
 	penalties
 }
 
-// LastConnections returns when connections last arrived.
-func (g *Gateway) LastConnections() arrivals.Times { return g.stats.conns.arrivals.Last() }
+// Arrivals returns the record of when connections last arrived.
+func (g *Gateway) Arrivals() *arrivals.Log { return &g.stats.conns.arrivals }
 
 // maxUnsent limits how much response data the kernel buffers beyond the client's
 // receive window. The default is several megabytes, which would delay the detection of

@@ -81,6 +81,7 @@ type Options struct {
 	Starting func() bool // reports whether the addresses of backends are still being loaded, which fails the status paths; may be nil
 
 	Deep      func() bool                // reports whether the pools with HealthOfLocation have enough healthy members; nil if there are no such pools
+	Stranded  func() bool                // reports whether no request can be served or relayed; may be nil
 	Unhealthy func() string              // lists the services with too few healthy backends, or returns "" if they are not checked separately; may be nil
 	Claims    func(r *http.Request) bool // reports whether an API handles a request for StatusPathShort; if nil, none does
 

@@ -41,6 +41,7 @@ type testNode struct {
 	*Monitor // nil while the node is stopped
 	quorum   Quorum
 	stored   []byte
+	around   Surroundings
 	legacy   bool // behaves like a release without holds in rows
 }
 
@@ -229,6 +230,7 @@ func (c *testCluster) run(d time.Duration) {
 
 func (c *testCluster) send(from int) {
 	node := c.nodes[from]
+	node.SetSurroundings(node.around)
 	row := node.Row()
 	c.receive(from, row)
 	if !node.legacy {

@@ -31,7 +31,8 @@ func (m *Monitor) prompt(id TargetID, ifDown bool) {
 func (m *Monitor) probesFast(w *watch) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return w.target.Check.FastInterval > 0 && !w.tracker.votesDown() && !m.self.isolated && !w.hidden && !w.doubted
+	return w.target.Check.FastInterval > 0 && !w.tracker.votesDown() && !m.self.isolated && !w.doubted &&
+		(!w.hidden || m.infers(w) && !m.around.Serving)
 }
 
 // confirm probes w. If that probe fails or is unusually slow, it starts another one every

@@ -12,14 +12,16 @@ import (
 // queryEvidence is how long a query shows that this node's network works.
 const queryEvidence = time.Minute
 
-// reachedFromInternet reports whether queries take the place of the references for a
-// failed probe of w that began at the given time. That applies only while a location is
-// silent, because the references may have been lost with it.
-func (m *Monitor) reachedFromInternet(w *watch, began time.Time) bool {
+// reachedFromInternet reports whether queries take the place of the references for a failed probe
+// of w. That applies only while a location is silent, because the references may have been lost with it.
+func (m *Monitor) reachedFromInternet(w *watch, a *attempt) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	last := m.opt.LastQueries().AnyPublic()
-	return m.around.Silent && !m.opt.RequireReference && last.After(w.tracker.failingSince(began)) && time.Since(last) < queryEvidence
+	since, last := w.tracker.failingSince(a.At), m.opt.LastQueries().AnyPublic()
+	if since.Before(a.At) { // a query during a later probe may follow the return of this node's network
+		last = a.queries.AnyPublic()
+	}
+	return m.around.Silent && !m.opt.RequireReference && last.After(since) && time.Since(last) < queryEvidence
 }
 
 // routeWithdrawn reports whether a missing route to w is a failure of the target rather

@@ -19,6 +19,8 @@ type Vote struct {
 	Abstains bool
 	Blind    bool // the node cannot probe the target
 	Reason   Reason
+	Answered bool // see Entry
+	Inferred bool
 	RowAge   time.Duration // since its row was written or renewed, on the receiver's monotonic clock
 	Age      time.Duration // since the underlying probe, including transit time
 	Since    time.Time     // of Health, on the receiver's clock
@@ -33,6 +35,8 @@ func (v Vote) current(fresh time.Duration) bool {
 type Elector struct {
 	Location routing.LocationName
 	Lost     bool      // a quorum has declared it down
+	Silent   bool      // it is lost, and its gateways do not respond at all
+	Held     bool      // it is lost, but one of its gateways passes its check again
 	Absent   bool      // it is out of contact, so the others decide without it
 	Blind    bool      // none of its nodes can probe the target
 	Returned time.Time // when it was last found up again after being lost; zero if it never was
@@ -44,6 +48,9 @@ type Electorate struct {
 	Own      routing.LocationName // the target's location if it is one of our gateways; else empty
 	Here     routing.LocationName // the location of the node that decides
 	Fresh    time.Duration        // age below which a vote counts: FreshFor(interval)
+
+	// DoubtsOwnNetwork is set while this node cannot tell whether its public network works.
+	DoubtsOwnNetwork bool
 
 	// CutOffUntil is when this node last returned from a loss of its own network.
 	CutOffUntil time.Time

@@ -17,15 +17,27 @@ type panel struct {
 
 func (q *Quorum) newPanel(locations []routing.LocationName, subjects []Subject, absent func(routing.LocationName) bool) panel {
 	lost := q.lostLocations(subjects)
+	silent := q.everyGateway(subjects, func(s *Subject) bool { return !q.history[s.Target].responds })
+	failing := q.everyGateway(subjects, func(s *Subject) bool { return !q.history[s.Target].held })
 	e := Electorate{Electors: make([]Elector, 0, len(locations)), Here: q.Here, CutOffUntil: q.cutOffUntil}
 	for _, l := range locations {
-		e.Electors = append(e.Electors, Elector{Location: l, Lost: lost[l], Absent: absent(l), Returned: q.returned[l]})
+		e.Electors = append(e.Electors, Elector{
+			Location: l, Lost: lost[l], Silent: lost[l] && silent[l], Held: lost[l] && !failing[l],
+			Absent: absent(l), Returned: q.returned[l],
+		})
 	}
 	observers := slices.SortedFunc(maps.Values(q.rows), func(a, b received) int {
 		return cmp.Or(cmp.Compare(a.row.Location, b.row.Location), cmp.Compare(a.row.Observer, b.row.Observer))
 	})
 	observers = slices.DeleteFunc(observers, func(h received) bool { return absent(h.row.Location) })
 	e.spans = spansOf(observers)
+	for i := range observers {
+		if row := &observers[i].row; row.Location == q.Here && slices.ContainsFunc(row.Entries, func(e Entry) bool { return e.Doubted }) {
+			if e.DoubtsOwnNetwork = true; lost[q.Here] { // the others have confirmed the doubt
+				*row = row.withoutDoubted()
+			}
+		}
+	}
 	return panel{e, observers}
 }
 

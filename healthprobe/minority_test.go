@@ -113,7 +113,7 @@ func TestEvidenceForAMinority(t *testing.T) {
 				for i := range c.nodes {
 					c.crash(i)
 					c.start(i)
-					c.nodes[i].SetSurroundings(Surroundings{Silent: true})
+					c.nodes[i].around.Silent = true
 				}
 				c.run(c.detection())
 				c.mu.Lock()

@@ -50,6 +50,7 @@ type Monitor struct {
 
 	around            Surroundings
 	paths             [2]publicPath // by family
+	recent            []sample      // the oldest is about arrivalDelay old
 	neighborsPrompted time.Time
 	referencesSilent  bool      // see CheckReferences
 	cutOffUntil       time.Time // see Electorate.CutOffUntil
@@ -270,7 +271,11 @@ type watch struct {
 
 	hidden       bool // it may be in this location, and cannot be probed from here
 	contradicted bool // other locations reach it, although this node never has
+	refuted      bool // other locations get a response that fails the check, which this node cannot see
+	reprobing    bool // evidence against the doubt has started a probe
 	doubted      bool // its silence may be a fault of this location
+
+	silentSince time.Time // start of the first probe since its last response; zero if the last probe got one
 
 	counted census // what it adds to Monitor.census
 

@@ -78,6 +78,9 @@ type targetHistory struct {
 	provisional bool
 
 	notChecked      bool
+	responds        bool // see Electorate.respondsTo
+	held            bool // it passes its check, but is still held down
+	refuted         bool // it responds to other locations, and none of them votes up
 	reachedByAny    bool // some elector votes up
 	reachedByOthers bool // a location other than its own votes up, and none votes down
 }
@@ -185,8 +188,6 @@ func (q *Quorum) Decide(now time.Time, locations []routing.LocationName, subject
 		}
 		t.update(now, before, &decision, p.minority())
 		t.steady, t.notChecked = e.steadySince(votes), decision.NotChecked != ""
-		t.reachedByAny = decision.Up > 0
-		t.reachedByOthers = t.reachedByAny && decision.Down == 0 && !slices.Contains(e.deciding(), s.Own)
 		switch decision.Health {
 		case routing.Unchecked:
 			decision.Failing = onlyFailures(e, votes)
@@ -196,6 +197,7 @@ func (q *Quorum) Decide(now time.Time, locations []routing.LocationName, subject
 			decision.Resort = s.resort(&decision, votes)
 		case routing.Failing:
 		}
+		t.noteVotes(e, &decision, votes)
 		held[s.Target], history[s.Target] = decision.Health, t
 		return decision
 	}
@@ -222,6 +224,16 @@ func (t *targetHistory) update(now time.Time, before routing.Health, d *Decision
 	case !minority && (d.Cause == CauseHeld || d.Cause == CauseMajority && d.Down > 1):
 		t.provisional = false
 	}
+}
+
+// noteVotes records what the votes say besides the status.
+func (t *targetHistory) noteVotes(e Electorate, d *Decision, votes []Vote) {
+	others := !slices.Contains(e.deciding(), e.Own)
+	t.reachedByAny, t.responds, t.held = d.Up > 0, e.respondsTo(votes), d.Resort == routing.Held
+	t.reachedByOthers = others && d.Up > 0 && d.Down == 0
+	t.refuted = others && d.Up == 0 && slices.ContainsFunc(votes, func(v Vote) bool {
+		return v.Location != e.Own && v.Health == routing.Down && v.current(e.Fresh) && v.Reason.impaired()
+	})
 }
 
 // begin is the first verdict on a subject: the one in other nodes' rows, else
@@ -252,7 +264,7 @@ func votesOn(votes []Vote, now time.Time, observers []received, s Subject, chang
 			if e.Age >= 0 {
 				b.Age = e.AgeAt(h.row.Renewed, s.Interval) + b.RowAge
 			}
-			b.Reason, b.Blind = e.Reason, e.Reason.blind()
+			b.Reason, b.Blind, b.Answered, b.Inferred = e.Reason, e.Reason.blind(), e.Answered, e.Inferred
 			if b.RowAge < fresh {
 				balance += weigh(e.Held)
 			}

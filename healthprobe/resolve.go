@@ -51,11 +51,28 @@ func (e Electorate) checkDown(previous routing.Health, d *Decision, votes []Vote
 // lastLocation reports whether the target is a working gateway in this node's location,
 // and all other electors are down. A location that can send but not receive votes
 // everything down, and with all gateways down, DNS would return that location again.
+//
+// Their votes stand if they got a response, if they are only held down, or if this location may have
+// lost its public side. If it cannot probe its own gateway, it overrules only locations that do not
+// respond either.
 func (e Electorate) lastLocation(votes []Vote) bool {
-	if e.Own == "" || e.Own != e.Here || !e.reachesItself(votes) && !e.elector(e.Own).Blind {
+	if e.Own == "" || e.Own != e.Here || e.DoubtsOwnNetwork || e.respondsTo(votes) {
 		return false
 	}
-	return !slices.ContainsFunc(e.Electors, func(s Elector) bool { return s.Location != e.Here && !s.Lost && !s.Absent })
+	unprobed := slices.ContainsFunc(e.narrow(e.Own, votes), func(v Vote) bool { return v.Location == e.Own && v.Inferred })
+	if !e.reachesItself(votes) && !e.elector(e.Own).Blind {
+		return false
+	}
+	return !slices.ContainsFunc(e.Electors, func(s Elector) bool {
+		return s.Location != e.Here && !s.Absent && (!s.Lost || s.Held || unprobed && !s.Silent)
+	})
+}
+
+// respondsTo reports whether an elector votes down although it gets a response from the target.
+func (e Electorate) respondsTo(votes []Vote) bool {
+	return slices.ContainsFunc(votes, func(v Vote) bool {
+		return v.Answered && v.Health == routing.Down && v.current(e.Fresh) && slices.Contains(e.deciding(), v.Location)
+	})
 }
 
 // accusersLost reports whether all electors that vote down are down themselves.

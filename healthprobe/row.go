@@ -40,7 +40,11 @@ type Entry struct {
 	Answered bool          // the reason came from the target itself: a vote that needs no anchor
 	First    time.Time     // first failed probe of the current outage; zero if not down
 	Age      time.Duration // since the last conclusive probe; negative if there has been none
-	Overdue  bool          // a newer probe should have finished by now; not encoded
+	Inferred bool          // the observer cannot probe the target, and votes by what it knows; not encoded
+	// Doubted means that the observer may have lost its public side. Other nodes receive the entry
+	// as ReasonOwnNetwork, without a vote.
+	Doubted bool
+	Overdue bool // a newer probe should have finished by now; not encoded
 }
 
 // maxReason is the most bytes of a Reason in a received row.
@@ -140,6 +144,7 @@ func TargetHash(id TargetID) uint64 {
 // part is a row with other targets; its Observer is PartOf(r.Observer, i).
 // Observer, Boot and N are not encoded: the record has them.
 func (r Row) Encode(limit int) [][]byte {
+	r = r.withoutDoubted()
 	head, reasons := r.encodeHead()
 	var parts [][]byte
 	part := slices.Clone(head)
@@ -152,6 +157,20 @@ func (r Row) Encode(limit int) [][]byte {
 		part = append(part, entry...)
 	}
 	return append(parts, part)
+}
+
+// withoutDoubted returns r without the votes that only its own node may count.
+func (r Row) withoutDoubted() Row {
+	if !slices.ContainsFunc(r.Entries, func(e Entry) bool { return e.Doubted }) {
+		return r
+	}
+	r.Entries = slices.Clone(r.Entries)
+	for i, e := range r.Entries {
+		if e.Doubted {
+			r.Entries[i] = Entry{Target: e.Target, Extended: e.Extended, Reason: ReasonOwnNetwork, Age: -1}
+		}
+	}
+	return r
 }
 
 // PartOf names the i-th part of an observer's row.

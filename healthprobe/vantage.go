@@ -18,7 +18,8 @@ import (
 //     this location that has never responded is left to the other locations.
 //   - A location can lose one address family, or only its public side, and stay in the cluster. It
 //     then sees all others as down, just as they see it. A node therefore votes on silence only if
-//     something shows that its own path has worked since the silence began.
+//     something shows that its own path has worked since the silence began. Without that, only its
+//     own name server may follow the vote, and only if resolvers cannot reach it over the other family.
 
 // Surroundings is what a node of a cluster knows besides its probes.
 type Surroundings struct {
@@ -30,11 +31,52 @@ type Surroundings struct {
 	Peered map[routing.LocationName]bool
 }
 
-// SetSurroundings replaces the Surroundings. The caller must not modify s.Peered afterwards.
+// SetSurroundings replaces the Surroundings. It must be called about once a second. The caller must
+// not modify s.Peered afterwards.
 func (m *Monitor) SetSurroundings(s Surroundings) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	if s.Serving != m.around.Serving {
+		for _, w := range m.sorted {
+			if m.infers(w) {
+				w.probeAgain()
+			}
+		}
+	}
 	m.around = s
+	m.recent = append(m.recent, sample{time.Now(), m.opt.LastQueries(), m.opt.LastConnections()})
+	for len(m.recent) > 1 && time.Since(m.recent[1].at) >= arrivalDelay {
+		m.recent = m.recent[1:]
+	}
+}
+
+// arrivalDelay is how long it takes until arriving traffic counts as evidence. When a location's
+// network returns, the probes that were sent before must not count as failures of their targets.
+const arrivalDelay = 2 * time.Second
+
+// sample holds the arrivals up to some time.
+type sample struct {
+	at                   time.Time
+	queries, connections arrivals.Times
+}
+
+// arrived returns the arrivals that count as evidence. The lock is held.
+func (m *Monitor) arrived() sample {
+	if len(m.recent) == 0 {
+		return sample{}
+	}
+	return m.recent[0]
+}
+
+// infers reports whether w is this node's own gateway, and cannot be probed. The lock is held.
+func (m *Monitor) infers(w *watch) bool { return w.hidden && w.target.Node == m.opt.Node }
+
+// knownFailure returns the result for this node's own gateway if no probe is needed to know that it fails.
+func (m *Monitor) knownFailure(w *watch) (r Result, fails bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	r = Result{At: time.Now(), Addr: w.target.Addr, Reason: ReasonStatus, Answered: true, Detail: "this node's gateway cannot serve requests"}
+	return r, m.infers(w) && !m.around.Serving
 }
 
 // publicPath is the evidence about this location's public network in one address family.
@@ -52,7 +94,7 @@ func familyOf(a netip.Addr) routing.Family { return routing.Client{Addr: a.Unmap
 
 // lastWorked returns when the public path was last seen to work. The lock is held.
 func (m *Monitor) lastWorked(f routing.Family) time.Time {
-	return arrivals.Latest(m.paths[f].worked, m.opt.LastQueries().Public[f], m.opt.LastConnections().Public[f])
+	return arrivals.Latest(m.paths[f].worked, m.arrived().queries.Public[f], m.arrived().connections.Public[f])
 }
 
 // interpret changes a result that this node's position explains.
@@ -77,6 +119,7 @@ func (m *Monitor) interpret(ctx context.Context, w *watch, a *attempt) {
 		path.worked = time.Now()
 	}
 	if m.lastWorked(f).After(since) {
+		w.doubted = false
 		return
 	}
 	if m.lastWorked(f).After(path.doubtedSince) || path.silent == nil {
@@ -86,7 +129,11 @@ func (m *Monitor) interpret(ctx context.Context, w *watch, a *attempt) {
 	if w.reached {
 		path.silent[w.target.Location] = true
 	}
-	w.observed, w.doubted = time.Time{}, true
+	if !m.lastWorked(1 - f).After(since) {
+		// If this location's public side is lost, no resolver sees the answers of its name server.
+		return
+	}
+	w.observed = time.Time{}
 	a.Detail = fmt.Sprintf("%s, but nothing shows that this location's own public %s network works", a.Reason, f)
 	a.Reason = ReasonOwnNetwork
 }
@@ -96,19 +143,19 @@ func (m *Monitor) interpret(ctx context.Context, w *watch, a *attempt) {
 func (m *Monitor) doubts(w *watch, r *Result) (since time.Time, doubtful bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	w.doubted = false
+	defer func() { w.doubted, w.reprobing = doubtful, false }()
 	if !arrivals.IsPublic(r.Addr) {
 		return since, false
 	}
 	f := familyOf(r.Addr)
-	if r.Answered || r.OK() {
-		m.paths[f].worked = time.Now()
+	if w.silentSince = cmp.Or(w.silentSince, r.At); r.Answered || r.OK() {
+		m.paths[f].worked, w.silentSince = time.Now(), time.Time{}
 	}
 	// Without a target of its own on this path, a location that is wrong sees all alike.
 	if !r.unanswered() || r.Reason == ReasonDrill || !m.around.Peers || !m.paths[f].used {
 		return since, false
 	}
-	since = w.tracker.failingSince(r.At)
+	since = w.silentSince
 	if m.lastWorked(f).After(since) {
 		return since, false
 	}
@@ -155,7 +202,7 @@ func (m *Monitor) interpretOwn(w *watch, a *attempt) {
 		a.Reason, a.Answered = ReasonUnreachable, true
 		a.Detail, a.inferred = fmt.Sprintf("this location has lost its public %s network", f), true
 	case !w.hidden:
-	case w.target.Node == m.opt.Node && m.around.Serving:
+	case m.infers(w) && m.around.Serving && !w.refuted:
 		a.Detail = fmt.Sprintf("this node's gateway is serving, although its address cannot be probed from here (%s)", a.Reason)
 		a.Reason, a.Answered, a.inferred = ReasonOK, true, true
 	default:
@@ -198,17 +245,18 @@ func (m *Monitor) hasLost(f routing.Family) bool {
 
 // followOthers learns from the votes of other locations. The lock is held.
 func (m *Monitor) followOthers(w *watch, h targetHistory, now time.Time) {
-	if w.doubted && m.lastWorked(familyOf(w.trouble.Addr)).After(w.tracker.failingSince(now)) {
-		w.doubted = false
+	addr := cmp.Or(w.trouble.Addr, w.last.Addr)
+	if w.doubted && !w.reprobing && m.lastWorked(familyOf(addr)).After(w.silentSince) {
+		w.reprobing = true
 		w.probeAgain()
 	}
 	// A vote is as old as the time that it takes to change.
 	voted := now.Add(-w.target.Check.detection() - rowGrace)
-	addr := cmp.Or(w.trouble.Addr, w.last.Addr)
 	if w.target.Location == m.opt.Location && h.reachedByOthers && arrivals.IsPublic(addr) {
 		path := &m.paths[familyOf(addr)]
 		path.worked = arrivals.Latest(path.worked, voted)
 	}
+	w.refuted = h.refuted || w.refuted && !h.reachedByOthers
 	if h.reachedByAny && !w.reached && w.tracker.votesDown() && w.tracker.failingSince(now).Before(voted) {
 		w.contradicted = true
 	}

@@ -48,10 +48,10 @@ func TestVantage(t *testing.T) {
 	for name, tt := range map[string]struct {
 		targets, silentFirst, silent, reference string
 		around                                  Surroundings
-		traffic6                                bool
+		traffic6, otherNode                     bool
 		want                                    string
 	}{
-		"no hairpin":           {targets: "us4 eu4", silentFirst: "us4", silent: "us4 eu4", want: "eu4=down us4=no_hairpin"},
+		"no hairpin":           {targets: "us4 eu4", silentFirst: "us4", silent: "us4 eu4", otherNode: true, want: "eu4=down us4=no_hairpin"},
 		"own gateway serves":   {targets: "us4 eu4", silentFirst: "us4", silent: "us4", around: Surroundings{Serving: true}},
 		"own address is lost":  {targets: "us4 eu4", silent: "us4", around: Surroundings{Serving: true}, want: "us4=down"},
 		"whole region is lost": {targets: "us4 us6 eu4 eu6", silent: "eu4 eu6", want: "eu4=down eu6=down"},
@@ -74,20 +74,28 @@ func TestVantage(t *testing.T) {
 				network := &silentTargets{}
 				network.names.Store(tt.silentFirst)
 				o := Options{Node: "us", Location: "us", Prober: network, ReferenceProber: network, References: strings.Fields(tt.reference)}
+				if tt.otherNode {
+					o.Node = "us-2"
+				}
 				if tt.traffic6 {
 					o.LastConnections = func() arrivals.Times { return arrivals.Times{Public: [2]time.Time{routing.IPv6: time.Now()}} }
 				}
 				m := startDualStack(t, o, tt.targets)
 				tt.around.Peers = true
-				m.SetSurroundings(tt.around)
-				<-time.After(time.Minute)
+				pass := func() {
+					for range 60 {
+						m.SetSurroundings(tt.around)
+						<-time.After(time.Second)
+					}
+				}
+				pass()
 				network.names.Store(tt.silent)
-				<-time.After(time.Minute)
+				pass()
 				if got := votesOtherThanUp(m.Row()); got != tt.want {
 					t.Errorf("got %q, want %q", got, tt.want)
 				}
 				network.names.Store(tt.silentFirst)
-				<-time.After(time.Minute)
+				pass()
 				if got := votesOtherThanUp(m.Row()); strings.Contains(got, "down") || strings.Contains(got, "own_network") {
 					t.Errorf("got %q after the repair", got)
 				}
@@ -117,7 +125,7 @@ func startDualStack(t *testing.T, o Options, names string) *Monitor {
 
 func votesOtherThanUp(r Row) string {
 	var out []string
-	for _, e := range r.Entries {
+	for _, e := range r.withoutDoubted().Entries {
 		if e.Reason.blind() {
 			out = append(out, string(e.Target)+"="+string(e.Reason))
 		} else if e.Health != routing.Up {

@@ -17,6 +17,7 @@ type Verdict struct {
 	First    time.Time // first failed probe of the current outage; zero if not down
 	Waiting  string    // what a target that is down but answers waits for: rise, hold_down, release
 	Holding  bool      // the target is down here, but responds again
+	Doubted  bool      // the target is silent, but this location may be at fault
 	Level    int       // of hold-down
 	Last     Result    // the last conclusive probe; reason unchecked before
 	Trouble  Result    // the last probe, if inconclusive (Reason.Unknown); else zero
@@ -35,6 +36,7 @@ func (m *Monitor) Verdicts() []Verdict {
 		t := &w.tracker
 		all = append(all, Verdict{
 			Target: w.target.ID, Health: t.health, Since: t.since, Reason: t.reason, First: t.down,
+			Doubted: w.doubted,
 			Waiting: t.Waiting(), Holding: t.holding, Level: t.level, Last: w.last, Trouble: w.trouble, Observed: w.observed,
 			HeldUntil: t.heldUntil(), Addresses: w.addressVerdicts(),
 		})
@@ -59,7 +61,7 @@ func (m *Monitor) row(now time.Time) Row {
 	}
 	for _, w := range m.sorted {
 		e := w.tracker.entry(w.observed, now, w.target.Check.Interval)
-		e.Extended = w.target.Extended()
+		e.Extended, e.Inferred, e.Doubted = w.target.Extended(), w.hidden, w.doubted
 		if w.trouble.Reason.blind() && (e.Age < 0 || e.Age >= FreshFor(w.target.Check.Interval)) {
 			e.Reason = w.trouble.Reason
 		}

@@ -52,6 +52,9 @@ type attempt struct {
 func (m *Monitor) attempt(ctx context.Context, w *watch) attempt {
 	defer func() { <-m.slots }()
 	a := attempt{epoch: m.currentEpoch(), queries: m.opt.LastQueries()}
+	if a.Result, a.inferred = m.knownFailure(w); a.inferred {
+		return a
+	}
 	a.Result = m.endDisputedOutage(w, m.probe(ctx, w.target))
 	if a.Reason == ReasonNoRoute && m.routeWithdrawn(w) {
 		a.Reason = ReasonUnreachable
@@ -110,7 +113,7 @@ func (m *Monitor) judge(ctx context.Context, w *watch, a attempt) {
 	}
 	anchor := AnchorUnchecked
 	switch {
-	case !m.references.configured(), doubtful && m.reachedFromInternet(w, a.At):
+	case !m.references.configured(), doubtful && m.reachedFromInternet(w, &a):
 		anchor = AnchorNone
 	case doubtful:
 		anchor = m.references.check(ctx, since)

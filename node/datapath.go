@@ -140,14 +140,14 @@ func (n *Node) lastQueries() arrivals.Times {
 // lastConnections is like lastQueries, for the gateway.
 func (n *Node) lastConnections() arrivals.Times {
 	if g := n.edge.Gateway(); g != nil {
-		return g.LastConnections()
+		return g.Arrivals().Last()
 	}
 	return arrivals.Times{}
 }
 
-// gatewayServes reports whether this node has a gateway that neither stands aside nor is stopping.
+// gatewayServes reports whether this node has a gateway that would pass its own probe.
 func (n *Node) gatewayServes() bool {
-	return n.edge.Gateway() != nil && n.readiness.State().Gateway.Text == "" && !n.self.Leaving()
+	return n.edge.Gateway() != nil && n.readiness.State().Gateway.Text == "" && !n.self.Leaving() && !n.edge.Stranded()
 }
 
 func (n *assembly) newFailover() error {

@@ -57,6 +57,11 @@ func (b *Backends) Probed(results map[string]Probe) {
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	for _, e := range b.current.Load().endpoints {
+		if result, ok := lower[strings.ToLower(e.name)]; ok && !result.Failing && e.probes.failing.Load() {
+			e.circuit.unresponsive.Store(nil) // it has recovered, but may get no request that shows it
+		}
+	}
 	for name, p := range b.shared.probes {
 		result, ok := lower[name]
 		p.probed.Store(ok)

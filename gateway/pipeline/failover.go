@@ -143,3 +143,21 @@ func (x *exchange) relayLargeBody() bool {
 	}
 	return x.rec.Relayer.Relay(record.Failover{CanServe: d.canServe(x.rec.Restriction, nil)})
 }
+
+// ServesNothing reports whether every request needs a backend that is unusable.
+func (p *Pipeline) ServesNothing(now time.Time) bool {
+	g := p.live.Load()
+	if g == nil || len(g.table.apis) == 0 && g.unclaimed == nil {
+		return false
+	}
+	mayWork := func(d demand) bool { return d.at("").mayWork(func(t *backend.Target) bool { return t.Usable(now) }) }
+	if g.unclaimed != nil && mayWork(demand{g: g}) {
+		return false
+	}
+	return !slices.ContainsFunc(g.table.apis, func(a *api) bool {
+		if a.keys != nil || len(a.operations) == 0 { // the policies of a product can choose any backend
+			return a.keys != nil || mayWork(demand{g, a, nil, a.program})
+		}
+		return slices.ContainsFunc(a.operations, func(op *operation) bool { return mayWork(demand{g, a, op, op.program}) })
+	})
+}

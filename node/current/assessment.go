@@ -6,6 +6,7 @@ import (
 
 	"meridian/cluster/intent"
 	"meridian/configs"
+	"meridian/healthprobe"
 	"meridian/internal/drill"
 	"meridian/routing"
 )
@@ -337,4 +338,13 @@ func (l *Live) HasWorkingAlternative(location routing.LocationName) bool {
 		a := l.Assess(r.Name)
 		return r.Name != location && a.Steady() && a.Health == routing.Up
 	})
+}
+
+// FailsOpenTo reports whether a location gets clients although it is down, because it still responds
+// and no other location works.
+func (l *Live) FailsOpenTo(location routing.LocationName) bool {
+	responds := slices.ContainsFunc(l.Index.byLocation[location], func(id healthprobe.TargetID) bool {
+		return l.healthDetail(id).Resort != routing.Unresponsive
+	})
+	return responds && l.Assess(location).LastResort() && len(l.Service.Regions) > 1 && !l.HasWorkingAlternative(location)
 }

@@ -50,6 +50,9 @@ func (l *Live) Obstacles(location routing.LocationName, decisions []healthprobe.
 		chosen := after.Snapshot.Chosen(id)
 		if i := slices.IndexFunc(chosen, func(e routing.EndpointID) bool { return l.Index.near[e] == location }); i >= 0 {
 			obstacle, target := after.obstacleAt(chosen[i])
+			if !l.usableOutside(id, location) {
+				obstacle, target = NoAlternative, ""
+			}
 			out[obstacle] = Stuck{
 				Profiles: append(out[obstacle].Profiles, string(l.Service.Plan.Profiles[id].Name)),
 				Target:   target, Reason: f.Statuses[target].NotChecked,
@@ -57,6 +60,16 @@ func (l *Live) Obstacles(location routing.LocationName, decisions []healthprobe.
 		}
 	}
 	return out
+}
+
+// usableOutside reports whether a profile has an endpoint outside a location that is neither disabled nor down.
+func (l *Live) usableOutside(profile routing.ProfileID, location routing.LocationName) bool {
+	for id, e := range l.Endpoints(l.Tree(profile)...) {
+		if e.Target.Kind != routing.TargetProfile && l.Index.near[id] != location && l.AssessEndpoint(id).Usable() {
+			return true
+		}
+	}
+	return false
 }
 
 // spans reports whether a profile has endpoints both in a location and elsewhere.

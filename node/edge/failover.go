@@ -73,3 +73,10 @@ func (ed *Edge) checkSilence() {
 	ed.gateway.DisconnectDeadPeers(ed.opts.Router.PeerDown)
 	ed.opts.APIs.ProbeSuspects()
 }
+
+// Stranded reports whether this gateway can neither serve nor relay any request, because it has no
+// usable backend and has lost contact with all other gateways. Only DNS can help its clients then.
+func (ed *Edge) Stranded() bool {
+	l := ed.opts.Live()
+	return l != nil && len(l.Service.Listeners) == 0 && ed.opts.Router.CutOff(l) && ed.apis.ServesNothing(time.Now())
+}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"net/netip"
 	"os"
 	"slices"
 
@@ -40,7 +41,7 @@ func (ed *Edge) OpenGateway(g GatewayOptions) (err error) {
 		Local: ed.apis, Unpin: ed.apis.Unpin, Deep: ed.apis.Healthy, Unhealthy: ed.apis.UnhealthyServices, Claims: ed.apis.Claims, Router: ed.opts.Router, Peers: ed.opts.Router,
 		Alternatives: ed.requestAlternatives, Streams: ed.relayedStreamHandler, Starting: ed.opts.APIs.ListingServices, Balanced: ed.opts.Router.Balanced, Samples: g.Samples, Beacon: g.Beacon,
 		Node: ed.opts.Node, Location: string(ed.opts.Location), NotReady: ed.opts.Router.NotReady, Restrict: ed.opts.Router.Restrict,
-		Relayed: ed.apis.Invalidate, HasAPI: ed.apis.HasAPI,
+		Relayed: ed.apis.Invalidate, HasAPI: ed.apis.HasAPI, Stranded: ed.Stranded,
 		Limits: c.Limits, Trusted: c.TrustedProxies, Redirect: c.Redirect, ProfileOf: ed.countedProfile, GateOf: g.GateOf,
 		Logger: ed.opts.Logger.With("component", "gateway"), Registerer: ed.opts.Registerer, Issued: g.Issued, MutualTLS: ed.mutualTLS,
 	}
@@ -151,6 +152,11 @@ func (ed *Edge) FollowLocation(l *current.Live) {
 	if s.Off {
 		s.Since = l.OffSince(here)
 	}
+	var own []netip.Addr
+	for _, g := range l.Index.Gateways[here] {
+		own = append(append(own, g.Addr), l.Addresses[g.Host].Addrs...)
+	}
+	ed.gateway.Arrivals().SetOwn(own)
 	down := ed.opts.Router.Follow(l)
 	ed.followAnswers(l, s.Off || down)
 	ed.gateway.Apply(s)

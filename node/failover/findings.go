@@ -63,6 +63,21 @@ func describe(o current.Obstacle, s current.Stuck) finding {
 	return f
 }
 
+// uncheckedTargets notes the targets in a location whose own failure nobody would notice.
+func (e *evidence) uncheckedTargets(location routing.LocationName) []finding {
+	var targets []string
+	for i := range e.subjects {
+		if s := &e.subjects[i]; s.Near == location && e.live.Statuses[s.Target].NotChecked != "" {
+			targets = append(targets, string(s.Target))
+		}
+	}
+	if len(targets) == 0 {
+		return nil
+	}
+	return []finding{{cause: "unchecked_targets", text: fmt.Sprintf(
+		"if only %s failed, clients would stay, because no location can probe that", problems.Abbreviate(targets))}}
+}
+
 // ambiguousFamilies notes that two locations that cannot reach each other over one address family
 // need more evidence to tell which of them has lost it.
 func (e *evidence) ambiguousFamilies(location routing.LocationName) (out []finding) {
@@ -78,7 +93,7 @@ func (e *evidence) ambiguousFamilies(location routing.LocationName) (out []findi
 	for _, f := range []routing.Family{routing.IPv4, routing.IPv6} {
 		if probed == [2]bool{true, true} && e.lacksReference(f) {
 			out = append(out, finding{cause: f.String(), text: fmt.Sprintf(
-				"if only its %s network failed, clients would move only once the other location receives %[1]s traffic, "+
+				"if only its %s network failed, some clients could stay, "+
 					"because two locations cannot tell which of them has lost it. Add a public %[1]s address to probe.references", f)})
 		}
 	}

@@ -119,8 +119,14 @@ func (e *evidence) evaluate(location routing.LocationName) (out []finding) {
 	for _, obstacle := range slices.Backward(slices.Sorted(maps.Keys(obstacles))) {
 		out = append(out, describe(obstacle, obstacles[obstacle]))
 	}
+	if len(obstacles) == 0 && e.live.FailsOpenTo(location) {
+		out = append(out, finding{cause: "all_down", text: "all locations fail their health checks, so clients would leave only a silent one"})
+	}
 	if onlyNameServers && survivors {
 		out = append(out, finding{cause: "name_servers", text: "no name server would be left. Run one in another location"})
+	}
+	if _, reported := obstacles[current.NotChecked]; !reported {
+		out = append(out, e.uncheckedTargets(location)...)
 	}
 	return append(out, e.ambiguousFamilies(location)...)
 }

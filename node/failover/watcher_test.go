@@ -105,7 +105,7 @@ func TestObstacles(t *testing.T) {
 		blocks bool
 	}{
 		"healthy":            {},
-		"nodes without IPv6": {twoRegions: twoRegions{change: noRoute("", "::")}},
+		"nodes without IPv6": {twoRegions{change: noRoute("", "::2")}, "info: if only @westeurope/eu/2001:db8::2 failed", false},
 		"only it can probe itself": {
 			twoRegions{change: noRoute("westus2", "@westeurope")}, "warning: no other location can probe @westeurope/eu/", true,
 		},

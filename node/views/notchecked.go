@@ -8,7 +8,6 @@ import (
 	"meridian/admin/api"
 	"meridian/healthprobe"
 	"meridian/node/support/problems"
-	"meridian/routing"
 )
 
 // notChecked notes the targets that no location can probe, grouped by reason.
@@ -35,7 +34,7 @@ func (l liveView) vantageProblems(verdicts []healthprobe.Verdict) (out []api.Pro
 	var silent, unplaced []string
 	for i := range verdicts {
 		switch v := &verdicts[i]; {
-		case v.Trouble.Reason == healthprobe.ReasonOwnNetwork && l.Health(v.Target) != routing.Down:
+		case v.Doubted:
 			silent = append(silent, string(v.Target))
 		case v.Trouble.Reason == healthprobe.ReasonNeverReached:
 			unplaced = append(unplaced, string(v.Target))
@@ -43,8 +42,8 @@ func (l liveView) vantageProblems(verdicts []healthprobe.Verdict) (out []api.Pro
 	}
 	add := problems.Collect(&out)
 	if len(silent) > 0 {
-		add("warning", "own_network_doubtful", "prober", "this node cannot reach %s, and does not vote, because its own public network "+
-			"may be at fault. For details, run: meridian health --matrix", problems.Abbreviate(silent))
+		add("warning", "own_network_doubtful", "prober", "this node cannot reach %s, but its own public network may be at fault, "+
+			"so the other nodes ignore its vote. For details, run: meridian health --matrix", problems.Abbreviate(silent))
 	}
 	if len(unplaced) > 0 {
 		add("warning", "target_never_reached", "prober", "this node has never reached %s, although other locations do, so it does not vote. "+

@@ -2,6 +2,7 @@ package arrivals
 
 import (
 	"net/netip"
+	"slices"
 	"sync/atomic"
 	"time"
 )
@@ -32,6 +33,15 @@ func Latest(times ...time.Time) (latest time.Time) {
 type Log struct {
 	remote stamp
 	public [2]stamp
+	own    atomic.Pointer[[]netip.Addr]
+}
+
+// SetOwn sets the public addresses of this location. Traffic from them has not crossed the internet.
+func (l *Log) SetOwn(addrs []netip.Addr) { l.own.Store(&addrs) }
+
+func (l *Log) isOwn(a netip.Addr) bool {
+	own := l.own.Load()
+	return own != nil && slices.Contains(*own, a.Unmap())
 }
 
 // stamp is a time that many goroutines read and few write.
@@ -61,7 +71,7 @@ func (l *Log) Note(from netip.Addr, now time.Time) {
 	if !from.Unmap().Is4() {
 		public = &l.public[1]
 	}
-	if public.isOutdated(now) && IsPublic(from) {
+	if public.isOutdated(now) && IsPublic(from) && !l.isOwn(from) {
 		public.at.Store(new(now))
 	}
 }

@@ -115,7 +115,12 @@ func (j *judge) noHarm(c Client) {
 	if slices.ContainsFunc(j.Homes(c), func(home int) bool { return j.Has(home, Flapping) }) {
 		return
 	}
-	if failed := failures(during); len(failed) > 0 {
+	// A name server that was alone trusts itself until its probes get through again. The location that
+	// it returned meanwhile worked, and the clients keep that answer when it fails once more.
+	failed := filter(failures(during), func(s Sample) bool {
+		return s.Location == Nowhere || !j.Has(s.Location, Flapping) || s.At >= j.record.Failover
+	})
+	if len(failed) > 0 {
 		j.report(NoHarm, "%v failed although their own location works: %s", c, describe(failed, during))
 	}
 }

@@ -6,11 +6,13 @@ import (
 	"time"
 
 	"meridian/cluster"
+	"meridian/cluster/intent"
 	"meridian/configs"
 	"meridian/gateway"
 	"meridian/gateway/disposition"
 	"meridian/gateway/record"
 	"meridian/node/current"
+	"meridian/node/members"
 	"meridian/routing"
 )
 
@@ -198,4 +200,15 @@ func (rt *Router) peerBackends() map[cluster.NodeID]map[string]bool {
 	}
 	rt.reported.Store(r)
 	return r.unusable
+}
+
+// CutOff reports whether other locations have gateways, but none of them is in contact.
+func (rt *Router) CutOff(l *current.Live) bool {
+	if !slices.ContainsFunc(l.Service.Gateways, func(g configs.Gateway) bool { return g.Registered && g.Location != rt.opts.Location }) {
+		return false
+	}
+	reports := rt.opts.Peers.Reports()
+	return !slices.ContainsFunc(rt.opts.Peers.Reachable(), func(r members.Registration) bool {
+		return r.Place != rt.opts.Location && r.Has(intent.RoleGateway) && time.Since(reports[r.ID].LastSeen) < members.ContactTime
+	})
 }
