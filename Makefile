@@ -16,8 +16,7 @@ ARCHS    ?= amd64 arm64
 DIST     ?= dist
 
 # With a number in SAMPLE, disaster, e2e-worlds and simulate run one fifth of their slow cases, and
-# disaster shortens its times. Any five consecutive numbers cover all cases. It also
-# selects the 200 generated worlds that simulate runs.
+# disaster shortens its times. Any five consecutive numbers cover all cases.
 SAMPLE   ?=
 
 PROVIDER_SYSTEMS ?= linux darwin windows
@@ -132,15 +131,14 @@ race: need-race $(TOOLS)/gotestsum ## run the unit tests of concurrent code with
 
 # The seeds are run in blocks of 20. A block uses one core, so two run at a time.
 first_seeds = $$(seq $(if $(SAMPLE),$$((1 + $(SAMPLE) % 5 * 20)) 100,1 20) 200)
-first_world = $$((1 + $(or $(SAMPLE),0) % 25 * 200))
 run_worlds = (cd node && xargs -t -P 2 -I FIRST \
 	../bin/simulate/node.test -test.timeout=20m -test.run 'TestWorlds$$' -seed FIRST -seeds 20)
-simulate: need-go ## run both cluster simulations with 200 seeds, and 200 generated worlds
+simulate: need-go ## run both cluster simulations and the generated worlds with 200 seeds
 	mkdir -p bin/simulate
 	$(GO) test -c -vet=off -ldflags='-s -w' -o bin/simulate/ ./cluster ./node
 	for package in cluster node; do printf '%s\n' $(first_seeds) | (cd $$package && xargs -t -P 2 -I FIRST \
 		../bin/simulate/$$package.test -test.timeout=20m -test.run 'TestSimulation$$' -seed FIRST -seeds 20); done
-	seq $(first_world) 20 $$(($(first_world) + 199)) | $(run_worlds)
+	printf '%s\n' $(first_seeds) | $(run_worlds)
 
 worlds: need-go ## run 5,000 generated worlds on fake time
 	mkdir -p bin/simulate

@@ -50,6 +50,9 @@ func TestPrecheck(t *testing.T) {
 			Text: "no Meridian gateway is running in west to count requests, so the hypothesis cannot be met; use --abort-unless with a URL or a metric instead",
 		}}},
 		{"no gateway, no hypothesis", func(in *PrecheckInput) { in.Locations[0].Nodes, in.Spec.Hypothesis = 0, Hypothesis{} }, nil},
+		{"failover is not ready", func(in *PrecheckInput) { in.Spec.Obstacle = "paused" }, []Finding{
+			{Severity: Warn, Rule: RuleFailover, Text: "the drill cannot pass, because failover is not ready: paused"},
+		}},
 		{"another drill", func(in *PrecheckInput) { in.Running = []ActiveDrill{{"d-2", "east"}, {in.Spec.ID, "west"}} }, []Finding{{Severity: Refuse, Rule: RuleOther, Text: "drill d-2 is already running in east"}}},
 		{"one remaining is ill", func(in *PrecheckInput) { in.Locations[1].Healthy = false }, []Finding{
 			{Severity: Refuse, Rule: RuleHealth, Text: "east is not healthy"},

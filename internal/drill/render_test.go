@@ -203,6 +203,7 @@ func TestClauseResults(t *testing.T) {
 		{"none", Drain, Hypothesis{}, nil, NoHypothesis, ""},
 		{"rate too high", Drain, Hypothesis{MaxErrorRate: ptr(.001)}, nil, NotMet, ""},
 		{"rate", Drain, Hypothesis{MaxErrorRate: ptr(.01)}, nil, Met, ""},
+		{"failover is not ready", Drain, Hypothesis{MaxErrorRate: ptr(.01)}, func(tl *Timeline) { tl.Spec.Obstacle = "paused" }, NotMet, ""},
 		{"errors", Loss, Hypothesis{MaxErrors: ptr(uint64(795))}, nil, NotMet, ""},
 		{"errors, just", Loss, Hypothesis{MaxErrors: ptr(uint64(796))}, nil, Met, ""},
 		{"shift", Drain, Hypothesis{MaxShiftSeconds: ptr(10.0)}, nil, NotMet, ""},
