@@ -90,6 +90,13 @@ type publicPath struct {
 	referenceSilent bool
 }
 
+// needsHairpin records a probe of a public address of this location. It reports whether the probe
+// may have failed only because the network cannot reach its own addresses.
+func (p *publicPath) needsHairpin(r *Result) bool {
+	p.used, p.hairpins = true, p.hairpins || r.OK()
+	return !p.hairpins && r.unanswered()
+}
+
 func familyOf(a netip.Addr) routing.Family { return routing.Client{Addr: a.Unmap()}.Family() }
 
 // lastWorked returns when the public path was last seen to work. The lock is held.
@@ -192,10 +199,7 @@ func (m *Monitor) interpretOwn(w *watch, a *attempt) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	f, public := familyOf(a.Addr), arrivals.IsPublic(a.Addr)
-	path := &m.paths[f]
-	path.used = path.used || public
-	path.hairpins = path.hairpins || public && a.OK()
-	needsHairpin := public && !path.hairpins && a.unanswered()
+	needsHairpin := public && m.paths[f].needsHairpin(&a.Result)
 	w.hidden = m.around.Peers && !w.reached && a.Reason.Failure() && a.Reason != ReasonDrill && (needsHairpin || w.contradicted)
 	switch {
 	case public && m.hasLost(f):

@@ -43,8 +43,8 @@ func TestOutageDrill(t *testing.T) {
 		c.awaitStatus(t, location, routing.Online)
 	}
 	id := c.failingDrill(t, "outage")
-	if l := eu.current.Load(); l.Assess("westus2").OutOfService() || !l.Assess("westus2").Lost() {
-		t.Errorf("got off %t, lost %t, want the location lost but not disabled", l.Assess("westus2").Withheld())
+	if a := eu.current.Load().Assess("westus2"); a.OutOfService() || !a.Lost() {
+		t.Errorf("got off %t, lost %t, want the location lost but not disabled", a.OutOfService(), a.Lost())
 	}
 	c.awaitStatus(t, "westus2", routing.Degraded)
 	checkDrillIsNamed(t, eu, id)

@@ -96,14 +96,7 @@ func (s *Snapshot) failoverOrder(n *profileNode, k *queryKey, from LocationID) (
 		// Replace the endpoint's answer with its index, so that the result of the routing method
 		// shows which endpoint was chosen.
 		c.endpoints[e].choice = Choice(e)
-		if k.steering && c.endpoints[e].tier == TierSteered {
-			c.endpoints[e].tier = TierAvailable
-		}
-		if tier := &c.endpoints[e].tier; tier.isDown() && k.anyHealth {
-			*tier = TierDrill
-		} else if tier.isDown() {
-			*tier = TierDegraded
-		}
+		c.endpoints[e].tier = k.failoverTier(c.endpoints[e].tier)
 	}
 	for c.topTier() > TierDegraded {
 		choice := n.algorithm.answer(&c, k, nil).choice
@@ -120,6 +113,19 @@ func (s *Snapshot) failoverOrder(n *profileNode, k *queryKey, from LocationID) (
 		c.endpoints[choice].tier = TierDegraded
 	}
 	return order, true
+}
+
+// failoverTier returns the tier at which failoverOrder ranks an endpoint.
+func (k *queryKey) failoverTier(t Tier) Tier {
+	switch {
+	case k.steering && t == TierSteered:
+		return TierAvailable
+	case t.isDown() && k.anyHealth:
+		return TierDrill
+	case t.isDown():
+		return TierDegraded
+	}
+	return t
 }
 
 // nestedProfile returns the profile that endpoint e refers to, or nil.

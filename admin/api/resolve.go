@@ -15,7 +15,7 @@ type ResolveRequest struct {
 	// address is not masked. The zero Prefix means that the query has no client subnet.
 	Client netip.Prefix
 	// Resolver is the source address of the query, used for routing if there is no client
-	// subnet. The zero Addr means loopback.
+	// subnet, or a private one that nothing maps. The zero Addr means loopback.
 	Resolver netip.Addr
 	// Type is the question's type: A, AAAA, HTTPS, ….
 	Type string

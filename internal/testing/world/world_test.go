@@ -57,7 +57,8 @@ func TestGroundTruth(t *testing.T) {
 		{"tie", World{Regions: 2, Network: DualStack, Faults: []Fault{{IPv6Lost, 0}}}, IPv6, false, true, false},
 		{"reference", World{Regions: 2, Network: DualStack, Faults: []Fault{{IPv4Lost, 0}}}, IPv4, false, true, true},
 		{
-			"no reference", World{Regions: 2, Network: DualStack, ResolverInside: true, Faults: []Fault{{IPv4Lost, 0}}},
+			"no reference",
+			World{Regions: 2, Network: DualStack, ResolverInside: true, Faults: []Fault{{IPv4Lost, 0}}},
 			IPv4, false, true, false,
 		},
 		{"mutual", World{Regions: 2, Faults: []Fault{{ServicePort, 0}, {ServicePort, 1}}}, IPv4, false, false, false},

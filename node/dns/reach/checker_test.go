@@ -81,7 +81,7 @@ func serve(serial uint32) net.Conn {
 		msg[2], msg[7] = 0x84, 1                                                             // an authoritative reply with one answer
 		msg = append(msg[:n], "\xc0\x0c\x00\x06\x00\x01\x00\x00\x00\x1e\x00\x16\x00\x00"...) // up to the serial
 		msg = binary.BigEndian.AppendUint32(msg, serial)
-		_, _ = server.Write(append(msg, make([]byte, 16)...))
+		_, _ = server.Write(slices.Concat(msg, make([]byte, 16)))
 	}()
 	return client
 }

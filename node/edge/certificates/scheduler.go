@@ -43,17 +43,24 @@ func (c *Certificates) Step() {
 		if responsibleNode(it, nodes) != me || untried && p.Optional[host] && it.cert == nil {
 			continue
 		}
-		if it.due(p, now) {
-			c.startTask(host, now, func() { c.attempt(p, host) })
-		} else if d := it.Delegation; d != nil {
-			task := "delegation of " + string(d.Zone)
-			c.startTask(task, now, func() { c.watchDelegation(task, d.Zone) })
-		} else if !it.needsRenewal(p, now) {
-			c.startTask("renewal of "+host, now, func() { c.fetchRenewalInfo(p, host) })
-		}
+		c.stepHost(p, host, it, now)
 	}
 	if nodes[0] == me {
 		c.cleanUp(p, now)
+	}
+}
+
+// stepHost starts the next task for a host that this node is responsible for.
+func (c *Certificates) stepHost(p *configs.Certificates, host string, it *hostRecord, now time.Time) {
+	switch {
+	case it.due(p, now):
+		c.startTask(host, now, func() { c.attempt(p, host) })
+	case it.Delegation != nil:
+		zone := it.Delegation.Zone
+		task := "delegation of " + string(zone)
+		c.startTask(task, now, func() { c.watchDelegation(task, zone) })
+	case !it.needsRenewal(p, now):
+		c.startTask("renewal of "+host, now, func() { c.fetchRenewalInfo(p, host) })
 	}
 }
 

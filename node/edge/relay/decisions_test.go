@@ -93,8 +93,10 @@ const decisionLetters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ012
 // row returns the decisions of the gateway westus2 in one state of the cluster.
 func (d *decisionTable) row(l *current.Live, unassigned bool) (out string) {
 	for _, request := range [][2]string{
-		{"contoso.gtm.test", "8.8.8.8"}, {"pay.gtm.test", "8.8.8.8"},
-		{"contoso-westus2-01.direct.gtm.test", "10.0.0.1"}, {"contoso-westus2-01.direct.gtm.test", "8.8.8.8"},
+		{"contoso.gtm.test", "8.8.8.8"},
+		{"pay.gtm.test", "8.8.8.8"},
+		{"contoso-westus2-01.direct.gtm.test", "10.0.0.1"},
+		{"contoso-westus2-01.direct.gtm.test", "8.8.8.8"},
 	} {
 		out += " "
 		for i := range 6 {
