@@ -30,13 +30,13 @@ func (ob *Observer) outageOf(id healthprobe.TargetID) string {
 
 // Probe implements healthprobe.Prober.
 func (p outageProber) Probe(ctx context.Context, t healthprobe.Target) healthprobe.Result {
-	drill := p.outageOf(t.ID)
-	if drill == "" {
-		return p.real.Probe(ctx, t)
+	drill, start := p.outageOf(t.ID), time.Now()
+	// A node that cannot probe the target would not see a real loss either, nor the end of the drill.
+	if r := p.real.Probe(ctx, t); drill == "" || r.Reason.Unknown() {
+		return r
 	}
-	start := time.Now()
 	select {
-	case <-time.After(t.Check.Timeout):
+	case <-time.After(t.Check.Timeout - time.Since(start)):
 	case <-ctx.Done():
 	}
 	if ctx.Err() != nil || p.outageOf(t.ID) == "" { // a drill that has ended must not make a target unhealthy

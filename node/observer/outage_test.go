@@ -9,27 +9,32 @@ import (
 	"meridian/internal/testing/clocktest"
 )
 
-type healthyProber struct{ healthprobe.Describer }
+type fixedProber struct {
+	healthprobe.Describer
+	reason healthprobe.Reason
+}
 
-func (healthyProber) Probe(context.Context, healthprobe.Target) healthprobe.Result {
-	return healthprobe.Result{Reason: healthprobe.ReasonOK}
+func (p fixedProber) Probe(context.Context, healthprobe.Target) healthprobe.Result {
+	return healthprobe.Result{Reason: p.reason}
 }
 
 // TestOutageProber checks that a probe in a drill takes its whole timeout, and does not
-// count if the drill ends in the meantime.
+// count if the drill ends in the meantime or the target cannot be probed.
 func TestOutageProber(t *testing.T) {
 	const timeout = 3 * time.Second
 	for _, c := range []struct {
 		drillLeft, took time.Duration
-		want            healthprobe.Reason
+		actual, want    healthprobe.Reason
 	}{
-		{0, 0, healthprobe.ReasonOK},
-		{time.Second, timeout, healthprobe.ReasonCanceled},
-		{time.Minute, timeout, healthprobe.ReasonDrill},
+		{0, 0, healthprobe.ReasonOK, healthprobe.ReasonOK},
+		{time.Second, timeout, healthprobe.ReasonOK, healthprobe.ReasonCanceled},
+		{time.Minute, timeout, healthprobe.ReasonOK, healthprobe.ReasonDrill},
+		{time.Minute, timeout, healthprobe.ReasonRefused, healthprobe.ReasonDrill},
+		{time.Minute, 0, healthprobe.ReasonNoRoute, healthprobe.ReasonNoRoute},
 	} {
 		clocktest.Bubble(t, func(t *testing.T) {
 			start := time.Now()
-			p := outageProber{real: healthyProber{}, outageOf: func(healthprobe.TargetID) string {
+			p := outageProber{real: fixedProber{reason: c.actual}, outageOf: func(healthprobe.TargetID) string {
 				if time.Since(start) < c.drillLeft {
 					return "d1"
 				}
