@@ -104,6 +104,28 @@ func TestVantage(t *testing.T) {
 	}
 }
 
+func TestRestartedNodeKnowsThatItReachesItself(t *testing.T) {
+	clocktest.Bubble(t, func(t *testing.T) {
+		network := &silentTargets{}
+		var saved []byte
+		for _, silent := range []string{"", "us4"} {
+			network.names.Store(silent)
+			m := startDualStack(t, Options{Node: "us-2", Location: "us", Prober: network}, "us4 eu4")
+			m.SetSurroundings(Surroundings{Peers: true})
+			if saved != nil {
+				if err := m.Import(saved, 2*WarmLimit); err != nil {
+					t.Fatal(err)
+				}
+			}
+			<-time.After(time.Minute)
+			if got := votesOtherThanUp(m.Row()); saved != nil && got != "us4=down" {
+				t.Errorf("got %q after the restart, want us4=down", got)
+			}
+			saved = m.Export()
+		}
+	})
+}
+
 // startDualStack probes targets whose names consist of a location and an IP version.
 func startDualStack(t *testing.T, o Options, names string) *Monitor {
 	m, err := New(o)

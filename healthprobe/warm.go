@@ -23,6 +23,9 @@ var ErrBadExport = errors.New("invalid saved health status")
 type warmFile struct {
 	Version int          `json:"version"`
 	Targets []warmTarget `json:"targets"`
+	// Hairpins says for each address family whether this location has reached its own public address.
+	// That is a property of the network, so it does not expire.
+	Hairpins [2]bool `json:"hairpins,omitzero"`
 }
 
 type warmTarget struct {
@@ -51,6 +54,9 @@ func (m *Monitor) Export() []byte {
 		if w.tracker.proven {
 			file.Targets = append(file.Targets, w.export(now))
 		}
+	}
+	for f := range m.paths {
+		file.Hairpins[f] = m.paths[f].hairpins
 	}
 	m.mu.Unlock()
 	data, err := json.Marshal(file)
@@ -81,12 +87,15 @@ func ago(now, then time.Time) time.Duration {
 // are used until probes contradict them, but do not count as votes until the target has
 // been probed. On error, nothing changes.
 func (m *Monitor) Import(data []byte, age time.Duration) error {
-	found, err := decodeWarm(data, max(age, 0))
+	found, hairpins, err := decodeWarm(data, max(age, 0))
 	if err != nil {
 		return fmt.Errorf("importing saved health status: %w", err)
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	for f := range m.paths {
+		m.paths[f].hairpins = m.paths[f].hairpins || hairpins[f]
+	}
 	for id, w := range m.watches {
 		warm, ok := found[id]
 		if ok && warm.Place == w.target.place() && !w.tracker.proven {
@@ -102,29 +111,29 @@ func (m *Monitor) Import(data []byte, age time.Duration) error {
 }
 
 // decodeWarm reads an export and drops what is too old.
-func decodeWarm(data []byte, age time.Duration) (map[TargetID]warmTarget, error) {
+func decodeWarm(data []byte, age time.Duration) (found map[TargetID]warmTarget, hairpins [2]bool, err error) {
 	if len(data) > maxWarm {
-		return nil, fmt.Errorf("%w: %d bytes exceed the limit of %d", ErrBadExport, len(data), maxWarm)
+		return nil, hairpins, fmt.Errorf("%w: %d bytes exceed the limit of %d", ErrBadExport, len(data), maxWarm)
 	}
 	var file warmFile
 	if err := json.Unmarshal(data, &file); err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrBadExport, err)
+		return nil, hairpins, fmt.Errorf("%w: %w", ErrBadExport, err)
 	}
 	if file.Version != warmVersion || len(file.Targets) > MaxTargets {
-		return nil, fmt.Errorf("%w: version %d with %d targets; must be version %d with at most %d targets",
+		return nil, hairpins, fmt.Errorf("%w: version %d with %d targets; must be version %d with at most %d targets",
 			ErrBadExport, file.Version, len(file.Targets), warmVersion, MaxTargets)
 	}
-	found := make(map[TargetID]warmTarget, len(file.Targets))
+	found = make(map[TargetID]warmTarget, len(file.Targets))
 	for _, t := range file.Targets {
 		if err := t.validate(); err != nil {
-			return nil, err
+			return nil, hairpins, err
 		}
 		if t.Age+age <= WarmLimit && age <= WarmLimit {
 			t.Gone = age
 			found[t.ID] = t
 		}
 	}
-	return found, nil
+	return found, file.Hairpins, nil
 }
 
 // maxStood keeps durations from a file far from overflow.
