@@ -75,7 +75,7 @@ func (e *evidence) uncheckedTargets(location routing.LocationName) []finding {
 		return nil
 	}
 	return []finding{{cause: "unchecked_targets", text: fmt.Sprintf(
-		"if only %s failed, clients would stay, because no location can probe that", problems.Abbreviate(targets))}}
+		"if only %s failed, clients would stay, because no location can probe that address", problems.Abbreviate(targets))}}
 }
 
 // ambiguousFamilies notes that two locations that cannot reach each other over one address family
@@ -102,13 +102,17 @@ func (e *evidence) ambiguousFamilies(location routing.LocationName) (out []findi
 
 func problemOf(location routing.LocationName, findings []finding) api.Problem {
 	p := api.Problem{Severity: "info", Code: "failover_not_ready", Subject: "location/" + string(location), Since: api.Instant(findings[0].since)}
-	var texts []string
+	state, texts := "limited", []string(nil)
 	for i := range findings {
-		if f := &findings[i]; f.blocks && !f.chosen {
+		f := &findings[i]
+		if f.blocks {
+			state = "not ready"
+		}
+		if f.blocks && !f.chosen {
 			p.Severity = "warning"
 		}
-		texts = append(texts, findings[i].String())
+		texts = append(texts, f.String())
 	}
-	p.Text = fmt.Sprintf("failover from %s is not ready: %s", location, strings.Join(texts, "; "))
+	p.Text = fmt.Sprintf("failover from %s is %s: %s", location, state, strings.Join(texts, ". Also, "))
 	return p
 }
