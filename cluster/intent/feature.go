@@ -57,6 +57,9 @@ const (
 	// FeatureReadiness means that the node reports why it is not ready, and that it lets new nodes
 	// replace unreachable ones.
 	FeatureReadiness Feature = "readiness"
+	// FeatureEmptyAliases means that the node's name server knows names such as _no-aaaa.www, to which
+	// an empty answer for some clients can refer.
+	FeatureEmptyAliases Feature = "emptyAliases"
 )
 
 // Features returns the features of this build.
@@ -66,6 +69,7 @@ func Features() []Feature {
 		FeatureOutageDrills, FeatureDrillReports, FeatureLearnedLatency, FeatureCloseConnections,
 		FeatureRenewals, FeatureSubscriptions, FeatureDNSSEC, FeatureDSState,
 		FeatureRetirement, FeatureJWTKeys, FeatureReadiness, FeatureZoneDNSSEC, FeaturePurges, FeatureForeignKeys,
+		FeatureEmptyAliases,
 	}
 }
 

@@ -1,7 +1,6 @@
 package members
 
 import (
-	"slices"
 	"time"
 
 	"meridian/cluster"
@@ -35,9 +34,7 @@ func (reg *Registry) Reports() map[cluster.NodeID]Report {
 
 // CanRenew reports whether all registered nodes accept renewals. Until they do, this node
 // has to write its probe results and its report every second.
-func (reg *Registry) CanRenew() bool {
-	return !slices.ContainsFunc(reg.currentDirectory().registered, func(r Registration) bool { return !r.Supports(intent.FeatureRenewals) })
-}
+func (reg *Registry) CanRenew() bool { return reg.AllSupport(intent.FeatureRenewals) }
 
 // DeclareReports declares the table with the last report of each node.
 func DeclareReports(s *replica.Set) *replica.Table[nodereport.Report] {

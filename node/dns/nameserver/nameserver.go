@@ -34,9 +34,10 @@ type Options struct {
 	Serving  func() (*current.Live, error) // returns the active snapshot, or an api.Unavailable error
 	Resolver *resolver.Resolver            // for the delegation check
 
-	// Update and UnknownLabel are passed to dnsserver.Options. They may be nil.
+	// Update, UnknownLabel and AvoidAliases are passed to dnsserver.Options. They may be nil.
 	Update       func(ctx context.Context, key dnswire.Name, edits []dnsserver.TextEdit) error
 	UnknownLabel func(label []byte, resolver netip.Addr, now time.Time)
+	AvoidAliases func() bool
 
 	Group      *lifecycle.Group
 	State      *statefile.Dir
@@ -114,6 +115,7 @@ func (s *NameServer) bind() error {
 		},
 		Update:       o.Update,
 		UnknownLabel: o.UnknownLabel,
+		AvoidAliases: o.AvoidAliases,
 		QueryLog:     queryLog,
 		Limits:       o.Config.TCP,
 		RateLimit:    o.Config.RateLimit,
