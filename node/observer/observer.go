@@ -87,7 +87,7 @@ type Observer struct {
 	prober      *healthprobe.Monitor // nil unless OpenProber was called
 	frozenSaver store.Saver
 	healthSaver store.Saver
-	unsaved     chan struct{}             // signals that a target has failed or recovered
+	unsaved     chan struct{}             // signals that the status of a target has changed
 	lastContact atomic.Pointer[time.Time] // when this node last reached most locations
 
 	rowsMu sync.Mutex

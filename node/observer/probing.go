@@ -15,7 +15,6 @@ import (
 	"meridian/node/current"
 	"meridian/node/members/rpc"
 	"meridian/node/support/statefile"
-	"meridian/routing"
 )
 
 // healthFile and frozenFile are the state files with the latest and the frozen health
@@ -25,7 +24,7 @@ const (
 	frozenFile = "frozen"
 )
 
-// savePause limits how often failures and recoveries cause the health statuses to be saved.
+// savePause limits how often changes cause the health statuses to be saved.
 const savePause = 2 * time.Second
 
 // addrResolver adapts the resolver to the interface that probes use.
@@ -78,17 +77,15 @@ func (ob *Observer) OpenProber(r *resolver.Resolver) (err error) {
 	return nil
 }
 
-// onTransition requests a save when a target fails or recovers. Otherwise a node that crashes
+// onTransition requests a save when the status of a target changes. Otherwise a node that crashes
 // soon after a failover would return the failed target again when it restarts.
 func (ob *Observer) onTransition(t healthprobe.Transition) {
 	if ob.opts.Changed != nil {
 		ob.opts.Changed(t)
 	}
-	if t.Old == routing.Down || t.New == routing.Down {
-		select {
-		case ob.unsaved <- struct{}{}:
-		default:
-		}
+	select {
+	case ob.unsaved <- struct{}{}:
+	default:
 	}
 }
 
