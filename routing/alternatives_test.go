@@ -68,7 +68,7 @@ func TestFirstAlternativeIsTheAnswer(t *testing.T) {
 		for range 50 {
 			q, d := w.randomQuery(), Decision{}
 			q.Client.Bits, q.NoExploration = uint8(q.Client.Addr.BitLen()), true
-			q.Family = q.Client.Family()
+			q.Family, q.Resolver = q.Client.Family(), netip.Addr{} // a gateway does not know the resolver
 			s.Decide(q, &d)
 			got := s.Alternatives(q.Profile, q.Client.Addr, NoLocation)
 			if d.Set == NoSet || d.Reason != ReasonAvailable {

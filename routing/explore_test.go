@@ -88,8 +88,10 @@ func TestExplorationMakesNoAnswerWorse(t *testing.T) {
 			q := w.randomQuery()
 			var d, usual, undrawn Decision
 			s.Decide(q, &d)
-			s.Decide(&Query{Profile: q.Profile, Family: q.Family, Client: q.Client, Draw: q.Draw, NoExploration: true}, &usual)
-			s.Decide(&Query{Profile: q.Profile, Family: q.Family, Client: q.Client}, &undrawn)
+			unexplored, withoutDraw := *q, *q
+			unexplored.NoExploration, withoutDraw.Draw = true, 0
+			s.Decide(&unexplored, &usual)
+			s.Decide(&withoutDraw, &undrawn)
 			if d.Explored {
 				explored++
 			}
