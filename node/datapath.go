@@ -193,8 +193,8 @@ func (n *assembly) newDNS() (err error) {
 		Config: n.config.DNS, Serve: n.config.Roles.DNS, GossipKeyFile: n.gossipKeyFile(), Node: n.config.Name, Version: n.options.Version,
 		Serving: n.current.Serving, Resolver: n.names.Resolver(), Update: n.challenges.Update, UnknownLabel: n.beacon.Lookup,
 		AvoidAliases: func() bool { return !n.members.AllSupport(intent.FeatureEmptyAliases) },
-		NoSockets: n.options.system.NoDNSSockets,
-		Group:     n.group, State: n.state, Startup: n.startup, Logger: n.log, Registerer: n.registry,
+		NoSockets:    n.options.system.NoDNSSockets,
+		Group:        n.group, State: n.state, Startup: n.startup, Logger: n.log, Registerer: n.registry,
 	})
 	return err
 }
