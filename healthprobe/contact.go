@@ -3,6 +3,7 @@ package healthprobe
 import (
 	"time"
 
+	"meridian/internal/network/arrivals"
 	"meridian/routing"
 )
 
@@ -45,13 +46,15 @@ func (m *Monitor) weighOutage(w *watch, a attempt, now time.Time) {
 	since := w.tracker.failingSince(a.At)
 	switch {
 	case a.OK():
-		if w.tracker.health == routing.Down && w.outage.provisional && w.outage.queriesStopped {
+		// An outage can end before the quorum has seen it, if this node's network returns during the last probe.
+		unseen := m.around.Silent && now.Sub(w.tracker.since) < spreadTime
+		if w.tracker.health == routing.Down && (w.outage.provisional || unseen) && w.outage.queriesStopped {
 			w.tracker.dismissOutage()
 			m.cutOffUntil = now
 		}
 		w.reached, w.outage = w.reached || !a.inferred, outageEvidence{}
 	case w.tracker.health != routing.Down:
-		last := m.opt.LastQueries().Remote
+		last := arrivals.Latest(a.queries.Remote, m.arrived().queries.Remote)
 		w.outage = outageEvidence{queriesStopped: a.unanswered() && !last.IsZero() && !last.After(since)}
 	case a.Answered, a.queries.Remote.After(since): // a query during the probe may follow the recovery
 		w.outage.queriesStopped = false

@@ -1,12 +1,15 @@
 package healthprobe
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"meridian/internal/network/arrivals"
+	"meridian/internal/testing/clocktest"
 	"meridian/routing"
 )
 
@@ -58,6 +61,39 @@ func TestSurvivorsDecideAndStayUp(t *testing.T) {
 			}
 		})
 	}
+}
+
+// The network may return before the quorum has seen the vote against the other location.
+func TestBrieflyCutOffNodeHoldsNobody(t *testing.T) {
+	clocktest.Bubble(t, func(t *testing.T) {
+		network := &silentTargets{}
+		var cutOff atomic.Pointer[time.Time]
+		m := startDualStack(t, Options{Node: "us", Location: "us", Prober: network, LastQueries: func() arrivals.Times {
+			return arrivals.Times{Remote: *cmp.Or(cutOff.Load(), new(time.Now()))}
+		}}, "eu4")
+		pass := func(seconds int) {
+			for range seconds {
+				m.SetSurroundings(Surroundings{Silent: true})
+				<-time.After(time.Second)
+			}
+		}
+		pass(15)
+		for range 3 {
+			cutOff.Store(new(time.Now()))
+			network.names.Store("eu4")
+			m.Suspect("eu4")
+			for m.Verdicts()[0].Health != routing.Down {
+				<-time.After(clusterStep)
+			}
+			cutOff.Store(nil)
+			network.names.Store("")
+			m.Recheck("eu4")
+			pass(20)
+		}
+		if v := m.Verdicts()[0]; v.Level > 0 {
+			t.Errorf("got hold-down level %d for a target that never failed", v.Level)
+		}
+	})
 }
 
 func TestManualFailbackAfterLoss(t *testing.T) {
