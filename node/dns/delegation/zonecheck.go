@@ -51,6 +51,10 @@ type Options struct {
 	Done      func(ok bool) // called after each check
 	Port      uint16        // the port on which name servers are queried; 53 if zero
 	Local     func() uint16 // returns the port for name servers on loopback addresses; Port is used if it is nil or returns 0
+
+	// LeftToOthers reports whether other locations check a name server that NAT may hide from this
+	// node. It may be nil.
+	LeftToOthers func(netip.Addr) bool
 }
 
 // New returns a Checker. It checks on request and, after Start, periodically.
@@ -170,6 +174,11 @@ func (c *zoneCheck) query(ctx context.Context, server netip.AddrPort, role, tran
 			c.addFinding("%s answers over UDP only without EDNS (RFC 6891); check whether a firewall or load balancer drops EDNS packets", server)
 			r, err = plain, nil
 		}
+	}
+	if left := c.checker.opts.LeftToOthers; err != nil && left != nil && left(server.Addr()) {
+		c.addNote("%s is in this location and does not answer over %s from here, as is usual behind NAT; "+
+			"to check it, run `meridian zone check` in another location", server, transport)
+		return nil
 	}
 	p := api.ZoneProbe{Server: server.String(), Role: role, Transport: transport, OK: err == nil}
 	if err != nil {

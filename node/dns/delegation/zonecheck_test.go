@@ -214,6 +214,19 @@ func TestZoneCheckIPv6(t *testing.T) {
 	}
 }
 
+func TestNameServerBehindNAT(t *testing.T) {
+	refuse := func(string, string) dnstest.Answer { return dnstest.Answer{Rcode: "REFUSED"} }
+	first := newDNSServer(t, porttest.Reserve(t, "127.0.0.1").String(), true, refuse).Addr()
+	for _, left := range []bool{false, true} {
+		o := Options{Port: first.Port(), LeftToOthers: func(netip.Addr) bool { return left }}
+		c := newChecker(t, delegated, first, o).Check(t.Context())
+		reported := strings.Contains(strings.Join(c.Text, "\n"), "does not answer over")
+		if noted := strings.Contains(strings.Join(c.Notes, "\n"), "behind NAT"); reported == left || noted != left {
+			t.Errorf("left to other locations %t: got findings %q and notes %q", left, c.Text, c.Notes)
+		}
+	}
+}
+
 // newDNSServer serves at the address until the test ends.
 func newDNSServer(t *testing.T, address string, tcp bool, answer func(name, rrtype string) dnstest.Answer) *dnstest.Server {
 	t.Helper()

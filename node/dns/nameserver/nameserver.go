@@ -34,6 +34,9 @@ type Options struct {
 	Serving  func() (*current.Live, error) // returns the active snapshot, or an api.Unavailable error
 	Resolver *resolver.Resolver            // for the delegation check
 
+	// LeftToOthers is passed to delegation.Options. It may be nil.
+	LeftToOthers func(netip.Addr) bool
+
 	// Update, UnknownLabel and AvoidAliases are passed to dnsserver.Options. They may be nil.
 	Update       func(ctx context.Context, key dnswire.Name, edits []dnsserver.TextEdit) error
 	UnknownLabel func(label []byte, resolver netip.Addr, now time.Time)
@@ -71,7 +74,7 @@ func New(o Options) (*NameServer, error) {
 	s := &NameServer{opts: o}
 	s.checker = delegation.New(delegation.Options{
 		Live: o.Serving, Clustered: o.GossipKeyFile != "", Resolver: o.Resolver,
-		Done: func(ok bool) { agrees.Set(current.Number(ok)) }, Local: s.localPort,
+		Done: func(ok bool) { agrees.Set(current.Number(ok)) }, Local: s.localPort, LeftToOthers: o.LeftToOthers,
 	})
 	if !o.Serve {
 		return s, nil

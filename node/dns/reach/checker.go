@@ -131,6 +131,15 @@ func (c *Checker) list(l *current.Live) (out []*server) {
 	return out
 }
 
+// LeftToOthers reports whether a is a public address of this location, which NAT may hide from this
+// node, and other locations check it.
+func (c *Checker) LeftToOthers(a netip.Addr) bool {
+	nodes := c.opts.Peers.Registered()
+	isOther := func(r members.Registration) bool { return r.Place != c.opts.Location }
+	isOwner := func(r members.Registration) bool { return !isOther(r) && hasAddress(&r, a) }
+	return a.IsGlobalUnicast() && !a.IsPrivate() && slices.ContainsFunc(nodes, isOwner) && slices.ContainsFunc(nodes, isOther)
+}
+
 // planned returns each address of the plan's name servers once.
 func (c *Checker) planned(l *current.Live) (out []*server) {
 	seen := map[netip.Addr]bool{}
