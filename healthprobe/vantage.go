@@ -256,13 +256,22 @@ func (m *Monitor) followOthers(w *watch, h targetHistory, now time.Time) {
 	}
 	// A vote is as old as the time that it takes to change.
 	voted := now.Add(-w.target.Check.detection() - rowGrace)
-	if w.target.Location == m.opt.Location && h.reachedByOthers && arrivals.IsPublic(addr) {
-		path := &m.paths[familyOf(addr)]
-		path.worked = arrivals.Latest(path.worked, voted)
+	if w.target.Location == m.opt.Location && arrivals.IsPublic(addr) {
+		m.followOwnPath(w, familyOf(addr), h, voted)
 	}
 	w.refuted = h.refuted || w.refuted && !h.reachedByOthers
 	if h.reachedByAny && !w.reached && w.tracker.votesDown() && w.tracker.failingSince(now).Before(voted) {
 		w.contradicted = true
+	}
+}
+
+// followOwnPath is followOthers for a public address of this location. The lock is held.
+func (m *Monitor) followOwnPath(w *watch, f routing.Family, h targetHistory, voted time.Time) {
+	if h.reachedByOthers {
+		m.paths[f].worked = arrivals.Latest(m.paths[f].worked, voted)
+	}
+	if w.last.OK() && m.hasLost(f) {
+		w.probeAgain()
 	}
 }
 
