@@ -275,7 +275,8 @@ type watch struct {
 	reprobing    bool // evidence against the doubt has started a probe
 	doubted      bool // its silence may be a fault of this location
 
-	silentSince time.Time // start of the first probe since its last response; zero if the last probe got one
+	silentProbes int       // the number of probes since its last response
+	silentSince  time.Time // start of the first of those
 
 	counted census // what it adds to Monitor.census
 

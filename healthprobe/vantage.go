@@ -155,8 +155,9 @@ func (m *Monitor) doubts(w *watch, r *Result) (since time.Time, doubtful bool) {
 		return since, false
 	}
 	f := familyOf(r.Addr)
-	if w.silentSince = cmp.Or(w.silentSince, r.At); r.Answered || r.OK() {
-		m.paths[f].worked, w.silentSince = time.Now(), time.Time{}
+	w.silentSince, w.silentProbes = cmp.Or(w.silentSince, r.At), w.silentProbes+1
+	if r.Answered || r.OK() {
+		m.paths[f].worked, w.silentSince, w.silentProbes = time.Now(), time.Time{}, 0
 	}
 	// Without a target of its own on this path, a location that is wrong sees all alike.
 	if !r.unanswered() || r.Reason == ReasonDrill || !m.around.Peers || !m.paths[f].used {
@@ -170,7 +171,13 @@ func (m *Monitor) doubts(w *watch, r *Result) (since time.Time, doubtful bool) {
 		m.promptNeighbors(w)
 	}
 	inContact := m.around.Peered[w.target.Location] || m.lastWorked(1-f).After(since)
-	return since, inContact && (w.tracker.votesDown() || w.tracker.Drops(*r))
+	return since, inContact && w.wouldBeDown(r)
+}
+
+// wouldBeDown reports whether w is down once a probe without a response has been counted. The tracker
+// alone cannot tell, because overlapping probes reach it later, and not at all while the prober is isolated.
+func (w *watch) wouldBeDown(r *Result) bool {
+	return w.silentProbes > w.target.Check.Tolerated || w.tracker.votesDown() || w.tracker.Drops(*r)
 }
 
 // promptNeighbors probes one address of each family in every other location, so that their results
@@ -270,7 +277,7 @@ func (m *Monitor) followOwnPath(w *watch, f routing.Family, h targetHistory, vot
 	if h.reachedByOthers {
 		m.paths[f].worked = arrivals.Latest(m.paths[f].worked, voted)
 	}
-	if w.last.OK() && m.hasLost(f) {
+	if !w.tracker.votesDown() && m.hasLost(f) {
 		w.probeAgain()
 	}
 }
