@@ -105,6 +105,12 @@ func countAnswers(t *testing.T, at netip.AddrPort, query string, times int) map[
 	counts := map[string]int{}
 	for range times {
 		r := mustAsk(t, at, query)
+		if answers := r.answers(); len(answers) == 1 && strings.HasPrefix(answers[0], "_no-") {
+			// A resolver follows the alias that stands for an empty answer.
+			words := strings.Fields(query)
+			words[1] = answers[0]
+			r = mustAsk(t, at, strings.Join(words, " "))
+		}
 		counts[cmp.Or(strings.Join(r.answers(), ","), strings.Replace(r.status(), "NOERROR", "-", 1))]++
 	}
 	return counts
