@@ -7,8 +7,8 @@ import (
 	"meridian/node/members"
 )
 
-// oldNodeGrace is how long an unreachable node of an old release still counts as running. It covers a
-// restart, and is limited so that a dead node cannot suspend the checks of services for good.
+// oldNodeGrace is how long an unreachable node of an old release still counts as running. That is long
+// enough for a restart. After it, the services' own health checks apply again, even if the node never returns.
 const oldNodeGrace = 5 * time.Minute
 
 // oldNodes tracks whether a node of release 0.3.0 or earlier is running.
