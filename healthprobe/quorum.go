@@ -143,8 +143,10 @@ func (q *Quorum) Observers() int { return len(q.rows) }
 func (q *Quorum) Remove(observer string) { delete(q.rows, observer) }
 
 // Stamp writes the current health statuses into r, so that joining nodes can adopt
-// them. Provisional ones are written as Unchecked.
+// them. Provisional ones are written as Unchecked. r gets entries of its own, because the
+// entries of a received row are shared and must not change.
 func (q *Quorum) Stamp(r *Row) {
+	r.Entries = slices.Clone(r.Entries)
 	for i := range r.Entries {
 		e := &r.Entries[i]
 		if q.history[e.Target].provisional {

@@ -11,14 +11,8 @@ import (
 
 // Clone returns a copy of q that another goroutine may use.
 func (q *Quorum) Clone() *Quorum {
-	out := *q // the other maps are replaced, never modified
+	out := *q // the rows and the other maps are replaced, never modified
 	out.rows = maps.Clone(q.rows)
-	for observer, h := range out.rows {
-		if h.row.Location == q.Here { // see Stamp
-			h.row.Entries = slices.Clone(h.row.Entries)
-			out.rows[observer] = h
-		}
-	}
 	return &out
 }
 
