@@ -123,7 +123,8 @@ func (s *Snapshot) sameDistribution(prev *Snapshot, a, b *lookupTable) bool {
 	case tableByRange:
 		return sameRanges(&a.ranges[IPv4], &b.ranges[IPv4]) && sameRanges(&a.ranges[IPv6], &b.ranges[IPv6])
 	case tableSplit, tableByFamily:
-		return a.split.sticky == b.split.sticky && slices.Equal(a.split.cuts, b.split.cuts) &&
+		return a.split.sticky == b.split.sticky && a.split.drains == b.split.drains &&
+			slices.Equal(a.split.cuts, b.split.cuts) &&
 			slices.EqualFunc(a.split.parts, b.split.parts, func(x, y *lookupTable) bool { return s.sameTable(prev, x, y) })
 	case tableFixed:
 	}

@@ -188,13 +188,37 @@ func (s *Snapshot) step(at nodeID, p *lookupTable, k *queryKey) (o option, scope
 	case tableByRange:
 		return s.stepByRange(s.nodes[at].profile, p.ranges, k)
 	case tableSplit:
-		o, scope = s.step(at, p.split.part(k.shedSlot(s.seeds[at], p.split.sticky)), k)
-		return o, max(scope, blockBits(k.addr))
+		return s.stepSplit(at, p.split, k)
 	case tableByFamily:
 		return s.step(at, p.split.parts[k.family], k)
 	case tableFixed:
 	}
 	return p.fixed, 0
+}
+
+// stepSplit looks up k in the part of a split that its hash selects. Steering limits the scope to the
+// hashed /24 or /48 only if another part would give this client a different result.
+func (s *Snapshot) stepSplit(at nodeID, p *split, k *queryKey) (o option, scope uint8) {
+	own := p.part(k.shedSlot(s.seeds[at], p.sticky))
+	o, scope = s.step(at, own, k)
+	if p.drains || !k.hasSubnet {
+		return o, max(scope, blockBits(k.addr))
+	}
+	explored := k.explored
+	for _, part := range p.parts {
+		if part == own {
+			continue
+		}
+		other, otherScope := s.step(at, part, k)
+		random := part.kind == tableRing || own.kind == tableRing // such parts agree only by chance
+		if scope = max(scope, otherScope); other != o || random {
+			scope = max(scope, blockBits(k.addr))
+		}
+	}
+	k.explored = explored
+	// The parts may agree on the usual result, but not on the one that measures latency.
+	k.diverges = k.diverges || k.located && s.exploreThreshold != 0 && s.clients.info[k.class].Explores
+	return o, scope
 }
 
 func (p *lookupTable) weighted(seed uint64, k *queryKey) option {

@@ -73,3 +73,21 @@ func TestUnroutableSubnetUsesResolver(t *testing.T) {
 		})
 	}
 }
+
+func TestSteeringKeepsTheScopeOfOtherClients(t *testing.T) {
+	for _, sketch := range []string{
+		"profile p Performance\n a @eu\n b @us",
+		"profile p Geographic\n a @eu geo=DE\n b @us geo=WORLD",
+		"profile p Subnet\n a @eu subnets=81.0.0.0-81.255.255.255\n b @us",
+	} {
+		b := privateFixture(t, sketch)
+		scope := func(addr string) uint8 {
+			return outcomeOf(b.publish().Exact(), &Query{Client: Client{netip.MustParseAddr(addr), 24}}).Scope
+		}
+		before := scope("11.0.0.0")
+		b.set("p/a=steered:1024")
+		if other, moved := scope("11.0.0.0"), scope("81.0.0.0"); other != before || moved != 24 {
+			t.Errorf("%q: got scopes %d and %d, want %d and 24", sketch, other, moved, before)
+		}
+	}
+}

@@ -73,6 +73,8 @@ type split struct {
 	// sticky is true if a query without a client subnet is assigned to a range by its resolver's
 	// address, rather than at random.
 	sticky bool
+	// drains is true if an endpoint is being drained. The scope of every client is then at most a /24 or /48.
+	drains bool
 }
 
 func fixedTable(o option) *lookupTable { return &lookupTable{kind: tableFixed, fixed: o} }
@@ -109,6 +111,7 @@ func (p *publisher) makeFamilyTable(n *profileNode, f Family, members []uint8) *
 		return out
 	}
 	s := &split{cuts: cuts, sticky: p.next.profile[n.id].sticky()}
+	s.drains = slices.ContainsFunc(p.next.profile[n.id].endpoints, func(e endpointState) bool { return e.shed > 0 })
 	for _, slot := range append([]uint16{0}, s.cuts...) {
 		c := p.next.chooserAt(n, f, slot)
 		s.parts = append(s.parts, p.makePart(&c, members))
