@@ -62,9 +62,10 @@ type Roles struct{ DNS, Gateway, Probe, Admin bool }
 
 // NodeDNS configures the name server of a node.
 type NodeDNS struct {
-	Listen           []string // host:port or :port, for UDP and TCP alike
-	NSID             string   // NSID (RFC 5001) in answers; default: the node's name
-	CookieSecretFile string   // secrets for DNS cookies (RFC 9018); if empty, a random secret is stored in DataDir
+	Listen           []string     // host:port or :port, for UDP and TCP alike
+	Advertise        []netip.Addr // public addresses behind NAT
+	NSID             string       // NSID (RFC 5001) in answers; default: the node's name
+	CookieSecretFile string       // secrets for DNS cookies (RFC 9018); if empty, a random secret is stored in DataDir
 	TCP              dnsserver.Limits
 	RateLimit        dnsserver.RateLimit
 	QueryLog         *NodeQueryLog // nil if disabled

@@ -68,6 +68,10 @@ type DNSSection struct {
 	// Addresses to listen on for UDP and TCP queries, each as IP:port or :port. Default:
 	// 0.0.0.0:53 and [::]:53.
 	Listen []string `json:"listen,omitempty" rule:"items=64,env"`
+	// Public IP addresses of this name server, if it is behind NAT and neither cluster.advertise
+	// nor gateway.advertise has them. They tell the nodes which name server in the plan is in
+	// which location.
+	Advertise []string `json:"advertise,omitempty" rule:"items=8,env"`
 	// Server identifier returned to queries with the NSID option (RFC 5001). Default: the
 	// node's name.
 	NSID string `json:"nsid,omitempty" rule:"env,length=64"`

@@ -154,6 +154,7 @@ func (c *nodeCompiler) dns(node string) NodeDNS {
 	d, p := c.doc.DNS, top("dns")
 	out := NodeDNS{
 		Listen:           d.Listen,
+		Advertise:        distinctAddrs(c.r, d.Advertise, p.key("advertise")),
 		NSID:             cmp.Or(d.NSID, node),
 		CookieSecretFile: c.file(d.CookieSecretFile),
 		TCP: dnsserver.Limits{

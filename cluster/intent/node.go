@@ -31,6 +31,8 @@ type Node struct {
 	Streams string `json:"streams,omitempty"`
 	// Gateways lists the IP addresses that DNS answers contain for this node's gateway.
 	Gateways []string `json:"gateways,omitempty"`
+	// NameServers lists the addresses of dns.advertise.
+	NameServers []netip.Addr `json:"nameServers,omitempty"`
 
 	GatewayPort int         `json:"gatewayPort,omitempty"`
 	GatewayTLS  bool        `json:"gatewayTLS,omitempty"`
@@ -90,6 +92,19 @@ func roles() []string { return []string{RoleDNS, RoleGateway, RoleProbe, RoleAdm
 // Has reports whether a node has a role.
 func (n Node) Has(role string) bool { return slices.Contains(n.Roles, role) }
 
+// HasAddress reports whether a node has registered an address, for any purpose.
+func (n Node) HasAddress(a netip.Addr) bool {
+	matches := func(text string) bool {
+		if withPort, err := netip.ParseAddrPort(text); err == nil {
+			return withPort.Addr().Unmap() == a
+		}
+		registered, err := netip.ParseAddr(text)
+		return err == nil && registered.Unmap() == a
+	}
+	return slices.Contains(n.NameServers, a) || slices.ContainsFunc(n.Gateways, matches) ||
+		matches(n.Gossip) || matches(n.Streams) || matches(n.LoadBalancer)
+}
+
 // Disposable reports whether a node is an interchangeable gateway behind a load balancer, such as a
 // pod of a Deployment. Such a node is not expected to return after it stops, so it cannot be the
 // primary.
@@ -114,6 +129,9 @@ func DecodeNode(data []byte) (n Node, err error) {
 	}
 	if len(n.Gateways) == 0 {
 		n.Gateways = nil
+	}
+	if len(n.NameServers) == 0 {
+		n.NameServers = nil
 	}
 	if len(n.Features) == 0 {
 		n.Features = nil

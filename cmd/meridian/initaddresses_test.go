@@ -31,6 +31,11 @@ func TestInitAddresses(t *testing.T) {
 			`advertise: "10.0.1.4:7946"`, `advertise: "10.0.2.4:7946"`, `join: ["10.0.1.4:7946"]`, `join: ["10.0.2.4:7946"]`,
 			`advertise: ["203.0.113.10", "2001:db8:1::10"]`, "on their private network",
 		}},
+		{
+			"private peering without gateways",
+			[]string{dualStackUS, dualStackEU, "--target=us-east-1=203.0.113.5", "--private-peering"},
+			[]string{"[2001:db8:1::10]:53\"]\n  advertise: [\"203.0.113.10\", \"2001:db8:1::10\"]"},
+		},
 		{"dual stack", append(gateways, dualStackUS, dualStackEU), []string{
 			`listen: ["10.0.1.4:53", "[2001:db8:1::10]:53"]`, `address: "[2001:db8:1::10]:80"`,
 			"\"[2001:db8:1::10]:443\"\n      tls: true\n      certificate", "\"10.0.1.4:443\"\n      tls: true\n      certificate",

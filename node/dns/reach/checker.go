@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"net/netip"
 	"slices"
 	"sync/atomic"
@@ -110,7 +109,7 @@ func (c *Checker) list(l *current.Live) (out []*server) {
 		return r.State == intent.Active && (r.ID == c.opts.Peers.ID() || gossip[r.ID].State == cluster.Alive)
 	}
 	for _, s := range c.planned(l) {
-		owners := slices.DeleteFunc(slices.Clone(nodes), func(r members.Registration) bool { return !hasAddress(&r, s.addr.Addr()) })
+		owners := slices.DeleteFunc(slices.Clone(nodes), func(r members.Registration) bool { return !r.HasAddress(s.addr.Addr()) })
 		if slices.ContainsFunc(owners, func(r members.Registration) bool { return r.Place == c.opts.Location }) ||
 			len(owners) == 0 && delegation.NeverPublic(s.zone) { // the address may be a placeholder
 			continue
@@ -136,7 +135,7 @@ func (c *Checker) list(l *current.Live) (out []*server) {
 func (c *Checker) LeftToOthers(a netip.Addr) bool {
 	nodes := c.opts.Peers.Registered()
 	isOther := func(r members.Registration) bool { return r.Place != c.opts.Location }
-	isOwner := func(r members.Registration) bool { return !isOther(r) && hasAddress(&r, a) }
+	isOwner := func(r members.Registration) bool { return !isOther(r) && r.HasAddress(a) }
 	return a.IsGlobalUnicast() && !a.IsPrivate() && slices.ContainsFunc(nodes, isOwner) && slices.ContainsFunc(nodes, isOther)
 }
 
@@ -159,17 +158,6 @@ func (c *Checker) planned(l *current.Live) (out []*server) {
 		}
 	}
 	return out
-}
-
-// hasAddress reports whether a node has registered an address, for any purpose.
-func hasAddress(r *members.Registration, a netip.Addr) bool {
-	return slices.ContainsFunc(append([]string{r.Gossip, r.Streams, r.LoadBalancer}, r.Gateways...), func(text string) bool {
-		if host, _, err := net.SplitHostPort(text); err == nil {
-			text = host
-		}
-		registered, err := netip.ParseAddr(text)
-		return err == nil && registered.Unmap() == a
-	})
 }
 
 // query sends one query. It is for the SOA record and has no EDNS, so that the server does not take
