@@ -35,7 +35,7 @@ func (m *Monitor) routeWithdrawn(w *watch) bool {
 
 // outageEvidence records whether the current outage of a target may have been this node's own.
 type outageEvidence struct {
-	provisional    bool // a minority of locations took the target down
+	provisional    bool // only a minority of locations found the target down
 	queriesStopped bool // this node got queries before the outage, but none during it
 }
 

@@ -32,7 +32,7 @@ func (q *Quorum) newPanel(locations []routing.LocationName, subjects []Subject, 
 	observers = slices.DeleteFunc(observers, func(h received) bool { return absent(h.row.Location) })
 	e.spans = spansOf(observers)
 	for i := range observers {
-		if row := &observers[i].row; row.Location == q.Here && slices.ContainsFunc(row.Entries, func(e Entry) bool { return e.Doubted }) {
+		if row := &observers[i].row; row.Location == q.Here && row.hasDoubts() {
 			if e.DoubtsOwnNetwork = true; lost[q.Here] { // the others have confirmed the doubt
 				*row = row.withoutDoubted()
 			}

@@ -27,6 +27,7 @@ type Monitor struct {
 	metrics          *metrics
 	references       references
 	publicReferences [2]references // by family
+	peerServers      [2]references // likewise; see Surroundings.NameServers
 	slots            chan struct{} // semaphore for in-flight probes
 	changed          chan struct{} // signals the notifier; capacity 1
 	quit             chan struct{} // closed by Shutdown
@@ -70,7 +71,9 @@ func New(o Options) (*Monitor, error) {
 		quit:       make(chan struct{}),
 		watches:    make(map[TargetID]*watch),
 	}
-	m.publicReferences[routing.IPv4].prober, m.publicReferences[routing.IPv6].prober = o.ReferenceProber, o.ReferenceProber
+	for f := range m.publicReferences {
+		m.publicReferences[f].prober, m.peerServers[f].prober = o.ReferenceProber, o.ReferenceProber
+	}
 	m.SetReferences(o.References)
 	if err := m.metrics.register(o.Registerer); err != nil {
 		return nil, fmt.Errorf("registering the metrics of the health monitor: %w", err)
@@ -154,12 +157,13 @@ func (m *Monitor) Follow(row Row, q *Quorum) {
 		if !ok {
 			continue
 		}
-		m.followOthers(w, q.history[e.Target], now)
+		h := q.history[e.Target]
+		m.followOthers(w, h, now)
 		if e.Health != routing.Up {
-			w.outage.provisional = w.outage.provisional || q.history[e.Target].provisional
+			w.outage.provisional = w.outage.provisional || h.provisional || h.unanchored
 			continue
 		}
-		w.tracker.discountOutage(q.history[e.Target].steady)
+		w.tracker.discountOutage(h.steady)
 		if !e.Holding || q.held[e.Target] != routing.Up {
 			continue
 		}

@@ -78,6 +78,7 @@ type targetHistory struct {
 	provisional bool
 
 	notChecked      bool
+	unanchored      bool // the votes do not decide, because no reference responds
 	responds        bool // see Electorate.respondsTo
 	held            bool // it passes its check, but is still held down
 	refuted         bool // it responds to other locations, and none of them votes up
@@ -232,6 +233,7 @@ func (t *targetHistory) update(now time.Time, before routing.Health, d *Decision
 func (t *targetHistory) noteVotes(e Electorate, d *Decision, votes []Vote) {
 	others := !slices.Contains(e.deciding(), e.Own)
 	t.reachedByAny, t.responds, t.held = d.Up > 0, e.respondsTo(votes), d.Resort == routing.Held
+	t.unanchored = d.Cause == CauseUnanchored
 	t.reachedByOthers = others && d.Up > 0 && d.Down == 0
 	t.refuted = others && d.Up == 0 && slices.ContainsFunc(votes, func(v Vote) bool {
 		return v.Location != e.Own && v.Health == routing.Down && v.current(e.Fresh) && v.Reason.impaired()

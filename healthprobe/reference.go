@@ -226,16 +226,29 @@ func (w *references) check(ctx context.Context, notBefore time.Time) Anchor {
 	}
 	w.mu.Unlock()
 	if mine {
-		r.anchor = w.probeAll(ctx)
-		close(r.done)
-		return r.anchor
+		return w.run(ctx, r)
 	}
 	select {
 	case <-r.done:
-		return r.anchor
 	case <-ctx.Done():
 		return AnchorUnchecked
 	}
+	if r.anchor == AnchorUnchecked {
+		return w.check(ctx, notBefore)
+	}
+	return r.anchor
+}
+
+// run performs a round. If it is cancelled, the next check starts another one.
+func (w *references) run(ctx context.Context, r *round) Anchor {
+	defer close(r.done)
+	r.anchor = w.probeAll(ctx)
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if r.anchor == AnchorUnchecked && w.round == r {
+		w.round = nil
+	}
+	return r.anchor
 }
 
 // probeAll probes all references at once; one answer is enough.

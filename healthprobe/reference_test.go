@@ -217,3 +217,25 @@ func FuzzReference(f *testing.F) {
 		}
 	})
 }
+
+// droppedReferences never respond.
+type droppedReferences struct{}
+
+func (droppedReferences) Reach(ctx context.Context, _ string) error {
+	<-ctx.Done()
+	return ctx.Err()
+}
+
+func TestCancelledCheckOfReferencesIsNotReused(t *testing.T) {
+	clocktest.Bubble(t, func(t *testing.T) {
+		w, start := references{prober: droppedReferences{}, addresses: []string{"192.0.2.53:53"}}, time.Now()
+		short, cancel := context.WithTimeout(t.Context(), referenceTimeout/2)
+		defer cancel()
+		first := make(chan Anchor, 1)
+		go func() { first <- w.check(short, start) }()
+		<-time.After(time.Millisecond)
+		if second, cancelled := w.check(t.Context(), start), <-first; second != AnchorNoResponse || cancelled != AnchorUnchecked {
+			t.Errorf("got %v for the cancelled check and %v for the other, want unasked and silent", cancelled, second)
+		}
+	})
+}

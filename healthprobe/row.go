@@ -159,9 +159,13 @@ func (r Row) Encode(limit int) [][]byte {
 	return append(parts, part)
 }
 
+func (r Row) hasDoubts() bool {
+	return slices.ContainsFunc(r.Entries, func(e Entry) bool { return e.Doubted })
+}
+
 // withoutDoubted returns r without the votes that only its own node may count.
 func (r Row) withoutDoubted() Row {
-	if !slices.ContainsFunc(r.Entries, func(e Entry) bool { return e.Doubted }) {
+	if !r.hasDoubts() {
 		return r
 	}
 	r.Entries = slices.Clone(r.Entries)

@@ -29,11 +29,17 @@ type Surroundings struct {
 	// Peered holds the other locations that are in contact over a private network, which says nothing
 	// about their public side or ours.
 	Peered map[routing.LocationName]bool
+	// NameServers lists those of the other locations, as IP:port. A response shows that this location's
+	// public network works, but their silence shows nothing.
+	NameServers []string
 }
 
 // SetSurroundings replaces the Surroundings. It must be called about once a second. The caller must
 // not modify s.Peered afterwards.
 func (m *Monitor) SetSurroundings(s Surroundings) {
+	for f := range m.peerServers {
+		m.peerServers[f].set(publicOnly(s.NameServers, routing.Family(f)))
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if s.Serving != m.around.Serving {
@@ -75,7 +81,8 @@ func (m *Monitor) infers(w *watch) bool { return w.hidden && w.target.Node == m.
 func (m *Monitor) knownFailure(w *watch) (r Result, fails bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	r = Result{At: time.Now(), Addr: w.target.Addr, Reason: ReasonStatus, Answered: true, Detail: "this node's gateway cannot serve requests"}
+	r = Result{At: time.Now(), Addr: w.target.Addr, Reason: ReasonStatus, Answered: true}
+	r.Detail = "this node's gateway cannot serve requests"
 	return r, m.infers(w) && !m.around.Serving
 }
 
@@ -118,7 +125,7 @@ func (m *Monitor) interpret(ctx context.Context, w *watch, a *attempt) {
 		return
 	}
 	f := familyOf(a.Addr)
-	anchor := m.publicReferences[f].check(ctx, since)
+	anchor := m.checkPublicPath(ctx, f, since)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	path := &m.paths[f]
@@ -143,6 +150,15 @@ func (m *Monitor) interpret(ctx context.Context, w *watch, a *attempt) {
 	w.observed = time.Time{}
 	a.Detail = fmt.Sprintf("%s, but nothing shows that this location's own public %s network works", a.Reason, f)
 	a.Reason = ReasonOwnNetwork
+}
+
+// checkPublicPath probes the public references of a family, or else the name servers of other locations.
+func (m *Monitor) checkPublicPath(ctx context.Context, f routing.Family, notBefore time.Time) Anchor {
+	anchor := m.publicReferences[f].check(ctx, notBefore)
+	if anchor == AnchorNone && m.peerServers[f].check(ctx, notBefore) == AnchorAnswered {
+		return AnchorAnswered
+	}
+	return anchor
 }
 
 // doubts records the result of a target in another location. It reports whether the result would

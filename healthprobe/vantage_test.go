@@ -62,6 +62,13 @@ func TestVantage(t *testing.T) {
 		"either lost its public side": {
 			targets: "us4 eu4", silent: "eu4", around: Surroundings{Peered: map[routing.LocationName]bool{"eu": true}}, want: "eu4=own_network",
 		},
+		"their name server responds": {
+			targets: "us4 us6 eu4 eu6", silent: "eu6", around: Surroundings{NameServers: []string{reference6}}, want: "eu6=down",
+		},
+		"their name server is silent": {
+			targets: "us4 us6 eu4 eu6", silent: "eu6 " + reference6, around: Surroundings{NameServers: []string{reference6}},
+			want: "eu6=own_network",
+		},
 		"reference is silent": {
 			targets: "us4 us6 eu4 eu6", silent: "eu6 " + reference6, reference: reference6, want: "eu6=own_network us6=down",
 		},

@@ -79,9 +79,11 @@ func worldNodeFile(w world.World, sites []worldSite, region int, dataDir string)
 	for _, other := range slices.Delete(slices.Clone(sites), region, region+1) {
 		join = append(join, fmt.Sprintf("%q", netip.AddrPortFrom(gossipAddress(w, other), worldGossipPort)))
 	}
-	roles, more := "dns, probe", ""
+	roles, advertise, more := "dns, probe", "", ""
 	if w.Gateways {
 		roles, more = roles+", gateway", worldGatewaySection(w, s)
+	} else if w.Network == world.Peering {
+		advertise = ", advertise: " + nodeAddressList(w, s)
 	}
 	if region == 0 {
 		more += "service: service.yaml\n"
@@ -89,10 +91,10 @@ func worldNodeFile(w world.World, sites []worldSite, region int, dataDir string)
 	return fmt.Sprintf(`node: {name: %s-1, location: %[1]s, roles: [%s], dataDir: %q, secretsKeyFile: secrets.key}
 resolver: {servers: ["127.0.0.1:9"]}
 probe: {references: [%q]}
-dns: {listen: [%q]}
+dns: {listen: [%q]%s}
 cluster: {bind: %q, advertise: %q, join: [%s], keyFile: gossip.key}
 %s`, simLocations()[region], roles, dataDir,
-		netip.AddrPortFrom(s.resolver, worldDNSPort), netip.AddrPortFrom(s.private, worldDNSPort),
+		netip.AddrPortFrom(s.resolver, worldDNSPort), netip.AddrPortFrom(s.private, worldDNSPort), advertise,
 		netip.AddrPortFrom(s.private, worldGossipPort), netip.AddrPortFrom(gossipAddress(w, s), worldGossipPort),
 		strings.Join(join, ", "), more)
 }

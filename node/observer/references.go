@@ -5,8 +5,10 @@ import (
 	"slices"
 	"time"
 
+	"meridian/cluster/intent"
 	"meridian/configs"
 	"meridian/node/members"
+	"meridian/routing"
 )
 
 // outsideReferences returns the references that are not part of the cluster. A name server,
@@ -38,6 +40,25 @@ func clusterAddresses(s *configs.Service, nodes []members.Registration) (out []n
 		for _, text := range []string{nodes[i].Gossip, nodes[i].LoadBalancer} {
 			if a, err := netip.ParseAddrPort(text); err == nil {
 				out = append(out, a.Addr())
+			}
+		}
+	}
+	return out
+}
+
+// nameServersOutside returns the addresses of the name servers that are known to be in other locations.
+func nameServersOutside(here routing.LocationName, s *configs.Service, nodes []members.Registration) (out []string) {
+	const dnsPort = 53
+	for _, server := range s.Zones[0].NameServers {
+		for _, a := range server.Addresses {
+			var inside, outside bool
+			for i := range nodes {
+				if n := &nodes[i]; n.Has(intent.RoleDNS) && n.HasAddress(a) {
+					inside, outside = inside || n.Place == here, outside || n.Place != here
+				}
+			}
+			if outside && !inside {
+				out = append(out, netip.AddrPortFrom(a, dnsPort).String())
 			}
 		}
 	}
