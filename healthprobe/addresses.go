@@ -168,8 +168,8 @@ func (r Decision) FamiliesDown(addrs []netip.Addr) (down [2]bool) {
 	return down
 }
 
-// SameStatus reports whether two decisions have the same effect on answers.
+// SameStatus reports whether two decisions have the same effect on answers and assessments.
 func (r Decision) SameStatus(o *Decision) bool {
 	return r.Health == o.Health && r.Failing == o.Failing && r.Resort == o.Resort && r.NotChecked == o.NotChecked &&
-		slices.Equal(r.DownAddresses, o.DownAddresses)
+		r.Disputed == o.Disputed && slices.Equal(r.DownAddresses, o.DownAddresses)
 }

@@ -86,9 +86,9 @@ type Decision struct {
 	Resort routing.Resort // applies if Health is Down
 	// NotChecked is why no location can probe the target, or "" if one can.
 	NotChecked Reason
-	// Discredited is true if the only votes against a target that stays up come from locations that
-	// are down themselves.
-	Discredited bool
+	// Disputed is true if a target stays up although all votes are against it, because they come
+	// from locations that are down themselves.
+	Disputed bool
 
 	DownAddresses []netip.Addr // those of Subject.Addresses that are down
 }

@@ -27,7 +27,7 @@ func resolve(previous routing.Health, e Electorate, votes []Vote) Decision {
 		// Nodes often abstain for several seconds after a partition, but their holds still apply.
 		d.Health, d.Cause = routing.Down, CauseHeld
 	}
-	d.Discredited = d.Health != routing.Down && d.Down > 0 && e.accusersLost(votes)
+	d.Disputed = d.Health != routing.Down && d.Down > 0 && d.Up == 0 && e.accusersLost(votes)
 	if d.Cause == CauseMajority || d.Cause == CauseHeld {
 		return d
 	}

@@ -109,12 +109,22 @@ const (
 	ReasonDraining
 	ReasonDisabled
 	ReasonDrill
+	ReasonImpaired // its health status is up, but there is evidence that it does not work
 	ReasonDegraded // some of its endpoints, or one address family, are down
 	ReasonDown
 )
 
 func (r Reason) String() string {
-	return [...]string{"up", "unchecked", "checking", "draining", "disabled", "drill", "degraded", "down"}[r]
+	return [...]string{"up", "unchecked", "checking", "draining", "disabled", "drill", "degraded", "degraded", "down"}[r]
+}
+
+// Impaired returns the reason for a location that fails although its health status does not say so.
+// That does not matter while it is out of service.
+func (r Reason) Impaired() Reason {
+	if r < ReasonDisabled {
+		return ReasonImpaired
+	}
+	return r
 }
 
 // With combines the reasons of two endpoints in one location. Those that are disabled or have no
@@ -317,6 +327,9 @@ func (l *Live) AssessEndpoint(id routing.EndpointID) Assessment {
 	a.unmonitored = planned.Serve != routing.ServeProbed
 	a.empty = a.Rank == routing.TierOff && !a.Disabled()
 	a.Reason = a.reason(own.InDrill || location.InDrill, max(own.Shed, location.Shed) > 0)
+	if slices.ContainsFunc(l.TargetsOf(profile, i), func(t healthprobe.TargetID) bool { return l.Statuses[t].Disputed }) {
+		a.Reason = a.Reason.Impaired()
+	}
 	return a
 }
 

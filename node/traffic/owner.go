@@ -36,7 +36,6 @@ type owner struct {
 	since      time.Time // when the other nodes were first asked to call
 	stepped    time.Time
 	model      clientModel
-	backends   backendIndex
 }
 
 // received holds the latest rates of a node, and its samples since the last step.
@@ -125,17 +124,17 @@ func (o *owner) step(l *current.Live, gateways []gatewayNode, sample *clientSamp
 	}
 	o.reports.expire(now)
 	used, reported := o.takeUsage(now), o.reports.byProfile()
+	var backends current.BackendHealth
 	if len(used) > 0 {
-		o.backends.update(l, gateways)
-	} else {
-		o.backends.down = nil
+		backends = backendHealth(l, gateways)
 	}
 	in := steering.Input{Now: now, Frozen: current.Frozen(l.Outcome), Sites: o.sites(l, gateways, now)}
 	for id := range routing.ProfileID(len(l.Service.Plan.Profiles)) {
 		if p := &l.Service.Plan.Profiles[id]; used[p.Name] != nil || reported[p.Name] != nil || o.controller.Tracks(p.Name) {
 			in.Services = append(in.Services, steering.Service{
 				Name: p.Name, Mode: l.SteeringMode(id), TTL: time.Duration(p.TTL) * time.Second, Fixed: !l.Steerable(id), Direct: isDirect(l, id),
-				HasStandby: hasStandby(l, id), Available: available(l, id), Bypassed: o.backends.bypassed(id), Usage: used[p.Name], Reports: reported[p.Name],
+				HasStandby: hasStandby(l, id), Available: available(l, id), Bypassed: backends.Bypassed(id),
+				Usage: used[p.Name], Reports: reported[p.Name],
 			})
 		}
 	}
@@ -209,6 +208,15 @@ func (o *owner) sites(l *current.Live, gateways []gatewayNode, now time.Time) ma
 		out[r.Name] = site
 	}
 	return out
+}
+
+func backendHealth(l *current.Live, gateways []gatewayNode) current.BackendHealth {
+	unusable := map[routing.LocationName][]map[string]bool{}
+	for i := range gateways {
+		g := &gateways[i]
+		unusable[g.Place] = append(unusable[g.Place], g.report.UnusableSet(l.Version.Hash, l.Index.Backends))
+	}
+	return l.BackendHealth(unusable)
 }
 
 // available lists the healthy, enabled locations of a profile.

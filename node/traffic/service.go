@@ -157,6 +157,12 @@ func (s *Service) decide(l *current.Live, m measurements) *steering.Decisions {
 	return d
 }
 
+// gatewayNode is a node whose gateway is in service.
+type gatewayNode struct {
+	members.Registration
+	report members.Report
+}
+
 // gateways lists the nodes whose gateways are in contact and in service. Older releases do not
 // report their load, so their capacity would look unused.
 func (s *Service) gateways() (out []gatewayNode) {

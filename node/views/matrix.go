@@ -88,7 +88,7 @@ func (l liveView) matrixTarget(
 	}
 	out.Conclusion, out.Text = conclude(d.Up, d.Down)
 	switch {
-	case d.Discredited && d.Up == 0:
+	case d.Disputed:
 		out.Conclusion, out.Text = "unknown", "only locations that are down themselves see it as down"
 	case d.NotChecked != "":
 		out.Text = "no location can probe it (" + string(d.NotChecked) + ")"

@@ -85,20 +85,28 @@ func decide(l *current.Live, rows map[routing.LocationName][]observerRow) map[he
 func TestNoAdviceToDisableTheLastWorkingLocation(t *testing.T) {
 	const us, eu = "@westus2/us/192.0.2.1", "@westeurope/eu/192.0.2.2"
 	for _, tt := range []struct {
-		other       routing.Health
-		discredited bool
-		want        string
-	}{{routing.Up, false, "location disable westus2"}, {routing.Down, false, "still sent there"}, {routing.Down, true, ""}} {
+		other    routing.Health
+		disputed bool
+		want     string
+	}{
+		{routing.Up, false, "location disable westus2"},
+		{routing.Down, false, "still sent there"},
+		{routing.Down, true, "down themselves"},
+	} {
 		decisions := map[healthprobe.TargetID]healthprobe.Decision{
-			us: {Health: routing.Up, Down: 1, Discredited: tt.discredited}, eu: {Health: tt.other},
+			us: {Health: routing.Up, Down: 1, Disputed: tt.disputed}, eu: {Health: tt.other},
 		}
 		l := servingDocument(t, `locations:
   - {name: westus2, gateways: [{name: us, addresses: [192.0.2.1]}]}
   - {name: westeurope, gateways: [{name: eu, addresses: [192.0.2.2]}]}
 `, decisions)
 		got := fmt.Sprint(liveView{l}.mismatches(decisions, nil))
-		if !strings.Contains(got, tt.want) || strings.Contains(got, "disable") != (tt.other == routing.Up) || (got == "[]") != tt.discredited {
+		if !strings.Contains(got, tt.want) || strings.Contains(got, "disable") != (tt.other == routing.Up) {
 			t.Errorf("%+v: got %s", tt, got)
+		}
+		state := liveView{l}.services(current.BackendHealth{})[0].Locations["westus2"]
+		if (state == "degraded") != tt.disputed {
+			t.Errorf("%+v: got the state %s", tt, state)
 		}
 	}
 }

@@ -31,6 +31,12 @@ func (l liveView) mismatches(
 		case t.Verdict != routing.Up.String(), decisions[id].Health != routing.Up: // the decision may be newer than l
 		case t.Conclusion == "target_down":
 			out = append(out, l.unconfirmed(&t))
+		case decisions[id].Disputed:
+			out = append(out, api.Problem{
+				Severity: "info", Code: "health_disputed", Subject: "target/" + t.ID,
+				Text: t.ID + " stays in DNS, because the only locations that cannot reach it are down themselves. " +
+					"Check from outside whether it works",
+			})
 		case t.Conclusion == "path_broken":
 			for i := range t.Cells {
 				if c := &t.Cells[i]; c.Fresh && c.Verdict == routing.Down.String() && c.Observer != string(l.Index.Monitor[id].Location) {

@@ -46,8 +46,9 @@ func (l liveView) vantageProblems(verdicts []healthprobe.Verdict) (out []api.Pro
 			"so the other nodes ignore its vote. For details, run: meridian health --matrix", problems.Abbreviate(silent))
 	}
 	if len(unplaced) > 0 {
-		add("warning", "target_never_reached", "prober", "this node has never reached %s, although other locations do, so it does not vote. "+
-			"Check the firewall or, if the endpoint is in this location, set its location", problems.Abbreviate(unplaced))
+		add("warning", "target_never_reached", "prober",
+			"this node has never reached %s, although other locations do, so it does not vote. "+
+				"Check the firewall or, if the endpoint is in this location, set its location", problems.Abbreviate(unplaced))
 	}
 	return out
 }

@@ -121,7 +121,8 @@ func (l liveView) endpoint(profile routing.ProfileID, i int) api.Endpoint {
 		out.HealthTargets = append(out.HealthTargets, string(t))
 	}
 	out.Why = l.whyEndpoint(&out, id, e) + l.outageDrillNote(l.TargetsOf(profile, i)...)
-	if own := l.AssessFor(profile, e.Home()); own.MovedOut() && l.EndpointSwitch(id) == routing.On && !l.Assess(e.Home()).OutOfService() {
+	own := l.AssessFor(profile, e.Home())
+	if own.MovedOut() && l.EndpointSwitch(id) == routing.On && !l.Assess(e.Home()).OutOfService() {
 		out.Why = l.describeMove(own.Moved)
 	} else if own.Moved != nil {
 		out.Why += "; " + l.describeMove(own.Moved)

@@ -3,9 +3,11 @@ package views
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"meridian/admin/api"
 	"meridian/node/current"
+	"meridian/node/members"
 	"meridian/routing"
 )
 
@@ -16,12 +18,16 @@ const maxServices = 1000
 type reasons = map[routing.LocationName]current.Reason
 
 // services returns the grid of services by location.
-func (l liveView) services() (out []api.ServiceStatus) {
+func (l liveView) services(backends current.BackendHealth) (out []api.ServiceStatus) {
 	worst, known := map[string]current.Reason{}, map[routing.ProfileID]reasons{}
 	for _, id := range l.Service.Services {
 		name := l.Service.Plan.Profiles[id].Name
 		row := api.ServiceStatus{Profile: string(name), Host: l.Service.HostOf(name), Locations: map[string]string{}}
+		bypassed := backends.Bypassed(id)
 		for location, state := range l.serviceStates(id, known) {
+			if slices.Contains(bypassed, location) {
+				state = state.Impaired()
+			}
 			row.Locations[string(location)], worst[row.Profile] = state.String(), max(worst[row.Profile], state)
 		}
 		if len(row.Locations) > 0 {
@@ -30,6 +36,17 @@ func (l liveView) services() (out []api.ServiceStatus) {
 	}
 	slices.SortStableFunc(out, func(a, b api.ServiceStatus) int { return cmp.Compare(worst[b.Profile], worst[a.Profile]) })
 	return out[:min(len(out), maxServices)]
+}
+
+// backendHealth combines the reports of the gateways that are in contact.
+func (vw *Views) backendHealth(l *current.Live) current.BackendHealth {
+	unusable, reports := map[routing.LocationName][]map[string]bool{}, vw.o.Registry.Reports()
+	for _, n := range vw.o.Registry.Registered() {
+		if r := reports[n.ID]; n.CanTakeOver() && time.Since(r.LastSeen) < members.ContactTime {
+			unusable[n.Place] = append(unusable[n.Place], r.UnusableSet(l.Version.Hash, l.Index.Backends))
+		}
+	}
+	return l.BackendHealth(unusable)
 }
 
 // withSteering adds the findings of steering to the grid, and lists the services that have one

@@ -72,7 +72,7 @@ func (vw *Views) Status(ctx context.Context) (api.Status, error) {
 		out.Queries = vw.o.DNS.Queries()
 	}
 	liveView{l}.count(&out)
-	out.Services = vw.withSteering(l, liveView{l}.services())
+	out.Services = vw.withSteering(l, liveView{l}.services(vw.backendHealth(l)))
 	vw.countNodes(&out)
 	out.Units, out.Headroom = vw.o.Units(l), vw.o.Headroom(l)
 	out.OK = !slices.ContainsFunc(out.Problems, func(p api.Problem) bool { return p.Severity != "info" })
@@ -95,7 +95,8 @@ func (vw *Views) collectProblems(ctx context.Context, l *current.Live) []api.Pro
 		liveView{l}.disabledProblems(vw.recentlyQueried()), vw.addProbeDetails(l, liveView{l}.problems()),
 		liveView{l}.mismatches(vw.o.Snapshots.Decisions(), vw.matrixRows(l)), vw.o.Plans.RejectionProblems(l),
 		vw.checkConflicts(l), liveView{l}.notChecked(),
-		vw.clusterProblems(l), liveView{l}.diversions(), liveView{l}.boundaryProblems(), vw.proberProblems(l), vw.o.Problems.All(), vw.o.DNSProblems(l), vw.outages(ctx, l), vw.o.OtherProblems(l),
+		vw.clusterProblems(l), liveView{l}.diversions(), liveView{l}.boundaryProblems(), vw.proberProblems(l),
+		vw.o.Problems.All(), vw.o.DNSProblems(l), vw.outages(ctx, l), vw.o.OtherProblems(l),
 	)
 	vw.linkCauses(l, out)
 	sortByUrgency(out)
@@ -324,7 +325,8 @@ func (l liveView) problems() []api.Problem {
 		// It is only information if no clients are sent there. During a drill, a gateway fails
 		// the probes of endpoints that have its address, but not its own probes, because the
 		// drill may have to yield and use it again.
-		if l.Assess(m.Location).Disabled() || m.Location == "" && l.Assess(gateways[m.Addr].location).OutOfService() || l.Leaving(m.Gateway) {
+		atWithdrawnGateway := m.Location == "" && l.Assess(gateways[m.Addr].location).OutOfService()
+		if l.Assess(m.Location).Disabled() || atWithdrawnGateway || l.Leaving(m.Gateway) {
 			severity = "info"
 		}
 		drill := l.outageDrillNote(id)
@@ -353,7 +355,8 @@ const locationLost = "location_lost"
 // cause.
 func (l liveView) lost() (out []routing.LocationName) {
 	for name := range l.Index.Gateways {
-		if l.allGatewaysDown(name) && !l.Assess(name).OutOfService() && !l.anyServiceUp(name) && l.outageDrillOf(l.TargetsOfGateways(name)...) == "" {
+		failed := l.allGatewaysDown(name) && !l.anyServiceUp(name)
+		if failed && !l.Assess(name).OutOfService() && l.outageDrillOf(l.TargetsOfGateways(name)...) == "" {
 			out = append(out, name)
 		}
 	}

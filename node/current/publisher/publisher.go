@@ -60,10 +60,12 @@ type Publisher struct {
 	done    chan struct{}
 
 	current    atomic.Pointer[current.Live]
-	isolated   atomic.Bool                                                   // copy of alone, for other goroutines
-	learned    atomic.Pointer[rtt.Table]                                     // the newest learned table
-	decisions  atomic.Pointer[map[healthprobe.TargetID]healthprobe.Decision] // copy of statuses, for other goroutines
-	checkTable chan struct{}                                                 // requests a check whether the client table is out of date
+	isolated   atomic.Bool               // copy of alone, for other goroutines
+	learned    atomic.Pointer[rtt.Table] // the newest learned table
+	checkTable chan struct{}             // requests a check whether the client table is out of date
+
+	// decisions is a copy of statuses, for other goroutines.
+	decisions atomic.Pointer[map[healthprobe.TargetID]healthprobe.Decision]
 
 	// The remaining fields belong to the publisher's goroutine.
 
