@@ -45,7 +45,17 @@ func worldSeeds() (seeds []uint64) {
 		costly := func(seed uint64) bool { return world.New(seed).Regions > 2 }
 		return slices.DeleteFunc(world.PairwiseSeeds(), costly)[:10]
 	default:
-		return world.PairwiseSeeds()[:30]
+		return append(world.PairwiseSeeds()[:30], rareWorlds()...)
+	}
+}
+
+// rareWorlds returns the seeds of double faults that need rules of their own.
+func rareWorlds() []uint64 {
+	return []uint64{
+		628,  // only the other location's name server shows that a node's public network works
+		653,  // the only accuser of a location is down itself
+		933,  // the gateways pass their probes, but no backend works
+		4216, // a node that was cut off from its reference must not hold the others down
 	}
 }
 
@@ -97,6 +107,9 @@ func (r *worldRun) flap() {
 		r.cluster.setFaults()
 		r.clients.pass(pause)
 	}
+	// For a second or two, a name server that returns has found only some locations up again. It sends clients
+	// to one that works, and it would be a coincidence if the next fault struck there.
+	r.clients.forget()
 }
 
 func (r *worldRun) injectFaults() {

@@ -102,7 +102,7 @@ func (j *judge) warnedAbout(location int) bool {
 func (j *judge) noHarm(c Client) {
 	j.requireNormal(NoHarm, "before the fault", c, samplesOf(c, j.record.Before.Samples, 0))
 
-	broken := func(location int) bool { return !j.Works(location, c.Family) }
+	broken := func(location int) bool { return !j.usable(location, c.Family) }
 	if !j.Servable(c) || slices.ContainsFunc(j.Homes(c), broken) {
 		return
 	}
@@ -172,8 +172,9 @@ func (j *judge) checkStatus(w World, when string, s Status) {
 	}
 	for location, id := range j.record.Locations {
 		known := slices.DeleteFunc(w.Families(), func(f Family) bool { return !w.canLearn(s.Region, location, f) })
-		// A gateway that relays its requests is up, although the status must report its backend.
-		fails := slices.ContainsFunc(known, func(f Family) bool { return !w.relays(location, f) })
+		// A gateway that relays its requests passes its probes, so only gossip shows that its backend has failed.
+		informed := s.Region == location || w.Gossips(s.Region, location)
+		fails := slices.ContainsFunc(known, func(f Family) bool { return informed || !w.relays(location, f) })
 		switch state := s.state(id); {
 		case len(known) > 0 && s.OK, fails && state == "up":
 			j.report(Truth, "node %d calls the broken location %d healthy %s (state %s, ok %t)",

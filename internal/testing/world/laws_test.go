@@ -56,7 +56,7 @@ func TestEachLawCanFail(t *testing.T) {
 			w.Faults[0].Kind, r.During.Statuses = DNSPort, r.Before.Statuses
 		}, NoHarm},
 		{"dark shown up", func(_ *World, r *Record) { r.During.Statuses[1].Services[0].Locations["us"] = "up" }, Truth},
-		{"relaying gateway shown up", relay, ""},
+		{"relaying gateway shown up", relay, Truth},
 		{"gateway that cannot relay shown up", func(w *World, r *Record) {
 			relay(w, r)
 			w.Faults = append(w.Faults, Fault{GossipPorts, 1})
