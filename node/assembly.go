@@ -262,8 +262,8 @@ func (n *assembly) newViews() error {
 		OtherProblems: func(l *current.Live) []api.Problem {
 			now := time.Now()
 			return slices.Concat(n.edge.Problems(), n.apis.Problems(l), n.steering.Problems(l), n.scaling.Problems(l), n.certs.Problems(now),
-				n.history.Problems(), n.dns.Problems(now), n.notices.Problems(l, now), n.latency.Problems(), n.readiness.State().Problems(now),
-				n.failover.Problems(), n.clocks.Problems(now))
+				n.history.Problems(), n.dns.Problems(now), n.notices.Problems(l, now), n.latency.Problems(),
+				n.readiness.State().Problems(now), n.failover.Problems(), n.clocks.Problems(now))
 		},
 	})
 	return nil

@@ -282,7 +282,8 @@ func (p *publisher) assessProfile(n *profileNode) *profileState {
 func (st *profileState) sameDecisions(prev *profileState) bool {
 	return st.override == prev.override && st.missingAddress == prev.missingAddress && st.slots == prev.slots &&
 		slices.EqualFunc(st.endpoints, prev.endpoints, func(a, b endpointState) bool {
-			return a.tiers == b.tiers && a.tier == b.tier && a.choice == b.choice && a.shed == b.shed && a.input.Steered == b.input.Steered &&
+			return a.tiers == b.tiers && a.tier == b.tier && a.choice == b.choice && a.shed == b.shed &&
+				a.input.Steered == b.input.Steered &&
 				a.explorable == b.explorable && a.skipped == b.skipped && a.locationDown == b.locationDown
 		})
 }

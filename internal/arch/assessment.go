@@ -43,7 +43,8 @@ func checkAssessment(t *Tree) (out []Finding) {
 				addKinds(kinds, inputs, condition)
 			}
 			if len(kinds) > 1 {
-				out = append(out, t.at(f, n.Pos(), "the condition combines %s", strings.Join(slices.Sorted(maps.Keys(kinds)), " and ")))
+				combined := strings.Join(slices.Sorted(maps.Keys(kinds)), " and ")
+				out = append(out, t.at(f, n.Pos(), "the condition combines %s", combined))
 			}
 			return len(kinds) < 2
 		})

@@ -119,7 +119,8 @@ func (ed *Edge) ProfileCounts(name routing.ProfileName, detailed bool) gateway.P
 func (ed *Edge) countedProfile(host string) (name routing.ProfileName, overridden bool) {
 	if l := ed.opts.Live(); l != nil {
 		if id, known := l.ProfileOf(host); known {
-			return l.Service.Plan.Profiles[id].Name, l.HasProfileOverrides(ed.opts.Location) && l.AssessFor(id, ed.opts.Location).Moved != nil
+			here := ed.opts.Location
+			return l.Service.Plan.Profiles[id].Name, l.HasProfileOverrides(here) && l.AssessFor(id, here).Moved != nil
 		}
 	}
 	return "", false

@@ -101,7 +101,10 @@ func (e *evidence) ambiguousFamilies(location routing.LocationName) (out []findi
 }
 
 func problemOf(location routing.LocationName, findings []finding) api.Problem {
-	p := api.Problem{Severity: "info", Code: "failover_not_ready", Subject: "location/" + string(location), Since: api.Instant(findings[0].since)}
+	p := api.Problem{
+		Severity: "info", Code: "failover_not_ready", Subject: "location/" + string(location),
+		Since: api.Instant(findings[0].since),
+	}
 	state, texts := "limited", []string(nil)
 	for i := range findings {
 		f := &findings[i]

@@ -120,7 +120,9 @@ func (e *evidence) evaluate(location routing.LocationName) (out []finding) {
 		out = append(out, describe(obstacle, obstacles[obstacle]))
 	}
 	if len(obstacles) == 0 && e.live.FailsOpenTo(location) {
-		out = append(out, finding{cause: "all_down", text: "all locations fail their health checks, so clients would leave only a silent one"})
+		out = append(out, finding{
+			cause: "all_down", text: "all locations fail their health checks, so clients would leave only a silent one",
+		})
 	}
 	if onlyNameServers && survivors {
 		out = append(out, finding{cause: "name_servers", text: "no name server would be left. Run one in another location"})

@@ -154,7 +154,8 @@ func stillDisabled(l *current.Live, c intent.Command) (notes []string) {
 	if c.Drill || c.Text == current.True {
 		return nil
 	}
-	if _, location, ok := l.ProfileLocationOf(c.Object); ok && c.Property == intent.DisableLocation && l.Assess(location).OutOfService() {
+	_, location, ok := l.ProfileLocationOf(c.Object)
+	if ok && c.Property == intent.DisableLocation && l.Assess(location).OutOfService() {
 		return []string{fmt.Sprintf("%s stays out of service, because it is disabled for all profiles", location)}
 	}
 	if c.Property != intent.DisableGateway {

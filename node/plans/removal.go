@@ -60,7 +60,8 @@ func (pl *Plans) finishRemovals(ctx context.Context) {
 	pl.removalAt = time.Now()
 	for t, e := range l.Outcome.Effective {
 		name := routing.LocationName(t.Object.Name())
-		if !Removing(t, &e) || pl.fromBackup(e.By) || !l.Declares(name) || !l.Assess(name).Disabled() || !pl.opts.SafeToRemove(ctx, l, name) {
+		requested := Removing(t, &e) && !pl.fromBackup(e.By) && l.Declares(name)
+		if !requested || !l.Assess(name).Disabled() || !pl.opts.SafeToRemove(ctx, l, name) {
 			continue
 		}
 		if err := pl.finishRemoval(ctx, name, e.By); err != nil {

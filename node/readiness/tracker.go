@@ -180,7 +180,8 @@ func (t *Tracker) Report(l *current.Live) nodereport.Readiness {
 	s := t.State()
 	out := nodereport.Readiness{
 		Starting: s.starting, ChecksDates: true,
-		Gateway: nodereport.Cut(s.Gateway.Text, nodereport.MaxProblemText), NameServer: nodereport.Cut(s.NameServer.Text, nodereport.MaxProblemText),
+		Gateway:    nodereport.Cut(s.Gateway.Text, nodereport.MaxProblemText),
+		NameServer: nodereport.Cut(s.NameServer.Text, nodereport.MaxProblemText),
 	}
 	for _, m := range t.missing(l) {
 		out.Missing = append(out.Missing, nodereport.Need{Key: m.Key, Scope: string(m.Scope)})

@@ -204,7 +204,8 @@ func (rt *Router) peerBackends() map[cluster.NodeID]map[string]bool {
 
 // CutOff reports whether other locations have gateways, but none of them is in contact.
 func (rt *Router) CutOff(l *current.Live) bool {
-	if !slices.ContainsFunc(l.Service.Gateways, func(g configs.Gateway) bool { return g.Registered && g.Location != rt.opts.Location }) {
+	elsewhere := func(g configs.Gateway) bool { return g.Registered && g.Location != rt.opts.Location }
+	if !slices.ContainsFunc(l.Service.Gateways, elsewhere) {
 		return false
 	}
 	reports := rt.opts.Peers.Reports()

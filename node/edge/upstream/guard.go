@@ -53,7 +53,8 @@ const dialTimeout = 10 * time.Second
 
 // NewGuard returns the guard for the gateway section of a node file.
 func NewGuard(c *configs.NodeGateway) *Guard {
-	g := &Guard{allowed: c.AllowedBackends, own: slices.Clone(c.Advertise), dialer: &net.Dialer{Timeout: dialTimeout, KeepAlive: -1}} // package backend configures keep-alives
+	dialer := &net.Dialer{Timeout: dialTimeout, KeepAlive: -1} // package backend configures keep-alives
+	g := &Guard{allowed: c.AllowedBackends, own: slices.Clone(c.Advertise), dialer: dialer}
 	for _, l := range c.Listen {
 		host, _, err := net.SplitHostPort(l.Address)
 		if a, bad := netip.ParseAddr(host); err == nil && bad == nil && !a.IsUnspecified() {
