@@ -239,6 +239,7 @@ func TestDashboard(t *testing.T) {
 	s.checkPastAnswer(t, disabled)
 	s.checkComponents(t)
 	s.checkAllViews(t)
+	s.checkLastRegion(t, c)
 	s.checkSlowRequests(t)
 	if found := s.consoleErrors(); len(found) > 0 {
 		t.Errorf("the console has %q, want nothing", found)
@@ -359,6 +360,30 @@ func (s *browserTab) checkSlowRequests(t *testing.T) {
 	s.open(t, "backends")
 	s.do(t, chromedp.Evaluate("unblock()", nil))
 	s.shows(t, "main", "Pool orders")
+}
+
+// checkLastRegion checks that the only working location is not disabled without confirmation.
+func (s *browserTab) checkLastRegion(t *testing.T, c *cluster) {
+	t.Helper()
+	last := c.regions[0]
+	forceOthers := func(status string) {
+		for _, r := range c.regions[1:] {
+			target := fmt.Sprintf("@%s/%s/%s", r.id, r.name, r.address)
+			run(t, "meridian", "health", "force", target, status, "--reason", "test", "--server", last.server())
+		}
+	}
+	forceOthers("down")
+	s.open(t, "overview")
+	s.press(t, "Disable "+last.display)
+	s.shows(t, "#confirm form [role=alert]", "No working endpoint would be left")
+	s.do(t, retryIfStale(chromedp.SendKeys("#reason", "by mistake\r", chromedp.ByQuery)))
+	s.waitFor(t, `document.activeElement.id === "last-region"`) // the browser points at the missing confirmation
+	awaitDisabled(t, converge, last.id, false, c.regions...)
+	s.click(t, `//input[@id="last-region"]`)
+	s.confirm(t, ", and confirmed")
+	awaitDisabled(t, converge, last.id, true, c.regions...)
+	last.mustSetDisabled(t, last.id, false)
+	forceOthers("auto")
 }
 
 // checkDeadRegion checks that a region whose node is dead is reported, keeps its label on
