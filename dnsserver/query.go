@@ -265,3 +265,9 @@ func appendOption(b []byte, code uint16, size int) []byte {
 	b = binary.BigEndian.AppendUint16(b, code)
 	return binary.BigEndian.AppendUint16(b, uint16(size))
 }
+
+// checksPath reports whether a query is of the kind that other nodes send to check the network: without
+// EDNS, for an SOA record or for the root. Such a query does not show that resolvers reach this server.
+func (q *query) checksPath() bool {
+	return !q.edns.seen && (q.rrtype == dns.TypeSOA || len(q.name) == 1)
+}

@@ -21,7 +21,7 @@ func (w *worker) respond(dst, msg []byte, peer Peer, now time.Time) (reply []byt
 		}
 	}()
 	x.start(dst, msg)
-	if x.query.rrtype != dns.TypeSOA || x.query.edns.seen { // other nodes send these to check the port
+	if !x.query.checksPath() {
 		w.server.arrivals.Note(peer.Addr, now)
 	}
 	x.steps()

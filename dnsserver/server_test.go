@@ -235,3 +235,16 @@ func gather(t *testing.T, r prometheus.Gatherer) map[string]float64 {
 	}
 	return out
 }
+
+func TestChecksOfOtherNodesAreNoArrivals(t *testing.T) {
+	world := newWorld(t)
+	for line, counts := range map[string]bool{
+		"A single.gtm.test. +noedns": true, "SOA gtm.test.": true, "SOA gtm.test. +noedns": false, "NS . +rd +noedns": false,
+	} {
+		w := newTestWorker(t, testOptions(), world.view)
+		w.respond(nil, mustQuery(t, line), Peer{netip.MustParseAddr("198.51.100.1"), UDP}, time.Unix(100, 0))
+		if got := !w.server.LastQueries().AnyPublic().IsZero(); got != counts {
+			t.Errorf("%s: got an arrival %t, want %t", line, got, counts)
+		}
+	}
+}
