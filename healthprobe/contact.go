@@ -37,6 +37,16 @@ func (m *Monitor) routeWithdrawn(w *watch) bool {
 type outageEvidence struct {
 	provisional    bool // only a minority of locations found the target down
 	queriesStopped bool // this node got queries before the outage, but none during it
+	// ownLoss is when the vote was last in doubt while the others found this location down.
+	ownLoss time.Time
+}
+
+// wasOwnOutage reports whether the outage of w that ends now was a loss of this node's network. The lock is held.
+func (m *Monitor) wasOwnOutage(w *watch, now time.Time) bool {
+	// An outage can end before the quorum has seen it, if this node's network returns during the last probe.
+	unseen := m.around.Silent && now.Sub(w.tracker.since) < spreadTime
+	cutOff := (w.outage.provisional || unseen) && w.outage.queriesStopped
+	return cutOff || now.Sub(w.outage.ownLoss) < w.target.Check.detection()
 }
 
 // weighOutage updates w.outage before the tracker sees a result. When an outage ends that
@@ -46,9 +56,7 @@ func (m *Monitor) weighOutage(w *watch, a attempt, now time.Time) {
 	since := w.tracker.failingSince(a.At)
 	switch {
 	case a.OK():
-		// An outage can end before the quorum has seen it, if this node's network returns during the last probe.
-		unseen := m.around.Silent && now.Sub(w.tracker.since) < spreadTime
-		if w.tracker.health == routing.Down && (w.outage.provisional || unseen) && w.outage.queriesStopped {
+		if w.tracker.health == routing.Down && m.wasOwnOutage(w, now) {
 			w.tracker.dismissOutage()
 			m.cutOffUntil = now
 		}

@@ -161,6 +161,9 @@ func (m *Monitor) Follow(row Row, q *Quorum) {
 		m.followOthers(w, h, now)
 		if e.Health != routing.Up {
 			w.outage.provisional = w.outage.provisional || h.provisional || h.unanchored
+			if e.Doubted && q.lost[q.Here] {
+				w.outage.ownLoss = now
+			}
 			continue
 		}
 		w.tracker.discountOutage(h.steady)

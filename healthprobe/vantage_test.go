@@ -163,3 +163,29 @@ func votesOtherThanUp(r Row) string {
 	}
 	return strings.Join(out, " ")
 }
+
+// A location that loses its public side but stays in contact must not count that against the others.
+func TestOwnLossIsNoOutageOfOthers(t *testing.T) {
+	clocktest.Bubble(t, func(t *testing.T) {
+		network := &silentTargets{}
+		m := startDualStack(t, Options{Node: "us", Location: "us", Prober: network}, "us4 eu4")
+		q := &Quorum{Here: "us", lost: map[routing.LocationName]bool{}}
+		pass := func(silent string, lost bool) {
+			network.names.Store(silent)
+			q.lost["us"] = lost
+			for range 30 {
+				m.SetSurroundings(Surroundings{Peers: true, Peered: map[routing.LocationName]bool{"eu": true}})
+				m.Follow(m.Row(), q)
+				<-time.After(time.Second)
+			}
+		}
+		pass("", false)
+		for range 2 {
+			pass("eu4", true)
+			pass("", false)
+		}
+		if v := m.Verdicts()[0]; v.Target != "eu4" || v.Health != routing.Up || v.Level > 0 {
+			t.Errorf("got %+v, want eu4 up without a hold-down level", v)
+		}
+	})
+}
