@@ -137,6 +137,12 @@ func (q *Quorum) Receive(written time.Time, r Row) (bool, error) {
 	return true, nil
 }
 
+// WasCutOff reports whether a change of a health status at some time may be due to a loss of this
+// node's own network, which has ended since.
+func (q *Quorum) WasCutOff(changed time.Time) bool {
+	return changed.Before(q.cutOffUntil.Add(spreadTime))
+}
+
 // Observers returns the number of rows.
 func (q *Quorum) Observers() int { return len(q.rows) }
 

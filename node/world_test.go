@@ -55,6 +55,7 @@ func rareWorlds() []uint64 {
 		628,  // only the other location's name server shows that a node's public network works
 		653,  // the only accuser of a location is down itself
 		933,  // the gateways pass their probes, but no backend works
+		2073, // a name server that returns must not warm up the locations that it could not reach
 		4216, // a node that was cut off from its reference must not hold the others down
 	}
 }

@@ -70,10 +70,11 @@ func (cs *worldClients) resolve() {
 	}
 }
 
-// resolveThoroughly resolves the name often enough to meet every address of a Weighted profile.
+// resolveThoroughly resolves the name often enough to meet every address if answers are random. Geographic
+// spreads the clients of a failed location over the others.
 func (cs *worldClients) resolveThoroughly() {
 	cs.resolve()
-	if cs.cluster.world.Method == world.Weighted {
+	if w := cs.cluster.world; w.Method == world.Weighted || w.Method == world.Geographic && w.Regions > 2 {
 		for range 30 {
 			cs.resolve()
 		}

@@ -220,13 +220,13 @@ func (p *Publisher) publishFrom(base *current.Live) {
 		Folding: p.plan.Fold(&outcome, p.statuses, p.addresses, p.leaving, now), Overrides: overrides, Outcome: &outcome, Texts: p.hooks.Texts(), Changes: p.changes,
 		ZoneKeys: p.hooks.ZoneKeys(p.plan.Service),
 	}
-	next.Crashed, next.OldNodes, next.Warming = p.crashed, p.oldNodes, p.recovered.shares(now)
+	next.Crashed, next.OldNodes, next.Warming = p.crashed, p.oldNodes, p.warming(now)
 	next.Steer(p.shares)
 	changes := p.changes
 	changes.Plan = changes.Plan || base != prev // anything may have changed during a rebuild
 	next.Snapshot = next.SnapshotFrom(base, changes)
 	if p.recovered.observe(prev, next) {
-		next.Warming = p.recovered.shares(now)
+		next.Warming = p.warming(now)
 		next.Steer(p.shares)
 		next.Snapshot = next.SnapshotFrom(base, changes)
 	}
@@ -351,7 +351,7 @@ func (p *Publisher) warmUp(now time.Time) {
 	if l == nil || l.Generation != p.plan {
 		return
 	}
-	p.dirty = p.dirty || !maps.Equal(l.Warming, p.recovered.shares(now))
+	p.dirty = p.dirty || !maps.Equal(l.Warming, p.warming(now))
 	later := *l.Folding
 	later.Folded, later.Statuses = now, p.statuses
 	for i := range l.Service.Regions {

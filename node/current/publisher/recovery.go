@@ -29,12 +29,13 @@ type recovery struct {
 	warms bool // another location could take its clients
 }
 
-// shares returns the shares of clients that warming locations do not receive yet.
-func (r *recoveries) shares(now time.Time) steering.Shares {
+// warming returns the shares of clients that warming locations do not receive yet. Locations that seemed
+// to recover when this node's own network returned have served their clients all along.
+func (p *Publisher) warming(now time.Time) steering.Shares {
 	out := steering.Shares{}
-	for t, x := range r.recent {
-		if shed, _ := x.ramp.At(intent.RampStart, now.Sub(x.since)); shed == 0 {
-			delete(r.recent, t)
+	for t, x := range p.recovered.recent {
+		if shed, _ := x.ramp.At(intent.RampStart, now.Sub(x.since)); shed == 0 || p.quorum.WasCutOff(x.since) {
+			delete(p.recovered.recent, t)
 		} else if x.warms {
 			out[t] = routing.Steered{Slots: uint16(shed), Sticky: true}
 		}
