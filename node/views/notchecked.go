@@ -22,7 +22,7 @@ func (l liveView) notChecked() (out []api.Problem) {
 		slices.Sort(byReason[reason])
 		out = append(out, api.Problem{
 			Severity: "info", Code: "target_not_checked", Subject: "prober/" + string(reason),
-			Text: fmt.Sprintf("no location can probe %s (%s), so DNS follows the other targets in the same location",
+			Text: fmt.Sprintf("no location can probe %s (%s), so DNS follows any other targets in the same location",
 				problems.Abbreviate(byReason[reason]), reason),
 		})
 	}

@@ -104,9 +104,13 @@ func (s *Server) failingBackends(l *current.Live) (out []api.Problem) {
 		switch {
 		case v.Health != routing.Down && failing == 0, s.mayBePrivate(v.Target), isDisabled(l, name):
 		case v.Health == routing.Down:
+			state := fmt.Sprintf("is failing this gateway's health probes (%s)", v.Last.Reason)
+			if v.Last.OK() {
+				state = "passes this gateway's health probes again, but is not back in use yet"
+			}
 			out = append(out, api.Problem{
 				Severity: "warning", Code: "backend_down", Subject: "backend/" + name, Since: api.Instant(v.Since),
-				Text: fmt.Sprintf("backend %s is failing this gateway's health probes (%s); for details, run `meridian backend show %s`", name, v.Last.Reason, name),
+				Text: fmt.Sprintf("backend %s %s; for details, run `meridian backend show %[1]s`", name, state),
 			})
 		case failing < len(v.Addresses):
 			out = append(out, api.Problem{
