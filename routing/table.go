@@ -73,7 +73,7 @@ type split struct {
 	// sticky is true if a query without a client subnet is assigned to a range by its resolver's
 	// address, rather than at random.
 	sticky bool
-	// drains is true if an endpoint is being drained. The scope of every client is then at most a /24 or /48.
+	// drains is true if an endpoint is being drained. Every answer then applies to only one /24 or /48.
 	drains bool
 }
 
