@@ -108,9 +108,6 @@ func (r *worldRun) flap() {
 		r.cluster.setFaults()
 		r.clients.pass(pause)
 	}
-	// For a second or two, a name server that returns has found only some locations up again. It sends clients
-	// to one that works, and it would be a coincidence if the next fault struck there.
-	r.clients.forget()
 }
 
 func (r *worldRun) injectFaults() {

@@ -102,7 +102,7 @@ func (j *judge) warnedAbout(location int) bool {
 func (j *judge) noHarm(c Client) {
 	j.requireNormal(NoHarm, "before the fault", c, samplesOf(c, j.record.Before.Samples, 0))
 
-	broken := func(location int) bool { return !j.usable(location, c.Family) }
+	broken := func(location int) bool { return !j.Works(location, c.Family) }
 	if !j.Servable(c) || slices.ContainsFunc(j.Homes(c), broken) {
 		return
 	}

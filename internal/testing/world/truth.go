@@ -54,11 +54,6 @@ func (w World) Works(location int, f Family) bool {
 	return w.Online(location, f) && !w.Has(location, AppDown, ServicePort) && !gatewayDead
 }
 
-// usable is like Works, but an address that no node can probe follows the other address of its location.
-func (w World) usable(location int, f Family) bool {
-	return w.Works(location, f) && (w.NodesHave(f) || w.Works(location, w.NodeFamily()))
-}
-
 // relays reports whether a location's gateway gets requests of a family, and can pass them to another region whose
 // application works.
 func (w World) relays(location int, f Family) bool {
@@ -96,7 +91,7 @@ func (w World) nameServers() []int {
 
 // Servable reports whether a client can resolve the name, and some location works for it.
 func (w World) Servable(c Client) bool {
-	works := func(location int) bool { return w.usable(location, c.Family) }
+	works := func(location int) bool { return w.Works(location, c.Family) }
 	return len(w.nameServers()) > 0 && slices.ContainsFunc(w.regions(), works)
 }
 
@@ -127,13 +122,11 @@ func (w World) canLearn(node, location int, f Family) bool {
 }
 
 // familyIsAmbiguous reports whether a location has lost one family, and a node would see the same failures if the
-// only other region had lost it instead. A resolver on the Internet settles that for IPv4, unless the other region
-// has lost IPv6: it then looks dark, and the resolver may have been lost with it.
+// only other region had lost it instead. A resolver on the Internet settles that for IPv4.
 func (w World) familyIsAmbiguous(node, location int) bool {
 	lostIPv6 := w.Has(location, IPv6Lost) && w.Works(location, IPv4)
 	lostIPv4 := w.Has(location, IPv4Lost) && w.Works(location, IPv6) && w.NodesHave(IPv6)
-	noReference := w.ResolverInside || w.Has(1-location, IPv6Lost)
-	return w.Regions == 2 && (lostIPv6 || lostIPv4 && noReference && node == location)
+	return w.Regions == 2 && (lostIPv6 || lostIPv4 && w.ResolverInside && node == location)
 }
 
 // witnesses reports whether a node has evidence of its own that a location does not work in a family.
