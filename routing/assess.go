@@ -207,7 +207,7 @@ func (p *publisher) markLocationDown(n *profileNode, st *profileState) {
 	mayFailOpen := n.HasResidency() || st.topTier == TierDegraded && !n.confinesClients()
 	for i := range st.endpoints {
 		e, configured := &st.endpoints[i], &n.Endpoints[i]
-		hopeless := e.tiers == [2]Tier{TierDegraded, TierDegraded} && configured.checkedSeparately()
+		hopeless := e.tier == TierDegraded && slices.Max(e.tiers[:]) <= TierDegraded && configured.checkedSeparately()
 		e.locationDown = mayFailOpen && hopeless && p.next.LocationStatus(configured.Home()) == Degraded
 	}
 	needed := st.withoutSubstitute(n, n.all)

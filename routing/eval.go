@@ -152,7 +152,7 @@ func reasonOf(t Tier) Reason {
 		return ReasonAvailable
 	case TierDrill:
 		return ReasonDrill
-	case TierDegraded, tierFamilyDown, tierImpaired, tierHeld:
+	case tierBroken, TierDegraded, tierFamilyDown, tierImpaired, tierHeld:
 		return ReasonFailOpen
 	default:
 		return ReasonOff

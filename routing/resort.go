@@ -1,6 +1,9 @@
 package routing
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+)
 
 // Health lowers the rank of an endpoint, but never excludes it. This file decides how far, for
 // each address family, so that the endpoint that is most likely to work is used last of all.
@@ -16,12 +19,20 @@ const (
 	Impaired
 	// Held means that the target passes its probes again, but its return is being delayed.
 	Held
+	// Broken means that the target is known not to work, so even an unresponsive one is preferred.
+	Broken
 )
 
 // String returns the name in lower case.
-func (r Resort) String() string { return [...]string{"unresponsive", "impaired", "held"}[r] }
+func (r Resort) String() string { return [...]string{"unresponsive", "impaired", "held", "broken"}[r] }
 
-func (r Resort) tier() Tier { return [...]Tier{TierDegraded, tierImpaired, tierHeld}[r] }
+// Compare orders two values from the least to the most likely to work.
+func (r Resort) Compare(other Resort) int { return cmp.Compare(r.tier(), other.tier()) }
+
+// Responds reports whether the target responds to its probes.
+func (r Resort) Responds() bool { return r == Impaired || r == Held }
+
+func (r Resort) tier() Tier { return [...]Tier{TierDegraded, tierImpaired, tierHeld, tierBroken}[r] }
 
 // HealthDetail qualifies a Health.
 type HealthDetail struct {
@@ -81,7 +92,7 @@ func total(nodes map[string]int) (sum int) {
 // likeliest keeps the gateways that are most likely to work, of a list in which all are down.
 func likeliest(all []member, resorts []Resort) (out []member) {
 	for i, m := range all {
-		if resorts[i] == slices.Max(resorts) {
+		if resorts[i] == slices.MaxFunc(resorts, Resort.Compare) {
 			out = append(out, m)
 		}
 	}
@@ -122,7 +133,7 @@ func (e *endpointState) tierFor(f Family) Tier {
 	switch {
 	case e.tier == TierOff, e.failed && e.tier == TierDegraded, limit == TierOff:
 		return e.tier
-	case e.tier > TierDegraded:
+	case e.tier > TierDegraded && limit != tierBroken:
 		return min(e.tier, max(limit, tierFamilyDown))
 	case limit > tierHeld: // some of its parts work, but fewer than it requires
 		return tierImpaired
@@ -141,14 +152,16 @@ func (sum *summary) addLimits(e *endpointState, a Answers) {
 	}
 }
 
-// describeRank explains why health gives the endpoint a tier between TierDegraded and TierDrill
-// for a family. It returns "" for other tiers.
+// describeRank explains why health gives the endpoint a refinement of TierDegraded for a family.
+// It returns "" for other tiers.
 func (e *endpointState) describeRank(f Family) string {
 	switch {
 	case e.tiers[f] == e.tier:
 		return ""
 	case e.tier > TierDegraded:
 		return "is down for one address family, which fails over separately"
+	case e.tiers[f] == tierBroken:
+		return "is known not to work, so other endpoints that are down are preferred"
 	case e.tiers[f] == tierHeld:
 		return "is down but passes its probes again, so it is preferred to other endpoints that are down"
 	}

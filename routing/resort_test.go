@@ -38,13 +38,13 @@ func TestAnswersHaveTheLikeliestAddress(t *testing.T) {
 // randomDualStack gives each location a gateway with two addresses of random health. It returns how
 // likely each address is to work, and the best value of each family.
 func randomDualStack(b *fixture, intN func(int) int) (chances map[netip.Addr]int, best [2]int) {
-	chances = map[netip.Addr]int{}
+	chances, resorts := map[netip.Addr]int{}, []Resort{Broken, Unresponsive, Impaired, Held}
 	for i := range b.st.Locations {
 		var gateways []Gateway
 		for f, a := range []netip.Addr{netip.AddrFrom4([4]byte{203, 0, 113, byte(i)}), netip.AddrFrom16([16]byte{0x20, 1, 15: byte(i)})} {
 			g := Gateway{Node: "n", Addr: a, Health: Up}
-			if chances[a] = intN(4); chances[a] < 3 {
-				g.Health, g.Detail.Resort = Down, Resort(chances[a])
+			if chances[a] = intN(len(resorts) + 1); chances[a] < len(resorts) {
+				g.Health, g.Detail.Resort = Down, resorts[chances[a]]
 			}
 			gateways, best[f] = append(gateways, g), max(best[f], chances[a])
 		}

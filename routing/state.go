@@ -192,12 +192,13 @@ type Tier uint8
 const (
 	// TierOff is for endpoints that are disabled, are in a disabled profile, or have no address.
 	TierOff Tier = iota
+
+	// The next five tiers order endpoints that are down for a query's address family (resort.go).
+	// Outside this package, they all appear as TierDegraded.
+
+	tierBroken // see Broken
 	// TierDegraded is for endpoints that are down.
 	TierDegraded
-
-	// The next three tiers order endpoints that are down for a query's address family (resort.go).
-	// Outside this package, they appear as TierDegraded.
-
 	tierFamilyDown // up, but only for the other family
 	tierImpaired   // see Impaired
 	tierHeld       // see Held

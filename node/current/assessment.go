@@ -357,7 +357,7 @@ func (l *Live) HasWorkingAlternative(location routing.LocationName) bool {
 // and no other location works.
 func (l *Live) FailsOpenTo(location routing.LocationName) bool {
 	responds := slices.ContainsFunc(l.Index.byLocation[location], func(id healthprobe.TargetID) bool {
-		return l.healthDetail(id).Resort != routing.Unresponsive
+		return l.healthDetail(id).Resort.Responds()
 	})
 	return responds && l.Assess(location).LastResort() && len(l.Service.Regions) > 1 && !l.HasWorkingAlternative(location)
 }

@@ -55,7 +55,7 @@ type healthDetail struct {
 }
 
 func resortNames() []string {
-	return []string{routing.Unresponsive: "", routing.Impaired: "impaired", routing.Held: "held"}
+	return []string{routing.Unresponsive: "", routing.Impaired: "impaired", routing.Held: "held", routing.Broken: "broken"}
 }
 
 func encodeDetail(d routing.HealthDetail) healthDetail {
