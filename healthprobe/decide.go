@@ -76,7 +76,7 @@ func (e Electorate) narrow(location routing.LocationName, votes []Vote) []Vote {
 type Decision struct {
 	Target   TargetID
 	Health   routing.Health
-	Failing  bool      // Unchecked, and by a quorum every probe has failed
+	Failing  bool      // Unchecked, and every probe has failed, by a quorum or with nobody else to ask
 	Since    time.Time // when the target came up, on this node's clock; zero if unknown
 	Electors int       // n: the locations that decide
 	Needed   int       // electors that have to agree
@@ -89,6 +89,7 @@ type Decision struct {
 	// Disputed is true if a target stays up although all votes are against it, because they come
 	// from locations that are down themselves.
 	Disputed bool
+	stopped  bool // the target was up, and now refuses connections
 
 	DownAddresses []netip.Addr // those of Subject.Addresses that are down
 }

@@ -77,6 +77,7 @@ type targetHistory struct {
 	// absent, and no majority has confirmed that. Other nodes must not adopt such a status.
 	provisional bool
 
+	wasUp           bool
 	notChecked      bool
 	unanchored      bool // the votes do not decide, because no reference responds
 	responds        bool // see Electorate.respondsTo
@@ -199,11 +200,12 @@ func (q *Quorum) Decide(now time.Time, locations []routing.LocationName, subject
 		t.steady, t.notChecked = e.steadySince(votes), decision.NotChecked != ""
 		switch decision.Health {
 		case routing.Unchecked:
-			decision.Failing = onlyFailures(e, votes)
+			// Missing hairpin is only a guess until another location has reached the target.
+			decision.Failing = decision.NotChecked == ReasonNoHairpin || onlyFailures(e, votes)
 		case routing.Up:
 			decision.Since = upSince(votes)
 		case routing.Down:
-			decision.Resort = s.resort(&decision, votes)
+			s.rank(&decision, votes, t.wasUp)
 		case routing.Failing:
 		}
 		t.noteVotes(e, &decision, votes)
@@ -227,6 +229,7 @@ func (q *Quorum) Decide(now time.Time, locations []routing.LocationName, subject
 
 // update records a decision about a target that had the status before.
 func (t *targetHistory) update(now time.Time, before routing.Health, d *Decision, minority bool) {
+	t.wasUp = t.wasUp || d.Health == routing.Up
 	switch {
 	case d.Health != before:
 		t.changed, t.provisional = now, minority && d.Health == routing.Down

@@ -61,8 +61,9 @@ const (
 // There was no response from the target: it may be down, or this node isolated.
 const (
 	ReasonTimeoutConnect Reason = "timeout_connect"
-	ReasonUnreachable    Reason = "unreachable" // reported by a router
-	ReasonDrill          Reason = "drill"       // a timeout that an outage drill simulates
+	ReasonUnreachable    Reason = "unreachable"  // reported by a router
+	ReasonDrill          Reason = "drill"        // a timeout that an outage drill simulates
+	ReasonNetworkLost    Reason = "network_lost" // the target is in this location, whose traffic in its family has stopped
 )
 
 // The result is unknown: these never count, in either direction.
@@ -105,7 +106,8 @@ func (r Reason) Failure() bool { return r != ReasonOK && !r.Unknown() }
 // prove it: a resolver nearby may answer from its cache.
 func (r Reason) Answered() bool {
 	switch r {
-	case ReasonTimeoutConnect, ReasonUnreachable, ReasonDrill, ReasonNXDomain, ReasonNoData, ReasonAliasLoop:
+	case ReasonTimeoutConnect, ReasonUnreachable, ReasonDrill, ReasonNetworkLost,
+		ReasonNXDomain, ReasonNoData, ReasonAliasLoop:
 		return false
 	}
 	return !r.Unknown()

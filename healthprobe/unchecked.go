@@ -66,12 +66,30 @@ func followNeighbors(subjects []Subject, decisions []Decision) {
 		for _, at := range subjects[i].scopes() {
 			if neighbor := best[at]; neighbor != nil {
 				if neighbor.Health == routing.Down {
-					d.Health, d.Resort, d.Cause = routing.Down, neighbor.Resort, CauseNeighbors
+					d.Health, d.Resort, d.Cause = routing.Down, neighbor.resortOfNeighbors(), CauseNeighbors
 				}
 				break
 			}
 		}
 	}
+}
+
+// resortOfNeighbors returns the Resort of the targets that follow d's. A server that has stopped
+// listening is gone for all its addresses, but the loss of a network may affect only one.
+func (d *Decision) resortOfNeighbors() routing.Resort {
+	switch {
+	case d.stopped:
+		return routing.Broken
+	case d.Resort == routing.Broken:
+		return routing.Unresponsive
+	}
+	return d.Resort
+}
+
+// healthierThan reports whether the targets that follow d's would rank above those that follow other's.
+func (d *Decision) healthierThan(other *Decision) bool {
+	return other.Health == routing.Down &&
+		(d.Health != routing.Down || d.resortOfNeighbors().Compare(other.resortOfNeighbors()) > 0)
 }
 
 // bestByScope returns the decision on the healthiest checked target of each scope.
@@ -83,41 +101,10 @@ func bestByScope(subjects []Subject, decisions []Decision) map[scope]*Decision {
 			continue
 		}
 		for _, at := range s.scopes() {
-			other := best[at]
-			better := other == nil || other.Health == routing.Down && (d.Health != routing.Down || d.Resort > other.Resort)
-			if better && (!at.gateways || !s.Service) {
+			if other := best[at]; (other == nil || d.healthierThan(other)) && (!at.gateways || !s.Service) {
 				best[at] = d
 			}
 		}
 	}
 	return best
-}
-
-// resort returns how likely a target that is down is to work nevertheless.
-func (s *Subject) resort(d *Decision, votes []Vote) routing.Resort {
-	balance := 0
-	for i := range votes {
-		if v := &votes[i]; v.Health == routing.Down && v.current(FreshFor(s.Interval)) && (v.Location != s.Own || d.Electors == 1) {
-			if v.Reason.impaired() {
-				balance++
-			} else if v.Location != s.Own {
-				balance--
-			}
-		}
-	}
-	switch {
-	case d.Up > d.Down:
-		return routing.Held
-	case d.Up > 0, d.NotChecked != "", s.Relays && balance > 0:
-		return routing.Impaired
-	}
-	return routing.Unresponsive
-}
-
-// impaired reports whether a failure shows that the target's server is running and can be reached.
-func (r Reason) impaired() bool {
-	return slices.Contains([]Reason{
-		ReasonStatus, ReasonBody, ReasonNotServing, ReasonGRPCStatus,
-		ReasonTLSExpired, ReasonTLSNotYetValid, ReasonTLSNameMismatch, ReasonTLSUnknownAuthority, ReasonTLSAlert,
-	}, r)
 }

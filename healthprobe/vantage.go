@@ -227,6 +227,9 @@ func (m *Monitor) interpretOwn(w *watch, a *attempt) {
 	switch {
 	case public && m.hasLost(f):
 		a.Reason, a.Answered = ReasonUnreachable, true
+		if m.trafficStopped(f) {
+			a.Reason = ReasonNetworkLost
+		}
 		a.Detail, a.inferred = fmt.Sprintf("this location has lost its public %s network", f), true
 	case !w.hidden:
 	case m.infers(w) && m.around.Serving && !w.refuted:
@@ -268,6 +271,13 @@ func (m *Monitor) hasLost(f routing.Family) bool {
 		return false
 	}
 	return path.referenceSilent || len(path.silent) > 1 && m.lastWorked(1-f).After(path.doubtedSince)
+}
+
+// trafficStopped reports whether clients used the public path until shortly before it came into doubt.
+// Without that, the reference may just have been lost along with another location. The lock is held.
+func (m *Monitor) trafficStopped(f routing.Family) bool {
+	last := arrivals.Latest(m.arrived().queries.Public[f], m.arrived().connections.Public[f])
+	return m.paths[f].doubtedSince.Sub(last) < queryEvidence
 }
 
 // followOthers learns from the votes of other locations. The lock is held.

@@ -55,7 +55,10 @@ func rareWorlds() []uint64 {
 		628,  // only the other location's name server shows that a node's public network works
 		653,  // the only accuser of a location is down itself
 		933,  // the gateways pass their probes, but no backend works
+		1673, // a location that has lost one family must not return its own address of that family
 		2073, // a name server that returns must not warm up the locations that it could not reach
+		3182, // an address that is not checked is preferred to one whose server has stopped
+		3690, // the timeouts that a returning location saw must not lower the rank of the others
 		4216, // a node that was cut off from its reference must not hold the others down
 	}
 }
