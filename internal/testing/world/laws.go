@@ -120,6 +120,10 @@ func (j *judge) noHarm(c Client) {
 	failed := filter(failures(during), func(s Sample) bool {
 		return s.Location == Nowhere || !j.Has(s.Location, Flapping) || s.At >= j.record.Failover
 	})
+	// The first law moves these clients in the world in which their home really is dark.
+	if slices.ContainsFunc(j.Homes(c), j.looksDark) {
+		failed = slices.DeleteFunc(failed, j.excused)
+	}
 	if len(failed) > 0 {
 		j.report(NoHarm, "%v failed although their own location works: %s", c, describe(failed, during))
 	}

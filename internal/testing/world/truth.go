@@ -48,6 +48,12 @@ func (w World) Online(region int, f Family) bool {
 	return !w.Has(region, Dark, PublicLost, lost)
 }
 
+// looksDark reports whether a region is offline in every family that the nodes have. No node can tell
+// whether it still works in another one.
+func (w World) looksDark(region int) bool {
+	return !slices.ContainsFunc(w.Families(), func(f Family) bool { return w.NodesHave(f) && w.Online(region, f) })
+}
+
 // Works reports whether a location serves clients of a family from its own application.
 func (w World) Works(location int, f Family) bool {
 	gatewayDead := w.Gateways && w.Has(location, NodeKilled)
