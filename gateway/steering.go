@@ -1,7 +1,6 @@
 package gateway
 
 import (
-	"net/http"
 	"time"
 
 	"meridian/gateway/disposition"
@@ -24,9 +23,8 @@ type Gate interface {
 	// reason other than steering.
 	Arrived()
 	Relayed()
-	// Meters returns the meters for requests that are served here, and for those that are relayed
-	// because the location is avoided.
-	Meters() (served, moved *outlier.Meter)
+	// Meters returns the meters of the profile in this location.
+	Meters() *outlier.Meters
 }
 
 // maxTimedBody is the largest request body that is assumed not to affect the latency.
@@ -49,12 +47,12 @@ func (x *exchange) steer() bool {
 	if x.gate == nil {
 		return false
 	}
-	served, moved := x.gate.Meters()
+	meters := x.gate.Meters()
 	client, timed := x.arrival.Client.Addr(), x.r.ContentLength <= maxTimedBody
 	if fact := x.gate.Admit(x.start, !x.arrival.Relayed); fact != 0 {
 		d := x.route.Then(fact)
 		if d.Reason.Avoids() {
-			moved.Begin(&x.measured, client, x.start, timed)
+			meters.Moved.Begin(&x.measured, client, x.start, timed)
 		}
 		pinned := x.conn.pins.holders.Load() != nil || record.HasConnectionAuth(x.r.Header)
 		if !pinned && x.tryRelay(d, record.Failover{}) {
@@ -62,6 +60,10 @@ func (x *exchange) steer() bool {
 		}
 		x.measured.End(outlier.Ignored, x.start)
 		x.gate.Admit(x.start, false)
+	}
+	served := &meters.Stayed
+	if x.arrival.Relayed {
+		served = &meters.Received
 	}
 	served.Begin(&x.measured, client, x.start, timed)
 	x.record.Steering = record.Steering{Apply: x.gate.Applies(), Limited: x.gate.Limited(), Untimed: !timed, Client: client, Location: &x.measured}
@@ -76,15 +78,19 @@ func (x *exchange) endMeasurement(now time.Time, aborted, failed bool) {
 	if x.outcome == OutcomeRelayed && !x.route.Reason.Steered() {
 		x.gate.Relayed()
 	}
-	result := outlier.Succeeded
-	switch status := x.effectiveStatus(); {
-	case status == http.StatusNotImplemented, x.reason == ReasonSlowBody, x.reason == ReasonSlowClient, x.reason == ReasonBadBody:
+	status := x.effectiveStatus()
+	result := outlier.ResultOf(status)
+	switch {
+	case result == outlier.Ignored, x.reason == ReasonSlowBody, x.reason == ReasonSlowClient, x.reason == ReasonBadBody:
 		result = outlier.Ignored // the client is to blame
 	case aborted && x.w.status == 0, status == grpcwire.Cancelled.HTTPStatus() && !x.responded:
 		result = outlier.Cancelled
 	case failed:
 		result = outlier.Failed
-	case x.failover == nil && x.record.Attempts == 0: // a policy or the cache has responded
+	case x.failover != nil || x.record.Attempts > 0:
+	case result == outlier.Rejected: // by a policy, as it would be after a move
+		result = outlier.Denied
+	default: // a policy or the cache has responded
 		result = outlier.Ignored
 	}
 	x.measured.End(result, now)

@@ -15,8 +15,8 @@ import (
 // fixedGate gives the same reason for every request that can be moved.
 type fixedGate struct {
 	Gate
-	why           disposition.Facts
-	served, moved outlier.Meter
+	why    disposition.Facts
+	meters outlier.Meters
 }
 
 func (g *fixedGate) Admit(_ time.Time, movable bool) disposition.Facts {
@@ -32,7 +32,7 @@ func (g *fixedGate) Limited() bool { return false }
 
 func (g *fixedGate) Applies() bool { return true }
 
-func (g *fixedGate) Meters() (served, moved *outlier.Meter) { return &g.served, &g.moved }
+func (g *fixedGate) Meters() *outlier.Meters { return &g.meters }
 
 // TestSteering checks that a failing request reaches exactly one backend, and where it is counted.
 func TestSteering(t *testing.T) {
@@ -73,7 +73,8 @@ func TestSteering(t *testing.T) {
 				t.Errorf("the request did not arrive exactly once, at the backend %s", tt.want)
 			}
 			now := time.Now()
-			if got := [3]float64{here.served.Take(now, 0).Errors, here.moved.Take(now, 0).Errors, there.served.Take(now, 0).Errors}; got != tt.errors {
+			own, other := here.meters.Take(now, 0), there.meters.Take(now, 0)
+			if got := [3]float64{own.Served.Errors, own.Moved.Errors, other.Received.Errors}; got != tt.errors {
 				t.Errorf("got the errors %v, want %v", got, tt.errors)
 			}
 		})

@@ -43,7 +43,7 @@ func (s selector) divertedFrom(m *member, client netip.Addr) selector {
 
 // unfitSiblings returns the bit set of the members of m's group that must not replace it.
 func (m *member) unfitSiblings(r restricted) uint64 {
-	unfit := m.bit | r.denied | r.avoided
+	unfit := m.bit | m.stats.excluded.Load() | r.denied | r.avoided
 	for _, other := range m.group.members {
 		if !other.healthy() || other.location.avoided.Load() || other.isOutlier() {
 			unfit |= other.bit

@@ -2,7 +2,6 @@ package backend
 
 import (
 	"cmp"
-	"net/http"
 	"sync/atomic"
 	"time"
 
@@ -35,10 +34,12 @@ func (x *callState) beginAttempt(m *member, now time.Time) *outboundRequest {
 	x.measurement = a
 	raise(&m.group.comparison.used)
 	m.stats.latest.begin(now)
-	m.stats.served.Begin(&a.served, steering.Client, now, a.timed)
+	served := &m.stats.meters.Stayed
 	if x.divertedFrom != nil {
-		x.divertedFrom.stats.moved.Begin(&a.moved, steering.Client, now, a.timed)
+		served = &m.stats.meters.Received
+		x.divertedFrom.stats.meters.Moved.Begin(&a.moved, steering.Client, now, a.timed)
 	}
+	served.Begin(&a.served, steering.Client, now, a.timed)
 	if x.steered() {
 		raise(&m.group.comparison.steered)
 		steering.Delegate(a)
@@ -51,12 +52,12 @@ func resultOf(o breaker.Outcome, clientLeft bool) outlier.Result {
 	switch {
 	case o.Ignored && clientLeft:
 		return outlier.Cancelled
-	case o.Ignored, o.Status == http.StatusNotImplemented:
+	case o.Ignored:
 		return outlier.Ignored
-	case o.Status == 0, o.Status >= http.StatusInternalServerError:
+	case o.Status == 0:
 		return outlier.Failed
 	}
-	return outlier.Succeeded
+	return outlier.ResultOf(o.Status)
 }
 
 // clientLeft reports whether the request was cancelled or expired while it waited for the backend.
@@ -70,7 +71,7 @@ func (a *measurement) responded(took time.Duration, now time.Time) {
 	if a == nil {
 		return
 	}
-	limit := time.Duration(a.member.group.comparison.slowAfter.Load())
+	limit := time.Duration(a.member.stats.slowAfter.Load())
 	a.slow = a.timed && limit > 0 && took > limit
 	a.served.Responded(now)
 	a.moved.Responded(now)
@@ -85,7 +86,7 @@ func (a *measurement) end(result outlier.Result, now time.Time) {
 	a.served.End(result, now)
 	a.moved.End(result, now)
 	switch {
-	case result == outlier.Ignored:
+	case result == outlier.Ignored, result == outlier.Rejected:
 		a.blameless.Store(true)
 	case result == outlier.Failed, a.slow:
 		a.member.stats.latest.fail()
@@ -99,12 +100,13 @@ func (a *measurement) end(result outlier.Result, now time.Time) {
 // and could take the request, unless the pool has had its chance and has not avoided the member.
 func (a *measurement) Handles(now time.Time) bool {
 	m := a.member
-	if a.blameless.Load() || m.stats.badSteps.Load() >= graceSteps || m.stats.decision.Load().Phase == outlier.Undone {
+	o := m.stats.decision.Load()
+	if a.blameless.Load() || m.stats.badSteps.Load() >= graceSteps || o.Phase == outlier.Undone || o.Strained {
 		return false
 	}
 	unfit := m.unfitSiblings(a.restricted)
-	maxWait := cmp.Or(time.Duration(m.group.comparison.slowAfter.Load()), time.Second) / 2
 	for _, other := range m.group.members {
+		maxWait := cmp.Or(time.Duration(other.stats.slowAfter.Load()), time.Second) / 2
 		if unfit&other.bit == 0 && other.circuit.disabledFor(now) == 0 && other.stats.latest.working(now, maxWait) {
 			return true
 		}

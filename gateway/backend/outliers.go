@@ -2,6 +2,7 @@ package backend
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -21,8 +22,7 @@ const (
 
 // comparison finds the outliers among the members of one group. It survives plan changes.
 type comparison struct {
-	used, steered atomic.Bool  // since the last step there was a request, and one that may be diverted
-	slowAfter     atomic.Int64 // the latest result of Detector.SlowAfter
+	used, steered atomic.Bool // since the last step there was a request, and one that may be diverted
 
 	// These fields belong to the goroutine that runs sweep.
 	detector              outlier.Detector
@@ -31,12 +31,14 @@ type comparison struct {
 
 // memberStats is one member's part of a comparison.
 type memberStats struct {
-	key           string
-	served, moved outlier.Meter
-	valve         outlier.Valve
-	decision      atomic.Pointer[Outlier] // never nil
-	badSteps      atomic.Int32            // see graceSteps
-	latest        latestAttempts
+	key       string
+	meters    outlier.Meters
+	slowAfter atomic.Int64  // the latest result of Detector.SlowAfter
+	excluded  atomic.Uint64 // the bits of the members in Detector.Excluded
+	valve     outlier.Valve
+	decision  atomic.Pointer[Outlier] // never nil
+	badSteps  atomic.Int32            // see graceSteps
+	latest    latestAttempts
 }
 
 // Outlier is the decision about one member of a pool.
@@ -47,19 +49,20 @@ type Outlier struct {
 	Applied bool      // the pool has recently served a profile that applies steering
 }
 
-// Avoided reports whether the member is clearly worse than the others of its group.
-func (o *Outlier) Avoided() bool { return o.Phase == outlier.Avoided }
+// Avoided reports whether some of the member's requests go to others, or would with `steering: apply`.
+func (o *Outlier) Avoided() bool { return o.Moves() }
 
 // String describes the decision and its evidence.
 func (o *Outlier) String() string {
-	symptom := "failed"
-	if o.Cause == outlier.Slow {
-		symptom = "were slow or failed"
-	}
-	evidence := fmt.Sprintf("%.0f of %.0f attempts %s, compared with %.0f%% at the other members", min(o.Own.Bad, o.Own.Of), o.Own.Of, symptom, 100*o.Others.Rate())
+	evidence := o.Evidence("attempts")
 	switch {
+	case o.Phase == outlier.Undone && o.Strained:
+		return fmt.Sprintf("pool %s uses backend %s again, because the other members became worse", o.Pool, o.Backend)
 	case o.Phase == outlier.Undone:
 		return fmt.Sprintf("pool %s uses backend %s again, because its requests did no better at the other members", o.Pool, o.Backend)
+	case o.Phase == outlier.Comparing:
+		return fmt.Sprintf("pool %s tries %.0f%% of the turns of backend %s at other members: %s",
+			o.Pool, 100*(1-o.Share()), o.Backend, evidence)
 	case !o.Avoided():
 		return fmt.Sprintf("backend %s is no longer an outlier in pool %s", o.Backend, o.Pool)
 	case o.Applied:
@@ -116,35 +119,51 @@ func (b *Backends) compare(g *group, now time.Time) {
 	if c.steered.Swap(false) {
 		c.lastSteered = now
 	}
+	applied := c.lastUsed.Sub(c.lastSteered) < siblingMemory
 	switch {
 	case now.Sub(c.lastUsed) < idleTime:
-		c.detector.Step(now, g.observe(now), outlier.Options{Hold: frozen})
+		c.detector.Step(now, g.observe(now), outlier.Options{Hold: frozen, DryRun: !applied})
 	case c.lastUsed.IsZero(), frozen:
 		return
 	default:
 		c.detector, c.lastUsed = outlier.Detector{}, time.Time{}
 	}
-	c.slowAfter.Store(int64(c.detector.SlowAfter()))
 	for _, m := range g.members {
 		was := m.stats.decision.Load()
 		o := *was
-		o.State, o.Applied = c.detector.State(m.stats.key), c.lastUsed.Sub(c.lastSteered) < siblingMemory
+		o.State, o.Applied = c.detector.State(m.stats.key), applied
 		if o.Phase != was.Phase {
 			o.Since = now
 		}
-		m.stats.valve.Set(o.Share())
+		m.stats.slowAfter.Store(int64(c.detector.SlowAfter(m.stats.key)))
+		m.stats.excluded.Store(g.bitsOf(c.detector.Excluded(m.stats.key)))
+		share := 1.0
+		if applied {
+			share = o.Share()
+		}
+		m.stats.valve.Set(share)
 		m.stats.decision.Store(&o)
-		if b.options.OutlierChanged != nil && o.Avoided() != was.Avoided() {
+		if b.options.OutlierChanged != nil && o.Phase != was.Phase && (o.Avoided() || was.Avoided()) {
 			b.options.OutlierChanged(&o)
 		}
 	}
 }
 
+// bitsOf returns the bit set of the members with the given keys.
+func (g *group) bitsOf(keys []string) (bits uint64) {
+	for _, m := range g.members {
+		if slices.Contains(keys, m.stats.key) {
+			bits |= m.bit
+		}
+	}
+	return bits
+}
+
 // observe empties the meters, and returns the samples of the members that are in service.
 func (g *group) observe(now time.Time) []outlier.Observation {
-	seen, slowAfter := make([]outlier.Observation, 0, len(g.members)), g.comparison.detector.SlowAfter()
+	seen := make([]outlier.Observation, 0, len(g.members))
 	for _, m := range g.members {
-		o := outlier.Observation{Name: m.stats.key, Served: m.stats.served.Take(now, slowAfter), Moved: m.stats.moved.Take(now, slowAfter)}
+		o := outlier.Observation{Name: m.stats.key, Samples: m.stats.meters.Take(now, time.Duration(m.stats.slowAfter.Load()))}
 		m.stats.countStep(&o.Served)
 		if m.usable(now) {
 			seen = append(seen, o)

@@ -43,7 +43,7 @@ func newSteeredPool(t *testing.T, a, b responder) *steeredPool {
 	for i, name := range []string{"a", "b", "c"} {
 		p.config.Backends = append(p.config.Backends, single(t, name, "http://192.0.2."+strconv.Itoa(i+1), nil))
 	}
-	p.run(t, 3)
+	p.run(t, 15)
 	p.broken.Store(true)
 	return p
 }
@@ -107,10 +107,14 @@ func TestOutliers(t *testing.T) {
 		t.Run(name+" at one member", func(t *testing.T) {
 			clocktest.Bubble(t, func(t *testing.T) {
 				p := newSteeredPool(t, fault, status(200))
-				if _, blamed := p.run(t, 5); blamed > 0 {
+				if _, blamed := p.run(t, 20); blamed > 0 {
 					t.Errorf("%.2f of the requests counted against the location", blamed)
 				}
-				if bad, blamed := p.run(t, 60); bad > 0.03 || blamed > 0 {
+				limit := 0.03
+				if name == "slow" { // it gets a large share for a while, in case its cache is cold
+					limit = 0.25
+				}
+				if bad, blamed := p.run(t, 60); bad > limit || blamed > 0 {
 					t.Errorf("%.2f of the requests were bad, and %.2f counted against the location", bad, blamed)
 				}
 				p.broken.Store(false)

@@ -1,76 +1,85 @@
 package outlier
 
 import (
-	"cmp"
 	"slices"
 	"time"
 )
 
-const (
-	// minStrikes is the number of bad samples needed, so that a brief interruption moves nothing.
-	minStrikes = 3
-	// moveTime is how long a move may take to show its effect. No other move begins meanwhile.
-	moveTime = 10 * time.Second
-	// compareTime limits the phase Comparing, which needs fewer than idleRequests at the others.
-	compareTime  = 30 * time.Second
-	idleRequests = 30
-)
-
 // Observation describes a peer that is in service, since the last step.
 type Observation struct {
-	Name   string
-	Served Sample // the requests that it received
-	Moved  Sample // the requests that went elsewhere because of its State.Share
-	Exempt bool   // it is measured, but is not compared and keeps its requests
+	Name string
+	Samples
+	Exempt bool // it is measured, but is not compared and keeps its requests
 }
 
 // Options changes how one step works.
 type Options struct {
 	// Hold keeps measuring, but changes no share.
 	Hold bool
-	// Compare allows the phase Comparing.
-	Compare bool
+	// DryRun says that no request follows the decisions. A suspected peer is then Avoided without a trial.
+	DryRun bool
 	// Delay is how long a new share takes to show in the samples, if clients are moved only
-	// through DNS. Observation.Moved is not used then.
+	// through DNS. There is no trial then, because the moved requests cannot be told apart.
 	Delay time.Duration
 }
 
 // Detector compares a set of peers. Its zero value is ready to use. It is not safe for
 // concurrent use.
 type Detector struct {
-	all       []*peer
-	peers     []*peer // those that are not exempt
-	last      time.Time
-	usual     Totals // of all peers, over a long time
-	slowAfter time.Duration
+	all   []*peer
+	peers []*peer // those that are in service and not exempt
+
+	// These fields describe the latest step.
+	now    time.Time
+	dryRun bool
+	tested bool // moved requests are measured
+	delay  time.Duration
 }
 
 // peer is the state of one peer.
 type peer struct {
 	State
-	name    string
-	changed time.Time // of Phase or Stage
-	left    time.Time // when its requests began to move away
+	name string
+	seen time.Time // when it was last in service
 
-	served, moved history
-	trial         Sample // the requests of the current stage
-	suspicions    [2]suspicion
-	failingFor    int // steps
+	past       past
+	latest     Sample  // its own requests in the latest step
+	own, moved history // its own requests that stayed, and that moved
+	received   Sample  // the requests of other peers, over shortSpan
+	failingFor int     // steps
 
-	returned       time.Time     // when it last got all requests back
-	wait           time.Duration // minimum time in the current phase or stage
-	relapses, undo int           // numbers of recent failed returns and undone moves
+	// These fields start afresh with each phase and stage.
+	changed    time.Time
+	inStage    Sample // its own requests
+	suspicions [2]suspicion
+	growing    bool          // the move is growing after a trial
+	wait       time.Duration // minimum time in the stage
+
+	// These fields describe the current move.
+	left                 time.Time // when it began
+	trial                trial
+	recovery             float64 // log-likelihood ratio for the cause being gone
+	destinations         map[string]*destination
+	floor                int // the lowest stage that the destinations can bear
+	floorUntil           time.Time
+	struckAt, relievedAt time.Time // when a destination last had a bad sample, and last got fewer requests
+	warmAt               time.Time // see coldTime
+
+	// These fields describe earlier moves.
+	returned                  time.Time // when it last got all requests back
+	pausedUntil               time.Time
+	tolerated                 [2]Ratio // during the pause, for each of causes
+	relapses, undone, strains int
 }
 
-// suspicion collects the samples since a peer began to look worse than the others.
-type suspicion struct {
-	strikes  int
-	evidence Ratio
-}
-
-// Restore continues with a decision that another Detector has made.
-func (d *Detector) Restore(now time.Time, name string, s State) {
-	d.all = append(d.all, &peer{State: s, name: name, changed: now, left: now})
+// Restore continues with what another Detector has decided and returned from SlowAfter.
+func (d *Detector) Restore(now time.Time, name string, s State, slowAfter time.Duration) {
+	p := &peer{State: s, name: name, seen: now, changed: now, left: now, warmAt: now.Add(coldTime)}
+	if p.past.slowAfter = slowAfter; s.Phase == Undone {
+		p.pauseMoves(now.Add(shortPause))
+	}
+	p.growing = s.Phase == Avoided && !s.Returning && !s.Persists && !s.Strained
+	d.all = append(d.all, p)
 }
 
 // State returns the decision about a peer.
@@ -79,6 +88,25 @@ func (d *Detector) State(name string) State {
 		return p.State
 	}
 	return State{}
+}
+
+// SlowAfter returns the latency above which a request of a peer is slow, or 0 if it is not known yet.
+func (d *Detector) SlowAfter(name string) time.Duration {
+	if p := d.find(name); p != nil {
+		return p.past.slowAfter
+	}
+	return 0
+}
+
+// ErrorRate returns the share of a peer's requests that failed in the last seconds. It returns 0
+// unless the peer is failing and still receives requests.
+func (d *Detector) ErrorRate(name string) float64 {
+	if p := d.find(name); p != nil && p.Failing {
+		if r := p.own[short].ratio(Errors); r.Of >= negligible {
+			return r.Rate()
+		}
+	}
+	return 0
 }
 
 func (d *Detector) find(name string) *peer {
@@ -90,74 +118,113 @@ func (d *Detector) find(name string) *peer {
 	return nil
 }
 
-// Step processes about one second of requests. Peers that are not listed are forgotten.
+// Step processes about one second of requests. The moves of peers that are not listed end.
 func (d *Detector) Step(now time.Time, seen []Observation, o Options) {
-	elapsed := min(max(now.Sub(d.last), 0), time.Hour)
-	seen = d.observe(now, seen, elapsed)
-	peers := d.peers
-	d.learnLatency(seen, elapsed)
-	if d.avoided() == len(peers) { // the better peers are gone
-		for _, p := range peers {
+	elapsed, restarts := time.Second, false
+	if !d.now.IsZero() {
+		// A decision that was never tested must not take effect.
+		elapsed, restarts = min(max(now.Sub(d.now), 0), time.Hour), o.DryRun != d.dryRun
+	}
+	d.now, d.dryRun, d.tested, d.delay = now, o.DryRun, !o.DryRun && o.Delay == 0, o.Delay
+	d.observe(seen, elapsed)
+	if restarts || d.moving() == len(d.peers) { // or the better peers are gone
+		for _, p := range d.peers {
 			p.enter(State{}, now)
 		}
 	}
-	if o.Hold {
+	if !o.Hold {
+		d.decide()
+	}
+	for _, p := range d.peers {
+		p.learn(elapsed, d.tested)
+	}
+}
+
+func (d *Detector) decide() {
+	for _, p := range d.peers {
+		switch p.reviseCause(); {
+		case !p.Moves(), d.protectDestinations(p):
+		case p.Phase == Comparing:
+			d.judgeTrial(p)
+		default:
+			d.review(p)
+		}
+	}
+	for _, p := range d.peers {
+		if !p.Moves() {
+			d.examine(p)
+		}
+	}
+}
+
+// reviseCause notices that a slow peer has begun to fail. A hang always looks slow at first.
+func (p *peer) reviseCause() {
+	if !p.Moves() || p.Cause != Slow {
 		return
 	}
-	for i, p := range peers {
-		if p.Phase == Avoided {
-			d.review(p, &seen[i].Served, o)
-		}
-	}
-	for i, p := range peers {
-		if p.Phase != Avoided {
-			d.examine(p, &seen[i].Served, o)
-		}
+	recent, usual := p.own[short].ratio(Errors), p.past.usual(Errors)
+	if recent.Bad >= fewBad && recent.rose(usual, Errors) && recent.changed(usual) {
+		p.Cause, p.Own, p.Past = Errors, recent, usual
 	}
 }
 
-// observe updates the peers, and returns the observations of those that are compared.
-func (d *Detector) observe(now time.Time, seen []Observation, elapsed time.Duration) []Observation {
-	all, peers := make([]*peer, len(seen)), make([]*peer, 0, len(seen))
+// observe updates the peers. One that is out of service keeps its past for a while.
+func (d *Detector) observe(seen []Observation, elapsed time.Duration) {
+	const memory = 6 * pastSpan
+	d.peers = d.peers[:0]
 	for i := range seen {
-		if all[i] = d.find(seen[i].Name); all[i] == nil {
-			all[i] = &peer{name: seen[i].Name, changed: now}
+		p := d.find(seen[i].Name)
+		if p == nil {
+			p = &peer{name: seen[i].Name, changed: d.now}
+			d.all = append(d.all, p)
 		}
-		if all[i].observe(&seen[i], elapsed); seen[i].Exempt {
-			all[i].enter(State{}, now)
+		p.seen = d.now
+		if d.measure(p, &seen[i].Samples, elapsed); seen[i].Exempt {
+			p.enter(State{}, d.now)
 		} else {
-			peers = append(peers, all[i])
+			d.peers = append(d.peers, p)
 		}
 	}
-	if d.all, d.peers, d.last = all, peers, now; len(peers) == len(all) {
-		return seen
-	}
-	return slices.DeleteFunc(slices.Clone(seen), func(o Observation) bool { return o.Exempt })
-}
-
-// ErrorRate returns the share of a peer's requests that failed in the last seconds. It returns 0
-// unless the peer is failing and still receives requests.
-func (d *Detector) ErrorRate(name string) float64 {
-	if p := d.find(name); p != nil && p.Failing {
-		if r := p.served[short].ratio(Errors); r.Of >= negligible {
-			return r.Rate()
+	for _, p := range d.all {
+		if !p.seen.Equal(d.now) {
+			*p = peer{name: p.name, seen: p.seen, past: p.past}
 		}
 	}
-	return 0
+	d.all = slices.DeleteFunc(d.all, func(p *peer) bool { return d.now.Sub(p.seen) > memory })
 }
 
-// observe adds to the peer's history, and decides whether it is failing.
-func (p *peer) observe(o *Observation, elapsed time.Duration) {
+// measure adds the latest samples to the peer's sums.
+func (d *Detector) measure(p *peer, s *Samples, elapsed time.Duration) {
+	p.latest = s.Served
+	p.latest.Add(&s.Received, -1)
+	p.own.add(&p.latest, elapsed)
+	p.moved.add(&s.Moved, elapsed)
+	p.received.fade(elapsed, shortSpan)
+	p.received.Add(&s.Received, 1)
+	p.updateFailing()
+	if !p.Moves() {
+		p.recovery = 0
+		return
+	}
+	p.measureTrial(&s.Moved, d.now)
+	if p.Phase == Avoided && d.now.Sub(p.changed) > settleTime+d.delay {
+		p.inStage.addNew(&p.latest)
+	}
+}
+
+// updateFailing sets State.Failing.
+func (p *peer) updateFailing() {
 	const errorRate, slowRate = 0.1, 0.9
-	p.served.add(&o.Served, elapsed)
-	p.moved.add(&o.Moved, elapsed)
-	above := func(cause Cause, rate float64) bool {
+	above := func(measure Cause, usual Ratio, rate float64) bool {
 		if p.Failing {
 			rate /= 2
 		}
-		return p.served[long].ratio(cause).Bad >= minBad && p.served[short].ratio(cause).Rate() >= rate
+		recent := p.own[short].ratio(measure)
+		return recent.Rate() >= rate && recent.rose(usual, measure) && p.own[long].ratio(measure).Bad >= minBad
 	}
-	if p.failingFor++; !above(Errors, errorRate) && !above(Slow, slowRate) {
+	p.failingFor++
+	stalls := p.past.known() && above(Errors, p.past.usual(Errors), errorRate) && p.worsened(Errors, minBad)
+	if !stalls && !above(serverErrors, Ratio{}, errorRate) && !above(Slow, Ratio{}, slowRate) {
 		p.failingFor = 0
 	}
 	p.Failing = p.failingFor >= minStrikes
@@ -165,105 +232,16 @@ func (p *peer) observe(o *Observation, elapsed time.Duration) {
 
 func (p *peer) enter(s State, now time.Time) {
 	s.Failing = p.Failing
-	p.State, p.changed, p.wait, p.trial, p.suspicions = s, now, 0, Sample{}, [2]suspicion{}
+	p.State, p.changed, p.wait, p.growing = s, now, 0, false
+	p.inStage, p.suspicions = Sample{}, [2]suspicion{}
 }
 
-func (d *Detector) avoided() (n int) {
+// moving returns the number of peers whose requests move.
+func (d *Detector) moving() (n int) {
 	for _, p := range d.peers {
-		if p.Phase == Avoided {
+		if p.Moves() {
 			n++
 		}
 	}
 	return n
-}
-
-// reference returns the requests of the better half of the other peers, so that two failing
-// peers do not hide each other.
-func (d *Detector) reference(p *peer, window int, cause Cause) (sum Ratio) {
-	var others []Ratio
-	var total float64
-	for _, o := range d.peers {
-		if o != p && o.Phase != Avoided {
-			r := o.served[window].ratio(cause)
-			others, total = append(others, r), total+r.Of
-		}
-	}
-	slices.SortFunc(others, func(a, b Ratio) int { return cmp.Compare(a.Rate(), b.Rate()) })
-	for i, r := range others {
-		if 2*i < len(others) || 3*sum.Of < total || !r.exceeds(sum, cause) {
-			sum = sum.plus(r)
-		}
-	}
-	return sum
-}
-
-// examine decides whether to avoid a peer.
-func (d *Detector) examine(p *peer, latest *Sample, o Options) {
-	for i, cause := range causes() {
-		if others, worse := d.isWorse(p, &p.suspicions[i], latest, cause); worse && d.mayMove(o) {
-			p.avoid(State{Phase: Avoided, Cause: cause, Own: p.suspicions[i].evidence, Others: others}, d.last, o)
-			d.retryMoves()
-			return
-		}
-	}
-	d.advance(p, o)
-}
-
-// advance begins and ends the phases other than Avoided.
-func (d *Detector) advance(p *peer, o Options) {
-	switch age := d.last.Sub(p.changed); {
-	case p.Phase == Comparing && age >= compareTime:
-		d.undo(p)
-	case p.Phase == Undone && age >= p.wait, p.Phase == Comparing && !p.Failing:
-		p.enter(State{}, d.last)
-	case p.Phase == Normal && o.Compare && p.Failing && d.mayMove(o) && d.restIsIdle():
-		p.enter(State{Phase: Comparing, Own: p.served[short].ratio(Slow)}, d.last)
-	case p.Phase == Normal && age > maxUndoneTime:
-		p.relapses, p.undo = 0, 0
-	}
-}
-
-// restIsIdle reports whether there are peers that are neither failing nor avoided, and they have
-// too few requests for a comparison.
-func (d *Detector) restIsIdle() bool {
-	var rest Ratio
-	found := false
-	for _, p := range d.peers {
-		if !p.Failing && p.Phase != Avoided {
-			rest, found = rest.plus(p.served[long].ratio(Slow)), true
-		}
-	}
-	return found && rest.Of < idleRequests && rest.Bad < negligible
-}
-
-// isWorse reports whether a peer is clearly worse than the others, and returns their requests.
-func (d *Detector) isWorse(p *peer, s *suspicion, latest *Sample, cause Cause) (others Ratio, worse bool) {
-	own, now := p.served[short].ratio(cause), latest.ratio(cause)
-	if max(own.Rate(), now.Rate()) >= cause.minGap() {
-		others = d.reference(p, short, cause)
-	}
-	if s.evidence = s.evidence.plus(now); !now.exceeds(others, cause) {
-		if !own.exceeds(others, cause) {
-			*s = suspicion{}
-		}
-		return others, false
-	}
-	s.strikes++
-	if s.strikes < minStrikes || !own.exceeds(others, cause) || p.Phase == Undone && p.Cause == cause && !own.exceeds(p.Own, cause) {
-		return others, false
-	}
-	if own.differs(others) {
-		return others, true
-	}
-	own, earlier := p.served[long].ratio(cause), d.reference(p, long, cause)
-	return others, own.exceeds(earlier, Errors) && own.differs(earlier)
-}
-
-// mayMove reports whether one more peer may be avoided. At most half of the peers are, rounded
-// up, and never the last one.
-func (d *Detector) mayMove(o Options) bool {
-	n := len(d.peers)
-	return d.avoided() < min(n-1, (n+1)/2) && !slices.ContainsFunc(d.peers, func(p *peer) bool {
-		return p.Phase == Avoided && !p.Helps && d.last.Sub(p.left) < moveTime+o.Delay
-	})
 }

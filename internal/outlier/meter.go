@@ -3,6 +3,7 @@ package outlier
 import (
 	"cmp"
 	"math"
+	"net/http"
 	"net/netip"
 	"sync"
 	"sync/atomic"
@@ -11,13 +12,46 @@ import (
 
 const (
 	// defaultSlowAfter applies until the usual latency is known.
-	defaultSlowAfter = 10 * time.Second
+	defaultSlowAfter = 2 * time.Second
+	// A request has stalled if it has waited stallFactor times as long as a slow one, and at least minStall.
+	stallFactor = 4
+	minStall    = 2 * time.Second
 	// longWait is how long a client must have waited for its request to count as abandoned.
 	longWait = time.Second
+	// streamTime is how long a response must have lasted to be counted before its end.
+	streamTime = time.Second
 )
 
-// Meter counts the requests to one peer. It is safe for concurrent use, does not allocate, and
-// its zero value is ready to use.
+// Meters counts the requests of one peer.
+type Meters struct {
+	Stayed   Meter // its own requests that it serves
+	Moved    Meter // its own requests that go elsewhere because of its State.Share
+	Received Meter // the requests of other peers that it serves
+}
+
+// Samples holds the contents of Meters.
+type Samples struct {
+	Served   Sample `json:"served,omitzero"` // includes Received
+	Moved    Sample `json:"moved,omitzero"`
+	Received Sample `json:"received,omitzero"`
+}
+
+// Take is like Meter.Take.
+func (m *Meters) Take(now time.Time, slowAfter time.Duration) Samples {
+	s := Samples{m.Stayed.Take(now, slowAfter), m.Moved.Take(now, slowAfter), m.Received.Take(now, slowAfter)}
+	s.Served.Add(&s.Received, 1)
+	return s
+}
+
+// Add adds o.
+func (s *Samples) Add(o *Samples) {
+	s.Served.Add(&o.Served, 1)
+	s.Moved.Add(&o.Moved, 1)
+	s.Received.Add(&o.Received, 1)
+}
+
+// Meter counts requests. It is safe for concurrent use, does not allocate, and its zero value is
+// ready to use.
 type Meter struct {
 	slowAfter atomic.Int64
 	groups    [clientGroups]meterGroup
@@ -42,9 +76,22 @@ type Request struct {
 
 	// These fields are guarded by group.mu.
 	prev, next *Request
-	counted    bool // as slow, while it was waiting
+	counted    marks
 	delegate   Delegate
 }
+
+// marks is a set of the fields of Counts in which a request belongs.
+type marks uint8
+
+const (
+	isRequest marks = 1 << iota
+	isBad
+	isFailed
+	isStalled
+	isRejected
+
+	outcomes = isFailed | isStalled | isRejected // a request has at most one of these
+)
 
 // Result says how a request ended.
 type Result uint8
@@ -53,9 +100,24 @@ type Result uint8
 const (
 	Succeeded Result = iota
 	Failed
+	Rejected  // the response has a 4xx status
+	Denied    // like Rejected, but no backend saw the request, so it is left out of the Totals
 	Cancelled // the client left before the response began
 	Ignored   // the request says nothing about the peer
 )
+
+// ResultOf returns the result of a complete response from a backend.
+func ResultOf(status int) Result {
+	switch {
+	case status == http.StatusNotImplemented:
+		return Ignored
+	case status >= http.StatusInternalServerError:
+		return Failed
+	case status >= http.StatusBadRequest:
+		return Rejected
+	}
+	return Succeeded
+}
 
 // Begin starts tracking a request, for which End must be called. timed is false if the latency
 // depends on the client, as it does for a large upload.
@@ -90,6 +152,17 @@ func (r *Request) Responded(now time.Time) {
 	}
 }
 
+// marksAfter returns the marks that a request gets for waiting.
+func (r *Request) marksAfter(waited, slowAfter time.Duration) marks {
+	switch limit := cmp.Or(slowAfter, defaultSlowAfter); {
+	case !r.timed, waited <= limit:
+		return 0
+	case waited <= max(stallFactor*limit, minStall):
+		return isRequest | isBad
+	}
+	return isRequest | isBad | isStalled
+}
+
 // End counts the request.
 func (r *Request) End(result Result, now time.Time) {
 	g := r.group
@@ -98,21 +171,31 @@ func (r *Request) End(result Result, now time.Time) {
 	}
 	r.Responded(now)
 	took, limit := time.Duration(r.took.Load()), time.Duration(r.meter.slowAfter.Load())
-	slow := r.timed && took > cmp.Or(limit, defaultSlowAfter)
-	t := Totals{Requests: 1}
-	switch {
-	case result == Failed:
-		t.Errors = 1
-	case result == Cancelled && took >= max(limit, longWait):
-		t.Abandoned = 1
-	case result == Succeeded && r.timed:
-		t.Timed, t.Seconds, t.LogSeconds = 1, took.Seconds(), math.Log(took.Seconds())
-	case result == Ignored, result == Cancelled && !slow:
-		t.Requests = 0
+	m, t := r.marksAfter(took, limit)|isRequest, Totals{Requests: 1}
+	switch result {
+	case Succeeded:
+		if r.timed {
+			t.Timed, t.Seconds, t.LogSeconds = 1, took.Seconds(), math.Log(took.Seconds())
+		}
+	case Failed:
+		m, t.Errors = isRequest|isBad|isFailed, 1
+	case Rejected:
+		m = isRequest | isRejected
+	case Denied:
+		m, t = isRequest|isRejected, Totals{}
+	case Cancelled:
+		if took >= max(limit, longWait) {
+			m, t.Abandoned = isRequest|isBad|isStalled, 1
+		} else if m&isBad == 0 {
+			m, t = 0, Totals{}
+		}
+	case Ignored:
+		m, t = 0, Totals{}
 	}
 	g.mu.Lock()
 	g.remove(r)
-	g.count(r, &t, slow, now)
+	g.totals.Add(&t, 1)
+	g.mark(r, m, now)
 	g.mu.Unlock()
 }
 
@@ -128,18 +211,17 @@ func (g *meterGroup) remove(r *Request) {
 	r.group, r.prev, r.next = nil, nil, nil
 }
 
-func (g *meterGroup) count(r *Request, t *Totals, slow bool, now time.Time) {
-	failed := t.Errors + t.Abandoned
-	g.totals.Add(t, 1)
-	if (slow || failed > 0) && r.delegated(now) {
+// mark counts a request in the fields in which it has not been counted yet.
+func (g *meterGroup) mark(r *Request, m marks, now time.Time) {
+	if r.counted&outcomes != 0 || m == r.counted || m&isBad != 0 && r.delegated(now) {
 		return
 	}
-	g.counts.Failed += failed
-	if !r.counted {
-		g.counts.Requests += t.Requests
-		if slow || failed > 0 {
-			g.counts.Bad += t.Requests
-		}
+	added := m &^ r.counted
+	r.counted |= m
+	for i, field := range [...]*float64{
+		&g.counts.Requests, &g.counts.Bad, &g.counts.Failed, &g.counts.Stalled, &g.counts.Rejected,
+	} {
+		*field += float64(added >> i & 1)
 	}
 }
 
@@ -147,15 +229,17 @@ func (g *meterGroup) count(r *Request, t *Totals, slow bool, now time.Time) {
 // Detector.SlowAfter, or 0.
 func (m *Meter) Take(now time.Time, slowAfter time.Duration) (s Sample) {
 	m.slowAfter.Store(int64(slowAfter))
-	overdue := now.Add(-cmp.Or(slowAfter, defaultSlowAfter))
 	for i := range m.groups {
 		g := &m.groups[i]
 		g.mu.Lock()
 		for r := g.waiting; r != nil; r = r.next {
-			if r.timed && !r.counted && r.took.Load() == 0 && r.start.Before(overdue) && !r.delegated(now) {
-				r.counted = true
-				g.counts.Requests++
-				g.counts.Bad++
+			switch age, took := now.Sub(r.start), time.Duration(r.took.Load()); {
+			case took == 0:
+				if g.mark(r, r.marksAfter(age, slowAfter), now); r.counted == isRequest|isBad {
+					s.Overdue++
+				}
+			case age-took > streamTime:
+				g.mark(r, r.marksAfter(took, slowAfter)|isRequest, now)
 			}
 		}
 		s.Clients[i] = g.counts

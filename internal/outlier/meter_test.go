@@ -1,6 +1,7 @@
 package outlier
 
 import (
+	"math"
 	"net/netip"
 	"testing"
 	"time"
@@ -15,12 +16,16 @@ func TestMeter(t *testing.T) {
 		want      Counts
 		abandoned float64
 	}{
-		"success":      {result: Succeeded, took: slowAfter, want: Counts{1, 0, 0}},
-		"slow":         {result: Succeeded, took: time.Second, want: Counts{1, 0, 1}},
-		"upload":       {result: Succeeded, took: time.Second, upload: true, want: Counts{1, 0, 0}},
-		"error":        {result: Failed, want: Counts{1, 1, 1}},
+		"success":      {result: Succeeded, took: slowAfter, want: Counts{Requests: 1}},
+		"slow":         {result: Succeeded, took: time.Second, want: Counts{Requests: 1, Bad: 1}},
+		"stalled":      {result: Succeeded, took: time.Minute, want: Counts{Requests: 1, Bad: 1, Stalled: 1}},
+		"upload":       {result: Succeeded, took: time.Minute, upload: true, want: Counts{Requests: 1}},
+		"error":        {result: Failed, want: Counts{Requests: 1, Bad: 1, Failed: 1}},
+		"slow error":   {result: Failed, took: time.Second, want: Counts{Requests: 1, Bad: 1, Failed: 1}},
+		"rejected":     {result: Rejected, want: Counts{Requests: 1, Rejected: 1}},
+		"denied":       {result: Denied, want: Counts{Requests: 1, Rejected: 1}},
 		"quick cancel": {result: Cancelled, took: slowAfter},
-		"abandoned":    {result: Cancelled, took: time.Second, want: Counts{1, 1, 1}, abandoned: 1},
+		"abandoned":    {result: Cancelled, took: time.Second, want: Counts{Requests: 1, Bad: 1, Stalled: 1}, abandoned: 1},
 		"ignored":      {result: Ignored},
 	} {
 		for _, takenAfter := range []time.Duration{0, tt.took} { // the result must not depend on when samples are taken
@@ -30,7 +35,9 @@ func TestMeter(t *testing.T) {
 			m.Begin(&r, netip.Addr{}, start, !tt.upload)
 			got := m.Take(start.Add(takenAfter), slowAfter)
 			r.End(tt.result, start.Add(tt.took))
-			if got.Add(new(m.Take(start.Add(time.Hour), slowAfter)), 1); got.Clients[0] != tt.want || got.Abandoned != tt.abandoned {
+			got.Add(new(m.Take(start.Add(time.Hour), slowAfter)), 1)
+			timed := tt.result == Succeeded && !tt.upload
+			if got.Clients[0] != tt.want || got.Abandoned != tt.abandoned || (got.Timed > 0) != timed {
 				t.Errorf("%s: got %+v and %+v, want %+v", name, got.Clients[0], got.Totals, tt)
 			}
 		}
@@ -44,8 +51,31 @@ func TestStreamIsNotSlow(t *testing.T) {
 	m.Begin(&r, netip.Addr{}, start, true)
 	r.Responded(start.Add(time.Millisecond))
 	got := m.Take(start.Add(time.Hour), 0)
+	if got.count() != 1 {
+		t.Errorf("got %+v, want an open stream to count", got.Clients[0])
+	}
 	r.End(Succeeded, start.Add(time.Hour))
 	if got.Add(new(m.Take(start.Add(time.Hour), 0)), 1); got.Clients[0] != (Counts{Requests: 1}) || got.Latency().Round(time.Microsecond) != time.Millisecond {
 		t.Errorf("got %+v, want one request of 1 ms", got)
+	}
+}
+
+func TestValveIgnoresPatterns(t *testing.T) {
+	for _, share := range []float64{0.01, 0.5, 0.75} {
+		for period := 1; period <= 12; period++ {
+			var v Valve
+			v.Set(share)
+			admitted := make([]float64, period)
+			for i := range 2000 * period {
+				if v.Admit() {
+					admitted[i%period]++
+				}
+			}
+			for i, n := range admitted {
+				if math.Abs(n/2000-share) > 0.01 {
+					t.Errorf("share %v: got %.3f of every request number %d of %d", share, n/2000, i, period)
+				}
+			}
+		}
 	}
 }

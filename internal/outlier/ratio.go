@@ -1,21 +1,30 @@
 package outlier
 
-import "math"
+import (
+	"fmt"
+	"math"
+)
 
-// Cause is the way in which a peer is worse than the others.
+// Cause is a way in which requests can be bad.
 type Cause string
 
-// The causes.
+// The causes of a move. Neither counts the requests that were rejected with a 4xx status.
 const (
-	Errors Cause = "errors" // requests fail or are abandoned
-	Slow   Cause = "slow"   // requests are slow or get no response
+	Errors Cause = "errors" // requests fail or stall
+	Slow   Cause = "slow"   // requests fail, stall or are slow
+)
+
+// These measures never cause a move, but are used to judge one.
+const (
+	serverErrors Cause = "server errors" // requests fail
+	unsuccessful Cause = "unsuccessful"  // requests fail, stall or are rejected
 )
 
 // causes lists the causes in the order in which they are tested.
 func causes() [2]Cause { return [...]Cause{Errors, Slow} }
 
 // minGap returns the smallest difference of rates that matters. It is large for slow requests,
-// because peers differ in their mix of cheap and expensive ones.
+// because the mix of cheap and expensive ones changes.
 func (c Cause) minGap() float64 {
 	if c == Slow {
 		return 0.4
@@ -26,12 +35,20 @@ func (c Cause) minGap() float64 {
 const (
 	// minOddsRatio keeps peers that all fail often from being told apart by small differences.
 	minOddsRatio = 4
-	// minG is the threshold of the G-test. Decaying sums vary half as much as plain counts, so
-	// equal peers exceed it less than once in ten million comparisons.
-	minG = 14
-	// minReference and minBad are the numbers of requests that a comparison needs.
+	// minReference and minBad are the numbers of requests that a suspicion needs.
 	minReference = 5
 	minBad       = 8
+	// fewBad is the number of bad requests that can end or limit a move.
+	fewBad = 3
+)
+
+// The thresholds of the G-test. Decaying sums vary half as much as plain counts, so chance exceeds
+// certain less than once in ten million comparisons, and evident about once in 100,000. likely is for
+// the plain counts of a trial, where chance exceeds it in about one of a hundred.
+const (
+	likely  = 6
+	evident = 10
+	certain = 14
 )
 
 // Ratio is a number of bad requests out of a total.
@@ -48,18 +65,46 @@ func (r Ratio) Rate() float64 {
 	return min(1, r.Bad/r.Of)
 }
 
+func (r Ratio) percent() string { return fmt.Sprintf("%.0f%%", 100*r.Rate()) }
+
 func (r Ratio) plus(o Ratio) Ratio { return Ratio{r.Bad + o.Bad, r.Of + o.Of} }
 
+// higher returns the ratio with the higher rate, or else r.
+func (r Ratio) higher(o Ratio) Ratio {
+	if o.Rate() > r.Rate() {
+		return o
+	}
+	return r
+}
+
+// beyond leaves out the requests that would have been bad anyway, at the usual rate.
+func (r Ratio) beyond(usual Ratio) Ratio {
+	expected := usual.Rate() * r.Of
+	return Ratio{max(0, r.Bad-expected), r.Of - expected}
+}
+
+// surplus returns how many more requests are bad than twice the usual rate explains.
+func (r Ratio) surplus(usual Ratio) float64 { return r.Bad - 2*usual.Rate()*r.Of }
+
 // exceeds reports whether r is higher than o by an amount that matters.
-func (r Ratio) exceeds(o Ratio, cause Cause) bool {
+func (r Ratio) exceeds(o Ratio, cause Cause) bool { return r.above(o, cause.minGap(), minOddsRatio) }
+
+// rose reports whether r is higher than it was in the past by an amount that matters. The same
+// traffic is compared, so a smaller odds ratio is enough.
+func (r Ratio) rose(past Ratio, cause Cause) bool { return r.above(past, cause.minGap(), 2) }
+
+func (r Ratio) above(o Ratio, gap, oddsRatio float64) bool {
 	p, q := r.Rate(), o.Rate()
-	return p-q >= cause.minGap() && p*(1-q) >= minOddsRatio*q*(1-p)
+	return p-q >= gap && p*(1-q) >= oddsRatio*q*(1-p)
 }
 
 // differs reports whether the difference between two rates is too large to be chance.
-func (r Ratio) differs(o Ratio) bool {
-	return r.Bad >= minBad && o.Of >= minReference && 2*(r.logLikelihood()+o.logLikelihood()-r.plus(o).logLikelihood()) >= minG
+func (r Ratio) differs(o Ratio, threshold float64) bool {
+	return 2*(r.logLikelihood()+o.logLikelihood()-r.plus(o).logLikelihood()) >= threshold
 }
+
+// changed reports whether r is significantly different from a past, which may be unknown.
+func (r Ratio) changed(past Ratio) bool { return past.Of == 0 || r.differs(past, evident) }
 
 func (r Ratio) logLikelihood() float64 {
 	p := r.Rate()

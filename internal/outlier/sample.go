@@ -12,14 +12,18 @@ const clientGroups = 13
 type Sample struct {
 	Clients [clientGroups]Counts `json:"clients,omitzero"`
 	Totals
+	// Overdue is the number of slow requests that have neither ended nor stalled at the end of the period.
+	Overdue float64 `json:"overdue,omitempty"`
 }
 
-// Counts describes the requests of one group of clients. A request is counted when it ends or
-// becomes slow, so a hang is visible while its clients are still waiting.
+// Counts describes the requests of one group of clients. A request is counted as soon as it becomes
+// slow, so a hang is visible while its clients are still waiting.
 type Counts struct {
 	Requests float64 `json:"n,omitempty"`
-	Failed   float64 `json:"f,omitempty"` // errors and abandoned requests
-	Bad      float64 `json:"b,omitempty"` // failed or slow
+	Failed   float64 `json:"f,omitempty"` // errors
+	Bad      float64 `json:"b,omitempty"` // failed, stalled or slow
+	Stalled  float64 `json:"s,omitempty"` // abandoned, or without a response for far too long
+	Rejected float64 `json:"r,omitempty"` // with a 4xx status
 }
 
 // Totals describes the requests that have ended.
@@ -36,7 +40,7 @@ type Totals struct {
 // of them that failed.
 func Reported(requests, errorRate float64) (s Sample) {
 	s.Requests, s.Errors = requests, requests*errorRate
-	s.Clients[0] = Counts{requests, s.Errors, s.Errors}
+	s.Clients[0] = Counts{Requests: requests, Failed: s.Errors, Bad: s.Errors}
 	return s
 }
 
@@ -62,41 +66,91 @@ func (t *Totals) Latency() time.Duration {
 // Add adds o, multiplied by weight.
 func (s *Sample) Add(o *Sample, weight float64) {
 	s.Totals.Add(&o.Totals, weight)
+	s.Overdue += weight * o.Overdue
 	for i := range s.Clients {
-		c, d := &s.Clients[i], o.Clients[i]
-		*c = Counts{c.Requests + weight*d.Requests, c.Failed + weight*d.Failed, c.Bad + weight*d.Bad}
+		s.Clients[i].add(o.Clients[i], weight)
 	}
+}
+
+func (c *Counts) add(o Counts, weight float64) {
+	c.Requests += weight * o.Requests
+	c.Failed += weight * o.Failed
+	c.Bad += weight * o.Bad
+	c.Stalled += weight * o.Stalled
+	c.Rejected += weight * o.Rejected
+}
+
+// addNew adds o to a sum that has begun lately, without the late outcomes of earlier requests.
+func (s *Sample) addNew(o *Sample) {
+	s.Add(o, 1)
+	for i := range s.Clients {
+		c := &s.Clients[i]
+		c.Failed = min(c.Failed, c.Bad)
+		c.Stalled = min(c.Stalled, c.Bad-c.Failed)
+	}
+}
+
+// fade makes s an exponentially decaying sum with the time constant span.
+func (s *Sample) fade(elapsed, span time.Duration) {
+	s.Add(s, math.Expm1(-elapsed.Seconds()/span.Seconds()))
 }
 
 // negligible is the weight below which aged requests are ignored.
 const negligible = 0.5
 
-// ratio returns the requests that are affected by a cause. If a single group of clients accounts
-// for most of the rate, that group is left out.
-func (s *Sample) ratio(cause Cause) Ratio {
-	const minGroupFailures = 3
-	var all, worst Ratio
-	for _, c := range s.Clients {
-		all = all.plus(c.ratio(cause))
+// noGroup stands for no group of clients.
+const noGroup = -1
+
+// without adds up the requests of all groups of clients but one.
+func (s *Sample) without(group int) (sum Counts) {
+	for i := range s.Clients {
+		if i != group {
+			sum.add(s.Clients[i], 1)
+		}
 	}
-	rate := all.Rate()
-	for _, c := range s.Clients {
+	return sum
+}
+
+// count returns the number of requests.
+func (s *Sample) count() float64 { return s.without(noGroup).Requests }
+
+// ratio returns the requests that are affected by a cause, without those of the culprit.
+func (s *Sample) ratio(cause Cause) Ratio { return s.without(s.culprit(cause)).ratio(cause) }
+
+// culprit returns the group of clients that accounts for most of a rate, or noGroup.
+func (s *Sample) culprit(cause Cause) int {
+	all := s.without(noGroup).ratio(cause)
+	if all.Bad < fewBad {
+		return noGroup
+	}
+	var worst Ratio
+	rate, culprit := all.Rate(), noGroup
+	for i, c := range s.Clients {
 		if r := c.ratio(cause); r.Bad-rate*r.Of > worst.Bad-rate*worst.Of {
-			worst = r
+			worst, culprit = r, i
 		}
 	}
 	rest := Ratio{max(0, all.Bad-worst.Bad), all.Of - worst.Of}
-	if worst.Bad >= minGroupFailures && rest.Of >= negligible && rest.Rate() < rate/2 {
-		return rest
+	if worst.Bad >= fewBad && rest.Of >= negligible && rest.Rate() < rate/2 {
+		return culprit
 	}
-	return all
+	return noGroup
 }
 
+// ratio returns the requests that are affected by a cause. A rejected request says nothing about
+// errors or speed.
 func (c Counts) ratio(cause Cause) Ratio {
-	if cause == Slow {
-		return Ratio{c.Bad, c.Requests}
+	accepted := max(0, c.Requests-c.Rejected)
+	switch cause {
+	case serverErrors:
+		return Ratio{c.Failed, accepted}
+	case Errors:
+		return Ratio{c.Failed + c.Stalled, accepted}
+	case Slow:
+		return Ratio{c.Bad, accepted}
+	case unsuccessful:
 	}
-	return Ratio{c.Failed, c.Requests}
+	return Ratio{c.Failed + c.Stalled + c.Rejected, c.Requests}
 }
 
 // The windows of a history. The short one reacts quickly, and the long one collects enough
@@ -106,12 +160,14 @@ const (
 	long
 )
 
+const shortSpan = 5 * time.Second
+
 // history holds exponentially decaying sums of samples.
 type history [2]Sample
 
 func (h *history) add(s *Sample, elapsed time.Duration) {
-	for w, span := range [...]time.Duration{short: 5 * time.Second, long: time.Minute} {
-		h[w].Add(&h[w], math.Expm1(-elapsed.Seconds()/span.Seconds()))
+	for w, span := range [...]time.Duration{short: shortSpan, long: time.Minute} {
+		h[w].fade(elapsed, span)
 		h[w].Add(s, 1)
 	}
 }

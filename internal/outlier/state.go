@@ -1,35 +1,46 @@
 package outlier
 
+import "strings"
+
 // Phase says what a Detector is doing about a peer.
 type Phase string
 
 // The phases.
 const (
 	Normal    Phase = ""
-	Comparing Phase = "comparing" // it fails while the others are idle, so they get some of its requests
+	Comparing Phase = "comparing" // a small share of its requests moves, to see whether they do better
 	Avoided   Phase = "avoided"   // it keeps the share of its stage
 	Undone    Phase = "undone"    // moving its requests did not help, so it keeps them for a while
 )
 
 // State is the decision about one peer. The zero value is that of a healthy peer.
 type State struct {
-	Phase Phase `json:"phase,omitempty"`
-	Stage int   `json:"stage,omitempty"` // while Avoided: 0 for the trickle, and higher as the peer recovers
-	Cause Cause `json:"cause,omitempty"`
+	Phase Phase   `json:"phase,omitempty"`
+	Stage int     `json:"stage,omitempty"` // while Avoided: 0 for the trickle, and higher for larger shares
+	Trial float64 `json:"trial,omitempty"` // while Comparing: the share that moves
+	Cause Cause   `json:"cause,omitempty"`
 
-	// Own and Others are the measurements on which the decision was based.
+	// These are the measurements on which the decision was based: the peer's requests, the same in
+	// its past, those of the other peers, and the peer's requests that were moved.
 	Own    Ratio `json:"own,omitzero"`
+	Past   Ratio `json:"past,omitzero"`
 	Others Ratio `json:"others,omitzero"`
+	Moved  Ratio `json:"moved,omitzero"`
 
-	Helps    bool `json:"helps,omitempty"`    // the moved requests have fared better
-	Persists bool `json:"persists,omitempty"` // requests have failed at the peer since the move
-	Failing  bool `json:"failing,omitempty"`  // many of its requests fail, whatever the others do
+	Helps     bool `json:"helps,omitempty"`     // the moved requests have fared better
+	Persists  bool `json:"persists,omitempty"`  // requests have failed at the peer since the move
+	Returning bool `json:"returning,omitempty"` // its last change of stage gave it more requests
+	Strained  bool `json:"strained,omitempty"`  // the move is limited or undone, because a destination became worse
+	Failing   bool `json:"failing,omitempty"`   // many of its requests fail, whatever the others do
 }
 
-// stage is one step of a peer's return.
+// Moves reports whether some of the peer's requests are meant to go elsewhere.
+func (s State) Moves() bool { return s.Phase == Comparing || s.Phase == Avoided }
+
+// stage is one step between a trickle and all requests.
 type stage struct {
 	share    float64
-	requests float64 // needed to complete the stage
+	requests float64 // needed to complete the stage before its time is up
 }
 
 const stageCount = 5
@@ -38,14 +49,37 @@ const stageCount = 5
 func (s State) Share() float64 {
 	switch s.Phase {
 	case Avoided:
-		return s.stage().share
+		return stageAt(s.Stage).share
 	case Comparing:
-		return 0.5
+		return 1 - min(max(s.Trial, minTrial), maxTrial)
 	case Normal, Undone:
 	}
 	return 1
 }
 
-func (s State) stage() stage {
-	return [stageCount]stage{{0.01, 1}, {0.05, 12}, {0.15, 20}, {0.4, 30}, {0.7, 30}}[min(max(s.Stage, 0), stageCount-1)]
+func stageAt(n int) stage {
+	stages := [stageCount]stage{{0.01, 1}, {0.05, 12}, {0.15, 20}, {0.4, 30}, {0.7, 30}}
+	return stages[min(max(n, 0), stageCount-1)]
+}
+
+// Evidence describes the measurements behind a decision. what names the things that were counted.
+func (s State) Evidence(what string) string {
+	symptom := "failed"
+	if s.Cause == Slow {
+		symptom = "were slow or failed"
+	}
+	text := s.Own.percent() + " of " + what + " " + symptom
+	var comparisons []string
+	for _, c := range []struct {
+		Ratio
+		where string
+	}{{s.Past, "before"}, {s.Others, "elsewhere"}, {s.Moved, "of those that were moved"}} {
+		if c.Of >= negligible {
+			comparisons = append(comparisons, c.percent()+" "+c.where)
+		}
+	}
+	if len(comparisons) == 0 {
+		return text
+	}
+	return text + ", against " + strings.Join(comparisons, ", ")
 }

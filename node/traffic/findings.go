@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"meridian/internal/outlier"
 	"meridian/node/current"
@@ -75,7 +76,7 @@ func locationFinding(l *current.Live, at routing.LocationName, load steering.Loc
 	case load.Full:
 		return found(warning, "over_capacity", "Its gateways relay the excess if routing permits a location with room")
 	case load.Shed > 0:
-		return found(info, "load_shifted", "To keep it within that capacity, "+shedText(load.Shed))
+		return found(warning, "load_shifted", "To keep it within that capacity, "+shedText(load.Shed))
 	}
 	return finding{}
 }
@@ -130,6 +131,9 @@ func (s *situation) failureFinding() finding {
 	switch {
 	case avoided && s.mode == routing.SteeringApply:
 		return s.avoidedFinding()
+	case s.Phase == outlier.Comparing && s.mode == routing.SteeringApply:
+		action := "Its gateways try " + percent(s.Relay) + " of requests in other locations, to see if they fare better"
+		return s.found(warning, "move_trial", "trial", s.comparison(), action+s.exclusions())
 	case (s.Failing || avoided) && s.failed >= noticeableFailures:
 		return s.found(warning, "requests_failing", "failing", percent(s.failed)+" of requests fail or are abandoned", s.whyNotMoved())
 	case avoided:
@@ -146,34 +150,32 @@ func (s *situation) avoidedFinding() finding {
 	action := "Its gateways try to relay " + percent(s.Relay) + " of requests to other locations"
 	if s.Helps {
 		action = "Its gateways relay up to " + percent(s.Relay) + " of requests to other locations, where they fare better"
-	} else if s.Persists {
-		action += ", but no improvement has been measured. Residency, routing or capacity may leave no alternative"
 	}
 	if s.Reported {
 		action = shedText(s.Shed())
 	} else if s.Shed() > 0 {
 		action += ". " + shedText(s.Shed())
 	}
-	switch failing := s.failed >= noticeableFailures; {
-	case s.Stage >= outlier.LoadedStage && !failing:
-		return s.found(info, "location_returning", "returning", s.comparison(), "It is recovering, and keeps at least "+percent(s.Share())+" of its traffic")
-	case failing, s.Cause == outlier.Errors && (s.busy || s.ShedFailures > 0):
-		return s.found(warning, "location_avoided", "avoided", s.comparison(), action)
+	if s.Strained {
+		action += ". More would harm the clients of the other locations"
 	}
-	return s.found(info, "location_avoided", "avoided", s.comparison(), action)
+	if s.Returning && s.Stage >= outlier.LoadedStage && s.failed < noticeableFailures {
+		action = "It is recovering, and keeps at least " + percent(s.Share()) + " of its traffic"
+		return s.found(warning, "location_returning", "returning", s.comparison(), action)
+	}
+	return s.found(warning, "location_avoided", "avoided", s.comparison(), action+s.exclusions())
 }
 
 // comparison gives the measurements on which the decision was based.
-func (s *situation) comparison() string {
-	verb := "were slow or failed"
-	if s.Cause == outlier.Errors {
-		verb = "failed"
+func (s *situation) comparison() string { return s.Evidence("requests") }
+
+// exclusions returns a sentence that names the locations which get none of the moved requests, or "".
+func (s *situation) exclusions() string {
+	excluded := s.profile.Excluded[s.target.Location]
+	if len(excluded) == 0 || s.Reported {
+		return ""
 	}
-	text := percent(s.Own.Rate()) + " of requests " + verb
-	if s.Others.Of > 0 {
-		text += ", against " + percent(s.Others.Rate()) + " elsewhere"
-	}
-	return text
+	return ". None go to " + strings.Join(excluded, " or ") + ", where results are poor too"
 }
 
 // everywhere reports whether all available locations meet a condition.
@@ -208,10 +210,12 @@ func (s *situation) whyNotMoved() string {
 		return "All locations are affected, so moving traffic would not help"
 	case s.mode == routing.SteeringObserve:
 		return "Nothing is moved, because steering only observes"
+	case s.Phase == outlier.Undone && s.Strained:
+		return "A move was undone, because the location that got the requests became worse"
+	case s.Phase == outlier.Undone && s.Moved.Of == 0 && !s.Reported:
+		return "A move was undone, because no request could move. Residency, routing or capacity may leave no alternative"
 	case s.Phase == outlier.Undone:
 		return "A move was undone, because requests fared no better elsewhere"
-	case s.Phase == outlier.Comparing:
-		return "Its gateways try some requests in other locations for comparison"
 	}
 	return "Nothing is moved until another location proves clearly better"
 }
@@ -228,6 +232,8 @@ func (s *situation) loadFinding() finding {
 		return s.found(warning, "no_room", "no room", evidence, noRoomText)
 	case s.Load >= reportedFull:
 		return s.found(warning, "over_capacity", label, evidence, action)
+	case s.ShedLoad > 0 && s.Reported && s.mode == routing.SteeringApply:
+		return s.found(warning, "load_shifted", label, evidence, action)
 	case s.ShedLoad > 0 && s.Reported:
 		return s.found(info, "load_shifted", label, evidence, action)
 	case s.ShedLoad > 0:

@@ -32,13 +32,15 @@ func TestFindings(t *testing.T) {
 		{"apply", failing, failing, 0.3, "warning requests_failing", "All locations"},
 		{"observe", avoided, move{}, 1, "warning requests_failing", "would be avoided"},
 		{"apply", avoided, move{}, 1, "warning location_avoided", "try to relay"},
-		{"apply", move{State: outlier.State{Phase: outlier.Avoided, Persists: true}}, move{}, 1, "warning location_avoided", "no improvement"},
+		{"apply", move{State: outlier.State{Phase: outlier.Avoided, Strained: true}}, move{}, 1, "warning location_avoided", "would harm"},
+		{"apply", move{State: outlier.State{Phase: outlier.Comparing}, Relay: 0.1}, move{}, 0, "warning move_trial", "try 10%"},
+		{"apply", move{Reported: true, Load: 0.9, ShedLoad: 100}, move{}, 0, "warning load_shifted", "DNS sends"},
 		{"apply", slow, move{}, 1, "warning location_avoided", "fare better"},
-		{"apply", slow, move{}, 0, "info location_avoided", "slow"},
+		{"apply", slow, move{}, 0, "warning location_avoided", "slow"},
 		{"observe", slow, move{}, 0, "info would_avoid", "Nothing is moved"},
 		{"off", failing, move{}, 0, "info requests_slow", "Nothing is moved"},
 		{"apply", move{State: outlier.State{Phase: outlier.Undone}}, move{}, 0, "info move_undone", "undone"},
-		{"apply", move{State: outlier.State{Phase: outlier.Avoided, Stage: 3}}, move{}, 0, "info location_returning", "recovering"},
+		{"apply", move{State: outlier.State{Phase: outlier.Avoided, Stage: 3, Returning: true}}, move{}, 0, "warning location_returning", "recovering"},
 		{"apply", full, move{}, 0, "warning over_capacity", "120%"},
 		{"apply", full, full, 0, "warning no_room", "Add capacity"},
 	} {
@@ -93,12 +95,4 @@ func TestFailureIsShownOnAnotherNode(t *testing.T) {
 			t.Errorf("after removing the profile: got %v, want no metrics", got)
 		}
 	})
-}
-
-// A node that takes over has no measurements of a location whose clients have all been moved.
-func TestAvoidedLocationWithoutRequestsIsAWarning(t *testing.T) {
-	s := situation{Move: steering.Move{State: outlier.State{Phase: outlier.Avoided, Cause: outlier.Errors}, ShedFailures: routing.Slots / 2}}
-	if got := s.avoidedFinding(); got.severity != warning || strings.Contains(got.text, "no improvement") {
-		t.Errorf("got %+v, want a warning that does not judge the move", got)
-	}
 }

@@ -32,7 +32,7 @@ type gate struct {
 	applies          atomic.Bool
 	valve            outlier.Valve
 	arrived, relayed atomic.Uint64
-	served, moved    outlier.Meter
+	meters           outlier.Meters
 }
 
 // NewGates returns Gates without decisions.
@@ -103,10 +103,9 @@ func (gs *Gates) take(now time.Time, elapsed time.Duration) usage {
 	out, d := usage{}, gs.Decisions()
 	for key, entry := range gs.gates.Range {
 		name, g := key.(routing.ProfileName), entry.(*gate)
-		slowAfter := d.Profiles[name].SlowAfter
 		u := steering.Usage{
 			Arrived: float64(g.arrived.Swap(0)) / elapsed.Seconds(), Relayed: float64(g.relayed.Swap(0)) / elapsed.Seconds(),
-			Served: g.served.Take(now, slowAfter), Moved: g.moved.Take(now, slowAfter),
+			Samples: g.meters.Take(now, d.Profiles[name].SlowAfterAt(gs.location)),
 		}
 		if u != (steering.Usage{}) {
 			out[name] = new(u)
@@ -144,4 +143,4 @@ func (g *gate) Arrived() { g.arrived.Add(1) }
 
 func (g *gate) Relayed() { g.relayed.Add(1) }
 
-func (g *gate) Meters() (served, moved *outlier.Meter) { return &g.served, &g.moved }
+func (g *gate) Meters() *outlier.Meters { return &g.meters }

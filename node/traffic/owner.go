@@ -99,14 +99,13 @@ func (o *owner) receive(from cluster.NodeID, m measurements) bool {
 	}
 	if before := o.nodes[from]; before != nil {
 		for name, unused := range before.Usage {
-			if unused == nil || unused.Served == (outlier.Sample{}) && unused.Moved == (outlier.Sample{}) {
+			if unused == nil || unused.Samples == (outlier.Samples{}) {
 				continue
 			}
 			if m.Usage[name] == nil {
 				m.Usage[name] = &steering.Usage{}
 			}
-			m.Usage[name].Served.Add(&unused.Served, 1)
-			m.Usage[name].Moved.Add(&unused.Moved, 1)
+			m.Usage[name].Add(&unused.Samples)
 		}
 	}
 	o.reports.merge(m.Reports, time.Now())
@@ -184,10 +183,9 @@ func (o *owner) takeUsage(now time.Time) map[routing.ProfileName]map[routing.Loc
 				out[name][n.Location] = new(*u)
 			} else {
 				sum.Arrived, sum.Relayed = sum.Arrived+u.Arrived, sum.Relayed+u.Relayed
-				sum.Served.Add(&u.Served, 1)
-				sum.Moved.Add(&u.Moved, 1)
+				sum.Add(&u.Samples)
 			}
-			u.Served, u.Moved = outlier.Sample{}, outlier.Sample{}
+			u.Samples = outlier.Samples{}
 		}
 	}
 	return out

@@ -65,8 +65,9 @@ func summarize(findings []finding) (out []api.Problem) {
 func (s *Service) announce(l *current.Live, d *steering.Decisions) {
 	// stage leaves out the figures, which change every second.
 	stage := func(f *finding) string {
-		m := d.Profiles[f.Profile].Moves[f.Location]
-		return fmt.Sprint(f.code, m.Phase, m.Helps, m.FailOpen, m.ShedFailures > 0)
+		p := d.Profiles[f.Profile]
+		m := p.Moves[f.Location]
+		return fmt.Sprint(f.code, m.Phase, m.Strained, m.FailOpen, m.ShedFailures > 0, p.Excluded[f.Location])
 	}
 	var changed []finding
 	next := map[steering.Target]string{}

@@ -115,9 +115,9 @@ func (c *testCluster) run(seconds, rate int) (failed float64) {
 func (n *testNode) request(client netip.Addr) (result outlier.Result) {
 	g, now := n.service.opts.Gates.Of("contoso.gtm.test"), time.Now()
 	g.Arrived()
-	meter, moved := g.Meters()
+	meter := &g.Meters().Stayed
 	if g.Admit(now, true) != 0 {
-		meter = moved
+		meter = &g.Meters().Moved
 	} else if n.id == eu {
 		result = outlier.Failed
 	}
@@ -136,8 +136,8 @@ func TestDecisionsOutliveTheOwnerOnlyIfAnotherTakesOver(t *testing.T) {
 				t.Errorf("%s: %.2f of the requests fail, with the shares %v; want moved = %v", when, failed, shares, moved)
 			}
 		}
-		c.run(10, 100)
-		expect("after ten seconds", true)
+		c.run(20, 100)
+		expect("after twenty seconds", true)
 		c.cut = true
 		expect("while the owner is silent", true)
 		c.owner, c.cut = eu, false
@@ -156,7 +156,7 @@ func TestModes(t *testing.T) {
 			found, moved bool
 		}{{"observe", true, false}, {"apply", true, true}, {"off", false, false}} {
 			c.live = planWith(t, step.mode)
-			c.run(10, 100)
+			c.run(20, 100)
 			failed, move := c.run(5, 100), c.nodes[eu].service.opts.Gates.Decisions().Profiles["contoso"].Moves[eu]
 			if (move.Phase == outlier.Avoided) != step.found || (failed < 0.02) != step.moved {
 				t.Errorf("got %+v, and %.2f of the requests fail; want %+v", move, failed, step)
@@ -189,7 +189,7 @@ backends:
   - {name: pool, type: Pool, pool: {services: [{id: A}, {id: b}, {id: c}]}}
 `)
 		for _, c.unusable = range [][]string{{"a"}, {"a", "b"}, nil} {
-			c.run(10, 100)
+			c.run(20, 100)
 			if got := c.nodes[eu].service.opts.Gates.Decisions().Profiles["contoso"].Moves[eu]; (got.Phase == outlier.Avoided) != (len(c.unusable) < 2) {
 				t.Errorf("with %v down: got %+v", c.unusable, got)
 			}

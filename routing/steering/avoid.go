@@ -50,10 +50,10 @@ func (s *service) detect(in *Input, elapsed time.Duration, last *Decisions) {
 	for i, at := range s.Available {
 		seen[i].Name, seen[i].Exempt = string(at), slices.Contains(s.Bypassed, at)
 		if u := s.Usage[at]; u != nil {
-			seen[i].Served, seen[i].Moved = u.Served, u.Moved
+			seen[i].Samples = u.Samples
 		}
 	}
-	s.detector.Step(in.Now, seen, outlier.Options{Hold: in.Frozen || s.Fixed, Compare: s.applies()})
+	s.detector.Step(in.Now, seen, outlier.Options{Hold: in.Frozen || s.Fixed, DryRun: !s.applies()})
 	if !in.Frozen {
 		s.failOpen(in.Sites)
 	}
@@ -67,7 +67,10 @@ func (s *service) detect(in *Input, elapsed time.Duration, last *Decisions) {
 		if !in.Frozen {
 			s.moveClients(st, in.Now, s.othersHaveRoom(at, last))
 		}
-		st.Relay = 1 - st.keptShare(s.Usage[at])
+		// A gateway of 0.4.0 would follow this even while an operator has stopped steering.
+		if st.Relay = 0; s.applies() {
+			st.Relay = 1 - st.keptShare(s.Usage[at])
+		}
 	}
 }
 
@@ -96,8 +99,8 @@ func (s *service) anyMoved() bool {
 }
 
 // moveClients sets the share of clients that DNS moves away from a failing location. DNS changes
-// are slow to undo, so it waits until the failure has persisted and relayed requests have done
-// better elsewhere. room says whether the other locations have capacity for the clients.
+// are slow to undo, so it waits until failures have persisted at the smallest share. room says whether
+// the other locations can take the clients.
 func (s *service) moveClients(st *site, now time.Time, room bool) {
 	a := &st.avoidance
 	if st.arrived >= min(a.usual, trickleBase)*keptClients/2 {
@@ -106,7 +109,7 @@ func (s *service) moveClients(st *site, now time.Time, room bool) {
 	switch {
 	case st.Stage >= outlier.LoadedStage, !room:
 		st.ShedFailures = 0
-	case !a.moved && st.Persists && (st.Helps || !s.applies()):
+	case !a.moved && st.Persists && st.Cause == outlier.Errors:
 		st.ShedFailures, a.moved, a.lastSufficient = slots(1-keptClients), true, now
 	// Bring clients back if too little traffic remains to detect a recovery. This can happen when a
 	// few large resolvers have moved.
@@ -116,9 +119,13 @@ func (s *service) moveClients(st *site, now time.Time, room bool) {
 }
 
 // othersHaveRoom reports whether the other locations have enough capacity for the requests that the
-// given location relays.
+// given location relays. DNS cannot keep clients from a destination that a trial has excluded, so
+// there must be none.
 func (s *service) othersHaveRoom(from routing.LocationName, d *Decisions) bool {
 	others := slices.DeleteFunc(d.usable(s.Name, s.Available), func(at routing.LocationName) bool { return at == from })
+	if slices.ContainsFunc(others, func(at routing.LocationName) bool { return d.bars(s.Name, from, at) }) {
+		return false
+	}
 	load, capacity := d.total(others)
 	return load+d.Locations[from].Leaving <= capacity
 }

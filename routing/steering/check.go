@@ -22,7 +22,8 @@ func valid(values ...float64) bool {
 // corrupt the averages permanently, and a NaN cannot be encoded for other nodes.
 func (s Service) checked() Service {
 	s.Usage = keep(s.Usage, func(u *Usage) bool {
-		return u != nil && valid(u.Arrived, u.Relayed) && validSample(&u.Served) && validSample(&u.Moved)
+		return u != nil && valid(u.Arrived, u.Relayed) &&
+			validSample(&u.Served) && validSample(&u.Moved) && validSample(&u.Received)
 	})
 	optional := func(v *float64) bool { return v == nil || valid(*v) }
 	s.Reports = keep(s.Reports, func(r Report) bool { return optional(r.Load) && optional(r.Errors) && optional(r.Rate) })
@@ -31,11 +32,11 @@ func (s Service) checked() Service {
 
 func validSample(s *outlier.Sample) bool {
 	for _, c := range s.Clients {
-		if !valid(c.Requests, c.Failed, c.Bad) {
+		if !valid(c.Requests, c.Failed, c.Bad, c.Stalled, c.Rejected) {
 			return false
 		}
 	}
-	return valid(s.Requests, s.Errors, s.Abandoned, s.Timed, s.Seconds, max(s.LogSeconds, -s.LogSeconds))
+	return valid(s.Requests, s.Errors, s.Abandoned, s.Overdue, s.Timed, s.Seconds, max(s.LogSeconds, -s.LogSeconds))
 }
 
 // keep returns the entries for which ok is true. It does not modify its argument.

@@ -65,8 +65,13 @@ func NewController(now time.Time, earlier *Decisions) *Controller {
 	for name, p := range earlier.Profiles {
 		s := c.service(name, now)
 		s.demand.inherited = p.Demand
+		for at, slowAfter := range p.SlowAfterIn {
+			if _, moves := p.Moves[at]; !moves {
+				s.detector.Restore(now, string(at), outlier.State{}, slowAfter)
+			}
+		}
 		for at, m := range p.Moves {
-			s.detector.Restore(now, string(at), m.State)
+			s.detector.Restore(now, string(at), m.State, p.SlowAfterAt(at))
 			s.sites[at] = &site{Move: m, load: m.Load, avoidance: avoidance{usual: trickleBase, moved: m.ShedFailures > 0, lastSufficient: now}}
 			if m.Reported {
 				s.reported = now
@@ -166,8 +171,16 @@ func (s *service) dnsOnly() bool {
 func (s *service) applies() bool { return s.Mode == routing.SteeringApply }
 
 func (s *service) decisions(now time.Time) Profile {
-	p := Profile{SlowAfter: s.detector.SlowAfter(), Demand: s.demand.summary()}
+	p := Profile{SlowAfterIn: make(map[routing.LocationName]time.Duration, len(s.sites)), Demand: s.demand.summary()}
 	for at, st := range s.sites {
+		p.SlowAfterIn[at] = s.detector.SlowAfter(string(at))
+		p.SlowAfter = max(p.SlowAfter, p.SlowAfterIn[at])
+		if excluded := s.detector.Excluded(string(at)); excluded != nil {
+			if p.Excluded == nil {
+				p.Excluded = map[routing.LocationName][]string{}
+			}
+			p.Excluded[at] = excluded
+		}
 		if m := st.Move; m != (Move{Reported: m.Reported}) {
 			if p.Moves == nil {
 				p.Moves = map[routing.LocationName]Move{}

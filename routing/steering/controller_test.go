@@ -76,7 +76,11 @@ func (l *loop) measure(s *Service) {
 			continue
 		}
 		moved := loads[at] * l.move(s.Name, at).Relay
-		s.Usage[at] = &Usage{Arrived: loads[at], Served: outlier.Reported(loads[at]-moved, l.errors[at]), Moved: outlier.Reported(moved, 0)}
+		if s.Mode != routing.SteeringApply {
+			moved = 0
+		}
+		s.Usage[at] = &Usage{Arrived: loads[at]}
+		s.Usage[at].Served, s.Usage[at].Moved = outlier.Reported(loads[at]-moved, l.errors[at]), outlier.Reported(moved, 0)
 	}
 }
 
@@ -223,7 +227,8 @@ func TestDecisionsAreFiniteForAnyInput(t *testing.T) {
 			usage, reports := map[routing.LocationName]*Usage{"unknown": nil}, map[routing.LocationName]Report{}
 			for _, at := range (names{"a", "b", "c"}) {
 				l.Sites[at] = Site{value(), random.IntN(5) == 0}
-				usage[at] = &Usage{Arrived: value(), Relayed: value(), Served: outlier.Reported(value(), random.Float64())}
+				usage[at] = &Usage{Arrived: value(), Relayed: value()}
+				usage[at].Served, usage[at].Moved = outlier.Reported(value(), random.Float64()), outlier.Reported(value(), 0)
 				reports[at] = Report{new(value()), new(value()), new(value())}
 			}
 			l.Services[0].Usage, l.Services[1].Reports = usage, reports

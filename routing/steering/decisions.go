@@ -34,8 +34,12 @@ type Location struct {
 
 // Profile holds the decisions for one profile.
 type Profile struct {
-	// SlowAfter is the duration above which a request counts as slow.
-	SlowAfter time.Duration `json:"slowAfter,omitempty"`
+	// SlowAfterIn holds the duration above which a request counts as slow in each location. SlowAfter is
+	// the longest of those, for the gateways of 0.4.0.
+	SlowAfterIn map[routing.LocationName]time.Duration `json:"slowAfterIn,omitempty"`
+	SlowAfter   time.Duration                          `json:"slowAfter,omitempty"`
+	// Excluded lists the locations that must not get the requests that move away from another.
+	Excluded map[routing.LocationName][]string `json:"excluded,omitempty"`
 	// Moves says how much traffic to move away from each location that has a detected problem.
 	Moves map[routing.LocationName]Move `json:"moves,omitempty"`
 
@@ -47,6 +51,14 @@ type Profile struct {
 	// Failed is the recent error rate of each location in Moves that has received requests. The
 	// caller of Controller.Step fills it in, for display only.
 	Failed map[routing.LocationName]float64 `json:"failed,omitempty"`
+}
+
+// SlowAfterAt returns the duration above which a request counts as slow in a location, or 0 if it is unknown.
+func (p Profile) SlowAfterAt(at routing.LocationName) time.Duration {
+	if p.SlowAfterIn == nil {
+		return p.SlowAfter
+	}
+	return p.SlowAfterIn[at]
 }
 
 // Move says how much of a profile's traffic to move away from one location. It takes effect only in

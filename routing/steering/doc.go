@@ -5,7 +5,7 @@
 //	Decisions ─► gateways relay requests immediately (Limiter, Decisions.Place)
 //	          └► name servers move clients within a TTL (Move.Shed)
 //
-// Package outlier finds the locations that are worse than their peers (avoid.go).
+// Package outlier decides which failing locations lose requests, and how many (avoid.go).
 //
 // The share of clients that DNS moves away from an overloaded location is computed from a model. A
 // feedback loop would oscillate, because cached answers delay the effect of each change. The model

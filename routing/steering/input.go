@@ -69,11 +69,8 @@ type Usage struct {
 	// steering.
 	Relayed float64 `json:"relayed,omitempty"`
 
-	// Served holds the outcomes of the requests served here, and Moved those of the requests that
-	// were relayed because this location is failing or slow. Both cover the time since the previous
-	// call of Controller.Step.
-	Served outlier.Sample `json:"served,omitzero"`
-	Moved  outlier.Sample `json:"moved,omitzero"`
+	// Samples covers the time since the previous call of Controller.Step.
+	outlier.Samples
 }
 
 // Report holds the metrics that a location without gateways submits. Each field is optional.

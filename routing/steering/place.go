@@ -37,9 +37,8 @@ type Request struct {
 // their spare capacity.
 func (d *Decisions) Place(r *Request) []routing.LocationName {
 	choices := d.usable(r.Profile, r.Choices)
-	if r.Reason == Avoiding { // do not relay to locations that are also suspected of failing
-		moves := d.Profiles[r.Profile].Moves
-		choices = slices.DeleteFunc(choices, func(at routing.LocationName) bool { return moves[at].Phase == outlier.Comparing })
+	if r.Reason == Avoiding {
+		choices = slices.DeleteFunc(choices, func(at routing.LocationName) bool { return d.bars(r.Profile, r.From, at) })
 	}
 	if len(choices) == 0 {
 		return nil
@@ -63,6 +62,13 @@ func (d *Decisions) Place(r *Request) []routing.LocationName {
 		}
 	}
 	return nil
+}
+
+// bars reports whether a location must not get the requests that move away from another, because it has not
+// helped them or is suspected too.
+func (d *Decisions) bars(profile routing.ProfileName, from, to routing.LocationName) bool {
+	p := d.Profiles[profile]
+	return p.Moves[to].Phase == outlier.Comparing || slices.Contains(p.Excluded[from], string(to))
 }
 
 // usable returns the given locations, except those whose gateways have stopped sending measurements

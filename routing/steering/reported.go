@@ -40,12 +40,13 @@ func (s *service) followReports(in *Input, elapsed time.Duration) {
 			rate = *r.Rate
 		}
 		if s.site(at); r.Errors != nil {
-			seen = append(seen, outlier.Observation{Name: string(at), Served: outlier.Reported(rate*elapsed.Seconds(), min(*r.Errors, 1))})
+			served := outlier.Reported(rate*elapsed.Seconds(), min(*r.Errors, 1))
+			seen = append(seen, outlier.Observation{Name: string(at), Samples: outlier.Samples{Served: served}})
 		} else if in.Frozen {
 			seen = append(seen, outlier.Observation{Name: string(at)})
 		}
 	}
-	s.detector.Step(in.Now, seen, outlier.Options{Hold: in.Frozen || s.Fixed, Delay: s.TTL + reportDelay})
+	s.detector.Step(in.Now, seen, outlier.Options{Hold: in.Frozen || s.Fixed, DryRun: !s.applies(), Delay: s.TTL + reportDelay})
 	for at, st := range s.sites {
 		st.State = s.detector.State(string(at))
 		st.Relay, st.ShedFailures, st.FailOpen = 0, slots(1-st.Share()), false

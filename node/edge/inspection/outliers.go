@@ -73,8 +73,13 @@ func (in *Inspector) OutlierProblems(now time.Time) (out []api.Problem) {
 func showOutliers(all []*backend.Outlier) map[string][]api.BackendOutlier {
 	out := map[string][]api.BackendOutlier{}
 	for _, o := range all {
+		state := "undone"
+		if o.Avoided() {
+			state = "avoided"
+		}
 		out[o.Backend] = append(out[o.Backend], api.BackendOutlier{
-			Pool: o.Pool, State: string(o.Phase), Cause: string(o.Cause), Since: o.Since.UTC(), Applied: o.Applied, Share: o.Share(), Text: o.String(),
+			Pool: o.Pool, State: state, Cause: string(o.Cause), Since: o.Since.UTC(),
+			Applied: o.Applied, Share: o.Share(), Text: o.String(),
 		})
 	}
 	return out

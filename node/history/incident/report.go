@@ -72,7 +72,7 @@ func endingKinds(kind string) []string {
 		return []string{"breaker_closed"}
 	case "backend_outlier":
 		return []string{"backend_outlier_ended"}
-	case "location_avoided", "requests_failing", "would_avoid", "no_room":
+	case "move_trial", "location_avoided", "requests_failing", "would_avoid", "no_room":
 		return []string{"steering_ended", "location_returning"}
 	}
 	return nil

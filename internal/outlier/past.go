@@ -1,0 +1,111 @@
+package outlier
+
+import "time"
+
+const (
+	// pastSpan is the time over which a peer's usual results are averaged.
+	pastSpan = 10 * time.Minute
+	// A past is known once it covers minPastTime and minPastRequests.
+	minPastTime     = 10 * time.Second
+	minPastRequests = 40
+	// maxUsualErrors keeps a peer that fails completely from ever looking normal.
+	maxUsualErrors = 0.5
+
+	// A request is slow if it takes slowFactor times as long as is usual, and slowMargin
+	// longer. The margin allows for the cost of going elsewhere.
+	slowFactor = 5
+	slowMargin = 150 * time.Millisecond
+)
+
+// past holds the usual results of a peer's own requests.
+type past struct {
+	sum       Sample
+	covers    time.Duration
+	slowAfter time.Duration // 0 if it is unknown
+}
+
+func (p *past) known() bool { return p.covers >= minPastTime && p.sum.count() >= minPastRequests }
+
+// usual returns the usual ratio, which is empty if the past is not known.
+func (p *past) usual(cause Cause) Ratio {
+	if !p.known() {
+		return Ratio{}
+	}
+	c := p.sum.without(p.sum.culprit(cause))
+	unusual := max(0, c.Failed-maxUsualErrors*c.ratio(serverErrors).Of)
+	c.Failed, c.Bad = c.Failed-unusual, c.Bad-unusual
+	return c.ratio(cause)
+}
+
+// ofClients is like usual, but leaves out the errors, which the peer's clients would not take elsewhere.
+func (p *past) ofClients(cause Cause) Ratio {
+	r := p.usual(cause)
+	return Ratio{max(0, r.Bad-p.usual(serverErrors).Bad), r.Of}
+}
+
+// measure returns the measure to use for a cause. Without a past, nothing says whether stalled and
+// rejected requests are normal for the peer's clients.
+func (p *past) measure(cause Cause) Cause {
+	if cause != Slow && !p.known() {
+		return serverErrors
+	}
+	return cause
+}
+
+// add adds a sample. An unusual one changes a short past no faster than it would a complete one.
+func (p *past) add(s *Sample, elapsed time.Duration, unusual bool) {
+	if s.count() == 0 && s.Timed == 0 {
+		return
+	}
+	weight := 1.0
+	if unusual && p.known() {
+		weight = p.covers.Seconds() / pastSpan.Seconds()
+	}
+	p.sum.Add(s, weight)
+	p.covers = min(p.covers+time.Duration(weight*float64(elapsed)), pastSpan)
+	if p.sum.Timed >= minReference {
+		usual := p.sum.Latency()
+		p.slowAfter = max(slowFactor*usual, usual+slowMargin).Round(time.Millisecond)
+	}
+}
+
+// learn adds the latest requests to the peer's past, unless they belong to a failure. Whatever a move
+// has not cured becomes normal with time, and so does slowness.
+func (p *peer) learn(elapsed time.Duration, tested bool) {
+	failing := p.own[short].ratio(serverErrors).rose(p.past.usual(serverErrors), serverErrors)
+	learns := !failing
+	switch p.Phase {
+	case Normal:
+		learns = learns && !p.suspected()
+	case Comparing:
+		learns = false
+	case Avoided:
+		learns = learns && (p.Cause == Slow || !tested)
+	case Undone:
+		learns = learns || !p.Helps && !p.Strained
+	}
+	if p.past.sum.fade(elapsed, pastSpan); learns {
+		p.past.add(&p.latest, elapsed, p.Phase != Normal || p.seen.Before(p.pausedUntil))
+	}
+}
+
+// worsened reports whether the peer's recent requests are significantly worse than its past, given
+// that at least need of them are bad.
+func (p *peer) worsened(cause Cause, need float64) bool {
+	const hanging = 0.9
+	usual, measure := p.past.usual(cause), p.past.measure(cause)
+	recent := p.own[short].ratio(measure)
+	if !recent.rose(usual, cause) || cause == Slow && !p.past.known() && recent.Rate() < hanging {
+		return false
+	}
+	if recent.Bad >= need && recent.changed(usual) {
+		return true
+	}
+	earlier := p.own[long].ratio(measure)
+	return earlier.Bad >= need && earlier.rose(usual, Errors) && earlier.changed(usual)
+}
+
+// excess returns the bad requests in a sample of the peer that its past does not explain.
+func (p *peer) excess(s *Sample, cause Cause) Ratio {
+	return s.ratio(p.past.measure(cause)).beyond(p.past.usual(cause))
+}

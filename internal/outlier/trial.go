@@ -1,0 +1,196 @@
+package outlier
+
+import (
+	"math"
+	"time"
+
+	"meridian/internal/backoff"
+)
+
+const (
+	// A trial moves about trialRate requests a second, within these shares.
+	trialRate = 4
+	minTrial  = 0.02
+	maxTrial  = 0.25
+	// A trial ends without a result after maxTrialTime, or when maxTrialBad of the moved requests
+	// would have been bad if they had stayed.
+	maxTrialTime = 2 * time.Minute
+	maxTrialBad  = 20
+	// settleTime is how long samples still describe the previous share.
+	settleTime = 2 * time.Second
+	// relapseTime is how long after a full return a new failure counts as a relapse.
+	relapseTime = 20 * time.Second
+
+	// After a move has been undone, only new evidence starts another for a while. The pause doubles
+	// each time, and is shorter if the move had helped at first.
+	pause      = 2 * time.Minute
+	shortPause = 30 * time.Second
+	maxPause   = time.Hour
+)
+
+// begin starts a move, given the evidence.
+func (d *Detector) begin(p *peer, s State) {
+	relapsed := d.now.Sub(p.returned) < relapseTime+d.delay
+	if !d.chooseDestinations(p, s.Cause) {
+		return
+	}
+	p.moved, p.trial, p.left = history{}, trial{}, d.now
+	switch s.Phase = Avoided; {
+	case relapsed && s.Cause == Errors: // it may have lost only part of its capacity
+		s.Stage, s.Helps = stageCount, d.tested
+		p.enter(s, d.now)
+		p.stepDown(d.now)
+	case d.tested:
+		p.startTrial(s, d.now)
+	default:
+		p.enter(s, d.now)
+		p.warmAt = d.now.Add(coldTime)
+	}
+	d.retryMoves()
+}
+
+func (p *peer) startTrial(evidence State, now time.Time) {
+	rate := (p.own[short].count() + p.moved[short].count()) / shortSpan.Seconds()
+	p.enter(State{
+		Phase: Comparing, Trial: min(max(trialRate/max(rate, 1), minTrial), maxTrial),
+		Cause: evidence.Cause, Own: evidence.Own, Past: evidence.Past, Others: evidence.Others,
+	}, now)
+	p.trial, p.floorUntil = trial{}, time.Time{}
+}
+
+// trial holds the requests since the first one moved to the present destinations, for as long as the
+// move grows.
+type trial struct {
+	stayed, moved Sample
+	overdue       float64 // of the moved requests, at present
+}
+
+// measureTrial adds the latest samples to the trial, and to the evidence of a recovery.
+func (p *peer) measureTrial(moved *Sample, now time.Time) {
+	if t := &p.trial; p.Phase == Comparing && now.After(p.changed) || p.growing {
+		if *moved != (Sample{}) {
+			t.overdue = moved.Overdue
+		}
+		if t.moved.addNew(moved); t.moved.count() > 0 {
+			t.stayed.Add(&p.latest, 1)
+		}
+	}
+	// The rate that raised the suspicion is probably too high, so the test uses half of its rise.
+	usual := min(max(p.Past.Rate(), 0.01), 0.9)
+	faulty := max((p.Own.Rate()+usual)/2, usual+0.02)
+	latest := p.latest.ratio(p.Cause)
+	step := max(0, latest.Of-latest.Bad)*math.Log((1-usual)/(1-faulty)) - latest.Bad*math.Log(faulty/usual)
+	p.recovery = min(max(p.recovery+min(step, likely-1), 0), evident)
+}
+
+// recovered reports whether the peer's latest requests show that the cause is gone.
+func (p *peer) recovered() bool { return p.recovery >= likely }
+
+// arms holds the two sides of a comparison, without the group of clients that fails most at the peer.
+type arms struct{ stayed, moved Counts }
+
+func (p *peer) arms() arms {
+	culprit := p.trial.stayed.culprit(p.Cause)
+	return arms{p.trial.stayed.without(culprit), p.trial.moved.without(culprit)}
+}
+
+// gain returns how much lower a rate is among the moved requests.
+func (a arms) gain(cause Cause) float64 {
+	return a.stayed.ratio(cause).Rate() - a.moved.ratio(cause).Rate()
+}
+
+// keepsGain reports whether the moved requests succeed more often, or at least as often if they only
+// are faster. That is not so if errors have merely turned into 4xx responses.
+func (a arms) keepsGain() bool { return a.gain(unsuccessful) >= max(0, a.gain(Errors)/3) }
+
+// mostlyWaits reports whether the bad requests are slow or stalled rather than failed. Such requests are
+// often normal, so chance has many more opportunities to look like a result.
+func (a arms) mostlyWaits() bool { return a.stayed.Failed < a.stayed.Bad/2 }
+
+// exhausted reports whether so many requests have moved that a real difference would be clear.
+func (p *peer) exhausted(a arms) bool {
+	return a.moved.Requests*p.Own.beyond(p.Past).Rate() >= maxTrialBad
+}
+
+// judgeTrial ends a trial once its result is clear.
+func (d *Detector) judgeTrial(p *peer) {
+	a, age := p.arms(), d.now.Sub(p.changed)
+	p.Moved = a.moved.ratio(p.Cause)
+	// A request takes a while to count as slow, but counts as fast immediately.
+	ripe := age >= settleTime+min(p.past.slowAfter, settleTime)
+	switch {
+	case p.recovered():
+		p.enter(State{}, d.now)
+	case ripe && p.doesBetter(a) && !p.mayStrain():
+		p.avoid(a, d.now)
+	case age > settleTime && d.doesNoBetter(p, a), ripe && p.exhausted(a) && !p.doesBetter(a), age >= maxTrialTime:
+		d.tryNext(p)
+	}
+}
+
+// doesBetter reports whether the moved requests are clearly better than those that stayed.
+func (p *peer) doesBetter(a arms) bool {
+	const minMoved = 4
+	threshold := float64(likely)
+	if a.mostlyWaits() {
+		threshold = evident
+	}
+	a.moved.Stalled += p.trial.overdue
+	stayed, moved := a.stayed.ratio(p.Cause), a.moved.ratio(p.Cause)
+	return moved.Of >= minMoved && stayed.beyond(p.Past).exceeds(moved.beyond(p.Past), p.Cause) &&
+		stayed.differs(moved, threshold) && a.keepsGain()
+}
+
+// doesNoBetter reports whether the symptom has moved with the requests, or they fail in another way.
+func (d *Detector) doesNoBetter(p *peer, a arms) bool {
+	stayed, moved := a.stayed.ratio(p.Cause), a.moved.ratio(p.Cause)
+	followed := moved.beyond(p.Past).Rate() >= stayed.beyond(p.Past).Rate()/2 &&
+		moved.Bad-min(2*p.Past.Rate(), (1+p.Past.Rate())/2)*moved.Of >= fewBad
+	return followed || !a.keepsGain() && a.moved.ratio(unsuccessful).surplus(d.usualFailures(p)) >= fewBad
+}
+
+// usualFailures returns how many of the peer's requests are unsuccessful when all is well. If its past
+// is not known, the rejections that it has seen lately stand in.
+func (d *Detector) usualFailures(p *peer) Ratio {
+	if p.past.known() {
+		return p.past.usual(unsuccessful)
+	}
+	c := p.own[long].without(noGroup)
+	usual := Ratio{c.Rejected, c.Requests}
+	for _, o := range d.peers {
+		usual = usual.higher(o.past.usual(unsuccessful))
+	}
+	return usual
+}
+
+// undo gives a peer all its requests back, and pauses its moves.
+func (d *Detector) undo(p *peer) {
+	s, first := p.State, pause
+	if s.Helps {
+		first = shortPause
+	}
+	s.Phase, s.Stage, s.Trial, s.Persists, s.Returning = Undone, 0, 0, false, false
+	p.pauseMoves(d.now.Add(backoff.Delay(first, maxPause, p.undone)))
+	p.enter(s, d.now)
+	p.undone++
+}
+
+// pauseMoves accepts the peer's present state until some time.
+func (p *peer) pauseMoves(until time.Time) {
+	p.pausedUntil = until
+	for i, cause := range causes() {
+		if p.tolerated[i] = p.own[short].ratio(cause); cause == p.Cause {
+			p.tolerated[i] = p.tolerated[i].higher(p.Own)
+		}
+	}
+}
+
+// retryMoves ends the pause of moves that had helped before they were undone. It is called when
+// another peer is suspected, because that peer's own failure explains why they stopped helping.
+func (d *Detector) retryMoves() {
+	for _, p := range d.peers {
+		if p.Phase == Undone && p.Helps {
+			p.pausedUntil = d.now
+		}
+	}
+}
