@@ -27,7 +27,14 @@ type loadReportInput struct {
 	Body     api.LoadReport
 }
 
+type patchProfileSteeringInput struct {
+	MutationParams
+	Profile string `path:"profile" minLength:"1" maxLength:"253" doc:"Profile name, relative to the zone or in full" example:"shop"`
+	Body    api.SteeringPatch
+}
+
 func (r *routes) addSteering() {
+	r.addSteeringStop()
 	needs := source{"automatic steering", r.sources.Steering != nil}
 	add(r, spec{
 		method: http.MethodGet, path: "/v1/steering", id: "getSteering", summary: "Get the measurements and decisions of automatic steering",
@@ -52,4 +59,30 @@ func (r *routes) addSteering() {
 		}
 		return r.sources.Steering.ReportLoad(in.Profile, r.locationID(in.Location), in.Body)
 	})
+}
+
+func (r *routes) addSteeringStop() {
+	const effect = "Any node accepts the request. While steering is stopped, it only observes. " +
+		"Health checks and other overrides still apply. "
+	order(r, spec{
+		method: http.MethodPatch, path: "/v1/steering", id: "patchSteering", role: api.Operator, needs: r.switches(),
+		summary: "Stop or resume automatic steering for all profiles",
+		detail:  effect + "Resuming does not affect profiles that were stopped on their own.",
+	}, func(in *orderOf[api.SteeringPatch]) ordered[api.Change] { return r.setSteering("service", in.Body) })
+	order(r, spec{
+		method: http.MethodPatch, path: "/v1/steering/{profile}", id: "patchProfileSteering", role: api.Operator,
+		needs: r.switches(), limited: ownerOf("profile/{profile}"),
+		summary: "Stop or resume automatic steering for one profile",
+		detail:  effect + "A profile that is resumed stays stopped while steering is stopped for all profiles.",
+	}, func(in *patchProfileSteeringInput) ordered[api.Change] {
+		return r.setSteering("profileSteering/"+in.Profile, in.Body)
+	})
+}
+
+func (r *routes) setSteering(object string, b api.SteeringPatch) ordered[api.Change] {
+	s := setting{object: object, property: "steeringStopped", lease: b.For}
+	if b.Stopped {
+		s.value = new("true")
+	}
+	return r.set(s, b.Reason, b.Bypass)
 }

@@ -13,6 +13,7 @@ type SteeredService struct {
 	Profile  string `json:"profile"`
 	Location string `json:"location"`
 	Mode     string `json:"mode" enum:"off,observe,apply"`
+	Stopped  bool   `json:"stopped,omitempty" doc:"Whether the mode is observe only because an operator has stopped steering"`
 
 	ServiceTraffic
 }
@@ -31,6 +32,14 @@ type ServiceTraffic struct {
 	Text       string  `json:"text,omitempty" doc:"Evidence and the action taken"`
 	RelayShare float64 `json:"relayShare,omitempty" doc:"Share of requests that gateways try to relay because of failures. Absent unless the mode is apply"`
 	DNSShare   float64 `json:"dnsShare,omitempty" doc:"Share of clients that DNS sends elsewhere if routing permits. Absent unless the mode is apply"`
+}
+
+// SteeringPatch stops or resumes automatic steering.
+type SteeringPatch struct {
+	Stopped bool         `json:"stopped" doc:"Set to true to end all automatic moves and prevent new ones, or false to remove that override"`
+	For     string       `json:"for,omitempty" maxLength:"32" doc:"Duration of the stop, such as 30m or PT30M. By default, it lasts until it is removed" example:"30m"`
+	Reason  string       `json:"reason,omitempty" maxLength:"1024"`
+	Bypass  List[string] `json:"bypass,omitempty" nullable:"false" maxItems:"8" doc:"Safety checks to skip. Requires a reason"`
 }
 
 // LoadReport describes a profile in a location without gateways. It needs at least one value.

@@ -14,9 +14,11 @@ import "time"
 //	backend/test1     backendStatus   Enabled, Disabled
 //	backend/test1     breaker         open, closed
 //	service           frozen          true
+//	service           steeringStopped true
 //
 // For one profile in a location, the object is profileLocation/shop/westus2, and the
-// properties are disableLocation and shedLocation.
+// properties are disableLocation and shedLocation. To stop the steering of one profile, the
+// object is profileSteering/shop.
 type Switch struct {
 	Object   string
 	Property string

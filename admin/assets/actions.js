@@ -42,6 +42,18 @@ export function toggleProfile({ name, profileStatus }) {
   }, " profile");
 }
 
+// toggleSteering stops or resumes the automatic steering of a profile, or of all if profile is null.
+export function toggleSteering(profile, stop, labelSuffix = " steering") {
+  const verb = stop ? "Stop" : "Resume";
+  return actionButton(verb + labelSuffix, {
+    title: `${verb} steering of ${profile ?? "all profiles"}`, submitLabel: verb, danger: stop, canExpire: stop,
+    method: "PATCH", path: profile ? path("steering", profile) : path("steering"), body: { stopped: stop },
+    text: stop
+      ? "Traffic that was moved automatically will return, even to a location that is failing or full. Health checks will still cause failover."
+      : "Traffic will be moved away from failing or full locations again.",
+  });
+}
+
 export const toggleBackend = ({ name, disabled }) =>
   toggleButton(`backend ${name}`, !disabled, { path: path("backends", name), body: { disabled: !disabled } });
 
@@ -76,7 +88,7 @@ export function startDrill(locations) {
 }
 
 // problemAction returns the button or link that helps with a problem, if there is one.
-export function problemAction(problem, locations) {
+export function problemAction(problem, { locations, status }) {
   const [kind, ...rest] = (problem.subject ?? "").split("/");
   const id = rest.join("/");
   const toggle = (locationID, disableGateway) => {
@@ -84,6 +96,14 @@ export function problemAction(problem, locations) {
     return toggleLocation(location, ` ${location.name}`);
   };
   switch (problem.code) {
+    case "location_avoided":
+    case "location_returning":
+    case "load_shifted": {
+      const steered = status.data.services?.some((s) => s.profile === rest[0] && s.steeringState === "active");
+      return kind === "profileLocation" && steered && toggleSteering(rest[0], true);
+    }
+    case "steering_stopped":
+      return toggleSteering(kind === "service" ? null : id, false);
     case "location_lost":
     case "down_unconfirmed":
       return kind === "location" && toggle(id, false);

@@ -74,5 +74,5 @@ function problemItem(problem, consequences, page) {
       since && !text.includes(" since ") && h("span", { class: "quiet" }, ` (since ${timestamp(since)})`),
       consequences.length > 0 && collapsed(count(consequences.length, "related problem"),
         h("ul", null, consequences.map((p) => h("li", null, withCommands(p.text)))))),
-    page.canChange && [problem, ...consequences].map((p) => problemAction(p, page.locations)).find(Boolean));
+    page.canChange && [problem, ...consequences].map((p) => problemAction(p, page)).find(Boolean));
 }

@@ -1,5 +1,6 @@
 // The grid of services by location.
 
+import { toggleSteering } from "./actions.js";
 import { badge, collapsed, section, table } from "./components.js";
 import { h } from "./dom.js";
 import { count } from "./format.js";
@@ -11,19 +12,27 @@ const kinds = {
 };
 
 // serviceSection is omitted for a single service, whose state is that of the locations,
-// unless automatic steering has a finding.
-export function serviceSection({ status, locations }) {
+// unless it is steered automatically or has a finding.
+export function serviceSection({ status, locations, canChange, limited }) {
   const services = status.data?.services ?? [];
-  if (services.length < 2 && !services[0]?.steering) return null;
+  const steered = services.some((s) => s.steeringState);
+  if (services.length < 2 && !steered && !services[0]?.steering) return null;
+  const hasStop = (subject) => status.data.problems.some((p) => p.code === "steering_stopped" && p.subject === subject);
+  const steering = ({ profile, steeringState }) => steeringState && [
+    badge(steeringState === "stopped" ? "off" : "good", steeringState), " ",
+    canChange && toggleSteering(profile, !hasStop(`profileSteering/${profile}`), ""),
+  ];
   const used = locations.filter((l) => services.some((s) => s.locations[l.id]));
   const cell = (state) => (state ? badge(kinds[state] ?? "plain", state) : h("span", { class: "quiet" }, "not used"));
   const finding = (text) => text && h("span", null, " ", badge("warn", text));
-  const grid = (caption, rows) => table(caption, ["Service", ...used.map((l) => l.name)], rows.map((s) => [
+  const columns = ["Service", ...used.map((l) => l.name), ...(steered ? ["Steering"] : [])];
+  const grid = (caption, rows) => table(caption, columns, rows.map((s) => [
     h("a", { href: `#trace?name=${encodeURIComponent(s.profile)}` }, s.host), ...used.map((l) => h("span", null, cell(s.locations[l.id]), finding(s.steering?.[l.id]))),
+    steering(s) ?? "–",
   ]));
   const rest = services.slice(maxRows);
   return section("Services", [
     grid("Services by location", services.slice(0, maxRows)),
     rest.length > 0 && collapsed(count(rest.length, "more service"), grid("More services", rest)),
-  ]);
+  ], steered && canChange && !limited && toggleSteering(null, !hasStop("service"), " all steering"));
 }

@@ -21,6 +21,8 @@ const (
 	FeatureProfileLocations Feature = "profileLocations"
 	// FeatureSteering means that the node can shift traffic based on request measurements.
 	FeatureSteering Feature = "steering"
+	// FeatureSteeringStop means that the node follows the SteeringStopped override.
+	FeatureSteeringStop Feature = "steeringStop"
 	// FeatureRamps means that the node can return traffic to a location gradually (see Ramp).
 	FeatureRamps Feature = "ramps"
 
@@ -69,7 +71,7 @@ func Features() []Feature {
 		FeatureOutageDrills, FeatureDrillReports, FeatureLearnedLatency, FeatureCloseConnections,
 		FeatureRenewals, FeatureSubscriptions, FeatureDNSSEC, FeatureDSState,
 		FeatureRetirement, FeatureJWTKeys, FeatureReadiness, FeatureZoneDNSSEC, FeaturePurges, FeatureForeignKeys,
-		FeatureEmptyAliases,
+		FeatureEmptyAliases, FeatureSteeringStop,
 	}
 }
 

@@ -28,6 +28,9 @@ const (
 	Shed Property = "shed"
 	// Frozen pauses automatic failover if it is "true".
 	Frozen Property = "frozen"
+	// SteeringStopped ends and suspends the moves of automatic steering if it is "true". It applies
+	// to all profiles on the ServiceObject, and to one on a ProfileSteeringObject.
+	SteeringStopped Property = "steeringStopped"
 	// Forgotten permanently removes a node from the cluster if it is "true".
 	Forgotten Property = "forgotten"
 	// BackendStatus sets a backend to "Enabled" or "Disabled".
@@ -102,6 +105,9 @@ func (p Property) definition() (d definition, ok bool) {
 		d = definition{kinds: locationKind, defaultText: "false", allowed: "true false"}
 	case Frozen:
 		d = definition{kinds: string(ServiceObject), defaultText: "false", allowed: "true false", off: "true"}
+	case SteeringStopped:
+		kinds := string(ServiceObject) + " " + profileSteeringKind
+		d = definition{kinds: kinds, defaultText: "false", allowed: "true false", off: "true"}
 	case Forgotten:
 		d = definition{kinds: nodeKind, defaultText: "false", allowed: "true false", off: "true"}
 	case Breaker:
@@ -122,8 +128,9 @@ func (p Property) InDocument() bool {
 // endpoint.
 func (p Property) Sheds() bool { return p == Shed || p == ShedLocation }
 
-// Off reports whether setting p to text disables an object, wholly or in part. Setting Frozen or
-// Forgotten to "true" also counts as disabling. If two overrides conflict, the disabling one wins.
+// Off reports whether setting p to text disables an object, wholly or in part. Setting Frozen,
+// SteeringStopped or Forgotten to "true" also counts as disabling. If two overrides conflict, the
+// disabling one wins.
 func (p Property) Off(text string) bool { return p.severity(text) > 0 }
 
 // severity ranks how restrictive it is to set p to text. Higher is more restrictive, and 0 disables

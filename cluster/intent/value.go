@@ -13,7 +13,7 @@ import (
 
 // Object identifies the resource that an override applies to. Examples are "location/westus2",
 // "profile/shop", "endpoint/shop/us", "target/shop/us", "node/<id>", "backend/test1",
-// "profileLocation/shop/westus2" and "service".
+// "profileLocation/shop/westus2", "profileSteering/shop" and "service".
 type Object string
 
 // ServiceObject is the Object for overrides that apply to the whole service.
@@ -29,6 +29,7 @@ const (
 	backendKind  = "backend"
 
 	profileLocationKind = "profileLocation"
+	profileSteeringKind = "profileSteering"
 )
 
 // LocationObject returns the Object "location/<location>" for a location ID such as "westus2".
@@ -49,6 +50,18 @@ func (o Object) ProfileLocation() (profile, location string, ok bool) {
 		return "", "", false
 	}
 	return strings.Cut(o.Name(), "/")
+}
+
+// ProfileSteeringObject returns the Object for the automatic steering of one profile. It differs
+// from ProfileObject, because releases up to 0.4.0 read every override of that as a ProfileStatus.
+func ProfileSteeringObject(profile string) Object { return object(profileSteeringKind, profile) }
+
+// ProfileSteering is the inverse of ProfileSteeringObject. ok is false for other objects.
+func (o Object) ProfileSteering() (profile string, ok bool) {
+	if o.Kind() != profileSteeringKind {
+		return "", false
+	}
+	return o.Name(), true
 }
 
 // EndpointObject returns the Object "endpoint/<profile>/<endpoint>".

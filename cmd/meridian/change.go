@@ -87,6 +87,9 @@ func writeChangeSummary(w io.Writer, c *api.Change) {
 
 // changeSubject describes the object and the value that a change sets.
 func changeSubject(c *api.Change) string {
+	if c.Property == "steeringStopped" {
+		return steeringSubject(c)
+	}
 	text := c.Object
 	if id, is := strings.CutPrefix(text, "location/"); is {
 		text = "location/" + locationLabel(id)
@@ -104,6 +107,18 @@ func changeSubject(c *api.Change) string {
 		return text + " override removed"
 	}
 	return text
+}
+
+// steeringSubject is changeSubject for stopping or resuming automatic steering.
+func steeringSubject(c *api.Change) string {
+	scope := "all profiles"
+	if profile, one := strings.CutPrefix(c.Object, "profileSteering/"); one {
+		scope = "profile " + profile
+	}
+	if c.Value == "" {
+		return "resume steering of " + scope
+	}
+	return "stop steering of " + scope
 }
 
 func writeMissing(w io.Writer, m *api.Missing) {

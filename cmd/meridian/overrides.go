@@ -57,6 +57,10 @@ func valueText(property, value string) string {
 		return "enabled"
 	case "frozen true":
 		return "frozen"
+	case "steeringStopped true":
+		return "stopped"
+	case "steeringStopped false":
+		return "not stopped"
 	}
 	if parts, err := strconv.Atoi(value); (property == "shed" || property == "shedLocation") && err == nil {
 		return fmt.Sprintf("%.4g%% sent elsewhere", float64(parts)/api.Shares*100)

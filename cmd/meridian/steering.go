@@ -21,8 +21,25 @@ func newSteering(a *globalFlags) *cobra.Command {
 		return c.Steering(ctx, profile)
 	}, writeSteering))
 	cmd.Flags().StringVar(&profile, "profile", "", "show only this profile")
-	cmd.AddCommand(newSteeringReport(a))
+	stop := api.SteeringPatch{Stopped: true}
+	stopCmd := newSteeringPatch(a, "stop", &stop)
+	stopCmd.Flags().StringVar(&stop.For, "for", "", "duration of the override, such as 30m (default: no expiry)")
+	cmd.AddCommand(stopCmd, newSteeringPatch(a, "resume", &api.SteeringPatch{}), newSteeringReport(a))
 	return cmd
+}
+
+// newSteeringPatch returns a command that sends p for the profile in its argument, or for all profiles.
+func newSteeringPatch(a *globalFlags, name string, p *api.SteeringPatch) *cobra.Command {
+	send := func(ctx context.Context, c *client.Client, args []string, t api.ChangeOptions) (api.Change, error) {
+		switch {
+		case len(args) == 0:
+			return c.PatchSteering(ctx, "", *p, t)
+		case args[0] == "": // such as an unset shell variable
+			return api.Change{}, fmt.Errorf("PROFILE must not be empty; to %s steering for all profiles, leave it out", name)
+		}
+		return c.PatchSteering(ctx, args[0], *p, t)
+	}
+	return a.guardedMutation(&cobra.Command{Use: name + " [PROFILE]", Args: cobra.MaximumNArgs(1)}, send)
 }
 
 func writeSteering(w io.Writer, s *api.Steering) {
@@ -35,8 +52,12 @@ func writeSteering(w io.Writer, s *api.Steering) {
 	fmt.Fprintf(w, "decisions are made by node %s\n", s.Node)
 	header := []any{"PROFILE", "LOCATION", "MODE", "ARRIVED/S", "SERVED/S", "ERRORS", "ABANDONED", "LATENCY", "LOAD", "DECISION"}
 	tableOf(w, header, s.Services, func(r *api.SteeredService) []any {
+		mode := r.Mode
+		if r.Stopped {
+			mode = "stopped"
+		}
 		return []any{
-			r.Profile, locationLabel(r.Location), r.Mode, value("%.1f", r.Arrived, 1), value("%.1f", r.Served, 1), value("%.1f%%", r.Errors, 100),
+			r.Profile, locationLabel(r.Location), mode, value("%.1f", r.Arrived, 1), value("%.1f", r.Served, 1), value("%.1f%%", r.Errors, 100),
 			value("%.1f%%", r.Abandoned, 100), value("%.1f ms", r.LatencyMs, 1), value("%.0f%%", r.Load, 100), orDash(r.Decision),
 		}
 	})
@@ -61,7 +82,7 @@ func newSteeringReport(a *globalFlags) *cobra.Command {
 	}, func(w io.Writer, r *api.AcceptedLoad) {
 		fmt.Fprintf(w, "report accepted, valid until %s\n", formatTime(&r.Expires))
 		if r.Mode != "apply" {
-			fmt.Fprintf(w, "It moves no traffic, because the profile has steering: %s.\n", r.Mode)
+			fmt.Fprintf(w, "It moves no traffic, because the steering mode in force is %s.\n", r.Mode)
 		}
 	}))
 	f := cmd.Flags()

@@ -29,6 +29,8 @@ func DescribeSetting(name string, p intent.Property, text string) string {
 			return "automatic failover was paused"
 		}
 		return "automatic failover was resumed"
+	case intent.SteeringStopped:
+		return describeSteeringStop(name, text)
 	case intent.Forgotten:
 		return set("true", "is removed from the cluster", "is no longer marked as removed")
 	case intent.Removing:
@@ -52,4 +54,16 @@ func DescribeSetting(name string, p intent.Property, text string) string {
 		return "the number of units of " + name + " is " + cmp.Or(text, "no longer overridden")
 	}
 	return fmt.Sprintf("%s of %s is %s", p, name, text)
+}
+
+// describeSteeringStop is DescribeSetting for an object such as "service" or "profileSteering shop".
+func describeSteeringStop(name, text string) string {
+	verb := "resumed"
+	if text == True {
+		verb = "stopped"
+	}
+	if _, profile, one := strings.Cut(name, " "); one {
+		return "automatic steering of profile " + profile + " was " + verb
+	}
+	return "automatic steering was " + verb
 }

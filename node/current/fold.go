@@ -45,6 +45,9 @@ type overrideSet struct {
 	byProfile  map[routing.EndpointID]ProfileOverride // profilesAt, for each endpoint that it affects
 	steered    map[routing.EndpointID]routing.Steered
 	ramping    bool
+
+	allStopped bool                       // automatic steering is stopped for all profiles
+	stopped    map[routing.ProfileID]bool // it is stopped for these profiles
 }
 
 // override is the combined override of an endpoint or a location.
@@ -255,7 +258,7 @@ func (g *Generation) overridesOf(o *intent.Outcome) overrideSet {
 	out := overrideSet{
 		profiles: map[routing.ProfileID]routing.Switch{}, endpoints: map[routing.EndpointID]override{},
 		locations: map[routing.LocationID]override{}, health: map[healthprobe.TargetID]routing.Health{},
-		byProfile:  map[routing.EndpointID]ProfileOverride{},
+		byProfile: map[routing.EndpointID]ProfileOverride{}, stopped: map[routing.ProfileID]bool{},
 		profilesAt: map[routing.LocationName]map[routing.ProfileID]ProfileOverride{}, outages: map[routing.LocationName]string{},
 	}
 	for t, e := range o.Effective {
@@ -274,6 +277,8 @@ func (g *Generation) overridesOf(o *intent.Outcome) overrideSet {
 			}
 		case "profileLocation":
 			g.addProfileOverride(&out, t, &e)
+		case "service", "profileSteering":
+			g.addSteeringStop(&out, t, &e)
 		case "profile":
 			if id, ok := g.Structure.ProfileID(routing.ProfileName(rest)); ok {
 				out.profiles[id] = switchOf(&e, Disabled)

@@ -61,6 +61,9 @@ func (g *Generation) PlanText(t intent.Target) (text string, known bool) {
 			return "0", ok
 		}
 		return False, ok
+	case "profileSteering":
+		_, ok := g.Structure.ProfileID(routing.ProfileName(rest))
+		return False, ok
 	case "endpoint":
 		id, ok := g.EndpointOf(rest)
 		if t.Property == intent.Shed {

@@ -1,6 +1,7 @@
 package current
 
 import (
+	"cmp"
 	"slices"
 
 	"meridian/cluster/intent"
@@ -30,8 +31,9 @@ func (f *Folding) addShares(shares steering.Shares) {
 	}
 }
 
-// SteeringMode returns the mode of a profile. Only services are steered, together with their parts.
-func (g *Generation) SteeringMode(id routing.ProfileID) routing.SteeringMode {
+// plannedSteering returns the mode that the plan gives a profile. Only services are steered, together
+// with their parts.
+func (g *Generation) plannedSteering(id routing.ProfileID) routing.SteeringMode {
 	if !g.IsService(id) {
 		return routing.SteeringOff
 	}
@@ -63,14 +65,43 @@ func (l *Live) Canary(location routing.LocationName) bool {
 	return gradual && parseShed(e.Text) > routing.Slots/2
 }
 
-// SteeringMode is like that of the plan, but observes services with steering off while a ramp
-// runs, because the ramp has to stop if errors rise.
+// SteeringMode returns the mode in force for a profile, which decides whether any traffic is moved
+// automatically. It differs from the plan in two cases. A profile only observes while an operator has
+// stopped its steering. Services with steering off are observed while a ramp runs, because the ramp
+// has to stop if errors rise.
 func (f *Folding) SteeringMode(id routing.ProfileID) routing.SteeringMode {
-	mode := f.Generation.SteeringMode(id)
-	if mode == routing.SteeringOff && f.Ramping() && f.IsService(id) {
+	mode := f.plannedSteering(id)
+	if f.SteeringStopped(id) || mode == routing.SteeringOff && f.Ramping() && f.IsService(id) {
 		return routing.SteeringObserve
 	}
 	return mode
+}
+
+// SteeringStopped reports whether a profile has steering: apply, but an operator has stopped it.
+func (f *Folding) SteeringStopped(id routing.ProfileID) bool {
+	return (f.overrides.allStopped || f.overrides.stopped[id]) && f.plannedSteering(id) == routing.SteeringApply
+}
+
+// addSteeringStop adds an override to set if it stops automatic steering.
+func (g *Generation) addSteeringStop(set *overrideSet, t intent.Target, e *intent.Effective) {
+	if t.Property != intent.SteeringStopped || e.Text != True {
+		return
+	}
+	if profile, one := t.Object.ProfileSteering(); !one {
+		set.allStopped = true
+	} else if id, known := g.Structure.ProfileID(routing.ProfileName(profile)); known {
+		set.stopped[id] = true
+	}
+}
+
+// SteeringStop returns the override that stops the steering of an object, or nil. If there are two,
+// it returns the one that does not expire.
+func (l *Live) SteeringStop(o intent.Object) *intent.Held {
+	e := l.Outcome.At(intent.Target{Object: o, Property: intent.SteeringStopped})
+	if e.Text != True {
+		return nil
+	}
+	return cmp.Or(e.Layers[intent.Standing], e.By)
 }
 
 // Ramping reports whether the share of any location is growing on an operator's request.

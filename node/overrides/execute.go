@@ -1,6 +1,7 @@
 package overrides
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -141,7 +142,7 @@ func (o *Overrides) accept(ctx context.Context, commands []intent.Command, t api
 	stranded, _ := checkStranded(l, commands[0]) // runSafetyChecks reports the error
 	out.Notes = slices.Concat(notes, stranded, stillAnswered(l, commands), o.unableToClose(commands[0]), rampNotes(commands[0]))
 	for _, c := range commands {
-		out.Notes = append(out.Notes, stillDisabled(l, c)...)
+		out.Notes = slices.Concat(out.Notes, stillDisabled(l, c), o.steeringNotes(l, c))
 	}
 	if len(drafts) > 0 && !waitingSince.IsZero() {
 		if err := checkNotOvertaken(commands, before.Values, now.Sub(waitingSince)); err != nil {
@@ -207,7 +208,7 @@ func draft(g *current.Generation, in intent.Input, commands []intent.Command) (d
 			return nil, nil, api.Errorf(api.Invalid, "%v", err)
 		}
 		more, err := checkProfileLocation(g, in, c)
-		if err != nil {
+		if err = cmp.Or(err, checkSteeringStop(g, in, c)); err != nil {
 			return nil, nil, err
 		}
 		notes = append(notes, more...)

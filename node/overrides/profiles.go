@@ -24,6 +24,8 @@ func (o *Overrides) canonical(object intent.Object) intent.Object {
 	switch object {
 	case intent.ProfileObject(text):
 		return intent.ProfileObject(profile)
+	case intent.ProfileSteeringObject(text):
+		return intent.ProfileSteeringObject(profile)
 	case intent.EndpointObject(text, rest):
 		return intent.EndpointObject(profile, rest)
 	case intent.ProfileLocationObject(text, rest):

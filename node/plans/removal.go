@@ -91,8 +91,9 @@ func (pl *Plans) finishRemoval(ctx context.Context, name routing.LocationName, b
 	return err
 }
 
-// clearRemoved resets the overrides of a profile in a location after a new plan has removed
-// either, so that they do not apply to a later one of the same name. Only the primary does so.
+// clearRemoved resets the overrides of a profile in a location, and those of a profile's steering,
+// after a new plan has removed the profile or the location. Otherwise they would apply to a later one
+// of the same name. Only the primary does so.
 func (pl *Plans) clearRemoved(ctx context.Context) {
 	l, before := pl.current.Load(), pl.lastPlan
 	if pl.lastPlan = l.GenerationOrNil(); before == nil || before == pl.lastPlan || !pl.IsPrimary() {
@@ -101,8 +102,11 @@ func (pl *Plans) clearRemoved(ctx context.Context) {
 	terms := api.ChangeOptions{By: "plan", Reason: "the profile or the location was removed", Wait: api.WaitNone, Timeout: replica.NodeTimeout}
 	var commands []intent.Command
 	for t := range l.Outcome.Effective {
-		_, _, had := before.ProfileLocationOf(t.Object)
-		if _, _, has := l.ProfileLocationOf(t.Object); had && !has {
+		if kind := t.Object.Kind(); kind != "profileLocation" && kind != "profileSteering" {
+			continue
+		}
+		_, had := before.PlanText(t)
+		if _, has := l.PlanText(t); had && !has {
 			commands = append(commands, intent.Command{Object: t.Object, Property: t.Property, Reset: true, By: terms.By, Reason: terms.Reason})
 		}
 	}

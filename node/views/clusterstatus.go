@@ -67,6 +67,7 @@ func (vw *Views) clusterProblems(l *current.Live) []api.Problem {
 		add("info", "location_never_chosen", "routing/"+string(l.NeverChosen[i].Location), "%s", l.NeverChosen[i].Message)
 	}
 	overrideProblems(l, add)
+	out = append(out, liveView{l}.steeringStops(vw.o.Registry.Registered())...)
 	vw.nodeCountProblems(l, add)
 	return out
 }

@@ -46,6 +46,9 @@ func (vw *Views) Profile(_ context.Context, name string) (api.Profile, error) {
 func (vw *Views) profile(l *current.Live, id routing.ProfileID) api.Profile {
 	out := liveView{l}.profile(id)
 	out.Settings = vw.o.Overrides.Settings(l, intent.ProfileObject(out.Name), intent.ProfileStatus)
+	if steering := intent.ProfileSteeringObject(out.Name); l.SteeringStop(steering) != nil {
+		out.Settings = append(out.Settings, vw.o.Overrides.Settings(l, steering, intent.SteeringStopped)...)
+	}
 	for i := range out.Endpoints {
 		e := &out.Endpoints[i]
 		e.Settings = vw.o.Overrides.Settings(l, intent.EndpointObject(out.Name, e.Name), intent.EndpointStatus, intent.Shed)

@@ -23,6 +23,7 @@ func (l liveView) services(backends current.BackendHealth) (out []api.ServiceSta
 	for _, id := range l.Service.Services {
 		name := l.Service.Plan.Profiles[id].Name
 		row := api.ServiceStatus{Profile: string(name), Host: l.Service.HostOf(name), Locations: map[string]string{}}
+		row.SteeringState = l.steeringState(id)
 		bypassed := backends.Bypassed(id)
 		for location, state := range l.serviceStates(id, known) {
 			if slices.Contains(bypassed, location) {

@@ -33,7 +33,7 @@ func (x *loss) worst(all peaks) (out api.Headroom) {
 }
 
 func (x *loss) assess(d demand) api.Headroom {
-	g, before, p := x.after.plan, x.before.place(d, x.decisions), x.after.place(d, x.decisions)
+	g, before, p := x.after.plan.Generation, x.before.place(d, x.decisions), x.after.place(d, x.decisions)
 	stranded := sum(p.stranded) - sum(before.stranded) + steering.Loads(p.applied, nil)[x.location]
 	p.applied, p.proposed = x.survivors(p.applied), x.survivors(p.proposed)
 	loads, _ := steering.Predict(p.applied, x.capacity)

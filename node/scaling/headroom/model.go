@@ -69,14 +69,14 @@ func (m *model) weights(k sampleKey) rates {
 // locations like that of the model.
 type scenario struct {
 	model    *model
-	plan     *current.Generation
+	plan     *current.Folding // with the overrides, which can stop steering
 	snapshot *routing.Snapshot
 	samples  map[sampleKey][]steering.Client
 	routes   map[steering.Target][]steering.Client
 }
 
-func (m *model) scenario(g *current.Generation, s *routing.Snapshot) *scenario {
-	return &scenario{m, g, s, map[sampleKey][]steering.Client{}, map[steering.Target][]steering.Client{}}
+func (m *model) scenario(f *current.Folding, s *routing.Snapshot) *scenario {
+	return &scenario{m, f, s, map[sampleKey][]steering.Client{}, map[steering.Target][]steering.Client{}}
 }
 
 // clientsOf returns the clients of a profile that have a home. Their weights add up to 1, less

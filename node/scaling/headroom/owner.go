@@ -56,9 +56,9 @@ func (s *Service) present(l *current.Live, now time.Time) *scenario {
 	}
 	switch lifetime := min(max(o.modelled.Sub(o.first), minModelAge), maxModelAge); {
 	case o.present == nil, o.present.plan.Structure != l.Structure, now.Sub(o.modelled) > lifetime:
-		o.present, o.modelled = newModel(l, s.opts.Clients(s.opts.Group.Context(), l)).scenario(l.Generation, l.Snapshot), now
-	case o.present.snapshot != l.Snapshot:
-		o.present = o.present.model.scenario(l.Generation, l.Snapshot)
+		o.present, o.modelled = newModel(l, s.opts.Clients(s.opts.Group.Context(), l)).scenario(l.Folding, l.Snapshot), now
+	case o.present.snapshot != l.Snapshot, o.present.plan != l.Folding:
+		o.present = o.present.model.scenario(l.Folding, l.Snapshot)
 	default:
 		return o.present
 	}
@@ -76,7 +76,7 @@ func (s *Service) assess(l *current.Live, before *scenario, all peaks) (out []ap
 				s.opts.Logger.Debug("loss of location not assessed", "location", string(x.location), "error", err)
 				continue
 			}
-			s.owner.lost[x.location] = before.model.scenario(l.Generation, after)
+			s.owner.lost[x.location] = before.model.scenario(l.Folding, after)
 		}
 		x.after = s.owner.lost[x.location]
 		out = append(out, x.worst(all))

@@ -42,7 +42,8 @@ func (s *Service) Steering(ctx context.Context, l *current.Live, g *current.Gene
 	if m == nil || !sameIDs(l.Snapshot, after, m.Demand) {
 		return out
 	}
-	p := newModel(l, s.opts.Clients(ctx, l)).scenario(g, after).place(m.Demand, decisions)
+	plan := l.WithPlan(g, g.FoldInput(l.Overrides)).Folding
+	p := newModel(l, s.opts.Clients(ctx, l)).scenario(plan, after).place(m.Demand, decisions)
 	capacity, _ := s.capacities(l, g)
 	unsteered := steering.Loads(p.applied, nil)
 	loads, passed := steering.Predict(p.applied, capacity)
@@ -113,7 +114,7 @@ func (s *Service) Drill(ctx context.Context, l *current.Live, spec *drill.Spec, 
 	}
 	model, out := newModel(l, s.opts.Clients(ctx, l)), &drill.Forecast{}
 	out.Binding = slices.ContainsFunc(l.Service.Services, func(id routing.ProfileID) bool { return l.SteeringMode(id) == routing.SteeringApply })
-	x := loss{location: spec.Location, before: model.scenario(l.Generation, l.Snapshot), after: model.scenario(l.Generation, after), decisions: s.opts.Decisions()}
+	x := loss{location: spec.Location, before: model.scenario(l.Folding, l.Snapshot), after: model.scenario(l.Folding, after), decisions: s.opts.Decisions()}
 	if x.capacity, x.most = s.capacities(l, l.Generation); scale {
 		out.Scaling = s.size(l, &x, all, spec.Portion())
 	}
