@@ -71,6 +71,8 @@ func locationFinding(l *current.Live, at routing.LocationName, load steering.Loc
 	switch {
 	case load.NoRoom && load.Full:
 		return found(warning, "no_room", noRoomText)
+	case load.Full && !anyApplies(l) && slices.ContainsFunc(l.Service.Services, l.SteeringStopped):
+		return found(warning, "over_capacity", stoppedText)
 	case load.Full && !anyApplies(l):
 		return found(info, "over_capacity", "Nothing is moved, because no profile has steering: apply")
 	case load.Full:
@@ -80,6 +82,8 @@ func locationFinding(l *current.Live, at routing.LocationName, load steering.Loc
 	}
 	return finding{}
 }
+
+const stoppedText = "Nothing is moved, because an operator has stopped steering"
 
 const noRoomText = "No other location that its clients may use has room. Add capacity"
 
@@ -96,6 +100,7 @@ func profileFindings(l *current.Live, d *steering.Decisions, name routing.Profil
 		return nil
 	}
 	s := situation{profile: p, mode: l.SteeringMode(id), fixed: !l.Steerable(id), frozen: current.Frozen(l.Outcome), available: available(l, id)}
+	s.stopped = l.SteeringStopped(id)
 	for _, at := range s.available {
 		s.Move, s.target = p.Moves[at], steering.Target{Profile: name, Location: at}
 		s.failed, s.busy = p.Failed[at]
@@ -117,6 +122,7 @@ type situation struct {
 	profile       steering.Profile
 	mode          routing.SteeringMode
 	fixed, frozen bool
+	stopped       bool // by an operator
 	available     []routing.LocationName
 	failed        float64 // share of the recent requests
 	busy          bool    // there were recent requests
@@ -188,6 +194,8 @@ func (s *situation) obstacle() string {
 	switch {
 	case s.mode == routing.SteeringOff:
 		return "Nothing is moved, because steering is off"
+	case s.stopped:
+		return stoppedText
 	case len(s.available) < 2:
 		return "No other location is available"
 	case s.fixed:
@@ -224,6 +232,8 @@ func (s *situation) loadFinding() finding {
 	action, label := cmp.Or(s.obstacle(), "Nothing is moved"), "full"
 	if s.ShedLoad > 0 && s.mode == routing.SteeringApply {
 		action, label = shedText(s.ShedLoad), "shedding"
+	} else if s.ShedLoad > 0 && s.stopped {
+		label = "would shed"
 	} else if s.ShedLoad > 0 {
 		action, label = "With steering: apply, DNS would send up to "+percent(shareOf(s.ShedLoad))+" of its clients elsewhere", "would shed"
 	}

@@ -62,7 +62,11 @@ func (gs *Gates) Of(host string) gateway.Gate {
 		g.follow(l, id)
 		entry, _ = gs.gates.LoadOrStore(name, g)
 	}
-	return entry.(*gate)
+	g := entry.(*gate)
+	if applies := l.SteeringMode(id) == routing.SteeringApply; applies != g.Applies() {
+		g.applies.Store(applies) // the next tick can be seconds away if the owner does not respond
+	}
+	return g
 }
 
 // follow applies the plan and the decisions.

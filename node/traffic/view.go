@@ -89,7 +89,10 @@ func (s *Service) describe(_ context.Context, from cluster.NodeID, profile strin
 		for _, at := range slices.Sorted(maps.Keys(l.AssessProfile(id))) {
 			if at != "" {
 				t := withMeasurement(decided[at], measured[steering.Target{Profile: name, Location: at}], d.Locations[at])
-				out.Services = append(out.Services, api.SteeredService{Profile: string(name), Location: string(at), Mode: l.SteeringMode(id).String(), ServiceTraffic: t})
+				out.Services = append(out.Services, api.SteeredService{
+					Profile: string(name), Location: string(at),
+					Mode: l.SteeringMode(id).String(), Stopped: l.SteeringStopped(id), ServiceTraffic: t,
+				})
 			}
 		}
 	}

@@ -19,6 +19,7 @@ type publisherMetrics struct {
 	stale     prometheus.Counter
 	alone     prometheus.Gauge
 	frozen    prometheus.Gauge
+	stopped   prometheus.Gauge
 	intents   *prometheus.GaugeVec
 	drills    prometheus.Gauge
 }
@@ -50,6 +51,9 @@ func newPublisherMetrics(r prometheus.Registerer) (*publisherMetrics, error) {
 		frozen: prometheus.NewGauge(prometheus.GaugeOpts{
 			Name: "meridian_verdicts_frozen", Help: "1 if automatic failover is paused.",
 		}),
+		stopped: prometheus.NewGauge(prometheus.GaugeOpts{
+			Name: "meridian_steering_stopped_profiles", Help: "Number of profiles whose automatic steering an operator has stopped.",
+		}),
 		intents: prometheus.NewGaugeVec(prometheus.GaugeOpts{
 			Name: "meridian_intents", Help: "Number of overrides by state: effective, held (by a safety check) or disputed (in conflict).",
 		}, []string{"state"}),
@@ -59,6 +63,7 @@ func newPublisherMetrics(r prometheus.Registerer) (*publisherMetrics, error) {
 	}
 	for _, c := range []prometheus.Collector{
 		m.publishes, m.duration, m.serial, m.rejected, m.durable, m.stale, m.alone, m.frozen, m.intents, m.drills,
+		m.stopped,
 	} {
 		if err := r.Register(c); err != nil {
 			return nil, err
@@ -80,6 +85,11 @@ func (m *publisherMetrics) published(l *current.Live, took time.Duration) {
 func (m *publisherMetrics) countOverrides(l *current.Live) {
 	m.alone.Set(current.Number(l.Isolated))
 	m.frozen.Set(current.Number(current.Frozen(l.Outcome)))
+	stopped := 0.0
+	for _, id := range l.Service.Services {
+		stopped += current.Number(l.SteeringStopped(id))
+	}
+	m.stopped.Set(stopped)
 	m.drills.Set(float64(len(current.Drills(l.Outcome))))
 	for state, n := range map[string]int{
 		"effective": len(l.Outcome.Effective), "held": len(l.Outcome.Holds), "disputed": len(l.Outcome.Conflicts),

@@ -220,6 +220,7 @@ func (p *Publisher) publishFrom(base *current.Live) {
 		Folding: p.plan.Fold(&outcome, p.statuses, p.addresses, p.leaving, now), Overrides: overrides, Outcome: &outcome, Texts: p.hooks.Texts(), Changes: p.changes,
 		ZoneKeys: p.hooks.ZoneKeys(p.plan.Service),
 	}
+	p.recovered.dropUnsteered(next)
 	next.Crashed, next.OldNodes, next.Warming = p.crashed, p.oldNodes, p.warming(now)
 	next.Steer(p.shares)
 	changes := p.changes

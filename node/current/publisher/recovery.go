@@ -43,6 +43,14 @@ func (p *Publisher) warming(now time.Time) steering.Shares {
 	return out
 }
 
+// dropUnsteered ends the warm-ups of the profiles that no longer apply steering.
+func (r *recoveries) dropUnsteered(l *current.Live) {
+	maps.DeleteFunc(r.recent, func(t steering.Target, _ recovery) bool {
+		id, known := l.Structure.ProfileID(t.Profile)
+		return !known || l.SteeringMode(id) != routing.SteeringApply
+	})
+}
+
 // observe records the locations that have recovered between two states, and reports whether there
 // are any. prev may be nil.
 func (r *recoveries) observe(prev, next *current.Live) (found bool) {
@@ -52,7 +60,7 @@ func (r *recoveries) observe(prev, next *current.Live) (found bool) {
 	for _, id := range next.Service.Services {
 		p := &next.Service.Plan.Profiles[id]
 		old, existed := prev.Structure.ProfileID(p.Name)
-		if !existed || p.Steering != routing.SteeringApply || !next.Steerable(id) {
+		if !existed || next.SteeringMode(id) != routing.SteeringApply || !next.Steerable(id) {
 			continue
 		}
 		was, is := prev.AssessProfile(old), next.AssessProfile(id)
