@@ -94,6 +94,8 @@ POST /v1/simulate {"disable":["westus2"]}
 POST /v1/simulate {"endpoints":[{"profile":"shop","endpoint":"us","state":"down"}]}
 POST /v1/simulate {"plan":PLAN}
 GET /v1/steering?profile=shop
+PATCH /v1/steering {"stopped":true}
+PATCH /v1/steering/shop {"stopped":true}
 PUT /v1/steering/shop/reports/westus2 {"errors":1}
 POST /v1/subscriptions {"name":"new","scope":"/apis/shop"}
 DELETE /v1/subscriptions/shop

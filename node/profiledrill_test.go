@@ -63,10 +63,12 @@ func TestProfileDrills(t *testing.T) {
 	}
 
 	must[api.Change](t)(jp.drills.AbortDrill(t.Context(), outage, operatorTerms()))
+	stop := []api.Switch{{Object: "profileSteering/shop", Property: "steeringStopped", Text: "true"}}
+	must[api.Change](t)(jp.overrides.Switch(t.Context(), stop, operatorTerms()))
 	terms := operatorTerms()
 	terms.Bypass = []string{"liveTraffic"}
 	must[api.Change](t)(us.plans.PutPlan(t.Context(), api.Bundle{Document: others}, "", terms))
-	wait(t, "the end of the removed profile's override and drill", func() bool { return len(eu.current.Load().Outcome.Effective) == 0 })
+	wait(t, "the end of the removed profile's overrides and drill", func() bool { return len(eu.current.Load().Outcome.Effective) == 0 })
 
 	must[struct{}](t)(struct{}{}, eu.registrations.CommitOwn(string(eu.members.ID()), must[[]byte](t)(withoutFeatures(t, eu))))
 	_, err = start("pay", "loss")

@@ -87,11 +87,12 @@ func KindOf(err error) api.Kind {
 	return ""
 }
 
-// IsUnsupported reports whether a node does not know the path or a query parameter of a request.
-// It reads the message, because released nodes have no error code for that.
+// IsUnsupported reports whether a node does not know the path, the method or a query parameter of a
+// request. It reads the message, because released nodes have no error code for that.
 func IsUnsupported(err error) bool {
 	kind := KindOf(err)
-	return kind == api.NotFound && strings.Contains(err.Error(), `path "/v1/`) ||
+	return kind == api.NotAllowed ||
+		kind == api.NotFound && strings.Contains(err.Error(), `path "/v1/`) ||
 		kind == api.Invalid && strings.Contains(err.Error(), "unknown query parameter")
 }
 

@@ -122,6 +122,8 @@ func TestMutationRequests(t *testing.T) {
 		"health force shop/us down --for 10m --reason known":                                 `PATCH /v1/targets/shop%2Fus?wait=reachable {"verdict":"down","for":"10m","reason":"known"}`,
 		"health force shop/us auto":                                                          `PATCH /v1/targets/shop%2Fus?wait=reachable {"verdict":null}`,
 		"freeze --for 30m --reason works":                                                    `POST /v1/freeze?wait=reachable {"for":"30m","reason":"works"}`,
+		"steering stop --for 30m":                                                            `PATCH /v1/steering?wait=reachable {"stopped":true,"for":"30m"}`,
+		"steering resume shop":                                                               `PATCH /v1/steering/shop?wait=reachable {"stopped":false}`,
 		"freeze --off":                                                                       `DELETE /v1/freeze?wait=reachable`,
 		"plan dismiss 41":                                                                    `POST /v1/plan/dismiss?wait=reachable {"version":"41"}`,
 		"plan rollback 41 --reason worse":                                                    `POST /v1/plan/rollback?wait=reachable {"to":"41","reason":"worse"}`,

@@ -35,6 +35,9 @@ ready() { retry meridian --server "$1:8053" status --ready; }
 answer() { dig +short @127.0.0.2 -p 5300 contoso.gtm.test "+subnet=$1"; }
 get() { curl -sfi -H "Host: ${3:-contoso.gtm.test}" "http://$1:8080$2"; }
 uses() { shows "Backend-Path: $1" get 127.0.0.2 /orders/7; }
+steering_stops() {
+  shows "^$1$" meridian --server 127.0.0.2:8053 status -o json --query "length(problems[?code=='steering_stopped'])"
+}
 key() { meridian cluster keys -o json --query "keys[?$1contains(using, 'westus2-1')].fingerprint | [0]" | tr -d '"'; }
 
 node_file() {
@@ -139,6 +142,13 @@ uses /eu
 uses /us
 #run runbooks.md#a-backend-misbehaves
 uses /eu
+
+#run runbooks.md#automatic-steering-is-making-things-worse
+#run runbooks.md#automatic-steering-is-making-things-worse
+steering_stops 1
+#run runbooks.md#automatic-steering-is-making-things-worse
+#run runbooks.md#automatic-steering-is-making-things-worse
+steering_stops 0
 
 #run runbooks.md#health-status-is-wrong
 #run runbooks.md#health-status-is-wrong

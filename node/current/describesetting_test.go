@@ -18,6 +18,8 @@ func TestDescribeSetting(t *testing.T) {
 		{"West US 2", intent.Shed, "819", "West US 2 has 20 % of its clients sent elsewhere"},
 		{"West US 2", intent.Shed, "", "West US 2 receives all of its clients again"},
 		{"endpoint/shop/a", intent.EndpointStatus, "Disabled", "endpoint shop/a is disabled"},
+		{"service", intent.SteeringStopped, "true", "automatic steering was stopped"},
+		{"profileSteering/shop", intent.SteeringStopped, "false", "automatic steering of profile shop was resumed"},
 		{"service", intent.Frozen, "true", "automatic failover was paused"},
 		{"target/shop/a", intent.Verdict, "down", "target shop/a is forced down"},
 		{"target/shop/a", intent.Verdict, "", "target shop/a follows its health checks again"},

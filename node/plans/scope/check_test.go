@@ -99,9 +99,11 @@ func index(t *testing.T, text string) *scope.Index {
 func TestOwns(t *testing.T) {
 	x := index(t, plan)
 	for want, objects := range map[bool]string{
-		true: "profile/pay profile/PAY.gtm.example.com profileLocation/pay/westus backend/pay endpoint/pay/own api/PAY backend/ledger backend/ledgers backend/pay-spare backend/pay-new secret/ledger-key secret/pay-new",
+		true: "profileSteering/pay " +
+			"profile/pay profile/PAY.gtm.example.com profileLocation/pay/westus backend/pay endpoint/pay/own api/PAY backend/ledger backend/ledgers backend/pay-spare backend/pay-new secret/ledger-key secret/pay-new",
 		false: "profile/pay-eu profile/ endpoint/shop/pay target/pay-eu/eu target/@westus/us-1/192.0.2.1 api/all api/pay-new api/ backend/ backend/cart backend/common " +
-			"backend/idle backend/pay-lent backend/pay-eu-new secret/common-key secret/Ledger-key secret/payroll secret/pay-policy-key location/pay token/pay plan",
+			"backend/idle backend/pay-lent backend/pay-eu-new secret/common-key secret/Ledger-key secret/payroll secret/pay-policy-key location/pay token/pay plan " +
+			"profileSteering/shop service",
 	} {
 		for object := range strings.FieldsSeq(objects) {
 			if got := x.Owns([]string{"pay"}, object); got != want {

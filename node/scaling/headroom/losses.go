@@ -55,6 +55,8 @@ func (x *loss) assess(d demand) api.Headroom {
 	case level <= 1:
 	case fits(p.applied, x.most):
 		say(api.HeadroomNeedsScaling, "autoscaling can add enough gateways")
+	case fits(p.proposed, x.capacity) && slices.ContainsFunc(g.Service.Services, x.after.plan.SteeringStopped):
+		say(api.HeadroomOverloaded, "steering is stopped, and the load would fit if all profiles applied it")
 	case fits(p.proposed, x.capacity):
 		say(api.HeadroomOverloaded, "the load would fit with steering: apply")
 	default:

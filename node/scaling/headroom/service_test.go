@@ -107,6 +107,17 @@ func TestLoss(t *testing.T) {
 	}
 }
 
+func TestLossWhileSteeringIsStopped(t *testing.T) {
+	const shop = "  - {name: shop, steering: apply, " + endpoints + "}\n"
+	x := open(t, nodetest.New(t), shop)
+	expect(t, x.serve(arrivals("shop", 10, 10, 10)), api.HeadroomAbsorbed, 90)
+	x.live = nodetest.Live(t, threeLocations+shop, nodetest.SteeringStop("profileSteering/shop"))
+	got := x.serve(arrivals("shop", 10, 10, 10))
+	if expect(t, got, api.HeadroomOverloaded, 143); !strings.Contains(got.Text, "steering is stopped") {
+		t.Errorf("got %q, want the stop as the cause", got.Text)
+	}
+}
+
 func TestReportedRates(t *testing.T) {
 	all := arrivals("shop", 0, 0, 0)
 	for i := range all {

@@ -1,5 +1,7 @@
 package nodetest
 
+import "meridian/cluster/intent"
+
 // Services is a document with two locations, and a service for each way of using them.
 const Services = Header + `
 locations:
@@ -22,3 +24,9 @@ profiles:
     endpoints: [{name: us, target: 192.0.2.7}, {name: eu, target: 192.0.2.8, endpointLocation: westeurope}]
   - {name: single, endpoints: [{name: eu, target: 192.0.2.9, location: westeurope}]}
 `
+
+// SteeringStop returns an override that stops the automatic steering of an object.
+func SteeringStop(o intent.Object) intent.Held {
+	key := intent.Key{Object: o, Property: intent.SteeringStopped}
+	return intent.Held{Value: intent.Value{Key: key, ID: intent.ID{Time: 1}, Text: "true", By: "token:alice", Reason: "harmful"}}
+}
