@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"meridian/cluster/intent"
 	"meridian/healthprobe"
 	"meridian/internal/testing/clocktest"
 	"meridian/routing"
@@ -17,12 +18,14 @@ func TestRecoveredLocationWarmsUp(t *testing.T) {
 		mode    string
 		history history
 		warms   bool
+		stops   bool // an operator stops steering after the first step
 	}{
-		"recovered":       {"apply", history{{up, up}, {down, up}, {up, up}}, true},
-		"observed":        {"observe", history{{up, up}, {down, up}, {up, up}}, false},
-		"new":             {"apply", history{{down, up}, {up, up}}, false},
-		"together":        {"apply", history{{up, up}, {down, down}, {up, up}}, false},
-		"nearly together": {"apply", history{{up, up}, {down, down}, {down, up}, {up, up}}, false},
+		"recovered":       {"apply", history{{up, up}, {down, up}, {up, up}}, true, false},
+		"stopped":         {"apply", history{{up, up}, {down, up}, {up, up}}, true, true},
+		"observed":        {"observe", history{{up, up}, {down, up}, {up, up}}, false, false},
+		"new":             {"apply", history{{down, up}, {up, up}}, false, false},
+		"together":        {"apply", history{{up, up}, {down, down}, {up, up}}, false, false},
+		"nearly together": {"apply", history{{up, up}, {down, down}, {down, up}, {up, up}}, false, false},
 	} {
 		g := compiled(t, head+`
 locations:
@@ -33,6 +36,8 @@ profiles:
 		clocktest.Bubble(t, func(t *testing.T) {
 			s := newTestPublisher(t)
 			s.hooks.SendRow = func(healthprobe.Row) {}
+			var overrides []intent.Held // belongs to the publisher's goroutine
+			s.hooks.Overrides = func() []intent.Held { return overrides }
 			s.Start(s.hooks)
 			defer s.Stop()
 			s.wait(func(p *Publisher) {
@@ -52,10 +57,22 @@ profiles:
 			got, want := make([]uint16, 6), make([]uint16, 6)
 			for i := range got {
 				got[i] = s.Load().Snapshot.EndpointState(g.EndpointsIn("westus2", 0)[0]).Steered.Slots
+				if tc.stops {
+					key := intent.Key{Object: intent.ServiceObject, Property: intent.SteeringStopped}
+					s.wait(func(p *Publisher) {
+						overrides, p.dirty = []intent.Held{{Value: intent.Value{Key: key, Text: "true"}}}, true
+					})
+					if warming := s.Load().Warming; len(warming) > 0 {
+						t.Errorf("%s: got the warm-ups %v, want none", name, warming)
+					}
+				}
 				<-time.After(4 * time.Second)
 			}
 			if tc.warms {
 				want = []uint16{3891, 3113, 2335, 1557, 779, 0}
+			}
+			if tc.stops {
+				clear(want[1:])
 			}
 			if !slices.Equal(got, want) {
 				t.Errorf("%s: got shares %v, want %v", name, got, want)
