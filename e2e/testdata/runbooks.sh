@@ -35,9 +35,6 @@ ready() { retry meridian --server "$1:8053" status --ready; }
 answer() { dig +short @127.0.0.2 -p 5300 contoso.gtm.test "+subnet=$1"; }
 get() { curl -sfi -H "Host: ${3:-contoso.gtm.test}" "http://$1:8080$2"; }
 uses() { shows "Backend-Path: $1" get 127.0.0.2 /orders/7; }
-steering_stops() {
-  shows "^$1$" meridian --server 127.0.0.2:8053 status -o json --query "length(problems[?code=='steering_stopped'])"
-}
 key() { meridian cluster keys -o json --query "keys[?$1contains(using, 'westus2-1')].fingerprint | [0]" | tr -d '"'; }
 
 node_file() {
@@ -145,10 +142,10 @@ uses /eu
 
 #run runbooks.md#automatic-steering-is-making-things-worse
 #run runbooks.md#automatic-steering-is-making-things-worse
-steering_stops 1
+shows "sessions are lost" meridian --server 127.0.0.2:8053 profile show contoso
 #run runbooks.md#automatic-steering-is-making-things-worse
 #run runbooks.md#automatic-steering-is-making-things-worse
-steering_stops 0
+refused shows steeringStopped meridian --server 127.0.0.2:8053 profile show contoso
 
 #run runbooks.md#health-status-is-wrong
 #run runbooks.md#health-status-is-wrong
