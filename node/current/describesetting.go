@@ -25,10 +25,8 @@ func DescribeSetting(name string, p intent.Property, text string) string {
 	case intent.EndpointStatus, intent.ProfileStatus, intent.BackendStatus:
 		return set("Disabled", "is disabled", "is enabled")
 	case intent.Frozen:
-		if text == "true" {
-			return "automatic failover was paused"
-		}
-		return "automatic failover was resumed"
+		name = "automatic failover"
+		return set("true", "was paused", "was resumed")
 	case intent.SteeringStopped:
 		return describeSteeringStop(name, text)
 	case intent.Forgotten:
