@@ -55,7 +55,8 @@ gotestsum = $(TOOLS)/gotestsum --format pkgname --format-hide-empty-pkg
 compile = list -export -deps -test -f '{{/* no output */}}'
 
 .PHONY: help build install package terraform-provider demo test check compile-provider compile-race lint fmt unit race
-.PHONY: fuzz simulate worlds e2e e2e-jobs e2e-rest disaster e2e-worlds e2e-kubernetes bench generate notices tools clean
+.PHONY: fuzz simulate worlds workloads e2e e2e-jobs e2e-rest disaster e2e-worlds e2e-kubernetes bench
+.PHONY: generate notices tools clean
 .PHONY: need-go need-binary need-package need-lint need-race need-e2e need-e2e-kubernetes need-bench need-npm
 
 help: ## list the targets
@@ -133,17 +134,29 @@ race: need-race $(TOOLS)/gotestsum ## run the unit tests of concurrent code with
 first_seeds = $$(seq $(if $(SAMPLE),$$((1 + $(SAMPLE) % 5 * 20)) 100,1 20) 200)
 run_worlds = (cd node && xargs -t -P 2 -I FIRST \
 	../bin/simulate/node.test -test.timeout=20m -test.run 'TestWorlds$$' -seed FIRST -seeds 20)
-simulate: need-go ## run both cluster simulations and the generated worlds with 200 seeds
+
+# A world with traffic takes longer, so these seeds are run in blocks of two.
+first_workloads = $$(seq $(if $(SAMPLE),$$((1 + $(SAMPLE) % 5 * 2)) 10,1 2) 20)
+run_workloads = (cd node && xargs -t -P 2 -I FIRST \
+	../bin/simulate/node.test -test.timeout=20m -test.run 'TestWorkloads$$' -seed FIRST -seeds 2)
+
+simulate: need-go ## run both cluster simulations and the generated worlds with 200 seeds, and 20 worlds with traffic
 	mkdir -p bin/simulate
 	$(GO) test -c -vet=off -ldflags='-s -w' -o bin/simulate/ ./cluster ./node
 	for package in cluster node; do printf '%s\n' $(first_seeds) | (cd $$package && xargs -t -P 2 -I FIRST \
 		../bin/simulate/$$package.test -test.timeout=20m -test.run 'TestSimulation$$' -seed FIRST -seeds 20); done
 	printf '%s\n' $(first_seeds) | $(run_worlds)
+	printf '%s\n' $(first_workloads) | $(run_workloads)
 
 worlds: need-go ## run 5,000 generated worlds on fake time
 	mkdir -p bin/simulate
 	$(GO) test -c -vet=off -ldflags='-s -w' -o bin/simulate/ ./node
 	seq 1 20 5000 | $(run_worlds)
+
+workloads: need-go ## run 500 generated worlds with traffic on fake time
+	mkdir -p bin/simulate
+	$(GO) test -c -vet=off -ldflags='-s -w' -o bin/simulate/ ./node
+	seq 1 2 500 | $(run_workloads)
 
 fuzz: need-go ## run each fuzz target for FUZZTIME (12s)
 	GO=$(GO) .ci/fuzz $(FUZZTIME) $(FUZZTARGETS)

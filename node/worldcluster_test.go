@@ -31,6 +31,7 @@ type worldCluster struct {
 	world world.World
 	dir   string
 	net   *worldNetwork
+	atlas current.Atlas
 	nodes []*worldProcess // by region; nil while the node is down
 	apps  []net.Listener  // likewise
 	kills []int           // by region; names the data directory
@@ -43,8 +44,9 @@ func newWorldCluster(t *testing.T, w world.World, dir string) *worldCluster {
 		t: t, world: w, dir: dir, net: newWorldNetwork(w),
 		nodes: make([]*worldProcess, w.Regions), apps: make([]net.Listener, w.Regions), kills: make([]int, w.Regions),
 	}
+	c.atlas = worldAtlas{sites: c.net.sites}
 	files := map[string]string{
-		"service.yaml": worldDocument(w, c.net.sites),
+		"service.yaml": worldDocument(w, c.net.sites, worldService{steering: "apply", members: 1}),
 		"gossip.key":   strings.Repeat("5a", 32) + "\n",
 		"secrets.key":  strings.Repeat("6b", 32) + "\n",
 	}
@@ -101,7 +103,7 @@ func (c *worldCluster) start(region int) {
 	p := &worldProcess{net: c.net, site: site, gossip: gossipAddress(c.world, site)}
 	o := Options{
 		Config: config, Version: "test",
-		atlas: func(geo.Options) (current.Atlas, error) { return worldAtlas{sites: c.net.sites}, nil },
+		atlas: func(geo.Options) (current.Atlas, error) { return c.atlas, nil },
 		system: &system{
 			Network: p, ProbeDialer: p, BackendDialer: p, ListenGateway: p.Listen, NoDNSSockets: true,
 			WatchFiles: pollFiles, Root: c.dir,

@@ -22,21 +22,34 @@ func worldCountry(region int) routing.GeoCode {
 	return []routing.GeoCode{"US", "DE", "JP", "BR", "AU"}[region]
 }
 
+// worldService holds the settings of the service that a world.World does not choose.
+type worldService struct {
+	steering   string
+	members    int       // backends in each region, on consecutive ports
+	capacities []float64 // requests a second for each region, or nil
+}
+
 // worldDocument returns the service document.
-func worldDocument(w world.World, sites []worldSite) string {
+func worldDocument(w world.World, sites []worldSite, service worldService) string {
 	var servers, locations, backends, members, endpoints strings.Builder
 	for i, s := range sites {
 		name := simLocations()[i]
 		fmt.Fprintf(&servers, "  - {name: ns%d.gtm.test, addresses: %s}\n", i+1, nodeAddressList(w, s))
-		if w.Gateways {
+		switch {
+		case service.capacities != nil:
+			fmt.Fprintf(&locations, "  - {name: %s, sku: {capacity: 1}, unitCapacity: {requestsPerSecond: %v}}\n",
+				name, service.capacities[i])
+		case w.Gateways:
 			fmt.Fprintf(&locations, "  - {name: %s, sku: {capacity: 1}}\n", name)
-		} else {
+		default:
 			fmt.Fprintf(&locations, "  - {name: %s, gateways: [{name: %[1]s-www1, addresses: %s, port: %d}]}\n",
 				name, addressList(s.target, w.Families()), worldAppPort)
 		}
-		fmt.Fprintf(&backends, "  - {name: %s-backend1, url: 'http://%s:%d', region: %[1]s, probe: {path: /status}}\n",
-			name, s.backend, worldAppPort)
-		fmt.Fprintf(&members, "{id: %s-backend1}, ", name)
+		for m := range service.members {
+			fmt.Fprintf(&backends, "  - {name: %s-backend%d, url: 'http://%s:%d', region: %[1]s, probe: {path: /status}}\n",
+				name, m+1, s.backend, worldAppPort+m)
+			fmt.Fprintf(&members, "{id: %s-backend%d}, ", name, m+1)
+		}
 		fmt.Fprintf(&endpoints, "      - {name: %s, location: %[1]s, geoMapping: [%s]}\n", name, worldCountry(i))
 	}
 	document := fmt.Sprintf(`name: www
@@ -50,12 +63,12 @@ profiles:
   - name: www
     trafficRoutingMethod: %s
     ttl: %d
-    steering: apply
+    steering: %s
     monitorConfig:
       intervalInSeconds: 10
       timeoutInSeconds: 5
       fastInterval: 500ms
-`, &servers, simLocations()[0], &locations, w.Method, int(worldTTL.Seconds()))
+`, &servers, simLocations()[0], &locations, w.Method, int(worldTTL.Seconds()), service.steering)
 	if !w.Gateways {
 		document += "      path: /status\n"
 	}

@@ -182,6 +182,7 @@ func layers() []layer {
 		{path: "internal/testing/porttest"},
 		{path: "internal/testing/waittest"},
 		{path: "internal/testing/world"},
+		{path: "internal/testing/world/workload", allow: []string{"internal/testing/world"}},
 	}
 }
 
