@@ -102,8 +102,9 @@ func (j *judge) warnedAbout(location int) bool {
 func (j *judge) noHarm(c Client) {
 	j.requireNormal(NoHarm, "before the fault", c, samplesOf(c, j.record.Before.Samples, 0))
 
-	broken := func(location int) bool { return !j.Works(location, c.Family) }
-	if !j.Servable(c) || slices.ContainsFunc(j.Homes(c), broken) {
+	// If a location looks dark, the first law moves its clients, because it might really be.
+	affected := func(location int) bool { return !j.Works(location, c.Family) || j.looksDark(location) }
+	if !j.Servable(c) || slices.ContainsFunc(j.Homes(c), affected) {
 		return
 	}
 	during := samplesOf(c, j.record.During.Samples, 0)
@@ -120,10 +121,6 @@ func (j *judge) noHarm(c Client) {
 	failed := filter(failures(during), func(s Sample) bool {
 		return s.Location == Nowhere || !j.Has(s.Location, Flapping) || s.At >= j.record.Failover
 	})
-	// The first law moves these clients in the world in which their home really is dark.
-	if slices.ContainsFunc(j.Homes(c), j.looksDark) {
-		failed = slices.DeleteFunc(failed, j.excused)
-	}
 	if len(failed) > 0 {
 		j.report(NoHarm, "%v failed although their own location works: %s", c, describe(failed, during))
 	}
