@@ -370,7 +370,7 @@ func (m *Monitor) adopt(t Target) {
 		w.tracker.Rebase(t.Check)
 		w.inheritAddresses(old)
 	} else if warm, ok := m.warm[t.ID]; ok && warm.Place == t.place() {
-		w.restore(warm, now)
+		m.restore(w, warm, now)
 	}
 	delete(m.warm, t.ID)
 	m.watches[t.ID] = w

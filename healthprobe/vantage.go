@@ -51,6 +51,9 @@ func (m *Monitor) SetSurroundings(s Surroundings) {
 	}
 	m.around = s
 	m.recent = append(m.recent, sample{time.Now(), m.opt.LastQueries(), m.opt.LastConnections()})
+	for f := range m.paths {
+		m.paths[f].noteQuery(m.opt.LastQueries().Public[f])
+	}
 	for len(m.recent) > 1 && time.Since(m.recent[1].at) >= arrivalDelay {
 		m.recent = m.recent[1:]
 	}
@@ -91,6 +94,8 @@ type publicPath struct {
 	used     bool      // this location has a target on it
 	hairpins bool      // one of those has responded
 	worked   time.Time // when it was last seen to work, apart from arrivals
+
+	queriedSince, lastQuery time.Time // the latest run of queries; see steadyGap
 
 	doubtedSince    time.Time // start of the latest silence that is unexplained; void once the path works
 	silent          map[routing.LocationName]bool
@@ -227,7 +232,7 @@ func (m *Monitor) interpretOwn(w *watch, a *attempt) {
 	switch {
 	case public && m.hasLost(f):
 		a.Reason, a.Answered = ReasonUnreachable, true
-		if m.trafficStopped(f) {
+		if m.paths[f].trafficStopped() {
 			a.Reason = ReasonNetworkLost
 		}
 		a.Detail, a.inferred = fmt.Sprintf("this location has lost its public %s network", f), true
@@ -273,11 +278,24 @@ func (m *Monitor) hasLost(f routing.Family) bool {
 	return path.referenceSilent || len(path.silent) > 1 && m.lastWorked(1-f).After(path.doubtedSince)
 }
 
-// trafficStopped reports whether clients used the public path until shortly before it came into doubt.
-// Without that, the reference may just have been lost along with another location. The lock is held.
-func (m *Monitor) trafficStopped(f routing.Family) bool {
-	last := arrivals.Latest(m.arrived().queries.Public[f], m.arrived().connections.Public[f])
-	return m.paths[f].doubtedSince.Sub(last) < queryEvidence
+// Queries are steady if they have arrived for steadyTime without a pause longer than steadyGap.
+const (
+	steadyTime = 10 * time.Second
+	steadyGap  = 2500 * time.Millisecond
+)
+
+// noteQuery records the time of the latest query from a public address.
+func (p *publicPath) noteQuery(at time.Time) {
+	if at.Sub(p.lastQuery) > steadyGap {
+		p.queriedSince = at
+	}
+	p.lastQuery = at
+}
+
+// trafficStopped reports whether steady queries ended when the path came into doubt. Without that,
+// the reference may just have been lost along with another location.
+func (p *publicPath) trafficStopped() bool {
+	return p.lastQuery.Sub(p.queriedSince) >= steadyTime && p.doubtedSince.Sub(p.lastQuery) < queryEvidence
 }
 
 // followOthers learns from the votes of other locations. The lock is held.
@@ -303,7 +321,7 @@ func (m *Monitor) followOwnPath(w *watch, f routing.Family, h targetHistory, vot
 	if h.reachedByOthers {
 		m.paths[f].worked = arrivals.Latest(m.paths[f].worked, voted)
 	}
-	if !w.tracker.votesDown() && m.hasLost(f) {
+	if lost := m.hasLost(f); lost && !w.tracker.votesDown() || !lost && w.last.Reason == ReasonNetworkLost {
 		w.probeAgain()
 	}
 }

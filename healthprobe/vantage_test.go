@@ -133,6 +133,55 @@ func TestRestartedNodeKnowsThatItReachesItself(t *testing.T) {
 	})
 }
 
+func TestStatusOfAnEarlierReleaseShowsHairpin(t *testing.T) {
+	clocktest.Bubble(t, func(t *testing.T) {
+		network := &silentTargets{}
+		before := startDualStack(t, Options{Node: "us-2", Location: "us", Prober: network}, "us4")
+		<-time.After(time.Minute)
+		saved := strings.Replace(string(before.Export()), "hairpins", "unknown", 1)
+		network.names.Store("us4")
+		m := startDualStack(t, Options{Node: "us-2", Location: "us", Prober: network}, "us4")
+		m.SetSurroundings(Surroundings{Peers: true})
+		if err := m.Import([]byte(saved), 0); err != nil {
+			t.Fatal(err)
+		}
+		<-time.After(time.Minute)
+		if got := votesOtherThanUp(m.Row()); got != "us4=down" {
+			t.Errorf("got %q, want us4=down", got)
+		}
+	})
+}
+
+// A location is sure of its own loss only if its queries were steady. The reference may be in a dark region.
+func TestOwnLossNeedsTrafficThatHasStopped(t *testing.T) {
+	const reference = "192.0.2.53:53"
+	for every, want := range map[int]Reason{1: ReasonNetworkLost, 10: ReasonUnreachable} {
+		clocktest.Bubble(t, func(t *testing.T) {
+			var queries atomic.Pointer[arrivals.Times]
+			queries.Store(&arrivals.Times{})
+			network := &silentTargets{}
+			m := startDualStack(t, Options{
+				Node: "us", Location: "us", Prober: network, ReferenceProber: network, References: []string{reference},
+				LastQueries: func() arrivals.Times { return *queries.Load() },
+			}, "us4 us6 eu4 eu6")
+			for second := range 120 {
+				times := *queries.Load()
+				if times.Public[routing.IPv6] = time.Now(); second == 60 {
+					network.names.Store("eu4 eu6 " + reference)
+				} else if second < 60 && second%every == 0 {
+					times.Public[routing.IPv4] = time.Now()
+				}
+				queries.Store(&times)
+				m.SetSurroundings(Surroundings{Peers: true, Silent: second > 60})
+				<-time.After(time.Second)
+			}
+			if own, _ := m.Row().Entry("us4"); own.Reason != want {
+				t.Errorf("with a query every %d s: got %s, want %s", every, own.Reason, want)
+			}
+		})
+	}
+}
+
 // startDualStack probes targets whose names consist of a location and an IP version.
 func startDualStack(t *testing.T, o Options, names string) *Monitor {
 	m, err := New(o)

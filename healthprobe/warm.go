@@ -99,7 +99,7 @@ func (m *Monitor) Import(data []byte, age time.Duration) error {
 	for id, w := range m.watches {
 		warm, ok := found[id]
 		if ok && warm.Place == w.target.place() && !w.tracker.proven {
-			w.restore(warm, time.Now())
+			m.restore(w, warm, time.Now())
 			m.recount(w)
 			h, _ := w.tracker.Health()
 			m.metrics.health(id, h)
@@ -163,7 +163,10 @@ func (t warmTarget) health() routing.Health {
 }
 
 // restore adopts an exported verdict.
-func (w *watch) restore(warm warmTarget, now time.Time) {
+func (m *Monitor) restore(w *watch, warm warmTarget, now time.Time) {
+	// The files of 0.4.0 do not record hairpin. Only a node's own gateway can be up without having responded.
+	own := w.target.Location == m.opt.Location && w.target.Node != m.opt.Node
+	w.reached = w.reached || own && warm.health() == routing.Up
 	w.tracker.restore(warm, now)
 	w.known = now.Add(-warm.Age - warm.Gone)
 }

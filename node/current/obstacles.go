@@ -37,7 +37,8 @@ func (l *Live) Obstacles(location routing.LocationName, decisions []healthprobe.
 	f.Statuses = maps.Clone(l.Statuses)
 	var changes Changes
 	for _, d := range decisions {
-		if !Frozen(l.Outcome) && f.Statuses != nil {
+		withdrawn := f.Statuses[d.Target].Failing && d.Health != routing.Down // its clients have left already
+		if !Frozen(l.Outcome) && f.Statuses != nil && !withdrawn {
 			f.Statuses[d.Target], changes.Targets = d, append(changes.Targets, d.Target)
 		}
 	}

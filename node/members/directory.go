@@ -12,11 +12,11 @@ import (
 // directory is the registry in the forms that its readers need. It is read many times a
 // second and rarely changes, so it is shared, and readers must not modify it.
 type directory struct {
-	revision   revision
-	registry   intent.Registry
-	registered []Registration
-	peers      []cluster.Peer
-	voters     map[cluster.NodeID]routing.LocationName
+	revision          revision
+	registry          intent.Registry
+	known, registered []Registration
+	peers             []cluster.Peer
+	voters            map[cluster.NodeID]routing.LocationName
 }
 
 // revision identifies the inputs of a directory.
@@ -29,6 +29,10 @@ func (reg *Registry) Directory() intent.Registry { return reg.currentDirectory()
 func (reg *Registry) Registered() []Registration {
 	return slices.Clone(reg.currentDirectory().registered)
 }
+
+// Known is like Registered, but includes the nodes that have left and may return. The result must not
+// be modified.
+func (reg *Registry) Known() []Registration { return reg.currentDirectory().known }
 
 // AllSupport reports whether all nodes that have not left have a feature.
 func (reg *Registry) AllSupport(f intent.Feature) bool {
@@ -56,7 +60,7 @@ func (reg *Registry) currentDirectory() *directory {
 	for _, n := range d.registry.Nodes() {
 		r := Registration{ID: cluster.NodeID(n.ID), Place: routing.LocationName(n.Location), Node: n}
 		d.peers = append(d.peers, cluster.Peer{ID: r.ID, Name: r.Name, Gossip: r.Gossip, Streams: r.Streams, LoadBalancer: r.LoadBalancer})
-		if r.State != intent.Left {
+		if d.known = append(d.known, r); r.State != intent.Left {
 			d.registered = append(d.registered, r)
 		}
 		if r.State == intent.Active && r.Has(intent.RoleProbe) {

@@ -28,6 +28,7 @@ import (
 // Registry is the observer's view of the other nodes.
 type Registry interface {
 	Registered() []members.Registration
+	Known() []members.Registration
 	Voters() map[cluster.NodeID]routing.LocationName
 	NameOf(cluster.NodeID) string
 	CanRenew() bool

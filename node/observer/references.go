@@ -75,12 +75,9 @@ func (ob *Observer) checkReferences() {
 	}
 }
 
-// hasPeers reports whether another location has a node that votes.
+// hasPeers reports whether another location has a node that probes, even if it is stopped at the moment.
 func (ob *Observer) hasPeers() bool {
-	for _, location := range ob.opts.Registry.Voters() {
-		if location != ob.opts.Location {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(ob.opts.Registry.Known(), func(n members.Registration) bool {
+		return n.Place != ob.opts.Location && n.Has(intent.RoleProbe)
+	})
 }

@@ -13,10 +13,18 @@ import (
 // notChecked notes the targets that no location can probe, grouped by reason.
 func (l liveView) notChecked() (out []api.Problem) {
 	byReason := map[healthprobe.Reason][]string{}
+	var withdrawn []string
 	for id, d := range l.Statuses {
-		if d.NotChecked != "" {
+		if d.NotChecked != "" && d.Failing {
+			withdrawn = append(withdrawn, string(id))
+		} else if d.NotChecked != "" {
 			byReason[d.NotChecked] = append(byReason[d.NotChecked], string(id))
 		}
+	}
+	if slices.Sort(withdrawn); len(withdrawn) > 0 {
+		problems.Collect(&out)("warning", "target_never_reached", "prober/"+string(healthprobe.ReasonNoHairpin),
+			"this node has never reached %s in its own location, and no other location is in contact to check, "+
+				"so DNS prefers endpoints that pass their probes", problems.Abbreviate(withdrawn))
 	}
 	for _, reason := range slices.Sorted(maps.Keys(byReason)) {
 		slices.Sort(byReason[reason])
