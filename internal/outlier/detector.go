@@ -102,7 +102,7 @@ func (d *Detector) SlowAfter(name string) time.Duration {
 // unless the peer is failing and still receives requests.
 func (d *Detector) ErrorRate(name string) float64 {
 	if p := d.find(name); p != nil && p.Failing {
-		if r := p.own[short].ratio(Errors); r.Of >= negligible {
+		if r := p.own[short].ratio(Errors).plus(p.received.ratio(Errors)); r.Of >= negligible {
 			return r.Rate()
 		}
 	}
@@ -219,8 +219,9 @@ func (p *peer) updateFailing() {
 		if p.Failing {
 			rate /= 2
 		}
-		recent := p.own[short].ratio(measure)
-		return recent.Rate() >= rate && recent.rose(usual, measure) && p.own[long].ratio(measure).Bad >= minBad
+		received := p.received.ratio(measure)
+		recent := p.own[short].ratio(measure).plus(received)
+		return recent.Rate() >= rate && recent.rose(usual, measure) && p.own[long].ratio(measure).plus(received).Bad >= minBad
 	}
 	p.failingFor++
 	stalls := p.past.known() && above(Errors, p.past.usual(Errors), errorRate) && p.worsened(Errors, minBad)
