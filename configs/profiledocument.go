@@ -45,6 +45,13 @@ type ProfileDocument struct {
 	// Whether automatic steering may send traffic to a standby of the Priority method, although
 	// the preferred endpoint passes its health checks. Default: false.
 	SteerToStandby bool `json:"steerToStandby,omitempty"`
+	// Whether only one location of a Priority profile may get requests at a time. The gateways of
+	// the others relay to it or refuse. With three or more locations, the active one needs contact
+	// with a majority of them. Default: false.
+	SingleActive bool `json:"singleActive,omitempty"`
+	// How long the active location of a singleActive profile must be down before the next one
+	// takes over, between 1s and 10m. A shorter restart is not a failover. Default: 10s.
+	FailoverDelay Duration `json:"failoverDelay,omitempty"`
 	// Whether to resolve host name targets and answer with their IP addresses instead of a
 	// CNAME. Default: false.
 	Flatten bool `json:"flatten,omitempty"`

@@ -91,6 +91,7 @@ func (c *compiler) profile(name routing.ProfileName, d *ProfileDocument, p *path
 	} else {
 		out.Endpoints = c.endpoints(d.Endpoints, method, p.key("endpoints"))
 	}
+	c.singleActive(&out, d, p)
 	c.capacityWeights(&out, p.key("weightByCapacity"))
 	c.checkInternalEndpoints(&out, d, p)
 	c.warnIfNoEndpoints(&out, d, p)

@@ -3,6 +3,7 @@ package configs
 import (
 	"net/netip"
 	"net/url"
+	"time"
 
 	"meridian/dnsserver"
 	"meridian/gateway/backend"
@@ -57,10 +58,12 @@ type Service struct {
 
 	// Services are the profiles that clients use. That excludes the Derived ones, and those
 	// that are nested and have no API or hostnames entry of their own.
-	Services   []routing.ProfileID
-	Hosts      map[string]routing.ProfileID // the hosts and wildcards that are assigned to a profile; to look one up, use ProfileOf
-	Uses       []Uses                       // by ProfileID
-	PoolHealth []pipeline.Service           // empty if all profiles depend on the same pools
+	Services       []routing.ProfileID
+	Hosts          map[string]routing.ProfileID          // the hosts and wildcards that are assigned to a profile; to look one up, use ProfileOf
+	Uses           []Uses                                // by ProfileID
+	FailoverDelays map[routing.ProfileName]time.Duration // of the profiles with singleActive
+
+	PoolHealth []pipeline.Service // empty if all profiles depend on the same pools
 
 	ListenerHosts map[string]string // by listener name, the host of its profile if it has one
 

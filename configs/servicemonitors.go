@@ -114,17 +114,24 @@ func (e *probedEndpoint) poolChecks(addresses []Monitor, key string) (out []Moni
 // poolServices returns the services whose pools the gateways check separately, and the key of
 // each profile. There are none if the health of the gateways is right for every profile.
 func (c *compiler) poolServices(endpoints []probedEndpoint) (keys map[routing.ProfileID]string, services []pipeline.Service) {
-	if !slices.ContainsFunc(c.out.Pools, func(p backend.Pool) bool { return p.HealthOfLocation }) {
-		return nil, nil
-	}
+	byPools := slices.ContainsFunc(c.out.Pools, func(p backend.Pool) bool { return p.HealthOfLocation })
 	keys, differ := map[routing.ProfileID]string{}, false
 	for i := range endpoints {
 		e := &endpoints[i]
-		if differ = differ || e.ownCheck; keys[e.profile] != "" {
+		profile := &c.out.Plan.Profiles[e.profile]
+		if !byPools && !profile.SingleActive {
+			continue
+		}
+		if differ = differ || e.ownCheck || profile.SingleActive; keys[e.profile] != "" {
 			continue
 		}
 		uses := c.out.Uses[e.profile]
 		s := pipeline.Service{Key: shortHash(string(e.monitor.Profile)), APIs: uses.APIs}
+		if profile.SingleActive {
+			s.Exclusive = &pipeline.Exclusive{
+				Profile: string(profile.Name), Locations: homesOf(profile), Delay: c.out.FailoverDelays[profile.Name],
+			}
+		}
 		for _, i := range uses.Listeners {
 			s.Listened = append(s.Listened, c.out.Listeners[i].Backends()...)
 		}

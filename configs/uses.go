@@ -40,6 +40,7 @@ func (c *compiler) findUses() {
 	}
 	for id := range routing.ProfileID(len(profiles)) {
 		c.checkSteering(id, isService(id))
+		c.checkNestedSingleActive(id)
 		if isService(id) {
 			c.out.Services = append(c.out.Services, id)
 			c.out.Uses[id] = c.usesOf(id, named[id], listeners[profiles[id].Name], shared)

@@ -54,7 +54,7 @@ const (
 	rcodeSlots   = 8 // by rcodeSlot
 	typeSlots    = 20
 	methodSlots  = 6
-	reasonSlots  = 6
+	reasonSlots  = 7
 	scopeSlots   = 129
 	lowTypeSlots = 260 // types below have a slot, those above are "other"
 )

@@ -78,7 +78,11 @@ func (x *exchange) answerDecided(o owner, hop int, pick func(*answer) *rrset) {
 	if hop > 0 && scope != 0 {
 		return // a message has only one scope: send the CNAME alone (RFC 7871 §7.2.1)
 	}
-	x.countDecision()
+	if x.countDecision(); x.decision.Reason == routing.ReasonNoMajority { // the resolver tries another name server
+		x.extend(edeNoMajority())
+		x.fail()
+		return
+	}
 	var s *rrset
 	if x.decision.Set != routing.NoSet {
 		s = pick(x.view.answers.at(x.decision.Set))

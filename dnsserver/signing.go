@@ -116,6 +116,11 @@ func (x *exchange) signingFailed(err error) {
 	if skipped, ok := s.signingErrors.Allow(1, time.Second); ok {
 		s.options.Logger.Error("dns answer not signed", "zone", x.zone.name, "error", err, "lines_skipped", skipped)
 	}
+	x.fail()
+}
+
+// fail replaces the reply with SERVFAIL.
+func (x *exchange) fail() {
 	x.truncate()
 	x.flags, x.scope = 0, 0
 	x.refuse(rcodeServFail)

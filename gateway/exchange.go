@@ -49,6 +49,8 @@ type exchange struct {
 	writer        responseWriter // storage for w
 	reader        requestBody    // storage for body
 
+	leave func() // from Activity.Enter; nil if the request has not entered
+
 	gate      Gate // nil if the request is not steered
 	measured  outlier.Request
 	responded bool // the next hop has returned a response
@@ -159,17 +161,18 @@ func (x *exchange) dispatch() bool {
 	}
 	x.restrict()
 	x.findGate()
+	x.findActivity()
 	if x.route.Reason.Late() {
 		x.latePeriod = x.g.stats.late.arrived(x.route.OffSince, x.arrival.Client.Addr(), x.start)
 	}
-	switch x.route.Action {
-	case disposition.Serve, disposition.PreferRelay:
+	switch action := x.route.Action; {
+	case action == disposition.Refuse:
+		x.refuse(x.route.Refusal())
+	case action == disposition.Relay && !x.route.Reason.FollowsActive():
+		x.relay()
+	default:
 		x.outcome, x.record.Relayer = OutcomeHere, x
 		x.serveLocal()
-	case disposition.Refuse:
-		x.refuse(x.route.Refusal())
-	case disposition.Relay:
-		x.relay()
 	}
 	return true
 }
@@ -180,8 +183,11 @@ func (x *exchange) restrict() {
 	}
 }
 
+// serveLocal passes a request to Options.Local, unless divert takes it.
 func (x *exchange) serveLocal() {
-	x.g.NoteServed()
+	if x.route.Activity == nil {
+		x.g.NoteServed()
+	}
 	x.prepareOutgoing(x.arrival.Scheme, x.r.Host)
 	x.forward(nextHop{transport: localTransport{x}, onFailure: ReasonLocalFailed, onTimeout: ReasonLocalFailed})
 }
@@ -200,6 +206,9 @@ func (x *exchange) finish() {
 		}
 	}
 	x.access.stop()
+	if x.leave != nil {
+		x.leave()
+	}
 	x.releaseRelay()
 	x.body.finish()
 	x.w.finish()

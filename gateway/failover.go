@@ -63,19 +63,21 @@ func BackendFact(optional bool) disposition.Facts {
 // divert reports whether a request that this gateway may serve was relayed before Options.Local
 // saw it.
 func (x *exchange) divert() bool {
-	return x.tryRelay(x.route.Decision, record.Failover{}) || x.steer()
+	return x.followActive() || x.tryRelay(x.route.Decision, record.Failover{}) || x.steer()
 }
 
 // tryRelay relays a request if d prefers that, and stores the result in x.failover. It returns
 // false, and leaves the request unchanged, if no peer accepts a connection.
 func (x *exchange) tryRelay(d disposition.Decision, f record.Failover) bool {
-	if d.Action != disposition.PreferRelay {
-		return false
-	}
-	peers := x.alternatives(d.Reason, f.CanServe)
+	return d.Action == disposition.PreferRelay && x.relayTo(x.alternatives(d.Reason, f.CanServe), d, f)
+}
+
+// relayTo is tryRelay with given peers.
+func (x *exchange) relayTo(peers []Peer, d disposition.Decision, f record.Failover) bool {
 	if len(peers) == 0 || !x.acquireRelay() {
 		return false
 	}
+	relayer := x.record.Relayer
 	x.record.Relayer = nil
 	out, url := *x.r, *x.r.URL
 	out.URL, url.Scheme, url.Host = &url, "http", relayHost
@@ -87,7 +89,9 @@ func (x *exchange) tryRelay(d disposition.Decision, f record.Failover) bool {
 	x.route.Decision = d
 	res, err := (&relayTransport{x, peers}).RoundTrip(&out) //nolint:bodyclose // forward closes it
 	if unreachable, ok := errors.AsType[*unreachableError](err); ok && !unreachable.bodyLost {
-		x.route.Decision = before
+		if x.route.Decision = before; d.Reason.FollowsActive() { // this gateway may become active
+			x.record.Relayer = relayer
+		}
 		x.releaseRelay()
 		stripInternal(x.r.Header)
 		return false

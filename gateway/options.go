@@ -55,6 +55,8 @@ type Options struct {
 	// Restrict returns the limits on the backends of a request, or nil. via is Arrival.Via.
 	// Restrict may be nil.
 	Restrict func(host string, client netip.Addr, via string) record.Restriction
+	// ActivityOf returns nil unless only one location of a host's profile is active. It may be nil.
+	ActivityOf func(host string) Activity
 
 	// Alternatives returns the peers that have a usable backend for a request, best first.
 	// canServe is nil unless Local has supplied it. If Alternatives is nil, requests are

@@ -174,8 +174,8 @@ func (e *unreachableError) Error() string {
 // maxRelayHeader is the maximum length of a Meridian-Relay header.
 const maxRelayHeader = 4096
 
-// relayHops is the only allowed hop count, because a relayed request is always served
-// by the node that receives it.
+// relayHops is the only allowed hop count, because a relayed request is served by the node that
+// receives it, unless another location has become the single active one meanwhile.
 const relayHops = "1"
 
 // encodeRelayHeader encodes a as the value of the Meridian-Relay header. It uses query
@@ -264,6 +264,7 @@ func (x *exchange) acceptRelayed() bool {
 	x.outcome = OutcomeRelayedIn
 	x.restrict()
 	x.findGate()
+	x.findActivity()
 	x.serveLocal()
 	return true
 }

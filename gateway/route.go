@@ -38,11 +38,14 @@ type Route struct {
 	Nodes    []string
 	OffSince time.Time     // for a late request, when the location was disabled; zero if unknown
 	TTL      time.Duration // TTL of the DNS answers for the host
+	// Activity is set by Gateway.WithActivity if only one location is active. Location and Nodes then
+	// are the other gateways that serve the host.
+	Activity Activity
 }
 
 // Refusal returns the reason that the client gets if the request is refused.
 func (r *Route) Refusal() Reason {
-	if r.Action == disposition.Refuse {
+	if r.Action == disposition.Refuse || r.Action == disposition.Hold {
 		return Reason(r.Reason.Code())
 	}
 	return ReasonUnavailable
@@ -70,17 +73,18 @@ type Reason string
 
 // The reasons for refusing a request. Some are also the codes of rules in package disposition.
 const (
-	ReasonNoMatch       Reason = "no_match"          // a strict or residency profile has no location for the client
-	ReasonDrillLoss     Reason = "drill_loss"        // a drill simulates the loss of a region
-	ReasonDirectDenied  Reason = "direct_denied"     // the host is a direct name, and the client is not in an allowed network
-	ReasonUnavailable   Reason = "relay_unavailable" // no node accepted a connection
-	ReasonNotReady      Reason = "node_not_ready"    // the plan or the records of this node are out of date
-	ReasonOverload      Reason = "relay_overload"    // Limits.Relays was exceeded
-	ReasonRelayFailed   Reason = "relay_failed"      // a node received at least part of the request but did not respond
-	ReasonRelayTimeout  Reason = "relay_timeout"     // a node received the request but did not respond in time
-	ReasonLocalFailed   Reason = "local_failed"      // the request could not be served on this node
-	ReasonBadRelay      Reason = "bad_relay_field"   // a relayed request has no valid Meridian-Relay header
-	ReasonNoListener    Reason = "no_listener"       // a peer relayed a connection for a listener that this node does not have
+	ReasonNoMatch       Reason = "no_match"           // a strict or residency profile has no location for the client
+	ReasonDrillLoss     Reason = "drill_loss"         // a drill simulates the loss of a region
+	ReasonDirectDenied  Reason = "direct_denied"      // the host is a direct name, and the client is not in an allowed network
+	ReasonUnavailable   Reason = "relay_unavailable"  // no node accepted a connection
+	ReasonNotReady      Reason = "node_not_ready"     // the plan or the records of this node are out of date
+	ReasonNoActive      Reason = "no_active_location" // only one location may be active, and no gateway of it could be reached
+	ReasonOverload      Reason = "relay_overload"     // Limits.Relays was exceeded
+	ReasonRelayFailed   Reason = "relay_failed"       // a node received at least part of the request but did not respond
+	ReasonRelayTimeout  Reason = "relay_timeout"      // a node received the request but did not respond in time
+	ReasonLocalFailed   Reason = "local_failed"       // the request could not be served on this node
+	ReasonBadRelay      Reason = "bad_relay_field"    // a relayed request has no valid Meridian-Relay header
+	ReasonNoListener    Reason = "no_listener"        // a peer relayed a connection for a listener that this node does not have
 	ReasonConnect       Reason = record.ReasonConnect
 	ReasonTrace         Reason = record.ReasonTrace
 	ReasonSlowBody      Reason = "slow_body"                  // the client sent the request body too slowly
@@ -134,7 +138,7 @@ func (r Reason) retryAfter() time.Duration {
 	switch r {
 	case ReasonExhausted:
 		return time.Second
-	case ReasonDrillLoss, ReasonUnavailable, ReasonOverload, ReasonNotReady:
+	case ReasonDrillLoss, ReasonUnavailable, ReasonOverload, ReasonNotReady, ReasonNoActive:
 		return 5 * time.Second
 	}
 	return 0

@@ -80,6 +80,7 @@ func New(o Options) (*Node, error) {
 		n.newPlans,
 		n.newForecasts,
 		n.newSteering,
+		n.newActive,
 		n.newLatency,
 		n.newCertificates,
 		n.newSecrets,
@@ -233,7 +234,11 @@ func (n *assembly) newRoster() error {
 	o := roster.Options{
 		Registry: n.members, Membership: n.self, Registrations: n.registrations, Push: n.registrations.PushOnce, Publisher: n.current,
 		Primary: n.plans.Primary, ForgetAfter: n.config.ForgetAfter, GatewaysChanged: n.plans.FollowGateways,
-		DescribeGateway: n.advertised.DescribeGateway, CloseListeners: n.edge.CloseListeners,
+		DescribeGateway: n.advertised.DescribeGateway,
+		CloseListeners: func(ctx context.Context) {
+			n.active.Withdraw(ctx)
+			n.edge.CloseListeners(ctx)
+		},
 		Withdrawn:    func(node string) bool { return n.readiness.State().Withdrawn(node) },
 		NodesChanged: n.router.SetNodeIDs,
 		Group:        n.group, Logger: n.log,
@@ -263,7 +268,7 @@ func (n *assembly) newViews() error {
 			now := time.Now()
 			return slices.Concat(n.edge.Problems(), n.apis.Problems(l), n.steering.Problems(l), n.scaling.Problems(l), n.certs.Problems(now),
 				n.history.Problems(), n.dns.Problems(now), n.notices.Problems(l, now), n.latency.Problems(),
-				n.readiness.State().Problems(now), n.failover.Problems(), n.clocks.Problems(now))
+				n.readiness.State().Problems(now), n.failover.Problems(), n.active.Problems(l), n.clocks.Problems(now))
 		},
 	})
 	return nil

@@ -3,11 +3,13 @@ package node
 import (
 	"context"
 	"slices"
+	"time"
 
 	"meridian/cluster/intent"
 	"meridian/configs"
 	"meridian/gateway/pipeline"
 	"meridian/internal/network/arrivals"
+	"meridian/node/active"
 	"meridian/node/current"
 	"meridian/node/dns/lookup"
 	"meridian/node/dns/nameserver"
@@ -100,7 +102,7 @@ func (n *assembly) newEdge() error {
 }
 
 func (n *assembly) newGateway() error {
-	o := edge.GatewayOptions{Issued: n.certs.Get, Samples: n.samples, Beacon: n.beacon, GateOf: n.gates.Of}
+	o := edge.GatewayOptions{Issued: n.certs.Get, Samples: n.samples, Beacon: n.beacon, GateOf: n.gates.Of, ActivityOf: n.active.Of}
 	o.Listen = n.options.system.ListenGateway
 	if n.relays != nil {
 		o.Relays = n.relays
@@ -115,6 +117,19 @@ func (n *assembly) newSteering() error {
 		Group: n.group, Logger: n.log.With("component", "steering"),
 	})
 	return n.registry.Register(n.steering.Metrics())
+}
+
+func (n *assembly) newActive() error {
+	n.active = active.New(active.Options{
+		Self: members.Describe(n.config, n.options.Version), Cluster: n.members, Live: n.current.Load, Publish: n.current.UpdateActive,
+		Ready: func(profile routing.ProfileName) bool {
+			return n.edge.Gateway() != nil && n.apis.Pipeline().Ready(string(profile), time.Now())
+		},
+		Arrivals: func() arrivals.Times { return n.lastQueries().Merge(n.lastConnections()) },
+		Leaving:  n.self.Leaving, Recheck: n.observer.Recheck,
+		Event: n.journal.StateEvent, Group: n.group, State: n.state, Logger: n.log.With("component", "active"),
+	})
+	return n.registry.Register(n.active)
 }
 
 func (n *assembly) newObserver() error {

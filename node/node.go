@@ -17,6 +17,7 @@ import (
 	"meridian/gateway"
 	"meridian/healthprobe"
 	"meridian/internal/redact"
+	"meridian/node/active"
 	"meridian/node/clocks"
 	"meridian/node/current"
 	"meridian/node/current/publisher"
@@ -115,6 +116,7 @@ type Node struct {
 	recorder      *incident.Recorder
 	gates         *traffic.Gates
 	steering      *traffic.Service
+	active        *active.Service
 	advertised    *advertise.Address
 	inspector     *inspection.Inspector
 	usage         *usage.Tracker
@@ -170,7 +172,8 @@ func (n *Node) Start() error {
 	}
 	askPeers := func() error { n.names.AskPeers(); return nil }
 	for _, start := range []func() error{
-		n.startCluster, n.catchUp, askPeers, n.dnssec.CheckParents, n.startLatency, n.startListeners, n.observer.Start,
+		n.startCluster, n.catchUp, askPeers, n.dnssec.CheckParents, n.startLatency, n.active.Start,
+		n.startListeners, n.observer.Start,
 	} {
 		if err := start(); err != nil {
 			return err
@@ -222,6 +225,7 @@ func (n *Node) publishHook() func(prev, next *current.Live) {
 		}
 		n.roster.Follow(prev, next)
 		n.observer.Follow(prev, next)
+		n.active.Wake()
 		// A recompilation for a new gateway leaves too little garbage to be worth collecting.
 		if next.Recompiled(prev) && (prev == nil || prev.Bundle != next.Bundle || prev.Structure.Clients() != next.Structure.Clients()) {
 			planApplied()

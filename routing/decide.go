@@ -76,11 +76,13 @@ const (
 	// ReasonOff means that the answer is empty because the profile or all its endpoints are
 	// disabled.
 	ReasonOff
+	// ReasonNoMajority means that the query fails because the endpoints have the role NoMajority.
+	ReasonNoMajority
 )
 
 // String returns the reason in snake_case, as metrics and traces show it.
 func (r Reason) String() string {
-	return [...]string{"available", "drill", "fail_open", "no_match", "no_address", "off"}[r]
+	return [...]string{"available", "drill", "fail_open", "no_match", "no_address", "off", "no_majority"}[r]
 }
 
 // MarshalText implements encoding.TextMarshaler.

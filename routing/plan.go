@@ -77,6 +77,8 @@ type Profile struct {
 	// SteerToStandby lets automatic steering move the clients of a Priority profile to its less
 	// preferred endpoints.
 	SteerToStandby bool
+	// SingleActive lets only one location of a Priority profile serve at a time; see Role.
+	SingleActive bool
 }
 
 // Endpoint is one possible answer for a profile.

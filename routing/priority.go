@@ -11,7 +11,14 @@ func (c *chooser) priority(_ *queryKey, t *Step) option {
 		}
 		t.remark(uint8(e), "priority %d", c.n.Endpoints[e].Priority)
 	}
+	if c.endpoints[0].input.Role == NoMajority {
+		t.note("this node is out of contact with most locations, so it cannot know which one is active")
+		return option{noChoice, ReasonNoMajority}
+	}
 	top := c.topTier()
+	if top == TierOff { // the active location has no address of this family
+		return option{noChoice, ReasonNoMatch}
+	}
 	i := slices.IndexFunc(c.n.order, func(e uint8) bool { return c.endpoints[e].tier == top })
 	best := c.n.order[i]
 	t.choose(best, "the candidate with the lowest priority number")

@@ -262,6 +262,7 @@ func (p *publisher) assessProfile(n *profileNode) *profileState {
 		st.demoteFailing()
 	}
 	p.rankFamilies(n, st)
+	st.rankStandbys(n)
 	p.summarize(n, st)
 	p.markSkipped(n, st)
 	p.markLocationDown(n, st)
@@ -283,7 +284,7 @@ func (st *profileState) sameDecisions(prev *profileState) bool {
 	return st.override == prev.override && st.missingAddress == prev.missingAddress && st.slots == prev.slots &&
 		slices.EqualFunc(st.endpoints, prev.endpoints, func(a, b endpointState) bool {
 			return a.tiers == b.tiers && a.tier == b.tier && a.choice == b.choice && a.shed == b.shed &&
-				a.input.Steered == b.input.Steered &&
+				a.input.Steered == b.input.Steered && a.input.Role == b.input.Role &&
 				a.explorable == b.explorable && a.skipped == b.skipped && a.locationDown == b.locationDown
 		})
 }

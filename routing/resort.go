@@ -158,6 +158,8 @@ func (e *endpointState) describeRank(f Family) string {
 	switch {
 	case e.tiers[f] == e.tier:
 		return ""
+	case e.input.Role == Standby && e.tiers[f] != e.tierFor(f):
+		return "is a standby, because only one location is active"
 	case e.tier > TierDegraded:
 		return "is down for one address family, which fails over separately"
 	case e.tiers[f] == tierBroken:
@@ -173,6 +175,11 @@ func (e *endpointState) describeRank(f Family) string {
 func (s *Snapshot) EndpointHealth(id EndpointID) (Health, [2]Health) {
 	e := s.endpoint(id)
 	return e.limits.health(e.probed)
+}
+
+// EndpointHeld reports whether an endpoint is down, but passes its probes again.
+func (s *Snapshot) EndpointHeld(id EndpointID) bool {
+	return slices.Max(s.endpoint(id).limits[:]) == tierHeld
 }
 
 // LocationHealth is like EndpointHealth, for the gateways of a location.

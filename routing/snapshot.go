@@ -48,7 +48,7 @@ func (st *profileState) inputKey() string {
 		b = append(b, byte(e.Switch), byte(e.Health), byte(e.Shed>>8), byte(e.Shed))
 		b = append(b, byte(e.Steered.Slots>>8), byte(e.Steered.Slots), boolByte(e.Steered.Sticky)|boolByte(e.Steered.FailOpen)<<1)
 		b = append(b, byte(e.Detail.Resort), boolByte(e.Detail.FamilyDown[IPv4]), boolByte(e.Detail.FamilyDown[IPv6]))
-		b = strconv.AppendBool(b, e.InDrill)
+		b = strconv.AppendBool(append(b, byte(e.Role)), e.InDrill)
 		b = binary.AppendUvarint(b, uint64(len(e.Addrs)))
 		for _, a := range e.Addrs {
 			b = append(append(b, byte(a.BitLen())), a.AsSlice()...)

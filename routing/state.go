@@ -82,6 +82,7 @@ type EndpointState struct {
 	Shed uint16
 
 	Steered Steered
+	Role    Role
 	// Addrs holds the resolved addresses of a host name target if Profile.Flatten is set. DNS does
 	// not return that target while Addrs is empty.
 	Addrs []netip.Addr
@@ -94,7 +95,7 @@ type EndpointState struct {
 
 func (e *EndpointState) equal(o *EndpointState) bool {
 	return e.Switch == o.Switch && e.InDrill == o.InDrill && e.Health == o.Health && e.Shed == o.Shed && e.Steered == o.Steered &&
-		e.Detail == o.Detail && slices.Equal(e.Addrs, o.Addrs) && e.Location.sameGateways(o.Location)
+		e.Role == o.Role && e.Detail == o.Detail && slices.Equal(e.Addrs, o.Addrs) && e.Location.sameGateways(o.Location)
 }
 
 // LocationState is the state of one location.

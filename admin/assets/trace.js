@@ -205,6 +205,7 @@ const memberOutcomes = {
   chosen: ["good", "selected"], next: ["plain", "next"], standby: ["plain", "standby"], locationDisabled: ["off", "location disabled"],
   outlier: ["bad", "worse than the other members"],
   locationLost: ["bad", "location in a drill"], probesFail: ["bad", "failing health checks"], noReadyPods: ["bad", "no ready pods"],
+  standbyLocation: ["off", "in a location that is not active"],
   outsideBoundary: ["off", "outside the residency boundary"],
 };
 

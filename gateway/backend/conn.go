@@ -48,6 +48,21 @@ type Conn struct {
 	trialTimer *time.Timer
 	replies    replyWatch
 	once       sync.Once
+	expelled   atomic.Bool
+
+	// OnClose is called once when the connection is closed. It must be set before the connection is used.
+	OnClose func()
+}
+
+// Expel makes Evicted return EvictedStandby. It is safe for concurrent use.
+func (c *Conn) Expel() { c.expelled.Store(true) }
+
+// Evicted is like that of an attachment, but also follows Expel.
+func (c *Conn) Evicted(now time.Time) string {
+	if c.expelled.Load() {
+		return EvictedStandby
+	}
+	return c.attachment.Evicted(now)
 }
 
 const (
@@ -234,6 +249,9 @@ func (c *Conn) Close() error {
 		c.recordSuccess()
 		c.address.conns.Add(-1)
 		c.endpoint.counts.inFlight.Add(-1)
+		if c.OnClose != nil {
+			c.OnClose()
+		}
 	})
 	return err
 }

@@ -13,6 +13,7 @@ const (
 	EvictedDown     = "backend_down"     // its probes fail
 	EvictedTripped  = "backend_tripped"  // its circuit breaker is open
 	EvictedDisabled = "backend_disabled" // an operator has disabled it
+	EvictedStandby  = "backend_standby"  // its location is no longer the active one
 	EvictedRemoved  = "backend_removed"  // it has left the plan or the pool, or no longer has the connection's address
 )
 

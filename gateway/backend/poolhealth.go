@@ -35,6 +35,31 @@ func (t *Target) Share(now time.Time) (healthy, all int) {
 	return healthy, all
 }
 
+// ProbeCounts counts backends by the results of their probes. One without probes counts as passing,
+// and a disabled one as down.
+type ProbeCounts struct{ All, Passing, Down int }
+
+// CountProbes adds the backends of the target to sum, apart from those in the regions to skip.
+func (t *Target) CountProbes(sum *ProbeCounts, skip func(region string) bool, now time.Time) {
+	count := func(e *endpoint) {
+		if skip(e.region) {
+			return
+		}
+		if sum.All++; e.down() || e.circuit.disabledFor(now) > 0 {
+			sum.Down++
+		} else if !e.probes.probed.Load() || e.probes.passing.Load() {
+			sum.Passing++
+		}
+	}
+	if t.single != nil {
+		count(t.single)
+	} else if t.pool != nil {
+		for _, m := range t.pool.members {
+			count(m.endpoint)
+		}
+	}
+}
+
 // down reports whether the backend fails its probes or is a Service without ready pods.
 func (e *endpoint) down() bool { return e.probes.failing.Load() || e.origin.noReadyPods() }
 

@@ -24,6 +24,7 @@ type Probe struct {
 type probeState struct {
 	probed  atomic.Bool // the backend has a probe result
 	failing atomic.Bool
+	passing atomic.Bool  // the latest probe has succeeded
 	latency atomic.Int64 // moving average of Probe.Took in nanoseconds; 0 if unknown
 	at      time.Time    // time of the latest probe; guarded by Backends.mu
 
@@ -66,6 +67,7 @@ func (b *Backends) Probed(results map[string]Probe) {
 		result, ok := lower[name]
 		p.probed.Store(ok)
 		p.failing.Store(result.Failing)
+		p.passing.Store(!result.At.IsZero())
 		p.unreached.Store(result.Unreached)
 		p.private.Store(result.Private)
 		p.addLatency(result)

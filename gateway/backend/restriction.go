@@ -9,15 +9,16 @@ import (
 // The values of Skip.Why for a backend that a record.Restriction denies.
 const (
 	WhyOutside = "outsideBoundary"
+	WhyStandby = "standbyLocation"
 	WhyLost    = whyLocationLost
 )
 
 // restricted holds the bit sets of the members that a record.Restriction affects. A target
 // that is not a pool has the bit 1.
 type restricted struct {
-	avoided uint64
-	denied  uint64
-	outside uint64 // the denied members that are not merely lost
+	avoided          uint64
+	denied           uint64
+	outside, standby uint64 // the denied members that are not merely lost
 }
 
 // restrict applies r, which may be nil, to the backends of the target.
@@ -42,6 +43,8 @@ func (s *restricted) add(r record.Restriction, e *endpoint, bit uint64) {
 		s.denied |= bit
 	case record.Outside:
 		s.denied, s.outside = s.denied|bit, s.outside|bit
+	case record.Standby:
+		s.denied, s.standby = s.denied|bit, s.standby|bit
 	}
 }
 
@@ -50,6 +53,8 @@ func (s *restricted) whyDenied(bit uint64) string {
 	switch {
 	case s.outside&bit != 0:
 		return WhyOutside
+	case s.standby&bit != 0:
+		return WhyStandby
 	case s.denied&bit != 0:
 		return WhyLost
 	}

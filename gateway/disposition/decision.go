@@ -18,9 +18,12 @@ const (
 	PreferRelay        // relay the request if another gateway takes it, and otherwise continue with Decision.Then
 	Relay              // relay the request, and refuse it if no gateway takes it
 	Refuse
+	Hold // wait until the facts change, and decide again
 )
 
-func (a Action) String() string { return [...]string{"serve", "prefer to relay", "relay", "refuse"}[a] }
+func (a Action) String() string {
+	return [...]string{"serve", "prefer to relay", "relay", "refuse", "hold"}[a]
+}
 
 // MayServe reports whether the request can be served by this gateway.
 func (a Action) MayServe() bool { return a == Serve || a == PreferRelay }
@@ -39,6 +42,10 @@ const (
 	ReasonNoMatch
 	ReasonNoLocation
 	ReasonLoss
+	ReasonDisabledStandby
+	ReasonStandby
+	ReasonSwitching
+	ReasonNoActive
 	ReasonStopping
 	ReasonUnassigned
 	ReasonDisabled
@@ -94,6 +101,7 @@ const (
 	fromBackends
 	avoids
 	overflows
+	followsActive
 	probeDisabled
 	probeNotReady
 )
@@ -128,6 +136,10 @@ func (r Reason) Overflows() bool { return r.has(overflows) }
 
 // Steered reports whether steering moves the request, and so also chooses its destination.
 func (r Reason) Steered() bool { return r.has(avoids | overflows) }
+
+// FollowsActive reports whether the request belongs to the active location of its profile. If that
+// cannot be reached, the request is held rather than refused.
+func (r Reason) FollowsActive() bool { return r.has(followsActive) }
 
 // ProbeState returns the state that the gateway reports to a health check instead of handling it as
 // a request, or "".

@@ -11,5 +11,8 @@
 //  2. Decision.Then, if steering does not admit it.
 //  3. Decision.Then, if it finds no usable backend.
 //
+// If only one location of its profile is active, Decision.WithActivity follows the first step, and is
+// repeated while the request is held.
+//
 // Which gateway receives a relayed request is up to package node/edge/relay.
 package disposition

@@ -19,6 +19,13 @@ const (
 	Stale                          // the plan or the records of the node are out of date
 	GatewayDown                    // the health status of this gateway is down
 
+	// The next four apply if only one location of the host's profile is active.
+
+	Active          // this gateway may serve it
+	Inactive        // it may not
+	ActiveElsewhere // it may not, but another gateway does
+	Switching       // it may not, and requests can still wait for a gateway that does
+
 	// The next three say where DNS would send the client. None is true if that is this gateway.
 
 	AnswerElsewhere // to another gateway
@@ -39,6 +46,7 @@ const (
 	// withdrawn holds the facts that each mean that clients should be using another gateway.
 	withdrawn = Disabled | Unassigned | HandsOver
 	answers   = AnswerElsewhere | AnswerNoMatch | AnswerEmpty
+	activity  = Active | Inactive | ActiveElsewhere | Switching
 	later     = Avoided | Full | NoBackend | DistantBackend
 )
 

@@ -17,8 +17,8 @@ func rules() [numReasons]rule {
 		when: Relayed | Stale, action: Refuse, reason: ReasonRelayedStale, code: "node_not_ready",
 		text: "the request was relayed, and the plan or the records of {node} are out of date",
 	}, {
-		when: Relayed, action: Serve, reason: ReasonRelayed,
-		text: "the request has already been relayed once",
+		when: Relayed, unless: Inactive, action: Serve, reason: ReasonRelayed,
+		text: "the request has already been relayed, and {node} may serve its profile",
 	}, {
 		when: NoPlan, action: Refuse, reason: ReasonNoPlan, code: "relay_unavailable",
 		text: "{node} has no plan",
@@ -42,15 +42,28 @@ func rules() [numReasons]rule {
 		action: Refuse, reason: ReasonLoss, code: "drill_loss", traits: late | probeDisabled,
 		text: "{location} is in a loss drill{profile}",
 	}, {
-		anyOf: withdrawn, when: AnswerElsewhere | Stopping, unless: Direct,
+		anyOf: withdrawn, when: Inactive | ActiveElsewhere,
+		action: Relay, reason: ReasonDisabledStandby, code: "location_disabled", traits: late | followsActive,
+		text: "{node} is out of service{profile}, and another gateway is in the single active location",
+	}, {
+		when: Inactive | ActiveElsewhere, action: Relay, reason: ReasonStandby, code: "standby", traits: followsActive,
+		text: "only one location is active, and another gateway serves it",
+	}, {
+		when: Inactive | Switching, action: Hold, reason: ReasonSwitching, code: "no_active_location",
+		text: "only one location may be active, and a gateway is about to serve it",
+	}, {
+		when: Inactive, action: Refuse, reason: ReasonNoActive, code: "no_active_location",
+		text: "only one location may be active, and {node} reaches no gateway that serves it",
+	}, {
+		anyOf: withdrawn, when: AnswerElsewhere | Stopping, unless: Direct | Active,
 		action: Relay, reason: ReasonStopping, code: "node_stopping", traits: late | lastResorts,
 		text: "{node} is stopping",
 	}, {
-		anyOf: Unassigned, when: AnswerElsewhere, unless: Direct,
+		anyOf: Unassigned, when: AnswerElsewhere, unless: Direct | Active,
 		action: Relay, reason: ReasonUnassigned, code: "location_disabled", traits: late | lastResorts | probeDisabled,
 		text: "{location} is not in the plan",
 	}, {
-		anyOf: withdrawn, when: AnswerElsewhere, unless: Direct,
+		anyOf: withdrawn, when: AnswerElsewhere, unless: Direct | Active,
 		action: Relay, reason: ReasonDisabled, code: "location_disabled", traits: late | lastResorts | probeDisabled,
 		text: "{location} is disabled{profile}",
 	}, {
@@ -112,3 +125,7 @@ func Decide(f Facts, answer func() Facts) Decision {
 func (d Decision) Then(fact Facts) Decision {
 	return Decide(d.facts&^later|stayed|fact, nil)
 }
+
+// WithActivity decides again for a profile of which only one location is active. facts replaces those of
+// an earlier call.
+func (d Decision) WithActivity(facts Facts) Decision { return Decide(d.facts&^activity|facts, nil) }

@@ -12,13 +12,18 @@ import (
 func TestLaws(t *testing.T) {
 	seen := map[Reason]bool{}
 	for f := range stayed {
+		if f&Active != 0 && f&Inactive != 0 || f&(ActiveElsewhere|Switching) != 0 && f&Inactive == 0 {
+			continue
+		}
 		asked := 0
 		d := Decide(f&^answers, func() Facts { asked++; return f & answers })
 		seen[d.Reason] = true
 		switch {
-		case asked > 1, asked > 0 && (f&withdrawn == 0 || f&(Direct|Relayed) != 0):
+		case f&Inactive != 0 && d.Action.MayServe():
+			t.Fatalf("facts %b: a gateway that is not active serves", f)
+		case asked > 1, asked > 0 && (f&withdrawn == 0 || f&Direct != 0 || f&(Relayed|Inactive) == Relayed):
 			t.Fatalf("facts %b: DNS was asked %d times", f, asked)
-		case f&Relayed != 0 && (d.Action == Relay || d.Action == PreferRelay):
+		case f&(Relayed|Inactive) == Relayed && (d.Action == Relay || d.Action == PreferRelay):
 			t.Fatalf("facts %b: a relayed request is relayed again", f)
 		case (d.Action == Serve) != (d.Reason == ReasonNone || d.Reason == ReasonRelayed):
 			t.Fatalf("facts %b: got %+v", f, d)

@@ -113,7 +113,7 @@ func (c *connection) connect() (net.Conn, error) {
 	}
 	d := c.proxy.opts.Route(c.listener.Name, c.clientInfo.ServerName, c.clientInfo.Addr.Addr())
 	switch d.Action {
-	case disposition.Refuse:
+	case disposition.Refuse, disposition.Hold: // Options.Route has held it for long enough
 		return nil, &refusal{d.Refusal, nil}
 	case disposition.Relay:
 		return c.relay(d.Reason, d.Nodes)

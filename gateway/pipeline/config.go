@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/url"
 	"strings"
+	"time"
 
 	"meridian/gateway/backend"
 	"meridian/gateway/policy"
@@ -32,6 +33,16 @@ type Service struct {
 	Key      string   // identifies it to probes
 	APIs     []int    // positions in Config.APIs
 	Listened []string // backends and pools of its listeners, in any location
+
+	Exclusive *Exclusive // nil unless only one location serves it at a time
+}
+
+// Exclusive describes a service that never uses the backends of its other locations. It is unhealthy
+// at a gateway once all its remaining backends have failed their probes for Delay.
+type Exclusive struct {
+	Profile   string
+	Locations []string
+	Delay     time.Duration
 }
 
 // Site is what distinguishes the gateways of one location from those of others.

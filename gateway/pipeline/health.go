@@ -28,6 +28,11 @@ type watch struct {
 // observe records how many members are healthy out of the total, and reports whether
 // the pools are down. Pools without members count as up.
 func (w *watch) observe(healthy, all int, now time.Time) (down bool) {
+	return w.observeFor(shareFor, healthy, all, now)
+}
+
+// observeFor is like observe, with another duration than shareFor.
+func (w *watch) observeFor(duration time.Duration, healthy, all int, now time.Time) (down bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	down = w.down.Load()
@@ -40,7 +45,7 @@ func (w *watch) observe(healthy, all int, now time.Time) (down bool) {
 		w.since = time.Time{}
 	case w.since.IsZero():
 		w.since = now
-	case now.Sub(w.since) >= shareFor:
+	case now.Sub(w.since) >= duration:
 		down, w.since = !down, time.Time{}
 		w.down.Store(down)
 	}

@@ -261,7 +261,8 @@ type generation struct {
 	keyedAPIs map[string]*api     // the APIs that check subscription keys, by ID
 	urls      map[string]*url.URL // of backends, by name in lower case
 	health    []healthPool
-	byService map[string][]healthPool // by Service.Key
+	byService map[string][]healthPool     // by Service.Key
+	exclusive map[string]exclusiveService // by Service.Key
 
 	candidates sync.Map // caches *candidates by locatedDemand
 }
@@ -291,7 +292,7 @@ func newGeneration(c Config, t *table, set *backend.Set, services policy.Service
 			a.about.ServiceURL = a.serviceURL.String()
 		}
 	}
-	g.health, g.byService = c.healthPools(t, nil), c.servicePools(t)
+	g.health, g.byService, g.exclusive = c.healthPools(t, nil), c.servicePools(t), c.exclusiveServices(t)
 	return g
 }
 

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"slices"
 	"time"
 
 	"meridian/gateway/backend"
@@ -23,6 +24,7 @@ const (
 	ReasonOpen     = "breaker_open"    // every breaker is open
 	ReasonDisabled = "backend_off"     // operators have disabled every backend
 	ReasonOutside  = "residency"       // every backend is outside the residency boundary
+	ReasonStandby  = "backend_standby" // every backend is in a location that is not active
 	ReasonLost     = "drill_loss"      // a drill of the profile simulates the loss of its backends
 	ReasonConnect  = "backend_connect" // no address of the backend accepted a connection
 	ReasonTimeout  = "backend_timeout" // no response from the backend in time
@@ -89,7 +91,7 @@ func (r *refusal) failure() *policy.Failure {
 // show sets a response that conditions can read if no backend was tried:
 // Azure's policies compare its status with 503.
 func (r *refusal) show(y *policy.Exchange) {
-	if r.reason == ReasonOpen || r.reason == ReasonDisabled || r.reason == ReasonOutside || r.reason == ReasonLost {
+	if slices.Contains([]string{ReasonOpen, ReasonDisabled, ReasonOutside, ReasonStandby, ReasonLost}, r.reason) {
 		y.Response = policy.NewResponse(&y.Context, r.status)
 	}
 }
@@ -151,6 +153,8 @@ func skipReason(skipped []backend.Skip) string {
 		switch s.Why {
 		case backend.WhyOutside:
 			reason = cmp.Or(reason, ReasonOutside)
+		case backend.WhyStandby:
+			reason = cmp.Or(reason, ReasonStandby)
 		case backend.WhyLost:
 			reason = ReasonLost
 		case "disabled":

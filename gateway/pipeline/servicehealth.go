@@ -2,10 +2,13 @@ package pipeline
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
 	"time"
+
+	"meridian/gateway/backend"
 )
 
 // maxUnhealthyList keeps the list of unhealthy services within the header limit of probes.
@@ -21,6 +24,52 @@ type serviceHealth struct {
 type serviceWatch struct {
 	watch
 	traffic
+	own watch // of an exclusive service's backends
+}
+
+// exclusiveService is a Service with Exclusive, as this gateway uses it.
+type exclusiveService struct {
+	*Exclusive
+	here    string
+	targets []string // names of backends and pools
+}
+
+func (c *Config) exclusiveServices(t *table) map[string]exclusiveService {
+	out := map[string]exclusiveService{}
+	for i := range c.Services {
+		if s := &c.Services[i]; s.Exclusive != nil {
+			used := c.usageAt(Site{c.Deployment, c.Listened}, t, s)
+			out[s.Key] = exclusiveService{s.Exclusive, c.Deployment.GatewayID, slices.Collect(maps.Keys(used))}
+		}
+	}
+	return out
+}
+
+// probes sums up the probes of the backends that the service may use here.
+func (s exclusiveService) probes(set *backend.Set, now time.Time) (sum backend.ProbeCounts) {
+	elsewhere := func(region string) bool { return region != s.here && slices.Contains(s.Locations, region) }
+	for _, name := range s.targets {
+		if t, known := set.Find(name); known {
+			t.CountProbes(&sum, elsewhere, now)
+		}
+	}
+	return sum
+}
+
+// Ready reports whether a profile with a single active location has a backend here that is known to
+// work. That is also true if it has no backends to ask.
+func (p *Pipeline) Ready(profile string, now time.Time) bool {
+	g := p.live.Load()
+	if g == nil {
+		return false
+	}
+	for _, s := range g.exclusive {
+		if s.Profile == profile {
+			counts := s.probes(g.set, now)
+			return counts.All == 0 || counts.Passing > 0
+		}
+	}
+	return true
 }
 
 func (c *Config) servicePools(t *table) map[string][]healthPool {
@@ -48,7 +97,12 @@ func (s *serviceHealth) observe(g *generation, gatewayDown bool, now time.Time) 
 		if len(s.services) == 0 {
 			w.down.Store(gatewayDown && 100*healthy < shareUp*all)
 		}
-		if w.observe(healthy, all, now) {
+		unhealthy := w.observe(healthy, all, now)
+		if e, exclusive := g.exclusive[key]; exclusive {
+			counts := e.probes(g.set, now)
+			unhealthy = w.own.observeFor(e.Delay, min(counts.All-counts.Down, 1), min(counts.All, 1), now) || unhealthy
+		}
+		if unhealthy {
 			down = append(down, key)
 		}
 	}

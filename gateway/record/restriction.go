@@ -15,6 +15,7 @@ const (
 	Avoided        // its location is disabled for the request's profile, so pools prefer others
 	Lost           // a drill of the request's profile simulates the loss of its location
 	Outside        // it is outside the request's residency boundary
+	Standby        // only one location of the request's profile is active, and it is in another one
 )
 
 // Denied reports whether the backend must not be used, even as a last resort.

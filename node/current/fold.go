@@ -28,6 +28,7 @@ type Folding struct {
 	OldNodes  bool            // a running node ignores the checks that services make of locations
 	Shares    steering.Shares // set by Steer
 	Warming   steering.Shares // of recovered locations; must be set before Steer
+	Active    ActiveLocations // nil in forecasts, which assume that the elections have followed
 	Folded    time.Time       // the time to which the ages of overrides and gateways refer
 
 	drillModes map[routing.LocationName]drill.Mode
@@ -45,6 +46,7 @@ type overrideSet struct {
 	byProfile  map[routing.EndpointID]ProfileOverride // profilesAt, for each endpoint that it affects
 	steered    map[routing.EndpointID]routing.Steered
 	ramping    bool
+	activated  map[routing.ProfileID]routing.LocationName // see ForcedLocation
 
 	allStopped bool                       // automatic steering is stopped for all profiles
 	stopped    map[routing.ProfileID]bool // it is stopped for these profiles
@@ -108,7 +110,7 @@ func (f *Folding) profile(id routing.ProfileID) routing.Switch {
 func (f *Folding) endpoint(id routing.EndpointID) routing.EndpointState {
 	own := f.overrides.byProfile[id]
 	e := routing.EndpointState{Switch: max(f.EndpointSwitch(id), own.Switch), Shed: max(f.overrides.endpoints[id].shed, own.Shed), InDrill: own.Mode != ""}
-	e.Steered = f.overrides.steered[id]
+	e.Steered, e.Role = f.overrides.steered[id], f.role(id)
 	var target healthprobe.TargetID // empty if the endpoint is not probed
 	if location, own := f.Index.ownHealth[id]; own {
 		e.Location = f.serviceLocation(id, location)
@@ -205,6 +207,9 @@ func (f *Folding) change(before *overrideSet, n Changes) *routing.Change {
 		for id := range f.Service.Plan.Locations {
 			c.Locations[routing.LocationID(id)] = f.Location(routing.LocationID(id))
 		}
+	}
+	for id := range f.Endpoints(f.Index.singleActive...) {
+		c.Endpoints[id] = f.endpoint(id)
 	}
 	f.changeOverridden(c, before)
 	f.changeOverridden(c, &f.overrides)

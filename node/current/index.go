@@ -36,7 +36,8 @@ type index struct {
 	Backends     []string                            // the names of Service.Backends, in lower case
 	LargestTTL   time.Duration                       // among the profiles that return locations
 	DrainTTL     time.Duration                       // the largest TTL that a stopping gateway waits for
-	byCapacity   bool                                // some weights depend on the number of gateways
+	singleActive []routing.ProfileID
+	byCapacity   bool // some weights depend on the number of gateways
 }
 
 func newIndex(s *configs.Service) index {
@@ -55,6 +56,7 @@ func newIndex(s *configs.Service) index {
 	x.addProfiles(s)
 	x.addHosts(s)
 	x.addOwnHealth(s)
+	x.singleActive = singleActiveProfiles(s)
 	for i := range s.Backends {
 		x.Backends = append(x.Backends, strings.ToLower(s.Backends[i].Name))
 	}

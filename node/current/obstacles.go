@@ -34,7 +34,7 @@ type Stuck struct {
 // about its targets. It builds the snapshot that DNS would then answer from.
 func (l *Live) Obstacles(location routing.LocationName, decisions []healthprobe.Decision) map[Obstacle]Stuck {
 	f := *l.Folding
-	f.Statuses = maps.Clone(l.Statuses)
+	f.Statuses, f.Active = maps.Clone(l.Statuses), nil
 	var changes Changes
 	for _, d := range decisions {
 		withdrawn := f.Statuses[d.Target].Failing && d.Health != routing.Down // its clients have left already

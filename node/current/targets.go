@@ -90,7 +90,7 @@ func sortedNames[A, B any](a map[dnswire.Name]A, b map[dnswire.Name]B) []dnswire
 // gateway probes also request the state of that pool.
 func (g *Generation) Targets() ([]healthprobe.Target, error) {
 	var out []healthprobe.Target
-	deep := healthOfLocation(g.Service)
+	deep := healthOfLocation(g.Service) || len(g.Service.PoolHealth) > 0
 	for i := range g.Service.Monitors {
 		t := g.Service.Monitors[i].Target
 		_, t.EachAddress = g.Index.flattenedName(&g.Service.Monitors[i])

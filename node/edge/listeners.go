@@ -9,12 +9,14 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"meridian/admin/api"
 	"meridian/configs"
 	"meridian/gateway"
 	"meridian/gateway/backend"
+	"meridian/gateway/disposition"
 	"meridian/gateway/l4"
 	"meridian/gateway/sampling"
 )
@@ -132,8 +134,33 @@ func (ed *Edge) dialBackend(ctx context.Context, target string, client backend.C
 	if !known {
 		return nil, fmt.Errorf("backend %q is not in the plan", target)
 	}
-	client.Restriction = ed.opts.Router.Restrict(ed.streamHost(client.Listener, client.ServerName), client.Addr.Addr(), client.Via)
-	return t.Dial(ctx, client)
+	host := ed.streamHost(client.Listener, client.ServerName)
+	client.Restriction = ed.opts.Router.Restrict(host, client.Addr.Addr(), client.Via)
+	activity := ed.gateway.WithActivity(gateway.Route{}, host).Activity
+	if activity == nil {
+		return t.Dial(ctx, client)
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	var opened atomic.Pointer[backend.Conn]
+	leave, admitted := activity.Enter(func() {
+		if cancel(); opened.Load() != nil {
+			opened.Load().Expel()
+		}
+	})
+	if !admitted {
+		return nil, errors.New("only one location is active, and it is not this one")
+	}
+	c, err := t.Dial(ctx, client)
+	if err != nil {
+		leave()
+		return nil, err
+	}
+	c.OnClose = leave
+	if opened.Store(c); ctx.Err() != nil {
+		c.Expel()
+	}
+	return c, nil
 }
 
 // streamHost returns the host by which a connection is routed. That is the name of the listener's
@@ -159,7 +186,11 @@ func (ed *Edge) arriveStream(listener, serverName string, client netip.Addr) l4.
 	case <-ed.admitting:
 	case <-ed.opts.Group.Context().Done(): // Start has failed, or the node is stopping
 	}
-	r := ed.opts.Router.Arrive(ed.streamHost(listener, serverName), client)
+	host, arrived := ed.streamHost(listener, serverName), time.Now()
+	r := ed.gateway.WithActivity(ed.opts.Router.Arrive(host, client), host)
+	for r.Action == disposition.Hold && r.Activity.Wait(ed.opts.Group.Context(), arrived) {
+		r.Refresh()
+	}
 	if r.Reason.Late() {
 		ed.gateway.ArrivedLate(r, client)
 	}

@@ -65,6 +65,13 @@ func (ob *Observer) followSilence(l *current.Live, now time.Time) {
 	eachTarget(l, returned, ob.prober.Recheck)
 }
 
+// Recheck probes the targets of a location that are down, ahead of their schedule.
+func (ob *Observer) Recheck(location routing.LocationName) {
+	if l := ob.opts.Live(); l != nil && ob.prober != nil {
+		eachTarget(l, map[routing.LocationName]bool{location: true}, ob.prober.Recheck)
+	}
+}
+
 // gossipsPrivately reports whether other locations reach a node at a private address.
 func gossipsPrivately(n *members.Registration) bool {
 	a, err := netip.ParseAddrPort(cmp.Or(n.LoadBalancer, n.Gossip))

@@ -19,6 +19,11 @@ type Times struct {
 // AnyPublic returns the later of the public times.
 func (t Times) AnyPublic() time.Time { return Latest(t.Public[:]...) }
 
+// Merge returns the later of each pair of times.
+func (t Times) Merge(o Times) Times {
+	return Times{Latest(t.Remote, o.Remote), [2]time.Time{Latest(t.Public[0], o.Public[0]), Latest(t.Public[1], o.Public[1])}}
+}
+
 // Latest returns the latest of some times.
 func Latest(times ...time.Time) (latest time.Time) {
 	for _, t := range times {

@@ -85,6 +85,7 @@ type Publisher struct {
 	crashed   map[string]bool // see UpdateCrashed
 	oldNodes  bool            // see SetOldNodes
 	shares    steering.Shares
+	active    current.ActiveLocations
 	recovered recoveries
 	alone     bool // this node has lost contact with most locations
 
@@ -222,6 +223,7 @@ func (p *Publisher) publishFrom(base *current.Live) {
 	}
 	p.recovered.dropUnsteered(next)
 	next.Crashed, next.OldNodes, next.Warming = p.crashed, p.oldNodes, p.warming(now)
+	next.Active = p.active
 	next.Steer(p.shares)
 	changes := p.changes
 	changes.Plan = changes.Plan || base != prev // anything may have changed during a rebuild

@@ -174,6 +174,11 @@ func (p *Publisher) UpdateShares(shares steering.Shares) {
 	p.enqueue(func(p *Publisher) { p.shares, p.dirty = shares, true })
 }
 
+// UpdateActive sets the active locations, and waits until they are published.
+func (p *Publisher) UpdateActive(active current.ActiveLocations) {
+	p.wait(func(p *Publisher) { p.active, p.dirty = active, true })
+}
+
 // SetOldNodes sets current.Folding.OldNodes.
 func (p *Publisher) SetOldNodes(running bool) {
 	p.enqueue(func(p *Publisher) {

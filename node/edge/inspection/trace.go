@@ -115,6 +115,7 @@ func (in *Inspector) trace(ctx context.Context, o traceRequest) (api.RequestResu
 	if o.Relayed {
 		route = in.opts.Edge.Gateway().RouteRelayed()
 	}
+	route = in.opts.Edge.Gateway().WithActivity(route, host)
 	out.Residency = relay.DescribeBoundary(limits)
 	r = r.WithContext(record.With(ctx, &record.Record{Restriction: limits, Steering: in.steeringOf(host, a.Client)}))
 	switch {
@@ -124,7 +125,7 @@ func (in *Inspector) trace(ctx context.Context, o traceRequest) (api.RequestResu
 	case !o.Relayed && in.opts.Edge.Gateway().Redirects(r, a.Scheme):
 		out.Status, out.Text = http.StatusPermanentRedirect, "redirected to HTTPS, because gateway.redirectToHttps is enabled"
 		return out, nil
-	case route.Action == disposition.Refuse:
+	case route.Action == disposition.Refuse, route.Action == disposition.Hold:
 		return in.traceRefusal(out, host, route), nil
 	}
 	e := in.opts.APIs.Pipeline().Explain(r.Context(), r, a)
@@ -143,7 +144,11 @@ func (in *Inspector) trace(ctx context.Context, o traceRequest) (api.RequestResu
 // traceRefusal completes the trace of a request that this gateway can neither serve nor relay.
 func (in *Inspector) traceRefusal(out api.RequestResult, host string, route gateway.Route) api.RequestResult {
 	reason := route.Refusal()
-	out.Relay = &api.RequestRelay{Why: in.sentence(route.Reason, host) + ", so the request is refused"}
+	result := ", so the request is refused"
+	if route.Action == disposition.Hold {
+		result = ", so the request is held, and refused if that takes too long"
+	}
+	out.Relay = &api.RequestRelay{Why: in.sentence(route.Reason, host) + result}
 	out.Status, out.Reason, out.Text = reason.Status(), string(reason), "refused: "+string(reason)
 	return out
 }

@@ -30,6 +30,9 @@ func (rt *Router) Alternatives(
 	if match == configs.HostUnmatched || match == configs.HostFallback && !why.Late() && othersConfine(l, profile) {
 		return nil
 	}
+	if _, single := l.SingleActiveProfile(host); single {
+		return rt.siblings(l, profile, why, canServe)
+	}
 	b := boundaryOf(l, profile, client, rt.opts.Location)
 	for _, id := range rt.failoverLocations(l, profile, client, why, b) {
 		if at := l.Service.Plan.Locations[id].Name; b.Allows(at) {
@@ -46,6 +49,15 @@ func (rt *Router) Alternatives(
 		}
 	}
 	return out
+}
+
+// siblings is Alternatives for a profile of which only one location is active. No request leaves that
+// location, and the route of any other names its gateways.
+func (rt *Router) siblings(l *current.Live, profile routing.ProfileID, why disposition.Reason, canServe record.CanServe) []gateway.Peer {
+	if why.FollowsActive() {
+		return nil
+	}
+	return rt.servingPeers(l, profile, rt.opts.Location, canServe)
 }
 
 // origin returns the location whose limits apply to a relay. ok is false if there can be no relay.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"net/netip"
+	"slices"
 
 	"meridian/gateway/record"
 	"meridian/node/current"
@@ -16,13 +17,14 @@ type restriction struct {
 	profile  routing.ProfileID
 	here     routing.LocationName
 	boundary *routing.Boundary
+	single   *routing.Profile // the profile with singleActive that the request belongs to, or nil
 }
 
 // Restrict returns the limits on the backends of a request, or nil if there are none. via is
 // the location that has relayed the request, or "".
 func (rt *Router) Restrict(host string, client netip.Addr, via string) record.Restriction {
 	l := rt.opts.Live()
-	if l == nil || !l.Structure.HasResidency() && !l.AnyProfileOverrides() {
+	if l == nil || !l.Structure.HasResidency() && !l.AnyProfileOverrides() && len(l.SingleActiveProfiles()) == 0 {
 		return nil
 	}
 	profile, ok := l.ProfileOf(host)
@@ -34,10 +36,13 @@ func (rt *Router) Restrict(host string, client netip.Addr, via string) record.Re
 	if !b.Allows(here) && via == "" && l.DirectHost(host, here) { // a test of a location that is not mapped yet
 		b = &routing.Boundary{Profile: b.Profile, Locations: []routing.LocationName{here}}
 	}
+	if id, single := l.SingleActiveProfile(host); single {
+		return &restriction{l, profile, here, b, &l.Service.Plan.Profiles[id]}
+	}
 	if b == nil && !l.HasLocationOverrides(profile) {
 		return nil
 	}
-	return &restriction{l, profile, here, b}
+	return &restriction{l, profile, here, b, nil}
 }
 
 // boundaryOf returns the boundary of a request, or nil. The generated names of locations and
@@ -65,6 +70,8 @@ func (r *restriction) Access(region, host string) record.Access {
 	case !r.boundary.Allows(at), r.mayResolveOutside(host):
 		return record.Outside
 	case at == r.here:
+	case r.single != nil && slices.ContainsFunc(r.single.Endpoints, func(e routing.Endpoint) bool { return e.Home() == at }):
+		return record.Standby
 	case own.Lost():
 		return record.Lost
 	case own.MovedOut():

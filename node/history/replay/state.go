@@ -28,6 +28,7 @@ type objectState struct {
 	Steered  uint16       `json:"steered,omitempty"`
 	Sticky   bool         `json:"sticky,omitempty"`
 	FailOpen bool         `json:"failOpen,omitempty"`
+	Role     string       `json:"role,omitempty"`
 	Addrs    []netip.Addr `json:"addresses,omitempty"`
 	Location *objectState `json:"location,omitempty"`
 
@@ -68,6 +69,10 @@ func (d *stateDecoder) detail(st healthDetail) routing.HealthDetail {
 	}
 }
 
+func roleNames() []string {
+	return []string{routing.Active: "", routing.Standby: "standby", routing.NoMajority: "noMajority"}
+}
+
 func switchNames() []string {
 	return []string{routing.On: "", routing.Drill: "drill", routing.Off: "off"}
 }
@@ -103,7 +108,7 @@ func encodeEndpoint(e *routing.EndpointState) objectState {
 	out := objectState{
 		Switch: switchNames()[e.Switch], InDrill: e.InDrill, Health: healthNames()[e.Health], Drained: e.Shed,
 		Steered: e.Steered.Slots, Sticky: e.Steered.Sticky, FailOpen: e.Steered.FailOpen, Addrs: e.Addrs,
-		healthDetail: encodeDetail(e.Detail),
+		healthDetail: encodeDetail(e.Detail), Role: roleNames()[e.Role],
 	}
 	if e.Location != nil {
 		out.Location = new(encodeLocation(e.Location))
@@ -166,7 +171,7 @@ func (d *stateDecoder) endpoint(st *objectState) routing.EndpointState {
 	out := routing.EndpointState{
 		Switch: routing.Switch(d.index(switchNames(), st.Switch)), Health: routing.Health(d.index(healthNames(), st.Health)),
 		InDrill: st.InDrill, Shed: st.Drained, Steered: routing.Steered{Slots: st.Steered, Sticky: st.Sticky, FailOpen: st.FailOpen}, Addrs: st.Addrs,
-		Detail: d.detail(st.healthDetail),
+		Detail: d.detail(st.healthDetail), Role: routing.Role(d.index(roleNames(), st.Role)),
 	}
 	if st.Location != nil {
 		out.Location = new(d.location(st.Location))

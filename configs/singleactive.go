@@ -1,0 +1,60 @@
+package configs
+
+import (
+	"slices"
+	"time"
+
+	"meridian/routing"
+)
+
+// The default and the limits of failoverDelay.
+const (
+	defaultFailoverDelay = 10 * time.Second
+	minFailoverDelay     = time.Second
+	maxFailoverDelay     = 10 * time.Minute
+)
+
+// singleActive converts and checks the keys singleActive and failoverDelay.
+func (c *compiler) singleActive(out *routing.Profile, d *ProfileDocument, p *path) {
+	switch {
+	case !d.SingleActive && d.FailoverDelay != 0:
+		c.r.fail(p.key("failoverDelay"), "requires singleActive: true")
+	case !d.SingleActive:
+	case out.Method != routing.Priority:
+		c.r.fail(p.key("singleActive"), "true cannot be used with the %s method; singleActive requires Priority", out.Method)
+	case d.SteerToStandby:
+		c.r.fail(p.key("steerToStandby"), "true cannot be used with singleActive, which sends no requests to a standby")
+	default:
+		if out.SingleActive = true; c.out.FailoverDelays == nil {
+			c.out.FailoverDelays = map[routing.ProfileName]time.Duration{}
+		}
+		c.out.FailoverDelays[out.Name] = c.durationOr(
+			d.FailoverDelay, defaultFailoverDelay, minFailoverDelay, maxFailoverDelay, p.key("failoverDelay"))
+		if i := slices.IndexFunc(out.Endpoints, func(e routing.Endpoint) bool { return e.Home() == "" }); i >= 0 {
+			c.r.fail(p.key("singleActive"), "requires that every endpoint has a location, but endpoint %s has none",
+				quote(string(out.Endpoints[i].Name)))
+		}
+	}
+}
+
+// checkNestedSingleActive refuses to nest a profile with singleActive, because gateways follow only the
+// setting of the profile whose name a request has.
+func (c *compiler) checkNestedSingleActive(id routing.ProfileID) {
+	if c.origins[id].doc == nil {
+		return
+	}
+	for _, child := range c.children(id) {
+		if nested := &c.out.Plan.Profiles[child]; nested.SingleActive {
+			c.r.fail(c.origins[id].at.key("endpoints"), "cannot nest profile %s, because it has singleActive",
+				quote(string(nested.Name)))
+		}
+	}
+}
+
+// homesOf lists the locations of a profile's endpoints.
+func homesOf(p *routing.Profile) (out []string) {
+	for i := range p.Endpoints {
+		out = append(out, string(p.Endpoints[i].Home()))
+	}
+	return out
+}

@@ -1,0 +1,120 @@
+package active
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"syscall"
+	"time"
+
+	"meridian/cluster"
+	"meridian/internal/network/arrivals"
+	"meridian/node/active/election"
+	"meridian/node/members/rpc"
+)
+
+// callStatus exchanges the statuses of two nodes.
+const callStatus rpc.Method[*election.Status, *election.Status] = "active-status"
+
+const (
+	callInterval = time.Second
+	callTimeout  = 1500 * time.Millisecond
+)
+
+var errNotStarted = errors.New("this node does not take part in elections yet")
+
+// caller calls one other node.
+type caller struct {
+	now  chan struct{} // asks for a call ahead of the schedule
+	stop context.CancelFunc
+}
+
+// updateCallers starts and stops the callers, and makes them call now if there is news.
+func (s *Service) updateCallers(inUse, news bool) {
+	wanted := map[cluster.NodeID]bool{}
+	for _, n := range s.opts.Cluster.Known() {
+		wanted[n.ID] = inUse && n.ID != s.opts.Cluster.ID()
+		if wanted[n.ID] && s.callers[n.ID] == nil {
+			ctx, stop := context.WithCancel(s.opts.Group.Context())
+			c := &caller{make(chan struct{}, 1), stop}
+			s.callers[n.ID] = c
+			s.opts.Group.Go(func() { s.keepCalling(ctx, n.ID, c.now) })
+		}
+	}
+	for id, c := range s.callers {
+		if !wanted[id] {
+			c.stop()
+			delete(s.callers, id)
+		} else if news {
+			select {
+			case c.now <- struct{}{}:
+			default:
+			}
+		}
+	}
+}
+
+func (s *Service) keepCalling(ctx context.Context, to cluster.NodeID, now <-chan struct{}) {
+	for ctx.Err() == nil {
+		next := time.After(callInterval)
+		s.call(ctx, to)
+		select {
+		case <-next:
+		case <-now:
+		case <-ctx.Done():
+		}
+	}
+}
+
+func (s *Service) call(ctx context.Context, to cluster.NodeID) {
+	s.mu.Lock()
+	own := s.latest.status
+	s.mu.Unlock()
+	c := election.Call{To: election.NodeID(to), Arrivals: s.arrivals(), Sent: time.Now()}
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	reply, err := callStatus.Call(ctx, s.opts.Cluster.Call, to, own)
+	if err == nil {
+		c.Reply = reply
+	}
+	// A node that is starting, or runs an earlier release, shows that the network works too.
+	_, declined := errors.AsType[*cluster.RemoteError](err)
+	c.Refused = declined || errors.Is(err, syscall.ECONNREFUSED)
+	s.step(func(e *election.Election, now time.Time) {
+		c.Ended = now
+		e.Called(&c)
+	})
+	s.Wake()
+}
+
+func (s *Service) arrivals() election.Arrivals {
+	times := s.opts.Arrivals()
+	out := election.Arrivals{Public: times.AnyPublic(), Any: times.Remote}
+	for _, g := range s.gates.Range {
+		out.Any = arrivals.Latest(out.Any, g.(*gate).lastAsked())
+	}
+	return out
+}
+
+// serveStatus handles callStatus.
+func (s *Service) serveStatus(_ context.Context, from cluster.NodeID, theirs *election.Status) (*election.Status, error) {
+	if theirs == nil {
+		return nil, errors.New("the call has no status")
+	}
+	id := election.NodeID(from)
+	s.step(func(e *election.Election, now time.Time) {
+		// A gateway's lease needs a call of its own, so a new confirmation is news for this node too.
+		if !maps.Equal(e.Heard(id).Profiles, theirs.Profiles) {
+			s.latest.news++
+			s.Wake()
+		}
+		e.Receive(now, id, theirs)
+	})
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.latest.status == nil {
+		return nil, errNotStarted
+	}
+	s.election.Replied(time.Now(), id)
+	return s.latest.status, nil
+}

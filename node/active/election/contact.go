@@ -1,0 +1,152 @@
+package election
+
+import (
+	"time"
+
+	"meridian/routing"
+)
+
+const (
+	// A node that does not respond is taken to be gone, rather than this one to be cut off, once calls
+	// have failed for some time although traffic arrived before each. Taking over needs more evidence
+	// than continuing.
+	silenceToContinue = time.Second
+	silenceToTakeOver = 2500 * time.Millisecond
+	// publicMemory is how long public traffic shows that a node usually has some. Traffic from private
+	// addresses then proves nothing, because it continues in a region that is cut off.
+	publicMemory = 10 * time.Minute
+)
+
+// Arrivals says when traffic last arrived at this node.
+type Arrivals struct{ Public, Any time.Time }
+
+// Call describes a call of another node that has ended.
+type Call struct {
+	To          NodeID
+	Sent, Ended time.Time
+	Arrivals    Arrivals // when it was sent
+	Reply       *Status  // nil if the call has failed
+	Refused     bool     // the node's machine has refused the connection
+}
+
+// peer is what this node knows about another.
+type peer struct {
+	status  Status
+	heard   time.Time // when it last sent a status
+	called  bool      // a call has ended
+	replied time.Time // when the latest call that it answered was sent
+
+	confirmed map[routing.ProfileName]Saved // its reply to that call
+
+	silence, publicSilence silence
+}
+
+// silence is a run of calls that have failed although this node's network worked.
+type silence struct{ since, until time.Time }
+
+func (s *silence) add(c *Call, arrival time.Time) {
+	switch {
+	case c.Refused:
+		s.since, s.until = c.Ended.Add(-silenceToTakeOver), c.Ended
+	case c.Reply != nil:
+		*s = silence{}
+	case c.Sent.Sub(arrival) < Lease:
+		if c.Sent.Sub(s.until) > Lease {
+			s.since = c.Sent
+		}
+		s.until = c.Ended
+	}
+}
+
+// shownAt returns when the silence was last seen, if it has lasted long enough, and otherwise the zero time.
+func (s silence) shownAt(duration time.Duration) time.Time {
+	if s.until.Sub(s.since) < duration {
+		return time.Time{}
+	}
+	return s.until
+}
+
+func (e *Election) peer(id NodeID) *peer {
+	if e.peers[id] == nil {
+		e.peers[id] = &peer{}
+	}
+	return e.peers[id]
+}
+
+// Receive records the status with which another node has called.
+func (e *Election) Receive(now time.Time, from NodeID, s *Status) {
+	p := e.peer(from)
+	if p.heard = now; !s.Started.Equal(p.status.Started) || s.Sequence > p.status.Sequence {
+		p.status = *s
+	}
+}
+
+// Heard returns the latest status of another node, which must not be modified.
+func (e *Election) Heard(from NodeID) *Status { return &e.peer(from).status }
+
+// Called records the result of a call.
+func (e *Election) Called(c *Call) {
+	p := e.peer(c.To)
+	public := c.Arrivals.Public
+	if public.IsZero() || p.heard.Sub(public) > publicMemory {
+		public = c.Arrivals.Any
+	}
+	p.called = true
+	p.silence.add(c, c.Arrivals.Any)
+	p.publicSilence.add(c, public)
+	if c.Reply == nil {
+		return
+	}
+	e.Receive(c.Ended, c.To, c.Reply)
+	p.replied, p.confirmed = c.Sent, map[routing.ProfileName]Saved{}
+	for name, s := range c.Reply.Profiles {
+		p.confirmed[name] = s.Saved
+	}
+}
+
+// present reports whether a node is this one, or is in contact.
+func (e *Election) present(id NodeID) bool {
+	return id == e.self.ID || e.now.Sub(e.peer(id).heard) < Lease
+}
+
+// gone reports whether a node is silent, and there is good evidence that this one is not cut off.
+func (e *Election) gone(id NodeID) bool {
+	return e.now.Sub(e.peer(id).publicSilence.shownAt(silenceToTakeOver)) < Lease
+}
+
+// checkedOthers returns when this node last made sure that the other location has not taken over, or
+// cannot be asked. A node that was cut off must do that before it serves again.
+func (e *Election) checkedOthers() time.Time {
+	var replied time.Time
+	silent := e.now
+	for _, m := range e.members {
+		if p := e.peer(m.ID); m.Location != e.self.Location && (m.Gateway || m.Voter) {
+			replied = latest(replied, p.replied)
+			if at := p.silence.shownAt(silenceToContinue); at.Before(silent) {
+				silent = at
+			}
+		}
+	}
+	return latest(replied, silent)
+}
+
+// lastHeard returns when any node of a location was last in contact.
+func (e *Election) lastHeard(location routing.LocationName) (heard time.Time) {
+	for _, m := range e.members {
+		switch {
+		case m.Location != location:
+		case m.ID == e.self.ID:
+			return e.now
+		default:
+			heard = latest(heard, e.peer(m.ID).heard)
+		}
+	}
+	return heard
+}
+
+func latest(a, b time.Time) time.Time {
+	if b.After(a) {
+		return b
+	}
+	return a
+}

@@ -1,0 +1,20 @@
+// Package election chooses the active location of each profile with singleActive, and makes sure
+// that no two locations serve it at once. It does no I/O, and takes the time as an argument.
+//
+// Every node sends its Status to every other once a second, and gets theirs in reply.
+//
+//  1. Each voter says which location it wants (wants.go). If a quorum wants another one than
+//     that in the Record, any node writes a Record with the next term. The highest Record wins.
+//  2. A gateway that sees a Record for another location stops admitting requests, lets its open
+//     ones finish, and reports that it is idle.
+//  3. A voter confirms a Record once every gateway in the other locations is idle, or has had no
+//     confirmation from this voter for so long that it must have stopped.
+//  4. A gateway serves for Lease after it has asked, and a quorum has confirmed its location.
+//
+// A quorum is a majority of the locations (quorum.go), so any two quorums share a voter, which
+// never confirms two locations at once. Only durations are compared, so clocks need not agree.
+//
+// Two locations have no majority once one is lost. Each then decides alone if the other does not
+// respond although its own network works, so both can be active in a partition. The same rule
+// applies while an operator forces a location to be active.
+package election

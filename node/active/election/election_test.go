@@ -1,0 +1,179 @@
+package election
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"meridian/routing"
+)
+
+const moment = 3 * time.Second
+
+// inEachLayout runs a test on settled clusters with two locations, with and without a witness.
+func inEachLayout(t *testing.T, test func(*sim)) {
+	for _, layout := range [][]int{{1, 1}, {2, 2}, {1, 1, 0}, {2, 3, 0}} {
+		t.Run(fmt.Sprint(layout), func(t *testing.T) { test(settled(t, layout...)) })
+	}
+}
+
+func settled(t *testing.T, gateways ...int) *sim {
+	s := newSim(t, 1, gateways...)
+	s.expect(moment, "a", "a")
+	s.expect(20*time.Second, "a", "a")
+	return s
+}
+
+func (s *sim) stop(location routing.LocationName) (restart func()) {
+	var stopped []*simNode
+	for _, n := range s.nodes {
+		if n.Location == location {
+			n.election, stopped = nil, append(stopped, n)
+		}
+	}
+	return func() {
+		for _, n := range stopped {
+			s.start(n)
+		}
+	}
+}
+
+func (s *sim) isolate(location routing.LocationName) {
+	for _, n := range s.nodes {
+		s.cut[[2]routing.LocationName{location, n.Location}], s.cut[[2]routing.LocationName{n.Location, location}] = true, true
+	}
+}
+
+func (s *sim) eachView(change func(*View)) {
+	for _, n := range s.nodes {
+		change(&n.view)
+	}
+}
+
+func TestPlannedSwitchAndBack(t *testing.T) {
+	inEachLayout(t, func(s *sim) {
+		s.eachView(func(v *View) { v.Frozen = true }) // operators can still switch
+		s.set(0, Disabled)
+		s.expect(DrainTime+AbortTime+moment, "ab", "b")
+		s.set(0, Fit)
+		s.expect(DrainTime+AbortTime+moment, "ba", "a")
+	})
+}
+
+func TestFailoverWaitsForTheDelay(t *testing.T) {
+	inEachLayout(t, func(s *sim) {
+		s.set(0, Failed)
+		s.expect(testDelay-2*time.Second, "a", "a")
+		s.set(0, Held) // it never stopped being active, so no hold applies
+		s.expect(time.Minute, "a", "a")
+		s.set(0, Failed)
+		s.expect(testDelay+stopTime, "ab", "b")
+		s.set(0, Held)
+		s.expect(time.Minute, "b", "b")
+		s.set(0, Fit)
+		s.expect(stopTime, "ba", "a")
+	})
+}
+
+func TestNothingReplacesAFailedLocationIf(t *testing.T) {
+	for name, change := range map[string]func(*View){
+		"frozen":            func(v *View) { v.Frozen = true },
+		"forced":            func(v *View) { v.Forced = "a" },
+		"standby is down":   func(v *View) { v.Candidates[1].Fitness = Failed },
+		"standby is barred": func(v *View) { v.Candidates[1].Fitness, v.Candidates[1].Barred = Held, true },
+	} {
+		t.Run(name, func(t *testing.T) {
+			inEachLayout(t, func(s *sim) {
+				s.eachView(change)
+				s.set(0, Failed)
+				s.expect(time.Minute, "a", "a")
+			})
+		})
+	}
+}
+
+func TestRestartIsNoFailover(t *testing.T) {
+	inEachLayout(t, func(s *sim) {
+		restart := s.stop("a")
+		s.set(0, Failed)
+		s.expect(6*time.Second, "", "")
+		restart()
+		s.expect(time.Second, "a", "a")
+		s.set(0, Fit)
+		s.expect(time.Minute, "a", "a")
+	})
+}
+
+func TestDarkLocationIsReplacedAndDoesNotServeOnItsReturn(t *testing.T) {
+	inEachLayout(t, func(s *sim) {
+		s.dark = "a"
+		s.run(7 * time.Second)
+		s.set(0, Failed, "b", "c")
+		s.set(1, Failed, "a")
+		s.expect(6*time.Second, "ab", "b")
+		s.run(time.Minute)
+		s.dark = ""
+		s.expect(moment, "b", "b")
+	})
+}
+
+func TestLossOfTheStandbyInterruptsNothing(t *testing.T) {
+	inEachLayout(t, func(s *sim) {
+		s.dark = "b"
+		s.set(0, Failed, "b")
+		for range 600 {
+			s.expect(100*time.Millisecond, "a", "a")
+		}
+		s.dark = ""
+		s.expect(time.Minute, "a", "a")
+	})
+}
+
+func TestPartition(t *testing.T) {
+	partition := func(s *sim) {
+		s.isolate("a")
+		s.set(0, Failed, "b", "c")
+		s.set(1, Failed, "a")
+	}
+	s := settled(t, 1, 1, 0)
+	partition(s)
+	if s.expect(time.Minute, "ab", "b"); !s.nodes[0].result.NoMajority || s.nodes[1].result.NoMajority {
+		t.Errorf("got %+v and %+v, want only a without a majority", s.nodes[0].result, s.nodes[1].result)
+	}
+
+	s = settled(t, 1, 1)
+	partition(s)
+	s.overlaps = true
+	if s.run(time.Minute); s.locations(s.open) != "ab" {
+		t.Errorf("%q is active without a witness, want both", s.locations(s.open))
+	}
+	clear(s.cut)
+	s.set(0, Fit)
+	s.set(1, Fit)
+	s.run(2 * stopTime)
+	s.overlaps = false
+	s.expect(moment, "a", "a")
+}
+
+func TestOperatorActivatesAMinority(t *testing.T) {
+	s := settled(t, 1, 1, 0)
+	s.stop("a")
+	s.stop("c")
+	s.set(0, Failed)
+	s.expect(time.Minute, "", "")
+	s.eachView(func(v *View) { v.Forced = "b" })
+	s.expect(moment, "b", "b")
+}
+
+func TestRebuiltNodeLearnsTheActiveLocation(t *testing.T) {
+	inEachLayout(t, func(s *sim) {
+		s.set(0, Failed)
+		s.run(time.Minute)
+		s.set(0, Held)
+		for _, n := range s.nodes {
+			n.saved = nil
+			s.start(n)
+			s.expect(20*time.Second, "b", "b")
+		}
+	})
+}

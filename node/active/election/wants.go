@@ -1,0 +1,111 @@
+package election
+
+import (
+	"slices"
+	"time"
+
+	"meridian/routing"
+)
+
+// Fitness says how well a location could serve a profile. Greater values are better.
+type Fitness uint8
+
+// The values of Fitness.
+const (
+	Disabled  Fitness = iota // by an operator
+	Failed                   // it is down
+	Held                     // it is down, but passes its probes again
+	Withdrawn                // by a drill or a forced health status
+	Unchecked                // it has no health status yet
+	Fit
+)
+
+// Candidate is a location of a profile.
+type Candidate struct {
+	Location routing.LocationName
+	Fitness  Fitness
+	// Confirmed is true if it is Failed, and its gateways have already waited for the failover delay.
+	Confirmed bool
+	// Barred is true if it must not become active again until an operator says so.
+	Barred bool
+	// Gateways is true if it serves the profile through gateways.
+	Gateways bool
+}
+
+// View is what the plan, the overrides and the health statuses say about a profile.
+type View struct {
+	Candidates []Candidate          // in the order of their priority
+	Forced     routing.LocationName // by an operator; empty if none is
+	Frozen     bool
+	Delay      time.Duration
+}
+
+// maxDetection limits how long before its health status a location's silence counts towards the delay.
+const maxDetection = 15 * time.Second
+
+// choose sets the location that this node wants.
+func (e *Election) choose(name routing.ProfileName, p *profile, v *View) {
+	current := slices.IndexFunc(v.Candidates, func(c Candidate) bool { return c.Location == p.Location })
+	fitness := Disabled
+	if current >= 0 {
+		fitness = v.Candidates[current].Fitness
+	}
+	e.trackFailure(p, fitness)
+	best, bestFitness := e.bestOther(name, v, current)
+	moveTo := func(why Cause) { p.Wants, p.Why = v.Candidates[best].Location, why }
+	switch p.Wants, p.Why = p.Location, ""; {
+	case v.Forced != "":
+		p.Wants, p.Why = v.Forced, CauseForced
+	case bestFitness == Disabled:
+	case p.Location == "":
+		moveTo(CauseFirst)
+	case bestFitness == Fit && best < current:
+		moveTo(CausePreferred)
+	case bestFitness <= fitness:
+	case fitness == Disabled, fitness == Withdrawn:
+		moveTo(CauseWithdrawn)
+	case fitness == Failed && !v.Frozen && (v.Candidates[current].Confirmed || e.now.Sub(p.failedSince) >= v.Delay):
+		moveTo(CauseDown)
+	}
+}
+
+// trackFailure sets p.failedSince. A gateway that is shutting down fails its probes, but still serves.
+func (e *Election) trackFailure(p *profile, fitness Fitness) {
+	leaving := e.anyGateway(p.Location, func(s *Status) bool { return s.Leaving })
+	switch heard := e.lastHeard(p.Location); {
+	case fitness != Failed:
+		p.failedSince = time.Time{}
+	case leaving:
+		p.failedSince = latest(p.failedSince, heard)
+	case !p.failedSince.IsZero():
+	case e.now.Sub(heard) < maxDetection:
+		p.failedSince = heard
+	default:
+		p.failedSince = e.now
+	}
+}
+
+// bestOther returns the first of the fittest candidates other than the current one.
+func (e *Election) bestOther(name routing.ProfileName, v *View, current int) (best int, bestFitness Fitness) {
+	first := e.profiles[name].Location == ""
+	for i, c := range v.Candidates {
+		ready := !c.Gateways || e.anyGateway(c.Location, func(s *Status) bool { return s.Profiles[name].Ready && !s.Leaving })
+		switch {
+		case first && c.Fitness == Unchecked: // the first probes must not decide the order
+			c.Fitness = Fit
+		case !first && (c.Barred || !ready):
+			c.Fitness = min(c.Fitness, Failed)
+		}
+		if i != current && c.Fitness > bestFitness {
+			best, bestFitness = i, c.Fitness
+		}
+	}
+	return best, bestFitness
+}
+
+// anyGateway reports whether a gateway of a location is in contact, and its status meets a condition.
+func (e *Election) anyGateway(location routing.LocationName, meets func(*Status) bool) bool {
+	return slices.ContainsFunc(e.members, func(m Member) bool {
+		return m.Gateway && m.Location == location && e.present(m.ID) && meets(e.statusOf(m.ID))
+	})
+}

@@ -1,0 +1,146 @@
+package active
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"meridian/gateway"
+	"meridian/gateway/disposition"
+	"meridian/node/active/election"
+)
+
+const (
+	// holdMargin plus the failover delay is how long requests wait for a gateway that serves them.
+	holdMargin = 5 * time.Second
+	// retryInterval is how often a waiting request tries again if nothing has changed.
+	retryInterval = 250 * time.Millisecond
+)
+
+// gate implements gateway.Activity for one profile.
+type gate struct {
+	wake func() // asks for a step of the election
+
+	mu        sync.Mutex
+	openUntil time.Time
+	serving   []gateway.Peer
+	holdTime  time.Duration
+	changed   chan struct{} // closed when the gate opens, or serving changes
+	asked     time.Time     // when a request last arrived
+	gapSince  time.Time     // when the first request found no gateway; zero if there is one
+	closedAt  time.Time     // when the gate last admitted requests
+	tickets   map[*ticket]bool
+}
+
+// ticket is a request or connection that the gate has admitted.
+type ticket struct {
+	mu    sync.Mutex
+	abort func() // nil once it has ended or has been aborted
+}
+
+func newGate(wake func()) *gate {
+	return &gate{wake: wake, holdTime: holdMargin, changed: make(chan struct{}), tickets: map[*ticket]bool{}}
+}
+
+func (g *gate) Facts() (disposition.Facts, []gateway.Peer) {
+	now := time.Now()
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	switch g.asked = now; {
+	case now.Before(g.openUntil):
+		return disposition.Active, nil
+	case len(g.serving) > 0:
+		return disposition.Inactive | disposition.ActiveElsewhere, g.serving
+	case g.gapSince.IsZero():
+		g.gapSince = now
+	}
+	return disposition.Inactive | disposition.Switching.If(now.Sub(g.gapSince) < g.holdTime), nil
+}
+
+func (g *gate) Wait(ctx context.Context, since time.Time) bool {
+	g.mu.Lock()
+	changed, expired := g.changed, time.Since(since) >= g.holdTime
+	g.mu.Unlock()
+	if expired {
+		return false
+	}
+	timer := time.NewTimer(retryInterval)
+	defer timer.Stop()
+	select {
+	case <-changed:
+	case <-timer.C:
+	case <-ctx.Done():
+	}
+	return ctx.Err() == nil
+}
+
+func (g *gate) Enter(abort func()) (leave func(), ok bool) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if !time.Now().Before(g.openUntil) {
+		return nil, false
+	}
+	t := &ticket{abort: abort}
+	g.tickets[t] = true
+	return func() { g.leave(t) }, true
+}
+
+func (g *gate) leave(t *ticket) {
+	t.end(false)
+	g.mu.Lock()
+	delete(g.tickets, t)
+	drained := len(g.tickets) == 0 && !time.Now().Before(g.openUntil)
+	g.mu.Unlock()
+	if drained {
+		g.wake()
+	}
+}
+
+// end makes sure that abort is called at most once, and never after the request has ended.
+func (t *ticket) end(abort bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if abort && t.abort != nil {
+		t.abort()
+	}
+	t.abort = nil
+}
+
+// gateState is the result of gate.set.
+type gateState struct {
+	open, busy bool
+	overdue    []*ticket // to be aborted
+}
+
+// set applies a result of the election.
+func (g *gate) set(now, openUntil time.Time, serving []gateway.Peer, delay time.Duration) (s gateState) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	wasOpen := now.Before(g.openUntil)
+	if s.open = now.Before(openUntil); wasOpen {
+		g.closedAt = now
+	} else if g.openUntil.After(g.closedAt) {
+		g.closedAt = g.openUntil
+	}
+	if s.open != wasOpen || !slices.Equal(serving, g.serving) {
+		close(g.changed)
+		g.changed = make(chan struct{})
+	}
+	if g.openUntil, g.serving, g.holdTime = openUntil, serving, delay+holdMargin; s.open || len(serving) > 0 {
+		g.gapSince = time.Time{}
+	}
+	closedFor := now.Sub(g.closedAt)
+	if !s.open && closedFor >= election.DrainTime {
+		s.overdue = slices.Collect(maps.Keys(g.tickets))
+	}
+	s.busy = s.open || len(g.tickets) > 0 && closedFor < election.DrainTime+election.AbortTime
+	return s
+}
+
+func (g *gate) lastAsked() time.Time {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.asked
+}

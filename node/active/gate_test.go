@@ -1,0 +1,63 @@
+package active
+
+import (
+	"testing"
+	"time"
+
+	"meridian/gateway"
+	"meridian/gateway/disposition"
+	"meridian/internal/testing/clocktest"
+	"meridian/node/active/election"
+)
+
+func TestGateDrainsAndAborts(t *testing.T) {
+	for name, lease := range map[string]time.Duration{"closed": time.Minute, "expired": 0} {
+		clocktest.Bubble(t, func(t *testing.T) {
+			g, aborted := newGate(func() {}), 0
+			g.set(time.Now(), time.Now().Add(time.Second+lease), nil, 0)
+			short, _ := g.Enter(func() { t.Errorf("%s: a request that has ended was aborted", name) })
+			g.Enter(func() { aborted++ })
+			time.Sleep(time.Second)
+			for elapsed := time.Duration(0); elapsed < 10*time.Second; elapsed += stepInterval {
+				s := g.set(time.Now(), time.Time{}, nil, 0)
+				if elapsed == time.Second {
+					short()
+				}
+				for _, overdue := range s.overdue {
+					overdue.end(true)
+				}
+				_, admitted := g.Enter(nil)
+				if admitted || s.busy != (elapsed < election.DrainTime+election.AbortTime) || (aborted == 1) != (elapsed >= election.DrainTime) {
+					t.Fatalf("%s, after %v: got admitted %t, busy %t and %d aborts", name, elapsed, admitted, s.busy, aborted)
+				}
+				time.Sleep(stepInterval)
+			}
+		})
+	}
+}
+
+func TestGateHoldsRequestsOnlyBriefly(t *testing.T) {
+	clocktest.Bubble(t, func(t *testing.T) {
+		const delay = 10 * time.Second
+		g := newGate(func() {})
+		expect := func(want disposition.Facts) {
+			t.Helper()
+			if got, _ := g.Facts(); got != want {
+				t.Errorf("got the facts %b, want %b", got, want)
+			}
+		}
+		for range 2 {
+			g.set(time.Now(), time.Time{}, nil, delay)
+			expect(disposition.Inactive | disposition.Switching)
+			start := time.Now()
+			for g.Wait(t.Context(), start) {
+			}
+			if waited := time.Since(start); waited != delay+holdMargin {
+				t.Errorf("a request waited for %v, want %v", waited, delay+holdMargin)
+			}
+			expect(disposition.Inactive)
+			g.set(time.Now(), time.Time{}, []gateway.Peer{{Node: "b"}}, delay)
+			expect(disposition.Inactive | disposition.ActiveElsewhere)
+		}
+	})
+}

@@ -1,0 +1,108 @@
+package active
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"meridian/admin/api"
+	"meridian/node/active/election"
+	"meridian/node/current"
+	"meridian/node/support/problems"
+	"meridian/routing"
+)
+
+type results = map[routing.ProfileName]election.Result
+
+func subjectOf(name routing.ProfileName) string { return "profile/" + string(name) }
+
+// announce writes an event for each change of an active location.
+func (s *Service) announce(before, after results) {
+	for name, r := range after {
+		if r.Location != "" && r.Location != before[name].Location {
+			s.opts.Event("active_location_changed", subjectOf(name), "%s is now the active location of %s%s",
+				r.Location, name, because(r.Record))
+		}
+	}
+}
+
+// because explains a record in a clause that begins with a comma, or returns "".
+func because(r election.Record) string {
+	switch r.Cause {
+	case election.CauseForced:
+		return ", because an operator has activated it"
+	case election.CauseWithdrawn:
+		return fmt.Sprintf(", because %s was taken out of service", r.Previous)
+	case election.CauseDown:
+		return fmt.Sprintf(", because %s was down", r.Previous)
+	case election.CausePreferred:
+		return fmt.Sprintf(", because it has a better priority than %s and can be used again", r.Previous)
+	case election.CauseFirst:
+	}
+	return ""
+}
+
+func (s *Service) outcome() outcome {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.latest
+}
+
+// Problems returns the status problems of the profiles with singleActive.
+func (s *Service) Problems(l *current.Live) (out []api.Problem) {
+	o, add := s.outcome(), problems.Collect(&out)
+	for _, name := range slices.Sorted(maps.Keys(o.results)) {
+		id, known := l.Structure.ProfileID(name)
+		if !known || !l.Service.Plan.Profiles[id].SingleActive {
+			continue
+		}
+		r, v := o.results[name], l.ElectionView(id)
+		switch {
+		case r.NoMajority:
+			add("critical", "no_active_location", subjectOf(name),
+				"%s is not served here, because this node is out of contact with most of the %d locations. "+
+					"If they really are lost, run: meridian profile activate %[1]s LOCATION", name, o.locations)
+		case !r.FailedSince.IsZero() && time.Since(r.FailedSince) > v.Delay+election.Lease:
+			add("critical", "active_location_down", subjectOf(name),
+				"%s is still the active location of %s, although it is down. %s", r.Location, name, whyNoFailover(v))
+		case r.Location != "" && len(v.Candidates) > 0 && r.Location != v.Candidates[0].Location:
+			add("info", "standby_active", subjectOf(name), "%s is the active location of %s%s", r.Location, name, because(r.Record))
+		}
+		if o.locations == 2 {
+			add("info", "no_witness", subjectOf(name),
+				"if the two locations lose contact while both have clients, both can become active for %s. "+
+					"To prevent that, add a node with the probe role in a third location", name)
+		}
+	}
+	return out
+}
+
+func whyNoFailover(v *election.View) string {
+	switch {
+	case v.Forced != "":
+		return "An operator has activated it"
+	case v.Frozen:
+		return "Automatic failover is paused"
+	}
+	return "No other location is ready, or too few locations agree. For details, run: meridian health --matrix"
+}
+
+func activeDesc() *prometheus.Desc {
+	return prometheus.NewDesc("meridian_active_location",
+		"1 for the active location of each profile with singleActive, or 0 if this node is out of contact with most locations.",
+		[]string{"profile", "location"}, nil)
+}
+
+// Describe implements prometheus.Collector.
+func (s *Service) Describe(out chan<- *prometheus.Desc) { out <- activeDesc() }
+
+// Collect implements prometheus.Collector.
+func (s *Service) Collect(out chan<- prometheus.Metric) {
+	desc := activeDesc()
+	for name, r := range s.outcome().results {
+		out <- prometheus.MustNewConstMetric(desc, prometheus.GaugeValue, current.Number(!r.NoMajority), string(name), string(r.Location))
+	}
+}

@@ -1,0 +1,297 @@
+package active
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"meridian/cluster"
+	"meridian/cluster/intent"
+	"meridian/gateway"
+	"meridian/internal/network/arrivals"
+	"meridian/node/active/election"
+	"meridian/node/current"
+	"meridian/node/members"
+	"meridian/node/members/rpc"
+	"meridian/node/support/lifecycle"
+	"meridian/node/support/statefile"
+	"meridian/routing"
+)
+
+const (
+	stateFile    = "active"
+	stepInterval = 250 * time.Millisecond
+	// recheckInterval is how often a failed active location is probed, so that the end of a restart is
+	// noticed within the failover delay.
+	recheckInterval = time.Second
+)
+
+// Cluster describes the nodes, and calls them.
+type Cluster interface {
+	rpc.Registry
+	ID() cluster.NodeID
+	Known() []members.Registration
+	Call(ctx context.Context, to cluster.NodeID, method string, body []byte) ([]byte, error)
+}
+
+// Options configures a Service.
+type Options struct {
+	Self    intent.Node
+	Cluster Cluster
+	Live    func() *current.Live
+	// Publish applies the active locations to this node's DNS answers.
+	Publish func(current.ActiveLocations)
+	// Ready reports whether this node's gateway has a working backend for a profile.
+	Ready    func(routing.ProfileName) bool
+	Leaving  func() bool
+	Arrivals func() arrivals.Times
+	// Recheck probes the targets of a location that are down.
+	Recheck func(routing.LocationName)
+	Event   func(kind, subject, format string, args ...any)
+	Group   *lifecycle.Group
+	State   *statefile.Dir
+	Logger  *slog.Logger
+}
+
+// Service runs the elections of this node, and holds the gates of its gateway.
+type Service struct {
+	opts   Options
+	gates  sync.Map // maps routing.ProfileName to *gate
+	wakeUp chan struct{}
+
+	mu       sync.Mutex
+	election *election.Election // nil before Start
+	latest   outcome
+	saved    map[routing.ProfileName]election.Saved
+	viewsOf  *current.Live
+	views    map[routing.ProfileName]*election.View
+	closing  bool
+
+	// These fields belong to the goroutine that runs follow.
+	callers   map[cluster.NodeID]*caller
+	followed  outcome
+	rechecked time.Time
+}
+
+// outcome is the result of a step. It is immutable.
+type outcome struct {
+	status    *election.Status
+	results   map[routing.ProfileName]election.Result
+	locations int // that vote
+	settled   bool
+	news      uint64 // counts the changes that the other nodes should be called about
+}
+
+// New returns a Service and registers its call.
+func New(o Options) *Service {
+	s := &Service{opts: o, wakeUp: make(chan struct{}, 1), callers: map[cluster.NodeID]*caller{}}
+	callStatus.Handle(o.Cluster, s.serveStatus)
+	return s
+}
+
+// Start starts the elections, and waits until the other nodes have been asked who is active.
+func (s *Service) Start() error {
+	s.opts.State.Restore(stateFile, "the active locations are taken from the other nodes", statefile.JSON(&s.saved))
+	s.mu.Lock()
+	s.election = election.New(memberOf(s.opts.Cluster.ID(), &s.opts.Self), time.Now(), s.saved)
+	s.mu.Unlock()
+	s.followed.results = map[routing.ProfileName]election.Result{}
+	for name, saved := range s.saved {
+		s.followed.results[name] = election.Result{Record: saved.Record}
+	}
+	ctx := s.opts.Group.Context()
+	for s.follow() && !s.followed.settled && ctx.Err() == nil {
+		s.sleep(ctx, true)
+	}
+	s.opts.Group.Go(func() {
+		for ctx.Err() == nil {
+			s.sleep(ctx, s.follow())
+		}
+	})
+	return nil
+}
+
+// Wake makes the Service look at the published state. It does not block.
+func (s *Service) Wake() {
+	select {
+	case s.wakeUp <- struct{}{}:
+	default:
+	}
+}
+
+func (s *Service) sleep(ctx context.Context, inUse bool) {
+	var tick <-chan time.Time
+	if inUse {
+		tick = time.After(stepInterval)
+	}
+	select {
+	case <-tick:
+	case <-s.wakeUp:
+	case <-ctx.Done():
+	}
+}
+
+// Of implements gateway.Options.ActivityOf.
+func (s *Service) Of(host string) gateway.Activity {
+	if l := s.opts.Live(); l != nil {
+		if id, single := l.SingleActiveProfile(host); single && !l.DirectHost(host, routing.LocationName(s.opts.Self.Location)) {
+			return s.gate(l.Service.Plan.Profiles[id].Name)
+		}
+	}
+	return nil
+}
+
+func (s *Service) gate(name routing.ProfileName) *gate {
+	g, known := s.gates.Load(name)
+	if !known {
+		g, _ = s.gates.LoadOrStore(name, newGate(s.Wake))
+	}
+	return g.(*gate)
+}
+
+// Withdraw tells the other gateways to stop relaying to this one, which is about to close its listeners.
+func (s *Service) Withdraw(ctx context.Context) {
+	s.mu.Lock()
+	s.closing = true
+	serves := s.latest.status != nil && slices.ContainsFunc(slices.Collect(maps.Values(s.latest.status.Profiles)),
+		func(p election.ProfileStatus) bool { return p.Serving })
+	s.mu.Unlock()
+	if s.Wake(); serves {
+		select {
+		case <-time.After(callInterval):
+		case <-ctx.Done():
+		}
+	}
+}
+
+// follow runs a step and acts on its outcome. It reports whether any profile has singleActive.
+func (s *Service) follow() (inUse bool) {
+	before, now := s.followed, s.step(nil)
+	if now.status == nil {
+		return false
+	}
+	s.followed = now
+	s.updateCallers(len(now.results) > 0, now.news != before.news)
+	if active := activeLocations(now.results); !maps.Equal(active, activeLocations(before.results)) || before.status == nil && len(active) > 0 {
+		s.opts.Publish(active)
+	}
+	s.announce(before.results, now.results)
+	if time.Since(s.rechecked) >= recheckInterval {
+		s.rechecked = time.Now()
+		for _, r := range now.results {
+			if !r.FailedSince.IsZero() {
+				s.opts.Recheck(r.Location)
+			}
+		}
+	}
+	return len(now.results) > 0
+}
+
+func activeLocations(results map[routing.ProfileName]election.Result) current.ActiveLocations {
+	out := current.ActiveLocations{}
+	for name, r := range results {
+		out[name] = current.ActiveLocation{Location: r.Location, NoMajority: r.NoMajority}
+	}
+	return out
+}
+
+// step gives the election some input, if record is not nil, and applies its results to the gates. The
+// outcome has no status before Start, and without a plan.
+func (s *Service) step(record func(*election.Election, time.Time)) outcome {
+	l, known, leaving := s.opts.Live(), s.opts.Cluster.Known(), s.opts.Leaving()
+	ready := map[routing.ProfileName]bool{}
+	if l != nil {
+		for _, id := range l.SingleActiveProfiles() {
+			name := l.Service.Plan.Profiles[id].Name
+			ready[name] = s.opts.Ready(name)
+		}
+	}
+	s.mu.Lock()
+	var overdue []*ticket
+	if s.election != nil && l != nil {
+		if record != nil {
+			record(s.election, time.Now())
+		}
+		overdue = s.stepLocked(l, known, leaving, ready)
+	}
+	out := s.latest
+	s.mu.Unlock()
+	for _, t := range overdue {
+		t.end(true)
+	}
+	return out
+}
+
+func (s *Service) stepLocked(
+	l *current.Live, known []members.Registration, leaving bool, ready map[routing.ProfileName]bool,
+) (overdue []*ticket) {
+	if s.viewsOf == nil || l.Number > s.viewsOf.Number {
+		s.viewsOf, s.views = l, viewsOf(l)
+	}
+	all := membersOf(known)
+	for changed := true; changed; { // a node's own status is part of its input
+		now := time.Now()
+		results, gateways := s.election.Step(now, all, s.views), map[routing.ProfileName]election.Gateway{}
+		for name, r := range results {
+			g := s.gate(name).set(now, r.OpenUntil, peersOf(r.Serving, known), s.views[name].Delay)
+			gateways[name] = election.Gateway{Ready: ready[name], Busy: g.busy, Serving: g.open && !s.closing}
+			overdue = append(overdue, g.overdue...)
+		}
+		var status *election.Status
+		status, changed = s.election.Publish(leaving, func(name routing.ProfileName) election.Gateway { return gateways[name] })
+		s.latest = outcome{status, results, s.election.Locations(), s.election.Settled(), s.latest.news}
+		if changed {
+			s.latest.news++
+			s.Wake()
+		}
+	}
+	if saved := s.election.Saved(); !maps.Equal(saved, s.saved) {
+		s.saved = saved
+		s.opts.State.LogSaveError(stateFile, s.opts.State.SaveJSON(stateFile, saved))
+	}
+	return overdue
+}
+
+func viewsOf(l *current.Live) map[routing.ProfileName]*election.View {
+	out := map[routing.ProfileName]*election.View{}
+	for _, id := range l.SingleActiveProfiles() {
+		out[l.Service.Plan.Profiles[id].Name] = l.ElectionView(id)
+	}
+	return out
+}
+
+func memberOf(id cluster.NodeID, n *intent.Node) election.Member {
+	return election.Member{
+		ID: election.NodeID(id), Location: routing.LocationName(n.Location),
+		Gateway: n.Has(intent.RoleGateway), Voter: n.Has(intent.RoleProbe) && !n.Disposable(),
+	}
+}
+
+// membersOf lists the nodes, oldest first. Nodes that come and go vote only in a location without others.
+func membersOf(known []members.Registration) []election.Member {
+	sorted := slices.SortedFunc(slices.Values(known), func(a, b members.Registration) int {
+		return cmp.Or(cmp.Compare(a.Registered, b.Registered), cmp.Compare(a.ID, b.ID))
+	})
+	out, hasVoter := make([]election.Member, len(sorted)), map[routing.LocationName]bool{}
+	for i := range sorted {
+		out[i] = memberOf(sorted[i].ID, &sorted[i].Node)
+		hasVoter[out[i].Location] = hasVoter[out[i].Location] || out[i].Voter
+	}
+	for i := range out {
+		out[i].Voter = out[i].Voter || !hasVoter[out[i].Location] && sorted[i].Has(intent.RoleProbe)
+	}
+	return out
+}
+
+func peersOf(ids []election.NodeID, known []members.Registration) (out []gateway.Peer) {
+	for i := range known {
+		if n := &known[i]; slices.Contains(ids, election.NodeID(n.ID)) {
+			out = append(out, gateway.Peer{Node: n.Name, Location: n.Place})
+		}
+	}
+	return out
+}

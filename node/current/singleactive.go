@@ -1,0 +1,127 @@
+package current
+
+import (
+	"cmp"
+	"slices"
+
+	"meridian/configs"
+	"meridian/node/active/election"
+	"meridian/routing"
+)
+
+// ActiveLocation is the result of a profile's election at this node.
+type ActiveLocation struct {
+	Location   routing.LocationName // empty until one has been chosen
+	NoMajority bool                 // see election.Result
+}
+
+// ActiveLocations holds the ActiveLocation of each profile with singleActive.
+type ActiveLocations map[routing.ProfileName]ActiveLocation
+
+func singleActiveProfiles(s *configs.Service) (out []routing.ProfileID) {
+	for _, id := range s.Services {
+		if s.Plan.Profiles[id].SingleActive {
+			out = append(out, id)
+		}
+	}
+	return out
+}
+
+// SingleActiveProfiles lists the profiles with singleActive. The result must not be modified.
+func (g *Generation) SingleActiveProfiles() []routing.ProfileID { return g.Index.singleActive }
+
+// SingleActiveProfile returns the profile with singleActive that the requests for a host belong to.
+// The generated names of locations and nodes belong to the gateway profile.
+func (l *Live) SingleActiveProfile(host string) (routing.ProfileID, bool) {
+	if len(l.Index.singleActive) == 0 {
+		return 0, false
+	}
+	id, known := l.ProfileOf(host)
+	if known && l.Service.Derived[l.Service.Plan.Profiles[id].Name] {
+		id, known = l.Structure.ProfileID(routing.ProfileName(l.Service.Name))
+	}
+	return id, known && l.Service.Plan.Profiles[id].SingleActive
+}
+
+// role returns the role of an endpoint.
+func (f *Folding) role(id routing.EndpointID) routing.Role {
+	if len(f.Active) == 0 {
+		return routing.Active
+	}
+	profile, i := f.Structure.Endpoint(id)
+	p := &f.Service.Plan.Profiles[profile]
+	switch a := f.Active[p.Name]; {
+	case !p.SingleActive:
+	case a.NoMajority:
+		return routing.NoMajority
+	case a.Location != "" && a.Location != p.Endpoints[i].Home():
+		return routing.Standby
+	}
+	return routing.Active
+}
+
+// ForcedLocation returns the location that an operator has activated for a profile, or "".
+func (f *Folding) ForcedLocation(id routing.ProfileID) routing.LocationName {
+	return f.overrides.activated[id]
+}
+
+// ElectionView returns the input for the election of a profile's active location.
+func (l *Live) ElectionView(id routing.ProfileID) *election.View {
+	p := &l.Service.Plan.Profiles[id]
+	v := &election.View{Forced: l.ForcedLocation(id), Frozen: Frozen(l.Outcome), Delay: l.Service.FailoverDelays[p.Name]}
+	rank := func(e routing.Endpoint) int { return cmp.Or(e.Priority, routing.MaxPriority+1) }
+	byPriority := func(a, b routing.Endpoint) int { return cmp.Compare(rank(a), rank(b)) }
+	for _, e := range slices.SortedStableFunc(slices.Values(p.Endpoints), byPriority) {
+		if !slices.ContainsFunc(v.Candidates, func(c election.Candidate) bool { return c.Location == e.Home() }) {
+			c := l.candidate(id, e.Home())
+			c.Gateways = e.Target.Kind == routing.TargetLocation || e.Target.Kind == routing.TargetGateway
+			v.Candidates = append(v.Candidates, c)
+		}
+	}
+	return v
+}
+
+func (l *Live) candidate(id routing.ProfileID, location routing.LocationName) election.Candidate {
+	c, a := election.Candidate{Location: location}, l.AssessFor(id, location)
+	failure := l.failureIn(id, location)
+	down := a.Health == routing.Down || a.LastResort() || a.empty
+	switch {
+	case a.Disabled(), a.Rank == routing.TierOff && !a.empty, a.OutOfService() && down:
+		c.Fitness = election.Disabled
+	case a.OutOfService(), a.Rank == routing.TierDrill:
+		c.Fitness = election.Withdrawn
+	case down && failure.forced:
+		c.Fitness, c.Barred = election.Withdrawn, true
+	case down && failure.held:
+		c.Fitness, c.Barred = election.Held, l.BarsLastResort(id, location, "")
+	case down:
+		c.Fitness, c.Confirmed = election.Failed, failure.backends
+	case a.Health == routing.Up, a.unmonitored:
+		c.Fitness = election.Fit
+	default:
+		c.Fitness = election.Unchecked
+	}
+	return c
+}
+
+// failure says why a profile's endpoints in a location are down.
+type failure struct {
+	forced   bool // by an operator
+	held     bool // one passes its probes again
+	backends bool // a gateway that is up reports that the profile's backends are down
+}
+
+func (l *Live) failureIn(id routing.ProfileID, location routing.LocationName) (f failure) {
+	for _, endpoint := range l.EndpointsIn(location, id) {
+		f.held = f.held || l.Snapshot.EndpointHeld(endpoint)
+		for _, target := range l.TargetsOf(l.Structure.Endpoint(endpoint)) {
+			m := l.Index.Monitor[target]
+			if m == nil {
+				continue
+			}
+			f.forced = f.forced || l.overrides.health[target] == routing.Down || l.overrides.health[m.Refines] == routing.Down
+			f.backends = f.backends || m.Service != "" && l.Health(target) == routing.Down && l.Health(m.Refines) == routing.Up
+		}
+	}
+	return f
+}
