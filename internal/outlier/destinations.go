@@ -105,7 +105,7 @@ func (d *Detector) tryNext(p *peer) {
 			worst = o
 		}
 	}
-	if worst == nil || p.recovered() || slowByNature(p.arms(), worst) || !d.replace(p, worst) {
+	if worst == nil || p.recovered() || slowByNature(d.arms(p), worst) || !d.replace(p, worst) {
 		d.undo(p)
 	}
 }

@@ -42,15 +42,18 @@ type peer struct {
 	name string
 	seen time.Time // when it was last in service
 
-	past       past
-	latest     Sample  // its own requests in the latest step
-	own, moved history // its own requests that stayed, and that moved
-	received   Sample  // the requests of other peers, over shortSpan
-	failingFor int     // steps
+	past         past
+	unlearned    Sample // own requests that are not in the past yet
+	unlearnedFor time.Duration
+	latest       Sample  // its own requests in the latest step
+	own, moved   history // its own requests that stayed, and that moved
+	received     Sample  // the requests of other peers, over shortSpan
+	failingFor   int     // steps
 
 	// These fields start afresh with each phase and stage.
 	changed    time.Time
-	inStage    Sample // its own requests
+	failedAt   time.Time // when one of its requests last failed; it may be in an earlier stage
+	inStage    Sample    // its own requests
 	suspicions [2]suspicion
 	growing    bool          // the move is growing after a trial
 	wait       time.Duration // minimum time in the stage
@@ -163,7 +166,8 @@ func (p *peer) reviseCause() {
 		return
 	}
 	recent, usual := p.own[short].ratio(Errors), p.past.usual(Errors)
-	if recent.Bad >= fewBad && recent.rose(usual, Errors) && recent.changed(usual) {
+	hangs := recent.Bad >= fewBad && recent.beyond(usual).Rate() >= p.Own.Rate()/3 && recent.changed(usual)
+	if hangs || p.worsened(serverErrors, fewBad) {
 		p.Cause, p.Own, p.Past = Errors, recent, usual
 	}
 }
@@ -208,7 +212,9 @@ func (d *Detector) measure(p *peer, s *Samples, elapsed time.Duration) {
 	}
 	p.measureTrial(&s.Moved, d.now)
 	if p.Phase == Avoided && d.now.Sub(p.changed) > settleTime+d.delay {
-		p.inStage.addNew(&p.latest)
+		if p.inStage.addNew(&p.latest); p.excess(&p.latest, Errors).Bad > 0 {
+			p.failedAt = d.now
+		}
 	}
 }
 

@@ -104,6 +104,7 @@ func TestMovesNothing(t *testing.T) {
 func TestDifferentPeersMoveNothing(t *testing.T) {
 	differences := mixes()
 	differences["always slower"] = func(s *server) { s.latency *= 20 }
+	differences["many polls"] = func(s *server) { s.polls, s.rate = 0.4, 16 }
 	differences["half slower"] = func(s *server) { s.heavy = 0.5 }
 	for name, difference := range differences {
 		t.Run(name, func(t *testing.T) {

@@ -152,12 +152,14 @@ func (r *Request) Responded(now time.Time) {
 	}
 }
 
+func stallAfter(slowAfter time.Duration) time.Duration { return max(stallFactor*slowAfter, minStall) }
+
 // marksAfter returns the marks that a request gets for waiting.
 func (r *Request) marksAfter(waited, slowAfter time.Duration) marks {
 	switch limit := cmp.Or(slowAfter, defaultSlowAfter); {
 	case !r.timed, waited <= limit:
 		return 0
-	case waited <= max(stallFactor*limit, minStall):
+	case waited <= stallAfter(limit):
 		return isRequest | isBad
 	}
 	return isRequest | isBad | isStalled

@@ -8,6 +8,8 @@ const (
 	// A past is known once it covers minPastTime and minPastRequests.
 	minPastTime     = 10 * time.Second
 	minPastRequests = 40
+	// maxUnlearned is how long samples are kept out of the past while they may belong to a failure.
+	maxUnlearned = 30 * time.Second
 	// maxUsualErrors keeps a peer that fails completely from ever looking normal.
 	maxUsualErrors = 0.5
 
@@ -34,6 +36,10 @@ func (p *past) usual(cause Cause) Ratio {
 	c := p.sum.without(p.sum.culprit(cause))
 	unusual := max(0, c.Failed-maxUsualErrors*c.ratio(serverErrors).Of)
 	c.Failed, c.Bad = c.Failed-unusual, c.Bad-unusual
+	// The latest requests have not had the time to stall, which matters while the past is short.
+	if lag := stallAfter(p.slowAfter) + settleTime; p.covers < pastSpan {
+		c.Stalled = min(c.Bad-c.Failed, c.Stalled*p.covers.Seconds()/max(p.covers-lag, p.covers/4).Seconds())
+	}
 	return c.ratio(cause)
 }
 
@@ -61,8 +67,12 @@ func (p *past) add(s *Sample, elapsed time.Duration, unusual bool) {
 	if unusual && p.known() {
 		weight = p.covers.Seconds() / pastSpan.Seconds()
 	}
-	p.sum.Add(s, weight)
-	p.covers = min(p.covers+time.Duration(weight*float64(elapsed)), pastSpan)
+	if p.slowAfter == 0 && s.Timed > 0 { // the meters could not tell yet which requests are slow
+		p.sum.Totals.Add(&s.Totals, weight)
+	} else {
+		p.sum.Add(s, weight)
+		p.covers = min(p.covers+time.Duration(weight*float64(elapsed)), pastSpan)
+	}
 	if p.sum.Timed >= minReference {
 		usual := p.sum.Latency()
 		p.slowAfter = max(slowFactor*usual, usual+slowMargin).Round(time.Millisecond)
@@ -84,8 +94,15 @@ func (p *peer) learn(elapsed time.Duration, tested bool) {
 	case Undone:
 		learns = learns || !p.Helps && !p.Strained
 	}
-	if p.past.sum.fade(elapsed, pastSpan); learns {
-		p.past.add(&p.latest, elapsed, p.Phase != Normal || p.seen.Before(p.pausedUntil))
+	if p.past.sum.fade(elapsed, pastSpan); !learns {
+		p.unlearned, p.unlearnedFor = Sample{}, 0
+		return
+	}
+	p.unlearned.Add(&p.latest, 1)
+	p.unlearnedFor += elapsed
+	if doubtful := p.suspicions != [2]suspicion{} && p.past.known(); !doubtful || p.unlearnedFor >= maxUnlearned {
+		p.past.add(&p.unlearned, p.unlearnedFor, p.Phase != Normal || p.seen.Before(p.pausedUntil))
+		p.unlearned, p.unlearnedFor = Sample{}, 0
 	}
 }
 

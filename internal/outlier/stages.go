@@ -69,11 +69,11 @@ func (d *Detector) review(p *peer) {
 
 // reviewGrowing continues the trial at larger shares.
 func (d *Detector) reviewGrowing(p *peer, age time.Duration) {
-	switch a := p.arms(); {
+	switch a := d.arms(p); {
 	case age < growTime, p.mayStrain():
 	case p.doesBetter(a):
 		d.grow(p)
-	case d.doesNoBetter(p, a), p.exhausted(a) && a.mostlyWaits():
+	case p.doesNoBetter(a), p.exhausted(a) && a.mostlyWaits():
 		d.tryNext(p)
 	case age >= quietTime:
 		p.growing = false
@@ -150,7 +150,7 @@ func (p *peer) passesStage(age time.Duration) bool {
 		return age >= max(stageTime, p.wait)
 	}
 	if p.excess(&p.inStage, Errors).Rate() >= Errors.minGap() {
-		return age >= maxStageTime
+		age = min(age, p.seen.Sub(p.failedAt))
 	}
 	return age >= max(quietTime, p.wait) && p.latest.Overdue < 1
 }

@@ -87,11 +87,14 @@ func (p *peer) measureTrial(moved *Sample, now time.Time) {
 func (p *peer) recovered() bool { return p.recovery >= likely }
 
 // arms holds the two sides of a comparison, without the group of clients that fails most at the peer.
-type arms struct{ stayed, moved Counts }
+type arms struct {
+	stayed, moved Counts
+	usual         Ratio // see usualFailures
+}
 
-func (p *peer) arms() arms {
+func (d *Detector) arms(p *peer) arms {
 	culprit := p.trial.stayed.culprit(p.Cause)
-	return arms{p.trial.stayed.without(culprit), p.trial.moved.without(culprit)}
+	return arms{p.trial.stayed.without(culprit), p.trial.moved.without(culprit), d.usualFailures(p)}
 }
 
 // gain returns how much lower a rate is among the moved requests.
@@ -99,22 +102,26 @@ func (a arms) gain(cause Cause) float64 {
 	return a.stayed.ratio(cause).Rate() - a.moved.ratio(cause).Rate()
 }
 
-// keepsGain reports whether the moved requests succeed more often, or at least as often if they only
-// are faster. That is not so if errors have merely turned into 4xx responses.
-func (a arms) keepsGain() bool { return a.gain(unsuccessful) >= max(0, a.gain(Errors)/3) }
+// keepsGain reports whether the moved requests succeed more often, or as often as usual. That is not so
+// if errors have merely turned into 4xx responses.
+func (a arms) keepsGain() bool {
+	usual := a.usual.higher(Ratio{1, 100})
+	return a.gain(unsuccessful) >= max(0, a.gain(Errors)/3) ||
+		a.gain(Errors) < Errors.minGap() && a.moved.ratio(unsuccessful).surplus(usual) < 1
+}
 
 // mostlyWaits reports whether the bad requests are slow or stalled rather than failed. Such requests are
 // often normal, so chance has many more opportunities to look like a result.
 func (a arms) mostlyWaits() bool { return a.stayed.Failed < a.stayed.Bad/2 }
 
-// exhausted reports whether so many requests have moved that a real difference would be clear.
+// exhausted reports whether both sides have so many requests that a real difference would be clear.
 func (p *peer) exhausted(a arms) bool {
-	return a.moved.Requests*p.Own.beyond(p.Past).Rate() >= maxTrialBad
+	return min(a.stayed.Requests, a.moved.Requests)*p.Own.beyond(p.Past).Rate() >= maxTrialBad
 }
 
 // judgeTrial ends a trial once its result is clear.
 func (d *Detector) judgeTrial(p *peer) {
-	a, age := p.arms(), d.now.Sub(p.changed)
+	a, age := d.arms(p), d.now.Sub(p.changed)
 	p.Moved = a.moved.ratio(p.Cause)
 	// A request takes a while to count as slow, but counts as fast immediately.
 	ripe := age >= settleTime+min(p.past.slowAfter, settleTime)
@@ -123,7 +130,7 @@ func (d *Detector) judgeTrial(p *peer) {
 		p.enter(State{}, d.now)
 	case ripe && p.doesBetter(a) && !p.mayStrain():
 		p.avoid(a, d.now)
-	case age > settleTime && d.doesNoBetter(p, a), ripe && p.exhausted(a) && !p.doesBetter(a), age >= maxTrialTime:
+	case age > settleTime && p.doesNoBetter(a), ripe && p.exhausted(a) && !p.doesBetter(a), age >= maxTrialTime:
 		d.tryNext(p)
 	}
 }
@@ -142,11 +149,11 @@ func (p *peer) doesBetter(a arms) bool {
 }
 
 // doesNoBetter reports whether the symptom has moved with the requests, or they fail in another way.
-func (d *Detector) doesNoBetter(p *peer, a arms) bool {
+func (p *peer) doesNoBetter(a arms) bool {
 	stayed, moved := a.stayed.ratio(p.Cause), a.moved.ratio(p.Cause)
 	followed := moved.beyond(p.Past).Rate() >= stayed.beyond(p.Past).Rate()/2 &&
 		moved.Bad-min(2*p.Past.Rate(), (1+p.Past.Rate())/2)*moved.Of >= fewBad
-	return followed || !a.keepsGain() && a.moved.ratio(unsuccessful).surplus(d.usualFailures(p)) >= fewBad
+	return followed || !a.keepsGain() && a.moved.ratio(unsuccessful).surplus(a.usual) >= fewBad
 }
 
 // usualFailures returns how many of the peer's requests are unsuccessful when all is well. If its past

@@ -76,7 +76,8 @@ func (w World) NewRecord(statuses []world.Status) *Record {
 
 func (r *Record) newWarnings(s world.Status) (codes []string) {
 	for _, p := range s.Problems {
-		if p.Severity != "info" && !slices.Contains(r.usual, p.Code) {
+		// A location that returns from an outage gets its clients back gradually, which is only a note.
+		if reported := p.Severity != "info" || p.Code == "warming_up"; reported && !slices.Contains(r.usual, p.Code) {
 			codes = append(codes, p.Code)
 		}
 	}
