@@ -119,6 +119,7 @@ func newRoutes(o Options, m *metrics, closing <-chan struct{}, mux *http.ServeMu
 	r.addNotifications()
 	r.addTraffic()
 	r.addSteering()
+	r.addActivation()
 	r.addLatency()
 	finishDocument(r.huma.OpenAPI())
 	return r

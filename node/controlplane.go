@@ -31,6 +31,9 @@ func (n *assembly) newOverrides() error {
 	n.overrides = overrides.New(overrides.Options{
 		Node: n.config.Name, Table: n.overrideTable, Members: n.members, Delivery: n.records, Publisher: n.current,
 		CheckRelay: n.relayCheck().Relayable,
+		IsActive: func(profile routing.ProfileName, location routing.LocationName) bool {
+			return n.active.IsActive(profile, location) // n.active is constructed later
+		},
 	})
 	return nil
 }

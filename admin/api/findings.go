@@ -3,3 +3,7 @@ package api
 // FindingLastRegion is the Finding.Rule of a dry run that would leave a service without a working
 // endpoint. Interactive clients ask for confirmation before they apply such a change.
 const FindingLastRegion = "lastWorkingRegion"
+
+// FindingOutOfContact is the Finding.Rule of a change that sets or clears an active location while nodes
+// of other locations are out of contact. Interactive clients ask for confirmation then too.
+const FindingOutOfContact = "outOfContact"

@@ -14,10 +14,28 @@ type Profile struct {
 	Serving string `json:"serving" enum:"available,drill,bestEffort,off" doc:"Tier of the endpoints that are returned. drill means that only endpoints in a drill are left, bestEffort that all enabled endpoints are down, and off that nothing is returned"`
 	Why     string `json:"why" doc:"Explanation of the status" example:"2 of 3 endpoints are available; eu is down since 10:02:11 (timeout_connect)"`
 
+	Active *ActiveLocation `json:"active,omitempty" doc:"Active location. Absent unless the profile has singleActive"`
+
 	Monitor   *MonitorConfig `json:"monitorConfig,omitempty" doc:"Probe settings. Absent if the profile has no probed endpoints"`
 	Failover  *Failover      `json:"failover,omitempty" doc:"Failover times that result from the probe settings"`
 	Endpoints List[Endpoint] `json:"endpoints" nullable:"false"`
 	Settings  List[Setting]  `json:"settings" nullable:"false" doc:"Effective value, plan value and overrides of profileStatus"`
+}
+
+// ActiveLocation is the active location of a profile with singleActive, as one node sees it.
+type ActiveLocation struct {
+	Location   string `json:"location,omitempty" doc:"Location ID. Absent while none has been chosen, or if noMajority is true" example:"westus2"`
+	NoMajority bool   `json:"noMajority,omitempty" doc:"Whether this node answers SERVFAIL for the profile, because it is out of contact with most locations"`
+	Activated  bool   `json:"activated,omitempty" doc:"Whether an operator has activated the location, which turns off automatic failover and the majority rule"`
+	Text       string `json:"text" doc:"The same information as a sentence"`
+}
+
+// ActivationPatch sets or clears the active location of a profile with singleActive.
+type ActivationPatch struct {
+	Location *string      `json:"location" nullable:"true" minLength:"1" maxLength:"64" doc:"Name or ID of the location to activate, or null to choose it automatically again" example:"westus2"`
+	For      string       `json:"for,omitempty" maxLength:"32" doc:"Duration of the override, such as 30m or PT30M. By default, it lasts until it is removed" example:"30m"`
+	Reason   string       `json:"reason,omitempty" maxLength:"1024"`
+	Bypass   List[string] `json:"bypass,omitempty" nullable:"false" maxItems:"8" doc:"Safety checks to skip. Requires a reason"`
 }
 
 // Endpoint is one endpoint of a profile with its present state.
@@ -31,6 +49,7 @@ type Endpoint struct {
 	MonitorStatus string       `json:"endpointMonitorStatus" enum:"CheckingEndpoint,Online,Degraded,Disabled,Inactive,Stopped,Unmonitored"`
 	Tier          string       `json:"tier" enum:"off,degraded,drill,available" doc:"Tier of the endpoint. Only endpoints in the best tier are returned, and never those in off"`
 	Candidate     bool         `json:"candidate" doc:"Whether the endpoint can be returned now"`
+	Standby       bool         `json:"standby,omitempty" doc:"Whether the profile has singleActive, and another location is active"`
 	Why           string       `json:"why" doc:"Explanation of the status"`
 	Weight        int          `json:"weight,omitempty"`
 	Priority      int          `json:"priority,omitempty"`

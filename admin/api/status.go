@@ -48,6 +48,8 @@ type ServiceStatus struct {
 	Steering  map[string]string `json:"steering,omitempty" doc:"Short description of the finding of automatic steering, by location ID"`
 
 	SteeringState string `json:"steeringState,omitempty" enum:"active,stopped" doc:"Whether an operator has stopped automatic steering. Absent unless the profile has steering: apply"`
+
+	Active *ActiveLocation `json:"active,omitempty" doc:"Active location. Absent unless the profile has singleActive"`
 }
 
 // Count counts things by their state.

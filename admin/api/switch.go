@@ -18,7 +18,8 @@ import "time"
 //
 // For one profile in a location, the object is profileLocation/shop/westus2, and the
 // properties are disableLocation and shedLocation. To stop the steering of one profile, the
-// object is profileSteering/shop.
+// object is profileSteering/shop. The property activeLocation of profileActivation/shop is a
+// location ID.
 type Switch struct {
 	Object   string
 	Property string

@@ -37,6 +37,7 @@ const servingStatuses = {
 };
 
 function profileStatus(p) {
+  if (p.active?.noMajority) return ["bad", "no majority, so this node answers SERVFAIL"];
   return servingStatuses[p.serving] ?? (p.profileMonitorStatus === "Degraded" ? ["warn", "degraded"] : ["good", "healthy"]);
 }
 
@@ -57,7 +58,8 @@ function profileTables(profiles, page) {
 function profileRow(p, { canChange }) {
   const available = p.endpoints.filter((e) => e.tier === "available").length;
   return [
-    h("a", { href: `#trace?name=${encodeURIComponent(p.name)}` }, hostname(p.fqdn)), p.trafficRoutingMethod, `${p.ttl} s`, badge(...profileStatus(p)),
+    h("a", { href: `#trace?name=${encodeURIComponent(p.name)}` }, hostname(p.fqdn)), p.trafficRoutingMethod, `${p.ttl} s`,
+    [badge(...profileStatus(p)), p.active?.location && note(p.active.text)],
     collapsed(`${available} of ${p.endpoints.length} available`,
       p.endpoints.map((e) => h("div", { class: "row" },
         badge(tierKinds[e.tier], e.endpointMonitorStatus), ` ${e.name} `, note(e.why), canChange && toggleEndpoint(p, e))),

@@ -437,6 +437,14 @@ func (c *Client) PatchEndpoint(ctx context.Context, profile, endpoint string, p 
 	return c.change(ctx, http.MethodPatch, "/v1/profiles/"+url.PathEscape(profile)+"/endpoints/"+url.PathEscape(endpoint), p, t)
 }
 
+// PatchActivation activates a location for a profile with singleActive, or removes that override.
+func (c *Client) PatchActivation(
+	ctx context.Context, profile string, p api.ActivationPatch, t api.ChangeOptions,
+) (api.Change, error) {
+	p.Reason, p.Bypass = t.Reason, t.Bypass
+	return c.change(ctx, http.MethodPatch, "/v1/profiles/"+url.PathEscape(profile)+"/activation", p, t)
+}
+
 // PatchTarget overrides the health status of a target, or removes the override.
 func (c *Client) PatchTarget(ctx context.Context, target string, p api.TargetPatch, t api.ChangeOptions) (api.Change, error) {
 	p.Reason, p.Bypass = t.Reason, t.Bypass

@@ -31,6 +31,9 @@ const (
 	// SteeringStopped ends and suspends the moves of automatic steering if it is "true". It applies
 	// to all profiles on the ServiceObject, and to one on a ProfileSteeringObject.
 	SteeringStopped Property = "steeringStopped"
+	// ActiveLocation names the location that must be active for a profile with singleActive. No value
+	// is more restrictive than another, so the latest of several concurrent ones wins.
+	ActiveLocation Property = "activeLocation"
 	// Forgotten permanently removes a node from the cluster if it is "true".
 	Forgotten Property = "forgotten"
 	// BackendStatus sets a backend to "Enabled" or "Disabled".
@@ -68,7 +71,8 @@ type definition struct {
 	kinds string
 	// defaultText is the default value, or empty if there is none.
 	defaultText string
-	// allowed lists the valid values. If it is empty, the value must be an integer from 0 to max.
+	// allowed lists the valid values. If it is empty, the value must be an integer from 0 to max,
+	// or any name if max is 0.
 	allowed string
 
 	max int
@@ -108,6 +112,8 @@ func (p Property) definition() (d definition, ok bool) {
 	case SteeringStopped:
 		kinds := string(ServiceObject) + " " + profileSteeringKind
 		d = definition{kinds: kinds, defaultText: "false", allowed: "true false", off: "true"}
+	case ActiveLocation:
+		d = definition{kinds: profileActivationKind}
 	case Forgotten:
 		d = definition{kinds: nodeKind, defaultText: "false", allowed: "true false", off: "true"}
 	case Breaker:
@@ -176,7 +182,7 @@ func (p Property) check(text string) error {
 	}
 	d, ok := p.definition()
 	switch texts := strings.Fields(d.allowed); {
-	case !ok:
+	case !ok, len(texts) == 0 && d.max == 0:
 	case len(texts) == 0:
 		if n, err := strconv.Atoi(text); err != nil || n < 0 || n > d.max || strconv.Itoa(n) != text {
 			return fmt.Errorf("%s %.80q: must be between 0 and %d", p, text, d.max)

@@ -13,7 +13,7 @@ import (
 
 // Object identifies the resource that an override applies to. Examples are "location/westus2",
 // "profile/shop", "endpoint/shop/us", "target/shop/us", "node/<id>", "backend/test1",
-// "profileLocation/shop/westus2", "profileSteering/shop" and "service".
+// "profileLocation/shop/westus2", "profileSteering/shop", "profileActivation/shop" and "service".
 type Object string
 
 // ServiceObject is the Object for overrides that apply to the whole service.
@@ -28,8 +28,9 @@ const (
 	nodeKind     = "node"
 	backendKind  = "backend"
 
-	profileLocationKind = "profileLocation"
-	profileSteeringKind = "profileSteering"
+	profileLocationKind   = "profileLocation"
+	profileSteeringKind   = "profileSteering"
+	profileActivationKind = "profileActivation"
 )
 
 // LocationObject returns the Object "location/<location>" for a location ID such as "westus2".
@@ -63,6 +64,10 @@ func (o Object) ProfileSteering() (profile string, ok bool) {
 	}
 	return o.Name(), true
 }
+
+// ProfileActivationObject returns the Object for the active location of a profile. It differs from
+// ProfileObject for the same reason as ProfileSteeringObject.
+func ProfileActivationObject(profile string) Object { return object(profileActivationKind, profile) }
 
 // EndpointObject returns the Object "endpoint/<profile>/<endpoint>".
 func EndpointObject(profile, endpoint string) Object { return object(endpointKind, profile, endpoint) }

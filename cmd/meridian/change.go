@@ -87,8 +87,11 @@ func writeChangeSummary(w io.Writer, c *api.Change) {
 
 // changeSubject describes the object and the value that a change sets.
 func changeSubject(c *api.Change) string {
-	if c.Property == "steeringStopped" {
+	switch c.Property {
+	case "steeringStopped":
 		return steeringSubject(c)
+	case "activeLocation":
+		return activationSubject(c)
 	}
 	text := c.Object
 	if id, is := strings.CutPrefix(text, "location/"); is {

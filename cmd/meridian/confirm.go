@@ -17,22 +17,32 @@ import (
 	"meridian/admin/client"
 )
 
+// confirmation describes when a command asks before it applies a change.
+type confirmation struct {
+	rule      string // of the finding that needs a confirmation
+	condition string // completes the help of --yes
+	question  string
+}
+
+func confirmLastRegion() confirmation {
+	return confirmation{api.FindingLastRegion, "no working endpoint would be left", "Disable it anyway?"}
+}
+
 // confirming adds --yes to cmd, and returns a function that asks an operator at a terminal before
-// send disables the last working region.
-func confirming(cmd *cobra.Command, send mutateFunc) mutateFunc {
-	yes := cmd.Flags().Bool("yes", false, "do not ask for confirmation if no working endpoint would be left")
+// send makes a change that needs a confirmation.
+func confirming(cmd *cobra.Command, ask confirmation, send mutateFunc) mutateFunc {
+	yes := cmd.Flags().Bool("yes", false, "do not ask for confirmation if "+ask.condition)
 	return func(ctx context.Context, c *client.Client, args []string, t api.ChangeOptions) (api.Change, error) {
 		change := func(t api.ChangeOptions) (api.Change, error) { return send(ctx, c, args, t) }
 		if *yes || t.DryRun || !isInteractive(cmd.InOrStdin(), cmd.OutOrStdout(), cmd.ErrOrStderr()) {
 			return change(t)
 		}
-		return changeIfConfirmed(ctx, cmd.InOrStdin(), cmd.ErrOrStderr(), t, change)
+		return ask.changeIfConfirmed(ctx, cmd.InOrStdin(), cmd.ErrOrStderr(), t, change)
 	}
 }
 
-// changeIfConfirmed previews a change, and asks before applying it if the preview has the finding
-// api.FindingLastRegion.
-func changeIfConfirmed(
+// changeIfConfirmed previews a change, and asks before applying it if the preview has the finding.
+func (ask confirmation) changeIfConfirmed(
 	ctx context.Context, in io.Reader, out io.Writer, t api.ChangeOptions, change func(api.ChangeOptions) (api.Change, error),
 ) (api.Change, error) {
 	dry := t
@@ -41,11 +51,11 @@ func changeIfConfirmed(
 	if err != nil {
 		return api.Change{}, err
 	}
-	findings := slices.DeleteFunc(preview.Findings, func(f api.Finding) bool { return f.Rule != api.FindingLastRegion })
+	findings := slices.DeleteFunc(preview.Findings, func(f api.Finding) bool { return f.Rule != ask.rule })
 	for _, f := range findings {
 		printLine(out, "%s: %s", f.Severity, f.Text)
 	}
-	if len(findings) > 0 && !askYes(ctx, in, out, "Disable it anyway?") {
+	if len(findings) > 0 && !askYes(ctx, in, out, ask.question) {
 		return api.Change{}, errors.New("not confirmed, so nothing was changed")
 	}
 	return change(t)

@@ -26,7 +26,7 @@ func TestChangeIfConfirmed(t *testing.T) {
 			applied = applied || !o.DryRun
 			return api.Change{Findings: []api.Finding{{Rule: tt.rule, Severity: "warning", Text: "no answer"}}}, nil
 		}
-		_, err := changeIfConfirmed(t.Context(), strings.NewReader(tt.reply), &out, api.ChangeOptions{}, change)
+		_, err := confirmLastRegion().changeIfConfirmed(t.Context(), strings.NewReader(tt.reply), &out, api.ChangeOptions{}, change)
 		asked := out.String() == "warning: no answer\nDisable it anyway? [y/N] "
 		if asked != tt.asked || applied != tt.applied || (err == nil) != tt.applied {
 			t.Errorf("%+v: got output %q, applied %t and error %v", tt, &out, applied, err)

@@ -112,7 +112,7 @@ func (a *globalFlags) switchCommands(s switchable) (out []*cobra.Command) {
 			return s.patch(ctx, c, args[0], p, t)
 		}
 		if action.name == "disable" && s.confirms {
-			send = confirming(cmd, send)
+			send = confirming(cmd, confirmLastRegion(), send)
 		}
 		a.guardedMutation(cmd, send)
 		if action.name == "disable" {

@@ -124,6 +124,8 @@ func TestMutationRequests(t *testing.T) {
 		"freeze --for 30m --reason works":                                                    `POST /v1/freeze?wait=reachable {"for":"30m","reason":"works"}`,
 		"steering stop --for 30m":                                                            `PATCH /v1/steering?wait=reachable {"stopped":true,"for":"30m"}`,
 		"steering resume shop":                                                               `PATCH /v1/steering/shop?wait=reachable {"stopped":false}`,
+		"profile activate shop westus2 --for 30m":                                            `PATCH /v1/profiles/shop/activation?wait=reachable {"location":"westus2","for":"30m"}`,
+		"profile activate shop auto":                                                         `PATCH /v1/profiles/shop/activation?wait=reachable {"location":null}`,
 		"freeze --off":                                                                       `DELETE /v1/freeze?wait=reachable`,
 		"plan dismiss 41":                                                                    `POST /v1/plan/dismiss?wait=reachable {"version":"41"}`,
 		"plan rollback 41 --reason worse":                                                    `POST /v1/plan/rollback?wait=reachable {"to":"41","reason":"worse"}`,

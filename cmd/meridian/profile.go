@@ -16,6 +16,7 @@ func newProfile(a *globalFlags) *cobra.Command {
 	cmd.AddCommand(
 		subcommand("list", runQuery(a, noArgument(withDefaultLimit((*client.Client).Profiles)), writeProfiles)),
 		subcommand("show NAME", runQuery(a, firstArgument((*client.Client).Profile), writeProfile)),
+		newProfileActivate(a),
 	)
 	cmd.AddCommand(a.switchCommands(switchable{
 		argument: "NAME", resettable: true,
@@ -35,6 +36,9 @@ func writeProfiles(w io.Writer, all *api.Profiles) {
 
 func writeProfile(w io.Writer, p *api.Profile) {
 	fmt.Fprintf(w, "%s %s, ttl %d, %s, serving %s\n", p.FQDN, p.Method, p.TTL, p.MonitorStatus, p.Serving)
+	if p.Active != nil {
+		fmt.Fprintln(w, p.Active.Text)
+	}
 	if f := p.Failover; f != nil {
 		fmt.Fprintf(w, "failover time: %.0f to %.0f s for new queries, %.0f to %.0f s for clients with cached answers\n",
 			f.DetectionBest, f.DetectionWorst, f.ClientsBest, f.ClientsWorst)

@@ -96,7 +96,11 @@ func writeServices(w io.Writer, services []api.ServiceStatus) {
 	tableOf(w, header, shown, func(s *api.ServiceStatus) []any {
 		row := []any{s.Profile}
 		for _, id := range locations {
-			row = append(row, strings.TrimSuffix(orDash(s.Locations[id])+", "+s.Steering[id], ", "))
+			parts := []string{orDash(s.Locations[id]), s.Steering[id]}
+			if s.Locations[id] != "" {
+				parts = append(parts, roleText(s.Active, id))
+			}
+			row = append(row, strings.Join(slices.DeleteFunc(parts, func(text string) bool { return text == "" }), ", "))
 		}
 		return row
 	})

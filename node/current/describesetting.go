@@ -29,6 +29,8 @@ func DescribeSetting(name string, p intent.Property, text string) string {
 		return set("true", "was paused", "was resumed")
 	case intent.SteeringStopped:
 		return describeSteeringStop(name, text)
+	case intent.ActiveLocation:
+		return describeActivation(name, text)
 	case intent.Forgotten:
 		return set("true", "is removed from the cluster", "is no longer marked as removed")
 	case intent.Removing:
@@ -52,6 +54,15 @@ func DescribeSetting(name string, p intent.Property, text string) string {
 		return "the number of units of " + name + " is " + cmp.Or(text, "no longer overridden")
 	}
 	return fmt.Sprintf("%s of %s is %s", p, name, text)
+}
+
+// describeActivation is DescribeSetting for an object such as "profileActivation shop".
+func describeActivation(name, location string) string {
+	_, profile, _ := strings.Cut(name, " ")
+	if location == "" {
+		return "the active location of profile " + profile + " is chosen automatically"
+	}
+	return "location " + location + " was activated for profile " + profile
 }
 
 // describeSteeringStop is DescribeSetting for an object such as "service" or "profileSteering shop".

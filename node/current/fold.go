@@ -28,7 +28,7 @@ type Folding struct {
 	OldNodes  bool            // a running node ignores the checks that services make of locations
 	Shares    steering.Shares // set by Steer
 	Warming   steering.Shares // of recovered locations; must be set before Steer
-	Active    ActiveLocations // nil in forecasts, which assume that the elections have followed
+	Active    ActiveLocations // see forecastActive for its value in forecasts
 	Folded    time.Time       // the time to which the ages of overrides and gateways refer
 
 	drillModes map[routing.LocationName]drill.Mode
@@ -66,6 +66,7 @@ func (g *Generation) Fold(
 	f := &Folding{Generation: g, Statuses: verdicts, Addresses: addrs, leaving: leaving, Folded: now}
 	if o != nil {
 		f.overrides, f.drillModes = g.overridesOf(o), drillModesOf(o)
+		f.addActivations(o)
 	}
 	return f
 }

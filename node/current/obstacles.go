@@ -17,6 +17,7 @@ const (
 	NoCheck                       // the document says to serve the endpoint always
 	Paused                        // automatic failover is paused
 	Forced                        // an operator has forced the health status
+	Activated                     // an operator has made it the active location
 	TooFewVotes
 	NoObserver // no other location has a node that probes
 	NoReference
@@ -26,7 +27,7 @@ const (
 // Stuck names the services whose clients an obstacle would keep in a location.
 type Stuck struct {
 	Profiles []string
-	Target   healthprobe.TargetID // one that would stay in DNS; empty for NoAlternative and NoCheck
+	Target   healthprobe.TargetID // one that would stay in DNS; empty for NoAlternative, NoCheck and Activated
 	Reason   healthprobe.Reason   // for NotChecked
 }
 
@@ -46,6 +47,12 @@ func (l *Live) Obstacles(location routing.LocationName, decisions []healthprobe.
 	out := map[Obstacle]Stuck{}
 	for _, id := range l.Service.Services {
 		if l.Service.Derived[l.Service.Plan.Profiles[id].Name] || !l.spans(id, location) {
+			continue
+		}
+		if activated := l.ForcedLocation(id); activated != "" {
+			if activated == location {
+				out[Activated] = Stuck{Profiles: append(out[Activated].Profiles, string(l.Service.Plan.Profiles[id].Name))}
+			}
 			continue
 		}
 		chosen := after.Snapshot.Chosen(id)

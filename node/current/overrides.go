@@ -64,6 +64,9 @@ func (g *Generation) PlanText(t intent.Target) (text string, known bool) {
 	case "profileSteering":
 		_, ok := g.Structure.ProfileID(routing.ProfileName(rest))
 		return False, ok
+	case "profileActivation":
+		_, ok := g.Structure.ProfileID(routing.ProfileName(rest))
+		return "", ok
 	case "endpoint":
 		id, ok := g.EndpointOf(rest)
 		if t.Property == intent.Shed {

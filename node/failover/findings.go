@@ -45,6 +45,8 @@ func describe(o current.Obstacle, s current.Stuck) finding {
 		f.cause, f.chosen, f.text = "paused", true, "automatic failover is paused"
 	case current.Forced:
 		f.cause, f.chosen, f.text = "forced", true, fmt.Sprintf("%s is forced up", s.Target)
+	case current.Activated:
+		f.cause, f.chosen, f.text = "activated", true, "an operator has activated this location"
 	case current.TooFewVotes:
 		f.cause, f.transient = "votes", true
 		f.text = fmt.Sprintf("too few of the other locations vote on %s. For details, run: meridian health --matrix", s.Target)

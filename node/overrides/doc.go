@@ -1,6 +1,6 @@
 // Package overrides manages the settings that operators apply on top of the plan, such
-// as disabling a location, endpoint or backend, pausing automatic failover, or stopping
-// automatic steering.
+// as disabling a location, endpoint or backend, pausing automatic failover, stopping
+// automatic steering, or activating a location.
 //
 //	Switch ─► safety checks ─► save to disk ─► sign ─► apply on this node ─► deliver to all nodes
 //

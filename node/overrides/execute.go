@@ -79,10 +79,13 @@ func (o *Overrides) Execute(ctx context.Context, commands []intent.Command, t ap
 	if err == nil && out.Noop {
 		c, out, err = o.reconsider(ctx, commands, t, received)
 	}
-	if c == nil {
+	if err != nil {
 		return out, err
 	}
-	return c.Await(ctx, t.Wait, t.Timeout), nil
+	if c != nil {
+		out = c.Await(ctx, t.Wait, t.Timeout)
+	}
+	return o.awaitActive(ctx, out, t.Wait, received.Add(t.Timeout)), nil
 }
 
 // reconsider handles commands that change nothing as far as this node knows.
@@ -141,6 +144,7 @@ func (o *Overrides) accept(ctx context.Context, commands []intent.Command, t api
 	}
 	stranded, _ := checkStranded(l, commands[0]) // runSafetyChecks reports the error
 	out.Notes = slices.Concat(notes, stranded, stillAnswered(l, commands), o.unableToClose(commands[0]), rampNotes(commands[0]))
+	out.Findings = o.contactFindings(l, commands[0])
 	for _, c := range commands {
 		out.Notes = slices.Concat(out.Notes, stillDisabled(l, c), o.steeringNotes(l, c))
 	}
@@ -160,7 +164,7 @@ func (o *Overrides) accept(ctx context.Context, commands []intent.Command, t api
 	case t.DryRun:
 		after := l.WithOverrides(before.With(drafts, id)).SnapshotFrom(l, current.Changes{Nodes: true})
 		out.Answers = safety.OnlyProfiles(safety.CompareSnapshots(l, l.Generation, after), t.Profiles)
-		out.Noop, out.Findings = len(drafts) == 0, lastRegionFindings(l, after, commands[0])
+		out.Noop, out.Findings = len(drafts) == 0, append(out.Findings, lastRegionFindings(l, after, commands[0])...)
 		return nil, out, nil
 	case len(drafts) == 0:
 		out.Noop = true
@@ -208,7 +212,7 @@ func draft(g *current.Generation, in intent.Input, commands []intent.Command) (d
 			return nil, nil, api.Errorf(api.Invalid, "%v", err)
 		}
 		more, err := checkProfileLocation(g, in, c)
-		if err = cmp.Or(err, checkSteeringStop(g, in, c)); err != nil {
+		if err = cmp.Or(err, checkSteeringStop(g, in, c), checkActivation(g, in, c)); err != nil {
 			return nil, nil, err
 		}
 		notes = append(notes, more...)

@@ -3,6 +3,7 @@ package overrides
 import (
 	"context"
 	"sync"
+	"time"
 
 	"meridian/admin/api"
 	"meridian/cluster"
@@ -24,12 +25,15 @@ type Options struct {
 	// CheckRelay is the relay safety check. It returns an error if the clients that
 	// still arrive at a location could not be relayed once it is disabled.
 	CheckRelay func(ctx context.Context, l *current.Live, off routing.LocationName) error
+	// IsActive reports whether a location has taken over a profile with singleActive.
+	IsActive func(routing.ProfileName, routing.LocationName) bool
 }
 
 // Members lists the nodes.
 type Members interface {
 	NameOf(id cluster.NodeID) string
 	Registered() []members.Registration
+	Reports() map[cluster.NodeID]members.Report
 }
 
 // Delivery tracks the progress of the changes that this node has accepted.
@@ -79,7 +83,8 @@ func (o *Overrides) Change(ctx context.Context, id string, t api.ChangeOptions) 
 	if c == nil {
 		return api.Change{}, api.Errorf(api.NotFound, "change %q was not found on node %s. Only the node that accepted a change tracks it, and only until it restarts", id, o.opts.Node)
 	}
-	return c.Await(ctx, t.Wait, t.Timeout), nil
+	deadline := time.Now().Add(t.Timeout)
+	return o.awaitActive(ctx, c.Await(ctx, t.Wait, t.Timeout), t.Wait, deadline), nil
 }
 
 // Changes lists the most recent changes that this node accepted.

@@ -26,6 +26,8 @@ func (o *Overrides) canonical(object intent.Object) intent.Object {
 		return intent.ProfileObject(profile)
 	case intent.ProfileSteeringObject(text):
 		return intent.ProfileSteeringObject(profile)
+	case intent.ProfileActivationObject(text):
+		return intent.ProfileActivationObject(profile)
 	case intent.EndpointObject(text, rest):
 		return intent.EndpointObject(profile, rest)
 	case intent.ProfileLocationObject(text, rest):

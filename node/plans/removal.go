@@ -3,6 +3,7 @@ package plans
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"meridian/admin/api"
@@ -91,9 +92,9 @@ func (pl *Plans) finishRemoval(ctx context.Context, name routing.LocationName, b
 	return err
 }
 
-// clearRemoved resets the overrides of a profile in a location, and those of a profile's steering,
-// after a new plan has removed the profile or the location. Otherwise they would apply to a later one
-// of the same name. Only the primary does so.
+// clearRemoved resets the overrides of a profile in a location, and those of a profile's steering and
+// active location, after a new plan has removed the profile or the location. Otherwise they would apply
+// to a later one of the same name. Only the primary does so.
 func (pl *Plans) clearRemoved(ctx context.Context) {
 	l, before := pl.current.Load(), pl.lastPlan
 	if pl.lastPlan = l.GenerationOrNil(); before == nil || before == pl.lastPlan || !pl.IsPrimary() {
@@ -102,7 +103,7 @@ func (pl *Plans) clearRemoved(ctx context.Context) {
 	terms := api.ChangeOptions{By: "plan", Reason: "the profile or the location was removed", Wait: api.WaitNone, Timeout: replica.NodeTimeout}
 	var commands []intent.Command
 	for t := range l.Outcome.Effective {
-		if kind := t.Object.Kind(); kind != "profileLocation" && kind != "profileSteering" {
+		if !slices.Contains([]string{"profileLocation", "profileSteering", "profileActivation"}, t.Object.Kind()) {
 			continue
 		}
 		_, had := before.PlanText(t)

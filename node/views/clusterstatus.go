@@ -68,6 +68,7 @@ func (vw *Views) clusterProblems(l *current.Live) []api.Problem {
 	}
 	overrideProblems(l, add)
 	out = append(out, liveView{l}.steeringStops(vw.o.Registry.Registered())...)
+	out = append(out, liveView{l}.activations()...)
 	vw.nodeCountProblems(l, add)
 	return out
 }
@@ -181,7 +182,12 @@ func overrideProblems(l *current.Live, add problems.Add) {
 		add("warning", "intent_held", string(h.Object), "the override of %s on %s by %s is on hold: %s", h.Property, h.Object, api.DescribeCaller(h.By), h.Why)
 	}
 	for _, c := range l.Outcome.Conflicts {
-		add("warning", "intent_conflict", string(c.Object), "%s of %s was set to different values at the same time, and the value that disables it wins. Set it again to resolve the conflict. The values are: %s", c.Property, c.Object, journal.FormatValues(c.Values))
+		winner := "the value that disables it"
+		if c.Property == intent.ActiveLocation {
+			winner = "the latest"
+		}
+		add("warning", "intent_conflict", string(c.Object), "%s of %s was set to different values at the same time, and %s wins. "+
+			"Set it again to resolve the conflict. The values are: %s", c.Property, c.Object, winner, journal.FormatValues(c.Values))
 	}
 	for t, e := range l.Outcome.Effective {
 		if plans.Removing(t, &e) {

@@ -49,6 +49,9 @@ func (vw *Views) profile(l *current.Live, id routing.ProfileID) api.Profile {
 	if steering := intent.ProfileSteeringObject(out.Name); l.SteeringStop(steering) != nil {
 		out.Settings = append(out.Settings, vw.o.Overrides.Settings(l, steering, intent.SteeringStopped)...)
 	}
+	if t := l.ActivationTarget(id); l.Outcome.Effective[t].By != nil {
+		out.Settings = append(out.Settings, vw.o.Overrides.Settings(l, t.Object, t.Property)...)
+	}
 	for i := range out.Endpoints {
 		e := &out.Endpoints[i]
 		e.Settings = vw.o.Overrides.Settings(l, intent.EndpointObject(out.Name, e.Name), intent.EndpointStatus, intent.Shed)
@@ -78,6 +81,7 @@ func (l liveView) profile(id routing.ProfileID) api.Profile {
 	}
 	out.Monitor = l.monitorOf(id)
 	out.Why = strings.Join(append([]string{fmt.Sprintf("%d of %d endpoints are available", up, len(p.Endpoints))}, faults...), "; ")
+	l.showActiveLocation(id, &out)
 	return out
 }
 

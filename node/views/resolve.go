@@ -40,6 +40,7 @@ func (vw *Views) explain(l *current.Live, out api.ResolveResult, q *routing.Quer
 	vw.o.NoteSteering(l, trace)
 	liveView{l}.noteOutageDrills(q.Profile, trace)
 	liveView{l}.noteMoves(q.Profile, trace)
+	liveView{l}.noteActiveLocation(q.Profile, trace)
 	if len(trace.Steps) > 0 {
 		trace.Steps[0].Notes = append(trace.Steps[0].Notes, vw.o.Steering.Explain(l, q.Profile)...)
 	}

@@ -23,7 +23,7 @@ func (l liveView) services(backends current.BackendHealth) (out []api.ServiceSta
 	for _, id := range l.Service.Services {
 		name := l.Service.Plan.Profiles[id].Name
 		row := api.ServiceStatus{Profile: string(name), Host: l.Service.HostOf(name), Locations: map[string]string{}}
-		row.SteeringState = l.steeringState(id)
+		row.SteeringState, row.Active = l.steeringState(id), l.activeLocation(id)
 		bypassed := backends.Bypassed(id)
 		for location, state := range l.serviceStates(id, known) {
 			if slices.Contains(bypassed, location) {
@@ -56,7 +56,7 @@ func (vw *Views) withSteering(l *current.Live, grid []api.ServiceStatus) (out []
 	var healthy []api.ServiceStatus
 	for _, row := range grid {
 		row.Steering = vw.o.Steering.Labels(l, routing.ProfileName(row.Profile))
-		notable := len(row.Steering) > 0
+		notable := len(row.Steering) > 0 || row.Active != nil && (row.Active.NoMajority || row.Active.Activated)
 		for _, state := range row.Locations {
 			notable = notable || state != current.ReasonUp.String() && state != current.ReasonUnchecked.String()
 		}

@@ -64,6 +64,9 @@ func (g *group) addEndpointCauses(l *current.Live, root, profile routing.Profile
 		kinds:    []string{"location_avoided", "location_returning", "load_shifted", "over_capacity", "no_room", "steering_ended"},
 		subjects: append(own, location),
 	})
+	g.addCauseIf(state.Role == routing.Standby, cause{
+		kinds: []string{"active_location_changed"}, subjects: []intent.Object{intent.ProfileObject(string(p.Name))},
+	})
 	targets := l.TargetsOf(profile, i)
 	if at, known := l.Structure.LocationID(e.Home()); known {
 		state := l.Snapshot.LocationState(at)

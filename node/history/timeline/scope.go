@@ -96,7 +96,7 @@ func locate(g *current.Generation, subject string) (profile, location string) {
 	switch kind {
 	case "location":
 		return "", name
-	case "profile", "profileLocation", "profileSteering":
+	case "profile", "profileLocation", "profileSteering", "profileActivation":
 		profile, location, _ = strings.Cut(name, "/")
 	case "endpoint":
 		profile, _, _ = strings.Cut(name, "/")

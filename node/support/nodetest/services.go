@@ -25,6 +25,18 @@ profiles:
   - {name: single, endpoints: [{name: eu, target: 192.0.2.9, location: westeurope}]}
 `
 
+// SingleActive is a service document in which the profile db has singleActive.
+const SingleActive = Header + `
+locations: [{name: West US 2, primary: true}, {name: West Europe}, {name: Japan East}]
+profiles:
+  - name: db
+    trafficRoutingMethod: Priority
+    singleActive: true
+    endpoints: [{name: us, target: 192.0.2.1, location: westus2}, {name: eu, target: 192.0.2.2, location: westeurope}]
+  - name: blog
+    endpoints: [{name: us, target: 192.0.2.3, location: westus2}, {name: eu, target: 192.0.2.4, location: westeurope}]
+`
+
 // SteeringStop returns an override that stops the automatic steering of an object.
 func SteeringStop(o intent.Object) intent.Held {
 	key := intent.Key{Object: o, Property: intent.SteeringStopped}
