@@ -27,6 +27,16 @@ groups:
           summary: "{{ $value }} profiles return unhealthy endpoints, because no healthy one is enabled"
           description: "Find the failing endpoints with: meridian health"
           runbook: docs/operate/runbooks.md
+      - alert: MeridianNoActiveLocation
+        expr: |
+          group by (job, profile) (meridian_active_location)
+          unless on (job, profile) meridian_active_location{location!=""} == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.profile }} has no active location"
+          description: "Restore contact between the locations, or activate one. See: meridian status"
+          runbook: docs/operate/runbooks.md#an-activepassive-service-has-lost-its-majority
       - alert: MeridianTargetDown
         expr: max by (job, target) (meridian_probe_target_up) == 0
         for: 2m

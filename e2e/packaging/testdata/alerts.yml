@@ -2,6 +2,32 @@
 rule_files: [../../../packaging/prometheus/meridian.rules.yml]
 evaluation_interval: 1m
 tests:
+  # One node of shop is cut off, but another has a majority.
+  - interval: 1m
+    input_series:
+      - series: 'meridian_active_location{job="meridian", instance="us", profile="pay", location="westus2"}'
+        values: 1 0x4
+      - series: 'meridian_active_location{job="meridian", instance="us", profile="new", location=""}'
+        values: 1x5
+      - series: 'meridian_active_location{job="meridian", instance="us", profile="shop", location="westus2"}'
+        values: 0x5
+      - series: 'meridian_active_location{job="meridian", instance="eu", profile="shop", location="westeurope"}'
+        values: 1x5
+    alert_rule_test:
+      - {eval_time: 0m, alertname: MeridianNoActiveLocation}
+      - eval_time: 3m
+        alertname: MeridianNoActiveLocation
+        exp_alerts:
+          - exp_labels: {severity: critical, job: meridian, profile: new}
+            exp_annotations:
+              summary: 'new has no active location'
+              description: 'Restore contact between the locations, or activate one. See: meridian status'
+              runbook: docs/operate/runbooks.md#an-activepassive-service-has-lost-its-majority
+          - exp_labels: {severity: critical, job: meridian, profile: pay}
+            exp_annotations:
+              summary: 'pay has no active location'
+              description: 'Restore contact between the locations, or activate one. See: meridian status'
+              runbook: docs/operate/runbooks.md#an-activepassive-service-has-lost-its-majority
   - interval: 1m
     input_series:
       - series: 'meridian_steering_problem{job="meridian", profile="pay", location="westeurope", code="requests_failing", severity="warning"}'
