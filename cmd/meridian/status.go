@@ -61,7 +61,7 @@ func writeStatus(w io.Writer, s *api.Status) {
 		line("profiles", s.Profiles), line("endpoints", s.Endpoints), line("locations", s.Locations), line("targets", s.Targets),
 		line("nodes", s.Nodes),
 	})
-	if len(s.Services) > 1 || len(s.LimitedTo) > 0 {
+	if len(s.Services) > 1 || len(s.LimitedTo) > 0 || len(s.Services) == 1 && s.Services[0].Active != nil {
 		writeServices(w, s.Services)
 	}
 	if len(s.Units) > 0 {

@@ -44,6 +44,16 @@ func checkActivation(g *current.Generation, in intent.Input, c intent.Command) e
 	return nil
 }
 
+// activationNotes qualifies a forecast while a location is activated, because forecasts follow only
+// DNS. It names no profile, which may belong to another team.
+func activationNotes(l *current.Live) []string {
+	if !slices.ContainsFunc(l.SingleActiveProfiles(), func(id routing.ProfileID) bool { return l.ForcedLocation(id) != "" }) {
+		return nil
+	}
+	return []string{"if a location that an operator has activated for a profile fails, no other location serves that " +
+		"profile, even if DNS sends its clients there"}
+}
+
 // contactFindings warns if a command sets or clears an active location while nodes of other locations
 // are out of contact.
 func (o *Overrides) contactFindings(l *current.Live, c intent.Command) []api.Finding {

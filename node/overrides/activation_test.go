@@ -141,6 +141,10 @@ func TestPreviewsKeepActiveLocation(t *testing.T) {
 		t.Fatal(err)
 	}
 	p.UpdateActive(current.ActiveLocations{"db": {Location: "westeurope"}})
+	l := o.current.Load()
+	if _, notes, err := o.Simulate(t.Context(), l, l.Generation, nil); !strings.Contains(fmt.Sprint(notes), "activated") {
+		t.Errorf("got %q, %v, want a note that no other location takes over", notes, err)
+	}
 	if changes(unrelated) || !changes(disableLocation("westeurope")) {
 		t.Error("after an activation, only disabling that location should change the answers of db")
 	}

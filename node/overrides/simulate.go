@@ -3,6 +3,7 @@ package overrides
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"meridian/admin/api"
@@ -38,5 +39,5 @@ func (o *Overrides) Simulate(ctx context.Context, l *current.Live, g *current.Ge
 		return nil, nil, err
 	}
 	after = l.SnapshotWith(g, in.With(drafts, id))
-	return after, append(notes, geographyNotes(l.Snapshot, after)...), nil
+	return after, slices.Concat(notes, geographyNotes(l.Snapshot, after), activationNotes(l)), nil
 }
