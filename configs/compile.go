@@ -106,6 +106,7 @@ func (b *Bundle) Compile(o Options) (*Service, error) {
 	c.checkTargetLoops()
 	c.checkGatewayLoops()
 	c.findUses()
+	c.suggestSingleActive()
 	c.monitors()
 	c.certificates()
 	c.notifications()

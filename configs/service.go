@@ -108,6 +108,7 @@ type Service struct {
 	SecretPlaces   map[string][]string // up to 16 key paths that refer to each secret
 
 	Warnings Problems
+	Notes    Problems // suggestions for a document that is fine as it is, which only `meridian check` shows
 
 	Dependencies []policy.Dependency // identities, loggers and hosts that policies need from the node file
 }

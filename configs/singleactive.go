@@ -1,6 +1,7 @@
 package configs
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -49,6 +50,36 @@ func (c *compiler) checkNestedSingleActive(id routing.ProfileID) {
 				quote(string(nested.Name)))
 		}
 	}
+}
+
+// suggestSingleActive adds one note about all Priority profiles that have a standby, and whose document
+// does not say whether it may get requests.
+func (c *compiler) suggestSingleActive() {
+	nested := map[routing.ProfileID]bool{}
+	for _, id := range c.out.Services {
+		for _, child := range c.children(id) {
+			nested[child] = true
+		}
+	}
+	var first *path
+	var names []string
+	for _, id := range c.out.Services {
+		p, at := &c.out.Plan.Profiles[id], c.origins[id].at
+		hasStandby := p.Method == routing.Priority && len(p.Endpoints) > 1
+		if c.origins[id].doc == nil || !hasStandby || p.SteerToStandby || nested[id] {
+			continue
+		}
+		if _, given := c.r.root.find(at.key("singleActive")); !given {
+			first, names = cmp.Or(first, at), append(names, string(p.Name))
+		}
+	}
+	if first == nil {
+		return
+	}
+	c.out.Notes = append(c.out.Notes, c.r.problemAt(c.r.place(first), first.key("singleActive").String(),
+		"is not set, so the standbys of "+Listed(names)+" can get requests while the preferred endpoint does. "+
+			"If sessions or data are tied to one region, set it to true once all nodes run 0.5.0 or later. "+
+			"To hide this note, set it to false"))
 }
 
 // homesOf lists the locations of a profile's endpoints.

@@ -86,7 +86,7 @@ func certificate(t *testing.T, until time.Time, names ...string) (cert, key []by
 }
 
 // TestExamplesCheck checks every example with the binary. The only permitted warning is that
-// secrets cannot be looked up.
+// secrets cannot be looked up, and the only permitted note is about singleActive.
 func TestExamplesCheck(t *testing.T) {
 	dir := withSecrets(t)
 	for _, file := range documents(t, "examples/*.yaml", 13) {
@@ -94,6 +94,7 @@ func TestExamplesCheck(t *testing.T) {
 		t.Run(file, func(t *testing.T) {
 			t.Parallel()
 			out, errs, code := checkIn(t, dir, file)
+			errs = regexp.MustCompile(`.*: note: profiles\[\d+\]\.singleActive: .*\n`).ReplaceAllString(errs, "")
 			warned := strings.Count(errs, ": warning: ")
 			known := strings.Count(errs, "secrets can only be looked up on a running node")
 			if code != 0 || warned != known || known > 1 || errs != "" && known == 0 || !strings.HasPrefix(out, file+": ok, ") {

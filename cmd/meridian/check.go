@@ -26,6 +26,7 @@ type checkResult struct {
 	OK       bool              `json:"ok"`
 	Summary  string            `json:"summary,omitempty"`
 	Problems []api.PlanProblem `json:"problems"`
+	Notes    []api.PlanProblem `json:"notes,omitempty"`
 }
 
 func checkFiles(cmd *cobra.Command, a *globalFlags, files []string) error {
@@ -58,6 +59,10 @@ func checkFiles(cmd *cobra.Command, a *globalFlags, files []string) error {
 func checkFile(w io.Writer, file string) (checkResult, error) {
 	r, err := node.Check(file)
 	out := checkResult{File: file, OK: err == nil, Summary: r.Summary, Problems: listProblems(r.Warnings)}
+	out.Notes = listProblems(r.Notes)
+	for _, n := range r.Notes {
+		fmt.Fprintf(w, "%s:%d:%d: note: %s: %s\n", n.File, n.Line, n.Column, n.Path, n.Message)
+	}
 	if err := r.Warnings.Print(w); err != nil || out.OK {
 		return out, err
 	}
