@@ -54,7 +54,7 @@ func (vw *Views) clusterProblems(l *current.Live) []api.Problem {
 	if l == nil {
 		return out
 	}
-	if vw.o.Unassigned(l.Generation) {
+	if vw.o.Unassigned(l.Generation) && needsLocation(&vw.o.Self) {
 		add("critical", "unassigned", "node/"+vw.o.Self.Name,
 			"this node's location %s is not in the plan, so it serves neither DNS queries nor requests", vw.here())
 	}
@@ -218,7 +218,7 @@ func geoProblems(l *current.Live, add problems.Add) {
 func (vw *Views) nodeCountProblems(l *current.Live, add problems.Add) {
 	gossip, registered := vw.o.Peers.Gossip(), vw.o.Registry.Registered()
 	for _, r := range registered {
-		if r.ID != vw.o.Peers.ID() && r.State == intent.Active && l.LeavesOut(r.Place) {
+		if r.ID != vw.o.Peers.ID() && isUnassigned(&r.Node, l) {
 			add("critical", "unassigned", "node/"+r.Name, "location %s is not in the plan, so its node %s serves neither DNS queries nor requests. "+
 				"Correct node.location in its node file, or add the location to the plan", r.Place, r.Name)
 		}

@@ -45,13 +45,25 @@ func (vw *Views) showNode(r *intent.Node, l *current.Live, gossip map[cluster.No
 	if m, known := gossip[id]; known {
 		x.Member = string(m.State)
 	}
-	if l != nil && r.State == intent.Active && l.LeavesOut(routing.LocationName(r.Location)) {
+	if l != nil && isUnassigned(r, l) {
 		x.State, x.Why = "unassigned", "its location "+r.Location+" is not in the plan, so it serves neither DNS queries nor requests"
 	}
 	if h, known := reports[id]; known {
 		x.Plan, x.LastSeen = plans.ShowVersion(h.Plan()).Text, api.Instant(h.LastSeen)
 	}
 	return x
+}
+
+// needsLocation reports whether a node's location must be in the plan. That of a witness need not,
+// because a witness has no clients.
+func needsLocation(n *intent.Node) bool {
+	isWitness := n.Has(intent.RoleProbe) && !n.Has(intent.RoleDNS) && !n.Has(intent.RoleGateway)
+	return !isWitness
+}
+
+// isUnassigned reports whether a running node is idle because its location is not in the plan.
+func isUnassigned(n *intent.Node, l *current.Live) bool {
+	return n.State == intent.Active && needsLocation(n) && l.LeavesOut(routing.LocationName(n.Location))
 }
 
 // ForgetNode permanently removes a node from the registry.
