@@ -19,7 +19,7 @@ type initCommand struct {
 	setup
 	nodes, targets, backends, coordinates []string // LOCATION=VALUE
 	clusterAddresses                      []string // LOCATION=VALUE
-	port, image                           string
+	port, image, witness                  string
 	force                                 bool
 }
 
@@ -47,6 +47,10 @@ func newInit() *cobra.Command {
 	f.StringArrayVar(&c.backends, "backend", nil, "server that the gateways forward requests to, as LOCATION=URL (repeatable)")
 	f.StringArrayVar(&c.coordinates, "coordinates", nil, "position of a location that is not an Azure, AWS or Google Cloud region, as LOCATION=LATITUDE,LONGITUDE (repeatable)")
 	f.StringVar(&c.Method, "routing-method", "Performance", "how a location is chosen for each client: Performance, Priority or Weighted")
+	f.StringVar(&c.TiedToRegion, "tied-to-region", "",
+		"whether sessions or data are tied to one region: yes or no (default: yes with Priority, otherwise no)")
+	f.StringVar(&c.witness, "witness", "", "machine in a further location that only votes on health and on "+
+		"the active location, as LOCATION=IP or LOCATION=PUBLIC_IP/PRIVATE_IP")
 	f.StringVar(&c.Protocol, "protocol", "HTTP", "protocol of your servers, used for health checks: HTTP, HTTPS or TCP")
 	f.StringVar(&c.port, "port", "", "port of your servers (default 80, or 443 with HTTPS)")
 	f.StringVar(&c.ProbePath, "path", "/", "health check path, which must return status 200")
@@ -79,6 +83,7 @@ type choiceFlag struct {
 func (c *initCommand) choices() []choiceFlag {
 	return []choiceFlag{
 		{"routing-method", &c.Method, methods()},
+		{"tied-to-region", &c.TiedToRegion, []string{"yes", "no"}},
 		{"protocol", &c.Protocol, protocols()},
 		{"plan-source", &c.PlanSource, []string{"file", "api"}},
 		{"tls", &c.TLS, tlsSources()},
@@ -95,6 +100,7 @@ func (c *initCommand) run(cmd *cobra.Command) error {
 	}
 	if missing := c.missing(); missing != "" {
 		p := &prompter{in: bufio.NewReader(cmd.InOrStdin()), out: cmd.ErrOrStderr(), setup: &c.setup, hasFlag: cmd.Flags().Changed}
+		p.interactive = isInteractive(cmd.InOrStdin(), cmd.ErrOrStderr())
 		if err := p.complete(); err != nil {
 			return fmt.Errorf("%w; to run without prompts, pass %s", err, missing)
 		}
@@ -102,6 +108,11 @@ func (c *initCommand) run(cmd *cobra.Command) error {
 	if c.Port == 0 {
 		if err := c.setPort(c.port); err != nil {
 			return fmt.Errorf("--port: %w", err)
+		}
+	}
+	if cmd.Flags().Changed("witness") {
+		if err := c.addWitness(c.witness); err != nil {
+			return fmt.Errorf("--witness %q: %w", c.witness, err)
 		}
 	}
 	if err := c.finish(); err != nil {

@@ -27,6 +27,7 @@ type machine struct {
 	Addresses   []nodeAddress // at most one of each family
 	nodeAddress               // the one of Addresses that other nodes and operators use
 	File        string        // its node file or values file
+	Witness     bool          // it only votes, and its location is not one of the sites
 }
 
 // Host returns the public address in the form that scp and URLs use.
@@ -80,23 +81,31 @@ func hostAddr(text string) (netip.Addr, error) {
 	return a.Unmap(), nil
 }
 
+// newMachine parses and checks the addresses of a further machine.
+func (s *setup) newMachine(location, text string) (m machine, err error) {
+	if m.Addresses, err = parseNodeAddresses(text); err != nil {
+		return m, err
+	}
+	m.Site, m.nodeAddress = location, m.Addresses[0]
+	for _, a := range m.Addresses {
+		if s.Local && (!a.Public.IsLoopback() || a.translated()) {
+			return m, fmt.Errorf("with --local, each node needs one loopback address, such as 127.0.0.11, not %s", text)
+		}
+		if slices.ContainsFunc(s.Machines, func(other machine) bool { return slices.Contains(other.PublicAddrs(), a.Public) }) {
+			return m, fmt.Errorf("another node already has the address %s", a.Public)
+		}
+	}
+	return m, nil
+}
+
 func (s *setup) addMachine(location, text string) error {
 	at, err := s.site(location)
 	if err != nil {
 		return err
 	}
-	m := machine{Site: at.Name}
-	if m.Addresses, err = parseNodeAddresses(text); err != nil {
+	m, err := s.newMachine(at.Name, text)
+	if err != nil {
 		return err
-	}
-	m.nodeAddress = m.Addresses[0]
-	for _, a := range m.Addresses {
-		if s.Local && (!a.Public.IsLoopback() || a.translated()) {
-			return fmt.Errorf("with --local, each node needs one loopback address, such as 127.0.0.11, not %s", text)
-		}
-		if slices.ContainsFunc(s.Machines, func(other machine) bool { return slices.Contains(other.PublicAddrs(), a.Public) }) {
-			return fmt.Errorf("another node already has the address %s", a.Public)
-		}
 	}
 	switch {
 	case s.Kubernetes && at.Nodes > 0:

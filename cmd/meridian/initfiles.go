@@ -47,8 +47,11 @@ func (s *setup) files() ([]initFile, error) {
 	out := []initFile{{name: "service.yaml", description: "service document for " + s.Domain(), data: service}}
 	for i, m := range s.Machines {
 		source, description := "node.yaml.tmpl", fmt.Sprintf("node file for %s in %s", m.Public, m.Site)
-		if s.Kubernetes {
+		switch {
+		case s.Kubernetes:
 			source, description = "values.yaml.tmpl", "Helm values for "+m.Site
+		case m.Witness:
+			description += ", the witness"
 		}
 		data, err := renderInitTemplate(source, s.nodeData(i))
 		if err != nil {
@@ -82,6 +85,11 @@ type nodeFileData struct {
 
 func (s *setup) nodeData(i int) nodeFileData {
 	d := nodeFileData{setup: s, Node: s.Machines[i], Primary: i == 0, LocalBackends: s.backendsOn(s.Machines[i])}
+	if d.Node.Witness { // it has neither a gateway nor a dashboard
+		plain := *s
+		plain.Gateways, plain.Dashboard = false, dashboardLoopback
+		d.setup = &plain
+	}
 	d.Others = slices.Delete(slices.Clone(s.Machines), i, i+1)
 	for _, m := range d.Others {
 		d.Join = append(d.Join, joinAddrPort(s.ClusterAddr(m), s.Ports().Gossip))
@@ -101,7 +109,7 @@ func (s *setup) printNextSteps(w io.Writer, files []initFile) error {
 			data.Shared = append(data.Shared, f.name)
 		}
 	}
-	if s.Method == "Performance" {
+	if s.Method == "Performance" && !s.KeepsClientsInPlace() {
 		fmt.Fprint(w, `
 Latency learning is on. To measure other locations, exploration sends about 2% of a
 network's DNS answers to a location that may be slower. To turn exploration off, set
@@ -115,11 +123,16 @@ geo.explorationPercent to 0 in service.yaml.
 	case s.Local:
 		name = "nextlocal.txt.tmpl"
 	}
-	text, err := renderInitTemplate(name, data)
-	if err == nil {
-		_, err = w.Write(text)
+	for _, name := range []string{name, "regions.txt.tmpl"} {
+		text, err := renderInitTemplate(name, data)
+		if err != nil {
+			return err
+		}
+		if _, err := w.Write(text); err != nil {
+			return err
+		}
 	}
-	return err
+	return nil
 }
 
 // Path returns the path of a written file, quoted for a shell.

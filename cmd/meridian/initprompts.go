@@ -16,6 +16,8 @@ type prompter struct {
 	out     io.Writer
 	setup   *setup
 	hasFlag func(name string) bool
+
+	interactive bool // whether the replies come from a terminal
 }
 
 var errInputEnded = errors.New("the input ended before all questions were answered")
@@ -77,7 +79,7 @@ func (p *prompter) complete() error {
 	steps := []func() error{p.coordinates, p.kubernetes, p.certificateSource, p.certificateDetails}
 	if len(p.setup.missingBasics()) > 0 {
 		steps = slices.Concat([]func() error{p.names, p.locations, p.healthChecks, p.kindOfSetup}, steps)
-		steps = append(steps, p.peering)
+		steps = append(steps, p.peering, p.tiedToRegion)
 	}
 	for _, step := range steps {
 		if err := step(); err != nil {
@@ -244,8 +246,8 @@ func (p *prompter) kindOfSetup() error {
 	return p.askUnless("hostname", "Other host names that clients will use, such as api.example.com (optional)", "", appendTo(&s.Hostnames))
 }
 
-// peering asks whether nodes that have private addresses should use them. It is the last
-// question and may stay unanswered, because scripts for earlier releases have no reply to it.
+// peering asks whether nodes that have private addresses should use them. It comes after
+// the questions of 0.4.0 and may stay unanswered, because scripts have no reply to it.
 func (p *prompter) peering() error {
 	s := p.setup
 	if len(s.Machines) < 2 || s.Kubernetes || slices.ContainsFunc(s.Machines, func(m machine) bool { return !m.BehindNAT() }) {
@@ -258,6 +260,17 @@ func (p *prompter) peering() error {
 		s.PrivatePeering = true
 	}
 	return nil
+}
+
+// tiedToRegion asks whether clients may be moved between regions. It asks only at a terminal, because
+// scripts for earlier releases have no reply to it.
+func (p *prompter) tiedToRegion() error {
+	s := p.setup
+	if !p.interactive || len(s.Serving()) < 2 {
+		return nil
+	}
+	return p.askUnless("tied-to-region", "Are sessions or data tied to one region? (yes or no)", s.regionAnswer(),
+		func(reply string) error { return choose(&s.TiedToRegion, reply, []string{"yes", "no"}) })
 }
 
 func (p *prompter) certificateSource() error {

@@ -18,7 +18,7 @@ import (
 type setup struct {
 	Name, Zone string
 	Hostnames  []string
-	Machines   []machine // the first is the primary
+	Machines   []machine // the first is the primary, and a witness is the last
 	Sites      []*site
 	Gateways   bool // whether the user's servers are backends of gateways, rather than in DNS answers
 	Local      bool // whether all nodes run on this machine
@@ -32,7 +32,8 @@ type setup struct {
 	PlanSource string
 	tlsSetup
 
-	PrivatePeering bool // whether nodes reach each other at their private addresses
+	PrivatePeering bool   // whether nodes reach each other at their private addresses
+	TiedToRegion   string // yes, no, or empty if the user has not said
 
 	Dir        string   // where the files are written
 	Delegation []string // records for the parent zone
@@ -274,7 +275,7 @@ func (s *setup) HasHosts() bool {
 // IPv6Only reports whether DNS answers for the service contain only IPv6 addresses.
 func (s *setup) IPv6Only() bool {
 	if s.Gateways {
-		return !slices.ContainsFunc(s.Machines, func(m machine) bool { return slices.ContainsFunc(m.PublicAddrs(), netip.Addr.Is4) })
+		return !slices.ContainsFunc(s.NameServers(), func(m machine) bool { return slices.ContainsFunc(m.PublicAddrs(), netip.Addr.Is4) })
 	}
 	return !slices.ContainsFunc(s.servers(), func(t string) bool { return !strings.Contains(t, ":") || isDualStack(t) })
 }

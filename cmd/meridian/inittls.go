@@ -239,7 +239,7 @@ func (s *setup) generateCertificate() ([]initFile, error) {
 		DNSNames: append([]string{s.Domain(), "*." + s.Zone, "*.regional." + s.Zone, "*.direct." + s.Zone}, s.Hostnames...),
 		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth},
 	}
-	for _, m := range s.Machines {
+	for _, m := range s.NameServers() {
 		for _, a := range m.PublicAddrs() {
 			leaf.IPAddresses = append(leaf.IPAddresses, a.AsSlice())
 		}

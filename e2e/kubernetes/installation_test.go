@@ -91,6 +91,7 @@ func (in *installation) install(t *testing.T, usValues, euValues string) {
 // writeConfiguration runs `meridian init`.
 func (in *installation) writeConfiguration(t *testing.T) {
 	args := []string{"init", in.dir, "--kubernetes", "--zone=gtm.test", "--image=meridian:v1", "--tls=private-ca", "--routing-method=Priority"}
+	args = append(args, "--tied-to-region=no") // the tests expect both regions to serve, and no failover delay
 	for _, r := range in.regions() {
 		args = append(args, "--node", r.name+"="+r.network+dnsHost, "--cluster-address", r.name+"="+r.network+clusterHost,
 			"--backend", r.name+"=http://shop."+r.name+".svc")

@@ -80,6 +80,9 @@ func (c *cluster) initCommand(dir string) []string {
 	if c.Method != world.Geographic {
 		add("--routing-method", string(c.Method))
 	}
+	if c.Method == world.Priority { // the laws are those of plain Priority, which fails over without a majority
+		add("--tied-to-region", "no")
+	}
 	if c.Network == world.Peering {
 		add("--private-peering")
 	}
