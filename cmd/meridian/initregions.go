@@ -29,6 +29,12 @@ func (s *setup) KeepsClientsInPlace() bool {
 	return s.regionAnswer() == "yes" && s.Method != "Priority"
 }
 
+// Endpoints returns the locations that are endpoints of the profile. A gateway without backends of its
+// own cannot be the single active one, because it would not be allowed to use those of the standbys.
+func (s *setup) Endpoints() []*site {
+	return slices.DeleteFunc(s.Serving(), func(at *site) bool { return s.SingleActive() && len(at.Servers) == 0 })
+}
+
 // VotingLocations returns the number of locations that have a node.
 func (s *setup) VotingLocations() int {
 	seen := map[string]bool{}

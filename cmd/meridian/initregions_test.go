@@ -46,6 +46,11 @@ func TestInitTiedToRegion(t *testing.T) {
 		{twoBackends + byPriority + " --witness=Lab=192.0.2.3", []string{single, "most of the 3"}, []string{noWitness}},
 		{twoTargets + byPriority + " --node=eastus=192.0.2.3", []string{single, "most of the 3"}, []string{noWitness}},
 		{twoBackends + byPriority + " --tied-to-region=no", []string{"steering: apply"}, []string{single, noWitness}},
+		{
+			twoNodes + byPriority + " --backend=westeurope=http://10.0.2.5 --tls=none",
+			[]string{single, "endpoints:\n      - {name: westeurope,", "starting with westeurope", "without backends"},
+			[]string{"{name: westus2, location"},
+		},
 		{twoBackends, []string{"steering: apply"}, []string{"singleActive", "explorationPercent: 0"}},
 		{
 			twoBackends + " --tied-to-region=yes",
