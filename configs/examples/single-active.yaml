@@ -7,8 +7,8 @@ nameServers:
   - {name: ns1.gtm.example.com, addresses: [203.0.113.10]}
   - {name: ns2.gtm.example.com, addresses: [198.51.100.7]}
 locations:
-  - {name: West US 2, primary: true}
-  - {name: West Europe}
+  - {name: West US 2, primary: true, sku: {capacity: 1}}
+  - {name: West Europe, sku: {capacity: 1}}
 backends:
   # Without a probe, a failed backend would not cause a failover.
   - {name: us, url: "http://10.0.1.5:8080", region: West US 2, probe: {path: /health}}
