@@ -82,8 +82,7 @@ func (p *past) add(s *Sample, elapsed time.Duration, unusual bool) {
 // learn adds the latest requests to the peer's past, unless they belong to a failure. Whatever a move
 // has not cured becomes normal with time, and so does slowness.
 func (p *peer) learn(elapsed time.Duration, tested bool) {
-	failing := p.own[short].ratio(serverErrors).rose(p.past.usual(serverErrors), serverErrors)
-	learns := !failing
+	learns := !p.hasNewErrors()
 	switch p.Phase {
 	case Normal:
 		learns = learns && !p.suspected()
@@ -115,11 +114,19 @@ func (p *peer) worsened(cause Cause, need float64) bool {
 	if !recent.rose(usual, cause) || cause == Slow && !p.past.known() && recent.Rate() < hanging {
 		return false
 	}
-	if recent.Bad >= need && recent.changed(usual) {
-		return true
+	oddsRatio := 2.0
+	if measure == Errors && !p.hasNewErrors() { // the share of requests that stall varies with their mix
+		oddsRatio = 3
 	}
-	earlier := p.own[long].ratio(measure)
-	return earlier.Bad >= need && earlier.rose(usual, Errors) && earlier.changed(usual)
+	significant := func(r Ratio) bool {
+		return r.Bad >= need && r.above(usual, Errors.minGap(), oddsRatio) && r.changed(usual)
+	}
+	return significant(recent) || significant(p.own[long].ratio(measure))
+}
+
+// hasNewErrors reports whether more of the peer's recent requests have failed than in its past.
+func (p *peer) hasNewErrors() bool {
+	return p.own[short].ratio(serverErrors).rose(p.past.usual(serverErrors), serverErrors)
 }
 
 // excess returns the bad requests in a sample of the peer that its past does not explain.

@@ -115,8 +115,13 @@ func (a arms) keepsGain() bool {
 func (a arms) mostlyWaits() bool { return a.stayed.Failed < a.stayed.Bad/2 }
 
 // exhausted reports whether both sides have so many requests that a real difference would be clear.
+// A difference of the expected size gets twice as many to become significant.
 func (p *peer) exhausted(a arms) bool {
-	return min(a.stayed.Requests, a.moved.Requests)*p.Own.beyond(p.Past).Rate() >= maxTrialBad
+	limit := float64(maxTrialBad)
+	if a.gain(p.Cause) >= (p.Own.Rate()-p.Past.Rate())*2/3 {
+		limit *= 2
+	}
+	return min(a.stayed.Requests, a.moved.Requests)*p.Own.beyond(p.Past).Rate() >= limit
 }
 
 // judgeTrial ends a trial once its result is clear.
@@ -153,7 +158,8 @@ func (p *peer) doesNoBetter(a arms) bool {
 	stayed, moved := a.stayed.ratio(p.Cause), a.moved.ratio(p.Cause)
 	followed := moved.beyond(p.Past).Rate() >= stayed.beyond(p.Past).Rate()/2 &&
 		moved.Bad-min(2*p.Past.Rate(), (1+p.Past.Rate())/2)*moved.Of >= fewBad
-	return followed || !a.keepsGain() && a.moved.ratio(unsuccessful).surplus(a.usual) >= fewBad
+	alike := moved.Bad >= minBad && a.gain(p.Cause) < (p.Own.Rate()-p.Past.Rate())/4
+	return followed || alike || !a.keepsGain() && a.moved.ratio(unsuccessful).surplus(a.usual) >= fewBad
 }
 
 // usualFailures returns how many of the peer's requests are unsuccessful when all is well. If its past
