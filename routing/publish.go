@@ -262,7 +262,7 @@ func (p *publisher) assessProfile(n *profileNode) *profileState {
 		st.demoteFailing()
 	}
 	p.rankFamilies(n, st)
-	st.rankStandbys(n)
+	st.rankStandbys()
 	p.summarize(n, st)
 	p.markSkipped(n, st)
 	p.markLocationDown(n, st)

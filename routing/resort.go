@@ -158,7 +158,7 @@ func (e *endpointState) describeRank(f Family) string {
 	switch {
 	case e.tiers[f] == e.tier:
 		return ""
-	case e.input.Role == Standby && e.tiers[f] != e.tierFor(f):
+	case e.input.Role.isStandby() && e.tiers[f] != e.tierFor(f):
 		return "is a standby, because only one location is active"
 	case e.tier > TierDegraded:
 		return "is down for one address family, which fails over separately"

@@ -18,6 +18,16 @@ type ActiveLocation struct {
 // ActiveLocations holds the ActiveLocation of each profile with singleActive.
 type ActiveLocations map[routing.ProfileName]ActiveLocation
 
+// WithoutMajority lists the profiles with NoMajority.
+func (all ActiveLocations) WithoutMajority() (names []string) {
+	for name, a := range all {
+		if a.NoMajority {
+			names = append(names, string(name))
+		}
+	}
+	return names
+}
+
 func singleActiveProfiles(s *configs.Service) (out []routing.ProfileID) {
 	for _, id := range s.Services {
 		if s.Plan.Profiles[id].SingleActive {
@@ -54,10 +64,20 @@ func (f *Folding) role(id routing.EndpointID) routing.Role {
 	case !p.SingleActive:
 	case a.NoMajority:
 		return routing.NoMajority
-	case a.Location != "" && a.Location != p.Endpoints[i].Home():
+	case a.Location == "", a.Location == p.Endpoints[i].Home():
+	case f.hasOwnGateways(&p.Endpoints[i]):
+		return routing.RelayingStandby
+	default:
 		return routing.Standby
 	}
 	return routing.Active
+}
+
+// hasOwnGateways reports whether an endpoint leads to Meridian's gateways. Those that the document
+// lists under a location may be any servers.
+func (g *Generation) hasOwnGateways(e *routing.Endpoint) bool {
+	return (e.Target.Kind == routing.TargetLocation || e.Target.Kind == routing.TargetGateway) &&
+		slices.ContainsFunc(g.Index.Gateways[e.Home()], func(a gatewayAddr) bool { return a.Registered })
 }
 
 // ForcedLocation returns the location that an operator has activated for a profile, or "".
@@ -74,7 +94,7 @@ func (l *Live) ElectionView(id routing.ProfileID) *election.View {
 	for _, e := range slices.SortedStableFunc(slices.Values(p.Endpoints), byPriority) {
 		if !slices.ContainsFunc(v.Candidates, func(c election.Candidate) bool { return c.Location == e.Home() }) {
 			c := l.candidate(id, e.Home())
-			c.Gateways = e.Target.Kind == routing.TargetLocation || e.Target.Kind == routing.TargetGateway
+			c.Gateways = l.hasOwnGateways(&e)
 			v.Candidates = append(v.Candidates, c)
 		}
 	}

@@ -70,7 +70,9 @@ func (d *stateDecoder) detail(st healthDetail) routing.HealthDetail {
 }
 
 func roleNames() []string {
-	return []string{routing.Active: "", routing.Standby: "standby", routing.NoMajority: "noMajority"}
+	return []string{
+		routing.Active: "", routing.Standby: "standby", routing.RelayingStandby: "relayingStandby", routing.NoMajority: "noMajority",
+	}
 }
 
 func switchNames() []string {
