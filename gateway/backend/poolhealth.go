@@ -36,8 +36,11 @@ func (t *Target) Share(now time.Time) (healthy, all int) {
 }
 
 // ProbeCounts counts backends by the results of their probes. One without probes counts as passing,
-// and a disabled one as down.
-type ProbeCounts struct{ All, Passing, Down int }
+// and a disabled one as down. One that is down counts as passing from its first successful probe.
+type ProbeCounts struct {
+	All, Passing, Down int
+	Failing            []string // the names of those that their probes have marked down
+}
 
 // CountProbes adds the backends of the target to sum, apart from those in the regions to skip.
 func (t *Target) CountProbes(sum *ProbeCounts, skip func(region string) bool, now time.Time) {
@@ -45,10 +48,17 @@ func (t *Target) CountProbes(sum *ProbeCounts, skip func(region string) bool, no
 		if skip(e.region) {
 			return
 		}
-		if sum.All++; e.down() || e.circuit.disabledFor(now) > 0 {
+		failing := e.probes.failing.Load()
+		if failing {
+			sum.Failing = append(sum.Failing, e.name)
+		}
+		switch sum.All++; {
+		case e.origin.noReadyPods(), e.circuit.disabledFor(now) > 0:
 			sum.Down++
-		} else if !e.probes.probed.Load() || e.probes.passing.Load() {
+		case !e.probes.probed.Load(), e.probes.passing.Load():
 			sum.Passing++
+		case failing:
+			sum.Down++
 		}
 	}
 	if t.single != nil {

@@ -31,14 +31,14 @@ func (w *watch) observe(healthy, all int, now time.Time) (down bool) {
 	return w.observeFor(shareFor, healthy, all, now)
 }
 
-// observeFor is like observe, with another duration than shareFor.
+// observeFor is like observe, with another duration than shareFor. Recovery never takes longer than that.
 func (w *watch) observeFor(duration time.Duration, healthy, all int, now time.Time) (down bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	down = w.down.Load()
 	beyond := all > 0 && 100*healthy < shareDown*all
 	if down {
-		beyond = 100*healthy >= shareUp*all
+		beyond, duration = 100*healthy >= shareUp*all, min(duration, shareFor)
 	}
 	switch {
 	case !beyond:

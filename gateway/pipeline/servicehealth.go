@@ -19,12 +19,46 @@ type serviceHealth struct {
 	mu        sync.Mutex
 	services  map[string]*serviceWatch // by Service.Key
 	unhealthy string
+	cutOff    []string // see SetCutOff
 }
 
 type serviceWatch struct {
 	watch
 	traffic
 	own watch // of an exclusive service's backends
+}
+
+// observeService reports whether a service is unhealthy, given the share of its worst pool.
+func (s *serviceHealth) observeService(g *generation, key string, w *serviceWatch, healthy, all int, now time.Time) bool {
+	e, exclusive := g.exclusive[key]
+	if !exclusive {
+		return w.observe(healthy, all, now)
+	}
+	counts := e.probes(g.set, now)
+	tooFew := w.observeFor(max(shareFor, e.Delay), healthy, all, now)
+	none := w.own.observeFor(e.Delay, min(counts.All-counts.Down, 1), min(counts.All, 1), now)
+	return tooFew || none || slices.Contains(s.cutOff, e.Profile)
+}
+
+// SetCutOff lists the profiles with a single active location that this gateway cannot serve, because it
+// is out of contact with most locations. They are unhealthy, so that another location takes over.
+func (p *Pipeline) SetCutOff(profiles []string) {
+	p.services.mu.Lock()
+	defer p.services.mu.Unlock()
+	p.services.cutOff = profiles
+}
+
+// AwaitedBackends lists the failed backends of the profiles with a single active location that have
+// no other here. Their recovery must be noticed within the failover delay.
+func (p *Pipeline) AwaitedBackends(now time.Time) (names []string) {
+	if g := p.live.Load(); g != nil {
+		for _, s := range g.exclusive {
+			if counts := s.probes(g.set, now); counts.Passing == 0 {
+				names = append(names, counts.Failing...)
+			}
+		}
+	}
+	return names
 }
 
 // exclusiveService is a Service with Exclusive, as this gateway uses it.
@@ -97,12 +131,7 @@ func (s *serviceHealth) observe(g *generation, gatewayDown bool, now time.Time) 
 		if len(s.services) == 0 {
 			w.down.Store(gatewayDown && 100*healthy < shareUp*all)
 		}
-		unhealthy := w.observe(healthy, all, now)
-		if e, exclusive := g.exclusive[key]; exclusive {
-			counts := e.probes(g.set, now)
-			unhealthy = w.own.observeFor(e.Delay, min(counts.All-counts.Down, 1), min(counts.All, 1), now) || unhealthy
-		}
-		if unhealthy {
+		if s.observeService(g, key, w, healthy, all, now) {
 			down = append(down, key)
 		}
 	}

@@ -1,8 +1,11 @@
 package pipeline
 
 import (
+	"fmt"
 	"testing"
 	"time"
+
+	"meridian/gateway/backend"
 )
 
 func TestSecondServiceKeepsTheFirstUnhealthy(t *testing.T) {
@@ -22,4 +25,36 @@ func TestSecondServiceKeepsTheFirstUnhealthy(t *testing.T) {
 	if got := s.UnhealthyServices(); got != "www" {
 		t.Errorf("got %q unhealthy, want www", got)
 	}
+}
+
+func TestExclusiveServiceFollowsItsOwnBackends(t *testing.T) {
+	const delay = time.Minute
+	s := regionalStage(t, true)
+	s.config.APIs = []API{{Name: "www", Backend: "pool-us"}}
+	exclusive := &Exclusive{Profile: "www", Locations: []string{"us", "eu"}, Delay: delay}
+	s.config.Services = []Service{{Key: "key", APIs: []int{0}, Exclusive: exclusive}}
+	s.apply()
+	now := time.Now()
+	expect := func(result backend.Probe, duration time.Duration, want string) {
+		t.Helper()
+		s.Probed(map[string]backend.Probe{"us": result})
+		s.Observe(now)
+		now = now.Add(duration)
+		s.Observe(now)
+		got := fmt.Sprint(s.UnhealthyServices(), " ", s.Ready("www", now), " ", s.AwaitedBackends(now))
+		if got != want {
+			t.Errorf("%+v for %v: got the unhealthy services, readiness and awaited backends %q, want %q",
+				result, duration, got, want)
+		}
+	}
+	up, down := backend.Probe{At: now}, backend.Probe{Failing: true}
+	expect(backend.Probe{}, 2*delay, "none false []")
+	expect(down, delay-time.Second, "none false [us]")
+	expect(up, time.Second, "none true []")
+	expect(down, delay, "key false [us]")
+	expect(up, shareFor, "none true []")
+	s.SetCutOff([]string{"www"})
+	expect(up, 0, "key true []")
+	s.SetCutOff(nil)
+	expect(up, 0, "none true []")
 }

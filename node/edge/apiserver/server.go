@@ -218,9 +218,12 @@ func (s *Server) Start(sendReport func()) {
 		}
 	})
 	s.opts.Group.Every("pool health", poolCheckInterval, func() {
+		s.FollowProbes()
 		s.pipeline.Observe(time.Now())
 		s.logRefused(s.opts.Logger)
-		s.FollowProbes()
+		for _, name := range s.pipeline.AwaitedBackends(time.Now()) {
+			s.probes.Recheck(healthprobe.TargetID(name))
+		}
 	})
 	s.opts.Group.Every("token signing keys", time.Second, s.RefreshKeys)
 	s.opts.Group.Every("missed purges", time.Second, s.ReplayPurges)
@@ -258,6 +261,7 @@ func (s *Server) FollowPlan(l *current.Live) {
 	}
 	s.pipeline.SetOverrides(backendOverrides(l))
 	s.pipeline.SetFrozen(current.Frozen(l.Outcome))
+	s.pipeline.SetCutOff(l.Active.WithoutMajority())
 	s.pipeline.SetLocations(backendLocations(l, s.opts.Location))
 	s.pipeline.Renew() // names in our own zones may resolve differently now
 	s.scheduleReport()
