@@ -125,8 +125,8 @@ func (n *assembly) newActive() error {
 		Ready: func(profile routing.ProfileName) bool {
 			return n.edge.Gateway() != nil && n.apis.Pipeline().Ready(string(profile), time.Now())
 		},
-		Arrivals: func() arrivals.Times { return n.lastQueries().Merge(n.lastConnections()) },
-		Leaving:  n.self.Leaving, Recheck: n.observer.Recheck,
+		Queries: n.lastQueries, Connections: n.lastConnections,
+		Leaving: n.self.Leaving, Recheck: n.observer.Recheck,
 		Event: n.journal.StateEvent, Group: n.group, State: n.state, Logger: n.log.With("component", "active"),
 	})
 	return n.registry.Register(n.active)

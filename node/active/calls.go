@@ -88,10 +88,10 @@ func (s *Service) call(ctx context.Context, to cluster.NodeID) {
 }
 
 func (s *Service) arrivals() election.Arrivals {
-	times := s.opts.Arrivals()
-	out := election.Arrivals{Public: times.AnyPublic(), Any: times.Remote}
+	queries := s.opts.Queries()
+	out := election.Arrivals{Public: queries.Merge(s.opts.Connections()).AnyPublic(), Query: queries.Remote}
 	for _, g := range s.gates.Range {
-		out.Any = arrivals.Latest(out.Any, g.(*gate).lastAsked())
+		out.Request = arrivals.Latest(out.Request, g.(*gate).lastAsked())
 	}
 	return out
 }

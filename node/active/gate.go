@@ -48,7 +48,7 @@ func (g *gate) Facts() (disposition.Facts, []gateway.Peer) {
 	now := time.Now()
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	switch g.asked = now; {
+	switch {
 	case now.Before(g.openUntil):
 		return disposition.Active, nil
 	case len(g.serving) > 0:
@@ -137,6 +137,12 @@ func (g *gate) set(now, openUntil time.Time, serving []gateway.Peer, delay time.
 	}
 	s.busy = s.open || len(g.tickets) > 0 && closedFor < election.DrainTime+election.AbortTime
 	return s
+}
+
+func (g *gate) noteAsked() {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.asked = time.Now()
 }
 
 func (g *gate) lastAsked() time.Time {

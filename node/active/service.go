@@ -25,8 +25,8 @@ import (
 const (
 	stateFile    = "active"
 	stepInterval = 250 * time.Millisecond
-	// recheckInterval is how often a failed active location is probed, so that the end of a restart is
-	// noticed within the failover delay.
+	// recheckInterval is how often a suspect active location is probed, so that neither its failure nor
+	// the end of a restart waits for a scheduled probe.
 	recheckInterval = time.Second
 )
 
@@ -46,10 +46,11 @@ type Options struct {
 	// Publish applies the active locations to this node's DNS answers.
 	Publish func(current.ActiveLocations)
 	// Ready reports whether this node's gateway has a working backend for a profile.
-	Ready    func(routing.ProfileName) bool
-	Leaving  func() bool
-	Arrivals func() arrivals.Times
-	// Recheck probes the targets of a location that are down.
+	Ready   func(routing.ProfileName) bool
+	Leaving func() bool
+	// Queries and Connections say when the name server and the gateway last had traffic.
+	Queries, Connections func() arrivals.Times
+	// Recheck probes the targets of a location ahead of their schedule.
 	Recheck func(routing.LocationName)
 	Event   func(kind, subject, format string, args ...any)
 	Group   *lifecycle.Group
@@ -139,7 +140,9 @@ func (s *Service) sleep(ctx context.Context, inUse bool) {
 func (s *Service) Of(host string) gateway.Activity {
 	if l := s.opts.Live(); l != nil {
 		if id, single := l.SingleActiveProfile(host); single && !l.DirectHost(host, routing.LocationName(s.opts.Self.Location)) {
-			return s.gate(l.Service.Plan.Profiles[id].Name)
+			g := s.gate(l.Service.Plan.Profiles[id].Name)
+			g.noteAsked()
+			return g
 		}
 	}
 	return nil
@@ -183,7 +186,7 @@ func (s *Service) follow() (inUse bool) {
 	if time.Since(s.rechecked) >= recheckInterval {
 		s.rechecked = time.Now()
 		for _, r := range now.results {
-			if !r.FailedSince.IsZero() {
+			if r.Suspect {
 				s.opts.Recheck(r.Location)
 			}
 		}

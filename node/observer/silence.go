@@ -65,10 +65,13 @@ func (ob *Observer) followSilence(l *current.Live, now time.Time) {
 	eachTarget(l, returned, ob.prober.Recheck)
 }
 
-// Recheck probes the targets of a location that are down, ahead of their schedule.
+// Recheck probes the targets of a location ahead of their schedule.
 func (ob *Observer) Recheck(location routing.LocationName) {
 	if l := ob.opts.Live(); l != nil && ob.prober != nil {
-		eachTarget(l, map[routing.LocationName]bool{location: true}, ob.prober.Recheck)
+		for _, id := range l.TargetsNear(location) {
+			ob.prober.Suspect(id)
+			ob.prober.Recheck(id)
+		}
 	}
 }
 

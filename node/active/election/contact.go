@@ -8,17 +8,22 @@ import (
 
 const (
 	// A node that does not respond is taken to be gone, rather than this one to be cut off, once calls
-	// have failed for some time although traffic arrived before each. Taking over needs more evidence
-	// than continuing.
-	silenceToContinue = time.Second
-	silenceToTakeOver = 2500 * time.Millisecond
+	// have failed for minSilence although traffic arrived before each. That is longer than one call, which
+	// may fail on a connection that an outage has broken.
+	minSilence = 2500 * time.Millisecond
+	// maxRoundTrip is how long before an outage a call can have been sent that fails because of it.
+	maxRoundTrip = 750 * time.Millisecond
 	// publicMemory is how long public traffic shows that a node usually has some. Traffic from private
 	// addresses then proves nothing, because it continues in a region that is cut off.
 	publicMemory = 10 * time.Minute
 )
 
-// Arrivals says when traffic last arrived at this node.
-type Arrivals struct{ Public, Any time.Time }
+// Arrivals says when traffic last arrived at this node. Its own probes do not count.
+type Arrivals struct {
+	Public  time.Time // anything from a public address
+	Query   time.Time // a DNS query from any other machine
+	Request time.Time // a request for a profile with singleActive
+}
 
 // Call describes a call of another node that has ended.
 type Call struct {
@@ -38,29 +43,38 @@ type peer struct {
 
 	confirmed map[routing.ProfileName]Saved // its reply to that call
 
-	silence, publicSilence silence
+	silence       silence // is enough to continue to serve
+	publicSilence silence // is needed to take over
 }
 
 // silence is a run of calls that have failed although this node's network worked.
-type silence struct{ since, until time.Time }
+type silence struct {
+	since, until time.Time
+
+	firstFailure time.Time // when the first call that failed was sent, with or without traffic
+	outlasted    bool      // traffic has arrived after that, so it has not ended together with the contact
+}
 
 func (s *silence) add(c *Call, arrival time.Time) {
+	if s.firstFailure.IsZero() {
+		s.firstFailure = c.Sent
+	}
 	switch {
 	case c.Refused:
-		s.since, s.until = c.Ended.Add(-silenceToTakeOver), c.Ended
+		s.since, s.until, s.outlasted = c.Ended.Add(-minSilence), c.Ended, true
 	case c.Reply != nil:
 		*s = silence{}
 	case c.Sent.Sub(arrival) < Lease:
 		if c.Sent.Sub(s.until) > Lease {
 			s.since = c.Sent
 		}
-		s.until = c.Ended
+		s.until, s.outlasted = c.Ended, s.outlasted || arrival.Sub(s.firstFailure) > maxRoundTrip
 	}
 }
 
 // shownAt returns when the silence was last seen, if it has lasted long enough, and otherwise the zero time.
-func (s silence) shownAt(duration time.Duration) time.Time {
-	if s.until.Sub(s.since) < duration {
+func (s silence) shownAt() time.Time {
+	if !s.outlasted || s.until.Sub(s.since) < minSilence {
 		return time.Time{}
 	}
 	return s.until
@@ -89,10 +103,10 @@ func (e *Election) Called(c *Call) {
 	p := e.peer(c.To)
 	public := c.Arrivals.Public
 	if public.IsZero() || p.heard.Sub(public) > publicMemory {
-		public = c.Arrivals.Any
+		public = latest(c.Arrivals.Query, c.Arrivals.Request)
 	}
 	p.called = true
-	p.silence.add(c, c.Arrivals.Any)
+	p.silence.add(c, latest(c.Arrivals.Public, c.Arrivals.Request))
 	p.publicSilence.add(c, public)
 	if c.Reply == nil {
 		return
@@ -111,7 +125,7 @@ func (e *Election) present(id NodeID) bool {
 
 // gone reports whether a node is silent, and there is good evidence that this one is not cut off.
 func (e *Election) gone(id NodeID) bool {
-	return e.now.Sub(e.peer(id).publicSilence.shownAt(silenceToTakeOver)) < Lease
+	return e.now.Sub(e.peer(id).publicSilence.shownAt()) < Lease
 }
 
 // checkedOthers returns when this node last made sure that the other location has not taken over, or
@@ -122,7 +136,7 @@ func (e *Election) checkedOthers() time.Time {
 	for _, m := range e.members {
 		if p := e.peer(m.ID); m.Location != e.self.Location && (m.Gateway || m.Voter) {
 			replied = latest(replied, p.replied)
-			if at := p.silence.shownAt(silenceToContinue); at.Before(silent) {
+			if at := p.silence.shownAt(); at.Before(silent) {
 				silent = at
 			}
 		}

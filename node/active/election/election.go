@@ -28,6 +28,7 @@ type Election struct {
 type profile struct {
 	ProfileStatus
 	forced      bool
+	suspect     bool                 // see Result.Suspect
 	failedSince time.Time            // when the active location failed; zero if it has not
 	busyAt      map[NodeID]time.Time // when each gateway was last busy, or was confirmed by this node
 }
@@ -51,6 +52,8 @@ type Result struct {
 	NoMajority bool
 	// FailedSince is when the active location failed, or the zero time.
 	FailedSince time.Time
+	// Suspect is true if the active location has failed or is not ready, so that probes are urgent.
+	Suspect bool
 }
 
 // Step applies what has been received. members lists all nodes, oldest first. The caller must apply
@@ -73,7 +76,7 @@ func (e *Election) Step(now time.Time, members []Member, views map[routing.Profi
 		p.Clear = p.Clear || e.settled && p.Location != "" && e.othersStopped(name, p)
 		out[name] = Result{
 			Record: p.Record, OpenUntil: e.openUntil(name, p), Serving: e.serving(name, p), FailedSince: p.failedSince,
-			NoMajority: e.needsMajority(p) && now.Sub(e.started) > Lease && !e.voters.majority(e.present),
+			NoMajority: e.lacksMajority(p), Suspect: p.suspect,
 		}
 	}
 	e.saved = nil
@@ -110,6 +113,10 @@ func (e *Election) statusOf(id NodeID) *Status {
 }
 
 func (e *Election) needsMajority(p *profile) bool { return e.voters.hasMajorities() && !p.forced }
+
+func (e *Election) lacksMajority(p *profile) bool {
+	return e.needsMajority(p) && e.now.Sub(e.started) > Lease && !e.voters.majority(e.present)
+}
 
 // adopt takes over the highest Record, and notes which gateways are busy.
 func (e *Election) adopt(name routing.ProfileName, p *profile) {
@@ -185,12 +192,19 @@ func (e *Election) openUntil(name routing.ProfileName, p *profile) time.Time {
 		return time.Time{}
 	case e.needsMajority(p):
 		return e.voters.majoritySince(func(id NodeID) time.Time { return e.confirmedAt(id, name, p) }).Add(Lease)
-	case !p.Clear:
+	case !p.Clear, !p.Busy && e.busyElsewhere(name): // the other location may have decided alone since
 		return time.Time{}
 	case p.forced:
 		return e.now.Add(Lease)
 	}
 	return e.checkedOthers().Add(Lease)
+}
+
+// busyElsewhere reports whether a gateway of another location is in contact and busy.
+func (e *Election) busyElsewhere(name routing.ProfileName) bool {
+	return slices.ContainsFunc(e.members, func(m Member) bool {
+		return m.Location != e.self.Location && e.present(m.ID) && e.statusOf(m.ID).Profiles[name].Busy
+	})
 }
 
 // confirmedAt returns when a voter was last asked and confirmed the Record, or the zero time.

@@ -177,3 +177,50 @@ func TestRebuiltNodeLearnsTheActiveLocation(t *testing.T) {
 		}
 	})
 }
+
+func TestConfirmedFailureEndsWhenABackendIsReady(t *testing.T) {
+	inEachLayout(t, func(s *sim) {
+		s.set(0, Failed)
+		s.eachView(func(v *View) { v.Candidates[0].Confirmed = true })
+		s.expect(moment, "a", "a")
+		s.unready = "a"
+		s.expect(moment, "a", "")
+		s.expect(DrainTime+AbortTime, "ab", "b")
+	})
+}
+
+func TestUnreadyLocationIsOnlySuspect(t *testing.T) {
+	inEachLayout(t, func(s *sim) {
+		for _, s.unready = range []routing.LocationName{"b", "a"} {
+			s.expect(testDelay+moment, "a", "a")
+			for _, n := range s.nodes {
+				if n.result.Suspect != (s.unready == "a") {
+					s.t.Errorf("%s is not ready: got Suspect %t at %s", s.unready, n.result.Suspect, n.ID)
+				}
+			}
+		}
+	})
+}
+
+func TestDelayStartsAgainWhenTheMajorityReturns(t *testing.T) {
+	s := settled(t, 1, 1, 0)
+	s.isolate("a")
+	s.isolate("b")
+	s.set(0, Failed)
+	s.run(time.Minute)
+	clear(s.cut)
+	s.expect(testDelay-time.Second, "a", "a")
+}
+
+// Without a witness, a location can decide alone while the one with the newer Record is stopped.
+func TestReturningLocationWaitsForOneThatDecidedAlone(t *testing.T) {
+	s := settled(t, 1, 1)
+	restartA := s.stop("a")
+	s.set(0, Failed)
+	s.run(time.Minute)
+	restartB := s.stop("b")
+	restartA()
+	s.expect(time.Minute, "a", "a")
+	restartB()
+	s.expect(stopTime, "ab", "b")
+}

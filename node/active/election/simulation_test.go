@@ -30,6 +30,8 @@ type simNode struct {
 	view     View
 	lastOpen time.Time
 	nextCall map[NodeID]time.Time
+
+	lastPublic time.Time
 }
 
 // message is a call or its reply on the way.
@@ -51,6 +53,7 @@ type sim struct {
 	messages []*message
 	cut      map[[2]routing.LocationName]bool
 	dark     routing.LocationName // it gets no traffic either
+	unready  routing.LocationName // it has no backend that works
 	overlaps bool                 // several locations may serve at once
 }
 
@@ -102,7 +105,7 @@ func (s *sim) step(n *simNode) {
 			n.lastOpen = s.now
 		}
 		n.status, changed = n.election.Publish(false, func(routing.ProfileName) Gateway {
-			return Gateway{Ready: true, Busy: s.busy(n), Serving: s.open(n)}
+			return Gateway{Ready: n.Location != s.unready, Busy: s.busy(n), Serving: s.open(n)}
 		})
 		if changed {
 			maps.DeleteFunc(n.nextCall, func(_ NodeID, at time.Time) bool { return !at.IsZero() })
@@ -118,10 +121,10 @@ func (s *sim) send(n *simNode) {
 		if at, known := n.nextCall[to.ID]; to == n || known && (at.IsZero() || s.now.Before(at)) {
 			continue
 		}
-		n.nextCall[to.ID] = time.Time{} // a call is in progress
-		c := Call{To: to.ID, Sent: s.now}
+		n.nextCall[to.ID] = time.Time{}                                                           // a call is in progress
+		c := Call{To: to.ID, Sent: s.now, Arrivals: Arrivals{Public: n.lastPublic, Query: s.now}} // local resolvers keep asking
 		if n.Location != s.dark {
-			c.Arrivals = Arrivals{s.now, s.now}
+			c.Arrivals, n.lastPublic = Arrivals{s.now, s.now, s.now}, s.now
 		}
 		s.messages = append(s.messages, &message{call: c, from: n, caller: n.election, status: n.status, due: s.delay()})
 	}

@@ -46,11 +46,13 @@ const maxDetection = 15 * time.Second
 // choose sets the location that this node wants.
 func (e *Election) choose(name routing.ProfileName, p *profile, v *View) {
 	current := slices.IndexFunc(v.Candidates, func(c Candidate) bool { return c.Location == p.Location })
-	fitness := Disabled
+	var active Candidate
 	if current >= 0 {
-		fitness = v.Candidates[current].Fitness
+		active = v.Candidates[current]
 	}
+	fitness := active.Fitness
 	e.trackFailure(p, fitness)
+	p.suspect = fitness == Failed || !e.ready(name, active)
 	best, bestFitness := e.bestOther(name, v, current)
 	moveTo := func(why Cause) { p.Wants, p.Why = v.Candidates[best].Location, why }
 	switch p.Wants, p.Why = p.Location, ""; {
@@ -64,17 +66,32 @@ func (e *Election) choose(name routing.ProfileName, p *profile, v *View) {
 	case bestFitness <= fitness:
 	case fitness == Disabled, fitness == Withdrawn:
 		moveTo(CauseWithdrawn)
-	case fitness == Failed && !v.Frozen && (v.Candidates[current].Confirmed || e.now.Sub(p.failedSince) >= v.Delay):
+	case fitness == Failed && !v.Frozen && e.hasWaited(name, active, v.Delay):
 		moveTo(CauseDown)
 	}
 }
 
+// hasWaited reports whether the active location has been down for the failover delay. Its gateways
+// measure that for their backends.
+func (e *Election) hasWaited(name routing.ProfileName, active Candidate, delay time.Duration) bool {
+	inContact := e.anyGateway(active.Location, func(*Status) bool { return true })
+	return active.Confirmed && inContact && !e.ready(name, active) || e.now.Sub(e.profiles[name].failedSince) >= delay
+}
+
+// ready reports whether a location has a gateway with a working backend, or needs none.
+func (e *Election) ready(name routing.ProfileName, c Candidate) bool {
+	return !c.Gateways || e.anyGateway(c.Location, func(s *Status) bool { return s.Profiles[name].Ready && !s.Leaving })
+}
+
 // trackFailure sets p.failedSince. A gateway that is shutting down fails its probes, but still serves.
+// What a node sees without a majority may be its own fault, so the delay starts again afterwards.
 func (e *Election) trackFailure(p *profile, fitness Fitness) {
 	leaving := e.anyGateway(p.Location, func(s *Status) bool { return s.Leaving })
 	switch heard := e.lastHeard(p.Location); {
 	case fitness != Failed:
 		p.failedSince = time.Time{}
+	case e.lacksMajority(p):
+		p.failedSince = e.now
 	case leaving:
 		p.failedSince = latest(p.failedSince, heard)
 	case !p.failedSince.IsZero():
@@ -89,11 +106,10 @@ func (e *Election) trackFailure(p *profile, fitness Fitness) {
 func (e *Election) bestOther(name routing.ProfileName, v *View, current int) (best int, bestFitness Fitness) {
 	first := e.profiles[name].Location == ""
 	for i, c := range v.Candidates {
-		ready := !c.Gateways || e.anyGateway(c.Location, func(s *Status) bool { return s.Profiles[name].Ready && !s.Leaving })
 		switch {
 		case first && c.Fitness == Unchecked: // the first probes must not decide the order
 			c.Fitness = Fit
-		case !first && (c.Barred || !ready):
+		case !first && (c.Barred || !e.ready(name, c)):
 			c.Fitness = min(c.Fitness, Failed)
 		}
 		if i != current && c.Fitness > bestFitness {
