@@ -29,18 +29,21 @@ type Activity interface {
 func (g *Gateway) WithActivity(r Route, host string) Route {
 	if g.opts.ActivityOf != nil {
 		if r.Activity = g.opts.ActivityOf(host); r.Activity != nil {
-			r.Refresh()
+			g.Refresh(&r)
 		}
 	}
 	return r
 }
 
-// Refresh decides again with the present facts of r.Activity, which must not be nil.
-func (r *Route) Refresh() {
+// Refresh decides again with the present facts of r.Activity, which must not be nil. Gateways that
+// do not respond to pings are left out, so that requests wait instead of being lost.
+func (g *Gateway) Refresh(r *Route) {
 	facts, peers := r.Activity.Facts()
 	r.Decision, r.Nodes = r.Decision.WithActivity(facts), nil
 	for _, i := range rand.Perm(len(peers)) {
-		r.Location, r.Nodes = peers[i].Location, append(r.Nodes, peers[i].Node)
+		if !g.ping(peers[i].Node).unanswered() {
+			r.Location, r.Nodes = peers[i].Location, append(r.Nodes, peers[i].Node)
+		}
 	}
 }
 
@@ -56,12 +59,10 @@ func (x *exchange) findActivity() {
 // followActive holds a request until a gateway may serve it. It returns false if that is this one.
 // Otherwise x.failover holds the result.
 func (x *exchange) followActive() bool {
-	for a := x.route.Activity; a != nil; x.route.Refresh() {
-		var admitted bool
+	for ; x.route.Activity != nil; x.g.Refresh(&x.route) {
 		switch r := &x.route; {
 		case r.Action.MayServe():
-			if x.leave, admitted = a.Enter(x.abortResponse); admitted {
-				x.g.NoteServed()
+			if x.enter() {
 				return false
 			}
 		case r.Reason.FollowsActive() && x.relayTo(r.WithNodes(nil), r.Decision, record.Failover{Counted: x.record.Counted}):
@@ -75,6 +76,28 @@ func (x *exchange) followActive() bool {
 		}
 	}
 	return false
+}
+
+// admission belongs to a request that Activity.Enter has admitted.
+type admission struct {
+	ctx   context.Context // for Options.Local; it ends when the request is aborted
+	leave func()
+}
+
+// enter sets x.admission, unless the gateway has stopped being active.
+func (x *exchange) enter() bool {
+	ctx, cancel := context.WithCancel(x.r.Context())
+	leave, admitted := x.route.Activity.Enter(func() {
+		x.abortResponse()
+		cancel() // the server does not notice a closed connection while a body is unread
+	})
+	if !admitted {
+		cancel()
+		return false
+	}
+	x.admission = &admission{ctx, func() { leave(); cancel() }}
+	x.g.NoteServed()
+	return true
 }
 
 // hold waits for a change of the active location. It returns a reason if the request cannot wait.

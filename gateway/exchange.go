@@ -49,7 +49,7 @@ type exchange struct {
 	writer        responseWriter // storage for w
 	reader        requestBody    // storage for body
 
-	leave func() // from Activity.Enter; nil if the request has not entered
+	admission *admission // nil unless this gateway serves the request as the single active location
 
 	gate      Gate // nil if the request is not steered
 	measured  outlier.Request
@@ -206,8 +206,8 @@ func (x *exchange) finish() {
 		}
 	}
 	x.access.stop()
-	if x.leave != nil {
-		x.leave()
+	if x.admission != nil {
+		x.admission.leave()
 	}
 	x.releaseRelay()
 	x.body.finish()

@@ -108,6 +108,9 @@ func (t localTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	if x.divert() {
 		return nil, record.ErrRelayed
 	}
+	if x.admission != nil {
+		r = r.WithContext(x.admission.ctx)
+	}
 	rec.Client.Addr = x.arrival.Client
 	switch {
 	case !x.arrival.Relayed:

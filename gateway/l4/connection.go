@@ -108,16 +108,39 @@ func (c *connection) setUp(relayed *preamble) error {
 
 // connect routes the connection, and connects to a backend or to another node.
 func (c *connection) connect() (net.Conn, error) {
-	if c.record.Outcome == OutcomeRelayedIn {
-		return c.dial()
+	var d Decision
+	switch o := &c.proxy.opts; {
+	case !c.relayedIn():
+		d = o.Route(c.listener.Name, c.clientInfo.ServerName, c.clientInfo.Addr.Addr())
+	case o.RouteRelayed != nil:
+		d = o.RouteRelayed(c.listener.Name, c.clientInfo.ServerName)
 	}
-	d := c.proxy.opts.Route(c.listener.Name, c.clientInfo.ServerName, c.clientInfo.Addr.Addr())
+	for {
+		upstream, err := c.follow(d)
+		retry := d.Action == disposition.Hold || d.Reason.FollowsActive() || errors.Is(err, ErrInactive)
+		if err == nil || !retry || d.Again == nil {
+			return upstream, err
+		}
+		if d, retry = d.Again(); !retry {
+			return nil, err
+		}
+	}
+}
+
+// relayedIn reports whether a peer has relayed the connection to this node.
+func (c *connection) relayedIn() bool { return c.accepted == nil }
+
+// follow connects to a backend or to another node, as d says.
+func (c *connection) follow(d Decision) (net.Conn, error) {
 	switch d.Action {
-	case disposition.Refuse, disposition.Hold: // Options.Route has held it for long enough
+	case disposition.Refuse, disposition.Hold:
 		return nil, &refusal{d.Refusal, nil}
 	case disposition.Relay:
 		return c.relay(d.Reason, d.Nodes)
 	case disposition.Serve, disposition.PreferRelay:
+	}
+	if c.relayedIn() {
+		return c.dial()
 	}
 	if relayed := c.tryRelay(d.Decision); relayed != nil {
 		return relayed, nil
@@ -187,7 +210,7 @@ func (c *connection) transfer() (inLoop bool) {
 	if backendConn, ok := upstream.(*backend.Conn); ok {
 		upstream = backendConn.Conn
 	}
-	if c.record.Outcome != OutcomeRelayedIn && c.proxy.loops.add(c, upstream) { // Proxy.Relayed must block until the connection ends
+	if !c.relayedIn() && c.proxy.loops.add(c, upstream) { // Proxy.Relayed must block until the connection ends
 		return true
 	}
 	up := copier{from: c.client, to: upstream, copied: &c.received, onReadError: ReasonClientReset, onWriteError: ReasonBackendReset, buffers: &c.proxy.buffers}

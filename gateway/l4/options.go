@@ -26,6 +26,8 @@ type Options struct {
 	// not block. serverName is empty if the client sent no SNI or the listener does not
 	// read it. If Route is nil, all connections are served by this node.
 	Route func(listener, serverName string, client netip.Addr) Decision
+	// RouteRelayed is like Route, for a connection that a peer has relayed. It may be nil.
+	RouteRelayed func(listener, serverName string) Decision
 
 	// Alternatives returns the nodes that can serve a connection, best first. It may be nil.
 	Alternatives func(listener, target string, client backend.Client, why disposition.Reason) []string
@@ -103,7 +105,14 @@ type Decision struct {
 	disposition.Decision
 	Nodes   []string // nodes to relay to after those of Options.Alternatives; must not be modified
 	Refusal Reason   // set if the connection must not be served on this node
+
+	// Again is set if only one location is active. It waits until that may have changed, and decides
+	// again. It returns false once the connection has waited for long enough.
+	Again func() (Decision, bool)
 }
+
+// ErrInactive is returned by Options.Dial if only one location is active, and it is not this one.
+var ErrInactive = errors.New("only one location is active, and it is not this one")
 
 // State says whether the proxy's location is disabled.
 type State struct {

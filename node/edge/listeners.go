@@ -25,7 +25,8 @@ import (
 func (ed *Edge) openListeners(samples sampling.Sink) (err error) {
 	c := ed.opts.Config
 	ed.proxy, err = l4.New(l4.Options{
-		Dial: ed.dialBackend, Route: ed.arriveStream, Alternatives: ed.streamAlternatives, Usable: ed.streamUsable,
+		Dial: ed.dialBackend, Route: ed.arriveStream, RouteRelayed: ed.arriveRelayedStream,
+		Alternatives: ed.streamAlternatives, Usable: ed.streamUsable,
 		Relay: ed.relayStream, Certificates: ed.gateway.GetCertificate,
 		Trusted: c.TrustedProxies, Done: ed.logStream, Samples: samples, Limits: l4.Limits{Connections: c.Limits.Connections},
 		Logger: ed.opts.Logger.With("component", "listeners"), Registerer: ed.opts.Registerer,
@@ -149,7 +150,7 @@ func (ed *Edge) dialBackend(ctx context.Context, target string, client backend.C
 		}
 	})
 	if !admitted {
-		return nil, errors.New("only one location is active, and it is not this one")
+		return nil, l4.ErrInactive
 	}
 	c, err := t.Dial(ctx, client)
 	if err != nil {
@@ -186,19 +187,40 @@ func (ed *Edge) arriveStream(listener, serverName string, client netip.Addr) l4.
 	case <-ed.admitting:
 	case <-ed.opts.Group.Context().Done(): // Start has failed, or the node is stopping
 	}
-	host, arrived := ed.streamHost(listener, serverName), time.Now()
+	host := ed.streamHost(listener, serverName)
 	r := ed.gateway.WithActivity(ed.opts.Router.Arrive(host, client), host)
-	for r.Action == disposition.Hold && r.Activity.Wait(ed.opts.Group.Context(), arrived) {
-		r.Refresh()
-	}
 	if r.Reason.Late() {
 		ed.gateway.ArrivedLate(r, client)
 	}
 	if r.Action.MayServe() {
 		ed.gateway.NoteServed()
-		return l4.Decision{Decision: r.Decision}
 	}
-	return l4.Decision{Decision: r.Decision, Nodes: r.Nodes, Refusal: l4.Reason(r.Refusal())}
+	return ed.streamDecision(r, time.Now())
+}
+
+// arriveRelayedStream decides where a relayed connection is served. That is here, unless this location
+// has stopped being the single active one.
+func (ed *Edge) arriveRelayedStream(listener, serverName string) l4.Decision {
+	r := gateway.Route{Decision: disposition.Decide(disposition.Relayed, nil)}
+	return ed.streamDecision(ed.gateway.WithActivity(r, ed.streamHost(listener, serverName)), time.Now())
+}
+
+// streamDecision converts the route of a connection that has arrived at the given time.
+func (ed *Edge) streamDecision(r gateway.Route, arrived time.Time) l4.Decision {
+	d := l4.Decision{Decision: r.Decision}
+	if !r.Action.MayServe() {
+		d.Nodes, d.Refusal = r.Nodes, l4.Reason(r.Refusal())
+	}
+	if r.Activity != nil {
+		d.Again = func() (l4.Decision, bool) {
+			next, changed := r, r.Activity.Wait(ed.opts.Group.Context(), arrived)
+			if ed.gateway.Refresh(&next); next.Action.MayServe() {
+				ed.gateway.NoteServed()
+			}
+			return ed.streamDecision(next, arrived), changed
+		}
+	}
+	return d
 }
 
 // relayStream relays a connection to a node in another location.

@@ -1,0 +1,55 @@
+package l4_test
+
+import (
+	"context"
+	"errors"
+	"net"
+	"net/netip"
+	"sync/atomic"
+	"testing"
+
+	"meridian/gateway/backend"
+	"meridian/gateway/disposition"
+	"meridian/gateway/l4"
+)
+
+// inTurn returns the first of some decisions, from which Again leads to the others.
+func inTurn(facts ...disposition.Facts) l4.Decision {
+	return l4.Decision{
+		Decision: disposition.Decide(facts[0], nil), Nodes: []string{"lost"}, Refusal: "no_active_location",
+		Again: func() (l4.Decision, bool) {
+			if len(facts) == 1 {
+				return l4.Decision{}, false
+			}
+			return inTurn(facts[1:]...), true
+		},
+	}
+}
+
+func TestConnectionWaitsForTheActiveLocation(t *testing.T) {
+	const switching, standby = disposition.Inactive | disposition.Switching, disposition.Inactive | disposition.ActiveElsewhere
+	w := start(t, map[string]string{"echo": echo(t)}, func(o *l4.Options) {
+		o.Route = func(listener, _ string, _ netip.Addr) l4.Decision {
+			if listener == "never" {
+				return inTurn(switching, switching)
+			}
+			return inTurn(disposition.Active, switching, standby, disposition.Active)
+		}
+		o.Relay = func(context.Context, string, string, backend.Client, string) (net.Conn, error) {
+			return nil, errors.New("connection refused")
+		}
+		var tried atomic.Bool
+		dial := o.Dial
+		o.Dial = func(ctx context.Context, target string, client backend.Client) (*backend.Conn, error) {
+			if !tried.Swap(true) {
+				return nil, l4.ErrInactive
+			}
+			return dial(ctx, target, client)
+		}
+	}, l4.Listener{Name: "later", Target: "echo"}, l4.Listener{Name: "never", Target: "echo"})
+	wantRefused(w, "never")
+	if got := w.last(); got.Reason != "no_active_location" {
+		t.Errorf("got %+v, want the reason no_active_location", got)
+	}
+	hold(w, "later")
+}
