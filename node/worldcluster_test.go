@@ -37,6 +37,8 @@ type worldCluster struct {
 	kills []int           // by region; names the data directory
 	tasks sync.WaitGroup
 	log   syncedBuffer
+
+	editNodeFile func(region int, text string) string // may be nil
 }
 
 func newWorldCluster(t *testing.T, w world.World, dir string) *worldCluster {
@@ -96,6 +98,9 @@ func (c *worldCluster) dataDir(region int) string {
 // start starts a region's node in the background.
 func (c *worldCluster) start(region int) {
 	text := worldNodeFile(c.world, c.net.sites, region, c.dataDir(region))
+	if c.editNodeFile != nil {
+		text = c.editNodeFile(region, text)
+	}
 	noVariables := func(string) (string, bool) { return "", false }
 	config, err := configs.ParseNode(filepath.Join(c.dir, "node.yaml"), []byte(text), noVariables)
 	c.check(err)
