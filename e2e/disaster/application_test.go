@@ -33,6 +33,8 @@ func serveApplication(region, address string) error {
 	mux := http.NewServeMux()
 	app := &application{region: region}
 	mux.HandleFunc("/", app.serve)
+	mux.HandleFunc(writePath, serveWrite)
+	mux.Handle("/socket"+writePath, websocket.Handler(serveSocketWrites))
 	mux.HandleFunc("PUT /behavior", app.configure)
 	mux.HandleFunc(healthpb.Health_Check_FullMethodName, func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Region", region)

@@ -73,12 +73,18 @@ type node struct {
 func prepareCluster(t *testing.T, s setup) *cluster {
 	command := s.command(t)
 	c := &cluster{setup: s, host: serviceHost, dir: hosttest.Folder(t), regions: parseRegions(t, command), roots: x509.NewCertPool()}
+	if s.singleActive {
+		c.regions = append(c.regions, witnessRegion())
+	}
 	c.buildNetwork(t)
 	conf := filepath.Join(c.dir, command[2])
 	command[2] = conf
 	steps := hosttest.Run(t, c.internet.Command(command...)...)
 	if s.services {
 		c.addServices(t, conf)
+	}
+	if s.singleActive {
+		c.prepareSingleActive(t, conf)
 	}
 	c.declareCapacity(t, conf)
 	c.ttl = c.prepareTTL(t, conf)

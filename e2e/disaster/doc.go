@@ -13,6 +13,7 @@
 // and then computes every figure from the samples.
 //
 // The rows in steeringrows_test.go need more traffic, which the clients in load_test.go send.
+// The rows in singleactive_test.go are judged by the logs of the applications instead.
 // With -sample, only the rows that selection_test.go chooses are run.
 // With -peers, comparison_test.go runs their faults against gdnsd and HAProxy as well.
 package disaster

@@ -62,6 +62,7 @@ func TestDisaster(t *testing.T) {
 	outcomes := runRows(t, selectRows(rows(), *sampleID), *clusters, runTrial)
 	replay.Wait()
 	publish(t, outcomes, table)
+	t.Run("active", func(t *testing.T) { runRows(t, selectRows(activeRows(), *sampleID), *clusters, runActiveTrial) })
 	t.Run("steering", func(t *testing.T) {
 		selected := selectRows(append(steeringRows(), relayRows()...), *sampleID)
 		publish(t, runRows(t, selected, *clusters, runSteeringTrial), steeringTable)

@@ -49,6 +49,9 @@ func TestSamplesCoverAllRows(t *testing.T) {
 	for _, r := range append(steeringRows(), relayRows()...) {
 		all = append(all, r.row)
 	}
+	for _, r := range activeRows() {
+		all = append(all, r.row)
+	}
 	if got := len(selectRows(all, allRows)); got != len(all) {
 		t.Errorf("without a sample: got %d rows, want %d", got, len(all))
 	}

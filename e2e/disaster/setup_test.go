@@ -23,6 +23,8 @@ type setup struct {
 	noRoute   bool          // nodes have no route to other regions' backends; otherwise those packets vanish
 	roundTrip time.Duration // between regions
 	capacity  []int         // requests per second that each region can serve, and its unitCapacity
+
+	singleActive bool // the method is Priority, and a third region has a witness; see prepareSingleActive
 }
 
 // place is a region's name and an address that the built-in location table puts near it.
@@ -56,6 +58,9 @@ func (s setup) command(t *testing.T) []string {
 	if !s.dnsOnly {
 		command += " --tls private-ca"
 		server = " --backend %s=http://10.0.%d.5:8080"
+	}
+	if s.singleActive {
+		command += " --routing-method Priority"
 	}
 	for i, count := range s.nodes {
 		name := places()[i].name

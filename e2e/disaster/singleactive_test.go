@@ -1,0 +1,262 @@
+//go:build linux
+
+package disaster
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"net"
+	"net/http"
+	"net/netip"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"golang.org/x/net/websocket"
+
+	"meridian/internal/testing/hosttest"
+)
+
+const (
+	// writePath takes up to longestWrite. The application logs the start and the end of each request.
+	writePath    = "/write"
+	longestWrite = 2 * time.Second
+	// writeTimeout is longer than the time for which gateways hold a request.
+	writeTimeout = 20 * time.Second
+)
+
+// activeRow is a situation for a profile with singleActive. Clients use every gateway, whatever DNS says.
+type activeRow struct {
+	row
+	run   func(*testing.T, *activeTrial)
+	order []int // the regions whose applications get requests, one after the other
+}
+
+func activeRows() []activeRow {
+	witnessed := setup{name: "single-active", nodes: []int{1, 1}, singleActive: true, roundTrip: 80 * time.Millisecond}
+	pair := setup{name: "single-active-pair", nodes: []int{2, 1}, singleActive: true}
+	return []activeRow{
+		{row{setup: witnessed, name: "failback"}, func(t *testing.T, tr *activeTrial) {
+			repair := applicationKilled().inject(t, tr.cluster, tr.regions[0])
+			tr.awaitActive(t, 1, 20*time.Second)
+			repair()
+			start := time.Now()
+			tr.awaitActive(t, 0, 45*time.Second)
+			tr.wantNoFailures(t, tr.requests.since(start))
+		}, []int{0, 1, 0}},
+		{row{setup: pair, name: "rolling-restart"}, func(t *testing.T, tr *activeTrial) {
+			for _, n := range tr.nodes {
+				tr.restart(t, n)
+			}
+		}, []int{0}},
+		{row{setup: witnessed, name: "partition"}, func(t *testing.T, tr *activeTrial) {
+			tr.regions[0].affected = true
+			repair := partition().inject(t, tr.cluster, tr.regions[0])
+			tr.awaitActive(t, 1, 20*time.Second)
+			repair()
+			tr.awaitActive(t, 0, 45*time.Second)
+		}, []int{0, 1, 0}},
+		{row{setup: pair, name: "failover"}, func(t *testing.T, tr *activeTrial) {
+			dark().inject(t, tr.cluster, tr.regions[0])
+			tr.awaitActive(t, 1, 20*time.Second)
+		}, []int{0, 1}},
+		{row{setup: witnessed, name: "planned-switch"}, func(t *testing.T, tr *activeTrial) {
+			start := time.Now()
+			enable := disabled().inject(t, tr.cluster, tr.regions[0])
+			tr.awaitActive(t, 1, 10*time.Second)
+			enable()
+			tr.awaitActive(t, 0, 10*time.Second)
+			tr.wantNoFailures(t, tr.requests.since(start))
+		}, []int{0, 1, 0}},
+	}
+}
+
+// activeTrial is an activeRow that is running.
+type activeTrial struct {
+	*cluster
+	applications map[*hosttest.Process]int // the region of each one that has run
+}
+
+func runActiveTrial(t *testing.T, r activeRow) *activeTrial {
+	tr := &activeTrial{startCluster(t, r.setup), map[*hosttest.Process]int{}}
+	tr.awaitHealthy(t)
+	ctx, cancel := context.WithCancel(t.Context())
+	var running sync.WaitGroup
+	defer func() { cancel(); running.Wait() }()
+	for _, n := range tr.nodes[:len(tr.nodes)-1] { // the last one is the witness
+		running.Go(func() { tr.keepWriting(ctx, n, overHTTP1) })
+		running.Go(func() { tr.keepWriting(ctx, n, overHTTP2) })
+		running.Go(func() {
+			for sleep(ctx, time.Second) {
+				tr.useSocket(ctx, n)
+			}
+		})
+	}
+	tr.awaitActive(t, 0, startTime)
+	r.run(t, tr)
+	if got := tr.order(); !slices.Equal(got, r.order) {
+		t.Errorf("the applications logged requests in the order %v, want %v", got, r.order)
+	}
+	return tr
+}
+
+// logWrite is called by the application while it works on a request.
+func logWrite() { fmt.Println("write", time.Now().UnixNano()) }
+
+func serveWrite(w http.ResponseWriter, r *http.Request) {
+	logWrite()
+	defer logWrite()
+	io.Copy(w, r.Body)
+	<-time.After(rand.N(longestWrite))
+}
+
+// order merges the logs of the applications, and lists the region of each run of lines. An overlap adds runs.
+func (tr *activeTrial) order() (regions []int) {
+	for i, r := range tr.regions {
+		tr.applications[r.application] = i
+	}
+	type line struct {
+		at     int64
+		region int
+	}
+	var writes []line
+	for p, region := range tr.applications {
+		for _, match := range regexp.MustCompile(`write (\d+)\n`).FindAllStringSubmatch(p.Log.String(), -1) {
+			at, _ := strconv.ParseInt(match[1], 10, 64)
+			writes = append(writes, line{at, region})
+		}
+	}
+	slices.SortFunc(writes, func(a, b line) int { return cmp.Compare(a.at, b.at) })
+	for _, w := range writes {
+		regions = append(regions, w.region)
+	}
+	return slices.Compact(regions)
+}
+
+// awaitActive waits until a region's application gets requests, and then until those that were held have ended.
+func (tr *activeTrial) awaitActive(t *testing.T, region int, limit time.Duration) {
+	t.Helper()
+	start := time.Now()
+	hosttest.Eventually(t, limit, "serving in "+tr.regions[region].name, func() (bool, string) {
+		order := tr.order()
+		return len(order) > 0 && order[len(order)-1] == region, fmt.Sprint(order)
+	})
+	t.Logf("%s serves after %s", tr.regions[region].name, seconds(time.Since(start)))
+	<-time.After(2 * longestWrite)
+}
+
+func (tr *activeTrial) wantNoFailures(t *testing.T, requests samples) {
+	t.Helper()
+	if len(requests) == 0 {
+		t.Fatal("no request has ended")
+	}
+	noFailures(t, effect{start: requests[0].sent, failed: requests.where(sample.failed)})
+}
+
+// restart restarts a node, which must not fail the requests at the other gateways.
+func (tr *activeTrial) restart(t *testing.T, n *node) {
+	start := time.Now()
+	if err := n.Stop(t, syscall.SIGTERM); err != nil {
+		t.Errorf("stopping %s: %v", n.address, err)
+	}
+	tr.startNode(t, n)
+	hosttest.Eventually(t, startTime, "restarting "+n.address, func() (bool, string) {
+		status, err := n.admin(t).Status(t.Context())
+		return err == nil && status.Serving, fmt.Sprint(err, status.Problems)
+	})
+	<-time.After(2 * longestWrite)
+	tr.wantNoFailures(t, tr.requests.since(start).where(func(s sample) bool { return !s.uses([]string{n.address}) }))
+}
+
+func (tr *activeTrial) dialGateway(ctx context.Context, n *node) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	return tr.dial(ctx, "tcp", n.region.client, net.JoinHostPort(n.address, "443"))
+}
+
+// keepWriting sends requests to one gateway, whether or not earlier ones were answered.
+func (tr *activeTrial) keepWriting(ctx context.Context, n *node, kind string) {
+	transport := (&scheduledClient{cluster: tr.cluster, kind: kind}).newTransport()
+	transport.DialContext = func(ctx context.Context, _, _ string) (net.Conn, error) { return tr.dialGateway(ctx, n) }
+	defer transport.CloseIdleConnections()
+	client := &http.Client{Transport: transport, Timeout: writeTimeout}
+	var running sync.WaitGroup
+	defer running.Wait()
+	for sleep(ctx, 250*time.Millisecond) {
+		running.Go(func() {
+			s := sample{sent: time.Now(), home: n.region, source: kind, addresses: []string{n.address}}
+			s.err = write(ctx, client, "https://"+tr.host+writePath)
+			tr.requests.add(s)
+		})
+	}
+}
+
+func write(ctx context.Context, client *http.Client, url string) error {
+	content := strings.Repeat("order", 500)
+	request, _ := http.NewRequestWithContext(ctx, http.MethodPost, url, strings.NewReader(content))
+	response, err := client.Do(request)
+	if err != nil {
+		return err
+	}
+	defer response.Body.Close()
+	body, err := io.ReadAll(response.Body)
+	if err == nil && string(body) != content {
+		err = errors.New(response.Status + " " + response.Header.Get("Meridian-Reason"))
+	}
+	return err
+}
+
+// useSocket sends messages on a WebSocket until it is closed.
+func (tr *activeTrial) useSocket(ctx context.Context, n *node) {
+	conn, err := tr.dialGateway(ctx, n)
+	if err != nil {
+		return
+	}
+	defer conn.Close()
+	defer context.AfterFunc(ctx, func() { conn.Close() })()
+	config, _ := websocket.NewConfig("wss://"+tr.host+"/socket"+writePath, "https://"+tr.host)
+	socket, err := websocket.NewClient(config, tls.Client(conn, &tls.Config{RootCAs: tr.roots, ServerName: tr.host}))
+	for err == nil && sleep(ctx, 100*time.Millisecond) {
+		err = websocket.Message.Send(socket, "order")
+	}
+}
+
+func serveSocketWrites(conn *websocket.Conn) {
+	for websocket.Message.Receive(conn, new(string)) == nil {
+		logWrite()
+	}
+}
+
+// witnessRegion returns a third region, which the plan does not mention.
+func witnessRegion() *region {
+	r := &region{place: places()[2], backend: netip.MustParseAddrPort("10.0.3.5:8080")}
+	r.nodes = []*node{{region: r, address: "203.0.113.30"}}
+	return r
+}
+
+// prepareSingleActive shortens the TTL, for which a stopping node waits, and writes the witness's files.
+func (c *cluster) prepareSingleActive(t *testing.T, dir string) {
+	document := regexp.MustCompile(`\bttl: \d+`).ReplaceAllString(hosttest.Read(t, dir+"/service.yaml"), "ttl: 3")
+	if !strings.Contains(document, "singleActive: true") {
+		document = strings.Replace(document, "Method: Priority\n", "Method: Priority\n    singleActive: true\n", 1)
+	}
+	hosttest.Write(t, dir, "service.yaml", document)
+	witness := c.regions[2].nodes[0]
+	file := fmt.Sprintf(`node: {name: witness, location: %s, roles: [probe, admin], secretsKeyFile: secrets.key}
+admin: {socket: /run/meridian/admin.sock}
+cluster: {bind: "%s:7946", join: ["%s:7946"], keyFile: gossip.key}
+`, witness.region.name, witness.address, c.regions[0].nodes[0].address)
+	hosttest.Run(t, "mkdir", c.dirOf(witness))
+	hosttest.Run(t, "cp", "-p", dir+"/gossip.key", dir+"/secrets.key", c.dirOf(witness))
+	hosttest.Write(t, c.dirOf(witness), "node.yaml", file)
+}
