@@ -29,6 +29,9 @@ const (
 	witnessRegion
 )
 
+// endlessPath gets no response.
+const endlessPath = "/endless"
+
 // activeWorld is a cluster whose profile has singleActive. Its applications fail the test if both have
 // requests at once. Its clients use every gateway, whatever DNS says.
 type activeWorld struct {
@@ -110,7 +113,10 @@ func (a *activeWorld) startApp(region int) {
 			if r.Method == http.MethodPost {
 				a.count(region, 1)
 				defer a.count(region, -1)
-				time.Sleep(rand.N(2 * time.Second))
+				if time.Sleep(rand.N(2 * time.Second)); r.URL.Path == endlessPath {
+					_, _ = io.Copy(io.Discard, r.Body) // the server only notices a closed connection after the body
+					<-r.Context().Done()
+				}
 			}
 		}))
 	})
@@ -131,10 +137,11 @@ func (a *activeWorld) sendRequests(ctx context.Context) {
 	for ; ctx.Err() == nil; time.Sleep(700 * time.Millisecond) {
 		for region := range witnessRegion {
 			a.tasks.Go(func() {
-				if err := a.post(region); err != nil {
+				if err := a.post(region, "/x", 20*time.Second); err != nil {
 					a.mu.Lock()
 					defer a.mu.Unlock()
-					a.failed = append(a.failed, fmt.Sprintf("%s at gateway %d: %v", time.Now().Format(time.TimeOnly), region, err))
+					a.failed = append(a.failed,
+						fmt.Sprintf("%s at gateway %d: %v", time.Now().Format(time.TimeOnly), region, err))
 				}
 			})
 		}
@@ -142,7 +149,7 @@ func (a *activeWorld) sendRequests(ctx context.Context) {
 }
 
 // post sends a request to a gateway. A client that cannot connect would use another, so that is no error.
-func (a *activeWorld) post(region int) error {
+func (a *activeWorld) post(region int, path string, timeout time.Duration) error {
 	site, family := a.net.sites[region], a.world.NodeFamily()
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
@@ -151,8 +158,8 @@ func (a *activeWorld) post(region int) error {
 		return nil
 	}
 	defer conn.Close()
-	_ = conn.SetDeadline(time.Now().Add(20 * time.Second))
-	_, _ = io.WriteString(conn, "POST /x HTTP/1.1\r\nHost: "+worldName+"\r\nContent-Length: 5\r\n\r\norder")
+	_ = conn.SetDeadline(time.Now().Add(timeout))
+	_, _ = io.WriteString(conn, "POST "+path+" HTTP/1.1\r\nHost: "+worldName+"\r\nContent-Length: 5\r\n\r\norder")
 	res, err := http.ReadResponse(bufio.NewReader(conn), nil)
 	if err != nil {
 		return err
@@ -212,6 +219,15 @@ func TestSingleActivePlannedSwitchAndRollingRestart(t *testing.T) {
 	}
 }
 
+func TestSingleActiveStopEndsLongRequests(t *testing.T) {
+	inActiveWorld(t, gatewayWorld(3, world.Flat), "", func(a *activeWorld) {
+		a.tasks.Go(func() { _ = a.post(preferredRegion, endlessPath, time.Hour) })
+		time.Sleep(time.Second)
+		a.check(a.nodes[preferredRegion].node.Shutdown(a.t.Context()))
+		a.expect("stop", 20*time.Second, "01")
+	})
+}
+
 func TestSingleActiveFollowsTheApplication(t *testing.T) {
 	for _, w := range []world.World{gatewayWorld(3, world.IPv6Only), gatewayWorld(2, world.NoHairpin)} {
 		inActiveWorld(t, w, "failback: manual", func(a *activeWorld) {
@@ -221,6 +237,9 @@ func TestSingleActiveFollowsTheApplication(t *testing.T) {
 				a.startApp(preferredRegion)
 				a.expect(fmt.Sprint("restart in ", downtime), 12*time.Second, "0")
 			}
+			a.check(a.nodes[preferredRegion].node.Shutdown(a.t.Context()))
+			a.start(preferredRegion)
+			a.expect("restart, after which the gateway is held down", 20*time.Second, "0")
 			a.setApp(preferredRegion, false)
 			a.expect("failure", 18*time.Second, "1")
 			a.startApp(preferredRegion)
@@ -229,6 +248,8 @@ func TestSingleActiveFollowsTheApplication(t *testing.T) {
 				a.execute(world.Command{Region: standbyRegion, Args: []string{"health", "release", string(id)}})
 			}
 			a.expectNoFailures("release", 15*time.Second, "1?0")
+			a.setApp(preferredRegion, false)
+			a.expect("second failure", 18*time.Second, "1")
 		})
 	}
 }

@@ -54,9 +54,9 @@ func activeRows() []activeRow {
 			tr.awaitActive(t, 0, 45*time.Second)
 			tr.wantNoFailures(t, tr.requests.since(start))
 		}, []int{0, 1, 0}},
-		{row{setup: pair, name: "rolling-restart"}, func(t *testing.T, tr *activeTrial) {
-			for _, n := range tr.nodes {
-				tr.restart(t, n)
+		{row{setup: witnessed, name: "rolling-restart"}, func(t *testing.T, tr *activeTrial) {
+			for _, r := range tr.regions {
+				tr.restart(t, r.nodes[0])
 			}
 		}, []int{0}},
 		{row{setup: witnessed, name: "partition"}, func(t *testing.T, tr *activeTrial) {
@@ -89,7 +89,6 @@ type activeTrial struct {
 
 func runActiveTrial(t *testing.T, r activeRow) *activeTrial {
 	tr := &activeTrial{startCluster(t, r.setup), map[*hosttest.Process]int{}}
-	tr.awaitHealthy(t)
 	ctx, cancel := context.WithCancel(t.Context())
 	var running sync.WaitGroup
 	defer func() { cancel(); running.Wait() }()
@@ -116,7 +115,8 @@ func logWrite() { fmt.Println("write", time.Now().UnixNano()) }
 func serveWrite(w http.ResponseWriter, r *http.Request) {
 	logWrite()
 	defer logWrite()
-	io.Copy(w, r.Body)
+	body, _ := io.ReadAll(r.Body)
+	w.Write(body)
 	<-time.After(rand.N(longestWrite))
 }
 
@@ -166,9 +166,8 @@ func (tr *activeTrial) wantNoFailures(t *testing.T, requests samples) {
 // restart restarts a node, which must not fail the requests at the other gateways.
 func (tr *activeTrial) restart(t *testing.T, n *node) {
 	start := time.Now()
-	if err := n.Stop(t, syscall.SIGTERM); err != nil {
-		t.Errorf("stopping %s: %v", n.address, err)
-	}
+	n.Signal(t, syscall.SIGTERM)
+	hosttest.Eventually(t, 20*time.Second, "stopping "+n.address, func() (bool, string) { return !n.Alive(), "it is running" })
 	tr.startNode(t, n)
 	hosttest.Eventually(t, startTime, "restarting "+n.address, func() (bool, string) {
 		status, err := n.admin(t).Status(t.Context())

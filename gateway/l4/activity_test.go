@@ -27,7 +27,8 @@ func inTurn(facts ...disposition.Facts) l4.Decision {
 }
 
 func TestConnectionWaitsForTheActiveLocation(t *testing.T) {
-	const switching, standby = disposition.Inactive | disposition.Switching, disposition.Inactive | disposition.ActiveElsewhere
+	const switching = disposition.Inactive | disposition.Switching
+	const standby = disposition.Inactive | disposition.ActiveElsewhere
 	w := start(t, map[string]string{"echo": echo(t)}, func(o *l4.Options) {
 		o.Route = func(listener, _ string, _ netip.Addr) l4.Decision {
 			if listener == "never" {

@@ -32,6 +32,7 @@ type gate struct {
 	gapSince  time.Time     // when the first request found no gateway; zero if there is one
 	closedAt  time.Time     // when the gate last admitted requests
 	tickets   map[*ticket]bool
+	retired   bool // see retire
 }
 
 // ticket is a request or connection that the gate has admitted.
@@ -61,7 +62,7 @@ func (g *gate) Facts() (disposition.Facts, []gateway.Peer) {
 
 func (g *gate) Wait(ctx context.Context, since time.Time) bool {
 	g.mu.Lock()
-	changed, expired := g.changed, time.Since(since) >= g.holdTime
+	changed, expired := g.changed, g.retired || time.Since(since) >= g.holdTime
 	g.mu.Unlock()
 	if expired {
 		return false
@@ -118,6 +119,9 @@ type gateState struct {
 func (g *gate) set(now, openUntil time.Time, serving []gateway.Peer, delay time.Duration) (s gateState) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
+	if g.retired {
+		openUntil = time.Time{}
+	}
 	wasOpen := now.Before(g.openUntil)
 	if s.open = now.Before(openUntil); wasOpen {
 		g.closedAt = now
@@ -137,6 +141,17 @@ func (g *gate) set(now, openUntil time.Time, serving []gateway.Peer, delay time.
 	}
 	s.busy = s.open || len(g.tickets) > 0 && closedFor < election.DrainTime+election.AbortTime
 	return s
+}
+
+// retire closes the gate for good, and aborts the open requests.
+func (g *gate) retire() {
+	g.mu.Lock()
+	g.retired, g.openUntil = true, time.Time{}
+	open := slices.Collect(maps.Keys(g.tickets))
+	g.mu.Unlock()
+	for _, t := range open {
+		t.end(true)
+	}
 }
 
 func (g *gate) noteAsked() {

@@ -112,6 +112,10 @@ func (s *Service) Start() error {
 		for ctx.Err() == nil {
 			s.sleep(ctx, s.follow())
 		}
+		// The gateway drains for longer than the other nodes wait for a silent one.
+		for _, g := range s.gates.Range {
+			time.AfterFunc(election.DrainTime, g.(*gate).retire)
+		}
 	})
 	return nil
 }

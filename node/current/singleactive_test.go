@@ -70,7 +70,8 @@ func TestCandidatesAndAnswersOfASingleActiveProfile(t *testing.T) {
 			}
 
 			var d routing.Decision
-			l.Snapshot.Decide(&routing.Query{Profile: id, Client: routing.Client{Addr: netip.MustParseAddr("203.0.113.9")}}, &d)
+			client := routing.Client{Addr: netip.MustParseAddr("203.0.113.9")}
+			l.Snapshot.Decide(&routing.Query{Profile: id, Client: client}, &d)
 			wantStandby := test.want == election.Disabled || own && test.want != election.Fit
 			if answer := l.Snapshot.Set(d.Set).IPv4[0]; (answer.String() == "192.0.2.2") != wantStandby {
 				t.Errorf("%s, own gateways %t: got the answer %s, want the standby: %t", name, own, answer, wantStandby)

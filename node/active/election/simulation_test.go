@@ -122,7 +122,8 @@ func (s *sim) send(n *simNode) {
 			continue
 		}
 		n.nextCall[to.ID] = time.Time{}                                                           // a call is in progress
-		c := Call{To: to.ID, Sent: s.now, Arrivals: Arrivals{Public: n.lastPublic, Query: s.now}} // local resolvers keep asking
+		// Local resolvers keep asking in a dark location.
+		c := Call{To: to.ID, Sent: s.now, Arrivals: Arrivals{Public: n.lastPublic, Query: s.now}}
 		if n.Location != s.dark {
 			c.Arrivals, n.lastPublic = Arrivals{s.now, s.now, s.now}, s.now
 		}

@@ -46,10 +46,7 @@ const maxDetection = 15 * time.Second
 // choose sets the location that this node wants.
 func (e *Election) choose(name routing.ProfileName, p *profile, v *View) {
 	current := slices.IndexFunc(v.Candidates, func(c Candidate) bool { return c.Location == p.Location })
-	var active Candidate
-	if current >= 0 {
-		active = v.Candidates[current]
-	}
+	active := e.assessActive(name, v, current)
 	fitness := active.Fitness
 	e.trackFailure(p, fitness)
 	p.suspect = fitness == Failed || !e.ready(name, active)
@@ -69,6 +66,18 @@ func (e *Election) choose(name routing.ProfileName, p *profile, v *View) {
 	case fitness == Failed && !v.Frozen && e.hasWaited(name, active, v.Delay):
 		moveTo(CauseDown)
 	}
+}
+
+// assessActive returns the candidate at an index, which may be -1. A gateway that is held down stays
+// down whatever its backends do, so only its status shows that they have failed.
+func (e *Election) assessActive(name routing.ProfileName, v *View, index int) (c Candidate) {
+	if index >= 0 {
+		c = v.Candidates[index]
+	}
+	if c.Fitness == Held && !e.ready(name, c) {
+		c.Fitness = Failed
+	}
+	return c
 }
 
 // hasWaited reports whether the active location has been down for the failover delay. Its gateways
