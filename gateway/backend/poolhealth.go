@@ -1,6 +1,9 @@
 package backend
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // Share returns the number of healthy members of a pool, and the total. A member is
 // healthy if its circuit admits requests and it is not down. The result is 0, 0
@@ -42,31 +45,37 @@ type ProbeCounts struct {
 	Failing            []string // the names of those that their probes have marked down
 }
 
-// CountProbes adds the backends of the target to sum, apart from those in the regions to skip.
+// CountProbes adds the backends of the target to sum, apart from those in the regions to skip. If none
+// of them is checked, it adds nothing, because they would hide the failure of the other targets.
 func (t *Target) CountProbes(sum *ProbeCounts, skip func(region string) bool, now time.Time) {
-	count := func(e *endpoint) {
-		if skip(e.region) {
-			return
-		}
-		failing := e.probes.failing.Load()
-		if failing {
-			sum.Failing = append(sum.Failing, e.name)
-		}
-		switch sum.All++; {
-		case e.origin.noReadyPods(), e.circuit.disabledFor(now) > 0:
-			sum.Down++
-		case !e.probes.probed.Load(), e.probes.passing.Load():
-			sum.Passing++
-		case failing:
-			sum.Down++
-		}
-	}
+	var all []*endpoint
 	if t.single != nil {
-		count(t.single)
+		all = append(all, t.single)
 	} else if t.pool != nil {
 		for _, m := range t.pool.members {
-			count(m.endpoint)
+			all = append(all, m.endpoint)
 		}
+	}
+	all = slices.DeleteFunc(all, func(e *endpoint) bool { return skip(e.region) })
+	if slices.ContainsFunc(all, func(e *endpoint) bool { return e.probes.probed.Load() || e.origin.service.Name != "" }) {
+		for _, e := range all {
+			sum.add(e, now)
+		}
+	}
+}
+
+func (c *ProbeCounts) add(e *endpoint, now time.Time) {
+	failing := e.probes.failing.Load()
+	if failing {
+		c.Failing = append(c.Failing, e.name)
+	}
+	switch c.All++; {
+	case e.origin.noReadyPods(), e.circuit.disabledFor(now) > 0:
+		c.Down++
+	case !e.probes.probed.Load(), e.probes.passing.Load():
+		c.Passing++
+	case failing:
+		c.Down++
 	}
 }
 

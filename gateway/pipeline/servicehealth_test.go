@@ -2,6 +2,7 @@ package pipeline
 
 import (
 	"fmt"
+	"net/http"
 	"testing"
 	"time"
 
@@ -30,9 +31,10 @@ func TestSecondServiceKeepsTheFirstUnhealthy(t *testing.T) {
 func TestExclusiveServiceFollowsItsOwnBackends(t *testing.T) {
 	const delay = time.Minute
 	s := regionalStage(t, true)
-	s.config.APIs = []API{{Name: "www", Backend: "pool-us"}}
+	s.backend("unprobed", says(http.StatusOK, "unprobed"), func(*backend.Backend) {})
+	s.config.APIs = []API{{Name: "www", Backend: "pool-us"}, {Name: "more", Path: "more", Backend: "unprobed"}}
 	exclusive := &Exclusive{Profile: "www", Locations: []string{"us", "eu"}, Delay: delay}
-	s.config.Services = []Service{{Key: "key", APIs: []int{0}, Exclusive: exclusive}}
+	s.config.Services = []Service{{Key: "key", APIs: []int{0, 1}, Exclusive: exclusive}}
 	s.apply()
 	now := time.Now()
 	expect := func(result backend.Probe, duration time.Duration, want string) {
