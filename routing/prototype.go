@@ -12,7 +12,7 @@ import "encoding/binary"
 func prototypeKey(p *Profile) (key string, ok bool) {
 	b := append(make([]byte, 0, 64*(1+len(p.Endpoints))), byte(p.Method), boolByte(p.Strict), boolByte(p.Residency),
 		boolByte(p.NoMatchNoData), boolByte(p.PartialFamilies), boolByte(p.SameEndpoint), boolByte(p.Flatten), boolByte(p.ByCapacity))
-	b = append(b, byte(p.Steering), boolByte(p.SteerToStandby))
+	b = append(b, byte(p.Steering), boolByte(p.SteerToStandby), boolByte(p.SingleActive))
 	b = appendNumbers(b, int(p.TTL), p.MaxReturn, len(p.Endpoints))
 	for i := range p.Endpoints {
 		e := &p.Endpoints[i]
