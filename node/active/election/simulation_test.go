@@ -121,7 +121,7 @@ func (s *sim) send(n *simNode) {
 		if at, known := n.nextCall[to.ID]; to == n || known && (at.IsZero() || s.now.Before(at)) {
 			continue
 		}
-		n.nextCall[to.ID] = time.Time{}                                                           // a call is in progress
+		n.nextCall[to.ID] = time.Time{} // a call is in progress
 		// Local resolvers keep asking in a dark location.
 		c := Call{To: to.ID, Sent: s.now, Arrivals: Arrivals{Public: n.lastPublic, Query: s.now}}
 		if n.Location != s.dark {
