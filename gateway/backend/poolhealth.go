@@ -43,7 +43,11 @@ func (t *Target) Share(now time.Time) (healthy, all int) {
 type ProbeCounts struct {
 	All, Passing, Down int
 	Failing            []string // the names of those that their probes have marked down
+	used, skipped      int      // whether they are checked or not
 }
+
+// AllSkipped reports whether there are backends, but only in the regions to skip.
+func (c *ProbeCounts) AllSkipped() bool { return c.used == 0 && c.skipped > 0 }
 
 // CountProbes adds the backends of the target to sum, apart from those in the regions to skip. If none
 // of them is checked, it adds nothing, because they would hide the failure of the other targets.
@@ -56,7 +60,9 @@ func (t *Target) CountProbes(sum *ProbeCounts, skip func(region string) bool, no
 			all = append(all, m.endpoint)
 		}
 	}
+	total := len(all)
 	all = slices.DeleteFunc(all, func(e *endpoint) bool { return skip(e.region) })
+	sum.used, sum.skipped = sum.used+len(all), sum.skipped+total-len(all)
 	if slices.ContainsFunc(all, func(e *endpoint) bool { return e.probes.probed.Load() || e.origin.service.Name != "" }) {
 		for _, e := range all {
 			sum.add(e, now)

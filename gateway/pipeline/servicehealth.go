@@ -37,7 +37,7 @@ func (s *serviceHealth) observeService(g *generation, key string, w *serviceWatc
 	counts := e.probes(g.set, now)
 	tooFew := w.observeFor(max(shareFor, e.Delay), healthy, all, now)
 	none := w.own.observeFor(e.Delay, min(counts.All-counts.Down, 1), min(counts.All, 1), now)
-	return tooFew || none || slices.Contains(s.cutOff, e.Profile)
+	return tooFew || none || counts.AllSkipped() || slices.Contains(s.cutOff, e.Profile)
 }
 
 // SetCutOff lists the profiles with a single active location that this gateway cannot serve, because it
@@ -91,7 +91,7 @@ func (s exclusiveService) probes(set *backend.Set, now time.Time) (sum backend.P
 }
 
 // Ready reports whether a profile with a single active location has a backend here that is known to
-// work. That is also true if it has no backends to ask.
+// work. That is also true if it has no backends to ask, unless they are all in other locations.
 func (p *Pipeline) Ready(profile string, now time.Time) bool {
 	g := p.live.Load()
 	if g == nil {
@@ -100,7 +100,7 @@ func (p *Pipeline) Ready(profile string, now time.Time) bool {
 	for _, s := range g.exclusive {
 		if s.Profile == profile {
 			counts := s.probes(g.set, now)
-			return counts.All == 0 || counts.Passing > 0
+			return counts.Passing > 0 || counts.All == 0 && !counts.AllSkipped()
 		}
 	}
 	return true

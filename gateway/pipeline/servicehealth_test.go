@@ -60,3 +60,24 @@ func TestExclusiveServiceFollowsItsOwnBackends(t *testing.T) {
 	s.SetCutOff(nil)
 	expect(up, 0, "none true []")
 }
+
+func TestExclusiveServiceNeedsABackendOfItsOwn(t *testing.T) {
+	for backends, want := range map[[2]string]string{
+		{"pool-eu", "eu"}:       "key false",
+		{"pool-eu", "unprobed"}: "none true",
+		{"pool-jp", "pool-eu"}:  "none true", // jp is not a location of the profile
+	} {
+		s := regionalStage(t, true)
+		s.backend("unprobed", says(http.StatusOK, "unprobed"), func(*backend.Backend) {})
+		s.config.APIs = []API{{Name: "www", Backend: backends[0]}, {Name: "more", Path: "more", Backend: backends[1]}}
+		exclusive := &Exclusive{Profile: "www", Locations: []string{"us", "eu"}, Delay: time.Minute}
+		s.config.Services = []Service{{Key: "key", APIs: []int{0, 1}, Exclusive: exclusive}}
+		s.apply()
+		now := time.Now()
+		s.Probed(map[string]backend.Probe{"jp": {At: now}})
+		s.Observe(now)
+		if got := fmt.Sprint(s.UnhealthyServices(), " ", s.Ready("www", now)); got != want {
+			t.Errorf("with %v: got the unhealthy services and readiness %q, want %q", backends, got, want)
+		}
+	}
+}
