@@ -80,7 +80,8 @@ func (x *exchange) followActive() bool {
 
 // admission belongs to a request that Activity.Enter has admitted.
 type admission struct {
-	ctx   context.Context // for Options.Local; it ends when the request is aborted
+	// ctx is for Options.Local, and ends when the request is aborted.
+	ctx   context.Context //nolint:containedctx // an admission lives no longer than its request
 	leave func()
 }
 

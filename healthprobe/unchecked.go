@@ -74,22 +74,22 @@ func followNeighbors(subjects []Subject, decisions []Decision) {
 	}
 }
 
-// resortOfNeighbors returns the Resort of the targets that follow d's. A server that has stopped
+// resortOfNeighbors returns the Resort of the targets that follow r's. A server that has stopped
 // listening is gone for all its addresses, but the loss of a network may affect only one.
-func (d *Decision) resortOfNeighbors() routing.Resort {
+func (r *Decision) resortOfNeighbors() routing.Resort {
 	switch {
-	case d.stopped:
+	case r.stopped:
 		return routing.Broken
-	case d.Resort == routing.Broken:
+	case r.Resort == routing.Broken:
 		return routing.Unresponsive
 	}
-	return d.Resort
+	return r.Resort
 }
 
-// healthierThan reports whether the targets that follow d's would rank above those that follow other's.
-func (d *Decision) healthierThan(other *Decision) bool {
+// healthierThan reports whether the targets that follow r's would rank above those that follow other's.
+func (r *Decision) healthierThan(other *Decision) bool {
 	return other.Health == routing.Down &&
-		(d.Health != routing.Down || d.resortOfNeighbors().Compare(other.resortOfNeighbors()) > 0)
+		(r.Health != routing.Down || r.resortOfNeighbors().Compare(other.resortOfNeighbors()) > 0)
 }
 
 // bestByScope returns the decision on the healthiest checked target of each scope.

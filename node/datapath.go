@@ -102,7 +102,9 @@ func (n *assembly) newEdge() error {
 }
 
 func (n *assembly) newGateway() error {
-	o := edge.GatewayOptions{Issued: n.certs.Get, Samples: n.samples, Beacon: n.beacon, GateOf: n.gates.Of, ActivityOf: n.active.Of}
+	o := edge.GatewayOptions{
+		Issued: n.certs.Get, Samples: n.samples, Beacon: n.beacon, GateOf: n.gates.Of, ActivityOf: n.active.Of,
+	}
 	o.Listen = n.options.system.ListenGateway
 	if n.relays != nil {
 		o.Relays = n.relays
@@ -121,7 +123,8 @@ func (n *assembly) newSteering() error {
 
 func (n *assembly) newActive() error {
 	n.active = active.New(active.Options{
-		Self: members.Describe(n.config, n.options.Version), Cluster: n.members, Live: n.current.Load, Publish: n.current.UpdateActive,
+		Self: members.Describe(n.config, n.options.Version), Cluster: n.members,
+		Live: n.current.Load, Publish: n.current.UpdateActive,
 		Ready: func(profile routing.ProfileName) bool {
 			return n.edge.Gateway() != nil && n.apis.Pipeline().Ready(string(profile), time.Now())
 		},

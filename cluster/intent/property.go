@@ -89,18 +89,14 @@ type definition struct {
 // release introduced it.
 func (p Property) definition() (d definition, ok bool) {
 	switch p {
+	case EndpointStatus, ProfileStatus, BackendStatus:
+		d = definition{kinds: p.statusKind(), defaultText: "Enabled", allowed: "Enabled Disabled", off: "Disabled"}
 	case DisableGateway:
 		d = definition{kinds: locationKind, defaultText: "false", allowed: "true false", off: "true"}
 	case DisableLocation:
 		d = definition{kinds: profileLocationKind, defaultText: "false", allowed: "true false", off: "true"}
 	case ShedLocation:
 		d = definition{kinds: profileLocationKind, defaultText: "0", max: maxShed}
-	case EndpointStatus:
-		d = definition{kinds: endpointKind, defaultText: "Enabled", allowed: "Enabled Disabled", off: "Disabled"}
-	case ProfileStatus:
-		d = definition{kinds: profileKind, defaultText: "Enabled", allowed: "Enabled Disabled", off: "Disabled"}
-	case BackendStatus:
-		d = definition{kinds: backendKind, defaultText: "Enabled", allowed: "Enabled Disabled", off: "Disabled"}
 	case Verdict:
 		d = definition{kinds: targetKind, allowed: "up down", off: "down"}
 	case Shed:
@@ -122,6 +118,17 @@ func (p Property) definition() (d definition, ok bool) {
 		d = definition{kinds: locationKind, max: MaxUnits, once: true}
 	}
 	return d, d.kinds != ""
+}
+
+// statusKind returns the kind of object that EndpointStatus, ProfileStatus or BackendStatus applies to.
+func (p Property) statusKind() string {
+	switch p {
+	case EndpointStatus:
+		return endpointKind
+	case ProfileStatus:
+		return profileKind
+	}
+	return backendKind
 }
 
 // InDocument reports whether the property can also be configured in a service document, rather than

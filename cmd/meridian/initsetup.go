@@ -275,7 +275,8 @@ func (s *setup) HasHosts() bool {
 // IPv6Only reports whether DNS answers for the service contain only IPv6 addresses.
 func (s *setup) IPv6Only() bool {
 	if s.Gateways {
-		return !slices.ContainsFunc(s.NameServers(), func(m machine) bool { return slices.ContainsFunc(m.PublicAddrs(), netip.Addr.Is4) })
+		hasIPv4 := func(m machine) bool { return slices.ContainsFunc(m.PublicAddrs(), netip.Addr.Is4) }
+		return !slices.ContainsFunc(s.NameServers(), hasIPv4)
 	}
 	return !slices.ContainsFunc(s.servers(), func(t string) bool { return !strings.Contains(t, ":") || isDualStack(t) })
 }

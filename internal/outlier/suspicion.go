@@ -39,7 +39,8 @@ func (d *Detector) examine(p *peer) {
 	for i, cause := range causes() {
 		s := &p.suspicions[i]
 		if d.isWorse(p, s, cause) && p.hasNewEvidence(i) && d.mayMove() {
-			d.begin(p, State{Cause: cause, Own: s.evidence.higher(p.own[short].ratio(cause)), Past: p.past.usual(cause), Others: d.othersRatio(p, cause)})
+			own := s.evidence.higher(p.own[short].ratio(cause))
+			d.begin(p, State{Cause: cause, Own: own, Past: p.past.usual(cause), Others: d.othersRatio(p, cause)})
 			return
 		}
 	}
@@ -73,10 +74,12 @@ func (d *Detector) isWorse(p *peer, s *suspicion, cause Cause) bool {
 	if s.strikes++; s.strikes < minStrikes || !own.exceeds(others, cause) || !p.worsened(cause, minBad) {
 		return false
 	}
-	distinct := func(own, others Ratio) bool {
-		return own.Bad >= minBad && others.Of >= minReference && own.exceeds(others, Errors) && own.differs(others, certain)
-	}
-	return distinct(own, others) || distinct(p.excess(&p.own[long], cause), d.reference(p, long, cause))
+	return standsOut(own, others) || standsOut(p.excess(&p.own[long], cause), d.reference(p, long, cause))
+}
+
+// standsOut reports whether a peer's excess is significantly above that of the others.
+func standsOut(own, others Ratio) bool {
+	return own.Bad >= minBad && others.Of >= minReference && own.exceeds(others, Errors) && own.differs(others, certain)
 }
 
 // reference returns the excess of the better half of the other peers, so that two failing

@@ -27,7 +27,8 @@ func TestGateDrainsAndAborts(t *testing.T) {
 					overdue.end(true)
 				}
 				_, admitted := g.Enter(nil)
-				if admitted || s.busy != (elapsed < election.DrainTime+election.AbortTime) || (aborted == 1) != (elapsed >= election.DrainTime) {
+				wantBusy, wantAborted := elapsed < election.DrainTime+election.AbortTime, elapsed >= election.DrainTime
+				if admitted || s.busy != wantBusy || (aborted == 1) != wantAborted {
 					t.Fatalf("%s, after %v: got admitted %t, busy %t and %d aborts", name, elapsed, admitted, s.busy, aborted)
 				}
 				time.Sleep(stepInterval)

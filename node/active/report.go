@@ -103,6 +103,7 @@ func (s *Service) Describe(out chan<- *prometheus.Desc) { out <- activeDesc() }
 func (s *Service) Collect(out chan<- prometheus.Metric) {
 	desc := activeDesc()
 	for name, r := range s.outcome().results {
-		out <- prometheus.MustNewConstMetric(desc, prometheus.GaugeValue, current.Number(!r.NoMajority), string(name), string(r.Location))
+		value := current.Number(!r.NoMajority)
+		out <- prometheus.MustNewConstMetric(desc, prometheus.GaugeValue, value, string(name), string(r.Location))
 	}
 }

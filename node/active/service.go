@@ -183,7 +183,8 @@ func (s *Service) follow() (inUse bool) {
 	}
 	s.followed = now
 	s.updateCallers(len(now.results) > 0, now.news != before.news)
-	if active := activeLocations(now.results); !maps.Equal(active, activeLocations(before.results)) || before.status == nil && len(active) > 0 {
+	active := activeLocations(now.results)
+	if !maps.Equal(active, activeLocations(before.results)) || before.status == nil && len(active) > 0 {
 		s.opts.Publish(active)
 	}
 	s.announce(before.results, now.results)

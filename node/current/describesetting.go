@@ -41,10 +41,7 @@ func DescribeSetting(name string, p intent.Property, text string) string {
 		}
 		return name + " is forced " + text
 	case intent.Shed, intent.ShedLocation:
-		if slots, _ := strconv.Atoi(text); slots > 0 {
-			return fmt.Sprintf("%s has %d %% of its clients sent elsewhere", name, (100*slots+routing.Slots/2)/routing.Slots)
-		}
-		return name + " receives all of its clients again"
+		return describeShed(name, text)
 	case intent.Breaker:
 		if text == "" {
 			return "the circuit breaker of " + name + " follows its rule again"
@@ -54,6 +51,14 @@ func DescribeSetting(name string, p intent.Property, text string) string {
 		return "the number of units of " + name + " is " + cmp.Or(text, "no longer overridden")
 	}
 	return fmt.Sprintf("%s of %s is %s", p, name, text)
+}
+
+func describeShed(name, text string) string {
+	if slots, _ := strconv.Atoi(text); slots > 0 {
+		percent := (100*slots + routing.Slots/2) / routing.Slots
+		return fmt.Sprintf("%s has %d %% of its clients sent elsewhere", name, percent)
+	}
+	return name + " receives all of its clients again"
 }
 
 // describeActivation is DescribeSetting for an object such as "profileActivation shop".

@@ -228,15 +228,23 @@ func (s *situation) whyNotMoved() string {
 	return "Nothing is moved until another location proves clearly better"
 }
 
-func (s *situation) loadFinding() finding {
-	action, label := cmp.Or(s.obstacle(), "Nothing is moved"), "full"
-	if s.ShedLoad > 0 && s.mode == routing.SteeringApply {
-		action, label = shedText(s.ShedLoad), "shedding"
-	} else if s.ShedLoad > 0 && s.stopped {
-		label = "would shed"
-	} else if s.ShedLoad > 0 {
-		action, label = "With steering: apply, DNS would send up to "+percent(shareOf(s.ShedLoad))+" of its clients elsewhere", "would shed"
+// loadAction describes what is done about the location's load, in a sentence and as a label.
+func (s *situation) loadAction() (action, label string) {
+	nothing := cmp.Or(s.obstacle(), "Nothing is moved")
+	switch {
+	case s.ShedLoad == 0:
+		return nothing, "full"
+	case s.mode == routing.SteeringApply:
+		return shedText(s.ShedLoad), "shedding"
+	case s.stopped:
+		return nothing, "would shed"
 	}
+	share := percent(shareOf(s.ShedLoad))
+	return "With steering: apply, DNS would send up to " + share + " of its clients elsewhere", "would shed"
+}
+
+func (s *situation) loadFinding() finding {
+	action, label := s.loadAction()
 	switch evidence := "its reported load averages " + percent(s.Load); {
 	case s.Load >= reportedFull && s.everywhere(func(m steering.Move) bool { return m.Load >= reportedFull || m.Phase == outlier.Avoided }):
 		return s.found(warning, "no_room", "no room", evidence, noRoomText)

@@ -53,7 +53,9 @@ func (rt *Router) Alternatives(
 
 // siblings is Alternatives for a profile of which only one location is active. No request leaves that
 // location, and the route of any other names its gateways.
-func (rt *Router) siblings(l *current.Live, profile routing.ProfileID, why disposition.Reason, canServe record.CanServe) []gateway.Peer {
+func (rt *Router) siblings(
+	l *current.Live, profile routing.ProfileID, why disposition.Reason, canServe record.CanServe,
+) []gateway.Peer {
 	if why.FollowsActive() {
 		return nil
 	}

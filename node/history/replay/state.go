@@ -71,7 +71,8 @@ func (d *stateDecoder) detail(st healthDetail) routing.HealthDetail {
 
 func roleNames() []string {
 	return []string{
-		routing.Active: "", routing.Standby: "standby", routing.RelayingStandby: "relayingStandby", routing.NoMajority: "noMajority",
+		routing.Active: "", routing.Standby: "standby",
+		routing.RelayingStandby: "relayingStandby", routing.NoMajority: "noMajority",
 	}
 }
 

@@ -114,7 +114,10 @@ func (s *Service) Drill(ctx context.Context, l *current.Live, spec *drill.Spec, 
 	}
 	model, out := newModel(l, s.opts.Clients(ctx, l)), &drill.Forecast{}
 	out.Binding = slices.ContainsFunc(l.Service.Services, func(id routing.ProfileID) bool { return l.SteeringMode(id) == routing.SteeringApply })
-	x := loss{location: spec.Location, before: model.scenario(l.Folding, l.Snapshot), after: model.scenario(l.Folding, after), decisions: s.opts.Decisions()}
+	x := loss{
+		location: spec.Location, decisions: s.opts.Decisions(),
+		before: model.scenario(l.Folding, l.Snapshot), after: model.scenario(l.Folding, after),
+	}
 	if x.capacity, x.most = s.capacities(l, l.Generation); scale {
 		out.Scaling = s.size(l, &x, all, spec.Portion())
 	}

@@ -109,15 +109,15 @@ func New(seed uint64) World {
 		Incident:    pick(r, Incidents()...),
 		Method:      pick(r, world.Performance, world.Performance, world.Geographic, world.Weighted),
 		Members:     pick(r, 1, 1, 2, maxMembers),
-		Latency:     pick[time.Duration](r, 20, 50, 200) * time.Millisecond,
+		Latency:     time.Duration(pick(r, 20, 50, 200)) * time.Millisecond,
 		BadRequests: pick(r, false, true),
 		Declared:    pick(r, false, true),
 		ShedStatus:  pick(r, 429, 503),
 		Fades:       pick(r, false, true),
 		Severity:    pick(r, 0.3, 1),
 		NewClass:    pick(r, Poll, Poll, Report, Upload, Missing),
-		Healthy:     pick[time.Duration](r, 15, 40, 90) * time.Second,
-		Duration:    pick[time.Duration](r, 80, 120, 120, 240) * time.Second,
+		Healthy:     time.Duration(pick(r, 15, 40, 90)) * time.Second,
+		Duration:    time.Duration(pick(r, 80, 120, 120, 240)) * time.Second,
 	}
 	w.chooseRegions(r)
 	if w.Kind == Shedding || w.Incident == Overload {
