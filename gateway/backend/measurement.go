@@ -90,7 +90,7 @@ func (a *measurement) end(result outlier.Result, now time.Time) {
 		a.blameless.Store(true)
 	case result == outlier.Failed, a.slow:
 		a.member.stats.latest.fail()
-	case result == outlier.Succeeded:
+	case result == outlier.Succeeded, result == outlier.Redirected:
 		a.blameless.Store(true)
 		a.member.stats.latest.succeed(now)
 	}

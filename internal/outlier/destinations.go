@@ -18,6 +18,7 @@ const (
 // destination is what a move knows about another peer.
 type destination struct {
 	excluded bool
+	suspect  bool     // it is excluded only because it was worse than usual when the move began
 	before   [2]Ratio // its results when the move began, for each of strainMeasures
 	strikes  int
 }
@@ -46,7 +47,8 @@ func (d *Detector) chooseDestinations(p *peer, cause Cause) bool {
 	p.destinations = map[string]*destination{}
 	for _, o := range d.peers {
 		if o != p {
-			p.destination(o).excluded = o.worsened(unsuccessful, fewBad) || o.worsened(Slow, fewBad)
+			to := p.destination(o)
+			to.excluded, to.suspect = o.looksWorse(), o.looksWorse()
 		}
 	}
 	if !d.hasDestination(p) {
@@ -54,11 +56,36 @@ func (d *Detector) chooseDestinations(p *peer, cause Cause) bool {
 		for _, o := range d.peers {
 			theirs := o.excess(&o.own[short], cause).higher(o.excess(&o.own[short], unsuccessful))
 			if o != p && own.exceeds(theirs, cause) {
-				p.destination(o).excluded = false
+				to := p.destination(o)
+				to.excluded, to.suspect = false, false
 			}
 		}
 	}
 	return d.hasDestination(p)
+}
+
+func (p *peer) looksWorse() bool { return p.worsened(unsuccessful, fewBad) || p.worsened(Slow, fewBad) }
+
+// reviseDestinations admits the peers that have recovered since the move began, and chooses again if no
+// destination is left. It reports whether it has changed the phase.
+func (d *Detector) reviseDestinations(p *peer) bool {
+	for _, o := range d.peers {
+		works := o.own[short].count() >= minReference && !o.Moves() && !o.Failing
+		if o != p && p.destination(o).suspect && works && !o.looksWorse() {
+			delete(p.destinations, o.name)
+		}
+	}
+	switch {
+	case d.hasDestination(p):
+		return false
+	case !d.chooseDestinations(p, p.Cause):
+		p.enter(State{}, d.now)
+	case d.tested:
+		p.startTrial(p.State, d.now)
+	default:
+		return false
+	}
+	return true
 }
 
 func (d *Detector) hasDestination(p *peer) bool {

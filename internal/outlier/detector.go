@@ -139,14 +139,14 @@ func (d *Detector) Step(now time.Time, seen []Observation, o Options) {
 		d.decide()
 	}
 	for _, p := range d.peers {
-		p.learn(elapsed, d.tested)
+		d.learn(p, elapsed)
 	}
 }
 
 func (d *Detector) decide() {
 	for _, p := range d.peers {
 		switch p.reviseCause(); {
-		case !p.Moves(), d.protectDestinations(p):
+		case !p.Moves(), d.reviseDestinations(p), d.protectDestinations(p):
 		case p.Phase == Comparing:
 			d.judgeTrial(p)
 		default:
@@ -212,7 +212,7 @@ func (d *Detector) measure(p *peer, s *Samples, elapsed time.Duration) {
 	}
 	p.measureTrial(&s.Moved, d.now)
 	if p.Phase == Avoided && d.now.Sub(p.changed) > settleTime+d.delay {
-		if p.inStage.addNew(&p.latest); p.excess(&p.latest, Errors).Bad > 0 {
+		if p.inStage.addNew(&p.latest, d.now.Sub(p.changed)); p.excess(&p.latest, Errors).Bad > 0 {
 			p.failedAt = d.now
 		}
 	}

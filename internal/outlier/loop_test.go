@@ -27,19 +27,23 @@ const (
 // server is a peer with its own clients.
 type server struct {
 	// These fields describe the requests of its clients.
-	rate     float64 // per second
-	poison   int     // further requests of one client, which fail wherever they go
-	polls    float64 // share that gets no response anywhere
-	notFound float64 // share that is rejected everywhere
-	heavy    float64 // share that takes 40 times as long everywhere
-	sessions float64 // share that other servers reject
-	confined bool    // they may not leave
+	rate      float64 // per second
+	poison    int     // further requests of one client, which fail wherever they go
+	polls     float64 // share that gets no response anywhere
+	notFound  float64 // share that is rejected everywhere
+	heavy     float64 // share that takes 40 times as long everywhere
+	sessions  float64 // share that other servers reject
+	signIn    bool    // they do so with a redirect
+	redirects float64 // share that is redirected everywhere
+	streams   float64 // share that is a stream, which every server cuts after 20 s
+	confined  bool    // they may not leave
 
 	// These fields describe how it serves requests.
 	latency    time.Duration
 	errors     float64 // share that fails
 	hangs      float64 // share that gets no response
 	rejects    bool    // it rejects all immediately
+	disabled   bool    // it is out of service
 	failsGuest bool    // the requests of other servers' clients fail
 	capacity   int     // if set, further requests in a second get the result overload
 	overload   Result
@@ -144,6 +148,10 @@ func (l *loop) step() {
 		s.valve.Set(l.State(name).Share()) // one step late, as in a cluster
 		s.load, s.excluded = 0, l.Excluded(name)
 	}
+	seen = slices.DeleteFunc(seen, func(o Observation) bool {
+		i, _ := strconv.Atoi(o.Name)
+		return l.servers[i].disabled
+	})
 	l.Step(l.clock, seen, l.options)
 	for i, s := range l.servers {
 		if state := l.State(strconv.Itoa(i)); *timeline && (state.Share() != s.share || state.Phase == Comparing) {
@@ -162,7 +170,8 @@ func (l *loop) destination(origin int) *server {
 	}
 	for n := 1; n < len(l.servers); n++ {
 		i := (origin + n) % len(l.servers)
-		if name := strconv.Itoa(i); !l.State(name).Moves() && !slices.Contains(from.excluded, name) {
+		name := strconv.Itoa(i)
+		if !l.servers[i].disabled && !l.State(name).Moves() && !slices.Contains(from.excluded, name) {
 			return l.servers[i]
 		}
 	}
@@ -176,6 +185,9 @@ func (l *loop) request(origin int, poison bool, now time.Time) {
 	}
 	r, from, at := &pending{}, l.servers[origin], l.destination(origin)
 	result, took, expected := l.respond(from, at)
+	if result == Succeeded && from.redirects > 0 && l.rng.Float64() < from.redirects {
+		result, expected = Redirected, true
+	}
 	if poison {
 		result, expected = Failed, true
 	}
@@ -188,6 +200,11 @@ func (l *loop) request(origin int, poison bool, now time.Time) {
 	}
 	if took >= clientTimeout {
 		result, took = Cancelled, clientTimeout
+	}
+	if from.streams > 0 && l.rng.Float64() < from.streams {
+		r.direct.Responded(now.Add(took))
+		r.relayed.Responded(now.Add(took))
+		result, took = Failed, 20*time.Second
 	}
 	r.result, r.end = result, now.Add(took)
 	l.pending = append(l.pending, r)
@@ -216,7 +233,9 @@ func (l *loop) respond(from, at *server) (_ Result, took time.Duration, expected
 		return Rejected, took, true
 	case at.capacity > 0 && at.load > at.capacity:
 		return at.overload, time.Millisecond, false
-	case at.rejects, at != from && chance(from.sessions):
+	case from.signIn && at != from && chance(from.sessions):
+		return Redirected, time.Millisecond, false
+	case at.rejects, !from.signIn && at != from && chance(from.sessions):
 		return Rejected, time.Millisecond, false
 	case chance(at.errors), at != from && at.failsGuest:
 		return Failed, took, false

@@ -59,10 +59,11 @@ type Meter struct {
 
 // meterGroup counts the requests of one group of clients.
 type meterGroup struct {
-	mu      sync.Mutex
-	counts  Counts
-	totals  Totals
-	waiting *Request // head of a doubly linked list
+	mu         sync.Mutex
+	counts     Counts
+	totals     Totals
+	cutSeconds float64
+	waiting    *Request // head of a doubly linked list
 }
 
 // Request tracks one request. It belongs to one goroutine, and must not be copied between
@@ -89,8 +90,9 @@ const (
 	isFailed
 	isStalled
 	isRejected
+	isRedirected
 
-	outcomes = isFailed | isStalled | isRejected // a request has at most one of these
+	outcomes = isFailed | isStalled | isRejected | isRedirected // a request has at most one of these
 )
 
 // Result says how a request ended.
@@ -99,6 +101,9 @@ type Result uint8
 // The results.
 const (
 	Succeeded Result = iota
+	// Redirected is like Succeeded, but a move must not make it more frequent, because a peer that
+	// does not know a session may send the client to a sign-in page.
+	Redirected
 	Failed
 	Rejected  // the response has a 4xx status
 	Denied    // like Rejected, but no backend saw the request, so it is left out of the Totals
@@ -115,6 +120,8 @@ func ResultOf(status int) Result {
 		return Failed
 	case status >= http.StatusBadRequest:
 		return Rejected
+	case status == http.StatusFound, status == http.StatusSeeOther, status == http.StatusTemporaryRedirect:
+		return Redirected
 	}
 	return Succeeded
 }
@@ -175,7 +182,10 @@ func (r *Request) End(result Result, now time.Time) {
 	took, limit := time.Duration(r.took.Load()), time.Duration(r.meter.slowAfter.Load())
 	m, t := r.marksAfter(took, limit)|isRequest, Totals{Requests: 1}
 	switch result {
-	case Succeeded:
+	case Succeeded, Redirected:
+		if result == Redirected && m&isStalled == 0 {
+			m |= isRedirected
+		}
 		if r.timed {
 			t.Timed, t.Seconds, t.LogSeconds = 1, took.Seconds(), math.Log(took.Seconds())
 		}
@@ -218,11 +228,13 @@ func (g *meterGroup) mark(r *Request, m marks, now time.Time) {
 	if r.counted&outcomes != 0 || m == r.counted || m&isBad != 0 && r.delegated(now) {
 		return
 	}
-	added := m &^ r.counted
+	added, c := m&^r.counted, &g.counts
+	if r.counted == isRequest && m&isFailed != 0 {
+		c.Cut++
+		g.cutSeconds += now.Sub(r.start).Seconds()
+	}
 	r.counted |= m
-	for i, field := range [...]*float64{
-		&g.counts.Requests, &g.counts.Bad, &g.counts.Failed, &g.counts.Stalled, &g.counts.Rejected,
-	} {
+	for i, field := range [...]*float64{&c.Requests, &c.Bad, &c.Failed, &c.Stalled, &c.Rejected, &c.Redirected} {
 		*field += float64(added >> i & 1)
 	}
 }
@@ -246,7 +258,8 @@ func (m *Meter) Take(now time.Time, slowAfter time.Duration) (s Sample) {
 		}
 		s.Clients[i] = g.counts
 		s.Totals.Add(&g.totals, 1)
-		g.counts, g.totals = Counts{}, Totals{}
+		s.CutSeconds += g.cutSeconds
+		g.counts, g.totals, g.cutSeconds = Counts{}, Totals{}, 0
 		g.mu.Unlock()
 	}
 	return s

@@ -80,16 +80,17 @@ func (p *past) add(s *Sample, elapsed time.Duration, unusual bool) {
 }
 
 // learn adds the latest requests to the peer's past, unless they belong to a failure. Whatever a move
-// has not cured becomes normal with time, and so does slowness.
-func (p *peer) learn(elapsed time.Duration, tested bool) {
-	learns := !p.hasNewErrors()
+// has not cured becomes normal with time, and so do slowness and errors that all peers have.
+func (d *Detector) learn(p *peer, elapsed time.Duration) {
+	failing := p.hasNewErrors()
+	learns := !failing || d.failsLikeOthers(p)
 	switch p.Phase {
 	case Normal:
 		learns = learns && !p.suspected()
 	case Comparing:
 		learns = false
 	case Avoided:
-		learns = learns && (p.Cause == Slow || !tested)
+		learns = learns && (p.Cause == Slow || !d.tested)
 	case Undone:
 		learns = learns || !p.Helps && !p.Strained
 	}
@@ -100,7 +101,7 @@ func (p *peer) learn(elapsed time.Duration, tested bool) {
 	p.unlearned.Add(&p.latest, 1)
 	p.unlearnedFor += elapsed
 	if doubtful := p.suspicions != [2]suspicion{} && p.past.known(); !doubtful || p.unlearnedFor >= maxUnlearned {
-		p.past.add(&p.unlearned, p.unlearnedFor, p.Phase != Normal || p.seen.Before(p.pausedUntil))
+		p.past.add(&p.unlearned, p.unlearnedFor, failing || p.Phase != Normal || p.seen.Before(p.pausedUntil))
 		p.unlearned, p.unlearnedFor = Sample{}, 0
 	}
 }

@@ -17,7 +17,7 @@ const (
 // These measures never cause a move, but are used to judge one.
 const (
 	serverErrors Cause = "server errors" // requests fail
-	unsuccessful Cause = "unsuccessful"  // requests fail, stall or are rejected
+	unsuccessful Cause = "unsuccessful"  // requests fail, stall, or are rejected or redirected
 )
 
 // causes lists the causes in the order in which they are tested.

@@ -14,6 +14,8 @@ type Sample struct {
 	Totals
 	// Overdue is the number of slow requests that have neither ended nor stalled at the end of the period.
 	Overdue float64 `json:"overdue,omitempty"`
+	// CutSeconds is the sum of the ages of the responses in Counts.Cut.
+	CutSeconds float64 `json:"cutSeconds,omitempty"`
 }
 
 // Counts describes the requests of one group of clients. A request is counted as soon as it becomes
@@ -24,6 +26,9 @@ type Counts struct {
 	Bad      float64 `json:"b,omitempty"` // failed, stalled or slow
 	Stalled  float64 `json:"s,omitempty"` // abandoned, or without a response for far too long
 	Rejected float64 `json:"r,omitempty"` // with a 4xx status
+
+	Redirected float64 `json:"d,omitempty"` // see the Result of that name
+	Cut        float64 `json:"c,omitempty"` // failed after they had been counted, as streams can
 }
 
 // Totals describes the requests that have ended.
@@ -67,6 +72,7 @@ func (t *Totals) Latency() time.Duration {
 func (s *Sample) Add(o *Sample, weight float64) {
 	s.Totals.Add(&o.Totals, weight)
 	s.Overdue += weight * o.Overdue
+	s.CutSeconds += weight * o.CutSeconds
 	for i := range s.Clients {
 		s.Clients[i].add(o.Clients[i], weight)
 	}
@@ -78,11 +84,24 @@ func (c *Counts) add(o Counts, weight float64) {
 	c.Bad += weight * o.Bad
 	c.Stalled += weight * o.Stalled
 	c.Rejected += weight * o.Rejected
+	c.Redirected += weight * o.Redirected
+	c.Cut += weight * o.Cut
 }
 
-// addNew adds o to a sum that has begun lately, without the late outcomes of earlier requests.
-func (s *Sample) addNew(o *Sample) {
+// addBegun adds o to a sum of a given age, without the failures of streams that are older than that.
+func (s *Sample) addBegun(o *Sample, age time.Duration) {
 	s.Add(o, 1)
+	if o.CutSeconds > o.without(noGroup).Cut*age.Seconds() {
+		for i := range s.Clients {
+			s.Clients[i].Failed -= o.Clients[i].Cut
+			s.Clients[i].Bad -= o.Clients[i].Cut
+		}
+	}
+}
+
+// addNew adds o to a sum of a given age, without the late outcomes of earlier requests.
+func (s *Sample) addNew(o *Sample, age time.Duration) {
+	s.addBegun(o, age)
 	for i := range s.Clients {
 		c := &s.Clients[i]
 		c.Failed = min(c.Failed, c.Bad)
@@ -150,8 +169,11 @@ func (c Counts) ratio(cause Cause) Ratio {
 		return Ratio{c.Bad, accepted}
 	case unsuccessful:
 	}
-	return Ratio{c.Failed + c.Stalled + c.Rejected, c.Requests}
+	return c.turnedAway().plus(Ratio{Bad: c.Failed + c.Stalled})
 }
+
+// turnedAway returns the requests that were rejected or redirected.
+func (c Counts) turnedAway() Ratio { return Ratio{c.Rejected + c.Redirected, c.Requests} }
 
 // The windows of a history. The short one reacts quickly, and the long one collects enough
 // requests where there is little traffic.

@@ -18,7 +18,7 @@ const (
 	// A slow peer may only have a cold cache, which a trickle never fills. After coldTime it therefore
 	// gets the shares from warmStage upwards, each for warmTime. Unless its rate of slow requests has
 	// fallen by minWarming then, it starts again with twice the coldTime.
-	coldTime    = 25 * time.Second
+	coldTime    = 20 * time.Second
 	maxColdTime = 5 * time.Minute
 	warmStage   = 3
 	warmTime    = 15 * time.Second
@@ -119,7 +119,7 @@ func (d *Detector) cost(p *peer) float64 {
 func (d *Detector) stoppedHelping(p *peer) bool {
 	const minStayed = 4
 	moved := &p.moved[short]
-	p.Moved = moved.ratio(p.Cause)
+	d.noteMoved(p, moved.without(moved.culprit(p.Cause)))
 	if p.Cause == Slow && p.Moved.Bad >= minBad && !p.Own.above(p.Moved, Slow.minGap()/2, 2) {
 		return true
 	}
@@ -137,7 +137,7 @@ func (d *Detector) failsStage(p *peer) bool {
 	fails := func(measure Cause, usual Ratio) bool {
 		own, reference := p.inStage.ratio(measure), usual.higher(p.moved[long].ratio(measure))
 		enough := own.Of >= stageAt(p.Stage).requests
-		return own.rose(reference, Errors) &&
+		return own.rose(reference, Errors) && (measure == Errors || own.differs(reference, likely)) &&
 			(own.Bad > float64(min(p.Stage, 2))+reference.Rate()*own.Of || enough && own.exceeds(reference, Errors))
 	}
 	return fails(Errors, p.past.usual(Errors)) || d.tested && fails(unsuccessful, d.usualFailures(p))

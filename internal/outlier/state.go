@@ -26,6 +26,8 @@ type State struct {
 	Past   Ratio `json:"past,omitzero"`
 	Others Ratio `json:"others,omitzero"`
 	Moved  Ratio `json:"moved,omitzero"`
+	// TurnedAway counts the moved requests that were rejected or redirected, if they are unusually many.
+	TurnedAway Ratio `json:"turnedAway,omitzero"`
 
 	Helps     bool `json:"helps,omitempty"`     // the moved requests have fared better
 	Persists  bool `json:"persists,omitempty"`  // requests have failed at the peer since the move
@@ -78,8 +80,11 @@ func (s State) Evidence(what string) string {
 			comparisons = append(comparisons, c.percent()+" "+c.where)
 		}
 	}
-	if len(comparisons) == 0 {
-		return text
+	if len(comparisons) > 0 {
+		text += ", against " + strings.Join(comparisons, ", ")
 	}
-	return text + ", against " + strings.Join(comparisons, ", ")
+	if s.TurnedAway.Bad > 0 {
+		text += ", but " + s.TurnedAway.percent() + " of the moved ones got a 4xx response or a redirect"
+	}
+	return text
 }

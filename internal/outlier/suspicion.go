@@ -38,7 +38,9 @@ func (d *Detector) examine(p *peer) {
 	}
 	for i, cause := range causes() {
 		s := &p.suspicions[i]
-		if d.isWorse(p, s, cause) && p.hasNewEvidence(i) && d.mayMove() {
+		if cause == Errors && d.failsLikeOthers(p) {
+			*s = suspicion{}
+		} else if d.isWorse(p, s, cause) && p.hasNewEvidence(i) && d.mayMove() {
 			own := s.evidence.higher(p.own[short].ratio(cause))
 			d.begin(p, State{Cause: cause, Own: own, Past: p.past.usual(cause), Others: d.othersRatio(p, cause)})
 			return
@@ -80,6 +82,26 @@ func (d *Detector) isWorse(p *peer, s *suspicion, cause Cause) bool {
 // standsOut reports whether a peer's excess is significantly above that of the others.
 func standsOut(own, others Ratio) bool {
 	return own.Bad >= minBad && others.Of >= minReference && own.exceeds(others, Errors) && own.differs(others, certain)
+}
+
+// failsLikeOthers reports whether all other peers that have requests have errors, and about as many.
+func (d *Detector) failsLikeOthers(p *peer) (alike bool) {
+	for _, o := range d.peers {
+		if o == p || o.Moves() || o.own[long].count() < minReference {
+			continue
+		}
+		if o.own[long].ratio(serverErrors).Bad < fewBad {
+			return false
+		}
+		for window := range p.own {
+			own, theirs := p.own[window].ratio(Errors), o.own[window].ratio(Errors)
+			if own.rose(theirs, Errors) && own.differs(theirs, evident) {
+				return false
+			}
+		}
+		alike = true
+	}
+	return alike
 }
 
 // reference returns the excess of the better half of the other peers, so that two failing

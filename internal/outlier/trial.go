@@ -61,6 +61,7 @@ func (p *peer) startTrial(evidence State, now time.Time) {
 // trial holds the requests since the first one moved to the present destinations, for as long as the
 // move grows.
 type trial struct {
+	began         time.Time
 	stayed, moved Sample
 	overdue       float64 // of the moved requests, at present
 }
@@ -71,8 +72,11 @@ func (p *peer) measureTrial(moved *Sample, now time.Time) {
 		if *moved != (Sample{}) {
 			t.overdue = moved.Overdue
 		}
-		if t.moved.addNew(moved); t.moved.count() > 0 {
-			t.stayed.Add(&p.latest, 1)
+		if t.moved.count() == 0 {
+			t.began = now
+		}
+		if t.moved.addNew(moved, now.Sub(t.began)); t.moved.count() > 0 {
+			t.stayed.addBegun(&p.latest, now.Sub(t.began))
 		}
 	}
 	// The rate that raised the suspicion is probably too high, so the test uses half of its rise.
@@ -90,11 +94,17 @@ func (p *peer) recovered() bool { return p.recovery >= likely }
 type arms struct {
 	stayed, moved Counts
 	usual         Ratio // see usualFailures
+	// usualRedirects is the share of requests that are redirected when all is well.
+	usualRedirects float64
 }
 
 func (d *Detector) arms(p *peer) arms {
 	culprit := p.trial.stayed.culprit(p.Cause)
-	return arms{p.trial.stayed.without(culprit), p.trial.moved.without(culprit), d.usualFailures(p)}
+	past := p.past.sum.without(noGroup)
+	return arms{
+		p.trial.stayed.without(culprit), p.trial.moved.without(culprit),
+		d.usualFailures(p), Ratio{past.Redirected, past.Requests}.Rate(),
+	}
 }
 
 // gain returns how much lower a rate is among the moved requests.
@@ -103,10 +113,10 @@ func (a arms) gain(cause Cause) float64 {
 }
 
 // keepsGain reports whether the moved requests succeed more often, or as often as usual. That is not so
-// if errors have merely turned into 4xx responses.
+// if errors have merely turned into 4xx responses or redirects.
 func (a arms) keepsGain() bool {
 	usual := a.usual.higher(Ratio{1, 100})
-	return a.gain(unsuccessful) >= max(0, a.gain(Errors)/3) ||
+	return a.gain(unsuccessful) >= max(0, a.gain(Errors)*(1-a.usualRedirects)/3) ||
 		a.gain(Errors) < Errors.minGap() && a.moved.ratio(unsuccessful).surplus(usual) < 1
 }
 
@@ -115,11 +125,11 @@ func (a arms) keepsGain() bool {
 func (a arms) mostlyWaits() bool { return a.stayed.Failed < a.stayed.Bad/2 }
 
 // exhausted reports whether both sides have so many requests that a real difference would be clear.
-// A difference of the expected size gets twice as many to become significant.
+// When a result is being repeated, half of the expected difference gets three times as many.
 func (p *peer) exhausted(a arms) bool {
 	limit := float64(maxTrialBad)
-	if a.gain(p.Cause) >= (p.Own.Rate()-p.Past.Rate())*2/3 {
-		limit *= 2
+	if p.growing && a.gain(p.Cause) >= (p.Own.Rate()-p.Past.Rate())/2 {
+		limit *= 3
 	}
 	return min(a.stayed.Requests, a.moved.Requests)*p.Own.beyond(p.Past).Rate() >= limit
 }
@@ -127,7 +137,7 @@ func (p *peer) exhausted(a arms) bool {
 // judgeTrial ends a trial once its result is clear.
 func (d *Detector) judgeTrial(p *peer) {
 	a, age := d.arms(p), d.now.Sub(p.changed)
-	p.Moved = a.moved.ratio(p.Cause)
+	d.noteMoved(p, a.moved)
 	// A request takes a while to count as slow, but counts as fast immediately.
 	ripe := age >= settleTime+min(p.past.slowAfter, settleTime)
 	switch {
@@ -137,6 +147,14 @@ func (d *Detector) judgeTrial(p *peer) {
 		p.avoid(a, d.now)
 	case age > settleTime && p.doesNoBetter(a), ripe && p.exhausted(a) && !p.doesBetter(a), age >= maxTrialTime:
 		d.tryNext(p)
+	}
+}
+
+// noteMoved records the results of the moved requests as evidence.
+func (d *Detector) noteMoved(p *peer, moved Counts) {
+	p.Moved, p.TurnedAway = moved.ratio(p.Cause), Ratio{}
+	if away := moved.turnedAway(); away.surplus(d.usualFailures(p)) >= 1 {
+		p.TurnedAway = away
 	}
 }
 
@@ -168,8 +186,7 @@ func (d *Detector) usualFailures(p *peer) Ratio {
 	if p.past.known() {
 		return p.past.usual(unsuccessful)
 	}
-	c := p.own[long].without(noGroup)
-	usual := Ratio{c.Rejected, c.Requests}
+	usual := p.own[long].without(noGroup).turnedAway()
 	for _, o := range d.peers {
 		usual = usual.higher(o.past.usual(unsuccessful))
 	}
