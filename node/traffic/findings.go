@@ -100,7 +100,7 @@ func profileFindings(l *current.Live, d *steering.Decisions, name routing.Profil
 		return nil
 	}
 	s := situation{profile: p, mode: l.SteeringMode(id), fixed: !l.Steerable(id), frozen: current.Frozen(l.Outcome), available: available(l, id)}
-	s.stopped = l.SteeringStopped(id)
+	s.stopped, s.singleActive = l.SteeringStopped(id), l.Service.Plan.Profiles[id].SingleActive
 	for _, at := range s.available {
 		s.Move, s.target = p.Moves[at], steering.Target{Profile: name, Location: at}
 		s.failed, s.busy = p.Failed[at]
@@ -123,6 +123,7 @@ type situation struct {
 	mode          routing.SteeringMode
 	fixed, frozen bool
 	stopped       bool // by an operator
+	singleActive  bool
 	available     []routing.LocationName
 	failed        float64 // share of the recent requests
 	busy          bool    // there were recent requests
@@ -198,6 +199,8 @@ func (s *situation) obstacle() string {
 		return stoppedText
 	case len(s.available) < 2:
 		return "No other location is available"
+	case s.singleActive:
+		return "Nothing is moved, because only health checks and operators change the active location"
 	case s.fixed:
 		return "Nothing is moved, because the routing method does not allow it (a Priority profile needs steerToStandby)"
 	case s.frozen:
@@ -218,14 +221,22 @@ func (s *situation) whyNotMoved() string {
 		return "All locations are affected, so moving traffic would not help"
 	case s.mode == routing.SteeringObserve:
 		return "Nothing is moved, because steering only observes"
-	case s.Phase == outlier.Undone && s.Strained:
-		return "A move was undone, because the location that got the requests became worse"
-	case s.Phase == outlier.Undone && s.Moved.Of == 0 && !s.Reported:
-		return "A move was undone, because no request could move. Residency, routing or capacity may leave no alternative"
 	case s.Phase == outlier.Undone:
-		return "A move was undone, because requests fared no better elsewhere"
+		return "A move was undone, because " + s.whyUndone()
 	}
 	return "Nothing is moved until another location proves clearly better"
+}
+
+func (s *situation) whyUndone() string {
+	switch {
+	case s.Strained:
+		return "the location that got the requests became worse"
+	case s.TurnedAway.Bad > 0:
+		return "other locations did not accept the requests. Sessions may be tied to a region"
+	case s.Moved.Of == 0 && !s.Reported:
+		return "no request could move. Residency, routing or capacity may leave no alternative"
+	}
+	return "requests fared no better elsewhere"
 }
 
 // loadAction describes what is done about the location's load, in a sentence and as a label.

@@ -32,6 +32,7 @@ type gate struct {
 	applies          atomic.Bool
 	valve            outlier.Valve
 	arrived, relayed atomic.Uint64
+	excess           atomic.Uint64 // requests beyond the capacity
 	meters           outlier.Meters
 }
 
@@ -105,10 +106,11 @@ type usage = map[routing.ProfileName]*steering.Usage
 // take returns the usage since the last call, which was elapsed ago.
 func (gs *Gates) take(now time.Time, elapsed time.Duration) usage {
 	out, d := usage{}, gs.Decisions()
+	rate := func(count *atomic.Uint64) float64 { return float64(count.Swap(0)) / elapsed.Seconds() }
 	for key, entry := range gs.gates.Range {
 		name, g := key.(routing.ProfileName), entry.(*gate)
 		u := steering.Usage{
-			Arrived: float64(g.arrived.Swap(0)) / elapsed.Seconds(), Relayed: float64(g.relayed.Swap(0)) / elapsed.Seconds(),
+			Arrived: rate(&g.arrived), Relayed: rate(&g.relayed), Excess: rate(&g.excess),
 			Samples: g.meters.Take(now, d.Profiles[name].SlowAfterAt(gs.location)),
 		}
 		if u != (steering.Usage{}) {
@@ -134,6 +136,7 @@ func (g *gate) Admit(now time.Time, movable bool) disposition.Facts {
 	g.all.mu.Lock()
 	defer g.all.mu.Unlock()
 	if !g.all.limiter.Admit(now, float64(capacity), movable) {
+		g.excess.Add(1)
 		return disposition.Full
 	}
 	return 0

@@ -182,7 +182,7 @@ func (o *owner) takeUsage(now time.Time) map[routing.ProfileName]map[routing.Loc
 			if sum := out[name][n.Location]; sum == nil {
 				out[name][n.Location] = new(*u)
 			} else {
-				sum.Arrived, sum.Relayed = sum.Arrived+u.Arrived, sum.Relayed+u.Relayed
+				sum.Arrived, sum.Relayed, sum.Excess = sum.Arrived+u.Arrived, sum.Relayed+u.Relayed, sum.Excess+u.Excess
 				sum.Add(&u.Samples)
 			}
 			u.Samples = outlier.Samples{}

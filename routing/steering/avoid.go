@@ -64,13 +64,15 @@ func (s *service) detect(in *Input, elapsed time.Duration, last *Decisions) {
 			st.ShedFailures, st.avoidance = 0, avoidance{usual: st.arrived}
 			continue
 		}
+		// The move has had no trial. Nodes would follow it when steering resumes, and those of 0.4.0 even before.
+		if !s.applies() {
+			st.Relay, st.ShedFailures = 0, 0
+			continue
+		}
 		if !in.Frozen {
 			s.moveClients(st, in.Now, s.othersHaveRoom(at, last))
 		}
-		// A gateway of 0.4.0 would follow this even while an operator has stopped steering.
-		if st.Relay = 0; s.applies() {
-			st.Relay = 1 - st.keptShare(s.Usage[at])
-		}
+		st.Relay = 1 - st.keptShare(s.Usage[at])
 	}
 }
 

@@ -22,7 +22,7 @@ func valid(values ...float64) bool {
 // corrupt the averages permanently, and a NaN cannot be encoded for other nodes.
 func (s Service) checked() Service {
 	s.Usage = keep(s.Usage, func(u *Usage) bool {
-		return u != nil && valid(u.Arrived, u.Relayed) &&
+		return u != nil && valid(u.Arrived, u.Relayed, u.Excess) &&
 			validSample(&u.Served) && validSample(&u.Moved) && validSample(&u.Received)
 	})
 	optional := func(v *float64) bool { return v == nil || valid(*v) }

@@ -50,6 +50,7 @@ type site struct {
 	// arrived and relayed are moving averages of Usage.Arrived and Usage.Relayed, in requests per
 	// second.
 	arrived, relayed float64
+	excess           float64 // is a slower moving average of Usage.Excess
 	// results is a moving average of the requests served here and their outcomes, per second.
 	results   outlier.Totals
 	avoidance avoidance
@@ -152,6 +153,7 @@ func (s *service) measure(now time.Time, elapsed time.Duration) {
 		}
 		st.arrived += fast * (u.Arrived - st.arrived)
 		st.relayed += fast * (u.Relayed - st.relayed)
+		st.excess += slow * (u.Excess - st.excess)
 		st.results.Add(&st.results, -slow)
 		st.results.Add(&u.Served.Totals, slow/elapsed.Seconds())
 	}
@@ -203,8 +205,10 @@ func (c *Controller) loads(in *Input, services []*service) map[routing.LocationN
 		if !valid(l.Capacity) {
 			l.Capacity = 0
 		}
+		var excess float64
 		for _, s := range services {
 			if st := s.sites[at]; st != nil {
+				excess += st.excess
 				leaving := min(st.relayed, st.arrived)
 				if s.applies() {
 					leaving += (st.arrived - leaving) * st.Relay
@@ -213,11 +217,21 @@ func (c *Controller) loads(in *Input, services []*service) map[routing.LocationN
 			}
 		}
 		if !in.Frozen {
-			l.Full = l.Capacity > 0 && (l.Load > l.Capacity || l.Full && l.Load > targetLevel*l.Capacity)
+			l.Full = l.overloaded(excess)
 		}
 		out[at] = l
 	}
 	return out
+}
+
+// overloaded returns the next value of Full. Bursts can exceed the capacity although the average
+// load does not, so it also considers the rate of requests for which the gateways had no room.
+func (l *Location) overloaded(excess float64) bool {
+	const minExcess = 0.02
+	if l.Full {
+		return l.Capacity > 0 && (l.Load > targetLevel*l.Capacity || excess > minExcess/2*l.Capacity)
+	}
+	return l.Capacity > 0 && (l.Load > l.Capacity || excess > minExcess*l.Capacity)
 }
 
 // Measurement describes the recent traffic of a profile in a location.

@@ -68,6 +68,8 @@ type Usage struct {
 	// Relayed is the part of Arrived that is forwarded to other locations for reasons other than
 	// steering.
 	Relayed float64 `json:"relayed,omitempty"`
+	// Excess is the part of Arrived for which the gateways had no capacity.
+	Excess float64 `json:"excess,omitempty"`
 
 	// Samples covers the time since the previous call of Controller.Step.
 	outlier.Samples
