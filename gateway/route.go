@@ -45,8 +45,11 @@ type Route struct {
 
 // Refusal returns the reason that the client gets if the request is refused.
 func (r *Route) Refusal() Reason {
-	if r.Action == disposition.Refuse || r.Action == disposition.Hold {
+	switch {
+	case r.Action == disposition.Refuse:
 		return Reason(r.Reason.Code())
+	case r.Action == disposition.Hold, r.Reason.FollowsActive():
+		return ReasonNoActive
 	}
 	return ReasonUnavailable
 }

@@ -125,8 +125,11 @@ func (n *assembly) newActive() error {
 	n.active = active.New(active.Options{
 		Self: members.Describe(n.config, n.options.Version), Cluster: n.members,
 		Live: n.current.Load, Publish: n.current.UpdateActive,
-		Ready: func(profile routing.ProfileName) bool {
-			return n.edge.Gateway() != nil && n.apis.Pipeline().Ready(string(profile), time.Now())
+		Backends: func(profile routing.ProfileName) pipeline.Readiness {
+			if n.edge.Gateway() == nil {
+				return pipeline.NotProbed
+			}
+			return n.apis.Pipeline().Readiness(string(profile), time.Now())
 		},
 		Queries: n.lastQueries, Connections: n.lastConnections,
 		Leaving: n.self.Leaving, Recheck: n.observer.Recheck,

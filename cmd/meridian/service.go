@@ -75,6 +75,9 @@ func (s *serviceAdd) build(x *addition, name string) error {
 	} else {
 		x.step("To move traffic away from errors and overload, add `steering: apply` to the profile once all nodes run this release.")
 	}
+	if s.Method == "Priority" {
+		x.step("If only one location may get requests at a time, add `singleActive: true` to the profile.")
+	}
 	x.step("Check the health of the service:\nmeridian profile show %s", shellWord(name))
 	return nil
 }

@@ -90,20 +90,34 @@ func (s exclusiveService) probes(set *backend.Set, now time.Time) (sum backend.P
 	return sum
 }
 
-// Ready reports whether a profile with a single active location has a backend here that is known to
-// work. That is also true if it has no backends to ask, unless they are all in other locations.
-func (p *Pipeline) Ready(profile string, now time.Time) bool {
+// Readiness is the state of the backends that a profile with a single active location may use here.
+type Readiness string
+
+// The values of Readiness.
+const (
+	NotProbed Readiness = "not probed"
+	Ready     Readiness = "ready"  // one is known to work, or there are none to ask
+	Broken    Readiness = "broken" // all are down, or in other locations
+)
+
+// Readiness returns the state of a profile's backends.
+func (p *Pipeline) Readiness(profile string, now time.Time) Readiness {
 	g := p.live.Load()
 	if g == nil {
-		return false
+		return NotProbed
 	}
 	for _, s := range g.exclusive {
-		if s.Profile == profile {
-			counts := s.probes(g.set, now)
-			return counts.Passing > 0 || counts.All == 0 && !counts.AllSkipped()
+		if s.Profile != profile {
+			continue
+		}
+		switch counts := s.probes(g.set, now); {
+		case counts.AllSkipped(), counts.All > 0 && counts.Down == counts.All:
+			return Broken
+		case counts.All > 0 && counts.Passing == 0:
+			return NotProbed
 		}
 	}
-	return true
+	return Ready
 }
 
 func (c *Config) servicePools(t *table) map[string][]healthPool {

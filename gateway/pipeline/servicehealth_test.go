@@ -43,29 +43,29 @@ func TestExclusiveServiceFollowsItsOwnBackends(t *testing.T) {
 		s.Observe(now)
 		now = now.Add(duration)
 		s.Observe(now)
-		got := fmt.Sprint(s.UnhealthyServices(), " ", s.Ready("www", now), " ", s.AwaitedBackends(now))
+		got := fmt.Sprint(s.UnhealthyServices(), " ", s.Readiness("www", now), " ", s.AwaitedBackends(now))
 		if got != want {
 			t.Errorf("%+v for %v: got the unhealthy services, readiness and awaited backends %q, want %q",
 				result, duration, got, want)
 		}
 	}
 	up, down := backend.Probe{At: now}, backend.Probe{Failing: true}
-	expect(backend.Probe{}, 2*delay, "none false []")
-	expect(down, delay-time.Second, "none false [us]")
-	expect(up, time.Second, "none true []")
-	expect(down, delay, "key false [us]")
-	expect(up, shareFor, "none true []")
+	expect(backend.Probe{}, 2*delay, "none not probed []")
+	expect(down, delay-time.Second, "none broken [us]")
+	expect(up, time.Second, "none ready []")
+	expect(down, delay, "key broken [us]")
+	expect(up, shareFor, "none ready []")
 	s.SetCutOff([]string{"www"})
-	expect(up, 0, "key true []")
+	expect(up, 0, "key ready []")
 	s.SetCutOff(nil)
-	expect(up, 0, "none true []")
+	expect(up, 0, "none ready []")
 }
 
 func TestExclusiveServiceNeedsABackendOfItsOwn(t *testing.T) {
 	for backends, want := range map[[2]string]string{
-		{"pool-eu", "eu"}:       "key false",
-		{"pool-eu", "unprobed"}: "none true",
-		{"pool-jp", "pool-eu"}:  "none true", // jp is not a location of the profile
+		{"pool-eu", "eu"}:       "key broken",
+		{"pool-eu", "unprobed"}: "none ready",
+		{"pool-jp", "pool-eu"}:  "none ready", // jp is not a location of the profile
 	} {
 		s := regionalStage(t, true)
 		s.backend("unprobed", says(http.StatusOK, "unprobed"), func(*backend.Backend) {})
@@ -76,7 +76,7 @@ func TestExclusiveServiceNeedsABackendOfItsOwn(t *testing.T) {
 		now := time.Now()
 		s.Probed(map[string]backend.Probe{"jp": {At: now}})
 		s.Observe(now)
-		if got := fmt.Sprint(s.UnhealthyServices(), " ", s.Ready("www", now)); got != want {
+		if got := fmt.Sprint(s.UnhealthyServices(), " ", s.Readiness("www", now)); got != want {
 			t.Errorf("with %v: got the unhealthy services and readiness %q, want %q", backends, got, want)
 		}
 	}

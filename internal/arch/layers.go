@@ -94,7 +94,8 @@ func layers() []layer {
 		{path: "node/backup", allow: []string{"admin/api", "cluster", "configs", "internal/backoff", "internal/storage/secret", "internal/storage/store", "node/plans", "node/plans/planhead", "node/replica", "node/secretstore", "node/support/lifecycle", "node/support/problems", "node/support/startup", "node/support/statefile"}},
 		{path: "node/clocks", allow: []string{"admin/api", "cluster", "internal/drill", "internal/text/duration", "node/members", "node/members/rpc", "node/support/problems"}},
 		{path: "node/active", allow: []string{
-			"admin/api", "cluster", "cluster/intent", "gateway", "gateway/disposition", "internal/network/arrivals",
+			"admin/api", "cluster", "cluster/intent", "configs", "gateway", "gateway/disposition", "gateway/pipeline",
+			"internal/network/arrivals",
 			"node/active/election", "node/current", "node/members", "node/members/rpc", "node/support/lifecycle",
 			"node/support/problems", "node/support/statefile", "routing",
 		}},

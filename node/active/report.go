@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"meridian/admin/api"
+	"meridian/configs"
 	"meridian/node/active/election"
 	"meridian/node/current"
 	"meridian/node/support/problems"
@@ -65,17 +66,35 @@ func (s *Service) Problems(l *current.Live) (out []api.Problem) {
 			add("critical", "no_active_location", subjectOf(name),
 				"%s is not served here, because this node is out of contact with most of the %d locations. "+
 					"If they really are lost, run: meridian profile activate %[1]s LOCATION", name, o.locations)
+		case r.StillForced:
+			add("critical", "active_location_down", subjectOf(name),
+				"%s is out of contact and may still serve %s, because an operator had activated it. "+
+					"If it really is lost, run: meridian profile activate %[2]s LOCATION", r.Location, name)
 		case !r.FailedSince.IsZero() && time.Since(r.FailedSince) > v.Delay+election.Lease:
 			add("critical", "active_location_down", subjectOf(name),
 				"%s is still the active location of %s, although it is down. %s", r.Location, name, whyNoFailover(v))
 		case r.Location != "" && len(v.Candidates) > 0 && r.Location != v.Candidates[0].Location:
 			add("info", "standby_active", subjectOf(name), "%s is the active location of %s%s", r.Location, name, because(r.Record))
 		}
-		if o.locations == 2 {
-			add("info", "no_witness", subjectOf(name),
-				"if the two locations lose contact while both have clients, both can become active for %s. "+
-					"To prevent that, add a node with the probe role in a third location", name)
+		if !r.NoMajority && v.Forced == "" {
+			out = append(out, o.voterProblems(name)...)
 		}
+	}
+	return out
+}
+
+// voterProblems reports the locations that a safe failover of a profile lacks.
+func (o *outcome) voterProblems(name routing.ProfileName) (out []api.Problem) {
+	add := problems.Collect(&out)
+	switch remaining := o.locations - len(o.unresponsive); {
+	case o.locations == 2:
+		add("info", "no_witness", subjectOf(name),
+			"if the two locations lose contact while both have clients, both can become active for %s. "+
+				"To prevent that, add a node with the probe role in a third location", name)
+	case len(o.unresponsive) > 0 && 2*(remaining-1) <= o.locations:
+		add("warning", "majority_at_risk", subjectOf(name),
+			"this node gets no replies from %s, so %s would not be served if one more location were lost or restarted",
+			configs.Listed(o.unresponsive), name)
 	}
 	return out
 }

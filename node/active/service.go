@@ -12,6 +12,7 @@ import (
 	"meridian/cluster"
 	"meridian/cluster/intent"
 	"meridian/gateway"
+	"meridian/gateway/pipeline"
 	"meridian/internal/network/arrivals"
 	"meridian/node/active/election"
 	"meridian/node/current"
@@ -28,6 +29,8 @@ const (
 	// recheckInterval is how often a suspect active location is probed, so that neither its failure nor
 	// the end of a restart waits for a scheduled probe.
 	recheckInterval = time.Second
+	// unresponsiveTime is longer than a restart.
+	unresponsiveTime = 30 * time.Second
 )
 
 // Cluster describes the nodes, and calls them.
@@ -45,9 +48,9 @@ type Options struct {
 	Live    func() *current.Live
 	// Publish applies the active locations to this node's DNS answers.
 	Publish func(current.ActiveLocations)
-	// Ready reports whether this node's gateway has a working backend for a profile.
-	Ready   func(routing.ProfileName) bool
-	Leaving func() bool
+	// Backends returns the state of a profile's backends at this node's gateway.
+	Backends func(routing.ProfileName) pipeline.Readiness
+	Leaving  func() bool
 	// Queries and Connections say when the name server and the gateway last had traffic.
 	Queries, Connections func() arrivals.Times
 	// Recheck probes the targets of a location ahead of their schedule.
@@ -80,11 +83,12 @@ type Service struct {
 
 // outcome is the result of a step. It is immutable.
 type outcome struct {
-	status    *election.Status
-	results   map[routing.ProfileName]election.Result
-	locations int // that vote
-	settled   bool
-	news      uint64 // counts the changes that the other nodes should be called about
+	status       *election.Status
+	results      map[routing.ProfileName]election.Result
+	locations    int      // that vote
+	unresponsive []string // those of them that have not replied for unresponsiveTime
+	settled      bool
+	news         uint64 // counts the changes that the other nodes should be called about
 }
 
 // New returns a Service and registers its call.
@@ -211,11 +215,11 @@ func activeLocations(results map[routing.ProfileName]election.Result) current.Ac
 // outcome has no status before Start, and without a plan.
 func (s *Service) step(record func(*election.Election, time.Time)) outcome {
 	l, known, leaving := s.opts.Live(), s.opts.Cluster.Known(), s.opts.Leaving()
-	ready := map[routing.ProfileName]bool{}
+	backends := map[routing.ProfileName]pipeline.Readiness{}
 	if l != nil {
 		for _, id := range l.SingleActiveProfiles() {
 			name := l.Service.Plan.Profiles[id].Name
-			ready[name] = s.opts.Ready(name)
+			backends[name] = s.opts.Backends(name)
 		}
 	}
 	s.mu.Lock()
@@ -224,7 +228,7 @@ func (s *Service) step(record func(*election.Election, time.Time)) outcome {
 		if record != nil {
 			record(s.election, time.Now())
 		}
-		overdue = s.stepLocked(l, known, leaving, ready)
+		overdue = s.stepLocked(l, known, leaving, backends)
 	}
 	out := s.latest
 	s.mu.Unlock()
@@ -235,7 +239,7 @@ func (s *Service) step(record func(*election.Election, time.Time)) outcome {
 }
 
 func (s *Service) stepLocked(
-	l *current.Live, known []members.Registration, leaving bool, ready map[routing.ProfileName]bool,
+	l *current.Live, known []members.Registration, leaving bool, backends map[routing.ProfileName]pipeline.Readiness,
 ) (overdue []*ticket) {
 	if s.viewsOf == nil || l.Number > s.viewsOf.Number {
 		s.viewsOf, s.views = l, viewsOf(l)
@@ -246,12 +250,18 @@ func (s *Service) stepLocked(
 		results, gateways := s.election.Step(now, all, s.views), map[routing.ProfileName]election.Gateway{}
 		for name, r := range results {
 			g := s.gate(name).set(now, r.OpenUntil, peersOf(r.Serving, known), s.views[name].Delay)
-			gateways[name] = election.Gateway{Ready: ready[name], Busy: g.busy, Serving: g.open && !s.closing}
+			gateways[name] = election.Gateway{
+				Ready: backends[name] == pipeline.Ready, Broken: backends[name] == pipeline.Broken,
+				Busy: g.busy, Serving: g.open && !s.closing,
+			}
 			overdue = append(overdue, g.overdue...)
 		}
 		var status *election.Status
 		status, changed = s.election.Publish(leaving, func(name routing.ProfileName) election.Gateway { return gateways[name] })
-		s.latest = outcome{status, results, s.election.Locations(), s.election.Settled(), s.latest.news}
+		s.latest = outcome{
+			status: status, results: results, settled: s.election.Settled(), news: s.latest.news,
+			locations: s.election.Locations(), unresponsive: s.election.Unresponsive(unresponsiveTime),
+		}
 		if changed {
 			s.latest.news++
 			s.Wake()

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"meridian/gateway"
 	"meridian/gateway/l4"
 	"meridian/internal/testing/clocktest"
 	"meridian/node/current"
@@ -19,6 +20,7 @@ func TestConnectionsWaitForCatchUp(t *testing.T) {
 	clocktest.Bubble(t, func(t *testing.T) {
 		f := nodetest.New(t)
 		ed := New(Options{Live: func() *current.Live { return nil }, Router: relay.New(relay.Options{Live: f.Publisher(t, "", publisher.Hooks{}).Load}), Group: f.Group})
+		ed.gateway = new(gateway.Gateway)
 		routed := make(chan l4.Decision, 1)
 		go func() { routed <- ed.arriveStream("", "", netip.MustParseAddr("192.0.2.1")) }()
 		synctest.Wait()

@@ -66,10 +66,14 @@ func (o *Overrides) contactFindings(l *current.Live, c intent.Command) []api.Fin
 	}
 	effect := "If they are still running, two locations can serve " + c.Object.Name() + " at the same time"
 	if c.Reset {
-		if id, err := l.NamedProfile(c.Object.Name()); err != nil || l.ForcedLocation(id) == "" {
+		id, err := l.NamedProfile(c.Object.Name())
+		if err != nil || l.ForcedLocation(id) == "" {
 			return nil
 		}
 		effect = "Without the override, " + c.Object.Name() + " is not served by nodes that lack a majority"
+		if forced := string(l.ForcedLocation(id)); slices.Contains(silent, forced) {
+			effect = forced + " cannot learn of this, so it remains the active location until it is in contact again"
+		}
 	}
 	text := fmt.Sprintf("nodes in %s are out of contact. %s", configs.Listed(silent), effect)
 	return []api.Finding{{Rule: api.FindingOutOfContact, Severity: "warning", Text: text}}

@@ -38,6 +38,7 @@ type Call struct {
 type peer struct {
 	status  Status
 	heard   time.Time // when it last sent a status
+	known   time.Time // when this node learned of it
 	called  bool      // a call has ended
 	replied time.Time // when the latest call that it answered was sent
 
@@ -82,7 +83,7 @@ func (s silence) shownAt() time.Time {
 
 func (e *Election) peer(id NodeID) *peer {
 	if e.peers[id] == nil {
-		e.peers[id] = &peer{}
+		e.peers[id] = &peer{known: latest(e.now, e.started)}
 	}
 	return e.peers[id]
 }
@@ -121,6 +122,11 @@ func (e *Election) Called(c *Call) {
 // present reports whether a node is this one, or is in contact.
 func (e *Election) present(id NodeID) bool {
 	return id == e.self.ID || e.now.Sub(e.peer(id).heard) < Lease
+}
+
+// responds reports whether a node is this one, or has replied within some time, or is newer than that.
+func (e *Election) responds(id NodeID, within time.Duration) bool {
+	return id == e.self.ID || e.now.Sub(latest(e.peer(id).replied, e.peer(id).known)) < within
 }
 
 // gone reports whether a node is silent, and there is good evidence that this one is not cut off.

@@ -27,7 +27,7 @@ type Election struct {
 // profile is this node's state of one profile.
 type profile struct {
 	ProfileStatus
-	forced      bool
+	began       time.Time            // when this node learned of the profile
 	suspect     bool                 // see Result.Suspect
 	failedSince time.Time            // when the active location failed; zero if it has not
 	busyAt      map[NodeID]time.Time // when each gateway was last busy, or was confirmed by this node
@@ -54,6 +54,8 @@ type Result struct {
 	FailedSince time.Time
 	// Suspect is true if the active location has failed or is not ready, so that probes are urgent.
 	Suspect bool
+	// StillForced is true if the active location may not know that it is no longer forced.
+	StillForced bool
 }
 
 // Step applies what has been received. members lists all nodes, oldest first. The caller must apply
@@ -65,18 +67,18 @@ func (e *Election) Step(now time.Time, members []Member, views map[routing.Profi
 	for name, v := range views {
 		p := e.profiles[name]
 		if p == nil {
-			p = &profile{ProfileStatus: ProfileStatus{Saved: e.saved[name]}, busyAt: map[NodeID]time.Time{}}
+			p = &profile{ProfileStatus: ProfileStatus{Saved: e.saved[name]}, began: now, busyAt: map[NodeID]time.Time{}}
 			e.profiles[name] = p
 		}
 		e.adopt(name, p)
 		if e.choose(name, p, v); e.settled && e.elect(name, p, v.Forced != "") {
 			e.choose(name, p, v)
 		}
-		p.forced = v.Forced != "" && v.Forced == p.Location
+		p.Forced = v.Forced != "" && v.Forced == p.Location
 		p.Clear = p.Clear || e.settled && p.Location != "" && e.othersStopped(name, p)
 		out[name] = Result{
 			Record: p.Record, OpenUntil: e.openUntil(name, p), Serving: e.serving(name, p), FailedSince: p.failedSince,
-			NoMajority: e.lacksMajority(p), Suspect: p.suspect,
+			NoMajority: e.lacksMajority(p), Suspect: p.suspect, StillForced: v.Forced == "" && e.stillForced(name, p),
 		}
 	}
 	e.saved = nil
@@ -112,10 +114,23 @@ func (e *Election) statusOf(id NodeID) *Status {
 	return &e.peer(id).status
 }
 
-func (e *Election) needsMajority(p *profile) bool { return e.voters.hasMajorities() && !p.forced }
+func (e *Election) needsMajority(p *profile) bool { return e.voters.hasMajorities() && !p.Forced }
 
+// lacksMajority is stricter for a gateway, because only the replies to its own calls give it a lease.
 func (e *Election) lacksMajority(p *profile) bool {
-	return e.needsMajority(p) && e.now.Sub(e.started) > Lease && !e.voters.majority(e.present)
+	inContact := func(id NodeID) bool { return e.present(id) && (!e.self.Gateway || e.responds(id, Lease)) }
+	return e.needsMajority(p) && e.now.Sub(e.started) > Lease && !e.voters.majority(inContact)
+}
+
+// Unresponsive lists the voting locations that have not replied to this node for some time.
+func (e *Election) Unresponsive(since time.Duration) (out []string) {
+	for location, voters := range e.voters {
+		if !agree(voters, func(id NodeID) bool { return e.responds(id, since) }) {
+			out = append(out, string(location))
+		}
+	}
+	slices.Sort(out)
+	return out
 }
 
 // adopt takes over the highest Record, and notes which gateways are busy.
@@ -194,7 +209,7 @@ func (e *Election) openUntil(name routing.ProfileName, p *profile) time.Time {
 		return e.voters.majoritySince(func(id NodeID) time.Time { return e.confirmedAt(id, name, p) }).Add(Lease)
 	case !p.Clear, !p.Busy && e.busyElsewhere(name): // the other location may have decided alone since
 		return time.Time{}
-	case p.forced:
+	case p.Forced:
 		return e.now.Add(Lease)
 	}
 	return e.checkedOthers().Add(Lease)
@@ -230,7 +245,7 @@ func (e *Election) serving(name routing.ProfileName, p *profile) (ids []NodeID) 
 }
 
 // Gateway is the state of one profile at this node's gateway. See ProfileStatus.
-type Gateway struct{ Ready, Busy, Serving bool }
+type Gateway struct{ Ready, Broken, Busy, Serving bool }
 
 // Publish returns the status to send from now on, which must not be modified, and reports whether it
 // has changed. After a change, Step may have more to do.
@@ -239,7 +254,7 @@ func (e *Election) Publish(leaving bool, gateway func(routing.ProfileName) Gatew
 	next.Profiles = make(map[routing.ProfileName]ProfileStatus, len(e.profiles))
 	for name, p := range e.profiles {
 		g := gateway(name)
-		p.Ready, p.Busy, p.Serving = g.Ready, g.Busy, g.Serving
+		p.Ready, p.Broken, p.Busy, p.Serving = g.Ready, g.Broken, g.Busy, g.Serving
 		s := p.ProfileStatus
 		if !e.settled {
 			s.Clear, s.Wants, s.Why = false, "", ""

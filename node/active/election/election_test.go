@@ -224,3 +224,59 @@ func TestReturningLocationWaitsForOneThatDecidedAlone(t *testing.T) {
 	restartB()
 	s.expect(stopTime, "ab", "b")
 }
+
+func TestGatewayThatCannotCallLacksAMajority(t *testing.T) {
+	s := settled(t, 1, 1, 0)
+	s.blocked[[2]routing.LocationName{"a", "b"}], s.blocked[[2]routing.LocationName{"a", "c"}] = true, true
+	if s.expect(stopTime, "a", ""); !s.nodes[0].result.NoMajority {
+		t.Error("a does not notice that it cannot get a lease")
+	}
+	s.set(0, Failed) // its gateway reports that to the health checks
+	if s.run(testDelay + stopTime); s.locations(s.open) != "b" {
+		t.Errorf("%q is active, want b", s.locations(s.open))
+	}
+}
+
+func TestUnresponsiveLocations(t *testing.T) {
+	s := settled(t, 1, 2, 0)
+	restart := s.stop("c")
+	for _, step := range []struct {
+		wait time.Duration
+		want string
+	}{{20 * time.Second, "[]"}, {15 * time.Second, "[c]"}} {
+		s.run(step.wait)
+		if got := fmt.Sprint(s.nodes[0].election.Unresponsive(30 * time.Second)); got != step.want {
+			t.Errorf("got %s, want %s", got, step.want)
+		}
+	}
+	restart()
+	if s.run(moment); len(s.nodes[0].election.Unresponsive(30*time.Second)) > 0 {
+		t.Error("c is still unresponsive after its restart")
+	}
+}
+
+func TestForcedLocationOutOfContactIsReplacedOnlyByAnOperator(t *testing.T) {
+	for _, fitness := range []Fitness{Failed, Disabled} {
+		s := settled(t, 1, 1, 0)
+		s.eachView(func(v *View) { v.Forced = "a" })
+		s.run(moment)
+		s.isolate("a")
+		s.run(stopTime)
+		s.nodes[1].view.Forced, s.nodes[2].view.Forced = "", ""
+		s.set(0, fitness, "b", "c")
+		if s.expect(time.Minute, "a", "a"); !s.nodes[1].result.StillForced {
+			t.Error("b does not say why it waits")
+		}
+		s.stop("a")
+		s.eachView(func(v *View) { v.Forced = "b" })
+		s.expect(moment, "b", "b")
+	}
+}
+
+func TestFirstChoiceSkipsBrokenBackends(t *testing.T) {
+	for _, layout := range [][]int{{1, 1}, {1, 1, 0}, {2, 3, 0}} {
+		s := newSim(t, 1, layout...)
+		s.unready = "a"
+		s.expect(moment, "b", "b")
+	}
+}

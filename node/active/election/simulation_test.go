@@ -52,14 +52,16 @@ type sim struct {
 	nodes    []*simNode
 	messages []*message
 	cut      map[[2]routing.LocationName]bool
-	dark     routing.LocationName // it gets no traffic either
-	unready  routing.LocationName // it has no backend that works
-	overlaps bool                 // several locations may serve at once
+	blocked  map[[2]routing.LocationName]bool // calls in this direction fail, but replies pass
+	dark     routing.LocationName             // it gets no traffic either
+	unready  routing.LocationName             // it has no backend that works
+	overlaps bool                             // several locations may serve at once
 }
 
 // newSim starts the given numbers of gateways in locations a, b and so on. 0 stands for a witness.
 func newSim(t *testing.T, seed uint64, gateways ...int) *sim {
 	s := &sim{t: t, rng: rand.New(rand.NewPCG(seed, 2)), now: time.Unix(1e9, 0), cut: map[[2]routing.LocationName]bool{}}
+	s.blocked = map[[2]routing.LocationName]bool{}
 	v := View{Delay: testDelay}
 	for i, count := range gateways {
 		location := routing.LocationName(rune('a' + i))
@@ -105,7 +107,7 @@ func (s *sim) step(n *simNode) {
 			n.lastOpen = s.now
 		}
 		n.status, changed = n.election.Publish(false, func(routing.ProfileName) Gateway {
-			return Gateway{Ready: n.Location != s.unready, Busy: s.busy(n), Serving: s.open(n)}
+			return Gateway{Ready: n.Location != s.unready, Broken: n.Location == s.unready, Busy: s.busy(n), Serving: s.open(n)}
 		})
 		if changed {
 			maps.DeleteFunc(n.nextCall, func(_ NodeID, at time.Time) bool { return !at.IsZero() })
@@ -139,6 +141,7 @@ func (s *sim) reaches(from, to *simNode) bool {
 // deliver moves a message on, and reports whether its call has ended.
 func (s *sim) deliver(m *message) bool {
 	to := s.node(m.call.To)
+	arrives := s.reaches(m.from, to) && !s.blocked[[2]routing.LocationName{m.from.Location, to.Location}]
 	switch {
 	case s.now.Before(m.due):
 		return false
@@ -150,7 +153,7 @@ func (s *sim) deliver(m *message) bool {
 			s.step(m.from)
 		}
 		return true
-	case !s.reaches(m.from, to):
+	case !arrives:
 	case to.election == nil:
 		m.call.Refused = true
 	default:
@@ -159,7 +162,7 @@ func (s *sim) deliver(m *message) bool {
 		to.election.Replied(s.now, m.from.ID)
 		m.call.Reply = to.status
 	}
-	if m.returned, m.due = true, s.delay(); !s.reaches(m.from, to) || !s.reaches(to, m.from) {
+	if m.returned, m.due = true, s.delay(); !arrives || !s.reaches(to, m.from) {
 		m.call.Reply, m.call.Refused, m.due = nil, false, m.call.Sent.Add(callTimeout)
 	}
 	return false
@@ -178,7 +181,7 @@ func (s *sim) run(d time.Duration) (seen string) {
 		}
 		busy := s.locations(s.busy)
 		if len(busy) > 1 && !s.overlaps {
-			s.t.Fatalf("the locations %s have requests at once", busy)
+			s.t.Fatalf("the locations %s have requests at the same time", busy)
 		}
 		if !strings.HasSuffix(seen, busy) {
 			seen += busy
@@ -216,7 +219,7 @@ func (s *sim) expect(d time.Duration, wantSeen, wantOpen string) {
 func (s *sim) randomFault() {
 	n, other := s.nodes[s.rng.IntN(len(s.nodes))], s.nodes[s.rng.IntN(len(s.nodes))]
 	candidate, fitness := s.rng.IntN(len(n.view.Candidates)), Fitness(s.rng.IntN(int(Fit)+1))
-	switch s.rng.IntN(8) {
+	switch s.rng.IntN(9) {
 	case 0:
 		link := [2]routing.LocationName{n.Location, other.Location}
 		s.cut[link] = !s.cut[link]
@@ -230,8 +233,11 @@ func (s *sim) randomFault() {
 		s.set(candidate, fitness, n.Location)
 	case 6:
 		s.set(candidate, fitness)
+	case 7:
+		s.blocked[[2]routing.LocationName{n.Location, other.Location}] = true
 	default:
 		clear(s.cut)
+		clear(s.blocked)
 	}
 }
 
@@ -247,6 +253,7 @@ func TestNoOverlapWithAMajority(t *testing.T) {
 				s.run(time.Duration(s.rng.IntN(6)*s.rng.IntN(3000)) * time.Millisecond)
 			}
 			clear(s.cut)
+			clear(s.blocked)
 			s.dark = ""
 			for _, n := range s.nodes {
 				for i := range n.view.Candidates {

@@ -78,6 +78,8 @@ type ProfileStatus struct {
 	Why   Cause                `json:"why,omitempty"`
 
 	Ready   bool `json:"ready,omitempty"`   // its gateway has a backend that works
+	Broken  bool `json:"broken,omitempty"`  // all backends of its gateway are known to fail
+	Forced  bool `json:"forced,omitempty"`  // an operator has activated the location, so it needs no majority
 	Busy    bool `json:"busy,omitempty"`    // its gateway admits requests, or still has open ones
 	Serving bool `json:"serving,omitempty"` // other gateways may relay to it
 }

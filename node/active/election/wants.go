@@ -55,7 +55,7 @@ func (e *Election) choose(name routing.ProfileName, p *profile, v *View) {
 	switch p.Wants, p.Why = p.Location, ""; {
 	case v.Forced != "":
 		p.Wants, p.Why = v.Forced, CauseForced
-	case bestFitness == Disabled:
+	case bestFitness == Disabled, e.stillForced(name, p), e.awaitsGateways(name, p):
 	case p.Location == "":
 		moveTo(CauseFirst)
 	case bestFitness == Fit && best < current:
@@ -66,6 +66,26 @@ func (e *Election) choose(name routing.ProfileName, p *profile, v *View) {
 	case fitness == Failed && !v.Frozen && e.hasWaited(name, active, v.Delay):
 		moveTo(CauseDown)
 	}
+}
+
+// stillForced reports whether a gateway of the active location was forced when it lost contact. It then
+// serves without a majority, so only an operator can replace it.
+func (e *Election) stillForced(name routing.ProfileName, p *profile) bool {
+	heard := e.lastHeard(p.Location)
+	return e.now.Sub(heard) >= Lease && slices.ContainsFunc(e.members, func(m Member) bool {
+		other := e.peers[m.ID]
+		last := m.Gateway && m.Location == p.Location && other != nil && heard.Sub(other.heard) < Lease
+		return last && other.status.Profiles[name].Forced
+	})
+}
+
+// awaitsGateways reports whether the first choice has to wait, because a gateway in contact has not said
+// yet whether its backends work.
+func (e *Election) awaitsGateways(name routing.ProfileName, p *profile) bool {
+	return p.Location == "" && e.now.Sub(p.began) < Lease && slices.ContainsFunc(e.members, func(m Member) bool {
+		_, reported := e.statusOf(m.ID).Profiles[name]
+		return m.Gateway && e.present(m.ID) && !reported
+	})
 }
 
 // assessActive returns the candidate at an index, which may be -1. A gateway that is held down stays
@@ -116,6 +136,8 @@ func (e *Election) bestOther(name routing.ProfileName, v *View, current int) (be
 	first := e.profiles[name].Location == ""
 	for i, c := range v.Candidates {
 		switch {
+		case first && !e.ready(name, c) && e.anyGateway(c.Location, func(s *Status) bool { return s.Profiles[name].Broken }):
+			c.Fitness = min(c.Fitness, Failed)
 		case first && c.Fitness == Unchecked: // the first probes must not decide the order
 			c.Fitness = Fit
 		case !first && (c.Barred || !e.ready(name, c)):

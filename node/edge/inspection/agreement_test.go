@@ -27,6 +27,7 @@ import (
 	"meridian/node/members/rpc"
 	"meridian/node/support/nodetest"
 	"meridian/routing"
+	"time"
 )
 
 // site is a real gateway with a pipeline, a backend and an Inspector. The test chooses its facts.
@@ -61,6 +62,26 @@ func (s *site) Arrive(string, netip.Addr) gateway.Route {
 	return gateway.Route{Decision: disposition.Decide(disposition.Facts(s.facts.Load()), nil)}
 }
 
+// activityFacts are those that the gateway gets from an Activity rather than from its Router.
+const activityFacts = disposition.Active | disposition.Inactive | disposition.ActiveElsewhere | disposition.Switching
+
+// siteActivity implements gateway.Activity. No switch ever ends.
+type siteActivity struct{ *site }
+
+func (s *site) activityOf(string) gateway.Activity {
+	if disposition.Facts(s.facts.Load())&activityFacts == 0 {
+		return nil
+	}
+	return siteActivity{s}
+}
+
+func (a siteActivity) Facts() (disposition.Facts, []gateway.Peer) {
+	return disposition.Facts(a.facts.Load()) & activityFacts, a.Alternatives("", netip.Addr{}, 0, nil)
+}
+
+func (siteActivity) Wait(context.Context, time.Time) bool { return false }
+func (siteActivity) Enter(func()) (leave func(), ok bool) { return func() {}, true }
+
 func (s *site) Alternatives(string, netip.Addr, disposition.Reason, record.CanServe) []gateway.Peer {
 	if peer := s.peer.Load(); peer != nil {
 		return []gateway.Peer{{Node: peer.name, Location: routing.LocationName(peer.name)}}
@@ -87,7 +108,7 @@ func startSite(t *testing.T, name string, l *current.Live) *site {
 	}
 	s.gateway, err = gateway.New(gateway.Options{
 		Listen: []gateway.Listener{{Address: "127.0.0.1:0"}}, Relays: relays, Node: name, Location: name,
-		Local: s.pipeline, Router: s, Peers: s, Limits: gateway.Limits{KeepAliveGrace: 1},
+		Local: s.pipeline, Router: s, Peers: s, ActivityOf: s.activityOf, Limits: gateway.Limits{KeepAliveGrace: 1},
 		NotReady: func() (aside, stale bool) {
 			stale = disposition.Facts(s.facts.Load())&disposition.Stale != 0
 			return stale, stale
@@ -157,6 +178,7 @@ func TestTraceAgreesWithRequest(t *testing.T) {
 	near, far := startSite(t, "near", l), startSite(t, "far", l)
 	far.peer.Store(near)
 	const late, unavailable = disposition.Disabled | disposition.AnswerElsewhere, "503 relay_unavailable"
+	const standby, noActive = disposition.Inactive | disposition.ActiveElsewhere, "503 no_active_location"
 	covered := map[disposition.Reason]bool{}
 	for _, tt := range []struct {
 		near, far       disposition.Facts
@@ -180,6 +202,11 @@ func TestTraceAgreesWithRequest(t *testing.T) {
 		{disposition.Full, 0, "far", "near"},
 		{disposition.NoBackend, 0, "far", "near"},
 		{disposition.DistantBackend, 0, "far", "near"},
+		{late | disposition.Active, standby, "near", "near"},
+		{standby, disposition.Active, "far", noActive},
+		{late | standby, disposition.Active, "far", noActive},
+		{disposition.Inactive | disposition.Switching, 0, noActive, noActive},
+		{disposition.Inactive, 0, noActive, noActive},
 	} {
 		near.facts.Store(uint32(tt.near))
 		far.facts.Store(uint32(tt.far))

@@ -40,7 +40,7 @@ func localCodes() []string {
 		"gateway_address_unknown", "backend_no_pods", "backend_service_stale", "backend_service_unusable", "backend_too_many_pods", "query_log_failing",
 		"identity_missing", "identity_failing", "logger_missing", "logger_failing", "dnssec_key_missing", "dnssec_old_secrets_key", "history_not_saved",
 		"own_network_doubtful", "target_never_reached", "plan_crashed", "policies_overloaded", "open_files_exhausted",
-		"address_borrowed", "name_server_unreachable",
+		"address_borrowed", "name_server_unreachable", "no_active_location", "majority_at_risk",
 	}
 }
 
