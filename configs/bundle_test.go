@@ -62,11 +62,12 @@ func TestBundlesComeBack(t *testing.T) {
 			}
 			// A position in the source differs between the YAML file and its stored form.
 			positions := cmpopts.IgnoreFields(policy.Dependency{}, "At.File", "At.Line", "At.Column", "At.Source")
+			notePositions := cmpopts.IgnoreFields(configs.Problem{}, "File", "Line", "Column", "Source")
 			for how, b := range map[string]*configs.Bundle{"again": first, "written": written, "stored": stored} {
 				if b.Hash != first.Hash || !bytes.Equal(b.Document, first.Document) {
 					t.Errorf("%s: got hash %s of\n%s\nwant %s of\n%s", how, b.Hash, b.Document, first.Hash, first.Document)
 				}
-				if diff := cmp.Diff(want, compileBundle(t, b), cmpAddr(), samePrograms(), cmpIndexes(), positions); diff != "" {
+				if diff := cmp.Diff(want, compileBundle(t, b), cmpAddr(), samePrograms(), cmpIndexes(), positions, notePositions); diff != "" {
 					t.Errorf("%s compiled (-want +got):\n%s", how, diff)
 				}
 			}

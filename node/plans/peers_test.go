@@ -12,6 +12,7 @@ import (
 	"meridian/node/current"
 	"meridian/node/current/safety"
 	"meridian/node/members"
+	"time"
 )
 
 // fakePeer is the only other node. It does not know callPing, like an earlier release.
@@ -170,4 +171,22 @@ func TestHeldFileIsRetriedOnce(t *testing.T) {
 			t.Errorf("dies again=%t: got applied=%t after %d attempts, want 2 attempts", diesAgain, applied, peer.compiled)
 		}
 	}
+}
+
+func TestRejectedFileIsAppliedAfterAnUpgrade(t *testing.T) {
+	n, peer := startWithPeer(t)
+	peer.compile = respondWith(`{"problems": [{"message": "unknown key"}]}`, nil)
+	_, _ = n.Reload(t.Context())
+	expect := func(when string, serial uint64) {
+		t.Helper()
+		n.retriedAt = time.Time{}
+		if n.retryHeld(); uint64(n.publisher.Load().Serial) != serial {
+			t.Errorf("%s: got plan %d, want %d", when, n.publisher.Load().Serial, serial)
+		}
+	}
+	expect("before the upgrade", 1)
+	peer.down = true
+	expect("while the node is down", 1)
+	peer.down, peer.compile = false, respondWith("{}", nil)
+	expect("after the upgrade", 2)
 }

@@ -4,6 +4,8 @@ import (
 	"time"
 
 	"meridian/node/current/safety"
+	"meridian/node/members"
+	"slices"
 )
 
 // maxDependencyPause limits the time between two checks of the dependencies of a held document.
@@ -13,18 +15,34 @@ const maxDependencyPause = 15 * time.Second
 // change to the file. The pause grows with the time that it has been held.
 func (pl *Plans) retryHeld() {
 	h, l := pl.held.Load(), pl.current.Load()
-	if l == nil || l.Rejected == "" || !h.isHeldBy(safety.RuleDNSSECKeys, safety.RuleParentDS, safety.RuleDependencies, safety.RuleRefused) || !pl.IsPrimary() {
+	awaitsNodes := h != nil && len(h.Rejections) > 0 && len(h.Dangers) == 0 // they may be upgraded
+	canPass := awaitsNodes ||
+		h.isHeldBy(safety.RuleDNSSECKeys, safety.RuleParentDS, safety.RuleDependencies, safety.RuleRefused)
+	if l == nil || l.Rejected == "" || !canPass || !pl.IsPrimary() {
 		return
 	}
 	pause := min(time.Since(h.At)/4, l.Service.DNSSEC.CheckInterval)
-	if h.isHeldBy(safety.RuleDependencies) {
+	if awaitsNodes || h.isHeldBy(safety.RuleDependencies) {
 		pause = min(time.Since(h.At)/4+time.Second, maxDependencyPause)
 	}
 	if l.Provisional() { // the name servers may be refusing queries
 		pause = min(pause, settleTime)
 	}
-	if time.Since(pl.retriedAt) >= pause {
-		_, _ = pl.Reload(pl.group.Context()) // Reload reports the error itself
-		pl.retriedAt = time.Now()
+	if time.Since(pl.retriedAt) < pause {
+		return
 	}
+	if !awaitsNodes || pl.canAskAgain(h) {
+		_, _ = pl.Reload(pl.group.Context()) // Reload reports the error itself
+	}
+	pl.retriedAt = time.Now()
+}
+
+// canAskAgain reports whether the nodes that could not compile a plan are running, or have been forgotten.
+// One that is down would not hold the plan.
+func (pl *Plans) canAskAgain(h *HeldPlan) bool {
+	running, others := pl.rollCall(pl.group.Context()), pl.members.Others()
+	return !slices.ContainsFunc(h.Rejections, func(r peerRejection) bool {
+		forgotten := !slices.ContainsFunc(others, func(n members.Registration) bool { return n.ID == r.Node })
+		return !running[r.Node] && !forgotten
+	})
 }
