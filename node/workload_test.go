@@ -45,7 +45,7 @@ func testWorkload(t *testing.T, w workload.World) {
 	applied, details := runWorkload(t, w, "apply", w.Finished)
 	violations := w.Judge(applied, nil)
 	if len(violations) > 0 {
-		baseline, more := runWorkload(t, w, "observe", func(r *workload.Record) bool { return r.End >= w.Repair() })
+		baseline, more := runWorkload(t, w, "observe", func(r *workload.Record) bool { return r.End >= w.BaselineEnd() })
 		violations, details = w.Judge(applied, baseline), details+more
 	}
 	if len(violations) == 0 {

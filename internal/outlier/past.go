@@ -8,6 +8,10 @@ const (
 	// A past is known once it covers minPastTime and minPastRequests.
 	minPastTime     = 10 * time.Second
 	minPastRequests = 40
+	// Stalled requests are counted late, so a shorter past than minStallsTime has too few of them.
+	// Only a rate of at least mostStall counts as a change from it.
+	minStallsTime = 30 * time.Second
+	mostStall     = 0.7
 	// maxUnlearned is how long samples are kept out of the past while they may belong to a failure.
 	maxUnlearned = 30 * time.Second
 	// maxUsualErrors keeps a peer that fails completely from ever looking normal.
@@ -118,6 +122,9 @@ func (p *peer) worsened(cause Cause, need float64) bool {
 	oddsRatio := 2.0
 	if measure == Errors && !p.hasNewErrors() { // the share of requests that stall varies with their mix
 		oddsRatio = 3
+		if cause == Errors && p.past.covers < minStallsTime && recent.Rate() < mostStall {
+			return false
+		}
 	}
 	significant := func(r Ratio) bool {
 		return r.Bad >= need && r.above(usual, Errors.minGap(), oddsRatio) && r.changed(usual)

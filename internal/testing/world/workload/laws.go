@@ -29,7 +29,7 @@ const (
 )
 
 // Judge applies the four laws to the record of a run with `steering: apply`. The baseline is a run with
-// `steering: observe` up to the repair. A nil baseline stands for a run without failures or cache misses, so it is
+// `steering: observe` up to BaselineEnd. A nil baseline stands for a run without failures or cache misses, so it is
 // needed only if there are violations without it.
 func (w World) Judge(r, baseline *Record) []world.Violation {
 	if baseline == nil {
@@ -47,6 +47,15 @@ func (w World) Judge(r, baseline *Record) []world.Violation {
 	j.commonFailureIsReported()
 	j.recovers()
 	return j.violations
+}
+
+// BaselineEnd returns the time after which a run without steering has no more failures. If a region was dark, its
+// clients overload another until they have returned.
+func (w World) BaselineEnd() time.Duration {
+	if w.Incident == Overload {
+		return w.Repair() + 75*time.Second
+	}
+	return w.Repair()
 }
 
 // Finished reports whether a run can end, because everything is normal again or the time for that is up.
@@ -83,7 +92,8 @@ func (j *judge) failsNoMore(home int) {
 	// With Weighted routing, the number of requests of a home differs between runs.
 	before, during := j.baseline.sum(home, 0, j.Healthy), j.baseline.sum(home, j.Healthy, j.Repair())
 	requests := float64(j.record.sum(home, j.Healthy, j.Repair()).Requests)
-	expected := float64(before.Failed) + share(during.Failed, during.Requests)*requests
+	after := j.baseline.sum(home, j.Repair(), max(j.Repair(), j.baseline.End))
+	expected := float64(before.Failed+after.Failed) + share(during.Failed, during.Requests)*requests
 
 	all := j.record.sum(home, 0, j.record.End)
 	limit := expected + 3*math.Sqrt(expected+float64(all.Failed))
