@@ -77,9 +77,14 @@ func (c *cluster) flap(t *testing.T, index int) {
 	dark := world.Fault{Kind: world.Dark, Region: index}
 	id, witness := c.regions[index].id(), c.regions[(index+1)%c.Regions]
 	state := func() string { return stateOf(witness.status(t), id) }
-	isHeld := func() bool {
-		health, _ := witness.admin(t).Health(t.Context(), client.HealthFilter{Location: id})
+	holds := func(r *region) bool {
+		health, _ := r.admin(t).Health(t.Context(), client.HealthFilter{Location: id})
 		return slices.ContainsFunc(health.Targets, func(h api.TargetHealth) bool { return h.HeldUntil != nil })
+	}
+	// The witness's own probes may have missed an outage that the other nodes have seen.
+	isHeld := func() bool {
+		others := slices.Delete(slices.Clone(c.regions), index, index+1)
+		return holds(witness) || state() == "down" && slices.ContainsFunc(others, holds)
 	}
 	normal := state()
 	outage := func() {
