@@ -83,21 +83,25 @@ func (p *past) add(s *Sample, elapsed time.Duration, unusual bool) {
 	}
 }
 
-// learn adds the latest requests to the peer's past, unless they belong to a failure. Whatever a move
-// has not cured becomes normal with time, and so do slowness and errors that all peers have.
-func (d *Detector) learn(p *peer, elapsed time.Duration) {
-	failing := p.hasNewErrors()
-	learns := !failing || d.failsLikeOthers(p)
+// isUsual reports whether the peer's latest requests belong in its past, rather than to a failure. Whatever
+// a move has not cured becomes normal with time, and so do slowness and errors that all peers have.
+func (d *Detector) isUsual(p *peer) bool {
+	usual := !p.hasNewErrors() || d.failsLikeOthers(p)
 	switch p.Phase {
 	case Normal:
-		learns = learns && !p.suspected()
-	case Comparing:
-		learns = false
+		return usual && !p.suspected()
 	case Avoided:
-		learns = learns && (p.Cause == Slow || !d.tested)
+		return usual && (p.Cause == Slow || !d.tested)
 	case Undone:
-		learns = learns || !p.Helps && !p.Strained
+		return usual || !p.Helps && !p.Strained
+	case Comparing:
 	}
+	return false
+}
+
+// learn adds the latest requests to the peer's past, if they belong there.
+func (d *Detector) learn(p *peer, elapsed time.Duration) {
+	failing, learns := p.hasNewErrors(), d.isUsual(p)
 	if p.past.sum.fade(elapsed, pastSpan); !learns {
 		p.unlearned, p.unlearnedFor = Sample{}, 0
 		return

@@ -6,13 +6,13 @@ import (
 	"io"
 	"strings"
 	"testing"
+	"time"
 
 	"meridian/admin/api"
 	"meridian/cluster"
 	"meridian/node/current"
 	"meridian/node/current/safety"
 	"meridian/node/members"
-	"time"
 )
 
 // fakePeer is the only other node. It does not know callPing, like an earlier release.

@@ -1,11 +1,11 @@
 package plans
 
 import (
+	"slices"
 	"time"
 
 	"meridian/node/current/safety"
 	"meridian/node/members"
-	"slices"
 )
 
 // maxDependencyPause limits the time between two checks of the dependencies of a held document.

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"meridian/admin/api"
 	"meridian/cluster"
@@ -27,7 +28,6 @@ import (
 	"meridian/node/members/rpc"
 	"meridian/node/support/nodetest"
 	"meridian/routing"
-	"time"
 )
 
 // site is a real gateway with a pipeline, a backend and an Inspector. The test chooses its facts.
