@@ -81,6 +81,7 @@ POST /v1/plan/dismiss {"version":"1"}
 POST /v1/plan/rollback {"to":"1","reason":"test"}
 GET /v1/profiles/shop
 PATCH /v1/profiles/shop {"profileStatus":"Disabled"}
+PATCH /v1/profiles/shop/activation {"location":"westus2"}
 PATCH /v1/profiles/shop/endpoints/us {"endpointStatus":"Disabled"}
 DELETE /v1/records/_acme-challenge.shop.gtm.test
 PUT /v1/records/_acme-challenge.shop.gtm.test {"text":"t"}
