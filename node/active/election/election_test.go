@@ -189,6 +189,20 @@ func TestConfirmedFailureEndsWhenABackendIsReady(t *testing.T) {
 	})
 }
 
+func TestStoppingLocationIsReplacedOnlyIfItsBackendsFail(t *testing.T) {
+	inEachLayout(t, func(s *sim) {
+		s.leaving = "a"
+		s.run(time.Second)
+		s.set(0, Failed)
+		s.eachView(func(v *View) { v.Candidates[0].Confirmed = true })
+		s.expect(moment, "a", "a")
+		s.eachView(func(v *View) { v.Candidates[0].Confirmed = false })
+		s.expect(time.Minute, "a", "a")
+		s.unready = "a"
+		s.expect(testDelay+stopTime, "ab", "b")
+	})
+}
+
 func TestUnreadyLocationIsOnlySuspect(t *testing.T) {
 	inEachLayout(t, func(s *sim) {
 		for _, s.unready = range []routing.LocationName{"b", "a"} {

@@ -55,6 +55,7 @@ type sim struct {
 	blocked  map[[2]routing.LocationName]bool // calls in this direction fail, but replies pass
 	dark     routing.LocationName             // it gets no traffic either
 	unready  routing.LocationName             // it has no backend that works
+	leaving  routing.LocationName             // its nodes are shutting down
 	overlaps bool                             // several locations may serve at once
 }
 
@@ -106,7 +107,7 @@ func (s *sim) step(n *simNode) {
 		if s.open(n) {
 			n.lastOpen = s.now
 		}
-		n.status, changed = n.election.Publish(false, func(routing.ProfileName) Gateway {
+		n.status, changed = n.election.Publish(n.Location == s.leaving, func(routing.ProfileName) Gateway {
 			return Gateway{Ready: n.Location != s.unready, Broken: n.Location == s.unready, Busy: s.busy(n), Serving: s.open(n)}
 		})
 		if changed {

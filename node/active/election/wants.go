@@ -48,7 +48,7 @@ func (e *Election) choose(name routing.ProfileName, p *profile, v *View) {
 	current := slices.IndexFunc(v.Candidates, func(c Candidate) bool { return c.Location == p.Location })
 	active := e.assessActive(name, v, current)
 	fitness := active.Fitness
-	e.trackFailure(p, fitness)
+	e.trackFailure(name, p, fitness)
 	p.suspect = fitness == Failed || !e.ready(name, active)
 	best, bestFitness := e.bestOther(name, v, current)
 	moveTo := func(why Cause) { p.Wants, p.Why = v.Candidates[best].Location, why }
@@ -101,10 +101,16 @@ func (e *Election) assessActive(name routing.ProfileName, v *View, index int) (c
 }
 
 // hasWaited reports whether the active location has been down for the failover delay. Its gateways
-// measure that for their backends.
+// measure that for their backends. They have to agree, because a gateway that stops or starts can look
+// as if only its backends were down, between the changes of the two health statuses.
 func (e *Election) hasWaited(name routing.ProfileName, active Candidate, delay time.Duration) bool {
-	inContact := e.anyGateway(active.Location, func(*Status) bool { return true })
-	return active.Confirmed && inContact && !e.ready(name, active) || e.now.Sub(e.profiles[name].failedSince) >= delay
+	return active.Confirmed && e.broken(name, active.Location) || e.now.Sub(e.profiles[name].failedSince) >= delay
+}
+
+// broken reports whether a gateway of a location says that its backends are down, and none says that one works.
+func (e *Election) broken(name routing.ProfileName, location routing.LocationName) bool {
+	return e.anyGateway(location, func(s *Status) bool { return s.Profiles[name].Broken }) &&
+		!e.anyGateway(location, func(s *Status) bool { return s.Profiles[name].Ready })
 }
 
 // ready reports whether a location has a gateway with a working backend, or needs none.
@@ -114,8 +120,8 @@ func (e *Election) ready(name routing.ProfileName, c Candidate) bool {
 
 // trackFailure sets p.failedSince. A gateway that is shutting down fails its probes, but still serves.
 // What a node sees without a majority may be its own fault, so the delay starts again afterwards.
-func (e *Election) trackFailure(p *profile, fitness Fitness) {
-	leaving := e.anyGateway(p.Location, func(s *Status) bool { return s.Leaving })
+func (e *Election) trackFailure(name routing.ProfileName, p *profile, fitness Fitness) {
+	leaving := e.anyGateway(p.Location, func(s *Status) bool { return s.Leaving && !s.Profiles[name].Broken })
 	switch heard := e.lastHeard(p.Location); {
 	case fitness != Failed:
 		p.failedSince = time.Time{}
@@ -136,7 +142,7 @@ func (e *Election) bestOther(name routing.ProfileName, v *View, current int) (be
 	first := e.profiles[name].Location == ""
 	for i, c := range v.Candidates {
 		switch {
-		case first && !e.ready(name, c) && e.anyGateway(c.Location, func(s *Status) bool { return s.Profiles[name].Broken }):
+		case first && e.broken(name, c.Location):
 			c.Fitness = min(c.Fitness, Failed)
 		case first && c.Fitness == Unchecked: // the first probes must not decide the order
 			c.Fitness = Fit
