@@ -21,8 +21,9 @@ type Activity interface {
 	// that arrived at the time since has waited for long enough.
 	Wait(ctx context.Context, since time.Time) bool
 	// Enter admits a request, unless the gateway has stopped being active. leave must be called when
-	// the request ends. Until then, abort is called if it keeps the next location waiting.
-	Enter(abort func()) (leave func(), ok bool)
+	// the request ends, and says whether it was cancelled, so that the backend may still work on it. Until
+	// then, abort is called if it keeps the next location waiting.
+	Enter(abort func()) (leave func(cancelled bool), ok bool)
 }
 
 // WithActivity returns the route of a request for a host, given which location is active.
@@ -96,7 +97,7 @@ func (x *exchange) enter() bool {
 		cancel()
 		return false
 	}
-	x.admission = &admission{ctx, func() { leave(); cancel() }}
+	x.admission = &admission{ctx, func() { leave(ctx.Err() != nil); cancel() }}
 	x.g.NoteServed()
 	return true
 }

@@ -39,9 +39,9 @@ func (a *scriptedActivity) Wait(context.Context, time.Time) bool {
 	return int(a.waits.Add(1)) < len(a.script)
 }
 
-func (a *scriptedActivity) Enter(abort func()) (leave func(), ok bool) {
+func (a *scriptedActivity) Enter(abort func()) (leave func(bool), ok bool) {
 	a.abort.Store(&abort)
-	return func() {}, true
+	return func(bool) {}, true
 }
 
 // repeats responds with a prefix and the request's body.

@@ -20,6 +20,7 @@ import (
 	"meridian/internal/testing/clocktest"
 	"meridian/internal/testing/dnstest"
 	"meridian/internal/testing/world"
+	"meridian/node/active/election"
 )
 
 // The regions of an activeWorld.
@@ -113,7 +114,8 @@ func (a *activeWorld) startApp(region int) {
 			if r.Method == http.MethodPost {
 				a.count(region, 1)
 				defer a.count(region, -1)
-				if time.Sleep(rand.N(2 * time.Second)); r.URL.Path == endlessPath {
+				// It does not notice a cancelled request, which is allowed for AbortTime.
+				if time.Sleep(rand.N(election.AbortTime)); r.URL.Path == endlessPath {
 					_, _ = io.Copy(io.Discard, r.Body) // the server only notices a closed connection after the body
 					<-r.Context().Done()
 				}
@@ -130,6 +132,7 @@ func (a *activeWorld) count(region, change int) {
 	}
 	if name := fmt.Sprint(region); change > 0 && !strings.HasSuffix(a.seen, name) {
 		a.seen += name
+		a.logf("the application in region %d has a request", region)
 	}
 }
 

@@ -23,16 +23,17 @@ const (
 type gate struct {
 	wake func() // asks for a step of the election
 
-	mu        sync.Mutex
-	openUntil time.Time
-	serving   []gateway.Peer
-	holdTime  time.Duration
-	changed   chan struct{} // closed when the gate opens, or serving changes
-	asked     time.Time     // when a request last arrived
-	gapSince  time.Time     // when the first request found no gateway; zero if there is one
-	closedAt  time.Time     // when the gate last admitted requests
-	tickets   map[*ticket]bool
-	retired   bool // see retire
+	mu          sync.Mutex
+	openUntil   time.Time
+	serving     []gateway.Peer
+	holdTime    time.Duration
+	changed     chan struct{} // closed when the gate opens, or serving changes
+	asked       time.Time     // when a request last arrived
+	gapSince    time.Time     // when the first request found no gateway; zero if there is one
+	closedAt    time.Time     // when the gate last admitted requests
+	cancelledAt time.Time     // when a request last ended before its backend had finished
+	tickets     map[*ticket]bool
+	retired     bool // see retire
 }
 
 // ticket is a request or connection that the gate has admitted.
@@ -77,7 +78,7 @@ func (g *gate) Wait(ctx context.Context, since time.Time) bool {
 	return ctx.Err() == nil
 }
 
-func (g *gate) Enter(abort func()) (leave func(), ok bool) {
+func (g *gate) Enter(abort func()) (leave func(cancelled bool), ok bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if !time.Now().Before(g.openUntil) {
@@ -85,13 +86,15 @@ func (g *gate) Enter(abort func()) (leave func(), ok bool) {
 	}
 	t := &ticket{abort: abort}
 	g.tickets[t] = true
-	return func() { g.leave(t) }, true
+	return func(cancelled bool) { g.leave(t, cancelled) }, true
 }
 
-func (g *gate) leave(t *ticket) {
+func (g *gate) leave(t *ticket, cancelled bool) {
 	t.end(false)
 	g.mu.Lock()
-	delete(g.tickets, t)
+	if delete(g.tickets, t); cancelled {
+		g.cancelledAt = time.Now()
+	}
 	drained := len(g.tickets) == 0 && !time.Now().Before(g.openUntil)
 	g.mu.Unlock()
 	if drained {
@@ -139,7 +142,8 @@ func (g *gate) set(now, openUntil time.Time, serving []gateway.Peer, delay time.
 	if !s.open && closedFor >= election.DrainTime {
 		s.overdue = slices.Collect(maps.Keys(g.tickets))
 	}
-	s.busy = s.open || len(g.tickets) > 0 && closedFor < election.DrainTime+election.AbortTime
+	working := len(g.tickets) > 0 || now.Sub(g.cancelledAt) < election.AbortTime
+	s.busy = s.open || working && closedFor < election.DrainTime+election.AbortTime
 	return s
 }
 

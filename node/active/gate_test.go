@@ -21,7 +21,7 @@ func TestGateDrainsAndAborts(t *testing.T) {
 			for elapsed := time.Duration(0); elapsed < 10*time.Second; elapsed += stepInterval {
 				s := g.set(time.Now(), time.Time{}, nil, 0)
 				if elapsed == time.Second {
-					short()
+					short(false)
 				}
 				for _, overdue := range s.overdue {
 					overdue.end(true)
@@ -32,6 +32,22 @@ func TestGateDrainsAndAborts(t *testing.T) {
 					t.Fatalf("%s, after %v: got admitted %t, busy %t and %d aborts", name, elapsed, admitted, s.busy, aborted)
 				}
 				time.Sleep(stepInterval)
+			}
+		})
+	}
+}
+
+func TestGateStaysBusyAfterACancelledRequest(t *testing.T) {
+	for _, cancelled := range []bool{false, true} {
+		clocktest.Bubble(t, func(t *testing.T) {
+			g := newGate(func() {})
+			g.set(time.Now(), time.Now().Add(time.Minute), nil, 0)
+			leave, _ := g.Enter(nil)
+			leave(cancelled)
+			first := g.set(time.Now(), time.Time{}, nil, 0)
+			time.Sleep(election.AbortTime)
+			if later := g.set(time.Now(), time.Time{}, nil, 0); first.busy != cancelled || later.busy {
+				t.Errorf("cancelled %t: got busy %t at first and %t later", cancelled, first.busy, later.busy)
 			}
 		})
 	}

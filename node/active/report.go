@@ -24,6 +24,7 @@ func subjectOf(name routing.ProfileName) string { return "profile/" + string(nam
 func (s *Service) announce(before, after results) {
 	for name, r := range after {
 		if r.Location != "" && r.Location != before[name].Location {
+			s.opts.Logger.Info("active location changed", "profile", name, "location", r.Location, "cause", r.Cause)
 			s.opts.Event("active_location_changed", subjectOf(name), "%s is now the active location of %s%s",
 				r.Location, name, because(r.Record))
 		}

@@ -154,10 +154,10 @@ func (ed *Edge) dialBackend(ctx context.Context, target string, client backend.C
 	}
 	c, err := t.Dial(ctx, client)
 	if err != nil {
-		leave()
+		leave(false)
 		return nil, err
 	}
-	c.OnClose = leave
+	c.OnClose = func() { leave(false) }
 	if opened.Store(c); ctx.Err() != nil {
 		c.Expel()
 	}

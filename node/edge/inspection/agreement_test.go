@@ -80,7 +80,7 @@ func (a siteActivity) Facts() (disposition.Facts, []gateway.Peer) {
 }
 
 func (siteActivity) Wait(context.Context, time.Time) bool { return false }
-func (siteActivity) Enter(func()) (leave func(), ok bool) { return func() {}, true }
+func (siteActivity) Enter(func()) (leave func(bool), ok bool) { return func(bool) {}, true }
 
 func (s *site) Alternatives(string, netip.Addr, disposition.Reason, record.CanServe) []gateway.Peer {
 	if peer := s.peer.Load(); peer != nil {
