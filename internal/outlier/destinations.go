@@ -10,6 +10,10 @@ import (
 const (
 	// strainStrikes is the number of bad samples of a destination that limit a move.
 	strainStrikes = 2
+	// A destination that has coped with its share for copingTime, and is then only slow, needs
+	// slowStrikes. A pause of the process would otherwise send requests back to a failing peer.
+	copingTime  = 5 * time.Second
+	slowStrikes = 4
 	// floorTime is how long that limit lasts. It doubles each time.
 	floorTime    = time.Minute
 	maxFloorTime = 15 * time.Minute
@@ -194,11 +198,16 @@ func (d *Detector) strains(p, o *peer) bool {
 		return false
 	}
 	striking, significant := false, false
+	needed := [2]int{strainStrikes, strainStrikes} // for each of strainMeasures
+	if d.now.Sub(p.changed) > copingTime+d.delay {
+		needed[1] = slowStrikes
+	}
 	for i, measure := range strainMeasures() {
 		before, recent := to.before[i], o.own[short].ratio(measure)
 		if o.latest.ratio(measure).rose(before, measure) {
 			striking = true
-			significant = significant || recent.Bad >= fewBad && recent.rose(before, measure) && recent.changed(before)
+			worse := recent.Bad >= fewBad && recent.rose(before, measure) && recent.changed(before)
+			significant = significant || worse && to.strikes+1 >= needed[i]
 		}
 	}
 	if striking {
@@ -206,5 +215,5 @@ func (d *Detector) strains(p, o *peer) bool {
 	} else if o.latest.count() > 0 {
 		to.strikes = max(0, to.strikes-1)
 	}
-	return significant && to.strikes >= strainStrikes
+	return significant
 }

@@ -3,6 +3,7 @@ package outlier
 import (
 	"strings"
 	"testing"
+	"time"
 )
 
 func TestRecoveredPeerBecomesADestination(t *testing.T) {
@@ -23,6 +24,19 @@ func TestRecoveredPeerBecomesADestination(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestPauseOfTheDestinationKeepsTheMove(t *testing.T) {
+	eachSeed(t, []float64{50, 50}, func(_ *testing.T, l *loop) {
+		l.run(60)
+		l.servers[0].errors = 1
+		l.run(25)
+		l.servers[1].latency = 500 * time.Millisecond
+		l.run(2)
+		l.servers[1].latency = 20 * time.Millisecond
+		l.run(30)
+		l.wantFailedBelow(0, 0.03)
+	})
 }
 
 func TestSignInRedirectsEndTheTrial(t *testing.T) {
