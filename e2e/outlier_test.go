@@ -33,16 +33,16 @@ func TestPoolOutliers(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
 			s := startPoolSites(t, tt.members, tt.bad, tt.hang)
-			working := func() (bool, string) { return s.load(t, 1) <= 2, "more than 2 of 50 requests fail" }
+			working := func() (bool, string) { return s.load(t, 0, 1) <= 2, "more than 2 of 50 requests fail" }
 			eventually(t, converge, "working gateways", working)
-			s.load(t, 5)
+			s.load(t, 0, 5)
 			s.relayed.Store(0)
 			s.broken.Store(true)
-			took := eventually(t, 20*time.Second, "recovery", working)
-			failed := s.load(t, 10)
-			t.Logf("recovered after %s; then %d of 500 requests failed; %d left the location", took, failed, s.relayed.Load())
+			failed := s.load(t, 20, 10)
+			t.Logf("from 20 s after the fault, %d of 500 requests failed; %d left the location", failed, s.relayed.Load())
 			if failed > 15 || (s.relayed.Load() > 0) != (tt.bad == tt.members) {
-				t.Error("want at most 3% failures, and requests to leave only if all members are bad")
+				events, _ := attempt(t, "meridian", "--server", s.admin[0], "events")
+				t.Errorf("want at most 3%% failures, and requests to leave only if all members are bad:\n%s", events)
 			}
 			for _, c := range []struct{ server, command string }{
 				{s.admin[1], "status"},
@@ -78,6 +78,7 @@ func startPoolSites(t *testing.T, members, bad int, hang bool) *poolSites {
 			t.Fatal(err)
 		}
 		serveOn(t, l, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			<-time.After(100 * time.Millisecond) // so that a busy machine does not make it five times as slow
 			switch {
 			case r.URL.Path != "/us":
 			case i == members:
@@ -106,18 +107,20 @@ func startPoolSites(t *testing.T, members, bad int, hang bool) *poolSites {
 	return s
 }
 
-// load sends 50 requests a second to each location, and returns the number that failed.
-func (s *poolSites) load(t *testing.T, seconds int) int64 {
+// load sends 50 requests a second to each location, and returns the number that failed. It does not
+// count those of the first seconds.
+func (s *poolSites) load(t *testing.T, uncounted, counted int) int64 {
 	var failed atomic.Int64
 	var clients sync.WaitGroup
 	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()
-	for range 50 * seconds {
+	for n := range 50 * (uncounted + counted) {
 		for i, path := range []string{"/us", "/eu"} {
 			clients.Go(func() {
 				r, _ := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+host(i+1).String()+path, nil)
 				r.Host = "www.gtm.test"
-				if res, err := s.client.Do(r); err != nil || res.Body.Close() != nil || res.StatusCode != http.StatusOK {
+				res, err := s.client.Do(r)
+				if ok := err == nil && res.Body.Close() == nil && res.StatusCode == http.StatusOK; !ok && n >= 50*uncounted {
 					failed.Add(1)
 				}
 			})
