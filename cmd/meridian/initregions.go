@@ -29,6 +29,18 @@ func (s *setup) KeepsClientsInPlace() bool {
 	return s.regionAnswer() == "yes" && s.Method != "Priority"
 }
 
+// TTL returns the profile's TTL in seconds. Probes of the user's own servers take longer to find a
+// failure than those of gateways, so a short TTL gains less there.
+func (s *setup) TTL() int {
+	switch {
+	case s.Local:
+		return 5
+	case s.Gateways:
+		return 10
+	}
+	return 30
+}
+
 // Endpoints returns the locations that are endpoints of the profile. A gateway without backends of its
 // own cannot be the single active one, because it would not be allowed to use those of the standbys.
 func (s *setup) Endpoints() []*site {
