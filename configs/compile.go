@@ -59,7 +59,11 @@ func (b *Bundle) Compile(o Options) (*Service, error) {
 	r.problems, r.seen = slices.Clone(r.problems), maps.Clone(r.seen)
 	c := &compiler{
 		doc: &b.doc, bundle: b, r: &r, options: o,
-		out:            &Service{Hash: b.Hash, Plan: &routing.Plan{}, HTTPS: map[routing.EndpointID]dnsserver.ServiceBinding{}, BackendSecrets: map[string][]string{}, Names: routing.LocationNames{}},
+		out: &Service{
+			Hash: b.Hash, Plan: &routing.Plan{}, BackendSecrets: map[string][]string{}, Names: routing.LocationNames{},
+			HTTPS:         map[routing.EndpointID]dnsserver.ServiceBinding{},
+			LocationHTTPS: map[routing.LocationName]dnsserver.ServiceBinding{},
+		},
 		places:         map[routing.LocationName]int{},
 		byName:         map[routing.ProfileName]int{},
 		internalRanges: map[routing.LocationName][]routing.AddrRange{},

@@ -262,8 +262,11 @@ profiles: [{name: a.b, trafficRoutingMethod: Weighted, endpoints: [{name: x, tar
 func TestBindings(t *testing.T) {
 	s := mustCompile(t, head+`
 locations:
-  - {name: West US 2, gateways: [{name: us-1, addresses: [192.0.2.1], tls: true}, {name: us-2, addresses: [192.0.2.2]}]}
-  - {name: West Europe, gateways: [{name: eu-1, addresses: [192.0.2.3], tls: true, port: 8443}, {name: eu-2, addresses: [192.0.2.4], tls: true, port: 8443}]}
+  - {name: West US 2, gateways: [{name: us-1, addresses: [192.0.2.1], tls: true, alpn: [h2]}, {name: us-2, addresses: [192.0.2.2]}]}
+  - name: West Europe
+    gateways:
+      - {name: eu-1, addresses: [192.0.2.3], tls: true, port: 8443, alpn: [h2]}
+      - {name: eu-2, addresses: [192.0.2.4], tls: true, port: 8443, alpn: [h2]}
 `)
 	got := map[string]uint16{}
 	for i, p := range s.Plan.Profiles {

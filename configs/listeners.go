@@ -114,6 +114,11 @@ func (c *compiler) alpn(protocols []string, l *Listener, p *path) []string {
 	if len(protocols) > 0 && l.TLS != "terminate" {
 		c.r.fail(p, "requires tls: terminate, because the protocol is negotiated in the TLS handshake")
 	}
+	c.checkProtocolNames(protocols, p)
+	return protocols
+}
+
+func (c *compiler) checkProtocolNames(protocols []string, p *path) {
 	taken := map[string]int{}
 	for i, name := range protocols {
 		if strings.ContainsFunc(name, func(r rune) bool { return r <= ' ' || r > '~' || r == ',' }) {
@@ -121,7 +126,6 @@ func (c *compiler) alpn(protocols []string, l *Listener, p *path) []string {
 		}
 		c.r.unique(taken, name, i, p.item(i), "%s is already listed as alpn[%d]", quote(name))
 	}
-	return protocols
 }
 
 // timeout is durationOr with a minimum of one second.

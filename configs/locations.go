@@ -191,6 +191,7 @@ func (c *compiler) gateways(l *LocationDocument, id routing.LocationName, p *pat
 			c.r.fail(at.key("addresses"), "gateway %s must have between 1 and 8 addresses", quote(g.Name))
 		}
 		gateway := Gateway{Location: id, Name: name, Port: cmp.Or(uint16(g.Port), httpPort(g.TLS)), TLS: g.TLS, Balancer: g.LoadBalancer}
+		gateway.ALPN = c.listedALPN(g, at.key("alpn"))
 		c.gatewayAddresses(&gateway, g, at.key("addresses"), addrs)
 		anyHost = anyHost || len(gateway.Hosts) > 0
 		for _, a := range gateway.Addrs {

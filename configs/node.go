@@ -152,6 +152,7 @@ type GatewayListener struct {
 	Address string   // host:port or :port
 	TLS     *KeyPair // nil for plain HTTP; an empty KeyPair selects the service's ACME certificates
 
+	PreferHTTP1 bool // TLS clients get HTTP/2 only if they do not offer HTTP/1.1
 	AcceptProxy bool // trusted proxies send the client's address with the PROXY protocol
 }
 
@@ -172,7 +173,7 @@ func (n *Node) Registration() []Gateway {
 	port, _ := strconv.ParseUint(l.Address[strings.LastIndexByte(l.Address, ':')+1:], 10, 16) // validated when the file was read
 	g := Gateway{
 		Location: n.Location, Name: n.Name, Addrs: n.Gateway.Advertise, Balancer: n.Gateway.LoadBalanced,
-		Port: cmp.Or(uint16(n.Gateway.AdvertisePort), uint16(port)), TLS: l.TLS != nil,
+		Port: cmp.Or(uint16(n.Gateway.AdvertisePort), uint16(port)), TLS: l.TLS != nil, ALPN: ALPN(l.PreferHTTP1),
 	}
 	if host := n.Gateway.AdvertiseHost; host != "" {
 		g.Hosts = []dnswire.Name{host}

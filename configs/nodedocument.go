@@ -236,6 +236,10 @@ type GatewaySection struct {
 	// Access control for the direct names, which reach this gateway even while its location
 	// is disabled.
 	Direct DirectSection `json:"direct,omitzero"`
+	// How much longer than the TTL plus 5 s a stopping gateway relays requests, between 1s and
+	// 4m. It stops sooner if none has arrived for 30 s. Browsers keep an address for a minute.
+	// Default: none.
+	LateRequestTimeout Duration `json:"lateRequestTimeout,omitempty"`
 	// Limits and timeouts for client connections.
 	Limits GatewayLimitsSection `json:"limits,omitzero"`
 }
@@ -276,6 +280,9 @@ type ListenerSection struct {
 	// names they cover, and the service's ACME certificates for other names. ACME
 	// certificates require node.secretsKeyFile. Default: false.
 	TLS bool `json:"tls,omitempty"`
+	// Whether to negotiate HTTP/1.1 with clients that also offer HTTP/2. Many clients leave a
+	// failed region much sooner then. gRPC still works. Requires tls. Default: false.
+	PreferHTTP1 bool `json:"preferHttp1,omitempty"`
 	// Whether connections to this address begin with a PROXY protocol header (version 1 or
 	// 2) that gives the client's address. The header is accepted only from
 	// gateway.trustedProxies. Without it, only the status paths are served. Default: false.

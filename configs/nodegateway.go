@@ -13,7 +13,8 @@ import (
 // configured reports whether the section sets any key other than peer and backends.allow.
 func (g *GatewaySection) configured() bool {
 	return len(g.Listen) > 0 || g.advertises() || g.Backend != "" || len(g.Identities)+len(g.Loggers) > 0 || g.Backends.Refresh != 0 || g.Backends.RespectTTL || len(g.TrustedProxies) > 0 ||
-		g.RedirectToHTTPS || g.AccessLog != nil || g.Direct.Allow != nil || g.Limits != GatewayLimitsSection{} || g.Cache != NodeCacheSection{}
+		g.RedirectToHTTPS || g.AccessLog != nil || g.Direct.Allow != nil || g.Limits != GatewayLimitsSection{} || g.Cache != NodeCacheSection{} ||
+		g.LateRequestTimeout != 0
 }
 
 // gateway compiles the gateway section. It returns nil if the node does not have the
@@ -39,6 +40,9 @@ func (c *nodeCompiler) gateway(role bool, allowed []netip.Prefix) *NodeGateway {
 		if out.AccessLog = log.File; log.File != "-" {
 			out.AccessLog = c.file(log.File)
 		}
+	}
+	if d.LateRequestTimeout != 0 {
+		out.Limits.LateRequests = c.timeout(d.LateRequestTimeout, 0, 4*time.Minute, p.key("lateRequestTimeout"))
 	}
 	out.Identities, out.Loggers = c.identities(d.Identities, p.key("identities")), c.loggers(d.Loggers, p.key("loggers"))
 	out.Redirect = c.redirect(d, p)
@@ -86,9 +90,25 @@ func (c *nodeCompiler) listeners(docs []ListenerSection, p *path) []GatewayListe
 		if d.AcceptProxyProtocol && len(c.doc.Gateway.TrustedProxies) == 0 {
 			c.r.fail(at.key("acceptProxyProtocol"), "requires gateway.trustedProxies; list the addresses of the load balancer there")
 		}
-		out = append(out, GatewayListener{Address: d.Address, AcceptProxy: d.AcceptProxyProtocol, TLS: c.keyPair(d, at)})
+		c.checkPreferHTTP1(d, docs[:i], at)
+		out = append(out, GatewayListener{
+			Address: d.Address, AcceptProxy: d.AcceptProxyProtocol, TLS: c.keyPair(d, at), PreferHTTP1: d.PreferHTTP1,
+		})
 	}
 	return out
+}
+
+func (c *nodeCompiler) checkPreferHTTP1(d *ListenerSection, earlier []ListenerSection, p *path) {
+	port := d.Address[max(0, strings.LastIndexByte(d.Address, ':')):]
+	other := slices.IndexFunc(earlier, func(o ListenerSection) bool {
+		return o.TLS && d.TLS && o.PreferHTTP1 != d.PreferHTTP1 && port != ":0" && strings.HasSuffix(o.Address, port)
+	})
+	switch {
+	case d.PreferHTTP1 && !d.TLS:
+		c.r.fail(p.key("preferHttp1"), "requires tls: true, because the protocol is negotiated in the TLS handshake")
+	case other >= 0:
+		c.r.fail(p, "preferHttp1 must be the same as in listen[%d], because one HTTPS record describes both", other)
+	}
 }
 
 // keyPair returns the certificate files of a listener, or nil if it does not use TLS.

@@ -85,6 +85,7 @@ func compareRegistered(a, b Gateway) int {
 	return cmp.Or(
 		cmp.Compare(a.Name, b.Name), cmp.Compare(a.Location, b.Location), slices.CompareFunc(a.Addrs, b.Addrs, netip.Addr.Compare),
 		cmp.Compare(a.Port, b.Port), cmp.Compare(secure[a.TLS], secure[b.TLS]), cmp.Compare(a.Status, b.Status),
+		slices.Compare(a.ALPN, b.ALPN),
 	)
 }
 

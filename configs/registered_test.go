@@ -33,7 +33,7 @@ func compileWith(t interface{ Fatalf(string, ...any) }, text string, gateways []
 }
 
 func registered(location routing.LocationName, name string, addrs ...string) configs.Gateway {
-	g := configs.Gateway{Location: location, Name: name, Port: 443, TLS: true}
+	g := configs.Gateway{Location: location, Name: name, Port: 443, TLS: true, ALPN: configs.ALPN(false)}
 	for _, a := range addrs {
 		g.Addrs = append(g.Addrs, netip.MustParseAddr(a))
 	}

@@ -43,6 +43,8 @@ type Service struct {
 	Aliases    []dnswire.Name                                  // hostnames with dns: cname, in their order
 	HTTPS      map[routing.EndpointID]dnsserver.ServiceBinding // HTTPS record data for endpoints whose gateways all use TLS
 
+	LocationHTTPS map[routing.LocationName]dnsserver.ServiceBinding // the same for locations
+
 	DNSSEC     DNSSEC                  // the defaults; use DNSSECOf for Enabled and DeleteDS
 	ZoneDNSSEC map[dnswire.Name]DNSSEC // the zones that have their own settings
 
@@ -143,6 +145,7 @@ type Gateway struct {
 	Hosts    []dnswire.Name
 	Port     uint16
 	TLS      bool
+	ALPN     []string // application protocols for the HTTPS record; empty if they are unknown
 
 	// Behind is set for a registered gateway in a location that lists a load balancer. Clients
 	// reach the gateway through that load balancer, so its addresses are not in the

@@ -245,6 +245,9 @@ type GatewayDocument struct {
 	Port int `json:"port,omitempty" rule:"min=1,max=65535"`
 	// Whether the gateway uses TLS on that port. Default: false.
 	TLS bool `json:"tls,omitempty"`
+	// Application protocols that it negotiates with browsers (ALPN), such as [h2, http/1.1].
+	// Requires tls. Default: none, so answers with this gateway have no HTTPS record.
+	ALPN []string `json:"alpn,omitempty" rule:"items=4,length=32"`
 	// Whether this is a load balancer in front of the location's gateway nodes, whose own
 	// addresses are then left out of the location's DNS answers. Default: false.
 	LoadBalancer bool `json:"loadBalancer,omitempty"`

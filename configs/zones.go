@@ -171,45 +171,6 @@ func (c *compiler) zoneTime(z *ZoneTime, least, most string, p *path) uint32 {
 	return uint32(*z)
 }
 
-// httpsRecords finds the endpoints that get HTTPS records, which are those whose
-// gateways all use TLS on the same port.
-func (c *compiler) httpsRecords() {
-	locations := map[routing.LocationName][]*Gateway{}
-	for i := range c.out.Gateways {
-		g := &c.out.Gateways[i]
-		locations[g.Location] = append(locations[g.Location], g)
-	}
-	next := routing.EndpointID(0)
-	for i := range c.out.Plan.Profiles {
-		for j := range c.out.Plan.Profiles[i].Endpoints {
-			target := &c.out.Plan.Profiles[i].Endpoints[j].Target
-			if port := tlsPort(locations[target.Location], target); port != 0 {
-				c.out.HTTPS[next] = dnsserver.ServiceBinding{ALPN: []string{"http/1.1"}, Port: port}
-			}
-			next++
-		}
-	}
-}
-
-// tlsPort returns the port at which all gateways of a target offer TLS; 0 if
-// there is none.
-func tlsPort(gateways []*Gateway, target *routing.Target) uint16 {
-	if target.Kind != routing.TargetLocation && target.Kind != routing.TargetGateway {
-		return 0
-	}
-	port := uint16(0)
-	for _, g := range gateways {
-		if target.Kind == routing.TargetGateway && g.Name != target.Node {
-			continue
-		}
-		if !g.TLS || port != 0 && port != g.Port {
-			return 0
-		}
-		port = g.Port
-	}
-	return port
-}
-
 // nodeNames adds the names of registered gateways to the zone. If the document already
 // uses such a name, it only warns, because a registration must not make the document
 // invalid.

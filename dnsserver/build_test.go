@@ -164,6 +164,7 @@ func TestServiceBindings(t *testing.T) {
 	c := &Content{
 		HTTPS: map[routing.EndpointID]ServiceBinding{
 			0: {ALPN: []string{"h3", "h2"}}, 1: {ALPN: []string{"h2"}, Port: 443}, 2: {ALPN: []string{"h2"}, Port: 8443}, 3: {ALPN: []string{"h3"}},
+			4: {ALPN: []string{"h2"}},
 		},
 		LocationHTTPS: map[routing.LocationID]ServiceBinding{1: {ALPN: []string{"h2"}}},
 	}
@@ -173,7 +174,8 @@ func TestServiceBindings(t *testing.T) {
 		want string
 	}{
 		{"one", routing.AnswerSet{Location: routing.NoLocation, Endpoints: []routing.EndpointID{0}}, "\x00\x01\x00\x00\x01\x00\x06\x02h3\x02h2"},
-		{"what both speak", routing.AnswerSet{Location: routing.NoLocation, Endpoints: []routing.EndpointID{0, 1}}, "\x00\x01\x00\x00\x01\x00\x03\x02h2"},
+		{"two alike", routing.AnswerSet{Location: routing.NoLocation, Endpoints: []routing.EndpointID{1, 4}}, "\x00\x01\x00\x00\x01\x00\x03\x02h2"},
+		{"other protocols", routing.AnswerSet{Location: routing.NoLocation, Endpoints: []routing.EndpointID{0, 1}}, ""},
 		{"a port", routing.AnswerSet{Location: routing.NoLocation, Endpoints: []routing.EndpointID{2}}, "\x00\x01\x00\x00\x01\x00\x03\x02h2\x00\x03\x00\x02\x20\xfb"},
 		{"other ports", routing.AnswerSet{Location: routing.NoLocation, Endpoints: []routing.EndpointID{1, 2}}, ""},
 		{"no protocol in common", routing.AnswerSet{Location: routing.NoLocation, Endpoints: []routing.EndpointID{1, 3}}, ""},

@@ -29,8 +29,7 @@ type binding struct {
 }
 
 // newBinding returns the HTTPS record data for an answer set. It returns nil if an
-// endpoint has no TLS listener, or if the endpoints use different ports or share no
-// protocol.
+// endpoint has no TLS listener, or if the endpoints use different ports or protocols.
 func newBinding(set routing.AnswerSet, c *Content) *binding {
 	shared, ok := sharedBinding(set, c)
 	if !ok || len(shared.ALPN) == 0 {
@@ -58,14 +57,10 @@ func sharedBinding(set routing.AnswerSet, c *Content) (shared ServiceBinding, ok
 	}
 	for i, e := range set.Endpoints {
 		b, known := c.HTTPS[e]
-		switch {
-		case !known, i > 0 && b.port() != shared.port():
+		if !known || i > 0 && (b.port() != shared.port() || !slices.Equal(b.ALPN, shared.ALPN)) {
 			return ServiceBinding{}, false
-		case i == 0:
-			shared = ServiceBinding{ALPN: slices.Clone(b.ALPN), Port: b.Port}
-		default:
-			shared.ALPN = slices.DeleteFunc(shared.ALPN, func(id string) bool { return !slices.Contains(b.ALPN, id) })
 		}
+		shared = b
 	}
 	return shared, len(set.Endpoints) > 0
 }

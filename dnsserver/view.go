@@ -24,7 +24,7 @@ type Content struct {
 	ZoneKeys map[dnswire.Name]*ZoneKeys
 	// HTTPS and LocationHTTPS have the endpoints and the locations with a TLS
 	// listener. HTTPS records are answered if all endpoints of an answer have one,
-	// on the same port.
+	// with the same port and protocols.
 	HTTPS         map[routing.EndpointID]ServiceBinding
 	LocationHTTPS map[routing.LocationID]ServiceBinding
 	// Lifetimes has the endpoints whose addresses are those of a name: they limit

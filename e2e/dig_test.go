@@ -77,7 +77,7 @@ func digCases() []digCase {
 		{"nx.gtm.test +dnssec", []string{`status: NXDOMAIN`, negSOA}, []string{`NSEC`}},
 		{"type128 weighted.gtm.test", []string{`status: FORMERR`, `EDE: 30`}, nil},
 		{"axfr gtm.test", []string{`Transfer failed`}, []string{`198\.51`}},
-		{"https short.gtm.test", []string{`HTTPS\s+1 \. .*ipv4hint=198\.51\.100\.2 .*ipv6hint=2001:db8:2::1`}, nil},
+		{"https short.gtm.test", []string{`HTTPS\s+1 \. alpn="h2,http/1.1" ipv4hint=198\.51\.100\.2 .*ipv6hint=2001:db8:2::1`}, nil},
 		{"https weighted.gtm.test", []string{noerror, zero, negSOA}, nil},
 		{"aaaa short.gtm.test", []string{`AAAA\s+2001:db8:2::1`}, nil},
 		{"aaaa weighted.gtm.test", []string{noerror, zero, negSOA}, []string{`AAAA\s+\S*:`}},

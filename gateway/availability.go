@@ -19,6 +19,8 @@ type State struct {
 type availability struct {
 	mu      sync.Mutex // held while updating current
 	current atomic.Pointer[drainState]
+
+	lastClient atomic.Pointer[time.Time] // see Gateway.NoteClient
 }
 
 // drainState describes a gateway that is disabled or leaving. It is immutable.

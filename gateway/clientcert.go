@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"time"
 
 	"meridian/gateway/mtls"
@@ -31,8 +32,12 @@ const (
 // The handshake proves that the client has the private key, but accepts any
 // certificate or none. Each request is checked instead, so that a new plan or
 // revocation list also applies to open connections and resumed sessions.
-func (g *Gateway) serverTLSConfig() *tls.Config {
-	base := &tls.Config{MinVersion: tls.VersionTLS12, GetCertificate: g.GetCertificate, NextProtos: []string{"h2", "http/1.1"}}
+func (g *Gateway) serverTLSConfig(preferHTTP1 bool) *tls.Config {
+	protocols := []string{"h2", "http/1.1"}
+	if preferHTTP1 {
+		slices.Reverse(protocols)
+	}
+	base := &tls.Config{MinVersion: tls.VersionTLS12, GetCertificate: g.GetCertificate, NextProtos: protocols}
 	asking := base.Clone()
 	asking.ClientAuth = tls.RequestClientCert
 	asking.VerifyConnection = func(s tls.ConnectionState) error { return checkChainSize(s.PeerCertificates) }

@@ -159,6 +159,9 @@ func (x *exchange) dispatch() bool {
 	if x.interceptProbe() {
 		return true
 	}
+	if !x.probe && !x.arrival.Relayed {
+		x.g.NoteClient()
+	}
 	x.restrict()
 	x.findGate()
 	x.findActivity()

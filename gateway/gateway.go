@@ -10,7 +10,6 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"meridian/gateway/wire/front"
 	"meridian/internal/bufpool"
@@ -80,14 +79,14 @@ func (g *Gateway) bind(ctx context.Context) error {
 		if err != nil {
 			return fmt.Errorf("binding gateway listener %q: %w", l.Address, err)
 		}
-		f := g.newFrontend(ctx, bound, l.TLS, false)
+		f := g.newFrontend(ctx, bound, l, false)
 		if l.AcceptProxy {
 			f.listener.proxy = newProxyAcceptor(f.listener, g.log)
 		}
 		g.frontends = append(g.frontends, f)
 	}
 	if g.opts.Relays != nil {
-		g.relayFrontend = g.newFrontend(ctx, g.opts.Relays, false, true)
+		g.relayFrontend = g.newFrontend(ctx, g.opts.Relays, Listener{}, true)
 	}
 	return nil
 }
@@ -129,31 +128,6 @@ func (g *Gateway) allFrontends() []*frontend {
 	return append(slices.Clip(g.frontends), g.relayFrontend)
 }
 
-// Leave takes the node out of service while clients move to other nodes. The status
-// paths report "leaving", new requests are relayed as the Router decides, and open
-// connections are gradually closed, each with a response.
-//
-// This lasts for ttl, the largest TTL of the service's names, plus Limits.Linger, or
-// until ctx is done. Leave then closes the client listeners and returns. Call Shutdown
-// next.
-func (g *Gateway) Leave(ctx context.Context, ttl time.Duration) error {
-	wait := ttl + g.opts.Limits.Linger
-	g.leave(wait)
-	timer := time.NewTimer(wait)
-	defer timer.Stop()
-	var err error
-	select {
-	case <-timer.C:
-	case <-g.closing:
-	case <-ctx.Done():
-		err = fmt.Errorf("waiting for clients to leave the gateway: %w", ctx.Err())
-	}
-	for _, f := range g.frontends {
-		f.stop()
-	}
-	return err
-}
-
 // Shutdown drains the gateway. It stops accepting connections, closes keep-alive
 // connections with their next response if a request arrives within Limits.KeepAliveGrace,
 // waits for in-flight requests, and then closes the tunnels.
@@ -176,8 +150,8 @@ type frontend struct {
 
 // newFrontend returns the frontend for l. If relays is true, it serves authenticated
 // peers, which use only HTTP/1.1.
-func (g *Gateway) newFrontend(ctx context.Context, l net.Listener, secure, relays bool) *frontend {
-	limits := g.opts.Limits
+func (g *Gateway) newFrontend(ctx context.Context, l net.Listener, config Listener, relays bool) *frontend {
+	limits, secure := g.opts.Limits, config.TLS
 	protocols := new(http.Protocols)
 	protocols.SetHTTP1(true)
 	protocols.SetHTTP2(true)
@@ -201,7 +175,7 @@ func (g *Gateway) newFrontend(ctx context.Context, l net.Listener, secure, relay
 		f.server.IdleTimeout = relayServerIdleTimeout
 	}
 	if secure {
-		f.server.TLSConfig = g.serverTLSConfig()
+		f.server.TLSConfig = g.serverTLSConfig(config.PreferHTTP1)
 	}
 	f.front = front.New(f.server)
 	return f

@@ -113,6 +113,8 @@ type Listener struct {
 	Address string // host:port, where port 0 picks a free port
 	TLS     bool   // serve HTTPS; otherwise HTTP/1.1 and h2c with prior knowledge
 
+	// PreferHTTP1 negotiates HTTP/2 only with clients that do not offer HTTP/1.1. It requires TLS.
+	PreferHTTP1 bool
 	// AcceptProxy requires a PROXY protocol header from one of Options.Trusted. Connections
 	// without a header can use only the status paths.
 	AcceptProxy bool
@@ -137,6 +139,7 @@ type Limits struct {
 	BodyRate       int           // minimum bytes per second for a body with a declared length; default 500
 	Relays         int           // concurrent relayed requests, including tunnels; default 4096
 	Linger         time.Duration // how long Leave keeps relaying after the TTL has passed; default 5 s
+	LateRequests   time.Duration // how much longer it may relay while clients still arrive; default 0
 	KeepAliveGrace time.Duration // how long Shutdown waits for another request on any keep-alive connection; default 500 ms
 	Reload         time.Duration // interval between checks of the certificate files; default 2 s
 	LogRate        int           // access log lines per second above which the log is sampled; default 100

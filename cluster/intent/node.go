@@ -41,6 +41,9 @@ type Node struct {
 	State       NodeState   `json:"state"`
 	Plan        PlanVersion `json:"plan"` // the node's active plan
 
+	// PrefersHTTP1 is true if the gateway's TLS listener prefers HTTP/1.1. Earlier releases prefer HTTP/2.
+	PrefersHTTP1 bool `json:"prefersHTTP1,omitempty"`
+
 	// LoadBalancer is the host:port through which nodes on other networks reach this one.
 	LoadBalancer string `json:"loadBalancer,omitempty"`
 

@@ -65,6 +65,16 @@ func TestAddToFilesOfInit(t *testing.T) {
 	}
 }
 
+func TestServiceAddGivesApplicationsALongerTimeout(t *testing.T) {
+	t.Chdir(t.TempDir())
+	mustSucceed(t, "init --zone gtm.contoso.com --node eastus=192.0.2.1 --backend http://10.0.0.1 --tls none")
+	mustSucceed(t, "service add pay --file service.yaml --target eastus=192.0.2.9")
+	gateways, service, _ := strings.Cut(fileTexts("service.yaml"), "name: pay")
+	if !strings.Contains(gateways, "timeoutInSeconds: 3") || !strings.Contains(service, "timeoutInSeconds: 5") {
+		t.Errorf("got\n%s\nand\n%s\nwant a timeout of 3 s for gateways, and of 5 s for the service", gateways, service)
+	}
+}
+
 func TestServiceAddToOlderPlan(t *testing.T) {
 	t.Chdir(t.TempDir())
 	mustSucceed(t, "init --zone gtm.contoso.com --node eastus=192.0.2.1 --target eastus=192.0.2.9")

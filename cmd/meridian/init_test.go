@@ -70,7 +70,7 @@ func TestInitFlags(t *testing.T) {
 			"gateways without TLS, beside their backends",
 			[]string{"--zone", "gtm.example.com", "--node", "us-east-1=203.0.113.10", "--backend", "us-east-1=http://localhost:3000", "--tls", "none", "--node", "us-east-1=203.0.113.11"},
 			[]string{"gossip.key", "secrets.key", "service.yaml", "useast1-1.yaml", "useast1-2.yaml"},
-			[]string{"\"203.0.113.10:80\"\n  #", `allow: ["127.0.0.1", "::1"]`, "sku: {capacity: 2}"},
+			[]string{"\"203.0.113.10:80\"\n  lateRequestTimeout: 1m", `allow: ["127.0.0.1", "::1"]`, "sku: {capacity: 2}"},
 		},
 		{
 			"local trial without gateways",

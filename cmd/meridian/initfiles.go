@@ -81,6 +81,7 @@ type nodeFileData struct {
 	Join          []string // gossip addresses
 	Primary       bool
 	LocalBackends []netip.Addr
+	PreferHTTP1   bool
 }
 
 func (s *setup) nodeData(i int) nodeFileData {

@@ -28,6 +28,7 @@ type modelNode struct {
 			Listen []struct {
 				TLS         bool
 				Certificate string
+				PreferHTTP1 bool `yaml:"preferHttp1"`
 			}
 		}
 		DNS   struct{ Listen []string }
@@ -87,6 +88,7 @@ func (m *modelNode) templateData(x *addition) addedNodeData {
 	for _, listener := range m.keys.Gateway.Listen {
 		if listener.TLS {
 			s.TLS, d.GatewayCertificate = tlsFiles, stem(listener.Certificate) // there is no file with ACME
+			d.PreferHTTP1 = listener.PreferHTTP1
 		}
 	}
 	if c := m.Cluster; c != nil {

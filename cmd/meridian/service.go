@@ -67,7 +67,11 @@ func (s *serviceAdd) build(x *addition, name string) error {
 	if s.Gateways {
 		s.addAPI(x, hosts)
 	} else {
-		profile["monitorConfig"] = s.healthCheck(first.MonitorConfig, hosts[min(1, len(hosts)-1)])
+		check := s.healthCheck(first.MonitorConfig, hosts[min(1, len(hosts)-1)])
+		if len(x.plan.APIs) > 0 {
+			allowForApplication(check, first.MonitorConfig)
+		}
+		profile["monitorConfig"] = check
 	}
 	// Earlier releases reject the key. A plan that already uses it shows that the nodes know it.
 	if slices.ContainsFunc(x.plan.Profiles, func(p profileOutline) bool { return p.Steering != "" }) {
@@ -155,6 +159,17 @@ func numbered(name string, i int) string {
 		return name
 	}
 	return fmt.Sprintf("%s-%d", name, i+1)
+}
+
+// allowForApplication raises the timeout of a check, because that of Meridian's gateways is too short for
+// an application.
+func allowForApplication(check, gateways object) {
+	const applicationTimeout = 5
+	timeout, _ := gateways["timeoutInSeconds"].(float64)
+	interval, _ := gateways["intervalInSeconds"].(float64)
+	if timeout > 0 && timeout < applicationTimeout && interval > applicationTimeout {
+		check["timeoutInSeconds"] = applicationTimeout
+	}
 }
 
 // healthCheck returns a monitorConfig with the timing of the gateway profile's.

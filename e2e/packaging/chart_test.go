@@ -116,6 +116,10 @@ func TestChartVariants(t *testing.T) {
 			{"ServiceMonitor/meridian-metrics spec endpoints", "[map[interval:30s port:metrics]]"},
 			{"Service/meridian-nodes spec ports 4 name", "metrics"},
 		},
+		"--set=gateway.lateRequestTimeout=60": {
+			{gateway + "template spec terminationGracePeriodSeconds", "195"},
+			{core + "template spec terminationGracePeriodSeconds", "135"},
+		},
 		fullValues: {
 			{"Service/meridian-cluster spec publishNotReadyAddresses", "true"},
 			{"Service/meridian-dns metadata annotations argocd.argoproj.io/sync-options", "ServerSideApply=true"},

@@ -4,7 +4,6 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"log/slog"
-	"maps"
 	"reflect"
 	"slices"
 	"sync/atomic"
@@ -232,17 +231,12 @@ func samePlace(a, b geo.Place) bool {
 	return a.Coordinates == nil || *a.Coordinates == *b.Coordinates
 }
 
-// bindingsOf returns the HTTPS service binding of each location whose gateways all
-// offer TLS on the same port.
+// bindingsOf returns the HTTPS record data of the locations, by their IDs.
 func bindingsOf(s *configs.Service, structure *routing.Structure) map[routing.LocationID]dnsserver.ServiceBinding {
-	places := map[routing.LocationID]dnsserver.ServiceBinding{}
-	mixed := map[routing.LocationID]bool{}
-	for _, g := range s.Gateways {
-		id, _ := structure.LocationID(g.Location)
-		known, seen := places[id]
-		mixed[id] = mixed[id] || !g.TLS || seen && known.Port != g.Port
-		places[id] = dnsserver.ServiceBinding{ALPN: []string{"http/1.1"}, Port: g.Port}
+	out := make(map[routing.LocationID]dnsserver.ServiceBinding, len(s.LocationHTTPS))
+	for name, binding := range s.LocationHTTPS {
+		id, _ := structure.LocationID(name)
+		out[id] = binding
 	}
-	maps.DeleteFunc(places, func(id routing.LocationID, _ dnsserver.ServiceBinding) bool { return mixed[id] })
-	return places
+	return out
 }

@@ -47,7 +47,9 @@ func (ed *Edge) OpenGateway(g GatewayOptions) (err error) {
 		Logger: ed.opts.Logger.With("component", "gateway"), Registerer: ed.opts.Registerer, Issued: g.Issued, MutualTLS: ed.mutualTLS,
 	}
 	for _, l := range c.Listen {
-		o.Listen = append(o.Listen, gateway.Listener{Address: l.Address, AcceptProxy: l.AcceptProxy, TLS: l.TLS != nil})
+		o.Listen = append(o.Listen, gateway.Listener{
+			Address: l.Address, AcceptProxy: l.AcceptProxy, TLS: l.TLS != nil, PreferHTTP1: l.PreferHTTP1,
+		})
 		if l.TLS != nil && l.TLS.Certificate != "" {
 			o.Certificates = append(o.Certificates, gateway.Certificate{CertFile: l.TLS.Certificate, KeyFile: l.TLS.Key})
 		}

@@ -187,6 +187,7 @@ func (ed *Edge) arriveStream(listener, serverName string, client netip.Addr) l4.
 	case <-ed.admitting:
 	case <-ed.opts.Group.Context().Done(): // Start has failed, or the node is stopping
 	}
+	ed.gateway.NoteClient()
 	host := ed.streamHost(listener, serverName)
 	r := ed.gateway.WithActivity(ed.opts.Router.Arrive(host, client), host)
 	if r.Reason.Late() {

@@ -6,6 +6,7 @@ import (
 
 	"meridian/node/current"
 	"meridian/routing"
+	"meridian/routing/steering"
 )
 
 // These are added to a TTL, because other name servers may apply a change later.
@@ -98,5 +99,9 @@ func (ed *Edge) followAnswers(l *current.Live, withdrawn bool) {
 		ed.gateway.Recycle(slices.Max(ttls) + recoveryLag)
 	} else if slices.Max(ttls) > slices.Min(ttls) {
 		ed.gateway.Recycle(slices.Max(ttls) + propagationTime)
+	}
+	// Clients that ignore a short TTL have connected to the same address again.
+	if follow := steering.FollowTime(slices.Max(ttls)); follow > slices.Max(ttls) {
+		ed.gateway.Recycle(follow + recoveryLag)
 	}
 }

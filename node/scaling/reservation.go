@@ -13,6 +13,7 @@ import (
 	"meridian/node/current"
 	"meridian/node/replica"
 	"meridian/routing"
+	"meridian/routing/steering"
 )
 
 const (
@@ -102,7 +103,7 @@ func (s *Scaler) followDrills(l *current.Live, now time.Time) {
 	}
 	returnTime := evaluateEvery
 	for _, id := range l.Service.Services {
-		returnTime = max(returnTime, 2*time.Duration(l.Service.Plan.Profiles[id].TTL)*time.Second)
+		returnTime = max(returnTime, 2*steering.FollowTime(time.Duration(l.Service.Plan.Profiles[id].TTL)*time.Second))
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

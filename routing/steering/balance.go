@@ -28,10 +28,9 @@ const (
 	// minRelief is the smallest drop in a location's utilization that justifies moving clients.
 	minRelief = 0.04
 	// After an overload, clients move back in batches. returnStep is the size of a batch, where
-	// routing.Slots means all clients. The first batch waits for returnTTLs * max(TTL, minTTL).
+	// routing.Slots means all clients. The first batch waits for returnTTLs * FollowTime.
 	returnTTLs = 3
 	returnStep = routing.Slots / 8
-	minTTL     = 10 * time.Second
 )
 
 // shares holds the share of clients that DNS moves away from each location. Clients are hashed into
@@ -169,7 +168,7 @@ func (b *balancer) due(now time.Time, services []*service, locations map[routing
 // gradually moves clients back.
 func (b *balancer) solve(now time.Time, services []*service, capacity rates) {
 	var clients []Client
-	ttl := minTTL
+	var ttl time.Duration
 	for _, s := range services {
 		if clients = append(clients, s.modelled(s.applies())...); s.applies() {
 			ttl = max(ttl, s.TTL)
@@ -189,7 +188,7 @@ func (b *balancer) solve(now time.Time, services []*service, capacity rates) {
 	case maps.Equal(next, b.shed) || relieves(Loads(clients, next), loads, capacity):
 		b.returnAt = time.Time{}
 	case b.returnAt.IsZero():
-		b.returnAt = now.Add(returnTTLs * ttl)
+		b.returnAt = now.Add(returnTTLs * FollowTime(ttl))
 	case !now.Before(b.returnAt):
 		b.shed, b.returnAt = next, now.Add(moveTime(ttl)+minSteps*time.Second)
 	}

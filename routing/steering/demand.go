@@ -187,7 +187,7 @@ func (d *demand) restore() {
 
 // moveTime returns the time that clients need to follow a change. It allows one TTL for cached
 // answers to expire, and another for gateways to close keep-alive connections.
-func moveTime(ttl time.Duration) time.Duration { return 2*ttl + answerDelay }
+func moveTime(ttl time.Duration) time.Duration { return 2*FollowTime(ttl) + answerDelay }
 
 func sameSlice(a, b []Client) bool { return len(a) == len(b) && (len(a) == 0 || &a[0] == &b[0]) }
 

@@ -13,12 +13,12 @@ geo:
     - {cidr: 203.0.113.0/28, code: JP, location: Japan East}
 locations:
   - name: West US 2
-    gateways: [{name: westus2-1, addresses: [198.51.100.1, "2001:db8:1::1"], tls: true}]
+    gateways: [{name: westus2-1, addresses: [198.51.100.1, "2001:db8:1::1"], tls: true, alpn: [h2, http/1.1]}]
   - name: West Europe
-    gateways: [{name: westeurope-1, addresses: [198.51.100.2, "2001:db8:2::1"], tls: true}]
+    gateways: [{name: westeurope-1, addresses: [198.51.100.2, "2001:db8:2::1"], tls: true, alpn: [h2, http/1.1]}]
   - name: Japan East
     disableGateway: true
-    gateways: [{name: japaneast-1, addresses: [198.51.100.3, "2001:db8:3::1"], tls: true}]
+    gateways: [{name: japaneast-1, addresses: [198.51.100.3, "2001:db8:3::1"], tls: true, alpn: [h2, http/1.1]}]
 profiles:
   - name: performance
     trafficRoutingMethod: Performance

@@ -22,3 +22,19 @@ func Addresses(reply []byte) (addresses []netip.Addr, ttl time.Duration, final b
 	}
 	return addresses, ttl, true
 }
+
+// ALPN returns the application protocols in the HTTPS record of a reply, or nil if it has none.
+func ALPN(reply []byte) []string {
+	var m dns.Msg
+	if m.Unpack(reply) != nil || len(m.Answer) == 0 {
+		return nil
+	}
+	if record, ok := m.Answer[0].(*dns.HTTPS); ok {
+		for _, value := range record.Value {
+			if alpn, ok := value.(*dns.SVCBAlpn); ok {
+				return alpn.Alpn
+			}
+		}
+	}
+	return nil
+}

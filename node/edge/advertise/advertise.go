@@ -147,6 +147,7 @@ func (ad *Address) DescribeGateway(me *intent.Node) {
 	}
 	port, withTLS := ad.publicPort()
 	me.Gateways, me.GatewayHost, me.GatewayTLS = a.addrs, a.host, withTLS
+	me.PrefersHTTP1 = c.Listen[c.Public(true)].PreferHTTP1
 	me.GatewayPort = cmp.Or(servicePort(a.ports, port), a.port, port)
 	if awaitsCertificate := !withTLS && c.Listen[c.Public(true)].TLS != nil; !awaitsCertificate {
 		me.GatewayPort = cmp.Or(c.AdvertisePort, me.GatewayPort)

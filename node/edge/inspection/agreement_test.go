@@ -79,7 +79,7 @@ func (a siteActivity) Facts() (disposition.Facts, []gateway.Peer) {
 	return disposition.Facts(a.facts.Load()) & activityFacts, a.Alternatives("", netip.Addr{}, 0, nil)
 }
 
-func (siteActivity) Wait(context.Context, time.Time) bool { return false }
+func (siteActivity) Wait(context.Context, time.Time) bool     { return false }
 func (siteActivity) Enter(func()) (leave func(bool), ok bool) { return func(bool) {}, true }
 
 func (s *site) Alternatives(string, netip.Addr, disposition.Reason, record.CanServe) []gateway.Peer {

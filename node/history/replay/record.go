@@ -67,6 +67,7 @@ type registration struct {
 	Hosts      []dnswire.Name       `json:"hosts,omitempty"`
 	Port       uint16               `json:"port,omitempty"`
 	TLS        bool                 `json:"tls,omitempty"`
+	ALPN       []string             `json:"alpn,omitempty"`
 	Behind     bool                 `json:"behind,omitempty"`
 	Balancer   bool                 `json:"balancer,omitempty"`
 	Nodes      []string             `json:"nodes,omitempty"`

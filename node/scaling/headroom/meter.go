@@ -91,7 +91,8 @@ func (m *meter) demand(now time.Time, l *current.Live, s *scenario, arrived prof
 		}
 		st, tiers := m.profiles[name], l.AssessProfile(id)
 		if st.tiers != nil && !maps.EqualFunc(st.tiers, tiers, sameRank) {
-			st.settled = now.Add(movingTTLs*time.Duration(l.Service.Plan.Profiles[id].TTL)*time.Second + meterSamples*interval)
+			ttl := time.Duration(l.Service.Plan.Profiles[id].TTL) * time.Second
+			st.settled = now.Add(movingTTLs*steering.FollowTime(ttl) + meterSamples*interval)
 		}
 		if st.tiers = tiers; !now.Before(st.settled) {
 			st.byHome = attribute(l, s, name, r, usualDemand(s.model, name, earlier))

@@ -89,6 +89,9 @@ gateway:
   # IP addresses, or one host name, for DNS answers. By default, the gateways read
   # them from the status of their Service.
   advertise: []
+  # Seconds for which a stopping gateway may relay requests after the TTL has passed, at
+  # most 240. It is added to the pods' grace period.
+  lateRequestTimeout: 0
   httpPort: 80
   tls:
     enabled: false
@@ -96,6 +99,7 @@ gateway:
     # Secret of type kubernetes.io/tls. Without it, the plan's ACME certificates are used.
     existingSecret: ""
     redirect: true  # redirect HTTP to HTTPS
+    preferHttp1: false  # negotiate HTTP/1.1 with clients that also offer HTTP/2
   # Ports of the plan's listeners, such as {name: mqtt, port: 8883, protocol: TCP}.
   listeners: []
   # Expect the PROXY protocol on the HTTP and TLS ports. Requires trustedProxies.

@@ -65,6 +65,9 @@ gateway:
   {{- with $g.trustedProxies }}
   trustedProxies: {{ toJson . }}
   {{- end }}
+  {{- with $g.lateRequestTimeout }}
+  lateRequestTimeout: {{ . }}s
+  {{- end }}
   redirectToHttps: {{ and $g.tls.enabled $g.tls.redirect }}
   listen:
     - address: ":{{ $g.httpPort }}"
@@ -73,6 +76,9 @@ gateway:
     - address: ":{{ $g.tls.port }}"
       acceptProxyProtocol: {{ $g.proxyProtocol }}
       tls: true
+      {{- if $g.tls.preferHttp1 }}
+      preferHttp1: true
+      {{- end }}
       {{- if $g.tls.existingSecret }}
       certificate: /etc/meridian/tls/tls.crt
       key: /etc/meridian/tls/tls.key

@@ -18,8 +18,9 @@ spec:
   serviceAccountName: {{ $name }}-{{ .component }}
   automountServiceAccountToken: {{ or $isGateway (and $v.gateway.enabled (eq $v.gateway.scaledBy "meridian")) }}
   enableServiceLinks: false
-  {{- /* A node drains for one TTL, but for at most five minutes. Then it completes requests and forwarded relays. */}}
-  terminationGracePeriodSeconds: {{ add $v.loadBalancerDelay (min $v.plan.maxTTL 300) 60 }}
+  {{- /* A node drains for at most five minutes. Then it completes requests and forwarded relays. */}}
+  {{- $drain := add $v.plan.maxTTL ($own.lateRequestTimeout | default 0) }}
+  terminationGracePeriodSeconds: {{ add $v.loadBalancerDelay (min $drain 300) 60 }}
   securityContext: {{- toYaml $v.podSecurityContext | nindent 4 }}
   {{- with $v.image.pullSecrets }}
   imagePullSecrets:
