@@ -1,5 +1,5 @@
 // Package disaster injects faults into clusters that run the files of `meridian init`, and
-// judges the outcome by what clients see. docs/dns/failover.md has the method and the results.
+// judges the outcome by what clients see. README.md has the method and the results.
 //
 // Each row in rows_test.go gets its own cluster, in network namespaces without a route out:
 //

@@ -19,7 +19,7 @@ import (
 const root = "../.."
 
 var (
-	update   = flag.Bool("update", false, "rewrite the tables in docs/dns/failover.md")
+	update   = flag.Bool("update", false, "rewrite the tables in e2e/disaster/README.md")
 	peers    = flag.Bool("peers", false, "run the comparison with gdnsd and HAProxy instead of the suite")
 	timeline = flag.Bool("timeline", false, "log where the requests of the steering rows went, even if they pass")
 	sampleID = flag.Int("sample", allRows, "run the essential rows and the fifth of the others that this number selects")

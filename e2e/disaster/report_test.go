@@ -68,7 +68,7 @@ func seconds(d time.Duration) string {
 }
 
 // publish prints the table of the rows that ran to their end. With -update, it also replaces
-// the table with the same header in the manual.
+// the table with the same header in README.md.
 func publish[Result any](t *testing.T, all []outcome[Result], format func([]outcome[Result]) string) {
 	finished := slices.DeleteFunc(slices.Clone(all), func(o outcome[Result]) bool { return o.result == nil })
 	if len(finished) == 0 {
@@ -84,10 +84,10 @@ func publish[Result any](t *testing.T, all []outcome[Result], format func([]outc
 		return
 	}
 	header, _, _ := strings.Cut(text, "\n")
-	page := hosttest.Read(t, root+"/docs/dns/failover.md")
+	page := hosttest.Read(t, "README.md")
 	old := regexp.MustCompile(regexp.QuoteMeta(header) + `\n(\|.*\n)*`).FindString(page)
 	if old == "" {
-		t.Fatalf("docs/dns/failover.md has no table with the header %q", header)
+		t.Fatalf("README.md has no table with the header %q", header)
 	}
-	hosttest.Write(t, root+"/docs/dns", "failover.md", strings.Replace(page, old, text, 1))
+	hosttest.Write(t, ".", "README.md", strings.Replace(page, old, text, 1))
 }
