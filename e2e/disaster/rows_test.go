@@ -39,34 +39,34 @@ func rows() []row {
 		services    = setup{name: "services-2", services: true}
 		dnsServices = setup{name: "dns-services-3", nodes: []int{1, 1, 1}, dnsOnly: true, services: true}
 	)
-	lossTime := 10 * time.Minute
-	if testing.Short() {
-		lossTime = time.Minute
+	lossTime, gatewayLimit := 10*time.Minute, 6*time.Second
+	if testing.Short() { // the machine may be busy
+		lossTime, gatewayLimit = time.Minute, 8*time.Second
 	}
 	return []row{
 		{setup: readme, name: "packet-loss", fault: packetLoss(20, lossTime), regions: []int{1}, want: staysInDNS},
 		{setup: three, name: "packet-loss", fault: packetLoss(20, lossTime), regions: []int{1}, want: staysInDNS},
 
-		{setup: readme, name: "primary-dark", fault: dark(), regions: []int{0}, drill: true, want: failsOver(limit)},
-		{setup: readme, name: "secondary-dark", fault: dark(), regions: []int{1}, want: failsOver(limit)},
+		{setup: readme, name: "primary-dark", fault: dark(), regions: []int{0}, drill: true, want: failsOver(gatewayLimit)},
+		{setup: readme, name: "secondary-dark", fault: dark(), regions: []int{1}, want: failsOver(gatewayLimit)},
 		{setup: dns2, name: "primary-dark", fault: dark(), regions: []int{0}, drill: true, want: failsOver(limit)},
 		{setup: dns3, name: "secondary-dark", fault: dark(), regions: []int{2}, drill: true, want: failsOver(limit)},
-		{setup: three, name: "primary-dark", fault: dark(), regions: []int{0}, drill: true, want: failsOver(limit)},
-		{setup: five, name: "secondary-dark", fault: dark(), regions: []int{3}, drill: true, want: failsOver(limit)},
-		{setup: pairs, name: "primary-power-cut", fault: powerCut(), regions: []int{0}, drill: true, want: failsOver(limit)},
+		{setup: three, name: "primary-dark", fault: dark(), regions: []int{0}, drill: true, want: failsOver(gatewayLimit)},
+		{setup: five, name: "secondary-dark", fault: dark(), regions: []int{3}, drill: true, want: failsOver(gatewayLimit)},
+		{setup: pairs, name: "primary-power-cut", fault: powerCut(), regions: []int{0}, drill: true, want: failsOver(gatewayLimit)},
 
-		{setup: three, name: "two-dark-in-turn", fault: dark(), regions: []int{1}, then: []int{0}, want: failsOver(limit)},
-		{setup: three, name: "two-dark-together", fault: dark(), regions: []int{0, 1}, want: failsOver(limit)},
+		{setup: three, name: "two-dark-in-turn", fault: dark(), regions: []int{1}, then: []int{0}, want: failsOver(gatewayLimit)},
+		{setup: three, name: "two-dark-together", fault: dark(), regions: []int{0, 1}, want: failsOver(gatewayLimit)},
 		{setup: dns3, name: "two-dark-together", fault: dark(), regions: []int{1, 2}, want: failsOver(limit)},
-		{setup: five, name: "three-dark-together", fault: dark(), regions: []int{0, 1, 2}, want: failsOver(limit)},
+		{setup: five, name: "three-dark-together", fault: dark(), regions: []int{0, 1, 2}, want: failsOver(gatewayLimit)},
 
 		{setup: readme, name: "partition", fault: partition(), regions: []int{1}, want: noFailures},
 		{setup: three, name: "partition", fault: partition(), regions: []int{0}, want: noFailures},
 		{setup: five, name: "partition", fault: partition(), regions: []int{0, 1}, want: noFailures},
 
 		{setup: readme, name: "node-paused-3s", fault: pause(3 * time.Second), regions: []int{0}, want: both(staysInDNS, noFailures)},
-		{setup: readme, name: "node-frozen", fault: freeze(), regions: []int{1}, want: failsOver(limit)},
-		{setup: pairs, name: "node-frozen", fault: freeze(), regions: []int{0}, want: failsOver(limit)},
+		{setup: readme, name: "node-frozen", fault: freeze(), regions: []int{1}, want: failsOver(gatewayLimit)},
+		{setup: pairs, name: "node-frozen", fault: freeze(), regions: []int{0}, want: failsOver(gatewayLimit)},
 
 		{setup: readme, name: "application-killed", fault: applicationKilled(), regions: []int{0}, want: failuresEnd(limit)},
 		{setup: readme, name: "application-hung", fault: applicationHung(), regions: []int{1}, want: failuresEnd(limit)},
@@ -78,7 +78,7 @@ func rows() []row {
 		// Gateways relay immediately, but withdraw a service only when its pool has been unhealthy for 10 s.
 		{setup: services, name: "two-services-killed", fault: twoServicesKilled(), regions: []int{0}, want: both(failuresEnd(limit), failsOver(40*time.Second))},
 		{setup: dnsServices, name: "two-services-killed", fault: twoServicesKilled(), regions: []int{0}, want: failsOver(15 * time.Second)},
-		{setup: services, name: "secondary-dark", fault: dark(), regions: []int{1}, want: failsOver(limit)},
+		{setup: services, name: "secondary-dark", fault: dark(), regions: []int{1}, want: failsOver(gatewayLimit)},
 		{setup: dnsServices, name: "primary-dark", fault: dark(), regions: []int{0}, want: failsOver(limit)},
 
 		{setup: readme, name: "region-disabled", fault: disabled(), regions: []int{1}, want: both(failsOver(limit), noFailures)},

@@ -5,6 +5,7 @@ package disaster
 import (
 	"fmt"
 	"net/netip"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -110,13 +111,25 @@ func (c *cluster) declareCapacity(t *testing.T, dir string) {
 	hosttest.Write(t, dir, "service.yaml", document)
 }
 
+func ttlPattern() *regexp.Regexp { return regexp.MustCompile(`\bttl: \d+`) }
+
+// shortenStops removes lateRequestTimeout from the node files, so that a stopping node waits only for the TTL.
+func shortenStops(t *testing.T, dir string) {
+	files, _ := filepath.Glob(dir + "/*.yaml") // the pattern is valid
+	for _, file := range files {
+		text := regexp.MustCompile(`(?m)^ *lateRequestTimeout: .*\n`).ReplaceAllString(hosttest.Read(t, file), "")
+		hosttest.Write(t, dir, filepath.Base(file), text)
+	}
+}
+
 // prepareTTL returns the TTL of a service document, after shortening it for -short. Setups with
 // a capacity keep it, because a short outage has too few failed requests to estimate them within 10 %.
 func (s setup) prepareTTL(t *testing.T, dir string) time.Duration {
-	pattern, document := regexp.MustCompile(`\bttl: (\d+)`), hosttest.Read(t, dir+"/service.yaml")
+	pattern, document := ttlPattern(), hosttest.Read(t, dir+"/service.yaml")
 	if testing.Short() && s.capacity == nil {
 		document = pattern.ReplaceAllString(document, "ttl: 5")
 		hosttest.Write(t, dir, "service.yaml", document)
+		shortenStops(t, dir)
 	}
 	ttl, err := time.ParseDuration(strings.TrimPrefix(pattern.FindString(document), "ttl: ") + "s")
 	if err != nil {

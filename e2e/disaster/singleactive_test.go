@@ -245,11 +245,12 @@ func witnessRegion() *region {
 
 // prepareSingleActive shortens the TTL, for which a stopping node waits, and writes the witness's files.
 func (c *cluster) prepareSingleActive(t *testing.T, dir string) {
-	document := regexp.MustCompile(`\bttl: \d+`).ReplaceAllString(hosttest.Read(t, dir+"/service.yaml"), "ttl: 3")
+	document := ttlPattern().ReplaceAllString(hosttest.Read(t, dir+"/service.yaml"), "ttl: 3")
 	if !strings.Contains(document, "singleActive: true") {
 		document = strings.Replace(document, "Method: Priority\n", "Method: Priority\n    singleActive: true\n", 1)
 	}
 	hosttest.Write(t, dir, "service.yaml", document)
+	shortenStops(t, dir)
 	witness := c.regions[2].nodes[0]
 	file := fmt.Sprintf(`node: {name: witness, location: %s, roles: [probe, admin], secretsKeyFile: secrets.key}
 admin: {socket: /run/meridian/admin.sock}

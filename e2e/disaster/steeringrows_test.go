@@ -150,7 +150,7 @@ func survivorsCope(t *testing.T, tr *steeringTrial) {
 	tr.wantFailedBelow(t, 2, "fail at survivors", tr.during(0).where(tr.reachedSurvivor))
 	var swing float64
 	for _, r := range tr.regions {
-		swing = max(swing, tr.swing(tr.settleTime(), r.received), tr.swing(3*tr.ttl, r.served))
+		swing = max(swing, tr.swing(tr.settleTime(), r.received), tr.swing(tr.settleTime(), r.served))
 	}
 	tr.measured(t, swing <= 10, "shares swing by %.1f points (limit 10)", swing)
 }

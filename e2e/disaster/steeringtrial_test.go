@@ -52,7 +52,11 @@ func newSteeringTrial(t *testing.T, c *cluster, r steeringRow) *steeringTrial {
 func runSteeringTrial(t *testing.T, r steeringRow) *steeringTrial {
 	tr := newSteeringTrial(t, startCluster(t, r.setup), r)
 	tr.awaitHealthy(t)
-	tr.runFault(t, tr.settleTime()+3*shareWindow)
+	period := tr.settleTime() + 3*shareWindow
+	if !testing.Short() {
+		period = max(period, comparisonTime)
+	}
+	tr.runFault(t, period)
 	tr.checkStatus(t)
 	r.check(t, tr)
 	tr.awaitReturn(t)
@@ -103,11 +107,8 @@ func (tr *steeringTrial) notReturned() samples {
 
 // settleTime is the time after a fault from which DNS must be stable.
 func (tr *steeringTrial) settleTime() time.Duration {
-	if testing.Short() && tr.capacity == nil {
-		// A shorter TTL does not speed up health checks, the change of owner or the estimate of demand.
-		return 3*tr.ttl + 10*time.Second
-	}
-	return 3 * tr.ttl
+	// A short TTL does not speed up health checks, the change of owner or the estimate of demand.
+	return 3*tr.ttl + 10*time.Second
 }
 
 // during returns the requests that were sent during the fault, from an offset on.

@@ -20,7 +20,7 @@ func TestChart(t *testing.T) {
 	in := prepare(t)
 	in.shortenTimers(t)
 	// The two releases differ in who scales the gateways and in the kind of probes.
-	const timers = "loadBalancerDelay=3,plan.maxTTL=3,"
+	const timers = "loadBalancerDelay=3,plan.maxTTL=3,gateway.lateRequestTimeout=2,"
 	in.install(t, timers+"gateway.scaledBy=meridian,admin.metricsPort=9153", timers+"gateway.replicas=1,admin.tlsSecret=meridian-tls")
 	t.Run("Metrics", in.testMetrics)
 	t.Run("PodSecurity", in.testPodSecurity)
