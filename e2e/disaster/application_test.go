@@ -32,7 +32,10 @@ func serveApplication(region, address string) error {
 	healthpb.RegisterHealthServer(calls, health.NewServer())
 	mux := http.NewServeMux()
 	app := &application{region: region}
-	mux.HandleFunc("/", app.serve)
+	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Access-Control-Allow-Origin", "*") // the browsers' page is a local file
+		app.serve(w, r)
+	})
 	mux.HandleFunc(writePath, serveWrite)
 	mux.Handle("/socket"+writePath, websocket.Handler(serveSocketWrites))
 	mux.HandleFunc("PUT /behavior", app.configure)

@@ -31,6 +31,10 @@ func TestMain(m *testing.M) {
 		fmt.Fprintln(os.Stderr, serveApplication(region, os.Args[1]))
 		os.Exit(1)
 	}
+	if name := os.Getenv(goClientEnv); name != "" {
+		fmt.Fprintln(os.Stderr, runGoClient(name, os.Args[1]))
+		os.Exit(1)
+	}
 	os.Exit(m.Run())
 }
 
@@ -62,7 +66,17 @@ func TestDisaster(t *testing.T) {
 	outcomes := runRows(t, selectRows(rows(), *sampleID), *clusters, runTrial)
 	replay.Wait()
 	publish(t, outcomes, table)
+	var clients sync.WaitGroup
+	clients.Go(func() {
+		t.Run("clients", func(t *testing.T) {
+			publish(t, runRows(t, selectRows(clientRows(), *sampleID), *clusters, runClientTrial), clientTable)
+		})
+	})
+	if !testing.Short() { // browsers need too much CPU to run beside other rows
+		clients.Wait()
+	}
 	t.Run("active", func(t *testing.T) { runRows(t, selectRows(activeRows(), *sampleID), *clusters, runActiveTrial) })
+	clients.Wait()
 	t.Run("steering", func(t *testing.T) {
 		selected := selectRows(append(steeringRows(), relayRows()...), *sampleID)
 		publish(t, runRows(t, selected, *clusters, runSteeringTrial), steeringTable)

@@ -26,6 +26,7 @@ type setup struct {
 	capacity  []int         // requests per second that each region can serve, and its unitCapacity
 
 	singleActive bool // the method is Priority, and a third region has a witness; see prepareSingleActive
+	preferHTTP1  bool // the TLS listeners have preferHttp1
 }
 
 // place is a region's name and an address that the built-in location table puts near it.
