@@ -146,6 +146,7 @@ type conn struct {
 	pins             connPins
 	budget           frameBudget
 	resets           resetCounter
+	quiet            quietCloser
 	explicitDeadline atomic.Bool // the write deadline was set through SetWriteDeadline rather than by Write
 	sampled          atomic.Bool // the peer is a real client, so its round-trip time is measured
 	schedule         sampling.Schedule

@@ -165,6 +165,7 @@ func (g *Gateway) newFrontend(ctx context.Context, l net.Listener, config Listen
 		ErrorLog:          panics.ServerLog(g.log),
 		BaseContext:       func(net.Listener) context.Context { return ctx },
 		ConnContext:       connContext,
+		ConnState:         trackQuiet,
 		HTTP2: &http.HTTP2Config{
 			MaxConcurrentStreams: limits.Streams,
 			SendPingTimeout:      limits.Stall / 2,
@@ -203,8 +204,13 @@ type connKey struct{}
 // connContext implements http.Server.ConnContext. It makes the *conn available to
 // handlers.
 func connContext(ctx context.Context, c net.Conn) context.Context {
+	return context.WithValue(ctx, connKey{}, unwrapConn(c))
+}
+
+// unwrapConn returns the connection that the listener accepted, without TLS or other wrappers.
+func unwrapConn(c net.Conn) net.Conn {
 	if wrapper, ok := c.(interface{ NetConn() net.Conn }); ok {
-		return connContext(ctx, wrapper.NetConn())
+		return unwrapConn(wrapper.NetConn())
 	}
-	return context.WithValue(ctx, connKey{}, c)
+	return c
 }

@@ -48,9 +48,12 @@ func (w *responseWriter) shouldCloseConn() bool {
 	}
 	if !loggingIn && g.recycler.shouldClose(c, time.Now) {
 		g.stats.closes.Add(1)
-		return true
+		if !w.x.abortsOnGoAway() {
+			return true
+		}
+		c.quiet.start()
 	}
-	return c.listener.nearlyFull()
+	return c.quiet.overdue() || c.listener.nearlyFull()
 }
 
 // Write implements http.ResponseWriter.

@@ -19,11 +19,13 @@ type fallback struct {
 	closed chan struct{}
 	once   sync.Once
 	open   atomic.Int32 // connections that were passed to the server, and are neither closed nor hijacked
+
+	connState func(net.Conn, http.ConnState) // the server's original hook; may be nil
 }
 
 func newFallback(server *http.Server) *fallback {
 	f := &fallback{server: server, conns: make(chan net.Conn), closed: make(chan struct{})}
-	server.ConnState = f.track
+	f.connState, server.ConnState = server.ConnState, f.track
 	return f
 }
 
@@ -34,6 +36,9 @@ func (f *fallback) track(nc net.Conn, state http.ConnState) {
 	}
 	if state == http.StateHijacked || state == http.StateClosed {
 		f.open.Add(-1)
+	}
+	if f.connState != nil {
+		f.connState(nc, state)
 	}
 }
 

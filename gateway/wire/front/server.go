@@ -47,7 +47,8 @@ type Server struct {
 // config must have a Handler, a ReadHeaderTimeout, an IdleTimeout, MaxHeaderBytes, an
 // ErrorLog, a BaseContext and a ConnContext. The connection that ConnContext receives
 // may be wrapped in types with a NetConn method. If TLSConfig is set, connections use
-// TLS. ReadTimeout, WriteTimeout and ConnState are not supported.
+// TLS. ReadTimeout and WriteTimeout are not supported, and ConnState is called only for
+// HTTP/2 connections and failed handshakes.
 func New(config *http.Server) *Server {
 	http1 := &http.Server{
 		Handler: config.Handler, Protocols: new(http.Protocols),
