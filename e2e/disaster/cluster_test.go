@@ -90,6 +90,9 @@ func prepareCluster(t *testing.T, s setup) *cluster {
 	c.ttl = c.prepareTTL(t, conf)
 	c.document, c.path = hosttest.Read(t, conf+"/service.yaml"), "/orders"
 	hosttest.CopyFiles(t, c.dir, steps)
+	if s.preferHTTP1 {
+		c.setPreferHTTP1(t)
+	}
 	c.startDNS(t, hosttest.Delegation(steps))
 	switch {
 	case slices.Contains(command, "acme"):

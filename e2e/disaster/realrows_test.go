@@ -68,6 +68,17 @@ func runClientTrial(t *testing.T, r clientRow) *clientResult {
 	return res
 }
 
+// setPreferHTTP1 adds preferHttp1 to the TLS listeners in the node files.
+func (c *cluster) setPreferHTTP1(t *testing.T) {
+	const line = "      tls: true\n"
+	for _, r := range c.regions {
+		for _, n := range r.nodes {
+			file := hosttest.Read(t, c.dirOf(n)+"/node.yaml")
+			hosttest.Write(t, c.dirOf(n), "node.yaml", strings.ReplaceAll(file, line, line+"      preferHttp1: true\n"))
+		}
+	}
+}
+
 // moveTime returns how long clients may take to follow a changed answer. Gateways recycle connections
 // within two TTLs, and browsers cache an address for another minute.
 func (c *cluster) moveTime() time.Duration {
