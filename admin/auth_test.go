@@ -59,7 +59,7 @@ func (f *fixture) ask(t *testing.T, method, path, token string) (*http.Response,
 // where it is required.
 func TestWhenAuthenticationIsInForce(t *testing.T) {
 	tokens := &fakeTokens{}
-	f := start(t, func(o *admin.Options) { o.Authenticator = tokens })
+	f := start(t, func(o *admin.Options) { o.Authenticator, o.Sources.BGP = tokens, fakeBGP{} })
 	if resp, body := f.get(t, "/v1/status"); resp.StatusCode != 200 {
 		t.Errorf("before the first token: got %d %s, want 200", resp.StatusCode, body)
 	}
@@ -74,7 +74,7 @@ func TestWhenAuthenticationIsInForce(t *testing.T) {
 	if resp, body := f.ask(t, "GET", "/v1/status", "viewer-token"); resp.StatusCode != 200 {
 		t.Errorf("with a token: got %d %s, want 200", resp.StatusCode, body)
 	}
-	for _, path := range []string{"/healthz", "/readyz", "/metrics"} {
+	for _, path := range []string{"/healthz", "/readyz", "/readyz/bgp/meridian_gateway", "/metrics"} {
 		if resp, _ := f.get(t, path); resp.StatusCode != 200 {
 			t.Errorf("%s without a token: got %d, want 200", path, resp.StatusCode)
 		}

@@ -33,7 +33,7 @@ func clusterSources(s admin.Sources, c *fakeCluster) admin.Sources {
 	s.Cache, s.Backup = c, c
 	s.Incidents = c
 	s.Traffic, s.Places, s.Latency, s.LatencyEdit, s.APIs = c, c, c, c, c
-	s.Steering = c
+	s.Steering, s.BGP = c, fakeBGP{}
 	return s
 }
 

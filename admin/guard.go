@@ -127,7 +127,9 @@ func (g *guard) admit(w http.ResponseWriter, r *http.Request) (passes bool) {
 
 // monitors reports whether a request is for liveness or readiness, which are
 // open to all.
-func monitors(r *http.Request) bool { return r.URL.Path == "/healthz" || r.URL.Path == "/readyz" }
+func monitors(r *http.Request) bool {
+	return r.URL.Path == "/healthz" || r.URL.Path == "/readyz" || strings.HasPrefix(r.URL.Path, routeReadyPath)
+}
 
 // changes reports whether a request is mutating.
 func changes(r *http.Request) bool {

@@ -85,6 +85,7 @@ func newRoutes(o Options, m *metrics, closing <-chan struct{}, mux *http.ServeMu
 	}
 	r.huma.UseMiddleware(withPlainAccept, r.withRole)
 	r.addStatus()
+	r.addBGP()
 	r.addResolve()
 	r.addHealth()
 	r.addProfiles()

@@ -53,6 +53,7 @@ type Sources struct {
 	APIs         APISource
 	Autoscale    AutoscaleSource
 	Backup       BackupSource
+	BGP          BGPSource
 	Cache        CacheSource
 	Certificates CertificateSource
 	DNSSEC       DNSSECSource

@@ -51,6 +51,8 @@ type Node struct {
 	Log      NodeLog
 	History  NodeHistory
 
+	BGPRoutes []BGPRoute
+
 	PlanSource string // "file" or "api"; "api" only with Cluster
 	Service    string // path of the service document; if empty, the plan comes from other nodes
 

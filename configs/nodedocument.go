@@ -27,6 +27,8 @@ type NodeDocument struct {
 	Scaling *ScalingSection `json:"scaling,omitempty"`
 	// Settings for joining other nodes in a cluster. Default: the node runs standalone.
 	Cluster *ClusterSection `json:"cluster,omitempty"`
+	// Anycast and backup routes that BIRD announces for this node. Default: none.
+	BGP *BGPSection `json:"bgp,omitempty"`
 	// Where the plan comes from. With file, it is the primary node's service document. With
 	// api, the service document provides only the first plan, and later changes are made
 	// through the admin API. api requires cluster. Default: file.

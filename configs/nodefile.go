@@ -98,6 +98,7 @@ func (c *nodeCompiler) node() *Node {
 	n.Gateway = c.gateway(n.Roles.Gateway, n.AllowedAddresses)
 	n.Cluster = c.cluster()
 	n.Scaling = c.scaling(n.DataDir)
+	n.BGPRoutes = c.bgpRoutes(n)
 	c.checkPlanSource(n)
 	return n
 }

@@ -247,6 +247,9 @@ func TestEveryRouteWithAnotherTeamsToken(t *testing.T) {
 			t.Errorf("%.200s: got %d %s, want a refusal", line, status, body)
 		}
 	}
+	if status, body := call("GET", "/readyz/bgp/meridian_none", ""); status != http.StatusNotFound {
+		t.Errorf("checking an unknown BGP route, which is open to all: got %d %s, want 404", status, body)
+	}
 	for path, item := range doc.Paths.Map() {
 		for method, op := range item.Operations() {
 			access := op.Extensions["x-meridian-limited-token"]

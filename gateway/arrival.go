@@ -43,6 +43,7 @@ const (
 	headerProbe     = "Meridian-Probe"    // marks a health check; any client can set it, so it must not grant anything
 	headerGateway   = "Meridian-Gateway"  // on status paths, why the gateway is not in service
 	headerBalancer  = "Meridian-Balancer" // on status paths, "serving" if other gateways keep the load balancer in service
+	headerBackup    = "Meridian-Backup"   // the location that responds to a probe of another gateway's address
 	headerRequestID = "X-Request-Id"
 )
 

@@ -83,12 +83,15 @@ const (
 	StatusPathShort = "/status"
 )
 
+func (x *exchange) isStatusPath() bool {
+	path, claims := x.r.URL.Path, x.g.opts.Claims
+	return path == StatusPath || path == StatusPathShort && (claims == nil || !claims(x.r))
+}
+
 // serveStatus responds to the status paths. They need no subscription key and are never
 // relayed, because they describe this gateway only.
 func (x *exchange) serveStatus() bool {
-	switch o := x.g.opts; {
-	case x.r.URL.Path == StatusPath:
-	case x.r.URL.Path != StatusPathShort || o.Claims != nil && o.Claims(x.r):
+	if !x.isStatusPath() {
 		return false
 	}
 	x.outcome = OutcomeStatus

@@ -46,6 +46,7 @@ type limitedListener struct {
 	limits        Limits
 	trusted       []netip.Prefix
 	samples       sampling.Sink
+	backups       map[netip.Addr]*Backup
 	open          atomic.Int64 // open connections of this listener
 	shared        *connCounters
 	overheadLimit int64                // overhead limit of each connection's frameBudget
@@ -56,7 +57,10 @@ type limitedListener struct {
 }
 
 func newLimitedListener(l net.Listener, o Options, shared *connCounters) *limitedListener {
-	return &limitedListener{Listener: l, limits: o.Limits, trusted: o.Trusted, samples: o.Samples, shared: shared, overheadLimit: maxOverhead}
+	return &limitedListener{
+		Listener: l, limits: o.Limits, trusted: o.Trusted, samples: o.Samples, backups: o.Routed.Backups,
+		shared: shared, overheadLimit: maxOverhead,
+	}
 }
 
 // Accept implements net.Listener.
@@ -104,6 +108,7 @@ func (c *limitedListener) wrap(raw net.Conn) *conn {
 	out := &conn{Conn: raw, stream: rawio.Stream(raw), listener: c, opened: time.Now(), recycleOrder: rand.Float64()}
 	from := addrOf(raw.RemoteAddr())
 	out.setClient(from)
+	out.findBackup(c.backups)
 	c.shared.arrivals.Note(from.Addr(), out.opened)
 	if tcp, ok := raw.(*net.TCPConn); ok {
 		if raw, err := tcp.SyscallConn(); err == nil {
@@ -136,6 +141,7 @@ type conn struct {
 	address          string         // the client's IP address as text
 	trusted          bool           // the client is a trusted proxy, so its forwarding headers are honored
 	statusOnly       bool           // the PROXY protocol header is missing, so only the status paths are served
+	backup           *Backup        // nil unless the client has connected to the address of another gateway
 	recycleOrder     float64        // position in each recycleRound, in [0, 1)
 	askedToClose     atomic.Bool    // the client was asked to close the connection and go elsewhere
 	deadlineSetAt    atomic.Int64   // when Write last set the write deadline, in nanoseconds since opened

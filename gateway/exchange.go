@@ -69,6 +69,7 @@ func (g *Gateway) steps() []step {
 	return []step{
 		(*exchange).acceptUnpin,
 		(*exchange).validateTarget,
+		(*exchange).refuseImpersonation,
 		(*exchange).serveStatus,
 		(*exchange).requireProxyHeader,
 		(*exchange).sampleRTT,

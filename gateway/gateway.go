@@ -26,6 +26,7 @@ type Gateway struct {
 	peers         *peerTable
 	availability  availability
 	recycler      recycler
+	handingOver   atomic.Bool // see handOver
 	log           *slog.Logger
 	access        *accessLog // nil if the access log is disabled
 	via           via

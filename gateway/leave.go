@@ -44,6 +44,7 @@ func (g *Gateway) Leave(ctx context.Context, ttl time.Duration) error {
 			g.recycler.schedule(time.Now(), 0, lateRecycleInterval)
 		}
 	}
+	g.handOver(ctx)
 	return nil
 }
 

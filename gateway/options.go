@@ -80,6 +80,8 @@ type Options struct {
 	// paths. If its configuration is stale, it also refuses relayed traffic. It may be nil.
 	NotReady func() (aside, stale bool)
 
+	Routed Routed // addresses that BGP moves between gateways
+
 	Starting func() bool // reports whether the addresses of backends are still being loaded, which fails the status paths; may be nil
 
 	Deep      func() bool                // reports whether the pools with HealthOfLocation have enough healthy members; nil if there are no such pools

@@ -46,7 +46,7 @@ func (w *responseWriter) shouldCloseConn() bool {
 	if !loggingIn && w.x.body.blocksReuse() {
 		return true
 	}
-	if !loggingIn && g.recycler.shouldClose(c, time.Now) {
+	if !loggingIn && (g.recycler.shouldClose(c, time.Now) || g.routeMayMove(c)) {
 		g.stats.closes.Add(1)
 		if !w.x.abortsOnGoAway() {
 			return true

@@ -218,6 +218,9 @@ func (c Check) header() http.Header {
 	return out
 }
 
+// NoticesBackup reports whether the check fails if BGP routes it to the backup of a gateway.
+func (c Check) NoticesBackup() bool { return c.Gateway && c.Protocol.IsHTTP() }
+
 // accepts reports whether status counts as success.
 func (c Check) accepts(status int) bool {
 	if len(c.Ranges) == 0 {

@@ -43,6 +43,10 @@ type ProberOptions struct {
 	// Allowed returns an error for an address that must not be probed. It may be nil.
 	Allowed func(netip.Addr) error
 
+	// Address returns where to connect in order to check an address that BGP can move. An error makes
+	// the probe inconclusive. It may be nil.
+	Address func(*Check, netip.Addr) (netip.Addr, error)
+
 	// ClusterTime returns the range of the time by the clocks of all nodes. It may be nil.
 	ClusterTime func(now time.Time) (earliest, latest time.Time)
 }
@@ -173,7 +177,8 @@ func mostRelevant(tries []*exchange) *exchange {
 type exchange struct {
 	target Target
 	addr   netip.Addr
-	full   bool // read a body even if the status is bad, and keep it
+	via    netip.Addr // if valid, the connection is made to this address instead
+	full   bool       // read a body even if the status is bad, and keep it
 
 	phase     phase
 	phases    Phases
@@ -212,9 +217,15 @@ func (p *NetProber) attempt(ctx context.Context, x *exchange) {
 // connect opens the TCP connection.
 func (p *NetProber) connect(ctx context.Context, x *exchange) (net.Conn, error) {
 	x.phase = phaseConnect
-	if p.opt.Allowed != nil {
-		if err := p.opt.Allowed(x.addr); err != nil {
-			return nil, fmt.Errorf("%s is refused: %w", x.addr, err)
+	if p.opt.Address != nil {
+		var err error
+		if x.via, err = p.opt.Address(&x.target.Check, x.addr); err != nil {
+			return nil, err
+		}
+	}
+	if to := cmp.Or(x.via, x.addr); p.opt.Allowed != nil {
+		if err := p.opt.Allowed(to); err != nil {
+			return nil, fmt.Errorf("%s is refused: %w", to, err)
 		}
 	}
 	start := time.Now()
@@ -225,7 +236,7 @@ func (p *NetProber) connect(ctx context.Context, x *exchange) (net.Conn, error) 
 }
 
 func (x *exchange) hostPort() string {
-	return net.JoinHostPort(x.addr.String(), strconv.Itoa(int(x.target.Check.Port)))
+	return net.JoinHostPort(cmp.Or(x.via, x.addr).String(), strconv.Itoa(int(x.target.Check.Port)))
 }
 
 // converse does what the protocol requires after the connection: nothing for
@@ -253,6 +264,8 @@ func (x *exchange) judge() {
 	switch {
 	case x.response == nil:
 		x.reason = ReasonOK
+	case x.backup() != "":
+		x.reason, x.detail = ReasonUnreachable, fmt.Sprintf("the address is served by its backup in %.64s", x.backup())
 	case x.says("disabled"):
 		x.reason, x.detail = ReasonOK, fmt.Sprintf("the gateway is healthy, and returns status %d because it is disabled", x.response.StatusCode)
 	case x.target.Check.Gateway && x.response.Header.Get("Meridian-Balancer") == "serving":
@@ -314,6 +327,14 @@ func (x *exchange) gatewayCause() string {
 func (x *exchange) says(word string) bool {
 	return x.target.Check.Gateway && (x.response.StatusCode == http.StatusServiceUnavailable || x.response.StatusCode == http.StatusOK) &&
 		x.response.Header.Get("Meridian-Gateway") == word
+}
+
+// backup returns the location of the gateway that has responded in place of the target, or "".
+func (x *exchange) backup() string {
+	if !x.target.Check.NoticesBackup() {
+		return ""
+	}
+	return x.response.Header.Get("Meridian-Backup")
 }
 
 // fail records why x was interrupted.

@@ -70,6 +70,7 @@ func New(o Options) (*Node, error) {
 		n.newSubscriptions,
 		n.newLoad,
 		n.newSamples,
+		n.newRoutes,
 		n.newObserver,
 		n.newOverrides,
 		n.newEdge,
@@ -268,7 +269,8 @@ func (n *assembly) newViews() error {
 			now := time.Now()
 			return slices.Concat(n.edge.Problems(), n.apis.Problems(l), n.steering.Problems(l), n.scaling.Problems(l), n.certs.Problems(now),
 				n.history.Problems(), n.dns.Problems(now), n.notices.Problems(l, now), n.latency.Problems(),
-				n.readiness.State().Problems(now), n.failover.Problems(), n.active.Problems(l), n.clocks.Problems(now))
+				n.readiness.State().Problems(now), n.failover.Problems(), n.active.Problems(l), n.clocks.Problems(now),
+				n.routes.Problems(now))
 		},
 	})
 	return nil
@@ -290,6 +292,7 @@ func (n *assembly) newAdmin() (err error) {
 		Traffic: n.load, Steering: n.steering, Places: n.views, APIs: n.views, Latency: learned, LatencyEdit: learned, Backup: n.backups(),
 	}
 	sources.Discard = discard.Command{Node: n.config.Name, Records: n.records, Registry: n.members, Primary: n.plans.Primary, Event: n.journal.Event}.Run
+	sources.BGP = n.routes
 	sources.Incidents = n.incidents()
 	sources.AwaitPlan = n.plans.AwaitNewest
 	if n.observer.Prober() != nil {

@@ -10,6 +10,7 @@ import (
 	"meridian/gateway/pipeline"
 	"meridian/internal/network/arrivals"
 	"meridian/node/active"
+	"meridian/node/bgp"
 	"meridian/node/current"
 	"meridian/node/dns/lookup"
 	"meridian/node/dns/nameserver"
@@ -104,6 +105,7 @@ func (n *assembly) newEdge() error {
 func (n *assembly) newGateway() error {
 	o := edge.GatewayOptions{
 		Issued: n.certs.Get, Samples: n.samples, Beacon: n.beacon, GateOf: n.gates.Of, ActivityOf: n.active.Of,
+		Routed: n.routes.ForGateway(),
 	}
 	o.Listen = n.options.system.ListenGateway
 	if n.relays != nil {
@@ -138,13 +140,23 @@ func (n *assembly) newActive() error {
 	return n.registry.Register(n.active)
 }
 
+func (n *assembly) newRoutes() error {
+	c := n.config
+	n.routes = bgp.New(bgp.Options{
+		Node: c.Name, Location: c.Location, Routes: c.BGPRoutes,
+		Live: n.current.Load, Peers: n.members, Leaving: n.self.Leaving,
+		StandsAside: func(node string) (bool, bool) { return n.readiness.State().StandsAside(node) },
+	})
+	return nil
+}
+
 func (n *assembly) newObserver() error {
 	c := n.config
 	n.observer = observer.New(observer.Options{
 		Node: c.Name, Location: c.Location, Config: c.Probe, Dialer: n.options.system.ProbeDialer,
 		Allowed: upstream.NewControlGuard(c.AllowedAddresses).Allows,
 		Live:    n.current.Load, Publisher: n.current, LastQueries: n.lastQueries, LastConnections: n.lastConnections,
-		Serving: n.gatewayServes, ClusterTime: n.clocks.Range,
+		Serving: n.gatewayServes, ClusterTime: n.clocks.Range, ProbeAddress: n.routes.ProbeAddress,
 		Registry: n.members, Gossip: n.members, RPC: n.members, Records: n.records, Reports: n.reports, AllowForgetting: n.registrations.AllowForgetting,
 		Changed: n.journal.Observe, Event: n.journal.Event, Group: n.group, State: n.state, Logger: n.log, Registerer: n.registry,
 	})

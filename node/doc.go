@@ -31,6 +31,7 @@
 //	observer      probes targets and exchanges the results
 //	edge          runs the gateway and the listeners; apiserver, relay, advertise, upstream,
 //	              subscriptions, jwtkeys, purges, certificates, counters, inspection
+//	bgp           decides which anycast and backup routes are announced
 //	latency       learns round-trip times from clients; beacon
 //	scaling       changes the number of gateways in a location; load
 //	drillrunner   runs failover drills and reports on them

@@ -18,6 +18,7 @@ import (
 	"meridian/healthprobe"
 	"meridian/internal/redact"
 	"meridian/node/active"
+	"meridian/node/bgp"
 	"meridian/node/clocks"
 	"meridian/node/current"
 	"meridian/node/current/publisher"
@@ -118,6 +119,7 @@ type Node struct {
 	steering      *traffic.Service
 	active        *active.Service
 	advertised    *advertise.Address
+	routes        *bgp.Routes
 	inspector     *inspection.Inspector
 	usage         *usage.Tracker
 	headroom      *headroom.Service
@@ -267,6 +269,7 @@ func (n *Node) Shutdown(ctx context.Context) error {
 	n.stopped.Do(func() {
 		n.journal.Stopping()
 		n.roster.Leave(ctx)
+		n.routes.Close(ctx)
 		n.group.Cancel()
 		n.plans.Close(ctx)
 		n.stopped.err = n.stop(ctx)

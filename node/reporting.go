@@ -59,6 +59,7 @@ func (n *Node) tick() {
 		n.load.Measure(now, g.Counts())
 	}
 	n.readiness.Update()
+	n.routes.Update(now)
 	n.sendReport()
 	if c := n.members.Cluster(); c != nil {
 		c.Heartbeat()

@@ -30,6 +30,11 @@ func (c *Client) Ready(ctx context.Context) (api.Ready, error) {
 	})
 }
 
+// BGPRoutes lists the node's BGP routes, and whether to announce them.
+func (c *Client) BGPRoutes(ctx context.Context) (api.BGPRoutes, error) {
+	return get[api.BGPRoutes](ctx, c, "/v1/bgp/routes", nil)
+}
+
 // Resolve returns the DNS answer that a client would get.
 func (c *Client) Resolve(ctx context.Context, q api.ResolveRequest) (api.ResolveResult, error) {
 	query := queryOf("type", q.Type)

@@ -33,6 +33,8 @@ type Node struct {
 	Gateways []string `json:"gateways,omitempty"`
 	// NameServers lists the addresses of dns.advertise.
 	NameServers []netip.Addr `json:"nameServers,omitempty"`
+	// Routed lists the addresses of bgp.routes. Other nodes may have the same ones.
+	Routed []netip.Addr `json:"routed,omitempty"`
 
 	GatewayPort int         `json:"gatewayPort,omitempty"`
 	GatewayTLS  bool        `json:"gatewayTLS,omitempty"`
@@ -135,6 +137,9 @@ func DecodeNode(data []byte) (n Node, err error) {
 	}
 	if len(n.NameServers) == 0 {
 		n.NameServers = nil
+	}
+	if len(n.Routed) == 0 {
+		n.Routed = nil
 	}
 	if len(n.Features) == 0 {
 		n.Features = nil

@@ -89,9 +89,13 @@ func layers() []layer {
 		{path: "configs/importing", allow: []string{"internal/text/shorten"}},
 		{path: "admin", allow: []string{"internal/network/fdlimit", "routing", "cluster/intent", "internal/drill", "internal/text/duration", "internal/text/textfile", "internal/certfile", "internal/text/shorten"}},
 		{path: "admin/api", allow: []string{"routing", "internal/text/duration"}},
-		{path: "admin/client", allow: []string{"admin/api", "internal/certfile", "internal/text/textfile"}, only: "cmd/meridian cmd/meridian/demo e2e e2e/bench"},
+		{path: "admin/client", allow: []string{"admin/api", "internal/certfile", "internal/text/textfile"}, only: "cmd/meridian cmd/meridian/announcer cmd/meridian/demo e2e e2e/bench"},
 		{path: "node", allow: []string{"*"}, only: "cmd/meridian e2e e2e/bench"},
 		{path: "node/backup", allow: []string{"admin/api", "cluster", "configs", "internal/backoff", "internal/storage/secret", "internal/storage/store", "node/plans", "node/plans/planhead", "node/replica", "node/secretstore", "node/support/lifecycle", "node/support/problems", "node/support/startup", "node/support/statefile"}},
+		{path: "node/bgp", allow: []string{
+			"admin/api", "cluster", "cluster/intent", "configs", "gateway", "healthprobe", "node/current", "node/members",
+			"node/support/problems", "routing",
+		}},
 		{path: "node/clocks", allow: []string{"admin/api", "cluster", "internal/drill", "internal/text/duration", "node/members", "node/members/rpc", "node/support/problems"}},
 		{path: "node/active", allow: []string{
 			"admin/api", "cluster", "cluster/intent", "configs", "gateway", "gateway/disposition", "gateway/pipeline",
@@ -166,6 +170,7 @@ func layers() []layer {
 		{path: "node/views/answer", allow: []string{"admin/api", "configs", "dnsserver", "internal/network/dnswire", "node/current", "routing"}},
 		{path: "cmd/meridian/demo", allow: []string{"admin/client", "admin/api", "internal/network/dnswire", "routing", "internal/subprocess"}, only: "cmd/meridian e2e"},
 		{path: "cmd/meridian/zonecompare", allow: []string{"configs", "dnsserver", "internal/network/dnswire", "routing"}},
+		{path: "cmd/meridian/announcer", allow: []string{"admin/api", "admin/client", "configs"}},
 		{path: "cmd/meridian/zoneexport", allow: []string{"admin/api", "configs", "dnsserver", "internal/network/dnswire", "routing"}},
 		{path: "cmd/meridian", allow: []string{"cmd/meridian/demo", "dnsserver", "internal/network/dnswire", "node", "node/backup", "node/plans/resource", "configs", "configs/azure", "configs/dnsimport", "configs/importing", "admin/client", "admin/api", "gateway/mtls", "internal/certfile", "gateway/policy", "gateway/policy/subscription", "internal/text/textfile", "internal/text/textfile/pasted", "internal/text/duration", "internal/text/calendar", "internal/autoscale"}},
 		{path: "e2e", allow: []string{"node", "configs", "admin/client", "admin/api"}},

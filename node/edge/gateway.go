@@ -25,6 +25,7 @@ type GatewayOptions struct {
 	Relays     net.Listener // accepts connections that other nodes relay; nil without a cluster
 	Samples    sampling.Sink
 	Beacon     Beacon
+	Routed     gateway.Routed
 	GateOf     func(host string) gateway.Gate
 	ActivityOf func(host string) gateway.Activity
 	Listen     func(address string) (net.Listener, error) // if not nil, replaces the host's network
@@ -42,7 +43,7 @@ func (ed *Edge) OpenGateway(g GatewayOptions) (err error) {
 		Local: ed.apis, Unpin: ed.apis.Unpin, Deep: ed.apis.Healthy, Unhealthy: ed.apis.UnhealthyServices, Claims: ed.apis.Claims, Router: ed.opts.Router, Peers: ed.opts.Router,
 		Alternatives: ed.requestAlternatives, Streams: ed.relayedStreamHandler, Starting: ed.opts.APIs.ListingServices, Balanced: ed.opts.Router.Balanced, Samples: g.Samples, Beacon: g.Beacon,
 		Node: ed.opts.Node, Location: string(ed.opts.Location), NotReady: ed.opts.Router.NotReady, Restrict: ed.opts.Router.Restrict,
-		Relayed: ed.apis.Invalidate, HasAPI: ed.apis.HasAPI, Stranded: ed.Stranded, ActivityOf: g.ActivityOf,
+		Relayed: ed.apis.Invalidate, HasAPI: ed.apis.HasAPI, Stranded: ed.Stranded, ActivityOf: g.ActivityOf, Routed: g.Routed,
 		Limits: c.Limits, Trusted: c.TrustedProxies, Redirect: c.Redirect, ProfileOf: ed.countedProfile, GateOf: g.GateOf,
 		Logger: ed.opts.Logger.With("component", "gateway"), Registerer: ed.opts.Registerer, Issued: g.Issued, MutualTLS: ed.mutualTLS,
 	}

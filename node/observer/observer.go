@@ -57,6 +57,8 @@ type Options struct {
 	Config   configs.NodeProbe
 	Dialer   healthprobe.Dialer     // connects to targets and references; a net.Dialer if nil
 	Allowed  func(netip.Addr) error // see healthprobe.ProberOptions
+	// ProbeAddress is healthprobe.ProberOptions.Address.
+	ProbeAddress func(*healthprobe.Check, netip.Addr) (netip.Addr, error)
 
 	ClusterTime func(now time.Time) (earliest, latest time.Time) // see healthprobe.ProberOptions
 

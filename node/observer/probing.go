@@ -60,7 +60,7 @@ func (ob *Observer) OpenProber(r *resolver.Resolver) (err error) {
 		references = append(references, address.String())
 	}
 	prober := healthprobe.NewNetProber(healthprobe.ProberOptions{
-		Resolver: names, Dialer: o.Dialer, Allowed: o.Allowed, ClusterTime: o.ClusterTime,
+		Resolver: names, Dialer: o.Dialer, Allowed: o.Allowed, ClusterTime: o.ClusterTime, Address: o.ProbeAddress,
 	})
 	ob.prober, err = healthprobe.New(healthprobe.Options{
 		Node: o.Node, Location: o.Location, References: references, RequireReference: o.Config.RequireReference,

@@ -34,6 +34,11 @@ type finding struct {
 // Withdrawn reports whether a node's gateway must get neither clients nor relayed requests.
 func (s *State) Withdrawn(node string) bool { return s.nodes[node].gateway != "" }
 
+// StandsAside reports whether a node's gateway and name server leave their traffic to other nodes.
+func (s *State) StandsAside(node string) (gateway, nameServer bool) {
+	return s.Withdrawn(node), s.nodes[node].nameServer != ""
+}
+
 // NotReady lists the reasons why this node is not ready.
 func (s *State) NotReady() (out []string) {
 	if !s.planned {

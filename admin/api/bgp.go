@@ -1,0 +1,17 @@
+package api
+
+// BGPRoutes lists the routes in a node's node file.
+type BGPRoutes struct {
+	Routes List[BGPRoute] `json:"routes" nullable:"false"`
+}
+
+// BGPRoute says whether a node wants a route to be announced.
+type BGPRoute struct {
+	Name     string `json:"name" doc:"Name of the static protocol in BIRD"`
+	Address  string `json:"address"`
+	Kind     string `json:"kind" enum:"gateway,backup,nameServer"`
+	Announce bool   `json:"announce" doc:"Whether the route should be announced"`
+	Reason   string `json:"reason" doc:"Explanation of the decision"`
+	Planned  bool   `json:"planned,omitempty" doc:"The route is withdrawn on purpose, and not because of a fault"`
+	Covered  bool   `json:"covered" doc:"Another node can announce the address"`
+}

@@ -1,0 +1,55 @@
+package admin
+
+import (
+	"context"
+	"net/http"
+	"reflect"
+
+	"github.com/danielgtaylor/huma/v2"
+
+	"meridian/admin/api"
+)
+
+// routeReadyPath is followed by the name of a BGP route.
+const routeReadyPath = "/readyz/bgp/"
+
+// BGPSource decides which of the node's BGP routes should be announced.
+type BGPSource interface {
+	BGPRoutes() api.BGPRoutes
+}
+
+type bgpRouteInput struct {
+	Name string `path:"name" minLength:"1" maxLength:"64" doc:"Name of the route" example:"meridian_dns"`
+}
+
+func (r *routes) addBGP() {
+	needs := source{"BGP routes", r.sources.BGP != nil}
+	add(r, spec{
+		method: http.MethodGet, path: "/v1/bgp/routes", id: "listBGPRoutes", needs: needs,
+		summary: "List this node's BGP routes, and whether to announce them",
+	}, func(context.Context, *struct{}) (api.BGPRoutes, error) { return r.sources.BGP.BGPRoutes(), nil })
+
+	schema := r.huma.OpenAPI().Components.Schemas.Schema(reflect.TypeFor[api.Ready](), true, "")
+	serve(r, spec{
+		method: http.MethodGet, path: routeReadyPath + "{name}", id: "getBGPRouteReady", needs: needs,
+		summary: "Check whether to announce a BGP route", role: open, limited: allowed,
+		detail: "Returns 200 if the route should be announced. Otherwise it returns 503 with the reason.",
+		responses: map[string]*huma.Response{"503": {
+			Description: "The route should be withdrawn",
+			Content:     map[string]*huma.MediaType{"application/json": {Schema: schema}},
+		}},
+	}, r.bgpRouteReady)
+}
+
+func (r *routes) bgpRouteReady(_ context.Context, in *bgpRouteInput) (*readyAnswer, error) {
+	for _, route := range r.sources.BGP.BGPRoutes().Routes {
+		switch {
+		case route.Name != in.Name:
+		case route.Announce:
+			return &readyAnswer{Status: http.StatusOK, Body: api.Ready{Ready: true}}, nil
+		default:
+			return &readyAnswer{Status: http.StatusServiceUnavailable, Body: api.Ready{Reasons: []string{route.Reason}}}, nil
+		}
+	}
+	return nil, api.Errorf(api.NotFound, "route %q is not listed under bgp.routes in the node file", shown(in.Name))
+}

@@ -1,0 +1,99 @@
+package gateway
+
+import (
+	"context"
+	"net/http"
+	"net/netip"
+	"testing"
+	"time"
+
+	"meridian/gateway/disposition"
+)
+
+// startBackup starts a gateway whose only address is a backup.
+func startBackup(t *testing.T, router Router) (url string, b *Backup) {
+	b = &Backup{}
+	g := start(t, Options{Router: router, Local: backend(t, says("yes")), Location: "westeurope", Routed: Routed{
+		Backups:  map[netip.Addr]*Backup{netip.MustParseAddr("127.0.0.1"): b},
+		IsDirect: func(host string) bool { return host == "direct.test" },
+	}})
+	return "http://" + g.Addrs()[0].String(), b
+}
+
+func TestBackupDoesNotImpersonate(t *testing.T) {
+	url, _ := startBackup(t, routeFunc(here))
+	for _, tt := range []struct {
+		host, path string
+		probe      bool
+		status     int
+		backup     string
+	}{
+		{"www.test", "/orders", false, http.StatusOK, ""},
+		{"www.test", "/orders", true, http.StatusServiceUnavailable, "westeurope"},
+		{"www.test", StatusPath, false, http.StatusServiceUnavailable, "westeurope"},
+		{"www.test", StatusPathShort, false, http.StatusServiceUnavailable, "westeurope"},
+		{"direct.test", "/orders", false, http.StatusMisdirectedRequest, ""},
+	} {
+		req, _ := http.NewRequestWithContext(t.Context(), http.MethodGet, url+tt.path, http.NoBody)
+		if req.Host = tt.host; tt.probe {
+			req.Header.Set(headerProbe, "1")
+		}
+		if res, _ := do(t, h1(t), req); res.StatusCode != tt.status || res.Header.Get(headerBackup) != tt.backup {
+			t.Errorf("%+v: got %d from backup %q", tt, res.StatusCode, res.Header.Get(headerBackup))
+		}
+	}
+}
+
+func TestBackupFollowsTheRules(t *testing.T) {
+	for facts, want := range map[disposition.Facts]Reason{
+		disposition.Inactive:                             ReasonNoActive,
+		disposition.Disabled | disposition.AnswerNoMatch: ReasonNoMatch,
+	} {
+		url, _ := startBackup(t, newSwitchable(routeFor(facts)))
+		if res, body := get(t, h1(t), url); res.Header.Get(headerReason) != string(want) {
+			t.Errorf("got %d %q, want the refusal %s", res.StatusCode, body, want)
+		}
+	}
+}
+
+func TestBackupClosesConnectionsBeforeTheRouteReturns(t *testing.T) {
+	g := &Gateway{}
+	for _, tt := range []struct {
+		age                     time.Duration
+		backup, returning, want bool
+	}{
+		{time.Hour, false, false, false},
+		{0, true, false, false},
+		{0, true, true, true},
+		{backupConnAge, true, false, true},
+	} {
+		c := &conn{opened: time.Now().Add(-tt.age)}
+		if tt.backup {
+			c.backup = &Backup{}
+			c.backup.Returning.Store(tt.returning)
+		}
+		if got := g.routeMayMove(c); got != tt.want {
+			t.Errorf("%+v: got %t", tt, got)
+		}
+	}
+}
+
+func TestAddressMovesBeforeListenersClose(t *testing.T) {
+	for _, covered := range []bool{false, true} {
+		var g *Gateway
+		withdrawn := false
+		withdraw := func(context.Context) {
+			withdrawn = true
+			if res, body := get(t, h1(t), "http://"+g.Addrs()[0].String()); body != "yes" || !res.Close {
+				t.Errorf("while the route moves: got %q and close %t, want a response that closes", body, res.Close)
+			}
+		}
+		g = start(t, Options{
+			Router: routeFunc(here), Local: backend(t, says("yes")), Limits: Limits{Linger: time.Millisecond},
+			Routed: Routed{Covered: func() bool { return covered }, Withdraw: withdraw},
+		})
+		if err := g.Leave(t.Context(), 0); err != nil || withdrawn != covered {
+			t.Errorf("covered %t: got error %v and withdrawn %t", covered, err, withdrawn)
+		}
+	}
+}

@@ -1,0 +1,258 @@
+package bgp
+
+import (
+	"context"
+	"net/netip"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"meridian/admin/api"
+	"meridian/cluster"
+	"meridian/cluster/intent"
+	"meridian/configs"
+	"meridian/gateway"
+	"meridian/internal/backoff"
+	"meridian/node/current"
+	"meridian/node/members"
+	"meridian/node/support/problems"
+	"meridian/routing"
+)
+
+const (
+	// withdrawTime is how long a stopping node keeps serving an address after it has withdrawn the route.
+	withdrawTime = 2 * time.Second
+	// returnTime is how long a node that has returned may take to get its address back.
+	returnTime = 15 * time.Second
+	// recentTime is how long an arrival at a backup is reported. It is longer than the usual time between probes.
+	recentTime = 20 * time.Second
+	// pollTimeout is how long the decisions may go unread before that is reported.
+	pollTimeout = 30 * time.Second
+)
+
+// Peers describes the nodes of the cluster.
+type Peers interface {
+	Known() []members.Registration
+	Reaches(cluster.NodeID) bool
+	Reports() map[cluster.NodeID]members.Report
+}
+
+// Options are the parameters of New. All are required.
+type Options struct {
+	Node     string
+	Location routing.LocationName
+	Routes   []configs.BGPRoute // may be empty
+	Live     func() *current.Live
+	Peers    Peers
+	Leaving  func() bool
+	// StandsAside reports whether the gateway and the name server of a node are not ready.
+	StandsAside func(node string) (gateway, nameServer bool)
+}
+
+// Routes decides on the routes of this node.
+type Routes struct {
+	o       Options
+	backups map[netip.Addr]*gateway.Backup
+	closing atomic.Bool
+
+	mu     sync.Mutex
+	polled time.Time
+	owners map[netip.Addr]ownerState // by backup address
+}
+
+// ownerState describes the node that a backup stands in for.
+type ownerState struct {
+	name    string // empty if there is no such node
+	serving bool   // it is reachable, and is not stopping
+	started time.Time
+	since   time.Time // when one of the other fields last changed
+}
+
+// New returns the Routes of a node.
+func New(o Options) *Routes {
+	r := &Routes{o: o, backups: map[netip.Addr]*gateway.Backup{}, polled: time.Now()}
+	r.owners = map[netip.Addr]ownerState{}
+	for _, route := range o.Routes {
+		if route.Kind == configs.BGPBackup {
+			r.backups[route.Address] = &gateway.Backup{}
+		}
+	}
+	return r
+}
+
+// BGPRoutes implements admin.BGPSource.
+func (r *Routes) BGPRoutes() (out api.BGPRoutes) {
+	r.mu.Lock()
+	r.polled = time.Now()
+	r.mu.Unlock()
+	for _, route := range r.o.Routes {
+		f := r.ownFacts(route)
+		d := decide(route.Kind, f)
+		out.Routes = append(out.Routes, api.BGPRoute{
+			Name: route.Name, Address: route.Address.String(), Kind: string(route.Kind),
+			Announce: d.announce, Reason: d.reason, Planned: d.planned, Covered: f.covered,
+		})
+	}
+	return out
+}
+
+func (r *Routes) ownFacts(route configs.BGPRoute) facts {
+	f := r.factsOf(r.o.Node, r.o.Location, route)
+	f.stopping, f.closing, f.covered = r.o.Leaving(), r.closing.Load(), r.covered(route)
+	return f
+}
+
+// factsOf returns the facts that all nodes know about a node.
+func (r *Routes) factsOf(node string, location routing.LocationName, route configs.BGPRoute) (f facts) {
+	l := r.o.Live()
+	if l == nil {
+		return facts{noPlan: true}
+	}
+	gatewayAside, nameServerAside := r.o.StandsAside(node)
+	if f.notReady = gatewayAside; route.Kind == configs.BGPNameServer {
+		f.notReady = nameServerAside
+	}
+	if route.Kind == configs.BGPBackup {
+		owner, found := r.ownerOf(route.Address)
+		f.unowned, f.confined = !found, found && !l.Structure.MayStandIn(location, owner.Place)
+		f.withheld = l.Assess(location).Withheld() || l.LeavesOut(location)
+	}
+	return f
+}
+
+// covered reports whether another node would announce the address of a route even if this one does too.
+func (r *Routes) covered(route configs.BGPRoute) bool {
+	return slices.ContainsFunc(r.o.Peers.Known(), func(n members.Registration) bool {
+		if n.Name == r.o.Node || !slices.Contains(n.Routed, route.Address) || !r.serving(&n) {
+			return false
+		}
+		theirs := route
+		if advertises(&n, route.Address) {
+			theirs.Kind = configs.BGPGateway
+		} else if route.Kind == configs.BGPGateway {
+			theirs.Kind = configs.BGPBackup
+		}
+		f := r.factsOf(n.Name, n.Place, theirs)
+		f.covered = true
+		return decide(theirs.Kind, f).announce
+	})
+}
+
+func (r *Routes) serving(n *members.Registration) bool {
+	return n.State == intent.Active && (n.Name == r.o.Node || r.o.Peers.Reaches(n.ID))
+}
+
+func advertises(n *members.Registration, a netip.Addr) bool {
+	return slices.Contains(n.Gateways, a.String())
+}
+
+// ownerOf returns the node whose gateway advertises an address. If there are several, it prefers one that serves.
+func (r *Routes) ownerOf(a netip.Addr) (owner members.Registration, found bool) {
+	known := r.o.Peers.Known()
+	for i := range known {
+		if n := &known[i]; advertises(n, a) && (!found || r.serving(n)) {
+			owner, found = *n, true
+		}
+	}
+	return owner, found
+}
+
+// ForGateway returns the part of the gateway's options that concerns routes.
+func (r *Routes) ForGateway() gateway.Routed {
+	return gateway.Routed{Backups: r.backups, IsDirect: r.isDirect, Covered: r.gatewayCovered, Withdraw: r.withdraw}
+}
+
+// isDirect reports whether a host is the direct name of another location.
+func (r *Routes) isDirect(host string) bool {
+	l := r.o.Live()
+	return l != nil && slices.ContainsFunc(l.Service.Regions, func(other configs.Region) bool {
+		return other.Name != r.o.Location && l.DirectHost(host, other.Name)
+	})
+}
+
+// gatewayCovered reports whether this gateway has routes of its own, and each of them has a backup.
+func (r *Routes) gatewayCovered() (covered bool) {
+	for _, route := range r.o.Routes {
+		if route.Kind == configs.BGPGateway {
+			if covered = r.covered(route); !covered {
+				return false
+			}
+		}
+	}
+	return covered
+}
+
+// withdraw withdraws all routes for good, and gives the routers time to follow.
+func (r *Routes) withdraw(ctx context.Context) {
+	if !r.closing.Swap(true) {
+		backoff.Sleep(ctx.Done(), withdrawTime)
+	}
+}
+
+// Close must be called before the name server stops, so that its routes are withdrawn first.
+func (r *Routes) Close(ctx context.Context) {
+	if slices.ContainsFunc(r.o.Routes, func(route configs.BGPRoute) bool { return route.Kind == configs.BGPNameServer }) {
+		r.withdraw(ctx)
+	}
+	r.closing.Store(true)
+}
+
+// Update follows the nodes that the backups stand in for. It must be called about once a second.
+func (r *Routes) Update(now time.Time) {
+	for address, backup := range r.backups {
+		owner, found := r.ownerOf(address)
+		next := ownerState{name: owner.Name, serving: found && r.serving(&owner), since: now}
+		next.started = r.o.Peers.Reports()[owner.ID].Started
+		r.mu.Lock()
+		last := r.owners[address]
+		if last.name == next.name && last.serving == next.serving && last.started.Equal(next.started) {
+			next = last
+		}
+		r.owners[address] = next
+		r.mu.Unlock()
+		// After a planned stop, few clients are left, so a connection for each request is affordable.
+		stopped := found && owner.State != intent.Active
+		backup.Returning.Store(stopped || next.serving && now.Sub(next.since) < returnTime)
+	}
+}
+
+// Problems reports routes that nothing switches, and backups that are in use or cannot be used.
+func (r *Routes) Problems(now time.Time) (out []api.Problem) {
+	add := problems.Collect(&out)
+	r.mu.Lock()
+	unread := now.Sub(r.polled)
+	r.mu.Unlock()
+	if len(r.o.Routes) > 0 && unread > pollTimeout {
+		add("warning", "bgp_not_followed", "node/"+r.o.Node,
+			"nothing announces or withdraws the BGP routes of node %s; check that BIRD and meridian-bgp.service are running",
+			r.o.Node)
+	}
+	for _, route := range r.o.Routes {
+		if route.Kind == configs.BGPBackup {
+			r.backupProblems(add, route, now)
+		}
+	}
+	return out
+}
+
+func (r *Routes) backupProblems(add problems.Add, route configs.BGPRoute, now time.Time) {
+	r.mu.Lock()
+	owner := r.owners[route.Address]
+	r.mu.Unlock()
+	f, subject := r.ownFacts(route), "address/"+route.Address.String()
+	d, arrived := decide(route.Kind, f), r.backups[route.Address].LastArrival()
+	switch {
+	case f.unowned || f.confined:
+		add("warning", "bgp_backup_unusable", subject,
+			"node %s cannot be the backup for %s, because %s", r.o.Node, route.Address, d.reason)
+	case !d.announce || owner.name == "":
+	case !owner.serving:
+		add("info", "bgp_backup_in_use", subject,
+			"the address %s of node %s is served by its backup %s", route.Address, owner.name, r.o.Node)
+	case now.Sub(arrived) < recentTime && arrived.Sub(owner.since) > returnTime:
+		add("warning", "bgp_backup_in_use", subject,
+			"the address %s of node %s is served by its backup %s, although %[2]s is running; check its BGP sessions",
+			route.Address, owner.name, r.o.Node)
+	}
+}
