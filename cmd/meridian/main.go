@@ -100,7 +100,7 @@ func newRoot() *cobra.Command {
 		newEndpoint(a), newFreeze(a), newSteering(a), newChange(a), newPlan(a), newManagement(a), newNodes(a), newCluster(a),
 		newSecret(a), newToken(a), newSubscription(a), newRecord(a), newDrill(a),
 		newService(a), newResourceGroup(a, "api", "NAME"), newResourceGroup(a, "recordSet", "NAME:TYPE"),
-		newBackend(a), newBreaker(a), newListener(a), newRequest(a),
+		newBackend(a), newBreaker(a), newListener(a), newBGP(a), newRequest(a),
 		newAutoscale(a), newScale(a), newCertificate(a), newDNSSEC(a), newNotify(a), newCache(a),
 		newBackup(a), newRestore(a), newPolicy(a), newVersion(a), newShare(),
 	)

@@ -12,22 +12,30 @@ import (
 	"time"
 )
 
-const unit = root + "/packaging/meridian.service"
+const (
+	unit    = root + "/packaging/meridian.service"
+	bgpUnit = root + "/packaging/meridian-bgp.service"
+)
 
 // TestUnitIsHardened checks systemd's exposure score for the unit, which ranges from 0 (best) to
 // 10.
 func TestUnitIsHardened(t *testing.T) {
 	need(t, "systemd-analyze")
-	run(t, "systemd-analyze", "security", "--offline=true", "--threshold=20", unit)
+	run(t, "systemd-analyze", "security", "--offline=true", "--threshold=20", unit, bgpUnit)
 }
 
 func TestUnitIsValid(t *testing.T) {
 	need(t, "systemd-analyze")
-	text, err := os.ReadFile(unit)
+	verifyUnit(t, unit)
+	verifyUnit(t, bgpUnit)
+}
+
+func verifyUnit(t *testing.T, path string) {
+	text, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
 	}
-	copied := filepath.Join(folder(t), "meridian.service")
+	copied := filepath.Join(folder(t), filepath.Base(path))
 	changed := strings.ReplaceAll(string(text), "ExecStart=/usr/bin/meridian ", "ExecStart="+build(t)+" ")
 	if changed == string(text) {
 		t.Fatal("the unit does not start /usr/bin/meridian")
