@@ -47,6 +47,7 @@ type region struct {
 	application *hosttest.Process
 	behavior    behavior // of the application when there is no fault
 	affected    bool
+	routed      []string // gateway addresses that are announced with BGP
 }
 
 // public returns the region's addresses that are reachable from the internet.
@@ -57,7 +58,7 @@ func (r *region) public() (addresses []string) {
 	if !r.backend.Addr().IsPrivate() {
 		addresses = append(addresses, r.backend.Addr().String())
 	}
-	return addresses
+	return append(addresses, r.routed...)
 }
 
 type node struct {
@@ -66,7 +67,8 @@ type node struct {
 	address string
 	private string // the address that it binds, if it is behind NAT
 	machine hosttest.Namespace
-	binary  string // empty for the current build
+	binary  string   // empty for the current build
+	bgp     *speaker // nil without BGP
 }
 
 // prepareCluster runs init and follows the steps that it prints, except for starting the nodes.
@@ -85,6 +87,9 @@ func prepareCluster(t *testing.T, s setup) *cluster {
 	}
 	if s.singleActive {
 		c.prepareSingleActive(t, conf)
+	}
+	if s.bgp {
+		steps = c.prepareBGP(t, conf, steps)
 	}
 	c.declareCapacity(t, conf)
 	c.ttl = c.prepareTTL(t, conf)
@@ -140,6 +145,7 @@ func (c *cluster) startNode(t *testing.T, n *node) {
 		TrustStore: filepath.Join(c.dir, trustStore), Binary: n.binary,
 	}.StartNode(t)
 	n.Process = p
+	n.linkSocket(t)
 	t.Cleanup(func() {
 		if n.Process == p && !p.Alive() {
 			t.Errorf("node %s exited: %v", n.address, p.Err)

@@ -15,6 +15,7 @@
 // The rows in steeringrows_test.go need more traffic, which the clients in load_test.go send.
 // The rows in singleactive_test.go are judged by the logs of the applications instead.
 // The rows in realrows_test.go use unmodified libraries and browsers, which realclients_test.go starts.
+// The rows in bgprows_test.go add BIRD routers, which move addresses between regions.
 // With -sample, only the rows that selection_test.go chooses are run.
 // With -peers, comparison_test.go runs their faults against gdnsd and HAProxy as well.
 package disaster

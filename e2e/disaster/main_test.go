@@ -77,6 +77,7 @@ func TestDisaster(t *testing.T) {
 	}
 	t.Run("active", func(t *testing.T) { runRows(t, selectRows(activeRows(), *sampleID), *clusters, runActiveTrial) })
 	clients.Wait()
+	t.Run("bgp", runBGPRows)
 	t.Run("steering", func(t *testing.T) {
 		selected := selectRows(append(steeringRows(), relayRows()...), *sampleID)
 		publish(t, runRows(t, selected, *clusters, runSteeringTrial), steeringTable)

@@ -25,6 +25,7 @@ type setup struct {
 	roundTrip time.Duration // between regions
 	capacity  []int         // requests per second that each region can serve, and its unitCapacity
 
+	bgp          bool // gateways have backup routes, and share a name server address; see prepareBGP
 	singleActive bool // the method is Priority, and a third region has a witness; see prepareSingleActive
 	preferHTTP1  bool // the TLS listeners have preferHttp1
 }
