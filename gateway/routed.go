@@ -43,7 +43,10 @@ const (
 	handOverLimit = 10 * time.Second
 )
 
-// LastArrival returns when another machine last connected to the address, or the zero time.
+// NoteArrival records that another machine has connected to the address.
+func (b *Backup) NoteArrival(at time.Time) { b.arrived.Store(&at) }
+
+// LastArrival returns the time of the last arrival, or the zero time.
 func (b *Backup) LastArrival() time.Time {
 	if at := b.arrived.Load(); at != nil {
 		return *at
@@ -58,7 +61,7 @@ func (c *conn) findBackup(backups map[netip.Addr]*Backup) {
 	}
 	local := addrOf(c.LocalAddr()).Addr()
 	if c.backup = backups[local]; c.backup != nil && c.client.Addr() != local {
-		c.backup.arrived.Store(new(c.opened))
+		c.backup.NoteArrival(c.opened)
 	}
 }
 

@@ -16,20 +16,11 @@ import (
 	"meridian/internal/backoff"
 	"meridian/node/current"
 	"meridian/node/members"
-	"meridian/node/support/problems"
 	"meridian/routing"
 )
 
-const (
-	// withdrawTime is how long a stopping node keeps serving an address after it has withdrawn the route.
-	withdrawTime = 2 * time.Second
-	// returnTime is how long a node that has returned may take to get its address back.
-	returnTime = 15 * time.Second
-	// recentTime is how long an arrival at a backup is reported. It is longer than the usual time between probes.
-	recentTime = 20 * time.Second
-	// pollTimeout is how long the decisions may go unread before that is reported.
-	pollTimeout = 30 * time.Second
-)
+// withdrawTime is how long a stopping node keeps serving an address after it has withdrawn the route.
+const withdrawTime = 2 * time.Second
 
 // Peers describes the nodes of the cluster.
 type Peers interface {
@@ -59,14 +50,6 @@ type Routes struct {
 	mu     sync.Mutex
 	polled time.Time
 	owners map[netip.Addr]ownerState // by backup address
-}
-
-// ownerState describes the node that a backup stands in for.
-type ownerState struct {
-	name    string // empty if there is no such node
-	serving bool   // it is reachable, and is not stopping
-	started time.Time
-	since   time.Time // when one of the other fields last changed
 }
 
 // New returns the Routes of a node.
@@ -196,63 +179,4 @@ func (r *Routes) Close(ctx context.Context) {
 		r.withdraw(ctx)
 	}
 	r.closing.Store(true)
-}
-
-// Update follows the nodes that the backups stand in for. It must be called about once a second.
-func (r *Routes) Update(now time.Time) {
-	for address, backup := range r.backups {
-		owner, found := r.ownerOf(address)
-		next := ownerState{name: owner.Name, serving: found && r.serving(&owner), since: now}
-		next.started = r.o.Peers.Reports()[owner.ID].Started
-		r.mu.Lock()
-		last := r.owners[address]
-		if last.name == next.name && last.serving == next.serving && last.started.Equal(next.started) {
-			next = last
-		}
-		r.owners[address] = next
-		r.mu.Unlock()
-		// After a planned stop, few clients are left, so a connection for each request is affordable.
-		stopped := found && owner.State != intent.Active
-		backup.Returning.Store(stopped || next.serving && now.Sub(next.since) < returnTime)
-	}
-}
-
-// Problems reports routes that nothing switches, and backups that are in use or cannot be used.
-func (r *Routes) Problems(now time.Time) (out []api.Problem) {
-	add := problems.Collect(&out)
-	r.mu.Lock()
-	unread := now.Sub(r.polled)
-	r.mu.Unlock()
-	if len(r.o.Routes) > 0 && unread > pollTimeout {
-		add("warning", "bgp_not_followed", "node/"+r.o.Node,
-			"nothing announces or withdraws the BGP routes of node %s; check that BIRD and meridian-bgp.service are running",
-			r.o.Node)
-	}
-	for _, route := range r.o.Routes {
-		if route.Kind == configs.BGPBackup {
-			r.backupProblems(add, route, now)
-		}
-	}
-	return out
-}
-
-func (r *Routes) backupProblems(add problems.Add, route configs.BGPRoute, now time.Time) {
-	r.mu.Lock()
-	owner := r.owners[route.Address]
-	r.mu.Unlock()
-	f, subject := r.ownFacts(route), "address/"+route.Address.String()
-	d, arrived := decide(route.Kind, f), r.backups[route.Address].LastArrival()
-	switch {
-	case f.unowned || f.confined:
-		add("warning", "bgp_backup_unusable", subject,
-			"node %s cannot be the backup for %s, because %s", r.o.Node, route.Address, d.reason)
-	case !d.announce || owner.name == "":
-	case !owner.serving:
-		add("info", "bgp_backup_in_use", subject,
-			"the address %s of node %s is served by its backup %s", route.Address, owner.name, r.o.Node)
-	case now.Sub(arrived) < recentTime && arrived.Sub(owner.since) > returnTime:
-		add("warning", "bgp_backup_in_use", subject,
-			"the address %s of node %s is served by its backup %s, although %[2]s is running; check its BGP sessions",
-			route.Address, owner.name, r.o.Node)
-	}
 }

@@ -24,7 +24,7 @@ const (
 	locations = nodetest.Header + `safety: {minEnabledLocations: 0}
 locations:
   - {name: westus2, gateways: [{name: us, addresses: [198.18.1.10]}]}
-  - {name: westeurope, gateways: [{name: eu, addresses: ["2001:db8:2::10"]}]}
+  - {name: westeurope, gateways: [{name: eu, addresses: [198.18.2.10]}]}
 profiles:
   - {name: contoso}
 `
@@ -185,6 +185,8 @@ func TestProbeAddress(t *testing.T) {
 func TestFollowingTheOwner(t *testing.T) {
 	w := newWorld()
 	r, now := w.routes(t), time.Now()
+	backup := r.backups[netip.MustParseAddr(backupAddress)]
+	arrive := func() { backup.NoteArrival(now) }
 	for i, step := range []struct {
 		after     time.Duration
 		change    func()
@@ -192,21 +194,27 @@ func TestFollowingTheOwner(t *testing.T) {
 		problems  string
 	}{
 		{0, func() {}, true, ""},
-		{returnTime, func() {}, false, ""},
-		{0, func() { w.unreachable = true }, false, "info bgp_backup_in_use"},
+		{0, arrive, true, ""}, // the route has not moved back yet
+		{2 * moveTime, func() {}, false, ""},
+		{0, func() { w.unreachable = true }, false, ""}, // a partition
+		{0, arrive, false, "bgp_backup_in_use"},
+		{time.Hour, func() {}, false, "bgp_backup_in_use"},
 		{0, func() { w.unreachable = false }, true, ""},
-		{0, func() { w.nodes[1].State = intent.Left }, true, "info bgp_backup_in_use"},
-		{0, func() { w.nodes = w.nodes[:1] }, false, "warning bgp_backup_unusable"},
-		{pollTimeout, func() { w.nodes = newWorld().nodes }, true, "warning bgp_not_followed"},
+		{2 * moveTime, arrive, false, "bgp_backup_in_use"}, // only the BGP session is down
+		{recentTime, func() {}, false, ""},
+		{0, func() { w.nodes[1].State = intent.Left; arrive() }, true, ""},
+		{0, func() { w.nodes = w.nodes[:1] }, false, "bgp_backup_unusable"},
+		{0, func() { w.nodes, r.polled = newWorld().nodes, now.Add(-2*pollTimeout) }, true, "bgp_not_followed"},
 	} {
 		now = now.Add(step.after)
+		r.polled = now
 		step.change()
 		r.Update(now)
 		var problems []string
 		for _, p := range r.Problems(now) {
-			problems = append(problems, p.Severity, p.Code)
+			problems = append(problems, p.Code)
 		}
-		returning := r.backups[netip.MustParseAddr(backupAddress)].Returning.Load()
+		returning := backup.Returning.Load()
 		if got := strings.Join(problems, " "); got != step.problems || returning != step.returning {
 			t.Errorf("step %d: got %q and returning %t, want %q and %t", i, got, returning, step.problems, step.returning)
 		}

@@ -13,9 +13,10 @@ import (
 
 // showsEverywhere reports whether a problem of one node belongs in the status of all. A
 // dead backend is only a warning, because others may take its requests, but it is the
-// cause that an operator looks for when traffic leaves a location.
+// cause that an operator looks for when traffic leaves a location. So is a backup route that is in use.
 func showsEverywhere(p *nodereport.OwnProblem) bool {
-	return p.Severity == "critical" || p.Severity == "warning" && (p.Code == "backend_down" || p.Code == "backend_no_pods")
+	explains := p.Code == "backend_down" || p.Code == "backend_no_pods" || p.Code == "bgp_backup_in_use"
+	return p.Severity == "critical" || p.Severity == "warning" && explains
 }
 
 // reported is a problem that other nodes have.
