@@ -1,6 +1,13 @@
 package admin_test
 
-import "meridian/admin/api"
+import (
+	"net/http"
+	"strings"
+	"testing"
+
+	"meridian/admin"
+	"meridian/admin/api"
+)
 
 type fakeBGP struct{}
 
@@ -9,4 +16,17 @@ func (fakeBGP) BGPRoutes() api.BGPRoutes {
 		{Name: "meridian_gateway", Address: "198.18.1.10", Kind: "gateway", Announce: true, Reason: "the node is ready"},
 		{Name: "meridian_dns", Address: "2001:db8::53", Kind: "nameServer", Reason: "the node is stopping", Planned: true},
 	}}
+}
+
+func TestWithdrawnRouteIsNotReady(t *testing.T) {
+	f := start(t, func(o *admin.Options) {
+		o.Sources.BGP, o.Authenticator, o.RequireAuth = fakeBGP{}, &fakeTokens{}, true
+	})
+	resp, body := f.get(t, "/readyz/bgp/meridian_dns")
+	if resp.StatusCode != http.StatusServiceUnavailable || !strings.Contains(string(body), "the node is stopping") {
+		t.Errorf("got %d %s, want 503 with the reason", resp.StatusCode, body)
+	}
+	if resp, body := f.get(t, "/v1/bgp/routes"); resp.StatusCode != http.StatusUnauthorized {
+		t.Errorf("listing the routes without a token: got %d %s, want 401", resp.StatusCode, body)
+	}
 }

@@ -96,7 +96,6 @@ func TestContract(t *testing.T) {
 		{"GET", "/healthz", 200, false},
 		{"GET", "/readyz", 200, false},
 		{"GET", "/readyz/bgp/meridian_gateway", 200, false},
-		{"GET", "/readyz/bgp/meridian_dns", 503, false},
 		{"GET", "/readyz/bgp/other", 404, false},
 		{"GET", "/v1/bgp/routes", 200, false},
 		{"GET", "/metrics", 200, false},
