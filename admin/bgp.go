@@ -48,7 +48,8 @@ func (r *routes) bgpRouteReady(_ context.Context, in *bgpRouteInput) (*readyAnsw
 		case route.Announce:
 			return &readyAnswer{Status: http.StatusOK, Body: api.Ready{Ready: true}}, nil
 		default:
-			return &readyAnswer{Status: http.StatusServiceUnavailable, Body: api.Ready{Reasons: []string{route.Reason}}}, nil
+			why := api.Ready{Reasons: []string{route.Reason}}
+			return &readyAnswer{Status: http.StatusServiceUnavailable, Body: why}, nil
 		}
 	}
 	return nil, api.Errorf(api.NotFound, "route %q is not listed under bgp.routes in the node file", shown(in.Name))

@@ -76,8 +76,8 @@ func (r *Routes) Problems(now time.Time) (out []api.Problem) {
 	r.mu.Unlock()
 	if len(r.o.Routes) > 0 && unread > pollTimeout {
 		add("warning", "bgp_not_followed", "node/"+r.o.Node,
-			"nothing announces or withdraws the BGP routes of node %s; check that BIRD and meridian-bgp.service are running",
-			r.o.Node)
+			"nothing announces or withdraws the BGP routes of node %s; "+
+				"check that BIRD and meridian-bgp.service are running", r.o.Node)
 	}
 	for _, route := range r.o.Routes {
 		if route.Kind == configs.BGPBackup {
