@@ -67,7 +67,7 @@ func TestAddToFilesOfInit(t *testing.T) {
 
 func TestServiceAddGivesApplicationsALongerTimeout(t *testing.T) {
 	t.Chdir(t.TempDir())
-	mustSucceed(t, "init --zone gtm.contoso.com --node eastus=192.0.2.1 --backend http://10.0.0.1 --tls none")
+	mustSucceed(t, "init --zone gtm.contoso.com --node eastus=192.0.2.1 --backend eastus=http://10.0.0.1 --tls none")
 	mustSucceed(t, "service add pay --file service.yaml --target eastus=192.0.2.9")
 	gateways, service, _ := strings.Cut(fileTexts("service.yaml"), "name: pay")
 	if !strings.Contains(gateways, "timeoutInSeconds: 3") || !strings.Contains(service, "timeoutInSeconds: 5") {
