@@ -69,7 +69,8 @@ func TestDisaster(t *testing.T) {
 	var clients sync.WaitGroup
 	clients.Go(func() {
 		t.Run("clients", func(t *testing.T) {
-			publish(t, runRows(t, selectRows(clientRows(), *sampleID), *clusters, runClientTrial), clientTable)
+			limit := min(*clusters, maxClientRows)
+			publish(t, runRows(t, selectRows(clientRows(), *sampleID), limit, runClientTrial), clientTable)
 		})
 	})
 	if !testing.Short() { // browsers need too much CPU to run beside other rows

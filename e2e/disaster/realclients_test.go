@@ -114,8 +114,11 @@ func (c *cluster) startRealClients(t *testing.T, home *region, clients []realCli
 	})
 	for _, client := range clients {
 		r := &runningClient{realClient: client, home: home, process: c.startClientProcess(t, home, client)}
-		r.awaitServed(t) // one at a time, because browsers and Java need much CPU to start
+		r.awaitServed(t, 1) // one at a time, because browsers and Java need much CPU to start
 		running = append(running, r)
+	}
+	for _, r := range running {
+		r.awaitServed(t, 5)
 	}
 	return running
 }
@@ -137,15 +140,18 @@ func (c *cluster) startClientProcess(t *testing.T, home *region, client realClie
 	return hosttest.Start(t, env, command...)
 }
 
-// awaitServed waits until the client's own region has served its last two requests.
-func (r *runningClient) awaitServed(t *testing.T) {
+// awaitServed waits until the client's own region has served its last requests within a second each.
+// A browser is slower than that while it is still starting.
+func (r *runningClient) awaitServed(t *testing.T, count int) {
 	hosttest.Eventually(t, startTime, "serving "+r.name+" in "+r.home.name, func() (bool, string) {
 		if !r.process.Alive() {
 			t.Fatalf("%s exited: %v", r.name, r.process.Err)
 		}
 		all := r.samples()
-		served := all[max(0, len(all)-2):].where(func(s sample) bool { return s.servedBy == r.home.name })
-		return len(served) == 2, hosttest.Tail(r.process.Log.String())
+		served := all[max(0, len(all)-count):].where(func(s sample) bool {
+			return s.servedBy == r.home.name && s.took < time.Second
+		})
+		return len(served) == count, hosttest.Tail(r.process.Log.String())
 	})
 }
 

@@ -18,6 +18,9 @@ import (
 // servedAgainLimit is the time in which a client with the documented settings must leave a dark region.
 const servedAgainLimit = 25 * time.Second
 
+// maxClientRows limits the rows that run at the same time, because each starts two browsers.
+const maxClientRows = 3
+
 // clientRow is a fault in the first of two regions, as the real clients near it see it.
 type clientRow struct {
 	name        string
@@ -177,18 +180,18 @@ func clientTable(outcomes []outcome[clientResult]) string {
 	var text strings.Builder
 	text.WriteString("| client |")
 	for _, o := range outcomes {
-		fmt.Fprintf(&text, " %s |", o.label(o.result.row.name))
+		fmt.Fprintf(&text, " %s |", o.result.row.name)
 	}
 	text.WriteString("\n|---|" + strings.Repeat("--:|", len(outcomes)) + "\n")
 	for i, client := range realClients() {
 		fmt.Fprintf(&text, "| %s |", client.name)
 		for _, o := range outcomes {
 			e := o.result.effects[i]
-			fmt.Fprintf(&text, " %d of %d", len(e.failed), e.sent)
+			cell := fmt.Sprintf("%d of %d", len(e.failed), e.sent)
 			if len(e.failed) > 0 {
-				fmt.Fprintf(&text, " (%s)", seconds(e.servedAgain))
+				cell += " (" + seconds(e.servedAgain) + ")"
 			}
-			text.WriteString(" |")
+			fmt.Fprintf(&text, " %s |", o.label(cell))
 		}
 		text.WriteString("\n")
 	}
