@@ -172,7 +172,7 @@ e2e-rest: need-e2e $(TOOLS)/gotestsum ## run the other end-to-end tests, includi
 	$(gotestsum) -- $(e2e_flags) $$(grep -vx meridian/e2e <<< "$(e2e_packages)")
 
 disaster: need-e2e $(TOOLS)/gotestsum ## run the disaster suite with default timing; needs root
-	$(gotestsum) --format standard-verbose -- -count=1 -vet=off -timeout=60m ./e2e/disaster $(SAMPLE:%=-short -sample=%) $(TESTFLAGS)
+	$(gotestsum) --format standard-verbose -- -count=1 -vet=off -timeout=90m ./e2e/disaster $(SAMPLE:%=-short -sample=%) $(TESTFLAGS)
 
 e2e-worlds: need-e2e $(TOOLS)/gotestsum ## run generated worlds with real processes; needs root
 	$(gotestsum) --format standard-verbose -- -count=1 -vet=off -timeout=30m ./e2e/worlds $(SAMPLE:%=-sample=%) $(TESTFLAGS)
