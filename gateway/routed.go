@@ -37,10 +37,9 @@ const (
 	// The client then looks up the name again, and has left by the time that the route moves back.
 	backupConnAge = 5 * time.Second
 
-	// A stopping gateway closes connections with their responses for handOverTime, and waits up to
-	// handOverLimit for a moment without requests.
-	handOverTime  = 2 * time.Second
-	handOverLimit = 10 * time.Second
+	// A stopping gateway closes connections with their responses for handOverTime, and then waits for
+	// a moment without requests.
+	handOverTime = 2 * time.Second
 )
 
 // NoteArrival records that another machine has connected to the address.
@@ -89,17 +88,19 @@ func (x *exchange) refuseImpersonation() bool {
 }
 
 // handOver moves the address of a stopping gateway to its backup before the listeners close, so that
-// late clients are not refused. If long requests are still running, the address stays until they end.
+// late clients are not refused. While long requests are running, the address stays, and so do the
+// listeners for as long as clients arrive.
 func (g *Gateway) handOver(ctx context.Context) {
 	if covered := g.opts.Routed.Covered; covered == nil || !covered() {
 		return
 	}
 	g.handingOver.Store(true)
-	ctx, cancel := context.WithTimeout(ctx, handOverLimit)
-	defer cancel()
 	for wait := handOverTime; backoff.Sleep(ctx.Done(), wait); wait = 10 * time.Millisecond {
 		if g.inFlight.Load() <= g.stats.tunnels.Load() {
 			g.opts.Routed.Withdraw(ctx)
+			return
+		}
+		if time.Since(*g.availability.lastClient.Load()) >= lateQuietTime {
 			return
 		}
 	}

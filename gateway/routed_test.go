@@ -4,6 +4,8 @@ import (
 	"context"
 	"net/http"
 	"net/netip"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -95,5 +97,36 @@ func TestAddressMovesBeforeListenersClose(t *testing.T) {
 		if err := g.Leave(t.Context(), 0); err != nil || withdrawn != covered {
 			t.Errorf("covered %t: got error %v and withdrawn %t", covered, err, withdrawn)
 		}
+	}
+}
+
+func TestAddressAndListenersStayForALongRequest(t *testing.T) {
+	t.Parallel()
+	var finished atomic.Bool
+	begun, finish := make(chan struct{}), make(chan struct{})
+	slow := http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/long" {
+			close(begun)
+			<-finish
+		}
+	})
+	withdrawn := false
+	g := start(t, Options{
+		Router: routeFunc(here), Local: backend(t, slow), Limits: Limits{Linger: time.Millisecond},
+		Routed: Routed{Covered: func() bool { return true }, Withdraw: func(context.Context) { withdrawn = finished.Load() }},
+	})
+	url := "http://" + g.Addrs()[0].String()
+	var tasks sync.WaitGroup
+	tasks.Go(func() { get(t, h1(t), url+"/long") })
+	<-begun
+	tasks.Go(func() { _ = g.Leave(t.Context(), 0) })
+	<-time.After(handOverTime + time.Second)
+	if res, _ := get(t, h1(t), url); res.StatusCode != http.StatusOK {
+		t.Errorf("a late client got %d", res.StatusCode)
+	}
+	finished.Store(true)
+	close(finish)
+	if tasks.Wait(); !withdrawn {
+		t.Error("the address did not move, or moved before the request had ended")
 	}
 }
