@@ -16,6 +16,13 @@ const routeReadyPath = "/readyz/bgp/"
 // BGPSource decides which of the node's BGP routes should be announced.
 type BGPSource interface {
 	BGPRoutes() api.BGPRoutes
+	// NoteSpeaker records which routes the BGP speaker has, and whether each is enabled.
+	NoteSpeaker(enabled map[string]bool)
+}
+
+type bgpRoutesInput struct {
+	Enabled  []string `query:"enabled" maxItems:"64" doc:"Routes that are enabled in the BGP speaker. Only the program that switches them sends this"`
+	Disabled []string `query:"disabled" maxItems:"64" doc:"Routes that are disabled in the BGP speaker"`
 }
 
 type bgpRouteInput struct {
@@ -27,7 +34,7 @@ func (r *routes) addBGP() {
 	add(r, spec{
 		method: http.MethodGet, path: "/v1/bgp/routes", id: "listBGPRoutes", needs: needs,
 		summary: "List this node's BGP routes, and whether to announce them",
-	}, func(context.Context, *struct{}) (api.BGPRoutes, error) { return r.sources.BGP.BGPRoutes(), nil })
+	}, r.bgpRoutes)
 
 	schema := r.huma.OpenAPI().Components.Schemas.Schema(reflect.TypeFor[api.Ready](), true, "")
 	serve(r, spec{
@@ -41,16 +48,29 @@ func (r *routes) addBGP() {
 	}, r.bgpRouteReady)
 }
 
+func (r *routes) bgpRoutes(_ context.Context, in *bgpRoutesInput) (api.BGPRoutes, error) {
+	states := map[string]bool{}
+	for _, name := range in.Disabled {
+		states[name] = false
+	}
+	for _, name := range in.Enabled {
+		states[name] = true
+	}
+	r.sources.BGP.NoteSpeaker(states)
+	return r.sources.BGP.BGPRoutes(), nil
+}
+
+// bgpRouteReady assumes that the caller does as it is told.
 func (r *routes) bgpRouteReady(_ context.Context, in *bgpRouteInput) (*readyAnswer, error) {
 	for _, route := range r.sources.BGP.BGPRoutes().Routes {
-		switch {
-		case route.Name != in.Name:
-		case route.Announce:
-			return &readyAnswer{Status: http.StatusOK, Body: api.Ready{Ready: true}}, nil
-		default:
-			why := api.Ready{Reasons: []string{route.Reason}}
-			return &readyAnswer{Status: http.StatusServiceUnavailable, Body: why}, nil
+		if route.Name != in.Name {
+			continue
 		}
+		if r.sources.BGP.NoteSpeaker(map[string]bool{route.Name: route.Announce}); route.Announce {
+			return &readyAnswer{Status: http.StatusOK, Body: api.Ready{Ready: true}}, nil
+		}
+		why := api.Ready{Reasons: []string{route.Reason}}
+		return &readyAnswer{Status: http.StatusServiceUnavailable, Body: why}, nil
 	}
 	return nil, api.Errorf(api.NotFound, "route %q is not listed under bgp.routes in the node file", shown(in.Name))
 }

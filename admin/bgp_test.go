@@ -11,6 +11,8 @@ import (
 
 type fakeBGP struct{}
 
+func (fakeBGP) NoteSpeaker(map[string]bool) {}
+
 func (fakeBGP) BGPRoutes() api.BGPRoutes {
 	return api.BGPRoutes{Routes: []api.BGPRoute{
 		{Name: "meridian_gateway", Address: "198.18.1.10", Kind: "gateway", Announce: true, Reason: "the node is ready"},

@@ -45,10 +45,12 @@ type BGPRoute struct {
 	Kind    BGPRouteKind
 }
 
-// RoutedAddresses returns the addresses of the node's BGP routes.
-func (n *Node) RoutedAddresses() (out []netip.Addr) {
+// RoutedAddresses returns the addresses of the node's BGP routes of some kinds, or else of all kinds.
+func (n *Node) RoutedAddresses(kinds ...BGPRouteKind) (out []netip.Addr) {
 	for _, r := range n.BGPRoutes {
-		out = append(out, r.Address)
+		if len(kinds) == 0 || slices.Contains(kinds, r.Kind) {
+			out = append(out, r.Address)
+		}
 	}
 	return out
 }

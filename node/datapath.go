@@ -144,7 +144,7 @@ func (n *assembly) newRoutes() error {
 	c := n.config
 	n.routes = bgp.New(bgp.Options{
 		Node: c.Name, Location: c.Location, Routes: c.BGPRoutes,
-		Live: n.current.Load, Peers: n.members, Leaving: n.self.Leaving,
+		Live: n.current.Load, Peers: n.members, Leaving: n.self.Leaving, IsAssigned: bgp.IsAssigned,
 		StandsAside: func(node string) (bool, bool) { return n.readiness.State().StandsAside(node) },
 	})
 	return nil

@@ -102,7 +102,7 @@ func (n *Node) report() nodereport.Report {
 		Disposable:     n.config.Gateway != nil && n.config.Gateway.LoadBalanced && n.config.ForgetAfter > 0,
 	}
 	l := n.current.Load()
-	r.Readiness = n.readiness.Report(l)
+	r.Readiness, r.Announced = n.readiness.Report(l), n.routes.Announced()
 	if l == nil {
 		return r
 	}

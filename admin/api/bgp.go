@@ -13,5 +13,6 @@ type BGPRoute struct {
 	Announce bool   `json:"announce" doc:"Whether the route should be announced"`
 	Reason   string `json:"reason" doc:"Explanation of the decision"`
 	Planned  bool   `json:"planned,omitempty" doc:"The route is withdrawn on purpose, and not because of a fault"`
-	Covered  bool   `json:"covered" doc:"Another node can announce the address"`
+	Covered  bool   `json:"covered" doc:"Another node announces the address"`
+	Enabled  bool   `json:"enabled" doc:"The BGP speaker has said in the last seconds that the route is enabled"`
 }

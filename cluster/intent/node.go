@@ -35,6 +35,8 @@ type Node struct {
 	NameServers []netip.Addr `json:"nameServers,omitempty"`
 	// Routed lists the addresses of bgp.routes. Other nodes may have the same ones.
 	Routed []netip.Addr `json:"routed,omitempty"`
+	// RoutedGateways lists those of them that belong to this node's own gateway.
+	RoutedGateways []netip.Addr `json:"routedGateways,omitempty"`
 
 	GatewayPort int         `json:"gatewayPort,omitempty"`
 	GatewayTLS  bool        `json:"gatewayTLS,omitempty"`
@@ -140,6 +142,9 @@ func DecodeNode(data []byte) (n Node, err error) {
 	}
 	if len(n.Routed) == 0 {
 		n.Routed = nil
+	}
+	if len(n.RoutedGateways) == 0 {
+		n.RoutedGateways = nil
 	}
 	if len(n.Features) == 0 {
 		n.Features = nil

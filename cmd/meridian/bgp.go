@@ -24,7 +24,7 @@ func newBGP(a *globalFlags) *cobra.Command {
 		ctx, cancel := signal.NotifyContext(cmd.Context(), syscall.SIGINT, syscall.SIGTERM)
 		defer cancel()
 		log := slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), nil))
-		announcer.Run(ctx, announcer.Options{Routes: c.BGPRoutes, Socket: socket, Logger: log})
+		announcer.Run(ctx, announcer.Options{Routes: c.FollowBGPRoutes, Socket: socket, Logger: log})
 		return nil
 	}))
 	announce.Flags().StringVar(&socket, "bird-socket", "/run/bird/bird.ctl", "path of BIRD's control socket")
@@ -44,7 +44,11 @@ func writeBGPRoutes(w io.Writer, all *api.BGPRoutes) {
 		if r.Announce {
 			decision = "announce"
 		}
-		lines = append(lines, []any{r.Name, r.Address, r.Kind, decision, r.Reason})
+		announced := "no"
+		if r.Enabled {
+			announced = "yes"
+		}
+		lines = append(lines, []any{r.Name, r.Address, r.Kind, announced, decision, r.Reason})
 	}
-	rows(w, []any{"ROUTE", "ADDRESS", "KIND", "DECISION", "REASON"}, lines)
+	rows(w, []any{"ROUTE", "ADDRESS", "KIND", "ANNOUNCED", "DECISION", "REASON"}, lines)
 }

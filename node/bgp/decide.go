@@ -4,11 +4,12 @@ import "meridian/configs"
 
 // facts describe one node with regard to one route.
 type facts struct {
-	noPlan   bool
-	stopping bool
-	closing  bool // the node is stopping, and is about to close its listeners
-	notReady bool // the gateway or name server stands aside; see package readiness
-	covered  bool // another node can announce the address
+	noPlan     bool
+	unassigned bool // the machine does not have the address
+	stopping   bool
+	closing    bool // the node is stopping, and is about to close its listeners
+	notReady   bool // the gateway or name server stands aside; see package readiness
+	covered    bool // another node announces the address
 
 	// These apply only to a backup.
 	withheld bool // the node's location is disabled, in a drill, or not in the plan
@@ -37,6 +38,7 @@ func decide(kind configs.BGPRouteKind, f facts) decision {
 	}{
 		{f.closing, true, "the node is stopping"},
 		{f.noPlan, false, "the node has no plan"},
+		{f.unassigned, false, "the address is not assigned to this machine"},
 		{f.stopping && yields && kind != configs.BGPGateway, true, "the node is stopping"},
 		{backup && f.unowned, true, "no other node advertises the address"},
 		{backup && f.confined, true, "residency or a strict mapping keeps clients of the address out of this location"},
@@ -51,7 +53,7 @@ func decide(kind configs.BGPRouteKind, f facts) decision {
 	case f.stopping && kind == configs.BGPGateway:
 		return decision{announce: true, reason: "the gateway is still closing its connections"}
 	case f.stopping, f.notReady:
-		return decision{announce: true, reason: "no other node can announce the address"}
+		return decision{announce: true, reason: "no other node announces the address"}
 	}
 	return decision{announce: true, reason: "the node is ready"}
 }

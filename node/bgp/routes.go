@@ -37,6 +37,8 @@ type Options struct {
 	Live     func() *current.Live
 	Peers    Peers
 	Leaving  func() bool
+	// IsAssigned is like the function of that name.
+	IsAssigned func(netip.Addr) bool
 	// StandsAside reports whether the gateway and the name server of a node are not ready.
 	StandsAside func(node string) (gateway, nameServer bool)
 }
@@ -47,34 +49,35 @@ type Routes struct {
 	backups map[netip.Addr]*gateway.Backup
 	closing atomic.Bool
 
-	mu     sync.Mutex
-	polled time.Time
-	owners map[netip.Addr]ownerState // by backup address
+	unassigned atomic.Pointer[[]configs.BGPRoute] // those whose address this machine does not have
+
+	mu      sync.Mutex
+	speaker map[string]speakerState   // by route name
+	owners  map[netip.Addr]ownerState // by backup address
 }
 
 // New returns the Routes of a node.
 func New(o Options) *Routes {
-	r := &Routes{o: o, backups: map[netip.Addr]*gateway.Backup{}, polled: time.Now()}
+	r := &Routes{o: o, backups: map[netip.Addr]*gateway.Backup{}, speaker: map[string]speakerState{}}
 	r.owners = map[netip.Addr]ownerState{}
 	for _, route := range o.Routes {
+		r.speaker[route.Name] = speakerState{at: time.Now()}
 		if route.Kind == configs.BGPBackup {
 			r.backups[route.Address] = &gateway.Backup{}
 		}
 	}
+	r.checkAddresses()
 	return r
 }
 
 // BGPRoutes implements admin.BGPSource.
 func (r *Routes) BGPRoutes() (out api.BGPRoutes) {
-	r.mu.Lock()
-	r.polled = time.Now()
-	r.mu.Unlock()
 	for _, route := range r.o.Routes {
 		f := r.ownFacts(route)
 		d := decide(route.Kind, f)
 		out.Routes = append(out.Routes, api.BGPRoute{
 			Name: route.Name, Address: route.Address.String(), Kind: string(route.Kind),
-			Announce: d.announce, Reason: d.reason, Planned: d.planned, Covered: f.covered,
+			Announce: d.announce, Reason: d.reason, Planned: d.planned, Covered: f.covered, Enabled: r.enabled(route),
 		})
 	}
 	return out
@@ -83,6 +86,7 @@ func (r *Routes) BGPRoutes() (out api.BGPRoutes) {
 func (r *Routes) ownFacts(route configs.BGPRoute) facts {
 	f := r.factsOf(r.o.Node, r.o.Location, route)
 	f.stopping, f.closing, f.covered = r.o.Leaving(), r.closing.Load(), r.covered(route)
+	f.unassigned = slices.Contains(*r.unassigned.Load(), route)
 	return f
 }
 
@@ -104,10 +108,12 @@ func (r *Routes) factsOf(node string, location routing.LocationName, route confi
 	return f
 }
 
-// covered reports whether another node would announce the address of a route even if this one does too.
+// covered reports whether another node announces the address of a route, and would continue to if
+// this one does too.
 func (r *Routes) covered(route configs.BGPRoute) bool {
+	reports := r.o.Peers.Reports()
 	return slices.ContainsFunc(r.o.Peers.Known(), func(n members.Registration) bool {
-		if n.Name == r.o.Node || !slices.Contains(n.Routed, route.Address) || !r.serving(&n) {
+		if n.Name == r.o.Node || !slices.Contains(reports[n.ID].Announced, route.Address) || !r.serving(&n) {
 			return false
 		}
 		theirs := route
@@ -126,8 +132,9 @@ func (r *Routes) serving(n *members.Registration) bool {
 	return n.State == intent.Active && (n.Name == r.o.Node || r.o.Peers.Reaches(n.ID))
 }
 
+// advertises also holds for a node that has no plan yet, and has therefore not registered its gateway.
 func advertises(n *members.Registration, a netip.Addr) bool {
-	return slices.Contains(n.Gateways, a.String())
+	return slices.Contains(n.RoutedGateways, a) || slices.Contains(n.Gateways, a.String())
 }
 
 // ownerOf returns the node whose gateway advertises an address. If there are several, it prefers one that serves.

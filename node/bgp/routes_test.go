@@ -51,6 +51,8 @@ type world struct {
 	unreachable bool
 	leaving     bool
 	aside       []string
+	silent      bool   // the BGP speaker of eu announces nothing
+	unassigned  string // an address that us does not have
 }
 
 func newWorld() *world {
@@ -67,9 +69,16 @@ func newWorld() *world {
 	}}
 }
 
-func (w *world) Known() []members.Registration              { return w.nodes }
-func (w *world) Reaches(cluster.NodeID) bool                { return !w.unreachable }
-func (w *world) Reports() map[cluster.NodeID]members.Report { return nil }
+func (w *world) Known() []members.Registration { return w.nodes }
+func (w *world) Reaches(cluster.NodeID) bool   { return !w.unreachable }
+
+func (w *world) Reports() map[cluster.NodeID]members.Report {
+	var report members.Report
+	if !w.silent && len(w.nodes) > 1 {
+		report.Announced = w.nodes[1].Routed
+	}
+	return map[cluster.NodeID]members.Report{"eu": report}
+}
 
 func (w *world) disable(location string) {
 	key := intent.Key{Object: intent.LocationObject(location), Property: intent.DisableGateway}
@@ -89,6 +98,7 @@ func (w *world) routes(t *testing.T) *Routes {
 			{Name: "dns", Address: netip.MustParseAddr(sharedAddress), Kind: configs.BGPNameServer},
 		},
 		Live: func() *current.Live { return live }, Leaving: func() bool { return w.leaving },
+		IsAssigned: func(a netip.Addr) bool { return a.String() != w.unassigned },
 		StandsAside: func(node string) (bool, bool) {
 			return slices.Contains(w.aside, node), slices.Contains(w.aside, node)
 		},
@@ -119,6 +129,12 @@ func TestDecisions(t *testing.T) {
 		{"neighbor stopped", func(w *world) { w.nodes[1].State = intent.Left }, "own backup dns", false},
 		{"neighbor forgotten", func(w *world) { w.nodes = w.nodes[:1] }, "own dns", false},
 		{"neighbor without routes", func(w *world) { w.nodes[1].Routed = nil }, "own backup dns", false},
+		{"neighbor announces nothing", func(w *world) { w.silent = true }, "own backup dns", false},
+		{"neighbor rebuilt", func(w *world) {
+			w.silent, w.nodes[1].Gateways, w.nodes[1].RoutedGateways = true, nil, w.nodes[1].Routed[1:2]
+		}, "own backup dns", false},
+		{"own address missing", func(w *world) { w.unassigned = ownAddress }, "backup dns", true},
+		{"backup address missing", func(w *world) { w.unassigned = backupAddress }, "own dns", true},
 		{"stopping", func(w *world) { w.leaving = true }, "own", true},
 		{"both stopping", func(w *world) { w.leaving, w.nodes[1].State = true, intent.Leaving }, "own dns", false},
 		{"not ready", func(w *world) { w.aside = []string{"us"} }, "", true},
@@ -143,6 +159,23 @@ func TestDecisions(t *testing.T) {
 		if r.Close(ctx); announced(r) != "" {
 			t.Errorf("%s: got %q after Close, want no routes", tt.name, announced(r))
 		}
+	}
+}
+
+func TestOnlyTheSpeakerSaysWhatIsAnnounced(t *testing.T) {
+	r := newWorld().routes(t)
+	if r.BGPRoutes(); len(r.Announced()) > 0 {
+		t.Errorf("without a speaker: got %v", r.Announced())
+	}
+	r.NoteSpeaker(map[string]bool{"own": true, "backup": false, "misspelt": true})
+	if got := r.Announced(); len(got) != 1 || got[0].String() != ownAddress {
+		t.Errorf("got %v, want only %s", got, ownAddress)
+	}
+}
+
+func TestIsAssigned(t *testing.T) {
+	if !IsAssigned(netip.MustParseAddr("127.0.0.1")) || IsAssigned(netip.MustParseAddr("198.18.200.77")) {
+		t.Error("want only the loopback address to be assigned")
 	}
 }
 
@@ -204,10 +237,13 @@ func TestFollowingTheOwner(t *testing.T) {
 		{recentTime, func() {}, false, ""},
 		{0, func() { w.nodes[1].State = intent.Left; arrive() }, true, ""},
 		{0, func() { w.nodes = w.nodes[:1] }, false, "bgp_backup_unusable"},
-		{0, func() { w.nodes, r.polled = newWorld().nodes, now.Add(-2*pollTimeout) }, true, "bgp_not_followed"},
+		{0, func() { w.nodes, r.speaker["dns"] = newWorld().nodes, speakerState{} }, true, "bgp_not_followed"},
+		{0, func() { w.unassigned = sharedAddress }, true, "bgp_address_missing"},
 	} {
 		now = now.Add(step.after)
-		r.polled = now
+		for name := range r.speaker {
+			r.speaker[name] = speakerState{true, now}
+		}
 		step.change()
 		r.Update(now)
 		var problems []string

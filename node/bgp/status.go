@@ -16,8 +16,6 @@ const (
 	moveTime = 15 * time.Second
 	// recentTime is how long an arrival at a backup is reported. It is longer than the usual time between probes.
 	recentTime = 20 * time.Second
-	// pollTimeout is how long the decisions may go unread before that is reported.
-	pollTimeout = 30 * time.Second
 )
 
 // ownerState describes the node that a backup stands in for. It is zero if there is none.
@@ -32,8 +30,10 @@ type ownerState struct {
 	returned    time.Time // of the last sign that it has recovered or restarted
 }
 
-// Update follows the nodes that the backups stand in for. It must be called about once a second.
+// Update follows this machine's addresses, and the nodes that the backups stand in for. It must be
+// called about once a second.
 func (r *Routes) Update(now time.Time) {
+	r.checkAddresses()
 	for address, backup := range r.backups {
 		next := r.describeOwner(address)
 		r.mu.Lock()
@@ -69,16 +69,9 @@ func (s *ownerState) follow(last ownerState, now time.Time) {
 }
 
 // Problems reports routes that nothing switches, and backups that are in use or cannot be used.
-func (r *Routes) Problems(now time.Time) (out []api.Problem) {
+func (r *Routes) Problems(now time.Time) []api.Problem {
+	out := r.speakerProblems(now)
 	add := problems.Collect(&out)
-	r.mu.Lock()
-	unread := now.Sub(r.polled)
-	r.mu.Unlock()
-	if len(r.o.Routes) > 0 && unread > pollTimeout {
-		add("warning", "bgp_not_followed", "node/"+r.o.Node,
-			"nothing announces or withdraws the BGP routes of node %s; "+
-				"check that BIRD and meridian-bgp.service are running", r.o.Node)
-	}
 	for _, route := range r.o.Routes {
 		if route.Kind == configs.BGPBackup {
 			r.backupProblems(add, route, now)

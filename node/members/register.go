@@ -167,7 +167,7 @@ func Describe(c *configs.Node, version string) intent.Node {
 		Name: c.Name, Location: string(c.Location), Display: c.Display, Zone: c.Zone,
 		Roles: rolesOf(c), Version: version, Features: intent.Features(), GeoBuiltIn: string(c.Geo.BuiltIn),
 		LoadBalanced: c.Gateway != nil && c.Gateway.LoadBalanced, NameServers: c.DNS.Advertise,
-		Routed: c.RoutedAddresses(),
+		Routed: c.RoutedAddresses(), RoutedGateways: c.RoutedAddresses(configs.BGPGateway),
 	}
 }
 

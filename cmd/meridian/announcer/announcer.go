@@ -23,8 +23,9 @@ const (
 
 // Options are the parameters of Run. All are required.
 type Options struct {
-	Routes func(context.Context) (api.BGPRoutes, error) // asks the node
-	Socket string                                       // BIRD's control socket
+	// Routes asks the node, and tells it which routes are enabled in BIRD.
+	Routes func(ctx context.Context, enabled map[string]bool) (api.BGPRoutes, error)
+	Socket string // BIRD's control socket
 	Logger *slog.Logger
 }
 
@@ -57,21 +58,25 @@ func (a *announcer) round(ctx context.Context) error {
 		return fmt.Errorf("connecting to BIRD: %w", err)
 	}
 	defer bird.close()
-	err = a.poll(ctx)
+	enabled, err := bird.routes()
+	if err != nil {
+		return err
+	}
+	err = a.poll(ctx, enabled)
 	if ctx.Err() != nil {
 		return nil
 	}
 	if a.routes == nil {
 		return err
 	}
-	return errors.Join(err, a.apply(bird, a.wanted(time.Now())))
+	return errors.Join(err, a.apply(bird, enabled, a.wanted(time.Now())))
 }
 
 // poll updates a.routes, which is empty if the node is lost, and nil until that is known.
-func (a *announcer) poll(ctx context.Context) error {
+func (a *announcer) poll(ctx context.Context, enabled map[string]bool) error {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	list, err := a.o.Routes(ctx)
+	list, err := a.o.Routes(ctx, enabled)
 	if err != nil {
 		if _, gone := errors.AsType[*client.ConnectError](err); gone || time.Since(a.responded) >= patience {
 			a.routes = map[string]api.BGPRoute{}
@@ -98,11 +103,7 @@ func (a *announcer) wanted(now time.Time) map[string]bool {
 }
 
 // apply enables the wanted routes in BIRD, and disables all other routes of Meridian.
-func (a *announcer) apply(bird *birdSession, wanted map[string]bool) error {
-	enabled, err := bird.routes()
-	if err != nil {
-		return err
-	}
+func (a *announcer) apply(bird *birdSession, enabled, wanted map[string]bool) (err error) {
 	for _, name := range slices.Sorted(maps.Keys(enabled)) {
 		if enabled[name] != wanted[name] {
 			if err := a.change(bird, name, wanted[name]); err != nil {

@@ -84,7 +84,10 @@ func TestRound(t *testing.T) {
 		{name: "node stays busy", err: errors.New("busy"), silentFor: patience, want: none, wantError: "busy"},
 	} {
 		bird, socket := startBIRD(t)
-		routes := func(context.Context) (api.BGPRoutes, error) {
+		routes := func(_ context.Context, enabled map[string]bool) (api.BGPRoutes, error) {
+			if got := fmt.Sprint(enabled); got != "map[meridian_a:false meridian_b:true]" {
+				t.Errorf("%s: the node was told %s", tt.name, got)
+			}
 			return api.BGPRoutes{Routes: []api.BGPRoute{tt.route}}, tt.err
 		}
 		a := newAnnouncer(Options{Routes: routes, Socket: socket, Logger: slog.New(slog.DiscardHandler)})

@@ -24,7 +24,7 @@ type holdDown struct {
 }
 
 // observe records the node's decision, and returns whether to announce the route. A route that no
-// other node can announce is never held back.
+// other node announces is never held back.
 func (h *holdDown) observe(now time.Time, r api.BGPRoute) bool {
 	if !r.Announce {
 		if !h.wantedSince.IsZero() && !r.Planned {

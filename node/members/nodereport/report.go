@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"net/netip"
 	"reflect"
 	"strings"
 	"time"
@@ -50,6 +51,8 @@ type Report struct {
 	Steering     bool `json:"steering,omitempty"`     // the node has steering decisions for the others
 
 	Readiness Readiness `json:"readiness,omitzero"`
+
+	Announced []netip.Addr `json:"announced,omitempty"` // addresses whose routes are enabled in its BGP speaker
 
 	Latency Latency `json:"latency,omitzero"` // absent in reports of earlier releases
 

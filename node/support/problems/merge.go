@@ -14,9 +14,10 @@ import (
 // showsEverywhere reports whether a problem of one node belongs in the status of all. A
 // dead backend is only a warning, because others may take its requests, but it is the
 // cause that an operator looks for when traffic leaves a location. So is a backup route that is in use.
+// A route that nothing switches leaves another node without its backup.
 func showsEverywhere(p *nodereport.OwnProblem) bool {
-	explains := p.Code == "backend_down" || p.Code == "backend_no_pods" || p.Code == "bgp_backup_in_use"
-	return p.Severity == "critical" || p.Severity == "warning" && explains
+	shared := []string{"backend_down", "backend_no_pods", "bgp_backup_in_use", "bgp_not_followed"}
+	return p.Severity == "critical" || p.Severity == "warning" && slices.Contains(shared, p.Code)
 }
 
 // reported is a problem that other nodes have.

@@ -41,7 +41,7 @@ func localCodes() []string {
 		"identity_missing", "identity_failing", "logger_missing", "logger_failing", "dnssec_key_missing", "dnssec_old_secrets_key", "history_not_saved",
 		"own_network_doubtful", "target_never_reached", "plan_crashed", "policies_overloaded", "open_files_exhausted",
 		"address_borrowed", "name_server_unreachable", "no_active_location", "majority_at_risk",
-		"bgp_not_followed", "bgp_backup_in_use", "bgp_backup_unusable",
+		"bgp_not_followed", "bgp_backup_in_use", "bgp_backup_unusable", "bgp_address_missing",
 	}
 }
 
