@@ -24,7 +24,7 @@ records: |
   @ TXT "hello"
   www A 192.0.2.80
 locations:
-  - {name: West US 2, primary: true, gateways: [{name: w1, addresses: [192.0.2.10, "2001:db8::10"], port: 443, tls: true}]}
+  - {name: West US 2, primary: true, gateways: [{name: w1, addresses: [192.0.2.10, "2001:db8::10"], port: 443, tls: true, alpn: [h2]}]}
   - {name: West Europe, disableGateway: true, gateways: [{name: e1, addresses: [192.0.2.20]}]}
   - {name: Tokyo DC, latitude: 35.6, longitude: 139.7}
 profiles:
