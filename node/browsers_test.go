@@ -71,14 +71,14 @@ func TestHTTPSRecordNamesTheNegotiatedProtocol(t *testing.T) {
 }
 
 func TestStoppingGatewayWaitsForLateClients(t *testing.T) {
-	const key, usual = "lateRequestTimeout: 1m, ", worldTTL + 5*time.Second
+	const key, usual = "lateRequestTimeout: 1m, ", worldGatewayTTL + 5*time.Second
 	for name, tt := range map[string]struct {
 		key             string
 		clients, atMost time.Duration // how long clients arrive, and how long the gateway relays
 	}{
 		"without the key":  {"", time.Hour, usual},
-		"no late clients":  {key, 0, usual},
-		"for a minute":     {key, 61 * time.Second, 90 * time.Second},
+		"no late clients":  {key, 0, 30 * time.Second},
+		"late clients":     {key, 41 * time.Second, 70 * time.Second},
 		"they never leave": {key, time.Hour, usual + time.Minute},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -87,7 +87,7 @@ func TestStoppingGatewayWaitsForLateClients(t *testing.T) {
 				start, a := time.Now(), &activeWorld{worldCluster: c}
 				c.tasks.Go(func() {
 					for ; time.Since(start) <= min(tt.clients, tt.atMost-time.Second); time.Sleep(20 * time.Second) {
-						if err := a.post(0, "/", time.Second); err != nil {
+						if err := a.send(0, "/", time.Second); err != nil {
 							c.t.Errorf("after %v: %v", time.Since(start), err)
 						}
 					}

@@ -39,6 +39,11 @@ type activeWorld struct {
 	*worldCluster
 	cut atomic.Pointer[[]int] // the region at index 0 cannot reach the others, but clients can
 
+	// writes makes clients use POST. If a relayed body gets an early response, the server waits for it
+	// behind a mutex, which stops fake time. Tests in which requests fail must therefore use GET.
+	writes atomic.Bool
+	left   [witnessRegion + 1]atomic.Bool // clients no longer use the region's gateway
+
 	mu     sync.Mutex
 	open   [2]int // requests in each application
 	seen   string // the regions whose applications have had requests, in order
@@ -111,7 +116,7 @@ func (a *activeWorld) startApp(region int) {
 	a.check(err)
 	a.tasks.Go(func() {
 		_ = http.Serve(l, http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
-			if r.Method == http.MethodPost {
+			if r.URL.Path != "/status" { // not a probe
 				a.count(region, 1)
 				defer a.count(region, -1)
 				// It does not notice a cancelled request, which is allowed for AbortTime.
@@ -139,20 +144,24 @@ func (a *activeWorld) count(region, change int) {
 func (a *activeWorld) sendRequests(ctx context.Context) {
 	for ; ctx.Err() == nil; time.Sleep(700 * time.Millisecond) {
 		for region := range witnessRegion {
+			if a.left[region].Load() {
+				continue
+			}
 			a.tasks.Go(func() {
-				if err := a.post(region, "/x", 20*time.Second); err != nil {
+				sent := time.Now()
+				if err := a.send(region, "/x", 20*time.Second); err != nil {
 					a.mu.Lock()
 					defer a.mu.Unlock()
 					a.failed = append(a.failed,
-						fmt.Sprintf("%s at gateway %d: %v", time.Now().Format(time.TimeOnly), region, err))
+						fmt.Sprintf("%s at gateway %d, after %v: %v", sent.Format("15:04:05.000"), region, time.Since(sent), err))
 				}
 			})
 		}
 	}
 }
 
-// post sends a request to a gateway. A client that cannot connect would use another, so that is no error.
-func (a *activeWorld) post(region int, path string, timeout time.Duration) error {
+// send sends a request to a gateway. A client that cannot connect would use another, so that is no error.
+func (a *activeWorld) send(region int, path string, timeout time.Duration) error {
 	site, family := a.net.sites[region], a.world.NodeFamily()
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
@@ -162,7 +171,11 @@ func (a *activeWorld) post(region int, path string, timeout time.Duration) error
 	}
 	defer conn.Close()
 	_ = conn.SetDeadline(time.Now().Add(timeout))
-	_, _ = io.WriteString(conn, "POST "+path+" HTTP/1.1\r\nHost: "+worldName+"\r\nContent-Length: 5\r\n\r\norder")
+	format := "GET %s HTTP/1.1\r\nHost: %s\r\n\r\n"
+	if a.writes.Load() || path == endlessPath {
+		format = "POST %s HTTP/1.1\r\nHost: %s\r\nContent-Length: 5\r\n\r\norder"
+	}
+	_, _ = fmt.Fprintf(conn, format, path, worldName)
 	res, err := http.ReadResponse(bufio.NewReader(conn), nil)
 	if err != nil {
 		return err
@@ -207,15 +220,19 @@ func gatewayWorld(regions int, network world.Network) world.World {
 func TestSingleActivePlannedSwitchAndRollingRestart(t *testing.T) {
 	for _, w := range []world.World{gatewayWorld(3, world.NoHairpin), gatewayWorld(2, world.IPv6Only)} {
 		inActiveWorld(t, w, "", func(a *activeWorld) {
+			a.writes.Store(true)
 			a.expectNoFailures("start", 3*time.Second, "0")
 			enable := a.disablePreferred()
 			a.expectNoFailures("switch", 6*time.Second, "0?1")
 			enable()
 			a.expectNoFailures("switch back", 6*time.Second, "1?0")
 			for region := range w.Regions {
+				// A connection that is made just as the listener closes would be reset.
+				time.AfterFunc(worldGatewayTTL+4*time.Second, func() { a.left[region].Store(true) })
 				a.check(a.nodes[region].node.Shutdown(a.t.Context()))
 				time.Sleep(2 * time.Second)
 				a.start(region)
+				a.left[region].Store(false)
 				a.expectNoFailures(fmt.Sprint("restart of node ", region), 15*time.Second, "0")
 			}
 		})
@@ -224,7 +241,7 @@ func TestSingleActivePlannedSwitchAndRollingRestart(t *testing.T) {
 
 func TestSingleActiveStopEndsLongRequests(t *testing.T) {
 	inActiveWorld(t, gatewayWorld(3, world.Flat), "", func(a *activeWorld) {
-		a.tasks.Go(func() { _ = a.post(preferredRegion, endlessPath, time.Hour) })
+		a.tasks.Go(func() { _ = a.send(preferredRegion, endlessPath, time.Hour) })
 		time.Sleep(time.Second)
 		a.check(a.nodes[preferredRegion].node.Shutdown(a.t.Context()))
 		a.expect("stop", 20*time.Second, "01")
@@ -268,7 +285,7 @@ func TestSingleActiveSurvivesTheLossOfARegion(t *testing.T) {
 			a.expect("dark active location", 16*time.Second, "0?1")
 			a.expect("while it is dark", 10*time.Second, "1")
 			a.repair()
-			a.expect("its return", 40*time.Second, "10")
+			a.expect("its return", 40*time.Second, "1?0")
 			a.expectNoFailures("afterwards", 3*time.Second, "0")
 			a.kill(preferredRegion)
 			a.start(preferredRegion)
@@ -290,7 +307,7 @@ func TestSingleActiveInPartitions(t *testing.T) {
 		a.partition(preferredRegion, standbyRegion, witnessRegion)
 		a.expect("active location cut off", 16*time.Second, "01")
 		a.partition()
-		a.expect("repair", 40*time.Second, "10")
+		a.expect("repair", 40*time.Second, "1?0")
 		a.inject(world.GossipPorts, preferredRegion) // its gateway still responds to probes
 		a.expect("cluster ports blocked", 20*time.Second, "01")
 	})

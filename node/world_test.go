@@ -12,7 +12,8 @@ import (
 )
 
 const (
-	worldTTL = 30 * time.Second
+	worldTTL        = 30 * time.Second
+	worldGatewayTTL = 10 * time.Second
 
 	// worldDetection allows for one probe interval, one timeout, three fast probes and the exchange of votes.
 	worldDetection = 20 * time.Second

@@ -52,6 +52,10 @@ func worldDocument(w world.World, sites []worldSite, service worldService) strin
 		}
 		fmt.Fprintf(&endpoints, "      - {name: %s, location: %[1]s, geoMapping: [%s]}\n", name, worldCountry(i))
 	}
+	ttl, timeout, fastInterval := worldTTL, 5, "500ms"
+	if w.Gateways {
+		ttl, timeout, fastInterval = worldGatewayTTL, 3, "250ms"
+	}
 	document := fmt.Sprintf(`name: www
 zone: gtm.test
 nameServers:
@@ -66,9 +70,9 @@ profiles:
     steering: %s
     monitorConfig:
       intervalInSeconds: 10
-      timeoutInSeconds: 5
-      fastInterval: 500ms
-`, &servers, simLocations()[0], &locations, w.Method, int(worldTTL.Seconds()), service.steering)
+      timeoutInSeconds: %d
+      fastInterval: %s
+`, &servers, simLocations()[0], &locations, w.Method, int(ttl.Seconds()), service.steering, timeout, fastInterval)
 	if !w.Gateways {
 		document += "      path: /status\n"
 	}
