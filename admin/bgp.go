@@ -60,7 +60,8 @@ func (r *routes) bgpRoutes(_ context.Context, in *bgpRoutesInput) (api.BGPRoutes
 	return r.sources.BGP.BGPRoutes(), nil
 }
 
-// bgpRouteReady assumes that the caller does as it is told.
+// bgpRouteReady returns the decision for one route. It cannot see the BGP speaker, so it assumes that
+// the caller applies the decision.
 func (r *routes) bgpRouteReady(_ context.Context, in *bgpRouteInput) (*readyAnswer, error) {
 	for _, route := range r.sources.BGP.BGPRoutes().Routes {
 		if route.Name != in.Name {

@@ -7,7 +7,8 @@ import (
 )
 
 const (
-	// lateQuietTime without a request shows that the clients have left. Java keeps an address for that long.
+	// If no request arrives for lateQuietTime, the clients are assumed to have left. Java keeps an
+	// address for that long.
 	lateQuietTime = 30 * time.Second
 	// lateRecycleInterval is how often the connections of late clients are closed, so that they
 	// resolve the name again.

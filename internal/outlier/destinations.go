@@ -14,7 +14,7 @@ const (
 	// slowStrikes. A pause of the process would otherwise send requests back to a failing peer.
 	copingTime  = 5 * time.Second
 	slowStrikes = 4
-	// floorTime is how long that limit lasts. It doubles each time.
+	// floorTime is how long a move stays limited. It doubles each time.
 	floorTime    = time.Minute
 	maxFloorTime = 15 * time.Minute
 )

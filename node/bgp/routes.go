@@ -37,7 +37,7 @@ type Options struct {
 	Live     func() *current.Live
 	Peers    Peers
 	Leaving  func() bool
-	// IsAssigned is like the function of that name.
+	// IsAssigned reports whether this machine has an address.
 	IsAssigned func(netip.Addr) bool
 	// StandsAside reports whether the gateway and the name server of a node are not ready.
 	StandsAside func(node string) (gateway, nameServer bool)
@@ -132,7 +132,8 @@ func (r *Routes) serving(n *members.Registration) bool {
 	return n.State == intent.Active && (n.Name == r.o.Node || r.o.Peers.Reaches(n.ID))
 }
 
-// advertises also holds for a node that has no plan yet, and has therefore not registered its gateway.
+// advertises reports whether an address belongs to a node's gateway. A node without a plan has not
+// registered its gateway yet, so its routes are checked too.
 func advertises(n *members.Registration, a netip.Addr) bool {
 	return slices.Contains(n.RoutedGateways, a) || slices.Contains(n.Gateways, a.String())
 }
@@ -173,7 +174,8 @@ func (r *Routes) gatewayCovered() (covered bool) {
 	return covered
 }
 
-// withdraw withdraws all routes for good, and gives the routers time to follow.
+// withdraw marks all routes as withdrawn until the node restarts. The first call then waits for
+// withdrawTime, so that the routers can remove them.
 func (r *Routes) withdraw(ctx context.Context) {
 	if !r.closing.Swap(true) {
 		backoff.Sleep(ctx.Done(), withdrawTime)
