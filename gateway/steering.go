@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"net/netip"
 	"time"
 
 	"meridian/gateway/disposition"
@@ -14,7 +15,7 @@ import (
 type Gate interface {
 	// Admit returns disposition.Avoided or disposition.Full if a request should be moved, and
 	// otherwise 0. If movable is false, it only counts the request against the capacity.
-	Admit(now time.Time, movable bool) disposition.Facts
+	Admit(now time.Time, client netip.Addr, movable bool) disposition.Facts
 	// Applies reports whether the profile has `steering: apply`.
 	Applies() bool
 	// Limited reports whether it applies steering, and any location has a capacity.
@@ -49,7 +50,7 @@ func (x *exchange) steer() bool {
 	}
 	meters := x.gate.Meters()
 	client, timed := x.arrival.Client.Addr(), x.r.ContentLength <= maxTimedBody
-	if fact := x.gate.Admit(x.start, !x.arrival.Relayed); fact != 0 {
+	if fact := x.gate.Admit(x.start, client, !x.arrival.Relayed); fact != 0 {
 		d := x.route.Then(fact)
 		if d.Reason.Avoids() {
 			meters.Moved.Begin(&x.measured, client, x.start, timed)
@@ -59,7 +60,7 @@ func (x *exchange) steer() bool {
 			return true
 		}
 		x.measured.End(outlier.Ignored, x.start)
-		x.gate.Admit(x.start, false)
+		x.gate.Admit(x.start, client, false)
 	}
 	served := &meters.Stayed
 	if x.arrival.Relayed {

@@ -3,6 +3,7 @@ package gateway
 import (
 	"io"
 	"net/http"
+	"net/netip"
 	"strings"
 	"testing"
 	"time"
@@ -19,7 +20,7 @@ type fixedGate struct {
 	meters outlier.Meters
 }
 
-func (g *fixedGate) Admit(_ time.Time, movable bool) disposition.Facts {
+func (g *fixedGate) Admit(_ time.Time, _ netip.Addr, movable bool) disposition.Facts {
 	if movable {
 		return g.why
 	}

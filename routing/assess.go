@@ -184,8 +184,9 @@ func (p *publisher) assessEndpoint(n *profileNode, st *profileState, i int) (suc
 		status, tier = applyOverrides(st.override, sw, status, tier)
 	}
 	state.status, state.tier, state.shed = status, tier, min(shed, Slots)
-	if state.steered = 0; n.Steerable() && e.Serve != ServePinned {
+	if state.steered, state.spared = 0, 0; n.Steerable() && e.Serve != ServePinned {
 		state.steered = min(state.input.Steered.Slots, Slots)
+		state.spared = min(state.input.Steered.Spared, state.steered)
 	}
 	return succeeded && tier >= TierDrill
 }

@@ -96,7 +96,7 @@ func (p *lookupTable) anyOption(match func(option) bool) bool {
 		return match(p.fixed)
 	case tableByRange:
 		return slices.ContainsFunc(p.ranges[IPv4].options, match) || slices.ContainsFunc(p.ranges[IPv6].options, match)
-	case tableSplit, tableByFamily:
+	case tableSplit, tableByFamily, tableSparing:
 		return slices.ContainsFunc(p.split.parts, func(part *lookupTable) bool { return part.anyOption(match) })
 	case tableByClass, tableWeighted, tableSpread, tableRing:
 	}
@@ -122,7 +122,7 @@ func (s *Snapshot) sameDistribution(prev *Snapshot, a, b *lookupTable) bool {
 		return sameWindows(a.windows, b.windows)
 	case tableByRange:
 		return sameRanges(&a.ranges[IPv4], &b.ranges[IPv4]) && sameRanges(&a.ranges[IPv6], &b.ranges[IPv6])
-	case tableSplit, tableByFamily:
+	case tableSplit, tableByFamily, tableSparing:
 		return a.split.sticky == b.split.sticky && a.split.drains == b.split.drains &&
 			slices.Equal(a.split.cuts, b.split.cuts) &&
 			slices.EqualFunc(a.split.parts, b.split.parts, func(x, y *lookupTable) bool { return s.sameTable(prev, x, y) })

@@ -193,6 +193,10 @@ func (s *Snapshot) step(at nodeID, p *lookupTable, k *queryKey) (o option, scope
 		return s.stepSplit(at, p.split, k)
 	case tableByFamily:
 		return s.step(at, p.split.parts[k.family], k)
+	case tableSparing:
+		part, partScope := s.sparingPart(at, p, k)
+		o, scope = s.step(at, part, k)
+		return o, max(scope, partScope)
 	case tableFixed:
 	}
 	return p.fixed, 0

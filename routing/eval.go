@@ -62,7 +62,10 @@ type chooser struct {
 // endpoint that is drained for this client is lowered to TierDrill, so it is used only as a last
 // resort.
 func (s *Snapshot) chooserFor(n *profileNode, k *queryKey) chooser {
-	return s.chooserAt(n, k.family, k.shedSlot(n.seed, s.profile[n.id].sticky()))
+	slot := k.shedSlot(n.seed, s.profile[n.id].sticky())
+	c := s.chooserAt(n, k.family, slot)
+	c.spare(k, slot)
+	return c
 }
 
 func (s *Snapshot) chooserAt(n *profileNode, f Family, slot uint16) chooser {

@@ -96,6 +96,10 @@ func (s *Snapshot) newStep(id nodeID, members []uint8, k *queryKey) Step {
 			step.note("%s is skipped because its whole location is down", n.Endpoints[i].Name)
 		case rank != "":
 			step.note("%s %s", n.Endpoints[i].Name, rank)
+		case e.tier == TierSteered && e.spared > 0:
+			step.note("automatic steering sends this client elsewhere: %s turns away %.0f%% of the clients that are "+
+				"displaced from other endpoints, and %.0f%% of its own",
+				n.Endpoints[i].Name, 100*float64(e.steered)/Slots, 100*float64(e.steered-e.spared)/Slots)
 		case e.tier == TierSteered:
 			step.note("automatic steering sends %.0f%% of the clients of %s elsewhere, including this one", 100*float64(e.steered)/Slots, n.Endpoints[i].Name)
 		case e.tier != s.profile[n.id].endpoints[i].tier:

@@ -227,7 +227,8 @@ func (w *generator) randomState() *State {
 		}
 		st.Endpoints[i] = EndpointState{Switch: rarely(4), Health: Health(w.IntN(4)), Shed: shed()}
 		if e := &st.Endpoints[i]; e.Shed%3 == 1 { // steered instead of drained, or both
-			e.Steered, e.Shed = Steered{Slots: e.Shed, Sticky: e.Shed&1 == 0}, e.Shed&2*500
+			spared := e.Shed / 2 * (e.Shed >> 2 % 4)
+			e.Steered, e.Shed = Steered{Slots: e.Shed, Spared: spared, Sticky: e.Shed&1 == 0}, e.Shed&2*500
 		}
 		for k := range w.IntN(3) {
 			st.Endpoints[i].Addrs = append(st.Endpoints[i].Addrs, netip.AddrFrom4([4]byte{198, 51, byte(i), byte(k)}))

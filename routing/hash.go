@@ -84,7 +84,7 @@ type queryKey struct {
 	located    bool
 
 	// steering restricts the result to locations that automatic steering may move clients to. Only
-	// SteeringChoices sets it.
+	// steeringKey sets it.
 	steering bool
 	// anyHealth includes the locations that are down. Only LastResorts sets it.
 	anyHealth bool

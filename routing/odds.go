@@ -48,6 +48,9 @@ func (o *oddsWalker) read(at nodeID, p *lookupTable, in slotRange, c Chance) {
 		o.read(at, p.split.parts[o.key.family], in, c)
 	case p.kind == tableSplit:
 		o.split(at, p.split, in, c)
+	case p.kind == tableSparing:
+		part, _ := o.sparingPart(at, p, o.key)
+		o.read(at, part, in, c)
 	case p.kind == tableRing:
 		o.ring(at, p, in, c)
 	case p.kind == tableWeighted && !o.key.hasSubnet:

@@ -53,6 +53,10 @@ func (s *Snapshot) usedOptions(p *lookupTable, drained bool) (out []option) {
 		for _, id := range slices.Concat(p.windows.ids[:]...) {
 			out = append(out, option{choice: Choice(id)})
 		}
+	case tableSparing:
+		spared := slices.Clone(s.usedOptions(p.split.parts[0], drained))
+		spared = slices.DeleteFunc(spared, func(o option) bool { return !o.isEndpoint() })
+		return append(spared, s.usedOptions(p.split.parts[1], drained)...)
 	case tableSplit, tableByFamily:
 		for i, part := range p.split.parts {
 			if i == 0 || !drained || p.kind == tableByFamily {

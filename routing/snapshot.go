@@ -47,6 +47,7 @@ func (st *profileState) inputKey() string {
 		e := &st.endpoints[i].input
 		b = append(b, byte(e.Switch), byte(e.Health), byte(e.Shed>>8), byte(e.Shed))
 		b = append(b, byte(e.Steered.Slots>>8), byte(e.Steered.Slots), boolByte(e.Steered.Sticky)|boolByte(e.Steered.FailOpen)<<1)
+		b = binary.BigEndian.AppendUint16(b, e.Steered.Spared)
 		b = append(b, byte(e.Detail.Resort), boolByte(e.Detail.FamilyDown[IPv4]), boolByte(e.Detail.FamilyDown[IPv6]))
 		b = strconv.AppendBool(append(b, byte(e.Role)), e.InDrill)
 		b = binary.AppendUvarint(b, uint64(len(e.Addrs)))
@@ -74,6 +75,8 @@ type endpointState struct {
 	// steered is the share of clients that automatic steering sends elsewhere, from 0 to Slots. It
 	// is 0 if the profile does not allow steering.
 	steered uint16
+	// spared is the part of steered that applies only to displaced clients.
+	spared uint16
 
 	status Status
 	probed Status // the status without overrides

@@ -22,6 +22,9 @@ func (m SteeringMode) String() string { return [...]string{"observe", "off", "ap
 // a drain, it never sends them to an endpoint that is drained or in a drill.
 type Steered struct {
 	Slots uint16
+	// Spared is the part of Slots that applies only to displaced clients, who usually get another
+	// endpoint. Of the endpoint's usual clients, a share of Slots-Spared is moved.
+	Spared uint16
 	// Sticky selects the traffic to move by the resolver's address instead of at random, so that
 	// the same resolvers are always moved. It affects only queries without a client subnet. It is
 	// ignored while any endpoint of the profile is partly drained.
@@ -30,6 +33,20 @@ type Steered struct {
 	// routing ignores health, and each endpoint gets its usual clients again. When FailOpen is set,
 	// the Slots field must be 4096 (all clients).
 	FailOpen bool
+}
+
+// Usual returns the share of the endpoint's usual clients that is moved.
+func (s Steered) Usual() uint16 { return s.Slots - min(s.Spared, s.Slots) }
+
+// Max returns the share that moves the clients of both s and o. Its other settings are those of the
+// larger one, or of s if they are equal.
+func (s Steered) Max(o Steered) Steered {
+	usual := max(s.Usual(), o.Usual())
+	if o.Slots > s.Slots {
+		s = o
+	}
+	s.Spared = s.Slots - usual
+	return s
 }
 
 // Steerable reports whether automatic steering may move clients between the profile's endpoints.
@@ -64,7 +81,12 @@ func (k *queryKey) shedSlot(seed uint64, sticky bool) uint16 {
 //
 // slot is the client's hash bucket. Steering moves the client if slot is below Steered.Slots.
 func (s *Snapshot) SteeringChoices(q *Query, from LocationID) (choices []LocationID, slot uint16) {
+	k := s.steeringKey(q)
+	return s.alternatives(q.Profile, &k, from), k.shedSlot(s.seeds[q.Profile], true)
+}
+
+func (s *Snapshot) steeringKey(q *Query) queryKey {
 	k := s.keyOf(q.Client.Addr)
 	k.hasSubnet, k.draw, k.steering = q.Client.Bits > 0, q.Draw, true
-	return s.alternatives(q.Profile, &k, from), k.shedSlot(s.seeds[q.Profile], true)
+	return k
 }

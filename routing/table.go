@@ -24,6 +24,9 @@ const (
 	tableSplit
 	// tableByFamily has one subtable for A queries and one for AAAA queries, in lookupTable.split.
 	tableByFamily
+	// tableSparing has one subtable for the clients that keep their usual endpoint and one for the
+	// others, in lookupTable.split.
+	tableSparing
 )
 
 // lookupTable holds the precomputed routing results of a profile, endpoint group or gateway set.
@@ -105,16 +108,14 @@ func (p *publisher) makeFamilyTable(n *profileNode, f Family, members []uint8) *
 	cuts := p.cuts(n)
 	// Usually no endpoint is partly drained or steered, so one table serves all clients.
 	if len(cuts) == 0 {
-		c := p.next.chooserAt(n, f, 0)
-		out := p.makePart(&c, members)
+		out := p.makePart(n, f, 0, members)
 		out.ttl = n.TTL
 		return out
 	}
 	s := &split{cuts: cuts, sticky: p.next.profile[n.id].sticky()}
 	s.drains = slices.ContainsFunc(p.next.profile[n.id].endpoints, func(e endpointState) bool { return e.shed > 0 })
 	for _, slot := range append([]uint16{0}, s.cuts...) {
-		c := p.next.chooserAt(n, f, slot)
-		s.parts = append(s.parts, p.makePart(&c, members))
+		s.parts = append(s.parts, p.makePart(n, f, slot, members))
 	}
 	return &lookupTable{kind: tableSplit, split: s, ttl: n.TTL}
 }
@@ -125,7 +126,7 @@ func (p *publisher) makeFamilyTable(n *profileNode, f Family, members []uint8) *
 func (p *publisher) cuts(n *profileNode) (cuts []uint16) {
 	for i := range p.next.profile[n.id].endpoints {
 		e := &p.next.profile[n.id].endpoints[i]
-		for _, cut := range [...]uint16{e.shed, e.steered} {
+		for _, cut := range [...]uint16{e.shed, e.steered, e.steered - e.spared} {
 			if cut > 0 && cut < Slots && e.tier == TierAvailable {
 				cuts = append(cuts, cut)
 			}
@@ -135,12 +136,16 @@ func (p *publisher) cuts(n *profileNode) (cuts []uint16) {
 	return slices.Compact(cuts)
 }
 
-func (p *publisher) makePart(c *chooser, members []uint8) *lookupTable {
+// makePart builds the lookup table for the clients in a hash slot.
+func (p *publisher) makePart(n *profileNode, f Family, slot uint16, members []uint8) *lookupTable {
+	c := new(p.next.chooserAt(n, f, slot))
 	switch {
 	case c.topTier(members...) == TierOff:
 		return fixedTable(p.next.emptyAnswer(c.n))
 	case members != nil:
 		return spreadTable(c, members)
+	case c.sparesAny(slot):
+		return p.sparingTable(c, slot, n.algorithm.table(p, c))
 	}
 	return c.n.algorithm.table(p, c)
 }

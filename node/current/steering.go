@@ -23,8 +23,8 @@ func (f *Folding) addShares(shares steering.Shares) {
 	for t, share := range shares {
 		if id, known := f.Structure.ProfileID(t.Profile); known && f.SteeringMode(id) == routing.SteeringApply {
 			for _, endpoint := range f.EndpointsIn(t.Location, f.Parts(id)...) {
-				if share.Slots > f.overrides.steered[endpoint].Slots {
-					f.overrides.steered[endpoint] = share
+				if share.Slots > 0 {
+					f.overrides.steered[endpoint] = f.overrides.steered[endpoint].Max(share)
 				}
 			}
 		}

@@ -48,7 +48,7 @@ func attractions(l *current.Live, here routing.LocationName) map[endpointKey]att
 			id, _ := l.Structure.EndpointID(p.Name, e.Name)
 			if own := l.AssessEndpoint(id); own.TakesClients() && own.Reason != current.ReasonDegraded {
 				state := l.Snapshot.EndpointState(id)
-				shed := max(state.Shed, state.Steered.Slots)
+				shed := max(state.Shed, (state.Steered.Slots+state.Steered.Usual())/2)
 				if at, known := l.Structure.LocationID(e.Home()); known {
 					shed = max(shed, l.Snapshot.LocationState(at).Shed)
 				}

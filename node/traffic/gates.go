@@ -1,6 +1,7 @@
 package traffic
 
 import (
+	"net/netip"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -21,6 +22,7 @@ type Gates struct {
 	decisions atomic.Pointer[steering.Decisions]
 	capacity  atomic.Int64 // requests per second; 0 if it is unknown, or no profile applies steering
 	limited   atomic.Bool  // some location has a capacity
+	busy      atomic.Bool  // the last result of limiter.Busy
 
 	mu      sync.Mutex
 	limiter steering.Limiter
@@ -29,6 +31,7 @@ type Gates struct {
 // gate implements gateway.Gate.
 type gate struct {
 	all              *Gates
+	profile          routing.ProfileName
 	applies          atomic.Bool
 	valve            outlier.Valve
 	arrived, relayed atomic.Uint64
@@ -59,7 +62,7 @@ func (gs *Gates) Of(host string) gateway.Gate {
 	name := l.Service.Plan.Profiles[id].Name
 	entry, known := gs.gates.Load(name)
 	if !known {
-		g := &gate{all: gs}
+		g := &gate{all: gs, profile: name}
 		g.follow(l, id)
 		entry, _ = gs.gates.LoadOrStore(name, g)
 	}
@@ -125,7 +128,7 @@ func (g *gate) follow(l *current.Live, id routing.ProfileID) {
 	g.valve.Set(1 - g.all.Decisions().Profiles[l.Service.Plan.Profiles[id].Name].Moves[g.all.location].Relay)
 }
 
-func (g *gate) Admit(now time.Time, movable bool) disposition.Facts {
+func (g *gate) Admit(now time.Time, client netip.Addr, movable bool) disposition.Facts {
 	if movable = movable && g.applies.Load(); movable && !g.valve.Admit() {
 		return disposition.Avoided
 	}
@@ -133,13 +136,28 @@ func (g *gate) Admit(now time.Time, movable bool) disposition.Facts {
 	if capacity == 0 {
 		return 0
 	}
+	displaced := movable && g.all.busy.Load() && g.displaced(client)
 	g.all.mu.Lock()
 	defer g.all.mu.Unlock()
-	if !g.all.limiter.Admit(now, float64(capacity), movable) {
+	admitted := g.all.limiter.Admit(now, float64(capacity), movable, displaced)
+	g.all.busy.Store(g.all.limiter.Busy(float64(capacity)))
+	if !admitted {
 		g.excess.Add(1)
 		return disposition.Full
 	}
 	return 0
+}
+
+// displaced reports whether a client usually uses another location.
+func (g *gate) displaced(client netip.Addr) bool {
+	l := g.all.live()
+	id, known := l.Structure.ProfileID(g.profile)
+	if !known {
+		return false
+	}
+	q := routing.Query{Profile: id, Client: routing.Client{Addr: client, Bits: uint8(client.BitLen())}}
+	usual := l.Snapshot.UsualLocation(&q)
+	return usual != routing.NoLocation && l.Service.Plan.Locations[usual].Name != g.all.location
 }
 
 func (g *gate) Applies() bool { return g.applies.Load() }

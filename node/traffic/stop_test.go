@@ -1,6 +1,7 @@
 package traffic
 
 import (
+	"net/netip"
 	"strings"
 	"testing"
 	"time"
@@ -33,7 +34,7 @@ func TestStopDoesNotWaitForDecisions(t *testing.T) {
 	gates.capacity.Store(10)
 	moves := func() (facts disposition.Facts) {
 		for range 100 {
-			facts |= gates.Of("contoso.gtm.test").Admit(now, true)
+			facts |= gates.Of("contoso.gtm.test").Admit(now, netip.Addr{}, true)
 		}
 		return facts
 	}

@@ -1,6 +1,7 @@
 package steering
 
 import (
+	"cmp"
 	"maps"
 	"math"
 	"slices"
@@ -33,18 +34,14 @@ const (
 	returnStep = routing.Slots / 8
 )
 
-// shares holds the share of clients that DNS moves away from each location. Clients are hashed into
-// routing.Slots slots, and a value of n moves the clients in the first n slots.
-type shares = map[routing.LocationName]uint16
-
 // balancer decides what share of clients DNS moves away from each overloaded location. The same
 // share applies to all profiles, because they use the same gateways.
 type balancer struct {
-	// shed is the share of clients that DNS currently moves away from each location.
-	shed shares
-	// proposed is the share that would be moved if steering also applied to the profiles in observe
-	// mode, whose decisions are only reported.
-	proposed shares
+	// shed says which clients DNS currently moves away from each location.
+	shed map[routing.LocationName]shedding
+	// proposed says which would be moved if steering also applied to the profiles in observe mode,
+	// whose decisions are only reported.
+	proposed map[routing.LocationName]shedding
 	noRoom   map[routing.LocationName]bool
 	solved   time.Time
 	// levels holds each location's estimated utilization at the last solver run, where 1 is full
@@ -56,12 +53,21 @@ type balancer struct {
 }
 
 func (b *balancer) restore(d *Decisions) {
-	b.shed = shares{}
+	b.shed = map[routing.LocationName]shedding{}
 	for at, l := range d.Locations {
 		if l.Shed > 0 {
-			b.shed[at] = l.Shed
+			b.shed[at] = shedding{cmp.Or(l.Cutoff, l.Shed), l.Shed} // 0.4.0 sends no cutoff
 		}
 	}
+}
+
+// cutoffs returns the cutoffs in force.
+func (b *balancer) cutoffs() cutoffs {
+	out := make(cutoffs, len(b.shed))
+	for at, s := range b.shed {
+		out[at] = s.cutoff
+	}
+	return out
 }
 
 // step updates the share of clients that DNS moves away from each overloaded location. It writes
@@ -87,20 +93,21 @@ func (b *balancer) step(in *Input, services []*service, locations map[routing.Lo
 		}
 	}
 	for at, l := range locations {
-		l.Shed, l.NoRoom = b.shed[at], b.noRoom[at]
+		l.Shed, l.Cutoff, l.NoRoom = b.shed[at].share, b.shed[at].cutoff, b.noRoom[at]
 		locations[at] = l
 	}
 	for _, s := range services {
 		for at, st := range s.sites {
-			st.ShedLoad = b.shareOf(s, at)
+			shed := b.sheddingOf(s, at)
+			st.ShedLoad, st.Cutoff = shed.share, shed.cutoff
 		}
 	}
 }
 
-func (b *balancer) shareOf(s *service, at routing.LocationName) uint16 {
+func (b *balancer) sheddingOf(s *service, at routing.LocationName) shedding {
 	switch {
 	case s.Fixed, s.Mode == routing.SteeringOff, len(s.Available) < 2, !slices.Contains(s.Available, at):
-		return 0
+		return shedding{}
 	case s.applies():
 		return b.shed[at]
 	}
@@ -138,7 +145,7 @@ func (b *balancer) release(services []*service, capacity rates) {
 	}
 	s := newSolver(clients, capacity, targetLevel)
 	b.proposed, b.noRoom = nil, nil
-	b.shed = s.descend(nil, func(at int) (low, high uint16) { return 0, b.shed[s.names[at]] })
+	b.shed = sheddings(clients, s.descend(nil, func(at int) (low, high uint16) { return 0, b.shed[s.names[at]].cutoff }))
 }
 
 // due reports whether the solver should run now. The solver runs only while a location is
@@ -175,37 +182,40 @@ func (b *balancer) solve(now time.Time, services []*service, capacity rates) {
 		}
 	}
 	b.proposed, b.noRoom = nil, map[routing.LocationName]bool{}
-	loads := Loads(clients, b.shed)
+	current := b.cutoffs()
+	loads := Loads(clients, current)
 	if relieves(loads, nil, capacity) {
-		next := solveFrom(clients, capacity, targetLevel, b.shed)
+		next := solveFrom(clients, capacity, targetLevel, current)
 		b.propose(services, next, capacity)
 		if relieves(loads, Loads(clients, next), capacity) {
-			b.shed, b.returnAt = next, time.Time{}
+			b.shed, b.returnAt = sheddings(clients, next), time.Time{}
 			return
 		}
 	}
-	switch next := b.lowered(clients, capacity); {
-	case maps.Equal(next, b.shed) || relieves(Loads(clients, next), loads, capacity):
+	switch next := lowered(clients, capacity, current); {
+	case maps.Equal(next, current) || relieves(Loads(clients, next), loads, capacity):
 		b.returnAt = time.Time{}
 	case b.returnAt.IsZero():
 		b.returnAt = now.Add(returnTTLs * FollowTime(ttl))
 	case !now.Before(b.returnAt):
-		b.shed, b.returnAt = next, now.Add(moveTime(ttl)+minSteps*time.Second)
+		b.shed, b.returnAt = sheddings(clients, next), now.Add(moveTime(ttl)+minSteps*time.Second)
 	}
 }
 
 // propose computes the share of clients that would move if steering also applied to the profiles in
 // observe mode, and stores it in b.proposed. It marks the locations that would still be overloaded
 // in b.noRoom. applied is the solution for only the profiles in apply mode.
-func (b *balancer) propose(services []*service, applied shares, capacity rates) {
+func (b *balancer) propose(services []*service, applied cutoffs, capacity rates) {
 	var clients []Client
 	for _, s := range services {
 		clients = append(clients, s.modelled(s.Mode != routing.SteeringOff)...)
 	}
-	if b.proposed = applied; slices.ContainsFunc(services, func(s *service) bool { return s.Mode == routing.SteeringObserve }) {
-		b.proposed = Solve(clients, capacity, targetLevel)
+	proposed := applied
+	if slices.ContainsFunc(services, func(s *service) bool { return s.Mode == routing.SteeringObserve }) {
+		proposed = Solve(clients, capacity, targetLevel)
 	}
-	for at, load := range Loads(clients, b.proposed) {
+	b.proposed = sheddings(clients, proposed)
+	for at, load := range Loads(clients, proposed) {
 		b.noRoom[at] = capacity[at] > 0 && load > capacity[at]
 	}
 }
@@ -221,11 +231,11 @@ func relieves(before, after, capacity rates) bool {
 	return false
 }
 
-// lowered returns the value that b.shed will have after the next batch of clients moves back. It
+// lowered returns the cutoffs that follow the current ones when the next batch of clients moves back. It
 // considers all locations together, because moving clients back to one location frees capacity in
 // another.
-func (b *balancer) lowered(clients []Client, capacity rates) shares {
-	if len(b.shed) == 0 {
+func lowered(clients []Client, capacity rates, current cutoffs) cutoffs {
+	if len(current) == 0 {
 		return nil
 	}
 	level := returnLevel
@@ -235,19 +245,19 @@ func (b *balancer) lowered(clients []Client, capacity rates) shares {
 	s := newSolver(clients, capacity, level)
 	large := s.largest()
 	next := s.descend(nil, func(at int) (low, high uint16) {
-		shed := b.shed[s.names[at]]
-		low = shed - min(shed, returnStep)
-		if level == returnLevel && large != nil && large.slot < shed && slices.Contains(large.choices, at) {
+		cutoff := current[s.names[at]]
+		low = cutoff - min(cutoff, returnStep)
+		if level == returnLevel && large != nil && large.rank(at) < cutoff && slices.Contains(large.choices, at) {
 			// Keep the busiest resolver away until there is enough capacity for all clients to move
 			// back.
-			low = max(low, large.slot+1)
+			low = max(low, large.rank(at)+1)
 		}
-		return low, shed
+		return low, cutoff
 	})
-	for at, shed := range b.shed {
-		if next[at] == 0 || next[at]+returnStep/4 <= shed {
+	for at, cutoff := range current {
+		if next[at] == 0 || next[at]+returnStep/4 <= cutoff {
 			return next
 		}
 	}
-	return b.shed
+	return current
 }

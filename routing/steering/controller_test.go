@@ -59,13 +59,13 @@ func (l *loop) measure(s *Service) {
 	shed, loads := shares{}, rates{}
 	for at, m := range l.decisions.Profiles[s.Name].Moves {
 		if s.Mode == routing.SteeringApply {
-			shed[at] = m.Shed()
+			shed[at] = m.steered()
 		}
 	}
 	for i := range s.Clients {
 		c := &s.Clients[i]
 		if l.answers[c] == "" || (int(l.Now.Unix())+i)%testTTL == 0 {
-			l.answers[c] = c.Destination(shed)
+			l.answers[c] = c.destination(shed)
 		}
 		loads[l.answers[c]] += l.scale * c.Weight
 	}

@@ -30,6 +30,8 @@ type Location struct {
 	// Shed is the share of clients that DNS sends elsewhere to reduce the load, from 0 (none) to
 	// routing.Slots (all).
 	Shed uint16 `json:"shed,omitempty"`
+	// Cutoff selects these clients. See maxCutoff.
+	Cutoff uint16 `json:"cutoff,omitempty"`
 }
 
 // Profile holds the decisions for one profile.
@@ -73,6 +75,8 @@ type Move struct {
 	// failures and because of overload. Each ranges from 0 (none) to routing.Slots (all).
 	ShedFailures uint16 `json:"shedFailures,omitempty"`
 	ShedLoad     uint16 `json:"shedLoad,omitempty"`
+	// Cutoff selects the clients of ShedLoad. If it is 0, displaced and usual clients move alike.
+	Cutoff uint16 `json:"cutoff,omitempty"`
 
 	// FailOpen makes DNS treat the location as down. If all other locations are down too, each gets
 	// its usual clients again. See routing.Steered.
@@ -88,6 +92,14 @@ type Move struct {
 
 // Shed returns the share of clients, out of routing.Slots, that DNS sends elsewhere.
 func (m Move) Shed() uint16 { return max(m.ShedFailures, m.ShedLoad) }
+
+// steered returns the clients that DNS sends elsewhere.
+func (m Move) steered() routing.Steered {
+	if m.Cutoff == 0 {
+		return routing.Steered{Slots: m.Shed()}
+	}
+	return shareOf(m.Cutoff).Max(routing.Steered{Slots: m.ShedFailures})
+}
 
 // Target identifies the traffic of one profile in one location.
 type Target struct {
@@ -107,8 +119,9 @@ func (d *Decisions) Shares() Shares {
 		for at, m := range p.Moves {
 			if m.FailOpen {
 				out[Target{name, at}] = routing.Steered{Slots: routing.Slots, FailOpen: true}
-			} else if m.Shed() > 0 {
-				out[Target{name, at}] = routing.Steered{Slots: m.Shed(), Sticky: !m.Reported}
+			} else if share := m.steered(); share.Slots > 0 {
+				share.Sticky = !m.Reported
+				out[Target{name, at}] = share
 			}
 		}
 	}

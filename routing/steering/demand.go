@@ -148,8 +148,8 @@ func (s *service) currentShares() (shed shares, regained bool) {
 	for _, at := range s.Available {
 		_, had := s.demand.shed[at]
 		regained = regained || !had && s.demand.shed != nil
-		if shed[at] = 0; s.applies() {
-			shed[at] = s.site(at).Shed()
+		if shed[at] = (routing.Steered{}); s.applies() {
+			shed[at] = s.site(at).steered()
 		}
 	}
 	return shed, regained
@@ -163,7 +163,7 @@ func (d *demand) summary() rates {
 	}
 	out := make(rates, len(d.shed))
 	for at, shed := range d.shed {
-		if shed > 0 {
+		if shed.Slots > 0 {
 			return nil
 		}
 		out[at] = math.Round(d.groups[at].arrived/minRate) / (1 / minRate) // rounding keeps the JSON short
@@ -178,7 +178,7 @@ func (d *demand) restore() {
 	next := demand{groups: map[routing.LocationName]*group{}, shed: shares{}, steps: demandSteps}
 	for at, rate := range d.inherited {
 		if valid(rate) {
-			next.shed[at], next.groups[at] = 0, &group{stayed: 1, arrived: rate}
+			next.shed[at], next.groups[at] = routing.Steered{}, &group{stayed: 1, arrived: rate}
 			next.clients = append(next.clients, estimate{Client: &Client{Weight: 1, Home: at}, base: 1, group: next.groups[at]})
 		}
 	}
@@ -254,7 +254,7 @@ func (d *demand) regroup(sample []Client, shed shares) {
 	}
 	for i := range d.clients {
 		e := &d.clients[i]
-		from, to := e.Destination(d.measured), e.Destination(shed)
+		from, to := e.destination(d.measured), e.destination(shed)
 		if e.group, e.moved = d.group(to), d.steps > 0 && from != to; e.moved {
 			e.group.joined += e.base
 			d.group(from).left += e.base
@@ -324,7 +324,7 @@ func (d *demand) carryOver(sample []Client) []estimate {
 // client's Choices if DNS steers that client away from it. If movable is false, each client keeps
 // only its first choice.
 func (s *service) modelled(movable bool) []Client {
-	failing := shares{}
+	failing := map[routing.LocationName]uint16{}
 	for at, st := range s.sites {
 		if st.ShedFailures > 0 {
 			failing[at] = st.ShedFailures

@@ -92,6 +92,9 @@ type Client struct {
 	Slot uint16
 	// Home is the location to which DNS sends the client when all locations are in service.
 	Home routing.LocationName
+	// Usual is the location that moves the client only after all displaced clients. It is Home, unless
+	// the routing method ranks several endpoints equally. See routing.Snapshot.UsualLocation.
+	Usual routing.LocationName
 	// Choices lists the locations that the client may use now, best first. It is never empty.
 	Choices []routing.LocationName
 }

@@ -11,12 +11,29 @@ const limiterSlices = 25
 // minBurst allows for the connections that one browser opens in parallel.
 const minBurst = 6
 
-// Limiter detects when a gateway has reached its capacity. A sliding window limits the requests in
-// any one second. A token bucket spaces them evenly during an overload. The zero value is ready to
-// use. It is not safe for concurrent use.
-type Limiter struct {
+// Limiter detects when a gateway has reached its capacity. The requests of displaced clients get only
+// the capacity that the others leave. The zero value is ready to use. It is not safe for concurrent use.
+type Limiter struct{ all, usual rateLimiter }
+
+// Admit reports whether the gateway should serve a request, and counts the request if so. movable
+// says whether the request could be relayed to another location. Only such requests are refused,
+// and only when the gateway is at capacity. capacity is in requests per second.
+func (l *Limiter) Admit(now time.Time, capacity float64, movable, displaced bool) bool {
+	if displaced {
+		return l.all.admit(now, capacity, movable)
+	}
+	return l.usual.admit(now, capacity, movable) && l.all.admit(now, capacity, false)
+}
+
+// Busy reports whether half of the capacity was in use at the last request. Below that, callers need
+// not find out whether a client is displaced.
+func (l *Limiter) Busy(capacity float64) bool { return float64(2*l.all.total) >= capacity }
+
+// rateLimiter combines a sliding window, which limits the requests in any one second, with a token
+// bucket, which spaces them evenly during an overload.
+type rateLimiter struct {
 	start time.Time
-	// last is the time of the latest call of Admit, as an offset from the start field.
+	// last is the time of the latest call of admit, as an offset from the start field.
 	last time.Duration
 	// tokensUsed is the number of tokens taken from the bucket and not yet refilled.
 	tokensUsed float64
@@ -24,10 +41,7 @@ type Limiter struct {
 	total      int
 }
 
-// Admit reports whether the gateway should serve a request, and counts the request if so. movable
-// says whether the request could be relayed to another location. Only such requests are refused,
-// and only when the gateway is at capacity. capacity is in requests per second.
-func (l *Limiter) Admit(now time.Time, capacity float64, movable bool) bool {
+func (l *rateLimiter) admit(now time.Time, capacity float64, movable bool) bool {
 	const slice, length = time.Second / limiterSlices, limiterSlices + 1
 	if l.start.IsZero() {
 		l.start = now

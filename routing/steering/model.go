@@ -32,6 +32,9 @@ func Model(current, normal *routing.Snapshot, profile routing.ProfileID, asked [
 			}
 			homes, _ := normal.SteeringChoices(&q, routing.NoLocation)
 			c := Client{Weight: a.Weight / float64(draws), Slot: slot, Home: locations[append(homes, choices[0])[0]].Name}
+			if usual := current.UsualLocation(&q); usual != routing.NoLocation {
+				c.Usual = locations[usual].Name
+			}
 			for _, id := range choices {
 				c.Choices = append(c.Choices, locations[id].Name)
 			}

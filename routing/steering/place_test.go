@@ -77,7 +77,7 @@ func TestLimiter(t *testing.T) {
 		var admitted []time.Time
 		random, now := rand.New(rand.NewPCG(1, 0)), time.Unix(0, 0)
 		for range int(offered * seconds) {
-			if now = now.Add(time.Duration(random.ExpFloat64() / offered * float64(time.Second))); l.Admit(now, capacity, true) {
+			if now = now.Add(time.Duration(random.ExpFloat64() / offered * float64(time.Second))); l.Admit(now, capacity, true, false) {
 				admitted = append(admitted, now)
 			}
 		}
@@ -90,11 +90,11 @@ func TestLimiter(t *testing.T) {
 			}
 		}
 		for range 2 * capacity {
-			if !l.Admit(now, capacity, false) {
+			if !l.Admit(now, capacity, false, false) {
 				t.Fatal("refused a request that cannot move")
 			}
 		}
-		if l.Admit(now, capacity, true) || !l.Admit(now.Add(2*time.Second), capacity, true) {
+		if l.Admit(now, capacity, true, false) || !l.Admit(now.Add(2*time.Second), capacity, true, false) {
 			t.Error("want it full after a burst, and free two seconds later")
 		}
 	}
@@ -106,7 +106,7 @@ func TestLimiterCutsBursts(t *testing.T) {
 		var l Limiter
 		got := 0
 		for range int(capacity) {
-			if l.Admit(time.Unix(0, 0), capacity, true) {
+			if l.Admit(time.Unix(0, 0), capacity, true, false) {
 				got++
 			}
 		}
@@ -126,7 +126,7 @@ func TestOverloadIsSpreadEvenly(t *testing.T) {
 		for n := range seconds * rate {
 			now := time.Unix(0, 0).Add(time.Duration(n) * time.Second / time.Duration(rate))
 			r.Draw = math.Mod(r.Draw+math.Phi, 1) // evenly distributed
-			if limiter.Admit(now, 100, true) || d.Place(&r) == nil && limiter.Admit(now, 100, false) {
+			if limiter.Admit(now, 100, true, false) || d.Place(&r) == nil && limiter.Admit(now, 100, false, false) {
 				served++
 			}
 		}

@@ -73,6 +73,7 @@ func (s *service) shedReportedLoad() {
 		}
 	}
 	for _, st := range s.sites {
+		st.Cutoff = 0
 		share := min(loadGain*(st.load-max(least, reportedLevel)), maxLoadShare)
 		if share <= 0 || s.Fixed {
 			st.ShedLoad = 0

@@ -22,31 +22,8 @@ const (
 	churnCost = 0.015
 )
 
-// Destination returns the location that DNS gives the client. Each location turns away the clients
-// whose Slot is below its value in shed. The result is the first of c.Choices that accepts the
-// client, or the very first choice if none does.
-func (c *Client) Destination(shed map[routing.LocationName]uint16) routing.LocationName {
-	for _, at := range c.Choices {
-		if c.Slot >= shed[at] {
-			return at
-		}
-	}
-	return c.Choices[0]
-}
-
-// Loads returns the requests per second that each location gets from the clients. shed is the share
-// of clients that DNS moves away from each location, as returned by Solve.
-func Loads(clients []Client, shed map[routing.LocationName]uint16) map[routing.LocationName]float64 {
-	out := rates{}
-	for i := range clients {
-		out[clients[i].Destination(shed)] += clients[i].Weight
-	}
-	return out
-}
-
-// Solve returns the share of clients to move away from each location to keep its load below level *
-// capacity. A share ranges from 0 (none) to routing.Slots (all). If the total load is too high, the
-// excess is spread evenly. Locations without a capacity are unlimited.
+// Solve returns the cutoffs that keep the load of each location below level * capacity. If the total
+// load is too high, the excess is spread evenly. Locations without a capacity are unlimited.
 //
 // It adjusts one location at a time to minimize the squared excess load (coordinate descent). Moves
 // can cascade through several locations.
@@ -58,18 +35,18 @@ func Solve(clients []Client, capacity map[routing.LocationName]float64, level fl
 //
 // A large client can trap the search in a local minimum. To avoid this, the search is repeated with
 // the largest client pinned to each of its possible locations.
-func solveFrom(clients []Client, capacity rates, level float64, current shares) shares {
+func solveFrom(clients []Client, capacity rates, level float64, current cutoffs) cutoffs {
 	s := newSolver(clients, capacity, level)
-	s.reset(current, anyShare)
+	s.reset(current, anyCutoff)
 	before, best, least := slices.Clone(s.clients), current, s.totalCost()
-	try := func(start shares, within limits) {
+	try := func(start cutoffs, within limits) {
 		next := s.descend(start, within)
 		if score := s.totalCost() + s.churn(before); score < least {
 			best, least = next, score
 		}
 	}
-	try(current, anyShare)
-	try(s.overflow(), anyShare)
+	try(current, anyCutoff)
+	try(s.overflow(), anyCutoff)
 	large := s.largest()
 	for passed := 0; large != nil && passed <= len(large.choices); passed++ {
 		if passed > 0 && s.capacity[large.choices[passed-1]] == 0 {
@@ -78,11 +55,11 @@ func solveFrom(clients []Client, capacity rates, level float64, current shares) 
 		try(nil, func(at int) (low, high uint16) {
 			switch i := slices.Index(large.choices, at); {
 			case i == passed:
-				return 0, large.slot
+				return 0, large.rank(at)
 			case i >= 0 && i < passed:
-				return large.slot + 1, routing.Slots
+				return large.rank(at) + 1, maxCutoff
 			}
-			return 0, routing.Slots
+			return 0, maxCutoff
 		})
 	}
 	return best
@@ -90,33 +67,42 @@ func solveFrom(clients []Client, capacity rates, level float64, current shares) 
 
 // overflow returns a greedy solution that the solver uses as a second starting point. It finds the
 // lowest utilization limit, from s.level upwards, at which s.fill can place every client. This
-// helps when a small location must move its own clients away to make room for those of a neighbour.
-func (s *solver) overflow() shares {
+// helps when clients must pass a small location to reach one that has room.
+func (s *solver) overflow() cutoffs {
 	const step, steps = 0.01, 255
 	n := sort.Search(steps, func(n int) bool { return s.fill(s.level+step*float64(n)) != nil })
 	return s.fill(s.level + step*float64(n))
 }
 
-// fill greedily assigns each client to its best location that still has room. A location has room
-// until its utilization exceeds level. fill returns the share of clients to move away from each
-// location, or nil if a client fits nowhere.
-func (s *solver) fill(level float64) shares {
-	out, load, closed := shares{}, slices.Clone(s.load), make([]bool, len(s.load))
+// fill greedily assigns each client to its best location that still has room, beginning with the
+// clients that can stay in their usual one. A location has room until its utilization exceeds level.
+// fill returns the cutoffs, or nil if a client fits nowhere.
+func (s *solver) fill(level float64) cutoffs {
+	out, load, closed := cutoffs{}, slices.Clone(s.load), make([]bool, len(s.load))
 	for _, c := range s.clients {
 		load[c.at] -= c.rate
 	}
-clients:
-	for _, c := range slices.Backward(s.clients) {
-		for _, at := range c.choices {
-			if closed[at] {
-				continue
-			}
-			if load[at] += c.rate; excessCost(load[at], s.capacity[at], level) == 0 {
-				continue clients
-			}
-			closed[at], out[s.names[at]] = true, c.slot+1
+	place := func(c *solverClient, at int) bool {
+		switch {
+		case closed[at]:
+		case excessCost(load[at]+c.rate, s.capacity[at], level) == 0:
+			load[at] += c.rate
+			return true
+		default:
+			closed[at], out[s.names[at]] = true, c.rank(at)+1
 		}
-		return nil
+		return false
+	}
+	var displaced []*solverClient
+	for i := range slices.Backward(s.clients) {
+		if c := &s.clients[i]; c.usual != c.choices[0] || !place(c, c.usual) {
+			displaced = append(displaced, c)
+		}
+	}
+	for _, c := range displaced {
+		if !slices.ContainsFunc(c.choices, func(at int) bool { return place(c, at) }) {
+			return nil
+		}
 	}
 	return out
 }
@@ -147,32 +133,31 @@ func (s *solver) largest() (out *solverClient) {
 	return out
 }
 
-// limits returns the smallest and largest share of clients, out of routing.Slots, that may be moved
-// away from the location with the given index.
+// limits returns the smallest and largest cutoff of the location with the given index.
 type limits func(at int) (low, high uint16)
 
-func anyShare(int) (low, high uint16) { return 0, routing.Slots }
+func anyCutoff(int) (low, high uint16) { return 0, maxCutoff }
 
-// reset restarts the search from start, which holds the share of clients to move away from each
-// location. It raises shares that are below their lower limit, and reassigns all clients.
-func (s *solver) reset(start shares, within limits) {
+// reset restarts the search from start. It raises cutoffs that are below their lower limit, and
+// reassigns all clients.
+func (s *solver) reset(start cutoffs, within limits) {
 	for at, name := range s.names {
 		low, _ := within(at)
-		s.shed[at] = max(low, start[name])
+		s.cutoff[at] = max(low, start[name])
 	}
 	for i := range s.clients {
 		s.move(&s.clients[i], s.destination(&s.clients[i]))
 	}
 }
 
-// descend returns the share of clients to move away from each location. Beginning with the shares
-// in start, it optimizes one location at a time until the overload barely improves.
-func (s *solver) descend(start shares, within limits) shares {
+// descend returns the cutoff of each location. Beginning with those in start, it optimizes one
+// location at a time until the overload barely improves.
+func (s *solver) descend(start cutoffs, within limits) cutoffs {
 	s.reset(start, within)
 	for range maxPasses {
 		before := s.totalCost()
 		for at := range s.names {
-			if low, high := within(at); s.shed[at] > low || s.cost(at) > 0 {
+			if low, high := within(at); s.cutoff[at] > low || s.cost(at) > 0 {
 				s.improve(at, low, high)
 			}
 		}
@@ -180,10 +165,10 @@ func (s *solver) descend(start shares, within limits) shares {
 			break
 		}
 	}
-	out := shares{}
+	out := cutoffs{}
 	for at, name := range s.names {
-		if s.shed[at] > 0 {
-			out[name] = s.shed[at]
+		if s.turnsAway(at) {
+			out[name] = s.cutoff[at]
 		}
 	}
 	return out
@@ -194,9 +179,11 @@ func (s *solver) descend(start shares, within limits) shares {
 type solver struct {
 	names []routing.LocationName
 	// clients lists the clients that have more than one possible location, sorted by hash slot.
-	clients        []solverClient
+	clients []solverClient
+	// ranked lists, for each location, the clients that may use it, sorted by their rank there.
+	ranked         [][]*solverClient
 	capacity, load []float64
-	shed           []uint16
+	cutoff         []uint16
 	level          float64
 }
 
@@ -205,18 +192,22 @@ type solverClient struct {
 	slot    uint16
 	choices []int
 	at      int
+	usual   int // the index of Client.Usual, or -1
 }
+
+func (c *solverClient) rank(at int) uint16 { return rankOf(c.slot, at == c.usual) }
 
 func newSolver(clients []Client, capacity rates, level float64) *solver {
 	names := slices.Sorted(maps.Keys(capacity))
 	n := len(names) + 1
-	s := &solver{names: names, capacity: make([]float64, n), load: make([]float64, n), shed: make([]uint16, n), level: level}
+	s := &solver{names: names, capacity: make([]float64, n), load: make([]float64, n), level: level}
+	s.cutoff, s.ranked = make([]uint16, n), make([][]*solverClient, n)
 	for at, name := range names {
 		s.capacity[at] = capacity[name]
 	}
 	s.clients = make([]solverClient, 0, len(clients))
 	for i, c := range clients {
-		if i > 0 && len(c.Choices) > 1 && c.Slot == clients[i-1].Slot && slices.Equal(c.Choices, clients[i-1].Choices) {
+		if i > 0 && len(c.Choices) > 1 && c.routedLike(&clients[i-1]) {
 			same := &s.clients[len(s.clients)-1] // merge simulated queries from the same resolver
 			same.rate, s.load[same.at] = same.rate+c.Weight, s.load[same.at]+c.Weight
 			continue
@@ -226,11 +217,24 @@ func newSolver(clients []Client, capacity rates, level float64) *solver {
 			choices[i] = (slices.Index(names, name) + n) % n
 		}
 		if s.load[choices[0]] += c.Weight; len(choices) > 1 {
-			s.clients = append(s.clients, solverClient{c.Weight, c.Slot, choices, choices[0]})
+			s.clients = append(s.clients, solverClient{c.Weight, c.Slot, choices, choices[0], slices.Index(names, c.Usual)})
 		}
 	}
 	slices.SortFunc(s.clients, func(a, b solverClient) int { return cmp.Compare(a.slot, b.slot) })
+	for _, usual := range []bool{false, true} {
+		for i := range s.clients {
+			for _, at := range s.clients[i].choices {
+				if (at == s.clients[i].usual) == usual {
+					s.ranked[at] = append(s.ranked[at], &s.clients[i])
+				}
+			}
+		}
+	}
 	return s
+}
+
+func (c *Client) routedLike(o *Client) bool {
+	return c.Slot == o.Slot && c.Usual == o.Usual && slices.Equal(c.Choices, o.Choices)
 }
 
 func excessCost(load, capacity, level float64) float64 {
@@ -250,10 +254,10 @@ func (s *solver) totalCost() (sum float64) {
 }
 
 // destination returns the index of the location that DNS gives c under the current solution. It
-// follows the same rule as Client.Destination.
+// follows the same rule as Client.destination.
 func (s *solver) destination(c *solverClient) int {
 	for _, at := range c.choices {
-		if c.slot >= s.shed[at] {
+		if c.rank(at) >= s.cutoff[at] {
 			return at
 		}
 	}
@@ -273,38 +277,50 @@ func (s *solver) move(c *solverClient, to int) float64 {
 	return s.cost(from) + s.cost(to) - before
 }
 
-// lower brings clients back to a location by reducing its share of moved clients to shed. Only the
-// clients whose hash slot is in [shed, last] are reassigned.
-func (s *solver) lower(at int, shed, last uint16) {
-	s.shed[at] = shed
-	for i := 0; i < len(s.clients) && s.clients[i].slot <= last; i++ {
-		if c := &s.clients[i]; c.slot >= shed {
+// lower brings clients back to a location by reducing its cutoff. Only the clients with a rank in
+// [cutoff, last] are reassigned.
+func (s *solver) lower(at int, cutoff, last uint16) {
+	s.cutoff[at] = cutoff
+	for _, c := range s.ranked[at] {
+		if c.rank(at) > last {
+			break
+		}
+		if c.rank(at) >= cutoff {
 			s.move(c, s.destination(c))
 		}
 	}
 }
 
-// improve finds and applies the share of clients to move away from one location that minimizes the
-// total penalty for overload. The share stays within [low, high].
+// improve finds and applies the cutoff of one location that minimizes the total penalty for
+// overload. The cutoff stays within [low, high].
 func (s *solver) improve(at int, low, high uint16) {
-	s.lower(at, low, s.shed[at])
-	s.shed[at] = high
+	s.lower(at, low, s.cutoff[at])
+	s.cutoff[at] = high
 	best, last, tolerance := low, low, 1e-6*s.capacity[at]
 	var cost, least float64
-	for i := range s.clients {
-		c := &s.clients[i]
-		if last = c.slot; c.at == at {
+	ranked := s.ranked[at]
+	for i, c := range ranked {
+		if last = c.rank(at); c.at == at {
 			cost += s.move(c, s.destination(c))
 		}
-		if i+1 < len(s.clients) && s.clients[i+1].slot == c.slot {
+		if i+1 < len(ranked) && ranked[i+1].rank(at) == last {
 			continue
 		}
 		if cost < least-tolerance {
-			best, least = c.slot+1, cost
+			best, least = last+1, cost
 		}
-		if c.slot >= high || s.cost(at) == 0 {
+		if last >= high || s.cost(at) == 0 {
 			break
 		}
 	}
 	s.lower(at, best, last)
+}
+
+// turnsAway reports whether a location turns away a client that would otherwise use it.
+func (s *solver) turnsAway(at int) bool {
+	return slices.ContainsFunc(s.ranked[at], func(c *solverClient) bool {
+		rejects := func(at int) bool { return c.rank(at) < s.cutoff[at] }
+		earlier := c.choices[:slices.Index(c.choices, at)]
+		return rejects(at) && !slices.ContainsFunc(earlier, func(at int) bool { return !rejects(at) })
+	})
 }

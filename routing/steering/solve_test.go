@@ -13,7 +13,7 @@ type names = []routing.LocationName
 // crowd returns n clients in evenly spaced slots.
 func crowd(n int, rate float64, choices ...routing.LocationName) (out []Client) {
 	for i := range n {
-		out = append(out, Client{Weight: rate / float64(n), Slot: uint16(i * routing.Slots / n), Home: choices[0], Choices: choices})
+		out = append(out, Client{Weight: rate / float64(n), Slot: uint16(i * routing.Slots / n), Home: choices[0], Usual: choices[0], Choices: choices})
 	}
 	return out
 }
@@ -26,7 +26,7 @@ func overload(loads, capacity rates) (sum float64) {
 }
 
 func TestSolveAgainstBruteForce(t *testing.T) {
-	const n, trials = 12, 30
+	const n, steps, trials = 12, 2*12 + 1, 30
 	var gaps float64
 	for seed := range uint64(trials) {
 		random, capacity := rand.New(rand.NewPCG(seed, 0)), rates{}
@@ -36,9 +36,9 @@ func TestSolveAgainstBruteForce(t *testing.T) {
 			rate := 20 + 150*random.Float64()
 			clients, total, capacity[choices[0]] = append(clients, crowd(n, rate, choices...)...), total+rate, 50+100*random.Float64()
 		}
-		best, share := math.Inf(1), func(i int) uint16 { return uint16(i % (n + 1) * routing.Slots / n) }
-		for i := range (n + 1) * (n + 1) * (n + 1) {
-			best = min(best, overload(Loads(clients, shares{"a": share(i), "b": share(i / (n + 1)), "c": share(i / (n + 1) / (n + 1))}), capacity))
+		best, share := math.Inf(1), func(i int) uint16 { return uint16(i % steps * routing.Slots / n) }
+		for i := range steps * steps * steps {
+			best = min(best, overload(Loads(clients, cutoffs{"a": share(i), "b": share(i / steps), "c": share(i / steps / steps)}), capacity))
 		}
 		gap := (overload(Loads(clients, Solve(clients, capacity, 1)), capacity) - best) / total
 		if gaps += gap; gap > 1.0/n {

@@ -26,6 +26,7 @@ type objectState struct {
 	healthDetail
 	Drained  uint16       `json:"drained,omitempty"`
 	Steered  uint16       `json:"steered,omitempty"`
+	Spared   uint16       `json:"spared,omitempty"`
 	Sticky   bool         `json:"sticky,omitempty"`
 	FailOpen bool         `json:"failOpen,omitempty"`
 	Role     string       `json:"role,omitempty"`
@@ -110,7 +111,8 @@ func encodeChange(s *routing.Structure, c *routing.Change) []stateGroup {
 func encodeEndpoint(e *routing.EndpointState) objectState {
 	out := objectState{
 		Switch: switchNames()[e.Switch], InDrill: e.InDrill, Health: healthNames()[e.Health], Drained: e.Shed,
-		Steered: e.Steered.Slots, Sticky: e.Steered.Sticky, FailOpen: e.Steered.FailOpen, Addrs: e.Addrs,
+		Steered: e.Steered.Slots, Spared: e.Steered.Spared, Sticky: e.Steered.Sticky, FailOpen: e.Steered.FailOpen,
+		Addrs:        e.Addrs,
 		healthDetail: encodeDetail(e.Detail), Role: roleNames()[e.Role],
 	}
 	if e.Location != nil {
@@ -173,8 +175,9 @@ func (d *stateDecoder) endpoint(st *objectState) routing.EndpointState {
 	d.require(max(st.Drained, st.Steered) <= routing.Slots && !slices.Contains(st.Addrs, netip.Addr{}))
 	out := routing.EndpointState{
 		Switch: routing.Switch(d.index(switchNames(), st.Switch)), Health: routing.Health(d.index(healthNames(), st.Health)),
-		InDrill: st.InDrill, Shed: st.Drained, Steered: routing.Steered{Slots: st.Steered, Sticky: st.Sticky, FailOpen: st.FailOpen}, Addrs: st.Addrs,
-		Detail: d.detail(st.healthDetail), Role: routing.Role(d.index(roleNames(), st.Role)),
+		InDrill: st.InDrill, Shed: st.Drained, Addrs: st.Addrs,
+		Steered: routing.Steered{Slots: st.Steered, Spared: st.Spared, Sticky: st.Sticky, FailOpen: st.FailOpen},
+		Detail:  d.detail(st.healthDetail), Role: routing.Role(d.index(roleNames(), st.Role)),
 	}
 	if st.Location != nil {
 		out.Location = new(d.location(st.Location))
