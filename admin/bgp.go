@@ -20,10 +20,7 @@ type BGPSource interface {
 	NoteSpeaker(enabled map[string]bool)
 }
 
-type bgpRoutesInput struct {
-	Enabled  []string `query:"enabled" maxItems:"64" doc:"Routes that are enabled in the BGP speaker. Only the program that switches them sends this"`
-	Disabled []string `query:"disabled" maxItems:"64" doc:"Routes that are disabled in the BGP speaker"`
-}
+type bgpSpeakerInput struct{ Body api.BGPSpeaker }
 
 type bgpRouteInput struct {
 	Name string `path:"name" minLength:"1" maxLength:"64" doc:"Name of the route" example:"meridian_dns"`
@@ -35,6 +32,12 @@ func (r *routes) addBGP() {
 		method: http.MethodGet, path: "/v1/bgp/routes", id: "listBGPRoutes", needs: needs,
 		summary: "List this node's BGP routes, and whether to announce them",
 	}, r.bgpRoutes)
+	add(r, spec{
+		method: http.MethodPut, path: "/v1/bgp/speaker", id: "reportBGPSpeaker", needs: needs, role: api.Operator,
+		summary: "Report which routes the BGP speaker has enabled",
+		detail: "The report is trusted for 5 s, and is not audited. Other nodes rely on it before they withdraw a route. " +
+			"Returns the same result as listBGPRoutes.",
+	}, r.reportBGPSpeaker)
 
 	schema := r.huma.OpenAPI().Components.Schemas.Schema(reflect.TypeFor[api.Ready](), true, "")
 	serve(r, spec{
@@ -48,26 +51,21 @@ func (r *routes) addBGP() {
 	}, r.bgpRouteReady)
 }
 
-func (r *routes) bgpRoutes(_ context.Context, in *bgpRoutesInput) (api.BGPRoutes, error) {
-	states := map[string]bool{}
-	for _, name := range in.Disabled {
-		states[name] = false
-	}
-	for _, name := range in.Enabled {
-		states[name] = true
-	}
-	r.sources.BGP.NoteSpeaker(states)
+func (r *routes) bgpRoutes(context.Context, *struct{}) (api.BGPRoutes, error) {
 	return r.sources.BGP.BGPRoutes(), nil
 }
 
-// bgpRouteReady returns the decision for one route. It cannot see the BGP speaker, so it assumes that
-// the caller applies the decision.
+func (r *routes) reportBGPSpeaker(_ context.Context, in *bgpSpeakerInput) (api.BGPRoutes, error) {
+	r.sources.BGP.NoteSpeaker(in.Body.Routes)
+	return r.sources.BGP.BGPRoutes(), nil
+}
+
 func (r *routes) bgpRouteReady(_ context.Context, in *bgpRouteInput) (*readyAnswer, error) {
 	for _, route := range r.sources.BGP.BGPRoutes().Routes {
 		if route.Name != in.Name {
 			continue
 		}
-		if r.sources.BGP.NoteSpeaker(map[string]bool{route.Name: route.Announce}); route.Announce {
+		if route.Announce {
 			return &readyAnswer{Status: http.StatusOK, Body: api.Ready{Ready: true}}, nil
 		}
 		why := api.Ready{Reasons: []string{route.Reason}}

@@ -3,15 +3,21 @@ package admin_test
 import (
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"meridian/admin"
 	"meridian/admin/api"
 )
 
-type fakeBGP struct{}
+// fakeBGP counts the reports of the speaker, unless reports is nil.
+type fakeBGP struct{ reports *atomic.Int32 }
 
-func (fakeBGP) NoteSpeaker(map[string]bool) {}
+func (b fakeBGP) NoteSpeaker(map[string]bool) {
+	if b.reports != nil {
+		b.reports.Add(1)
+	}
+}
 
 func (fakeBGP) BGPRoutes() api.BGPRoutes {
 	return api.BGPRoutes{Routes: []api.BGPRoute{
@@ -30,5 +36,15 @@ func TestWithdrawnRouteIsNotReady(t *testing.T) {
 	}
 	if resp, body := f.get(t, "/v1/bgp/routes"); resp.StatusCode != http.StatusUnauthorized {
 		t.Errorf("listing the routes without a token: got %d %s, want 401", resp.StatusCode, body)
+	}
+}
+
+func TestReadingRoutesIsNoReport(t *testing.T) {
+	var reports atomic.Int32
+	f := start(t, func(o *admin.Options) { o.Sources.BGP = fakeBGP{&reports} })
+	for _, path := range []string{"/readyz/bgp/meridian_gateway", "/v1/bgp/routes"} {
+		if resp, body := f.get(t, path); resp.StatusCode != http.StatusOK || reports.Load() > 0 {
+			t.Errorf("%s: got %d %s and %d reports, want 200 and none", path, resp.StatusCode, body, reports.Load())
+		}
 	}
 }

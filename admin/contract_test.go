@@ -144,6 +144,7 @@ func TestContract(t *testing.T) {
 			c.try(t, orderRequest{method: tt.method, path: tt.path, status: tt.status, badRequest: tt.badRequest})
 		})
 	}
+	c.try(t, orderRequest{method: "PUT", path: "/v1/bgp/speaker", body: `{"routes":{"meridian_dns":true}}`, status: 200})
 	for path, item := range doc.Paths.Map() {
 		for method := range item.Operations() {
 			if !c.seen[method+" "+path] {

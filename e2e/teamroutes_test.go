@@ -27,6 +27,7 @@ import (
 // foreignRequests has requests for the objects of shop or the cluster, as "METHOD path body".
 // All must be refused. A GET that needs no parameters does not have to be listed.
 const foreignRequests = `GET /v1/autoscale/westus2
+PUT /v1/bgp/speaker {"routes":{}}
 PUT /v1/autoscale/westus2/units {"units":2}
 GET /v1/backends/shop-app
 PATCH /v1/backends/SHOP-app {"disabled":true}

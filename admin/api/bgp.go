@@ -16,3 +16,8 @@ type BGPRoute struct {
 	Covered  bool   `json:"covered" doc:"Another node announces the address"`
 	Enabled  bool   `json:"enabled" doc:"The BGP speaker has said in the last seconds that the route is enabled"`
 }
+
+// BGPSpeaker is the state of a node's BGP speaker.
+type BGPSpeaker struct {
+	Routes map[string]bool `json:"routes" maxProperties:"256" doc:"Names of the routes that it has, and whether each is enabled"`
+}

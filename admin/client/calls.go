@@ -6,10 +6,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"maps"
 	"net/http"
 	"net/url"
-	"slices"
 	"strings"
 	"time"
 
@@ -34,25 +32,14 @@ func (c *Client) Ready(ctx context.Context) (api.Ready, error) {
 
 // BGPRoutes lists the node's BGP routes, and whether to announce them.
 func (c *Client) BGPRoutes(ctx context.Context) (api.BGPRoutes, error) {
-	return c.FollowBGPRoutes(ctx, nil)
+	return get[api.BGPRoutes](ctx, c, "/v1/bgp/routes", nil)
 }
 
 // FollowBGPRoutes is like BGPRoutes, but also tells the node which routes the BGP speaker has, and
 // whether each is enabled.
 func (c *Client) FollowBGPRoutes(ctx context.Context, enabled map[string]bool) (api.BGPRoutes, error) {
-	names := map[string][]string{}
-	for _, name := range slices.Sorted(maps.Keys(enabled)) {
-		key := "disabled"
-		if enabled[name] {
-			key = "enabled"
-		}
-		names[key] = append(names[key], name)
-	}
-	query := url.Values{}
-	for key, list := range names {
-		query.Set(key, strings.Join(list, ","))
-	}
-	return get[api.BGPRoutes](ctx, c, "/v1/bgp/routes", query)
+	report := call{method: http.MethodPut, path: "/v1/bgp/speaker", body: api.BGPSpeaker{Routes: enabled}}
+	return doJSON[api.BGPRoutes](ctx, c, report)
 }
 
 // Resolve returns the DNS answer that a client would get.

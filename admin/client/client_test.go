@@ -75,8 +75,8 @@ func TestRequests(t *testing.T) {
 		{func(ctx context.Context) error { return first(c.Ready(ctx)) }, "GET /readyz"},
 		{func(ctx context.Context) error { return first(c.BGPRoutes(ctx)) }, "GET /v1/bgp/routes"},
 		{func(ctx context.Context) error {
-			return first(c.FollowBGPRoutes(ctx, map[string]bool{"a": true, "b": false, "c": true}))
-		}, "GET /v1/bgp/routes?disabled=b&enabled=a%2Cc"},
+			return first(c.FollowBGPRoutes(ctx, map[string]bool{"a": true}))
+		}, "PUT /v1/bgp/speaker"},
 		{func(ctx context.Context) error { return first(c.Resolve(ctx, api.ResolveRequest{Name: "contoso"})) }, "GET /v1/resolve?name=contoso"},
 		{func(ctx context.Context) error {
 			return first(c.Resolve(ctx, api.ResolveRequest{Name: "*.a&b", Type: "AAAA", Explain: true, Client: netip.MustParsePrefix("2001:db8::7/56"), Resolver: netip.MustParseAddr("192.0.2.1")}))

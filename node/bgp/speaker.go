@@ -58,14 +58,24 @@ func (r *Routes) Announced() (addresses []netip.Addr) {
 	return addresses
 }
 
-// IsAssigned reports whether this machine has an address. It binds a socket, because the systemd unit
-// does not allow listing the interfaces.
+// IsAssigned reports whether this machine has an address. The systemd unit does not allow listing the
+// interfaces, and ip_nonlocal_bind allows binding any address. It therefore connects a UDP socket, which
+// sends nothing: Linux routes only from local IPv4 addresses, and prefers an IPv6 source that equals the
+// destination.
 func IsAssigned(a netip.Addr) bool {
-	conn, err := net.ListenUDP("udp", net.UDPAddrFromAddrPort(netip.AddrPortFrom(a, 0)))
-	if err == nil {
-		_ = conn.Close()
+	const discardPort = 9
+	var source *net.UDPAddr
+	if a.Is4() {
+		source = net.UDPAddrFromAddrPort(netip.AddrPortFrom(a, 0))
 	}
-	return !errors.Is(err, syscall.EADDRNOTAVAIL)
+	conn, err := net.DialUDP("udp", source, net.UDPAddrFromAddrPort(netip.AddrPortFrom(a, discardPort)))
+	if err != nil {
+		// A lack of sockets says nothing about the address.
+		scarce := []error{syscall.EMFILE, syscall.ENFILE, syscall.ENOBUFS, syscall.ENOMEM, syscall.EADDRINUSE, syscall.EAGAIN}
+		return slices.ContainsFunc(scarce, func(e error) bool { return errors.Is(err, e) })
+	}
+	defer conn.Close()
+	return conn.LocalAddr().(*net.UDPAddr).AddrPort().Addr().Unmap() == a
 }
 
 // checkAddresses finds the routes whose address is not assigned.
