@@ -45,6 +45,10 @@ type ProfileDocument struct {
 	// Whether automatic steering may send traffic to a standby of the Priority method, although
 	// the preferred endpoint passes its health checks. Default: false.
 	SteerToStandby bool `json:"steerToStandby,omitempty"`
+	// How long clients may keep an address despite a shorter TTL, between 1s and 10m. Java keeps one
+	// for 30s. Steering, headroom, drills and the recycling of connections wait this long for clients
+	// to move. Default: the TTL.
+	ClientCacheTime Duration `json:"clientCacheTime,omitempty"`
 	// Whether only one location of a Priority profile may get requests at a time. The gateways of
 	// the others relay to it or refuse. With three or more locations, the active one needs contact
 	// with a majority of them. Default: false.

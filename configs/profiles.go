@@ -92,6 +92,7 @@ func (c *compiler) profile(name routing.ProfileName, d *ProfileDocument, p *path
 		out.Endpoints = c.endpoints(d.Endpoints, method, p.key("endpoints"))
 	}
 	c.singleActive(&out, d, p)
+	c.clientCacheTime(name, d, p)
 	c.capacityWeights(&out, p.key("weightByCapacity"))
 	c.checkInternalEndpoints(&out, d, p)
 	c.warnIfNoEndpoints(&out, d, p)

@@ -64,6 +64,8 @@ type Service struct {
 	Hosts          map[string]routing.ProfileID          // the hosts and wildcards that are assigned to a profile; to look one up, use ProfileOf
 	Uses           []Uses                                // by ProfileID
 	FailoverDelays map[routing.ProfileName]time.Duration // of the profiles with singleActive
+	// ClientCacheTimes holds the clientCacheTime of the profiles that have one. See FollowTime.
+	ClientCacheTimes map[routing.ProfileName]time.Duration
 
 	PoolHealth []pipeline.Service // empty if all profiles depend on the same pools
 

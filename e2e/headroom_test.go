@@ -91,7 +91,7 @@ func TestDrillScalesFirst(t *testing.T) {
 		got, err := eu.api.AutoscaleOf(t.Context(), eu.id)
 		return got.Wanted == 2, fmt.Sprintf("%+v, %v", got, err)
 	})
-	eventually(t, 2*time.Minute, "the unit being released, a minute after the drill", func() (bool, string) {
+	eventually(t, time.Minute, "the unit being released", func() (bool, string) {
 		got, err := eu.api.AutoscaleOf(t.Context(), eu.id)
 		return got.Wanted == 1, fmt.Sprintf("%+v, %v", got, err)
 	})

@@ -52,9 +52,11 @@ func (x *exchange) steer() bool {
 	client, timed := x.arrival.Client.Addr(), x.r.ContentLength <= maxTimedBody
 	if fact := x.gate.Admit(x.start, client, !x.arrival.Relayed); fact != 0 {
 		d := x.route.Then(fact)
+		moved := &meters.Overflowed
 		if d.Reason.Avoids() {
-			meters.Moved.Begin(&x.measured, client, x.start, timed)
+			moved = &meters.Moved
 		}
+		moved.Begin(&x.measured, client, x.start, timed)
 		pinned := x.conn.pins.holders.Load() != nil || record.HasConnectionAuth(x.r.Header)
 		if !pinned && x.tryRelay(d, record.Failover{}) {
 			return true

@@ -67,6 +67,7 @@ profiles:
   - name: www
     trafficRoutingMethod: %s
     ttl: %d
+    clientCacheTime: 30s
     steering: %s
     monitorConfig:
       intervalInSeconds: 10

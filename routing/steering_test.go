@@ -38,6 +38,22 @@ func TestSteeringChoices(t *testing.T) {
 	}
 }
 
+func TestSparedClientsKeepTheirEndpoint(t *testing.T) {
+	for _, profile := range []string{"Performance\n a @eu\n b @us\n c @asia", "Weighted\n a @eu\n b @us\n c @asia"} {
+		normal := newFixture(t, "profile p "+profile).publish()
+		b := newFixture(t, "profile p "+profile).set("@eu=down")
+		b.st.Endpoints[b.endpointID("p", "b")].Steered = Steered{Slots: Slots, Spared: Slots, Sticky: true}
+		s := b.publish()
+		for i := range 300 {
+			q := Query{Client: client(t, []string{"de", "us", "jp"}[i%3], i/3)}
+			usual, got := outcomeOf(normal, &q).Endpoints[0], outcomeOf(s, &q).Endpoints[0]
+			if (usual == "US") != (got == "US") || (usual == "US") != (s.plan.Locations[s.UsualLocation(&q)].Name == "us") {
+				t.Fatalf("%q: client %v usually gets %s, and now gets %s", profile, q.Client.Addr, usual, got)
+			}
+		}
+	}
+}
+
 func TestStickyShareFollowsSlot(t *testing.T) {
 	s := newFixture(t, "profile p Performance\n a @eu\n b @us").set("p/a=steered:2048").publish()
 	for i := range 2000 {

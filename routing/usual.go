@@ -65,7 +65,8 @@ func (o option) isEndpoint() bool {
 // spares reports whether endpoint e keeps its usual clients in a hash slot, but turns the others away.
 func (c *chooser) spares(e uint8, slot uint16) bool {
 	st := &c.snapshot.profile[c.n.id].endpoints[e]
-	return c.endpoints[e].tier == TierSteered && st.tier == TierAvailable && slot >= st.steered-st.spared
+	steered := c.endpoints[e].tier == TierSteered && st.tiers[c.family] == TierAvailable
+	return steered && slot >= st.steered-st.spared
 }
 
 // spare makes the client's usual endpoint available again if it turns away only displaced clients.

@@ -220,7 +220,7 @@ func (l locationOutline) id() string { return cmp.Or(l.ID, node.LocationID(l.Nam
 
 type profileOutline struct {
 	Name, TrafficRoutingMethod string
-	Steering                   string
+	Steering, ClientCacheTime  string
 	TTL                        *int
 	MonitorConfig              object
 	Endpoints                  []endpointOutline

@@ -56,6 +56,9 @@ func (s *serviceAdd) build(x *addition, name string) error {
 	if first.TTL != nil {
 		profile["ttl"] = first.TTL
 	}
+	if first.ClientCacheTime != "" {
+		profile["clientCacheTime"] = first.ClientCacheTime
+	}
 	x.create("profile", name, profile)
 	hosts := []string{x.plan.host(name)}
 	for _, host := range s.Hostnames {

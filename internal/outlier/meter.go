@@ -27,6 +27,8 @@ type Meters struct {
 	Stayed   Meter // its own requests that it serves
 	Moved    Meter // its own requests that go elsewhere because of its State.Share
 	Received Meter // the requests of other peers that it serves
+
+	Overflowed Meter // its own requests that go elsewhere because it is full
 }
 
 // Samples holds the contents of Meters.
@@ -34,11 +36,16 @@ type Samples struct {
 	Served   Sample `json:"served,omitzero"` // includes Received
 	Moved    Sample `json:"moved,omitzero"`
 	Received Sample `json:"received,omitzero"`
+
+	Overflowed Sample `json:"overflowed,omitzero"`
 }
 
 // Take is like Meter.Take.
 func (m *Meters) Take(now time.Time, slowAfter time.Duration) Samples {
-	s := Samples{m.Stayed.Take(now, slowAfter), m.Moved.Take(now, slowAfter), m.Received.Take(now, slowAfter)}
+	s := Samples{
+		Served: m.Stayed.Take(now, slowAfter), Moved: m.Moved.Take(now, slowAfter),
+		Received: m.Received.Take(now, slowAfter), Overflowed: m.Overflowed.Take(now, slowAfter),
+	}
 	s.Served.Add(&s.Received, 1)
 	return s
 }
@@ -48,6 +55,7 @@ func (s *Samples) Add(o *Samples) {
 	s.Served.Add(&o.Served, 1)
 	s.Moved.Add(&o.Moved, 1)
 	s.Received.Add(&o.Received, 1)
+	s.Overflowed.Add(&o.Overflowed, 1)
 }
 
 // Meter counts requests. It is safe for concurrent use, does not allocate, and its zero value is

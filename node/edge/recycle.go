@@ -6,7 +6,6 @@ import (
 
 	"meridian/node/current"
 	"meridian/routing"
-	"meridian/routing/steering"
 )
 
 // These are added to a TTL, because other name servers may apply a change later.
@@ -28,7 +27,13 @@ type attraction struct {
 	priority, weight int
 
 	local bool // it stands for this node's location
-	ttl   time.Duration
+	cache cacheTimes
+}
+
+// cacheTimes says how long the clients of a profile keep an address.
+type cacheTimes struct {
+	ttl    time.Duration
+	follow time.Duration // see configs.Service.FollowTime
 }
 
 // attractions describes the endpoints that can lead to gateways.
@@ -44,7 +49,8 @@ func attractions(l *current.Live, here routing.LocationName) map[endpointKey]att
 		}
 		for j := range p.Endpoints {
 			e := &p.Endpoints[j]
-			a := attraction{method: p.Method, priority: e.Priority, weight: e.Weight, local: e.Home() == here, ttl: time.Duration(p.TTL) * time.Second}
+			a := attraction{method: p.Method, priority: e.Priority, weight: e.Weight, local: e.Home() == here}
+			a.cache = cacheTimes{time.Duration(p.TTL) * time.Second, l.Service.FollowTime(routing.ProfileID(i))}
 			id, _ := l.Structure.EndpointID(p.Name, e.Name)
 			if own := l.AssessEndpoint(id); own.TakesClients() && own.Reason != current.ReasonDegraded {
 				state := l.Snapshot.EndpointState(id)
@@ -61,33 +67,37 @@ func attractions(l *current.Live, here routing.LocationName) map[endpointKey]att
 }
 
 // movedTTLs returns the TTLs of the profiles whose changes can move clients away from this
-// location. The failure of another location does not.
-func movedTTLs(before, after map[endpointKey]attraction) (ttls []time.Duration) {
+// location, and the longest of their follow times. The failure of another location moves none.
+func movedTTLs(before, after map[endpointKey]attraction) (ttls []time.Duration, follow time.Duration) {
 	for key, a := range after {
 		b, existed := before[key]
 		reordered := existed && (a.method != b.method || a.priority != b.priority || a.weight != b.weight)
 		if reordered || !a.local && a.slots > b.slots {
-			ttls = append(ttls, max(a.ttl, b.ttl))
+			ttls, follow = append(ttls, max(a.cache.ttl, b.cache.ttl)), max(follow, a.cache.follow)
 		}
 	}
 	for key, b := range before {
 		if b.local && after[key].slots < b.slots {
-			ttls = append(ttls, b.ttl)
+			ttls, follow = append(ttls, b.cache.ttl), max(follow, b.cache.follow)
 		}
 	}
-	return ttls
+	return ttls, follow
 }
 
 // followAnswers recycles the gateway's connections if DNS may now send their clients
 // elsewhere. withdrawn says whether this gateway is disabled or down.
 func (ed *Edge) followAnswers(l *current.Live, withdrawn bool) {
 	var ttls []time.Duration
+	var follow time.Duration
 	next := attractions(l, ed.opts.Location)
 	if ed.attractions != nil {
-		ttls = movedTTLs(ed.attractions, next)
+		ttls, follow = movedTTLs(ed.attractions, next)
 	}
 	if withdrawn && !ed.withdrawn {
 		ttls = append(ttls, l.Index.LargestTTL)
+		for _, cached := range l.Service.ClientCacheTimes {
+			follow = max(follow, cached)
+		}
 	}
 	ed.attractions, ed.withdrawn = next, withdrawn
 	if len(ttls) == 0 {
@@ -101,7 +111,7 @@ func (ed *Edge) followAnswers(l *current.Live, withdrawn bool) {
 		ed.gateway.Recycle(slices.Max(ttls) + propagationTime)
 	}
 	// Clients that ignore a short TTL have connected to the same address again.
-	if follow := steering.FollowTime(slices.Max(ttls)); follow > slices.Max(ttls) {
+	if follow > slices.Max(ttls) {
 		ed.gateway.Recycle(follow + recoveryLag)
 	}
 }

@@ -8,8 +8,8 @@ import (
 func TestMovedTTLs(t *testing.T) {
 	state := func(local, remote, priority int) map[endpointKey]attraction {
 		return map[endpointKey]attraction{
-			{"p", "here"}:  {local: true, slots: local, ttl: time.Minute},
-			{"p", "there"}: {slots: remote, priority: priority, ttl: time.Minute},
+			{"p", "here"}:  {local: true, slots: local, cache: cacheTimes{ttl: time.Minute}},
+			{"p", "there"}: {slots: remote, priority: priority, cache: cacheTimes{ttl: time.Minute}},
 		}
 	}
 	for name, tt := range map[string]struct {
@@ -24,7 +24,7 @@ func TestMovedTTLs(t *testing.T) {
 		"this location is removed": {nil, true},
 		"a priority changes":       {state(5, 5, 2), true},
 	} {
-		if got := movedTTLs(state(5, 5, 1), tt.after); (len(got) > 0) != tt.want {
+		if got, _ := movedTTLs(state(5, 5, 1), tt.after); (len(got) > 0) != tt.want {
 			t.Errorf("%s: got TTLs %v, want recycling to be %t", name, got, tt.want)
 		}
 	}

@@ -13,7 +13,6 @@ import (
 	"meridian/node/current"
 	"meridian/node/replica"
 	"meridian/routing"
-	"meridian/routing/steering"
 )
 
 const (
@@ -103,7 +102,7 @@ func (s *Scaler) followDrills(l *current.Live, now time.Time) {
 	}
 	returnTime := evaluateEvery
 	for _, id := range l.Service.Services {
-		returnTime = max(returnTime, 2*steering.FollowTime(time.Duration(l.Service.Plan.Profiles[id].TTL)*time.Second))
+		returnTime = max(returnTime, 2*l.Service.FollowTime(id))
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -33,6 +33,7 @@ type gate struct {
 	all              *Gates
 	profile          routing.ProfileName
 	applies          atomic.Bool
+	keepsUsual       atomic.Bool // see steering.Move
 	valve            outlier.Valve
 	arrived, relayed atomic.Uint64
 	excess           atomic.Uint64 // requests beyond the capacity
@@ -125,7 +126,9 @@ func (gs *Gates) take(now time.Time, elapsed time.Duration) usage {
 
 func (g *gate) follow(l *current.Live, id routing.ProfileID) {
 	g.applies.Store(l.SteeringMode(id) == routing.SteeringApply)
-	g.valve.Set(1 - g.all.Decisions().Profiles[l.Service.Plan.Profiles[id].Name].Moves[g.all.location].Relay)
+	move := g.all.Decisions().Profiles[g.profile].Moves[g.all.location]
+	g.valve.Set(1 - move.Relay)
+	g.keepsUsual.Store(move.KeepsUsual)
 }
 
 func (g *gate) Admit(now time.Time, client netip.Addr, movable bool) disposition.Facts {
@@ -137,6 +140,7 @@ func (g *gate) Admit(now time.Time, client netip.Addr, movable bool) disposition
 		return 0
 	}
 	displaced := movable && g.all.busy.Load() && g.displaced(client)
+	movable = displaced || movable && !g.keepsUsual.Load()
 	g.all.mu.Lock()
 	defer g.all.mu.Unlock()
 	admitted := g.all.limiter.Admit(now, float64(capacity), movable, displaced)

@@ -131,7 +131,8 @@ func (o *owner) step(l *current.Live, gateways []gatewayNode, sample *clientSamp
 	for id := range routing.ProfileID(len(l.Service.Plan.Profiles)) {
 		if p := &l.Service.Plan.Profiles[id]; used[p.Name] != nil || reported[p.Name] != nil || o.controller.Tracks(p.Name) {
 			in.Services = append(in.Services, steering.Service{
-				Name: p.Name, Mode: l.SteeringMode(id), TTL: time.Duration(p.TTL) * time.Second, Fixed: !l.Steerable(id), Direct: isDirect(l, id),
+				Name: p.Name, Mode: l.SteeringMode(id), TTL: time.Duration(p.TTL) * time.Second, FollowTime: l.Service.FollowTime(id),
+				Fixed: !l.Steerable(id), Direct: isDirect(l, id),
 				HasStandby: hasStandby(l, id), Available: available(l, id), Bypassed: backends.Bypassed(id),
 				Usage: used[p.Name], Reports: reported[p.Name],
 			})

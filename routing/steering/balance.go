@@ -29,9 +29,13 @@ const (
 	// minRelief is the smallest drop in a location's utilization that justifies moving clients.
 	minRelief = 0.04
 	// After an overload, clients move back in batches. returnStep is the size of a batch, where
-	// routing.Slots means all clients. The first batch waits for returnTTLs * FollowTime.
+	// routing.Slots means all clients. The first batch waits for returnTTLs * Service.FollowTime.
 	returnTTLs = 3
 	returnStep = routing.Slots / 8
+	// estimateLife is how long an estimate can keep clients away from a location that has room. It
+	// doubles with each expiry up to maxDoublings times, because the clients may really not fit.
+	estimateLife = 2 * time.Minute
+	maxDoublings = 5
 )
 
 // balancer decides what share of clients DNS moves away from each overloaded location. The same
@@ -50,6 +54,10 @@ type balancer struct {
 	// returnAt is the earliest time at which the next batch of clients may move back. It is zero
 	// while the locations that they left have no capacity for them.
 	returnAt time.Time
+	// expireAt is when the estimates for the moved clients expire. It is zero unless only these
+	// estimates keep the clients from returning. expiries counts the recent expiries.
+	expireAt, expired time.Time
+	expiries          int
 }
 
 func (b *balancer) restore(d *Decisions) {
@@ -108,6 +116,8 @@ func (b *balancer) sheddingOf(s *service, at routing.LocationName) shedding {
 	switch {
 	case s.Fixed, s.Mode == routing.SteeringOff, len(s.Available) < 2, !slices.Contains(s.Available, at):
 		return shedding{}
+	case s.site(at).KeepsUsual:
+		return shedding{min(b.shed[at].cutoff, routing.Slots), b.shed[at].share}
 	case s.applies():
 		return b.shed[at]
 	}
@@ -175,10 +185,10 @@ func (b *balancer) due(now time.Time, services []*service, locations map[routing
 // gradually moves clients back.
 func (b *balancer) solve(now time.Time, services []*service, capacity rates) {
 	var clients []Client
-	var ttl time.Duration
+	var follow time.Duration
 	for _, s := range services {
 		if clients = append(clients, s.modelled(s.applies())...); s.applies() {
-			ttl = max(ttl, s.TTL)
+			follow = max(follow, s.FollowTime)
 		}
 	}
 	b.proposed, b.noRoom = nil, map[routing.LocationName]bool{}
@@ -192,14 +202,49 @@ func (b *balancer) solve(now time.Time, services []*service, capacity rates) {
 			return
 		}
 	}
-	switch next := lowered(clients, capacity, current); {
-	case maps.Equal(next, current) || relieves(Loads(clients, next), loads, capacity):
+	next := lowered(clients, capacity, current)
+	blocked := maps.Equal(next, current) || relieves(Loads(clients, next), loads, capacity)
+	if b.expires(now, blocked && hasRoom(current, loads, capacity)) {
+		for _, s := range services {
+			s.demand.expire()
+		}
+	}
+	switch {
+	case blocked:
 		b.returnAt = time.Time{}
 	case b.returnAt.IsZero():
-		b.returnAt = now.Add(returnTTLs * FollowTime(ttl))
+		b.returnAt = now.Add(returnTTLs * follow)
 	case !now.Before(b.returnAt):
-		b.shed, b.returnAt = sheddings(clients, next), now.Add(moveTime(ttl)+minSteps*time.Second)
+		b.shed, b.returnAt = sheddings(clients, next), now.Add(moveTime(follow)+minSteps*time.Second)
 	}
+}
+
+// hasRoom reports whether a location that turns clients away could take more.
+func hasRoom(current cutoffs, loads, capacity rates) bool {
+	for at := range current {
+		if loads[at] < returnLevel*capacity[at] {
+			return true
+		}
+	}
+	return false
+}
+
+// expires reports whether the estimates for the moved clients expire now. doubtful says whether only
+// these estimates keep the clients from returning.
+func (b *balancer) expires(now time.Time, doubtful bool) bool {
+	if now.Sub(b.expired) > 2*estimateLife<<maxDoublings {
+		b.expiries = 0
+	}
+	switch {
+	case !doubtful:
+		b.expireAt = time.Time{}
+	case b.expireAt.IsZero():
+		b.expireAt = now.Add(estimateLife << min(b.expiries, maxDoublings))
+	case !now.Before(b.expireAt):
+		b.expireAt, b.expired, b.expiries = time.Time{}, now, b.expiries+1
+		return true
+	}
+	return false
 }
 
 // propose computes the share of clients that would move if steering also applied to the profiles in

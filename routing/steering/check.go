@@ -21,9 +21,10 @@ func valid(values ...float64) bool {
 // checked returns a copy of the service with invalid measurements removed. An invalid value would
 // corrupt the averages permanently, and a NaN cannot be encoded for other nodes.
 func (s Service) checked() Service {
+	s.FollowTime = max(s.FollowTime, s.TTL)
 	s.Usage = keep(s.Usage, func(u *Usage) bool {
 		return u != nil && valid(u.Arrived, u.Relayed, u.Excess) &&
-			validSample(&u.Served) && validSample(&u.Moved) && validSample(&u.Received)
+			validSample(&u.Served) && validSample(&u.Moved) && validSample(&u.Received) && validSample(&u.Overflowed)
 	})
 	optional := func(v *float64) bool { return v == nil || valid(*v) }
 	s.Reports = keep(s.Reports, func(r Report) bool { return optional(r.Load) && optional(r.Errors) && optional(r.Rate) })

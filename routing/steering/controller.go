@@ -1,6 +1,7 @@
 package steering
 
 import (
+	"cmp"
 	"maps"
 	"math"
 	"time"
@@ -54,6 +55,7 @@ type site struct {
 	// results is a moving average of the requests served here and their outcomes, per second.
 	results   outlier.Totals
 	avoidance avoidance
+	overflow  outlier.Overflow
 	// load is a moving average of the utilization that the location submits in Report.Load.
 	load float64
 }
@@ -110,6 +112,7 @@ func (c *Controller) Step(in *Input) *Decisions {
 		s.Service = in.Services[i].checked()
 		if s.measure(in.Now, elapsed); in.Now.Sub(s.used) < idleTime {
 			s.detect(in, elapsed, c.last)
+			s.judgeOverflow(in, elapsed)
 			active = append(active, s)
 		}
 	}
@@ -156,6 +159,19 @@ func (s *service) measure(now time.Time, elapsed time.Duration) {
 		st.excess += slow * (u.Excess - st.excess)
 		st.results.Add(&st.results, -slow)
 		st.results.Add(&u.Served.Totals, slow/elapsed.Seconds())
+	}
+}
+
+// judgeOverflow finds the locations whose excess requests are rejected by the others.
+func (s *service) judgeOverflow(in *Input, elapsed time.Duration) {
+	var idle Usage
+	for at, st := range s.sites {
+		switch {
+		case !s.applies() || in.Sites[at].Capacity == 0:
+			st.KeepsUsual = false
+		case !in.Frozen:
+			st.KeepsUsual = st.overflow.Step(in.Now, elapsed, &cmp.Or(s.Usage[at], &idle).Samples)
+		}
 	}
 }
 

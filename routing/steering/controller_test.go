@@ -1,6 +1,7 @@
 package steering
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -24,13 +25,14 @@ type loop struct {
 	decisions  *Decisions
 	answers    map[*Client]routing.LocationName
 	scale      float64
+	factor     map[*Client]float64 // like scale, for single clients
 	errors     rates
 	report     func(at routing.LocationName, load float64) Report // makes the profiles DNS-only
 	loads      rates
 }
 
 func newLoop(services ...Service) *loop {
-	l := &loop{decisions: &Decisions{}, answers: map[*Client]routing.LocationName{}, scale: 1}
+	l := &loop{decisions: &Decisions{}, answers: map[*Client]routing.LocationName{}, factor: map[*Client]float64{}, scale: 1}
 	l.Input = Input{Now: time.Unix(0, 0), Services: services, Sites: map[routing.LocationName]Site{"a": {Capacity: 100}, "b": {Capacity: 100}, "c": {Capacity: 400}}}
 	l.controller = NewController(l.Now, l.decisions)
 	return l
@@ -67,7 +69,7 @@ func (l *loop) measure(s *Service) {
 		if l.answers[c] == "" || (int(l.Now.Unix())+i)%testTTL == 0 {
 			l.answers[c] = c.destination(shed)
 		}
-		loads[l.answers[c]] += l.scale * c.Weight
+		loads[l.answers[c]] += l.scale * cmp.Or(l.factor[c], 1) * c.Weight
 	}
 	s.Usage, s.Reports = map[routing.LocationName]*Usage{}, map[routing.LocationName]Report{}
 	for _, at := range s.Available {
@@ -383,4 +385,21 @@ func TestSilentLocationsKeepTheirEstimates(t *testing.T) {
 	l.Sites["a"], l.Sites["b"] = Site{Capacity: 100, Silent: true}, Site{Capacity: 100, Silent: true}
 	l.run(40 * testTTL)
 	l.wantLoad(t, "a", 80, 95)
+}
+
+// TestOverestimatedClientsReturn shifts load to the neighbour while clients are being moved there, so that they
+// seem to have caused it.
+func TestOverestimatedClientsReturn(t *testing.T) {
+	s := testService("www", routing.SteeringApply, 100, 10)
+	l := newLoop(s)
+	l.Sites["b"] = Site{Capacity: 1000}
+	for l.move("www", "a").Shed() == 0 {
+		l.run(1)
+	}
+	for i := range s.Clients {
+		c := &s.Clients[i]
+		l.factor[c] = map[routing.LocationName]float64{"a": 0.7, "b": 40}[c.Home]
+	}
+	l.run(600)
+	l.wantNoShares(t)
 }

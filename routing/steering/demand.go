@@ -47,6 +47,8 @@ type demand struct {
 	// shed is the share of clients that DNS was moving away from each location at the last update.
 	// It has an entry for every available location.
 	shed shares
+	// silent lists the available locations that sent no measurements at the last update.
+	silent []routing.LocationName
 	// measured is the value that the shed field had when request rates were last measured.
 	measured shares
 
@@ -119,15 +121,18 @@ func (s *service) calibrate(in *Input) (regained bool) {
 		d.restore()
 	}
 	shed, regained := s.currentShares()
+	// After a partition, the rates of the other side are as wrong as those of a location that was down.
+	regained = regained || slices.ContainsFunc(d.silent, func(at routing.LocationName) bool { return !in.silent(at) })
+	d.silent = slices.DeleteFunc(slices.Clone(s.Available), func(at routing.LocationName) bool { return !in.silent(at) })
 	changed := !maps.Equal(shed, d.shed)
 	if regained || changed && d.steps >= minSteps {
-		d.hold(in.Now, moveTime(s.TTL))
+		d.hold(in.Now, moveTime(s.FollowTime))
 	}
 	if regained { // restart the estimate, because retries inflated the request rates during the outage
 		d.steps = 0
 	}
 	if regained || len(d.clients) == 0 {
-		d.reliableFrom = in.Now.Add(moveTime(s.TTL))
+		d.reliableFrom = in.Now.Add(moveTime(s.FollowTime))
 	}
 	if changed || !sameSlice(s.Clients, d.sample) {
 		d.regroup(s.Clients, shed)
@@ -187,7 +192,7 @@ func (d *demand) restore() {
 
 // moveTime returns the time that clients need to follow a change. It allows one TTL for cached
 // answers to expire, and another for gateways to close keep-alive connections.
-func moveTime(ttl time.Duration) time.Duration { return 2*FollowTime(ttl) + answerDelay }
+func moveTime(follow time.Duration) time.Duration { return 2*follow + answerDelay }
 
 func sameSlice(a, b []Client) bool { return len(a) == len(b) && (len(a) == 0 || &a[0] == &b[0]) }
 
@@ -214,6 +219,35 @@ func (s *service) resume(in *Input) {
 		d.regroup(d.sample, d.shed)
 	}
 	d.held, d.steps = time.Time{}, 0
+}
+
+// expire forgets that moved clients seemed to send more requests per DNS query than the clients with
+// the same Home that have stayed. Their own rates cannot be measured while they are away.
+func (d *demand) expire() {
+	moved := func(e *estimate) bool { return e.group != d.groups[e.Choices[0]] }
+	stayed, all := map[routing.LocationName]rateRatio{}, rateRatio{}
+	for i := range d.clients {
+		e := &d.clients[i]
+		if all = all.plus(e); !moved(e) {
+			stayed[e.Home] = stayed[e.Home].plus(e)
+		}
+	}
+	bases := make([]float64, len(d.clients))
+	for i := range d.clients {
+		e := &d.clients[i]
+		if bases[i] = e.rate(); moved(e) {
+			y := cmp.Or(stayed[e.Home], all)
+			bases[i] = min(bases[i], e.Weight*y.rate/y.weight)
+		}
+	}
+	for _, g := range d.groups {
+		*g = group{arrived: g.arrived}
+	}
+	for i := range d.clients {
+		e := &d.clients[i]
+		e.base, e.moved = max(bases[i], minRate*minRate), false
+		e.group.stayed += e.base
+	}
 }
 
 // followArrivals updates the average request rate of each location. A location that has stopped
@@ -322,7 +356,7 @@ func (d *demand) carryOver(sample []Client) []estimate {
 
 // modelled returns the profile's clients as input for Solve. A failing location is removed from a
 // client's Choices if DNS steers that client away from it. If movable is false, each client keeps
-// only its first choice.
+// only its first choice. So do the usual clients of a location with Move.KeepsUsual.
 func (s *service) modelled(movable bool) []Client {
 	failing := map[routing.LocationName]uint16{}
 	for at, st := range s.sites {
@@ -334,7 +368,8 @@ func (s *service) modelled(movable bool) []Client {
 	for _, e := range s.demand.clients {
 		c := *e.Client
 		avoided := func(at routing.LocationName) bool { return c.Slot < failing[at] }
-		if c.Weight = e.rate(); !movable || s.Fixed {
+		kept := c.Choices[0] == c.Usual && s.sites[c.Usual] != nil && s.sites[c.Usual].KeepsUsual && !avoided(c.Usual)
+		if c.Weight = e.rate(); !movable || s.Fixed || kept {
 			c.Choices = c.Choices[:1]
 		} else if slices.ContainsFunc(c.Choices, avoided) {
 			if rest := slices.DeleteFunc(slices.Clone(c.Choices), avoided); len(rest) > 0 {

@@ -36,6 +36,8 @@ type Service struct {
 	Name routing.ProfileName
 	Mode routing.SteeringMode
 	TTL  time.Duration
+	// FollowTime is the time within which most clients follow a change. It is at least the TTL.
+	FollowTime time.Duration
 	// Fixed is true if the profile's routing method does not allow steering to move clients.
 	Fixed bool
 	// HasStandby is true if the profile uses Priority routing, which keeps lower-priority endpoints

@@ -142,3 +142,22 @@ func TestPlaceSkipsLocationThatIsBeingCompared(t *testing.T) {
 		t.Errorf("got %v, want only c", got)
 	}
 }
+
+func TestLimiterRefusesDisplacedClientsFirst(t *testing.T) {
+	const capacity, offered, seconds = 200, 600, 60
+	var l Limiter
+	var admitted, refusedUsual float64
+	random, now := rand.New(rand.NewPCG(1, 0)), time.Unix(0, 0)
+	for range offered * seconds {
+		now = now.Add(time.Duration(random.ExpFloat64() / offered * float64(time.Second)))
+		if displaced := random.IntN(5) > 0; l.Admit(now, capacity, true, displaced) {
+			admitted++
+		} else if !displaced {
+			refusedUsual++
+		}
+	}
+	if rate := admitted / seconds; refusedUsual > 0 || rate < 0.9*capacity || rate > capacity {
+		t.Errorf("got %.0f requests a second and %v refusals of usual clients, want nearly %d and none",
+			rate, refusedUsual, capacity)
+	}
+}

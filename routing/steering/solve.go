@@ -39,10 +39,13 @@ func solveFrom(clients []Client, capacity rates, level float64, current cutoffs)
 	s := newSolver(clients, capacity, level)
 	s.reset(current, anyCutoff)
 	before, best, least := slices.Clone(s.clients), current, s.totalCost()
+	bestCost, bestEvicted := least, s.evicted()
 	try := func(start cutoffs, within limits) {
 		next := s.descend(start, within)
-		if score := s.totalCost() + s.churn(before); score < least {
-			best, least = next, score
+		cost, evicted := s.totalCost(), s.evicted()
+		// Less churn is no reason to move more clients from their usual locations.
+		if score := cost + s.churn(before); score < least && (cost < bestCost || evicted <= bestEvicted) {
+			best, least, bestCost, bestEvicted = next, score, cost, evicted
 		}
 	}
 	try(current, anyCutoff)
@@ -113,6 +116,16 @@ func (s *solver) churn(before []solverClient) (sum float64) {
 	for i, c := range s.clients {
 		if c.at != before[i].at {
 			sum += churnCost * c.rate
+		}
+	}
+	return sum
+}
+
+// evicted returns the traffic of the clients that their usual location turns away.
+func (s *solver) evicted() (sum float64) {
+	for _, c := range s.clients {
+		if c.usual == c.choices[0] && c.at != c.usual {
+			sum += c.rate
 		}
 	}
 	return sum

@@ -78,3 +78,20 @@ func TestSolve(t *testing.T) {
 		}
 	}
 }
+
+// TestDisplacedClientsMoveFirst checks that a location keeps its usual clients if the clients of a lost one fit elsewhere.
+func TestDisplacedClientsMoveFirst(t *testing.T) {
+	for seed := range uint64(50) {
+		random := rand.New(rand.NewPCG(seed, 0))
+		own, lost := 10+75*random.Float64(), 100+200*random.Float64()
+		usual, displaced := crowd(1+random.IntN(60), own, "b", "c"), crowd(1+random.IntN(60), lost, "b", "c")
+		for i := range displaced {
+			displaced[i].Home, displaced[i].Usual = "a", "a"
+		}
+		clients, capacity := append(displaced, usual...), rates{"b": 100, "c": 400}
+		solved := Solve(clients, capacity, targetLevel)
+		if moved := Loads(usual, solved)["c"]; moved > 0 || overload(Loads(clients, solved), capacity) > 0 {
+			t.Errorf("seed %d: got the loads %v with %.0f from the usual clients of b", seed, Loads(clients, solved), moved)
+		}
+	}
+}

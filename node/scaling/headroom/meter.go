@@ -91,8 +91,7 @@ func (m *meter) demand(now time.Time, l *current.Live, s *scenario, arrived prof
 		}
 		st, tiers := m.profiles[name], l.AssessProfile(id)
 		if st.tiers != nil && !maps.EqualFunc(st.tiers, tiers, sameRank) {
-			ttl := time.Duration(l.Service.Plan.Profiles[id].TTL) * time.Second
-			st.settled = now.Add(movingTTLs*steering.FollowTime(ttl) + meterSamples*interval)
+			st.settled = now.Add(movingTTLs*l.Service.FollowTime(id) + meterSamples*interval)
 		}
 		if st.tiers = tiers; !now.Before(st.settled) {
 			st.byHome = attribute(l, s, name, r, usualDemand(s.model, name, earlier))

@@ -18,6 +18,7 @@ func SampleSeeds() []uint64 {
 		311120, // mixed-latencies, all-fail, Performance
 		495112, // caches, member-404, Weighted
 		257499, // regional-sessions, member-fails, Geographic
-		63133,  // load-shedding, overload, Performance
+		181980, // load-shedding, overload, Performance
+		62,     // regional-sessions, overload, Geographic
 	}
 }

@@ -1,0 +1,55 @@
+package outlier
+
+import (
+	"cmp"
+	"time"
+)
+
+// uselessShare is the share of rejected requests at which passing them on saves hardly any.
+const uselessShare = 0.8
+
+// Overflow judges the requests that a peer passes on because it is full. They move without a trial, because an
+// overload cannot wait. If other peers reject them, as they do with regional sessions, the peer keeps them instead,
+// unless its own requests then begin to fail. The zero value is ready to use.
+type Overflow struct {
+	stayed, passed history
+
+	keeping bool
+	before  Ratio // the unsuccessful requests at the peer when keeping began
+	// until is when keeping expires. After keeping has failed, it is when it may be tried again.
+	until time.Time
+	pause time.Duration
+}
+
+// Step adds the samples since the last call, and reports whether the peer should keep its own requests.
+func (o *Overflow) Step(now time.Time, elapsed time.Duration, s *Samples) (keep bool) {
+	o.stayed.add(&s.Served, elapsed)
+	o.passed.add(&s.Overflowed, elapsed)
+	switch {
+	case o.keeping && o.suffers():
+		o.keeping, o.until = false, now.Add(o.pause)
+	case now.Before(o.until):
+	case o.keeping:
+		o.keeping, o.passed = false, history{}
+	case o.rejected():
+		if now.Sub(o.until) > maxPause {
+			o.pause = 0
+		}
+		o.pause = cmp.Or(min(2*o.pause, maxPause), pause)
+		o.keeping, o.before, o.until = true, o.stayed[short].without(noGroup).ratio(unsuccessful), now.Add(o.pause)
+	}
+	return o.keeping
+}
+
+// rejected reports whether the requests that were passed on are turned away much more often than the others.
+func (o *Overflow) rejected() bool {
+	passed, stayed := o.passed[long].without(noGroup).turnedAway(), o.stayed[long].without(noGroup).turnedAway()
+	return passed.Bad > fewBad-1 && passed.Rate() >= uselessShare && stayed.Rate() <= passed.Rate()/2
+}
+
+// suffers reports whether the peer's requests have become worse since it keeps them all.
+func (o *Overflow) suffers() bool {
+	recent := o.stayed[short].without(noGroup).ratio(unsuccessful)
+	excess := recent.Bad - o.before.Rate()*recent.Of
+	return excess >= max(2*fewBad, Errors.minGap()*recent.Of)
+}

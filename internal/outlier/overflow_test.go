@@ -1,0 +1,66 @@
+package outlier
+
+import (
+	"testing"
+	"time"
+)
+
+// fullPeer gets 100 requests a second, of which it wants to pass on 10.
+type fullPeer struct {
+	rejectedHere, rejectedElsewhere float64 // shares of the requests
+	copes                           bool    // it can serve all requests
+
+	overflow Overflow
+	now      time.Time
+	keeps    bool
+}
+
+// run returns the number of requests that were passed on, and of those that failed because they were not.
+func (p *fullPeer) run(d time.Duration) (passed, failed float64) {
+	for range d / time.Second {
+		var s Samples
+		served, excess := &s.Served.Clients[0], &s.Overflowed.Clients[0]
+		*served = Counts{Requests: 90, Rejected: 90 * p.rejectedHere}
+		switch {
+		case !p.keeps:
+			*excess = Counts{Requests: 10, Rejected: 10 * p.rejectedElsewhere}
+		case p.copes:
+			served.add(Counts{Requests: 10, Rejected: 10 * p.rejectedHere}, 1)
+		default:
+			served.add(Counts{Requests: 10, Failed: 10, Bad: 10}, 1)
+		}
+		passed, failed, p.now = passed+excess.Requests, failed+served.Failed, p.now.Add(time.Second)
+		p.keeps = p.overflow.Step(p.now, time.Second, &s)
+	}
+	return passed, failed
+}
+
+func TestOverflow(t *testing.T) {
+	const all = 10 * 3600
+	for name, tt := range map[string]struct {
+		peer                            fullPeer
+		minPassed, maxPassed, maxFailed float64
+	}{
+		"stateless":           {fullPeer{}, all, all, 0},
+		"some sessions":       {fullPeer{rejectedElsewhere: 0.5}, all, all, 0},
+		"rejected everywhere": {fullPeer{rejectedHere: 0.9, rejectedElsewhere: 0.9}, all, all, 0},
+		"sessions":            {fullPeer{rejectedHere: 0.04, rejectedElsewhere: 1, copes: true}, 20, all / 500, 0},
+		"real overload":       {fullPeer{rejectedElsewhere: 0.8}, all * 0.99, all, all / 100},
+	} {
+		tt.peer.now = time.Unix(0, 0)
+		passed, failed := tt.peer.run(time.Hour)
+		if passed < tt.minPassed || passed > tt.maxPassed || failed > tt.maxFailed {
+			t.Errorf("%s: got %v requests passed on and %v failed, want %v to %v and at most %v",
+				name, passed, failed, tt.minPassed, tt.maxPassed, tt.maxFailed)
+		}
+	}
+}
+
+func TestOverflowResumesWhenSessionsAreShared(t *testing.T) {
+	p := fullPeer{rejectedElsewhere: 1, copes: true, now: time.Unix(0, 0)}
+	p.run(time.Minute)
+	p.rejectedElsewhere = 0
+	if p.run(pause); p.keeps {
+		t.Errorf("the peer still keeps its requests after %v", pause)
+	}
+}
