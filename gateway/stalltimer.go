@@ -53,6 +53,16 @@ func (t *stallTimer) done(n int) {
 	t.bytes += int64(n)
 }
 
+// Waited implements outlier.Upload.
+func (t *stallTimer) Waited(now time.Time) time.Duration {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.since.IsZero() {
+		return t.waited
+	}
+	return t.waited + max(0, now.Sub(t.since))
+}
+
 // extend restarts the stall timeout of the current wait. It does not affect the minimum
 // rate.
 func (t *stallTimer) extend() {

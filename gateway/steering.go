@@ -50,6 +50,10 @@ func (x *exchange) steer() bool {
 	}
 	meters := x.gate.Meters()
 	client, timed := x.arrival.Client.Addr(), x.r.ContentLength <= maxTimedBody
+	var upload outlier.Upload
+	if x.body != nil && x.grpc == nil { // a gRPC stream can wait for the client and the backend at the same time
+		upload = &x.body.stall
+	}
 	if fact := x.gate.Admit(x.start, client, !x.arrival.Relayed); fact != 0 {
 		d := x.route.Then(fact)
 		moved := &meters.Overflowed
@@ -57,6 +61,7 @@ func (x *exchange) steer() bool {
 			moved = &meters.Moved
 		}
 		moved.Begin(&x.measured, client, x.start, timed)
+		x.measured.Exclude(upload)
 		pinned := x.conn.pins.holders.Load() != nil || record.HasConnectionAuth(x.r.Header)
 		if !pinned && x.tryRelay(d, record.Failover{}) {
 			return true
@@ -69,7 +74,10 @@ func (x *exchange) steer() bool {
 		served = &meters.Received
 	}
 	served.Begin(&x.measured, client, x.start, timed)
-	x.record.Steering = record.Steering{Apply: x.gate.Applies(), Limited: x.gate.Limited(), Untimed: !timed, Client: client, Location: &x.measured}
+	x.measured.Exclude(upload)
+	x.record.Steering = record.Steering{
+		Apply: x.gate.Applies(), Limited: x.gate.Limited(), Untimed: !timed, Client: client, Location: &x.measured, Upload: upload,
+	}
 	return false
 }
 

@@ -55,7 +55,7 @@ func (x *callState) attempt(e *endpoint, m *member, p breaker.Permit, now time.T
 	res, err := x.send(e, out, &result, now)
 	end := time.Now()
 	result.Took = end.Sub(now)
-	x.measurement.responded(result.Took, end)
+	x.measurement.responded(end)
 	var o breaker.Outcome
 	final := true
 	if err != nil {

@@ -40,6 +40,8 @@ func (x *callState) beginAttempt(m *member, now time.Time) *outboundRequest {
 		x.divertedFrom.stats.meters.Moved.Begin(&a.moved, steering.Client, now, a.timed)
 	}
 	served.Begin(&a.served, steering.Client, now, a.timed)
+	a.served.Exclude(steering.Upload)
+	a.moved.Exclude(steering.Upload)
 	if x.steered() {
 		raise(&m.group.comparison.steered)
 		steering.Delegate(a)
@@ -67,14 +69,14 @@ func (x *callState) clientLeft() bool {
 }
 
 // responded records that the wait for the response headers is over. a may be nil.
-func (a *measurement) responded(took time.Duration, now time.Time) {
+func (a *measurement) responded(now time.Time) {
 	if a == nil {
 		return
 	}
 	limit := time.Duration(a.member.stats.slowAfter.Load())
-	a.slow = a.timed && limit > 0 && took > limit
 	a.served.Responded(now)
 	a.moved.Responded(now)
+	a.slow = a.timed && limit > 0 && a.served.Latency() > limit
 	a.member.stats.latest.waitingSince.Store(0)
 }
 

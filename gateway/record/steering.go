@@ -13,6 +13,7 @@ type Steering struct {
 	Untimed  bool // the latency depends on the client, as it does for a large upload
 	Client   netip.Addr
 	Location *outlier.Request // measures the request for the gateway's location; may be nil
+	Upload   outlier.Upload   // may be nil
 }
 
 // Delegate names the pool attempt that may handle a failure before it counts against the location.

@@ -87,7 +87,37 @@ type Request struct {
 	prev, next *Request
 	counted    marks
 	delegate   Delegate
+	// upload is written only by the goroutine of the request, which can therefore read it without the lock.
+	upload       Upload
+	waitedBefore time.Duration // for upload, before the request began
 }
+
+// Upload is the body of a request. Its method is called concurrently.
+type Upload interface {
+	// Waited returns the total time for which reads have waited for the client.
+	Waited(now time.Time) time.Duration
+}
+
+// Exclude leaves the time that the client takes to send a body out of the latency. u may be nil.
+func (r *Request) Exclude(u Upload) {
+	if r.group == nil || u == nil {
+		return
+	}
+	r.group.mu.Lock()
+	defer r.group.mu.Unlock()
+	r.upload, r.waitedBefore = u, u.Waited(r.start)
+}
+
+// age returns the time for which the request has waited for the peer.
+func (r *Request) age(now time.Time) time.Duration {
+	if r.upload == nil {
+		return now.Sub(r.start)
+	}
+	return now.Sub(r.start) - (r.upload.Waited(now) - r.waitedBefore)
+}
+
+// Latency returns the time until Responded was called, or 0.
+func (r *Request) Latency() time.Duration { return time.Duration(r.took.Load()) }
 
 // marks is a set of the fields of Counts in which a request belongs.
 type marks uint8
@@ -163,7 +193,7 @@ func groupOf(client netip.Addr) (group uint64) {
 // Responded records that the response has begun, or that the wait for it is over.
 func (r *Request) Responded(now time.Time) {
 	if r.group != nil {
-		r.took.CompareAndSwap(0, int64(max(time.Microsecond, now.Sub(r.start))))
+		r.took.CompareAndSwap(0, int64(max(time.Microsecond, r.age(now))))
 	}
 }
 
@@ -255,7 +285,7 @@ func (m *Meter) Take(now time.Time, slowAfter time.Duration) (s Sample) {
 		g := &m.groups[i]
 		g.mu.Lock()
 		for r := g.waiting; r != nil; r = r.next {
-			switch age, took := now.Sub(r.start), time.Duration(r.took.Load()); {
+			switch age, took := r.age(now), time.Duration(r.took.Load()); {
 			case took == 0:
 				if g.mark(r, r.marksAfter(age, slowAfter), now); r.counted == isRequest|isBad {
 					s.Overdue++

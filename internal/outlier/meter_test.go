@@ -79,3 +79,25 @@ func TestValveIgnoresPatterns(t *testing.T) {
 		}
 	}
 }
+
+// slowUpload makes reads wait from a time until its end.
+type slowUpload struct{ from, end time.Time }
+
+func (u slowUpload) Waited(now time.Time) time.Duration {
+	return min(now.Sub(u.from), u.end.Sub(u.from))
+}
+
+func TestUploadTimeIsNoLatency(t *testing.T) {
+	var m Meter
+	var r Request
+	start := time.Unix(0, 0)
+	sent := start.Add(time.Minute)
+	m.Begin(&r, netip.Addr{}, start, true)
+	r.Exclude(slowUpload{start, sent})
+	if s := m.Take(sent, time.Second); s.count() > 0 {
+		t.Errorf("during the upload: got %+v, want nothing", s.without(noGroup))
+	}
+	if s := m.Take(sent.Add(10*time.Second), time.Second); s.without(noGroup).Stalled != 1 {
+		t.Errorf("10 s after the upload: got %+v, want a stalled request", s.without(noGroup))
+	}
+}

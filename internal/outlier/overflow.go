@@ -1,12 +1,13 @@
 package outlier
 
-import (
-	"cmp"
-	"time"
-)
+import "time"
 
-// uselessShare is the share of rejected requests at which passing them on saves hardly any.
-const uselessShare = 0.8
+const (
+	// uselessShare is the share of rejected requests at which passing them on saves hardly any.
+	uselessShare = 0.8
+	// keepTime is how long a peer keeps its requests, or passes them on after keeping them has failed.
+	keepTime = 10 * time.Minute
+)
 
 // Overflow judges the requests that a peer passes on because it is full. They move without a trial, because an
 // overload cannot wait. If other peers reject them, as they do with regional sessions, the peer keeps them instead,
@@ -18,7 +19,6 @@ type Overflow struct {
 	before  Ratio // the unsuccessful requests at the peer when keeping began
 	// until is when keeping expires. After keeping has failed, it is when it may be tried again.
 	until time.Time
-	pause time.Duration
 }
 
 // Step adds the samples since the last call, and reports whether the peer should keep its own requests.
@@ -27,16 +27,12 @@ func (o *Overflow) Step(now time.Time, elapsed time.Duration, s *Samples) (keep 
 	o.passed.add(&s.Overflowed, elapsed)
 	switch {
 	case o.keeping && o.suffers():
-		o.keeping, o.until = false, now.Add(o.pause)
+		o.keeping, o.until = false, now.Add(keepTime)
 	case now.Before(o.until):
 	case o.keeping:
 		o.keeping, o.passed = false, history{}
 	case o.rejected():
-		if now.Sub(o.until) > maxPause {
-			o.pause = 0
-		}
-		o.pause = cmp.Or(min(2*o.pause, maxPause), pause)
-		o.keeping, o.before, o.until = true, o.stayed[short].without(noGroup).ratio(unsuccessful), now.Add(o.pause)
+		o.keeping, o.before, o.until = true, o.stayed[short].without(noGroup).ratio(unsuccessful), now.Add(keepTime)
 	}
 	return o.keeping
 }

@@ -60,7 +60,7 @@ func TestOverflowResumesWhenSessionsAreShared(t *testing.T) {
 	p := fullPeer{rejectedElsewhere: 1, copes: true, now: time.Unix(0, 0)}
 	p.run(time.Minute)
 	p.rejectedElsewhere = 0
-	if p.run(pause); p.keeps {
-		t.Errorf("the peer still keeps its requests after %v", pause)
+	if p.run(keepTime); p.keeps {
+		t.Errorf("the peer still keeps its requests after %v", keepTime)
 	}
 }

@@ -257,9 +257,9 @@ func (s *situation) loadAction() (action, label string) {
 func (s *situation) loadFinding() finding {
 	action, label := s.loadAction()
 	switch evidence := "its reported load averages " + percent(s.Load); {
-	case s.KeepsUsual && s.mode == routing.SteeringApply:
+	case s.KeepsExcess && s.mode == routing.SteeringApply:
 		return s.found(info, "move_undone", "move undone", "other locations rejected the requests beyond its capacity",
-			"Sessions may be tied to a region, so it keeps its own clients unless their requests begin to fail")
+			"Sessions may be tied to a region, so it serves them itself unless they begin to fail")
 	case s.Load >= reportedFull && s.everywhere(func(m steering.Move) bool { return m.Load >= reportedFull || m.Phase == outlier.Avoided }):
 		return s.found(warning, "no_room", "no room", evidence, noRoomText)
 	case s.Load >= reportedFull:

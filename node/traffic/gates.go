@@ -33,7 +33,7 @@ type gate struct {
 	all              *Gates
 	profile          routing.ProfileName
 	applies          atomic.Bool
-	keepsUsual       atomic.Bool // see steering.Move
+	keepsExcess      atomic.Bool // see steering.Move
 	valve            outlier.Valve
 	arrived, relayed atomic.Uint64
 	excess           atomic.Uint64 // requests beyond the capacity
@@ -128,7 +128,7 @@ func (g *gate) follow(l *current.Live, id routing.ProfileID) {
 	g.applies.Store(l.SteeringMode(id) == routing.SteeringApply)
 	move := g.all.Decisions().Profiles[g.profile].Moves[g.all.location]
 	g.valve.Set(1 - move.Relay)
-	g.keepsUsual.Store(move.KeepsUsual)
+	g.keepsExcess.Store(move.KeepsExcess)
 }
 
 func (g *gate) Admit(now time.Time, client netip.Addr, movable bool) disposition.Facts {
@@ -139,8 +139,8 @@ func (g *gate) Admit(now time.Time, client netip.Addr, movable bool) disposition
 	if capacity == 0 {
 		return 0
 	}
+	movable = movable && !g.keepsExcess.Load()
 	displaced := movable && g.all.busy.Load() && g.displaced(client)
-	movable = displaced || movable && !g.keepsUsual.Load()
 	g.all.mu.Lock()
 	defer g.all.mu.Unlock()
 	admitted := g.all.limiter.Admit(now, float64(capacity), movable, displaced)

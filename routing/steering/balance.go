@@ -116,7 +116,7 @@ func (b *balancer) sheddingOf(s *service, at routing.LocationName) shedding {
 	switch {
 	case s.Fixed, s.Mode == routing.SteeringOff, len(s.Available) < 2, !slices.Contains(s.Available, at):
 		return shedding{}
-	case s.site(at).KeepsUsual:
+	case s.site(at).KeepsExcess:
 		return shedding{min(b.shed[at].cutoff, routing.Slots), b.shed[at].share}
 	case s.applies():
 		return b.shed[at]

@@ -168,9 +168,9 @@ func (s *service) judgeOverflow(in *Input, elapsed time.Duration) {
 	for at, st := range s.sites {
 		switch {
 		case !s.applies() || in.Sites[at].Capacity == 0:
-			st.KeepsUsual = false
+			st.KeepsExcess = false
 		case !in.Frozen:
-			st.KeepsUsual = st.overflow.Step(in.Now, elapsed, &cmp.Or(s.Usage[at], &idle).Samples)
+			st.KeepsExcess = st.overflow.Step(in.Now, elapsed, &cmp.Or(s.Usage[at], &idle).Samples)
 		}
 	}
 }

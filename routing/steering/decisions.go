@@ -77,9 +77,9 @@ type Move struct {
 	ShedLoad     uint16 `json:"shedLoad,omitempty"`
 	// Cutoff selects the clients of ShedLoad. If it is 0, displaced and usual clients move alike.
 	Cutoff uint16 `json:"cutoff,omitempty"`
-	// KeepsUsual is true while the location does not move its usual clients for lack of capacity, because
-	// other locations have rejected their requests. See outlier.Overflow.
-	KeepsUsual bool `json:"keepsUsual,omitempty"`
+	// KeepsExcess is true while other locations reject the requests beyond the location's capacity. Its
+	// gateways then relay none, and DNS moves only displaced clients. See outlier.Overflow.
+	KeepsExcess bool `json:"keepsExcess,omitempty"`
 
 	// FailOpen makes DNS treat the location as down. If all other locations are down too, each gets
 	// its usual clients again. See routing.Steered.

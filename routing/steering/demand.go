@@ -356,7 +356,7 @@ func (d *demand) carryOver(sample []Client) []estimate {
 
 // modelled returns the profile's clients as input for Solve. A failing location is removed from a
 // client's Choices if DNS steers that client away from it. If movable is false, each client keeps
-// only its first choice. So do the usual clients of a location with Move.KeepsUsual.
+// only its first choice. So do the usual clients of a location with Move.KeepsExcess.
 func (s *service) modelled(movable bool) []Client {
 	failing := map[routing.LocationName]uint16{}
 	for at, st := range s.sites {
@@ -368,7 +368,7 @@ func (s *service) modelled(movable bool) []Client {
 	for _, e := range s.demand.clients {
 		c := *e.Client
 		avoided := func(at routing.LocationName) bool { return c.Slot < failing[at] }
-		kept := c.Choices[0] == c.Usual && s.sites[c.Usual] != nil && s.sites[c.Usual].KeepsUsual && !avoided(c.Usual)
+		kept := c.Choices[0] == c.Usual && s.sites[c.Usual] != nil && s.sites[c.Usual].KeepsExcess && !avoided(c.Usual)
 		if c.Weight = e.rate(); !movable || s.Fixed || kept {
 			c.Choices = c.Choices[:1]
 		} else if slices.ContainsFunc(c.Choices, avoided) {

@@ -8,8 +8,8 @@ import (
 // limiterSlices is the number of parts into which a Limiter divides a second.
 const limiterSlices = 25
 
-// minBurst allows for the connections that one browser opens in parallel.
-const minBurst = 6
+// minBurst allows for the connections that two browsers open in parallel, and for chance.
+const minBurst = 12
 
 // Limiter detects when a gateway has reached its capacity. The requests of displaced clients get only
 // the capacity that the others leave. The zero value is ready to use. It is not safe for concurrent use.

@@ -102,7 +102,7 @@ func TestLimiter(t *testing.T) {
 
 // A pause in the network delivers the requests of up to a second together.
 func TestLimiterCutsBursts(t *testing.T) {
-	for capacity, want := range map[float64]int{1: 1, 4: 4, 10: 6, 28: 7, 100: 25, 2000: 500} {
+	for capacity, want := range map[float64]int{1: 1, 4: 4, 10: 10, 28: 12, 100: 25, 2000: 500} {
 		var l Limiter
 		got := 0
 		for range int(capacity) {

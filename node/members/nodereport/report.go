@@ -58,8 +58,8 @@ type Report struct {
 
 	Own []OwnProblem `json:"own,omitempty"` // problems that only this node can detect; at most MaxOwn
 
-	// Critical holds the node's other critical problems, at most MaxOwn. They are separate
-	// because notifications announce Own once for each node, and all nodes may have these.
+	// Critical holds the node's other critical problems and its warm-ups, at most MaxOwn. They are
+	// separate because notifications announce Own once for each node, and all nodes may have these.
 	Critical []OwnProblem `json:"critical,omitempty"`
 
 	// ProblemsDigest is set if Own or Critical is incomplete. It changes whenever a problem

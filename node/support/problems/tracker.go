@@ -137,7 +137,7 @@ func (t *Tracker) update(now time.Time, all []api.Problem, acmeHosts []string) {
 			continue
 		}
 		f.Common = append(f.Common, p)
-		if p.Severity == "critical" && p.FollowsFrom == "" {
+		if p.Severity == "critical" && p.FollowsFrom == "" || p.Code == warmingUp {
 			// Wait for a second poll, because nodes briefly disagree while a change spreads.
 			if entry, known := t.track(now, &p); known {
 				f.Critical = append(f.Critical, entry)
