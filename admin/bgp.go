@@ -13,6 +13,9 @@ import (
 // routeReadyPath is followed by the name of a BGP route.
 const routeReadyPath = "/readyz/bgp/"
 
+// reportBGPSpeaker is called several times a second, so it is not audited.
+const reportBGPSpeaker = "reportBGPSpeaker"
+
 // BGPSource decides which of the node's BGP routes should be announced.
 type BGPSource interface {
 	BGPRoutes() api.BGPRoutes
@@ -33,7 +36,7 @@ func (r *routes) addBGP() {
 		summary: "List this node's BGP routes, and whether to announce them",
 	}, r.bgpRoutes)
 	add(r, spec{
-		method: http.MethodPut, path: "/v1/bgp/speaker", id: "reportBGPSpeaker", needs: needs, role: api.Operator,
+		method: http.MethodPut, path: "/v1/bgp/speaker", id: reportBGPSpeaker, needs: needs, role: api.Operator,
 		summary: "Report which routes the BGP speaker has enabled",
 		detail: "The report is trusted for 5 s, and is not audited. Other nodes rely on it before they withdraw a route. " +
 			"Returns the same result as listBGPRoutes.",

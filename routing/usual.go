@@ -13,17 +13,26 @@ func (s *Snapshot) UsualLocation(q *Query) LocationID {
 	if k.addr.Is6() {
 		k.family = IPv6
 	}
-	for n := s.nodes[q.Profile].profile; n != nil; {
-		if e, ok := s.usualEndpoint(n, &k); ok && n.homes[e] != NoLocation {
-			return n.homes[e]
-		}
-		order, _ := s.failoverOrder(n, &k, NoLocation)
-		if len(order) == 0 || n.homes[order[0]] != NoLocation {
-			break
-		}
-		n = s.nestedProfile(n, order[0])
+	n := s.nodes[q.Profile].profile
+	for child := s.nestedChoice(n, &k); child != nil; child = s.nestedChoice(n, &k) {
+		n = child
+	}
+	if e, ok := s.usualEndpoint(n, &k); ok {
+		return n.homes[e]
 	}
 	return NoLocation
+}
+
+// nestedChoice returns the profile that the client gets from n, unless that belongs to one location. It may be nil.
+func (s *Snapshot) nestedChoice(n *profileNode, k *queryKey) *profileNode {
+	spans := func(e uint8) bool { return n.homes[e] == NoLocation && s.nestedProfile(n, e) != nil }
+	if !slices.ContainsFunc(n.all, spans) {
+		return nil
+	}
+	if order, _ := s.failoverOrder(n, k, NoLocation); len(order) > 0 && spans(order[0]) {
+		return s.nestedProfile(n, order[0])
+	}
+	return nil
 }
 
 // usualEndpoint returns the index of the client's usual endpoint, if it has one.

@@ -16,7 +16,7 @@ type Overflow struct {
 	stayed, passed history
 
 	keeping bool
-	before  Ratio // the unsuccessful requests at the peer when keeping began
+	before  Counts // the recent requests at the peer when keeping began
 	// until is when keeping expires. After keeping has failed, it is when it may be tried again.
 	until time.Time
 }
@@ -32,20 +32,38 @@ func (o *Overflow) Step(now time.Time, elapsed time.Duration, s *Samples) (keep 
 	case o.keeping:
 		o.keeping, o.passed = false, history{}
 	case o.rejected():
-		o.keeping, o.before, o.until = true, o.stayed[short].without(noGroup).ratio(unsuccessful), now.Add(keepTime)
+		o.Keep(now)
 	}
 	return o.keeping
 }
 
+// Keep makes the peer keep its requests, as an earlier Overflow has decided.
+func (o *Overflow) Keep(now time.Time) {
+	o.keeping, o.before, o.until = true, o.stayed[short].without(noGroup), now.Add(keepTime)
+}
+
 // rejected reports whether the requests that were passed on are turned away much more often than the others.
+// The client with the most rejections is left out, because it may be sending bad requests.
 func (o *Overflow) rejected() bool {
-	passed, stayed := o.passed[long].without(noGroup).turnedAway(), o.stayed[long].without(noGroup).turnedAway()
-	return passed.Bad > fewBad-1 && passed.Rate() >= uselessShare && stayed.Rate() <= passed.Rate()/2
+	worst, all := 0, &o.passed[long]
+	for i, c := range all.Clients {
+		if c.turnedAway().Bad > all.Clients[worst].turnedAway().Bad {
+			worst = i
+		}
+	}
+	passed, stayed := all.without(worst).turnedAway(), o.stayed[long].without(noGroup).turnedAway()
+	return passed.Bad > fewBad/2.0 && passed.Rate() >= uselessShare && stayed.Rate() <= passed.Rate()/2
 }
 
 // suffers reports whether the peer's requests have become worse since it keeps them all.
 func (o *Overflow) suffers() bool {
-	recent := o.stayed[short].without(noGroup).ratio(unsuccessful)
-	excess := recent.Bad - o.before.Rate()*recent.Of
-	return excess >= max(2*fewBad, Errors.minGap()*recent.Of)
+	recent := o.stayed[short].without(noGroup)
+	if o.before.Requests < negligible {
+		o.before = recent
+	}
+	rose := func(measure Cause) bool {
+		r := recent.ratio(measure)
+		return r.Bad-o.before.ratio(measure).Rate()*r.Of >= max(2*fewBad, measure.minGap()*r.Of)
+	}
+	return rose(unsuccessful) || rose(Slow)
 }

@@ -9,6 +9,8 @@ import (
 type fullPeer struct {
 	rejectedHere, rejectedElsewhere float64 // shares of the requests
 	copes                           bool    // it can serve all requests
+	slows                           bool    // it does so slowly
+	otherClients                    int     // each of which passes on as many requests
 
 	overflow Overflow
 	now      time.Time
@@ -24,10 +26,15 @@ func (p *fullPeer) run(d time.Duration) (passed, failed float64) {
 		switch {
 		case !p.keeps:
 			*excess = Counts{Requests: 10, Rejected: 10 * p.rejectedElsewhere}
+		case p.slows:
+			served.Bad = served.Requests
 		case p.copes:
 			served.add(Counts{Requests: 10, Rejected: 10 * p.rejectedHere}, 1)
 		default:
 			served.add(Counts{Requests: 10, Failed: 10, Bad: 10}, 1)
+		}
+		for i := range p.otherClients {
+			s.Overflowed.Clients[1+i] = *excess
 		}
 		passed, failed, p.now = passed+excess.Requests, failed+served.Failed, p.now.Add(time.Second)
 		p.keeps = p.overflow.Step(p.now, time.Second, &s)
@@ -41,11 +48,13 @@ func TestOverflow(t *testing.T) {
 		peer                            fullPeer
 		minPassed, maxPassed, maxFailed float64
 	}{
-		"stateless":           {fullPeer{}, all, all, 0},
-		"some sessions":       {fullPeer{rejectedElsewhere: 0.5}, all, all, 0},
-		"rejected everywhere": {fullPeer{rejectedHere: 0.9, rejectedElsewhere: 0.9}, all, all, 0},
-		"sessions":            {fullPeer{rejectedHere: 0.04, rejectedElsewhere: 1, copes: true}, 20, all / 500, 0},
-		"real overload":       {fullPeer{rejectedElsewhere: 0.8}, all * 0.99, all, all / 100},
+		"stateless":           {fullPeer{otherClients: 1}, all, all, 0},
+		"some sessions":       {fullPeer{otherClients: 1, rejectedElsewhere: 0.5}, all, all, 0},
+		"rejected everywhere": {fullPeer{otherClients: 1, rejectedHere: 0.9, rejectedElsewhere: 0.9}, all, all, 0},
+		"sessions":            {fullPeer{otherClients: 1, rejectedElsewhere: 1, copes: true}, 20, all / 500, 0},
+		"one bad client":      {fullPeer{rejectedElsewhere: 1, copes: true}, all, all, 0},
+		"slows down":          {fullPeer{otherClients: 1, rejectedElsewhere: 1, slows: true}, all * 0.99, all, 0},
+		"real overload":       {fullPeer{otherClients: 1, rejectedElsewhere: 0.8}, all * 0.99, all, all / 100},
 	} {
 		tt.peer.now = time.Unix(0, 0)
 		passed, failed := tt.peer.run(time.Hour)
@@ -57,7 +66,7 @@ func TestOverflow(t *testing.T) {
 }
 
 func TestOverflowResumesWhenSessionsAreShared(t *testing.T) {
-	p := fullPeer{rejectedElsewhere: 1, copes: true, now: time.Unix(0, 0)}
+	p := fullPeer{otherClients: 1, rejectedElsewhere: 1, copes: true, now: time.Unix(0, 0)}
 	p.run(time.Minute)
 	p.rejectedElsewhere = 0
 	if p.run(keepTime); p.keeps {

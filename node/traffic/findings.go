@@ -69,6 +69,8 @@ func locationFinding(l *current.Live, at routing.LocationName, load steering.Loc
 		return finding{steering.Target{Location: at}, severity, code, "full", text}
 	}
 	switch {
+	case load.KeepsExcess && load.Full:
+		return found(warning, "over_capacity", "Its gateways relay the excess only for profiles whose requests other locations accept")
 	case load.NoRoom && load.Full:
 		return found(warning, "no_room", noRoomText)
 	case load.Full && !anyApplies(l) && slices.ContainsFunc(l.Service.Services, l.SteeringStopped):

@@ -1,7 +1,6 @@
 package steering
 
 import (
-	"cmp"
 	"maps"
 	"math"
 	"slices"
@@ -64,18 +63,32 @@ func (b *balancer) restore(d *Decisions) {
 	b.shed = map[routing.LocationName]shedding{}
 	for at, l := range d.Locations {
 		if l.Shed > 0 {
-			b.shed[at] = shedding{cmp.Or(l.Cutoff, l.Shed), l.Shed} // 0.4.0 sends no cutoff
+			b.shed[at] = shedding{l.Cutoff, l.Shed}
 		}
 	}
 }
 
-// cutoffs returns the cutoffs in force.
-func (b *balancer) cutoffs() cutoffs {
-	out := make(cutoffs, len(b.shed))
+// revise returns the cutoffs in force, after dropping those that no longer move a client. It replaces
+// the decisions of 0.4.0, which have no cutoffs.
+func (b *balancer) revise(clients []Client, capacity rates) cutoffs {
+	current := make(cutoffs, len(b.shed))
 	for at, s := range b.shed {
-		out[at] = s.cutoff
+		current[at] = s.cutoff
 	}
-	return out
+	var revised cutoffs
+	switch {
+	case len(current) == 0:
+	case slices.Contains(slices.Collect(maps.Values(current)), 0):
+		revised = Solve(clients, capacity, targetLevel)
+	default:
+		s := newSolver(clients, capacity, targetLevel)
+		s.reset(current, anyCutoff)
+		revised = s.cutoffs()
+	}
+	if !maps.Equal(revised, current) {
+		b.shed = sheddings(clients, revised)
+	}
+	return revised
 }
 
 // step updates the share of clients that DNS moves away from each overloaded location. It writes
@@ -101,6 +114,7 @@ func (b *balancer) step(in *Input, services []*service, locations map[routing.Lo
 		}
 	}
 	for at, l := range locations {
+		l.KeepsExcess = slices.ContainsFunc(services, func(s *service) bool { return s.keepsExcess(at) })
 		l.Shed, l.Cutoff, l.NoRoom = b.shed[at].share, b.shed[at].cutoff, b.noRoom[at]
 		locations[at] = l
 	}
@@ -116,7 +130,7 @@ func (b *balancer) sheddingOf(s *service, at routing.LocationName) shedding {
 	switch {
 	case s.Fixed, s.Mode == routing.SteeringOff, len(s.Available) < 2, !slices.Contains(s.Available, at):
 		return shedding{}
-	case s.site(at).KeepsExcess:
+	case s.keepsExcess(at):
 		return shedding{min(b.shed[at].cutoff, routing.Slots), b.shed[at].share}
 	case s.applies():
 		return b.shed[at]
@@ -192,7 +206,7 @@ func (b *balancer) solve(now time.Time, services []*service, capacity rates) {
 		}
 	}
 	b.proposed, b.noRoom = nil, map[routing.LocationName]bool{}
-	current := b.cutoffs()
+	current := b.revise(clients, capacity)
 	loads := Loads(clients, current)
 	if relieves(loads, nil, capacity) {
 		next := solveFrom(clients, capacity, targetLevel, current)

@@ -76,6 +76,9 @@ func NewController(now time.Time, earlier *Decisions) *Controller {
 		for at, m := range p.Moves {
 			s.detector.Restore(now, string(at), m.State, p.SlowAfterAt(at))
 			s.sites[at] = &site{Move: m, load: m.Load, avoidance: avoidance{usual: trickleBase, moved: m.ShedFailures > 0, lastSufficient: now}}
+			if m.KeepsExcess {
+				s.sites[at].overflow.Keep(now)
+			}
 			if m.Reported {
 				s.reported = now
 			} else {
@@ -173,6 +176,10 @@ func (s *service) judgeOverflow(in *Input, elapsed time.Duration) {
 			st.KeepsExcess = st.overflow.Step(in.Now, elapsed, &cmp.Or(s.Usage[at], &idle).Samples)
 		}
 	}
+}
+
+func (s *service) keepsExcess(at routing.LocationName) bool {
+	return s.sites[at] != nil && s.sites[at].KeepsExcess
 }
 
 // dnsOnly reports whether the profile's traffic bypasses the gateways, so that it can be steered

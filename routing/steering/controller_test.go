@@ -403,3 +403,44 @@ func TestOverestimatedClientsReturn(t *testing.T) {
 	l.run(600)
 	l.wantNoShares(t)
 }
+
+func TestSheddingSurvivesInterruptions(t *testing.T) {
+	silence := func(seconds int) func(*loop) {
+		return func(l *loop) {
+			l.Sites["c"] = Site{Capacity: 400, Silent: true}
+			l.run(seconds)
+			l.Sites["c"] = Site{Capacity: 400}
+		}
+	}
+	for name, interrupt := range map[string]func(*loop){
+		"a gap in the measurements": silence(1),
+		"a partition":               silence(30),
+		"a takeover from 0.4.0": func(l *loop) {
+			a, m := l.decisions.Locations["a"], l.move("www", "a")
+			a.Cutoff, m.Cutoff = 0, 0
+			l.decisions.Locations["a"], l.decisions.Profiles["www"].Moves["a"] = a, m
+			l.controller = NewController(l.Now, l.decisions)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			l := newLoop(testService("www", routing.SteeringApply, 150, 40))
+			l.run(300)
+			interrupt(l)
+			for range 30 {
+				l.run(10)
+				l.wantLoad(t, "a", 70, 100)
+			}
+		})
+	}
+}
+
+func TestKeepingTheExcessSurvivesTakeover(t *testing.T) {
+	l := newLoop(testService("www", routing.SteeringApply, 110, 40))
+	l.decisions = &Decisions{Profiles: map[routing.ProfileName]Profile{
+		"www": {Moves: map[routing.LocationName]Move{"a": {KeepsExcess: true}}},
+	}}
+	l.controller = NewController(l.Now, l.decisions)
+	if n := l.run(300); n > 0 || !l.decisions.Locations["a"].KeepsExcess {
+		t.Errorf("got %d changes and %+v, want a to keep its clients", n, l.decisions.Locations["a"])
+	}
+}

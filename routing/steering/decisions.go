@@ -27,10 +27,12 @@ type Location struct {
 	Full bool `json:"full,omitempty"`
 	// NoRoom is true if moving clients with DNS cannot bring the load within capacity.
 	NoRoom bool `json:"noRoom,omitempty"`
+	// KeepsExcess is true if Move.KeepsExcess is true for any profile.
+	KeepsExcess bool `json:"keepsExcess,omitempty"`
 	// Shed is the share of clients that DNS sends elsewhere to reduce the load, from 0 (none) to
 	// routing.Slots (all).
 	Shed uint16 `json:"shed,omitempty"`
-	// Cutoff selects these clients. See maxCutoff.
+	// Cutoff selects these clients. See maxCutoff. It is 0 in the decisions of 0.4.0.
 	Cutoff uint16 `json:"cutoff,omitempty"`
 }
 

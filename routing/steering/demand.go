@@ -47,8 +47,8 @@ type demand struct {
 	// shed is the share of clients that DNS was moving away from each location at the last update.
 	// It has an entry for every available location.
 	shed shares
-	// silent lists the available locations that sent no measurements at the last update.
-	silent []routing.LocationName
+	// silent holds the time since which each available location has sent no measurements.
+	silent map[routing.LocationName]time.Time
 	// measured is the value that the shed field had when request rates were last measured.
 	measured shares
 
@@ -121,17 +121,16 @@ func (s *service) calibrate(in *Input) (regained bool) {
 		d.restore()
 	}
 	shed, regained := s.currentShares()
-	// After a partition, the rates of the other side are as wrong as those of a location that was down.
-	regained = regained || slices.ContainsFunc(d.silent, func(at routing.LocationName) bool { return !in.silent(at) })
-	d.silent = slices.DeleteFunc(slices.Clone(s.Available), func(at routing.LocationName) bool { return !in.silent(at) })
+	// Retries inflate the request rates during an outage, and a partition hides those of the other side.
+	restart := s.rejoined(in) || regained
 	changed := !maps.Equal(shed, d.shed)
-	if regained || changed && d.steps >= minSteps {
+	if restart || changed && d.steps >= minSteps {
 		d.hold(in.Now, moveTime(s.FollowTime))
 	}
-	if regained { // restart the estimate, because retries inflated the request rates during the outage
+	if restart {
 		d.steps = 0
 	}
-	if regained || len(d.clients) == 0 {
+	if restart || len(d.clients) == 0 {
 		d.reliableFrom = in.Now.Add(moveTime(s.FollowTime))
 	}
 	if changed || !sameSlice(s.Clients, d.sample) {
@@ -144,6 +143,20 @@ func (s *service) calibrate(in *Input) (regained bool) {
 	d.measured, d.steps = shed, min(d.steps+1, demandSteps)
 	s.followArrivals(in)
 	return regained
+}
+
+// rejoined reports whether a location sends measurements again after a long silence.
+func (s *service) rejoined(in *Input) (rejoined bool) {
+	before := s.demand.silent
+	s.demand.silent = map[routing.LocationName]time.Time{}
+	for _, at := range s.Available {
+		if since := cmp.Or(before[at], in.Now); in.silent(at) {
+			s.demand.silent[at] = since
+		} else {
+			rejoined = rejoined || in.Now.Sub(since) >= demandSteps*time.Second
+		}
+	}
+	return rejoined
 }
 
 // currentShares returns the share of clients that DNS moves away from each available location, and
@@ -368,7 +381,7 @@ func (s *service) modelled(movable bool) []Client {
 	for _, e := range s.demand.clients {
 		c := *e.Client
 		avoided := func(at routing.LocationName) bool { return c.Slot < failing[at] }
-		kept := c.Choices[0] == c.Usual && s.sites[c.Usual] != nil && s.sites[c.Usual].KeepsExcess && !avoided(c.Usual)
+		kept := c.Choices[0] == c.Usual && s.keepsExcess(c.Usual) && !avoided(c.Usual)
 		if c.Weight = e.rate(); !movable || s.Fixed || kept {
 			c.Choices = c.Choices[:1]
 		} else if slices.ContainsFunc(c.Choices, avoided) {

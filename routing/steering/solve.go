@@ -178,6 +178,11 @@ func (s *solver) descend(start cutoffs, within limits) cutoffs {
 			break
 		}
 	}
+	return s.cutoffs()
+}
+
+// cutoffs returns the cutoffs of the current solution that have an effect.
+func (s *solver) cutoffs() cutoffs {
 	out := cutoffs{}
 	for at, name := range s.names {
 		if s.turnsAway(at) {
