@@ -48,3 +48,11 @@ func TestReadingRoutesIsNoReport(t *testing.T) {
 		}
 	}
 }
+
+func TestSpeakerReportsAreNotAudited(t *testing.T) {
+	f := start(t, func(o *admin.Options) { o.Sources.BGP, o.Audit = fakeBGP{}, auditLog(t) })
+	resp, body := f.send(t, "PUT", "/v1/bgp/speaker", `{"routes":{"meridian_dns":true}}`)
+	if got := f.audit(t, "").Entries; resp.StatusCode != http.StatusOK || len(got) > 0 {
+		t.Errorf("got %d %s and the entries %+v, want 200 and none", resp.StatusCode, body, got)
+	}
+}
