@@ -170,12 +170,10 @@ func (w *World) chooseCapacities(r *rand.Rand) {
 		headroom[w.Origin^1], headroom[2] = 1.5, 10
 	}
 	for i := range w.Regions {
-		load := w.load(i)
-		capacity := headroom[i] * load
-		if w.Method == world.Weighted { // random answers make the load of a second vary, by about its square root
-			capacity = max(capacity+load/2, load+5*math.Sqrt(load))
+		if w.Method == world.Weighted {
+			headroom[i] += 0.5 // random answers make the load vary
 		}
-		w.Regions[i].Capacity = math.Ceil(capacity)
+		w.Regions[i].Capacity = math.Ceil(headroom[i] * w.load(i))
 	}
 }
 
