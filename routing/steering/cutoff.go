@@ -66,7 +66,7 @@ func Loads(clients []Client, c map[routing.LocationName]uint16) map[routing.Loca
 // shedding describes how a full location turns clients away.
 type shedding struct {
 	cutoff uint16
-	// share is the part of its traffic that it thus loses, from 1 to routing.Slots.
+	// share is the part of its traffic that the cutoff moves, from 1 to routing.Slots.
 	share uint16
 }
 

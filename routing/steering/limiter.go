@@ -8,7 +8,7 @@ import (
 // limiterSlices is the number of parts into which a Limiter divides a second.
 const limiterSlices = 25
 
-// minBurst allows for the connections that two browsers open in parallel, and for chance.
+// minBurst allows for the connections that two browsers open in parallel.
 const minBurst = 12
 
 // Limiter detects when a gateway has reached its capacity. The requests of displaced clients get only
