@@ -11,6 +11,9 @@ const limiterSlices = 25
 // minBurst allows for the connections that two browsers open in parallel.
 const minBurst = 12
 
+// overloadMemory is how long an overload lasts after the last request that exceeded a limit.
+const overloadMemory = 5 * time.Second
+
 // Limiter detects when a gateway has reached its capacity. The requests of displaced clients get only
 // the capacity that the others leave. The zero value is ready to use. It is not safe for concurrent use.
 type Limiter struct{ all, usual rateLimiter }
@@ -29,12 +32,15 @@ func (l *Limiter) Admit(now time.Time, capacity float64, movable, displaced bool
 // not find out whether a client is displaced.
 func (l *Limiter) Busy(capacity float64) bool { return float64(2*l.all.total) >= capacity }
 
-// rateLimiter combines a sliding window, which limits the requests in any one second, with a token
-// bucket, which spaces them evenly during an overload.
+// rateLimiter has a token bucket, which detects an overload and then spaces the requests evenly. During an
+// overload, a sliding window also limits the requests in any one second. Otherwise the window is ignored,
+// because random arrivals sometimes fill it although the load is far below the capacity.
 type rateLimiter struct {
 	start time.Time
 	// last is the time of the latest call of admit, as an offset from the start field.
 	last time.Duration
+	// overloadEnd is an offset like last.
+	overloadEnd time.Duration
 	// tokensUsed is the number of tokens taken from the bucket and not yet refilled.
 	tokensUsed float64
 	window     [limiterSlices + 1]int
@@ -52,9 +58,11 @@ func (l *rateLimiter) admit(now time.Time, capacity float64, movable bool) bool 
 		l.window[i%length] = 0
 	}
 	l.tokensUsed, l.last = max(0, l.tokensUsed-(at-l.last).Seconds()*fullLevel*capacity), at
-	burst := max(capacity/4, minBurst) // a larger burst could overflow the backend's queue
-	if movable && (float64(l.total) >= capacity || l.tokensUsed >= burst) {
-		return false
+	burst := max(capacity/4, min(minBurst, capacity)) // a larger burst could overflow the backend's queue
+	if l.tokensUsed >= burst || at < l.overloadEnd && float64(l.total) >= capacity {
+		if l.overloadEnd = at + overloadMemory; movable {
+			return false
+		}
 	}
 	// Requests that cannot be relayed take tokens even from an empty bucket. This overdraft keeps
 	// the bucket empty during short pauses in an overload.

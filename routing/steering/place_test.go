@@ -100,12 +100,29 @@ func TestLimiter(t *testing.T) {
 	}
 }
 
+func TestLimiterAdmitsRandomArrivalsBelowTheCapacity(t *testing.T) {
+	const requests = 100_000
+	for capacity, offered := range map[float64]float64{8: 4, 19: 9.5, 32: 16, 60: 36, 200: 160, 2000: 1700} {
+		var l Limiter
+		random, now, refused := rand.New(rand.NewPCG(1, 0)), time.Unix(0, 0), 0
+		for range requests {
+			now = now.Add(time.Duration(random.ExpFloat64() / offered * float64(time.Second)))
+			if !l.Admit(now, capacity, true, false) {
+				refused++
+			}
+		}
+		if refused >= requests/2000 {
+			t.Errorf("capacity %v, offered %v: refused %d of %d requests", capacity, offered, refused, requests)
+		}
+	}
+}
+
 // A pause in the network delivers the requests of up to a second together.
 func TestLimiterCutsBursts(t *testing.T) {
 	for capacity, want := range map[float64]int{1: 1, 4: 4, 10: 10, 28: 12, 100: 25, 2000: 500} {
 		var l Limiter
 		got := 0
-		for range int(capacity) {
+		for range 2 * int(capacity) {
 			if l.Admit(time.Unix(0, 0), capacity, true, false) {
 				got++
 			}
