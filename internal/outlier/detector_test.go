@@ -118,6 +118,29 @@ func TestDifferentPeersMoveNothing(t *testing.T) {
 	}
 }
 
+func TestDepartureOfOtherClientsMovesNothing(t *testing.T) {
+	for name, mix := range map[string]func(*server, float64){
+		"polls": func(s *server, share float64) { s.polls = share },
+		"heavy": func(s *server, share float64) { s.heavy = share },
+	} {
+		t.Run(name, func(t *testing.T) {
+			eachSeed(t, []float64{50, 10, 10}, func(t *testing.T, l *loop) {
+				mix(l.servers[0], 0.08)
+				l.run(120)
+				l.servers[0].rate = 10
+				mix(l.servers[0], 0.4)
+				if l.run(60); l.moved() > 0 {
+					t.Errorf("%.4f of the requests moved", l.moved())
+				}
+				l.servers[0].hangs = 1
+				if l.run(10); l.away(0) == 0 {
+					t.Errorf("got %+v after a hang, want a move", l.State("0"))
+				}
+			})
+		})
+	}
+}
+
 // Requests that do no better elsewhere cost one small trial, and become normal.
 func TestChangedTrafficStays(t *testing.T) {
 	for name, change := range map[string]func(*loop){

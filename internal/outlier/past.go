@@ -1,6 +1,9 @@
 package outlier
 
-import "time"
+import (
+	"math"
+	"time"
+)
 
 const (
 	// pastSpan is the time over which a peer's usual results are averaged.
@@ -27,6 +30,7 @@ const (
 type past struct {
 	sum       Sample
 	covers    time.Duration
+	seconds   float64       // the time in sum, which fades with it
 	slowAfter time.Duration // 0 if it is unknown
 }
 
@@ -75,12 +79,18 @@ func (p *past) add(s *Sample, elapsed time.Duration, unusual bool) {
 		p.sum.Totals.Add(&s.Totals, weight)
 	} else {
 		p.sum.Add(s, weight)
+		p.seconds += weight * elapsed.Seconds()
 		p.covers = min(p.covers+time.Duration(weight*float64(elapsed)), pastSpan)
 	}
 	if p.sum.Timed >= minReference {
 		usual := p.sum.Latency()
 		p.slowAfter = max(slowFactor*usual, usual+slowMargin).Round(time.Millisecond)
 	}
+}
+
+func (p *past) fade(elapsed time.Duration) {
+	p.sum.fade(elapsed, pastSpan)
+	p.seconds *= math.Exp(-elapsed.Seconds() / pastSpan.Seconds())
 }
 
 // isUsual reports whether the peer's latest requests belong in its past, rather than to a failure. Whatever
@@ -102,7 +112,7 @@ func (d *Detector) isUsual(p *peer) bool {
 // learn adds the latest requests to the peer's past, if they belong there.
 func (d *Detector) learn(p *peer, elapsed time.Duration) {
 	failing, learns := p.hasNewErrors(), d.isUsual(p)
-	if p.past.sum.fade(elapsed, pastSpan); !learns {
+	if p.past.fade(elapsed); !learns {
 		p.unlearned, p.unlearnedFor = Sample{}, 0
 		return
 	}
@@ -123,6 +133,9 @@ func (p *peer) worsened(cause Cause, need float64) bool {
 	if !recent.rose(usual, cause) || cause == Slow && !p.past.known() && recent.Rate() < hanging {
 		return false
 	}
+	if p.onlyLostRequests(usual, recent) {
+		return false
+	}
 	oddsRatio := 2.0
 	if measure == Errors && !p.hasNewErrors() { // the share of requests that stall varies with their mix
 		oddsRatio = 3
@@ -134,6 +147,16 @@ func (p *peer) worsened(cause Cause, need float64) bool {
 		return r.Bad >= need && r.above(usual, Errors.minGap(), oddsRatio) && r.changed(usual)
 	}
 	return significant(recent) || significant(p.own[long].ratio(measure))
+}
+
+// onlyLostRequests reports whether the share of stalled or slow requests has risen because other requests no longer
+// arrive, as when the clients of a lost location return to it.
+func (p *peer) onlyLostRequests(usual, recent Ratio) bool {
+	if p.Moves() || !p.past.known() || p.hasNewErrors() || recent.Rate() >= mostStall {
+		return false
+	}
+	const minGrowth = 2 // of the bad requests in a second
+	return recent.Bad/shortSpan.Seconds() < minGrowth*usual.Bad/p.past.seconds
 }
 
 // hasNewErrors reports whether more of the peer's recent requests have failed than in its past.
