@@ -54,6 +54,15 @@ func TestSparedClientsKeepTheirEndpoint(t *testing.T) {
 	}
 }
 
+func BenchmarkUsualLocation(b *testing.B) {
+	s := newFixture(b, "profile p Performance\n a @eu\n b @us\n c @asia").publish()
+	q := Query{Client: client(b, "de", 0)}
+	b.ReportAllocs()
+	for b.Loop() {
+		s.UsualLocation(&q)
+	}
+}
+
 func TestStickyShareFollowsSlot(t *testing.T) {
 	s := newFixture(t, "profile p Performance\n a @eu\n b @us").set("p/a=steered:2048").publish()
 	for i := range 2000 {

@@ -122,6 +122,25 @@ func TestSharesSettleSurviveTakeoverAndReturn(t *testing.T) {
 	l.wantNoShares(t)
 }
 
+func TestFollowTimeDelaysTheReturnOfClients(t *testing.T) {
+	secondsUntilReturn := func(follow time.Duration) (seconds int) {
+		s := testService("www", routing.SteeringApply, 88, 20)
+		s.FollowTime = follow
+		l := newLoop(s)
+		l.scale = 2
+		l.run(600)
+		for l.scale = 0.5; len(l.decisions.Shares()) > 0 && seconds < 3600; seconds++ {
+			l.run(1)
+		}
+		return seconds
+	}
+	const follow = 3 * testTTL
+	usual, delayed := secondsUntilReturn(0), secondsUntilReturn(follow*time.Second)
+	if usual < returnTTLs*testTTL || delayed < 2*usual || delayed == 3600 {
+		t.Errorf("clients returned after %d s, and after %d s with a follow time of %d s", usual, delayed, follow)
+	}
+}
+
 func TestFreezeKeepsShares(t *testing.T) {
 	l := newLoop(testService("www", routing.SteeringApply, 150, 20))
 	l.run(60)
