@@ -30,7 +30,7 @@ const (
 type past struct {
 	sum       Sample
 	covers    time.Duration
-	seconds   float64       // the time in sum, which fades with it
+	seconds   float64       // the period of sum, including idle time; it fades like sum
 	slowAfter time.Duration // 0 if it is unknown
 }
 
@@ -68,12 +68,13 @@ func (p *past) measure(cause Cause) Cause {
 
 // add adds a sample. An unusual one changes a short past no faster than it would a complete one.
 func (p *past) add(s *Sample, elapsed time.Duration, unusual bool) {
-	if s.count() == 0 && s.Timed == 0 {
-		return
-	}
 	weight := 1.0
 	if unusual && p.known() {
 		weight = p.covers.Seconds() / pastSpan.Seconds()
+	}
+	if s.count() == 0 && s.Timed == 0 {
+		p.seconds += weight * elapsed.Seconds()
+		return
 	}
 	if p.slowAfter == 0 && s.Timed > 0 { // the meters could not tell yet which requests are slow
 		p.sum.Totals.Add(&s.Totals, weight)
@@ -133,7 +134,7 @@ func (p *peer) worsened(cause Cause, need float64) bool {
 	if !recent.rose(usual, cause) || cause == Slow && !p.past.known() && recent.Rate() < hanging {
 		return false
 	}
-	if p.onlyLostRequests(usual, recent) {
+	if p.onlyShareRose(usual, recent) {
 		return false
 	}
 	oddsRatio := 2.0
@@ -149,14 +150,13 @@ func (p *peer) worsened(cause Cause, need float64) bool {
 	return significant(recent) || significant(p.own[long].ratio(measure))
 }
 
-// onlyLostRequests reports whether the share of stalled or slow requests has risen because other requests no longer
-// arrive, as when the clients of a lost location return to it.
-func (p *peer) onlyLostRequests(usual, recent Ratio) bool {
+// onlyShareRose reports whether the number of stalled or slow requests in a second has less than doubled. Their
+// share also rises if other requests stop, as when the clients of a lost location return to it.
+func (p *peer) onlyShareRose(usual, recent Ratio) bool {
 	if p.Moves() || !p.past.known() || p.hasNewErrors() || recent.Rate() >= mostStall {
 		return false
 	}
-	const minGrowth = 2 // of the bad requests in a second
-	return recent.Bad/shortSpan.Seconds() < minGrowth*usual.Bad/p.past.seconds
+	return recent.Bad/shortSpan.Seconds() < 2*usual.Bad/p.past.seconds
 }
 
 // hasNewErrors reports whether more of the peer's recent requests have failed than in its past.
