@@ -39,7 +39,7 @@ type rateLimiter struct {
 	start time.Time
 	// last is the time of the latest call of admit, as an offset from the start field.
 	last time.Duration
-	// overloadEnd is an offset like last.
+	// overloadEnd is the time until which the window applies, as an offset from the start field.
 	overloadEnd time.Duration
 	// tokensUsed is the number of tokens taken from the bucket and not yet refilled.
 	tokensUsed float64
@@ -59,8 +59,11 @@ func (l *rateLimiter) admit(now time.Time, capacity float64, movable bool) bool 
 	}
 	l.tokensUsed, l.last = max(0, l.tokensUsed-(at-l.last).Seconds()*fullLevel*capacity), at
 	burst := max(capacity/4, min(minBurst, capacity)) // a larger burst could overflow the backend's queue
-	if l.tokensUsed >= burst || at < l.overloadEnd && float64(l.total) >= capacity {
-		if l.overloadEnd = at + overloadMemory; movable {
+	bucketEmpty := l.tokensUsed >= burst
+	windowFull := at < l.overloadEnd && float64(l.total) >= capacity
+	if bucketEmpty || windowFull {
+		l.overloadEnd = at + overloadMemory
+		if movable {
 			return false
 		}
 	}
