@@ -36,6 +36,7 @@ func (m *Monitor) routeWithdrawn(w *watch) bool {
 // outageEvidence records whether the current outage of a target may have been this node's own.
 type outageEvidence struct {
 	provisional    bool // only a minority of locations found the target down
+	confirmed      bool // a majority of several locations found it down
 	queriesStopped bool // this node got queries before the outage, but none during it
 	// ownLoss is when the vote was last in doubt while the others found this location down.
 	ownLoss time.Time
@@ -44,7 +45,7 @@ type outageEvidence struct {
 // wasOwnOutage reports whether the outage of w that ends now was a loss of this node's network. The lock is held.
 func (m *Monitor) wasOwnOutage(w *watch, now time.Time) bool {
 	// An outage can end before the quorum has seen it, if this node's network returns during the last probe.
-	unseen := m.around.Silent && now.Sub(w.tracker.since) < spreadTime
+	unseen := m.around.Silent && !w.outage.confirmed && now.Sub(w.tracker.since) < spreadTime
 	cutOff := (w.outage.provisional || unseen) && w.outage.queriesStopped
 	return cutOff || now.Sub(w.outage.ownLoss) < w.target.Check.detection()
 }

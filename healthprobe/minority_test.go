@@ -96,6 +96,29 @@ func TestBrieflyCutOffNodeHoldsNobody(t *testing.T) {
 	})
 }
 
+// A quiet zone can go without queries for a whole outage. That does not make the outage this node's own.
+func TestBriefOutagesOfAQuietZoneAreFlapping(t *testing.T) {
+	for _, locations := range []int{3, 4, 5} {
+		runClusterWith(t, locations, fastCheck(), nil, func(c *testCluster) {
+			last := locations - 1
+			c.stopQueries(0)
+			for _, node := range c.nodes {
+				node.around.Silent = true
+			}
+			for range 2 {
+				want := c.darken(last)
+				for c.status(0) != want {
+					c.run(clusterStep)
+				}
+				c.run(clusterStep)
+				c.heal()
+				c.run(c.recovery())
+			}
+			c.expect("after two outages", strings.Repeat("u", last)+"d", 0)
+		})
+	}
+}
+
 func TestManualFailbackAfterLoss(t *testing.T) {
 	eachLoss(t, with(fastCheck(), func(c *Check) { c.Failback = FailbackManual }), func(c *testCluster, survivors int) {
 		c.keepUp(survivors)

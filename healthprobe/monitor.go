@@ -161,6 +161,7 @@ func (m *Monitor) Follow(row Row, q *Quorum) {
 		m.followOthers(w, h, now)
 		if e.Health != routing.Up {
 			w.outage.provisional = w.outage.provisional || h.provisional || h.unanchored
+			w.outage.confirmed = w.outage.confirmed || h.confirmed
 			if e.Doubted && q.lost[q.Here] {
 				w.outage.ownLoss = now
 			}

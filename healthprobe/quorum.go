@@ -76,6 +76,7 @@ type targetHistory struct {
 	// provisional is set if the target went down while at least half of all locations were
 	// absent, and no majority has confirmed that. Other nodes must not adopt such a status.
 	provisional bool
+	confirmed   bool // several locations vote down, and most are present
 
 	wasUp           bool
 	notChecked      bool
@@ -230,6 +231,7 @@ func (q *Quorum) Decide(now time.Time, locations []routing.LocationName, subject
 // update records a decision about a target that had the status before.
 func (t *targetHistory) update(now time.Time, before routing.Health, d *Decision, minority bool) {
 	t.wasUp = t.wasUp || d.Health == routing.Up
+	t.confirmed = !minority && d.Health == routing.Down && d.Cause == CauseMajority && d.Down > 1
 	switch {
 	case d.Health != before:
 		t.changed, t.provisional = now, minority && d.Health == routing.Down

@@ -81,15 +81,22 @@ func (c *cluster) flap(t *testing.T, index int) {
 		health, _ := r.admin(t).Health(t.Context(), client.HealthFilter{Location: id})
 		return slices.ContainsFunc(health.Targets, func(h api.TargetHealth) bool { return h.HeldUntil != nil })
 	}
-	// The witness's own probes may have missed an outage that the other nodes have seen.
 	isHeld := func() bool {
 		others := slices.Delete(slices.Clone(c.regions), index, index+1)
 		return holds(witness) || state() == "down" && slices.ContainsFunc(others, holds)
 	}
+	anyVotes := func(verdict string) bool {
+		health, _ := witness.admin(t).Health(t.Context(), client.HealthFilter{Location: id})
+		matches := func(v api.Vote) bool { return v.Location != id && v.Verdict == verdict }
+		hasVote := func(h api.TargetHealth) bool { return slices.ContainsFunc(h.Votes, matches) }
+		return slices.ContainsFunc(health.Targets, hasVote)
+	}
 	normal := state()
+	// Each node counts the outages that its own probes see, so all must see the region go and return.
 	outage := func() {
+		poll(detectionTime, func() bool { return normal == "down" || !anyVotes("down") })
 		repair := c.inject(t, dark)
-		poll(detectionTime, func() bool { return state() == "down" && normal != "down" })
+		poll(detectionTime, func() bool { return state() == "down" && normal != "down" && !anyVotes("up") })
 		repair()
 		poll(recoveryTime, func() bool { return (state() == normal || isHeld()) && c.isConnected(t) })
 		t.Logf("region %d has returned from an outage, and is %s", index, state())
@@ -99,7 +106,7 @@ func (c *cluster) flap(t *testing.T, index int) {
 	if isHeld() || !c.With(dark).Observable(index, c.NodeFamily()) {
 		return
 	}
-	outage() // some nodes had not seen the first return when the second outage began
+	outage() // with two locations and no query during an outage, a node takes it for a loss of its own network
 	if !isHeld() {
 		t.Errorf("region %d is %s and not held down after three outages", index, state())
 	}
