@@ -23,13 +23,14 @@ const (
 type destination struct {
 	excluded bool
 	suspect  bool     // it is excluded only because it was worse than usual when the move began
-	before   [2]Ratio // its results when the move began, for each of strainMeasures
+	before   [3]Ratio // its results when the move began, for each of strainMeasures
 	strikes  int
 }
 
 // strainMeasures lists the ways in which a move can harm a destination's own clients. That includes
-// rejections, because an overloaded server may respond with 429.
-func strainMeasures() [2]Cause { return [...]Cause{unsuccessful, Slow} }
+// rejections, because an overloaded server may respond with 429. Refused requests are also measured alone,
+// so that long polls cannot hide them.
+func strainMeasures() [3]Cause { return [...]Cause{refused, unsuccessful, Slow} }
 
 // Excluded lists the peers that must not get the requests that move away from a peer.
 func (d *Detector) Excluded(name string) (names []string) {
@@ -104,8 +105,7 @@ func (p *peer) destination(o *peer) *destination {
 	}
 	to = &destination{}
 	for i, measure := range strainMeasures() {
-		// Clients that DNS moves bring their own mix of requests.
-		to.before[i] = o.past.usual(measure).higher(p.past.ofClients(measure))
+		to.before[i] = o.past.usual(measure)
 		if recent := o.own[short].ratio(measure); o.worsened(measure, fewBad) || !o.past.known() {
 			to.before[i] = to.before[i].higher(recent).higher(o.own[long].ratio(measure))
 		}
@@ -136,7 +136,9 @@ func (d *Detector) tryNext(p *peer) {
 			worst = o
 		}
 	}
-	if worst == nil || p.recovered() || slowByNature(d.arms(p), worst) || !d.replace(p, worst) {
+	a := d.arms(p)
+	unconfirmed := p.Phase == Comparing && !p.confirms(a)
+	if worst == nil || p.recovered() || unconfirmed || slowByNature(a, worst) || !d.replace(p, worst) {
 		d.undo(p)
 	}
 }
@@ -168,7 +170,7 @@ func (d *Detector) protectDestinations(p *peer) bool {
 			continue
 		}
 		if d.delay == 0 {
-			o.suspicions = [2]suspicion{} // it is not blamed for the requests that it received
+			o.suspicions = suspicions{} // it is not blamed for the requests that it received
 		}
 		switch {
 		case d.tested && d.replace(p, o):
@@ -198,16 +200,16 @@ func (d *Detector) strains(p, o *peer) bool {
 		return false
 	}
 	striking, significant := false, false
-	needed := [2]int{strainStrikes, strainStrikes} // for each of strainMeasures
-	if d.now.Sub(p.changed) > copingTime+d.delay {
-		needed[1] = slowStrikes
-	}
 	for i, measure := range strainMeasures() {
-		before, recent := to.before[i], o.own[short].ratio(measure)
+		needed := strainStrikes
+		if measure == Slow && d.now.Sub(p.changed) > copingTime+d.delay {
+			needed = slowStrikes
+		}
+		before, recent := to.before[i].higher(d.ofDisplacedClients(measure)), o.own[short].ratio(measure)
 		if o.latest.ratio(measure).rose(before, measure) {
 			striking = true
 			worse := recent.Bad >= fewBad && recent.rose(before, measure) && recent.changed(before)
-			significant = significant || worse && to.strikes+1 >= needed[i]
+			significant = significant || worse && to.strikes+1 >= needed
 		}
 	}
 	if striking {
@@ -216,4 +218,15 @@ func (d *Detector) strains(p, o *peer) bool {
 		to.strikes = max(0, to.strikes-1)
 	}
 	return significant
+}
+
+// ofDisplacedClients returns the highest usual ratio among the clients that DNS may have sent to other
+// peers, to which they bring their own mix of requests.
+func (d *Detector) ofDisplacedClients(measure Cause) (highest Ratio) {
+	for _, p := range d.all {
+		if p.Moves() || !p.seen.Equal(d.now) {
+			highest = highest.higher(p.past.ofClients(measure))
+		}
+	}
+	return highest
 }

@@ -88,3 +88,38 @@ func TestHangIsAvoidedBesideSteadyErrors(t *testing.T) {
 		l.wantFailedBelow(0, 0.2)
 	})
 }
+
+func TestLongPollsDoNotHideAnOverloadedDestination(t *testing.T) {
+	for name, overload := range map[string]Result{"503": Failed, "429": Rejected} {
+		t.Run(name, func(t *testing.T) {
+			eachSeed(t, []float64{20, 20}, func(_ *testing.T, l *loop) {
+				l.servers[0].polls = 0.4
+				l.servers[1].capacity, l.servers[1].overload = 30, overload
+				l.run(60)
+				l.servers[0].errors = 1
+				l.run(600)
+				l.wantFailedBelow(1, 0.015)
+			})
+		})
+	}
+}
+
+func TestLongPollsOfDisplacedClientsDoNotLimitAMove(t *testing.T) {
+	for name, fault := range map[string]func(*server){
+		"avoided":        func(s *server) { s.errors = 1 },
+		"out of service": func(s *server) { s.disabled, s.rate = true, 0 },
+	} {
+		t.Run(name, func(t *testing.T) {
+			eachSeed(t, []float64{20, 20, 20}, func(_ *testing.T, l *loop) {
+				l.servers[1].polls = 0.4
+				l.run(60)
+				l.servers[0].errors = 1
+				fault(l.servers[1])
+				l.run(30)
+				l.servers[2].rate, l.servers[2].polls = 40, 0.2 // DNS has moved the clients of server 1
+				l.run(90)
+				l.wantFailedBelow(0, 0.03)
+			})
+		})
+	}
+}

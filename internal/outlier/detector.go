@@ -54,7 +54,7 @@ type peer struct {
 	changed    time.Time
 	failedAt   time.Time // when one of its requests last failed; it may be in an earlier stage
 	inStage    Sample    // its own requests
-	suspicions [2]suspicion
+	suspicions suspicions
 	growing    bool          // the move is growing after a trial
 	wait       time.Duration // minimum time in the stage
 
@@ -71,7 +71,7 @@ type peer struct {
 	// These fields describe earlier moves.
 	returned                  time.Time // when it last got all requests back
 	pausedUntil               time.Time
-	tolerated                 [2]Ratio // during the pause, for each of causes
+	tolerated                 [symptomCount]Ratio // during the pause
 	relapses, undone, strains int
 }
 
@@ -240,7 +240,7 @@ func (p *peer) updateFailing() {
 func (p *peer) enter(s State, now time.Time) {
 	s.Failing = p.Failing
 	p.State, p.changed, p.wait, p.growing = s, now, 0, false
-	p.inStage, p.suspicions = Sample{}, [2]suspicion{}
+	p.inStage, p.suspicions = Sample{}, suspicions{}
 }
 
 // moving returns the number of peers whose requests move.

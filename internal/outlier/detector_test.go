@@ -1,6 +1,7 @@
 package outlier
 
 import (
+	"strconv"
 	"testing"
 	"time"
 
@@ -72,6 +73,47 @@ func TestAvoidsAndReturns(t *testing.T) {
 			run("from the start", layouts["two"], func(*server) {}, 0, 20)
 		}
 	}
+}
+
+func TestLongPollsDoNotHideErrors(t *testing.T) {
+	eachSeed(t, []float64{10, 10}, func(_ *testing.T, l *loop) {
+		l.servers[0].polls = 0.4
+		l.run(60)
+		l.servers[0].errors = 0.3
+		l.run(20)
+		l.run(100)
+		l.wantFailedBelow(0, 0.05)
+	})
+}
+
+func TestLongPollsDoNotHideABadDestination(t *testing.T) {
+	for name, change := range map[string]func(origin, neighbor *server){
+		"sessions": func(origin, _ *server) { origin.sessions = 1 },
+		"hang":     func(_, neighbor *server) { neighbor.hangs = 1 },
+	} {
+		t.Run(name, func(t *testing.T) {
+			eachSeed(t, []float64{10, 0}, func(t *testing.T, l *loop) {
+				l.servers[0].polls = 0.4
+				l.run(60)
+				l.servers[0].errors = 0.3
+				change(l.servers[0], l.servers[1])
+				if l.run(100); l.away(0) > 0.05 {
+					t.Errorf("%.3f of the requests moved", l.away(0))
+				}
+			})
+		})
+	}
+}
+
+func TestHangIsAvoidedIfClientsLeaveBeforeItIsSlow(t *testing.T) {
+	eachSeed(t, []float64{10, 10}, func(_ *testing.T, l *loop) {
+		l.everywhere(func(s *server) { s.latency = clientTimeout / 4 })
+		l.run(60)
+		l.servers[0].hangs = 1
+		l.run(30)
+		l.run(60)
+		l.wantFailedBelow(0, 0.04)
+	})
 }
 
 func TestMovesNothing(t *testing.T) {
@@ -340,7 +382,15 @@ func TestLastPeerIsReleased(t *testing.T) {
 // adds short bursts of errors.
 func TestHealthyWeek(t *testing.T) {
 	longtest.Mark(t)
-	l := newLoop(t, 1, []float64{0, 0, 0})
+	for seed := range *weeks {
+		t.Run(strconv.Itoa(seed), func(t *testing.T) {
+			t.Parallel()
+			testHealthyWeek(t, newLoop(t, uint64(seed), []float64{0, 0, 0}))
+		})
+	}
+}
+
+func testHealthyWeek(t *testing.T, l *loop) {
 	var all Ratio
 	for l.clock.Sub(l.start) < 7*24*time.Hour {
 		for i, s := range l.servers {

@@ -16,6 +16,7 @@ import (
 
 var (
 	seeds    = flag.Int("seeds", 5, "number of seeds for each closed-loop test")
+	weeks    = flag.Int("weeks", 1, "number of seeds for TestHealthyWeek")
 	timeline = flag.Bool("timeline", false, "log every decision of the closed-loop tests")
 )
 

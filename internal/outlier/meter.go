@@ -16,7 +16,8 @@ const (
 	// A request has stalled if it has waited stallFactor times as long as a slow one, and at least minStall.
 	stallFactor = 4
 	minStall    = 2 * time.Second
-	// longWait is how long a client must have waited for its request to count as abandoned.
+	// A request counts as abandoned if its client has waited for the usual latency, and at least longWait.
+	// A client's timeout can be too short for the request to become slow.
 	longWait = time.Second
 	// streamTime is how long a response must have lasted to be counted before its end.
 	streamTime = time.Second
@@ -234,7 +235,7 @@ func (r *Request) End(result Result, now time.Time) {
 	case Denied:
 		m, t = isRequest|isRejected, Totals{}
 	case Cancelled:
-		if took >= max(limit, longWait) {
+		if took >= max(limit/slowFactor, longWait) {
 			m, t.Abandoned = isRequest|isBad|isStalled, 1
 		} else if m&isBad == 0 {
 			m, t = 0, Totals{}

@@ -57,6 +57,9 @@ func (p *past) ofClients(cause Cause) Ratio {
 	return Ratio{max(0, r.Bad-p.usual(serverErrors).Bad), r.Of}
 }
 
+// oftenStalls reports whether stalled requests are normal for the peer, as long polls are.
+func (p *past) oftenStalls() bool { return p.ofClients(Errors).Rate() >= Errors.minGap() }
+
 // measure returns the measure to use for a cause. Without a past, nothing says whether stalled and
 // rejected requests are normal for the peer's clients.
 func (p *past) measure(cause Cause) Cause {
@@ -119,7 +122,7 @@ func (d *Detector) learn(p *peer, elapsed time.Duration) {
 	}
 	p.unlearned.Add(&p.latest, 1)
 	p.unlearnedFor += elapsed
-	if doubtful := p.suspicions != [2]suspicion{} && p.past.known(); !doubtful || p.unlearnedFor >= maxUnlearned {
+	if doubtful := p.suspicions != (suspicions{}) && p.past.known(); !doubtful || p.unlearnedFor >= maxUnlearned {
 		p.past.add(&p.unlearned, p.unlearnedFor, failing || p.Phase != Normal || p.seen.Before(p.pausedUntil))
 		p.unlearned, p.unlearnedFor = Sample{}, 0
 	}

@@ -14,14 +14,17 @@ const (
 	Slow   Cause = "slow"   // requests fail, stall or are slow
 )
 
-// These measures never cause a move, but are used to judge one.
+// These measures are never reported as a cause.
 const (
 	serverErrors Cause = "server errors" // requests fail
-	unsuccessful Cause = "unsuccessful"  // requests fail, stall, or are rejected or redirected
+	refused      Cause = "refused"       // requests fail, or are rejected or redirected
+	unsuccessful Cause = "unsuccessful"  // requests are refused or stall
 )
 
-// causes lists the causes in the order in which they are tested.
-func causes() [2]Cause { return [...]Cause{Errors, Slow} }
+const symptomCount = 3
+
+// symptoms lists the measures that can raise a suspicion, in the order in which they are tested.
+func symptoms() [symptomCount]Cause { return [...]Cause{serverErrors, Errors, Slow} }
 
 // minGap returns the smallest difference of rates that matters. It is large for slow requests,
 // because the mix of cheap and expensive ones changes.
@@ -44,11 +47,13 @@ const (
 
 // The thresholds of the G-test. Decaying sums vary half as much as plain counts, so chance exceeds
 // certain less than once in ten million comparisons, and evident about once in 100,000. likely is for
-// the plain counts of a trial, where chance exceeds it in about one of a hundred.
+// the plain counts of a trial, where chance exceeds it in about one of a hundred, and plausible in
+// one of ten.
 const (
-	likely  = 6
-	evident = 10
-	certain = 14
+	plausible = 2
+	likely    = 6
+	evident   = 10
+	certain   = 14
 )
 
 // Ratio is a number of bad requests out of a total.

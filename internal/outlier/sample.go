@@ -167,6 +167,8 @@ func (c Counts) ratio(cause Cause) Ratio {
 		return Ratio{c.Failed + c.Stalled, accepted}
 	case Slow:
 		return Ratio{c.Bad, accepted}
+	case refused:
+		return c.turnedAway().plus(Ratio{Bad: c.Failed})
 	case unsuccessful:
 	}
 	return c.turnedAway().plus(Ratio{Bad: c.Failed + c.Stalled})

@@ -31,7 +31,7 @@ const LoadedStage = 2
 // avoid lets a move grow after a successful trial.
 func (p *peer) avoid(a arms, now time.Time) {
 	s := p.State
-	s.Own = s.Own.higher(a.stayed.ratio(s.Cause))
+	s.Own = s.Own.higher(a.stayed.ratio(s.symptom()))
 	s.Phase, s.Stage, s.Trial, s.Helps = Avoided, stageCount-1, 0, true
 	if p.Trial >= maxTrial { // the highest stage would hardly move more
 		s.Stage--
@@ -119,7 +119,7 @@ func (d *Detector) cost(p *peer) float64 {
 func (d *Detector) stoppedHelping(p *peer) bool {
 	const minStayed = 4
 	moved := &p.moved[short]
-	d.noteMoved(p, moved.without(moved.culprit(p.Cause)))
+	d.noteMoved(p, moved.without(moved.culprit(p.symptom())))
 	if p.Cause == Slow && p.Moved.Bad >= minBad && !p.Own.above(p.Moved, Slow.minGap()/2, 2) {
 		return true
 	}
@@ -134,13 +134,15 @@ func (d *Detector) stoppedHelping(p *peer) bool {
 // failsStage reports whether the requests of the present stage do worse than they did in the past, and
 // than those that move.
 func (d *Detector) failsStage(p *peer) bool {
-	fails := func(measure Cause, usual Ratio) bool {
+	fails := func(measure Cause, usual Ratio, threshold float64) bool {
 		own, reference := p.inStage.ratio(measure), usual.higher(p.moved[long].ratio(measure))
 		enough := own.Of >= stageAt(p.Stage).requests
-		return own.rose(reference, Errors) && (measure == Errors || own.differs(reference, likely)) &&
+		return own.rose(reference, Errors) && (threshold == 0 || reference.Of == 0 || own.differs(reference, threshold)) &&
 			(own.Bad > float64(min(p.Stage, 2))+reference.Rate()*own.Of || enough && own.exceeds(reference, Errors))
 	}
-	return fails(Errors, p.past.usual(Errors)) || d.tested && fails(unsuccessful, d.usualFailures(p))
+	// A few stalled or rejected requests are often normal, and must not keep the peer avoided.
+	return fails(serverErrors, p.past.usual(serverErrors), 0) || fails(Errors, p.past.usual(Errors), plausible) ||
+		d.tested && fails(unsuccessful, d.usualFailures(p), likely)
 }
 
 // passesStage reports whether the peer has had its present share for long enough.
@@ -165,7 +167,10 @@ func (d *Detector) reviewSlow(p *peer, age time.Duration) {
 		if p.passesStage(age) {
 			p.stepUp(d.now)
 		}
-	case p.Stage < warmStage, age < settleTime+warmTime:
+	case p.Stage < warmStage:
+	case age >= stageTime && p.Own.differs(own, likely) && own.Rate() <= p.Own.Rate()-minWarming:
+		p.stepUp(d.now)
+	case age < settleTime+warmTime:
 	case p.Stage < stageCount-1:
 		p.stepUp(d.now)
 	case own.Rate() <= p.Own.Rate()-minWarming:

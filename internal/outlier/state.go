@@ -19,6 +19,8 @@ type State struct {
 	Stage int     `json:"stage,omitempty"` // while Avoided: 0 for the trickle, and higher for larger shares
 	Trial float64 `json:"trial,omitempty"` // while Comparing: the share that moves
 	Cause Cause   `json:"cause,omitempty"`
+	// WithoutStalls says that the measurements leave out stalled requests, which are normal for the peer.
+	WithoutStalls bool `json:"withoutStalls,omitempty"`
 
 	// These are the measurements on which the decision was based: the peer's requests, the same in
 	// its past, those of the other peers, and the peer's requests that were moved.
@@ -38,6 +40,14 @@ type State struct {
 
 // Moves reports whether some of the peer's requests are meant to go elsewhere.
 func (s State) Moves() bool { return s.Phase == Comparing || s.Phase == Avoided }
+
+// symptom returns the measure by which a move is judged.
+func (s State) symptom() Cause {
+	if s.WithoutStalls {
+		return serverErrors
+	}
+	return s.Cause
+}
 
 // stage is one step between a trickle and all requests.
 type stage struct {

@@ -18,9 +18,12 @@ type suspicion struct {
 	evidence Ratio
 }
 
+// suspicions holds one suspicion for each of symptoms.
+type suspicions [symptomCount]suspicion
+
 // suspected reports whether the peer has become worse, and so far alone.
 func (p *peer) suspected() bool {
-	for i, cause := range causes() {
+	for i, cause := range symptoms() {
 		if p.suspicions[i].strikes > 0 && p.worsened(cause, minBad) {
 			return true
 		}
@@ -36,21 +39,33 @@ func (d *Detector) examine(p *peer) {
 	if p.Phase == Normal && d.now.Sub(p.changed) > maxPause {
 		p.relapses, p.undone, p.strains = 0, 0, 0
 	}
-	for i, cause := range causes() {
+	for i, cause := range symptoms() {
 		s := &p.suspicions[i]
-		if cause == Errors && d.failsLikeOthers(p) {
+		// Errors are tested alone only where the varying number of stalled requests would hide them.
+		if cause == serverErrors && !p.past.oftenStalls() || cause != Slow && d.failsLikeOthers(p) {
 			*s = suspicion{}
 		} else if d.isWorse(p, s, cause) && p.hasNewEvidence(i) && d.mayMove() {
-			own := s.evidence.higher(p.own[short].ratio(cause))
-			d.begin(p, State{Cause: cause, Own: own, Past: p.past.usual(cause), Others: d.othersRatio(p, cause)})
+			d.begin(p, d.evidence(p, s, cause))
 			return
 		}
 	}
 }
 
+// evidence returns the measurements behind a confirmed suspicion.
+func (d *Detector) evidence(p *peer, s *suspicion, symptom Cause) State {
+	state := State{
+		Cause: symptom, Own: s.evidence.higher(p.own[short].ratio(symptom)),
+		Past: p.past.usual(symptom), Others: d.othersRatio(p, symptom),
+	}
+	if symptom == serverErrors {
+		state.Cause, state.WithoutStalls = Errors, true
+	}
+	return state
+}
+
 // hasNewEvidence reports whether the peer is worse than when its last move ended, if that was recent.
 func (p *peer) hasNewEvidence(i int) bool {
-	cause := causes()[i]
+	cause := symptoms()[i]
 	return !p.seen.Before(p.pausedUntil) || p.own[short].ratio(cause).exceeds(p.tolerated[i], cause)
 }
 

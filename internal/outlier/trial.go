@@ -53,7 +53,8 @@ func (p *peer) startTrial(evidence State, now time.Time) {
 	rate := (p.own[short].count() + p.moved[short].count()) / shortSpan.Seconds()
 	p.enter(State{
 		Phase: Comparing, Trial: min(max(trialRate/max(rate, 1), minTrial), maxTrial),
-		Cause: evidence.Cause, Own: evidence.Own, Past: evidence.Past, Others: evidence.Others,
+		Cause: evidence.Cause, WithoutStalls: evidence.WithoutStalls,
+		Own: evidence.Own, Past: evidence.Past, Others: evidence.Others,
 	}, now)
 	p.trial, p.floorUntil = trial{}, time.Time{}
 }
@@ -82,7 +83,7 @@ func (p *peer) measureTrial(moved *Sample, now time.Time) {
 	// The rate that raised the suspicion is probably too high, so the test uses half of its rise.
 	usual := min(max(p.Past.Rate(), 0.01), 0.9)
 	faulty := max((p.Own.Rate()+usual)/2, usual+0.02)
-	latest := p.latest.ratio(p.Cause)
+	latest := p.latest.ratio(p.symptom())
 	step := max(0, latest.Of-latest.Bad)*math.Log((1-usual)/(1-faulty)) - latest.Bad*math.Log(faulty/usual)
 	p.recovery = min(max(p.recovery+min(step, likely-1), 0), evident)
 }
@@ -94,16 +95,18 @@ func (p *peer) recovered() bool { return p.recovery >= likely }
 type arms struct {
 	stayed, moved Counts
 	usual         Ratio // see usualFailures
+	usualRefusals Ratio
+	withoutStalls bool // see State.WithoutStalls
 	// usualRedirects is the share of requests that are redirected when all is well.
 	usualRedirects float64
 }
 
 func (d *Detector) arms(p *peer) arms {
-	culprit := p.trial.stayed.culprit(p.Cause)
+	culprit := p.trial.stayed.culprit(p.symptom())
 	past := p.past.sum.without(noGroup)
 	return arms{
 		p.trial.stayed.without(culprit), p.trial.moved.without(culprit),
-		d.usualFailures(p), Ratio{past.Redirected, past.Requests}.Rate(),
+		d.usualFailures(p), p.past.usual(refused), p.WithoutStalls, Ratio{past.Redirected, past.Requests}.Rate(),
 	}
 }
 
@@ -113,10 +116,14 @@ func (a arms) gain(cause Cause) float64 {
 }
 
 // keepsGain reports whether the moved requests succeed more often, or as often as usual. That is not so
-// if errors have merely turned into 4xx responses or redirects.
+// if errors have merely turned into stalls, 4xx responses or redirects.
 func (a arms) keepsGain() bool {
+	part := (1 - a.usualRedirects) / 3
+	if a.withoutStalls {
+		return !a.hangs(likely) && a.gain(refused) >= max(0, a.gain(serverErrors)*part)
+	}
 	usual := a.usual.higher(Ratio{1, 100})
-	return a.gain(unsuccessful) >= max(0, a.gain(Errors)*(1-a.usualRedirects)/3) ||
+	return a.gain(unsuccessful) >= max(0, a.gain(Errors)*part) ||
 		a.gain(Errors) < Errors.minGap() && a.moved.ratio(unsuccessful).surplus(usual) < 1
 }
 
@@ -128,7 +135,7 @@ func (a arms) mostlyWaits() bool { return a.stayed.Failed < a.stayed.Bad/2 }
 // When a result is being repeated, half of the expected difference gets three times as many.
 func (p *peer) exhausted(a arms) bool {
 	limit := float64(maxTrialBad)
-	if p.growing && a.gain(p.Cause) >= (p.Own.Rate()-p.Past.Rate())/2 {
+	if p.growing && a.gain(p.symptom()) >= (p.Own.Rate()-p.Past.Rate())/2 {
 		limit *= 3
 	}
 	return min(a.stayed.Requests, a.moved.Requests)*p.Own.beyond(p.Past).Rate() >= limit
@@ -152,7 +159,7 @@ func (d *Detector) judgeTrial(p *peer) {
 
 // noteMoved records the results of the moved requests as evidence.
 func (d *Detector) noteMoved(p *peer, moved Counts) {
-	p.Moved, p.TurnedAway = moved.ratio(p.Cause), Ratio{}
+	p.Moved, p.TurnedAway = moved.ratio(p.symptom()), Ratio{}
 	if away := moved.turnedAway(); away.surplus(d.usualFailures(p)) >= 1 {
 		p.TurnedAway = away
 	}
@@ -166,18 +173,40 @@ func (p *peer) doesBetter(a arms) bool {
 		threshold = evident
 	}
 	a.moved.Stalled += p.trial.overdue
-	stayed, moved := a.stayed.ratio(p.Cause), a.moved.ratio(p.Cause)
-	return moved.Of >= minMoved && stayed.beyond(p.Past).exceeds(moved.beyond(p.Past), p.Cause) &&
-		stayed.differs(moved, threshold) && a.keepsGain()
+	stayed, moved := a.stayed.ratio(p.symptom()), a.moved.ratio(p.symptom())
+	return moved.Of >= minMoved && stayed.beyond(p.Past).exceeds(moved.beyond(p.Past), p.symptom()) &&
+		stayed.differs(moved, threshold) && a.keepsGain() && p.confirms(a)
+}
+
+// confirms reports whether the requests that stayed are still clearly worse than in the past. The share
+// of requests that wait varies, so chance may have raised the suspicion, and a peer that has always been
+// faster would then take them.
+func (p *peer) confirms(a arms) bool {
+	const oddsRatio = 2.5
+	return !a.mostlyWaits() || a.stayed.ratio(p.symptom()).above(p.Past, Errors.minGap(), oddsRatio)
 }
 
 // doesNoBetter reports whether the symptom has moved with the requests, or they fail in another way.
 func (p *peer) doesNoBetter(a arms) bool {
-	stayed, moved := a.stayed.ratio(p.Cause), a.moved.ratio(p.Cause)
+	stayed, moved := a.stayed.ratio(p.symptom()), a.moved.ratio(p.symptom())
 	followed := moved.beyond(p.Past).Rate() >= stayed.beyond(p.Past).Rate()/2 &&
 		moved.Bad-min(2*p.Past.Rate(), (1+p.Past.Rate())/2)*moved.Of >= fewBad
-	alike := moved.Bad >= minBad && a.gain(p.Cause) < (p.Own.Rate()-p.Past.Rate())/4
-	return followed || alike || !a.keepsGain() && a.moved.ratio(unsuccessful).surplus(a.usual) >= fewBad
+	alike := moved.Bad >= minBad && a.gain(p.symptom()) < (p.Own.Rate()-p.Past.Rate())/4
+	return followed || alike || !a.keepsGain() && a.failsOtherwise()
+}
+
+// failsOtherwise reports whether several more of the moved requests are unsuccessful than is usual.
+func (a arms) failsOtherwise() bool {
+	if a.withoutStalls {
+		return a.moved.ratio(refused).surplus(a.usualRefusals) >= fewBad || a.hangs(evident)
+	}
+	return a.moved.ratio(unsuccessful).surplus(a.usual) >= fewBad
+}
+
+// hangs reports whether significantly more of the moved requests stall than is usual.
+func (a arms) hangs(threshold float64) bool {
+	stalled := Ratio{a.moved.Stalled, a.moved.Requests}
+	return stalled.rose(a.usual, Errors) && stalled.differs(a.usual, threshold)
 }
 
 // usualFailures returns how many of the peer's requests are unsuccessful when all is well. If its past
@@ -208,8 +237,8 @@ func (d *Detector) undo(p *peer) {
 // pauseMoves accepts the peer's present state until some time.
 func (p *peer) pauseMoves(until time.Time) {
 	p.pausedUntil = until
-	for i, cause := range causes() {
-		if p.tolerated[i] = p.own[short].ratio(cause); cause == p.Cause {
+	for i, cause := range symptoms() {
+		if p.tolerated[i] = p.own[short].ratio(cause); cause == p.symptom() {
 			p.tolerated[i] = p.tolerated[i].higher(p.Own)
 		}
 	}
