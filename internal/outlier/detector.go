@@ -34,6 +34,8 @@ type Detector struct {
 	dryRun bool
 	tested bool // moved requests are measured
 	delay  time.Duration
+
+	displacedStalls Ratio // see ofDisplacedClients
 }
 
 // peer is the state of one peer.
@@ -141,6 +143,7 @@ func (d *Detector) Step(now time.Time, seen []Observation, o Options) {
 	for _, p := range d.peers {
 		d.learn(p, elapsed)
 	}
+	d.displacedStalls = d.ofDisplacedClients(Errors)
 }
 
 func (d *Detector) decide() {
@@ -205,7 +208,7 @@ func (d *Detector) measure(p *peer, s *Samples, elapsed time.Duration) {
 	p.moved.add(&s.Moved, elapsed)
 	p.received.fade(elapsed, shortSpan)
 	p.received.Add(&s.Received, 1)
-	p.updateFailing()
+	p.updateFailing(p.past.usual(Errors).higher(d.displacedStalls))
 	if !p.Moves() {
 		p.recovery = 0
 		return
@@ -218,8 +221,8 @@ func (d *Detector) measure(p *peer, s *Samples, elapsed time.Duration) {
 	}
 }
 
-// updateFailing sets State.Failing.
-func (p *peer) updateFailing() {
+// updateFailing sets State.Failing, given the share of failed and stalled requests that is to be expected.
+func (p *peer) updateFailing(expected Ratio) {
 	const errorRate, slowRate = 0.1, 0.9
 	above := func(measure Cause, usual Ratio, rate float64) bool {
 		if p.Failing {
@@ -230,7 +233,7 @@ func (p *peer) updateFailing() {
 		return recent.Rate() >= rate && recent.rose(usual, measure) && p.own[long].ratio(measure).plus(received).Bad >= minBad
 	}
 	p.failingFor++
-	stalls := p.past.known() && above(Errors, p.past.usual(Errors), errorRate) && p.worsened(Errors, minBad)
+	stalls := p.past.known() && above(Errors, expected, errorRate) && p.worsened(Errors, minBad)
 	if !stalls && !above(serverErrors, Ratio{}, errorRate) && !above(Slow, Ratio{}, slowRate) {
 		p.failingFor = 0
 	}

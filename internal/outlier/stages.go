@@ -15,9 +15,9 @@ const (
 	// quietTime ends a stage that gets too few requests to be judged.
 	quietTime = 30 * time.Second
 
-	// A slow peer may only have a cold cache, which a trickle never fills. After coldTime it therefore
-	// gets the shares from warmStage upwards, each for warmTime. Unless its rate of slow requests has
-	// fallen by minWarming then, it starts again with twice the coldTime.
+	// A slow peer may only have a cold cache, which a trickle never fills. Once its move has lasted for
+	// coldTime, it therefore gets the shares from warmStage upwards, each for up to warmTime. Unless its
+	// rate of slow requests has fallen by minWarming then, it starts again with twice the coldTime.
 	coldTime    = 20 * time.Second
 	maxColdTime = 5 * time.Minute
 	warmStage   = 3
@@ -41,7 +41,7 @@ func (p *peer) avoid(a arms, now time.Time) {
 	if a.mostlyWaits() {
 		p.trial = trial{} // the result has to be repeated before the move grows further
 	}
-	p.growing, p.warmAt = true, now.Add(backoff.Delay(coldTime, maxColdTime, p.relapses))
+	p.growing, p.warmAt = true, p.left.Add(backoff.Delay(coldTime, maxColdTime, p.relapses))
 }
 
 // review moves an avoided peer between the stages, or ends the move.
@@ -105,7 +105,7 @@ func (d *Detector) floor(p *peer) (stage int) {
 // cost returns by how much the rate of unsuccessful moved requests is significantly above the usual one.
 func (d *Detector) cost(p *peer) float64 {
 	const minCost = 0.01
-	usual := d.usualFailures(p)
+	usual := d.usualFailures(p).higher(d.ofDisplacedClients(unsuccessful))
 	for i := range p.moved {
 		moved := p.moved[i].ratio(unsuccessful)
 		if moved.Bad >= fewBad && moved.above(usual, minCost, 2) && moved.changed(usual) {
