@@ -224,7 +224,8 @@ func (d *Detector) strains(p, o *peer) bool {
 // peers, to which they bring their own mix of requests.
 func (d *Detector) ofDisplacedClients(measure Cause) (highest Ratio) {
 	for _, p := range d.all {
-		if p.Moves() || !p.seen.Equal(d.now) {
+		// After pastSpan, the clients of a lost peer are part of the others' past.
+		if absent := d.now.Sub(p.seen); p.Moves() || absent > 0 && absent < pastSpan {
 			highest = highest.higher(p.past.ofClients(measure))
 		}
 	}

@@ -119,8 +119,8 @@ func TestLongPollsOfDisplacedClientsDoNotLimitAMove(t *testing.T) {
 				// DNS has moved the clients of server 1.
 				l.servers[0].polls, l.servers[2].rate, l.servers[2].polls = 0.15, 40, 0.2
 				l.run(90)
-				if l.wantFailedBelow(0, 0.03); l.State("2").Failing {
-					t.Error("the destination is reported as failing")
+				if l.wantFailedBelow(0, 0.03); l.State("2") != (State{}) {
+					t.Errorf("got %+v for the destination, want it healthy", l.State("2"))
 				}
 			})
 		})

@@ -141,7 +141,8 @@ func (p *peer) worsened(cause Cause, need float64) bool {
 		return false
 	}
 	oddsRatio := 2.0
-	if measure == Errors && !p.hasNewErrors() { // the share of requests that stall varies with their mix
+	// The share of requests that stall varies with their mix.
+	if measure == Errors && (!p.hasNewErrors() || p.past.oftenStalls()) {
 		oddsRatio = 3
 		if cause == Errors && p.past.covers < minStallsTime && recent.Rate() < mostStall {
 			return false

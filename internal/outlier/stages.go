@@ -104,11 +104,21 @@ func (d *Detector) floor(p *peer) (stage int) {
 
 // cost returns by how much the rate of unsuccessful moved requests is significantly above the usual one.
 func (d *Detector) cost(p *peer) float64 {
-	const minCost = 0.01
 	usual := d.usualFailures(p).higher(d.ofDisplacedClients(unsuccessful))
+	if !p.past.known() || d.ofDisplacedClients(Errors).Rate() < Errors.minGap() {
+		return p.movedAbove(usual, unsuccessful, 2)
+	}
+	// Stalled requests are normal for these clients, and their share varies.
+	usualRefusals := p.past.usual(refused).higher(d.ofDisplacedClients(refused))
+	return max(p.movedAbove(usualRefusals, refused, 2), p.movedAbove(usual, unsuccessful, minOddsRatio))
+}
+
+// movedAbove returns by how much a rate of the moved requests is above the usual one, if that is significant.
+func (p *peer) movedAbove(usual Ratio, measure Cause, oddsRatio float64) float64 {
+	const minCost = 0.01
 	for i := range p.moved {
-		moved := p.moved[i].ratio(unsuccessful)
-		if moved.Bad >= fewBad && moved.above(usual, minCost, 2) && moved.changed(usual) {
+		moved := p.moved[i].ratio(measure)
+		if moved.Bad >= fewBad && moved.above(usual, minCost, oddsRatio) && moved.changed(usual) {
 			return moved.Rate() - usual.Rate()
 		}
 	}

@@ -96,6 +96,7 @@ type arms struct {
 	stayed, moved Counts
 	usual         Ratio // see usualFailures
 	usualRefusals Ratio
+	usualStalls   Ratio
 	withoutStalls bool // see State.WithoutStalls
 	// usualRedirects is the share of requests that are redirected when all is well.
 	usualRedirects float64
@@ -105,8 +106,10 @@ func (d *Detector) arms(p *peer) arms {
 	culprit := p.trial.stayed.culprit(p.symptom())
 	past := p.past.sum.without(noGroup)
 	return arms{
-		p.trial.stayed.without(culprit), p.trial.moved.without(culprit),
-		d.usualFailures(p), p.past.usual(refused), p.WithoutStalls, Ratio{past.Redirected, past.Requests}.Rate(),
+		stayed: p.trial.stayed.without(culprit), moved: p.trial.moved.without(culprit),
+		usual: d.usualFailures(p), usualRefusals: p.past.usual(refused),
+		usualStalls:   p.past.ofClients(Errors).higher(d.ofDisplacedClients(Errors)),
+		withoutStalls: p.WithoutStalls, usualRedirects: Ratio{past.Redirected, past.Requests}.Rate(),
 	}
 }
 
@@ -206,7 +209,7 @@ func (a arms) failsOtherwise() bool {
 // hangs reports whether significantly more of the moved requests stall than is usual.
 func (a arms) hangs(threshold float64) bool {
 	stalled := Ratio{a.moved.Stalled, a.moved.Requests}
-	return stalled.rose(a.usual, Errors) && stalled.differs(a.usual, threshold)
+	return stalled.exceeds(a.usualStalls, Errors) && stalled.differs(a.usualStalls, threshold)
 }
 
 // usualFailures returns how many of the peer's requests are unsuccessful when all is well. If its past
