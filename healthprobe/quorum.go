@@ -76,7 +76,7 @@ type targetHistory struct {
 	// provisional is set if the target went down while at least half of all locations were
 	// absent, and no majority has confirmed that. Other nodes must not adopt such a status.
 	provisional bool
-	confirmed   bool // several locations vote down, and most are present
+	confirmed   bool // several locations vote down, and most locations are present
 
 	wasUp           bool
 	notChecked      bool

@@ -23,14 +23,14 @@ const (
 type destination struct {
 	excluded bool
 	suspect  bool     // it is excluded only because it was worse than usual when the move began
-	before   [3]Ratio // its results when the move began, for each of strainMeasures
+	before   [4]Ratio // its results when the move began, for each of strainMeasures
 	strikes  int
 }
 
 // strainMeasures lists the ways in which a move can harm a destination's own clients. That includes
-// rejections, because an overloaded server may respond with 429. Refused requests are also measured alone,
-// so that long polls cannot hide them.
-func strainMeasures() [3]Cause { return [...]Cause{refused, unsuccessful, Slow} }
+// rejections, because an overloaded server may respond with 429. The narrower measures keep the usual
+// rejections and long polls from hiding a change.
+func strainMeasures() [4]Cause { return [...]Cause{serverErrors, refused, unsuccessful, Slow} }
 
 // Excluded lists the peers that must not get the requests that move away from a peer.
 func (d *Detector) Excluded(name string) (names []string) {
@@ -205,7 +205,7 @@ func (d *Detector) strains(p, o *peer) bool {
 		if measure == Slow && d.now.Sub(p.changed) > copingTime+d.delay {
 			needed = slowStrikes
 		}
-		before, recent := to.before[i].higher(d.ofDisplacedClients(measure)), o.own[short].ratio(measure)
+		before, recent := d.withDisplaced(o, to.before[i], measure), o.own[short].ratio(measure)
 		if o.latest.ratio(measure).rose(before, measure) {
 			striking = true
 			worse := recent.Bad >= fewBad && recent.rose(before, measure) && recent.changed(before)
@@ -218,16 +218,4 @@ func (d *Detector) strains(p, o *peer) bool {
 		to.strikes = max(0, to.strikes-1)
 	}
 	return significant
-}
-
-// ofDisplacedClients returns the highest usual ratio among the clients that DNS may have sent to other
-// peers, to which they bring their own mix of requests.
-func (d *Detector) ofDisplacedClients(measure Cause) (highest Ratio) {
-	for _, p := range d.all {
-		// After pastSpan, the clients of a lost peer are part of the others' past.
-		if absent := d.now.Sub(p.seen); p.Moves() || absent > 0 && absent < pastSpan {
-			highest = highest.higher(p.past.ofClients(measure))
-		}
-	}
-	return highest
 }

@@ -103,26 +103,3 @@ func TestLongPollsDoNotHideAnOverloadedDestination(t *testing.T) {
 		})
 	}
 }
-
-func TestLongPollsOfDisplacedClientsDoNotLimitAMove(t *testing.T) {
-	for name, fault := range map[string]func(*server){
-		"avoided":        func(s *server) { s.errors = 1 },
-		"out of service": func(s *server) { s.disabled, s.rate = true, 0 },
-	} {
-		t.Run(name, func(t *testing.T) {
-			eachSeed(t, []float64{20, 20, 20}, func(t *testing.T, l *loop) {
-				l.servers[1].polls = 0.4
-				l.run(60)
-				l.servers[0].errors = 1
-				fault(l.servers[1])
-				l.run(30)
-				// DNS has moved the clients of server 1.
-				l.servers[0].polls, l.servers[2].rate, l.servers[2].polls = 0.15, 40, 0.2
-				l.run(90)
-				if l.wantFailedBelow(0, 0.03); l.State("2") != (State{}) {
-					t.Errorf("got %+v for the destination, want it healthy", l.State("2"))
-				}
-			})
-		})
-	}
-}

@@ -34,8 +34,6 @@ type Detector struct {
 	dryRun bool
 	tested bool // moved requests are measured
 	delay  time.Duration
-
-	displacedStalls Ratio // see ofDisplacedClients
 }
 
 // peer is the state of one peer.
@@ -143,7 +141,6 @@ func (d *Detector) Step(now time.Time, seen []Observation, o Options) {
 	for _, p := range d.peers {
 		d.learn(p, elapsed)
 	}
-	d.displacedStalls = d.ofDisplacedClients(Errors)
 }
 
 func (d *Detector) decide() {
@@ -193,7 +190,9 @@ func (d *Detector) observe(seen []Observation, elapsed time.Duration) {
 		}
 	}
 	for _, p := range d.all {
-		if !p.seen.Equal(d.now) {
+		if p.seen.Equal(d.now) {
+			p.updateFailing(d.expected(p, Errors))
+		} else {
 			*p = peer{name: p.name, seen: p.seen, past: p.past}
 		}
 	}
@@ -208,7 +207,6 @@ func (d *Detector) measure(p *peer, s *Samples, elapsed time.Duration) {
 	p.moved.add(&s.Moved, elapsed)
 	p.received.fade(elapsed, shortSpan)
 	p.received.Add(&s.Received, 1)
-	p.updateFailing(p.past.usual(Errors).higher(d.displacedStalls))
 	if !p.Moves() {
 		p.recovery = 0
 		return

@@ -86,6 +86,17 @@ func TestLongPollsDoNotHideErrors(t *testing.T) {
 	})
 }
 
+func TestLongPollsDoNotHideMoreErrorsThanElsewhere(t *testing.T) {
+	eachSeed(t, []float64{20, 20}, func(_ *testing.T, l *loop) {
+		l.everywhere(func(s *server) { s.polls, s.errors = 0.4, 0.02 })
+		l.run(120)
+		l.servers[0].errors = 0.2
+		l.run(40)
+		l.run(200)
+		l.wantFailedBelow(0, 0.1)
+	})
+}
+
 func TestLongPollsDoNotHideABadDestination(t *testing.T) {
 	for name, change := range map[string]func(origin, neighbor *server){
 		"sessions": func(origin, _ *server) { origin.sessions = 1 },

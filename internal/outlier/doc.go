@@ -12,6 +12,7 @@
 //  3. The move grows in stages while it helps, and the peer gets its requests back in stages (stages.go).
 //  4. A destination that becomes worse gets fewer requests, or none (destinations.go).
 //
+// Each comparison with the past allows for the clients that DNS has moved (displaced.go).
 // Requests that move because a peer is full are judged afterwards (overflow.go).
 //
 // The package does no I/O, and takes the time as an argument.

@@ -57,7 +57,13 @@ func (p *past) ofClients(cause Cause) Ratio {
 	return Ratio{max(0, r.Bad-p.usual(serverErrors).Bad), r.Of}
 }
 
-// oftenStalls reports whether stalled requests are normal for the peer, as long polls are.
+// perSecond converts the counts of a usual ratio to requests a second.
+func (p *past) perSecond(r Ratio) Ratio {
+	seconds := max(p.seconds, 1)
+	return Ratio{r.Bad / seconds, r.Of / seconds}
+}
+
+// oftenStalls reports whether many of the peer's own requests have always stalled.
 func (p *past) oftenStalls() bool { return p.ofClients(Errors).Rate() >= Errors.minGap() }
 
 // measure returns the measure to use for a cause. Without a past, nothing says whether stalled and
@@ -160,7 +166,7 @@ func (p *peer) onlyShareRose(usual, recent Ratio) bool {
 	if p.Moves() || !p.past.known() || p.hasNewErrors() || recent.Rate() >= mostStall {
 		return false
 	}
-	return recent.Bad/shortSpan.Seconds() < 2*usual.Bad/p.past.seconds
+	return recent.Bad/shortSpan.Seconds() < 2*p.past.perSecond(usual).Bad
 }
 
 // hasNewErrors reports whether more of the peer's recent requests have failed than in its past.

@@ -1,6 +1,7 @@
 package outlier
 
 import (
+	"cmp"
 	"time"
 
 	"meridian/internal/backoff"
@@ -104,25 +105,24 @@ func (d *Detector) floor(p *peer) (stage int) {
 
 // cost returns by how much the rate of unsuccessful moved requests is significantly above the usual one.
 func (d *Detector) cost(p *peer) float64 {
-	usual := d.usualFailures(p).higher(d.ofDisplacedClients(unsuccessful))
-	if !p.past.known() || d.ofDisplacedClients(Errors).Rate() < Errors.minGap() {
-		return p.movedAbove(usual, unsuccessful, 2)
-	}
-	// Stalled requests are normal for these clients, and their share varies.
-	usualRefusals := p.past.usual(refused).higher(d.ofDisplacedClients(refused))
-	return max(p.movedAbove(usualRefusals, refused, 2), p.movedAbove(usual, unsuccessful, minOddsRatio))
-}
-
-// movedAbove returns by how much a rate of the moved requests is above the usual one, if that is significant.
-func (p *peer) movedAbove(usual Ratio, measure Cause, oddsRatio float64) float64 {
 	const minCost = 0.01
-	for i := range p.moved {
-		moved := p.moved[i].ratio(measure)
-		if moved.Bad >= fewBad && moved.above(usual, minCost, oddsRatio) && moved.changed(usual) {
-			return moved.Rate() - usual.Rate()
+	rise := func(window int, measure Cause, usual Ratio, oddsRatio float64) float64 {
+		moved := p.moved[window].ratio(measure)
+		if moved.Bad < fewBad || !moved.above(usual, minCost, oddsRatio) || !moved.changed(usual) {
+			return 0
 		}
+		return moved.Rate() - usual.Rate()
 	}
-	return 0
+	usual := d.usualFailures(p).higher(d.expected(p, unsuccessful))
+	if !d.expectsStalls(p) {
+		return cmp.Or(rise(short, unsuccessful, usual, 2), rise(long, unsuccessful, usual, 2))
+	}
+	// The share of stalled requests varies from second to second, and can hide refused ones.
+	refusals := d.expected(p, refused)
+	return cmp.Or(
+		rise(short, unsuccessful, usual, minOddsRatio), rise(short, refused, refusals, 2),
+		rise(long, unsuccessful, usual, 2), rise(long, refused, refusals, 2),
+	)
 }
 
 // stoppedHelping reports whether the moved requests do unusually badly, and no better than those that stay.
@@ -147,7 +147,8 @@ func (d *Detector) failsStage(p *peer) bool {
 	fails := func(measure Cause, usual Ratio, threshold float64) bool {
 		own, reference := p.inStage.ratio(measure), usual.higher(p.moved[long].ratio(measure))
 		enough := own.Of >= stageAt(p.Stage).requests
-		return own.rose(reference, Errors) && (threshold == 0 || reference.Of == 0 || own.differs(reference, threshold)) &&
+		significant := measure == serverErrors || reference.Of == 0 || own.differs(reference, threshold)
+		return own.rose(reference, Errors) && significant &&
 			(own.Bad > float64(min(p.Stage, 2))+reference.Rate()*own.Of || enough && own.exceeds(reference, Errors))
 	}
 	// A few stalled or rejected requests are often normal, and must not keep the peer avoided.

@@ -39,11 +39,10 @@ func (d *Detector) examine(p *peer) {
 	if p.Phase == Normal && d.now.Sub(p.changed) > maxPause {
 		p.relapses, p.undone, p.strains = 0, 0, 0
 	}
-	// Errors are tested alone only where the varying number of stalled requests would hide them.
-	stallsAreUsual := p.past.oftenStalls() || p.past.known() && d.displacedStalls.Rate() >= Errors.minGap()
 	for i, cause := range symptoms() {
 		s := &p.suspicions[i]
-		if cause == serverErrors && !stallsAreUsual || cause != Slow && d.failsLikeOthers(p) {
+		// Errors are tested separately only where the varying number of stalled requests would hide them.
+		if cause == serverErrors && !d.expectsStalls(p) || cause != Slow && d.failsLikeOthers(p) {
 			*s = suspicion{}
 		} else if d.isWorse(p, s, cause) && p.hasNewEvidence(i) && !d.displacementExplains(p, cause) && d.mayMove() {
 			d.begin(p, d.evidence(p, s, cause))
@@ -68,12 +67,6 @@ func (d *Detector) evidence(p *peer, s *suspicion, symptom Cause) State {
 func (p *peer) hasNewEvidence(i int) bool {
 	cause := symptoms()[i]
 	return !p.seen.Before(p.pausedUntil) || p.own[short].ratio(cause).exceeds(p.tolerated[i], cause)
-}
-
-// displacementExplains reports whether the peer's recent requests are no worse than is usual for clients
-// that DNS may have sent to it.
-func (d *Detector) displacementExplains(p *peer, cause Cause) bool {
-	return p.past.known() && !p.own[short].ratio(cause).rose(d.ofDisplacedClients(cause), cause)
 }
 
 // isWorse updates a suspicion, and reports whether it is confirmed.
@@ -116,8 +109,11 @@ func (d *Detector) failsLikeOthers(p *peer) (alike bool) {
 			return false
 		}
 		for window := range p.own {
-			own, theirs := p.own[window].ratio(Errors), o.own[window].ratio(Errors)
-			if own.rose(theirs, Errors) && own.differs(theirs, evident) {
+			worse := func(measure Cause) bool {
+				own, theirs := p.own[window].ratio(measure), o.own[window].ratio(measure)
+				return own.rose(theirs, Errors) && own.differs(theirs, evident)
+			}
+			if worse(Errors) || p.past.oftenStalls() && worse(serverErrors) {
 				return false
 			}
 		}

@@ -108,7 +108,7 @@ func (d *Detector) arms(p *peer) arms {
 	return arms{
 		stayed: p.trial.stayed.without(culprit), moved: p.trial.moved.without(culprit),
 		usual: d.usualFailures(p), usualRefusals: p.past.usual(refused),
-		usualStalls:   p.past.ofClients(Errors).higher(d.ofDisplacedClients(Errors)),
+		usualStalls:   d.expected(p, Errors),
 		withoutStalls: p.WithoutStalls, usualRedirects: Ratio{past.Redirected, past.Requests}.Rate(),
 	}
 }
@@ -123,7 +123,7 @@ func (a arms) gain(cause Cause) float64 {
 func (a arms) keepsGain() bool {
 	part := (1 - a.usualRedirects) / 3
 	if a.withoutStalls {
-		return !a.hangs(likely) && a.gain(refused) >= max(0, a.gain(serverErrors)*part)
+		return !a.hangs(likely) && a.gain(Errors) >= 0 && a.gain(refused) >= max(0, a.gain(serverErrors)*part)
 	}
 	usual := a.usual.higher(Ratio{1, 100})
 	return a.gain(unsuccessful) >= max(0, a.gain(Errors)*part) ||
@@ -209,7 +209,7 @@ func (a arms) failsOtherwise() bool {
 // hangs reports whether significantly more of the moved requests stall than is usual.
 func (a arms) hangs(threshold float64) bool {
 	stalled := Ratio{a.moved.Stalled, a.moved.Requests}
-	return stalled.exceeds(a.usualStalls, Errors) && stalled.differs(a.usualStalls, threshold)
+	return stalled.rose(a.usualStalls, Errors) && stalled.differs(a.usualStalls, threshold)
 }
 
 // usualFailures returns how many of the peer's requests are unsuccessful when all is well. If its past
