@@ -18,6 +18,10 @@ const (
 	Full                   // the gateway is at capacity; see Limiter
 )
 
+// A location keeps room for reserve requests a second besides those that avoid another, unless that
+// would limit its utilization to less than minLimit.
+const reserve, minLimit = 2, 0.5
+
 // Request describes a request that a gateway wants to relay.
 type Request struct {
 	Profile routing.ProfileName
@@ -94,18 +98,18 @@ func (d *Decisions) level(r *Request, choices []routing.LocationName) (level, st
 		// that stays is therefore relative to the whole local load.
 		return level, level * here.Capacity / max(here.Load, minRate)
 	}
-	level = max(fullLevel, (load+here.Leaving)/capacity)
-	// Requests from a failing location may fill the healthy locations only to their capacity. If
-	// the whole cluster is overloaded, raise that limit to the average utilization, so that the
-	// failing location can recover.
-	limit := 1.0
+	level = (load + here.Leaving) / capacity
+	// Requests from a failing location arrive at random, so they must leave the healthy locations a
+	// reserve. If the whole cluster is fuller than that, raise the limit to the average utilization, so
+	// that the failing location can recover.
+	limit := max(minLimit, min(fullLevel, 1-reserve*float64(len(choices))/capacity))
 	if here.Capacity > 0 {
-		limit = max(1, (load+here.Load+here.Leaving)/(capacity+here.Capacity))
+		limit = max(limit, (load+here.Load+here.Leaving)/(capacity+here.Capacity))
 	}
 	if r.Reason == Avoiding && level > limit {
 		return limit, min(1, (level-limit)*capacity/max(here.Leaving, minRate))
 	}
-	return level, 0
+	return max(fullLevel, level), 0
 }
 
 // total sums the load and capacity of the locations. If any capacity is unknown, the total capacity

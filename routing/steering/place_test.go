@@ -48,7 +48,7 @@ func TestPlaceProtectsHealthyLocations(t *testing.T) {
 		Locations: map[routing.LocationName]Location{"a": {Capacity: 100, Leaving: 80}, "b": {Capacity: 100, Load: 80}, "silent": {Silent: true}},
 		Profiles:  map[routing.ProfileName]Profile{"": {Moves: map[routing.LocationName]Move{"avoided": {State: outlier.State{Phase: outlier.Avoided}}}}},
 	}
-	for reason, want := range map[Reason]int{Avoiding: 20, Unable: 80} {
+	for reason, want := range map[Reason]int{Avoiding: 15, Unable: 80} {
 		got := 0
 		for n := range 80 {
 			got += len(d.Place(&Request{From: "a", Reason: reason, Choices: names{"silent", "avoided", "b"}, Draw: (float64(n) + 0.5) / 80}))
@@ -176,5 +176,16 @@ func TestLimiterRefusesDisplacedClientsFirst(t *testing.T) {
 	if rate := admitted / seconds; refusedUsual > 0 || rate < 0.9*capacity || rate > capacity {
 		t.Errorf("got %.0f requests a second and %v refusals of usual clients, want nearly %d and none",
 			rate, refusedUsual, capacity)
+	}
+}
+
+func TestAvoidingRequestsLeaveASmallLocationAReserve(t *testing.T) {
+	d := &Decisions{Locations: map[routing.LocationName]Location{"a": {Capacity: 16, Leaving: 8}, "b": {Capacity: 8, Load: 4}}}
+	got := 0
+	for n := range 80 {
+		got += len(d.Place(&Request{From: "a", Reason: Avoiding, Choices: names{"b"}, Draw: (float64(n) + 0.5) / 80}))
+	}
+	if got != 20 {
+		t.Errorf("got %d of 80 requests placed, want 20, which are two a second", got)
 	}
 }
