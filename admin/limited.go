@@ -11,6 +11,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"meridian/admin/api"
+	"meridian/internal/catalogue"
 	"meridian/internal/drill"
 )
 
@@ -122,7 +123,7 @@ func mustBeUnrestricted(ctx context.Context, action string) error {
 // checkBypass lets a limited token skip only the safety checks that protect its own objects.
 func checkBypass(ctx context.Context, rules []string) error {
 	for _, rule := range rules {
-		if !slices.Contains([]string{"emptyAnswer", "emptyPool", "liveTraffic", "apiDependencies", "degraded"}, rule) {
+		if check, _ := catalogue.CheckOf(rule); !check.ForTeams {
 			return mustBeUnrestricted(ctx, "skipping the safety check "+rule)
 		}
 	}

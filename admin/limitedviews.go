@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"meridian/admin/api"
+	"meridian/internal/catalogue"
 )
 
 // This file removes the objects of others from the responses to limited tokens.
@@ -39,7 +40,8 @@ func (r *routes) ownStatus(ctx context.Context, s api.Status) api.Status {
 	s.LimitedTo, s.Plan.Rejected, s.Units, s.Audit = PrincipalOf(ctx).profiles(), "", nil, nil
 	s.Services = owned(ctx, r, s.Services, func(s *api.ServiceStatus) string { return "profile/" + s.Profile })
 	s.Problems = r.ownProblems(ctx, s.Problems)
-	s.OK = !slices.ContainsFunc(s.Problems, func(p api.Problem) bool { return p.Severity != "info" })
+	s.Causes = r.ownCauses(ctx, s.Causes, s.Problems)
+	s.OK = !slices.ContainsFunc(s.Problems, func(p api.Problem) bool { return p.Severity != catalogue.Info })
 	return s
 }
 
@@ -53,7 +55,7 @@ func (r *routes) ownProblems(ctx context.Context, all []api.Problem) (out []api.
 		}
 	}
 	for _, p := range all {
-		if p.Code != "no_plan" && !r.owns(ctx, p.Subject) {
+		if p.Code != catalogue.NoPlan && !r.owns(ctx, p.Subject) {
 			continue
 		}
 		if strings.HasPrefix(p.Code, "serving_") && shared[cmp.Or(p.FollowsFrom, p.Subject)] {
@@ -63,8 +65,45 @@ func (r *routes) ownProblems(ctx context.Context, all []api.Problem) (out []api.
 		if !r.owns(ctx, p.FollowsFrom) {
 			p.FollowsFrom = ""
 		}
+		p.Remedies = owned(ctx, r, p.Remedies, func(subject *string) string { return *subject })
 		out = append(out, p)
 	}
+	return out
+}
+
+// ownCauses keeps the causes of the caller's problems, and the failed locations and addresses that affect
+// its services. Each is described again without the objects of others. It renames the Cause of problems.
+func (r *routes) ownCauses(ctx context.Context, all []api.Cause, problems []api.Problem) (out []api.Cause) {
+	members := map[string][]*api.Problem{}
+	for i := range problems {
+		members[problems[i].Cause] = append(members[problems[i].Cause], &problems[i])
+	}
+	for _, c := range all {
+		own := members[c.ID]
+		c.Services = owned(ctx, r, c.Services, func(s *api.AffectedService) string { return "profile/" + s.Profile })
+		shared := c.Failure && api.CauseWidth(c.ID) >= api.CauseWidth(api.CauseID(api.CauseServices, ""))
+		if len(own) == 0 && (!shared || len(c.Services) == 0) {
+			continue
+		}
+		c.Problems, c.Severity = len(own), catalogue.Warning
+		if len(own) > 0 {
+			c.Severity, c.Code, c.Advice = own[0].Severity, own[0].Code, catalogue.ProblemOf(own[0].Code).PlainAdvice()
+		}
+		switch {
+		case shared && c.Kind == api.CauseServices:
+			c.Subject = ""
+		case shared, c.Failure && r.owns(ctx, c.Subject):
+		default:
+			c.ID, c.Kind = api.CauseID(api.CauseOther, own[0].Code+"/"+own[0].Subject), api.CauseOther
+			c.Subject, c.Summary, c.Failure, c.Since = own[0].Subject, own[0].Text, false, nil
+		}
+		for _, p := range own {
+			p.Cause = c.ID
+		}
+		c.Compose()
+		out = append(out, c)
+	}
+	slices.SortStableFunc(out, func(a, b api.Cause) int { return catalogue.Rank(a.Severity) - catalogue.Rank(b.Severity) })
 	return out
 }
 

@@ -19,6 +19,7 @@ import (
 	"github.com/danielgtaylor/huma/v2/adapters/humago"
 
 	"meridian/admin/api"
+	"meridian/internal/catalogue"
 	"meridian/internal/text/duration"
 )
 
@@ -82,11 +83,34 @@ func (o *ordered[O]) run(ctx context.Context, in *MutationParams) (out O, err er
 		return out, err
 	}
 	caller := PrincipalOf(ctx)
-	return o.do(ctx, api.ChangeOptions{
+	out, err = o.do(ctx, api.ChangeOptions{
 		By: caller.Name, Names: caller.Names, Profiles: caller.profiles(), AllowedAddresses: splitList(caller.AllowedAddresses),
 		Reason: o.reason, Bypass: o.bypass,
 		Wait: in.Wait, Timeout: timeout, DryRun: in.DryRun, Key: in.Key,
 	})
+	if change, ok := any(&out).(*api.Change); ok {
+		change.Findings = append(ineffectiveBypass(o.bypass), change.Findings...)
+	}
+	return out, err
+}
+
+// ineffectiveBypass warns about the names that skip no safety check. They are not refused, because
+// scripts that contain one have to keep working, especially in an emergency.
+func ineffectiveBypass(names []string) (out []api.Finding) {
+	for _, name := range names {
+		advice := "must be one of " + strings.Join(catalogue.Skippable(), ", ")
+		switch check, known := catalogue.CheckOf(name); {
+		case known && check.Scope != catalogue.OfDrill:
+			continue
+		case known:
+			advice = "only force skips the checks before a drill"
+		}
+		out = append(out, api.Finding{
+			Rule: api.FindingUnknownCheck, Severity: catalogue.Warning,
+			Text: fmt.Sprintf("bypass %q has no effect: %s", name, advice),
+		})
+	}
+	return out
 }
 
 // plainReason replaces the line breaks, special spaces and invisible characters of pasted text, which

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"meridian/admin/api"
+	"meridian/internal/catalogue"
 )
 
 const (
@@ -92,10 +93,8 @@ func (t *trail) status(s api.Status) api.Status {
 	s.Audit = &head
 	if head.Missed > 0 {
 		s.OK = false
-		s.Problems = append(slices.Clone(s.Problems), api.Problem{
-			Severity: "warning", Code: "audit_gap", Subject: "audit",
-			Text: "the audit log cannot be written, so changes are not being recorded; see this node's log for the cause",
-		})
+		s.Problems = append(slices.Clone(s.Problems), api.NewProblem(catalogue.AuditGap, "audit",
+			"the audit log cannot be written, so changes are not being recorded; see this node's log for the cause"))
 	}
 	return s
 }

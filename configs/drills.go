@@ -46,6 +46,9 @@ func (c *compiler) drills() {
 		if out.Spec.Mode == drill.Outage && out.Spec.Portion() < 1 {
 			c.r.fail(p.key("share"), "%d%% is not allowed in outage mode, which affects all clients of the location", d.Share)
 		}
+		if out.Spec.Mode != drill.Outage && d.Hypothesis.MaxDetectionTime != nil {
+			c.r.fail(p.key("hypothesis").key("maxDetectionTime"), "needs mode: outage, because the other modes skip detection")
+		}
 		if d.For != nil {
 			c.r.checkDuration(out.Spec.For, minDrill, min(maxDrill, out.Window.Duration), p.key("for"))
 		}
@@ -135,6 +138,10 @@ func (c *compiler) hypothesis(d *HypothesisDocument, p *path) drill.Hypothesis {
 		MaxErrorRate:    d.MaxErrorRate,
 		MaxShiftSeconds: c.timeLimit(d.MaxShiftTime, time.Second, p.key("maxShiftTime")),
 		MaxP99Millis:    c.timeLimit(d.MaxP99, time.Millisecond, p.key("maxP99")),
+
+		MaxDetectionSeconds: c.timeLimit(d.MaxDetectionTime, time.Second, p.key("maxDetectionTime")),
+		MaxDNSSeconds:       c.timeLimit(d.MaxDNSTime, time.Second, p.key("maxDnsTime")),
+		MaxRecoverySeconds:  c.timeLimit(d.MaxRecoveryTime, time.Second, p.key("maxRecoveryTime")),
 	}
 	if d.MaxErrors != nil {
 		out.MaxErrors = new(uint64(max(0, *d.MaxErrors)))

@@ -37,6 +37,7 @@ type Notification struct {
 	Key       string                 // integration key for PagerDuty, or signing keys for a Webhook; may be empty
 	Events    []string               // never empty
 	Locations []routing.LocationName // nil means all locations
+	ByCause   bool                   // it gets one alert for each cause, instead of the problems
 }
 
 // notifications converts the receivers of notifications.
@@ -44,7 +45,7 @@ func (c *compiler) notifications() {
 	taken := map[string]int{}
 	for i := range c.doc.Notifications {
 		d, p := &c.doc.Notifications[i], top("notifications").item(i)
-		out := Notification{Name: lower(d.Name), Type: d.Type, Events: d.Events}
+		out := Notification{Name: lower(d.Name), Type: d.Type, Events: d.Events, ByCause: d.GroupBy == "cause"}
 		c.uniqueLabel(out.Name, taken, i, p.key("name"))
 		if d.Locations != nil {
 			out.Locations = slices.Sorted(maps.Keys(c.allDeclared(d.Locations, p.key("locations"))))

@@ -40,7 +40,7 @@ func (t Toggle) MarshalText() ([]byte, error) {
 	return []byte([...]string{"", "Enabled", "Disabled"}[t]), nil
 }
 
-// Duration is a length of time, written as PT2M30S or 2m30s.
+// Duration is a length of time, written as 2m30s, 7d or PT2M30S.
 type Duration time.Duration
 
 func (d *Duration) set(text string) bool {

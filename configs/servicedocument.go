@@ -339,6 +339,12 @@ type HypothesisDocument struct {
 	MaxShiftTime *Duration `json:"maxShiftTime,omitempty"`
 	// Maximum 99th-percentile request latency.
 	MaxP99 *Duration `json:"maxP99,omitempty"`
+	// Maximum time until all nodes have marked the location as down. It needs outage mode.
+	MaxDetectionTime *Duration `json:"maxDetectionTime,omitempty"`
+	// Maximum time until no name server returns the location.
+	MaxDNSTime *Duration `json:"maxDnsTime,omitempty"`
+	// Maximum time until no cached DNS answer contains the location.
+	MaxRecoveryTime *Duration `json:"maxRecoveryTime,omitempty"`
 }
 
 // SignalsDocument lists the checks that guard a drill.

@@ -126,7 +126,7 @@ func (s *browserTab) checkComponents(t *testing.T) {
 	for _, tc := range []struct{ name, script, want string }{
 		{"a chart with two gaps, and one change among 5,000 failures", `
 			const { chart, timeAxis } = await import("/assets/chart.js"), { eventMarks } = await import("/assets/timeline.js");
-			const events = Array.from({ length: 5001 }, (_, i) => ({ at: new Date(500 * i).toISOString(), kind: i === 77 ? "switched" : "target_down" }));
+			const events = Array.from({ length: 5001 }, (_, i) => ({ at: new Date(500 * i).toISOString(), type: i === 77 ? "change" : "failure" }));
 			const c = chart({ title: "test", x: timeAxis(0, 10, 250), series: [], format: String, gaps: new Set([0, 1, 9]), events: eventMarks({ events }) });
 			return [".gap", ".event-mark.warn", ".event-mark.bad"].map((kind) => c.querySelectorAll(kind).length)`, "2,1,50"},
 		{"labels of neighbouring locations", `

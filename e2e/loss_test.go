@@ -80,7 +80,7 @@ func (c *cluster) oneLineEach(t *testing.T, dead int) {
 	eventually(t, startTime, "one line for each dead region", func() (bool, string) {
 		s, err := left.api.Status(t.Context())
 		told, others := 0, 0
-		for _, p := range s.Causes() {
+		for _, p := range s.Folded() {
 			switch p.Code {
 			case "location_lost":
 				if strings.Contains(p.Text, " is down") && strings.Contains(p.Text, " cannot be reached") {

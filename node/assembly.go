@@ -261,6 +261,7 @@ func (n *assembly) newViews() error {
 		Readiness: n.readiness.State, Slow: n.observer.Slow, Units: n.scaling.Summary, Headroom: n.headroom.Losses, NoteSteering: n.names.NoteSteering,
 		TimeFor:   n.clocks.TimeFor,
 		AdminAddr: n.AdminAddr, // the admin API is created later, because it serves these views
+		Causes:    n.causes,
 		Problems:  n.problems, Tracker: &n.tracker, DiskError: n.state.Disk().Failed, Redactor: n.redactor,
 		DNSProblems: func(l *current.Live) []api.Problem {
 			return slices.Concat(n.dns.Delegation().Problems(), n.reach.Problems(), n.names.Problems(l), n.dnssec.Problems(l))

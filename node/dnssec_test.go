@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"meridian/admin/api"
+	"meridian/internal/catalogue"
 	"meridian/node/current"
-	"meridian/node/current/safety"
 )
 
 const dnssecOn = "\ndnssec: {enabled: true}\n"
@@ -44,7 +44,7 @@ func TestDNSSECKeysPrecedeThePlan(t *testing.T) {
 	c.down(t, list...)
 	list[0].files.write(t, "service.yaml", threePlaces)
 	c.up(t, list[0])
-	wait(t, "the unsigned plan to be held", func() bool { return hasEvent(list[0].Node, "plan_held", safety.RuleParentDS) })
+	wait(t, "the unsigned plan to be held", func() bool { return hasEvent(list[0].Node, "plan_held", catalogue.CheckParentDS) })
 }
 
 func TestDNSSECOnStandaloneNode(t *testing.T) {
@@ -60,7 +60,7 @@ func TestDNSSECOnStandaloneNode(t *testing.T) {
 	n := w.start(t, edit)
 	var got api.DNSSEC
 	get(t, n, http.MethodGet, "/v1/dnssec", &got)
-	if z := got.Zones[0]; z.State != "publishing" || len(z.Keys) != 1 || !hasEvent(n, "plan_held", safety.RuleParentDS) {
+	if z := got.Zones[0]; z.State != "publishing" || len(z.Keys) != 1 || !hasEvent(n, "plan_held", catalogue.CheckParentDS) {
 		t.Errorf("got %+v and events %v, want the zone still signed", z, kinds(n))
 	}
 

@@ -12,7 +12,7 @@ func (n *assembly) recordTraffic() error {
 	return nil
 }
 
-func (n *assembly) incidents() *incident.Reader {
+func (n *Node) incidents() *incident.Reader {
 	return incident.NewReader(incident.ReaderOptions{
 		Refresh: n.historyPeers.Refresh, Events: n.timeline.Query, Nodes: n.members.Others, Live: n.current.Load,
 	})

@@ -8,9 +8,9 @@ import (
 	"testing"
 
 	"meridian/admin/api"
+	"meridian/internal/catalogue"
 	"meridian/internal/network/dnswire"
 	"meridian/internal/network/resolver"
-	"meridian/node/support/startup"
 )
 
 // TestDNSAddressLate checks that a node with a stored plan starts while some or all of its DNS
@@ -35,7 +35,7 @@ func TestDNSAddressLate(t *testing.T) {
 		if ready.Ready != (taken < len(addrs)) || len(ready.Reasons) != taken {
 			t.Errorf("%d taken: got %+v", taken, ready)
 		}
-		if got := problem(must[api.Status](t)(n.views.Status(t.Context())), startup.ListenerMissing); strings.Contains(got, "ss -lunpt") != (taken > 0) {
+		if got := problem(must[api.Status](t)(n.views.Status(t.Context())), catalogue.ListenerMissing); strings.Contains(got, "ss -lunpt") != (taken > 0) {
 			t.Errorf("%d taken: got problem %q", taken, got)
 		}
 		for _, c := range others {

@@ -19,6 +19,7 @@ import (
 	"meridian/internal/redact"
 	"meridian/node/active"
 	"meridian/node/bgp"
+	"meridian/node/causes"
 	"meridian/node/clocks"
 	"meridian/node/current"
 	"meridian/node/current/publisher"
@@ -83,6 +84,7 @@ type Node struct {
 	startup  *startup.Starter
 	journal  *journal.Journal
 	timeline *timeline.Timeline
+	causes   *causes.Finder
 
 	history      *history.Store
 	historyPeers *history.Replicator
@@ -193,6 +195,7 @@ func (n *Node) Start() error {
 	n.dnssec.Start()
 	n.pollProblems() // the notifier would take empty findings to mean that all problems are resolved
 	n.group.Every("problems", time.Second, n.pollProblems)
+	n.group.Every("contact", time.Second, func() { n.timeline.FollowContact(time.Now()) })
 	n.group.Every("failover", failover.Interval, n.failover.Update)
 	n.notices.Start()
 	n.plans.Start()

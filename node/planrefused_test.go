@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"meridian/admin/api"
-	"meridian/node/current/safety"
+	"meridian/internal/catalogue"
 )
 
 // Replacing japanEntry with withBrazil adds a location that a limitedAtlas rejects.
@@ -43,17 +43,17 @@ func TestRevertRefusedPlan(t *testing.T) {
 
 			if source == "api" {
 				_, err := us.plans.RollbackPlan(t.Context(), older.Text, terms)
-				wantRefusal(t, "a rollback", err, api.Conflict, safety.RuleRefused)
+				wantRefusal(t, "a rollback", err, api.Conflict, catalogue.CheckRefusedPlan)
 			} else {
 				us.files.write(t, "service.yaml", threePlaces)
 			}
-			wait(t, "the plan being held", func() bool { return hasEvent(us.Node, "plan_held", safety.RuleRefused) })
+			wait(t, "the plan being held", func() bool { return hasEvent(us.Node, "plan_held", catalogue.CheckRefusedPlan) })
 
 			if name == "recovered" {
 				atlas.lenient.Store(true)
 				us.plans.FollowSecrets() // retries immediately
 			} else {
-				terms.Bypass = []string{safety.RuleRefused}
+				terms.Bypass = []string{catalogue.CheckRefusedPlan}
 				must[api.Change](t)(us.put(t, "", japanEntry, japanEntry, terms))
 			}
 			wait(t, "eu-1 serving the older plan", func() bool { return eu.plan(t).Version.Hash == older.Hash })
@@ -76,7 +76,7 @@ func TestCorrectPlanThatAllNodesRefused(t *testing.T) {
 	atlas.lenient.Store(false)
 	us.files.write(t, "service.yaml", strings.Replace(threePlaces, "192.0.2.10", "192.0.2.11", 1))
 	c.up(t, us)
-	wait(t, "the plan being held while eu-1 is unreachable", func() bool { return hasEvent(us.Node, "plan_held", safety.RuleRefused) })
+	wait(t, "the plan being held while eu-1 is unreachable", func() bool { return hasEvent(us.Node, "plan_held", catalogue.CheckRefusedPlan) })
 	c.up(t, eu)
 	wait(t, "the corrected plan at both nodes", func() bool { return us.seq() == 3 && eu.seq() == 3 })
 }

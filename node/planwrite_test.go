@@ -15,10 +15,9 @@ import (
 	"meridian/admin/api"
 	"meridian/configs"
 	"meridian/healthprobe"
+	"meridian/internal/catalogue"
 	"meridian/internal/testing/geotest"
 	"meridian/node/current"
-	"meridian/node/current/safety"
-	"meridian/node/overrides"
 	"meridian/node/plans/resource"
 	"meridian/routing"
 	"meridian/routing/geo"
@@ -179,8 +178,8 @@ func testRefusal(t *testing.T, c *regionSet) {
 func testSafetyChecks(t *testing.T, c *regionSet) {
 	writer := c.list[0]
 	for _, tt := range []struct{ rule, old, next string }{
-		{safety.RuleLive, "  - {name: Japan East, gateways: [{name: j1, addresses: [192.0.2.30]}]}\n", ""},
-		{safety.RuleEmpty, "trafficRoutingMethod: Performance, ttl: 1}", "trafficRoutingMethod: Priority, ttl: 1, endpoints: [{name: a, target: 192.0.2.9, endpointStatus: Disabled}]}"},
+		{catalogue.CheckLiveLocation, "  - {name: Japan East, gateways: [{name: j1, addresses: [192.0.2.30]}]}\n", ""},
+		{catalogue.CheckEmptyAnswer, "trafficRoutingMethod: Performance, ttl: 1}", "trafficRoutingMethod: Priority, ttl: 1, endpoints: [{name: a, target: 192.0.2.9, endpointStatus: Disabled}]}"},
 	} {
 		before := writer.seq()
 		check := must[api.PlanCheck](t)(writer.Node.plans.CheckPlan(t.Context(), api.Bundle{Document: strings.Replace(threePlaces, tt.old, tt.next, 1)}))
@@ -195,18 +194,18 @@ func testSafetyChecks(t *testing.T, c *regionSet) {
 	}
 	writer.mustSetDisabled(t, "westeurope", true)
 	terms := operatorTerms()
-	terms.Bypass = []string{safety.RuleShift}
+	terms.Bypass = []string{catalogue.CheckShift}
 	two := strings.NewReplacer("name: Japan East,", "name: Japan East, disableGateway: true,", "minEnabledLocations: 1", "minEnabledLocations: 2").Replace(threePlaces)
 	_, err := writer.Node.plans.PutPlan(t.Context(), api.Bundle{Document: two}, "", terms)
-	wantRefusal(t, "fewer than the minimum", err, api.Conflict, safety.RuleMinEnabled)
-	terms.Bypass = []string{safety.RuleShift, safety.RuleMinEnabled}
+	wantRefusal(t, "fewer than the minimum", err, api.Conflict, catalogue.CheckMinEnabled)
+	terms.Bypass = []string{catalogue.CheckShift, catalogue.CheckMinEnabled}
 	if _, err = writer.Node.plans.PutPlan(t.Context(), api.Bundle{Document: two}, "", terms); err != nil {
 		t.Errorf("bypassed: got %v", err)
 	}
 	if _, err = writer.Node.plans.PutPlan(t.Context(), api.Bundle{Document: strings.ReplaceAll(two, "192.0.2.10", "192.0.2.17")}, "", operatorTerms()); err != nil {
 		t.Errorf("a plan that leaves no fewer than there were: got %v", err)
 	}
-	terms.Bypass = []string{overrides.RuleDegraded}
+	terms.Bypass = []string{catalogue.CheckDegraded}
 	if _, err := writer.setDisabled(t, "westeurope", false, terms); err != nil {
 		t.Error(err)
 	}
@@ -386,9 +385,11 @@ func TestPlanByFile(t *testing.T) {
 	us.files.write(t, "service.yaml", strings.ReplaceAll(threePlaces, "192.0.2.10", "192.0.2.11"))
 	wait(t, "the file as it was", func() bool { return us.plan(t).Rejected == nil && eu.plan(t).Rejected == nil })
 	us.files.write(t, "service.yaml", strings.Replace(threePlaces, "  - {name: Japan East, gateways: [{name: j1, addresses: [192.0.2.30]}]}\n", "", 1))
-	wait(t, "the dangerous file", func() bool { return hasEvent(us.Node, "plan_held", safety.RuleLive) && us.plan(t).Held != nil })
-	wait(t, "the dangerous file at the other node", func() bool { return strings.Contains(statusOf(t, eu.Node, "plan_held"), safety.RuleLive) })
-	if hasEvent(us.Node, "plan_rejected", safety.RuleLive) || us.plan(t).Rejected != nil || statusOf(t, us.Node, "plan_rejected")+statusOf(t, eu.Node, "plan_rejected") != "" {
+	wait(t, "the dangerous file", func() bool {
+		return hasEvent(us.Node, "plan_held", catalogue.CheckLiveLocation) && us.plan(t).Held != nil
+	})
+	wait(t, "the dangerous file at the other node", func() bool { return strings.Contains(statusOf(t, eu.Node, "plan_held"), catalogue.CheckLiveLocation) })
+	if hasEvent(us.Node, "plan_rejected", catalogue.CheckLiveLocation) || us.plan(t).Rejected != nil || statusOf(t, us.Node, "plan_rejected")+statusOf(t, eu.Node, "plan_rejected") != "" {
 		t.Errorf("a held plan is told as rejected too: %v, %+v", kinds(us.Node), us.plan(t).Rejected)
 	}
 	us.files.write(t, "service.yaml", strings.ReplaceAll(threePlaces, "192.0.2.10", "192.0.2.11"))

@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"meridian/admin/api"
+	"meridian/internal/catalogue"
 	"meridian/internal/testing/kubetest"
-	"meridian/node/current/safety"
 )
 
 // TestPlanThatWouldBreakAnAPI edits the file of a gateway whose API has traffic.
@@ -62,7 +62,7 @@ apis: [{name: a, path: /, %s}]
 	broken, terms := api.Bundle{Document: document("gone.shop", web)}, operatorTerms()
 	w.write(t, "service.yaml", broken.Document)
 	_, err := s.plans.PutPlan(t.Context(), broken, "", terms)
-	wantRefusal(t, "without a bypass", err, api.Conflict, safety.RuleDependencies)
-	terms.Bypass = []string{safety.RuleDependencies}
+	wantRefusal(t, "without a bypass", err, api.Conflict, catalogue.CheckDependencies)
+	terms.Bypass = []string{catalogue.CheckDependencies}
 	must[api.Change](t)(s.plans.PutPlan(t.Context(), broken, "", terms))
 }

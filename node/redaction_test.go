@@ -23,8 +23,8 @@ import (
 	"time"
 
 	"meridian/admin/api"
+	"meridian/internal/catalogue"
 	"meridian/internal/testing/certtest"
-	"meridian/node/current/safety"
 	"meridian/node/notify"
 )
 
@@ -253,7 +253,7 @@ func TestSecretsAreNeverShown(t *testing.T) {
 	document := strings.Replace(replace.Replace(secretsDocument), "notifications:\n",
 		fmt.Sprintf("notifications:\n  - {name: reader, type: Webhook, url: %q}\n", pager.URL), 1)
 	terms := operatorTerms()
-	terms.Bypass = []string{safety.RuleTraffic, safety.RuleDependencies}
+	terms.Bypass = []string{catalogue.CheckLiveTraffic, catalogue.CheckDependencies}
 	must[api.Change](t)(s.plans.PutPlan(t.Context(), policyPlan(document, policies), "", terms))
 
 	token := base64.RawURLEncoding.EncodeToString([]byte(`{"alg":"RS256"}`)) + ".e30.AAAA"
@@ -329,7 +329,7 @@ backends: [{name: web, url: %q}]
 		if got += o.call(http.MethodPut, "/v1/plan?dryRun=true", change(inbound)); !strings.Contains(got, `"dryRun":true`) {
 			t.Errorf("%s: got %s, want a dry run", inbound, got)
 		}
-		if received := echo.received.String(); received != "" || strings.Contains(got, safety.RuleDependencies) {
+		if received := echo.received.String(); received != "" || strings.Contains(got, catalogue.CheckDependencies) {
 			t.Fatalf("%s: the preview tried a destination with a secret: %s\n%s", inbound, got, received)
 		}
 	}

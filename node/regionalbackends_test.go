@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"meridian/admin/api"
+	"meridian/internal/catalogue"
 	"meridian/internal/testing/porttest"
-	"meridian/node/overrides"
 )
 
 // streamingBackend responds with its name. It echoes WebSockets, and keeps
@@ -178,7 +178,7 @@ func testLostBackends(t *testing.T, c *regionSet) {
 // itself as down.
 func testRegionalHealth(t *testing.T, c *regionSet) {
 	terms := operatorTerms()
-	terms.Bypass = []string{overrides.RuleEmptyPool}
+	terms.Bypass = []string{catalogue.CheckEmptyPool}
 	must[api.Change](t)(c.list[0].Node.overrides.Switch(t.Context(), []api.Switch{{Object: "backend/eu", Property: "backendStatus", Text: "Disabled"}}, terms))
 	for _, r := range c.list {
 		r.apis.Pipeline().Observe(time.Now())

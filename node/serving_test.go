@@ -19,8 +19,8 @@ import (
 	"meridian/admin/api"
 	"meridian/configs"
 	"meridian/healthprobe"
+	"meridian/internal/catalogue"
 	"meridian/internal/testing/dnstest"
-	"meridian/node/overrides"
 )
 
 // gatewayNode is a node with a gateway and backends on loopback.
@@ -192,7 +192,7 @@ func (s *gatewayNode) lastMember(t *testing.T) {
 	t.Helper()
 	last := []api.Switch{{Object: "backend/test2", Property: "backendStatus", Text: "Disabled"}}
 	dry, meant := operatorTerms(), operatorTerms()
-	dry.DryRun, meant.Bypass = true, []string{overrides.RuleEmptyPool}
+	dry.DryRun, meant.Bypass = true, []string{catalogue.CheckEmptyPool}
 	for _, terms := range []api.ChangeOptions{operatorTerms(), dry} {
 		_, err := s.Node.overrides.Switch(t.Context(), last, terms)
 		wantRefusal(t, "disabling the last member", err, api.Conflict, "pool test-pool would have no enabled member (it has 2)")
@@ -517,7 +517,7 @@ apis: [{name: a, path: /, backend: pool}]
 	const deep = "/status-0123456789abcdef?deep=1"
 	s.want(t, deep, 200, "")
 	meant := operatorTerms()
-	meant.Bypass = []string{overrides.RuleEmptyPool}
+	meant.Bypass = []string{catalogue.CheckEmptyPool}
 	must[api.Change](t)(s.Node.overrides.Switch(t.Context(), []api.Switch{{Object: "backend/a", Property: "backendStatus", Text: "Disabled"}}, meant))
 	now := time.Now()
 	for i := range 12 { // as time passes

@@ -7,8 +7,8 @@ import (
 
 	"meridian/admin/api"
 	"meridian/cluster/intent"
+	"meridian/internal/catalogue"
 	"meridian/node/current"
-	"meridian/node/overrides"
 )
 
 // TestSwitching disables and enables locations in a cluster of three.
@@ -115,7 +115,7 @@ func testSwitchMinimum(t *testing.T, c *regionSet) {
 		t.Errorf("got %s, want the last location", got)
 	}
 	terms := operatorTerms()
-	terms.Bypass = []string{intent.BypassMinEnabled}
+	terms.Bypass = []string{catalogue.CheckMinEnabled}
 	if _, err := c.list[2].setDisabled(t, "japaneast", true, terms); err != nil {
 		t.Errorf("bypassed: got %v", err)
 	}
@@ -181,9 +181,9 @@ func testForcedHealth(t *testing.T, c *regionSet) {
 	}
 	c.list[0].mustSetDisabled(t, "westus2", true)
 	_, err := c.list[1].setDisabled(t, "westus2", false, operatorTerms())
-	wantRefusal(t, "enabling what is down", err, api.Conflict, overrides.RuleDegraded)
+	wantRefusal(t, "enabling what is down", err, api.Conflict, catalogue.CheckDegraded)
 	terms := operatorTerms()
-	terms.Bypass = []string{overrides.RuleDegraded}
+	terms.Bypass = []string{catalogue.CheckDegraded}
 	if _, err := c.list[1].setDisabled(t, "westus2", false, terms); err != nil {
 		t.Errorf("bypassed: got %v", err)
 	}

@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"meridian/admin/api"
+	"meridian/internal/catalogue"
 	"meridian/internal/network/dnswire"
-	"meridian/node/current/safety"
 )
 
 // TestRemovingWhatHasTraffic: a plan is held if it removes something that has had
@@ -57,14 +57,14 @@ func TestRemovingWhatHasTraffic(t *testing.T) {
 	if !slices.Equal(dry.Answers.Gateway, []string{"- API page"}) || !strings.Contains(dry.Answers.Text, "- API page") {
 		t.Errorf("dry run: got %+v, want the API that is removed", dry.Answers)
 	}
-	if notes := strings.Join(dry.Notes, "\n"); !strings.Contains(notes, "would be held by "+safety.RuleTraffic) {
+	if notes := strings.Join(dry.Notes, "\n"); !strings.Contains(notes, "would be held by "+catalogue.CheckLiveTraffic) {
 		t.Errorf("dry run: got notes %q, want the rule that would hold the plan", notes)
 	}
 	if _, err := without(operatorTerms(), idle, unasked); err != nil {
 		t.Errorf("removing what has no traffic: got %v", err)
 	}
 	terms = operatorTerms()
-	terms.Bypass = []string{safety.RuleTraffic}
+	terms.Bypass = []string{catalogue.CheckLiveTraffic}
 	if _, err := without(terms, idle, unasked, page); err != nil {
 		t.Errorf("bypassed: got %v", err)
 	}
@@ -84,7 +84,7 @@ func TestStartWithHalfADocument(t *testing.T) {
 	stop(t, n)
 	w.write(t, "service.yaml", head)
 	n = w.start(t, nil)
-	if got := addrs(t, n, "shop.gtm.test."); got != "192.0.2.1" || !strings.Contains(statusOf(t, n, "plan_held"), safety.RuleTraffic) {
+	if got := addrs(t, n, "shop.gtm.test."); got != "192.0.2.1" || !strings.Contains(statusOf(t, n, "plan_held"), catalogue.CheckLiveTraffic) {
 		t.Errorf("got answer %q and status %q, want the saved plan served and the document held", got, statusOf(t, n, "plan_held"))
 	}
 	w.write(t, "service.yaml", head+"safety: {allowRemoval: [name/shop.gtm.test]}\n")

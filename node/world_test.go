@@ -69,12 +69,14 @@ func testWorld(t *testing.T, w world.World, dir string) {
 	defer cluster.stop()
 	run := worldRun{cluster: cluster, clients: newWorldClients(cluster), record: world.Record{
 		Locations: simLocations()[:w.Regions], Failover: worldDetection + worldTTL,
+		ProbeInterval: 10 * time.Second,
 	}}
 	run.settle()
 	run.flap()
 	run.injectFaults()
 	run.followAdvice()
 	run.repair()
+	run.record.Reports = cluster.reports(run.faultsBegan)
 	if violations := w.Judge(run.record); len(violations) > 0 {
 		t.Errorf("%v\n%sTo reproduce it, run: go test ./node -run TestWorlds -seed %d -count 5 -logs",
 			w, run.describe(violations), w.Seed)
@@ -86,6 +88,8 @@ type worldRun struct {
 	cluster *worldCluster
 	clients *worldClients
 	record  world.Record
+
+	faultsBegan time.Time
 }
 
 func (r *worldRun) settle() {
@@ -116,7 +120,9 @@ func (r *worldRun) flap() {
 
 func (r *worldRun) injectFaults() {
 	start := time.Now()
+	r.faultsBegan = start
 	r.cluster.setFaults(r.cluster.world.Faults...)
+	stop := r.clients.timeMove(start)
 	for _, at := range []time.Duration{time.Second, 12 * time.Second, 30 * time.Second, r.record.Failover} {
 		r.clients.pass(at - time.Since(start))
 		if at == r.record.Failover {
@@ -124,6 +130,7 @@ func (r *worldRun) injectFaults() {
 		}
 		r.clients.request(start)
 	}
+	r.record.Moved = stop()
 	r.record.During = world.Phase{Samples: r.clients.results(), Statuses: r.cluster.statuses()}
 }
 
@@ -171,6 +178,7 @@ func (r *worldRun) describe(violations []world.Violation) string {
 			for _, p := range s.Problems {
 				fmt.Fprintf(&text, "  %s %s %s: %s\n", p.Severity, p.Code, p.Subject, p.Text)
 			}
+			fmt.Fprintf(&text, "  causes: %v\n", s.Causes)
 		}
 	}
 	return text.String() + r.cluster.log.String()

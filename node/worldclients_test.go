@@ -11,6 +11,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"meridian/dnsserver"
+	"meridian/internal/network/dnswire"
 	"meridian/internal/testing/dnstest"
 	"meridian/internal/testing/world"
 )
@@ -157,4 +159,52 @@ func (cs *worldClients) visit(phaseStart time.Time) []world.Sample {
 	cs.resolveThoroughly()
 	cs.request(phaseStart)
 	return cs.results()
+}
+
+// timeMove watches for the first answer that no longer has the location of the first fault, from a name
+// server outside of it. The function that it returns stops that, and gives the time since start, or 0.
+func (cs *worldClients) timeMove(start time.Time) (stop func() time.Duration) {
+	w := cs.cluster.world
+	broken, servers := w.Faults[0].Region, []*Node{}
+	for region := range w.Regions {
+		if n := cs.cluster.serving(region); n != nil && region != broken {
+			servers = append(servers, n)
+		}
+	}
+	// returns counts the combinations of name server and family that can return the location to its own clients.
+	returns := func() (count int) {
+		for _, n := range servers {
+			for _, f := range w.Families() {
+				kind, _ := dnswire.ParseType(map[world.Family]string{world.IPv4: "A", world.IPv6: "AAAA"}[f])
+				question := dnsserver.Question{Name: worldName + ".", Type: kind, Resolver: cs.cluster.net.sites[broken].client[f]}
+				chances, _ := n.current.Load().View.Odds(question)
+				if slices.ContainsFunc(chances, func(c dnsserver.Chance) bool { return cs.hasRegion(c.Reply, broken) }) {
+					count++
+				}
+			}
+		}
+		return count
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	before, moved := returns(), make(chan time.Duration, 1)
+	go func() {
+		defer close(moved)
+		for ; ctx.Err() == nil; time.Sleep(time.Second / 2) {
+			if returns() < before {
+				moved <- time.Since(start)
+				return
+			}
+		}
+	}()
+	return func() time.Duration {
+		cancel()
+		return <-moved
+	}
+}
+
+func (cs *worldClients) hasRegion(reply dnsserver.Reply, region int) bool {
+	return slices.ContainsFunc(reply.Answers, func(r dnsserver.ReplyRecord) bool {
+		address, err := netip.ParseAddr(r.Data)
+		return err == nil && cs.cluster.net.regions[address] == region
+	})
 }

@@ -18,10 +18,11 @@ import (
 
 	"meridian/admin/api"
 	"meridian/configs"
+	"meridian/internal/catalogue"
+	"meridian/internal/drill"
 	"meridian/internal/testing/certtest"
 	"meridian/internal/testing/world"
 	"meridian/node/current"
-	"meridian/node/overrides"
 	"meridian/routing/geo"
 )
 
@@ -219,6 +220,30 @@ func (c *worldCluster) statuses() (all []world.Status) {
 	return all
 }
 
+// reports returns the incident report of each node, with times since a start.
+func (c *worldCluster) reports(start time.Time) (all []world.Report) {
+	for region := range c.world.Regions {
+		document, err := c.serving(region).incidents().IncidentReport(c.t.Context(), api.TrafficQuery{Since: start}, "json")
+		c.check(err)
+		var report drill.IncidentReport
+		c.check(json.Unmarshal(document.Body, &report))
+		one := world.Report{Region: region}
+		for _, in := range report.Incidents {
+			c.logf("node %d reports an incident with the faults %+v", region, in.Faults)
+			found := world.Incident{Began: in.From.Time().Sub(start)}
+			if in.FirstChanged.Known {
+				found.Moved = in.FirstChanged.At.Time().Sub(start)
+			}
+			for _, location := range in.Locations {
+				found.Locations = append(found.Locations, string(location))
+			}
+			one.Incidents = append(one.Incidents, found)
+		}
+		all = append(all, one)
+	}
+	return all
+}
+
 // execute runs a suggested command, and returns a function that undoes it. The node may refuse the command.
 func (c *worldCluster) execute(command world.Command) (undo func()) {
 	n, args := c.serving(command.Region), command.Args
@@ -243,7 +268,7 @@ func (c *worldCluster) execute(command world.Command) (undo func()) {
 		return func() {}
 	}
 	return func() {
-		change.Text, change.Reset, options.Bypass = "", true, []string{overrides.RuleDegraded}
+		change.Text, change.Reset, options.Bypass = "", true, []string{catalogue.CheckDegraded}
 		_, err := n.overrides.Switch(c.t.Context(), []api.Switch{change}, options)
 		c.check(err)
 	}

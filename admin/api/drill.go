@@ -27,6 +27,10 @@ type DrillHypothesis struct {
 	MaxErrors       *int64   `json:"maxErrors,omitempty" minimum:"0"`
 	MaxShiftSeconds *float64 `json:"maxShiftSeconds,omitempty" minimum:"0" doc:"Maximum time for 95 % of the clients to leave the location"`
 	MaxP99Ms        *float64 `json:"maxP99Ms,omitempty" minimum:"0"`
+
+	MaxDetectionSeconds *float64 `json:"maxDetectionSeconds,omitempty" minimum:"0" doc:"Outage mode: maximum time until all nodes have marked the location as down"`
+	MaxDNSSeconds       *float64 `json:"maxDnsSeconds,omitempty" minimum:"0" doc:"Maximum time until no name server returns the location"`
+	MaxRecoverySeconds  *float64 `json:"maxRecoverySeconds,omitempty" minimum:"0" doc:"Maximum time until no cached DNS answer contains the location"`
 }
 
 // DrillSignal is a signal that is watched during a drill. URL or metric must be
@@ -73,6 +77,9 @@ type Drill struct {
 	Regressions      List[string] `json:"regressions,omitempty" nullable:"false" doc:"Request counts that are clearly worse than before the drill. If there are any, the hypothesis is not met"`
 	Stayed           List[string] `json:"stayed,omitempty" nullable:"false" doc:"Profiles whose DNS answers still contained the location. Not included in lists"`
 	DetectionSeconds *float64     `json:"detectionSeconds,omitempty" doc:"Outage mode: time until the last node marked the location as down. Not included in lists"`
+	DNSSeconds       *float64     `json:"dnsSeconds,omitempty" doc:"Time until no name server returned the location. Not included in lists"`
+	RecoverySeconds  *float64     `json:"recoverySeconds,omitempty" doc:"dnsSeconds plus the longest TTL. Not included in lists"`
+	DNSOnly          bool         `json:"dnsOnly,omitempty" doc:"Whether the cluster had no gateways, so that no requests were counted"`
 }
 
 // SignalState is the state of a signal.

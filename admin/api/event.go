@@ -1,6 +1,10 @@
 package api
 
-import "time"
+import (
+	"time"
+
+	"meridian/internal/catalogue"
+)
 
 // Event is an entry in the cluster's timeline or in a node's event log. In the log, an ID is an
 // opaque position.
@@ -8,6 +12,7 @@ type Event struct {
 	ID      string            `json:"id" doc:"Opaque ID. Pass it as Last-Event-ID or after to continue the node's event log from this event"`
 	At      time.Time         `json:"at"`
 	Kind    string            `json:"kind" doc:"Stable name of the kind of event" example:"target_down"`
+	Type    string            `json:"type,omitempty" enum:"failure,recovery,change,other" doc:"General type of the event"`
 	Subject string            `json:"subject,omitempty" doc:"Object that the event concerns" example:"target/shop/us"`
 	Text    string            `json:"text" doc:"One-line description"`
 	Fields  map[string]string `json:"fields,omitempty" doc:"Additional details"`
@@ -18,9 +23,22 @@ type Event struct {
 	By        string   `json:"by,omitempty" doc:"Author of the change"`
 	Reason    string   `json:"reason,omitempty" doc:"Reason that the author gave, or the cause of an automatic change"`
 
+	OwnView bool `json:"ownView,omitempty" doc:"Whether only nodes that were cut off from the others saw it, so that it may not have happened"`
+
+	Began   *time.Time `json:"began,omitempty" doc:"For target_down, the estimated start of the failure"`
+	Cause   string     `json:"cause,omitempty" doc:"For target_down, the ID of its cause in the status of that time"`
+	Address string     `json:"address,omitempty" doc:"For target_down, the address or host name that was probed"`
+
 	// Key is set when recording an event that has an identity, such as a plan version. The timeline
 	// lists each Key once.
 	Key string `json:"-"`
+}
+
+// Classify sets the Type from the other fields.
+func (e *Event) Classify() {
+	if e.Type = catalogue.EventOf(e.Kind).Type; e.By != "" && e.Type == catalogue.Other {
+		e.Type = catalogue.Change
+	}
 }
 
 // FirstHealthCheck marks the text of a backend_down event if the gateway has not seen the backend

@@ -7,3 +7,6 @@ const FindingLastRegion = "lastWorkingRegion"
 // FindingOutOfContact is the Finding.Rule of a change that sets or clears an active location while nodes
 // of other locations are out of contact. Interactive clients ask for confirmation then too.
 const FindingOutOfContact = "outOfContact"
+
+// FindingUnknownCheck is the Finding.Rule of a change whose bypass has a name that skips no safety check.
+const FindingUnknownCheck = "unknownCheck"

@@ -45,6 +45,7 @@ type Endpoint struct {
 	Profile       string       `json:"profile,omitempty" doc:"Nested profile"`
 	Location      string       `json:"location,omitempty" doc:"Location whose gateways are the target"`
 	Place         string       `json:"endpointLocation,omitempty" doc:"Location in which the endpoint is"`
+	Home          string       `json:"belongsTo,omitempty" doc:"Location whose overrides and drills the endpoint follows"`
 	Status        string       `json:"endpointStatus" enum:"Enabled,Disabled"`
 	MonitorStatus string       `json:"endpointMonitorStatus" enum:"CheckingEndpoint,Online,Degraded,Disabled,Inactive,Stopped,Unmonitored"`
 	Tier          string       `json:"tier" enum:"off,degraded,drill,available" doc:"Tier of the endpoint. Only endpoints in the best tier are returned, and never those in off"`

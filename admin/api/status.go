@@ -6,6 +6,7 @@ import "time"
 type Status struct {
 	OK        bool          `json:"ok" doc:"Whether there are no warnings or critical problems"`
 	Problems  List[Problem] `json:"problems" nullable:"false" doc:"Current problems, most serious first. Includes the critical problems and failed backends of other nodes"`
+	Causes    List[Cause]   `json:"causes,omitempty" nullable:"false" doc:"The problems grouped by their common cause, most serious first"`
 	Node      string        `json:"node"`
 	Location  string        `json:"location,omitempty" doc:"Id"`
 	Display   string        `json:"locationName,omitempty" doc:"Name of the location as written in the node file" example:"West US 2"`
@@ -13,6 +14,7 @@ type Status struct {
 	Version   string        `json:"version" doc:"Meridian version"`
 	Started   time.Time     `json:"started"`
 	Zone      string        `json:"zone" example:"gtm.example.com."`
+	DNSOnly   bool          `json:"dnsOnly,omitempty" doc:"Whether no node has the gateway role, so that no requests are counted"`
 	Serving   bool          `json:"serving" doc:"Whether the node has an active plan"`
 	Plan      Plan          `json:"plan"`
 	Listeners List[string]  `json:"listeners" nullable:"false" doc:"Open sockets, each written as role, network and address" example:"[\"dns udp 127.0.0.1:53\"]"`
@@ -71,23 +73,10 @@ type Plan struct {
 	Provision bool       `json:"provisional,omitempty" doc:"Whether the plan was read from a file by a node other than the primary. Any plan from the primary replaces it"`
 }
 
-// Problem is something that needs attention.
-type Problem struct {
-	Severity string     `json:"severity" enum:"critical,warning,info"`
-	Code     string     `json:"code" doc:"Stable code of the problem" example:"serving_best_effort"`
-	Subject  string     `json:"subject,omitempty" doc:"Object that the problem concerns" example:"profile/shop"`
-	Text     string     `json:"text"`
-	Since    *time.Time `json:"since,omitempty"`
-
-	Nodes List[string] `json:"nodes,omitempty" nullable:"false" doc:"Names of the nodes that report the problem. Absent if no other node reports it"`
-
-	FollowsFrom string `json:"followsFrom,omitempty" doc:"Subject of the problem that causes this one" example:"node/westeurope-1"`
-}
-
-// Causes lists the problems for display. A problem caused by another one is folded into
+// Folded lists the problems for display if the node is too old to report causes. A problem caused by another one is folded into
 // the line of its cause, whose text already names the affected problems of its own
 // kind.
-func (s Status) Causes() []Problem {
+func (s Status) Folded() []Problem {
 	var out []Problem
 	at := map[string]int{}
 	for _, p := range s.Problems {

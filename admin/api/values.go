@@ -50,7 +50,7 @@ func Counted[N int | int64 | uint64](n N, one string, many ...string) string {
 func ParseDuration(text string) (time.Duration, error) {
 	d, err := duration.Parse(text)
 	if err != nil {
-		return 0, fmt.Errorf("duration %.40q: must be written like 30m, PT30M or P1D", text)
+		return 0, fmt.Errorf("duration %.40q: must be written like 30m, 7d or PT30M", text)
 	}
 	if d < time.Second || d > duration.Max {
 		return 0, fmt.Errorf("duration %.40q: must be between 1s and %.0f days", text, duration.Max.Hours()/24)

@@ -4,7 +4,7 @@ import { path } from "./api.js";
 import { button } from "./components.js";
 import { confirmChange } from "./dialog.js";
 import { h } from "./dom.js";
-import { drillModes } from "./locations.js";
+import { dnsOnlyDrillModes, drillModes } from "./locations.js";
 
 // actionButton opens the dialog for a change. The title of the change is also the
 // accessible name of the button.
@@ -17,20 +17,26 @@ function toggleButton(name, enabled, change, labelSuffix = "") {
   return actionButton(verb + labelSuffix, { title: `${verb} ${name}`, submitLabel: verb, danger: enabled, canExpire: enabled, method: "PATCH", ...change });
 }
 
-export function toggleLocation({ id, name, disableGateway: disabled, drill }, labelSuffix) {
+export function toggleLocation({ id, name, disableGateway: disabled, drill }, { dnsOnly }, labelSuffix) {
   if (drill) return stopDrill(drill, name);
   return toggleButton(name, !disabled, {
     path: path("locations", id), body: { disableGateway: !disabled },
     text: disabled ? "The location will be returned in DNS answers again."
-      : "The location will be withdrawn from DNS immediately. Requests that still arrive will be relayed to other locations.",
+      : `The location will be withdrawn from DNS immediately. ${dnsOnly
+        ? "Clients with a cached answer keep using it until the TTL ends." : "Requests that still arrive will be relayed to other locations."}`,
   }, labelSuffix);
 }
+
+export const toggleServiceLocation = (profile, { id, name }, enabled) => toggleButton(`${profile.name} in ${name}`, enabled, {
+  path: path("profiles", profile.name, "locations", id), body: { disableGateway: enabled },
+  text: `Only the DNS answers of ${profile.name} will change.`,
+});
 
 export function toggleEndpoint(profile, endpoint) {
   const enabled = endpoint.endpointStatus === "Enabled";
   return toggleButton(`endpoint ${profile.name}/${endpoint.name}`, enabled, {
     path: path("profiles", profile.name, "endpoints", endpoint.name), body: { endpointStatus: enabled ? "Disabled" : "Enabled" },
-    scenario: () => ({ endpoints: [{ profile: profile.name, endpoint: endpoint.name, state: enabled ? "disabled" : "enabled" }] }),
+    scenario: () => ({ profile: profile.name, endpoints: [{ profile: profile.name, endpoint: endpoint.name, state: enabled ? "disabled" : "enabled" }] }),
   });
 }
 
@@ -72,28 +78,38 @@ export const stopDrill = (drill, name, properties) => actionButton("Stop drill",
   text: "The location will receive traffic again.",
 }, properties);
 
-export function startDrill(locations) {
+// startDrill opens the form for a drill of a whole location or, if profiles are given, of one of them.
+export function startDrill({ locations, dnsOnly }, profiles) {
   const field = (tag, label, properties, options) => h(tag, { id: `drill-${properties.name}`, "data-label": label, ...properties }, options);
+  const select = (label, name, options) => field("select", label, { name }, options.map(([value, text]) => h("option", { value }, text)));
+  const limit = (label, name) => field("input", label, { name, type: "number", min: 0, step: name === "maxErrors" ? 1 : "any", "data-in": "hypothesis" });
   return button("Start a drill", () => confirmChange({
-    title: "Start a drill", submitLabel: "Start", danger: true, method: "POST", path: "/v1/drills",
-    text: "The drill ends automatically. You can stop it earlier from any node.",
+    title: profiles?.length === 1 ? `Start a drill of ${profiles[0]}` : "Start a drill", submitLabel: "Start", danger: true, method: "POST", path: "/v1/drills",
+    text: "The drill ends automatically. You can stop it earlier from any node. Leave a limit empty to skip it.",
+    body: { profile: profiles?.[0] },
     fields: [
-      field("select", "Location", { name: "location" }, locations.filter((l) => !l.disableGateway).map((l) => h("option", { value: l.id }, l.name))),
-      field("select", "Mode", { name: "mode" }, Object.entries(drillModes).map(([value, text]) => h("option", { value }, `${value}: ${text}`))),
+      profiles?.length > 1 && select("Service", "profile", profiles.map((name) => [name, name])),
+      select("Location", "location", locations.filter((l) => !l.disableGateway).map((l) => [l.id, l.name])),
+      select("Mode", "mode", Object.entries(dnsOnly ? dnsOnlyDrillModes : drillModes).map(([mode, text]) => [mode, `${mode}: ${text}`])),
       field("input", "Duration", { name: "for", value: "5m", required: true }),
       field("input", "Share of clients (leave empty for all)", { name: "share", placeholder: "20%" }),
-    ],
-    scenario: (body) => ({ disable: [body.location] }),
+      limit("Maximum recovery time (s)", "maxRecoverySeconds"),
+      limit("Maximum time until DNS has moved (s)", "maxDnsSeconds"),
+      limit("Maximum detection time in outage mode (s)", "maxDetectionSeconds"),
+      !dnsOnly && limit("Maximum number of failed requests", "maxErrors"),
+    ].filter(Boolean),
+    scenario: (body) => ({ disable: [body.location], profile: body.profile }),
   }), { class: "primary" });
 }
 
 // problemAction returns the button or link that helps with a problem, if there is one.
-export function problemAction(problem, { locations, status }) {
+export function problemAction(problem, page) {
+  const { locations, status, limited } = page;
   const [kind, ...rest] = (problem.subject ?? "").split("/");
   const id = rest.join("/");
   const toggle = (locationID, disableGateway) => {
     const location = { id: locationID, name: locationID, ...locations.find((l) => l.id === locationID), disableGateway };
-    return toggleLocation(location, ` ${location.name}`);
+    return !limited && toggleLocation(location, page, ` ${location.name}`);
   };
   switch (problem.code) {
     case "location_avoided":
@@ -103,7 +119,7 @@ export function problemAction(problem, { locations, status }) {
       return kind === "profileLocation" && steered && toggleSteering(rest[0], true);
     }
     case "steering_stopped":
-      return toggleSteering(kind === "service" ? null : id, false);
+      return kind === "service" ? !limited && toggleSteering(null, false) : toggleSteering(id, false);
     case "location_lost":
     case "down_unconfirmed":
       return kind === "location" && toggle(id, false);
@@ -112,7 +128,7 @@ export function problemAction(problem, { locations, status }) {
       return kind === "location" && toggle(id, true);
     case "serving_best_effort":
     case "serving_nothing": {
-      const healthyButDisabled = /meridian location enable ([\w-]+)/.exec(problem.text)?.[1];
+      const healthyButDisabled = problem.remedies?.find((subject) => subject.startsWith("location/"))?.split("/")[1];
       return healthyButDisabled && toggle(healthyButDisabled, true);
     }
     case "breaker_open":

@@ -60,6 +60,8 @@ export const notes = (texts = []) => truncated(texts, 3, (text) => note(badge("w
 const pages = new Map(); // index of the current page, by the name of the items
 addEventListener("hashchange", () => pages.clear());
 
+export const resetPage = (name) => pages.delete(name);
+
 // paged renders one page of a long list, with buttons for the others.
 export function paged(name, items, size, render) {
   const last = Math.max(0, Math.ceil(items.length / size) - 1);

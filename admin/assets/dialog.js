@@ -22,7 +22,7 @@ export function confirmChange({ title, text, submitLabel, danger, method, path, 
   const outcome = h("div", { role: "status", "aria-live": "polite" });
   const reason = h("input", { id: "reason", name: "reason", required: true, maxlength: "1024", autocomplete: "off" });
   const expiry = canExpire && h("select", { id: "expiry", name: "for" }, expiries.map(([value, name]) => h("option", { value }, name)));
-  const requestBody = () => ({ ...body, ...Object.fromEntries(fields.filter((f) => f.value).map((f) => [f.name, f.value])) });
+  const requestBody = () => withFields(body, fields);
   const lastRegion = h("div");
   let previewed;
   const updatePreview = () => {
@@ -51,7 +51,7 @@ export function confirmChange({ title, text, submitLabel, danger, method, path, 
       invalidate();
     },
   },
-  fields.length > 0 && h("div", { onchange: updatePreview }, fields.map((f) => h("p", null, h("label", { for: f.id }, f.dataset.label), f))),
+  fields.length > 0 && h("div", { class: "fields", onchange: updatePreview }, fields.map((f) => h("p", null, h("label", { for: f.id }, f.dataset.label), f))),
   expiry && h("p", null, h("label", { for: "expiry" }, "Duration"), expiry),
   h("p", null, h("label", { for: "reason" }, "Reason"), reason),
   lastRegion,
@@ -60,6 +60,16 @@ export function confirmChange({ title, text, submitLabel, danger, method, path, 
   dialog.showModal();
   (fields[0] ?? reason).focus();
   updatePreview();
+}
+
+// withFields adds the fields that have a value to a body. data-in names the object that holds a field.
+function withFields(body, fields) {
+  const result = { ...body };
+  for (const { name, type, value, dataset } of fields.filter((f) => f.value)) {
+    const entry = { [name]: type === "number" ? Number(value) : value };
+    Object.assign(result, dataset.in ? { [dataset.in]: { ...result[dataset.in], ...entry } } : entry);
+  }
+  return result;
 }
 
 // lastRegionConfirmation returns a required checkbox if a dry run would leave a service

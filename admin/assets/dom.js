@@ -2,7 +2,7 @@
 // here can parse markup.
 
 const svgNamespace = "http://www.w3.org/2000/svg";
-const handlers = ["onclick", "onsubmit", "onchange", "onpointerdown", "onpointermove", "onpointerup", "onpointerleave", "onkeydown", "onfocus", "onblur"];
+const handlers = ["onclick", "onsubmit", "onchange", "oninput", "onpointerdown", "onpointermove", "onpointerup", "onpointerleave", "onkeydown", "onfocus", "onblur"];
 
 // h creates an HTML element. Properties become attributes or event handlers, and are
 // skipped if they are null or false. Children are nodes, strings or arrays of them.

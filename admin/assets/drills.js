@@ -22,7 +22,7 @@ export function render(page) {
       name(d), [timestamp(d.startedAt), note(`by ${caller(d.by)}`, d.reason && `: ${d.reason}`)], [d.mode, d.share && note(`${d.share} of clients`)],
       [badge(d.state === "running" ? "busy" : "plain", d.end ?? d.state), d.why && note(d.why)], hypothesisResult(d),
       reportLinks((format) => `${path("drills", d.id)}/report?format=${format}`),
-    ]), "No drills have run yet."), page.canChange && startDrill(page.locations)),
+    ]), "No drills have run yet."), page.canChange && startDrill(page, page.limited ? page.status.data?.services?.map((s) => s.profile) : undefined)),
     section("Schedule", table("Drill schedule", ["Name", "Location", "Mode", "Window", "Next run"], schedules.map((s) => [
       s.name, name(s), s.mode, s.window, [s.next ? timestamp(s.next) : "–", s.blocked && h("div", null, badge("warn", "blocked"), " ", s.blocked)],
     ]), "No drills are scheduled. You can schedule them in the service document.")),
@@ -30,7 +30,7 @@ export function render(page) {
 }
 
 const results = { met: ["good", "met"], not_met: ["bad", "not met"], not_measurable: ["warn", "not measurable"] };
-const hypothesisResult = (d) => (results[d.verdict] ? badge(...results[d.verdict]) : d.hypothesis ? "pending" : "–");
+export const hypothesisResult = (d) => (results[d.verdict] ? badge(...results[d.verdict]) : d.hypothesis ? "pending" : "–");
 
 // subject names the location of a drill or a schedule, and its profile if it has one.
 const subject = (d, page) => locationName(page.locations, d.location) + (d.profile ? ` (profile ${d.profile})` : "");
@@ -53,12 +53,13 @@ function measurements(d) {
   const failed = curve.filter((p) => p.second > 0).reduce((sum, p) => sum + p.errors, 0);
   return [
     h("div", null,
-      h("p", null, failureText(failed, complete), d.detectionSeconds !== undefined && ` Health checks detected the outage after ${number(d.detectionSeconds)} s.`),
+      h("p", null, !d.dnsOnly && failureText(failed, complete), d.detectionSeconds !== undefined && ` Health checks detected the outage after ${number(d.detectionSeconds)} s.`,
+        d.recoverySeconds !== undefined && ` DNS moved after ${number(d.dnsSeconds)} s, and cached answers expire after ${number(d.recoverySeconds)} s.`),
       d.verdict && h("p", null, "Hypothesis: ", hypothesisResult(d)),
       d.stayed?.length > 0 && h("p", null, badge("bad", "stayed"), ` Profiles that have not left the location: ${d.stayed.join(", ")}.`),
       d.regressions?.length > 0 && h("p", null, badge("bad", "clients affected"), ` ${d.regressions.join("; ")}.`),
-      !complete && h("p", null, badge("warn", "incomplete"), ` Some requests were not counted: ${d.incomplete.join("; ")}.`),
-      complete && d.missing?.length > 0 && h("p", null, badge("warn", "incomplete"), ` No measurements from ${d.missing.join(", ")}.`),
+      !complete && !d.dnsOnly && h("p", null, badge("warn", "incomplete"), ` Some requests were not counted: ${d.incomplete.join("; ")}.`),
+      (complete || d.dnsOnly) && d.missing?.length > 0 && h("p", null, badge("warn", "incomplete"), ` No measurements from ${d.missing.join(", ")}.`),
       findings(d.findings)),
     curve.length > 1 && shareChart(curve, complete),
     d.state === "running" && d.arrivals?.t95Seconds !== undefined && note(`95% of late requests arrived within ${number(d.arrivals.t95Seconds)} s of the start.`),

@@ -8,9 +8,9 @@ const results = {
   absorbed: ["good", "yes"], needs_scaling: ["warn", "after scaling"], overloaded: ["bad", "no"], stranded: ["warn", "no"], unknown: ["plain", "unknown"],
 };
 
-export function headroomSection({ status }) {
+export function headroomSection({ status, dnsOnly }) {
   const all = status.data?.headroom ?? [];
-  if (all.length === 0) return null;
+  if (all.length === 0 || (dnsOnly && !all.some((l) => l.peakAt))) return null;
   const content = all.some((l) => l.peakAt)
     ? table("Headroom", ["Loss of", "Absorbed", "Effect"], all.map((l) => [l.name, badge(...results[l.result]), capitalize(l.text)]))
     : h("p", { class: "quiet" }, `Unknown, because ${all[0].text}.`);

@@ -15,7 +15,8 @@ export const title = "History";
 const pageSize = 10; // services
 const sortOrders = [["requests", "Requests"], ["errors", "Errors"], ["answers", "DNS answers"], ["name", "Name"]];
 
-export function render({ locations, limited }) {
+export function render(page) {
+  const { locations, limited, dnsOnly } = page;
   const profiles = readProfiles();
   const names = profiles.data?.profiles.map((p) => p.name) ?? [];
   const query = readQuery();
@@ -28,11 +29,11 @@ export function render({ locations, limited }) {
   return [
     form,
     h("div", { id: "history" },
-      section("Traffic", whenLoaded(traffic, (data) => trafficCharts(data, locations, query)),
+      section("Traffic", whenLoaded(traffic, (data) => trafficCharts(data, page, query)),
         traffic.data && note(`Averages over ${duration(traffic.data.stepSeconds)}. Times are in ${timeZone}. `, h("span", { class: "with-mouse" }, "Drag across a chart to zoom in."))),
-      reportSection(query, locations),
+      reportSection(query, page),
       section("Timeline", whenLoaded(readTimeline(query), (timeline) => timelineTable(timeline, query))),
-      section("Traffic by service", whenLoaded(traffic, (data) => serviceTable(data.profiles ?? [], query)), note("Totals of all locations."))),
+      section("Traffic by service", whenLoaded(traffic, (data) => serviceTable(data.profiles ?? [], query, dnsOnly)), note("Totals of all locations."))),
   ];
 }
 
@@ -67,15 +68,16 @@ function queryForm(query, profiles, locations) {
     custom && [field("From", timeInput("since", query.since)), field("To (empty for now)", timeInput("until", query.until)), h("button", { class: "primary" }, "Apply")]);
 }
 
-function serviceTable(services, query) {
+function serviceTable(services, query, dnsOnly) {
   const { sort = "requests", find = "" } = query;
+  const columns = ["Profile", "DNS answers#", ...(dnsOnly ? [] : ["Requests#", "Errors#", "Error rate#"])];
   const found = services.filter((s) => s.name.toLowerCase().includes(find.toLowerCase()));
   if (sort !== "name") found.sort((a, b) => b[sort] - a[sort] || b.answers - a.answers);
   return [
     (services.length > 1 || find) && queryEditor(query, (next) => next,
-      field("Sort by", select("sort", sortOrders, sort)),
+      !dnsOnly && field("Sort by", select("sort", sortOrders, sort)),
       field("Name contains", h("input", { id: "find", name: "find", value: find, autocomplete: "off" })), h("button", null, "Find")),
-    paged("services", found, pageSize, (rows) => table("Services", ["Profile", "DNS answers#", "Requests#", "Errors#", "Error rate#"], rows.map((s) => [
+    paged("services", found, pageSize, (rows) => table("Services", columns, rows.map((s) => [
       h("a", { href: link("history", { ...query, profile: s.name, find: null }), onclick: () => scrollTo(0, 0) }, s.name),
       number(s.answers), number(s.requests), h("span", { class: s.errors > 0 && "bad" }, number(s.errors)), s.requests > 0 ? precisePercent(s.errors / s.requests) : "–",
     ]), find ? "No service with traffic matches." : "No traffic has been recorded in this period.")),

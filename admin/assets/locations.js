@@ -6,15 +6,16 @@ const colours = 8; // the style sheet defines c0 to c7
 
 export const readDrills = () => read("/v1/drills?limit=20");
 
-// readLocations returns the locations of the plan, each with its chart colour, its
-// running drill and whether steering avoids it for a service.
+// readLocations returns the locations of the plan, each with its chart colour, its running drill,
+// whether steering avoids it for a service, and whether a failure that several services share is in it.
 // The list is empty until it has been loaded.
 export function readLocations() {
   const running = readDrills().data?.drills.filter((d) => d.state === "running") ?? [];
-  const services = read("/v1/status").data?.services ?? [];
+  const { problems = [], causes = [] } = read("/v1/status").data ?? {};
   return (read("/v1/locations").data?.locations ?? []).map((l, i) => ({
     ...l, colour: i % colours, drill: running.find((d) => d.location === l.id && !d.profile),
-    avoided: services.some((s) => s.steering?.[l.id]?.startsWith("avoided")),
+    avoided: problems.some((p) => p.code === "location_avoided" && p.subject.split("/")[2] === l.id),
+    impaired: causes.some((c) => ["location", "address", "services"].includes(c.kind) && c.locations?.length === 1 && c.locations[0] === l.id),
   }));
 }
 
@@ -33,11 +34,20 @@ export const drillModes = {
   outage: "the location refuses requests and fails its probes, and health checks must detect it",
 };
 
+// dnsOnlyDrillModes replaces drillModes if there are no gateways to relay or refuse requests.
+export const dnsOnlyDrillModes = {
+  drain: "the location is withdrawn from DNS",
+  outage: "the probes of the location fail, and health checks must detect it",
+};
+
 // refusesRequests reports whether a drill makes requests fail. A drill for a share of the
 // clients only changes DNS answers.
-export const refusesRequests = (drill) => drill.mode !== "drain" && !drill.share;
+export const refusesRequests = (drill) => drill.mode !== "drain" && !drill.share && !drill.dnsOnly;
 
-export const drillEffect = (drill) => (drill.share ? `${drill.share} of its clients are sent to other locations` : drillModes[drill.mode]);
+export function drillEffect({ share, mode, dnsOnly }) {
+  if (share) return `${share} of its clients are sent to other locations`;
+  return dnsOnly ? dnsOnlyDrillModes[mode] ?? dnsOnlyDrillModes.drain : drillModes[mode];
+}
 
 const statuses = {
   Online: ["good", "healthy"], CheckingEndpoint: ["busy", "checking"], Degraded: ["bad", "down"],
@@ -49,5 +59,6 @@ export function locationStatus(l) {
   if (l.drill) return [refusesRequests(l.drill) ? "bad" : "warn", `${l.drill.mode} drill`];
   if (l.disableGateway) return ["off", "disabled"];
   if (l.avoided && l.status === "Online") return ["warn", "avoided"];
+  if (l.impaired && l.status === "Online") return ["warn", "partly down"];
   return statuses[l.status] ?? ["off", l.status.toLowerCase()];
 }

@@ -17,9 +17,10 @@ import * as history from "./history.js";
 import * as latency from "./latency.js";
 import * as overview from "./overview.js";
 import * as profiles from "./profiles.js";
+import * as service from "./service.js";
 import * as trace from "./trace.js";
 
-const views = { overview, history, profiles, apis, backends, latency, trace, drills, cluster };
+const views = { overview, service, history, profiles, apis, backends, latency, trace, drills, cluster };
 const pollInterval = 3000; // ms
 const staleAfter = 5000; // ms without a new status, after which the page is marked as stale
 
@@ -37,9 +38,11 @@ function selectedView() {
 // readPage returns the state that all views share. The node has all of it locally.
 function readPage() {
   const status = read("/v1/status");
+  const canChange = document.body.dataset.switch === "true";
+  const limited = document.body.dataset.profiles !== ""; // the token is limited to profiles
   return {
-    canChange: document.body.dataset.switch === "true",
-    limited: document.body.dataset.profiles !== "", // the token is limited to profiles
+    canChange, limited, canChangeAll: canChange && !limited,
+    dnsOnly: status.data?.dnsOnly ?? false,
     status,
     nodes: read("/v1/nodes").data?.nodes ?? [],
     locations: readLocations(),
@@ -52,7 +55,10 @@ function render() {
   if (shownView !== name) main.replaceChildren();
   shownView = name;
   patch(main, h("h1", { tabindex: "-1" }, views[name].title), views[name].render(page));
-  for (const link of document.querySelectorAll("nav a")) link.ariaCurrent = link.hash === "#" + name ? "page" : null;
+  for (const link of document.querySelectorAll("nav a")) {
+    link.ariaCurrent = link.hash === "#" + name ? "page" : null;
+    link.hidden = page.dnsOnly && ["#apis", "#backends"].includes(link.hash);
+  }
   const summary = summarize(page);
   patch(document.getElementById("summary"), summary && h("a", { href: "#overview", class: `state ${summary.kind}` }, summary.short));
   document.title = [summary?.kind !== "good" && summary?.short, views[name].title, page.status.data?.node, "Meridian"].filter(Boolean).join(" · ");
@@ -123,7 +129,10 @@ addEventListener("hashchange", () => {
   const previous = shownView;
   render();
   for (const form of main.querySelectorAll("form")) form.reset(); // to the values of the new URL
-  if (shownView !== previous) focusContent();
+  if (shownView !== previous) {
+    scrollTo(0, 0);
+    focusContent();
+  }
 });
 document.querySelector(".skip").addEventListener("click", (event) => {
   event.preventDefault(); // the fragment holds the view and its query

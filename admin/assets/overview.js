@@ -20,7 +20,7 @@ const recentSteps = 3; // traffic steps that the current rates are averaged over
 const reportDelay = 2000; // ms until the traffic of other nodes has been counted
 
 export function render(page) {
-  const traffic = read("/v1/traffic");
+  const traffic = page.limited ? {} : read("/v1/traffic"); // a team's traffic is on the pages of its services
   const steps = traffic.data ? currentSteps(traffic.data, page) : 0;
   const rates = currentRates(traffic.data, steps);
   return [
@@ -29,7 +29,7 @@ export function render(page) {
       traffic.data && note(`Rates are averages over the last ${Math.max(1, steps) * traffic.data.stepSeconds} s.`, steps < 1 && " Measuring the new DNS shares…")),
     serviceSection(page),
     headroomSection(page),
-    section("Traffic", whenLoaded(traffic, (data) => trafficCharts(data, page.locations, {})),
+    !page.limited && section("Traffic", whenLoaded(traffic, (data) => trafficCharts(data, page, {})),
       h("a", { href: "#history", class: "small" }, "History and traffic by service")),
   ];
 }
@@ -47,7 +47,7 @@ function currentSteps(traffic, { locations, status }) {
 function outOfServiceSince(l, problems) {
   const times = [
     l.drill?.startedAt, ...l.settings.map((s) => s.intent?.at),
-    ...problems.filter((p) => l.status !== "Online" && [p.subject, p.followsFrom].includes(`location/${l.id}`)).map((p) => p.since),
+    ...problems.filter((p) => l.status !== "Online" && p.cause === `location/${l.id}`).map((p) => p.since),
   ];
   return Math.max(0, ...times.filter(Boolean).map(Date.parse));
 }
@@ -85,21 +85,30 @@ function locationMap({ locations, status }) {
     lines.length > 0 && note(`Lines show where ${hostname(profile.fqdn)} sends the clients of each country.`));
 }
 
-function locationTable({ locations, status, canChange }, rates) {
-  const arrivals = readArrivals(locations);
-  const columns = ["Location", "Status", "DNS share#", "Requests/s#", "Errors/s#", "p95#", "Gateways", ...(canChange ? ["Action"] : [])];
-  return table("Locations", columns, locations.map((l) => {
-    const rate = rates.get(l.id);
-    const load = l.nodes.length > 0 && l.liveNodes === 0 ? null : rate; // unknown if no node reports it
-    return [
-      [swatch(l.colour), l.name, l.primary && note("primary")],
-      [badge(...locationStatus(l)), overrides(l), l.disableGateway && lateRequests(arrivals?.get(l.id))],
-      rate && rate.share !== null ? percent(rate.share) : "–", number(load?.requests),
-      h("span", { class: load?.errors > 0 && "bad" }, number(load?.errors)), ms(load?.latency),
-      gateways(l, status.data?.units?.find((u) => u.location === l.id)),
-      canChange && toggleLocation(l),
-    ];
-  }), "The plan has no locations.");
+function locationTable(page, rates) {
+  const { locations, status, canChangeAll, limited, dnsOnly } = page;
+  const arrivals = !dnsOnly && !limited && readArrivals(locations);
+  const loadOf = (l) => (l.nodes.length > 0 && l.liveNodes === 0 ? null : rates.get(l.id)); // unknown if no node reports it
+  const columns = [
+    ["Location", (l) => [swatch(l.colour), l.name, l.primary && note("primary")]],
+    ["Status", (l) => [badge(...locationStatus(l)), overrides(l), l.disableGateway && arrivals !== false && lateRequests(arrivals?.get(l.id))]],
+    !limited && ["DNS share#", (l) => ((rates.get(l.id)?.share ?? null) === null ? "–" : percent(rates.get(l.id).share))],
+    ...(dnsOnly || limited ? [["Services", (l) => serviceCounts(l, status.data?.services)]] : [
+      ["Requests/s#", (l) => number(loadOf(l)?.requests)],
+      ["Errors/s#", (l) => h("span", { class: loadOf(l)?.errors > 0 && "bad" }, number(loadOf(l)?.errors))],
+      ["p95#", (l) => ms(loadOf(l)?.latency)],
+    ]),
+    dnsOnly ? ["Nodes", (l) => (l.nodes.length > 0 ? `${l.liveNodes} of ${l.nodes.length} reachable` : "none")]
+      : ["Gateways", (l) => (l.gateways.length > 0 ? gateways(l, status.data?.units?.find((u) => u.location === l.id)) : "none")],
+    canChangeAll && ["Action", (l) => toggleLocation(l, page)],
+  ].filter(Boolean);
+  return table("Locations", columns.map(([name]) => name), locations.map((l) => columns.map(([, cell]) => cell(l))), "The plan has no locations.");
+}
+
+// serviceCounts counts the services in each state in a location.
+function serviceCounts({ id }, services = []) {
+  const states = Map.groupBy(services.filter((s) => s.locations[id]), (s) => s.locations[id]);
+  return [...states].map(([state, list]) => `${list.length} ${state}`).join(", ") || "none";
 }
 
 // readArrivals returns the requests that still arrive at disabled locations, by id. It

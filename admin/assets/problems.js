@@ -1,27 +1,22 @@
-// The summary of the cluster's health, and the list of problems.
+// The summary of the cluster's health, and the list of causes.
 
 import { problemAction, stopDrill } from "./actions.js";
-import { badge, collapsed, truncated, whenLoaded, withCommands } from "./components.js";
+import { badge, collapsed, note, truncated, whenLoaded, withCommands } from "./components.js";
 import { h } from "./dom.js";
-import { caller, capitalize, count, listOf, remaining, timestamp } from "./format.js";
+import { caller, capitalize, count, listOf, localTimes, remaining, timestamp } from "./format.js";
 import { drillEffect, locationStatus, refusesRequests } from "./locations.js";
+import { link } from "./query.js";
 
 const severityKinds = { critical: "bad", warning: "warn", info: "plain" };
 const isDrill = (p) => p.code === "drill_running";
-
-// rootCauses returns the problems that are not caused by another listed problem.
-function rootCauses(problems) {
-  const subjects = new Set(problems.filter((p) => !p.followsFrom).map((p) => p.subject));
-  return problems.filter((p) => !p.followsFrom || !subjects.has(p.followsFrom));
-}
 
 // summarize returns a badge kind, a headline and a short form of it, or null until the
 // status has been loaded. The API rates a drill as mere information, because it is
 // intended. It affects real clients, though, so the summary is never good during one.
 export function summarize({ status, locations, stale }) {
   if (!status.data) return null;
-  const { problems } = status.data;
-  const serious = rootCauses(problems).filter((p) => p.severity !== "info").length;
+  const { problems, causes = [] } = status.data;
+  const serious = causes.filter((c) => c.severity !== "info").length;
   const drilled = locations.filter((l) => l.drill);
   const drills = Math.max(drilled.length, problems.filter(isDrill).length);
   const refusing = drilled.filter((l) => refusesRequests(l.drill)).map((l) => l.name);
@@ -40,39 +35,58 @@ export function summarize({ status, locations, stale }) {
   return { kind: serious > 0 || details ? "bad" : short ? "warn" : "good", short: short || headline, headline };
 }
 
-// problemSection lists running drills, then problems by severity. The consequences of a
-// problem are collapsed below it.
+// problemSection lists running drills, then the causes of problems by severity.
 export function problemSection(page) {
   const summary = summarize(page);
-  return h("section", { id: "problems", class: summary && `edge-${summary.kind}`, "aria-label": "Status" }, whenLoaded(page.status, ({ problems }) => {
+  return h("section", { id: "problems", class: summary && `edge-${summary.kind}`, "aria-label": "Status" }, whenLoaded(page.status, ({ causes = [] }) => {
     const drilled = page.locations.filter((l) => l.drill);
-    const causes = rootCauses(problems);
-    const consequencesOf = (p) => problems.filter((q) => !causes.includes(q) && causes.find((c) => c.subject === q.followsFrom) === p);
-    const listed = causes.filter((p) => !drilled.some((l) => isDrill(p) && p.subject === `drill/${l.drill.id}`));
+    const listed = causes.filter((c) => !drilled.some((l) => isDrill(c) && c.subject === `drill/${l.drill.id}`));
     return [
       h("h2", { id: "headline", class: summary.kind }, summary.headline),
-      drilled.length + listed.length > 0 && h("ul", { class: "problems" },
-        drilled.map((l) => drillItem(l, page)), truncated(listed, 3, (p) => problemItem(p, consequencesOf(p), page))),
+      drilled.length > 0 && h("ul", { class: "problems" }, drilled.map((l) => drillItem(l, page))),
+      causeList(listed, page),
     ];
   }));
 }
+
+// causeList describes causes with their effect on all services, or else on the named one.
+export const causeList = (causes, page, service) =>
+  causes.length > 0 && h("ul", { class: "problems" }, truncated(causes, 4, (c) => causeItem(c, page, service)));
 
 function drillItem({ name, drill }, page) {
   return h("li", null,
     h("div", null, badge(refusesRequests(drill) ? "bad" : "warn", "drill"), " ",
       h("a", { href: "#drills" }, `${capitalize(drill.mode)} drill in ${name}`), `: ${drillEffect(drill)}. `,
       h("span", { class: "quiet" }, `Started by ${caller(drill.by)}`, drill.reason && ` (${drill.reason})`, `, ends in ${remaining(drill.until)}.`)),
-    page.canChange && stopDrill(drill, name, { class: "small" }));
+    page.canChangeAll && stopDrill(drill, name, { class: "small" }));
 }
 
-function problemItem(problem, consequences, page) {
-  const { code, severity, text, since } = problem;
+const effects = {
+  moved: "Its clients were moved.",
+  standby: "It uses that endpoint only as a standby.",
+  unchecked: "Its clients are still sent there, because the endpoint has no health check.",
+  noAlternative: "Its clients are still sent there, because it has no healthy alternative.",
+  undetected: "Its clients are still sent there, because the endpoint has not been marked as down.",
+};
+
+const maxListed = 50; // problems or services below a cause
+
+function causeItem(cause, page, service) {
+  const { kind, severity, summary, failure, since, advice, services = [] } = cause;
+  const problems = page.status.data.problems.filter((p) => p.cause === cause.id);
+  const related = service ? [] : problems.filter((p) => p.text !== summary);
+  const stayed = service ? [] : services.filter((s) => !["moved", "standby"].includes(s.effect));
+  const effect = service ? effects[services.find((s) => s.profile === service)?.effect] : cause.effect;
   // The API rates a lost location as a warning, because other locations serve its clients.
-  const label = code === "location_lost" ? badge("bad", "outage") : badge(severityKinds[severity], severity);
+  const label = kind === "location" && severity === "warning" ? badge("bad", "outage") : badge(severityKinds[severity], severity);
+  const lead = kind === "profile" || !failure ? summary : capitalize(summary);
   return h("li", null,
-    h("div", null, label, " ", withCommands(text),
-      since && !text.includes(" since ") && h("span", { class: "quiet" }, ` (since ${timestamp(since)})`),
-      consequences.length > 0 && collapsed(count(consequences.length, "related problem"),
-        h("ul", null, consequences.map((p) => h("li", null, withCommands(p.text)))))),
-    page.canChange && [problem, ...consequences].map((p) => problemAction(p, page)).find(Boolean));
+    h("div", null, label, " ",
+      failure ? [h("strong", null, lead, since && ` since ${timestamp(since)}`, "."), " ", effect] : withCommands(localTimes(summary)),
+      stayed.length > 0 && note("Not moved: ", stayed.slice(0, maxListed).map((s, i) => [i > 0 && ", ", h("a", { href: link("service", { name: s.profile }) }, s.profile)]),
+        stayed.length > maxListed && ` and ${stayed.length - maxListed} more`),
+      severity !== "info" && !service && h("div", { class: "small" }, collapsed(related.length > 0 ? count(related.length, "related problem") : "Advice",
+        note(withCommands(advice ?? "")),
+        h("ul", null, related.slice(0, maxListed).map((p) => h("li", null, withCommands(localTimes(p.text)))))))),
+    page.canChange && !service && problems.slice(0, maxListed).map((p) => problemAction(p, page)).find(Boolean));
 }

@@ -5,6 +5,7 @@ import { read } from "./cache.js";
 import { badge, collapsed, note, section, table, whenLoaded } from "./components.js";
 import { h } from "./dom.js";
 import { ago, count, hostname, timestamp } from "./format.js";
+import { link } from "./query.js";
 
 export const title = "Profiles";
 
@@ -36,7 +37,7 @@ const servingStatuses = {
   drill: ["warn", "only endpoints in a drill are left"], bestEffort: ["bad", "only unhealthy endpoints are left"], off: ["off", "no endpoint is returned"],
 };
 
-function profileStatus(p) {
+export function profileStatus(p) {
   if (p.active?.noMajority) return ["bad", "no majority, so this node answers SERVFAIL"];
   return servingStatuses[p.serving] ?? (p.profileMonitorStatus === "Degraded" ? ["warn", "degraded"] : ["good", "healthy"]);
 }
@@ -58,7 +59,7 @@ function profileTables(profiles, page) {
 function profileRow(p, { canChange }) {
   const available = p.endpoints.filter((e) => e.tier === "available").length;
   return [
-    h("a", { href: `#trace?name=${encodeURIComponent(p.name)}` }, hostname(p.fqdn)), p.trafficRoutingMethod, `${p.ttl} s`,
+    h("a", { href: link("service", { name: p.name }) }, hostname(p.fqdn)), p.trafficRoutingMethod, `${p.ttl} s`,
     [badge(...profileStatus(p)), p.active?.location && note(p.active.text)],
     collapsed(`${available} of ${p.endpoints.length} available`,
       p.endpoints.map((e) => h("div", { class: "row" },

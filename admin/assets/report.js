@@ -1,6 +1,6 @@
 // A summary of the incident report for a time range, with links to the full report.
 
-import { collapsed, note, notes, paged, reportLinks, section, table, whenLoaded } from "./components.js";
+import { badge, collapsed, note, notes, paged, reportLinks, section, table, whenLoaded } from "./components.js";
 import { h } from "./dom.js";
 import { count, duration, number, timestamp } from "./format.js";
 import { locationName } from "./locations.js";
@@ -10,12 +10,14 @@ import { fixedRange, historyPath, readHistory } from "./range.js";
 const pageSize = 5;
 const context = 60000; // ms shown before and after a selected incident
 
-export function reportSection(query, locations) {
+export function reportSection(query, page) {
   const filters = { profile: query.profile, location: query.location };
   const entry = readHistory("/v1/report", query, filters);
   return section("Incidents", whenLoaded(entry, (report) => [
-    h("p", null, failureText(report.failures)),
-    paged("incidents", report.incidents.toReversed(), pageSize, (incidents) => incidentTable(incidents, query, locations)),
+    !page.dnsOnly && h("p", null, failureText(report.failures)),
+    paged("incidents", report.incidents.toReversed(), pageSize, (incidents) => incidentTable(incidents, query, page)),
+    report.ownViews?.map((v) => note(badge("plain", "own view"),
+      ` While it was cut off, ${v.nodes.join(" and ")} saw ${count(v.faults, "fault")} elsewhere from ${timestamp(v.from)}. They are not incidents.`)),
     notes(report.notes),
   ]), entry.data && note("Full report: ", reportLinks((format) => historyPath("/v1/report", query, { ...filters, format }))));
 }
@@ -28,8 +30,8 @@ function failureText({ requests, counted, estimated, unconfirmed }) {
   ];
 }
 
-function incidentTable(incidents, query, locations) {
-  const columns = ["Began", "Fault", "Detected after#", "DNS changed after#", "Clients moved after#", "Recovered after#", "Failed requests#"];
+function incidentTable(incidents, query, { locations, dnsOnly }) {
+  const columns = ["Began", "Fault", "Detected after#", "DNS changed after#", "Clients moved after#", "Recovered after#", ...(dnsOnly ? [] : ["Failed requests#"])];
   return table("Incidents, newest first", columns, incidents.map((i) => [
     [h("a", { href: link("history", { ...query, ...fixedRange(i.from - context, i.to + context) }), title: "Zoom in on this incident" }, timestamp(i.from)),
       note(i.locations?.map((id) => locationName(locations, id)).join(", "))],
@@ -39,7 +41,14 @@ function incidentTable(incidents, query, locations) {
   ]), "No incident was found in this period.");
 }
 
-function faultList({ faults: [first, ...rest] = [], moreFaults = 0, detected }) {
-  return h("div", { class: "prose" }, first?.text ?? (detected.known ? "Not available with this token." : `Requests failed, but ${detected.how}.`),
+function causeText(cause = "", services = 0) {
+  const [kind, name] = cause.split("/");
+  const text = { location: "The whole location was down", address: `The address ${name} was down` }[kind];
+  return text && h("div", null, h("strong", null, text), services > 0 && ` (${count(services, "service")})`);
+}
+
+function faultList({ faults: [first, ...rest] = [], moreFaults = 0, detected, cause, services }) {
+  return h("div", { class: "prose" }, rest.length > 0 && causeText(cause, services),
+    first?.text ?? (detected.known ? "Not available with this token." : `Requests failed, but ${detected.how}.`),
     rest.length > 0 && collapsed(count(rest.length + moreFaults, "more fault"), rest.map((f) => note(f.text)), moreFaults > 0 && note("See the timeline for the others.")));
 }

@@ -14,11 +14,8 @@ const context = 300000; // ms shown before and after a selected event
 // a flapping endpoint cannot hide an operator's change.
 export const eventTypes = { failure: "bad", recovery: "good", change: "warn", other: "plain" };
 
-function typeOf({ kind, by }) {
-  if (/_(down|dead|failed|open|outlier|bestEffort|damaged|refused|rejected|fork|not_\w+)$/.test(kind)) return "failure";
-  if (/(^|_)(up|alive|closed|available|outlier_ended|node_ready)$/.test(kind)) return "recovery";
-  return by || /^(switched|plan_published|intent_|drill_|steering_|location_)/.test(kind) ? "change" : "other";
-}
+// typeOf keeps what a cut-off node believed apart from the failures.
+const typeOf = ({ type = "other", ownView }) => (ownView ? "other" : type);
 
 export const readTimeline = (query) => readHistory("/v1/events", query, { profile: query.profile, location: query.location, limit: maxEvents });
 
@@ -43,10 +40,10 @@ export function omittedEvents(timeline, query) {
     h("a", { href: link("history", { ...query, ...fixedRange(bounds(query)[0], Date.parse(oldest)) }) }, "show the earlier period"), ".");
 }
 
-// eventText describes an event, and adds the author and the reason unless the text has them.
-export function eventText({ text, by, reason }) {
-  const details = [by && by !== "file" && !text.includes(" by ") && `By ${caller(by)}`, reason && !text.includes(reason) && reason].filter(Boolean);
-  return [withCommands(text), details.length > 0 && note(details.join(": "))];
+// eventText describes an event, and adds its author and the reason, unless the text quotes that.
+export function eventText({ text, by, reason, ownView }) {
+  const details = [by && by !== "file" && `By ${caller(by)}`, reason && !text.includes(reason) && reason].filter(Boolean);
+  return [ownView && h("span", { class: "quiet" }, "Own view of a cut-off node: "), withCommands(text), details.length > 0 && note(details.join(": "))];
 }
 
 export function timelineTable(timeline, query) {

@@ -10,7 +10,7 @@ import { fixedRange } from "./range.js";
 import { eventLegend, eventMarks, omittedEvents, readTimeline } from "./timeline.js";
 
 // trafficCharts applies the filters of a History query. Dragging across a chart opens that view.
-export function trafficCharts(traffic, locations, query) {
+export function trafficCharts(traffic, { locations, dnsOnly }, query) {
   const shown = withRemoved(locations, traffic.locations.map((t) => t.id))
     .filter((l) => !query.location || l.id === query.location)
     .flatMap(({ id, name, colour }) => traffic.locations.filter((t) => t.id === id).map((t) => ({ ...t, name, colour })));
@@ -30,8 +30,9 @@ export function trafficCharts(traffic, locations, query) {
   return [
     h("div", { class: "legends" }, legend(shown), gaps.size > 0 && h("p", { class: "legend" }, h("span", null, h("span", { class: "shade gap" }), "no data")), eventLegend()),
     h("div", { class: "charts" },
-      plot("DNS answers", "/s", perSecond("answers")), plot("Requests", "/s", perSecond("requests")), plot("Errors", "/s", perSecond("errors")),
-      !query.profile && plot("Latency (p95)", " ms", (t) => t.latencyMs)),
+      plot("DNS answers", "/s", perSecond("answers")),
+      !dnsOnly && [plot("Requests", "/s", perSecond("requests")), plot("Errors", "/s", perSecond("errors"))],
+      !dnsOnly && !query.profile && plot("Latency (p95)", " ms", (t) => t.latencyMs)),
     omittedEvents(timeline, query),
     notes(traffic.notes),
   ];

@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"meridian/internal/catalogue"
 )
 
 // Command is a request from an operator or a drill to change an override. Text is the property's
@@ -77,7 +79,7 @@ func (c Command) value(l Layer) Value {
 
 // Refusal is the error for a command that a safety check rejects.
 type Refusal struct {
-	// Rule names the safety rule that rejected the command, such as BypassMinEnabled.
+	// Rule names the safety rule that rejected the command, such as catalogue.CheckMinEnabled.
 	Rule string
 
 	Why string // human-readable explanation
@@ -113,10 +115,10 @@ func (in Input) With(drafts []Value, id ID) Input {
 // enabled. It also refuses to disable a location if a safety rule would then block an existing
 // override.
 //
-// These checks are skipped if every draft either has BypassMinEnabled in its Bypass list or ends a
+// These checks are skipped if every draft either has catalogue.CheckMinEnabled in its Bypass list or ends a
 // drill.
 func Admit(drafts []Value, in Input, id ID) error {
-	bound := func(v Value) bool { return !v.bypasses(BypassMinEnabled) && (v.Layer != Drill || !v.Clear) }
+	bound := func(v Value) bool { return !v.bypasses(catalogue.CheckMinEnabled) && (v.Layer != Drill || !v.Clear) }
 	if !slices.ContainsFunc(drafts, bound) {
 		return nil
 	}
@@ -126,7 +128,7 @@ func Admit(drafts []Value, in Input, id ID) error {
 	}
 	if after.Enabled < in.MinEnabled && after.Enabled < before.Enabled {
 		why := tooFew(after.Enabled, len(in.Locations), in.MinEnabled)
-		return &Refusal{Rule: BypassMinEnabled, Why: why, Enabled: after.Enabled, Minimum: in.MinEnabled}
+		return &Refusal{Rule: catalogue.CheckMinEnabled, Why: why, Enabled: after.Enabled, Minimum: in.MinEnabled}
 	}
 	return nil
 }

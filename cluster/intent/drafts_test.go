@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+
+	"meridian/internal/catalogue"
 )
 
 // lines formats each draft as one line.
@@ -145,7 +147,7 @@ func TestRepeatCommandOnHold(t *testing.T) {
 	if err := Admit(drafts, in, id); !errors.As(err, &refusal) {
 		t.Errorf("ordered again: got %v, want a refusal", err)
 	}
-	c.Bypass, c.Reason = []string{BypassMinEnabled}, "it burns"
+	c.Bypass, c.Reason = []string{catalogue.CheckMinEnabled}, "it burns"
 	drafts, _ = Drafts(c, in)
 	if err := Admit(drafts, in, id); err != nil || Fold(in.With(drafts, id)).Enabled != 2 {
 		t.Errorf("with a bypass: got %v, %d enabled, want it done", err, Fold(in.With(drafts, id)).Enabled)
@@ -158,7 +160,7 @@ func TestAdmit(t *testing.T) {
 	forced := writtenValue(1, 30, "true").at("location/a").bypassing()
 	disable := Command{Object: "location/c", Property: DisableGateway, Text: "true"}
 	bypass := disable
-	bypass.Bypass, bypass.Reason = []string{BypassMinEnabled}, "it burns"
+	bypass.Bypass, bypass.Reason = []string{catalogue.CheckMinEnabled}, "it burns"
 	reset := Command{Object: "location/c", Property: DisableGateway, Reset: true}
 	on := writtenValue(1, 5, "false").at("location/c")
 	for name, test := range map[string]struct {
@@ -167,15 +169,15 @@ func TestAdmit(t *testing.T) {
 		want *Refusal
 	}{
 		"one of three":                          {disable, three(1), nil},
-		"the last":                              {disable, three(1, a, b), &Refusal{Rule: BypassMinEnabled, Enabled: 0, Minimum: 1}},
+		"the last":                              {disable, three(1, a, b), &Refusal{Rule: catalogue.CheckMinEnabled, Enabled: 0, Minimum: 1}},
 		"the last with a bypass":                {bypass, three(1, a, b), nil},
-		"a bypass of another rule":              {Command{Object: "location/c", Property: DisableGateway, Text: "true", Bypass: []string{"degraded"}, Reason: "x"}, three(1, a, b), &Refusal{Rule: BypassMinEnabled, Minimum: 1}},
+		"a bypass of another rule":              {Command{Object: "location/c", Property: DisableGateway, Text: "true", Bypass: []string{"degraded"}, Reason: "x"}, three(1, a, b), &Refusal{Rule: catalogue.CheckMinEnabled, Minimum: 1}},
 		"the last but one":                      {disable, three(1, a), nil},
-		"a drill of the last":                   {Command{Object: "location/c", Property: DisableGateway, Text: "true", Drill: true, For: time.Hour}, three(1, a, b), &Refusal{Rule: BypassMinEnabled, Minimum: 1}},
+		"a drill of the last":                   {Command{Object: "location/c", Property: DisableGateway, Text: "true", Drill: true, For: time.Hour}, three(1, a, b), &Refusal{Rule: catalogue.CheckMinEnabled, Minimum: 1}},
 		"a drill of what is off":                {Command{Object: "location/a", Property: DisableGateway, Text: "true", Drill: true, For: time.Hour}, three(1, a, b), nil},
 		"enabling, too few as it is":            {Command{Object: "location/a", Property: DisableGateway, Text: "false"}, three(3, a.bypassing(), b.bypassing()), nil},
-		"reset to a plan that disables":         {reset, planned(three(3, on), "location/c"), &Refusal{Rule: BypassMinEnabled, Enabled: 2, Minimum: 3}},
-		"reset for which another would be held": {reset, planned(three(2, on, a), "location/c"), &Refusal{Rule: BypassMinEnabled, Enabled: 1, Minimum: 2}},
+		"reset to a plan that disables":         {reset, planned(three(3, on), "location/c"), &Refusal{Rule: catalogue.CheckMinEnabled, Enabled: 2, Minimum: 3}},
+		"reset for which another would be held": {reset, planned(three(2, on, a), "location/c"), &Refusal{Rule: catalogue.CheckMinEnabled, Enabled: 1, Minimum: 2}},
 		"the end of a drill, whatever it does":  {Command{Object: "location/a", Property: DisableGateway, Drill: true, Reset: true}, three(2, drill, b, forced), nil},
 		"a share":                               {Command{Object: "location/c", Property: Shed, Text: "4096"}, three(3), nil},
 	} {
@@ -207,7 +209,7 @@ func TestCommandValidate(t *testing.T) {
 		"0s and 720h0m0s":   {Object: "location/a", Property: DisableGateway, Text: "true", For: MaxFor + 1},
 		"must be one of":    {Object: "location/a", Property: DisableGateway, Text: "off"},
 		"to a profile":      {Object: "profile/a", Property: DisableGateway, Text: "true"},
-		"requires a reason": {Object: "location/a", Property: DisableGateway, Text: "true", Bypass: []string{BypassMinEnabled}},
+		"requires a reason": {Object: "location/a", Property: DisableGateway, Text: "true", Bypass: []string{catalogue.CheckMinEnabled}},
 		"reason of 501":     {Object: "location/a", Property: DisableGateway, Text: "true", Reason: string(make([]byte, MaxReason+1))},
 		"valid JSON":        {Object: "location/a", Property: DisableGateway, Text: "true", Detail: []byte("x")},
 	} {

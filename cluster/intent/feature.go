@@ -12,6 +12,8 @@ const (
 	FeatureOutageDrills Feature = "outageDrills"
 	// FeatureDrillReports means that the node stores and replicates drill reports.
 	FeatureDrillReports Feature = "drillReports"
+	// FeatureDrillTimes means that the node checks limits on the detection, DNS and recovery time of a drill.
+	FeatureDrillTimes Feature = "drillTimes"
 	// FeatureOwners means that the node can start drills while the primary node is down (see
 	// members.Owners).
 	FeatureOwners Feature = "owners"
@@ -68,6 +70,7 @@ const (
 func Features() []Feature {
 	return []Feature{
 		FeatureOwners, FeatureProfileLocations, FeatureSteering, FeatureRamps, FeatureHistory,
+		FeatureDrillTimes,
 		FeatureOutageDrills, FeatureDrillReports, FeatureLearnedLatency, FeatureCloseConnections,
 		FeatureRenewals, FeatureSubscriptions, FeatureDNSSEC, FeatureDSState,
 		FeatureRetirement, FeatureJWTKeys, FeatureReadiness, FeatureZoneDNSSEC, FeaturePurges, FeatureForeignKeys,

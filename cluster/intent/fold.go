@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"meridian/internal/catalogue"
 )
 
 // Input holds the overrides, plan settings and safety limits that Fold combines. The overrides may
@@ -50,7 +52,7 @@ func (e *Effective) DecidingOverride() *Held {
 // Hold is an override that is blocked because it would leave too few locations enabled.
 type Hold struct {
 	Held
-	// Rule names the safety rule that blocks the override, such as BypassMinEnabled.
+	// Rule names the safety rule that blocks the override, such as catalogue.CheckMinEnabled.
 	Rule string
 
 	Why string // human-readable explanation
@@ -92,7 +94,7 @@ func (o Outcome) holds(v Value) bool {
 //
 // Overrides that disable nothing are applied first, and the rest follow in ID order. An override is
 // blocked if it would disable a location and leave fewer than MinEnabled enabled. Overrides that
-// list BypassMinEnabled are exempt. A location in a drill counts as disabled.
+// list catalogue.CheckMinEnabled are exempt. A location in a drill counts as disabled.
 func Fold(in Input) Outcome {
 	f := &foldState{in: in, enabled: make(map[Object]bool, len(in.Locations)), targets: map[Target]*layerStack{}}
 	for _, l := range in.Locations {
@@ -204,8 +206,8 @@ func (f *foldState) apply(h *Held) {
 	s.set[h.Layer] = h
 	if f.emptiesProfile(h) {
 		profile, _, _ := h.Object.ProfileLocation()
-		why := fmt.Sprintf("profile %s would have no enabled location (%s)", profile, BypassMinEnabled)
-		f.out.Holds = append(f.out.Holds, Hold{Held: *h, Rule: BypassMinEnabled, Why: why})
+		why := fmt.Sprintf("profile %s would have no enabled location (%s)", profile, catalogue.CheckMinEnabled)
+		f.out.Holds = append(f.out.Holds, Hold{Held: *h, Rule: catalogue.CheckMinEnabled, Why: why})
 		return
 	}
 	on, counts := f.enabled[h.Object]
@@ -216,10 +218,10 @@ func (f *foldState) apply(h *Held) {
 	was := s.effective
 	s.effective[h.Layer] = h
 	enabled := f.out.Enabled - count(on) + count(!s.outOfService())
-	if enabled < f.out.Enabled && enabled < f.in.MinEnabled && !h.bypasses(BypassMinEnabled) {
+	if enabled < f.out.Enabled && enabled < f.in.MinEnabled && !h.bypasses(catalogue.CheckMinEnabled) {
 		s.effective = was
 		why := tooFew(enabled, len(f.enabled), f.in.MinEnabled)
-		f.out.Holds = append(f.out.Holds, Hold{Held: *h, Rule: BypassMinEnabled, Why: why, Enabled: enabled})
+		f.out.Holds = append(f.out.Holds, Hold{Held: *h, Rule: catalogue.CheckMinEnabled, Why: why, Enabled: enabled})
 		return
 	}
 	f.out.Enabled, f.enabled[h.Object] = enabled, !s.outOfService()
@@ -229,7 +231,7 @@ func (f *foldState) apply(h *Held) {
 // location. Drills are exempt, because they never cause an empty DNS answer.
 func (f *foldState) emptiesProfile(h *Held) bool {
 	others, restricted := f.in.Alternatives[h.Object]
-	if !restricted || h.Property != DisableLocation || h.Layer == Drill || !h.Off() || h.bypasses(BypassMinEnabled) {
+	if !restricted || h.Property != DisableLocation || h.Layer == Drill || !h.Off() || h.bypasses(catalogue.CheckMinEnabled) {
 		return false
 	}
 	enabled := func(o Object) bool {
@@ -280,5 +282,5 @@ func (s *layerStack) outOfService() bool {
 func (v Value) bypasses(rule string) bool { return slices.Contains(v.Bypass, rule) }
 
 func tooFew(enabled, locations, minimum int) string {
-	return fmt.Sprintf("%d of %d locations would be enabled, but the minimum is %d (%s)", enabled, locations, minimum, BypassMinEnabled)
+	return fmt.Sprintf("%d of %d locations would be enabled, but the minimum is %d (%s)", enabled, locations, minimum, catalogue.CheckMinEnabled)
 }

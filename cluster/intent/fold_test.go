@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+
+	"meridian/internal/catalogue"
 )
 
 // three returns an input of three locations that are enabled.
@@ -27,7 +29,7 @@ func (h Held) drill(length, age time.Duration) Held {
 }
 
 func (h Held) bypassing() Held {
-	h.Bypass, h.Reason = []string{BypassMinEnabled}, "told to"
+	h.Bypass, h.Reason = []string{catalogue.CheckMinEnabled}, "told to"
 	return h
 }
 
@@ -105,7 +107,7 @@ func TestHolds(t *testing.T) {
 		var held []ID
 		for _, h := range out.Holds {
 			held = append(held, h.ID)
-			if e := out.At(h.Target()); h.Rule != BypassMinEnabled || h.Why == "" || DisableGateway.Off(e.Text) || e.Drill != nil || e.Layers[h.Layer] == nil {
+			if e := out.At(h.Target()); h.Rule != catalogue.CheckMinEnabled || h.Why == "" || DisableGateway.Off(e.Text) || e.Drill != nil || e.Layers[h.Layer] == nil {
 				t.Errorf("%s: held %+v has an effect: %+v", name, h, e)
 			}
 		}

@@ -8,6 +8,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
+
+	"meridian/internal/catalogue"
 )
 
 // nodeID returns a node id for tests.
@@ -166,7 +168,7 @@ func (w *model) check(t failer, r *replica) {
 	for _, l := range in.Locations {
 		planned += count(!DisableGateway.Off(in.Plan[Target{l, DisableGateway}]))
 	}
-	bypassed := slices.ContainsFunc(in.Values, func(h Held) bool { return h.bypasses(BypassMinEnabled) })
+	bypassed := slices.ContainsFunc(in.Values, func(h Held) bool { return h.bypasses(catalogue.CheckMinEnabled) })
 	if low := min(in.MinEnabled, planned); !bypassed && got.Enabled < low {
 		t.Fatalf("enabled: got %d of %d, want at least %d", got.Enabled, len(in.Locations), low)
 	}
@@ -194,7 +196,7 @@ func drawCommand(t *rapid.T) Command {
 		c.Property, c.Text = Units, rapid.SampledFrom([]string{"0", "3", "20"}).Draw(t, "units")
 	}
 	if rapid.IntRange(0, 15).Draw(t, "bypass") == 0 {
-		c.Bypass, c.Reason = []string{BypassMinEnabled}, "told to"
+		c.Bypass, c.Reason = []string{catalogue.CheckMinEnabled}, "told to"
 	}
 	return c
 }

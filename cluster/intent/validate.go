@@ -25,10 +25,6 @@ const (
 	maxRule     = 64
 )
 
-// BypassMinEnabled names the safety rule that enforces the plan's safety.minEnabledLocations. An
-// override that lists it in Value.Bypass may leave fewer locations enabled than that minimum.
-const BypassMinEnabled = "minEnabledLocations"
-
 // Validate checks a value. It must be called before a received value is used.
 func (v Value) Validate() error {
 	for _, check := range []func() error{v.Key.validate, v.checkID, v.checkText, v.checkLease, v.checkAuditFields, v.checkDetail} {

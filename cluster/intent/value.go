@@ -232,7 +232,7 @@ type Value struct {
 	By string `json:"by,omitempty"`
 
 	Reason string `json:"reason,omitempty"`
-	// Bypass lists the safety rules to skip, such as BypassMinEnabled.
+	// Bypass lists the safety rules to skip, such as catalogue.CheckMinEnabled.
 	Bypass []string `json:"bypass,omitempty"`
 	// Detail holds additional data, such as the description of a drill or a Ramp.
 	Detail json.RawMessage `json:"detail,omitempty"`

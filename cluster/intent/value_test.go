@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+
+	"meridian/internal/catalogue"
 )
 
 // timedValue returns a value with all fields set.
@@ -21,7 +23,7 @@ func timedValue() Value {
 		For:    30 * time.Minute,
 		By:     "alice",
 		Reason: "patching <kernel> & more, im Süden",
-		Bypass: []string{BypassMinEnabled},
+		Bypass: []string{catalogue.CheckMinEnabled},
 		Detail: json.RawMessage(`{"mode":"<drain>"}`),
 	}
 }

@@ -16,7 +16,7 @@ import (
 )
 
 func newBackup(a *globalFlags) *cobra.Command {
-	return subcommand("backup FILE", a.withClient(func(cmd *cobra.Command, args []string, c *client.Client) error {
+	save := a.withClient(func(cmd *cobra.Command, args []string, c *client.Client) error {
 		var b api.Backup
 		out := cmd.OutOrStdout()
 		err := c.Backup(cmd.Context(), func(from io.Reader) (err error) {
@@ -36,7 +36,21 @@ func newBackup(a *globalFlags) *cobra.Command {
 			fmt.Fprintf(w, "saved plan %s and the records of node %s\n", b.Plan.Text, b.Node)
 			fmt.Fprintln(w, "The secrets key (node.secretsKeyFile) is not in the backup. Keep a copy of it in a separate place.")
 		})
-	}))
+	})
+	cmd := &cobra.Command{Use: "backup FILE"}
+	cmd.Args = func(cmd *cobra.Command, args []string) error {
+		if len(args) == 2 && args[0] == "create" {
+			return nil
+		}
+		return cobra.ExactArgs(1)(cmd, args)
+	}
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if word := args[0]; len(args) == 1 && (word == "create" || word == "list") {
+			return fmt.Errorf("%q is not a file name; run \"meridian backup FILE\", or write ./%[1]s if you mean that file", word)
+		}
+		return save(cmd, args[len(args)-1:])
+	}
+	return cmd
 }
 
 func newRestore(a *globalFlags) *cobra.Command {

@@ -94,6 +94,9 @@ func changeSubject(c *api.Change) string {
 		return activationSubject(c)
 	}
 	text := c.Object
+	if c.Kind == "drill" && c.Value != "" {
+		return text + " started"
+	}
 	if id, is := strings.CutPrefix(text, "location/"); is {
 		text = "location/" + locationLabel(id)
 	}

@@ -63,7 +63,7 @@ func nameSources() map[string]nameSource {
 	return map[string]nameSource{
 		"location": locations, "drill start": locations, "--location": locations,
 		"autoscale": locations, "scale": locations, "steering report": locations,
-		"profile": profiles, "resolve": profiles, "endpoint list": profiles, "--profile": profiles,
+		"profile": profiles, "service": profiles, "resolve": profiles, "endpoint list": profiles, "--profile": profiles,
 		"steering stop": profiles, "steering resume": profiles,
 		"backend": backends, "breaker": backends,
 		"nodes": nodes, "management": nodes,

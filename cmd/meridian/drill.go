@@ -93,14 +93,21 @@ func writeDrill(w io.Writer, d *api.Drill) {
 	}
 	if n := len(d.Curve); n > 0 && d.Curve[n-1].Second > 0 {
 		p := d.Curve[n-1]
-		fmt.Fprintf(w, "after %.0f s: %.1f %% of answers, %s\n", p.Second, 100*p.Answers, drillRequests(d))
+		fmt.Fprintf(w, "after %.0f s: %.1f %% of answers", p.Second, 100*p.Answers)
+		if !d.DNSOnly {
+			fmt.Fprint(w, ", "+drillRequests(d))
+		}
+		fmt.Fprintln(w)
 	} else if d.State == "running" {
 		fmt.Fprintln(w, "no measurements yet")
 	}
 	if d.DetectionSeconds != nil {
 		fmt.Fprintf(w, "health checks detected the outage after %.1f s\n", *d.DetectionSeconds)
 	}
-	if d.Arrivals != nil && d.State == "running" { // these are current counts, not those of the drill
+	if d.DNSSeconds != nil && d.RecoverySeconds != nil {
+		fmt.Fprintf(w, "DNS moved after %.1f s, and cached answers expire after %.1f s\n", *d.DNSSeconds, *d.RecoverySeconds)
+	}
+	if d.Arrivals != nil && d.State == "running" && !d.DNSOnly { // these are current counts, not those of the drill
 		fmt.Fprintln(w, "gateways in this location: "+d.Arrivals.Text)
 	}
 	if d.Verdict != "" {
@@ -119,7 +126,7 @@ func writeDrillWarnings(w io.Writer, d *api.Drill) {
 	for _, text := range d.Regressions {
 		printLine(w, "warning: %s", text)
 	}
-	if len(d.Incomplete) > 0 {
+	if len(d.Incomplete) > 0 && !d.DNSOnly {
 		printLine(w, "warning: some requests were not counted: %s", strings.Join(d.Incomplete, "; "))
 	}
 }
@@ -231,20 +238,19 @@ func drillProblem(d *api.Drill) string {
 	case d.Verdict == "not_met":
 		return "the hypothesis was not met"
 	case d.Verdict == "":
-		return "the drill has no hypothesis to check; start drills with a limit such as --max-errors"
+		return "the drill has no hypothesis to check; start drills with a limit such as --max-errors or --max-recovery-seconds"
 	}
 	return "the hypothesis could not be verified; see the report for the reason"
 }
 
 // drillStart holds the flags of "drill start".
 type drillStart struct {
-	body         api.DrillOrder
-	errorRate    float64
-	errors       int64
-	shiftSeconds float64
-	p99          float64
-	block, abort []string
-	scaleTimeout time.Duration
+	body                                 api.DrillOrder
+	errorRate                            float64
+	errors                               int64
+	shift, p99, detection, dns, recovery limitFlag
+	block, abort                         []string
+	scaleTimeout                         time.Duration
 }
 
 func newDrillStart(a *globalFlags) *cobra.Command {
@@ -298,28 +304,38 @@ func (s *drillStart) addFlags(cmd *cobra.Command) {
 	f.Var((*profileFlag)(&s.body.Profile), "profile", "drill only this profile")
 	f.StringVar(&s.body.Share, "share", "", "move only this percentage of the clients, such as 20%")
 	f.BoolVar(&s.body.Force, "force", false, "start the drill even if the precheck fails")
-	f.DurationVar(&s.scaleTimeout, "scale-timeout", maxScaleTimeout, "maximum time to wait for new gateways, if the receiving locations are scaled first")
+	s.scaleTimeout = maxScaleTimeout
+	f.Var((*durationFlag)(&s.scaleTimeout), "scale-timeout", "maximum time to wait for new gateways, if the receiving locations are scaled first")
 	f.Float64Var(&s.errorRate, "max-error-rate", 0, "maximum fraction of requests that may fail, between 0 and 1")
 	f.Int64Var(&s.errors, "max-errors", 0, "maximum number of requests that may fail")
-	f.Float64Var(&s.shiftSeconds, "max-shift-seconds", 0, "maximum time, in seconds, until 95% of the clients have left the location")
-	f.Float64Var(&s.p99, "max-p99-ms", 0, "maximum 99th percentile latency, in milliseconds")
+	limit := func(flag *limitFlag, unit time.Duration, name, usage string) {
+		flag.unit = unit
+		f.Var(flag, name, usage)
+	}
+	limit(&s.shift, time.Second, "max-shift-seconds", "maximum time until 95% of the clients have left the location")
+	limit(&s.p99, time.Millisecond, "max-p99-ms", "maximum 99th percentile latency")
+	limit(&s.detection, time.Second, "max-detection-seconds", "maximum time until all nodes have detected the outage; needs --mode outage")
+	limit(&s.dns, time.Second, "max-dns-seconds", "maximum time until no name server returns the location")
+	limit(&s.recovery, time.Second, "max-recovery-seconds", "maximum time until no cached DNS answer contains the location")
 	f.StringArrayVar(&s.block, "block-unless", nil, "do not start the drill unless this condition is true; can be repeated")
 	f.StringArrayVar(&s.abort, "abort-unless", nil, "abort the drill as soon as this condition is false; can be repeated")
 }
 
 // buildRequest fills in the hypothesis and the conditions from the flags.
 func (s *drillStart) buildRequest(cmd *cobra.Command) (err error) {
-	h := api.DrillHypothesis{}
-	set := func(name string, use func()) {
-		if cmd.Flags().Changed(name) {
-			s.body.Hypothesis = &h
-			use()
-		}
+	h := api.DrillHypothesis{
+		MaxShiftSeconds: s.shift.value, MaxP99Ms: s.p99.value,
+		MaxDetectionSeconds: s.detection.value, MaxDNSSeconds: s.dns.value, MaxRecoverySeconds: s.recovery.value,
 	}
-	set("max-error-rate", func() { h.MaxErrorRate = &s.errorRate })
-	set("max-errors", func() { h.MaxErrors = &s.errors })
-	set("max-shift-seconds", func() { h.MaxShiftSeconds = &s.shiftSeconds })
-	set("max-p99-ms", func() { h.MaxP99Ms = &s.p99 })
+	if cmd.Flags().Changed("max-error-rate") {
+		h.MaxErrorRate = &s.errorRate
+	}
+	if cmd.Flags().Changed("max-errors") {
+		h.MaxErrors = &s.errors
+	}
+	if h != (api.DrillHypothesis{}) {
+		s.body.Hypothesis = &h
+	}
 	if s.body.Block, err = parseSignals(s.block); err != nil {
 		return fmt.Errorf("--block-unless: %w", err)
 	}

@@ -104,7 +104,11 @@ func writeEvent(w io.Writer, e *api.Event) {
 		}
 		seen = "  [" + seen + "]"
 	}
-	fmt.Fprintf(w, "%s  %-20s %s%s\n", e.At.Format("2006-01-02 15:04:05.000Z"), e.Kind, sanitize(e.Text), seen)
+	text := sanitize(e.Text)
+	if e.OwnView {
+		text = "own view of a cut-off node: " + text
+	}
+	fmt.Fprintf(w, "%s  %-20s %s%s\n", e.At.Format("2006-01-02 15:04:05.000Z"), e.Kind, text, seen)
 }
 
 func writeEventNotes(w io.Writer, all *api.Events) {

@@ -34,12 +34,13 @@ type globalFlags struct {
 func (a *globalFlags) addFlags(root *cobra.Command) {
 	f := root.PersistentFlags()
 	f.StringSliceVar(&a.servers, "server", nil, "admin API addresses to try in order, as host:port, https://host:port or unix:///path (default $MERIDIAN_SERVERS, or else "+defaultServers+")")
-	f.DurationVar(&a.timeout, "timeout", 10*time.Second, "request timeout; also how long a change waits for nodes to apply it")
+	a.timeout = 10 * time.Second
+	f.Var((*durationFlag)(&a.timeout), "timeout", "request timeout; also how long a change waits for nodes to apply it")
 	f.StringVar(&a.token, "token", "", "bearer token for the admin API (default $MERIDIAN_TOKEN)")
 	f.StringVar(&a.tokenFile, "token-file", "", "file that contains the bearer token (default $MERIDIAN_TOKEN_FILE)")
-	f.StringVar(&a.tls.CA, "tls-ca", "", "PEM file with the CA certificates used to verify the server (default: the system's CAs)")
-	f.StringVar(&a.tls.Cert, "tls-cert", "", "PEM file with a client certificate; requires --tls-key")
-	f.StringVar(&a.tls.Key, "tls-key", "", "PEM file with the private key of the client certificate")
+	f.StringVar(&a.tls.CA, "tls-ca", "", "PEM file with the CA certificates used to verify the server (default $MERIDIAN_TLS_CA, or else the system's CAs)")
+	f.StringVar(&a.tls.Cert, "tls-cert", "", "PEM file with a client certificate; requires --tls-key (default $MERIDIAN_TLS_CERT)")
+	f.StringVar(&a.tls.Key, "tls-key", "", "PEM file with the private key of the client certificate (default $MERIDIAN_TLS_KEY)")
 	f.StringVarP(&a.format, "output", "o", "table", "output format: table, json, yaml, or tsv for tab-separated values without a header")
 	f.StringVar(&a.query, "query", "", "JMESPath expression to filter the result; implies -o json unless -o is set")
 	a.formatSet = func() bool { return f.Changed("output") }
@@ -52,7 +53,12 @@ func (a *globalFlags) client() (*client.Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	return client.New(client.Options{Servers: a.serverList(), Timeout: a.timeout, Token: token, TLS: a.tls})
+	files := a.tls
+	files.CA = cmp.Or(files.CA, os.Getenv("MERIDIAN_TLS_CA"))
+	if files.Cert == "" && files.Key == "" {
+		files.Cert, files.Key = os.Getenv("MERIDIAN_TLS_CERT"), os.Getenv("MERIDIAN_TLS_KEY")
+	}
+	return client.New(client.Options{Servers: a.serverList(), Timeout: a.timeout, Token: token, TLS: files})
 }
 
 func (a *globalFlags) serverList() []string {

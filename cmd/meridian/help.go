@@ -39,7 +39,11 @@ func helpSections() map[string]string {
 
 // addHelp sets the summary, description and examples of cmd and its subcommands.
 func addHelp(cmd *cobra.Command, sections map[string]string) {
-	if paragraphs := strings.Split(sections[cmd.CommandPath()], "\n\n"); len(paragraphs) > 1 {
+	text := sections[cmd.CommandPath()]
+	if original := cmd.Annotations[sameAs]; original != "" {
+		text = strings.ReplaceAll(sections[original], original, cmd.CommandPath())
+	}
+	if paragraphs := strings.Split(text, "\n\n"); len(paragraphs) > 1 {
 		last := len(paragraphs) - 1
 		cmd.Short, cmd.Example = paragraphs[0], paragraphs[last]
 		paragraphs[0] += "."
@@ -91,7 +95,7 @@ func writeHelp(w io.Writer, cmd *cobra.Command) {
 		section("Aliases", "  "+cmd.NameAndAliases())
 	}
 	section("Examples", cmd.Example)
-	section("Available Commands", commandList(cmd))
+	section("Available Commands", commandList(cmd, terminalWidth(w) == 0))
 	section("Flags", ownFlags(cmd).FlagUsagesWrapped(cmp.Or(terminalWidth(w), defaultWidth)))
 	fmt.Fprintln(w)
 	if cmd.HasAvailableSubCommands() {
@@ -102,8 +106,9 @@ func writeHelp(w io.Writer, cmd *cobra.Command) {
 	}
 }
 
-// commandList lists the subcommands of cmd with their summaries.
-func commandList(cmd *cobra.Command) string {
+// commandList lists the subcommands of cmd with their summaries. Near-synonyms are only listed for
+// scripts, which discover commands here.
+func commandList(cmd *cobra.Command, forScripts bool) string {
 	var list strings.Builder
 	add := func(indent string, names []string) {
 		for _, name := range names {
@@ -113,7 +118,18 @@ func commandList(cmd *cobra.Command) string {
 		}
 	}
 	if cmd.HasParent() {
-		add("  ", subcommandNames(cmd))
+		var usual, variants []string
+		for _, sub := range cmd.Commands() {
+			if sub.IsAvailableCommand() && isVariant(sub) {
+				variants = append(variants, sub.Name())
+			} else if sub.IsAvailableCommand() {
+				usual = append(usual, sub.Name())
+			}
+		}
+		if add("  ", usual); forScripts && len(variants) > 0 {
+			list.WriteString("  Variants that only read or edit the plan:\n")
+			add("    ", variants)
+		}
 		return list.String()
 	}
 	for _, group := range commandGroups() {

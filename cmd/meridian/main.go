@@ -163,6 +163,9 @@ func (a *globalFlags) addCommonFeatures(cmd *cobra.Command) {
 			addWatchFlag(cmd)
 		}
 	}
+	if cmd.Parent() == cmd.Root() {
+		cmd.Aliases = append(cmd.Aliases, otherSpellings(cmd.Name())...)
+	}
 	a.addCompletion(cmd)
 	for _, c := range cmd.Commands() {
 		a.addCommonFeatures(c)

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"fmt"
 	"io"
 
 	"github.com/spf13/cobra"
@@ -12,10 +13,12 @@ import (
 
 func newRecord(a *globalFlags) *cobra.Command {
 	cmd := &cobra.Command{Use: "record"}
-	cmd.AddCommand(
-		subcommand("list", runQuery(a, noArgument((*client.Client).Records), writeRecords)),
-		newRecordSet(a), newRecordDelete(a),
-	)
+	list := runQuery(a, noArgument((*client.Client).Records), func(w io.Writer, all *api.TextRecords) {
+		if writeRecords(w, all); len(all.Records) == 0 {
+			fmt.Fprintln(cmd.ErrOrStderr(), "There are no temporary TXT records. To list the records of the plan, run: meridian recordset list")
+		}
+	})
+	cmd.AddCommand(subcommand("list", list), newRecordSet(a), newRecordDelete(a))
 	return cmd
 }
 

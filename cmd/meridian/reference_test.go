@@ -9,6 +9,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 )
 
 const regenerateReference = "UPDATE_GOLDEN=1 go test ./cmd/meridian -run TestCommandReference"
@@ -45,22 +46,50 @@ func commandReference(root *cobra.Command) string {
 		}
 		fmt.Fprintf(&page, "| %s | %s |\n", group.title, strings.Join(links, ", "))
 	}
-	writeCommandSections(&page, root)
+	shared := sharedFlags(root)
+	page.WriteString("\n## Shared flags\n\nMany commands take these flags, and list them by name.\n\n```text\n")
+	page.WriteString(shared.FlagUsagesWrapped(defaultWidth) + "```\n")
+	writeCommandSections(&page, root, shared)
 	return page.String()
 }
 
-// writeCommandSections writes a section for cmd and for each of its visible subcommands.
-func writeCommandSections(w io.Writer, cmd *cobra.Command) {
-	if cmd.Hidden {
+// sharedFlags returns the flags that many commands describe in the same words.
+func sharedFlags(root *cobra.Command) *pflag.FlagSet {
+	const many = 10
+	shared, uses := pflag.NewFlagSet("shared", pflag.ContinueOnError), map[string]int{}
+	walk(root, nil, func(cmd *cobra.Command, _ []string) {
+		cmd.LocalNonPersistentFlags().VisitAll(func(f *pflag.Flag) {
+			if uses[f.Name+f.Usage]++; uses[f.Name+f.Usage] == many {
+				copied := *f
+				shared.AddFlag(&copied)
+			}
+		})
+	})
+	return shared
+}
+
+// writeCommandSections writes a section for cmd and for each of its visible subcommands. It hides their
+// shared flags.
+func writeCommandSections(w io.Writer, cmd *cobra.Command, shared *pflag.FlagSet) {
+	if cmd.Hidden || cmd.Annotations[sameAs] != "" {
 		return
 	}
+	var names []string
+	cmd.LocalNonPersistentFlags().VisitAll(func(f *pflag.Flag) {
+		if same := shared.Lookup(f.Name); same != nil && same.Usage == f.Usage {
+			f.Hidden, names = true, append(names, "--"+f.Name)
+		}
+	})
 	var help strings.Builder
 	writeHelp(&help, cmd)
 	text, _, _ := strings.Cut(help.String(), "\n\nUse \""+cmd.Root().Name()+" --help\" to list")
 	text, _, _ = strings.Cut(text, "\n\nUse \""+cmd.CommandPath()+" [command] --help\"")
+	if len(names) > 0 {
+		text += "\n\nShared flags: " + strings.Join(names, ", ")
+	}
 	depth := max(strings.Count(cmd.CommandPath(), " "), 1)
 	fmt.Fprintf(w, "\n#%s %s\n\n```text\n%s\n```\n", strings.Repeat("#", depth), cmd.CommandPath(), text)
 	for _, sub := range cmd.Commands() {
-		writeCommandSections(w, sub)
+		writeCommandSections(w, sub, shared)
 	}
 }

@@ -37,6 +37,7 @@ func newService(a *globalFlags) *cobra.Command {
 	add.MarkFlagsMutuallyExclusive("backend", "port")
 	cmd := &cobra.Command{Use: "service"}
 	cmd.AddCommand(add)
+	addProfileCommands(cmd, newProfile(a))
 	return cmd
 }
 

@@ -15,15 +15,17 @@ import (
 )
 
 func newStatus(a *globalFlags) *cobra.Command {
-	var ready bool
+	var ready, all bool
+	write := func(w io.Writer, s *api.Status) { writeStatus(w, s, all) }
 	readiness := runCheck(a, noArgument((*client.Client).Ready), writeReady, func(r *api.Ready) bool { return r.Ready })
-	summary := runCheck(a, noArgument((*client.Client).Status), writeStatus, func(s *api.Status) bool { return s.OK })
+	summary := runCheck(a, noArgument((*client.Client).Status), write, func(s *api.Status) bool { return s.OK })
 	cmd := &cobra.Command{
 		Use:  "status",
 		Args: cobra.NoArgs,
 		RunE: ifFlag(&ready, readiness, summary),
 	}
 	cmd.Flags().BoolVar(&ready, "ready", false, "check only that the node is serving a plan, and exit 0 even if endpoints are down")
+	cmd.Flags().BoolVar(&all, "all", false, "list every problem and every service, instead of grouping them")
 	return cmd
 }
 
@@ -39,11 +41,11 @@ func writeReady(w io.Writer, r *api.Ready) {
 	}
 }
 
-func writeStatus(w io.Writer, s *api.Status) {
+func writeStatus(w io.Writer, s *api.Status, all bool) {
 	if len(s.LimitedTo) > 0 {
 		fmt.Fprintf(w, "showing only the problems and services of %s\n", strings.Join(s.LimitedTo, ", "))
 	}
-	writeProblems(w, s)
+	writeProblems(w, s, all)
 	fmt.Fprintf(w, "node %s in %s, roles %s, version %s, up since %s\n", s.Node, cmp.Or(s.Display, s.Location), strings.Join(s.Roles, " "), s.Version, formatTime(&s.Started))
 	fmt.Fprintf(w, "zone %s, plan %d from %s (%.12s)", s.Zone, s.Plan.Serial, s.Plan.Source, s.Plan.Hash)
 	if s.Plan.Durable {
@@ -62,7 +64,11 @@ func writeStatus(w io.Writer, s *api.Status) {
 		line("nodes", s.Nodes),
 	})
 	if len(s.Services) > 1 || len(s.LimitedTo) > 0 || len(s.Services) == 1 && s.Services[0].Active != nil {
-		writeServices(w, s.Services)
+		writeServices(w, s.Services, all)
+	}
+	if inIncident := slices.ContainsFunc(s.Causes, func(c api.Cause) bool { return c.Failure }); inIncident && !all &&
+		len(s.Services) > maxServiceRows {
+		return // the rest would push the causes off the screen
 	}
 	if len(s.Units) > 0 {
 		fmt.Fprintln(w)
@@ -70,20 +76,28 @@ func writeStatus(w io.Writer, s *api.Status) {
 			return []any{locationLabel(u.Location), u.Units, u.Wanted, u.Why}
 		})
 	}
-	writeHeadroom(w, s.Headroom)
+	if !s.DNSOnly || slices.ContainsFunc(s.Headroom, func(h api.Headroom) bool { return h.PeakAt != nil }) {
+		writeHeadroom(w, s.Headroom)
+	}
 }
 
-// maxServiceRows keeps the status on one screen.
-const maxServiceRows = 20
+// maxServiceRows keeps the status on one screen. More services share rows, of which maxSharedRows are shown.
+const maxServiceRows, maxSharedRows = 8, 5
+
+// serviceRow holds the states of one or more services, by location.
+type serviceRow struct {
+	name   string
+	others int
+	states []string
+}
 
 // writeServices writes the grid of services by location.
-func writeServices(w io.Writer, services []api.ServiceStatus) {
+func writeServices(w io.Writer, services []api.ServiceStatus, all bool) {
 	if len(services) == 0 {
 		return
 	}
-	shown := services[:min(len(services), maxServiceRows)]
 	var locations []string
-	for _, s := range shown {
+	for _, s := range services {
 		locations = slices.AppendSeq(locations, maps.Keys(s.Locations))
 	}
 	slices.Sort(locations)
@@ -92,40 +106,42 @@ func writeServices(w io.Writer, services []api.ServiceStatus) {
 	for _, id := range locations {
 		header = append(header, locationLabel(id))
 	}
+	share, left := !all && len(services) > maxServiceRows, 0
+	var shown []serviceRow
+	for i := range services {
+		states := serviceStates(&services[i], locations)
+		switch same := slices.IndexFunc(shown, func(r serviceRow) bool { return share && slices.Equal(r.states, states) }); {
+		case same >= 0:
+			shown[same].others++
+		case share && len(shown) == maxSharedRows:
+			left++
+		default:
+			shown = append(shown, serviceRow{name: services[i].Profile, states: states})
+		}
+	}
 	fmt.Fprintln(w)
-	tableOf(w, header, shown, func(s *api.ServiceStatus) []any {
-		row := []any{s.Profile}
-		for _, id := range locations {
-			parts := []string{orDash(s.Locations[id]), s.Steering[id]}
-			if s.Locations[id] != "" {
-				parts = append(parts, roleText(s.Active, id))
-			}
-			row = append(row, strings.Join(slices.DeleteFunc(parts, func(text string) bool { return text == "" }), ", "))
+	tableOf(w, header, shown, func(r *serviceRow) []any {
+		row := []any{r.name}
+		if r.others > 0 {
+			row[0] = fmt.Sprintf("%s and %d more", r.name, r.others)
+		}
+		for _, state := range r.states {
+			row = append(row, state)
 		}
 		return row
 	})
-	if len(services) > len(shown) {
-		fmt.Fprintf(w, "The first %d services are shown, worst first. Run \"meridian profile list\" for all.\n", len(shown))
+	if left > 0 {
+		fmt.Fprintf(w, "To list %s, run: meridian status --all\n", api.Counted(left, "more service"))
 	}
 }
 
-// writeProblems lists the problems, most severe first, or says that there are none.
-func writeProblems(w io.Writer, s *api.Status) {
-	has := func(code string) bool {
-		return slices.ContainsFunc(s.Problems, func(p api.Problem) bool { return p.Code == code })
+func serviceStates(s *api.ServiceStatus, locations []string) (states []string) {
+	for _, id := range locations {
+		parts := []string{orDash(s.Locations[id]), s.Steering[id]}
+		if s.Locations[id] != "" {
+			parts = append(parts, roleText(s.Active, id))
+		}
+		states = append(states, strings.Join(slices.DeleteFunc(parts, func(text string) bool { return text == "" }), ", "))
 	}
-	switch {
-	case s.OK && has("drill_running"):
-		fmt.Fprintln(w, "all is well, but a drill is running:")
-	case s.OK && has("switched_off"):
-		fmt.Fprintln(w, "all is well, but some items are disabled:")
-	case s.OK && has("partly_drained"):
-		fmt.Fprintln(w, "all is well, but some items are partly drained:")
-	case s.OK:
-		fmt.Fprintln(w, "all is well")
-	}
-	for _, p := range s.Causes() {
-		printLine(w, "%s: %s", p.Severity, p.Text)
-	}
-	fmt.Fprintln(w)
+	return states
 }

@@ -2,9 +2,10 @@ package main
 
 import (
 	"errors"
-	"strconv"
 	"strings"
 	"time"
+
+	"meridian/internal/text/duration"
 )
 
 // timeFlag is a flag that holds a point in time. It is zero if the flag was not given.
@@ -53,16 +54,8 @@ func parseTime(text string, now time.Time) (time.Time, error) {
 	return time.Time{}, errors.New(`must be a time such as 2026-12-28T14:05:00Z, "2026-12-28 14:05", 2026-12-28, 14:05 or now, or an age such as 90m or 7d`)
 }
 
-// parseAge parses a duration that may begin with a number of days. A minus sign is ignored.
+// parseAge parses a duration. A minus sign is ignored.
 func parseAge(text string) (age time.Duration, ok bool) {
-	text = strings.TrimPrefix(text, "-")
-	if digits, rest, found := strings.Cut(text, "d"); found {
-		days, err := strconv.ParseUint(digits, 10, 16)
-		if err != nil {
-			return 0, false
-		}
-		text = strconv.FormatUint(24*days, 10) + "h" + rest
-	}
-	age, err := time.ParseDuration(text)
+	age, err := duration.Parse(strings.TrimPrefix(text, "-"))
 	return age, err == nil && age >= 0
 }

@@ -52,6 +52,6 @@ func newTokenCreate(a *globalFlags) *cobra.Command {
 	cmd.Flags().StringSliceVar(&body.Names, "names", nil, "DNS names that a token with the role \"record\" may set, such as _acme-challenge.* or www.example.com; subdomains are included")
 	cmd.Flags().StringSliceVar(&body.Profiles, "profile", nil, "limit the token to these profiles, and to the APIs, backends and secrets that only they use")
 	cmd.Flags().StringSliceVar(&body.AllowedAddresses, "allow-address", nil, "with --profile, destinations that the token may add: IP, CIDR, NAME, *.SUFFIX, or NAMESPACE/NAME or NAMESPACE/* for Kubernetes, each with an optional :PORT")
-	cmd.Flags().StringVar(&body.For, "for", "", "lifetime of the token, such as P90D (default: no expiry)")
+	cmd.Flags().StringVar(&body.For, "for", "", "lifetime of the token, such as 90d (default: no expiry)")
 	return cmd
 }

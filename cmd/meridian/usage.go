@@ -3,7 +3,6 @@ package main
 import (
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -18,6 +17,9 @@ import (
 func validateArgs(cmd *cobra.Command) {
 	accepts := cmd.Args
 	cmd.Args = func(cmd *cobra.Command, args []string) error {
+		if impliesList(cmd, args) {
+			args = nil
+		}
 		if err := unknownCommand(cmd, args); err != nil || accepts == nil {
 			return err
 		}
@@ -120,7 +122,7 @@ func unknownCommand(cmd *cobra.Command, args []string) error {
 // two levels below cmd, such as "location disable".
 func nestedCommands(cmd *cobra.Command, name string) (out []string) {
 	for _, group := range cmd.Commands() {
-		if slices.Contains(subcommandNames(group), name) {
+		if sub, _, _ := group.Find([]string{name}); sub != group && sub.Annotations[sameAs] == "" && !sub.Hidden {
 			out = append(out, fmt.Sprintf("%q", group.Name()+" "+name))
 		}
 	}

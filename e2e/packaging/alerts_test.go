@@ -97,7 +97,7 @@ func TestDashboard(t *testing.T) {
 	type rule map[string]string
 	var rules []rule
 	for _, expr := range exprs {
-		rules = append(rules, rule{"record": "a", "expr": strings.NewReplacer("$__rate_interval", "5m", "$job", ".*").Replace(expr)})
+		rules = append(rules, rule{"record": "a", "expr": strings.NewReplacer("$__rate_interval", "5m", "$job", ".*", "$profile", ".*").Replace(expr)})
 	}
 	text, err := yaml.Marshal(map[string]any{"groups": []any{map[string]any{"name": "dashboard", "rules": rules}}})
 	name := filepath.Join(t.TempDir(), "rules.yml")

@@ -1,47 +1,53 @@
 package arch
 
 import (
-	"io/fs"
-	"regexp"
+	"go/ast"
+	"go/token"
 	"slices"
 	"strings"
 )
 
-// codePage is the page with a table whose first column lists the codes of
-// problems.
-const codePage = "docs/operate/monitoring.md"
+// catalogueDir is the package that declares the codes of problems and the kinds of event.
+const catalogueDir = "internal/catalogue"
 
-// checkCodes checks that the table lists every problem code in the source. It finds a
-// code by the severity that precedes it.
-func checkCodes(t *Tree) []Finding {
-	page, err := fs.ReadFile(t.root, codePage)
-	if err != nil {
-		return []Finding{{Path: codePage, What: err.Error()}}
-	}
-	var known []string
-	for _, cell := range firstGroups(regexp.MustCompile("(?m)^\\| (`[^|]+) \\|"), page) {
-		known = append(known, strings.Split(cell, "`")...)
-	}
-	made := regexp.MustCompile(`(?:add\((?:&\w+, )?|Severity: )"(?:critical|warning|info)", (?:Code: )?"([a-z_]+)"`)
-	var out []Finding
-	for _, f := range t.Files {
-		if f.Test {
+// checkCodes checks that no function that creates a problem or an event is given a string literal
+// as its code.
+func checkCodes(t *Tree) (out []Finding) {
+	for _, f := range t.Product() {
+		if !strings.HasPrefix(f.Dir, "node") && !strings.HasPrefix(f.Dir, "admin") {
 			continue
 		}
-		for _, code := range firstGroups(made, f.src) {
-			if !slices.Contains(known, code) {
-				out = append(out, Finding{Path: f.Path, What: "the code " + code + " has no row in " + codePage})
+		ast.Inspect(f.AST, func(n ast.Node) bool {
+			if code, ok := codeOf(n).(*ast.BasicLit); ok && code.Kind == token.STRING && isCode(code.Value) {
+				out = append(out, t.at(f, code.Pos(), "the code %s must be a constant from %s", code.Value, catalogueDir))
 			}
-		}
+			return true
+		})
 	}
 	return out
 }
 
-// firstGroups returns the first group of each match.
-func firstGroups(re *regexp.Regexp, data []byte) []string {
-	var out []string
-	for _, m := range re.FindAllSubmatch(data, -1) {
-		out = append(out, string(m[1]))
+// codeOf returns the expression that may be the code of a problem or the kind of an event, or nil.
+func codeOf(n ast.Node) ast.Expr {
+	switch n := n.(type) {
+	case *ast.KeyValueExpr:
+		if key, ok := n.Key.(*ast.Ident); ok && (key.Name == "Code" || key.Name == "Kind") {
+			return n.Value
+		}
+	case *ast.CallExpr:
+		name, _ := n.Fun.(*ast.Ident)
+		if selector, ok := n.Fun.(*ast.SelectorExpr); ok {
+			name = selector.Sel
+		}
+		creators := []string{"add", "NewProblem", "event", "Event", "StateEvent"}
+		if name != nil && len(n.Args) > 1 && slices.Contains(creators, name.Name) {
+			return n.Args[0]
+		}
 	}
-	return out
+	return nil
+}
+
+// isCode reports whether a quoted string consists of lower-case words with underscores between them.
+func isCode(quoted string) bool {
+	return strings.Contains(quoted, "_") && strings.Trim(quoted, `"_abcdefghijklmnopqrstuvwxyz`) == ""
 }

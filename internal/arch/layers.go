@@ -19,6 +19,7 @@ type layer struct {
 func layers() []layer {
 	words := []string{"routing"}
 	return []layer{
+		{path: catalogueDir, pure: true}, // every package may import it
 		{path: "routing", pure: true},
 		{path: "cluster/intent", pure: true},
 		{path: "gateway/backend/breaker", allow: []string{"internal/text/shorten"}, pure: true},
@@ -96,6 +97,7 @@ func layers() []layer {
 			"admin/api", "cluster", "cluster/intent", "configs", "gateway", "healthprobe", "node/current", "node/members",
 			"node/support/problems", "routing",
 		}},
+		{path: "node/causes", allow: []string{"admin/api", "configs", "healthprobe", "node/current", "routing"}},
 		{path: "node/clocks", allow: []string{"admin/api", "cluster", "internal/drill", "internal/text/duration", "node/members", "node/members/rpc", "node/support/problems"}},
 		{path: "node/active", allow: []string{
 			"admin/api", "cluster", "cluster/intent", "configs", "gateway", "gateway/disposition", "gateway/pipeline",
@@ -117,7 +119,7 @@ func layers() []layer {
 		{path: "node/drillrunner", allow: []string{"internal/text/shorten", "admin/api", "cluster", "cluster/intent", "configs", "gateway", "healthprobe", "internal/backoff", "internal/drill", "internal/storage/store", "node/current", "node/current/publisher", "node/members", "node/members/nodereport", "node/members/rpc", "node/replica", "node/support/lifecycle", "node/support/statefile", "routing"}},
 		{path: "node/edge", allow: []string{"admin/api", "cluster/intent", "configs", "gateway", "gateway/disposition", "gateway/backend", "gateway/l4", "gateway/mtls", "gateway/pipeline", "gateway/record", "gateway/sampling", "node/current", "node/current/publisher", "node/edge/advertise", "node/edge/apiserver", "node/edge/counters", "node/edge/inspection", "node/edge/relay", "node/members/rpc", "node/support/lifecycle", "node/support/logfile", "node/support/startup", "routing"}},
 		{path: "node/edge/advertise", allow: []string{"admin/api", "cluster/intent", "configs", "gateway", "internal/kube", "internal/network/dnswire", "node/current", "node/support/lifecycle", "routing"}},
-		{path: "node/edge/apiserver", allow: []string{"admin/api", "cluster/intent", "configs", "gateway", "gateway/backend", "gateway/backend/breaker", "gateway/membudget", "gateway/pipeline", "gateway/policy", "gateway/policy/cache", "gateway/policy/eventlog", "gateway/policy/identity", "gateway/policy/jwt", "gateway/policy/subscription", "healthprobe", "internal/certfile", "internal/kube", "internal/network/dnswire", "internal/network/fdlimit", "internal/network/outgoing", "internal/storage/secret", "node/current", "node/edge/upstream", "node/readiness", "node/support/lifecycle", "node/support/logfile", "node/support/startup", "node/support/statefile", "routing"}},
+		{path: "node/edge/apiserver", allow: []string{"node/support/problems", "admin/api", "cluster/intent", "configs", "gateway", "gateway/backend", "gateway/backend/breaker", "gateway/membudget", "gateway/pipeline", "gateway/policy", "gateway/policy/cache", "gateway/policy/eventlog", "gateway/policy/identity", "gateway/policy/jwt", "gateway/policy/subscription", "healthprobe", "internal/certfile", "internal/kube", "internal/network/dnswire", "internal/network/fdlimit", "internal/network/outgoing", "internal/storage/secret", "node/current", "node/edge/upstream", "node/readiness", "node/support/lifecycle", "node/support/logfile", "node/support/startup", "node/support/statefile", "routing"}},
 		{path: "node/edge/certificates", allow: []string{"admin/api", "cluster", "configs", "gateway", "internal/backoff", "internal/network/dnswire", "internal/network/outgoing", "internal/storage/secret", "node/current", "node/members", "node/members/nodereport", "node/readiness", "node/replica", "node/support/lifecycle", "node/support/problems"}},
 		{path: "node/edge/counters", allow: []string{"admin/api", "cluster", "cluster/intent", "gateway/policy", "gateway/policy/limit", "gateway/policy/quota", "internal/storage/store", "node/current", "node/members", "node/members/rpc", "node/support/lifecycle", "node/support/statefile", "routing"}},
 		{path: "node/edge/inspection", allow: []string{"admin/api", "cluster", "cluster/intent", "configs", "gateway", "gateway/disposition", "gateway/backend", "gateway/backend/breaker", "gateway/l4", "gateway/pipeline", "gateway/policy", "gateway/policy/cache", "gateway/policy/limit", "gateway/record", "healthprobe", "node/current", "node/edge/purges", "node/edge/relay", "node/edge/upstream", "node/members", "node/members/nodereport", "node/members/rpc", "node/overrides", "routing"}},
@@ -133,7 +135,7 @@ func layers() []layer {
 			"admin/api", "cluster/intent", "healthprobe", "internal/network/arrivals", "node/current", "node/members",
 			"node/support/lifecycle", "node/support/problems", "routing",
 		}},
-		{path: "node/history/timeline", allow: []string{"admin/api", "configs", "healthprobe", "internal/storage/segmentlog", "internal/text/shorten", "node/current", "node/history", "routing"}},
+		{path: "node/history/timeline", allow: []string{"node/causes", "admin/api", "configs", "healthprobe", "internal/storage/segmentlog", "internal/text/shorten", "node/current", "node/history", "routing"}},
 		{path: "node/latency", allow: []string{"admin/api", "cluster", "cluster/intent", "configs", "gateway/sampling", "internal/backoff", "internal/network/tcp", "internal/storage/store", "node/members", "node/members/nodereport", "node/members/rpc", "routing", "routing/geo/rtt"}},
 		{path: "node/latency/beacon", allow: []string{"configs", "dnsserver", "gateway", "internal/network/dnswire", "internal/storage/secret", "node/current", "routing", "routing/geo/rtt"}},
 		{path: "node/members", allow: []string{"admin/api", "cluster", "cluster/intent", "configs", "internal/network/dnswire", "node/current", "node/members/nodereport", "node/members/rpc", "node/overrides/overridetable", "node/replica", "node/support/lifecycle", "node/support/startup", "routing"}},
@@ -166,7 +168,7 @@ func layers() []layer {
 		{path: "node/support/startup", allow: []string{"admin/api", "cluster", "node/support/lifecycle", "node/support/problems"}},
 		{path: "node/support/statefile", allow: []string{"admin/api", "internal/storage/store", "node/support/problems"}},
 		{path: "node/traffic", allow: []string{"admin/api", "cluster", "cluster/intent", "configs", "gateway", "gateway/disposition", "healthprobe", "internal/outlier", "node/current", "node/members", "node/members/nodereport", "node/members/rpc", "node/support/lifecycle", "node/support/problems", "routing", "routing/forecast", "routing/steering"}},
-		{path: "node/views", allow: []string{"internal/network/fdlimit", "admin/api", "cluster", "cluster/intent", "configs", "dnsserver", "gateway", "gateway/backend", "gateway/backend/breaker", "gateway/mtls", "gateway/pipeline", "gateway/policy", "healthprobe", "internal/drill", "internal/text/duration", "internal/text/textfile", "node/current", "node/dns/lookup", "node/edge/inspection", "node/latency", "node/members", "node/members/nodereport", "node/observer", "node/overrides", "node/plans", "node/readiness", "node/replica", "node/support/journal", "node/support/problems", "node/support/startup", "node/views/answer", "routing", "routing/geo", "routing/geo/rtt", "routing/steering"}},
+		{path: "node/views", allow: []string{"node/causes", "internal/network/fdlimit", "admin/api", "cluster", "cluster/intent", "configs", "dnsserver", "gateway", "gateway/backend", "gateway/backend/breaker", "gateway/mtls", "gateway/pipeline", "gateway/policy", "healthprobe", "internal/drill", "internal/text/duration", "internal/text/textfile", "node/current", "node/dns/lookup", "node/edge/inspection", "node/latency", "node/members", "node/members/nodereport", "node/observer", "node/overrides", "node/plans", "node/readiness", "node/replica", "node/support/journal", "node/support/problems", "node/support/startup", "node/views/answer", "routing", "routing/geo", "routing/geo/rtt", "routing/steering"}},
 		{path: "node/views/answer", allow: []string{"admin/api", "configs", "dnsserver", "internal/network/dnswire", "node/current", "routing"}},
 		{path: "cmd/meridian/demo", allow: []string{"admin/client", "admin/api", "internal/network/dnswire", "routing", "internal/subprocess"}, only: "cmd/meridian e2e"},
 		{path: "cmd/meridian/zonecompare", allow: []string{"configs", "dnsserver", "internal/network/dnswire", "routing"}},
@@ -251,6 +253,9 @@ func isTestSupport(dir string) bool {
 func (l layer) mayImport(dir, target string) bool {
 	if slices.Contains([]string{"internal/panics", "internal/redact", "internal/backoff", "internal/lru", "internal/filewatch"}, target) {
 		return !l.pure
+	}
+	if target == catalogueDir {
+		return true
 	}
 	return related(dir, target) || slices.Contains(l.allow, target) || slices.Contains(l.allow, "*")
 }

@@ -17,6 +17,8 @@ import (
 type document struct {
 	Title   string
 	Verdict Verdict
+	// Cover holds the tables that precede the summary on the first page.
+	Cover []*table
 	// Lead holds the paragraphs of the summary that opens the report.
 	Lead     []string
 	Sections []section
@@ -48,13 +50,17 @@ func orDash(s string) string {
 
 func (r *Report) document() document {
 	d := document{Title: "Drill " + r.Spec.ID, Verdict: r.Verdict, Lead: r.lead()}
+	d.Cover = slices.DeleteFunc([]*table{r.factsTable(), r.targetsTable()}, func(t *table) bool { return len(t.Rows) == 0 })
 	marks := plotMarks([]namedMoment{{"applied", r.LastApplied}, {"detected", r.Detection.Last}, {"restored", r.FirstRestored}})
-	d.Sections = append(
-		d.Sections,
-		r.hypothesisSection(), r.profilesSection(), r.scalingSection(), r.timesSection(), r.detectionSection(), r.nodesSection(),
-		sharesSection(r.Shares), answersSection(r.Answers, marks), arrivalsSection(r.Arrivals, marks),
-		r.lateSection(), r.failuresSection(), r.comparisonSection(), latencySection(r.Latency), eventsSection("Events", r.Events, r.Decided.At), r.notesSection(),
-	)
+	d.Sections = []section{
+		r.hypothesisSection(), r.profilesSection(), r.scalingSection(), r.timesSection(), r.detectionSection(),
+		r.nodesSection(), sharesSection(r.Shares), answersSection(r.Answers, marks),
+	}
+	if !r.Spec.Context.DNSOnly {
+		d.Sections = append(d.Sections, arrivalsSection(r.Arrivals, marks),
+			r.lateSection(), r.failuresSection(), r.comparisonSection(), latencySection(r.Latency))
+	}
+	d.Sections = append(d.Sections, eventsSection("Events", r.Events, r.Decided.At), r.notesSection())
 	d.Sections = slices.DeleteFunc(d.Sections, func(s section) bool { return s.Title == "" })
 	return d
 }
@@ -97,6 +103,9 @@ func (d document) html() ([]byte, error) {
 func (d document) markdown() []byte {
 	var b strings.Builder
 	fmt.Fprintf(&b, "# %s\n", escapeMarkdown(d.Title))
+	for _, t := range d.Cover {
+		t.markdown(&b)
+	}
 	for _, p := range d.Lead {
 		fmt.Fprintf(&b, "\n%s\n", escapeMarkdown(p))
 	}

@@ -19,6 +19,7 @@ const (
 // Clause holds one claim of a drill's hypothesis, such as "at most 5 requests fail", and the result
 // of checking it.
 type Clause struct {
+	Measure  string  `json:"measure,omitempty"` // a short name of what is measured
 	Claim    string  `json:"claim"`
 	Verdict  Verdict `json:"verdict"`
 	Measured string  `json:"measured,omitempty"`
@@ -41,12 +42,18 @@ func evaluateHypothesis(r *Report) (Verdict, []Clause) {
 			list = append(list, r.requireFullDuration(r.requireFullCounts(c)))
 		}
 	}
+	for _, target := range r.timeTargets() {
+		if target.limit != nil {
+			list = append(list, r.timeClause(target))
+		}
+	}
 	if c, stated := signalClause(r); stated {
 		list = append(list, r.requireFullDuration(c))
 	}
 	if r.Spec.Obstacle != "" {
 		list = append(list, Clause{
-			Claim: "a real loss would move the clients too", Verdict: NotMet, Measured: r.Spec.Obstacle,
+			Measure: "Readiness",
+			Claim:   "a real loss would move the clients too", Verdict: NotMet, Measured: r.Spec.Obstacle,
 			How: "the health status and the answers were computed as if the location had gone silent when the drill started",
 		})
 	}
@@ -55,7 +62,8 @@ func evaluateHypothesis(r *Report) (Verdict, []Clause) {
 	}
 	if worse := r.Regressions(); len(worse) > 0 { // every hypothesis implicitly claims that there is no regression
 		list = append(list, Clause{
-			Claim: "clients are served as well as before the drill", Verdict: NotMet, Measured: strings.Join(worse, "; "), How: comparisonMethod,
+			Measure: "Regressions",
+			Claim:   "clients are served as well as before the drill", Verdict: NotMet, Measured: strings.Join(worse, "; "), How: comparisonMethod,
 		})
 	}
 	if c, violated := stayedClause(r); violated {
@@ -104,7 +112,10 @@ func rateClause(r *Report) (Clause, bool) {
 	if limit == nil {
 		return Clause{}, false
 	}
-	c := Clause{Claim: "at most " + percent(*limit) + " of the requests fail", How: r.Failures.How}
+	c := Clause{
+		Measure: "Error rate",
+		Claim:   "at most " + percent(*limit) + " of the requests fail", How: r.Failures.How,
+	}
 	rate, any := Part{N: r.Failures.Failed(), Of: r.Failures.Requests}.Share()
 	if !any {
 		c.Verdict, c.Why = NotMeasurable, r.whyNoRequests()
@@ -119,7 +130,10 @@ func errorsClause(r *Report) (Clause, bool) {
 	if limit == nil {
 		return Clause{}, false
 	}
-	c := Clause{Claim: fmt.Sprintf("at most %d requests fail", *limit), How: r.Failures.How}
+	c := Clause{
+		Measure: "Failed requests",
+		Claim:   fmt.Sprintf("at most %d requests fail", *limit), How: r.Failures.How,
+	}
 	if r.Failures.Requests == 0 {
 		c.Verdict, c.Why = NotMeasurable, r.whyNoRequests()
 		return c, true
@@ -140,7 +154,10 @@ func shiftClause(r *Report) (Clause, bool) {
 	if limit == nil {
 		return Clause{}, false
 	}
-	c := Clause{Claim: "95 % of the late requests arrive within " + seconds(*limit), How: r.Late.How}
+	c := Clause{
+		Measure: "Time until clients had left",
+		Claim:   "95 % of the late requests arrive within " + seconds(*limit), How: r.Late.How,
+	}
 	switch {
 	case !r.Late.Known:
 		c.Verdict, c.Why = NotMeasurable, "no gateway in the location supplied a log"
@@ -170,7 +187,10 @@ func p99Clause(r *Report) (Clause, bool) {
 		return Clause{}, false
 	}
 	during := r.Latency[1]
-	c := Clause{Claim: "99 % of the requests take at most " + seconds(*limit/1000), How: during.How}
+	c := Clause{
+		Measure: "Latency",
+		Claim:   "99 % of the requests take at most " + seconds(*limit/1000), How: during.How,
+	}
 	if during.Requests == 0 {
 		c.Verdict, c.Why = NotMeasurable, "no request was measured during the drill"
 		return c, true
@@ -197,7 +217,10 @@ func signalClause(r *Report) (Clause, bool) {
 	if len(r.Spec.Signals.Abort) == 0 {
 		return Clause{}, false
 	}
-	c := Clause{Claim: "no abort signal fires", Verdict: Met, Measured: "none fired", How: "checked by the nodes at fixed intervals"}
+	c := Clause{
+		Measure: "Signals",
+		Claim:   "no abort signal fires", Verdict: Met, Measured: "none fired", How: "checked by the nodes at fixed intervals",
+	}
 	if r.Outcome.Cause == Aborted && strings.HasPrefix(r.Outcome.By, signalBy) {
 		c.Verdict, c.Measured = NotMet, r.Outcome.By+" fired: "+r.Outcome.Text
 	}

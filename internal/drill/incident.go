@@ -13,8 +13,8 @@ import (
 
 const (
 	maxIncidents = 20
-	// incidentDistance is the longest gap between faults or failed requests that still belong to
-	// the same incident.
+	// incidentDistance is the longest gap between related faults or failed requests that still belong
+	// to the same incident.
 	incidentDistance = 10 * oneSecond
 	// maxFaultLength caps the duration of a fault when faults are grouped into incidents. Without
 	// it, one long fault would merge all later incidents into one.
@@ -29,7 +29,9 @@ type History struct {
 	// Faults lists the faults of all locations, oldest first. It also covers the time just before
 	// and after the period (see Period.WithContext).
 	Faults []Fault
-	Events []Event
+	// OwnViews lists the faults that only nodes saw which were cut off from the others.
+	OwnViews []Fault
+	Events   []Event
 	// Read returns the stored traffic counts of a profile during p. If profile is empty, it returns
 	// the counts of all profiles.
 	Read func(p Period, profile string) *Recording
@@ -43,6 +45,11 @@ type Fault struct {
 	Text      string                 `json:"text"`
 	Nodes     []string               `json:"nodes,omitempty"` // the nodes that detected the fault
 	Locations []routing.LocationName `json:"locations,omitempty"`
+	Began     Stamp                  `json:"began,omitempty"` // the estimated start of a failed check
+
+	Cause    string   `json:"-"` // its ID in the status
+	Address  string   `json:"-"`
+	Profiles []string `json:"-"` // empty if it may concern any
 
 	// Down is true if the fault is that a gateway failed its health checks.
 	Down       bool `json:"-"`
@@ -58,10 +65,19 @@ type IncidentReport struct {
 	Location routing.LocationName `json:"location,omitempty"`
 	Impact
 	Incidents []Incident `json:"incidents"`
+	OwnViews  []OwnView  `json:"ownViews,omitempty"`
 	Events    []Event    `json:"events,omitempty"`
 	// Actions lists the operator actions, which are the events whose By field is set.
 	Actions []Event  `json:"actions,omitempty"`
 	Notes   []string `json:"notes,omitempty"`
+}
+
+// OwnView summarizes the faults that nodes saw while they were cut off from the others. They belong to no
+// incident.
+type OwnView struct {
+	Period
+	Nodes  []string `json:"nodes"`
+	Faults int      `json:"faults"`
 }
 
 // Impact holds the failed requests of a period or an incident.
@@ -110,8 +126,9 @@ func NewIncidentReport(h *History) *IncidentReport {
 		}
 		losses = append(losses, r.examine(h, window, overview)...)
 	}
-	r.Impact = h.impact(overview, losses)
+	r.Impact = h.impact(overview, losses, nil)
 	r.addEvents(h.Events)
+	r.addOwnViews(h)
 	for i := range r.Incidents {
 		if in := &r.Incidents[i]; in.Failures.Estimated == 0 && slices.ContainsFunc(in.Faults, func(f Fault) bool { return f.Down }) {
 			r.note("A gateway was marked as down in incident %d, but the counts show no clear shortfall. With light or uneven traffic, requests can be lost unnoticed.", i+1)
@@ -128,6 +145,22 @@ func NewIncidentReport(h *History) *IncidentReport {
 
 func (r *IncidentReport) note(format string, args ...any) {
 	r.Notes = append(r.Notes, fmt.Sprintf(format, args...))
+}
+
+func (r *IncidentReport) addOwnViews(h *History) {
+	for _, f := range h.OwnViews {
+		if f.Hidden || !r.contains(f.At) || !h.concerns(f) {
+			continue
+		}
+		i := slices.IndexFunc(r.OwnViews, func(v OwnView) bool { return slices.Equal(v.Nodes, f.Nodes) && f.At <= v.To+spreadTime })
+		if i < 0 && len(r.OwnViews) < maxIncidents {
+			i, r.OwnViews = len(r.OwnViews), append(r.OwnViews, OwnView{Period: Period{f.At, f.At}, Nodes: f.Nodes})
+		}
+		if i >= 0 {
+			r.OwnViews[i].To = f.At
+			r.OwnViews[i].Faults++
+		}
+	}
 }
 
 func (r *IncidentReport) addEvents(events []Event) {
@@ -178,26 +211,14 @@ func (r *IncidentReport) examine(h *History, window Period, counts *Recording) [
 			"A shorter period may have a finer one.", window.From, window.To, duration(step))
 	}
 	losses := h.attribute(totals.losses(h.Faults, window))
-	faults := totals.credible(h.Faults)
-	found := slices.Concat(h.faultPeriods(faults), counts.bursts(h.Location, window))
-	for i := range found {
-		if found[i].touches(window) {
-			found[i].From = counts.onset(h.Location, found[i].From)
-		}
-	}
-	for _, l := range losses {
-		found = append(found, l.Period)
-	}
-	for _, p := range found.Merge(incidentDistance) {
-		if !p.touches(window) {
-			continue
-		}
+	groups := h.groups(window, counts, totals.credible(h.Faults), losses)
+	for _, g := range groups {
 		if len(r.Incidents) == maxIncidents {
 			r.note("Only the first %d incidents are described.", maxIncidents)
 			break
 		}
-		own := slices.DeleteFunc(slices.Clone(losses), func(l attributedLoss) bool { return !p.touches(l.Period) })
-		r.Incidents = append(r.Incidents, h.incident(counts, p, faults, own))
+		concurrent := slices.ContainsFunc(groups, func(other *group) bool { return other != g && other.touches(g.Period) })
+		r.Incidents = append(r.Incidents, h.incident(counts, g, concurrent))
 	}
 	return losses
 }
@@ -223,7 +244,7 @@ func (h *History) concerns(f Fault) bool {
 func (h *History) faultPeriods(faults []Fault) (out Periods) {
 	for _, f := range faults {
 		if h.concerns(f) {
-			out = append(out, Period{f.At, min(cmp.Or(f.Ended, max(f.At, h.To)), f.At+maxFaultLength)})
+			out = append(out, h.periodOf(f))
 		}
 	}
 	return out
@@ -327,8 +348,8 @@ func newFailedRequests(requests, failed float64, losses []attributedLoss, part f
 }
 
 // impact adds up the failed requests in counts and the estimated losses, both in total and for each
-// profile.
-func (h *History) impact(counts *Recording, losses []attributedLoss) (out Impact) {
+// profile. If only lists locations, the counts of the others are left out.
+func (h *History) impact(counts *Recording, losses []attributedLoss, only []routing.LocationName) (out Impact) {
 	var all Tally
 	out.Resolution, out.ProfileResolution = counts.resolution()
 	sums := map[string]Tally{}
@@ -338,7 +359,8 @@ func (h *History) impact(counts *Recording, losses []attributedLoss) (out Impact
 		}
 	}
 	for _, l := range counts.Nodes {
-		if c := counts.Coverage[l.Node]; h.Location == "" || l.Location == h.Location {
+		selected := (h.Location == "" || l.Location == h.Location) && (only == nil || slices.Contains(only, l.Location))
+		if c := counts.Coverage[l.Node]; selected {
 			all = all.Plus(c.Total)
 			for name, t := range c.Profiles {
 				sums[name] = sums[name].Plus(*t)

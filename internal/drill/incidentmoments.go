@@ -1,6 +1,7 @@
 package drill
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -10,9 +11,11 @@ import (
 // maxFaults is the maximum number of faults that an incident lists.
 const maxFaults = 50
 
-// Incident is a group of faults and failed requests that are close in time.
+// Incident is a group of related faults and failed requests.
 type Incident struct {
 	Period
+	Cause      string                 `json:"cause,omitempty"`    // the location, node or address that failed, as in the status
+	Services   int                    `json:"services,omitempty"` // the number that have a fault of their own
 	Locations  []routing.LocationName `json:"locations,omitempty"`
 	Faults     []Fault                `json:"faults,omitempty"`
 	MoreFaults int                    `json:"moreFaults,omitempty"`
@@ -32,15 +35,22 @@ type Incident struct {
 	Latency  []Phase  `json:"latency,omitempty"`
 }
 
-func (h *History) incident(counts *Recording, p Period, faults []Fault, losses []attributedLoss) Incident {
-	in := Incident{Period: p, Impact: h.impact(h.Read(h.Clip(p), h.Profile), losses)}
-	in.Faults = slices.DeleteFunc(slices.Clone(faults), func(f Fault) bool { return !p.contains(f.At) || !h.concerns(f) })
-	in.Began = Moment{Known: true, At: p.From, How: "the first failed or missing requests, or else the detection; a request is counted when it ends"}
-	in.locate(counts, h.Location, losses)
+// incident describes a group. If others are concurrent, it counts only the requests in its own locations.
+func (h *History) incident(counts *Recording, g *group, concurrent bool) Incident {
+	p := g.Period
+	in := Incident{Period: p, Faults: g.faults}
+	in.Began = Moment{Known: true, At: p.From, How: beganMethod}
+	in.locate(counts, h.Location, g.losses)
+	var only []routing.LocationName
+	if concurrent {
+		only = in.Locations
+	}
+	in.Impact = h.impact(h.Read(h.Clip(p), h.Profile), g.losses, only)
 	in.timeFaults()
-	in.timeFailures(counts.bursts(h.Location, p), losses)
-	in.timeMove(counts, losses)
+	in.timeFailures(g.bursts, g.losses)
+	in.timeMove(counts, g.losses)
 	in.Faults = slices.DeleteFunc(in.Faults, func(f Fault) bool { return f.Hidden })
+	in.findCause()
 	in.Faults, in.MoreFaults = in.Faults[:min(len(in.Faults), maxFaults)], max(0, len(in.Faults)-maxFaults)
 
 	t := counts.timeline(p.widen(rateBaseline, rateBaseline))
@@ -51,6 +61,22 @@ func (h *History) incident(counts *Recording, p Period, faults []Fault, losses [
 		in.Latency = t.phases(spans)
 	}
 	return in
+}
+
+const beganMethod = "the first failed request or probe, or the last report of a location that fell silent; " +
+	"without traffic, a fault can begin up to one probe interval before a probe fails"
+
+func (in *Incident) findCause() {
+	services := map[string]bool{}
+	for _, f := range in.Faults {
+		if f.Cause != "" {
+			in.Cause = cmp.Or(in.Cause, f.wideCause())
+		}
+		if len(f.Profiles) > 0 {
+			services[f.Profiles[0]] = true
+		}
+	}
+	in.Services = len(services)
 }
 
 // moment converts a timestamp to a Moment relative to the start of the incident. The how argument

@@ -56,6 +56,10 @@ func (r *IncidentReport) lead() []string {
 	for i := range r.Incidents {
 		out = append(out, fmt.Sprintf("Incident %d %s", i+1, r.Incidents[i].sentence()))
 	}
+	for _, v := range r.OwnViews {
+		out = append(out, fmt.Sprintf("While it was cut off from other locations, %s saw %s there, from %s. "+
+			"That is only its own view, and is not counted as an incident.", strings.Join(v.Nodes, " and "), count(v.Faults, "fault"), v.From))
+	}
 	if len(r.Notes) > 0 {
 		out = append(out, "The figures may be incomplete; see Limitations.")
 	}
@@ -86,7 +90,7 @@ func (in *Incident) sentence() string {
 	}
 	if len(in.Faults) > 0 {
 		main := max(0, slices.IndexFunc(in.Faults, func(f Fault) bool { return f.Down && f.At < in.Detected.At+incidentDistance }))
-		out += ": " + strings.TrimSuffix(in.Faults[main].Text, ".")
+		out += ": " + in.causeText() + strings.TrimSuffix(in.Faults[main].Text, ".")
 		if more := len(in.Faults) + in.MoreFaults - 1; more > 0 {
 			out += " (and " + count(more, "more fault") + ")"
 		}
@@ -99,6 +103,26 @@ func (in *Incident) sentence() string {
 		}
 	}
 	return out + "."
+}
+
+// causeText introduces the first of several faults that have a common cause.
+func (in *Incident) causeText() (text string) {
+	switch kind, name, _ := strings.Cut(in.Cause, "/"); {
+	case len(in.Faults) < 2:
+		return ""
+	case kind == "location":
+		text = "the whole location was down"
+	case kind == "address":
+		text = "the address " + name + " was down"
+	case in.Services > maxSeparate:
+		text = "several services were down"
+	default:
+		return ""
+	}
+	if in.Services > 0 {
+		text += ", which failed the checks of " + count(in.Services, "service")
+	}
+	return text + ". The first fault was that "
 }
 
 func (in *Incident) moments() []namedMoment {

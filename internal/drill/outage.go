@@ -1,6 +1,10 @@
 package drill
 
-import "strings"
+import (
+	"strings"
+
+	"meridian/internal/catalogue"
+)
 
 // OutageInput is the input of the prechecks that apply only to outage mode.
 type OutageInput struct {
@@ -29,31 +33,31 @@ func (c *prechecker) outage() {
 	}
 	o, name := &c.Outage, c.drilled.Name.Label()
 	if len(o.Unsupported) > 0 {
-		c.refuse(false, RuleVersion, "outage mode is not supported by the release running on %s; upgrade all nodes first, or use loss mode",
+		c.refuse(false, catalogue.CheckNodeVersion, "outage mode is not supported by the release running on %s; upgrade all nodes first, or use loss mode",
 			strings.Join(o.Unsupported, ", "))
 	}
 	if len(o.Monitors) == 0 && c.Spec.Profile != "" {
-		c.refuse(false, RuleDetection, "profile %s has no health check of its own in %s, so its probes cannot fail without moving other profiles; "+
+		c.refuse(false, catalogue.CheckDetection, "profile %s has no health check of its own in %s, so its probes cannot fail without moving other profiles; "+
 			"use loss mode, or give its endpoint there a monitorConfig", c.Spec.Profile, name)
 	} else if len(o.Monitors) == 0 {
-		c.refuse(false, RuleDetection, "no profile probes the gateways of %s, so an outage cannot be detected", name)
+		c.refuse(false, catalogue.CheckDetection, "no profile probes the gateways of %s, so an outage cannot be detected", name)
 	}
 	if !o.Probing {
-		c.refuse(false, RuleDetection, "no node has the probe role, so an outage cannot be detected")
+		c.refuse(false, catalogue.CheckDetection, "no node has the probe role, so an outage cannot be detected")
 	} else if !o.ProbedFromOutside && c.Spec.Profile == "" {
-		c.warn(RuleDetection, "all probing nodes are in %s, so they would detect this drill but not a real loss of the location", name)
+		c.warn(catalogue.CheckDetection, "all probing nodes are in %s, so they would detect this drill but not a real loss of the location", name)
 	}
 	if o.Frozen {
-		c.refuse(c.Spec.Force, RuleDetection, "automatic failover is paused, so clients would stay at %s for the whole drill; resume it with meridian freeze --off",
+		c.refuse(c.Spec.Force, catalogue.CheckDetection, "automatic failover is paused, so clients would stay at %s for the whole drill; resume it with meridian freeze --off",
 			name)
 	}
 	if len(o.ForcedUp) > 0 {
-		c.refuse(c.Spec.Force, RuleDetection, "failed probes would be ignored, because the health status of %s is forced to up", strings.Join(o.ForcedUp, ", "))
+		c.refuse(c.Spec.Force, catalogue.CheckDetection, "failed probes would be ignored, because the health status of %s is forced to up", strings.Join(o.ForcedUp, ", "))
 	}
 	if _, slowest := DetectionRange(o.Monitors); c.Spec.For <= slowest {
-		c.warn(RuleDetection, "detection can take up to %s, so a drill of %s may end before it", duration(slowest), duration(c.Spec.For))
+		c.warn(catalogue.CheckDetection, "detection can take up to %s, so a drill of %s may end before it", duration(slowest), duration(c.Spec.For))
 	}
 	if !o.Counted {
-		c.warn(RuleDetection, "%s has no Meridian gateway: its probes will fail, but its servers will keep serving requests, and those are not counted", name)
+		c.warn(catalogue.CheckDetection, "%s has no Meridian gateway: its probes will fail, but its servers will keep serving requests, and those are not counted", name)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"meridian/internal/catalogue"
 	"meridian/routing"
 )
 
@@ -70,7 +71,7 @@ type PrecheckInput struct {
 func Precheck(in PrecheckInput) []Finding {
 	own := slices.IndexFunc(in.Locations, func(l LocationState) bool { return l.Name == in.Spec.Location })
 	if own < 0 {
-		return []Finding{{Severity: Refuse, Rule: RuleLocation, Text: fmt.Sprintf("location %q does not exist", in.Spec.Location)}}
+		return []Finding{{Severity: Refuse, Rule: catalogue.CheckLocation, Text: fmt.Sprintf("location %q does not exist", in.Spec.Location)}}
 	}
 	c := prechecker{PrecheckInput: in, drilled: in.Locations[own]}
 	for _, l := range in.Locations {
@@ -100,7 +101,7 @@ type prechecker struct {
 
 func (c *prechecker) failover() {
 	if c.Spec.Obstacle != "" {
-		c.warn(RuleFailover, "the drill cannot pass, because failover is not ready: %s", c.Spec.Obstacle)
+		c.warn(catalogue.CheckFailover, "the drill cannot pass, because failover is not ready: %s", c.Spec.Obstacle)
 	}
 }
 
@@ -120,17 +121,17 @@ func (c *prechecker) refuse(forced bool, rule, format string, args ...any) {
 func (c *prechecker) location() {
 	switch {
 	case !c.drilled.Enabled:
-		c.refuse(c.Spec.Force, RuleLocation, "%s is already disabled, so a drill would have no effect", c.drilled.Name.Label())
+		c.refuse(c.Spec.Force, catalogue.CheckLocation, "%s is already disabled, so a drill would have no effect", c.drilled.Name.Label())
 	case !c.drilled.Healthy:
-		c.refuse(c.Spec.Force, RuleLocation, "%s is already down, so a drill would have no effect", c.drilled.Name.Label())
+		c.refuse(c.Spec.Force, catalogue.CheckLocation, "%s is already down, so a drill would have no effect", c.drilled.Name.Label())
 	}
 }
 
-// measurable warns if the drill has a hypothesis but the location has no gateway to count requests.
+// measurable warns if a limit concerns requests, but the location has no gateway to count requests.
 func (c *prechecker) measurable() {
-	if c.drilled.Nodes == 0 && c.Spec.Hypothesis != (Hypothesis{}) {
-		c.warn(RuleMeasurable, "no Meridian gateway is running in %s to count requests, so the hypothesis cannot be met; "+
-			"use --abort-unless with a URL or a metric instead", c.drilled.Name.Label())
+	if c.drilled.Nodes == 0 && c.Spec.Hypothesis.countsRequests() {
+		c.warn(catalogue.CheckMeasurable, "no Meridian gateway is running in %s to count requests, so the hypothesis cannot be met; "+
+			"limit the recovery time, or use --abort-unless with a URL or a metric instead", c.drilled.Name.Label())
 	}
 }
 
@@ -142,14 +143,14 @@ func (c *prechecker) minEnabled() {
 		}
 	}
 	if c.Spec.Portion() == 1 && left < c.MinEnabled && !c.Elsewhere {
-		c.refuse(c.Bypass, RuleMinEnabled, "%s would remain, but safety.minEnabledLocations requires at least %d", count(left, "enabled location"), c.MinEnabled)
+		c.refuse(c.Bypass, catalogue.CheckMinEnabled, "%s would remain, but safety.minEnabledLocations requires at least %d", count(left, "enabled location"), c.MinEnabled)
 	}
 }
 
 func (c *prechecker) otherDrills() {
 	for _, o := range c.Running {
 		if o.ID != c.Spec.ID {
-			c.refuse(c.Spec.Force, RuleOther, "drill %s is already running in %s", o.ID, o.Location.Label())
+			c.refuse(c.Spec.Force, catalogue.CheckOtherDrill, "drill %s is already running in %s", o.ID, o.Location.Label())
 		}
 	}
 }
@@ -161,17 +162,17 @@ func (c *prechecker) health() {
 			up++
 			continue
 		}
-		c.refuse(c.Spec.Force, RuleHealth, "%s is not healthy", l.Name.Label())
+		c.refuse(c.Spec.Force, catalogue.CheckRemainingHealth, "%s is not healthy", l.Name.Label())
 	}
 	if up == 0 && !c.Elsewhere {
-		c.refuse(c.Spec.Force, RuleHealth, "no other location is up, so the drill would end immediately")
+		c.refuse(c.Spec.Force, catalogue.CheckRemainingHealth, "no other location is up, so the drill would end immediately")
 	}
 }
 
 func (c *prechecker) signals() {
 	for _, r := range c.Signals {
 		if !r.Green {
-			c.refuse(c.Spec.Force, RuleSignal, "blocking signal %s is red: %s", r.Signal, r.Text)
+			c.refuse(c.Spec.Force, catalogue.CheckBlockingSignal, "blocking signal %s is red: %s", r.Signal, r.Text)
 		}
 	}
 }
@@ -180,7 +181,7 @@ func (c *prechecker) windows() {
 	end := c.Now.Add(c.Spec.For)
 	for _, w := range c.Blocked {
 		if w.From.Before(end) && c.Now.Before(w.To) {
-			c.refuse(c.Spec.Force, RuleWindow, "drills are blocked from %s to %s", w.From.UTC().Format(time.RFC3339), w.To.UTC().Format(time.RFC3339))
+			c.refuse(c.Spec.Force, catalogue.CheckBlockedWindow, "drills are blocked from %s to %s", w.From.UTC().Format(time.RFC3339), w.To.UTC().Format(time.RFC3339))
 		}
 	}
 }
@@ -203,18 +204,18 @@ func (c *prechecker) capacity() {
 		return
 	}
 	if len(unknown) > 0 {
-		c.warn(RuleCapacity, "cannot check capacity without knowing the %s", strings.Join(unknown, ", the "))
+		c.warn(catalogue.CheckCapacity, "cannot check capacity without knowing the %s", strings.Join(unknown, ", the "))
 		return
 	}
 	if c.Spec.Profile != "" { // the profile's share of the load is unknown, so only warn
 		if load > capacity {
-			c.warn(RuleCapacity, "if profile %s has all traffic of %s, the load of %s rps would exceed the remaining locations' capacity of %s rps",
+			c.warn(catalogue.CheckCapacity, "if profile %s has all traffic of %s, the load of %s rps would exceed the remaining locations' capacity of %s rps",
 				c.Spec.Profile, c.drilled.Name.Label(), formatThousands(load), formatThousands(capacity))
 		}
 		return
 	}
 	if load > capacity {
-		c.refuse(c.Spec.Force, RuleCapacity, "the load of %s rps would exceed the remaining locations' capacity of %s rps",
+		c.refuse(c.Spec.Force, catalogue.CheckCapacity, "the load of %s rps would exceed the remaining locations' capacity of %s rps",
 			formatThousands(load), formatThousands(capacity))
 		return
 	}
@@ -226,7 +227,7 @@ func (c *prechecker) capacity() {
 func (c *prechecker) worstCaseCapacity() {
 	for _, l := range c.remaining {
 		if all := l.Load + c.movedLoad(); all > l.capacity() {
-			c.warn(RuleCapacity, "if all traffic moved to %s, its load of %s rps would exceed its capacity of %s rps",
+			c.warn(catalogue.CheckCapacity, "if all traffic moved to %s, its load of %s rps would exceed its capacity of %s rps",
 				l.Name.Label(), formatThousands(all), formatThousands(l.capacity()))
 		}
 	}
@@ -304,21 +305,6 @@ type Severity string
 const (
 	Refuse Severity = "refuse" // the drill does not start
 	Warn   Severity = "warn"
-)
-
-// These values of Finding.Rule identify the check that failed.
-const (
-	RuleLocation   = "location"            // there is no such location, or it is disabled or down already
-	RuleOther      = "otherDrill"          // another drill already affects the same clients
-	RuleCapacity   = "capacity"            // the remaining locations could not serve the load
-	RuleHealth     = "remainingHealth"     // a remaining location is not healthy
-	RuleMinEnabled = "minEnabledLocations" // too few locations would remain enabled
-	RuleSignal     = "blockingSignal"      // a condition in Spec.Signals.Block is not met
-	RuleWindow     = "blockedWindow"       // the drill overlaps a blocked period
-	RuleVersion    = "nodeVersion"         // a node's release does not support the drill's mode
-	RuleDetection  = "detection"           // health checks might not detect an outage
-	RuleFailover   = "failover"            // a real loss would not move the clients
-	RuleMeasurable = "measurable"          // the location has no gateway to count requests
 )
 
 // Finding is one result of the precheck.

@@ -7,6 +7,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
 
+	"meridian/internal/catalogue"
 	"meridian/routing"
 )
 
@@ -31,57 +32,57 @@ func TestPrecheck(t *testing.T) {
 		{"C17: no capacity", func(in *PrecheckInput) {
 			in.Locations[0].Load, in.Locations[1].Load = 1000, 900
 			in.Locations = in.Locations[:2]
-		}, []Finding{{Severity: Refuse, Rule: RuleCapacity, Text: "the load of 1,900 rps would exceed the remaining locations' capacity of 1,000 rps"}}},
+		}, []Finding{{Severity: Refuse, Rule: catalogue.CheckCapacity, Text: "the load of 1,900 rps would exceed the remaining locations' capacity of 1,000 rps"}}},
 		{"no capacity, forced", func(in *PrecheckInput) {
 			in.Locations[0].Load, in.Locations[1].Load = 1000, 900
 			in.Locations, in.Spec.Force = in.Locations[:2], true
-		}, []Finding{{Severity: Warn, Rule: RuleCapacity, Text: "the load of 1,900 rps would exceed the remaining locations' capacity of 1,000 rps", Forced: true}}},
+		}, []Finding{{Severity: Warn, Rule: catalogue.CheckCapacity, Text: "the load of 1,900 rps would exceed the remaining locations' capacity of 1,000 rps", Forced: true}}},
 		{"a share only moves its part", func(in *PrecheckInput) {
 			in.Locations[0].Load, in.Locations[1].Load = 1000, 900
 			in.Locations, in.Spec.Share = in.Locations[:2], .1
 		}, nil},
 		{"a gateway is dead", func(in *PrecheckInput) {
 			in.Locations[1].Nodes = 1
-		}, []Finding{{Severity: Warn, Rule: RuleCapacity, Text: "if all traffic moved to east, its load of 800 rps would exceed its capacity of 500 rps"}}},
-		{"capacity not declared", func(in *PrecheckInput) { in.Locations[2].UnitRPS = 0 }, []Finding{{Severity: Warn, Rule: RuleCapacity, Text: "cannot check capacity without knowing the capacity of europe"}}},
-		{"load not known", func(in *PrecheckInput) { in.Locations[0].LoadKnown = false }, []Finding{{Severity: Warn, Rule: RuleCapacity, Text: "cannot check capacity without knowing the load of west"}}},
+		}, []Finding{{Severity: Warn, Rule: catalogue.CheckCapacity, Text: "if all traffic moved to east, its load of 800 rps would exceed its capacity of 500 rps"}}},
+		{"capacity not declared", func(in *PrecheckInput) { in.Locations[2].UnitRPS = 0 }, []Finding{{Severity: Warn, Rule: catalogue.CheckCapacity, Text: "cannot check capacity without knowing the capacity of europe"}}},
+		{"load not known", func(in *PrecheckInput) { in.Locations[0].LoadKnown = false }, []Finding{{Severity: Warn, Rule: catalogue.CheckCapacity, Text: "cannot check capacity without knowing the load of west"}}},
 		{"no gateway counts requests", func(in *PrecheckInput) { in.Locations[0].Nodes = 0 }, []Finding{{
-			Severity: Warn, Rule: RuleMeasurable,
-			Text: "no Meridian gateway is running in west to count requests, so the hypothesis cannot be met; use --abort-unless with a URL or a metric instead",
+			Severity: Warn, Rule: catalogue.CheckMeasurable,
+			Text: "no Meridian gateway is running in west to count requests, so the hypothesis cannot be met; limit the recovery time, or use --abort-unless with a URL or a metric instead",
 		}}},
 		{"no gateway, no hypothesis", func(in *PrecheckInput) { in.Locations[0].Nodes, in.Spec.Hypothesis = 0, Hypothesis{} }, nil},
 		{"failover is not ready", func(in *PrecheckInput) { in.Spec.Obstacle = "paused" }, []Finding{
-			{Severity: Warn, Rule: RuleFailover, Text: "the drill cannot pass, because failover is not ready: paused"},
+			{Severity: Warn, Rule: catalogue.CheckFailover, Text: "the drill cannot pass, because failover is not ready: paused"},
 		}},
-		{"another drill", func(in *PrecheckInput) { in.Running = []ActiveDrill{{"d-2", "east"}, {in.Spec.ID, "west"}} }, []Finding{{Severity: Refuse, Rule: RuleOther, Text: "drill d-2 is already running in east"}}},
+		{"another drill", func(in *PrecheckInput) { in.Running = []ActiveDrill{{"d-2", "east"}, {in.Spec.ID, "west"}} }, []Finding{{Severity: Refuse, Rule: catalogue.CheckOtherDrill, Text: "drill d-2 is already running in east"}}},
 		{"one remaining is ill", func(in *PrecheckInput) { in.Locations[1].Healthy = false }, []Finding{
-			{Severity: Refuse, Rule: RuleHealth, Text: "east is not healthy"},
-			{Severity: Refuse, Rule: RuleCapacity, Text: "the load of 1,400 rps would exceed the remaining locations' capacity of 1,000 rps"},
+			{Severity: Refuse, Rule: catalogue.CheckRemainingHealth, Text: "east is not healthy"},
+			{Severity: Refuse, Rule: catalogue.CheckCapacity, Text: "the load of 1,400 rps would exceed the remaining locations' capacity of 1,000 rps"},
 		}},
 		{"last one", func(in *PrecheckInput) { in.Locations = in.Locations[:1] }, []Finding{
-			{Severity: Refuse, Rule: RuleMinEnabled, Text: "0 enabled locations would remain, but safety.minEnabledLocations requires at least 1"},
-			{Severity: Refuse, Rule: RuleHealth, Text: "no other location is up, so the drill would end immediately"},
-			{Severity: Refuse, Rule: RuleCapacity, Text: "the load of 300 rps would exceed the remaining locations' capacity of 0 rps"},
+			{Severity: Refuse, Rule: catalogue.CheckMinEnabled, Text: "0 enabled locations would remain, but safety.minEnabledLocations requires at least 1"},
+			{Severity: Refuse, Rule: catalogue.CheckRemainingHealth, Text: "no other location is up, so the drill would end immediately"},
+			{Severity: Refuse, Rule: catalogue.CheckCapacity, Text: "the load of 300 rps would exceed the remaining locations' capacity of 0 rps"},
 		}},
-		{"force is no bypass of the safety rule", func(in *PrecheckInput) { in.MinEnabled, in.Spec.Force = 3, true }, []Finding{{Severity: Refuse, Rule: RuleMinEnabled, Text: "2 enabled locations would remain, but safety.minEnabledLocations requires at least 3"}}},
-		{"bypass", func(in *PrecheckInput) { in.MinEnabled, in.Bypass = 3, true }, []Finding{{Severity: Warn, Rule: RuleMinEnabled, Text: "2 enabled locations would remain, but safety.minEnabledLocations requires at least 3", Forced: true}}},
-		{"unknown", func(in *PrecheckInput) { in.Spec.Location = "mars" }, []Finding{{Severity: Refuse, Rule: RuleLocation, Text: `location "mars" does not exist`}}},
-		{"off already", func(in *PrecheckInput) { in.Locations[0].Enabled = false }, []Finding{{Severity: Refuse, Rule: RuleLocation, Text: "west is already disabled, so a drill would have no effect"}}},
+		{"force is no bypass of the safety rule", func(in *PrecheckInput) { in.MinEnabled, in.Spec.Force = 3, true }, []Finding{{Severity: Refuse, Rule: catalogue.CheckMinEnabled, Text: "2 enabled locations would remain, but safety.minEnabledLocations requires at least 3"}}},
+		{"bypass", func(in *PrecheckInput) { in.MinEnabled, in.Bypass = 3, true }, []Finding{{Severity: Warn, Rule: catalogue.CheckMinEnabled, Text: "2 enabled locations would remain, but safety.minEnabledLocations requires at least 3", Forced: true}}},
+		{"unknown", func(in *PrecheckInput) { in.Spec.Location = "mars" }, []Finding{{Severity: Refuse, Rule: catalogue.CheckLocation, Text: `location "mars" does not exist`}}},
+		{"off already", func(in *PrecheckInput) { in.Locations[0].Enabled = false }, []Finding{{Severity: Refuse, Rule: catalogue.CheckLocation, Text: "west is already disabled, so a drill would have no effect"}}},
 		{"off already, in any script", func(in *PrecheckInput) {
 			in.Spec.Location, in.Locations[0].Name, in.Locations[0].Enabled = "xn1lqs71d", "xn1lqs71d", false
-		}, []Finding{{Severity: Refuse, Rule: RuleLocation, Text: "東京 is already disabled, so a drill would have no effect"}}},
-		{"down already", func(in *PrecheckInput) { in.Locations[0].Healthy = false }, []Finding{{Severity: Refuse, Rule: RuleLocation, Text: "west is already down, so a drill would have no effect"}}},
+		}, []Finding{{Severity: Refuse, Rule: catalogue.CheckLocation, Text: "東京 is already disabled, so a drill would have no effect"}}},
+		{"down already", func(in *PrecheckInput) { in.Locations[0].Healthy = false }, []Finding{{Severity: Refuse, Rule: catalogue.CheckLocation, Text: "west is already down, so a drill would have no effect"}}},
 		{"those that are off carry nothing", func(in *PrecheckInput) { in.Locations[1].Enabled, in.Locations[2].Drilled = false, true }, []Finding{
-			{Severity: Refuse, Rule: RuleMinEnabled, Text: "0 enabled locations would remain, but safety.minEnabledLocations requires at least 1"},
-			{Severity: Refuse, Rule: RuleHealth, Text: "no other location is up, so the drill would end immediately"},
-			{Severity: Refuse, Rule: RuleCapacity, Text: "the load of 300 rps would exceed the remaining locations' capacity of 0 rps"},
+			{Severity: Refuse, Rule: catalogue.CheckMinEnabled, Text: "0 enabled locations would remain, but safety.minEnabledLocations requires at least 1"},
+			{Severity: Refuse, Rule: catalogue.CheckRemainingHealth, Text: "no other location is up, so the drill would end immediately"},
+			{Severity: Refuse, Rule: catalogue.CheckCapacity, Text: "the load of 300 rps would exceed the remaining locations' capacity of 0 rps"},
 		}},
 		{"red signal", func(in *PrecheckInput) {
 			in.Signals = []Reading{{Signal: "a", Green: true}, {Signal: "b", Text: "it returned 500, expected 200"}}
-		}, []Finding{{Severity: Refuse, Rule: RuleSignal, Text: "blocking signal b is red: it returned 500, expected 200"}}},
+		}, []Finding{{Severity: Refuse, Rule: catalogue.CheckBlockingSignal, Text: "blocking signal b is red: it returned 500, expected 200"}}},
 		{"blocked window", func(in *PrecheckInput) {
 			in.Blocked = []Interval{{date("2026-03-01T02:09:00Z"), date("2026-03-02T00:00:00Z")}, {date("2026-02-01T00:00:00Z"), in.Now}}
-		}, []Finding{{Severity: Refuse, Rule: RuleWindow, Text: "drills are blocked from 2026-03-01T02:09:00Z to 2026-03-02T00:00:00Z"}}},
+		}, []Finding{{Severity: Refuse, Rule: catalogue.CheckBlockedWindow, Text: "drills are blocked from 2026-03-01T02:09:00Z to 2026-03-02T00:00:00Z"}}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			in := threeLocations()
@@ -113,7 +114,7 @@ func TestPrecheckCapacity(t *testing.T) {
 		}
 		refused := false
 		for _, f := range Precheck(in) {
-			refused = refused || f.Rule == RuleCapacity && f.Severity == Refuse
+			refused = refused || f.Rule == catalogue.CheckCapacity && f.Severity == Refuse
 		}
 		if refused != (load > room) {
 			t.Errorf("got refused %v, want %v: load %d, room %d", refused, load > room, load, room)
@@ -137,7 +138,7 @@ func TestPredictedOverloadRefusesOnlyIfBinding(t *testing.T) {
 			Locations: []LocationState{{Name: "a", Enabled: true, Healthy: true}, {Name: "b", Enabled: true, Healthy: true}},
 			Forecast:  &Forecast{Binding: binding, Loads: rates{"b": 20}, Capacity: rates{"b": 14}},
 		})
-		if len(got) != 1 || got[0].Rule != RuleCapacity || got[0].Severity != want {
+		if len(got) != 1 || got[0].Rule != catalogue.CheckCapacity || got[0].Severity != want {
 			t.Errorf("binding %t: got %+v, want %s", binding, got, want)
 		}
 	}

@@ -113,7 +113,10 @@ const profileMethod = "each node examined the DNS answers that it could give at 
 // stayedClause checks that every profile stopped sending clients to the drilled location. The check
 // is added to every hypothesis, but is skipped unless the drill ran for its full duration.
 func stayedClause(r *Report) (c Clause, violated bool) {
-	c = Clause{Claim: "every drilled profile leaves the location", Verdict: NotMet, Measured: r.stayedText(), How: profileMethod}
+	c = Clause{
+		Measure: "Profiles", Claim: "every drilled profile leaves the location", Verdict: NotMet,
+		Measured: r.stayedText(), How: profileMethod,
+	}
 	return c, c.Measured != "" && r.Outcome.Cause == Expired
 }
 

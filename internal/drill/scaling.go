@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"meridian/internal/catalogue"
 	"meridian/routing"
 )
 
@@ -75,12 +76,12 @@ func (c *prechecker) forecastCapacity() {
 	for _, at := range slices.Sorted(maps.Keys(c.Forecast.Loads)) {
 		switch load, capacity := c.Forecast.Loads[at], c.Forecast.Capacity[at]; {
 		case capacity == 0:
-			c.warn(RuleCapacity, "cannot check capacity without knowing the capacity of %s", at.Label())
+			c.warn(catalogue.CheckCapacity, "cannot check capacity without knowing the capacity of %s", at.Label())
 		case load <= capacity:
 		case !missing && (c.Spec.Profile != "" || !c.Forecast.Binding):
-			c.warn(RuleCapacity, text, formatThousands(load), at.Label(), formatThousands(capacity))
+			c.warn(catalogue.CheckCapacity, text, formatThousands(load), at.Label(), formatThousands(capacity))
 		default:
-			c.refuse(c.Spec.Force, RuleCapacity, text, formatThousands(load), at.Label(), formatThousands(capacity))
+			c.refuse(c.Spec.Force, catalogue.CheckCapacity, text, formatThousands(load), at.Label(), formatThousands(capacity))
 		}
 	}
 }

@@ -21,7 +21,9 @@ func (r *Report) lead() []string {
 		r.Late.sentence(s.Mode),
 		r.Detection.sentence(s.Mode),
 	}
-	if len(r.Incomplete) > 0 {
+	if s.Context.DNSOnly {
+		out[3] = "Clients do not pass through Meridian, so their requests are not counted."
+	} else if len(r.Incomplete) > 0 {
 		out = slices.Insert(out, 3, "Some requests were not counted, so more may have failed than this report shows: "+strings.Join(r.Incomplete, "; ")+".")
 	}
 	if worse := r.Regressions(); len(worse) > 0 {
@@ -32,12 +34,6 @@ func (r *Report) lead() []string {
 	}
 	if s.Profile != "" {
 		out[0] = fmt.Sprintf("For profile %s only, %s", s.Profile, out[0])
-	}
-	if s.By != "" {
-		out[0] += " Started by " + s.By + "."
-	}
-	if s.Reason != "" {
-		out[0] += " Reason: " + s.Reason
 	}
 	if s.Force {
 		out[1] += " It was started with --force, which overrides failed prechecks."

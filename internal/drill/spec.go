@@ -62,6 +62,8 @@ type Spec struct {
 	// Obstacle says why a real loss would not have moved the clients when the drill started. Such a
 	// drill cannot pass.
 	Obstacle string `json:"obstacle,omitempty"`
+	// Context is set when the drill starts.
+	Context Context `json:"context,omitzero"`
 }
 
 // MaxObstacle limits Spec.Obstacle, in bytes.
@@ -79,6 +81,11 @@ type Hypothesis struct {
 	MaxShiftSeconds *float64 `json:"maxShiftSeconds,omitempty"`
 	// MaxP99Millis limits the 99th percentile of request latency during the drill.
 	MaxP99Millis *float64 `json:"maxP99Millis,omitempty"`
+
+	// These limits need no gateways. See Report.DNSMoved and Report.Recovery.
+	MaxDetectionSeconds *float64 `json:"maxDetectionSeconds,omitempty"`
+	MaxDNSSeconds       *float64 `json:"maxDnsSeconds,omitempty"`
+	MaxRecoverySeconds  *float64 `json:"maxRecoverySeconds,omitempty"`
 }
 
 // Signals holds the conditions that can block or abort a drill.
@@ -178,6 +185,8 @@ func (s Spec) Validate() error {
 	p.text("profile", string(s.Profile), maxProfileName)
 	p.text("by", s.By, maxBy)
 	s.Hypothesis.check(&p)
+	p.add(s.Hypothesis.MaxDetectionSeconds != nil && s.Mode != Outage,
+		"hypothesis: a limit on the detection time needs mode %q, because mode %q skips detection", Outage, clip(string(s.Mode), 80))
 	s.Signals.check(&p)
 	return p.err()
 }
@@ -191,6 +200,9 @@ func (h Hypothesis) check(p *problems) {
 	p.number("hypothesis.maxErrorRate", h.MaxErrorRate, 0, 1)
 	p.number("hypothesis.maxShiftSeconds", h.MaxShiftSeconds, 0, day)
 	p.number("hypothesis.maxP99Millis", h.MaxP99Millis, 0, day*1000)
+	p.number("hypothesis.maxDetectionSeconds", h.MaxDetectionSeconds, 0, day)
+	p.number("hypothesis.maxDnsSeconds", h.MaxDNSSeconds, 0, day)
+	p.number("hypothesis.maxRecoverySeconds", h.MaxRecoverySeconds, 0, day)
 }
 
 func (s Signals) check(p *problems) {

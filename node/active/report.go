@@ -10,6 +10,7 @@ import (
 
 	"meridian/admin/api"
 	"meridian/configs"
+	"meridian/internal/catalogue"
 	"meridian/node/active/election"
 	"meridian/node/current"
 	"meridian/node/support/problems"
@@ -25,7 +26,7 @@ func (s *Service) announce(before, after results) {
 	for name, r := range after {
 		if r.Location != "" && r.Location != before[name].Location {
 			s.opts.Logger.Info("active location changed", "profile", name, "location", r.Location, "cause", r.Cause)
-			s.opts.Event("active_location_changed", subjectOf(name), "%s is now the active location of %s%s",
+			s.opts.Event(catalogue.ActiveLocationChanged, subjectOf(name), "%s is now the active location of %s%s",
 				r.Location, name, because(r.Record))
 		}
 	}
@@ -64,18 +65,18 @@ func (s *Service) Problems(l *current.Live) (out []api.Problem) {
 		r, v := o.results[name], l.ElectionView(id)
 		switch {
 		case r.NoMajority:
-			add("critical", "no_active_location", subjectOf(name),
+			add(catalogue.NoActiveLocation, subjectOf(name),
 				"%s is not served here, because this node is out of contact with most of the %d locations. "+
 					"If they really are lost, run: meridian profile activate %[1]s LOCATION", name, o.locations)
 		case r.StillForced:
-			add("critical", "active_location_down", subjectOf(name),
+			add(catalogue.ActiveLocationDown, subjectOf(name),
 				"%s is out of contact and may still serve %s, because an operator had activated it. "+
 					"If it really is lost, run: meridian profile activate %[2]s LOCATION", r.Location, name)
 		case !r.FailedSince.IsZero() && time.Since(r.FailedSince) > v.Delay+election.Lease:
-			add("critical", "active_location_down", subjectOf(name),
+			add(catalogue.ActiveLocationDown, subjectOf(name),
 				"%s is still the active location of %s, although it is down. %s", r.Location, name, whyNoFailover(v))
 		case r.Location != "" && len(v.Candidates) > 0 && r.Location != v.Candidates[0].Location:
-			add("info", "standby_active", subjectOf(name), "%s is the active location of %s%s", r.Location, name, because(r.Record))
+			add(catalogue.StandbyActive, subjectOf(name), "%s is the active location of %s%s", r.Location, name, because(r.Record))
 		}
 		if !r.NoMajority && v.Forced == "" {
 			out = append(out, o.voterProblems(name)...)
@@ -89,11 +90,11 @@ func (o *outcome) voterProblems(name routing.ProfileName) (out []api.Problem) {
 	add := problems.Collect(&out)
 	switch remaining := o.locations - len(o.unresponsive); {
 	case o.locations == 2:
-		add("info", "no_witness", subjectOf(name),
+		add(catalogue.NoWitness, subjectOf(name),
 			"if the two locations lose contact while both have clients, both can become active for %s. "+
 				"To prevent that, add a node with the probe role in a third location", name)
 	case len(o.unresponsive) > 0 && 2*(remaining-1) <= o.locations:
-		add("warning", "majority_at_risk", subjectOf(name),
+		add(catalogue.MajorityAtRisk, subjectOf(name),
 			"this node gets no replies from %s, so %s would not be served if one more location were lost or restarted",
 			configs.Listed(o.unresponsive), name)
 	}

@@ -14,6 +14,7 @@ import (
 	"meridian/admin/api"
 	"meridian/cluster"
 	"meridian/configs"
+	"meridian/internal/catalogue"
 	"meridian/internal/storage/secret"
 	"meridian/internal/testing/clocktest"
 	"meridian/internal/testing/longtest"
@@ -46,7 +47,7 @@ func declare(f *nodetest.Fixture, p replica.Policy) *replica.Table[string] {
 
 func fill(t *testing.T, table *replica.Table[string], count, size int) {
 	t.Helper()
-	b := replica.Batch{Bypass: []string{replica.RuleStored}}
+	b := replica.Batch{Bypass: []string{catalogue.CheckStored}}
 	for i := range count {
 		b.Drafts = append(b.Drafts, cluster.Draft{Key: fmt.Sprint(i), Body: make([]byte, size)})
 	}

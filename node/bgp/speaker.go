@@ -10,6 +10,7 @@ import (
 
 	"meridian/admin/api"
 	"meridian/configs"
+	"meridian/internal/catalogue"
 	"meridian/node/support/problems"
 )
 
@@ -94,11 +95,11 @@ func (r *Routes) speakerProblems(now time.Time) (out []api.Problem) {
 		}
 	}
 	if len(unfollowed) > 0 {
-		add("warning", "bgp_not_followed", "node/"+r.o.Node, "nothing announces or withdraws the BGP routes %v of node %s; "+
+		add(catalogue.BGPNotFollowed, "node/"+r.o.Node, "nothing announces or withdraws the BGP routes %v of node %s; "+
 			"check that BIRD and meridian-bgp.service are running, and that bird.conf has these protocols", unfollowed, r.o.Node)
 	}
 	for _, route := range *r.unassigned.Load() {
-		add("critical", "bgp_address_missing", "address/"+route.Address.String(),
+		add(catalogue.BGPAddressMissing, "address/"+route.Address.String(),
 			"node %s does not announce the route %s, because the address %s is not assigned to its machine",
 			r.o.Node, route.Name, route.Address)
 	}

@@ -7,6 +7,7 @@ import (
 	"meridian/admin/api"
 	"meridian/cluster/intent"
 	"meridian/configs"
+	"meridian/internal/catalogue"
 	"meridian/node/support/problems"
 	"meridian/routing"
 )
@@ -91,13 +92,13 @@ func (r *Routes) backupProblems(add problems.Add, route configs.BGPRoute, now ti
 	d, arrived := decide(route.Kind, f), r.backups[route.Address].LastArrival()
 	switch {
 	case f.unowned || f.confined:
-		add("warning", "bgp_backup_unusable", subject,
+		add(catalogue.BGPBackupUnusable, subject,
 			"node %s cannot be the backup for %s, because %s", r.o.Node, route.Address, d.reason)
 	case !d.announce || owner.name == "" || arrived.IsZero() || owner.stopped:
 	case !owner.serving && owner.lastServing.Sub(arrived) < moveTime:
-		add("warning", "bgp_backup_in_use", subject, inUse, route.Address, owner.name, r.o.Node)
+		add(catalogue.BGPBackupInUse, subject, inUse, route.Address, owner.name, r.o.Node)
 	case now.Sub(arrived) < recentTime && arrived.Sub(owner.returned) > moveTime:
-		add("warning", "bgp_backup_in_use", subject, inUse+", although %[2]s is running; check its BGP sessions",
+		add(catalogue.BGPBackupInUse, subject, inUse+", although %[2]s is running; check its BGP sessions",
 			route.Address, owner.name, r.o.Node)
 	}
 }

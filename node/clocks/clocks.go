@@ -9,6 +9,7 @@ import (
 
 	"meridian/admin/api"
 	"meridian/cluster"
+	"meridian/internal/catalogue"
 	"meridian/internal/drill"
 	"meridian/internal/text/duration"
 	"meridian/node/members"
@@ -162,12 +163,12 @@ func (c *Clocks) TimeFor(now, notBefore, notAfter time.Time) time.Time {
 // Problems reports the running nodes whose clocks are wrong or disputed.
 func (c *Clocks) Problems(now time.Time) (out []api.Problem) {
 	report := func(node string, by time.Duration, format string, args ...any) {
-		severity := "info"
+		severity := catalogue.Info
 		if by >= harmfulSkew {
-			severity = "warning"
+			severity = catalogue.Warning
 		}
 		if by >= noticeableSkew {
-			problems.Collect(&out)(severity, "clock_skew", "node/"+node, format, args...)
+			problems.Collect(&out)(catalogue.ClockSkew, "node/"+node, format, args...).Severity = severity
 		}
 	}
 	all, early, late := c.sorted(now)

@@ -20,6 +20,7 @@ import (
 	"meridian/configs"
 	"meridian/gateway"
 	"meridian/internal/backoff"
+	"meridian/internal/catalogue"
 	"meridian/internal/drill"
 	"meridian/node/current"
 	"meridian/node/members"
@@ -300,7 +301,7 @@ func (d *Runner) beginDrill(h *intent.Held, l *current.Live, now time.Time) {
 	}
 	r.recorder.Mark(now, drill.Mark{Kind: drill.Applied}, counts)
 	d.add(r)
-	d.event(&spec, api.Event{Kind: "drill_started", Key: "drill/" + spec.ID, At: r.began, By: h.By, Reason: h.Reason},
+	d.event(&spec, api.Event{Kind: catalogue.DrillStarted, Key: "drill/" + spec.ID, At: r.began, By: h.By, Reason: h.Reason},
 		"%s drill of %s started for %s by %s%s", spec.Mode, spec.Subject(), spec.For, api.DescribeCaller(h.By), because(h.Reason))
 }
 
@@ -341,7 +342,7 @@ func (d *Runner) drillOver(r *drillRun, l *current.Live, now time.Time, counts d
 		}
 	}
 	r.recorder.Mark(now, drill.Mark{Kind: drill.Lifted}, counts)
-	d.event(&r.spec, api.Event{Kind: "drill_ended", Key: "drill/" + r.spec.ID + "/ended", At: at, By: r.by, Reason: r.why},
+	d.event(&r.spec, api.Event{Kind: catalogue.DrillEnded, Key: "drill/" + r.spec.ID + "/ended", At: at, By: r.by, Reason: r.why},
 		"%s drill of %s has ended: %s%s", r.spec.Mode, r.spec.Subject(), r.cause, because(r.why))
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"meridian/admin/api"
 	"meridian/internal/backoff"
+	"meridian/internal/catalogue"
 	"meridian/internal/drill"
 	"meridian/internal/text/shorten"
 	"meridian/node/current"
@@ -77,7 +78,7 @@ func (d *Runner) scale(ctx context.Context, spec *drill.Spec, wait time.Duration
 		if err := d.opts.Reserve(ctx, spec, s, wait); err != nil {
 			return err
 		}
-		d.event(spec, api.Event{Kind: "drill_scaling"}, "the drill of %s waits up to %s for %s to scale from %d to %d gateways", spec.Subject(), wait, s.Location.Label(), s.From, s.To)
+		d.event(spec, api.Event{Kind: catalogue.DrillScaling}, "the drill of %s waits up to %s for %s to scale from %d to %d gateways", spec.Subject(), wait, s.Location.Label(), s.From, s.To)
 	}
 	for began := time.Now(); ; {
 		ready := true

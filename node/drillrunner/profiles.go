@@ -1,7 +1,6 @@
 package drillrunner
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 
@@ -114,12 +113,7 @@ func (d *Runner) noteProfiles(r *drillRun) {
 // profileResults examines the drilled profiles that have an endpoint in the location.
 func profileResults(l *current.Live, s *drill.Spec) (out []drill.ProfileResult) {
 	for _, id := range drilledProfiles(l, s) {
-		var there []routing.EndpointID
-		for endpoint := range l.Endpoints(l.Tree(id)...) {
-			if at, _ := l.PositionOf(endpoint); at == s.Location {
-				there = append(there, endpoint)
-			}
-		}
+		there := endpointsAt(l, id, s.Location)
 		if len(there) == 0 || l.Snapshot.ProfileSwitch(id) == routing.Off {
 			continue
 		}
@@ -132,27 +126,25 @@ func profileResults(l *current.Live, s *drill.Spec) (out []drill.ProfileResult) 
 	return out
 }
 
-// stillAnswered returns one of a profile's endpoints in the drilled location that is still in its answers.
-func stillAnswered(l *current.Live, s *drill.Spec, profile routing.ProfileID, there []routing.EndpointID) (_ routing.EndpointID, found bool) {
-	at, _ := l.Structure.LocationID(s.Location)
-	slices.SortStableFunc(there, func(a, b routing.EndpointID) int {
-		return cmp.Compare(l.Snapshot.EndpointTier(b), l.Snapshot.EndpointTier(a))
-	})
-	for _, answer := range l.Snapshot.PossibleAnswers(profile, s.Portion() < 1) {
-		set := l.Snapshot.Set(answer)
-		for _, id := range there {
-			if slices.Contains(set.Endpoints, id) {
-				return id, true
-			}
-			if _, e := endpointOf(l, id); set.Location == at && e.Target.Location == s.Location {
-				return id, true
-			}
-		}
-		if set.Location == at {
-			return there[0], true // through a generated name
+// endpointsAt lists the endpoints of a profile, and of those that it nests, that lead to a location.
+func endpointsAt(l *current.Live, profile routing.ProfileID, location routing.LocationName) (out []routing.EndpointID) {
+	for id := range l.Endpoints(l.Tree(profile)...) {
+		if at, _ := l.PositionOf(id); at == location {
+			out = append(out, id)
 		}
 	}
-	return 0, false
+	return out
+}
+
+// stillAnswered returns one of a profile's endpoints in the drilled location that is still in its answers.
+func stillAnswered(l *current.Live, s *drill.Spec, profile routing.ProfileID, there []routing.EndpointID) (_ routing.EndpointID, found bool) {
+	drained := s.Portion() < 1
+	if id, found := l.AnsweredAmong(profile, there, drained); found {
+		return id, true
+	}
+	at, _ := l.Structure.LocationID(s.Location)
+	throughGeneratedName := func(answer routing.SetID) bool { return l.Snapshot.Set(answer).Location == at }
+	return there[0], slices.ContainsFunc(l.Snapshot.PossibleAnswers(profile, drained), throughGeneratedName)
 }
 
 func endpointOf(l *current.Live, id routing.EndpointID) (routing.ProfileID, *routing.Endpoint) {

@@ -7,6 +7,7 @@ import (
 
 	"meridian/admin/api"
 	"meridian/cluster/intent"
+	"meridian/internal/catalogue"
 	"meridian/internal/drill"
 	"meridian/node/current"
 	"meridian/node/support/nodetest"
@@ -73,10 +74,10 @@ func TestPrecheckOfProfiles(t *testing.T) {
 		rule    string
 	}{
 		{"pay", drill.Loss, ""},
-		{"", drill.Drain, drill.RuleOther},
-		{"contoso", drill.Drain, drill.RuleOther},
-		{"alias", drill.Drain, drill.RuleOther},
-		{"single", drill.Drain, drill.RuleMinEnabled},
+		{"", drill.Drain, catalogue.CheckOtherDrill},
+		{"contoso", drill.Drain, catalogue.CheckOtherDrill},
+		{"alias", drill.Drain, catalogue.CheckOtherDrill},
+		{"single", drill.Drain, catalogue.CheckMinEnabled},
 	} {
 		spec := drill.Spec{Location: "westeurope", Profile: tt.profile, Mode: tt.mode, For: time.Minute}
 		if f, _ := drill.Refusal(n.precheck(t.Context(), l, spec, api.ChangeOptions{}, nil, nil)); f.Rule != tt.rule {

@@ -35,7 +35,7 @@ func (d *Runner) showDrill(r *drillRun) api.Drill {
 	out := api.Drill{
 		ID: s.ID, Location: string(s.Location), Profile: string(s.Profile), Mode: string(s.Mode), State: string(drill.Running), By: s.By, Reason: s.Reason,
 		Schedule: s.Schedule, At: r.began.UTC(), Until: r.began.Add(s.For).UTC(), Hypothesis: showHypothesis(s.Hypothesis),
-		Ended: api.Instant(r.ended), AbortedBy: r.by, Why: r.why,
+		Ended: api.Instant(r.ended), AbortedBy: r.by, Why: r.why, DNSOnly: s.Context.DNSOnly,
 	}
 	if s.Portion() < 1 {
 		out.Share = fmt.Sprintf("%.4g%%", 100*s.Portion())
@@ -63,7 +63,10 @@ func showHypothesis(h drill.Hypothesis) *api.DrillHypothesis {
 	if h == (drill.Hypothesis{}) {
 		return nil
 	}
-	out := &api.DrillHypothesis{MaxErrorRate: h.MaxErrorRate, MaxShiftSeconds: h.MaxShiftSeconds, MaxP99Ms: h.MaxP99Millis}
+	out := &api.DrillHypothesis{
+		MaxErrorRate: h.MaxErrorRate, MaxShiftSeconds: h.MaxShiftSeconds, MaxP99Ms: h.MaxP99Millis,
+		MaxDetectionSeconds: h.MaxDetectionSeconds, MaxDNSSeconds: h.MaxDNSSeconds, MaxRecoverySeconds: h.MaxRecoverySeconds,
+	}
 	if h.MaxErrors != nil {
 		most := int64(*h.MaxErrors) //nolint:gosec // came from an int64
 		out.MaxErrors = &most
@@ -93,9 +96,8 @@ func (d *Runner) Drill(ctx context.Context, id string) (api.Drill, error) {
 	report := d.reportOf(ctx, r)
 	counting.Wait()
 	out.Incomplete, out.Regressions, out.Stayed = report.Incomplete, report.Regressions(), report.Stayed()
-	if detected := report.Detection.Last; detected.Known {
-		out.DetectionSeconds = new(detected.After.Seconds())
-	}
+	out.DetectionSeconds = secondsUntil(report.Detection.Last)
+	out.DNSSeconds, out.RecoverySeconds = secondsUntil(report.DNSMoved()), secondsUntil(report.Recovery())
 	out.Curve, out.Missing = curveOf(report, location), report.Missing
 	if out.End == "" {
 		out.Curve = withoutFirstStep(out.Curve)
@@ -109,6 +111,13 @@ func (d *Runner) Drill(ctx context.Context, id string) (api.Drill, error) {
 		out.Verdict = showResult(report.Verdict)
 	}
 	return out, nil
+}
+
+func secondsUntil(m drill.Moment) *float64 {
+	if !m.Known {
+		return nil
+	}
+	return new(m.After.Seconds())
 }
 
 // curveOf returns a location's share of DNS answers and requests over time, together

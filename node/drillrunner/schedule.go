@@ -6,6 +6,7 @@ import (
 	"meridian/admin/api"
 	"meridian/cluster"
 	"meridian/cluster/intent"
+	"meridian/internal/catalogue"
 	"meridian/internal/drill"
 	"meridian/node/members"
 )
@@ -70,7 +71,7 @@ func (d *Runner) startScheduled(spec drill.Spec, blocked []drill.Interval, wait 
 	began := time.Now()
 	if _, err := d.startDrill(d.opts.Group.Context(), spec, termsOf(spec.By, spec.Reason), blocked, wait); err != nil && (first || time.Since(began) > retryEvery) {
 		d.opts.Logger.Warn("scheduled drill not started", "drill", spec.ID, "error", err)
-		d.event(&spec, api.Event{Kind: "drill_blocked"}, "scheduled drill %s is due but could not start yet: %v", spec.Schedule, err)
+		d.event(&spec, api.Event{Kind: catalogue.DrillBlocked}, "scheduled drill %s is due but could not start yet: %v", spec.Schedule, err)
 	}
 }
 

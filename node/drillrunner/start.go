@@ -14,6 +14,7 @@ import (
 	"meridian/admin/api"
 	"meridian/cluster"
 	"meridian/cluster/intent"
+	"meridian/internal/catalogue"
 	"meridian/internal/drill"
 	"meridian/node/current"
 	"meridian/node/members"
@@ -63,7 +64,10 @@ func specOf(o api.DrillOrder, t api.ChangeOptions, now time.Time) (drill.Spec, e
 		return spec, err
 	}
 	if h := o.Hypothesis; h != nil {
-		spec.Hypothesis = drill.Hypothesis{MaxErrorRate: h.MaxErrorRate, MaxShiftSeconds: h.MaxShiftSeconds, MaxP99Millis: h.MaxP99Ms}
+		spec.Hypothesis = drill.Hypothesis{
+			MaxErrorRate: h.MaxErrorRate, MaxShiftSeconds: h.MaxShiftSeconds, MaxP99Millis: h.MaxP99Ms,
+			MaxDetectionSeconds: h.MaxDetectionSeconds, MaxDNSSeconds: h.MaxDNSSeconds, MaxRecoverySeconds: h.MaxRecoverySeconds,
+		}
 		if h.MaxErrors != nil {
 			most := uint64(max(0, *h.MaxErrors))
 			spec.Hypothesis.MaxErrors = &most
@@ -103,9 +107,10 @@ func (d *Runner) startDrill(ctx context.Context, spec drill.Spec, t api.ChangeOp
 	if err != nil {
 		return api.Change{}, err
 	}
-	if err := checkProfile(l, &spec); err != nil {
+	if err := cmp.Or(checkProfile(l, &spec), d.checkTimeLimits(&spec)); err != nil {
 		return api.Change{}, err
 	}
+	spec.Context = d.contextOf(l, &spec)
 	findings, err := d.prepare(ctx, l, &spec, t, blocked, wait)
 	if err != nil {
 		return api.Change{}, err
@@ -148,7 +153,7 @@ func (d *Runner) displace(
 	}
 	for _, other := range displaced {
 		text := fmt.Sprintf("starting this drill aborts drill %s of %s by %s", other.ID, other.Subject(), api.DescribeCaller(other.By))
-		out = append(out, api.Finding{Rule: drill.RuleOther, Severity: "warning", Text: text})
+		out = append(out, api.Finding{Rule: catalogue.CheckOtherDrill, Severity: "warning", Text: text})
 		if t.DryRun {
 			continue
 		}
@@ -163,6 +168,10 @@ func (d *Runner) displace(
 // commandOf returns the command that starts a drill.
 func commandOf(spec *drill.Spec, t api.ChangeOptions) (intent.Command, error) {
 	detail, err := spec.Encode()
+	if err != nil { // long signals can leave no room for the context
+		spec.Context = drill.Context{}
+		detail, err = spec.Encode()
+	}
 	disable, shed := intent.DisableGateway, intent.Shed
 	if spec.Profile != "" {
 		disable, shed = intent.DisableLocation, intent.ShedLocation
@@ -181,7 +190,7 @@ func commandOf(spec *drill.Spec, t api.ChangeOptions) (intent.Command, error) {
 func (d *Runner) precheck(ctx context.Context, l *current.Live, spec drill.Spec, t api.ChangeOptions, blocked []drill.Interval, forecast *drill.Forecast) []drill.Finding {
 	in := drill.PrecheckInput{
 		Spec: spec, Now: time.Now(), MinEnabled: l.Service.MinEnabledLocations, Blocked: blocked, Forecast: forecast,
-		Bypass: slices.Contains(t.Bypass, intent.BypassMinEnabled),
+		Bypass: slices.Contains(t.Bypass, catalogue.CheckMinEnabled),
 	}
 	loads := d.opts.ClientRates()
 	gossip := d.opts.Peers.Gossip()

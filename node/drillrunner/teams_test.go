@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"meridian/admin/api"
+	"meridian/internal/catalogue"
 	"meridian/internal/drill"
 	"meridian/internal/testing/clocktest"
 	"meridian/node/support/nodetest"
@@ -26,7 +27,7 @@ func TestWhichDrillsBlock(t *testing.T) {
 		l := drilled(t, &drill.Spec{Mode: drill.Drain, Profile: "blog", Share: 0.01, Limited: tt.runningIsLimited})
 		tt.next.Location, tt.next.Mode, tt.next.For = "westeurope", drill.Drain, time.Minute
 		f, _ := drill.Refusal(n.precheck(t.Context(), l, tt.next, api.ChangeOptions{}, nil, nil))
-		if (f.Rule == drill.RuleOther) != tt.blocked {
+		if (f.Rule == catalogue.CheckOtherDrill) != tt.blocked {
 			t.Errorf("%s: got %+v, want blocked %t", name, f, tt.blocked)
 		}
 	}

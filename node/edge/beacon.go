@@ -5,6 +5,7 @@ import (
 
 	"meridian/admin/api"
 	"meridian/gateway"
+	"meridian/internal/catalogue"
 )
 
 // Beacon is the latency beacon that the gateway serves to browsers.
@@ -25,8 +26,6 @@ func (ed *Edge) beaconProblems() []api.Problem {
 	if len(hosts) == 0 {
 		return nil
 	}
-	return []api.Problem{{
-		Severity: "warning", Code: "beacon_certificate_missing", Subject: "node/" + ed.opts.Node,
-		Text: "the beacon cannot measure some locations until this gateway has a certificate for " + strings.Join(hosts, ", "),
-	}}
+	return []api.Problem{api.NewProblem(catalogue.BeaconCertificateMissing, "node/"+ed.opts.Node,
+		"%s", "the beacon cannot measure some locations until this gateway has a certificate for "+strings.Join(hosts, ", "))}
 }

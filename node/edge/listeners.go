@@ -19,6 +19,7 @@ import (
 	"meridian/gateway/disposition"
 	"meridian/gateway/l4"
 	"meridian/gateway/sampling"
+	"meridian/internal/catalogue"
 )
 
 // openListeners creates the proxy that serves the TCP and UDP listeners of the plan.
@@ -273,10 +274,8 @@ func (ed *Edge) unboundListeners() (out []api.Problem) {
 	for _, l := range ed.proxy.Status() {
 		for _, a := range l.Addresses {
 			if a.Err != nil {
-				out = append(out, api.Problem{
-					Severity: "critical", Code: "listener_not_bound", Subject: "listener/" + l.Name, Since: api.Instant(a.Since),
-					Text: fmt.Sprintf("cannot bind %s %s for listener %s: %v; binding is retried automatically", l.Protocol, a.Address, l.Name, a.Err),
-				})
+				out = append(out, api.NewProblem(catalogue.ListenerNotBound, "listener/"+l.Name,
+					"cannot bind %s %s for listener %s: %v; binding is retried automatically", l.Protocol, a.Address, l.Name, a.Err).From(api.Instant(a.Since)))
 			}
 		}
 	}

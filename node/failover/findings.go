@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"meridian/admin/api"
+	"meridian/internal/catalogue"
 	"meridian/internal/network/arrivals"
 	"meridian/node/current"
 	"meridian/node/support/problems"
@@ -103,10 +104,7 @@ func (e *evidence) ambiguousFamilies(location routing.LocationName) (out []findi
 }
 
 func problemOf(location routing.LocationName, findings []finding) api.Problem {
-	p := api.Problem{
-		Severity: "info", Code: "failover_not_ready", Subject: "location/" + string(location),
-		Since: api.Instant(findings[0].since),
-	}
+	severity := catalogue.Info
 	state, texts := "limited", []string(nil)
 	for i := range findings {
 		f := &findings[i]
@@ -114,10 +112,10 @@ func problemOf(location routing.LocationName, findings []finding) api.Problem {
 			state = "not ready"
 		}
 		if f.blocks && !f.chosen {
-			p.Severity = "warning"
+			severity = catalogue.Warning
 		}
 		texts = append(texts, f.String())
 	}
-	p.Text = fmt.Sprintf("failover from %s is %s: %s", location, state, strings.Join(texts, ". Also, "))
-	return p
+	return api.NewProblem(catalogue.FailoverNotReady, "location/"+string(location),
+		"failover from %s is %s: %s", location, state, strings.Join(texts, ". Also, ")).As(severity).From(api.Instant(findings[0].since))
 }

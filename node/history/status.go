@@ -7,6 +7,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"meridian/admin/api"
+	"meridian/internal/catalogue"
 	"meridian/node/support/problems"
 )
 
@@ -20,7 +21,7 @@ func (s *Store) failureOf(st *stream) error {
 func (s *Store) Problems() (out []api.Problem) {
 	for _, name := range slices.Sorted(maps.Keys(s.streams)) {
 		if err := s.failureOf(s.streams[name]); err != nil {
-			problems.Collect(&out)("warning", "history_not_saved", "history", "history is not being saved: %v", err)
+			problems.Collect(&out)(catalogue.HistoryNotSaved, "history", "history is not being saved: %v", err)
 			break
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"meridian/cluster"
+	"meridian/internal/catalogue"
 	"meridian/node/members/nodereport"
 	"meridian/routing/geo/rtt"
 )
@@ -81,7 +82,7 @@ func (l *learner) elect(settings Settings) (nodes nodeList, acting bool) {
 		nodes = l.s.nodes()
 		if node, known := nodes.learner(l.s.o.Owners); known {
 			if l.elected != "" && l.elected != node.ID {
-				l.s.o.Event("latency_learner_changed", "latency", "node %s now learns the latency table", node.Name)
+				l.s.o.Event(catalogue.LatencyLearnerChanged, "latency", "node %s now learns the latency table", node.Name)
 			}
 			l.elected, acting = node.ID, node.ID == l.s.o.Self
 		}

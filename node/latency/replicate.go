@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"meridian/cluster"
+	"meridian/internal/catalogue"
 	"meridian/node/members/rpc"
 )
 
@@ -47,7 +48,7 @@ func (s *Service) install(next *snapshot) error {
 	s.collecting.Unlock()
 	s.o.Announce()
 	if reset && (previous.Number > 0 || next.table == nil) { // earlier resets are no news to a new node
-		s.o.Event("latency_reset", "latency", "the learned latency table was reset")
+		s.o.Event(catalogue.LatencyReset, "latency", "the learned latency table was reset")
 	}
 	return s.save(next, reset)
 }

@@ -2,13 +2,13 @@ package latency
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"time"
 
 	"meridian/admin/api"
 	"meridian/cluster"
 	"meridian/configs"
+	"meridian/internal/catalogue"
 	"meridian/node/members/nodereport"
 	"meridian/routing"
 )
@@ -85,23 +85,17 @@ func (s *Service) Problems() (problems []api.Problem) {
 		switch l, behind := lags[n.ID]; {
 		case !n.NameServer:
 		case !n.Supported:
-			problems = append(problems, api.Problem{
-				Severity: "warning", Code: "latency_unsupported", Subject: "node/" + n.Name,
-				Text: fmt.Sprintf("geo.learn is apply, but name server %s runs an older release that ignores learned latency; upgrade it", n.Name),
-			})
+			problems = append(problems, api.NewProblem(catalogue.LatencyUnsupported, "node/"+n.Name,
+				"geo.learn is apply, but name server %s runs an older release that ignores learned latency; upgrade it", n.Name))
 		case behind && l.version == n.Table && time.Since(l.since) >= maxLag:
-			problems = append(problems, api.Problem{
-				Severity: "warning", Code: "latency_table_differs", Subject: "node/" + n.Name, Since: api.Instant(l.since),
-				Text: fmt.Sprintf("name server %s has version %d of the learned latency table instead of version %d, so its answers may differ",
-					n.Name, n.Table.Number, nodes.newest().Number),
-			})
+			problems = append(problems, api.NewProblem(catalogue.LatencyTableDiffers, "node/"+n.Name,
+				"name server %s has version %d of the learned latency table instead of version %d, so its answers may differ",
+				n.Name, n.Table.Number, nodes.newest().Number).From(api.Instant(l.since)))
 		}
 	}
 	if s.Table() == nil && len(nodes.measuring()) == 0 {
-		problems = append(problems, api.Problem{
-			Severity: "info", Code: "latency_not_measured", Subject: "latency",
-			Text: "geo.learn is apply, but no gateway measures clients and no samples have been posted, so nothing is learned",
-		})
+		problems = append(problems, api.NewProblem(catalogue.LatencyNotMeasured, "latency",
+			"geo.learn is apply, but no gateway measures clients and no samples have been posted, so nothing is learned"))
 	}
 	return problems
 }

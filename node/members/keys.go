@@ -12,6 +12,7 @@ import (
 
 	"meridian/admin/api"
 	"meridian/cluster"
+	"meridian/internal/catalogue"
 	"meridian/node/members/rpc"
 )
 
@@ -61,7 +62,7 @@ func (g *GossipKeys) handleKeys(_ context.Context, from cluster.NodeID, o keyReq
 		return nil, err
 	}
 	if o.Do != "" {
-		g.event("gossip_key", "cluster", "gossip key %s: %s, requested by node %s", cmp.Or(o.Fingerprint, "new"), o.Do, g.registry.NameOf(from))
+		g.event(catalogue.GossipKey, "cluster", "gossip key %s: %s, requested by node %s", cmp.Or(o.Fingerprint, "new"), o.Do, g.registry.NameOf(from))
 	}
 	return ring.Fingerprints(), nil
 }

@@ -3,12 +3,12 @@ package notify
 import (
 	"context"
 	"crypto/rand"
-	"fmt"
 	"slices"
 	"time"
 
 	"meridian/admin/api"
 	"meridian/configs"
+	"meridian/internal/catalogue"
 	"meridian/node/current"
 )
 
@@ -42,6 +42,9 @@ func (n *Notifier) Notifications(context.Context) ([]api.Notification, error) {
 	return out, nil
 }
 
+// testEvent is the category of a test message.
+const testEvent = "test"
+
 // TestNotification sends a message to a receiver once, from this node.
 func (n *Notifier) TestNotification(ctx context.Context, name string) (api.NotificationTest, error) {
 	out := api.NotificationTest{Name: name, Node: n.opts.Node}
@@ -54,7 +57,7 @@ func (n *Notifier) TestNotification(ctx context.Context, name string) (api.Notif
 		return out, api.Errorf(api.NotFound, "receiver %q is not in the plan; run meridian notify list to see the receivers", name)
 	}
 	to := l.Service.Notifications[i]
-	to.Events, to.Locations = []string{"test"}, nil
+	to.Events, to.Locations = []string{testEvent}, nil
 	m := Message{ID: rand.Text(), At: time.Now(), Notices: []Notice{testNotice(n.opts.Node)}}
 	if to.Type == configs.PagerDuty { // resolve the alert immediately, so that nobody is woken up
 		end := m.Notices[0]
@@ -85,7 +88,7 @@ func (n *Notifier) TestNotification(ctx context.Context, name string) (api.Notif
 // testNotice returns the notice for a test message.
 func testNotice(node string) Notice {
 	return Notice{
-		Event: "test", Kind: "test", State: begun, Severity: "info", Subject: "node/" + node, Incident: "test-" + node,
+		Event: testEvent, Kind: "test", State: begun, Severity: "info", Subject: "node/" + node, Incident: "test-" + node,
 		Text: "this is a test notification from node " + node + "; no action is needed",
 	}
 }
@@ -99,10 +102,8 @@ func (n *Notifier) Problems(l *current.Live, now time.Time) (out []api.Problem) 
 	for i := range l.Service.Notifications {
 		name := l.Service.Notifications[i].Name
 		if f, known := r.Failing[name]; known && now.Sub(f.Last) < failureRetention {
-			out = append(out, api.Problem{
-				Severity: "warning", Code: "notification_failing", Subject: subjectOf(name), Since: api.Instant(f.Since),
-				Text: fmt.Sprintf("notifications to %s are failing: %s. After fixing the receiver, run: meridian notify test %s", name, f.Error, name),
-			})
+			out = append(out, api.NewProblem(catalogue.NotificationFailing, subjectOf(name),
+				"notifications to %s are failing: %s. After fixing the receiver, run: meridian notify test %s", name, f.Error, name).From(api.Instant(f.Since)))
 		}
 		if d, ok := r.recentDrops(name, now); ok {
 			out = append(out, d.problem(name))

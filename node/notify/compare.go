@@ -8,6 +8,7 @@ import (
 
 	"meridian/admin/api"
 	"meridian/configs"
+	"meridian/internal/catalogue"
 	"meridian/internal/network/outgoing"
 )
 
@@ -23,16 +24,26 @@ type Notice struct {
 	Next     string `json:"next,omitempty"`     // suggested command
 	Incident string `json:"incident,omitempty"` // shared by the problems that began together
 	Joins    bool   `json:"joins,omitempty"`    // an earlier message has opened the incident
+
+	// These fields are set only for the receivers that get one alert for each cause.
+	Cause   string `json:"cause,omitempty"`   // its ID
+	Summary string `json:"summary,omitempty"` // the text without the time and the effect
+	Mixed   bool   `json:"mixed,omitempty"`   // it has problems of both categories
 }
 
 // key identifies the problem of a notice.
-func (n *Notice) key() string { return n.Kind + " " + n.Subject }
+func (n *Notice) key() string {
+	if n.Cause != "" {
+		return causeKey(n.Cause)
+	}
+	return n.Kind + " " + n.Subject
+}
 
 // States of a problem.
 const begun, over = "begun", "over"
 
 // Severities of a notice.
-const critical, warning, info = "critical", "warning", "info"
+const critical, warning, info = catalogue.Critical, catalogue.Warning, catalogue.Info
 
 // Message is a batch of notices that are sent together.
 type Message struct {
@@ -79,7 +90,7 @@ func (m *record) compare(s *snapshot, id string) (out []Notice) {
 	if s.plan.serial > m.Plan {
 		m.Plan = s.plan.serial
 		out = append(out, Notice{
-			Event: configs.AboutPlans, Kind: "plan_changed", Severity: info, Subject: "plan",
+			Event: configs.AboutPlans, Kind: catalogue.PlanChanged, Severity: info, Subject: "plan",
 			Text: s.plan.text, Next: "meridian plan diff",
 		})
 	}
@@ -135,8 +146,7 @@ func stateOf(d *api.Drill) string { return cmp.Or(d.Verdict, d.State) }
 
 // categoryOf returns the event category of a problem code.
 func categoryOf(code string) string {
-	switch code {
-	case "target_down", "location_lost", "down_unconfirmed", "serving_nothing", "serving_best_effort":
+	if catalogue.ProblemOf(code).Failover {
 		return configs.AboutVerdicts
 	}
 	return configs.AboutProblems

@@ -1,11 +1,11 @@
 package notify
 
 import (
-	"fmt"
 	"maps"
 	"time"
 
 	"meridian/admin/api"
+	"meridian/internal/catalogue"
 	"meridian/node/members/nodereport"
 )
 
@@ -34,7 +34,7 @@ func (n *Notifier) drop(r *record, receiver, id, text, reason string) {
 	text = nodereport.Cut(text, maxText)
 	n.dropped.Inc()
 	n.log.Warn("notification dropped", "notification", id, "receiver", receiver, "text", text, "reason", reason)
-	n.event("notification_failed", subjectOf(receiver), "a message for %s was dropped (%s): %s", receiver, reason, text)
+	n.event(catalogue.NotificationFailed, subjectOf(receiver), "a message for %s was dropped (%s): %s", receiver, reason, text)
 }
 
 // recentDrops returns the drops of a receiver if the last one is recent enough to be shown.
@@ -45,9 +45,7 @@ func (m *record) recentDrops(receiver string, now time.Time) (d drops, ok bool) 
 
 // problem describes the drops of a receiver for status.
 func (d drops) problem(receiver string) api.Problem {
-	return api.Problem{
-		Severity: "warning", Code: "notification_dropped", Subject: subjectOf(receiver), Since: api.Instant(d.Last),
-		Text: fmt.Sprintf("%s missed %s, most recently %q (%s); to clear this warning, run: meridian notify test %s",
-			receiver, api.Counted(d.Count, "message"), d.Text, d.Reason, receiver),
-	}
+	return api.NewProblem(catalogue.NotificationDropped, subjectOf(receiver),
+		"%s missed %s, most recently %q (%s); to clear this warning, run: meridian notify test %s",
+		receiver, api.Counted(d.Count, "message"), d.Text, d.Reason, receiver).From(api.Instant(d.Last))
 }

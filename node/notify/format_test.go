@@ -20,7 +20,7 @@ import (
 
 // down returns the problem of an endpoint that is down.
 func down(name string) problem {
-	return problem{api.Problem{Severity: "warning", Code: "target_down", Subject: "target/shop/" + name, Text: "shop/" + name + " is down"}, "", false}
+	return problem{Problem: api.Problem{Severity: "warning", Code: "target_down", Subject: "target/shop/" + name, Text: "shop/" + name + " is down"}}
 }
 
 // receiverOfAll returns a receiver that subscribes to all events.
@@ -45,7 +45,7 @@ func TestCompare(t *testing.T) {
 	order := overrideChange{id: "1", at: now, subject: "location/westus2", location: "westus2", text: "West US 2 is disabled,\nby\x1b alice"}
 	follows, info := down("x"), down("y")
 	follows.FollowsFrom, info.Severity = "node/a", "info"
-	node := problem{api.Problem{Severity: "info", Code: "node_unreachable", Subject: "node/a"}, "", false}
+	node := problem{Problem: api.Problem{Severity: "info", Code: "node_unreachable", Subject: "node/a"}}
 	drill := api.Drill{ID: "d1", Location: "westus2", State: "running", By: "bob", At: now, Until: now.Add(time.Hour)}
 	ended := drill
 	ended.State, ended.End = "ended", "expired"
@@ -67,10 +67,10 @@ func TestCompare(t *testing.T) {
 		}, "7 endpoints are down: shop/0, shop/1, shop/2, shop/3, shop/4 and 2 more → meridian health"},
 		{"all but one are back", func() { s.problems = s.problems[:1] }, "7 endpoints are up again: shop/0, shop/1, shop/2, shop/3, shop/4 and 2 more"},
 		{"a location is lost", func() {
-			lost := problem{api.Problem{Severity: "warning", Code: "location_lost", Subject: "location/westus2", Text: "no gateway is up"}, "westus2", false}
+			lost := problem{Problem: api.Problem{Severity: "warning", Code: "location_lost", Subject: "location/westus2", Text: "no gateway is up"}, location: "westus2"}
 			gateway := down("gateway")
 			gateway.location = "westus2"
-			away := problem{api.Problem{Severity: "warning", Code: "node_unreachable", Subject: "node/b", Text: "node b cannot be reached", FollowsFrom: "location/westus2"}, "westus2", false}
+			away := problem{Problem: api.Problem{Severity: "warning", Code: "node_unreachable", Subject: "node/b", Text: "node b cannot be reached", FollowsFrom: "location/westus2"}, location: "westus2"}
 			endpoint := down("at its address")
 			endpoint.FollowsFrom = "location/westus2"
 			s.problems = append(s.problems, lost, gateway, away, endpoint)
@@ -83,7 +83,7 @@ func TestCompare(t *testing.T) {
 		}, "shop/x is down → meridian health probe shop/x"},
 		{"and is over", func() { s.problems = s.problems[:1] }, "shop/x is up again"},
 		{"a warning for a moment", func() {
-			s.problems = append(s.problems, problem{api.Problem{Severity: "warning", Code: "capacity", Subject: "x", Text: "too few: meridian nodes"}, "", true})
+			s.problems = append(s.problems, problem{Problem: api.Problem{Severity: "warning", Code: "capacity", Subject: "x", Text: "too few: meridian nodes"}, transient: true})
 		}, ""},
 		{"it lasts", func() { s.problems[1].transient = false }, "too few: meridian nodes"},
 		{"it is over", func() { s.problems = s.problems[:1] }, "resolved: too few"},

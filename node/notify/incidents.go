@@ -4,10 +4,11 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 
-	"meridian/admin/api"
 	"meridian/configs"
+	"meridian/internal/catalogue"
 	"meridian/node/members/nodereport"
 )
 
@@ -21,9 +22,6 @@ const (
 	incidentClosed = "incident_closed"
 )
 
-// keyOf identifies a problem.
-func keyOf(p *api.Problem) string { return p.Code + " " + p.Subject }
-
 // announceable returns the problems that deserve a notice, once each. That includes every
 // critical one. A warning is skipped if it is caused by another problem or may be transient.
 // Unreachable nodes are announced whatever the cause, because not every receiver subscribes to
@@ -33,15 +31,18 @@ func announceable(s *snapshot) (out []*problem) {
 	cause := map[string]bool{} // subjects of problems that have been or are being announced
 	for i := range s.problems {
 		p := &s.problems[i]
-		lost[p.location] = lost[p.location] || p.Code == "location_lost"
+		if p.cause != "" {
+			continue
+		}
+		lost[p.location] = lost[p.location] || p.Code == catalogue.LocationLost
 		cause[p.Subject] = cause[p.Subject] || !p.transient
 	}
 	listed := map[string]bool{}
 	for _, severity := range []string{critical, warning} {
 		for i := range s.problems {
 			p := &s.problems[i]
-			minor := severity == warning && (p.transient || p.follows(cause, lost))
-			if key := keyOf(&p.Problem); p.Severity == severity && !minor && !listed[key] {
+			minor := p.waits || p.cause == "" && severity == warning && (p.transient || p.follows(cause, lost))
+			if key := p.key(); p.Severity == severity && !minor && !listed[key] {
 				listed[key], out = true, append(out, p)
 			}
 		}
@@ -52,10 +53,10 @@ func announceable(s *snapshot) (out []*problem) {
 // follows reports whether p is the consequence of a problem with one of the given subjects, or
 // of a lost location.
 func (p *problem) follows(cause, lost map[string]bool) bool {
-	if p.Code == "target_down" && lost[p.location] {
+	if p.Code == catalogue.TargetDown && lost[p.location] {
 		return true
 	}
-	return p.FollowsFrom != "" && cause[p.FollowsFrom] && p.Code != "node_unreachable"
+	return p.FollowsFrom != "" && cause[p.FollowsFrom] && p.Code != catalogue.NodeUnreachable
 }
 
 // newProblems returns the problems that have not been announced, and those that have become
@@ -65,7 +66,11 @@ func (m *record) newProblems(s *snapshot, id string) (out []Notice) {
 	m.noteLowered(s)
 	incidents := map[string]string{critical: m.incidentFor(critical, id), warning: m.incidentFor(warning, id)}
 	for _, p := range announceable(s) {
-		key, incident := keyOf(&p.Problem), incidents[p.Severity]
+		key, incident, fresh := p.key(), incidents[p.Severity], id
+		if earlier, known := m.Open[key]; p.cause != "" && (!known || p.Severity != earlier.Severity) {
+			fresh = id + "-" + strconv.Itoa(len(out)+1)
+			incident = m.incidentFor(p.Severity, fresh)
+		}
 		if earlier, known := m.Open[key]; known {
 			if p.Severity != critical || isCritical(earlier) {
 				continue
@@ -79,7 +84,10 @@ func (m *record) newProblems(s *snapshot, id string) (out []Notice) {
 		n := Notice{
 			Event: categoryOf(p.Code), Kind: p.Code, State: begun, Severity: p.Severity, Subject: p.Subject,
 			Location: p.location, Text: nodereport.Cut(p.Text, maxText), Next: suggestedCommand(&p.Problem),
-			Incident: incident, Joins: incident != id,
+			Incident: incident, Joins: incident != fresh,
+		}
+		if p.cause != "" {
+			p.describeCause(&n)
 		}
 		m.Open[key] = n
 		out = append(out, n)
@@ -93,7 +101,7 @@ func (m *record) noteLowered(s *snapshot) {
 	isStill := map[string]bool{}
 	for i := range s.problems {
 		if p := &s.problems[i]; p.Severity == critical {
-			isStill[keyOf(&p.Problem)] = true
+			isStill[p.key()] = true
 		}
 	}
 	for key, n := range m.Open {
@@ -124,7 +132,7 @@ func (m *record) incidentFor(severity, id string) string {
 func (m *record) resolvedProblems(s *snapshot) (out []Notice) {
 	present := map[string]bool{}
 	for i := range s.problems {
-		present[keyOf(&s.problems[i].Problem)] = true
+		present[s.problems[i].key()] = true
 	}
 	for key, n := range m.Open {
 		if present[n.key()] {

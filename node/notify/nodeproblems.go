@@ -56,7 +56,7 @@ func (n *Notifier) clusterProblems(ctx context.Context, l *current.Live, now tim
 		for _, p := range own { // announceable skips the duplicates
 			out = append(out, problem{Problem: api.Problem{
 				Severity: p.Severity, Code: p.Code, Subject: "node/" + r.Name + "/" + p.Subject, Text: r.Name + ": " + p.Text,
-			}, location: string(r.Place)})
+			}, location: string(r.Place), ownSubject: p.Subject})
 		}
 	}
 	for _, p := range common.all {

@@ -70,8 +70,9 @@ type Options struct {
 	// Transport sends the requests to URLs in the plan.
 	Transport http.RoundTripper
 
-	Serving  func() (*current.Live, error) // fails until there is a plan
-	Findings func() problems.Findings      // the problems that this node detects itself
+	Serving  func() (*current.Live, error)                  // fails until there is a plan
+	Findings func() problems.Findings                       // the problems that this node detects itself
+	Causes   func(*current.Live, []api.Problem) []api.Cause // see causes.Finder.Group
 	Drills   func(ctx context.Context, limit int) (api.Drills, error)
 }
 
@@ -100,6 +101,7 @@ type Notifier struct {
 	seen    map[string]time.Time // when this node, as the sender, first saw each problem; owned by step
 
 	fetched map[cluster.NodeID]fetchedProblems // owned by step
+	causes  causeTracker                       // owned by step
 
 	mu     sync.Mutex // guards state and synced, and is held while the record is written
 	state  *record    // complete state; nil unless this node was the last to send
@@ -162,7 +164,7 @@ func (n *Notifier) step() {
 		return
 	}
 	if !n.isSender(now) {
-		n.changed, n.seen, n.fetched = time.Time{}, nil, nil
+		n.changed, n.seen, n.fetched, n.causes = time.Time{}, nil, nil, causeTracker{}
 		n.cancelExcept(nil)
 		n.handOver()
 		return
@@ -190,6 +192,13 @@ func (n *Notifier) poll(l *current.Live, m *record, now time.Time) error {
 	if m.Since.IsZero() {
 		n.update(func(m *record) { m.start(s) })
 		return nil
+	}
+	if slices.ContainsFunc(l.Service.Notifications, func(to configs.Notification) bool { return to.ByCause }) {
+		causes := n.causesOf(l, s, m.Open)
+		if !slices.ContainsFunc(l.Service.Notifications, func(to configs.Notification) bool { return !to.ByCause }) {
+			s.problems = nil // they would only fill the record
+		}
+		s.problems = append(s.problems, causes...)
 	}
 	id, open := rand.Text(), maps.Clone(m.Open)
 	switch found := m.compare(s, id); {

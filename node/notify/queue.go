@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"meridian/configs"
+	"meridian/internal/catalogue"
 	"meridian/internal/network/outgoing"
 	"meridian/node/members/nodereport"
 	"meridian/routing"
@@ -23,8 +24,11 @@ func subscribes(to *configs.Notification, n *Notice) bool {
 	if n.Kind == incidentClosed { // the category of its problems is no longer known
 		return slices.Contains(to.Events, configs.AboutProblems) || slices.Contains(to.Events, configs.AboutVerdicts)
 	}
+	if n.State != "" && n.Event != testEvent && to.ByCause != (n.Cause != "") {
+		return false
+	}
 	here := to.Locations == nil || n.Location == "" || slices.ContainsFunc(to.Locations, func(l routing.LocationName) bool { return string(l) == n.Location })
-	return here && slices.Contains(to.Events, n.Event)
+	return here && (slices.Contains(to.Events, n.Event) || n.Mixed && slices.Contains(to.Events, configs.AboutProblems))
 }
 
 // subjectOf returns the subject of problems with a receiver.
@@ -199,7 +203,7 @@ func (n *Notifier) retrying(name string, err error) {
 	first := false
 	n.update(func(r *record) { first = r.fail(name, err) })
 	if first {
-		n.event("notification_failed", subjectOf(name), "could not notify %s and will retry: %v", name, err)
+		n.event(catalogue.NotificationFailed, subjectOf(name), "could not notify %s and will retry: %v", name, err)
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 	"meridian/healthprobe"
 	"meridian/internal/text/duration"
 	"meridian/node/current"
+	"meridian/routing"
 )
 
 // resultDelay is how long after a drill ends its result is announced. Clients that arrive
@@ -48,8 +49,26 @@ type overrideChange struct {
 // problem is a problem that status reports.
 type problem struct {
 	api.Problem
-	location  string // empty if it is not specific to one location
-	transient bool   // too recent to be announced
+	location   string // empty if it is not specific to one location
+	transient  bool   // too recent to be announced
+	ownSubject string // of a problem that only one node has; Subject includes the node
+
+	// These fields are set if it stands for a cause.
+	cause, summary   string
+	waits            bool // it is not announced yet, whatever its severity
+	verdicts, others bool // the categories of its problems
+}
+
+// key identifies a problem.
+func (p *problem) key() string {
+	return (&Notice{Kind: p.Code, Subject: p.Subject, Cause: p.cause}).key()
+}
+
+// original returns the problem as a status lists it.
+func (p *problem) original() api.Problem {
+	out := p.Problem
+	out.Subject = cmp.Or(p.ownSubject, p.Subject)
+	return out
 }
 
 // snapshot reads the state that notifications are about.
@@ -81,7 +100,7 @@ func (n *Notifier) markTransient(s *snapshot) {
 	seen := map[string]time.Time{}
 	for i := range s.problems {
 		p := &s.problems[i]
-		key := keyOf(&p.Problem)
+		key := p.key()
 		since, known := n.seen[key]
 		if !known {
 			since = s.now
@@ -165,20 +184,10 @@ func overrideChanges(l *current.Live) (out []overrideChange) {
 // describeObject returns the name of an object in notifications, and its location if it has one.
 func describeObject(l *current.Live, o intent.Object) (name, location string) {
 	if profile, location, ok := o.ProfileLocation(); ok {
-		return "profile " + profile + " in " + displayName(l, location), location
+		return "profile " + profile + " in " + l.DisplayName(routing.LocationName(location)), location
 	}
 	if o.Kind() == "location" {
-		return displayName(l, o.Name()), o.Name()
+		return l.DisplayName(routing.LocationName(o.Name())), o.Name()
 	}
 	return string(o), ""
-}
-
-// displayName returns the display name of a location.
-func displayName(l *current.Live, id string) string {
-	for i := range l.Service.Regions {
-		if r := &l.Service.Regions[i]; string(r.Name) == id {
-			return r.Display
-		}
-	}
-	return id
 }

@@ -8,6 +8,7 @@ import (
 
 	"meridian/admin/api"
 	"meridian/cluster"
+	"meridian/internal/catalogue"
 	"meridian/node/replica"
 )
 
@@ -47,7 +48,7 @@ func (n *Notifier) write(m *record, lead uint64) []byte {
 	body, err := json.Marshal(m.shortened(time.Now()))
 	if err == nil {
 		draft := cluster.Draft{Key: NoticeKey, Version: cluster.Version{Major: version + lead}, Body: body}
-		batch := replica.Batch{Drafts: []cluster.Draft{draft}, Bypass: []string{replica.RuleStored}}
+		batch := replica.Batch{Drafts: []cluster.Draft{draft}, Bypass: []string{catalogue.CheckStored}}
 		_, err = n.table.Commit(n.group.Context(), batch)
 	}
 	if err != nil {

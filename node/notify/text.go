@@ -1,10 +1,12 @@
 package notify
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
 	"meridian/admin/api"
+	"meridian/internal/catalogue"
 )
 
 // suggestedCommand returns a command for investigating a problem, or "" if its text
@@ -14,30 +16,22 @@ func suggestedCommand(p *api.Problem) string {
 	switch {
 	case strings.Contains(p.Text, "meridian "):
 		return ""
-	case p.Code == "target_down":
-		return "meridian health probe " + name
-	case p.Code == "location_lost":
-		return "meridian location list"
 	case strings.HasPrefix(p.Subject, "certificate/"):
 		return "meridian certificate show " + name
 	}
-	return "meridian status"
+	return cmp.Or(catalogue.ProblemOf(p.Code).CommandFor(name), "meridian status")
 }
 
 // resolvedText returns the text for a resolved problem.
 func resolvedText(n *Notice, s *snapshot) string {
-	_, name, _ := strings.Cut(n.Subject, "/")
-	switch n.Kind {
-	case "target_down":
-		return name + " is up again"
-	case "location_lost":
-		return s.name(name) + " is up again"
-	case "serving_best_effort", "serving_nothing":
-		return "clients of " + name + " are being sent to healthy endpoints again"
-	case "switched_off":
-		return name + " is enabled again"
+	if n.Cause != "" {
+		return "resolved: " + n.Summary
 	}
-	return "resolved: " + withoutAdvice(n.Text)
+	_, name, _ := strings.Cut(n.Subject, "/")
+	if n.Kind == catalogue.LocationLost {
+		name = s.name(name)
+	}
+	return cmp.Or(catalogue.ProblemOf(n.Kind).ResolvedFor(name), "resolved: "+withoutAdvice(n.Text))
 }
 
 // withoutAdvice removes the sentence that suggests a command from the text of a
@@ -104,14 +98,14 @@ func criticalFirst(notices []Notice) []Notice {
 
 // groupsOf groups similar notices. A problem that was part of two incidents ends only once.
 func groupsOf(notices []Notice) (out [][]*Notice) {
-	type kind struct{ kind, state, severity string }
+	type kind struct{ kind, state, severity, cause string }
 	index, ended := map[kind]int{}, map[string]bool{}
 	for _, n := range criticalFirst(notices) {
 		if n.State == over && ended[n.key()] {
 			continue
 		}
 		ended[n.key()] = n.State == over
-		k := kind{n.Kind, n.State, n.Severity}
+		k := kind{n.Kind, n.State, n.Severity, n.Cause}
 		if _, known := index[k]; !known {
 			index[k], out = len(out), append(out, nil)
 		}
@@ -166,9 +160,9 @@ func summarize(all []*Notice) string {
 	}
 	what := strings.ReplaceAll(all[0].Kind, "_", " ")
 	switch first := all[0]; {
-	case first.Kind == "target_down" && first.State == begun:
+	case first.Kind == catalogue.TargetDown && first.State == begun:
 		return fmt.Sprintf("%d endpoints are down: %s → meridian health", len(all), list)
-	case first.Kind == "target_down":
+	case first.Kind == catalogue.TargetDown:
 		return fmt.Sprintf("%d endpoints are up again: %s", len(all), list)
 	case first.Kind == "order":
 		return fmt.Sprintf("%d overrides changed: %s → meridian change list", len(all), list)

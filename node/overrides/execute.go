@@ -11,6 +11,7 @@ import (
 	"meridian/admin/api"
 	"meridian/cluster"
 	"meridian/cluster/intent"
+	"meridian/internal/catalogue"
 	"meridian/internal/text/shorten"
 	"meridian/node/current"
 	"meridian/node/current/safety"
@@ -182,7 +183,7 @@ func (o *Overrides) accept(ctx context.Context, commands []intent.Command, t api
 // ended, even if that cannot be saved.
 func (o *Overrides) commit(ctx context.Context, values []intent.Value, commands []intent.Command, bypass []string, change api.Change) (*replica.Change, error) {
 	if slices.ContainsFunc(commands, func(c intent.Command) bool { return c.Drill && c.Reset }) {
-		bypass = []string{replica.RuleStored}
+		bypass = []string{catalogue.CheckStored}
 	}
 	var drafts []cluster.Draft
 	for _, v := range values {

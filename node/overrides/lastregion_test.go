@@ -6,6 +6,7 @@ import (
 
 	"meridian/admin/api"
 	"meridian/cluster/intent"
+	"meridian/internal/catalogue"
 	"meridian/node/support/nodetest"
 )
 
@@ -36,7 +37,7 @@ profiles:
 		"endpoint":              {disable("pay/eu"), disable("pay/us"), "for pay, whose clients would get no DNS answer"},
 		"whole profile":         {nil, set("profile/pay", intent.ProfileStatus, "Disabled"), ""},
 	} {
-		o, options := openWith(t, nodetest.New(t), document, nil), terms(intent.BypassMinEnabled)
+		o, options := openWith(t, nodetest.New(t), document, nil), terms(catalogue.CheckMinEnabled)
 		if tt.before != nil {
 			if _, err := o.Switch(t.Context(), tt.before, options); err != nil {
 				t.Fatalf("%s: %v", name, err)

@@ -10,6 +10,7 @@ import (
 
 	"meridian/admin/api"
 	"meridian/cluster/intent"
+	"meridian/internal/catalogue"
 	"meridian/node/current"
 	"meridian/node/current/publisher"
 	"meridian/node/support/nodetest"
@@ -115,9 +116,9 @@ func TestSafetyChecks(t *testing.T) {
 		relayErr error
 		change   []api.Switch
 	}{
-		{intent.BypassMinEnabled, nil, slices.Concat(disableLocation("westus2"), disableLocation("westeurope"))},
-		{RuleEmptyPool, nil, slices.Concat(disableBackend("a"), disableBackend("b"))},
-		{RuleRelay, errors.New("no relay; use --bypass relay"), disableLocation("westus2")},
+		{catalogue.CheckMinEnabled, nil, slices.Concat(disableLocation("westus2"), disableLocation("westeurope"))},
+		{catalogue.CheckEmptyPool, nil, slices.Concat(disableBackend("a"), disableBackend("b"))},
+		{catalogue.CheckRelay, errors.New("no relay; use --bypass relay"), disableLocation("westus2")},
 	} {
 		t.Run(tt.rule, func(t *testing.T) {
 			o := open(t, nodetest.New(t), tt.relayErr)

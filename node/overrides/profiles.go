@@ -9,6 +9,7 @@ import (
 	"meridian/admin/api"
 	"meridian/cluster/intent"
 	"meridian/configs"
+	"meridian/internal/catalogue"
 	"meridian/node/current"
 	"meridian/routing"
 )
@@ -82,18 +83,18 @@ func (o *Overrides) checkProfile(ctx context.Context, l, next *current.Live, c i
 	switch tier := after.ProfileTier(id); {
 	case is.Stricter(was) && tier < min(l.Snapshot.ProfileTier(id), routing.TierDrill) && keepsLastLocation(l, c):
 		return api.Errorf(api.Conflict, "%s is the last usable location of profile %s, because its other endpoints are disabled or down. "+
-			"Restore one of them first, or use --bypass %s with a reason", location, name, intent.BypassMinEnabled)
-	case was.Stricter(is) && is.LastResort() && !slices.Contains(c.Bypass, RuleDegraded):
+			"Restore one of them first, or use --bypass %s with a reason", location, name, catalogue.CheckMinEnabled)
+	case was.Stricter(is) && is.LastResort() && !slices.Contains(c.Bypass, catalogue.CheckDegraded):
 		return api.Errorf(api.Conflict, "profile %s is down in %s. If it is enabled, clients will be sent there whenever no other location is healthy. "+
-			"To enable it anyway, use --bypass %s with a reason", name, location, RuleDegraded)
-	case is.Stricter(was) && needsRelay(l, id, location) && !slices.Contains(c.Bypass, RuleRelay):
+			"To enable it anyway, use --bypass %s with a reason", name, location, catalogue.CheckDegraded)
+	case is.Stricter(was) && needsRelay(l, id, location) && !slices.Contains(c.Bypass, catalogue.CheckRelay):
 		return o.opts.CheckRelay(ctx, l, location)
 	}
 	return nil
 }
 
 func keepsLastLocation(l *current.Live, c intent.Command) bool {
-	return l.Service.MinEnabledLocations > 0 && !slices.Contains(c.Bypass, intent.BypassMinEnabled)
+	return l.Service.MinEnabledLocations > 0 && !slices.Contains(c.Bypass, catalogue.CheckMinEnabled)
 }
 
 // needsRelay reports whether a profile sends clients to the gateways of a location.
@@ -131,7 +132,7 @@ func checkStranded(l *current.Live, c intent.Command) (notes []string, err error
 		}
 		if rest == routing.TierOff && movedFrom != "" && !c.Drill && keepsLastLocation(l, c) {
 			return nil, api.Errorf(api.Conflict, "profile %s would have no endpoint, because it is disabled in %s. "+
-				"Run \"meridian location enable %[2]s --profile %[1]s\" first, or use --bypass %[3]s with a reason", name, movedFrom, intent.BypassMinEnabled)
+				"Run \"meridian location enable %[2]s --profile %[1]s\" first, or use --bypass %[3]s with a reason", name, movedFrom, catalogue.CheckMinEnabled)
 		}
 		stranded[rest] = append(stranded[rest], name)
 	}

@@ -7,6 +7,7 @@ import (
 
 	"meridian/admin/api"
 	"meridian/cluster/intent"
+	"meridian/internal/catalogue"
 	"meridian/node/current"
 	"meridian/node/support/nodetest"
 	"meridian/routing"
@@ -52,7 +53,7 @@ func TestProfileInLocation(t *testing.T) {
 		{setProfile("pay", "westus2", "true"), nil, "last usable location", "pay/eu"},
 		{endpoint("Enabled"), nil, "", ""},
 		{setProfile("shop", "westeurope", "true"), nil, "", "shop-all/eu"},
-		{setProfile("shop", "westus2", "true"), []string{intent.BypassMinEnabled}, "", "shop-all/us shop-all/eu"},
+		{setProfile("shop", "westus2", "true"), []string{catalogue.CheckMinEnabled}, "", "shop-all/us shop-all/eu"},
 		{setProfile("shop", "westus2", "false"), nil, "", "shop-all/eu"},
 		{disableLocation("westeurope"), nil, "for single, whose clients get no DNS answer", "shop-all/eu"},
 		{setProfile("shop", "westeurope", "false"), nil, "disabled for all profiles", ""},

@@ -9,9 +9,9 @@ import (
 
 	"meridian/admin/api"
 	"meridian/cluster/intent"
+	"meridian/internal/catalogue"
 	"meridian/internal/outlier"
 	"meridian/node/current"
-	"meridian/node/replica"
 	"meridian/routing"
 	"meridian/routing/steering"
 )
@@ -115,7 +115,7 @@ func (o *Overrides) endRamp(ctx context.Context, ramp *intent.Held, reason strin
 	now := time.Now()
 	id := intent.ID{Time: o.table.Tick(now), Node: intent.NodeID(o.table.ID())}
 	// A full disk must not let the share of a failing location grow.
-	_, err := o.commit(ctx, intent.Stamp(drafts, id), nil, []string{replica.RuleStored}, api.Change{
+	_, err := o.commit(ctx, intent.Stamp(drafts, id), nil, []string{catalogue.CheckStored}, api.Change{
 		ID: id.String(), At: now.UTC(), Kind: "intent", Object: string(c.Object), Property: string(c.Property), Value: c.Text,
 		By: c.By, Reason: c.Reason, Node: o.opts.Node, Wait: api.WaitNone,
 	})

@@ -9,16 +9,9 @@ import (
 	"meridian/admin/api"
 	"meridian/cluster/intent"
 	"meridian/gateway/backend"
+	"meridian/internal/catalogue"
 	"meridian/node/current"
 	"meridian/routing"
-)
-
-// Safety checks for overrides, in addition to those in package intent.
-const (
-	RuleDegraded = "degraded" // enabling a location whose gateways are down
-	RuleRelay    = "relay"    // disabling a location that could not relay clients with cached DNS answers
-
-	RuleEmptyPool = "emptyPool" // disabling the last enabled member of a pool
 )
 
 // runSafetyChecks returns an error if the drafts fail a safety check.
@@ -67,10 +60,10 @@ func (o *Overrides) checkLocation(ctx context.Context, l, next *current.Live, c 
 	}
 	is := next.Location(at)
 	was, off := l.Assess(name).OutOfService(), is.Switch != routing.On
-	if was && !off && !c.Drill && l.Structure.StatusWith(name, is.Gateways) == routing.Degraded && !slices.Contains(c.Bypass, RuleDegraded) {
-		return api.Errorf(api.Conflict, "the gateways of %s are down. If it is enabled, clients will be sent there whenever no other location is healthy. To enable it anyway, use --bypass %s with a reason", name, RuleDegraded)
+	if was && !off && !c.Drill && l.Structure.StatusWith(name, is.Gateways) == routing.Degraded && !slices.Contains(c.Bypass, catalogue.CheckDegraded) {
+		return api.Errorf(api.Conflict, "the gateways of %s are down. If it is enabled, clients will be sent there whenever no other location is healthy. To enable it anyway, use --bypass %s with a reason", name, catalogue.CheckDegraded)
 	}
-	if !was && off && !slices.Contains(c.Bypass, RuleRelay) {
+	if !was && off && !slices.Contains(c.Bypass, catalogue.CheckRelay) {
 		return o.opts.CheckRelay(ctx, l, name)
 	}
 	return nil
@@ -79,7 +72,7 @@ func (o *Overrides) checkLocation(ctx context.Context, l, next *current.Live, c 
 // checkBackend rejects disabling the last enabled member of a pool, because every
 // request to the pool would get a 503 response.
 func checkBackend(l, next *current.Live, c intent.Command) error {
-	if slices.Contains(c.Bypass, RuleEmptyPool) {
+	if slices.Contains(c.Bypass, catalogue.CheckEmptyPool) {
 		return nil
 	}
 	for i := range l.Service.Pools {
@@ -88,7 +81,7 @@ func checkBackend(l, next *current.Live, c intent.Command) error {
 		if has && enabledIn(l, p) > 0 && enabledIn(next, p) == 0 {
 			return api.Errorf(api.Conflict,
 				"pool %s would have no enabled member (it has %d). Enable another member first, or use --bypass %s with a reason",
-				p.Name, len(p.Members), RuleEmptyPool)
+				p.Name, len(p.Members), catalogue.CheckEmptyPool)
 		}
 	}
 	return nil

@@ -8,6 +8,7 @@ import (
 
 	"meridian/admin/api"
 	"meridian/cluster/intent"
+	"meridian/internal/catalogue"
 	"meridian/node/current"
 	"meridian/routing"
 )
@@ -33,7 +34,7 @@ func (o *Overrides) Simulate(ctx context.Context, l *current.Live, g *current.Ge
 	case errors.As(err, &refused) && refused.Kind == api.Conflict:
 		notes = append(notes, "this change would be rejected: "+refused.Error())
 		for i := range drafts {
-			drafts[i].Reason, drafts[i].Bypass = "supposed", []string{intent.BypassMinEnabled}
+			drafts[i].Reason, drafts[i].Bypass = "supposed", []string{catalogue.CheckMinEnabled}
 		}
 	case err != nil:
 		return nil, nil, err

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"meridian/admin/api"
+	"meridian/internal/catalogue"
 	"meridian/node/current"
 	"meridian/node/current/safety"
 	"meridian/node/support/nodetest"
@@ -38,7 +39,7 @@ func TestTeamNeitherSetsNorClearsTheHeldPlan(t *testing.T) {
 			if danger == "" {
 				return nil
 			}
-			return []safety.Violation{{Rule: safety.RuleTraffic, Text: danger}}
+			return []safety.Violation{{Rule: catalogue.CheckLiveTraffic, Text: danger}}
 		}
 	})
 	danger = "the team's mistake"

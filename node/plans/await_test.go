@@ -5,9 +5,9 @@ import (
 	"testing"
 	"time"
 
+	"meridian/internal/catalogue"
 	"meridian/internal/testing/clocktest"
 	"meridian/node/plans/planhead"
-	"meridian/node/replica"
 )
 
 // TestAwaitNewest writes a head without applying its plan, as a primary with a slow disk does.
@@ -30,7 +30,7 @@ func TestAwaitNewest(t *testing.T) {
 				n := startNode(t, t.TempDir(), document("192.0.2.1"), func(o *Options) { o.Clustered = true })
 				g := n.publisher.Load().WithVersion(n.NextVersion(), "cluster")
 				h := n.newHead(g, nil, planhead.Head{}, proposal{by: "alice"})
-				p := proposal{bypass: []string{replica.RuleStored}}
+				p := proposal{bypass: []string{catalogue.CheckStored}}
 				if _, err := n.writeHead(t.Context(), g, h, p, func() {}); err != nil {
 					t.Fatal(err)
 				}

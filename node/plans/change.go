@@ -10,6 +10,7 @@ import (
 	"meridian/admin/api"
 	"meridian/cluster"
 	"meridian/configs"
+	"meridian/internal/catalogue"
 	"meridian/node/current"
 	"meridian/node/current/safety"
 	"meridian/node/plans/planhead"
@@ -169,7 +170,7 @@ func (pl *Plans) proposalFor(ctx context.Context, o changeRequest) proposal {
 		p.source = pl.path
 	}
 	if o.Edit != nil && o.Edit.Now { // --now skips this safety check
-		p.bypass = append(slices.Clone(p.bypass), safety.RuleLive)
+		p.bypass = append(slices.Clone(p.bypass), catalogue.CheckLiveLocation)
 	}
 	p.amend = func(l *current.Live) (*configs.Bundle, error) {
 		if err := pl.checkWritable(l, o); err != nil { // the plan or the primary may have changed while waiting for the load lock
@@ -249,7 +250,7 @@ func (pl *Plans) submitLocked(ctx context.Context, p proposal, t api.ChangeOptio
 	if p.term != 0 { // a promotion commits the current plan again
 		pl.catchUp(ctx, &out)
 		p.bundle = pl.current.Load().Bundle
-		p.bypass = append(slices.Clip(p.bypass), safety.RuleRefused) // catchUp has warned if a plan will be superseded
+		p.bypass = append(slices.Clip(p.bypass), catalogue.CheckRefusedPlan) // catchUp has warned if a plan will be superseded
 		out.Findings = append(out.Findings, pl.sourceWarning()...)
 	}
 	before := pl.current.Load()

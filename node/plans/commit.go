@@ -8,6 +8,7 @@ import (
 	"meridian/admin/api"
 	"meridian/cluster"
 	"meridian/configs"
+	"meridian/internal/catalogue"
 	"meridian/node/current"
 	"meridian/node/current/safety"
 	"meridian/node/members/nodereport"
@@ -157,7 +158,7 @@ func (pl *Plans) writeHead(ctx context.Context, g *current.Generation, h planhea
 		return pl.checkSaved()
 	}}
 	if p.by == byFile || !pl.opts.Clustered { // the file is read again after a restart
-		b.Bypass = []string{replica.RuleStored}
+		b.Bypass = []string{catalogue.CheckStored}
 	}
 	if pl.opts.Clustered { // a standalone node needs no head
 		draft, err := h.Draft()
@@ -183,7 +184,7 @@ func (pl *Plans) restoreHead(ctx context.Context) {
 	if !missing {
 		return
 	}
-	p := proposal{bundle: l.Bundle, source: l.Source, by: "restart", bypass: []string{replica.RuleStored}}
+	p := proposal{bundle: l.Bundle, source: l.Source, by: "restart", bypass: []string{catalogue.CheckStored}}
 	h := pl.newHead(l.Generation, nil, previous, p)
 	h.Parent = previous.Version()
 	h.Lineage = previous.Ancestry().With(planhead.Span{Term: h.Term, Writer: h.Writer, First: previous.Seq + 1, Last: h.Seq})

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"meridian/internal/catalogue"
 	"meridian/node/current"
 	"meridian/node/current/safety"
 )
@@ -26,7 +27,7 @@ func (f *fakeDNSSEC) CheckUnsigning(_ context.Context, before, _ *current.Genera
 	if before == nil || !f.parentHasDS {
 		return nil
 	}
-	return []safety.Violation{{Rule: safety.RuleParentDS, Text: "the parent has a DS record"}}
+	return []safety.Violation{{Rule: catalogue.CheckParentDS, Text: "the parent has a DS record"}}
 }
 
 func TestFileHeldByDNSSECIsRetried(t *testing.T) {

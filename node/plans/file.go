@@ -9,6 +9,7 @@ import (
 
 	"meridian/admin/api"
 	"meridian/configs"
+	"meridian/internal/catalogue"
 	"meridian/node/support/statefile"
 )
 
@@ -174,7 +175,7 @@ func (pl *Plans) reportIgnored(hash string) {
 		return
 	}
 	pl.log.Warn("service document ignored", "file", pl.path, "reason", pl.whyIgnored())
-	pl.event("plan_file_ignored", "plan", "%s differs from the plan: %s", pl.path, pl.whyIgnored())
+	pl.event(catalogue.PlanFileIgnored, "plan", "%s differs from the plan: %s", pl.path, pl.whyIgnored())
 }
 
 func (pl *Plans) whyIgnored() string {

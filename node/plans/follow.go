@@ -7,7 +7,7 @@ import (
 
 	"meridian/cluster/intent"
 	"meridian/configs"
-	"meridian/node/current/safety"
+	"meridian/internal/catalogue"
 	"meridian/node/plans/planhead"
 	"meridian/node/replica"
 )
@@ -133,7 +133,7 @@ func (pl *Plans) applyHead(ctx context.Context, h planhead.Head) error {
 		return err
 	}
 	pl.applyErr.Store(nil)
-	if pl.held.Load().isHeldBy(safety.RuleRefused) {
+	if pl.held.Load().isHeldBy(catalogue.CheckRefusedPlan) {
 		pl.held.Store(nil)
 		pl.proposed.Store(false) // an edited file can be checked now
 	}
@@ -192,6 +192,6 @@ func (pl *Plans) recordApplyFailure(h planhead.Head, err error) {
 	before := pl.applyErr.Swap(&applyFailure{version: h.Version(), reason: Reason(err), invalid: wrong, at: time.Now()})
 	if before == nil || before.version != h.Version() || before.reason != Reason(err) {
 		pl.log.Error("newest plan not applied, keeping previous", "serial", h.Seq, "error", err.Error()+pl.noPlanAdvice())
-		pl.event("plan_refused", "plan", refusedFormat, h.Seq, Reason(err)+pl.noPlanAdvice())
+		pl.event(catalogue.PlanRefused, "plan", refusedFormat, h.Seq, Reason(err)+pl.noPlanAdvice())
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"meridian/cluster"
 	"meridian/cluster/intent"
 	"meridian/configs"
+	"meridian/internal/catalogue"
 	"meridian/node/current"
 	"meridian/node/current/safety"
 )
@@ -85,7 +86,7 @@ func (pl *Plans) hold(h *HeldPlan) {
 	}
 	pl.held.Store(h)
 	pl.log.Error("plan held, keeping previous", "serial", h.Version.Seq, "error", h)
-	pl.event("plan_held", "plan", "plan %d was held, and the active plan is unchanged: %s", h.Version.Seq, h.reasons())
+	pl.event(catalogue.PlanHeld, "plan", "plan %d was held, and the active plan is unchanged: %s", h.Version.Seq, h.reasons())
 }
 
 // runSafetyChecks returns the checks that hold g, except those in bypass. If there are none
@@ -107,19 +108,19 @@ func (pl *Plans) checkEffectOnTraffic(before *current.Live, g *current.Generatio
 		return dangers
 	}
 	if before.Provisional() {
-		bypass = append(slices.Clip(bypass), safety.RuleTraffic)
+		bypass = append(slices.Clip(bypass), catalogue.CheckLiveTraffic)
 	}
 	return append(dangers, pl.checkLiveTraffic(before.Generation, g, bypass, dryRun)...)
 }
 
 // checkLiveTraffic runs the safety checks that protect whatever has recently had traffic.
 func (pl *Plans) checkLiveTraffic(before, g *current.Generation, bypass []string, dryRun bool) (dangers []safety.Violation) {
-	if !slices.Contains(bypass, safety.RuleTraffic) {
+	if !slices.Contains(bypass, catalogue.CheckLiveTraffic) {
 		dangers = pl.opts.CheckTraffic(pl.group.Context(), before, g)
 	}
 	// A plan that is held for its dependencies is retried. A removal must not be, because it would
 	// pass after an hour without traffic.
-	if len(dangers) == 0 && !slices.Contains(bypass, safety.RuleDependencies) {
+	if len(dangers) == 0 && !slices.Contains(bypass, catalogue.CheckDependencies) {
 		dangers = pl.opts.CheckDependencies(pl.group.Context(), before, g, dryRun)
 	}
 	return dangers

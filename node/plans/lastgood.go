@@ -9,6 +9,7 @@ import (
 
 	"meridian/cluster/intent"
 	"meridian/configs"
+	"meridian/internal/catalogue"
 	"meridian/node/current"
 	"meridian/node/support/statefile"
 )
@@ -115,7 +116,7 @@ func (pl *Plans) Persist(g *current.Generation) bool {
 	}
 	if err := pl.write(g); err != nil {
 		pl.log.Error("plan not saved", "serial", g.Serial, "error", err)
-		pl.event("plan_not_durable", "plan", "plan %d is active but could not be saved to disk: %v", g.Serial, err)
+		pl.event(catalogue.PlanNotDurable, "plan", "plan %d is active but could not be saved to disk: %v", g.Serial, err)
 		return false
 	}
 	pl.saved = g.Version
@@ -175,6 +176,6 @@ func (pl *Plans) RetrySaves() {
 func (pl *Plans) noteDurable(before *current.Live, durable bool) {
 	if durable && !before.Durable {
 		pl.log.Info("plan saved", "serial", before.Serial)
-		pl.event("plan_durable", "plan", "plan %d has now been saved to disk", before.Serial)
+		pl.event(catalogue.PlanDurable, "plan", "plan %d has now been saved to disk", before.Serial)
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"meridian/admin/api"
 	"meridian/cluster/intent"
 	"meridian/configs"
+	"meridian/internal/catalogue"
 	"meridian/node/current"
 	"meridian/node/current/safety"
 	"meridian/node/support/lifecycle"
@@ -73,7 +74,7 @@ func (pl *Plans) loadInitial() error {
 	}
 	pl.log.Error("service document rejected, using saved plan", "file", pl.path, "serial", good.Serial, "error", err)
 	pl.initial = Initial{good, pl.Persist(good), Reason(err)}
-	pl.event("plan_rejected", "plan", "%s was rejected, so this node is serving its saved plan %d: %s", pl.path, good.Serial, pl.initial.Rejected)
+	pl.event(catalogue.PlanRejected, "plan", "%s was rejected, so this node is serving its saved plan %d: %s", pl.path, good.Serial, pl.initial.Rejected)
 	return nil
 }
 
@@ -234,7 +235,7 @@ func (pl *Plans) confirmUnchanged(before *current.Live) {
 	pl.loads.WithLabelValues("unchanged").Inc()
 	if before.Rejected != "" {
 		pl.log.Info("service document accepted, unchanged", "file", pl.path, "serial", before.Serial)
-		pl.event("plan_accepted", "plan", "%s is valid again and matches the active plan %d", pl.path, before.Serial)
+		pl.event(catalogue.PlanAccepted, "plan", "%s is valid again and matches the active plan %d", pl.path, before.Serial)
 	}
 	durable := pl.Persist(before.Generation)
 	if before.Rejected != "" || before.Durable != durable || before.Source != pl.path {
@@ -256,7 +257,7 @@ func (pl *Plans) reject(before *current.Live, err error) {
 	}
 	if _, held := errors.AsType[*HeldPlan](err); !held { // hold has already reported it
 		pl.log.Error("service document rejected, keeping previous", "file", pl.path, "error", err)
-		pl.event("plan_rejected", "plan", "%s was rejected, and the active plan is unchanged: %s", pl.path, why)
+		pl.event(catalogue.PlanRejected, "plan", "%s was rejected, and the active plan is unchanged: %s", pl.path, why)
 	}
 	pl.current.SetRejected(why)
 }
@@ -292,7 +293,7 @@ func (pl *Plans) activate(before *current.Live, g *current.Generation) api.Answe
 		return diff
 	}
 	pl.log.Info("plan applied", "serial", g.Serial, "source", g.Source, "difference", diff.Summary())
-	pl.event("plan_changed", "plan", "plan %d replaces %d: %s", g.Serial, before.Serial, diff.Summary())
+	pl.event(catalogue.PlanChanged, "plan", "plan %d replaces %d: %s", g.Serial, before.Serial, diff.Summary())
 	return diff
 }
 

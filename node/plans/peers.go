@@ -12,6 +12,7 @@ import (
 	"meridian/cluster"
 	"meridian/cluster/intent"
 	"meridian/configs"
+	"meridian/internal/catalogue"
 	"meridian/node/current"
 	"meridian/node/current/safety"
 	"meridian/node/members"
@@ -53,7 +54,7 @@ func (pl *Plans) check(ctx context.Context, before *current.Live, g *current.Gen
 	var lost map[cluster.NodeID]bool
 	held.Rejections, lost = pl.compileOnPeers(ctx, g, running)
 	isActive := before != nil && !before.Provisional() && before.Version.Hash == g.Version.Hash // as in a promotion
-	if ctx.Err() != nil || isActive || slices.Contains(bypass, safety.RuleNodeLost) {
+	if ctx.Err() != nil || isActive || slices.Contains(bypass, catalogue.CheckNodeLost) {
 		return held
 	}
 	pl.rememberLost(g.Version.Hash, lost, running)
@@ -163,10 +164,10 @@ func (pl *Plans) lostViolation(lost map[cluster.NodeID]bool) safety.Violation {
 		names = append(names, "node "+pl.members.NameOf(id))
 	}
 	slices.Sort(names)
-	return safety.Violation{Rule: safety.RuleNodeLost, Text: fmt.Sprintf(
+	return safety.Violation{Rule: catalogue.CheckNodeLost, Text: fmt.Sprintf(
 		"%s died or stopped responding while checking this plan, which may need too much memory. "+
 			"If the plan was not the cause, repeat the command with --bypass %s --reason WHY, or apply the file with those flags",
-		strings.Join(names, " and "), safety.RuleNodeLost)}
+		strings.Join(names, " and "), catalogue.CheckNodeLost)}
 }
 
 // retryAfterLoss reloads a service document that is held because of lost nodes, when those are back.
@@ -176,7 +177,7 @@ func (pl *Plans) retryAfterLoss() {
 	if lost == nil || lost.trials >= maxCrashes || time.Since(lost.at) < lostRetryDelay {
 		return
 	}
-	if l == nil || l.Rejected == "" || !h.isHeldBy(safety.RuleNodeLost) || !pl.IsPrimary() {
+	if l == nil || l.Rejected == "" || !h.isHeldBy(catalogue.CheckNodeLost) || !pl.IsPrimary() {
 		return
 	}
 	missing, gossip := maps.Clone(lost.nodes), pl.members.Gossip()

@@ -10,6 +10,7 @@ import (
 
 	"meridian/admin/api"
 	"meridian/cluster"
+	"meridian/internal/catalogue"
 	"meridian/node/current"
 	"meridian/node/current/safety"
 	"meridian/node/members"
@@ -117,7 +118,7 @@ func TestPlanStaysHeldWhileItsVictimIsDown(t *testing.T) {
 		t.Fatal("the plan was applied once the node that it killed was down")
 	}
 	before := n.publisher.Load()
-	if h := n.check(t.Context(), before, n.mustCompile(t, "192.0.2.2"), []string{safety.RuleNodeLost}, true); len(h.Dangers) > 0 {
+	if h := n.check(t.Context(), before, n.mustCompile(t, "192.0.2.2"), []string{catalogue.CheckNodeLost}, true); len(h.Dangers) > 0 {
 		t.Errorf("with a bypass: got %v, want no hold", h)
 	}
 	n.writeFile(t, document("192.0.2.3"))
@@ -131,7 +132,7 @@ func TestAppliedPlanIsNotHeldAgain(t *testing.T) {
 	peer.compile = peer.die
 	_, _ = n.Reload(t.Context())
 	peer.state = cluster.Dead
-	terms := api.ChangeOptions{By: "ann", Reason: "test", Wait: api.WaitNone, Bypass: []string{safety.RuleNodeLost}}
+	terms := api.ChangeOptions{By: "ann", Reason: "test", Wait: api.WaitNone, Bypass: []string{catalogue.CheckNodeLost}}
 	if _, err := n.PutPlan(t.Context(), api.Bundle{Name: "service.yaml", Document: document("192.0.2.2")}, "", terms); err != nil {
 		t.Fatal(err)
 	}

@@ -11,6 +11,7 @@ import (
 
 	"meridian/admin/api"
 	"meridian/configs"
+	"meridian/internal/catalogue"
 	"meridian/node/current"
 	"meridian/node/current/publisher"
 	"meridian/node/current/safety"
@@ -150,7 +151,7 @@ func TestSafetyCheckHoldsPlan(t *testing.T) {
 	n := startNode(t, t.TempDir(), document("192.0.2.1"), func(o *Options) {
 		fromAPI(o)
 		o.CheckTraffic = func(context.Context, *current.Generation, *current.Generation) []safety.Violation {
-			return []safety.Violation{{Rule: safety.RuleTraffic, Text: "it removes traffic"}}
+			return []safety.Violation{{Rule: catalogue.CheckLiveTraffic, Text: "it removes traffic"}}
 		}
 	})
 	next := api.Bundle{Document: document("192.0.2.2")}
@@ -163,7 +164,7 @@ func TestSafetyCheckHoldsPlan(t *testing.T) {
 	}
 
 	bypass := terms()
-	bypass.Bypass = []string{safety.RuleTraffic}
+	bypass.Bypass = []string{catalogue.CheckLiveTraffic}
 	if _, err := n.PutPlan(t.Context(), next, "", bypass); err != nil {
 		t.Fatal(err)
 	}

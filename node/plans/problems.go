@@ -3,6 +3,7 @@ package plans
 import (
 	"time"
 
+	"meridian/internal/catalogue"
 	"meridian/node/support/problems"
 )
 
@@ -10,23 +11,23 @@ import (
 // this node cannot apply, and an ignored service document.
 func (pl *Plans) ReportProblems(add problems.Add) {
 	if h := pl.held.Load(); h != nil {
-		add("warning", "plan_held", "plan", "%s", h.Error())
+		add(catalogue.PlanHeld, "plan", "%s", h.Error())
 	}
 	if r := pl.applyErr.Load(); r != nil {
-		add("critical", "plan_refused", "plan", refusedFormat, r.version.Seq, r.reason+pl.noPlanAdvice())
+		add(catalogue.PlanRefused, "plan", refusedFormat, r.version.Seq, r.reason+pl.noPlanAdvice())
 	}
 	pl.reportCrash(add)
 	if hash := pl.ignored.Load(); hash != nil && pl.planHash() != *hash {
-		add("info", "plan_file_ignored", "plan", "%s differs from the plan: %s", pl.path, pl.whyIgnored())
+		add(catalogue.PlanFileIgnored, "plan", "%s differs from the plan: %s", pl.path, pl.whyIgnored())
 	}
 	for _, p := range pl.unresolved() {
-		add("warning", "plan_superseded", "plan/"+ShowVersion(p.version()).Text, "%s", describeSuperseded(p))
+		add(catalogue.PlanSuperseded, "plan/"+ShowVersion(p.version()).Text, "%s", describeSuperseded(p))
 	}
 	if f := pl.fork(); f != nil {
-		add("critical", "plan_fork", "plan", "two nodes acted as primary and committed different plans as version %s. All nodes keep the plan with the higher hash. Check that it has your changes with meridian plan show", f)
+		add(catalogue.PlanFork, "plan", "two nodes acted as primary and committed different plans as version %s. All nodes keep the plan with the higher hash. Check that it has your changes with meridian plan show", f)
 	}
 	if l := pl.current.Load(); l != nil && pl.opts.Clustered && l.Provisional() && time.Since(pl.group.Started()) > 10*settleTime {
-		add("warning", "plan_provisional", "plan", "no node has committed a plan yet, so this node is serving its local service document. Check that the primary is running and reachable with meridian nodes")
+		add(catalogue.PlanProvisional, "plan", "no node has committed a plan yet, so this node is serving its local service document. Check that the primary is running and reachable with meridian nodes")
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"meridian/configs"
 	"meridian/internal/backoff"
+	"meridian/internal/catalogue"
 	"meridian/node/current"
 	"meridian/node/members"
 	"meridian/node/support/lifecycle"
@@ -58,7 +59,7 @@ func (pl *Plans) recompile(ctx context.Context) (took time.Duration) {
 	if err != nil { // the plan compiled before and registry changes only cause warnings, so a secret is the cause
 		if last := pl.recompileErr.Swap(&recompileFailure{with, current.RedactedError(err)}); last == nil || last.reason != current.RedactedError(err) {
 			pl.log.Error("plan not recompiled", "serial", before.Serial, "reason", current.RedactedError(err))
-			pl.event("plan_not_renewed", "plan", "plan %d could not be recompiled with the current secrets, so the previous values remain in use: %s", before.Serial, current.RedactedError(err))
+			pl.event(catalogue.PlanNotRenewed, "plan", "plan %d could not be recompiled with the current secrets, so the previous values remain in use: %s", before.Serial, current.RedactedError(err))
 		}
 		return took
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"meridian/internal/catalogue"
 	"meridian/node/current"
 	"meridian/node/current/safety"
 	"meridian/node/members"
@@ -17,7 +18,7 @@ import (
 // the restart, and would now be compared only with itself.
 func (pl *Plans) checkRefused(before *current.Live, g *current.Generation, bypass []string) []safety.Violation {
 	f := pl.applyErr.Load()
-	if f == nil || !f.invalid || pl.Primary() != pl.heads.ID() || slices.Contains(bypass, safety.RuleRefused) {
+	if f == nil || !f.invalid || pl.Primary() != pl.heads.ID() || slices.Contains(bypass, catalogue.CheckRefusedPlan) {
 		return nil
 	}
 	reports := pl.members.Reports()
@@ -29,7 +30,7 @@ func (pl *Plans) checkRefused(before *current.Live, g *current.Generation, bypas
 	if !mayBeServed && !reverts {
 		return nil
 	}
-	return []safety.Violation{{Rule: safety.RuleRefused, Text: fmt.Sprintf(
+	return []safety.Violation{{Rule: catalogue.CheckRefusedPlan, Text: fmt.Sprintf(
 		"node %s cannot use plan %s, so it cannot check whether replacing that plan is safe. Stop that node and promote one that serves the plan, "+
-			"or replace it anyway with: meridian plan apply FILE --bypass %s --reason WHY", pl.opts.Node, f.version, safety.RuleRefused)}}
+			"or replace it anyway with: meridian plan apply FILE --bypass %s --reason WHY", pl.opts.Node, f.version, catalogue.CheckRefusedPlan)}}
 }

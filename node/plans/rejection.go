@@ -1,11 +1,11 @@
 package plans
 
 import (
-	"fmt"
 	"strings"
 	"time"
 
 	"meridian/admin/api"
+	"meridian/internal/catalogue"
 	"meridian/node/current"
 	"meridian/node/members/nodereport"
 )
@@ -59,15 +59,12 @@ func (pl *Plans) RejectionProblems(l *current.Live) []api.Problem {
 	if r == nil {
 		return nil
 	}
-	code := "plan_rejected"
+	code := catalogue.PlanRejected
 	if r.Held {
-		code = "plan_held"
+		code = catalogue.PlanHeld
 	}
-	return []api.Problem{{
-		Severity: "warning", Code: code, Subject: "plan", Since: api.Instant(r.Since),
-		Text: fmt.Sprintf("%s on node %s has been rejected since %s, so plan %d is still active: %s",
-			r.File, name, r.Since.Format(time.RFC3339), l.Serial, strings.TrimSpace(r.Why)),
-	}}
+	return []api.Problem{api.NewProblem(code, "plan", "%s on node %s has been rejected since %s, so plan %d is still active: %s",
+		r.File, name, r.Since.Format(time.RFC3339), l.Serial, strings.TrimSpace(r.Why)).From(api.Instant(r.Since))}
 }
 
 // FillReport adds the active plan, and any rejected, failed or superseded plans, to

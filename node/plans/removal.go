@@ -9,6 +9,7 @@ import (
 	"meridian/admin/api"
 	"meridian/cluster/intent"
 	"meridian/configs"
+	"meridian/internal/catalogue"
 	"meridian/node/current"
 	"meridian/node/replica"
 	"meridian/routing"
@@ -82,7 +83,7 @@ func (pl *Plans) finishRemoval(ctx context.Context, name routing.LocationName, b
 	if _, err := pl.submit(ctx, p, terms); err != nil {
 		return err
 	}
-	pl.event("location_removed", string(intent.LocationObject(string(name))), "%s was removed from the plan because it no longer receives clients", name)
+	pl.event(catalogue.LocationRemoved, string(intent.LocationObject(string(name))), "%s was removed from the plan because it no longer receives clients", name)
 	object := intent.LocationObject(string(name))
 	_, err := pl.opts.Overrides.Execute(ctx, []intent.Command{
 		{Object: object, Property: intent.Removing, Reset: true, By: by.By, Reason: by.Reason},

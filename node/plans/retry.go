@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"meridian/node/current/safety"
+	"meridian/internal/catalogue"
 	"meridian/node/members"
 )
 
@@ -17,12 +17,12 @@ func (pl *Plans) retryHeld() {
 	h, l := pl.held.Load(), pl.current.Load()
 	awaitsNodes := h != nil && len(h.Rejections) > 0 && len(h.Dangers) == 0 // they may be upgraded
 	canPass := awaitsNodes ||
-		h.isHeldBy(safety.RuleDNSSECKeys, safety.RuleParentDS, safety.RuleDependencies, safety.RuleRefused)
+		h.isHeldBy(catalogue.CheckDNSSECKeys, catalogue.CheckParentDS, catalogue.CheckDependencies, catalogue.CheckRefusedPlan)
 	if l == nil || l.Rejected == "" || !canPass || !pl.IsPrimary() {
 		return
 	}
 	pause := min(time.Since(h.At)/4, l.Service.DNSSEC.CheckInterval)
-	if awaitsNodes || h.isHeldBy(safety.RuleDependencies) {
+	if awaitsNodes || h.isHeldBy(catalogue.CheckDependencies) {
 		pause = min(time.Since(h.At)/4+time.Second, maxDependencyPause)
 	}
 	if l.Provisional() { // the name servers may be refusing queries

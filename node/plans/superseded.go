@@ -10,6 +10,7 @@ import (
 	"meridian/admin/api"
 	"meridian/cluster"
 	"meridian/cluster/intent"
+	"meridian/internal/catalogue"
 	"meridian/node/plans/planhead"
 )
 
@@ -89,7 +90,7 @@ func (pl *Plans) reportSuperseded(before, now []historyEntry) {
 	for _, p := range now {
 		if !slices.ContainsFunc(before, func(o historyEntry) bool { return o.version() == p.version() }) {
 			pl.log.Warn("plan superseded", "version", ShowVersion(p.version()).Text, "restore", restoreCommand(p.version()))
-			pl.event("plan_superseded", "plan", "%s", describeSuperseded(p))
+			pl.event(catalogue.PlanSuperseded, "plan", "%s", describeSuperseded(p))
 		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"meridian/admin/api"
+	"meridian/internal/catalogue"
 	"meridian/node/current"
 	"meridian/node/plans/scope"
 )
@@ -23,11 +24,11 @@ func (pl *Plans) addToTimeline(before, g *current.Generation, effect string) {
 		entry = historyEntry{At: g.Applied, By: byFile}
 	}
 	e := api.Event{
-		Key: fmt.Sprintf("plan/%s/%.12s", g.Version, g.Version.Hash), At: entry.At, Kind: "plan_published", Subject: "plan", By: entry.By, Reason: entry.Reason,
+		Key: fmt.Sprintf("plan/%s/%.12s", g.Version, g.Version.Hash), At: entry.At, Kind: catalogue.PlanPublished, Subject: "plan", By: entry.By, Reason: entry.Reason,
 		Text: fmt.Sprintf("plan %d from %s is active (%.12s)", g.Serial, g.Source, g.Service.Hash),
 	}
 	if before != nil && !before.Provisional() {
-		e.Kind, e.Text = "plan_changed", fmt.Sprintf("plan %d replaces %d", g.Serial, before.Serial)
+		e.Kind, e.Text = catalogue.PlanChanged, fmt.Sprintf("plan %d replaces %d", g.Serial, before.Serial)
 		var changes []string
 		if changes, e.Profiles = pl.changedObjects(before, g); len(changes) > 0 {
 			e.Text += " (" + strings.Join(changes, ", ") + ")"

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"meridian/admin/api"
+	"meridian/internal/catalogue"
 	"meridian/internal/storage/store"
 	"meridian/node/current"
 	"meridian/node/support/problems"
@@ -201,12 +202,12 @@ const crashFormat = "this node died while %s the plan with hash %.12s. Check whe
 func (pl *Plans) announceCrash() {
 	if u, ok := pl.trials.recentCrash(); ok {
 		pl.log.Error("node died while loading a plan", "stage", u.Stage, "hash", u.Hash, "times", u.Count)
-		pl.event("plan_crashed", "plan", crashFormat, u.Stage, u.Hash)
+		pl.event(catalogue.PlanCrashed, "plan", crashFormat, u.Stage, u.Hash)
 	}
 }
 
 func (pl *Plans) reportCrash(add problems.Add) {
 	if u, ok := pl.trials.recentCrash(); ok {
-		add("warning", "plan_crashed", "plan", crashFormat, u.Stage, u.Hash)
+		add(catalogue.PlanCrashed, "plan", crashFormat, u.Stage, u.Hash)
 	}
 }

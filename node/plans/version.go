@@ -8,6 +8,7 @@ import (
 	"meridian/admin/api"
 	"meridian/cluster"
 	"meridian/cluster/intent"
+	"meridian/internal/catalogue"
 	"meridian/node/plans/planhead"
 )
 
@@ -71,6 +72,6 @@ func (pl *Plans) fork() *intent.PlanVersion {
 func (pl *Plans) recordFork(v intent.PlanVersion, other cluster.NodeID) {
 	if before := pl.forked.Swap(&v); before == nil || *before != v {
 		pl.log.Error("conflicting plans have one version", "version", v.String(), "writer", pl.members.NameOf(other))
-		pl.event("plan_fork", "plan", "two different plans were committed as version %s, one of them by node %s. All nodes keep the plan with the higher hash", v, pl.members.NameOf(other))
+		pl.event(catalogue.PlanFork, "plan", "two different plans were committed as version %s, one of them by node %s. All nodes keep the plan with the higher hash", v, pl.members.NameOf(other))
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"meridian/admin/api"
+	"meridian/internal/catalogue"
 	"meridian/node/support/problems"
 )
 
@@ -58,18 +59,18 @@ func (s *State) NotReady() (out []string) {
 func (s *State) Problems(now time.Time) (out []api.Problem) {
 	add := problems.Collect(&out)
 	if !s.waiting.IsZero() && now.Sub(s.waiting) > time.Minute {
-		add("warning", "records_incomplete", RecordsKey, "this node has not been able to fetch all overrides, secrets and subscriptions. "+
+		add(catalogue.RecordsIncomplete, RecordsKey, "this node has not been able to fetch all overrides, secrets and subscriptions. "+
 			"Check that the oldest nodes are reachable with meridian nodes, and forget those that are lost. If trust is pinned, add this node to nodeKeys")
 	}
 	for _, name := range slices.Sorted(maps.Keys(s.nodes)) {
-		f, severity := s.nodes[name], "warning"
+		f, severity := s.nodes[name], catalogue.Warning
 		if f.outdated == "" && now.Sub(s.since[name]) < minGrace {
-			severity = "info"
+			severity = catalogue.Info
 		}
 		if why := cmp.Or(f.gateway, f.nameServer); why != "" {
-			add(severity, "node_not_ready", "node/"+name, "node %s stands aside because %s. %s", name, why, f.effect())
+			add(catalogue.NodeNotReady, "node/"+name, "node %s stands aside because %s. %s", name, why, f.effect()).Severity = severity
 		} else {
-			add(severity, "plan_outdated", "node/"+name, "node %s has not applied the newest plan: %s. Run \"meridian status\" on that node to see why", name, f.outdated)
+			add(catalogue.PlanOutdated, "node/"+name, "node %s has not applied the newest plan: %s. Run \"meridian status\" on that node to see why", name, f.outdated).Severity = severity
 		}
 	}
 	return out

@@ -12,6 +12,7 @@ import (
 	"meridian/cluster"
 	"meridian/cluster/intent"
 	"meridian/internal/backoff"
+	"meridian/internal/catalogue"
 	"meridian/node/current"
 	"meridian/node/members"
 	"meridian/node/members/nodereport"
@@ -102,10 +103,10 @@ func (t *Tracker) Update() {
 	case was:
 	case "":
 		t.o.Logger.Info("node no longer stands aside")
-		t.o.Event("node_ready", "node/"+name, "node %s no longer stands aside", name)
+		t.o.Event(catalogue.NodeReady, "node/"+name, "node %s no longer stands aside", name)
 	default:
 		t.o.Logger.Info("node stands aside", "reason", why)
-		t.o.Event("node_not_ready", "node/"+name, "node %s stands aside because %s", name, why)
+		t.o.Event(catalogue.NodeNotReady, "node/"+name, "node %s stands aside because %s", name, why)
 	}
 }
 
@@ -207,7 +208,7 @@ func describe(r intent.Node, l *current.Live) *node {
 }
 
 func isAboutDates(p nodereport.OwnProblem) bool {
-	return p.Code == "certificate_expired" || p.Code == "certificate_not_yet_valid"
+	return p.Code == catalogue.CertificateExpired || p.Code == catalogue.CertificateNotYetValid
 }
 
 func describePeer(r members.Registration, report *members.Report, l *current.Live) *node {

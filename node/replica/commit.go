@@ -7,15 +7,13 @@ import (
 
 	"meridian/admin/api"
 	"meridian/cluster"
+	"meridian/internal/catalogue"
 )
-
-// RuleStored is the safety check that rejects a change if a restart would lose it.
-const RuleStored = "stored"
 
 // Batch is a change of one or more records, which takes effect entirely or not at all.
 type Batch struct {
 	Drafts []cluster.Draft
-	Bypass []string // safety checks to skip; see RuleStored
+	Bypass []string // safety checks to skip; see catalogue.CheckStored
 
 	// Change describes the batch to operators. If it is nil, nobody waits for the other
 	// nodes, and they get the records by gossip alone.
@@ -89,7 +87,7 @@ func refusal(err error) error {
 // effect. An accepted change must survive a restart, so this is necessary unless
 // another node is alive to store it. A suspected node does not count as alive.
 func (t *AnyTable) MustStore(bypass []string) bool {
-	return !slices.Contains(bypass, RuleStored) &&
+	return !slices.Contains(bypass, catalogue.CheckStored) &&
 		!slices.ContainsFunc(t.set.peers(), func(p peer) bool { return p.gossip.State == cluster.Alive && t.heldBy(p) })
 }
 
@@ -97,5 +95,5 @@ func (t *AnyTable) MustStore(bypass []string) bool {
 // written.
 func NotStored(err error) error {
 	return api.Errorf(api.Unavailable, "the change was not applied because this node cannot write it to disk and no other node is reachable, so a restart would lose it (%v). "+
-		"Free up space in node.dataDir, or repair its disk. To apply an override or a promotion anyway, use --bypass %s and give a reason", err, RuleStored)
+		"Free up space in node.dataDir, or repair its disk. To apply an override or a promotion anyway, use --bypass %s and give a reason", err, catalogue.CheckStored)
 }

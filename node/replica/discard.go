@@ -6,6 +6,7 @@ import (
 
 	"meridian/admin/api"
 	"meridian/cluster"
+	"meridian/internal/catalogue"
 )
 
 // Authors lists the nodes that have written records which would outlive them.
@@ -51,7 +52,7 @@ func (s *Set) Discard(ctx context.Context, id cluster.NodeID, records []Descript
 	}
 	for t, drafts := range revocations {
 		for _, d := range drafts { // one at a time, so that a forged version affects only its own record
-			if _, err := t.Commit(ctx, Batch{Drafts: []cluster.Draft{d}, Bypass: []string{RuleStored}}); err != nil {
+			if _, err := t.Commit(ctx, Batch{Drafts: []cluster.Draft{d}, Bypass: []string{catalogue.CheckStored}}); err != nil {
 				s.o.Logger.Warn("discarded record not marked as deleted", "error", err)
 			}
 		}

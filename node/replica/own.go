@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"meridian/cluster"
+	"meridian/internal/catalogue"
 )
 
 // A node's own records describe the node itself, under a key that starts with its ID.
@@ -34,7 +35,7 @@ func (t *Table[V]) CommitOwn(key string, body []byte) error {
 	t.Outdated(key)
 	_, err := t.Commit(context.Background(), Batch{
 		Drafts: []cluster.Draft{{Key: key, Version: t.NextVersion(), Body: body}},
-		Bypass: []string{RuleStored}, Apply: func() error { return nil },
+		Bypass: []string{catalogue.CheckStored}, Apply: func() error { return nil },
 	})
 	return err
 }

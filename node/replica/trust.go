@@ -10,6 +10,7 @@ import (
 
 	"meridian/cluster"
 	"meridian/cluster/intent"
+	"meridian/internal/catalogue"
 	"meridian/internal/storage/store"
 )
 
@@ -155,7 +156,7 @@ func (s *Set) updateTrust(listed map[cluster.NodeID]bool) {
 		drafts, next.listed = append(drafts, s.retirements(next, listed)...), listed
 	}
 	for _, d := range drafts { // one at a time, because other nodes are writing the same ones
-		_, _ = s.former.Commit(s.o.Group.Context(), Batch{Drafts: []cluster.Draft{d}, Bypass: []string{RuleStored}, Apply: func() error { return nil }})
+		_, _ = s.former.Commit(s.o.Group.Context(), Batch{Drafts: []cluster.Draft{d}, Bypass: []string{catalogue.CheckStored}, Apply: func() error { return nil }})
 	}
 	next.former = s.formerNodes()
 	s.trust.Store(&next)

@@ -7,6 +7,7 @@ import (
 
 	"meridian/admin/api"
 	"meridian/internal/autoscale/driver"
+	"meridian/internal/catalogue"
 	"meridian/internal/network/outgoing"
 )
 
@@ -43,6 +44,6 @@ func (s *Scaler) notify(hooks []driver.Webhook, task driver.Request) {
 // notificationFailed reports that a webhook was not notified of a change.
 func (s *Scaler) notificationFailed(task driver.Request, err error) {
 	s.opts.Logger.Warn("autoscale notification failed", "location", task.Location, "error", err)
-	s.opts.Event("notification_failed", "location/"+task.Location, "could not notify a webhook that %s was scaled to %s: %v",
+	s.opts.Event(catalogue.NotificationFailed, "location/"+task.Location, "could not notify a webhook that %s was scaled to %s: %v",
 		task.Display, api.Counted(task.To, "unit"), err)
 }

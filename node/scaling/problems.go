@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"meridian/admin/api"
+	"meridian/internal/catalogue"
 	"meridian/node/current"
 	"meridian/node/support/problems"
 )
@@ -18,21 +19,21 @@ func (s *Scaler) Problems(l *current.Live) (out []api.Problem) {
 		n, err := r.requireActing(region.Name)
 		if err != nil {
 			if covered.Acts() {
-				add("warning", "scaling_unattended", subject, "autoscale setting %s has no effect on %s: %v", covered.Setting.Name, region.Display, err)
+				add(catalogue.ScalingUnattended, subject, "autoscale setting %s has no effect on %s: %v", covered.Setting.Name, region.Display, err)
 			}
 			continue
 		}
 		report := r.reports[n.ID].Scaling
 		if report.Attempts >= maxFailures {
-			add("warning", "scaling_failing", subject, "node %s has failed %d times to scale %s and is still retrying: %s",
+			add(catalogue.ScalingFailing, subject, "node %s has failed %d times to scale %s and is still retrying: %s",
 				n.Name, report.Attempts, region.Display, report.Error)
 		}
 		if report.Full && covered.Acts() {
-			add("warning", "scaling_limit", subject, "%s needs more units than autoscale setting %s allows; check `meridian autoscale show %s` and consider raising the maximum",
+			add(catalogue.ScalingLimit, subject, "%s needs more units than autoscale setting %s allows; check `meridian autoscale show %s` and consider raising the maximum",
 				region.Display, covered.Setting.Name, region.Name)
 		}
 		if report.Missing && covered.Acts() {
-			add("warning", "scaling_metrics_missing", subject, "a metric of autoscale setting %s is missing or incomplete in %s, so scale-in is suspended; for details, run `meridian autoscale show %s`",
+			add(catalogue.ScalingMetricsMissing, subject, "a metric of autoscale setting %s is missing or incomplete in %s, so scale-in is suspended; for details, run `meridian autoscale show %s`",
 				covered.Setting.Name, region.Display, region.Name)
 		}
 	}

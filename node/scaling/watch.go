@@ -7,6 +7,7 @@ import (
 	"meridian/admin/api"
 	"meridian/cluster/intent"
 	"meridian/configs"
+	"meridian/internal/catalogue"
 	"meridian/node/members/nodereport"
 )
 
@@ -57,14 +58,14 @@ func (s *Scaler) recordEvents(region *configs.Region, was, is locationState, ord
 		s.opts.Event(kind, string(intent.LocationObject(string(region.Name))), format, args...)
 	}
 	if was.node != is.node && was.node != "" {
-		event("scaling_moved", "node %s has taken over scaling of %s from node %s", is.node, region.Display, was.node)
+		event(catalogue.ScalingMoved, "node %s has taken over scaling of %s from node %s", is.node, region.Display, was.node)
 	}
 	if is.failing && !was.failing {
-		event("scaling_failed", "scaling %s failed and will be retried: %s", region.Display, problem)
+		event(catalogue.ScalingFailed, "scaling %s failed and will be retried: %s", region.Display, problem)
 	}
 	if was.applied != is.applied && order.at.After(s.opts.Group.Started()) {
 		s.opts.Record(api.Event{
-			Key: "scaled/" + order.ID.String() + "/" + string(region.Name), Kind: "location_scaled", Subject: string(order.Object), By: order.By, Reason: order.Reason,
+			Key: "scaled/" + order.ID.String() + "/" + string(region.Name), Kind: catalogue.LocationScaled, Subject: string(order.Object), By: order.By, Reason: order.Reason,
 			Text: fmt.Sprintf("%s was scaled to %s (from %d) by %s", region.Display, api.Counted(order.to, "unit"), order.From, order.origin()),
 		})
 	}

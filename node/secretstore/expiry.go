@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"meridian/internal/catalogue"
 	"meridian/internal/storage/secret"
 	"meridian/node/support/problems"
 )
@@ -32,10 +33,10 @@ func (st *Store) TokenProblems(now time.Time, add problems.Add) {
 	socket := "unix://" + cmp.Or(c.Socket, "SOCKET (set admin.socket in the node file first)")
 	switch {
 	case left <= 0:
-		add("critical", "admin_token_expired", "token/"+string(last.Name), "the last admin token expired at %s, so the plan, secrets and tokens can no longer be changed over TCP. "+
+		add(catalogue.AdminTokenExpired, "token/"+string(last.Name), "the last admin token expired at %s, so the plan, secrets and tokens can no longer be changed over TCP. "+
 			"To create a new one, run as root on this machine: meridian --server %s token create NAME --role admin", at, socket)
 	case left < min(problems.ExpiresSoon, last.Expires.Sub(last.Created)/5):
-		add("warning", "admin_token_expires", "token/"+string(last.Name), "the last admin token expires at %s. Create another before then: meridian token create NAME --role admin. "+
+		add(catalogue.AdminTokenExpires, "token/"+string(last.Name), "the last admin token expires at %s. Create another before then: meridian token create NAME --role admin. "+
 			"After that, only root on this machine can create one, using --server %s", at, socket)
 	}
 }

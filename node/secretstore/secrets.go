@@ -12,6 +12,7 @@ import (
 
 	"meridian/admin/api"
 	"meridian/cluster"
+	"meridian/internal/catalogue"
 	"meridian/internal/redact"
 	"meridian/internal/storage/secret"
 	"meridian/node/current"
@@ -123,10 +124,10 @@ func (st *Store) DeleteSecret(ctx context.Context, name string, t api.ChangeOpti
 // values that it cannot use.
 func (st *Store) SecretProblems(l *current.Live, add problems.Add) {
 	if why := st.plans.RecompileError(); why != "" {
-		add("warning", "plan_not_renewed", "plan", "the plan cannot use the latest secret values, so requests are served with the previous ones: %s", why)
+		add(catalogue.PlanNotRenewed, "plan", "the plan cannot use the latest secret values, so requests are served with the previous ones: %s", why)
 	}
 	for _, name := range slices.Sorted(maps.Keys(l.UnusableSecrets)) {
-		add("critical", "secret_missing", "secret/"+name, "%s references the secret %s, but %s, so everything that depends on it is unavailable. To set it, run: meridian secret set %s < FILE",
+		add(catalogue.SecretMissing, "secret/"+name, "%s references the secret %s, but %s, so everything that depends on it is unavailable. To set it, run: meridian secret set %s < FILE",
 			strings.Join(l.Service.SecretPlaces[name], ", "), name, l.UnusableSecrets[name], name)
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"meridian/admin/api"
 	"meridian/node/current"
 	"meridian/node/support/nodetest"
+	"meridian/node/support/problems"
 )
 
 // fakePlans rejects the value "bad", and counts the requests to recompile.
@@ -145,9 +146,11 @@ func TestLastAdminTokenExpires(t *testing.T) {
 	expect := func(after time.Duration, want ...string) {
 		t.Helper()
 		var got []string
-		st.TokenProblems(time.Now().Add(after), func(severity, code, subject, _ string, _ ...any) {
-			got = append(got, severity+" "+code+" "+subject)
-		})
+		var found []api.Problem
+		st.TokenProblems(time.Now().Add(after), problems.Collect(&found))
+		for _, p := range found {
+			got = append(got, p.Severity+" "+p.Code+" "+p.Subject)
+		}
 		if !slices.Equal(got, want) {
 			t.Errorf("after %v: got %q, want %q", after, got, want)
 		}

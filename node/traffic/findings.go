@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"meridian/internal/catalogue"
 	"meridian/internal/outlier"
 	"meridian/node/current"
 	"meridian/routing"
@@ -16,7 +17,7 @@ import (
 // noticeableFailures is the share of failed requests that tells a failure from mere slowness.
 const noticeableFailures = 0.05
 
-const warning, info = "warning", "info"
+const warning, info = catalogue.Warning, catalogue.Info
 
 // finding puts a decision into words. Its Profile is empty if it concerns a whole location.
 type finding struct {
@@ -70,17 +71,17 @@ func locationFinding(l *current.Live, at routing.LocationName, load steering.Loc
 	}
 	switch {
 	case load.KeepsExcess && load.Full:
-		return found(warning, "over_capacity", "Its gateways relay the excess only for profiles whose requests other locations accept")
+		return found(warning, catalogue.OverCapacity, "Its gateways relay the excess only for profiles whose requests other locations accept")
 	case load.NoRoom && load.Full:
-		return found(warning, "no_room", noRoomText)
+		return found(warning, catalogue.NoRoom, noRoomText)
 	case load.Full && !anyApplies(l) && slices.ContainsFunc(l.Service.Services, l.SteeringStopped):
-		return found(warning, "over_capacity", stoppedText)
+		return found(warning, catalogue.OverCapacity, stoppedText)
 	case load.Full && !anyApplies(l):
-		return found(info, "over_capacity", "Nothing is moved, because no profile has steering: apply")
+		return found(info, catalogue.OverCapacity, "Nothing is moved, because no profile has steering: apply")
 	case load.Full:
-		return found(warning, "over_capacity", "Its gateways relay the excess if routing permits a location with room")
+		return found(warning, catalogue.OverCapacity, "Its gateways relay the excess if routing permits a location with room")
 	case load.Shed > 0:
-		return found(warning, "load_shifted", "To keep it within that capacity, "+shedText(load.Shed))
+		return found(warning, catalogue.LoadShifted, "To keep it within that capacity, "+shedText(load.Shed))
 	}
 	return finding{}
 }
@@ -142,15 +143,15 @@ func (s *situation) failureFinding() finding {
 		return s.avoidedFinding()
 	case s.Phase == outlier.Comparing && s.mode == routing.SteeringApply:
 		action := "Its gateways try " + percent(s.Relay) + " of requests in other locations, to see if they fare better"
-		return s.found(warning, "move_trial", "trial", s.comparison(), action+s.exclusions())
+		return s.found(warning, catalogue.MoveTrial, "trial", s.comparison(), action+s.exclusions())
 	case (s.Failing || avoided) && s.failed >= noticeableFailures:
-		return s.found(warning, "requests_failing", "failing", percent(s.failed)+" of requests fail or are abandoned", s.whyNotMoved())
+		return s.found(warning, catalogue.RequestsFailing, "failing", percent(s.failed)+" of requests fail or are abandoned", s.whyNotMoved())
 	case avoided:
-		return s.found(info, "would_avoid", "would avoid", s.comparison(), s.whyNotMoved())
+		return s.found(info, catalogue.WouldAvoid, "would avoid", s.comparison(), s.whyNotMoved())
 	case s.Phase == outlier.Undone && s.mode == routing.SteeringApply:
-		return s.found(info, "move_undone", "move undone", s.comparison(), s.whyNotMoved())
+		return s.found(info, catalogue.MoveUndone, "move undone", s.comparison(), s.whyNotMoved())
 	case s.Failing && !s.Reported:
-		return s.found(info, "requests_slow", "slow", "many recent requests were slow or got no response", s.whyNotMoved())
+		return s.found(info, catalogue.RequestsSlow, "slow", "many recent requests were slow or got no response", s.whyNotMoved())
 	}
 	return finding{}
 }
@@ -170,9 +171,9 @@ func (s *situation) avoidedFinding() finding {
 	}
 	if s.Returning && s.Stage >= outlier.LoadedStage && s.failed < noticeableFailures {
 		action = "It is recovering, and keeps at least " + percent(s.Share()) + " of its traffic"
-		return s.found(warning, "location_returning", "returning", s.comparison(), action)
+		return s.found(warning, catalogue.LocationReturning, "returning", s.comparison(), action)
 	}
-	return s.found(warning, "location_avoided", "avoided", s.comparison(), action+s.exclusions())
+	return s.found(warning, catalogue.LocationAvoided, "avoided", s.comparison(), action+s.exclusions())
 }
 
 // comparison gives the measurements on which the decision was based.
@@ -260,16 +261,16 @@ func (s *situation) loadFinding() finding {
 	action, label := s.loadAction()
 	switch evidence := "its reported load averages " + percent(s.Load); {
 	case s.KeepsExcess && s.mode == routing.SteeringApply:
-		return s.found(info, "move_undone", "move undone", "other locations rejected the requests beyond its capacity",
+		return s.found(info, catalogue.MoveUndone, "move undone", "other locations rejected the requests beyond its capacity",
 			"Sessions may be tied to a region, so it serves them itself unless they begin to fail")
 	case s.Load >= reportedFull && s.everywhere(func(m steering.Move) bool { return m.Load >= reportedFull || m.Phase == outlier.Avoided }):
-		return s.found(warning, "no_room", "no room", evidence, noRoomText)
+		return s.found(warning, catalogue.NoRoom, "no room", evidence, noRoomText)
 	case s.Load >= reportedFull:
-		return s.found(warning, "over_capacity", label, evidence, action)
+		return s.found(warning, catalogue.OverCapacity, label, evidence, action)
 	case s.ShedLoad > 0 && s.Reported && s.mode == routing.SteeringApply:
-		return s.found(warning, "load_shifted", label, evidence, action)
+		return s.found(warning, catalogue.LoadShifted, label, evidence, action)
 	case s.ShedLoad > 0 && s.Reported:
-		return s.found(info, "load_shifted", label, evidence, action)
+		return s.found(info, catalogue.LoadShifted, label, evidence, action)
 	case s.ShedLoad > 0:
 		return s.found(info, "", label, "the location lacks capacity for all of its clients", action)
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"meridian/admin/api"
+	"meridian/internal/catalogue"
 	"meridian/node/current"
 	"meridian/node/support/problems"
 	"meridian/routing/steering"
@@ -19,10 +20,8 @@ const maxListed = 3
 func (s *Service) Problems(l *current.Live) []api.Problem {
 	out := summarize(allFindings(l, s.opts.Gates.Decisions()))
 	if since := s.waitingSince.Load(); since != nil && time.Since(*since) > decisionLifetime {
-		p := api.Problem{
-			Severity: info, Code: "steering_unavailable", Subject: "steering", Since: api.Instant(*since),
-			Text: "this node receives no steering decisions, so it cannot avoid failing locations. For the cause, run: meridian steering",
-		}
+		p := api.NewProblem(catalogue.SteeringUnavailable, "steering",
+			"this node receives no steering decisions, so it cannot avoid failing locations. For the cause, run: meridian steering").From(api.Instant(*since))
 		if anyApplies(l) {
 			p.Severity = warning
 		}
@@ -81,7 +80,7 @@ func (s *Service) announce(l *current.Live, d *steering.Decisions) {
 	}
 	for t := range s.announced {
 		if next[t] == "" {
-			changed = append(changed, finding{Target: t, code: "steering_ended", text: "automatic steering no longer reports a problem or moves traffic"})
+			changed = append(changed, finding{Target: t, code: catalogue.SteeringEnded, text: "automatic steering no longer reports a problem or moves traffic"})
 		}
 	}
 	s.announced = next

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"meridian/admin/api"
+	"meridian/internal/catalogue"
 	"meridian/node/support/problems"
 	"meridian/routing"
 )
@@ -68,9 +69,9 @@ func (l liveView) activations() (out []api.Problem) {
 		set := fmt.Sprintf("%s was activated for profile %s%s", e.Text, t.Object.Name(), l.describeOverride(e.By))
 		undo := fmt.Sprintf("To remove the override, run: meridian profile activate %s auto", t.Object.Name())
 		if err := l.CheckActivation(id, routing.LocationName(e.Text)); err != nil {
-			add("warning", "activation_ignored", string(t.Object), "%s, but that is ignored for now, because %v. %s", set, err, undo)
+			add(catalogue.ActivationIgnored, string(t.Object), "%s, but that is ignored for now, because %v. %s", set, err, undo)
 		} else {
-			add("warning", "location_activated", string(t.Object),
+			add(catalogue.LocationActivated, string(t.Object),
 				"%s, so automatic failover and the majority rule are off for that profile. %s", set, undo)
 		}
 	}

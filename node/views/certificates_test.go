@@ -1,13 +1,14 @@
 package views
 
 import (
-	"fmt"
 	"testing"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
 
+	"meridian/admin/api"
 	"meridian/gateway"
+	"meridian/node/support/problems"
 )
 
 func TestCertificateProblems(t *testing.T) {
@@ -30,9 +31,11 @@ func TestCertificateProblems(t *testing.T) {
 		{"unreadable", state(60*day, 30*day, "no such file"), []string{"warning certificate_unreadable certificate//tls/a.pem the certificate could not be reloaded, so the previous one is still in use: no such file"}},
 	} {
 		var got []string
-		certificateProblems([]gateway.CertificateState{tt.of}, now, func(severity, code, subject, format string, args ...any) {
-			got = append(got, severity+" "+code+" "+subject+" "+fmt.Sprintf(format, args...))
-		})
+		var found []api.Problem
+		certificateProblems([]gateway.CertificateState{tt.of}, now, problems.Collect(&found))
+		for _, p := range found {
+			got = append(got, p.Severity+" "+p.Code+" "+p.Subject+" "+p.Text)
+		}
 		if d := cmp.Diff(tt.want, got); d != "" {
 			t.Errorf("%s: (-want +got)\n%s", tt.name, d)
 		}

@@ -6,6 +6,7 @@ import (
 	"meridian/admin/api"
 	"meridian/configs"
 	"meridian/healthprobe"
+	"meridian/internal/catalogue"
 	"meridian/node/current"
 	"meridian/node/members"
 	"meridian/node/support/problems"
@@ -33,7 +34,7 @@ func (l liveView) checkConflicts(verdicts []healthprobe.Verdict) (out []api.Prob
 		}
 		if why := l.conflict(m, v); why != "" {
 			reported[m.Profile] = true
-			add("warning", "check_conflict", "profile/"+string(m.Profile),
+			add(catalogue.CheckConflict, "profile/"+string(m.Profile),
 				"%s %s. Nodes of release 0.3.0 or earlier ignore this check, and it takes effect once all are upgraded, "+
 					"so do not upgrade another node yet. "+
 					"For details, run: meridian health probe %[1]s", v.Target, why)

@@ -10,6 +10,7 @@ import (
 	"meridian/admin/api"
 	"meridian/cluster"
 	"meridian/cluster/intent"
+	"meridian/internal/catalogue"
 	"meridian/internal/text/duration"
 	"meridian/node/current"
 	"meridian/node/members"
@@ -39,7 +40,7 @@ func (vw *Views) clusterProblems(l *current.Live) []api.Problem {
 	vw.diskProblem(add)
 	vw.o.Plans.ReportProblems(add)
 	if vw.o.Records.Cloned() {
-		add("critical", "identity_twice", "node/"+vw.o.Self.Name,
+		add(catalogue.IdentityTwice, "node/"+vw.o.Self.Name,
 			"another node has the same identity as this one, because one of them runs with a copy of the other's data directory. "+
 				"Stop the copy, and restart it with an empty data directory and a name of its own. The original needs no restart")
 	}
@@ -47,7 +48,7 @@ func (vw *Views) clusterProblems(l *current.Live) []api.Problem {
 		vw.memberProblems(add)
 		geoTableProblem(vw.o.Registry.Registered(), add)
 		if _, known := vw.o.Registry.Directory().Node(intent.NodeID(vw.o.Peers.ID())); !known {
-			add("critical", "forgotten", "node/"+vw.o.Self.Name,
+			add(catalogue.Forgotten, "node/"+vw.o.Self.Name,
 				"the other nodes ignore this node because it was forgotten or another node has the same name. If it replaces a lost node, it is admitted as soon as that node is found to be unreachable. Otherwise, restart it with an empty data directory or a different name")
 		}
 	}
@@ -55,16 +56,16 @@ func (vw *Views) clusterProblems(l *current.Live) []api.Problem {
 		return out
 	}
 	if vw.o.Unassigned(l.Generation) && needsLocation(&vw.o.Self) {
-		add("critical", "unassigned", "node/"+vw.o.Self.Name,
+		add(catalogue.Unassigned, "node/"+vw.o.Self.Name,
 			"this node's location %s is not in the plan, so it serves neither DNS queries nor requests", vw.here())
 	}
 	if l.Isolated {
-		add("critical", "isolated", "cluster", "this node has had no contact with a majority of the locations for at least %s. Either they are down or this node is cut off, so check from one of them before you forget or promote a node. Until contact returns, DNS answers have a TTL of at most 10s", observer.AloneAfter)
+		add(catalogue.Isolated, "cluster", "this node has had no contact with a majority of the locations for at least %s. Either they are down or this node is cut off, so check from one of them before you forget or promote a node. Until contact returns, DNS answers have a TTL of at most 10s", observer.AloneAfter)
 	}
 	vw.o.Secrets.SecretProblems(l, add)
 	geoProblems(l, add)
 	for i := range l.NeverChosen { // only a note, because a standby location is a valid design
-		add("info", "location_never_chosen", "routing/"+string(l.NeverChosen[i].Location), "%s", l.NeverChosen[i].Message)
+		add(catalogue.LocationNeverChosen, "routing/"+string(l.NeverChosen[i].Location), "%s", l.NeverChosen[i].Message)
 	}
 	overrideProblems(l, add)
 	out = append(out, liveView{l}.steeringStops(vw.o.Registry.Registered())...)
@@ -87,17 +88,17 @@ func (vw *Views) memberProblems(add problems.Add) {
 		}
 		switch {
 		case !alive && r.State != intent.Active && vw.gatewayResponds(r, m.Since):
-			add("warning", "node_apart", "node/"+r.Name, "node %s has left the cluster, but its gateway still responds. It was restarted and has not rejoined, so it gets no clients. Run \"meridian status\" on that node to see why", r.Name)
+			add(catalogue.NodeApart, "node/"+r.Name, "node %s has left the cluster, but its gateway still responds. It was restarted and has not rejoined, so it gets no clients. Run \"meridian status\" on that node to see why", r.Name)
 		default:
 			peerProblem(r, m, own, add)
 		}
 	}
 	if from := vw.o.Peers.Cluster().ForeignNode(); from != "" && len(away) > 0 {
-		add("critical", "gossip_key_differs", "cluster", "a node at %s uses a gossip key that this node does not have, and %s cannot be reached. "+
+		add(catalogue.GossipKeyDiffers, "cluster", "a node at %s uses a gossip key that this node does not have, and %s cannot be reached. "+
 			"Put the same keys in cluster.keyFile on all nodes, and restart the nodes whose file was wrong", from, problems.Abbreviate(away))
 	}
 	for _, d := range vw.o.Registry.Directory().Refused() {
-		add("warning", "node_duplicate", "node/"+string(d.Node.ID), "node %s at %s was not admitted to the cluster: %s", d.Node.ID, d.Node.Gossip, d.Why)
+		add(catalogue.NodeDuplicate, "node/"+string(d.Node.ID), "node %s at %s was not admitted to the cluster: %s", d.Node.ID, d.Node.Gossip, d.Why)
 	}
 	if w := vw.o.Plans.Primary(); w != "" && gossip[w].State != cluster.Alive {
 		vw.primaryProblem(w, add)
@@ -108,10 +109,10 @@ func (vw *Views) memberProblems(add problems.Add) {
 func (vw *Views) primaryProblem(w cluster.NodeID, add problems.Add) {
 	dir := vw.o.Registry.Directory()
 	if old, replaced := dir.ReplacedNode(intent.NodeID(w)); replaced {
-		add("warning", "writer_unreachable", "plan", "the primary, node %s, has been replaced by a node with a new identity, so the plan cannot be changed yet. "+
+		add(catalogue.WriterUnreachable, "plan", "the primary, node %s, has been replaced by a node with a new identity, so the plan cannot be changed yet. "+
 			"If the new node does not take over automatically, run: meridian management promote %[1]s --reason WHY", old.Name)
 	} else {
-		add("warning", "writer_unreachable", "plan", "the primary, node %s, cannot be reached. Traffic and overrides are not affected, but the plan cannot be changed until it returns. If it will not return, promote another node: meridian management promote NODE --reason WHY", vw.o.Registry.NameOf(w))
+		add(catalogue.WriterUnreachable, "plan", "the primary, node %s, cannot be reached. Traffic and overrides are not affected, but the plan cannot be changed until it returns. If it will not return, promote another node: meridian management promote NODE --reason WHY", vw.o.Registry.NameOf(w))
 	}
 }
 
@@ -125,14 +126,11 @@ func loadBalancerProblems(nodes []members.Registration, lastError func(balancer 
 	}
 	for _, balancer := range slices.Sorted(maps.Keys(behind)) {
 		if err := lastError(balancer); err != nil {
-			add("warning", "load_balancer_unreachable", "cluster/"+balancer, "cannot reach %s through the load balancer %s (%v). "+
+			add(catalogue.LoadBalancerUnreachable, "cluster/"+balancer, "cannot reach %s through the load balancer %s (%v). "+
 				"Check cluster.loadBalancer in the node files, and that the load balancer forwards TCP to the gossip port", problems.Abbreviate(behind[balancer]), balancer, err)
 		}
 	}
 }
-
-// nodeUnreachable is the problem code for a node that does not respond.
-const nodeUnreachable = "node_unreachable"
 
 // gatewayResponds reports whether probes that started after a node became unreachable
 // found one of its gateways healthy.
@@ -160,18 +158,18 @@ func peerProblem(r members.Registration, m cluster.Member, ownBalancer string, a
 	subject := "node/" + r.Name
 	switch {
 	case r.State != intent.Active:
-		add("info", "node_leaving", subject, "node %s is %s, so it gets no new clients", r.Name, r.State)
+		add(catalogue.NodeLeaving, subject, "node %s is %s, so it gets no new clients", r.Name, r.State)
 	case !m.State.Live():
 		text := ""
 		if r.ForgetAfter > 0 {
 			text = "; it will be forgotten once it has been unreachable for " + duration.Short(r.ForgetAfter)
 		}
-		add("warning", nodeUnreachable, subject, "node %s cannot be reached%s", r.Name, text)
+		add(catalogue.NodeUnreachable, subject, "node %s cannot be reached%s", r.Name, text)
 	case dropped && m.LoadBalancer != ownBalancer:
-		add("warning", "node_udp", subject, "gossip packets between this node and %s are being dropped (%s); check cluster.loadBalancer (%q here, %q there), "+
+		add(catalogue.NodeUDP, subject, "gossip packets between this node and %s are being dropped (%s); check cluster.loadBalancer (%q here, %q there), "+
 			"and that firewalls allow UDP on the gossip port within each network", r.Name, m.UDP, ownBalancer, m.LoadBalancer)
 	case dropped:
-		add("warning", "node_udp", subject, "UDP packets between this node and %s are being dropped (%s); check that firewalls allow UDP on the gossip port", r.Name, m.UDP)
+		add(catalogue.NodeUDP, subject, "UDP packets between this node and %s are being dropped (%s); check that firewalls allow UDP on the gossip port", r.Name, m.UDP)
 	}
 }
 
@@ -179,24 +177,24 @@ func peerProblem(r members.Registration, m cluster.Member, ownBalancer string, a
 // removals and paused failover.
 func overrideProblems(l *current.Live, add problems.Add) {
 	for _, h := range l.Outcome.Holds {
-		add("warning", "intent_held", string(h.Object), "the override of %s on %s by %s is on hold: %s", h.Property, h.Object, api.DescribeCaller(h.By), h.Why)
+		add(catalogue.IntentHeld, string(h.Object), "the override of %s on %s by %s is on hold: %s", h.Property, h.Object, api.DescribeCaller(h.By), h.Why)
 	}
 	for _, c := range l.Outcome.Conflicts {
 		winner := "the value that disables it"
 		if c.Property == intent.ActiveLocation {
 			winner = "the latest"
 		}
-		add("warning", "intent_conflict", string(c.Object), "%s of %s was set to different values at the same time, and %s wins. "+
+		add(catalogue.IntentConflict, string(c.Object), "%s of %s was set to different values at the same time, and %s wins. "+
 			"Set it again to resolve the conflict. The values are: %s", c.Property, c.Object, winner, journal.FormatValues(c.Values))
 	}
 	for t, e := range l.Outcome.Effective {
 		if plans.Removing(t, &e) {
-			add("info", "location_removing", string(t.Object), "%s will be removed from the plan once it is disabled and has had no requests for %s, as requested by %s. To cancel the removal, enable the location", t.Object, plans.SafeQuiet, api.DescribeCaller(e.By.By))
+			add(catalogue.LocationRemoving, string(t.Object), "%s will be removed from the plan once it is disabled and has had no requests for %s, as requested by %s. To cancel the removal, enable the location", t.Object, plans.SafeQuiet, api.DescribeCaller(e.By.By))
 		}
 	}
 	if current.Frozen(l.Outcome) {
 		e := l.Outcome.Effective[intent.Target{Object: intent.ServiceObject, Property: intent.Frozen}]
-		add("warning", "frozen", "service", "automatic failover is paused%s. To resume it, run: meridian freeze --off", liveView{l}.describeOverride(e.By))
+		add(catalogue.Frozen, "service", "automatic failover is paused%s. To resume it, run: meridian freeze --off", liveView{l}.describeOverride(e.By))
 	}
 }
 
@@ -206,9 +204,9 @@ func geoProblems(l *current.Live, add problems.Add) {
 		switch {
 		case d.Error == "":
 		case d.Built.IsZero():
-			add("warning", "geo_unreadable", "geo/"+d.Path, "the geo database cannot be read and is not being used: %s. A valid file at this path is loaded automatically", d.Error)
+			add(catalogue.GeoUnreadable, "geo/"+d.Path, "the geo database cannot be read and is not being used: %s. A valid file at this path is loaded automatically", d.Error)
 		default:
-			add("warning", "geo_unreadable", "geo/"+d.Path, "the geo database cannot be read, so the previous version, built %s, is still in use: %s. A valid file at this path is loaded automatically", d.Built.Format(time.DateOnly), d.Error)
+			add(catalogue.GeoUnreadable, "geo/"+d.Path, "the geo database cannot be read, so the previous version, built %s, is still in use: %s. A valid file at this path is loaded automatically", d.Built.Format(time.DateOnly), d.Error)
 		}
 	}
 }
@@ -219,7 +217,7 @@ func (vw *Views) nodeCountProblems(l *current.Live, add problems.Add) {
 	gossip, registered := vw.o.Peers.Gossip(), vw.o.Registry.Registered()
 	for _, r := range registered {
 		if r.ID != vw.o.Peers.ID() && isUnassigned(&r.Node, l) {
-			add("critical", "unassigned", "node/"+r.Name, "location %s is not in the plan, so its node %s serves neither DNS queries nor requests. "+
+			add(catalogue.Unassigned, "node/"+r.Name, "location %s is not in the plan, so its node %s serves neither DNS queries nor requests. "+
 				"Correct node.location in its node file, or add the location to the plan", r.Place, r.Name)
 		}
 	}
@@ -230,19 +228,21 @@ func (vw *Views) nodeCountProblems(l *current.Live, add problems.Add) {
 			wanted = min(wanted, n) // the location was scaled in
 		}
 		if have, kind := liveCapacity(r.Name, registered, gossip); vw.o.Peers.Cluster() != nil && have < wanted && !scaled {
-			add("warning", "capacity", "location/"+string(r.Name), "only %d of %d %s in %s are alive", have, wanted, kind, r.Display)
+			add(catalogue.Capacity, "location/"+string(r.Name), "only %d of %d %s in %s are alive", have, wanted, kind, r.Display)
 		}
 	}
 	for _, u := range l.Service.Unassigned {
-		add("warning", "gateway_unassigned", "node/"+u.Name, "the gateway of node %s is not in use: %s", u.Name, strings.TrimSuffix(u.Why, "."))
+		add(catalogue.GatewayUnassigned, "node/"+u.Name, "the gateway of node %s is not in use: %s", u.Name, strings.TrimSuffix(u.Why, "."))
 	}
 }
 
 // countNodes sets the node counts and the name of the primary.
 func (vw *Views) countNodes(out *api.Status) {
 	gossip := vw.o.Peers.Gossip()
+	out.DNSOnly = vw.o.Gateway == nil
 	for _, r := range vw.o.Registry.Registered() {
 		out.Nodes.Total++
+		out.DNSOnly = out.DNSOnly && !r.Has(intent.RoleGateway)
 		switch {
 		case r.State != intent.Active:
 			out.Nodes.Off++
@@ -264,7 +264,7 @@ func (vw *Views) diskProblem(add problems.Add) {
 		return
 	}
 	if err := vw.o.DiskError(); err != nil {
-		add("critical", "state_not_saved", "state", "%v. Changes that this node receives now will be lost if it restarts. Check that the disk with %s responds, has free space and is writable", err, vw.o.DataDir)
+		add(catalogue.StateNotSaved, "state", "%v. Changes that this node receives now will be lost if it restarts. Check that the disk with %s responds, has free space and is writable", err, vw.o.DataDir)
 	}
 }
 
@@ -274,6 +274,6 @@ func (vw *Views) shutdownProgress(add problems.Add) {
 		return
 	}
 	c := vw.o.Gateway.Counts()
-	add("info", "node_leaving", "node/"+vw.o.Self.Name, "this node is shutting down; its gateway still has %s, %s and %s",
+	add(catalogue.NodeLeaving, "node/"+vw.o.Self.Name, "this node is shutting down; its gateway still has %s, %s and %s",
 		api.Counted(c.InFlight-c.Tunnels, "request"), api.Counted(c.Tunnels, "tunnel"), api.Counted(c.Connections, "connection"))
 }

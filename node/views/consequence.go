@@ -5,6 +5,7 @@ import (
 
 	"meridian/admin/api"
 	"meridian/cluster"
+	"meridian/internal/catalogue"
 	"meridian/node/current"
 )
 
@@ -36,11 +37,11 @@ func setFollowsFrom(problems []api.Problem, causes map[string][]string) {
 	lost := map[string]bool{}
 	for i := range problems {
 		p := &problems[i]
-		lost[p.Subject] = lost[p.Subject] || p.Code == nodeUnreachable || p.Code == locationLost
+		lost[p.Subject] = lost[p.Subject] || p.Code == catalogue.NodeUnreachable || p.Code == catalogue.LocationLost
 	}
 	for i := range problems {
 		p := &problems[i]
-		if p.Code != "target_down" && p.Code != "capacity" && p.Code != nodeUnreachable {
+		if p.Code != catalogue.TargetDown && p.Code != catalogue.Capacity && p.Code != catalogue.NodeUnreachable {
 			continue
 		}
 		for _, cause := range causes[p.Subject] {

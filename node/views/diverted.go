@@ -7,6 +7,7 @@ import (
 
 	"meridian/admin/api"
 	"meridian/cluster/intent"
+	"meridian/internal/catalogue"
 	"meridian/internal/drill"
 	"meridian/node/current"
 	"meridian/node/support/problems"
@@ -20,17 +21,17 @@ func (l liveView) diversions() []api.Problem {
 	add := problems.Collect(&out)
 	for id, h := range current.Drills(l.Outcome) {
 		if s, err := drill.DecodeSpec(h.Detail); err == nil {
-			where, abort := l.display(s.Location), ""
+			where, abort := l.DisplayName(s.Location), ""
 			if s.Profile != "" {
 				where, abort = where+" for profile "+string(s.Profile), " "+id
 			}
-			add("info", "drill_running", "drill/"+id, "drill %s is running in %s, so %s. It was started by %s and ends at %s. To end it now, run: meridian drill abort%s",
+			add(catalogue.DrillRunning, "drill/"+id, "drill %s is running in %s, so %s. It was started by %s and ends at %s. To end it now, run: meridian drill abort%s",
 				id, where, drillEffect(&s), api.DescribeCaller(h.By), h.ID.Time.Wall().Add(s.For).UTC().Format(time.RFC3339), abort)
 		}
 	}
 	for t, e := range l.Outcome.Effective {
 		if slots, _ := strconv.Atoi(e.Text); t.Property == intent.Shed && slots > 0 && !l.isDisabled(t.Object) && !l.reportReturn(add, e.By) {
-			add("info", "partly_drained", string(t.Object), "%s %s is partly drained%s, so %s. To restore it, run: meridian %[1]s enable %[2]s",
+			add(catalogue.PartlyDrained, string(t.Object), "%s %s is partly drained%s, so %s. To restore it, run: meridian %[1]s enable %[2]s",
 				t.Object.Kind(), t.Object.Name(), l.describeOverride(e.By), sentElsewhere(float64(slots)/routing.Slots))
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"meridian/cluster/intent"
+	"meridian/internal/catalogue"
 	"meridian/node/members"
 	"meridian/node/support/problems"
 	"meridian/routing/geo"
@@ -31,6 +32,6 @@ func geoTableProblem(nodes []members.Registration, add problems.Add) {
 		slices.Sort(names[table])
 		groups = append(groups, table+" on "+problems.Abbreviate(names[table]))
 	}
-	add("info", "geo_table_differs", "cluster", "name servers use different built-in location tables (%s), so they may give a client different answers; "+
+	add(catalogue.GeoTableDiffers, "cluster", "name servers use different built-in location tables (%s), so they may give a client different answers; "+
 		"upgrade all nodes and set geo.builtIn to the same value in their node files", strings.Join(groups, "; "))
 }

@@ -13,6 +13,7 @@ import (
 	"meridian/admin/api"
 	"meridian/configs"
 	"meridian/healthprobe"
+	"meridian/internal/catalogue"
 	"meridian/node/current"
 	"meridian/node/members"
 	"meridian/node/observer"
@@ -109,10 +110,8 @@ func (l liveView) downAddresses() (out []api.Problem) {
 		for _, a := range d.DownAddresses {
 			addresses = append(addresses, a.String())
 		}
-		out = append(out, api.Problem{
-			Severity: "warning", Code: "address_down", Subject: "target/" + string(id),
-			Text: fmt.Sprintf("%s is up, but some addresses of %s are down (%s). For details, run: meridian health probe %[1]s", id, m.Host, problems.Abbreviate(addresses)),
-		})
+		out = append(out, api.NewProblem(catalogue.AddressDown, "target/"+string(id),
+			"%s is up, but some addresses of %s are down (%s). For details, run: meridian health probe %[1]s", id, m.Host, problems.Abbreviate(addresses)))
 	}
 	return out
 }
@@ -227,7 +226,7 @@ func (vw *Views) Release(ctx context.Context, target string) (api.Released, erro
 	if len(missed) > 0 {
 		out.Text += "; the release failed on " + strings.Join(missed, ", ")
 	}
-	vw.o.Journal.Event("target_released", "target/"+target, "%s", out.Text)
+	vw.o.Journal.Event(catalogue.TargetReleased, "target/"+target, "%s", out.Text)
 	return out, nil
 }
 

@@ -12,6 +12,7 @@ import (
 	"meridian/cluster"
 	"meridian/cluster/intent"
 	"meridian/healthprobe"
+	"meridian/internal/catalogue"
 	"meridian/node/current"
 	"meridian/node/members"
 	"meridian/node/replica"
@@ -106,9 +107,9 @@ func conclude(up, down int) (conclusion, text string) {
 	case up == 0 && down == 0:
 		return "unknown", ""
 	case up == 0:
-		return "target_down", "all observers that probe it see it as down"
+		return catalogue.TargetDown, "all observers that probe it see it as down"
 	case down > 0:
-		return "path_broken", api.Counted(up, "observer reaches", "observers reach") + " it and " + api.Counted(down, "does", "do") + " not, so the target is up but a network path to it is broken"
+		return catalogue.PathBroken, api.Counted(up, "observer reaches", "observers reach") + " it and " + api.Counted(down, "does", "do") + " not, so the target is up but a network path to it is broken"
 	}
 	return "ok", ""
 }
@@ -163,7 +164,7 @@ func (t *observerTally) count(target *api.MatrixTarget, c *api.Cell) *observerTa
 	if c.Fresh {
 		t.results++
 	}
-	if c.Fresh && c.Verdict == routing.Down.String() && target.Conclusion == "path_broken" {
+	if c.Fresh && c.Verdict == routing.Down.String() && target.Conclusion == catalogue.PathBroken {
 		t.dissents++
 	}
 	return t

@@ -9,6 +9,7 @@ import (
 	"meridian/admin/api"
 	"meridian/cluster/intent"
 	"meridian/healthprobe"
+	"meridian/internal/catalogue"
 	"meridian/node/current"
 	"meridian/node/overrides"
 	"meridian/node/support/problems"
@@ -29,15 +30,13 @@ func (l liveView) mismatches(
 		case t.Forced:
 			out = append(out, l.forced(&t))
 		case t.Verdict != routing.Up.String(), decisions[id].Health != routing.Up: // the decision may be newer than l
-		case t.Conclusion == "target_down":
+		case t.Conclusion == catalogue.TargetDown:
 			out = append(out, l.unconfirmed(&t))
 		case decisions[id].Disputed:
-			out = append(out, api.Problem{
-				Severity: "info", Code: "health_disputed", Subject: "target/" + t.ID,
-				Text: t.ID + " stays in DNS, because the only locations that cannot reach it are down themselves. " +
-					"Check from outside whether it works",
-			})
-		case t.Conclusion == "path_broken":
+			out = append(out, api.NewProblem(catalogue.HealthDisputed, "target/"+t.ID,
+				"%s", t.ID+" stays in DNS, because the only locations that cannot reach it are down themselves. "+
+					"Check from outside whether it works"))
+		case t.Conclusion == catalogue.PathBroken:
 			for i := range t.Cells {
 				if c := &t.Cells[i]; c.Fresh && c.Verdict == routing.Down.String() && c.Observer != string(l.Index.Monitor[id].Location) {
 					unreached[c.Observer] = append(unreached[c.Observer], t.ID)
@@ -46,11 +45,9 @@ func (l liveView) mismatches(
 		}
 	}
 	for _, observer := range slices.Sorted(maps.Keys(unreached)) {
-		out = append(out, api.Problem{
-			Severity: "warning", Code: "path_broken", Subject: "location/" + observer,
-			Text: fmt.Sprintf("%s cannot reach %s, although other locations can. Unless the target has only just failed or recovered, the network between them is broken or losing packets, which may affect clients. For details, run: meridian health --matrix",
-				observer, problems.Abbreviate(unreached[observer])),
-		})
+		out = append(out, api.NewProblem(catalogue.PathBroken, "location/"+observer,
+			"%s cannot reach %s, although other locations can. Unless the target has only just failed or recovered, the network between them is broken or losing packets, which may affect clients. For details, run: meridian health --matrix",
+			observer, problems.Abbreviate(unreached[observer])))
 	}
 	return out
 }
@@ -60,11 +57,11 @@ func (l liveView) mismatches(
 func (l liveView) forced(t *api.MatrixTarget) api.Problem {
 	o := intent.TargetObject(t.ID)
 	e := l.Outcome.Effective[intent.Target{Object: o, Property: intent.Verdict}]
-	p := api.Problem{Severity: "info", Code: "verdict_forced", Subject: string(o)}
+	p := api.NewProblem(catalogue.VerdictForced, string(o), "")
 	found := ""
 	switch {
-	case t.Verdict == routing.Up.String() && t.Conclusion == "target_down":
-		p.Severity, found = "critical", "; its probes fail, but clients are still sent there"
+	case t.Verdict == routing.Up.String() && t.Conclusion == catalogue.TargetDown:
+		p.Severity, found = catalogue.Critical, "; its probes fail, but clients are still sent there"
 	case t.Verdict == routing.Down.String() && t.Conclusion == "ok":
 		found = "; all of its probes succeed"
 	}
@@ -75,7 +72,7 @@ func (l liveView) forced(t *api.MatrixTarget) api.Problem {
 // unconfirmed reports a target that is still in DNS answers although no observer
 // reaches it.
 func (l liveView) unconfirmed(t *api.MatrixTarget) api.Problem {
-	p := api.Problem{Severity: "critical", Code: "down_unconfirmed", Subject: "target/" + t.ID}
+	p := api.NewProblem(catalogue.DownUnconfirmed, "target/"+t.ID, "")
 	if current.Frozen(l.Outcome) {
 		p.Text = t.ID + " is down, but clients are still sent there because automatic failover is paused. To resume it, run: meridian freeze --off"
 		return p
@@ -132,20 +129,18 @@ func (l liveView) disabledProblems(asked func(profile string) bool) []api.Proble
 		if e.By == nil && t != service || !t.Property.Off(e.Text) {
 			continue
 		}
-		severity, effect := "info", ""
+		severity, effect := catalogue.Info, ""
 		if t.Property == intent.ProfileStatus {
 			effect = ", so its DNS name does not resolve"
 			switch {
 			case t == service:
-				severity = "critical"
+				severity = catalogue.Critical
 			case asked(name):
-				severity = "warning"
+				severity = catalogue.Warning
 			}
 		}
-		out = append(out, api.Problem{
-			Severity: severity, Code: "switched_off", Subject: string(t.Object),
-			Text: fmt.Sprintf("%s %s is disabled%s%s. To enable it, run: meridian %[1]s enable %[2]s", kind, name, l.describeOverride(e.By), effect),
-		})
+		out = append(out, api.NewProblem(catalogue.SwitchedOff, string(t.Object),
+			"%s %s is disabled%s%s. To enable it, run: meridian %[1]s enable %[2]s", kind, name, l.describeOverride(e.By), effect).As(severity))
 	}
 	return sorted(out)
 }

@@ -8,6 +8,7 @@ import (
 	"meridian/admin/api"
 	"meridian/cluster"
 	"meridian/cluster/intent"
+	"meridian/internal/catalogue"
 	"meridian/node/current"
 	"meridian/node/members"
 	"meridian/node/plans"
@@ -78,7 +79,7 @@ func (vw *Views) ForgetNode(ctx context.Context, node string, t api.ChangeOption
 		targets = vw.o.Registry.Directory().Replaced(node)
 	}
 	self := cluster.NodeID(r.ID) == vw.o.Peers.ID()
-	alive := vw.o.Peers.Gossip()[cluster.NodeID(r.ID)].State == cluster.Alive && !slices.Contains(t.Bypass, "alive")
+	alive := vw.o.Peers.Gossip()[cluster.NodeID(r.ID)].State == cluster.Alive && !slices.Contains(t.Bypass, catalogue.CheckAlive)
 	switch {
 	case alive && len(targets) > 0:
 	case self:

@@ -1,12 +1,12 @@
 package views
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 
 	"meridian/admin/api"
 	"meridian/healthprobe"
+	"meridian/internal/catalogue"
 	"meridian/node/support/problems"
 )
 
@@ -22,17 +22,15 @@ func (l liveView) notChecked() (out []api.Problem) {
 		}
 	}
 	if slices.Sort(withdrawn); len(withdrawn) > 0 {
-		problems.Collect(&out)("warning", "target_never_reached", "prober/"+string(healthprobe.ReasonNoHairpin),
+		problems.Collect(&out)(catalogue.TargetNeverReached, "prober/"+string(healthprobe.ReasonNoHairpin),
 			"this node has never reached %s in its own location, and no other location is in contact to check, "+
 				"so DNS prefers endpoints that pass their probes", problems.Abbreviate(withdrawn))
 	}
 	for _, reason := range slices.Sorted(maps.Keys(byReason)) {
 		slices.Sort(byReason[reason])
-		out = append(out, api.Problem{
-			Severity: "info", Code: "target_not_checked", Subject: "prober/" + string(reason),
-			Text: fmt.Sprintf("no location can probe %s (%s), so DNS follows any other targets in the same location",
-				problems.Abbreviate(byReason[reason]), reason),
-		})
+		out = append(out, api.NewProblem(catalogue.TargetNotChecked, "prober/"+string(reason),
+			"no location can probe %s (%s), so DNS follows any other targets in the same location",
+			problems.Abbreviate(byReason[reason]), reason))
 	}
 	return out
 }
@@ -50,11 +48,11 @@ func (l liveView) vantageProblems(verdicts []healthprobe.Verdict) (out []api.Pro
 	}
 	add := problems.Collect(&out)
 	if len(silent) > 0 {
-		add("warning", "own_network_doubtful", "prober", "this node cannot reach %s, but its own public network may be at fault, "+
+		add(catalogue.OwnNetworkDoubtful, "prober", "this node cannot reach %s, but its own public network may be at fault, "+
 			"so the other nodes ignore its vote. For details, run: meridian health --matrix", problems.Abbreviate(silent))
 	}
 	if len(unplaced) > 0 {
-		add("warning", "target_never_reached", "prober",
+		add(catalogue.TargetNeverReached, "prober",
 			"this node has never reached %s, although other locations do, so it does not vote. "+
 				"Check the firewall or, if the endpoint is in this location, set its location", problems.Abbreviate(unplaced))
 	}

@@ -1,6 +1,7 @@
 package views
 
 import (
+	"meridian/internal/catalogue"
 	"meridian/internal/network/fdlimit"
 	"meridian/node/support/problems"
 )
@@ -10,7 +11,7 @@ func reportOpenFiles(add problems.Add) bool {
 	if !fdlimit.Exhausted() {
 		return false
 	}
-	add("critical", "open_files_exhausted", "files", "this node has reached its limit of %d open files, so it cannot accept "+
+	add(catalogue.OpenFilesExhausted, "files", "this node has reached its limit of %d open files, so it cannot accept "+
 		"connections, reach backends or save state. Raise the limit (LimitNOFILE with systemd), or allow fewer connections", fdlimit.Get())
 	return true
 }

@@ -10,6 +10,7 @@ import (
 	"meridian/admin/api"
 	"meridian/configs"
 	"meridian/gateway/backend/breaker"
+	"meridian/internal/catalogue"
 	"meridian/node/current"
 	"meridian/node/members"
 	"meridian/node/members/nodereport"
@@ -67,10 +68,8 @@ func openBreakers(all api.Breakers, reported []api.Problem) (out []api.Problem) 
 			continue
 		}
 		at[subject] = len(out)
-		out = append(out, api.Problem{
-			Severity: "warning", Code: "breaker_open", Subject: subject, Since: b.Breaker.Since,
-			Text: fmt.Sprintf("the circuit breaker of backend %s is %s (%s) at %s", b.Backend, b.Breaker.State, b.Breaker.Cause, where),
-		})
+		out = append(out, api.NewProblem(catalogue.BreakerOpen, subject,
+			"the circuit breaker of backend %s is %s (%s) at %s", b.Backend, b.Breaker.State, b.Breaker.Cause, where).From(b.Breaker.Since))
 	}
 	return out
 }
@@ -196,15 +195,13 @@ func (o *outage) problem() api.Problem {
 	if o.unresponsive {
 		what = "is not responding"
 	}
-	p := api.Problem{
-		Severity: "critical", Code: "backends_out", Subject: o.subject, Since: o.since,
-		Text: fmt.Sprintf("%s %s at %s: %s", o.name, what, where, strings.Join(o.why, ", ")),
-	}
+	p := api.NewProblem(catalogue.BackendsOut, o.subject,
+		"%s %s at %s: %s", o.name, what, where, strings.Join(o.why, ", ")).From(o.since)
 	if o.poolMember {
 		p.Text += "; it has no circuit breaker, so its pools keep sending requests to it unless it fails a probe"
 	}
 	if o.intentional || o.poolMember {
-		p.Severity = "warning"
+		p.Severity = catalogue.Warning
 	}
 	return p
 }

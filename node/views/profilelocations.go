@@ -8,6 +8,7 @@ import (
 
 	"meridian/admin/api"
 	"meridian/cluster/intent"
+	"meridian/internal/catalogue"
 	"meridian/node/current"
 	"meridian/node/support/problems"
 	"meridian/routing"
@@ -34,11 +35,11 @@ func (l liveView) movedProfiles(add problems.Add) {
 		if !ok || !t.Property.Off(e.Text) || !l.AssessFor(id, location).OutOfService() && l.reportReturn(add, e.By) {
 			continue
 		}
-		code := "switched_off"
+		code := catalogue.SwitchedOff
 		if t.Property.Sheds() {
-			code = "partly_drained"
+			code = catalogue.PartlyDrained
 		}
-		add("info", code, string(t.Object), "%s. To restore it, run: meridian location enable %s --profile %s", l.describeMove(e.By), location, l.Service.Plan.Profiles[id].Name)
+		add(code, string(t.Object), "%s. To restore it, run: meridian location enable %s --profile %s", l.describeMove(e.By), location, l.Service.Plan.Profiles[id].Name)
 	}
 }
 

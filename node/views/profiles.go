@@ -99,6 +99,7 @@ func (l liveView) endpoint(profile routing.ProfileID, i int) api.Endpoint {
 	out := api.Endpoint{
 		Name: string(e.Name), Place: string(e.Location), Status: enabled(l.EndpointSwitch(id)),
 		MonitorStatus: l.Snapshot.EndpointStatus(id).String(), Tier: tier.String(),
+		Home:      string(e.Home()),
 		Candidate: tier != routing.TierOff && tier == l.Snapshot.ProfileTier(profile),
 		Weight:    e.Weight, Priority: e.Priority, MinChild: e.MinChild, AlwaysServe: e.Serve != routing.ServeProbed,
 	}

@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"meridian/admin/api"
+	"meridian/internal/catalogue"
 	"meridian/node/current"
 	"meridian/routing"
 )
@@ -22,7 +23,7 @@ func (l liveView) boundaryProblems() (out []api.Problem) {
 			}
 		}
 		if len(texts) > 0 {
-			out = append(out, api.Problem{Severity: "critical", Code: "boundary_down", Subject: "profile/" + string(p.Name), Text: strings.Join(texts, "; ")})
+			out = append(out, api.NewProblem(catalogue.BoundaryDown, "profile/"+string(p.Name), "%s", strings.Join(texts, "; ")))
 		}
 	}
 	return out

@@ -8,6 +8,7 @@ import (
 
 	"meridian/cluster/intent"
 	"meridian/configs"
+	"meridian/internal/catalogue"
 	"meridian/node/support/problems"
 	"meridian/routing"
 	"meridian/routing/steering"
@@ -28,12 +29,12 @@ func (l liveView) reportReturn(add problems.Add, h *intent.Held) bool {
 	state := fmt.Sprintf("location %s receives %s of its clients", name, keptShare(shed))
 	switch {
 	case ramp.Ended:
-		add("warning", "ramp_stopped", string(h.Object), "%s: %s. To continue, run: meridian location enable %s --over 10m", state, h.Reason, arguments)
+		add(catalogue.RampStopped, string(h.Object), "%s: %s. To continue, run: meridian location enable %s --over 10m", state, h.Reason, arguments)
 	case ramp.Over > 0:
-		add("info", "partly_drained", string(h.Object), "%s, and will receive all of them at %s unless errors rise. It has been enabled%s",
+		add(catalogue.PartlyDrained, string(h.Object), "%s, and will receive all of them at %s unless errors rise. It has been enabled%s",
 			state, l.Folded.Add(ramp.Over-h.Age).UTC().Format(time.RFC3339), l.describeOverride(h))
 	default:
-		add("info", "partly_drained", string(h.Object), "%s, as set%s. To give it all of them, run: meridian location enable %s", state, l.describeOverride(h), arguments)
+		add(catalogue.PartlyDrained, string(h.Object), "%s, as set%s. To give it all of them, run: meridian location enable %s", state, l.describeOverride(h), arguments)
 	}
 	return true
 }
@@ -46,7 +47,7 @@ func (l liveView) reportWarmUps(add problems.Add) {
 	}
 	for at, names := range profiles {
 		slices.Sort(names)
-		add("info", "warming_up", "location/"+string(at), "location %s has recovered and is warming up, so it receives only some of its clients for %s", at, configs.Listed(names))
+		add(catalogue.WarmingUp, "location/"+string(at), "location %s has recovered and is warming up, so it receives only some of its clients for %s", at, configs.Listed(names))
 	}
 }
 

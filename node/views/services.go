@@ -97,14 +97,3 @@ func (l liveView) serviceStates(profile routing.ProfileID, known map[routing.Pro
 	}
 	return states
 }
-
-// anyServiceUp reports whether a service passes its own check of a location's gateways. If
-// the check of the gateway profile fails there, only that application is down.
-func (l liveView) anyServiceUp(location routing.LocationName) bool {
-	for i := range l.Service.Monitors {
-		if m := &l.Service.Monitors[i]; m.Location == location && m.Refines != "" && m.Service == "" && l.Health(m.ID) == routing.Up {
-			return true
-		}
-	}
-	return false
-}

@@ -11,13 +11,13 @@ import (
 	"meridian/admin/api"
 	"meridian/cluster/intent"
 	"meridian/healthprobe"
+	"meridian/internal/catalogue"
 	"meridian/internal/redact"
 	"meridian/node/current"
 	"meridian/node/dns/lookup"
 	"meridian/node/members"
 	"meridian/node/members/nodereport"
 	"meridian/node/support/problems"
-	"meridian/node/support/startup"
 	"meridian/routing"
 )
 
@@ -33,7 +33,7 @@ func (vw *Views) Ready() api.Ready {
 		}
 	}
 	for _, p := range vw.o.Problems.All() {
-		if p.Code == startup.ListenerMissing {
+		if p.Code == catalogue.ListenerMissing {
 			out.Reasons = append(out.Reasons, p.Text)
 		}
 	}
@@ -49,6 +49,7 @@ func (vw *Views) Status(ctx context.Context) (api.Status, error) {
 	l := vw.o.Snapshots.Load()
 	out.Problems = vw.o.Tracker.Merge(time.Now(), c.Name, vw.findProblems(ctx, l), vw.currentReports())
 	sortByUrgency(out.Problems)
+	out.Causes = vw.o.Causes.Group(l, out.Problems)
 	if l == nil {
 		return out, nil
 	}
@@ -75,7 +76,7 @@ func (vw *Views) Status(ctx context.Context) (api.Status, error) {
 	out.Services = vw.withSteering(l, liveView{l}.services(vw.backendHealth(l)))
 	vw.countNodes(&out)
 	out.Units, out.Headroom = vw.o.Units(l), vw.o.Headroom(l)
-	out.OK = !slices.ContainsFunc(out.Problems, func(p api.Problem) bool { return p.Severity != "info" })
+	out.OK = !slices.ContainsFunc(out.Problems, func(p api.Problem) bool { return p.Severity != catalogue.Info })
 	return out, nil
 }
 
@@ -87,9 +88,7 @@ func (vw *Views) findProblems(ctx context.Context, l *current.Live) []api.Proble
 
 func (vw *Views) collectProblems(ctx context.Context, l *current.Live) []api.Problem {
 	if l == nil {
-		return append(slices.Concat(vw.clusterProblems(nil), vw.o.Problems.All()), api.Problem{
-			Severity: "critical", Code: "no_plan", Subject: "plan", Text: "this node has no active plan yet, so it refuses DNS queries",
-		})
+		return append(slices.Concat(vw.clusterProblems(nil), vw.o.Problems.All()), api.NewProblem(catalogue.NoPlan, "plan", "this node has no active plan yet, so it refuses DNS queries"))
 	}
 	out := slices.Concat(
 		liveView{l}.disabledProblems(vw.recentlyQueried()), vw.addProbeDetails(l, liveView{l}.problems()),
@@ -126,13 +125,8 @@ func (vw *Views) currentReports() map[string]nodereport.Report {
 
 func sortByUrgency(list []api.Problem) {
 	slices.SortStableFunc(list, func(a, b api.Problem) int {
-		return cmp.Or(cmp.Compare(severityRank(a), severityRank(b)), cmp.Compare(impactRank(a), impactRank(b)))
+		return cmp.Or(catalogue.Rank(a.Severity)-catalogue.Rank(b.Severity), cmp.Compare(impactRank(a), impactRank(b)))
 	})
-}
-
-// severityRank sorts the most severe problems first.
-func severityRank(p api.Problem) int {
-	return slices.Index([]string{"critical", "warning", "info"}, p.Severity)
 }
 
 // impactRank sorts problems of equal severity so that those that affect the most
@@ -166,7 +160,7 @@ func (vw *Views) addProbeDetails(l *current.Live, problems []api.Problem) []api.
 		p := &problems[i]
 		v, known := found[p.Subject]
 		switch {
-		case !known || p.Code != "target_down":
+		case !known || p.Code != catalogue.TargetDown:
 		case l.Statuses[v.Target].Cause == healthprobe.CauseNeighbors:
 			p.Text += ", because nobody can probe it and the other targets in its location are down"
 		case v.Health == routing.Down:
@@ -200,10 +194,8 @@ func (vw *Views) proberProblems(l *current.Live) []api.Problem {
 		return nil
 	}
 	if row := vw.o.Prober.Row(); row.Abstains {
-		return []api.Problem{{
-			Severity: "warning", Code: "prober_abstains", Subject: "prober",
-			Text: "this node is not voting on health because " + vw.proberState(&row).Reason,
-		}}
+		return []api.Problem{api.NewProblem(catalogue.ProberAbstains, "prober",
+			"%s", "this node is not voting on health because "+vw.proberState(&row).Reason)}
 	}
 	verdicts := vw.o.Prober.Verdicts()
 	return slices.Concat(inconclusiveProblem(verdicts), uncheckedProblem(verdicts), vw.referenceProblem(verdicts),
@@ -212,7 +204,7 @@ func (vw *Views) proberProblems(l *current.Live) []api.Problem {
 
 // referenceProblem reports when the references prevent a failover, or would prevent one.
 func (vw *Views) referenceProblem(verdicts []healthprobe.Verdict) []api.Problem {
-	p, l := api.Problem{Severity: "warning", Code: "references_unusable", Subject: "prober"}, vw.o.Snapshots.Load()
+	p, l := api.NewProblem(catalogue.ReferencesUnusable, "prober", ""), vw.o.Snapshots.Load()
 	kept := func(v healthprobe.Verdict) bool {
 		return v.Health == routing.Down && v.Trouble.At.IsZero() && l.Statuses[v.Target].Health != routing.Down
 	}
@@ -242,10 +234,8 @@ func uncheckedProblem(verdicts []healthprobe.Verdict) []api.Problem {
 	if failing == 0 {
 		return nil
 	}
-	return []api.Problem{{
-		Severity: "warning", Code: "target_unchecked", Subject: "prober",
-		Text: api.Counted(failing, "target has no health status yet and failed its latest probe: "+first, "targets have no health status yet and failed their latest probe, including "+first),
-	}}
+	return []api.Problem{api.NewProblem(catalogue.TargetUnchecked, "prober",
+		"%s", api.Counted(failing, "target has no health status yet and failed its latest probe: "+first, "targets have no health status yet and failed their latest probe, including "+first))}
 }
 
 // inconclusiveProblem reports a prober whose latest probes were all inconclusive, for
@@ -260,10 +250,8 @@ func inconclusiveProblem(verdicts []healthprobe.Verdict) []api.Problem {
 		return nil
 	}
 	last := verdicts[0].Trouble
-	return []api.Problem{{
-		Severity: "warning", Code: "prober_blind", Subject: "prober", Since: api.Instant(last.At),
-		Text: fmt.Sprintf("all probes from this node are inconclusive, so it cannot detect health changes: %s (%s)", last.Reason, last.Detail),
-	}}
+	return []api.Problem{api.NewProblem(catalogue.ProberBlind, "prober",
+		"all probes from this node are inconclusive, so it cannot detect health changes: %s (%s)", last.Reason, last.Detail).From(api.Instant(last.At))}
 }
 
 // count sets the numbers of profiles, endpoints, locations and targets in each state.
@@ -321,42 +309,38 @@ func (l liveView) problems() []api.Problem {
 		if l.Health(id) != routing.Down || l.ExplainsFailure(m, slices.Contains(lost, m.Location)) {
 			continue
 		}
-		severity := "warning"
+		severity := catalogue.Warning
 		// It is only information if no clients are sent there. During a drill, a gateway fails
 		// the probes of endpoints that have its address, but not its own probes, because the
 		// drill may have to yield and use it again.
 		atWithdrawnGateway := m.Location == "" && l.Assess(gateways[m.Addr].location).OutOfService()
 		if l.Assess(m.Location).Disabled() || atWithdrawnGateway || l.Leaving(m.Gateway) {
-			severity = "info"
+			severity = catalogue.Info
 		}
 		drill := l.outageDrillNote(id)
 		if drill != "" {
-			severity = "info"
+			severity = catalogue.Info
 		}
-		add(severity, "target_down", "target/"+string(id), "%s is down%s", id, drill)
+		add(catalogue.TargetDown, "target/"+string(id), "%s is down%s", id, drill).Severity = severity
 	}
 	for _, name := range lost {
 		effect := ""
 		if service, known := l.Structure.ProfileID(routing.ProfileName(l.Service.Name)); known && l.Snapshot.ProfileTier(service) == routing.TierAvailable {
 			effect = ", so its clients are sent to other locations"
 		}
-		add("warning", locationLost, "location/"+string(name), "no gateway in %s is up%s", name, effect)
+		add(catalogue.LocationLost, "location/"+string(name), "no gateway in %s is up%s", name, effect)
 	}
 	if !l.Durable {
-		add("warning", "plan_not_durable", "plan", "plan %d has not been saved to this node's disk", l.Serial)
+		add(catalogue.PlanNotDurable, "plan", "plan %d has not been saved to this node's disk", l.Serial)
 	}
 	return append(l.unserved(), sorted(slices.Concat(out, l.downAddresses(), lookup.AddressProblems(l.Live)))...)
 }
-
-// locationLost is the problem code for a location whose gateways are all down.
-const locationLost = "location_lost"
 
 // lost lists the enabled locations whose gateways are all down, unless a drill is the
 // cause.
 func (l liveView) lost() (out []routing.LocationName) {
 	for name := range l.Index.Gateways {
-		failed := l.allGatewaysDown(name) && !l.anyServiceUp(name)
-		if failed && !l.Assess(name).OutOfService() && l.outageDrillOf(l.TargetsOfGateways(name)...) == "" {
+		if l.GatewaysLost(name) && !l.Assess(name).OutOfService() && l.outageDrillOf(l.TargetsOfGateways(name)...) == "" {
 			out = append(out, name)
 		}
 	}

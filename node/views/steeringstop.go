@@ -3,6 +3,7 @@ package views
 import (
 	"meridian/admin/api"
 	"meridian/cluster/intent"
+	"meridian/internal/catalogue"
 	"meridian/node/members"
 	"meridian/node/support/problems"
 	"meridian/routing"
@@ -24,7 +25,7 @@ func (l liveView) steeringStops(nodes []members.Registration) (out []api.Problem
 			scope, command = "profile "+profile, command+" "+profile
 		}
 		if h := l.SteeringStop(t.Object); h != nil {
-			add("info", "steering_stopped", string(t.Object), "automatic steering of %s is stopped%s%s. To resume it, run: %s",
+			add(catalogue.SteeringStopped, string(t.Object), "automatic steering of %s is stopped%s%s. To resume it, run: %s",
 				scope, l.describeOverride(h), except, command)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"meridian/admin/api"
 	"meridian/cluster/intent"
 	"meridian/healthprobe"
+	"meridian/internal/catalogue"
 	"meridian/node/support/problems"
 	"meridian/routing"
 )
@@ -17,6 +18,7 @@ import (
 // cause groups the profiles that have no healthy endpoint for the same reason.
 type cause struct {
 	code, remedies string
+	disabled       string              // the subjects of the remedies, separated by spaces
 	alone          routing.ProfileName // set if the cause is specific to this profile
 }
 
@@ -38,9 +40,10 @@ func (l liveView) unserved() []api.Problem {
 		}
 		r := remedySearch{liveView: l, gateways: gateways}
 		r.search(id, 0)
-		c := cause{code: "serving_best_effort", remedies: strings.Join(r.remedies, "; ")}
+		c := cause{code: catalogue.ServingBestEffort, remedies: strings.Join(r.remedies, "; ")}
+		c.disabled = strings.Join(slices.Sorted(slices.Values(r.disabled)), " ")
 		if tier == routing.TierOff {
-			c.code = "serving_nothing"
+			c.code = catalogue.ServingNothing
 		}
 		if r.elsewhere || tier == routing.TierOff && c.remedies == "" {
 			c.alone = name
@@ -84,11 +87,12 @@ func (l liveView) groupProblems(c cause, names []string) []api.Problem {
 		what = "endpoints"
 	}
 	text := fmt.Sprintf("all clients of %s are sent to %s that are down", problems.Abbreviate(names), what)
-	if c.code == "serving_nothing" {
+	if c.code == catalogue.ServingNothing {
 		text = fmt.Sprintf("there is no DNS answer for %s because every endpoint is disabled or has no address", problems.Abbreviate(names))
 	}
-	first := api.Problem{Severity: "critical", Code: c.code, Subject: "profile/" + names[0]}
-	first.Text = text + "; " + cmp.Or(c.remedies, "no healthy alternative exists. For details, run: meridian profile show "+names[0])
+	first := api.NewProblem(c.code, "profile/"+names[0], "%s; %s", text,
+		cmp.Or(c.remedies, "no healthy alternative exists. For details, run: meridian profile show "+names[0]))
+	first.Remedies = strings.Fields(c.disabled)
 	out := []api.Problem{first}
 	for _, name := range names[1:] {
 		p := first
@@ -104,6 +108,7 @@ type remedySearch struct {
 	liveView
 	gateways  map[netip.Addr]gatewayPlace
 	remedies  []string // each includes the command that enables it
+	disabled  []string // their subjects
 	elsewhere bool     // some enabled endpoint is outside the locations whose gateways are all down
 }
 
@@ -128,11 +133,11 @@ func (r *remedySearch) search(id routing.ProfileID, depth int) {
 				lives = lives || up(gw.Target)
 			}
 			if lives {
-				r.add(intent.LocationObject(string(at)), r.display(at))
+				r.add(intent.LocationObject(string(at)), r.DisplayName(at))
 			}
 		case off && lives:
 			r.add(intent.EndpointObject(string(p.Name), string(e.Name)), "endpoint "+string(p.Name)+"/"+string(e.Name))
-		case !off && !r.allGatewaysDown(at):
+		case !off && !r.AllGatewaysDown(at):
 			r.elsewhere = true
 		}
 	}
@@ -141,27 +146,9 @@ func (r *remedySearch) search(id routing.ProfileID, depth int) {
 func (r *remedySearch) add(o intent.Object, name string) {
 	text := fmt.Sprintf("%s is up but disabled (to use it, run: meridian %s enable %s)", name, o.Kind(), o.Name())
 	if !slices.Contains(r.remedies, text) {
-		r.remedies = append(r.remedies, text)
+		r.remedies, r.disabled = append(r.remedies, text), append(r.disabled, string(o))
 		slices.Sort(r.remedies)
 	}
-}
-
-// display returns the display name of a location.
-func (l liveView) display(name routing.LocationName) string {
-	if id, known := l.Structure.LocationID(name); known {
-		return cmp.Or(l.Snapshot.Plan().Locations[id].Display, string(name))
-	}
-	return string(name)
-}
-
-// allGatewaysDown reports whether a location has gateways and all of them are down.
-func (l liveView) allGatewaysDown(name routing.LocationName) bool {
-	for _, gw := range l.Index.Gateways[name] {
-		if !gw.Behind && l.Health(gw.Target) != routing.Down {
-			return false
-		}
-	}
-	return len(l.Index.Gateways[name]) > 0
 }
 
 // gatewayPlace is the name and the location of a gateway.

@@ -13,6 +13,7 @@ import (
 	"meridian/gateway"
 	"meridian/healthprobe"
 	"meridian/internal/redact"
+	"meridian/node/causes"
 	"meridian/node/current"
 	"meridian/node/members"
 	"meridian/node/members/nodereport"
@@ -136,6 +137,7 @@ type Options struct {
 	Units        func(*current.Live) []api.Autoscale // summarizes autoscaling
 	NoteSteering func(*current.Live, *routing.Trace) // adds notes on flattened names to a trace
 
+	Causes        *causes.Finder
 	Problems      *problems.List
 	Tracker       *problems.Tracker
 	Redactor      *redact.Redactor                  // may be nil

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"meridian/admin/api"
+	"meridian/internal/catalogue"
 )
 
 // reloadTimeout is how long the tour waits for an edited file to take effect. It is
@@ -59,7 +60,7 @@ func (t *tour) replace(ctx context.Context, p place, document []byte, what strin
 // planChange returns the latest plan change after since, as an incident that a watch
 // can use.
 func (s *site) planChange(ctx context.Context, since time.Time) (*api.Incident, error) {
-	e, err := s.lastEvent(ctx, since, "plan_changed")
+	e, err := s.lastEvent(ctx, since, catalogue.PlanChanged)
 	if err != nil || e == nil {
 		return nil, err
 	}
@@ -78,7 +79,7 @@ func (t *tour) printReload(w *watch, start time.Time) {
 
 // printDifference prints the primary's summary of the plan change.
 func (t *tour) printDifference(ctx context.Context, since time.Time) error {
-	e, err := t.sites[0].lastEvent(ctx, since, "plan_changed")
+	e, err := t.sites[0].lastEvent(ctx, since, catalogue.PlanChanged)
 	if err != nil {
 		return err
 	}
@@ -119,7 +120,7 @@ func (s *site) awaitRejection(ctx context.Context, since time.Time) (text string
 	ctx, cancel := context.WithTimeout(ctx, reloadTimeout)
 	defer cancel()
 	err = poll(ctx, 20*time.Millisecond, func() (bool, error) {
-		e, err := s.lastEvent(ctx, since, "plan_rejected")
+		e, err := s.lastEvent(ctx, since, catalogue.PlanRejected)
 		if e != nil {
 			text = e.Text
 		}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"meridian/admin/api"
+	"meridian/internal/catalogue"
 )
 
 // reconnectDelay is the pause before following another node's events after one is lost.
@@ -36,7 +37,8 @@ func (d *Demo) followSite(ctx context.Context, s *site) {
 // isPrinted reports whether the demo prints events of this kind.
 func isPrinted(kind string) bool {
 	switch kind {
-	case "plan_changed", "plan_rejected", "plan_held", "target_down", "target_up", "switched", "drill_started", "drill_ended":
+	case catalogue.PlanChanged, catalogue.PlanRejected, catalogue.PlanHeld, catalogue.TargetDown,
+		catalogue.TargetUp, catalogue.Switched, catalogue.DrillStarted, catalogue.DrillEnded:
 		return true
 	default:
 		return false

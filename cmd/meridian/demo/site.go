@@ -12,6 +12,7 @@ import (
 
 	"meridian/admin/api"
 	"meridian/admin/client"
+	"meridian/internal/catalogue"
 	"meridian/routing"
 )
 
@@ -94,7 +95,7 @@ func (s *site) isReady(ctx context.Context) (bool, error) {
 		return false, err
 	}
 	status, err := s.api.Status(ctx)
-	notReady := func(p api.Problem) bool { return p.Code == "node_not_ready" }
+	notReady := func(p api.Problem) bool { return p.Code == catalogue.NodeNotReady }
 	return err == nil && !slices.ContainsFunc(status.Problems, notReady), err
 }
 

@@ -20,7 +20,7 @@ const (
 	NoHarm Law = "no harm"
 
 	// Truth requires that the status neither calls a broken location healthy nor blames a working one, and that the
-	// commands it suggests make no client worse off.
+	// commands it suggests make no client worse off. The same goes for causes and reports (causes.go).
 	Truth Law = "truth"
 
 	// Recovery requires that everything returns to normal after the repair, without an operator.
@@ -45,6 +45,7 @@ func (w World) Judge(r Record) []Violation {
 		j.clientRecovers(c)
 	}
 	j.statusIsTrue()
+	j.reportsAreTrue()
 	j.statusRecovers()
 	return j.violations
 }
@@ -171,6 +172,7 @@ func (j *judge) checkStatus(w World, when string, s Status) {
 	if !w.Online(s.Region, w.NodeFamily()) && !slices.ContainsFunc(w.regions(), connected) {
 		return
 	}
+	j.checkCauses(w, when, s)
 	for location, id := range j.record.Locations {
 		known := slices.DeleteFunc(w.Families(), func(f Family) bool { return !w.canLearn(s.Region, location, f) })
 		// A gateway that relays its requests passes its probes, so only gossip shows that its backend has failed.

@@ -15,6 +15,9 @@ func lawfulRun() (World, Record) {
 			p.Samples = append(p.Samples, Sample{time.Minute, Client{region, IPv4}, location, true})
 			states := map[string]string{"us": firstState, "eu": "up"}
 			p.Statuses = append(p.Statuses, Status{Region: region, OK: firstState == "up", Services: []Service{{states}}})
+			if firstState == "down" {
+				p.Statuses[region].Causes = []Cause{{Locations: []string{"us"}}}
+			}
 		}
 		return p
 	}
@@ -23,6 +26,7 @@ func lawfulRun() (World, Record) {
 		Locations: []string{"us", "eu"}, Failover: 45 * time.Second, Recovery: time.Minute,
 		Before: phase("up", 0, 1), During: phase("down", 1, 1), After: phase("up", 0, 1),
 		Trials: []Trial{{Command{1, []string{"location", "disable", "us"}}, phase("down", 1, 1).Samples}},
+		Moved:  8 * time.Second, Reports: []Report{{1, []Incident{{[]string{"us"}, time.Second, 7 * time.Second}}}},
 	}
 }
 
@@ -53,7 +57,7 @@ func TestEachLawCanFail(t *testing.T) {
 		{"bystander fails", func(_ *World, r *Record) { failEarly(r, 1) }, NoHarm},
 		{"healthy world moves", func(_ *World, r *Record) { r.Before.Samples[0].Location = 1 }, NoHarm},
 		{"harmless fault moves", func(w *World, r *Record) {
-			w.Faults[0].Kind, r.During.Statuses = DNSPort, r.Before.Statuses
+			w.Faults[0].Kind, r.During.Statuses, r.Reports = DNSPort, r.Before.Statuses, nil
 		}, NoHarm},
 		{"dark shown up", func(_ *World, r *Record) { r.During.Statuses[1].Services[0].Locations["us"] = "up" }, Truth},
 		{"relaying gateway shown up", relay, Truth},
@@ -64,6 +68,12 @@ func TestEachLawCanFail(t *testing.T) {
 		{"status ok", func(_ *World, r *Record) { r.During.Statuses[1].OK = true }, Truth},
 		{"blame", func(_ *World, r *Record) { r.During.Statuses[1].Services[0].Locations["eu"] = "down" }, Truth},
 		{"blame when cut off", func(_ *World, r *Record) { r.During.Statuses[0].Services[0].Locations["eu"] = "down" }, ""},
+		{"no cause", func(_ *World, r *Record) { r.During.Statuses[1].Causes = nil }, Truth},
+		{"wrong cause", func(_ *World, r *Record) { r.During.Statuses[1].Causes[0].Locations[0] = "eu" }, Truth},
+		{"no incident", func(_ *World, r *Record) { r.Reports[0].Incidents = nil }, Truth},
+		{"wrong incident", func(_ *World, r *Record) { r.Reports[0].Incidents[0].Locations[0] = "eu" }, Truth},
+		{"wrong start", func(_ *World, r *Record) { r.Reports[0].Incidents[0].Began = 3 * time.Second }, Truth},
+		{"wrong move", func(_ *World, r *Record) { r.Reports[0].Incidents[0].Moved = 0 }, Truth},
 		{"no status", func(_ *World, r *Record) { r.During.Statuses = nil }, Truth},
 		{"harmful advice", func(_ *World, r *Record) { r.Trials[0].Samples[1].OK = false }, Truth},
 		{"no return", func(_ *World, r *Record) { r.After.Samples[0].Location = 1 }, Recovery},

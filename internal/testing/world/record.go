@@ -18,6 +18,11 @@ type Record struct {
 
 	Before, During, After Phase
 	Trials                []Trial
+
+	// These fields are optional. Moved is when a name server first stopped returning a broken location to its
+	// clients, since the faults began, or 0 if none did.
+	Reports              []Report
+	Moved, ProbeInterval time.Duration
 }
 
 // Phase holds the requests of one phase, and the status of each running node at its end.
@@ -43,6 +48,7 @@ type Status struct {
 	Region   int       `json:"-"`
 	OK       bool      `json:"ok"`
 	Problems []Problem `json:"problems"`
+	Causes   []Cause   `json:"causes"`
 	Services []Service `json:"services"`
 }
 

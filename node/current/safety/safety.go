@@ -8,22 +8,9 @@ import (
 
 	"meridian/admin/api"
 	"meridian/cluster/intent"
+	"meridian/internal/catalogue"
 	"meridian/node/current"
 	"meridian/routing"
-)
-
-// Names of the safety checks that put a new plan on hold unless they are bypassed.
-const (
-	RuleMinEnabled   = "minEnabledLocations"
-	RuleEmpty        = "emptyAnswer"
-	RuleLive         = "liveLocation"
-	RuleShift        = "maxShiftPerMinute"
-	RuleTraffic      = "liveTraffic"
-	RuleDependencies = "apiDependencies"
-	RuleDNSSECKeys   = "dnssecKeys"
-	RuleParentDS     = "dnssecParentDS"
-	RuleRefused      = "refusedPlan"
-	RuleNodeLost     = "nodeLost"
 )
 
 // Violation is a safety check that a plan fails, with an explanation.
@@ -46,13 +33,13 @@ func Check(before *current.Live, g *current.Generation, overrides []intent.Held,
 	}
 	checkMinEnabled(before, g, next.Outcome, add)
 	if names := emptied(before, g, after); len(names) > 0 {
-		add(RuleEmpty, "%s would no longer return an answer, including %s", api.Counted(len(names), "profile", "profiles"), names[0])
+		add(catalogue.CheckEmptyAnswer, "%s would no longer return an answer, including %s", api.Counted(len(names), "profile", "profiles"), names[0])
 	}
 	if names := abandoned(before, g); len(names) > 0 {
-		add(RuleLive, "location %s is still enabled; disable it first, and remove it once it gets no more requests", names[0])
+		add(catalogue.CheckLiveLocation, "location %s is still enabled; disable it first, and remove it once it gets no more requests", names[0])
 	}
 	if moved, most := moved+Shift(before, after, g), g.Service.MaxShift; most > 0 && most < 100 && moved > float64(most) {
-		add(RuleShift, "%.0f%% of clients (weighting all countries equally) would get a different answer for %s within one minute, but the limit is %d%%", moved, g.Service.Name, most)
+		add(catalogue.CheckShift, "%.0f%% of clients (weighting all countries equally) would get a different answer for %s within one minute, but the limit is %d%%", moved, g.Service.Name, most)
 	}
 	return out
 }
@@ -62,11 +49,11 @@ func Check(before *current.Live, g *current.Generation, overrides []intent.Held,
 // disabled.
 func checkMinEnabled(before *current.Live, g *current.Generation, outcome *intent.Outcome, add func(rule, format string, args ...any)) {
 	if on := outcome.Enabled; on < min(g.Service.MinEnabledLocations, before.Outcome.Enabled) {
-		add(RuleMinEnabled, "with the current overrides only %s would be enabled, but at least %d must be", api.Counted(on, "location"), g.Service.MinEnabledLocations)
+		add(catalogue.CheckMinEnabled, "with the current overrides only %s would be enabled, but at least %d must be", api.Counted(on, "location"), g.Service.MinEnabledLocations)
 	}
 	for _, h := range outcome.Holds {
 		if !HasHold(before.Outcome, &h) {
-			add(RuleMinEnabled, "the override of %s on %s by %s would no longer apply: %s", h.Property, h.Object, api.DescribeCaller(h.By), h.Why)
+			add(catalogue.CheckMinEnabled, "the override of %s on %s by %s would no longer apply: %s", h.Property, h.Object, api.DescribeCaller(h.By), h.Why)
 		}
 	}
 }

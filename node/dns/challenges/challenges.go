@@ -13,6 +13,7 @@ import (
 	"meridian/cluster"
 	"meridian/cluster/intent"
 	"meridian/dnsserver"
+	"meridian/internal/catalogue"
 	"meridian/internal/network/dnswire"
 	"meridian/node/current"
 	"meridian/node/replica"
@@ -168,9 +169,9 @@ func (c *Challenges) commit(ctx context.Context, edits []Edit, t api.ChangeOptio
 	}
 	for _, e := range edits {
 		if e.Delete {
-			c.event("record_deleted", out.Object, "TXT record %q at %s deleted by %s", e.Text, e.Name, api.DescribeCaller(t.By))
+			c.event(catalogue.RecordDeleted, out.Object, "TXT record %q at %s deleted by %s", e.Text, e.Name, api.DescribeCaller(t.By))
 		} else {
-			c.event("record_set", out.Object, "TXT record %q at %s set for %v by %s", e.Text, e.Name, e.Life.Round(time.Second), api.DescribeCaller(t.By))
+			c.event(catalogue.RecordSet, out.Object, "TXT record %q at %s set for %v by %s", e.Text, e.Name, e.Life.Round(time.Second), api.DescribeCaller(t.By))
 		}
 	}
 	return change, nil

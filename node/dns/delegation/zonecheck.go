@@ -12,6 +12,7 @@ import (
 
 	"meridian/admin/api"
 	"meridian/dnsserver"
+	"meridian/internal/catalogue"
 	"meridian/internal/network/dnswire"
 	"meridian/internal/network/resolver"
 	"meridian/node/current"
@@ -397,13 +398,11 @@ func (z *Checker) Problems() []api.Problem {
 		return nil
 	}
 	if z.brokenTrust != "" {
-		return []api.Problem{{Severity: "critical", Code: "delegation_bogus", Subject: "zone", Text: z.brokenTrust, Since: &z.last.At}}
+		return []api.Problem{api.NewProblem(catalogue.DelegationBogus, "zone", "%s", z.brokenTrust).From(&z.last.At)}
 	}
-	severity := "warning"
+	severity := catalogue.Warning
 	if z.undelegated {
-		severity = "critical"
+		severity = catalogue.Critical
 	}
-	return []api.Problem{{
-		Severity: severity, Code: "delegation_differs", Subject: "zone", Text: z.last.Text[0], Since: &z.last.At,
-	}}
+	return []api.Problem{api.NewProblem(catalogue.DelegationDiffers, "zone", "%s", z.last.Text[0]).As(severity).From(&z.last.At)}
 }

@@ -10,10 +10,10 @@ import (
 
 	"meridian/admin/api"
 	"meridian/configs"
+	"meridian/internal/catalogue"
 	"meridian/internal/dnssec"
 	"meridian/internal/network/dnswire"
 	"meridian/node/current"
-	"meridian/node/current/safety"
 	"meridian/node/replica"
 )
 
@@ -79,9 +79,9 @@ func (k *Keys) StartRollover(ctx context.Context, zone string, t api.ChangeOptio
 	if hasKey && l.Service.DNSSECOf(origin).DeleteDS { // a lost key must still be replaceable
 		return api.Change{}, api.Errorf(api.Conflict, "a rollover cannot start while dnssec.deleteDS is set")
 	}
-	if !hasKey && !slices.Contains(t.Bypass, safety.RuleDNSSECKeys) {
+	if !hasKey && !slices.Contains(t.Bypass, catalogue.CheckDNSSECKeys) {
 		if reasons := k.checkSigning(ctx, l.Service, []dnswire.Name{origin}, l.Provisional()); len(reasons) > 0 {
-			return api.Change{}, api.Errorf(api.Conflict, "no key was created: %s (%s)", strings.Join(reasons, "; "), safety.RuleDNSSECKeys)
+			return api.Change{}, api.Errorf(api.Conflict, "no key was created: %s (%s)", strings.Join(reasons, "; "), catalogue.CheckDNSSECKeys)
 		}
 	}
 	return k.add(ctx, origin, []dnssec.Key{key}, 2, t)
@@ -137,7 +137,7 @@ func (k *Keys) ImportKeys(ctx context.Context, files []api.DNSSECKeyFiles, t api
 		return api.Change{}, err
 	}
 	if why := k.checkImport(ctx, origin, keys, t.Bypass); why != "" {
-		return api.Change{}, api.Errorf(api.Conflict, "no key was imported: %s (%s)", why, safety.RuleDNSSECKeys)
+		return api.Change{}, api.Errorf(api.Conflict, "no key was imported: %s (%s)", why, catalogue.CheckDNSSECKeys)
 	}
 	out, err := k.add(ctx, origin, keys, maxKeySets, t)
 	if err == nil && !t.DryRun && !out.Noop {
@@ -149,7 +149,7 @@ func (k *Keys) ImportKeys(ctx context.Context, files []api.DNSSECKeyFiles, t api
 
 // checkImport explains why the first keys of a zone must not be imported, or returns "".
 func (k *Keys) checkImport(ctx context.Context, origin dnswire.Name, keys []dnssec.Key, bypass []string) string {
-	if k.hasRecord(origin) || slices.Contains(bypass, safety.RuleDNSSECKeys) {
+	if k.hasRecord(origin) || slices.Contains(bypass, catalogue.CheckDNSSECKeys) {
 		return ""
 	}
 	ctx, cancel := context.WithTimeout(ctx, commandTimeout)
@@ -182,10 +182,10 @@ func (k *Keys) refresh(ctx context.Context) error {
 // add makes keys the current keys of a zone, unless it would then have more than limit sets.
 func (k *Keys) add(ctx context.Context, origin dnswire.Name, keys []dnssec.Key, limit int, t api.ChangeOptions) (api.Change, error) {
 	out := k.newChange(origin, "key", fmt.Sprint(keys[0].Tag()), t)
-	lost := slices.Contains(t.Bypass, safety.RuleDNSSECKeys) && k.secretsKeyLost(ctx, origin)
+	lost := slices.Contains(t.Bypass, catalogue.CheckDNSSECKeys) && k.secretsKeyLost(ctx, origin)
 	edit := func(r *record) error {
 		if r.locked != nil && !lost {
-			return api.Errorf(api.Conflict, "%s. If all name servers respond and none has that key, --bypass %s discards the old DNSSEC keys", lockedText(*r), safety.RuleDNSSECKeys)
+			return api.Errorf(api.Conflict, "%s. If all name servers respond and none has that key, --bypass %s discards the old DNSSEC keys", lockedText(*r), catalogue.CheckDNSSECKeys)
 		}
 		if len(r.Sets) >= limit {
 			return api.Errorf(api.Conflict, "a rollover of %s is already in progress; see meridian dnssec status, or end it with meridian dnssec cancel", origin)
@@ -207,7 +207,7 @@ func (k *Keys) add(ctx context.Context, origin dnswire.Name, keys []dnssec.Key, 
 	if c == nil {
 		return out, err
 	}
-	k.opts.Event("dnssec_key_added", out.Object, "%s was added to %s by %s", keys[0], origin, api.DescribeCaller(t.By))
+	k.opts.Event(catalogue.DNSSECKeyAdded, out.Object, "%s was added to %s by %s", keys[0], origin, api.DescribeCaller(t.By))
 	return c.Await(ctx, t.Wait, t.Timeout), nil
 }
 

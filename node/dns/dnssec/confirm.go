@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"meridian/admin/api"
+	"meridian/internal/catalogue"
 	"meridian/internal/dnssec"
 	"meridian/internal/network/dnswire"
 	"meridian/node/current"
-	"meridian/node/current/safety"
 )
 
 // assumedDSTTL is the TTL of a confirmed DS record if the operator gives none.
@@ -43,7 +43,7 @@ func (k *Keys) confirmAbsent(ctx context.Context, l *current.Live, origin dnswir
 		return out, api.Errorf(api.Conflict, "the CDS record of %s still asks the parent to publish a DS record; set deleteDS: true for this zone in dnssec.zones first", origin)
 	}
 	p := k.lookUpParent(ctx, origin)
-	if len(p.DS) > 0 && !slices.Contains(t.Bypass, safety.RuleParentDS) {
+	if len(p.DS) > 0 && !slices.Contains(t.Bypass, catalogue.CheckParentDS) {
 		return out, contradiction(origin, p)
 	}
 	if t.DryRun {
@@ -73,7 +73,7 @@ func (k *Keys) confirmKey(ctx context.Context, origin dnswire.Name, tag int, ttl
 	}
 	p := k.lookUpParent(ctx, origin)
 	other := slices.ContainsFunc(p.DS, func(ds string) bool { return !r.Matches([]string{ds}, set) })
-	if (other || p.Absent()) && !slices.Contains(t.Bypass, safety.RuleParentDS) {
+	if (other || p.Absent()) && !slices.Contains(t.Bypass, catalogue.CheckParentDS) {
 		return out, contradiction(origin, p)
 	}
 	ds := []string{set.Keys[0].DS(origin)}
@@ -93,5 +93,5 @@ func (k *Keys) confirmKey(ctx context.Context, origin dnswire.Name, tag int, ttl
 }
 
 func contradiction(origin dnswire.Name, p lookup) error {
-	return api.Errorf(api.Conflict, "nothing was confirmed, because the parent of %s has the DS records %q (%s)", origin, p.DS, safety.RuleParentDS)
+	return api.Errorf(api.Conflict, "nothing was confirmed, because the parent of %s has the DS records %q (%s)", origin, p.DS, catalogue.CheckParentDS)
 }

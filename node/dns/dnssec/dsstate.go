@@ -14,6 +14,7 @@ import (
 	"meridian/cluster"
 	"meridian/cluster/intent"
 	"meridian/configs"
+	"meridian/internal/catalogue"
 	"meridian/internal/dnssec"
 	"meridian/internal/network/dnswire"
 	"meridian/node/members"
@@ -135,7 +136,7 @@ func (k *Keys) updateDS(origins []dnswire.Name, change *api.Change, edit func(dn
 		return nil, nil
 	}
 	// A full disk must not keep a node from acting on a DS record.
-	return k.dsTable.Commit(k.opts.Group.Context(), replica.Batch{Drafts: drafts, Change: change, Bypass: []string{replica.RuleStored}})
+	return k.dsTable.Commit(k.opts.Group.Context(), replica.Batch{Drafts: drafts, Change: change, Bypass: []string{catalogue.CheckStored}})
 }
 
 func sameJSON(a, b any) bool {

@@ -11,9 +11,9 @@ import (
 	"github.com/miekg/dns"
 
 	"meridian/admin/api"
+	"meridian/internal/catalogue"
 	"meridian/internal/dnssec"
 	"meridian/internal/network/dnswire"
-	"meridian/node/current/safety"
 	"meridian/node/dns/delegation"
 	"meridian/node/support/nodetest"
 )
@@ -220,7 +220,7 @@ func TestBypassUnsigns(t *testing.T) {
 		c.restart(0, unsignedPlan, ringOf(1))
 		c.wantAnswers("signed signed")
 		c.apply(signedPlan)
-		c.want(c.apply(unsignedPlan, safety.RuleParentDS), "applied")
+		c.want(c.apply(unsignedPlan, catalogue.CheckParentDS), "applied")
 		c.after(100)
 		c.wantAnswers("unsigned unsigned")
 	})

@@ -10,6 +10,7 @@ import (
 	"meridian/cluster/intent"
 	"meridian/configs"
 	"meridian/dnsserver"
+	"meridian/internal/catalogue"
 	"meridian/internal/dnssec"
 	"meridian/internal/network/dnswire"
 	"meridian/node/current"
@@ -73,7 +74,7 @@ func (k *Keys) checkForeignKeys(ctx context.Context, before *current.Generation,
 		}
 		for _, why := range []string{k.checkAddedKeys(next, origin), k.checkRemovedKeys(ctx, previous, next, origin)} {
 			if why != "" {
-				held = append(held, safety.Violation{Rule: safety.RuleDNSSECKeys, Text: why})
+				held = append(held, safety.Violation{Rule: catalogue.CheckDNSSECKeys, Text: why})
 			}
 		}
 	}

@@ -18,12 +18,12 @@ import (
 	"meridian/cluster"
 	"meridian/cluster/intent"
 	"meridian/dnsserver"
+	"meridian/internal/catalogue"
 	"meridian/internal/dnssec"
 	"meridian/internal/network/dnswire"
 	"meridian/internal/storage/secret"
 	"meridian/internal/testing/clocktest"
 	"meridian/node/current/publisher"
-	"meridian/node/current/safety"
 	"meridian/node/dns/delegation"
 	"meridian/node/members"
 	"meridian/node/support/nodetest"
@@ -313,10 +313,10 @@ func TestReplacingTheSecretsKey(t *testing.T) {
 
 		c.restart(0, signedPlan, ringOf(3))
 		c.want(c.after(10).Waiting, "cannot be decrypted")
-		c.want(c.rollover(0, safety.RuleDNSSECKeys), "cannot be decrypted") // n1 still can
+		c.want(c.rollover(0, catalogue.CheckDNSSECKeys), "cannot be decrypted") // n1 still can
 		c.restart(1, signedPlan, ringOf(3))
 		c.want(c.rollover(0), "no key was created")
-		c.want(c.rollover(0, safety.RuleDNSSECKeys), "<nil>")
+		c.want(c.rollover(0, catalogue.CheckDNSSECKeys), "<nil>")
 		c.want(c.after(25).State, "awaiting-ds")
 	})
 }

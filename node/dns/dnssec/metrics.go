@@ -3,6 +3,7 @@ package dnssec
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
+	"meridian/internal/catalogue"
 	"meridian/node/current"
 )
 
@@ -15,10 +16,10 @@ type collector struct {
 func newCollector(k *Keys) collector {
 	gauge := func(name, help string) *prometheus.Desc { return prometheus.NewDesc(name, help, []string{"zone"}, nil) }
 	return collector{k, map[string]*prometheus.Desc{
-		"dnssec_key_missing":      gauge("meridian_dnssec_key_missing", "1 if this node lacks a key of a signed zone or cannot decrypt it."),
-		"dnssec_ds_mismatch":      gauge("meridian_dnssec_ds_mismatch", "1 if the parent zone has DS records and none matches a key of the zone."),
-		"dnssec_no_ds":            gauge("meridian_dnssec_ds_missing", "1 if the zone is ready for a DS record and the parent zone has none."),
-		"dnssec_rollover_stalled": gauge("meridian_dnssec_rollover_stalled", "1 if the next step of a key rollover is overdue."),
+		catalogue.DNSSECKeyMissing:      gauge("meridian_dnssec_key_missing", "1 if this node lacks a key of a signed zone or cannot decrypt it."),
+		catalogue.DNSSECDSMismatch:      gauge("meridian_dnssec_ds_mismatch", "1 if the parent zone has DS records and none matches a key of the zone."),
+		catalogue.DNSSECNoDS:            gauge("meridian_dnssec_ds_missing", "1 if the zone is ready for a DS record and the parent zone has none."),
+		catalogue.DNSSECRolloverStalled: gauge("meridian_dnssec_rollover_stalled", "1 if the next step of a key rollover is overdue."),
 	}}
 }
 
@@ -37,7 +38,7 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 	}
 	present := map[[2]string]bool{}
 	for _, p := range c.keys.Problems(l) {
-		present[[2]string{p.Code, p.Subject}] = p.Severity != "info"
+		present[[2]string{p.Code, p.Subject}] = p.Severity != catalogue.Info
 	}
 	for _, origin := range allZones(l.Service) {
 		if _, signed := l.ZoneKeys[origin]; !signed && !l.Service.DNSSECOf(origin).Enabled {

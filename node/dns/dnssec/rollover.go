@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"meridian/configs"
+	"meridian/internal/catalogue"
 	"meridian/internal/dnssec"
 	"meridian/internal/network/dnswire"
 	"meridian/node/current"
@@ -166,14 +167,14 @@ func (k *Keys) announceOffers(ctx context.Context, l *current.Live, before map[d
 func (k *Keys) reportSteps(before, after dnssec.Zone) {
 	origin := after.Origin
 	if id := after.Progress.Offered; id != "" && id != before.Progress.Offered && id == after.Current().ID {
-		k.opts.Event("dnssec_ds_ready", subject(origin), "the parent zone can now publish %s DS %s", origin, after.Current().Keys[0].DS(origin))
+		k.opts.Event(catalogue.DNSSECDSReady, subject(origin), "the parent zone can now publish %s DS %s", origin, after.Current().Keys[0].DS(origin))
 	}
 	if len(after.Sets) > len(before.Sets) {
-		k.opts.Event("dnssec_key_added", subject(origin), "the deleted %s signs %s again, because the parent zone has its DS record", after.Sets[0].Keys[0], origin)
+		k.opts.Event(catalogue.DNSSECKeyAdded, subject(origin), "the deleted %s signs %s again, because the parent zone has its DS record", after.Sets[0].Keys[0], origin)
 	}
 	for _, s := range before.Sets {
 		if slices.Contains(after.History, "-"+s.ID) {
-			k.opts.Event("dnssec_key_removed", subject(origin), "the rollover of %s is complete, and %s was deleted", origin, s.Keys[0])
+			k.opts.Event(catalogue.DNSSECKeyRemoved, subject(origin), "the rollover of %s is complete, and %s was deleted", origin, s.Keys[0])
 		}
 	}
 }

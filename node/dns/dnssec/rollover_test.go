@@ -8,8 +8,8 @@ import (
 	"github.com/miekg/dns"
 
 	"meridian/admin/api"
+	"meridian/internal/catalogue"
 	"meridian/internal/dnssec"
-	"meridian/node/current/safety"
 	"meridian/node/dns/delegation"
 )
 
@@ -97,7 +97,7 @@ func TestMigrationWithWrongZSK(t *testing.T) {
 			return err
 		}
 		c.want(importWith(retired), fmt.Sprint("with key ", active.Tag()))
-		c.want(importWith(retired, safety.RuleDNSSECKeys), "<nil>")
+		c.want(importWith(retired, catalogue.CheckDNSSECKeys), "<nil>")
 		c.wantAnswers("signed")
 		c.want(c.apply(signedPlan), fmt.Sprint("with key ", active.Tag()))
 		c.want(importWith(active), "<nil>")

@@ -11,6 +11,7 @@ import (
 
 	"meridian/cluster/intent"
 	"meridian/configs"
+	"meridian/internal/catalogue"
 	"meridian/internal/dnssec"
 	"meridian/internal/network/dnswire"
 	"meridian/node/current"
@@ -21,7 +22,7 @@ import (
 // PrepareSigning is the dnssecKeys safety check. For the zones that next starts to sign, it
 // creates the missing keys and stores them on all name servers. before may be nil.
 func (k *Keys) PrepareSigning(ctx context.Context, before, next *current.Generation, bypass []string, dryRun bool) []safety.Violation {
-	forced := slices.Contains(bypass, safety.RuleDNSSECKeys)
+	forced := slices.Contains(bypass, catalogue.CheckDNSSECKeys)
 	if held := append(k.checkZoneSettings(before, next), k.checkForeignKeys(ctx, before, next.Service)...); held != nil && !forced {
 		return held
 	}
@@ -67,14 +68,14 @@ func (k *Keys) checkZoneSettings(before, next *current.Generation) []safety.Viol
 	}
 	for _, n := range k.nameServers() {
 		if !n.Supports(intent.FeatureZoneDNSSEC) {
-			return []safety.Violation{{Rule: safety.RuleDNSSECKeys, Text: "node " + n.Name + " runs a release without dnssec.zones and must be upgraded first"}}
+			return []safety.Violation{{Rule: catalogue.CheckDNSSECKeys, Text: "node " + n.Name + " runs a release without dnssec.zones and must be upgraded first"}}
 		}
 	}
 	return nil
 }
 
 func cannotSign(reasons ...string) []safety.Violation {
-	return []safety.Violation{{Rule: safety.RuleDNSSECKeys, Text: "DNSSEC signing cannot start: " + strings.Join(firstFew(reasons), "; ")}}
+	return []safety.Violation{{Rule: catalogue.CheckDNSSECKeys, Text: "DNSSEC signing cannot start: " + strings.Join(firstFew(reasons), "; ")}}
 }
 
 // checkSigning returns the reasons why a name server could not sign the zones, or why a
@@ -166,7 +167,7 @@ func (k *Keys) createMissing(origins []dnswire.Name, algorithm string) error {
 		return err
 	}
 	for _, z := range created {
-		k.opts.Event("dnssec_key_added", subject(z.Origin), "%s was created for %s", z.Current().Keys[0], z.Origin)
+		k.opts.Event(catalogue.DNSSECKeyAdded, subject(z.Origin), "%s was created for %s", z.Current().Keys[0], z.Origin)
 	}
 	return nil
 }

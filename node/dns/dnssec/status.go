@@ -12,6 +12,7 @@ import (
 
 	"meridian/admin/api"
 	"meridian/configs"
+	"meridian/internal/catalogue"
 	"meridian/internal/dnssec"
 	"meridian/internal/network/dnswire"
 	"meridian/node/current"
@@ -180,7 +181,7 @@ func mismatchText(origin dnswire.Name, ds []string) string {
 func (k *Keys) Problems(l *current.Live) (out []api.Problem) {
 	add := problems.Collect(&out)
 	if len(k.sealedWithOldKey()) > 0 {
-		add("warning", "dnssec_old_secrets_key", "node/"+k.opts.Node, "the DNSSEC keys are not encrypted with the first key in node.secretsKeyFile. "+
+		add(catalogue.DNSSECOldSecretsKey, "node/"+k.opts.Node, "the DNSSEC keys are not encrypted with the first key in node.secretsKeyFile. "+
 			"Keep the other keys in that file until the primary has re-encrypted them, which it does once all name servers have the new key")
 	}
 	if l == nil {
@@ -190,7 +191,7 @@ func (k *Keys) Problems(l *current.Live) (out []api.Problem) {
 		if _, signed := l.ZoneKeys[origin]; signed || l.Service.DNSSECOf(origin).Enabled {
 			k.reportSigning(add, l, k.record(origin))
 		} else if k.hasStaleDS(l, origin) {
-			add("critical", "dnssec_ds_mismatch", subject(origin), "%s", staleText(origin, k.dsState(origin).Seen))
+			add(catalogue.DNSSECDSMismatch, subject(origin), "%s", staleText(origin, k.dsState(origin).Seen))
 		}
 	}
 	return out
@@ -210,25 +211,25 @@ func staleText(origin dnswire.Name, ds []string) string {
 func (k *Keys) reportSigning(add problems.Add, l *current.Live, r record) {
 	name, c, state, o := subject(r.Origin), l.Service.DNSSECOf(r.Origin), k.dsState(r.Origin), k.observation(r.Origin)
 	if (k.usableKeys(l.Service)[r.Origin] == nil || r.locked != nil) && (k.opts.NameServer || k.opts.IsPrimary()) {
-		add("critical", "dnssec_key_missing", name, "%s", missingText(l, r))
+		add(catalogue.DNSSECKeyMissing, name, "%s", missingText(l, r))
 	}
 	if !c.Enabled {
-		add("warning", "dnssec_still_required", name, "%s", requiredText(state, c))
+		add(catalogue.DNSSECStillRequired, name, "%s", requiredText(state, c))
 	}
 	if len(r.Sets) == 0 {
 		return
 	}
 	if o.wrongClock {
-		add("critical", "dnssec_clock_skew", "node/"+k.opts.Node, "this node's clock is wrong by more than %.0f hours, so it cannot sign %s reliably", maxClockError.Hours(), r.Origin)
+		add(catalogue.DNSSECClockSkew, "node/"+k.opts.Node, "this node's clock is wrong by more than %.0f hours, so it cannot sign %s reliably", maxClockError.Hours(), r.Origin).Severity = catalogue.Critical
 	}
 	ds := r.Parent.DS
 	if !c.Enabled { // the primary does not update the record of the keys
 		ds = state.Seen
 	}
 	if r.Mismatch(o.othersMatch) {
-		add("critical", "dnssec_ds_mismatch", name, "this node leaves DNSSEC queries to the other name servers because %s", mismatchText(r.Origin, o.othersMatch))
+		add(catalogue.DNSSECDSMismatch, name, "this node leaves DNSSEC queries to the other name servers because %s", mismatchText(r.Origin, o.othersMatch))
 	} else if r.Mismatch(ds) && !servedElsewhere(l.Service, r.Origin, ds, o.delegated) {
-		add("critical", "dnssec_ds_mismatch", name, "validating resolvers reject all answers because %s", mismatchText(r.Origin, ds))
+		add(catalogue.DNSSECDSMismatch, name, "validating resolvers reject all answers because %s", mismatchText(r.Origin, ds))
 	}
 	if c.Enabled {
 		reportZone(add, r.Zone, c, timing(l))
@@ -238,28 +239,28 @@ func (k *Keys) reportSigning(add problems.Add, l *current.Live, r record) {
 func reportZone(add problems.Add, z dnssec.Zone, c configs.DNSSEC, t dnssec.Timing) {
 	name, servers := subject(z.Origin), z.Progress.Servers
 	if pending := servers.Pending(); len(pending) > 0 {
-		severity := "warning"
+		severity := catalogue.Warning
 		if len(servers.Behind) == 0 && len(z.Sets) == 1 { // no rollover waits for them
-			severity = "info"
+			severity = catalogue.Info
 		}
-		add(severity, "dnssec_node_behind", name,
-			"at the primary's last check, not all name servers confirmed the keys: %s", strings.Join(pending, "; "))
+		add(catalogue.DNSSECNodeBehind, name,
+			"at the primary's last check, not all name servers confirmed the keys: %s", strings.Join(pending, "; ")).Severity = severity
 	}
 	if len(servers.Skewed) > 0 {
-		add("warning", "dnssec_clock_skew", name, "%s. Resolvers reject the signatures of a node whose clock is a day ahead", skewText(servers.Skewed))
+		add(catalogue.DNSSECClockSkew, name, "%s. Resolvers reject the signatures of a node whose clock is a day ahead", skewText(servers.Skewed))
 	} else if created := z.Current().Created; time.Until(created) > dnssec.MaxClockSkew {
-		add("warning", "dnssec_clock_skew", name, "this node's clock may be wrong, because the current key was created in the future, at %s", created.UTC().Format(time.RFC3339))
+		add(catalogue.DNSSECClockSkew, name, "this node's clock may be wrong, because the current key was created in the future, at %s", created.UTC().Format(time.RFC3339))
 	}
 	if !c.DeleteDS && z.Stalled(time.Now(), t) {
-		add("warning", "dnssec_rollover_stalled", name, "the key rollover is overdue: %s", waitingText(z, t))
+		add(catalogue.DNSSECRolloverStalled, name, "the key rollover is overdue: %s", waitingText(z, t))
 	}
 	switch {
 	case z.Parent.Error != "":
-		add("info", "dnssec_parent_unknown", name, "the DS records in the parent zone could not be checked: %s", z.Parent.Error)
+		add(catalogue.DNSSECParentUnknown, name, "the DS records in the parent zone could not be checked: %s", z.Parent.Error)
 	case len(z.Parent.DS) > 0 || c.DeleteDS:
 	case z.Progress.Offered == "":
-		add("info", "dnssec_no_ds", name, "the zone is signed, but it is too early to add a DS record: %s", waitingText(z, t))
+		add(catalogue.DNSSECNoDS, name, "the zone is signed, but it is too early to add a DS record: %s", waitingText(z, t)).Severity = catalogue.Info
 	default:
-		add("warning", "dnssec_no_ds", name, "resolvers do not validate the zone because its parent has no DS record; add the one that meridian dnssec ds prints")
+		add(catalogue.DNSSECNoDS, name, "resolvers do not validate the zone because its parent has no DS record; add the one that meridian dnssec ds prints")
 	}
 }

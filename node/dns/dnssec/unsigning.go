@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"meridian/configs"
+	"meridian/internal/catalogue"
 	"meridian/internal/dnssec"
 	"meridian/internal/network/dnswire"
 	"meridian/node/current"
@@ -17,7 +18,7 @@ import (
 // CheckUnsigning is the dnssecParentDS safety check. It fails if next stops signing a zone
 // for which a resolver may have a DS record. before may be nil.
 func (k *Keys) CheckUnsigning(ctx context.Context, before, next *current.Generation, bypass []string) []safety.Violation {
-	if before == nil || slices.Contains(bypass, safety.RuleParentDS) {
+	if before == nil || slices.Contains(bypass, catalogue.CheckParentDS) {
 		return nil
 	}
 	origins, parents := k.zonesToCheck(ctx, before.Service, next.Service)
@@ -44,7 +45,7 @@ func (k *Keys) CheckUnsigning(ctx context.Context, before, next *current.Generat
 	if len(reasons) == 0 {
 		return nil
 	}
-	return []safety.Violation{{Rule: safety.RuleParentDS, Text: strings.Join(firstFew(reasons), "; ")}}
+	return []safety.Violation{{Rule: catalogue.CheckParentDS, Text: strings.Join(firstFew(reasons), "; ")}}
 }
 
 // zonesToCheck lists the zones that next stops signing, and whose DS records could outlive that,
@@ -122,7 +123,7 @@ func (k *Keys) Accept(ctx context.Context, before, next *current.Generation) []s
 		return s
 	})
 	if err != nil {
-		return []safety.Violation{{Rule: safety.RuleParentDS, Text: err.Error()}}
+		return []safety.Violation{{Rule: catalogue.CheckParentDS, Text: err.Error()}}
 	}
 	if k.dsTable.Revision() != revision {
 		_ = k.storeDS(ctx) // a node that misses this keeps signing until gossip reaches it

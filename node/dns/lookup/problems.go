@@ -1,11 +1,11 @@
 package lookup
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 
 	"meridian/admin/api"
+	"meridian/internal/catalogue"
 	"meridian/internal/network/resolver"
 	"meridian/node/current"
 )
@@ -21,16 +21,16 @@ func (n *Names) Problems(l *current.Live) []api.Problem {
 func AddressProblems(l *current.Live) []api.Problem {
 	var out []api.Problem
 	for _, name := range l.Generation.FlattenedNames() {
-		p := api.Problem{Severity: "warning", Subject: "name/" + string(name)}
-		switch a := l.Addresses[name]; {
+		const advice = "check the name and this node's resolver"
+		switch a, subject := l.Addresses[name], "name/"+string(name); {
 		case len(a.Addrs) == 0:
-			p.Code, p.Text = "address_unknown", fmt.Sprintf("no address is known for %s%s, so endpoints with this target are left out of DNS answers; check the name and this node's resolver", name, lookupFailure(a.Err))
+			out = append(out, api.NewProblem(catalogue.AddressUnknown, subject,
+				"no address is known for %s%s, so endpoints with this target are left out of DNS answers; %s",
+				name, lookupFailure(a.Err), advice))
 		case a.Stale:
-			p.Code, p.Text = "address_stale", fmt.Sprintf("cannot look up %s%s, so its last known addresses are used; check the name and this node's resolver", name, lookupFailure(a.Err))
-		default:
-			continue
+			out = append(out, api.NewProblem(catalogue.AddressStale, subject,
+				"cannot look up %s%s, so its last known addresses are used; %s", name, lookupFailure(a.Err), advice))
 		}
-		out = append(out, p)
 	}
 	return out
 }
@@ -40,11 +40,9 @@ func (n *Names) borrowedNames(l *current.Live) []api.Problem {
 	var out []api.Problem
 	for _, name := range l.FlattenedNames() {
 		if err := n.resolver.Borrowing(name); err != nil {
-			out = append(out, api.Problem{
-				Severity: "warning", Code: "address_borrowed", Subject: "name/" + string(name),
-				Text: fmt.Sprintf("cannot look up %s%s, so the addresses that another node has found are used; "+
-					"check this node's resolver", name, lookupFailure(err)),
-			})
+			out = append(out, api.NewProblem(catalogue.AddressBorrowed, "name/"+string(name),
+				"cannot look up %s%s, so the addresses that another node has found are used; "+
+					"check this node's resolver", name, lookupFailure(err)))
 		}
 	}
 	return out
@@ -68,11 +66,9 @@ func (n *Names) missingNames(l *current.Live) []api.Problem {
 		if kind := resolver.KindOf(a.Err); len(a.Addrs) == 0 && kind.Definite() {
 			profile, i := l.Structure.Endpoint(l.Index.Unprobed[name])
 			p := &l.Snapshot.Plan().Profiles[profile]
-			out = append(out, api.Problem{
-				Severity: "warning", Code: "name_missing", Subject: "name/" + string(name),
-				Text: fmt.Sprintf("endpoint %s/%s points to %s, which does not resolve (%s); it is still returned to clients because it is not probed, so fix its target or disable it",
-					p.Name, p.Endpoints[i].Name, name, kind.Error()),
-			})
+			out = append(out, api.NewProblem(catalogue.NameMissing, "name/"+string(name),
+				"endpoint %s/%s points to %s, which does not resolve (%s); it is still returned to clients because it is not probed, so fix its target or disable it",
+				p.Name, p.Endpoints[i].Name, name, kind.Error()))
 		}
 	}
 	return out
@@ -85,8 +81,6 @@ func (n *Names) resolverProblems() []api.Problem {
 	if names == 0 {
 		return nil
 	}
-	return []api.Problem{{
-		Severity: "warning", Code: "resolver_doubtful", Subject: "resolver",
-		Text: fmt.Sprintf("the resolver returns negative answers for %s and appears to be broken, so the last known addresses and health status are still used; check this node's resolver (for example: %v)", api.Counted(names, "name"), example),
-	}}
+	return []api.Problem{api.NewProblem(catalogue.ResolverDoubtful, "resolver",
+		"the resolver returns negative answers for %s and appears to be broken, so the last known addresses and health status are still used; check this node's resolver (for example: %v)", api.Counted(names, "name"), example)}
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"meridian/admin/api"
+	"meridian/internal/catalogue"
 	"meridian/internal/network/dnswire"
 	"meridian/node/current"
 	"meridian/routing"
@@ -93,7 +94,7 @@ func (n *Names) steeredNames(l *current.Live) []api.Problem {
 	known := n.steering()
 	for _, name := range l.FlattenedNames() {
 		if known[name].found {
-			out = append(out, api.Problem{Severity: "warning", Code: "name_steered", Subject: "name/" + string(name), Text: steeredText(name)})
+			out = append(out, api.NewProblem(catalogue.NameSteered, "name/"+string(name), "%s", steeredText(name)))
 		}
 	}
 	return out

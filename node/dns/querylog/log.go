@@ -13,6 +13,7 @@ import (
 	"meridian/admin/api"
 	"meridian/configs"
 	"meridian/dnsserver"
+	"meridian/internal/catalogue"
 	"meridian/internal/panics"
 )
 
@@ -172,8 +173,6 @@ func (l *Log) Problems(now time.Time) []api.Problem {
 	} else if at := time.Duration(l.lastLoss.Load()); at == 0 || now.Sub(l.created)-at > warningDuration {
 		return nil
 	}
-	return []api.Problem{{
-		Severity: "warning", Code: "query_log_failing", Subject: "dns.queryLog",
-		Text: fmt.Sprintf("the query log is losing entries (%d since the node started): %s", l.lost.Load(), cause),
-	}}
+	return []api.Problem{api.NewProblem(catalogue.QueryLogFailing, "dns.queryLog",
+		"the query log is losing entries (%d since the node started): %s", l.lost.Load(), cause)}
 }

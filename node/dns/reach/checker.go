@@ -3,7 +3,6 @@ package reach
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net/netip"
 	"slices"
 	"sync/atomic"
@@ -12,6 +11,7 @@ import (
 	"meridian/admin/api"
 	"meridian/cluster"
 	"meridian/cluster/intent"
+	"meridian/internal/catalogue"
 	"meridian/internal/network/dnswire"
 	"meridian/internal/network/resolver"
 	"meridian/node/current"
@@ -198,9 +198,7 @@ func (s *server) problem() api.Problem {
 	if s.location != "" {
 		where = " in " + string(s.location)
 	}
-	return api.Problem{
-		Severity: "warning", Code: "name_server_unreachable", Subject: "nameServer/" + s.addr.Addr().String(),
-		Text: fmt.Sprintf("name server %s%s does not answer queries at %s, although its node is running; "+
-			"check that firewalls allow UDP port 53 to that address, and from this node", s.name, where, s.addr),
-	}
+	return api.NewProblem(catalogue.NameServerUnreachable, "nameServer/"+s.addr.Addr().String(),
+		"name server %s%s does not answer queries at %s, although its node is running; "+
+			"check that firewalls allow UDP port 53 to that address, and from this node", s.name, where, s.addr)
 }

@@ -15,6 +15,7 @@ import (
 	"meridian/cluster/intent"
 	"meridian/configs"
 	"meridian/gateway"
+	"meridian/internal/catalogue"
 	"meridian/internal/kube"
 	"meridian/internal/network/dnswire"
 	"meridian/node/current"
@@ -161,20 +162,16 @@ func (ad *Address) Problems() []api.Problem {
 	case a == nil, a.err == nil && len(a.extra) == 0:
 		return nil
 	case a.err == nil:
-		return []api.Problem{{
-			Severity: "info", Code: "gateway_address_unknown", Subject: "node/" + ad.opts.Node,
-			Text: fmt.Sprintf("the gateway can advertise %d addresses of Service %s, so DNS does not return %s",
-				maxAdvertised, ad.opts.Config.ServiceName, strings.Join(a.extra, ", ")),
-		}}
+		return []api.Problem{api.NewProblem(catalogue.GatewayAddressUnknown, "node/"+ad.opts.Node,
+			"the gateway can advertise %d addresses of Service %s, so DNS does not return %s",
+			maxAdvertised, ad.opts.Config.ServiceName, strings.Join(a.extra, ", ")).As(catalogue.Info)}
 	}
 	effect := "has no address to advertise"
 	if a.known() {
 		effect = "still advertises " + cmp.Or(a.host, strings.Join(a.addrs, ", "))
 	}
-	return []api.Problem{{
-		Severity: "warning", Code: "gateway_address_unknown", Subject: "node/" + ad.opts.Node,
-		Text: fmt.Sprintf("the gateway %s, because Service %s cannot be used: %v", effect, ad.opts.Config.ServiceName, a.err),
-	}}
+	return []api.Problem{api.NewProblem(catalogue.GatewayAddressUnknown, "node/"+ad.opts.Node,
+		"the gateway %s, because Service %s cannot be used: %v", effect, ad.opts.Config.ServiceName, a.err)}
 }
 
 // publicPort returns the port at which clients reach the gateway, and whether it uses

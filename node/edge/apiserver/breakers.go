@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"meridian/gateway/backend"
+	"meridian/internal/catalogue"
 )
 
 // breakerReportInterval is the minimum time between two reports caused by circuit
@@ -28,9 +29,9 @@ func (s *Server) breakerChanged(t backend.Transition) {
 // outlierChanged records a decision about a pool member as an event.
 func (s *Server) outlierChanged(o *backend.Outlier) {
 	s.scheduleReport()
-	kind := "backend_outlier_ended"
+	kind := catalogue.BackendOutlierEnded
 	if o.Avoided() {
-		kind = "backend_outlier"
+		kind = catalogue.BackendOutlier
 	}
 	s.opts.Event(kind, "backend/"+o.Backend, "%s", o)
 }

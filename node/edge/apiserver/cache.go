@@ -9,6 +9,7 @@ import (
 
 	"meridian/admin/api"
 	"meridian/gateway/policy/cache"
+	"meridian/internal/catalogue"
 	"meridian/internal/certfile"
 )
 
@@ -67,17 +68,13 @@ func (s *Server) redisTLS() (*tls.Config, error) {
 // cacheProblems reports a failing external cache.
 func (s *Server) cacheProblems() []api.Problem {
 	if err := s.pipeline.Cache().RedisError(); err != nil {
-		return []api.Problem{{
-			Severity: "warning", Code: "cache_unavailable", Subject: "cache",
-			Text: fmt.Sprintf("Redis at %s is unavailable, so every lookup in the external cache is a miss: %v", s.opts.Config.Redis.Address, err),
-		}}
+		return []api.Problem{api.NewProblem(catalogue.CacheUnavailable, "cache",
+			"Redis at %s is unavailable, so every lookup in the external cache is a miss: %v", s.opts.Config.Redis.Address, err)}
 	}
 	if n := s.pipeline.Cache().DeferredPurges(); n > 0 {
-		return []api.Problem{{
-			Severity: "info", Code: "cache_purge_deferred", Subject: "cache",
-			Text: fmt.Sprintf("Redis at %s does not allow this gateway to run SCAN, so the entries of %s are removed only when "+
-				"they are next requested. Add +scan to the ACL of its user", s.opts.Config.Redis.Address, api.Counted(n, "purge")),
-		}}
+		return []api.Problem{api.NewProblem(catalogue.CachePurgeDeferred, "cache",
+			"Redis at %s does not allow this gateway to run SCAN, so the entries of %s are removed only when "+
+				"they are next requested. Add +scan to the ACL of its user", s.opts.Config.Redis.Address, api.Counted(n, "purge"))}
 	}
 	return nil
 }

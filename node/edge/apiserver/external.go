@@ -15,6 +15,7 @@ import (
 	"meridian/gateway/policy"
 	"meridian/gateway/policy/eventlog"
 	"meridian/gateway/policy/identity"
+	"meridian/internal/catalogue"
 	"meridian/internal/network/outgoing"
 	"meridian/node/current"
 	"meridian/node/edge/upstream"
@@ -127,17 +128,13 @@ func unmet(d policy.Dependency, c *configs.NodeGateway) api.Problem {
 	switch d.Kind {
 	case policy.NeedsIdentity:
 		if _, err := c.Identities.Find(d.Name, d.Resource); err != nil {
-			return api.Problem{
-				Severity: "critical", Code: "identity_missing", Subject: "identity/" + cmp.Or(d.Name, "default"),
-				Text: "no access token can be obtained because " + err.Error(),
-			}
+			return api.NewProblem(catalogue.IdentityMissing, "identity/"+cmp.Or(d.Name, "default"),
+				"%s", "no access token can be obtained because "+err.Error())
 		}
 	case policy.NeedsLogger:
 		if !slices.ContainsFunc(c.Loggers, func(l configs.Logger) bool { return strings.EqualFold(l.Name, d.Name) }) {
-			return api.Problem{
-				Severity: "warning", Code: "logger_missing", Subject: "logger/" + d.Name,
-				Text: fmt.Sprintf("events are dropped because gateway.loggers in the node file has no entry named %q", d.Name),
-			}
+			return api.NewProblem(catalogue.LoggerMissing, "logger/"+d.Name,
+				"events are dropped because gateway.loggers in the node file has no entry named %q", d.Name)
 		}
 	case policy.NeedsHost:
 		var err error
@@ -147,10 +144,8 @@ func unmet(d policy.Dependency, c *configs.NodeGateway) api.Problem {
 			}
 		}
 		if err != nil {
-			return api.Problem{
-				Severity: "critical", Code: "backend_refused", Subject: "host/" + d.Name,
-				Text: fmt.Sprintf("the gateway refuses to connect to %s: %v", d.Name, err),
-			}
+			return api.NewProblem(catalogue.BackendRefused, "host/"+d.Name,
+				"the gateway refuses to connect to %s: %v", d.Name, err)
 		}
 	}
 	return api.Problem{}
@@ -168,10 +163,11 @@ func (s *Server) externalProblems(l *current.Live) (out []api.Problem) {
 		}
 	}
 	for name, err := range s.accessTokens.Failures() {
-		out = append(out, api.Problem{Severity: "warning", Code: "identity_failing", Subject: "identity/" + name, Text: fmt.Sprintf("identity %s cannot obtain an access token: %v", name, err)})
+		out = append(out, api.NewProblem(catalogue.IdentityFailing, "identity/"+name,
+			"identity %s cannot obtain an access token: %v", name, err))
 	}
 	for name, err := range s.loggers.Losses() {
-		out = append(out, api.Problem{Severity: "warning", Code: "logger_failing", Subject: "logger/" + name, Text: fmt.Sprintf("logger %s has lost events: %v", name, err)})
+		out = append(out, api.NewProblem(catalogue.LoggerFailing, "logger/"+name, "logger %s has lost events: %v", name, err))
 	}
 	order := func(a, b api.Problem) int {
 		return cmp.Or(cmp.Compare(a.Code, b.Code), cmp.Compare(a.Subject, b.Subject))

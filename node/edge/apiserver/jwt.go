@@ -8,6 +8,7 @@ import (
 	"meridian/admin/api"
 	"meridian/gateway/policy"
 	"meridian/gateway/policy/jwt"
+	"meridian/internal/catalogue"
 )
 
 // maxProviderProblems limits the problems about identity providers whose URLs a policy has
@@ -27,28 +28,24 @@ func (s *Server) RefreshKeys() {
 // while other nodes run a release that treats them differently.
 func issuerProblems(conflicts []jwt.APIConflict, upgrading bool) (out []api.Problem) {
 	for _, c := range conflicts {
-		severity := "info"
+		severity := catalogue.Info
 		if upgrading {
-			severity = "warning"
+			severity = catalogue.Warning
 		}
 		if c.Issuer == "" {
-			out = append(out, api.Problem{
-				Severity: severity, Code: "jwt_any_tenant", Subject: "api/" + c.API,
-				Text: fmt.Sprintf("API %s accepts tokens from every tenant of the issuer %.200q; in its <validate-jwt>, %s",
-					c.API, c.Published, policy.TenantAdvice),
-			})
+			out = append(out, api.NewProblem(catalogue.JWTAnyTenant, "api/"+c.API,
+				"API %s accepts tokens from every tenant of the issuer %.200q; in its <validate-jwt>, %s",
+				c.API, c.Published, policy.TenantAdvice).As(severity))
 			continue
 		}
 		if c.Rejected {
-			severity = "critical"
+			severity = catalogue.Critical
 		}
-		out = append(out, api.Problem{
-			Severity: severity, Code: "jwt_issuer_mismatch", Subject: "api/" + c.API,
-			Text: fmt.Sprintf("API %s rejects tokens from %.200q, the issuer in its provider's discovery document, "+
+		out = append(out, api.NewProblem(catalogue.JWTIssuerMismatch, "api/"+c.API,
+			"API %s rejects tokens from %.200q, the issuer in its provider's discovery document, "+
 				"because jwt.issuer is %q; set jwt.issuer to the iss claim of the tokens, "+
 				"and jwt.jwksUrl to the URL of the keys",
-				c.API, c.Published, c.Issuer),
-		})
+			c.API, c.Published, c.Issuer).As(severity))
 	}
 	return out
 }
@@ -86,20 +83,16 @@ func reportedOutages(all []jwt.Outage) (out []jwt.Outage, omitted int) {
 func outageProblems(outages []jwt.Outage) (out []api.Problem) {
 	for _, o := range outages {
 		if o.Unsaved {
-			out = append(out, api.Problem{
-				Severity: "warning", Code: "jwt_keys_not_saved", Subject: "provider/" + o.URL,
-				Text: fmt.Sprintf("the signing keys from %s cannot be saved or shared: %v", o.URL, o.Err),
-			})
+			out = append(out, api.NewProblem(catalogue.JWTKeysNotSaved, "provider/"+o.URL,
+				"the signing keys from %s cannot be saved or shared: %v", o.URL, o.Err))
 			continue
 		}
-		severity, effect := "critical", "responds to that provider's tokens with 503"
+		severity, effect := catalogue.Critical, "responds to that provider's tokens with 503"
 		if o.HasKeys {
-			severity, effect = "warning", "continues to use the previous keys"
+			severity, effect = catalogue.Warning, "continues to use the previous keys"
 		}
-		out = append(out, api.Problem{
-			Severity: severity, Code: "jwt_keys_unavailable", Subject: "provider/" + o.URL,
-			Text: fmt.Sprintf("the gateway cannot fetch signing keys from %s, so it %s: %v", o.URL, effect, o.Err),
-		})
+		out = append(out, api.NewProblem(catalogue.JWTKeysUnavailable, "provider/"+o.URL,
+			"the gateway cannot fetch signing keys from %s, so it %s: %v", o.URL, effect, o.Err).As(severity))
 	}
 	return out
 }

@@ -14,6 +14,7 @@ import (
 	"meridian/cluster/intent"
 	"meridian/gateway/backend"
 	"meridian/healthprobe"
+	"meridian/internal/catalogue"
 	"meridian/internal/network/fdlimit"
 	"meridian/node/current"
 	"meridian/node/edge/upstream"
@@ -108,15 +109,11 @@ func (s *Server) failingBackends(l *current.Live) (out []api.Problem) {
 			if v.Last.OK() {
 				state = "passes this gateway's health probes again, but is not back in use yet"
 			}
-			out = append(out, api.Problem{
-				Severity: "warning", Code: "backend_down", Subject: "backend/" + name, Since: api.Instant(v.Since),
-				Text: fmt.Sprintf("backend %s %s; for details, run `meridian backend show %[1]s`", name, state),
-			})
+			out = append(out, api.NewProblem(catalogue.BackendDown, "backend/"+name,
+				"backend %s %s; for details, run `meridian backend show %[1]s`", name, state).From(api.Instant(v.Since)))
 		case failing < len(v.Addresses):
-			out = append(out, api.Problem{
-				Severity: "warning", Code: "backend_address_down", Subject: "backend/" + name,
-				Text: fmt.Sprintf("backend %s is failing this gateway's health probes at %d of its %d addresses; for details, run `meridian backend show %[1]s`", name, failing, len(v.Addresses)),
-			})
+			out = append(out, api.NewProblem(catalogue.BackendAddressDown, "backend/"+name,
+				"backend %s is failing this gateway's health probes at %d of its %d addresses; for details, run `meridian backend show %[1]s`", name, failing, len(v.Addresses)))
 		}
 	}
 	return out

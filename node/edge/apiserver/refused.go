@@ -10,6 +10,7 @@ import (
 
 	"meridian/admin/api"
 	"meridian/configs"
+	"meridian/internal/catalogue"
 	"meridian/node/edge/upstream"
 )
 
@@ -64,10 +65,8 @@ func (s *Server) refusedBackends() (out []api.Problem) {
 		if name, is := strings.CutPrefix(subject, "api/"); is {
 			what = "the serviceUrl of API " + name
 		}
-		out = append(out, api.Problem{
-			Severity: "critical", Code: "backend_refused", Subject: subject,
-			Text: fmt.Sprintf("the gateway refuses to connect to %s: %s", what, refused[subject]),
-		})
+		out = append(out, api.NewProblem(catalogue.BackendRefused, subject,
+			"the gateway refuses to connect to %s: %s", what, refused[subject]))
 	}
 	return out
 }

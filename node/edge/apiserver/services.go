@@ -11,9 +11,11 @@ import (
 	"meridian/admin/api"
 	"meridian/gateway/backend"
 	"meridian/healthprobe"
+	"meridian/internal/catalogue"
 	"meridian/internal/kube"
 	"meridian/node/current"
 	"meridian/node/edge/upstream"
+	"meridian/node/support/problems"
 )
 
 // openServices prepares the watches for backends that name a Kubernetes Service.
@@ -50,21 +52,20 @@ func (s *Server) serviceProblems(l *current.Live) (out []api.Problem) {
 		if !ok || service.Remote || isDisabled(l, name) {
 			continue
 		}
-		add := func(p api.Problem, format string, args ...any) {
-			p.Subject, p.Text = "backend/"+name, "backend "+name+" "+fmt.Sprintf(format, args...)
-			out = append(out, p)
+		add := func(code, format string, args ...any) *api.Problem {
+			return problems.Collect(&out)(code, "backend/"+name, "backend %s %s", name, fmt.Sprintf(format, args...))
 		}
 		if since, err := s.services.Stale(service); err != nil {
-			add(api.Problem{Severity: "warning", Code: "backend_service_stale", Since: api.Instant(since)}, "is using its last known pods: %v", err)
+			add(catalogue.BackendServiceStale, "is using its last known pods: %v", err).Since = api.Instant(since)
 		}
 		switch pods := s.services.Pods(service); {
 		case pods == nil:
 		case errors.Is(pods.Err, upstream.ErrNoReadyPods):
-			add(api.Problem{Severity: "warning", Code: "backend_no_pods"}, "is down: %v", pods.Err)
+			add(catalogue.BackendNoPods, "is down: %v", pods.Err)
 		case pods.Err != nil:
-			add(api.Problem{Severity: "critical", Code: "backend_service_unusable"}, "cannot be used: %v", pods.Err)
+			add(catalogue.BackendServiceUnusable, "cannot be used: %v", pods.Err)
 		case len(pods.Addrs) > backend.MaxPods:
-			add(api.Problem{Severity: "warning", Code: "backend_too_many_pods"},
+			add(catalogue.BackendTooManyPods,
 				"uses only %d of its Service's %d ready pods; split the Service, or remove resolve: kubernetes to use its cluster IP", backend.MaxPods, len(pods.Addrs))
 		}
 	}

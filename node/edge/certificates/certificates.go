@@ -18,6 +18,7 @@ import (
 	"meridian/cluster"
 	"meridian/configs"
 	"meridian/gateway"
+	"meridian/internal/catalogue"
 	"meridian/internal/network/dnswire"
 	"meridian/internal/storage/secret"
 	"meridian/node/current"
@@ -299,7 +300,7 @@ func (c *Certificates) publish(s secret.Secret) error {
 		return err
 	}
 	draft := cluster.Draft{Key: string(s.Name), Version: cluster.Version{Major: s.Version}, Body: body}
-	_, err = c.sealed.Commit(c.group.Context(), replica.Batch{Drafts: []cluster.Draft{draft}, Bypass: []string{replica.RuleStored}})
+	_, err = c.sealed.Commit(c.group.Context(), replica.Batch{Drafts: []cluster.Draft{draft}, Bypass: []string{catalogue.CheckStored}})
 	return err
 }
 

@@ -15,10 +15,12 @@ import (
 
 	"github.com/mholt/acmez/v3/acme"
 
+	"meridian/admin/api"
 	"meridian/cluster"
 	"meridian/configs"
 	"meridian/internal/network/dnswire"
 	"meridian/internal/storage/secret"
+	"meridian/node/support/problems"
 )
 
 // selfSignedRecord returns a host record with a self-signed certificate.
@@ -211,8 +213,12 @@ func TestReport(t *testing.T) {
 	} {
 		it := selfSignedRecord(t, "a.test", now.Add(c.left-c.life), c.life)
 		it.RenewAt, it.Revoked, it.Error = now.Add(-time.Minute), c.revoked, c.err
+		var found []api.Problem
+		it.report(now, problems.Collect(&found))
 		got := ""
-		it.report(now, func(severity, code, _, _ string, _ ...any) { got += severity + " " + code })
+		for _, p := range found {
+			got += p.Severity + " " + p.Code
+		}
 		if got != c.want {
 			t.Errorf("%+v: got %q", c, got)
 		}

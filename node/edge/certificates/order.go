@@ -13,6 +13,7 @@ import (
 
 	"meridian/configs"
 	"meridian/internal/backoff"
+	"meridian/internal/catalogue"
 	"meridian/internal/network/dnswire"
 )
 
@@ -223,7 +224,7 @@ func (c *Certificates) install(host string, o *order, issued *acme.Certificate) 
 		return err
 	}
 	c.log.Info("certificate issued", "host", host, "not_after", cert.Leaf.NotAfter, "renew_at", renewal)
-	c.event("certificate_issued", "certificate/"+host, "obtained a new certificate for %s, valid until %s", host, cert.Leaf.NotAfter.UTC().Format(time.RFC3339))
+	c.event(catalogue.CertificateIssued, "certificate/"+host, "obtained a new certificate for %s, valid until %s", host, cert.Leaf.NotAfter.UTC().Format(time.RFC3339))
 	return nil
 }
 
@@ -275,7 +276,7 @@ func (c *Certificates) recordFailure(a *authority, p *configs.Certificates, host
 	}
 	c.log.Warn("certificate not obtained", "host", host, "attempts", next.Failed, "retry_at", next.Retry, "error", next.Error)
 	if next.Failed <= 1 {
-		c.event("certificate_failed", "certificate/"+host, "could not obtain a certificate for %s and will retry: %s", host, next.Error)
+		c.event(catalogue.CertificateFailed, "certificate/"+host, "could not obtain a certificate for %s and will retry: %s", host, next.Error)
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 
 	"meridian/admin/api"
 	"meridian/configs"
+	"meridian/internal/catalogue"
 )
 
 // minRevokeTime is the minimum time that the authority is given to confirm a
@@ -53,7 +54,7 @@ func (c *Certificates) RevokeCertificate(ctx context.Context, host string, r api
 		return out, err
 	}
 	c.log.Info("certificate revoked", "host", host, "serial", serial, "reason_code", out.Value, "by", t.By)
-	c.event("certificate_revoked", out.Object, "the certificate for %s with serial number %s was revoked by %s (%s)", host, serial, api.DescribeCaller(t.By), out.Value)
+	c.event(catalogue.CertificateRevoked, out.Object, "the certificate for %s with serial number %s was revoked by %s (%s)", host, serial, api.DescribeCaller(t.By), out.Value)
 	_, err = c.update(host, func(it *hostRecord) {
 		if it.cert != nil && it.cert.Leaf.Equal(leaf) { // otherwise it was replaced in the meantime
 			it.Revoked = out.At

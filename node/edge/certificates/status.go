@@ -9,6 +9,7 @@ import (
 
 	"meridian/admin/api"
 	"meridian/cluster"
+	"meridian/internal/catalogue"
 	"meridian/node/readiness"
 	"meridian/node/support/problems"
 )
@@ -112,12 +113,12 @@ func (c *Certificates) Problems(now time.Time) (out []api.Problem) {
 	c.mu.Unlock()
 	switch {
 	case c.opts.Ring() == nil && c.opts.Gateway:
-		add("warning", "certificates_locked", "node.secretsKeyFile", "this gateway cannot use the service's certificates because it has no key to decrypt them; set node.secretsKeyFile to a file with the same keys as on the other nodes")
+		add(catalogue.CertificatesLocked, "node.secretsKeyFile", "this gateway cannot use the service's certificates because it has no key to decrypt them; set node.secretsKeyFile to a file with the same keys as on the other nodes").Severity = catalogue.Warning
 		return out
 	case c.opts.Ring() == nil:
 		return nil
 	case locked != nil:
-		add("critical", "certificates_locked", "node.secretsKeyFile", "this node cannot decrypt the service's certificates (%v); copy the other nodes' keys into its node.secretsKeyFile", locked)
+		add(catalogue.CertificatesLocked, "node.secretsKeyFile", "this node cannot decrypt the service's certificates (%v); copy the other nodes' keys into its node.secretsKeyFile", locked)
 	}
 	for _, host := range p.Hosts {
 		if it := c.record(host); it.cert != nil {
@@ -125,7 +126,7 @@ func (c *Certificates) Problems(now time.Time) (out []api.Problem) {
 		} else if !p.Optional[host] {
 			it.report(now, add)
 		} else if it.Error != "" {
-			add("info", "certificate_missing", "certificate/"+host, "there is no certificate for %s, which matters only if clients use TLS with that name: %s", host, it.Error)
+			add(catalogue.CertificateMissing, "certificate/"+host, "there is no certificate for %s, which matters only if clients use TLS with that name: %s", host, it.Error).Severity = catalogue.Info
 		}
 	}
 	return out
@@ -136,7 +137,7 @@ func (it *hostRecord) report(now time.Time, add problems.Add) {
 	subject := "certificate/" + it.Host
 	if it.cert == nil {
 		if it.Error != "" {
-			add("critical", "certificate_missing", subject, "there is no certificate for %s yet, so TLS connections to it fail: %s", it.Host, it.Error)
+			add(catalogue.CertificateMissing, subject, "there is no certificate for %s yet, so TLS connections to it fail: %s", it.Host, it.Error)
 		}
 		return
 	}
@@ -144,14 +145,14 @@ func (it *hostRecord) report(now time.Time, add problems.Add) {
 	expiry, cause := leaf.NotAfter.UTC().Format(time.RFC3339), cmp.Or(it.Error, "no renewal attempt has finished")
 	switch {
 	case left == 0:
-		add("critical", "certificate_expired", subject, "the certificate expired at %s and has not been renewed: %s", expiry, cause)
+		add(catalogue.CertificateExpired, subject, "the certificate expired at %s and has not been renewed: %s", expiry, cause)
 	case !it.Revoked.IsZero() && it.Error != "":
-		add("critical", "certificate_revoked", subject, "gateways still present the revoked certificate because ordering a replacement failed: %s", it.Error)
+		add(catalogue.CertificateRevoked, subject, "gateways still present the revoked certificate because ordering a replacement failed: %s", it.Error)
 	case !it.Revoked.IsZero():
-		add("warning", "certificate_revoked", subject, "gateways present the revoked certificate while a replacement is ordered")
+		add(catalogue.CertificateRevoked, subject, "gateways present the revoked certificate while a replacement is ordered").Severity = catalogue.Warning
 	case it.Error != "":
-		add("warning", "certificate_not_renewed", subject, "the certificate expires at %s and has not been renewed after %s: %s", expiry, api.Counted(it.Failed, "attempt"), it.Error)
+		add(catalogue.CertificateNotRenewed, subject, "the certificate expires at %s and has not been renewed after %s: %s", expiry, api.Counted(it.Failed, "attempt"), it.Error)
 	case now.After(it.RenewAt) && left < min(problems.ExpiresSoon, leaf.NotAfter.Sub(leaf.NotBefore)/5):
-		add("warning", "certificate_expires", subject, "the certificate expires at %s and its renewal is overdue: %s", expiry, cause)
+		add(catalogue.CertificateExpires, subject, "the certificate expires at %s and its renewal is overdue: %s", expiry, cause)
 	}
 }

@@ -2,7 +2,6 @@ package counters
 
 import (
 	"errors"
-	"fmt"
 	"log/slog"
 	"time"
 
@@ -14,6 +13,7 @@ import (
 	"meridian/gateway/policy"
 	"meridian/gateway/policy/limit"
 	"meridian/gateway/policy/quota"
+	"meridian/internal/catalogue"
 	"meridian/internal/storage/store"
 	"meridian/node/current"
 	"meridian/node/members"
@@ -102,16 +102,12 @@ func (c *Counters) quotaPeers() (peers []cluster.NodeID) {
 // Problems reports why this gateway may lose usage.
 func (c *Counters) Problems() (out []api.Problem) {
 	if err := c.SaveError(); err != nil {
-		out = append(out, api.Problem{
-			Severity: "warning", Code: "quotas_not_saved", Subject: "state/" + quotasFile,
-			Text: fmt.Sprintf("quota counters cannot be saved: %v", err),
-		})
+		out = append(out, api.NewProblem(catalogue.QuotasNotSaved, "state/"+quotasFile,
+			"quota counters cannot be saved: %v", err))
 	}
 	if n := c.counters.Quotas.Shares(); n > quota.MaxShares*9/10 {
-		out = append(out, api.Problem{
-			Severity: "warning", Code: "quota_table_full", Subject: "state/" + quotasFile,
-			Text: fmt.Sprintf("the quota table has %d of at most %d entries; when it is full, the least used keys start again from zero", n, quota.MaxShares),
-		})
+		out = append(out, api.NewProblem(catalogue.QuotaTableFull, "state/"+quotasFile,
+			"the quota table has %d of at most %d entries; when it is full, the least used keys start again from zero", n, quota.MaxShares))
 	}
 	return out
 }

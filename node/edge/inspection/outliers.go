@@ -9,6 +9,7 @@ import (
 	"meridian/cluster/intent"
 	"meridian/gateway/backend"
 	"meridian/gateway/record"
+	"meridian/internal/catalogue"
 	"meridian/node/members"
 	"meridian/node/members/nodereport"
 	"meridian/routing"
@@ -59,10 +60,8 @@ func (in *Inspector) OutlierProblems(now time.Time) (out []api.Problem) {
 		for _, o := range h.Outliers {
 			if !listed[o.Backend] {
 				listed[o.Backend] = true
-				out = append(out, api.Problem{
-					Severity: "warning", Code: "backend_outlier", Subject: "backend/" + o.Backend,
-					Text: fmt.Sprintf("at %s, %s", r.Name, nodereport.Cut(o.Text, maxOutlierText)),
-				})
+				out = append(out, api.NewProblem(catalogue.BackendOutlier, "backend/"+o.Backend,
+					"at %s, %s", r.Name, nodereport.Cut(o.Text, maxOutlierText)))
 			}
 		}
 	}

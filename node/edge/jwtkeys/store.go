@@ -11,6 +11,7 @@ import (
 	"meridian/cluster"
 	"meridian/cluster/intent"
 	"meridian/gateway/policy/jwt"
+	"meridian/internal/catalogue"
 	"meridian/node/replica"
 )
 
@@ -84,7 +85,7 @@ func (s *Store) Save(url string, keys jwt.Snapshot) error {
 	}
 	_, err = s.table.Commit(context.Background(), replica.Batch{
 		Drafts: []cluster.Draft{{Key: keyOf(url), Version: cluster.Version{Major: version}, Body: body}},
-		Bypass: []string{replica.RuleStored}, // a full disk must not keep a withdrawn key in use
+		Bypass: []string{catalogue.CheckStored}, // a full disk must not keep a withdrawn key in use
 	})
 	return err
 }

@@ -12,6 +12,7 @@ import (
 	"meridian/cluster"
 	"meridian/cluster/intent"
 	"meridian/gateway/policy/cache"
+	"meridian/internal/catalogue"
 	"meridian/node/replica"
 )
 
@@ -80,7 +81,7 @@ func (l *Log) Append(ctx context.Context, p cache.Purge) error {
 	}
 	_, err = l.table.Commit(ctx, replica.Batch{
 		Drafts: []cluster.Draft{{Key: key, Version: cluster.Version{Major: next.version}, Body: body}},
-		Bypass: []string{replica.RuleStored}, // a full disk must not prevent a purge
+		Bypass: []string{catalogue.CheckStored}, // a full disk must not prevent a purge
 	})
 	return err
 }

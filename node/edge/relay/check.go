@@ -8,9 +8,9 @@ import (
 
 	"meridian/admin/api"
 	"meridian/cluster/intent"
+	"meridian/internal/catalogue"
 	"meridian/node/current"
 	"meridian/node/members"
-	"meridian/node/overrides"
 	"meridian/node/replica"
 	"meridian/node/support/lifecycle"
 	"meridian/routing"
@@ -43,7 +43,7 @@ func (c Check) Relayable(ctx context.Context, l *current.Live, off routing.Locat
 		return nil
 	}
 	return api.Errorf(api.Conflict, "cannot disable %s: no gateway in another location accepts relayed requests (%s), so clients that still have the old DNS answer would be refused; to disable it anyway, add --bypass %s and a reason",
-		off, strings.Join(errs, "; "), overrides.RuleRelay)
+		off, strings.Join(errs, "; "), catalogue.CheckRelay)
 }
 
 // dialRelays connects to all relays concurrently and returns as soon as one accepts. It

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"meridian/admin/api"
+	"meridian/internal/catalogue"
 	"meridian/internal/drill"
 	"meridian/node/history"
 	"meridian/routing"
@@ -61,23 +62,6 @@ func (q *query) recording(ctx context.Context, p drill.Period, profile string) *
 	return out
 }
 
-// endingKinds returns the kinds of event that end a fault, or nil if a kind does not begin one.
-func endingKinds(kind string) []string {
-	switch kind {
-	case "target_down":
-		return []string{"target_up"}
-	case "backend_down":
-		return []string{"backend_up"}
-	case "breaker_open":
-		return []string{"breaker_closed"}
-	case "backend_outlier":
-		return []string{"backend_outlier_ended"}
-	case "move_trial", "location_avoided", "requests_failing", "would_avoid", "no_room":
-		return []string{"steering_ended", "location_returning"}
-	}
-	return nil
-}
-
 // addEvents converts the timeline, and pairs the events that begin and end faults.
 func addEvents(h *drill.History, events []api.Event, visible func(*api.Event) bool) {
 	type ending struct{ kind, subject string }
@@ -85,20 +69,25 @@ func addEvents(h *drill.History, events []api.Event, visible func(*api.Event) bo
 	for _, e := range events {
 		f := faultOf(&e)
 		f.Hidden = visible != nil && !visible(&e)
+		kind := catalogue.EventOf(e.Kind)
+		// A gateway may never be able to reach the backends of other regions.
+		begins := kind.IsFault() && !strings.Contains(e.Text, api.FirstHealthCheck)
 		open[ending{e.Kind, e.Subject}] = slices.DeleteFunc(open[ending{e.Kind, e.Subject}], func(i int) bool {
-			if begun := &h.Faults[i]; begun.Ended == 0 && shareLocation(begun.Locations, f.Locations) {
+			if begun := &h.Faults[i]; begun.Ended == 0 && !e.OwnView && shareLocation(begun.Locations, f.Locations) {
 				begun.Ended = f.At
 			}
 			return h.Faults[i].Ended != 0
 		})
-		// A gateway may never be able to reach the backends of other regions.
-		if kinds := endingKinds(e.Kind); kinds != nil && !strings.Contains(e.Text, api.FirstHealthCheck) {
-			for _, kind := range kinds {
-				open[ending{kind, e.Subject}] = append(open[ending{kind, e.Subject}], len(h.Faults))
+		switch {
+		case begins && e.OwnView:
+			h.OwnViews = append(h.OwnViews, f)
+		case begins:
+			for _, end := range kind.EndedBy {
+				open[ending{end, e.Subject}] = append(open[ending{end, e.Subject}], len(h.Faults))
 			}
 			h.Faults = append(h.Faults, f)
 		}
-		if !f.Hidden && (h.Location == "" || shareLocation(f.Locations, []routing.LocationName{h.Location})) {
+		if !f.Hidden && !e.OwnView && (h.Location == "" || shareLocation(f.Locations, []routing.LocationName{h.Location})) {
 			m := drill.Mark{At: f.At, Kind: drill.Kind(e.Kind), By: e.By, Text: f.Text}
 			if len(f.Locations) == 1 {
 				m.Location = f.Locations[0]
@@ -114,10 +103,14 @@ func shareLocation(a, b []routing.LocationName) bool {
 }
 
 func faultOf(e *api.Event) drill.Fault {
-	down := e.Kind == "target_down"
+	down := e.Kind == catalogue.TargetDown
 	f := drill.Fault{
 		At: drill.StampOf(e.At), Subject: e.Subject, Text: e.Text, Nodes: e.Nodes,
-		Down: down && len(e.Profiles) == 0, ChangesDNS: down || e.Kind == "location_avoided",
+		Down: down && len(e.Profiles) == 0, ChangesDNS: catalogue.EventOf(e.Kind).MovesClients,
+		Cause: e.Cause, Address: e.Address, Profiles: e.Profiles,
+	}
+	if e.Began != nil {
+		f.Began = drill.StampOf(*e.Began)
 	}
 	if !strings.Contains(f.Text, e.Reason) {
 		f.Text += ": " + e.Reason

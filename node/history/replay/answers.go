@@ -28,7 +28,7 @@ func (g *group) ask(c *compiled, l *current.Live, q api.ResolveRequest) error {
 	if err != nil {
 		return err
 	}
-	chances, err := l.View.Odds(question)
+	chances, err := oddsThroughAliases(l, question)
 	if err != nil {
 		return err
 	}

@@ -9,6 +9,7 @@ import (
 
 	"meridian/admin/api"
 	"meridian/cluster/intent"
+	"meridian/internal/catalogue"
 	"meridian/node/current"
 	"meridian/routing"
 )
@@ -30,11 +31,11 @@ type cause struct {
 }
 
 func override(subjects ...intent.Object) cause {
-	return cause{kinds: []string{"switched"}, subjects: subjects}
+	return cause{kinds: []string{catalogue.Switched}, subjects: subjects}
 }
 
 func drill(location, profile string) cause {
-	return cause{kinds: []string{"drill_started"}, drillOf: location, profile: profile}
+	return cause{kinds: []string{catalogue.DrillStarted}, drillOf: location, profile: profile}
 }
 
 // addCauses adds the causes for a profile and its nested profiles.
@@ -61,11 +62,11 @@ func (g *group) addEndpointCauses(l *current.Live, root, profile routing.Profile
 	g.addCauseIf(state.HasOverride(), override(own...))
 	g.addCauseIf(state.InDrill, drill(home, string(profiles[root].Name)))
 	g.addCauseIf(state.Steered.Slots > 0, cause{
-		kinds:    []string{"location_avoided", "location_returning", "load_shifted", "over_capacity", "no_room", "steering_ended"},
+		kinds:    []string{catalogue.LocationAvoided, catalogue.LocationReturning, catalogue.LoadShifted, catalogue.OverCapacity, catalogue.NoRoom, catalogue.SteeringEnded},
 		subjects: append(own, location),
 	})
 	g.addCauseIf(state.Role == routing.Standby, cause{
-		kinds: []string{"active_location_changed"}, subjects: []intent.Object{intent.ProfileObject(string(p.Name))},
+		kinds: []string{catalogue.ActiveLocationChanged}, subjects: []intent.Object{intent.ProfileObject(string(p.Name))},
 	})
 	targets := l.TargetsOf(profile, i)
 	if at, known := l.Structure.LocationID(e.Home()); known {
@@ -79,7 +80,7 @@ func (g *group) addEndpointCauses(l *current.Live, root, profile routing.Profile
 	failing := l.Snapshot.EndpointStatus(id) == routing.Degraded || l.AssessEndpoint(id).Reason == current.ReasonDegraded
 	for _, target := range targets {
 		g.addCauseIf(failing, cause{
-			kinds: []string{"target_up", "target_down", "switched"}, subjects: []intent.Object{intent.TargetObject(string(target))},
+			kinds: []string{catalogue.TargetUp, catalogue.TargetDown, catalogue.Switched}, subjects: []intent.Object{intent.TargetObject(string(target))},
 		})
 	}
 }
@@ -118,7 +119,7 @@ func (c cause) latest(events []api.Event, nodes []string) (ofOthers *api.Event) 
 func (g *group) takeEvents(events []api.Event) []cause {
 	g.causes = slices.DeleteFunc(g.causes, func(c cause) bool {
 		e := c.latest(events, g.Nodes)
-		if e != nil && e.Kind != "target_up" && e.Kind != "steering_ended" &&
+		if e != nil && e.Kind != catalogue.TargetUp && e.Kind != catalogue.SteeringEnded &&
 			!slices.ContainsFunc(g.Causes, func(other api.Event) bool { return reflect.DeepEqual(*e, other) }) {
 			g.Causes = append(g.Causes, *e)
 		}

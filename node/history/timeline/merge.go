@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"meridian/admin/api"
+	"meridian/internal/catalogue"
 )
 
 const (
@@ -25,6 +26,7 @@ const (
 // occurrence holds the records of one event, in the order of recording. Each is from a different node.
 type occurrence struct {
 	records []*record
+	ownView bool // see api.Event
 }
 
 func (o *occurrence) first() *record { return o.records[0] }
@@ -37,11 +39,7 @@ func (o *occurrence) seenBy(node string) bool {
 type series struct{ subject, family string }
 
 func (r *record) series() series {
-	family, _, _ := strings.Cut(r.Kind, "_")
-	if strings.HasPrefix(r.Kind, "backend_outlier") { // independent of backend_down
-		family = "outlier"
-	}
-	return series{r.Subject, family}
+	return series{r.Subject, cmp.Or(catalogue.EventOf(r.Kind).Series, r.Kind)}
 }
 
 // merge groups records into occurrences, oldest first. It reorders its argument.
@@ -76,7 +74,7 @@ func merge(records []*record) (out []*occurrence) {
 // The order in which each node saw the series is preserved.
 func findOccurrence(earlier []*occurrence, r *record) *occurrence {
 	window := mergeWindow
-	if strings.HasPrefix(r.Kind, "backend_") {
+	if catalogue.EventOf(r.Kind).Paced {
 		window = slowWindow
 	}
 	for _, o := range slices.Backward(earlier) {
@@ -110,7 +108,7 @@ func (r *record) resembles(other *record) bool {
 // event describes an occurrence. Its ID is that in the log of the node self, if there is one.
 func (o *occurrence) event(self string) api.Event {
 	best := o.first()
-	e := api.Event{ID: best.ID, At: best.time(), Kind: best.Kind, Subject: best.Subject}
+	e := api.Event{ID: best.ID, At: best.time(), Kind: best.Kind, Subject: best.Subject, OwnView: o.ownView}
 	for _, r := range o.records {
 		e.Nodes = append(e.Nodes, r.node)
 		if r.node == self {
@@ -118,6 +116,12 @@ func (o *occurrence) event(self string) api.Event {
 		}
 		if r.Key != "" && r != best { // a node that learns of a change later knows less about it
 			continue
+		}
+		if !r.Began.IsZero() && (e.Began == nil || r.Began.Before(*e.Began)) {
+			e.Began = &r.Began
+		}
+		if e.Address = cmp.Or(e.Address, r.Address); e.Cause == "" || api.CauseWidth(r.Cause) > api.CauseWidth(e.Cause) {
+			e.Cause = r.Cause
 		}
 		e.Profiles, e.Locations = union(e.Profiles, r.Profiles), union(e.Locations, r.Locations)
 		if cmp.Or(cmp.Compare(len(r.Reason), len(best.Reason)), cmp.Compare(len(r.Text), len(best.Text))) > 0 {
@@ -129,5 +133,6 @@ func (o *occurrence) event(self string) api.Event {
 	}
 	slices.Sort(e.Nodes)
 	e.Text, e.By, e.Reason = best.Text, best.By, best.Reason
+	e.Classify()
 	return e
 }

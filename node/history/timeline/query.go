@@ -20,6 +20,7 @@ const (
 	defaultLimit = 1000
 	maxReaders   = 2
 	maxHeld      = 64 << 20 // approximate bytes of records that a query keeps
+	maxSilences  = 10_000   // records of silent locations that a query keeps
 	maxScopes    = 10_000   // cached filter results of a query
 	// diskTimeout is how long a query waits for the disk before it lists the events in memory.
 	diskTimeout = 4 * time.Second
@@ -44,6 +45,7 @@ func (t *Timeline) Query(ctx context.Context, q api.EventQuery) (api.Events, err
 	}
 	t.searchMemory(s)
 	found := s.occurrences()
+	s.markOwnViews(found, t.opts.Members())
 	out := api.Events{Timeline: true, More: s.truncated || len(found) > q.Limit, Notes: append(s.notes, t.notes(q)...)}
 	for _, o := range found[max(0, len(found)-q.Limit):] {
 		e := o.event(t.opts.Node)
@@ -143,6 +145,7 @@ type search struct {
 	query     api.EventQuery // Since advances when enough newer events have been found
 	truncated bool
 	records   []*record
+	silences  []*record       // of kind contactKind
 	pruneAt   int             // number of records
 	held      int             // their size
 	scopes    map[string]bool // whether an encoded scope matches
@@ -181,7 +184,12 @@ func (s *search) read(log *segmentlog.Log, id segmentlog.ID) (earliest time.Time
 		if r.time().Before(earliest) {
 			earliest = r.time()
 		}
-		if s.overlaps(r.time(), r.time()) && r.matches(&s.query) {
+		switch {
+		case r.Kind == contactKind:
+			if s.overlaps(r.At, r.recorded) && len(s.silences) < maxSilences {
+				s.silences = append(s.silences, r)
+			}
+		case s.overlaps(r.time(), r.time()) && r.matches(&s.query):
 			s.records, s.held = append(s.records, r), s.held+r.size()
 		}
 	}

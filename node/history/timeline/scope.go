@@ -9,6 +9,7 @@ import (
 	"meridian/admin/api"
 	"meridian/configs"
 	"meridian/healthprobe"
+	"meridian/internal/catalogue"
 	"meridian/node/current"
 	"meridian/routing"
 )
@@ -71,9 +72,14 @@ func (t *Timeline) tagged(r record) *record {
 	switch kind, name, _ := strings.Cut(r.Subject, "/"); kind {
 	case "node":
 		location = t.locationOf(name)
+	case "target":
+		if r.Kind == catalogue.TargetDown && t.opts.Failure != nil {
+			f := t.opts.Failure(l, healthprobe.TargetID(name), r.Began)
+			r.Cause, r.Address, r.Began = f.Cause, f.Address, f.Began.UTC()
+		}
 	case "backend":
 		r.Profiles, location = t.opts.BackendProfiles(name), x.backends[strings.ToLower(name)]
-		if location == "" && r.Kind != "switched" { // an observation of this gateway
+		if location == "" && r.Kind != catalogue.Switched { // an observation of this gateway
 			location = t.locationOf(t.opts.Node)
 		}
 	}
@@ -106,11 +112,7 @@ func locate(g *current.Generation, subject string) (profile, location string) {
 		}
 	case "target":
 		if m := g.Index.Monitor[healthprobe.TargetID(name)]; m != nil {
-			position := m.Location
-			if position == "" && m.Gateway == "" {
-				position, _ = g.PositionOf(m.Position)
-			}
-			return string(m.Profile), string(position)
+			return string(m.Profile), string(g.LocationOf(m))
 		}
 	case "certificate":
 		if id, match := g.Service.ProfileOf(name); match > configs.HostFallback {

@@ -7,8 +7,10 @@ import (
 	"time"
 
 	"meridian/admin/api"
+	"meridian/healthprobe"
 	"meridian/internal/storage/segmentlog"
 	"meridian/internal/text/shorten"
+	"meridian/node/causes"
 	"meridian/node/current"
 	"meridian/node/history"
 )
@@ -29,13 +31,16 @@ type Options struct {
 	Live            func() *current.Live       // returns nil if there is no plan
 	BackendProfiles func(name string) []string // returns nil if any profile may use the backend
 	Members         func() []Member            // including this node
+	Network         func() Network
+	Failure         func(l *current.Live, id healthprobe.TargetID, firstProbe time.Time) causes.Failure
 }
 
 // Member is a registered node.
 type Member struct {
 	Name, Location string
 	Unreachable    bool
-	NoHistory      bool // it runs an earlier release
+	NoHistory      bool      // it runs an earlier release
+	Silent         time.Time // its last report, if the next one is overdue
 }
 
 // Timeline records and lists events. It is safe for concurrent use.
@@ -44,7 +49,10 @@ type Timeline struct {
 	readers chan struct{} // a semaphore
 	index   atomic.Pointer[planIndex]
 
+	silences map[string]*silence // by location; owned by FollowContact
+
 	mu       sync.Mutex
+	standing standing                         // 0 while this node is in contact with most locations
 	recent   []*record                        // immutable and untagged; listed even if the disk fails
 	earliest map[segmentlog.Segment]time.Time // the earliest event in each segment that has been read; replaced as a whole
 }
@@ -61,12 +69,24 @@ type record struct {
 	At     time.Time `json:"at,omitzero"`   // omitted if it is the time of recording
 	ID     string    `json:"id,omitempty"`  // in the node's event log
 
+	// These fields describe a target that has gone down, as in api.Event.
+	Began   time.Time `json:"began,omitzero"`
+	Cause   string    `json:"cause,omitempty"`
+	Address string    `json:"address,omitempty"`
+
+	Standing standing `json:"standing,omitempty"` // of the node; see contact.go
+	// These fields are set in the record of a silence.
+	Home  string        `json:"home,omitempty"`  // the node's location
+	Quiet time.Duration `json:"quiet,omitempty"` // the time until traffic from the Internet arrived
+
 	node     string
 	recorded time.Time
 }
 
 // New returns a Timeline. It calls no function in o before the Store is started.
-func New(o Options) *Timeline { return &Timeline{opts: o, readers: make(chan struct{}, maxReaders)} }
+func New(o Options) *Timeline {
+	return &Timeline{opts: o, readers: make(chan struct{}, maxReaders), silences: map[string]*silence{}}
+}
 
 // Add records an event without blocking. It needs an ID or a Key. If e.At is zero, it happened now.
 func (t *Timeline) Add(now time.Time, e api.Event) {
@@ -78,7 +98,11 @@ func (t *Timeline) Add(now time.Time, e api.Event) {
 	if now.Sub(r.time()) > t.opts.Retention {
 		return
 	}
+	if e.Began != nil {
+		r.Began = e.Began.UTC()
+	}
 	t.mu.Lock()
+	r.Standing = t.standing
 	t.recent = append(t.recent[max(0, len(t.recent)+1-maxRecent):], r)
 	t.mu.Unlock()
 	t.opts.Store.Append(history.Events, now, func(bool) any { return t.tagged(*r) })

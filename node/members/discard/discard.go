@@ -11,6 +11,7 @@ import (
 	"meridian/admin/api"
 	"meridian/cluster"
 	"meridian/cluster/intent"
+	"meridian/internal/catalogue"
 	"meridian/node/members"
 	"meridian/node/replica"
 )
@@ -57,7 +58,7 @@ func (c Command) Run(ctx context.Context, node, confirm string, t api.ChangeOpti
 	if err != nil {
 		return out, err
 	}
-	c.Event("node_discarded", out.Change.Object, "node %s was discarded with %d records by %s", node, len(records), api.DescribeCaller(t.By))
+	c.Event(catalogue.NodeDiscarded, out.Change.Object, "node %s was discarded with %d records by %s", node, len(records), api.DescribeCaller(t.By))
 	out.Change = change.Await(ctx, t.Wait, t.Timeout)
 	return out, nil
 }

@@ -14,6 +14,7 @@ import (
 	"meridian/cluster/intent"
 	"meridian/configs"
 	"meridian/gateway/backend"
+	"meridian/internal/catalogue"
 	"meridian/internal/redact"
 	"meridian/node/current"
 	"meridian/node/current/safety"
@@ -182,9 +183,9 @@ func violations(responses map[string]response) []safety.Violation {
 	for _, text := range slices.Sorted(maps.Keys(nodes)) {
 		texts = append(texts, "On "+firstFew(nodes[text], ", ")+", "+text)
 	}
-	return []safety.Violation{{Rule: safety.RuleDependencies, Text: fmt.Sprintf(
+	return []safety.Violation{{Rule: catalogue.CheckDependencies, Text: fmt.Sprintf(
 		"the plan would break a working API. %s. To apply it anyway, use plan apply with --bypass %s",
-		firstFew(texts, ". "), safety.RuleDependencies,
+		firstFew(texts, ". "), catalogue.CheckDependencies,
 	)}}
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"meridian/cluster/intent"
 	"meridian/configs"
+	"meridian/internal/catalogue"
 	"meridian/node/current"
 	"meridian/node/current/safety"
 	"meridian/node/members"
@@ -113,8 +114,8 @@ func danger(removals []configs.Removal, why string) []safety.Violation {
 	if more := len(removals) - maxListed; more > 0 {
 		texts = append(texts, fmt.Sprintf("%d more", more))
 	}
-	return []safety.Violation{{Rule: safety.RuleTraffic, Text: fmt.Sprintf(
+	return []safety.Violation{{Rule: catalogue.CheckLiveTraffic, Text: fmt.Sprintf(
 		"the plan removes %s, %s. Check that the document is complete. If the removal is intended, add %s to safety.allowRemoval, or use --bypass %s with the command",
-		strings.Join(texts, ", "), why, strings.Join(entries, ", "), safety.RuleTraffic,
+		strings.Join(texts, ", "), why, strings.Join(entries, ", "), catalogue.CheckLiveTraffic,
 	)}}
 }

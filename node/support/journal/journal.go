@@ -14,6 +14,7 @@ import (
 	"meridian/admin/api"
 	"meridian/cluster/intent"
 	"meridian/healthprobe"
+	"meridian/internal/catalogue"
 	"meridian/internal/redact"
 	"meridian/node/current"
 	"meridian/node/current/safety"
@@ -64,7 +65,7 @@ func New(o Options) (*Journal, error) {
 // Event records an event. The text is formatted as by fmt.Sprintf.
 func (j *Journal) Event(kind, subject, format string, args ...any) {
 	// Plans reach the timeline through AddToTimeline, once for each version.
-	j.add(api.Event{Kind: kind, Subject: subject, Text: fmt.Sprintf(format, args...)}, kind != "plan_published" && kind != "plan_changed")
+	j.add(api.Event{Kind: kind, Subject: subject, Text: fmt.Sprintf(format, args...)}, kind != catalogue.PlanPublished && kind != catalogue.PlanChanged)
 }
 
 // StateEvent is like Event, for a change in state that all nodes share. It is left out of the timeline
@@ -83,6 +84,7 @@ func (j *Journal) AddToTimeline(e api.Event) {
 
 func (j *Journal) add(e api.Event, toTimeline bool) {
 	e = redact.Value(j.opts.Redactor, e)
+	e.Classify()
 	logged := e
 	logged.At = time.Now().UTC()
 	if e.ID = j.Append(logged); toTimeline {
@@ -95,7 +97,7 @@ func (j *Journal) Started(version string) {
 	j.mu.Lock()
 	j.serving, j.caughtUp = true, time.Now().Add(catchUpTime)
 	j.mu.Unlock()
-	j.Event("node_started", "node/"+j.opts.Node, "node %s has started with version %s", j.opts.Node, version)
+	j.Event(catalogue.NodeStarted, "node/"+j.opts.Node, "node %s has started with version %s", j.opts.Node, version)
 }
 
 // Stopping records that the node is shutting down, if it has started.
@@ -104,7 +106,7 @@ func (j *Journal) Stopping() {
 	serving := j.serving
 	j.mu.Unlock()
 	if serving {
-		j.Event("node_stopping", "node/"+j.opts.Node, "node %s is shutting down", j.opts.Node)
+		j.Event(catalogue.NodeStopping, "node/"+j.opts.Node, "node %s is shutting down", j.opts.Node)
 	}
 }
 
@@ -131,7 +133,7 @@ func (j *Journal) Published(prev, next *current.Live) {
 		j.mu.Lock()
 		j.caughtUp = time.Now().Add(catchUpTime)
 		j.mu.Unlock()
-		j.Event("plan_published", "plan", "plan %d from %s is active (%.12s)", next.Serial, next.Source, next.Service.Hash)
+		j.Event(catalogue.PlanPublished, "plan", "plan %d from %s is active (%.12s)", next.Serial, next.Source, next.Service.Hash)
 		j.overrideEvents(nil, next)
 		return
 	}
@@ -140,7 +142,7 @@ func (j *Journal) Published(prev, next *current.Live) {
 	if !next.Recompiled(prev) {
 		changed = next.Snapshot.Changed(prev.Snapshot)
 	} else {
-		j.Event("plan_published", "plan", "plan %d from %s is active (%.12s)", next.Serial, next.Source, next.Service.Hash)
+		j.Event(catalogue.PlanPublished, "plan", "plan %d from %s is active (%.12s)", next.Serial, next.Source, next.Service.Hash)
 	}
 	isNew := !j.catchingUp()
 	for _, id := range next.ChangedTargets() {
@@ -176,6 +178,9 @@ func (j *Journal) healthChanged(id healthprobe.TargetID, from, to routing.Health
 	if known {
 		e.Reason = cmp.Or(t.Detail, string(t.Reason))
 		e.Text += ": " + e.Reason
+		if to == routing.Down {
+			e.Began = in.FirstProbe
+		}
 	} else if d := l.Statuses[id]; d.Up+d.Down > 0 { // the timeline takes the cause from a node that saw it
 		e.Text += fmt.Sprintf(": of %s, %d voted down and %d up", api.Counted(d.Electors, "location"), d.Down, d.Up)
 	}
@@ -237,12 +242,12 @@ func (j *Journal) overrideEvents(prev, next *current.Live) {
 func (j *Journal) holdAndConflictEvents(was, is *intent.Outcome) {
 	for _, h := range is.Holds {
 		if !safety.HasHold(was, &h) {
-			j.StateEvent("intent_held", string(h.Object), "the override of %s on %s by %s is on hold: %s", h.Property, h.Object, api.DescribeCaller(h.By), h.Why)
+			j.StateEvent(catalogue.IntentHeld, string(h.Object), "the override of %s on %s by %s is on hold: %s", h.Property, h.Object, api.DescribeCaller(h.By), h.Why)
 		}
 	}
 	for _, c := range is.Conflicts {
 		if !slices.ContainsFunc(was.Conflicts, func(o intent.Conflict) bool { return o.Key == c.Key && slices.Equal(o.IDs, c.IDs) }) {
-			j.StateEvent("intent_conflict", string(c.Object), "%s of %s was set to different values at the same time; the value that disables it wins: %s", c.Property, c.Object, FormatValues(c.Values))
+			j.StateEvent(catalogue.IntentConflict, string(c.Object), "%s of %s was set to different values at the same time; the value that disables it wins: %s", c.Property, c.Object, FormatValues(c.Values))
 		}
 	}
 }
@@ -279,7 +284,7 @@ func isDelayedEffect(was *intent.Outcome, e, former *intent.Effective) bool {
 // settingEvent records and logs the new value of a setting. by is nil if no override sets it.
 func (j *Journal) settingEvent(t intent.Target, value string, by *intent.Held, toTimeline bool) {
 	text := settingText(t, value, by)
-	e := api.Event{Kind: "switched", Subject: string(t.Object), Text: text}
+	e := api.Event{Kind: catalogue.Switched, Subject: string(t.Object), Text: text}
 	logged := DescribeDefault(t.Property, value)
 	if by != nil {
 		logged, e.By, e.Reason = value+ByWhom(by), by.By, by.Reason

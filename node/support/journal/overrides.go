@@ -7,6 +7,7 @@ import (
 
 	"meridian/admin/api"
 	"meridian/cluster/intent"
+	"meridian/internal/catalogue"
 	"meridian/node/current"
 )
 
@@ -46,7 +47,7 @@ func (j *Journal) recordOverrides(prev, next *current.Live) {
 		if before[c] == nil {
 			h := values[0]
 			j.AddToTimeline(api.Event{
-				Key: c.key(), At: c.id.Time.Wall(), Kind: "switched", Subject: string(c.object), Text: commandText(values, next), By: h.By, Reason: h.Reason,
+				Key: c.key(), At: c.id.Time.Wall(), Kind: catalogue.Switched, Subject: string(c.object), Text: commandText(values, next), By: h.By, Reason: h.Reason,
 			})
 		}
 		if i := slices.IndexFunc(values, (*intent.Held).Ended); i >= 0 && !slices.ContainsFunc(before[c], (*intent.Held).Ended) {
@@ -60,7 +61,7 @@ func (j *Journal) recordExpiry(c command, h *intent.Held, l *current.Live) {
 		return
 	}
 	j.AddToTimeline(api.Event{
-		Key: c.key() + "/expired", At: c.id.Time.Wall().Add(h.For), Kind: "switched", Subject: string(c.object), By: h.By, Reason: h.Reason,
+		Key: c.key() + "/expired", At: c.id.Time.Wall().Add(h.For), Kind: catalogue.Switched, Subject: string(c.object), By: h.By, Reason: h.Reason,
 		Text: presentText(h.Target(), l) + ", after the expiry of the override" + strings.TrimPrefix(ByWhom(h), ","),
 	})
 }

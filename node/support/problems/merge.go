@@ -8,19 +8,13 @@ import (
 	"time"
 
 	"meridian/admin/api"
+	"meridian/internal/catalogue"
 	"meridian/node/members/nodereport"
 )
 
-// warmingUp is reported to other nodes, because a location that was cut off does not see its own recovery.
-const warmingUp = "warming_up"
-
-// showsEverywhere reports whether a problem of one node belongs in the status of all. A
-// dead backend is only a warning, because others may take its requests, but it is the
-// cause that an operator looks for when traffic leaves a location. So is a backup route that is in use.
-// A route that nothing switches leaves another node without its backup.
-func showsEverywhere(p *nodereport.OwnProblem) bool {
-	shared := []string{"backend_down", "backend_no_pods", "bgp_backup_in_use", "bgp_not_followed"}
-	return p.Severity == "critical" || p.Code == warmingUp || p.Severity == "warning" && slices.Contains(shared, p.Code)
+// showsEverywhere reports whether a problem of one node belongs in the status of all.
+func showsEverywhere(severity, code string) bool {
+	return severity == catalogue.Critical || catalogue.ProblemOf(code).Shared
 }
 
 // reported is a problem that other nodes have.
@@ -66,7 +60,7 @@ func groupReported(reports map[string]nodereport.Report) (out []*reported) {
 	groups := map[key]*reported{}
 	add := func(node string, list []nodereport.OwnProblem, local bool) {
 		for _, p := range list[:min(len(list), nodereport.MaxOwn)] {
-			if !showsEverywhere(&p) {
+			if !showsEverywhere(p.Severity, p.Code) {
 				continue
 			}
 			k := keyOf(p.Severity, p.Code, p.Subject)

@@ -1,7 +1,6 @@
 package problems
 
 import (
-	"fmt"
 	"slices"
 	"sync"
 	"time"
@@ -42,13 +41,14 @@ func (l *List) All() []api.Problem {
 	return slices.Clone(l.problems)
 }
 
-// Add reports one problem. The text is formatted as by fmt.Sprintf.
-type Add func(severity, code, subject, format string, args ...any)
+// Add reports a problem as api.NewProblem creates it. The result may be modified until the next call.
+type Add func(code, subject, format string, args ...any) *api.Problem
 
 // Collect returns an Add that appends to out.
 func Collect(out *[]api.Problem) Add {
-	return func(severity, code, subject, format string, args ...any) {
-		*out = append(*out, api.Problem{Severity: severity, Code: code, Subject: subject, Text: fmt.Sprintf(format, args...)})
+	return func(code, subject, format string, args ...any) *api.Problem {
+		*out = append(*out, api.NewProblem(code, subject, format, args...))
+		return &(*out)[len(*out)-1]
 	}
 }
 

@@ -24,7 +24,7 @@ func TestListHoldsOneProblemPerSubject(t *testing.T) {
 
 func TestCollect(t *testing.T) {
 	var got []api.Problem
-	Collect(&got)("warning", "capacity", "location/eu", "%d of %d", 1, 2)
+	Collect(&got)("capacity", "location/eu", "%d of %d", 1, 2)
 	want := []api.Problem{{Severity: "warning", Code: "capacity", Subject: "location/eu", Text: "1 of 2"}}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"meridian/admin/api"
+	"meridian/internal/catalogue"
 	"meridian/node/members/nodereport"
 )
 
@@ -29,27 +30,11 @@ const (
 	pauseFactor, longestPause = 20, 10 * time.Second
 )
 
-// localCodes returns the codes of problems that only the affected node can detect,
-// because they concern its disk, files, ports or network.
-func localCodes() []string {
-	return []string{
-		"part_missing", "listener_missing", "listener_not_bound", "state_damaged", "state_not_saved", "plan_not_durable", "plan_file_ignored", "records_incomplete",
-		"prober_abstains", "prober_blind", "target_unchecked", "resolver_doubtful", "isolated", "geo_unreadable", "certificates_locked", "steering_unavailable",
-		"jwt_issuer_mismatch", "jwt_any_tenant", "check_conflict",
-		"backend_refused", "backend_down", "cache_unavailable", "jwt_keys_unavailable", "beacon_certificate_missing",
-		"gateway_address_unknown", "backend_no_pods", "backend_service_stale", "backend_service_unusable", "backend_too_many_pods", "query_log_failing",
-		"identity_missing", "identity_failing", "logger_missing", "logger_failing", "dnssec_key_missing", "dnssec_old_secrets_key", "history_not_saved",
-		"own_network_doubtful", "target_never_reached", "plan_crashed", "policies_overloaded", "open_files_exhausted",
-		"address_borrowed", "name_server_unreachable", "no_active_location", "majority_at_risk",
-		"bgp_not_followed", "bgp_backup_in_use", "bgp_backup_unusable", "bgp_address_missing",
-	}
-}
-
 // isLocal reports whether only this node can detect a problem. That includes problems with
 // certificates other than those of acmeHosts, since they come from local files.
 func isLocal(p *api.Problem, acmeHosts []string) bool {
 	host, certificate := strings.CutPrefix(p.Subject, "certificate/")
-	return slices.Contains(localCodes(), p.Code) || certificate && !slices.Contains(acmeHosts, host)
+	return catalogue.ProblemOf(p.Code).Scope == catalogue.OwnNode || certificate && !slices.Contains(acmeHosts, host)
 }
 
 // key identifies a problem over time and across nodes.
@@ -130,14 +115,14 @@ func (t *Tracker) update(now time.Time, all []api.Problem, acmeHosts []string) {
 	var f Findings
 	for _, p := range all {
 		if isLocal(&p, acmeHosts) {
-			if p.Severity != "info" {
+			if p.Severity != catalogue.Info {
 				entry, _ := t.track(now, &p)
 				f.Own = append(f.Own, entry)
 			}
 			continue
 		}
 		f.Common = append(f.Common, p)
-		if p.Severity == "critical" && p.FollowsFrom == "" || p.Code == warmingUp {
+		if p.FollowsFrom == "" && showsEverywhere(p.Severity, p.Code) {
 			// Wait for a second poll, because nodes briefly disagree while a change spreads.
 			if entry, known := t.track(now, &p); known {
 				f.Critical = append(f.Critical, entry)

@@ -3,6 +3,8 @@ package startup
 import (
 	"net"
 	"sync"
+
+	"meridian/internal/catalogue"
 )
 
 // LateListener is a listener whose address may become available only after the
@@ -21,12 +23,9 @@ func NewLateListener(address string) *LateListener {
 	return &LateListener{address: address, settled: make(chan struct{})}
 }
 
-// ListenerMissing is the problem code for an address that could not be bound.
-const ListenerMissing = "listener_missing"
-
 // Binding returns the Component that binds a listen address.
 func Binding(address string, bind func() error) Component {
-	return Component{Code: ListenerMissing, Subject: "listener/" + address, Consequence: "not listening on " + address, Start: bind}
+	return Component{Code: catalogue.ListenerMissing, Subject: "listener/" + address, Consequence: "not listening on " + address, Start: bind}
 }
 
 // Listen binds a listener as a Component. If the bind has to be retried, it returns

@@ -2,11 +2,11 @@ package startup
 
 import (
 	"cmp"
-	"fmt"
 	"log/slog"
 	"time"
 
 	"meridian/admin/api"
+	"meridian/internal/catalogue"
 	"meridian/node/support/lifecycle"
 	"meridian/node/support/problems"
 )
@@ -35,7 +35,7 @@ func (s *Starter) HadPlan() bool { return s.o.HadPlan }
 
 // Component is a part of a node that the node can run without.
 type Component struct {
-	Code        string       // code of the status problem; defaults to "part_missing"
+	Code        string       // code of the status problem; defaults to catalogue.PartMissing
 	Subject     string       // subject of the status problem
 	Consequence string       // tells the operator what does not work without the component
 	Start       func() error // called until it succeeds
@@ -69,13 +69,11 @@ const retrying = "retrying every second"
 
 // report records a failure in the log, the events and the status.
 func (s *Starter) report(c Component, advice string, err error) {
-	code := cmp.Or(c.Code, "part_missing")
+	code := cmp.Or(c.Code, catalogue.PartMissing)
 	s.o.Logger.Error("part failed to start", "part", c.Subject, "consequence", c.Consequence, "error", err)
 	s.o.Event(code, c.Subject, "%s: %v", c.Consequence, err)
-	s.o.Problems.Put(api.Problem{
-		Severity: "critical", Code: code, Subject: c.Subject, Since: api.Instant(s.o.Group.Started()),
-		Text: fmt.Sprintf("%s: %v; %s", c.Consequence, err, advice),
-	})
+	s.o.Problems.Put(api.NewProblem(code, c.Subject, "%s: %v; %s", c.Consequence, err, advice).
+		From(api.Instant(s.o.Group.Started())))
 }
 
 // retry calls c.Start until it succeeds or the node stops. It reports a failure
@@ -93,7 +91,7 @@ func (s *Starter) retry(c Component, last error) {
 		case err == nil:
 			s.o.Problems.Drop(c.Subject)
 			s.o.Logger.Info("part recovered", "part", c.Subject)
-			s.o.Event("part_found", c.Subject, "%s has recovered", c.Subject)
+			s.o.Event(catalogue.PartFound, c.Subject, "%s has recovered", c.Subject)
 			return
 		case err.Error() != last.Error():
 			s.report(c, retrying, err)

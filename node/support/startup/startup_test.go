@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"meridian/internal/catalogue"
 	"meridian/internal/testing/clocktest"
 	"meridian/node/support/lifecycle"
 	"meridian/node/support/problems"
@@ -64,8 +65,8 @@ func TestListenRetriesUntilTheAddressIsFree(t *testing.T) {
 			}
 			return fakeListener{}, nil
 		})
-		if all := s.o.Problems.All(); err != nil || len(all) != 1 || all[0].Code != ListenerMissing {
-			t.Fatalf("got %v and problems %+v, want no error and %s", err, all, ListenerMissing)
+		if all := s.o.Problems.All(); err != nil || len(all) != 1 || all[0].Code != catalogue.ListenerMissing {
+			t.Fatalf("got %v and problems %+v, want no error and %s", err, all, catalogue.ListenerMissing)
 		}
 		start := time.Now()
 		if _, err := l.Accept(); err != nil || time.Since(start) != 3*retryInterval {
@@ -75,7 +76,7 @@ func TestListenRetriesUntilTheAddressIsFree(t *testing.T) {
 		if all := s.o.Problems.All(); len(all) > 0 {
 			t.Errorf("got problems %+v, want none", all)
 		}
-		if got, want := []string{<-events, <-events}, []string{ListenerMissing, "part_found"}; !slices.Equal(got, want) {
+		if got, want := []string{<-events, <-events}, []string{catalogue.ListenerMissing, "part_found"}; !slices.Equal(got, want) {
 			t.Errorf("events: got %q, want %q; an unchanged error is reported once", got, want)
 		}
 	})

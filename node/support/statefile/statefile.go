@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"meridian/admin/api"
+	"meridian/internal/catalogue"
 	"meridian/internal/storage/store"
 	"meridian/node/support/problems"
 )
@@ -133,14 +134,12 @@ func (d *Dir) ClearDamage(name string) { d.o.Problems.Drop("state/" + name) }
 // ReportDamage records an event and a status problem for a state file that was
 // found damaged or unreadable at start-up.
 func (d *Dir) ReportDamage(name, text string) {
-	severity, code := "warning", "state_damaged"
+	code := catalogue.StateDamaged
 	if d.disk.Preserved(name) {
-		severity, code = "critical", "part_missing"
+		code = catalogue.PartMissing
 		text += ". The file is left as it is, so changes to this state are not saved. " +
 			"Make it readable, or delete it if the disk has lost it, and restart the node"
 	}
 	d.o.Event(code, "state/"+name, "%s", text)
-	d.o.Problems.Put(api.Problem{
-		Severity: severity, Code: code, Subject: "state/" + name, Text: text, Since: api.Instant(d.o.Started),
-	})
+	d.o.Problems.Put(api.NewProblem(code, "state/"+name, "%s", text).From(api.Instant(d.o.Started)))
 }

@@ -1,0 +1,50 @@
+package main
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+)
+
+// This file accepts the command lines that people guess, and keeps near-synonyms out of their way.
+
+// sameAs annotates a command that is another name for the command with the given path.
+const sameAs = "same-as"
+
+// addProfileCommands gives "service" the subcommands of "profile", except that it has its own way to add one.
+func addProfileCommands(service, profile *cobra.Command) {
+	for _, cmd := range slices.Clone(profile.Commands()) {
+		if cmd.Name() != "create" {
+			profile.RemoveCommand(cmd)
+			cmd.Annotations = map[string]string{sameAs: "meridian profile " + cmd.Name()}
+			service.AddCommand(cmd)
+		}
+	}
+}
+
+// otherSpellings returns the singular or plural of a top-level command.
+func otherSpellings(name string) []string {
+	switch name {
+	case "nodes", "events":
+		return []string{strings.TrimSuffix(name, "s")}
+	case "recordset":
+		return []string{"recordsets", "records"}
+	case "location", "service", "profile", "endpoint", "drill", "api", "backend", "breaker", "listener", "change",
+		"certificate", "secret", "subscription", "token":
+		return []string{name + "s"}
+	}
+	return nil
+}
+
+// impliesList reports whether args are "list" for a command that prints its list without that.
+func impliesList(cmd *cobra.Command, args []string) bool {
+	lists := []string{"nodes", "health", "steering", "cluster", "keys", "events", "audit"}
+	return len(args) == 1 && (args[0] == "list" || args[0] == "ls") && slices.Contains(lists, cmd.Name())
+}
+
+// isVariant reports whether a command sounds like a sibling that most people should use instead.
+func isVariant(cmd *cobra.Command) bool {
+	usual := map[string]string{"create": "add", "delete": "remove", "get": "show"}[cmd.Name()]
+	return cmd.CommandPath() == "meridian location scale" || slices.Contains(subcommandNames(cmd.Parent()), usual)
+}

@@ -1,0 +1,125 @@
+package catalogue
+
+// The names of the safety checks.
+const (
+	CheckMinEnabled   = "minEnabledLocations"
+	CheckEmptyAnswer  = "emptyAnswer"
+	CheckLiveLocation = "liveLocation"
+	CheckLiveTraffic  = "liveTraffic"
+	CheckDependencies = "apiDependencies"
+	CheckDNSSECKeys   = "dnssecKeys"
+	CheckParentDS     = "dnssecParentDS"
+	CheckShift        = "maxShiftPerMinute"
+	CheckNodeLost     = "nodeLost"
+	CheckRefusedPlan  = "refusedPlan"
+	CheckDegraded     = "degraded"
+	CheckRelay        = "relay"
+	CheckEmptyPool    = "emptyPool"
+	CheckStored       = "stored"
+	CheckAlive        = "alive"
+
+	CheckLocation        = "location"
+	CheckOtherDrill      = "otherDrill"
+	CheckCapacity        = "capacity"
+	CheckRemainingHealth = "remainingHealth"
+	CheckBlockingSignal  = "blockingSignal"
+	CheckBlockedWindow   = "blockedWindow"
+	CheckNodeVersion     = "nodeVersion"
+	CheckDetection       = "detection"
+	CheckFailover        = "failover"
+	CheckMeasurable      = "measurable"
+)
+
+// CheckScope is what a safety check protects against.
+type CheckScope uint8
+
+// The scopes of a safety check. Bypass skips all but those of a drill.
+const (
+	OfPlan CheckScope = iota
+	OfCommand
+	OfDrill
+)
+
+// Check declares a safety check.
+type Check struct {
+	Name  string
+	Scope CheckScope
+	// ForTeams is true if it protects only the caller's own objects, so that a token that is limited
+	// to profiles may skip it.
+	ForTeams bool
+	// Finds completes the heading of its table in the manual, in Markdown.
+	Finds string
+}
+
+// CheckOf returns the declaration of a safety check.
+func CheckOf(name string) (_ Check, known bool) {
+	for _, c := range Checks() {
+		if c.Name == name {
+			return c, true
+		}
+	}
+	return Check{}, false
+}
+
+// Skippable returns the names that bypass accepts.
+func Skippable() (names []string) {
+	for _, c := range Checks() {
+		if c.Scope != OfDrill {
+			names = append(names, c.Name)
+		}
+	}
+	return names
+}
+
+// Checks returns all declarations.
+func Checks() []Check {
+	return []Check{
+		{Name: CheckMinEnabled, Finds: "leaves too few locations enabled; this also applies to overrides and drills"},
+		{Name: CheckEmptyAnswer, ForTeams: true, Finds: "leaves a profile with nothing to return"},
+		{Name: CheckLiveLocation, Finds: "removes a location that is in service"},
+		{Name: CheckLiveTraffic, ForTeams: true, Finds: "removes something that is receiving traffic"},
+		{
+			Name: CheckDependencies, ForTeams: true,
+			Finds: "[would break an API](#dependencies-of-apis) that is receiving traffic",
+		},
+		{
+			Name:  CheckDNSSECKeys,
+			Finds: "starts signing a zone although a name server cannot get the key, or another key may exist",
+		},
+		{Name: CheckParentDS, Finds: "stops signing a zone although resolvers may still have its DS record"},
+		{Name: CheckShift, Finds: "moves more clients in a minute than `safety` allows"},
+		{
+			Name:  CheckNodeLost,
+			Finds: "another node was checking when it [died or stopped responding](#plans-that-kill-a-node)",
+		},
+		{
+			Name: CheckRefusedPlan,
+			Finds: "replaces a plan that the primary can no longer compile, if other nodes may serve it or the change " +
+				"is a rollback to the primary's active plan",
+		},
+
+		{Name: CheckDegraded, Scope: OfCommand, ForTeams: true, Finds: "enables a location that is down"},
+		{Name: CheckRelay, Scope: OfCommand, Finds: "disables a location whose gateways cannot relay late requests"},
+		{Name: CheckEmptyPool, Scope: OfCommand, ForTeams: true, Finds: "disables the last enabled member of a pool"},
+		{Name: CheckStored, Scope: OfCommand, Finds: "cannot be saved to the disk"},
+		{Name: CheckAlive, Scope: OfCommand, Finds: "forgets a node that is running"},
+
+		{Name: CheckLocation, Scope: OfDrill, Finds: "the location is disabled or down already"},
+		{Name: CheckOtherDrill, Scope: OfDrill, Finds: "another drill affects the same clients"},
+		{Name: CheckRemainingHealth, Scope: OfDrill, Finds: "another location is unhealthy"},
+		{
+			Name: CheckCapacity, Scope: OfDrill,
+			Finds: "the remaining locations, or one of them, would exceed their `unitCapacity`, even after scaling " +
+				"and steering",
+		},
+		{Name: CheckBlockingSignal, Scope: OfDrill, Finds: "a [signal](#aborting-automatically) is not good"},
+		{Name: CheckBlockedWindow, Scope: OfDrill, Finds: "the drill overlaps a blocked period"},
+		{Name: CheckNodeVersion, Scope: OfDrill, Finds: "a node's release does not support the drill"},
+		{
+			Name: CheckDetection, Scope: OfDrill,
+			Finds: "health checks might not detect an outage, for example because automatic failover is paused",
+		},
+		{Name: CheckFailover, Scope: OfDrill, Finds: "a real loss would not move the clients; this is only a warning"},
+		{Name: CheckMeasurable, Scope: OfDrill, Finds: "a limit cannot be measured there; this is only a warning"},
+	}
+}

@@ -1,0 +1,41 @@
+package drill
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"meridian/routing"
+)
+
+func TestUnrelatedFaultsAreSeparateIncidents(t *testing.T) {
+	h := &History{Period: Period{oneSecond, 600 * oneSecond}}
+	h.Read = func(p Period, _ string) *Recording { return &Recording{Period: p, Step: oneSecond} }
+	fail := func(second, service int, location routing.LocationName, address, cause string) {
+		at, profile := Stamp(second)*oneSecond, fmt.Sprint("s", service)
+		h.Faults = append(h.Faults, Fault{
+			At: at, Began: at - 5*oneSecond, Ended: at + 60*oneSecond, ChangesDNS: true, Address: address, Cause: cause,
+			Profiles: []string{profile}, Locations: []routing.LocationName{location},
+		})
+	}
+	for i := range 10 {
+		// The wider causes are only evident once half of the checks have failed.
+		dark, balancer := fmt.Sprint("profile/s", i), fmt.Sprint("profile/s", i)
+		if i >= 5 {
+			dark, balancer = "location/jp", "address/lb"
+		}
+		fail(100+i, i, "jp", fmt.Sprint(i), dark)
+		fail(100+i, i, "eu", "lb", balancer)
+	}
+	fail(111, 99, "eu", "own", "profile/s99")
+	fail(112, 99, "us", "own", "profile/s99")
+	fail(400, 99, "us", "own", "profile/s99")
+	var got []string
+	for _, in := range NewIncidentReport(h).Incidents {
+		got = append(got, fmt.Sprint(in.Cause, in.Locations, in.Services, in.FirstChanged.After))
+	}
+	want := []string{"location/jp[jp] 10 5s", "address/lb[eu] 10 5s", "[eu us] 1 5s", "[us] 1 5s"}
+	if !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

@@ -1,0 +1,143 @@
+package drill
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+	"time"
+)
+
+// This file measures the times that need no gateway, and builds the first page of a report.
+
+// Context describes the cluster when a drill started. Drills of earlier releases have none.
+type Context struct {
+	Zone      string   `json:"zone,omitempty"`
+	Hosts     []string `json:"hosts,omitempty"` // of the drilled services
+	MoreHosts int      `json:"moreHosts,omitempty"`
+	Version   string   `json:"version,omitempty"`
+	Person    string   `json:"person,omitempty"` // Spec.By in words
+	// TTL is the longest one of the drilled services.
+	TTL time.Duration `json:"ttl,omitempty"`
+	// DNSOnly is true if no node had the gateway role.
+	DNSOnly bool `json:"dnsOnly,omitempty"`
+}
+
+// countsRequests reports whether a limit needs the request counts of gateways.
+func (h Hypothesis) countsRequests() bool {
+	return h.MaxErrorRate != nil || h.MaxErrors != nil || h.MaxShiftSeconds != nil || h.MaxP99Millis != nil
+}
+
+// HasTimes reports whether there is a limit on the detection, DNS or recovery time.
+func (h Hypothesis) HasTimes() bool {
+	return h.MaxDetectionSeconds != nil || h.MaxDNSSeconds != nil || h.MaxRecoverySeconds != nil
+}
+
+// DNSMoved returns when the last name server withdrew the location.
+func (r *Report) DNSMoved() Moment {
+	m := r.LastApplied
+	if r.Spec.Mode == Outage {
+		m = r.Detection.Last
+	}
+	if stayed := r.stayedText(); stayed != "" {
+		return Moment{How: stayed}
+	}
+	return m
+}
+
+// Recovery returns when the last cached DNS answer with the location expired.
+func (r *Report) Recovery() Moment {
+	m, ttl := r.DNSMoved(), r.Spec.Context.TTL
+	if r.Spec.Context.Zone == "" {
+		return Moment{How: "the TTL was not recorded"}
+	}
+	if m.Known {
+		m.At, m.After = m.At+Stamp(ttl.Milliseconds()), m.After+ttl
+		m.How = "the time until DNS had moved, plus the longest TTL of " + duration(ttl) +
+			"; clients that keep an address for longer are not seen"
+	}
+	return m
+}
+
+// timeTarget is a measured time, with its limit if there is one.
+type timeTarget struct {
+	name, claim string
+	limit       *float64
+	measured    Moment
+}
+
+func (r *Report) timeTargets() []timeTarget {
+	h := r.Spec.Hypothesis
+	return []timeTarget{
+		{"Detection time", "health checks detect the outage", h.MaxDetectionSeconds, r.Detection.Last},
+		{"Time until DNS had moved", "DNS answers move", h.MaxDNSSeconds, r.DNSMoved()},
+		{"Recovery time", "cached DNS answers expire", h.MaxRecoverySeconds, r.Recovery()},
+	}
+}
+
+// timeClause checks a target that has a limit. An event that has not happened by then has missed it.
+func (r *Report) timeClause(t timeTarget) Clause {
+	c := Clause{Claim: t.claim + " within " + seconds(*t.limit), How: t.measured.How}
+	ranFully := r.Outcome.Cause == Expired && len(r.Nodes) > 0
+	switch {
+	case t.measured.Known:
+		c.Measured, c.Verdict = formatPrecise(t.measured.After), verdictOf(t.measured.After.Seconds() <= *t.limit)
+	case ranFully && r.Spec.For.Seconds() >= *t.limit:
+		c.Measured, c.Verdict = "not within the drill", NotMet
+	default:
+		c.Verdict, c.Why = NotMeasurable, t.measured.How
+	}
+	if c.Verdict == Met && len(r.Missing) > 0 {
+		c.Verdict, c.Why = NotMeasurable, "the logs of these nodes are unavailable: "+strings.Join(r.Missing, ", ")
+	}
+	return r.requireFullDuration(c)
+}
+
+// factsTable identifies the drill.
+func (r *Report) factsTable() *table {
+	s, c := r.Spec, r.Spec.Context
+	hosts := strings.Join(c.Hosts, ", ")
+	if c.MoreHosts > 0 {
+		hosts += fmt.Sprintf(" and %d more (see Profiles)", c.MoreHosts)
+	}
+	date := ""
+	if r.Decided.Known {
+		date = r.Decided.At.Time().UTC().Format("2006-01-02 15:04:05 UTC")
+	}
+	t := &table{Caption: "Record of the drill", Head: []string{"Item", "Value"}}
+	for _, row := range [][2]string{
+		{"Date", date},
+		{"Started by", cmp.Or(c.Person, s.By)},
+		{"Reason", s.Reason},
+		{"Zone", c.Zone},
+		{"Host names", hosts},
+		{"Location", s.Location.Label()},
+		{"Mode", fmt.Sprintf("%s, for %s", s.Mode, duration(s.For))},
+		{"Meridian version", c.Version},
+	} {
+		if row[1] != "" {
+			t.add(row[0], row[1])
+		}
+	}
+	return t
+}
+
+// targetsTable lists each target beside its measurement. The times are listed even without a target.
+func (r *Report) targetsTable() *table {
+	t := &table{Caption: "Targets and results", Head: []string{"Measure", "Target", "Measured", "Result"}}
+	listed := map[string]bool{}
+	for _, target := range r.timeTargets() {
+		if target.limit != nil {
+			c := r.timeClause(target)
+			listed[c.Claim] = true
+			t.add(target.name, "at most "+seconds(*target.limit), orDash(c.Measured), string(c.Verdict))
+		} else if target.measured.Known {
+			t.add(target.name, "none", formatPrecise(target.measured.After), none)
+		}
+	}
+	for _, c := range r.Clauses {
+		if !listed[c.Claim] {
+			t.add(cmp.Or(c.Measure, "Other"), c.Claim, orDash(c.Measured), string(c.Verdict))
+		}
+	}
+	return t
+}

@@ -1,0 +1,45 @@
+package drill
+
+import (
+	"strings"
+	"testing"
+	"time"
+)
+
+func TestTimeLimitsNeedNoGateways(t *testing.T) {
+	for name, tt := range map[string]struct {
+		change func(*Report)
+		want   Verdict
+	}{
+		"in time":       {func(*Report) {}, Met},
+		"detected late": {func(r *Report) { r.Detection.Last.After = 11 * time.Second }, NotMet},
+		"long TTL":      {func(r *Report) { r.Spec.Context.TTL = time.Minute }, NotMet},
+		"not detected":  {func(r *Report) { r.Detection.Last = Moment{} }, NotMet},
+		"stayed":        {func(r *Report) { r.Profiles = []ProfileResult{{Profile: "a", Result: Stayed}} }, NotMet},
+		"aborted":       {func(r *Report) { r.Outcome.Cause = Aborted }, NotMeasurable},
+		"missing log":   {func(r *Report) { r.Missing = []string{"b"} }, NotMeasurable},
+	} {
+		r := &Report{
+			Spec: Spec{
+				Mode: Outage, For: time.Minute,
+				Hypothesis: Hypothesis{MaxDetectionSeconds: new(10.0), MaxDNSSeconds: new(10.0), MaxRecoverySeconds: new(45.0)},
+				Context: Context{
+					Zone: "gtm.test", Hosts: []string{"shop.gtm.test"}, Version: "1.2.3", Person: "token:oncall",
+					TTL: 30 * time.Second, DNSOnly: true,
+				},
+			},
+			Outcome: Outcome{State: Ended, Cause: Expired}, Nodes: []NodeLine{{}}, Incomplete: []string{"no gateway"},
+			Detection: Detection{Last: Moment{Known: true, After: 8 * time.Second}},
+		}
+		tt.change(r)
+		if r.Verdict, r.Clauses = evaluateHypothesis(r); r.Verdict != tt.want {
+			t.Errorf("%s: got %q with %+v, want %q", name, r.Verdict, r.Clauses, tt.want)
+		}
+		firstPage, _, _ := strings.Cut(string(r.document().markdown()), "\n## ")
+		for _, want := range []string{"| gtm.test |", "shop.gtm.test", "1.2.3", "token:oncall", "| Recovery time | at most 45 s |"} {
+			if !strings.Contains(firstPage, want) {
+				t.Errorf("%s: the first page lacks %q:\n%s", name, want, firstPage)
+			}
+		}
+	}
+}

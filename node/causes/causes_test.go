@@ -1,0 +1,210 @@
+package causes
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"meridian/admin/api"
+	"meridian/healthprobe"
+	"meridian/internal/catalogue"
+	"meridian/node/current"
+	"meridian/node/support/nodetest"
+	"meridian/routing"
+)
+
+func regions() []string { return []string{"westus2", "westeurope", "japaneast"} }
+
+// document has services with an endpoint in each region. In West Europe, all but the first share one
+// load balancer. Service "images" has no health checks.
+func document(services int) string {
+	var b strings.Builder
+	b.WriteString(nodetest.Header)
+	b.WriteString("locations: [{name: West US 2, primary: true}, {name: West Europe}, {name: Japan East}]\nprofiles:\n")
+	for i := range services + 1 {
+		name, serve := fmt.Sprint("s", i), ""
+		if i == services {
+			name, serve = "images", ", alwaysServe: Enabled"
+		}
+		fmt.Fprintf(&b, "  - name: %s\n    trafficRoutingMethod: Weighted\n", name)
+		b.WriteString("    monitorConfig: {protocol: TCP, port: 80}\n    endpoints:\n")
+		for r, region := range regions() {
+			address := fmt.Sprintf("10.%d.%d.%d", r, i/200, 1+i%200)
+			if r == 1 && i > 0 {
+				address = "192.0.2.1"
+			}
+			fmt.Fprintf(&b, "      - {name: %s, target: %s, location: %[1]s%[3]s}\n", region, address, serve)
+		}
+	}
+	return b.String()
+}
+
+// scene is a cluster with some failures.
+type scene struct {
+	down   func(service int, region string) bool
+	silent []string
+}
+
+// group returns the causes of a scene, and the problems that it has grouped.
+func (s scene) group(healthy *current.Live) ([]api.Cause, []api.Problem) {
+	statuses := map[healthprobe.TargetID]healthprobe.Decision{}
+	var problems []api.Problem
+	for _, m := range healthy.Service.Monitors {
+		var service int
+		_, _ = fmt.Sscanf(string(m.Profile), "s%d", &service)
+		statuses[m.ID] = healthprobe.Decision{Target: m.ID, Health: routing.Up}
+		if s.down(service, string(m.Endpoint)) {
+			statuses[m.ID] = healthprobe.Decision{Target: m.ID, Health: routing.Down}
+			problems = append(problems, api.NewProblem(catalogue.TargetDown, "target/"+string(m.ID), "%s is down", m.ID))
+		}
+	}
+	var nodes []Node
+	for _, region := range regions() {
+		n := Node{Name: region + "-1", Location: routing.LocationName(region)}
+		if slices.Contains(s.silent, region) {
+			n.Silent = time.Now()
+			problems = append(problems, api.NewProblem(catalogue.NodeUnreachable, "node/"+n.Name, "%s is silent", n.Name))
+		}
+		nodes = append(nodes, n)
+	}
+	folding := healthy.Fold(healthy.Outcome, statuses, nil, nil, time.Now())
+	l := &current.Live{Folding: folding, Snapshot: folding.Snapshot(), Outcome: healthy.Outcome}
+	return finderOf(nodes).Group(l, problems), problems
+}
+
+func finderOf(nodes []Node) *Finder {
+	return New(Options{
+		Nodes: func() []Node { return nodes }, Verdicts: func() []healthprobe.Verdict { return nil },
+		BackendProfiles: func(name string) []string { return []string{strings.Split(name, "-")[0]} },
+	})
+}
+
+func textsOf(causes []api.Cause) (texts []string) {
+	for _, c := range causes {
+		texts = append(texts, c.Text)
+	}
+	return texts
+}
+
+func TestCauses(t *testing.T) {
+	const unchecked = "and 1 did not move because it has no health check."
+	l := nodetest.Live(t, document(20))
+	for name, tt := range map[string]struct {
+		scene
+		want []string
+	}{
+		"three unrelated failures": {
+			scene{func(s int, r string) bool {
+				return r == "japaneast" || r == "westeurope" && s > 0 || r == "westus2" && s == 0
+			}, []string{"japaneast"}},
+			[]string{
+				"Japan East is unreachable. 20 services moved, " + unchecked,
+				"the address 192.0.2.1 in West Europe is down. 19 services moved, " + unchecked,
+				"s0 is down in West US 2. 1 service moved.",
+			},
+		},
+		"a node alone": {
+			scene{func(int, string) bool { return false }, []string{"japaneast"}},
+			[]string{"japaneast-1 is silent"},
+		},
+		"a node and a service in its location": {
+			scene{func(s int, r string) bool { return s == 3 && r == "japaneast" }, []string{"japaneast"}},
+			[]string{"s3 is down in Japan East. 1 service moved.", "japaneast-1 is silent"},
+		},
+		"two services behind a working load balancer": {
+			scene{down: func(s int, r string) bool { return (s == 1 || s == 2) && r == "westeurope" }},
+			[]string{"s1 is down in West Europe. 1 service moved.", "s2 is down in West Europe. 1 service moved."},
+		},
+		"a service everywhere": {
+			scene{down: func(s int, _ string) bool { return s == 5 }},
+			[]string{"s5 is down in Japan East, West Europe, West US 2. 1 service has no healthy alternative."},
+		},
+		"part of a location": {
+			scene{down: func(s int, r string) bool { return s < 6 && r == "westus2" }},
+			[]string{"several services are down in West US 2. 6 services moved."},
+		},
+		"a location whose node reports": {
+			scene{down: func(_ int, r string) bool { return r == "westus2" }},
+			[]string{"West US 2 is down. 20 services moved, " + unchecked},
+		},
+	} {
+		got, _ := tt.group(l)
+		if diff := cmp.Diff(tt.want, textsOf(got)); diff != "" {
+			t.Errorf("%s: (-want +got)\n%s", name, diff)
+		}
+	}
+}
+
+// TestEveryProblemHasOneCause also checks that a cause names only locations in which a check fails.
+func TestEveryProblemHasOneCause(t *testing.T) {
+	l := nodetest.Live(t, document(12))
+	for seed := range uint64(200) {
+		r := rand.New(rand.NewPCG(seed, 1))
+		chances, failed := map[string]float64{}, map[string]bool{}
+		for _, region := range regions() {
+			chances[region] = []float64{0, 0, 0.1, 0.6, 1}[r.IntN(5)]
+		}
+		causes, problems := scene{func(_ int, region string) bool {
+			down := r.Float64() < chances[region]
+			failed[region] = failed[region] || down
+			return down
+		}, regions()[:r.IntN(3)]}.group(l)
+		members := map[string]int{}
+		for _, p := range problems {
+			members[p.Cause]++
+		}
+		for _, c := range causes {
+			blamesHealthy := slices.ContainsFunc(c.Locations, func(at string) bool { return !failed[at] })
+			if members[c.ID] != c.Problems || blamesHealthy {
+				t.Errorf("seed %d: got %+v, want %d problems and only locations of %v", seed, c, members[c.ID], failed)
+			}
+			delete(members, c.ID)
+		}
+		if len(members) > 0 {
+			t.Errorf("seed %d: got problems with the unlisted causes %v", seed, members)
+		}
+	}
+}
+
+func TestBackendsShareTheirLoadBalancer(t *testing.T) {
+	l := nodetest.Live(t, nodetest.Header+`locations: [{name: West Europe}]
+backends:
+  - {name: a-eu, url: "http://[2001:db8::1]:81", region: westeurope}
+  - {name: b-eu, url: "http://[2001:db8::1]:82", region: westeurope}
+  - {name: c-eu, url: "http://192.0.2.3", region: westeurope}
+  - {name: a, type: Pool, pool: {services: [{id: a-eu}]}}
+`)
+	problems := []api.Problem{api.NewProblem(catalogue.BackendsOut, "pool/a", "pool a is empty")}
+	for _, name := range []string{"a-eu", "b-eu", "c-eu"} {
+		problems = append(problems, api.NewProblem(catalogue.BackendDown, "backend/"+name, "%s fails", name))
+	}
+	got := finderOf(nil).Group(l, problems)
+	want := []string{"the address 2001:db8::1 in West Europe is down.", "c-eu fails"}
+	if diff := cmp.Diff(want, textsOf(got)); diff != "" || got[0].Severity != catalogue.Critical {
+		t.Errorf("got %+v, want a critical cause first (-want +got)\n%s", got, diff)
+	}
+}
+
+func TestManyProblemsOfOneKindShareACause(t *testing.T) {
+	var problems []api.Problem
+	for i := range 10 {
+		problems = append(problems, api.NewProblem(catalogue.CertificateExpires, fmt.Sprint("certificate/", i), "%d", i))
+	}
+	problems = append(problems, api.NewProblem(catalogue.Frozen, "service", "frozen"))
+	if got := finderOf(nil).Group(nil, problems); len(got) != 2 || got[0].Problems != 10 {
+		t.Errorf("got %+v, want two causes", got)
+	}
+}
+
+func BenchmarkGroup(b *testing.B) {
+	l := nodetest.Live(b, document(500))
+	dark := scene{func(_ int, r string) bool { return r == "japaneast" }, []string{"japaneast"}}
+	for b.Loop() {
+		dark.group(l)
+	}
+}

@@ -1,0 +1,117 @@
+package notify
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"meridian/admin/api"
+	"meridian/configs"
+	"meridian/internal/catalogue"
+	"meridian/node/current"
+	"meridian/node/members/nodereport"
+)
+
+// This file serves the receivers that get one alert for each cause. Causes are announced like problems,
+// but the cause of a failure changes while its targets go down and come back one by one. So a new cause
+// waits until no more problems appear, and an alert stays open while problems that it covered remain.
+
+// causeTracker is the sender's memory of causes. It is not replicated, because a new sender finds the
+// open alerts by the IDs of their causes.
+type causeTracker struct {
+	seen    map[string]time.Time // when each cause was first seen
+	covered map[string]string    // the cause of the alert that covers each problem
+	grew    time.Time            // when a problem last appeared
+}
+
+// causesOf groups the problems of a snapshot, and returns a problem for each cause. open holds the
+// announced ones.
+func (n *Notifier) causesOf(l *current.Live, s *snapshot, open map[string]Notice) (out []problem) {
+	problems := slices.DeleteFunc(slices.Clone(s.problems), func(p problem) bool { return p.Severity == info })
+	slices.SortStableFunc(problems, func(a, b problem) int { return catalogue.Rank(a.Severity) - catalogue.Rank(b.Severity) })
+	originals := make([]api.Problem, len(problems))
+	for i := range problems {
+		originals[i] = problems[i].original()
+	}
+	causes, members := n.opts.Causes(l, originals), map[string][]*problem{}
+	for i := range problems {
+		members[originals[i].Cause] = append(members[originals[i].Cause], &problems[i])
+	}
+	t := &n.causes
+	t.update(s.now, members, open)
+	for i := range causes {
+		p := causeProblem(&causes[i], members[causes[i].ID])
+		p.waits = t.waits(s.now, p.cause, members[p.cause], n.opts.Timing)
+		out = append(out, p)
+	}
+	for _, id := range slices.Compact(slices.Sorted(maps.Values(t.covered))) {
+		if earlier, isOpen := open[causeKey(id)]; isOpen && members[id] == nil {
+			out = append(out, problem{Problem: api.Problem{Severity: earlier.Severity}, cause: id, waits: true})
+		}
+	}
+	return out
+}
+
+func causeKey(id string) string { return "cause " + id }
+
+// update records the present causes, given their problems.
+func (t *causeTracker) update(now time.Time, members map[string][]*problem, open map[string]Notice) {
+	seen, covered := map[string]time.Time{}, map[string]string{}
+	for id, problems := range members {
+		if seen[id] = t.seen[id]; seen[id].IsZero() {
+			seen[id] = now
+		}
+		_, isOpen := open[causeKey(id)]
+		for _, p := range problems {
+			alert, known := t.covered[p.key()]
+			if !known {
+				t.grew = now
+			}
+			if isOpen {
+				alert = id
+			}
+			covered[p.key()] = alert
+		}
+	}
+	t.seen, t.covered = seen, covered
+}
+
+// waits reports whether a cause is too recent to be announced.
+func (t *causeTracker) waits(now time.Time, id string, problems []*problem, timing Timing) bool {
+	age := now.Sub(t.seen[id])
+	isNews := slices.ContainsFunc(problems, func(p *problem) bool {
+		alert := t.covered[p.key()]
+		return !p.transient && (alert == "" || alert == id || age >= timing.Warning)
+	})
+	return !isNews || now.Sub(t.grew) < timing.Batch/2 && age < 3*timing.Batch
+}
+
+// causeProblem converts a cause.
+func causeProblem(c *api.Cause, members []*problem) problem {
+	p := problem{
+		Problem: api.Problem{Severity: c.Severity, Code: c.Code, Subject: c.Subject, Text: c.Text},
+		cause:   c.ID, summary: c.Summary, location: members[0].location,
+	}
+	if len(c.Locations) == 1 {
+		p.location = c.Locations[0]
+	}
+	for _, m := range members {
+		if len(c.Locations) > 1 || len(c.Locations) == 0 && m.location != p.location {
+			p.location = ""
+		}
+		p.verdicts = p.verdicts || categoryOf(m.Code) == configs.AboutVerdicts
+		p.others = p.others || categoryOf(m.Code) == configs.AboutProblems
+	}
+	return p
+}
+
+// describeCause completes the notice of a cause.
+func (p *problem) describeCause(n *Notice) {
+	n.Cause, n.Summary, n.Mixed = p.cause, nodereport.Cut(withoutAdvice(p.summary), maxText), p.verdicts && p.others
+	if n.Event = configs.AboutProblems; p.verdicts {
+		n.Event = configs.AboutVerdicts
+	}
+	if n.Next != "" {
+		n.Next = "meridian status"
+	}
+}

@@ -1,0 +1,102 @@
+package notify
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"meridian/admin/api"
+	"meridian/configs"
+	"meridian/internal/catalogue"
+	"meridian/node/current"
+)
+
+// groupByPrefix gives the targets with a common prefix one cause if there are more than two.
+func groupByPrefix(_ *current.Live, problems []api.Problem) (out []api.Cause) {
+	counts := map[string]int{}
+	prefix := func(p api.Problem) string { return strings.TrimRight(p.Subject, "0123456789") }
+	for _, p := range problems {
+		counts[prefix(p)]++
+	}
+	for i, p := range problems {
+		id := p.Subject
+		if counts[prefix(p)] > 2 {
+			id = prefix(p)
+		}
+		if problems[i].Cause = id; !slices.ContainsFunc(out, func(c api.Cause) bool { return c.ID == id }) {
+			out = append(out, api.Cause{ID: id, Severity: p.Severity, Code: p.Code, Subject: id, Text: id, Summary: id})
+		}
+	}
+	return out
+}
+
+// alertsByCause returns the PagerDuty events for the targets that are down in each second.
+func alertsByCause(seconds int, down func(second int) []string) (events []string) {
+	n := &Notifier{opts: Options{Timing: DefaultTiming(), Causes: groupByPrefix}}
+	to := &configs.Notification{Type: configs.PagerDuty, Events: []string{configs.AboutVerdicts}, ByCause: true}
+	m, start, names := &record{}, time.Now(), map[string]string{}
+	m.start(&snapshot{now: start})
+	for second := range seconds {
+		s := &snapshot{now: start.Add(time.Duration(second) * time.Second)}
+		for _, name := range down(second) {
+			s.problems = append(s.problems, problem{Problem: api.NewProblem(catalogue.TargetDown, name, "down")})
+		}
+		s.problems = append(s.problems, n.causesOf(nil, s, m.Open)...)
+		message := &Message{ID: fmt.Sprint(second), Notices: m.compare(s, fmt.Sprint(second))}
+		for _, event := range alertsOf("", to, message, message.part(to), m.Open) {
+			a, _ := event.(alert)
+			if a.Payload != nil {
+				names[a.DedupKey] = a.Payload.Part
+			}
+			events = append(events, a.Action+" "+names[a.DedupKey])
+		}
+	}
+	return events
+}
+
+// staggered lists targets that fail one after the other from a second, and recover in the same way.
+func staggered(prefix string, count, from, until, second int) (down []string) {
+	for i := range count {
+		if second >= from+i && second < until+i {
+			down = append(down, fmt.Sprint(prefix, i))
+		}
+	}
+	return down
+}
+
+func TestOneAlertForEachCause(t *testing.T) {
+	for name, tt := range map[string]struct {
+		down func(second int) []string
+		want []string
+	}{
+		"a cause that grows and shrinks": {
+			func(s int) []string { return staggered("lb", 10, 0, 60, s) },
+			[]string{"trigger lb", "resolve lb"},
+		},
+		"two at the same time": {
+			func(s int) []string { return append(staggered("lb", 10, 0, 60, s), staggered("shop", 1, 3, 30, s)...) },
+			[]string{"trigger lb", "trigger shop0", "resolve shop0", "resolve lb"},
+		},
+		"a wider cause pages again": {
+			func(s int) []string { return append(staggered("lb", 5, 40, 80, s), staggered("lb9", 1, 0, 80, s)...) },
+			[]string{"trigger lb90", "trigger lb", "resolve lb90", "resolve lb"},
+		},
+		"a problem that outlasts its cause gets its own alert": {
+			func(s int) []string { return append(staggered("lb", 5, 0, 30, s), staggered("lb9", 1, 0, 150, s)...) },
+			[]string{"trigger lb", "trigger lb90", "resolve lb", "resolve lb90"},
+		},
+	} {
+		if got := alertsByCause(200, tt.down); !slices.Equal(got, tt.want) {
+			t.Errorf("%s: got %q, want %q", name, got, tt.want)
+		}
+	}
+}
+
+func TestFlappingDoesNotDelayOtherAlertsForLong(t *testing.T) {
+	got := alertsByCause(17, func(s int) []string { return []string{"shop0", fmt.Sprint("flap", s%2)} })
+	if !slices.Contains(got, "trigger shop0") {
+		t.Errorf("got %q, want an alert for shop0", got)
+	}
+}
