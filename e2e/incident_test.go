@@ -47,7 +47,8 @@ func startServicesCluster(t *testing.T) *servicesCluster {
 		c.balancers = append(c.balancers, acceptAll(t, netip.AddrFrom4(address)))
 	}
 	for _, r := range c.regions {
-		nodeFile := regexp.MustCompile(`gateway: .*`).ReplaceAllString(c.nodeFile(r), "gateway: {backends: {allow: [127.0.0.0/8]}}")
+		onlyPeer := regexp.MustCompile(`gateway: .*(peer: "[^"]*").*`)
+		nodeFile := onlyPeer.ReplaceAllString(c.nodeFile(r), "gateway: {$1, backends: {allow: [127.0.0.0/8]}}")
 		write(t, r.dir, "node.yaml", strings.NewReplacer(
 			"admin: {", fmt.Sprintf("admin: {listen: %q, ", r.adminAddress()),
 			"dataDir:", "roles: [dns, probe, admin], dataDir:",
@@ -65,7 +66,9 @@ func startServicesCluster(t *testing.T) *servicesCluster {
 		write(t, r.dir, "service.yaml", c.document()+fmt.Sprintf(receiver, pager.URL))
 	}
 	c.awaitStatus(t, "all services being up", func(s api.Status) bool {
-		return s.OK && s.Plan.Serial > 1 && s.Nodes.Good == len(c.regions) && s.Targets.Good == len(c.regions)*manyServices
+		receivers, _ := c.regions[0].api.Notifications(t.Context())
+		allUp := s.Nodes.Good == len(c.regions) && s.Targets.Good == len(c.regions)*manyServices
+		return s.OK && allUp && !s.Plan.Provision && len(receivers.Notifications) == 1
 	})
 	return c
 }
@@ -143,7 +146,8 @@ func TestIncidentAmongManyServices(t *testing.T) {
 	var admin *browserTab
 	for _, service := range []string{"s137", "s042"} {
 		admin = newBrowserTab(t, first)
-		admin.do(t, chromedp.SendKeys("[name=token]", tokens[service]+"\r", chromedp.ByQuery))
+		admin.do(t, chromedp.SendKeys("[name=token]", tokens[service]+"\r", chromedp.ByQuery),
+			chromedp.WaitVisible("#problems", chromedp.ByQuery))
 		admin.shows(t, "#s-locations-section", "Japan East")
 		buttons := admin.evaluate(t, `return document.querySelectorAll("#s-locations-section button").length`)
 		if isTeam := service == "s137"; isTeam != (buttons == "0") {

@@ -44,7 +44,7 @@ function readPage() {
     canChange, limited, canChangeAll: canChange && !limited,
     dnsOnly: status.data?.dnsOnly ?? false,
     status,
-    nodes: read("/v1/nodes").data?.nodes ?? [],
+    nodes: limited ? [] : read("/v1/nodes").data?.nodes ?? [],
     locations: readLocations(),
     stale: connection.sessionEnded || connection.error !== null || Date.now() - Math.max(status.updated ?? 0, visibleSince) > staleAfter,
   };

@@ -41,8 +41,9 @@ export function omittedEvents(timeline, query) {
 }
 
 // eventText describes an event, and adds its author and the reason, unless the text quotes that.
-export function eventText({ text, by, reason, ownView }) {
-  const details = [by && by !== "file" && `By ${caller(by)}`, reason && !text.includes(reason) && reason].filter(Boolean);
+export function eventText({ kind, text, by, reason, ownView }) {
+  const namesAuthor = ["switched", "location_scaled"].includes(kind);
+  const details = [by && by !== "file" && !namesAuthor && `By ${caller(by)}`, reason && !text.includes(reason) && reason].filter(Boolean);
   return [ownView && h("span", { class: "quiet" }, "Own view of a cut-off node: "), withCommands(text), details.length > 0 && note(details.join(": "))];
 }
 

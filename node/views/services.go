@@ -31,7 +31,7 @@ func (l liveView) services(backends current.BackendHealth) (out []api.ServiceSta
 			}
 			row.Locations[string(location)], worst[row.Profile] = state.String(), max(worst[row.Profile], state)
 		}
-		if len(row.Locations) > 0 {
+		if len(row.Locations) > 0 && !l.Service.Unused(id) {
 			out = append(out, row)
 		}
 	}

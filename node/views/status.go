@@ -262,6 +262,9 @@ func (l liveView) count(out *api.Status) {
 		}
 	}
 	for id := range routing.EndpointID(l.Snapshot.Size().Endpoints) {
+		if profile, _ := l.Structure.Endpoint(id); l.Service.Unused(profile) {
+			continue
+		}
 		off := l.Snapshot.EndpointStatus(id) == routing.Disabled || l.Snapshot.EndpointStatus(id) == routing.Inactive
 		tally(&out.Endpoints, l.Snapshot.EndpointTier(id), off)
 	}
