@@ -104,7 +104,7 @@ func (f *Forecasts) Forecast(ctx context.Context, in api.Scenario) (api.Forecast
 			out.Warnings = append(out.Warnings, g.StillAnswered(after, g.Service.Regions[i].Name)...)
 		}
 	}
-	if left > 0 {
+	if left > 0 && s.profile == "" { // the profile that a scenario is limited to is always included
 		out.Warnings = append(out.Warnings, "this forecast omits "+api.Counted(left, "profile")+" with the fewest queries")
 	}
 	return *out, nil
