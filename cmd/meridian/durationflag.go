@@ -2,6 +2,7 @@ package main
 
 import (
 	"errors"
+	"math"
 	"strconv"
 	"time"
 
@@ -42,7 +43,7 @@ func (f *limitFlag) String() string {
 
 func (f *limitFlag) Set(text string) error {
 	n, err := strconv.ParseFloat(text, 64)
-	if err != nil {
+	if err != nil || math.IsNaN(n) || math.IsInf(n, 0) {
 		d, err := duration.Parse(text)
 		if err != nil {
 			return errors.New("must be a number, or a duration such as 30s")

@@ -23,6 +23,11 @@ func writeProblems(w io.Writer, s *api.Status, all bool) {
 			printLine(w, "%s: %s", p.Severity, p.Text)
 		}
 	}
+	if len(s.Causes) > 0 && slices.ContainsFunc(s.Problems, func(p api.Problem) bool {
+		return p.Code == catalogue.Isolated && (len(p.Nodes) == 0 || slices.Contains(p.Nodes, s.Node))
+	}) {
+		fmt.Fprintln(w, "This node cannot reach most locations, so the following is only its own view.")
+	}
 	members := map[string][]api.Problem{}
 	for _, p := range s.Problems {
 		members[p.Cause] = append(members[p.Cause], p)

@@ -57,6 +57,7 @@ type Detection struct {
 
 	First     Moment `json:"first,omitzero"`     // when the first node marked the location as down
 	Last      Moment `json:"last,omitzero"`      // when the last node marked the location as down
+	Complete  Moment `json:"complete,omitzero"`  // when every node had done so for every profile
 	Recovered Moment `json:"recovered,omitzero"` // when the last node marked the location as up again
 }
 
@@ -79,6 +80,14 @@ func (t *Timeline) detection(decided Moment, spans []span) Detection {
 	out.First = newMoment(decided, s, ok, "when the first node started to treat the location as down", undetected)
 	s, ok = t.latestOfFirst(Detected)
 	out.Last = newMoment(decided, s, ok, "when the last node that detected the outage started to treat the location as down", undetected)
+	s, ok = t.latest(Detected)
+	out.Complete = newMoment(decided, s, ok, "when the last node had detected the outage for the last profile", undetected)
+	for _, l := range t.Nodes {
+		_, applied := l.first(Applied)
+		if _, detected := l.first(Detected); ok && applied && !detected {
+			out.Complete = Moment{How: "node " + l.Node + " did not mark the location as down"}
+		}
+	}
 	s, ok = t.latest(Recovered)
 	out.Recovered = newMoment(decided, s, ok, "when the last node that detected the recovery started to treat the location as up",
 		"no node detected a recovery while the drill was being recorded")

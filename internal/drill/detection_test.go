@@ -93,3 +93,32 @@ func TestMissingDataIsNotMet(t *testing.T) {
 		}
 	}
 }
+
+func TestTimeLimitsApplyToTheSlowestProfileAndNode(t *testing.T) {
+	limit := 20.0
+	for name, tt := range map[string]struct {
+		marks []Stamp // of the first node, in seconds of the drill
+		want  Verdict
+	}{
+		"all in time":      {[]Stamp{14, 19}, Met},
+		"a slow profile":   {[]Stamp{14, 25}, NotMet},
+		"a node that lags": {nil, NotMet},
+	} {
+		tl := scenario(t, Outage, func(s *Spec) { s.Hypothesis = Hypothesis{MaxDetectionSeconds: &limit, MaxDNSSeconds: &limit} })
+		for i := range tl.Nodes {
+			marks := []Stamp{14}
+			if i == 0 {
+				marks = tt.marks
+			}
+			for _, at := range marks {
+				tl.Nodes[i].Marks = append(tl.Nodes[i].Marks, Mark{At: simStamp((60 + at) * oneSecond), Kind: Detected})
+			}
+		}
+		r := NewReport(tl)
+		for _, target := range r.timeTargets()[:2] {
+			if got := r.timeClause(target); got.Verdict != tt.want {
+				t.Errorf("%s: got %+v, want %s", name, got, tt.want)
+			}
+		}
+	}
+}

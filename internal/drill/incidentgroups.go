@@ -56,6 +56,40 @@ func (f Fault) wideCause() string {
 	return ""
 }
 
+// blameAddresses finds the backends that failed together at one address. That becomes their cause, and
+// the cause of the faults that their services had in the same location meanwhile.
+func (h *History) blameAddresses(faults []Fault) {
+	type inPlace struct{ place, name string }
+	previous, byProfile := map[inPlace]*Fault{}, map[inPlace][]*Fault{}
+	blame := func(f *Fault) {
+		if f.Cause == "" {
+			f.Cause = "address/" + f.Address
+			for _, profile := range f.Profiles {
+				key := inPlace{f.place(), profile}
+				byProfile[key] = append(byProfile[key], f)
+			}
+		}
+	}
+	for i := range faults {
+		if f := &faults[i]; f.Address != "" && f.Cause == "" { // only checks have a recorded cause
+			key := inPlace{f.place(), f.Address}
+			if other := previous[key]; other != nil && other.Subject != f.Subject && f.At <= other.At+spreadTime {
+				blame(other)
+				blame(f)
+			}
+			previous[key] = f
+		}
+	}
+	for i := range faults {
+		f := &faults[i]
+		for _, backend := range byProfile[inPlace{f.place(), cmp.Or(f.Profiles...)}] {
+			if f.Address == "" && f.wideCause() == "" && h.periodOf(*backend).widen(spreadTime, 0).touches(Period{f.At, f.At}) {
+				f.Cause = backend.Cause
+			}
+		}
+	}
+}
+
 // keysOf returns, for each fault, the names of what it may have in common with others. It sets the
 // Cause of those that a wider one explains.
 func (h *History) keysOf(faults []Fault) [][]string {
@@ -113,6 +147,7 @@ func crowded(faults []Fault, indexes []int) (out []int) {
 // groupFaults combines the faults that have something in common and are close in time.
 func (h *History) groupFaults(faults []Fault) (out []*group) {
 	faults = slices.DeleteFunc(slices.Clone(faults), func(f Fault) bool { return !h.concerns(f) })
+	h.blameAddresses(faults)
 	latest := map[string]*group{}
 	mergedInto := map[*group]*group{}
 	for i, keys := range h.keysOf(faults) {

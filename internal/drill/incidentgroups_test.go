@@ -39,3 +39,25 @@ func TestUnrelatedFaultsAreSeparateIncidents(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
+
+func TestBackendsAtOneAddressAreOneIncident(t *testing.T) {
+	h := &History{Period: Period{oneSecond, 600 * oneSecond}}
+	h.Read = func(p Period, _ string) *Recording { return &Recording{Period: p, Step: oneSecond} }
+	for step, location := range []routing.LocationName{"eu", "us"} {
+		for i := range 3 {
+			at, profile := Stamp(100+28*step+2*i)*oneSecond, fmt.Sprint("s", i)
+			f := Fault{At: at, Ended: 200 * oneSecond, Profiles: []string{profile}, Locations: []routing.LocationName{location}}
+			backend, check := f, f
+			backend.Subject, backend.Address = "backend/"+profile, "lb-"+string(location)
+			check.Subject, check.Cause, check.At = "target/"+profile, "profile/"+profile, at+oneSecond
+			h.Faults = append(h.Faults, backend, check)
+		}
+	}
+	var got []string
+	for _, in := range NewIncidentReport(h).Incidents {
+		got = append(got, fmt.Sprint(in.Cause, in.Locations, len(in.Faults)))
+	}
+	if want := []string{"address/lb-eu[eu] 6", "address/lb-us[us] 6"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

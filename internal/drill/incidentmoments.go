@@ -139,7 +139,7 @@ func (in *Incident) timeMove(counts *Recording, losses []attributedLoss) {
 	if n := len(losses); n > 0 {
 		in.ClientsMoved = Moment{How: "the requests at all gateways together were not seen to return to their earlier rate"}
 		if last := losses[n-1]; last.moved {
-			in.ClientsMoved = in.moment(last.To, nil, "when the requests at all gateways together were back at their earlier rate", "")
+			in.ClientsMoved = in.moment(max(last.To, in.FirstChanged.At), nil, "when the requests at all gateways together were back at their earlier rate", "")
 		}
 		return
 	}
@@ -153,9 +153,13 @@ func (in *Incident) timeMove(counts *Recording, losses []attributedLoss) {
 		return
 	}
 	in.ClientsMoved = Moment{How: "requests kept arriving there; gateways may have relayed them, or only some profiles moved"}
-	limit := stragglers * before / all.count(TotalRequests, in.From-rateBaseline, in.From)
-	for at := in.From; at < min(in.To, counts.To); at += counts.Step {
-		if n := all.count(TotalRequests, at, at+5*counts.Step); n >= minChange && own.count(TotalRequests, at, at+5*counts.Step) <= limit*n {
+	total, window := all.count(TotalRequests, in.From-rateBaseline, in.From), 5*counts.Step
+	// Requests also stop arriving at a location that is cut off, so they must have appeared elsewhere.
+	expected := (total - before/2) * float64(window) / float64(rateBaseline)
+	expiry := in.FirstChanged.At + Stamp(counts.TTL.Milliseconds())
+	for at := max(in.From, in.FirstChanged.At); at < min(in.To, counts.To); at += counts.Step {
+		n := all.count(TotalRequests, at, at+window)
+		if n >= minChange && (n >= expected || at >= expiry) && own.count(TotalRequests, at, at+window) <= stragglers*before/total*n {
 			in.ClientsMoved = in.moment(at, nil, "when the location's share of the requests had fallen by "+percent(1-stragglers), "")
 			return
 		}

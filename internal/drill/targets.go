@@ -32,11 +32,14 @@ func (h Hypothesis) HasTimes() bool {
 	return h.MaxDetectionSeconds != nil || h.MaxDNSSeconds != nil || h.MaxRecoverySeconds != nil
 }
 
+// detected returns when the outage had been detected everywhere. Earlier releases did not store that.
+func (r *Report) detected() Moment { return cmp.Or(r.Detection.Complete, r.Detection.Last) }
+
 // DNSMoved returns when the last name server withdrew the location.
 func (r *Report) DNSMoved() Moment {
 	m := r.LastApplied
 	if r.Spec.Mode == Outage {
-		m = r.Detection.Last
+		m = r.detected()
 	}
 	if stayed := r.stayedText(); stayed != "" {
 		return Moment{How: stayed}
@@ -66,11 +69,17 @@ type timeTarget struct {
 }
 
 func (r *Report) timeTargets() []timeTarget {
-	h := r.Spec.Hypothesis
+	h, caveat := r.Spec.Hypothesis, ""
+	if r.Spec.Portion() < 1 {
+		caveat = ", for " + percent(r.Spec.Portion()) + " of the clients"
+	}
+	if r.Spec.Mode != Outage {
+		caveat += ", without detection"
+	}
 	return []timeTarget{
-		{"Detection time", "health checks detect the outage", h.MaxDetectionSeconds, r.Detection.Last},
-		{"Time until DNS had moved", "DNS answers move", h.MaxDNSSeconds, r.DNSMoved()},
-		{"Recovery time", "cached DNS answers expire", h.MaxRecoverySeconds, r.Recovery()},
+		{"Detection time", "health checks detect the outage", h.MaxDetectionSeconds, r.detected()},
+		{"Time until DNS had moved" + caveat, "DNS answers move", h.MaxDNSSeconds, r.DNSMoved()},
+		{"Recovery time" + caveat, "cached DNS answers expire", h.MaxRecoverySeconds, r.Recovery()},
 	}
 }
 

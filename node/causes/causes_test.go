@@ -108,6 +108,13 @@ func TestCauses(t *testing.T) {
 				"s0 is down in West US 2. 1 service moved.",
 			},
 		},
+		"seen from a node that is cut off": {
+			scene{func(_ int, r string) bool { return r != "japaneast" }, []string{"westus2", "westeurope"}},
+			[]string{
+				"West US 2 is unreachable from Japan East. 20 services moved, " + unchecked,
+				"West Europe is unreachable from Japan East. 20 services moved, " + unchecked,
+			},
+		},
 		"a node alone": {
 			scene{func(int, string) bool { return false }, []string{"japaneast"}},
 			[]string{"japaneast-1 is silent"},
@@ -198,6 +205,14 @@ func TestManyProblemsOfOneKindShareACause(t *testing.T) {
 	problems = append(problems, api.NewProblem(catalogue.Frozen, "service", "frozen"))
 	if got := finderOf(nil).Group(nil, problems); len(got) != 2 || got[0].Problems != 10 {
 		t.Errorf("got %+v, want two causes", got)
+	}
+}
+
+func TestLocationFailureIsNotDatedByAnEarlierOne(t *testing.T) {
+	cut := time.Now().Truncate(time.Second)
+	c := &cause{floor: cut, onsets: []time.Time{cut.Add(3 * time.Second), cut.Add(-time.Minute), cut}}
+	if got := c.began(); !got.Equal(cut) {
+		t.Errorf("got %v, want %v", got, cut)
 	}
 }
 

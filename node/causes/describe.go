@@ -23,9 +23,14 @@ func (g *grouping) describe(all []*cause, verdicts []healthprobe.Verdict) {
 	}
 	hasTargets := map[*cause]bool{}
 	for id, causeID := range g.targets {
-		if c, at := byID[causeID], g.LocationOf(g.Index.Monitor[id]); c != nil {
-			c.addFailure(at, onset(firstProbes[id], g.silent[at]))
+		m := g.Index.Monitor[id]
+		if c, at := byID[causeID], g.LocationOf(m); c != nil {
+			began := onset(firstProbes[id], g.silent[at])
+			c.addFailure(at, began)
 			hasTargets[c] = true
+			if c.Kind == api.CauseLocation && m.Gateway != "" && (c.floor.IsZero() || !began.IsZero() && began.Before(c.floor)) {
+				c.floor = began
+			}
 		}
 	}
 	for _, b := range g.failedBackends {
@@ -47,9 +52,19 @@ func (c *cause) addFailure(at routing.LocationName, began time.Time) {
 	if at != "" && !slices.Contains(c.Locations, string(at)) {
 		c.Locations = append(c.Locations, string(at))
 	}
-	if !began.IsZero() && (c.Since == nil || began.Before(*c.Since)) {
-		c.Since = api.Instant(began)
+	if !began.IsZero() {
+		c.onsets = append(c.onsets, began)
 	}
+}
+
+// began returns the first onset that is not clearly before the floor, or else the first of all.
+func (c *cause) began() *time.Time {
+	const slack = 5 * time.Second
+	if len(c.onsets) == 0 {
+		return nil
+	}
+	slices.SortFunc(c.onsets, time.Time.Compare)
+	return api.Instant(c.onsets[max(0, slices.IndexFunc(c.onsets, func(t time.Time) bool { return t.Add(slack).After(c.floor) }))])
 }
 
 // summarize describes a failure by its cause, instead of by one of its problems.
@@ -65,7 +80,7 @@ func (g *grouping) summarize(c *cause) {
 	}
 	switch c.Failure = true; c.Kind {
 	case api.CauseLocation:
-		c.Summary = g.locationSummary(routing.LocationName(name))
+		g.summarizeLocation(c, routing.LocationName(name))
 	case api.CauseNode:
 		c.Summary = "the gateway of node " + name + in + " is down"
 	case api.CauseAddress:
@@ -87,15 +102,31 @@ func (g *grouping) summarize(c *cause) {
 			c.addFailure("", *p.Since)
 		}
 	}
+	c.Since = c.began()
 }
 
-func (g *grouping) locationSummary(at routing.LocationName) string {
+func (g *grouping) summarizeLocation(c *cause, at routing.LocationName) {
 	switch name := g.DisplayName(at); {
 	case g.Assess(at).Lost():
-		return name + " is down in a drill"
+		c.Summary = name + " is down in a drill"
 	case g.isSilent(at):
-		return name + " is unreachable"
+		c.Summary, c.floor = name+" is unreachable", g.silent[at]
+		if side := g.ownSide(); len(side) <= len(g.silent) {
+			c.Summary += " from " + configs.Listed(side)
+			c.Advice = "This node cannot reach a majority of the locations and may itself be cut off. Check from another location."
+		}
 	default:
-		return name + " is down"
+		c.Summary = name + " is down"
 	}
+}
+
+// ownSide returns the display names of the locations whose nodes report.
+func (g *grouping) ownSide() (names []string) {
+	for _, n := range g.nodes {
+		if n.Silent.IsZero() {
+			names = append(names, g.DisplayName(n.Location))
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
 }

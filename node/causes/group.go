@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+	"time"
 
 	"meridian/admin/api"
 	"meridian/healthprobe"
@@ -89,12 +90,19 @@ func (g *grouping) causeOf(p *api.Problem) string {
 			return g.profileCause(name, "")
 		}
 	case "profileLocation":
-		profile, location, _ := strings.Cut(name, "/")
-		if at := routing.LocationName(location); profile != "" && catalogue.ProblemOf(p.Code).Kind == catalogue.Steering {
-			return cmp.Or(g.profileCause(profile, at), g.backendCause(profile, at))
-		}
+		return g.steeringCause(p.Code, name)
 	}
 	return ""
+}
+
+// steeringCause returns the failure that made steering move a profile from a location, or "".
+func (g *grouping) steeringCause(code, path string) string {
+	profile, location, _ := strings.Cut(path, "/")
+	if profile == "" || catalogue.ProblemOf(code).Kind != catalogue.Steering {
+		return ""
+	}
+	at := routing.LocationName(location)
+	return cmp.Or(g.profileCause(profile, at), g.backendCause(profile, at))
 }
 
 // nodeCause returns the cause of a silent node, or "" if it reports.
@@ -178,6 +186,8 @@ func groupRest(problems []api.Problem) {
 type cause struct {
 	api.Cause
 	problems []*api.Problem
+	onsets   []time.Time
+	floor    time.Time // failures that began earlier have another origin
 }
 
 // collect returns the causes, each described by its most urgent problem.
@@ -193,6 +203,9 @@ func collect(problems []api.Problem) (all []*cause) {
 	}
 	for _, c := range all {
 		main := c.problems[max(0, slices.IndexFunc(c.problems, func(p *api.Problem) bool { return p.FollowsFrom == "" }))]
+		if i := slices.IndexFunc(c.problems, func(p *api.Problem) bool { return p.Code == catalogue.LocationLost }); i >= 0 {
+			main = c.problems[i]
+		}
 		c.Kind, _, _ = strings.Cut(c.ID, "/")
 		c.Code, c.Subject, c.Summary, c.Problems = main.Code, main.Subject, main.Text, len(c.problems)
 		c.Advice = catalogue.ProblemOf(main.Code).PlainAdvice()

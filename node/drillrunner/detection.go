@@ -78,7 +78,8 @@ func monitorsOf(l *current.Live, s *drill.Spec) []drill.Monitor {
 }
 
 // noteDetection records when health checks mark the location of an outage drill as
-// unhealthy, and when they mark it as healthy again. The caller must hold d.mu.
+// unhealthy, and when they mark it as healthy again. Profiles with slower checks leave the
+// location later, so the last of those is marked too. The caller must hold d.mu.
 func (d *Runner) noteDetection(r *drillRun, l *current.Live, now time.Time) {
 	if !l.Declares(r.spec.Location) || r.spec.Mode != drill.Outage || r.recorder == nil || r.settled {
 		return
@@ -86,8 +87,11 @@ func (d *Runner) noteDetection(r *drillRun, l *current.Live, now time.Time) {
 	down := markedDown(l, &r.spec)
 	switch running := r.ended.IsZero(); {
 	case running && down && !r.detected:
-		r.detected = true
+		r.detected, r.leaving = true, anyStays(l, &r.spec)
 		r.recorder.Mark(now, drill.Mark{Kind: drill.Detected}, d.drillCounts(l, &r.spec))
+	case running && r.leaving && !anyStays(l, &r.spec):
+		r.leaving = false
+		r.recorder.Mark(now, drill.Mark{Kind: drill.Detected, Text: "for the last profile"}, d.drillCounts(l, &r.spec))
 	case !running && !down && r.detected:
 		r.detected = false
 		r.recorder.Mark(now, drill.Mark{Kind: drill.Recovered}, d.drillCounts(l, &r.spec))

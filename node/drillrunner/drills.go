@@ -144,6 +144,7 @@ type drillRun struct {
 	settled  bool                     // measuring has finished and the log is saved
 	readings map[string]drill.Reading // the latest reading of each abort signal
 	detected bool                     // in outage mode, whether this node considers the location unhealthy
+	leaving  bool                     // whether a profile is still answered with it
 
 	// These are set while the drill is running.
 	live     *current.Live         // the latest snapshot with the drill

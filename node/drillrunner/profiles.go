@@ -126,6 +126,16 @@ func profileResults(l *current.Live, s *drill.Spec) (out []drill.ProfileResult) 
 	return out
 }
 
+// anyStays reports whether a drilled profile is still answered with the location.
+func anyStays(l *current.Live, s *drill.Spec) bool {
+	return slices.ContainsFunc(drilledProfiles(l, s), func(id routing.ProfileID) (stays bool) {
+		if there := endpointsAt(l, id, s.Location); len(there) > 0 && l.Snapshot.ProfileSwitch(id) != routing.Off {
+			_, stays = stillAnswered(l, s, id, there)
+		}
+		return stays
+	})
+}
+
 // endpointsAt lists the endpoints of a profile, and of those that it nests, that lead to a location.
 func endpointsAt(l *current.Live, profile routing.ProfileID, location routing.LocationName) (out []routing.EndpointID) {
 	for id := range l.Endpoints(l.Tree(profile)...) {

@@ -49,6 +49,9 @@ func TestProfileResults(t *testing.T) {
 		if got := markedDown(l, &tt.spec); got != (tt.spec.Mode == drill.Outage) {
 			t.Errorf("%+v: got marked down %t", tt.spec, got)
 		}
+		if got := anyStays(l, &tt.spec); got != (tt.spec.Profile == "") {
+			t.Errorf("%+v: got a profile that stays: %t", tt.spec, got)
+		}
 		all := tt.spec
 		all.Profile = "" // to see that no other profile has moved
 		var moved []string

@@ -1,8 +1,10 @@
 package notify
 
 import (
+	"cmp"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"meridian/admin/api"
@@ -39,14 +41,21 @@ func (n *Notifier) causesOf(l *current.Live, s *snapshot, open map[string]Notice
 	}
 	t := &n.causes
 	t.update(s.now, members, open)
+	seen := map[string]time.Time{}
 	for i := range causes {
 		p := causeProblem(&causes[i], members[causes[i].ID])
-		p.waits = t.waits(s.now, p.cause, members[p.cause], n.opts.Timing)
+		key := p.cause
+		if p.outgrows(open[p.key()]) {
+			key += " grown"
+		}
+		seen[key] = cmp.Or(t.seen[key], s.now)
+		p.waits = t.waits(s.now, s.now.Sub(seen[key]), p.cause, members[p.cause], n.opts.Timing)
 		out = append(out, p)
 	}
+	t.seen = seen
 	for _, id := range slices.Compact(slices.Sorted(maps.Values(t.covered))) {
 		if earlier, isOpen := open[causeKey(id)]; isOpen && members[id] == nil {
-			out = append(out, problem{Problem: api.Problem{Severity: earlier.Severity}, cause: id, waits: true})
+			out = append(out, problem{Problem: api.Problem{Severity: earlier.Severity}, cause: id, waits: true, outages: earlier.Outages})
 		}
 	}
 	return out
@@ -56,11 +65,8 @@ func causeKey(id string) string { return "cause " + id }
 
 // update records the present causes, given their problems.
 func (t *causeTracker) update(now time.Time, members map[string][]*problem, open map[string]Notice) {
-	seen, covered := map[string]time.Time{}, map[string]string{}
+	covered := map[string]string{}
 	for id, problems := range members {
-		if seen[id] = t.seen[id]; seen[id].IsZero() {
-			seen[id] = now
-		}
 		_, isOpen := open[causeKey(id)]
 		for _, p := range problems {
 			alert, known := t.covered[p.key()]
@@ -73,12 +79,11 @@ func (t *causeTracker) update(now time.Time, members map[string][]*problem, open
 			covered[p.key()] = alert
 		}
 	}
-	t.seen, t.covered = seen, covered
+	t.covered = covered
 }
 
 // waits reports whether a cause is too recent to be announced.
-func (t *causeTracker) waits(now time.Time, id string, problems []*problem, timing Timing) bool {
-	age := now.Sub(t.seen[id])
+func (t *causeTracker) waits(now time.Time, age time.Duration, id string, problems []*problem, timing Timing) bool {
 	isNews := slices.ContainsFunc(problems, func(p *problem) bool {
 		alert := t.covered[p.key()]
 		return !p.transient && (alert == "" || alert == id || age >= timing.Warning)
@@ -96,8 +101,12 @@ func causeProblem(c *api.Cause, members []*problem) problem {
 		p.location = c.Locations[0]
 	}
 	for _, m := range members {
-		if len(c.Locations) > 1 || len(c.Locations) == 0 && m.location != p.location {
+		wholeService := m.Severity == critical && strings.HasPrefix(m.Subject, "profile/")
+		if wholeService || len(c.Locations) > 1 || len(c.Locations) == 0 && m.location != p.location {
 			p.location = ""
+		}
+		if m.Severity == critical && (c.Kind == api.CauseServices || c.Kind == api.CauseOther) {
+			p.outages++
 		}
 		p.verdicts = p.verdicts || categoryOf(m.Code) == configs.AboutVerdicts
 		p.others = p.others || categoryOf(m.Code) == configs.AboutProblems
@@ -105,9 +114,16 @@ func causeProblem(c *api.Cause, members []*problem) problem {
 	return p
 }
 
+// outgrows reports whether the open alert of a cause must be replaced: the cause has spread to other
+// locations, or it combines problems that are only alike and has gained a critical one.
+func (p *problem) outgrows(alert Notice) bool {
+	return alert.Cause != "" && (alert.Location != "" && alert.Location != p.location || p.outages > alert.Outages)
+}
+
 // describeCause completes the notice of a cause.
 func (p *problem) describeCause(n *Notice) {
 	n.Cause, n.Summary, n.Mixed = p.cause, nodereport.Cut(withoutAdvice(p.summary), maxText), p.verdicts && p.others
+	n.Outages = p.outages
 	if n.Event = configs.AboutProblems; p.verdicts {
 		n.Event = configs.AboutVerdicts
 	}

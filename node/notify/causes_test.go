@@ -11,6 +11,7 @@ import (
 	"meridian/configs"
 	"meridian/internal/catalogue"
 	"meridian/node/current"
+	"meridian/routing"
 )
 
 // groupByPrefix gives the targets with a common prefix one cause if there are more than two.
@@ -98,5 +99,61 @@ func TestFlappingDoesNotDelayOtherAlertsForLong(t *testing.T) {
 	got := alertsByCause(17, func(s int) []string { return []string{"shop0", fmt.Sprint("flap", s%2)} })
 	if !slices.Contains(got, "trigger shop0") {
 		t.Errorf("got %q, want an alert for shop0", got)
+	}
+}
+
+func TestCauseThatGrowsIsAnnouncedAgain(t *testing.T) {
+	down := func(location string) problem {
+		return problem{Problem: api.NewProblem(catalogue.TargetDown, "target/"+location, "down"), location: location}
+	}
+	outage := func(name string) problem {
+		return problem{Problem: api.Problem{Severity: critical, Code: catalogue.TargetDown, Subject: "profile/" + name}}
+	}
+	for name, tt := range map[string]struct {
+		kind         string
+		first, later []problem
+		want         []string // the notices of a receiver in the US
+	}{
+		"into the receiver's location": {api.CauseService, []problem{down("jp")}, []problem{down("us")}, []string{begun, over}},
+		"by unrelated outages": {
+			api.CauseServices, []problem{outage("a")}, []problem{outage("b"), outage("c")}, []string{begun, begun, over, over},
+		},
+		"by its own effects": {api.CauseAddress, []problem{outage("a")}, []problem{outage("b")}, []string{begun, over}},
+	} {
+		oneCause := func(_ *current.Live, problems []api.Problem) (out []api.Cause) {
+			for i := range problems {
+				problems[i].Cause, out = "c", []api.Cause{{ID: "c", Kind: tt.kind, Severity: problems[0].Severity}}
+			}
+			return out
+		}
+		n := &Notifier{opts: Options{Timing: DefaultTiming(), Causes: oneCause}}
+		to := &configs.Notification{Events: []string{configs.AboutVerdicts}, ByCause: true, Locations: []routing.LocationName{"us"}}
+		m, start := &record{}, time.Now()
+		m.start(&snapshot{now: start})
+		var got []string
+		for second := range 200 {
+			s := &snapshot{now: start.Add(time.Duration(second) * time.Second)}
+			if second < 150 {
+				s.problems = slices.Concat(tt.first, tt.later[:min(max(second-50, 0), len(tt.later))])
+			}
+			s.problems = n.causesOf(nil, s, m.Open)
+			for _, notice := range (&Message{Notices: m.compare(s, fmt.Sprint(second))}).part(to) {
+				got = append(got, notice.State)
+			}
+		}
+		if !slices.Equal(got, tt.want) {
+			t.Errorf("%s: got %q, want %q", name, got, tt.want)
+		}
+	}
+}
+
+func TestIncidentIsClosedOnlyForItsKindOfReceiver(t *testing.T) {
+	m := &record{Unlisted: []string{"A", "A" + ofCause + "1"}}
+	message := &Message{Notices: m.closeUnlisted()}
+	for i, byCause := range []bool{false, true} {
+		got := message.part(&configs.Notification{Events: []string{configs.AboutProblems}, ByCause: byCause})
+		if !slices.Equal(got, message.Notices[i:i+1]) {
+			t.Errorf("by cause: %t: got %v", byCause, got)
+		}
 	}
 }

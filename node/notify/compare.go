@@ -29,6 +29,7 @@ type Notice struct {
 	Cause   string `json:"cause,omitempty"`   // its ID
 	Summary string `json:"summary,omitempty"` // the text without the time and the effect
 	Mixed   bool   `json:"mixed,omitempty"`   // it has problems of both categories
+	Outages int    `json:"outages,omitempty"` // its critical problems, if it combines problems that are only alike
 }
 
 // key identifies the problem of a notice.

@@ -20,6 +20,8 @@ const (
 	escalated = " escalated"
 	// incidentClosed is the kind of notice that ends an incident whose problems are not known.
 	incidentClosed = "incident_closed"
+	// ofCause is part of the ID of every incident that stands for a cause.
+	ofCause = "-cause-"
 )
 
 // announceable returns the problems that deserve a notice, once each. That includes every
@@ -68,7 +70,7 @@ func (m *record) newProblems(s *snapshot, id string) (out []Notice) {
 	for _, p := range announceable(s) {
 		key, incident, fresh := p.key(), incidents[p.Severity], id
 		if earlier, known := m.Open[key]; p.cause != "" && (!known || p.Severity != earlier.Severity) {
-			fresh = id + "-" + strconv.Itoa(len(out)+1)
+			fresh = id + ofCause + strconv.Itoa(len(out)+1)
 			incident = m.incidentFor(p.Severity, fresh)
 		}
 		if earlier, known := m.Open[key]; known {
@@ -98,19 +100,22 @@ func (m *record) newProblems(s *snapshot, id string) (out []Notice) {
 // noteLowered marks the open problems that are no longer critical, so that they are announced
 // again if they get worse.
 func (m *record) noteLowered(s *snapshot) {
-	isStill := map[string]bool{}
+	isStill, outages := map[string]bool{}, map[string]int{}
 	for i := range s.problems {
 		if p := &s.problems[i]; p.Severity == critical {
-			isStill[p.key()] = true
+			isStill[p.key()], outages[p.key()] = true, p.outages
 		}
 	}
 	for key, n := range m.Open {
 		if isCritical(n) && !isStill[key] {
 			n.Severity = warning
-			m.Open[key] = n
 		}
+		n.Outages = min(n.Outages, outages[key])
+		m.Open[key] = n
 	}
 }
+
+func isCause(incident string) bool { return strings.Contains(incident, ofCause) }
 
 // incidentFor returns the incident for new problems of a severity. It is id unless too many
 // incidents are open.
@@ -118,7 +123,7 @@ func (m *record) incidentFor(severity, id string) string {
 	open, alike := map[string]bool{}, ""
 	for _, n := range m.Open {
 		open[n.Incident] = true
-		if n.Severity == severity {
+		if n.Severity == severity && isCause(n.Incident) == isCause(id) {
 			alike = max(alike, n.Incident)
 		}
 	}
@@ -128,18 +133,23 @@ func (m *record) incidentFor(severity, id string) string {
 	return cmp.Or(alike, id)
 }
 
-// resolvedProblems returns the announced problems that are no longer present.
+// resolvedProblems returns the announced problems that are no longer present, and the causes that have
+// outgrown their alerts.
 func (m *record) resolvedProblems(s *snapshot) (out []Notice) {
-	present := map[string]bool{}
+	present, replaced := map[string]bool{}, map[string]bool{}
 	for i := range s.problems {
-		present[s.problems[i].key()] = true
+		p := &s.problems[i]
+		present[p.key()], replaced[p.key()] = true, !p.waits && p.outgrows(m.Open[p.key()])
 	}
 	for key, n := range m.Open {
-		if present[n.key()] {
+		if present[n.key()] && !replaced[n.key()] {
 			continue
 		}
 		delete(m.Open, key)
 		n.State, n.Severity, n.Next, n.Joins, n.Text = over, info, "", false, resolvedText(&n, s)
+		if replaced[n.key()] {
+			n.Text = "replaced by a new alert: " + n.Summary
+		}
 		out = append(out, n)
 	}
 	slices.SortFunc(out, func(a, b Notice) int {

@@ -22,7 +22,8 @@ func subscribes(to *configs.Notification, n *Notice) bool {
 		return false
 	}
 	if n.Kind == incidentClosed { // the category of its problems is no longer known
-		return slices.Contains(to.Events, configs.AboutProblems) || slices.Contains(to.Events, configs.AboutVerdicts)
+		return to.ByCause == isCause(n.Incident) &&
+			(slices.Contains(to.Events, configs.AboutProblems) || slices.Contains(to.Events, configs.AboutVerdicts))
 	}
 	if n.State != "" && n.Event != testEvent && to.ByCause != (n.Cause != "") {
 		return false

@@ -57,6 +57,7 @@ type problem struct {
 	cause, summary   string
 	waits            bool // it is not announced yet, whatever its severity
 	verdicts, others bool // the categories of its problems
+	outages          int  // see Notice
 }
 
 // key identifies a problem.

@@ -81,18 +81,21 @@ func (l liveView) serviceStates(profile routing.ProfileID, known map[routing.Pro
 	}
 	for id, e := range l.Endpoints(profile) {
 		state := l.AssessEndpoint(id).Reason
-		if at := cmp.Or(e.Home(), e.Location); l.Declares(at) {
-			add(at, state)
-		} else if child, nested := l.Structure.ProfileID(e.Target.Profile); nested {
+		var below reasons // a nested profile may serve from other locations than its endpointLocation
+		if child, nested := l.Structure.ProfileID(e.Target.Profile); nested && !l.Declares(e.Home()) {
 			if known[child] == nil {
 				known[child] = l.serviceStates(child, known)
 			}
-			for location, s := range known[child] {
-				if state == current.ReasonDisabled {
-					s = state
-				}
-				add(location, s)
+			below = known[child]
+		}
+		if at := cmp.Or(e.Home(), e.Location); l.Declares(at) && len(below) == 0 {
+			add(at, state)
+		}
+		for location, s := range below {
+			if state == current.ReasonDisabled {
+				s = state
 			}
+			add(location, s)
 		}
 	}
 	return states

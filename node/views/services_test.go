@@ -35,6 +35,18 @@ profiles:
 	}
 }
 
+func TestNestedProfileIsShownWhereItServes(t *testing.T) {
+	l := liveView{servingDocument(t, `
+locations: [{name: westus2}, {name: westeurope}]
+profiles:
+  - {name: shop, trafficRoutingMethod: Performance, endpoints: [{name: eu, profile: part, endpointLocation: westeurope}]}
+  - {name: part, endpoints: [{name: a, location: westus2, target: 192.0.2.8}, {name: b, location: westeurope, target: 192.0.2.9}]}
+`, map[healthprobe.TargetID]healthprobe.Decision{"part/a": {Health: routing.Up}, "part/b": {Health: routing.Down}})}
+	if got := l.services(current.BackendHealth{})[0].Locations; got["westeurope"] != "down" || got["westus2"] != "up" {
+		t.Errorf("got %v, want it down only in westeurope", got)
+	}
+}
+
 func TestServiceWithoutBackendsIsDegraded(t *testing.T) {
 	up := healthprobe.Decision{Health: routing.Up}
 	l := liveView{servingDocument(t, `

@@ -88,13 +88,17 @@ func addEvents(h *drill.History, events []api.Event, visible func(*api.Event) bo
 			h.Faults = append(h.Faults, f)
 		}
 		if !f.Hidden && !e.OwnView && (h.Location == "" || shareLocation(f.Locations, []routing.LocationName{h.Location})) {
-			m := drill.Mark{At: f.At, Kind: drill.Kind(e.Kind), By: e.By, Text: f.Text}
-			if len(f.Locations) == 1 {
-				m.Location = f.Locations[0]
-			}
-			h.Events = append(h.Events, drill.Event{Node: strings.Join(e.Nodes, ", "), Mark: m})
+			h.Events = append(h.Events, eventOf(&e, &f))
 		}
 	}
+}
+
+func eventOf(e *api.Event, f *drill.Fault) drill.Event {
+	m := drill.Mark{At: f.At, Kind: drill.Kind(e.Kind), By: e.By, Text: f.Text}
+	if len(f.Locations) == 1 {
+		m.Location = f.Locations[0]
+	}
+	return drill.Event{Node: strings.Join(e.Nodes, ", "), Mark: m}
 }
 
 // shareLocation takes an empty list to mean all locations.

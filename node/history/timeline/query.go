@@ -184,19 +184,23 @@ func (s *search) read(log *segmentlog.Log, id segmentlog.ID) (earliest time.Time
 		if r.time().Before(earliest) {
 			earliest = r.time()
 		}
-		switch {
-		case r.Kind == contactKind:
-			if s.overlaps(r.At, r.recorded) && len(s.silences) < maxSilences {
-				s.silences = append(s.silences, r)
-			}
-		case s.overlaps(r.time(), r.time()) && r.matches(&s.query):
-			s.records, s.held = append(s.records, r), s.held+r.size()
-		}
+		s.keepIfNeeded(r)
 	}
 	if len(s.records) > s.pruneAt || s.held > maxHeld {
 		s.prune()
 	}
 	return earliest
+}
+
+func (s *search) keepIfNeeded(r *record) {
+	switch {
+	case r.Kind == contactKind:
+		if s.overlaps(r.At, r.recorded) && len(s.silences) < maxSilences {
+			s.silences = append(s.silences, r)
+		}
+	case s.overlaps(r.time(), r.time()) && r.matches(&s.query):
+		s.records, s.held = append(s.records, r), s.held+r.size()
+	}
 }
 
 // mayMatch applies the filters to an encoded record. It decodes each distinct scope only once.

@@ -78,7 +78,10 @@ func (t *Timeline) tagged(r record) *record {
 			r.Cause, r.Address, r.Began = f.Cause, f.Address, f.Began.UTC()
 		}
 	case "backend":
-		r.Profiles, location = t.opts.BackendProfiles(name), x.backends[strings.ToLower(name)]
+		b := x.backends[strings.ToLower(name)]
+		if r.Profiles, location = t.opts.BackendProfiles(name), b.location; catalogue.EventOf(r.Kind).IsFault() {
+			r.Address = b.host
+		}
 		if location == "" && r.Kind != catalogue.Switched { // an observation of this gateway
 			location = t.locationOf(t.opts.Node)
 		}
@@ -159,19 +162,21 @@ func (t *Timeline) locationOf(node string) string {
 // planIndex holds the lookup tables for one plan.
 type planIndex struct {
 	service   weak.Pointer[configs.Service]
-	backends  map[string]string   // the location of each backend, by lower-case name
+	backends  map[string]backend  // by lower-case name
 	generated map[string]string   // the location of each generated profile
 	audiences map[string]audience // by location
 }
+
+type backend struct{ location, host string }
 
 func (t *Timeline) indexOf(g *current.Generation) *planIndex {
 	s := g.Service
 	if x := t.index.Load(); x != nil && x.service.Value() == s {
 		return x
 	}
-	x := &planIndex{service: weak.Make(s), backends: map[string]string{}, generated: map[string]string{}, audiences: map[string]audience{}}
+	x := &planIndex{service: weak.Make(s), backends: map[string]backend{}, generated: map[string]string{}, audiences: map[string]audience{}}
 	for i := range s.Backends {
-		x.backends[strings.ToLower(s.Backends[i].Name)] = s.Backends[i].Region
+		x.backends[strings.ToLower(s.Backends[i].Name)] = backend{s.Backends[i].Region, s.Backends[i].URL.Hostname()}
 	}
 	for id := range routing.ProfileID(len(s.Plan.Profiles)) {
 		name, used := s.Plan.Profiles[id].Name, locationsOf(g, id)

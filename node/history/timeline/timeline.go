@@ -69,7 +69,7 @@ type record struct {
 	At     time.Time `json:"at,omitzero"`   // omitted if it is the time of recording
 	ID     string    `json:"id,omitempty"`  // in the node's event log
 
-	// These fields describe a target that has gone down, as in api.Event.
+	// These fields describe a target or backend that has gone down, as in api.Event.
 	Began   time.Time `json:"began,omitzero"`
 	Cause   string    `json:"cause,omitempty"`
 	Address string    `json:"address,omitempty"`
