@@ -73,6 +73,11 @@ func (t *causeTracker) update(now time.Time, members map[string][]*problem, open
 			if !known {
 				t.grew = now
 			}
+			// Some checks of a lost location are only listed when it returns and they are still down.
+			lost := api.CauseID(api.CauseLocation, p.location)
+			if _, wasLost := open[causeKey(lost)]; wasLost && !known && p.Severity != critical {
+				alert = lost
+			}
 			if isOpen {
 				alert = id
 			}

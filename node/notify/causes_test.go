@@ -76,6 +76,12 @@ func TestOneAlertForEachCause(t *testing.T) {
 			func(s int) []string { return staggered("lb", 10, 0, 60, s) },
 			[]string{"trigger lb", "resolve lb"},
 		},
+		"checks that recover after their location": {
+			func(s int) []string {
+				return append(staggered("location/", 5, 0, 30, s), staggered("late", 2, 32, 60, s)...)
+			},
+			[]string{"trigger location/", "resolve location/"},
+		},
 		"two at the same time": {
 			func(s int) []string { return append(staggered("lb", 10, 0, 60, s), staggered("shop", 1, 3, 30, s)...) },
 			[]string{"trigger lb", "trigger shop0", "resolve shop0", "resolve lb"},
