@@ -43,7 +43,7 @@ func TestNotifications(t *testing.T) {
 	want := []configs.Notification{
 		{Name: "ops", Type: "Slack", URL: "value of slack-ops", Events: all},
 		{Name: "europe", Type: "Teams", URL: "value of teams-europe", Events: []string{"verdicts", "drills"}, Locations: []routing.LocationName{"westeurope"}},
-		{Name: "on-call", Type: "PagerDuty", URL: configs.DefaultPagerDuty, Key: "value of pagerduty-key", Events: []string{"verdicts", "problems"}},
+		{Name: "on-call", Type: "PagerDuty", URL: configs.DefaultPagerDuty, Key: "value of pagerduty-key", Events: []string{"verdicts", "problems"}, ByCause: true},
 		{Name: "tickets", Type: "Webhook", URL: "https://tickets.example.com/meridian", Key: "value of tickets-key", Events: all},
 	}
 	if diff := cmp.Diff(want, service.Notifications); diff != "" || len(service.Warnings) > 0 {

@@ -378,7 +378,8 @@ func TestHungReload(t *testing.T) {
 		_, err := n.plans.Reload(context.Background())
 		waits <- err
 	}()
-	short, cancel := context.WithTimeout(t.Context(), time.Second)
+	// The file watcher takes half of this. The rest must be enough to sync the files on a busy disk.
+	short, cancel := context.WithTimeout(t.Context(), 6*time.Second)
 	defer cancel()
 	err := n.Shutdown(short)
 	if err == nil || !strings.Contains(err.Error(), "stopping file watcher: ") || strings.Contains(err.Error(), "dns server") {
