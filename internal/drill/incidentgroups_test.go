@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+	"time"
 
 	"meridian/routing"
 )
@@ -59,5 +60,28 @@ func TestBackendsAtOneAddressAreOneIncident(t *testing.T) {
 	}
 	if want := []string{"address/lb-eu[eu] 6", "address/lb-us[us] 6"}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+// TestClientsHaveMovedWhenTheyArriveElsewhere has traffic from 80 s, a cut at 100 s and a DNS change at 105 s.
+func TestClientsHaveMovedWhenTheyArriveElsewhere(t *testing.T) {
+	const moved = 113
+	counts := &Recording{Period: Period{oneSecond, 200 * oneSecond}, Step: oneSecond, TTL: 30 * time.Second}
+	for location, arrivals := range map[routing.LocationName]func(second int) int{
+		"eu": func(s int) int { return 2 * (min(s, 100) - 80) },
+		"us": func(s int) int { return 4*(s-80) + 2*max(0, s-moved) },
+	} {
+		l := NodeLog{Node: string(location), Location: location}
+		for second := 80; second < 200; second++ {
+			sample := Sample{At: Stamp(second) * oneSecond}
+			sample.Arrivals = uint64(arrivals(second))
+			l.Samples = append(l.Samples, sample)
+		}
+		counts.Nodes, counts.Coverage = append(counts.Nodes, l), map[string]Coverage{"eu": {Gateway: true}, "us": {Gateway: true}}
+	}
+	in := &Incident{Period: Period{100 * oneSecond, 150 * oneSecond}, Locations: []routing.LocationName{"eu"}}
+	in.FirstChanged = Moment{Known: true, At: 105 * oneSecond}
+	if in.timeMove(counts, nil); in.ClientsMoved.At != moved*oneSecond {
+		t.Errorf("got %+v, want second %d", in.ClientsMoved, moved)
 	}
 }

@@ -155,7 +155,7 @@ func (in *Incident) timeMove(counts *Recording, losses []attributedLoss) {
 	in.ClientsMoved = Moment{How: "requests kept arriving there; gateways may have relayed them, or only some profiles moved"}
 	total, window := all.count(TotalRequests, in.From-rateBaseline, in.From), 5*counts.Step
 	// Requests also stop arriving at a location that is cut off, so they must have appeared elsewhere.
-	expected := (total - before/2) * float64(window) / float64(rateBaseline)
+	expected := (1 - stragglers*before/total) * all.count(TotalRequests, in.From-2*window, in.From) / 2
 	expiry := in.FirstChanged.At + Stamp(counts.TTL.Milliseconds())
 	for at := max(in.From, in.FirstChanged.At); at < min(in.To, counts.To); at += counts.Step {
 		n := all.count(TotalRequests, at, at+window)
