@@ -46,7 +46,8 @@ func newBackup(a *globalFlags) *cobra.Command {
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if word := args[0]; len(args) == 1 && (word == "create" || word == "list") {
-			return fmt.Errorf("%q is not a file name; run \"meridian backup FILE\", or write ./%[1]s if you mean that file", word)
+			// This is not refused, because a scheduled job may rely on it.
+			printLine(cmd.ErrOrStderr(), "warning: %q is not a subcommand, so the backup is written to the file ./%[1]s", word)
 		}
 		return save(cmd, args[len(args)-1:])
 	}

@@ -22,8 +22,8 @@ func TestGuessedCommandLines(t *testing.T) {
 			t.Errorf("%s: got no error", line)
 		}
 	}
-	if code, _, errs := lineOf("backup", "create"); code == exitOK || !strings.Contains(errs, "not a file name") {
-		t.Errorf("backup create: got exit %d and %q, want it refused", code, errs)
+	if _, _, errs := lineOf("backup", "create", "--server", "unix:"+t.TempDir()+"/none"); !strings.Contains(errs, "./create") {
+		t.Errorf("backup create: got %q, want a warning that names the file", errs)
 	}
 }
 
