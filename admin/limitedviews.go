@@ -58,7 +58,8 @@ func (r *routes) ownProblems(ctx context.Context, all []api.Problem) (out []api.
 		if p.Code != catalogue.NoPlan && !r.owns(ctx, p.Subject) {
 			continue
 		}
-		if strings.HasPrefix(p.Code, "serving_") && shared[cmp.Or(p.FollowsFrom, p.Subject)] {
+		unserved := p.Code == catalogue.ServingNothing || p.Code == catalogue.ServingBestEffort
+		if unserved && shared[cmp.Or(p.FollowsFrom, p.Subject)] {
 			name := strings.TrimPrefix(p.Subject, "profile/")
 			p.Text = name + " has no endpoint that is enabled and up. For details, run: meridian profile show " + name
 		}

@@ -5,7 +5,6 @@ import (
 	"maps"
 	"net/http"
 	"net/url"
-	"strings"
 	"time"
 
 	"meridian/gateway/backend"
@@ -218,12 +217,7 @@ func (e *explaining) watched() *policy.Exchange {
 		y.Request.HTTP.Body = http.NoBody
 	}
 	y.Tracing = true
-	y.Trace = func(entry policy.TraceEntry) {
-		if sent, _, answered := strings.Cut(entry.Message, ": 200 after "); answered { // the assumed response
-			entry.Message = sent + ": not sent, assuming status 200"
-		}
-		e.out.Policies = append(e.out.Policies, entry)
-	}
+	y.Trace = func(entry policy.TraceEntry) { e.out.Policies = append(e.out.Policies, entry) }
 	return y
 }
 

@@ -108,6 +108,9 @@ func (r *run) outcome(took time.Duration) string {
 	if r.x.Response == nil {
 		return message + " (not sent)"
 	}
+	if r.x.DryRun {
+		return fmt.Sprintf("%s: not sent, assuming status %d", message, r.x.Response.HTTP.StatusCode)
+	}
 	return fmt.Sprintf("%s: %d after %v", message, r.x.Response.HTTP.StatusCode, took)
 }
 
