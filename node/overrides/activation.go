@@ -64,7 +64,8 @@ func (o *Overrides) contactFindings(l *current.Live, c intent.Command) []api.Fin
 	if len(silent) == 0 {
 		return nil
 	}
-	effect := "If they are still running, two locations can serve " + c.Object.Name() + " at the same time"
+	effect := "If they are still running, two locations can serve " + c.Object.Name() + " at the same time. " +
+		"Keep them stopped until they can reach " + c.Text
 	if c.Reset {
 		id, err := l.NamedProfile(c.Object.Name())
 		if err != nil || l.ForcedLocation(id) == "" {

@@ -71,6 +71,7 @@ func (e *Election) Step(now time.Time, members []Member, views map[routing.Profi
 			e.profiles[name] = p
 		}
 		e.adopt(name, p)
+		inContact := e.updatePinned(name, p)
 		if e.choose(name, p, v); e.settled && e.elect(name, p, v.Forced != "") {
 			e.choose(name, p, v)
 		}
@@ -78,7 +79,7 @@ func (e *Election) Step(now time.Time, members []Member, views map[routing.Profi
 		p.Clear = p.Clear || e.settled && p.Location != "" && e.othersStopped(name, p)
 		out[name] = Result{
 			Record: p.Record, OpenUntil: e.openUntil(name, p), Serving: e.serving(name, p), FailedSince: p.failedSince,
-			NoMajority: e.lacksMajority(p), Suspect: p.suspect, StillForced: v.Forced == "" && e.stillForced(name, p),
+			NoMajority: e.lacksMajority(p), Suspect: p.suspect, StillForced: v.Forced == "" && p.Pinned && !inContact,
 		}
 	}
 	e.saved = nil
@@ -137,8 +138,13 @@ func (e *Election) Unresponsive(since time.Duration) (out []string) {
 func (e *Election) adopt(name routing.ProfileName, p *profile) {
 	for id, other := range e.peers {
 		theirs := other.status.Profiles[name]
-		if theirs.compare(p.Record) > 0 {
+		switch {
+		case theirs.compare(p.Record) <= 0:
+		case p.overrules(theirs):
+			p.setRecord(Record{Term: theirs.Term + 1, Location: p.Location, Previous: theirs.Location, Cause: CauseForced})
+		default:
 			p.setRecord(theirs.Record)
+			p.Pinned = theirs.Pinned
 		}
 		if theirs.Busy {
 			p.busyAt[id] = latest(p.busyAt[id], other.heard)
@@ -148,6 +154,13 @@ func (e *Election) adopt(name routing.ProfileName, p *profile) {
 		p.busyAt[e.self.ID] = e.now
 	}
 	maps.DeleteFunc(p.busyAt, func(_ NodeID, at time.Time) bool { return e.now.Sub(at) >= stopTime })
+}
+
+// overrules reports whether this gateway serves because of an operator, and a majority that does not know
+// of that has chosen another location. Statuses can arrive long before the override does.
+func (p *profile) overrules(theirs ProfileStatus) bool {
+	byOperator := theirs.Cause == CauseForced || theirs.Pinned
+	return p.Forced && p.Pinned && p.Busy && theirs.Location != p.Location && !byOperator
 }
 
 func (p *profile) setRecord(r Record) { p.Saved, p.failedSince = Saved{Record: r}, time.Time{} }

@@ -281,6 +281,9 @@ func TestForcedLocationOutOfContactIsReplacedOnlyByAnOperator(t *testing.T) {
 		if s.expect(time.Minute, "a", "a"); !s.nodes[1].result.StillForced {
 			t.Error("b does not say why it waits")
 		}
+		s.stop("b")()
+		s.stop("c")()
+		s.expect(time.Minute, "a", "a")
 		s.stop("a")
 		s.eachView(func(v *View) { v.Forced = "b" })
 		s.expect(moment, "b", "b")
@@ -292,5 +295,33 @@ func TestFirstChoiceSkipsBrokenBackends(t *testing.T) {
 		s := newSim(t, 1, layout...)
 		s.unready = "a"
 		s.expect(moment, "b", "b")
+	}
+}
+
+func TestReturningMajorityFollowsAForcedLocationBeforeItHasTheOverride(t *testing.T) {
+	for switches := range 3 { // each raises the majority's term
+		s := settled(t, 1, 1, 1)
+		restartA, restartB := s.stop("a"), s.stop("b")
+		s.isolate("c")
+		s.nodes[2].view.Forced = "c"
+		s.expect(time.Minute, "c", "c")
+		s.overlaps = true
+		restartA()
+		restartB()
+		for _, fitness := range []Fitness{Fit, Disabled, Fit}[:switches+1] {
+			s.set(0, fitness, "a", "b")
+			s.run(time.Minute)
+		}
+		clear(s.cut)
+		for range 2 * stopTime / tick {
+			if s.run(tick); s.nodes[2].result.Location != "c" {
+				t.Fatalf("after %d switches: c follows %+v", switches, s.nodes[2].result.Record)
+			}
+		}
+		s.overlaps = false
+		s.expect(time.Minute, "c", "c")
+		s.set(0, Fit)
+		s.nodes[2].view.Forced = ""
+		s.expect(stopTime, "ca", "a")
 	}
 }

@@ -59,6 +59,9 @@ type Saved struct {
 	Record
 	// Clear is true once no gateway of another location can be serving under an earlier Record.
 	Clear bool `json:"clear,omitempty"`
+	// Pinned is true if a gateway of the active location was forced when it was last in contact. It then
+	// serves without a majority, so only an operator can replace it.
+	Pinned bool `json:"pinned,omitempty"`
 }
 
 // Status is what a node tells the others.

@@ -55,7 +55,7 @@ func (e *Election) choose(name routing.ProfileName, p *profile, v *View) {
 	switch p.Wants, p.Why = p.Location, ""; {
 	case v.Forced != "":
 		p.Wants, p.Why = v.Forced, CauseForced
-	case bestFitness == Disabled, e.stillForced(name, p), e.awaitsGateways(name, p):
+	case bestFitness == Disabled, p.Pinned, e.awaitsGateways(name, p):
 	case p.Location == "":
 		moveTo(CauseFirst)
 	case bestFitness == Fit && best < current:
@@ -68,15 +68,15 @@ func (e *Election) choose(name routing.ProfileName, p *profile, v *View) {
 	}
 }
 
-// stillForced reports whether a gateway of the active location was forced when it lost contact. It then
-// serves without a majority, so only an operator can replace it.
-func (e *Election) stillForced(name routing.ProfileName, p *profile) bool {
-	heard := e.lastHeard(p.Location)
-	return e.now.Sub(heard) >= Lease && slices.ContainsFunc(e.members, func(m Member) bool {
-		other := e.peers[m.ID]
-		last := m.Gateway && m.Location == p.Location && other != nil && heard.Sub(other.heard) < Lease
-		return last && other.status.Profiles[name].Forced
-	})
+// updatePinned sets p.Pinned, and reports whether that is based on a gateway that is in contact.
+func (e *Election) updatePinned(name routing.ProfileName, p *profile) (inContact bool) {
+	knowsRecord := func(s *Status) bool { return s.Profiles[name].Location == p.Location }
+	inContact = e.anyGateway(p.Location, knowsRecord)
+	registered := slices.ContainsFunc(e.members, func(m Member) bool { return m.Gateway && m.Location == p.Location })
+	if inContact || !registered {
+		p.Pinned = e.anyGateway(p.Location, func(s *Status) bool { return knowsRecord(s) && s.Profiles[name].Forced })
+	}
+	return inContact
 }
 
 // awaitsGateways reports whether the first choice has to wait, because a gateway in contact has not said
