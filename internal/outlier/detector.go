@@ -82,7 +82,7 @@ func (d *Detector) Restore(now time.Time, name string, s State, slowAfter time.D
 		p.pauseMoves(now.Add(shortPause))
 	}
 	p.growing = s.Phase == Avoided && !s.Returning && !s.Persists && !s.Strained
-	d.all = append(d.all, p)
+	d.all = append(slices.DeleteFunc(d.all, func(o *peer) bool { return o.name == name }), p)
 }
 
 // State returns the decision about a peer.

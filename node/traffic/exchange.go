@@ -26,6 +26,8 @@ type measurements struct {
 	Location routing.LocationName `json:"location"`
 	Usage    usage                `json:"usage,omitempty"`
 	Reports  []sentReport         `json:"reports,omitempty"`
+	// Earlier holds the decisions that the node follows, if they are those of another owner.
+	Earlier *steering.Decisions `json:"earlier,omitempty"`
 }
 
 // ownerRoute is the way to reach an owner.

@@ -97,6 +97,9 @@ func (o *owner) receive(from cluster.NodeID, m measurements) bool {
 	if m.Usage == nil {
 		m.Usage = usage{}
 	}
+	if m.Earlier != nil && o.controller.Inherit(time.Now(), m.Earlier) {
+		o.decisions.Store(m.Earlier) // until the next step
+	}
 	if before := o.nodes[from]; before != nil {
 		for name, unused := range before.Usage {
 			if unused == nil || unused.Samples == (outlier.Samples{}) {

@@ -64,6 +64,7 @@ type Service struct {
 	// These fields belong to tick.
 	taken, received time.Time
 	route           ownerRoute
+	decidedBy       cluster.NodeID
 	shares          steering.Shares
 	announced       map[steering.Target]string
 }
@@ -137,6 +138,7 @@ func (s *Service) decide(l *current.Live, m measurements) *steering.Decisions {
 	self, id, earlier := s.opts.Cluster.ID(), s.Owner(), s.opts.Gates.Decisions()
 	m.Reports = s.outbox.take(probedReports(l, s.opts.Loads()), id, time.Now())
 	if id == self {
+		s.decidedBy = self
 		s.owner.takeOver(earlier)
 		s.owner.receive(self, m)
 		return s.owner.step(l, s.gateways(), s.sample.Load())
@@ -149,11 +151,15 @@ func (s *Service) decide(l *current.Live, m measurements) *steering.Decisions {
 	if s.waitingSince.CompareAndSwap(nil, new(time.Now())); id == "" {
 		return nil
 	}
+	if id != s.decidedBy {
+		m.Earlier = earlier
+	}
 	d, err := s.callOwner(id, m)
 	if err != nil {
 		s.opts.Logger.Debug("steering decisions not received", "owner", string(id), "error", err)
 		return nil
 	}
+	s.decidedBy = id
 	return d
 }
 

@@ -148,6 +148,19 @@ func TestDecisionsOutliveTheOwnerOnlyIfAnotherTakesOver(t *testing.T) {
 	})
 }
 
+func TestReturningOwnerContinuesTheMovesOfItsDeputy(t *testing.T) {
+	clocktest.Bubble(t, func(t *testing.T) {
+		c := newTestCluster(t, "apply")
+		c.owner = eu
+		c.run(25, 100)
+		c.nodes[us].service.owner.takeOver(&steering.Decisions{}) // as it has done while it was cut off
+		c.owner = us
+		if failed := c.run(10, 100); failed >= 0.02 {
+			t.Errorf("%.2f of the requests fail, want them to stay moved", failed)
+		}
+	})
+}
+
 func TestModes(t *testing.T) {
 	clocktest.Bubble(t, func(t *testing.T) {
 		c := newTestCluster(t, "observe")

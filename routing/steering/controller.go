@@ -74,19 +74,39 @@ func NewController(now time.Time, earlier *Decisions) *Controller {
 			}
 		}
 		for at, m := range p.Moves {
-			s.detector.Restore(now, string(at), m.State, p.SlowAfterAt(at))
-			s.sites[at] = &site{Move: m, load: m.Load, avoidance: avoidance{usual: trickleBase, moved: m.ShedFailures > 0, lastSufficient: now}}
-			if m.KeepsExcess {
-				s.sites[at].overflow.Keep(now)
-			}
-			if m.Reported {
-				s.reported = now
-			} else {
-				s.served = now
-			}
+			s.restore(now, at, m, p.SlowAfterAt(at))
 		}
 	}
 	return c
+}
+
+// Inherit continues the moves that another Controller has begun, for example on the other side of a
+// partition, unless this one has its own. It reports whether there were any.
+func (c *Controller) Inherit(now time.Time, other *Decisions) (inherited bool) {
+	for name, p := range other.Profiles {
+		for at, m := range p.Moves {
+			if s := c.service(name, now); m.inEffect() && !s.site(at).inEffect() {
+				s.restore(now, at, m, p.SlowAfterAt(at))
+				inherited = true
+			}
+		}
+	}
+	return inherited
+}
+
+func (s *service) restore(now time.Time, at routing.LocationName, m Move, slowAfter time.Duration) {
+	s.detector.Restore(now, string(at), m.State, slowAfter)
+	s.sites[at] = &site{
+		Move: m, load: m.Load, avoidance: avoidance{usual: trickleBase, moved: m.ShedFailures > 0, lastSufficient: now},
+	}
+	if m.KeepsExcess {
+		s.sites[at].overflow.Keep(now)
+	}
+	if m.Reported {
+		s.reported = now
+	} else {
+		s.served = now
+	}
 }
 
 func (c *Controller) service(name routing.ProfileName, now time.Time) *service {

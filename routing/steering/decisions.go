@@ -98,6 +98,9 @@ type Move struct {
 // Shed returns the share of clients, out of routing.Slots, that DNS sends elsewhere.
 func (m Move) Shed() uint16 { return max(m.ShedFailures, m.ShedLoad) }
 
+// inEffect reports whether the results of requests have changed where they go.
+func (m Move) inEffect() bool { return m.Relay > 0 || m.ShedFailures > 0 || m.KeepsExcess }
+
 // steered returns the clients that DNS sends elsewhere.
 func (m Move) steered() routing.Steered {
 	if m.Cutoff == 0 {
