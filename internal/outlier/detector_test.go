@@ -194,6 +194,19 @@ func TestDepartureOfOtherClientsMovesNothing(t *testing.T) {
 	}
 }
 
+// Clients with a fixed number of workers send fewer requests during a hang.
+func TestHangThatReducesTheTrafficMovesRequests(t *testing.T) {
+	eachSeed(t, []float64{40, 10}, func(t *testing.T, l *loop) {
+		l.everywhere(func(s *server) { s.waits = 0.15 })
+		l.run(120)
+		l.servers[0].rate, l.servers[0].hangs = 11, 0.45
+		l.run(60)
+		if l.run(60); l.failed(0) > 0.1 {
+			t.Errorf("%.2f of the requests fail, with %+v", l.failed(0), l.State("0"))
+		}
+	})
+}
+
 // Requests that do no better elsewhere cost one small trial, and become normal.
 func TestChangedTrafficStays(t *testing.T) {
 	for name, change := range map[string]func(*loop){

@@ -31,6 +31,7 @@ type server struct {
 	rate      float64 // per second
 	poison    int     // further requests of one client, which fail wherever they go
 	polls     float64 // share that gets no response anywhere
+	waits     float64 // share that succeeds after 3 s everywhere
 	notFound  float64 // share that is rejected everywhere
 	heavy     float64 // share that takes 40 times as long everywhere
 	sessions  float64 // share that other servers reject
@@ -228,6 +229,9 @@ func (l *loop) respond(from, at *server) (_ Result, took time.Duration, expected
 	}
 	if chance(from.heavy) {
 		took *= 40
+	}
+	if from.waits > 0 && chance(from.waits) {
+		took = 3 * time.Second
 	}
 	switch at.load++; {
 	case chance(from.notFound):

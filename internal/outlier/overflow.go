@@ -1,12 +1,19 @@
 package outlier
 
-import "time"
+import (
+	"time"
+
+	"meridian/internal/backoff"
+)
 
 const (
 	// uselessShare is the share of rejected requests at which passing them on saves hardly any.
 	uselessShare = 0.8
-	// keepTime is how long a peer keeps its requests, or passes them on after keeping them has failed.
+	// keepTime is how long a peer keeps its requests.
 	keepTime = 10 * time.Minute
+	// keepRetry is how long it passes them on after keeping them has failed, which may have had another
+	// cause. It quadruples each time, up to keepTime.
+	keepRetry = 15 * time.Second
 )
 
 // Overflow judges the requests that a peer passes on because it is full. They move without a trial, because an
@@ -18,7 +25,8 @@ type Overflow struct {
 	keeping bool
 	before  Counts // the recent requests at the peer when keeping began
 	// until is when keeping expires. After keeping has failed, it is when it may be tried again.
-	until time.Time
+	until    time.Time
+	failures int // of keeping, in a row
 }
 
 // Step adds the samples since the last call, and reports whether the peer should keep its own requests.
@@ -27,10 +35,11 @@ func (o *Overflow) Step(now time.Time, elapsed time.Duration, s *Samples) (keep 
 	o.passed.add(&s.Overflowed, elapsed)
 	switch {
 	case o.keeping && o.suffers():
-		o.keeping, o.until = false, now.Add(keepTime)
+		o.keeping, o.until = false, now.Add(backoff.Delay(keepRetry, keepTime, 2*o.failures))
+		o.failures++
 	case now.Before(o.until):
 	case o.keeping:
-		o.keeping, o.passed = false, history{}
+		o.keeping, o.passed, o.failures = false, history{}, 0
 	case o.rejected():
 		o.Keep(now)
 	}
@@ -43,7 +52,7 @@ func (o *Overflow) Keep(now time.Time) {
 }
 
 // rejected reports whether the requests that were passed on are turned away much more often than the others.
-// The client with the most rejections is left out, because it may be sending bad requests.
+// The client with the most rejections is left out, unless those of its requests that stay are accepted.
 func (o *Overflow) rejected() bool {
 	worst, all := 0, &o.passed[long]
 	for i, c := range all.Clients {
@@ -51,19 +60,21 @@ func (o *Overflow) rejected() bool {
 			worst = i
 		}
 	}
+	own := o.stayed[long].Clients[worst].turnedAway()
+	if own.Of >= minReference && own.Rate() <= 1-uselessShare && all.Clients[worst].turnedAway().Bad >= fewBad {
+		worst = noGroup
+	}
 	passed, stayed := all.without(worst).turnedAway(), o.stayed[long].without(noGroup).turnedAway()
 	return passed.Bad > fewBad/2.0 && passed.Rate() >= uselessShare && stayed.Rate() <= passed.Rate()/2
 }
 
-// suffers reports whether the peer's requests have become worse since it keeps them all.
+// suffers reports whether more of the peer's requests fail or stall since it keeps them all. A slow response
+// is still better than a rejection elsewhere.
 func (o *Overflow) suffers() bool {
 	recent := o.stayed[short].without(noGroup)
 	if o.before.Requests < negligible {
 		o.before = recent
 	}
-	rose := func(measure Cause) bool {
-		r := recent.ratio(measure)
-		return r.Bad-o.before.ratio(measure).Rate()*r.Of >= max(2*fewBad, measure.minGap()*r.Of)
-	}
-	return rose(unsuccessful) || rose(Slow)
+	r := recent.ratio(unsuccessful)
+	return r.Bad-o.before.ratio(unsuccessful).Rate()*r.Of >= max(2*fewBad, Errors.minGap()*r.Of)
 }

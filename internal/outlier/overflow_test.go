@@ -52,8 +52,9 @@ func TestOverflow(t *testing.T) {
 		"some sessions":       {fullPeer{otherClients: 1, rejectedElsewhere: 0.5}, all, all, 0},
 		"rejected everywhere": {fullPeer{otherClients: 1, rejectedHere: 0.9, rejectedElsewhere: 0.9}, all, all, 0},
 		"sessions":            {fullPeer{otherClients: 1, rejectedElsewhere: 1, copes: true}, 20, all / 500, 0},
-		"one bad client":      {fullPeer{rejectedElsewhere: 1, copes: true}, all, all, 0},
-		"slows down":          {fullPeer{otherClients: 1, rejectedElsewhere: 1, slows: true}, all * 0.99, all, 0},
+		"one bad client":      {fullPeer{rejectedHere: 0.4, rejectedElsewhere: 1, copes: true}, all, all, 0},
+		"sessions behind NAT": {fullPeer{rejectedElsewhere: 1, copes: true}, 10, all / 500, 0},
+		"slows down":          {fullPeer{otherClients: 1, rejectedElsewhere: 1, slows: true}, 20, all / 500, 0},
 		"real overload":       {fullPeer{otherClients: 1, rejectedElsewhere: 0.8}, all * 0.99, all, all / 100},
 	} {
 		tt.peer.now = time.Unix(0, 0)
@@ -71,5 +72,18 @@ func TestOverflowResumesWhenSessionsAreShared(t *testing.T) {
 	p.rejectedElsewhere = 0
 	if p.run(keepTime); p.keeps {
 		t.Errorf("the peer still keeps its requests after %v", keepTime)
+	}
+}
+
+func TestOverflowIsKeptAgainAfterBriefErrors(t *testing.T) {
+	p := fullPeer{otherClients: 1, rejectedElsewhere: 1, copes: true, now: time.Unix(0, 0)}
+	p.run(time.Minute)
+	p.copes = false
+	if p.run(6 * time.Second); p.keeps {
+		t.Error("the peer keeps its requests although they fail")
+	}
+	p.copes = true
+	if p.run(20 * time.Second); !p.keeps {
+		t.Error("the peer still passes on requests that are rejected")
 	}
 }

@@ -166,6 +166,11 @@ func (p *peer) onlyShareRose(usual, recent Ratio) bool {
 	if p.Moves() || !p.past.known() || p.hasNewErrors() || recent.Rate() >= mostStall {
 		return false
 	}
+	// A hang also slows down the clients that wait for each response, but they then abandon more requests.
+	abandoned, usuallyAbandoned := p.own[short].Abandoned, p.past.perSecond(Ratio{Bad: p.past.sum.Abandoned}).Bad
+	if abandoned >= fewBad+2*usuallyAbandoned*shortSpan.Seconds() {
+		return false
+	}
 	return recent.Bad/shortSpan.Seconds() < 2*p.past.perSecond(usual).Bad
 }
 
