@@ -134,6 +134,11 @@ func TestTrailDiskFull(t *testing.T) {
 	if !strings.Contains(string(body), `"audit_gap"`) || !strings.Contains(string(body), `"ok":false`) {
 		t.Errorf("status: got %s, want the problem", body)
 	}
+	for _, want := range []string{`"id":"other/audit_gap/audit"`, `"cause":"other/audit_gap/audit"`} {
+		if !strings.Contains(string(body), want) {
+			t.Errorf("status: got %s, want %s", body, want)
+		}
+	}
 	if _, body := f.get(t, "/metrics"); !strings.Contains(string(body), "meridian_admin_audit_failures_total 1\n") {
 		t.Error("the failure was not counted")
 	}

@@ -30,7 +30,9 @@ func (r *routes) addStatus() {
 		limited: filtered,
 	}, func(ctx context.Context, _ *struct{}) (api.Status, error) {
 		s, err := r.sources.Status.Status(ctx)
-		return r.ownStatus(ctx, r.trail.status(s)), err
+		s = r.trail.status(s)
+		s.CompleteCauses()
+		return r.ownStatus(ctx, s), err
 	})
 
 	schema := r.huma.OpenAPI().Components.Schemas.Schema(reflect.TypeFor[api.Ready](), true, "")

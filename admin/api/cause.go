@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"meridian/internal/catalogue"
 )
 
 // Cause is the common cause of one or more problems.
@@ -16,8 +18,9 @@ type Cause struct {
 
 	Summary string     `json:"summary" example:"Japan East is unreachable"`
 	Failure bool       `json:"failure,omitempty" doc:"Whether the summary describes failed checks. Otherwise it is the text of the main problem"`
-	Since   *time.Time `json:"since,omitempty" doc:"Estimated start of the failure"`
+	Since   *time.Time `json:"since,omitempty" doc:"Estimated start of the failure, in the last of its locations"`
 	Effect  string     `json:"effect,omitempty" example:"8 services moved, and 2 did not because they have no health check."`
+	OwnView bool       `json:"ownView,omitempty" doc:"Whether it may only appear because this node is cut off"`
 
 	Subject   string                `json:"subject,omitempty" doc:"Object that has failed, or else the subject of the main problem"`
 	Code      string                `json:"code" doc:"Code of the main problem"`
@@ -69,6 +72,9 @@ func (c *Cause) Compose() {
 	if !c.Failure {
 		return
 	}
+	if c.OwnView && c.Effect != "" {
+		c.Effect = "In this node's view, " + c.Effect
+	}
 	if c.Since != nil {
 		layout := "15:04:05 UTC"
 		if time.Since(*c.Since) > 12*time.Hour {
@@ -77,6 +83,34 @@ func (c *Cause) Compose() {
 		c.Text += " since " + c.Since.UTC().Format(layout)
 	}
 	c.Text = strings.TrimSpace(c.Text + ". " + c.Effect)
+}
+
+// CompleteCauses gives each problem without a listed cause one of its own, because the command line and
+// the dashboard show problems only below their causes.
+func (s *Status) CompleteCauses() {
+	s.Problems, s.Causes = slices.Clone(s.Problems), slices.Clone(s.Causes)
+	index := map[string]int{}
+	for i := range s.Causes {
+		index[s.Causes[i].ID] = i
+	}
+	for i := range s.Problems {
+		p := &s.Problems[i]
+		if _, listed := index[p.Cause]; listed {
+			continue
+		}
+		p.Cause = CauseID(CauseOther, p.Code+"/"+p.Subject)
+		if _, listed := index[p.Cause]; !listed {
+			index[p.Cause] = len(s.Causes)
+			s.Causes = append(s.Causes, Cause{
+				ID: p.Cause, Kind: CauseOther, Severity: p.Severity, Text: p.Text, Summary: p.Text,
+				Subject: p.Subject, Code: p.Code, Advice: catalogue.ProblemOf(p.Code).PlainAdvice(),
+			})
+		}
+		s.Causes[index[p.Cause]].Problems++
+	}
+	slices.SortStableFunc(s.Causes, func(a, b Cause) int {
+		return catalogue.Rank(a.Severity) - catalogue.Rank(b.Severity)
+	})
 }
 
 // effectText says how many services have moved, and why the others have not.

@@ -43,6 +43,8 @@ export function problemSection(page) {
     const listed = causes.filter((c) => !drilled.some((l) => isDrill(c) && c.subject === `drill/${l.drill.id}`));
     return [
       h("h2", { id: "headline", class: summary.kind }, summary.headline),
+      causes.some((c) => c.ownView) &&
+        note("This node cannot reach most locations, so the following is only its own view."),
       drilled.length > 0 && h("ul", { class: "problems" }, drilled.map((l) => drillItem(l, page))),
       causeList(listed, page),
     ];
