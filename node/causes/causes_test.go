@@ -111,8 +111,8 @@ func TestCauses(t *testing.T) {
 		"seen from a node that is cut off": {
 			scene{func(_ int, r string) bool { return r != "japaneast" }, []string{"westus2", "westeurope"}},
 			[]string{
-				"West US 2 is unreachable from Japan East. 20 services moved, " + unchecked,
-				"West Europe is unreachable from Japan East. 20 services moved, " + unchecked,
+				"West US 2 is unreachable from Japan East. In this node's view, 20 services moved, " + unchecked,
+				"West Europe is unreachable from Japan East. In this node's view, 20 services moved, " + unchecked,
 			},
 		},
 		"a node alone": {
@@ -210,9 +210,27 @@ func TestManyProblemsOfOneKindShareACause(t *testing.T) {
 
 func TestLocationFailureIsNotDatedByAnEarlierOne(t *testing.T) {
 	cut := time.Now().Truncate(time.Second)
-	c := &cause{floor: cut, onsets: []time.Time{cut.Add(3 * time.Second), cut.Add(-time.Minute), cut}}
-	if got := c.began(); !got.Equal(cut) {
-		t.Errorf("got %v, want %v", got, cut)
+	earlier, restart := cut.Add(-time.Minute), cut.Add(time.Minute)
+	for name, tt := range map[string]struct{ other, silent, gateway time.Time }{
+		"a gateway failed earlier":          {earlier, cut, earlier},
+		"after a restart":                   {cut.Add(-20 * time.Second), restart, cut},
+		"after a restart, without gateways": {other: earlier, silent: restart},
+	} {
+		c := &cause{gateway: tt.gateway, onsets: []time.Time{cut.Add(3 * time.Second), tt.other, cut}}
+		c.Kind = api.CauseLocation
+		if got := c.began(c.floors(tt.silent)); !got.Equal(cut) {
+			t.Errorf("%s: got %v, want %v", name, got, cut)
+		}
+	}
+}
+
+func TestTimeOfACauseHoldsForAllItsLocations(t *testing.T) {
+	spread, c := time.Now().Truncate(time.Second), &cause{}
+	c.addFailure("jp", spread.Add(-time.Minute))
+	c.addFailure("us", spread.Add(time.Minute))
+	c.addFailure("us", spread)
+	if got := c.began(c.floors(time.Time{})); !got.Equal(spread) {
+		t.Errorf("got %v, want %v", got, spread)
 	}
 }
 

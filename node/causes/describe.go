@@ -1,6 +1,7 @@
 package causes
 
 import (
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -28,8 +29,8 @@ func (g *grouping) describe(all []*cause, verdicts []healthprobe.Verdict) {
 			began := onset(firstProbes[id], g.silent[at])
 			c.addFailure(at, began)
 			hasTargets[c] = true
-			if c.Kind == api.CauseLocation && m.Gateway != "" && (c.floor.IsZero() || !began.IsZero() && began.Before(c.floor)) {
-				c.floor = began
+			if m.Gateway != "" {
+				c.gateway = earliest(c.gateway, began)
 			}
 		}
 	}
@@ -39,12 +40,29 @@ func (g *grouping) describe(all []*cause, verdicts []healthprobe.Verdict) {
 		}
 	}
 	g.addEffects(byID)
+	cutOff := lacksMajority(g.nodes)
 	for _, c := range all {
 		slices.Sort(c.Locations)
+		c.OwnView = cutOff && g.isOutOfReach(c)
 		if hasTargets[c] || c.Kind == api.CauseAddress {
 			g.summarize(c)
 		}
 	}
+}
+
+// isOutOfReach reports whether a cause concerns a silent node or location.
+func (g *grouping) isOutOfReach(c *cause) bool {
+	return slices.ContainsFunc(g.nodes, func(n Node) bool {
+		return g.nodeCause(n) == c.ID || g.isSilent(n.Location) && slices.Contains(c.Locations, string(n.Location))
+	})
+}
+
+// earliest returns the earlier of two times, ignoring one that is zero.
+func earliest(a, b time.Time) time.Time {
+	if a.IsZero() || !b.IsZero() && b.Before(a) {
+		return b
+	}
+	return a
 }
 
 // addFailure adds the location and the onset of a failure. Either may be unknown.
@@ -55,16 +73,42 @@ func (c *cause) addFailure(at routing.LocationName, began time.Time) {
 	if !began.IsZero() {
 		c.onsets = append(c.onsets, began)
 	}
+	if at != "" {
+		if c.firstIn == nil {
+			c.firstIn = map[routing.LocationName]time.Time{}
+		}
+		c.firstIn[at] = earliest(c.firstIn[at], began)
+	}
 }
 
-// began returns the first onset that is not clearly before the floor, or else the first of all.
-func (c *cause) began() *time.Time {
+// floors returns estimates of when the summary of a cause became true, the best first. Earlier failures
+// have another origin, or affected only some of its locations. silent is the last report of a lost location.
+func (c *cause) floors(silent time.Time) []time.Time {
+	const probeSpread = 30 * time.Second // checks notice the same failure up to one interval apart
+	switch {
+	case c.Kind == api.CauseLocation && len(c.onsets) > 0:
+		return []time.Time{silent, c.gateway, slices.MaxFunc(c.onsets, time.Time.Compare).Add(-probeSpread)}
+	case len(c.firstIn) > 1:
+		return []time.Time{slices.MaxFunc(slices.Collect(maps.Values(c.firstIn)), time.Time.Compare)}
+	}
+	return []time.Time{silent}
+}
+
+// began returns the first onset that is not clearly before a floor, or else the first of all. It skips a
+// floor that follows every onset, such as a silence that is only known since this node started.
+func (c *cause) began(floors []time.Time) *time.Time {
 	const slack = 5 * time.Second
 	if len(c.onsets) == 0 {
 		return nil
 	}
 	slices.SortFunc(c.onsets, time.Time.Compare)
-	return api.Instant(c.onsets[max(0, slices.IndexFunc(c.onsets, func(t time.Time) bool { return t.Add(slack).After(c.floor) }))])
+	for _, floor := range floors {
+		i := slices.IndexFunc(c.onsets, func(t time.Time) bool { return t.Add(slack).After(floor) })
+		if i >= 0 && !floor.IsZero() {
+			return api.Instant(c.onsets[i])
+		}
+	}
+	return api.Instant(c.onsets[0])
 }
 
 // summarize describes a failure by its cause, instead of by one of its problems.
@@ -78,9 +122,11 @@ func (g *grouping) summarize(c *cause) {
 	if len(places) > 0 {
 		in = " in " + configs.Listed(places)
 	}
+	var silent time.Time
 	switch c.Failure = true; c.Kind {
 	case api.CauseLocation:
 		g.summarizeLocation(c, routing.LocationName(name))
+		silent = g.silent[routing.LocationName(name)]
 	case api.CauseNode:
 		c.Summary = "the gateway of node " + name + in + " is down"
 	case api.CauseAddress:
@@ -97,12 +143,13 @@ func (g *grouping) summarize(c *cause) {
 	if c.Kind != api.CauseServices {
 		c.Subject = c.ID
 	}
+	floors := c.floors(silent)
 	for _, p := range c.problems {
 		if p.Since != nil {
 			c.addFailure("", *p.Since)
 		}
 	}
-	c.Since = c.began()
+	c.Since = c.began(floors)
 }
 
 func (g *grouping) summarizeLocation(c *cause, at routing.LocationName) {
@@ -110,9 +157,9 @@ func (g *grouping) summarizeLocation(c *cause, at routing.LocationName) {
 	case g.Assess(at).Lost():
 		c.Summary = name + " is down in a drill"
 	case g.isSilent(at):
-		c.Summary, c.floor = name+" is unreachable", g.silent[at]
-		if side := g.ownSide(); len(side) <= len(g.silent) {
-			c.Summary += " from " + configs.Listed(side)
+		c.Summary = name + " is unreachable"
+		if c.OwnView {
+			c.Summary += " from " + configs.Listed(g.ownSide())
 			c.Advice = "This node cannot reach a majority of the locations and may itself be cut off. Check from another location."
 		}
 	default:

@@ -103,6 +103,15 @@ func silentLocations(nodes []Node) map[routing.LocationName]time.Time {
 	return silent
 }
 
+// lacksMajority reports whether at least half of the locations that have nodes are silent.
+func lacksMajority(nodes []Node) bool {
+	all := map[routing.LocationName]bool{}
+	for _, n := range nodes {
+		all[n.Location] = true
+	}
+	return len(all) > 0 && 2*len(silentLocations(nodes)) >= len(all)
+}
+
 func (f *failures) isSilent(at routing.LocationName) bool { return !f.silent[at].IsZero() }
 
 // findLost finds the locations that have failed as a whole. If the nodes of one still report, a single

@@ -42,6 +42,9 @@ type targetCauses struct {
 // New returns a Finder.
 func New(o Options) *Finder { return &Finder{opts: o} }
 
+// LacksMajority reports whether this node is out of contact with at least half of the locations.
+func (f *Finder) LacksMajority() bool { return lacksMajority(f.opts.Nodes()) }
+
 // Failure describes a target that is down.
 type Failure struct {
 	Cause   string    // its ID

@@ -187,7 +187,8 @@ type cause struct {
 	api.Cause
 	problems []*api.Problem
 	onsets   []time.Time
-	floor    time.Time // failures that began earlier have another origin
+	firstIn  map[routing.LocationName]time.Time // the first onset in each location
+	gateway  time.Time                          // the first onset among gateways
 }
 
 // collect returns the causes, each described by its most urgent problem.
