@@ -145,6 +145,7 @@ func (n *assembly) newNotices() (err error) {
 	n.notices, err = notify.New(notify.Options{
 		Node: n.config.Name, Timing: n.options.notices, Records: n.records, Heads: n.heads, Members: n.members, Owners: n.owners,
 		Serving: n.current.Serving, Findings: n.tracker.Findings, Drills: n.drills.Drills, Transport: n.guardedTransport(),
+		Location: n.config.Location, LacksMajority: n.causes.LacksMajority,
 		Causes: n.causes.Group, Event: n.journal.Event, Group: n.group, Logger: n.log, Registerer: n.registry,
 	})
 	return err

@@ -1,6 +1,7 @@
 package notify
 
 import (
+	"cmp"
 	"crypto/rand"
 	"slices"
 	"strings"
@@ -22,8 +23,9 @@ func (n *Notifier) limitQueue(r *record, to *configs.Notification) {
 		older, newer := waiting[1], waiting[2]
 		changes, problems := partition(older.part(to), func(n *Notice) bool { return n.State == "" })
 		kept, ended := withoutEnded(append(problems, newer.part(to)...))
+		ownView := cmp.Or(older.OwnView, newer.OwnView)
 		r.done(to.Name, older.ID)
-		r.replace(to.Name, newer.ID, Message{ID: newer.ID, At: newer.At, Notices: kept})
+		r.replace(to.Name, newer.ID, Message{ID: newer.ID, At: newer.At, Notices: kept, OwnView: ownView})
 		n.dropNotices(r, to, older.ID, append(ended, changes...), "too many messages are queued")
 	}
 }
@@ -69,7 +71,7 @@ func (n *Notifier) expire(r *record, to *configs.Notification, id, reason string
 		return n.State == "" || n.State == begun && !open
 	})
 	if len(outdated) > 0 {
-		r.replace(to.Name, id, Message{ID: rand.Text(), At: m.At, Notices: kept})
+		r.replace(to.Name, id, Message{ID: rand.Text(), At: m.At, Notices: kept, OwnView: m.OwnView})
 		n.dropNotices(r, to, id, outdated, reason)
 	}
 }

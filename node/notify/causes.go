@@ -21,9 +21,10 @@ import (
 // causeTracker is the sender's memory of causes. It is not replicated, because a new sender finds the
 // open alerts by the IDs of their causes.
 type causeTracker struct {
-	seen    map[string]time.Time // when each cause was first seen
-	covered map[string]string    // the cause of the alert that covers each problem
-	grew    time.Time            // when a problem last appeared
+	seen     map[string]time.Time // when each cause was first seen
+	covered  map[string]string    // the cause of the alert that covers each problem
+	leftover map[string]time.Time // when each problem left the wider cause whose alert still covers it
+	grew     time.Time            // when a problem last appeared
 }
 
 // causesOf groups the problems of a snapshot, and returns a problem for each cause. open holds the
@@ -40,16 +41,21 @@ func (n *Notifier) causesOf(l *current.Live, s *snapshot, open map[string]Notice
 		members[originals[i].Cause] = append(members[originals[i].Cause], &problems[i])
 	}
 	t := &n.causes
-	t.update(s.now, members, open)
+	t.update(s.now, members, open, n.opts.Timing)
 	seen := map[string]time.Time{}
 	for i := range causes {
 		p := causeProblem(&causes[i], members[causes[i].ID])
-		key := p.cause
-		if p.outgrows(open[p.key()]) {
+		alert, isOpen := open[p.key()]
+		key, lowered := p.cause, alert.Lowered && p.Severity != critical
+		if p.outgrows(alert) {
 			key += " grown"
+		} else if lowered {
+			key += " lowered"
 		}
 		seen[key] = cmp.Or(t.seen[key], s.now)
-		p.waits = t.waits(s.now, s.now.Sub(seen[key]), p.cause, members[p.cause], n.opts.Timing)
+		age := s.now.Sub(seen[key])
+		recovering := isOpen && t.isRecovering(members[p.cause]) || lowered && age < 2*n.opts.Timing.Batch
+		p.waits = recovering || t.waits(s.now, age, p.cause, members[p.cause], n.opts.Timing)
 		out = append(out, p)
 	}
 	t.seen = seen
@@ -64,8 +70,8 @@ func (n *Notifier) causesOf(l *current.Live, s *snapshot, open map[string]Notice
 func causeKey(id string) string { return "cause " + id }
 
 // update records the present causes, given their problems.
-func (t *causeTracker) update(now time.Time, members map[string][]*problem, open map[string]Notice) {
-	covered := map[string]string{}
+func (t *causeTracker) update(now time.Time, members map[string][]*problem, open map[string]Notice, timing Timing) {
+	covered, leftover := map[string]string{}, map[string]time.Time{}
 	for id, problems := range members {
 		_, isOpen := open[causeKey(id)]
 		for _, p := range problems {
@@ -78,13 +84,26 @@ func (t *causeTracker) update(now time.Time, members map[string][]*problem, open
 			if _, wasLost := open[causeKey(lost)]; wasLost && !known && p.Severity != critical {
 				alert = lost
 			}
-			if isOpen {
+			_, wasOpen := open[causeKey(alert)]
+			left := cmp.Or(t.leftover[p.key()], now)
+			if wasOpen && api.CauseWidth(alert) > api.CauseWidth(id) {
+				leftover[p.key()] = left
+			}
+			if isOpen && (leftover[p.key()].IsZero() || now.Sub(left) >= timing.Warning) {
 				alert = id
 			}
 			covered[p.key()] = alert
 		}
 	}
-	t.covered = covered
+	t.covered, t.leftover = covered, leftover
+}
+
+// isRecovering reports whether a cause has gained problems from a wider one that is ending, and has no
+// critical problem of its own. That is not growth, because the alert of the wider cause covers them.
+func (t *causeTracker) isRecovering(problems []*problem) bool {
+	isLeftover := func(p *problem) bool { return !t.leftover[p.key()].IsZero() }
+	return slices.ContainsFunc(problems, isLeftover) &&
+		!slices.ContainsFunc(problems, func(p *problem) bool { return p.Severity == critical && !isLeftover(p) })
 }
 
 // waits reports whether a cause is too recent to be announced.
@@ -123,6 +142,22 @@ func causeProblem(c *api.Cause, members []*problem) problem {
 // locations, or it combines problems that are only alike and has gained a critical one.
 func (p *problem) outgrows(alert Notice) bool {
 	return alert.Cause != "" && (alert.Location != "" && alert.Location != p.location || p.outages > alert.Outages)
+}
+
+// loweredCauses updates the alerts of the causes that are no longer critical. An update keeps the incident,
+// so that a pager does not ring, and the location and categories, so that it goes to the same receivers.
+func (m *record) loweredCauses(s *snapshot) (out []Notice) {
+	for i := range s.problems {
+		p := &s.problems[i]
+		n := m.Open[p.key()]
+		if !n.Lowered || p.waits || p.Severity == critical {
+			continue
+		}
+		n.Kind, n.Lowered, n.Joins = p.Code, false, true
+		n.Text, n.Summary = nodereport.Cut(p.Text, maxText), nodereport.Cut(withoutAdvice(p.summary), maxText)
+		m.Open[p.key()], out = n, append(out, n)
+	}
+	return out
 }
 
 // describeCause completes the notice of a cause.

@@ -163,3 +163,65 @@ func TestIncidentIsClosedOnlyForItsKindOfReceiver(t *testing.T) {
 		}
 	}
 }
+
+// phase is a period in which the problems, which name their causes, do not change.
+type phase struct {
+	seconds  int
+	problems []problem
+}
+
+// noticesIn returns the severity and the incident number of each notice that opens or updates an alert.
+func noticesIn(phases []phase) (out []string) {
+	named := func(_ *current.Live, problems []api.Problem) (all []api.Cause) {
+		for _, p := range problems {
+			if !slices.ContainsFunc(all, func(c api.Cause) bool { return c.ID == p.Cause }) {
+				all = append(all, api.Cause{ID: p.Cause, Severity: p.Severity})
+			}
+		}
+		return all
+	}
+	n, m, now := &Notifier{opts: Options{Timing: DefaultTiming(), Causes: named}}, &record{}, time.Now()
+	m.start(&snapshot{now: now})
+	var incidents []string
+	for _, p := range append(phases, phase{seconds: 1}) {
+		for range p.seconds {
+			now = now.Add(time.Second)
+			s := &snapshot{now: now, problems: p.problems}
+			s.problems = n.causesOf(nil, s, m.Open)
+			for _, notice := range m.compare(s, now.String()) {
+				if !slices.Contains(incidents, notice.Incident) {
+					incidents = append(incidents, notice.Incident)
+				}
+				if notice.State == begun {
+					out = append(out, fmt.Sprint(notice.Severity, slices.Index(incidents, notice.Incident)))
+				}
+			}
+		}
+	}
+	return out
+}
+
+func TestRecoveryPagesNobody(t *testing.T) {
+	down := func(location, severity, cause string) problem {
+		p := api.Problem{Severity: severity, Code: catalogue.TargetDown, Subject: "target/" + location, Cause: cause}
+		return problem{Problem: p, location: location}
+	}
+	const pay = "profile/pay"
+	jp, eu, outage := down("jp", warning, pay), down("eu", warning, pay), down("", critical, pay)
+	two, everywhere := phase{30, []problem{jp, down("eu", warning, "address/lb")}}, phase{30, []problem{jp, outage}}
+	for name, tt := range map[string]struct {
+		phases []phase
+		want   string
+	}{
+		"a check recovers late": {[]phase{two, {20, []problem{jp, eu}}, {9, []problem{eu}}}, "warning0 warning1"},
+		"it stays down":         {[]phase{two, {70, []problem{jp, eu}}}, "warning0 warning1 warning2"},
+		"an outage meanwhile":   {[]phase{two, {9, []problem{jp, eu, outage}}}, "warning0 warning1 critical2"},
+		"a partial recovery":    {[]phase{everywhere, {90, []problem{jp}}}, "critical0 warning0"},
+		"a gradual recovery":    {[]phase{everywhere, {8, []problem{jp}}}, "critical0"},
+		"a relapse":             {[]phase{everywhere, {30, []problem{jp}}, everywhere}, "critical0 warning0 critical1"},
+	} {
+		if got := strings.Join(noticesIn(tt.phases), " "); got != tt.want {
+			t.Errorf("%s: got %q, want %q", name, got, tt.want)
+		}
+	}
+}

@@ -30,6 +30,7 @@ type Notice struct {
 	Summary string `json:"summary,omitempty"` // the text without the time and the effect
 	Mixed   bool   `json:"mixed,omitempty"`   // it has problems of both categories
 	Outages int    `json:"outages,omitempty"` // its critical problems, if it combines problems that are only alike
+	Lowered bool   `json:"lowered,omitempty"` // only in record.Open: receivers still consider it critical
 }
 
 // key identifies the problem of a notice.
@@ -53,6 +54,9 @@ type Message struct {
 	Notices []Notice  `json:"notices"`
 	More    int       `json:"more,omitempty"` // number of notices that were left out
 	To      []string  `json:"to,omitempty"`   // receivers that have not accepted it yet
+
+	// OwnView is the location of the sender, if it queued the message without a majority.
+	OwnView string `json:"ownView,omitempty"`
 }
 
 // failure is the most recent error of a receiver that is not accepting messages.
@@ -85,7 +89,8 @@ func (m *record) start(s *snapshot) {
 // id is the ID of the message that will carry them.
 func (m *record) compare(s *snapshot, id string) (out []Notice) {
 	ended := append(m.resolvedProblems(s), m.closeUnlisted()...) // first, so that no problem joins an incident that ends
-	out = append(m.newProblems(s, id), ended...)
+	updated := m.loweredCauses(s)
+	out = slices.Concat(m.newProblems(s, id), updated, ended)
 	out = append(out, m.newOverrides(s)...)
 	out = append(out, m.drillChanges(s)...)
 	if s.plan.serial > m.Plan {

@@ -12,7 +12,8 @@
 // The record is limited in size. An incident that does not fit is stored only by its ID,
 // and the next sender closes it and announces its problems again. During a network
 // partition, each side has a sender. Only one side's record survives, and the other side's
-// incidents are closed in the same way.
+// incidents are closed in the same way. What a side without a majority could not deliver is
+// checked again when contact returns (ownview.go).
 //
 // A receiver that is down misses only outdated notices. It is always told about the
 // problems that are still open, and about the end of those that it may have heard of.

@@ -108,7 +108,7 @@ func (m *record) noteLowered(s *snapshot) {
 	}
 	for key, n := range m.Open {
 		if isCritical(n) && !isStill[key] {
-			n.Severity = warning
+			n.Severity, n.Lowered = warning, n.Cause != ""
 		}
 		n.Outages = min(n.Outages, outages[key])
 		m.Open[key] = n
@@ -146,6 +146,7 @@ func (m *record) resolvedProblems(s *snapshot) (out []Notice) {
 			continue
 		}
 		delete(m.Open, key)
+		n.Lowered = false
 		n.State, n.Severity, n.Next, n.Joins, n.Text = over, info, "", false, resolvedText(&n, s)
 		if replaced[n.key()] {
 			n.Text = "replaced by a new alert: " + n.Summary

@@ -69,8 +69,9 @@ func startPagedWorld(t *testing.T) *pagedWorld {
 	w.n, err = New(Options{
 		Node: nodetest.Name, Timing: DefaultTiming(), Records: f.Records, Heads: f.Heads, Members: w, Owners: w,
 		Group: f.Group, Logger: f.Logger, Registerer: f.Registry, Event: f.Event, Transport: w, Findings: w.findings,
-		Serving: func() (*current.Live, error) { return l, nil },
-		Drills:  func(context.Context, int) (api.Drills, error) { return api.Drills{}, nil },
+		LacksMajority: func() bool { return false },
+		Serving:       func() (*current.Live, error) { return l, nil },
+		Drills:        func(context.Context, int) (api.Drills, error) { return api.Drills{}, nil },
 	})
 	if err != nil {
 		t.Fatal(err)

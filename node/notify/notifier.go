@@ -24,6 +24,7 @@ import (
 	"meridian/node/replica"
 	"meridian/node/support/lifecycle"
 	"meridian/node/support/problems"
+	"meridian/routing"
 )
 
 // Timing holds the delays before notifications are sent.
@@ -57,6 +58,7 @@ const (
 // Options are the parameters of New. All are required.
 type Options struct {
 	Node       string // name of this node
+	Location   routing.LocationName
 	Timing     Timing
 	Records    *replica.Set
 	Heads      *planhead.Table
@@ -74,6 +76,8 @@ type Options struct {
 	Findings func() problems.Findings                       // the problems that this node detects itself
 	Causes   func(*current.Live, []api.Problem) []api.Cause // see causes.Finder.Group
 	Drills   func(ctx context.Context, limit int) (api.Drills, error)
+
+	LacksMajority func() bool // see causes.Finder.LacksMajority
 }
 
 // Members lists the nodes and their reports.
@@ -100,8 +104,9 @@ type Notifier struct {
 	changed time.Time            // time of the first change not yet announced, or zero; owned by step
 	seen    map[string]time.Time // when this node, as the sender, first saw each problem; owned by step
 
-	fetched map[cluster.NodeID]fetchedProblems // owned by step
-	causes  causeTracker                       // owned by step
+	fetched  map[cluster.NodeID]fetchedProblems // owned by step
+	causes   causeTracker                       // owned by step
+	rejoined time.Time                          // since when own-view messages have been held, or zero; owned by step
 
 	mu     sync.Mutex // guards state and synced, and is held while the record is written
 	state  *record    // complete state; nil unless this node was the last to send
@@ -165,6 +170,7 @@ func (n *Notifier) step() {
 	}
 	if !n.isSender(now) {
 		n.changed, n.seen, n.fetched, n.causes = time.Time{}, nil, nil, causeTracker{}
+		n.rejoined = time.Time{}
 		n.cancelExcept(nil)
 		n.handOver()
 		return
@@ -208,9 +214,9 @@ func (n *Notifier) poll(l *current.Live, m *record, now time.Time) error {
 		n.changed = now
 	case now.Sub(n.changed) >= n.opts.Timing.Batch:
 		n.changed = time.Time{}
-		receivers := l.Service.Notifications
+		receivers, ownView := l.Service.Notifications, n.ownView()
 		n.update(func(m *record) {
-			m.enqueue(id, now, m.compare(s, id), receivers)
+			m.enqueue(Message{ID: id, At: now, Notices: m.compare(s, id), OwnView: ownView}, receivers)
 			for i := range receivers {
 				n.limitQueue(m, &receivers[i])
 			}

@@ -46,8 +46,7 @@ func (m *Message) part(to *configs.Notification) (out []Notice) {
 }
 
 // enqueue queues a message for the receivers that subscribe to any of its notices.
-func (m *record) enqueue(id string, at time.Time, found []Notice, all []configs.Notification) {
-	out := Message{ID: id, At: at, Notices: found}
+func (m *record) enqueue(out Message, all []configs.Notification) {
 	for i := range all {
 		if len(out.part(&all[i])) > 0 {
 			out.To = append(out.To, all[i].Name)
@@ -132,12 +131,13 @@ func (n *Notifier) removeReceivers(all []configs.Notification) {
 // at a time, so that a resolution never arrives before the problem.
 func (n *Notifier) deliver(service string, all []configs.Notification) {
 	n.removeReceivers(all)
+	held := n.reviewOwnViews(all)
 	n.jobsMu.Lock()
 	defer n.jobsMu.Unlock()
 	m := n.senderState() // under jobsMu, or the message of a job that has just finished would be sent again
 	for i := range all {
 		to, next := &all[i], m.next(all[i].Name)
-		if next == nil || n.busy[to.Name] != nil || time.Now().Before(m.Failing[to.Name].RetryAt) {
+		if next == nil || held[to.Name] || n.busy[to.Name] != nil || time.Now().Before(m.Failing[to.Name].RetryAt) {
 			continue
 		}
 		ctx, cancel := context.WithCancel(n.group.Context())
@@ -159,10 +159,13 @@ func (n *Notifier) send(ctx context.Context, service string, to *configs.Notific
 	retryable := false
 	if err == nil {
 		var rejected error
-		next := 0
+		next, post := 0, n.post
+		if slices.ContainsFunc(m.part(to), m.blamesOthers) {
+			post = n.postOwnView
+		}
 		err = outgoing.Repeat(ctx, max(lateRetryPeriod, retryPeriod-time.Since(m.At)), func(ctx context.Context) error {
 			for ; next < len(all); next++ {
-				if _, err := n.post(ctx, to, m.requestID(next), all[next]); outgoing.IsPermanent(err) {
+				if _, err := post(ctx, to, m.requestID(next), all[next]); outgoing.IsPermanent(err) {
 					rejected = err // the other requests are still sent, since they may resolve alerts
 				} else if err != nil {
 					return err

@@ -3,10 +3,13 @@ package notify
 import (
 	"context"
 	"encoding/json"
+	"net"
 	"net/http"
 	"net/http/httptest"
+	"net/http/httptrace"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -24,6 +27,7 @@ import (
 // webhook receiver. It must run in a bubble.
 type testNotifier struct {
 	*Notifier
+	alone, dark atomic.Bool // whether it lacks a majority, and whether it cannot connect
 
 	mu       sync.Mutex
 	problems []api.Problem
@@ -53,6 +57,7 @@ func startNotifier(t *testing.T) *testNotifier {
 	n.Notifier, err = New(Options{
 		Node: nodetest.Name, Timing: DefaultTiming(), Records: f.Records, Heads: f.Heads, Members: f.Members, Owners: electing{n},
 		Group: f.Group, Logger: f.Logger, Registerer: f.Registry, Event: f.Event,
+		Location: "jp", LacksMajority: n.alone.Load,
 		Serving: func() (*current.Live, error) { return l, nil },
 		Drills:  func(context.Context, int) (api.Drills, error) { return api.Drills{}, nil },
 		Findings: func() problems.Findings {
@@ -71,6 +76,16 @@ func startNotifier(t *testing.T) *testNotifier {
 }
 
 func (n *testNotifier) RoundTrip(r *http.Request) (*http.Response, error) {
+	for n.dark.Load() && r.Context().Err() == nil {
+		time.Sleep(100 * time.Millisecond)
+	}
+	if trace := httptrace.ContextClientTrace(r.Context()); trace != nil && r.Context().Err() == nil {
+		conn, _ := net.Pipe()
+		trace.GotConn(httptrace.GotConnInfo{Conn: conn})
+	}
+	if err := r.Context().Err(); err != nil {
+		return nil, err
+	}
 	var e event
 	if err := json.NewDecoder(r.Body).Decode(&e); err != nil {
 		return nil, err
@@ -132,4 +147,45 @@ func TestMessageIsRetriedWithTheSameID(t *testing.T) {
 			t.Errorf("after the delivery: got %+v, want no problems", got)
 		}
 	})
+}
+
+func TestNoticesQueuedWithoutAMajority(t *testing.T) {
+	const page = "us is lost → meridian location list"
+	loseContact := func(n *testNotifier, dark bool) func() {
+		return func() {
+			n.alone.Store(true)
+			n.dark.Store(dark)
+			n.problems = []api.Problem{api.NewProblem("location_lost", "location/us", "us is lost")}
+		}
+	}
+	clocktest.Bubble(t, func(t *testing.T) { // a survivor pages immediately
+		n := startNotifier(t)
+		n.run(t, loseContact(n, false), 8*time.Second, page)
+	})
+	for name, tt := range map[string]struct {
+		rejoins, recovers bool
+		want              string
+	}{
+		"a survivor whose receiver was unreachable": {want: page},
+		"a failure that the majority confirms":      {rejoins: true, want: page},
+		"a node that was cut off":                   {true, true, "us is up again"},
+	} {
+		for _, outage := range []time.Duration{12 * time.Second, 40 * time.Second} {
+			t.Run(name+"/"+outage.String(), func(t *testing.T) {
+				clocktest.Bubble(t, func(t *testing.T) {
+					n := startNotifier(t)
+					n.run(t, loseContact(n, true), outage)
+					n.run(t, func() { n.dark.Store(false) }, 4*time.Second)
+					if tt.rejoins {
+						n.run(t, func() { n.alone.Store(false) }, 20*time.Second)
+					}
+					n.run(t, func() {
+						if tt.recovers {
+							n.problems = nil
+						}
+					}, time.Minute, tt.want)
+				})
+			})
+		}
+	}
 }
