@@ -228,7 +228,8 @@ func (vw *Views) nodeCountProblems(l *current.Live, add problems.Add) {
 			wanted = min(wanted, n) // the location was scaled in
 		}
 		if have, kind := liveCapacity(r.Name, registered, gossip); vw.o.Peers.Cluster() != nil && have < wanted && !scaled {
-			add(catalogue.Capacity, "location/"+string(r.Name), "only %d of %d %s in %s are alive", have, wanted, kind, r.Display)
+			add(catalogue.Capacity, "location/"+string(r.Name),
+				"%s has too few reachable %s (%d of %d)", r.Display, kind, have, wanted)
 		}
 	}
 	for _, u := range l.Service.Unassigned {

@@ -15,7 +15,7 @@ import (
 // TestLocationLost checks that status reports that the clients of a location without gateways have
 // moved, and raises no alarm for targets that get no traffic.
 func TestLocationLost(t *testing.T) {
-	const lost = "no gateway in westus2 is up, so its clients are sent to other locations"
+	const lost = "all addresses of westus2 are down, so its clients are sent to other locations"
 	for _, tt := range []struct {
 		name, settings string
 		down           []healthprobe.TargetID

@@ -331,7 +331,7 @@ func (l liveView) problems() []api.Problem {
 		if service, known := l.Structure.ProfileID(routing.ProfileName(l.Service.Name)); known && l.Snapshot.ProfileTier(service) == routing.TierAvailable {
 			effect = ", so its clients are sent to other locations"
 		}
-		add(catalogue.LocationLost, "location/"+string(name), "no gateway in %s is up%s", name, effect)
+		add(catalogue.LocationLost, "location/"+string(name), "all addresses of %s are down%s", name, effect)
 	}
 	if !l.Durable {
 		add(catalogue.PlanNotDurable, "plan", "plan %d has not been saved to this node's disk", l.Serial)
