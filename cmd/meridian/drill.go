@@ -22,7 +22,7 @@ func newDrill(a *globalFlags) *cobra.Command {
 	cmd.AddCommand(
 		newDrillStart(a), newDrillAbort(a), newDrillReport(a),
 		&cobra.Command{
-			Use: "status [ID]", Args: cobra.MaximumNArgs(1),
+			Use: "status [ID]", Aliases: []string{"show"}, Args: cobra.MaximumNArgs(1),
 			RunE: runQuery(a, func(ctx context.Context, c *client.Client, args []string) (api.Drill, error) {
 				id, err := drillID(ctx, c, args, false)
 				if err != nil {

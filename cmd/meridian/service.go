@@ -2,12 +2,16 @@ package main
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	"meridian/admin/api"
+	"meridian/admin/client"
 )
 
 // serviceAdd holds the flags of `meridian service add`.
@@ -36,9 +40,22 @@ func newService(a *globalFlags) *cobra.Command {
 	add.MarkFlagsMutuallyExclusive("backend", "protocol")
 	add.MarkFlagsMutuallyExclusive("backend", "port")
 	cmd := &cobra.Command{Use: "service"}
-	cmd.AddCommand(add)
+	cmd.AddCommand(add, subcommand("list", runQuery(a, listServices, writeProfiles)))
 	addProfileCommands(cmd, newProfile(a))
 	return cmd
+}
+
+func listServices(ctx context.Context, c *client.Client, _ []string) (api.Profiles, error) {
+	all, err := withDefaultLimit((*client.Client).Profiles)(c, ctx)
+	return withoutGenerated(all), err
+}
+
+// withoutGenerated removes the profiles of individual locations and gateways.
+func withoutGenerated(all api.Profiles) api.Profiles {
+	listed := len(all.Profiles)
+	all.Profiles = slices.DeleteFunc(all.Profiles, func(p api.Profile) bool { return p.Generated })
+	all.Total -= listed - len(all.Profiles)
+	return all
 }
 
 func (s *serviceAdd) build(x *addition, name string) error {

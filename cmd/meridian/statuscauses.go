@@ -23,9 +23,7 @@ func writeProblems(w io.Writer, s *api.Status, all bool) {
 			printLine(w, "%s: %s", p.Severity, p.Text)
 		}
 	}
-	if len(s.Causes) > 0 && slices.ContainsFunc(s.Problems, func(p api.Problem) bool {
-		return p.Code == catalogue.Isolated && (len(p.Nodes) == 0 || slices.Contains(p.Nodes, s.Node))
-	}) {
+	if len(s.Causes) > 0 && isOwnView(s) {
 		fmt.Fprintln(w, "This node cannot reach most locations, so the following is only its own view.")
 	}
 	members := map[string][]api.Problem{}
@@ -50,6 +48,14 @@ func writeProblems(w io.Writer, s *api.Status, all bool) {
 		fmt.Fprintf(w, "To list %s, run: meridian status --all\n", api.Counted(hidden, "more problem"))
 	}
 	fmt.Fprintln(w)
+}
+
+// isOwnView reports whether the status comes from a node that may be cut off.
+func isOwnView(s *api.Status) bool {
+	isolated := slices.ContainsFunc(s.Problems, func(p api.Problem) bool {
+		return p.Code == catalogue.Isolated && (len(p.Nodes) == 0 || slices.Contains(p.Nodes, s.Node))
+	})
+	return isolated || slices.ContainsFunc(s.Causes, func(c api.Cause) bool { return c.OwnView })
 }
 
 func allIsWell(problems []api.Problem) string {

@@ -12,10 +12,13 @@ import (
 // sameAs annotates a command that is another name for the command with the given path.
 const sameAs = "same-as"
 
-// addProfileCommands gives "service" the subcommands of "profile", except that it has its own way to add one.
+// addProfileCommands gives "service" the subcommands of "profile", except that it adds and lists in its own way.
 func addProfileCommands(service, profile *cobra.Command) {
 	for _, cmd := range slices.Clone(profile.Commands()) {
-		if cmd.Name() != "create" {
+		if cmd.Name() == "delete" {
+			cmd.Aliases = append(cmd.Aliases, "remove")
+		}
+		if cmd.Name() != "create" && cmd.Name() != "list" {
 			profile.RemoveCommand(cmd)
 			cmd.Annotations = map[string]string{sameAs: "meridian profile " + cmd.Name()}
 			service.AddCommand(cmd)

@@ -3,11 +3,14 @@ package main
 import (
 	"strings"
 	"testing"
+
+	"meridian/admin/api"
 )
 
 func TestGuessedCommandLines(t *testing.T) {
 	for line, want := range map[string]string{
 		"service list": "service list", "services show shop": "service show", "service disable shop": "service disable",
+		"service remove shop": "service delete", "drill show": "drill status",
 		"nodes list": "nodes", "node ls": "nodes", "health list": "health", "events list": "events",
 		"records list": "recordset list", "backup create file": "backup", "location create x": "location create",
 		"status --timeout 1d": "status", "status --timeout PT5S": "status", "events --since P7D": "events",
@@ -34,5 +37,12 @@ func TestVariantsAreOnlyListedForScripts(t *testing.T) {
 		if listed(false) || !listed(true) {
 			t.Errorf("%s: got listed %t on a terminal and %t for scripts", name, listed(false), listed(true))
 		}
+	}
+}
+
+func TestServiceListOmitsGeneratedProfiles(t *testing.T) {
+	got := withoutGenerated(api.Profiles{Profiles: []api.Profile{{Name: "www-eu", Generated: true}, {Name: "www"}}})
+	if len(got.Profiles) != 1 || got.Profiles[0].Name != "www" {
+		t.Errorf("got %+v, want only www", got)
 	}
 }
