@@ -131,6 +131,7 @@ func (ob *Observer) Start() error {
 			ob.opts.Logger.Warn("health status not saved", "error", err)
 		}
 	}
+	ob.opts.Group.Every("silence", silenceInterval, ob.probeNewlySilent)
 	ob.opts.Group.Every("references", referenceInterval, ob.checkReferences)
 	ob.opts.Group.Every("saving health status", statefile.SaveInterval, save)
 	ob.opts.Group.OnSignal("saving changed health status", ob.unsaved, savePause, save)

@@ -17,6 +17,8 @@ import (
 // a lost node or region. Silence only starts probes. Their results decide.
 const (
 	suspectAfter = Interval + Interval/2
+	// silenceInterval is how often reports are checked for having just become overdue.
+	silenceInterval = Interval / 2
 	// suspectFor ends the extra probes, because a location's targets may outlive its nodes.
 	suspectFor = 15 * time.Second
 	// heartbeatInterval is how often the gateways of a peered location are probed. Its reports use a
@@ -32,15 +34,9 @@ func (ob *Observer) followSilence(l *current.Live, now time.Time) {
 	all, speaking := map[routing.LocationName]bool{ob.opts.Location: true}, map[routing.LocationName]bool{ob.opts.Location: true}
 	suspected, returned := map[routing.LocationName]bool{}, map[routing.LocationName]bool{}
 	nodes, peered := ob.opts.Registry.Registered(), map[routing.LocationName]bool{}
-	overdue := suspectAfter + members.BatchInterval(len(nodes))/2 // in a large cluster, renewals take several hops
+	overdue := overdueAfter(len(nodes))
 	for _, n := range nodes {
-		age, known := ages[n.ID]
-		if !known {
-			age = suspectFor
-		}
-		if began := l.OutageStart(n.Place); !began.IsZero() {
-			age = ageWithoutRenewals(age, now.Sub(began))
-		}
+		age := silenceOf(l, &n, ages, now)
 		all[n.Place] = true
 		// A node that can send but not receive still renews its report, so only gossip notices.
 		suspected[n.Place] = suspected[n.Place] || gossip[n.ID].State == cluster.Suspect
@@ -63,6 +59,37 @@ func (ob *Observer) followSilence(l *current.Live, now time.Time) {
 		eachTarget(l, suspected, ob.prober.Suspect)
 	}
 	eachTarget(l, returned, ob.prober.Recheck)
+}
+
+// probeNewlySilent starts the first probes of followSilence without waiting for the next tick.
+func (ob *Observer) probeNewlySilent() {
+	l := ob.opts.Live()
+	if l == nil || !ob.opts.Gossip.Connected() {
+		return
+	}
+	nodes, ages, suspected := ob.opts.Registry.Registered(), ob.reportAges(), map[routing.LocationName]bool{}
+	for i := range nodes {
+		late := silenceOf(l, &nodes[i], ages, time.Now()) - overdueAfter(len(nodes))
+		if late >= 0 && late < silenceInterval {
+			suspected[nodes[i].Place] = true
+		}
+	}
+	eachTarget(l, suspected, ob.prober.Suspect)
+}
+
+// overdueAfter returns the age at which a report is overdue. In a large cluster, renewals take several hops.
+func overdueAfter(nodes int) time.Duration { return suspectAfter + members.BatchInterval(nodes)/2 }
+
+// silenceOf returns how long a node has been silent, or would have been if an outage drill were real.
+func silenceOf(l *current.Live, n *members.Registration, ages map[cluster.NodeID]time.Duration, now time.Time) time.Duration {
+	age, known := ages[n.ID]
+	if !known {
+		age = suspectFor
+	}
+	if began := l.OutageStart(n.Place); !began.IsZero() {
+		age = ageWithoutRenewals(age, now.Sub(began))
+	}
+	return age
 }
 
 // Recheck probes the targets of a location ahead of their schedule.

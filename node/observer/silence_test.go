@@ -3,6 +3,7 @@ package observer
 import (
 	"context"
 	"net"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"testing/synctest"
@@ -11,6 +12,7 @@ import (
 	"meridian/cluster"
 	"meridian/healthprobe"
 	"meridian/internal/testing/clocktest"
+	"meridian/node/members"
 	"meridian/node/support/nodetest"
 	"meridian/routing"
 )
@@ -76,4 +78,46 @@ func TestSuspectedFailureIsDetectedAndSaved(t *testing.T) {
 			}
 		}
 	})
+}
+
+// reportingCluster attributes this node's reports to a node in Europe.
+type reportingCluster struct{ silentCluster }
+
+func (c *reportingCluster) Registered() []members.Registration {
+	return []members.Registration{{ID: c.ID(), Place: "westeurope"}}
+}
+
+// countingDialer counts the probes, which all succeed.
+type countingDialer struct{ atomic.Int32 }
+
+func (d *countingDialer) DialContext(context.Context, string, string) (net.Conn, error) {
+	d.Add(1)
+	client, server := net.Pipe()
+	return client, server.Close()
+}
+
+func TestSilenceStartsAProbeWithinTwoSeconds(t *testing.T) {
+	l := nodetest.Live(t, nodetest.Header+fastProfile)
+	for phase := 50 * time.Millisecond; phase < Interval; phase += 200 * time.Millisecond {
+		clocktest.Bubble(t, func(t *testing.T) {
+			f := nodetest.Open(t, t.TempDir())
+			defer f.Stop(t)
+			o, c := options(f, &recordingPublisher{}, l), &reportingCluster{silentCluster{Members: f.Members}}
+			probes := &countingDialer{}
+			o.Registry, o.Gossip, o.Dialer = c, c, probes
+			if err := openObserver(t, o).Start(); err != nil {
+				t.Fatal(err)
+			}
+			<-time.After(3*time.Second + phase)
+			probes.Store(0)
+			if err := f.Reports.CommitOwn(string(c.ID()), []byte("{}")); err != nil {
+				t.Fatal(err)
+			}
+			for want, wait := range []time.Duration{1400 * time.Millisecond, 600 * time.Millisecond} {
+				if <-time.After(wait); int(probes.Load()) != want {
+					t.Errorf("phase %v: got %d probes, want %d", phase, probes.Load(), want)
+				}
+			}
+		})
+	}
 }
