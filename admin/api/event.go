@@ -25,9 +25,12 @@ type Event struct {
 
 	OwnView bool `json:"ownView,omitempty" doc:"Whether only nodes that were cut off from the others saw it, so that it may not have happened"`
 
-	Began   *time.Time `json:"began,omitempty" doc:"For target_down, the estimated start of the failure"`
+	Began   *time.Time `json:"began,omitempty" doc:"For target_down and backend_down, the estimated start of the failure"`
 	Cause   string     `json:"cause,omitempty" doc:"For target_down, the ID of its cause in the status of that time"`
 	Address string     `json:"address,omitempty" doc:"For target_down, the address or host name that was probed"`
+
+	// Services lists, for the target_down of a gateway, the services that depend on it.
+	Services []string `json:"-"`
 
 	// Key is set when recording an event that has an identity, such as a plan version. The timeline
 	// lists each Key once.

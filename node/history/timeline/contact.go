@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strings"
 	"time"
 
 	"meridian/internal/catalogue"
@@ -131,26 +132,39 @@ func (r *record) covers(event *record) bool {
 }
 
 // isOwnView reports whether a record is an observation of something in another location, by a node that
-// was no better connected than those which had lost contact with it.
+// was no better connected than those which had lost contact with it. In the node's own location, that
+// applies only to health statuses, and only if the others were better connected, because their vote decides.
 func (s *search) isOwnView(r *record, homeOf func(node string) string) bool {
 	if r.Key != "" || r.By != "" || catalogue.EventOf(r.Kind).Series == "" {
 		return false
 	}
-	own := &record{Standing: r.Standing, Home: homeOf(r.node), Quiet: math.MaxInt64 - settling}
-	for _, c := range s.silences {
-		if c.node == r.node && c.covers(r) && c.Standing < withMajority {
-			own = c // it is more reliable than what was known at the time
-		}
-	}
-	if own.Standing == 0 || slices.Contains(r.Locations, own.Home) {
+	own := s.ownSilence(r, homeOf(r.node))
+	if own.Standing == 0 {
 		return false
+	}
+	lostContact := func(other *record) bool { return slices.Contains(other.Locations, own.Home) && other.covers(r) }
+	if slices.Contains(r.Locations, own.Home) {
+		return strings.HasPrefix(r.Subject, "target/") && slices.ContainsFunc(s.silences, func(other *record) bool {
+			return other.Standing > own.Standing && lostContact(other)
+		})
 	}
 	return own.Standing == cutOff || slices.ContainsFunc(s.silences, func(other *record) bool {
 		// Clients return to a repaired location before its nodes are in contact again, so it matters how
 		// soon traffic arrived.
 		asCredible := other.Standing > own.Standing || other.Standing == own.Standing && other.Quiet < own.Quiet+settling
-		return slices.Contains(other.Locations, own.Home) && asCredible && other.covers(r)
+		return asCredible && lostContact(other)
 	})
+}
+
+// ownSilence returns how well connected the author of a record was.
+func (s *search) ownSilence(r *record, home string) *record {
+	own := &record{Standing: r.Standing, Home: home, Quiet: math.MaxInt64 - settling}
+	for _, c := range s.silences {
+		if c.node == r.node && c.covers(r) && c.Standing < withMajority {
+			own = c // it is more reliable than what was known at the time
+		}
+	}
+	return own
 }
 
 // markOwnViews marks the occurrences that only such nodes saw, and the recoveries that end those.
@@ -169,8 +183,8 @@ func (s *search) markOwnViews(all []*occurrence, members []Member) {
 		recovers := catalogue.EventOf(o.first().Kind).Type == catalogue.Recovery
 		for _, r := range o.records {
 			b := belief{r.series(), r.node}
-			own := s.isOwnView(r, func(node string) string { return homes[node] }) || recovers && believed[b]
-			believed[b], o.ownView = own && !recovers, o.ownView && own
+			r.ownView = s.isOwnView(r, func(node string) string { return homes[node] }) || recovers && believed[b]
+			believed[b], o.ownView = r.ownView && !recovers, o.ownView && r.ownView
 		}
 	}
 }

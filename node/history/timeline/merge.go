@@ -117,11 +117,8 @@ func (o *occurrence) event(self string) api.Event {
 		if r.Key != "" && r != best { // a node that learns of a change later knows less about it
 			continue
 		}
-		if !r.Began.IsZero() && (e.Began == nil || r.Began.Before(*e.Began)) {
-			e.Began = &r.Began
-		}
-		if e.Address = cmp.Or(e.Address, r.Address); e.Cause == "" || api.CauseWidth(r.Cause) > api.CauseWidth(e.Cause) {
-			e.Cause = r.Cause
+		if o.ownView || !r.ownView { // a cut-off node sees a real failure too, but mistakes its cause
+			r.addFailureTo(&e)
 		}
 		e.Profiles, e.Locations = union(e.Profiles, r.Profiles), union(e.Locations, r.Locations)
 		if cmp.Or(cmp.Compare(len(r.Reason), len(best.Reason)), cmp.Compare(len(r.Text), len(best.Text))) > 0 {
@@ -135,4 +132,15 @@ func (o *occurrence) event(self string) api.Event {
 	e.Text, e.By, e.Reason = best.Text, best.By, best.Reason
 	e.Classify()
 	return e
+}
+
+// addFailureTo gives an event the record's start if that is earlier, and its cause if that is wider.
+func (r *record) addFailureTo(e *api.Event) {
+	if !r.Began.IsZero() && (e.Began == nil || r.Began.Before(*e.Began)) {
+		e.Began = &r.Began
+	}
+	if e.Cause == "" || api.CauseWidth(r.Cause) > api.CauseWidth(e.Cause) {
+		e.Cause = r.Cause
+	}
+	e.Address, e.Services = cmp.Or(e.Address, r.Address), union(e.Services, r.Services)
 }

@@ -246,5 +246,5 @@ func (s *search) prune() {
 
 // size estimates the memory that a record uses, in bytes.
 func (r *record) size() int {
-	return 400 + len(r.Text) + len(r.Reason) + 32*(len(r.Profiles)+len(r.Only)+len(r.Except))
+	return 400 + len(r.Text) + len(r.Reason) + 32*(len(r.Profiles)+len(r.Services)+len(r.Only)+len(r.Except))
 }

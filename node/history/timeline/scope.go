@@ -76,6 +76,9 @@ func (t *Timeline) tagged(r record) *record {
 		if r.Kind == catalogue.TargetDown && t.opts.Failure != nil {
 			f := t.opts.Failure(l, healthprobe.TargetID(name), r.Began)
 			r.Cause, r.Address, r.Began = f.Cause, f.Address, f.Began.UTC()
+			if profile == "" {
+				_, r.Services = l.DependentProfiles(healthprobe.TargetID(name), l.Service.Services)
+			}
 		}
 	case "backend":
 		b := x.backends[strings.ToLower(name)]

@@ -70,9 +70,10 @@ type record struct {
 	ID     string    `json:"id,omitempty"`  // in the node's event log
 
 	// These fields describe a target or backend that has gone down, as in api.Event.
-	Began   time.Time `json:"began,omitzero"`
-	Cause   string    `json:"cause,omitempty"`
-	Address string    `json:"address,omitempty"`
+	Began    time.Time `json:"began,omitzero"`
+	Cause    string    `json:"cause,omitempty"`
+	Address  string    `json:"address,omitempty"`
+	Services []string  `json:"services,omitempty"`
 
 	Standing standing `json:"standing,omitempty"` // of the node; see contact.go
 	// These fields are set in the record of a silence.
@@ -81,6 +82,7 @@ type record struct {
 
 	node     string
 	recorded time.Time
+	ownView  bool // set by a query
 }
 
 // New returns a Timeline. It calls no function in o before the Store is started.
