@@ -74,7 +74,8 @@ func (n *assembly) newEdge() error {
 		SigningKeys: jwtkeys.New(n.records), MissedPurges: purgeLog.TakeMissed, Dialer: n.options.system.BackendDialer,
 		HasOldNodes:    func() bool { return slices.ContainsFunc(n.members.Others(), members.Registration.IsOld) },
 		PipelineConfig: func(s *configs.Service) pipeline.Config { return current.PipelineOf(s, c) },
-		Event:          n.journal.Event, Group: n.group, State: n.state, Startup: n.startup, Logger: n.log, Registerer: n.registry,
+		Event:          n.journal.Event, Record: n.journal.Record,
+		Group: n.group, State: n.state, Startup: n.startup, Logger: n.log, Registerer: n.registry,
 	})
 	n.advertised = advertise.New(advertise.Options{
 		Node: c.Name, Location: c.Location, Config: c.Gateway, Live: n.current.Load, Find: n.members.Find, Group: n.group,

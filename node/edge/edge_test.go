@@ -45,7 +45,8 @@ func serve(t *testing.T, document string, allow []netip.Prefix) (*Edge, *apiserv
 		PipelineConfig: func(s *configs.Service) pipeline.Config {
 			return current.PipelineOf(s, &configs.Node{Name: nodetest.Name, Location: nodetest.Location, Gateway: c})
 		},
-		Event: f.Event, Group: f.Group, State: f.State, Startup: f.Startup, Logger: f.Logger, Registerer: f.Registry,
+		Event: f.Event, Record: func(api.Event) {},
+		Group: f.Group, State: f.State, Startup: f.Startup, Logger: f.Logger, Registerer: f.Registry,
 	})
 	ed := New(Options{
 		Node: nodetest.Name, Location: nodetest.Location, Config: c, Live: p.Load, APIs: apis, CatchUp: counts.CatchUp,

@@ -48,7 +48,14 @@ func (s *Server) healthChanged(t healthprobe.Transition) {
 	if t.Old == routing.Unchecked {
 		state += api.FirstHealthCheck
 	}
-	s.opts.Event("backend_"+t.New.String(), "backend/"+string(t.Target), "backend %s is %s: %s", t.Target, state, cmp.Or(t.Detail, string(t.Reason)))
+	e := api.Event{
+		Kind: "backend_" + t.New.String(), Subject: "backend/" + string(t.Target),
+		Text: fmt.Sprintf("backend %s is %s: %s", t.Target, state, cmp.Or(t.Detail, string(t.Reason))),
+	}
+	if t.New == routing.Down {
+		e.Began = api.Instant(t.First)
+	}
+	s.opts.Record(e)
 }
 
 // FollowProbes passes the probe results to the pools.

@@ -81,6 +81,7 @@ type Options struct {
 	Incomplete func() bool
 
 	Event      func(kind, subject, format string, args ...any)
+	Record     func(api.Event)
 	Group      *lifecycle.Group
 	State      *statefile.Dir
 	Startup    *startup.Starter
