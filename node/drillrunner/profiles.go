@@ -114,7 +114,7 @@ func (d *Runner) noteProfiles(r *drillRun) {
 func profileResults(l *current.Live, s *drill.Spec) (out []drill.ProfileResult) {
 	for _, id := range drilledProfiles(l, s) {
 		there := endpointsAt(l, id, s.Location)
-		if len(there) == 0 || l.Snapshot.ProfileSwitch(id) == routing.Off {
+		if len(there) == 0 || l.Service.Unused(id) || l.Snapshot.ProfileSwitch(id) == routing.Off {
 			continue
 		}
 		result := drill.ProfileResult{Profile: l.Service.Plan.Profiles[id].Name, Result: drill.Moved}

@@ -91,3 +91,15 @@ func TestPrecheckOfProfiles(t *testing.T) {
 		}
 	}
 }
+
+func TestUnusedProfileHasNoResult(t *testing.T) {
+	l := nodetest.Live(t, nodetest.Header+`
+locations: [{name: westus2, primary: true}, {name: westeurope}]
+profiles:
+  - name: shop
+    endpoints: [{name: us, target: 192.0.2.1, location: westus2}, {name: eu, target: 192.0.2.2, location: westeurope}]
+`)
+	if got := profileResults(l, &drill.Spec{Location: "westeurope"}); len(got) != 1 || got[0].Profile != "shop" {
+		t.Errorf("got %+v, want only shop", got)
+	}
+}
