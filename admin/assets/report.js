@@ -36,7 +36,8 @@ function incidentTable(incidents, query, { locations, dnsOnly }) {
     [h("a", { href: link("history", { ...query, ...fixedRange(i.from - context, i.to + context) }), title: "Zoom in on this incident" }, timestamp(i.from)),
       note(i.locations?.map((id) => locationName(locations, id)).join(", "))],
     faultList(i),
-    ...[i.detected, i.firstChanged, i.clientsMoved, i.recovered].map((m) => h("span", { title: m.how }, m.known ? duration((m.at - i.from) / 1000) : "–")),
+    ...[i.detected, i.firstChanged, i.clientsMoved, i.recovered].map((m) => h("span", { title: m.how },
+      m.known ? duration((m.at - i.from) / 1000) : "–", m.estimated === true && " (estimate)")),
     [`${number(i.failures.counted)} counted`, ["estimated", "unconfirmed"].map((key) => i.failures[key] > 0 && h("div", null, `${number(i.failures[key])} ${key}`))],
   ]), "No incident was found in this period.");
 }
@@ -48,7 +49,8 @@ function causeText(cause = "", services = 0) {
 }
 
 function faultList({ faults: [first, ...rest] = [], moreFaults = 0, detected, cause, services }) {
-  return h("div", { class: "prose" }, rest.length > 0 && causeText(cause, services),
+  const showCause = rest.length > 0 || (cause ?? "").startsWith("location/");
+  return h("div", { class: "prose" }, showCause && causeText(cause, services),
     first?.text ?? (detected.known ? "Not available with this token." : `Requests failed, but ${detected.how}.`),
     rest.length > 0 && collapsed(count(rest.length + moreFaults, "more fault"), rest.map((f) => note(f.text)), moreFaults > 0 && note("See the timeline for the others.")));
 }

@@ -61,6 +61,9 @@ type Detection struct {
 	Recovered Moment `json:"recovered,omitzero"` // when the last node marked the location as up again
 }
 
+// everywhere returns when the outage had been detected everywhere. Earlier releases did not store that.
+func (d Detection) everywhere() Moment { return cmp.Or(d.Complete, d.Last) }
+
 // rateWindow is the time before a drill over which the request rate is averaged.
 const rateWindow = 10 * time.Second
 
@@ -108,9 +111,12 @@ func (l NodeLog) rateBefore(end Stamp) float64 {
 func (d Detection) sentence(mode Mode) string {
 	expected := duration(d.ExpectedMin) + " to " + duration(d.ExpectedMax)
 	switch {
-	case mode == Outage && d.Last.Known:
+	case mode == Outage && d.everywhere().Known:
 		return fmt.Sprintf("Detection time: %s at the first node and %s at the last. The monitor settings predict %s.",
-			formatPrecise(d.First.After), formatPrecise(d.Last.After), expected)
+			formatPrecise(d.First.After), formatPrecise(d.everywhere().After), expected)
+	case mode == Outage && d.First.Known:
+		return fmt.Sprintf("Detection time: %s at the first node, but %s. The monitor settings predict %s.",
+			formatPrecise(d.First.After), d.everywhere().How, expected)
 	case mode == Outage:
 		return "Detection time: health checks have not detected the outage. The monitor settings predict " + expected + "."
 	case len(d.Monitors) == 0:

@@ -41,6 +41,14 @@ type table struct {
 
 func (t *table) add(cells ...string) { t.Rows = append(t.Rows, cells) }
 
+// dropColumns removes the columns [from:to]. All rows must have them.
+func (t *table) dropColumns(from, to int) {
+	t.Head = slices.Delete(t.Head, from, to)
+	for i, row := range t.Rows {
+		t.Rows[i] = slices.Delete(row, from, to)
+	}
+}
+
 // none stands for an unknown value.
 const none = "–"
 
@@ -54,7 +62,7 @@ func (r *Report) document() document {
 	marks := plotMarks([]namedMoment{{"applied", r.LastApplied}, {"detected", r.Detection.Last}, {"restored", r.FirstRestored}})
 	d.Sections = []section{
 		r.hypothesisSection(), r.profilesSection(), r.scalingSection(), r.timesSection(), r.detectionSection(),
-		r.nodesSection(), sharesSection(r.Shares), answersSection(r.Answers, marks),
+		r.nodesSection(), sharesSection(r.Shares, r.Spec.Context.DNSOnly), answersSection(r.Answers, marks),
 	}
 	if !r.Spec.Context.DNSOnly {
 		d.Sections = append(d.Sections, arrivalsSection(r.Arrivals, marks),

@@ -50,10 +50,13 @@ type Fault struct {
 	Cause    string   `json:"-"` // its ID in the status
 	Address  string   `json:"-"`
 	Profiles []string `json:"-"` // empty if it may concern any
+	Services []string `json:"-"` // those that depend on a failed gateway
 
 	// Down is true if the fault is that a gateway failed its health checks.
 	Down       bool `json:"-"`
 	ChangesDNS bool `json:"-"`
+	// NoAlternative is true if a service was answered with unhealthy endpoints during the fault.
+	NoAlternative bool `json:"-"`
 	// Hidden is true if the user who requested the report is not allowed to see this fault.
 	Hidden bool `json:"-"`
 }
@@ -129,8 +132,10 @@ func NewIncidentReport(h *History) *IncidentReport {
 	r.Impact = h.impact(overview, losses, nil)
 	r.addEvents(h.Events)
 	r.addOwnViews(h)
+	dnsOnly := len(overview.Nodes) > 0 && len(overview.gateways().logs) == 0
 	for i := range r.Incidents {
-		if in := &r.Incidents[i]; in.Failures.Estimated == 0 && slices.ContainsFunc(in.Faults, func(f Fault) bool { return f.Down }) {
+		in := &r.Incidents[i]
+		if !dnsOnly && in.Failures.Estimated == 0 && slices.ContainsFunc(in.Faults, func(f Fault) bool { return f.Down }) {
 			r.note("A gateway was marked as down in incident %d, but the counts show no clear shortfall. With light or uneven traffic, requests can be lost unnoticed.", i+1)
 		}
 	}

@@ -2,6 +2,7 @@ package drill
 
 import (
 	"cmp"
+	"math"
 	"slices"
 	"strings"
 
@@ -14,6 +15,8 @@ import (
 const (
 	// spreadTime is how long one cause takes to fail all the checks that it affects.
 	spreadTime = 30 * oneSecond
+	// maxStagger is the longest pause between the first failed probes of checks that have one cause.
+	maxStagger = 15 * oneSecond
 	// maxSeparate is the number of services that can fail in a location without forming one incident.
 	maxSeparate = 3
 )
@@ -26,16 +29,26 @@ type group struct {
 	losses []attributedLoss
 }
 
-func (g *group) isIn(location routing.LocationName) bool {
-	return slices.ContainsFunc(g.faults, func(f Fault) bool { return slices.Contains(f.Locations, location) })
+// distance returns how far a time is from the nearest start of a fault in a location. It is the greatest
+// Stamp if the group has no fault there.
+func (g *group) distance(location routing.LocationName, at Stamp) Stamp {
+	nearest := Stamp(math.MaxInt64)
+	for _, f := range g.faults {
+		if slices.Contains(f.Locations, location) {
+			nearest = min(nearest, max(f.start()-at, at-f.start()))
+		}
+	}
+	return nearest
 }
 
 func (g *group) include(p Period) { g.From, g.To = min(g.From, p.From), max(g.To, p.To) }
 
 // periodOf returns the time that a fault occupies in an incident.
 func (h *History) periodOf(f Fault) Period {
-	return Period{min(cmp.Or(f.Began, f.At), f.At), min(cmp.Or(f.Ended, max(f.At, h.To)), f.At+maxFaultLength)}
+	return Period{f.start(), min(cmp.Or(f.Ended, max(f.At, h.To)), f.At+maxFaultLength)}
 }
+
+func (f Fault) start() Stamp { return min(cmp.Or(f.Began, f.At), f.At) }
 
 func (f Fault) place() string {
 	if len(f.Locations) != 1 {
@@ -59,12 +72,17 @@ func (f Fault) wideCause() string {
 // blameAddresses finds the backends that failed together at one address. That becomes their cause, and
 // the cause of the faults that their services had in the same location meanwhile.
 func (h *History) blameAddresses(faults []Fault) {
+	const anyProfile = ""
 	type inPlace struct{ place, name string }
 	previous, byProfile := map[inPlace]*Fault{}, map[inPlace][]*Fault{}
 	blame := func(f *Fault) {
 		if f.Cause == "" {
 			f.Cause = "address/" + f.Address
-			for _, profile := range f.Profiles {
+			profiles := f.Profiles
+			if len(profiles) == 0 {
+				profiles = []string{anyProfile}
+			}
+			for _, profile := range profiles {
 				key := inPlace{f.place(), profile}
 				byProfile[key] = append(byProfile[key], f)
 			}
@@ -82,20 +100,54 @@ func (h *History) blameAddresses(faults []Fault) {
 	}
 	for i := range faults {
 		f := &faults[i]
-		for _, backend := range byProfile[inPlace{f.place(), cmp.Or(f.Profiles...)}] {
-			if f.Address == "" && f.wideCause() == "" && h.periodOf(*backend).widen(spreadTime, 0).touches(Period{f.At, f.At}) {
+		own, shared := byProfile[inPlace{f.place(), cmp.Or(f.Profiles...)}], byProfile[inPlace{f.place(), anyProfile}]
+		for _, backend := range slices.Concat(own, shared) {
+			if h.explains(backend, f) {
 				f.Cause = backend.Cause
 			}
 		}
 	}
 }
 
+// explains reports whether a failed backend accounts for a fault of a service that uses it.
+func (h *History) explains(backend, f *Fault) bool {
+	unexplained := f.Address == "" && f.wideCause() == ""
+	return unexplained && h.periodOf(*backend).widen(maxStagger, 0).touches(Period{f.At, f.At})
+}
+
+// checkRuns returns, for each location, the periods in which one check after another began to fail.
+func checkRuns(faults []Fault) map[string]Periods {
+	runs := map[string]Periods{}
+	for _, f := range faults {
+		if f.Cause != "" {
+			runs[f.place()] = append(runs[f.place()], Period{f.start(), f.start()})
+		}
+	}
+	for place, starts := range runs {
+		runs[place] = starts.Merge(maxStagger)
+	}
+	return runs
+}
+
+// reach returns the period in which a wider cause must be present to explain a fault. For a check, it ends
+// with the run that the check belongs to. Other faults, such as those of backends, can take a location down
+// after a pause.
+func (f Fault) reach(runs Periods) Period {
+	p := Period{f.At, f.At + spreadTime}
+	for _, run := range runs {
+		if f.ChangesDNS && f.Cause != "" && run.From <= f.start() && f.start() <= run.To {
+			p.To = min(p.To, max(f.At, run.To))
+		}
+	}
+	return p
+}
+
 // keysOf returns, for each fault, the names of what it may have in common with others. It sets the
 // Cause of those that a wider one explains.
 func (h *History) keysOf(faults []Fault) [][]string {
-	during := map[string]Periods{}
+	during, runs := map[string]Periods{}, checkRuns(faults)
 	note := func(key string, f Fault) {
-		during[key] = append(during[key], h.periodOf(f).widen(spreadTime, 0)).Merge(0)
+		during[key] = append(during[key], h.periodOf(f)).Merge(0)
 	}
 	for _, f := range faults {
 		if cause := f.wideCause(); cause != "" {
@@ -107,7 +159,8 @@ func (h *History) keysOf(faults []Fault) [][]string {
 	keys, rest := make([][]string, len(faults)), map[string][]int{}
 	for i := range faults {
 		f := &faults[i]
-		active := func(key string) bool { return during[key].Touch(Period{f.At, f.At}) }
+		reach := f.reach(runs[f.place()])
+		active := func(key string) bool { return during[key].Touch(reach) }
 		candidates := []string{"location/" + f.place(), f.wideCause(), "address/" + f.Address}
 		if widest := slices.IndexFunc(candidates, active); widest >= 0 {
 			f.Cause, keys[i] = candidates[widest], candidates[widest:widest+1]
@@ -116,7 +169,7 @@ func (h *History) keysOf(faults []Fault) [][]string {
 		for _, profile := range f.Profiles {
 			keys[i] = append(keys[i], "profile/"+profile)
 		}
-		if key := "any/" + f.place(); active(key) {
+		if key := "any/" + f.place(); during[key].Touch(Period{f.At, f.At + spreadTime}) {
 			keys[i] = append(keys[i], key)
 		}
 		rest[f.place()] = append(rest[f.place()], i)
@@ -180,13 +233,13 @@ func (h *History) groupFaults(faults []Fault) (out []*group) {
 	return out
 }
 
-// attach returns the group that failed requests in a location belong to, and extends it. It prefers one
-// with a fault there, and adds a group if none is close in time.
+// attach returns the group that failed requests in a location belong to, and extends it. It prefers the one
+// whose fault there began closest to them, and adds a group if none is close in time.
 func attach(groups *[]*group, location routing.LocationName, p Period) *group {
 	var found *group
 	for _, g := range *groups {
 		near := g.touches(p.widen(incidentDistance, incidentDistance))
-		if near && (found == nil || g.isIn(location) && !found.isIn(location)) {
+		if near && (found == nil || g.distance(location, p.From) < found.distance(location, p.From)) {
 			found = g
 		}
 	}

@@ -3,6 +3,7 @@ package drill
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -83,5 +84,73 @@ func TestClientsHaveMovedWhenTheyArriveElsewhere(t *testing.T) {
 	in.FirstChanged = Moment{Known: true, At: 105 * oneSecond}
 	if in.timeMove(counts, nil); in.ClientsMoved.At != moved*oneSecond {
 		t.Errorf("got %+v, want second %d", in.ClientsMoved, moved)
+	}
+}
+
+// faultIn returns a fault that is detected 5 s after it began. With a cause, it is a failed check.
+func faultIn(location routing.LocationName, began, ended Stamp, cause string, profiles ...string) Fault {
+	return Fault{
+		Began: began * oneSecond, At: (began + 5) * oneSecond, Ended: ended * oneSecond, Subject: fmt.Sprint(profiles),
+		Locations: []routing.LocationName{location}, Cause: cause, ChangesDNS: cause != "", Profiles: profiles,
+	}
+}
+
+func historyOf(faults ...Fault) *History {
+	return &History{Period: Period{oneSecond, 600 * oneSecond}, Faults: faults, Read: func(p Period, _ string) *Recording {
+		return &Recording{Period: p, Step: oneSecond, TTL: 30 * time.Second}
+	}}
+}
+
+func TestAdoptionOfWiderCauses(t *testing.T) {
+	backend := func(profiles ...string) Fault {
+		f := faultIn("eu", 100, 200, "", profiles...)
+		f.Address = "lb"
+		return f
+	}
+	lost, early := faultIn("eu", 125, 200, "location/eu"), faultIn("eu", 100, 250, "profile/pay", "pay")
+	for name, tt := range map[string]struct {
+		faults []Fault
+		want   string
+	}{
+		"earlier check":    {[]Fault{early, lost}, "[eu] 2m30s, location/eu[eu] 1m15s"},
+		"staggered checks": {[]Fault{early, faultIn("eu", 112, 200, "profile/a", "a"), lost}, "location/eu[eu] 2m30s"},
+		"earlier backend":  {[]Fault{backend(), lost}, "location/eu[eu] 1m40s"},
+		"backend of any profile": {
+			[]Fault{faultIn("us", 65, 109, "", "www"), backend("pay"), backend(), faultIn("eu", 104, 120, "", "www")},
+			"[us] 44s, address/lb[eu] 1m40s",
+		},
+	} {
+		var got []string
+		for _, in := range NewIncidentReport(historyOf(tt.faults...)).Incidents {
+			got = append(got, fmt.Sprint(in.Cause, in.Locations, in.Recovered.After))
+		}
+		if strings.Join(got, ", ") != tt.want {
+			t.Errorf("%s: got %q, want %q", name, got, tt.want)
+		}
+	}
+}
+
+func TestFailedRequestsBelongToTheNearestFault(t *testing.T) {
+	h := historyOf(faultIn("eu", 100, 300, "", "pay"), faultIn("eu", 200, 300, "", "www"))
+	groups := h.groupFaults(h.Faults)
+	if got := attach(&groups, "eu", Period{201 * oneSecond, 210 * oneSecond}); got != groups[1] {
+		t.Errorf("got %+v, want the incident of www", got)
+	}
+}
+
+func TestSummaryWithoutGateways(t *testing.T) {
+	for want, change := range map[string]func(*Fault){
+		"in eu: the whole location was down":                     func(*Fault) {},
+		"with health checks should have moved after 35 s":        func(*Fault) {},
+		"DNS changed after 5 s. Recovered after 20 s.":           func(f *Fault) { f.Ended = 120 * oneSecond },
+		"5 s. Recovered after 60 s. Some clients could not move": func(f *Fault) { f.NoAlternative = true },
+		"the checks of 2 services":                               func(f *Fault) { f.Services = []string{"www", "shop"} },
+	} {
+		f := faultIn("eu", 100, 160, "location/eu", "shop")
+		change(&f)
+		got := NewIncidentReport(historyOf(f)).Incidents[0].sentence()
+		if !strings.Contains(got, want) || strings.Contains(got, "had moved") {
+			t.Errorf("got %q, want %q and no move as a fact", got, want)
+		}
 	}
 }

@@ -15,10 +15,12 @@ const maxFaults = 50
 type Incident struct {
 	Period
 	Cause      string                 `json:"cause,omitempty"`    // the location, node or address that failed, as in the status
-	Services   int                    `json:"services,omitempty"` // the number that have a fault of their own
+	Services   int                    `json:"services,omitempty"` // the number that its faults concern
 	Locations  []routing.LocationName `json:"locations,omitempty"`
 	Faults     []Fault                `json:"faults,omitempty"`
 	MoreFaults int                    `json:"moreFaults,omitempty"`
+	// NoAlternative is true if a service had no healthy endpoint to move to, for at least part of the time.
+	NoAlternative bool `json:"noAlternative,omitempty"`
 
 	Began        Moment `json:"began"`
 	Detected     Moment `json:"detected"`
@@ -46,6 +48,7 @@ func (h *History) incident(counts *Recording, g *group, concurrent bool) Inciden
 		only = in.Locations
 	}
 	in.Impact = h.impact(h.Read(h.Clip(p), h.Profile), g.losses, only)
+	in.NoAlternative = slices.ContainsFunc(in.Faults, func(f Fault) bool { return f.NoAlternative })
 	in.timeFaults()
 	in.timeFailures(g.bursts, g.losses)
 	in.timeMove(counts, g.losses)
@@ -74,6 +77,9 @@ func (in *Incident) findCause() {
 		}
 		if len(f.Profiles) > 0 {
 			services[f.Profiles[0]] = true
+		}
+		for _, name := range f.Services {
+			services[name] = true
 		}
 	}
 	in.Services = len(services)
@@ -146,10 +152,7 @@ func (in *Incident) timeMove(counts *Recording, losses []attributedLoss) {
 	own, all := counts.gateways(in.Locations...), counts.gateways()
 	before := own.count(TotalRequests, in.From-rateBaseline, in.From)
 	if before == 0 {
-		in.ClientsMoved = Moment{How: "no gateway there had requests before the incident"}
-		if expiry := in.FirstChanged.At + Stamp(counts.TTL.Milliseconds()); in.FirstChanged.Known && counts.TTL > 0 {
-			in.ClientsMoved = in.moment(expiry, nil, "estimate: the DNS change plus the longest TTL, because "+in.ClientsMoved.How, "")
-		}
+		in.ClientsMoved = in.estimateMove(Stamp(counts.TTL.Milliseconds()))
 		return
 	}
 	in.ClientsMoved = Moment{How: "requests kept arriving there; gateways may have relayed them, or only some profiles moved"}
@@ -164,4 +167,22 @@ func (in *Incident) timeMove(counts *Recording, losses []attributedLoss) {
 			return
 		}
 	}
+}
+
+// estimateMove returns when the clients that no gateway sees should have moved.
+func (in *Incident) estimateMove(ttl Stamp) Moment {
+	const unseen = "no gateway there had requests before the incident"
+	expiry := in.FirstChanged.At + ttl
+	switch {
+	case !in.FirstChanged.Known || ttl == 0:
+		return Moment{How: unseen}
+	case in.NoAlternative:
+		return Moment{How: "a service had no healthy alternative"}
+	case in.Recovered.Known && in.Recovered.At < expiry:
+		return Moment{How: "the faults ended before all cached DNS answers had expired"}
+	}
+	m := in.moment(expiry, nil, "estimate: the DNS change plus the longest TTL, because "+unseen+
+		"; services without a health check do not move", "")
+	m.Estimated = true
+	return m
 }

@@ -57,7 +57,7 @@ func (r *IncidentReport) lead() []string {
 		out = append(out, fmt.Sprintf("Incident %d %s", i+1, r.Incidents[i].sentence()))
 	}
 	for _, v := range r.OwnViews {
-		out = append(out, fmt.Sprintf("While it was cut off from other locations, %s saw %s there, from %s. "+
+		out = append(out, fmt.Sprintf("While it was cut off from other locations, %s saw %s, from %s. "+
 			"That is only its own view, and is not counted as an incident.", strings.Join(v.Nodes, " and "), count(v.Faults, "fault"), v.From))
 	}
 	if len(r.Notes) > 0 {
@@ -102,16 +102,19 @@ func (in *Incident) sentence() string {
 			out += fmt.Sprintf(". %s after %s", m.name, duration(m.at.After))
 		}
 	}
+	if in.NoAlternative {
+		out += ". Some clients could not move while a service had no healthy alternative"
+	}
 	return out + "."
 }
 
-// causeText introduces the first of several faults that have a common cause.
+// causeText introduces the first fault with the location that was lost, or with what several have in common.
 func (in *Incident) causeText() (text string) {
 	switch kind, name, _ := strings.Cut(in.Cause, "/"); {
-	case len(in.Faults) < 2:
-		return ""
 	case kind == "location":
 		text = "the whole location was down"
+	case len(in.Faults) < 2:
+		return ""
 	case kind == "address":
 		text = "the address " + name + " was down"
 	case in.Services > maxSeparate:
@@ -126,11 +129,15 @@ func (in *Incident) causeText() (text string) {
 }
 
 func (in *Incident) moments() []namedMoment {
+	moved := "Clients had moved"
+	if in.ClientsMoved.Estimated {
+		moved = "Clients of services with health checks should have moved"
+	}
 	return []namedMoment{
 		{"Began", in.Began},
 		{"Detected", in.Detected},
 		{"DNS changed", in.FirstChanged},
-		{"Clients had moved", in.ClientsMoved},
+		{moved, in.ClientsMoved},
 		{"Last failures", in.LastFailure},
 		{"Recovered", in.Recovered},
 	}
@@ -142,7 +149,7 @@ func (in *Incident) sections(withImpact bool) []section {
 	if withImpact {
 		out = append(out, in.Failures.section(), in.profilesSection())
 	}
-	out = append(out, sharesSection(in.Shares), answersSection(in.Answers, marks))
+	out = append(out, sharesSection(in.Shares, len(in.Arrivals.Locations) == 0), answersSection(in.Answers, marks))
 	if len(in.Arrivals.Locations) > 0 {
 		out = append(out, arrivalsSection(in.Arrivals, marks), latencySection(in.Latency))
 	}
@@ -196,6 +203,10 @@ func (i *Impact) profilesSection() section {
 		} else {
 			s.Table.add(p.Profile, fmt.Sprint(p.Answers), fmt.Sprint(p.Requests), fmt.Sprint(p.Counted), fmt.Sprint(p.Estimated))
 		}
+	}
+	if i.Failures == (FailedRequests{}) {
+		s.Table.Caption = "DNS answers by profile"
+		s.Table.dropColumns(2, 5)
 	}
 	if len(i.Profiles) > keptProfiles {
 		s.Text = []string{fmt.Sprintf("The worst %d of %d profiles are shown. The JSON format has all.", keptProfiles, len(i.Profiles))}

@@ -83,6 +83,7 @@ func Precheck(in PrecheckInput) []Finding {
 	for _, check := range []func(*prechecker){
 		(*prechecker).location, (*prechecker).outage, (*prechecker).minEnabled, (*prechecker).otherDrills, (*prechecker).health,
 		(*prechecker).capacity, (*prechecker).signals, (*prechecker).windows, (*prechecker).measurable, (*prechecker).failover,
+		(*prechecker).recoveryLimit,
 	} {
 		check(&c)
 	}
@@ -132,6 +133,15 @@ func (c *prechecker) measurable() {
 	if c.drilled.Nodes == 0 && c.Spec.Hypothesis.countsRequests() {
 		c.warn(catalogue.CheckMeasurable, "no Meridian gateway is running in %s to count requests, so the hypothesis cannot be met; "+
 			"limit the recovery time, or use --abort-unless with a URL or a metric instead", c.drilled.Name.Label())
+	}
+}
+
+// recoveryLimit warns if the TTL alone uses up the allowed recovery time.
+func (c *prechecker) recoveryLimit() {
+	limit, ttl := c.Spec.Hypothesis.MaxRecoverySeconds, c.Spec.Context.TTL
+	if limit != nil && ttl > 0 && *limit <= ttl.Seconds() {
+		c.warn(catalogue.CheckMeasurable, "the recovery time cannot meet its limit of %s, because it includes "+
+			"the longest TTL of %s; raise the limit or lower the TTL", seconds(*limit), duration(ttl))
 	}
 }
 

@@ -134,5 +134,8 @@ func (r *Report) profilesSection() section {
 		}
 		t.add(string(p.Profile), string(p.Result), requests, failed, orDash(p.Why))
 	}
+	if r.Spec.Context.DNSOnly {
+		t.dropColumns(2, 4)
+	}
 	return section{Title: "Profiles", Table: t, Text: []string{"Method: " + profileMethod + "."}}
 }

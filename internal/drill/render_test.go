@@ -379,7 +379,7 @@ func TestFigures(t *testing.T) {
 func TestReportUsesDisplayNames(t *testing.T) {
 	r := &Report{Spec: exampleSpec(), Shares: []Shares{{Location: "xn1lqs71d"}}, Nodes: []NodeLine{{Location: "xn1lqs71d"}}}
 	r.Spec.Location = "xn1lqs71d"
-	got := fmt.Sprint(r.lead(), *sharesSection(r.Shares).Table, *r.nodesSection().Table)
+	got := fmt.Sprint(r.lead(), *sharesSection(r.Shares, false).Table, *r.nodesSection().Table)
 	if strings.Count(got, "東京") != 3 || strings.Contains(got, "xn1lqs71d") {
 		t.Errorf("got %s; want 東京 three times", got)
 	}

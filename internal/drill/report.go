@@ -69,6 +69,8 @@ type Moment struct {
 	After time.Duration `json:"after,omitempty"` // time since the start of the drill
 	Node  string        `json:"node,omitempty"`
 	How   string        `json:"how"` // how the time was measured, or why it is unknown
+
+	Estimated bool `json:"estimated,omitempty"` // the event was not observed
 }
 
 // NodeLine is one row of the report's node table.

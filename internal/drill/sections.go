@@ -115,7 +115,7 @@ func (r *Report) timesSection() section {
 		{"First node applied", r.FirstApplied},
 		{"Last node applied", r.LastApplied},
 		{"First node detected the outage", r.Detection.First},
-		{"Last node detected the outage", r.Detection.Last},
+		{"Last node detected the outage", r.Detection.everywhere()},
 		{"First changed DNS answer", r.FirstChanged},
 		{"Last DNS answer with the location", r.LastOld},
 		{"First node restored", r.FirstRestored},
@@ -154,7 +154,7 @@ func (m Moment) after() string {
 	return formatPrecise(m.After)
 }
 
-func sharesSection(shares []Shares) section {
+func sharesSection(shares []Shares, dnsOnly bool) section {
 	t := &table{Caption: "Share of each location", Head: []string{
 		"Location", "Answers before", "during", "after", "Requests before", "during", "after",
 	}}
@@ -164,6 +164,10 @@ func sharesSection(shares []Shares) section {
 			row = append(row, p.String())
 		}
 		t.add(row...)
+	}
+	if dnsOnly {
+		t.dropColumns(4, 7)
+		return section{Title: "DNS answers by location", Table: t}
 	}
 	return section{Title: "DNS answers and requests by location", Table: t}
 }

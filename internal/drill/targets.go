@@ -32,14 +32,11 @@ func (h Hypothesis) HasTimes() bool {
 	return h.MaxDetectionSeconds != nil || h.MaxDNSSeconds != nil || h.MaxRecoverySeconds != nil
 }
 
-// detected returns when the outage had been detected everywhere. Earlier releases did not store that.
-func (r *Report) detected() Moment { return cmp.Or(r.Detection.Complete, r.Detection.Last) }
-
 // DNSMoved returns when the last name server withdrew the location.
 func (r *Report) DNSMoved() Moment {
 	m := r.LastApplied
 	if r.Spec.Mode == Outage {
-		m = r.detected()
+		m = r.Detection.everywhere()
 	}
 	if stayed := r.stayedText(); stayed != "" {
 		return Moment{How: stayed}
@@ -77,7 +74,7 @@ func (r *Report) timeTargets() []timeTarget {
 		caveat += ", without detection"
 	}
 	return []timeTarget{
-		{"Detection time", "health checks detect the outage", h.MaxDetectionSeconds, r.detected()},
+		{"Detection time", "health checks detect the outage", h.MaxDetectionSeconds, r.Detection.everywhere()},
 		{"Time until DNS had moved" + caveat, "DNS answers move", h.MaxDNSSeconds, r.DNSMoved()},
 		{"Recovery time" + caveat, "cached DNS answers expire", h.MaxRecoverySeconds, r.Recovery()},
 	}

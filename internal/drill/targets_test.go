@@ -43,3 +43,27 @@ func TestTimeLimitsNeedNoGateways(t *testing.T) {
 		}
 	}
 }
+
+func TestDNSOnlyReportHasOneDetectionTimeAndNoRequests(t *testing.T) {
+	after := func(seconds time.Duration) Moment { return Moment{Known: true, After: seconds * time.Second} }
+	r := &Report{
+		Spec:      Spec{Mode: Outage, Context: Context{DNSOnly: true}},
+		Detection: Detection{First: after(6), Last: after(7), Complete: after(8)},
+		Profiles:  []ProfileResult{{Profile: "a", Result: Moved}}, Shares: []Shares{{Location: "eu"}},
+	}
+	got := string(r.document().markdown())
+	if !strings.Contains(got, "8 s at the last") || strings.Contains(got, "7 s") || strings.Contains(got, "| Requests") {
+		t.Errorf("got\n%s\nwant a detection time of 8 s and no request columns", got)
+	}
+}
+
+func TestRecoveryLimitMustExceedTheTTL(t *testing.T) {
+	for limit, want := range map[float64]int{5: 1, 30: 1, 31: 0} {
+		in := threeLocations()
+		in.Spec.Hypothesis.MaxRecoverySeconds, in.Spec.Context.TTL = &limit, 30*time.Second
+		got := Precheck(in)
+		if _, refused := Refusal(got); refused || len(got) != want {
+			t.Errorf("%v s: got %+v, want %d warnings", limit, got, want)
+		}
+	}
+}

@@ -242,11 +242,24 @@ func TestDNSOnlyService(t *testing.T) {
 	}
 	c.health(50, "target_down", "r0", "n0")
 	r, text := c.report(api.TrafficQuery{Since: c.start})
-	if len(r.Incidents) != 1 || r.Incidents[0].ClientsMoved.After != 10*time.Second || !strings.Contains(text, "| web | 300 | none at a gateway | unknown |") {
+	unknown := strings.Contains(text, "| web | 300 |\n") && strings.Contains(text, "not known whether any failed")
+	if len(r.Incidents) != 1 || r.Incidents[0].ClientsMoved.After != 10*time.Second || !unknown {
 		t.Errorf("got %s\nwant one incident with unknown failures, and clients that moved after the TTL", text)
 	}
 	if _, text = c.report(api.TrafficQuery{Since: c.start, Visible: func(*api.Event) bool { return false }}); strings.Contains(text, "r0 changed") {
 		t.Errorf("the report shows a hidden event: %s", text)
+	}
+}
+
+func TestServiceWithoutAlternative(t *testing.T) {
+	for profiles, want := range map[string]bool{"web": true, "other": false, "web parent": false} {
+		c := newCluster(t, 1, time.Hour)
+		c.health(50, "target_down", "r0", "n0")
+		c.events[0].Services = []string{"web"}
+		c.events = append(c.events, api.Event{At: c.at(50), Kind: "profile_bestEffort", Profiles: strings.Fields(profiles)})
+		if r, text := c.report(api.TrafficQuery{Since: c.start}); r.Incidents[0].NoAlternative != want {
+			t.Errorf("%s: got %s\nwant no alternative: %t", profiles, text, want)
+		}
 	}
 }
 

@@ -38,6 +38,7 @@ func (r *Reader) report(ctx context.Context, in api.TrafficQuery, format string)
 			Read: func(p drill.Period, profile string) *drill.Recording { return q.recording(ctx, p, profile) },
 		}
 		addEvents(h, events.Events, in.Visible)
+		describeServices(h, events.Events)
 		report := drill.NewIncidentReport(h)
 		report.Notes = slices.Concat(q.notes, report.Notes)
 		for _, note := range events.Notes {
@@ -93,6 +94,27 @@ func addEvents(h *drill.History, events []api.Event, visible func(*api.Event) bo
 	}
 }
 
+// describeServices limits the services of each fault to the report's profile, and marks the faults that
+// left a service without a healthy endpoint.
+func describeServices(h *drill.History, events []api.Event) {
+	lastResort := map[string][]drill.Stamp{}
+	for _, e := range events {
+		// The event of a nested profile also lists its parents, which may have an alternative.
+		if e.Kind == catalogue.ProfileBestEffort && !e.OwnView && len(e.Profiles) == 1 {
+			lastResort[e.Profiles[0]] = append(lastResort[e.Profiles[0]], drill.StampOf(e.At))
+		}
+	}
+	excluded := func(name string) bool { return h.Profile != "" && name != h.Profile }
+	for i := range h.Faults {
+		f := &h.Faults[i]
+		f.Services = slices.DeleteFunc(slices.Clone(f.Services), excluded)
+		during := func(at drill.Stamp) bool { return at >= f.At && (f.Ended == 0 || at < f.Ended) }
+		f.NoAlternative = slices.ContainsFunc(slices.Concat(f.Profiles, f.Services), func(name string) bool {
+			return slices.ContainsFunc(lastResort[name], during)
+		})
+	}
+}
+
 func eventOf(e *api.Event, f *drill.Fault) drill.Event {
 	m := drill.Mark{At: f.At, Kind: drill.Kind(e.Kind), By: e.By, Text: f.Text}
 	if len(f.Locations) == 1 {
@@ -111,7 +133,7 @@ func faultOf(e *api.Event) drill.Fault {
 	f := drill.Fault{
 		At: drill.StampOf(e.At), Subject: e.Subject, Text: e.Text, Nodes: e.Nodes,
 		Down: down && len(e.Profiles) == 0, ChangesDNS: catalogue.EventOf(e.Kind).MovesClients,
-		Cause: e.Cause, Address: e.Address, Profiles: e.Profiles,
+		Cause: e.Cause, Address: e.Address, Profiles: e.Profiles, Services: e.Services,
 	}
 	if e.Began != nil {
 		f.Began = drill.StampOf(*e.Began)
