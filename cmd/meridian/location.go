@@ -120,7 +120,8 @@ func writeLocation(w io.Writer, l *api.Location) {
 		}
 		return []any{g.Node, g.Address, gatewayHealth(g), state}
 	})
-	if n := l.Arrivals; n != nil {
+	hasNodes := slices.ContainsFunc(l.Gateways, func(g api.Gateway) bool { return g.State != "" || len(g.Nodes) > 0 })
+	if n := l.Arrivals; n != nil && (hasNodes || n.Served+n.Relayed+n.Refused > 0) {
 		fmt.Fprintf(w, "arrivals: %d served, %d relayed, %d refused, last late request at %s\n", n.Served, n.Relayed, n.Refused, formatTime(n.LastLate))
 		if n.T50 != nil && n.T95 != nil && n.T99 != nil {
 			fmt.Fprintf(w, "50%% of the late requests arrived within %.0f s of disabling the location, 95%% within %.0f s, 99%% within %.0f s\n", *n.T50, *n.T95, *n.T99)
