@@ -206,3 +206,22 @@ func TestCensusFollowsTargets(t *testing.T) {
 		}
 	})
 }
+
+// The network returns during a probe, which still times out.
+func TestReturningReferencesDoNotConfirmEarlierFailures(t *testing.T) {
+	run(t, Options{References: []string{"192.0.2.53:53"}}, tcpCheck(12*time.Second, 5*time.Second, 1), 2, func(b *bubble) {
+		pass(time.Minute)
+		b.fakeNet.references(false)
+		b.set(ReasonTimeoutConnect, "t0")
+		pass(2 * time.Minute)
+		b.untilProbe()
+		b.fakeNet.references(true)
+		b.set(ReasonOK, "t0")
+		for range 300 {
+			pass(100 * time.Millisecond)
+			if row := b.Row(); row.Entries[0].Health == routing.Down && row.Entries[0].anchored(row.Anchor) {
+				t.Fatalf("got %+v, want no confirmed vote against a target that works", row)
+			}
+		}
+	})
+}

@@ -46,8 +46,10 @@ type Monitor struct {
 	slow     bool // this process is slow: Distrust
 	anchor   Anchor
 	anchored time.Time // when anchor was determined
-	epoch    uint64    // counts freezes
-	lastBeat time.Time
+	// referencesReturned is when the references last responded after they had not.
+	referencesReturned time.Time
+	epoch              uint64 // counts freezes
+	lastBeat           time.Time
 
 	around            Surroundings
 	paths             [2]publicPath // by family

@@ -119,7 +119,26 @@ func (m *Monitor) judge(ctx context.Context, w *watch, a attempt) {
 		anchor = m.references.check(ctx, since)
 		m.metrics.asked.WithLabelValues(anchor.String()).Inc()
 	}
+	if anchor == AnchorAnswered && m.precedesReturn(w, a) {
+		w.probeAgain()
+		return
+	}
 	m.settle(w, a, anchor)
+}
+
+// precedesReturn reports whether a failed probe of a target that is down began before the references
+// responded again. If it counted, a node whose network has just returned would trust its old failures.
+func (m *Monitor) precedesReturn(w *watch, a attempt) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	now := time.Now()
+	if !w.tracker.votesDown() || m.currentAnchor(now) != AnchorNoResponse {
+		return false
+	}
+	if m.referencesReturned.Before(m.anchored) {
+		m.referencesReturned = now
+	}
+	return a.At.Before(m.referencesReturned)
 }
 
 // receive records a result and returns whether the references have to be
