@@ -71,7 +71,7 @@ func (e *Election) Step(now time.Time, members []Member, views map[routing.Profi
 			e.profiles[name] = p
 		}
 		e.adopt(name, p)
-		inContact := e.updatePinned(name, p)
+		e.updatePinned(name, p)
 		if e.choose(name, p, v); e.settled && e.elect(name, p, v.Forced != "") {
 			e.choose(name, p, v)
 		}
@@ -79,7 +79,8 @@ func (e *Election) Step(now time.Time, members []Member, views map[routing.Profi
 		p.Clear = p.Clear || e.settled && p.Location != "" && e.othersStopped(name, p)
 		out[name] = Result{
 			Record: p.Record, OpenUntil: e.openUntil(name, p), Serving: e.serving(name, p), FailedSince: p.failedSince,
-			NoMajority: e.lacksMajority(p), Suspect: p.suspect, StillForced: v.Forced == "" && p.Pinned && !inContact,
+			NoMajority: e.lacksMajority(p), Suspect: p.suspect,
+			StillForced: v.Forced == "" && p.Pinned && now.Sub(e.lastHeard(p.Location)) >= Lease,
 		}
 	}
 	e.saved = nil
@@ -141,7 +142,7 @@ func (e *Election) adopt(name routing.ProfileName, p *profile) {
 		switch {
 		case theirs.compare(p.Record) <= 0:
 		case p.overrules(theirs):
-			p.setRecord(Record{Term: theirs.Term + 1, Location: p.Location, Previous: theirs.Location, Cause: CauseForced})
+			p.setRecord(theirs.next(p.Location, CauseForced))
 		default:
 			p.setRecord(theirs.Record)
 			p.Pinned = theirs.Pinned
@@ -159,7 +160,7 @@ func (e *Election) adopt(name routing.ProfileName, p *profile) {
 // overrules reports whether this gateway serves because of an operator, and a majority that does not know
 // of that has chosen another location. Statuses can arrive long before the override does.
 func (p *profile) overrules(theirs ProfileStatus) bool {
-	byOperator := theirs.Cause == CauseForced || theirs.Pinned
+	byOperator := theirs.ForcedTerm >= p.Term || theirs.Pinned
 	return p.Forced && p.Pinned && p.Busy && theirs.Location != p.Location && !byOperator
 }
 
@@ -185,7 +186,7 @@ func (e *Election) elect(name routing.ProfileName, p *profile, forced bool) bool
 		yes := func(id NodeID) bool { return vote(id).Wants == proposal.Wants }
 		alone := forced && proposal.Why == CauseForced || !e.voters.hasMajorities()
 		if e.voters.majority(yes) || alone && e.voters.consensus(e.present, mayIgnore, yes) {
-			p.setRecord(Record{Term: p.Term + 1, Location: proposal.Wants, Previous: p.Location, Cause: proposal.Why})
+			p.setRecord(p.next(proposal.Wants, proposal.Why))
 			return true
 		}
 	}

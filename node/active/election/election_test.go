@@ -325,3 +325,45 @@ func TestReturningMajorityFollowsAForcedLocationBeforeItHasTheOverride(t *testin
 		s.expect(stopTime, "ca", "a")
 	}
 }
+
+// force sets the activated location at some nodes, and lets it take effect.
+func (s *sim) force(location routing.LocationName, nodes []*simNode) {
+	for _, n := range nodes {
+		n.view.Forced = location
+	}
+	s.run(stopTime + moment)
+}
+
+func TestOldActivationYieldsToALaterOne(t *testing.T) {
+	s := settled(t, 1, 1, 1)
+	s.force("c", s.nodes)
+	s.isolate("c")
+	s.overlaps = true
+	s.force("b", s.nodes[:2])
+	s.force("", s.nodes[:2])
+	clear(s.cut)
+	s.run(stopTime)
+	s.expect(time.Minute, "a", "a")
+}
+
+func TestWitnessLearnsThatAnActivationEndedWhileItWasStopped(t *testing.T) {
+	s := settled(t, 1, 1, 0)
+	s.force("a", s.nodes)
+	restart := s.stop("c")
+	s.force("", s.nodes)
+	s.stop("a")
+	s.set(0, Failed)
+	restart()
+	s.expect(time.Minute, "b", "b")
+}
+
+func TestOneForcedGatewayKeepsItsLocationActive(t *testing.T) {
+	for seed := range uint64(20) {
+		s := newSim(t, seed, 2, 1, 1)
+		s.force("a", s.nodes)
+		s.force("", s.nodes[1:])
+		s.isolate("a")
+		s.set(0, Failed, "b", "c")
+		s.expect(2*stopTime, "a", "a")
+	}
+}

@@ -47,6 +47,17 @@ type Record struct {
 	Location routing.LocationName `json:"location"`
 	Previous routing.LocationName `json:"previous,omitempty"`
 	Cause    Cause                `json:"cause,omitempty"`
+	// ForcedTerm is the Term of the last Record up to this one that an operator has caused.
+	ForcedTerm uint64 `json:"forcedTerm,omitempty"`
+}
+
+// next returns the Record that follows r.
+func (r Record) next(location routing.LocationName, cause Cause) Record {
+	next := Record{Term: r.Term + 1, Location: location, Previous: r.Location, Cause: cause, ForcedTerm: r.ForcedTerm}
+	if cause == CauseForced {
+		next.ForcedTerm = next.Term
+	}
+	return next
 }
 
 // compare orders records. Two that differ only in their explanation are equal.

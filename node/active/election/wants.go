@@ -68,15 +68,25 @@ func (e *Election) choose(name routing.ProfileName, p *profile, v *View) {
 	}
 }
 
-// updatePinned sets p.Pinned, and reports whether that is based on a gateway that is in contact.
-func (e *Election) updatePinned(name routing.ProfileName, p *profile) (inContact bool) {
-	knowsRecord := func(s *Status) bool { return s.Profiles[name].Location == p.Location }
-	inContact = e.anyGateway(p.Location, knowsRecord)
-	registered := slices.ContainsFunc(e.members, func(m Member) bool { return m.Gateway && m.Location == p.Location })
-	if inContact || !registered {
-		p.Pinned = e.anyGateway(p.Location, func(s *Status) bool { return knowsRecord(s) && s.Profiles[name].Forced })
+// updatePinned sets p.Pinned from the gateways of the active location that were heard last. If there has been
+// none since the start, the saved value stays unless another node knows that the activation has ended.
+func (e *Election) updatePinned(name routing.ProfileName, p *profile) {
+	last := e.lastHeard(p.Location)
+	var registered, heard, forced, ended bool
+	for _, m := range e.members {
+		theirs := e.statusOf(m.ID).Profiles[name]
+		if !m.Gateway || m.Location != p.Location {
+			ended = ended || m.ID != e.self.ID && e.present(m.ID) && theirs.compare(p.Record) == 0 && !theirs.Pinned
+			continue
+		}
+		registered = true
+		if theirs.Location == p.Location && (m.ID == e.self.ID || last.Sub(e.peer(m.ID).heard) < Lease) {
+			heard, forced = true, forced || theirs.Forced
+		}
 	}
-	return inContact
+	if heard || ended || !registered {
+		p.Pinned = forced
+	}
 }
 
 // awaitsGateways reports whether the first choice has to wait, because a gateway in contact has not said
