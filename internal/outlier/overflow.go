@@ -26,7 +26,7 @@ type Overflow struct {
 	before  Counts // the recent requests at the peer when keeping began
 	// until is when keeping expires. After keeping has failed, it is when it may be tried again.
 	until    time.Time
-	failures int // of keeping, in a row
+	failures int // consecutive failed attempts to keep the requests
 }
 
 // Step adds the samples since the last call, and reports whether the peer should keep its own requests.

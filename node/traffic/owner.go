@@ -84,7 +84,7 @@ func (o *owner) exchange(_ context.Context, from cluster.NodeID, m measurements)
 	if !o.receive(cmp.Or(m.From, from), m) {
 		return nil, errNotOwner
 	}
-	return o.decisions.Load(), nil
+	return cmp.Or(m.Earlier, o.decisions.Load()), nil // inherited moves appear only with the next step
 }
 
 // receive stores measurements. It returns false if this node is not making decisions.
@@ -97,8 +97,8 @@ func (o *owner) receive(from cluster.NodeID, m measurements) bool {
 	if m.Usage == nil {
 		m.Usage = usage{}
 	}
-	if m.Earlier != nil && o.controller.Inherit(time.Now(), m.Earlier) {
-		o.decisions.Store(m.Earlier) // until the next step
+	if m.Earlier != nil {
+		o.controller.Inherit(time.Now(), m.Earlier)
 	}
 	if before := o.nodes[from]; before != nil {
 		for name, unused := range before.Usage {

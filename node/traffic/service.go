@@ -151,7 +151,7 @@ func (s *Service) decide(l *current.Live, m measurements) *steering.Decisions {
 	if s.waitingSince.CompareAndSwap(nil, new(time.Now())); id == "" {
 		return nil
 	}
-	if id != s.decidedBy {
+	if id != s.decidedBy && len(earlier.Profiles) > 0 {
 		m.Earlier = earlier
 	}
 	d, err := s.callOwner(id, m)

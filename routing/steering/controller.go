@@ -53,9 +53,10 @@ type site struct {
 	arrived, relayed float64
 	excess           float64 // is a slower moving average of Usage.Excess
 	// results is a moving average of the requests served here and their outcomes, per second.
-	results   outlier.Totals
-	avoidance avoidance
-	overflow  outlier.Overflow
+	results     outlier.Totals
+	avoidance   avoidance
+	overflow    outlier.Overflow
+	hadRequests bool
 	// load is a moving average of the utilization that the location submits in Report.Load.
 	load float64
 }
@@ -81,17 +82,15 @@ func NewController(now time.Time, earlier *Decisions) *Controller {
 }
 
 // Inherit continues the moves that another Controller has begun, for example on the other side of a
-// partition, unless this one has its own. It reports whether there were any.
-func (c *Controller) Inherit(now time.Time, other *Decisions) (inherited bool) {
+// partition, unless this one has its own.
+func (c *Controller) Inherit(now time.Time, other *Decisions) {
 	for name, p := range other.Profiles {
 		for at, m := range p.Moves {
-			if s := c.service(name, now); m.inEffect() && !s.site(at).inEffect() {
+			if s := c.service(name, now); m.inEffect() && !s.site(at).inEffect() && s.site(at).Phase != outlier.Undone {
 				s.restore(now, at, m, p.SlowAfterAt(at))
-				inherited = true
 			}
 		}
 	}
-	return inherited
 }
 
 func (s *service) restore(now time.Time, at routing.LocationName, m Move, slowAfter time.Duration) {
@@ -111,7 +110,7 @@ func (s *service) restore(now time.Time, at routing.LocationName, m Move, slowAf
 
 func (c *Controller) service(name routing.ProfileName, now time.Time) *service {
 	if c.services[name] == nil {
-		c.services[name] = &service{sites: map[routing.LocationName]*site{}, used: now}
+		c.services[name] = &service{Service: Service{Name: name}, sites: map[routing.LocationName]*site{}, used: now}
 	}
 	return c.services[name]
 }
@@ -133,7 +132,7 @@ func (c *Controller) Step(in *Input) *Decisions {
 	for i := range in.Services {
 		s := c.service(in.Services[i].Name, in.Now)
 		s.Service = in.Services[i].checked()
-		if s.measure(in.Now, elapsed); in.Now.Sub(s.used) < idleTime {
+		if s.measure(in.Now, elapsed); in.Now.Sub(s.used) < idleTime || s.hasSilentSite(in) {
 			s.detect(in, elapsed, c.last)
 			s.judgeOverflow(in, elapsed)
 			active = append(active, s)
@@ -152,6 +151,17 @@ func (c *Controller) Step(in *Input) *Decisions {
 	return out
 }
 
+// hasSilentSite reports whether a location that had requests is out of contact. The profile may then only
+// look idle, and its state is needed to tell the return of the clients from an overload.
+func (s *service) hasSilentSite(in *Input) bool {
+	for at, st := range s.sites {
+		if st.hadRequests && in.Sites[at].Silent {
+			return true
+		}
+	}
+	return false
+}
+
 // gain returns the weight of a new value in an exponential moving average whose time constant is
 // span. elapsed is the time since the previous value.
 func gain(elapsed, span time.Duration) float64 {
@@ -162,7 +172,7 @@ func gain(elapsed, span time.Duration) float64 {
 // elapsed is the time since the previous measurement.
 func (s *service) measure(now time.Time, elapsed time.Duration) {
 	for at := range s.Usage {
-		s.site(at)
+		s.site(at).hadRequests = true
 		s.used, s.served = now, now
 	}
 	if len(s.Reports) > 0 {

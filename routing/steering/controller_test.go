@@ -463,3 +463,23 @@ func TestKeepingTheExcessSurvivesTakeover(t *testing.T) {
 		t.Errorf("got %d changes and %+v, want a to keep its clients", n, l.decisions.Locations["a"])
 	}
 }
+
+func TestReturningClientsAreNoOverloadAfterALongOutageOfTheOwner(t *testing.T) {
+	l := newLoop(testService("www", routing.SteeringApply, 80, 80))
+	l.run(60)
+	l.Sites["b"], l.Sites["c"] = Site{Capacity: 100, Silent: true}, Site{Capacity: 400, Silent: true}
+	l.Services[0].Usage = nil
+	for range 2 * idleTime / time.Second {
+		l.Now = l.Now.Add(time.Second)
+		if l.controller.Step(&l.Input); !l.controller.Tracks("www") {
+			t.Fatal("the profile was dropped as idle")
+		}
+	}
+	l.Sites["b"], l.Sites["c"] = Site{Capacity: 100}, Site{Capacity: 400}
+	for c := range l.answers {
+		l.answers[c] = "b"
+	}
+	if changes := l.run(4 * testTTL); changes > 0 {
+		t.Errorf("got %d changes of the shares, want none", changes)
+	}
+}
