@@ -112,13 +112,15 @@ type Notifier struct {
 	state  *record    // complete state; nil unless this node was the last to send
 	synced []byte     // the replicated record as it was last read or written for state
 
-	jobsMu sync.Mutex // guards busy
-	busy   map[string]*job
+	jobsMu    sync.Mutex              // guards busy and reachable
+	reachable map[string]reachability // by receiver
+	busy      map[string]*job
 }
 
 // job is the delivery of a message to a receiver.
 type job struct {
 	to     configs.Notification
+	id     string // of the message
 	cancel context.CancelFunc
 }
 
@@ -130,6 +132,7 @@ func New(o Options) (*Notifier, error) {
 	n := &Notifier{
 		opts: o, table: declare(o.Records), members: o.Members, group: o.Group, log: o.Logger, event: o.Event,
 		transport: o.Transport, busy: map[string]*job{},
+		reachable: map[string]reachability{},
 		sent: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "meridian_notifications_total", Help: "Number of attempts by this node to notify a receiver, by result.",
 		}, []string{"result"}),

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"net/http/httptrace"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"meridian/configs"
@@ -50,8 +51,12 @@ func (n *Notifier) postOwnView(ctx context.Context, to *configs.Notification, id
 	start := time.Now()
 	attempt, abort := context.WithCancelCause(ctx)
 	defer abort(nil)
+	var wait atomic.Int64
 	trace := &httptrace.ClientTrace{GotConn: func(c httptrace.GotConnInfo) {
 		if failing || time.Since(start) >= slowConnect {
+			wait.Store(int64(contactDelay - n.reachableFor(to.Name)))
+		}
+		if wait.Load() > 0 {
 			abort(errReconnected)
 			c.Conn.Close() // cancelling alone does not keep the request from being written
 		}
@@ -63,12 +68,25 @@ func (n *Notifier) postOwnView(ctx context.Context, to *configs.Notification, id
 	select {
 	case <-ctx.Done():
 		return "", ctx.Err()
-	case <-time.After(contactDelay):
+	case <-time.After(time.Duration(wait.Load())):
 	}
-	if response, err = n.post(ctx, to, id, body); err == nil {
-		n.update(func(r *record) { delete(r.Failing, to.Name) }) // so that the next request does not wait
+	return n.post(ctx, to, id, body)
+}
+
+// reachability is a run of successful connections to a receiver.
+type reachability struct{ first, last time.Time }
+
+// reachableFor records a connection to a receiver, and returns for how long connections have succeeded.
+// It outlives a delivery, so that one which is restarted does not wait again.
+func (n *Notifier) reachableFor(receiver string) time.Duration {
+	n.jobsMu.Lock()
+	defer n.jobsMu.Unlock()
+	r, now := n.reachable[receiver], time.Now()
+	if now.Sub(r.last) > 2*contactDelay {
+		r.first = now
 	}
-	return response, err
+	n.reachable[receiver] = reachability{r.first, now}
+	return now.Sub(r.first)
 }
 
 // reviewOwnViews checks the messages that were queued without a majority, once the sender has one. It
@@ -77,8 +95,11 @@ func (n *Notifier) postOwnView(ctx context.Context, to *configs.Notification, id
 func (n *Notifier) reviewOwnViews(all []configs.Notification) (held map[string]bool) {
 	isDoubtful := func(m Message) bool { return slices.ContainsFunc(m.Notices, m.blamesOthers) }
 	state := n.senderState()
-	if !slices.ContainsFunc(state.Queue, isDoubtful) || n.opts.LacksMajority() {
+	if !slices.ContainsFunc(state.Queue, isDoubtful) {
 		n.rejoined = time.Time{}
+		return nil
+	}
+	if n.opts.LacksMajority() {
 		return nil
 	}
 	if n.rejoined.IsZero() {

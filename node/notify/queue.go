@@ -137,11 +137,14 @@ func (n *Notifier) deliver(service string, all []configs.Notification) {
 	m := n.senderState() // under jobsMu, or the message of a job that has just finished would be sent again
 	for i := range all {
 		to, next := &all[i], m.next(all[i].Name)
+		if j := n.busy[to.Name]; j != nil && (next == nil || next.ID != j.id) {
+			j.cancel() // its message has left the queue
+		}
 		if next == nil || held[to.Name] || n.busy[to.Name] != nil || time.Now().Before(m.Failing[to.Name].RetryAt) {
 			continue
 		}
 		ctx, cancel := context.WithCancel(n.group.Context())
-		n.busy[to.Name] = &job{*to, cancel}
+		n.busy[to.Name] = &job{*to, next.ID, cancel}
 		n.group.Go(func() {
 			n.send(ctx, service, to, next, m.Open)
 			cancel()
