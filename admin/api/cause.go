@@ -18,7 +18,7 @@ type Cause struct {
 
 	Summary string     `json:"summary" example:"Japan East is unreachable"`
 	Failure bool       `json:"failure,omitempty" doc:"Whether the summary describes failed checks. Otherwise it is the text of the main problem"`
-	Since   *time.Time `json:"since,omitempty" doc:"Estimated start of the failure, in the last of its locations"`
+	Since   *time.Time `json:"since,omitempty" doc:"Estimated start of the failure. If several locations failed, when the last one did"`
 	Effect  string     `json:"effect,omitempty" example:"8 services moved, and 2 did not because they have no health check."`
 	OwnView bool       `json:"ownView,omitempty" doc:"Whether it may only appear because this node is cut off"`
 

@@ -109,6 +109,9 @@ func (g *grouping) isStandby(id routing.EndpointID) bool {
 	if p.Method != routing.Priority {
 		return false
 	}
+	if active := g.Active[p.Name].Location; active != "" && active == p.Endpoints[i].Home() {
+		return false
+	}
 	own := cmp.Or(p.Endpoints[i].Priority, last)
 	for other, e := range g.Endpoints(profile) {
 		if cmp.Or(cmp.Or(e.Priority, last)-own, int(other)-int(id)) < 0 && g.AssessEndpoint(other).TakesClients() {
