@@ -45,7 +45,7 @@ func TestTimeLimitsNeedNoGateways(t *testing.T) {
 }
 
 func TestDNSOnlyReportHasOneDetectionTimeAndNoRequests(t *testing.T) {
-	after := func(seconds time.Duration) Moment { return Moment{Known: true, After: seconds * time.Second} }
+	after := func(n int) Moment { return Moment{Known: true, After: time.Duration(n) * time.Second} }
 	r := &Report{
 		Spec:      Spec{Mode: Outage, Context: Context{DNSOnly: true}},
 		Detection: Detection{First: after(6), Last: after(7), Complete: after(8)},
