@@ -120,9 +120,8 @@ func writeLocation(w io.Writer, l *api.Location) {
 		}
 		return []any{g.Node, g.Address, gatewayHealth(g), state}
 	})
-	hasNodes := slices.ContainsFunc(l.Gateways, func(g api.Gateway) bool { return g.State != "" || len(g.Nodes) > 0 })
-	if n := l.Arrivals; n != nil && (hasNodes || n.Served+n.Relayed+n.Refused > 0) {
-		fmt.Fprintf(w, "arrivals: %d served, %d relayed, %d refused, last late request at %s\n", n.Served, n.Relayed, n.Refused, formatTime(n.LastLate))
+	if n := l.Arrivals; n != nil {
+		writeArrivalCounts(w, n, l.Gateways)
 		if n.T50 != nil && n.T95 != nil && n.T99 != nil {
 			fmt.Fprintf(w, "50%% of the late requests arrived within %.0f s of disabling the location, 95%% within %.0f s, 99%% within %.0f s\n", *n.T50, *n.T95, *n.T99)
 		}
@@ -162,4 +161,13 @@ func newLocationScale(a *globalFlags) *cobra.Command {
 		}
 		return c.ScaleLocation(ctx, args[0], n, t)
 	})
+}
+
+// writeArrivalCounts writes nothing for a location whose requests pass through no node.
+func writeArrivalCounts(w io.Writer, n *api.Arrivals, gateways []api.Gateway) {
+	hasNodes := slices.ContainsFunc(gateways, func(g api.Gateway) bool { return g.State != "" || len(g.Nodes) > 0 })
+	if hasNodes || n.Served+n.Relayed+n.Refused > 0 {
+		printLine(w, "arrivals: %d served, %d relayed, %d refused, last late request at %s",
+			n.Served, n.Relayed, n.Refused, formatTime(n.LastLate))
+	}
 }
