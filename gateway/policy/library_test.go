@@ -32,12 +32,19 @@ func readInbound(name, text string, s Scope, o Options) (*Tree, Problems) {
 	return Read(Document{Name: name, Text: []byte("<inbound><base/>" + text + "</inbound>")}, s, o)
 }
 
+// liveHeap collects garbage until the heap stops shrinking, because what earlier tests have left in pools
+// and behind cleanups takes several cycles to be freed.
 func liveHeap() int64 {
-	runtime.GC()
-	runtime.GC() // the first one does not empty pools
-	var m runtime.MemStats
-	runtime.ReadMemStats(&m)
-	return int64(m.HeapAlloc)
+	for last := int64(math.MaxInt64); ; {
+		runtime.GC()
+		runtime.GC() // the first one does not empty pools
+		var m runtime.MemStats
+		runtime.ReadMemStats(&m)
+		if int64(m.HeapAlloc) >= last {
+			return last
+		}
+		last = int64(m.HeapAlloc)
+	}
 }
 
 func TestMemoryEstimate(t *testing.T) {
