@@ -57,6 +57,8 @@ type Monitor struct {
 	neighborsPrompted time.Time
 	referencesSilent  bool      // see CheckReferences
 	cutOffUntil       time.Time // see Electorate.CutOffUntil
+
+	reconnected map[routing.LocationName]time.Time // when each location last came back into contact
 }
 
 // New returns a Monitor without targets. It starts nothing.
@@ -72,6 +74,8 @@ func New(o Options) (*Monitor, error) {
 		changed:    make(chan struct{}, 1),
 		quit:       make(chan struct{}),
 		watches:    make(map[TargetID]*watch),
+
+		reconnected: map[routing.LocationName]time.Time{},
 	}
 	for f := range m.publicReferences {
 		m.publicReferences[f].prober, m.peerServers[f].prober = o.ReferenceProber, o.ReferenceProber
@@ -286,7 +290,7 @@ type watch struct {
 	doubted      bool // its silence may be a fault of this location
 
 	silentProbes int       // the number of probes since its last response
-	silentSince  time.Time // start of the first of those
+	silentSince  time.Time // start of the first of those since its location came back into contact
 
 	counted census // what it adds to Monitor.census
 

@@ -29,6 +29,8 @@ type Surroundings struct {
 	// Peered holds the other locations that are in contact over a private network, which says nothing
 	// about their public side or ours.
 	Peered map[routing.LocationName]bool
+	// Returned holds the locations that have just come back into contact.
+	Returned map[routing.LocationName]bool
 	// NameServers lists those of the other locations, as IP:port. A response shows that this location's
 	// public network works, but their silence shows nothing.
 	NameServers []string
@@ -47,6 +49,11 @@ func (m *Monitor) SetSurroundings(s Surroundings) {
 			if m.infers(w) {
 				w.probeAgain()
 			}
+		}
+	}
+	for location, returned := range s.Returned {
+		if returned {
+			m.reconnected[location] = time.Now()
 		}
 	}
 	m.around = s
@@ -176,7 +183,12 @@ func (m *Monitor) doubts(w *watch, r *Result) (since time.Time, doubtful bool) {
 		return since, false
 	}
 	f := familyOf(r.Addr)
-	w.silentSince, w.silentProbes = cmp.Or(w.silentSince, r.At), w.silentProbes+1
+	// A loss of contact explains the silence up to its end. Traffic from the moment of the return says
+	// nothing about a path that has failed again since.
+	if !w.silentSince.After(m.reconnected[w.target.Location]) {
+		w.silentSince = r.At
+	}
+	w.silentProbes++
 	if r.Answered || r.OK() {
 		m.paths[f].worked, w.silentSince, w.silentProbes = time.Now(), time.Time{}, 0
 	}

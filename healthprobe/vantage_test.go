@@ -238,3 +238,41 @@ func TestOwnLossIsNoOutageOfOthers(t *testing.T) {
 		}
 	})
 }
+
+// A location is cut off, returns for a moment, and then loses IPv6. It must not blame the other one.
+func TestTrafficBetweenTwoOutagesIsNoEvidence(t *testing.T) {
+	for outage := 3; outage < 25; outage++ {
+		clocktest.Bubble(t, func(t *testing.T) {
+			var queries atomic.Pointer[arrivals.Times]
+			queries.Store(&arrivals.Times{})
+			network := &silentTargets{}
+			m := startDualStack(t, Options{
+				Node: "us", Location: "us", Prober: network, LastQueries: func() arrivals.Times { return *queries.Load() },
+			}, "us4 us6 eu4 eu6")
+			pass := func(seconds int, silent string, s Surroundings, queried ...routing.Family) {
+				network.names.Store(silent)
+				for range seconds {
+					times := *queries.Load()
+					for _, f := range queried {
+						times.Public[f] = time.Now()
+					}
+					queries.Store(&times)
+					m.SetSurroundings(s)
+					<-time.After(time.Second)
+				}
+			}
+			returned := Surroundings{Peers: true, Returned: map[routing.LocationName]bool{"eu": true}}
+			pass(30, "", Surroundings{Peers: true}, routing.IPv4, routing.IPv6)
+			pass(outage, "eu4 eu6", Surroundings{Peers: true, Silent: true})
+			pass(1, "eu6", returned, routing.IPv4, routing.IPv6)
+			pass(40, "eu6", Surroundings{Peers: true}, routing.IPv4)
+			if got := votesOtherThanUp(m.Row()); got != "eu6=own_network" {
+				t.Errorf("after an outage of %d s: got %q, want eu6=own_network", outage, got)
+			}
+			pass(40, "eu6", Surroundings{Peers: true}, routing.IPv4, routing.IPv6)
+			if got := votesOtherThanUp(m.Row()); got != "eu6=down" {
+				t.Errorf("after an outage of %d s, with IPv6 queries: got %q, want eu6=down", outage, got)
+			}
+		})
+	}
+}

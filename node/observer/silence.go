@@ -52,7 +52,7 @@ func (ob *Observer) followSilence(l *current.Live, now time.Time) {
 	ob.silent = silent
 	ob.prober.SetSurroundings(healthprobe.Surroundings{
 		Peers: ob.hasPeers(), Silent: len(speaking) < len(all), Serving: ob.opts.Serving != nil && ob.opts.Serving(),
-		Peered: peered, NameServers: nameServersOutside(ob.opts.Location, l.Service, nodes),
+		Peered: peered, Returned: returned, NameServers: nameServersOutside(ob.opts.Location, l.Service, nodes),
 	})
 	ob.followPeered(l, peered, now)
 	if !ob.lag.lagged.Equal(now) { // a late tick makes all reports look overdue
