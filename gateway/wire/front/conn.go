@@ -54,7 +54,7 @@ type conn struct {
 	current    atomic.Pointer[exchange] // nil between requests
 
 	header    http.Header // reused for responses until the connection is parked
-	in        *readBuffer // nil while the connection is parked
+	in        *readBuffer // nil while the connection is parked, or its handler has nothing to read
 	used      bool        // a request has been served
 	afterPost bool        // the previous request was a POST
 	woken     bool        // the connection has just been resumed, so data is probably waiting

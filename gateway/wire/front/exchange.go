@@ -56,6 +56,11 @@ func (x *exchange) serve() bool {
 
 // runHandler reports whether the handler has returned without a panic.
 func (x *exchange) runHandler() (completed bool) {
+	// A long poll or a slow download must not hold a buffer that has nothing in it.
+	if c := x.conn; x.req.ContentLength == 0 && len(c.in.unread()) == 0 {
+		c.releaseBuffer()
+		defer func() { c.in = c.server.buffers.Get() }()
+	}
 	defer func() { x.conn.recovered(recover()) }()
 	x.conn.server.config.Handler.ServeHTTP(&x.res, &x.req)
 	return true

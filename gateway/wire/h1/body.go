@@ -111,9 +111,10 @@ func (x *exchange) decode(p []byte) (int, error) {
 // is at least as large.
 func (x *exchange) readData(p []byte, left int64) (int, error) {
 	p = p[:min(int64(len(p)), left)]
-	in := x.conn.in
+	in := x.conn.input()
 	if in.r == in.w {
 		if len(p) >= len(in.b) && !x.bufferedOnly {
+			x.conn.releaseInput() // the caller may take long to pass p on
 			return x.receive(p)
 		}
 		if err := x.fill(len(in.b)); err != nil {
@@ -184,7 +185,7 @@ func (x *exchange) readChunked(p []byte) (int, error) {
 	if x.left == 0 {
 		x.chunks.expectCRLF = true
 		const end = "\r\n0\r\n\r\n"
-		if in := x.conn.in; bytes.HasPrefix(in.unread(), []byte(end)) {
+		if in := x.conn.input(); bytes.HasPrefix(in.unread(), []byte(end)) {
 			in.r += len(end)
 			return n, io.EOF
 		}
@@ -229,7 +230,7 @@ func (x *exchange) nextChunk() error {
 // long, including the CRLF. The result is valid until the next read.
 func (x *exchange) chunkLine(n int) ([]byte, error) {
 	for {
-		b := x.conn.in.unread()
+		b := x.conn.input().unread()
 		end := bytes.IndexByte(b, '\n')
 		switch {
 		case end > 0 && end < n && b[end-1] == '\r':
@@ -308,8 +309,7 @@ func (x *exchange) switchProtocols() (*http.Response, error) {
 	}
 	c := x.conn
 	t := &upgradedConn{Conn: c.nc, c: c, rest: bytes.Clone(c.in.unread())}
-	x.transport.buffers.put(c.in)
-	c.in = nil
+	c.releaseInput()
 	if c.hasDeadline {
 		if err := c.nc.SetReadDeadline(time.Time{}); err != nil {
 			return nil, err

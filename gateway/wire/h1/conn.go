@@ -17,7 +17,7 @@ import (
 type conn struct {
 	nc           net.Conn
 	transport    *Transport
-	in           *buffer         // read buffer; nil while the connection is idle
+	in           *buffer         // read buffer; may be nil if nothing is buffered
 	raw          syscall.RawConn // nil if there is no underlying operating system socket
 	layered      bool            // nc wraps the socket, for example with TLS
 	state        *tls.ConnectionState
@@ -101,9 +101,22 @@ func (c *conn) readWouldBlock() bool {
 func (c *conn) close() {
 	c.once.Do(func() {
 		c.nc.Close()
-		c.transport.buffers.put(c.in)
-		c.in = nil
+		c.releaseInput()
 	})
+}
+
+// input returns the read buffer, taking one from the pool if necessary.
+func (c *conn) input() *buffer {
+	if c.in == nil {
+		c.in = c.transport.buffers.get()
+	}
+	return c.in
+}
+
+// releaseInput returns the read buffer to the pool, and discards its contents.
+func (c *conn) releaseInput() {
+	c.transport.buffers.put(c.in)
+	c.in = nil
 }
 
 // buffer holds bytes that were received or are about to be sent.

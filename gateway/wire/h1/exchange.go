@@ -178,7 +178,7 @@ func (x *exchange) cause(err error) error {
 
 // fill reads more data into the buffer, which may grow to limit bytes.
 func (x *exchange) fill(limit int) error {
-	in := x.conn.in
+	in := x.conn.input()
 	if x.bufferedOnly {
 		return errBufferedOnly
 	}
@@ -196,7 +196,7 @@ func (x *exchange) finish(keep bool) {
 	if x.stopWatching != nil && !x.stopWatching() {
 		keep = false // the context was cancelled, which closes the connection
 	}
-	if keep && !x.closeConn && x.conn.in.r == x.conn.in.w && x.sender.completed() {
+	if keep && !x.closeConn && len(x.conn.input().unread()) == 0 && x.sender.completed() {
 		if x.watched {
 			x.now = time.Now()
 		}
@@ -366,7 +366,7 @@ func (x *exchange) readSection(prefix string) (text string, lines int, err error
 	var s headScanner
 	limit := x.transport.opts.MaxHeaderBytes
 	for {
-		in := x.conn.in
+		in := x.conn.input()
 		b := in.unread()
 		if n := min(len(b), len(prefix)); string(b[:n]) != prefix[:n] {
 			return "", 0, &ResponseError{fmt.Sprintf("the data starts with %.32q instead of an HTTP/1 status line", b)}

@@ -168,8 +168,8 @@ func (t *Transport) dial(ctx context.Context) (*conn, error) {
 // putIdle returns a connection that became idle at the given time to the pool, or
 // closes it if the pool does not accept it.
 func (t *Transport) putIdle(c *conn, at time.Time, trace *httptrace.ClientTrace) {
-	t.buffers.put(c.in)
-	c.in, c.idleSince = nil, at
+	c.releaseInput()
+	c.idleSince = at
 	pooled := t.pool.put(c)
 	if !pooled {
 		c.close()
