@@ -20,7 +20,7 @@ func edeProhibited() extendedError { return extendedError{18, "zone transfers ar
 
 func edeOff() extendedError        { return extendedError{18, "disabled by the operator"} }
 func edeNoAddress() extendedError  { return extendedError{14, "no address is known yet"} }
-func edeNoMajority() extendedError { return extendedError{14, "out of contact with most locations"} }
+func edeNoMajority() extendedError { return extendedError{14, "out of contact with too many locations"} }
 
 func edeNoKey() extendedError            { return extendedError{14, "the DNSSEC key is not available"} }
 func edeNotAuthoritative() extendedError { return extendedError{20, ""} }

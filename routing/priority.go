@@ -12,7 +12,7 @@ func (c *chooser) priority(_ *queryKey, t *Step) option {
 		t.remark(uint8(e), "priority %d", c.n.Endpoints[e].Priority)
 	}
 	if c.endpoints[0].input.Role == NoMajority {
-		t.note("this node is out of contact with most locations, so it cannot know which one is active")
+		t.note("this node is out of contact with too many locations, so it cannot know which one is active")
 		return option{noChoice, ReasonNoMajority}
 	}
 	top := c.topTier()

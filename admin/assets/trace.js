@@ -140,7 +140,7 @@ function nearest(places, longitude, latitude) {
 }
 
 const reasons = {
-  no_majority: "SERVFAIL, because this node is out of contact with most locations",
+  no_majority: "SERVFAIL, because this node is out of contact with too many locations",
   available: "Selected from the healthy endpoints", drill: "Only endpoints in a drill are left", bestEffort: "Only unhealthy endpoints are left",
 };
 

@@ -64,6 +64,11 @@ func (s *Service) Problems(l *current.Live) (out []api.Problem) {
 		}
 		r, v := o.results[name], l.ElectionView(id)
 		switch {
+		case r.NoMajority && r.Awaited != nil:
+			add(catalogue.NoActiveLocation, subjectOf(name),
+				"%s is not served here until there is contact with %s, which an operator may have activated while there "+
+					"was no majority. If nobody has, run: meridian profile activate %[1]s LOCATION",
+				name, configs.Listed(r.Awaited))
 		case r.NoMajority:
 			add(catalogue.NoActiveLocation, subjectOf(name),
 				"%s is not served here, because this node is out of contact with most of the %d locations. "+

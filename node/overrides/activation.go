@@ -65,7 +65,7 @@ func (o *Overrides) contactFindings(l *current.Live, c intent.Command) []api.Fin
 		return nil
 	}
 	effect := "If they are still running, two locations can serve " + c.Object.Name() + " at the same time. " +
-		"Stop them, and do not start them until they can reach " + c.Text
+		"Make sure that they are stopped"
 	if c.Reset {
 		id, err := l.NamedProfile(c.Object.Name())
 		if err != nil || l.ForcedLocation(id) == "" {

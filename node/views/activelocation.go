@@ -19,7 +19,7 @@ func (l liveView) activeLocation(id routing.ProfileID) *api.ActiveLocation {
 	switch {
 	case a.NoMajority:
 		return &api.ActiveLocation{
-			NoMajority: true, Text: "no location is active here, because this node is out of contact with most locations",
+			NoMajority: true, Text: "no location is active here, because this node is out of contact with too many locations",
 		}
 	case a.Location == "":
 		return &api.ActiveLocation{Text: "no active location has been chosen yet"}

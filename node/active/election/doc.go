@@ -16,5 +16,6 @@
 //
 // Two locations have no majority once one is lost. Each then decides alone if the other does not
 // respond although its own network works, so both can be active in a partition. The same rule
-// applies while an operator forces a location to be active.
+// applies while an operator forces a location to be active. A majority that has been interrupted
+// first makes sure that this has not happened meanwhile (resume.go).
 package election

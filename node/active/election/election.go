@@ -31,6 +31,9 @@ type profile struct {
 	suspect     bool                 // see Result.Suspect
 	failedSince time.Time            // when the active location failed; zero if it has not
 	busyAt      map[NodeID]time.Time // when each gateway was last busy, or was confirmed by this node
+
+	lastMajority time.Time // when this node was last part of a majority that may serve
+	awaited      []string  // see Result.Awaited
 }
 
 // New returns the Election of a node that starts.
@@ -50,6 +53,8 @@ type Result struct {
 	Serving []NodeID
 	// NoMajority is true if this node needs contact with a majority of the locations, and lacks it.
 	NoMajority bool
+	// Awaited lists the locations that a majority must hear from before it counts again (resume.go).
+	Awaited []string
 	// FailedSince is when the active location failed, or the zero time.
 	FailedSince time.Time
 	// Suspect is true if the active location has failed or is not ready, so that probes are urgent.
@@ -72,14 +77,15 @@ func (e *Election) Step(now time.Time, members []Member, views map[routing.Profi
 		}
 		e.adopt(name, p)
 		e.updatePinned(name, p)
-		if e.choose(name, p, v); e.settled && e.elect(name, p, v.Forced != "") {
+		e.trackMajority(name, p, v)
+		if e.choose(name, p, v); e.settled && p.awaited == nil && e.elect(name, p, v.Forced != "") {
 			e.choose(name, p, v)
 		}
 		p.Forced = v.Forced != "" && v.Forced == p.Location
 		p.Clear = p.Clear || e.settled && p.Location != "" && e.othersStopped(name, p)
 		out[name] = Result{
 			Record: p.Record, OpenUntil: e.openUntil(name, p), Serving: e.serving(name, p), FailedSince: p.failedSince,
-			NoMajority: e.lacksMajority(p), Suspect: p.suspect,
+			NoMajority: e.lacksMajority(p), Awaited: p.awaited, Suspect: p.suspect,
 			StillForced: v.Forced == "" && p.Pinned && now.Sub(e.lastHeard(p.Location)) >= Lease,
 		}
 	}
@@ -121,7 +127,7 @@ func (e *Election) needsMajority(p *profile) bool { return e.voters.hasMajoritie
 // lacksMajority is stricter for a gateway, because only the replies to its own calls give it a lease.
 func (e *Election) lacksMajority(p *profile) bool {
 	inContact := func(id NodeID) bool { return e.present(id) && (!e.self.Gateway || e.responds(id, Lease)) }
-	return e.needsMajority(p) && e.now.Sub(e.started) > Lease && !e.voters.majority(inContact)
+	return e.needsMajority(p) && e.now.Sub(e.started) > Lease && (p.awaited != nil || !e.voters.majority(inContact))
 }
 
 // Unresponsive lists the voting locations that have not replied to this node for some time.
@@ -145,7 +151,7 @@ func (e *Election) adopt(name routing.ProfileName, p *profile) {
 			p.setRecord(theirs.next(p.Location, CauseForced))
 		default:
 			p.setRecord(theirs.Record)
-			p.Pinned = theirs.Pinned
+			p.Pinned, p.Releases = theirs.Pinned, theirs.Releases
 		}
 		if theirs.Busy {
 			p.busyAt[id] = latest(p.busyAt[id], other.heard)
@@ -217,7 +223,7 @@ func (e *Election) othersStopped(name routing.ProfileName, p *profile) bool {
 // openUntil returns the end of this node's lease.
 func (e *Election) openUntil(name routing.ProfileName, p *profile) time.Time {
 	switch {
-	case !e.self.Gateway || !e.settled || p.Location != e.self.Location:
+	case !e.self.Gateway || !e.settled || p.Location != e.self.Location || p.awaited != nil:
 		return time.Time{}
 	case e.needsMajority(p):
 		return e.voters.majoritySince(func(id NodeID) time.Time { return e.confirmedAt(id, name, p) }).Add(Lease)

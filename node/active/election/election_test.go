@@ -298,16 +298,12 @@ func TestFirstChoiceSkipsBrokenBackends(t *testing.T) {
 	}
 }
 
-func TestReturningMajorityFollowsAForcedLocationBeforeItHasTheOverride(t *testing.T) {
+func TestMajorityFollowsAForcedLocationBeforeItHasTheOverride(t *testing.T) {
 	for switches := range 3 { // each raises the majority's term
 		s := settled(t, 1, 1, 1)
-		restartA, restartB := s.stop("a"), s.stop("b")
 		s.isolate("c")
-		s.nodes[2].view.Forced = "c"
-		s.expect(time.Minute, "c", "c")
 		s.overlaps = true
-		restartA()
-		restartB()
+		s.force("c", s.nodes[2:])
 		for _, fitness := range []Fitness{Fit, Disabled, Fit}[:switches+1] {
 			s.set(0, fitness, "a", "b")
 			s.run(time.Minute)

@@ -73,6 +73,8 @@ type Saved struct {
 	// Pinned is true if a gateway of the active location was forced when it was last in contact. It then
 	// serves without a majority, so only an operator can replace it.
 	Pinned bool `json:"pinned,omitempty"`
+	// Releases grows whenever Pinned ends. It tells a node that saw the end from one that missed the start.
+	Releases uint64 `json:"releases,omitempty"`
 }
 
 // Status is what a node tells the others.
@@ -91,6 +93,7 @@ type ProfileStatus struct {
 	Wants routing.LocationName `json:"wants,omitempty"`
 	Why   Cause                `json:"why,omitempty"`
 
+	Current bool `json:"current,omitempty"` // it was recently part of a majority that may serve
 	Ready   bool `json:"ready,omitempty"`   // its gateway has a backend that works
 	Broken  bool `json:"broken,omitempty"`  // all backends of its gateway are known to fail
 	Forced  bool `json:"forced,omitempty"`  // an operator has activated the location, so it needs no majority

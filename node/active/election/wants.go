@@ -71,12 +71,14 @@ func (e *Election) choose(name routing.ProfileName, p *profile, v *View) {
 // updatePinned sets p.Pinned from the gateways of the active location that were heard last. If there has been
 // none since the start, the saved value stays unless another node knows that the activation has ended.
 func (e *Election) updatePinned(name routing.ProfileName, p *profile) {
-	last := e.lastHeard(p.Location)
+	last, releases := e.lastHeard(p.Location), p.Releases
 	var registered, heard, forced, ended bool
 	for _, m := range e.members {
 		theirs := e.statusOf(m.ID).Profiles[name]
+		if theirs.compare(p.Record) == 0 && theirs.Releases > releases {
+			releases, ended = theirs.Releases, !theirs.Pinned
+		}
 		if !m.Gateway || m.Location != p.Location {
-			ended = ended || m.ID != e.self.ID && e.present(m.ID) && theirs.compare(p.Record) == 0 && !theirs.Pinned
 			continue
 		}
 		registered = true
@@ -85,8 +87,12 @@ func (e *Election) updatePinned(name routing.ProfileName, p *profile) {
 		}
 	}
 	if heard || ended || !registered {
+		if p.Pinned && !forced {
+			p.Releases++
+		}
 		p.Pinned = forced
 	}
+	p.Releases = max(p.Releases, releases)
 }
 
 // awaitsGateways reports whether the first choice has to wait, because a gateway in contact has not said
