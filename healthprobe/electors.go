@@ -33,10 +33,13 @@ func (q *Quorum) newPanel(locations []routing.LocationName, subjects []Subject, 
 	e.spans = spansOf(observers)
 	for i := range observers {
 		if row := &observers[i].row; row.Location == q.Here && row.hasDoubts() {
-			if e.DoubtsOwnNetwork = true; lost[q.Here] { // the others have confirmed the doubt
+			if e.DoubtsOwnNetwork = true; lost[q.Here] || q.doubtConfirmed {
 				*row = row.withoutDoubted()
 			}
 		}
+	}
+	if !absent(q.Here) {
+		q.doubtConfirmed = e.DoubtsOwnNetwork && (lost[q.Here] || q.doubtConfirmed)
 	}
 	return panel{e, observers}
 }

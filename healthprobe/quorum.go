@@ -66,6 +66,9 @@ type Quorum struct {
 	heard    map[routing.LocationName]time.Time // its latest row, or else when it became an elector
 
 	cutOffUntil time.Time // see Electorate.CutOffUntil
+	// doubtConfirmed is true once the others have found this location lost while it doubts its own network.
+	// It lasts as long as the doubts, because the others may see the repair first.
+	doubtConfirmed bool
 }
 
 // targetHistory is what a Quorum remembers about a target besides its status.

@@ -304,10 +304,23 @@ func (p *publicPath) noteQuery(at time.Time) {
 	p.lastQuery = at
 }
 
+// QueriesStopped returns when steady queries in an address family ended, if none has arrived for a while
+// since. Otherwise it returns the zero time.
+func (m *Monitor) QueriesStopped(f routing.Family) time.Time {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if p := &m.paths[f]; p.wasSteady() && time.Since(p.lastQuery) >= steadyTime {
+		return p.lastQuery
+	}
+	return time.Time{}
+}
+
+func (p *publicPath) wasSteady() bool { return p.lastQuery.Sub(p.queriedSince) >= steadyTime }
+
 // trafficStopped reports whether steady queries ended when the path came into doubt. Without that,
 // the reference may just have been lost along with another location.
 func (p *publicPath) trafficStopped() bool {
-	return p.lastQuery.Sub(p.queriedSince) >= steadyTime && p.doubtedSince.Sub(p.lastQuery) < queryEvidence
+	return p.wasSteady() && p.doubtedSince.Sub(p.lastQuery) < queryEvidence
 }
 
 // followOthers learns from the votes of other locations. The lock is held.

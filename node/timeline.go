@@ -1,7 +1,9 @@
 package node
 
 import (
+	"cmp"
 	"context"
+	"net/netip"
 	"time"
 
 	"meridian/cluster/intent"
@@ -14,6 +16,7 @@ import (
 	"meridian/node/history/timeline"
 	"meridian/node/members"
 	"meridian/node/observer"
+	"meridian/routing"
 )
 
 // openTimeline runs before the components that the timeline reads are created, because they record
@@ -87,10 +90,28 @@ func (n *Node) verdicts() []healthprobe.Verdict {
 	return nil
 }
 
+// ownNetwork returns the evidence about the address family in which the other locations reach this node.
+// Traffic in the other family continues if this one is lost, so it counts only if there is no other.
 func (n *Node) ownNetwork() timeline.Network {
-	prober := n.observer.Prober()
-	return timeline.Network{
-		LastArrival: n.lastQueries().Merge(n.lastConnections()).AnyPublic(),
-		NoReference: prober != nil && prober.Row().Anchor == healthprobe.AnchorNoResponse,
+	arrived, family := n.lastQueries().Merge(n.lastConnections()), routing.IPv4
+	out := timeline.Network{LastArrival: arrived.AnyPublic()}
+	if own := n.contactAddress(); arrivals.IsPublic(own) {
+		family = routing.Client{Addr: own}.Family()
+		out.LastArrival = cmp.Or(arrived.Public[family], out.LastArrival)
 	}
+	if prober := n.observer.Prober(); prober != nil {
+		if out.NoReference = prober.Row().Anchor == healthprobe.AnchorNoResponse; !prober.HasPublicReference(family) {
+			out.QueriesStopped = prober.QueriesStopped(family)
+		}
+	}
+	return out
+}
+
+func (n *Node) contactAddress() netip.Addr {
+	for _, p := range n.members.Registered() {
+		if p.ID == n.members.ID() {
+			return p.ContactAddress()
+		}
+	}
+	return netip.Addr{}
 }

@@ -50,11 +50,14 @@ func worldSeeds() (seeds []uint64) {
 	}
 }
 
-// rareWorlds returns the seeds of double faults that need rules of their own.
+// rareWorlds returns the seeds of faults that need rules of their own.
 func rareWorlds() []uint64 {
 	return []uint64{
+		202,  // a node whose queries have stopped must not blame a location whose node was killed
+		297,  // IPv6 traffic does not make a node credible that has lost IPv4
 		628,  // only the other location's name server shows that a node's public network works
 		653,  // the only accuser of a location is down itself
+		822,  // a vote that its own node doubts is no fault of the target, and does not count after the repair
 		933,  // the gateways pass their probes, but no backend works
 		1673, // a location that has lost one family must not return its own address of that family
 		2073, // a name server that returns must not warm up the locations that it could not reach

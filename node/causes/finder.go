@@ -34,9 +34,10 @@ type Finder struct {
 
 // targetCauses caches the causes of one published state, because many targets can fail in it.
 type targetCauses struct {
-	live   weak.Pointer[current.Live]
-	causes map[healthprobe.TargetID]string
-	silent map[routing.LocationName]time.Time
+	live    weak.Pointer[current.Live]
+	causes  map[healthprobe.TargetID]string
+	silent  map[routing.LocationName]time.Time
+	doubted map[healthprobe.TargetID]bool
 }
 
 // New returns a Finder.
@@ -50,6 +51,7 @@ type Failure struct {
 	Cause   string    // its ID
 	Address string    // the address or host name, if the target is an endpoint's own server
 	Began   time.Time // zero if it is unknown
+	Doubted bool      // this node's own network may be what has failed
 }
 
 // OfTarget describes a target that is down. firstProbe is the start of the first probe that failed, or zero.
@@ -57,13 +59,23 @@ func (f *Finder) OfTarget(l *current.Live, id healthprobe.TargetID, firstProbe t
 	known := f.latest.Load()
 	if known == nil || known.live.Value() != l {
 		found := findFailures(l, f.opts.Nodes(), nil)
-		known = &targetCauses{live: weak.Make(l), causes: found.targets, silent: found.silent}
+		known = &targetCauses{live: weak.Make(l), causes: found.targets, silent: found.silent, doubted: f.doubted()}
 		f.latest.Store(known)
 	}
-	out := Failure{Cause: known.causes[id], Began: firstProbe}
+	out := Failure{Cause: known.causes[id], Began: firstProbe, Doubted: known.doubted[id]}
 	if m := l.Index.Monitor[id]; m != nil {
 		if out.Began = onset(firstProbe, known.silent[l.LocationOf(m)]); isEndpoint(m) {
 			out.Address = hostOf(m)
+		}
+	}
+	return out
+}
+
+func (f *Finder) doubted() map[healthprobe.TargetID]bool {
+	out := map[healthprobe.TargetID]bool{}
+	for _, v := range f.opts.Verdicts() {
+		if v.Doubted {
+			out[v.Target] = true
 		}
 	}
 	return out

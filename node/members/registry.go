@@ -1,6 +1,7 @@
 package members
 
 import (
+	"cmp"
 	"crypto/ed25519"
 	"errors"
 	"net/netip"
@@ -48,6 +49,13 @@ type Registration struct {
 	ID    cluster.NodeID
 	Place routing.LocationName
 	intent.Node
+}
+
+// ContactAddress returns the address at which other locations reach the node. It is not valid if that
+// is a host name.
+func (r *Registration) ContactAddress() netip.Addr {
+	a, _ := netip.ParseAddrPort(cmp.Or(r.LoadBalancer, r.Gossip))
+	return a.Addr().Unmap()
 }
 
 // Others lists the registered nodes except this one. It is empty if there is no

@@ -1,8 +1,6 @@
 package observer
 
 import (
-	"cmp"
-	"net/netip"
 	"time"
 
 	"meridian/cluster"
@@ -104,8 +102,8 @@ func (ob *Observer) Recheck(location routing.LocationName) {
 
 // gossipsPrivately reports whether other locations reach a node at a private address.
 func gossipsPrivately(n *members.Registration) bool {
-	a, err := netip.ParseAddrPort(cmp.Or(n.LoadBalancer, n.Gossip))
-	return err == nil && !arrivals.IsPublic(a.Addr())
+	a := n.ContactAddress()
+	return a.IsValid() && !arrivals.IsPublic(a)
 }
 
 // followPeered takes the place of silence for peered locations with public gateways of our own. It

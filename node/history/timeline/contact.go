@@ -24,7 +24,7 @@ const contactKind = "contact_restored"
 type standing uint8
 
 const (
-	cutOff       standing = iota + 1 // none of its references responds
+	cutOff       standing = iota + 1 // none of its references responds, or its steady queries have stopped
 	alone                            // it is out of contact with at least half of all locations
 	reached                          // like alone, but traffic from the Internet arrives
 	withMajority                     // it is in contact with most locations
@@ -37,18 +37,24 @@ const settling = 3 * time.Second
 type Network struct {
 	LastArrival time.Time // of a query or connection from the Internet
 	NoReference bool      // none of its references responds
+	// QueriesStopped is when steady queries from the Internet ended, if they have not resumed and no
+	// reference is public.
+	QueriesStopped time.Time
 }
 
 // silence is a period in which no node of a location reports.
 type silence struct {
 	since, firstArrival          time.Time
 	ticks, majority, noReference int
+	queriesStopped               bool // when the silence began
 }
 
 func (s *silence) standing(until time.Time) standing {
 	switch {
 	case 2*s.majority > s.ticks:
 		return withMajority
+	case s.queriesStopped:
+		return cutOff
 	case !s.firstArrival.IsZero() && until.Sub(s.firstArrival) >= settling:
 		return reached
 	case 2*s.noReference > s.ticks:
@@ -95,6 +101,9 @@ func (s *silence) observe(n Network, hasMajority bool) {
 	if s.firstArrival.IsZero() && n.LastArrival.Sub(s.since) >= settling {
 		s.firstArrival = n.LastArrival
 	}
+	if s.firstArrival.IsZero() && n.QueriesStopped.Sub(s.since).Abs() < settling {
+		s.queriesStopped = true
+	}
 }
 
 // silentLocations returns the last report of each location whose nodes are all silent, and the number
@@ -134,9 +143,13 @@ func (r *record) covers(event *record) bool {
 // isOwnView reports whether a record is an observation of something in another location, by a node that
 // was no better connected than those which had lost contact with it. In the node's own location, that
 // applies only to health statuses, and only if the others were better connected, because their vote decides.
+// A failure that the node's prober has doubted is its own view even without a loss of contact.
 func (s *search) isOwnView(r *record, homeOf func(node string) string) bool {
 	if r.Key != "" || r.By != "" || catalogue.EventOf(r.Kind).Series == "" {
 		return false
+	}
+	if r.Doubted {
+		return true
 	}
 	own := s.ownSilence(r, homeOf(r.node))
 	if own.Standing == 0 {

@@ -75,7 +75,7 @@ func (t *Timeline) tagged(r record) *record {
 	case "target":
 		if r.Kind == catalogue.TargetDown && t.opts.Failure != nil {
 			f := t.opts.Failure(l, healthprobe.TargetID(name), r.Began)
-			r.Cause, r.Address, r.Began = f.Cause, f.Address, f.Began.UTC()
+			r.Cause, r.Address, r.Began, r.Doubted = f.Cause, f.Address, f.Began.UTC(), f.Doubted
 			if profile == "" {
 				_, r.Services = l.DependentProfiles(healthprobe.TargetID(name), l.Service.Services)
 			}

@@ -74,6 +74,7 @@ type record struct {
 	Cause    string    `json:"cause,omitempty"`
 	Address  string    `json:"address,omitempty"`
 	Services []string  `json:"services,omitempty"`
+	Doubted  bool      `json:"doubted,omitempty"` // see causes.Failure
 
 	Standing standing `json:"standing,omitempty"` // of the node; see contact.go
 	// These fields are set in the record of a silence.
