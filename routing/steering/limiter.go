@@ -14,6 +14,14 @@ const minBurst = 12
 // overloadMemory is how long an overload lasts after the last request that exceeded a limit.
 const overloadMemory = 5 * time.Second
 
+// Backends that have been above crowdedLevel of their capacity for about loadSpan are slow to work off a
+// burst. Displaced clients then get only crowdedBurst of it, and the rest is left to the others.
+const (
+	crowdedLevel = 0.8
+	crowdedBurst = 0.25
+	loadSpan     = 5 * time.Second
+)
+
 // Limiter detects when a gateway has reached its capacity. The requests of displaced clients get only
 // the capacity that the others leave. The zero value is ready to use. It is not safe for concurrent use.
 type Limiter struct{ all, usual rateLimiter }
@@ -22,10 +30,13 @@ type Limiter struct{ all, usual rateLimiter }
 // says whether the request could be relayed to another location. Only such requests are refused,
 // and only when the gateway is at capacity. capacity is in requests per second.
 func (l *Limiter) Admit(now time.Time, capacity float64, movable, displaced bool) bool {
-	if displaced {
-		return l.all.admit(now, capacity, movable)
+	if !displaced {
+		return l.usual.admit(now, capacity, 1, movable) && l.all.admit(now, capacity, 1, false)
 	}
-	return l.usual.admit(now, capacity, movable) && l.all.admit(now, capacity, false)
+	if l.all.load >= crowdedLevel*capacity {
+		return l.all.admit(now, capacity, crowdedBurst, movable)
+	}
+	return l.all.admit(now, capacity, 1, movable)
 }
 
 // Busy reports whether half of the capacity was in use at the last request. Below that, callers need
@@ -45,9 +56,12 @@ type rateLimiter struct {
 	tokensUsed float64
 	window     [limiterSlices + 1]int
 	total      int
+	// load is the moving average of the admitted requests per second.
+	load float64
 }
 
-func (l *rateLimiter) admit(now time.Time, capacity float64, movable bool) bool {
+// admit lets a request use a share of the bucket.
+func (l *rateLimiter) admit(now time.Time, capacity, share float64, movable bool) bool {
 	const slice, length = time.Second / limiterSlices, limiterSlices + 1
 	if l.start.IsZero() {
 		l.start = now
@@ -57,9 +71,10 @@ func (l *rateLimiter) admit(now time.Time, capacity float64, movable bool) bool 
 		l.total -= l.window[i%length]
 		l.window[i%length] = 0
 	}
+	l.load *= max(0, 1-(at-l.last).Seconds()/loadSpan.Seconds())
 	l.tokensUsed, l.last = max(0, l.tokensUsed-(at-l.last).Seconds()*fullLevel*capacity), at
 	burst := max(capacity/4, min(minBurst, capacity)) // a larger burst could overflow the backend's queue
-	bucketEmpty := l.tokensUsed >= burst
+	bucketEmpty := l.tokensUsed >= share*burst
 	windowFull := at < l.overloadEnd && float64(l.total) >= capacity
 	if bucketEmpty || windowFull {
 		l.overloadEnd = at + overloadMemory
@@ -73,5 +88,6 @@ func (l *rateLimiter) admit(now time.Time, capacity float64, movable bool) bool 
 	l.tokensUsed = min(l.tokensUsed+1, burst+overdraft)
 	l.window[at/slice%length]++
 	l.total++
+	l.load += 1 / loadSpan.Seconds()
 	return true
 }

@@ -189,3 +189,33 @@ func TestAvoidingRequestsLeaveASmallLocationAReserve(t *testing.T) {
 		t.Errorf("got %d of 80 requests placed, want 20, which are two a second", got)
 	}
 }
+
+// Each client sends one request a second. The backend has 14 workers, and refuses after a wait of 250 ms.
+func TestDisplacedClientsDoNotOverflowTheBackend(t *testing.T) {
+	const capacity, usual, seconds = 28, 16, 10_000
+	for displaced := 2; displaced < 16; displaced++ {
+		var l Limiter
+		var free [capacity / 2]float64 // when each worker is idle
+		var served, refused, relayed int
+		random, moments := rand.New(rand.NewPCG(1, 0)), make([]float64, usual+displaced)
+		for second := range seconds {
+			for i := range moments {
+				moments[i] = float64(second) + random.Float64()
+			}
+			slices.Sort(moments)
+			for i, client := range random.Perm(len(moments)) {
+				switch at, worker := moments[i], &free[served%len(free)]; {
+				case !l.Admit(time.Unix(0, int64(at*1e9)), capacity, true, client >= usual):
+					relayed++
+				case *worker-at > 0.25:
+					refused++
+				default:
+					*worker, served = max(*worker, at)+0.5, served+1
+				}
+			}
+		}
+		if refused > served/4000 || len(moments) <= capacity*3/4 && relayed > served/4000 {
+			t.Errorf("with %d displaced clients: %d served, %d refused and %d relayed", displaced, served, refused, relayed)
+		}
+	}
+}
