@@ -277,9 +277,25 @@ func (e *estimator) shortfall(p Period) float64 {
 	return (e.usual - e.all.rate(p)) * float64(p.To-p.From)
 }
 
+// smoothShortfall is the shortfall in a part of the outage. An end that borders on normal traffic is
+// averaged over a few samples, because chance decides on which side of it a request falls.
+func (e *estimator) smoothShortfall(p Period) (mean float64) {
+	const samples = 5
+	for range samples {
+		mean += e.shortfall(p) / samples
+		if p.From <= e.silences[0].From && p.From-e.Step >= e.before.From {
+			p.From -= e.Step
+		}
+		if e.moved && p.To >= e.outage.To && p.To+e.Step <= e.after.To {
+			p.To += e.Step
+		}
+	}
+	return mean
+}
+
 func (e *estimator) losses(within Period) (out []loss) {
 	first, part := e.silences[0], within.Clip(e.outage)
-	lost, unconfirmed := min(e.shortfall(part), e.affected*float64(part.To-part.From)), !e.moved && e.uncounted()
+	lost, unconfirmed := min(e.smoothShortfall(part), e.affected*float64(part.To-part.From)), !e.moved && e.uncounted()
 	noise := math.Sqrt(e.usual * float64(e.outage.To-e.outage.From))
 	// The gateway had traffic until it stopped recording, so a smaller shortfall is enough
 	// evidence.
