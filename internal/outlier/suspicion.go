@@ -88,10 +88,19 @@ func (d *Detector) isWorse(p *peer, s *suspicion, cause Cause) bool {
 		}
 		return false
 	}
-	if s.strikes++; s.strikes < minStrikes || !own.exceeds(others, cause) || !p.worsened(cause, minBad) {
+	if s.strikes++; s.strikes < d.strikesNeeded(p) || !own.exceeds(others, cause) || !p.worsened(cause, minBad) {
 		return false
 	}
 	return standsOut(own, others) || standsOut(p.excess(&p.own[long], cause), d.reference(p, long, cause))
+}
+
+// strikesNeeded returns more than minStrikes if another peer has begun to fail too. A cause that all
+// peers share does not show in each of them in the same second.
+func (d *Detector) strikesNeeded(p *peer) int {
+	if slices.ContainsFunc(d.peers, func(o *peer) bool { return o != p && !o.Moves() && o.hasNewErrors() }) {
+		return 2 * minStrikes
+	}
+	return minStrikes
 }
 
 // standsOut reports whether a peer's excess is significantly above that of the others.
