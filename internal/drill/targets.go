@@ -32,6 +32,14 @@ func (h Hypothesis) HasTimes() bool {
 	return h.MaxDetectionSeconds != nil || h.MaxDNSSeconds != nil || h.MaxRecoverySeconds != nil
 }
 
+// detected returns when every node had detected the outage for every profile.
+func (r *Report) detected() Moment {
+	if stayed := r.stayedText(); stayed != "" && r.Spec.For < r.Detection.ExpectedMax {
+		return Moment{How: "the drill was shorter than the slowest health check can take, and " + stayed}
+	}
+	return r.Detection.everywhere()
+}
+
 // DNSMoved returns when the last name server withdrew the location.
 func (r *Report) DNSMoved() Moment {
 	m := r.LastApplied
@@ -74,7 +82,7 @@ func (r *Report) timeTargets() []timeTarget {
 		caveat += ", without detection"
 	}
 	return []timeTarget{
-		{"Detection time", "health checks detect the outage", h.MaxDetectionSeconds, r.Detection.everywhere()},
+		{"Detection time", "health checks detect the outage", h.MaxDetectionSeconds, r.detected()},
 		{"Time until DNS had moved" + caveat, "DNS answers move", h.MaxDNSSeconds, r.DNSMoved()},
 		{"Recovery time" + caveat, "cached DNS answers expire", h.MaxRecoverySeconds, r.Recovery()},
 	}

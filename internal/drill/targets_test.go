@@ -67,3 +67,15 @@ func TestRecoveryLimitMustExceedTheTTL(t *testing.T) {
 		}
 	}
 }
+
+func TestDetectionIsUnknownIfASlowCheckMayHaveMissedTheDrill(t *testing.T) {
+	for length, want := range map[time.Duration]bool{time.Minute: false, 3 * time.Minute: true} {
+		r := &Report{
+			Spec: Spec{Mode: Outage, For: length}, Profiles: []ProfileResult{{Profile: "a", Result: Stayed}},
+			Detection: Detection{ExpectedMax: 2 * time.Minute, Complete: Moment{Known: true}},
+		}
+		if got := r.detected(); got.Known != want {
+			t.Errorf("after %v: got %+v, want Known %t", length, got, want)
+		}
+	}
+}
