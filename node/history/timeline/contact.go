@@ -33,6 +33,9 @@ const (
 // settling is the time around the ends of a silence in which evidence may belong to either side of it.
 const settling = 3 * time.Second
 
+// rejoinTime is how long nodes may take to find each other after their network has returned.
+const rejoinTime = 15 * time.Second
+
 // Network is a node's evidence about its own network.
 type Network struct {
 	LastArrival time.Time // of a query or connection from the Internet
@@ -53,7 +56,7 @@ func (s *silence) standing(until time.Time) standing {
 	switch {
 	case 2*s.majority > s.ticks:
 		return withMajority
-	case s.queriesStopped:
+	case s.queriesStopped && until.Sub(cmp.Or(s.firstArrival, until)) < rejoinTime:
 		return cutOff
 	case !s.firstArrival.IsZero() && until.Sub(s.firstArrival) >= settling:
 		return reached

@@ -47,3 +47,15 @@ func TestCutOffNodeDoesNotSupplyTheCause(t *testing.T) {
 		t.Errorf("got %+v, want a fault of profile/blog", got)
 	}
 }
+
+func TestQueriesThatResumeShowAWorkingNetwork(t *testing.T) {
+	start := time.Unix(1000, 0)
+	for pause, want := range map[time.Duration]standing{14 * time.Second: reached, 52 * time.Second: cutOff} {
+		s := silence{since: start}
+		s.observe(Network{LastArrival: start, QueriesStopped: start}, false)
+		s.observe(Network{LastArrival: start.Add(pause)}, false)
+		if got := s.standing(start.Add(time.Minute)); got != want {
+			t.Errorf("queries paused for %v of a minute: got standing %d, want %d", pause, got, want)
+		}
+	}
+}
