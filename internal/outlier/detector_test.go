@@ -154,6 +154,18 @@ func TestMovesNothing(t *testing.T) {
 }
 
 // A peer that has always differed from the others is not suspected.
+func TestFailureThatSpreadsToAllMovesNothing(t *testing.T) {
+	eachSeed(t, []float64{40, 40, 40, 40}, func(t *testing.T, l *loop) {
+		l.run(60)
+		l.servers[0].errors, l.servers[1].errors = 0.5, 0.5
+		l.run(minStrikes)
+		l.everywhere(func(s *server) { s.errors = 0.5 })
+		if l.run(30); l.moved() > 0 {
+			t.Errorf("%.3f of the requests have moved", l.moved())
+		}
+	})
+}
+
 func TestDifferentPeersMoveNothing(t *testing.T) {
 	differences := mixes()
 	differences["always slower"] = func(s *server) { s.latency *= 20 }
