@@ -67,8 +67,9 @@ func (s *Service) Problems(l *current.Live) (out []api.Problem) {
 		case r.NoMajority && r.Awaited != nil:
 			add(catalogue.NoActiveLocation, subjectOf(name),
 				"%s is not served here until there is contact with %s, which an operator may have activated while there "+
-					"was no majority. If nobody has, run: meridian profile activate %[1]s LOCATION",
-				name, configs.Listed(r.Awaited))
+					"was no majority. The last known active location is %s. If the other nodes really are lost, run: "+
+					"meridian profile activate %[1]s LOCATION",
+				name, configs.Listed(r.Awaited), r.Location)
 		case r.NoMajority:
 			add(catalogue.NoActiveLocation, subjectOf(name),
 				"%s is not served here, because this node is out of contact with most of the %d locations. "+

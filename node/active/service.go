@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -206,7 +207,9 @@ func (s *Service) follow() (inUse bool) {
 func activeLocations(results map[routing.ProfileName]election.Result) current.ActiveLocations {
 	out := current.ActiveLocations{}
 	for name, r := range results {
-		out[name] = current.ActiveLocation{Location: r.Location, NoMajority: r.NoMajority}
+		out[name] = current.ActiveLocation{
+			Location: r.Location, NoMajority: r.NoMajority, Awaited: strings.Join(r.Awaited, ", "),
+		}
 	}
 	return out
 }

@@ -79,6 +79,9 @@ func (g *grouping) addEffects(byID map[string]*cause) {
 
 // effectOn says what has become of the clients of a service whose endpoints are affected.
 func (g *grouping) effectOn(service routing.ProfileID, affected []routing.EndpointID) string {
+	if g.Active[g.Service.Plan.Profiles[service].Name].NoMajority {
+		return api.EffectNoAlternative
+	}
 	id, answered := g.AnsweredAmong(service, affected, false)
 	if !answered {
 		if !slices.ContainsFunc(affected, func(id routing.EndpointID) bool { return !g.isStandby(id) }) {

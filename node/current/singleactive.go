@@ -13,15 +13,16 @@ import (
 type ActiveLocation struct {
 	Location   routing.LocationName // empty until one has been chosen
 	NoMajority bool                 // see election.Result
+	Awaited    string               // likewise, separated by commas
 }
 
 // ActiveLocations holds the ActiveLocation of each profile with singleActive.
 type ActiveLocations map[routing.ProfileName]ActiveLocation
 
-// WithoutMajority lists the profiles with NoMajority.
+// WithoutMajority lists the profiles with NoMajority that another location could take over.
 func (all ActiveLocations) WithoutMajority() (names []string) {
 	for name, a := range all {
-		if a.NoMajority {
+		if a.NoMajority && a.Awaited == "" {
 			names = append(names, string(name))
 		}
 	}

@@ -1,6 +1,7 @@
 package views
 
 import (
+	"cmp"
 	"fmt"
 
 	"meridian/admin/api"
@@ -19,7 +20,8 @@ func (l liveView) activeLocation(id routing.ProfileID) *api.ActiveLocation {
 	switch {
 	case a.NoMajority:
 		return &api.ActiveLocation{
-			NoMajority: true, Text: "no location is active here, because this node is out of contact with too many locations",
+			NoMajority: true,
+			Text:       "no location is active here, because this node is out of contact with " + cmp.Or(a.Awaited, "most locations"),
 		}
 	case a.Location == "":
 		return &api.ActiveLocation{Text: "no active location has been chosen yet"}

@@ -328,7 +328,9 @@ func (l liveView) problems() []api.Problem {
 	}
 	for _, name := range lost {
 		effect := ""
-		if service, known := l.Structure.ProfileID(routing.ProfileName(l.Service.Name)); known && l.Snapshot.ProfileTier(service) == routing.TierAvailable {
+		service, known := l.Structure.ProfileID(routing.ProfileName(l.Service.Name))
+		active := l.Active[routing.ProfileName(l.Service.Name)]
+		if known && l.Snapshot.ProfileTier(service) == routing.TierAvailable && !active.NoMajority && active.Location != name {
 			effect = ", so its clients are sent to other locations"
 		}
 		add(catalogue.LocationLost, "location/"+string(name), "all addresses of %s are down%s", name, effect)

@@ -78,14 +78,15 @@ func (e *Election) Step(now time.Time, members []Member, views map[routing.Profi
 		e.adopt(name, p)
 		e.updatePinned(name, p)
 		e.trackMajority(name, p, v)
-		if e.choose(name, p, v); e.settled && p.awaited == nil && e.elect(name, p, v.Forced != "") {
+		mayElect := e.settled && (p.awaited == nil || v.Forced != "")
+		if e.choose(name, p, v); mayElect && e.elect(name, p, v.Forced != "") {
 			e.choose(name, p, v)
 		}
 		p.Forced = v.Forced != "" && v.Forced == p.Location
 		p.Clear = p.Clear || e.settled && p.Location != "" && e.othersStopped(name, p)
 		out[name] = Result{
 			Record: p.Record, OpenUntil: e.openUntil(name, p), Serving: e.serving(name, p), FailedSince: p.failedSince,
-			NoMajority: e.lacksMajority(p), Awaited: p.awaited, Suspect: p.suspect,
+			NoMajority: e.lacksMajority(p) || e.mayBeOutdated(p, v), Awaited: p.awaited, Suspect: p.suspect,
 			StillForced: v.Forced == "" && p.Pinned && now.Sub(e.lastHeard(p.Location)) >= Lease,
 		}
 	}

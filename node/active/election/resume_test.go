@@ -26,7 +26,7 @@ func TestNoOverlapAfterAnActivation(t *testing.T) {
 					n.election = nil
 				}
 			}
-			s.run(maxInterruption + testDelay)
+			s.run(moment + time.Duration(s.rng.IntN(3)*s.rng.IntN(40))*time.Second)
 			s.force(left, slices.DeleteFunc(slices.Clone(s.nodes), func(n *simNode) bool { return n.Location != left }))
 			clear(s.cut)
 			s.isolate(left)
@@ -53,9 +53,10 @@ func TestNoOverlapAfterAnActivation(t *testing.T) {
 func TestRollingRestartWhileTheStandbyIsLost(t *testing.T) {
 	s := settled(t, 1, 1, 0)
 	s.stop("b")
+	s.run(stopTime)
 	for _, location := range []routing.LocationName{"a", "c", "a"} {
 		restart := s.stop(location)
-		s.run(maxInterruption)
+		s.run(maxRestart)
 		restart()
 		s.expect(moment, "a", "a")
 	}
@@ -75,7 +76,7 @@ func TestStartAfterATotalOutage(t *testing.T) {
 	s.expect(time.Minute, "", "")
 	s.force("a", s.nodes)
 	s.force("", s.nodes)
-	s.expect(2*maxInterruption, "a", "a")
+	s.expect(2*maxRestart, "a", "a")
 }
 
 func TestNodeThatMissedAnActivationDoesNotEndIt(t *testing.T) {
@@ -92,5 +93,94 @@ func TestNodeThatMissedAnActivationDoesNotEndIt(t *testing.T) {
 		s.stop("c")()
 		s.set(0, Failed, "b", "c")
 		s.expect(time.Minute, "a", "a")
+	}
+}
+
+func TestFailoverOutlastsABriefLossOfTheWitness(t *testing.T) {
+	s := settled(t, 1, 1, 0)
+	s.stop("a")
+	s.set(0, Failed)
+	s.isolate("c")
+	s.run(stopTime)
+	clear(s.cut)
+	s.expect(time.Minute, "b", "b")
+}
+
+func TestFirstChoiceWaitsForNobody(t *testing.T) {
+	s := newSim(t, 1, 1, 1, 0)
+	s.stop("b")
+	s.expect(stopTime+moment, "a", "a")
+}
+
+func TestCandidateWithoutNodesIsNotAwaited(t *testing.T) {
+	s := settled(t, 1, 1, 0)
+	s.eachView(func(v *View) { v.Candidates = append(v.Candidates, Candidate{Location: "x", Fitness: Fit}) })
+	for _, n := range s.nodes {
+		s.start(n)
+	}
+	s.messages = nil
+	s.expect(moment, "a", "a")
+}
+
+func TestRestartedNameServerConfirmsTheLocationFirst(t *testing.T) {
+	s := settled(t, 1, 1, 0)
+	s.eachView(func(v *View) { v.Candidates[0].Gateways = false })
+	if s.stop("b")(); !s.nodes[1].result.NoMajority {
+		t.Error("b answers with the saved location")
+	}
+	if s.run(time.Second); s.nodes[1].result.NoMajority {
+		t.Error("b does not answer although it is in contact")
+	}
+}
+
+func TestOverrideThatArrivesFirstDoesNotResumeTheOldLocation(t *testing.T) {
+	for informed := range 2 {
+		s := settled(t, 1, 1, 1)
+		restartA, restartB := s.stop("a"), s.stop("b")
+		s.isolate("c")
+		s.force("c", s.nodes[2:])
+		restartA()
+		restartB()
+		s.run(stopTime)
+		s.nodes[informed].view.Forced = "c"
+		s.expect(stopTime, "c", "c")
+	}
+}
+
+func TestOperatorActivatesAStandbyOfAWaitingMajority(t *testing.T) {
+	s := settled(t, 1, 1, 0)
+	s.stop("a")
+	s.run(time.Second)
+	s.stop("b")()
+	s.stop("c")()
+	s.messages = nil
+	s.set(0, Failed)
+	s.expect(time.Minute, "", "")
+	s.force("b", s.nodes)
+	s.force("", s.nodes)
+	s.expect(time.Minute, "b", "b")
+}
+
+func TestNameServersFollowAnActivationBeforeTheyHaveTheOverride(t *testing.T) {
+	for _, activated := range []routing.LocationName{"c", "x"} { // x has no nodes
+		s := newSim(t, 1, 0, 0, 0)
+		s.eachView(func(v *View) {
+			v.Candidates = []Candidate{{Location: "a", Fitness: Fit}, {Location: activated, Fitness: Fit}}
+		})
+		s.run(moment)
+		restartA, restartB := s.stop("a"), s.stop("b")
+		s.force(activated, s.nodes[2:])
+		restartA()
+		s.run(moment)
+		restartB()
+		s.run(moment)
+		for _, n := range s.nodes {
+			if n.result.Location != activated || n.result.Term != 2 {
+				t.Errorf("%s follows %+v, want %s without further changes", n.ID, n.result.Record, activated)
+			}
+		}
+		if s.force("", s.nodes); s.nodes[2].result.Location != "a" {
+			t.Errorf("got %+v without the override, want a", s.nodes[2].result.Record)
+		}
 	}
 }

@@ -93,7 +93,7 @@ type ProfileStatus struct {
 	Wants routing.LocationName `json:"wants,omitempty"`
 	Why   Cause                `json:"why,omitempty"`
 
-	Current bool `json:"current,omitempty"` // it was recently part of a majority that may serve
+	Current bool `json:"current,omitempty"` // it is part of a majority that may serve
 	Ready   bool `json:"ready,omitempty"`   // its gateway has a backend that works
 	Broken  bool `json:"broken,omitempty"`  // all backends of its gateway are known to fail
 	Forced  bool `json:"forced,omitempty"`  // an operator has activated the location, so it needs no majority

@@ -52,10 +52,12 @@ func (e *Election) choose(name routing.ProfileName, p *profile, v *View) {
 	p.suspect = fitness == Failed || !e.ready(name, active)
 	best, bestFitness := e.bestOther(name, v, current)
 	moveTo := func(why Cause) { p.Wants, p.Why = v.Candidates[best].Location, why }
+	// A status can arrive before the override, and without gateways nothing is pinned.
+	forcedThere := func(theirs ProfileStatus) bool { return theirs.Forced && theirs.compare(p.Record) == 0 }
 	switch p.Wants, p.Why = p.Location, ""; {
 	case v.Forced != "":
 		p.Wants, p.Why = v.Forced, CauseForced
-	case bestFitness == Disabled, p.Pinned, e.awaitsGateways(name, p):
+	case bestFitness == Disabled, p.Pinned, e.anyPeer(name, forcedThere), e.awaitsGateways(name, p):
 	case p.Location == "":
 		moveTo(CauseFirst)
 	case bestFitness == Fit && best < current:
