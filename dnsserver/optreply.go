@@ -18,9 +18,11 @@ func edeStale() extendedError      { return extendedError{3, "no contact with th
 func edeNotReady() extendedError   { return extendedError{14, "no zone loaded yet"} }
 func edeProhibited() extendedError { return extendedError{18, "zone transfers are not supported"} }
 
-func edeOff() extendedError        { return extendedError{18, "disabled by the operator"} }
-func edeNoAddress() extendedError  { return extendedError{14, "no address is known yet"} }
-func edeNoMajority() extendedError { return extendedError{14, "out of contact with too many locations"} }
+func edeOff() extendedError       { return extendedError{18, "disabled by the operator"} }
+func edeNoAddress() extendedError { return extendedError{14, "no address is known yet"} }
+func edeNoMajority() extendedError {
+	return extendedError{14, "out of contact with too many locations"}
+}
 
 func edeNoKey() extendedError            { return extendedError{14, "the DNSSEC key is not available"} }
 func edeNotAuthoritative() extendedError { return extendedError{20, ""} }

@@ -204,13 +204,13 @@ func TestDisplacedClientsDoNotOverflowTheBackend(t *testing.T) {
 			}
 			slices.Sort(moments)
 			for i, client := range random.Perm(len(moments)) {
-				switch at, worker := moments[i], &free[served%len(free)]; {
+				switch at, worker := moments[i], served%len(free); {
 				case !l.Admit(time.Unix(0, int64(at*1e9)), capacity, true, client >= usual):
 					relayed++
-				case *worker-at > 0.25:
+				case free[worker]-at > 0.25:
 					refused++
 				default:
-					*worker, served = max(*worker, at)+0.5, served+1
+					free[worker], served = max(free[worker], at)+0.5, served+1
 				}
 			}
 		}
