@@ -134,6 +134,7 @@ func (m *Monitor) interpret(ctx context.Context, w *watch, a *attempt) {
 	}
 	since, doubtful := m.doubts(w, &a.Result)
 	if !doubtful {
+		m.repeatFirstSilence(w, a, since)
 		return
 	}
 	f := familyOf(a.Addr)
@@ -160,8 +161,27 @@ func (m *Monitor) interpret(ctx context.Context, w *watch, a *attempt) {
 		return
 	}
 	w.observed = time.Time{}
-	a.Detail = fmt.Sprintf("%s, but nothing shows that this location's own public %s network works", a.Reason, f)
+	a.blameOwnNetwork()
+}
+
+// blameOwnNetwork makes a failure inconclusive.
+func (a *attempt) blameOwnNetwork() {
+	a.Detail = fmt.Sprintf("%s, but nothing shows that this location's own public %s network works",
+		a.Reason, familyOf(a.Addr))
 	a.Reason = ReasonOwnNetwork
+}
+
+// repeatFirstSilence handles a target that was down but responded, and has been silent since a time, which
+// may be zero. One probe would lower its rank before the other family can show who has lost the network.
+func (m *Monitor) repeatFirstSilence(w *watch, a *attempt, since time.Time) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	first := !since.IsZero() && w.silentProbes == 1 && w.tracker.votesDown() && w.last.Answered
+	if f := familyOf(a.Addr); first && m.paths[1-f].used && !m.lastWorked(f).After(since) {
+		a.blameOwnNetwork()
+		m.promptNeighbors(w)
+		w.probeAgain()
+	}
 }
 
 // checkPublicPath probes the public references of a family, or else the name servers of other locations.
@@ -227,7 +247,8 @@ func (m *Monitor) promptNeighbors(w *watch) {
 	prompted := map[place]bool{}
 	for _, other := range m.sorted {
 		at := place{other.target.Location, familyOf(other.last.Addr)}
-		if other != w && other.last.OK() && other.target.Check.FastInterval > 0 && !prompted[at] {
+		responds := other.last.OK() || other.last.Answered
+		if other != w && responds && other.target.Check.FastInterval > 0 && !prompted[at] {
 			prompted[at] = true
 			other.probeAgain()
 		}

@@ -63,6 +63,7 @@ func rareWorlds() []uint64 {
 		2073, // a name server that returns must not warm up the locations that it could not reach
 		3182, // an address that is not checked is preferred to one whose server has stopped
 		3690, // the timeouts that a returning location saw must not lower the rank of the others
+		4059, // the first timeouts after a loss of IPv4 must not lower the rank of the others
 		4216, // a node that was cut off from its reference must not hold the others down
 	}
 }
