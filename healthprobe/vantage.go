@@ -171,8 +171,9 @@ func (a *attempt) blameOwnNetwork() {
 	a.Reason = ReasonOwnNetwork
 }
 
-// repeatFirstSilence handles a target that was down but responded, and has been silent since a time, which
-// may be zero. One probe would lower its rank before the other family can show who has lost the network.
+// repeatFirstSilence discards the first timeout of a target that was down but still responded, and probes
+// again. Otherwise its rank would drop before the other address family shows whose network has failed.
+// since is the start of the silence, or zero if this node's network cannot be the cause.
 func (m *Monitor) repeatFirstSilence(w *watch, a *attempt, since time.Time) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -91,7 +91,7 @@ func (n *Node) verdicts() []healthprobe.Verdict {
 }
 
 // ownNetwork returns the evidence about the address family in which the other locations reach this node.
-// Traffic in the other family continues if this one is lost, so it counts only if there is no other.
+// The other family survives a loss of this one, so its traffic counts only if this one has never had any.
 func (n *Node) ownNetwork() timeline.Network {
 	arrived, family := n.lastQueries().Merge(n.lastConnections()), routing.IPv4
 	out := timeline.Network{LastArrival: arrived.AnyPublic()}

@@ -13,7 +13,7 @@ import (
 type ActiveLocation struct {
 	Location   routing.LocationName // empty until one has been chosen
 	NoMajority bool                 // see election.Result
-	Awaited    string               // likewise, separated by commas
+	Awaited    string               // election.Result.Awaited, separated by commas
 }
 
 // ActiveLocations holds the ActiveLocation of each profile with singleActive.
