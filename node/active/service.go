@@ -288,7 +288,8 @@ func viewsOf(l *current.Live) map[routing.ProfileName]*election.View {
 func memberOf(id cluster.NodeID, n *intent.Node) election.Member {
 	return election.Member{
 		ID: election.NodeID(id), Location: routing.LocationName(n.Location),
-		Gateway: n.Has(intent.RoleGateway), Voter: n.Has(intent.RoleProbe) && !n.Disposable(),
+		Gateway: n.Has(intent.RoleGateway), NameServer: n.Has(intent.RoleDNS),
+		Voter: n.Has(intent.RoleProbe) && !n.Disposable(),
 	}
 }
 

@@ -98,6 +98,11 @@ func (e *Election) setMembers(now time.Time, members []Member) {
 	if !slices.ContainsFunc(members, func(m Member) bool { return m.ID == e.self.ID }) {
 		members = append(slices.Clone(members), e.self)
 	}
+	if e.revealsOlderLocation(members) {
+		for _, p := range e.profiles {
+			p.lastMajority = time.Time{}
+		}
+	}
 	e.now, e.members, e.voters = now, members, electorateOf(members)
 	if len(e.voters) == 0 {
 		e.voters = electorate{e.self.Location: {e.self.ID}}

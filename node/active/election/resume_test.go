@@ -184,3 +184,52 @@ func TestNameServersFollowAnActivationBeforeTheyHaveTheOverride(t *testing.T) {
 		}
 	}
 }
+
+func TestReturningNameServersAwaitOneThatMayHaveActivated(t *testing.T) {
+	for _, nameServer := range []bool{true, false} {
+		s := newSim(t, 1, 0, 0, 0)
+		s.nodes[2].NameServer = nameServer
+		s.eachView(func(v *View) {
+			v.Candidates = []Candidate{{Location: "x", Fitness: Fit}, {Location: "y", Fitness: Fit}}
+		})
+		s.run(moment)
+		restartA, restartB := s.stop("a"), s.stop("b")
+		s.isolate("c")
+		s.force("y", s.nodes[2:])
+		restartA()
+		restartB()
+		if s.run(stopTime); s.nodes[0].result.NoMajority != nameServer {
+			t.Errorf("c is a name server: %t; got %+v", nameServer, s.nodes[0].result)
+		}
+	}
+}
+
+func TestRebuiltNodeDoesNotVouchForAMajority(t *testing.T) {
+	s := settled(t, 1, 1, 0)
+	restartA, restartWitness := s.stop("a"), s.stop("c")
+	s.isolate("b")
+	s.force("b", s.nodes[1:2])
+	rebuilt := s.nodes[2]
+	rebuilt.saved, rebuilt.unknown = nil, "b"
+	restartA()
+	restartWitness()
+	s.expect(stopTime+moment, "b", "b")
+	rebuilt.unknown = ""
+	s.expect(time.Minute, "b", "b")
+}
+
+func TestAddedLocationInterruptsNothing(t *testing.T) {
+	for gateways := range 2 {
+		s := newSim(t, 1, 1, 1, gateways)
+		start := s.stop("c")
+		s.nodes[0].unknown, s.nodes[1].unknown = "c", "c"
+		s.expect(time.Minute, "a", "a")
+		for _, n := range s.nodes {
+			n.unknown = ""
+			s.expect(tick, "a", "a")
+			s.expect(stopTime, "a", "a")
+		}
+		start()
+		s.expect(moment, "a", "a")
+	}
+}

@@ -32,6 +32,7 @@ type simNode struct {
 	nextCall map[NodeID]time.Time
 
 	lastPublic time.Time
+	unknown    routing.LocationName // it has not learned of this location's nodes
 }
 
 // message is a call or its reply on the way.
@@ -70,7 +71,8 @@ func newSim(t *testing.T, seed uint64, gateways ...int) *sim {
 			v.Candidates = append(v.Candidates, Candidate{Location: location, Fitness: Fit, Gateways: true})
 		}
 		for n := range max(count, 1) {
-			s.nodes = append(s.nodes, &simNode{Member: Member{NodeID(fmt.Sprint(location, n)), location, count > 0, true}})
+			m := Member{ID: NodeID(fmt.Sprint(location, n)), Location: location, Gateway: count > 0, Voter: true}
+			s.nodes = append(s.nodes, &simNode{Member: m})
 		}
 	}
 	for _, n := range s.nodes {
@@ -100,7 +102,9 @@ func (s *sim) busy(n *simNode) bool {
 func (s *sim) step(n *simNode) {
 	var members []Member
 	for _, other := range s.nodes {
-		members = append(members, other.Member)
+		if other.Location != n.unknown {
+			members = append(members, other.Member)
+		}
 	}
 	for changed := true; changed; {
 		n.result = n.election.Step(s.now, members, map[routing.ProfileName]*View{testProfile: &n.view})[testProfile]

@@ -23,10 +23,11 @@ type NodeID string
 
 // Member describes a registered node.
 type Member struct {
-	ID       NodeID
-	Location routing.LocationName
-	Gateway  bool
-	Voter    bool
+	ID         NodeID
+	Location   routing.LocationName
+	Gateway    bool
+	NameServer bool
+	Voter      bool
 }
 
 // Cause says why a location became active.
