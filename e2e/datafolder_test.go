@@ -78,6 +78,7 @@ func TestStartsWithDamagedData(t *testing.T) {
 		if h.do != nil {
 			h.do()
 		}
+		started := time.Now()
 		one.start(t, h.prefix...)
 		eventually(t, startTime, "answers with "+h.what, func() (bool, string) {
 			ok, seen := healthy(one.at(), "A contoso.gtm.test")
@@ -89,7 +90,8 @@ func TestStartsWithDamagedData(t *testing.T) {
 		}
 		one.ready(t)
 		all := one.status(t).Problems
-		if h.subject != "" && !slices.ContainsFunc(all, func(p api.Problem) bool { return strings.HasPrefix(p.Subject, h.subject) }) {
+		reported := slices.ContainsFunc(all, func(p api.Problem) bool { return strings.HasPrefix(p.Subject, h.subject) })
+		if h.subject != "" && !reported && (h.subject != "state/plan" || !one.repairedPlan(t, started)) {
 			t.Errorf("%s: got %+v, want a problem of %s", h.what, all, h.subject)
 		}
 		one.Kill()
@@ -168,4 +170,13 @@ func (r *region) environmentFaults(t *testing.T) []startupFault {
 		{what: "no GeoIP file", subject: "geo"},
 		{what: "a damaged GeoIP file", do: func() { write(t, r.dir, "city.mmdb", "broken") }, subject: "geo"},
 	}
+}
+
+// repairedPlan reports whether the node has reported a damaged plan since some time, and has then saved a good
+// one, which ends the problem.
+func (r *region) repairedPlan(t *testing.T, since time.Time) bool {
+	t.Helper()
+	damage := r.event(t, "state_damaged")
+	file, err := os.Stat(r.path("state/plan.current"))
+	return err == nil && damage.Subject == "state/plan" && damage.At.After(since) && file.ModTime().After(since)
 }
