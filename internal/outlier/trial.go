@@ -191,11 +191,20 @@ func (p *peer) confirms(a arms) bool {
 
 // doesNoBetter reports whether the symptom has moved with the requests, or they fail in another way.
 func (p *peer) doesNoBetter(a arms) bool {
-	stayed, moved := a.stayed.ratio(p.symptom()), a.moved.ratio(p.symptom())
-	followed := moved.beyond(p.Past).Rate() >= stayed.beyond(p.Past).Rate()/2 &&
-		moved.Bad-min(2*p.Past.Rate(), (1+p.Past.Rate())/2)*moved.Of >= fewBad
-	alike := moved.Bad >= minBad && a.gain(p.symptom()) < (p.Own.Rate()-p.Past.Rate())/4
-	return followed || alike || !a.keepsGain() && a.failsOtherwise()
+	need := float64(fewBad)
+	// Stalls may be only the longest of a new kind of slow request. Those are more frequent, so they tell sooner.
+	if a.mostlyWaits() && p.own[short].Abandoned < negligible && a.followed(Slow, p.past.usual(Slow), fewBad) {
+		need = 1
+	}
+	alike := a.moved.ratio(p.symptom()).Bad >= minBad && a.gain(p.symptom()) < (p.Own.Rate()-p.Past.Rate())/4
+	return a.followed(p.symptom(), p.Past, need) || alike || !a.keepsGain() && a.failsOtherwise()
+}
+
+// followed reports whether the moved requests show at least half of a rise, with need more bad ones than is usual.
+func (a arms) followed(cause Cause, past Ratio, need float64) bool {
+	stayed, moved := a.stayed.ratio(cause), a.moved.ratio(cause)
+	return moved.beyond(past).Rate() >= stayed.beyond(past).Rate()/2 &&
+		moved.Bad-min(2*past.Rate(), (1+past.Rate())/2)*moved.Of >= need
 }
 
 // failsOtherwise reports whether several more of the moved requests are unsuccessful than is usual.
