@@ -46,6 +46,25 @@ type document struct {
 	Keys    []json.RawMessage `json:"keys"`
 }
 
+// Metadata is the part of a discovery document that a client needs to sign people in.
+type Metadata struct {
+	Issuer      string   `json:"issuer"`
+	AuthURL     string   `json:"authorization_endpoint"`
+	TokenURL    string   `json:"token_endpoint"`
+	DeviceURL   string   `json:"device_authorization_endpoint"`
+	UserInfoURL string   `json:"userinfo_endpoint"`
+	AuthMethods []string `json:"token_endpoint_auth_methods_supported"`
+}
+
+// FetchMetadata fetches a discovery document.
+func FetchMetadata(ctx context.Context, s Sender, address string) (*Metadata, error) {
+	u, err := ParseURL(address)
+	if err != nil {
+		return nil, err
+	}
+	return fetchJSON[Metadata](ctx, s, u)
+}
+
 // ParseURL parses the URL of a provider.
 func ParseURL(text string) (*url.URL, error) {
 	u, err := url.Parse(text)
@@ -61,7 +80,7 @@ func discover(ctx context.Context, s Sender, address string) (*keySet, error) {
 	if err != nil {
 		return nil, err
 	}
-	d, err := fetchDocument(ctx, s, u)
+	d, err := fetchJSON[document](ctx, s, u)
 	if err != nil {
 		return nil, err
 	}
@@ -77,7 +96,7 @@ func discover(ctx context.Context, s Sender, address string) (*keySet, error) {
 	case d.Issuer == "":
 		return nil, errors.New("the discovery document has no issuer")
 	}
-	set, err := fetchDocument(ctx, s, keysURL)
+	set, err := fetchJSON[document](ctx, s, keysURL)
 	if err != nil {
 		return nil, fmt.Errorf("fetching %s: %w", WithoutQuery(d.KeysURL), err)
 	}
@@ -91,7 +110,7 @@ func (e statusError) Error() string {
 	return fmt.Sprintf("the response has status %d instead of 200", int(e))
 }
 
-func fetchDocument(ctx context.Context, s Sender, u *url.URL) (*document, error) {
+func fetchJSON[T any](ctx context.Context, s Sender, u *url.URL) (*T, error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, u.String(), http.NoBody)
 	if err != nil {
 		return nil, err
@@ -106,7 +125,7 @@ func fetchDocument(ctx context.Context, s Sender, u *url.URL) (*document, error)
 	if resp.StatusCode != http.StatusOK {
 		return nil, statusError(resp.StatusCode)
 	}
-	d := &document{}
+	d := new(T)
 	if err := json.NewDecoder(io.LimitReader(resp.Body, maxDocumentBytes)).Decode(d); err != nil {
 		return nil, fmt.Errorf("reading the response, which must be JSON of at most %d bytes: %w", maxDocumentBytes, err)
 	}

@@ -1,5 +1,5 @@
-// Package jwt verifies JSON Web Tokens for the policies of a gateway. The cryptography is
-// implemented by go-jose. The package must not import gateway/policy or configs.
+// Package jwt verifies JSON Web Tokens for the policies of a gateway and for the admin API. The
+// cryptography is implemented by go-jose. The package must not import gateway/policy or configs.
 //
 // A Verifier checks the signature, issuer and lifetime of a token against the Rules of one
 // policy. The policy then checks the audience and other claims of the Token.

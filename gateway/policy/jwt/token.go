@@ -1,7 +1,6 @@
 package jwt
 
 import (
-	"bytes"
 	"encoding/base64"
 	"encoding/json"
 	"math"
@@ -22,7 +21,7 @@ type Token struct {
 	Issuer  string
 	Subject string
 
-	claims             map[string][]string
+	claims             Claims
 	expires, notBefore *time.Time // nil if the claim is missing
 	algorithm, keyID   string
 	signer, decrypter  fingerprint // the keys that have verified and decrypted it
@@ -32,6 +31,26 @@ type Token struct {
 // than strings are in JSON. The result is empty if the claim is missing or null, and must not
 // be modified.
 func (t *Token) Claim(name string) []string { return t.claims[name] }
+
+// Claims returns all claims. The result must not be modified.
+func (t *Token) Claims() Claims { return t.claims }
+
+// Expires returns the expiration time, or the zero time if there is none.
+func (t *Token) Expires() time.Time {
+	if t.expires == nil {
+		return time.Time{}
+	}
+	return *t.expires
+}
+
+// ClaimedIssuer returns the issuer that an unverified token names, or "" if it is malformed.
+func ClaimedIssuer(text string) string {
+	t, _, err := parse(text, nil)
+	if err != nil {
+		return ""
+	}
+	return t.Issuer
+}
 
 // parse decrypts a token if necessary, and parses it without verifying the signature.
 func parse(text string, decryptionKeys []Key) (t *Token, signed *jose.JSONWebSignature, err error) {
@@ -95,15 +114,9 @@ func decrypt(text string, keys []Key) (string, fingerprint, error) {
 }
 
 func (t *Token) parseClaims(payload []byte) error {
-	var claims map[string]any
-	decoder := json.NewDecoder(bytes.NewReader(payload))
-	decoder.UseNumber()
-	if err := decoder.Decode(&claims); err != nil || claims == nil || len(bytes.TrimSpace(payload[decoder.InputOffset():])) > 0 {
+	claims := decodeObject(payload)
+	if t.claims = claimsOf(claims); claims == nil {
 		return ErrMalformed
-	}
-	t.claims = make(map[string][]string, len(claims))
-	for name, value := range claims {
-		t.claims[name] = claimValues(value)
 	}
 	issuer, _ := claims["iss"].(string)
 	t.Issuer = canonicalIssuer(issuer)
@@ -116,24 +129,6 @@ func (t *Token) parseClaims(payload []byte) error {
 	}
 	t.notBefore, err = numericDate(claims["nbf"])
 	return err
-}
-
-func claimValues(claim any) (out []string) {
-	list, ok := claim.([]any)
-	if !ok {
-		list = []any{claim}
-	}
-	for _, value := range list {
-		switch v := value.(type) {
-		case nil:
-		case string:
-			out = append(out, v)
-		default:
-			text, _ := json.Marshal(v) // it was decoded from JSON
-			out = append(out, string(text))
-		}
-	}
-	return out
 }
 
 // numericDate converts seconds since 1970 (RFC 7519 §2). It returns nil for a missing claim.
