@@ -38,6 +38,7 @@ require (
 	golang.org/x/crypto v0.58.0 // encrypts secrets with XChaCha20-Poly1305
 	golang.org/x/net v0.62.0 // HTTP header validation and Punycode
 	golang.org/x/sync v0.24.0 // errgroup, for goroutines that are cancelled together
+	golang.org/x/oauth2 v0.37.0 // the OAuth flows of single sign-on
 	golang.org/x/sys v0.49.0 // socket options, file locks
 	golang.org/x/text v0.43.0 // Unicode normalization and character widths
 	google.golang.org/grpc v1.85.0 // tests: a standard gRPC client and server, and the interoperability test cases
@@ -78,7 +79,6 @@ require (
 	github.com/sean-/seed v0.0.0-20170313163322-e2103e2c3529 // indirect
 	go.yaml.in/yaml/v3 v3.0.5 // indirect
 	go4.org/netipx v0.0.0-20231129151722-fdeea329fbba // indirect
-	golang.org/x/oauth2 v0.37.0 // indirect
 	golang.org/x/tools v0.52.0 // indirect
 	google.golang.org/genproto/googleapis/rpc v0.0.0-20260817212433-ac3dfec99bb1 // indirect
 	gopkg.in/yaml.v2 v2.4.0 // indirect

@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"os"
-	"strconv"
 	"strings"
 
 	"github.com/danielgtaylor/huma/v2"
@@ -14,7 +12,8 @@ import (
 	"meridian/admin/api"
 )
 
-// maxBearer is the longest bearer token that is accepted, in bytes.
+// maxBearer is the longest bearer token that is accepted, in bytes. Identity tokens are
+// limited only by the size of the headers.
 const maxBearer = 512
 
 // loopbackName is the principal name of loopback callers when authentication is not
@@ -24,7 +23,9 @@ const loopbackName = "loopback"
 // gate authenticates callers.
 type gate struct {
 	tokens       Authenticator // nil if tokens are not configured
+	identities   Identities    // may be nil
 	required     bool
+	socketNames  bool
 	certificates *certificates // nil if TLS is disabled
 	roles        map[string]api.Role
 	failures     *rates // failed authentications by source address
@@ -34,6 +35,7 @@ type gate struct {
 func newGate(o Options, c *certificates) *gate {
 	return &gate{
 		tokens: o.Authenticator, required: o.RequireAuth, certificates: c, roles: o.TLS.ClientRoles,
+		identities: o.Sources.Identities, socketNames: o.SocketNames,
 		failures: newRates(float64(o.Limits.BadTokens), o.Limits.BadTokens), sessions: newSessions(),
 	}
 }
@@ -43,8 +45,18 @@ func (g *gate) inForce(c *caller) bool {
 	if c.socket {
 		return false
 	}
-	return g.required || c.beyond || g.clientCAs() || g.tokens != nil && g.tokens.AnyToken()
+	return g.required || c.beyond || g.clientCAs() || g.tokens != nil && g.tokens.AnyToken() || g.settings().Enabled
 }
+
+func (g *gate) settings() IdentitySettings {
+	if g.identities == nil {
+		return IdentitySettings{}
+	}
+	return g.identities.Settings()
+}
+
+// isIdentity reports whether a bearer token is a session or an identity token that this node can check.
+func (g *gate) isIdentity(bearer string) bool { return g.identities != nil && api.IsIdentity(bearer) }
 
 func (g *gate) clientCAs() bool { return g.certificates != nil && g.certificates.files.ClientCAs != "" }
 
@@ -66,54 +78,36 @@ func (g *gate) identify(r *http.Request) (Principal, error) {
 		}
 		return g.authenticate(r.Context(), c, bearer)
 	}
-	if p, found, err := g.sessions.identify(r, g); found || err != nil {
+	if p, found, err := g.identifyByCookie(r); found || err != nil {
 		return p, err
 	}
 	return g.certified(r)
 }
 
-// identifyOnSocket applies a token that is limited to profiles, so that a team's script stays
-// limited when it runs on a node. It ignores other tokens, because the socket must work without them.
-func (g *gate) identifyOnSocket(r *http.Request, c *caller) (Principal, error) {
-	user, err := socketPrincipal(c)
-	if err != nil || g.tokens == nil {
-		return user, err
-	}
-	if bearer, err := bearerOf(r); err == nil {
-		if p, err := g.tokens.Authenticate(r.Context(), bearer); err == nil && p.Profiles != "" {
-			p.Name = "token:" + p.Name
-			return p, nil
-		}
-	}
-	return user, nil
-}
-
-// socketPrincipal accepts root and the process's own user. The socket's mode
-// keeps others out; this check does it too, in case the mode was changed.
-func socketPrincipal(c *caller) (Principal, error) {
-	if c.uid != 0 && c.uid != os.Geteuid() {
-		return Principal{}, api.Errorf(api.Unauthorized, "user ID %d may not use the socket; only root and user ID %d may", c.uid, os.Geteuid())
-	}
-	return Principal{Name: "socket:" + strconv.Itoa(c.uid), Role: api.Admin}, nil
-}
-
 // bearerOf returns the token of a request. Clients that only support basic
 // authentication send the token as the password, with any user name.
 func bearerOf(r *http.Request) (string, error) {
-	if _, password, basic := r.BasicAuth(); basic && password != "" && len(password) <= maxBearer {
+	if _, password, basic := r.BasicAuth(); basic && fitsBearer(password) {
 		return password, nil
 	}
 	scheme, bearer, _ := strings.Cut(r.Header.Get("Authorization"), " ")
 	bearer = strings.TrimSpace(bearer)
-	if !strings.EqualFold(scheme, "Bearer") || bearer == "" || len(bearer) > maxBearer {
+	if !strings.EqualFold(scheme, "Bearer") || !fitsBearer(bearer) {
 		return "", api.Errorf(api.Unauthorized, "the Authorization header must have the form \"Bearer TOKEN\" and be at most %d bytes long", maxBearer)
 	}
 	return bearer, nil
 }
 
+func fitsBearer(text string) bool {
+	return text != "" && (len(text) <= maxBearer || api.IsIdentity(text))
+}
+
 // authenticate returns the principal of a token. An address with too many
 // recent failures is refused without a check.
 func (g *gate) authenticate(ctx context.Context, c *caller, bearer string) (Principal, error) {
+	if g.isIdentity(bearer) { // an expired one must not block the tokens from the same address
+		return g.identities.Authenticate(ctx, bearer)
+	}
 	if g.tokens == nil {
 		return Principal{}, api.Errorf(api.Unauthorized, "this node does not accept tokens")
 	}
@@ -166,11 +160,14 @@ func challenge(detail string) string {
 }
 
 // Principal is an authenticated caller. The prefix of its name shows how it was
-// authenticated: "token:", "cert:" or "socket:" (followed by a user ID). The name is
+// authenticated: "token:", "cert:", "user:", "workload:" or "socket:". The name is
 // "loopback" if authentication is not required.
 type Principal struct {
 	Name string
 	Role api.Role // empty if the caller is not authenticated
+
+	Subject string // see api.Caller
+	Session string // ID of the session, if the caller has signed in
 
 	// Names lists the DNS names for which the record role may set records, separated by
 	// spaces, in the form of api.TokenOrder.Names. If empty, all names are allowed.
@@ -206,7 +203,8 @@ const (
 // socket, nor over loopback if no authentication is in force.
 func securitySchemes() map[string]*huma.SecurityScheme {
 	return map[string]*huma.SecurityScheme{
-		bearerScheme:      {Type: "http", Scheme: "bearer", Description: "A token created with POST /v1/tokens. It is always required from other machines, and over loopback once any token exists."},
+		bearerScheme: {Type: "http", Scheme: "bearer", Description: "A token created with POST /v1/tokens, the token of a session, or an identity token. " +
+			"It is always required from other machines, and over loopback once any token or identity provider exists."},
 		certificateScheme: {Type: "mutualTLS", Description: "A client certificate whose common name has a role in the node file."},
 	}
 }

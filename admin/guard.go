@@ -9,6 +9,7 @@ import (
 	"net/url"
 	"path"
 	"runtime"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -81,7 +82,7 @@ func (g *guard) recoverPanic(next http.Handler) http.Handler {
 // identify authenticates the caller. Wrong credentials are refused, except for
 // public paths: a monitor's expired token must not make the node look dead.
 func (g *guard) identify(w http.ResponseWriter, r *http.Request) (passes bool) {
-	if monitors(r) {
+	if monitors(r) || signsIn(r) {
 		return true
 	}
 	p, err := g.gate.identify(r)
@@ -120,7 +121,11 @@ func refusalOf(ctx context.Context, log *slog.Logger, w http.ResponseWriter, err
 // admit refuses unauthenticated callers, except for public paths.
 func (g *guard) admit(w http.ResponseWriter, r *http.Request) (passes bool) {
 	if visitOf(r.Context()).principal.Role == "" && !monitors(r) && !public(r) {
-		return g.deny(w, r, api.Errorf(api.Unauthorized, "authentication is required; send a bearer token or a client certificate, or use the Unix socket"))
+		ways := "send a bearer token or a client certificate, or use the Unix socket"
+		if g.gate.settings().SignIn {
+			ways = "run meridian login, " + ways
+		}
+		return g.deny(w, r, api.Errorf(api.Unauthorized, "authentication is required; %s", ways))
 	}
 	return true
 }
@@ -145,8 +150,14 @@ func public(r *http.Request) bool {
 	case "/", loginPath, logoutPath:
 		return true
 	default:
-		return strings.HasPrefix(r.URL.Path, assetsPath)
+		return strings.HasPrefix(r.URL.Path, assetsPath) || signsIn(r)
 	}
+}
+
+// signsIn reports whether a request is a step of single sign-on, which ignores earlier credentials.
+func signsIn(r *http.Request) bool {
+	paths := []string{beginLoginPath, finishLoginPath, signInPath, callbackPath, sharePath, signedInPath}
+	return slices.Contains(paths, r.URL.Path)
 }
 
 // checkPause rejects mutating requests just after the node resumes from a suspension.
@@ -188,11 +199,17 @@ func (g *guard) limitChanges(w http.ResponseWriter, r *http.Request) (passes boo
 func (g *guard) checkHost(w http.ResponseWriter, r *http.Request) (passes bool) {
 	c, p := callerOf(r.Context()), visitOf(r.Context()).principal
 	trusting := !c.socket && !c.beyond && (p.Role == "" || p.Name == loopbackName)
-	if trusting && !isLoopback(hostOnly(r.Host)) {
+	if trusting && !isLoopback(hostOnly(r.Host)) && !g.isProxiedDashboard(r) {
 		visitOf(r.Context()).refused = api.Misdirected
 		return g.refuse(w, api.Misdirected, fmt.Sprintf("host %q: must be a loopback address or localhost", shown(r.Host)))
 	}
 	return true
+}
+
+// isProxiedDashboard reports whether a request is for a listed dashboard. Metrics are public on loopback,
+// but not to those who come through a proxy.
+func (g *guard) isProxiedDashboard(r *http.Request) bool {
+	return g.gate.listedOrigin(r) != "" && r.URL.Path != "/metrics"
 }
 
 // hostOnly returns a Host header without its port.
@@ -209,9 +226,9 @@ func (g *guard) checkPath(w http.ResponseWriter, r *http.Request) (passes bool) 
 	return true
 }
 
-// checkOrigin refuses mutating cross-origin requests of a browser.
+// checkOrigin refuses mutating cross-origin requests of a browser. page.shareSession has its own list of origins.
 func (g *guard) checkOrigin(w http.ResponseWriter, r *http.Request) (passes bool) {
-	if http.NewCrossOriginProtection().Check(r) != nil {
+	if r.URL.Path != sharePath && http.NewCrossOriginProtection().Check(r) != nil {
 		visitOf(r.Context()).refused = api.Forbidden
 		return g.refuse(w, api.Forbidden, "cross-origin request refused")
 	}

@@ -2,14 +2,17 @@ package admin
 
 import (
 	"bytes"
+	"cmp"
 	"embed"
 	"fmt"
 	"html/template"
 	"log/slog"
 	"net/http"
 	"strings"
+	"time"
 
 	"meridian/admin/api"
+	"meridian/internal/redact"
 )
 
 // pagePolicy is the Content-Security-Policy. It allows only resources from this server,
@@ -46,6 +49,7 @@ func addPage(r *routes, g *gate, mux *http.ServeMux) error {
 	mux.Handle("GET "+assetsPath+"{file}", permit(open, "getAsset", p.files))
 	mux.Handle("POST "+loginPath, permit(open, "login", http.HandlerFunc(p.login)))
 	mux.Handle("POST "+logoutPath, permit(open, "logout", http.HandlerFunc(p.logout)))
+	p.addSignIn(mux)
 	return nil
 }
 
@@ -64,21 +68,31 @@ type pageView struct {
 func (p *page) show(w http.ResponseWriter, r *http.Request) {
 	who := visitOf(r.Context()).principal
 	if who.Role == "" {
-		p.write(w, http.StatusOK, "login.html", loginView{})
+		p.write(w, http.StatusOK, "login.html", loginView{SignIn: p.gate.settings().SignIn})
 		return
 	}
 	v := pageView{
 		Principal: who.Name, Role: who.Role, Profiles: strings.Join(who.profiles(), ", "), Modules: p.files.named(".js"),
 		CanSwitch: who.Role.Allows(api.Operator) && p.routes.sources.Switches != nil,
 	}
-	if one, ok := p.gate.sessions.find(r); ok {
+	if one, ok := p.gate.sessionOf(r); ok {
 		v.CSRF, v.Session = one.csrf, true
 	}
 	p.write(w, http.StatusOK, "page.html", v)
 }
 
 // loginView is the data of the login form.
-type loginView struct{ Problem string }
+type loginView struct {
+	Problem string
+	SignIn  bool // single sign-on is configured
+}
+
+// refuseLogin shows the login form with an error.
+func (p *page) refuseLogin(w http.ResponseWriter, r *http.Request, err error) {
+	f := refusalOf(r.Context(), p.log, w, err)
+	visitOf(r.Context()).refused = f.Code
+	p.write(w, f.Status, "login.html", loginView{Problem: redact.Value(p.routes.redactor, f).Detail, SignIn: p.gate.settings().SignIn})
+}
 
 // login begins a session for the token in the form.
 func (p *page) login(w http.ResponseWriter, r *http.Request) {
@@ -95,21 +109,30 @@ func (p *page) login(w http.ResponseWriter, r *http.Request) {
 		who, err = p.gate.authenticate(r.Context(), c, bearer)
 	}
 	if err != nil {
-		f := refusalOf(r.Context(), p.log, w, err)
-		v.refused = f.Code
-		p.write(w, f.Status, "login.html", loginView{Problem: f.Detail})
+		p.refuseLogin(w, r, err)
 		return
 	}
 	v.principal = who
 	p.gate.sessions.end(r)
-	writeCookie(w, r, p.gate.sessions.begin(bearer, c.source))
+	if who.Session != "" {
+		http.SetCookie(w, p.gate.cookie(r, bearer, signedInCookieLife))
+	} else {
+		http.SetCookie(w, p.gate.cookie(r, p.gate.sessions.begin(bearer, c.source), sessionLife))
+	}
 	http.Redirect(w, r, "/", http.StatusSeeOther)
 }
 
 // logout ends the request's session.
 func (p *page) logout(w http.ResponseWriter, r *http.Request) {
 	p.gate.sessions.end(r)
-	writeCookie(w, r, "")
+	http.SetCookie(w, p.gate.cookie(r, "", 0))
+	if who := PrincipalOf(r.Context()); who.Session != "" {
+		t := api.ChangeOptions{By: who.Name, Reason: "signed out", Wait: api.WaitReachable, Timeout: 2 * time.Second}
+		if _, err := p.routes.endOwnSession(r.Context(), t); err != nil {
+			p.refuseLogin(w, r, err)
+			return
+		}
+	}
 	http.Redirect(w, r, "/", http.StatusSeeOther)
 }
 
@@ -122,8 +145,8 @@ func (p *page) write(w http.ResponseWriter, status int, name string, data any) {
 	}
 	h := w.Header()
 	h.Set("Content-Type", "text/html; charset=utf-8")
-	h.Set("Content-Security-Policy", pagePolicy)
-	h.Set("Referrer-Policy", "same-origin")
+	h.Set("Content-Security-Policy", cmp.Or(h.Get("Content-Security-Policy"), pagePolicy))
+	h.Set("Referrer-Policy", cmp.Or(h.Get("Referrer-Policy"), "same-origin"))
 	w.WriteHeader(status)
 	_, _ = out.WriteTo(w) // fails only if the client has disconnected
 }

@@ -39,6 +39,8 @@ type routes struct {
 	trail   *trail
 	audit   *AuditLog // nil if there is no audit log
 	huma    huma.API
+
+	redactor *redact.Redactor // may be nil
 }
 
 // newHandler builds everything between a listener and the sources.
@@ -78,7 +80,7 @@ func metricsHandler(o Options) http.Handler {
 // newRoutes registers every operation on the mux.
 func newRoutes(o Options, m *metrics, closing <-chan struct{}, mux *http.ServeMux) *routes {
 	r := &routes{
-		sources: o.Sources, limits: o.Limits, metrics: m, log: o.Logger, closing: closing,
+		sources: o.Sources, limits: o.Limits, metrics: m, log: o.Logger, closing: closing, redactor: o.Redactor,
 		probes: make(chan struct{}, o.Limits.Probes), streams: newSlots(o.Limits.Streams, "open event streams"),
 		plans: newSlots(o.Limits.Plans, "concurrent plan requests"), large: map[string]bool{}, replays: newReplays(),
 		huma: humago.New(mux, humaConfig(o.Redactor)), audit: o.Audit, trail: newTrail(o.Audit, m),
@@ -102,6 +104,8 @@ func newRoutes(o Options, m *metrics, closing <-chan struct{}, mux *http.ServeMu
 	r.addNodes()
 	r.addSecrets()
 	r.addTokens()
+	r.addLogin()
+	r.addSessions()
 	r.addSubscriptions()
 	r.addRecords()
 	r.addDrills()

@@ -21,12 +21,13 @@ import (
 // Options configures a Server. At least one of Listen and Socket must be set.
 //
 // Callers over TCP must authenticate if RequireAuth is set, if client CAs are
-// configured, if the address is not a loopback address, or once a token exists.
+// configured, if the address is not a loopback address, or once a token or an identity provider exists.
 // Otherwise, every loopback caller is an admin. On the unix socket, root and the user
 // that runs the process are always admins.
 type Options struct {
 	Listen            string        // host:port; a non-loopback address requires TLS and either tokens or client CAs; port 0 picks a free port
 	Socket            string        // path of a unix socket, created with mode 0600
+	SocketNames       bool          // record callers on the socket by name instead of by user ID
 	MetricsListen     string        // host:port that serves only /metrics, without TLS or authentication; optional
 	TLS               TLS           // TLS for Listen; the zero value disables it
 	Authenticator     Authenticator // nil if tokens are not configured

@@ -39,6 +39,7 @@ type Sources struct {
 	Cluster     ClusterSource
 	Secrets     SecretSource
 	Tokens      TokenSource
+	Identities  Identities
 	Records     RecordSource
 	Drills      DrillSource
 	Reports     DrillReports

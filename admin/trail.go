@@ -64,7 +64,8 @@ func (t *trail) wanted(r *http.Request, v *visit, status int) bool {
 		http.StatusUnauthorized, http.StatusForbidden, http.StatusConflict, http.StatusTooManyRequests, http.StatusMisdirectedRequest,
 	}, status)
 	if !refused {
-		return changes(r) && v.principal.Role != "" && v.operation != reportLoad && v.operation != reportBGPSpeaker
+		changed := changes(r) || v.operation == finishLogin
+		return changed && v.principal.Role != "" && v.operation != reportLoad && v.operation != reportBGPSpeaker
 	}
 	if t.room(v.principal) {
 		return true

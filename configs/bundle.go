@@ -235,6 +235,7 @@ func (b *Bundle) fileRefs() []fileRef {
 	for i := range b.doc.Profiles {
 		b.doc.Profiles[i].eachCAFile(top("profiles").item(i), add)
 	}
+	b.doc.Access.eachCAFile(add)
 	if d := b.doc.ClientAuth; d != nil {
 		add(d.CAFile, top("clientAuth").key("caFile"))
 		add(d.CRLFile, top("clientAuth").key("crlFile"))

@@ -114,6 +114,7 @@ func (b *Bundle) Compile(o Options) (*Service, error) {
 	c.monitors()
 	c.certificates()
 	c.notifications()
+	c.access()
 	c.checkPlan()
 	c.checkResidency()
 	c.findUnbound()

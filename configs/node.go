@@ -103,6 +103,8 @@ type NodeAdmin struct {
 	// AuthRequired is true if clients must always authenticate, either because auth is
 	// required or because Listen is not a loopback address.
 	AuthRequired bool
+	// SocketNames is true if callers on the socket are recorded by name.
+	SocketNames bool
 }
 
 // KeyPair names the PEM files of a certificate and of its private key.

@@ -157,6 +157,9 @@ type AdminSection struct {
 	// they must as soon as any token exists. With required, they always must. Other
 	// addresses always require authentication. Default: auto.
 	Auth string `json:"auth,omitempty" rule:"enum=auto|required"`
+	// How callers on the socket are recorded. With name, it is the user's name, from before sudo,
+	// as in socket:alice. With uid, it is the user ID of the process, as in socket:0. Default: uid.
+	SocketCaller string `json:"socketCaller,omitempty" rule:"enum=name|uid"`
 	// Additional address that serves only /metrics, as IP:port. It has neither TLS nor
 	// authentication, so use it only on a private network. Default: none.
 	MetricsListen string `json:"metricsListen,omitempty" rule:"env"`

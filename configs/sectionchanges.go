@@ -48,6 +48,7 @@ func (b *Bundle) OtherChanges(next *Bundle) []string {
 		{"drills", "drill"},
 		{"autoscale", "autoscale setting"},
 		{"notifications", "notification"},
+		{"access", "access"},
 	})
 	// A missing geo section counts as an empty one, so that the keys are always named.
 	if keys := differing(fieldsOf(b.sections()["geo"]), fieldsOf(next.sections()["geo"])); len(keys) > 0 {

@@ -92,6 +92,7 @@ type Service struct {
 	MutualTLS    *mtls.Config  // client certificates, and the rules for those of clients
 
 	Notifications []Notification // receivers, in the order of the document
+	Access        Access
 
 	Backends     []backend.Backend    // in the order of the document
 	Probes       []healthprobe.Target // backend health checks; each ID is the backend's name

@@ -74,6 +74,8 @@ type ServiceDocument struct {
 	Autoscale []AutoscaleDocument `json:"autoscale,omitempty" rule:"items=300"`
 	// Slack, Teams, PagerDuty and webhook receivers to notify about events.
 	Notifications []NotificationDocument `json:"notifications,omitempty" rule:"items=50"`
+	// Single sign-on and identity tokens for the admin API.
+	Access AccessDocument `json:"access,omitzero"`
 }
 
 // NameServerDocument is one name server of the zone.

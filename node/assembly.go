@@ -14,6 +14,7 @@ import (
 	"meridian/node/backup"
 	"meridian/node/current"
 	"meridian/node/current/publisher"
+	"meridian/node/edge/jwtkeys"
 	"meridian/node/latency"
 	"meridian/node/members"
 	"meridian/node/members/discard"
@@ -36,6 +37,7 @@ import (
 type assembly struct {
 	*Node
 	secretValues *secretstore.Values
+	signingKeys  *jwtkeys.Store
 	owners       members.Owners
 	gossipKeys   *members.GossipKeys
 
@@ -85,6 +87,7 @@ func New(o Options) (*Node, error) {
 		n.newLatency,
 		n.newCertificates,
 		n.newSecrets,
+		n.newAccess,
 		n.newScaling,
 		n.newHeadroom,
 		n.newFailover,
@@ -179,7 +182,7 @@ func (n *assembly) newMembers() (err error) {
 	}
 	n.registrations, n.reports = members.DeclareRegistrations(n.records), members.DeclareReports(n.records)
 	n.heads, n.overrideTable = planhead.Declare(n.records), overridetable.Declare(n.records)
-	n.secretValues = secretstore.NewValues(n.records, n.redactor)
+	n.secretValues, n.signingKeys = secretstore.NewValues(n.records, n.redactor), jwtkeys.New(n.records)
 	m := members.Options{
 		Self: members.Describe(c, n.options.Version), Cluster: c.Cluster,
 		Records: n.records, Registrations: n.registrations, Reports: n.reports, Overrides: n.overrideTable,
@@ -271,7 +274,7 @@ func (n *assembly) newViews() error {
 			return slices.Concat(n.edge.Problems(), n.apis.Problems(l), n.steering.Problems(l), n.scaling.Problems(l), n.certs.Problems(now),
 				n.history.Problems(), n.dns.Problems(now), n.notices.Problems(l, now), n.latency.Problems(),
 				n.readiness.State().Problems(now), n.failover.Problems(), n.active.Problems(l), n.clocks.Problems(now),
-				n.routes.Problems(now))
+				n.routes.Problems(now), n.access.Problems(now))
 		},
 	})
 	return nil
@@ -291,6 +294,7 @@ func (n *assembly) newAdmin() (err error) {
 		Drills: n.drills, Reports: n.drills, Backends: n.inspector, Listeners: n.inspector, Requests: n.inspector, Forecasts: n.forecasts,
 		Autoscale: n.scaling, Certificates: n.certs, Notified: n.notices, Cache: n.inspector, DNSSEC: n.dnssec,
 		Traffic: n.load, Steering: n.steering, Places: n.views, APIs: n.views, Latency: learned, LatencyEdit: learned, Backup: n.backups(),
+		Identities: n.access,
 	}
 	sources.Discard = discard.Command{Node: n.config.Name, Records: n.records, Registry: n.members, Primary: n.plans.Primary, Event: n.journal.Event}.Run
 	sources.BGP = n.routes
@@ -302,7 +306,7 @@ func (n *assembly) newAdmin() (err error) {
 	n.admin, err = admin.New(admin.Options{
 		Audit: n.auditLog, RetryCertificates: n.startup.HadPlan(), Bind: n.startup.Listen, MetricsListen: c.MetricsListen,
 		Listen: c.Listen, Socket: c.Socket, TLS: adminTLS(c), Authenticator: n.secrets, RequireAuth: c.AuthRequired, Resumed: n.group.JustResumed,
-		Sources: sources, Gatherer: n.current.Gatherer(n.registry),
+		SocketNames: c.SocketNames, Sources: sources, Gatherer: n.current.Gatherer(n.registry),
 		Registerer: n.registry, Redactor: n.redactor, Logger: n.log.With("component", "admin"),
 	})
 	if err != nil {

@@ -6,8 +6,10 @@ import (
 	"time"
 
 	"meridian/admin/api"
+	"meridian/configs"
 	"meridian/dnsserver"
 	"meridian/internal/network/outgoing"
+	"meridian/node/access"
 	"meridian/node/current"
 	"meridian/node/dns/challenges"
 	"meridian/node/dns/delegation"
@@ -132,6 +134,29 @@ func (n *assembly) newSecrets() error {
 		Plans:  n.plans, Live: n.current.Load, Startup: n.startup, Problems: n.problems,
 	})
 	return n.secrets.Open()
+}
+
+func (n *assembly) newAccess() error {
+	n.access = access.New(access.Options{
+		Node: n.config.Name, Records: n.records, SigningKeys: n.signingKeys,
+		Allowed: upstream.NewControlGuard(n.config.AllowedAddresses).Allows,
+		Service: func() *configs.Service {
+			if l := n.current.Load(); l != nil {
+				return l.Service
+			}
+			return nil
+		},
+		Addresses: func() (out []string) {
+			for _, r := range n.members.Registered() {
+				if a := r.ContactAddress(); a.IsValid() {
+					out = append(out, a.String())
+				}
+			}
+			return out
+		},
+	})
+	n.group.OnStop("identity providers", n.access.Close)
+	return nil
 }
 
 func (n *assembly) newSubscriptions() error {

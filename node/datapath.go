@@ -21,7 +21,6 @@ import (
 	"meridian/node/edge/apiserver"
 	"meridian/node/edge/counters"
 	"meridian/node/edge/inspection"
-	"meridian/node/edge/jwtkeys"
 	"meridian/node/edge/purges"
 	"meridian/node/edge/relay"
 	"meridian/node/edge/upstream"
@@ -71,7 +70,7 @@ func (n *assembly) newEdge() error {
 		Node: c.Name, Location: c.Location, Config: c.Gateway, GossipKeyFile: n.gossipKeyFile(), Resolvers: c.Resolver.Servers,
 		AvailableMemory: load.AvailableMemory(), Subscriptions: n.subscriptions.Index, Incomplete: func() bool { return n.readiness.State().Incomplete },
 		Live: n.current.Load, Counters: counts, Secret: n.secretValues.Value, Redactor: n.redactor,
-		SigningKeys: jwtkeys.New(n.records), MissedPurges: purgeLog.TakeMissed, Dialer: n.options.system.BackendDialer,
+		SigningKeys: n.signingKeys, MissedPurges: purgeLog.TakeMissed, Dialer: n.options.system.BackendDialer,
 		HasOldNodes:    func() bool { return slices.ContainsFunc(n.members.Others(), members.Registration.IsOld) },
 		PipelineConfig: func(s *configs.Service) pipeline.Config { return current.PipelineOf(s, c) },
 		Event:          n.journal.Event, Record: n.journal.Record,

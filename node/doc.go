@@ -26,6 +26,7 @@
 //	              resource (edits of single resources), scope (limited tokens), usage
 //	overrides     settings that operators put on top of the plan; overridetable
 //	secretstore   secrets and admin API tokens
+//	access        single sign-on, sessions and identity tokens
 //	backup        writes and restores backups
 //	dns/          nameserver, delegation, dnssec, challenges, lookup
 //	observer      probes targets and exchanges the results

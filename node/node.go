@@ -17,6 +17,7 @@ import (
 	"meridian/gateway"
 	"meridian/healthprobe"
 	"meridian/internal/redact"
+	"meridian/node/access"
 	"meridian/node/active"
 	"meridian/node/bgp"
 	"meridian/node/causes"
@@ -104,6 +105,7 @@ type Node struct {
 	overrides     *overrides.Overrides
 	plans         *plans.Plans
 	secrets       *secretstore.Store
+	access        *access.Service
 	subscriptions *subscriptions.Store
 	challenges    *challenges.Challenges
 	certs         *certificates.Certificates
@@ -202,6 +204,7 @@ func (n *Node) Start() error {
 	n.journal.Started(n.options.Version)
 	if n.admin != nil { // last, because it reads from all other components; clients wait in the listen backlog until then
 		n.secrets.Start(n.admin.Loopback())
+		n.group.Every("identity providers", time.Second, n.access.Refresh)
 		n.admin.Start()
 	}
 	return nil

@@ -2,12 +2,14 @@ package node
 
 import (
 	"encoding/json"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
 
 	"meridian/cluster"
 	"meridian/cluster/intent"
+	"meridian/configs"
 	"meridian/gateway/policy/subscription"
 	"meridian/internal/storage/secret"
 	"meridian/node/dns/challenges"
@@ -28,6 +30,8 @@ func sampleRecord(t *testing.T, kind cluster.Kind, author *replica.Set) cluster.
 		d.Key = strings.Repeat("0", len(id))
 	case "jwtkeys":
 		d.Body = []byte(`{"document":{"keys":[]}}`)
+	case "signin":
+		d.Body = fmt.Appendf(nil, `{"lifetime":%d}`, configs.MaxSessionLifetime)
 	case "notice":
 		d.Key = notify.NoticeKey
 	case "registry":

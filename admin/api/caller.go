@@ -2,8 +2,11 @@ package api
 
 import "strings"
 
+// SudoUserHeader names the user who ran sudo. It applies only on the Unix socket.
+const SudoUserHeader = "Meridian-Sudo-User"
+
 // DescribeCaller returns the name of a caller for use in a sentence. Callers on the Unix
-// socket are recorded by user ID, as in "socket:0", and unauthenticated ones as "loopback".
+// socket are recorded by name or user ID, as in "socket:0", and unauthenticated ones as "loopback".
 func DescribeCaller(name string) string {
 	switch uid, local := strings.CutPrefix(name, "socket:"); {
 	case name == "loopback":

@@ -20,6 +20,9 @@ type Options struct {
 	TLS     TLSFiles      // used for HTTPS servers
 	Connect time.Duration // connect timeout; defaults to 1 s
 	Timeout time.Duration // request timeout, excluding streams and time spent waiting for nodes; defaults to 30 s
+
+	// RenewToken replaces a short-lived Token from time to time. It is optional.
+	RenewToken func(context.Context) (string, error)
 }
 
 func (o Options) validate() error {
@@ -50,11 +53,13 @@ func New(o Options) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
+	tokens := &tokenSource{token: o.Token, renew: o.RenewToken, renewed: time.Now()}
 	for _, name := range o.Servers {
 		s, err := parseServer(name, o, secure)
 		if err != nil {
 			return nil, err
 		}
+		s.tokens = tokens
 		c.servers = append(c.servers, s)
 	}
 	return c, nil
@@ -144,6 +149,7 @@ func nonZero[N int | uint64](n N) string {
 // body.
 func (c *Client) do(ctx context.Context, req call) (*http.Response, error) {
 	failed := &ConnectError{}
+	var refusal error
 	first := int(c.first.Load())
 	for i := range c.servers {
 		n := (first + i) % len(c.servers)
@@ -152,6 +158,10 @@ func (c *Client) do(ctx context.Context, req call) (*http.Response, error) {
 		if err == nil {
 			c.first.Store(uint32(n))
 			return resp, nil
+		}
+		if isUnsent(err) && !isUnanswered(err) { // another node may know the caller's identity
+			refusal = cmp.Or(refusal, fmt.Errorf("request to %s: %w", s.name, err))
+			continue
 		}
 		var unknown *UnknownError
 		if !isUnanswered(err) || errors.As(err, &unknown) || errors.Is(ctx.Err(), context.Canceled) {
@@ -162,20 +172,27 @@ func (c *Client) do(ctx context.Context, req call) (*http.Response, error) {
 			break
 		}
 	}
-	return nil, failed
+	return nil, cmp.Or(refusal, error(failed))
 }
 
 // try sends a call to one server. Unless this is the last server, it makes sure that a
 // hung server leaves time for the next: a plain GET gets half of the remaining time,
 // and any other call is sent only after a successful ping.
 func (c *Client) try(ctx context.Context, s *server, req call, last bool) (*http.Response, error) {
+	patience := c.timeout
+	if !last {
+		patience /= 4
+	}
+	if err := s.checkIdentity(ctx, patience); err != nil {
+		return nil, &unsentError{err}
+	}
 	end, limited := ctx.Deadline()
 	switch {
 	case last:
 	case req.method == http.MethodGet && req.wait == 0 && limited:
 		return s.sendWithin(ctx, time.Until(end)/2, req)
 	default:
-		if err := s.ping(ctx, c.timeout/4); err != nil {
+		if err := s.ping(ctx, patience); err != nil {
 			return nil, &unsentError{err}
 		}
 	}

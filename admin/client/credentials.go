@@ -12,7 +12,7 @@ import (
 
 // File size limits, in bytes.
 const (
-	maxTokenFile = 4096
+	maxTokenFile = 16 << 10
 	maxPEM       = 16 << 20 // enough for a system's CA bundle
 )
 

@@ -14,17 +14,23 @@ import (
 	"net/http/httptrace"
 	"net/netip"
 	"net/url"
+	"os"
 	"strings"
 	"sync/atomic"
 	"time"
+
+	"meridian/admin/api"
 )
 
 // server is one admin API address of a client.
 type server struct {
 	name   string // as configured
 	prefix string // URL without trailing slash
-	token  string // bearer token; empty if there is none
+	socket bool
+	tokens *tokenSource
 	http   *http.Client
+
+	knowsIdentity atomic.Bool // see checkIdentity
 }
 
 // parseServer parses http://host:port, https://host:port, host:port or unix:///path. It
@@ -44,7 +50,7 @@ func parseServer(name string, o Options, secure *tls.Config) (*server, error) {
 	}
 	return &server{
 		name:   name,
-		token:  o.Token,
+		socket: socket != "",
 		prefix: strings.TrimSuffix(u.String(), "/"),
 		http:   &http.Client{Transport: transport(network, socket, o.Connect, secure), CheckRedirect: noRedirects},
 	}, nil
@@ -70,6 +76,15 @@ func parseURL(s string) (u *url.URL, socket string, err error) {
 		}
 	}
 	return nil, "", errors.New("must be http://host:port, https://host:port, host:port or unix:///path")
+}
+
+// HostOf returns the host of a server's address, the path of its socket, or "" if it is invalid.
+func HostOf(server string) string {
+	u, socket, err := parseURL(server)
+	if err != nil || socket != "" {
+		return socket
+	}
+	return strings.ToLower(u.Hostname())
 }
 
 // isLoopback reports whether a host is this machine.
@@ -176,8 +191,11 @@ func (s *server) request(ctx context.Context, req call) (*http.Request, error) {
 	if body != nil {
 		r.Header.Set("Content-Type", "application/json")
 	}
-	if s.token != "" {
-		r.Header.Set("Authorization", "Bearer "+s.token)
+	if token := s.tokens.get(ctx); token != "" {
+		r.Header.Set("Authorization", "Bearer "+token)
+	}
+	if user := os.Getenv("SUDO_USER"); s.socket && user != "" {
+		r.Header.Set(api.SudoUserHeader, user)
 	}
 	maps.Copy(r.Header, req.header)
 	return r, nil

@@ -39,6 +39,8 @@ const (
 
 	// FeatureSubscriptions means that the node replicates API subscriptions and checks their keys.
 	FeatureSubscriptions Feature = "subscriptions"
+	// FeatureSignIn means that the node replicates the sessions of people.
+	FeatureSignIn Feature = "signIn"
 	// FeatureDNSSEC means that the node replicates DNSSEC keys and signs answers.
 	FeatureDNSSEC Feature = "dnssec"
 	// FeatureDSState means that the node tracks whether a DNSSEC DS record may have been published
@@ -70,7 +72,7 @@ const (
 func Features() []Feature {
 	return []Feature{
 		FeatureOwners, FeatureProfileLocations, FeatureSteering, FeatureRamps, FeatureHistory,
-		FeatureDrillTimes,
+		FeatureDrillTimes, FeatureSignIn,
 		FeatureOutageDrills, FeatureDrillReports, FeatureLearnedLatency, FeatureCloseConnections,
 		FeatureRenewals, FeatureSubscriptions, FeatureDNSSEC, FeatureDSState,
 		FeatureRetirement, FeatureJWTKeys, FeatureReadiness, FeatureZoneDNSSEC, FeaturePurges, FeatureForeignKeys,

@@ -77,6 +77,7 @@ func nameSources() map[string]nameSource {
 		"listener":    namesFrom((*client.Client).Listeners, "listeners[].name"),
 		"notify":      namesFrom((*client.Client).Notifications, "notifications[].name"),
 		"secret":      namesFrom((*client.Client).Secrets, "secrets[].name"),
+		"session":     namesFrom((*client.Client).Sessions, "sessions[].name"),
 		"token":       namesFrom((*client.Client).Tokens, "tokens[].name"),
 		"record":      namesFrom((*client.Client).Records, "records[].name"),
 

@@ -21,14 +21,13 @@ const defaultServers = "unix:///run/meridian/admin.sock,127.0.0.1:8053"
 // globalFlags holds the flags that all commands share: how to reach the admin API, and
 // how to format the output.
 type globalFlags struct {
-	servers   []string
-	timeout   time.Duration
-	token     string
-	tokenFile string
-	tls       client.TLSFiles
-	format    string
-	query     string
-	formatSet func() bool // reports whether --output was set
+	servers     []string
+	timeout     time.Duration
+	credentials client.Credentials
+	tls         client.TLSFiles
+	format      string
+	query       string
+	formatSet   func() bool // reports whether --output was set
 }
 
 func (a *globalFlags) addFlags(root *cobra.Command) {
@@ -36,8 +35,8 @@ func (a *globalFlags) addFlags(root *cobra.Command) {
 	f.StringSliceVar(&a.servers, "server", nil, "admin API addresses to try in order, as host:port, https://host:port or unix:///path (default $MERIDIAN_SERVERS, or else "+defaultServers+")")
 	a.timeout = 10 * time.Second
 	f.Var((*durationFlag)(&a.timeout), "timeout", "request timeout; also how long a change waits for nodes to apply it")
-	f.StringVar(&a.token, "token", "", "bearer token for the admin API (default $MERIDIAN_TOKEN)")
-	f.StringVar(&a.tokenFile, "token-file", "", "file that contains the bearer token (default $MERIDIAN_TOKEN_FILE)")
+	f.StringVar(&a.credentials.Token, "token", "", "bearer token for the admin API (default $MERIDIAN_TOKEN)")
+	f.StringVar(&a.credentials.TokenFile, "token-file", "", "file that contains the bearer token (default $MERIDIAN_TOKEN_FILE)")
 	f.StringVar(&a.tls.CA, "tls-ca", "", "PEM file with the CA certificates used to verify the server (default $MERIDIAN_TLS_CA, or else the system's CAs)")
 	f.StringVar(&a.tls.Cert, "tls-cert", "", "PEM file with a client certificate; requires --tls-key (default $MERIDIAN_TLS_CERT)")
 	f.StringVar(&a.tls.Key, "tls-key", "", "PEM file with the private key of the client certificate (default $MERIDIAN_TLS_KEY)")
@@ -47,18 +46,27 @@ func (a *globalFlags) addFlags(root *cobra.Command) {
 	_ = root.RegisterFlagCompletionFunc("output", cobra.FixedCompletions([]string{"table", "json", "yaml", "tsv"}, cobra.ShellCompDirectiveNoFileComp))
 }
 
-// client returns an admin API client for the configured servers.
+// client returns an admin API client for the configured servers. Without other credentials, it uses the
+// session of meridian login.
 func (a *globalFlags) client() (*client.Client, error) {
-	token, err := a.bearerToken()
-	if err != nil {
+	o := a.clientOptions()
+	if err := a.credentials.OrEnvironment().Apply(&o); err != nil {
 		return nil, err
 	}
+	if o.Token == "" && o.TLS.Cert == "" {
+		o.Token = loadSessions().tokenFor(o.Servers)
+	}
+	return client.New(o)
+}
+
+// clientOptions returns the options of a client without a bearer token.
+func (a *globalFlags) clientOptions() client.Options {
 	files := a.tls
 	files.CA = cmp.Or(files.CA, os.Getenv("MERIDIAN_TLS_CA"))
 	if files.Cert == "" && files.Key == "" {
 		files.Cert, files.Key = os.Getenv("MERIDIAN_TLS_CERT"), os.Getenv("MERIDIAN_TLS_KEY")
 	}
-	return client.New(client.Options{Servers: a.serverList(), Timeout: a.timeout, Token: token, TLS: files})
+	return client.Options{Servers: a.serverList(), Timeout: a.timeout, TLS: files}
 }
 
 func (a *globalFlags) serverList() []string {
@@ -66,23 +74,6 @@ func (a *globalFlags) serverList() []string {
 		return a.servers
 	}
 	return strings.Split(cmp.Or(os.Getenv("MERIDIAN_SERVERS"), defaultServers), ",")
-}
-
-// bearerToken returns the token to send. Flags take precedence over environment
-// variables, and a literal token takes precedence over a file.
-func (a *globalFlags) bearerToken() (string, error) {
-	for _, from := range [2]struct{ token, file string }{
-		{a.token, a.tokenFile},
-		{os.Getenv("MERIDIAN_TOKEN"), os.Getenv("MERIDIAN_TOKEN_FILE")},
-	} {
-		if from.token != "" {
-			return from.token, nil
-		}
-		if from.file != "" {
-			return client.ReadToken(from.file)
-		}
-	}
-	return "", nil
 }
 
 // withClient returns a RunE function that validates the global flags and calls do with

@@ -68,7 +68,9 @@ func commandGroups() []commandGroup {
 		{"Routing and failover", []string{"location", "service", "profile", "endpoint", "recordset", "freeze", "simulate", "drill", "bgp"}},
 		{"Gateways", []string{"api", "backend", "breaker", "listener", "policy", "cache", "scale", "autoscale"}},
 		{"Plans and cluster", []string{"plan", "change", "nodes", "cluster", "management", "backup", "restore"}},
-		{"Security", []string{"certificate", "dnssec", "record", "secret", "subscription", "token", "audit"}},
+		{"Security", []string{
+			"login", "logout", "whoami", "session", "certificate", "dnssec", "record", "secret", "subscription", "token", "audit",
+		}},
 		{"Other", []string{"completion", "version", "help"}},
 	}
 }

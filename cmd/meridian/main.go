@@ -99,6 +99,7 @@ func newRoot() *cobra.Command {
 		newStatus(a), newResolve(a), newHealth(a), newProfile(a), newLocation(a), newSimulate(a), newLatency(a), newZone(a), newEvents(a), newReport(a), newAudit(a),
 		newEndpoint(a), newFreeze(a), newSteering(a), newChange(a), newPlan(a), newManagement(a), newNodes(a), newCluster(a),
 		newSecret(a), newToken(a), newSubscription(a), newRecord(a), newDrill(a),
+		newLogin(a), newLogout(a), newWhoami(a), newSession(a),
 		newService(a), newResourceGroup(a, "api", "NAME"), newResourceGroup(a, "recordSet", "NAME:TYPE"),
 		newBackend(a), newBreaker(a), newListener(a), newBGP(a), newRequest(a),
 		newAutoscale(a), newScale(a), newCertificate(a), newDNSSEC(a), newNotify(a), newCache(a),

@@ -161,6 +161,7 @@ const (
 	SecretMissing            = "secret_missing"
 	AdminTokenExpires        = "admin_token_expires"
 	AdminTokenExpired        = "admin_token_expired"
+	IdentityProviderFailing  = "identity_provider_failing"
 
 	GeoUnreadable            = "geo_unreadable"
 	GeoTableDiffers          = "geo_table_differs"
@@ -171,4 +172,4 @@ const (
 	BeaconCertificateMissing = "beacon_certificate_missing"
 )
 
-const problemCount = 159
+const problemCount = 160

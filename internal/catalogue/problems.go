@@ -751,6 +751,11 @@ func problems() [problemCount]Problem {
 			Advice: "The plan refers to a secret that has no value. Run `meridian secret set NAME`.",
 		},
 		{
+			Code: IdentityProviderFailing, Severity: Warning, Kind: Secrets, Scope: OwnNode,
+			Advice: "The node cannot fetch the signing keys of a provider in `access`. Check `issuer`, `caFile` and the " +
+				"provider. If you cannot sign in, use [emergency access](sso.md#during-an-outage).",
+		},
+		{
 			Code: AdminTokenExpires, Severity: Warning, Kind: Secrets,
 			Advice: "The last admin token expires soon. Run `meridian token create NAME --role admin`.",
 		},

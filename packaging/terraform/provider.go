@@ -28,6 +28,7 @@ type providerModel struct {
 	Servers          []string     `tfsdk:"servers"`
 	Token            types.String `tfsdk:"token"`
 	TokenFile        types.String `tfsdk:"token_file"`
+	GitHubAudience   types.String `tfsdk:"github_audience"`
 	CAFile           types.String `tfsdk:"ca_file"`
 	CertFile         types.String `tfsdk:"cert_file"`
 	KeyFile          types.String `tfsdk:"key_file"`
@@ -46,6 +47,7 @@ func (*meridianProvider) Schema(_ context.Context, _ provider.SchemaRequest, res
 		"servers":           schema.ListAttribute{Optional: true, ElementType: types.StringType, Description: "Admin API addresses to try in order. Default: $MERIDIAN_SERVERS."},
 		"token":             schema.StringAttribute{Optional: true, Sensitive: true, Description: "Bearer token. Default: $MERIDIAN_TOKEN."},
 		"token_file":        schema.StringAttribute{Optional: true, Description: "File that contains the bearer token. Default: $MERIDIAN_TOKEN_FILE."},
+		"github_audience":   schema.StringAttribute{Optional: true, Description: "Audience of identity tokens to request from GitHub Actions. Default: $MERIDIAN_GITHUB_AUDIENCE."},
 		"ca_file":           schema.StringAttribute{Optional: true, Description: "PEM file with the CA certificates that verify the servers. Default: the system's."},
 		"cert_file":         schema.StringAttribute{Optional: true, Description: "PEM file with a client certificate."},
 		"key_file":          schema.StringAttribute{Optional: true, Description: "PEM file with the key of the client certificate."},
@@ -82,22 +84,14 @@ func (m *providerModel) configure(c *cluster) (err error) {
 	if len(o.Servers) == 0 {
 		return errors.New("set servers or MERIDIAN_SERVERS to the addresses of the admin API, such as https://us-1.example.com:8053")
 	}
-	if o.Token, err = m.token(); err != nil {
+	credentials := client.Credentials{
+		Token: m.Token.ValueString(), TokenFile: m.TokenFile.ValueString(), GitHubAudience: m.GitHubAudience.ValueString(),
+	}
+	if err := credentials.OrEnvironment().Apply(&o); err != nil {
 		return err
 	}
 	c.client, err = client.New(o)
 	return err
-}
-
-func (m *providerModel) token() (string, error) {
-	token, file := m.Token.ValueString(), m.TokenFile.ValueString()
-	if token == "" && file == "" {
-		token, file = os.Getenv("MERIDIAN_TOKEN"), os.Getenv("MERIDIAN_TOKEN_FILE")
-	}
-	if token == "" && file != "" {
-		return client.ReadToken(file)
-	}
-	return strings.TrimSpace(token), nil
 }
 
 func (p *meridianProvider) Resources(context.Context) []func() resource.Resource {

@@ -1,0 +1,41 @@
+package client
+
+import (
+	"context"
+	"net/http"
+	"net/url"
+
+	"meridian/admin/api"
+)
+
+const callerPath = "/v1/caller"
+
+// Caller describes the client as the node sees it.
+func (c *Client) Caller(ctx context.Context) (api.Caller, error) {
+	return get[api.Caller](ctx, c, callerPath, nil)
+}
+
+// BeginLogin begins a sign-in.
+func (c *Client) BeginLogin(ctx context.Context, r api.LoginRequest) (api.LoginPrompt, error) {
+	return doJSON[api.LoginPrompt](ctx, c, call{method: http.MethodPost, path: "/v1/login", body: r})
+}
+
+// FinishLogin tries to finish a sign-in.
+func (c *Client) FinishLogin(ctx context.Context, g api.LoginGrant) (api.Login, error) {
+	return doJSON[api.Login](ctx, c, call{method: http.MethodPost, path: "/v1/login/finish", body: g})
+}
+
+// Sessions lists the sessions of people.
+func (c *Client) Sessions(ctx context.Context) (api.Sessions, error) {
+	return get[api.Sessions](ctx, c, "/v1/sessions", nil)
+}
+
+// EndSessions ends the session with an ID, those of a person, or all of them for "*".
+func (c *Client) EndSessions(ctx context.Context, which string, t api.ChangeOptions) (api.Change, error) {
+	return c.remove(ctx, "/v1/sessions/"+url.PathEscape(which), nil, t)
+}
+
+// Logout ends the client's own session.
+func (c *Client) Logout(ctx context.Context, t api.ChangeOptions) (api.Change, error) {
+	return c.remove(ctx, callerPath+"/session", nil, t)
+}

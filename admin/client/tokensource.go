@@ -1,0 +1,123 @@
+package client
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"strings"
+	"sync"
+	"time"
+
+	"meridian/admin/api"
+)
+
+// Credentials says where the bearer token comes from. The first field that is set applies.
+type Credentials struct {
+	Token          string
+	TokenFile      string
+	GitHubAudience string // requests identity tokens for this audience from GitHub Actions
+}
+
+// OrEnvironment returns c, or the credentials in the environment if c is empty.
+func (c Credentials) OrEnvironment() Credentials {
+	if c != (Credentials{}) {
+		return c
+	}
+	return Credentials{os.Getenv("MERIDIAN_TOKEN"), os.Getenv("MERIDIAN_TOKEN_FILE"), os.Getenv("MERIDIAN_GITHUB_AUDIENCE")}
+}
+
+// Apply sets Token and RenewToken.
+func (c Credentials) Apply(o *Options) (err error) {
+	switch {
+	case c.Token != "":
+		o.Token = strings.TrimSpace(c.Token)
+	case c.TokenFile != "":
+		o.Token, err = ReadToken(c.TokenFile)
+		if info, _ := os.Stat(c.TokenFile); info != nil && info.Mode().IsRegular() && api.IsIdentity(o.Token) {
+			o.RenewToken = func(context.Context) (string, error) { return ReadToken(c.TokenFile) }
+		}
+	case c.GitHubAudience != "":
+		o.RenewToken = func(ctx context.Context) (string, error) { return gitHubToken(ctx, c.GitHubAudience) }
+		if o.Token, err = o.RenewToken(context.Background()); err != nil {
+			return fmt.Errorf("requesting an identity token from GitHub Actions: %w", err)
+		}
+	}
+	return err
+}
+
+func gitHubToken(ctx context.Context, audience string) (string, error) {
+	address, secret := os.Getenv("ACTIONS_ID_TOKEN_REQUEST_URL"), os.Getenv("ACTIONS_ID_TOKEN_REQUEST_TOKEN")
+	if address == "" || secret == "" {
+		return "", errors.New(`the job must run there, with the permission "id-token: write"`)
+	}
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, address, http.NoBody)
+	if err != nil {
+		return "", err
+	}
+	query := request.URL.Query()
+	query.Set("audience", audience)
+	request.URL.RawQuery, request.Close = query.Encode(), true
+	request.Header.Set("Authorization", "Bearer "+secret)
+	response, err := (&http.Client{Timeout: 5 * time.Second}).Do(request)
+	if err != nil {
+		return "", err
+	}
+	defer response.Body.Close()
+	var body struct {
+		Value string `json:"value"`
+	}
+	if json.NewDecoder(io.LimitReader(response.Body, 2*maxTokenFile)).Decode(&body) != nil || body.Value == "" {
+		return "", fmt.Errorf("the response has status %d and no token", response.StatusCode)
+	}
+	return body.Value, nil
+}
+
+// renewInterval is much shorter than the lifetime of identity tokens, which a drill or a Terraform run can outlast.
+const renewInterval = 30 * time.Second
+
+// tokenSource holds the current bearer token of a Client.
+type tokenSource struct {
+	renew func(context.Context) (string, error) // may be nil
+
+	mu      sync.Mutex
+	token   string
+	renewed time.Time
+}
+
+// get keeps the previous token if the renewal fails, because it may still be valid.
+func (s *tokenSource) get(ctx context.Context) string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.renew != nil && time.Since(s.renewed) >= renewInterval {
+		if token, err := s.renew(ctx); err == nil {
+			s.token = token
+		}
+		s.renewed = time.Now()
+	}
+	return s.token
+}
+
+// errNoIdentities is the error of a node that does not know sessions and identity tokens.
+var errNoIdentities = errors.New("the node runs an earlier release, which cannot check sessions or identity tokens; " +
+	"upgrade it, or use a token or the Unix socket without them")
+
+// checkIdentity asks once whether the server accepts the session or identity token. An earlier release would
+// ignore it on the Unix socket, and on loopback before any token exists, and treat the caller as an admin.
+func (s *server) checkIdentity(ctx context.Context, limit time.Duration) error {
+	if s.knowsIdentity.Load() || !api.IsIdentity(s.tokens.get(ctx)) {
+		return nil
+	}
+	response, err := s.sendWithin(ctx, limit, call{method: http.MethodGet, path: callerPath})
+	switch {
+	case KindOf(err) == api.NotFound:
+		return errNoIdentities
+	case err != nil:
+		return err
+	}
+	s.knowsIdentity.Store(true)
+	return response.Body.Close()
+}

@@ -1,0 +1,139 @@
+package admin
+
+import (
+	"context"
+	"net/http"
+	"net/url"
+
+	"meridian/admin/api"
+)
+
+// Identities authenticates callers with OpenID Connect providers. Package node/access implements it.
+type Identities interface {
+	Settings() IdentitySettings
+	// Authenticate checks a bearer token for which api.IsIdentity is true. Its errors are those of an Authenticator.
+	Authenticate(ctx context.Context, bearer string) (Principal, error)
+
+	BeginLogin(context.Context, api.LoginRequest) (api.LoginPrompt, error)
+	FinishLogin(ctx context.Context, grant api.LoginGrant, remote string) (api.Login, error)
+	Sessions() []api.Session
+	EndSessions(ctx context.Context, which string, t api.ChangeOptions) (api.Change, error)
+}
+
+// IdentitySettings describes the access section of the active plan.
+type IdentitySettings struct {
+	Enabled    bool     // it has a provider, so callers over TCP must authenticate
+	SignIn     bool     // people can sign in
+	Dashboards []string // origins
+}
+
+// The paths at which the command line signs in.
+const (
+	beginLoginPath  = "/v1/login"
+	finishLoginPath = "/v1/login/finish"
+)
+
+// The operations of a sign-in.
+const (
+	beginLogin  = "beginLogin"
+	finishLogin = "finishLogin"
+)
+
+// Caller describes the principal in the API.
+func (p Principal) Caller() api.Caller {
+	return api.Caller{Name: p.Name, Subject: p.Subject, Role: p.Role, Profiles: p.profiles()}
+}
+
+func (r *routes) addLogin() {
+	needs := source{"identity providers", r.sources.Identities != nil}
+	add(r, spec{
+		method: http.MethodGet, path: "/v1/caller", id: "getCaller", summary: "Describe the caller", limited: allowed,
+	}, func(ctx context.Context, _ *struct{}) (api.Caller, error) { return PrincipalOf(ctx).Caller(), nil })
+	add(r, spec{
+		method: http.MethodPost, path: beginLoginPath, id: beginLogin, summary: "Begin a sign-in",
+		role: open, limited: allowed, needs: needs,
+	}, func(ctx context.Context, in *struct{ Body api.LoginRequest }) (api.LoginPrompt, error) {
+		if err := checkLoopbackRedirect(in.Body.RedirectURI); err != nil {
+			return api.LoginPrompt{}, err
+		}
+		return r.sources.Identities.BeginLogin(ctx, in.Body)
+	})
+	add(r, spec{
+		method: http.MethodPost, path: finishLoginPath, id: finishLogin, summary: "Finish a sign-in",
+		role: open, limited: allowed, needs: needs, detail: "Any node can finish a sign-in that another has begun.",
+	}, func(ctx context.Context, in *struct{ Body api.LoginGrant }) (api.Login, error) {
+		if err := checkLoopbackRedirect(in.Body.RedirectURI); err != nil {
+			return api.Login{}, err
+		}
+		return r.finishLogin(ctx, in.Body)
+	})
+}
+
+func checkLoopbackRedirect(uri string) error {
+	u, err := url.Parse(uri)
+	if uri != "" && (err != nil || u.Scheme != "http" || u.User != nil || !isLoopback(u.Hostname())) {
+		return api.Errorf(api.Invalid, "redirectUri %q leads to another site; it must be an http URL on loopback", shown(uri))
+	}
+	return nil
+}
+
+// finishLogin finishes a sign-in, and describes it for the audit log.
+func (r *routes) finishLogin(ctx context.Context, grant api.LoginGrant) (api.Login, error) {
+	v := visitOf(ctx)
+	login, err := r.sources.Identities.FinishLogin(ctx, grant, callerOf(ctx).remote)
+	if err == nil && !login.Pending {
+		v.audit.Target = "session/" + login.Session.ID
+		v.principal, err = r.sources.Identities.Authenticate(ctx, login.Clear)
+	}
+	if err != nil {
+		err = r.redactor.Error(err)
+		v.audit.Note = err.Error()
+	}
+	return login, err
+}
+
+type endSessionsInput struct {
+	MutationParams
+	ReasonInput
+	Name string `path:"name" minLength:"1" maxLength:"100" doc:"ID of a session, name of a person, or * for all sessions"`
+}
+
+type logoutInput struct {
+	MutationParams
+	ReasonInput
+}
+
+func (r *routes) addSessions() {
+	identities := r.sources.Identities
+	needs := source{"identity providers", identities != nil}
+	add(r, spec{
+		method: http.MethodGet, path: "/v1/sessions", id: "listSessions", summary: "List the sessions of people",
+		role: api.Admin, needs: needs,
+	}, func(context.Context, *struct{}) (api.Sessions, error) {
+		return api.Sessions{Sessions: identities.Sessions()}, nil
+	})
+	order(r, spec{
+		method: http.MethodDelete, path: "/v1/sessions/{name}", id: "endSessions", summary: "End sessions on all nodes",
+		role: api.Admin, needs: needs,
+	}, func(in *endSessionsInput) ordered[api.Change] {
+		end := func(ctx context.Context, t api.ChangeOptions) (api.Change, error) {
+			return identities.EndSessions(ctx, in.Name, t)
+		}
+		return ordered[api.Change]{"session/" + in.Name, in.Reason, in.Bypass, end}
+	})
+	order(r, spec{
+		method: http.MethodDelete, path: "/v1/caller/session", id: "endOwnSession", summary: "End the caller's session",
+		role: api.Viewer, limited: allowed, needs: needs,
+	}, func(in *logoutInput) ordered[api.Change] {
+		return ordered[api.Change]{"session", in.Reason, in.Bypass, r.endOwnSession}
+	})
+}
+
+func (r *routes) endOwnSession(ctx context.Context, t api.ChangeOptions) (api.Change, error) {
+	p := PrincipalOf(ctx)
+	if p.Session == "" {
+		return api.Change{}, api.Errorf(api.NotFound, "%s has no session", p.Name)
+	}
+	auditOf(ctx).Target = "session/" + p.Session
+	return r.sources.Identities.EndSessions(ctx, p.Session, t)
+}

@@ -1,0 +1,61 @@
+package admin
+
+import (
+	"net/http"
+	"os"
+	"os/user"
+	"strconv"
+
+	"meridian/admin/api"
+)
+
+// identifyOnSocket applies a session, an identity token or a token that is limited to profiles, so that a
+// caller keeps its name and its limits on a node. It ignores other tokens and invalid sessions, because the
+// socket must work without them.
+func (g *gate) identifyOnSocket(r *http.Request, c *caller) (Principal, error) {
+	local, err := g.socketPrincipal(r, c)
+	bearer, _ := bearerOf(r)
+	switch {
+	case err != nil, bearer == "":
+	case g.isIdentity(bearer) && g.settings().Enabled:
+		if p, err := g.identities.Authenticate(r.Context(), bearer); err == nil || !api.IsSession(bearer) {
+			return p, err
+		}
+	case g.tokens != nil:
+		if p, err := g.tokens.Authenticate(r.Context(), bearer); err == nil && p.Profiles != "" {
+			p.Name = "token:" + p.Name
+			return p, nil
+		}
+	}
+	return local, err
+}
+
+// socketPrincipal accepts root and the process's own user. The socket's mode
+// keeps others out; this check does it too, in case the mode was changed.
+func (g *gate) socketPrincipal(r *http.Request, c *caller) (Principal, error) {
+	if c.uid != 0 && c.uid != os.Geteuid() {
+		return Principal{}, api.Errorf(api.Unauthorized,
+			"user ID %d may not use the socket; only root and user ID %d may", c.uid, os.Geteuid())
+	}
+	name := strconv.Itoa(c.uid)
+	if g.socketNames {
+		name = userName(r, name)
+	}
+	return Principal{Name: "socket:" + name, Subject: "uid " + strconv.Itoa(c.uid), Role: api.Admin}, nil
+}
+
+// userName returns the user who ran sudo, or else the name of a user ID, or else that ID. The header is
+// trusted because whoever can use the socket can also rewrite the node's data.
+func userName(r *http.Request, uid string) string {
+	name := r.Header.Get(api.SudoUserHeader)
+	if name == "" {
+		if u, err := user.LookupId(uid); err == nil {
+			name = u.Username
+		}
+	}
+	const maxBytes = 64
+	if name == "" || len(name) > maxBytes || name != plainReason(name) {
+		return uid
+	}
+	return name
+}

@@ -1,0 +1,179 @@
+package access
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+
+	"golang.org/x/oauth2"
+
+	"meridian/admin/api"
+	"meridian/configs"
+	"meridian/gateway/policy/jwt"
+)
+
+// oauthClient calls the provider for one step of a sign-in.
+type oauthClient struct {
+	oauth2.Config
+	signIn      *configs.SignIn
+	http        *http.Client
+	userInfoURL string
+}
+
+// withClient calls do with the client of the authorization code flow, or of the device flow if redirectURI
+// is empty.
+func (s *Service) withClient(ctx context.Context, redirectURI string, do func(context.Context, *oauthClient) error) error {
+	c := s.config().SignIn
+	if c == nil {
+		return api.Errorf(api.Conflict, "single sign-on is not configured; add access.signIn to the service document")
+	}
+	select {
+	case s.signIns <- struct{}{}:
+		defer func() { <-s.signIns }()
+	default:
+		return api.Errorf(api.Busy, "%d sign-ins are waiting for the identity provider; try again", maxSignIns)
+	}
+	client := s.provider(&c.IdentityProvider).client
+	m, err := jwt.FetchMetadata(ctx, client, c.KeysURL)
+	if err == nil {
+		err = checkMetadata(m, c.Issuer)
+	}
+	if err != nil {
+		return providerError(err)
+	}
+	credentials := c.Client
+	if redirectURI == "" {
+		credentials = c.DeviceClient
+	}
+	// Without a style, the library would try both, and so send a refused code twice.
+	style := oauth2.AuthStyleInParams
+	if credentials.Secret != "" && (len(m.AuthMethods) == 0 || slices.Contains(m.AuthMethods, "client_secret_basic")) {
+		style = oauth2.AuthStyleInHeader
+	}
+	config := oauth2.Config{
+		ClientID: credentials.ID, ClientSecret: credentials.Secret, RedirectURL: redirectURI, Scopes: c.Scopes,
+		Endpoint: oauth2.Endpoint{AuthURL: m.AuthURL, DeviceAuthURL: m.DeviceURL, TokenURL: m.TokenURL, AuthStyle: style},
+	}
+	return do(context.WithValue(ctx, oauth2.HTTPClient, client), &oauthClient{config, c, client, m.UserInfoURL})
+}
+
+func checkMetadata(m *jwt.Metadata, issuer string) error {
+	if !configs.SameIssuer(m.Issuer, issuer) {
+		return fmt.Errorf("its discovery document has the issuer %.200q, but access.signIn has %s", m.Issuer, issuer)
+	}
+	if m.AuthURL == "" || m.TokenURL == "" {
+		return errors.New("its discovery document has no authorization_endpoint or no token_endpoint")
+	}
+	for _, endpoint := range []string{m.AuthURL, m.TokenURL, m.DeviceURL, m.UserInfoURL} {
+		if _, err := configs.ParseSecureURL(endpoint); endpoint != "" && err != nil {
+			return fmt.Errorf("its endpoint %w", err)
+		}
+	}
+	return nil
+}
+
+// providerError converts the error of a call to the provider. It leaves out the body of an unexpected response.
+func providerError(err error) error {
+	if response, ok := errors.AsType[*oauth2.RetrieveError](err); ok {
+		if response.ErrorCode != "" && response.Response.StatusCode < http.StatusInternalServerError {
+			return providerRefusal(response.ErrorCode, response.ErrorDescription)
+		}
+		err = fmt.Errorf("it responded with status %d", response.Response.StatusCode)
+	}
+	return api.Errorf(api.Unavailable, "the identity provider cannot be used: %v. "+
+		"Existing sessions, tokens and the Unix socket still work", err)
+}
+
+func providerRefusal(code, description string) error {
+	advice := map[string]string{
+		"invalid_grant":  "; the code has expired or has already been used, so sign in again",
+		"invalid_client": "; check clientId, secret and deviceClient in access.signIn",
+	}
+	return refuse("the identity provider refused the sign-in with %.400q%s", strings.TrimSuffix(code+": "+description, ": "), advice[code])
+}
+
+// authorizeDevice adds the client's credentials (RFC 8628 §3.1), which the library does not send.
+func (c *oauthClient) authorizeDevice(ctx context.Context) (*oauth2.DeviceAuthResponse, error) {
+	switch {
+	case c.Endpoint.DeviceAuthURL == "":
+		return nil, errors.New("it does not offer the device flow")
+	case c.ClientSecret == "":
+		return c.DeviceAuth(ctx)
+	case c.Endpoint.AuthStyle == oauth2.AuthStyleInParams:
+		return c.DeviceAuth(ctx, oauth2.SetAuthURLParam("client_secret", c.ClientSecret))
+	}
+	client := *c.http
+	client.Transport = basicAuth{c}
+	return c.DeviceAuth(context.WithValue(ctx, oauth2.HTTPClient, &client))
+}
+
+type basicAuth struct{ client *oauthClient }
+
+func (b basicAuth) RoundTrip(r *http.Request) (*http.Response, error) {
+	r = r.Clone(r.Context())
+	r.SetBasicAuth(url.QueryEscape(b.client.ClientID), url.QueryEscape(b.client.ClientSecret))
+	return b.client.http.Transport.RoundTrip(r)
+}
+
+// completeClaims adds the claims of the UserInfo endpoint, if the ID token lacks one that is needed.
+// Okta and others send groups and email_verified only there.
+func (c *oauthClient) completeClaims(ctx context.Context, accessToken string, claims jwt.Claims) (jwt.Claims, error) {
+	needed := append(slices.Collect(maps.Keys(acceptedValues(c.signIn.Rules))), c.signIn.NameClaim)
+	lacks := func(name string) bool {
+		return claims.Lookup(name) == nil || name == "email" && !hasVerifiedEmail(claims)
+	}
+	if c.userInfoURL == "" || !slices.ContainsFunc(needed, lacks) {
+		return claims, nil
+	}
+	more, err := c.userInfo(ctx, accessToken)
+	switch {
+	case err != nil:
+		return claims, err
+	case !slices.Equal(more["sub"], claims["sub"]):
+		return claims, errors.New("it describes another person than the ID token")
+	}
+	// A verification applies only to the address that it came with.
+	own := maps.Clone(claims)
+	for _, name := range []string{"email_verified", "xms_edov"} {
+		if own["email"] == nil {
+			delete(own, name)
+		} else if !slices.Equal(own["email"], more["email"]) {
+			delete(more, name)
+		}
+	}
+	maps.DeleteFunc(own, func(_ string, values []string) bool { return values == nil })
+	maps.Copy(more, own)
+	return more, nil
+}
+
+func (c *oauthClient) userInfo(ctx context.Context, accessToken string) (jwt.Claims, error) {
+	const maxBytes = 1 << 20
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, c.userInfoURL, http.NoBody)
+	if err != nil {
+		return nil, err
+	}
+	request.Header.Set("Authorization", "Bearer "+accessToken)
+	response, err := c.http.Do(request)
+	if err != nil {
+		return nil, err
+	}
+	defer response.Body.Close()
+	if response.StatusCode != http.StatusOK {
+		return nil, fmt.Errorf("it responded with status %d", response.StatusCode)
+	}
+	body, err := io.ReadAll(io.LimitReader(response.Body, maxBytes))
+	if err != nil {
+		return nil, err
+	}
+	claims := jwt.ParseClaims(body)
+	if claims == nil {
+		return nil, fmt.Errorf("its response must be a JSON object of at most %d bytes", maxBytes)
+	}
+	return claims, nil
+}

@@ -1,0 +1,94 @@
+package access
+
+import (
+	"context"
+	"net/http"
+	"net/netip"
+	"sync"
+	"time"
+
+	"meridian/admin"
+	"meridian/admin/api"
+	"meridian/configs"
+	"meridian/gateway/policy/jwt"
+	"meridian/internal/catalogue"
+	"meridian/node/replica"
+)
+
+// Options are the parameters of New. All are required.
+type Options struct {
+	Node    string
+	Records *replica.Set
+	// Service returns the active plan, or nil.
+	Service func() *configs.Service
+	// SigningKeys replicates the keys of the providers.
+	SigningKeys jwt.Store
+	// Allowed returns an error for an address that the node must not connect to.
+	Allowed func(netip.Addr) error
+	// Addresses lists the addresses of the nodes.
+	Addresses func() []string
+}
+
+// Service implements admin.Identities.
+type Service struct {
+	opts     Options
+	sessions *replica.Table[session]
+	creating sync.Mutex    // held while a session is checked against the others and added
+	signIns  chan struct{} // a semaphore
+
+	mu        sync.Mutex
+	providers map[providerKey]*provider
+}
+
+// maxSignIns keeps sign-ins that wait for a lost provider from using up the admin API's concurrent requests.
+const maxSignIns = 16
+
+// New declares the table of sessions, and loads its saved records.
+func New(o Options) *Service {
+	return &Service{
+		opts: o, sessions: declare(o.Records), signIns: make(chan struct{}, maxSignIns),
+		providers: map[providerKey]*provider{},
+	}
+}
+
+func (s *Service) config() *configs.Access {
+	if plan := s.opts.Service(); plan != nil {
+		return &plan.Access
+	}
+	return &configs.Access{}
+}
+
+// Settings describes what the active plan allows.
+func (s *Service) Settings() admin.IdentitySettings {
+	c := s.config()
+	if c.SignIn == nil {
+		return admin.IdentitySettings{Enabled: len(c.Workloads) > 0}
+	}
+	return admin.IdentitySettings{Enabled: true, SignIn: true, Dashboards: c.SignIn.Dashboards}
+}
+
+// Authenticate returns the caller of a session or an identity token.
+func (s *Service) Authenticate(ctx context.Context, bearer string) (admin.Principal, error) {
+	if api.IsSession(bearer) {
+		return s.authenticateSession(bearer)
+	}
+	return s.authenticateWorkload(ctx, bearer)
+}
+
+// Problems reports the providers that this node cannot reach.
+func (s *Service) Problems(now time.Time) (out []api.Problem) {
+	for _, p := range s.inUse() {
+		for _, outage := range p.verifier.Outages(now) {
+			if !outage.Unsaved {
+				out = append(out, api.NewProblem(catalogue.IdentityProviderFailing, "access",
+					"the identity provider at %s cannot be used from this node: %v. Sessions and tokens still work",
+					outage.URL, outage.Err))
+			}
+		}
+	}
+	return out
+}
+
+func refuse(format string, args ...any) error { return api.Errorf(api.Unauthorized, format, args...) }
+
+func noRedirects(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }

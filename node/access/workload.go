@@ -1,0 +1,43 @@
+package access
+
+import (
+	"context"
+	"time"
+
+	"meridian/admin"
+	"meridian/configs"
+	"meridian/gateway/policy/jwt"
+)
+
+// maxTokenLifetime limits how long an identity token may still be valid, because it cannot be revoked.
+const maxTokenLifetime = 24 * time.Hour
+
+// authenticateWorkload tries each entry with the token's issuer. Kubernetes clusters often share one.
+func (s *Service) authenticateWorkload(ctx context.Context, text string) (admin.Principal, error) {
+	issuer, workloads := jwt.ClaimedIssuer(text), s.config().Workloads
+	if issuer == "" {
+		return admin.Principal{}, refuse("the identity token is malformed, or has no issuer")
+	}
+	refusal := refuse("the issuer %.200q of the identity token is not in access.workloads", issuer)
+	for i := range workloads {
+		if w := &workloads[i]; configs.SameIssuer(issuer, w.Issuer) {
+			t, err := s.verify(ctx, &w.IdentityProvider, w.Audience, text)
+			if refusal = err; err == nil {
+				return s.workloadPrincipal(w, t)
+			}
+		}
+	}
+	return admin.Principal{}, refusal
+}
+
+func (s *Service) workloadPrincipal(w *configs.Workload, t *jwt.Token) (admin.Principal, error) {
+	if time.Until(t.Expires()) > maxTokenLifetime+clockSkew {
+		return admin.Principal{}, refuse("the identity token is valid until %s, but must expire within 24 hours",
+			t.Expires().UTC().Format(time.RFC3339))
+	}
+	who, err := identify(&w.IdentityProvider, "workload:"+w.Name+"/", t.Claims())
+	if err != nil {
+		return admin.Principal{}, err
+	}
+	return s.principal(&w.IdentityProvider, who), nil
+}
