@@ -138,6 +138,7 @@ func wantRoles() map[string]api.Role {
 		"listSubscriptions": api.Operator, "getSubscription": api.Operator, "suspendSubscription": api.Operator,
 		"createSubscription": api.Admin, "updateSubscription": api.Admin, "rotateSubscriptionKey": api.Admin, "deleteSubscription": api.Admin,
 		"addToken": api.Admin, "deleteToken": api.Admin, "dismissPlan": api.Admin, "discardNode": api.Admin,
+		"listSessions": api.Admin, "endSessions": api.Admin,
 	}
 }
 

@@ -68,7 +68,7 @@ type AccessRuleDocument struct {
 	// Role of the callers.
 	Role string `json:"role" rule:"required,enum=viewer|operator|admin"`
 	// Profiles to which the callers are limited, like a team's token. Default: no limit.
-	Profiles []string `json:"profiles,omitempty" rule:"items=64,length=253"`
+	Profiles []string `json:"profiles,omitzero" rule:"items=64,length=253"`
 	// Destinations that limited callers may add, as with token create --allow-address.
 	AllowedAddresses []string `json:"allowedAddresses,omitempty" rule:"items=64,length=260"`
 }

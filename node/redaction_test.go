@@ -283,14 +283,44 @@ func TestSecretsAreNeverShown(t *testing.T) {
 	}
 }
 
-// TestEverySecretKeyIsPlanted fails if the service document gets a key for a secret that secretsDocument
-// does not use yet.
+// TestSignInShowsNoSecret has a provider repeat the client secrets to a caller who is not authenticated.
+func TestSignInShowsNoSecret(t *testing.T) {
+	t.Parallel()
+	for _, method := range []string{"client_secret_basic", "client_secret_post"} {
+		echo := newEchoServer(t)
+		provider := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			fmt.Fprintf(w, `{"issuer": "http://%s", "authorization_endpoint": %[2]q, "token_endpoint": %[2]q,
+				"device_authorization_endpoint": %[2]q, "token_endpoint_auth_methods_supported": [%q]}`, r.Host, echo.URL, method)
+		}))
+		t.Cleanup(provider.Close)
+		document := head + "locations: [{name: West US 2, primary: true}]\n"
+		s := startGatewayNode(t, newNodeDir(t, document), allowLoopback, func(o *Options) { o.Config.PlanSource = "api" })
+		o := &outputs{t, s, map[string]string{}}
+		o.setSecrets(map[string]string{"web": marker + "web+/", "device": marker + "device"})
+		document += fmt.Sprintf(`access: {signIn: {issuer: %q, clientId: a, secret: web,
+  deviceClient: {clientId: bc, secret: device}, rules: [{claims: {sub: [a]}, role: admin}]}}`, provider.URL)
+		must[api.Change](t)(s.plans.PutPlan(t.Context(), api.Bundle{Document: document}, "", operatorTerms()))
+
+		request := api.LoginRequest{RedirectURI: "http://localhost/"}
+		prompt := must[api.LoginPrompt](t)(s.access.BeginLogin(t.Context(), request))
+		grant := api.LoginGrant{LoginRequest: request, Verifier: prompt.Verifier, Response: must[*url.URL](t)(url.Parse(prompt.URL)).RawQuery}
+		for path, body := range map[string]any{"/v1/login": api.LoginRequest{}, "/v1/login/finish": grant} {
+			if got := o.call(http.MethodPost, path, body); !strings.Contains(got, "***") {
+				t.Errorf("%s with %s: got %s, want a masked secret", path, method, got)
+			}
+		}
+		o.check()
+	}
+}
+
+// TestEverySecretKeyIsPlanted fails if the service document gets a key for a secret that the tests above
+// do not use yet.
 func TestEverySecretKeyIsPlanted(t *testing.T) {
 	t.Parallel()
 	schema := must[[]byte](t)(os.ReadFile("../configs/schema/service.json"))
 	keys := regexp.MustCompile(`"\w*[sS]ecret": *\{`).FindAll(schema, -1)
-	if len(keys) != 10 {
-		t.Errorf("got %d keys for secrets, want 10; add the new one to secretsDocument", len(keys))
+	if len(keys) != 12 {
+		t.Errorf("got %d keys for secrets, want 12; add the new one to secretsDocument", len(keys))
 	}
 }
 

@@ -220,7 +220,7 @@ func TestToken(t *testing.T) {
 
 func TestTokenFile(t *testing.T) {
 	dir := t.TempDir()
-	for content, want := range map[string]string{"mrd_x\n": "mrd_x", " mrd_y ": "mrd_y", "": "", "a b": "", "a\nb": "", strings.Repeat("a", 5000): ""} {
+	for content, want := range map[string]string{"mrd_x\n": "mrd_x", " mrd_y ": "mrd_y", "": "", "a b": "", "a\nb": "", strings.Repeat("a", 16<<10+1): ""} {
 		path := filepath.Join(dir, "token")
 		if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
 			t.Fatal(err)

@@ -16,6 +16,7 @@ import (
 	"meridian/admin/api"
 	"meridian/configs"
 	"meridian/gateway/policy/jwt"
+	"meridian/internal/redact"
 )
 
 // oauthClient calls the provider for one step of a sign-in.
@@ -78,14 +79,22 @@ func checkMetadata(m *jwt.Metadata, issuer string) error {
 	return nil
 }
 
-// providerError converts the error of a call to the provider. It leaves out the body of an unexpected response.
-func providerError(err error) error {
-	if response, ok := errors.AsType[*oauth2.RetrieveError](err); ok {
-		if response.ErrorCode != "" && response.Response.StatusCode < http.StatusInternalServerError {
-			return providerRefusal(response.ErrorCode, response.ErrorDescription)
-		}
-		err = fmt.Errorf("it responded with status %d", response.Response.StatusCode)
+// callError converts the error of a call with the client's credentials, which the response may repeat.
+func (c *oauthClient) callError(err error) error {
+	response, ok := errors.AsType[*oauth2.RetrieveError](err)
+	switch {
+	case !ok:
+		return providerError(err)
+	case response.ErrorCode == "" || response.Response.StatusCode >= http.StatusInternalServerError:
+		return providerError(fmt.Errorf("it responded with status %d", response.Response.StatusCode))
 	}
+	var secrets redact.Set
+	secrets.Add(c.ClientSecret)
+	secrets.Add(url.QueryEscape(c.ClientSecret)) // basic authentication encodes it twice
+	return providerRefusal(secrets.Replace(response.ErrorCode), secrets.Replace(response.ErrorDescription))
+}
+
+func providerError(err error) error {
 	return api.Errorf(api.Unavailable, "the identity provider cannot be used: %v. "+
 		"Existing sessions, tokens and the Unix socket still work", err)
 }

@@ -28,7 +28,7 @@ func (s *Service) BeginLogin(ctx context.Context, r api.LoginRequest) (out api.L
 		}
 		device, err := c.authorizeDevice(ctx)
 		if err != nil {
-			return providerError(err)
+			return c.callError(err)
 		}
 		const defaultInterval = 5 // RFC 8628 §3.2
 		out = api.LoginPrompt{
@@ -76,7 +76,7 @@ func (c *oauthClient) redeemCode(ctx context.Context, g api.LoginGrant) (*oauth2
 	}
 	tokens, err := c.Exchange(ctx, response.Get("code"), oauth2.VerifierOption(g.Verifier))
 	if err != nil {
-		return nil, providerError(err)
+		return nil, c.callError(err)
 	}
 	return tokens, nil
 }
@@ -90,7 +90,7 @@ func (c *oauthClient) pollDevice(ctx context.Context, deviceCode string, out *ap
 		out.Pending = out.SlowDown || response.ErrorCode == "authorization_pending"
 	}
 	if err != nil && !out.Pending {
-		return nil, providerError(err)
+		return nil, c.callError(err)
 	}
 	return tokens, nil
 }

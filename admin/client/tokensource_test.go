@@ -1,0 +1,62 @@
+package client
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"meridian/admin/api"
+)
+
+func TestIdentityTokenFileIsReadAgain(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "token")
+	var o Options
+	if err := cmp.Or(os.WriteFile(path, []byte("a.b.1"), 0o600), Credentials{TokenFile: path}.Apply(&o)); err != nil {
+		t.Fatal(err)
+	}
+	s := &tokenSource{token: o.Token, renew: o.RenewToken}
+	for _, content := range []string{"a.b.2\n", ""} {
+		s.renewed = time.Now().Add(-renewInterval)
+		if err := os.WriteFile(path, []byte(content), 0o600); err != nil || s.get(t.Context()) != "a.b.2" {
+			t.Errorf("file with %q: got %q, %v; want a.b.2", content, s.token, err)
+		}
+	}
+}
+
+func TestIdentitySkipsNodesThatCannotCheckIt(t *testing.T) {
+	var changes [3]atomic.Int32
+	var servers []string
+	for i, refusal := range []api.Kind{api.NotFound, api.Unauthorized, ""} {
+		s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.Method != http.MethodGet {
+				changes[i].Add(1)
+			} else if refusal != "" {
+				w.Header().Set("Content-Type", "application/problem+json")
+				w.WriteHeader(refusal.Status())
+			}
+			fmt.Fprintf(w, `{"code": %q}`, refusal)
+		}))
+		t.Cleanup(s.Close)
+		servers = append(servers, s.URL)
+	}
+	for n, want := range map[int]error{1: errNoIdentities, 3: nil} {
+		c, err := New(Options{Servers: servers[:n], Token: api.SessionPrefix + "a"})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := c.DeleteToken(t.Context(), "a", api.ChangeOptions{}); !errors.Is(err, want) {
+			t.Errorf("%d servers: got %v, want %v", n, err, want)
+		}
+		c.Close()
+	}
+	if got := fmt.Sprint(changes[0].Load(), changes[1].Load(), changes[2].Load()); got != "0 0 1" {
+		t.Errorf("the servers got %s changes, want 0 0 1", got)
+	}
+}
