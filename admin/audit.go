@@ -79,6 +79,7 @@ type AuditLog struct {
 	pending *auditBatch   // entries of the next commit
 	head    api.AuditHead // last entry on disk
 	dropped uint64        // entries that did not fit into pending
+	copier  AuditCopier   // may be nil
 
 	commit sync.Mutex // held while writing; guards the fields below
 	out    auditWriter
@@ -125,7 +126,8 @@ const (
 )
 
 // Append numbers, chains and writes an entry. Concurrent callers share one fsync. After
-// auditWait it returns an error, and the entry is written when the disk responds.
+// auditWait it returns an error, and the entry is written when the disk responds. If the
+// entry records a change, Append also waits for the AuditCopier.
 func (l *AuditLog) Append(e api.AuditEntry) error {
 	bound(&e)
 	e.Node = l.o.Node
@@ -134,7 +136,7 @@ func (l *AuditLog) Append(e api.AuditEntry) error {
 		l.pending = &auditBatch{done: make(chan struct{})}
 		go l.flush() // Close waits for it
 	}
-	b := l.pending
+	b, copier := l.pending, l.copier
 	if len(b.entries) >= maxAuditPending {
 		l.dropped++
 		l.mu.Unlock()
@@ -144,6 +146,9 @@ func (l *AuditLog) Append(e api.AuditEntry) error {
 	l.mu.Unlock()
 	select {
 	case <-b.done:
+		if b.err == nil && copier != nil && e.Outcome != "refused" && !e.DryRun {
+			copier.Await()
+		}
 		return b.err
 	case <-time.After(auditWait):
 		return errAuditSlow
@@ -209,6 +214,7 @@ func (l *AuditLog) write(entries []api.AuditEntry, head api.AuditHead) (api.Audi
 	l.remove(surplus)
 	l.gap = auditLoss{}
 	l.note(next)
+	l.copyLines(lines)
 	for i := range entries {
 		l.log(&entries[i])
 	}
@@ -267,6 +273,10 @@ const (
 	maxAuditLine = 64 << 10 // maximum line length when reading, in bytes
 	maxAuditText = 1024     // maximum field length when writing, in bytes
 	maxBypass    = 16       // maximum number of bypassed rules in an entry
+
+	// Unauthenticated requests get less space, so that they cannot quickly displace other entries.
+	maxAnonymousMethod = 16
+	maxAnonymousPath   = 96
 )
 
 // hashField separates the part of an entry that its hash covers from the hash.
@@ -296,9 +306,9 @@ func seal(entries []api.AuditEntry, head api.AuditHead) ([]byte, api.AuditHead, 
 	return out, head, nil
 }
 
-// parseAudit parses a line without its newline. If only the hash is wrong, it returns
+// ParseAudit parses a line without its newline. If only the hash is wrong, it returns
 // the entry along with the error.
-func parseAudit(line []byte) (api.AuditEntry, error) {
+func ParseAudit(line []byte) (api.AuditEntry, error) {
 	var e api.AuditEntry
 	if err := json.Unmarshal(line, &e); err != nil {
 		return e, fmt.Errorf("reading entry: %w", err)
@@ -315,8 +325,14 @@ func parseAudit(line []byte) (api.AuditEntry, error) {
 
 // bound limits the size of the fields that come from a caller.
 func bound(e *api.AuditEntry) {
-	for _, field := range []*string{&e.Principal, &e.Remote, &e.Method, &e.Path, &e.Target, &e.Reason, &e.Change, &e.Set, &e.Note} {
+	for _, field := range []*string{
+		&e.Principal, &e.Subject, &e.Remote, &e.Method, &e.Path, &e.Target, &e.Reason, &e.Change, &e.Set, &e.Note,
+	} {
 		*field = shorten.WithEllipsis(*field, maxAuditText)
+	}
+	if e.Principal == "" && e.Outcome == "refused" {
+		e.Method = shorten.WithEllipsis(e.Method, maxAnonymousMethod)
+		e.Path = shorten.WithEllipsis(e.Path, maxAnonymousPath)
 	}
 	if len(e.Bypass) > maxBypass {
 		e.Bypass = e.Bypass[:maxBypass]
@@ -379,7 +395,7 @@ func (l *AuditLog) page(out *api.Audit, first, after uint64, limit int) error {
 	}
 	defer func() { _ = f.Close() }() // read only
 	return lines(f, func(line []byte, _ bool) error {
-		e, _ := parseAudit(line)
+		e, _ := ParseAudit(line)
 		if e.Seq <= after { // 0 for an invalid line
 			return nil
 		}
@@ -402,4 +418,12 @@ func (r *routes) addAudit() {
 		detail: "Returns this node's audit log, oldest first. It records every change that was requested from this node, and a rate-limited sample of rejected requests. " +
 			"Each entry contains the hash of the previous one. Use meridian audit verify to check the files.",
 	}, func(_ context.Context, in *auditInput) (api.Audit, error) { return r.audit.List(in.After, in.Limit) })
+	add(r, spec{
+		method: http.MethodGet, path: "/v1/cluster/audit", id: "listClusterAudit", role: api.Operator,
+		summary: "List the audit log entries of all nodes", needs: source{"history", r.sources.Audit != nil},
+		detail: "Merges this node's copies of the audit logs of all current and former nodes, " +
+			"verifies each hash chain, and names the nodes whose entries may be missing.",
+	}, func(ctx context.Context, q *api.AuditQuery) (api.ClusterAudit, error) {
+		return r.sources.Audit(ctx, *q)
+	})
 }

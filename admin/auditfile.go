@@ -234,7 +234,7 @@ func readTail(path string) (t auditTail, err error) {
 			return nil
 		}
 		t.size, t.loose = t.size+t.loose+int64(len(line))+1, 0
-		e, err := parseAudit(line)
+		e, err := ParseAudit(line)
 		if t.broken = err != nil; e.Seq > 0 {
 			t.head = api.AuditHead{Seq: e.Seq, Hash: e.Hash}
 		}

@@ -28,8 +28,16 @@ func VerifyAudit(dir string, noted api.AuditHead) (api.AuditReport, error) {
 	if err != nil {
 		v.report.Warnings = append(v.report.Warnings, err.Error())
 	}
+	return v.run(dir, files)
+}
+
+// run checks the files with the given first entries.
+func (v *auditCheck) run(dir string, files []uint64) (api.AuditReport, error) {
 	for i, first := range files {
 		err := v.file(dir, first, i == len(files)-1)
+		if errors.Is(err, errAuditEnough) {
+			break
+		}
 		if errors.Is(err, errAuditBad) {
 			return v.report, nil
 		}
@@ -48,6 +56,7 @@ func VerifyAudit(dir string, noted api.AuditHead) (api.AuditReport, error) {
 type auditCheck struct {
 	report api.AuditReport
 	noted  []api.AuditHead // previously recorded heads
+	stop   *api.AuditHead  // if the log is open, its head; later lines may be incomplete
 	pruned uint64          // the last entry that was removed according to the log
 	path   string          // current file
 	line   int             // lines read from the current file
@@ -69,6 +78,9 @@ func (v *auditCheck) file(dir string, first uint64, last bool) error {
 	}
 	defer func() { _ = f.Close() }() // read only
 	err = lines(f, func(line []byte, ended bool) error {
+		if v.stop != nil && v.report.Head.Seq >= v.stop.Seq {
+			return errAuditEnough
+		}
 		v.line++
 		if !ended {
 			return v.bad(v.report.Head.Seq+1, "truncated", "the line is incomplete")
@@ -83,7 +95,7 @@ func (v *auditCheck) file(dir string, first uint64, last bool) error {
 
 // entry checks a line against the one before.
 func (v *auditCheck) entry(line []byte, first uint64) error {
-	e, err := parseAudit(line)
+	e, err := ParseAudit(line)
 	want := v.report.Head.Seq + 1
 	if err != nil {
 		what := "edited"
@@ -92,19 +104,29 @@ func (v *auditCheck) entry(line []byte, first uint64) error {
 		}
 		return v.bad(want, what, "%v", err)
 	}
-	switch {
+	switch broken := CheckAuditLink(v.report.Head, e.Seq, e.Prev); {
 	case v.line == 1 && e.Seq != first:
 		return v.bad(e.Seq, "removed", "the file begins with entry %d, but its name says %d", e.Seq, first)
-	case e.Seq == 1 && e.Prev != noHash():
-		return v.bad(e.Seq, "edited", "the first entry refers to a previous entry with hash %s", e.Prev)
+	case broken != nil:
+		return v.bad(e.Seq, "edited", "%v", broken)
 	case v.report.Entries == 0:
 		v.report.First = e.Seq // whether earlier entries may be missing is decided at the end
 	case e.Seq != want:
 		return v.order(e.Seq, want)
-	case e.Prev != v.report.Head.Hash:
-		return v.bad(e.Seq, "edited", "it refers to a previous entry with hash %s, but the previous entry has hash %s", e.Prev, v.report.Head.Hash)
 	}
 	return v.take(&e)
+}
+
+// CheckAuditLink checks the previous hash of an entry that begins a log or directly follows head.
+func CheckAuditLink(head api.AuditHead, seq uint64, prev string) error {
+	switch {
+	case seq == 1 && prev != noHash():
+		return fmt.Errorf("the first entry refers to a previous entry with hash %s", prev)
+	case seq > 1 && seq == head.Seq+1 && prev != head.Hash:
+		return fmt.Errorf("it refers to a previous entry with hash %s, but the previous entry has hash %s",
+			prev, head.Hash)
+	}
+	return nil
 }
 
 // order reports whether entry want is out of order or missing.
@@ -132,7 +154,7 @@ func holdsEntry(path string, seq uint64) (bool, error) {
 	defer func() { _ = f.Close() }() // read only
 	found := false
 	err = lines(f, func(line []byte, _ bool) error {
-		e, err := parseAudit(line)
+		e, err := ParseAudit(line)
 		found = found || err == nil && e.Seq == seq
 		return nil
 	})

@@ -85,7 +85,7 @@ func TestVerifyAudit(t *testing.T) {
 			return append(bytes.Replace(join(l), []byte("alice"), []byte("malicious"), 1), '\n')
 		}, 1, "edited"},
 		{"hash edited too", func(l [][]byte) []byte {
-			e, _ := parseAudit(bytes.TrimSpace(l[4]))
+			e, _ := ParseAudit(bytes.TrimSpace(l[4]))
 			e.Reason = "another"
 			again, _, _ := seal([]api.AuditEntry{e}, api.AuditHead{Seq: 4, Hash: e.Prev})
 			return append(join(l[:4], [][]byte{again}, l[5:]), '\n')
@@ -148,7 +148,7 @@ func TestVerifyAuditLaw(t *testing.T) {
 // is not the one whose head was noted.
 func TestVerifyNotedHead(t *testing.T) {
 	_, first := written(t, 5)
-	e, err := parseAudit(bytes.TrimSpace(first[2]))
+	e, err := ParseAudit(bytes.TrimSpace(first[2]))
 	if err != nil {
 		t.Fatal(err)
 	}

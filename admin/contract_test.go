@@ -2,6 +2,7 @@ package admin_test
 
 import (
 	"bytes"
+	"context"
 	"io"
 	"net/http"
 	"os"
@@ -81,6 +82,12 @@ func TestContract(t *testing.T) {
 	f := start(t, func(o *admin.Options) {
 		o.Audit, o.Limits.ChangeBurst = auditLog(t), 1000 // the test makes more changes than the default allows
 		o.Sources = clusterSources(o.Sources, &fakeCluster{})
+		o.Sources.Audit = func(context.Context, api.AuditQuery) (api.ClusterAudit, error) {
+			return api.ClusterAudit{
+				Entries: []api.ClusterAuditEntry{{AuditEntry: api.AuditEntry{Outcome: "done"}}},
+				Nodes:   []api.AuditNode{{State: api.AuditNodeGone, Chains: []api.AuditChain{{Verified: true}}}},
+			}, nil
+		}
 	})
 	f.events.Append(api.Event{At: at("2026-01-02T03:04:05Z"), Kind: "target_down", Subject: "target/shop/eu", Text: "shop/eu is down", Fields: map[string]string{"reason": "refused"}})
 	doc, router := document(t, f)
@@ -126,6 +133,8 @@ func TestContract(t *testing.T) {
 		{"POST", "/v1/zone/check", 200, false},
 		{"GET", "/v1/audit", 200, false},
 		{"GET", "/v1/audit?limit=0", 422, true},
+		{"GET", "/v1/cluster/audit?node=a&since=2026-01-02T03:04:05Z", 200, false},
+		{"GET", "/v1/cluster/audit?limit=0", 422, true},
 		{"GET", "/v1/events", 200, false},
 		{"GET", "/v1/events?after=r1-0&limit=5", 200, false},
 		{"GET", "/v1/apis", 200, false},

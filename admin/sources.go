@@ -52,6 +52,7 @@ type Sources struct {
 	Owners        Ownership // if nil, limited tokens own nothing
 
 	APIs         APISource
+	Audit        ClusterAuditFunc
 	Autoscale    AutoscaleSource
 	Backup       BackupSource
 	BGP          BGPSource

@@ -10,6 +10,7 @@ type AuditEntry struct {
 	At        time.Time    `json:"at"`
 	Node      string       `json:"node,omitempty"`
 	Principal string       `json:"principal,omitempty" doc:"Authenticated caller. Absent if the caller is unknown" example:"token:alice"`
+	Subject   string       `json:"subject,omitempty" doc:"Stable identity of the caller: the issuer and subject at an identity provider, or the user ID on the Unix socket"`
 	Role      Role         `json:"role,omitempty"`
 	Profiles  List[string] `json:"profiles,omitempty" nullable:"false" doc:"Profiles that the caller is limited to"`
 	Remote    string       `json:"remote,omitempty" doc:"Address that the request came from, or socket for the Unix socket" example:"203.0.113.7"`
@@ -65,5 +66,63 @@ type AuditFault struct {
 	Line int    `json:"line" doc:"Line number, starting at 1. If entries are missing at the end, this is the line after the last one"`
 	Seq  uint64 `json:"seq" doc:"Actual or expected sequence number of the entry"`
 	What string `json:"what" enum:"edited,removed,reordered,truncated,unreadable"`
+	Text string `json:"text"`
+}
+
+// AuditQuery selects a page of the merged audit log. Empty filters match all entries.
+type AuditQuery struct {
+	Node   string    `query:"node" maxLength:"63" doc:"Return only the entries of this node"`
+	Caller string    `query:"caller" maxLength:"1024" doc:"Return only the entries with this principal or subject"`
+	Since  time.Time `query:"since" doc:"Return only the entries at or after this time"`
+	Until  time.Time `query:"until" doc:"Return only the entries at or before this time"`
+	Before string    `query:"before" maxLength:"128" doc:"Cursor from the field older of the previous page"`
+	Limit  int       `query:"limit" default:"100" minimum:"1" maximum:"1000" doc:"Maximum number of entries to return"`
+}
+
+// ClusterAudit is a page of the merged audit logs of all nodes.
+type ClusterAudit struct {
+	Entries List[ClusterAuditEntry] `json:"entries" nullable:"false" doc:"Newest matching entries, oldest first"`
+	Older   string                  `json:"older,omitempty" doc:"Cursor for the page of older entries, if any"`
+	Nodes   List[AuditNode]         `json:"nodes" nullable:"false"`
+	Notes   List[string]            `json:"notes" nullable:"false" doc:"Reasons why entries may be missing"`
+	Head    AuditHead               `json:"head" doc:"End of the responding node's own log"`
+}
+
+// ClusterAuditEntry is an entry of the merged audit log.
+type ClusterAuditEntry struct {
+	AuditEntry
+	Chain    string `json:"chain" doc:"ID of the entry's chain"`
+	Conflict bool   `json:"conflict,omitempty" doc:"A different entry with this sequence number was copied earlier"`
+}
+
+// The states of an AuditNode.
+const (
+	AuditNodeReachable    = "reachable"
+	AuditNodeUnreachable  = "unreachable"
+	AuditNodeOlderRelease = "olderRelease"
+	AuditNodeGone         = "gone"
+)
+
+// AuditNode describes the audit logs of a current or former node.
+type AuditNode struct {
+	Name   string           `json:"name"`
+	State  string           `json:"state" enum:"reachable,unreachable,olderRelease,gone"`
+	Chains List[AuditChain] `json:"chains" nullable:"false" doc:"Oldest first. A rebuilt node starts a new chain"`
+}
+
+// AuditChain is the result of verifying the copy of one audit log.
+type AuditChain struct {
+	ID       string           `json:"id" doc:"ID of the node when it wrote the log"`
+	Verified bool             `json:"verified"`
+	Fault    *AuditChainFault `json:"fault,omitempty" doc:"First fault, if the chain is not verified"`
+	First    uint64           `json:"first" doc:"Sequence number of the oldest copied entry"`
+	Head     AuditHead        `json:"head" doc:"Last copied entry"`
+	LastAt   time.Time        `json:"lastAt,omitzero" doc:"Time of the last copied entry"`
+}
+
+// AuditChainFault is a fault in a node's audit files or in their copy.
+type AuditChainFault struct {
+	Seq  uint64 `json:"seq" doc:"Sequence number of the entry, or 0 if it is unknown"`
+	What string `json:"what" enum:"edited,removed,reordered,truncated,unreadable,missing"`
 	Text string `json:"text"`
 }

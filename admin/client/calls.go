@@ -122,6 +122,13 @@ func (c *Client) Metrics(ctx context.Context) (string, error) {
 	return string(text), err
 }
 
+// ClusterAudit lists the newest matching entries of the audit logs of all nodes.
+func (c *Client) ClusterAudit(ctx context.Context, q api.AuditQuery) (api.ClusterAudit, error) {
+	pairs := append(periodFilters(q.Since, q.Until),
+		"node", q.Node, "caller", q.Caller, "before", q.Before, "limit", nonZero(q.Limit))
+	return get[api.ClusterAudit](ctx, c, "/v1/cluster/audit", queryOf(pairs...))
+}
+
 // Audit lists the entries of the node's audit log after the given sequence number, or
 // the newest entries if after is 0. A limit of 0 uses the server's default.
 func (c *Client) Audit(ctx context.Context, after uint64, limit int) (api.Audit, error) {

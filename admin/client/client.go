@@ -102,6 +102,9 @@ func doJSON[T any](ctx context.Context, c *Client, req call) (out T, err error) 
 	}
 	defer func() { _ = resp.Body.Close() }() // read only
 	err = json.NewDecoder(io.LimitReader(resp.Body, maxResponse)).Decode(&out)
+	if err == nil { // a long body can arrive before the audit entry is stored, but its end cannot
+		_, _ = io.Copy(io.Discard, io.LimitReader(resp.Body, maxResponse))
+	}
 	switch {
 	case err != nil && req.mutating:
 		err = &UnknownError{Server: resp.Request.URL.Host, Err: err}

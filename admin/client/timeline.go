@@ -24,8 +24,12 @@ func (c *Client) Timeline(ctx context.Context, q api.EventQuery) (api.Events, er
 
 // eventFilters returns the arguments of queryOf for the filters of q.
 func eventFilters(q api.EventQuery) []string {
-	pairs := []string{"profile", q.Profile, "location", q.Location}
-	for name, t := range map[string]time.Time{"since": q.Since, "until": q.Until} {
+	return append(periodFilters(q.Since, q.Until), "profile", q.Profile, "location", q.Location)
+}
+
+// periodFilters returns the arguments of queryOf for the times that are not zero.
+func periodFilters(since, until time.Time) (pairs []string) {
+	for name, t := range map[string]time.Time{"since": since, "until": until} {
 		if !t.IsZero() {
 			pairs = append(pairs, name, t.UTC().Format(time.RFC3339Nano))
 		}
