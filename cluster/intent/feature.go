@@ -56,6 +56,8 @@ const (
 	FeaturePurges Feature = "purges"
 	// FeatureHistory means that the node records and replicates history.
 	FeatureHistory Feature = "history"
+	// FeatureAuditCopies means that the node copies its audit log to other nodes, and stores theirs.
+	FeatureAuditCopies Feature = "auditCopies"
 
 	// FeatureRetirement means that, when a peer is removed from the cluster, the node can either
 	// keep or drop the replicated records that the peer wrote.
@@ -72,7 +74,7 @@ const (
 func Features() []Feature {
 	return []Feature{
 		FeatureOwners, FeatureProfileLocations, FeatureSteering, FeatureRamps, FeatureHistory,
-		FeatureDrillTimes, FeatureSignIn,
+		FeatureDrillTimes, FeatureSignIn, FeatureAuditCopies,
 		FeatureOutageDrills, FeatureDrillReports, FeatureLearnedLatency, FeatureCloseConnections,
 		FeatureRenewals, FeatureSubscriptions, FeatureDNSSEC, FeatureDSState,
 		FeatureRetirement, FeatureJWTKeys, FeatureReadiness, FeatureZoneDNSSEC, FeaturePurges, FeatureForeignKeys,

@@ -6,7 +6,8 @@
 //
 // History is too large for package replica, which keeps its tables in memory, and it may be lost
 // without harm: nothing that serves traffic waits for it or reads it. Each stream has a share of
-// the size limit, so a busy one cannot displace the others.
+// the size limit, so a busy one cannot displace the others. The audit stream has limits of its own,
+// and the response to a change waits briefly until another node has its record (deliver.go).
 //
 // The subpackages define the records, and answer questions from them.
 package history

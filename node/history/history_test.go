@@ -232,7 +232,7 @@ func TestUnwritableDisk(t *testing.T) {
 func TestDroppedRecordEndsSegment(t *testing.T) {
 	a, stalled := newNode("a", t.TempDir()), make(chan struct{})
 	a.add(t, time.Now(), "1")
-	for range streams()[Events].queue + 2 {
+	for range streams(Options{})[Events].queue + 2 {
 		a.store.Append(Events, time.Now(), func(bool) any { <-stalled; return nil })
 	}
 	a.store.Append(Events, time.Now(), func(bool) any { return nil })

@@ -43,7 +43,11 @@ const (
 type batch struct {
 	Chunks []streamChunk `json:"chunks,omitempty"`
 	Missed bool          `json:"missed,omitempty"` // some records were not sent, so the receiver must fetch them
-	size   int
+	// Confirm makes the call fail unless the receiver then has this segment of the Audit stream.
+	Confirm segmentlog.Segment `json:"confirm,omitzero"`
+
+	size     int
+	receipts []chan<- error // each gets the result of the call, and has room for it
 }
 
 type streamChunk struct {
@@ -105,6 +109,7 @@ type Replicator struct {
 type link struct {
 	unsent  batch
 	sending bool
+	late    bool      // DeliverAudit has timed out, and no call has succeeded since
 	synced  bool      // this node has fetched all that the other one had
 	retryAt time.Time // after a failed fetch
 }
@@ -112,7 +117,12 @@ type link struct {
 // NewReplicator registers the handlers for the calls of other nodes.
 func NewReplicator(s *Store, peers Peers) *Replicator {
 	r := &Replicator{store: s, peers: peers, diskCalls: make(chan struct{}, maxDiskCalls)}
-	callPut.Handle(peers, usingDisk(r, r.servePut))
+	callPut.Handle(peers, func(ctx context.Context, from cluster.NodeID, b batch) (rpc.None, error) {
+		return usingDisk(r, func(from cluster.NodeID, b batch) (rpc.None, error) {
+			r.servePut(from, b)
+			return rpc.None{}, r.confirm(ctx, from, b.Confirm)
+		})(ctx, from, b)
+	})
 	callIndex.Handle(peers, usingDisk(r, func(_ cluster.NodeID, q indexRequest) ([]segmentlog.Segment, error) {
 		if s.streams[q.Stream] == nil {
 			return nil, nil
@@ -236,11 +246,24 @@ func (r *Replicator) send(ctx context.Context, final bool) {
 	if r.stopped && !final {
 		return
 	}
+	r.distribute(peers)
+	calls := 0
+	for _, id := range peers {
+		l := r.links[id]
+		if !l.sending && (l.unsent.Missed || len(l.unsent.Chunks) > 0) && (calls < fanOut || final) {
+			calls++
+			r.startPut(ctx, id, l)
+		}
+	}
+}
+
+// distribute queues the new records for each reachable node. The caller must hold mu.
+func (r *Replicator) distribute(peers []cluster.NodeID) {
 	r.store.mu.Lock()
 	fresh := r.store.unsent
 	r.store.unsent = batch{}
 	r.store.mu.Unlock()
-	links, calls := make(map[cluster.NodeID]*link, len(peers)), 0
+	links := make(map[cluster.NodeID]*link, len(peers))
 	for _, id := range peers {
 		l := r.links[id]
 		if l == nil {
@@ -249,13 +272,15 @@ func (r *Replicator) send(ctx context.Context, final bool) {
 		links[id] = l
 		l.unsent.add(fresh.Chunks...)
 		l.unsent.Missed = l.unsent.Missed || fresh.Missed
-		if b := l.unsent; !l.sending && (b.Missed || len(b.Chunks) > 0) && (calls < fanOut || final) {
-			calls++
-			l.unsent, l.sending = batch{}, true
-			r.sending.Go(func() { r.put(ctx, id, l, b) })
-		}
 	}
 	r.links = links
+}
+
+// startPut starts sending the queued records of an idle link. The caller must hold mu.
+func (r *Replicator) startPut(ctx context.Context, to cluster.NodeID, l *link) {
+	b := l.unsent
+	l.unsent, l.sending = batch{}, true
+	r.sending.Go(func() { r.put(ctx, to, l, b) })
 }
 
 // put sends a batch, and keeps it for the next attempt if that fails.
@@ -264,18 +289,31 @@ func (r *Replicator) put(ctx context.Context, to cluster.NodeID, l *link, b batc
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	l.sending = false
-	if err == nil {
-		return
+	for _, receipt := range b.receipts {
+		receipt <- err
 	}
+	if err == nil {
+		l.late = false
+	} else {
+		l.requeue(b)
+	}
+	if len(l.unsent.receipts) > 0 && !r.stopped {
+		r.startPut(ctx, to, l)
+	}
+}
+
+// requeue puts the records of a failed call before the queued ones.
+func (l *link) requeue(b batch) {
 	if b.size > maxBatch/8 { // the link may be too slow for callTimeout
 		b = batch{Missed: true}
 	}
 	b.add(l.unsent.Chunks...)
 	b.Missed = b.Missed || l.unsent.Missed
+	b.Confirm, b.receipts = l.unsent.Confirm, l.unsent.receipts
 	l.unsent = b
 }
 
-func (r *Replicator) servePut(from cluster.NodeID, b batch) (rpc.None, error) {
+func (r *Replicator) servePut(from cluster.NodeID, b batch) {
 	for _, c := range b.Chunks {
 		if st := r.store.streams[c.Stream]; st != nil && (c.Author != r.peers.NameOf(from) || st.log.Write(c.Chunk) != nil) {
 			b.Missed = true
@@ -284,7 +322,6 @@ func (r *Replicator) servePut(from cluster.NodeID, b batch) (rpc.None, error) {
 	if b.Missed {
 		r.markUnsynced(from)
 	}
-	return rpc.None{}, nil
 }
 
 func (r *Replicator) markUnsynced(peer cluster.NodeID) {
@@ -359,6 +396,11 @@ func (r *Replicator) fetch(ctx context.Context, peer cluster.NodeID, st *stream,
 // Refresh tries briefly to get the latest records of a period from all reachable nodes, and
 // returns the stream's log. complete is false if a node may have records that are not here yet.
 func (r *Replicator) Refresh(ctx context.Context, name Stream, since, until time.Time) (log *segmentlog.Log, complete bool) {
+	return r.store.Log(name), len(r.Pull(ctx, name, since, until)) == 0
+}
+
+// Pull is like Refresh, but returns the names of the nodes whose records it could not get in time.
+func (r *Replicator) Pull(ctx context.Context, name Stream, since, until time.Time) (failed []string) {
 	ctx, cancel := context.WithTimeout(ctx, 2*refreshTimeout)
 	defer cancel()
 	peers := r.reachable()
@@ -367,11 +409,12 @@ func (r *Replicator) Refresh(ctx context.Context, name Stream, since, until time
 	})
 	r.store.Flush(ctx)
 	r.checkFiles(r.store.streams[name])
-	complete = errors.Join(errs...) == nil
 	for i, index := range indexes {
-		complete = r.fetch(ctx, peers[i], r.store.streams[name], index, false) == nil && complete
+		if errs[i] != nil || r.fetch(ctx, peers[i], r.store.streams[name], index, false) != nil {
+			failed = append(failed, r.peers.NameOf(peers[i]))
+		}
 	}
-	return r.store.Log(name), complete
+	return failed
 }
 
 func (r *Replicator) transport(timeout time.Duration) rpc.Transport {

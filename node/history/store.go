@@ -26,14 +26,31 @@ const (
 	Latency        Stream = "latency"         // the learned latency among those inputs
 	Traffic        Stream = "traffic"         // request and answer counts for short intervals
 	TrafficSummary Stream = "traffic-summary" // the same for long intervals, which fit in less space
+	Audit          Stream = "audit"           // copies of the audit logs
 )
 
-// streamLimits holds a stream's percentage of the size limit, and the number of its records that
-// may wait for the disk.
-type streamLimits struct{ percent, queue int }
+// streamLimits holds a stream's limits.
+type streamLimits struct {
+	bytes     int64
+	retention time.Duration
+	queue     int // records that may wait for the disk
+}
 
-func streams() map[Stream]streamLimits {
-	return map[Stream]streamLimits{Events: {20, 20_000}, Routing: {20, 256}, Latency: {15, 4}, Traffic: {20, 16}, TrafficSummary: {25, 16}}
+// The Audit stream is stored in addition to Options.MaxBytes, and has at least these limits.
+const (
+	minAuditBytes     = 128 << 20
+	minAuditRetention = 400 * 24 * time.Hour
+)
+
+func streams(o Options) map[Stream]streamLimits {
+	share := func(percent int64, queue int) streamLimits {
+		return streamLimits{o.MaxBytes * percent / 100, o.Retention, queue}
+	}
+	return map[Stream]streamLimits{
+		Events: share(20, 20_000), Routing: share(20, 256), Latency: share(15, 4),
+		Traffic: share(20, 16), TrafficSummary: share(25, 16),
+		Audit: {max(o.MaxBytes/4, minAuditBytes), max(o.Retention, minAuditRetention), 10_000},
+	}
 }
 
 const (
@@ -49,6 +66,7 @@ const (
 // Options are the parameters of New.
 type Options struct {
 	Node      string
+	Location  string
 	Dir       string
 	MaxBytes  int64
 	Retention time.Duration
@@ -79,8 +97,9 @@ type stream struct {
 
 	// These fields are guarded by Store.mu.
 	queued  int
-	dropped bool  // the queue had no room for the latest record
-	failure error // of the latest write
+	dropped bool               // the queue had no room for the latest record
+	failure error              // of the latest write
+	latest  segmentlog.Segment // ends with the latest record for other nodes
 
 	// These fields belong to the writing goroutine.
 	current     segmentlog.Segment
@@ -100,8 +119,9 @@ type entry struct {
 // New returns a Store, which writes nothing until Start.
 func New(o Options) *Store {
 	s := &Store{opts: o, streams: map[Stream]*stream{}}
-	for name, limits := range streams() {
-		log := segmentlog.New(filepath.Join(o.Dir, string(name)), o.MaxBytes*int64(limits.percent)/100, o.Retention)
+	for name, limits := range streams(o) {
+		log := segmentlog.New(filepath.Join(o.Dir, string(name)), limits.bytes, limits.retention)
+		log.AppendOnly = name == Audit
 		if o.Clustered { // a standalone node has no other copy, so it keeps the records after a damaged one
 			log.Valid = func(data []byte) bool { return utf8.Valid(data) && json.Valid(data) }
 		}
@@ -112,6 +132,19 @@ func New(o Options) *Store {
 
 // Log returns the stored records of a stream, from all nodes. Its methods wait for the disk.
 func (s *Store) Log(name Stream) *segmentlog.Log { return s.streams[name].log }
+
+// Horizon returns the time up to which a stream's limits may have deleted records. It waits for the disk.
+func (s *Store) Horizon(name Stream, now time.Time) time.Time {
+	st := s.streams[name]
+	if st.log.Size() < st.limits.bytes/10*9 {
+		return now.Add(-st.limits.retention)
+	}
+	oldest := now.UnixMicro()
+	for _, segment := range st.log.Segments(time.Time{}, time.Time{}) {
+		oldest = min(oldest, segment.End)
+	}
+	return time.UnixMicro(oldest)
+}
 
 // Append adds a record without blocking. The record is dropped if the disk cannot keep up.
 //
@@ -212,6 +245,7 @@ func (s *Store) write(e entry) error {
 	if s.opts.Clustered {
 		s.mu.Lock()
 		s.unsent.add(streamChunk{st.name, c})
+		st.latest = c.Segment
 		s.mu.Unlock()
 	}
 	err = st.log.Write(c)
@@ -271,7 +305,6 @@ func (s *Store) Maintain(now time.Time) {
 
 func (s *Store) maintain(st *stream, now time.Time) {
 	authors := int64(max(1, st.log.Maintain(now)))
-	share := s.opts.MaxBytes * int64(st.limits.percent) / 100
-	st.segmentSize.Store(min(max(share/8/authors, minSegmentSize), maxSegmentSize))
+	st.segmentSize.Store(min(max(st.limits.bytes/8/authors, minSegmentSize), maxSegmentSize))
 	st.size.Store(st.log.Size())
 }

@@ -1,6 +1,7 @@
 package segmentlog
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -25,6 +26,8 @@ type Log struct {
 	// Valid, if set before the first use, recognizes intact data. Write refuses other records, and at
 	// start-up an uncompressed segment is cut before the first of them, so that a copy can repair it.
 	Valid func(data []byte) bool
+	// AppendOnly, if set before the first use, makes Write refuse a chunk that changes stored records.
+	AppendOnly bool
 
 	dir       string
 	maxBytes  int64
@@ -146,6 +149,9 @@ func (l *Log) Write(c Chunk) error {
 	case missing > len(lines):
 		return ErrGap
 	case c.Compressed:
+		if l.AppendOnly && l.contradicts(c.ID, lines) {
+			return errors.New("the records differ from the stored ones")
+		}
 		return l.replace(c)
 	case known && f.Compressed:
 		earlier, err := l.linesOf(c.ID)
@@ -155,6 +161,12 @@ func (l *Log) Write(c Chunk) error {
 		return l.replace(Chunk{c.Segment, append(earlier, lines[len(lines)-missing:]...)})
 	}
 	return l.extend(c.Segment, lines[len(lines)-missing:])
+}
+
+// contradicts reports whether a segment is stored, and is not a prefix of lines.
+func (l *Log) contradicts(id ID, lines []byte) bool {
+	stored, err := l.linesOf(id)
+	return err == nil && !bytes.HasPrefix(lines, stored)
 }
 
 func (l *Log) linesOf(id ID) ([]byte, error) {

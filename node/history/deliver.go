@@ -1,0 +1,101 @@
+package history
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"meridian/cluster"
+	"meridian/cluster/intent"
+	"meridian/internal/storage/segmentlog"
+)
+
+// deliverTimeout allows for one round trip between distant regions.
+const deliverTimeout = 400 * time.Millisecond
+
+// DeliverAudit sends the appended records immediately, and waits up to deliverTimeout until another
+// node has stored those of the Audit stream. The calls continue after that, until ctx is canceled.
+func (r *Replicator) DeliverAudit(ctx context.Context) {
+	peers := r.reachable()
+	if len(peers) == 0 {
+		return
+	}
+	waiting, cancel := context.WithTimeout(ctx, deliverTimeout)
+	defer cancel()
+	if r.store.Flush(waiting); waiting.Err() != nil {
+		return
+	}
+	receipts := make(chan error, fanOut)
+	awaited := r.requestReceipts(ctx, peers, receipts)
+	for range awaited {
+		select {
+		case err := <-receipts:
+			if err == nil {
+				return
+			}
+		case <-waiting.Done():
+			r.markLate(awaited)
+			return
+		}
+	}
+}
+
+// requestReceipts starts sending to a few nodes, and returns their links. It prefers other
+// locations, because a location can be lost as a whole.
+func (r *Replicator) requestReceipts(ctx context.Context, peers []cluster.NodeID, receipts chan<- error) []*link {
+	capable, remote := map[cluster.NodeID]bool{}, map[cluster.NodeID]bool{}
+	for _, p := range r.peers.Reachable() {
+		capable[p.ID], remote[p.ID] = p.Supports(intent.FeatureAuditCopies), string(p.Place) != r.store.opts.Location
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.stopped {
+		return nil
+	}
+	r.store.mu.Lock()
+	latest := r.store.streams[Audit].latest
+	r.store.mu.Unlock()
+	r.distribute(peers)
+	peers = slices.DeleteFunc(peers, func(id cluster.NodeID) bool { return !capable[id] || r.links[id].late })
+	if slices.ContainsFunc(peers, func(id cluster.NodeID) bool { return remote[id] }) {
+		peers = slices.DeleteFunc(peers, func(id cluster.NodeID) bool { return !remote[id] })
+	}
+	var awaited []*link
+	for _, id := range peers[:min(len(peers), fanOut)] {
+		l := r.links[id]
+		l.unsent.Confirm, l.unsent.receipts = latest, append(l.unsent.receipts, receipts)
+		if !l.sending {
+			r.startPut(ctx, id, l)
+		}
+		awaited = append(awaited, l)
+	}
+	return awaited
+}
+
+// markLate keeps nodes that do not respond from delaying further changes.
+func (r *Replicator) markLate(links []*link) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, l := range links {
+		l.late = l.sending
+	}
+}
+
+// confirm returns an error unless this node has a segment of the Audit stream. It first fetches any
+// records of the segment that it has missed.
+func (r *Replicator) confirm(ctx context.Context, from cluster.NodeID, s segmentlog.Segment) error {
+	if s.Length == 0 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, deliverTimeout)
+	defer cancel()
+	st := r.store.streams[Audit]
+	if err := r.fetch(ctx, from, st, []segmentlog.Segment{s}, false); err != nil {
+		return err
+	}
+	if stored, _ := st.log.Lacks(s); stored < s.Length {
+		return errors.New("the audit records were not stored")
+	}
+	return nil
+}
