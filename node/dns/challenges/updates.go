@@ -33,6 +33,7 @@ func (c *Challenges) Update(ctx context.Context, key dnswire.Name, edits []dnsse
 		At: change.At, Principal: by, Operation: "dnsUpdate", Target: change.Object, Outcome: "done", Change: change.ID,
 	}
 	if err != nil {
+		entry.At = time.Now().UTC()
 		entry.Outcome, entry.Note = "refused", nodereport.Cut(err.Error(), maxNote)
 	}
 	if c.opts.Audit != nil && !change.Noop {
