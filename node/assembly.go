@@ -67,6 +67,7 @@ func New(o Options) (*Node, error) {
 		n.newMembers,
 		n.newClocks,
 		n.newHistoryReplicator,
+		n.newAuditCopies,
 		n.newPublisher,
 		n.newReadiness,
 		n.newSubscriptions,
@@ -297,6 +298,7 @@ func (n *assembly) newAdmin() (err error) {
 		Identities: n.access,
 	}
 	sources.Discard = discard.Command{Node: n.config.Name, Records: n.records, Registry: n.members, Primary: n.plans.Primary, Event: n.journal.Event}.Run
+	sources.Audit = n.auditCopies.Query
 	sources.BGP = n.routes
 	sources.Incidents = n.incidents()
 	sources.AwaitPlan = n.plans.AwaitNewest

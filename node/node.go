@@ -39,6 +39,7 @@ import (
 	"meridian/node/edge/subscriptions"
 	"meridian/node/failover"
 	"meridian/node/history"
+	"meridian/node/history/audit"
 	"meridian/node/history/incident"
 	"meridian/node/history/replay"
 	"meridian/node/history/timeline"
@@ -89,6 +90,7 @@ type Node struct {
 
 	history      *history.Store
 	historyPeers *history.Replicator
+	auditCopies  *audit.Copies
 
 	records *replica.Set
 	// The tables that several components read. The others belong to their components.
@@ -158,6 +160,7 @@ type Node struct {
 // it does.
 func (n *Node) Start() error {
 	n.historyPeers.Start(n.group)
+	n.auditCopies.Start()
 	n.current.Start(publisher.Hooks{
 		Overrides: n.overrideTable.Held,
 		Texts:     n.challenges.Texts,

@@ -133,6 +133,9 @@ func layers() []layer {
 		{path: "node/edge/subscriptions", allow: []string{"admin/api", "cluster", "cluster/intent", "configs", "gateway/policy/subscription", "node/current", "node/replica"}},
 		{path: "node/edge/upstream", allow: []string{"configs", "gateway/backend", "gateway/pipeline", "internal/kube", "internal/network/dnswire", "internal/network/resolver", "node/current", "routing", "routing/geo"}},
 		{path: "node/history", allow: []string{"admin/api", "cluster", "cluster/intent", "internal/storage/segmentlog", "node/members", "node/members/rpc", "node/support/lifecycle", "node/support/problems"}},
+		{path: "node/history/audit", allow: []string{
+			"admin", "admin/api", "internal/storage/segmentlog", "node/history", "node/support/lifecycle",
+		}},
 		{path: "node/history/replay", allow: []string{"admin/api", "cluster/intent", "configs", "dnsserver", "internal/network/dnswire", "internal/storage/segmentlog", "node/current", "node/history", "node/members", "node/plans", "node/views/answer", "routing", "routing/geo", "routing/geo/rtt"}},
 		{path: "node/history/incident", allow: []string{"admin/api", "cluster/intent", "gateway", "internal/drill", "internal/storage/segmentlog", "node/current", "node/history", "node/members", "routing"}},
 		{path: "node/failover", allow: []string{
