@@ -20,8 +20,7 @@ const defaultDataDir = "/var/lib/meridian"
 
 func newAudit(a *globalFlags) *cobra.Command {
 	list := newAuditList(a)
-	cmd := &cobra.Command{Use: "audit", Args: cobra.NoArgs, RunE: list.RunE}
-	cmd.Flags().AddFlagSet(list.Flags())
+	cmd := newClusterAudit(a, list)
 	cmd.AddCommand(list, newAuditVerify(a))
 	return cmd
 }
@@ -30,7 +29,7 @@ func newAuditList(a *globalFlags) *cobra.Command {
 	var after uint64
 	var limit int
 	cmd := &cobra.Command{Use: "list", Args: cobra.NoArgs}
-	cmd.Flags().Uint64Var(&after, "after", 0, "list the entries after this sequence number (default: the newest entries)")
+	cmd.Flags().Uint64Var(&after, "after", 0, "list the connected node's entries after this sequence number")
 	cmd.Flags().IntVar(&limit, "limit", 100, "maximum number of entries to list, between 1 and 1000")
 	cmd.RunE = runQuery(a, func(ctx context.Context, c *client.Client, _ []string) (api.Audit, error) {
 		return c.Audit(ctx, after, limit)
@@ -39,15 +38,25 @@ func newAuditList(a *globalFlags) *cobra.Command {
 }
 
 func writeAudit(w io.Writer, page *api.Audit) {
-	tableOf(w, []any{"SEQ", "AT", "WHO", "FROM", "OPERATION", "TARGET", "OUTCOME", "REASON"}, page.Entries, func(e *api.AuditEntry) []any {
-		return []any{
-			e.Seq, formatTime(&e.At), orDash(e.Principal), orDash(e.Remote), e.Operation,
-			strings.TrimSpace(cmp.Or(e.Target, e.Path, "-") + " " + e.Set), outcomeOf(e), cmp.Or(e.Reason, e.Note, "-"),
-		}
-	})
-	fmt.Fprintf(w, "head %d:%s\n", page.Head.Seq, page.Head.Hash)
-	if page.Head.Missed > 0 {
-		fmt.Fprintf(w, "%d later entries could not be written to the log\n", page.Head.Missed)
+	tableOf(w, auditColumns(), page.Entries, auditRow)
+	writeAuditHead(w, page.Head)
+}
+
+func auditColumns() []any {
+	return []any{"SEQ", "AT", "WHO", "FROM", "OPERATION", "TARGET", "OUTCOME", "REASON"}
+}
+
+func auditRow(e *api.AuditEntry) []any {
+	return []any{
+		e.Seq, formatTime(&e.At), orDash(e.Principal), orDash(e.Remote), e.Operation,
+		strings.TrimSpace(cmp.Or(e.Target, e.Path, "-") + " " + e.Set), outcomeOf(e), cmp.Or(e.Reason, e.Note, "-"),
+	}
+}
+
+func writeAuditHead(w io.Writer, head api.AuditHead) {
+	fmt.Fprintf(w, "head %d:%s\n", head.Seq, head.Hash)
+	if head.Missed > 0 {
+		fmt.Fprintf(w, "%d later entries could not be written to the log\n", head.Missed)
 	}
 }
 

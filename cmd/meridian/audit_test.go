@@ -83,3 +83,34 @@ func TestAuditList(t *testing.T) {
 		}
 	}
 }
+
+// TestClusterAudit checks which arguments select the merged view, and the fallback for older nodes.
+func TestClusterAudit(t *testing.T) {
+	own := api.Audit{Entries: []api.AuditEntry{{Reason: "own entry"}}}
+	older := fakeNode(t, map[string]any{"GET /v1/audit": own})
+	current := fakeNode(t, map[string]any{"GET /v1/audit": own, "GET /v1/cluster/audit": api.ClusterAudit{
+		Entries: []api.ClusterAuditEntry{{AuditEntry: api.AuditEntry{Seq: 3, Reason: "merged entry"}, Conflict: true}},
+	}})
+	for _, tt := range []struct {
+		server, args string
+		code         int
+		want         string
+	}{
+		{current, "", 0, "3 (conflict)"},
+		{current, "--all -o json", 0, "merged entry"},
+		{current, "--node a --query entries", 0, "merged entry"},
+		{current, "list", 0, "own entry"},
+		{current, "--after 0", 0, "own entry"},
+		{current, "-o json", 0, "own entry"},
+		{current, "-o tsv", 0, "own entry"},
+		{current, "--query entries", 0, "own entry"},
+		{current, "--after 1 --all", 1, "cannot be combined"},
+		{older, "", 0, "note: this node runs an earlier release"},
+		{older, "--caller x", 1, "connect to an upgraded node"},
+	} {
+		code, out, errs := lineOf(strings.Fields("audit " + tt.args + " --server " + tt.server)...)
+		if code != tt.code || !strings.Contains(out+errs, tt.want) {
+			t.Errorf("audit %s: got %d %q %q, want %d and %q", tt.args, code, out, errs, tt.code, tt.want)
+		}
+	}
+}
