@@ -440,7 +440,8 @@ func (s *browserTab) checkAllViews(t *testing.T) {
 	s.do(t, chromedp.Evaluate(`location.hash = "why?name=contoso&client=193.99.144.80"`, nil)) // the name of Trace in earlier releases
 	s.shows(t, "main", "Endpoints of contoso")
 	s.accessible(t, checker, "trace")
-	for _, view := range []string{"history", "profiles", "apis", "backends", "latency", "drills", "cluster", "overview"} {
+	views := []string{"history", "profiles", "apis", "backends", "latency", "drills", "cluster", "audit", "overview"}
+	for _, view := range views {
 		s.open(t, view)
 		s.waitFor(t, `!document.querySelector("main .loading")`)
 		s.accessible(t, checker, view)

@@ -10,6 +10,7 @@ import { ago, timestamp } from "./format.js";
 import { readLocations } from "./locations.js";
 import { summarize } from "./problems.js";
 import * as apis from "./apis.js";
+import * as audit from "./audit.js";
 import * as backends from "./backends.js";
 import * as cluster from "./cluster.js";
 import * as drills from "./drills.js";
@@ -20,7 +21,7 @@ import * as profiles from "./profiles.js";
 import * as service from "./service.js";
 import * as trace from "./trace.js";
 
-const views = { overview, service, history, profiles, apis, backends, latency, trace, drills, cluster };
+const views = { overview, service, history, profiles, apis, backends, latency, trace, drills, cluster, audit };
 const pollInterval = 3000; // ms
 const staleAfter = 5000; // ms without a new status, after which the page is marked as stale
 
