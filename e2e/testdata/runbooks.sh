@@ -198,8 +198,9 @@ member japaneast-1 alive
 ready 127.0.0.3
 
 #run runbooks.md#finding-out-what-happened
+#run audit.md#listing-entries
 DATA_DIR=data-westus2-1
-#run security.md#audit-log
+#run audit.md#verifying-the-files
 
 sed -i -E 's|"path": ?"/orders"|&, "subscriptionRequired": true|' plan/service.json
 meridian plan apply plan/service.json --reason "protect the API"
