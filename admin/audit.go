@@ -276,7 +276,7 @@ const (
 
 	// Unauthenticated requests get less space, so that they cannot quickly displace other entries.
 	maxAnonymousMethod = 16
-	maxAnonymousPath   = 96
+	maxAnonymousText   = 96
 )
 
 // hashField separates the part of an entry that its hash covers from the hash.
@@ -332,7 +332,8 @@ func bound(e *api.AuditEntry) {
 	}
 	if e.Principal == "" && e.Outcome == "refused" {
 		e.Method = shorten.WithEllipsis(e.Method, maxAnonymousMethod)
-		e.Path = shorten.WithEllipsis(e.Path, maxAnonymousPath)
+		e.Path = shorten.WithEllipsis(e.Path, maxAnonymousText)
+		e.Note = shorten.WithEllipsis(e.Note, maxAnonymousText)
 	}
 	if len(e.Bypass) > maxBypass {
 		e.Bypass = e.Bypass[:maxBypass]

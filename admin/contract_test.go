@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 
@@ -82,6 +83,7 @@ func TestContract(t *testing.T) {
 	f := start(t, func(o *admin.Options) {
 		o.Audit, o.Limits.ChangeBurst = auditLog(t), 1000 // the test makes more changes than the default allows
 		o.Sources = clusterSources(o.Sources, &fakeCluster{})
+		o.Sources.Identities = &fakeIdentities{}
 		o.Sources.Audit = func(context.Context, api.AuditQuery) (api.ClusterAudit, error) {
 			return api.ClusterAudit{
 				Entries: []api.ClusterAuditEntry{{AuditEntry: api.AuditEntry{Outcome: "done"}}},
@@ -92,7 +94,7 @@ func TestContract(t *testing.T) {
 	f.events.Append(api.Event{At: at("2026-01-02T03:04:05Z"), Kind: "target_down", Subject: "target/shop/eu", Text: "shop/eu is down", Fields: map[string]string{"reason": "refused"}})
 	doc, router := document(t, f)
 	c := contract{f: f, router: router, seen: map[string]bool{}}
-	for _, tt := range append(orderRequests(), pprofRequests()...) {
+	for _, tt := range slices.Concat(orderRequests(), pprofRequests(), sessionRequests()) {
 		t.Run(tt.method+" "+tt.path+" "+tt.body, func(t *testing.T) { c.try(t, tt) })
 	}
 	tests := []struct {

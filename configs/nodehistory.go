@@ -11,7 +11,7 @@ type HistorySection struct {
 	// Default: 720h.
 	Retention Duration `json:"retention,omitempty"`
 	// Disk space for the history, in MiB. The oldest records are deleted to stay within it.
-	// Default: 180.
+	// The copies of the audit logs use additional space. Default: 180.
 	MaxSizeMiB int `json:"maxSizeMiB,omitempty" rule:"min=16,max=16384"`
 }
 
