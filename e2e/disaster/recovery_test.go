@@ -83,7 +83,8 @@ func downgraded() fault {
 	return fault{
 		oneNode: true, protected: true,
 		inject: func(t *testing.T, c *cluster, r *region) func() {
-			shortenStops(t, c.dirOf(r.nodes[0])) // the earlier release does not know the key
+			// The earlier release does not know these keys.
+			removeKeys(t, c.dirOf(r.nodes[0]), "lateRequestTimeout", "socketCaller")
 			restart(t, c, r.nodes[0], hosttest.Release(t, root, earlierRelease))
 			return func() {
 				restart(t, c, r.nodes[0], "")

@@ -116,10 +116,14 @@ func (c *cluster) declareCapacity(t *testing.T, dir string) {
 func ttlPattern() *regexp.Regexp { return regexp.MustCompile(`\bttl: \d+`) }
 
 // shortenStops removes lateRequestTimeout from the node files, so that a stopping node waits only for the TTL.
-func shortenStops(t *testing.T, dir string) {
+func shortenStops(t *testing.T, dir string) { removeKeys(t, dir, "lateRequestTimeout") }
+
+// removeKeys removes the lines that set the keys from the YAML files in dir.
+func removeKeys(t *testing.T, dir string, keys ...string) {
+	lines := regexp.MustCompile(`(?m)^ *(` + strings.Join(keys, "|") + `): .*\n`)
 	files, _ := filepath.Glob(dir + "/*.yaml") // the pattern is valid
 	for _, file := range files {
-		text := regexp.MustCompile(`(?m)^ *lateRequestTimeout: .*\n`).ReplaceAllString(hosttest.Read(t, file), "")
+		text := lines.ReplaceAllString(hosttest.Read(t, file), "")
 		hosttest.Write(t, dir, filepath.Base(file), text)
 	}
 }
