@@ -82,7 +82,11 @@ func (g *guard) recoverPanic(next http.Handler) http.Handler {
 // identify authenticates the caller. Wrong credentials are refused, except for
 // public paths: a monitor's expired token must not make the node look dead.
 func (g *guard) identify(w http.ResponseWriter, r *http.Request) (passes bool) {
-	if monitors(r) || signsIn(r) {
+	if signsIn(r) {
+		visitOf(r.Context()).ownHost = g.gate.ownHost(r)
+		return true
+	}
+	if monitors(r) {
 		return true
 	}
 	p, err := g.gate.identify(r)
@@ -92,7 +96,7 @@ func (g *guard) identify(w http.ResponseWriter, r *http.Request) (passes bool) {
 	v := visitOf(r.Context())
 	v.principal, v.revoked = p, func() bool {
 		now, err := g.gate.identify(r)
-		return err != nil || now.Name != p.Name
+		return err != nil || now != p
 	}
 	return true
 }
@@ -156,7 +160,7 @@ func public(r *http.Request) bool {
 
 // signsIn reports whether a request is a step of single sign-on, which ignores earlier credentials.
 func signsIn(r *http.Request) bool {
-	paths := []string{beginLoginPath, finishLoginPath, signInPath, callbackPath, sharePath, signedInPath}
+	paths := []string{beginLoginPath, finishLoginPath, proofPath, signInPath, callbackPath, sharePath, signedInPath}
 	return slices.Contains(paths, r.URL.Path)
 }
 
@@ -184,6 +188,8 @@ func (g *guard) limitChanges(w http.ResponseWriter, r *http.Request) (passes boo
 	}
 	if p.Name != "" {
 		keys = append(keys, "principal "+p.Name)
+	} else {
+		keys[0] += " without credentials"
 	}
 	for _, key := range keys {
 		if wait, ok := g.rates.take(key); !ok {
@@ -206,8 +212,8 @@ func (g *guard) checkHost(w http.ResponseWriter, r *http.Request) (passes bool) 
 	return true
 }
 
-// isProxiedDashboard reports whether a request is for a listed dashboard. Metrics are public on loopback,
-// but not to those who come through a proxy.
+// isProxiedDashboard reports whether a request is for a listed dashboard. Listing one does not make the
+// metrics public under its name.
 func (g *guard) isProxiedDashboard(r *http.Request) bool {
 	return g.gate.listedOrigin(r) != "" && r.URL.Path != "/metrics"
 }

@@ -13,6 +13,8 @@ type Identities interface {
 	Settings() IdentitySettings
 	// Authenticate checks a bearer token for which api.IsIdentity is true. Its errors are those of an Authenticator.
 	Authenticate(ctx context.Context, bearer string) (Principal, error)
+	AuthenticateCookie(cookie string) (Principal, error)
+	Prove(id, host, nonce string) api.SessionProof
 
 	BeginLogin(context.Context, api.LoginRequest) (api.LoginPrompt, error)
 	FinishLogin(ctx context.Context, grant api.LoginGrant, remote string) (api.Login, error)
@@ -22,7 +24,7 @@ type Identities interface {
 
 // IdentitySettings describes the access section of the active plan.
 type IdentitySettings struct {
-	Enabled    bool     // it has a provider, so callers over TCP must authenticate
+	Enabled    bool     // it has or had a provider, so callers over TCP must authenticate
 	SignIn     bool     // people can sign in
 	Dashboards []string // origins
 }
@@ -31,6 +33,7 @@ type IdentitySettings struct {
 const (
 	beginLoginPath  = "/v1/login"
 	finishLoginPath = "/v1/login/finish"
+	proofPath       = "/v1/login/proof"
 )
 
 // The operations of a sign-in.
@@ -67,6 +70,37 @@ func (r *routes) addLogin() {
 		}
 		return r.finishLogin(ctx, in.Body)
 	})
+	add(r, spec{
+		method: http.MethodGet, path: proofPath, id: "proveSession", summary: "Prove that this node knows a session",
+		role: open, limited: allowed, needs: needs, detail: "The command line asks before it sends a session to a new address.",
+	}, func(ctx context.Context, in *proofInput) (api.SessionProof, error) {
+		if host := visitOf(ctx).ownHost; host != "" {
+			return r.sources.Identities.Prove(in.Session, host, in.Nonce), nil
+		}
+		return api.SessionProof{}, nil
+	})
+}
+
+type proofInput struct {
+	Session string `query:"session" required:"true" maxLength:"64" doc:"ID of the session"`
+	Nonce   string `query:"nonce" required:"true" maxLength:"64"`
+}
+
+// ownHost returns the Host of a request if it names this node. Another server must not be able to obtain a
+// proof for its own name.
+func (g *gate) ownHost(r *http.Request) string {
+	c, host := callerOf(r.Context()), hostOnly(r.Host)
+	own := g.listedOrigin(r) != ""
+	if isLoopback(host) {
+		own = c.socket || isLoopback(c.remote) && r.Header.Get("X-Forwarded-For")+r.Header.Get("Forwarded") == ""
+	} else if !own && r.TLS != nil {
+		leaf := g.certificates.get().own.Leaf
+		own = leaf != nil && leaf.VerifyHostname(host) == nil
+	}
+	if !own {
+		return ""
+	}
+	return r.Host
 }
 
 func checkLoopbackRedirect(uri string) error {

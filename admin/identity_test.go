@@ -29,6 +29,17 @@ func (*fakeIdentities) Authenticate(_ context.Context, bearer string) (admin.Pri
 	return admin.Principal{Name: "user:alice", Role: api.Viewer, Session: "1"}, nil
 }
 
+func (*fakeIdentities) AuthenticateCookie(cookie string) (admin.Principal, error) {
+	if cookie != api.HashSession(validSession) {
+		return admin.Principal{}, api.Errorf(api.Unauthorized, "expired")
+	}
+	return admin.Principal{Name: "user:alice", Role: api.Admin, Session: "1"}, nil
+}
+
+func (*fakeIdentities) Prove(_, host, _ string) api.SessionProof {
+	return api.SessionProof{Proof: "for " + host}
+}
+
 func (*fakeIdentities) BeginLogin(context.Context, api.LoginRequest) (api.LoginPrompt, error) {
 	return api.LoginPrompt{URL: "https://id.test", Verifier: "v"}, nil
 }
@@ -54,6 +65,7 @@ func sessionRequests() []orderRequest {
 		{"POST", "/v1/login/finish", `{"verifier":"v"}`, 200, false, ""},
 		{"POST", "/v1/login/finish", `{"verifier":"v","redirectUri":"http://[::1]:1/"}`, 200, false, ""},
 		{"POST", "/v1/login/finish", `{"verifier":"v","redirectUri":"http://localhost@other.test/"}`, 422, false, ""},
+		{"GET", "/v1/login/proof?session=1&nonce=2", "", 200, false, ""},
 		{"GET", "/v1/sessions", "", 200, false, ""},
 		{"DELETE", "/v1/sessions/alice", "", 200, false, ""},
 		{"DELETE", "/v1/caller/session", "", 404, false, ""},
@@ -87,6 +99,23 @@ func TestCallersOnceAProviderExists(t *testing.T) {
 				t.Errorf("%q: got %d, %+v, %v; want %q", c.bearer, resp.StatusCode, got, err, want)
 			}
 			_ = resp.Body.Close()
+		}
+	}
+}
+
+func TestCookieOfASignInOnlyLetsItsHolderView(t *testing.T) {
+	f := start(t, func(o *admin.Options) { o.Sources.Identities = &fakeIdentities{enabled: true} })
+	cookie := api.HashSession(validSession)
+	for secret, want := range map[string]int{"": 403, cookie: 403, validSession: 200} {
+		for r, want := range map[*http.Request]int{
+			f.request(t, "GET", "/v1/status"): 200, f.request(t, "GET", "/v1/sessions"): want,
+			f.request(t, "DELETE", "/v1/caller/session"): want,
+		} {
+			r.Header.Set("Cookie", "meridian="+cookie)
+			r.Header.Set("Meridian-Csrf", secret)
+			if resp, body := f.do(t, r); resp.StatusCode != want {
+				t.Errorf("%s with %q: got %d %s, want %d", r.URL.Path, secret, resp.StatusCode, body, want)
+			}
 		}
 	}
 }

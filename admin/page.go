@@ -47,6 +47,7 @@ func addPage(r *routes, g *gate, mux *http.ServeMux) error {
 	}
 	mux.Handle("GET /{$}", permit(open, "getPage", http.HandlerFunc(p.show)))
 	mux.Handle("GET "+assetsPath+"{file}", permit(open, "getAsset", p.files))
+	mux.Handle("GET "+loginPath, permit(open, "getPage", http.HandlerFunc(p.show)))
 	mux.Handle("POST "+loginPath, permit(open, "login", http.HandlerFunc(p.login)))
 	mux.Handle("POST "+logoutPath, permit(open, "logout", http.HandlerFunc(p.logout)))
 	p.addSignIn(mux)
@@ -67,15 +68,15 @@ type pageView struct {
 // show serves the page, or the login form if the caller is not authenticated.
 func (p *page) show(w http.ResponseWriter, r *http.Request) {
 	who := visitOf(r.Context()).principal
-	if who.Role == "" {
+	if who.Role == "" || r.URL.Path == loginPath {
 		p.write(w, http.StatusOK, "login.html", loginView{SignIn: p.gate.settings().SignIn})
 		return
 	}
 	v := pageView{
 		Principal: who.Name, Role: who.Role, Profiles: strings.Join(who.profiles(), ", "), Modules: p.files.named(".js"),
-		CanSwitch: who.Role.Allows(api.Operator) && p.routes.sources.Switches != nil,
+		Session: who.Session != "", CanSwitch: who.Role.Allows(api.Operator) && p.routes.sources.Switches != nil,
 	}
-	if one, ok := p.gate.sessionOf(r); ok {
+	if one, ok := p.gate.sessions.find(r); ok {
 		v.CSRF, v.Session = one.csrf, true
 	}
 	p.write(w, http.StatusOK, "page.html", v)
@@ -113,12 +114,12 @@ func (p *page) login(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	v.principal = who
-	p.gate.sessions.end(r)
 	if who.Session != "" {
-		http.SetCookie(w, p.gate.cookie(r, bearer, signedInCookieLife))
-	} else {
-		http.SetCookie(w, p.gate.cookie(r, p.gate.sessions.begin(bearer, c.source), sessionLife))
+		p.signedIn(w, r, bearer, "", nil)
+		return
 	}
+	p.gate.sessions.end(r)
+	http.SetCookie(w, p.gate.cookie(r, p.gate.sessions.begin(bearer, c.source), sessionLife))
 	http.Redirect(w, r, "/", http.StatusSeeOther)
 }
 

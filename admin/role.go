@@ -85,5 +85,9 @@ func refusal(v *visit, need api.Role) *api.Fault {
 		return nil
 	}
 	v.refused = api.NotPermitted
-	return newFault(api.NotPermitted, fmt.Sprintf("%s has the role %s, but this request requires the role %s", v.principal.Name, v.principal.Role, need))
+	text := fmt.Sprintf("%s has the role %s, but this request requires the role %s", v.principal.Name, v.principal.Role, need)
+	if v.principal.Session != "" {
+		text += "; in an emergency, use a token, or run meridian logout and use the Unix socket"
+	}
+	return newFault(api.NotPermitted, text)
 }

@@ -4,7 +4,6 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"crypto/subtle"
-	"fmt"
 	"net/http"
 	"strings"
 	"sync"
@@ -98,36 +97,24 @@ func (s *sessions) find(r *http.Request) (session, bool) {
 	return *one, true
 }
 
-// sessionOf returns a request's session. After a sign-in, the cookie is the bearer token of a replicated
-// session, so the node needs no state of its own.
-func (g *gate) sessionOf(r *http.Request) (session, bool) {
-	if c, err := r.Cookie(cookieName(r)); err == nil && api.IsSession(c.Value) {
-		return session{bearer: c.Value, csrf: fmt.Sprintf("%x", sha256.Sum256([]byte("csrf "+c.Value)))}, true
-	}
-	return g.sessions.find(r)
-}
-
-// identifyByCookie returns the principal of a request's session, by checking its token again.
-func (g *gate) identifyByCookie(r *http.Request) (p Principal, found bool, err error) {
-	one, ok := g.sessionOf(r)
-	switch {
-	case ok && g.isIdentity(one.bearer):
-		p, err = g.identities.Authenticate(r.Context(), one.bearer)
-	case ok && g.tokens != nil:
-		p, err = g.tokens.Authenticate(r.Context(), one.bearer)
-		p.Name = "token:" + p.Name
-	default:
+// identify returns the principal of a request's session, by checking its token
+// again.
+func (s *sessions) identify(r *http.Request, g *gate) (p Principal, found bool, err error) {
+	one, ok := s.find(r)
+	if !ok || g.tokens == nil {
 		return Principal{}, false, nil
 	}
+	p, err = g.tokens.Authenticate(r.Context(), one.bearer)
 	switch {
 	case unauthorized(err):
-		g.sessions.end(r)
+		s.end(r)
 		return Principal{}, false, nil
 	case err != nil:
 		return Principal{}, true, err
 	case changes(r) && !one.signs(r):
 		return Principal{}, true, api.Errorf(api.Forbidden, "header %s is missing or does not match this session; reload the page", csrfHeader)
 	}
+	p.Name = "token:" + p.Name
 	return p, true, nil
 }
 

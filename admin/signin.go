@@ -49,6 +49,25 @@ func (p *page) addSignIn(mux *http.ServeMux) {
 	})))
 }
 
+// identifyByCookie returns the caller of a browser. Browsers send a cookie to every port of a host, so that of a
+// sign-in only lets its holder view. The page keeps the session's token in its own storage, and sends it in csrfHeader.
+func (g *gate) identifyByCookie(r *http.Request) (_ Principal, found bool, _ error) {
+	cookie, err := r.Cookie(cookieName(r))
+	if err != nil || !g.isIdentity(cookie.Value) {
+		return g.sessions.identify(r, g)
+	}
+	p, err := g.identities.AuthenticateCookie(cookie.Value)
+	switch {
+	case err != nil, public(r), api.HashSession(r.Header.Get(csrfHeader)) == cookie.Value:
+	case changes(r):
+		return Principal{}, true, api.Errorf(api.Forbidden,
+			"header %s is missing or does not match this session; log in again at %s", csrfHeader, loginPath)
+	default:
+		p.Role = api.Viewer
+	}
+	return p, err == nil, nil
+}
+
 // listedOrigin returns the entry of access.signIn.dashboards that a request was sent to, or "".
 func (g *gate) listedOrigin(r *http.Request) string {
 	for _, origin := range g.settings().Dashboards {
@@ -129,16 +148,16 @@ func (p *page) finishSignIn(w http.ResponseWriter, r *http.Request) {
 
 // signedIn sets the cookie of a session, and sends the browser on to the remaining dashboards.
 func (p *page) signedIn(w http.ResponseWriter, r *http.Request, session, home string, remaining []string) {
-	v := signedInView{Home: home}
+	v := signedInView{Session: session, Home: home}
 	for _, origin := range remaining {
 		// Any program on the person's machine could be listening at a loopback address.
 		downgrade := strings.HasPrefix(home, "https:") && !strings.HasPrefix(origin, "https:")
 		if origin != home && !downgrade {
-			v.Session, v.Remaining = session, append(v.Remaining, origin)
+			v.Remaining = append(v.Remaining, origin)
 		}
 	}
 	p.gate.sessions.end(r)
-	http.SetCookie(w, p.gate.cookie(r, session, signedInCookieLife))
+	http.SetCookie(w, p.gate.cookie(r, api.HashSession(session), signedInCookieLife))
 	// A policy cannot name an IPv6 address, so it allows the schemes.
 	sources := strings.NewReplacer("connect-src 'self'", "connect-src https: http:", "form-action 'self'", "form-action https: http:")
 	w.Header().Set("Content-Security-Policy", sources.Replace(pagePolicy))

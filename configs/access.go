@@ -67,6 +67,7 @@ func (c *compiler) access() {
 		d, p := &c.doc.Access.Workloads[i], top("access").key("workloads").item(i)
 		w := Workload{c.identityProvider(d.Issuer, d.CAFile, cmp.Or(d.NameClaim, "sub"), d.Rules, p), lower(d.Name), d.Audience}
 		c.uniqueLabel(w.Name, taken, i, p.key("name"))
+		c.requireOwners(d, p)
 		if d.JWKSURL != "" {
 			parsed(c.r, d.JWKSURL, p.key("jwksUrl"), ParseSecureURL)
 			w.KeysURL = d.JWKSURL
@@ -105,6 +106,9 @@ func (c *compiler) identityProvider(issuer, caFile, nameClaim string, rules []Ac
 	out := IdentityProvider{
 		Issuer: issuer, KeysURL: strings.TrimSuffix(issuer, "/") + discovery,
 		Roots: c.caFile(caFile, p.key("caFile")).text, NameClaim: nameClaim, Rules: rules,
+	}
+	if len(rules) == 0 && !c.r.hasErrorWithin(p) {
+		c.r.fail(p.key("rules"), "must have at least one rule")
 	}
 	for i := range out.Rules {
 		c.accessRule(&out.Rules[i], p.key("rules").item(i))

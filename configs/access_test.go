@@ -63,3 +63,16 @@ func TestInvalidAccess(t *testing.T) {
 		}
 	}
 }
+
+func TestRulesForPublicIssuersNameTheOwner(t *testing.T) {
+	for claims, want := range map[string]bool{
+		`ref: [main]`: false, `sub: ["repo:*"]`: false, `repository: ["a/b", "a*/b"]`: false,
+		`sub: ["repo:a/*"]`: true, `repository_owner: [a], ref: ["*"]`: true,
+	} {
+		_, err := receivers(t, `access: {workloads: [{name: ci, issuer: "https://token.actions.githubusercontent.com",
+  audience: prod, rules: [{role: admin, claims: {`+claims+`}}]}]}`)
+		if (err == nil) != want {
+			t.Errorf("%s: got %v, want it accepted: %t", claims, err, want)
+		}
+	}
+}

@@ -48,11 +48,19 @@ func (b *Bundle) OtherChanges(next *Bundle) []string {
 		{"drills", "drill"},
 		{"autoscale", "autoscale setting"},
 		{"notifications", "notification"},
-		{"access", "access"},
 	})
 	// A missing geo section counts as an empty one, so that the keys are always named.
 	if keys := differing(fieldsOf(b.sections()["geo"]), fieldsOf(next.sections()["geo"])); len(keys) > 0 {
 		out = append(out, "~ geo: "+strings.Join(keys, ", "))
+	}
+	return append(out, b.AccessChanges(next)...)
+}
+
+// AccessChanges is like GatewayChanges for the access section.
+func (b *Bundle) AccessChanges(next *Bundle) (out []string) {
+	before, after := fieldsOf(b.sections()["access"]), fieldsOf(next.sections()["access"])
+	for _, s := range []section{{"signIn", "access.signIn"}, {"workloads", "workload"}} {
+		out = append(out, entryChanges(entriesOf(before[s.key], s.word), entriesOf(after[s.key], s.word))...)
 	}
 	return out
 }

@@ -138,21 +138,13 @@ func (n *assembly) newSecrets() error {
 
 func (n *assembly) newAccess() error {
 	n.access = access.New(access.Options{
-		Node: n.config.Name, Records: n.records, SigningKeys: n.signingKeys,
+		Node: n.config.Name, Records: n.records, State: n.state, SigningKeys: n.signingKeys,
 		Allowed: upstream.NewControlGuard(n.config.AllowedAddresses).Allows,
 		Service: func() *configs.Service {
 			if l := n.current.Load(); l != nil {
 				return l.Service
 			}
 			return nil
-		},
-		Addresses: func() (out []string) {
-			for _, r := range n.members.Registered() {
-				if a := r.ContactAddress(); a.IsValid() {
-					out = append(out, a.String())
-				}
-			}
-			return out
 		},
 	})
 	n.group.OnStop("identity providers", n.access.Close)

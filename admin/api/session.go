@@ -1,6 +1,9 @@
 package api
 
 import (
+	"crypto/hmac"
+	"crypto/sha256"
+	"fmt"
 	"strings"
 	"time"
 )
@@ -13,6 +16,30 @@ func IsSession(bearer string) bool { return strings.HasPrefix(bearer, SessionPre
 
 // IsIdentity reports whether a bearer token has the form of a session's or of a JSON Web Token.
 func IsIdentity(bearer string) bool { return IsSession(bearer) || strings.Count(bearer, ".") == 2 }
+
+// SessionID returns the ID in a session's token, or in a value that HashSession has derived from it.
+func SessionID(token string) string {
+	id, _, _ := strings.Cut(strings.TrimPrefix(token, SessionPrefix), "-")
+	return id
+}
+
+// HashSession replaces the secret of a session with its hash. Applied to the token, it gives the browser's
+// cookie. Applied to the cookie, it gives what the nodes store.
+func HashSession(token string) string {
+	return fmt.Sprintf("%s%s-%x", SessionPrefix, SessionID(token), sha256.Sum256([]byte(token)))
+}
+
+// SessionProof shows a client that a host belongs to the cluster of its session.
+type SessionProof struct {
+	Proof string `json:"proof" doc:"Empty if the node does not know the session, or the host name"`
+}
+
+// ProveSession returns the proof, given what the nodes store.
+func ProveSession(stored, host, nonce string) SessionProof {
+	mac := hmac.New(sha256.New, []byte(stored))
+	fmt.Fprintf(mac, "%q %q", host, nonce)
+	return SessionProof{fmt.Sprintf("%x", mac.Sum(nil))}
+}
 
 // Caller describes the sender of a request.
 type Caller struct {
@@ -62,8 +89,6 @@ type Login struct {
 	Pending  bool `json:"pending,omitempty" doc:"Whether the person has yet to confirm the device"`
 	SlowDown bool `json:"slowDown,omitempty" doc:"Whether the interval must grow by 5 seconds"`
 
-	Session Session      `json:"session,omitzero"`
-	Clear   string       `json:"clear,omitempty" doc:"Bearer token of the session. It is returned only once"`
-	Zone    string       `json:"zone,omitempty" doc:"Main zone of the cluster"`
-	Hosts   List[string] `json:"hosts,omitempty" nullable:"false" doc:"Host names and addresses of the cluster's admin APIs"`
+	Session Session `json:"session,omitzero"`
+	Clear   string  `json:"clear,omitempty" doc:"Bearer token of the session. It is returned only once"`
 }

@@ -1,6 +1,8 @@
 // Client for the admin API. Requests use the session of this page.
 
-const csrf = document.querySelector("meta[name=csrf]")?.content;
+// secret complements the cookie. After single sign-on, signedin.js has stored it.
+const secret = () => document.querySelector("meta[name=csrf]")?.content ??
+  (document.querySelector("form[action='/logout']") && localStorage.getItem("session"));
 
 // APIError is an error response. Its status is 0 if there was no response at all.
 export class APIError extends Error {
@@ -21,7 +23,8 @@ async function request(path, timeoutSeconds, options) {
   const started = Date.now();
   let response, body;
   try {
-    response = await fetch(path, { signal: AbortSignal.timeout(1000 * timeoutSeconds), ...options });
+    const headers = { ...options?.headers, ...(secret() && { "Meridian-Csrf": secret() }) };
+    response = await fetch(path, { signal: AbortSignal.timeout(1000 * timeoutSeconds), ...options, headers });
     body = response.headers.get("Content-Type")?.includes("json") ? await response.json() : {};
   } catch (err) {
     const cause = err.name === "TimeoutError" ? `the request timed out after ${timeoutSeconds} s` : "the connection failed";
@@ -62,7 +65,7 @@ export async function optional(promise) {
 export function send(method, path, body) {
   return request(path, 20, {
     method,
-    headers: { "Content-Type": "application/json", "Idempotency-Key": randomKey(), ...(csrf && { "Meridian-Csrf": csrf }) },
+    headers: { "Content-Type": "application/json", "Idempotency-Key": randomKey() },
     body: JSON.stringify(body),
   });
 }

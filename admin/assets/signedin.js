@@ -1,6 +1,8 @@
 // Takes a new session to the next dashboard that responds, and finally opens the one at which the sign-in began.
 
 const form = document.forms[0];
+if (form.elements.session.value) localStorage.setItem("session", form.elements.session.value); // for api.js
+
 const remaining = () => [...form.querySelectorAll("[name=remaining]")];
 
 await Promise.all(remaining().map((input) =>

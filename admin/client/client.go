@@ -84,6 +84,7 @@ type call struct {
 	accept   func(status int) bool // reports whether a status other than 200 is a success; may be nil
 	body     any                   // encoded as JSON; nil for no body
 	mutating bool                  // the request changes something
+	anyNode  bool                  // after an error response, the next server is tried too
 	wait     time.Duration         // time to wait for nodes, added to the request timeout
 }
 
@@ -162,7 +163,7 @@ func (c *Client) do(ctx context.Context, req call) (*http.Response, error) {
 			c.first.Store(uint32(n))
 			return resp, nil
 		}
-		if isUnsent(err) && !isUnanswered(err) { // another node may know the caller's identity
+		if (req.anyNode || isUnsent(err)) && !isUnanswered(err) { // such as an identity that only another node knows
 			refusal = cmp.Or(refusal, fmt.Errorf("request to %s: %w", s.name, err))
 			continue
 		}

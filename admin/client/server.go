@@ -78,15 +78,6 @@ func parseURL(s string) (u *url.URL, socket string, err error) {
 	return nil, "", errors.New("must be http://host:port, https://host:port, host:port or unix:///path")
 }
 
-// HostOf returns the host of a server's address, the path of its socket, or "" if it is invalid.
-func HostOf(server string) string {
-	u, socket, err := parseURL(server)
-	if err != nil || socket != "" {
-		return socket
-	}
-	return strings.ToLower(u.Hostname())
-}
-
 // isLoopback reports whether a host is this machine.
 func isLoopback(host string) bool {
 	if host == "localhost" {

@@ -2,6 +2,9 @@ package client
 
 import (
 	"context"
+	"crypto/rand"
+	"encoding/json"
+	"io"
 	"net/http"
 	"net/url"
 
@@ -17,7 +20,7 @@ func (c *Client) Caller(ctx context.Context) (api.Caller, error) {
 
 // BeginLogin begins a sign-in.
 func (c *Client) BeginLogin(ctx context.Context, r api.LoginRequest) (api.LoginPrompt, error) {
-	return doJSON[api.LoginPrompt](ctx, c, call{method: http.MethodPost, path: "/v1/login", body: r})
+	return doJSON[api.LoginPrompt](ctx, c, call{method: http.MethodPost, path: "/v1/login", body: r, anyNode: true})
 }
 
 // FinishLogin tries to finish a sign-in.
@@ -38,4 +41,20 @@ func (c *Client) EndSessions(ctx context.Context, which string, t api.ChangeOpti
 // Logout ends the client's own session.
 func (c *Client) Logout(ctx context.Context, t api.ChangeOptions) (api.Change, error) {
 	return c.remove(ctx, callerPath+"/session", nil, t)
+}
+
+// OwnsSession reports whether the servers belong to the cluster of a session, without revealing its token.
+func (c *Client) OwnsSession(ctx context.Context, token string) bool {
+	ctx, cancel := context.WithTimeout(ctx, c.timeout)
+	defer cancel()
+	nonce := rand.Text()
+	query := queryOf("session", api.SessionID(token), "nonce", nonce)
+	response, err := c.do(ctx, call{method: http.MethodGet, path: "/v1/login/proof", query: query, anyNode: true})
+	if err != nil {
+		return false
+	}
+	defer response.Body.Close()
+	var got api.SessionProof
+	want := api.ProveSession(api.HashSession(api.HashSession(token)), response.Request.URL.Host, nonce)
+	return json.NewDecoder(io.LimitReader(response.Body, maxFault)).Decode(&got) == nil && got == want
 }

@@ -54,7 +54,7 @@ func (a *globalFlags) client() (*client.Client, error) {
 		return nil, err
 	}
 	if o.Token == "" && o.TLS.Cert == "" {
-		o.Token = loadSessions().tokenFor(o.Servers)
+		o.Token = loadSessions().tokenFor(o)
 	}
 	return client.New(o)
 }

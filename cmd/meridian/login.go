@@ -55,14 +55,14 @@ func newLogin(a *globalFlags) *cobra.Command {
 // keepSession saves a new session in place of the cluster's previous one.
 func (a *globalFlags) keepSession(cmd *cobra.Command, login *api.Login) error {
 	lifetime := login.Session.Expires.Sub(login.Session.Created) // the clocks may differ
-	saved := savedSession{
-		Zone: login.Zone, Servers: a.serverList(), Hosts: login.Hosts, Token: login.Clear, Expires: time.Now().Add(lifetime),
-	}
-	for _, server := range saved.Servers {
-		saved.Hosts = append(saved.Hosts, client.HostOf(server))
-	}
-	if err := loadSessions().with(saved).save(); err != nil {
+	saved := savedSession{Servers: a.serverList(), Token: login.Clear, Expires: time.Now().Add(lifetime)}
+	all := loadSessions()
+	previous := all.tokenFor(a.clientOptions())
+	if err := slices.Insert(all.without(previous), 0, saved).save(); err != nil {
 		return err
+	}
+	if previous != "" {
+		_ = a.endSession(cmd.Context(), previous) // it may have been ended already
 	}
 	if a.credentials.OrEnvironment() != (client.Credentials{}) || a.clientOptions().TLS.Cert != "" {
 		printLine(cmd.ErrOrStderr(), "warning: commands use the session only if no token or client certificate is set")

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -14,9 +15,7 @@ import (
 
 // savedSession is the result of meridian login.
 type savedSession struct {
-	Zone    string    `json:"zone"`
 	Servers []string  `json:"servers"` // as given for the sign-in
-	Hosts   []string  `json:"hosts"`   // that may receive the token; see client.HostOf
 	Token   string    `json:"token"`
 	Expires time.Time `json:"expires"`
 }
@@ -38,29 +37,35 @@ func loadSessions() (all savedSessions) {
 	if data, err := os.ReadFile(path); err != nil || json.Unmarshal(data, &all) != nil {
 		return nil
 	}
-	return all
+	return slices.DeleteFunc(all, savedSession.expired)
 }
 
-// tokenFor returns the token of the newest session for the cluster that servers belong to, or "".
-func (all savedSessions) tokenFor(servers []string) string {
-	for _, belongs := range []func(savedSession, string) bool{
-		func(s savedSession, server string) bool { return slices.Contains(s.Servers, server) },
-		func(s savedSession, server string) bool { return slices.Contains(s.Hosts, client.HostOf(server)) },
-	} {
-		for _, s := range all {
-			if !s.expired() && slices.ContainsFunc(servers, func(server string) bool { return belongs(s, server) }) {
-				return s.Token
-			}
+// tokenFor returns the token of the newest session for the servers in o, or "". Servers at which the user has
+// not signed in must prove that they belong to the same cluster.
+func (all savedSessions) tokenFor(o client.Options) string {
+	for _, s := range all {
+		if slices.ContainsFunc(o.Servers, func(server string) bool { return slices.Contains(s.Servers, server) }) {
+			return s.Token
+		}
+	}
+	if len(all) == 0 {
+		return ""
+	}
+	c, err := client.New(o)
+	if err != nil {
+		return "" // the command's own client reports it
+	}
+	defer c.Close()
+	for _, s := range all {
+		if c.OwnsSession(context.Background(), s.Token) {
+			return s.Token
 		}
 	}
 	return ""
 }
 
-// with adds a session in place of the previous one for its cluster, which has the same zone and shares a host.
-func (all savedSessions) with(added savedSession) savedSessions {
-	return slices.Insert(slices.DeleteFunc(all, func(s savedSession) bool {
-		return s.Zone == added.Zone && slices.ContainsFunc(s.Hosts, func(h string) bool { return slices.Contains(added.Hosts, h) })
-	}), 0, added)
+func (all savedSessions) without(token string) savedSessions {
+	return slices.DeleteFunc(all, func(s savedSession) bool { return s.Token == token })
 }
 
 func (s savedSession) expired() bool { return time.Now().After(s.Expires) }
@@ -77,7 +82,7 @@ func (all savedSessions) save() error {
 	}
 	if err == nil {
 		defer os.Remove(file.Name())
-		err = errors.Join(json.NewEncoder(file).Encode(slices.DeleteFunc(all, savedSession.expired)), file.Close())
+		err = errors.Join(json.NewEncoder(file).Encode(all), file.Close())
 	}
 	if err == nil {
 		err = os.Rename(file.Name(), path)

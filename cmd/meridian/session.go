@@ -1,10 +1,10 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -21,7 +21,7 @@ func newSession(a *globalFlags) *cobra.Command {
 		subcommand("list", runQuery(a, noArgument((*client.Client).Sessions), writeSessions)),
 		a.mutation(&cobra.Command{Use: "delete NAME", Args: cobra.ExactArgs(1)}, mutateNamed((*client.Client).EndSessions)),
 		subcommand("token", func(cmd *cobra.Command, _ []string) error {
-			token := loadSessions().tokenFor(a.serverList())
+			token := loadSessions().tokenFor(a.clientOptions())
 			if token == "" {
 				return errNotSignedIn
 			}
@@ -57,23 +57,34 @@ func callerText(c *api.Caller) string {
 
 func newLogout(a *globalFlags) *cobra.Command {
 	return subcommand("logout", func(cmd *cobra.Command, _ []string) error {
-		all, o := loadSessions(), a.clientOptions()
-		if o.Token = all.tokenFor(o.Servers); o.Token == "" {
+		all := loadSessions()
+		token := all.tokenFor(a.clientOptions())
+		if token == "" {
 			return errNotSignedIn
 		}
-		c, err := client.New(o)
-		if err != nil {
+		if err := all.without(token).save(); err != nil {
 			return err
 		}
-		defer c.Close()
-		if err := slices.DeleteFunc(all, func(s savedSession) bool { return s.Token == o.Token }).save(); err != nil {
-			return err
-		}
-		_, err = c.Logout(cmd.Context(), api.ChangeOptions{Reason: "signed out"})
-		if kind := client.KindOf(err); err != nil && kind != api.Unauthorized && kind != api.NotFound {
+		switch err := a.endSession(cmd.Context(), token); {
+		case err == nil:
+			printLine(cmd.OutOrStdout(), "Signed out")
+		case client.KindOf(err) == api.Unauthorized, client.KindOf(err) == api.NotFound:
+			printLine(cmd.OutOrStdout(), "Removed the session from this machine; these servers do not accept it")
+		default:
 			return fmt.Errorf("the session was removed from this machine, but is valid until it expires: %w", err)
 		}
-		printLine(cmd.OutOrStdout(), "Signed out")
 		return nil
 	})
+}
+
+func (a *globalFlags) endSession(ctx context.Context, token string) error {
+	o := a.clientOptions()
+	o.Token = token
+	c, err := client.New(o)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	_, err = c.Logout(ctx, api.ChangeOptions{Reason: "signed out"})
+	return err
 }

@@ -12,6 +12,7 @@ const (
 	CheckShift        = "maxShiftPerMinute"
 	CheckNodeLost     = "nodeLost"
 	CheckRefusedPlan  = "refusedPlan"
+	CheckAccess       = "access"
 	CheckDegraded     = "degraded"
 	CheckRelay        = "relay"
 	CheckEmptyPool    = "emptyPool"
@@ -82,6 +83,7 @@ func Checks() []Check {
 			Name: CheckDependencies, ForTeams: true,
 			Finds: "[would break an API](#dependencies-of-apis) that is receiving traffic",
 		},
+		{Name: CheckAccess, Finds: "is a rollback that would change the `access` section"},
 		{
 			Name:  CheckDNSSECKeys,
 			Finds: "starts signing a zone although a name server cannot get the key, or another key may exist",

@@ -106,7 +106,10 @@ func TestRules(t *testing.T) {
 		{claims: object{"email_verified": nil, "xms_edov": true}, want: "admin"},
 		{claims: object{"groups": "pay", "hd": "example.com"}, want: "operator pay 10.1.0.0/16"},
 		{claims: object{"groups": "pay", "realm_access": object{"roles": []string{"shop"}}}, want: "operator pay shop 10.1.0.0/16"},
-		{claims: object{"groups": nil, "hd": "example.com", "email": "A@Example.com", "email_verified": "true"}, want: "viewer"},
+		{
+			claims:   object{"groups": nil, "hd": "example.com", "email": "A@Example.com", "email_verified": "true"},
+			userInfo: object{"sub": "1"}, want: "viewer",
+		},
 		{
 			claims:   object{"groups": nil, "email_verified": nil},
 			userInfo: object{"sub": "1", "email": "alice@example.com", "email_verified": true, "groups": many}, want: "admin",
@@ -152,6 +155,7 @@ func TestRestartWithoutTheProvider(t *testing.T) {
 		t.Errorf("got %q after the restart", got)
 	}
 	f.use(ended, "has been ended")
+	f.use(api.HashSession(kept), "does not know it")
 	f.use(kept+"x", "does not know it")
 	_, err = f.BeginLogin(t.Context(), api.LoginRequest{})
 	if f.expect(err, "still work"); len(f.Problems(time.Now())) != 1 {
@@ -214,5 +218,21 @@ func TestCallerNamesFitAndStayDistinct(t *testing.T) {
 			t.Errorf("%q: got %q", name, got)
 		}
 		seen[got] = true
+	}
+}
+
+func TestFailedUserInfoDoesNotLowerTheRole(t *testing.T) {
+	f := newFixture(t)
+	_, err := f.finish(f.grant(object{"groups": nil, "hd": "example.com"}))
+	f.expect(err, "the role depends on")
+}
+
+func TestRemovingTheProvidersDoesNotOpenTheAPI(t *testing.T) {
+	f := newFixture(t)
+	f.Refresh()
+	f.edit(testAccess, "")
+	f.node.Stop(t)
+	if f.start(); !f.Settings().Enabled {
+		t.Error("authentication is no longer required")
 	}
 }

@@ -35,6 +35,7 @@ access:
       - {claims: {realm_access.roles: [shop]}, role: operator, profiles: [shop]}
       - {claims: {email: ["*@example.com"], hd: [example.com]}, role: viewer}
   workloads:
+    - {name: other, issuer: "ISSUER", audience: prod, rules: [{claims: {sub: [other]}, role: admin}]}
     - name: ci
       issuer: ISSUER
       audience: prod
@@ -86,7 +87,7 @@ func (f *fixture) start() {
 	f.Service = New(Options{
 		Node: "a", Records: f.node.Records, Service: func() *configs.Service { return f.plan },
 		SigningKeys: jwtkeys.New(f.node.Records), Allowed: func(netip.Addr) error { return nil },
-		Addresses: func() []string { return nil },
+		State: f.node.State,
 	})
 	f.node.Group.OnStop("access", f.Close)
 }

@@ -111,7 +111,7 @@ func providerRefusal(code, description string) error {
 func (c *oauthClient) authorizeDevice(ctx context.Context) (*oauth2.DeviceAuthResponse, error) {
 	switch {
 	case c.Endpoint.DeviceAuthURL == "":
-		return nil, errors.New("it does not offer the device flow")
+		return nil, errors.New("it does not offer the device flow, so try --device=false")
 	case c.ClientSecret == "":
 		return c.DeviceAuth(ctx)
 	case c.Endpoint.AuthStyle == oauth2.AuthStyleInParams:
@@ -133,11 +133,9 @@ func (b basicAuth) RoundTrip(r *http.Request) (*http.Response, error) {
 // completeClaims adds the claims of the UserInfo endpoint, if the ID token lacks one that is needed.
 // Okta and others send groups and email_verified only there.
 func (c *oauthClient) completeClaims(ctx context.Context, accessToken string, claims jwt.Claims) (jwt.Claims, error) {
-	needed := append(slices.Collect(maps.Keys(acceptedValues(c.signIn.Rules))), c.signIn.NameClaim)
-	lacks := func(name string) bool {
-		return claims.Lookup(name) == nil || name == "email" && !hasVerifiedEmail(claims)
-	}
-	if c.userInfoURL == "" || !slices.ContainsFunc(needed, lacks) {
+	needed := acceptedValues(c.signIn.Rules)
+	needed[c.signIn.NameClaim] = nil
+	if c.userInfoURL == "" || !lacksClaims(claims, needed) {
 		return claims, nil
 	}
 	more, err := c.userInfo(ctx, accessToken)

@@ -72,6 +72,9 @@ func (s *Service) inUse() (out []*provider) {
 // Refresh keeps the signing keys up to date. Call it about once a second.
 func (s *Service) Refresh() {
 	used := s.inUse()
+	if len(used) > 0 && !s.wasEnabled.Swap(true) {
+		s.opts.State.LogSaveError(enabledFile, s.opts.State.SaveJSON(enabledFile, true))
+	}
 	s.closeProviders(used)
 	for _, p := range used {
 		p.verifier.Refresh(p.client, time.Now())
@@ -108,6 +111,8 @@ func (s *Service) verify(ctx context.Context, c *configs.IdentityProvider, audie
 		return nil, api.Errorf(api.Unavailable, "no node has been able to fetch the signing keys of %s", c.Issuer)
 	case errors.Is(err, jwt.ErrIssuer), err == nil && !configs.SameIssuer(t.Issuer, c.Issuer):
 		return nil, refuse("the identity token has the issuer %.200q instead of %s", jwt.ClaimedIssuer(text), c.Issuer)
+	case errors.Is(err, jwt.ErrExpired), errors.Is(err, jwt.ErrNotYetValid):
+		return nil, refuse("the identity token is refused: %v; this node's clock says %s", err, time.Now().UTC().Format(time.RFC3339))
 	case err != nil:
 		return nil, refuse("the identity token is refused: %v", err)
 	case !slices.Contains(t.Claim("aud"), audience):
@@ -117,3 +122,5 @@ func (s *Service) verify(ctx context.Context, c *configs.IdentityProvider, audie
 	}
 	return t, nil
 }
+
+func noRedirects(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }

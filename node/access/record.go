@@ -15,7 +15,7 @@ import (
 // session is the replicated record of a sign-in.
 type session struct {
 	identity
-	Hash     string        `json:"hash"` // of the bearer token
+	Hash     string        `json:"hash"` // see api.HashSession
 	Created  time.Time     `json:"created"`
 	Lifetime time.Duration `json:"lifetime"`
 	Node     string        `json:"node"`
@@ -66,7 +66,7 @@ func declare(s *replica.Set) *replica.Table[session] {
 			Kind: "signin", Parse: parseSession, Displaces: session.displaces, MaxKeys: 8192, MaxPerKey: 1,
 			Lifetime: func(v session) time.Duration { return v.Lifetime },
 		},
-		Policy: replica.Policy{File: "sign-ins", Feature: intent.FeatureSignIn},
+		Policy: replica.Policy{File: "sign-ins", NoBackup: true, Feature: intent.FeatureSignIn},
 		Describe: func(v session) replica.Description {
 			return replica.Description{Type: "session", Name: v.id, Detail: v.Name}
 		},

@@ -96,6 +96,21 @@ func (who identity) matches(rule configs.AccessRuleDocument) bool {
 	return len(rule.Claims) > 0
 }
 
+// mayMatchEarlierRule reports whether a rule before the first matching one uses a claim that is missing.
+func (who identity) mayMatchEarlierRule(rules []configs.AccessRuleDocument, claims jwt.Claims) bool {
+	return lacksClaims(claims, acceptedValues(rules[:slices.IndexFunc(rules, who.matches)]))
+}
+
+// lacksClaims reports whether one of the needed claims is missing, or is an unverified email address.
+func lacksClaims(claims jwt.Claims, needed map[string][]string) bool {
+	for name := range needed {
+		if claims.Lookup(name) == nil || name == "email" && !hasVerifiedEmail(claims) {
+			return true
+		}
+	}
+	return false
+}
+
 func accepts(claim string, patterns []string, value string) bool {
 	return slices.ContainsFunc(patterns, func(pattern string) bool {
 		if claim == "email" {

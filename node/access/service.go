@@ -2,9 +2,9 @@ package access
 
 import (
 	"context"
-	"net/http"
 	"net/netip"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"meridian/admin"
@@ -13,28 +13,29 @@ import (
 	"meridian/gateway/policy/jwt"
 	"meridian/internal/catalogue"
 	"meridian/node/replica"
+	"meridian/node/support/statefile"
 )
 
 // Options are the parameters of New. All are required.
 type Options struct {
 	Node    string
 	Records *replica.Set
+	State   *statefile.Dir
 	// Service returns the active plan, or nil.
 	Service func() *configs.Service
 	// SigningKeys replicates the keys of the providers.
 	SigningKeys jwt.Store
 	// Allowed returns an error for an address that the node must not connect to.
 	Allowed func(netip.Addr) error
-	// Addresses lists the addresses of the nodes.
-	Addresses func() []string
 }
 
 // Service implements admin.Identities.
 type Service struct {
-	opts     Options
-	sessions *replica.Table[session]
-	creating sync.Mutex    // held while a session is checked against the others and added
-	signIns  chan struct{} // a semaphore
+	opts       Options
+	sessions   *replica.Table[session]
+	creating   sync.Mutex    // held while a session is checked against the others and added
+	signIns    chan struct{} // a semaphore
+	wasEnabled atomic.Bool   // see enabledFile
 
 	mu        sync.Mutex
 	providers map[providerKey]*provider
@@ -43,12 +44,18 @@ type Service struct {
 // maxSignIns keeps sign-ins that wait for a lost provider from using up the admin API's concurrent requests.
 const maxSignIns = 16
 
+// enabledFile records that a plan has had a provider. The admin API may have been exposed through a proxy
+// since, so removing the provider must not open it to callers on loopback again.
+const enabledFile = "access-enabled"
+
 // New declares the table of sessions, and loads its saved records.
 func New(o Options) *Service {
-	return &Service{
+	s := &Service{
 		opts: o, sessions: declare(o.Records), signIns: make(chan struct{}, maxSignIns),
 		providers: map[providerKey]*provider{},
 	}
+	s.wasEnabled.Store(o.State.Exists(enabledFile))
+	return s
 }
 
 func (s *Service) config() *configs.Access {
@@ -62,7 +69,7 @@ func (s *Service) config() *configs.Access {
 func (s *Service) Settings() admin.IdentitySettings {
 	c := s.config()
 	if c.SignIn == nil {
-		return admin.IdentitySettings{Enabled: len(c.Workloads) > 0}
+		return admin.IdentitySettings{Enabled: len(c.Workloads) > 0 || s.wasEnabled.Load()}
 	}
 	return admin.IdentitySettings{Enabled: true, SignIn: true, Dashboards: c.SignIn.Dashboards}
 }
@@ -70,7 +77,7 @@ func (s *Service) Settings() admin.IdentitySettings {
 // Authenticate returns the caller of a session or an identity token.
 func (s *Service) Authenticate(ctx context.Context, bearer string) (admin.Principal, error) {
 	if api.IsSession(bearer) {
-		return s.authenticateSession(bearer)
+		return s.AuthenticateCookie(api.HashSession(bearer))
 	}
 	return s.authenticateWorkload(ctx, bearer)
 }
@@ -90,5 +97,3 @@ func (s *Service) Problems(now time.Time) (out []api.Problem) {
 }
 
 func refuse(format string, args ...any) error { return api.Errorf(api.Unauthorized, format, args...) }
-
-func noRedirects(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }

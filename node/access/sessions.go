@@ -37,10 +37,19 @@ func (v session) expires(c *configs.SignIn) time.Time {
 	return v.Created.Add(min(v.Lifetime, c.SessionLifetime))
 }
 
-func (s *Service) authenticateSession(bearer string) (none admin.Principal, _ error) {
-	id, _, _ := strings.Cut(strings.TrimPrefix(bearer, api.SessionPrefix), "-")
+// Prove returns the proof that this node knows a session, or an empty one.
+func (s *Service) Prove(id, host, nonce string) api.SessionProof {
+	if found := s.sessions.Of(id); len(found) > 0 {
+		return api.ProveSession(found[0].Value.Hash, host, nonce)
+	}
+	return api.SessionProof{}
+}
+
+// AuthenticateCookie returns the caller of a session, given the result of api.HashSession for its token.
+func (s *Service) AuthenticateCookie(cookie string) (none admin.Principal, _ error) {
+	id := api.SessionID(cookie)
 	c, found := s.config().SignIn, s.sessions.Of(id)
-	if len(found) == 0 || subtle.ConstantTimeCompare([]byte(found[0].Value.Hash), []byte(digest("token", bearer))) != 1 {
+	if len(found) == 0 || subtle.ConstantTimeCompare([]byte(found[0].Value.Hash), []byte(api.HashSession(cookie))) != 1 {
 		return none, refuse("the session has expired, or this node does not know it; sign in again")
 	}
 	v := found[0].Value
@@ -62,22 +71,14 @@ func (s *Service) authenticateSession(bearer string) (none admin.Principal, _ er
 // begin creates a session, and waits briefly until the other nodes have it.
 func (s *Service) begin(ctx context.Context, c *configs.SignIn, v session) (api.Login, error) {
 	bearer := api.SessionPrefix + v.id + "-" + rand.Text()
-	v.Hash, v.Created, v.Lifetime, v.Node = digest("token", bearer), time.Now().UTC(), c.SessionLifetime, s.opts.Node
+	v.Hash = api.HashSession(api.HashSession(bearer))
+	v.Created, v.Lifetime, v.Node = time.Now().UTC(), c.SessionLifetime, s.opts.Node
 	change, err := s.add(ctx, v)
 	if err != nil {
 		return api.Login{}, err
 	}
 	change.Await(ctx, api.WaitReachable, replicationWait)
-	hosts := s.opts.Addresses()
-	for _, origin := range c.Dashboards {
-		if u, err := configs.ParseSecureURL(origin); err == nil {
-			hosts = append(hosts, u.Hostname())
-		}
-	}
-	return api.Login{
-		Session: s.describe(c, v), Clear: bearer,
-		Zone: string(s.opts.Service().Zones[0].Origin), Hosts: strings.Fields(joinSet(hosts)),
-	}, nil
+	return api.Login{Session: s.describe(c, v), Clear: bearer}, nil
 }
 
 func (s *Service) add(ctx context.Context, v session) (*replica.Change, error) {
@@ -111,14 +112,10 @@ func (s *Service) checkUnused(id string) error {
 }
 
 func (s *Service) newChange(name string, t api.ChangeOptions) api.Change {
-	out := api.Change{
-		Kind: "token", Object: "session/" + name, At: time.Now().UTC(), By: t.By, Reason: t.Reason,
-		Node: s.opts.Node, Wait: t.Wait, DryRun: t.DryRun, Reached: true,
+	return api.Change{
+		ID: "session-" + strings.ToLower(rand.Text()[:12]), Kind: "token", Object: "session/" + name, At: time.Now().UTC(),
+		By: t.By, Reason: t.Reason, Node: s.opts.Node, Wait: t.Wait, DryRun: t.DryRun, Reached: true,
 	}
-	if !t.DryRun {
-		out.ID = "session-" + strings.ToLower(rand.Text()[:12])
-	}
-	return out
 }
 
 func (s *Service) describe(c *configs.SignIn, v session) api.Session {
@@ -151,12 +148,13 @@ func (s *Service) EndSessions(ctx context.Context, which string, t api.ChangeOpt
 			drafts = append(drafts, v.ended())
 		}
 	}
-	if len(drafts) == 0 {
+	if len(drafts) == 0 && which != "*" {
 		return api.Change{}, api.Errorf(api.NotFound, "no session matches %.100q; run meridian session list to see them", which)
 	}
 	out := s.newChange(which, t)
 	out.Notes = append(out.Notes, "this ends "+api.Counted(len(drafts), "session"))
-	if t.DryRun {
+	if out.Noop = len(drafts) == 0; out.Noop || t.DryRun {
+		out.ID = ""
 		return out, nil
 	}
 	change, err := s.sessions.Commit(ctx, replica.Batch{Drafts: drafts, Bypass: t.Bypass, Change: &out})

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"net/url"
 
 	"golang.org/x/oauth2"
@@ -112,8 +113,12 @@ func (s *Service) identifyPerson(ctx context.Context, c *oauthClient, g api.Logi
 	}
 	claims, incomplete := c.completeClaims(ctx, tokens.AccessToken, t.Claims())
 	who, err := identify(&c.signIn.IdentityProvider, personPrefix, claims)
-	if err != nil && incomplete != nil {
+	switch {
+	case incomplete == nil:
+	case err != nil:
 		err = refuse("%v. The provider's UserInfo endpoint could not be used: %v", err, incomplete)
+	case who.mayMatchEarlierRule(c.signIn.Rules, claims):
+		err = providerError(fmt.Errorf("the role depends on claims from its UserInfo endpoint, but %w", incomplete))
 	}
 	return who, err
 }

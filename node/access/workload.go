@@ -1,6 +1,7 @@
 package access
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -19,15 +20,22 @@ func (s *Service) authenticateWorkload(ctx context.Context, text string) (admin.
 		return admin.Principal{}, refuse("the identity token is malformed, or has no issuer")
 	}
 	refusal := refuse("the issuer %.200q of the identity token is not in access.workloads", issuer)
+	var unmatched error // says more than the refusal of an entry with another audience
 	for i := range workloads {
-		if w := &workloads[i]; configs.SameIssuer(issuer, w.Issuer) {
-			t, err := s.verify(ctx, &w.IdentityProvider, w.Audience, text)
-			if refusal = err; err == nil {
-				return s.workloadPrincipal(w, t)
-			}
+		w := &workloads[i]
+		if !configs.SameIssuer(issuer, w.Issuer) {
+			continue
+		}
+		t, err := s.verify(ctx, &w.IdentityProvider, w.Audience, text)
+		if refusal = err; err != nil {
+			continue
+		}
+		p, err := s.workloadPrincipal(w, t)
+		if unmatched = err; err == nil {
+			return p, nil
 		}
 	}
-	return admin.Principal{}, refusal
+	return admin.Principal{}, cmp.Or(unmatched, refusal)
 }
 
 func (s *Service) workloadPrincipal(w *configs.Workload, t *jwt.Token) (admin.Principal, error) {

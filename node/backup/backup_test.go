@@ -98,7 +98,10 @@ func wantError(t *testing.T, err error, text string) {
 func TestContentsFollowDeclarations(t *testing.T) {
 	clocktest.Bubble(t, func(t *testing.T) {
 		old := nodetest.New(t)
-		tables := map[replica.Policy]int{{File: "small"}: 3, {File: "large", Large: true}: 3, {File: "own", DropWithAuthor: true}: 0}
+		tables := map[replica.Policy]int{
+			{File: "small"}: 3, {File: "large", Large: true}: 3,
+			{File: "own", DropWithAuthor: true}: 0, {File: "brief", NoBackup: true}: 0,
+		}
 		for p := range tables {
 			fill(t, declare(old, p), 3, 10)
 		}

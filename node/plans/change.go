@@ -176,7 +176,11 @@ func (pl *Plans) proposalFor(ctx context.Context, o changeRequest) proposal {
 		if err := pl.checkWritable(l, o); err != nil { // the plan or the primary may have changed while waiting for the load lock
 			return nil, err
 		}
-		return pl.requestedBundle(ctx, l, o)
+		b, err := pl.requestedBundle(ctx, l, o)
+		if err != nil {
+			return nil, err
+		}
+		return b, checkAccess(l.Bundle, b, o)
 	}
 	return p
 }

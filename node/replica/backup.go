@@ -49,7 +49,7 @@ func (s *Set) RefreshStored(ctx context.Context) (missing []string) {
 func (s *Set) Snapshot() Snapshot {
 	out := Snapshot{Label: cmp.Or(s.o.Label, SoloLabel), Former: map[cluster.NodeID]formerVersion{}}
 	for _, t := range s.tables {
-		if t.File != "" && !t.DropWithAuthor {
+		if t.File != "" && !t.DropWithAuthor && !t.NoBackup {
 			out.Tables = append(out.Tables, TableSnapshot{Kind: t.Kind, File: t.File, Large: t.Large, Records: t.ledger.Export()})
 			out.SecretsKeys = append(out.SecretsKeys, t.typed.secretsKeys()...)
 		}

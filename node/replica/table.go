@@ -60,6 +60,8 @@ type Policy struct {
 	Renewable bool
 	// DropWithAuthor is for records that are meaningless once their author is retired.
 	DropWithAuthor bool
+	// NoBackup is for records that a restore must not bring back.
+	NoBackup bool
 
 	// Feature is what a node must support to hold these records. It is empty if all do.
 	Feature intent.Feature
