@@ -103,12 +103,12 @@ func TestCallersOnceAProviderExists(t *testing.T) {
 	}
 }
 
-func TestCookieOfASignInOnlyLetsItsHolderView(t *testing.T) {
+func TestCookieOfASignInIsNotEnough(t *testing.T) {
 	f := start(t, func(o *admin.Options) { o.Sources.Identities = &fakeIdentities{enabled: true} })
 	cookie := api.HashSession(validSession)
-	for secret, want := range map[string]int{"": 403, cookie: 403, validSession: 200} {
+	for secret, want := range map[string]int{"": 401, cookie: 401, validSession: 200} {
 		for r, want := range map[*http.Request]int{
-			f.request(t, "GET", "/v1/status"): 200, f.request(t, "GET", "/v1/sessions"): want,
+			f.request(t, "GET", "/"): 200, f.request(t, "GET", "/v1/status"): want,
 			f.request(t, "DELETE", "/v1/caller/session"): want,
 		} {
 			r.Header.Set("Cookie", "meridian="+cookie)

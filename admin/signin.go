@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"path"
 	"slices"
 	"strings"
 	"time"
@@ -50,22 +51,25 @@ func (p *page) addSignIn(mux *http.ServeMux) {
 }
 
 // identifyByCookie returns the caller of a browser. Browsers send a cookie to every port of a host, so that of a
-// sign-in only lets its holder view. The page keeps the session's token in its own storage, and sends it in csrfHeader.
+// sign-in opens only what a link leads to: the empty page, and reports. The page keeps the session's token in its
+// own storage, and sends it in csrfHeader.
 func (g *gate) identifyByCookie(r *http.Request) (_ Principal, found bool, _ error) {
 	cookie, err := r.Cookie(cookieName(r))
 	if err != nil || !g.isIdentity(cookie.Value) {
 		return g.sessions.identify(r, g)
 	}
 	p, err := g.identities.AuthenticateCookie(cookie.Value)
-	switch {
-	case err != nil, public(r), api.HashSession(r.Header.Get(csrfHeader)) == cookie.Value:
-	case changes(r):
-		return Principal{}, true, api.Errorf(api.Forbidden,
-			"header %s is missing or does not match this session; log in again at %s", csrfHeader, loginPath)
-	default:
-		p.Role = api.Viewer
+	linked := public(r) || !changes(r) && isReport(r.URL.Path)
+	if err == nil && !linked && api.HashSession(r.Header.Get(csrfHeader)) != cookie.Value {
+		return Principal{}, true, api.Errorf(api.Unauthorized,
+			"header %s is missing or does not match this session; log in again", csrfHeader)
 	}
 	return p, err == nil, nil
+}
+
+func isReport(requested string) bool {
+	ofDrill, _ := path.Match("/v1/drills/*/report", requested)
+	return ofDrill || requested == "/v1/report"
 }
 
 // listedOrigin returns the entry of access.signIn.dashboards that a request was sent to, or "".
@@ -157,7 +161,9 @@ func (p *page) signedIn(w http.ResponseWriter, r *http.Request, session, home st
 		}
 	}
 	p.gate.sessions.end(r)
-	http.SetCookie(w, p.gate.cookie(r, api.HashSession(session), signedInCookieLife))
+	cookie := p.gate.cookie(r, api.HashSession(session), signedInCookieLife)
+	cookie.SameSite = http.SameSiteLaxMode // the dashboard of a lost node links to the others
+	http.SetCookie(w, cookie)
 	// A policy cannot name an IPv6 address, so it allows the schemes.
 	sources := strings.NewReplacer("connect-src 'self'", "connect-src https: http:", "form-action 'self'", "form-action https: http:")
 	w.Header().Set("Content-Security-Policy", sources.Replace(pagePolicy))

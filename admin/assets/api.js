@@ -1,8 +1,11 @@
 // Client for the admin API. Requests use the session of this page.
 
-// secret complements the cookie. After single sign-on, signedin.js has stored it.
-const secret = () => document.querySelector("meta[name=csrf]")?.content ??
-  (document.querySelector("form[action='/logout']") && localStorage.getItem("session"));
+// sessionHeaders returns the secret that complements the cookie. After single sign-on, signedin.js has stored it.
+export function sessionHeaders() {
+  const secret = document.querySelector("meta[name=csrf]")?.content ??
+    (document.querySelector("form[action='/logout']") && localStorage.getItem("session"));
+  return secret ? { "Meridian-Csrf": secret } : {};
+}
 
 // APIError is an error response. Its status is 0 if there was no response at all.
 export class APIError extends Error {
@@ -23,7 +26,7 @@ async function request(path, timeoutSeconds, options) {
   const started = Date.now();
   let response, body;
   try {
-    const headers = { ...options?.headers, ...(secret() && { "Meridian-Csrf": secret() }) };
+    const headers = { ...options?.headers, ...sessionHeaders() };
     response = await fetch(path, { signal: AbortSignal.timeout(1000 * timeoutSeconds), ...options, headers });
     body = response.headers.get("Content-Type")?.includes("json") ? await response.json() : {};
   } catch (err) {

@@ -1,5 +1,7 @@
 // Subscription to the node's event stream.
 
+import { sessionHeaders } from "./api.js";
+
 const maxEvents = 50;
 const reconnectDelay = 3000; // ms
 
@@ -22,7 +24,7 @@ export const unsubscribe = () => subscription?.abort();
 
 async function readStream(signal, onEvents) {
   const response = await fetch("/v1/events", {
-    headers: { Accept: "text/event-stream", "Last-Event-ID": recentEvents[0]?.id ?? "" }, signal,
+    headers: { Accept: "text/event-stream", "Last-Event-ID": recentEvents[0]?.id ?? "", ...sessionHeaders() }, signal,
   });
   if (!response.ok) return;
   const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();

@@ -72,7 +72,7 @@ function render() {
 // node is not responding, or the node is isolated from the cluster.
 function staleNotice({ status, stale, nodes }) {
   const notice = (...content) => h("p", { class: "bad" }, content);
-  if (connection.sessionEnded) return notice("Your session has ended. ", h("a", { href: "/" }, "Log in again"), ".");
+  if (connection.sessionEnded) return notice("Your session has ended. ", h("a", { href: "/login" }, "Log in again"), ".");
   const node = status.data ? `Node ${status.data.node}` : "The node";
   if (stale) {
     const cause = connection.error ?? status.error?.message;

@@ -15,7 +15,7 @@ if (next) {
   form.action = `${next.value}/login/share`;
   form.submit();
 } else if (home !== location.origin) {
-  location.replace(`${home}/login/done`); // the cookie is sent only if the navigation begins on its own site
+  location.replace(`${home}/login/done`); // only that site can read the saved view
 } else {
   location.replace(`/#${sessionStorage.getItem("view") ?? ""}`);
 }

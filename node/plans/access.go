@@ -15,7 +15,7 @@ func checkAccess(active, next *configs.Bundle, o changeRequest) error {
 		return nil
 	}
 	if changes := active.AccessChanges(next); len(changes) > 0 {
-		return api.Errorf(api.Conflict, "plan %s gives other people or pipelines access to the admin API (%s). "+
+		return api.Errorf(api.Conflict, "plan %s would change who can use the admin API (%s). "+
 			"Apply its document with the present access section, or roll back with --bypass %s and a reason",
 			o.To, strings.Join(changes, "; "), catalogue.CheckAccess)
 	}
