@@ -131,7 +131,10 @@ func callbackHandler(state string, responses chan<- string) http.HandlerFunc {
 			http.Error(w, "The state does not belong to the sign-in that meridian login is waiting for.", http.StatusBadRequest)
 			return
 		}
-		fmt.Fprintln(w, "You can close this page. The result of the sign-in is in your terminal.")
+		const text = "You can close this page. The result of the sign-in is in your terminal.\n"
+		w.Header().Set("Content-Length", strconv.Itoa(len(text)))
+		fmt.Fprint(w, text)
+		_ = http.NewResponseController(w).Flush() // the server may be closed before this handler returns
 		select {
 		case responses <- r.URL.RawQuery:
 		default:
