@@ -42,9 +42,16 @@ type browserTab struct {
 // newBrowserTab opens the dashboard of a region.
 func newBrowserTab(t *testing.T, r *region) *browserTab {
 	t.Helper()
+	s := startBrowser(t)
+	s.do(t, chromedp.Navigate("http://"+r.adminAddress()))
+	return s
+}
+
+func startBrowser(t *testing.T, extra ...chromedp.ExecAllocatorOption) *browserTab {
+	t.Helper()
 	need(t, "chromium")
 	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath("chromium"), chromedp.NoSandbox, chromedp.WindowSize(1280, 900), chromedp.WSURLReadTimeout(startTime))
-	allocated, stop := chromedp.NewExecAllocator(t.Context(), options...)
+	allocated, stop := chromedp.NewExecAllocator(t.Context(), append(options, extra...)...)
 	t.Cleanup(stop)
 	ctx, end := chromedp.NewContext(allocated, chromedp.WithErrorf(func(string, ...any) {})) // messages of newer browsers are no errors
 	t.Cleanup(end)
@@ -62,7 +69,6 @@ func newBrowserTab(t *testing.T, r *region) *browserTab {
 	if err := chromedp.Run(ctx); err != nil { // the browser lives as long as the context of this call
 		t.Fatalf("starting chromium: %v", err)
 	}
-	s.do(t, chromedp.Navigate("http://"+r.adminAddress()))
 	return s
 }
 

@@ -26,7 +26,8 @@ type openIDProvider struct {
 	issuer string
 }
 
-func startOpenIDProvider(t *testing.T) *openIDProvider {
+// startOpenIDProvider runs a script in testdata/oidc.
+func startOpenIDProvider(t *testing.T, script string, args ...string) *openIDProvider {
 	t.Helper()
 	need(t, "npm", "node")
 	dir := folder(t)
@@ -34,9 +35,9 @@ func startOpenIDProvider(t *testing.T) *openIDProvider {
 		t.Fatal(err)
 	}
 	run(t, "npm", "ci", "--prefix", dir, "--prefer-offline", "--ignore-scripts", "--no-audit", "--no-fund")
-	p := start(t, nil, "node", dir+"/provider.mjs")
+	p := start(t, nil, append([]string{"node", dir + "/" + script}, args...)...)
 	p.Says(t, time.Minute, " is ready")
-	return &openIDProvider{p, regexp.MustCompile(`(http://\S+) is ready`).FindStringSubmatch(p.Log.String())[1]}
+	return &openIDProvider{p, regexp.MustCompile(`(https?://\S+) is ready`).FindStringSubmatch(p.Log.String())[1]}
 }
 
 // post sends a form, and returns the access token in the response if there is one.
@@ -107,7 +108,7 @@ func signToken(t *testing.T, algorithm jose.SignatureAlgorithm, key any, claims 
 // rotations and an outage.
 func TestOpenIDProvider(t *testing.T) {
 	t.Parallel()
-	p, app := startOpenIDProvider(t), newOrigin(t, "app", "127.0.0.1:0")
+	p, app := startOpenIDProvider(t, "provider.mjs"), newOrigin(t, "app", "127.0.0.1:0")
 	discovery := p.issuer + "/.well-known/openid-configuration"
 	n, gateway := serveGateway(t, gatewayNode("West US", "127.0.0.1:0", nobody), apiService("West US", fmt.Sprintf(`
 backends: [{name: app, url: %q}]

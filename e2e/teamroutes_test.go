@@ -92,6 +92,8 @@ GET /v1/resolve?name=shop&explain=true&at=NOW
 DELETE /v1/secrets/shop-key
 PUT /v1/secrets/shop-key {"value":"eA=="}
 POST /v1/secrets/shop-key/rotate
+DELETE /v1/sessions/shop@example.com
+DELETE /v1/sessions/*
 POST /v1/simulate {"disable":["westus2"]}
 POST /v1/simulate {"endpoints":[{"profile":"shop","endpoint":"us","state":"down"}]}
 POST /v1/simulate {"plan":PLAN}
@@ -173,11 +175,29 @@ func exchangeAdmin(t *testing.T, req *http.Request) (status int, body string) {
 }
 
 // TestEveryRouteWithAnotherTeamsToken calls all operations of the OpenAPI document with the
-// token of pay, while shop has objects, overrides, problems and a drill.
+// token of pay, a session and an identity token, while shop has objects, overrides, problems and a drill.
 func TestEveryRouteWithAnotherTeamsToken(t *testing.T) {
 	t.Parallel()
-	c, token := startTeams(t)
+	for kind, caller := range map[string]string{"token": "token:team", "session": alice, "pipeline": pipeline} {
+		t.Run(kind, func(t *testing.T) {
+			t.Parallel()
+			checkEveryRoute(t, caller)
+		})
+	}
+}
+
+func checkEveryRoute(t *testing.T, caller string) {
+	issuer := startFakeIssuer(t)
+	c, token := startTeams(t, issuer.accessSection("pay"))
 	r := c.regions[1]
+	issuer.session(t, r, tokenClaims{"sub": "shop", "email": "shop@example.com"})
+	logoutStatus := http.StatusNotFound
+	switch caller {
+	case alice:
+		token, logoutStatus = issuer.session(t, r, nil), http.StatusOK
+	case pipeline:
+		token = issuer.token()
+	}
 	root := r.newToken(t, "root", "admin")
 	asRoot := func(method, path, body string) string {
 		t.Helper()
@@ -198,7 +218,7 @@ func TestEveryRouteWithAnotherTeamsToken(t *testing.T) {
 	}
 	r.event(t, "target_down")
 	state := func() (out []string) {
-		for _, path := range []string{"plan/document", "secrets", "tokens", "records", "subscriptions", "freeze"} {
+		for _, path := range strings.Fields("plan/document secrets tokens records subscriptions freeze sessions") {
 			out = append(out, asRoot("GET", "/v1/"+path, ""))
 		}
 		changes, err := r.api.Changes(t.Context(), 1000)
@@ -251,6 +271,17 @@ func TestEveryRouteWithAnotherTeamsToken(t *testing.T) {
 	if status, body := call("GET", "/readyz/bgp/meridian_none", ""); status != http.StatusNotFound {
 		t.Errorf("checking an unknown BGP route, which is open to all: got %d %s, want 404", status, body)
 	}
+	redirect := `"redirectUri":"` + cliRedirectURI + `"`
+	for line, want := range map[string]int{ // these concern only the caller
+		"POST /v1/login {" + redirect + "}":                           http.StatusOK,
+		"POST /v1/login/finish {" + redirect + `,"verifier":"other"}`: http.StatusUnauthorized,
+		"DELETE /v1/caller/session?dryRun=true":                       logoutStatus,
+	} {
+		f := append(strings.SplitN(line, " ", 3), "")
+		if status, body := call(f[0], f[1], f[2]); status != want || strings.Contains(body, "shop") {
+			t.Errorf("%s: got %d %s, want %d and nothing about shop", line, status, body, want)
+		}
+	}
 	for path, item := range doc.Paths.Map() {
 		for method, op := range item.Operations() {
 			access := op.Extensions["x-meridian-limited-token"]
@@ -276,7 +307,8 @@ func TestEveryRouteWithAnotherTeamsToken(t *testing.T) {
 	if diff := cmp.Diff(before, state()); diff != "" {
 		t.Errorf("the state has changed (-before +after):\n%s", diff)
 	}
-	if log := asRoot("GET", "/v1/audit", ""); !strings.Contains(log, `"principal":"token:team","role":"admin","profiles":["pay"]`) {
+	entry := `"principal":"` + caller + `","role":"admin","profiles":["pay"]`
+	if log := asRoot("GET", "/v1/audit", ""); !strings.Contains(log, entry) {
 		t.Errorf("the audit log does not record the limit: %s", log)
 	}
 

@@ -38,13 +38,13 @@ apis:
 `
 
 // startTeams starts two nodes, of which the first is the primary, and returns an admin token
-// for the profile pay. The nodes' sockets remain unrestricted.
-func startTeams(t *testing.T) (c *cluster, token string) {
+// for the profile pay. The nodes' sockets remain unrestricted. sections are added to the service document.
+func startTeams(t *testing.T, sections ...string) (c *cluster, token string) {
 	t.Helper()
 	first := reserveAddresses(t)
 	c = newCluster(t, clusterOptions{
 		regions: 2, first: first, planSource: "api", allow: "127.0.0.0/8", tolerated: 9,
-		extra: fmt.Sprintf(teamServices, first, startApp(t, nil), startApp(t, nil)),
+		extra: fmt.Sprintf(teamServices, first, startApp(t, nil), startApp(t, nil)) + strings.Join(sections, ""),
 	})
 	for _, r := range c.regions {
 		write(t, r.dir, "node.yaml", strings.Replace(c.nodeFile(r), "admin: {", fmt.Sprintf("admin: {listen: %q, ", r.adminAddress()), 1))

@@ -24,6 +24,7 @@ func TestTerraform(t *testing.T) {
 	home := installProvider(t)
 	for name, test := range map[string]func(*testing.T, string){
 		"lifecycle": terraformLifecycle, "overrides": terraformOverrides, "team": terraformTeam, "file": terraformFileSource,
+		"identity": terraformIdentity,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -189,6 +190,25 @@ func terraformTeam(t *testing.T, home string) {
 	w.configureProvider(`retry_timeout = "1s"`)
 	w.edit("= 10", "= 20")
 	w.fails(tofuApply, "0 to add, 1 to change", "the primary, node n1, cannot be reached", "Nothing was changed")
+}
+
+// terraformIdentity uses the identity tokens of pipelines, from a file and from GitHub Actions.
+func terraformIdentity(t *testing.T, home string) {
+	issuer := startFakeIssuer(t)
+	c, _ := startTeams(t, issuer.accessSection("search"))
+	r := c.regions[1]
+	w := newWorkspace(t, home, teamResources, r.adminAddress())
+	writePrivate(t, w.dir+"/identity", issuer.token())
+	w.configureProvider(`token_file = "identity"`)
+	w.succeeds(tofuApply, "2 added")
+
+	w.configureProvider(`github_audience = "meridian"`)
+	w.edit("= 10", "= 20")
+	w.fails(tofuApply, "id-token: write")
+	w.env = append(w.env, "ACTIONS_ID_TOKEN_REQUEST_TOKEN="+gitHubJobToken,
+		"ACTIONS_ID_TOKEN_REQUEST_URL="+issuer.url+"/github?api-version=2.0")
+	w.succeeds(tofuApply, "0 added, 1 changed")
+	newUserCLI(t).can(r.server(), "plan history", pipeline, "workload:ci/github")
 }
 
 // terraformFileSource reads the DS record of a cluster whose plan it cannot change.

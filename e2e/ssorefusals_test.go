@@ -1,0 +1,183 @@
+//go:build linux
+
+package e2e
+
+import (
+	"cmp"
+	"encoding/json"
+	"html"
+	"io"
+	"net/http"
+	"net/url"
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"meridian/admin/api"
+	"meridian/internal/testing/hosttest"
+)
+
+// expectAdmin sends "METHOD path body" with pairs of header names and values, and checks the response.
+// It does not follow redirects.
+func (r *region) expectAdmin(t *testing.T, status int, want, line string, headers ...string) (*http.Response, string) {
+	t.Helper()
+	f := append(strings.SplitN(line, " ", 3), "")
+	req := r.adminRequest(t, "", f[0], f[1], f[2])
+	for i := 0; i < len(headers); i += 2 {
+		req.Header.Set(headers[i], headers[i+1])
+	}
+	req.Host = cmp.Or(req.Header.Get("Host"), req.Host)
+	resp, err := new(http.Transport).RoundTrip(req)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer resp.Body.Close()
+	data, err := io.ReadAll(resp.Body)
+	body := strings.ReplaceAll(html.UnescapeString(string(data)), `\"`, `"`)
+	if err != nil || resp.StatusCode != status || !strings.Contains(body, want) {
+		t.Fatalf("%.80s: got %d %s and error %v, want %d %q", line, resp.StatusCode, body, err, status, want)
+	}
+	cookies := strings.Join(resp.Header.Values("Set-Cookie"), "\n")
+	if status >= http.StatusBadRequest && strings.Contains(cookies+body, api.SessionPrefix) {
+		t.Errorf("%.80s: the refusal contains a session: %s %s", line, cookies, body)
+	}
+	return resp, body
+}
+
+func TestSignInRefusals(t *testing.T) {
+	t.Parallel()
+	const foreign = "https://other.test"
+	issuer := startFakeIssuer(t)
+	c, _ := startTeams(t)
+	r := c.regions[0]
+	home := "http://" + r.adminAddress()
+	r.awaitApplied(t, r.mustPut(t, c.proposed(issuer.accessSection("pay", home))), len(c.regions))
+	finish := func(grant api.LoginGrant) string {
+		body, _ := json.Marshal(grant)
+		return "POST /v1/login/finish " + string(body)
+	}
+	beginInBrowser := func(t *testing.T, claims tokenClaims) (callback, cookie string) {
+		resp, _ := r.expectAdmin(t, 303, "", "GET /login/start")
+		cookie, _, _ = strings.Cut(resp.Header.Get("Set-Cookie"), ";")
+		return "GET /login/callback?" + issuer.authorize(t, resp.Header.Get("Location"), claims), cookie
+	}
+
+	for name, tc := range map[string]struct {
+		claims    tokenClaims
+		want      string
+		pipelines bool // are refused too
+	}{
+		"issuer":   {tokenClaims{"iss": issuer.url + "/other"}, `the issuer "` + issuer.url + `/other"`, true},
+		"audience": {tokenClaims{"aud": "other"}, `the audience "other" instead of`, true},
+		"expired":  {tokenClaims{"exp": time.Now().Add(-time.Minute).Unix()}, "has expired", true},
+		"unsigned": {tokenClaims{"alg": "none"}, "is not signed", true},
+		"no rule":  {tokenClaims{"groups": []string{"sales"}}, "no access rule matches", true},
+		"nonce":    {tokenClaims{"nonce": "other"}, "the nonce in the ID token does not belong", false},
+		"email":    {tokenClaims{"email_verified": false}, "has not verified the email address", false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r.expectAdmin(t, 401, tc.want, finish(issuer.grant(t, r, tc.claims)))
+			callback, cookie := beginInBrowser(t, tc.claims)
+			r.expectAdmin(t, 401, tc.want, callback, "Cookie", cookie)
+			if tc.pipelines {
+				job := newUserCLI(t, "MERIDIAN_TOKEN="+issuer.token(tc.claims))
+				job.cannot(home, "profile list", tc.want)
+				job.cannot(r.server(), "profile list", tc.want)
+			}
+		})
+	}
+	t.Run("state", func(t *testing.T) {
+		const want = "the state in the provider's response does not belong"
+		grant := issuer.grant(t, r, nil)
+		grant.Response += "0" // the state is the last parameter
+		r.expectAdmin(t, 401, want, finish(grant))
+		callback, cookie := beginInBrowser(t, nil)
+		r.expectAdmin(t, 401, want, callback+"0", "Cookie", cookie)
+		r.expectAdmin(t, 401, want, callback)
+	})
+	if got, err := r.api.Sessions(t.Context()); err != nil || len(got.Sessions) > 0 {
+		t.Errorf("got the sessions %v and error %v, want none", got, err)
+	}
+
+	t.Run("reused code", func(t *testing.T) {
+		const want = "the code of this sign-in has already been used"
+		request := finish(issuer.grant(t, r, nil))
+		r.expectAdmin(t, 200, alice, request)
+		r.expectAdmin(t, 401, want, request)
+		callback, cookie := beginInBrowser(t, nil)
+		r.expectAdmin(t, 200, "You are signed in", callback, "Cookie", cookie)
+		r.expectAdmin(t, 401, want, callback, "Cookie", cookie)
+	})
+	session := issuer.session(t, r, nil)
+	t.Run("redirect", func(t *testing.T) {
+		for _, uri := range []string{foreign, "http://localhost.other.test/", "http://localhost@other.test/"} {
+			r.expectAdmin(t, 422, "leads to another site", `POST /v1/login {"redirectUri":"`+uri+`"}`)
+			grant := issuer.grant(t, r, nil)
+			grant.RedirectURI = uri
+			r.expectAdmin(t, 422, "leads to another site", finish(grant))
+		}
+		r.expectAdmin(t, 421, "must be a loopback address", "GET /login/start", "Host", "other.test")
+		r.expectAdmin(t, 403, "that site is not in access.signIn.dashboards", "GET /login/start", "Host", "localhost")
+	})
+	t.Run("sharing", func(t *testing.T) {
+		share := func(status int, want, origin, home string) {
+			form := url.Values{"session": {session}, "home": {home}, "remaining": {foreign}}
+			_, page := r.expectAdmin(t, status, want, "POST /login/share "+form.Encode(),
+				"Origin", origin, "Content-Type", "application/x-www-form-urlencoded")
+			if strings.Contains(page, foreign) {
+				t.Errorf("the page leads to another site: %s", page)
+			}
+		}
+		const want = "only the sites in access.signIn.dashboards"
+		share(403, want, foreign, home)
+		share(403, want, "", home)
+		share(403, want, home, foreign)
+		share(200, "You are signed in", home, home)
+	})
+	t.Run("CSRF", func(t *testing.T) {
+		const change = `PATCH /v1/backends/pay-app {"disabled":true}`
+		cookie := "meridian=" + session
+		r.expectAdmin(t, 403, "header Meridian-Csrf is missing", change, "Cookie", cookie)
+		r.expectAdmin(t, 403, "cross-origin request refused", "POST /logout", "Cookie", cookie, "Origin", foreign)
+		_, page := r.expectAdmin(t, 200, alice, "GET /", "Cookie", cookie)
+		secret := regexp.MustCompile(`name="csrf" content="(\w+)"`).FindStringSubmatch(page)[1]
+		r.expectAdmin(t, 200, alice, change, "Cookie", cookie, "Meridian-Csrf", secret)
+	})
+}
+
+// TestIdentitiesWithEarlierRelease downgrades a node to a release without single sign-on. By default, it is
+// the one that the disaster suite builds, because building another takes minutes.
+func TestIdentitiesWithEarlierRelease(t *testing.T) {
+	t.Parallel()
+	released := hosttest.Release(t, "..", cmp.Or(os.Getenv("E2E_RELEASE"), "884a5190"))
+	issuer := startFakeIssuer(t)
+	c, _ := startTeams(t)
+	current, earlier := c.regions[0], c.regions[1]
+	current.awaitApplied(t, current.mustPut(t, c.proposed(issuer.accessSection("pay"))), len(c.regions))
+	bearers := []string{issuer.session(t, current, nil), issuer.token()}
+	earlier.Kill()
+	earlier.process = start(t, nil, released, "serve", "-c", earlier.path("node.yaml"))
+	anonymous := newUserCLI(t)
+	anonymous.awaits(earlier.server(), "token list", "team")
+
+	const command, refusal = "location disable westus2", "the node runs an earlier release"
+	for _, bearer := range bearers {
+		earlier.expectAdmin(t, 401, "", "GET /v1/tokens", "Authorization", "Bearer "+bearer)
+		earlier.expectAdmin(t, 401, "", "GET /v1/tokens", "Cookie", "meridian="+bearer)
+		team := newUserCLI(t, "MERIDIAN_TOKEN="+bearer)
+		team.cannot(earlier.adminAddress(), command, "token")
+		team.cannot(earlier.server(), command, refusal)
+		for _, first := range []string{earlier.adminAddress(), earlier.server()} {
+			team.can(first+","+current.adminAddress(), "whoami", "(admin of pay)")
+		}
+	}
+
+	current.command(t, "token", "delete", "team", "--wait", "none")
+	anonymous.awaits(earlier.adminAddress(), "token list", "") // without tokens, its loopback is open
+	anonymous.cannot(current.adminAddress(), "token list", "authentication is required")
+	for _, bearer := range bearers {
+		newUserCLI(t, "MERIDIAN_TOKEN="+bearer).cannot(earlier.adminAddress(), command, refusal)
+	}
+}
