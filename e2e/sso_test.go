@@ -74,6 +74,7 @@ func (c *ssoCluster) signInToTerminals(t *testing.T, s *browserTab) (laptop, rem
 // checkNamedChanges uses a node that is not the primary, and at which nobody has signed in.
 func (c *ssoCluster) checkNamedChanges(t *testing.T, laptop, remote userCLI) {
 	at := c.eu.dashboard
+	laptop.cannot("127.0.0.1:"+c.loginPort, "session token", "not signed in")
 	laptop.awaits(at, "location show japaneast", alice)
 	laptop.can(at, "location enable japaneast")
 	for reason, m := range map[string]userCLI{"from-laptop": laptop, "over-ssh": remote} {

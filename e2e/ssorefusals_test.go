@@ -10,7 +10,6 @@ import (
 	"net/http"
 	"net/url"
 	"os"
-	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -138,12 +137,22 @@ func TestSignInRefusals(t *testing.T) {
 	})
 	t.Run("CSRF", func(t *testing.T) {
 		const change = `PATCH /v1/backends/pay-app {"disabled":true}`
-		cookie := "meridian=" + session
-		r.expectAdmin(t, 403, "header Meridian-Csrf is missing", change, "Cookie", cookie)
+		cookie := "meridian=" + api.HashSession(session)
+		r.expectAdmin(t, 401, "header Meridian-Csrf is missing", change, "Cookie", cookie)
 		r.expectAdmin(t, 403, "cross-origin request refused", "POST /logout", "Cookie", cookie, "Origin", foreign)
-		_, page := r.expectAdmin(t, 200, alice, "GET /", "Cookie", cookie)
-		secret := regexp.MustCompile(`name="csrf" content="(\w+)"`).FindStringSubmatch(page)[1]
-		r.expectAdmin(t, 200, alice, change, "Cookie", cookie, "Meridian-Csrf", secret)
+		r.expectAdmin(t, 200, alice, "GET /", "Cookie", cookie)
+		r.expectAdmin(t, 200, alice, change, "Cookie", cookie, "Meridian-Csrf", session)
+	})
+	t.Run("proof for another site", func(t *testing.T) {
+		request := "GET /v1/login/proof?nonce=1&session=" + api.SessionID(session)
+		r.expectAdmin(t, 200, api.ProveSession(api.HashSession(api.HashSession(session)), r.adminAddress(), "1").Proof, request)
+		r.expectAdmin(t, 200, `"proof":""`, request, "X-Forwarded-For", "192.0.2.1")
+		r.expectAdmin(t, 421, "", request, "Host", "other.test")
+	})
+	t.Run("rollback", func(t *testing.T) {
+		local := newUserCLI(t)
+		local.cannot(r.server(), "plan rollback 1.1 --dry-run", "would change who can use the admin API (- access.signIn")
+		local.can(r.server(), "plan rollback 1.1 --dry-run --bypass access,liveTraffic --reason test")
 	})
 }
 

@@ -276,6 +276,7 @@ func checkEveryRoute(t *testing.T, caller string) {
 		"POST /v1/login {" + redirect + "}":                           http.StatusOK,
 		"POST /v1/login/finish {" + redirect + `,"verifier":"other"}`: http.StatusUnauthorized,
 		"DELETE /v1/caller/session?dryRun=true":                       logoutStatus,
+		"GET /v1/login/proof?session=1&nonce=1":                       http.StatusOK,
 	} {
 		f := append(strings.SplitN(line, " ", 3), "")
 		if status, body := call(f[0], f[1], f[2]); status != want || strings.Contains(body, "shop") {

@@ -10,7 +10,6 @@ type AuditEntry struct {
 	At        time.Time    `json:"at"`
 	Node      string       `json:"node,omitempty"`
 	Principal string       `json:"principal,omitempty" doc:"Authenticated caller. Absent if the caller is unknown" example:"token:alice"`
-	Subject   string       `json:"subject,omitempty" doc:"Stable identity of the caller: the issuer and subject at an identity provider, or the user ID on the Unix socket"`
 	Role      Role         `json:"role,omitempty"`
 	Profiles  List[string] `json:"profiles,omitempty" nullable:"false" doc:"Profiles that the caller is limited to"`
 	Remote    string       `json:"remote,omitempty" doc:"Address that the request came from, or socket for the Unix socket" example:"203.0.113.7"`
@@ -29,6 +28,7 @@ type AuditEntry struct {
 	Skipped   uint64       `json:"skipped,omitempty" doc:"Number of rejected requests before this entry that were not logged because of rate limiting"`
 	Missed    uint64       `json:"missed,omitempty" doc:"For audit_gap, the number of entries that could not be written"`
 	Note      string       `json:"note,omitempty"`
+	Subject   string       `json:"subject,omitempty" doc:"Stable identity of the caller: the issuer and subject at an identity provider, or the user ID on the Unix socket"`
 	Prev      string       `json:"prev" doc:"Hash of the previous entry. All zeros for the first entry"`
 	Hash      string       `json:"hash" doc:"SHA-256, hexadecimal"`
 }
