@@ -1,6 +1,7 @@
 package outlier
 
 import (
+	"cmp"
 	"slices"
 	"time"
 )
@@ -41,6 +42,8 @@ type peer struct {
 	State
 	name string
 	seen time.Time // when it was last in service
+	// latencyWhenLeft is the usual latency of the others at that time, or 0 if it is in service.
+	latencyWhenLeft time.Duration
 
 	past         past
 	unlearned    Sample // own requests that are not in the past yet
@@ -175,6 +178,7 @@ func (p *peer) reviseCause() {
 // observe updates the peers. One that is out of service keeps its past for a while.
 func (d *Detector) observe(seen []Observation, elapsed time.Duration) {
 	const memory = 6 * pastSpan
+	latency := d.usualLatency()
 	d.peers = d.peers[:0]
 	for i := range seen {
 		p := d.find(seen[i].Name)
@@ -182,7 +186,10 @@ func (d *Detector) observe(seen []Observation, elapsed time.Duration) {
 			p = &peer{name: seen[i].Name, changed: d.now}
 			d.all = append(d.all, p)
 		}
-		p.seen = d.now
+		if p.latencyWhenLeft > 0 {
+			p.past.followSlowdown(p.latencyWhenLeft, latency)
+		}
+		p.seen, p.latencyWhenLeft = d.now, 0
 		if d.measure(p, &seen[i].Samples, elapsed); seen[i].Exempt {
 			p.enter(State{}, d.now)
 		} else {
@@ -193,7 +200,7 @@ func (d *Detector) observe(seen []Observation, elapsed time.Duration) {
 		if p.seen.Equal(d.now) {
 			p.updateFailing(d.expected(p, Errors))
 		} else {
-			*p = peer{name: p.name, seen: p.seen, past: p.past}
+			*p = peer{name: p.name, seen: p.seen, past: p.past, latencyWhenLeft: cmp.Or(p.latencyWhenLeft, d.usualLatency())}
 		}
 	}
 	d.all = slices.DeleteFunc(d.all, func(p *peer) bool { return d.now.Sub(p.seen) > memory })

@@ -92,10 +92,32 @@ func (p *past) add(s *Sample, elapsed time.Duration, unusual bool) {
 		p.seconds += weight * elapsed.Seconds()
 		p.covers = min(p.covers+time.Duration(weight*float64(elapsed)), pastSpan)
 	}
+	p.updateSlowAfter()
+}
+
+func (p *past) updateSlowAfter() {
 	if p.sum.Timed >= minReference {
 		usual := p.sum.Latency()
 		p.slowAfter = max(slowFactor*usual, usual+slowMargin).Round(time.Millisecond)
 	}
+}
+
+// followSlowdown adds a rise of the other peers' latency that a peer has missed while it was out of service.
+// It would otherwise seem to be the only one that has become slow.
+func (p *past) followSlowdown(before, now time.Duration) {
+	if own := p.sum.Latency(); now >= 2*before && now > own {
+		p.sum.LogSeconds += p.sum.Timed * math.Log(now.Seconds()/max(before, own).Seconds())
+		p.updateSlowAfter()
+	}
+}
+
+// usualLatency returns the mean latency in the pasts of the peers, or 0 if it is unknown.
+func (d *Detector) usualLatency() time.Duration {
+	var sum Totals
+	for _, p := range d.peers {
+		sum.Add(&p.past.sum.Totals, 1)
+	}
+	return sum.Latency()
 }
 
 func (p *past) fade(elapsed time.Duration) {

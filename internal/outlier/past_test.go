@@ -28,3 +28,21 @@ func TestMoreStallsInSparseTrafficAreNoticed(t *testing.T) {
 		t.Error("a rise from 20% to 60% of stalled requests was ignored")
 	}
 }
+
+func TestReturningPeerSharesASlowdownThatItHasMissed(t *testing.T) {
+	for _, shared := range []bool{true, false} {
+		eachSeed(t, []float64{20, 20, 20}, func(t *testing.T, l *loop) {
+			s := l.servers[0]
+			l.run(30)
+			s.disabled, s.rate, s.latency = true, 0, 500*time.Millisecond
+			if shared {
+				l.everywhere(func(o *server) { o.latency = s.latency })
+			}
+			l.run(120)
+			s.disabled, s.rate = false, 20
+			if l.run(30); (l.away(0) == 0) != shared {
+				t.Errorf("all are slow: %t; %.3f of the requests moved", shared, l.away(0))
+			}
+		})
+	}
+}
