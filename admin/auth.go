@@ -102,27 +102,35 @@ func fitsBearer(text string) bool {
 	return text != "" && (len(text) <= maxBearer || api.IsIdentity(text))
 }
 
-// authenticate returns the principal of a token. An address with too many
-// recent failures is refused without a check.
-func (g *gate) authenticate(ctx context.Context, c *caller, bearer string) (Principal, error) {
-	if g.isIdentity(bearer) { // an expired one must not block the tokens from the same address
+// principalOf returns the principal of any kind of bearer token.
+func (g *gate) principalOf(ctx context.Context, bearer string) (Principal, error) {
+	switch {
+	case g.isIdentity(bearer):
 		return g.identities.Authenticate(ctx, bearer)
-	}
-	if g.tokens == nil {
+	case g.tokens == nil:
 		return Principal{}, api.Errorf(api.Unauthorized, "this node does not accept tokens")
+	}
+	p, err := g.tokens.Authenticate(ctx, bearer)
+	if err == nil {
+		p.Name = "token:" + p.Name
+	}
+	return p, err
+}
+
+// authenticate is like principalOf, but refuses the tokens of an address with too many recent failures.
+// Sessions and identity tokens expire routinely, so they are not counted.
+func (g *gate) authenticate(ctx context.Context, c *caller, bearer string) (Principal, error) {
+	if g.isIdentity(bearer) {
+		return g.principalOf(ctx, bearer)
 	}
 	if wait, ok := g.failures.allows(c.source); !ok {
 		return Principal{}, &tooMany{wait: wait, text: "too many failed authentications from this address"}
 	}
-	p, err := g.tokens.Authenticate(ctx, bearer)
-	if err != nil {
-		if unauthorized(err) {
-			g.failures.take(c.source)
-		}
-		return Principal{}, err
+	p, err := g.principalOf(ctx, bearer)
+	if unauthorized(err) {
+		g.failures.take(c.source)
 	}
-	p.Name = "token:" + p.Name
-	return p, nil
+	return p, err
 }
 
 // unauthorized reports whether an Authenticator has found a token invalid.

@@ -101,10 +101,10 @@ func (s *sessions) find(r *http.Request) (session, bool) {
 // again.
 func (s *sessions) identify(r *http.Request, g *gate) (p Principal, found bool, err error) {
 	one, ok := s.find(r)
-	if !ok || g.tokens == nil {
+	if !ok {
 		return Principal{}, false, nil
 	}
-	p, err = g.tokens.Authenticate(r.Context(), one.bearer)
+	p, err = g.principalOf(r.Context(), one.bearer)
 	switch {
 	case unauthorized(err):
 		s.end(r)
@@ -114,7 +114,6 @@ func (s *sessions) identify(r *http.Request, g *gate) (p Principal, found bool, 
 	case changes(r) && !one.signs(r):
 		return Principal{}, true, api.Errorf(api.Forbidden, "header %s is missing or does not match this session; reload the page", csrfHeader)
 	}
-	p.Name = "token:" + p.Name
 	return p, true, nil
 }
 

@@ -15,19 +15,17 @@ import (
 func (g *gate) identifyOnSocket(r *http.Request, c *caller) (Principal, error) {
 	local, err := g.socketPrincipal(r, c)
 	bearer, _ := bearerOf(r)
-	switch {
-	case err != nil, bearer == "":
-	case g.isIdentity(bearer) && g.settings().Enabled:
-		if p, err := g.identities.Authenticate(r.Context(), bearer); err == nil || !api.IsSession(bearer) {
-			return p, err
-		}
-	case g.tokens != nil:
-		if p, err := g.tokens.Authenticate(r.Context(), bearer); err == nil && p.Profiles != "" {
-			p.Name = "token:" + p.Name
-			return p, nil
-		}
+	if err != nil || bearer == "" {
+		return local, err
 	}
-	return local, err
+	identity := g.isIdentity(bearer) && g.settings().Enabled
+	switch p, err := g.principalOf(r.Context(), bearer); {
+	case err == nil && (identity || p.Profiles != ""):
+		return p, nil
+	case identity && !api.IsSession(bearer):
+		return Principal{}, err
+	}
+	return local, nil
 }
 
 // socketPrincipal accepts root and the process's own user. The socket's mode

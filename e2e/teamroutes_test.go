@@ -323,6 +323,9 @@ func checkEveryRoute(t *testing.T, caller string) {
 		page.Body.Close()
 		req := r.adminRequest(t, "", "GET", "/v1/events", "")
 		req.Header.Set("Accept", "text/event-stream")
+		if api.IsSession(token) {
+			req.Header.Set("Meridian-Csrf", token) // as the page does
+		}
 		stream, err := browser.Do(req)
 		if err != nil {
 			t.Fatal(err)

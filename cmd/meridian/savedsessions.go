@@ -81,7 +81,7 @@ func (all savedSessions) save() error {
 		file, err = os.CreateTemp(filepath.Dir(path), "sessions")
 	}
 	if err == nil {
-		defer os.Remove(file.Name())
+		defer func() { _ = os.Remove(file.Name()) }() // it is gone if the rename has succeeded
 		err = errors.Join(json.NewEncoder(file).Encode(all), file.Close())
 	}
 	if err == nil {
