@@ -211,7 +211,8 @@ const (
 // socket, nor over loopback if no authentication is in force.
 func securitySchemes() map[string]*huma.SecurityScheme {
 	return map[string]*huma.SecurityScheme{
-		bearerScheme: {Type: "http", Scheme: "bearer", Description: "A token created with POST /v1/tokens, the token of a session, or an identity token. " +
+		bearerScheme: {Type: "http", Scheme: "bearer", Description: "A token created with POST /v1/tokens, " +
+			"the token of a session, or an identity token. " +
 			"It is always required from other machines, and over loopback once any token or identity provider exists."},
 		certificateScheme: {Type: "mutualTLS", Description: "A client certificate whose common name has a role in the node file."},
 	}

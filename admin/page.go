@@ -92,7 +92,8 @@ type loginView struct {
 func (p *page) refuseLogin(w http.ResponseWriter, r *http.Request, err error) {
 	f := refusalOf(r.Context(), p.log, w, err)
 	visitOf(r.Context()).refused = f.Code
-	p.write(w, f.Status, "login.html", loginView{Problem: redact.Value(p.routes.redactor, f).Detail, SignIn: p.gate.settings().SignIn})
+	problem := redact.Value(p.routes.redactor, f).Detail
+	p.write(w, f.Status, "login.html", loginView{Problem: problem, SignIn: p.gate.settings().SignIn})
 }
 
 // login begins a session for the token in the form.

@@ -165,7 +165,10 @@ func (p *page) signedIn(w http.ResponseWriter, r *http.Request, session, home st
 	cookie.SameSite = http.SameSiteLaxMode // the dashboard of a lost node links to the others
 	http.SetCookie(w, cookie)
 	// A policy cannot name an IPv6 address, so it allows the schemes.
-	sources := strings.NewReplacer("connect-src 'self'", "connect-src https: http:", "form-action 'self'", "form-action https: http:")
+	sources := strings.NewReplacer(
+		"connect-src 'self'", "connect-src https: http:",
+		"form-action 'self'", "form-action https: http:",
+	)
 	w.Header().Set("Content-Security-Policy", sources.Replace(pagePolicy))
 	w.Header().Set("Referrer-Policy", "strict-origin") // with same-origin, the form would have no Origin header
 	p.write(w, http.StatusOK, "signedin.html", v)

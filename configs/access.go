@@ -72,7 +72,8 @@ func (c *compiler) access() {
 			parsed(c.r, d.JWKSURL, p.key("jwksUrl"), ParseSecureURL)
 			w.KeysURL = d.JWKSURL
 		}
-		if s := out.SignIn; s != nil && SameIssuer(s.Issuer, w.Issuer) && (w.Audience == s.Client.ID || w.Audience == s.DeviceClient.ID) {
+		sameIssuer := out.SignIn != nil && SameIssuer(out.SignIn.Issuer, w.Issuer)
+		if sameIssuer && (w.Audience == out.SignIn.Client.ID || w.Audience == out.SignIn.DeviceClient.ID) {
 			c.r.fail(p.key("audience"), "%s is a client ID of signIn, so people's tokens would be accepted without a "+
 				"session; use another audience", quote(w.Audience))
 		}
@@ -81,18 +82,21 @@ func (c *compiler) access() {
 }
 
 func (c *compiler) signIn(d *SignInDocument, p *path) *SignIn {
+	lifetime := c.durationOr(d.SessionLifetime, 12*time.Hour, time.Minute, MaxSessionLifetime, p.key("sessionLifetime"))
 	out := &SignIn{
 		IdentityProvider: c.identityProvider(d.Issuer, d.CAFile, cmp.Or(d.NameClaim, "email"), d.Rules, p),
 		Client:           OAuthClient{d.ClientID, c.secret(d.Secret, p.key("secret"))},
 		Scopes:           []string{"openid", "email", "profile"},
-		SessionLifetime:  c.durationOr(d.SessionLifetime, 12*time.Hour, time.Minute, MaxSessionLifetime, p.key("sessionLifetime")),
+		SessionLifetime:  lifetime,
 		Dashboards:       parseEach(c.r, d.Dashboards, p.key("dashboards"), parseOrigin),
 	}
 	if out.DeviceClient = out.Client; d.DeviceClient != nil {
-		out.DeviceClient = OAuthClient{d.DeviceClient.ClientID, c.secret(d.DeviceClient.Secret, p.key("deviceClient").key("secret"))}
+		secret := c.secret(d.DeviceClient.Secret, p.key("deviceClient").key("secret"))
+		out.DeviceClient = OAuthClient{d.DeviceClient.ClientID, secret}
 	}
 	if len(d.Scopes) > 0 {
-		out.Scopes = append(out.Scopes[:1], slices.DeleteFunc(slices.Clone(d.Scopes), func(s string) bool { return s == "openid" })...)
+		others := slices.DeleteFunc(slices.Clone(d.Scopes), func(s string) bool { return s == "openid" })
+		out.Scopes = append([]string{"openid"}, others...)
 	}
 	return out
 }

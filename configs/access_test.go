@@ -58,7 +58,8 @@ func TestInvalidAccess(t *testing.T) {
 		{"profiles: [pay]", "allowedAddresses: [10.0.0.0/8]", "add profiles"},
 		{"audience: prod", "audience: meridian", "client ID"},
 	} {
-		if _, err := receivers(t, strings.Replace(validAccess, c.old, c.with, 1)); err == nil || !strings.Contains(err.Error(), c.want) {
+		_, err := receivers(t, strings.Replace(validAccess, c.old, c.with, 1))
+		if err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%q: got %v, want an error with %q", c.with, err, c.want)
 		}
 	}

@@ -151,7 +151,8 @@ func TestSignInRefusals(t *testing.T) {
 	})
 	t.Run("rollback", func(t *testing.T) {
 		local := newUserCLI(t)
-		local.cannot(r.server(), "plan rollback 1.1 --dry-run --reason test", "would change who can use the admin API (- access.signIn")
+		local.cannot(r.server(), "plan rollback 1.1 --dry-run --reason test",
+			"would change who can use the admin API (- access.signIn")
 		local.can(r.server(), "plan rollback 1.1 --dry-run --bypass access,liveTraffic --reason test")
 	})
 }

@@ -69,7 +69,8 @@ func commandGroups() []commandGroup {
 		{"Gateways", []string{"api", "backend", "breaker", "listener", "policy", "cache", "scale", "autoscale"}},
 		{"Plans and cluster", []string{"plan", "change", "nodes", "cluster", "management", "backup", "restore"}},
 		{"Security", []string{
-			"login", "logout", "whoami", "session", "certificate", "dnssec", "record", "secret", "subscription", "token", "audit",
+			"login", "logout", "whoami", "session",
+			"certificate", "dnssec", "record", "secret", "subscription", "token", "audit",
 		}},
 		{"Other", []string{"completion", "version", "help"}},
 	}

@@ -104,7 +104,8 @@ func providerRefusal(code, description string) error {
 		"invalid_grant":  "; the code has expired or has already been used, so sign in again",
 		"invalid_client": "; check clientId, secret and deviceClient in access.signIn",
 	}
-	return refuse("the identity provider refused the sign-in with %.400q%s", strings.TrimSuffix(code+": "+description, ": "), advice[code])
+	return refuse("the identity provider refused the sign-in with %.400q%s",
+		strings.TrimSuffix(code+": "+description, ": "), advice[code])
 }
 
 // authorizeDevice adds the client's credentials (RFC 8628 §3.1), which the library does not send.

@@ -112,11 +112,13 @@ func (s *Service) verify(ctx context.Context, c *configs.IdentityProvider, audie
 	case errors.Is(err, jwt.ErrIssuer), err == nil && !configs.SameIssuer(t.Issuer, c.Issuer):
 		return nil, refuse("the identity token has the issuer %.200q instead of %s", jwt.ClaimedIssuer(text), c.Issuer)
 	case errors.Is(err, jwt.ErrExpired), errors.Is(err, jwt.ErrNotYetValid):
-		return nil, refuse("the identity token is refused: %v; this node's clock says %s", err, time.Now().UTC().Format(time.RFC3339))
+		return nil, refuse("the identity token is refused: %v; this node's clock says %s",
+			err, time.Now().UTC().Format(time.RFC3339))
 	case err != nil:
 		return nil, refuse("the identity token is refused: %v", err)
 	case !slices.Contains(t.Claim("aud"), audience):
-		return nil, refuse("the identity token has the audience %.200q instead of %q", strings.Join(t.Claim("aud"), " "), audience)
+		return nil, refuse("the identity token has the audience %.200q instead of %q",
+			strings.Join(t.Claim("aud"), " "), audience)
 	case t.Subject == "":
 		return nil, refuse("the identity token has no sub claim")
 	}

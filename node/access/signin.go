@@ -107,7 +107,8 @@ func (s *Service) identifyPerson(ctx context.Context, c *oauthClient, g api.Logi
 	case err != nil:
 		return identity{}, err
 	case t.Claim("azp") != nil && single(t.Claim("azp")) != c.ClientID:
-		return identity{}, refuse("the ID token was issued to the client %.200q instead of %q", single(t.Claim("azp")), c.ClientID)
+		return identity{}, refuse("the ID token was issued to the client %.200q instead of %q",
+			single(t.Claim("azp")), c.ClientID)
 	case g.RedirectURI != "" && single(t.Claim("nonce")) != digest("nonce", g.Verifier):
 		return identity{}, refuse("the nonce in the ID token does not belong to this sign-in; sign in again")
 	}
