@@ -146,7 +146,7 @@ func (l *AuditLog) Append(e api.AuditEntry) error {
 	l.mu.Unlock()
 	select {
 	case <-b.done:
-		if b.err == nil && copier != nil && e.Outcome != "refused" && !e.DryRun {
+		if copier != nil && e.Outcome != "refused" && !e.DryRun {
 			copier.Await()
 		}
 		return b.err
@@ -171,6 +171,7 @@ func (l *AuditLog) flush() {
 	if err != nil {
 		b.err = fmt.Errorf("writing the audit log: %w", err)
 		l.lose(uint64(len(b.entries)), err)
+		l.copyUnwritten(b.entries)
 		next = head
 	}
 	next.Missed = l.gap.missed
@@ -179,8 +180,7 @@ func (l *AuditLog) flush() {
 	l.mu.Unlock()
 }
 
-// lose counts entries that could not be written. They are still sent to the
-// logger.
+// lose counts entries that could not be written.
 func (l *AuditLog) lose(n uint64, err error) {
 	if l.gap.missed == 0 {
 		l.gap.since = time.Now()
@@ -232,7 +232,7 @@ func (g *auditLoss) entries(node string) []api.AuditEntry {
 	}}
 }
 
-// log writes an entry that is on disk to the node's log.
+// log writes an entry to the node's log.
 func (l *AuditLog) log(e *api.AuditEntry) {
 	l.o.Logger.Info("audit", "seq", e.Seq, "principal", e.Principal, "operation", e.Operation, "path", e.Path,
 		"status", e.Status, "outcome", e.Outcome, "reason", e.Reason, "hash", e.Hash)
@@ -292,18 +292,28 @@ func seal(entries []api.AuditEntry, head api.AuditHead) ([]byte, api.AuditHead, 
 	var out []byte
 	for i := range entries {
 		e := &entries[i]
-		e.Seq, e.Prev, e.Hash = head.Seq+1, head.Hash, ""
-		line, err := json.Marshal(e)
+		e.Seq, e.Prev = head.Seq+1, head.Hash
+		line, err := hashEntry(e)
 		if err != nil {
-			return nil, head, fmt.Errorf("writing entry %d: %w", e.Seq, err)
+			return nil, head, err
 		}
-		covered := bytes.TrimSuffix(line, []byte(hashField+`"}`))
-		sum := sha256.Sum256(covered)
-		e.Hash = hex.EncodeToString(sum[:])
-		out = append(append(append(append(out, covered...), hashField...), e.Hash...), "\"}\n"...)
+		out = append(out, line...)
 		head.Seq, head.Hash = e.Seq, e.Hash
 	}
 	return out, head, nil
+}
+
+// hashEntry sets the hash of an entry, and returns its line.
+func hashEntry(e *api.AuditEntry) ([]byte, error) {
+	e.Hash = ""
+	line, err := json.Marshal(e)
+	if err != nil {
+		return nil, fmt.Errorf("writing entry %d: %w", e.Seq, err)
+	}
+	covered := bytes.TrimSuffix(line, []byte(hashField+`"}`))
+	sum := sha256.Sum256(covered)
+	e.Hash = hex.EncodeToString(sum[:])
+	return append(covered, hashField+e.Hash+"\"}\n"...), nil
 }
 
 // ParseAudit parses a line without its newline. If only the hash is wrong, it returns

@@ -47,7 +47,11 @@ func newClusterAudit(a *globalFlags, local *cobra.Command) *cobra.Command {
 			return err
 		}
 		defer writeAuditNotes(cmd.ErrOrStderr(), &page)
-		return a.show(cmd.OutOrStdout(), page, func(w io.Writer) { writeClusterAudit(w, &page) })
+		return a.show(cmd.OutOrStdout(), page, func(w io.Writer) {
+			if writeClusterAudit(w, &page); a.format != "tsv" {
+				writeAuditChains(w, &page)
+			}
+		})
 	})
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		switch {
@@ -69,6 +73,9 @@ func writeClusterAudit(w io.Writer, page *api.ClusterAudit) {
 		}
 		return append([]any{e.Node}, row...)
 	})
+}
+
+func writeAuditChains(w io.Writer, page *api.ClusterAudit) {
 	fmt.Fprintln(w)
 	var chains [][]any
 	var faults []string

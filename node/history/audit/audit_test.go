@@ -122,6 +122,10 @@ func TestChains(t *testing.T) {
 			func(n *testNode) { n.writeUncopied("x"); n.restart("first"); n.write("y") },
 			"one two y [missing 3]", "one two x y [1-4]",
 		},
+		"not written": {
+			func(n *testNode) { n.opts.Log.Close(); n.write("x"); n.restart("first"); n.write("y") },
+			"one two x y [1-3]", "one two x y [1-3]",
+		},
 		"copied twice": {
 			func(n *testNode) { n.backfill(n.t.Context(), &chain{}, 2) },
 			"one two [1-2]", "one two [1-2]",

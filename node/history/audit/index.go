@@ -106,7 +106,9 @@ func (s *summary) add(c *chain, r record) *api.AuditEntry {
 		c.fault = firstFault(c.fault, &api.AuditChainFault{Seq: e.Seq, What: "unreadable", Text: text})
 		return nil
 	}
-	c.add(&e)
+	if e.Seq > 0 { // otherwise its node could not write it
+		c.add(&e)
+	}
 	if len(s.callers) == 0 || e.At.Before(s.oldest) {
 		s.oldest = e.At
 	}

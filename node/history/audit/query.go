@@ -43,6 +43,9 @@ func (c *Copies) query(ctx context.Context, p *page) (out api.ClusterAudit, _ er
 			out.Notes = append(out.Notes, fmt.Sprintf("node %s %s", n.Name, reason))
 		}
 	}
+	if len(out.Nodes) == 0 {
+		out.Notes = append(out.Notes, fmt.Sprintf("no current or former node has the name %q", p.query.Node))
+	}
 	if !c.index.log.Writable() {
 		out.Notes = append(out.Notes,
 			fmt.Sprintf("node %s cannot store new copies on its disk; ask another node", c.opts.Node))
@@ -79,7 +82,7 @@ func (c *Copies) incomplete(n api.AuditNode, own api.AuditHead, failed []string)
 		return "runs an earlier release, which does not copy its audit log; connect to it to list its entries"
 	case n.State == api.AuditNodeUnreachable:
 		return "is unreachable, so its latest entries may be missing"
-	case slices.Contains(failed, n.Name):
+	case slices.Contains(failed, n.Name) && c.index.log.Writable():
 		return "did not send its entries in time, so some may be missing"
 	case n.Name == c.opts.Node && own.Seq > 0 && !slices.ContainsFunc(n.Chains, upToDate):
 		return `has entries that are only in its own files; list them with "meridian audit list"`
