@@ -2,8 +2,10 @@ package admin
 
 import (
 	"context"
+	"net"
 	"net/http"
 	"net/url"
+	"strconv"
 
 	"meridian/admin/api"
 )
@@ -92,7 +94,10 @@ func (g *gate) ownHost(r *http.Request) string {
 	c, host := callerOf(r.Context()), hostOnly(r.Host)
 	own := g.listedOrigin(r) != ""
 	if isLoopback(host) {
-		own = c.socket || isLoopback(c.remote) && r.Header.Get("X-Forwarded-For")+r.Header.Get("Forwarded") == ""
+		direct := isLoopback(c.remote) && r.Header.Get("X-Forwarded-For")+r.Header.Get("Forwarded") == ""
+		local, _ := r.Context().Value(http.LocalAddrContextKey).(*net.TCPAddr)
+		listens := local != nil && (r.Host == local.String() || r.Host == "localhost:"+strconv.Itoa(local.Port))
+		own = c.socket || direct && (own || listens)
 	} else if !own && r.TLS != nil {
 		leaf := g.certificates.get().own.Leaf
 		own = leaf != nil && leaf.VerifyHostname(host) == nil

@@ -62,6 +62,11 @@ func (b *Bundle) AccessChanges(next *Bundle) (out []string) {
 	for _, s := range []section{{"signIn", "access.signIn"}, {"workloads", "workload"}} {
 		out = append(out, entryChanges(entriesOf(before[s.key], s.word), entriesOf(after[s.key], s.word))...)
 	}
+	next.doc.Access.eachCAFile(func(name string, p *path) {
+		if was, is := b.file(name), next.file(name); was != nil && is != nil && !bytes.Equal(was.Data, is.Data) {
+			out = append(out, "~ "+p.String())
+		}
+	})
 	return out
 }
 

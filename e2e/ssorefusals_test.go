@@ -147,6 +147,7 @@ func TestSignInRefusals(t *testing.T) {
 		request := "GET /v1/login/proof?nonce=1&session=" + api.SessionID(session)
 		r.expectAdmin(t, 200, api.ProveSession(api.HashSession(api.HashSession(session)), r.adminAddress(), "1").Proof, request)
 		r.expectAdmin(t, 200, `"proof":""`, request, "X-Forwarded-For", "192.0.2.1")
+		r.expectAdmin(t, 200, `"proof":""`, request, "Host", "127.0.0.1:9")
 		r.expectAdmin(t, 421, "", request, "Host", "other.test")
 	})
 	t.Run("rollback", func(t *testing.T) {

@@ -138,7 +138,7 @@ func (n *assembly) newSecrets() error {
 
 func (n *assembly) newAccess() error {
 	n.access = access.New(access.Options{
-		Node: n.config.Name, Records: n.records, State: n.state, SigningKeys: n.signingKeys,
+		Node: n.config.Name, Records: n.records, SigningKeys: n.signingKeys,
 		Allowed: upstream.NewControlGuard(n.config.AllowedAddresses).Allows,
 		Service: func() *configs.Service {
 			if l := n.current.Load(); l != nil {

@@ -44,6 +44,7 @@ func newEchoServer(t *testing.T) *echoServer {
 		dump, _ := httputil.DumpRequest(r, true)
 		s.received.Write(dump)
 		w.Header().Set("X-Echo", r.RequestURI+" "+r.Header.Get("Authorization"))
+		w.Header().Set("Content-Type", "application/json")
 		w.WriteHeader(http.StatusBadRequest)
 		text := r.RequestURI + " " + r.Header.Get("Authorization") + " " + string(dump[bytes.Index(dump, []byte("\r\n\r\n"))+4:])
 		json.NewEncoder(w).Encode(map[string]string{"status": "error", "error": text, "error_description": text})

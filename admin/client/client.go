@@ -9,6 +9,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"slices"
 	"sync/atomic"
 	"time"
 )
@@ -23,6 +24,8 @@ type Options struct {
 
 	// RenewToken replaces a short-lived Token from time to time. It is optional.
 	RenewToken func(context.Context) (string, error)
+	// SignedInAt is set if Token is a saved session. Other servers get it only if they prove that they know it.
+	SignedInAt []string
 }
 
 func (o Options) validate() error {
@@ -59,7 +62,7 @@ func New(o Options) (*Client, error) {
 		if err != nil {
 			return nil, err
 		}
-		s.tokens = tokens
+		s.tokens, s.mustProve = tokens, o.SignedInAt != nil && !slices.Contains(o.SignedInAt, name)
 		c.servers = append(c.servers, s)
 	}
 	return c, nil
@@ -77,15 +80,16 @@ const maxResponse = 256 << 20
 
 // call describes one API request and the responses that it accepts.
 type call struct {
-	method   string
-	path     string // percent-encoded
-	query    url.Values
-	header   http.Header
-	accept   func(status int) bool // reports whether a status other than 200 is a success; may be nil
-	body     any                   // encoded as JSON; nil for no body
-	mutating bool                  // the request changes something
-	anyNode  bool                  // after an error response, the next server is tried too
-	wait     time.Duration         // time to wait for nodes, added to the request timeout
+	method    string
+	path      string // percent-encoded
+	query     url.Values
+	header    http.Header
+	accept    func(status int) bool // reports whether a status other than 200 is a success; may be nil
+	body      any                   // encoded as JSON; nil for no body
+	mutating  bool                  // the request changes something
+	anonymous bool                  // the token is not sent
+	anyNode   bool                  // after an error response, the next server is tried too
+	wait      time.Duration         // time to wait for nodes, added to the request timeout
 }
 
 // get sends a GET request for path.

@@ -30,6 +30,7 @@ type server struct {
 	tokens *tokenSource
 	http   *http.Client
 
+	mustProve     bool        // see Options.SignedInAt
 	knowsIdentity atomic.Bool // see checkIdentity
 }
 
@@ -182,7 +183,7 @@ func (s *server) request(ctx context.Context, req call) (*http.Request, error) {
 	if body != nil {
 		r.Header.Set("Content-Type", "application/json")
 	}
-	if token := s.tokens.get(ctx); token != "" {
+	if token := s.tokens.get(ctx); token != "" && !req.anonymous {
 		r.Header.Set("Authorization", "Bearer "+token)
 	}
 	if user := os.Getenv("SUDO_USER"); s.socket && user != "" {

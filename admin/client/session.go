@@ -4,9 +4,12 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/json"
+	"errors"
 	"io"
 	"net/http"
 	"net/url"
+	"slices"
+	"time"
 
 	"meridian/admin/api"
 )
@@ -43,18 +46,27 @@ func (c *Client) Logout(ctx context.Context, t api.ChangeOptions) (api.Change, e
 	return c.remove(ctx, callerPath+"/session", nil, t)
 }
 
-// OwnsSession reports whether the servers belong to the cluster of a session, without revealing its token.
+var errForeignServer = errors.New("the server has not proved that it belongs to the cluster of your session")
+
+// OwnsSession reports whether one of the servers belongs to the cluster of a session, without revealing its token.
 func (c *Client) OwnsSession(ctx context.Context, token string) bool {
-	ctx, cancel := context.WithTimeout(ctx, c.timeout)
+	return slices.ContainsFunc(c.servers, func(s *server) bool { return s.requireProof(ctx, c.timeout/4, token) == nil })
+}
+
+func (s *server) requireProof(ctx context.Context, limit time.Duration, token string) error {
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	nonce := rand.Text()
 	query := queryOf("session", api.SessionID(token), "nonce", nonce)
-	response, err := c.do(ctx, call{method: http.MethodGet, path: "/v1/login/proof", query: query, anyNode: true})
+	response, err := s.send(ctx, call{method: http.MethodGet, path: "/v1/login/proof", query: query, anonymous: true})
 	if err != nil {
-		return false
+		return err
 	}
 	defer response.Body.Close()
 	var got api.SessionProof
 	want := api.ProveSession(api.HashSession(api.HashSession(token)), response.Request.URL.Host, nonce)
-	return json.NewDecoder(io.LimitReader(response.Body, maxFault)).Decode(&got) == nil && got == want
+	if json.NewDecoder(io.LimitReader(response.Body, maxFault)).Decode(&got) != nil || got != want {
+		return errForeignServer
+	}
+	return nil
 }

@@ -111,6 +111,11 @@ func (s *server) checkIdentity(ctx context.Context, limit time.Duration) error {
 	if s.knowsIdentity.Load() || !api.IsIdentity(s.tokens.get(ctx)) {
 		return nil
 	}
+	if s.mustProve {
+		if err := s.requireProof(ctx, limit, s.tokens.get(ctx)); err != nil {
+			return err
+		}
+	}
 	response, err := s.sendWithin(ctx, limit, call{method: http.MethodGet, path: callerPath})
 	switch {
 	case KindOf(err) == api.NotFound:

@@ -60,3 +60,29 @@ func TestIdentitySkipsNodesThatCannotCheckIt(t *testing.T) {
 		t.Errorf("the servers got %s changes, want 0 0 1", got)
 	}
 }
+
+func TestSessionGoesOnlyToServersThatKnowIt(t *testing.T) {
+	const token = api.SessionPrefix + "a-b"
+	var servers []string
+	for _, known := range []string{"other", token} {
+		s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if known != token && r.Header.Get("Authorization") != "" {
+				t.Error("the session was sent to another cluster")
+			}
+			proof := api.ProveSession(api.HashSession(api.HashSession(known)), r.Host, r.FormValue("nonce"))
+			fmt.Fprintf(w, `{"proof": %q, "name": %q}`, proof.Proof, r.Header.Get("Authorization"))
+		}))
+		t.Cleanup(s.Close)
+		servers = append(servers, s.URL)
+	}
+	for _, signedInAt := range []string{servers[1], "elsewhere"} {
+		c, err := New(Options{Servers: servers, Token: token, SignedInAt: []string{signedInAt}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got, err := c.Caller(t.Context()); got.Name != "Bearer "+token || !c.OwnsSession(t.Context(), token) {
+			t.Errorf("signed in at %s: got %+v, %v", signedInAt, got, err)
+		}
+		c.Close()
+	}
+}

@@ -54,7 +54,8 @@ func (a *globalFlags) client() (*client.Client, error) {
 		return nil, err
 	}
 	if o.Token == "" && o.TLS.Cert == "" {
-		o.Token = loadSessions().tokenFor(o)
+		session := loadSessions().find(o)
+		o.Token, o.SignedInAt = session.Token, session.Servers
 	}
 	return client.New(o)
 }

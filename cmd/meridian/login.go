@@ -57,11 +57,11 @@ func (a *globalFlags) keepSession(cmd *cobra.Command, login *api.Login) error {
 	lifetime := login.Session.Expires.Sub(login.Session.Created) // the clocks may differ
 	saved := savedSession{Servers: a.serverList(), Token: login.Clear, Expires: time.Now().Add(lifetime)}
 	all := loadSessions()
-	previous := all.tokenFor(a.clientOptions())
-	if err := slices.Insert(all.without(previous), 0, saved).save(); err != nil {
+	previous := all.find(a.clientOptions())
+	if err := slices.Insert(all.without(previous.Token), 0, saved).save(); err != nil {
 		return err
 	}
-	if previous != "" {
+	if previous.Token != "" {
 		_ = a.endSession(cmd.Context(), previous) // it may have been ended already
 	}
 	if a.credentials.OrEnvironment() != (client.Credentials{}) || a.clientOptions().TLS.Cert != "" {

@@ -40,28 +40,28 @@ func loadSessions() (all savedSessions) {
 	return slices.DeleteFunc(all, savedSession.expired)
 }
 
-// tokenFor returns the token of the newest session for the servers in o, or "". Servers at which the user has
+// find returns the newest session for the servers in o, or the zero value. Servers at which the user has
 // not signed in must prove that they belong to the same cluster.
-func (all savedSessions) tokenFor(o client.Options) string {
+func (all savedSessions) find(o client.Options) (none savedSession) {
 	for _, s := range all {
 		if slices.ContainsFunc(o.Servers, func(server string) bool { return slices.Contains(s.Servers, server) }) {
-			return s.Token
+			return s
 		}
 	}
 	if len(all) == 0 {
-		return ""
+		return none
 	}
 	c, err := client.New(o)
 	if err != nil {
-		return "" // the command's own client reports it
+		return none // the command's own client reports it
 	}
 	defer c.Close()
 	for _, s := range all {
 		if c.OwnsSession(context.Background(), s.Token) {
-			return s.Token
+			return s
 		}
 	}
-	return ""
+	return none
 }
 
 func (all savedSessions) without(token string) savedSessions {

@@ -21,7 +21,7 @@ func newSession(a *globalFlags) *cobra.Command {
 		subcommand("list", runQuery(a, noArgument((*client.Client).Sessions), writeSessions)),
 		a.mutation(&cobra.Command{Use: "delete NAME", Args: cobra.ExactArgs(1)}, mutateNamed((*client.Client).EndSessions)),
 		subcommand("token", func(cmd *cobra.Command, _ []string) error {
-			token := loadSessions().tokenFor(a.clientOptions())
+			token := loadSessions().find(a.clientOptions()).Token
 			if token == "" {
 				return errNotSignedIn
 			}
@@ -58,14 +58,14 @@ func callerText(c *api.Caller) string {
 func newLogout(a *globalFlags) *cobra.Command {
 	return subcommand("logout", func(cmd *cobra.Command, _ []string) error {
 		all := loadSessions()
-		token := all.tokenFor(a.clientOptions())
-		if token == "" {
+		session := all.find(a.clientOptions())
+		if session.Token == "" {
 			return errNotSignedIn
 		}
-		if err := all.without(token).save(); err != nil {
+		if err := all.without(session.Token).save(); err != nil {
 			return err
 		}
-		switch err := a.endSession(cmd.Context(), token); {
+		switch err := a.endSession(cmd.Context(), session); {
 		case err == nil:
 			printLine(cmd.OutOrStdout(), "Signed out")
 		case client.KindOf(err) == api.Unauthorized, client.KindOf(err) == api.NotFound:
@@ -77,9 +77,9 @@ func newLogout(a *globalFlags) *cobra.Command {
 	})
 }
 
-func (a *globalFlags) endSession(ctx context.Context, token string) error {
+func (a *globalFlags) endSession(ctx context.Context, session savedSession) error {
 	o := a.clientOptions()
-	o.Token = token
+	o.Token, o.SignedInAt = session.Token, session.Servers
 	c, err := client.New(o)
 	if err != nil {
 		return err

@@ -35,3 +35,16 @@ autoscale:
             scaleAction: *up
           - metricTrigger: {metricName: Requests, timeWindow: 5m, operator: GreaterThan, threshold: 70, Dimensions: *west}
             scaleAction: *up
+access:
+  signIn:
+    issuer: https://id.example.com
+    clientId: web
+    deviceClient: {clientId: device}
+    scopes: [groups]
+    dashboards: ["https://admin.example.com"]
+    rules: [{claims: {groups: [pay]}, role: admin, profiles: [pay], allowedAddresses: [10.1.0.0/16]}]
+  workloads:
+    - name: ci
+      issuer: https://ci.example.com
+      audience: prod
+      rules: [{claims: {sub: [pay]}, role: admin, profiles: [pay], allowedAddresses: [10.1.0.0/16]}]

@@ -94,7 +94,7 @@ func layers() []layer {
 		{path: "node", allow: []string{"*"}, only: "cmd/meridian e2e e2e/bench"},
 		{path: "node/access", allow: []string{
 			"admin", "admin/api", "cluster", "cluster/intent", "configs", "gateway/policy/jwt", "internal/network/outgoing",
-			"node/plans/scope", "node/replica", "node/support/statefile",
+			"node/plans/scope", "node/replica",
 		}},
 		{path: "node/backup", allow: []string{"admin/api", "cluster", "configs", "internal/backoff", "internal/storage/secret", "internal/storage/store", "node/plans", "node/plans/planhead", "node/replica", "node/secretstore", "node/support/lifecycle", "node/support/problems", "node/support/startup", "node/support/statefile"}},
 		{path: "node/bgp", allow: []string{

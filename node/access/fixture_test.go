@@ -87,7 +87,6 @@ func (f *fixture) start() {
 	f.Service = New(Options{
 		Node: "a", Records: f.node.Records, Service: func() *configs.Service { return f.plan },
 		SigningKeys: jwtkeys.New(f.node.Records), Allowed: func(netip.Addr) error { return nil },
-		State: f.node.State,
 	})
 	f.node.Group.OnStop("access", f.Close)
 }

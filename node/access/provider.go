@@ -72,8 +72,8 @@ func (s *Service) inUse() (out []*provider) {
 // Refresh keeps the signing keys up to date. Call it about once a second.
 func (s *Service) Refresh() {
 	used := s.inUse()
-	if len(used) > 0 && !s.wasEnabled.Swap(true) {
-		s.opts.State.LogSaveError(enabledFile, s.opts.State.SaveJSON(enabledFile, true))
+	if len(used) > 0 {
+		s.markEnabled()
 	}
 	s.closeProviders(used)
 	for _, p := range used {

@@ -4,23 +4,21 @@ import (
 	"context"
 	"net/netip"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"meridian/admin"
 	"meridian/admin/api"
+	"meridian/cluster"
 	"meridian/configs"
 	"meridian/gateway/policy/jwt"
 	"meridian/internal/catalogue"
 	"meridian/node/replica"
-	"meridian/node/support/statefile"
 )
 
 // Options are the parameters of New. All are required.
 type Options struct {
 	Node    string
 	Records *replica.Set
-	State   *statefile.Dir
 	// Service returns the active plan, or nil.
 	Service func() *configs.Service
 	// SigningKeys replicates the keys of the providers.
@@ -31,11 +29,11 @@ type Options struct {
 
 // Service implements admin.Identities.
 type Service struct {
-	opts       Options
-	sessions   *replica.Table[session]
-	creating   sync.Mutex    // held while a session is checked against the others and added
-	signIns    chan struct{} // a semaphore
-	wasEnabled atomic.Bool   // see enabledFile
+	opts     Options
+	sessions *replica.Table[session]
+	creating sync.Mutex                     // held while a session is checked against the others and added
+	signIns  chan struct{}                  // a semaphore
+	enabled  *replica.Table[cluster.NodeID] // see declareEnabled
 
 	mu        sync.Mutex
 	providers map[providerKey]*provider
@@ -44,18 +42,12 @@ type Service struct {
 // maxSignIns keeps sign-ins that wait for a lost provider from using up the admin API's concurrent requests.
 const maxSignIns = 16
 
-// enabledFile records that a plan has had a provider. The admin API may have been exposed through a proxy
-// since, so removing the provider must not open it to callers on loopback again.
-const enabledFile = "access-enabled"
-
-// New declares the table of sessions, and loads its saved records.
+// New declares the tables, and loads their saved records.
 func New(o Options) *Service {
-	s := &Service{
+	return &Service{
 		opts: o, sessions: declare(o.Records), signIns: make(chan struct{}, maxSignIns),
-		providers: map[providerKey]*provider{},
+		enabled: declareEnabled(o.Records), providers: map[providerKey]*provider{},
 	}
-	s.wasEnabled.Store(o.State.Exists(enabledFile))
-	return s
 }
 
 func (s *Service) config() *configs.Access {
@@ -69,7 +61,7 @@ func (s *Service) config() *configs.Access {
 func (s *Service) Settings() admin.IdentitySettings {
 	c := s.config()
 	if c.SignIn == nil {
-		return admin.IdentitySettings{Enabled: len(c.Workloads) > 0 || s.wasEnabled.Load()}
+		return admin.IdentitySettings{Enabled: len(c.Workloads) > 0 || s.enabled.Len() > 0}
 	}
 	return admin.IdentitySettings{Enabled: true, SignIn: true, Dashboards: c.SignIn.Dashboards}
 }
