@@ -267,3 +267,11 @@ func TestFloodSize(t *testing.T) {
 		t.Errorf("got %d bytes, want between 1 byte and 300 KiB", got)
 	}
 }
+
+func TestChainWithoutEntriesIsNotVerified(t *testing.T) {
+	n := newNode(t)
+	n.opts.Log.Close()
+	if n.write("x"); n.view() != "x [missing 0]" {
+		t.Errorf("got %q, want the entry and a missing chain", n.view())
+	}
+}

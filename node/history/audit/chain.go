@@ -90,6 +90,9 @@ func (c *chain) conflicts(e *api.AuditEntry) bool {
 func (c *chain) verify() api.AuditChain {
 	out := api.AuditChain{Fault: c.fault}
 	var gap *api.AuditChainFault
+	if len(c.runs) == 0 {
+		gap = &api.AuditChainFault{What: "missing", Text: "the responding node has no copy of any numbered entry"}
+	}
 	furthest := &run{first: 1}
 	byFirst := func(a, b *run) int { return cmp.Compare(a.first, b.first) }
 	for i, r := range slices.SortedStableFunc(slices.Values(c.runs), byFirst) {
