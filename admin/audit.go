@@ -43,6 +43,8 @@ type AuditOptions struct {
 	Files    int          // number of files to retain; default 64
 	Logger   *slog.Logger // if set, also receives each entry, so that a log collector has a copy
 
+	PreferMerged bool // see api.Audit
+
 	create func(path string) (auditWriter, error) // replaces createAudit in tests
 }
 
@@ -144,15 +146,17 @@ func (l *AuditLog) Append(e api.AuditEntry) error {
 	}
 	b.entries = append(b.entries, e)
 	l.mu.Unlock()
+	err := errAuditSlow
 	select {
 	case <-b.done:
-		if copier != nil && e.Outcome != "refused" && !e.DryRun {
-			copier.Await()
-		}
-		return b.err
+		err = b.err
 	case <-time.After(auditWait):
-		return errAuditSlow
+		l.copyUnwritten([]api.AuditEntry{e})
 	}
+	if copier != nil && e.Outcome != "refused" && !e.DryRun {
+		copier.Await()
+	}
+	return err
 }
 
 // flush commits the pending entries.
@@ -365,7 +369,7 @@ var errAuditEnough = errors.New("the page is full")
 // first; if after is 0, the newest ones. Invalid lines are left out, and hashes
 // are not checked: VerifyAudit does that.
 func (l *AuditLog) List(after uint64, limit int) (api.Audit, error) {
-	out := api.Audit{Head: l.Head()}
+	out := api.Audit{Head: l.Head(), PreferMerged: l.o.PreferMerged}
 	files, err := auditFiles(l.o.Dir)
 	if err != nil {
 		return out, fmt.Errorf("listing the audit log: %w", err)

@@ -16,7 +16,7 @@ type ClusterAuditFunc func(context.Context, api.AuditQuery) (api.ClusterAudit, e
 
 // AuditCopier copies an audit log to other nodes.
 type AuditCopier interface {
-	// Copy receives each line after the attempt to write it, in order and without its newline. It must not block.
+	// Copy receives each line after the attempt to write it, without its newline. It must not block.
 	Copy(line []byte)
 	// Await waits briefly until another node has the lines.
 	Await()
@@ -41,8 +41,8 @@ func (l *AuditLog) copyLines(written []byte) {
 	}
 }
 
-// copyUnwritten logs and copies the entries that the disk has refused. They are not part of the chain, and keep
-// the number 0.
+// copyUnwritten logs and copies the entries that the disk has refused or delayed. They are not part of the
+// chain, and keep the number 0.
 func (l *AuditLog) copyUnwritten(entries []api.AuditEntry) {
 	for i := range entries {
 		if line, err := hashEntry(&entries[i]); err == nil {

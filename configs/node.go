@@ -105,6 +105,8 @@ type NodeAdmin struct {
 	AuthRequired bool
 	// SocketNames is true if callers on the socket are recorded by name.
 	SocketNames bool
+	// MergedAudit is true if meridian audit lists the entries of all nodes by default.
+	MergedAudit bool
 }
 
 // KeyPair names the PEM files of a certificate and of its private key.

@@ -160,6 +160,12 @@ type AdminSection struct {
 	// How callers on the socket are recorded. With name, it is the user's name, from before sudo,
 	// as in socket:alice. With uid, it is the user ID of the process, as in socket:0. Default: uid.
 	SocketCaller string `json:"socketCaller,omitempty" rule:"enum=name|uid"`
+	// Entries that meridian audit lists without --all or a filter: those of the whole cluster, or only
+	// this node's. Default: node.
+	AuditView string `json:"auditView,omitempty" rule:"enum=cluster|node"`
+	// Disk space for the copies of all nodes' audit logs, in MiB. Without it, they use the part of
+	// history.maxSizeMiB that the history leaves free.
+	AuditCopiesMiB int `json:"auditCopiesMiB,omitempty" rule:"min=16,max=16384"`
 	// Additional address that serves only /metrics, as IP:port. It has neither TLS nor
 	// authentication, so use it only on a private network. Default: none.
 	MetricsListen string `json:"metricsListen,omitempty" rule:"env"`

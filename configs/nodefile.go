@@ -190,7 +190,7 @@ func (c *nodeCompiler) admin() NodeAdmin {
 	out := NodeAdmin{
 		Listen: d.Listen, Socket: c.file(d.Socket), MetricsListen: d.MetricsListen,
 		ClientCAs: c.file(d.ClientCAs), ClientRoles: d.ClientRoles, AuthRequired: d.Auth == "required",
-		SocketNames: d.SocketCaller == "name",
+		SocketNames: d.SocketCaller == "name", MergedAudit: d.AuditView == "cluster",
 	}
 	if d.TLS != nil {
 		out.TLS = &KeyPair{Certificate: c.file(d.TLS.Certificate), Key: c.file(d.TLS.Key)}

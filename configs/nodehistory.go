@@ -11,14 +11,15 @@ type HistorySection struct {
 	// Default: 720h.
 	Retention Duration `json:"retention,omitempty"`
 	// Disk space for the history, in MiB. The oldest records are deleted to stay within it.
-	// The copies of the audit logs use additional space. Default: 180.
+	// Default: 180.
 	MaxSizeMiB int `json:"maxSizeMiB,omitempty" rule:"min=16,max=16384"`
 }
 
 // NodeHistory is a validated HistorySection.
 type NodeHistory struct {
-	Retention time.Duration
-	MaxBytes  int64
+	Retention  time.Duration
+	MaxBytes   int64
+	AuditBytes int64
 }
 
 func (c *nodeCompiler) history() NodeHistory {
@@ -27,5 +28,8 @@ func (c *nodeCompiler) history() NodeHistory {
 	if _, given := c.r.root.find(p); given && !c.r.hasError(p) {
 		c.r.checkDuration(time.Duration(d.Retention), time.Hour, 366*day, p)
 	}
-	return NodeHistory{Retention: cmp.Or(time.Duration(d.Retention), 30*day), MaxBytes: int64(cmp.Or(d.MaxSizeMiB, 180)) << 20}
+	return NodeHistory{
+		Retention: cmp.Or(time.Duration(d.Retention), 30*day), MaxBytes: int64(cmp.Or(d.MaxSizeMiB, 180)) << 20,
+		AuditBytes: int64(c.doc.Admin.AuditCopiesMiB) << 20,
+	}
 }

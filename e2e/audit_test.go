@@ -4,16 +4,19 @@ package e2e
 
 import (
 	"os"
+	"os/exec"
 	"regexp"
 	"strings"
 	"testing"
+
+	"meridian/internal/testing/hosttest"
 )
 
 // awaitAudit waits until each pattern matches the output of meridian audit exactly once.
 func (r *region) awaitAudit(t *testing.T, patterns ...string) {
 	t.Helper()
 	eventually(t, 3*startTime, "the audit view of "+r.name, func() (bool, string) {
-		out := r.command(t, "audit")
+		out := r.command(t, "audit", "--all")
 		for _, pattern := range patterns {
 			if len(regexp.MustCompile(pattern).FindAllString(out, -1)) != 1 {
 				return false, "want one " + pattern + " in\n" + out
@@ -115,5 +118,30 @@ func TestAuditAfterPartition(t *testing.T) {
 	three.ready(t)
 	for _, r := range c.regions {
 		r.awaitAudit(t, "connected", "majority", "minority", `n3 +reachable .* 1-2 .*  verified`)
+	}
+}
+
+// TestAuditWithFrozenDisk makes changes at a node whose disk hangs. Each is listed once, also after the disk has
+// recovered.
+func TestAuditWithFrozenDisk(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, clusterOptions{regions: 2})
+	other, frozen := c.regions[0], c.regions[1]
+	mountOwnDisk(t, frozen.path("state"))
+	c.start(t)
+	frozen.auditedChange(t, "working")
+	hosttest.Run(t, "fsfreeze", "--freeze", frozen.path("state"))
+	thaw := func() { exec.Command("fsfreeze", "--unfreeze", frozen.path("state")).Run() }
+	defer thaw()
+	for _, verb := range []string{"disable", "enable"} {
+		frozen.command(t, "location", verb, frozen.id, "--wait", "none", "--reason", "frozen-"+verb)
+		other.awaitAudit(t, "frozen-"+verb)
+	}
+	thaw()
+	for _, r := range c.regions {
+		r.awaitAudit(t, "working", "frozen-disable", "frozen-enable", `n2 +reachable .* 1-3 .*  verified`)
+	}
+	if out := other.command(t, "audit"); strings.Contains(out, "frozen-") || strings.Contains(out, "NODE") {
+		t.Errorf("without admin.auditView, got\n%s\nwant only the node's own log", out)
 	}
 }

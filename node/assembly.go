@@ -162,7 +162,8 @@ func (n *assembly) openAudit() error {
 		return nil
 	}
 	audit, err := admin.OpenAudit(admin.AuditOptions{
-		Dir: AuditDir(n.config.DataDir), Node: n.config.Name, Logger: n.log.With("component", "audit"),
+		PreferMerged: n.config.Admin.MergedAudit,
+		Dir:          AuditDir(n.config.DataDir), Node: n.config.Name, Logger: n.log.With("component", "audit"),
 	})
 	if err != nil {
 		return n.startup.ContinueWithout("audit", "the audit log is not being written", fmt.Errorf("opening the audit log: %w", err))

@@ -88,6 +88,7 @@ func TestAuditList(t *testing.T) {
 func TestClusterAudit(t *testing.T) {
 	own := api.Audit{Entries: []api.AuditEntry{{Reason: "own entry"}}}
 	older := fakeNode(t, map[string]any{"GET /v1/audit": own})
+	own.PreferMerged = true
 	current := fakeNode(t, map[string]any{"GET /v1/audit": own, "GET /v1/cluster/audit": api.ClusterAudit{
 		Entries: []api.ClusterAuditEntry{{AuditEntry: api.AuditEntry{Seq: 3, Reason: "merged entry"}, Conflict: true}},
 	}})
@@ -105,7 +106,8 @@ func TestClusterAudit(t *testing.T) {
 		{current, "-o tsv", 0, "own entry"},
 		{current, "--query entries", 0, "own entry"},
 		{current, "--after 1 --all", 1, "cannot be combined"},
-		{older, "", 0, "note: this node runs an earlier release"},
+		{older, "", 0, "note: this is one node's log"},
+		{older, "", 0, "own entry"},
 		{older, "--caller x", 1, "connect to an upgraded node"},
 	} {
 		code, out, errs := lineOf(strings.Fields("audit " + tt.args + " --server " + tt.server)...)

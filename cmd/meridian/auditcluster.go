@@ -33,16 +33,22 @@ func newClusterAudit(a *globalFlags, local *cobra.Command) *cobra.Command {
 	required := func() bool { return all || slices.ContainsFunc(filters, f.Changed) }
 
 	merged := a.withClient(func(cmd *cobra.Command, args []string, c *client.Client) error {
+		if !required() {
+			own, err := c.Audit(cmd.Context(), 0, 1)
+			if err != nil {
+				return err
+			}
+			if !own.PreferMerged {
+				fmt.Fprintln(cmd.ErrOrStderr(), "note: this is one node's log; add --all for the entries of all nodes")
+				return local.RunE(cmd, args)
+			}
+		}
 		q.Since, q.Until = since.Time, until.Time
 		q.Limit, _ = f.GetInt("limit") // local defines it
 		page, err := c.ClusterAudit(cmd.Context(), q)
 		if client.KindOf(err) == api.NotFound {
-			const cause = "this node runs an earlier release, which lists only its own audit log"
-			if required() {
-				return errors.New(cause + "; connect to an upgraded node")
-			}
-			fmt.Fprintln(cmd.ErrOrStderr(), "note: "+cause)
-			return local.RunE(cmd, args)
+			return errors.New("this node runs an earlier release, which lists only its own audit log; " +
+				"connect to an upgraded node")
 		} else if err != nil {
 			return err
 		}

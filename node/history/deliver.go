@@ -14,6 +14,9 @@ import (
 // deliverTimeout allows for one round trip between distant regions.
 const deliverTimeout = 400 * time.Millisecond
 
+// flushTimeout is how long a delivery waits for this node's disk.
+const flushTimeout = 200 * time.Millisecond
+
 // DeliverAudit sends the appended records immediately, and waits up to deliverTimeout until another
 // node has stored those of the Audit stream. The calls continue after that, until ctx is canceled.
 func (r *Replicator) DeliverAudit(ctx context.Context) {
@@ -21,11 +24,13 @@ func (r *Replicator) DeliverAudit(ctx context.Context) {
 	if len(peers) == 0 {
 		return
 	}
+	flushing, stopFlushing := context.WithTimeout(ctx, flushTimeout)
+	defer stopFlushing()
+	if r.store.Flush(flushing); flushing.Err() != nil {
+		r.store.bypassDisk()
+	}
 	waiting, cancel := context.WithTimeout(ctx, deliverTimeout)
 	defer cancel()
-	if r.store.Flush(waiting); waiting.Err() != nil {
-		return
-	}
 	receipts := make(chan error, fanOut)
 	awaited := r.requestReceipts(ctx, peers, receipts)
 	for range awaited {
@@ -37,6 +42,24 @@ func (r *Replicator) DeliverAudit(ctx context.Context) {
 		case <-waiting.Done():
 			r.markLate(awaited)
 			return
+		}
+	}
+}
+
+// bypassDisk passes the queued records of the Audit stream to the Replicator, in a segment of their own. They
+// stay in the queue, so they are stored twice if the disk recovers.
+func (s *Store) bypassDisk() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	segment := segmentlog.Segment{ID: s.segmentID(time.Now())}
+	for i, e := range s.queue {
+		if e.stream.name != Audit || e.sent {
+			continue
+		}
+		if data, _ := s.encode(e, true); data != nil { // the writing goroutine reports the error
+			c := segment.Append(e.at, data)
+			s.unsent.add(streamChunk{Audit, c})
+			segment, e.stream.latest, s.queue[i].sent = c.Segment, c.Segment, true
 		}
 	}
 }

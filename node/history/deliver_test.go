@@ -2,6 +2,7 @@ package history
 
 import (
 	"context"
+	"crypto/rand"
 	"testing"
 	"time"
 
@@ -68,5 +69,23 @@ func TestAuditCopyIsNotReplaced(t *testing.T) {
 		if string(data) != `"original"` {
 			t.Errorf("got %s, want the original record", data)
 		}
+	}
+}
+
+func TestAuditCopiesUseFreeSpace(t *testing.T) {
+	s := newNode("a", t.TempDir()).store
+	for i := range 200 {
+		for _, name := range []Stream{Events, Audit} {
+			noise := make([]byte, 8<<10)
+			rand.Read(noise)
+			s.Append(name, time.Now().Add(time.Duration(i-200)*time.Second), func(bool) any { return noise })
+		}
+	}
+	s.Flush(t.Context())
+	s.maintain(s.streams[Events], time.Now())
+	s.maintain(s.streams[Audit], time.Now())
+	events, audit, limit := s.Log(Events).Size(), s.Log(Audit).Size(), s.opts.MaxBytes
+	if events < limit/8 || audit < limit/2 || events+audit > limit {
+		t.Errorf("got %d bytes of events and %d of copies, want them to share %d", events, audit, limit)
 	}
 }

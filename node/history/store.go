@@ -1,6 +1,7 @@
 package history
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -36,11 +37,8 @@ type streamLimits struct {
 	queue     int // records that may wait for the disk
 }
 
-// The Audit stream is stored in addition to Options.MaxBytes, and has at least these limits.
-const (
-	minAuditBytes     = 128 << 20
-	minAuditRetention = 400 * 24 * time.Hour
-)
+// minAuditRetention is how long the Audit stream keeps its records at least, if they fit.
+const minAuditRetention = 400 * 24 * time.Hour
 
 func streams(o Options) map[Stream]streamLimits {
 	share := func(percent int64, queue int) streamLimits {
@@ -49,7 +47,7 @@ func streams(o Options) map[Stream]streamLimits {
 	return map[Stream]streamLimits{
 		Events: share(20, 20_000), Routing: share(20, 256), Latency: share(15, 4),
 		Traffic: share(20, 16), TrafficSummary: share(25, 16),
-		Audit: {max(o.MaxBytes/4, minAuditBytes), max(o.Retention, minAuditRetention), 10_000},
+		Audit: {cmp.Or(o.AuditBytes, o.MaxBytes), max(o.Retention, minAuditRetention), 10_000},
 	}
 }
 
@@ -72,6 +70,10 @@ type Options struct {
 	Retention time.Duration
 	Clustered bool // keep new records for a Replicator
 	Logger    *slog.Logger
+
+	// AuditBytes is additional space for the Audit stream. If it is 0, that stream uses the part of MaxBytes
+	// that the others leave free.
+	AuditBytes int64
 }
 
 // Store holds this node's copy of the history. It is safe for concurrent use.
@@ -114,6 +116,7 @@ type entry struct {
 	at        time.Time
 	record    func(first bool) any
 	afterDrop bool
+	sent      bool // by bypassDisk
 }
 
 // New returns a Store, which writes nothing until Start.
@@ -136,7 +139,7 @@ func (s *Store) Log(name Stream) *segmentlog.Log { return s.streams[name].log }
 // Horizon returns the time up to which a stream's limits may have deleted records. It waits for the disk.
 func (s *Store) Horizon(name Stream, now time.Time) time.Time {
 	st := s.streams[name]
-	if st.log.Size() < st.limits.bytes/10*9 {
+	if st.log.Size() < s.maxBytes(st)/10*9 {
 		return now.Add(-st.limits.retention)
 	}
 	oldest := now.UnixMicro()
@@ -150,7 +153,8 @@ func (s *Store) Horizon(name Stream, now time.Time) time.Time {
 //
 // The record functions are called later, one at a time and in order, and their results are stored
 // as JSON unless they are nil. If first is true, the record begins a segment, and must be readable
-// without earlier ones. Within a segment, no record is ever missing.
+// without earlier ones. Within a segment, no record is ever missing. A function for the Audit stream
+// must return a fixed value, because it can be called twice.
 func (s *Store) Append(name Stream, at time.Time, record func(first bool) any) {
 	st := s.streams[name]
 	s.mu.Lock()
@@ -160,7 +164,7 @@ func (s *Store) Append(name Stream, at time.Time, record func(first bool) any) {
 		st.lost.Add(1)
 		return
 	}
-	s.queue = append(s.queue, entry{st, at, record, st.dropped})
+	s.queue = append(s.queue, entry{stream: st, at: at, record: record, afterDrop: st.dropped})
 	st.queued, st.dropped = st.queued+1, false
 	s.startWriter()
 }
@@ -234,7 +238,7 @@ func (s *Store) write(e entry) error {
 		return err
 	}
 	if first {
-		id := segmentlog.ID{Author: s.opts.Node, Start: e.at.UnixMicro()}
+		id := s.segmentID(e.at)
 		if e.at.Add(time.Second).UnixMicro() >= st.current.End { // otherwise the clock was set back
 			id.Start = max(id.Start, st.current.End+1)
 		}
@@ -256,6 +260,10 @@ func (s *Store) write(e entry) error {
 		s.maintain(st, e.at)
 	}
 	return err
+}
+
+func (s *Store) segmentID(start time.Time) segmentlog.ID {
+	return segmentlog.ID{Author: s.opts.Node, Start: start.UnixMicro()}
 }
 
 func (st *stream) needsSegment(at time.Time) bool {
@@ -304,7 +312,22 @@ func (s *Store) Maintain(now time.Time) {
 }
 
 func (s *Store) maintain(st *stream, now time.Time) {
+	limit := s.maxBytes(st)
+	st.log.Resize(limit)
 	authors := int64(max(1, st.log.Maintain(now)))
-	st.segmentSize.Store(min(max(st.limits.bytes/8/authors, minSegmentSize), maxSegmentSize))
+	st.segmentSize.Store(min(max(limit/8/authors, minSegmentSize), maxSegmentSize))
 	st.size.Store(st.log.Size())
+}
+
+// maxBytes returns the current size limit of a stream.
+func (s *Store) maxBytes(st *stream) int64 {
+	limit := st.limits.bytes
+	if st.name == Audit && s.opts.AuditBytes == 0 {
+		for _, other := range s.streams {
+			if other != st {
+				limit -= other.size.Load()
+			}
+		}
+	}
+	return limit
 }

@@ -50,7 +50,7 @@ func (n *testNode) restart(identity string) {
 	if err != nil {
 		n.t.Fatal(err)
 	}
-	store := history.New(history.Options{Node: "a", Dir: filepath.Join(n.dir, "history"), Logger: logger})
+	store := history.New(history.Options{Node: "a", Dir: filepath.Join(n.dir, "history"), AuditBytes: 128 << 20, Logger: logger})
 	store.Start()
 	n.t.Cleanup(func() { log.Close(); store.Stop(context.Background()) })
 	n.Copies = New(Options{

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -149,10 +150,20 @@ func (p *page) fill(ctx context.Context, x *index, summaries []*summary) (err er
 		slices.SortStableFunc(p.entries, func(a, b copiedEntry) int {
 			return compareEntries(b.AuditEntry, a.AuditEntry)
 		})
-		p.entries = slices.CompactFunc(p.entries, func(a, b copiedEntry) bool { return a.Hash == b.Hash })
+		p.entries = slices.CompactFunc(p.entries, sameEntry)
 		p.entries = p.entries[:min(len(p.entries), p.query.Limit+1)]
 	}
 	return nil
+}
+
+// sameEntry also recognizes an entry that was copied without a number before a slow disk wrote it.
+func sameEntry(a, b copiedEntry) bool {
+	if a.Hash == b.Hash || a.Seq > 0 && b.Seq > 0 {
+		return a.Hash == b.Hash
+	}
+	renumbered := *a.AuditEntry
+	renumbered.Seq, renumbered.Prev, renumbered.Hash = b.Seq, b.Prev, b.Hash
+	return reflect.DeepEqual(&renumbered, b.AuditEntry)
 }
 
 func (p *page) add(e copiedEntry) {
