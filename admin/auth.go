@@ -77,8 +77,10 @@ func (g *gate) identify(r *http.Request) (Principal, error) {
 			return Principal{}, err
 		}
 		return g.authenticate(r.Context(), c, bearer)
+	case hasSignedIn(r):
+		return Principal{}, nil // the session takes precedence over a certificate
 	}
-	if p, found, err := g.identifyByCookie(r); found || err != nil {
+	if p, found, err := g.sessions.identify(r, g); found || err != nil {
 		return p, err
 	}
 	return g.certified(r)

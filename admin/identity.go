@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
+	"time"
 
 	"meridian/admin/api"
 )
@@ -15,7 +16,6 @@ type Identities interface {
 	Settings() IdentitySettings
 	// Authenticate checks a bearer token for which api.IsIdentity is true. Its errors are those of an Authenticator.
 	Authenticate(ctx context.Context, bearer string) (Principal, error)
-	AuthenticateCookie(cookie string) (Principal, error)
 	Prove(id, host, nonce string) api.SessionProof
 
 	BeginLogin(context.Context, api.LoginRequest) (api.LoginPrompt, error)
@@ -29,6 +29,8 @@ type IdentitySettings struct {
 	Enabled    bool     // it has or had a provider, so callers over TCP must authenticate
 	SignIn     bool     // people can sign in
 	Dashboards []string // origins
+
+	SessionLifetime time.Duration
 }
 
 // The paths at which the command line signs in.

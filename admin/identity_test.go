@@ -3,7 +3,9 @@ package admin_test
 import (
 	"context"
 	"encoding/json"
+	"io"
 	"net/http"
+	"strings"
 	"testing"
 
 	"meridian/admin"
@@ -27,13 +29,6 @@ func (*fakeIdentities) Authenticate(_ context.Context, bearer string) (admin.Pri
 		return admin.Principal{}, api.Errorf(api.Unauthorized, "expired")
 	}
 	return admin.Principal{Name: "user:alice", Role: api.Viewer, Session: "1"}, nil
-}
-
-func (*fakeIdentities) AuthenticateCookie(cookie string) (admin.Principal, error) {
-	if cookie != api.HashSession(validSession) {
-		return admin.Principal{}, api.Errorf(api.Unauthorized, "expired")
-	}
-	return admin.Principal{Name: "user:alice", Role: api.Admin, Session: "1"}, nil
 }
 
 func (*fakeIdentities) Prove(_, host, _ string) api.SessionProof {
@@ -103,19 +98,23 @@ func TestCallersOnceAProviderExists(t *testing.T) {
 	}
 }
 
-func TestCookieOfASignInIsNotEnough(t *testing.T) {
+func TestCookieOfASignInAuthorizesNothing(t *testing.T) {
 	f := start(t, func(o *admin.Options) { o.Sources.Identities = &fakeIdentities{enabled: true} })
-	cookie := api.HashSession(validSession)
-	for secret, want := range map[string]int{"": 401, cookie: 401, validSession: 200} {
-		for r, want := range map[*http.Request]int{
-			f.request(t, "GET", "/"): 200, f.request(t, "GET", "/v1/status"): want,
-			f.request(t, "DELETE", "/v1/caller/session"): want,
-		} {
-			r.Header.Set("Cookie", "meridian="+cookie)
-			r.Header.Set("Meridian-Csrf", secret)
-			if resp, body := f.do(t, r); resp.StatusCode != want {
-				t.Errorf("%s with %q: got %d %s, want %d", r.URL.Path, secret, resp.StatusCode, body, want)
-			}
+	login := f.request(t, "POST", "/login")
+	login.Body = io.NopCloser(strings.NewReader("token=" + validSession))
+	login.Header.Set("Content-Type", "application/x-www-form-urlencoded")
+	resp, _ := f.do(t, login)
+	cookies := resp.Cookies()
+	if len(cookies) != 1 || cookies[0].Value != "signed-in" {
+		t.Fatalf("got cookies %v, want one that is the same for everyone", cookies)
+	}
+	for r, want := range map[*http.Request]int{
+		f.request(t, "GET", "/"): 200, f.request(t, "GET", "/v1/status"): 401,
+		f.request(t, "GET", "/v1/report"): 401, f.request(t, "DELETE", "/v1/caller/session"): 401,
+	} {
+		r.AddCookie(cookies[0])
+		if resp, body := f.do(t, r); resp.StatusCode != want || strings.Contains(string(body), "alice") {
+			t.Errorf("%s: got %d %s, want %d without the person's name", r.URL.Path, resp.StatusCode, body, want)
 		}
 	}
 }

@@ -68,6 +68,10 @@ type pageView struct {
 // show serves the page, or the login form if the caller is not authenticated.
 func (p *page) show(w http.ResponseWriter, r *http.Request) {
 	who := visitOf(r.Context()).principal
+	if who.Role == "" && hasSignedIn(r) && r.URL.Path != loginPath {
+		p.write(w, http.StatusOK, "resume.html", nil)
+		return
+	}
 	if who.Role == "" || r.URL.Path == loginPath {
 		p.write(w, http.StatusOK, "login.html", loginView{SignIn: p.gate.settings().SignIn})
 		return
@@ -128,6 +132,9 @@ func (p *page) login(w http.ResponseWriter, r *http.Request) {
 func (p *page) logout(w http.ResponseWriter, r *http.Request) {
 	p.gate.sessions.end(r)
 	http.SetCookie(w, p.gate.cookie(r, "", 0))
+	if session := r.PostFormValue("session"); api.IsSession(session) {
+		visitOf(r.Context()).principal, _ = p.gate.principalOf(r.Context(), session) // it may have ended already
+	}
 	if who := PrincipalOf(r.Context()); who.Session != "" {
 		t := api.ChangeOptions{By: who.Name, Reason: "signed out", Wait: api.WaitReachable, Timeout: 2 * time.Second}
 		if _, err := p.routes.endOwnSession(r.Context(), t); err != nil {

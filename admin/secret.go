@@ -3,11 +3,11 @@ package admin
 import (
 	"context"
 	"net/http"
-	"regexp"
 	"slices"
 	"time"
 
 	"meridian/admin/api"
+	"meridian/routing"
 )
 
 // maxSecret is the maximum size of a secret in bytes. The encrypted secret must fit in
@@ -132,14 +132,13 @@ func (r *routes) addToken(ctx context.Context, o api.TokenOrder, t api.ChangeOpt
 
 // tokenProfiles returns the profiles of a new token in canonical form. They need not exist yet.
 func (r *routes) tokenProfiles(o api.TokenOrder) (names []string, err error) {
-	valid := regexp.MustCompile(`^[A-Za-z0-9_@*][A-Za-z0-9_.-]{0,252}$`)
 	for _, name := range o.Profiles {
 		switch {
 		case api.Role(o.Role) == api.RecordWriter:
 			return nil, api.Errorf(api.Invalid, "profiles cannot be used with the role %s; use names instead", o.Role)
 		case r.sources.Owners == nil:
 			return nil, source{name: "plan"}.absent()
-		case !valid.MatchString(name):
+		case !routing.IsProfileName(name):
 			return nil, api.Errorf(api.Invalid, "profile %.80q: must be the name of a profile, such as shop", name)
 		}
 		names = append(names, r.sources.Owners.ProfileName(name))

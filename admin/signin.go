@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"path"
 	"slices"
 	"strings"
 	"time"
@@ -13,7 +12,7 @@ import (
 	"meridian/admin/api"
 )
 
-// A browser keeps cookies for each host, and the provider may be lost by the time that a person needs another
+// A browser has separate storage for each site, and the provider may be lost by the time that a person needs another
 // node. After a sign-in, assets/signedin.js therefore takes the session to each dashboard that it can reach.
 
 // The paths at which a browser signs in.
@@ -26,8 +25,9 @@ const (
 
 const (
 	signInTimeout = 15 * time.Minute
-	// signedInCookieLife covers the longest session. The nodes decide when a session expires.
-	signedInCookieLife = 7 * 24 * time.Hour
+	// signedInMarker is the cookie of a browser that has a session in its storage. Browsers send a cookie to every
+	// port of a host, so it is the same for everyone, and authorizes nothing.
+	signedInMarker = "signed-in"
 )
 
 // signedInView is the data of the page that follows a sign-in.
@@ -50,26 +50,9 @@ func (p *page) addSignIn(mux *http.ServeMux) {
 	})))
 }
 
-// identifyByCookie returns the caller of a browser. Browsers send a cookie to every port of a host, so that of a
-// sign-in opens only what a link leads to: the empty page, and reports. The page keeps the session's token in its
-// own storage, and sends it in csrfHeader.
-func (g *gate) identifyByCookie(r *http.Request) (_ Principal, found bool, _ error) {
+func hasSignedIn(r *http.Request) bool {
 	cookie, err := r.Cookie(cookieName(r))
-	if err != nil || !g.isIdentity(cookie.Value) {
-		return g.sessions.identify(r, g)
-	}
-	p, err := g.identities.AuthenticateCookie(cookie.Value)
-	linked := public(r) || !changes(r) && isReport(r.URL.Path)
-	if err == nil && !linked && api.HashSession(r.Header.Get(csrfHeader)) != cookie.Value {
-		return Principal{}, true, api.Errorf(api.Unauthorized,
-			"header %s is missing or does not match this session; log in again", csrfHeader)
-	}
-	return p, err == nil, nil
-}
-
-func isReport(requested string) bool {
-	ofDrill, _ := path.Match("/v1/drills/*/report", requested)
-	return ofDrill || requested == "/v1/report"
+	return err == nil && cookie.Value == signedInMarker
 }
 
 // listedOrigin returns the entry of access.signIn.dashboards that a request was sent to, or "".
@@ -150,7 +133,7 @@ func (p *page) finishSignIn(w http.ResponseWriter, r *http.Request) {
 	p.signedIn(w, r, login.Clear, origin, p.gate.settings().Dashboards)
 }
 
-// signedIn sets the cookie of a session, and sends the browser on to the remaining dashboards.
+// signedIn gives the browser a session, and sends it on to the remaining dashboards.
 func (p *page) signedIn(w http.ResponseWriter, r *http.Request, session, home string, remaining []string) {
 	v := signedInView{Session: session, Home: home}
 	for _, origin := range remaining {
@@ -161,7 +144,7 @@ func (p *page) signedIn(w http.ResponseWriter, r *http.Request, session, home st
 		}
 	}
 	p.gate.sessions.end(r)
-	cookie := p.gate.cookie(r, api.HashSession(session), signedInCookieLife)
+	cookie := p.gate.cookie(r, signedInMarker, p.gate.settings().SessionLifetime)
 	cookie.SameSite = http.SameSiteLaxMode // the dashboard of a lost node links to the others
 	http.SetCookie(w, cookie)
 	// A policy cannot name an IPv6 address, so it allows the schemes.
@@ -182,7 +165,7 @@ func (p *page) offerSession(w http.ResponseWriter, r *http.Request) {
 	w.WriteHeader(http.StatusNoContent)
 }
 
-// shareSession does not check the session, which may not have reached this node yet. Each use of the cookie does.
+// shareSession does not check the session, which may not have reached this node yet. Each use of it does.
 func (p *page) shareSession(w http.ResponseWriter, r *http.Request) {
 	all, session, home := p.gate.settings().Dashboards, r.PostFormValue("session"), r.PostFormValue("home")
 	if !p.gate.fromDashboard(r) || !slices.Contains(all, home) || !api.IsSession(session) {

@@ -6,10 +6,11 @@ import (
 	"fmt"
 	"net/netip"
 	"net/url"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
+
+	"meridian/routing"
 )
 
 // MaxSessionLifetime is the largest value of access.signIn.sessionLifetime.
@@ -141,9 +142,8 @@ func (c *compiler) accessRule(d *AccessRuleDocument, p *path) {
 		c.r.fail(p.key("allowedAddresses"), "applies only to a rule that is limited to profiles; add profiles")
 	}
 	parseEach(c.r, d.AllowedAddresses, p.key("allowedAddresses"), ParseAddressGrant)
-	valid := regexp.MustCompile(`^[A-Za-z0-9_@*][A-Za-z0-9_.-]*$`)
 	for i, name := range d.Profiles {
-		if !valid.MatchString(name) {
+		if !routing.IsProfileName(name) {
 			c.r.fail(p.key("profiles").item(i), "%s must be the name of a profile, such as shop", quote(name))
 		}
 	}

@@ -3,11 +3,13 @@
 package e2e
 
 import (
+	"os"
 	"os/user"
 	"strings"
 	"syscall"
 	"testing"
 
+	"github.com/chromedp/cdproto/browser"
 	"github.com/chromedp/cdproto/network"
 	"github.com/chromedp/chromedp"
 )
@@ -27,6 +29,7 @@ func TestSingleSignOn(t *testing.T) {
 	c.signInToDashboard(t, s)
 	laptop, remote := c.signInToTerminals(t, s)
 	c.checkNamedChanges(t, laptop, remote)
+	c.downloadReport(t, s)
 	c.workDuringOutage(t, s, laptop)
 	c.useEmergencyAccess(t)
 	c.endSessions(t, s, laptop, remote)
@@ -85,9 +88,22 @@ func (c *ssoCluster) checkNamedChanges(t *testing.T, laptop, remote userCLI) {
 	}
 	laptop.can(at, "profile set www ttl=4")
 	laptop.can(at, "plan history", alice)
+	laptop.can(at, "audit", "from-dashboard") // which another node has recorded
 	laptop.can(at, "drill start japaneast --for 5m")
 	c.newUserCLI(t).can(c.eu.socket, "drill abort")
 	laptop.awaits(at, "drill report", `| Started by | user:alice\@example.com |`)
+}
+
+func (c *ssoCluster) downloadReport(t *testing.T, s *browserTab) {
+	dir := t.TempDir()
+	s.do(t, browser.SetDownloadBehavior(browser.SetDownloadBehaviorBehaviorAllow).WithDownloadPath(dir))
+	s.do(t, chromedp.Navigate(c.eu.dashboard+"/#drills"))
+	s.arrives(t, "Markdown")
+	s.press(t, "Download the report as HTML")
+	eventually(t, startTime, "the downloaded report", func() (bool, string) {
+		report, _ := os.ReadFile(dir + "/meridian-report.html")
+		return strings.Contains(string(report), alice), string(report)
+	})
 }
 
 func (c *ssoCluster) workDuringOutage(t *testing.T, s *browserTab, laptop userCLI) {

@@ -137,15 +137,16 @@ func TestSignInRefusals(t *testing.T) {
 	})
 	t.Run("CSRF", func(t *testing.T) {
 		const change = `PATCH /v1/backends/pay-app {"disabled":true}`
-		cookie := "meridian=" + api.HashSession(session)
-		r.expectAdmin(t, 401, "header Meridian-Csrf is missing", change, "Cookie", cookie)
+		const cookie = "meridian=signed-in"
+		r.expectAdmin(t, 401, "authentication is required", change, "Cookie", cookie)
 		r.expectAdmin(t, 403, "cross-origin request refused", "POST /logout", "Cookie", cookie, "Origin", foreign)
-		r.expectAdmin(t, 200, alice, "GET /", "Cookie", cookie)
-		r.expectAdmin(t, 200, alice, change, "Cookie", cookie, "Meridian-Csrf", session)
+		r.expectAdmin(t, 303, "", "POST /logout", "Cookie", cookie) // does not end the session
+		r.expectAdmin(t, 200, alice, "GET /", "Cookie", cookie, "Authorization", "Bearer "+session)
+		r.expectAdmin(t, 200, alice, change, "Cookie", cookie, "Authorization", "Bearer "+session)
 	})
 	t.Run("proof for another site", func(t *testing.T) {
 		request := "GET /v1/login/proof?nonce=1&session=" + api.SessionID(session)
-		r.expectAdmin(t, 200, api.ProveSession(api.HashSession(api.HashSession(session)), r.adminAddress(), "1").Proof, request)
+		r.expectAdmin(t, 200, api.ProveSession(api.HashSession(session), r.adminAddress(), "1").Proof, request)
 		r.expectAdmin(t, 200, `"proof":""`, request, "X-Forwarded-For", "192.0.2.1")
 		r.expectAdmin(t, 200, `"proof":""`, request, "Host", "127.0.0.1:9")
 		r.expectAdmin(t, 421, "", request, "Host", "other.test")

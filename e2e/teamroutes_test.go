@@ -324,7 +324,7 @@ func checkEveryRoute(t *testing.T, caller string) {
 		req := r.adminRequest(t, "", "GET", "/v1/events", "")
 		req.Header.Set("Accept", "text/event-stream")
 		if api.IsSession(token) {
-			req.Header.Set("Meridian-Csrf", token) // as the page does
+			req.Header.Set("Authorization", "Bearer "+token) // as the page does
 		}
 		stream, err := browser.Do(req)
 		if err != nil {

@@ -2,6 +2,7 @@ package routing
 
 import (
 	"cmp"
+	"regexp"
 	"strings"
 	"unicode"
 
@@ -146,4 +147,9 @@ func (n LocationNames) Find(text string) (id LocationName, named bool) {
 // digits.
 func nameKey(name string) string {
 	return cmp.Or(fold(name), strings.TrimSpace(norm.NFKC.String(name)))
+}
+
+// IsProfileName reports whether a token or an access rule may use a text as the name of a profile.
+func IsProfileName(text string) bool {
+	return regexp.MustCompile(`^[A-Za-z0-9_@*][A-Za-z0-9_.-]{0,252}$`).MatchString(text)
 }

@@ -17,14 +17,13 @@ func IsSession(bearer string) bool { return strings.HasPrefix(bearer, SessionPre
 // IsIdentity reports whether a bearer token has the form of a session's or of a JSON Web Token.
 func IsIdentity(bearer string) bool { return IsSession(bearer) || strings.Count(bearer, ".") == 2 }
 
-// SessionID returns the ID in a session's token, or in a value that HashSession has derived from it.
+// SessionID returns the ID in a session's token.
 func SessionID(token string) string {
 	id, _, _ := strings.Cut(strings.TrimPrefix(token, SessionPrefix), "-")
 	return id
 }
 
-// HashSession replaces the secret of a session with its hash. Applied to the token, it gives the browser's
-// cookie. Applied to the cookie, it gives what the nodes store.
+// HashSession returns the form of a session's token that the nodes store, with a hash in place of the secret.
 func HashSession(token string) string {
 	return fmt.Sprintf("%s%s-%x", SessionPrefix, SessionID(token), sha256.Sum256([]byte(token)))
 }

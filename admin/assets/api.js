@@ -1,10 +1,22 @@
 // Client for the admin API. Requests use the session of this page.
 
-// sessionHeaders returns the secret that complements the cookie. After single sign-on, signedin.js has stored it.
+// signIn holds the session's token after single sign-on.
+export const signIn = { token: null };
+
+// sessionHeaders returns that token, or the secret that complements the cookie of another login.
 export function sessionHeaders() {
-  const secret = document.querySelector("meta[name=csrf]")?.content ??
-    (document.querySelector("form[action='/logout']") && localStorage.getItem("session"));
+  if (signIn.token) return { Authorization: `Bearer ${signIn.token}` };
+  const secret = document.querySelector("meta[name=csrf]")?.content;
   return secret ? { "Meridian-Csrf": secret } : {};
+}
+
+// download saves a response as a file.
+export async function download(url, name) {
+  const response = await fetch(url, { headers: sessionHeaders() });
+  if (!response.ok) throw new APIError(response.status, (await response.json()).detail);
+  const href = URL.createObjectURL(await response.blob());
+  Object.assign(document.createElement("a"), { href, download: name }).click();
+  setTimeout(() => URL.revokeObjectURL(href), 60_000);
 }
 
 // APIError is an error response. Its status is 0 if there was no response at all.

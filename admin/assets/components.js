@@ -1,5 +1,6 @@
 // Components that several views share.
 
+import { download, signIn } from "./api.js";
 import { redraw } from "./cache.js";
 import { h } from "./dom.js";
 import { capitalize, localTimes, number } from "./format.js";
@@ -77,8 +78,16 @@ export function paged(name, items, size, render) {
 
 // reportLinks links to a report in each format.
 export const reportLinks = (urlOf) => [["html", "HTML"], ["markdown", "Markdown"], ["json", "JSON"]].map(([format, label], i) => [
-  i > 0 && ", ", h("a", { href: urlOf(format), target: "_blank", rel: "noopener" }, label),
+  i > 0 && ", ", reportLink(urlOf(format), format, label),
 ]);
+
+// After single sign-on, a report is downloaded, because a link cannot send the session.
+function reportLink(href, format, label) {
+  if (!signIn.token) return h("a", { href, target: "_blank", rel: "noopener" }, label);
+  const onclick = () => download(href, `meridian-report.${format === "markdown" ? "md" : format}`)
+    .catch((err) => alert(`The report could not be downloaded: ${err.message}`));
+  return h("button", { type: "button", class: "small", "aria-label": `Download the report as ${label}`, onclick }, label);
+}
 
 // definition is one entry of a dl element.
 export const definition = (name, ...value) => h("div", null, h("dt", null, name), h("dd", null, value));

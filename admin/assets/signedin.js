@@ -1,7 +1,7 @@
 // Takes a new session to the next dashboard that responds, and finally opens the one at which the sign-in began.
 
 const form = document.forms[0];
-if (form.elements.session.value) localStorage.setItem("session", form.elements.session.value); // for api.js
+if (form.elements.session.value) localStorage.setItem("session", form.elements.session.value); // for resume.js
 
 const remaining = () => [...form.querySelectorAll("[name=remaining]")];
 

@@ -48,9 +48,10 @@ func (c *Client) Logout(ctx context.Context, t api.ChangeOptions) (api.Change, e
 
 var errForeignServer = errors.New("the server has not proved that it belongs to the cluster of your session")
 
-// OwnsSession reports whether one of the servers belongs to the cluster of a session, without revealing its token.
-func (c *Client) OwnsSession(ctx context.Context, token string) bool {
-	return slices.ContainsFunc(c.servers, func(s *server) bool { return s.requireProof(ctx, c.timeout/4, token) == nil })
+// ServerOfSession returns the index of the first server that belongs to the cluster of a session, or -1. It does
+// not reveal the token.
+func (c *Client) ServerOfSession(ctx context.Context, token string) int {
+	return slices.IndexFunc(c.servers, func(s *server) bool { return s.requireProof(ctx, c.timeout/4, token) == nil })
 }
 
 func (s *server) requireProof(ctx context.Context, limit time.Duration, token string) error {
@@ -64,7 +65,7 @@ func (s *server) requireProof(ctx context.Context, limit time.Duration, token st
 	}
 	defer response.Body.Close()
 	var got api.SessionProof
-	want := api.ProveSession(api.HashSession(api.HashSession(token)), response.Request.URL.Host, nonce)
+	want := api.ProveSession(api.HashSession(token), response.Request.URL.Host, nonce)
 	if json.NewDecoder(io.LimitReader(response.Body, maxFault)).Decode(&got) != nil || got != want {
 		return errForeignServer
 	}

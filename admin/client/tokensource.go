@@ -118,11 +118,26 @@ func (s *server) checkIdentity(ctx context.Context, limit time.Duration) error {
 	}
 	response, err := s.sendWithin(ctx, limit, call{method: http.MethodGet, path: callerPath})
 	switch {
+	case err == nil:
+		_ = response.Body.Close() // read only
+	case KindOf(err) == "", KindOf(err) == api.Unauthorized:
+		return err
+	case !api.IsSession(s.tokens.get(ctx)) && s.refusesAnonymous(ctx, limit): // the token is meant for a proxy
 	case KindOf(err) == api.NotFound:
 		return errNoIdentities
-	case err != nil:
+	default:
 		return err
 	}
 	s.knowsIdentity.Store(true)
-	return response.Body.Close()
+	return nil
+}
+
+// refusesAnonymous reports whether a proxy rejects a request without credentials, or redirects it to a login page.
+func (s *server) refusesAnonymous(ctx context.Context, limit time.Duration) bool {
+	response, err := s.sendWithin(ctx, limit, call{method: http.MethodGet, path: callerPath, anonymous: true})
+	if err == nil {
+		_ = response.Body.Close() // read only
+	}
+	f, ok := errors.AsType[*api.Fault](err)
+	return ok && f.Code != api.Unauthorized && f.Status >= http.StatusMultipleChoices && f.Status <= http.StatusForbidden
 }

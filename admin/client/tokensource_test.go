@@ -69,7 +69,7 @@ func TestSessionGoesOnlyToServersThatKnowIt(t *testing.T) {
 			if known != token && r.Header.Get("Authorization") != "" {
 				t.Error("the session was sent to another cluster")
 			}
-			proof := api.ProveSession(api.HashSession(api.HashSession(known)), r.Host, r.FormValue("nonce"))
+			proof := api.ProveSession(api.HashSession(known), r.Host, r.FormValue("nonce"))
 			fmt.Fprintf(w, `{"proof": %q, "name": %q}`, proof.Proof, r.Header.Get("Authorization"))
 		}))
 		t.Cleanup(s.Close)
@@ -80,8 +80,31 @@ func TestSessionGoesOnlyToServersThatKnowIt(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got, err := c.Caller(t.Context()); got.Name != "Bearer "+token || !c.OwnsSession(t.Context(), token) {
+		if got, err := c.Caller(t.Context()); got.Name != "Bearer "+token || c.ServerOfSession(t.Context(), token) != 1 {
 			t.Errorf("signed in at %s: got %+v, %v", signedInAt, got, err)
+		}
+		c.Close()
+	}
+}
+
+func TestTokenForAProxyReachesAnEarlierRelease(t *testing.T) {
+	for anonymous, want := range map[int]error{401: nil, 403: nil, 302: nil, 404: errNoIdentities, 502: errNoIdentities} {
+		s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.Header.Get("Authorization") == "" {
+				w.WriteHeader(anonymous)
+			} else if r.URL.Path == callerPath {
+				w.Header().Set("Content-Type", "application/problem+json")
+				w.WriteHeader(http.StatusNotFound)
+			}
+			fmt.Fprintf(w, `{"code": %q}`, api.NotFound)
+		}))
+		t.Cleanup(s.Close)
+		c, err := New(Options{Servers: []string{s.URL}, Token: "a.b.c"})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := c.DeleteToken(t.Context(), "a", api.ChangeOptions{}); !errors.Is(err, want) {
+			t.Errorf("status %d without the token: got %v, want %v", anonymous, err, want)
 		}
 		c.Close()
 	}

@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -11,6 +10,7 @@ import (
 	"time"
 
 	"meridian/admin/client"
+	"meridian/internal/storage/atomicfile"
 )
 
 // savedSession is the result of meridian login.
@@ -57,7 +57,8 @@ func (all savedSessions) find(o client.Options) (none savedSession) {
 	}
 	defer c.Close()
 	for _, s := range all {
-		if c.OwnsSession(context.Background(), s.Token) {
+		if i := c.ServerOfSession(context.Background(), s.Token); i >= 0 {
+			s.Servers = append(slices.Clip(s.Servers), o.Servers[i])
 			return s
 		}
 	}
@@ -76,16 +77,12 @@ func (all savedSessions) save() error {
 	if err == nil {
 		err = os.MkdirAll(filepath.Dir(path), 0o700)
 	}
-	var file *os.File
+	var data []byte
 	if err == nil {
-		file, err = os.CreateTemp(filepath.Dir(path), "sessions")
+		data, err = json.Marshal(all)
 	}
 	if err == nil {
-		defer func() { _ = os.Remove(file.Name()) }() // it is gone if the rename has succeeded
-		err = errors.Join(json.NewEncoder(file).Encode(all), file.Close())
-	}
-	if err == nil {
-		err = os.Rename(file.Name(), path)
+		err = atomicfile.Write(path, data, 0o600)
 	}
 	if err != nil {
 		return fmt.Errorf("saving the sessions: %w; set XDG_CONFIG_HOME to a directory that you can write", err)

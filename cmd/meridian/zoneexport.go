@@ -17,6 +17,7 @@ import (
 	"meridian/admin/client"
 	"meridian/cmd/meridian/zoneexport"
 	"meridian/configs"
+	"meridian/internal/storage/atomicfile"
 )
 
 func newZoneExport(a *globalFlags) *cobra.Command {
@@ -136,10 +137,7 @@ func saveZoneFiles(files []zoneexport.File, dir string) (paths string, err error
 		if _, err := os.Stat(path); err == nil && !f.Complete {
 			path += ".incomplete"
 		}
-		if err := os.WriteFile(path+".tmp", []byte(f.Text), 0o644); err != nil {
-			return "", err
-		}
-		if err := os.Rename(path+".tmp", path); err != nil {
+		if err := atomicfile.Write(path, []byte(f.Text), 0o644); err != nil {
 			return "", err
 		}
 		paths += path + "\n"

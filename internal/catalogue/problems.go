@@ -350,7 +350,7 @@ func problems() [problemCount]Problem {
 		{
 			Code: JWTKeysNotSaved, Severity: Warning, Kind: Gateways,
 			Advice: "The [signing keys](../policies/jwt.md#key-rotation-and-outages) of an identity provider cannot " +
-				"be saved, usually because there are too many. A gateway that restarts has to reach the " +
+				"be saved, usually because there are too many. A node that restarts has to reach the " +
 				"provider.",
 		},
 		{

@@ -10,6 +10,7 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"time"
 
 	"golang.org/x/oauth2"
 
@@ -28,8 +29,10 @@ type oauthClient struct {
 }
 
 // withClient calls do with the client of the authorization code flow, or of the device flow if redirectURI
-// is empty.
-func (s *Service) withClient(ctx context.Context, redirectURI string, do func(context.Context, *oauthClient) error) error {
+// is empty. maxAge applies to the discovery document.
+func (s *Service) withClient(
+	ctx context.Context, redirectURI string, maxAge time.Duration, do func(context.Context, *oauthClient) error,
+) error {
 	c := s.config().SignIn
 	if c == nil {
 		return api.Errorf(api.Conflict, "single sign-on is not configured; add access.signIn to the service document")
@@ -40,8 +43,8 @@ func (s *Service) withClient(ctx context.Context, redirectURI string, do func(co
 	default:
 		return api.Errorf(api.Busy, "%d sign-ins are waiting for the identity provider; try again", maxSignIns)
 	}
-	client := s.provider(&c.IdentityProvider).client
-	m, err := jwt.FetchMetadata(ctx, client, c.KeysURL)
+	p := s.provider(&c.IdentityProvider)
+	m, err := p.discover(ctx, c.KeysURL, maxAge)
 	if err == nil {
 		err = checkMetadata(m, c.Issuer)
 	}
@@ -61,7 +64,7 @@ func (s *Service) withClient(ctx context.Context, redirectURI string, do func(co
 		ClientID: credentials.ID, ClientSecret: credentials.Secret, RedirectURL: redirectURI, Scopes: c.Scopes,
 		Endpoint: oauth2.Endpoint{AuthURL: m.AuthURL, DeviceAuthURL: m.DeviceURL, TokenURL: m.TokenURL, AuthStyle: style},
 	}
-	return do(context.WithValue(ctx, oauth2.HTTPClient, client), &oauthClient{config, c, client, m.UserInfoURL})
+	return do(context.WithValue(ctx, oauth2.HTTPClient, p.client), &oauthClient{config, c, p.client, m.UserInfoURL})
 }
 
 func checkMetadata(m *jwt.Metadata, issuer string) error {

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"meridian/admin/api"
@@ -26,6 +27,25 @@ const (
 type provider struct {
 	client   *http.Client
 	verifier *jwt.Verifier
+	metadata atomic.Pointer[discovery]
+}
+
+// discovery is a cached discovery document.
+type discovery struct {
+	*jwt.Metadata
+	fetched time.Time
+}
+
+// discover returns the discovery document, which may be up to maxAge old.
+func (p *provider) discover(ctx context.Context, url string, maxAge time.Duration) (*jwt.Metadata, error) {
+	if d := p.metadata.Load(); d != nil && time.Since(d.fetched) < maxAge {
+		return d.Metadata, nil
+	}
+	m, err := jwt.FetchMetadata(ctx, p.client, url)
+	if err == nil {
+		p.metadata.Store(&discovery{m, time.Now()})
+	}
+	return m, err
 }
 
 type providerKey struct{ keysURL, roots string }
@@ -50,7 +70,7 @@ func (s *Service) provider(c *configs.IdentityProvider) *provider {
 		verifier, _ := jwt.New(jwt.Options{Store: ownKeys{s.opts.SigningKeys}}) // only a Registerer makes it fail
 		verifier.Plan([]string{c.KeysURL})
 		client := &http.Client{Transport: transport, Timeout: providerTimeout, CheckRedirect: noRedirects}
-		s.providers[key] = &provider{client, verifier}
+		s.providers[key] = &provider{client: client, verifier: verifier}
 	}
 	return s.providers[key]
 }

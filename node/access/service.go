@@ -63,22 +63,28 @@ func (s *Service) Settings() admin.IdentitySettings {
 	if c.SignIn == nil {
 		return admin.IdentitySettings{Enabled: len(c.Workloads) > 0 || s.enabled.Len() > 0}
 	}
-	return admin.IdentitySettings{Enabled: true, SignIn: true, Dashboards: c.SignIn.Dashboards}
+	return admin.IdentitySettings{
+		Enabled: true, SignIn: true, Dashboards: c.SignIn.Dashboards, SessionLifetime: c.SignIn.SessionLifetime,
+	}
 }
 
 // Authenticate returns the caller of a session or an identity token.
 func (s *Service) Authenticate(ctx context.Context, bearer string) (admin.Principal, error) {
 	if api.IsSession(bearer) {
-		return s.AuthenticateCookie(api.HashSession(bearer))
+		return s.authenticateSession(bearer)
 	}
 	return s.authenticateWorkload(ctx, bearer)
 }
 
-// Problems reports the providers that this node cannot reach.
+// Problems reports the providers that this node cannot reach, or whose keys it cannot save.
 func (s *Service) Problems(now time.Time) (out []api.Problem) {
 	for _, p := range s.inUse() {
 		for _, outage := range p.verifier.Outages(now) {
-			if !outage.Unsaved {
+			if outage.Unsaved {
+				out = append(out, api.NewProblem(catalogue.JWTKeysNotSaved, "access",
+					"after a restart, identity tokens need the provider at %s, because its keys cannot be saved: %v",
+					outage.URL, outage.Err))
+			} else {
 				out = append(out, api.NewProblem(catalogue.IdentityProviderFailing, "access",
 					"the identity provider at %s cannot be used from this node: %v. Sessions and tokens still work",
 					outage.URL, outage.Err))

@@ -45,11 +45,10 @@ func (s *Service) Prove(id, host, nonce string) api.SessionProof {
 	return api.SessionProof{}
 }
 
-// AuthenticateCookie returns the caller of a session, given the result of api.HashSession for its token.
-func (s *Service) AuthenticateCookie(cookie string) (none admin.Principal, _ error) {
-	id := api.SessionID(cookie)
+func (s *Service) authenticateSession(bearer string) (none admin.Principal, _ error) {
+	id := api.SessionID(bearer)
 	c, found := s.config().SignIn, s.sessions.Of(id)
-	if len(found) == 0 || subtle.ConstantTimeCompare([]byte(found[0].Value.Hash), []byte(api.HashSession(cookie))) != 1 {
+	if len(found) == 0 || subtle.ConstantTimeCompare([]byte(found[0].Value.Hash), []byte(api.HashSession(bearer))) != 1 {
 		return none, refuse("the session has expired, or this node does not know it; sign in again")
 	}
 	v := found[0].Value
@@ -71,7 +70,7 @@ func (s *Service) AuthenticateCookie(cookie string) (none admin.Principal, _ err
 // begin creates a session, and waits briefly until the other nodes have it.
 func (s *Service) begin(ctx context.Context, c *configs.SignIn, v session) (api.Login, error) {
 	bearer := api.SessionPrefix + v.id + "-" + rand.Text()
-	v.Hash = api.HashSession(api.HashSession(bearer))
+	v.Hash = api.HashSession(bearer)
 	v.Created, v.Lifetime, v.Node = time.Now().UTC(), c.SessionLifetime, s.opts.Node
 	change, err := s.add(ctx, v)
 	if err != nil {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
+	"time"
 
 	"golang.org/x/oauth2"
 
@@ -20,7 +21,8 @@ const (
 
 // BeginLogin starts a sign-in. The caller must have checked the redirect URI.
 func (s *Service) BeginLogin(ctx context.Context, r api.LoginRequest) (out api.LoginPrompt, err error) {
-	err = s.withClient(ctx, r.RedirectURI, func(ctx context.Context, c *oauthClient) error {
+	// A fresh discovery document shows that the provider works, before the browser is sent there.
+	err = s.withClient(ctx, r.RedirectURI, 0, func(ctx context.Context, c *oauthClient) error {
 		if r.RedirectURI != "" {
 			out.Verifier = oauth2.GenerateVerifier()
 			out.URL = c.AuthCodeURL(digest("state", out.Verifier),
@@ -47,7 +49,7 @@ func (s *Service) FinishLogin(ctx context.Context, g api.LoginGrant, remote stri
 	if err := s.checkUnused(v.id); err != nil {
 		return out, err
 	}
-	err = s.withClient(ctx, g.RedirectURI, func(ctx context.Context, c *oauthClient) (err error) {
+	err = s.withClient(ctx, g.RedirectURI, time.Minute, func(ctx context.Context, c *oauthClient) (err error) {
 		var tokens *oauth2.Token
 		if g.RedirectURI == "" {
 			tokens, err = c.pollDevice(ctx, g.Verifier, &out)

@@ -7,11 +7,12 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 	"text/template"
 	"time"
+
+	"meridian/internal/storage/atomicfile"
 )
 
 // Probe settings of the demo's service document.
@@ -107,11 +108,7 @@ func render(t *template.Template, name, to string, f templateData) error {
 
 // replaceFile writes a file atomically, as editors do.
 func replaceFile(name string, data []byte) error {
-	next := name + ".next"
-	if err := os.WriteFile(next, data, 0o600); err != nil {
-		return fmt.Errorf("writing document: %w", err)
-	}
-	if err := os.Rename(next, name); err != nil {
+	if err := atomicfile.Write(name, data, 0o600); err != nil {
 		return fmt.Errorf("writing document: %w", err)
 	}
 	return nil
