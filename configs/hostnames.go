@@ -55,7 +55,7 @@ func (c *compiler) hostnameProfile(d *HostnameDocument) routing.ProfileName {
 	if _, own := c.byName[routing.ProfileName(name)]; own {
 		return routing.ProfileName(name)
 	}
-	if d.Profile != "" {
+	if d.Profile != "" || d.StaticApex {
 		return c.profileName(d.Profile)
 	}
 	return c.gatewayName()
@@ -67,6 +67,9 @@ func (c *compiler) linkHostname(h *hostname) {
 	profile, isZone := c.hostnameProfile(h.doc), h.doc.DNS == "zone"
 	at, exists := c.byName[profile]
 	switch {
+	case h.doc.StaticApex && (!isZone || h.doc.Profile != ""):
+		c.r.fail(h.at.key("staticApex"), "requires dns: zone, and cannot be combined with profile")
+	case h.doc.StaticApex && !exists:
 	case h.doc.Profile != "" && (!exists || c.out.Derived[profile]):
 		var names []string
 		for i := range c.doc.Profiles {

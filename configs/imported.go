@@ -21,18 +21,23 @@ const importedName = "service.yaml"
 func JudgeImport(o Options) importing.Check {
 	o.Secret = func(string) (string, bool) { return placeholder, true }
 	return func(document []byte, files []importing.File) []importing.Problem {
-		b, err := NewBundle(importedName, document, func(name string) ([]byte, error) {
-			i := slices.IndexFunc(files, func(f importing.File) bool { return f.Name == name })
-			if i < 0 {
-				return nil, fileNotFound(name)
-			}
-			return files[i].Data, nil
-		})
+		b, err := ImportedBundle(document, files)
 		if err == nil {
 			_, err = b.Compile(o)
 		}
 		return importProblems(err)
 	}
+}
+
+// ImportedBundle is NewBundle for the result of an importer.
+func ImportedBundle(document []byte, files []importing.File) (*Bundle, error) {
+	return NewBundle(importedName, document, func(name string) ([]byte, error) {
+		i := slices.IndexFunc(files, func(f importing.File) bool { return f.Name == name })
+		if i < 0 {
+			return nil, fileNotFound(name)
+		}
+		return files[i].Data, nil
+	})
 }
 
 // importProblems converts a compile error to importing.Problems, dropping the warnings.

@@ -258,7 +258,9 @@ func (c *compiler) onlyBindsTargets(id routing.LocationName) (found bool) {
 		}
 	}
 	return found && len(c.doc.APIs)+len(c.doc.Listeners) == 0 &&
-		!slices.ContainsFunc(c.doc.Hostnames, func(h HostnameDocument) bool { return h.Profile == "" || c.profileName(h.Profile) == c.gatewayName() })
+		!slices.ContainsFunc(c.doc.Hostnames, func(h HostnameDocument) bool {
+			return h.Profile == "" && !h.StaticApex || c.profileName(h.Profile) == c.gatewayName()
+		})
 }
 
 func httpPort(tls bool) uint16 {

@@ -1,6 +1,7 @@
 package configs
 
 import (
+	"slices"
 	"strings"
 
 	"meridian/internal/network/dnswire"
@@ -80,4 +81,11 @@ func (c *compiler) checkProfileName(text string, p *path) {
 		_, err := qualify(c.zone, name)
 		c.r.check(p, err)
 	}
+}
+
+// IsGenerated reports whether Meridian or the Route 53 importer has named a profile.
+func (s *Service) IsGenerated(id routing.ProfileID) bool {
+	name := s.Plan.Profiles[id].Name
+	return s.Derived[name] || s.DefaultGatewayProfile && string(name) == s.Name ||
+		strings.HasPrefix(string(name), "nested-") && !slices.Contains(s.Services, id)
 }

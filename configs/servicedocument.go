@@ -99,6 +99,9 @@ type HostnameDocument struct {
 	// and answers at the apex of a zone. Default: the profile that has this name, or else the
 	// gateway profile.
 	Profile string `json:"profile,omitempty" rule:"length=254"`
+	// With dns: zone, whether the apex has only its static records, instead of the answers of the
+	// gateway profile. Default: false.
+	StaticApex bool `json:"staticApex,omitempty"`
 }
 
 // SOADocument sets fields of the SOA records. The serial number is always the plan

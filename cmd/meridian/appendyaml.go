@@ -12,10 +12,14 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-// appendYAML adds an entry to the list at a path such as backends[2].pool.services, and creates
-// a top-level list if necessary. It only inserts text, so comments and layout stay as they are.
-// The caller must check the result.
-func appendYAML(data []byte, path string, entry object) ([]byte, error) {
+// splice replaces the bytes from start to end of a text.
+type splice struct {
+	start, end int
+	text       string
+}
+
+// spliceYAML applies the splice that find returns, with the file's line endings. Comments and layout stay as they are.
+func spliceYAML(data []byte, find func(text string, root *yaml.Node) (splice, error)) ([]byte, error) {
 	if !utf8.Valid(data) {
 		return nil, errors.New("only UTF-8 files can be edited")
 	}
@@ -24,39 +28,52 @@ func appendYAML(data []byte, path string, entry object) ([]byte, error) {
 	if err := yaml.Unmarshal([]byte(text), &doc); err != nil {
 		return nil, err
 	}
-	at, added, err := yamlInsertion(text, yamlAt(&doc, "0"), path, entry)
+	s, err := find(text, yamlAt(&doc, "0"))
 	if strings.Contains(text, "\r\n") {
-		added = strings.ReplaceAll(added, "\n", "\r\n")
+		s.text = strings.ReplaceAll(s.text, "\n", "\r\n")
 	}
-	at += len(data) - len(text)
-	return slices.Concat(data[:at], []byte(added), data[at:]), err
+	mark := len(data) - len(text)
+	return slices.Concat(data[:mark+s.start], []byte(s.text), data[mark+s.end:]), err
 }
 
-func yamlInsertion(text string, root *yaml.Node, path string, entry object) (at int, added string, err error) {
-	flow := flowYAML(entry)
-	if json.Valid([]byte(text)) {
-		data, _ := json.Marshal(entry) // it was decoded from JSON
-		flow = string(data)
+// appendYAML adds entries to the list at a path such as backends[2].pool.services, and creates
+// a top-level list if necessary. The caller must check the result.
+func appendYAML(data []byte, path string, entries ...any) ([]byte, error) {
+	return spliceYAML(data, func(text string, root *yaml.Node) (splice, error) {
+		switch list := yamlAt(root, path); {
+		case list != nil && list.Kind != yaml.SequenceNode, list == nil && strings.Contains(path, "."):
+			return splice{}, errors.New("the list is missing or is a YAML alias; edit the file by hand")
+		case list != nil && list.Style&yaml.FlowStyle != 0:
+			flow := flowValue(text, entries)
+			return appendFlow(text, list, flow[1:len(flow)-1])
+		case list != nil:
+			at, indent := blockListEnd(text, list)
+			return splice{at, at, blockEntries(entries, strings.Repeat(" ", indent))}, nil
+		case root != nil && root.Style&yaml.FlowStyle != 0:
+			return appendFlow(text, root, strconv.Quote(path)+": "+flowValue(text, entries))
+		case text != "":
+			path = "\n" + path
+		}
+		return splice{len(text), len(text), path + ":" + blockEntries(entries, "  ") + "\n"}, nil
+	})
+}
+
+// flowValue formats a value on one line, as JSON if the document is.
+func flowValue(document string, value any) string {
+	if !json.Valid([]byte(document)) {
+		return flowYAML(value)
 	}
-	switch list := yamlAt(root, path); {
-	case list != nil && list.Kind != yaml.SequenceNode, list == nil && strings.Contains(path, "."):
-		return 0, "", errors.New("the list is missing or is a YAML alias; edit the file by hand")
-	case list != nil && list.Style&yaml.FlowStyle != 0:
-		return appendFlow(text, list, flow)
-	case list != nil:
-		at, indent := blockListEnd(text, list)
-		return at, "\n" + blockEntry(entry, strings.Repeat(" ", indent)), nil
-	case root != nil && root.Style&yaml.FlowStyle != 0:
-		return appendFlow(text, root, strconv.Quote(path)+": ["+flow+"]")
-	case text != "":
-		path = "\n" + path
-	}
-	return len(text), path + ":\n" + blockEntry(entry, "  ") + "\n", nil
+	data, _ := json.Marshal(value) // it was decoded from JSON
+	return string(data)
+}
+
+func pathSteps(path string) []string {
+	return strings.FieldsFunc(path, func(r rune) bool { return strings.ContainsRune(".[]", r) })
 }
 
 // yamlAt returns the node at a path, or nil.
 func yamlAt(n *yaml.Node, path string) *yaml.Node {
-	for step := range strings.FieldsFuncSeq(path, func(r rune) bool { return strings.ContainsRune(".[]", r) }) {
+	for _, step := range pathSteps(path) {
 		parent := n
 		n = nil
 		for i := 0; parent != nil && i < len(parent.Content); i++ {
@@ -70,31 +87,48 @@ func yamlAt(n *yaml.Node, path string) *yaml.Node {
 
 // blockListEnd returns the end of the last line of a list, and the indentation of its dashes.
 func blockListEnd(text string, list *yaml.Node) (end, indent int) {
-	indent = -1
 	offset := yamlOffset(text, list.Line, 1)
 	for line := range strings.Lines(text[offset:]) {
-		content, depth := strings.TrimSpace(line), len(line)-len(strings.TrimLeft(line, " "))
-		dash := content == "-" || strings.HasPrefix(content, "- ")
-		if indent < 0 && dash {
-			indent = depth
+		if depth, dash := indentOf(line); dash {
+			return blockEnd(text, offset, depth), depth
 		}
-		switch {
+		offset += len(line)
+	}
+	return len(text), 0
+}
+
+// indentOf returns the indentation of a line, and whether it begins an entry of a list.
+func indentOf(line string) (depth int, dash bool) {
+	content := strings.TrimSpace(line)
+	return len(line) - len(strings.TrimLeft(line, " ")), content == "-" || strings.HasPrefix(content, "- ")
+}
+
+// blockEnd returns the end of the lines from an offset that are deeper than an indentation, or are list entries
+// with that indentation. It returns 0 if there are none.
+func blockEnd(text string, offset, indent int) (end int) {
+	for line := range strings.Lines(text[offset:]) {
+		content := strings.TrimSpace(line)
+		switch depth, dash := indentOf(line); {
 		case content == "":
 		case depth > indent, depth == indent && dash, strings.ContainsAny(content[:1], "]}"):
 			end = offset + len(strings.TrimRight(line, "\r\n"))
 		case content[0] != '#':
-			return end, indent
+			return end
 		}
 		offset += len(line)
 	}
-	return end, max(indent, 0)
+	return end
+}
+
+func flowTokens(text string) [][]int {
+	tokens := regexp.MustCompile(`"(?:[^"\\]|\\.)*"|'[^']*'|#.*|[\[\]{},:]|[^\s\[\]{},]+`)
+	return tokens.FindAllStringIndex(text, -1)
 }
 
 // appendFlow returns the insertion that adds an item to a list or mapping in brackets.
-func appendFlow(text string, n *yaml.Node, item string) (at int, added string, err error) {
-	tokens := regexp.MustCompile(`"(?:[^"\\]|\\.)*"|'[^']*'|#.*|[\[\]{},:]|[^\s\[\]{},]+`)
+func appendFlow(text string, n *yaml.Node, item string) (s splice, err error) {
 	start, depth := yamlOffset(text, n.Line, n.Column), 0
-	for _, span := range tokens.FindAllStringIndex(text[start:], -1) {
+	for _, span := range flowTokens(text[start:]) {
 		separator := ", "
 		switch text[start+span[0]] {
 		case '#':
@@ -105,12 +139,13 @@ func appendFlow(text string, n *yaml.Node, item string) (at int, added string, e
 			separator = " "
 		case ']', '}':
 			if depth--; depth == 0 {
-				return at, added, nil
+				s.text += item
+				return s, nil
 			}
 		}
-		at, added = start+span[1], separator+item
+		s = splice{start + span[1], start + span[1], separator}
 	}
-	return 0, "", errors.New("the end of the list was not found; edit the file by hand")
+	return splice{}, errors.New("the end of the list was not found; edit the file by hand")
 }
 
 func yamlOffset(text string, line, column int) int {
@@ -125,9 +160,13 @@ func yamlOffset(text string, line, column int) int {
 	return len(text) - len(rest)
 }
 
-// blockEntry formats an entry of a block list, on one line if it is short.
-func blockEntry(entry any, indent string) string {
-	return indent + "- " + strings.TrimSpace(blockYAML(entry, indent+"  "))
+// blockEntries formats the entries of a block list. Each begins a line, and has only that line if it is short.
+func blockEntries(entries []any, indent string) string {
+	var out strings.Builder
+	for _, entry := range entries {
+		out.WriteString("\n" + indent + "- " + strings.TrimSpace(blockYAML(entry, indent+"  ")))
+	}
+	return out.String()
 }
 
 // blockYAML formats a value as it follows a colon.
@@ -141,10 +180,7 @@ func blockYAML(v any, indent string) (out string) {
 		return out
 	}
 	if list, ok := v.([]any); ok && len(flow) > longest {
-		for _, item := range list {
-			out += "\n" + blockEntry(item, indent)
-		}
-		return out
+		return blockEntries(list, indent)
 	}
 	return " " + flow
 }

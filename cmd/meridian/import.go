@@ -1,17 +1,20 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"meridian/configs"
 	"meridian/configs/importing"
+	"meridian/node"
 )
 
 func newImport(a *globalFlags) *cobra.Command {
@@ -24,37 +27,105 @@ func newImport(a *globalFlags) *cobra.Command {
 type importer struct {
 	convert func(files []string) (*importing.Result, error)
 	summary func(*importing.Result) (text string, fields map[string]any)
-	todo    string // steps that are left to the user, for the comment at the top of the document
+	advice  string  // for the comment at the top of the document; may be empty
+	zone    *string // set if the input does not name its zone
+
+	out                  string
+	merge, skipConflicts bool
 }
 
-// attach makes cmd run the importer, and adds the --out flag.
+// attach makes cmd run the importer, and adds the flags that all importers have.
 func (im importer) attach(cmd *cobra.Command, a *globalFlags) {
-	out := cmd.Flags().String("out", "imported", "output directory; it must not already contain a service.yaml")
-	cmd.RunE = func(cmd *cobra.Command, files []string) error { return im.run(cmd, a, files, *out) }
+	f := cmd.Flags()
+	f.StringVar(&im.out, "out", "imported", "output directory; without --merge, it must not contain a service.yaml")
+	f.BoolVar(&im.merge, "merge", false, "add to the service.yaml in the output directory")
+	f.BoolVar(&im.skipConflicts, "skip-conflicts", false,
+		"with --merge, leave out the records and profiles that conflict with the document")
+	cmd.RunE = func(cmd *cobra.Command, files []string) error { return im.run(cmd, a, files) }
 }
 
-func (im importer) run(cmd *cobra.Command, a *globalFlags, files []string, out string) error {
-	if err := a.validate(); err != nil {
+func (im importer) document() string { return filepath.Join(im.out, "service.yaml") }
+
+func (im importer) checkFlags(cmd *cobra.Command) error {
+	switch _, err := os.Lstat(im.document()); {
+	case im.skipConflicts && !im.merge:
+		return errors.New("--skip-conflicts requires --merge")
+	case im.merge && cmd.Flags().Changed("name"):
+		return errors.New("--name cannot be used with --merge, because the document keeps its name")
+	case im.merge && errors.Is(err, os.ErrNotExist):
+		return fmt.Errorf("%s does not exist; name its directory with --out, or leave out --merge", im.document())
+	case !im.merge && err == nil:
+		return fmt.Errorf("%s already exists; add to it with --merge, or choose another directory with --out", im.document())
+	}
+	return nil
+}
+
+func (im importer) run(cmd *cobra.Command, a *globalFlags, files []string) error {
+	if err := cmp.Or(a.validate(), im.checkFlags(cmd)); err != nil {
 		return err
 	}
-	document := filepath.Join(out, "service.yaml")
-	if _, err := os.Lstat(document); err == nil {
-		return fmt.Errorf("%s already exists; move it away or choose another directory with --out", document)
+	write := im.create
+	if im.merge {
+		write = im.extend
 	}
-	r, err := im.convert(files)
-	if err != nil {
-		return err
+	r, err := write(files)
+	if err == nil && r.Document != nil {
+		err = checkImported(im.document(), r)
 	}
-	if !a.structuredOutput() {
+	if r != nil && !a.structuredOutput() {
 		writeNotes(cmd.OutOrStdout(), r)
 	}
-	comment := "Imported from " + strings.Join(files, ", ") + ".\nBefore you serve this document, " + im.todo + "."
-	if r.Document == nil {
+	switch {
+	case err != nil:
+		return err
+	case r.Document == nil && len(r.Conflicts) > 0:
+		fmt.Fprintln(cmd.ErrOrStderr(), "meridian: nothing was imported; remove one side of each conflict, "+
+			"or add --skip-conflicts to keep the document's records and profiles")
+	case r.Document == nil:
 		fmt.Fprintln(cmd.ErrOrStderr(), "meridian: nothing was imported")
-	} else if err := writeImported(out, r, comment); err != nil {
-		return fmt.Errorf("writing the imported files: %w", err)
 	}
-	return im.show(cmd.OutOrStdout(), a, document, r)
+	return im.show(cmd.OutOrStdout(), a, im.document(), r)
+}
+
+// create imports the files into a new document.
+func (im importer) create(files []string) (*importing.Result, error) {
+	r, err := im.convert(files)
+	if err != nil || r.Document == nil {
+		return r, err
+	}
+	if err := writeImported(im.out, r, "Imported from "+strings.Join(files, ", ")+".\n"+im.advice); err != nil {
+		return r, fmt.Errorf("writing the imported files: %w", err)
+	}
+	return r, nil
+}
+
+// extend imports the files into the existing document.
+func (im importer) extend(files []string) (*importing.Result, error) {
+	t, err := openImportTarget(im.document())
+	if err != nil {
+		return nil, err
+	}
+	defer t.close()
+	if im.zone != nil && *im.zone == "" {
+		*im.zone = strings.TrimSuffix(string(t.Zone()), ".")
+	}
+	r, err := im.convert(files)
+	if err != nil || r.Document == nil {
+		return r, err
+	}
+	return r, t.merge(r, im.skipConflicts)
+}
+
+// checkImported compares the written document with the input, and adds the warnings of meridian check.
+func checkImported(document string, r *importing.Result) error {
+	report, err := node.Check(document)
+	if err != nil {
+		return fmt.Errorf("checking the written document: %w", err)
+	}
+	for _, p := range report.Warnings {
+		r.Warnings = append(r.Warnings, importing.Note{File: fmt.Sprintf("%s:%d", p.File, p.Line), Path: p.Path, Message: p.Message})
+	}
+	return nil
 }
 
 // show prints the summary of an import. JSON and YAML output also includes the notes. The
@@ -69,6 +140,7 @@ func (im importer) show(w io.Writer, a *globalFlags, document string, r *importi
 	}
 	summary, all := im.summary(r)
 	all["document"], all["changed"], all["ignored"], all["refused"] = document, texts(r.Changed), texts(r.Ignored), texts(r.Refused)
+	all["conflicts"], all["warnings"] = texts(r.Conflicts), texts(r.Warnings)
 	code := exitError(exitIncomplete)
 	if r.Document == nil {
 		all["document"], code = nil, exitRefused
@@ -99,6 +171,8 @@ func writeNotes(w io.Writer, r *importing.Result) {
 		{"approximated", groups[importing.Approximated]},
 		{"unsupported", groups[importing.Unsupported]},
 		{"refused", r.Refused},
+		{"warnings", r.Warnings},
+		{"conflicts", r.Conflicts},
 	} {
 		if len(list.notes) == 0 {
 			continue
@@ -110,8 +184,7 @@ func writeNotes(w io.Writer, r *importing.Result) {
 	}
 }
 
-// writeImported writes the service document and its files to dir. Policies that were
-// refused go to the subdirectory "refused".
+// writeImported writes the service document and its files to dir.
 func writeImported(dir string, r *importing.Result, comment string) error {
 	text, err := configs.FormatYAML(r.Document, comment)
 	if err != nil {
@@ -131,12 +204,18 @@ func writeImported(dir string, r *importing.Result, comment string) error {
 	write := func(name string, data []byte) {
 		errs = append(errs, root.MkdirAll(filepath.Dir(name), 0o755), root.WriteFile(name, data, 0o644))
 	}
-	for _, f := range r.Files {
-		write(filepath.FromSlash(f.Name), f.Data)
-	}
-	for _, f := range r.Unused {
-		write(filepath.Join("refused", filepath.FromSlash(f.Name)), f.Data)
+	for _, f := range importedFiles(r) {
+		write(f.Name, f.Data)
 	}
 	write("service.yaml", text)
 	return errors.Join(append(errs, root.Close())...)
+}
+
+// importedFiles lists the files beside the document. Policies that were refused go to the subdirectory "refused".
+func importedFiles(r *importing.Result) []importing.File {
+	all := slices.Clone(r.Files)
+	for _, f := range r.Unused {
+		all = append(all, importing.File{Name: filepath.Join("refused", f.Name), Data: f.Data})
+	}
+	return all
 }

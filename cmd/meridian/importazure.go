@@ -20,7 +20,7 @@ import (
 func newImportAzure(a *globalFlags) *cobra.Command {
 	o := azure.Options{FromYAML: configs.FormatJSON, Check: configs.JudgeImport(configs.Options{})}
 	cmd := &cobra.Command{Use: "azure FILE|DIRECTORY...", Args: cobra.MinimumNArgs(1)}
-	importer{todo: apiImportTodo, summary: apiImportSummary, convert: func(files []string) (*importing.Result, error) {
+	importer{zone: &o.Zone, summary: apiImportSummary, convert: func(files []string) (*importing.Result, error) {
 		sources, err := importSources(cmd.ErrOrStderr(), files)
 		if err != nil {
 			return nil, err
@@ -33,8 +33,6 @@ func newImportAzure(a *globalFlags) *cobra.Command {
 	f.BoolVar(&o.WithoutPolicies, "without-refused-policies", false, "if an API's policy cannot be imported, import the API without it")
 	return cmd
 }
-
-const apiImportTodo = "set zone and nameServers, and create its secrets"
 
 func apiImportSummary(r *importing.Result) (string, map[string]any) {
 	profiles := api.Counted(r.Profiles, "profile")

@@ -15,7 +15,7 @@ import (
 // newDNSImport completes a command that imports the DNS data in its file arguments.
 func newDNSImport(a *globalFlags, cmd *cobra.Command, convert func([]importing.Source, dnsimport.Options) *importing.Result) *cobra.Command {
 	o := dnsimport.Options{Check: configs.JudgeImport(configs.Options{})}
-	importer{todo: "set nameServers and, for a cluster, primaryNode", summary: dnsImportSummary, convert: func(files []string) (*importing.Result, error) {
+	importer{summary: dnsImportSummary, convert: func(files []string) (*importing.Result, error) {
 		var sources []importing.Source
 		for _, name := range files {
 			data, err := textfile.ReadGiven(name, dnsimport.MaxInput)

@@ -15,8 +15,8 @@ import (
 func newImportOpenAPI(a *globalFlags) *cobra.Command {
 	o := azure.OpenAPIOptions{Options: azure.Options{FromYAML: configs.FormatJSON, Check: configs.JudgeImport(configs.Options{})}}
 	cmd := &cobra.Command{Use: "openapi FILE", Args: cobra.ExactArgs(1)}
-	const todo = "set zone and nameServers.\nThe gateway does not authenticate requests to this API until you configure that"
-	importer{todo: todo, summary: openAPIImportSummary, convert: func(files []string) (*importing.Result, error) {
+	const advice = "The gateway does not authenticate requests to this API until you configure that."
+	importer{advice: advice, zone: &o.Zone, summary: openAPIImportSummary, convert: func(files []string) (*importing.Result, error) {
 		data, err := textfile.ReadGiven(files[0], configs.MaxDocument)
 		if err != nil {
 			return nil, err

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -19,7 +20,7 @@ type initCommand struct {
 	setup
 	nodes, targets, backends, coordinates []string // LOCATION=VALUE
 	clusterAddresses                      []string // LOCATION=VALUE
-	port, image, witness                  string
+	port, image, witness, from            string
 	force                                 bool
 }
 
@@ -29,11 +30,12 @@ func newInit() *cobra.Command {
 		Use:  "init [DIRECTORY]",
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			c.Dir = append(args, ".")[0]
+			c.Dir = append(args, cmp.Or(c.from, "."))[0]
 			return c.run(cmd)
 		},
 	}
 	f := cmd.Flags()
+	f.StringVar(&c.from, "from", "", "directory with an imported service document, to complete instead of writing a new one")
 	f.StringVar(&c.Zone, "zone", "", "DNS zone that you will delegate to Meridian, such as gtm.example.com")
 	f.StringVar(&c.Name, "name", "www", "name of the service; clients look up NAME.ZONE")
 	f.StringArrayVar(&c.Hostnames, "hostname", nil, "additional host name of the service, such as api.example.com; point it to NAME.ZONE with a CNAME record (repeatable)")
@@ -92,6 +94,20 @@ func (c *initCommand) choices() []choiceFlag {
 }
 
 func (c *initCommand) run(cmd *cobra.Command) error {
+	if cmd.Flags().Changed("from") {
+		var err error
+		if c.Source, err = openImportTarget(filepath.Join(c.from, "service.yaml")); err != nil {
+			return fmt.Errorf("--from: %w", err)
+		}
+		defer c.Source.close()
+		if err := c.adoptSource(cmd.Flags().Changed); err != nil {
+			return err
+		}
+	}
+	return c.create(cmd)
+}
+
+func (c *initCommand) create(cmd *cobra.Command) error {
 	if err := c.parseFlags(cmd.Flags().Changed); err != nil {
 		return err
 	}
@@ -118,6 +134,7 @@ func (c *initCommand) run(cmd *cobra.Command) error {
 	if err := c.finish(); err != nil {
 		return err
 	}
+	c.warnAboutSource()
 	for _, text := range c.warnings {
 		fmt.Fprintln(cmd.ErrOrStderr(), "warning:", text)
 	}
@@ -138,7 +155,7 @@ func (c *initCommand) parseFlags(hasFlag func(string) bool) error {
 			return fmt.Errorf("--%s: %w", choice.flag, err)
 		}
 	}
-	if c.Gateways = len(c.backends) > 0; c.Gateways && len(c.targets) > 0 {
+	if c.Gateways = c.Gateways || len(c.backends) > 0; c.Gateways && len(c.targets) > 0 {
 		return errors.New("--target and --backend cannot be combined, because DNS would send some clients directly to the targets, " +
 			"bypassing the gateways; use the same flag for all of your servers")
 	}
@@ -183,21 +200,20 @@ func (c *initCommand) install(cmd *cobra.Command, files []initFile) (err error) 
 		return err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(temp)) }()
-	if err := writeInitFiles(temp, files); err != nil {
+	if err := writeInitFiles(temp, files, c.includeDirs()...); err != nil {
 		return err
 	}
 	if c.Delegation, err = checkInitFiles(cmd.ErrOrStderr(), temp, c.filesToCheck()); err != nil {
 		return err
 	}
-	if err := os.MkdirAll(c.Dir, 0o755); err != nil {
-		return err
-	}
-	if err := writeInitFiles(c.Dir, files); err != nil {
+	if err := c.save(files); err != nil {
 		return err
 	}
 	var lines [][]any
 	for _, f := range files {
-		lines = append(lines, []any{filepath.Join(c.Dir, f.name), f.description})
+		if f.description != "" {
+			lines = append(lines, []any{filepath.Join(c.Dir, f.name), f.description})
+		}
 	}
 	rows(cmd.OutOrStdout(), nil, lines)
 	return c.printNextSteps(cmd.OutOrStdout(), files)

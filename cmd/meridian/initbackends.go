@@ -45,6 +45,9 @@ func (s *setup) inEveryLocation(u *url.URL) bool {
 
 // Backends returns the user's servers as backends.
 func (s *setup) Backends() (all []initBackend) {
+	if s.Source != nil {
+		return s.Source.backends()
+	}
 	for _, at := range s.Sites {
 		for i, server := range at.Servers {
 			u := s.backendURL(server)

@@ -36,6 +36,7 @@ type initFile struct {
 	shared            bool // every node needs a copy
 	secret            bool // readable only by its owner
 	permanent         bool // never overwritten, because a running cluster depends on it
+	inPlace           bool // part of the document of --from, which is completed in its own directory
 }
 
 // files returns all files of a setup.
@@ -45,6 +46,11 @@ func (s *setup) files() ([]initFile, error) {
 		return nil, err
 	}
 	out := []initFile{{name: "service.yaml", description: "service document for " + s.Domain(), data: service}}
+	if s.Source != nil {
+		if out, err = s.completeSource(service); err != nil {
+			return nil, err
+		}
+	}
 	for i, m := range s.Machines {
 		source, description := "node.yaml.tmpl", fmt.Sprintf("node file for %s in %s", m.Public, m.Site)
 		switch {
@@ -110,7 +116,7 @@ func (s *setup) printNextSteps(w io.Writer, files []initFile) error {
 			data.Shared = append(data.Shared, f.name)
 		}
 	}
-	if s.Method == "Performance" && !s.KeepsClientsInPlace() {
+	if s.Method == "Performance" && !s.KeepsClientsInPlace() && s.Source == nil {
 		fmt.Fprint(w, `
 Latency learning is on. To measure other locations, exploration sends about 2% of a
 network's DNS answers to a location that may be slower. To turn exploration off, set
@@ -124,7 +130,7 @@ geo.explorationPercent to 0 in service.yaml.
 	case s.Local:
 		name = "nextlocal.txt.tmpl"
 	}
-	for _, name := range []string{name, "regions.txt.tmpl"} {
+	for _, name := range []string{name, "regions.txt.tmpl", "imported.txt.tmpl"} {
 		text, err := renderInitTemplate(name, data)
 		if err != nil {
 			return err
@@ -163,7 +169,7 @@ func (s *setup) checkSocketPaths() error {
 func renderInitTemplate(name string, data any) ([]byte, error) {
 	functions := template.FuncMap{
 		"inc": func(i int) int { return i + 1 }, "addr": joinAddrPort, "yaml": yamlScalar, "shell": shellWord,
-		"targetAddresses": targetAddresses,
+		"targetAddresses": targetAddresses, "helmKey": strings.NewReplacer(".", `\.`, ",", `\,`).Replace,
 	}
 	t, err := template.New(name).Funcs(functions).ParseFS(initTemplates, "inittemplates/"+name)
 	if err != nil {
@@ -199,7 +205,7 @@ func checkAbsent(dir string, files []initFile) error {
 	var existing []string
 	for _, f := range files {
 		path := filepath.Join(dir, f.name)
-		if _, err := os.Lstat(path); !errors.Is(err, fs.ErrNotExist) {
+		if _, err := os.Lstat(path); !errors.Is(err, fs.ErrNotExist) && !f.inPlace {
 			existing = append(existing, path)
 		}
 	}
@@ -209,7 +215,25 @@ func checkAbsent(dir string, files []initFile) error {
 	return nil
 }
 
-func writeInitFiles(dir string, files []initFile) error {
+// save writes the files to their directory.
+func (s *setup) save(files []initFile) error {
+	fresh := slices.DeleteFunc(slices.Clone(files), func(f initFile) bool { return f.inPlace })
+	if err := writeInitFiles(s.Dir, fresh, s.includeDirs()...); err != nil || len(fresh) == len(files) {
+		return err
+	}
+	return s.Source.save()
+}
+
+// writeInitFiles creates the files in dir, and any further subdirectories.
+func writeInitFiles(dir string, files []initFile, dirs ...string) error {
+	for _, f := range files {
+		dirs = append(dirs, filepath.Dir(f.name))
+	}
+	for _, name := range dirs {
+		if err := os.MkdirAll(filepath.Join(dir, name), 0o755); err != nil {
+			return err
+		}
+	}
 	for _, f := range files {
 		if err := f.write(filepath.Join(dir, f.name)); err != nil {
 			return err

@@ -32,6 +32,8 @@ type setup struct {
 	PlanSource string
 	tlsSetup
 
+	Source *importTarget // the document of --from; may be nil
+
 	PrivatePeering bool   // whether nodes reach each other at their private addresses
 	TiedToRegion   string // yes, no, or empty if the user has not said
 
@@ -78,6 +80,10 @@ func splitPair(text string) (location, value string, err error) {
 // site returns the location with a name, and adds it if it is new.
 func (s *setup) site(name string) (*site, error) {
 	id := node.LocationID(name)
+	if s.isImported(name) {
+		r := s.Source.Regions[s.Source.Location(name)]
+		name, id = r.Display, string(r.Name)
+	}
 	if id == "" {
 		return nil, fmt.Errorf("location name %q must contain letters or digits, such as \"West Europe\"", name)
 	}
@@ -110,11 +116,13 @@ func (s *setup) addCoordinates(location, text string) error {
 
 // Serves reports whether clients are sent to a location. The others only run name
 // servers.
-func (s *setup) Serves(at *site) bool { return s.Gateways && !s.Kubernetes || len(at.Servers) > 0 }
+func (s *setup) Serves(at *site) bool {
+	return s.Gateways && (!s.Kubernetes || s.Source != nil) || len(at.Servers) > 0
+}
 
 // needsCoordinates reports whether the user still has to say where a location is.
 func (s *setup) needsCoordinates(at *site) bool {
-	return s.Serves(at) && at.Coordinates == nil && !node.IsCloudRegion(at.Name)
+	return s.Serves(at) && at.Coordinates == nil && !node.IsCloudRegion(at.Name) && !s.isImported(at.Name)
 }
 
 // addServer adds a target, or a backend if the setup has gateways.
@@ -154,7 +162,7 @@ func (s *setup) missingBasics() (flags []string) {
 	if len(s.Machines) == 0 {
 		flags = append(flags, "--node")
 	}
-	if len(s.servers()) == 0 {
+	if len(s.servers()) == 0 && s.Source == nil {
 		flags = append(flags, "--target or --backend")
 	}
 	return flags
@@ -278,7 +286,8 @@ func (s *setup) IPv6Only() bool {
 		hasIPv4 := func(m machine) bool { return slices.ContainsFunc(m.PublicAddrs(), netip.Addr.Is4) }
 		return !slices.ContainsFunc(s.NameServers(), hasIPv4)
 	}
-	return !slices.ContainsFunc(s.servers(), func(t string) bool { return !strings.Contains(t, ":") || isDualStack(t) })
+	hasIPv4 := func(t string) bool { return !strings.Contains(t, ":") || isDualStack(t) }
+	return s.Source == nil && !slices.ContainsFunc(s.servers(), hasIPv4)
 }
 
 // MethodDescription explains the routing method in a sentence.

@@ -109,7 +109,7 @@ func (s *setup) loadCertificate() (err error) {
 	}
 	names, advice := s.ClientNames(), "pass the names that clients use with --hostname"
 	if !s.Gateways {
-		names, advice = []string{s.firstNameServer()}, "that is the name at which you open the dashboard"
+		names, advice = []string{s.NameServer(0)}, "that is the name at which you open the dashboard"
 	}
 	for _, name := range names {
 		if !s.supplied.covers(name) {
@@ -145,8 +145,6 @@ func (c *suppliedCertificate) covers(name string) bool {
 	return c != nil && c.leaf.VerifyHostname(name) == nil
 }
 
-func (s *setup) firstNameServer() string { return "ns1." + s.Zone }
-
 // ClientNames returns the host names that clients put in their URLs.
 func (s *setup) ClientNames() []string {
 	if len(s.Hostnames) > 0 {
@@ -173,7 +171,7 @@ func (s *setup) DashboardCertificate() string {
 	switch {
 	case s.Dashboard != dashboardHTTPS:
 		return ""
-	case s.supplied.covers(s.firstNameServer()):
+	case s.supplied.covers(s.NameServer(0)):
 		return "tls"
 	}
 	return "generated"
@@ -184,7 +182,7 @@ func (s *setup) DashboardURL() string {
 	scheme, host := "https", s.Machines[0].Host()
 	switch certificate := s.DashboardCertificate(); {
 	case certificate == "tls":
-		host = s.firstNameServer()
+		host = s.NameServer(0)
 	case certificate == "" && s.Local:
 		scheme = "http"
 	case certificate == "":

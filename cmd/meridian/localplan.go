@@ -8,7 +8,6 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"syscall"
 
@@ -119,12 +118,11 @@ func (p *localPlan) insert(want *resource.Document, c api.ResourceChange, file s
 			return err
 		}
 	}
-	if p.texts[file], err = appendYAML(p.texts[file], list, r.Value); err != nil {
+	text, err := appendYAML(p.texts[file], list, r.Value)
+	if err != nil {
 		return fmt.Errorf("adding %s to %s in %s: %w", flowYAML(r.Value), list, file, err)
 	}
-	if !slices.Contains(p.changed, file) {
-		p.changed = append(p.changed, file)
-	}
+	p.put(file, text)
 	p.added = append(p.added, fmt.Sprintf("%s: %s: + %s", filepath.Join(p.dir, file), list, flowYAML(r.Value)))
 	return nil
 }

@@ -52,6 +52,8 @@ type Result struct {
 	Unused   []File // refused policy documents, for the user to fix by hand
 
 	Changed, Ignored, Refused []Note
+	Warnings                  []Note
+	Conflicts                 []Note // with the document to which the import is added
 
 	Groups  []Group // record groups of a DNS import, in input order
 	Records int     // number of static records in the document
@@ -61,7 +63,8 @@ type Result struct {
 
 // Complete reports whether there is a document, and nothing was refused or is unsupported.
 func (r *Result) Complete() bool {
-	return r.Document != nil && len(r.Refused) == 0 && !slices.ContainsFunc(r.Groups, func(g Group) bool { return g.Status == Unsupported })
+	return r.Document != nil && len(r.Refused)+len(r.Conflicts) == 0 &&
+		!slices.ContainsFunc(r.Groups, func(g Group) bool { return g.Status == Unsupported })
 }
 
 // Status says how faithfully a record group was imported.

@@ -2,8 +2,6 @@ package zonecompare
 
 import (
 	"net/netip"
-	"slices"
-	"strings"
 
 	"meridian/configs"
 	"meridian/dnsserver"
@@ -22,7 +20,7 @@ func OptionsFor(s *configs.Service, z *dnsserver.Zone) Options {
 		var p Profile
 		p.include(s, id, map[routing.ProfileID]bool{})
 		o.Profiles[name] = p
-		if !isGenerated(s, id) || string(name) != s.HostOf(s.Plan.Profiles[id].Name)+"." {
+		if !s.IsGenerated(id) || string(name) != s.HostOf(s.Plan.Profiles[id].Name)+"." {
 			o.Names.AddHost(name)
 		}
 	}
@@ -35,13 +33,6 @@ func OptionsFor(s *configs.Service, z *dnsserver.Zone) Options {
 		}
 	}
 	return o
-}
-
-// isGenerated reports whether Meridian or the Route 53 importer has named a profile.
-func isGenerated(s *configs.Service, id routing.ProfileID) bool {
-	name := s.Plan.Profiles[id].Name
-	return s.Derived[name] || s.DefaultGatewayProfile && string(name) == s.Name ||
-		strings.HasPrefix(string(name), "nested-") && !slices.Contains(s.Services, id)
 }
 
 func (p *Profile) addSubnets(ranges []routing.AddrRange) {

@@ -1,0 +1,197 @@
+package main
+
+import (
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"meridian/configs"
+)
+
+// mergeDir is the output directory of several imports.
+type mergeDir struct {
+	t   *testing.T
+	dir string
+}
+
+func newMergeDir(t *testing.T) mergeDir { return mergeDir{t, shortTempDir(t)} }
+
+func (d mergeDir) run(wantCode int, args ...string) string {
+	d.t.Helper()
+	code, out, errs := lineOf(args...)
+	if code != wantCode {
+		d.t.Fatalf("%q: got exit code %d, want %d:\n%s%s\n%s", args, code, wantCode, out, errs, d.document())
+	}
+	return out + errs
+}
+
+func (d mergeDir) document() string {
+	text, _ := os.ReadFile(filepath.Join(d.dir, "service.yaml"))
+	return string(text)
+}
+
+func (d mergeDir) add(wantCode int, kind, input string, flags ...string) string {
+	d.t.Helper()
+	file := filepath.Join(d.t.TempDir(), "input")
+	if err := os.WriteFile(file, []byte(input), 0o600); err != nil {
+		d.t.Fatal(err)
+	}
+	if d.document() != "" {
+		flags = append(flags, "--merge")
+	}
+	return d.run(wantCode, append([]string{"import", kind, file, "--out", d.dir}, flags...)...)
+}
+
+func (d mergeDir) service() *configs.Service {
+	d.t.Helper()
+	target, err := openImportTarget(filepath.Join(d.dir, "service.yaml"))
+	if err != nil {
+		d.t.Fatal(err)
+	}
+	defer target.close()
+	return target.Service
+}
+
+// served returns the data of each name's record, or "profile".
+func (d mergeDir) served() map[string]string {
+	s, out := d.service(), map[string]string{}
+	for i := range s.Zones {
+		for _, r := range s.Zones[i].Records {
+			out[string(r.Name)] += r.Data()
+		}
+		for name, id := range s.Zones[i].Profiles {
+			if string(name) != s.Name+"."+string(s.Zones[0].Origin) && !s.Derived[s.Plan.Profiles[id].Name] {
+				out[string(name)] += "profile"
+			}
+		}
+	}
+	return out
+}
+
+// listingOf returns a Route 53 listing for the result of served.
+func listingOf(names map[string]string) string {
+	var sets []string
+	for name, value := range names {
+		policy := ""
+		if value == "profile" {
+			value, policy = "192.0.2.9", `"Region": "sa-east-1", "SetIdentifier": "a",`
+		}
+		sets = append(sets,
+			fmt.Sprintf(`{"Name": %q, "Type": "A", "TTL": 60, %s "ResourceRecords": [{"Value": %q}]}`, name, policy, value))
+	}
+	return `{"ResourceRecordSets": [` + strings.Join(sets, ",") + "]}"
+}
+
+// TestMergeServesTheUnion checks that each name keeps its first definition, in any series of imports.
+func TestMergeServesTheUnion(t *testing.T) {
+	t.Parallel()
+	for seed := range uint64(8) {
+		random, d, want := rand.New(rand.NewPCG(seed, 0)), newMergeDir(t), map[string]string{}
+		pick := func(all ...string) string { return all[random.IntN(len(all))] }
+		if seed%2 == 0 {
+			d.run(0, "init", d.dir, "--zone", "gtm.a.test", "--node", "westus=192.0.2.1", "--target", "westus=192.0.2.2")
+		}
+		for range 4 {
+			zone, names, code := pick("a.test.", "gtm.a.test.", "b.test."), map[string]string{}, 0
+			for range 3 {
+				names[pick("", "x.", "y.x.", "z.", "*.")+zone] = pick("profile", "192.0.2.7", "192.0.2.8")
+			}
+			for name, value := range names {
+				if want[name] == "" {
+					want[name] = value
+				} else if want[name] != value {
+					code = exitIncomplete
+				}
+			}
+			if before := d.document(); code != 0 {
+				if d.add(exitRefused, "route53", listingOf(names), "--zone", zone); d.document() != before {
+					t.Fatalf("seed %d: a conflict has changed the document", seed)
+				}
+				d.add(code, "route53", listingOf(names), "--zone", zone, "--skip-conflicts")
+			} else {
+				d.add(0, "route53", listingOf(names), "--zone", zone)
+			}
+			once := d.document()
+			d.add(code, "route53", listingOf(names), "--zone", zone, "--skip-conflicts")
+			if got := d.served(); !maps.Equal(got, want) || d.document() != once {
+				t.Fatalf("seed %d: got %v, want %v, and no change from repeating an import:\n%s", seed, got, want, d.document())
+			}
+		}
+		if seed%2 == 0 && len(d.service().Plan.Profiles[0].Endpoints) != 1 {
+			t.Errorf("seed %d: the gateway profile has gained endpoints:\n%s", seed, d.document())
+		}
+	}
+}
+
+func TestMergeReplacesADelegation(t *testing.T) {
+	const parent = "$ORIGIN a.test.\n$TTL 60\ngtm NS ns.gtm\nns.gtm A 192.0.2.53\nx A 192.0.2.1\n"
+	const child = "$ORIGIN gtm.a.test.\n$TTL 60\ny A 192.0.2.2\n"
+	for _, order := range [][2]string{{parent, child}, {child, parent}} {
+		d := newMergeDir(t)
+		d.add(0, "zone", order[0])
+		d.add(0, "zone", order[1])
+		if got, want := d.served(), map[string]string{"x.a.test.": "192.0.2.1", "y.gtm.a.test.": "192.0.2.2"}; !maps.Equal(got, want) {
+			t.Errorf("got %v, want %v", got, want)
+		}
+	}
+}
+
+const ordersAPI = `{"openapi": "3.0.0", "info": {"title": "orders"}, "paths": {"/a": {"get": {}}}}`
+
+func TestConflictOfAPIsCannotBeSkipped(t *testing.T) {
+	d := newMergeDir(t)
+	d.add(0, "openapi", ordersAPI, "--backend", "http://10.0.0.1")
+	wantAll(t, d.add(exitRefused, "openapi", ordersAPI, "--backend", "http://10.0.0.2", "--skip-conflicts"), "differs in serviceUrl")
+}
+
+// TestInitCompletesEveryImport completes the documents of the Azure importer's tests, alone and after a merge.
+func TestInitCompletesEveryImport(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{"autoscale", "products", "profiles", "service", "template"} {
+		for _, merge := range []bool{false, true} {
+			d, args := newMergeDir(t), []string{"import", "azure", "../../configs/azure/testdata/" + name + ".json"}
+			if merge {
+				d.add(0, "zone", "$ORIGIN a.test.\n$TTL 60\nns2 A 192.0.2.53\n")
+				args = append(args, "--merge")
+			}
+			if code, out, errs := lineOf(append(args, "--out", d.dir)...); code == exitRefused {
+				t.Fatalf("%s: %s%s", name, out, errs)
+			}
+			before, to := d.service(), d
+			if !merge {
+				to = newMergeDir(t)
+			}
+			args = []string{"init", to.dir, "--from", d.dir, "--node", "West Europe=192.0.2.10", "--node", "eastus=192.0.2.11"}
+			if len(before.APIs) > 0 {
+				args = append(args, "--tls", "private-ca")
+			}
+			to.run(0, args...)
+			after := to.service()
+			first := string(after.Zones[0].NameServers[0].Name)
+			if len(after.APIs) != len(before.APIs) || after.PrimaryNode != "westeurope-1" || merge != (first == "meridian-ns1.a.test.") {
+				t.Errorf("%s: got\n%s", name, to.document())
+			}
+			to.run(exitRefused, args...)
+		}
+	}
+}
+
+func TestSetYAML(t *testing.T) {
+	for _, tt := range []struct{ path, text, want string }{
+		{"a", "a:\n- 1\n- 2\n\n# b\nb: 1\n", "a: x\n\n# b\nb: 1\n"},
+		{"a", "\ufeffa: |\r\n  1\r\n\r\n  2\r\nb: 1", "\ufeffa: x\r\nb: 1"},
+		{"c", "a: 1 # a\nb:\n  d: 1", "a: 1 # a\nb:\n  d: 1\nc: x"},
+		{"a[0].c", "a:\n  - b: 1\n  - b: 2\n", "a:\n  - b: 1\n    c: x\n  - b: 2\n"},
+		{"a[0].b", "a:\n- b: 1\n  c: 2\n", "a:\n- b: x\n  c: 2\n"},
+		{"a.b", "a: {b: [1, {c: 2}], d: 3}", "a: {b: x, d: 3}"},
+		{"b", `{"a": 1}`, `{"a": 1, "b": "x"}`},
+	} {
+		if got, err := setYAML([]byte(tt.text), tt.path, "x"); err != nil || string(got) != tt.want {
+			t.Errorf("%s in %q: got %q and error %v, want %q", tt.path, tt.text, got, err, tt.want)
+		}
+	}
+}

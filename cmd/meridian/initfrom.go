@@ -1,0 +1,232 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"meridian/cmd/meridian/importmerge"
+	"meridian/configs"
+	"meridian/internal/network/dnswire"
+)
+
+// adoptSource takes the settings that the document of --from decides.
+func (c *initCommand) adoptSource(hasFlag func(string) bool) error {
+	if len(c.nodes) == 0 {
+		return errors.New("--from needs a --node for each machine, as LOCATION=IP")
+	}
+	d := c.Source
+	c.Gateways = len(d.APIs)+len(d.Listeners) > 0
+	decided := []string{"target", "backend", "routing-method", "protocol", "port", "path"}
+	if !c.addsGatewayProfile() {
+		decided = append(decided, "name", "hostname", "tied-to-region")
+	}
+	zone := strings.TrimSuffix(string(d.Zone()), ".")
+	if d.Keys["records"] != nil && !strings.EqualFold(strings.TrimSuffix(c.Zone, "."), zone) {
+		decided = append(decided, "zone")
+	}
+	if i := slices.IndexFunc(decided, hasFlag); i >= 0 {
+		return fmt.Errorf("--%s cannot be used with --from, because the document in %s decides that", decided[i], c.from)
+	}
+	if !c.force && !d.hasPlaceholders() {
+		return fmt.Errorf("the document in %s already has name servers; use --force to replace them", c.from)
+	}
+	if !hasFlag("zone") {
+		c.Zone = zone
+	}
+	if !hasFlag("name") {
+		c.Name = d.Name
+	}
+	return nil
+}
+
+// hasPlaceholders reports whether the name servers are those that an importer writes.
+func (t *importTarget) hasPlaceholders() bool {
+	servers := t.Zones[0].NameServers
+	return strings.HasSuffix(string(servers[0].Name), ".invalid.") ||
+		len(servers) == 2 && fmt.Sprint(servers[0].Addresses, servers[1].Addresses) == "[192.0.2.1] [198.51.100.1]"
+}
+
+// addsGatewayProfile reports whether the imported document needs the gateway profile that init writes.
+func (s *setup) addsGatewayProfile() bool {
+	_, defined := s.Source.FindProfile(s.Source.Name)
+	return s.Gateways && (!defined || s.Source.DefaultGatewayProfile)
+}
+
+// NameServer returns the host name of the name server with an index. It avoids the names of an imported zone,
+// which may be those of the old servers.
+func (s *setup) NameServer(index int) string {
+	name := func(prefix string, i int) string { return fmt.Sprintf("%s%d.%s", prefix, i+1, s.Zone) }
+	prefix := "ns"
+	for i := 0; s.Source != nil && i < len(s.Machines); i++ {
+		if s.Source.Uses(dnswire.Name(strings.ToLower(name(prefix, i)) + ".")) {
+			prefix, i = "meridian-"+prefix, -1
+		}
+	}
+	return name(prefix, index)
+}
+
+// SampleName returns a name that the new name servers answer.
+func (s *setup) SampleName() string {
+	if s.Source == nil || s.Gateways {
+		return s.Domain()
+	}
+	for _, id := range s.Source.Services {
+		if name := string(s.Source.Plan.Profiles[id].Name); !s.Source.Unused(id) && !strings.ContainsAny(name, "*@.") {
+			return name + "." + s.Zone
+		}
+	}
+	return s.NameServer(0)
+}
+
+// MaxTTL returns the largest TTL of a profile.
+func (s *setup) MaxTTL() int {
+	ttl := s.TTL()
+	for i := 0; s.Source != nil && i < len(s.Source.Plan.Profiles); i++ {
+		ttl = max(ttl, int(s.Source.Plan.Profiles[i].TTL))
+	}
+	return ttl
+}
+
+// PlanFiles lists the other files of the service document.
+func (s *setup) PlanFiles() []string {
+	if s.Source == nil {
+		return nil
+	}
+	return s.Source.bundle.Sources()
+}
+
+// PlanEntries lists the files and directories beside the service document that hold the PlanFiles.
+func (s *setup) PlanEntries() (out []string) {
+	for _, name := range slices.Concat(s.PlanFiles(), s.includeDirs()) {
+		if first, _, _ := strings.Cut(filepath.Clean(name), "/"); first != "." && !slices.Contains(out, first) {
+			out = append(out, first)
+		}
+	}
+	return out
+}
+
+func (s *setup) includeDirs() []string {
+	if s.Source == nil {
+		return nil
+	}
+	return includeDirs(s.Source.texts[s.Source.name])
+}
+
+// completeSource returns the files of the imported document, with the parts of init's own that it lacks.
+func (s *setup) completeSource(generated []byte) (out []initFile, err error) {
+	d := s.Source
+	own, _ := decodeYAML(generated).(object)
+	if own == nil {
+		return nil, errors.New("the generated settings are not valid YAML")
+	}
+	own["nameServerTTL"] = "5m" // for a quick rollback
+	var edits []importmerge.Edit
+	for _, key := range []string{"name", "zone", "nameServers", "primaryNode"} {
+		if own[key] != nil && flowYAML(own[key]) != flowYAML(d.Keys[key]) {
+			edits = append(edits, importmerge.Edit{Path: key, Value: own[key]})
+		}
+	}
+	for _, key := range []string{"nameServerTTL", "safety", "certificates"} {
+		if own[key] != nil && d.Keys[key] == nil {
+			edits = append(edits, importmerge.Edit{Path: key, Value: own[key]})
+		}
+	}
+	if s.Gateways {
+		edits = append(edits, s.gatewayEdits(importmerge.Document{Keys: own})...)
+	}
+	if err := d.edit(edits); err != nil {
+		return nil, err
+	}
+	inPlace := sameFile(d.dir, s.Dir)
+	for _, name := range slices.Sorted(maps.Keys(d.texts)) {
+		out = append(out, initFile{name: name, data: d.texts[name], inPlace: inPlace})
+		if name == d.name {
+			out[len(out)-1].description = "service document for " + s.Zone + ", with its name servers"
+		}
+	}
+	return out, nil
+}
+
+// gatewayEdits adds the locations of the nodes, and a profile that leads to their gateways.
+func (s *setup) gatewayEdits(own importmerge.Document) (edits []importmerge.Edit) {
+	add := func(list string, entry object) {
+		edits = append(edits, importmerge.Edit{Path: list, Value: []any{entry}, Append: true})
+	}
+	var endpoints []any
+	known := 0
+	for j, l := range own.List("locations") {
+		endpoints = append(endpoints, object{"name": s.Sites[j].ID, "location": l["name"]})
+		i := s.Source.Location(s.Sites[j].Name)
+		if i < 0 {
+			add("locations", l)
+			continue
+		}
+		known++
+		e := importmerge.Edit{Path: fmt.Sprintf("locations[%d].sku", i), Value: l["sku"]}
+		if sku, _ := l["sku"].(object); s.Source.List("locations")[i]["sku"] != nil {
+			e.Path, e.Value = e.Path+".capacity", sku["capacity"]
+		}
+		edits = append(edits, e)
+	}
+	if s.addsGatewayProfile() {
+		profile := own.List("profiles")[0]
+		if known < len(s.Source.Regions) {
+			profile["endpoints"] = endpoints
+		}
+		add("profiles", profile)
+	}
+	for _, h := range own.List("hostnames") {
+		add("hostnames", h)
+	}
+	return edits
+}
+
+func (s *setup) warnAboutSource() {
+	if s.Source == nil {
+		return
+	}
+	warn := func(format string, args ...any) { s.warnings = append(s.warnings, fmt.Sprintf(format, args...)) }
+	var names []string
+	for _, r := range s.Source.Regions {
+		names = append(names, r.Display)
+		hasNode := slices.ContainsFunc(s.Sites, func(at *site) bool { return at.ID == string(r.Name) })
+		if s.Gateways && r.Capacity > 0 && !hasNode {
+			warn("location %q expects gateways, but has no --node", r.Display)
+		}
+	}
+	for _, at := range s.Sites {
+		if len(names) > 0 && !s.isImported(at.Name) {
+			warn("%q is not one of the imported locations (%s)", at.Name, configs.Listed(names))
+		}
+	}
+	if key := s.SkippedCertificateCheck(); key != "" && s.Gateways && !s.addsGatewayProfile() {
+		warn("the health checks of profile %s need tls: {%s: false} to accept the gateways' certificate", s.Name, key)
+	}
+}
+
+// backends returns the servers to which the document's APIs lead.
+func (t *importTarget) backends() (all []initBackend) {
+	for _, e := range slices.Concat(t.List("backends"), t.List("apis")) {
+		for _, key := range []string{"url", "serviceUrl"} {
+			if u := parseBackendURL(fmt.Sprint(e[key])); u != nil {
+				all = append(all, initBackend{Name: "imported", URL: u})
+			}
+		}
+	}
+	return all
+}
+
+func sameFile(a, b string) bool {
+	first, err1 := os.Stat(a)
+	second, err2 := os.Stat(b)
+	return err1 == nil && err2 == nil && os.SameFile(first, second)
+}
+
+func (s *setup) isImported(location string) bool {
+	return s.Source != nil && s.Source.Location(location) >= 0
+}
