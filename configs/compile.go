@@ -29,6 +29,7 @@ type compiler struct {
 	internalRanges map[routing.LocationName][]routing.AddrRange // client networks of Internal locations
 
 	hosts     map[routing.LocationName]hostUse // only for locations whose listed gateways have host names
+	unnamed   map[routing.LocationName]bool    // locations that get no generated names
 	addressed map[routing.ProfileName]bool     // profiles that cannot answer with a CNAME
 
 	zoneAt    map[dnswire.Name]int // index into out.Zones, by origin
@@ -80,6 +81,7 @@ func (b *Bundle) Compile(o Options) (*Service, error) {
 	c.zone = parsed(c.r, b.doc.Zone, top("zone"), dnswire.ParseHostName)
 	c.clientCertificates()
 	c.locations()
+	c.findUnnamedLocations()
 	c.registered()
 	c.checkGatewayCounts()
 	c.primaryAndTrustedNodes()

@@ -11,7 +11,7 @@ import (
 // profile, the regional, direct and internal names, and a name for each gateway.
 func (c *compiler) generatedProfiles() {
 	name := c.gatewayName()
-	if len(c.doc.Locations) == 0 {
+	if len(c.doc.Locations) == len(c.unnamed) {
 		return
 	}
 	if _, given := c.byName[name]; !given {
@@ -29,7 +29,7 @@ func (c *compiler) generatedProfiles() {
 	}
 	for i := range c.doc.Locations {
 		p := top("locations").item(i)
-		if c.hasInvalidName(p) {
+		if c.hasInvalidName(p) || c.unnamed[c.doc.Locations[i].id()] {
 			continue
 		}
 		id := c.doc.Locations[i].id()
@@ -51,6 +51,54 @@ func (c *compiler) generatedProfiles() {
 		}
 		c.nodeProfiles(gateways[id], ttl)
 	}
+}
+
+// omitsUnusedNames reports whether the document has generatedNames: used.
+func (c *compiler) omitsUnusedNames() bool { return c.doc.GeneratedNames == "used" }
+
+// findUnnamedLocations applies generatedNames. It ignores registered gateways, because names that
+// appeared with a registration could conflict with the document's and make it invalid.
+func (c *compiler) findUnnamedLocations() {
+	if !c.omitsUnusedNames() || c.needsAllGateways() {
+		return
+	}
+	c.unnamed = map[routing.LocationName]bool{}
+	for i := range c.doc.Locations {
+		if l := &c.doc.Locations[i]; len(l.Gateways) == 0 && l.SKU.Capacity == 0 {
+			c.unnamed[l.id()] = true
+		}
+	}
+	for i := range c.doc.Profiles {
+		for j := range c.doc.Profiles[i].Endpoints {
+			if e := &c.doc.Profiles[i].Endpoints[j]; e.answersGateways() {
+				id, _ := c.out.Names.Find(e.Location)
+				delete(c.unnamed, id)
+			}
+		}
+	}
+}
+
+// needsAllGateways reports whether the document has something that every gateway serves, or refers
+// to a profile that must be generated.
+func (c *compiler) needsAllGateways() bool {
+	if len(c.doc.APIs)+len(c.doc.Listeners) > 0 {
+		return true
+	}
+	defined := map[routing.ProfileName]bool{}
+	for i := range c.doc.Profiles {
+		defined[c.profileName(c.doc.Profiles[i].Name)] = true
+	}
+	isGenerated := func(profile string) bool { return profile != "" && !defined[c.profileName(profile)] }
+	for i := range c.doc.Profiles {
+		p := &c.doc.Profiles[i]
+		allLocations := len(p.Endpoints) == 0 && c.profileName(p.Name) == c.gatewayName()
+		if allLocations || slices.ContainsFunc(p.Endpoints, func(e EndpointDocument) bool { return isGenerated(e.Profile) }) {
+			return true
+		}
+	}
+	return slices.ContainsFunc(c.doc.Hostnames, func(h HostnameDocument) bool {
+		return isGenerated(h.Profile) || h.Profile == "" && h.DNS != "zone" && !defined[c.gatewayName()]
+	})
 }
 
 // Unused reports whether a profile was generated only for locations that need no gateways. Such

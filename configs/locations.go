@@ -234,7 +234,7 @@ func (c *compiler) checkGatewayCounts() {
 		switch {
 		case c.r.hasErrorWithin(p.key("sku")):
 		case meant == 0 && l.DisableGateway: // a location that only runs name servers
-		case meant == 0 && c.onlyBindsTargets(l.id()):
+		case meant == 0 && (c.unnamed[l.id()] || c.onlyBindsTargets(l.id())):
 			c.out.TargetsOnly = append(c.out.TargetsOnly, l.id())
 		case meant == 0:
 			c.r.warn(p, "%s has no gateways, so its DNS names have no answer until a node registers one; list its gateways, or set sku if nodes will register them", quote(l.Name))

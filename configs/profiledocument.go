@@ -62,6 +62,9 @@ type ProfileDocument struct {
 	// Whether to allow an address family (IPv4 or IPv6) that only some endpoints have.
 	// Queries for that family are answered from those endpoints. Default: false.
 	PartialFamilies bool `json:"partialFamilies,omitempty"`
+	// Whether A and AAAA queries choose among the same endpoints, as in Route 53. If the chosen
+	// endpoint lacks the queried family, the answer is empty. Requires partialFamilies. Default: false.
+	SameEndpoint bool `json:"sameEndpoint,omitempty"`
 	// Accepted for compatibility with Azure and ignored.
 	ProfileMonitorStatus Ignored `json:"-" ignored:"profileMonitorStatus"`
 }

@@ -71,9 +71,13 @@ func (c *compiler) profile(name routing.ProfileName, d *ProfileDocument, p *path
 		Residency:       d.Geographic == "residency",
 		NoMatchNoData:   d.NoMatch == "nodata",
 		PartialFamilies: d.PartialFamilies,
+		SameEndpoint:    d.SameEndpoint,
 		Flatten:         d.Flatten,
 		Steering:        map[string]routing.SteeringMode{"off": routing.SteeringOff, "apply": routing.SteeringApply}[d.Steering],
 		SteerToStandby:  d.SteerToStandby,
+	}
+	if d.SameEndpoint && (!d.PartialFamilies || method == routing.MultiValue) {
+		c.r.fail(p.key("sameEndpoint"), "requires partialFamilies: true and a method other than MultiValue")
 	}
 	if d.SteerToStandby && method != routing.Priority {
 		c.r.fail(p.key("steerToStandby"), "true cannot be used with the %s method; steerToStandby requires Priority", method)

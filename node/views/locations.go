@@ -79,7 +79,9 @@ func (vw *Views) location(l *current.Live, id routing.LocationID) api.Location {
 	}
 	stem := l.Service.Name + "-" + string(plan.Name) + "-01"
 	zone := "." + string(l.Service.Zones[0].Origin)
-	out.Regional, out.Direct = stem+".regional"+zone, stem+".direct"+zone
+	if l.Service.Derived[routing.ProfileName(stem+".regional")] {
+		out.Regional, out.Direct = stem+".regional"+zone, stem+".direct"+zone
+	}
 	out.Status, out.Why = liveView{l}.locationStatus(&out, st.Switch)
 	out.Why += liveView{l}.outageDrillNote(l.TargetsOfGateways(routing.LocationName(out.ID))...)
 	return out
