@@ -141,6 +141,9 @@ func (d *draft) document() ([]byte, []importing.File) {
 			doc.Set(string(to), list)
 		}
 	}
+	if len(d.live[profiles]) > 0 && len(d.live[locations])+len(d.live[apis]) == 0 {
+		doc.Set("generatedNames", "used") // locations that are added for name servers must not create a service
+	}
 	var b bytes.Buffer
 	encoder := json.NewEncoder(&b)
 	encoder.SetEscapeHTML(false)

@@ -7,6 +7,9 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"unicode"
+
+	"golang.org/x/text/unicode/norm"
 
 	"meridian/configs/importing"
 )
@@ -39,7 +42,7 @@ func ImportOpenAPI(s importing.Source, o OpenAPIOptions) *importing.Result {
 }
 
 func (im *importer) standaloneAPI(root node, o OpenAPIOptions) {
-	name := cmp.Or(strings.ToLower(operationName(root.get("info").get("title").text())), "api")
+	name := nameOfTitle(root.get("info").get("title").text())
 	e := &element{at: root, name: name}
 	servers := serversOf(root)
 	if o.Backend == "" {
@@ -69,6 +72,19 @@ func (im *importer) standaloneAPI(root node, o OpenAPIOptions) {
 	if hooks := root.get("webhooks"); hooks.exists() {
 		im.ignore(hooks, "webhooks are requests that the API sends, so they do not pass through the gateway")
 	}
+}
+
+// nameOfTitle derives the name of an API from its title. Letters lose their accents.
+func nameOfTitle(title string) string {
+	unaccented := strings.Map(func(r rune) rune {
+		if unicode.Is(unicode.Mn, r) {
+			return -1
+		}
+		return unicode.ToLower(r)
+	}, norm.NFD.String(title))
+	// Unicode does not decompose these letters.
+	latin := strings.NewReplacer("ß", "ss", "æ", "ae", "œ", "oe", "ø", "o", "ł", "l", "đ", "d", "ð", "d", "þ", "th", "ı", "i")
+	return cmp.Or(operationName(latin.Replace(unaccented)), "api")
 }
 
 // urlPath returns the path of an absolute or relative URL, without a trailing slash.
