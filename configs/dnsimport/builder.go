@@ -46,12 +46,15 @@ type Builder struct {
 	Changed, Ignored, Refused []importing.Note
 
 	options Options
+	input   importing.Zone
 	groups  []*Group
 	soa     importing.Table
 }
 
 // NewBuilder returns a builder for a zone.
-func NewBuilder(zone dnswire.Name, o Options) *Builder { return &Builder{Zone: zone, options: o} }
+func NewBuilder(zone dnswire.Name, o Options) *Builder {
+	return &Builder{Zone: zone, options: o, input: importing.Zone{Origin: string(zone)}}
+}
 
 // Add adds an empty, exact group, which the caller fills in before calling Finish. The SOA and NS
 // records of the apex are added like any others.
@@ -77,9 +80,10 @@ func (b *Builder) Finish() *importing.Result {
 			b.apex(g)
 		}
 	}
+	b.refuseDelegatedProfiles()
 	b.resolveAliasedTargets()
 	b.chooseName()
-	out := &importing.Result{}
+	out := &importing.Result{Input: new(b.input)}
 	if d := b.validate(); d != nil {
 		out.Document, out.Records, out.Profiles, out.Locations = d.json, len(d.lines), len(d.profiles), len(d.locations)
 		b.Changed = append(b.Changed, importing.Note{File: documentName, Message: "nameServers contains placeholders; replace them with the names and addresses of your name servers"})
@@ -162,6 +166,24 @@ func (b *Builder) keepSOA(g *Group) {
 	timer("retry", soa.Retry, minute, 30*day)
 	timer("expire", soa.Expire, max(hour, refresh+1), 366*day)
 	timer("minimum", min(soa.Minimum, g.TTL), 1, day) // the negative caching TTL (RFC 2308 §5)
+}
+
+// refuseDelegatedProfiles refuses the profiles at or below a delegation. Validation would blame the
+// NS records instead, and the child zone would be lost.
+func (b *Builder) refuseDelegatedProfiles() {
+	groups, delegated := b.supported(), map[dnswire.Name]bool{}
+	for _, g := range groups {
+		if g.Type == "NS" && !g.owner().IsWildcard() {
+			delegated[g.owner()] = true
+		}
+	}
+	for _, g := range groups {
+		for name := g.owner(); len(g.Profiles) > 0 && name != b.Zone; name = name.Parent() {
+			if delegated[name] {
+				g.Refuse("it is hidden by the delegation of %s; move it to that zone if it is still needed", name)
+			}
+		}
+	}
 }
 
 // resolveAliasedTargets replaces MX, SRV and NS targets that are CNAMEs in the zone with the end of

@@ -41,6 +41,7 @@ func Route53(sources []importing.Source, o Options) *importing.Result {
 func (b *Builder) addRoute53(l *route53.Listing) {
 	t := route53.Translate(b.Zone, l)
 	b.Ignored, b.Refused = append(b.Ignored, t.Ignored...), append(b.Refused, t.Refused...)
+	b.input.Sets = l.Describe()
 	added := map[*route53.Group]*Group{}
 	for _, from := range t.Groups {
 		g := b.Add(dnswire.Name(from.Name), from.Type, from.File, from.Path)

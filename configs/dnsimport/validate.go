@@ -139,6 +139,7 @@ func (b *Builder) encode(d *draft, groups []*Group) (err error) {
 		{"name", b.options.Name},
 		{"zone", strings.TrimSuffix(string(b.Zone), ".")},
 		{"nameServers", []importing.Table{{{"name", "ns1.placeholder.invalid"}}, {{"name", "ns2.placeholder.invalid"}}}},
+		{"generatedNames", "used"},
 	}
 	optional := func(key string, size int, value any) {
 		if size > 0 {

@@ -40,7 +40,8 @@ func ZoneFile(file importing.Source, include func(name string) ([]byte, error), 
 	if slices.ContainsFunc(z.records, (*fileRecord).usesRoute53) {
 		b.addCLI53(z.records)
 	} else {
-		b.addFileRecords(z.records)
+		b.input.Sets, b.input.WildcardsCoverParents = describe(z.records), z.cloudflare
+		b.addFileRecords(z.records, z.dialect)
 	}
 	return b.Finish()
 }
@@ -93,6 +94,9 @@ func (r *fileRecord) data() (string, error) {
 		return "", fmt.Errorf("class %s is not supported", r.class)
 	case slices.Contains([]string{"DNSKEY", "CDS", "CDNSKEY"}, r.rrtype):
 		return "", errors.New("the zone is signed, but the document is not; if the parent zone has a DS record, run `meridian dnssec import` and set dnssec.enabled before you delegate")
+	case isGdnsdType(r.rrtype):
+		return "", fmt.Errorf("gdnsd answers it from the plugin resource %q, which is not in the zone file; "+
+			"add a profile with that resource's targets and health checks", importing.Printable(text))
 	case r.isAlias():
 		rrtype = dnswire.TypeCNAME
 	case err != nil:
@@ -121,8 +125,24 @@ func withNamedParameters(fields []string) string {
 	return strings.Join(fields, " ")
 }
 
+// describe returns the records as the old provider serves them.
+func describe(records []*fileRecord) []importing.RecordSet {
+	sets := make([]importing.RecordSet, len(records))
+	for i, r := range records {
+		sets[i] = importing.RecordSet{Name: string(r.owner), Type: r.rrtype, TTL: r.ttl}
+		switch data, err := r.data(); {
+		case err != nil: // its group is unsupported
+		case r.isAlias():
+			sets[i].Alias = strings.ToLower(data)
+		default:
+			sets[i].Values = []string{data}
+		}
+	}
+	return sets
+}
+
 // addFileRecords groups the records by name and type, and adds the groups.
-func (b *Builder) addFileRecords(records []*fileRecord) {
+func (b *Builder) addFileRecords(records []*fileRecord, d dialect) {
 	type key struct {
 		name   dnswire.Name
 		rrtype string
@@ -135,7 +155,8 @@ func (b *Builder) addFileRecords(records []*fileRecord) {
 		if g == nil {
 			g = b.Add(r.owner, r.rrtype, r.file, r.path)
 			groups[key{r.owner, r.rrtype}], g.TTL = g, r.ttl
-			if r.isAlias() || r.rrtype == "CNAME" && (r.owner == b.Zone || isProxied(r.comment) && hasOtherTypes[r.owner]) {
+			sharesName := r.owner == b.Zone || d.allowsSharedCNAME(r) && hasOtherTypes[r.owner]
+			if r.isAlias() || r.rrtype == "CNAME" && sharesName {
 				aliases = append(aliases, g)
 			}
 		}

@@ -87,8 +87,8 @@ func zoneCases() []zoneCase {
 		},
 		{
 			"Cloudflare", "example.com 3600 IN SOA a.ns.cloudflare.com. dns.cloudflare.com. 1 10000 2400 604800 3600\nexample.com. 1 IN CNAME app.example.net.\nexample.com. 1 IN MX 1 example.net.\n" +
-				"w.example.com. 1 IN A 192.0.2.1 ; note cf_tags=cf-proxied:true\nt.example.com. 1 IN CNAME x.cfargotunnel.com. ; cf_tags=cf-proxied:true\nexample.com. 1 IN HTTPS 1 . alpn=\"h2\"",
-			"@ 300 MX 1 example.net.\nw 300 A 192.0.2.1",
+				"w.example.com. 1 IN A 192.0.2.10 ; note cf_tags=cf-proxied:true\nt.example.com. 1 IN CNAME x.cfargotunnel.com. ; cf_tags=cf-proxied:true\nexample.com. 1 IN HTTPS 1 . alpn=\"h2\"",
+			"@ 300 MX 1 example.net.\nw 300 A 192.0.2.10",
 			[]string{`"ttl":300,"flatten":true`, "w.example.com. A: proxied", "unsupported z: line 5", "unsupported z: line 6"},
 		},
 		{"old Cloudflare", ";; Domain: example.com\n;; Exported: 2017\n$ORIGIN .\n@ 60 IN SOA n. m. 1 2h 1h 1w 60\nw.example.com. 1 IN A 192.0.2.1", "w 300 A 192.0.2.1", nil},
@@ -137,6 +137,24 @@ func exportCases() []zoneCase {
 			"Cloudflare services", zoneHead + "s CNAME example.net. ; cf_tags=cf-proxied:true\ns MX 1 route1.mx.cloudflare.net.", "s 60 MX 1 route1.mx.cloudflare.net.",
 			[]string{`"flatten":true`, "Email Routing"},
 		},
+		{
+			"unproxied CNAME beside MX", zoneHead + "s CNAME example.net. ; cf_tags=cf-proxied:false\ns MX 1 example.net.",
+			"s 60 MX 1 example.net.",
+			[]string{`"flatten":true`},
+		},
+		{
+			"placeholder origin", zoneHead + "a A 192.0.2.1 ; cf_tags=cf-proxied:true\nb A 192.0.2.1 ; cf_tags=cf-proxied:false",
+			"b 60 A 192.0.2.1",
+			[]string{"192.0.2.1 is a placeholder"},
+		},
+		{
+			"NAPTR at Azure", "; Exported zone file from Azure DNS\n" + zoneHead + `a 60 IN NAPTR 1 2 S SIP+D2U  sip.example.net
+b 60 IN NAPTR 1 2 U E2U+sip !^(.*)$!sip:\1@example.net;user=phone! .
+c 60 IN NAPTR 1 2 A EAP EMPTY example.net.`, `a 60 NAPTR 1 2 "S" "SIP+D2U" "" sip.example.net.
+b 60 NAPTR 1 2 "U" "E2U+sip" "!^(.*)$!sip:\\1@example.net;user=phone!" .
+c 60 NAPTR 1 2 "A" "EAP" "" example.net.`, nil,
+		},
+		{"gdnsd", zoneHead + "w 300/30 DYNA geoip!web\nt TXT x", `t 60 TXT "x"`, []string{"geoip!web", "add a profile"}},
 		{"two Azure aliases", zoneHead + "w AZURE ALIAS A /v4\nw AZURE ALIAS AAAA /v6\nt TXT x", `t 60 TXT "x"`, []string{"/v4", "/v6"}},
 	}
 }

@@ -57,7 +57,33 @@ func (z *zoneReader) applyDialect(r *fileRecord, e dnswire.Entry) {
 	if r.rrtype == "TXT" && len(r.fields) > 0 {
 		z.readUnquotedText(r, e.Text)
 	}
+	if z.azure && r.rrtype == "NAPTR" {
+		r.readAzureNAPTR(e.Text)
+	}
 }
+
+// readAzureNAPTR adds the quotes that Azure's exporter omits. It separates the fields with single
+// spaces, even empty ones, and does not escape them. line is the record as written.
+func (r *fileRecord) readAzureNAPTR(line string) {
+	const flags, expression, replacement = 2, 4, 5
+	_, data, _ := strings.Cut(line, " NAPTR ")
+	fields := strings.Split(strings.TrimSpace(data), " ")
+	if len(fields) != replacement+1 || strings.Contains(data, `"`) {
+		return
+	}
+	if fields[expression] == "EMPTY" { // a placeholder, because an expression needs delimiters
+		fields[expression] = ""
+	}
+	for i := flags; i <= expression; i++ {
+		fields[i] = `"` + strings.ReplaceAll(fields[i], `\`, `\\`) + `"`
+	}
+	fields[replacement] = strings.TrimSuffix(fields[replacement], ".") + "."
+	r.fields = fields
+	r.difference = "the fields have no quotes, so they are read literally, as Azure exports them"
+}
+
+// isGdnsdType reports whether records of a type get their data from a plugin of gdnsd.
+func isGdnsdType(rrtype string) bool { return rrtype == "DYNA" || rrtype == "DYNC" }
 
 // readUnquotedText repairs or reports a TXT record that lacks quotes. line is the record as written.
 func (z *zoneReader) readUnquotedText(r *fileRecord, line string) {
@@ -130,11 +156,16 @@ func (z *zoneReader) names() (exists, hasChildren map[dnswire.Name]bool) {
 // isProxied reports whether a record's comment says that Cloudflare proxies it.
 func isProxied(comment string) bool { return strings.Contains(comment, "cf-proxied:true") }
 
+// allowsSharedCNAME reports whether the provider serves a CNAME beside other records of its name.
+func (d dialect) allowsSharedCNAME(r *fileRecord) bool { return d.cloudflare || isProxied(r.comment) }
+
 // applyCloudflareTags reports the Cloudflare features that a record's comment names.
 func (g *Group) applyCloudflareTags(comment, data string) {
 	switch proxied := isProxied(comment); {
 	case proxied && (data == "100::" || strings.HasSuffix(data, ".cfargotunnel.com.")):
 		g.Refuse("%s can be reached only through Cloudflare's proxy", data)
+	case proxied && (data == "192.0.2.0" || data == "192.0.2.1"):
+		g.Refuse("%s is a placeholder for a redirect or Worker at Cloudflare; add a record for a server that replaces it", data)
 	case proxied:
 		g.Approximate("proxied by Cloudflare; clients will connect directly to the origin, without Cloudflare's certificate, cache and firewall")
 	case strings.Contains(comment, "cf-flatten-cname"):

@@ -189,6 +189,9 @@ func (r *fileRecord) readHeader(e dnswire.Entry) (owner string, hasTTL bool, err
 	for i, field := range fields {
 		switch word := strings.ToUpper(field); {
 		case word[0] >= '0' && word[0] <= '9' && !hasTTL:
+			if slices.ContainsFunc(fields, isGdnsdType) {
+				field, _, _ = strings.Cut(field, "/") // MAX/MIN
+			}
 			if r.ttl, err = dnswire.ParseTTL(field); err != nil {
 				return "", false, err
 			}

@@ -55,6 +55,11 @@ type Result struct {
 	Warnings                  []Note
 	Conflicts                 []Note // with the document to which the import is added
 
+	// Warnings name the groups that would keep sending clients to a dead server. They do not make
+	// an import incomplete.
+	Warnings []Note
+
+	Input   *Zone   // the input of a DNS import; nil for other imports
 	Groups  []Group // record groups of a DNS import, in input order
 	Records int     // number of static records in the document
 

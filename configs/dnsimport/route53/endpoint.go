@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"meridian/configs/importing"
 	"meridian/internal/network/dnswire"
 	"meridian/routing"
 )
@@ -18,15 +19,15 @@ func (t *translator) endpoint(g *Group, s *RecordSet) (e endpoint) {
 	var at location
 	if s.AliasTarget == nil {
 		g.limitTTL(uint32(*s.TTL))
-		e, at = g.valuesEndpoint(s.values()), t.regionOf(s.values()...)
+		e, at = g.valuesEndpoint(s.values()), t.regions.locate(s, s.values()...)
 		if target := t.routedTarget(g, e.target); target != nil {
 			e, at = g.aliasEndpoint(s, target), target.location
 		}
 	} else if name, target := t.aliased(g, s.AliasTarget); target == nil {
 		e = g.resourceEndpoint(s, hostText(name))
-		at = t.regionOf(e.target)
+		at = t.regions.locate(s, e.target)
 	} else if target.root == nil {
-		e, at = g.valuesEndpoint(target.Data), t.regionOf(target.Data...)
+		e, at = g.valuesEndpoint(target.Data), cmp.Or(t.regions.locate(s, target.Data...), t.regions.locate(s, string(name)))
 	} else {
 		e, at = g.aliasEndpoint(s, target), target.location
 	}
@@ -54,6 +55,10 @@ func (g *Group) valuesEndpoint(values []string) endpoint {
 			value = strings.ToLower(strings.TrimSuffix(value, "."))
 		case g.Type == "A" && a.Is4(), g.Type == "AAAA" && a.Is6():
 			value = a.String()
+			if sinkhole := importing.Sinkhole(value); sinkhole != "" {
+				g.Approximate("a profile cannot answer with %s, so its clients get the unroutable address %s", value, sinkhole)
+				value = sinkhole
+			}
 		default:
 			g.Refuse("%.80q is not a valid value for this %s record", value, g.Type)
 		}
@@ -101,8 +106,9 @@ func (t *translator) aliased(g *Group, alias *AliasTarget) (dnswire.Name, *Group
 // routedTarget returns the group that a CNAME points to if it has become a profile, which must be
 // nested instead of named as a target. It returns nil if the name's A and AAAA records differ.
 func (t *translator) routedTarget(g *Group, host string) (target *Group) {
+	owner := t.ownerOf(host)
 	for _, rrtype := range []string{"CNAME", "A", "AAAA"} {
-		other := t.groups[groupKey{host + ".", rrtype}]
+		other := t.groups[groupKey{owner, rrtype}]
 		if other == nil {
 			continue
 		}
@@ -117,6 +123,32 @@ func (t *translator) routedTarget(g *Group, host string) (target *Group) {
 		g.limitTTL(target.TTL)
 	}
 	return target
+}
+
+// ownerOf returns the name whose records answer for a host, which is the host itself or a wildcard.
+func (t *translator) ownerOf(host string) string {
+	name, err := dnswire.ParseName(host)
+	if err != nil || t.existing[name] || !name.IsSubdomainOf(t.zone) {
+		return string(name)
+	}
+	for name != t.zone && !t.existing[name] {
+		name = name.Parent()
+	}
+	return "*." + string(name)
+}
+
+// flattenIfMixed flattens the host names of a group that also has addresses, because a profile
+// cannot answer with both.
+func (g *Group) flattenIfMixed(endpoints []endpoint) {
+	if !slices.ContainsFunc(endpoints, func(e endpoint) bool { return !e.summarize().cnames }) {
+		return
+	}
+	for i, e := range endpoints {
+		if e.summarize().cnames {
+			g.Approximate("record %q is flattened, because other records of the group lead to addresses", e.name)
+			endpoints[i] = e.withTargets(func(target *endpoint) { target.flatten = true })
+		}
+	}
 }
 
 // aliasEndpoint nests the profile of another group.

@@ -2,6 +2,7 @@ package route53
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"slices"
 
@@ -26,6 +27,28 @@ func (l *GeoLocation) area() (routing.GeoCode, error) {
 		return "GEO-AP", nil
 	}
 	return routing.ParseGeoCode(cmp.Or(l.CountryCode, "GEO-"+l.ContinentCode))
+}
+
+// dropUnknownSubdivisions leaves out the records for parts of a country that Meridian does not
+// subdivide, such as Ukraine. They often block clients, so the import is incomplete without them.
+func (g *Group) dropUnknownSubdivisions() {
+	var kept []*RecordSet
+	for _, s := range g.sets {
+		l := s.GeoLocation
+		if l == nil || l.SubdivisionCode == "" || !isUndivided(routing.GeoCode(l.CountryCode)) {
+			kept = append(kept, s)
+			continue
+		}
+		g.Approximate("Meridian cannot locate clients within %s, so they all get the same answer", l.CountryCode)
+		g.lose(fmt.Sprintf("the record for %q", l.CountryCode+"-"+l.SubdivisionCode))
+	}
+	if kept != nil { // otherwise the group is refused for its codes
+		g.sets = kept
+	}
+}
+
+func isUndivided(country routing.GeoCode) bool {
+	return country.Parent() != "" && routing.GeoChildren(country) == nil
 }
 
 // parentOf returns the area that encloses a code in Meridian's hierarchy.

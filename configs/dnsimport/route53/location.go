@@ -11,24 +11,45 @@ import (
 	"meridian/routing/geo"
 )
 
-// indexRegions records where latency records place their values, so that other records with the
-// same values follow the same location.
-func (t *translator) indexRegions(l *Listing) {
-	t.regions = map[string]string{}
+// regionIndex holds the regions that latency and geoproximity records state, so that other records
+// of the same servers follow the same location. An entry is empty if the records disagree.
+type regionIndex map[string]string
+
+func indexRegions(l *Listing) regionIndex {
+	x := regionIndex{}
 	for i := range l.Sets {
 		s := &l.Sets[i]
-		if !knownRegion(s.Region) {
+		region := s.statedRegion()
+		if !knownRegion(region) {
 			continue
 		}
-		for _, value := range s.values() {
-			if region, seen := t.regions[value]; !seen {
-				t.regions[value] = s.Region
-			} else if region != s.Region {
-				t.regions[value] = ""
+		for _, target := range s.targets() {
+			if other, seen := x[targetKey(target)]; !seen {
+				x[targetKey(target)] = region
+			} else if other != region {
+				x[targetKey(target)] = ""
 			}
 		}
 	}
+	return x
 }
+
+func (s *RecordSet) statedRegion() string {
+	if s.GeoProximityLocation != nil {
+		return s.GeoProximityLocation.AWSRegion
+	}
+	return s.Region
+}
+
+// targets returns the values of a record set, or the target of its alias.
+func (s *RecordSet) targets() []string {
+	if s.AliasTarget != nil {
+		return []string{s.AliasTarget.DNSName}
+	}
+	return s.values()
+}
+
+func targetKey(target string) string { return strings.ToLower(strings.TrimSuffix(target, ".")) }
 
 func knownRegion(name string) (known bool) {
 	if strings.Count(name, "-") >= 2 {
@@ -37,16 +58,35 @@ func knownRegion(name string) (known bool) {
 	return known
 }
 
-// regionOf returns the region that all the addresses or host names are in, if it is known.
-func (t *translator) regionOf(values ...string) (common location) {
-	for i, value := range values {
-		region := cmp.Or(regionInHost(value), t.regions[value])
-		if i > 0 && region != common.name {
+// locate returns the region that all the targets of a record set are in, if it is known.
+func (x regionIndex) locate(s *RecordSet, targets ...string) (common location) {
+	for i, target := range targets {
+		region, stated := x[targetKey(target)]
+		if !stated {
+			region = regionInIdentifier(s.SetIdentifier)
+		}
+		if region = cmp.Or(regionInHost(target), region); i > 0 && region != common.name {
 			return location{}
 		}
 		common.name = region
 	}
 	return common
+}
+
+// regionInIdentifier returns the only region in a SetIdentifier such as shop-us-east-1, or "".
+func regionInIdentifier(id string) (region string) {
+	words := strings.FieldsFunc(strings.ToLower(id), func(r rune) bool { return strings.ContainsRune("-_ ./:", r) })
+	for ; len(words) >= 3; words = words[1:] {
+		name := strings.Join(words[:3], "-")
+		if len(words[0]) != 2 || !knownRegion(name) { // Azure's names, such as west-us-2, are known too
+			continue
+		}
+		if region != "" {
+			return ""
+		}
+		region = name
+	}
+	return region
 }
 
 // regionInHost returns the region in the host name of an AWS resource, or "".

@@ -15,14 +15,18 @@ import (
 type renderer struct {
 	zone   string
 	names  map[*profile]string
-	labels nameSet // labels in use directly below the apex
+	labels nameSet           // labels in use directly below the apex
+	ipv6   map[*profile]bool // the flattened profiles that must answer AAAA queries
 }
 
 func (t *translator) render() {
-	r := &renderer{zone: string(t.zone), names: map[*profile]string{}, labels: nameSet{}}
+	r := &renderer{zone: string(t.zone), names: map[*profile]string{}, labels: nameSet{}, ipv6: map[*profile]bool{}}
 	for _, g := range t.Groups {
 		name := r.relative(g)
 		r.labels[name[strings.LastIndexByte(name, '.')+1:]] = 1
+		if g.Type != "A" {
+			r.markIPv6(g.root)
+		}
 	}
 	// Aliases refer to the roots of other groups, so all roots are named first.
 	owned := map[*Group][]*profile{}
@@ -40,6 +44,17 @@ func (t *translator) render() {
 		for _, p := range owned[g] {
 			r.profile(g, p)
 		}
+	}
+}
+
+// markIPv6 adds the flattened profiles of a tree, which may be nil, to r.ipv6.
+func (r *renderer) markIPv6(p *profile) {
+	if p == nil || !p.flattened || r.ipv6[p] {
+		return
+	}
+	r.ipv6[p] = true
+	for _, e := range p.endpoints {
+		r.markIPv6(e.child)
 	}
 }
 
@@ -72,6 +87,7 @@ func (r *renderer) pair(v4, v6 *Group) []*profile {
 	v4.limitTTL(ttl)
 	v6.limitTTL(ttl)
 	if v4.root.digest == v6.root.digest { // aliases of the same dual-stack resources
+		r.markIPv6(v4.root)
 		r.names[v4.root], r.names[v6.root] = r.relative(v4), r.relative(v4)
 		return []*profile{v4.root}
 	}
@@ -117,7 +133,9 @@ func (r *renderer) profile(g *Group, p *profile) {
 	out.Set("geographic", when(p.method == routing.Geographic, "strict"))
 	out.Set("noMatch", when(p.noDefault, "nodata"))
 	out.Set("flatten", when(p.flattened, true))
-	out.Set("partialFamilies", when(p.byFamily, true))
+	mayLackFamily := r.ipv6[p] && len(p.endpoints) > 1 // one target without IPv6 must not remove it from all
+	out.Set("partialFamilies", when(p.byFamily || mayLackFamily, true))
+	out.Set("sameEndpoint", when(mayLackFamily, true))
 	var endpoints []importing.Table
 	var nested []*profile
 	names := nameSet{}

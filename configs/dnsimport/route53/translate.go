@@ -47,15 +47,15 @@ type translator struct {
 	checks      map[string]*healthCheck
 	blocks      map[string][]cidrBlock     // by location name
 	collections map[string]map[string]bool // the collections in which records use each location name
-	regions     map[string]string          // region of each value of a latency record; empty if there are several
+	regions     regionIndex
+	existing    map[dnswire.Name]bool // the names with records, and their parents
 }
 
 // Translate converts the record sets of a zone. The groups are in input order.
 func Translate(zone dnswire.Name, l *Listing) Translation {
-	t := &translator{zone: zone, groups: map[groupKey]*Group{}}
+	t := &translator{zone: zone, groups: map[groupKey]*Group{}, regions: indexRegions(l), existing: map[dnswire.Name]bool{}}
 	t.indexChecks(l)
 	t.indexBlocks(l)
-	t.indexRegions(l)
 	for i := range l.Sets {
 		t.add(&l.Sets[i])
 	}
@@ -70,13 +70,20 @@ func Translate(zone dnswire.Name, l *Listing) Translation {
 	return t.Translation
 }
 
-func (t *translator) add(s *RecordSet) {
+func (s *RecordSet) groupKey() (groupKey, error) {
 	name, err := parseName(s.Name)
+	return groupKey{string(name), importing.Printable(strings.ToUpper(s.Type))}, err
+}
+
+func (t *translator) add(s *RecordSet) {
+	key, err := s.groupKey()
 	if err != nil {
 		t.Refused = append(t.Refused, importing.Note{File: s.File, Path: s.Path, Message: err.Error()})
 		return
 	}
-	key := groupKey{string(name), importing.Printable(strings.ToUpper(s.Type))}
+	for name := dnswire.Name(key.name); name != dnswire.Root && !t.existing[name]; name = name.Parent() {
+		t.existing[name] = true
+	}
 	g := t.groups[key]
 	if g == nil {
 		g = &Group{Group: importing.Group{Name: key.name, Type: key.rrtype, Status: importing.Exact, File: s.File, Path: s.Path}}
@@ -163,7 +170,7 @@ func (t *translator) isStatic(g *Group) bool {
 func (t *translator) static(g *Group) {
 	switch {
 	case g.policy == simple:
-	case g.policy == multivalue, len(g.sets) == 1 && g.policy != geolocation && g.policy != ipBased:
+	case g.policy == multivalue, g.marksOwnership(), len(g.sets) == 1 && g.policy != geolocation && g.policy != ipBased:
 		g.Approximate("%s routing is not available for %s records, so all values are always returned", g.policy, g.Type)
 	default:
 		g.Refuse("%s routing is available only for A, AAAA and CNAME records", g.policy)
@@ -188,6 +195,14 @@ func (t *translator) static(g *Group) {
 	}
 }
 
+// marksOwnership reports whether a group has only the TXT records with which external-dns marks the
+// names that it manages. They copy the routing policy of those names, but no client uses them.
+func (g *Group) marksOwnership() bool {
+	return g.Type == "TXT" && !slices.ContainsFunc(g.sets, func(s *RecordSet) bool {
+		return len(s.ResourceRecords) != 1 || !strings.HasPrefix(s.values()[0], `"heritage=external-dns,`)
+	})
+}
+
 func (s *RecordSet) values() (out []string) {
 	for _, r := range s.ResourceRecords {
 		out = append(out, decimalEscapes(strings.TrimSpace(r.Value)))
@@ -199,6 +214,7 @@ func (s *RecordSet) values() (out []string) {
 func (t *translator) route(g *Group) {
 	var endpoints []endpoint
 	targets := 0
+	g.dropUnknownSubdivisions()
 	for _, s := range g.sets {
 		e := t.endpoint(g, s)
 		if targets += e.summarize().targets; targets > maxTargets {
@@ -209,6 +225,7 @@ func (t *translator) route(g *Group) {
 		}
 		endpoints = append(endpoints, e)
 	}
+	g.flattenIfMixed(endpoints)
 	g.keepAnswering(endpoints)
 	if len(endpoints) > 1 {
 		for _, host := range g.unprobed {

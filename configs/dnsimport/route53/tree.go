@@ -28,6 +28,7 @@ type profile struct {
 type summary struct {
 	targets           int
 	probed, flattened bool
+	cnames            bool // some target is answered with a CNAME
 }
 
 // endpoint has either a target or a child.
@@ -62,7 +63,7 @@ func newProfile(method routing.Method, endpoints ...endpoint) *profile {
 		}
 		seen[e.target] = true
 		s := e.summarize()
-		p.summary = summary{p.targets + s.targets, p.probed || s.probed, p.flattened || s.flattened}
+		p.summary = summary{p.targets + s.targets, p.probed || s.probed, p.flattened || s.flattened, p.cnames || s.cnames}
 		text = append(text, e.key()...)
 	}
 	p.digest = sha256.Sum256(text)
@@ -73,7 +74,8 @@ func (e endpoint) summarize() summary {
 	if e.child != nil {
 		return e.child.summary
 	}
-	return summary{1, e.probe != nil, e.flatten}
+	_, err := netip.ParseAddr(e.target)
+	return summary{1, e.probe != nil, e.flatten, err != nil && !e.flatten}
 }
 
 // key is equal for endpoints that differ only in name.
@@ -100,14 +102,19 @@ func (e endpoint) named(name string) endpoint {
 
 // withProbe returns a copy in which every target has the given probe, which may be nil.
 func (e endpoint) withProbe(probe importing.Table) endpoint {
+	return e.withTargets(func(target *endpoint) { target.probe = probe })
+}
+
+// withTargets returns a copy in which every target has been changed.
+func (e endpoint) withTargets(change func(*endpoint)) endpoint {
 	if e.child == nil {
-		e.probe = probe
+		change(&e)
 		return e
 	}
 	original := e.child
 	endpoints := make([]endpoint, len(original.endpoints))
 	for i, below := range original.endpoints {
-		endpoints[i] = below.withProbe(probe)
+		endpoints[i] = below.withTargets(change)
 	}
 	e.child = newProfile(original.method, endpoints...)
 	e.child.noDefault = original.noDefault
