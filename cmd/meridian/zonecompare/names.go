@@ -84,6 +84,18 @@ func (n Names) guessWildcards(origin dnswire.Name) {
 	}
 }
 
+// addParentsBesideWildcards adds the hosts that hide a wildcard although they have no records.
+// Some providers answer for them from the wildcard, contrary to RFC 4592.
+func (n Names) addParentsBesideWildcards(origin dnswire.Name) {
+	for _, name := range slices.Collect(maps.Keys(n)) {
+		for ; name != origin && name.IsSubdomainOf(origin); name = name.Parent() {
+			if n[name] == nil && name[0] != '_' {
+				n.Add(name, n["*."+name.Parent()]...)
+			}
+		}
+	}
+}
+
 // queryName replaces a wildcard with a name that it matches.
 func queryName(name dnswire.Name) dnswire.Name {
 	if name.IsWildcard() {

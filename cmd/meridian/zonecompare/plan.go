@@ -24,6 +24,7 @@ func OptionsFor(s *configs.Service, z *dnsserver.Zone) Options {
 			o.Names.AddHost(name)
 		}
 	}
+	o.Names.addParentsBesideWildcards(z.Origin)
 	for _, ns := range z.NameServers {
 		o.NameServers = append(o.NameServers, ns.Name)
 	}
