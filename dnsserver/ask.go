@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/netip"
+	"slices"
 	"time"
 
 	"github.com/miekg/dns"
@@ -28,9 +29,11 @@ type Reply struct {
 	Scope   uint8 // ECS SCOPE PREFIX-LENGTH
 	Decided bool  // the answer came from a profile; Query is the routing input
 	Query   routing.Query
+
+	Referral []ReplyRecord // NS records and glue, if the name is delegated
 }
 
-// ReplyRecord is a record of the answer section.
+// ReplyRecord is a record of a Reply.
 type ReplyRecord struct {
 	Name dnswire.Name
 	Type string
@@ -61,13 +64,20 @@ func (v *View) ask(q Question, explore bool) (Reply, error) {
 	if w.exchange.sentAlias {
 		return out, nil
 	}
-	for _, rr := range reply.Answer {
+	records, section := reply.Answer, &out.Answers
+	if w.exchange.class == classReferral {
+		records, section = slices.Concat(reply.Ns, reply.Extra), &out.Referral
+	}
+	for _, rr := range records {
 		head := rr.Header()
+		if head.Rrtype == dns.TypeOPT {
+			continue
+		}
 		name, err := dnswire.ParseName(head.Name)
 		if err != nil {
 			return Reply{}, fmt.Errorf("parsing this server's reply for %q: %w", q.Name, err)
 		}
-		out.Answers = append(out.Answers, ReplyRecord{
+		*section = append(*section, ReplyRecord{
 			Name: name, Type: dnswire.TypeName(head.Rrtype), TTL: head.Ttl, Data: (&dnswire.Record{RR: rr}).Data(),
 		})
 	}

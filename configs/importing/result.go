@@ -52,7 +52,6 @@ type Result struct {
 	Unused   []File // refused policy documents, for the user to fix by hand
 
 	Changed, Ignored, Refused []Note
-	Warnings                  []Note
 	Conflicts                 []Note // with the document to which the import is added
 
 	// Warnings name the groups that would keep sending clients to a dead server. They do not make

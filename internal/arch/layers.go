@@ -181,6 +181,7 @@ func layers() []layer {
 		{path: "cmd/meridian/demo", allow: []string{"internal/storage/atomicfile", "admin/client", "admin/api", "internal/network/dnswire", "routing", "internal/subprocess"}, only: "cmd/meridian e2e"},
 		{path: "cmd/meridian/zonecompare", allow: []string{"configs", "dnsserver", "internal/network/dnswire", "routing"}},
 		{path: "cmd/meridian/importmerge", allow: []string{"configs", "internal/network/dnswire", "routing"}},
+		{path: "cmd/meridian/importcheck", allow: []string{"configs", "configs/dnsimport", "configs/importing", "dnsserver", "internal/network/dnswire", "routing"}},
 		{path: "cmd/meridian/announcer", allow: []string{"admin/api", "admin/client", "configs"}},
 		{path: "cmd/meridian/zoneexport", allow: []string{"admin/api", "configs", "dnsserver", "internal/network/dnswire", "routing"}},
 		{path: "cmd/meridian", allow: []string{"internal/storage/atomicfile", "cmd/meridian/demo", "dnsserver", "internal/network/dnswire", "node", "node/backup", "node/plans/resource", "configs", "configs/azure", "configs/dnsimport", "configs/importing", "admin/client", "admin/api", "gateway/mtls", "internal/certfile", "gateway/policy", "gateway/policy/subscription", "internal/text/textfile", "internal/text/textfile/pasted", "internal/text/duration", "internal/text/calendar", "internal/autoscale"}},
