@@ -53,13 +53,10 @@ func (c *compiler) generatedProfiles() {
 	}
 }
 
-// omitsUnusedNames reports whether the document has generatedNames: used.
-func (c *compiler) omitsUnusedNames() bool { return c.doc.GeneratedNames == "used" }
-
 // findUnnamedLocations applies generatedNames. It ignores registered gateways, because names that
 // appeared with a registration could conflict with the document's and make it invalid.
 func (c *compiler) findUnnamedLocations() {
-	if !c.omitsUnusedNames() || c.needsAllGateways() {
+	if c.doc.GeneratedNames != "used" || c.needsAllGateways() {
 		return
 	}
 	c.unnamed = map[routing.LocationName]bool{}
@@ -81,12 +78,12 @@ func (c *compiler) findUnnamedLocations() {
 // needsAllGateways reports whether the document has something that every gateway serves, or refers
 // to a profile that must be generated.
 func (c *compiler) needsAllGateways() bool {
-	if len(c.doc.APIs)+len(c.doc.Listeners) > 0 {
-		return true
-	}
 	defined := map[routing.ProfileName]bool{}
 	for i := range c.doc.Profiles {
 		defined[c.profileName(c.doc.Profiles[i].Name)] = true
+	}
+	if len(c.doc.APIs)+len(c.doc.Listeners) > 0 && !defined[c.gatewayName()] {
+		return true
 	}
 	isGenerated := func(profile string) bool { return profile != "" && !defined[c.profileName(profile)] }
 	for i := range c.doc.Profiles {
@@ -97,7 +94,7 @@ func (c *compiler) needsAllGateways() bool {
 		}
 	}
 	return slices.ContainsFunc(c.doc.Hostnames, func(h HostnameDocument) bool {
-		return isGenerated(h.Profile) || h.Profile == "" && h.DNS != "zone" && !defined[c.gatewayName()]
+		return isGenerated(h.Profile) || h.Profile == "" && !h.StaticApex && !defined[c.gatewayName()]
 	})
 }
 

@@ -25,7 +25,7 @@ locations:
 		{"", "[shop]", nil},
 		{"", "[shop]", []configs.Gateway{node}},
 		{"- {name: dns, disableGateway: true}", "[shop]", nil},
-		{"hostnames: [{name: other.test, dns: zone}]\nrecords: other.test. A 192.0.2.2", "[shop]", nil},
+		{"hostnames: [{name: other.test, dns: zone, staticApex: true}]\nrecords: other.test. A 192.0.2.2", "[shop]", nil},
 		{"- {name: westus, sku: {capacity: 1}}", "[shop s s-westus-01.regional s-westus-01.direct]", nil},
 		{"hostnames: [{name: other.test, dns: cname}]", "[shop s s-eastus-01.regional s-eastus-01.direct]", nil},
 		{

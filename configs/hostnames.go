@@ -76,7 +76,7 @@ func (c *compiler) linkHostname(h *hostname) {
 			names = append(names, c.doc.Profiles[i].Name)
 		}
 		c.r.fail(h.at.key("profile"), "%s is not a profile of this document%s", quote(h.doc.Profile), Meant(h.doc.Profile, names))
-	case !exists && isZone && (c.omitsUnusedNames() || len(c.zoneOf(h.name).Profiles) > 0): // the apex needs no address
+	case !exists && isZone && len(c.zoneOf(h.name).Profiles) > 0: // the apex needs no address
 	case !exists:
 		c.r.fail(h.at, "%s points to the gateway profile, which does not exist; set profile, or add locations or a profile named %s", quote(h.doc.Name), c.out.Name)
 	case !isZone || string(profile) == string(h.name):

@@ -36,8 +36,8 @@ type ServiceDocument struct {
 	// Locations (regions or data centers) in which the service runs.
 	Locations []LocationDocument `json:"locations,omitempty" rule:"items=300"`
 	// Locations that get generated DNS names, such as the regional and direct ones. With used, a
-	// location gets them only if this document lists its gateways, sets its sku or needs gateways,
-	// as an API does. If no location gets them, the gateway profile is not generated either.
+	// location gets them only if this document lists its gateways, sets its sku or sends clients
+	// to its gateways. If no location gets them, the gateway profile is not generated either.
 	// Default: all.
 	GeneratedNames string `json:"generatedNames,omitempty" rule:"enum=all|used"`
 	// Name of the primary node, which is the only node that writes the plan. Default: the

@@ -112,9 +112,11 @@ func checkDarkRegion(t *testing.T, router hosttest.Namespace, regions []*guideRe
 		t.Fatalf("got %s in the answers of %q, want it in those of all 12 services", dark.name, got)
 	}
 	warnings := strings.Join(regexp.MustCompile(`warnings:\n(  .*\n)+`).FindAllString(report, -1), "")
-	warned := slices.DeleteFunc(slices.Clone(services), func(name string) bool { return !strings.Contains(warnings, " "+name) })
+	warned := slices.DeleteFunc(slices.Clone(services), func(name string) bool {
+		return !strings.Contains(warnings, " "+name+" A: clients still get "+dark.server())
+	})
 	if want := []string{"images.example.com.", "legal.example.com."}; !slices.Equal(warned, want) {
-		t.Errorf("got warnings about %q, want %q:\n%s", warned, want, report)
+		t.Fatalf("got warnings about %q, want %q:\n%s", warned, want, report)
 	}
 	router.Drop(t, "iifname r0")
 	eventually(t, 2*time.Minute, "the dark region to leave the answers", func() (bool, string) {

@@ -22,6 +22,7 @@ type CheckReport struct {
 	Notes      configs.Problems // see configs.Service
 	Summary    string           // one line that describes the contents
 	Delegation []string         // records to add to the parent zones; empty if there is no service document
+	Service    *configs.Service // nil if there is no service document
 }
 
 // Check validates a node file together with the service document that it names, or a
@@ -92,7 +93,7 @@ func checkService(path string, c *configs.Node) (CheckReport, error) {
 	}
 	out := CheckReport{Warnings: slices.Concat(g.Service.Warnings, apiserver.CheckBackendAddresses(path, g.Service, c), apiserver.CheckDependencies(g.Service, c), edge.CheckListeners(path, g.Service, c)), Summary: summary(g)}
 	out.Warnings = append(out.Warnings, checkPrimary(path, g.Service, c)...)
-	out.Notes = g.Service.Notes
+	out.Service, out.Notes = g.Service, g.Service.Notes
 	for _, zone := range g.Service.Zones {
 		out.Delegation = append(out.Delegation, current.DelegationLines(zone)...)
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"meridian/cmd/meridian/importcheck"
 	"meridian/configs"
 	"meridian/configs/importing"
 	"meridian/node"
@@ -119,11 +120,17 @@ func (im importer) extend(files []string) (*importing.Result, error) {
 // checkImported compares the written document with the input, and adds the warnings of meridian check.
 func checkImported(document string, r *importing.Result) error {
 	report, err := node.Check(document)
+	if err == nil {
+		err = importcheck.Verify(report.Service, r)
+	}
 	if err != nil {
 		return fmt.Errorf("checking the written document: %w", err)
 	}
 	for _, p := range report.Warnings {
-		r.Warnings = append(r.Warnings, importing.Note{File: fmt.Sprintf("%s:%d", p.File, p.Line), Path: p.Path, Message: p.Message})
+		if p.Line > 0 {
+			p.File += fmt.Sprint(":", p.Line)
+		}
+		r.Warnings = append(r.Warnings, importing.Note{File: p.File, Path: p.Path, Message: p.Message})
 	}
 	return nil
 }

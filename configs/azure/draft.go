@@ -284,7 +284,7 @@ func (d *draft) addFinalNotes() {
 	if d.options.Zone == placeholder {
 		d.change(at, "zone %s is a placeholder; replace it with the zone that you delegate to the service", placeholder)
 	}
-	d.change(at, "nameServers contains placeholders; replace them with the names and addresses of your name servers")
+	d.change(at, "nameServers contains placeholders; meridian init --from replaces them")
 	d.noteMissingBackends()
 	d.noteKeys(at)
 	for _, e := range d.live[apis] {

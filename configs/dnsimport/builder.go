@@ -86,7 +86,7 @@ func (b *Builder) Finish() *importing.Result {
 	out := &importing.Result{Input: new(b.input)}
 	if d := b.validate(); d != nil {
 		out.Document, out.Records, out.Profiles, out.Locations = d.json, len(d.lines), len(d.profiles), len(d.locations)
-		b.Changed = append(b.Changed, importing.Note{File: documentName, Message: "nameServers contains placeholders; replace them with the names and addresses of your name servers"})
+		b.Changed = append(b.Changed, importing.Note{File: documentName, Message: "nameServers contains placeholders; meridian init --from replaces them"})
 	}
 	out.Changed, out.Ignored, out.Refused = b.Changed, b.Ignored, b.Refused
 	for _, g := range b.groups {

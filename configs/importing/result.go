@@ -54,8 +54,8 @@ type Result struct {
 	Changed, Ignored, Refused []Note
 	Conflicts                 []Note // with the document to which the import is added
 
-	// Warnings name the groups that would keep sending clients to a dead server. They do not make
-	// an import incomplete.
+	// Warnings name the groups that would keep sending clients to a dead server, and include those of
+	// meridian check. They do not make an import incomplete.
 	Warnings []Note
 
 	Input   *Zone   // the input of a DNS import; nil for other imports

@@ -86,7 +86,7 @@ func Merge(into, from Document) (Result, error) {
 				m.note("the document keeps its SOA settings, which apply to all of its zones")
 			}
 		case "generatedNames":
-			if into.Keys[key] == nil && len(into.Regions) == 0 { // otherwise the names may be in use
+			if into.Keys[key] == nil && len(from.Regions) > 0 && !slices.ContainsFunc(into.List("locations"), mayLoseNames) {
 				m.set(key, value)
 			}
 		default:
@@ -94,6 +94,12 @@ func Merge(into, from Document) (Result, error) {
 		}
 	}
 	return m.Result, nil
+}
+
+// mayLoseNames reports whether generatedNames could remove names that the clients of a location use.
+func mayLoseNames(location object) bool {
+	sku, _ := location["sku"].(object)
+	return location["gateways"] == nil && sku["capacity"] == nil
 }
 
 func (m *merger) set(path string, value any) {
