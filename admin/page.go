@@ -133,7 +133,9 @@ func (p *page) logout(w http.ResponseWriter, r *http.Request) {
 	p.gate.sessions.end(r)
 	http.SetCookie(w, p.gate.cookie(r, "", 0))
 	if session := r.PostFormValue("session"); api.IsSession(session) {
-		visitOf(r.Context()).principal, _ = p.gate.principalOf(r.Context(), session) // it may have ended already
+		if who, err := p.gate.principalOf(r.Context(), session); err == nil { // it may have ended already
+			visitOf(r.Context()).principal = who
+		}
 	}
 	if who := PrincipalOf(r.Context()); who.Session != "" {
 		t := api.ChangeOptions{By: who.Name, Reason: "signed out", Wait: api.WaitReachable, Timeout: 2 * time.Second}

@@ -1,6 +1,6 @@
 // Subscription to the node's event stream.
 
-import { sessionHeaders } from "./api.js";
+import { connection, sessionHeaders } from "./api.js";
 
 const maxEvents = 50;
 const reconnectDelay = 3000; // ms
@@ -15,7 +15,8 @@ export async function subscribe(onEvents) {
   subscription = new AbortController();
   const { signal } = subscription;
   while (!signal.aborted) {
-    await readStream(signal, onEvents).catch(() => {}); // the loop reconnects
+    // Rejected requests would fill the audit log.
+    if (!connection.sessionEnded) await readStream(signal, onEvents).catch(() => {}); // the loop reconnects
     await new Promise((resolve) => setTimeout(resolve, reconnectDelay));
   }
 }

@@ -2,7 +2,7 @@
 // cache up to date while the page is visible. A view is a module with a title and a
 // synchronous render(page) function.
 
-import { connection } from "./api.js";
+import { connection, signIn } from "./api.js";
 import { invalidate, onChange, prune, read } from "./cache.js";
 import { h, patch } from "./dom.js";
 import { subscribe, unsubscribe } from "./events.js";
@@ -138,6 +138,11 @@ addEventListener("hashchange", () => {
 document.querySelector(".skip").addEventListener("click", (event) => {
   event.preventDefault(); // the fragment holds the view and its query
   focusContent();
+});
+// The stored session is ended even if this page uses an older one, or a login with a token.
+document.querySelector("form[action='/logout']")?.addEventListener("formdata", ({ formData }) => {
+  formData.set("session", localStorage.getItem("session") ?? signIn.token ?? "");
+  localStorage.removeItem("session");
 });
 setInterval(() => { if (!document.hidden && !connection.sessionEnded) invalidate(); }, pollInterval);
 onVisibilityChange();

@@ -1,6 +1,7 @@
 // The summary of the cluster's health, and the list of causes.
 
 import { problemAction, stopDrill } from "./actions.js";
+import { connection } from "./api.js";
 import { badge, collapsed, note, truncated, whenLoaded, withCommands } from "./components.js";
 import { h } from "./dom.js";
 import { caller, capitalize, count, listOf, localTimes, remaining, timestamp } from "./format.js";
@@ -31,7 +32,8 @@ export function summarize({ status, locations, stale }) {
     down.length > 0 && `${listOf(down)} ${down.length > 1 ? "are" : "is"} down.`, refusing.length > 0 && `Requests to ${listOf(refusing)} are being refused.`,
   ].filter(Boolean).join(" ");
   const headline = [short, details].filter(Boolean).join(". ") || "No problems";
-  if (stale) return { kind: "off", short: "Not responding", headline: `Last known status, from ${timestamp(status.updated)}: ${headline}` };
+  const cause = connection.sessionEnded ? "Session ended" : "Not responding";
+  if (stale) return { kind: "off", short: cause, headline: `Last known status, from ${timestamp(status.updated)}: ${headline}` };
   return { kind: serious > 0 || details ? "bad" : short ? "warn" : "good", short: short || headline, headline };
 }
 

@@ -9,10 +9,6 @@ if (response?.ok) {
   document.head.append(...page.querySelectorAll("link[rel=modulepreload]"));
   page.querySelector("noscript")?.remove();
   document.body = page.body;
-  document.querySelector("form[action='/logout']")?.addEventListener("formdata", ({ formData }) => {
-    formData.set("session", signIn.token);
-    localStorage.removeItem("session");
-  });
   await import("./main.js");
 } else {
   location.replace(`/login${location.hash}`);
