@@ -137,6 +137,9 @@ func TestAuditWithFrozenDisk(t *testing.T) {
 		frozen.command(t, "location", verb, frozen.id, "--wait", "none", "--reason", "frozen-"+verb)
 		other.awaitAudit(t, "frozen-"+verb)
 	}
+	if out, _ := attempt(t, "meridian", "audit", "--all", "--server", frozen.server()); !strings.Contains(out, "disk") {
+		t.Errorf("the frozen node does not blame its disk:\n%s", out)
+	}
 	thaw()
 	for _, r := range c.regions {
 		r.awaitAudit(t, "working", "frozen-disable", "frozen-enable", `n2 +reachable .* 1-3 .*  verified`)

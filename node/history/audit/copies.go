@@ -17,6 +17,7 @@ const (
 	maxBackfill   = 100_000 // newest entries that are copied from the files, so that one log cannot fill the stream
 	backfillBatch = 100     // entries that may be queued before a new one
 	maxQueries    = 2
+	diskTimeout   = 4 * time.Second
 
 	// The pause after a comparison is pauseFactor times its duration, within these limits.
 	pauseFactor        = 1000
@@ -46,6 +47,7 @@ type Copies struct {
 	opts    Options
 	index   *index
 	queries chan struct{} // a semaphore
+	probes  chan struct{} // a semaphore for checkDisk
 }
 
 // record is the stored form of a line, or of a fault that a node has found in its files.
@@ -57,7 +59,10 @@ type record struct {
 
 // New returns Copies that receive the new entries of o.Log.
 func New(o Options) *Copies {
-	c := &Copies{opts: o, index: newIndex(o.Store.Log(history.Audit)), queries: make(chan struct{}, maxQueries)}
+	c := &Copies{
+		opts: o, index: newIndex(o.Store.Log(history.Audit)),
+		queries: make(chan struct{}, maxQueries), probes: make(chan struct{}, 1),
+	}
 	if o.Log != nil {
 		o.Log.CopyTo(c)
 	}

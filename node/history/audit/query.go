@@ -17,10 +17,25 @@ import (
 // Query returns the newest matching entries, and verifies the chains. q.Limit must be positive.
 func (c *Copies) Query(ctx context.Context, q api.AuditQuery) (api.ClusterAudit, error) {
 	p, err := newPage(q)
+	if err == nil {
+		err = c.checkDisk(ctx)
+	}
 	if err != nil {
 		return api.ClusterAudit{}, err
 	}
 	return history.Detach(ctx, c.queries, func() (api.ClusterAudit, error) { return c.query(ctx, p) })
+}
+
+// checkDisk fails if a write hangs, which would block a query until its client gives up.
+func (c *Copies) checkDisk(ctx context.Context) error {
+	waiting, cancel := context.WithTimeout(ctx, diskTimeout)
+	defer cancel()
+	c.opts.Store.Flush(waiting)
+	_, err := history.Detach(waiting, c.probes, func() (int64, error) { return c.index.log.Size(), nil })
+	if err != nil && ctx.Err() == nil {
+		return api.Errorf(api.Unavailable, "the disk of node %s is not responding; ask another node", c.opts.Node)
+	}
+	return err
 }
 
 func (c *Copies) query(ctx context.Context, p *page) (out api.ClusterAudit, _ error) {
