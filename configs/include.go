@@ -112,7 +112,13 @@ func matchFiles(dir, pattern string) (out []string, err error) {
 // mergeFile merges one included file, and returns its number of values.
 func (b *Bundle) mergeFile(src *source) (values int) {
 	r := newReport(src)
-	if r.root = parse(src, r); r.root != nil {
+	if empty, commented := hasNoValues(src.data); empty && commented {
+		return 0
+	} else if empty {
+		// The safety checks would not keep a truncated file from removing idle services, drills or notifications.
+		r.add(pos{line: 1, column: 1}, "", false,
+			"the document is empty, as it would be after a failed save; if that is intended, add a comment to it")
+	} else if r.root = parse(src, r); r.root != nil {
 		values = r.root.setFile(src)
 		for i, k := range r.root.keys {
 			switch v, own := r.root.items[i], b.r.root.lookup(k.name); {
@@ -131,6 +137,19 @@ func (b *Bundle) mergeFile(src *source) (values int) {
 		b.r.addProblem(p)
 	}
 	return values
+}
+
+// hasNoValues reports whether a YAML text has only blank lines, comments and document markers.
+func hasNoValues(data []byte) (empty, commented bool) {
+	isLineBreak := func(r rune) bool { return strings.ContainsRune("\r\n\u0085\u2028\u2029", r) }
+	for line := range strings.FieldsFuncSeq(strings.TrimPrefix(string(data), "\ufeff"), isLineBreak) {
+		text, _, hasComment := strings.Cut(line, "#")
+		if text = strings.TrimSpace(text); text != "" && text != "---" {
+			return false, false
+		}
+		commented = commented || hasComment
+	}
+	return true, commented
 }
 
 // setFile marks a tree as coming from an included file, and returns its number of values.

@@ -39,6 +39,20 @@ func TestIncludesEqualOneDocument(t *testing.T) {
 	}
 }
 
+func TestIncludedFileWithOnlyComments(t *testing.T) {
+	t.Chdir(t.TempDir())
+	want := loadTree(t, "service.yaml", includingHeader)
+	for text, ignored := range map[string]bool{
+		"#": true, "\ufeff# a\r\n\r\n  # b\r\n": true, "---\n# apis: []\n": true,
+		"": false, " \n": false, "---\n": false, "# a\napis:": false, "# a\rapis: [{name: a}]": false,
+	} {
+		got := loadTree(t, "service.yaml", includingHeader+"include: [t/*]", "t/a.yaml", text)
+		if (got.Err() == nil && got.Hash == want.Hash) != ignored {
+			t.Errorf("%q: got error %v, want the file ignored: %v", text, got.Err(), ignored)
+		}
+	}
+}
+
 func TestIncludeErrors(t *testing.T) {
 	t.Chdir(t.TempDir())
 	for _, tt := range []struct{ pattern, text, want string }{
