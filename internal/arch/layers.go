@@ -160,7 +160,7 @@ func layers() []layer {
 		{path: "node/plans/preflight", allow: []string{"cluster", "cluster/intent", "configs", "gateway/backend", "gateway/pipeline", "gateway/policy", "gateway/policy/jwt", "node/current", "node/current/safety", "node/members", "node/members/rpc", "routing"}},
 		{path: "node/plans/preview", allow: []string{"admin/api", "cluster", "cluster/intent", "configs", "dnsserver", "internal/autoscale", "node/current", "node/members", "node/members/rpc", "routing", "routing/forecast", "routing/geo"}},
 		{path: "node/plans/resource", allow: []string{"admin/api", "configs", "internal/network/dnswire", "internal/text/textfile", "routing"}},
-		{path: "node/plans/scope", allow: []string{"configs", "gateway/policy", "healthprobe", "routing"}},
+		{path: "node/plans/scope", allow: []string{"internal/network/dnswire", "configs", "gateway/policy", "healthprobe", "routing"}},
 		{path: "node/plans/usage", allow: []string{"cluster", "cluster/intent", "configs", "gateway/l4", "internal/network/dnswire", "node/current", "node/current/safety", "node/members", "node/members/rpc", "node/support/lifecycle", "node/support/statefile", "routing"}},
 		{path: "node/readiness", allow: []string{"admin/api", "cluster", "cluster/intent", "internal/backoff", "node/current", "node/members", "node/members/nodereport", "node/support/problems", "routing"}},
 		{path: "node/replica", allow: []string{"admin/api", "cluster", "cluster/intent", "internal/backoff", "internal/storage/secret", "internal/storage/store", "node/members/rpc", "node/support/lifecycle", "node/support/problems", "node/support/startup", "node/support/statefile", "routing"}},

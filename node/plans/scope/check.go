@@ -18,6 +18,9 @@ func CheckName(profiles []string, before *Index, resourceKind, name string) erro
 	k, claimable := map[string]kind{"api": api, "backend": backend}[resourceKind]
 	isNew := claimable && !before.has(k.named(name))
 	if strings.Contains(name, "/") || !isNew && !before.Owns(profiles, resourceKind+"/"+name) {
+		if resourceKind == "recordSet" {
+			return fmt.Errorf("record set %q does not belong only to the token's profiles; %s", name, recordRule)
+		}
 		return fmt.Errorf("%s %q does not belong only to the token's profiles", resourceKind, name)
 	}
 	return nil
@@ -84,6 +87,8 @@ func (c change) checkObject(o object) error {
 			return errors.New("would move to another profile; delete it or change its hosts first")
 		}
 		return nil
+	case o == section.named("records"):
+		return c.checkRecords()
 	case !slices.Contains([]kind{profile, api, backend, file}, o.kind):
 		return errors.New("would change, which requires an unrestricted token")
 	case o == profile.named(c.before.service.Name):
@@ -101,9 +106,23 @@ func (c change) hint(o object) string {
 	case api:
 		return "; set hosts to their host names"
 	case backend:
-		return fmt.Sprintf("; the name of a new backend must begin with %q", strings.TrimSuffix(c.profiles[0], ".")+"-")
+		return c.backendHint(o)
 	}
 	return ""
+}
+
+// backendHint explains why a backend would have another owner, which is not always because of its name.
+func (c change) backendHint(o object) string {
+	own := slices.IndexFunc(c.profiles, func(p string) bool {
+		return strings.HasPrefix(o.name+"-", strings.TrimSuffix(p, ".")+"-")
+	})
+	switch {
+	case own < 0:
+		return fmt.Sprintf("; the name of a new backend must begin with %q", strings.TrimSuffix(c.profiles[0], ".")+"-")
+	case !c.after.has(profile.named(c.profiles[own])):
+		return fmt.Sprintf("; create %s first", profile.named(c.profiles[own]))
+	}
+	return "; another owner uses it, or has a profile that matches more of its name"
 }
 
 // checkUses checks the references of from, which is the modified object or one of the

@@ -174,6 +174,8 @@ func TestCheck(t *testing.T) {
 		{name: "all hosts", after: hosts(""), want: "set hosts"},
 		{name: "taking over an API", after: replace("path: /all,", "path: /all, hosts: [pay.gtm.example.com],"), want: `API "all" would change`},
 		{name: "backend without the prefix", after: add("backends", `name: new, url: "https://new.example.net"`), want: `must begin with "pay-"`},
+		{name: "backend before its profile", token: "blog", after: add("backends", `name: blog-a, url: "https://new.example.net", credentials: {query: {k: [{secret: cart-key}]}}`), want: `create profile "blog" first`},
+		{name: "backend with a longer prefix", after: add("backends", `name: pay-eu-a, url: "https://new.example.net"`), want: "more of its name"},
 		{name: "shared backend", after: replace("common.example", "new.example"), want: `backend "common" would change`},
 		{name: "backend in another's retry", after: replace("10.0.0.7", "10.0.0.8"), want: `backend "pay-lent" would change`},
 		{name: "other backend", after: api("backend: CART"), want: `cannot use backend "cart"`},

@@ -190,6 +190,8 @@ func (x *Index) Owns(profiles []string, subject string) bool {
 		return x.owns(profiles, api.named(name))
 	case "backend", "pool":
 		return x.owns(profiles, backend.named(name))
+	case "recordSet":
+		return x.ownsRecordSet(profiles, name)
 	case "secret":
 		return x.owns(profiles, secret.named(name)) && !x.isNamedValue(secret.named(name))
 	}
