@@ -225,7 +225,7 @@ func (n *assembly) newDNS() (err error) {
 	n.dns, err = nameserver.New(nameserver.Options{
 		Config: n.config.DNS, Serve: n.config.Roles.DNS, GossipKeyFile: n.gossipKeyFile(), Node: n.config.Name, Version: n.options.Version,
 		Serving: n.current.Serving, Resolver: n.names.Resolver(), Update: n.challenges.Update, UnknownLabel: n.beacon.Lookup,
-		LeftToOthers: n.reach.LeftToOthers,
+		LeftToOthers: n.reach.LeftToOthers, CAAIdentity: n.certs.CAAIdentity,
 		AvoidAliases: func() bool { return !n.members.AllSupport(intent.FeatureEmptyAliases) },
 		NoSockets:    n.options.system.NoDNSSockets,
 		Group:        n.group, State: n.state, Startup: n.startup, Logger: n.log, Registerer: n.registry,

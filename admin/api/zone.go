@@ -26,7 +26,35 @@ type ZoneCheck struct {
 	Asked List[ZoneProbe] `json:"asked" nullable:"false"`
 	Text  List[string]    `json:"text" nullable:"false" doc:"Descriptions of the differences"`
 	Notes []string        `json:"notes,omitempty" nullable:"false" doc:"Observations that are not errors, such as a signed zone without a DS record"`
+	Hosts *HostChecks     `json:"hosts,omitempty" doc:"Checks of the public host names, which do not affect ok. Only in the response to a requested check."`
 }
+
+// HostCheckTime limits the time for all HostChecks. It is less than the default timeout of the command line.
+const HostCheckTime = 8 * time.Second
+
+// HostChecks holds the checks of the public host names.
+type HostChecks struct {
+	OK     bool            `json:"ok" doc:"Whether every result is ok"`
+	Checks List[HostCheck] `json:"checks" nullable:"false"`
+}
+
+// HostCheck is one check of one host name.
+type HostCheck struct {
+	Host   string     `json:"host"`
+	Check  string     `json:"check" enum:"dns,caa" doc:"Whether the name leads to its profile (dns), or may get a certificate (caa)"`
+	Result HostResult `json:"result" enum:"ok,warning,notChecked"`
+	Detail string     `json:"detail"`
+}
+
+// HostResult is the result of a HostCheck.
+type HostResult string
+
+// The results of a HostCheck.
+const (
+	HostOK         HostResult = "ok"
+	HostWarning    HostResult = "warning"
+	HostNotChecked HostResult = "notChecked"
+)
 
 // ZoneProbe is one query to one server.
 type ZoneProbe struct {

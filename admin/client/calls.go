@@ -107,7 +107,7 @@ func (c *Client) Zone(ctx context.Context) (api.Zone, error) {
 // CheckZone compares the delegation in the parent zone with what the name servers
 // serve.
 func (c *Client) CheckZone(ctx context.Context) (api.ZoneCheck, error) {
-	return doJSON[api.ZoneCheck](ctx, c, call{method: http.MethodPost, path: "/v1/zone/check"})
+	return doJSON[api.ZoneCheck](ctx, c, call{method: http.MethodPost, path: "/v1/zone/check", wait: api.HostCheckTime})
 }
 
 // Events lists the events after the given event ID, or all events if after is empty. A

@@ -30,26 +30,9 @@ func newZone(a *globalFlags) *cobra.Command {
 				fmt.Fprintln(w, "; DNSSEC is enabled: also add the DS record that `meridian dnssec ds` prints")
 			}
 		})),
-		subcommand("check",
-			runCheck(a, noArgument((*client.Client).CheckZone), writeZoneCheck, func(z *api.ZoneCheck) bool { return z.OK })),
-		newZoneCompare(a), newZoneExport(a),
+		newZoneCheck(a), newZoneCompare(a), newZoneExport(a),
 	)
 	return cmd
-}
-
-func writeZoneCheck(w io.Writer, z *api.ZoneCheck) {
-	tableOf(w, []any{"SERVER", "ROLE", "TRANSPORT", "", "DETAIL"}, z.Asked, func(p *api.ZoneProbe) []any {
-		return []any{p.Server, p.Role, p.Transport, map[bool]string{true: "ok", false: "FAILED"}[p.OK], p.Detail}
-	})
-	for _, t := range z.Text {
-		printLine(w, "%s", t)
-	}
-	for _, note := range z.Notes {
-		printLine(w, "note: %s", note)
-	}
-	if z.OK {
-		fmt.Fprintln(w, "parent and name servers agree")
-	}
 }
 
 // selectZone returns the served zone with a name, or the main zone if name is empty.

@@ -1,7 +1,7 @@
 // Package resolver is a caching stub resolver. It queries recursive DNS servers for the
 // addresses of backends, probe targets and flattened endpoints.
 //
-// Its API uses netip addresses, names and errors with a Kind. Only Query and DS expose
+// Its API uses netip addresses, names and errors with a Kind. Only Query, Records and DS expose
 // miekg/dns records.
 //
 // It is built in layers:

@@ -117,6 +117,31 @@ func (r *Resolver) Alias(ctx context.Context, name dnswire.Name) (dnswire.Name, 
 	return target, nil
 }
 
+// Records returns the records of a type at name itself. The result is not cached, and is empty only if a
+// server says that there are none. Errors have the type *Error.
+func (r *Resolver) Records(ctx context.Context, name dnswire.Name, rrtype uint16) ([]dnswire.Record, error) {
+	ctx, cancel := context.WithTimeout(ctx, r.budget())
+	defer cancel()
+	var records []dnswire.Record
+	_, fail := r.attempt(ctx, name, rrtype, 0, false, func(msg *dns.Msg) parsedReply {
+		records = nil
+		for _, rr := range msg.Answer {
+			if head := rr.Header(); head.Rrtype == rrtype && owner(rr) == name {
+				records = append(records, dnswire.Record{Name: name, Type: rrtype, TTL: head.Ttl, RR: rr})
+			}
+		}
+		hasSOA := slices.ContainsFunc(msg.Ns, func(rr dns.RR) bool { return rr.Header().Rrtype == dns.TypeSOA })
+		if len(records) == 0 && msg.Rcode == dns.RcodeSuccess && !hasSOA {
+			return parsedReply{kind: BadReply} // a referral, or Unbound's reply for a lame delegation
+		}
+		return parsedReply{kind: failure(msg)}
+	})
+	if fail != nil {
+		return nil, fail
+	}
+	return records, nil
+}
+
 // Steered reports whether a name resolves to different addresses for clients in the two IPv4
 // networks. It uses EDNS Client Subnet queries (RFC 7871 §7.2.1). It returns false if the recursive
 // server does not forward the client subnet, which is common.

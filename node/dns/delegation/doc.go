@@ -7,6 +7,10 @@
 // api.ZoneCheck. For DNSSEC, it compares the DS records with each server's keys (trust.go)
 // and validates sample answers (signatures.go).
 //
+// On request, it also checks the public host names (hosts.go): where they lead (hosttarget.go), and
+// whether their CAA records allow certificates (caa.go). These findings never become problems,
+// because a name may be behind a CDN, or not be moved yet.
+//
 // Key changes depend on two lookups. Checker.ParentDS follows the delegations from the root
 // (public.go) and validates the parent's answers (proof.go). The parent can be another zone of
 // the plan, if that is delegated (nested.go). Checker.ServerKeys shows how each delegated server signs.

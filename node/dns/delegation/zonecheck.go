@@ -56,6 +56,8 @@ type Options struct {
 	// LeftToOthers reports whether other locations check a name server that NAT may hide from this
 	// node. It may be nil.
 	LeftToOthers func(netip.Addr) bool
+	// CAAIdentity is required by CheckZone if the plan has certificates.
+	CAAIdentity CAAIdentity
 }
 
 // New returns a Checker. It checks on request and, after Start, periodically.
@@ -357,10 +359,15 @@ func (c *zoneCheck) planned() []string {
 
 // CheckZone implements admin.ZoneSource.
 func (z *Checker) CheckZone(ctx context.Context) (api.ZoneCheck, error) {
-	if _, err := z.opts.Live(); err != nil {
+	l, err := z.opts.Live()
+	if err != nil {
 		return api.ZoneCheck{}, err
 	}
-	return *z.Check(ctx), nil
+	hosts := make(chan *api.HostChecks, 1)
+	go func() { hosts <- z.checkHosts(ctx, l) }()
+	out := *z.Check(ctx)
+	out.Hosts = <-hosts
+	return out, nil
 }
 
 // Zone implements admin.ZoneSource.

@@ -36,6 +36,7 @@ type Options struct {
 
 	// LeftToOthers is passed to delegation.Options. It may be nil.
 	LeftToOthers func(netip.Addr) bool
+	CAAIdentity  delegation.CAAIdentity
 
 	// Update, UnknownLabel and AvoidAliases are passed to dnsserver.Options. They may be nil.
 	Update       func(ctx context.Context, key dnswire.Name, edits []dnsserver.TextEdit) error
@@ -73,7 +74,7 @@ func New(o Options) (*NameServer, error) {
 	}
 	s := &NameServer{opts: o}
 	s.checker = delegation.New(delegation.Options{
-		Live: o.Serving, Clustered: o.GossipKeyFile != "", Resolver: o.Resolver,
+		Live: o.Serving, Clustered: o.GossipKeyFile != "", Resolver: o.Resolver, CAAIdentity: o.CAAIdentity,
 		Done: func(ok bool) { agrees.Set(current.Number(ok)) }, Local: s.localPort, LeftToOthers: o.LeftToOthers,
 	})
 	if !o.Serve {
