@@ -84,8 +84,11 @@ func (c *compiler) warnOfUndeclaredHosts(candidates map[string][]routing.Profile
 			p := top("apis").item(i).key("hosts").item(j)
 			delete(candidates, host)
 			problem, fix := "is not in a served zone or under hostnames", "list it under hostnames with its profile"
-			if c.zoneOf(dnswire.Name(host+".")) != nil {
-				problem, fix = "has no address in its zone", "add a profile of that name, or a CNAME record that points to one"
+			if zone := c.zoneOf(dnswire.Name(host + ".")); zone != nil {
+				problem, fix = "has no address in its zone", "add a profile of that name"
+				if hostText(zone.Origin) != host {
+					fix += ", or a CNAME record that points to one"
+				}
 			}
 			switch {
 			case !undeclared:

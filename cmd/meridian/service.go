@@ -83,7 +83,11 @@ func (s *serviceAdd) build(x *addition, name string) error {
 		host = strings.TrimSuffix(host, ".")
 		hosts = append(hosts, host)
 		x.create("hostname", host, object{"dns": "cname", "profile": name})
-		x.step("Add this record to the zone of %s:\n%[1]s. CNAME %s.", host, hosts[0])
+		if isLikelyApex(host, x.plan.Zone) {
+			x.step("Point %s to %s. It %s", host, hosts[0], apexAdvice)
+		} else {
+			x.step("Add this record to the zone of %s:\n%s", host, hostRecord(host, hosts[0], x.plan.Zone))
+		}
 	}
 	if s.Gateways {
 		s.addAPI(x, hosts)
