@@ -169,7 +169,8 @@ func (s *setup) checkSocketPaths() error {
 func renderInitTemplate(name string, data any) ([]byte, error) {
 	functions := template.FuncMap{
 		"inc": func(i int) int { return i + 1 }, "addr": joinAddrPort, "yaml": yamlScalar, "shell": shellWord,
-		"targetAddresses": targetAddresses, "helmKey": strings.NewReplacer(".", `\.`, ",", `\,`).Replace,
+		"helmKey":         strings.NewReplacer(".", `\.`, ",", `\,`).Replace,
+		"targetAddresses": targetAddresses, "hostRecord": hostRecord, "isLikelyApex": isLikelyApex,
 	}
 	t, err := template.New(name).Funcs(functions).ParseFS(initTemplates, "inittemplates/"+name)
 	if err != nil {
