@@ -75,6 +75,16 @@ func (c *conn) reusable() bool {
 	return c.raw != nil && !c.layered || c.readWouldBlock()
 }
 
+// mayRenegotiate reports whether a read can include a TLS handshake. A handshake cannot continue after
+// a timeout, so such reads must not use the fast deadline.
+func (c *conn) mayRenegotiate() bool { return c.state != nil && c.state.Version < tls.VersionTLS13 }
+
+// handshakeInterrupted reports whether a renegotiation has failed. Every later read repeats its error.
+func (c *conn) handshakeInterrupted() bool {
+	s, ok := c.nc.(interface{ ConnectionState() tls.ConnectionState })
+	return ok && c.mayRenegotiate() && !s.ConnectionState().HandshakeComplete
+}
+
 // setFastDeadline makes reads time out after between one and two times fastPathWait.
 // The slack means that most reads can keep the deadline that is already set.
 func (c *conn) setFastDeadline(now time.Time) error {
@@ -94,7 +104,7 @@ func (c *conn) readWouldBlock() bool {
 	}
 	var one [1]byte
 	n, err := c.nc.Read(one[:])
-	return n == 0 && errors.Is(err, os.ErrDeadlineExceeded)
+	return n == 0 && errors.Is(err, os.ErrDeadlineExceeded) && !c.handshakeInterrupted()
 }
 
 // close closes the connection and releases its buffer.

@@ -114,7 +114,7 @@ func (x *exchange) receive(p []byte) (int, error) {
 	for {
 		if !x.watched {
 			x.now = time.Now()
-			if x.now.Sub(x.startedAt) > 2*fastPathWait || x.conn.setFastDeadline(x.now) != nil {
+			if x.conn.mayRenegotiate() || x.now.Sub(x.startedAt) > 2*fastPathWait || x.conn.setFastDeadline(x.now) != nil {
 				x.watchContext()
 				x.sender.flush()
 			}
@@ -129,6 +129,9 @@ func (x *exchange) receive(p []byte) (int, error) {
 		}
 		if err := x.handleTimeout(); err != nil {
 			return 0, err
+		}
+		if x.conn.handshakeInterrupted() {
+			return 0, x.cause(fmt.Errorf("TLS renegotiation: %w", err))
 		}
 	}
 }
