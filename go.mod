@@ -2,6 +2,8 @@ module meridian
 
 go 1.26.0
 
+godebug x509negativeserial=1 // some appliances have such certificates, and other TLS clients accept them
+
 require (
 	github.com/andybalholm/brotli v1.3.0 // decodes br bodies for policies
 	github.com/chromedp/cdproto v0.0.0-20250724212937-08a3db8b4327 // tests: Chrome DevTools Protocol types

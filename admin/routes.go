@@ -17,6 +17,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"meridian/admin/api"
+	"meridian/healthprobe"
 	"meridian/internal/redact"
 )
 
@@ -285,6 +286,11 @@ func noRoute(mux *http.ServeMux) http.HandlerFunc {
 func finishDocument(doc *huma.OpenAPI) {
 	delete(doc.Components.Schemas.Map(), "ErrorModel")
 	delete(doc.Components.Schemas.Map(), "ErrorDetail")
+	if monitor := doc.Components.Schemas.Map()["MonitorConfig"]; monitor != nil {
+		for _, name := range healthprobe.ProtocolNames() {
+			monitor.Properties["protocol"].Enum = append(monitor.Properties["protocol"].Enum, name)
+		}
+	}
 	for _, schema := range doc.Components.Schemas.Map() {
 		for _, p := range schema.Properties {
 			allowNull(p)

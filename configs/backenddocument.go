@@ -138,6 +138,8 @@ type BackendTLSDocument struct {
 	// Name of one of the clientCertificates, which the gateways present to the backend
 	// (mutual TLS). The authentication-certificate policy takes precedence. Default: none.
 	ClientCertificate string `json:"clientCertificate,omitempty" rule:"length=256"`
+	// Whether to also accept TLS 1.0 and 1.1, RSA key exchange, CBC with SHA-256, and 3DES. Default: false.
+	AllowLegacy bool `json:"allowLegacy,omitempty"`
 }
 
 // BackendTimeoutsDocument sets the timeouts for a backend.
@@ -159,11 +161,12 @@ type BackendTimeoutsDocument struct {
 // BackendProbeDocument configures the health check of a backend. If its host name has
 // several addresses, each is probed separately.
 type BackendProbeDocument struct {
-	// Protocol of the probe. A TCP probe only opens a connection. GRPC and GRPCS use the
+	// Protocol of the probe. GRPC and GRPCS use the
 	// gRPC health checking protocol, without and with TLS, but GRPC also uses TLS on the
-	// port of an https or tls url. Default: HTTP or HTTPS to match url, otherwise TCP.
-	Protocol string `json:"protocol,omitempty" rule:"enum=HTTP|HTTPS|TCP|GRPC|GRPCS"`
-	// Port to probe. Required for a udp backend. Default: the port in url.
+	// port of an https or tls url. Default: HTTP or HTTPS to match url, TLS for a tls url
+	// with send or expect, otherwise TCP.
+	Protocol string `json:"protocol,omitempty" rule:"probeProtocol"`
+	// Port to probe. Required for a udp backend, except with DNS and ICMP. Default: the port in url.
 	Port int `json:"port,omitempty" rule:"min=1,max=65535"`
 	// Path that HTTP and HTTPS probes request. Default: /.
 	Path string `json:"path,omitempty" rule:"length=2048"`
@@ -187,9 +190,12 @@ type BackendProbeDocument struct {
 	GRPCService string `json:"grpcService,omitempty" rule:"blank,length=512"`
 	// Headers to send with each probe. A Host header replaces the host in url.
 	CustomHeaders []HeaderDocument `json:"customHeaders,omitempty" rule:"items=8"`
-	// TLS settings of HTTPS and GRPCS probes. Default: the backend's own TLS settings, for
+	// Settings of probes that use TLS. Default: the backend's own TLS settings, for
 	// each key that is not set here.
 	TLS ProbeTLSDocument `json:"tls,omitzero"`
+	ProbeRequestDocument
+	// Further checks of the same address. They run with each probe, and all must pass.
+	AdditionalChecks []AdditionalCheckDocument `json:"additionalChecks,omitempty" rule:"items=4"`
 }
 
 // CircuitBreakerDocument configures the circuit breaker of a backend.

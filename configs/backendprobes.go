@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"net"
 	"strconv"
+	"strings"
 	"time"
 
 	"meridian/gateway/backend"
@@ -13,14 +14,12 @@ import (
 // backendProbe compiles the health check of a backend. The probe resolves the host the
 // same way as requests do; see backend.Names.
 func (c *compiler) backendProbe(d *BackendDocument, b *backend.Backend, p *path) healthprobe.Target {
-	m := &MonitorDocument{
-		Protocol: probeProtocol(d.Probe, b), Port: c.probePort(d, b, p), Path: d.Probe.Path,
-		ExpectedStatusCodeRanges: d.Probe.ExpectedStatusCodeRanges, CustomHeaders: d.Probe.CustomHeaders,
-		ExpectedBody: d.Probe.ExpectedBody, GRPCService: d.Probe.GRPCService, TLS: inheritTLS(d.Probe.TLS, &d.TLS),
+	m := d.Probe.monitor()
+	out := c.backendCheck(*m, &d.TLS, b, p)
+	for additional, at := range m.additional(p) {
+		out.Additional = append(out.Additional, c.backendCheck(*additional, &d.TLS, b, at))
 	}
-	c.checkProbeRequest(m, p)
-	c.checkProbeTLS(&d.Probe.TLS, m.Protocol, p.key("tls"))
-	check := checkOf(m, nil, false)
+	check := &out.Check
 	check.Interval = c.durationOr(d.Probe.Interval, 5*time.Second, healthprobe.MinInterval, healthprobe.MaxInterval, p.key("interval"))
 	check.Timeout = c.durationOr(d.Probe.Timeout, min(3*time.Second, check.Interval), healthprobe.MinTimeout, check.Interval, p.key("timeout"))
 	check.Tolerated, check.Rise = cmp.Or(d.Probe.Failures, 3)-1, cmp.Or(d.Probe.Successes, 2)
@@ -28,32 +27,79 @@ func (c *compiler) backendProbe(d *BackendDocument, b *backend.Backend, p *path)
 	if d.Probe.Interval == 0 && d.Probe.Timeout == 0 && d.Probe.Failures == 0 {
 		check.FastInterval = 500 * time.Millisecond
 	}
-	out := healthprobe.Target{ID: healthprobe.TargetID(b.Name), Host: b.URL.Hostname(), EachAddress: true}
+	out.ID, out.Host, out.EachAddress = healthprobe.TargetID(b.Name), b.URL.Hostname(), true
 	if b.Resolve != "" {
 		out.Host = b.Resolve + ":" + out.Host
 	}
-	if check.Protocol != healthprobe.TCP {
+	return out
+}
+
+// monitor returns the probe as a monitorConfig, without its timing.
+func (d *BackendProbeDocument) monitor() *MonitorDocument {
+	return &MonitorDocument{
+		Protocol: d.Protocol, Port: d.Port, Path: d.Path, CustomHeaders: d.CustomHeaders, TLS: d.TLS,
+		ExpectedStatusCodeRanges: d.ExpectedStatusCodeRanges, ExpectedBody: d.ExpectedBody, GRPCService: d.GRPCService,
+		ProbeRequestDocument: d.ProbeRequestDocument, AdditionalChecks: d.AdditionalChecks,
+	}
+}
+
+// backendCheck compiles the request and the certificates of one check of a backend.
+func (c *compiler) backendCheck(d MonitorDocument, tls *BackendTLSDocument, b *backend.Backend, p *path) healthprobe.Target {
+	m := d
+	m.Protocol, m.TLS = probeProtocol(&d, b), inheritTLS(d.TLS, tls)
+	c.checkProbeRequest(&m, p)
+	c.checkProbeTLS(&d.TLS, m.Protocol, p.key("tls"))
+	m.Port = c.probePort(&m, b, p)
+	check := c.checkOf(&m, nil, false)
+	if check.Protocol.Takes(healthprobe.SettingHeaders) {
 		host := b.URL.Host
-		if d.Probe.Port != 0 {
-			host = net.JoinHostPort(b.URL.Hostname(), strconv.Itoa(d.Probe.Port))
+		if d.Port != 0 {
+			host = net.JoinHostPort(b.URL.Hostname(), strconv.Itoa(d.Port))
 		}
 		check.Host = cmp.Or(check.Host, host)
 	}
 	if check.Protocol.UsesTLS() {
 		check.ServerName = cmp.Or(check.ServerName, b.URL.Hostname())
 	}
-	out.Check = check
-	own := c.probeCertificates(&d.Probe.TLS, p.key("tls"))
+	out := healthprobe.Target{Check: check}
+	own := c.probeCertificates(&d.TLS, p.key("tls"))
 	probeCertificates{roots: cmp.Or(own.roots, string(b.TLS.Roots)), client: cmp.Or(own.client, b.TLS.ClientCertificate)}.addTo(&out)
+	if check.Protocol.UsesTLS() && usesTLS(b) && m.Port == urlPort(b) {
+		c.compareProbeTLS(&out, b, p.key("tls"))
+	}
 	return out
 }
 
-// probeProtocol returns the protocol of a backend's probe. A gRPC probe of a port that
-// the URL says has TLS uses TLS.
-func probeProtocol(d *BackendProbeDocument, b *backend.Backend) string {
-	secure := b.URL.Scheme == "https" || b.URL.Scheme == "tls"
-	if d.Protocol == "GRPC" && secure && (d.Port == 0 || d.Port == urlPort(b)) {
+// compareProbeTLS reports a probe of the backend's own port that accepts servers which requests reject.
+// Keys that earlier releases accept get only a warning.
+func (c *compiler) compareProbeTLS(t *healthprobe.Target, b *backend.Backend, p *path) {
+	const advice = "the probe could pass although requests cannot connect; set this in the backend's tls, which probes inherit"
+	switch {
+	case t.Check.AllowLegacy && !b.TLS.AllowLegacy:
+		c.r.fail(p.key("allowLegacy"), advice)
+	case b.TLS.SkipChain:
+	case t.Check.Verify == healthprobe.VerifyNone:
+		c.r.warn(p.key("validateCertificateChain"), advice)
+	case t.Roots != string(b.TLS.Roots):
+		c.r.warn(p.key("caFile"), advice)
+	case b.TLS.SkipName:
+	case t.Check.Verify == healthprobe.VerifyChain:
+		c.r.warn(p.key("validateCertificateName"), advice)
+	case !strings.EqualFold(t.Check.ServerName, cmp.Or(b.TLS.ServerName, b.URL.Hostname())):
+		c.r.warn(p.key("serverName"), advice)
+	}
+}
+
+func usesTLS(b *backend.Backend) bool { return b.URL.Scheme == "https" || b.URL.Scheme == "tls" }
+
+// probeProtocol returns the protocol of a backend's probe. On a port that the URL says has TLS, gRPC
+// uses TLS, and so do send and expect by default.
+func probeProtocol(d *MonitorDocument, b *backend.Backend) string {
+	switch secure := usesTLS(b) && (d.Port == 0 || d.Port == urlPort(b)); {
+	case secure && d.Protocol == "GRPC":
 		return "GRPCS"
+	case secure && d.Protocol == "" && d.hasDialog():
+		return "TLS"
 	}
 	return cmp.Or(d.Protocol, map[string]string{"http": "HTTP", "https": "HTTPS"}[b.URL.Scheme], "TCP")
 }
@@ -65,6 +111,7 @@ func inheritTLS(probe ProbeTLSDocument, b *BackendTLSDocument) ProbeTLSDocument 
 	}
 	probe.ValidateCertificateName = cmp.Or(probe.ValidateCertificateName, b.ValidateCertificateName)
 	probe.ServerName = cmp.Or(probe.ServerName, b.ServerName)
+	probe.AllowLegacy = cmp.Or(probe.AllowLegacy, &b.AllowLegacy)
 	return probe
 }
 
@@ -76,16 +123,18 @@ func urlPort(b *backend.Backend) int {
 
 // probePort returns the port to probe, and reports probe settings that cannot work with
 // this backend.
-func (c *compiler) probePort(d *BackendDocument, b *backend.Backend, p *path) int {
-	own := urlPort(b)
-	requests := d.Probe.Protocol != "" && d.Probe.Protocol != "TCP"
+func (c *compiler) probePort(m *MonitorDocument, b *backend.Backend, p *path) int {
+	own, protocol := urlPort(b), protocolOf(m)
+	requests := protocol != healthprobe.TCP || m.hasDialog()
 	switch {
 	case b.Proxy != nil:
 		c.r.fail(p, "a backend with a proxy cannot be probed, because probes connect directly; remove either probe or proxy")
-	case b.Kind() == backend.Datagrams && d.Probe.Port == 0 && !c.r.hasError(p.key("port")):
+	case !protocol.Takes(healthprobe.SettingPort):
+	case b.Kind() == backend.Datagrams && protocol != healthprobe.DNS && m.Port == 0 && !c.r.hasError(p.key("port")):
 		c.r.fail(p, "port is required for a udp backend; set it to a TCP port on which the backend accepts connections")
-	case requests && b.ProxyProtocol != 0 && cmp.Or(d.Probe.Port, own) == own:
-		c.r.fail(p.key("protocol"), "%s probes cannot use a port that expects the PROXY protocol; use protocol TCP or a different port", d.Probe.Protocol)
+	case requests && b.Kind() != backend.Requests && b.ProxyProtocol != 0 && cmp.Or(m.Port, own) == own:
+		c.r.fail(p.key("protocol"), "%s probes cannot use a port that expects the PROXY protocol; "+
+			"use protocol TCP without send and expect, or a different port", protocol)
 	}
-	return cmp.Or(d.Probe.Port, own)
+	return cmp.Or(m.Port, own)
 }

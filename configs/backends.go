@@ -129,7 +129,10 @@ func (c *compiler) requireHTTPBackend(d *BackendDocument, p *path) {
 
 func (c *compiler) backendTLS(d *BackendTLSDocument, p *path) backend.TLS {
 	chain, name := c.certificateChecks(d.ValidateCertificateChain, d.ValidateCertificateName, d.ServerName, p)
-	return backend.TLS{SkipChain: !chain, SkipName: !name, ServerName: d.ServerName, Roots: c.caFile(d.CAFile, p.key("caFile")).data}
+	return backend.TLS{
+		SkipChain: !chain, SkipName: !name, ServerName: d.ServerName, AllowLegacy: d.AllowLegacy,
+		Roots: c.caFile(d.CAFile, p.key("caFile")).data,
+	}
 }
 
 // certificateChecks returns whether the chain and the name of a server's certificate

@@ -229,7 +229,7 @@ func (b *Bundle) fileRefs() []fileRef {
 	for i := range b.doc.Backends {
 		add(b.doc.Backends[i].TLS.CAFile, top("backends").item(i).key("tls").key("caFile"))
 		if d := b.doc.Backends[i].Probe; d != nil {
-			add(d.TLS.CAFile, top("backends").item(i).key("probe").key("tls").key("caFile"))
+			d.monitor().eachCAFile(top("backends").item(i).key("probe"), add)
 		}
 	}
 	for i := range b.doc.Profiles {

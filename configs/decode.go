@@ -90,7 +90,7 @@ func (d *decoder) table(n *value, v reflect.Value, p *path) {
 	s := d.spec(v.Type())
 	if short, ok := v.Addr().Interface().(shorthand); ok && n.shape == scalar {
 		f := s.field(short.shortFor())
-		d.value(n, v.Field(f.index), &f.rule, p)
+		d.value(n, v.FieldByIndex(f.index), &f.rule, p)
 		return
 	}
 	if !d.expectShape(n, table, "a mapping", p) {
@@ -102,7 +102,7 @@ func (d *decoder) table(n *value, v reflect.Value, p *path) {
 			d.unknownKey(k, s, p)
 			continue
 		}
-		d.value(n.items[i], v.Field(f.index), &f.rule, p.key(k.name))
+		d.value(n.items[i], v.FieldByIndex(f.index), &f.rule, p.key(k.name))
 	}
 	d.required(n, s, p)
 }

@@ -1,6 +1,7 @@
 package configs
 
 import (
+	"net/http"
 	"net/url"
 	"strings"
 	"time"
@@ -25,6 +26,11 @@ func (c *compiler) checkMonitorConfigs(d *ProfileDocument, gateway bool, p *path
 			continue
 		}
 		c.checkMonitorConfig(new(d.monitorOf(e)), gateway, e.answersGateways(), own)
+		_, given := c.r.root.find(own.key("additionalChecks"))
+		if given && len(e.MonitorConfig.AdditionalChecks) == 0 && len(d.monitorOf(e).AdditionalChecks) > 0 {
+			c.r.warn(own.key("additionalChecks"), "an empty list does not remove the profile's additional checks; "+
+				"list them on the endpoints that need them instead")
+		}
 		if host := e.MonitorConfig.Host; host != "" {
 			parsed(c.r, host, own.key("host"), parseTarget)
 		}
@@ -43,16 +49,30 @@ func (c *compiler) checkMonitorConfig(m *MonitorDocument, gateway, ofGateways bo
 	c.checkProbeRequest(m, p)
 	c.r.checkDuration(time.Duration(orDefault(m.HoldDown, 0)), 0, time.Hour, p.key("holdDown"))
 	protocol := m.Protocol
-	if !gateway && !ofGateways && m.TLS.CAFile+m.TLS.ClientCertificate != "" { // released documents may have the other keys without a protocol
+	needsTLS := m.TLS.CAFile+m.TLS.ClientCertificate != "" || m.TLS.AllowLegacy != nil
+	if !gateway && !ofGateways && needsTLS { // released documents may have the other keys without a protocol
 		protocol = protocolOf(m).String()
 	}
 	c.checkProbeTLS(&m.TLS, protocol, p.key("tls"))
+	for check, at := range m.additional(p) {
+		c.checkProbeRequest(check, at)
+		c.checkProbeTLS(&check.TLS, check.Protocol, at.key("tls"))
+	}
 }
 
 // checkProbeRequest validates the path, headers and expected response of a probe.
 func (c *compiler) checkProbeRequest(m *MonitorDocument, p *path) {
 	c.rejectUnusedProbeKeys(m, p)
 	c.checkExpectedBody(m.ExpectedBody, p.key("expectedBody"))
+	if m.ExpectedBody != nil && (m.Method == http.MethodHead || orDefault(m.StatusOnly, false)) {
+		c.r.fail(p.key("expectedBody"), "cannot be combined with method HEAD or statusOnly, because they read no body")
+	}
+	if protocolOf(m).Takes(healthprobe.SettingDialog) {
+		c.checkDialog(&m.ProbeRequestDocument, p)
+	}
+	if protocolOf(m).Takes(healthprobe.SettingDNS) {
+		c.checkDNSProbe(m.DNS, p.key("dns"))
+	}
 	if m.Path != "" && !validPath(m.Path) {
 		c.r.fail(p.key("path"), "%s must be a path that starts with a single slash and has no spaces or fragment", quote(m.Path))
 	}
@@ -66,24 +86,76 @@ func (c *compiler) checkProbeRequest(m *MonitorDocument, p *path) {
 
 // rejectUnusedProbeKeys reports keys that the protocol of a probe does not use.
 func (c *compiler) rejectUnusedProbeKeys(m *MonitorDocument, p *path) {
-	protocol := protocolOf(m)
-	if m.GRPCService != "" && !protocol.IsGRPC() && !c.r.hasError(p.key("protocol")) {
-		c.r.fail(p.key("grpcService"), "%s requires protocol GRPC or GRPCS", quote(m.GRPCService))
-	}
-	if protocol.IsHTTP() {
+	if c.r.hasError(p.key("protocol")) {
 		return
 	}
-	if m.Path != "" {
-		c.r.fail(p.key("path"), "%s cannot be used with protocol %s; a path requires HTTP or HTTPS", quote(m.Path), protocol)
+	protocol := protocolOf(m)
+	for _, key := range []struct {
+		name  string
+		group healthprobe.Setting
+		set   bool
+	}{
+		{"port", healthprobe.SettingPort, m.Port != 0},
+		{"path", healthprobe.SettingHTTP, m.Path != ""},
+		{"method", healthprobe.SettingHTTP, m.Method != ""},
+		{"statusOnly", healthprobe.SettingHTTP, m.StatusOnly != nil},
+		{"expectedStatusCodeRanges", healthprobe.SettingHTTP, len(m.ExpectedStatusCodeRanges) > 0},
+		{"expectedBody", healthprobe.SettingHTTP, m.ExpectedBody != nil},
+		{"customHeaders", healthprobe.SettingHeaders, len(m.CustomHeaders) > 0},
+		{"grpcService", healthprobe.SettingGRPC, m.GRPCService != ""},
+		{"greeting", healthprobe.SettingDialog, m.Greeting != nil},
+		{"send", healthprobe.SettingDialog, m.Send != ""},
+		{"sendHex", healthprobe.SettingDialog, m.SendHex != ""},
+		{"expect", healthprobe.SettingDialog, m.Expect != nil},
+		{"dns", healthprobe.SettingDNS, m.DNS != nil},
+	} {
+		if key.set && !protocol.Takes(key.group) {
+			c.r.fail(p.key(key.name), "cannot be used with protocol %s; it requires %s", protocol, healthprobe.ProtocolsWith(key.group))
+		}
 	}
-	if len(m.ExpectedStatusCodeRanges) > 0 {
-		c.r.fail(p.key("expectedStatusCodeRanges"), "cannot be used with protocol %s; status codes require HTTP or HTTPS", protocol)
+}
+
+// checkDialog validates what a TCP or TLS probe sends and expects.
+func (c *compiler) checkDialog(d *ProbeRequestDocument, p *path) {
+	switch sends := d.Send+d.SendHex != ""; {
+	case d.Send != "" && d.SendHex != "":
+		c.r.fail(p.key("sendHex"), "cannot be combined with send")
+	case sends && d.Expect == nil && d.Greeting == nil:
+		c.r.fail(p.key("expect"), "is required, because sending succeeds even if the server does not work")
+	case !sends && d.Greeting != nil:
+		c.r.fail(p.key("greeting"), "requires send or sendHex; to check only the greeting, use expect")
+	case strings.HasSuffix(d.Send, `\n`):
+		c.r.warn(p.key("send"), `ends with a backslash and an n; in YAML, \n is a line break only in double quotes`)
 	}
-	if m.ExpectedBody != nil {
-		c.r.fail(p.key("expectedBody"), "cannot be used with protocol %s; matching the body requires HTTP or HTTPS", protocol)
+	_, unknown := c.valuesIn(d.Send)
+	for _, name := range unknown {
+		c.r.fail(p.key("send"), "unknown named value %s; define it under namedValues", quote(name))
 	}
-	if len(m.CustomHeaders) > 0 && protocol == healthprobe.TCP {
-		c.r.fail(p.key("customHeaders"), "cannot be used with protocol TCP; headers require HTTP, HTTPS, GRPC or GRPCS")
+	parsed(c.r, d.SendHex, p.key("sendHex"), parseHex)
+	c.checkExpect(d.Greeting, p.key("greeting"))
+	c.checkExpect(d.Expect, p.key("expect"))
+}
+
+// checkExpect validates the conditions for a greeting or a reply. d may be nil.
+func (c *compiler) checkExpect(d *ExpectDocument, p *path) {
+	if d == nil {
+		return
+	}
+	if d.Hex != "" && d.Contains != "" {
+		c.r.fail(p.key("hex"), "cannot be combined with contains")
+	}
+	parsed(c.r, d.Hex, p.key("hex"), parseHex)
+	c.checkExpectedBody(new(ExpectedBodyDocument(d.match())), p)
+}
+
+func (c *compiler) checkDNSProbe(d *DNSProbeDocument, p *path) {
+	switch {
+	case c.r.hasErrorWithin(p):
+	case d == nil:
+		c.r.fail(p, "is required with protocol DNS, as in dns: {name: example.com}")
+	default:
+		c.r.check(p.key("name"), healthprobe.ValidateQueryName(d.Name))
+		c.checkExpectedBody(d.Expect, p.key("expect"))
 	}
 }
 
@@ -115,6 +187,7 @@ func (c *compiler) headers(docs []HeaderDocument, p *path) {
 		at := p.item(i)
 		c.r.unique(taken, lower(h.Name), i, at.key("name"), "%s is already listed as customHeaders[%d]", quote(h.Name))
 		c.headerName(h.Name, at.key("name"))
+		c.checkHeaderValues(h.Value, at.key("value"))
 		if lower(h.Name) == "host" && (!httpguts.ValidHostHeader(h.Value) || strings.ContainsAny(h.Value, "*/ ") || len(h.Value) > 260) {
 			c.r.fail(at.key("value"), "%s must be a host name with an optional port, and cannot contain a wildcard", quote(h.Value))
 		}

@@ -42,6 +42,7 @@ func (c *compiler) monitors() {
 		var certificates probeCertificates
 		if o.doc != nil && o.doc.MonitorConfig != nil {
 			certificates = c.probeCertificates(&o.doc.MonitorConfig.TLS, o.at.key("monitorConfig").key("tls"))
+			certificates.additional = c.additionalCertificates(o.doc.MonitorConfig, o.at.key("monitorConfig"))
 			c.warnIfUnprobed(profile, o.at.key("monitorConfig"))
 			if maybeOld {
 				c.warnIfFormerlyIgnored(profile, o.doc, o.at.key("monitorConfig"))
@@ -100,8 +101,13 @@ func (c *compiler) probedEndpoint(id routing.ProfileID, j int, position routing.
 	e.doc, e.headers = o.doc.monitorOf(d), d.CustomHeaders
 	// Beside targets, the profile's check is written for those, and the gateways would fail it.
 	e.ownCheck = d.MonitorConfig != nil || o.doc.MonitorConfig != nil && profile.Name != c.gatewayName() && !o.doc.probesTargets()
+	at := o.at.key("endpoints").item(j).key("monitorConfig")
 	if d.MonitorConfig != nil && d.MonitorConfig.TLS != (ProbeTLSDocument{}) {
-		e.certificates = c.probeCertificates(&e.doc.TLS, o.at.key("endpoints").item(j).key("monitorConfig").key("tls"))
+		e.certificates = c.probeCertificates(&e.doc.TLS, at.key("tls"))
+		e.certificates.additional = certificates.additional
+	}
+	if d.MonitorConfig != nil && len(d.MonitorConfig.AdditionalChecks) > 0 {
+		e.certificates.additional = c.additionalCertificates(d.MonitorConfig, at)
 	}
 	return e
 }
@@ -137,14 +143,24 @@ func (m MonitorDocument) with(own MonitorDocument) MonitorDocument {
 	if n := own.IntervalInSeconds; n > 0 {
 		m.TimeoutInSeconds, m.FastInterval = min(m.TimeoutInSeconds, n), min(m.FastInterval, Duration(time.Duration(n)*time.Second))
 	}
-	to, from := reflect.ValueOf(&m).Elem(), reflect.ValueOf(own)
+	if own.Send+own.SendHex != "" {
+		m.Send, m.SendHex = "", ""
+	}
+	copySetKeys(reflect.ValueOf(&m).Elem(), reflect.ValueOf(own))
+	return m
+}
+
+func copySetKeys(to, from reflect.Value) {
 	for i := range from.NumField() {
+		if from.Type().Field(i).Anonymous {
+			copySetKeys(to.Field(i), from.Field(i))
+			continue
+		}
 		// An empty list is not distributed to other nodes, so it must not count here either.
 		if f := from.Field(i); !f.IsZero() && (f.Kind() != reflect.Slice || f.Len() > 0) {
 			to.Field(i).Set(f)
 		}
 	}
-	return m
 }
 
 // endpointMonitor returns the monitor of an endpoint's target, or of monitorConfig.host.
@@ -154,8 +170,11 @@ func (c *compiler) endpointMonitor(e *probedEndpoint) Monitor {
 		target, _ = parseTarget(e.doc.Host) // checkMonitorConfigs reports errors
 	}
 	m.Host, m.Addr = strings.TrimSuffix(target.Name, "."), target.Addr
-	m.Check = checkOf(&e.doc, e.headers, m.Profile == c.gatewayName())
+	m.Check = c.checkOf(&e.doc, e.headers, m.Profile == c.gatewayName())
 	e.certificates.addTo(&m.Target)
+	m.Additional = additionalTargets(&e.doc, e.certificates, func(d *MonitorDocument) healthprobe.Check {
+		return c.checkOf(d, nil, false)
+	})
 	return m
 }
 
@@ -174,9 +193,13 @@ func (c *compiler) gatewayMonitors(certificates probeCertificates) {
 	host := c.out.Name + "." + strings.TrimSuffix(string(c.zone), ".")
 	for i := range c.out.Gateways {
 		g := &c.out.Gateways[i]
-		check := gatewayCheck(doc, g, host)
+		check := c.gatewayCheck(doc, g, host)
+		additional := additionalTargets(&doc, certificates, func(d *MonitorDocument) healthprobe.Check {
+			return c.gatewayCheck(*d, g, host)
+		})
 		add := func(address string, t healthprobe.Target) {
 			t.ID, t.Check = healthprobe.TargetID("@"+string(g.Location)+"/"+g.Name+"/"+address), check
+			t.Additional = additional
 			certificates.addTo(&t)
 			c.out.Monitors = append(c.out.Monitors, Monitor{Target: t, Location: g.Location, Gateway: g.Name})
 		}
@@ -194,7 +217,7 @@ func (c *compiler) gatewayMonitors(certificates probeCertificates) {
 // applied. Probes send the service's name as the host, because the gateway's
 // certificate is for the name that clients use, not for its address or its load
 // balancer.
-func gatewayCheck(doc MonitorDocument, g *Gateway, host string) healthprobe.Check {
+func (c *compiler) gatewayCheck(doc MonitorDocument, g *Gateway, host string) healthprobe.Check {
 	if doc.Protocol == "" {
 		doc.Protocol = "HTTP"
 		if g.TLS {
@@ -205,10 +228,12 @@ func gatewayCheck(doc MonitorDocument, g *Gateway, host string) healthprobe.Chec
 	if protocolOf(&doc).IsHTTP() {
 		doc.Path = cmp.Or(doc.Path, g.Status, statusPath)
 	}
-	check := checkOf(&doc, nil, true)
+	check := c.checkOf(&doc, nil, true)
 	check.Gateway = true
-	if doc.Protocol != "TCP" {
+	if check.Protocol.Takes(healthprobe.SettingHeaders) {
 		check.Host = cmp.Or(check.Host, host)
+	} else if check.Protocol.UsesTLS() {
+		check.ServerName = cmp.Or(check.ServerName, host)
 	}
 	return check
 }
@@ -216,16 +241,14 @@ func gatewayCheck(doc MonitorDocument, g *Gateway, host string) healthprobe.Chec
 // checkOf converts a monitorConfig to a health check. It applies Azure's defaults, or
 // the gateway defaults if gateway is set. The endpoint's headers override the
 // profile's.
-func checkOf(m *MonitorDocument, endpoint []HeaderDocument, gateway bool) healthprobe.Check {
+func (c *compiler) checkOf(m *MonitorDocument, endpoint []HeaderDocument, gateway bool) healthprobe.Check {
 	interval := intervalOf(m, gateway)
 	tolerated, timeout := 3, max(1, min(10, interval-1))
 	if gateway {
 		tolerated, timeout = 2, min(3, interval)
 	}
-	protocol := protocolOf(m)
 	out := healthprobe.Check{
-		Protocol:  protocol,
-		Port:      cmp.Or(uint16(m.Port), httpPort(protocol.UsesTLS())),
+		Protocol:  protocolOf(m),
 		Interval:  time.Duration(interval) * time.Second,
 		Timeout:   time.Duration(cmp.Or(m.TimeoutInSeconds, timeout)) * time.Second,
 		Tolerated: orDefault(m.ToleratedNumberOfFailures, tolerated),
@@ -245,18 +268,8 @@ func checkOf(m *MonitorDocument, endpoint []HeaderDocument, gateway bool) health
 	if m.Initial == "wait" {
 		out.Initial = healthprobe.InitialWait
 	}
-	if protocol.UsesTLS() {
-		out.Verify, out.ServerName = verify(&m.TLS), m.TLS.ServerName
-	}
-	if protocol != healthprobe.TCP {
-		out.Host, out.Headers = mergeHeaders(m.CustomHeaders, endpoint)
-	}
-	if protocol.IsHTTP() {
-		out.Path, out.Body = cmp.Or(m.Path, "/"), healthprobe.BodyMatch(orDefault(m.ExpectedBody, ExpectedBodyDocument{}))
-		for _, r := range m.ExpectedStatusCodeRanges {
-			out.Ranges = append(out.Ranges, healthprobe.StatusRange(r))
-		}
-	}
+	m.setRequest(&out, endpoint)
+	out.Values = c.probeValues(m.Send, out.Headers)
 	return out
 }
 
@@ -264,33 +277,6 @@ func checkOf(m *MonitorDocument, endpoint []HeaderDocument, gateway bool) health
 func protocolOf(m *MonitorDocument) healthprobe.Protocol {
 	protocol, _ := healthprobe.ParseProtocol(cmp.Or(m.Protocol, "HTTP")) // the decoder has already validated the protocol
 	return protocol
-}
-
-func verify(d *ProbeTLSDocument) healthprobe.Verify {
-	chain := orDefault(d.ValidateCertificateChain, true)
-	switch {
-	case !chain:
-		return healthprobe.VerifyNone
-	case !orDefault(d.ValidateCertificateName, true):
-		return healthprobe.VerifyChain
-	}
-	return healthprobe.VerifyFull
-}
-
-// mergeHeaders merges the probe headers of a profile and an endpoint, and returns the
-// Host header separately.
-func mergeHeaders(profile, endpoint []HeaderDocument) (host string, out []healthprobe.Header) {
-	replaced := func(h HeaderDocument) bool {
-		return slices.ContainsFunc(endpoint, func(e HeaderDocument) bool { return lower(e.Name) == lower(h.Name) })
-	}
-	for _, h := range append(slices.DeleteFunc(slices.Clone(profile), replaced), endpoint...) {
-		if lower(h.Name) == "host" {
-			host = h.Value
-			continue
-		}
-		out = append(out, healthprobe.Header(h))
-	}
-	return host, out
 }
 
 // intervalOf returns the probe interval in seconds.

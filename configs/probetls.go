@@ -12,6 +12,8 @@ import (
 type probeCertificates struct {
 	roots  string            // PEM; empty if only the system's roots are trusted
 	client *mtls.Certificate // may be nil
+
+	additional []probeCertificates // parallel to additionalChecks
 }
 
 // probeCertificates loads the certificates that the TLS settings of a probe refer to.
@@ -19,6 +21,14 @@ func (c *compiler) probeCertificates(d *ProbeTLSDocument, p *path) probeCertific
 	return probeCertificates{
 		roots: c.caFile(d.CAFile, p.key("caFile")).text, client: c.clientCertificate(d.ClientCertificate, p.key("clientCertificate")),
 	}
+}
+
+// additionalCertificates loads the certificates of the additional checks of the monitorConfig at p.
+func (c *compiler) additionalCertificates(m *MonitorDocument, p *path) (out []probeCertificates) {
+	for check, at := range m.additional(p) {
+		out = append(out, c.probeCertificates(&check.TLS, at.key("tls")))
+	}
+	return out
 }
 
 // addTo sets the certificates of t, if its probes use TLS.
@@ -39,20 +49,26 @@ func (c *compiler) checkProbeTLS(d *ProbeTLSDocument, protocol string, p *path) 
 		return
 	}
 	if known, err := healthprobe.ParseProtocol(protocol); err == nil && !known.UsesTLS() {
-		c.r.fail(p, "cannot be used with protocol %s; it requires HTTPS or GRPCS", protocol)
+		c.r.fail(p, "cannot be used with protocol %s; it requires %s", protocol, healthprobe.ProtocolsWith(healthprobe.SettingTLS))
 	}
 	c.certificateChecks(d.ValidateCertificateChain, d.ValidateCertificateName, d.ServerName, p)
 }
 
 // eachCAFile calls f with the caFile of every monitorConfig of the profile at p.
 func (d *ProfileDocument) eachCAFile(p *path, f func(string, *path)) {
-	visit := func(m *MonitorDocument, at *path) {
-		if m != nil {
-			f(m.TLS.CAFile, at.key("monitorConfig").key("tls").key("caFile"))
-		}
-	}
-	visit(d.MonitorConfig, p)
+	d.MonitorConfig.eachCAFile(p.key("monitorConfig"), f)
 	for i := range d.Endpoints {
-		visit(d.Endpoints[i].MonitorConfig, p.key("endpoints").item(i))
+		d.Endpoints[i].MonitorConfig.eachCAFile(p.key("endpoints").item(i).key("monitorConfig"), f)
+	}
+}
+
+// eachCAFile calls f with the caFile of every check of m, which may be nil.
+func (m *MonitorDocument) eachCAFile(p *path, f func(string, *path)) {
+	if m == nil {
+		return
+	}
+	f(m.TLS.CAFile, p.key("tls").key("caFile"))
+	for check, at := range m.additional(p) {
+		check.eachCAFile(at, f)
 	}
 }

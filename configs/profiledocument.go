@@ -138,11 +138,11 @@ type SubnetDocument struct {
 type MonitorDocument struct {
 	// Protocol of the probe. GRPC and GRPCS use the gRPC health checking protocol, without
 	// and with TLS. Default: HTTP, or HTTPS for gateways with tls.
-	Protocol string `json:"protocol,omitempty" rule:"enum=HTTP|HTTPS|TCP|GRPC|GRPCS"`
+	Protocol string `json:"protocol,omitempty" rule:"probeProtocol"`
 	// Host name or IP address to probe instead of the one in the answer. Allowed only in the
 	// monitorConfig of an endpoint.
 	Host string `json:"host,omitempty" rule:"length=253"`
-	// Port to probe. Default: 443 for HTTPS and GRPCS, otherwise 80; for gateways, the
+	// Port to probe. Default: 443 with TLS, 53 for DNS, otherwise 80; for gateways, the
 	// gateway's port.
 	Port int `json:"port,omitempty" rule:"min=1,max=65535"`
 	// Path that HTTP and HTTPS probes request. Default: /; for gateways,
@@ -179,16 +179,19 @@ type MonitorDocument struct {
 	// How to treat an endpoint whose health status is not yet known. With serve, it is
 	// included in answers, as in Azure. With wait, it is left out. Default: serve.
 	Initial string `json:"initial,omitempty" rule:"enum=serve|wait"`
-	// TLS settings of HTTPS and GRPCS probes.
+	// Settings of probes that use TLS.
 	TLS ProbeTLSDocument `json:"tls,omitzero"`
 	// Maximum time for which a flapping endpoint is kept out of DNS answers, between 0 and
 	// 1h. 0 disables the hold-down. Default: 10m.
 	HoldDown *Duration `json:"holdDown,omitempty"`
+	ProbeRequestDocument
+	// Further checks of the same address. They run with each probe, and all must pass.
+	AdditionalChecks []AdditionalCheckDocument `json:"additionalChecks,omitempty" rule:"items=4"`
 	// Accepted for compatibility with Azure and ignored.
 	ProfileMonitorStatus Ignored `json:"-" ignored:"profileMonitorStatus"`
 }
 
-// ProbeTLSDocument holds the TLS settings of HTTPS and GRPCS probes.
+// ProbeTLSDocument holds the settings of probes that use TLS.
 type ProbeTLSDocument struct {
 	// Whether to verify that the certificate is signed by a trusted CA and is currently
 	// valid. Default: true.
@@ -206,6 +209,8 @@ type ProbeTLSDocument struct {
 	// Name of one of the clientCertificates, which probes present to the server (mutual
 	// TLS). Every node that sends the probes needs node.secretsKeyFile.
 	ClientCertificate string `json:"clientCertificate,omitempty" rule:"length=256"`
+	// Whether to also accept TLS 1.0 and 1.1, RSA key exchange, CBC with SHA-256, and 3DES. Default: false.
+	AllowLegacy *bool `json:"allowLegacy,omitempty"`
 }
 
 // ExpectedBodyDocument holds the conditions that the first 64 KiB of a probe's response
@@ -232,6 +237,6 @@ type StatusRangeDocument struct {
 type HeaderDocument struct {
 	// Name of the header.
 	Name string `json:"name" rule:"required"`
-	// Value of the header.
+	// Value of the header. Except for Host, it may contain named values as {{name}}.
 	Value string `json:"value" rule:"required,length=4096"`
 }

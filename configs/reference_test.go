@@ -91,7 +91,7 @@ func (m *referenceMaker) String() string {
 			if f.typ == reflect.TypeFor[Ignored]() {
 				continue // the page says so once
 			}
-			meaning, standard, _ := strings.Cut(m.comments[s.typ.Name()+"."+s.typ.Field(f.index).Name], "Default: ")
+			meaning, standard, _ := strings.Cut(m.comments[f.source], "Default: ")
 			standard = cell(strings.TrimSuffix(standard, "."))
 			if f.rule.required {
 				standard = "**required**"

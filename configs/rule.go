@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"meridian/healthprobe"
 )
 
 // rule holds the constraints in a field's rule tag. Both the decoder and the JSON
@@ -64,6 +66,8 @@ func (r *rule) set(word, arg string) {
 		r.length = int(number())
 	case "enum":
 		r.enum = strings.Split(arg, "|")
+	case "probeProtocol":
+		r.enum = healthprobe.ProtocolNames()
 	case "later":
 		r.later = strings.Split(arg, "|")
 	case "env":
@@ -124,10 +128,11 @@ func (r rule) want(t reflect.Type) string {
 
 // field is one key of a document type.
 type field struct {
-	name  string
-	index int
-	typ   reflect.Type
-	rule  rule
+	name   string
+	index  []int  // for FieldByIndex
+	source string // the declaration, as Type.Field
+	typ    reflect.Type
+	rule   rule
 }
 
 // spec describes the keys of a document type, according to its tags.
@@ -146,11 +151,20 @@ func specOf(t reflect.Type) *spec {
 			s.later = strings.Split(f.Tag.Get("later"), ",")
 			continue
 		}
+		if f.Anonymous {
+			for _, inner := range specOf(f.Type).fields {
+				inner.index = slices.Concat(f.Index, inner.index)
+				s.fields = append(s.fields, inner)
+			}
+			continue
+		}
 		name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
 		if name == "-" {
 			name = f.Tag.Get("ignored")
 		}
-		s.fields = append(s.fields, field{name: name, index: i, typ: f.Type, rule: parseRule(f.Tag.Get("rule"))})
+		s.fields = append(s.fields, field{
+			name: name, index: f.Index, source: t.Name() + "." + f.Name, typ: f.Type, rule: parseRule(f.Tag.Get("rule")),
+		})
 	}
 	return s
 }

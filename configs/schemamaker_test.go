@@ -70,7 +70,9 @@ func typeComment(out map[string]string, gen *ast.GenDecl) {
 		}
 		out[ts.Name.Name] = oneLine(gen.Doc.Text())
 		for _, f := range st.Fields.List {
-			out[ts.Name.Name+"."+f.Names[0].Name] = oneLine(f.Doc.Text())
+			for _, ident := range f.Names { // an embedded type has none
+				out[ts.Name.Name+"."+ident.Name] = oneLine(f.Doc.Text())
+			}
 		}
 	}
 }
@@ -87,7 +89,7 @@ func (m *schemaMaker) define(t reflect.Type) {
 	m.defs[t.Name()] = def
 	for _, f := range specOf(t).fields {
 		s := m.schema(f.typ, f.rule)
-		if text := m.comments[t.Name()+"."+t.Field(f.index).Name]; text != "" {
+		if text := m.comments[f.source]; text != "" {
 			s["description"] = text
 		}
 		if f.rule.env {

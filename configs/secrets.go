@@ -9,12 +9,15 @@ import (
 // placeholder is the value of every secret whose value is not available.
 const placeholder = "placeholder"
 
+// namedValuePattern matches a reference to a named value.
+const namedValuePattern = `\{\{([^{}]{1,256})\}\}`
+
 // expandNamedValues replaces each {{name}} in text with the named value.
 func (c *compiler) expandNamedValues(text string, p *path) string {
 	if !strings.Contains(text, "{{") {
 		return text
 	}
-	return regexp.MustCompile(`\{\{([^{}]{1,256})\}\}`).ReplaceAllStringFunc(text, func(mark string) string {
+	return regexp.MustCompile(namedValuePattern).ReplaceAllStringFunc(text, func(mark string) string {
 		name := strings.TrimSpace(mark[2 : len(mark)-2])
 		value, known := c.namedValues[name]
 		if !known {

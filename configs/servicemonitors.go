@@ -70,7 +70,13 @@ func (c *compiler) ownChecks(e *probedEndpoint, addresses []Monitor, gateways ma
 	doc, host := c.locationCheck(e)
 	for i := range addresses {
 		m := e.refining(&addresses[i])
-		m.Check = gatewayCheck(doc, gateways[addresses[i].Gateway], host)
+		convert := func(d *MonitorDocument) healthprobe.Check {
+			return c.gatewayCheck(*d, gateways[addresses[i].Gateway], host)
+		}
+		m.Check = convert(&doc)
+		if inherited := len(e.doc.AdditionalChecks) == 0 && len(doc.AdditionalChecks) > 0; !inherited {
+			m.Additional = additionalTargets(&e.doc, e.certificates, convert)
+		}
 		m.Check.Interval = max(m.Check.Interval, m.Check.Timeout, time.Duration(doc.FastInterval)) // if only the interval is inherited
 		if e.doc.TLS != (ProbeTLSDocument{}) || !m.Check.Protocol.UsesTLS() {
 			m.Roots, m.Certificate = "", nil

@@ -60,6 +60,11 @@ func (m BodyMatch) mismatch(body []byte) string {
 	if len(body) >= MaxBody {
 		subject = "the first 64 KiB of the body"
 	}
+	return m.mismatchIn(subject, body)
+}
+
+// mismatchIn is like mismatch for other data, which subject names.
+func (m BodyMatch) mismatchIn(subject string, body []byte) string {
 	if !bytes.Contains(body, []byte(m.Contains)) {
 		return fmt.Sprintf("%s does not contain %q", subject, m.Contains)
 	}

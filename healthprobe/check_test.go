@@ -24,7 +24,7 @@ func TestChecksAreChecked(t *testing.T) {
 		change func(*Check)
 		want   string // in the message: the value and the range
 	}{
-		{"protocol", func(c *Check) { c.Protocol = 9 }, `"Protocol(9)": must be HTTP, HTTPS, TCP, GRPC or GRPCS`},
+		{"protocol", func(c *Check) { c.Protocol = 9 }, `"Protocol(9)": must be HTTP, HTTPS, TCP, GRPC, GRPCS, TLS, DNS or ICMP`},
 		{"port", func(c *Check) { c.Port = 0 }, "port 0: must be between 1 and 65535"},
 		{"interval", func(c *Check) { c.Interval = 999 * time.Millisecond }, "interval 999ms: must be between 1s and 10m0s"},
 		{"interval above", func(c *Check) { c.Interval = time.Hour }, "interval 1h0m0s"},
@@ -53,7 +53,7 @@ func TestChecksAreChecked(t *testing.T) {
 		{"range", func(c *Check) { c.Ranges[0] = StatusRange{200, 99} }, "status range 200-99: must be within 100 to 999"},
 		{"wildcard host, as in Azure", func(c *Check) { c.Host = "*.example.com" }, `host header "*.example.com"`},
 		{"server name", func(c *Check) { c.ServerName = "a:1" }, `server name "a:1"`},
-		{"TCP with a path", func(c *Check) { c.Protocol = TCP }, "TCP check cannot have HTTP settings, but has path"},
+		{"TCP with a path", func(c *Check) { c.Protocol = TCP }, "a path requires protocol HTTP or HTTPS, not TCP"},
 	} {
 		check := goodCheck()
 		tc.change(&check)

@@ -24,12 +24,13 @@ type Description struct {
 	Reason  Reason // the outcome, as Probe would have it
 	Detail  string
 	Resolve time.Duration
-	Tries   []Try // one per address
+	Tries   []Try // one per address and check
 }
 
 // Try is the exchange with one address.
 type Try struct {
 	Addr       netip.AddrPort
+	Check      string // the summary of an additional check; empty for the main one
 	Reason     Reason
 	Detail     string
 	Phases     Phases
@@ -51,11 +52,17 @@ func (p *NetProber) Describe(ctx context.Context, t Target) Description {
 	d := Description{Target: t.ID, Host: t.Host, At: time.Now()}
 	tries, res := p.look(ctx, t, true)
 	d.Resolve, d.Reason, d.Detail = res.Phases.Resolve, res.Reason, res.Detail
-	if best := mostRelevant(tries); best != nil {
-		d.Reason, d.Detail = best.reason, best.detail
+	if len(tries) > 0 {
+		best := mostRelevant(tries)
+		d.Reason, d.Detail = best.Reason, best.Detail
 	}
 	for _, x := range tries {
 		d.Tries = append(d.Tries, x.describe())
+		for _, other := range x.additional {
+			try := other.describe()
+			try.Check = other.target.Check.Summary()
+			d.Tries = append(d.Tries, try)
+		}
 	}
 	return d.withoutCredentials()
 }
@@ -89,17 +96,21 @@ func (d Description) withoutCredentials() Description {
 }
 
 func (x *exchange) describe() Try {
+	body := x.mask(string(x.body))
 	try := Try{
 		Addr:   netip.AddrPortFrom(x.addr, x.target.Check.Port),
 		Reason: x.reason, Detail: x.detail, Phases: x.phases, TLS: x.tls,
-		Body: strings.ToValidUTF8(string(x.body[:min(len(x.body), maxBodyShown)]), "\ufffd"),
+		Body: strings.ToValidUTF8(body[:min(len(body), maxBodyShown)], "\ufffd"),
 	}
 	if len(x.request) > 0 {
-		try.Request = strings.Split(strings.TrimRight(string(x.request), "\r\n"), "\r\n")
+		try.Request = strings.Split(strings.TrimRight(x.mask(string(x.request)), "\r\n"), "\r\n")
 	}
 	if x.response != nil {
-		try.StatusLine = x.response.Proto + " " + x.response.Status
+		try.StatusLine = x.mask(x.response.Proto + " " + x.response.Status)
 		try.Headers = append(headerLines(x.response.Header), headerLines(x.response.Trailer)...)
+		for i, line := range try.Headers {
+			try.Headers[i] = x.mask(line)
+		}
 	}
 	return try
 }
@@ -135,10 +146,11 @@ func (d Description) String() string {
 	b.WriteByte('\n')
 	if d.Host != "" {
 		addresses := "addresses"
-		if len(d.Tries) == 1 {
+		n := len(slices.DeleteFunc(slices.Clone(d.Tries), func(t Try) bool { return t.Check != "" }))
+		if n == 1 {
 			addresses = "address"
 		}
-		fmt.Fprintf(&b, "  looked up %s: %d %s in %s\n", plain(d.Host), len(d.Tries), addresses, ms(d.Resolve))
+		fmt.Fprintf(&b, "  looked up %s: %d %s in %s\n", plain(d.Host), n, addresses, ms(d.Resolve))
 	}
 	for _, try := range d.Tries {
 		try.writeText(&b)
@@ -147,7 +159,11 @@ func (d Description) String() string {
 }
 
 func (t Try) writeText(b *strings.Builder) {
-	fmt.Fprintf(b, "  %s: %s", t.Addr, t.Reason)
+	where := strings.TrimSuffix(t.Addr.String(), ":0") // ICMP has no port
+	if t.Check != "" {
+		where = t.Addr.Addr().String() + ", " + plain(t.Check)
+	}
+	fmt.Fprintf(b, "  %s: %s", where, t.Reason)
 	if t.Detail != "" {
 		fmt.Fprintf(b, " (%s)", plain(t.Detail))
 	}

@@ -1,6 +1,6 @@
 // Package healthprobe probes targets and decides which of them are healthy.
 //
-// It contains the HTTP, gRPC and TCP probers and their schedule. A Tracker turns the
+// It contains the probers (protocol.go) and their schedule. A Tracker turns the
 // probe results for one target into this node's view of its health (a Verdict). Each
 // probing node, called an observer, sends its view of all targets to the other nodes as
 // a Row. A Quorum combines the rows into the health status that DNS answers follow.
@@ -41,6 +41,6 @@
 // Targets with identical probes share them (share.go). One probe of a gateway also gives
 // the health of every service behind it (services.go).
 //
-// Of this module, it imports only routing, arrivals, backoff and panics. Names are
-// looked up through a Resolver that the caller provides.
+// Of this module, it imports only routing, arrivals, tlsclient, redact, backoff and panics.
+// Names are looked up through a Resolver that the caller provides.
 package healthprobe

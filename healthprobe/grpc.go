@@ -33,6 +33,27 @@ const (
 	statusServing = 1 // HealthCheckResponse.ServingStatus.SERVING
 )
 
+func (c Check) validateGRPC() error {
+	if len(c.Service) > maxService {
+		return fmt.Errorf("gRPC service is %d bytes long; the limit is %d", len(c.Service), maxService)
+	}
+	return nil
+}
+
+func (p *NetProber) probeGRPC(ctx context.Context, x *exchange) error {
+	conn, err := p.open(ctx, x, "h2")
+	if err != nil {
+		return err
+	}
+	if err := p.callHealth(ctx, x, conn); err != nil {
+		return err
+	}
+	if !x.judgeGateway() {
+		x.reason, x.detail = x.judgeHealth()
+	}
+	return nil
+}
+
 // callHealth calls the health service on conn and reads the whole response.
 func (p *NetProber) callHealth(ctx context.Context, x *exchange, conn net.Conn) error {
 	x.phase = phaseHeaders

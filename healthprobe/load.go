@@ -65,7 +65,7 @@ func ParseLoad(header string) (l Load, first error) {
 
 // loadHeader keeps enough of the header for ParseLoad to notice that it is too long.
 func (x *exchange) loadHeader() string {
-	text := strings.Join(x.response.Header.Values(headerLoad), ", ")
+	text := x.mask(strings.Join(x.response.Header.Values(headerLoad), ", "))
 	return strings.Clone(text[:min(len(text), maxLoadHeader+1)])
 }
 

@@ -49,6 +49,10 @@ type Result struct {
 	Leaving  bool   // the target is one of our gateways that is being stopped
 	Load     string // the header Meridian-Load, for ParseLoad
 
+	// Unavailable is set if this node lacks a secret or a permission for the check. The reason is then
+	// ReasonLocal, because earlier releases count a reason that they do not know as a failure.
+	Unavailable bool
+
 	Addresses []Result // with Target.EachAddress, the result for each address, in ascending order
 
 	unhealthy string // the value of headerUnhealthy

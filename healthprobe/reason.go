@@ -32,8 +32,8 @@ const (
 	ReasonRefused             Reason = "refused"
 	ReasonReset               Reason = "reset"
 	ReasonClosed              Reason = "closed"      // connection ended before an answer was complete
-	ReasonStatus              Reason = "status"      // Result.Status has the number
-	ReasonBody                Reason = "body"        // the response body does not meet Check.Body
+	ReasonStatus              Reason = "status"      // an unexpected HTTP status or DNS rcode
+	ReasonBody                Reason = "body"        // the response does not meet a BodyMatch
 	ReasonNotServing          Reason = "not_serving" // the gRPC health service reports a status other than SERVING
 	ReasonGRPCStatus          Reason = "grpc_status" // the call to the gRPC health service failed
 	ReasonTLSExpired          Reason = "tls_expired"

@@ -15,16 +15,25 @@ import (
 func Share(targets []Target) {
 	first := make(map[TargetID]*Target, len(targets))
 	for i := range targets {
-		t, check := &targets[i], targets[i].Check
-		check.Tolerated, check.Rise, check.Failback, check.HoldDown, check.Initial = 0, 0, 0, HoldDown{}, 0 // these only count results
-		sum := sha256.Sum256(fmt.Appendf(nil, "%q %q %q %t %x", t.place(), check.fingerprint(), t.Roots, t.EachAddress, t.certificateChain()))
-		key := TargetID(sum[:])
+		t := &targets[i]
+		key := t.probeKey()
 		if other, seen := first[key]; seen {
 			t.Shared, other.Shared = key, key
 		} else {
 			first[key] = t
 		}
 	}
+}
+
+// probeKey is equal for targets whose probes are identical. It is neither stored nor sent to other nodes.
+func (t Target) probeKey() TargetID {
+	sum := sha256.New()
+	for _, p := range t.Parts() {
+		c := &p.Check
+		c.Tolerated, c.Rise, c.Failback, c.HoldDown, c.Initial = 0, 0, 0, HoldDown{}, 0 // these only count results
+		fmt.Fprintf(sum, "%q %q %q %t %x", p.place(), c.fingerprint(), p.Roots, p.EachAddress, p.certificateChain())
+	}
+	return TargetID(sum.Sum(nil))
 }
 
 // SharingProber is a NetProber that combines the probes of targets that Share has marked.

@@ -37,6 +37,9 @@ type Target struct {
 	// Certificate is the client certificate for TLS probes, or nil. It has no private key
 	// if the key is not available on this node, and probes are then inconclusive.
 	Certificate *tls.Certificate
+	// Additional holds further checks that each address must pass in the same probe. Only their request
+	// settings, Roots and Certificate are set. See Parts.
+	Additional []Target
 	// EachAddress gives each address of Host its own health status. It is set where
 	// Meridian, rather than the client, chooses among the addresses.
 	EachAddress bool
@@ -61,9 +64,13 @@ func (t Target) Validate() error {
 		return fmt.Errorf("target %q: a host or an address is required", t.ID)
 	case len(t.Host) > maxHostName:
 		return fmt.Errorf("target %q: host %.40q… must be at most %d bytes long", t.ID, t.Host, maxHostName)
+	case len(t.Additional) > MaxAdditional:
+		return fmt.Errorf("target %q: at most %d additional checks are allowed", t.ID, MaxAdditional)
 	}
-	if err := t.Check.Validate(); err != nil {
-		return fmt.Errorf("target %q: %w", t.ID, err)
+	for _, part := range t.Parts() {
+		if err := part.Check.Validate(); err != nil {
+			return fmt.Errorf("target %q: %w", t.ID, err)
+		}
 	}
 	return nil
 }
@@ -71,8 +78,9 @@ func (t Target) Validate() error {
 // same reports whether o is probed and judged exactly as t is.
 func (t Target) same(o Target) bool {
 	sameChain := slices.EqualFunc(t.certificateChain(), o.certificateChain(), bytes.Equal)
-	t.Certificate, o.Certificate = nil, nil
-	return sameChain && reflect.DeepEqual(&t, &o)
+	sameAdditional := slices.EqualFunc(t.Additional, o.Additional, Target.same)
+	t.Certificate, o.Certificate, t.Additional, o.Additional = nil, nil, nil, nil
+	return sameChain && sameAdditional && reflect.DeepEqual(&t, &o)
 }
 
 func (t Target) certificateChain() [][]byte {
@@ -86,7 +94,9 @@ func (t Target) certificateChain() [][]byte {
 // refuse such a plan and keep probing the target as their previous plan says, so their
 // votes must not count.
 func (t Target) Extended() bool {
-	return t.Check.Protocol.IsGRPC() || t.Check.Body.isSet() || t.Roots != "" || t.Certificate != nil
+	c := &t.Check
+	request := c.Protocol > TCP || c.Head || c.Dialog != Dialog{} || len(c.Values) > 0 || len(t.Additional) > 0
+	return request || c.Body.isSet() || c.StatusOnly || c.AllowLegacy || t.Roots != "" || t.Certificate != nil
 }
 
 // place identifies the network destination that a health status belongs to.
@@ -110,7 +120,7 @@ func withPort(host string, c Check) string {
 	if a, err := netip.ParseAddr(host); err == nil && a.Is6() {
 		host = "[" + host + "]"
 	}
-	if c.Port == c.Protocol.defaultPort() {
+	if c.Port == c.Protocol.DefaultPort() {
 		return host
 	}
 	return fmt.Sprintf("%s:%d", host, c.Port)

@@ -169,12 +169,15 @@ clientCertificates: [{name: client, secret: certificate, passwordSecret: passwor
 profiles:
   - name: shop
     trafficRoutingMethod: Priority
-    monitorConfig: {protocol: HTTP, port: PORT, path: /, customHeaders: [{name: X-Plain, value: shown}]}
+    monitorConfig:
+      port: PORT
+      customHeaders: [{name: X-Plain, value: shown}, {name: X-Word, value: "{{word}}"}]
+      additionalChecks: [{protocol: TCP, port: PORT, send: "GET /{{word}} HTTP/1.0\r\n\r\n", expect: absent}]
     endpoints: [{name: a, target: 127.0.0.1}]
 backends:
   - name: web
     url: "http://RAW"
-    probe: {path: /health, interval: 1s}
+    probe: {path: /health, interval: 1s, customHeaders: [{name: X-Word, value: "{{word}}"}]}
     credentials:
       authorization: {scheme: Bearer, secret: bearer}
       header: {x-a: [{secret: header}], x-b: ["{{word}}"]}

@@ -66,8 +66,8 @@ type Endpoint struct {
 
 // MonitorConfig holds the settings for probing targets.
 type MonitorConfig struct {
-	Protocol  string       `json:"protocol" enum:"HTTP,HTTPS,TCP,GRPC,GRPCS"`
-	Port      int          `json:"port" minimum:"1" maximum:"65535"`
+	Protocol  string       `json:"protocol"` // package admin adds the enum
+	Port      int          `json:"port" minimum:"0" maximum:"65535" doc:"0 for ICMP"`
 	Path      string       `json:"path,omitempty"`
 	Interval  float64      `json:"intervalInSeconds"`
 	Timeout   float64      `json:"timeoutInSeconds"`
@@ -81,6 +81,8 @@ type MonitorConfig struct {
 	GRPCService  string `json:"grpcService,omitempty" doc:"Service that gRPC probes check. Absent if they check the server as a whole"`
 	BodyContains string `json:"bodyContains,omitempty" doc:"Text that the response body must contain"`
 	BodyRegex    string `json:"bodyRegex,omitempty" doc:"Regular expression that the response body must match"`
+
+	AdditionalChecks List[string] `json:"additionalChecks,omitempty" nullable:"false" doc:"Further checks that must pass, such as TCP :6379"`
 }
 
 // Failover is the time in seconds until clients stop using a failed endpoint,

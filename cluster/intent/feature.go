@@ -68,6 +68,8 @@ const (
 	// FeatureEmptyAliases means that the node's name server knows names such as _no-aaaa.www, to which
 	// an empty answer for some clients can refer.
 	FeatureEmptyAliases Feature = "emptyAliases"
+	// FeatureProbeValues means that the node inserts named values into the headers of probes.
+	FeatureProbeValues Feature = "probeValues"
 )
 
 // Features returns the features of this build.
@@ -78,7 +80,7 @@ func Features() []Feature {
 		FeatureOutageDrills, FeatureDrillReports, FeatureLearnedLatency, FeatureCloseConnections,
 		FeatureRenewals, FeatureSubscriptions, FeatureDNSSEC, FeatureDSState,
 		FeatureRetirement, FeatureJWTKeys, FeatureReadiness, FeatureZoneDNSSEC, FeaturePurges, FeatureForeignKeys,
-		FeatureEmptyAliases, FeatureSteeringStop,
+		FeatureEmptyAliases, FeatureSteeringStop, FeatureProbeValues,
 	}
 }
 

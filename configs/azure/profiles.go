@@ -99,7 +99,7 @@ func monitor(im *importer, n node) any {
 	switch out.Text("protocol") {
 	case "HTTPS":
 		im.change(n.get("protocol"), "probes do not verify certificates, as in Azure; set tls.validateCertificateChain: true to verify them")
-		out.Set("tls", table{{"validateCertificateChain", false}})
+		out.Set("tls", table{{"validateCertificateChain", false}, {"allowLegacy", true}})
 	case "TCP":
 		out = out.Without("path").Without("expectedStatusCodeRanges").Without("customHeaders")
 	}

@@ -10,13 +10,35 @@ backends:
   - {name: one, url: "https://one.test", region: West US, probe: {expectedBody: {contains: ok}}}
   - {name: pool, type: Pool, pool: {prefer: latency, latencySensitivity: 0s, services: [{id: one}]}}
   - {name: proxied, url: "https://two.test", proxy: {url: "http://192.0.2.8:3128"}}
+  - {name: tcp, url: "tcp://one.test:1", probe: &tcp {protocol: TCP, greeting: {contains: a}, send: b, expect: {hex: "ff"}}}
+  - name: dns
+    url: "tcp://one.test:2"
+    probe: &dns
+      protocol: DNS
+      dns: &query {name: a.test, expect: {contains: a}}
+      additionalChecks:
+        - *tcp
+        - {protocol: DNS, dns: *query}
+        - protocol: HTTP
+          expectedBody: {contains: ok}
+          expectedStatusCodeRanges: &ranges [{min: 200, max: 299}]
+          customHeaders: &headers [{name: A, value: b}]
 profiles:
+  - {name: tcp, trafficRoutingMethod: Priority, monitorConfig: *tcp, endpoints: [{name: a, target: a.test, monitorConfig: *tcp}]}
+  - {name: dns, trafficRoutingMethod: Priority, monitorConfig: *dns, endpoints: [{name: a, target: a.test, monitorConfig: *dns}]}
   - name: www
     trafficRoutingMethod: Priority
     steering: apply
     steerToStandby: true
     monitorConfig: {protocol: HTTPS, path: /, expectedBody: {contains: ok}}
-    endpoints: [{name: one, target: 192.0.2.9, monitorConfig: {host: health.test, expectedBody: {contains: ok}}}]
+    endpoints:
+      - name: one
+        target: 192.0.2.9
+        monitorConfig:
+          host: health.test
+          expectedBody: {contains: ok}
+          expectedStatusCodeRanges: *ranges
+          customHeaders: *headers
 products: [{name: trial, policies: {file: policies/create.xml}}]
 clientCertificates: [{name: client, secret: client}]
 clientAuth: {hosts: [{name: "*", mode: request}]}

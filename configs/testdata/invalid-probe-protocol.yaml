@@ -6,7 +6,7 @@ nameServers:
 profiles:
   - name: shop
     trafficRoutingMethod: Weighted
-    monitorConfig: {protocol: ICMP}
+    monitorConfig: {protocol: Telnet}
     endpoints:
       - {name: us, target: 198.51.100.20}
       - {name: eu, target: 203.0.113.30}

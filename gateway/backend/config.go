@@ -69,6 +69,7 @@ type TLS struct {
 	ServerName string // name to send as SNI and to verify; defaults to the URL's host
 	Roots      []byte // PEM-encoded CA certificates to trust in addition to the system's
 
+	AllowLegacy       bool              // accept old TLS versions and ciphers
 	ClientCertificate *mtls.Certificate // presented if the backend asks for one; may be nil
 }
 

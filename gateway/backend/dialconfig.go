@@ -14,6 +14,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"meridian/internal/network/tlsclient"
 )
 
 // dialConfig holds the settings for connecting to a backend.
@@ -150,6 +152,9 @@ func originKey(b Backend, cfg dialConfig) string {
 		fmt.Fprintf(h, " proxy %q", b.Proxy.String())
 	}
 	fmt.Fprintf(h, " tls %t %t %q %x %q", b.TLS.SkipChain, b.TLS.SkipName, b.TLS.ServerName, b.TLS.Roots, b.TLS.ClientCertificate.ID())
+	if b.TLS.AllowLegacy {
+		fmt.Fprint(h, " legacy")
+	}
 	return hex.EncodeToString(h.Sum(nil))
 }
 
@@ -178,7 +183,8 @@ func (p rootPools) get(roots []byte) *x509.CertPool {
 // config returns the TLS client configuration for host.
 func (t TLS) config(host string, pools rootPools) (*tls.Config, error) {
 	name := cmp.Or(t.ServerName, host)
-	c := &tls.Config{MinVersion: tls.VersionTLS12, ServerName: name, ClientSessionCache: tls.NewLRUClientSessionCache(sessionCacheSize)}
+	c := tlsclient.Config(name, t.AllowLegacy)
+	c.ClientSessionCache = tls.NewLRUClientSessionCache(sessionCacheSize)
 	if t.ClientCertificate != nil {
 		t.ClientCertificate.Present(c)
 	}

@@ -51,7 +51,6 @@ func (c *Certificate) GoString() string { return c.String() }
 // server does not list its issuer. config must have its own session cache, because a
 // resumed session keeps the identity of the original one.
 func (c *Certificate) Present(config *tls.Config) {
-	config.Renegotiation = tls.RenegotiateOnceAsClient // IIS asks for the certificate only after it has seen the request
 	config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
 		if c.TLS == nil {
 			return nil, fmt.Errorf("the private key of client certificate %s is not available", c.Name)

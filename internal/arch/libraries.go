@@ -20,7 +20,7 @@ func libraries() []library {
 		{path: "github.com/mholt/acmez", in: "node/edge/certificates"},
 		{path: "github.com/go-jose/go-jose", in: "gateway/policy/jwt"},
 		{path: "golang.org/x/oauth2", in: "node/access"},
-		{path: "github.com/miekg/dns", in: "internal/dnssec node/dns/dnssec internal/network/dnswire dnsserver internal/network/resolver cmd/meridian/zonecompare cmd/meridian/demo internal/testing/dnstest node/dns/delegation node/dns/querylog e2e/bench"},
+		{path: "github.com/miekg/dns", in: "healthprobe internal/dnssec node/dns/dnssec internal/network/dnswire dnsserver internal/network/resolver cmd/meridian/zonecompare cmd/meridian/demo internal/testing/dnstest node/dns/delegation node/dns/querylog e2e/bench"},
 		{path: "github.com/dnstap/golang-dnstap", in: "node/dns/querylog"},
 		{path: "github.com/farsightsec/golang-framestream", in: "node/dns/querylog"},
 		{path: "google.golang.org/protobuf/proto", in: "node/dns/querylog"},

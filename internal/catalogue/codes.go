@@ -42,6 +42,7 @@ const (
 	OwnNetworkDoubtful = "own_network_doubtful"
 	FailoverNotReady   = "failover_not_ready"
 	ReferencesUnusable = "references_unusable"
+	ProbeUnavailable   = "probe_unavailable"
 	ProberAbstains     = "prober_abstains"
 	ProberBlind        = "prober_blind"
 	Frozen             = "frozen"
@@ -172,4 +173,4 @@ const (
 	BeaconCertificateMissing = "beacon_certificate_missing"
 )
 
-const problemCount = 160
+const problemCount = 161

@@ -151,6 +151,11 @@ func problems() [problemCount]Problem {
 			Advice: "No location can probe the target, so it [follows its neighbors](../dns/health.md#not-checked).",
 		},
 		{
+			Code: ProbeUnavailable, Severity: Warning, Kind: Health, Scope: OwnNode,
+			Advice: "This node cannot run a health check, because it lacks a [secret](../dns/health.md#secrets) or the " +
+				"permission for [ICMP](../dns/health.md#icmp). It would not notice a failure of that target.",
+		},
+		{
 			Code: TargetNeverReached, Severity: Warning, Kind: Health, Scope: OwnNode,
 			Advice: "This node does not vote on a target that only other locations reach. Check the firewall or, if " +
 				"the endpoint is in this node's location, set its `location`. It also appears if a node that " +

@@ -1,6 +1,7 @@
 package plans
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -53,6 +54,9 @@ func (pl *Plans) check(ctx context.Context, before *current.Live, g *current.Gen
 	}
 	var lost map[cluster.NodeID]bool
 	held.Rejections, lost = pl.compileOnPeers(ctx, g, running)
+	if err := pl.checkProbeValues(before.GenerationOrNil(), g); err != nil && len(held.Rejections) == 0 {
+		held.Rejections = []peerRejection{{Node: pl.heads.ID(), Name: pl.opts.Node, Problems: problemsOf(err)}}
+	}
 	isActive := before != nil && !before.Provisional() && before.Version.Hash == g.Version.Hash // as in a promotion
 	if ctx.Err() != nil || isActive || slices.Contains(bypass, catalogue.CheckNodeLost) {
 		return held
@@ -204,7 +208,7 @@ func locateProblems(found []documentProblem, plan *configs.Bundle) {
 func (pl *Plans) handleCompile(_ context.Context, writer cluster.NodeID, body []byte) (compileResponse, error) {
 	g, err := pl.compiler.CompileProposed(body, pl.current.Load().GenerationOrNil())
 	if err == nil {
-		err = pl.checkPrimaryTrusted(g, writer)
+		err = cmp.Or(pl.checkPrimaryTrusted(g, writer), pl.checkProbeValues(pl.current.Load().GenerationOrNil(), g))
 	}
 	if err != nil {
 		return compileResponse{peerRejection: peerRejection{Problems: problemsOf(err)}, Crashed: isCrashError(err)}, nil

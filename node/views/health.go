@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -60,13 +59,13 @@ func (vw *Views) target(l *current.Live, m *configs.Monitor, v *healthprobe.Verd
 	verdict := l.Statuses[v.Target]
 	t := api.TargetHealth{
 		ID: string(m.ID), Profile: string(m.Profile), Endpoint: string(m.Endpoint), Location: string(m.Location), Host: m.Host,
-		Check:   strings.TrimSpace(fmt.Sprintf("%s :%d%s %s", m.Check.Protocol, m.Check.Port, m.Check.Path, m.Check.Service)),
 		Verdict: verdict.Health.String(), Reason: string(v.Reason), Detail: v.Last.Detail, Since: v.Since.UTC(),
 		Warm:       v.Observed.IsZero() && v.Health != routing.Unchecked,
-		Monitor:    monitorConfig(&m.Check),
+		Monitor:    monitorConfig(&m.Target),
 		LastChange: vw.o.Journal.Incident(v.Target),
 		Votes:      []api.Vote{vote(v, row)},
 	}
+	t.Check = strings.Join(append([]string{m.Check.Summary()}, t.Monitor.AdditionalChecks...), " + ")
 	if a := firstValid(m, v); a != "" {
 		t.Address = a
 	}

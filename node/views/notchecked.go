@@ -1,6 +1,7 @@
 package views
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
@@ -35,11 +36,15 @@ func (l liveView) notChecked() (out []api.Problem) {
 	return out
 }
 
-// vantageProblems reports the targets on which this node does not vote because of where it is.
+// vantageProblems reports the targets on which this node does not vote because of where it is
+// or what it lacks.
 func (l liveView) vantageProblems(verdicts []healthprobe.Verdict) (out []api.Problem) {
-	var silent, unplaced []string
+	var silent, unplaced, unavailable []string
+	var lack string
 	for i := range verdicts {
 		switch v := &verdicts[i]; {
+		case v.Trouble.Unavailable:
+			unavailable, lack = append(unavailable, string(v.Target)), cmp.Or(lack, v.Trouble.Detail)
 		case v.Doubted:
 			silent = append(silent, string(v.Target))
 		case v.Trouble.Reason == healthprobe.ReasonNeverReached:
@@ -47,6 +52,9 @@ func (l liveView) vantageProblems(verdicts []healthprobe.Verdict) (out []api.Pro
 		}
 	}
 	add := problems.Collect(&out)
+	if len(unavailable) > 0 {
+		add(catalogue.ProbeUnavailable, "prober", "this node cannot probe %s: %s", problems.Abbreviate(unavailable), lack)
+	}
 	if len(silent) > 0 {
 		add(catalogue.OwnNetworkDoubtful, "prober", "this node cannot reach %s, but its own public network may be at fault, "+
 			"so the other nodes ignore its vote. For details, run: meridian health --matrix", problems.Abbreviate(silent))

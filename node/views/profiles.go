@@ -184,18 +184,22 @@ func (l liveView) countUp(targets []string) int {
 func (l liveView) monitorOf(id routing.ProfileID) *api.MonitorConfig {
 	for i := range l.Snapshot.Plan().Profiles[id].Endpoints {
 		if targets := l.TargetsOf(id, i); len(targets) > 0 {
-			m := monitorConfig(&l.Index.Monitor[targets[0]].Check)
+			m := monitorConfig(&l.Index.Monitor[targets[0]].Target)
 			return &m
 		}
 	}
 	return nil
 }
 
-func monitorConfig(c *healthprobe.Check) api.MonitorConfig {
+func monitorConfig(t *healthprobe.Target) api.MonitorConfig {
+	c := &t.Check
 	m := api.MonitorConfig{
 		Protocol: c.Protocol.String(), Port: int(c.Port), Path: c.Path, Interval: c.Interval.Seconds(), Timeout: c.Timeout.Seconds(),
 		FastInterval: c.FastInterval.Seconds(), Tolerated: c.Tolerated, Rise: cmp.Or(c.Rise, 1), Failback: "auto",
 		GRPCService: c.Service, BodyContains: c.Body.Contains, BodyRegex: c.Body.Regex,
+	}
+	for i := range t.Additional {
+		m.AdditionalChecks = append(m.AdditionalChecks, t.Additional[i].Check.Summary())
 	}
 	if c.Failback == healthprobe.FailbackManual {
 		m.Failback = "manual"

@@ -151,9 +151,11 @@ func (c *healthCheck) probe(g *Group) (m importing.Table) {
 		timeout = 8
 		m.Set("expectedBody", map[string]string{"contains": c.SearchString})
 		g.Approximate("health check %q searches the first 64 KiB of the body instead of 5,120 bytes", c.id)
+	} else if protocol != "TCP" {
+		m.Set("statusOnly", true)
 	}
 	if protocol == "HTTPS" {
-		m.Set("tls", map[string]bool{"validateCertificateChain": false})
+		m.Set("tls", map[string]bool{"validateCertificateChain": false, "allowLegacy": true})
 		if c.EnableSNI != nil && !*c.EnableSNI && domain != "" {
 			g.Approximate("health check %q sends the server name, although EnableSNI is false", c.id)
 		}

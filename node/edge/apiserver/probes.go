@@ -110,6 +110,9 @@ func (s *Server) failingBackends(l *current.Live) (out []api.Problem) {
 		name := string(v.Target)
 		failing := len(failingAddresses(&v))
 		switch {
+		case v.Trouble.Unavailable && !isDisabled(l, name):
+			out = append(out, api.NewProblem(catalogue.ProbeUnavailable, "backend/"+name,
+				"this gateway cannot probe backend %s: %s", name, v.Trouble.Detail))
 		case v.Health != routing.Down && failing == 0, s.mayBePrivate(v.Target), isDisabled(l, name):
 		case v.Health == routing.Down:
 			state := fmt.Sprintf("is failing this gateway's health probes (%s)", v.Last.Reason)

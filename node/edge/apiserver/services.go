@@ -88,11 +88,14 @@ func (s *Server) probePods(ctx context.Context, t healthprobe.Target, service ba
 	if pods == nil || len(pods.Addrs) == 0 {
 		return healthprobe.Result{At: time.Now(), Reason: healthprobe.ReasonNoAddress, Detail: "the Service has no ready pods"}
 	}
+	queriesService := slices.ContainsFunc(t.Parts(), func(p healthprobe.Target) bool {
+		return p.Check.Protocol == healthprobe.DNS && p.Check.Port == service.Port
+	})
 	var names backendNames
 	dialer := probeDialer{guard: s.guard, targets: map[netip.AddrPort]netip.AddrPort{}}
 	for _, a := range pods.Addrs {
 		names.inUse = append(names.inUse, a.Addr())
-		if service.Protocol == "TCP" {
+		if service.Protocol == "TCP" || queriesService {
 			dialer.targets[netip.AddrPortFrom(a.Addr(), service.Port)] = a
 		}
 	}

@@ -26,7 +26,8 @@ type purpose int
 const (
 	forRequests purpose = iota
 	forEndpointProbes
-	forKeys // an OpenID provider, whose discovery document can name any other host
+	forProbePayloads // an endpoint probe with send, which can be any command
+	forKeys          // an OpenID provider, whose discovery document can name any other host
 )
 
 func newDestination(host, port string, p purpose) destination {
@@ -106,6 +107,10 @@ func (c change) checkDestinations(objects []object) error {
 		if c.before.owns(c.profiles, o) {
 			for _, d := range list {
 				inUse[d] = true
+				if d.purpose == forRequests {
+					d.purpose = forProbePayloads
+					inUse[d] = true
+				}
 				d.purpose = forEndpointProbes
 				inUse[d] = true
 			}
@@ -152,7 +157,7 @@ func (c change) notGranted(o object, d destination) error {
 	switch {
 	case strings.HasPrefix(d.host, "/"):
 		return fmt.Errorf("%s must name its Kubernetes Service as NAME.NAMESPACE, and needs a token with --allow-address NAMESPACE/NAME", o)
-	case strings.Contains(d.host, "/"):
+	case strings.Contains(d.host, "/"), d.port == "":
 		pattern = d.host
 	case !c.after.mentions(o, d.host): // it may come from a secret
 		pattern = "HOST:PORT"

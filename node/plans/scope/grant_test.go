@@ -2,6 +2,7 @@ package scope_test
 
 import (
 	"cmp"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -92,5 +93,41 @@ func TestDestinations(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			expectCheck(t, "pay pay-eu", tt.grants, cmp.Or(tt.before, plan), tt.after, tt.want)
 		})
+	}
+}
+
+func TestGrantsCoverEveryCheck(t *testing.T) {
+	endpoint := func(address, check string) string {
+		return strings.Replace(plan, "target: 192.0.2.8", "target: "+address+", monitorConfig: "+check, 1)
+	}
+	backend := func(check string) string {
+		return strings.Replace(plan, `spare.example.net"`, `spare.example.net", probe: `+check, 1)
+	}
+	for _, form := range []string{"{protocol: %s}", "{additionalChecks: [{protocol: %s}]}"} {
+		for _, keys := range []string{"TLS, port: 81", "DNS, port: 81, dns: {name: a}", "TCP, port: 81, send: a, expect: b", "ICMP"} {
+			check := fmt.Sprintf(form, keys)
+			expectCheck(t, "pay-eu", "10.2.0.1:80", plan, endpoint("10.2.0.1", check), "--allow-address 10.2.0.1")
+			expectCheck(t, "pay-eu", "10.2.0.1", plan, endpoint("10.2.0.1", check), "")
+			if keys != "ICMP" {
+				expectCheck(t, "pay", "", plan, backend(check), "spare.example.net:81")
+			}
+			expectCheck(t, "pay", "spare.example.net:81", plan, backend(check), "")
+		}
+		// Commands need a grant even where the team may already connect.
+		command := fmt.Sprintf(form, "TCP, port: 81, send: FLUSHALL, expect: OK")
+		for _, address := range []string{"192.0.2.8", "10.2.0.1"} {
+			before := endpoint(address, fmt.Sprintf(form, "TCP, port: 81"))
+			expectCheck(t, "pay-eu", "", before, endpoint(address, command), "--allow-address")
+		}
+		inherited := strings.Replace(plan, "ttl: 29", "ttl: 29, monitorConfig: "+command, 1)
+		expectCheck(t, "pay", "", inherited, strings.Replace(inherited, "ttl: 30", "monitorConfig: {intervalInSeconds: 9}", 1), "")
+
+		for _, keys := range []string{`TCP, send: "{{%s}}", expect: a`, `HTTP, customHeaders: [{name: A, value: "{{ %s }}"}]`} {
+			for name, want := range map[string]string{"signing": "cannot use", "pay-value": ""} {
+				check := fmt.Sprintf(form, fmt.Sprintf(keys, name))
+				expectCheck(t, "pay pay-eu", "192.0.2.8", plan, endpoint("192.0.2.8", check), want)
+				expectCheck(t, "pay", "", plan, backend(check), want)
+			}
+		}
 	}
 }

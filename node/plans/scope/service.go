@@ -3,6 +3,7 @@ package scope
 import (
 	"cmp"
 	"net/url"
+	"reflect"
 	"strconv"
 	"strings"
 
@@ -28,24 +29,55 @@ func (x *Index) addProfiles() {
 		g := &x.service.Gateways[i]
 		gatewayPorts[g.Name] = strconv.Itoa(int(g.Port))
 	}
+	gateways := map[healthprobe.TargetID][]healthprobe.Target{}
 	for i := range x.service.Monitors {
 		m := &x.service.Monitors[i]
-		if d := probeDestination(&m.Target); m.Profile == "" {
-			// Other ports may belong to the admin API, or to another program on that machine.
-			for _, port := range []string{d.port, gatewayPorts[m.Gateway], "80", "443"} {
-				x.locationPorts[newDestination(d.host, port, forEndpointProbes)] = true
-			}
-		} else {
+		if m.Profile != "" {
 			x.targets[string(m.ID)] = string(m.Profile)
-			x.addDestination(profile.named(string(m.Profile)), d)
+			x.addProbes(profile.named(string(m.Profile)), m.Parts(), gateways[m.Refines])
+			continue
+		}
+		gateways[m.ID] = m.Parts()
+		d := probeDestination(&m.Target)
+		// Other ports may belong to the admin API, or to another program on that machine. ICMP has none.
+		for _, port := range []string{d.port, gatewayPorts[m.Gateway], "80", "443", ""} {
+			x.locationPorts[newDestination(d.host, port, forEndpointProbes)] = true
 		}
 	}
 }
 
+// addProbes adds the destinations of an endpoint's checks. Repeating the gateway profile's checks of the
+// same address needs no grant.
+func (x *Index) addProbes(from object, checks, ofGateway []healthprobe.Target) {
+	for i := range checks {
+		d, inherited := probeDestination(&checks[i]), healthprobe.Check{}
+		if i < len(ofGateway) {
+			inherited = ofGateway[i].Check
+		}
+		c := &checks[i].Check
+		if i > 0 && reflect.DeepEqual(c, withTiming(inherited, c)) {
+			continue
+		}
+		if c.Dialog.Send != "" && (i > 0 || c.Dialog.Send != inherited.Dialog.Send || c.Port != inherited.Port) {
+			d.purpose = forProbePayloads
+		}
+		x.addDestination(from, d)
+	}
+}
+
+func withTiming(c healthprobe.Check, of *healthprobe.Check) *healthprobe.Check {
+	c.Interval, c.Timeout = of.Interval, of.Timeout
+	return &c
+}
+
 func (x *Index) addBackends() {
-	s, probePorts := x.service, map[string]uint16{}
+	s, probePorts := x.service, map[string][]uint16{}
 	for i := range s.Probes {
-		probePorts[string(s.Probes[i].ID)] = s.Probes[i].Check.Port
+		for _, t := range s.Probes[i].Parts() {
+			if t.Check.Port != 0 { // ICMP goes to the host of the backend, which needs a grant anyway
+				probePorts[string(t.ID)] = append(probePorts[string(t.ID)], t.Check.Port)
+			}
+		}
 	}
 	for i := range s.Backends {
 		b := &s.Backends[i]
@@ -56,7 +88,7 @@ func (x *Index) addBackends() {
 			x.link(from, address.named(d.host))
 		}
 		x.addDestination(from, d)
-		if port := probePorts[b.Name]; port != 0 {
+		for _, port := range probePorts[b.Name] {
 			d.port = strconv.Itoa(int(port))
 			x.addDestination(from, d)
 		}

@@ -150,8 +150,11 @@ podSecurityContext:
   # The default policy would make private files group-writable at every start.
   fsGroupChangePolicy: OnRootMismatch
   seccompProfile: {type: RuntimeDefault}
-  # Pods listen on the same ports as their Services. The restricted profile allows this.
-  sysctls: [{name: net.ipv4.ip_unprivileged_port_start, value: "0"}]
+  # Pods listen on the same ports as their Services, and can send ICMP probes. The restricted
+  # profile allows both.
+  sysctls:
+    - {name: net.ipv4.ip_unprivileged_port_start, value: "0"}
+    - {name: net.ipv4.ping_group_range, value: "0 65535"}
 
 securityContext:
   allowPrivilegeEscalation: false

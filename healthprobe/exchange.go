@@ -1,0 +1,150 @@
+package healthprobe
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"fmt"
+	"net"
+	"net/http"
+	"net/netip"
+	"strconv"
+	"sync/atomic"
+	"time"
+)
+
+// exchange is one request to one address of a target and its response. One
+// goroutine fills it.
+type exchange struct {
+	target Target
+	addr   netip.Addr
+	via    netip.Addr // if valid, the connection is made to this address instead
+	full   bool       // read a body even if the status is bad, and keep it
+
+	phase    phase
+	phases   Phases
+	cleanup  []func()
+	answered bool // the target has sent a packet
+	request  []byte
+	tls      *tls.ConnectionState
+	response *http.Response
+	body     []byte
+
+	certificateRequested atomic.Bool // a renegotiation may set it from the HTTP/2 client
+	unavailable          bool        // see Result.Unavailable
+	clockDisputed        bool        // whether the certificate is valid depends on whose clock is used
+
+	reason Reason
+	detail string
+
+	secrets    []string    // of all checks of the target
+	additional []*exchange // for Target.Additional
+}
+
+// attempt runs one check of one address.
+func (p *NetProber) attempt(ctx context.Context, x *exchange) {
+	start := time.Now()
+	defer func() {
+		for _, closeSocket := range x.cleanup {
+			closeSocket()
+		}
+	}()
+	if err := x.target.Check.Protocol.spec().probe(p, ctx, x); err != nil {
+		p.fail(ctx, x, err)
+	}
+	if x.reason == ReasonOK && x.clockDisputed {
+		x.reason, x.detail = ReasonLocal, detailClockDisputed
+	}
+	x.phases.Total = time.Since(start)
+	x.detail = clip(x.mask(x.detail))
+}
+
+// socket is a net.Conn or a net.PacketConn.
+type socket interface {
+	SetDeadline(time.Time) error
+	Close() error
+}
+
+// own interrupts a socket when ctx ends, and closes it when the exchange ends. Code that sets
+// another deadline must check ctx afterwards.
+func (x *exchange) own(ctx context.Context, s socket) {
+	stop := context.AfterFunc(ctx, func() { _ = s.SetDeadline(time.Unix(1, 0)) })
+	x.cleanup = append(x.cleanup, func() {
+		stop()
+		_ = s.Close()
+	})
+}
+
+// open returns a TCP connection, with TLS if the protocol uses it.
+func (p *NetProber) open(ctx context.Context, x *exchange, alpn ...string) (net.Conn, error) {
+	conn, err := p.dial(ctx, x, "tcp")
+	if err != nil {
+		return nil, err
+	}
+	x.answered = true
+	if x.target.Check.Protocol.UsesTLS() {
+		return p.secure(ctx, x, conn, alpn)
+	}
+	return conn, nil
+}
+
+// dial connects to the target, if this node allows its address. The exchange owns the connection.
+func (p *NetProber) dial(ctx context.Context, x *exchange, network string) (net.Conn, error) {
+	x.phase = phaseConnect
+	if p.opt.Address != nil {
+		var err error
+		if x.via, err = p.opt.Address(&x.target.Check, x.addr); err != nil {
+			return nil, err
+		}
+	}
+	if to := cmp.Or(x.via, x.addr); p.opt.Allowed != nil {
+		if err := p.opt.Allowed(to); err != nil {
+			return nil, fmt.Errorf("%s is refused: %w", to, err)
+		}
+	}
+	start := time.Now()
+	conn, err := p.opt.Dialer.DialContext(ctx, network, x.hostPort())
+	x.phases.Connect = time.Since(start)
+	if err == nil {
+		x.own(ctx, conn)
+	}
+	return conn, err
+}
+
+func (x *exchange) hostPort() string {
+	return net.JoinHostPort(cmp.Or(x.via, x.addr).String(), strconv.Itoa(int(x.target.Check.Port)))
+}
+
+// fail records why x was interrupted.
+func (p *NetProber) fail(ctx context.Context, x *exchange, err error) {
+	x.reason = classify(ctx, x.phase, err)
+	x.detail = err.Error()
+	if x.reason == ReasonUnreachable && !p.hasRoute(ctx, x) {
+		x.reason = ReasonNoRoute
+	}
+}
+
+// hasRoute reports whether this machine has a route to x's network at all: it
+// connects a datagram socket, which sends nothing.
+func (p *NetProber) hasRoute(ctx context.Context, x *exchange) bool {
+	conn, err := p.opt.Dialer.DialContext(ctx, "udp", x.hostPort())
+	if err != nil {
+		return false
+	}
+	conn.Close()
+	return true
+}
+
+// result summarizes x and its additional checks.
+func (x *exchange) result() Result {
+	r := Result{
+		Phases: x.phases, Addr: x.addr, Reason: x.reason, Detail: x.detail,
+		Answered: x.answered || x.reason.Answered(), Unavailable: x.unavailable,
+	}
+	if x.response != nil {
+		r.Status, r.Leaving, r.unhealthy = x.response.StatusCode, x.says("leaving"), x.unhealthyServices()
+		r.Load = x.loadHeader()
+	}
+	x.addAdditional(&r)
+	return r
+}

@@ -1,0 +1,56 @@
+package healthprobe
+
+import (
+	"fmt"
+	"net/http"
+)
+
+// judgeGateway sets the outcome if the headers of a Meridian gateway decide it, and reports whether they do.
+func (x *exchange) judgeGateway() bool {
+	switch {
+	case x.backup() != "":
+		x.reason, x.detail = ReasonUnreachable, fmt.Sprintf("the address is served by its backup in %.64s", x.backup())
+	case x.says("disabled"):
+		x.reason, x.detail = ReasonOK, fmt.Sprintf("the gateway is healthy, and returns status %d because it is disabled", x.response.StatusCode)
+	case x.target.Check.Gateway && x.response.Header.Get("Meridian-Balancer") == "serving":
+		x.reason, x.detail = ReasonOK, fmt.Sprintf("status %d, but other gateways behind the load balancer are in service", x.response.StatusCode)
+	default:
+		return false
+	}
+	return true
+}
+
+// gatewayCause returns a suffix that explains the error status of a Meridian gateway, or "".
+func (x *exchange) gatewayCause() string {
+	switch reason := x.response.Header.Get("Meridian-Reason"); {
+	case reason == "pool_share":
+		return ", because too few of the gateway's backends are healthy"
+	case reason == "starting":
+		return ", because the gateway is starting"
+	case reason == "not-ready", x.says("not-ready"):
+		return ", because the gateway is not ready"
+	case x.says("leaving"):
+		return ", because the gateway is shutting down"
+	case x.says("no-plan"):
+		return ", because the gateway has no plan"
+	case reason != "":
+		return fmt.Sprintf(", with the reason %.40q", reason)
+	}
+	return ""
+}
+
+// says reports whether a Meridian gateway declared itself disabled or leaving. A
+// gateway that an operator has disabled is still healthy. The header needs no
+// authentication, because anyone who can forge it could also forge a 200.
+func (x *exchange) says(word string) bool {
+	return x.target.Check.Gateway && (x.response.StatusCode == http.StatusServiceUnavailable || x.response.StatusCode == http.StatusOK) &&
+		x.response.Header.Get("Meridian-Gateway") == word
+}
+
+// backup returns the location of the gateway that has responded in place of the target, or "".
+func (x *exchange) backup() string {
+	if !x.target.Check.NoticesBackup() {
+		return ""
+	}
+	return x.response.Header.Get("Meridian-Backup")
+}
