@@ -48,6 +48,7 @@ func (t *importTarget) merge(r *importing.Result, skipConflicts bool) error {
 	r.Changed = slices.DeleteFunc(r.Changed, func(n importing.Note) bool {
 		return n.File == "service.yaml" && strings.Contains(n.Message, "placeholder")
 	})
+	merged.Conflicts = append(merged.Conflicts, t.firstLocationConflicts(from)...)
 	blocked := !t.addFiles(r)
 	for _, c := range merged.Conflicts {
 		at := t.bundle.Locate(c.Path, "")
@@ -69,6 +70,18 @@ func (t *importTarget) merge(r *importing.Result, skipConflicts bool) error {
 		return err
 	}
 	return t.save()
+}
+
+// firstLocationConflicts protects the nodes of a document without locations, which may be anywhere.
+func (t *importTarget) firstLocationConflicts(from importmerge.Document) []importmerge.Conflict {
+	if len(t.Regions) > 0 || len(from.Regions) == 0 || t.hasPlaceholders() {
+		return nil
+	}
+	return []importmerge.Conflict{{
+		Path: "locations",
+		Message: "the import adds the document's first locations, so nodes elsewhere would stop serving; " +
+			"first list the location of each node, and set generatedNames: used",
+	}}
 }
 
 func openImported(r *importing.Result) (importmerge.Document, error) {

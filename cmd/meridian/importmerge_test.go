@@ -75,13 +75,18 @@ func (d mergeDir) served() map[string]string {
 // listingOf returns a Route 53 listing for the result of served.
 func listingOf(names map[string]string) string {
 	var sets []string
-	for name, value := range names {
-		policy := ""
-		if value == "profile" {
-			value, policy = "192.0.2.9", `"Region": "sa-east-1", "SetIdentifier": "a",`
-		}
+	add := func(name, policy, value string) {
 		sets = append(sets,
 			fmt.Sprintf(`{"Name": %q, "Type": "A", "TTL": 60, %s "ResourceRecords": [{"Value": %q}]}`, name, policy, value))
+	}
+	for name, value := range names {
+		if value != "profile" {
+			add(name, "", value)
+			continue
+		}
+		// A single region would not become a location.
+		add(name, `"Region": "sa-east-1", "SetIdentifier": "a",`, "192.0.2.9")
+		add(name, `"Region": "eu-west-1", "SetIdentifier": "b",`, "192.0.2.19")
 	}
 	return `{"ResourceRecordSets": [` + strings.Join(sets, ",") + "]}"
 }
@@ -178,6 +183,32 @@ func TestInitCompletesEveryImport(t *testing.T) {
 			to.run(exitRefused, args...)
 		}
 	}
+}
+
+// A node refuses queries if the plan has locations, and its own is not among them.
+func TestImportsKeepNodesInThePlan(t *testing.T) {
+	const zone = "$ORIGIN a.test.\nx 60 A 192.0.2.1\n"
+	listing := listingOf(map[string]string{"y.a.test.": "profile"})
+	for _, initFirst := range []bool{false, true} {
+		d := newMergeDir(t)
+		d.add(0, "zone", zone)
+		if !initFirst {
+			d.add(0, "route53", listing, "--zone", "a.test")
+		}
+		d.run(0, "init", "--from", d.dir,
+			"--node", "sa-east-1=192.0.2.10", "--node", "westus=192.0.2.11", "--node", "office=192.0.2.12")
+		d.add(0, "route53", listing, "--zone", "a.test")
+		if s := d.service(); len(s.Regions) != 4 || len(s.Plan.Profiles) != 1 {
+			t.Errorf("want four locations and no generated profiles:\n%s", d.document())
+		}
+	}
+	d := newMergeDir(t)
+	d.add(0, "zone", zone)
+	byHand := strings.ReplaceAll(d.document(), ".invalid", ".b.test")
+	if err := os.WriteFile(filepath.Join(d.dir, "service.yaml"), []byte(byHand), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	wantAll(t, d.add(exitRefused, "route53", listing, "--zone", "a.test", "--skip-conflicts"), "first locations")
 }
 
 func TestSetYAML(t *testing.T) {

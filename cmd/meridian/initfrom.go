@@ -138,6 +138,8 @@ func (s *setup) completeSource(generated []byte) (out []initFile, err error) {
 	}
 	if s.Gateways {
 		edits = append(edits, s.gatewayEdits(importmerge.Document{Keys: own})...)
+	} else {
+		edits = append(edits, s.nameServerEdits(importmerge.Document{Keys: own})...)
 	}
 	if err := d.edit(edits); err != nil {
 		return nil, err
@@ -150,6 +152,20 @@ func (s *setup) completeSource(generated []byte) (out []initFile, err error) {
 		}
 	}
 	return out, nil
+}
+
+// nameServerEdits adds the locations of the nodes, because a node outside a plan's locations refuses queries.
+func (s *setup) nameServerEdits(own importmerge.Document) (edits []importmerge.Edit) {
+	for j, l := range own.List("locations") {
+		if s.isImported(s.Sites[j].Name) {
+			continue
+		}
+		if s.Source.Keys["generatedNames"] == "used" {
+			delete(l, "disableGateway") // it would also disable the endpoints that are added there later
+		}
+		edits = append(edits, importmerge.Edit{Path: "locations", Value: []any{l}, Append: true})
+	}
+	return edits
 }
 
 // gatewayEdits adds the locations of the nodes, and a profile that leads to their gateways.
@@ -201,7 +217,7 @@ func (s *setup) warnAboutSource() {
 	}
 	for _, at := range s.Sites {
 		if len(names) > 0 && !s.isImported(at.Name) {
-			warn("%q is not one of the imported locations (%s)", at.Name, configs.Listed(names))
+			warn("%q is not one of the imported locations (%s), so it is added", at.Name, configs.Listed(names))
 		}
 	}
 	if key := s.SkippedCertificateCheck(); key != "" && s.Gateways && !s.addsGatewayProfile() {
