@@ -211,6 +211,18 @@ func TestImportsKeepNodesInThePlan(t *testing.T) {
 	wantAll(t, d.add(exitRefused, "route53", listing, "--zone", "a.test", "--skip-conflicts"), "first locations")
 }
 
+func TestMergeMovesTheZoneOfAHostName(t *testing.T) {
+	d := newMergeDir(t)
+	d.run(0, "init", d.dir, "--zone", "gtm.a.test", "--hostname", "a.test",
+		"--node", "westus=192.0.2.1", "--target", "westus=192.0.2.2")
+	const zone = "$ORIGIN a.test.\n$TTL 60\n@ A 192.0.2.7\nx A 192.0.2.8\nns1.gtm A 192.0.2.9\n"
+	wantAll(t, d.add(exitIncomplete, "zone", zone, "--skip-conflicts"),
+		"for a.test. the document has a profile", "for ns1.gtm.a.test. the document has A 192.0.2.1")
+	if got, want := d.served(), map[string]string{"a.test.": "profile", "x.a.test.": "192.0.2.8"}; !maps.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
 func TestSetYAML(t *testing.T) {
 	for _, tt := range []struct{ path, text, want string }{
 		{"a", "a:\n- 1\n- 2\n\n# b\nb: 1\n", "a: x\n\n# b\nb: 1\n"},

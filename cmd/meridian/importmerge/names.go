@@ -33,6 +33,18 @@ func (x nameIndex) addRecord(r *dnswire.Record) {
 	x.add(r.Name, dnswire.TypeName(r.Type), data)
 }
 
+func (x nameIndex) addNameServers(d Document) {
+	for _, server := range d.Zones[0].NameServers {
+		for _, a := range server.Addresses {
+			rrtype := "AAAA"
+			if a.Is4() {
+				rrtype = "A"
+			}
+			x.add(server.Name, rrtype, a.String())
+		}
+	}
+}
+
 func (d Document) index() nameIndex {
 	x := nameIndex{}
 	for i := range d.Zones {
@@ -91,6 +103,7 @@ func (m *merger) names() error {
 	if err != nil {
 		return err
 	}
+	existing.addNameServers(m.into)
 	m.profiles(existing)
 	if added := m.newRecords(existing); added != "" {
 		records = strings.TrimPrefix(strings.TrimRight(records, "\n")+"\n", "\n") + added

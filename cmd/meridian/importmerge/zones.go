@@ -32,8 +32,15 @@ func (m *merger) innerZone(name dnswire.Name) dnswire.Name {
 func (m *merger) joinZone(existing nameIndex) (records string, err error) {
 	records = text(m.into.Keys, "records")
 	zone := m.from.Zone()
+	listed := slices.IndexFunc(m.into.List("hostnames"), func(h object) bool {
+		return strings.EqualFold(strings.TrimSuffix(text(h, "name"), ".")+".", string(zone))
+	})
 	switch outer := m.zoneOf(zone); {
 	case outer == zone, m.from.Keys["records"] == nil && m.from.Keys["profiles"] == nil:
+	case outer == "" && listed >= 0:
+		m.set(fmt.Sprintf("hostnames[%d].dns", listed), "zone")
+		existing.add(zone, profileType)
+		m.note("the host name %s becomes a further zone, which needs its own delegation", zone)
 	case outer == "":
 		entry := object{"name": strings.TrimSuffix(string(zone), "."), "dns": "zone"}
 		if _, routed := m.from.Zones[0].Profiles[zone]; routed {
