@@ -223,6 +223,16 @@ func TestMergeMovesTheZoneOfAHostName(t *testing.T) {
 	}
 }
 
+func TestInitReplacesThePlaceholderZoneAfterAMerge(t *testing.T) {
+	d := newMergeDir(t)
+	d.add(0, "openapi", ordersAPI, "--backend", "http://10.0.0.1")
+	d.add(0, "zone", "$ORIGIN a.test.\nx 60 A 192.0.2.1\n")
+	d.run(0, "init", "--from", d.dir, "--zone", "gtm.a.test", "--node", "westus=192.0.2.10", "--tls", "none")
+	if d.service().Zones[0].Origin != "gtm.a.test." || d.served()["x.a.test."] != "192.0.2.1" {
+		t.Errorf("got\n%s", d.document())
+	}
+}
+
 func TestSetYAML(t *testing.T) {
 	for _, tt := range []struct{ path, text, want string }{
 		{"a", "a:\n- 1\n- 2\n\n# b\nb: 1\n", "a: x\n\n# b\nb: 1\n"},

@@ -26,7 +26,8 @@ func (c *initCommand) adoptSource(hasFlag func(string) bool) error {
 		decided = append(decided, "name", "hostname", "tied-to-region")
 	}
 	zone := strings.TrimSuffix(string(d.Zone()), ".")
-	if d.Keys["records"] != nil && !strings.EqualFold(strings.TrimSuffix(c.Zone, "."), zone) {
+	isImportedZone := len(d.Zones[0].Records) > 0 || d.Keys["soa"] != nil
+	if isImportedZone && !strings.EqualFold(strings.TrimSuffix(c.Zone, "."), zone) {
 		decided = append(decided, "zone")
 	}
 	if i := slices.IndexFunc(decided, hasFlag); i >= 0 {
