@@ -63,6 +63,9 @@ func (t *importTarget) merge(r *importing.Result, skipConflicts bool) error {
 	for _, text := range merged.Notes {
 		r.Changed = append(r.Changed, importing.Note{File: t.name, Message: text})
 	}
+	for _, text := range merged.Warnings {
+		r.Warnings = append(r.Warnings, importing.Note{File: t.name, Message: text})
+	}
 	if err := t.edit(merged.Edits); err != nil || len(t.changed) == 0 {
 		return err
 	}

@@ -233,6 +233,13 @@ func TestInitReplacesThePlaceholderZoneAfterAMerge(t *testing.T) {
 	}
 }
 
+func TestMergeWarnsIfAnAPITakesOverPaths(t *testing.T) {
+	d := newMergeDir(t)
+	d.run(0, "init", d.dir, "--zone", "a.test", "--tls", "none",
+		"--node", "westus=192.0.2.1", "--backend", "westus=http://10.0.0.1")
+	wantAll(t, d.add(0, "openapi", ordersAPI, "--backend", "http://10.0.0.2", "--path", "/v1"), "requests below /v1/")
+}
+
 func TestSetYAML(t *testing.T) {
 	for _, tt := range []struct{ path, text, want string }{
 		{"a", "a:\n- 1\n- 2\n\n# b\nb: 1\n", "a: x\n\n# b\nb: 1\n"},
