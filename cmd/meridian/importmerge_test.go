@@ -240,6 +240,17 @@ func TestMergeWarnsIfAnAPITakesOverPaths(t *testing.T) {
 	wantAll(t, d.add(0, "openapi", ordersAPI, "--backend", "http://10.0.0.2", "--path", "/v1"), "requests below /v1/")
 }
 
+func TestMergeIntoAFileWithoutAFinalNewline(t *testing.T) {
+	d := newMergeDir(t)
+	d.add(0, "route53", listingOf(map[string]string{"a.test.": "profile"}), "--zone", "a.test")
+	for _, name := range []string{"x", "y"} { // adds the key records, and then replaces it
+		if err := os.WriteFile(filepath.Join(d.dir, "service.yaml"), []byte(strings.TrimSpace(d.document())), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		d.add(0, "zone", "$ORIGIN a.test.\n"+name+" 60 A 192.0.2.1\n")
+	}
+}
+
 func TestSetYAML(t *testing.T) {
 	for _, tt := range []struct{ path, text, want string }{
 		{"a", "a:\n- 1\n- 2\n\n# b\nb: 1\n", "a: x\n\n# b\nb: 1\n"},

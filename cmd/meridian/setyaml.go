@@ -22,7 +22,11 @@ func setYAML(data []byte, path string, value any) ([]byte, error) {
 		if parent.Style&yaml.FlowStyle != 0 {
 			return setInFlow(text, parent, key, value)
 		}
-		return setInBlock(text, parent, key, value)
+		s, err := setInBlock(text, parent, key, value)
+		if lines, _ := value.(string); s.end == len(text) && strings.HasSuffix(lines, "\n") {
+			s.text += "\n" // the last line break of a literal block is part of its value
+		}
+		return s, err
 	})
 }
 
