@@ -28,6 +28,9 @@ func (c *compiler) readHostnames(servers []dnsserver.NameServer) {
 		case name.IsSubdomainOf(c.zone):
 			c.r.fail(p.key("name"), "%s is inside the zone %s; hostnames is for names outside the zone, so use a profile or a static record instead", quote(d.Name), c.doc.Zone)
 			continue
+		case d.StaticApex && (d.DNS != "zone" || d.Profile != ""):
+			c.r.fail(p.key("staticApex"), "requires dns: zone, and cannot be combined with profile")
+			continue
 		case d.DNS != "zone":
 			c.out.Aliases = append(c.out.Aliases, name)
 		case name.IsWildcard():
@@ -67,8 +70,6 @@ func (c *compiler) linkHostname(h *hostname) {
 	profile, isZone := c.hostnameProfile(h.doc), h.doc.DNS == "zone"
 	at, exists := c.byName[profile]
 	switch {
-	case h.doc.StaticApex && (!isZone || h.doc.Profile != ""):
-		c.r.fail(h.at.key("staticApex"), "requires dns: zone, and cannot be combined with profile")
 	case h.doc.StaticApex && !exists:
 	case h.doc.Profile != "" && (!exists || c.out.Derived[profile]):
 		var names []string

@@ -29,10 +29,11 @@ type importer struct {
 	convert func(files []string) (*importing.Result, error)
 	summary func(*importing.Result) (text string, fields map[string]any)
 	advice  string  // for the comment at the top of the document; may be empty
-	zone    *string // set if the input does not name its zone
+	zone    *string // set by the importers of APIs, whose input names no zone
 
-	out                  string
-	merge, skipConflicts bool
+	out   string
+	merge bool
+	mergeOptions
 }
 
 // attach makes cmd run the importer, and adds the flags that all importers have.
@@ -42,6 +43,9 @@ func (im importer) attach(cmd *cobra.Command, a *globalFlags) {
 	f.BoolVar(&im.merge, "merge", false, "add to the service.yaml in the output directory")
 	f.BoolVar(&im.skipConflicts, "skip-conflicts", false,
 		"with --merge, leave out the records and profiles that conflict with the document")
+	if im.zone != nil {
+		f.BoolVar(&im.allowOverlap, "allow-overlap", false, "with --merge, accept APIs below the path of an existing API")
+	}
 	cmd.RunE = func(cmd *cobra.Command, files []string) error { return im.run(cmd, a, files) }
 }
 
@@ -49,8 +53,8 @@ func (im importer) document() string { return filepath.Join(im.out, "service.yam
 
 func (im importer) checkFlags(cmd *cobra.Command) error {
 	switch _, err := os.Lstat(im.document()); {
-	case im.skipConflicts && !im.merge:
-		return errors.New("--skip-conflicts requires --merge")
+	case im.mergeOptions != mergeOptions{} && !im.merge:
+		return errors.New("--skip-conflicts and --allow-overlap require --merge")
 	case im.merge && cmd.Flags().Changed("name"):
 		return errors.New("--name cannot be used with --merge, because the document keeps its name")
 	case im.merge && errors.Is(err, os.ErrNotExist):
@@ -79,9 +83,6 @@ func (im importer) run(cmd *cobra.Command, a *globalFlags, files []string) error
 	switch {
 	case err != nil:
 		return err
-	case r.Document == nil && len(r.Conflicts) > 0:
-		fmt.Fprintln(cmd.ErrOrStderr(), "meridian: nothing was imported; remove one side of each conflict, "+
-			"or add --skip-conflicts to keep the document's records and profiles")
 	case r.Document == nil:
 		fmt.Fprintln(cmd.ErrOrStderr(), "meridian: nothing was imported")
 	}
@@ -114,7 +115,7 @@ func (im importer) extend(files []string) (*importing.Result, error) {
 	if err != nil || r.Document == nil {
 		return r, err
 	}
-	return r, t.merge(r, im.skipConflicts)
+	return r, t.merge(r, im.mergeOptions)
 }
 
 // checkImported compares the written document with the input, and adds the warnings of meridian check.

@@ -36,7 +36,7 @@ func (t *importTarget) close() { _ = t.lock.Close() } // read only
 
 // merge adds an import to the document, and records the conflicts in the result. If there are any that cannot
 // be skipped, it writes nothing, and removes the document from the result.
-func (t *importTarget) merge(r *importing.Result, skipConflicts bool) error {
+func (t *importTarget) merge(r *importing.Result, o mergeOptions) error {
 	from, err := openImported(r)
 	if err != nil {
 		return err
@@ -48,23 +48,14 @@ func (t *importTarget) merge(r *importing.Result, skipConflicts bool) error {
 	r.Changed = slices.DeleteFunc(r.Changed, func(n importing.Note) bool {
 		return n.File == "service.yaml" && strings.Contains(n.Message, "placeholder")
 	})
-	merged.Conflicts = append(merged.Conflicts, t.firstLocationConflicts(from)...)
-	blocked := !t.addFiles(r)
-	for _, c := range merged.Conflicts {
-		at := t.bundle.Locate(c.Path, "")
-		r.Conflicts = append(r.Conflicts, importing.Note{File: at.File, Path: at.Path, Message: c.Message})
-		blocked = blocked || !skipConflicts || c.Name == ""
-	}
-	if blocked {
+	filesFit := t.addFiles(r)
+	if accepted := t.report(r, merged.Conflicts, o); !accepted || !filesFit {
 		r.Document = nil
 		return nil
 	}
 	refuseSkipped(r, merged.Conflicts)
 	for _, text := range merged.Notes {
 		r.Changed = append(r.Changed, importing.Note{File: t.name, Message: text})
-	}
-	for _, text := range merged.Warnings {
-		r.Warnings = append(r.Warnings, importing.Note{File: t.name, Message: text})
 	}
 	if err := t.edit(merged.Edits); err != nil || len(t.changed) == 0 {
 		return err
@@ -75,16 +66,27 @@ func (t *importTarget) merge(r *importing.Result, skipConflicts bool) error {
 	return t.save()
 }
 
-// firstLocationConflicts protects the nodes of a document without locations, which may be anywhere.
-func (t *importTarget) firstLocationConflicts(from importmerge.Document) []importmerge.Conflict {
-	if len(t.Regions) > 0 || len(from.Regions) == 0 || t.hasPlaceholders() {
-		return nil
+// mergeOptions selects the conflicts that do not stop a merge.
+type mergeOptions struct{ skipConflicts, allowOverlap bool }
+
+// report adds conflicts to the result, and reports whether the options accept them all.
+func (t *importTarget) report(r *importing.Result, conflicts []importmerge.Conflict, o mergeOptions) bool {
+	accepted := true
+	for _, c := range conflicts {
+		at := t.bundle.Locate(c.Path, "")
+		note := importing.Note{File: at.File, Path: at.Path, Message: c.Message}
+		switch {
+		case c.Overlap && o.allowOverlap:
+			r.Warnings = append(r.Warnings, note)
+			continue
+		case c.Overlap:
+			note.Message += "; if that is intended, add --allow-overlap"
+		case c.Name != "" && !o.skipConflicts:
+			note.Message += "; to keep the document's, add --skip-conflicts"
+		}
+		r.Conflicts, accepted = append(r.Conflicts, note), accepted && o.skipConflicts && c.Name != ""
 	}
-	return []importmerge.Conflict{{
-		Path: "locations",
-		Message: "the import adds the document's first locations, so nodes elsewhere would stop serving; " +
-			"first list the location of each node, and set generatedNames: used",
-	}}
+	return accepted
 }
 
 func openImported(r *importing.Result) (importmerge.Document, error) {

@@ -233,11 +233,13 @@ func TestInitReplacesThePlaceholderZoneAfterAMerge(t *testing.T) {
 	}
 }
 
-func TestMergeWarnsIfAnAPITakesOverPaths(t *testing.T) {
+func TestAnAPITakesOverPathsOnlyIfAllowed(t *testing.T) {
 	d := newMergeDir(t)
 	d.run(0, "init", d.dir, "--zone", "a.test", "--tls", "none",
 		"--node", "westus=192.0.2.1", "--backend", "westus=http://10.0.0.1")
-	wantAll(t, d.add(0, "openapi", ordersAPI, "--backend", "http://10.0.0.2", "--path", "/v1"), "requests below /v1/")
+	flags := []string{"--backend", "http://10.0.0.2", "--path", "/v1", "--skip-conflicts"}
+	wantAll(t, d.add(exitRefused, "openapi", ordersAPI, flags...), "requests below /v1/")
+	wantAll(t, d.add(0, "openapi", ordersAPI, append(flags, "--allow-overlap")...), "requests below /v1/")
 }
 
 func TestMergeIntoAFileWithoutAFinalNewline(t *testing.T) {
@@ -264,5 +266,19 @@ func TestSetYAML(t *testing.T) {
 		if got, err := setYAML([]byte(tt.text), tt.path, "x"); err != nil || string(got) != tt.want {
 			t.Errorf("%s in %q: got %q and error %v, want %q", tt.path, tt.text, got, err, tt.want)
 		}
+	}
+}
+
+func TestAPIsNeedGateways(t *testing.T) {
+	d := newMergeDir(t)
+	d.add(0, "zone", "$ORIGIN a.test.\n$TTL 60\nx A 192.0.2.1\n")
+	released := strings.Replace(d.document(), "generatedNames: used\n", "", 1) // as earlier releases write it
+	if err := os.WriteFile(filepath.Join(d.dir, "service.yaml"), []byte(released), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	d.run(0, "init", "--from", d.dir, "--node", "office=192.0.2.10")
+	wantAll(t, d.add(exitRefused, "openapi", ordersAPI, "--backend", "http://10.0.0.1"), "need gateways")
+	if got := d.service().Plan.Profiles; len(got) > 0 {
+		t.Errorf("got %d profiles, want none", len(got))
 	}
 }

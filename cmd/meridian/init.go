@@ -38,7 +38,8 @@ func newInit() *cobra.Command {
 	f.StringVar(&c.from, "from", "", "directory with an imported service document, to complete instead of writing a new one")
 	f.StringVar(&c.Zone, "zone", "", "DNS zone that you will delegate to Meridian, such as gtm.example.com")
 	f.StringVar(&c.Name, "name", "www", "name of the service; clients look up NAME.ZONE")
-	f.StringArrayVar(&c.Hostnames, "hostname", nil, "additional host name of the service, such as api.example.com; point it to NAME.ZONE with a CNAME record (repeatable)")
+	f.StringArrayVar(&c.Hostnames, "hostname", nil, "additional host name of the service, such as api.example.com; "+
+		"point it to NAME.ZONE with a CNAME record, or by flattening at an apex (repeatable)")
 	f.StringArrayVar(&c.nodes, "node", nil, "machine that will run Meridian, as LOCATION=IP, "+
 		"or LOCATION=PUBLIC_IP/PRIVATE_IP behind NAT; "+
 		"append +IPV6 for dual stack; with --kubernetes, the address of the DNS load balancer (repeatable)")

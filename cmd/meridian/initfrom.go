@@ -11,6 +11,7 @@ import (
 
 	"meridian/cmd/meridian/importmerge"
 	"meridian/configs"
+	"meridian/configs/azure"
 	"meridian/internal/network/dnswire"
 )
 
@@ -33,23 +34,18 @@ func (c *initCommand) adoptSource(hasFlag func(string) bool) error {
 	if i := slices.IndexFunc(decided, hasFlag); i >= 0 {
 		return fmt.Errorf("--%s cannot be used with --from, because the document in %s decides that", decided[i], c.from)
 	}
-	if !c.force && !d.hasPlaceholders() {
+	if !c.force && !d.HasPlaceholders() {
 		return fmt.Errorf("the document in %s already has name servers; use --force to replace them", c.from)
 	}
 	if !hasFlag("zone") {
-		c.Zone = zone
+		if c.Zone = zone; zone == azure.PlaceholderZone && !isImportedZone {
+			c.warnings = append(c.warnings, "the zone "+zone+" is the importer's placeholder; set yours with --zone")
+		}
 	}
 	if !hasFlag("name") {
 		c.Name = d.Name
 	}
 	return nil
-}
-
-// hasPlaceholders reports whether the name servers are those that an importer writes.
-func (t *importTarget) hasPlaceholders() bool {
-	servers := t.Zones[0].NameServers
-	return strings.HasSuffix(string(servers[0].Name), ".invalid.") ||
-		len(servers) == 2 && fmt.Sprint(servers[0].Addresses, servers[1].Addresses) == "[192.0.2.1] [198.51.100.1]"
 }
 
 // addsGatewayProfile reports whether the imported document needs the gateway profile that init writes.
@@ -157,11 +153,15 @@ func (s *setup) completeSource(generated []byte) (out []initFile, err error) {
 
 // nameServerEdits adds the locations of the nodes, because a node outside a plan's locations refuses queries.
 func (s *setup) nameServerEdits(own importmerge.Document) (edits []importmerge.Edit) {
+	onlyUsed := s.Source.Keys["generatedNames"] == "used"
+	if s.Source.Keys["generatedNames"] == nil && (s.Source.HasPlaceholders() || len(s.Source.Regions) == 0) {
+		onlyUsed, edits = true, []importmerge.Edit{{Path: "generatedNames", Value: "used"}}
+	}
 	for j, l := range own.List("locations") {
 		if s.isImported(s.Sites[j].Name) {
 			continue
 		}
-		if s.Source.Keys["generatedNames"] == "used" {
+		if onlyUsed {
 			delete(l, "disableGateway") // it would also disable the endpoints that are added there later
 		}
 		edits = append(edits, importmerge.Edit{Path: "locations", Value: []any{l}, Append: true})
@@ -213,7 +213,8 @@ func (s *setup) warnAboutSource() {
 		names = append(names, r.Display)
 		hasNode := slices.ContainsFunc(s.Sites, func(at *site) bool { return at.ID == string(r.Name) })
 		if s.Gateways && r.Capacity > 0 && !hasNode {
-			warn("location %q expects gateways, but has no --node", r.Display)
+			warn("location %q expects gateways, but has no --node; "+
+				"add one, or remove the location, because status reports it as down", r.Display)
 		}
 	}
 	for _, at := range s.Sites {

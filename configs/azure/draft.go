@@ -12,8 +12,8 @@ import (
 	"meridian/configs/importing"
 )
 
-// placeholder is the default zone.
-const placeholder = "gtm.example.com"
+// PlaceholderZone is the default zone.
+const PlaceholderZone = "gtm.example.com"
 
 // maxRounds limits how often the document is validated. Each round removes the elements
 // that were rejected.
@@ -54,7 +54,7 @@ func (d *draft) name() {
 	name := cmp.Or(d.options.Name, d.service, "imported")
 	name = strings.Trim(regexp.MustCompile(`[^a-z0-9-]+`).ReplaceAllString(strings.ToLower(name), "-"), "-")
 	d.options.Name = cmp.Or(strings.Trim(name[:min(len(name), 63)], "-"), "imported")
-	d.options.Zone = cmp.Or(d.options.Zone, placeholder)
+	d.options.Zone = cmp.Or(d.options.Zone, PlaceholderZone)
 }
 
 // noteMissingBackends adds a note for each API that has no backend.
@@ -281,8 +281,8 @@ func (d *draft) result(document []byte, files []importing.File) *importing.Resul
 // match different requests than they do in Azure.
 func (d *draft) addFinalNotes() {
 	at := node{file: "service.yaml"}
-	if d.options.Zone == placeholder {
-		d.change(at, "zone %s is a placeholder; replace it with the zone that you delegate to the service", placeholder)
+	if d.options.Zone == PlaceholderZone {
+		d.change(at, "zone %s is a placeholder; replace it with the zone that you delegate to the service", PlaceholderZone)
 	}
 	d.change(at, "nameServers contains placeholders; meridian init --from replaces them")
 	d.noteMissingBackends()

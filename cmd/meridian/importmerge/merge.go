@@ -57,6 +57,8 @@ type Conflict struct {
 	// Name and Types are set for DNS data, which the rest of the import can do without.
 	Name  dnswire.Name
 	Types []string
+	// Overlap is set if an API would take over requests of another. The edits do include that API.
+	Overlap bool
 }
 
 // Result describes a merge.
@@ -64,7 +66,6 @@ type Result struct {
 	Edits     []Edit
 	Conflicts []Conflict
 	Notes     []string
-	Warnings  []string
 }
 
 type merger struct {
@@ -76,7 +77,8 @@ type merger struct {
 func Merge(into, from Document) (Result, error) {
 	m := &merger{into: into, from: from}
 	m.locations()
-	m.warnAboutPaths()
+	m.checkNodes()
+	m.checkPaths()
 	if err := m.names(); err != nil {
 		return Result{}, err
 	}
@@ -96,23 +98,6 @@ func Merge(into, from Document) (Result, error) {
 		}
 	}
 	return m.Result, nil
-}
-
-// warnAboutPaths reports the new APIs whose base path is below that of an existing one.
-func (m *merger) warnAboutPaths() {
-	base := func(api object) string { return strings.TrimPrefix(strings.Trim(text(api, "path"), "/")+"/", "/") }
-	existing := m.into.List("apis")
-	for _, api := range m.from.List("apis") {
-		name := text(api, "name")
-		isKnown := slices.ContainsFunc(existing, func(own object) bool { return strings.EqualFold(text(own, "name"), name) })
-		for _, own := range existing {
-			if !isKnown && strings.HasPrefix(base(api), base(own)) {
-				m.Warnings = append(m.Warnings, fmt.Sprintf(
-					"requests below /%s may now go to the API %q, without the backend and policies of the API %q",
-					base(api), name, text(own, "name")))
-			}
-		}
-	}
 }
 
 // mayLoseNames reports whether generatedNames could remove names that the clients of a location use.
