@@ -31,6 +31,10 @@ func (c *compiler) backendProbe(d *BackendDocument, b *backend.Backend, p *path)
 	if b.Resolve != "" {
 		out.Host = b.Resolve + ":" + out.Host
 	}
+	// Earlier releases accept such a probe, so an error would keep their stored plans from loading.
+	if err := out.Validate(); err != nil && !c.r.hasErrorWithin(p) {
+		c.r.warn(p, "is invalid, so the backend is used without probes: %v", err)
+	}
 	return out
 }
 

@@ -39,6 +39,28 @@ func (s *Server) openProbes() (err error) {
 	return err
 }
 
+// setProbes replaces the probes. It leaves out invalid ones, because the monitor would reject the whole set.
+func (s *Server) setProbes(all []healthprobe.Target) {
+	var invalid []api.Problem
+	valid := slices.DeleteFunc(s.localProbes(all), func(t healthprobe.Target) bool {
+		err := t.Validate()
+		if err != nil {
+			p := cannotProbe(string(t.ID), err.Error())
+			p.Severity = catalogue.Info // with a released document, `meridian status` keeps its exit code
+			invalid = append(invalid, p)
+		}
+		return err != nil
+	})
+	s.invalidProbes.Store(&invalid)
+	if err := s.probes.SetTargets(valid); err != nil { // the node is stopping
+		s.opts.Logger.Error("backends not probed", "error", err)
+	}
+}
+
+func cannotProbe(name, why string) api.Problem {
+	return api.NewProblem(catalogue.ProbeUnavailable, "backend/"+name, "this gateway cannot probe backend %s: %s", name, why)
+}
+
 // healthChanged records that a backend has failed or recovered.
 func (s *Server) healthChanged(t healthprobe.Transition) {
 	if t.Old != routing.Down && t.New != routing.Down || s.mayBePrivate(t.Target) {
@@ -106,13 +128,15 @@ func (s *Server) ProbeResults() map[string]*healthprobe.Verdict {
 // may have been stopped on purpose. Private backends are left to the gateways of their own
 // location.
 func (s *Server) failingBackends(l *current.Live) (out []api.Problem) {
+	if invalid := s.invalidProbes.Load(); invalid != nil {
+		out = slices.Clone(*invalid)
+	}
 	for _, v := range s.probes.Verdicts() {
 		name := string(v.Target)
 		failing := len(failingAddresses(&v))
 		switch {
 		case v.Trouble.Unavailable && !isDisabled(l, name):
-			out = append(out, api.NewProblem(catalogue.ProbeUnavailable, "backend/"+name,
-				"this gateway cannot probe backend %s: %s", name, v.Trouble.Detail))
+			out = append(out, cannotProbe(name, v.Trouble.Detail))
 		case v.Health != routing.Down && failing == 0, s.mayBePrivate(v.Target), isDisabled(l, name):
 		case v.Health == routing.Down:
 			state := fmt.Sprintf("is failing this gateway's health probes (%s)", v.Last.Reason)

@@ -109,6 +109,8 @@ type Server struct {
 	keySender    jwt.Sender
 	accessTokens *identity.Tokens
 	loggers      *eventlog.Loggers
+
+	invalidProbes atomic.Pointer[[]api.Problem] // see setProbes
 }
 
 const (
@@ -251,9 +253,7 @@ func (s *Server) FollowPlan(l *current.Live) {
 			s.opts.Logger.Error("APIs not applied, keeping previous", "error", err)
 			return
 		}
-		if err := s.probes.SetTargets(s.localProbes(l.Service.Probes)); err != nil { // the probes were validated too
-			s.opts.Logger.Error("backends not probed", "error", err)
-		}
+		s.setProbes(l.Service.Probes)
 		s.remote.Store(new(remoteBackends(l, s.opts.Location)))
 		s.FollowProbes()
 		s.RefreshKeys()
