@@ -10,12 +10,12 @@ import (
 )
 
 func compileChecks(text string) (*configs.Service, error) {
-	const values = "\nnamedValues: [{name: lines, value: \"a\\nb\"}]\n"
+	const values = "\nnamedValues: [{name: lines, value: \"a\\nb\"}, {name: pem, secret: pem}]\n"
 	b, err := configs.NewBundle("service.yaml", []byte(head+values+text), nil)
 	if err != nil {
 		return nil, err
 	}
-	return b.Compile(configs.Options{})
+	return b.Compile(configs.Options{Secret: func(name string) (string, bool) { return "a\nb", name == "pem" }})
 }
 
 // A request gets the same result in every place that takes one, and the prober accepts what compiles.
@@ -42,7 +42,8 @@ func TestProbeKeysInEveryPlace(t *testing.T) {
 		`DNS, dns: {name: a..b}`:                               "must be a DNS name",
 		`DNS, dns: {name: a, expectedRcodes: [OK]}`:            "must be one of",
 		`HTTP, customHeaders: [{name: A, value: "{{x}}"}]`:     "sent literally",
-		`HTTP, customHeaders: [{name: A, value: "{{lines}}"}]`: "line breaks",
+		`HTTP, customHeaders: [{name: A, value: "{{lines}}"}]`: "sent literally",
+		`HTTP, customHeaders: [{name: A, value: "{{pem}}"}]`:   "line breaks",
 	} {
 		for _, place := range []string{
 			profile + "monitorConfig: %s, endpoints: [{name: a, target: 192.0.2.1}]}]",
@@ -119,5 +120,16 @@ func TestProbeIsNotMoreLenientThanItsBackend(t *testing.T) {
 				t.Errorf("%s: got %v, want a report: %t", text, err, want)
 			}
 		}
+	}
+}
+
+// Earlier releases accept this document, so their stored plans must load.
+func TestProbeHeaderWithUnusableValue(t *testing.T) {
+	s, err := compileChecks(`backends: [{name: a, url: "http://a", probe: {customHeaders: [{name: A, value: "{{lines}}"}]}}]`)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if values := s.Probes[0].Check.Values; len(values) > 0 {
+		t.Errorf("got values %v, want the reference to be sent literally", values)
 	}
 }

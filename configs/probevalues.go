@@ -40,7 +40,7 @@ func (c *compiler) probeValues(send string, headers []healthprobe.Header) []heal
 	for _, h := range headers {
 		values, _ := c.valuesIn(h.Value)
 		for _, v := range values {
-			if !slices.Contains(out, v) {
+			if httpguts.ValidHeaderFieldValue(v.Text) && !slices.Contains(out, v) {
 				out = append(out, v)
 			}
 		}
@@ -48,7 +48,7 @@ func (c *compiler) probeValues(send string, headers []healthprobe.Header) []heal
 	return out
 }
 
-// checkHeaderValues validates the named values in a probe's header. An unknown name is only a warning,
+// checkHeaderValues validates the named values in a probe's header. Only a secret can cause an error,
 // because earlier releases accept any text.
 func (c *compiler) checkHeaderValues(text string, p *path) {
 	values, unknown := c.valuesIn(text)
@@ -56,7 +56,12 @@ func (c *compiler) checkHeaderValues(text string, p *path) {
 		c.r.warn(p, "unknown named value %s, so the reference is sent literally; define it under namedValues", quote(name))
 	}
 	for _, v := range values {
-		if !httpguts.ValidHeaderFieldValue(v.Text) {
+		switch {
+		case httpguts.ValidHeaderFieldValue(v.Text):
+		case !v.Secret:
+			c.r.warn(p, "the value of %s contains line breaks or control characters, so the reference is sent literally",
+				quote(v.Reference))
+		default:
 			c.r.fail(p, "the value of %s must not contain line breaks or control characters", quote(v.Reference))
 		}
 	}
