@@ -25,7 +25,7 @@ func (x *exchange) repeat(ctx context.Context, conn datagramConn, request []byte
 	deadline, _ := ctx.Deadline()
 	pause := min(max(deadline.Sub(start), MinTimeout)/4, time.Second)
 	for ctx.Err() == nil {
-		if _, err := conn.Write(request); err != nil && ctx.Err() == nil {
+		if _, err := conn.Write(request); err != nil && !isFiltered(err) && ctx.Err() == nil {
 			return err
 		}
 		_ = conn.SetReadDeadline(time.Now().Add(pause)) // fails only if Read does
@@ -33,6 +33,9 @@ func (x *exchange) repeat(ctx context.Context, conn datagramConn, request []byte
 			n, err := conn.Read(buf)
 			if errors.Is(err, os.ErrDeadlineExceeded) {
 				break
+			}
+			if isFiltered(err) {
+				continue
 			}
 			if err != nil {
 				return err
@@ -45,3 +48,7 @@ func (x *exchange) repeat(ctx context.Context, conn datagramConn, request []byte
 	}
 	return fmt.Errorf("no reply from %s", x.addr)
 }
+
+// isFiltered reports whether a firewall has stopped a datagram, which counts as a lost packet. Linux
+// returns EPERM if a local rule drops it, and EACCES if an IPv6 host or router prohibits it.
+func isFiltered(err error) bool { return errors.Is(err, os.ErrPermission) }
