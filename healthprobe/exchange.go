@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
+	"slices"
 	"strconv"
 	"sync/atomic"
 	"time"
@@ -146,5 +147,11 @@ func (x *exchange) result() Result {
 		r.Load = x.loadHeader()
 	}
 	x.addAdditional(&r)
+	r.onlyICMP = r.Answered && !x.reachedPort() && !slices.ContainsFunc(x.additional, (*exchange).reachedPort)
 	return r
+}
+
+// reachedPort reports whether a TCP or UDP port of the target has responded.
+func (x *exchange) reachedPort() bool {
+	return x.target.Check.Protocol.Takes(SettingPort) && (x.answered || x.reason.Answered())
 }

@@ -57,6 +57,8 @@ type Result struct {
 
 	unhealthy string // the value of headerUnhealthy
 	reused    bool   // another target has started the probe
+
+	onlyICMP bool // no other protocol got a response, so a NAT router may have replied instead of the target
 }
 
 // Phases are the durations of a probe's steps; a step not reached is 0.

@@ -112,8 +112,8 @@ type publicPath struct {
 // needsHairpin records a probe of a public address of this location. It reports whether the probe
 // may have failed only because the network cannot reach its own addresses.
 func (p *publicPath) needsHairpin(r *Result) bool {
-	p.used, p.hairpins = true, p.hairpins || r.OK()
-	return !p.hairpins && r.unanswered()
+	p.used, p.hairpins = true, p.hairpins || r.OK() && !r.onlyICMP
+	return !p.hairpins && (r.unanswered() || r.Reason.Failure() && r.onlyICMP)
 }
 
 func familyOf(a netip.Addr) routing.Family { return routing.Client{Addr: a.Unmap()}.Family() }

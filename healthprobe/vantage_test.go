@@ -276,3 +276,26 @@ func TestTrafficBetweenTwoOutagesIsNoEvidence(t *testing.T) {
 		})
 	}
 }
+
+// A NAT router replies to pings of its public address, even if it forwards no connections from inside.
+func TestPingDoesNotProveHairpin(t *testing.T) {
+	check := func(p Protocol, r Reason, additional ...*exchange) *exchange {
+		return &exchange{target: Target{Check: Check{Protocol: p}}, reason: r, answered: r == ReasonOK, additional: additional}
+	}
+	for p := range protocolCount {
+		passed, silent := check(p, ReasonOK), check(HTTP, ReasonTimeoutConnect)
+		for name, probes := range map[string][]*exchange{
+			"another target":   {passed, silent},
+			"main check":       {check(p, ReasonOK, silent)},
+			"additional check": {check(HTTP, ReasonTimeoutConnect, passed)},
+		} {
+			path, got := publicPath{}, false
+			for _, x := range probes {
+				got = path.needsHairpin(new(x.result()))
+			}
+			if want := p == ICMP; got != want {
+				t.Errorf("%s as %s: got needsHairpin %t, want %t", p, name, got, want)
+			}
+		}
+	}
+}
