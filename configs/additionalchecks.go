@@ -37,3 +37,12 @@ func additionalTargets(
 	}
 	return out
 }
+
+// checkAdditionalPorts requires a port where neither that of the server nor that of the protocol is a safe default.
+func (c *compiler) checkAdditionalPorts(m *MonitorDocument, p *path) {
+	for check, at := range m.additional(p) {
+		if check.DNS != nil && check.Port == 0 {
+			c.r.fail(at.key("port"), "is required for an additional DNS check; the usual port is 53")
+		}
+	}
+}

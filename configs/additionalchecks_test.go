@@ -23,9 +23,9 @@ func TestProbeKeysInEveryPlace(t *testing.T) {
 	const profile = "profiles: [{name: a, trafficRoutingMethod: Priority, "
 	for keys, want := range map[string]string{
 		`ICMP`: "",
-		`TLS, send: "\r\n", expect: {hex: ff 00}, tls: {allowLegacy: true}`: "",
-		`TCP, greeting: "220", send: "$1 {{lines}}"`:                        "",
-		`DNS, dns: {name: ., type: ns, expectedRcodes: [refused]}`:          "",
+		`TLS, send: "\r\n", expect: {hex: ff 00}, tls: {allowLegacy: true}`:  "",
+		`TCP, greeting: "220", send: "$1 {{lines}}"`:                         "",
+		`DNS, port: 53, dns: {name: ., type: ns, expectedRcodes: [refused]}`: "",
 		`HTTP, method: HEAD`:                                   "",
 		`ICMP, port: 1`:                                        "port: cannot be used with protocol ICMP",
 		`HTTP, expect: a`:                                      "requires TCP or TLS",
@@ -43,7 +43,7 @@ func TestProbeKeysInEveryPlace(t *testing.T) {
 		`DNS, dns: {name: a, expectedRcodes: [OK]}`:            "must be one of",
 		`HTTP, customHeaders: [{name: A, value: "{{x}}"}]`:     "sent literally",
 		`HTTP, customHeaders: [{name: A, value: "{{lines}}"}]`: "sent literally",
-		`HTTP, customHeaders: [{name: A, value: "{{pem}}"}]`:   "line breaks",
+		`HTTP, customHeaders: [{name: A, value: "{{pem}}"}]`:   "sent literally",
 	} {
 		for _, place := range []string{
 			profile + "monitorConfig: %s, endpoints: [{name: a, target: 192.0.2.1}]}]",
@@ -131,5 +131,12 @@ func TestProbeHeaderWithUnusableValue(t *testing.T) {
 	}
 	if values := s.Probes[0].Check.Values; len(values) > 0 {
 		t.Errorf("got values %v, want the reference to be sent literally", values)
+	}
+}
+
+func TestAdditionalDNSCheckNeedsAPort(t *testing.T) {
+	const text = `backends: [{name: a, url: "http://a", probe: {additionalChecks: [{protocol: DNS, dns: {name: a}}]}}]`
+	if _, err := compileChecks(text); err == nil || !strings.Contains(err.Error(), "port: is required") {
+		t.Errorf("got %v, want an error about the port", err)
 	}
 }

@@ -73,6 +73,7 @@ func (c *compiler) checkProbeRequest(m *MonitorDocument, p *path) {
 	if protocolOf(m).Takes(healthprobe.SettingDNS) {
 		c.checkDNSProbe(m.DNS, p.key("dns"))
 	}
+	c.checkAdditionalPorts(m, p)
 	if m.Path != "" && !validPath(m.Path) {
 		c.r.fail(p.key("path"), "%s must be a path that starts with a single slash and has no spaces or fragment", quote(m.Path))
 	}

@@ -24,7 +24,7 @@ type ProbeRequestDocument struct {
 type AdditionalCheckDocument struct {
 	// Protocol of the check.
 	Protocol string `json:"protocol" rule:"required,probeProtocol"`
-	// Port to probe. Default: the port of the backend or gateway, or else that of the protocol.
+	// Port to probe. Required for DNS. Default: the port of the backend or gateway, or else that of the protocol.
 	Port int `json:"port,omitempty" rule:"min=1,max=65535"`
 	// Path that HTTP and HTTPS probes request. Default: /; for gateways, their status path.
 	Path string `json:"path,omitempty" rule:"length=2048"`

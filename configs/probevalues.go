@@ -48,7 +48,7 @@ func (c *compiler) probeValues(send string, headers []healthprobe.Header) []heal
 	return out
 }
 
-// checkHeaderValues validates the named values in a probe's header. Only a secret can cause an error,
+// checkHeaderValues validates the named values in a probe's header. It reports only warnings,
 // because earlier releases accept any text.
 func (c *compiler) checkHeaderValues(text string, p *path) {
 	values, unknown := c.valuesIn(text)
@@ -56,13 +56,9 @@ func (c *compiler) checkHeaderValues(text string, p *path) {
 		c.r.warn(p, "unknown named value %s, so the reference is sent literally; define it under namedValues", quote(name))
 	}
 	for _, v := range values {
-		switch {
-		case httpguts.ValidHeaderFieldValue(v.Text):
-		case !v.Secret:
+		if !httpguts.ValidHeaderFieldValue(v.Text) {
 			c.r.warn(p, "the value of %s contains line breaks or control characters, so the reference is sent literally",
 				quote(v.Reference))
-		default:
-			c.r.fail(p, "the value of %s must not contain line breaks or control characters", quote(v.Reference))
 		}
 	}
 }

@@ -21,6 +21,6 @@ apis: [{name: a, path: /, backend: dead}]
 	n.ready(t)
 	eventually(t, startTime, "the status naming both backends", func() (bool, string) {
 		text := fmt.Sprint(n.status(t).Problems)
-		return strings.Contains(text, "cannot probe backend bad") && strings.Contains(text, "backend dead is failing"), text
+		return strings.Contains(text, "cannot run a check of backend bad") && strings.Contains(text, "backend dead is failing"), text
 	})
 }

@@ -44,13 +44,21 @@ func newExchange(parts []Target, a netip.Addr, full bool) *exchange {
 func (p *NetProber) attemptAll(ctx context.Context, x *exchange) {
 	var wg sync.WaitGroup
 	for _, other := range x.additional {
-		wg.Go(func() { p.attempt(ctx, other) })
+		switch err := other.target.Check.checkValues(); {
+		case err != nil:
+			other.skip(err.Error())
+		case other.target.lacksCertificate():
+			other.skip(detailNoCertificate)
+		default:
+			wg.Go(func() { p.attempt(ctx, other) })
+		}
 	}
 	p.attempt(ctx, x)
 	wg.Wait()
 }
 
-// addAdditional gives the result of the main check the outcome of the check that decides the probe.
+// addAdditional gives the result of the main check the outcome of the check that decides the probe. It
+// leaves out those that this node cannot run, so that adding a check never turns off the others.
 func (x *exchange) addAdditional(r *Result) {
 	if len(x.additional) == 0 {
 		return
@@ -58,26 +66,28 @@ func (x *exchange) addAdditional(r *Result) {
 	decisive, name := x, "main check"
 	for i, other := range x.additional {
 		r.Answered = r.Answered || other.answered || other.reason.Answered()
-		if other.precedence() > decisive.precedence() {
+		r.Unavailable = cmp.Or(r.Unavailable, other.unavailable)
+		if other.unavailable == "" && other.precedence() > decisive.precedence() {
 			decisive, name = other, fmt.Sprintf("additionalChecks[%d]", i)
 		}
 	}
-	r.Reason, r.Detail, r.Unavailable = decisive.reason, decisive.detail, decisive.unavailable
+	r.Reason, r.Detail = decisive.reason, decisive.detail
 	if !r.OK() && r.Detail != detailClockDisputed {
 		r.Detail = clip(fmt.Sprintf("%s (%.60s): %s", name, decisive.target.Check.Summary(), r.Detail))
 	}
 }
 
-// precedence orders the outcomes of the checks of one address. An inconclusive one comes before a failure,
-// because a node that cannot run all checks could take a target down, but never bring it back.
+// precedence orders the outcomes of the checks of one address.
 func (x *exchange) precedence() int {
 	switch {
-	case x.reason == ReasonOK:
-		return 0
+	case x.unavailable != "": // without the main check, a node could take a target down, but never bring it back
+		return 4
+	case x.reason.Failure():
+		return 3
 	case x.detail == detailClockDisputed:
 		return 1
-	case x.reason.Failure():
+	case x.reason != ReasonOK:
 		return 2
 	}
-	return 3
+	return 0
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"net"
 	"net/http"
@@ -11,6 +12,7 @@ import (
 	"slices"
 	"strconv"
 	"sync/atomic"
+	"syscall"
 	"time"
 )
 
@@ -32,7 +34,7 @@ type exchange struct {
 	body     []byte
 
 	certificateRequested atomic.Bool // a renegotiation may set it from the HTTP/2 client
-	unavailable          bool        // see Result.Unavailable
+	unavailable          string      // see Result.Unavailable
 	clockDisputed        bool        // whether the certificate is valid depends on whose clock is used
 
 	reason Reason
@@ -116,10 +118,16 @@ func (x *exchange) hostPort() string {
 	return net.JoinHostPort(cmp.Or(x.via, x.addr).String(), strconv.Itoa(int(x.target.Check.Port)))
 }
 
+// skip records that this node cannot run the check.
+func (x *exchange) skip(why string) { x.reason, x.detail, x.unavailable = ReasonLocal, why, clip(why) }
+
 // fail records why x was interrupted.
 func (p *NetProber) fail(ctx context.Context, x *exchange, err error) {
 	x.reason = classify(ctx, x.phase, err)
 	x.detail = err.Error()
+	if x.addr.Is6() && errors.Is(err, syscall.EACCES) { // "administratively prohibited", which is EHOSTUNREACH in IPv4
+		x.reason = ReasonUnreachable
+	}
 	if x.reason == ReasonUnreachable && !p.hasRoute(ctx, x) {
 		x.reason = ReasonNoRoute
 	}

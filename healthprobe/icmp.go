@@ -29,7 +29,7 @@ func (p *NetProber) probeICMP(ctx context.Context, x *exchange) error {
 	to := cmp.Or(x.via, x.addr).Unmap()
 	conn, err := x.openICMP(ctx, to)
 	if errors.Is(err, os.ErrPermission) {
-		x.reason, x.detail, x.unavailable = ReasonLocal, fmt.Sprintf(detailNoICMP, os.Getegid()), true
+		x.skip(fmt.Sprintf(detailNoICMP, os.Getegid()))
 		return nil
 	}
 	if err != nil {

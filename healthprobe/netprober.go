@@ -89,14 +89,11 @@ func (p *NetProber) Probe(ctx context.Context, t Target) Result {
 // reason. If full is set, every probe runs to completion and bodies are retained.
 func (p *NetProber) look(ctx context.Context, t Target, full bool) ([]*exchange, Result) {
 	parts := t.Parts()
-	for i := range parts {
-		if c := parts[i].Certificate; c != nil && c.PrivateKey == nil {
-			const detail = "the secret with the client certificate is not available on this node"
-			return nil, Result{Reason: ReasonNoCertificate, Detail: detail}
-		}
-		if err := parts[i].Check.checkValues(); err != nil {
-			return nil, Result{Reason: ReasonLocal, Detail: clip(err.Error()), Unavailable: true}
-		}
+	if t.lacksCertificate() {
+		return nil, Result{Reason: ReasonNoCertificate, Detail: detailNoCertificate}
+	}
+	if err := t.Check.checkValues(); err != nil {
+		return nil, Result{Reason: ReasonLocal, Detail: clip(err.Error()), Unavailable: clip(err.Error())}
 	}
 	ctx, cancel := context.WithTimeout(ctx, t.Check.Timeout)
 	defer cancel()

@@ -49,9 +49,9 @@ type Result struct {
 	Leaving  bool   // the target is one of our gateways that is being stopped
 	Load     string // the header Meridian-Load, for ParseLoad
 
-	// Unavailable is set if this node lacks a secret or a permission for the check. The reason is then
-	// ReasonLocal, because earlier releases count a reason that they do not know as a failure.
-	Unavailable bool
+	// Unavailable names a secret or a permission that this node lacks for one of the checks. For the main
+	// check, the reason is then ReasonLocal. An additional check is left out.
+	Unavailable string
 
 	Addresses []Result // with Target.EachAddress, the result for each address, in ascending order
 

@@ -204,7 +204,10 @@ func TestAllChecksMustPass(t *testing.T) {
 		target := checks[picks[0]]
 		target.Additional = []Target{checks[picks[1]], checks[picks[2]]}
 		keys[target.probeKey()] = true
-		r := expectReason(t, target, reasons[slices.Max(picks)])
+		r := expectReason(t, target, reasons[max(picks[0], picks[1]%2, picks[2]%2)]) // only the main one can be unknown
+		if (r.Unavailable != "") != slices.Contains(picks, 2) {
+			t.Errorf("%v: got %q, want it to name any missing secret", picks, r.Unavailable)
+		}
 		names := []string{"main check", "additionalChecks[0]", "additionalChecks[1]"}
 		if r.Reason.Failure() && !strings.HasPrefix(r.Detail, names[slices.Index(picks, 1)]) {
 			t.Errorf("%v: got %q, want the name of the check that failed", picks, r.Detail)

@@ -106,3 +106,9 @@ func (p *NetProber) roots(t Target) *x509.CertPool {
 	pool.AppendCertsFromPEM([]byte(t.Roots))
 	return pool
 }
+
+const detailNoCertificate = "the secret with the client certificate is not available on this node"
+
+func (t Target) lacksCertificate() bool {
+	return t.Certificate != nil && t.Certificate.PrivateKey == nil
+}

@@ -110,3 +110,11 @@ func (m *Monitor) currentAnchor(now time.Time) Anchor {
 	}
 	return m.anchor
 }
+
+// Unavailable returns Result.Unavailable of the latest probe.
+func (v *Verdict) Unavailable() string {
+	if v.Trouble.Reason != "" {
+		return v.Trouble.Unavailable
+	}
+	return v.Last.Unavailable
+}

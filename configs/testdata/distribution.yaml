@@ -18,7 +18,7 @@ backends:
       dns: &query {name: a.test, expect: {contains: a}}
       additionalChecks:
         - *tcp
-        - {protocol: DNS, dns: *query}
+        - {protocol: DNS, port: 53, dns: *query}
         - protocol: HTTP
           expectedBody: {contains: ok}
           expectedStatusCodeRanges: &ranges [{min: 200, max: 299}]

@@ -154,7 +154,7 @@ func problems() [problemCount]Problem {
 			Code: ProbeUnavailable, Severity: Warning, Kind: Health, Scope: OwnNode,
 			Advice: "This node cannot run a health check, because it lacks a [secret](../dns/health.md#secrets) or the " +
 				"permission for [ICMP](../dns/health.md#icmp), or because a backend's probe is invalid. " +
-				"It would not notice a failure of that target.",
+				"It would not notice a failure of that check.",
 		},
 		{
 			Code: TargetNeverReached, Severity: Warning, Kind: Health, Scope: OwnNode,

@@ -42,9 +42,11 @@ func (l liveView) vantageProblems(verdicts []healthprobe.Verdict) (out []api.Pro
 	var silent, unplaced, unavailable []string
 	var lack string
 	for i := range verdicts {
-		switch v := &verdicts[i]; {
-		case v.Trouble.Unavailable:
-			unavailable, lack = append(unavailable, string(v.Target)), cmp.Or(lack, v.Trouble.Detail)
+		v := &verdicts[i]
+		if why := v.Unavailable(); why != "" {
+			unavailable, lack = append(unavailable, string(v.Target)), cmp.Or(lack, why)
+		}
+		switch {
 		case v.Doubted:
 			silent = append(silent, string(v.Target))
 		case v.Trouble.Reason == healthprobe.ReasonNeverReached:
@@ -53,7 +55,8 @@ func (l liveView) vantageProblems(verdicts []healthprobe.Verdict) (out []api.Pro
 	}
 	add := problems.Collect(&out)
 	if len(unavailable) > 0 {
-		add(catalogue.ProbeUnavailable, "prober", "this node cannot probe %s: %s", problems.Abbreviate(unavailable), lack)
+		add(catalogue.ProbeUnavailable, "prober",
+			"this node cannot run a check of %s: %s", problems.Abbreviate(unavailable), lack)
 	}
 	if len(silent) > 0 {
 		add(catalogue.OwnNetworkDoubtful, "prober", "this node cannot reach %s, but its own public network may be at fault, "+

@@ -58,7 +58,8 @@ func (s *Server) setProbes(all []healthprobe.Target) {
 }
 
 func cannotProbe(name, why string) api.Problem {
-	return api.NewProblem(catalogue.ProbeUnavailable, "backend/"+name, "this gateway cannot probe backend %s: %s", name, why)
+	return api.NewProblem(catalogue.ProbeUnavailable, "backend/"+name,
+		"this gateway cannot run a check of backend %s: %s", name, why)
 }
 
 // healthChanged records that a backend has failed or recovered.
@@ -134,9 +135,10 @@ func (s *Server) failingBackends(l *current.Live) (out []api.Problem) {
 	for _, v := range s.probes.Verdicts() {
 		name := string(v.Target)
 		failing := len(failingAddresses(&v))
+		if why := v.Unavailable(); why != "" && !isDisabled(l, name) {
+			out = append(out, cannotProbe(name, why))
+		}
 		switch {
-		case v.Trouble.Unavailable && !isDisabled(l, name):
-			out = append(out, cannotProbe(name, v.Trouble.Detail))
 		case v.Health != routing.Down && failing == 0, s.mayBePrivate(v.Target), isDisabled(l, name):
 		case v.Health == routing.Down:
 			state := fmt.Sprintf("is failing this gateway's health probes (%s)", v.Last.Reason)

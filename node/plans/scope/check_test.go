@@ -198,6 +198,7 @@ func TestCheck(t *testing.T) {
 		{name: "plain named value", after: policy(`<set-variable name="v" value="{{plain}}" />`), want: `named value "plain"`},
 		{name: "future named value", after: backend(`description: "{{shop-next}}"`), want: `named value "shop-next"`},
 		{name: "future shared value", after: backend(`description: "{{password}}"`), want: `named value "password"`},
+		{name: "future value in a probe", after: backend(`probe: {customHeaders: [{name: A, value: "{{body.x}}"}]}`), want: "named value"},
 		{name: "Liquid variables", after: policy(`<set-body template="liquid">{{body.id}}{{- item }}</set-body>`)},
 		{name: "unset named value", after: policy(`<set-backend-service backend-id="{{pay-later}}" />`), want: "cannot be checked"},
 		{name: "client certificate", after: backend("credentials: {certificateIds: [/certificates/Cart-Cert]}"), want: `certificate "cart-cert"`},

@@ -105,6 +105,9 @@ func (r documentReader) addReferences(from object, field, text string) {
 	}
 	for _, name := range values {
 		x.link(from, namedValue.named(name))
+		if field == "value" && (from.kind == profile || from.kind == backend) && isLiquidVariable(name) {
+			x.link(from, computed.named(string(namedValue))) // a probe's header is not a Liquid template
+		}
 	}
 }
 
