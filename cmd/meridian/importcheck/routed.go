@@ -1,6 +1,7 @@
 package importcheck
 
 import (
+	"fmt"
 	"net/netip"
 	"slices"
 
@@ -34,17 +35,37 @@ func (v *verifier) compareRouted(g *group, profile routing.ProfileID) {
 		usual := q.answers(v.healthy)
 		q.compareHealthy(usual)
 		q.compareAreas()
-		q.compareFailover(usual)
-		if g.Type != "A" || v.input.group(g.name(), "AAAA") != nil {
-			q.compareSingleFamily(usual)
-		}
-		risks = append(risks, q.outageRisks(usual)...)
+		risks = append(risks, v.simulateFailures(q, usual)...)
 		g.reportExtra(distinct(q.extra))
 	}
 	for _, risk := range distinct(risks) {
 		note := importing.Note{File: g.File, Path: g.Path, Message: g.Name + " " + g.Type + ": " + risk}
 		v.result.Warnings = append(v.result.Warnings, note)
 	}
+}
+
+// simulateFailures compares the answers while targets fail, and returns the outage risks. That is slow for
+// large groups, so once a simple alias has shown no difference, others of the same endpoints reuse its result.
+func (v *verifier) simulateFailures(q *routedQuery, usual []string) []string {
+	g := q.group
+	hasIPv6 := g.Type != "A" || v.input.group(g.name(), "AAAA") != nil
+	var key string
+	if set := g.sets[0]; set.Alias != "" && !set.Routed {
+		key = fmt.Sprintln(set.Alias, set.EvaluatesTarget, q.rrtype, hasIPv6, q.targets, usual)
+	}
+	if risks, found := v.aliasRisks[key]; found {
+		return risks
+	}
+	reasons := len(g.Reasons)
+	q.compareFailover(usual)
+	if hasIPv6 {
+		q.compareSingleFamily(usual)
+	}
+	risks := q.outageRisks(usual)
+	if key != "" && len(g.Reasons) == reasons && len(q.extra) == 0 {
+		v.aliasRisks[key] = risks
+	}
+	return risks
 }
 
 func (v *verifier) newRoutedQuery(g *group, rrtype string, profile routing.ProfileID) *routedQuery {

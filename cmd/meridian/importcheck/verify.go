@@ -18,6 +18,8 @@ type verifier struct {
 	zone   *dnsserver.Zone
 	result *importing.Result
 	nested nameSet // the names of the profiles that imported groups use
+
+	aliasRisks map[string][]string // the reusable results of simulateFailures
 }
 
 // Verify compares the answers of a compiled document with the input of the import r. It adds the
@@ -36,7 +38,7 @@ func Verify(s *configs.Service, r *importing.Result) error {
 }
 
 func verify(s *configs.Service, r *importing.Result) (err error) {
-	v := &verifier{input: newInput(r), result: r, nested: nameSet{}}
+	v := &verifier{input: newInput(r), result: r, nested: nameSet{}, aliasRisks: map[string][]string{}}
 	for i := range s.Zones {
 		z := &s.Zones[i]
 		if v.input.origin.IsSubdomainOf(z.Origin) && (v.zone == nil || z.Origin.IsSubdomainOf(v.zone.Origin)) {

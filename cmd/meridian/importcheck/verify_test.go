@@ -2,6 +2,7 @@ package importcheck_test
 
 import (
 	"fmt"
+	"runtime"
 	"strings"
 	"testing"
 
@@ -211,6 +212,30 @@ func TestUnusualGroups(t *testing.T) {
 				t.Errorf("%s: got the difference %q", tc[0], got)
 			}
 		}
+	}
+}
+
+func TestAliasesShareTheirSimulation(t *testing.T) {
+	allocated := func(aliases int) uint64 {
+		var listing strings.Builder
+		for i := range 60 {
+			listing.WriteString(server("pool", fmt.Sprint("192.0.2.", i+1), weight(fmt.Sprint(i, "-us-east-1"), 1)))
+		}
+		for i := range aliases {
+			listing.WriteString(alias(fmt.Sprint("tenant", i), "A", "pool.z.test", true, ""))
+		}
+		s, r := load(t, listing.String())
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		differences(t, s, r)
+		runtime.ReadMemStats(&after)
+		if got := len(r.Warnings); got != aliases+1 {
+			t.Errorf("got %d warnings, want one for the pool and each of %d aliases", got, aliases)
+		}
+		return after.TotalAlloc - before.TotalAlloc
+	}
+	if few, many := allocated(1), allocated(100); many > 10*few {
+		t.Errorf("got %d bytes for one alias and %d for 100, want at most 10 times as many", few, many)
 	}
 }
 
