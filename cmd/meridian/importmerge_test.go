@@ -282,3 +282,19 @@ func TestAPIsNeedGateways(t *testing.T) {
 		t.Errorf("got %d profiles, want none", len(got))
 	}
 }
+
+func TestInitWarnsAboutChecksOfAnotherFamily(t *testing.T) {
+	const v4, v6 = "192.0.2.10", "2001:db8::10"
+	for probed, needed := range map[string]string{"192.0.2.9": v4, "2001:db8::9": v6} {
+		for _, node := range []string{v4, v6, v4 + "+" + v6} {
+			d := newMergeDir(t)
+			d.add(0, "route53", fmt.Sprintf(`{"Name": "w.a.test", "Type": "A", "TTL": 60, "SetIdentifier": "a",
+				"Weight": 1, "HealthCheckId": "h", "ResourceRecords": [{"Value": "192.0.2.9"}]}
+				{"Id": "h", "HealthCheckConfig": {"Type": "HTTP", "IPAddress": %q}}`, probed), "--zone", "a.test")
+			out := d.run(0, "init", "--from", d.dir, "--node", "westus="+node)
+			if got, want := strings.Contains(out, "outage: "+probed), !strings.Contains(node, needed); got != want {
+				t.Errorf("check of %s from %s: got warning %t, want %t:\n%s", probed, node, got, want, out)
+			}
+		}
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"slices"
@@ -224,6 +225,29 @@ func (s *setup) warnAboutSource() {
 	}
 	if key := s.SkippedCertificateCheck(); key != "" && s.Gateways && !s.addsGatewayProfile() {
 		warn("the health checks of profile %s need tls: {%s: false} to accept the gateways' certificate", s.Name, key)
+	}
+	s.warnAboutFamily("IPv4", netip.Addr.Is4)
+	s.warnAboutFamily("IPv6", netip.Addr.Is6)
+}
+
+// warnAboutFamily warns about the health checks that need an address family which the nodes lack. The importer
+// did not know the nodes, so its outage warnings assume that every check can run.
+func (s *setup) warnAboutFamily(family string, inFamily func(netip.Addr) bool) {
+	hasFamily := func(m machine) bool { return slices.ContainsFunc(m.PublicAddrs(), inFamily) }
+	if s.Local || slices.ContainsFunc(s.Machines, hasFamily) {
+		return
+	}
+	addresses := map[string]bool{}
+	for i := range s.Source.Monitors {
+		if a := s.Source.Monitors[i].Addr; inFamily(a) {
+			addresses[a.String()] = true
+		}
+	}
+	if len(addresses) > 0 {
+		s.warnings = append(s.warnings, fmt.Sprintf(
+			"no --node has an %[1]s address; unless the machines can connect over %[1]s, "+
+				"these servers are not checked and can stay in the answers during an outage: %s",
+			family, configs.Listed(slices.Sorted(maps.Keys(addresses)))))
 	}
 }
 
