@@ -12,6 +12,17 @@ func (p *Plan) Homes() []LocationName {
 // endpoint's location. If own returns "", the endpoint inherits the location of the parent
 // endpoints that point to its profile, provided that they all have the same location.
 func (p *Plan) Locate(own func(EndpointID, *Endpoint) LocationName) []LocationName {
+	return p.locate(own, false)
+}
+
+// Whereabouts returns where the server of each endpoint is, if that is known. Unlike in Locate, a parent without a
+// location is ignored, because it says nothing about that.
+func (p *Plan) Whereabouts() []LocationName {
+	return p.locate(func(_ EndpointID, e *Endpoint) LocationName { return cmp.Or(e.Home(), e.Location) }, true)
+}
+
+func (p *Plan) locate(own func(EndpointID, *Endpoint) LocationName, ignoreUnknown bool) []LocationName {
+	const several LocationName = "?"
 	var out []LocationName
 	var owners []ProfileName
 	nestedBy := map[ProfileName][]int{}
@@ -31,18 +42,22 @@ func (p *Plan) Locate(own func(EndpointID, *Endpoint) LocationName) []LocationNa
 		if done {
 			return common
 		}
-		for i, parent := range nestedBy[profile] {
-			if at := cmp.Or(out[parent], inherited(owners[parent])); i == 0 {
+		for _, parent := range nestedBy[profile] {
+			switch at := cmp.Or(out[parent], inherited(owners[parent])); {
+			case at == "" && ignoreUnknown:
+			case at == "", at != cmp.Or(common, at):
+				common = several
+			default:
 				common = at
-			} else if at != common {
-				common = ""
 			}
 		}
 		known[profile] = common
 		return common
 	}
 	for i := range out {
-		out[i] = cmp.Or(out[i], inherited(owners[i]))
+		if at := inherited(owners[i]); at != several {
+			out[i] = cmp.Or(out[i], at)
+		}
 	}
 	return out
 }

@@ -45,9 +45,7 @@ func newNesting(s *configs.Service) nesting {
 	n.positions = s.Plan.Locate(func(id routing.EndpointID, e *routing.Endpoint) routing.LocationName {
 		return cmp.Or(e.Home(), unbound[id])
 	})
-	n.near = s.Plan.Locate(func(_ routing.EndpointID, e *routing.Endpoint) routing.LocationName {
-		return cmp.Or(e.Home(), e.Location)
-	})
+	n.near = s.Plan.Whereabouts()
 	return n
 }
 
