@@ -2,6 +2,7 @@ package configs
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 
 	"meridian/routing"
@@ -73,6 +74,26 @@ func (c *compiler) findUnnamedLocations() {
 			}
 		}
 	}
+}
+
+// disableIdleLocations disables the unnamed locations that only run name servers, and returns their number.
+// Otherwise they would let an operator disable the last location that serves clients.
+func (c *compiler) disableIdleLocations() int {
+	if len(c.doc.Backends)+len(c.doc.APIs) > 0 {
+		return 0
+	}
+	idle := maps.Clone(c.unnamed)
+	for i := range c.out.Plan.Profiles {
+		for _, e := range c.out.Plan.Profiles[i].Endpoints {
+			delete(idle, e.Location)
+		}
+	}
+	for id := range idle {
+		if at, valid := c.places[id]; valid {
+			c.out.Switches.Locations[at] = routing.Off
+		}
+	}
+	return len(idle)
 }
 
 // needsAllGateways reports whether the document has something that every gateway serves, or refers

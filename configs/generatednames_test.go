@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"meridian/configs"
+	"meridian/routing"
 )
 
 func TestOnlyUsedNamesAreGenerated(t *testing.T) {
@@ -48,6 +49,25 @@ locations:
 		}
 		if fmt.Sprint(names) != tc.want || len(names) == 1 && len(s.Warnings) > 0 {
 			t.Errorf("%s: got %v with warnings %v, want %s", tc.more, names, s.Warnings, tc.want)
+		}
+	}
+}
+
+func TestLocationWithoutEndpointsIsNoAlternative(t *testing.T) {
+	const text = head + "\ngeneratedNames: used\nlocations: [{name: eastus}, {name: westus}]\n"
+	for profiles, want := range map[string]int{
+		"": 0, "profiles: [{name: shop, endpoints: [{name: us, target: 192.0.2.1, location: eastus}]}]": 1,
+	} {
+		b, err := configs.NewBundle("service.yaml", []byte(text+profiles), nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		s, err := b.Compile(configs.Options{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if s.MinEnabledLocations != want || s.Switches.Locations[1] != routing.Off {
+			t.Errorf("%q: got %v and a minimum of %d, want westus off and %d", profiles, s.Switches.Locations, s.MinEnabledLocations, want)
 		}
 	}
 }

@@ -38,6 +38,7 @@ type ServiceDocument struct {
 	// Locations that get generated DNS names, such as the regional and direct ones. With used, a
 	// location gets them only if this document lists its gateways, sets its sku or sends clients
 	// to its gateways. If no location gets them, the gateway profile is not generated either.
+	// Without APIs and backends, a location that has neither gateways nor endpoints counts as disabled.
 	// Default: all.
 	GeneratedNames string `json:"generatedNames,omitempty" rule:"enum=all|used"`
 	// Name of the primary node, which is the only node that writes the plan. Default: the

@@ -75,7 +75,9 @@ func (im importer) run(cmd *cobra.Command, a *globalFlags, files []string) error
 	}
 	r, err := write(files)
 	if err == nil && r.Document != nil {
-		err = checkImported(im.document(), r)
+		if err := checkImported(im.document(), r); err != nil {
+			r.Refused = append(r.Refused, importing.Note{File: im.document(), Message: err.Error()})
+		}
 	}
 	if r != nil && !a.structuredOutput() {
 		writeNotes(cmd.OutOrStdout(), r)
@@ -125,7 +127,7 @@ func checkImported(document string, r *importing.Result) error {
 		err = importcheck.Verify(report.Service, r)
 	}
 	if err != nil {
-		return fmt.Errorf("checking the written document: %w", err)
+		return fmt.Errorf("the document was written, but could not be verified: %w", err)
 	}
 	for _, p := range report.Warnings {
 		if p.Line > 0 {

@@ -159,7 +159,7 @@ func (m *merger) list(key string) {
 // locations adds the new locations. One that both documents have keeps its settings.
 func (m *merger) locations() {
 	var added []any
-	for j, l := range m.from.List("locations") {
+	for _, l := range m.from.List("locations") {
 		i := m.into.Location(text(l, "name"))
 		switch {
 		case i < 0:
@@ -167,7 +167,7 @@ func (m *merger) locations() {
 				delete(l, "primary")
 			}
 			added = append(added, l)
-		case m.into.Switches.Locations[i] != m.from.Switches.Locations[j]:
+		case m.into.List("locations")[i]["disableGateway"] != l["disableGateway"]:
 			m.conflict(fmt.Sprintf("locations[%d]", i),
 				"%q has disableGateway in only one of the document and the import", text(l, "name"))
 		}
