@@ -71,11 +71,15 @@ type Result struct {
 type merger struct {
 	Result
 	into, from Document
+	zones      []dnswire.Name // of into
 }
 
 // Merge returns the edits that add one document to another. It modifies the keys of from.
 func Merge(into, from Document) (Result, error) {
 	m := &merger{into: into, from: from}
+	for i := range into.Zones {
+		m.zones = append(m.zones, into.Zones[i].Origin)
+	}
 	m.locations()
 	m.checkNodes()
 	m.checkPaths()

@@ -11,12 +11,8 @@ import (
 )
 
 // zoneOf returns the innermost zone of the existing document that contains a name, or "".
-func (m *merger) zoneOf(name dnswire.Name) (zone dnswire.Name) {
-	for i := range m.into.Zones {
-		if origin := m.into.Zones[i].Origin; name.IsSubdomainOf(origin) && len(origin) > len(zone) {
-			zone = origin
-		}
-	}
+func (m *merger) zoneOf(name dnswire.Name) dnswire.Name {
+	zone, _ := dnswire.ZoneOf(m.zones, name)
 	return zone
 }
 
