@@ -162,7 +162,8 @@ func (c *compiler) durationOr(d Duration, usual, least, most time.Duration, p *p
 // safety checks that the document leaves enough locations enabled.
 func (c *compiler) safety() {
 	p := top("safety").key("minEnabledLocations")
-	declared, enabled := max(0, len(c.out.Switches.Locations)-c.disableIdleLocations()), 0
+	idle := c.disableIdleLocations()
+	declared, enabled := max(0, len(c.out.Switches.Locations)-idle), 0
 	for i, s := range c.out.Switches.Locations {
 		switch {
 		case !c.out.Places[i].Declared:

@@ -32,19 +32,19 @@ func newClusterAudit(a *globalFlags, local *cobra.Command) *cobra.Command {
 	filters := []string{"node", "caller", "since", "until", "before"}
 	required := func() bool { return all || slices.ContainsFunc(filters, f.Changed) }
 
-	merged := a.withClient(func(cmd *cobra.Command, args []string, c *client.Client) error {
+	merged := a.withClient(func(cmd *cobra.Command, _ []string, c *client.Client) error {
+		q.Limit, _ = f.GetInt("limit") // local defines it
 		if !required() {
-			own, err := c.Audit(cmd.Context(), 0, 1)
+			own, err := c.Audit(cmd.Context(), 0, q.Limit)
 			if err != nil {
 				return err
 			}
 			if !own.PreferMerged {
 				fmt.Fprintln(cmd.ErrOrStderr(), "note: this is one node's log; add --all for the entries of all nodes")
-				return local.RunE(cmd, args)
+				return a.show(cmd.OutOrStdout(), own, func(w io.Writer) { writeAudit(w, &own) })
 			}
 		}
 		q.Since, q.Until = since.Time, until.Time
-		q.Limit, _ = f.GetInt("limit") // local defines it
 		page, err := c.ClusterAudit(cmd.Context(), q)
 		if client.KindOf(err) == api.NotFound {
 			return errors.New("this node runs an earlier release, which lists only its own audit log; " +

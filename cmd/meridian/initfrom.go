@@ -58,14 +58,16 @@ func (s *setup) addsGatewayProfile() bool {
 // NameServer returns the host name of the name server with an index. It avoids the names of an imported zone,
 // which may be those of the old servers.
 func (s *setup) NameServer(index int) string {
-	name := func(prefix string, i int) string { return fmt.Sprintf("%s%d.%s", prefix, i+1, s.Zone) }
-	prefix := "ns"
-	for i := 0; s.Source != nil && i < len(s.Machines); i++ {
-		if s.Source.Uses(dnswire.Name(strings.ToLower(name(prefix, i)) + ".")) {
-			prefix, i = "meridian-"+prefix, -1
+	isTaken := func(name string) bool { return s.Source.Uses(dnswire.Name(strings.ToLower(name) + ".")) }
+	for prefix := "ns"; ; prefix = "meridian-" + prefix {
+		names := make([]string, max(len(s.Machines), index+1))
+		for i := range names {
+			names[i] = fmt.Sprintf("%s%d.%s", prefix, i+1, s.Zone)
+		}
+		if s.Source == nil || !slices.ContainsFunc(names, isTaken) {
+			return names[index]
 		}
 	}
-	return name(prefix, index)
 }
 
 // SampleName returns a name that the new name servers answer.

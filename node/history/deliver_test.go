@@ -89,3 +89,17 @@ func TestAuditCopiesUseFreeSpace(t *testing.T) {
 		t.Errorf("got %d bytes of events and %d of copies, want them to share %d", events, audit, limit)
 	}
 }
+
+func TestFullHistoryLeavesRoomForAuditCopies(t *testing.T) {
+	s := newNode("a", t.TempDir()).store
+	for _, st := range s.streams {
+		st.size.Store(st.limits.bytes)
+	}
+	var total int64
+	for _, st := range s.streams {
+		total += s.maxBytes(st)
+	}
+	if audit := s.maxBytes(s.streams[Audit]); audit < s.opts.MaxBytes/20 || total > s.opts.MaxBytes {
+		t.Errorf("got %d of %d bytes for the copies, want a twentieth of at most %d", audit, total, s.opts.MaxBytes)
+	}
+}

@@ -71,8 +71,7 @@ type Options struct {
 	Clustered bool // keep new records for a Replicator
 	Logger    *slog.Logger
 
-	// AuditBytes is additional space for the Audit stream. If it is 0, that stream uses the part of MaxBytes
-	// that the others leave free.
+	// AuditBytes is additional space for the Audit stream. If it is 0, that stream shares MaxBytes.
 	AuditBytes int64
 }
 
@@ -319,15 +318,20 @@ func (s *Store) maintain(st *stream, now time.Time) {
 	st.size.Store(st.log.Size())
 }
 
-// maxBytes returns the current size limit of a stream.
+// maxBytes returns the current size limit of a stream. Without space of its own, the Audit stream gets what the
+// others leave free, but at least a twentieth of the total. Traffic makes room for that, because it has a summary.
 func (s *Store) maxBytes(st *stream) int64 {
-	limit := st.limits.bytes
-	if st.name == Audit && s.opts.AuditBytes == 0 {
-		for _, other := range s.streams {
-			if other != st {
-				limit -= other.size.Load()
-			}
+	if s.opts.AuditBytes > 0 || st.name != Audit && st.name != Traffic {
+		return st.limits.bytes
+	}
+	free, reserved := s.opts.MaxBytes, s.opts.MaxBytes/20
+	for name, other := range s.streams {
+		if other != st && name != Audit {
+			free -= other.size.Load()
 		}
 	}
-	return limit
+	if st.name == Audit {
+		return max(free, reserved)
+	}
+	return min(st.limits.bytes, free-min(reserved, s.streams[Audit].size.Load()))
 }
