@@ -183,16 +183,17 @@ e2e-kubernetes: need-e2e-kubernetes $(if $(MERIDIAN_BINARY),,build) ## test the 
 	mkdir -p bin
 	GO=$(GO) MERIDIAN_BINARY='$(abspath $(or $(MERIDIAN_BINARY),$(BINARY)))' $(GO) test -count=1 -vet=off -v -timeout=30m -artifacts -outputdir='$(CURDIR)/bin' ./e2e/kubernetes $(TESTFLAGS)
 
-bench: need-bench build ## run the benchmarks that compare Meridian with other servers
-	e2e/bench/run
-	e2e/bench/run -dnssec
+bench: need-bench build ## run the benchmarks of docs/reference/performance.md
+	e2e/bench/run -rounds 5 -duration 300ms
+	e2e/bench/run -dnssec -rounds 5 -duration 500ms
 	e2e/bench/run -flood -duration 10s
 	e2e/bench/size
-	e2e/bench/gateway/run
-	e2e/bench/gateway/run -protected
-	e2e/bench/l4/run
-	e2e/bench/idle
+	e2e/bench/gateway/run -rounds 40 -duration 200ms
+	e2e/bench/gateway/run -protected -rounds 15 -duration 300ms
+	e2e/bench/l4/run -rounds 5 -duration 300ms
+	e2e/bench/services
 	e2e/bench/subscriptions
+	e2e/bench/idle 20 60
 
 generate: need-npm ## regenerate the generated files
 	$(GO) generate ./...

@@ -1,5 +1,5 @@
 // Command steering runs steering.Controller on simulated time, through the loss of each region
-// and through a healthy week. docs/reference/performance.md describes the method.
+// and through a healthy week. The README in e2e/bench describes the method.
 //
 // population.go models the clients. simulation.go connects them to real routing snapshots and to
 // the controller, as node/traffic does. gateways.go treats requests as a fluid, which
