@@ -100,7 +100,7 @@ func New(o Options) (*Node, error) {
 		n.sendLastHistory,
 		n.newProber,
 		func() error { return n.apis.Open() },
-		func() error { return n.plans.Open() },
+		func() error { return n.plans.Bootstrap.Open() },
 		n.recordTraffic,
 		n.newGateway,
 		n.newRoster,
@@ -239,7 +239,7 @@ func (n *assembly) newCluster() error {
 func (n *assembly) newRoster() error {
 	o := roster.Options{
 		Registry: n.members, Membership: n.self, Registrations: n.registrations, Push: n.registrations.PushOnce, Publisher: n.current,
-		Primary: n.plans.Primary, ForgetAfter: n.config.ForgetAfter, GatewaysChanged: n.plans.FollowGateways,
+		Primary: n.plans.Role.Primary, ForgetAfter: n.config.ForgetAfter, GatewaysChanged: n.plans.Recompiler.FollowGateways,
 		DescribeGateway: n.advertised.DescribeGateway,
 		CloseListeners: func(ctx context.Context) {
 			n.active.Withdraw(ctx)
@@ -261,7 +261,8 @@ func (n *assembly) newViews() error {
 	n.views = views.New(views.Options{
 		Self: members.Describe(c, n.options.Version), Started: n.group.Started(), DataDir: c.DataDir, Probe: c.Probe, Cluster: c.Cluster,
 		Snapshots: n.current, Registry: n.members, Peers: n.members, Leaving: n.self.Leaving, Keys: n.gossipKeys, Records: n.records, Rows: n.observer.Rows(),
-		Overrides: n.overrides, Plans: n.plans, Secrets: n.secrets, Edge: n.edge, Unassigned: n.router.Unassigned, Gateways: n.inspector, Journal: n.journal,
+		Plans: n.plans.Status, Primary: n.plans.Role.Primary, Promote: n.plans.Editor.Promote,
+		Overrides: n.overrides, Secrets: n.secrets, Edge: n.edge, Unassigned: n.router.Unassigned, Gateways: n.inspector, Journal: n.journal,
 		DNS: n.dns.Server(), Gateway: n.edge.Gateway(), Prober: n.observer.Prober(), Steering: n.gates,
 		Readiness: n.readiness.State, Slow: n.observer.Slow, Units: n.scaling.Summary, Headroom: n.headroom.Losses, NoteSteering: n.names.NoteSteering,
 		TimeFor:   n.clocks.TimeFor,
@@ -291,18 +292,19 @@ func (n *assembly) newAdmin() (err error) {
 	sources := admin.Sources{
 		Readiness: n.views, Status: n.views, Resolver: n.views, Replay: n.replayer, Geo: n.views,
 		Profiles: n.views, Locations: n.views, Location: n.views, Names: n.views, Zone: n.dns.Delegation(), Events: n.journal, Timeline: n.timeline,
-		Switches: n.overrides, Changes: n.overrides, Plan: n.plans, PlanEdit: n.plans, Resources: n.plans, PlanHistory: n.plans, Subscriptions: n.subscriptions,
-		Nodes: n.views, Cluster: n.views, Secrets: n.secrets, Tokens: n.secrets, Owners: n.plans, Records: n.challenges, Matrix: n.views,
+		Switches: n.overrides, Changes: n.overrides, Subscriptions: n.subscriptions,
+		Plan: n.plans.Status, PlanEdit: n.plans.Editor, Resources: n.plans.Editor, PlanHistory: n.plans.Archive,
+		Nodes: n.views, Cluster: n.views, Secrets: n.secrets, Tokens: n.secrets, Owners: n.plans.Ownership, Records: n.challenges, Matrix: n.views,
 		Drills: n.drills, Reports: n.drills, Backends: n.inspector, Listeners: n.inspector, Requests: n.inspector, Forecasts: n.forecasts,
 		Autoscale: n.scaling, Certificates: n.certs, Notified: n.notices, Cache: n.inspector, DNSSEC: n.dnssec,
 		Traffic: n.load, Steering: n.steering, Places: n.views, APIs: n.views, Latency: learned, LatencyEdit: learned, Backup: n.backups(),
 		Identities: n.access,
 	}
-	sources.Discard = discard.Command{Node: n.config.Name, Records: n.records, Registry: n.members, Primary: n.plans.Primary, Event: n.journal.Event}.Run
+	sources.Discard = discard.Command{Node: n.config.Name, Records: n.records, Registry: n.members, Primary: n.plans.Role.Primary, Event: n.journal.Event}.Run
 	sources.Audit = n.auditCopies.Query
 	sources.BGP = n.routes
 	sources.Incidents = n.incidents()
-	sources.AwaitPlan = n.plans.AwaitNewest
+	sources.AwaitPlan = n.plans.Follower.AwaitNewest
 	if n.observer.Prober() != nil {
 		sources.Health = n.views
 	}

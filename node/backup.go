@@ -2,7 +2,7 @@ package node
 
 import (
 	"meridian/node/backup"
-	"meridian/node/plans"
+	"meridian/node/plans/planstore"
 )
 
 // backups returns the source of this node's backups. Replicated tables are included
@@ -11,7 +11,7 @@ func (n *Node) backups() *backup.Source {
 	c := n.config
 	return backup.New(backup.Options{
 		Node: c.Name, Release: n.options.Version, Joins: c.Cluster != nil && len(c.Cluster.Join) > 0,
-		Records: n.records, Plan: n.plans.Snapshot, Disk: n.state.Disk(),
-		Files: []string{plans.HistoryFiles, "drills", "report-*", "latency", "quotas", "frozen"},
+		Records: n.records, Plan: n.plans.Archive.Snapshot, Disk: n.state.Disk(),
+		Files: []string{planstore.HistoryFiles, "drills", "report-*", "latency", "quotas", "frozen"},
 	})
 }

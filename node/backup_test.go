@@ -57,13 +57,13 @@ func TestRestoreAfterTotalLoss(t *testing.T) {
 	c.allServe(t, "192.0.2.2")
 	for _, r := range c.list {
 		wait(t, r.name+" has the records and one primary", func() bool {
-			return r.plans.Primary() == us.records.ID() && r.current.Load().Assess("japaneast").OutOfService() && len(must[[]api.Secret](t)(r.secrets.Secrets(t.Context()))) == 1
+			return r.plans.Role.Primary() == us.records.ID() && r.current.Load().Assess("japaneast").OutOfService() && len(must[[]api.Secret](t)(r.secrets.Secrets(t.Context()))) == 1
 		})
 		if got := serial(t, r.Node); got != before || len(r.members.Registered()) != 3 {
 			t.Errorf("%s: got serial %d and %d nodes, want %d and 3", r.name, got, len(r.members.Registered()), before)
 		}
 	}
-	must[api.Bundle](t)(us.plans.PlanDocument(t.Context(), "1"))
+	must[api.Bundle](t)(us.plans.Archive.PlanDocument(t.Context(), "1"))
 	us.files.write(t, "service.yaml", shopPlan("192.0.2.3"))
 	c.allServe(t, "192.0.2.3")
 	for _, r := range c.list {
@@ -95,7 +95,7 @@ func TestRestoreBesideSurvivor(t *testing.T) {
 		for _, r := range []*member{eu, us} {
 			wait(t, r.name+" has the survivor's state", func() bool {
 				_, err := r.secrets.Authenticate(t.Context(), token)
-				return err != nil && !r.current.Load().Assess("japaneast").OutOfService() && r.plans.Primary() == us.records.ID()
+				return err != nil && !r.current.Load().Assess("japaneast").OutOfService() && r.plans.Role.Primary() == us.records.ID()
 			})
 		}
 	}

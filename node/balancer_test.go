@@ -40,7 +40,7 @@ profiles: [{name: contoso, trafficRoutingMethod: Priority, monitorConfig: {inter
 			Port: netip.MustParseAddrPort(balancer.Listener.Addr().String()).Port(),
 		})
 		wait(t, "the status "+step.status, func() bool {
-			n.plans.FollowGateways(pods)
+			n.plans.Recompiler.FollowGateways(pods)
 			l := must[api.Location](t)(n.views.Location(t.Context(), "westus2"))
 			return l.Status == step.status && len(l.Gateways) == 1 && l.Gateways[0].Verdict == "up"
 		})
@@ -51,14 +51,14 @@ profiles: [{name: contoso, trafficRoutingMethod: Priority, monitorConfig: {inter
 	}{{map[string]bool{"a": true}, "Degraded"}, {nil, "Online"}} {
 		n.current.UpdateCrashed(step.crashed)
 		wait(t, "the status "+step.status, func() bool {
-			n.plans.FollowGateways(pods)
+			n.plans.Recompiler.FollowGateways(pods)
 			l := must[api.Location](t)(n.views.Location(t.Context(), "westus2"))
 			return l.Status == step.status && len(l.Gateways) == 1 && len(l.Gateways[0].Nodes) == 2-len(step.crashed)
 		})
 	}
 	for _, name := range []string{"contoso", "contoso-westus2-01.direct", "b.node"} {
 		wait(t, "the address of "+name, func() bool {
-			n.plans.FollowGateways(pods)
+			n.plans.Recompiler.FollowGateways(pods)
 			return addrs(t, n, name+".gtm.test.") == "127.0.0.1"
 		})
 	}

@@ -91,7 +91,7 @@ func (n *Node) catchUp() error {
 	n.records.CatchUp(n.group.Context())
 	ctx, cancel := context.WithTimeout(n.group.Context(), catchUpPlanTimeout)
 	defer cancel()
-	if err := n.plans.ApplyNewest(ctx); err != nil {
+	if err := n.plans.Follower.ApplyNewest(ctx); err != nil {
 		n.log.Warn("newest plan not applied before serving", "error", err)
 	}
 	n.dnssec.AwaitFirst(n.group.Context())

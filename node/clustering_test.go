@@ -47,7 +47,7 @@ func TestWithoutGossipKey(t *testing.T) {
 	}
 	before := us.seq()
 	us.files.write(t, "service.yaml", strings.Replace(threePlaces, "ttl: 1", "ttl: 2", 1))
-	must[api.AnswerChanges](t)(us.plans.Reload(t.Context()))
+	must[api.AnswerChanges](t)(us.plans.Loader.Reload(t.Context()))
 	if got := us.seq(); got != before+1 {
 		t.Errorf("plan in service: got %d, want %d", got, before+1)
 	}

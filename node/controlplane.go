@@ -63,7 +63,7 @@ func (n *assembly) newDNSSEC() (err error) {
 	n.dnssec, err = dnssec.New(dnssec.Options{
 		Node: c.Name, NameServer: c.Roles.DNS, Joins: c.Cluster != nil && len(c.Cluster.Join) > 0,
 		Records: n.records, Members: n.members, Publisher: n.current, Ring: n.secretValues.Ring,
-		IsPrimary:  func() bool { return n.plans.IsPrimary() }, // plans is created later
+		IsPrimary:  func() bool { return n.plans.Role.IsPrimary() }, // plans is created later
 		Delegation: n.delegation,
 		Event:      n.journal.Event, Group: n.group, Logger: n.log, Registerer: n.registry,
 	})
@@ -108,7 +108,7 @@ func (n *assembly) newForecasts() error {
 	}
 	n.forecasts = preview.New(preview.Options{
 		Node: n.config.Name, Members: n.members, Serving: n.current.Serving,
-		Recent: recent, Simulate: n.overrides.Simulate, CompileDraft: n.plans.CompileDraft, ClientRates: n.load.ClientRates,
+		Recent: recent, Simulate: n.overrides.Simulate, CompileDraft: n.plans.Status.CompileDraft, ClientRates: n.load.ClientRates,
 		Steering: func(ctx context.Context, l *current.Live, g *current.Generation, after *routing.Snapshot) api.ForecastSteering {
 			return n.headroom.Steering(ctx, l, g, after) // headroom is created later
 		},
@@ -131,7 +131,7 @@ func (n *assembly) newSecrets() error {
 	n.secrets = secretstore.New(secretstore.Options{
 		Node: c.Name, KeyFile: c.SecretsKeyFile, Admin: c.Admin,
 		Values: n.secretValues,
-		Plans:  n.plans, Live: n.current.Load, Startup: n.startup, Problems: n.problems,
+		Plans:  n.plans.Recompiler, Live: n.current.Load, Startup: n.startup, Problems: n.problems,
 	})
 	return n.secrets.Open()
 }

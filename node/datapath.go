@@ -247,7 +247,7 @@ func (n *assembly) newDrills() (err error) {
 	n.drills, err = drillrunner.New(drillrunner.Options{
 		Obstacle: n.failover.Obstacle,
 		Node:     c.Name, Location: c.Location, Roles: c.Roles, Transport: n.guardedTransport(),
-		Snapshots: n.current, Peers: n.members, Owners: n.owners, Primary: n.plans.Primary, Override: n.overrides.Execute,
+		Snapshots: n.current, Peers: n.members, Owners: n.owners, Primary: n.plans.Role.Primary, Override: n.overrides.Execute,
 		GatewayCounts: n.edge.Counts, ProfileCounts: n.edge.ProfileCounts,
 		Forecast: n.headroom.Drill, Gateways: n.headroom.Gateways, Reserve: n.scaling.Reserve,
 		Arrivals: n.inspector.ArrivalsOf, ClientRates: n.load.ClientRates, Gatherer: n.current.Gatherer(n.registry),

@@ -18,7 +18,7 @@ func TestPlanStoredInPart(t *testing.T) {
 	first := n.current.Load().Generation
 	must[struct{}](t)(struct{}{}, os.MkdirAll(w.path("data/"+fmt.Sprintf("plan-%d-%d", first.Version.Term, first.Version.Seq+1)+".new/taken"), 0o700))
 	w.write(t, "service.yaml", plain("192.0.2.2"))
-	must[api.AnswerChanges](t)(n.plans.Reload(t.Context()))
+	must[api.AnswerChanges](t)(n.plans.Loader.Reload(t.Context()))
 	if l := n.current.Load(); l.Serial != first.Serial+1 || l.Durable {
 		t.Fatalf("got plan %d, durable %t, want the next one with its history refused", l.Serial, l.Durable)
 	}

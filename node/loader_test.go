@@ -106,7 +106,7 @@ func TestLastKnownGood(t *testing.T) {
 	w.write(t, "service.yaml", "profiles: {")
 	n := w.start(t, nil)
 	w.write(t, "service.yaml", plain("192.0.2.1"))
-	if _, err := n.plans.Reload(t.Context()); err != nil {
+	if _, err := n.plans.Loader.Reload(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	if s := status(t, n); !s.OK || s.Plan.Rejected != "" || s.Plan.Source != w.path("service.yaml") || s.Plan.Serial != 1 {
@@ -143,7 +143,7 @@ func TestDamagedPlan(t *testing.T) {
 			w := newNodeDir(t, plain("192.0.2.1"))
 			n := w.start(t, func(o *Options) { o.Config.Roles.Admin = false })
 			w.write(t, "service.yaml", plain("192.0.2.2"))
-			if _, err := n.plans.Reload(t.Context()); err != nil {
+			if _, err := n.plans.Loader.Reload(t.Context()); err != nil {
 				t.Fatal(err)
 			}
 			stop(t, n)
@@ -165,7 +165,7 @@ func TestDamagedPlan(t *testing.T) {
 				t.Errorf("got events %v and log %s", kinds(n), w.log.String())
 			}
 			w.write(t, "service.yaml", plain("192.0.2.3"))
-			if _, err := n.plans.Reload(t.Context()); err != nil || serial(t, n) != 3 {
+			if _, err := n.plans.Loader.Reload(t.Context()); err != nil || serial(t, n) != 3 {
 				t.Errorf("next plan: got serial %d, %v, want 3: plan 2 was served once", serial(t, n), err)
 			}
 		})
@@ -181,7 +181,7 @@ func TestReload(t *testing.T) {
 	before := n.current.Load()
 	w.write(t, "service.yaml", strings.Replace(plain("192.0.2.1"), "ttl: 30", "ttl: minus", 1))
 	for range 2 {
-		if _, err := n.plans.Reload(t.Context()); err == nil || !strings.Contains(err.Error(), "service.yaml:8:10") {
+		if _, err := n.plans.Loader.Reload(t.Context()); err == nil || !strings.Contains(err.Error(), "service.yaml:8:10") {
 			t.Errorf("bad document: got %v, want service.yaml:8:10", err)
 		}
 	}
@@ -198,11 +198,11 @@ func TestReload(t *testing.T) {
 	if got := problem(status(t, n), "plan_rejected"); events != 1 || !strings.Contains(got, "service.yaml:8:10") || !strings.Contains(got, "plan 1 is still active") {
 		t.Errorf("bad document twice: got %d events and problem %q", events, got)
 	}
-	if r := must[api.PlanState](t)(n.plans.Plan(t.Context())).Rejected; r == nil || !strings.Contains(r.Why, "service.yaml:8:10") || r.File != w.path("service.yaml") || r.Since.Before(n.group.Started().Truncate(0)) {
+	if r := must[api.PlanState](t)(n.plans.Status.Plan(t.Context())).Rejected; r == nil || !strings.Contains(r.Why, "service.yaml:8:10") || r.File != w.path("service.yaml") || r.Since.Before(n.group.Started().Truncate(0)) {
 		t.Errorf("bad document: the plan shows %+v", r)
 	}
 	w.write(t, "service.yaml", plain("192.0.2.9"))
-	d, err := n.plans.Reload(t.Context())
+	d, err := n.plans.Loader.Reload(t.Context())
 	if d.Groups == 0 { // the watcher of the file was faster
 		d = *safety.Compare(after, n.current.Load().Generation)
 	}
@@ -215,7 +215,7 @@ func TestReload(t *testing.T) {
 	if !hasEvent(n, "plan_changed", "plan 2 replaces 1: shop changed") {
 		t.Errorf("events: got %v", kinds(n))
 	}
-	if d, err := n.plans.Reload(t.Context()); err != nil || len(d.Profiles) > 0 || serial(t, n) != 2 {
+	if d, err := n.plans.Loader.Reload(t.Context()); err != nil || len(d.Profiles) > 0 || serial(t, n) != 2 {
 		t.Errorf("same document: got %v, %v, serial %d", d, err, serial(t, n))
 	}
 }
@@ -227,20 +227,20 @@ func TestNotDurable(t *testing.T) {
 	n := w.start(t, nil)
 	block := blockDisk(t, w)
 	w.write(t, "service.yaml", plain("192.0.2.2"))
-	if _, err := n.plans.Reload(t.Context()); err != nil {
+	if _, err := n.plans.Loader.Reload(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	s := status(t, n)
 	if addrs(t, n, "shop.gtm.test.") != "192.0.2.2" || s.Plan.Durable || problem(s, "plan_not_durable") == "" || !hasEvent(n, "plan_not_durable", "plan 2") {
 		t.Errorf("disk full: got plan %+v, problems %v, events %v", s.Plan, s.Problems, kinds(n))
 	}
-	n.plans.RetrySaves()
+	n.plans.Activator.RetrySaves()
 	if s := status(t, n); s.Plan.Durable {
 		t.Errorf("disk still full: got durable")
 	}
 	block()
 	before := s.Generation
-	n.plans.RetrySaves()
+	n.plans.Activator.RetrySaves()
 	if s := status(t, n); !s.Plan.Durable || !s.OK || !hasEvent(n, "plan_durable", "plan 2") || s.Generation > before+1 {
 		t.Errorf("disk well: got plan %+v, problems %v, events %v", s.Plan, s.Problems, kinds(n))
 	}
@@ -291,7 +291,7 @@ func TestReloadStorm(t *testing.T) {
 	}
 	reload := func(i int) {
 		w.write(t, "service.yaml", pair(fmt.Sprintf("192.0.2.%d", i%200+1)))
-		if _, err := n.plans.Reload(t.Context()); err != nil {
+		if _, err := n.plans.Loader.Reload(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -370,12 +370,12 @@ func TestHungReload(t *testing.T) {
 	<-hangs // the file watcher's first read
 	ended, cancel := context.WithCancel(t.Context())
 	cancel()
-	if _, err := n.plans.Reload(ended); !errors.Is(err, context.Canceled) {
+	if _, err := n.plans.Loader.Reload(ended); !errors.Is(err, context.Canceled) {
 		t.Errorf("second reload: got %v, want %v", err, context.Canceled)
 	}
 	waits := make(chan error)
 	go func() {
-		_, err := n.plans.Reload(context.Background())
+		_, err := n.plans.Loader.Reload(context.Background())
 		waits <- err
 	}()
 	// The file watcher takes half of this. The rest must be enough to sync the files on a busy disk.
@@ -392,7 +392,7 @@ func TestHungReload(t *testing.T) {
 		t.Errorf("waiting reload: got %v, want %v", err, plans.ErrNotServing)
 	}
 	close(release)
-	wait(t, "the hung one is over", func() bool { return !running("(*Plans).Reload") })
+	wait(t, "the hung one is over", func() bool { return !running("(*Loader).Reload") })
 	if hasEvent(n, "plan_rejected", "") {
 		t.Errorf("a reload after the end was told: %v", kinds(n))
 	}
@@ -407,7 +407,7 @@ func TestWarningsOfTheDocument(t *testing.T) {
 		t.Errorf("at start: got %d warnings in %s, want one of the name server", got, w.log.String())
 	}
 	w.write(t, "service.yaml", strings.Replace(plain("192.0.2.1"), "ttl: 30", "ttl: minus", 1))
-	if _, err := n.plans.Reload(t.Context()); err == nil || !strings.Contains(err.Error(), "one name server") {
+	if _, err := n.plans.Loader.Reload(t.Context()); err == nil || !strings.Contains(err.Error(), "one name server") {
 		t.Errorf("bad document: got %v, want all of its problems", err)
 	}
 	s := status(t, n)
@@ -416,7 +416,7 @@ func TestWarningsOfTheDocument(t *testing.T) {
 	}
 	w.write(t, "service.yaml", plain("192.0.2.1"))
 	for range 2 {
-		if _, err := n.plans.Reload(t.Context()); err != nil {
+		if _, err := n.plans.Loader.Reload(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -22,7 +22,7 @@ func (n *assembly) newReadiness() error {
 			h, _ := n.heads.Newest()
 			return h.Version()
 		},
-		PlanRefused: func() bool { return n.plans.Refused() }, // plans is created later
+		PlanRefused: func() bool { return n.plans.Failures.Refused() }, // plans is created later
 		Event:       n.journal.Event, Logger: n.log,
 	})
 	return nil

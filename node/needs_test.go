@@ -82,7 +82,7 @@ func TestRebuiltPrimary(t *testing.T) {
 		}
 		return status == 401 && us.views.Ready().Ready
 	})
-	wait(t, "the rebuilt node to be the primary", func() bool { return eu.plans.Primary() == us.members.ID() && eu.term() == 2 })
+	wait(t, "the rebuilt node to be the primary", func() bool { return eu.plans.Role.Primary() == us.members.ID() && eu.term() == 2 })
 	must[api.AnswerChanges](t)(us.Reload(t.Context()))
 	if got := us.current.Load().Version.Hash; got != want {
 		t.Errorf("got plan %s, want the cluster's plan %s", got, want)

@@ -55,6 +55,7 @@ import (
 	"meridian/node/plans"
 	"meridian/node/plans/planhead"
 	"meridian/node/plans/preview"
+	"meridian/node/plans/primary"
 	"meridian/node/plans/usage"
 	"meridian/node/readiness"
 	"meridian/node/replica"
@@ -246,7 +247,7 @@ func (n *Node) publishHook() func(prev, next *current.Live) {
 
 // applyFirstPlan applies the plan that was loaded at start-up, if there is one.
 func (n *Node) applyFirstPlan() error {
-	first := n.plans.TakeInitial()
+	first := n.plans.Bootstrap.TakeInitial()
 	if first.Generation == nil {
 		n.log.Info("node started without a plan")
 		if n.edge.Gateway() != nil {
@@ -254,7 +255,7 @@ func (n *Node) applyFirstPlan() error {
 		}
 		return nil
 	}
-	n.plans.Serve(first.Generation, first.Durable, first.Rejected)
+	n.plans.Activator.Serve(first.Generation, first.Durable, first.Rejected)
 	l := n.current.Load()
 	if l == nil {
 		return fmt.Errorf("starting the node: %w: the DNS answers for the first plan could not be built", plans.ErrNotServing)
@@ -328,7 +329,7 @@ func (n *Node) applyPlan(g *current.Generation, durable bool, rejected string) {
 	if !n.current.Apply(g, durable, rejected, localRow) {
 		return
 	}
-	n.records.SetNodeKeys(plans.TrustedNodes(g.Service))
+	n.records.SetNodeKeys(primary.TrustedNodes(g.Service))
 	if err := n.names.Follow(g); err != nil {
 		n.log.Error("endpoint names not watched", "error", err)
 	}
@@ -364,6 +365,6 @@ func (n *Node) applyLearned(t *rtt.Table) { n.current.SetLearned(t) }
 // Reload reads the service document and applies it. It returns the changes to the DNS
 // answers. If it fails, the active plan stays in effect.
 func (n *Node) Reload(ctx context.Context) (api.AnswerChanges, error) {
-	changes, err := n.plans.Reload(ctx)
+	changes, err := n.plans.Loader.Reload(ctx)
 	return changes, n.redactor.Error(err)
 }

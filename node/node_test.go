@@ -50,7 +50,7 @@ func TestLifecycle(t *testing.T) {
 	if err := free(dnsAt.String(), adminAt); err != nil {
 		t.Error(err)
 	}
-	if _, err := n.plans.Reload(t.Context()); !errors.Is(err, plans.ErrNotServing) {
+	if _, err := n.plans.Loader.Reload(t.Context()); !errors.Is(err, plans.ErrNotServing) {
 		t.Errorf("reload after shutdown: got %v, want %v", err, plans.ErrNotServing)
 	}
 }
@@ -80,7 +80,7 @@ func TestNotStarted(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := n.plans.Reload(t.Context()); !errors.Is(err, plans.ErrNotServing) {
+	if _, err := n.plans.Loader.Reload(t.Context()); !errors.Is(err, plans.ErrNotServing) {
 		t.Errorf("reload before start: got %v, want %v", err, plans.ErrNotServing)
 	}
 	at := n.DNSAddrs()[0].String()

@@ -239,7 +239,7 @@ func TestReceiverRemoved(t *testing.T) {
 	wait(t, "both have refused", func() bool { return len(old.with("shop/a")) > 0 && len(kept.with("shop/a")) > 0 })
 
 	w.write(t, "service.yaml", one)
-	must[api.AnswerChanges](t)(n.plans.Reload(t.Context()))
+	must[api.AnswerChanges](t)(n.plans.Loader.Reload(t.Context()))
 	wait(t, "the message waits for the other one alone", func() bool {
 		return strings.Contains(string(n.recordsOf("notice")[0]), `["kept"]`)
 	})

@@ -25,7 +25,7 @@ func TestPinned(t *testing.T) {
 	c.awaitReachable(t)
 	put := func(text string) error {
 		us.files.write(t, "service.yaml", threePlaces+text)
-		_, err := us.plans.Reload(t.Context())
+		_, err := us.plans.Loader.Reload(t.Context())
 		return err
 	}
 	both, self := keysOf(us, eu), keysOf(eu)

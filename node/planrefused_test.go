@@ -39,10 +39,10 @@ func TestRevertRefusedPlan(t *testing.T) {
 			c.down(t, us)
 			atlas.lenient.Store(false)
 			c.up(t, us)
-			wait(t, "us-1 refusing the plan", us.plans.Refused)
+			wait(t, "us-1 refusing the plan", us.plans.Failures.Refused)
 
 			if source == "api" {
-				_, err := us.plans.RollbackPlan(t.Context(), older.Text, terms)
+				_, err := us.plans.Editor.RollbackPlan(t.Context(), older.Text, terms)
 				wantRefusal(t, "a rollback", err, api.Conflict, catalogue.CheckRefusedPlan)
 			} else {
 				us.files.write(t, "service.yaml", threePlaces)
@@ -51,7 +51,7 @@ func TestRevertRefusedPlan(t *testing.T) {
 
 			if name == "recovered" {
 				atlas.lenient.Store(true)
-				us.plans.FollowSecrets() // retries immediately
+				us.plans.Recompiler.FollowSecrets() // retries immediately
 			} else {
 				terms.Bypass = []string{catalogue.CheckRefusedPlan}
 				must[api.Change](t)(us.put(t, "", japanEntry, japanEntry, terms))

@@ -79,14 +79,14 @@ func TestPlanByAPI(t *testing.T) {
 
 func (r *member) plan(t *testing.T) api.PlanState {
 	t.Helper()
-	return must[api.PlanState](t)(r.Node.plans.Plan(t.Context()))
+	return must[api.PlanState](t)(r.Node.plans.Status.Plan(t.Context()))
 }
 
 // put submits the plan with old replaced by next.
 func (r *member) put(t *testing.T, match, old, next string, terms api.ChangeOptions) (api.Change, error) {
 	t.Helper()
 	r.awaitNoSuspects(t)
-	return r.Node.plans.PutPlan(t.Context(), api.Bundle{Document: strings.Replace(threePlaces, old, next, 1)}, match, terms)
+	return r.Node.plans.Editor.PutPlan(t.Context(), api.Bundle{Document: strings.Replace(threePlaces, old, next, 1)}, match, terms)
 }
 
 // testFirstPlan checks that both nodes serve the first node's file.
@@ -134,7 +134,7 @@ func testEdits(t *testing.T, c *regionSet) {
 	for i, r := range c.list {
 		all.Go(func() {
 			e := api.PlanEdit{Scale: []string{"westus2", "westeurope"}[i], To: 3 + i}
-			if _, err := r.Node.plans.EditPlan(t.Context(), e, "", operatorTerms()); err != nil {
+			if _, err := r.Node.plans.Editor.EditPlan(t.Context(), e, "", operatorTerms()); err != nil {
 				t.Errorf("%s: got %v", r.name, err)
 			}
 		})
@@ -156,7 +156,7 @@ func testRefusal(t *testing.T, c *regionSet) {
 	before := c.list[0].seq()
 	no := true
 	e := api.PlanEdit{Add: &api.LocationOrder{Name: "Brazil South", Disabled: &no}}
-	_, err := c.list[1].Node.plans.EditPlan(t.Context(), e, "", operatorTerms())
+	_, err := c.list[1].Node.plans.Editor.EditPlan(t.Context(), e, "", operatorTerms())
 	wantRefusal(t, "a plan eu-1 cannot compile", err, api.Conflict, "node eu-1 cannot compile it: building the client table")
 	held := c.list[0].plan(t).Held
 	if held == nil || len(held.Problems) != 1 || held.Problems[0].Name != "eu-1" {
@@ -165,7 +165,7 @@ func testRefusal(t *testing.T, c *regionSet) {
 	gone, cancel := context.WithCancel(t.Context())
 	cancel()
 	for range 20 { // about half of them get as far as asking eu-1
-		if _, err := c.list[0].Node.plans.EditPlan(gone, e, "", operatorTerms()); err == nil {
+		if _, err := c.list[0].Node.plans.Editor.EditPlan(gone, e, "", operatorTerms()); err == nil {
 			t.Fatal("the plan of a caller that has gone was committed without eu-1's check")
 		}
 	}
@@ -182,7 +182,7 @@ func testSafetyChecks(t *testing.T, c *regionSet) {
 		{catalogue.CheckEmptyAnswer, "trafficRoutingMethod: Performance, ttl: 1}", "trafficRoutingMethod: Priority, ttl: 1, endpoints: [{name: a, target: 192.0.2.9, endpointStatus: Disabled}]}"},
 	} {
 		before := writer.seq()
-		check := must[api.PlanCheck](t)(writer.Node.plans.CheckPlan(t.Context(), api.Bundle{Document: strings.Replace(threePlaces, tt.old, tt.next, 1)}))
+		check := must[api.PlanCheck](t)(writer.Node.plans.Status.CheckPlan(t.Context(), api.Bundle{Document: strings.Replace(threePlaces, tt.old, tt.next, 1)}))
 		if check.OK || !slices.ContainsFunc(check.Rules, func(s string) bool { return strings.HasPrefix(s, tt.rule) }) {
 			t.Errorf("%s: check says %+v", tt.rule, check)
 		}
@@ -196,13 +196,13 @@ func testSafetyChecks(t *testing.T, c *regionSet) {
 	terms := operatorTerms()
 	terms.Bypass = []string{catalogue.CheckShift}
 	two := strings.NewReplacer("name: Japan East,", "name: Japan East, disableGateway: true,", "minEnabledLocations: 1", "minEnabledLocations: 2").Replace(threePlaces)
-	_, err := writer.Node.plans.PutPlan(t.Context(), api.Bundle{Document: two}, "", terms)
+	_, err := writer.Node.plans.Editor.PutPlan(t.Context(), api.Bundle{Document: two}, "", terms)
 	wantRefusal(t, "fewer than the minimum", err, api.Conflict, catalogue.CheckMinEnabled)
 	terms.Bypass = []string{catalogue.CheckShift, catalogue.CheckMinEnabled}
-	if _, err = writer.Node.plans.PutPlan(t.Context(), api.Bundle{Document: two}, "", terms); err != nil {
+	if _, err = writer.Node.plans.Editor.PutPlan(t.Context(), api.Bundle{Document: two}, "", terms); err != nil {
 		t.Errorf("bypassed: got %v", err)
 	}
-	if _, err = writer.Node.plans.PutPlan(t.Context(), api.Bundle{Document: strings.ReplaceAll(two, "192.0.2.10", "192.0.2.17")}, "", operatorTerms()); err != nil {
+	if _, err = writer.Node.plans.Editor.PutPlan(t.Context(), api.Bundle{Document: strings.ReplaceAll(two, "192.0.2.10", "192.0.2.17")}, "", operatorTerms()); err != nil {
 		t.Errorf("a plan that leaves no fewer than there were: got %v", err)
 	}
 	terms.Bypass = []string{catalogue.CheckDegraded}
@@ -221,10 +221,10 @@ func testSafetyChecks(t *testing.T, c *regionSet) {
 // the diff.
 func testRollback(t *testing.T, c *regionSet) {
 	before := c.list[0].plan(t).Version
-	if out := must[api.Change](t)(c.list[1].Node.plans.RollbackPlan(t.Context(), "1", operatorTerms())); !out.Noop {
+	if out := must[api.Change](t)(c.list[1].Node.plans.Editor.RollbackPlan(t.Context(), "1", operatorTerms())); !out.Noop {
 		t.Fatalf("rollback to what is in service: got %+v, want no change", out)
 	}
-	out := must[api.Change](t)(c.list[1].Node.plans.RollbackPlan(t.Context(), "2", operatorTerms()))
+	out := must[api.Change](t)(c.list[1].Node.plans.Editor.RollbackPlan(t.Context(), "2", operatorTerms()))
 	after := c.list[1].plan(t).Version
 	if !out.Reached || after.Seq != before.Seq+1 || after.Hash == before.Hash {
 		t.Errorf("got %+v and version %+v, want the second plan as %d", out, after, before.Seq+1)
@@ -232,18 +232,18 @@ func testRollback(t *testing.T, c *regionSet) {
 	for _, r := range c.list {
 		var history []api.PlanEntry
 		wait(t, "the whole history at "+r.name, func() bool {
-			history = must[[]api.PlanEntry](t)(r.Node.plans.PlanHistory(t.Context(), 100))
+			history = must[[]api.PlanEntry](t)(r.Node.plans.Archive.PlanHistory(t.Context(), 100))
 			return len(history) == int(after.Seq)
 		})
 		if !history[0].Serving || history[0].Version != after || history[0].Reason != "test" {
 			t.Errorf("%s: history of %d, first %+v", r.name, len(history), history[0])
 		}
-		diff := must[api.PlanDiff](t)(r.Node.plans.PlanDiff(t.Context(), "1", "2"))
+		diff := must[api.PlanDiff](t)(r.Node.plans.Archive.PlanDiff(t.Context(), "1", "2"))
 		if !strings.Contains(diff.Document, "192.0.2.11") || len(diff.Answers.Profiles) == 0 {
 			t.Errorf("%s: difference %+v", r.name, diff)
 		}
 	}
-	_, err := c.list[0].Node.plans.RollbackPlan(t.Context(), "99", operatorTerms())
+	_, err := c.list[0].Node.plans.Editor.RollbackPlan(t.Context(), "99", operatorTerms())
 	wantRefusal(t, "a plan that never was", err, api.NotFound, "99")
 }
 
@@ -272,8 +272,8 @@ func testPromote(t *testing.T, c *regionSet) {
 	if !out.Reached || us.term() != 2 || eu.term() != 2 || us.plan(t).Version.Hash != hash {
 		t.Errorf("got %+v, terms %d and %d, want the same plan in term 2", out, us.term(), eu.term())
 	}
-	if us.plans.IsPrimary() || !eu.plans.IsPrimary() {
-		t.Errorf("got writers %v and %v, want eu-1 alone", us.plans.IsPrimary(), eu.plans.IsPrimary())
+	if us.plans.Role.IsPrimary() || !eu.plans.Role.IsPrimary() {
+		t.Errorf("got writers %v and %v, want eu-1 alone", us.plans.Role.IsPrimary(), eu.plans.Role.IsPrimary())
 	}
 	if _, err := us.put(t, "", "192.0.2.10", "192.0.2.14", operatorTerms()); err != nil {
 		t.Errorf("a plan by the new writer: got %v", err)
@@ -291,7 +291,7 @@ func testPromote(t *testing.T, c *regionSet) {
 		t.Errorf("a plan by the promoted writer: got %v", err)
 	}
 	c.up(t, eu)
-	wait(t, "the old writer stepping down", func() bool { return !eu.plans.IsPrimary() && eu.term() == 3 && eu.seq() == us.seq() })
+	wait(t, "the old writer stepping down", func() bool { return !eu.plans.Role.IsPrimary() && eu.term() == 3 && eu.seq() == us.seq() })
 }
 
 // TestPromoteDuringNewPlan: a node that is promoted while it takes up a new plan keeps
@@ -306,13 +306,13 @@ func TestPromoteDuringNewPlan(t *testing.T) {
 	eu.current.ObserveLocal(healthprobe.Row{Observer: eu.name, Location: eu.config.Location}, func(*healthprobe.Quorum) { <-held }) // blocks the publisher
 	must[api.Change](t)(us.put(t, "", "192.0.2.10", "192.0.2.14", api.ChangeOptions{By: "alice", Wait: api.WaitNone}))
 	want := us.plan(t).Version.Hash
-	wait(t, "eu-1 taking up the plan", func() bool { return running("(*Plans).activate") })
+	wait(t, "eu-1 taking up the plan", func() bool { return running("(*Activator).activate") })
 	promoted := make(chan error, 1)
 	go func() {
-		_, err := eu.plans.Promote(t.Context(), "eu-1", operatorTerms())
+		_, err := eu.plans.Editor.Promote(t.Context(), "eu-1", operatorTerms())
 		promoted <- err
 	}()
-	wait(t, "the promotion waiting for its turn", func() bool { return running("(*Plans).submit") })
+	wait(t, "the promotion waiting for its turn", func() bool { return running("(*submitter).submit") })
 	release()
 	if err := <-promoted; err != nil {
 		t.Fatal(err)
@@ -337,13 +337,13 @@ func TestPromoteOverRefusedPlan(t *testing.T) {
 			c.down(t, eu)
 			terms := api.ChangeOptions{By: "alice", Wait: api.WaitNone}
 			older := us.plan(t).Version
-			must[api.Change](t)(us.plans.EditPlan(t.Context(), api.PlanEdit{Add: &api.LocationOrder{Name: "Brazil South"}}, "", terms))
+			must[api.Change](t)(us.plans.Editor.EditPlan(t.Context(), api.PlanEdit{Add: &api.LocationOrder{Name: "Brazil South"}}, "", terms))
 			newest := us.plan(t).Version
 			c.up(t, eu)
 			wait(t, "eu-1 refusing the plan", func() bool { return strings.Contains(statusOf(t, eu.Node, "plan_refused"), errFarAway.Error()) })
 			atlas.lenient.Store(usable)
 
-			out := must[api.Change](t)(eu.plans.Promote(t.Context(), "eu-1", terms))
+			out := must[api.Change](t)(eu.plans.Editor.Promote(t.Context(), "eu-1", terms))
 			want := older
 			if usable {
 				want = newest
@@ -453,9 +453,9 @@ func TestRestartAnnouncesPlan(t *testing.T) {
 	b := must[*configs.Bundle](t)(resource.Apply(before.Bundle, api.ResourceEdit{Changes: []api.ResourceChange{
 		{Action: api.ActionUpdate, Kind: "location", Name: "westus2", Set: []api.Assignment{{Key: "sku.capacity", Value: 7}}},
 	}}))
-	v := us.plans.NextVersion()
-	g := must[*current.Generation](t)(us.plans.CompileDraft(api.Bundle{Document: string(b.Document)})).WithVersion(v, before.Source)
-	stopped := us.plans
+	v := us.plans.Role.NextVersion()
+	g := must[*current.Generation](t)(us.plans.Status.CompileDraft(api.Bundle{Document: string(b.Document)})).WithVersion(v, before.Source)
+	stopped := us.plans.LastGood
 	c.down(t, us)
 	if !stopped.Persist(g) { // as if it had stopped before the announcement
 		t.Fatal("not kept")

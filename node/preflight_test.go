@@ -42,7 +42,7 @@ apis: [{name: a, path: /, %s}]
 		"127.0.0.2 is refused": document("old.shop", `serviceUrl: "`+refusedPod.URL+`"`),
 		"the signing keys":     document("old.shop", web+`, jwt: {audience: a, issuer: "`+pod+`"}`),
 	} {
-		if got := must[api.PlanCheck](t)(s.plans.CheckPlan(t.Context(), api.Bundle{Document: text})); got.OK || !strings.Contains(fmt.Sprint(got.Rules), want) {
+		if got := must[api.PlanCheck](t)(s.plans.Status.CheckPlan(t.Context(), api.Bundle{Document: text})); got.OK || !strings.Contains(fmt.Sprint(got.Rules), want) {
 			t.Errorf("got rules %q and problems %v, want %q", got.Rules, got.Problems, want)
 		}
 	}
@@ -61,8 +61,8 @@ apis: [{name: a, path: /, %s}]
 
 	broken, terms := api.Bundle{Document: document("gone.shop", web)}, operatorTerms()
 	w.write(t, "service.yaml", broken.Document)
-	_, err := s.plans.PutPlan(t.Context(), broken, "", terms)
+	_, err := s.plans.Editor.PutPlan(t.Context(), broken, "", terms)
 	wantRefusal(t, "without a bypass", err, api.Conflict, catalogue.CheckDependencies)
 	terms.Bypass = []string{catalogue.CheckDependencies}
-	must[api.Change](t)(s.plans.PutPlan(t.Context(), broken, "", terms))
+	must[api.Change](t)(s.plans.Editor.PutPlan(t.Context(), broken, "", terms))
 }

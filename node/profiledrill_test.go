@@ -67,7 +67,7 @@ func TestProfileDrills(t *testing.T) {
 	must[api.Change](t)(jp.overrides.Switch(t.Context(), stop, operatorTerms()))
 	terms := operatorTerms()
 	terms.Bypass = []string{"liveTraffic"}
-	must[api.Change](t)(us.plans.PutPlan(t.Context(), api.Bundle{Document: others}, "", terms))
+	must[api.Change](t)(us.plans.Editor.PutPlan(t.Context(), api.Bundle{Document: others}, "", terms))
 	wait(t, "the end of the removed profile's overrides and drill", func() bool { return len(eu.current.Load().Outcome.Effective) == 0 })
 
 	must[struct{}](t)(struct{}{}, eu.registrations.CommitOwn(string(eu.members.ID()), must[[]byte](t)(withoutFeatures(t, eu))))

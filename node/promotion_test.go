@@ -31,7 +31,7 @@ func shopPlan(address string) string {
 
 func (r *member) apply(t *testing.T, address string, terms api.ChangeOptions) (api.Change, error) {
 	t.Helper()
-	return r.plans.PutPlan(t.Context(), api.Bundle{Document: shopPlan(address)}, "", terms)
+	return r.plans.Editor.PutPlan(t.Context(), api.Bundle{Document: shopPlan(address)}, "", terms)
 }
 
 // allServe waits until the running nodes answer an address from the same plan.
@@ -56,7 +56,7 @@ func promoteWithWarning(t *testing.T, at *member, node, rule string) {
 	for _, dryRun := range []bool{true, false} {
 		terms, before := noWait(), at.term()
 		terms.DryRun = dryRun
-		if out := must[api.Change](t)(at.plans.Promote(t.Context(), node, terms)); !hasFinding(out, rule) {
+		if out := must[api.Change](t)(at.plans.Editor.Promote(t.Context(), node, terms)); !hasFinding(out, rule) {
 			t.Errorf("promoting %s, dry run %t: got findings %+v, want %s", node, dryRun, out.Findings, rule)
 		}
 		if dryRun && at.term() != before {
@@ -171,7 +171,7 @@ func TestSupersededPlan(t *testing.T) {
 				})
 				var h []api.PlanEntry
 				wait(t, r.name+" lists both superseded plans", func() bool {
-					h = must[[]api.PlanEntry](t)(r.plans.PlanHistory(t.Context(), 10))
+					h = must[[]api.PlanEntry](t)(r.plans.Archive.PlanHistory(t.Context(), 10))
 					return len(h) >= 4
 				})
 				if len(h) != 4 || h[0].Parent == nil || *h[0].Parent != first || h[0].Superseded ||
@@ -185,12 +185,12 @@ func TestSupersededPlan(t *testing.T) {
 				return len(files) > 0
 			})
 			c.down(t, us)
-			_, err := jp.plans.DismissPlan(t.Context(), first.Text, noWait())
+			_, err := jp.plans.Editor.DismissPlan(t.Context(), first.Text, noWait())
 			wantRefusal(t, "dismissing an ancestor", err, api.Conflict, "not superseded")
 			if tt.name == "restore" {
-				must[api.Change](t)(jp.plans.RollbackPlan(t.Context(), lost.Text, noWait()))
+				must[api.Change](t)(jp.plans.Editor.RollbackPlan(t.Context(), lost.Text, noWait()))
 			} else {
-				must[api.Change](t)(jp.plans.DismissPlan(t.Context(), lost.Text, noWait()))
+				must[api.Change](t)(jp.plans.Editor.DismissPlan(t.Context(), lost.Text, noWait()))
 			}
 			c.allServe(t, tt.want)
 			if tt.source == "api" { // us-1 misses the plan that resolved the problem
@@ -216,9 +216,9 @@ func TestRefusedPlanChangesNothing(t *testing.T) {
 	for _, r := range c.list {
 		_, err := r.apply(t, "192.0.2.2", long)
 		wantRefusal(t, "apply at "+r.name, err, api.Invalid, "1200 bytes")
-		_, err = r.plans.RollbackPlan(t.Context(), "1", long)
+		_, err = r.plans.Editor.RollbackPlan(t.Context(), "1", long)
 		wantRefusal(t, "rollback at "+r.name, err, api.Invalid, "1200 bytes")
-		_, err = r.plans.Promote(t.Context(), "eu-1", long)
+		_, err = r.plans.Editor.Promote(t.Context(), "eu-1", long)
 		wantRefusal(t, "promotion at "+r.name, err, api.Invalid, "1200 bytes")
 	}
 
@@ -227,7 +227,7 @@ func TestRefusedPlanChangesNothing(t *testing.T) {
 	for _, dryRun := range []bool{true, false} {
 		terms := noWait()
 		terms.DryRun = dryRun
-		_, err := us.plans.Promote(t.Context(), "eu-1", terms)
+		_, err := us.plans.Editor.Promote(t.Context(), "eu-1", terms)
 		wantRefusal(t, "promoting a dead node", err, api.Unavailable, "eu-1 cannot be promoted because node us-1 cannot reach it")
 	}
 	for _, blob := range []string{"plan-1-2", planhead.File} { // the disk fills up at either step

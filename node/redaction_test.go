@@ -258,7 +258,7 @@ func TestSecretsAreNeverShown(t *testing.T) {
 		fmt.Sprintf("notifications:\n  - {name: reader, type: Webhook, url: %q}\n", pager.URL), 1)
 	terms := operatorTerms()
 	terms.Bypass = []string{catalogue.CheckLiveTraffic, catalogue.CheckDependencies}
-	must[api.Change](t)(s.plans.PutPlan(t.Context(), policyPlan(document, policies), "", terms))
+	must[api.Change](t)(s.plans.Editor.PutPlan(t.Context(), policyPlan(document, policies), "", terms))
 
 	token := base64.RawURLEncoding.EncodeToString([]byte(`{"alg":"RS256"}`)) + ".e30.AAAA"
 	for name := range policies {
@@ -303,7 +303,7 @@ func TestSignInShowsNoSecret(t *testing.T) {
 		o.setSecrets(map[string]string{"web": marker + "web+/", "device": marker + "device"})
 		document += fmt.Sprintf(`access: {signIn: {issuer: %q, clientId: a, secret: web,
   deviceClient: {clientId: bc, secret: device}, rules: [{claims: {sub: [a]}, role: admin}]}}`, provider.URL)
-		must[api.Change](t)(s.plans.PutPlan(t.Context(), api.Bundle{Document: document}, "", operatorTerms()))
+		must[api.Change](t)(s.plans.Editor.PutPlan(t.Context(), api.Bundle{Document: document}, "", operatorTerms()))
 
 		request := api.LoginRequest{RedirectURI: "http://localhost/"}
 		prompt := must[api.LoginPrompt](t)(s.access.BeginLogin(t.Context(), request))
@@ -344,7 +344,7 @@ backends: [{name: web, url: %q}]
 `, web.URL), map[string]string{"a": strings.ReplaceAll(inbound, "ECHO", echo.URL)})
 	}
 	change := func(inbound string) any { return map[string]any{"plan": plan(inbound), "reason": "test"} }
-	must[api.Change](t)(s.plans.PutPlan(t.Context(), plan(""), "", operatorTerms()))
+	must[api.Change](t)(s.plans.Editor.PutPlan(t.Context(), plan(""), "", operatorTerms()))
 	s.want(t, "/a", http.StatusOK, "web")
 
 	const keys = `<validate-jwt header-name="Authorization"><openid-config url="%s"/></validate-jwt>`
@@ -389,7 +389,7 @@ func TestCommonSecretValuesChangeNoOutput(t *testing.T) {
 	o.setSecrets(map[string]string{"a": "Payments", "b": "Priority", "c": "Online", "d": "profile/"})
 	document := strings.Replace(plain("192.0.2.1"), "shop", "payments", 1) + locations +
 		"namedValues: [{name: a, secret: a}, {name: b, secret: b}, {name: c, secret: c}, {name: d, secret: d}]"
-	must[api.Change](t)(s.plans.PutPlan(t.Context(), api.Bundle{Document: document}, "", operatorTerms()))
+	must[api.Change](t)(s.plans.Editor.PutPlan(t.Context(), api.Bundle{Document: document}, "", operatorTerms()))
 	for _, path := range []string{"/v1/profiles/payments", "/v1/plan/document", "/v1/resolve?name=payments"} {
 		if got := o.call(http.MethodGet, path, nil); strings.Contains(got, "***") || !strings.Contains(got, "192.0.2.1") {
 			t.Errorf("%s: got %s, want the profile with nothing masked", path, got)

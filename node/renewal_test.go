@@ -24,7 +24,7 @@ func TestUnusableSecret(t *testing.T) {
 	w.write(t, "service.yaml", plain("192.0.2.1")+`
 backends: [{name: b, url: "http://192.0.2.40", credentials: {header: {x-key: [{secret: partner}]}}}]
 `)
-	must[api.AnswerChanges](t)(s.plans.Reload(t.Context()))
+	must[api.AnswerChanges](t)(s.plans.Loader.Reload(t.Context()))
 	set("two\nlines")
 	if !reported() {
 		t.Fatal("a value that cannot be used is not reported")
@@ -35,7 +35,7 @@ backends: [{name: b, url: "http://192.0.2.40", credentials: {header: {x-key: [{s
 	}
 	set("two\nlines")
 	w.write(t, "service.yaml", plain("192.0.2.1"))
-	must[api.AnswerChanges](t)(s.plans.Reload(t.Context()))
+	must[api.AnswerChanges](t)(s.plans.Loader.Reload(t.Context()))
 	if reported() {
 		t.Error("told of although the plan names the secret no more")
 	}

@@ -24,7 +24,7 @@ func (n *assembly) newReplay() error {
 	n.replayer = replay.New(replay.Options{
 		Node: c.Name, Release: n.options.Version, Members: n.members, Serving: n.current.Serving,
 		Compiler: &current.Compiler{Atlas: n.options.atlas, Node: c, Log: slog.New(slog.DiscardHandler)},
-		Refresh:  n.historyPeers.Refresh, Bundle: n.plans.Bundle, Events: n.timeline.Query,
+		Refresh:  n.historyPeers.Refresh, Bundle: n.plans.Syncer.Bundle, Events: n.timeline.Query,
 	})
 	return nil
 }

@@ -106,7 +106,7 @@ func (n *Node) report() nodereport.Report {
 	if l == nil {
 		return r
 	}
-	n.plans.FillReport(&r, l)
+	n.plans.Status.FillReport(&r, l)
 	r.Unassigned = n.router.Unassigned(l.Generation)
 	r.Outliers = n.inspector.OwnOutliers()
 	r.SetUnusable(n.inspector.UnusableBackends(now), l.Index.Backends)

@@ -392,7 +392,7 @@ apis: [{name: echo, path: /echo, backend: echo}, {name: other%d, path: /other%d,
 	before := s.current.Load().Serial
 	for i := 1; i <= 50; i++ {
 		w.write(t, "service.yaml", plan(i))
-		if _, err := s.plans.Reload(t.Context()); err != nil {
+		if _, err := s.plans.Loader.Reload(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -480,13 +480,13 @@ apis: [{name: b, path: /, backend: b}]
 	s := startGatewayNode(t, w, allowLoopback, nil)
 	secretPlan := plan(`, credentials: {header: {x-key: [{secret: partner}]}}`)
 	w.write(t, "service.yaml", secretPlan)
-	if _, err := s.plans.Reload(t.Context()); err == nil || !strings.Contains(err.Error(), "partner") {
+	if _, err := s.plans.Loader.Reload(t.Context()); err == nil || !strings.Contains(err.Error(), "partner") {
 		t.Errorf("a missing secret: got %v, want the plan refused", err)
 	}
 	s.want(t, "/x", 200, "")
 	for _, value := range []string{"one", "two"} {
 		must[api.Change](t)(s.Node.secrets.SetSecret(t.Context(), "partner", []byte(value), operatorTerms()))
-		if _, err := s.plans.Reload(t.Context()); err != nil {
+		if _, err := s.plans.Loader.Reload(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		wait(t, "secret "+value, func() bool {

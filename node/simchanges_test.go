@@ -123,7 +123,7 @@ func (s *simulation) changePlan(r *simRegion) {
 	kind := s.rand.IntN(10)
 	if s.planSource == "file" && kind < 9 { // operators mostly edit the file at a node that acts as primary
 		for _, other := range s.regions {
-			if other.serving() && other.process.node.plans.Primary() == other.process.node.members.ID() {
+			if other.serving() && other.process.node.plans.Role.Primary() == other.process.node.members.ID() {
 				r = other
 			}
 		}
@@ -148,7 +148,7 @@ func (s *simulation) changePlan(r *simRegion) {
 	c := s.newChange(r, "plan")
 	c.isPlan = true
 	s.submit(c, func(ctx context.Context, n *Node, t api.ChangeOptions) (api.Change, error) {
-		return n.plans.PutPlan(ctx, api.Bundle{Document: document}, ifMatch, t)
+		return n.plans.Editor.PutPlan(ctx, api.Bundle{Document: document}, ifMatch, t)
 	})
 }
 
@@ -168,7 +168,7 @@ func (s *simulation) promoteAt(r, target *simRegion) {
 		return
 	}
 	s.submit(s.newChange(r, "promote %s", target.name), func(ctx context.Context, n *Node, t api.ChangeOptions) (api.Change, error) {
-		return n.plans.Promote(ctx, target.name, t)
+		return n.plans.Editor.Promote(ctx, target.name, t)
 	})
 }
 

@@ -12,7 +12,7 @@ import (
 	"meridian/dnsserver"
 	"meridian/internal/network/dnswire"
 	"meridian/node/current"
-	"meridian/node/plans"
+	"meridian/node/plans/planhead"
 	"meridian/routing"
 )
 
@@ -36,7 +36,7 @@ type simAnswer struct {
 	down     simSet
 }
 
-func (a simAnswer) versionText() string { return plans.ShowVersion(a.version).Text }
+func (a simAnswer) versionText() string { return planhead.ShowVersion(a.version).Text }
 
 func (a simAnswer) String() string {
 	if a.plan == nil {
@@ -247,7 +247,7 @@ func (s *simulation) converged() bool {
 		}
 		head, known := p.node.heads.Newest()
 		return !known || !p.node.records.Complete() || head.Version() != p.answers.version || p.answers != first.answers || p.answers.down != 0 ||
-			p.answers.regions|p.answers.disabled != s.allRegions() || p.node.plans.Primary() != first.node.plans.Primary() ||
+			p.answers.regions|p.answers.disabled != s.allRegions() || p.node.plans.Role.Primary() != first.node.plans.Role.Primary() ||
 			len(p.node.members.Reachable()) != len(s.regions)-1 || !slices.Equal(overrideIDs(p.node), overrideIDs(first.node))
 	})
 }
@@ -263,7 +263,7 @@ func overrideIDs(n *Node) (ids []string) {
 // superseded returns the served plan that a problem reports as superseded.
 func (s *simulation) superseded(p api.Problem) (intent.PlanVersion, bool) {
 	for v := range s.plans {
-		if p.Code == "plan_superseded" && strings.Contains(p.Text, "plan rollback "+plans.ShowVersion(v).Text) {
+		if p.Code == "plan_superseded" && strings.Contains(p.Text, "plan rollback "+planhead.ShowVersion(v).Text) {
 			return v, true
 		}
 	}
@@ -310,7 +310,9 @@ func (s *simulation) checkRestore(r *simRegion, problems []api.Problem) {
 		lost, n := s.plans[v].change, r.process.node
 		lost.served = false // it may be proposed once more
 		var err error
-		s.unlocked(func() { _, err = n.plans.RollbackPlan(s.t.Context(), plans.ShowVersion(v).Text, operatorTerms()) })
+		s.unlocked(func() {
+			_, err = n.plans.Editor.RollbackPlan(s.t.Context(), planhead.ShowVersion(v).Text, operatorTerms())
+		})
 		s.noError(err)
 		s.settle()
 		if s.failure == "" && r.process.answers.plan != lost {

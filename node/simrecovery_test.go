@@ -131,7 +131,7 @@ func (s *simulation) withoutEffect(action func()) {
 		s.failf("recovery changed the answers: got %v, want %v", now, before)
 	}
 	s.within(2*simRejoin, "no running node is the primary", func() bool {
-		return slices.ContainsFunc(s.regions, func(r *simRegion) bool { return r.serving() && r.process.node.plans.IsPrimary() })
+		return slices.ContainsFunc(s.regions, func(r *simRegion) bool { return r.serving() && r.process.node.plans.Role.IsPrimary() })
 	})
 }
 

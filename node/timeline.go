@@ -22,7 +22,7 @@ import (
 // openTimeline runs before the components that the timeline reads are created, because they record
 // events from the start.
 func (n *Node) openTimeline() {
-	backendProfiles := func(name string) []string { return n.plans.BackendProfiles(name) }
+	backendProfiles := func(name string) []string { return n.plans.Ownership.BackendProfiles(name) }
 	n.causes = causes.New(causes.Options{Nodes: n.runningNodes, Verdicts: n.verdicts, BackendProfiles: backendProfiles})
 	n.timeline = timeline.New(timeline.Options{
 		Node: n.config.Name, Clustered: n.config.Cluster != nil, Retention: n.config.History.Retention, Store: n.history,
@@ -70,7 +70,7 @@ func (n *Node) silentSince(r members.Report) time.Time {
 
 // runningNodes lists the nodes that have not announced a shutdown.
 func (n *Node) runningNodes() (out []causes.Node) {
-	reports, primary := n.members.Reports(), n.plans.Primary()
+	reports, primary := n.members.Reports(), n.plans.Role.Primary()
 	for _, p := range n.members.Registered() {
 		node := causes.Node{Name: p.Name, Location: p.Place, Primary: p.ID == primary}
 		if p.ID != n.members.ID() {

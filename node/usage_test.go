@@ -34,7 +34,7 @@ func TestRemovingWhatHasTraffic(t *testing.T) {
 			text = strings.Replace(text, line, "", 1)
 		}
 		us.awaitNoSuspects(t)
-		return us.plans.PutPlan(t.Context(), api.Bundle{Document: text}, "", terms)
+		return us.plans.Editor.PutPlan(t.Context(), api.Bundle{Document: text}, "", terms)
 	}
 	eu.visit(t, "contoso.gtm.test")
 	ask(t, eu.Node, "asked.gtm.test.", must[uint16](t)(dnswire.ParseType("TXT")))
@@ -43,7 +43,7 @@ func TestRemovingWhatHasTraffic(t *testing.T) {
 	c.down(t, us)
 	c.up(t, us)
 	wait(t, "the other node's traffic", func() bool {
-		check := must[api.PlanCheck](t)(us.plans.CheckPlan(t.Context(), api.Bundle{Document: strings.Replace(whole, page, "", 1)}))
+		check := must[api.PlanCheck](t)(us.plans.Status.CheckPlan(t.Context(), api.Bundle{Document: strings.Replace(whole, page, "", 1)}))
 		return strings.Contains(strings.Join(check.Rules, ""), "API page, which had traffic")
 	})
 	for line, want := range map[string]string{page: "API page", shop: "name shop.gtm.test", asking: "TXT record asked.gtm.test"} {
@@ -88,7 +88,7 @@ func TestStartWithHalfADocument(t *testing.T) {
 		t.Errorf("got answer %q and status %q, want the saved plan served and the document held", got, statusOf(t, n, "plan_held"))
 	}
 	w.write(t, "service.yaml", head+"safety: {allowRemoval: [name/shop.gtm.test]}\n")
-	must[api.AnswerChanges](t)(n.plans.Reload(t.Context()))
+	must[api.AnswerChanges](t)(n.plans.Loader.Reload(t.Context()))
 }
 
 // TestRemovalDuringOutage: a node that does not reply holds a removal only if no
@@ -102,9 +102,9 @@ func TestRemovalDuringOutage(t *testing.T) {
 	c := startRegions(t, ownGateways+apis+record, list)
 	us := list[0]
 	c.down(t, list[1])
-	_, err := us.plans.PutPlan(t.Context(), api.Bundle{Document: ownGateways + record}, "", noWait())
+	_, err := us.plans.Editor.PutPlan(t.Context(), api.Bundle{Document: ownGateways + record}, "", noWait())
 	wantRefusal(t, "removing an API without any gateway", err, api.Conflict, "API page, whose traffic is unknown")
-	if _, err := us.plans.PutPlan(t.Context(), api.Bundle{Document: ownGateways + apis}, "", noWait()); err != nil {
+	if _, err := us.plans.Editor.PutPlan(t.Context(), api.Bundle{Document: ownGateways + apis}, "", noWait()); err != nil {
 		t.Errorf("removing a record that no running name server was asked for: got %v", err)
 	}
 }

@@ -138,7 +138,7 @@ func layers() []layer {
 		{path: "node/history/audit", allow: []string{
 			"admin", "admin/api", "internal/storage/segmentlog", "node/history", "node/support/lifecycle",
 		}},
-		{path: "node/history/replay", allow: []string{"admin/api", "cluster/intent", "configs", "dnsserver", "internal/network/dnswire", "internal/storage/segmentlog", "node/current", "node/history", "node/members", "node/plans", "node/views/answer", "routing", "routing/geo", "routing/geo/rtt"}},
+		{path: "node/history/replay", allow: []string{"admin/api", "cluster/intent", "configs", "dnsserver", "internal/network/dnswire", "internal/storage/segmentlog", "node/current", "node/history", "node/members", "node/plans/planhead", "node/views/answer", "routing", "routing/geo", "routing/geo/rtt"}},
 		{path: "node/history/incident", allow: []string{"admin/api", "cluster/intent", "gateway", "internal/drill", "internal/storage/segmentlog", "node/current", "node/history", "node/members", "routing"}},
 		{path: "node/failover", allow: []string{
 			"admin/api", "cluster/intent", "healthprobe", "internal/network/arrivals", "node/current", "node/members",
@@ -156,12 +156,32 @@ func layers() []layer {
 		{path: "node/observer", allow: []string{"internal/network/arrivals", "cluster", "cluster/intent", "configs", "healthprobe", "internal/network/dnswire", "internal/network/fdlimit", "internal/network/resolver", "internal/storage/store", "node/current", "node/current/publisher", "node/members", "node/members/nodereport", "node/members/rpc", "node/replica", "node/support/lifecycle", "node/support/statefile", "routing"}},
 		{path: "node/overrides", allow: []string{"admin/api", "cluster", "cluster/intent", "configs", "gateway/backend", "internal/outlier", "internal/text/shorten", "node/current", "node/current/publisher", "node/current/safety", "node/members", "node/overrides/overridetable", "node/replica", "node/support/journal", "routing", "routing/steering"}},
 		{path: "node/overrides/overridetable", allow: []string{"cluster", "cluster/intent", "node/current", "node/replica"}},
-		{path: "node/plans", allow: []string{"admin/api", "cluster", "cluster/intent", "configs", "internal/backoff", "internal/filewatch", "internal/storage/store", "internal/text/textfile", "node/current", "node/current/publisher", "node/current/safety", "node/members", "node/members/nodereport", "node/members/rpc", "node/plans/planhead", "node/plans/resource", "node/plans/scope", "node/replica", "node/support/journal", "node/support/lifecycle", "node/support/problems", "node/support/statefile", "routing"}},
-		{path: "node/plans/planhead", allow: []string{"cluster", "cluster/intent", "node/replica"}},
+		{path: "node/plans", allow: []string{
+			"admin/api", "cluster", "cluster/intent", "configs", "internal/backoff", "internal/filewatch",
+			"internal/text/textfile", "node/current", "node/current/publisher", "node/current/safety", "node/members",
+			"node/members/nodereport", "node/members/rpc", "node/plans/planhead", "node/plans/planstore",
+			"node/plans/plansync", "node/plans/primary", "node/plans/resource", "node/plans/scope", "node/plans/trials",
+			"node/replica", "node/support/journal", "node/support/lifecycle", "node/support/problems",
+			"node/support/statefile", "routing",
+		}},
+		{path: "node/plans/planhead", allow: []string{"admin/api", "cluster", "cluster/intent", "node/replica"}},
+		{path: "node/plans/planstore", allow: []string{
+			"cluster", "cluster/intent", "configs", "node/current", "node/plans/planhead", "node/support/statefile",
+		}},
+		{path: "node/plans/plansync", allow: []string{
+			"admin/api", "cluster", "cluster/intent", "configs", "node/current", "node/members", "node/members/rpc",
+			"node/plans/planhead", "node/plans/planstore", "node/support/lifecycle",
+		}},
 		{path: "node/plans/preflight", allow: []string{"cluster", "cluster/intent", "configs", "gateway/backend", "gateway/pipeline", "gateway/policy", "gateway/policy/jwt", "node/current", "node/current/safety", "node/members", "node/members/rpc", "routing"}},
 		{path: "node/plans/preview", allow: []string{"admin/api", "cluster", "cluster/intent", "configs", "dnsserver", "internal/autoscale", "node/current", "node/members", "node/members/rpc", "routing", "routing/forecast", "routing/geo"}},
+		{path: "node/plans/primary", allow: []string{
+			"admin/api", "cluster", "cluster/intent", "configs", "node/current", "node/members", "node/plans/planhead",
+		}},
 		{path: "node/plans/resource", allow: []string{"admin/api", "configs", "internal/network/dnswire", "internal/text/textfile", "routing"}},
 		{path: "node/plans/scope", allow: []string{"internal/network/dnswire", "configs", "gateway/policy", "healthprobe", "routing"}},
+		{path: "node/plans/trials", allow: []string{
+			"admin/api", "internal/storage/store", "node/current", "node/support/lifecycle", "node/support/problems",
+		}},
 		{path: "node/plans/usage", allow: []string{"cluster", "cluster/intent", "configs", "gateway/l4", "internal/network/dnswire", "node/current", "node/current/safety", "node/members", "node/members/rpc", "node/support/lifecycle", "node/support/statefile", "routing"}},
 		{path: "node/readiness", allow: []string{"admin/api", "cluster", "cluster/intent", "internal/backoff", "node/current", "node/members", "node/members/nodereport", "node/support/problems", "routing"}},
 		{path: "node/replica", allow: []string{"admin/api", "cluster", "cluster/intent", "internal/backoff", "internal/storage/secret", "internal/storage/store", "node/members/rpc", "node/support/lifecycle", "node/support/problems", "node/support/startup", "node/support/statefile", "routing"}},
@@ -177,7 +197,7 @@ func layers() []layer {
 		{path: "node/support/startup", allow: []string{"admin/api", "cluster", "node/support/lifecycle", "node/support/problems"}},
 		{path: "node/support/statefile", allow: []string{"admin/api", "internal/storage/store", "node/support/problems"}},
 		{path: "node/traffic", allow: []string{"admin/api", "cluster", "cluster/intent", "configs", "gateway", "gateway/disposition", "healthprobe", "internal/outlier", "node/current", "node/members", "node/members/nodereport", "node/members/rpc", "node/support/lifecycle", "node/support/problems", "routing", "routing/forecast", "routing/steering"}},
-		{path: "node/views", allow: []string{"node/causes", "internal/network/fdlimit", "admin/api", "cluster", "cluster/intent", "configs", "dnsserver", "gateway", "gateway/backend", "gateway/backend/breaker", "gateway/mtls", "gateway/pipeline", "gateway/policy", "healthprobe", "internal/drill", "internal/text/duration", "internal/text/textfile", "node/current", "node/dns/lookup", "node/edge/inspection", "node/latency", "node/members", "node/members/nodereport", "node/observer", "node/overrides", "node/plans", "node/readiness", "node/replica", "node/support/journal", "node/support/problems", "node/support/startup", "node/views/answer", "routing", "routing/geo", "routing/geo/rtt", "routing/steering"}},
+		{path: "node/views", allow: []string{"node/causes", "internal/network/fdlimit", "admin/api", "cluster", "cluster/intent", "configs", "dnsserver", "gateway", "gateway/backend", "gateway/backend/breaker", "gateway/mtls", "gateway/pipeline", "gateway/policy", "healthprobe", "internal/drill", "internal/text/duration", "internal/text/textfile", "node/current", "node/dns/lookup", "node/edge/inspection", "node/latency", "node/members", "node/members/nodereport", "node/observer", "node/overrides", "node/plans", "node/plans/planhead", "node/readiness", "node/replica", "node/support/journal", "node/support/problems", "node/support/startup", "node/views/answer", "routing", "routing/geo", "routing/geo/rtt", "routing/steering"}},
 		{path: "node/views/answer", allow: []string{"admin/api", "configs", "dnsserver", "internal/network/dnswire", "node/current", "routing"}},
 		{path: "cmd/meridian/demo", allow: []string{"internal/storage/atomicfile", "admin/client", "admin/api", "internal/network/dnswire", "routing", "internal/subprocess"}, only: "cmd/meridian e2e"},
 		{path: "cmd/meridian/zonecompare", allow: []string{"configs", "dnsserver", "internal/network/dnswire", "routing"}},

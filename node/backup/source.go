@@ -13,6 +13,7 @@ import (
 	"meridian/internal/backoff"
 	"meridian/internal/storage/store"
 	"meridian/node/plans"
+	"meridian/node/plans/planhead"
 	"meridian/node/replica"
 )
 
@@ -53,7 +54,7 @@ func (s *Source) Backup(ctx context.Context) (write func(io.Writer) error, err e
 	if err != nil {
 		return nil, err
 	}
-	b := api.Backup{Node: s.o.Node, Release: s.o.Release, At: time.Now().UTC(), Plan: plans.ShowVersion(plan.Head.Version())}
+	b := api.Backup{Node: s.o.Node, Release: s.o.Release, At: time.Now().UTC(), Plan: planhead.ShowVersion(plan.Head.Version())}
 	if !complete {
 		b.Warnings = append(b.Warnings, fmt.Sprintf("node %s has not fetched all records from the other nodes yet", s.o.Node))
 	}

@@ -1,7 +1,9 @@
 package plans
 
 import (
+	"fmt"
 	"strings"
+	"sync/atomic"
 
 	"meridian/admin/api"
 	"meridian/cluster/intent"
@@ -11,51 +13,58 @@ import (
 	"meridian/node/plans/scope"
 )
 
+// Ownership knows which objects belong to which profiles, and limits a team's changes to its own.
+type Ownership struct {
+	o *Options
+
+	indexed atomic.Pointer[indexedPlan]
+}
+
 // indexedPlan caches the index of the active plan.
 type indexedPlan struct {
 	service *configs.Service
 	index   *scope.Index
 }
 
-func (pl *Plans) newIndex(g *current.Generation) (*scope.Index, error) {
-	return scope.NewIndex(g.Bundle, g.Service, pl.compiler.Node)
+func (ow *Ownership) newIndex(g *current.Generation) (*scope.Index, error) {
+	return scope.NewIndex(g.Bundle, g.Service, ow.o.Compiler.Node)
 }
 
-func (pl *Plans) cachedIndex(g *current.Generation) (*scope.Index, error) {
-	if cached := pl.indexed.Load(); cached != nil && cached.service == g.Service {
+func (ow *Ownership) cachedIndex(g *current.Generation) (*scope.Index, error) {
+	if cached := ow.indexed.Load(); cached != nil && cached.service == g.Service {
 		return cached.index, nil
 	}
-	x, err := pl.newIndex(g)
+	x, err := ow.newIndex(g)
 	if err == nil {
-		pl.indexed.Store(&indexedPlan{g.Service, x})
+		ow.indexed.Store(&indexedPlan{g.Service, x})
 	}
 	return x, err
 }
 
 // Owns implements admin.Ownership. Without a plan, nothing is owned.
-func (pl *Plans) Owns(profiles []string, object string) bool {
-	l := pl.current.Load()
+func (ow *Ownership) Owns(profiles []string, object string) bool {
+	l := ow.o.Publisher.Load()
 	if l == nil {
 		return false
 	}
-	x, err := pl.cachedIndex(l.Generation)
+	x, err := ow.cachedIndex(l.Generation)
 	return err == nil && x.Owns(profiles, object)
 }
 
 // ProfileName implements admin.Ownership.
-func (pl *Plans) ProfileName(text string) string {
-	if l := pl.current.Load(); l != nil {
+func (ow *Ownership) ProfileName(text string) string {
+	if l := ow.o.Publisher.Load(); l != nil {
 		return scope.ProfileName(l.Service, text)
 	}
 	return strings.ToLower(text)
 }
 
 // applyEdit applies an edit to the active plan, unless it names the resources of another owner.
-func (pl *Plans) applyEdit(l *current.Live, e api.ResourceEdit, t api.ChangeOptions) (*configs.Bundle, error) {
+func (ow *Ownership) applyEdit(l *current.Live, e api.ResourceEdit, t api.ChangeOptions) (*configs.Bundle, error) {
 	if len(t.Profiles) == 0 {
 		return resource.Apply(l.Bundle, e)
 	}
-	active, err := pl.cachedIndex(l.Generation)
+	active, err := ow.cachedIndex(l.Generation)
 	if err != nil {
 		return nil, err
 	}
@@ -72,22 +81,22 @@ func (pl *Plans) applyEdit(l *current.Live, e api.ResourceEdit, t api.ChangeOpti
 }
 
 // compileProposal compiles a proposal, and rejects it if it changes more than its author may.
-func (pl *Plans) compileProposal(before *current.Live, p proposal, v intent.PlanVersion) (*current.Generation, error) {
+func (ow *Ownership) compileProposal(before *current.Live, p proposal, v intent.PlanVersion) (*current.Generation, error) {
 	if len(p.profiles) == 0 {
-		return pl.compiler.Compile(p.bundle, p.source, v, before.GenerationOrNil())
+		return ow.o.Compiler.Compile(p.bundle, p.source, v, before.GenerationOrNil())
 	}
-	active, err := pl.cachedIndex(before.Generation)
+	active, err := ow.cachedIndex(before.Generation)
 	if err != nil {
 		return nil, err
 	}
 	if err := scope.CheckFiles(p.profiles, active, p.bundle); err != nil {
 		return nil, notPermitted(p.by, p.profiles, err)
 	}
-	g, err := pl.compiler.Compile(p.bundle, p.source, v, before.Generation)
+	g, err := ow.o.Compiler.Compile(p.bundle, p.source, v, before.Generation)
 	if err != nil {
 		return nil, err
 	}
-	proposed, err := pl.newIndex(g)
+	proposed, err := ow.newIndex(g)
 	if err != nil {
 		return nil, err
 	}
@@ -101,10 +110,32 @@ func (pl *Plans) compileProposal(before *current.Live, p proposal, v intent.Plan
 	return g, nil
 }
 
-// isShared reports whether the outcome of p concerns all operators. A team's edit that is held is
-// only refused, and one that succeeds does not settle the plan that is held for someone else.
-func (p proposal) isShared() bool { return len(p.profiles) == 0 }
-
 func notPermitted(by string, profiles []string, err error) error {
 	return api.Errorf(api.NotPermitted, "%s is limited to %s: %v", by, strings.Join(profiles, ", "), err)
+}
+
+// maxDescribed is the number of changed objects that the event of a plan names.
+const maxDescribed = 8
+
+func (ow *Ownership) changedObjects(before, after *current.Generation) (descriptions, profiles []string) {
+	a, errBefore := ow.cachedIndex(before)
+	b, errAfter := ow.cachedIndex(after)
+	if errBefore != nil || errAfter != nil {
+		return nil, nil
+	}
+	descriptions, profiles = scope.Changes(a, b)
+	if more := len(descriptions) - maxDescribed; more > 0 {
+		descriptions = append(descriptions[:maxDescribed], fmt.Sprintf("and %d more", more))
+	}
+	return descriptions, profiles
+}
+
+// BackendProfiles lists the profiles that use a backend. It returns nil if any profile may.
+func (ow *Ownership) BackendProfiles(name string) []string {
+	if l := ow.o.Publisher.Load(); l != nil {
+		if x, err := ow.cachedIndex(l.Generation); err == nil {
+			return x.BackendProfiles(name)
+		}
+	}
+	return nil
 }

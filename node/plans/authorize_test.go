@@ -28,7 +28,7 @@ func (n *testNode) setTarget(t *testing.T, address string, dryRun bool, profiles
 	if err := json.Unmarshal([]byte(change), &e.Changes); err != nil {
 		t.Fatal(err)
 	}
-	return n.EditResources(t.Context(), e, o)
+	return n.Editor.EditResources(t.Context(), e, o)
 }
 
 func TestTeamNeitherSetsNorClearsTheHeldPlan(t *testing.T) {
@@ -44,8 +44,8 @@ func TestTeamNeitherSetsNorClearsTheHeldPlan(t *testing.T) {
 	})
 	danger = "the team's mistake"
 	_, err := n.setTarget(t, "192.0.2.2", false, "pay")
-	if wantError(t, err, api.Conflict, danger); n.showHeld() != nil || n.countEvents("plan_held") > 0 {
-		t.Errorf("got held plan %+v and %d events, want neither", n.showHeld(), n.countEvents("plan_held"))
+	if wantError(t, err, api.Conflict, danger); n.Status.showHeld() != nil || n.countEvents("plan_held") > 0 {
+		t.Errorf("got held plan %+v and %d events, want neither", n.Status.showHeld(), n.countEvents("plan_held"))
 	}
 
 	danger = "the administrator's mistake"
@@ -53,12 +53,12 @@ func TestTeamNeitherSetsNorClearsTheHeldPlan(t *testing.T) {
 	wantError(t, err, api.Conflict, danger)
 	for _, danger = range []string{"another mistake", ""} {
 		_, err := n.setTarget(t, "192.0.2.4", false, "pay")
-		if held := n.showHeld(); (err == nil) != (danger == "") || held == nil || !strings.Contains(held.Why, "administrator") {
+		if held := n.Status.showHeld(); (err == nil) != (danger == "") || held == nil || !strings.Contains(held.Why, "administrator") {
 			t.Errorf("with danger %q: got error %v and held plan %+v, want the administrator's", danger, err, held)
 		}
 	}
-	if _, err := n.setTarget(t, "192.0.2.5", false); err != nil || n.showHeld() != nil {
-		t.Errorf("after the administrator's next edit: got error %v and held plan %+v, want neither", err, n.showHeld())
+	if _, err := n.setTarget(t, "192.0.2.5", false); err != nil || n.Status.showHeld() != nil {
+		t.Errorf("after the administrator's next edit: got error %v and held plan %+v, want neither", err, n.Status.showHeld())
 	}
 }
 

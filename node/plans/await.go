@@ -3,6 +3,8 @@ package plans
 import (
 	"context"
 	"time"
+
+	"meridian/node/plans/plansync"
 )
 
 const (
@@ -15,33 +17,33 @@ const (
 // AwaitNewest waits until this node serves the newest plan that it or the primary knows of, or
 // has failed to apply that plan. Nodes apply a plan at different times, and even the primary can be
 // the last, because its head is visible while it still saves the plan.
-func (pl *Plans) AwaitNewest(ctx context.Context) {
-	if !pl.opts.Clustered {
+func (fo *Follower) AwaitNewest(ctx context.Context) {
+	if !fo.o.Clustered {
 		return
 	}
-	if primary := pl.Primary(); primary != "" && primary != pl.heads.ID() {
-		syncing, cancel := context.WithTimeout(ctx, syncAllTimeout)
-		_ = pl.syncFrom(syncing, primary) // if the primary is unreachable, the known head is used
+	if primary := fo.role.Primary(); primary != "" && primary != fo.o.Heads.ID() {
+		syncing, cancel := context.WithTimeout(ctx, plansync.SyncAllTimeout)
+		_ = fo.syncer.SyncFrom(syncing, primary) // if the primary is unreachable, the known head is used
 		cancel()
 	}
 	ctx, cancel := context.WithTimeout(ctx, awaitTimeout)
 	defer cancel()
-	for pl.isApplyingNewest() {
+	for fo.isApplyingNewest() {
 		select {
 		case <-ctx.Done():
 			return
 		case <-time.After(awaitInterval):
 		}
 	}
-	pl.current.Flush() // the gateway follows a moment after the plan is published
+	fo.o.Publisher.Flush() // the gateway follows a moment after the plan is published
 }
 
 // isApplyingNewest reports whether the newest known plan is neither active nor has failed to apply.
-func (pl *Plans) isApplyingNewest() bool {
-	h, known := pl.heads.Newest()
-	if !known || pl.isApplied(h.Version()) {
+func (fo *Follower) isApplyingNewest() bool {
+	h, known := fo.o.Heads.Newest()
+	if !known || isApplied(fo.o.Publisher.Load(), h.Version()) {
 		return false
 	}
-	failure := pl.applyErr.Load()
+	failure := fo.failures.applyErr.Load()
 	return failure == nil || failure.version != h.Version()
 }

@@ -13,9 +13,11 @@ import (
 // TestAwaitNewest writes a head without applying its plan, as a primary with a slow disk does.
 func TestAwaitNewest(t *testing.T) {
 	serve := func(n *testNode, h planhead.Head) {
-		n.opts.Serve(n.publisher.Load().WithVersion(h.Version(), "cluster"), true, "")
+		n.o.Serve(n.publisher.Load().WithVersion(h.Version(), "cluster"), true, "")
 	}
-	fail := func(n *testNode, h planhead.Head) { n.recordApplyFailure(h, errors.New("it does not compile")) }
+	fail := func(n *testNode, h planhead.Head) {
+		n.Failures.recordApplyFailure(h, errors.New("it does not compile"))
+	}
 	for _, tt := range []struct {
 		name        string
 		then        func(*testNode, planhead.Head) // called after a second
@@ -28,16 +30,16 @@ func TestAwaitNewest(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			clocktest.Bubble(t, func(t *testing.T) {
 				n := startNode(t, t.TempDir(), document("192.0.2.1"), func(o *Options) { o.Clustered = true })
-				g := n.publisher.Load().WithVersion(n.NextVersion(), "cluster")
-				h := n.newHead(g, nil, planhead.Head{}, proposal{by: "alice"})
+				g := n.publisher.Load().WithVersion(n.Role.NextVersion(), "cluster")
+				h := n.commits.newHead(g, nil, planhead.Head{}, proposal{bundle: g.Bundle, by: "alice"})
 				p := proposal{bypass: []string{catalogue.CheckStored}}
-				if _, err := n.writeHead(t.Context(), g, h, p, func() {}); err != nil {
+				if _, err := n.commits.writeHead(t.Context(), g, h, p, func() {}); err != nil {
 					t.Fatal(err)
 				}
 				time.AfterFunc(time.Second, func() { tt.then(n, h) })
 				for _, want := range []time.Duration{tt.first, tt.next} {
 					start := time.Now()
-					n.AwaitNewest(t.Context())
+					n.Follower.AwaitNewest(t.Context())
 					if got := time.Since(start); got < want || got > want+awaitInterval {
 						t.Errorf("waited %v, want %v", got, want)
 					}

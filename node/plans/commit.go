@@ -2,36 +2,34 @@ package plans
 
 import (
 	"context"
+	"fmt"
 	"strings"
 	"time"
 
 	"meridian/admin/api"
 	"meridian/cluster"
-	"meridian/configs"
 	"meridian/internal/catalogue"
 	"meridian/node/current"
 	"meridian/node/current/safety"
 	"meridian/node/members/nodereport"
 	"meridian/node/plans/planhead"
+	"meridian/node/plans/planstore"
+	"meridian/node/plans/primary"
 	"meridian/node/replica"
 )
 
-// proposal is a plan that is about to be committed.
-type proposal struct {
-	bundle *configs.Bundle
-	amend  func(*current.Live) (*configs.Bundle, error) // if not nil, derives bundle from the active plan
-	source string
-	by     string
-	reason string
-	bypass []string // safety checks to skip
-	term   uint64   // new term if this is a promotion, otherwise 0
-
-	profiles []string       // if not empty, the author may change only the objects of these profiles
-	grants   []string       // with profiles, the address patterns that the author may add
-	fileHash string         // hash of this node's service document, recorded with the plan; may be empty
-	dismiss  *planhead.Span // superseded plans to dismiss
-
-	change *api.Change // if not nil, it is completed, and the plan is pushed to the other nodes
+// committer makes a proposal the cluster's newest plan.
+type committer struct {
+	o         *Options
+	history   *planstore.History
+	role      *primary.Role
+	lock      *loadLock
+	file      *serviceFile
+	owners    *Ownership
+	failures  *Failures
+	peers     *peerCompiler
+	checks    *checker
+	activator *Activator
 }
 
 // committed is the result of a commit.
@@ -40,93 +38,75 @@ type committed struct {
 	delivery *replica.Change // nil unless the proposal has a change
 }
 
-// byFile is the author of plans that were read from the primary's file.
-const byFile = "file"
-
 // commit checks a proposal and makes it the cluster's newest plan. This node must be
 // the primary, or be promoting itself, and the caller must hold the load lock. Every
 // step that can fail happens before the active plan changes.
-func (pl *Plans) commit(ctx context.Context, before *current.Live, p proposal) (out committed, err error) {
-	v, err := pl.versionToCommit(p.term)
+func (cm *committer) commit(ctx context.Context, before *current.Live, p proposal) (out committed, err error) {
+	v, err := cm.role.VersionToCommit(p.term)
 	if err != nil {
 		return out, err
 	}
-	g, err := pl.compileProposal(before, p, v)
+	g, err := cm.owners.compileProposal(before, p, v)
 	if err != nil {
 		return out, err
 	}
-	held := pl.check(ctx, before, g, p.bypass, false)
+	held := cm.checks.check(ctx, before, g, p.bypass, false)
 	if err := ctx.Err(); err != nil { // some peers may not have responded
 		return out, api.Errorf(api.Unavailable, "the plan was not applied because checking it on the other nodes was interrupted: %v", err)
 	}
 	if len(held.Dangers)+len(held.Rejections) > 0 {
 		if p.isShared() {
-			pl.hold(held)
+			cm.failures.hold(held)
 		}
 		return out, held
 	}
-	previous, _ := pl.heads.Newest()
-	h := pl.newHead(g, before, previous, p)
+	previous, _ := cm.o.Heads.Newest()
+	h := cm.newHead(g, before, previous, p)
 	if p.term != 0 && p.fileHash != "" { // first, so that a crash cannot leave a primary without this record
-		pl.rememberFile(p.fileHash, p.term)
+		cm.file.remember(p.fileHash, p.term)
 	}
-	out.delivery, err = pl.writeHead(ctx, g, h, p, func() {
-		out.answers = pl.applyCommitted(before, g, previous, h, p)
+	out.delivery, err = cm.writeHead(ctx, g, h, p, func() {
+		out.answers = cm.applyCommitted(before, g, previous, h, p)
 		if p.change != nil {
-			pl.describeCommitted(p.change, out.answers, p.profiles)
+			cm.describeCommitted(p.change, out.answers, p.profiles)
 		}
 	})
 	return out, err
 }
 
 // applyCommitted activates the plan g after its head h has replaced previous.
-func (pl *Plans) applyCommitted(before *current.Live, g *current.Generation, previous, h planhead.Head, p proposal) api.AnswerChanges {
+func (cm *committer) applyCommitted(before *current.Live, g *current.Generation, previous, h planhead.Head, p proposal) api.AnswerChanges {
 	if p.isShared() {
-		pl.held.Store(nil)
+		cm.failures.clearHeld()
 	}
-	if lost := pl.lost.Load(); lost != nil && lost.hash == g.Version.Hash { // so that it can be rolled back to
-		pl.lost.Store(nil)
-	}
-	pl.applyErr.Store(nil)
+	cm.peers.forgetLost(g.Version.Hash)
+	cm.failures.clearApplyFailure()
 	if p.term != 0 {
-		pl.proposed.Store(true) // the promotion has already read the file
+		cm.file.setProposed(true) // the promotion has already read the file
 	}
-	pl.record(g, h)
-	if pl.opts.Clustered && previous.Version().Compare(h.Parent) > 0 { // this node never applied the previous head
-		pl.recordSuperseded(pl.entryFor(previous))
+	cm.history.Record(g, h)
+	if cm.o.Clustered && previous.Version().Compare(h.Parent) > 0 { // this node never applied the previous head
+		cm.history.RecordSuperseded(cm.history.EntryFor(previous))
 	}
-	diff := pl.activate(before, g)
-	if after := pl.current.Load(); before != nil && after != nil {
-		pl.shifts.Add(h.At, safety.Shift(before, after.Snapshot, g))
-	}
-	pl.noteFile(p.fileHash, g)
+	diff := cm.activator.activate(before, g)
+	cm.checks.recordShift(h.At, before, g)
+	cm.file.noteCommit(p.fileHash, g)
 	return diff
-}
-
-// noteFile remembers the content of this node's file after a commit, and reports
-// it if it differs from the new plan.
-func (pl *Plans) noteFile(hash string, g *current.Generation) {
-	switch {
-	case hash == g.Version.Hash:
-		pl.rememberFile(hash, g.Version.Term)
-		pl.ignored.Store(nil)
-	case hash != "" && hash == pl.known.Hash:
-		pl.reportIgnored(hash)
-	}
 }
 
 // newHead builds the head that announces g. before is the active plan, which g
 // replaces, and previous is the newest head so far.
-func (pl *Plans) newHead(g *current.Generation, before *current.Live, previous planhead.Head, p proposal) planhead.Head {
+func (cm *committer) newHead(g *current.Generation, before *current.Live, previous planhead.Head, p proposal) planhead.Head {
 	h := planhead.Head{
-		Term: g.Version.Term, Seq: g.Version.Seq, Hash: g.Version.Hash, Writer: pl.heads.ID(), At: time.Now().UTC(),
-		By: headText(p.by), Reason: headText(p.reason), Source: headText(p.source), Resolved: pl.resolvedBy(previous, p),
+		Term: g.Version.Term, Seq: g.Version.Seq, Hash: g.Version.Hash, Writer: cm.o.Heads.ID(), At: time.Now().UTC(),
+		By: headText(p.by), Reason: headText(p.reason), Source: headText(p.source),
+		Resolved: cm.history.ResolvedBy(previous, p.bundle.Hash, p.dismiss),
 	}
 	if before != nil && !before.Provisional() {
 		h.Parent = before.Version
 		parent := previous
 		if parent.Version() != h.Parent {
-			entry, _ := pl.entryOf(h.Parent)
+			entry, _ := cm.history.Find(h.Parent)
 			parent = planhead.Head{Term: h.Parent.Term, Seq: h.Parent.Seq, Writer: entry.WriterID, Lineage: entry.Lineage}
 		}
 		h.Lineage = parent.Ancestry()
@@ -151,52 +131,65 @@ func checkReason(reason string) error {
 // writeHead makes h the newest head, which commits the plan g, and calls apply before the
 // other nodes are told. If it fails, nothing has changed. The document is saved first, so
 // that a node that crashes afterwards finds it by the head.
-func (pl *Plans) writeHead(ctx context.Context, g *current.Generation, h planhead.Head, p proposal, apply func()) (*replica.Change, error) {
+func (cm *committer) writeHead(ctx context.Context, g *current.Generation, h planhead.Head, p proposal, apply func()) (*replica.Change, error) {
 	b := replica.Batch{Bypass: p.bypass, Change: p.change, Apply: func() error {
-		_ = pl.heads.Save() // first, so that after a crash this node knows who wrote its plan
+		_ = cm.o.Heads.Save() // first, so that after a crash this node knows who wrote its plan
 		apply()
-		return pl.checkSaved()
+		return cm.activator.checkSaved()
 	}}
-	if p.by == byFile || !pl.opts.Clustered { // the file is read again after a restart
+	if p.by == byFile || !cm.o.Clustered { // the file is read again after a restart
 		b.Bypass = []string{catalogue.CheckStored}
 	}
-	if pl.opts.Clustered { // a standalone node needs no head
+	if cm.o.Clustered { // a standalone node needs no head
 		draft, err := h.Draft()
 		if err != nil {
 			return nil, err
 		}
-		if err := pl.archive(g); err != nil && pl.heads.MustStore(b.Bypass) {
+		if err := cm.history.Archive(g); err != nil && cm.o.Heads.MustStore(b.Bypass) {
 			return nil, replica.NotStored(err)
 		}
 		b.Drafts = []cluster.Draft{draft}
 	}
-	return pl.heads.Commit(ctx, b)
+	return cm.o.Heads.Commit(ctx, b)
 }
 
 // restoreHead writes the head of the active plan again if this node committed that plan
 // but has lost the head, for example in a crash.
-func (pl *Plans) restoreHead(ctx context.Context) {
-	if _, _, missing := pl.headMissing(); !missing || pl.lock(ctx) != nil {
+func (cm *committer) restoreHead(ctx context.Context) {
+	if _, _, missing := cm.headMissing(); !missing || cm.lock.acquire(ctx) != nil {
 		return
 	}
-	defer pl.unlock()
-	previous, l, missing := pl.headMissing()
+	defer cm.lock.release()
+	previous, l, missing := cm.headMissing()
 	if !missing {
 		return
 	}
 	p := proposal{bundle: l.Bundle, source: l.Source, by: "restart", bypass: []string{catalogue.CheckStored}}
-	h := pl.newHead(l.Generation, nil, previous, p)
+	h := cm.newHead(l.Generation, nil, previous, p)
 	h.Parent = previous.Version()
 	h.Lineage = previous.Ancestry().With(planhead.Span{Term: h.Term, Writer: h.Writer, First: previous.Seq + 1, Last: h.Seq})
-	if _, err := pl.writeHead(ctx, l.Generation, h, p, func() { pl.record(l.Generation, h) }); err != nil {
-		pl.log.Error("plan not announced to peers", "error", err)
+	if _, err := cm.writeHead(ctx, l.Generation, h, p, func() { cm.history.Record(l.Generation, h) }); err != nil {
+		cm.o.Logger.Error("plan not announced to peers", "error", err)
 	}
 }
 
 // headMissing reports whether the active plan is newer than the newest head and belongs
 // to this node's term as primary.
-func (pl *Plans) headMissing() (h planhead.Head, l *current.Live, missing bool) {
-	l = pl.current.Load() // read first, because a commit writes the head before it applies the plan
-	h, known := pl.heads.Newest()
-	return h, l, known && l != nil && h.Writer == pl.heads.ID() && l.Version.Term == h.Term && l.Version.Seq > h.Seq
+func (cm *committer) headMissing() (h planhead.Head, l *current.Live, missing bool) {
+	l = cm.o.Publisher.Load() // read first, because a commit writes the head before it applies the plan
+	h, known := cm.o.Heads.Newest()
+	return h, l, known && l != nil && h.Writer == cm.o.Heads.ID() && l.Version.Term == h.Term && l.Version.Seq > h.Seq
+}
+
+// describeCommitted completes a change once its plan is active.
+func (cm *committer) describeCommitted(out *api.Change, diff api.AnswerChanges, profiles []string) {
+	after := cm.o.Publisher.Load()
+	out.ID, out.Value = "plan-"+planhead.ShowVersion(after.Version).Text, planhead.ShowVersion(after.Version).Text
+	out.Answers = safety.OnlyProfiles(&diff, profiles)
+	for _, h := range overriddenSettings(cm.o, after, after.Generation) {
+		if len(profiles) > 0 && !cm.owners.Owns(profiles, h.Object) {
+			continue
+		}
+		out.Notes = append(out.Notes, fmt.Sprintf("%s of %s remains %s because of an override set by %s", h.Property, h.Object, h.Intent.Value, api.DescribeCaller(h.Intent.By)))
+	}
 }

@@ -35,17 +35,17 @@ func TestFileHeldByDNSSECIsRetried(t *testing.T) {
 	edit := func(o *Options) { o.DNSSEC = checks }
 	n := startNode(t, dir, document("192.0.2.1"), edit)
 	os.WriteFile(filepath.Join(dir, "service.yaml"), []byte(document("192.0.2.2")), 0o600)
-	n.Reload(t.Context())
+	n.Loader.Reload(t.Context())
 	n.wantActive(t, 1, "192.0.2.1")
 	n.Stop(t)
 
 	n = startNode(t, dir, document("192.0.2.2"), edit)
-	n.retryHeld()
+	n.Loader.retryHeld()
 	n.wantActive(t, 1, "192.0.2.1")
 	if got := n.countEvents("plan_held"); got != 1 {
 		t.Errorf("got %d plan_held events, want 1", got)
 	}
-	checks.parentHasDS, n.retriedAt = false, time.Time{}
-	n.retryHeld()
+	checks.parentHasDS, n.Loader.retriedAt = false, time.Time{}
+	n.Loader.retryHeld()
 	n.wantActive(t, 2, "192.0.2.2")
 }

@@ -2,16 +2,77 @@ package plans
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"meridian/admin/api"
 	"meridian/configs"
 	"meridian/internal/catalogue"
+	"meridian/node/current"
+	"meridian/node/plans/planstore"
+	"meridian/node/plans/primary"
 	"meridian/node/support/statefile"
 )
+
+// serviceFile reads this node's service document, and knows whether it has changed.
+type serviceFile struct {
+	o       *Options
+	history *planstore.History
+	role    *primary.Role
+
+	known    knownFile // guarded by the load lock
+	lastRead atomic.Pointer[configs.Bundle]
+	ignored  atomic.Pointer[string] // hash of the document, or nil unless it is ignored
+	proposed atomic.Bool            // set once the file has been read after start-up
+}
+
+// byFile is the author of plans that were read from the primary's file.
+const byFile = "file"
+
+// errNoDocument means that the node file names no service document, so the plan has to
+// come from other nodes.
+var errNoDocument = errors.New("this node has no service document")
+
+// read reads this node's service document.
+func (sf *serviceFile) read() (*configs.Bundle, error) {
+	b, err := sf.o.ReadDocument(sf.o.File)
+	if err == nil {
+		sf.lastRead.Store(b)
+	}
+	return b, err
+}
+
+// files lists the files to watch. They follow the document that was read last, even if it
+// was rejected, because the fix may be in one of them.
+func (sf *serviceFile) files() []string {
+	if sf.o.File == "" {
+		return nil
+	}
+	if b := sf.lastRead.Load(); b != nil {
+		return sf.pathsOf(b)
+	}
+	return []string{sf.o.File}
+}
+
+// pathsOf lists the service document and the files that b references.
+func (sf *serviceFile) pathsOf(b *configs.Bundle) []string {
+	out := []string{sf.o.File}
+	for _, name := range b.Sources() {
+		out = append(out, filepath.Join(filepath.Dir(sf.o.File), filepath.FromSlash(name)))
+	}
+	return out
+}
+
+// isDisabled reports whether the service document is ignored because planSource is
+// api. In that mode the file provides only the first plan.
+func (sf *serviceFile) isDisabled() bool {
+	return sf.o.Clustered && sf.o.Source == "api" && sf.o.Heads.Known()
+}
 
 // fileBlob is the state file that holds the knownFile.
 const fileBlob = "planfile"
@@ -32,115 +93,117 @@ type knownFile struct {
 
 // source returns how the plan is changed while this node is the primary. A node without a
 // service document accepts changes through the API, whatever its planSource is.
-func (pl *Plans) source() string {
-	if pl.path == "" {
+func (sf *serviceFile) source() string {
+	if sf.o.File == "" {
 		return "api"
 	}
-	return pl.opts.Source
+	return sf.o.Source
 }
 
 // primarySource returns the source of the primary. Earlier releases do not report theirs.
-func (pl *Plans) primarySource() string {
-	if id := pl.Primary(); id != pl.heads.ID() {
-		return cmp.Or(pl.members.Reports()[id].PlanSource, pl.opts.Source)
+func (sf *serviceFile) primarySource() string {
+	if id := sf.role.Primary(); id != sf.o.Heads.ID() {
+		return cmp.Or(sf.o.Members.Reports()[id].PlanSource, sf.o.Source)
 	}
-	return pl.source()
+	return sf.source()
 }
 
-// loadKnownFile reads the knownFile at start-up.
-func (pl *Plans) loadKnownFile() {
+// loadKnown reads the knownFile at start-up.
+func (sf *serviceFile) loadKnown() {
 	var known knownFile
-	if pl.state.Restore(fileBlob, "modification times are used to detect changes to the service document", statefile.JSON(&known)) {
-		pl.known = known
+	if sf.o.State.Restore(fileBlob, "modification times are used to detect changes to the service document", statefile.JSON(&known)) {
+		sf.known = known
 	}
 	if known.Restored && known.Term == 0 {
-		head, _ := pl.heads.Newest()
-		hash, _ := pl.fileHash() // an unusable file is reported when it is loaded
-		pl.saveKnownFile(knownFile{Hash: hash, Term: max(1, head.Term), Restored: true})
+		head, _ := sf.o.Heads.Newest()
+		hash, _ := sf.hash() // an unusable file is reported when it is loaded
+		sf.saveKnown(knownFile{Hash: hash, Term: max(1, head.Term), Restored: true})
 	}
 }
 
-// rememberFile records the hash of this node's service document. The caller must hold
+// remember records the hash of this node's service document. The caller must hold
 // the load lock.
-func (pl *Plans) rememberFile(hash string, term uint64) {
+func (sf *serviceFile) remember(hash string, term uint64) {
 	known := knownFile{Hash: hash, Term: term}
-	if (pl.opts.Clustered || pl.known.Restored) && pl.known != known {
-		pl.saveKnownFile(known)
+	if (sf.o.Clustered || sf.known.Restored) && sf.known != known {
+		sf.saveKnown(known)
 	}
 }
 
-func (pl *Plans) saveKnownFile(known knownFile) {
-	err := pl.state.SaveJSON(fileBlob, known)
-	pl.state.LogSaveError(fileBlob, err)
+func (sf *serviceFile) saveKnown(known knownFile) {
+	err := sf.o.State.SaveJSON(fileBlob, known)
+	sf.o.State.LogSaveError(fileBlob, err)
 	known.unsaved = err != nil
-	pl.known = known
+	sf.known = known
 }
 
-// fileUnchanged reports whether b, read from the primary's file, is the document that
+// unchanged reports whether b, read from the primary's file, is the document that
 // the file held before. The caller must hold the load lock.
-func (pl *Plans) fileUnchanged(b *configs.Bundle) bool {
-	head, committed := pl.heads.Newest()
+func (sf *serviceFile) unchanged(b *configs.Bundle) bool {
+	head, committed := sf.o.Heads.Newest()
 	switch {
-	case !pl.opts.Clustered:
-		return pl.known.Restored && b.Document != nil && b.Hash == pl.known.Hash
+	case !sf.o.Clustered:
+		return sf.known.Restored && b.Document != nil && b.Hash == sf.known.Hash
 	case !committed || b.Document == nil:
 		return false
-	case b.Hash == pl.known.Hash:
+	case b.Hash == sf.known.Hash:
 		return true
-	case b.FormerHash == pl.known.Hash:
+	case b.FormerHash == sf.known.Hash:
 		// Only the encoding has changed. The corrected one replaces the same plan, but not a later one.
 		return head.Hash != b.FormerHash
-	case pl.known.Term >= head.Term, head.By == byFile:
+	case sf.known.Term >= head.Term, head.By == byFile:
 		return false
 	}
 	// There is no record of this term, as in the data directory of an earlier
 	// release, and the plan did not come from the file. Deployment tools renew
 	// modification times, so a document that was a plan before counts as old too.
-	wasPlan := slices.ContainsFunc(pl.history(), func(p historyEntry) bool { return p.Hash == b.Hash || p.Hash == b.FormerHash })
-	if !wasPlan && pl.modifiedAfter(b, head.At) {
+	wasPlan := slices.ContainsFunc(sf.history.Entries(), func(p planstore.Entry) bool {
+		return p.Hash == b.Hash || p.Hash == b.FormerHash
+	})
+	if !wasPlan && sf.modifiedAfter(b, head.At) {
 		return false
 	}
-	pl.rememberFile(b.Hash, head.Term)
+	sf.remember(b.Hash, head.Term)
 	return true
 }
 
 // modifiedAfter reports whether the service document or a file that it references was
 // modified after t.
-func (pl *Plans) modifiedAfter(b *configs.Bundle, t time.Time) bool {
-	return slices.ContainsFunc(pl.pathsOf(b), func(path string) bool {
+func (sf *serviceFile) modifiedAfter(b *configs.Bundle, t time.Time) bool {
+	return slices.ContainsFunc(sf.pathsOf(b), func(path string) bool {
 		info, err := os.Stat(path)
 		return err == nil && info.ModTime().After(t)
 	})
 }
 
-// fileHash reads this node's service document and returns its hash.
-func (pl *Plans) fileHash() (string, error) {
-	if pl.path == "" {
+// hash reads this node's service document and returns its hash.
+func (sf *serviceFile) hash() (string, error) {
+	if sf.o.File == "" {
 		return "", errNoDocument
 	}
-	b, err := pl.readDocument()
+	b, err := sf.read()
 	if err != nil {
 		return "", err
 	}
 	if b.Document == nil {
-		return "", fmt.Errorf("%s has errors; run meridian check to list them", pl.path)
+		return "", fmt.Errorf("%s has errors; run meridian check to list them", sf.o.File)
 	}
 	return b.Hash, nil
 }
 
-// fileWarnings compares this node's file with a plan that it is about to write
+// warnings compares this node's file with a plan that it is about to write
 // as the primary. It also returns the hash of the file, which is empty if plans
 // do not come from files or the file is unusable.
-func (pl *Plans) fileWarnings(plan *configs.Bundle) (hash string, warnings []api.Finding) {
-	if pl.source() != "file" {
+func (sf *serviceFile) warnings(plan *configs.Bundle) (hash string, warnings []api.Finding) {
+	if sf.source() != "file" {
 		return "", nil
 	}
-	hash, err := pl.fileHash()
+	hash, err := sf.hash()
 	switch {
 	case err != nil:
-		warnings = warning("plan_file_missing", "node %s cannot use its service document: %s", pl.opts.Node, Reason(err))
+		warnings = warning("plan_file_missing", "node %s cannot use its service document: %s", sf.o.Node, Reason(err))
 	case hash != plan.Hash:
-		warnings = warning("plan_file_differs", "%s on node %s differs from the plan: %s", pl.path, pl.opts.Node, staleFileAdvice)
+		warnings = warning("plan_file_differs", "%s on node %s differs from the plan: %s", sf.o.File, sf.o.Node, staleFileAdvice)
 	}
 	return hash, warnings
 }
@@ -154,37 +217,62 @@ func warning(rule, format string, args ...any) []api.Finding {
 	return []api.Finding{{Rule: rule, Severity: "warning", Text: fmt.Sprintf(format, args...)}}
 }
 
-// isIgnoredFile reports whether in matches this node's service document and differs
-// from the newest plan.
-func (pl *Plans) isIgnoredFile(in *api.Bundle) bool {
-	if in == nil {
-		return false
-	}
-	b, err := parseBundle(*in)
-	if err != nil || b.Hash == pl.planHash() && !pl.Refused() {
-		return false
-	}
-	hash, err := pl.fileHash()
-	return err == nil && hash == b.Hash
-}
-
 // reportIgnored reports that this node's service document is not applied. It does so
 // once per hash.
-func (pl *Plans) reportIgnored(hash string) {
-	if last := pl.ignored.Swap(&hash); last != nil && *last == hash {
+func (sf *serviceFile) reportIgnored(hash string) {
+	if last := sf.ignored.Swap(&hash); last != nil && *last == hash {
 		return
 	}
-	pl.log.Warn("service document ignored", "file", pl.path, "reason", pl.whyIgnored())
-	pl.event(catalogue.PlanFileIgnored, "plan", "%s differs from the plan: %s", pl.path, pl.whyIgnored())
+	sf.o.Logger.Warn("service document ignored", "file", sf.o.File, "reason", sf.whyIgnored())
+	sf.o.Event(catalogue.PlanFileIgnored, "plan", "%s differs from the plan: %s", sf.o.File, sf.whyIgnored())
 }
 
-func (pl *Plans) whyIgnored() string {
-	switch primary := pl.Primary(); {
-	case pl.ignoresFile():
+func (sf *serviceFile) whyIgnored() string {
+	switch primary := sf.role.Primary(); {
+	case sf.isDisabled():
 		return "the file is ignored because planSource is api"
-	case primary == pl.heads.ID():
+	case primary == sf.o.Heads.ID():
 		return staleFileAdvice
 	default:
-		return "the file is ignored because node " + pl.members.NameOf(primary) + " is the primary"
+		return "the file is ignored because node " + sf.o.Members.NameOf(primary) + " is the primary"
 	}
+}
+
+func (sf *serviceFile) clearIgnored() { sf.ignored.Store(nil) }
+
+func (sf *serviceFile) setProposed(proposed bool) { sf.proposed.Store(proposed) }
+
+// retrySave retries a failed save of the knownFile. The caller must hold the load lock.
+func (sf *serviceFile) retrySave() {
+	if sf.known.unsaved {
+		sf.saveKnown(sf.known)
+	}
+}
+
+// noteCommit remembers the content of this node's file after a commit, and reports
+// it if it differs from the new plan.
+func (sf *serviceFile) noteCommit(hash string, g *current.Generation) {
+	switch {
+	case hash == g.Version.Hash:
+		sf.remember(hash, g.Version.Term)
+		sf.clearIgnored()
+	case hash != "" && hash == sf.known.Hash:
+		sf.reportIgnored(hash)
+	}
+}
+
+// shouldPropose reports whether this node has to commit the first plan, or check
+// whether its file changed while it was stopped. It returns true once, until proposed is reset.
+func (sf *serviceFile) shouldPropose() bool {
+	sf.role.NoteStandIn()
+	return !sf.proposed.Load() && sf.role.IsPrimary() && !sf.proposed.Swap(true)
+}
+
+// sourceWarning warns that promoting this node changes how the plan is edited.
+func (sf *serviceFile) sourceWarning() []api.Finding {
+	if sf.source() == sf.o.Source {
+		return nil
+	}
+	return warning("plan_file_missing", "node %s has no service document, so while it is the primary, change the plan with: meridian plan apply FILE. "+
+		"To export the active plan, run: meridian plan show --out DIR", sf.o.Node)
 }

@@ -13,16 +13,16 @@ import (
 func TestUpgradeDoesNotReapplyFile(t *testing.T) {
 	n := startNode(t, t.TempDir(), document("192.0.2.1"), func(o *Options) { o.Clustered = true })
 	active := n.publisher.Load().GenerationOrNil()
-	head := planhead.Head{Term: 1, Seq: 2, Hash: active.Bundle.Hash, Writer: n.heads.ID(), At: time.Now(), By: "alice"}
-	if _, err := n.writeHead(t.Context(), active, head, proposal{}, func() {}); err != nil {
+	head := planhead.Head{Term: 1, Seq: 2, Hash: active.Bundle.Hash, Writer: n.o.Heads.ID(), At: time.Now(), By: "alice"}
+	if _, err := n.commits.writeHead(t.Context(), active, head, proposal{}, func() {}); err != nil {
 		t.Fatal(err)
 	}
 	b, err := configs.NewBundle("service.yaml", []byte(document("192.0.2.2")+"geo: {overrides: []}\n"), nil)
 	if err != nil || b.FormerHash == b.Hash {
 		t.Fatalf("got %+v and error %v, want two different hashes", b, err)
 	}
-	n.rememberFile(b.FormerHash, 1)
-	if !n.fileUnchanged(b) {
+	n.file.remember(b.FormerHash, 1)
+	if !n.file.unchanged(b) {
 		t.Error("got a changed file, want it unchanged")
 	}
 }

@@ -14,8 +14,8 @@ import (
 	"meridian/node/current"
 	"meridian/node/current/safety"
 	"meridian/node/members"
-	"meridian/node/members/rpc"
 	"meridian/node/plans/planhead"
+	"meridian/node/plans/plansync"
 	"meridian/node/support/lifecycle"
 	"meridian/node/support/statefile"
 	"meridian/routing"
@@ -44,7 +44,7 @@ type Options struct {
 
 	Publisher Publisher
 	Members   Members
-	RPC       RPC
+	RPC       plansync.RPC
 	Overrides Overrides
 	DNSSEC    DNSSEC
 
@@ -85,15 +85,19 @@ type Members interface {
 	Reports() map[cluster.NodeID]members.Report
 }
 
-// RPC calls other nodes and receives their calls.
-type RPC interface {
-	CallAlive(ctx context.Context, to cluster.NodeID, method string, body []byte) ([]byte, error)
-	rpc.Registry
-}
-
 // Overrides sets the overrides that mark a location for removal, and describes those
 // that take precedence over a plan.
 type Overrides interface {
 	Execute(ctx context.Context, commands []intent.Command, t api.ChangeOptions) (api.Change, error)
 	Describe(h *intent.Held, l *current.Live) *api.Intent
+}
+
+// DNSSEC runs the safety checks for plans that start or stop signing a zone. before is nil
+// if there is no earlier plan.
+type DNSSEC interface {
+	// PrepareSigning also gives all name servers the keys that next needs, unless dryRun is set.
+	PrepareSigning(ctx context.Context, before, next *current.Generation, bypass []string, dryRun bool) []safety.Violation
+	CheckUnsigning(ctx context.Context, before, next *current.Generation, bypass []string) []safety.Violation
+	// Accept is called before a plan that has passed the safety checks is committed.
+	Accept(ctx context.Context, before, next *current.Generation) []safety.Violation
 }

@@ -14,12 +14,13 @@ import (
 	"meridian/node/current"
 	"meridian/node/current/safety"
 	"meridian/node/members"
+	"meridian/node/plans/plansync"
 )
 
 // fakePeer is the only other node. It does not know callPing, like an earlier release.
 type fakePeer struct {
 	Members
-	RPC
+	plansync.RPC
 	state    cluster.MemberState
 	down     bool
 	compile  func() ([]byte, error)
@@ -94,7 +95,7 @@ func TestLostPeerHasNotAgreed(t *testing.T) {
 			p.compile = respondWith(`{"crashed": true, "problems": [{"message": "died"}]}`, nil)
 		}, true},
 		"dies in a safety check": {func(n *testNode, p *fakePeer) {
-			n.opts.CheckDependencies = func(context.Context, *current.Generation, *current.Generation, bool) []safety.Violation {
+			n.o.CheckDependencies = func(context.Context, *current.Generation, *current.Generation, bool) []safety.Violation {
 				p.state, p.down = cluster.Dead, true
 				return nil
 			}
@@ -102,7 +103,7 @@ func TestLostPeerHasNotAgreed(t *testing.T) {
 	} {
 		n, peer := startWithPeer(t)
 		tt.prepare(n, peer)
-		_, err := n.Reload(t.Context())
+		_, err := n.Loader.Reload(t.Context())
 		if held := err != nil && strings.Contains(err.Error(), "node eu-1 died"); held != tt.held || !held && err != nil {
 			t.Errorf("%s: got %v, want held=%t", name, err, tt.held)
 		}
@@ -112,17 +113,17 @@ func TestLostPeerHasNotAgreed(t *testing.T) {
 func TestPlanStaysHeldWhileItsVictimIsDown(t *testing.T) {
 	n, peer := startWithPeer(t)
 	peer.compile = peer.die
-	_, _ = n.Reload(t.Context())
+	_, _ = n.Loader.Reload(t.Context())
 	peer.state = cluster.Dead
-	if _, err := n.Reload(t.Context()); err == nil {
+	if _, err := n.Loader.Reload(t.Context()); err == nil {
 		t.Fatal("the plan was applied once the node that it killed was down")
 	}
 	before := n.publisher.Load()
-	if h := n.check(t.Context(), before, n.mustCompile(t, "192.0.2.2"), []string{catalogue.CheckNodeLost}, true); len(h.Dangers) > 0 {
+	if h := n.commits.checks.check(t.Context(), before, n.mustCompile(t, "192.0.2.2"), []string{catalogue.CheckNodeLost}, true); len(h.Dangers) > 0 {
 		t.Errorf("with a bypass: got %v, want no hold", h)
 	}
 	n.writeFile(t, document("192.0.2.3"))
-	if _, err := n.Reload(t.Context()); err != nil {
+	if _, err := n.Loader.Reload(t.Context()); err != nil {
 		t.Errorf("another plan: %v", err)
 	}
 }
@@ -130,15 +131,15 @@ func TestPlanStaysHeldWhileItsVictimIsDown(t *testing.T) {
 func TestAppliedPlanIsNotHeldAgain(t *testing.T) {
 	n, peer := startWithPeer(t)
 	peer.compile = peer.die
-	_, _ = n.Reload(t.Context())
+	_, _ = n.Loader.Reload(t.Context())
 	peer.state = cluster.Dead
 	terms := api.ChangeOptions{By: "ann", Reason: "test", Wait: api.WaitNone, Bypass: []string{catalogue.CheckNodeLost}}
-	if _, err := n.PutPlan(t.Context(), api.Bundle{Name: "service.yaml", Document: document("192.0.2.2")}, "", terms); err != nil {
+	if _, err := n.Editor.PutPlan(t.Context(), api.Bundle{Name: "service.yaml", Document: document("192.0.2.2")}, "", terms); err != nil {
 		t.Fatal(err)
 	}
 	for _, address := range []string{"192.0.2.3", "192.0.2.2"} {
 		n.writeFile(t, document(address))
-		if _, err := n.Reload(t.Context()); err != nil {
+		if _, err := n.Loader.Reload(t.Context()); err != nil {
 			t.Errorf("%s, while the node is still down: %v", address, err)
 		}
 	}
@@ -146,7 +147,7 @@ func TestAppliedPlanIsNotHeldAgain(t *testing.T) {
 
 func (n *testNode) mustCompile(t *testing.T, address string) *current.Generation {
 	t.Helper()
-	g, err := n.CompileDraft(api.Bundle{Name: "service.yaml", Document: document(address)})
+	g, err := n.Status.CompileDraft(api.Bundle{Name: "service.yaml", Document: document(address)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -157,16 +158,16 @@ func TestHeldFileIsRetriedOnce(t *testing.T) {
 	for _, diesAgain := range []bool{false, true} {
 		n, peer := startWithPeer(t)
 		peer.compile = peer.die
-		_, _ = n.Reload(t.Context())
+		_, _ = n.Loader.Reload(t.Context())
 		if !diesAgain {
 			peer.compile = respondWith("{}", nil)
 		}
 		for range 3 {
 			peer.down = false
-			if lost := n.lost.Load(); lost != nil {
+			if lost := n.Loader.peers.lost.Load(); lost != nil {
 				lost.at = lost.at.Add(-lostRetryDelay)
 			}
-			n.retryAfterLoss()
+			n.Loader.retryAfterLoss()
 		}
 		if applied := n.publisher.Load().Serial == 2; applied == diesAgain || peer.compiled != 2 {
 			t.Errorf("dies again=%t: got applied=%t after %d attempts, want 2 attempts", diesAgain, applied, peer.compiled)
@@ -177,11 +178,11 @@ func TestHeldFileIsRetriedOnce(t *testing.T) {
 func TestRejectedFileIsAppliedAfterAnUpgrade(t *testing.T) {
 	n, peer := startWithPeer(t)
 	peer.compile = respondWith(`{"problems": [{"message": "unknown key"}]}`, nil)
-	_, _ = n.Reload(t.Context())
+	_, _ = n.Loader.Reload(t.Context())
 	expect := func(when string, serial uint64) {
 		t.Helper()
-		n.retriedAt = time.Time{}
-		if n.retryHeld(); uint64(n.publisher.Load().Serial) != serial {
+		n.Loader.retriedAt = time.Time{}
+		if n.Loader.retryHeld(); uint64(n.publisher.Load().Serial) != serial {
 			t.Errorf("%s: got plan %d, want %d", when, n.publisher.Load().Serial, serial)
 		}
 	}

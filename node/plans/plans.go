@@ -4,172 +4,235 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
-	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"meridian/cluster"
-	"meridian/cluster/intent"
 	"meridian/configs"
-	"meridian/node/current"
-	"meridian/node/current/safety"
 	"meridian/node/members/rpc"
-	"meridian/node/plans/planhead"
+	"meridian/node/plans/planstore"
+	"meridian/node/plans/plansync"
+	"meridian/node/plans/primary"
+	"meridian/node/plans/trials"
 	"meridian/node/replica"
 	"meridian/node/support/lifecycle"
-	"meridian/node/support/statefile"
 )
 
-// ErrNotServing is returned for a reload before Start or after Shutdown.
-var ErrNotServing = errors.New("the node is not running")
-
-// Plans applies service documents at start-up, when the file changes, and on request.
+// Plans connects the components that handle plans, and runs their background tasks.
 type Plans struct {
-	opts     Options
-	path     string // of the service document; may be empty
-	compiler *current.Compiler
-	heads    *planhead.Table
-	state    *statefile.Dir
-	group    *lifecycle.Group
-	log      *slog.Logger
-	event    func(kind, subject, format string, args ...any)
-	current  Publisher
-	members  Members
-	trials   *trialLog
-	loads    *prometheus.CounterVec
+	LastGood   *planstore.LastGood
+	Role       *primary.Role
+	Syncer     *plansync.Syncer
+	Ownership  *Ownership
+	Failures   *Failures
+	Activator  *Activator
+	Follower   *Follower
+	Bootstrap  *Bootstrap
+	Loader     *Loader
+	Recompiler *Recompiler
+	Editor     *Editor
+	Archive    *Archive
+	Status     *Status
 
-	loadLock chan struct{} // semaphore that allows one load at a time
-	closed   chan struct{} // closed by Close, after which no load starts
-	wake     chan struct{} // signals that there may be a newer plan
-
-	// These are guarded by the load lock.
-	initial  Initial
-	saved    intent.PlanVersion // version of the plan on disk; zero if there is none or it is damaged
-	archived intent.PlanVersion // the plan most recently saved in the history
-	known    knownFile
-	fellBack bool // the node started with an older plan than its last one, and has saved no other since
-
-	fileUnread bool // Open has left the service document of a standalone node to Start
-
-	lastMu sync.Mutex         // guards last after start-up
-	last   intent.PlanVersion // highest version of any plan that this node has had
-
-	index       historyIndex
-	shifts      safety.Shifts
-	lastRead    atomic.Pointer[configs.Bundle]     // this node's service document
-	precompiled atomic.Pointer[current.Generation] // the last plan compiled at the primary's request
-	indexed     atomic.Pointer[indexedPlan]
-
-	// Conditions that status reports. Each is nil if it has not occurred.
-	held           atomic.Pointer[HeldPlan]
-	lost           atomic.Pointer[lostNodes]
-	applyErr       atomic.Pointer[applyFailure]
-	recompileErr   atomic.Pointer[recompileFailure]
-	gatewayChanges atomic.Int64 // calls of FollowGateways that are not handled yet
-	forked         atomic.Pointer[intent.PlanVersion]
-	ignored        atomic.Pointer[string]    // hash of this node's service document
-	rejectedAt     atomic.Pointer[time.Time] // valid only while Live.Rejected is set
-
-	// State of Follow.
-	proposed     atomic.Bool               // set once the file has been read after start-up
-	joined       atomic.Pointer[time.Time] // when this node joined the cluster
-	standInSince atomic.Pointer[time.Time] // see noteStandIn
-	resumeTried  time.Time                 // last attempt of resumeAsPrimary
-	lastPlan     *current.Generation       // as of the last call of clearRemoved
-	removalAt    time.Time                 // last check of pending removals
-
-	retriedAt time.Time // last attempt of retryHeld
-
-	// State of collectSuperseded.
-	collected     map[supersededReport]bool // superseded plans copied from other nodes
-	collectFailed time.Time                 // when a copy last failed
-	collectDelay  time.Duration             // how long to wait after that failure
+	o         *Options
+	trials    *trials.Log
+	lock      *loadLock
+	file      *serviceFile
+	commits   *committer
+	removals  *remover
+	successor *resumer
 }
 
-// RPC methods for plans.
-const (
-	callCompile rpc.Method[[]byte, compileResponse]       = "compile"   // compile a plan
-	callPing    rpc.Method[rpc.None, rpc.None]            = "plan.ping" // any response, even an error, shows that a node is running
-	callPlan    rpc.Method[[]byte, []byte]                = "plan"      // fetch a plan by its hash
-	callWrite   rpc.Method[changeRequest, changeResponse] = "write"     // have the primary change the plan
-	callDismiss rpc.Method[changeRequest, changeResponse] = "dismiss"   // separate from callWrite, so that earlier releases reject it
-	callLimited rpc.Method[changeRequest, changeResponse] = "limited"   // callWrite with Terms.Profiles, which earlier releases would ignore
-	callEdit    rpc.Method[changeRequest, changeResponse] = "edit"      // callWrite with Resources, which earlier releases must reject
-	callSync    rpc.Method[rpc.None, syncResponse]        = "plan.sync" // fetch the newest head and the list of superseded plans
-)
-
-// New returns the Plans of a node and registers its RPC handlers. Call Open to load
+// New returns the Plans of a node and registers its RPC handlers. Call Bootstrap.Open to load
 // the first plan.
-func New(o Options) (*Plans, error) {
+func New(options Options) (*Plans, error) {
+	o := &options
 	if o.ReadDocument == nil {
 		o.ReadDocument = configs.LoadBundle
 	}
-	pl := &Plans{
-		opts: o, path: o.File, compiler: o.Compiler, heads: o.Heads, state: o.State, group: o.Group, log: o.Logger, event: o.Event,
-		current: o.Publisher, members: o.Members, trials: openTrialLog(o.State.Disk(), o.Logger),
-		loadLock: make(chan struct{}, 1), closed: make(chan struct{}), wake: make(chan struct{}, 1),
-		collected: map[supersededReport]bool{},
-		loads: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "meridian_plan_loads_total", Help: "Number of times the service document was loaded, by outcome.",
-		}, []string{"outcome"}),
-	}
-	o.Compiler.Guard = pl.tryCompile
-	o.Heads.Watch(replica.Watcher{Changed: pl.Wake, Applied: pl.applyPushed})
-	callCompile.Handle(o.RPC, pl.handleCompile)
-	callPing.Handle(o.RPC, func(context.Context, cluster.NodeID, rpc.None) (rpc.None, error) { return rpc.None{}, nil })
-	callPlan.Handle(o.RPC, pl.handleFetch)
-	callWrite.Handle(o.RPC, pl.handleChange)
-	callDismiss.Handle(o.RPC, pl.handleChange)
-	callLimited.Handle(o.RPC, pl.handleChange)
-	callEdit.Handle(o.RPC, pl.handleChange)
-	callSync.Handle(o.RPC, pl.handleSync)
-	if err := o.Registerer.Register(pl.loads); err != nil {
+	loads := prometheus.NewCounterVec(prometheus.CounterOpts{
+		Name: "meridian_plan_loads_total", Help: "Number of times the service document was loaded, by outcome.",
+	}, []string{"outcome"})
+	pl := assemble(o, loads)
+	o.Compiler.Guard = pl.trials.Guard
+	o.Heads.Watch(replica.Watcher{Changed: pl.Follower.Wake, Applied: pl.Follower.applyPushed})
+	if err := o.Registerer.Register(loads); err != nil {
 		return nil, fmt.Errorf("registering metrics: %w", err)
 	}
 	return pl, nil
+}
+
+// assemble creates the components and registers their RPC handlers. Each uses only those before it.
+func assemble(o *Options, loads *prometheus.CounterVec) *Plans {
+	pl, live := &Plans{o: o}, o.Publisher.Load
+	pl.trials = trials.Open(trials.Options{
+		Disk: o.State.Disk(), Live: live, Group: o.Group, Logger: o.Logger, Event: o.Event,
+	})
+	storage := planstore.Options{
+		Clustered: o.Clustered, State: o.State, Heads: o.Heads, Compiler: o.Compiler, NameOf: o.Members.NameOf,
+		Logger: o.Logger, Event: o.Event,
+	}
+	history := planstore.NewHistory(storage)
+	pl.LastGood = planstore.NewLastGood(storage, history)
+	pl.Role = primary.New(primary.Options{
+		Node: o.Node, Clustered: o.Clustered, Pinned: o.Pinned, Existing: o.Existing,
+		Heads: o.Heads, Members: o.Members, Live: live, Highest: pl.LastGood.Highest,
+	})
+	pl.Syncer = plansync.New(plansync.Options{
+		Node: o.Node, Heads: o.Heads, History: history, Members: o.Members, RPC: o.RPC, Live: live, Group: o.Group,
+	})
+
+	pl.lock = &loadLock{slot: make(chan struct{}, 1), closed: make(chan struct{})}
+	pl.file = &serviceFile{o: o, history: history, role: pl.Role}
+	pl.Ownership = &Ownership{o: o}
+	pl.Failures = &Failures{o: o, role: pl.Role}
+	peers := &peerCompiler{o: o, role: pl.Role}
+	checks := &checker{o: o, role: pl.Role, failures: pl.Failures, peers: peers}
+
+	pl.Activator = &Activator{
+		o: o, trials: pl.trials, history: history, lastGood: pl.LastGood, lock: pl.lock,
+		file: pl.file, owners: pl.Ownership, loads: loads,
+	}
+	pl.commits = &committer{
+		o: o, history: history, role: pl.Role, lock: pl.lock, file: pl.file,
+		owners: pl.Ownership, failures: pl.Failures, peers: peers, checks: checks, activator: pl.Activator,
+	}
+	pl.Follower = &Follower{
+		o: o, history: history, role: pl.Role, syncer: pl.Syncer, lock: pl.lock,
+		file: pl.file, failures: pl.Failures, peers: peers, activator: pl.Activator, wake: make(chan struct{}, 1),
+	}
+	pl.Bootstrap = &Bootstrap{
+		o: o, trials: pl.trials, history: history, lastGood: pl.LastGood, role: pl.Role,
+		file: pl.file, checks: checks, activator: pl.Activator, loads: loads,
+	}
+	pl.Loader = &Loader{
+		o: o, lastGood: pl.LastGood, role: pl.Role, lock: pl.lock, file: pl.file,
+		failures: pl.Failures, peers: peers, activator: pl.Activator, commits: pl.commits, loads: loads,
+	}
+	pl.Recompiler = &Recompiler{o: o, lock: pl.lock, failures: pl.Failures, follower: pl.Follower, loader: pl.Loader}
+
+	submits := &submitter{
+		o: o, role: pl.Role, syncer: pl.Syncer, lock: pl.lock, file: pl.file,
+		owners: pl.Ownership, failures: pl.Failures, checks: checks, commits: pl.commits, follower: pl.Follower,
+	}
+	pl.removals = &remover{o: o, role: pl.Role, submits: submits}
+	pl.successor = &resumer{o: o, syncer: pl.Syncer, submits: submits}
+	changes := &executor{
+		o: o, role: pl.Role, syncer: pl.Syncer, file: pl.file, owners: pl.Ownership,
+		failures: pl.Failures, submits: submits, removals: pl.removals,
+	}
+	pl.Editor = &Editor{o: o, role: pl.Role, syncer: pl.Syncer, changes: changes}
+	pl.Archive = &Archive{o: o, history: history, syncer: pl.Syncer}
+	pl.Status = &Status{
+		o: o, trials: pl.trials, history: history, role: pl.Role, file: pl.file,
+		failures: pl.Failures, checks: checks, loader: pl.Loader,
+	}
+
+	callCompile.Handle(o.RPC, peers.handleCompile)
+	callPing.Handle(o.RPC, func(context.Context, cluster.NodeID, rpc.None) (rpc.None, error) { return rpc.None{}, nil })
+	callWrite.Handle(o.RPC, changes.handleChange)
+	callDismiss.Handle(o.RPC, changes.handleChange)
+	callLimited.Handle(o.RPC, changes.handleChange)
+	callEdit.Handle(o.RPC, changes.handleChange)
+	return pl
+}
+
+// Start watches the service document and its files and reloads them when they change.
+// It also starts the tasks that retry failed saves and copy superseded plans. If the
+// files cannot be watched, a signal still triggers a reload.
+func (pl *Plans) Start() {
+	reload := func() { _, _ = pl.Loader.Reload(context.Background()) }
+	w, err := pl.o.WatchFiles(pl.file.files, reload, pl.o.Logger.With("component", "loader"))
+	if err != nil {
+		pl.o.Logger.Warn("service document not watched", "error", err)
+	} else {
+		pl.o.Group.OnStop("file watcher", func(ctx context.Context) error {
+			some, done := lifecycle.HalfDeadline(ctx)
+			defer done()
+			return w.Close(some)
+		})
+	}
+	if pl.Bootstrap.fileUnread {
+		_, _ = pl.Loader.Reload(pl.o.Group.Context()) // Reload reports the error itself
+	}
+	pl.o.Group.Every("plan on disk", saveRetryInterval, pl.Activator.RetrySaves)
+	pl.o.Group.Every("held plan", time.Second, pl.Loader.retryHeld)
+	pl.o.Group.Every("plan held by lost nodes", time.Second, pl.Loader.retryAfterLoss)
+	pl.o.Group.Every("superseded plans", plansync.CollectInterval, pl.Syncer.CollectSuperseded)
+}
+
+// followInterval is how often a node checks whether it has the newest plan, or has to
+// commit the first one.
+const followInterval = time.Second
+
+// Follow applies newer plans as their heads arrive, until ctx ends. On the primary, it
+// also commits the first plan and completes location removals.
+func (pl *Plans) Follow(ctx context.Context) {
+	now := time.Now()
+	pl.Role.NoteJoined(now)
+	pl.successor.postpone(now)
+	ticker := time.NewTicker(followInterval)
+	defer ticker.Stop()
+	for {
+		pl.followOnce(ctx)
+		select {
+		case <-ctx.Done():
+			return
+		case <-pl.Follower.wake:
+		case <-ticker.C:
+		}
+	}
+}
+
+func (pl *Plans) followOnce(ctx context.Context) {
+	if err := pl.Follower.ApplyNewest(ctx); err != nil && ctx.Err() == nil && !errors.Is(err, ErrNotServing) {
+		pl.o.Logger.Debug("newest plan not applied", "error", err)
+	}
+	pl.commits.restoreHead(ctx)
+	pl.successor.resumeAsPrimary(ctx)
+	pl.removals.finishRemovals(ctx)
+	pl.removals.clearRemoved(ctx)
+	if !pl.file.shouldPropose() {
+		return
+	}
+	if err := pl.propose(ctx); err != nil && ctx.Err() == nil {
+		pl.o.Logger.Debug("service document not reloaded", "error", err)
+	}
+}
+
+// propose commits the cluster's first plan, or applies a file that was edited while
+// this node was stopped.
+func (pl *Plans) propose(ctx context.Context) error {
+	pl.Syncer.SyncWith(ctx, pl.o.Members.Others()) // another node may have been promoted meanwhile
+	_ = pl.Follower.ApplyNewest(ctx)               // it reports its own errors
+	if pl.o.File != "" {
+		_, err := pl.Loader.Reload(ctx)
+		return err
+	}
+	if err := pl.lock.acquire(ctx); err != nil {
+		return err
+	}
+	defer pl.lock.release()
+	l := pl.o.Publisher.Load()
+	if l == nil || pl.o.Heads.Known() {
+		return nil
+	}
+	// Without a service document, the saved plan is used.
+	_, err := pl.commits.commit(ctx, l, proposal{bundle: l.Bundle, source: l.Source, by: "restart"})
+	return err
 }
 
 // Close rejects further loads and waits for the one in progress. It uses at most half
 // of the time left in ctx, because a read from an unreachable network file system may
 // never return.
 func (pl *Plans) Close(ctx context.Context) {
-	close(pl.closed)
 	ctx, cancel := lifecycle.HalfDeadline(ctx)
 	defer cancel()
-	select {
-	case pl.loadLock <- struct{}{}:
-		pl.trials.allowRetry() // the node may get more memory before it starts again
-		pl.unlock()
-	case <-ctx.Done():
-		pl.log.Warn("reload interrupted", "error", ctx.Err())
+	if err := pl.lock.closeAndAcquire(ctx); err != nil {
+		pl.o.Logger.Warn("reload interrupted", "error", err)
+		return
 	}
+	pl.trials.AllowRetry() // the node may get more memory before it starts again
+	pl.lock.release()
 }
-
-func (pl *Plans) isClosed() bool {
-	select {
-	case <-pl.closed:
-		return true
-	default:
-		return false
-	}
-}
-
-// lock acquires the load lock. It fails if ctx ends or the node stops first.
-func (pl *Plans) lock(ctx context.Context) error {
-	if pl.isClosed() {
-		return ErrNotServing
-	}
-	select {
-	case pl.loadLock <- struct{}{}:
-		return nil
-	case <-pl.closed:
-		return ErrNotServing
-	case <-ctx.Done():
-		return fmt.Errorf("waiting for another plan change to finish: %w", ctx.Err())
-	}
-}
-
-func (pl *Plans) unlock() { <-pl.loadLock }

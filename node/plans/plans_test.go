@@ -15,6 +15,7 @@ import (
 	"meridian/node/current"
 	"meridian/node/current/publisher"
 	"meridian/node/current/safety"
+	"meridian/node/plans/planhead"
 	"meridian/node/support/nodetest"
 	"meridian/node/support/problems"
 )
@@ -62,11 +63,11 @@ func startNode(t *testing.T, dir, text string, edit func(*Options)) *testNode {
 	t.Helper()
 	n := newNode(t, dir, edit)
 	n.writeFile(t, text)
-	if err := n.Open(); err != nil {
+	if err := n.Bootstrap.Open(); err != nil {
 		t.Fatal(err)
 	}
-	first := n.TakeInitial()
-	n.opts.Serve(first.Generation, first.Durable, first.Rejected)
+	first := n.Bootstrap.TakeInitial()
+	n.o.Serve(first.Generation, first.Durable, first.Rejected)
 	return n
 }
 
@@ -122,7 +123,7 @@ func TestSerialAcrossRestarts(t *testing.T) {
 	} {
 		n := startNode(t, dir, tt.text, nil)
 		n.wantActive(t, tt.serial, tt.address)
-		if got := n.RejectionProblems(n.publisher.Load()); (len(got) > 0) != tt.rejected {
+		if got := n.Status.RejectionProblems(n.publisher.Load()); (len(got) > 0) != tt.rejected {
 			t.Errorf("plan %d: got problems %+v, want rejected=%t", tt.serial, got, tt.rejected)
 		}
 		n.Stop(t)
@@ -133,7 +134,7 @@ func TestRejectedDocumentIsReportedOnce(t *testing.T) {
 	n := startNode(t, t.TempDir(), document("192.0.2.1"), nil)
 	n.writeFile(t, document("192.0.2.2")+"nonsense: 1\n")
 	for range 2 {
-		if _, err := n.Reload(t.Context()); err == nil {
+		if _, err := n.Loader.Reload(t.Context()); err == nil {
 			t.Fatal("an invalid document was accepted")
 		}
 	}
@@ -142,7 +143,7 @@ func TestRejectedDocumentIsReportedOnce(t *testing.T) {
 		t.Errorf("got %d plan_rejected events, want 1", got)
 	}
 	n.writeFile(t, document("192.0.2.1"))
-	if _, err := n.Reload(t.Context()); err != nil || n.publisher.Load().Rejected != "" || n.countEvents("plan_accepted") != 1 {
+	if _, err := n.Loader.Reload(t.Context()); err != nil || n.publisher.Load().Rejected != "" || n.countEvents("plan_accepted") != 1 {
 		t.Errorf("after reverting the file: got %v and events %+v, want the rejection cleared", err, n.Events())
 	}
 }
@@ -155,21 +156,21 @@ func TestSafetyCheckHoldsPlan(t *testing.T) {
 		}
 	})
 	next := api.Bundle{Document: document("192.0.2.2")}
-	_, err := n.PutPlan(t.Context(), next, "", terms())
+	_, err := n.Editor.PutPlan(t.Context(), next, "", terms())
 	wantError(t, err, api.Conflict, "it removes traffic (liveTraffic)")
 	n.wantActive(t, 1, "192.0.2.1")
 	var found []api.Problem
-	if n.ReportProblems(problems.Collect(&found)); len(found) != 1 || found[0].Code != "plan_held" {
+	if n.Status.ReportProblems(problems.Collect(&found)); len(found) != 1 || found[0].Code != "plan_held" {
 		t.Errorf("got problems %+v, want plan_held", found)
 	}
 
 	bypass := terms()
 	bypass.Bypass = []string{catalogue.CheckLiveTraffic}
-	if _, err := n.PutPlan(t.Context(), next, "", bypass); err != nil {
+	if _, err := n.Editor.PutPlan(t.Context(), next, "", bypass); err != nil {
 		t.Fatal(err)
 	}
 	n.wantActive(t, 2, "192.0.2.2")
-	if state, err := n.Plan(t.Context()); err != nil || state.Held != nil || len(state.Nodes) != 1 || !state.Nodes[0].Current {
+	if state, err := n.Status.Plan(t.Context()); err != nil || state.Held != nil || len(state.Nodes) != 1 || !state.Nodes[0].Current {
 		t.Errorf("got %+v, %v, want nothing held and this node up to date", state, err)
 	}
 }
@@ -177,9 +178,9 @@ func TestSafetyCheckHoldsPlan(t *testing.T) {
 func TestPreconditionDryRunAndRollback(t *testing.T) {
 	n := startNode(t, t.TempDir(), document("192.0.2.1"), fromAPI)
 	put := func(address, ifMatch string, terms api.ChangeOptions) (api.Change, error) {
-		return n.PutPlan(t.Context(), api.Bundle{Document: document(address)}, ifMatch, terms)
+		return n.Editor.PutPlan(t.Context(), api.Bundle{Document: document(address)}, ifMatch, terms)
 	}
-	first := ShowVersion(n.publisher.Load().Version).Text
+	first := planhead.ShowVersion(n.publisher.Load().Version).Text
 	second, err := put("192.0.2.2", first, terms())
 	if err != nil {
 		t.Fatal(err)
@@ -196,17 +197,17 @@ func TestPreconditionDryRunAndRollback(t *testing.T) {
 	if _, err := put("192.0.2.3", "", terms()); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := n.RollbackPlan(t.Context(), second.Value, terms()); err != nil {
+	if _, err := n.Editor.RollbackPlan(t.Context(), second.Value, terms()); err != nil {
 		t.Fatal(err)
 	}
 	n.wantActive(t, 4, "192.0.2.2")
-	_, err = n.RollbackPlan(t.Context(), "99", terms())
+	_, err = n.Editor.RollbackPlan(t.Context(), "99", terms())
 	wantError(t, err, api.NotFound, "is not in the history")
 }
 
 func TestPlanFromFileRejectsAPIChanges(t *testing.T) {
 	n := startNode(t, t.TempDir(), document("192.0.2.1"), nil)
-	_, err := n.PutPlan(t.Context(), api.Bundle{Document: document("192.0.2.2")}, "", terms())
+	_, err := n.Editor.PutPlan(t.Context(), api.Bundle{Document: document("192.0.2.2")}, "", terms())
 	wantError(t, err, api.Conflict, "edit that file instead")
 	n.wantActive(t, 1, "192.0.2.1")
 }
@@ -221,16 +222,16 @@ func TestUnusableSecretIsTriedOnce(t *testing.T) {
 		o.Compiler.Secret = func(string) (string, bool) { return value, true }
 	})
 	value = "two\nlines"
-	wantError(t, n.CheckSecret("partner", value), api.Invalid, "cannot use this value")
-	if n.SyncSecrets(t.Context()) || n.RecompileError() == "" {
+	wantError(t, n.Recompiler.CheckSecret("partner", value), api.Invalid, "cannot use this value")
+	if n.Recompiler.SyncSecrets(t.Context()) || n.Recompiler.RecompileError() == "" {
 		t.Fatal("a header value with a line break was accepted")
 	}
-	failure := n.recompileErr.Load()
-	if n.SyncSecrets(t.Context()) || n.recompileErr.Load() != failure {
+	failure := n.Recompiler.recompileErr.Load()
+	if n.Recompiler.SyncSecrets(t.Context()) || n.Recompiler.recompileErr.Load() != failure {
 		t.Error("the same value was tried again")
 	}
 	value = "three"
-	if !n.SyncSecrets(t.Context()) || n.RecompileError() != "" {
-		t.Errorf("with a valid value: got %q, want the plan recompiled", n.RecompileError())
+	if !n.Recompiler.SyncSecrets(t.Context()) || n.Recompiler.RecompileError() != "" {
+		t.Errorf("with a valid value: got %q, want the plan recompiled", n.Recompiler.RecompileError())
 	}
 }

@@ -14,8 +14,8 @@ import (
 
 // checkProbeValues rejects a plan that adds named values to probe headers while a node would send the
 // references literally. Earlier releases reject new keys themselves, but this feature has none.
-func (pl *Plans) checkProbeValues(before, next *current.Generation) error {
-	others := pl.members.Others()
+func (pc *peerCompiler) checkProbeValues(before, next *current.Generation) error {
+	others := pc.o.Members.Others()
 	old := slices.IndexFunc(others, func(n members.Registration) bool { return !n.Supports(intent.FeatureProbeValues) })
 	if old < 0 || before == nil {
 		return nil

@@ -10,17 +10,20 @@ import (
 	"meridian/node/members/nodereport"
 )
 
+// maxReportedSuperseded limits the superseded plans listed in a node's report.
+const maxReportedSuperseded = 4
+
 // rejection describes why this node's service document was rejected. It returns nil if
 // it was not.
-func (pl *Plans) rejection(l *current.Live) *nodereport.Rejection {
+func (st *Status) rejection(l *current.Live) *nodereport.Rejection {
 	if l == nil || l.Rejected == "" {
 		return nil
 	}
-	out := &nodereport.Rejection{File: pl.path, Since: pl.group.Started().UTC(), Why: l.Rejected}
-	if since := pl.rejectedAt.Load(); since != nil {
+	out := &nodereport.Rejection{File: st.o.File, Since: st.o.Group.Started().UTC(), Why: l.Rejected}
+	if since := st.loader.rejectedAt.Load(); since != nil {
 		out.Since = since.UTC()
 	}
-	if h := pl.held.Load(); h != nil {
+	if h := st.failures.held.Load(); h != nil {
 		out.Held = h.Error() == out.Why
 	}
 	return out
@@ -29,24 +32,24 @@ func (pl *Plans) rejection(l *current.Live) *nodereport.Rejection {
 // findRejection returns the rejection of this node's service document, or else that of
 // the primary's, together with the node's name. r is nil if neither was rejected, or if
 // this node already reports its document as a held plan.
-func (pl *Plans) findRejection(l *current.Live) (r *nodereport.Rejection, name string) {
-	switch r = pl.rejection(l); {
+func (st *Status) findRejection(l *current.Live) (r *nodereport.Rejection, name string) {
+	switch r = st.rejection(l); {
 	case r != nil && r.Held:
 		return nil, ""
 	case r != nil:
-		return r, pl.opts.Node
+		return r, st.o.Node
 	}
-	w := pl.Primary()
-	if w == "" || w == pl.heads.ID() {
+	w := st.role.Primary()
+	if w == "" || w == st.o.Heads.ID() {
 		return nil, ""
 	}
-	return pl.members.Reports()[w].Rejected, pl.members.NameOf(w)
+	return st.o.Members.Reports()[w].Rejected, st.o.Members.NameOf(w)
 }
 
 // showRejected converts the result of findRejection for the admin API. It returns nil
 // if no document was rejected.
-func (pl *Plans) showRejected(l *current.Live) *api.PlanRejected {
-	r, name := pl.findRejection(l)
+func (st *Status) showRejected(l *current.Live) *api.PlanRejected {
+	r, name := st.findRejection(l)
 	if r == nil {
 		return nil
 	}
@@ -54,8 +57,8 @@ func (pl *Plans) showRejected(l *current.Live) *api.PlanRejected {
 }
 
 // RejectionProblems reports a rejected service document on this node or on the primary.
-func (pl *Plans) RejectionProblems(l *current.Live) []api.Problem {
-	r, name := pl.findRejection(l)
+func (st *Status) RejectionProblems(l *current.Live) []api.Problem {
+	r, name := st.findRejection(l)
 	if r == nil {
 		return nil
 	}
@@ -69,15 +72,15 @@ func (pl *Plans) RejectionProblems(l *current.Live) []api.Problem {
 
 // FillReport adds the active plan, and any rejected, failed or superseded plans, to
 // this node's report.
-func (pl *Plans) FillReport(r *nodereport.Report, l *current.Live) {
+func (st *Status) FillReport(r *nodereport.Report, l *current.Live) {
 	r.Term, r.Seq, r.Hash, r.Provisional = l.Version.Term, l.Version.Seq, l.Version.Hash, l.Provisional()
-	r.PlanSource = pl.source()
-	r.Rejected = pl.rejection(l).Short()
-	if f := pl.applyErr.Load(); f != nil {
+	r.PlanSource = st.file.source()
+	r.Rejected = st.rejection(l).Short()
+	if f := st.failures.applyErr.Load(); f != nil {
 		r.Refused, r.RefusedSeq = f.reason, f.version.Seq
 	}
-	lost := pl.unresolved()
+	lost := st.history.Unresolved()
 	for _, p := range lost[:min(len(lost), maxReportedSuperseded)] {
-		r.Superseded = append(r.Superseded, p.version())
+		r.Superseded = append(r.Superseded, p.Version())
 	}
 }

@@ -11,8 +11,8 @@ import (
 )
 
 // Resources lists the resources of a kind in the active plan.
-func (pl *Plans) Resources(_ context.Context, kind, parent string) ([]api.Resource, error) {
-	d, err := pl.activeDocument()
+func (ed *Editor) Resources(_ context.Context, kind, parent string) ([]api.Resource, error) {
+	d, err := ed.activeDocument()
 	if err != nil {
 		return nil, err
 	}
@@ -20,16 +20,16 @@ func (pl *Plans) Resources(_ context.Context, kind, parent string) ([]api.Resour
 }
 
 // Resource returns one resource of the active plan.
-func (pl *Plans) Resource(_ context.Context, kind, name string) (api.Resource, error) {
-	d, err := pl.activeDocument()
+func (ed *Editor) Resource(_ context.Context, kind, name string) (api.Resource, error) {
+	d, err := ed.activeDocument()
 	if err != nil {
 		return api.Resource{}, err
 	}
 	return d.Get(kind, name)
 }
 
-func (pl *Plans) activeDocument() (*resource.Document, error) {
-	l, err := pl.current.Serving()
+func (ed *Editor) activeDocument() (*resource.Document, error) {
+	l, err := ed.o.Publisher.Serving()
 	if err != nil {
 		return nil, err
 	}
@@ -37,19 +37,19 @@ func (pl *Plans) activeDocument() (*resource.Document, error) {
 }
 
 // EditResources has the primary apply changes to the newest plan.
-func (pl *Plans) EditResources(ctx context.Context, e api.ResourceEdit, t api.ChangeOptions) (api.Change, error) {
-	return pl.forward(ctx, pl.Primary(), changeRequest{Resources: &e, Terms: t})
+func (ed *Editor) EditResources(ctx context.Context, e api.ResourceEdit, t api.ChangeOptions) (api.Change, error) {
+	return ed.forward(ctx, ed.role.Primary(), changeRequest{Resources: &e, Terms: t})
 }
 
 // submitEdit is like submit, but names resources in its errors, and returns the new ETag.
-func (pl *Plans) submitEdit(ctx context.Context, p proposal, o changeRequest) (api.Change, error) {
+func (sb *submitter) submitEdit(ctx context.Context, p proposal, o changeRequest) (api.Change, error) {
 	var edited *configs.Bundle
 	amend := p.amend
 	p.amend = func(l *current.Live) (_ *configs.Bundle, err error) {
 		edited, err = amend(l)
 		return edited, err
 	}
-	out, failure := pl.submit(ctx, p, o.Terms)
+	out, failure := sb.submit(ctx, p, o.Terms)
 	if edited == nil {
 		return out, failure
 	}

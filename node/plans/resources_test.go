@@ -20,12 +20,12 @@ func (n *testNode) edit(t *testing.T, changes string) (api.Change, error) {
 	if err := json.Unmarshal([]byte("["+changes+"]"), &e.Changes); err != nil {
 		t.Error(err)
 	}
-	return n.EditResources(t.Context(), e, terms())
+	return n.Editor.EditResources(t.Context(), e, terms())
 }
 
 func TestConcurrentEditsAllSucceed(t *testing.T) {
 	n := startNode(t, t.TempDir(), document("192.0.2.1"), fromAPI)
-	first, _ := n.Resource(t.Context(), "endpoint", "shop/a")
+	first, _ := n.Editor.Resource(t.Context(), "endpoint", "shop/a")
 	var all sync.WaitGroup
 	for i := range 10 {
 		all.Go(func() {
@@ -35,12 +35,12 @@ func TestConcurrentEditsAllSucceed(t *testing.T) {
 		})
 	}
 	all.Wait()
-	if got, _ := n.Resources(t.Context(), "endpoint", "shop"); len(got) != 11 {
+	if got, _ := n.Editor.Resources(t.Context(), "endpoint", "shop"); len(got) != 11 {
 		t.Errorf("got %d endpoints, want 11", len(got))
 	}
 	replace := `{"action":"put","kind":"endpoint","name":"shop/a","ifMatch":"` + first.ETag + `","value":{"target":"192.0.2.2"}}`
 	c, err := n.edit(t, replace)
-	if now, _ := n.Resource(t.Context(), "endpoint", "shop/a"); err != nil || c.ETag != now.ETag {
+	if now, _ := n.Editor.Resource(t.Context(), "endpoint", "shop/a"); err != nil || c.ETag != now.ETag {
 		t.Errorf("got ETag %q and error %v, want %q", c.ETag, err, now.ETag)
 	}
 	_, err = n.edit(t, replace)
@@ -94,7 +94,7 @@ profiles: [{name: www, trafficRoutingMethod: Weighted}]
 			t.Errorf("%s: got %v and error %v, want a warning: %v", tt.change, c.Findings, err, tt.warns)
 		}
 		var names []string
-		all, _ := n.Resources(t.Context(), "endpoint", "www")
+		all, _ := n.Editor.Resources(t.Context(), "endpoint", "www")
 		for _, r := range all {
 			names = append(names, r.Name)
 		}
@@ -117,7 +117,7 @@ func TestLocationEdits(t *testing.T) {
 		{api.PlanEdit{Remove: "westus2", Now: true}, "is the primary location"},
 		{api.PlanEdit{Remove: "jp", Now: true}, `"capacity":1}}]`},
 	} {
-		if _, err := n.EditPlan(t.Context(), tt.edit, "", terms()); err != nil {
+		if _, err := n.Editor.EditPlan(t.Context(), tt.edit, "", terms()); err != nil {
 			wantError(t, err, api.Invalid, tt.want)
 		} else if got := string(n.publisher.Load().Bundle.Document); !strings.Contains(got, tt.want) {
 			t.Errorf("got %s, want %s", got, tt.want)
@@ -130,10 +130,10 @@ func TestIncludedFilesAreWatched(t *testing.T) {
 	team := filepath.Join(n.dir, "team-a.yaml")
 	for _, text := range []string{"{", "namedValues: [{name: a, value: included}]"} {
 		os.WriteFile(team, []byte(text), 0o600)
-		if !slices.Contains(n.files(), team) {
-			t.Errorf("got watched files %v, want %s", n.files(), team)
+		if !slices.Contains(n.file.files(), team) {
+			t.Errorf("got watched files %v, want %s", n.file.files(), team)
 		}
-		n.Reload(t.Context())
+		n.Loader.Reload(t.Context())
 	}
 	n.wantActive(t, 2, "included")
 }

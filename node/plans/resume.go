@@ -9,7 +9,17 @@ import (
 	"meridian/cluster"
 	"meridian/cluster/intent"
 	"meridian/node/members"
+	"meridian/node/plans/plansync"
 )
+
+// resumer takes over from a primary that this node replaces.
+type resumer struct {
+	o       *Options
+	syncer  *plansync.Syncer
+	submits *submitter
+
+	resumeTried time.Time // last attempt of resumeAsPrimary
+}
 
 const (
 	// resumeDelay is how long a replacement waits for the old primary to appear, and the
@@ -22,37 +32,43 @@ const (
 // resumeAsPrimary promotes this node if it replaces a primary that has lost its identity.
 // A promotion commits the cluster's plan again, and ignores this node's service document
 // until that is edited.
-func (pl *Plans) resumeAsPrimary(ctx context.Context) {
-	if time.Since(pl.resumeTried) < resumeDelay || !pl.replacesPrimary() {
+func (rs *resumer) resumeAsPrimary(ctx context.Context) {
+	if time.Since(rs.resumeTried) < resumeDelay || !rs.replacesPrimary() {
 		return
 	}
-	pl.resumeTried = time.Now()
-	pl.syncWith(ctx, pl.members.Others())
-	if !pl.replacesPrimary() { // an operator has just promoted another node
+	rs.postpone(time.Now())
+	rs.syncer.SyncWith(ctx, rs.o.Members.Others())
+	if !rs.replacesPrimary() { // an operator has just promoted another node
 		return
 	}
-	_, err := pl.promote(ctx, api.ChangeOptions{By: "restart", Reason: "node " + pl.opts.Node + " has a new identity", Wait: api.WaitNone})
+	_, err := rs.submits.promote(ctx, api.ChangeOptions{By: "restart", Reason: "node " + rs.o.Node + " has a new identity", Wait: api.WaitNone})
 	if err != nil && ctx.Err() == nil {
-		pl.log.Warn("primary role not resumed", "error", err)
+		rs.o.Logger.Warn("primary role not resumed", "error", err)
 	}
 }
 
 // replacesPrimary reports whether this node has taken the primary's name, and can be
 // promoted without superseding a plan that any remaining node has.
-func (pl *Plans) replacesPrimary() bool {
-	h, _ := pl.heads.Newest()
-	dir := pl.members.Directory()
-	self, registered := dir.Node(intent.NodeID(pl.heads.ID()))
+func (rs *resumer) replacesPrimary() bool {
+	h, _ := rs.o.Heads.Newest()
+	dir := rs.o.Members.Directory()
+	self, registered := dir.Node(intent.NodeID(rs.o.Heads.ID()))
 	wasPrimary := func(n intent.Node) bool { return cluster.NodeID(n.ID) == h.Writer && n.Location == self.Location }
-	if !registered || self.Disposable() || !slices.ContainsFunc(dir.Replaced(self.Name), wasPrimary) || !pl.isApplied(h.Version()) || !pl.opts.Complete() {
+	if !registered || self.Disposable() || !slices.ContainsFunc(dir.Replaced(self.Name), wasPrimary) {
 		return false
 	}
-	reports, gossip := pl.members.Reports(), pl.members.Gossip()
-	if reports[h.Writer].LastSeen.After(pl.group.Started().Add(reportTransit)) {
+	if !isApplied(rs.o.Publisher.Load(), h.Version()) || !rs.o.Complete() {
+		return false
+	}
+	reports, gossip := rs.o.Members.Reports(), rs.o.Members.Gossip()
+	if reports[h.Writer].LastSeen.After(rs.o.Group.Started().Add(reportTransit)) {
 		return false // both have run at the same time, so this node may have been given the name by mistake
 	}
 	// Nodes of earlier releases do not accept a replacement until an operator forgets the old node.
-	return !slices.ContainsFunc(pl.members.Others(), func(r members.Registration) bool {
+	return !slices.ContainsFunc(rs.o.Members.Others(), func(r members.Registration) bool {
 		return !r.Disposable() && (!gossip[r.ID].State.Live() || !r.Supports(intent.FeatureReadiness))
 	})
 }
+
+// postpone delays the next attempt until resumeDelay after now.
+func (rs *resumer) postpone(now time.Time) { rs.resumeTried = now }

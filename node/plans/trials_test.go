@@ -11,6 +11,7 @@ import (
 	"meridian/admin/api"
 	"meridian/node/current"
 	"meridian/node/plans/planhead"
+	"meridian/node/plans/trials"
 	"meridian/node/support/problems"
 )
 
@@ -31,23 +32,23 @@ func fragileNode(t *testing.T, dir, stage string, then func(*testNode)) *testNod
 			runtime.Goexit()
 		}
 	}
-	guard, serve := n.compiler.Guard, n.opts.Serve
-	n.compiler.Guard = func(hash string, compile func()) error {
-		return guard(hash, func() { die(compiling, hash); compile() })
+	guard, serve := n.o.Compiler.Guard, n.o.Serve
+	n.o.Compiler.Guard = func(hash string, compile func()) error {
+		return guard(hash, func() { die(trials.Compiling, hash); compile() })
 	}
-	n.opts.Serve = func(g *current.Generation, durable bool, rejected string) {
-		die(applying, g.Version.Hash)
+	n.o.Serve = func(g *current.Generation, durable bool, rejected string) {
+		die(trials.Applying, g.Version.Hash)
 		serve(g, durable, rejected)
 	}
 	survived := make(chan bool, 1)
 	go func() {
 		defer close(survived)
-		if err := n.Open(); err != nil {
+		if err := n.Bootstrap.Open(); err != nil {
 			t.Error(err)
 			return
 		}
-		first := n.TakeInitial()
-		n.Serve(first.Generation, first.Durable, first.Rejected)
+		first := n.Bootstrap.TakeInitial()
+		n.Activator.Serve(first.Generation, first.Durable, first.Rejected)
 		if then != nil {
 			then(n)
 		}
@@ -62,8 +63,8 @@ func fragileNode(t *testing.T, dir, stage string, then func(*testNode)) *testNod
 
 // problemText returns the codes and texts of the node's problems.
 func (n *testNode) problemText() string {
-	all := append(n.RejectionProblems(n.publisher.Load()), n.Problems.All()...)
-	n.ReportProblems(problems.Collect(&all))
+	all := append(n.Status.RejectionProblems(n.publisher.Load()), n.Problems.All()...)
+	n.Status.ReportProblems(problems.Collect(&all))
 	var out strings.Builder
 	for _, p := range all {
 		out.WriteString(p.Code + ": " + p.Text + "\n")
@@ -78,7 +79,7 @@ func dieOnReload(t *testing.T, stage string) (dir string) {
 	startNode(t, dir, document("192.0.2.1"), nil).Stop(t)
 	if fragileNode(t, dir, stage, func(n *testNode) {
 		n.writeFile(t, document(fatalAddress))
-		_, _ = n.Reload(t.Context())
+		_, _ = n.Loader.Reload(t.Context())
 	}) != nil {
 		t.Fatal("the node survived the reload")
 	}
@@ -86,7 +87,7 @@ func dieOnReload(t *testing.T, stage string) (dir string) {
 }
 
 func TestNodeStopsDyingOnAPlan(t *testing.T) {
-	for _, stage := range []string{compiling, applying} {
+	for _, stage := range []string{trials.Compiling, trials.Applying} {
 		dir := dieOnReload(t, stage)
 		if fragileNode(t, dir, stage, nil) != nil {
 			t.Fatalf("%s: the plan was not tried a second time", stage)
@@ -107,14 +108,14 @@ func TestNodeStopsDyingOnAPlan(t *testing.T) {
 			}
 		}
 		n.writeFile(t, document("192.0.2.3"))
-		if _, err := n.Reload(t.Context()); err != nil || n.problemText() != "" {
+		if _, err := n.Loader.Reload(t.Context()); err != nil || n.problemText() != "" {
 			t.Errorf("%s: after the repair, got %v and %q, want no problems", stage, err, n.problemText())
 		}
 	}
 }
 
 func TestOneCrashDoesNotCondemnAPlan(t *testing.T) {
-	for _, stage := range []string{compiling, applying} {
+	for _, stage := range []string{trials.Compiling, trials.Applying} {
 		n := fragileNode(t, dieOnReload(t, stage), "", nil)
 		n.wantActive(t, 2, fatalAddress)
 		if got := n.problemText(); got != "" {
@@ -124,8 +125,8 @@ func TestOneCrashDoesNotCondemnAPlan(t *testing.T) {
 }
 
 func TestCleanRestartRetriesARefusedPlan(t *testing.T) {
-	dir := dieOnReload(t, compiling)
-	fragileNode(t, dir, compiling, nil)
+	dir := dieOnReload(t, trials.Compiling)
+	fragileNode(t, dir, trials.Compiling, nil)
 	n := fragileNode(t, dir, "", nil)
 	n.wantActive(t, 1, "192.0.2.1")
 	n.Close(t.Context())
@@ -138,8 +139,8 @@ func TestOnlyPlanIsAlwaysTried(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "service.yaml"), []byte(document(fatalAddress)), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	for range maxCrashes {
-		fragileNode(t, dir, compiling, nil)
+	for range trials.MaxCrashes {
+		fragileNode(t, dir, trials.Compiling, nil)
 	}
 	fragileNode(t, dir, "", nil).wantActive(t, 1, fatalAddress)
 }
@@ -149,12 +150,12 @@ func TestCrashInAPreviewIsReported(t *testing.T) {
 	startNode(t, dir, document("192.0.2.1"), nil).Stop(t)
 	var err error
 	preview := func(n *testNode) {
-		_, err = n.CompileDraft(api.Bundle{Name: "draft.yaml", Document: document(fatalAddress)})
+		_, err = n.Status.CompileDraft(api.Bundle{Name: "draft.yaml", Document: document(fatalAddress)})
 	}
-	for range maxCrashes {
-		fragileNode(t, dir, compiling, preview)
+	for range trials.MaxCrashes {
+		fragileNode(t, dir, trials.Compiling, preview)
 	}
-	n := fragileNode(t, dir, compiling, preview)
+	n := fragileNode(t, dir, trials.Compiling, preview)
 	wantError(t, err, api.Invalid, "died 2 times")
 	if got := n.problemText(); !strings.Contains(got, "plan_crashed") {
 		t.Errorf("got %q, want plan_crashed", got)
@@ -163,10 +164,10 @@ func TestCrashInAPreviewIsReported(t *testing.T) {
 
 func TestPrimaryWithoutAUsablePlanSaysWhatToDo(t *testing.T) {
 	n := newNode(t, t.TempDir(), func(o *Options) { o.File = "" })
-	n.recordApplyFailure(planhead.Head{Term: 1, Seq: 1}, errors.New("it does not compile"))
+	n.Failures.recordApplyFailure(planhead.Head{Term: 1, Seq: 1}, errors.New("it does not compile"))
 	if got := n.problemText(); !strings.Contains(got, "add service: FILE") {
 		t.Errorf("got %q, want the advice to add service", got)
 	}
-	_, err := n.PutPlan(t.Context(), api.Bundle{Name: "service.yaml", Document: document("192.0.2.1")}, "", terms())
+	_, err := n.Editor.PutPlan(t.Context(), api.Bundle{Name: "service.yaml", Document: document("192.0.2.1")}, "", terms())
 	wantError(t, err, api.Unavailable, "add service: FILE")
 }

@@ -100,7 +100,7 @@ func (vw *Views) memberProblems(add problems.Add) {
 	for _, d := range vw.o.Registry.Directory().Refused() {
 		add(catalogue.NodeDuplicate, "node/"+string(d.Node.ID), "node %s at %s was not admitted to the cluster: %s", d.Node.ID, d.Node.Gossip, d.Why)
 	}
-	if w := vw.o.Plans.Primary(); w != "" && gossip[w].State != cluster.Alive {
+	if w := vw.o.Primary(); w != "" && gossip[w].State != cluster.Alive {
 		vw.primaryProblem(w, add)
 	}
 }
@@ -254,7 +254,7 @@ func (vw *Views) countNodes(out *api.Status) {
 		}
 	}
 	out.Cluster = vw.o.Cluster != nil
-	if w := vw.o.Plans.Primary(); w != "" {
+	if w := vw.o.Primary(); w != "" {
 		out.Writer = vw.o.Registry.NameOf(w)
 	}
 }

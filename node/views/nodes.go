@@ -11,7 +11,7 @@ import (
 	"meridian/internal/catalogue"
 	"meridian/node/current"
 	"meridian/node/members"
-	"meridian/node/plans"
+	"meridian/node/plans/planhead"
 	"meridian/routing"
 )
 
@@ -20,7 +20,7 @@ func (vw *Views) Nodes(context.Context) ([]api.Node, error) {
 	dir, l := vw.o.Registry.Directory(), vw.o.Snapshots.Load()
 	gossip := vw.o.Peers.Gossip()
 	reports := vw.o.Registry.Reports()
-	writer := vw.o.Plans.Primary()
+	writer := vw.o.Primary()
 	var out []api.Node
 	for _, r := range dir.Nodes() {
 		x := vw.showNode(&r, l, gossip, reports)
@@ -50,7 +50,7 @@ func (vw *Views) showNode(r *intent.Node, l *current.Live, gossip map[cluster.No
 		x.State, x.Why = "unassigned", "its location "+r.Location+" is not in the plan, so it serves neither DNS queries nor requests"
 	}
 	if h, known := reports[id]; known {
-		x.Plan, x.LastSeen = plans.ShowVersion(h.Plan()).Text, api.Instant(h.LastSeen)
+		x.Plan, x.LastSeen = planhead.ShowVersion(h.Plan()).Text, api.Instant(h.LastSeen)
 	}
 	return x
 }
@@ -98,7 +98,7 @@ func (vw *Views) ForgetNode(ctx context.Context, node string, t api.ChangeOption
 
 // Promote makes a node the primary.
 func (vw *Views) Promote(ctx context.Context, node string, t api.ChangeOptions) (api.Change, error) {
-	return vw.o.Plans.Promote(ctx, node, t)
+	return vw.o.Promote(ctx, node, t)
 }
 
 // advertisedBy returns the IP addresses or the host name of a node's gateway.

@@ -60,10 +60,8 @@ type Overrides interface {
 	Execute(context.Context, []intent.Command, api.ChangeOptions) (api.Change, error)
 }
 
-// Plans knows the primary and the problems of plans.
+// Plans reports the problems of plans.
 type Plans interface {
-	Primary() cluster.NodeID
-	Promote(ctx context.Context, node string, t api.ChangeOptions) (api.Change, error)
 	ReportProblems(problems.Add)
 	RejectionProblems(*current.Live) []api.Problem
 }
@@ -117,6 +115,8 @@ type Options struct {
 	Rows       *replica.Table[cluster.Version] // the probe results of all nodes
 	Overrides  Overrides
 	Plans      Plans
+	Primary    func() cluster.NodeID
+	Promote    func(ctx context.Context, node string, t api.ChangeOptions) (api.Change, error)
 	Secrets    Secrets
 	Gateways   Gateways
 	Edge       Edge

@@ -19,7 +19,7 @@ import (
 	"meridian/node/current"
 	"meridian/node/history"
 	"meridian/node/members"
-	"meridian/node/plans"
+	"meridian/node/plans/planhead"
 	"meridian/node/views/answer"
 )
 
@@ -198,7 +198,7 @@ func (r *Replayer) replay(ctx context.Context, q *query, server *nameServer, g *
 		g.Status, g.Possible = api.ServerRefusing, []api.PossibleAnswer{{Probability: 1, Rcode: "REFUSED"}}
 		return nil
 	}
-	g.Status, g.Plan, g.Isolated = api.ServerAnswering, new(plans.ShowVersion(in.plan.version())), in.server.Isolated
+	g.Status, g.Plan, g.Isolated = api.ServerAnswering, new(planhead.ShowVersion(in.plan.version())), in.server.Isolated
 	c := r.compile(ctx, q, in)
 	l, err := c.publish(in)
 	if err != nil {

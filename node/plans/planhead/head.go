@@ -136,3 +136,9 @@ func (t *Table) NewestAge() time.Duration {
 	}
 	return 0
 }
+
+// Known reports whether this node has ever received the head of a committed plan.
+func (t *Table) Known() bool {
+	_, known := t.Newest()
+	return known
+}

@@ -1,20 +1,23 @@
-package plans
+package planstore
 
 import (
 	"testing"
 	"time"
+
+	"meridian/node/support/nodetest"
 )
 
 // TestHistoryIsReadableDuringUpdate: an update waits for the disk, and the loop that
 // sends this node's report and health votes must not wait with it.
 func TestHistoryIsReadableDuringUpdate(t *testing.T) {
-	pl := nodeAtPlan2(t)
+	f := nodetest.Open(t, t.TempDir())
+	hs := NewHistory(Options{State: f.State, Heads: f.Heads})
 	read := make(chan struct{})
-	pl.updateHistory(func(all []historyEntry) []historyEntry {
+	hs.update(func(all []Entry) []Entry {
 		go func() {
 			defer close(read)
-			pl.unresolved()
-			pl.history()
+			hs.Unresolved()
+			hs.Entries()
 		}()
 		select {
 		case <-read:

@@ -1,4 +1,4 @@
-package plans
+package primary
 
 import (
 	"fmt"
@@ -22,15 +22,15 @@ func TrustedNodes(s *configs.Service) []cluster.NodeID {
 	return out
 }
 
-// checkPrimaryTrusted rejects a plan that does not list its own primary when trust is
+// CheckTrusted rejects a plan that does not list its own primary when trust is
 // pinned, because this node could accept no later plan. Without this check, a node that
 // has just started could be locked out permanently by an old plan, which gossip may
 // deliver late and which does not have the newer keys.
-func (pl *Plans) checkPrimaryTrusted(g *current.Generation, primary cluster.NodeID) error {
-	if !pl.opts.Pinned || primary == pl.heads.ID() || slices.Contains(TrustedNodes(g.Service), primary) {
+func (ro *Role) CheckTrusted(g *current.Generation, primary cluster.NodeID) error {
+	if !ro.o.Pinned || primary == ro.o.Heads.ID() || slices.Contains(TrustedNodes(g.Service), primary) {
 		return nil
 	}
 	return configs.Problems{{File: g.Source, Path: "nodeKeys", Message: fmt.Sprintf(
 		"the primary, node %s, is not listed. Node %s trusts only listed nodes (cluster.trust: pinned), so it could not accept any later plan. "+
-			"List all nodes, or make a listed node the primary with meridian management promote", pl.members.NameOf(primary), pl.opts.Node)}}
+			"List all nodes, or make a listed node the primary with meridian management promote", ro.o.Members.NameOf(primary), ro.o.Node)}}
 }

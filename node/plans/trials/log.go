@@ -1,4 +1,4 @@
-package plans
+package trials
 
 import (
 	"encoding/json"
@@ -13,15 +13,16 @@ import (
 	"meridian/internal/catalogue"
 	"meridian/internal/storage/store"
 	"meridian/node/current"
+	"meridian/node/support/lifecycle"
 	"meridian/node/support/problems"
 )
 
 const (
 	// trialsBlob is the state file with the unfinished trials. Earlier releases ignore it.
 	trialsBlob = "plan-trials"
-	// maxCrashes is how often a node may die in a trial before it refuses the plan. The first time
+	// MaxCrashes is how often a node may die in a trial before it refuses the plan. The first time
 	// may be a coincidence.
-	maxCrashes = 2
+	MaxCrashes = 2
 	// maxTrials limits the unfinished trials that are remembered.
 	maxTrials = 64
 	// crashReportTime is how long status reports a crash, unless another plan is applied.
@@ -38,8 +39,8 @@ type trial struct {
 
 // The stages of a trial, as they appear in messages.
 const (
-	compiling = "compiling"
-	applying  = "applying"
+	Compiling = "compiling"
+	Applying  = "applying"
 )
 
 // unfinishedTrial counts the consecutive times that a trial has begun and not ended.
@@ -49,11 +50,19 @@ type unfinishedTrial struct {
 	At    time.Time `json:"at"` // when it last began
 }
 
-// trialLog notes each trial on disk while it runs, so that the next process knows which plan its
+// Options are the parameters of Open.
+type Options struct {
+	Disk   *store.Store
+	Live   func() *current.Live
+	Group  *lifecycle.Group
+	Logger *slog.Logger
+	Event  func(kind, subject, format string, args ...any)
+}
+
+// Log notes each trial on disk while it runs, so that the next process knows which plan its
 // predecessor died on. It is safe for concurrent use.
-type trialLog struct {
-	disk *store.Store
-	log  *slog.Logger
+type Log struct {
+	o Options
 
 	saving sync.Mutex // held while writing, so that status does not wait for the disk
 
@@ -63,10 +72,11 @@ type trialLog struct {
 	dismissed bool // the crashes are no longer reported
 }
 
-func openTrialLog(disk *store.Store, log *slog.Logger) *trialLog {
-	t := &trialLog{disk: disk, log: log, crashes: map[trial]unfinishedTrial{}, running: map[trial]int{}}
+// Open reads the trials that earlier processes did not finish.
+func Open(o Options) *Log {
+	t := &Log{o: o, crashes: map[trial]unfinishedTrial{}, running: map[trial]int{}}
 	var saved []unfinishedTrial
-	if g, err := disk.Load(trialsBlob); err == nil && json.Unmarshal(g.Data, &saved) == nil { // a power loss may damage it
+	if g, err := o.Disk.Load(trialsBlob); err == nil && json.Unmarshal(g.Data, &saved) == nil { // a power loss may damage it
 		slices.SortFunc(saved, func(a, b unfinishedTrial) int { return b.At.Compare(a.At) })
 		for _, u := range saved[:min(len(saved), maxTrials)] {
 			t.crashes[u.trial] = u
@@ -76,7 +86,7 @@ func openTrialLog(disk *store.Store, log *slog.Logger) *trialLog {
 }
 
 // run runs a trial. If do panics, the trial stays unfinished.
-func (t *trialLog) run(k trial, do func()) {
+func (t *Log) run(k trial, do func()) {
 	t.update(func() { t.running[k]++ })
 	do()
 	t.update(func() {
@@ -88,7 +98,7 @@ func (t *trialLog) run(k trial, do func()) {
 }
 
 // update makes a change and saves the result.
-func (t *trialLog) update(change func()) {
+func (t *Log) update(change func()) {
 	t.saving.Lock()
 	defer t.saving.Unlock()
 	t.mu.Lock()
@@ -99,19 +109,19 @@ func (t *trialLog) update(change func()) {
 	}
 	t.mu.Unlock()
 	if err := t.save(slices.Collect(maps.Values(unfinished))); err != nil { // a bad disk must not block plans
-		t.log.Debug("plan trials not saved", "error", err)
+		t.o.Logger.Debug("plan trials not saved", "error", err)
 	}
 }
 
-func (t *trialLog) save(unfinished []unfinishedTrial) error {
+func (t *Log) save(unfinished []unfinishedTrial) error {
 	if len(unfinished) == 0 {
-		return t.disk.Remove(trialsBlob)
+		return t.o.Disk.Remove(trialsBlob)
 	}
 	data, err := json.Marshal(unfinished)
 	if err != nil {
 		return err
 	}
-	return t.disk.SaveUnsynced(trialsBlob, data)
+	return t.o.Disk.SaveUnsynced(trialsBlob, data)
 }
 
 // crashError is the error for a plan that is not compiled because the node has died on it.
@@ -119,17 +129,18 @@ type crashError struct{ error }
 
 func (e crashError) Unwrap() error { return e.error }
 
-func isCrashError(err error) bool {
+// IsCrash reports whether err is from Guard refusing a plan.
+func IsCrash(err error) bool {
 	_, is := errors.AsType[crashError](err)
 	return is
 }
 
 // refusal returns an error if the node has died on a plan too often.
-func (t *trialLog) refusal(hash string) error {
+func (t *Log) refusal(hash string) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	for _, stage := range []string{compiling, applying} {
-		if u := t.crashes[trial{hash, stage}]; u.Count >= maxCrashes {
+	for _, stage := range []string{Compiling, Applying} {
+		if u := t.crashes[trial{hash, stage}]; u.Count >= MaxCrashes {
 			return crashError{api.Errorf(api.Conflict, "the node died %d times while %s the plan with hash %.12s, "+
 				"probably for lack of memory. Apply a smaller plan, or give the node more memory and restart it", u.Count, stage, hash)}
 		}
@@ -137,25 +148,25 @@ func (t *trialLog) refusal(hash string) error {
 	return nil
 }
 
-// allowRetry gives each refused plan one more trial, and reports whether there was any.
-func (t *trialLog) allowRetry() bool {
-	refused := slices.DeleteFunc(t.list(), func(u unfinishedTrial) bool { return u.Count < maxCrashes })
+// AllowRetry gives each refused plan one more trial, and reports whether there was any.
+func (t *Log) AllowRetry() bool {
+	refused := slices.DeleteFunc(t.list(), func(u unfinishedTrial) bool { return u.Count < MaxCrashes })
 	for _, u := range refused {
-		u.Count = maxCrashes - 1
+		u.Count = MaxCrashes - 1
 		t.update(func() { t.crashes[u.trial] = u })
 	}
 	return len(refused) > 0
 }
 
 // list returns the crashes, newest first.
-func (t *trialLog) list() []unfinishedTrial {
+func (t *Log) list() []unfinishedTrial {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return slices.SortedFunc(maps.Values(t.crashes), func(a, b unfinishedTrial) int { return b.At.Compare(a.At) })
 }
 
 // recentCrash returns the crash to report, if there is one.
-func (t *trialLog) recentCrash() (unfinishedTrial, bool) {
+func (t *Log) recentCrash() (unfinishedTrial, bool) {
 	all := t.list()
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -165,49 +176,46 @@ func (t *trialLog) recentCrash() (unfinishedTrial, bool) {
 	return all[0], true
 }
 
-func (t *trialLog) dismiss() {
+// Dismiss stops reporting the crashes.
+func (t *Log) Dismiss() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.dismissed = true
 }
 
-// tryCompile is the compiler's Guard. The active plan needs no trial, because it has passed one.
-func (pl *Plans) tryCompile(hash string, compile func()) error {
-	l := pl.current.Load()
+// Guard is the compiler's Guard. The active plan needs no trial, because it has passed one.
+func (t *Log) Guard(hash string, compile func()) error {
+	l := t.o.Live()
 	if l != nil && l.Version.Hash == hash {
 		compile()
 		return nil
 	}
-	if l == nil && time.Since(pl.group.Started()) > noPlanRetryDelay {
-		pl.trials.allowRetry()
+	if l == nil && time.Since(t.o.Group.Started()) > noPlanRetryDelay {
+		t.AllowRetry()
 	}
-	if err := pl.trials.refusal(hash); err != nil {
+	if err := t.refusal(hash); err != nil {
 		return err
 	}
-	pl.trials.run(trial{hash, compiling}, compile)
+	t.run(trial{hash, Compiling}, compile)
 	return nil
 }
 
-// Serve calls Options.Serve for a plan that this process has not served yet.
-func (pl *Plans) Serve(g *current.Generation, durable bool, rejected string) {
-	pl.trials.run(trial{g.Version.Hash, applying}, func() {
-		pl.opts.Serve(g, durable, rejected)
-		pl.current.Flush() // waits for the gateway
-	})
-}
+// Apply runs apply, which makes the plan with the given hash active, as a trial.
+func (t *Log) Apply(hash string, apply func()) { t.run(trial{hash, Applying}, apply) }
 
 const crashFormat = "this node died while %s the plan with hash %.12s. Check whether it ran out of memory"
 
-// announceCrash records an event if the last process died in a trial.
-func (pl *Plans) announceCrash() {
-	if u, ok := pl.trials.recentCrash(); ok {
-		pl.log.Error("node died while loading a plan", "stage", u.Stage, "hash", u.Hash, "times", u.Count)
-		pl.event(catalogue.PlanCrashed, "plan", crashFormat, u.Stage, u.Hash)
+// AnnounceCrash records an event if the last process died in a trial.
+func (t *Log) AnnounceCrash() {
+	if u, ok := t.recentCrash(); ok {
+		t.o.Logger.Error("node died while loading a plan", "stage", u.Stage, "hash", u.Hash, "times", u.Count)
+		t.o.Event(catalogue.PlanCrashed, "plan", crashFormat, u.Stage, u.Hash)
 	}
 }
 
-func (pl *Plans) reportCrash(add problems.Add) {
-	if u, ok := pl.trials.recentCrash(); ok {
+// ReportCrash reports a recent crash as a problem.
+func (t *Log) ReportCrash(add problems.Add) {
+	if u, ok := t.recentCrash(); ok {
 		add(catalogue.PlanCrashed, "plan", crashFormat, u.Stage, u.Hash)
 	}
 }

@@ -1,0 +1,138 @@
+package plans
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"meridian/admin/api"
+	"meridian/internal/catalogue"
+	"meridian/node/current"
+	"meridian/node/current/safety"
+	"meridian/node/plans/planstore"
+	"meridian/node/plans/trials"
+	"meridian/node/replica"
+)
+
+// Activator saves a plan and makes it the active one.
+type Activator struct {
+	o        *Options
+	trials   *trials.Log
+	history  *planstore.History
+	lastGood *planstore.LastGood
+	lock     *loadLock
+	file     *serviceFile
+	owners   *Ownership
+	loads    *prometheus.CounterVec
+}
+
+// activate saves g, makes it the active plan, and returns the changes to DNS answers.
+func (ac *Activator) activate(before *current.Live, g *current.Generation) api.AnswerChanges {
+	ac.logWarnings(g)
+	var diff api.AnswerChanges
+	if before != nil {
+		diff = *safety.Compare(before, g)
+	}
+	ac.Serve(g, ac.lastGood.Persist(g), "")
+	ac.trials.Dismiss()
+	ac.loads.WithLabelValues("loaded").Inc()
+	ac.o.Group.Go(func() { ac.addToTimeline(before.GenerationOrNil(), g, diff.Summary()) }) // comparing large plans takes time
+	if before == nil {
+		return diff
+	}
+	ac.o.Logger.Info("plan applied", "serial", g.Serial, "source", g.Source, "difference", diff.Summary())
+	ac.o.Event(catalogue.PlanChanged, "plan", "plan %d replaces %d: %s", g.Serial, before.Serial, diff.Summary())
+	return diff
+}
+
+// Serve calls Options.Serve for a plan that this process has not served yet.
+func (ac *Activator) Serve(g *current.Generation, durable bool, rejected string) {
+	ac.trials.Apply(g.Version.Hash, func() {
+		ac.o.Serve(g, durable, rejected)
+		ac.o.Publisher.Flush() // waits for the gateway
+	})
+}
+
+// logWarnings logs the warnings of a document that was accepted.
+func (ac *Activator) logWarnings(g *current.Generation) {
+	for _, w := range g.Service.Warnings {
+		ac.o.Logger.Warn("service document loaded with warning", "warning", w.String())
+	}
+}
+
+// checkSaved returns replica.ErrNotSaved unless the active plan is on disk.
+func (ac *Activator) checkSaved() error {
+	if l := ac.o.Publisher.Load(); l == nil || !l.Durable {
+		return replica.ErrNotSaved
+	}
+	return nil
+}
+
+// saveRetryInterval is how often a failed save of the active plan is retried.
+const saveRetryInterval = 15 * time.Second
+
+// RetrySaves retries failed saves of the active plan and of the knownFile.
+func (ac *Activator) RetrySaves() {
+	if ac.lock.acquire(context.Background()) != nil { // the node is stopping
+		return
+	}
+	defer ac.lock.release()
+	if !ac.lock.isClosed() {
+		ac.file.retrySave()
+	}
+	live := ac.o.Publisher.Load()
+	if ac.lock.isClosed() || live == nil || live.Durable || ac.lastGood.Save(live.Generation) != nil {
+		return
+	}
+	if ac.o.Clustered {
+		_ = ac.o.Heads.Save() // it probably failed together with the plan
+	}
+	ac.o.Publisher.MarkDurable()
+	ac.noteDurable(live, true)
+}
+
+// noteDurable reports that a plan has been saved after an earlier failure.
+func (ac *Activator) noteDurable(before *current.Live, durable bool) {
+	if durable && !before.Durable {
+		ac.o.Logger.Info("plan saved", "serial", before.Serial)
+		ac.o.Event(catalogue.PlanDurable, "plan", "plan %d has now been saved to disk", before.Serial)
+	}
+}
+
+// addToTimeline records that g has replaced before, which may be nil. effect describes the changes
+// to DNS answers, and may be empty.
+func (ac *Activator) addToTimeline(before, g *current.Generation, effect string) {
+	if g.Provisional() || before != nil && before.Version == g.Version {
+		return
+	}
+	entry, committed := ac.history.Find(g.Version)
+	if !committed { // a standalone node has read it at start-up
+		entry = planstore.Entry{At: g.Applied, By: byFile}
+	}
+	e := api.Event{
+		Key: fmt.Sprintf("plan/%s/%.12s", g.Version, g.Version.Hash), At: entry.At, Kind: catalogue.PlanPublished, Subject: "plan", By: entry.By, Reason: entry.Reason,
+		Text: fmt.Sprintf("plan %d from %s is active (%.12s)", g.Serial, g.Source, g.Service.Hash),
+	}
+	if before != nil && !before.Provisional() {
+		e.Kind, e.Text = catalogue.PlanChanged, fmt.Sprintf("plan %d replaces %d", g.Serial, before.Serial)
+		var changes []string
+		if changes, e.Profiles = ac.owners.changedObjects(before, g); len(changes) > 0 {
+			e.Text += " (" + strings.Join(changes, ", ") + ")"
+		}
+		if effect != "" {
+			e.Text += ": " + effect
+		}
+	}
+	if e.By == byFile {
+		e.Text += ", read from the service document"
+	} else {
+		e.Text += ", by " + api.DescribeCaller(e.By)
+	}
+	if e.Reason != "" {
+		e.Text += ": " + e.Reason
+	}
+	ac.o.Timeline(e)
+}

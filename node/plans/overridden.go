@@ -1,0 +1,25 @@
+package plans
+
+import (
+	"slices"
+	"strings"
+
+	"meridian/admin/api"
+	"meridian/cluster/intent"
+	"meridian/node/current"
+	"meridian/node/support/journal"
+)
+
+// overriddenSettings lists the settings of g that have no effect because an override
+// takes precedence.
+func overriddenSettings(o *Options, l *current.Live, g *current.Generation) []api.HiddenSetting {
+	outcome := intent.Fold(g.FoldInput(o.Held()))
+	var out []api.HiddenSetting
+	for t, e := range outcome.Effective {
+		if by := e.DecidingOverride(); by != nil && t.Property.InDocument() && journal.EffectiveText(&e) != e.Plan {
+			out = append(out, api.HiddenSetting{Object: string(t.Object), Property: string(t.Property), Plan: e.Plan, Intent: *o.Overrides.Describe(by, l)})
+		}
+	}
+	slices.SortFunc(out, func(a, b api.HiddenSetting) int { return strings.Compare(a.Object+a.Property, b.Object+b.Property) })
+	return out
+}

@@ -1,0 +1,36 @@
+package plans
+
+import (
+	"meridian/admin/api"
+	"meridian/configs"
+	"meridian/node/current"
+	"meridian/node/plans/planhead"
+)
+
+// proposal is a plan that is about to be committed.
+type proposal struct {
+	bundle *configs.Bundle
+	amend  func(*current.Live) (*configs.Bundle, error) // if not nil, derives bundle from the active plan
+	source string
+	by     string
+	reason string
+	bypass []string // safety checks to skip
+	term   uint64   // new term if this is a promotion, otherwise 0
+
+	profiles []string       // if not empty, the author may change only the objects of these profiles
+	grants   []string       // with profiles, the address patterns that the author may add
+	fileHash string         // hash of this node's service document, recorded with the plan; may be empty
+	dismiss  *planhead.Span // superseded plans to dismiss
+
+	change *api.Change // if not nil, it is completed, and the plan is pushed to the other nodes
+}
+
+// isShared reports whether the outcome of p concerns all operators. A team's edit that is held is
+// only refused, and one that succeeds does not settle the plan that is held for someone else.
+func (p proposal) isShared() bool { return len(p.profiles) == 0 }
+
+// changesNothing reports whether committing p would only give the active plan a new
+// version.
+func (p proposal) changesNothing(before *current.Live) bool {
+	return p.term == 0 && p.dismiss == nil && before != nil && p.bundle.Hash == before.Version.Hash
+}
