@@ -59,7 +59,7 @@ func compileBackendCertificate(c *compiler, e *element, t terms) runner {
 // namedCertificate checks a literal reference to a certificate of the service document,
 // and returns the certificate if it is known.
 func (c *compiler) namedCertificate(t *term) *mtls.Certificate {
-	reference, all := t.constant(), c.o.MutualTLS
+	reference, all := t.constant(), c.o.mutualTLS()
 	if reference == "" || all == nil || c.isSecret(t) {
 		return nil
 	}

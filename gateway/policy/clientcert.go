@@ -58,7 +58,7 @@ func (o *certificateCheck) warn(c *compiler, e *element) {
 	forgeable := func(t terms) bool {
 		return t["thumbprint"] == nil && t["issuer-thumbprint"] == nil && t["issuer-certificate-id"] == nil
 	}
-	switch all := c.o.MutualTLS; {
+	switch all := c.o.mutualTLS(); {
 	case o.skip.Trust && (len(o.identities) == 0 || slices.ContainsFunc(o.identities, forgeable)):
 		c.warn(e.src, e.at, "validate-trust is false, so anyone can create a certificate that passes; give every identity a thumbprint, issuer-thumbprint or issuer-certificate-id")
 	case all == nil:

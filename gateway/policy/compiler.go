@@ -313,7 +313,8 @@ func (c *compiler) compile(t *term, p part) *term {
 	if !charge(codeFactor * len(text.value)) {
 		return nil
 	}
-	program, problems := expr.Shared{Patterns: c.o.Library.patterns, Charge: charge}.Compile(text.value, p.code.block, want)
+	once := func(key any, compile func() any) any { return compileOnce(c.o, key, compile) }
+	program, problems := expr.Shared{Once: once, Charge: charge}.Compile(text.value, p.code.block, want)
 	for _, problem := range problems {
 		c.refuse(t.src, p.code.at+text.origin(problem.At), "%s", problem.Message)
 	}
@@ -333,11 +334,8 @@ func (c *compiler) compile(t *term, p part) *term {
 
 // regions warns if the region is compared with a name that no location has.
 func (c *compiler) regions(t *term, p *code, text text) {
-	if c.o.Region == nil {
-		return
-	}
 	for _, literal := range t.program.Regions() {
-		if c.o.Region(literal.Text, literal.IgnoreCase) {
+		if c.o.hasRegion(literal.Text, literal.IgnoreCase) {
 			continue
 		}
 		spelled := " (the comparison is case-sensitive)"

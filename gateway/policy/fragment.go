@@ -19,7 +19,7 @@ func includeKind() kind {
 
 func compileInclude(c *compiler, e *element, t terms) runner {
 	id := t["fragment-id"].constant()
-	d, known := c.o.Fragments[id]
+	d, known := c.o.fragment(id)
 	switch {
 	case !known:
 		c.refuse(e.src, t["fragment-id"].at, "fragment %q does not exist", id)
@@ -34,7 +34,7 @@ func compileInclude(c *compiler, e *element, t terms) runner {
 	if !c.countIncluded(t["fragment-id"], len(d.Text)) {
 		return nil
 	}
-	root := c.fragment(id, d)
+	root := c.fragment(id)
 	if root == nil {
 		return nil
 	}
@@ -90,9 +90,11 @@ func (c *compiler) compileFragment(id string, root *element) *compiledFragment {
 		id: id, scope: c.scope, section: c.section, subscriptions: c.o.Subscriptions,
 		path: strings.Join(c.path, "/"), asked: strings.Join(c.asked, " "),
 	}
-	if f := c.o.Library.compiled[key]; f != nil {
-		return f
-	}
+	return compileOnce(c.o, key, func() *compiledFragment { return c.compileSteps(id, root) })
+}
+
+func (c *compiler) compileSteps(id string, root *element) *compiledFragment {
+	c.parseFragment(id) // records that the result depends on the text
 	f, inner := &compiledFragment{}, *c
 	inner.findings, inner.report, inner.inner = newFindings(), &f.report, nil
 	inner.path, inner.includes = slices.Clone(c.path), append(slices.Clip(c.includes), id)
@@ -104,7 +106,6 @@ func (c *compiler) compileFragment(id string, root *element) *compiledFragment {
 		seen[r] = true
 		return repeated
 	})
-	c.o.Library.compiled[key] = f
 	return f
 }
 
@@ -135,13 +136,16 @@ type parsedFragment struct {
 }
 
 // parseFragment parses a fragment, unless another document has done so.
-func (c *compiler) parseFragment(id string, d Document) *parsedFragment {
-	library := c.o.Library
-	if f := library.parsed[id]; f != nil {
-		return f
-	}
-	f := &parsedFragment{}
-	library.parsed[id] = f
+func (c *compiler) parseFragment(id string) *parsedFragment {
+	type fragmentID string
+	return compileOnce(c.o, fragmentID(id), func() *parsedFragment {
+		d, _ := c.o.fragment(id)
+		return c.readFragment(d)
+	})
+}
+
+func (c *compiler) readFragment(d Document) *parsedFragment {
+	f, library := &parsedFragment{}, c.o.Library
 	src, ok := newSource(d, c.o)
 	if !ok {
 		f.report.refuse(src, 0, "", "the fragment exceeds %d bytes, including named values", MaxText)
@@ -156,7 +160,7 @@ func (c *compiler) parseFragment(id string, d Document) *parsedFragment {
 }
 
 // fragment returns the root of a fragment, or nil if it cannot be used.
-func (c *compiler) fragment(id string, d Document) *element {
+func (c *compiler) fragment(id string) *element {
 	if root, done := c.fragments[id]; done {
 		if root != nil {
 			c.noText(root) // a missing named value must be found at each include
@@ -164,7 +168,7 @@ func (c *compiler) fragment(id string, d Document) *element {
 		return root
 	}
 	c.fragments[id] = nil
-	parsed := c.parseFragment(id, d)
+	parsed := c.parseFragment(id)
 	c.report.merge(&parsed.report)
 	if parsed.root == nil {
 		return nil

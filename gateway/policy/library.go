@@ -6,18 +6,17 @@ import (
 	"maps"
 	"slices"
 	"strings"
-
-	"meridian/gateway/policy/expr"
 )
 
 // Library holds what the documents of one plan share while they are compiled: fragments,
 // regular expressions, and a limit on the memory that the results may need. All documents must
 // be read with the same Options, except for Subscriptions. It is not safe for concurrent use.
 type Library struct {
-	parsed   map[string]*parsedFragment // by fragment-id
-	compiled map[inclusion]*compiledFragment
-	patterns expr.Patterns
-	masked   *Library // for the same documents with masked secrets; nil until it is needed
+	results   map[any]*result
+	earlier   map[any]*result  // see Reuse
+	valid     map[*result]bool // whether an earlier result can be reused
+	compiling *result          // the innermost one in progress, or nil
+	masked    *Library         // for the same documents with masked secrets; nil until it is needed
 
 	limit, used int64
 	usedBy      map[contributor]int64
@@ -26,7 +25,7 @@ type Library struct {
 // NewLibrary returns a Library whose documents may need limit bytes together.
 func NewLibrary(limit int64) *Library {
 	return &Library{
-		parsed: map[string]*parsedFragment{}, compiled: map[inclusion]*compiledFragment{}, patterns: expr.Patterns{},
+		results: map[any]*result{}, valid: map[*result]bool{},
 		limit: limit, usedBy: map[contributor]int64{},
 	}
 }
@@ -60,11 +59,18 @@ func (c contributor) String() string {
 
 // charge adds to the estimated memory, and reports whether that is still within the limit.
 func (l *Library) charge(to contributor, bytes int) bool {
+	if l.compiling != nil {
+		l.compiling.charges[to] += bytes
+	}
+	l.count(to, bytes)
+	return !l.Exceeded()
+}
+
+func (l *Library) count(to contributor, bytes int) {
 	if !l.Exceeded() {
 		l.used += int64(bytes)
 		l.usedBy[to] += int64(bytes)
 	}
-	return !l.Exceeded()
 }
 
 // chargeText charges the text of a document, and each use of a named value in it.

@@ -1,17 +1,45 @@
 package policy
 
-import "slices"
+import (
+	"crypto/sha256"
+	"math"
+	"slices"
+)
 
 // Read parses and compiles the document of a scope: <policies>, a snippet
 // without it, or a <fragment>. The Tree is nil if there is an error, but not if
 // there are only warnings.
 func Read(d Document, s Scope, o Options) (*Tree, Problems) {
-	r := &report{file: d.Name}
-	c := newCompiler(o, s, r)
-	library := c.o.Library
-	if library.Exceeded() {
+	type key struct {
+		name          string
+		text          [sha256.Size]byte
+		scope         Scope
+		subscriptions bool
+	}
+	type compiled struct {
+		tree     *Tree
+		problems Problems
+	}
+	if o.Library == nil {
+		o.Library = NewLibrary(math.MaxInt64)
+	}
+	if o.Library.Exceeded() {
 		return nil, nil
 	}
+	out := compileOnce(&o, key{d.Name, sha256.Sum256(d.Text), s, o.Subscriptions}, func() (out compiled) {
+		out.tree, out.problems = compileDocument(d, s, o)
+		return out
+	})
+	if o.Library.Exceeded() {
+		return nil, nil
+	}
+	return out.tree, out.problems
+}
+
+func compileDocument(d Document, s Scope, o Options) (*Tree, Problems) {
+	r, library := &report{file: d.Name}, o.Library
+	c := newCompiler(o, s, r)
+	defer func() { *c.o = Options{} }() // a step that refers to c must not keep its whole plan in memory
 	src, ok := newSource(d, &o)
 	if !ok {
 		r.refuse(src, 0, "", "the document exceeds %d bytes, including named values", MaxText)

@@ -73,12 +73,11 @@ func (s *source) fill(o *Options) bool {
 			return out.Len() <= MaxText
 		}
 		out.Write(s.written[rest:start])
-		value, known := o.NamedValues[strings.TrimSpace(name)]
-		if known {
-			if o.Missing != nil && o.Missing(strings.TrimSpace(name)) {
+		if v := o.namedValue(strings.TrimSpace(name)); v.known {
+			if v.missing {
 				s.missing = append(s.missing, mention{at: out.Len(), name: strings.TrimSpace(name)})
 			}
-			isSecret := o.Secret != nil && o.Secret(strings.TrimSpace(name))
+			value, isSecret := v.text, v.secret
 			if isSecret {
 				s.secretNames = append(s.secretNames, mention{at: out.Len(), name: strings.TrimSpace(name)})
 			}

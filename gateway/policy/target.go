@@ -38,7 +38,7 @@ func compileTarget(c *compiler, e *element, t terms) runner {
 	c.flow = o.flow
 	if o.id != nil {
 		id := o.id.constant()
-		if id != "" && c.o.Backend != nil && !c.o.Backend(id) {
+		if id != "" && !c.o.hasBackend(id) {
 			c.refuse(o.id.src, o.id.at, "backend-id %q is not a backend or pool that can receive requests", id)
 		}
 		return func(_ context.Context, r *run) error {

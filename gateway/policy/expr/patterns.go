@@ -5,10 +5,6 @@ import (
 	"strings"
 )
 
-// Patterns holds compiled regular expressions, so that expressions with the same literal
-// pattern share one.
-type Patterns map[patternKey]*pattern
-
 type patternKey struct {
 	source  string
 	options int64
@@ -17,7 +13,9 @@ type patternKey struct {
 // Shared is what the expressions of one plan share while they are compiled. The zero value
 // shares and limits nothing.
 type Shared struct {
-	Patterns Patterns
+	// Once returns the first result of compile for a key, so that expressions with the same literal
+	// pattern share one.
+	Once func(key any, compile func() any) any
 	// Charge is called with the estimated memory of a pattern before that is compiled. If it returns
 	// false, the pattern is skipped, and the caller must discard the Program.
 	Charge func(bytes int) bool
@@ -25,18 +23,16 @@ type Shared struct {
 
 // pattern returns a compiled pattern, or nil if Charge has refused it.
 func (s Shared) pattern(source string, options int64) *pattern {
-	key := patternKey{source, options}
-	if p := s.Patterns[key]; p != nil {
-		return p
+	compile := func() any {
+		if s.Charge != nil && !s.Charge(patternBytes(goPattern(source, options))) {
+			return (*pattern)(nil)
+		}
+		return compilePattern(source, options)
 	}
-	if s.Charge != nil && !s.Charge(patternBytes(goPattern(source, options))) {
-		return nil
+	if s.Once == nil {
+		return compile().(*pattern)
 	}
-	p := compilePattern(source, options)
-	if s.Patterns != nil {
-		s.Patterns[key] = p
-	}
-	return p
+	return s.Once(patternKey{source, options}, compile).(*pattern)
 }
 
 // patternBytes estimates the memory of a compiled pattern in Go's syntax.
