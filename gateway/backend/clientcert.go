@@ -1,7 +1,6 @@
 package backend
 
 import (
-	"crypto/tls"
 	"strings"
 	"sync"
 
@@ -28,7 +27,6 @@ func (b *Backends) certificateVariants(dial dialConfig, cfg Backend, n *counters
 		return b.cachedOrigin(key()+cert.ID(), func() *origin {
 			variant := dial
 			variant.tls = dial.tls.Clone()
-			variant.tls.ClientSessionCache = tls.NewLRUClientSessionCache(sessionCacheSize)
 			cert.Present(variant.tls)
 			o := b.newOrigin(variant, cfg, n)
 			o.variantOf = strings.ToLower(cfg.Name)

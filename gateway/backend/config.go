@@ -110,7 +110,7 @@ const (
 // Validate returns all errors in c. If names is false, host names cannot be resolved,
 // so every host must be an IP address.
 func (c Config) Validate(names bool) error {
-	seen, pools := map[string]bool{}, rootPools{}
+	seen, pools := make(map[string]bool, len(c.Backends)+len(c.Pools)), rootPools{}
 	var all []error
 	for _, b := range c.Backends {
 		if err := b.validate(names, pools); err != nil {
@@ -118,7 +118,7 @@ func (c Config) Validate(names bool) error {
 		}
 		all = append(all, checkUniqueName(seen, b.Name))
 	}
-	kinds := map[string]Kind{}
+	kinds := make(map[string]Kind, len(c.Backends))
 	for _, b := range c.Backends {
 		kinds[strings.ToLower(b.Name)] = b.Kind()
 	}

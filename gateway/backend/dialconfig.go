@@ -184,7 +184,6 @@ func (p rootPools) get(roots []byte) *x509.CertPool {
 func (t TLS) config(host string, pools rootPools) (*tls.Config, error) {
 	name := cmp.Or(t.ServerName, host)
 	c := tlsclient.Config(name, t.AllowLegacy)
-	c.ClientSessionCache = tls.NewLRUClientSessionCache(sessionCacheSize)
 	if t.ClientCertificate != nil {
 		t.ClientCertificate.Present(c)
 	}

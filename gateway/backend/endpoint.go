@@ -33,6 +33,9 @@ type endpoint struct {
 
 	owner      *Backends      // nil for a URL that matches no configured backend
 	closeAfter *time.Duration // Backend.CloseAfter
+
+	config                *Backend
+	originKey, circuitKey string // in sharedState
 }
 
 // setURL sets the fields of e that derive from the backend's URL.

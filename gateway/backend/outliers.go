@@ -72,7 +72,7 @@ func (o *Outlier) String() string {
 }
 
 // addComparisons sets up the groups of p that have several members and serve HTTP.
-func (s *Set) addComparisons(cfg *Pool, p *pool, before, next sharedState) {
+func (p *pool) addComparisons(cfg *Pool, before, next sharedState) {
 	for _, g := range p.groups {
 		first := g.members[0]
 		if len(g.members) < 2 || first.origin.config.kind != Requests {
@@ -82,6 +82,7 @@ func (s *Set) addComparisons(cfg *Pool, p *pool, before, next sharedState) {
 		if cfg.PreferRegion {
 			key += first.region
 		}
+		g.comparisonKey = key
 		g.comparison = reuseOrCreate(key, before.comparisons, next.comparisons, func() *comparison { return &comparison{} })
 		for _, m := range g.members {
 			id := fmt.Sprintf("%s %q %s", key, m.name, m.url)
@@ -91,7 +92,6 @@ func (s *Set) addComparisons(cfg *Pool, p *pool, before, next sharedState) {
 				return stats
 			})
 		}
-		s.compared = append(s.compared, g)
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 // pool picks a member for each attempt. It is immutable, apart from the cursors and
 // circuits that it points to.
 type pool struct {
+	config        Pool
 	members       []*member // sorted by group
 	groups        []*group
 	distant       uint64 // see distantMembers
@@ -50,6 +51,8 @@ type group struct {
 
 	byLatency bool // use slower members only when no faster one is available
 	tolerance time.Duration
+
+	cursorKey, comparisonKey string // in sharedState
 }
 
 // memberBits returns the bit set of the members with the given names.

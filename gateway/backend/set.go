@@ -16,6 +16,9 @@ type Set struct {
 	targets   map[string]*Target // by lower-case name
 	endpoints []*endpoint        // sorted by name
 	compared  []*group           // the groups that have a comparison
+
+	config Config
+	near   map[string]int // the proximity rank of each region
 }
 
 // Find returns the backend or pool with the given name, ignoring case.

@@ -26,6 +26,7 @@ type Config struct {
 	Services []Service // if not empty, each of them has its own health
 
 	byName map[string]*backend.Backend // by name in lower case; filled by backend
+	poolAt map[string]int              // see locationPools
 }
 
 // Service is a set of APIs whose pools determine the health of one or more profiles.

@@ -269,7 +269,7 @@ type generation struct {
 
 // newGeneration creates a generation from a Config that was checked.
 func newGeneration(c Config, t *table, set *backend.Set, services policy.Services) *generation {
-	g := &generation{config: c, table: t, set: set, services: services, urls: map[string]*url.URL{}}
+	g := &generation{config: c, table: t, set: set, services: services, urls: make(map[string]*url.URL, len(c.Backends.Backends))}
 	for i := range c.Backends.Backends {
 		if b := &c.Backends.Backends[i]; b.Name != c.Default {
 			g.urls[strings.ToLower(b.Name)] = b.URL

@@ -20,6 +20,19 @@ const (
 	always          // it is the only destination of an API, an operation or a listener
 )
 
+// locationPools returns the positions of the pools with HealthOfLocation, by name in lower case.
+func (c *Config) locationPools() map[string]int {
+	if c.poolAt == nil {
+		c.poolAt = map[string]int{}
+		for i := range c.Backends.Pools {
+			if p := &c.Backends.Pools[i]; p.HealthOfLocation {
+				c.poolAt[strings.ToLower(p.Name)] = i
+			}
+		}
+	}
+	return c.poolAt
+}
+
 // usageAt returns how a site's gateways use the backends and pools, by name in
 // lower case. If only is not nil, it considers just that service.
 func (c *Config) usageAt(site Site, t *table, only *Service) map[string]usage {
@@ -139,7 +152,17 @@ type healthPool struct {
 // pools in other locations that all gateways share are excluded too, because their
 // failure would otherwise mark every location down.
 func (c *Config) healthPools(t *table, only *Service) (out []healthPool) {
-	here := sync.OnceValue(func() map[string]usage { return c.usageAt(Site{c.Deployment, c.Listened}, t, only) })
+	if len(c.locationPools()) == 0 {
+		return nil
+	}
+	here := c.usageAt(Site{c.Deployment, c.Listened}, t, only)
+	var used []int
+	for name, use := range here {
+		if i, counts := c.locationPools()[name]; counts && use != never {
+			used = append(used, i)
+		}
+	}
+	slices.Sort(used)
 	others := sync.OnceValue(func() (all []map[string]usage) {
 		for _, site := range c.Others {
 			all = append(all, c.usageAt(site, t, only))
@@ -147,14 +170,11 @@ func (c *Config) healthPools(t *table, only *Service) (out []healthPool) {
 		return all
 	})
 	hasOwn := false
-	for i := range c.Backends.Pools {
+	for _, i := range used {
 		p := &c.Backends.Pools[i]
 		name := strings.ToLower(p.Name)
-		if !p.HealthOfLocation || here()[name] == never {
-			continue
-		}
 		local, remote := c.placement(p)
-		use := here()[name]
+		use := here[name]
 		own := local || use == always && !remote || assigned(name, use, others())
 		hasOwn = hasOwn || own
 		out = append(out, healthPool{name: name, remote: remote && !own, byTraffic: use == sometimes && !own})

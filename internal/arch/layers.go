@@ -216,6 +216,7 @@ func layers() []layer {
 		{path: "internal/testing/simnet"},
 		{path: "internal/testing/dnstest"},
 		{path: "internal/testing/leaktest"},
+		{path: "internal/testing/fieldtest"},
 		{path: "internal/testing/geotest", allow: []string{"routing/geo", "routing/geo/rtt", "routing"}},
 		{path: "internal/testing/certtest"},
 		{path: "internal/testing/kubetest"},
