@@ -13,8 +13,11 @@ import (
 const MaxAdditional = 4
 
 // Parts returns a target for each of t's checks, beginning with the main one.
-func (t Target) Parts() []Target {
-	parts := append([]Target{t}, t.Additional...)
+func (t Target) Parts() []Target { return t.appendParts(nil) }
+
+// appendParts stores the result of Parts in an empty slice.
+func (t Target) appendParts(parts []Target) []Target {
+	parts = append(append(parts, t), t.Additional...)
 	for i := range parts {
 		p := &parts[i]
 		p.ID, p.Host, p.Addr, p.Additional = t.ID, t.Host, t.Addr, nil

@@ -39,6 +39,9 @@ func (m BodyMatch) validate() error {
 
 // ValidateRegex returns an error if pattern cannot be used as BodyMatch.Regex.
 func ValidateRegex(pattern string) error {
+	if pattern == "" {
+		return nil
+	}
 	parsed, err := syntax.Parse(pattern, syntax.Perl)
 	if invalid, ok := errors.AsType[*syntax.Error](err); ok {
 		return fmt.Errorf("must be a regular expression in RE2 syntax (%s in %.40q)", invalid.Code, invalid.Expr)

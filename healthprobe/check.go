@@ -196,9 +196,6 @@ func (c Check) NoticesBackup() bool { return c.Gateway && c.Protocol.IsHTTP() }
 // rise is the number of successes in a row that mean up.
 func (c Check) rise() int { return max(c.Rise, 1) }
 
-// fingerprint is equal for equal checks. It contains their secrets.
-func (c Check) fingerprint() string { return fmt.Sprintf("%#v", c) }
-
 // Failback determines how a target that is down returns to service.
 type Failback uint8
 

@@ -42,23 +42,44 @@ func (m *Monitor) probesFast(w *watch) bool {
 // up. One success cancels all others. Packet loss would therefore have to defeat every
 // probe that starts within a timeout, and not only the tolerated number.
 func (m *Monitor) confirm(ctx context.Context, w *watch, suspected bool) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	results, done := make(chan *attempt, 1), make(chan struct{})
+	slow := time.AfterFunc(m.patience(w, suspected), func() {
+		defer close(done)
+		defer cancel()
+		m.repeat(ctx, w, results, 0)
+	})
+	switch a := m.attempt(ctx, w); {
+	case !slow.Stop():
+		deliver(ctx, results, a)
+		<-done
+	case a.Reason.Failure():
+		deliver(ctx, results, a)
+		m.repeat(ctx, w, results, w.target.Check.FastInterval)
+	case ctx.Err() == nil:
+		m.judge(ctx, w, a)
+	}
+}
+
+func deliver(ctx context.Context, results chan<- *attempt, a attempt) {
+	if ctx.Err() != nil {
+		return
+	}
+	select {
+	case results <- &a:
+	case <-ctx.Done():
+	}
+}
+
+// repeat starts the further probes of confirm after a delay, and judges all results, including the first.
+func (m *Monitor) repeat(ctx context.Context, w *watch, results chan *attempt, delay time.Duration) {
 	var probes sync.WaitGroup
 	defer probes.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 
-	fast, results, running := w.target.Check.FastInterval, make(chan attempt), 0
-	start := func() {
-		running++
-		probes.Go(func() {
-			select {
-			case results <- m.attempt(ctx, w):
-			case <-ctx.Done():
-			}
-		})
-	}
-	start()
-	next := time.NewTimer(m.patience(w, suspected))
+	fast, running, next := w.target.Check.FastInterval, 1, time.NewTimer(delay)
 	defer next.Stop()
 	for {
 		select {
@@ -66,12 +87,12 @@ func (m *Monitor) confirm(ctx context.Context, w *watch, suspected bool) {
 			return
 		case <-next.C:
 			next.Reset(fast)
-			// Overlapping probes leave half of the slots to the other targets.
-			if (running == 0 || len(m.slots) < cap(m.slots)/2) && m.enter(ctx) {
-				start()
+			if (running == 0 || m.mayOverlap()) && m.enter(ctx) {
+				running++
+				probes.Go(func() { deliver(ctx, results, m.attempt(ctx, w)) })
 			}
 		case a := <-results:
-			m.judge(ctx, w, a)
+			m.judge(ctx, w, *a)
 			if !a.Reason.Failure() || !m.probesFast(w) {
 				return
 			}
@@ -80,6 +101,33 @@ func (m *Monitor) confirm(ctx context.Context, w *watch, suspected bool) {
 			}
 		}
 	}
+}
+
+// Probes are congested if more than congestedProbes are running, and most of the last that many
+// successes took longer than slowProbe. A lost network is different, because it causes no successes.
+const (
+	congestedProbes = 128
+	slowProbe       = time.Second
+)
+
+// noteSpeed updates the moving share of slow successes. The lock is held.
+func (m *Monitor) noteSpeed(r *Result) {
+	if !r.OK() || r.reused {
+		return
+	}
+	if m.slowShare -= m.slowShare / congestedProbes; r.Phases.Total > slowProbe {
+		m.slowShare += 1.0 / congestedProbes
+	}
+}
+
+// mayOverlap reports whether a target may get another probe while one is running. Such probes leave half
+// of the slots to the other targets. They stop during congestion, because they would keep this node or a
+// server with many targets overloaded.
+func (m *Monitor) mayOverlap() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	congested := len(m.slots) > congestedProbes && m.slowShare > 0.5
+	return len(m.slots) < cap(m.slots)/2 && !congested
 }
 
 // patience returns how long the first probe may take before a second one starts.

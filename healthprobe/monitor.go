@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"meridian/routing"
@@ -32,10 +33,13 @@ type Monitor struct {
 	changed          chan struct{} // signals the notifier; capacity 1
 	quit             chan struct{} // closed by Shutdown
 	wg               sync.WaitGroup
+	jobs             chan func()  // see dispatch
+	idle             atomic.Int32 // workers that wait for a job
 
 	mu       sync.Mutex // guards all below and every watch's judged fields
 	watches  map[TargetID]*watch
 	sorted   []*watch                // by ID
+	listed   []*watch                // in the order of SetTargets
 	warm     map[TargetID]warmTarget // imported verdicts whose targets are not set yet
 	started  bool
 	closed   bool
@@ -50,6 +54,7 @@ type Monitor struct {
 	referencesReturned time.Time
 	epoch              uint64 // counts freezes
 	lastBeat           time.Time
+	slowShare          float64 // see noteSpeed
 
 	around            Surroundings
 	paths             [2]publicPath // by family
@@ -73,6 +78,7 @@ func New(o Options) (*Monitor, error) {
 		slots:      make(chan struct{}, o.Concurrency),
 		changed:    make(chan struct{}, 1),
 		quit:       make(chan struct{}),
+		jobs:       make(chan func()),
 		watches:    make(map[TargetID]*watch),
 
 		reconnected: map[routing.LocationName]time.Time{},
@@ -269,9 +275,13 @@ func (w *watch) census() census {
 // watch is a target that is being probed.
 type watch struct {
 	target Target
-	plan   schedule           // used by its worker only
-	again  chan struct{}      // capacity 1: probe now
-	cancel context.CancelFunc // ends its worker
+	timer  *time.Timer        // calls Monitor.work; nil before the start
+	again  atomic.Bool        // probe now
+	cancel context.CancelFunc // ends its probes
+
+	working sync.Mutex // guards plan and slot
+	plan    schedule
+	slot    time.Time // of the next probe
 
 	// guarded by Monitor.mu
 	tracker  Tracker
@@ -311,12 +321,30 @@ func (m *Monitor) SetTargets(targets []Target) error {
 		return fmt.Errorf("setting probe targets: %w", ErrClosed)
 	}
 	m.prune(wanted)
-	for _, t := range targets {
+	m.listed = make([]*watch, len(targets))
+	for i, t := range targets {
 		m.adopt(t)
+		m.listed[i] = m.watches[t.ID]
 	}
 	m.sorted = slices.SortedFunc(maps.Values(m.watches), func(a, b *watch) int { return cmp.Compare(a.target.ID, b.target.ID) })
 	m.wake()
 	return nil
+}
+
+// Watches reports whether targets are those of the last call of SetTargets.
+func (m *Monitor) Watches(targets []Target) bool {
+	m.mu.Lock()
+	listed, closed := m.listed, m.closed
+	m.mu.Unlock()
+	if closed || listed == nil || len(listed) != len(targets) {
+		return false
+	}
+	for i, w := range listed {
+		if !w.target.same(&targets[i]) {
+			return false
+		}
+	}
+	return true
 }
 
 // prune ends and forgets the watches of targets that are gone.
@@ -359,7 +387,7 @@ func (m *Monitor) retire(w *watch) {
 // adopt starts watching t if it is not watched yet. The caller must hold the lock.
 func (m *Monitor) adopt(t Target) {
 	old, known := m.watches[t.ID]
-	if known && old.target.same(t) {
+	if known && old.target.same(&t) {
 		return
 	}
 	if known {
@@ -367,7 +395,7 @@ func (m *Monitor) adopt(t Target) {
 	}
 	now := time.Now()
 	w := &watch{
-		target: t, again: make(chan struct{}, 1), cancel: func() {},
+		target: t, cancel: func() {},
 		tracker: NewTracker(t.ID, t.Check, now),
 		last:    Result{Reason: ReasonUnchecked},
 	}
@@ -387,14 +415,6 @@ func (m *Monitor) adopt(t Target) {
 	if m.started {
 		m.launch(w)
 	}
-}
-
-// launch starts w's worker. The lock is held.
-func (m *Monitor) launch(w *watch) {
-	w.plan = newSchedule(m.opt.Node, cmp.Or(w.target.Shared, w.target.ID), w.target.Check.Interval, w.target.Check.Gateway, time.Now())
-	ctx, cancel := context.WithCancel(context.Background())
-	w.cancel = cancel
-	m.wg.Go(func() { m.work(ctx, w) })
 }
 
 const (
@@ -430,7 +450,9 @@ func (m *Monitor) beats() {
 // before the next tick.
 func (m *Monitor) beat(now time.Time) {
 	gap := now.Sub(m.lastBeat)
-	m.lastBeat = now
+	if gap > 0 { // the caller may have waited for the lock since now
+		m.lastBeat = now
+	}
 	if gap < freezeGap {
 		return
 	}
@@ -452,14 +474,6 @@ func (m *Monitor) restart(w *watch) {
 	}
 	m.recount(w)
 	w.probeAgain()
-}
-
-// probeAgain makes w's worker probe without waiting for the next slot.
-func (w *watch) probeAgain() {
-	select {
-	case w.again <- struct{}{}:
-	default:
-	}
 }
 
 // currentEpoch is the number of freezes so far.

@@ -203,7 +203,7 @@ func TestAllChecksMustPass(t *testing.T) {
 		picks := []int{n % 3, n / 3 % 3, n / 9}
 		target := checks[picks[0]]
 		target.Additional = []Target{checks[picks[1]], checks[picks[2]]}
-		keys[target.probeKey()] = true
+		keys[TargetID(targetKey{}.probe(&target))] = true
 		r := expectReason(t, target, reasons[max(picks[0], picks[1]%2, picks[2]%2)]) // only the main one can be unknown
 		if (r.Unavailable != "") != slices.Contains(picks, 2) {
 			t.Errorf("%v: got %q, want it to name any missing secret", picks, r.Unavailable)

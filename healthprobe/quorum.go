@@ -51,6 +51,13 @@ type Subject struct {
 	Addresses []netip.Addr // addresses that are decided about separately; see Target.EachAddress
 }
 
+// Equal reports whether all fields are equal.
+func (s Subject) Equal(o Subject) bool {
+	return s.Target == o.Target && s.Own == o.Own && s.Service == o.Service && s.Near == o.Near && s.Group == o.Group &&
+		s.Relays == o.Relays && s.Interval == o.Interval && s.Initial == o.Initial && s.Extended == o.Extended &&
+		s.Drilled == o.Drilled && slices.Equal(s.Addresses, o.Addresses)
+}
+
 // Quorum holds the received rows and the decided health statuses. It is pure: it takes
 // the current time as an argument and returns any changes. It is not safe for
 // concurrent use. The zero Quorum is ready to use.

@@ -10,6 +10,9 @@ import (
 // simultaneously.
 const firstSpread = 2 * time.Second
 
+// slotGrid is the spacing of the times at which a node probes, so that it wakes once for several targets.
+const slotGrid = 20 * time.Millisecond
+
 // schedule is the fixed timetable of one target on one node. Slots are aligned to the
 // wall clock, one per interval, and offset by a hash of the node and the target. Nodes
 // therefore probe a target at different times, and the offset survives a restart. The
@@ -31,9 +34,11 @@ func newSchedule(node string, id TargetID, interval time.Duration, batched bool,
 	h.Write([]byte(id))
 	sum := mix(h.Sum64())
 	phase := time.Duration(sum % uint64(interval))
+	grid := slotGrid
 	if batched {
-		phase = (phase.Truncate(time.Second) + offset) % interval
+		grid = time.Second
 	}
+	phase = (phase.Truncate(grid) + offset%grid) % interval
 	past := time.Duration(now.UnixNano()) % interval
 	s := schedule{interval: interval, slot: now.Add((phase - past + interval) % interval)}
 	if spread := min(interval, firstSpread); s.slot.Sub(now) > spread {

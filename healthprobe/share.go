@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/sha256"
-	"fmt"
 	"maps"
 	"sync"
 	"time"
@@ -13,27 +12,19 @@ import (
 // Share marks the targets whose probes are identical. A Monitor schedules them together, and
 // a SharingProber then sends one probe for all of them. Each keeps its own health status.
 func Share(targets []Target) {
-	first := make(map[TargetID]*Target, len(targets))
+	var key targetKey
+	first := map[[sha256.Size]byte]*Target{}
 	for i := range targets {
 		t := &targets[i]
-		key := t.probeKey()
-		if other, seen := first[key]; seen {
-			t.Shared, other.Shared = key, key
+		key = key[:0].probe(t)
+		sum := sha256.Sum256(key)
+		if other, seen := first[sum]; seen {
+			t.Shared = TargetID(sum[:])
+			other.Shared = t.Shared
 		} else {
-			first[key] = t
+			first[sum] = t
 		}
 	}
-}
-
-// probeKey is equal for targets whose probes are identical. It is neither stored nor sent to other nodes.
-func (t Target) probeKey() TargetID {
-	sum := sha256.New()
-	for _, p := range t.Parts() {
-		c := &p.Check
-		c.Tolerated, c.Rise, c.Failback, c.HoldDown, c.Initial = 0, 0, 0, HoldDown{}, 0 // these only count results
-		fmt.Fprintf(sum, "%q %q %q %t %x", p.place(), c.fingerprint(), p.Roots, p.EachAddress, p.certificateChain())
-	}
-	return TargetID(sum.Sum(nil))
 }
 
 // SharingProber is a NetProber that combines the probes of targets that Share has marked.

@@ -1,14 +1,11 @@
 package healthprobe
 
 import (
-	"bytes"
 	"cmp"
 	"crypto/tls"
 	"fmt"
 	"net"
 	"net/netip"
-	"reflect"
-	"slices"
 	"strings"
 
 	"meridian/routing"
@@ -67,20 +64,13 @@ func (t Target) Validate() error {
 	case len(t.Additional) > MaxAdditional:
 		return fmt.Errorf("target %q: at most %d additional checks are allowed", t.ID, MaxAdditional)
 	}
-	for _, part := range t.Parts() {
+	var room [1]Target
+	for _, part := range t.appendParts(room[:0]) {
 		if err := part.Check.Validate(); err != nil {
 			return fmt.Errorf("target %q: %w", t.ID, err)
 		}
 	}
 	return nil
-}
-
-// same reports whether o is probed and judged exactly as t is.
-func (t Target) same(o Target) bool {
-	sameChain := slices.EqualFunc(t.certificateChain(), o.certificateChain(), bytes.Equal)
-	sameAdditional := slices.EqualFunc(t.Additional, o.Additional, Target.same)
-	t.Certificate, o.Certificate, t.Additional, o.Additional = nil, nil, nil, nil
-	return sameChain && sameAdditional && reflect.DeepEqual(&t, &o)
 }
 
 func (t Target) certificateChain() [][]byte {

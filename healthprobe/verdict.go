@@ -33,15 +33,33 @@ func (m *Monitor) Verdicts() []Verdict {
 	defer m.mu.Unlock()
 	all := make([]Verdict, 0, len(m.watches))
 	for _, w := range m.sorted {
-		t := &w.tracker
-		all = append(all, Verdict{
-			Target: w.target.ID, Health: t.health, Since: t.since, Reason: t.reason, First: t.down,
-			Doubted: w.doubted,
-			Waiting: t.Waiting(), Holding: t.holding, Level: t.level, Last: w.last, Trouble: w.trouble, Observed: w.observed,
-			HeldUntil: t.heldUntil(), Addresses: w.addressVerdicts(),
-		})
+		all = append(all, w.verdict())
 	}
 	return all
+}
+
+// EachVerdict is like Verdicts for frequent callers. The verdicts are not all from the same moment.
+func (m *Monitor) EachVerdict(yield func(Verdict) bool) {
+	m.mu.Lock()
+	sorted := m.sorted
+	m.mu.Unlock()
+	for _, w := range sorted {
+		m.mu.Lock()
+		v := w.verdict()
+		m.mu.Unlock()
+		if !yield(v) {
+			return
+		}
+	}
+}
+
+func (w *watch) verdict() Verdict {
+	t := &w.tracker
+	return Verdict{
+		Target: w.target.ID, Health: t.health, Since: t.since, Reason: t.reason, First: t.down, Doubted: w.doubted,
+		Waiting: t.Waiting(), Holding: t.holding, Level: t.level, Last: w.last, Trouble: w.trouble, Observed: w.observed,
+		HeldUntil: t.heldUntil(), Addresses: w.addressVerdicts(),
+	}
 }
 
 // Row returns this observer's row as of now. Each row has a greater N.

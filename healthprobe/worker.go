@@ -1,6 +1,7 @@
 package healthprobe
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -18,25 +19,92 @@ const (
 	referenceEvery = 10 * time.Second
 )
 
-// work probes w until ctx ends.
-func (m *Monitor) work(ctx context.Context, w *watch) {
-	slot := w.plan.next(time.Now())
-	for {
-		scheduled, alive := await(ctx, w, slot)
-		if !alive || !m.enter(ctx) {
+// launch starts to probe w. The lock is held.
+//
+// Between probes, a target has only a timer, because the stacks of thousands of goroutines would slow
+// down every garbage collection.
+func (m *Monitor) launch(w *watch) {
+	now, t := time.Now(), &w.target
+	w.plan = newSchedule(m.opt.Node, cmp.Or(t.Shared, t.ID), t.Check.Interval, t.Check.Gateway, now)
+	w.slot = w.plan.next(now)
+	ctx, cancel := context.WithCancel(context.Background())
+	w.cancel = func() {
+		cancel()
+		w.wakeUp()
+	}
+	m.wg.Add(1)
+	w.working.Lock()
+	defer w.working.Unlock()
+	work := func() { m.work(ctx, w) }
+	w.timer = time.AfterFunc(0, func() { m.dispatch(work) })
+}
+
+// dispatch passes a job to an idle worker, or else becomes one. Growing the stack of a new goroutine
+// would add a fifth to the cost of a probe.
+func (m *Monitor) dispatch(job func()) {
+	const maxIdle = 32
+	select {
+	case m.jobs <- job:
+		return
+	default:
+	}
+	m.wg.Add(1)
+	defer m.wg.Done()
+	defer m.idle.Add(-1)
+	for job(); m.idle.Add(1) <= maxIdle; job() {
+		select {
+		case job = <-m.jobs:
+			m.idle.Add(-1)
+		case <-m.quit:
 			return
 		}
-		if scheduled {
-			m.metrics.late(time.Since(slot))
-		}
-		if m.probesFast(w) {
-			m.confirm(ctx, w, !scheduled)
-		} else if a := m.attempt(ctx, w); ctx.Err() == nil {
-			m.judge(ctx, w, a)
-		}
-		if now := time.Now(); !slot.After(now) {
-			slot = w.plan.next(now)
-		}
+	}
+}
+
+// probeAgain has w probed without waiting for the next slot.
+func (w *watch) probeAgain() {
+	w.again.Store(true)
+	w.wakeUp()
+}
+
+// wakeUp makes the timer fire now, unless it has fired already.
+func (w *watch) wakeUp() {
+	if w.timer != nil && w.timer.Stop() {
+		w.timer.Reset(0)
+	}
+}
+
+// work probes w if that is due, and sets its timer again unless ctx has ended.
+func (m *Monitor) work(ctx context.Context, w *watch) {
+	w.working.Lock()
+	defer w.working.Unlock()
+	if prompted := w.again.Swap(false); ctx.Err() == nil && (prompted || !time.Now().Before(w.slot)) {
+		m.probeOnce(ctx, w, prompted)
+	}
+	if ctx.Err() != nil {
+		m.wg.Done()
+		return
+	}
+	w.timer.Reset(time.Until(w.slot))
+	if w.again.Load() || ctx.Err() != nil { // their call of wakeUp may have come too early
+		w.wakeUp()
+	}
+}
+
+func (m *Monitor) probeOnce(ctx context.Context, w *watch, prompted bool) {
+	if !m.enter(ctx) {
+		return
+	}
+	if !prompted {
+		m.metrics.late(time.Since(w.slot))
+	}
+	if m.probesFast(w) {
+		m.confirm(ctx, w, prompted)
+	} else if a := m.attempt(ctx, w); ctx.Err() == nil {
+		m.judge(ctx, w, a)
+	}
+	if now := time.Now(); !w.slot.After(now) {
+		w.slot = w.plan.next(now)
 	}
 }
 
@@ -63,20 +131,6 @@ func (m *Monitor) attempt(ctx context.Context, w *watch) attempt {
 		m.interpret(ctx, w, &a)
 	}
 	return a
-}
-
-// await waits for the next slot or for a request to probe immediately.
-func await(ctx context.Context, w *watch, slot time.Time) (scheduled, alive bool) {
-	timer := time.NewTimer(time.Until(slot))
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return true, true
-	case <-w.again:
-		return false, true
-	case <-ctx.Done():
-		return false, false
-	}
 }
 
 // enter waits until the concurrency limit allows another probe.
@@ -156,6 +210,7 @@ func (m *Monitor) receive(w *watch, r Result, epoch uint64) (since time.Time, do
 		return time.Time{}, false, true
 	}
 	w.last, w.trouble = r, Result{}
+	m.noteSpeed(&r)
 	m.recount(w)
 	if !m.references.configured() || !r.unanswered() {
 		return time.Time{}, false, true
