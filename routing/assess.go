@@ -98,6 +98,18 @@ func (gs *gatewaySet) has(g *Gateway) bool {
 	return gs.gateway == "" && !g.Behind || g.Node == gs.gateway
 }
 
+// shareGatewaySet gives a set the results of another one if their gateways and health are equal, as they are
+// for most services in a location. It reports whether it has done so.
+func (s *Snapshot) shareGatewaySet(id, other nodeID) bool {
+	a, b := s.nodes[id].gatewaySet, s.nodes[other].gatewaySet
+	if a.location != b.location || a.gateway != b.gateway || a.byHost != b.byHost || !s.gatewaysOf(a).sameGateways(s.gatewaysOf(b)) {
+		return false
+	}
+	first := nodeID(len(s.plan.Profiles))
+	s.gatewaySetStates[id-first], s.tables[id] = s.gatewaySetStates[other-first], s.tables[other]
+	return true
+}
+
 // resolveGateways lists the set's gateways as they appear in DNS answers. If the set returns
 // addresses, each host name is replaced by its addresses. A host name without known addresses is
 // left out.

@@ -49,7 +49,7 @@ func (s *Snapshot) ChangeFrom(prev *Snapshot) *Change {
 			c.Profiles[ProfileID(i)] = st.override
 		}
 		for j := range st.endpoints {
-			if e := &st.endpoints[j].input; !e.equal(&old.endpoints[j].input) {
+			if e := &st.endpoints[j].input; !e.Equal(&old.endpoints[j].input) {
 				c.Endpoints[s.nodes[i].profile.first+EndpointID(j)] = *e
 			}
 		}
@@ -69,7 +69,7 @@ func (s *Snapshot) SameInputs(prev *Snapshot, id ProfileID) bool {
 		return false
 	}
 	for i, l := range n.homes {
-		if !s.profile[id].endpoints[i].input.equal(&prev.profile[old].endpoints[i].input) || l != NoLocation && !s.locations[l].equal(&prev.locations[l]) {
+		if !s.profile[id].endpoints[i].input.Equal(&prev.profile[old].endpoints[i].input) || l != NoLocation && !s.locations[l].equal(&prev.locations[l]) {
 			return false
 		}
 	}

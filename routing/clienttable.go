@@ -81,6 +81,8 @@ type ClientTable struct {
 	class []ClassID
 
 	info []ClassInfo
+	// inUse records, for each ClassID, whether some block has it.
+	inUse []bool
 	// ties lists each distinct set of locations that are equally near to some client.
 	ties [][]LocationID
 	// unroutable is the ID of the class with ClassInfo.Unroutable, or -1 if there is none.
@@ -118,6 +120,10 @@ func checkClassCount(n int) error {
 
 // index builds the search indexes. Call it after appending all blocks.
 func (t *ClientTable) index() {
+	t.inUse = make([]bool, len(t.info))
+	for _, class := range t.class {
+		t.inUse[class] = true
+	}
 	t.index4 = indexOf(len(t.start4), func(i int) uint64 { return uint64(t.start4[i] >> 16) })
 	t.index6 = indexOf(len(t.start6.hi), func(i int) uint64 { return t.start6.hi[i] >> 48 })
 }
@@ -220,6 +226,9 @@ func (t *ClientTable) Len() int { return len(t.bits) }
 
 // Classes returns the number of ClassInfo entries in the table.
 func (t *ClientTable) Classes() int { return len(t.info) }
+
+// InUse reports whether some address has a class.
+func (t *ClientTable) InUse(c ClassID) bool { return t.inUse[c] }
 
 // Class returns the ID of the ClassInfo that describes the clients in CIDR block b.
 func (t *ClientTable) Class(b BlockID) ClassID { return t.class[b] }

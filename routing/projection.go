@@ -103,6 +103,19 @@ type mergedPrefix struct {
 	uniform bool // true if all blocks in the prefix are routed identically
 }
 
+// inheritScopes takes the results of Exact from a snapshot of another plan, where they still apply. s is not
+// published yet, and shares no projections.
+func (s *Snapshot) inheritScopes(prev *Snapshot) {
+	if s.clients != prev.clients {
+		return
+	}
+	for key, i := range s.projByKey {
+		if j, known := prev.projByKey[key]; known && slices.Equal(s.proj[i].outcomes(), prev.proj[j].outcomes()) {
+			s.proj[i].bits = prev.proj[j].bits
+		}
+	}
+}
+
 // minimalScopes returns, for each CIDR block, the length of the shortest enclosing prefix in which
 // all clients get the same routing result. options holds the result for each ClassID.
 //

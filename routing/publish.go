@@ -31,7 +31,11 @@ func (s *Structure) Publish(st *State, prev *Snapshot) *Snapshot {
 			id++
 		}
 	}
-	return p.finish()
+	next := p.finish()
+	if prev != nil && prev.Structure != s {
+		next.inheritScopes(prev)
+	}
+	return next
 }
 
 // Update returns the Snapshot that results from applying a change to the State of s. It
@@ -173,7 +177,7 @@ func (p *publisher) setProfile(id ProfileID, sw Switch) {
 }
 
 func (p *publisher) setEndpoint(id ProfileID, i int, e *EndpointState) {
-	if st := p.next.profile[id]; !st.endpoints[i].input.equal(e) {
+	if st := p.next.profile[id]; !st.endpoints[i].input.Equal(e) {
 		input := &p.edit(id).endpoints[i].input
 		*input = *e
 		input.Addrs = slices.Clone(e.Addrs)
@@ -209,8 +213,10 @@ func (p *publisher) finish() *Snapshot {
 	for _, l := range p.dirtyLocations {
 		p.dirtyGatewaySets = append(p.dirtyGatewaySets, p.next.gatewaySetsIn[l]...)
 	}
-	for _, id := range p.dirtyGatewaySets {
-		p.assessGatewaySet(id)
+	for i, id := range p.dirtyGatewaySets {
+		if i == 0 || !p.next.shareGatewaySet(id, p.dirtyGatewaySets[i-1]) {
+			p.assessGatewaySet(id)
+		}
 	}
 	for height := range p.todo {
 		for _, id := range p.todo[height] {

@@ -54,7 +54,7 @@ func (st *profileState) inputKey() string {
 		for _, a := range e.Addrs {
 			b = append(append(b, byte(a.BitLen())), a.AsSlice()...)
 		}
-		anything = anything || !e.equal(&EndpointState{})
+		anything = anything || !e.Equal(&EndpointState{})
 	}
 	if !anything {
 		return ""

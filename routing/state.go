@@ -93,7 +93,8 @@ type EndpointState struct {
 	Location *LocationState
 }
 
-func (e *EndpointState) equal(o *EndpointState) bool {
+// Equal reports whether two states give the same answers.
+func (e *EndpointState) Equal(o *EndpointState) bool {
 	return e.Switch == o.Switch && e.InDrill == o.InDrill && e.Health == o.Health && e.Shed == o.Shed && e.Steered == o.Steered &&
 		e.Role == o.Role && e.Detail == o.Detail && slices.Equal(e.Addrs, o.Addrs) && e.Location.sameGateways(o.Location)
 }
