@@ -112,7 +112,7 @@ func (c *compiler) assumedProfile(host string) string {
 // resolvableHosts returns a function that reports whether the document gives an address to a
 // host, or to any name that a wildcard matches. Delegated names are assumed to have one.
 func (c *compiler) resolvableHosts() func(host string) bool {
-	x, uses, covering := &c.out.hostIndex, c.out.nameUses(), map[string]bool{}
+	x, uses, covering := &c.out.hostIndex, c.out.nameUses(func(dnswire.Name) bool { return true }), map[string]bool{}
 	for _, name := range slices.Concat(c.out.Aliases, c.generatedNames()) {
 		uses[name] = nameUse{addresses: true}
 	}

@@ -40,6 +40,7 @@ func (c *compiler) apis() {
 		c.out.Policies = t.link(t.global, nil, nil)
 	}
 	names, operations, hosts := map[string]int{}, 0, 0
+	c.out.APIs = slices.Grow(c.out.APIs, len(c.doc.APIs))
 	for i := range c.doc.APIs {
 		d, p := &c.doc.APIs[i], top("apis").item(i)
 		operations += len(d.Operations)
@@ -47,7 +48,9 @@ func (c *compiler) apis() {
 		c.r.unique(names, lower(d.Name), i, p.key("name"), "%s is already the name of apis[%d]; names must be unique", quote(d.Name))
 		t.api(d, i, p)
 	}
-	t.checkMemory()
+	if t.checkMemory(); !c.r.problems.Fatal() {
+		c.bundle.policies.Store(new(t.options.Library.Results()))
+	}
 	if operations > maxOperations {
 		c.r.fail(top("apis"), "the APIs have %d operations in total; the limit is %d", operations, maxOperations)
 	}

@@ -2,15 +2,16 @@ package configs
 
 import (
 	"net/url"
-	"regexp"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/net/http/httpguts"
 
 	"meridian/gateway/backend"
 	"meridian/gateway/backend/breaker"
+	"meridian/healthprobe"
 	"meridian/internal/network/dnswire"
 	"meridian/internal/text/duration"
 )
@@ -18,6 +19,7 @@ import (
 // backends compiles the single backends first and then the pools, so that a pool may
 // refer to backends that are listed after it.
 func (c *compiler) backends() {
+	c.out.Backends = slices.Grow(c.out.Backends, len(c.doc.Backends))
 	for i := range c.doc.Backends {
 		d, p := &c.doc.Backends[i], top("backends").item(i)
 		if strings.ContainsAny(d.Name, "*#&+:<>?/\\%{}\"'") || !isPrintable(d.Name) {
@@ -25,7 +27,7 @@ func (c *compiler) backends() {
 		}
 		c.r.unique(c.backendAt, lower(d.Name), i, p.key("name"), "%s is already the name of backends[%d]; names must be unique", quote(d.Name))
 		if d.Type != "Pool" {
-			c.singleBackend(d, p)
+			c.addBackend(d, p)
 		}
 	}
 	for i := range c.doc.Backends {
@@ -36,12 +38,38 @@ func (c *compiler) backends() {
 	c.out.RetryBudget = int(c.doc.Safety.RetryBudget)
 }
 
-// singleBackend compiles a backend of type Single.
-func (c *compiler) singleBackend(d *BackendDocument, p *path) {
+// compiledBackend is a backend of type Single, without its region.
+type compiledBackend struct {
+	backend.Backend
+	probe *healthprobe.Target // may be nil
+}
+
+// addBackend adds a backend of type Single. Later plans reuse it if it refers to nothing else.
+func (c *compiler) addBackend(d *BackendDocument, p *path) {
+	region, cache := c.backendRegion(d.AzureRegion, p.key(c.regionKey(p))), new(atomic.Pointer[compiledBackend])
+	if tree, exact := c.r.root.find(p); exact && tree.part != nil {
+		cache = &tree.part.backend
+	}
+	b := cache.Load()
+	if b == nil {
+		references, problems := c.references, c.r.count()
+		if b = c.singleBackend(d, p); c.references == references && c.r.count() == problems && len(c.r.seen) == 0 {
+			cache.Store(b)
+		}
+	}
+	if b.probe != nil {
+		c.out.Probes = append(slices.Grow(c.out.Probes, len(c.doc.Backends)-p.index), *b.probe)
+	}
+	c.out.Backends = append(c.out.Backends, b.Backend)
+	c.out.Backends[len(c.out.Backends)-1].Region = region
+}
+
+func (c *compiler) singleBackend(d *BackendDocument, p *path) *compiledBackend {
+	var probe *healthprobe.Target
 	c.usedSecrets = nil
 	timeouts := p.key("timeouts")
 	out := backend.Backend{
-		Name: d.Name, Region: c.backendRegion(d.AzureRegion, p.key(c.regionKey(p))),
+		Name:    d.Name,
 		Resolve: d.Resolve, EmptyDrains: d.EmptyAnswer == "drain", HTTPVersion: d.HTTPVersion, ProxyProtocol: proxyVersion(d.ProxyProtocol),
 		TLS:        c.backendTLS(&d.TLS, p.key("tls")),
 		CloseAfter: c.closeAfter(d.CloseConnectionsAfter, p.key("closeConnectionsAfter")),
@@ -54,8 +82,9 @@ func (c *compiler) singleBackend(d *BackendDocument, p *path) {
 		Credentials: c.credentials(d.Credentials, p.key("credentials")), Proxy: c.proxy(d.Proxy, p.key("proxy")),
 	}
 	out.TLS.ClientCertificate = c.backendCertificate(d, p)
-	slices.Sort(c.usedSecrets)
-	c.out.BackendSecrets[d.Name] = slices.Compact(c.usedSecrets)
+	if slices.Sort(c.usedSecrets); len(c.usedSecrets) > 0 {
+		c.out.BackendSecrets[d.Name] = slices.Compact(c.usedSecrets)
+	}
 	for i := range d.CircuitBreaker.Rules {
 		out.Breaker = c.breakerRule(&d.CircuitBreaker.Rules[i], p.key("circuitBreaker").key("rules").item(i))
 	}
@@ -71,10 +100,10 @@ func (c *compiler) singleBackend(d *BackendDocument, p *path) {
 		c.checkSchemeSettings(d, &out, p)
 		out.Service = c.backendService(d, &out, p)
 		if d.Probe != nil {
-			c.out.Probes = append(c.out.Probes, c.backendProbe(d, &out, p.key("probe")))
+			probe = new(c.backendProbe(d, &out, p.key("probe")))
 		}
 	}
-	c.out.Backends = append(c.out.Backends, out)
+	return &compiledBackend{out, probe}
 }
 
 // checkSchemeSettings reports settings that do not apply to the scheme of the backend's
@@ -112,6 +141,9 @@ func (c *compiler) kindOf(d *BackendDocument) backend.Kind {
 		if first, known := c.findBackend(d.Pool.Services[0].ID); known && first.Pool == nil {
 			d = first
 		}
+	}
+	if strings.HasPrefix(d.URL, "http") {
+		return backend.Requests
 	}
 	u, err := parseDestination(d.URL)
 	if err != nil {
@@ -316,7 +348,7 @@ func (c *compiler) breakerRule(d *BreakerRuleDocument, p *path) *breaker.Rule {
 		HalfOpen:         c.halfOpen(d, p),
 		FailureStatus:    orDefault(d.FailureResponse, FailureResponseDocument{}).StatusCode,
 	}
-	if d.Name != "" && !regexp.MustCompile(`^[a-zA-Z0-9]([a-zA-Z0-9-]{0,78}[a-zA-Z0-9])?$`).MatchString(d.Name) { // the pattern that Azure enforces
+	if d.Name != "" && !c.pattern(`^[a-zA-Z0-9]([a-zA-Z0-9-]{0,78}[a-zA-Z0-9])?$`).MatchString(d.Name) { // the pattern that Azure enforces
 		c.r.fail(p.key("name"), "%s must be 1 to 80 letters, digits and hyphens, and must start and end with a letter or digit", quote(d.Name))
 	}
 	c.checkFailureCondition(f, at)

@@ -100,7 +100,7 @@ func TestBackends(t *testing.T) {
 	if diff := cmp.Diff(pools, s.Pools); diff != "" {
 		t.Errorf("pools (-want +got):\n%s", diff)
 	}
-	if diff := cmp.Diff(map[string][]string{"test1": nil, "full": {"key", "password", "token"}}, s.BackendSecrets); diff != "" {
+	if diff := cmp.Diff(map[string][]string{"full": {"key", "password", "token"}}, s.BackendSecrets); diff != "" {
 		t.Errorf("secrets of the backends (-want +got):\n%s", diff)
 	}
 	if diff := cmp.Diff([]string{"key", "password", "token"}, s.Secrets); diff != "" || s.RetryBudget != 10 {

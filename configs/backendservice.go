@@ -1,10 +1,6 @@
 package configs
 
-import (
-	"regexp"
-
-	"meridian/gateway/backend"
-)
+import "meridian/gateway/backend"
 
 // kubernetesLabel matches the name of a namespace or a Service port (RFC 1123).
 const kubernetesLabel = `[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?`
@@ -24,10 +20,10 @@ func (c *compiler) backendService(d *BackendDocument, b *backend.Backend, p *pat
 	if d.EmptyAnswer == "keep" {
 		c.r.fail(p.key("emptyAnswer"), "keep cannot be used with resolve: kubernetes, because the address of a removed pod may be given to another pod")
 	}
-	if d.ServicePort != "" && !regexp.MustCompile(`^`+kubernetesLabel+`$`).MatchString(d.ServicePort) {
+	if d.ServicePort != "" && !c.pattern(`^`+kubernetesLabel+`$`).MatchString(d.ServicePort) {
 		c.r.fail(p.key("servicePort"), "%s is not a valid port name; use up to 63 lower-case letters, digits and hyphens", quote(d.ServicePort))
 	}
-	host := regexp.MustCompile(`^(` + kubernetesLabel + `)(?:\.(` + kubernetesLabel + `)(?:\.svc(?:\..*)?)?)?$`).FindStringSubmatch(lower(b.URL.Hostname()))
+	host := c.pattern(`^(` + kubernetesLabel + `)(?:\.(` + kubernetesLabel + `)(?:\.svc(?:\..*)?)?)?$`).FindStringSubmatch(lower(b.URL.Hostname()))
 	if host == nil {
 		c.r.fail(p.key("url"), "host %s does not name a Kubernetes Service; use NAME, NAME.NAMESPACE or NAME.NAMESPACE.svc.cluster.local", quote(b.URL.Hostname()))
 		return backend.Service{}

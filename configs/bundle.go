@@ -10,12 +10,13 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"math"
 	"os"
 	"path/filepath"
 	"slices"
 	"sync/atomic"
 
+	"meridian/gateway/policy"
+	"meridian/internal/network/dnswire"
 	"meridian/internal/text/textfile"
 )
 
@@ -37,7 +38,11 @@ type Bundle struct {
 	// from Hash only for documents that they encoded incorrectly.
 	FormerHash string
 
-	fields atomic.Pointer[jsonFields] // caches sections
+	split    atomic.Pointer[[]Section]        // caches Sections
+	parts    map[partKey]*part                // for the next bundle
+	records  atomic.Pointer[dnswire.ZoneFile] // the last result of Records, or else that of the previous bundle
+	policies atomic.Pointer[policy.Results]   // likewise, from Compile
+	refs     []fileRef
 
 	policyAllowance atomic.Int64 // see AllowPolicyMemory
 
@@ -77,7 +82,34 @@ func newBundle(dir, name string, data []byte, read func(file string) ([]byte, er
 	if r.root = parse(r.src, r); r.root == nil {
 		return nil, r.sorted()
 	}
-	b := &Bundle{r: r, dir: dir}
+	return (&Bundle{r: r, dir: dir}).load(read)
+}
+
+// Successor is like NewBundle for a JSON document that a program has written. It reuses the unchanged parts
+// of b, which may be nil. Problems are reported with the line numbers of the indented JSON.
+func (b *Bundle) Successor(name string, data []byte, read func(file string) ([]byte, error)) (*Bundle, error) {
+	next := &Bundle{r: newReport(&source{name: name})}
+	b = cmp.Or(b, &Bundle{})
+	next.Reuse(b)
+	problem := oversize(data)
+	if problem == "" {
+		next.r.root = parseParts(string(data), b.parts, next.r)
+	}
+	if next.r.root == nil {
+		return nil, Problems{{File: name, Line: 1, Column: 1, Message: cmp.Or(problem, "the document is not a valid JSON object")}}
+	}
+	return next.load(read)
+}
+
+// Reuse lets b take the records and compiled policies that it has in common with another bundle.
+func (b *Bundle) Reuse(other *Bundle) {
+	b.records.CompareAndSwap(nil, other.records.Load())
+	b.policies.CompareAndSwap(nil, other.policies.Load())
+}
+
+// load completes a bundle whose document has been parsed.
+func (b *Bundle) load(read func(file string) ([]byte, error)) (*Bundle, error) {
+	r := b.r
 	if r.root.lookup("include") != nil {
 		b.mergeIncludes(read)
 	}
@@ -227,10 +259,7 @@ func (b *Bundle) fileRefs() []fileRef {
 		add(d.Roots, top("certificates").key("roots"))
 	}
 	for i := range b.doc.Backends {
-		add(b.doc.Backends[i].TLS.CAFile, top("backends").item(i).key("tls").key("caFile"))
-		if d := b.doc.Backends[i].Probe; d != nil {
-			d.monitor().eachCAFile(top("backends").item(i).key("probe"), add)
-		}
+		b.doc.Backends[i].eachCAFile(i, add)
 	}
 	for i := range b.doc.Profiles {
 		b.doc.Profiles[i].eachCAFile(top("profiles").item(i), add)
@@ -260,10 +289,21 @@ func (b *Bundle) fileRefs() []fileRef {
 	return out
 }
 
+// eachCAFile visits the CA files of the backend at an index.
+func (d *BackendDocument) eachCAFile(i int, visit func(name string, at *path)) {
+	if d.TLS.CAFile != "" {
+		visit(d.TLS.CAFile, top("backends").item(i).key("tls").key("caFile"))
+	}
+	if p := d.Probe; p != nil && (p.TLS.CAFile != "" || len(p.AdditionalChecks) > 0) {
+		p.monitor().eachCAFile(top("backends").item(i).key("probe"), visit)
+	}
+}
+
 // readFiles reads each file that the document refers to once.
 func (b *Bundle) readFiles(read func(string) ([]byte, error)) {
 	left, done := MaxBundle, map[string]bool{}
-	for _, f := range b.fileRefs() {
+	b.refs = b.fileRefs()
+	for _, f := range b.refs {
 		if done[f.name] {
 			continue
 		}
@@ -291,73 +331,4 @@ func (b *Bundle) readFiles(read func(string) ([]byte, error)) {
 		b.Files = append(b.Files, File{Name: f.name, Data: data})
 	}
 	slices.SortFunc(b.Files, func(x, y File) int { return cmp.Compare(x.Name, y.Name) })
-}
-
-// bundleFormat is the version of the form in which bundles are stored.
-const bundleFormat = 1
-
-// storedBundle is a Bundle as it is stored.
-type storedBundle struct {
-	Format   int               `json:"format"`
-	Document json.RawMessage   `json:"document"`
-	Files    map[string][]byte `json:"files,omitempty"`
-	Hash     string            `json:"hash"`
-}
-
-// Encode serializes the bundle for DecodeBundle. It fails if the document has errors.
-func (b *Bundle) Encode() ([]byte, error) {
-	if b.Document == nil {
-		return nil, fmt.Errorf("encoding bundle: %w", errInvalidDocument)
-	}
-	stored := storedBundle{Format: bundleFormat, Document: escapeForYAML(b.Document), Hash: b.Hash}
-	for _, f := range b.Files {
-		if stored.Files == nil {
-			stored.Files = map[string][]byte{}
-		}
-		stored.Files[f.Name] = f.Data
-	}
-	data, err := json.Marshal(stored)
-	if err != nil {
-		return nil, fmt.Errorf("encoding bundle: %w", err)
-	}
-	return data, nil
-}
-
-// DecodeBundle parses the output of Encode and verifies its hash. Problems in the
-// document are reported with the file name name and with line numbers of the indented
-// JSON.
-func DecodeBundle(name string, data []byte) (*Bundle, error) {
-	if limit := 3 * MaxBundle; len(data) > limit {
-		return nil, fmt.Errorf("decoding bundle: the data has %d bytes; the limit is %d", len(data), limit)
-	}
-	var stored storedBundle
-	if err := json.Unmarshal(data, &stored); err != nil {
-		return nil, fmt.Errorf("decoding bundle: %w", err)
-	}
-	if stored.Format != bundleFormat {
-		return nil, fmt.Errorf("decoding bundle: unsupported format %d; this version reads format %d", stored.Format, bundleFormat)
-	}
-	b, err := NewBundle(name, indented(stored.Document), func(file string) ([]byte, error) {
-		if content, ok := stored.Files[file]; ok {
-			return content, nil
-		}
-		return nil, fileNotFound(file)
-	})
-	if err != nil {
-		return nil, fmt.Errorf("decoding bundle: %w", err)
-	}
-	if b.Document == nil {
-		return nil, fmt.Errorf("decoding bundle: %w", b.r.sorted())
-	}
-	b.AllowPolicyMemory(math.MaxInt64) // a primary has accepted it, possibly before there was a limit
-	if b.Hash != stored.Hash {
-		// Earlier releases stored some documents in a form that is not canonical. Such a plan
-		// keeps its text, because the cluster knows it by that hash.
-		b.Document = asHashed(stored.Document)
-		b.Hash = b.hash()
-	}
-	if b.Hash != stored.Hash {
-		return nil, fmt.Errorf("decoding bundle: the content has hash %q, but the stored hash is %q", b.Hash, stored.Hash)
-	}
-	return b, nil
 }

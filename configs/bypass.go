@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	"meridian/routing"
 )
@@ -18,13 +19,13 @@ import (
 // some, so each warning needs evidence to the contrary.
 func (c *compiler) warnOfBypass() {
 	const fix = "remove it from gateways, and route to it with backends and apis"
-	backends, nodes := c.backendAddresses(), c.unlistedNodes()
+	backends, nodes := sync.OnceValue(c.backendAddresses), c.unlistedNodes()
 	for i := range c.out.Gateways {
 		g, at := &c.out.Gateways[i], c.gatewayPaths[i]
 		if at == nil || c.r.hasErrorWithin(at) {
 			continue
 		}
-		switch backend := g.findIn(backends); {
+		switch backend := g.findIn(backends()); {
 		case backend != "":
 			c.r.warn(at, "%s has the same address and port as %s, so DNS sends clients straight to the backend and they bypass every policy; remove it from gateways", quote(g.Name), backend)
 		case g.Balancer, len(g.Addrs) == 0: // a host name is usually a load balancer in front of the gateways

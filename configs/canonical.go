@@ -14,22 +14,35 @@ import (
 // when an earlier release performs them.
 
 // canonicalize sets the bundle's Document and its hashes.
-func (b *Bundle) canonicalize() (err error) {
-	if b.Document, err = encodeJSON(&b.doc); err != nil {
+func (b *Bundle) canonicalize() error {
+	rest := b.withoutReusedParts()
+	former, err := encodeJSON(rest)
+	data := former
+	if err == nil && b.keepZeroSensitivity() {
+		data, err = encodeJSON(rest)
+	}
+	if err == nil {
+		data, err = withoutEmptySections(data)
+	}
+	if err != nil {
 		return err
 	}
-	b.FormerHash = b.hash()
-	b.keepZeroSensitivity()
-	b.Document, err = canonical(&b.doc)
+	sections := b.withReusedParts(former)
+	b.Document = JoinSections(sections)
 	b.Hash = b.hash()
-	return err
+	if b.FormerHash = b.Hash; bytes.Equal(data, former) {
+		b.shareParts(sections)
+		return nil
+	}
+	b.Document = JoinSections(b.withReusedParts(data))
+	b.Hash = b.hash()
+	return nil
 }
 
-// canonical returns the canonical JSON encoding of a document.
-func canonical(doc *ServiceDocument) ([]byte, error) {
-	data, err := encodeJSON(doc)
-	if err != nil || !bytes.Contains(data, []byte(":{}")) {
-		return data, err
+// withoutEmptySections makes an encoded document canonical.
+func withoutEmptySections(data []byte) ([]byte, error) {
+	if !bytes.Contains(data, []byte(":{}")) {
+		return data, nil
 	}
 	// A section that holds only empty lists is written as {}, and omitted the next time.
 	r := newReport(&source{name: bundleName, data: data})
@@ -54,29 +67,33 @@ func encodeJSON(value any) ([]byte, error) {
 // keepZeroSensitivity replaces an explicit latencySensitivity of 0, which the encoding
 // would omit, with a nanosecond. A new key whose default is not zero must be a pointer
 // instead. This one cannot, because released nodes would compute another hash for "0s".
-func (b *Bundle) keepZeroSensitivity() {
+func (b *Bundle) keepZeroSensitivity() (changed bool) {
 	for i := range b.doc.Backends {
-		_, given := b.r.root.find(top("backends").item(i).key("pool").key("latencySensitivity"))
-		if pool := b.doc.Backends[i].Pool; given && pool != nil {
-			pool.LatencySensitivity = max(pool.LatencySensitivity, Duration(time.Nanosecond))
+		pool := b.doc.Backends[i].Pool
+		if pool == nil || pool.LatencySensitivity != 0 {
+			continue
+		}
+		if _, given := b.r.root.find(top("backends").item(i).key("pool").key("latencySensitivity")); given {
+			pool.LatencySensitivity, changed = Duration(time.Nanosecond), true
 		}
 	}
+	return changed
 }
 
-// escapeForYAML escapes the characters that JSON allows in a string, but that YAML
-// rejects or reads as line breaks.
-func escapeForYAML(document []byte) []byte {
-	out := make([]byte, 0, len(document))
-	for {
-		i := bytes.IndexFunc(document, func(r rune) bool {
-			return r >= 0x7f && r <= 0x9f || r == 0x2028 || r == 0x2029 || r == 0xfeff || r == 0xfffe || r == 0xffff
-		})
-		if i < 0 {
-			return append(out, document...)
+// appendForYAML appends a document, and escapes the characters that JSON allows in a string, but that
+// YAML rejects or reads as line breaks.
+func appendForYAML(out, document []byte) []byte {
+	copied := 0
+	for i, c := range document {
+		if c < 0x7f {
+			continue
 		}
 		r, size := utf8.DecodeRune(document[i:])
-		out, document = fmt.Appendf(append(out, document[:i]...), `\u%04x`, r), document[i+size:]
+		if r <= 0x9f || r == 0x2028 || r == 0x2029 || r == 0xfeff || r == 0xfffe || r == 0xffff {
+			out, copied = fmt.Appendf(append(out, document[copied:i]...), `\u%04x`, r), i+size
+		}
 	}
+	return append(out, document[copied:]...)
 }
 
 // asHashed returns a stored document as it was when its hash was computed, without the

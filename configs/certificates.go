@@ -191,6 +191,9 @@ func isPublic(host string) bool {
 // such file. It reports an error if the file has no valid certificate, and a warning if some
 // of its blocks are invalid.
 func (c *compiler) caFile(name string, p *path) caBundle {
+	if name != "" {
+		c.references++
+	}
 	f := c.bundle.file(name)
 	if f == nil {
 		return caBundle{}

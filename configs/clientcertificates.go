@@ -97,6 +97,7 @@ func (c *compiler) clientCertificate(reference string, p *path) *mtls.Certificat
 	if reference == "" {
 		return nil
 	}
+	c.references++
 	all := c.out.MutualTLS
 	cert := all.Find(reference)
 	if cert == nil && all.MayHave(reference) {

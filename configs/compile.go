@@ -3,6 +3,7 @@ package configs
 import (
 	"cmp"
 	"maps"
+	"regexp"
 	"slices"
 	"time"
 
@@ -40,7 +41,10 @@ type compiler struct {
 	namedSecrets map[string]string // secret name of each named value that is a secret
 	usedSecrets  []string          // secrets used by the backend that is being compiled
 
+	references int // counts the uses of secrets, named values, certificates and files
+
 	caBundles map[string]caBundle // by file name
+	patterns  map[string]*regexp.Regexp
 }
 
 // origin records where a profile of the plan is defined, for error messages.
@@ -71,8 +75,8 @@ func (b *Bundle) Compile(o Options) (*Service, error) {
 		hosts:          map[routing.LocationName]hostUse{},
 		zoneAt:         map[dnswire.Name]int{},
 
-		caBundles: map[string]caBundle{},
-		backendAt: map[string]int{}, namedValues: map[string]string{}, namedSecrets: map[string]string{},
+		caBundles: map[string]caBundle{}, patterns: map[string]*regexp.Regexp{},
+		backendAt: make(map[string]int, len(b.doc.Backends)), namedValues: map[string]string{}, namedSecrets: map[string]string{},
 	}
 	c.out.Derived = map[routing.ProfileName]bool{}
 	c.out.profileAt = c.byName
@@ -128,6 +132,14 @@ func (b *Bundle) Compile(o Options) (*Service, error) {
 		return nil, c.out.Warnings
 	}
 	return c.out, nil
+}
+
+// pattern compiles a regular expression once for all entries of the document.
+func (c *compiler) pattern(text string) *regexp.Regexp {
+	if c.patterns[text] == nil {
+		c.patterns[text] = regexp.MustCompile(text)
+	}
+	return c.patterns[text]
 }
 
 // gatewayName is the name of the gateway profile.

@@ -25,6 +25,17 @@ func decode(root *value, doc any, r *report, env func(string) (string, bool)) {
 
 // value fills v from n.
 func (d *decoder) value(n *value, v reflect.Value, rule *rule, p *path) {
+	if n.part.reused() {
+		v.Set(n.part.decoded)
+		return
+	}
+	problems := d.r.count()
+	if d.convert(n, v, rule, p); n.part != nil {
+		n.part.hasProblems = d.r.count() > problems
+	}
+}
+
+func (d *decoder) convert(n *value, v reflect.Value, rule *rule, p *path) {
 	if text, ok := v.Addr().Interface().(textual); ok {
 		d.textual(n, text, rule, p)
 		return

@@ -153,12 +153,16 @@ func (c *compiler) indexHosts() {
 }
 
 func (c *compiler) existingNames() map[string]bool {
-	out := map[string]bool{}
+	size := len(c.out.Plan.Profiles)
+	for i := range c.out.Zones {
+		size += len(c.out.Zones[i].Records)
+	}
+	out := make(map[string]bool, size)
 	for i := range c.out.Zones {
 		out[hostText(c.out.Zones[i].Origin)] = true
 	}
 	add := func(name dnswire.Name) {
-		for ; c.zoneOf(name) != nil && !out[hostText(name)]; name = name.Parent() {
+		for ; !out[hostText(name)] && c.zoneOf(name) != nil; name = name.Parent() {
 			out[hostText(name)] = true
 		}
 	}

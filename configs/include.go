@@ -181,7 +181,7 @@ func (b *Bundle) Included() (names []string) {
 // missing ones, relative to its directory.
 func (b *Bundle) Sources() []string {
 	names := b.Included()
-	for _, f := range b.fileRefs() {
+	for _, f := range b.refs {
 		if filepath.IsLocal(f.name) {
 			names = append(names, f.name)
 		}

@@ -10,8 +10,7 @@ import (
 )
 
 // composeJSON converts valid JSON to the nodes of a YAML document. The YAML parser rejects
-// some JSON, such as tabs and surrogate pairs. It is also much slower, and every node
-// reads the whole plan as JSON for each change.
+// some JSON, such as tabs and surrogate pairs. It is also much slower.
 func composeJSON(data []byte) *yaml.Node {
 	s := jsonScanner{rest: data, at: pos{line: 1, column: 1}}
 	return &yaml.Node{Kind: yaml.DocumentNode, Content: []*yaml.Node{s.value()}}
@@ -95,7 +94,29 @@ func (s *jsonScanner) text() string {
 	if !escaped {
 		return string(quoted[1:end])
 	}
+	if text, ok := unescapeSimple(quoted[1:end]); ok {
+		return text
+	}
 	var text string
 	_ = json.Unmarshal(quoted, &text) // it is valid
 	return text
+}
+
+// unescapeSimple decodes the content of a valid JSON string, unless it has a \u escape. For the records of a
+// large zone, that is much faster than json.Unmarshal.
+func unescapeSimple(text []byte) (string, bool) {
+	var out strings.Builder
+	out.Grow(len(text))
+	for {
+		before, after, found := bytes.Cut(text, []byte(`\`))
+		if out.Write(before); !found {
+			return out.String(), true
+		}
+		i := strings.IndexByte(`"\/bfnrt`, after[0])
+		if i < 0 {
+			return "", false
+		}
+		out.WriteByte("\"\\/\b\f\n\r\t"[i])
+		text = after[1:]
+	}
 }

@@ -35,7 +35,8 @@ type Monitor struct {
 // address of every gateway, and the checks that services make of those addresses.
 func (c *compiler) monitors() {
 	var shared probeCertificates
-	var locations []probedEndpoint
+	var locations []*probedEndpoint
+	c.out.Monitors = slices.Grow(c.out.Monitors, c.countProbed()+2*len(c.out.Gateways))
 	next, maybeOld := routing.EndpointID(0), !c.requiresServiceChecks()
 	for i := range c.out.Plan.Profiles {
 		profile, o := &c.out.Plan.Profiles[i], c.origins[i]
@@ -56,7 +57,7 @@ func (c *compiler) monitors() {
 				if e := c.probedEndpoint(routing.ProfileID(i), j, next, certificates); e.Target.Kind == routing.TargetLocation {
 					locations = append(locations, e)
 				} else {
-					c.out.Monitors = append(c.out.Monitors, c.endpointMonitor(&e))
+					c.out.Monitors = append(c.out.Monitors, c.endpointMonitor(e))
 				}
 			}
 			next++
@@ -64,6 +65,17 @@ func (c *compiler) monitors() {
 	}
 	c.gatewayMonitors(shared)
 	c.serviceMonitors(locations)
+}
+
+// countProbed returns the number of endpoints that are likely to get a monitor.
+func (c *compiler) countProbed() (n int) {
+	for i := range c.doc.Profiles {
+		d := &c.doc.Profiles[i]
+		if d.MonitorConfig != nil || len(c.out.Pools) > 0 || d.probesTargets() {
+			n += len(d.Endpoints)
+		}
+	}
+	return min(n, healthprobe.MaxTargets)
 }
 
 func isProbed(e routing.Endpoint) bool {
@@ -79,8 +91,10 @@ func (c *compiler) warnIfUnprobed(profile *routing.Profile, p *path) {
 // probedEndpoint is an endpoint with its health check settings.
 type probedEndpoint struct {
 	*routing.Endpoint
-	profile routing.ProfileID
-	monitor Monitor // without a destination and a check
+	profile     routing.ProfileID
+	profileName routing.ProfileName
+	position    routing.EndpointID
+	id          healthprobe.TargetID
 
 	doc          MonitorDocument
 	headers      []HeaderDocument
@@ -89,11 +103,10 @@ type probedEndpoint struct {
 }
 
 // probedEndpoint returns endpoint j of a profile, whose monitorConfig has the given certificates.
-func (c *compiler) probedEndpoint(id routing.ProfileID, j int, position routing.EndpointID, certificates probeCertificates) probedEndpoint {
+func (c *compiler) probedEndpoint(id routing.ProfileID, j int, position routing.EndpointID, certificates probeCertificates) *probedEndpoint {
 	profile, o := &c.out.Plan.Profiles[id], c.origins[id]
-	e := probedEndpoint{Endpoint: &profile.Endpoints[j], profile: id, certificates: certificates}
-	e.monitor = Monitor{Profile: profile.Name, Endpoint: e.Name, Position: position, Location: e.Home()}
-	e.monitor.ID = healthprobe.TargetID(string(profile.Name) + "/" + string(e.Name))
+	e := &probedEndpoint{Endpoint: &profile.Endpoints[j], profile: id, profileName: profile.Name, position: position, certificates: certificates}
+	e.id = healthprobe.TargetID(string(profile.Name) + "/" + string(e.Name))
 	if o.doc == nil || j >= len(o.doc.Endpoints) {
 		return e
 	}
@@ -101,15 +114,23 @@ func (c *compiler) probedEndpoint(id routing.ProfileID, j int, position routing.
 	e.doc, e.headers = o.doc.monitorOf(d), d.CustomHeaders
 	// Beside targets, the profile's check is written for those, and the gateways would fail it.
 	e.ownCheck = d.MonitorConfig != nil || o.doc.MonitorConfig != nil && profile.Name != c.gatewayName() && !o.doc.probesTargets()
+	if d.MonitorConfig == nil {
+		return e
+	}
 	at := o.at.key("endpoints").item(j).key("monitorConfig")
-	if d.MonitorConfig != nil && d.MonitorConfig.TLS != (ProbeTLSDocument{}) {
+	if d.MonitorConfig.TLS != (ProbeTLSDocument{}) {
 		e.certificates = c.probeCertificates(&e.doc.TLS, at.key("tls"))
 		e.certificates.additional = certificates.additional
 	}
-	if d.MonitorConfig != nil && len(d.MonitorConfig.AdditionalChecks) > 0 {
+	if len(d.MonitorConfig.AdditionalChecks) > 0 {
 		e.certificates.additional = c.additionalCertificates(d.MonitorConfig, at)
 	}
 	return e
+}
+
+// monitor returns the endpoint's monitor, without a destination and a check.
+func (e *probedEndpoint) monitor() Monitor {
+	return Monitor{Target: healthprobe.Target{ID: e.id}, Profile: e.profileName, Endpoint: e.Name, Position: e.position, Location: e.Home()}
 }
 
 // probesTargets reports whether an endpoint of the profile has a target that is probed.
@@ -165,7 +186,7 @@ func copySetKeys(to, from reflect.Value) {
 
 // endpointMonitor returns the monitor of an endpoint's target, or of monitorConfig.host.
 func (c *compiler) endpointMonitor(e *probedEndpoint) Monitor {
-	m, target := e.monitor, e.Target
+	m, target := e.monitor(), e.Target
 	if m.Indirect = e.doc.Host != ""; m.Indirect {
 		target, _ = parseTarget(e.doc.Host) // checkMonitorConfigs reports errors
 	}

@@ -79,11 +79,8 @@ func oversize(data []byte) string {
 		return fmt.Sprintf("the document has %d bytes; the limit is %d", len(data), MaxDocument)
 	}
 	tokens := 0
-	for _, c := range data {
-		switch c {
-		case '\n', ',', '[', '{', '\r':
-			tokens++
-		}
+	for _, c := range []byte("\n\r,[{") {
+		tokens += bytes.Count(data, []byte{c})
 	}
 	if tokens > maxTokens {
 		return fmt.Sprintf("the document has %d lines, commas and brackets; the limit is %d", tokens, maxTokens)

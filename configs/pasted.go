@@ -26,6 +26,9 @@ func (r *report) warnPasted(text string, p *path) {
 
 // warnPastedRecords is warnPasted for each line of the zone records.
 func (c *compiler) warnPastedRecords() {
+	if pasted.IsASCII(c.doc.Records) {
+		return
+	}
 	for i, line := range strings.Split(c.doc.Records, "\n") {
 		quoted := false
 		comment := strings.IndexFunc(line, func(r rune) bool {

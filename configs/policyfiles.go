@@ -59,6 +59,7 @@ func (c *compiler) newPolicyReader() *policyReader {
 			},
 		},
 	}
+	r.options.Library.Reuse(orDefault(c.bundle.policies.Load(), policy.Results{}))
 	if len(c.out.Regions) > 0 {
 		r.options.Region = c.isDeploymentRegion
 	}

@@ -58,7 +58,9 @@ func (c *compiler) checkProbeTLS(d *ProbeTLSDocument, protocol string, p *path) 
 func (d *ProfileDocument) eachCAFile(p *path, f func(string, *path)) {
 	d.MonitorConfig.eachCAFile(p.key("monitorConfig"), f)
 	for i := range d.Endpoints {
-		d.Endpoints[i].MonitorConfig.eachCAFile(p.key("endpoints").item(i).key("monitorConfig"), f)
+		if m := d.Endpoints[i].MonitorConfig; m != nil {
+			m.eachCAFile(p.key("endpoints").item(i).key("monitorConfig"), f)
+		}
 	}
 }
 

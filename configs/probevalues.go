@@ -1,7 +1,6 @@
 package configs
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 
@@ -15,7 +14,8 @@ func (c *compiler) valuesIn(text string) (values []healthprobe.NamedValue, unkno
 	if !strings.Contains(text, "{{") {
 		return nil, nil
 	}
-	references := regexp.MustCompile(namedValuePattern).FindAllString(text, -1)
+	c.references++
+	references := c.pattern(namedValuePattern).FindAllString(text, -1)
 	slices.Sort(references)
 	for _, reference := range slices.Compact(references) {
 		name := strings.TrimSpace(strings.Trim(reference, "{}"))

@@ -146,7 +146,7 @@ func (c *compiler) warnIfNoEndpoints(profile *routing.Profile, d *ProfileDocumen
 
 // endpoints converts the endpoints of a profile, whose names are unique in it.
 func (c *compiler) endpoints(docs []EndpointDocument, method routing.Method, p *path) []routing.Endpoint {
-	var out []routing.Endpoint
+	out := slices.Grow([]routing.Endpoint(nil), len(docs))
 	taken := map[string]int{}
 	for i := range docs {
 		name, at := docs[i].Name, p.item(i)

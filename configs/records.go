@@ -17,27 +17,41 @@ const recordsKey = "records"
 // RecordTTL is the default TTL of static records, in seconds.
 const RecordTTL = 3600
 
-// records parses the static records and adds them to their zones.
+// Records returns the static records. They are parsed on first use.
+func (b *Bundle) Records() *dnswire.ZoneFile {
+	f := dnswire.ParseZoneFile(b.doc.Records, b.Zones(), RecordTTL, b.records.Load())
+	b.records.Store(f)
+	return f
+}
+
+// Zones returns the zone of the service, followed by the other served zones.
+func (b *Bundle) Zones() []dnswire.Name {
+	main, _ := dnswire.ParseHostName(b.doc.Zone) // the compiler checks it
+	zones := []dnswire.Name{main}
+	for _, d := range b.doc.Hostnames {
+		if name, err := dnswire.ParseHostName(d.Name); err == nil && d.DNS == "zone" {
+			zones = append(zones, name)
+		}
+	}
+	return zones
+}
+
+// records checks the static records and adds them to their zones.
 func (c *compiler) records() {
+	file := c.bundle.Records()
 	if c.doc.Records == "" {
 		return
 	}
-	var delegated []dnswire.Name
-	for _, d := range c.doc.Hostnames {
-		if name, err := dnswire.ParseHostName(d.Name); err == nil && d.DNS == "zone" {
-			delegated = append(delegated, name)
-		}
-	}
-	generated := c.generatedNames()
-	records, errs := dnswire.ParseRecordsBeside(generated, c.doc.Records, c.zone, RecordTTL, delegated...)
-	for _, e := range errs {
+	records, generated := file.Records, c.generatedNames()
+	for _, e := range file.Check(generated) {
 		c.recordProblem(e.Line, e.Column, false, e.Problem)
 	}
-	for _, w := range dnswire.MissingDots(records, generated, append([]dnswire.Name{c.zone}, delegated...)) {
+	for _, w := range dnswire.MissingDots(records, generated, c.bundle.Zones()) {
 		c.recordProblem(w.Line, 0, true, w.Problem)
 	}
 	c.warnPastedRecords()
 	c.warnRoutedRecords()
+	c.out.Zones[0].Records = slices.Grow(c.out.Zones[0].Records, len(records))
 	for i := range records {
 		zone := c.zoneOf(records[i].Name)
 		if zone == nil {
@@ -103,7 +117,7 @@ func (c *compiler) answersCNAME(id routing.ProfileID) bool {
 func (c *compiler) checkDelegations(zone *dnsserver.Zone) {
 	cuts := map[dnswire.Name]*dnswire.Record{}
 	for i := range zone.Records {
-		if dnswire.TypeName(zone.Records[i].Type) == "NS" {
+		if zone.Records[i].Type == dnswire.TypeNS {
 			cuts[zone.Records[i].Name] = &zone.Records[i]
 		}
 	}
@@ -174,10 +188,13 @@ type wildcard struct {
 // warnShadowedWildcards warns about names that a wildcard does not match only because
 // records exist at or below them (RFC 4592 §2.2.1).
 func (c *compiler) warnShadowedWildcards(zone *dnsserver.Zone) {
-	s := wildcardChecker{c, zone, map[dnswire.Name]*wildcard{}, map[dnswire.Name]bool{}, map[dnswire.Name]bool{}}
-	if s.read(); len(s.wildcards) > 0 {
-		s.warn()
+	if !slices.ContainsFunc(zone.Records, func(r dnswire.Record) bool { return r.Name.IsWildcard() }) &&
+		!slices.ContainsFunc(slices.Collect(maps.Keys(zone.Profiles)), dnswire.Name.IsWildcard) {
+		return
 	}
+	s := wildcardChecker{c, zone, map[dnswire.Name]*wildcard{}, make(map[dnswire.Name]bool, len(zone.Records)), map[dnswire.Name]bool{}}
+	s.read()
+	s.warn()
 }
 
 // wildcardChecker holds the wildcards of a zone and the names that exist in it.

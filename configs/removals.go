@@ -199,7 +199,8 @@ type nameUse struct {
 	replaces  bool     // a profile, a CNAME or a delegation, which can take the place of address records
 }
 
-func (s *Service) nameUses() map[dnswire.Name]nameUse {
+// nameUses describes the names of profiles, and those of the static records that are wanted.
+func (s *Service) nameUses(wanted func(dnswire.Name) bool) map[dnswire.Name]nameUse {
 	out := map[dnswire.Name]nameUse{}
 	for i := range s.Zones {
 		for name := range s.Zones[i].Profiles {
@@ -207,6 +208,9 @@ func (s *Service) nameUses() map[dnswire.Name]nameUse {
 		}
 		for j := range s.Zones[i].Records {
 			r := &s.Zones[i].Records[j]
+			if !wanted(r.Name) {
+				continue
+			}
 			use, kind := out[r.Name], dnswire.TypeName(r.Type)
 			use.types = append(use.types, r.Type)
 			use.replaces = use.replaces || kind == "CNAME" || kind == "NS"
@@ -227,7 +231,17 @@ func (u nameUse) keeps(r *dnswire.Record) bool {
 // serves. It omits the generated names of locations and nodes, which are expected to
 // disappear with them.
 func (s Compiled) removedNames(next Compiled) (out []Removal) {
-	uses := next.nameUses()
+	names, changed := map[dnswire.Name]bool{}, make([][]dnswire.Record, len(s.Zones))
+	for i := range s.Zones {
+		changed[i] = s.Zones[i].ChangedRecords(next.Zones)
+		for _, r := range changed[i] {
+			names[r.Name] = true
+		}
+		for name := range s.Zones[i].Profiles {
+			names[name] = true
+		}
+	}
+	uses := next.nameUses(func(name dnswire.Name) bool { return names[name] })
 	add := func(name dnswire.Name, text string, traffic TrafficKey) {
 		bare := strings.TrimSuffix(string(name), ".")
 		out = append(out, Removal{"name/" + bare, text + " " + bare, traffic})
@@ -239,8 +253,8 @@ func (s Compiled) removedNames(next Compiled) (out []Removal) {
 				add(name, "name", ProfileTraffic(profile))
 			}
 		}
-		for j := range zone.Records {
-			if r := &zone.Records[j]; !uses[r.Name].keeps(r) {
+		for j := range changed[i] {
+			if r := &changed[i][j]; !uses[r.Name].keeps(r) {
 				add(r.Name, dnswire.TypeName(r.Type)+" record", RecordTraffic(r.Name, r.Type))
 			}
 		}

@@ -211,6 +211,11 @@ func (r *report) addProblem(p Problem) {
 	r.problems = append(r.problems, p)
 }
 
+// count returns the number of errors and warnings so far, including those that are not shown.
+func (r *report) count() int {
+	return r.errors.shown + r.errors.dropped + r.warnings.shown + r.warnings.dropped
+}
+
 // hasError reports whether an error was reported at p.
 func (r *report) hasError(p *path) bool { return len(r.seen) > 0 && r.seen[p.String()] }
 
@@ -231,8 +236,7 @@ func (r *report) place(p *path) pos {
 	if r.root == nil {
 		return pos{line: 1, column: 1}
 	}
-	found, _ := r.root.find(p)
-	return found.pos
+	return r.root.position(p)
 }
 
 // sorted returns the problems in the order of the document, then those of its

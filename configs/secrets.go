@@ -1,7 +1,6 @@
 package configs
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 )
@@ -17,7 +16,8 @@ func (c *compiler) expandNamedValues(text string, p *path) string {
 	if !strings.Contains(text, "{{") {
 		return text
 	}
-	return regexp.MustCompile(namedValuePattern).ReplaceAllStringFunc(text, func(mark string) string {
+	c.references++
+	return c.pattern(namedValuePattern).ReplaceAllStringFunc(text, func(mark string) string {
 		name := strings.TrimSpace(mark[2 : len(mark)-2])
 		value, known := c.namedValues[name]
 		if !known {
@@ -36,13 +36,13 @@ func (c *compiler) secret(name string, p *path) string {
 	if name == "" {
 		return ""
 	}
-	if !regexp.MustCompile(`^[a-zA-Z0-9][a-zA-Z0-9._-]{0,63}$`).MatchString(name) {
+	c.references++
+	if !c.pattern(`^[a-zA-Z0-9][a-zA-Z0-9._-]{0,63}$`).MatchString(name) {
 		c.r.fail(p, "secret name %s must be 1 to 64 letters, digits, dots, dashes and underscores, and must start with a letter or digit", quote(name))
 		return ""
 	}
-	if !slices.Contains(c.out.Secrets, name) {
-		c.out.Secrets = append(c.out.Secrets, name)
-		slices.Sort(c.out.Secrets)
+	if at, known := slices.BinarySearch(c.out.Secrets, name); !known {
+		c.out.Secrets = slices.Insert(c.out.Secrets, at, name)
 	}
 	if c.out.SecretPlaces == nil {
 		c.out.SecretPlaces = map[string][]string{}
@@ -67,7 +67,7 @@ func (c *compiler) secret(name string, p *path) string {
 
 // compileNamedValues compiles the namedValues of the document.
 func (c *compiler) compileNamedValues() {
-	legal := regexp.MustCompile(`^[a-zA-Z0-9._-]+$`)
+	legal := c.pattern(`^[a-zA-Z0-9._-]+$`)
 	taken := map[string]int{}
 	for i := range c.doc.NamedValues {
 		d, p := &c.doc.NamedValues[i], top("namedValues").item(i)

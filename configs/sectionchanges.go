@@ -8,14 +8,14 @@ import (
 	"strings"
 )
 
-// section is a top-level key of the document, with the noun for one of its entries.
-type section struct{ key, word string }
+// namedSection is a top-level key of the document, with the noun for one of its entries.
+type namedSection struct{ key, word string }
 
 // GatewayChanges lists the differences in gateway configuration between b and next.
 // Each line starts with "-" (removed), "+" (added) or "~" (changed, followed by the
 // changed keys). Values are omitted because they may be confidential.
 func (b *Bundle) GatewayChanges(next *Bundle) []string {
-	out := b.changesOf(next, []section{
+	out := b.changesOf(next, []namedSection{
 		{"apis", "API"},
 		{"products", "product"},
 		{"listeners", "listener"},
@@ -38,7 +38,7 @@ func (b *Bundle) GatewayChanges(next *Bundle) []string {
 // OtherChanges is like GatewayChanges for the remaining settings, whose effect a
 // comparison of DNS answers may not show.
 func (b *Bundle) OtherChanges(next *Bundle) []string {
-	out := b.changesOf(next, []section{
+	out := b.changesOf(next, []namedSection{
 		{"hostnames", "hostname"},
 		{"dnssec", "dnssec"},
 		{"updates", "update key"},
@@ -50,7 +50,7 @@ func (b *Bundle) OtherChanges(next *Bundle) []string {
 		{"notifications", "notification"},
 	})
 	// A missing geo section counts as an empty one, so that the keys are always named.
-	if keys := differing(fieldsOf(b.sections()["geo"]), fieldsOf(next.sections()["geo"])); len(keys) > 0 {
+	if keys := differing(fieldsOf(b.sectionJSON("geo")), fieldsOf(next.sectionJSON("geo"))); len(keys) > 0 {
 		out = append(out, "~ geo: "+strings.Join(keys, ", "))
 	}
 	return append(out, b.AccessChanges(next)...)
@@ -58,8 +58,8 @@ func (b *Bundle) OtherChanges(next *Bundle) []string {
 
 // AccessChanges is like GatewayChanges for the access section.
 func (b *Bundle) AccessChanges(next *Bundle) (out []string) {
-	before, after := fieldsOf(b.sections()["access"]), fieldsOf(next.sections()["access"])
-	for _, s := range []section{{"signIn", "access.signIn"}, {"workloads", "workload"}} {
+	before, after := fieldsOf(b.sectionJSON("access")), fieldsOf(next.sectionJSON("access"))
+	for _, s := range []namedSection{{"signIn", "access.signIn"}, {"workloads", "workload"}} {
 		out = append(out, entryChanges(entriesOf(before[s.key], s.word), entriesOf(after[s.key], s.word))...)
 	}
 	next.doc.Access.eachCAFile(func(name string, p *path) {
@@ -70,25 +70,47 @@ func (b *Bundle) AccessChanges(next *Bundle) (out []string) {
 	return out
 }
 
-func (b *Bundle) changesOf(next *Bundle, sections []section) (out []string) {
+func (b *Bundle) changesOf(next *Bundle, sections []namedSection) (out []string) {
 	if b.Hash == next.Hash {
 		return nil
 	}
-	before, after := b.sections(), next.sections()
 	for _, s := range sections {
-		if !bytes.Equal(before[s.key], after[s.key]) {
-			out = append(out, entryChanges(entriesOf(before[s.key], s.word), entriesOf(after[s.key], s.word))...)
+		if before, after := section(b.Sections(), s.key), section(next.Sections(), s.key); before.JSON != after.JSON {
+			out = append(out, entryChanges(before.entriesNotIn(after, s.word), after.entriesNotIn(before, s.word))...)
 		}
 	}
 	return out
 }
 
-// sections returns the top-level values of the document. The result must not be changed.
-func (b *Bundle) sections() jsonFields {
-	if b.fields.Load() == nil {
-		b.fields.Store(new(fieldsOf(b.Document)))
+// SameExcept reports whether two bundles differ only in the sections with the given keys.
+func (b *Bundle) SameExcept(other *Bundle, keys ...string) bool {
+	for _, s := range slices.Concat(b.Sections(), other.Sections()) {
+		if !slices.Contains(keys, s.Key) && section(b.Sections(), s.Key).JSON != section(other.Sections(), s.Key).JSON {
+			return false
+		}
 	}
-	return *b.fields.Load()
+	return slices.EqualFunc(b.Files, other.Files, func(x, y File) bool { return x.Name == y.Name && bytes.Equal(x.Data, y.Data) })
+}
+
+func (b *Bundle) sectionJSON(key string) json.RawMessage {
+	return []byte(section(b.Sections(), key).JSON)
+}
+
+// entriesNotIn is like entriesOf, but leaves out the entries that another version of the section has too.
+func (s Section) entriesNotIn(other Section, word string) jsonFields {
+	if s.Entries == nil && s.JSON != "" {
+		return jsonFields{word: []byte(s.JSON)}
+	}
+	out, unchanged := jsonFields{}, make(map[string]bool, len(other.Entries))
+	for _, entry := range other.Entries {
+		unchanged[entry] = true
+	}
+	for _, entry := range s.Entries {
+		if !unchanged[entry] {
+			out[word+" "+EntryName(entry)] = []byte(entry)
+		}
+	}
+	return out
 }
 
 // jsonFields are JSON values by name.
@@ -114,9 +136,7 @@ func entriesOf(value json.RawMessage, word string) jsonFields {
 	}
 	out := jsonFields{}
 	for _, entry := range list {
-		var name string
-		_ = json.Unmarshal(fieldsOf(entry)["name"], &name) // every entry of a valid document has one
-		out[word+" "+name] = entry
+		out[word+" "+EntryName(string(entry))] = entry
 	}
 	return out
 }

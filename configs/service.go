@@ -109,7 +109,7 @@ type Service struct {
 	RetryBudget  int                  // backend.Config.RetryBudget
 	Secrets      []string             // sorted, distinct names of the secrets that the document refers to
 
-	BackendSecrets map[string][]string // sorted, distinct secrets of each backend, including those in named values
+	BackendSecrets map[string][]string // sorted, distinct secrets of each backend that has any, including those in named values
 	SecretPlaces   map[string][]string // up to 16 key paths that refer to each secret
 
 	Warnings Problems

@@ -17,7 +17,7 @@ import (
 
 // serviceMonitors gives location endpoints a health of their own, from their profile's
 // monitorConfig and from the pools of its APIs. The monitors of the gateways must exist.
-func (c *compiler) serviceMonitors(endpoints []probedEndpoint) {
+func (c *compiler) serviceMonitors(endpoints []*probedEndpoint) {
 	addresses, gateways := map[routing.LocationName][]Monitor{}, map[string]*Gateway{}
 	for i := range c.out.Monitors {
 		if m := &c.out.Monitors[i]; m.Gateway != "" {
@@ -29,11 +29,12 @@ func (c *compiler) serviceMonitors(endpoints []probedEndpoint) {
 	}
 	keys, services := c.poolServices(endpoints)
 	c.out.PoolHealth = services
-	for i := range endpoints {
-		e := &endpoints[i]
-		own := append(c.ownChecks(e, addresses[e.Location], gateways), e.poolChecks(addresses[e.Location], keys[e.profile])...)
+	var own []Monitor
+	for _, e := range endpoints {
+		own = c.appendOwnChecks(own[:0], e, addresses[e.Location], gateways)
+		own = e.appendPoolChecks(own, addresses[e.Location], keys[e.profile])
 		if len(own) > 0 && len(c.out.Monitors)+len(own) > healthprobe.MaxTargets { // registering a gateway must not make the document invalid
-			c.r.warn(c.origins[e.profile].at, "the plan has reached the limit of %d targets, so endpoint %s and all later ones follow the status of their location instead of their own health", healthprobe.MaxTargets, e.monitor.ID)
+			c.r.warn(c.origins[e.profile].at, "the plan has reached the limit of %d targets, so endpoint %s and all later ones follow the status of their location instead of their own health", healthprobe.MaxTargets, e.id)
 			return
 		}
 		e.OwnHealth, c.out.Monitors = len(own) > 0, append(c.out.Monitors, own...)
@@ -42,11 +43,11 @@ func (c *compiler) serviceMonitors(endpoints []probedEndpoint) {
 
 // refining returns a monitor of the endpoint that repeats the check of a gateway address.
 func (e *probedEndpoint) refining(address *Monitor) Monitor {
-	m := e.monitor
+	m := e.monitor()
 	m.Target, m.Refines = address.Target, address.ID
-	m.ID = e.monitor.ID + address.ID
+	m.ID = e.id + address.ID
 	if len(m.ID) > maxOwnID {
-		m.ID = e.monitor.ID + "@" + healthprobe.TargetID(shortHash(string(address.ID)))
+		m.ID = e.id + "@" + healthprobe.TargetID(shortHash(string(address.ID)))
 	}
 	return m
 }
@@ -59,13 +60,13 @@ func shortHash(s string) string {
 	return hex.EncodeToString(sum[:6])
 }
 
-// ownChecks returns the monitors for the monitorConfig of a location endpoint.
-func (c *compiler) ownChecks(e *probedEndpoint, addresses []Monitor, gateways map[string]*Gateway) (out []Monitor) {
+// appendOwnChecks appends the monitors for the monitorConfig of a location endpoint.
+func (c *compiler) appendOwnChecks(out []Monitor, e *probedEndpoint, addresses []Monitor, gateways map[string]*Gateway) []Monitor {
 	switch {
 	case !e.ownCheck:
-		return nil
+		return out
 	case e.doc.Host != "":
-		return []Monitor{c.endpointMonitor(e)}
+		return append(out, c.endpointMonitor(e))
 	}
 	doc, host := c.locationCheck(e)
 	for i := range addresses {
@@ -102,11 +103,11 @@ func (c *compiler) locationCheck(e *probedEndpoint) (doc MonitorDocument, host s
 	if protocolOf(&doc).IsHTTP() {
 		doc.Path = cmp.Or(doc.Path, shared.Path)
 	}
-	return doc, strings.Replace(c.out.HostOf(e.monitor.Profile), "*", "health-check", 1)
+	return doc, strings.Replace(c.out.HostOf(e.profileName), "*", "health-check", 1)
 }
 
-// poolChecks returns the monitors that ask the gateways about the pools of a service.
-func (e *probedEndpoint) poolChecks(addresses []Monitor, key string) (out []Monitor) {
+// appendPoolChecks appends the monitors that ask the gateways about the pools of a service.
+func (e *probedEndpoint) appendPoolChecks(out []Monitor, addresses []Monitor, key string) []Monitor {
 	for i := range addresses {
 		if key != "" && strings.HasPrefix(addresses[i].Check.Path, "/status") {
 			m := e.refining(&addresses[i])
@@ -119,11 +120,10 @@ func (e *probedEndpoint) poolChecks(addresses []Monitor, key string) (out []Moni
 
 // poolServices returns the services whose pools the gateways check separately, and the key of
 // each profile. There are none if the health of the gateways is right for every profile.
-func (c *compiler) poolServices(endpoints []probedEndpoint) (keys map[routing.ProfileID]string, services []pipeline.Service) {
+func (c *compiler) poolServices(endpoints []*probedEndpoint) (keys map[routing.ProfileID]string, services []pipeline.Service) {
 	byPools := slices.ContainsFunc(c.out.Pools, func(p backend.Pool) bool { return p.HealthOfLocation })
 	keys, differ := map[routing.ProfileID]string{}, false
-	for i := range endpoints {
-		e := &endpoints[i]
+	for _, e := range endpoints {
 		profile := &c.out.Plan.Profiles[e.profile]
 		if !byPools && !profile.SingleActive {
 			continue
@@ -132,7 +132,7 @@ func (c *compiler) poolServices(endpoints []probedEndpoint) (keys map[routing.Pr
 			continue
 		}
 		uses := c.out.Uses[e.profile]
-		s := pipeline.Service{Key: shortHash(string(e.monitor.Profile)), APIs: uses.APIs}
+		s := pipeline.Service{Key: shortHash(string(e.profileName)), APIs: uses.APIs}
 		if profile.SingleActive {
 			s.Exclusive = &pipeline.Exclusive{
 				Profile: string(profile.Name), Locations: homesOf(profile), Delay: c.out.FailoverDelays[profile.Name],

@@ -3,6 +3,7 @@ package configs
 import (
 	"bytes"
 	"slices"
+	"sort"
 	"strconv"
 	"strings"
 	"unicode/utf8"
@@ -29,12 +30,13 @@ func (s shape) String() string { return [...]string{"a single value", "a list", 
 // value is a node of the YAML tree, with its position. Aliases are already expanded.
 type value struct {
 	shape   shape
+	literal bool // true for a literal block scalar (|), whose lines correspond to lines of the file
 	pos     pos
 	tag     string // of a scalar: !!str, !!int, !!float, !!bool, !!null …
 	text    string // of a scalar, unquoted
-	literal bool   // true for a literal block scalar (|), whose lines correspond to lines of the file
 	keys    []key  // of a table, parallel to items
 	items   []*value
+	part    *part // nil unless this value is a whole part
 }
 
 // key is a key of a table.
@@ -74,6 +76,19 @@ func (v *value) find(p *path) (found *value, exact bool) {
 		return child, true
 	}
 	return parent, false
+}
+
+// position returns the position of the result of find.
+func (v *value) position(p *path) pos {
+	found, _ := v.find(p)
+	at := found.pos
+	for ; p != nil; p = p.up {
+		if outer, _ := v.find(p); outer.part != nil && outer != found { // the part may have moved
+			at.line += outer.pos.line - outer.part.tree.pos.line
+			break
+		}
+	}
+	return at
 }
 
 // child returns the value at the last step of p; nil if there is none.
@@ -145,6 +160,24 @@ type source struct {
 	name  string
 	data  []byte
 	lines [][]byte // filled on first use
+
+	pieces []sourcePiece // replaces data if the document was read in parts
+}
+
+// sourcePiece holds consecutive lines.
+type sourcePiece struct {
+	first int
+	text  string
+}
+
+// lineOfPieces is line for a document that was read in parts.
+func (s *source) lineOfPieces(n int) string {
+	piece := s.pieces[max(0, sort.Search(len(s.pieces), func(i int) bool { return s.pieces[i].first > n })-1)]
+	for ; n > piece.first && piece.text != ""; n-- {
+		_, piece.text, _ = strings.Cut(piece.text, "\n")
+	}
+	line, _, _ := strings.Cut(piece.text[:min(len(piece.text), maxSourceLine)], "\n")
+	return line
 }
 
 // maxSourceLine is the maximum number of bytes of a line that is stored with a problem.
@@ -153,6 +186,9 @@ const maxSourceLine = 16 << 10
 // line returns line n (starting at 1) without its line break, or "" if there is no such
 // line.
 func (s *source) line(n int) string {
+	if s.pieces != nil {
+		return s.lineOfPieces(n)
+	}
 	if s.lines == nil {
 		s.lines = bytes.Split(s.data, []byte("\n"))
 	}

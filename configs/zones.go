@@ -2,6 +2,8 @@ package configs
 
 import (
 	"cmp"
+	"maps"
+	"slices"
 
 	"meridian/dnsserver"
 	"meridian/internal/network/dnswire"
@@ -178,11 +180,18 @@ func (c *compiler) nodeNames(zone *dnsserver.Zone) {
 	if len(c.options.Gateways) == 0 {
 		return
 	}
-	taken, cuts := c.otherNames(zone)
+	names := map[dnswire.Name]int{}
 	for id := range c.out.Plan.Profiles {
-		name, err := zone.Origin.Child(string(c.out.Plan.Profiles[id].Name))
-		switch {
-		case err != nil || !c.origins[id].node:
+		if !c.origins[id].node {
+			continue
+		}
+		if name, err := zone.Origin.Child(string(c.out.Plan.Profiles[id].Name)); err == nil {
+			names[name] = id
+		}
+	}
+	taken, cuts := c.otherNames(zone, names)
+	for _, name := range slices.Sorted(maps.Keys(names)) {
+		switch id := names[name]; {
 		case taken[name] || below(cuts, name):
 			c.r.warn(c.origins[id].at, "a node gets no DNS name because the document already uses %s for something else", name)
 		default:
@@ -193,16 +202,18 @@ func (c *compiler) nodeNames(zone *dnsserver.Zone) {
 
 // otherNames returns the names that a node's name must not use. taken holds the names
 // of name servers, conflicting records and targets, and cuts holds the delegated names.
-func (c *compiler) otherNames(zone *dnsserver.Zone) (taken, cuts map[dnswire.Name]bool) {
+func (c *compiler) otherNames(zone *dnsserver.Zone, nodes map[dnswire.Name]int) (taken, cuts map[dnswire.Name]bool) {
 	taken, cuts = map[dnswire.Name]bool{}, map[dnswire.Name]bool{}
 	for _, s := range zone.NameServers {
 		taken[s.Name] = true
 	}
 	for i := range zone.Records {
-		kind := dnswire.TypeName(zone.Records[i].Type)
-		taken[zone.Records[i].Name] = taken[zone.Records[i].Name] || isProfileType(kind)
-		if kind == "NS" {
-			cuts[zone.Records[i].Name] = true
+		r := &zone.Records[i]
+		if _, wanted := nodes[r.Name]; wanted && isProfileType(dnswire.TypeName(r.Type)) {
+			taken[r.Name] = true
+		}
+		if r.Type == dnswire.TypeNS {
+			cuts[r.Name] = true
 		}
 	}
 	for i := range c.out.Plan.Profiles {

@@ -90,24 +90,28 @@ func (s *rrset) addParts(parts ...[]byte) {
 	binary.BigEndian.PutUint16(s.bodies[start-2:], uint16(len(s.bodies)-start))
 }
 
-// addRecord packs a static record. Duplicates are dropped (RFC 2181 §5).
+// addRecord packs a record, unless it is a duplicate.
 func (s *rrset) addRecord(rr dns.RR, origin []byte) error {
 	data, err := dnswire.RData(rr)
-	if err != nil {
-		return err
+	if err == nil {
+		s.addDistinct(data, origin)
 	}
+	return err
+}
+
+// addDistinct adds the data of a record, which it may change. Duplicates are dropped (RFC 2181 §5).
+func (s *rrset) addDistinct(data, origin []byte) {
 	if s.rrtype == dns.TypeSVCB || s.rrtype == dns.TypeHTTPS {
 		lowerServiceTarget(data)
 	}
-	probe := rrset{rrtype: s.rrtype, ttl: s.ttl}
-	probe.add(data, nameOffset(s.rrtype), origin)
-	for off := 0; off < len(s.bodies); off += s.bodySize(off) {
-		if bytes.Equal(s.bodies[off:off+s.bodySize(off)], probe.bodies) {
-			return nil
+	end, pointers := len(s.bodies), len(s.pointers)
+	s.add(data, nameOffset(s.rrtype), origin)
+	for off := 0; off < end; off += s.bodySize(off) {
+		if bytes.Equal(s.bodies[off:off+s.bodySize(off)], s.bodies[end:]) {
+			s.bodies, s.pointers, s.count = s.bodies[:end], s.pointers[:pointers], s.count-1
+			return
 		}
 	}
-	s.add(data, nameOffset(s.rrtype), origin)
-	return nil
 }
 
 // lowerServiceTarget puts the target name in the data of an SVCB or HTTPS record in lower

@@ -1,7 +1,6 @@
 package dnsserver
 
 import (
-	"bytes"
 	"cmp"
 	"encoding/binary"
 	"errors"
@@ -20,6 +19,8 @@ type tree struct {
 	depth int              // most labels of any name
 
 	largestTTL uint32 // of all record sets and profiles
+
+	added []*node // while a zone is built, its nodes, each after its parent
 }
 
 // find returns the node of a name, or else of its closest encloser, which is
@@ -54,7 +55,7 @@ func (t *tree) insert(z *zone, name []byte) *node {
 		return n
 	}
 	up := t.insert(z, parentName(name))
-	up.parent = true
+	up.parent, t.added = true, append(t.added, n)
 	if name[0] == 1 && name[1] == '*' {
 		up.wildcard = n
 	}
@@ -76,11 +77,12 @@ func (t *tree) connect(origin []byte) {
 // buildTree makes the names of all zones of a View. The error lists everything
 // that is wrong.
 func buildTree(v *View) (*tree, error) {
-	t := &tree{names: make(map[string]*node)}
-	order := make([]*Zone, len(v.content.Zones))
+	order, size := make([]*Zone, len(v.content.Zones)), 0
 	for i := range order {
 		order[i] = &v.content.Zones[i]
+		size += len(order[i].Records) + len(order[i].Profiles)
 	}
+	t := &tree{names: make(map[string]*node, size)}
 	// Shorter origins first, so that a child zone of ours takes its names from its
 	// parent.
 	slices.SortStableFunc(order, func(a, b *Zone) int { return cmp.Compare(a.Origin.WireLen(), b.Origin.WireLen()) })
@@ -89,14 +91,6 @@ func buildTree(v *View) (*tree, error) {
 		b := zoneBuild{tree: t, in: z, view: v}
 		b.build()
 		errs = append(errs, b.errs...)
-	}
-	for _, n := range t.names {
-		for _, s := range n.sets {
-			t.largestTTL = max(t.largestTTL, s.ttl)
-		}
-		if n.dynamic {
-			t.largestTTL = max(t.largestTTL, v.plan().Profiles[n.profile].TTL)
-		}
 	}
 	return t, errors.Join(errs...)
 }
@@ -107,7 +101,7 @@ type zoneBuild struct {
 	in    *Zone
 	view  *View
 	zone  *zone
-	nodes []*node // of this zone, parents first once sorted
+	nodes []*node // of this zone, parents first
 	errs  []error
 }
 
@@ -124,6 +118,7 @@ func (b *zoneBuild) build() {
 	b.zone = &zone{name: b.in.Origin, origin: origin, labels: uint8(countLabels(origin)), serial: b.in.Serial}
 	b.tree.connect(origin)
 	b.zone.apex = b.tree.insert(b.zone, origin)
+	b.tree.added = append(make([]*node, 0, 1+len(b.in.Records)), b.zone.apex)
 	b.addSOA()
 	b.addServers()
 	b.addRecords()
@@ -132,14 +127,8 @@ func (b *zoneBuild) build() {
 			n.dynamic, n.profile = true, id
 		}
 	}
-	for _, n := range b.tree.names {
-		if n.zone == b.zone {
-			b.nodes = append(b.nodes, n)
-		}
-	}
-	slices.SortFunc(b.nodes, func(a, c *node) int { // parents before children: a name is longer than those above it
-		return cmp.Or(cmp.Compare(len(a.name), len(c.name)), bytes.Compare(a.name, c.name))
-	})
+	b.nodes, b.tree.added = b.tree.added, nil
+	b.findLargestTTL()
 	b.addCuts()
 	for _, ns := range b.in.NameServers {
 		if ns.Name.IsSubdomainOf(b.in.Origin) {
@@ -147,6 +136,17 @@ func (b *zoneBuild) build() {
 		}
 	}
 	b.check()
+}
+
+func (b *zoneBuild) findLargestTTL() {
+	for _, n := range b.nodes {
+		for _, s := range n.sets {
+			b.tree.largestTTL = max(b.tree.largestTTL, s.ttl)
+		}
+		if n.dynamic {
+			b.tree.largestTTL = max(b.tree.largestTTL, b.view.plan().Profiles[n.profile].TTL)
+		}
+	}
 }
 
 // node returns the node of a name of this zone; nil, with an error recorded, if
@@ -221,6 +221,13 @@ type zone struct {
 	soa     *rrset // its TTL is its MINIMUM
 	servers []glue // addresses of the zone's own name servers, for NS answers
 	serial  uint32
+}
+
+// setSerial changes the serial of a zone that is not served yet.
+func (z *zone) setSerial(serial uint32) {
+	const numbers = 20 // bytes at the end of the SOA record, beginning with the serial
+	z.serial = serial
+	binary.BigEndian.PutUint32(z.soa.bodies[len(z.soa.bodies)-numbers:], serial)
 }
 
 // addSOA makes the SOA record. The first name server is the primary.
@@ -318,6 +325,7 @@ func (b *zoneBuild) addressesOf(name []byte, required bool) []glue {
 // addRecords sorts the static records into sets. Those of the apex and of name
 // servers come from other keys of the document.
 func (b *zoneBuild) addRecords() {
+	var data []byte
 	for i := range b.in.Records {
 		r := &b.in.Records[i]
 		switch r.Type {
@@ -336,9 +344,13 @@ func (b *zoneBuild) addRecords() {
 		if n == nil {
 			continue
 		}
-		if err := n.ensure(r.Type, r.TTL).addRecord(r.RR, b.zone.origin); err != nil {
+		var err error
+		if data, err = r.AppendData(data[:0]); err != nil {
 			b.fail("%w", err)
-		} else if target, ok := r.Target(); ok && r.Type == dns.TypeCNAME {
+			continue
+		}
+		n.ensure(r.Type, r.TTL).addDistinct(data, b.zone.origin)
+		if target, ok := r.Target(); ok && r.Type == dns.TypeCNAME {
 			n.alias = target.AppendWire(nil)
 		}
 	}
@@ -347,6 +359,9 @@ func (b *zoneBuild) addRecords() {
 // addCuts sets the delegation of every node: that of the name above it, or its
 // own NS set, with the addresses of its name servers.
 func (b *zoneBuild) addCuts() {
+	if !slices.ContainsFunc(b.in.Records, func(r dnswire.Record) bool { return r.Type == dns.TypeNS }) {
+		return
+	}
 	for _, n := range b.nodes {
 		if n == b.zone.apex {
 			continue

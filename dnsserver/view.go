@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -38,6 +39,8 @@ type Content struct {
 	// Stale marks answers as possibly out of date: EDE 3, TTL of dynamic
 	// answers at most 10 s.
 	Stale bool
+	// Prepared, if not nil, is used if it is for the same plan and zones, whose serials may differ.
+	Prepared *Prepared
 }
 
 // Lifetime limits how long the addresses of a name may be cached. It is called
@@ -64,6 +67,23 @@ type Zone struct {
 
 // NSTTL returns the TTL of the zone's NS records and of its name servers' addresses.
 func (z Zone) NSTTL() uint32 { return cmp.Or(z.NameServerTTL, defaultNSTTL) }
+
+// ChangedRecords returns the static records that the zones of another plan may lack. Successive plans share
+// their unchanged records, so few are left after a small edit.
+func (z Zone) ChangedRecords(others []Zone) []dnswire.Record {
+	i := slices.IndexFunc(others, func(o Zone) bool { return o.Origin == z.Origin })
+	if i < 0 {
+		return z.Records
+	}
+	own, other := z.Records, others[i].Records
+	for len(own) > 0 && len(other) > 0 && own[0].RR == other[0].RR {
+		own, other = own[1:], other[1:]
+	}
+	for len(own) > 0 && len(other) > 0 && own[len(own)-1].RR == other[len(other)-1].RR {
+		own, other = own[:len(own)-1], other[:len(other)-1]
+	}
+	return own
+}
 
 // NameServer is one of a zone's name servers. Its addresses are published if
 // its name lies in the zone.
@@ -119,9 +139,11 @@ func Build(c Content, prev *View) (*View, error) {
 	if err := v.checkProfiles(); err != nil {
 		return nil, err
 	}
-	var err error
-	if v.tree, err = buildTree(v); err != nil {
-		return nil, err
+	if v.tree = c.Prepared.take(v.plan(), c.Zones); v.tree == nil {
+		var err error
+		if v.tree, err = buildTree(v); err != nil {
+			return nil, err
+		}
 	}
 	v.overlay = v.overlayOf(c.Texts)
 	v.secure = v.secureProfiles()

@@ -80,8 +80,10 @@ func checkService(path string, c *configs.Node) (CheckReport, error) {
 	if err != nil {
 		return CheckReport{}, err
 	}
-	if _, err := g.Targets(); err != nil {
-		return CheckReport{}, err
+	for _, t := range g.Targets() {
+		if err := t.Validate(); err != nil {
+			return CheckReport{}, err
+		}
 	}
 	if c != nil && c.Roles.DNS && c.SecretsKeyFile == "" && g.Service.SignsAnyZone() {
 		return CheckReport{}, fmt.Errorf("%s enables DNSSEC, so node %s needs node.secretsKeyFile to store the keys", path, c.Name)

@@ -217,7 +217,7 @@ func (n *Node) Start() error {
 // publishHook returns the function that passes each published state to the components
 // that depend on it.
 func (n *Node) publishHook() func(prev, next *current.Live) {
-	planApplied := debounce(n.group, planSettleTime, n.options.Settled)
+	planApplied := debounce(n.group, n.options.Settled)
 	return func(prev, next *current.Live) {
 		if n.options.published != nil {
 			n.options.published(prev, next)
@@ -240,7 +240,7 @@ func (n *Node) publishHook() func(prev, next *current.Live) {
 		n.active.Wake()
 		// A recompilation for a new gateway leaves too little garbage to be worth collecting.
 		if next.Recompiled(prev) && (prev == nil || prev.Bundle != next.Bundle || prev.Structure.Clients() != next.Structure.Clients()) {
-			planApplied()
+			planApplied(settleTime(prev, next))
 		}
 	}
 }
@@ -313,20 +313,7 @@ func (n *Node) AdminAddr() string {
 func (n *Node) applyPlan(g *current.Generation, durable bool, rejected string) {
 	n.dnssec.Fetch(n.group.Context(), g.Service)
 	before := n.current.Load()
-	if n.observer.Prober() != nil {
-		targets, err := g.Targets()
-		if err == nil {
-			err = n.observer.Prober().SetTargets(targets)
-		}
-		if err != nil {
-			n.log.Error("probe targets not set", "error", err)
-		}
-	}
-	var localRow func() healthprobe.Row
-	if n.observer.Prober() != nil { // so that the first answers use the health statuses of the previous run
-		localRow = n.observer.Prober().Row
-	}
-	if !n.current.Apply(g, durable, rejected, localRow) {
+	if !n.current.Apply(g, durable, rejected, n.setTargets(g)) {
 		return
 	}
 	n.records.SetNodeKeys(primary.TrustedNodes(g.Service))
@@ -338,6 +325,23 @@ func (n *Node) applyPlan(g *current.Generation, durable bool, rejected string) {
 	if before == nil {
 		n.roster.GatewayReady()
 	}
+}
+
+// setTargets has the targets of g probed. If they have changed, it returns a function for their results, so
+// that the first answers use the health statuses of the previous run.
+func (n *Node) setTargets(g *current.Generation) (localRow func() healthprobe.Row) {
+	prober := n.observer.Prober()
+	if prober == nil {
+		return nil
+	}
+	targets := g.Targets()
+	if prober.Watches(targets) {
+		return nil
+	}
+	if err := prober.SetTargets(targets); err != nil {
+		n.log.Error("probe targets not set", "error", err)
+	}
+	return prober.Row
 }
 
 // switchGeoSource starts the geo source of a new plan and stops that of the previous

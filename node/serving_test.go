@@ -18,7 +18,6 @@ import (
 
 	"meridian/admin/api"
 	"meridian/configs"
-	"meridian/healthprobe"
 	"meridian/internal/catalogue"
 	"meridian/internal/testing/dnstest"
 )
@@ -510,7 +509,7 @@ apis: [{name: a, path: /, backend: pool}]
 `
 	s := startGatewayNode(t, newNodeDir(t, plan), allowLoopback, nil)
 	wait(t, "the gateway's own target", func() bool { return len(s.current.Load().Service.Monitors) > 0 })
-	targets := must[[]healthprobe.Target](t)(s.current.Load().Targets())
+	targets := s.current.Load().Targets()
 	if len(targets) != 1 || targets[0].Check.Path != "/status-0123456789abcdef?deep=1" {
 		t.Errorf("probes ask for %+v", targets)
 	}

@@ -4,6 +4,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"meridian/node/current"
 	"meridian/node/support/lifecycle"
 )
 
@@ -11,9 +12,19 @@ import (
 // Several plans may arrive in a row, and ECS scopes are refined after a plan is active.
 const planSettleTime = time.Second
 
+// settleTime returns how long to wait for further plans after next has replaced prev, which may be nil.
+// Releasing the memory of a large plan costs more than an edit, and would slow down a series of them.
+func settleTime(prev, next *current.Live) time.Duration {
+	const bytesPerSecond = 16 << 10
+	if prev == nil || prev.Structure.Clients() != next.Structure.Clients() {
+		return planSettleTime
+	}
+	return min(planSettleTime+time.Duration(next.Bundle.Size()/bytesPerSecond)*time.Second, 30*time.Second)
+}
+
 // debounce returns a trigger function. do runs once the trigger has not been called for
 // delay, unless the node stops first. At most one goroutine waits at a time.
-func debounce(g *lifecycle.Group, delay time.Duration, do func()) (trigger func()) {
+func debounce(g *lifecycle.Group, do func()) (trigger func(delay time.Duration)) {
 	var due atomic.Pointer[time.Time] // nil if no goroutine is waiting
 	wait := func() {
 		for {
@@ -29,7 +40,7 @@ func debounce(g *lifecycle.Group, delay time.Duration, do func()) (trigger func(
 			}
 		}
 	}
-	return func() {
+	return func(delay time.Duration) {
 		if due.Swap(new(time.Now().Add(delay))) == nil {
 			g.Go(wait)
 		}

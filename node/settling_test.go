@@ -40,17 +40,17 @@ func TestAfterLast(t *testing.T) {
 		done := make(chan time.Time, 1001)
 		g := lifecycle.New(slog.New(slog.DiscardHandler))
 		defer g.Cancel()
-		trigger := debounce(g, time.Minute, func() { done <- time.Now() })
+		trigger := debounce(g, func() { done <- time.Now() })
 		before := runtime.NumGoroutine()
 		for range 1000 {
-			trigger()
+			trigger(time.Minute)
 		}
 		if more := runtime.NumGoroutine() - before; more > 100 {
 			t.Errorf("got %d more goroutines, want about one", more)
 		}
 		time.Sleep(30 * time.Second)
 		last := time.Now()
-		trigger()
+		trigger(time.Minute)
 		time.Sleep(time.Hour)
 		if len(done) != 1 {
 			t.Fatalf("done %d times, want once", len(done))

@@ -83,8 +83,9 @@ func (c *Compiler) Compile(b *configs.Bundle, source string, v intent.PlanVersio
 }
 
 func (c *Compiler) compile(b *configs.Bundle, source string, v intent.PlanVersion, prev *Generation) (*Generation, error) {
-	if prev != nil { // so that a plan which an earlier release accepted can still be edited
-		b.AllowPolicyMemory(prev.Service.PolicyMemory)
+	if prev != nil {
+		b.Reuse(prev.Bundle)
+		b.AllowPolicyMemory(prev.Service.PolicyMemory) // so that a plan which an earlier release accepted can still be edited
 	}
 	registered := c.Gateways()
 	service, secrets, err := c.read(b, registered, prev)
@@ -203,7 +204,7 @@ func (g *Generation) build(prev *Generation) error {
 	g.zones = zonesOf(g.Service, g.Serial)
 	g.atPlaces = bindingsOf(g.Service, g.Structure)
 	snapshot := g.Fold(nil, nil, nil, nil, time.Time{}).Snapshot()
-	if _, err := dnsserver.Build(g.content(snapshot), nil); err != nil {
+	if g.prepared, err = dnsserver.Prepare(g.content(snapshot)); err != nil {
 		return fmt.Errorf("building answers: %w", err)
 	}
 	return nil

@@ -92,11 +92,12 @@ func (f *Folding) state() *routing.State {
 	for id := range st.Profiles {
 		st.Profiles[id] = f.profile(routing.ProfileID(id))
 	}
-	for id := range st.Endpoints {
-		st.Endpoints[id] = f.endpoint(routing.EndpointID(id))
-	}
 	for id := range st.Locations {
 		st.Locations[id] = f.Location(routing.LocationID(id))
+	}
+	folded := func(id routing.LocationID) routing.LocationState { return st.Locations[id] }
+	for id := range st.Endpoints {
+		st.Endpoints[id] = f.endpointIn(routing.EndpointID(id), folded)
 	}
 	return st
 }
@@ -109,12 +110,17 @@ func (f *Folding) profile(id routing.ProfileID) routing.Switch {
 }
 
 func (f *Folding) endpoint(id routing.EndpointID) routing.EndpointState {
+	return f.endpointIn(id, f.Location)
+}
+
+// endpointIn is like endpoint, with a function that returns the result of Location.
+func (f *Folding) endpointIn(id routing.EndpointID, stateOf func(routing.LocationID) routing.LocationState) routing.EndpointState {
 	own := f.overrides.byProfile[id]
 	e := routing.EndpointState{Switch: max(f.EndpointSwitch(id), own.Switch), Shed: max(f.overrides.endpoints[id].shed, own.Shed), InDrill: own.Mode != ""}
 	e.Steered, e.Role = f.overrides.steered[id], f.role(id)
 	var target healthprobe.TargetID // empty if the endpoint is not probed
 	if location, own := f.Index.ownHealth[id]; own {
-		e.Location = f.serviceLocation(id, location)
+		e.Location = f.serviceLocation(id, location, stateOf(location))
 	} else if targets := f.Index.byEndpoint[id]; len(targets) > 0 {
 		target, e.Health, e.Detail = targets[0], f.Health(targets[0]), f.healthDetail(targets[0])
 	}

@@ -34,6 +34,7 @@ type Generation struct {
 	Structure       *routing.Structure
 	NeverChosen     []NeverChosen // according to the client table of Structure
 	zones           []dnsserver.Zone
+	prepared        *dnsserver.Prepared
 	atPlaces        map[routing.LocationID]dnsserver.ServiceBinding
 	Index           index
 	registered      []configs.Gateway            // the gateways that were registered at compile time

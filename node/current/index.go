@@ -43,11 +43,11 @@ type index struct {
 func newIndex(s *configs.Service) index {
 	x := index{
 		nesting:    newNesting(s),
-		Monitor:    map[healthprobe.TargetID]*configs.Monitor{},
-		byEndpoint: map[routing.EndpointID][]healthprobe.TargetID{},
+		Monitor:    make(map[healthprobe.TargetID]*configs.Monitor, len(s.Monitors)),
+		byEndpoint: make(map[routing.EndpointID][]healthprobe.TargetID, len(s.Monitors)),
 		byLocation: map[routing.LocationName][]healthprobe.TargetID{},
 		byGateway:  map[string][]healthprobe.TargetID{},
-		hashes:     map[uint64]healthprobe.TargetID{},
+		hashes:     make(map[uint64]healthprobe.TargetID, len(s.Monitors)),
 		Gateways:   gatewaysOf(s),
 		Flattened:  map[routing.EndpointID]dnswire.Name{}, ByName: map[dnswire.Name][]routing.EndpointID{},
 		Unprobed: map[dnswire.Name]routing.EndpointID{},

@@ -53,7 +53,7 @@ func (l *Live) ViewAfter(prev *Live, lifetimes map[dnswire.Name]*Lifetime) (*dns
 		before = prev.View
 	}
 	c := l.content(l.Snapshot)
-	c.Texts, c.ZoneKeys = l.Texts, l.ZoneKeys
+	c.Texts, c.ZoneKeys, c.Prepared = l.Texts, l.ZoneKeys, l.prepared
 	c.Stale, c.Lifetimes = l.Isolated, map[routing.EndpointID]dnsserver.Lifetime{}
 	for id, name := range l.Index.Flattened {
 		if lasts := lifetimes[name]; lasts != nil {

@@ -205,8 +205,8 @@ func (f *choiceFinder) classesWithAddresses(among clientGroup) []routing.ClassID
 			}
 		}
 	} else {
-		for b := range routing.BlockID(t.Len()) {
-			used[t.Class(b)] = true
+		for class := range used {
+			used[class] = t.InUse(routing.ClassID(class))
 		}
 	}
 	var out []routing.ClassID

@@ -52,6 +52,9 @@ func backendsAt(s *configs.Service, location routing.LocationName) []backend.Bac
 	for i := range s.Regions {
 		others[string(s.Regions[i].Name)] = s.Regions[i].Name != location
 	}
+	if !slices.ContainsFunc(s.Backends, func(b backend.Backend) bool { return b.Service.Name != "" }) {
+		return slices.Clip(s.Backends)
+	}
 	out := slices.Clone(s.Backends)
 	for i := range out {
 		out[i].Service.Remote = out[i].Service.Name != "" && others[out[i].Region]

@@ -21,13 +21,14 @@ type proposed struct {
 // primary sends it for two checks, which share one result. prev may be nil.
 func (c *Compiler) CompileProposed(encoded []byte, prev *Generation) (*Generation, error) {
 	next := &proposed{sum: sha256.Sum256(encoded)}
+	var active *configs.Bundle
 	if prev != nil {
-		next.replaces = prev.Version
+		next.replaces, active = prev.Version, prev.Bundle
 	}
 	if last := c.proposed.Swap(nil); last != nil && last.sum == next.sum && last.replaces == next.replaces && last.GeoUpToDate() && c.UpToDate(last.Generation) {
 		return last.Generation, nil
 	}
-	b, err := configs.DecodeBundle(ProposedFile, encoded)
+	b, err := configs.DecodeSuccessor(active, ProposedFile, encoded)
 	if err != nil {
 		return nil, err
 	}

@@ -1,6 +1,7 @@
 package current
 
 import (
+	"maps"
 	"slices"
 
 	"meridian/configs"
@@ -10,15 +11,17 @@ import (
 
 // serviceLocation returns the gateways of a location with the health that they have for an
 // endpoint with its own checks.
-func (f *Folding) serviceLocation(id routing.EndpointID, location routing.LocationID) *routing.LocationState {
-	l := f.Location(location)
+func (f *Folding) serviceLocation(id routing.EndpointID, location routing.LocationID, shared routing.LocationState) *routing.LocationState {
+	l := &routing.LocationState{Gateways: slices.Clone(shared.Gateways), HostAddrs: maps.Clone(shared.HostAddrs)}
 	for i, gw := range f.Index.Gateways[f.Service.Plan.Locations[location].Name] {
 		if f.Leaving(gw.Name) {
 			continue
 		}
 		check, pools := f.decidingTargets(id, gw.Target)
 		g := &l.Gateways[i]
-		g.Health, g.Detail = f.Health(check), f.healthDetail(check)
+		if check != gw.Target {
+			g.Health, g.Detail = f.Health(check), f.healthDetail(check)
+		}
 		if h := f.Health(pools); (h == routing.Down || h == routing.Failing) && g.Health != routing.Down {
 			g.Health, g.Detail.Resort = h, f.healthDetail(pools).Resort
 		}
@@ -26,7 +29,7 @@ func (f *Folding) serviceLocation(id routing.EndpointID, location routing.Locati
 			l.HostAddrs[string(gw.Host)] = f.Statuses[pools].UsableAddresses(f.usableAddresses(gw.Host, check))
 		}
 	}
-	return &routing.LocationState{Gateways: l.Gateways, HostAddrs: l.HostAddrs}
+	return l
 }
 
 // decidingTargets returns the targets that decide the health of a gateway address for an

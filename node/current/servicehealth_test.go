@@ -121,7 +121,7 @@ func TestInheritedChecks(t *testing.T) {
 
 func TestPoolChecksShareTheGatewayProbe(t *testing.T) {
 	shared := map[healthprobe.TargetID]healthprobe.TargetID{}
-	for _, target := range must[[]healthprobe.Target](t)(compiled(t, severalServices+servicePools, nil).Targets()) {
+	for _, target := range compiled(t, severalServices+servicePools, nil).Targets() {
 		shared[target.ID] = target.Shared
 	}
 	const us = "@westus2/us/192.0.2.1"

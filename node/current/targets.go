@@ -88,8 +88,8 @@ func sortedNames[A, B any](a map[dnswire.Name]A, b map[dnswire.Name]B) []dnswire
 
 // Targets lists the targets to probe. If the health of a location depends on a pool,
 // gateway probes also request the state of that pool.
-func (g *Generation) Targets() ([]healthprobe.Target, error) {
-	var out []healthprobe.Target
+func (g *Generation) Targets() []healthprobe.Target {
+	out := make([]healthprobe.Target, 0, len(g.Service.Monitors))
 	deep := healthOfLocation(g.Service) || len(g.Service.PoolHealth) > 0
 	for i := range g.Service.Monitors {
 		t := g.Service.Monitors[i].Target
@@ -98,13 +98,10 @@ func (g *Generation) Targets() ([]healthprobe.Target, error) {
 		if t.Check.Gateway && deep && t.Check.Path == gateway.StatusPath {
 			t.Check.Path += "?deep=1"
 		}
-		if err := t.Validate(); err != nil {
-			return nil, err
-		}
 		out = append(out, t)
 	}
 	healthprobe.Share(out)
-	return out, nil
+	return out
 }
 
 // healthOfLocation reports whether the health of a location depends on a pool.
@@ -124,7 +121,7 @@ func subjectsOf(service *configs.Service, near []routing.LocationName) []healthp
 		g := &service.Gateways[i]
 		relays[g.Location] = relays[g.Location] || g.Registered
 	}
-	var out []healthprobe.Subject
+	out := make([]healthprobe.Subject, 0, len(service.Monitors))
 	for i := range service.Monitors {
 		m := &service.Monitors[i]
 		s := healthprobe.Subject{

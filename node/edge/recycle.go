@@ -38,7 +38,7 @@ type cacheTimes struct {
 
 // attractions describes the endpoints that can lead to gateways.
 func attractions(l *current.Live, here routing.LocationName) map[endpointKey]attraction {
-	out := map[endpointKey]attraction{}
+	out := make(map[endpointKey]attraction, len(l.Service.Switches.Endpoints))
 	profiles := l.Structure.Plan().Profiles
 	for i := range profiles {
 		p := &profiles[i]

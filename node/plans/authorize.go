@@ -3,7 +3,7 @@ package plans
 import (
 	"fmt"
 	"strings"
-	"sync/atomic"
+	"sync"
 
 	"meridian/admin/api"
 	"meridian/cluster/intent"
@@ -17,38 +17,44 @@ import (
 type Ownership struct {
 	o *Options
 
-	indexed atomic.Pointer[indexedPlan]
+	mu     sync.Mutex
+	recent [2]indexedPlan // the most recently used first; a change needs two
 }
 
-// indexedPlan caches the index of the active plan.
 type indexedPlan struct {
 	service *configs.Service
-	index   *scope.Index
+	index   func() *scope.Index
 }
 
-func (ow *Ownership) newIndex(g *current.Generation) (*scope.Index, error) {
-	return scope.NewIndex(g.Bundle, g.Service, ow.o.Compiler.Node)
+func (ow *Ownership) index(g *current.Generation) *scope.Index {
+	ow.mu.Lock()
+	if ow.recent[0].service != g.Service {
+		ow.recent[0], ow.recent[1] = ow.recent[1], ow.recent[0]
+	}
+	if ow.recent[0].service != g.Service {
+		build := func() *scope.Index { return scope.NewIndex(g.Bundle, g.Service, ow.o.Compiler.Node) }
+		ow.recent[0] = indexedPlan{g.Service, sync.OnceValue(build)}
+	}
+	index := ow.recent[0].index
+	ow.mu.Unlock()
+	return index()
 }
 
-func (ow *Ownership) cachedIndex(g *current.Generation) (*scope.Index, error) {
-	if cached := ow.indexed.Load(); cached != nil && cached.service == g.Service {
-		return cached.index, nil
+// forget releases the index of a plan that has been replaced.
+func (ow *Ownership) forget(g *current.Generation) {
+	ow.mu.Lock()
+	defer ow.mu.Unlock()
+	for i := range ow.recent {
+		if ow.recent[i].service == g.Service {
+			ow.recent[i] = indexedPlan{}
+		}
 	}
-	x, err := ow.newIndex(g)
-	if err == nil {
-		ow.indexed.Store(&indexedPlan{g.Service, x})
-	}
-	return x, err
 }
 
 // Owns implements admin.Ownership. Without a plan, nothing is owned.
 func (ow *Ownership) Owns(profiles []string, object string) bool {
 	l := ow.o.Publisher.Load()
-	if l == nil {
-		return false
-	}
-	x, err := ow.cachedIndex(l.Generation)
-	return err == nil && x.Owns(profiles, object)
+	return l != nil && ow.index(l.Generation).Owns(profiles, object)
 }
 
 // ProfileName implements admin.Ownership.
@@ -64,10 +70,7 @@ func (ow *Ownership) applyEdit(l *current.Live, e api.ResourceEdit, t api.Change
 	if len(t.Profiles) == 0 {
 		return resource.Apply(l.Bundle, e)
 	}
-	active, err := ow.cachedIndex(l.Generation)
-	if err != nil {
-		return nil, err
-	}
+	active := ow.index(l.Generation)
 	for _, c := range e.Changes {
 		if parent := api.ResourceKindOf(c.Kind).Parent; parent != "" {
 			c.Kind = parent
@@ -85,10 +88,7 @@ func (ow *Ownership) compileProposal(before *current.Live, p proposal, v intent.
 	if len(p.profiles) == 0 {
 		return ow.o.Compiler.Compile(p.bundle, p.source, v, before.GenerationOrNil())
 	}
-	active, err := ow.cachedIndex(before.Generation)
-	if err != nil {
-		return nil, err
-	}
+	active := ow.index(before.Generation)
 	if err := scope.CheckFiles(p.profiles, active, p.bundle); err != nil {
 		return nil, notPermitted(p.by, p.profiles, err)
 	}
@@ -96,10 +96,7 @@ func (ow *Ownership) compileProposal(before *current.Live, p proposal, v intent.
 	if err != nil {
 		return nil, err
 	}
-	proposed, err := ow.newIndex(g)
-	if err != nil {
-		return nil, err
-	}
+	proposed := ow.index(g)
 	grants, err := scope.ParseGrants(p.grants)
 	if err != nil {
 		return nil, notPermitted(p.by, p.profiles, err)
@@ -118,12 +115,8 @@ func notPermitted(by string, profiles []string, err error) error {
 const maxDescribed = 8
 
 func (ow *Ownership) changedObjects(before, after *current.Generation) (descriptions, profiles []string) {
-	a, errBefore := ow.cachedIndex(before)
-	b, errAfter := ow.cachedIndex(after)
-	if errBefore != nil || errAfter != nil {
-		return nil, nil
-	}
-	descriptions, profiles = scope.Changes(a, b)
+	descriptions, profiles = scope.Changes(ow.index(before), ow.index(after))
+	ow.forget(before)
 	if more := len(descriptions) - maxDescribed; more > 0 {
 		descriptions = append(descriptions[:maxDescribed], fmt.Sprintf("and %d more", more))
 	}
@@ -133,9 +126,7 @@ func (ow *Ownership) changedObjects(before, after *current.Generation) (descript
 // BackendProfiles lists the profiles that use a backend. It returns nil if any profile may.
 func (ow *Ownership) BackendProfiles(name string) []string {
 	if l := ow.o.Publisher.Load(); l != nil {
-		if x, err := ow.cachedIndex(l.Generation); err == nil {
-			return x.BackendProfiles(name)
-		}
+		return ow.index(l.Generation).BackendProfiles(name)
 	}
 	return nil
 }

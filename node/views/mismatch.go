@@ -16,6 +16,18 @@ import (
 	"meridian/routing"
 )
 
+// contestedTargets lists the targets that have a vote against them or an override, sorted.
+func (l liveView) contestedTargets(decisions map[healthprobe.TargetID]healthprobe.Decision) (out []healthprobe.TargetID) {
+	for id := range l.Index.Monitor {
+		_, forced := l.Outcome.Effective[intent.Target{Object: intent.TargetObject(string(id)), Property: intent.Verdict}]
+		if d := decisions[id]; forced || d.Down > 0 || d.Disputed {
+			out = append(out, id)
+		}
+	}
+	slices.Sort(out)
+	return out
+}
+
 // mismatches reports targets whose health status disagrees with the probe results. The
 // cause is an override, paused failover, too few votes or a broken network path.
 func (l liveView) mismatches(
@@ -24,7 +36,7 @@ func (l liveView) mismatches(
 	locations := slices.Sorted(maps.Keys(rows))
 	var out []api.Problem
 	unreached := map[string][]string{} // by observer, the targets that only other observers reach
-	for _, id := range slices.Sorted(maps.Keys(l.Index.Monitor)) {
+	for _, id := range l.contestedTargets(decisions) {
 		t := l.matrixTarget(id, decisions[id], locations, rows)
 		switch {
 		case t.Forced:

@@ -22,6 +22,9 @@ type entryScanner struct {
 // nextEntry splits off the first entry of text, which starts at the given line. If problem is not
 // empty, the entry is malformed and its end is only a guess.
 func nextEntry(text string, line int) (e entry, rest string, nextLine int, problem string) {
+	if first, rest, _ := strings.Cut(text, "\n"); !strings.ContainsAny(first, `"()`) { // true of most lines
+		return entry{first, line}, rest, line + 1, ""
+	}
 	var end entryScanner
 	for i := 0; i < len(text); i++ {
 		if text[i] == '\n' && (end.depth <= 0 || end.quoted) {
@@ -111,7 +114,9 @@ func (e entry) blank() bool {
 // statesTTL reports whether the text after an owner name contains a TTL, either before or after the
 // class (RFC 1035 §5.1). Unlike a class or type, a TTL begins with a digit.
 func statesTTL(text string) bool {
-	text = skipSpace(text)
+	if text = skipSpace(text); text != "" && digit(text[0]) {
+		return true
+	}
 	rest := strings.TrimLeftFunc(text, func(r rune) bool { return !strings.ContainsRune(" \t\r\n;()", r) })
 	class := strings.ToUpper(text[:len(text)-len(rest)])
 	if _, known := dns.StringToClass[class]; known || strings.HasPrefix(class, "CLASS") {

@@ -71,6 +71,11 @@ func appendLabels(wire []byte, s string) ([]byte, error) {
 			i++
 			continue
 		}
+		if s[i] != '\\' {
+			wire = append(wire, s[i])
+			i++
+			continue
+		}
 		c, size, err := unescape(s[i:])
 		if err != nil {
 			return nil, err
@@ -246,7 +251,7 @@ func (n Name) AppendWire(b []byte) []byte {
 	if n == Root {
 		return append(b, 0)
 	}
-	if wire, err := appendLabels(b, string(n)); err == nil {
+	if wire, err := appendLabels(slices.Grow(b, len(n)+1), string(n)); err == nil {
 		return wire
 	}
 	return b // not a Name made by this package

@@ -15,6 +15,17 @@ type Record struct {
 	TTL  uint32 // seconds; 0 .. MaxTTL
 	Line int    // 1-based line number in the zone file
 	RR   dns.RR // parsed record; names in its data keep their case
+
+	Wire string // see AppendData; empty unless the record was parsed
+}
+
+// AppendData appends the result of RData. Unlike RData, it does not write to the RR, which plans may share.
+func (r *Record) AppendData(out []byte) ([]byte, error) {
+	if r.Wire != "" {
+		return append(out, r.Wire...), nil
+	}
+	data, err := RData(dns.Copy(r.RR))
+	return append(out, data...), err
 }
 
 // Addr returns the address of an A or AAAA record; ok is false for other types.

@@ -36,7 +36,7 @@ func ParseRecord(head Record, data string, origin Name) (Record, error) {
 	if !strings.Contains(data, `"`) && (head.Type == dns.TypeTXT && strings.Contains(data, " ") && !strings.HasPrefix(data, `\# `) || strings.Contains(strings.ReplaceAll(data, `\;`, ""), ";")) {
 		return Record{}, errors.New("text with spaces or semicolons must be in double quotes")
 	}
-	z := &zoneParser{origin: origin, owner: head.Name, buf: make([]byte, 2048+2*len(data)), sets: map[setKey]uint32{}}
+	z := &zoneParser{origin: origin, owner: head.Name, buf: make([]byte, 2048+2*len(data))}
 	if z.read(" 0 IN " + TypeName(head.Type) + " " + data); len(z.errs) > 0 {
 		return Record{}, errors.New(z.errs[0].Problem)
 	}

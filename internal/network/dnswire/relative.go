@@ -4,6 +4,9 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
+
+	"github.com/miekg/dns"
 )
 
 // A name without a trailing dot is relative in zone file syntax, whereas most other sources write
@@ -64,8 +67,13 @@ func (n Name) topLabel() Name {
 
 // dataNames returns the names in a record's data, whatever its type.
 func (r *Record) dataNames() (out []Name) {
-	if r.Type == TypeA || r.Type == TypeAAAA { // most records, so worth a shortcut
+	switch r.Type { // most records, so worth a shortcut
+	case TypeA, TypeAAAA, dns.TypeTXT:
 		return nil
+	case TypeCNAME, dns.TypeMX, dns.TypePTR:
+		if target, ok := r.Target(); ok {
+			return []Name{target}
+		}
 	}
 	quoted := false
 	for field := range strings.FieldsSeq(r.Data()) {
@@ -84,39 +92,52 @@ func (r *Record) dataNames() (out []Name) {
 // mistake: those that contain a zone twice, and those in record data that lead into a part of the
 // zone where no name exists. existing lists the names that have no record, and zones the served zones.
 func MissingDots(records []Record, existing, zones []Name) (out []RecordError) {
-	populated := map[Name]bool{}
-	populate := func(n Name) {
-		for ; n != Root && !populated[n]; n = n.Parent() {
-			populated[n] = true
+	populated := sync.OnceValue(func() map[Name]bool { return withAncestors(records, existing) })
+	check := func(line int, n Name, isPopulated func(Name) bool) {
+		if written, ok := withoutAppendedZone(n, zones, isPopulated); ok {
+			out = append(out, RecordError{Line: line, Problem: fmt.Sprintf(
+				"%s looks like a full name with the zone appended; if so, write it with a trailing dot, as %q", n, string(written))})
 		}
-	}
-	for _, n := range existing {
-		populate(n)
-	}
-	for i := range records {
-		populate(records[i].Name)
 	}
 	for i := range records {
 		r := &records[i]
-		for _, n := range append(r.dataNames(), r.Name) {
-			if written, ok := withoutAppendedZone(n, zones, populated); ok {
-				out = append(out, RecordError{Line: r.Line, Problem: fmt.Sprintf(
-					"%s looks like a full name with the zone appended; if so, write it with a trailing dot, as %q", n, string(written))})
-			}
+		for _, n := range r.dataNames() {
+			check(r.Line, n, func(above Name) bool { return populated()[above] })
 		}
+		check(r.Line, r.Name, func(Name) bool { return true })
 	}
 	return out
 }
 
-func withoutAppendedZone(n Name, zones []Name, populated map[Name]bool) (Name, bool) {
+// withAncestors returns the names of the records, the other names, and all names above them.
+func withAncestors(records []Record, others []Name) map[Name]bool {
+	out := make(map[Name]bool, len(records)+len(others))
+	add := func(n Name) {
+		for ; n != Root && !out[n]; n = n.Parent() {
+			out[n] = true
+		}
+	}
+	for _, n := range others {
+		add(n)
+	}
+	for i := range records {
+		add(records[i].Name)
+	}
+	return out
+}
+
+func withoutAppendedZone(n Name, zones []Name, isPopulated func(Name) bool) (Name, bool) {
 	for _, zone := range zones {
 		if n == zone || zone == Root || !n.IsSubdomainOf(zone) {
 			continue
 		}
 		written := n[:len(n)-len(zone)]
+		if !written.hasSeveralLabels() {
+			continue
+		}
 		top := written.topLabel()
-		dangling := !populated[top+zone] && !strings.ContainsAny(string(top), "_0123456789")
-		if written.hasSeveralLabels() && (dangling || slices.ContainsFunc(zones, written.IsSubdomainOf)) {
+		dangling := !strings.ContainsAny(string(top), "_0123456789") && !isPopulated(n[len(written)-len(top):])
+		if dangling || slices.ContainsFunc(zones, written.IsSubdomainOf) {
 			return written, true
 		}
 	}

@@ -13,14 +13,20 @@ import (
 type zoneCheck struct {
 	zone   Name
 	nodes  map[Name]*zoneNode
-	names  []Name        // keys of nodes, in file order
-	exists map[Name]bool // names that have records, and their ancestors
+	all    []zoneNode    // the values of nodes, in file order
+	others map[Name]bool // the ancestors of nodes, and the names that exist without records
 	hosts  map[Name]bool // targets of the zone's NS records
 	errs   []RecordError
 }
 
 // zoneNode holds all records with the same name.
-type zoneNode struct{ sets []zoneSet }
+type zoneNode struct {
+	sets []zoneSet
+
+	// Most names have one record, which is stored here to save allocations.
+	firstSet    [1]zoneSet
+	firstRecord [1]*Record
+}
 
 // zoneSet holds all records with the same name and type, in file order.
 type zoneSet struct {
@@ -40,7 +46,7 @@ func (n *zoneNode) set(rrtype uint16) []*Record {
 	return nil
 }
 
-// CheckZone validates parsed records as ParseRecordsBeside does, but returns all errors.
+// CheckZone validates parsed records as ZoneFile.Check does, but returns all errors.
 func CheckZone(zone Name, records []Record, existing []Name) []RecordError {
 	return checkZones([]Name{zone}, records, existing)
 }
@@ -86,7 +92,8 @@ func quoteNames(names []Name) string {
 // checkZone validates the records of one zone.
 func checkZone(zone Name, records []*Record, existing []Name) []RecordError {
 	z := &zoneCheck{
-		zone: zone, nodes: map[Name]*zoneNode{}, exists: map[Name]bool{zone: true}, hosts: map[Name]bool{},
+		zone: zone, nodes: make(map[Name]*zoneNode, len(records)), all: make([]zoneNode, 0, len(records)),
+		others: map[Name]bool{zone: true}, hosts: map[Name]bool{},
 	}
 	for _, name := range existing {
 		if name.IsSubdomainOf(zone) {
@@ -96,8 +103,9 @@ func checkZone(zone Name, records []*Record, existing []Name) []RecordError {
 	for _, r := range records {
 		z.add(r)
 	}
-	for _, name := range z.names {
-		node := z.nodes[name]
+	for i := range z.all {
+		node := &z.all[i]
+		name := node.firstRecord[0].Name
 		z.checkNode(name, node)
 		for _, set := range node.sets {
 			z.checkSet(set)
@@ -132,10 +140,8 @@ func (z *zoneCheck) add(r *Record) {
 	}
 	node := z.nodes[r.Name]
 	if node == nil {
-		node = &zoneNode{}
-		z.nodes[r.Name] = node
-		z.names = append(z.names, r.Name)
-		z.markExisting(r.Name)
+		z.addNode(r)
+		return
 	}
 	i := slices.IndexFunc(node.sets, func(s zoneSet) bool { return s.rrtype == r.Type })
 	if i < 0 {
@@ -144,10 +150,23 @@ func (z *zoneCheck) add(r *Record) {
 	node.sets[i].records = append(node.sets[i].records, r)
 }
 
+// addNode adds the first record of a name.
+func (z *zoneCheck) addNode(r *Record) {
+	z.all = z.all[:len(z.all)+1]
+	node := &z.all[len(z.all)-1]
+	node.firstRecord[0], node.firstSet[0] = r, zoneSet{r.Type, node.firstRecord[:]}
+	z.nodes[r.Name], node.sets = node, node.firstSet[:]
+	if r.Name != z.zone {
+		z.markExisting(r.Name.Parent())
+	}
+}
+
+func (z *zoneCheck) exists(name Name) bool { return z.others[name] || z.nodes[name] != nil }
+
 // markExisting records that a name and its ancestors exist.
 func (z *zoneCheck) markExisting(name Name) {
-	for ; !z.exists[name]; name = name.Parent() {
-		z.exists[name] = true
+	for ; !z.others[name]; name = name.Parent() {
+		z.others[name] = true
 	}
 }
 
@@ -211,13 +230,17 @@ func (z *zoneCheck) checkSet(set zoneSet) {
 
 // checkRecords checks an RRset for differing TTLs, duplicates and excessive size.
 func (z *zoneCheck) checkRecords(set zoneSet) {
-	first, kind := set.records[0], TypeName(set.rrtype)
+	first := set.records[0]
+	if len(set.records) == 1 && first.Wire != "" && recordHead+len(first.Wire) <= MaxSetOctets {
+		return
+	}
+	kind := TypeName(set.rrtype)
 	octets, seen := 0, map[string]int{}
 	for _, r := range set.records {
 		if r.TTL != first.TTL {
 			z.fail(r, "TTL %d of %s %q: must be %d as on line %d, because all records in a set share one TTL (RFC 2181 §5.2)", r.TTL, kind, r.Name, first.TTL, first.Line)
 		}
-		rdata, err := RData(r.RR)
+		rdata, err := r.AppendData(nil)
 		if err != nil {
 			z.fail(r, "%v", err)
 			return
@@ -316,9 +339,9 @@ func (z *zoneCheck) aliasOf(name Name) *Record {
 		return nil
 	}
 	source := name
-	for encloser := name; !z.exists[encloser]; {
+	for encloser := name; !z.exists(encloser); {
 		encloser = encloser.Parent()
-		if z.exists[encloser] {
+		if z.exists(encloser) {
 			source = Name("*." + strings.TrimPrefix(string(encloser), "."))
 		}
 	}
@@ -331,6 +354,9 @@ func (z *zoneCheck) aliasOf(name Name) *Record {
 // checkDelegation rejects an RRset that is not allowed at or below a delegated name. A CNAME at the
 // delegated name is left for checkNode to report.
 func (z *zoneCheck) checkDelegation(name Name, set zoneSet) {
+	if len(z.hosts) == 0 { // nothing is delegated
+		return
+	}
 	glue := z.hosts[name] && (set.rrtype == dns.TypeA || set.rrtype == dns.TypeAAAA)
 	atCut := set.rrtype == dns.TypeNS || set.rrtype == dns.TypeDS || set.rrtype == dns.TypeCNAME
 	first, kind := set.records[0], TypeName(set.rrtype)

@@ -24,7 +24,10 @@ type zoneParser struct {
 	owner    Name   // owner of the previous entry, if any
 	buf      []byte
 	records  []Record
+	sources  []recordSource // parallel to records
+	earlier  recordFinder
 	sets     map[setKey]uint32 // TTL of the first record of each set
+	indexed  int               // the number of records that sets covers
 	errs     []RecordError
 }
 
@@ -44,20 +47,8 @@ type setKey struct {
 // Records and errors are returned in file order, with at most MaxErrors errors. If there are
 // errors, the records may be incomplete and must not be served.
 func ParseRecords(text string, origin Name, defaultTTL uint32, others ...Name) ([]Record, []RecordError) {
-	return ParseRecordsBeside(nil, text, origin, defaultTTL, others...)
-}
-
-// ParseRecordsBeside is like ParseRecords, but also takes the names that exist outside the zone
-// file, such as those with dynamic answers. Wildcards do not match these names.
-func ParseRecordsBeside(existing []Name, text string, origin Name, defaultTTL uint32, others ...Name) ([]Record, []RecordError) {
-	if len(text) > MaxTextOctets {
-		return nil, []RecordError{{Line: 1, Problem: fmt.Sprintf("text is %d bytes long; the limit is %d", len(text), MaxTextOctets)}}
-	}
-	z := &zoneParser{zones: append([]Name{origin}, others...), origin: origin, ttl: defaultTTL, buf: make([]byte, 66<<10), sets: map[setKey]uint32{}}
-	if z.read(text) {
-		z.errs = append(z.errs, checkZones(z.zones, z.records, existing)...)
-	}
-	return z.records, sortErrors(z.errs)
+	f := ParseZoneFile(text, append([]Name{origin}, others...), defaultTTL, nil)
+	return f.Records, f.Check(nil)
 }
 
 // sortErrors sorts errors by position and truncates the list to MaxErrors.
@@ -110,6 +101,11 @@ func (z *zoneParser) entry(e entry) {
 		z.directive(e, token, rest)
 		return
 	}
+	source := recordSource{e.text, z.origin}
+	if r := z.earlier.find(source); r != nil && z.reuse(*r, e.line, token != "", statesTTL(rest)) {
+		z.sources = append(z.sources, source)
+		return
+	}
 	if token != "" {
 		owner, err := z.origin.Resolve(token)
 		z.owner = owner
@@ -126,7 +122,22 @@ func (z *zoneParser) entry(e entry) {
 		z.fail(e.line, 0, "type and data are missing after the owner %q", token)
 		return
 	}
-	z.record(e.line, len(token), rest)
+	if z.record(e.line, len(token), rest); len(z.records) > len(z.sources) {
+		z.sources = append(z.sources, source)
+	}
+}
+
+// reuse adds a record that was parsed from the same text, unless it now inherits another owner or TTL.
+func (z *zoneParser) reuse(r Record, line int, hasOwner, hasTTL bool) bool {
+	if r.Type == dns.TypeSOA || !hasOwner && r.Name != z.owner || !hasTTL && r.TTL != z.inheritedTTL(r.Name, r.Type) {
+		return false
+	}
+	if hasTTL && !z.fixedTTL {
+		z.ttl = r.TTL
+	}
+	z.owner, r.Line = r.Name, line
+	z.records = append(z.records, r)
+	return true
 }
 
 // directive reads $ORIGIN and $TTL and refuses the others.
@@ -224,8 +235,9 @@ func (z *zoneParser) record(line, skipped int, rest string) {
 		z.fail(line, 0, "%s record of %q: %v", TypeName(rr.Header().Rrtype), z.owner, err)
 		return
 	}
+	wire, _ := RData(canonical) // checkRecords reports the error
 	z.records = append(z.records, Record{
-		Name: z.owner, Type: rr.Header().Rrtype, TTL: rr.Header().Ttl, Line: line, RR: canonical,
+		Name: z.owner, Type: rr.Header().Rrtype, TTL: rr.Header().Ttl, Line: line, RR: canonical, Wire: string(wire),
 	})
 }
 
@@ -237,19 +249,30 @@ func (z *zoneParser) record(line, skipped int, rest string) {
 func (z *zoneParser) inheritTTL(rr dns.RR, stated bool) {
 	head := rr.Header()
 	if soa, ok := rr.(*dns.SOA); ok && !stated && !z.fixedTTL && len(z.records) == 0 {
-		head.Ttl, z.ttl, z.fixedTTL = soa.Minttl, soa.Minttl, true
+		z.ttl, z.fixedTTL = soa.Minttl, true
 	}
-	key := setKey{z.owner, head.Rrtype}
-	first, joins := z.sets[key]
-	switch {
-	case stated && !z.fixedTTL:
+	if !stated {
+		head.Ttl = z.inheritedTTL(z.owner, head.Rrtype)
+	} else if !z.fixedTTL {
 		z.ttl = head.Ttl
-	case !stated && joins:
-		head.Ttl = first
 	}
-	if !joins {
-		z.sets[key] = head.Ttl
+}
+
+// inheritedTTL returns the TTL for a record that has none.
+func (z *zoneParser) inheritedTTL(owner Name, rrtype uint16) uint32 {
+	if z.sets == nil {
+		z.sets = make(map[setKey]uint32, cap(z.records))
 	}
+	for ; z.indexed < len(z.records); z.indexed++ {
+		r := &z.records[z.indexed]
+		if _, known := z.sets[setKey{r.Name, r.Type}]; !known {
+			z.sets[setKey{r.Name, r.Type}] = r.TTL
+		}
+	}
+	if ttl, joins := z.sets[setKey{owner, rrtype}]; joins {
+		return ttl
+	}
+	return z.ttl
 }
 
 // parseRR parses one record. It converts a panic in the parser to an error.

@@ -41,7 +41,7 @@ profiles:
   - {name: shop, trafficRoutingMethod: Priority, flatten: true, monitorConfig: {protocol: TCP}, endpoints: [{name: a, target: A.example.net}]}
   - {name: alias, trafficRoutingMethod: Priority, monitorConfig: {protocol: TCP}, endpoints: [{name: a, target: a.example.net}]}
 `, nil)
-	targets := must[[]healthprobe.Target](t)(g.Targets())
+	targets := g.Targets()
 	for _, target := range targets {
 		if want := target.ID != "alias/a"; target.EachAddress != want {
 			t.Errorf("%s: got EachAddress %t, want %t", target.ID, target.EachAddress, want)

@@ -322,6 +322,10 @@ func (p *Publisher) refine(s *routing.Snapshot) {
 	}
 }
 
+func (p *Publisher) subjects(g *current.Generation) []healthprobe.Subject {
+	return g.Subjects(p.addresses, p.drilledVoter())
+}
+
 // decideHealth re-evaluates the quorum for all targets.
 func (p *Publisher) decideHealth(now time.Time) {
 	p.uncounted = false
@@ -329,7 +333,7 @@ func (p *Publisher) decideHealth(now time.Time) {
 	if p.plan == nil {
 		return
 	}
-	subjects := p.plan.Subjects(p.addresses, p.drilledVoter())
+	subjects := p.subjects(p.plan)
 	statuses := make(map[healthprobe.TargetID]healthprobe.Decision, len(subjects))
 	for _, r := range p.quorum.Decide(now, p.voters, subjects) {
 		if before, known := p.statuses[r.Target]; p.frozen && known {
@@ -374,6 +378,7 @@ func (p *Publisher) adopt(g *current.Generation, durable bool, rejected string) 
 		p.log.Warn("outdated plan ignored", "serial", g.Serial, "in_service", p.plan.Serial)
 		return false
 	}
+	decided := p.plan != nil && !p.uncounted && slices.EqualFunc(p.subjects(p.plan), p.subjects(g), healthprobe.Subject.Equal)
 	p.plan, p.rejected, p.durable, p.dirty, p.changes.Plan = g, rejected, durable, true, true
 	addrs, lasting := map[dnswire.Name]resolver.Answer{}, map[dnswire.Name]*current.Lifetime{} // only for the names that g needs
 	for _, name := range g.ResolvedNames() {
@@ -385,7 +390,9 @@ func (p *Publisher) adopt(g *current.Generation, durable bool, rejected string) 
 		}
 	}
 	p.addresses, p.lifetimes = addrs, lasting
-	p.decideHealth(time.Now())
+	if !decided {
+		p.decideHealth(time.Now())
+	}
 	p.CheckClientTable() // a learned table or a database may have arrived while g was compiled
 	return true
 }
@@ -410,12 +417,16 @@ func (p *Publisher) annotate(source, rejected string, durable bool) {
 
 // observeLocal counts this node's probe results.
 func (p *Publisher) observeLocal(now time.Time, row healthprobe.Row) {
+	p.receiveLocal(now, row)
+	p.decideHealth(now)
+}
+
+func (p *Publisher) receiveLocal(now time.Time, row healthprobe.Row) {
 	p.quorum.Stamp(&row)
 	if _, err := p.quorum.Receive(now, row); err != nil {
 		p.log.Error("probe results rejected", "observer", row.Observer, "error", err)
 	}
-	p.decideHealth(now)
-	p.row = &row
+	p.row, p.uncounted = &row, true
 }
 
 // sendRow sends this node's probe results to the other nodes, stamped with the current

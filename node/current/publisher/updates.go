@@ -76,7 +76,7 @@ func (p *Publisher) Stop() {
 func (p *Publisher) Apply(g *current.Generation, durable bool, rejected string, localRow func() healthprobe.Row) (applied bool) {
 	p.wait(func(p *Publisher) {
 		if localRow != nil {
-			p.observeLocal(time.Now(), localRow())
+			p.receiveLocal(time.Now(), localRow()) // adopt counts it
 		}
 		applied = p.adopt(g, durable, rejected)
 	})

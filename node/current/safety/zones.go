@@ -14,9 +14,11 @@ import (
 func zoneDifference(before, after []dnsserver.Zone) []string {
 	was, is := map[string]bool{}, map[string]bool{}
 	for _, z := range before {
+		z.Records = z.ChangedRecords(after)
 		zoneLines(z, was)
 	}
 	for _, z := range after {
+		z.Records = z.ChangedRecords(before)
 		zoneLines(z, is)
 	}
 	var out []string

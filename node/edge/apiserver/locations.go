@@ -23,7 +23,7 @@ func backendLocations(l *current.Live, here routing.LocationName) backend.Locati
 
 // remoteBackends returns the names of the backends in other locations that have gateways.
 func remoteBackends(l *current.Live, here routing.LocationName) map[string]bool {
-	out := map[string]bool{}
+	out := make(map[string]bool, len(l.Service.Backends))
 	for i := range l.Service.Backends {
 		b := &l.Service.Backends[i]
 		at := routing.LocationName(b.Region)

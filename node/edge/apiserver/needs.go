@@ -20,6 +20,9 @@ func (s *Server) Missing(l *current.Live) (out []readiness.Need) {
 		out = append(out, readiness.Need{Key: "provider/" + url, Scope: readiness.API, Local: true, Why: "it has no signing keys from " + url})
 	}
 	for i := range l.Service.Backends {
+		if l.Service.Backends[i].Service.Name == "" {
+			continue
+		}
 		name := l.Service.Backends[i].Name
 		if service, ok := s.pipeline.Backends().Service(name); ok && !service.Remote && !isDisabled(l, name) && !s.services.Listed(service) {
 			out = append(out, readiness.Need{Key: "backend/" + name, Scope: readiness.API, Local: true, Why: "it has not listed the pods of backend " + name})

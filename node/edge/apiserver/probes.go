@@ -42,7 +42,12 @@ func (s *Server) openProbes() (err error) {
 // setProbes replaces the probes. It leaves out invalid ones, because the monitor would reject the whole set.
 func (s *Server) setProbes(all []healthprobe.Target) {
 	var invalid []api.Problem
-	valid := slices.DeleteFunc(s.localProbes(all), func(t healthprobe.Target) bool {
+	local := s.localProbes(all)
+	if s.probes.Watches(local) {
+		s.invalidProbes.Store(nil)
+		return
+	}
+	valid := slices.DeleteFunc(local, func(t healthprobe.Target) bool {
 		err := t.Validate()
 		if err != nil {
 			p := cannotProbe(string(t.ID), err.Error())
@@ -81,16 +86,23 @@ func (s *Server) healthChanged(t healthprobe.Transition) {
 	s.opts.Record(e)
 }
 
+func (s *Server) hasInvalidProbes() bool {
+	invalid := s.invalidProbes.Load()
+	return invalid != nil && len(*invalid) > 0
+}
+
 // FollowProbes passes the probe results to the pools.
 func (s *Server) FollowProbes() {
 	results := map[string]backend.Probe{}
-	for _, v := range s.probes.Verdicts() {
+	for v := range s.probes.EachVerdict {
 		one := backend.Probe{Failing: v.Health == routing.Down, FailingAddresses: failingAddresses(&v)}
 		if v.Last.OK() {
 			one.At, one.Took = v.Last.At, v.Last.Phases.Total-v.Last.Phases.Resolve
-			s.reached.Store(v.Target, true)
+			if _, known := s.reached.Load(v.Target); !known {
+				s.reached.Store(v.Target, true)
+			}
 		}
-		one.Unreached = s.mayBePrivate(v.Target)
+		one.Unreached = !v.Last.OK() && s.mayBePrivate(v.Target)
 		one.Private = one.Unreached && v.Last.Reason.Failure() && !v.Last.Answered
 		results[string(v.Target)] = one
 	}
@@ -118,7 +130,7 @@ func failingAddresses(v *healthprobe.Verdict) (out []netip.Addr) {
 // ProbeResults returns the health status of each probed backend, by lower-case name.
 func (s *Server) ProbeResults() map[string]*healthprobe.Verdict {
 	out := map[string]*healthprobe.Verdict{}
-	for _, v := range s.probes.Verdicts() {
+	for v := range s.probes.EachVerdict {
 		out[strings.ToLower(string(v.Target))] = &v
 	}
 	return out
@@ -132,7 +144,7 @@ func (s *Server) failingBackends(l *current.Live) (out []api.Problem) {
 	if invalid := s.invalidProbes.Load(); invalid != nil {
 		out = slices.Clone(*invalid)
 	}
-	for _, v := range s.probes.Verdicts() {
+	for v := range s.probes.EachVerdict {
 		name := string(v.Target)
 		failing := len(failingAddresses(&v))
 		if why := v.Unavailable(); why != "" && !isDisabled(l, name) {

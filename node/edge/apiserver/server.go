@@ -249,13 +249,16 @@ func (s *Server) FollowPlan(l *current.Live) {
 		s.services.Follow(c.Backends.Backends)
 		s.verifier.Plan(c.KeyURLs())
 		s.verifier.Expect(c.IssuerExpectations())
+		backends := s.pipeline.Backends()
 		if err := s.pipeline.Apply(c); err != nil { // the plan was validated when it was compiled, so this is a bug; the previous pipeline stays active
 			s.opts.Logger.Error("APIs not applied, keeping previous", "error", err)
 			return
 		}
-		s.setProbes(l.Service.Probes)
 		s.remote.Store(new(remoteBackends(l, s.opts.Location)))
-		s.FollowProbes()
+		if backends != s.pipeline.Backends() || s.hasInvalidProbes() || !s.probes.Watches(l.Service.Probes) {
+			s.setProbes(l.Service.Probes)
+			s.FollowProbes()
+		}
 		s.RefreshKeys()
 		s.version = l.Service
 		s.opts.Counters.Wake()

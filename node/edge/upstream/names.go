@@ -106,7 +106,10 @@ func (n *Names) resolved(name dnswire.Name, a resolver.Answer) {
 func (n *Names) Follow(c pipeline.Config) error {
 	var names []dnswire.Name
 	for _, host := range current.HostsOf(&c) {
-		if name, err := lookupName(host); err == nil && len(Literal(host)) == 0 {
+		if len(Literal(host)) > 0 {
+			continue
+		}
+		if name, err := lookupName(host); err == nil {
 			names = append(names, name)
 		}
 	}

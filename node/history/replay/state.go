@@ -3,7 +3,6 @@ package replay
 import (
 	"encoding/json"
 	"errors"
-	"maps"
 	"net/netip"
 	"slices"
 	"strings"
@@ -87,25 +86,45 @@ func healthNames() []string {
 
 // encodeChange returns the groups in a stable order, which helps compression.
 func encodeChange(s *routing.Structure, c *routing.Change) []stateGroup {
-	plan, groups := s.Plan(), map[string]stateGroup{}
-	add := func(name string, st objectState) {
+	plan, groups := s.Plan(), map[string]*stateGroup{}
+	add := func(name string, st objectState) *stateGroup {
 		key, _ := json.Marshal(st) // its fields cannot fail
-		groups[string(key)] = stateGroup{append(groups[string(key)].Of, name), st}
+		if groups[string(key)] == nil {
+			groups[string(key)] = &stateGroup{objectState: st}
+		}
+		g := groups[string(key)]
+		g.Of = append(g.Of, name)
+		return g
 	}
 	for id, sw := range c.Profiles {
 		add("profile/"+string(plan.Profiles[id].Name), objectState{Switch: switchNames()[sw]})
 	}
+	// Most endpoints in a location have the same state, which is encoded only once.
+	type encoded struct {
+		state routing.EndpointState
+		group *stateGroup
+	}
+	last := map[routing.LocationName]encoded{}
 	for id, e := range c.Endpoints {
 		p, i := s.Endpoint(id)
-		add("endpoint/"+string(plan.Profiles[p].Name)+"/"+string(plan.Profiles[p].Endpoints[i].Name), encodeEndpoint(&e))
+		endpoint := &plan.Profiles[p].Endpoints[i]
+		name := "endpoint/" + string(plan.Profiles[p].Name) + "/" + string(endpoint.Name)
+		if other, known := last[endpoint.Home()]; known && other.state.Equal(&e) {
+			other.group.Of = append(other.group.Of, name)
+		} else {
+			last[endpoint.Home()] = encoded{e, add(name, encodeEndpoint(&e))}
+		}
 	}
 	for id, l := range c.Locations {
 		add("location/"+string(plan.Locations[id].Name), encodeLocation(&l))
 	}
+	var out []stateGroup
 	for _, g := range groups {
 		slices.Sort(g.Of)
+		out = append(out, *g)
 	}
-	return slices.SortedFunc(maps.Values(groups), func(a, b stateGroup) int { return strings.Compare(a.Of[0], b.Of[0]) })
+	slices.SortFunc(out, func(a, b stateGroup) int { return strings.Compare(a.Of[0], b.Of[0]) })
+	return out
 }
 
 func encodeEndpoint(e *routing.EndpointState) objectState {

@@ -1,10 +1,12 @@
 package planstore
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 
 	"meridian/cluster/intent"
 	"meridian/configs"
@@ -32,7 +34,9 @@ func Encode(v intent.PlanVersion, source string, b *configs.Bundle) ([]byte, err
 	if err != nil {
 		return nil, err
 	}
-	return json.Marshal(storedPlan{Term: v.Term, Serial: uint32(v.Seq), Source: source, Bundle: bundle})
+	// The bundle is the last field. The encoder would spend most of its time on validating it.
+	head, err := json.Marshal(storedPlan{Term: v.Term, Serial: uint32(v.Seq), Source: source})
+	return slices.Concat(bytes.TrimSuffix(head, []byte("null}")), bundle, []byte("}")), err
 }
 
 func decodePlan(data []byte) (stored storedPlan, kept *Plan, err error) {

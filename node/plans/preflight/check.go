@@ -87,7 +87,7 @@ func New(o Options) *Checker {
 // Check fails if replacing before with next would break an API that has recently had traffic. A
 // preview does not try destinations that contain a secret.
 func (c *Checker) Check(ctx context.Context, before, next *current.Generation, preview bool) []safety.Violation {
-	if before.Bundle.Hash == next.Bundle.Hash || len(before.Service.APIs) == 0 {
+	if before.Bundle.SameExcept(next.Bundle, "profiles", "records") || len(before.Service.APIs) == 0 {
 		return nil
 	}
 	used := c.opts.Used(ctx, trafficKeys(before.Service))

@@ -12,6 +12,7 @@ import (
 
 	"meridian/admin/api"
 	"meridian/configs"
+	"meridian/internal/network/dnswire"
 	"meridian/routing"
 )
 
@@ -19,20 +20,45 @@ type object = map[string]any
 
 // Document is an editable copy of a plan. It is not safe for concurrent use.
 type Document struct {
-	root  object
-	files map[string][]byte
+	root   object
+	files  map[string][]byte
+	source *configs.Bundle
+	opened map[setKey]object // the record sets in root, as they are in source
 }
+
+// undecoded is the JSON of a top-level list entry, or of the records. Only the entries that change are
+// replaced by their values, so the others keep their text, by which the next bundle recognizes them.
+type undecoded string
 
 // Open copies a bundle whose document has no errors.
 func Open(b *configs.Bundle) (*Document, error) {
-	d := &Document{files: map[string][]byte{}}
+	d := &Document{root: object{}, files: map[string][]byte{}, source: b, opened: map[setKey]object{}}
 	for _, f := range b.Files {
 		d.files[f.Name] = f.Data
 	}
-	if err := json.Unmarshal(b.Document, &d.root); err != nil {
-		return nil, fmt.Errorf("reading the plan: %w", err)
+	if b.Document == nil {
+		return nil, fmt.Errorf("reading the plan: %w", b.Err())
+	}
+	for _, s := range b.Sections() {
+		switch {
+		case s.Entries != nil:
+			entries := make([]any, len(s.Entries))
+			for i, entry := range s.Entries {
+				entries[i] = undecoded(entry)
+			}
+			d.root[s.Key] = entries
+		case s.Key == "records":
+			d.root[s.Key] = undecoded(s.JSON)
+		default:
+			d.root[s.Key] = undecoded(s.JSON).decode()
+		}
 	}
 	return d, nil
+}
+
+func (u undecoded) decode() (value any) {
+	_ = json.Unmarshal([]byte(u), &value) // the bundle has encoded it
+	return value
 }
 
 // collection is the list that holds the resources of one kind and parent.
@@ -50,8 +76,6 @@ func (d *Document) collection(kind, parent string) (collection, error) {
 	switch {
 	case k.Name == "":
 		return c, api.Errorf(api.Invalid, "unknown kind of resource %q", kind)
-	case k.Name == recordSet && d.root[k.List] == nil:
-		d.root[k.List] = d.recordSets()
 	case k.Parent != "":
 		p, err := d.existing(k.Parent, parent)
 		if err != nil {
@@ -87,11 +111,25 @@ func (d *Document) find(kind, name string) (s slot, err error) {
 			return s, api.Errorf(api.Invalid, "%s %q: must have the form %s/NAME", k.Noun, name, strings.ToUpper(k.Parent))
 		}
 	}
+	if kind == recordSet {
+		d.openRecordSet(name)
+	}
 	if s.collection, err = d.collection(kind, parent); err != nil {
 		return s, err
 	}
-	s.index = slices.IndexFunc(s.entries, func(e any) bool { return d.isNamed(s.kind, asObject(e), s.name) })
+	s.index = slices.IndexFunc(s.entries, func(e any) bool { return d.isNamed(s.kind, namingKeys(s.kind, e), s.name) })
+	if s.index >= 0 {
+		s.entries[s.index] = s.value()
+	}
 	return s, nil
+}
+
+// namingKeys returns at least those keys of an entry that isNamed reads.
+func namingKeys(k api.ResourceKind, entry any) object {
+	if text, ok := entry.(undecoded); ok && k.Name != "location" {
+		return object{"name": configs.EntryName(string(text))}
+	}
+	return asObject(entry)
 }
 
 func (d *Document) existing(kind, name string) (slot, error) {
@@ -140,6 +178,9 @@ func (d *Document) relative(name string) string {
 
 // List returns the resources of a kind. parent is ignored for kinds that have none.
 func (d *Document) List(kind, parent string) (out []api.Resource, err error) {
+	if kind == recordSet {
+		d.openRecordSets(func(dnswire.Name) bool { return true })
+	}
 	c, err := d.collection(kind, parent)
 	for _, e := range c.entries {
 		out = append(out, d.describe(c, asObject(e)))
@@ -185,6 +226,9 @@ func walk(v any, section, owner string, visit func(key, value, owner string)) {
 	switch v := v.(type) {
 	case []any:
 		for _, e := range v {
+			if entry, ok := e.(undecoded); ok {
+				e = entry.decode()
+			}
 			walk(e, section, strings.TrimSpace(owner+" "+strings.TrimSuffix(section, "s")+" "+text(asObject(e), "name")), visit)
 		}
 	case object:
@@ -199,6 +243,9 @@ func walk(v any, section, owner string, visit func(key, value, owner string)) {
 }
 
 func asObject(v any) object {
+	if entry, ok := v.(undecoded); ok {
+		v = entry.decode()
+	}
 	o, _ := v.(object)
 	return o
 }

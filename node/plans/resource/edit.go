@@ -1,7 +1,6 @@
 package resource
 
 import (
-	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -215,13 +214,7 @@ func (d *Document) bundle() (*configs.Bundle, error) {
 	if err := d.storeRecordSets(); err != nil {
 		return nil, err
 	}
-	var data bytes.Buffer
-	encoder := json.NewEncoder(&data)
-	encoder.SetEscapeHTML(false)
-	if err := encoder.Encode(d.root); err != nil {
-		return nil, err
-	}
-	b, err := configs.NewBundle(documentName, data.Bytes(), func(name string) ([]byte, error) {
+	b, err := d.source.Successor(documentName, configs.JoinSections(d.sections()), func(name string) ([]byte, error) {
 		if content, found := d.files[name]; found {
 			return content, nil
 		}
@@ -231,6 +224,33 @@ func (d *Document) bundle() (*configs.Bundle, error) {
 		return nil, err
 	}
 	return b, b.Err()
+}
+
+func (d *Document) sections() (out []configs.Section) {
+	for _, key := range slices.Sorted(maps.Keys(d.root)) {
+		s := configs.Section{Key: key}
+		if entries, isList := d.root[key].([]any); isList {
+			s.Entries = make([]string, len(entries))
+			for i, entry := range entries {
+				s.Entries[i] = encode(entry)
+			}
+		} else {
+			s.JSON = encode(d.root[key])
+		}
+		out = append(out, s)
+	}
+	return out
+}
+
+func encode(value any) string {
+	if text, ok := value.(undecoded); ok {
+		return string(text)
+	}
+	var out strings.Builder
+	encoder := json.NewEncoder(&out)
+	encoder.SetEscapeHTML(false)
+	_ = encoder.Encode(value) // it was decoded from JSON
+	return strings.TrimSuffix(out.String(), "\n")
 }
 
 // convert copies a value through JSON.

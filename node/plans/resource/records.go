@@ -3,6 +3,7 @@ package resource
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"reflect"
 	"slices"
 	"strings"
@@ -14,63 +15,113 @@ import (
 
 const recordSet = "recordSet"
 
-// recordSets groups the static records by name and type.
-func (d *Document) recordSets() []any {
-	zone, _ := dnswire.ParseHostName(text(d.root, "zone")) // the compiler checks the zone and its records
-	records, _ := dnswire.ParseRecords(text(d.root, "records"), zone, configs.RecordTTL, anyZone)
-	sets, byName := []any{}, map[[2]string]object{}
-	for i := range records {
-		r := &records[i]
-		key := [2]string{d.relative(string(r.Name)), dnswire.TypeName(r.Type)}
-		if byName[key] == nil {
-			byName[key] = object{"name": key[0], "type": key[1], "ttl": float64(r.TTL), "values": []any{}}
-			sets = append(sets, byName[key])
-		}
-		byName[key]["values"] = append(byName[key]["values"].([]any), r.Data())
-	}
-	return sets
+// setKey identifies a record set.
+type setKey struct {
+	name   dnswire.Name
+	rrtype uint16
 }
 
-// anyZone lets the parser accept every $ORIGIN, whichever zones an edit adds or removes.
-const anyZone dnswire.Name = "."
+// openRecordSets groups the matching static records by name and type, and adds them to the list of
+// record sets. That list holds only those that were asked for, because a zone can have 100,000.
+func (d *Document) openRecordSets(matches func(dnswire.Name) bool) {
+	list := api.ResourceKindOf(recordSet).List
+	sets, _ := d.root[list].([]any)
+	records, added := d.source.Records().Records, map[setKey]object{}
+	for i := range records {
+		r := &records[i]
+		key := setKey{r.Name, r.Type}
+		if !matches(r.Name) || d.opened[key] != nil {
+			continue
+		}
+		if added[key] == nil {
+			added[key] = object{"name": d.relative(string(r.Name)), "type": dnswire.TypeName(r.Type), "ttl": float64(r.TTL), "values": []any{}}
+			sets = append(sets, added[key])
+		}
+		added[key]["values"] = append(added[key]["values"].([]any), r.Data())
+	}
+	for key, set := range added {
+		d.opened[key] = maps.Clone(set)
+	}
+	d.root[list] = sets
+}
+
+// openRecordSet opens the record sets that NAME:TYPE may refer to.
+func (d *Document) openRecordSet(name string) {
+	owner, _, _ := strings.Cut(name, ":")
+	full, _ := d.fullName(owner) // no record has an invalid name
+	d.openRecordSets(func(n dnswire.Name) bool { return n == full })
+}
+
+func (d *Document) fullName(name string) (dnswire.Name, error) {
+	if !strings.HasSuffix(name, ".") {
+		name = strings.TrimPrefix(name+"."+text(d.root, "zone"), "@.")
+	}
+	return dnswire.ParseName(name)
+}
 
 // storeRecordSets writes changed record sets back as text. Each line has its full name and
 // TTL, because in zone file syntax a record can inherit them from one that was removed.
 func (d *Document) storeRecordSets() error {
 	k := api.ResourceKindOf(recordSet)
-	sets, opened := d.root[k.List].([]any)
+	sets, _ := d.root[k.List].([]any)
 	delete(d.root, k.List)
-	if !opened || reflect.DeepEqual(sets, d.recordSets()) {
-		return nil
-	}
-	var out strings.Builder
+	changed, lines, order := len(sets) != len(d.opened), map[setKey][]byte{}, []setKey{}
 	for _, set := range sets {
-		if err := d.writeRecordSet(&out, asObject(set)); err != nil {
+		head, err := d.recordHeader(asObject(set))
+		key := setKey{head.Name, head.Type}
+		if err == nil {
+			lines[key], err = d.appendRecordSet(lines[key], head, asObject(set))
+		}
+		if err != nil {
 			return fmt.Errorf("record set %q: %w", nameOf(k, asObject(set)), err)
 		}
+		changed, order = changed || !reflect.DeepEqual(set, d.opened[key]), append(order, key)
 	}
-	d.root["records"] = out.String()
+	if !changed {
+		return nil
+	}
+	return d.replaceRecords(lines, order)
+}
+
+// replaceRecords puts lines in the place of the opened record sets, and the remaining ones at the end.
+func (d *Document) replaceRecords(lines map[setKey][]byte, order []setKey) error {
+	file := d.source.Records()
+	if len(file.Errors) > 0 { // those entries would be lost
+		return fmt.Errorf("records: line %d: %s", file.Errors[0].Line, file.Errors[0].Problem)
+	}
+	out := make([]byte, 0, len(d.source.Document))
+	place := func(key setKey) {
+		out = append(out, lines[key]...)
+		delete(lines, key)
+	}
+	for i := range file.Records {
+		if key := (setKey{file.Records[i].Name, file.Records[i].Type}); d.opened[key] != nil {
+			place(key)
+		} else {
+			out = file.AppendLine(out, i)
+		}
+	}
+	for _, key := range order {
+		place(key)
+	}
+	d.root["records"] = string(out)
 	return nil
 }
 
-func (d *Document) writeRecordSet(out *strings.Builder, set object) error {
-	head, err := d.recordHeader(set)
-	if err != nil {
-		return err
-	}
+func (d *Document) appendRecordSet(out []byte, head dnswire.Record, set object) ([]byte, error) {
 	var values []string
 	if convert(set["values"], &values) != nil || len(values) == 0 {
-		return errors.New(`values: must be a list of at least one string, such as ["192.0.2.1"]`)
+		return nil, errors.New(`values: must be a list of at least one string, such as ["192.0.2.1"]`)
 	}
 	zone, _ := dnswire.ParseHostName(text(d.root, "zone"))
 	for _, value := range values {
 		data, err := dnswire.ParseData(head, value, zone)
 		if err != nil {
-			return fmt.Errorf("values: %.80q: %w", value, err)
+			return nil, fmt.Errorf("values: %.80q: %w", value, err)
 		}
-		fmt.Fprintf(out, "%s %d IN %s %s\n", head.Name, head.TTL, dnswire.TypeName(head.Type), data)
+		out = append(head.AppendHeader(out), data+"\n"...)
 	}
-	return nil
+	return out, nil
 }
 
 // recordHeader returns the name, type and TTL of a record set.
@@ -87,10 +138,6 @@ func (d *Document) recordHeader(set object) (r dnswire.Record, err error) {
 	if r.Type, err = dnswire.ParseType(text(set, "type")); err != nil {
 		return r, fmt.Errorf("the name must have the form NAME:TYPE, such as mail:MX: %w", err)
 	}
-	name := text(set, "name")
-	if !strings.HasSuffix(name, ".") {
-		name = strings.TrimPrefix(name+"."+text(d.root, "zone"), "@.")
-	}
-	r.Name, err = dnswire.ParseName(name)
+	r.Name, err = d.fullName(text(set, "name"))
 	return r, err
 }

@@ -23,22 +23,9 @@ func (d *Document) RelativeNames(changes []api.ResourceChange) (out []api.Findin
 		var values []string
 		_ = convert(given, &values) // Apply reports invalid values
 		name, rrtype, _ := strings.Cut(c.Name, ":")
-		for _, warning := range dnswire.RelativeNameWarnings(name, rrtype, values, d.zones()) {
+		for _, warning := range dnswire.RelativeNameWarnings(name, rrtype, values, d.source.Zones()) {
 			out = append(out, api.Finding{Rule: "relative_name", Severity: "warning", Text: warning})
 		}
 	}
 	return out
-}
-
-// zones returns the zone of the service, followed by the other served zones.
-func (d *Document) zones() []dnswire.Name {
-	main, _ := dnswire.ParseHostName(text(d.root, "zone")) // the compiler checks it
-	zones := []dnswire.Name{main}
-	hosts, _ := d.root["hostnames"].([]any)
-	for _, h := range hosts {
-		if zone, err := dnswire.ParseHostName(text(asObject(h), "name")); err == nil && text(asObject(h), "dns") == "zone" {
-			zones = append(zones, zone)
-		}
-	}
-	return zones
 }

@@ -4,10 +4,15 @@ import (
 	"testing"
 
 	"meridian/admin/api"
+	"meridian/configs"
 )
 
 func TestRelativeNames(t *testing.T) {
-	d := &Document{root: object{"zone": "shop.example", "hostnames": []any{object{"name": "shop.de", "dns": "zone"}}}}
+	b, err := configs.NewBundle("service.yaml", []byte("{zone: shop.example, hostnames: [{name: shop.de, dns: zone}]}"), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	d := &Document{source: b}
 	for _, tc := range []struct {
 		change api.ResourceChange
 		want   int

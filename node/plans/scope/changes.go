@@ -1,27 +1,22 @@
 package scope
 
-import (
-	"maps"
-	"slices"
-)
+import "slices"
 
 // Changes describes the objects that differ between two plans, and lists the profiles that use
 // them. profiles is nil if a change may concern any profile.
 func Changes(before, after *Index) (descriptions, profiles []string) {
-	c, owners := change{before: before, after: after}, map[string]bool{}
-	for _, o := range c.objects() {
+	var owners []string
+	c := change{before: before, after: after}
+	for _, o := range c.objectsWith(c.modifies) {
 		verb := "changed "
 		switch {
-		case !c.modifies(o):
-			continue
 		case !before.has(o):
 			verb = "added "
 		case !after.has(o):
 			verb = "removed "
 		}
 		descriptions = append(descriptions, verb+o.String())
-		maps.Copy(owners, before.owners[o])
-		maps.Copy(owners, after.owners[o])
+		owners = append(append(owners, before.owners[o]...), after.owners[o]...)
 	}
 	return descriptions, profilesIn(owners)
 }
@@ -31,9 +26,9 @@ func (x *Index) BackendProfiles(name string) []string {
 	return profilesIn(x.owners[backend.named(name)])
 }
 
-func profilesIn(owners map[string]bool) []string {
-	if owners[cluster] {
+func profilesIn(owners []string) []string {
+	if slices.Contains(owners, cluster) {
 		return nil
 	}
-	return slices.Sorted(maps.Keys(owners))
+	return slices.Compact(slices.Sorted(slices.Values(owners)))
 }

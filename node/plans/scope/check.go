@@ -48,14 +48,16 @@ func CheckFiles(profiles []string, before *Index, after *configs.Bundle) error {
 // Check returns an error unless a token that is limited to profiles may make the change from
 // before to after. The error names objects, but never quotes a secret.
 func Check(profiles []string, grants []Grant, before, after *Index) error {
+	before.addDestinations()
+	after.addDestinations()
 	c := change{profiles, grants, before, after}
-	objects := c.objects()
+	objects := c.objectsWith(func(o object) bool { return o.kind == api || c.modifies(o) })
 	for _, o := range objects {
 		if err := c.checkObject(o); err != nil {
 			return fmt.Errorf("%s %w", o, err)
 		}
 	}
-	return cmp.Or(c.checkHosts(), c.checkOtherProfiles(), c.checkTTLs(), c.checkTraffic(objects), c.checkDestinations(objects))
+	return cmp.Or(c.checkHosts(), c.checkOtherProfiles(), c.checkTTLs(), c.checkTraffic(objects), c.checkDestinations())
 }
 
 type change struct {
@@ -65,17 +67,31 @@ type change struct {
 }
 
 // objects lists the objects of both plans in a fixed order.
-func (c change) objects() []object {
-	all := maps.Clone(c.before.content)
-	maps.Copy(all, c.after.content)
-	return slices.SortedFunc(maps.Keys(all), func(a, b object) int {
-		return cmp.Or(cmp.Compare(a.kind, b.kind), cmp.Compare(a.name, b.name))
+func (c change) objects() []object { return c.objectsWith(func(object) bool { return true }) }
+
+// objectsWith lists those that meet a condition.
+func (c change) objectsWith(condition func(object) bool) (out []object) {
+	for o := range c.before.content {
+		if condition(o) {
+			out = append(out, o)
+		}
+	}
+	for o := range c.after.content {
+		if !c.before.has(o) && condition(o) {
+			out = append(out, o)
+		}
+	}
+	slices.SortFunc(out, func(a, b object) int {
+		return cmp.Or(strings.Compare(string(a.kind), string(b.kind)), strings.Compare(a.name, b.name))
 	})
+	return out
 }
 
 // modifies reports whether the definition of an object or one of its files changes.
 func (c change) modifies(o object) bool {
-	return c.before.has(o) != c.after.has(o) || c.before.content[o] != c.after.content[o] ||
+	before, had := c.before.content[o]
+	after, has := c.after.content[o]
+	return had != has || before != after ||
 		slices.ContainsFunc(c.after.uses[o], func(f object) bool { return f.kind == file && c.modifies(f) })
 }
 

@@ -89,10 +89,7 @@ func index(t *testing.T, text string) *scope.Index {
 	if err != nil {
 		t.Fatal(err)
 	}
-	x, err := scope.NewIndex(b, s, &configs.Node{Gateway: &configs.NodeGateway{Backend: &url.URL{Scheme: "http", Host: "127.0.0.1:9000"}}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	x := scope.NewIndex(b, s, &configs.Node{Gateway: &configs.NodeGateway{Backend: &url.URL{Scheme: "http", Host: "127.0.0.1:9000"}}})
 	return x
 }
 

@@ -101,7 +101,11 @@ func (c change) addedDestinations(o object) []destination {
 }
 
 // checkDestinations rejects the destinations that the team neither uses nor has been granted.
-func (c change) checkDestinations(objects []object) error {
+func (c change) checkDestinations() error {
+	objects := c.objectsWith(func(o object) bool { return c.after.owns(c.profiles, o) && len(c.addedDestinations(o)) > 0 })
+	if len(objects) == 0 {
+		return nil
+	}
 	inUse := map[destination]bool{}
 	for o, list := range c.before.destinations {
 		if c.before.owns(c.profiles, o) {
@@ -117,9 +121,6 @@ func (c change) checkDestinations(objects []object) error {
 		}
 	}
 	for _, o := range objects {
-		if !c.after.owns(c.profiles, o) {
-			continue
-		}
 		for _, d := range c.addedDestinations(o) {
 			if err := c.checkUse(d.address(), false); err != nil {
 				return fmt.Errorf("%s %w", o, err)

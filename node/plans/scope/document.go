@@ -18,59 +18,64 @@ type documentReader struct {
 
 // addDocument adds the objects of a bundle, and their references to secrets, named values,
 // certificates and files.
-func (x *Index) addDocument(b *configs.Bundle) error {
+func (x *Index) addDocument(b *configs.Bundle) {
 	for _, f := range b.Files {
 		x.content[file.named(f.Name)] = string(f.Data)
-	}
-	var sections map[string]json.RawMessage
-	if err := json.Unmarshal(b.Document, &sections); err != nil {
-		return err
 	}
 	lists := map[string]kind{
 		"profiles": profile, "apis": api, "backends": backend, "namedValues": namedValue,
 		"fragments": fragment, "products": product, "clientCertificates": certificate,
 	}
 	r := documentReader{x, regexp.MustCompile(`\{\{([^{}]+)\}\}`)}
-	for name, text := range sections {
-		var err error
-		if k, isList := lists[name]; isList {
-			err = r.addList(k, text)
-		} else {
-			err = r.add(section.named(name), text)
+	for _, s := range b.Sections() {
+		k, isList := lists[s.Key]
+		if !isList {
+			r.add(section.named(s.Key), s.JSON)
+			continue
 		}
-		if err != nil {
-			return err
+		for _, entry := range s.Entries {
+			name := configs.EntryName(entry)
+			if k == profile {
+				name = ProfileName(x.service, name)
+			}
+			r.add(k.named(name), entry)
 		}
 	}
-	return nil
 }
 
-func (r documentReader) addList(k kind, text []byte) error {
-	var items []json.RawMessage
-	if err := json.Unmarshal(text, &items); err != nil {
-		return err
+func (r documentReader) add(o object, text string) {
+	r.index.content[o] += text // names that fold to the same must not hide each other
+	if mayHaveReferences(text) {
+		var value any
+		_ = json.Unmarshal([]byte(text), &value) // the bundle has encoded it
+		r.walk(o, "", value)
 	}
-	for _, item := range items {
-		var head struct{ Name string }
-		if err := json.Unmarshal(item, &head); err != nil {
-			return err
-		}
-		if k == profile {
-			head.Name = ProfileName(r.index.service, head.Name)
-		}
-		if err := r.add(k.named(head.Name), item); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
-func (r documentReader) add(o object, text []byte) error {
-	var value any
-	err := json.Unmarshal(text, &value)
-	r.index.content[o] += string(text) // names that fold to the same must not hide each other
-	r.walk(o, "", value)
-	return err
+// mayHaveReferences saves decoding most entries of a canonical document.
+func mayHaveReferences(text string) bool {
+	for end := 1; end < len(text); end++ {
+		if text[end] != ':' || text[end-1] != '"' {
+			continue
+		}
+		if key := text[strings.LastIndexByte(text[:end-1], '"')+1 : end-1]; referencedBy(key) != "" {
+			return true
+		}
+	}
+	return strings.Contains(text, "{{")
+}
+
+// referencedBy returns the kind of object that a key names, or "".
+func referencedBy(field string) kind {
+	switch field {
+	case "secret", "passwordSecret":
+		return secret
+	case "clientCertificate", "certificateIds", "certificate":
+		return certificate
+	case "file", "caFile", "crlFile", "roots", "latency":
+		return file
+	}
+	return ""
 }
 
 func (r documentReader) walk(from object, field string, value any) {
@@ -94,14 +99,15 @@ func (r documentReader) addReferences(from object, field, text string) {
 	for _, match := range r.namedValue.FindAllStringSubmatch(text, -1) {
 		values = append(values, strings.TrimSpace(match[1]))
 	}
-	switch field {
-	case "secret", "passwordSecret":
+	switch referencedBy(field) {
+	case secret:
 		x.link(from, secret.named(text))
-	case "clientCertificate", "certificateIds", "certificate":
+	case certificate:
 		x.link(from, x.certificate(text))
-	case "file", "caFile", "crlFile", "roots", "latency":
+	case file:
 		values = append(values, policy.NamedValues([]byte(x.content[file.named(text)]))...)
 		x.link(from, file.named(text))
+	default:
 	}
 	for _, name := range values {
 		x.link(from, namedValue.named(name))

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
+	"unicode"
 
 	"meridian/configs"
 	"meridian/gateway/policy"
@@ -43,7 +45,8 @@ type object struct {
 
 // named returns an object of the kind, with its name in canonical form.
 func (k kind) named(name string) object {
-	if slices.Contains([]kind{profile, api, backend, certificate, product}, k) {
+	needsFolding := strings.ContainsFunc(name, func(r rune) bool { return r > unicode.MaxASCII || 'A' <= r && r <= 'Z' })
+	if needsFolding && slices.Contains([]kind{profile, api, backend, certificate, product}, k) {
 		name = strings.ToLower(strings.ToUpper(name)) // equal wherever strings.EqualFold is true
 	}
 	return object{k, name}
@@ -62,33 +65,33 @@ func defaultBackend() object { return object{kind: backend} }
 // cluster owns the objects that no limited token can own. It is not a valid profile name.
 const cluster = ""
 
-// Index holds the objects of a plan and their owners. It is immutable.
+// Index holds the objects of a plan and their owners. It is safe for concurrent use.
 type Index struct {
 	service *configs.Service
 	content map[object]string // the definition of each object in the bundle
 	uses    map[object][]object
-	owners  map[object]map[string]bool
-	targets map[string]string // the profile of each health target
+	owners  map[object][]string // may have duplicates
+	targets map[string]string   // the profile of each health target
 
-	destinations  map[object][]destination
-	resolvers     map[object][]object           // the profiles that an object's destinations resolve through
-	expanded      map[profileUse]bool           // visited by addTargets
-	endpoints     map[object][]routing.Endpoint // by profile
-	locationPorts map[destination]bool          // the ports of locations that every team may probe
+	destinationsOnce sync.Once // see addDestinations
+	destinations     map[object][]destination
+	resolvers        map[object][]object           // the profiles that an object's destinations resolve through
+	expanded         map[profileUse]bool           // visited by addTargets
+	endpoints        map[object][]routing.Endpoint // by profile
+	locationPorts    map[destination]bool          // the ports of locations that every team may probe
 }
 
 // NewIndex indexes a bundle and the service that it compiles to. The default backend and the
 // secrets in the node file, which may be nil, belong to the cluster.
-func NewIndex(b *configs.Bundle, s *configs.Service, n *configs.Node) (*Index, error) {
+func NewIndex(b *configs.Bundle, s *configs.Service, n *configs.Node) *Index {
+	size := len(s.Plan.Profiles) + len(s.APIs) + len(s.Backends) + len(s.Pools) + len(b.Files)
 	x := &Index{
-		service: s, content: map[object]string{}, uses: map[object][]object{},
-		owners: map[object]map[string]bool{}, targets: map[string]string{},
+		service: s, content: make(map[object]string, size), uses: make(map[object][]object, size),
+		owners: make(map[object][]string, size), targets: make(map[string]string, len(s.Monitors)),
 		destinations: map[object][]destination{}, resolvers: map[object][]object{}, expanded: map[profileUse]bool{},
 		endpoints: map[object][]routing.Endpoint{}, locationPorts: map[destination]bool{},
 	}
-	if err := x.addDocument(b); err != nil {
-		return nil, fmt.Errorf("indexing the plan: %w", err)
-	}
+	x.addDocument(b)
 	x.addProfiles()
 	x.addBackends()
 	x.addAPIs()
@@ -99,7 +102,7 @@ func NewIndex(b *configs.Bundle, s *configs.Service, n *configs.Node) (*Index, e
 		}
 	}
 	x.assignOwners()
-	return x, nil
+	return x
 }
 
 func (x *Index) link(from, to object) { x.uses[from] = append(x.uses[from], to) }
@@ -112,7 +115,7 @@ func (x *Index) assignOwners() {
 			x.assign(api.named(a.Name), owner)
 		}
 	}
-	used := map[object]bool{}
+	used := make(map[object]bool, len(x.content))
 	for _, list := range x.uses {
 		for _, o := range list {
 			used[o] = true
@@ -130,13 +133,11 @@ func (x *Index) assignOwners() {
 
 // assign adds an owner to an object and to everything that it uses.
 func (x *Index) assign(o object, owner string) {
-	if x.owners[o][owner] {
+	owners := x.owners[o]
+	if len(owners) > 0 && owners[len(owners)-1] == owner {
 		return
 	}
-	if x.owners[o] == nil {
-		x.owners[o] = map[string]bool{}
-	}
-	x.owners[o][owner] = true
+	x.owners[o] = append(owners, owner)
 	for _, next := range x.uses[o] {
 		x.assign(next, owner)
 	}
@@ -169,7 +170,7 @@ func (x *Index) owns(profiles []string, o object) bool {
 	case x.owners[o] == nil:
 		return isListed(x.ownerByPrefix(o))
 	}
-	for owner := range x.owners[o] {
+	for _, owner := range x.owners[o] {
 		if !isListed(owner) {
 			return false
 		}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"meridian/configs"
+	"meridian/dnsserver"
 	"meridian/internal/network/dnswire"
 )
 
@@ -34,16 +35,20 @@ func (x *Index) ownsRecordSet(profiles []string, set string) bool {
 	if !strings.EqualFold(rrtype, "CNAME") || !x.listsName(profiles, name) {
 		return false
 	}
+	name = x.canonical(name)
 	return !slices.ContainsFunc(x.records(), func(r dnswire.Record) bool {
-		return x.canonical(string(r.Name)) == x.canonical(name) && !x.ownsRecord(profiles, &r)
+		return x.canonical(string(r.Name)) == name && !x.ownsRecord(profiles, &r)
 	})
 }
 
 // records returns the static records of all zones.
-func (x *Index) records() (all []dnswire.Record) {
+func (x *Index) records() []dnswire.Record { return x.changedRecords(nil) }
+
+// changedRecords returns at least those that the other zones lack.
+func (x *Index) changedRecords(others []dnsserver.Zone) (all []dnswire.Record) {
 	for i := range x.service.Zones {
 		zone := &x.service.Zones[i]
-		all = append(append(all, zone.Records...), x.service.ForeignKeys[zone.Origin]...)
+		all = append(append(all, zone.ChangedRecords(others)...), x.service.ForeignKeys[zone.Origin]...)
 	}
 	return all
 }
@@ -52,10 +57,10 @@ func (x *Index) records() (all []dnswire.Record) {
 func (x *Index) recordsNotIn(other *Index) []dnswire.Record {
 	text := func(r dnswire.Record) string { return fmt.Sprintln(r.Name, r.Type, r.TTL, r.Data()) }
 	known := map[string]bool{}
-	for _, r := range other.records() {
+	for _, r := range other.changedRecords(x.service.Zones) {
 		known[text(r)] = true
 	}
-	return slices.DeleteFunc(x.records(), func(r dnswire.Record) bool { return known[text(r)] })
+	return slices.DeleteFunc(x.changedRecords(other.service.Zones), func(r dnswire.Record) bool { return known[text(r)] })
 }
 
 // checkRecords rejects all changes of static records except those of the team's CNAME records.

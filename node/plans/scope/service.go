@@ -24,6 +24,22 @@ func (x *Index) addProfiles() {
 			}
 		}
 	}
+	for i := range x.service.Monitors {
+		if m := &x.service.Monitors[i]; m.Profile != "" {
+			x.targets[string(m.ID)] = string(m.Profile)
+		}
+	}
+}
+
+// addDestinations adds those of endpoints and backends, which only Check needs.
+func (x *Index) addDestinations() {
+	x.destinationsOnce.Do(func() {
+		x.addEndpointDestinations()
+		x.addBackendDestinations()
+	})
+}
+
+func (x *Index) addEndpointDestinations() {
 	gatewayPorts := map[string]string{}
 	for i := range x.service.Gateways {
 		g := &x.service.Gateways[i]
@@ -33,7 +49,6 @@ func (x *Index) addProfiles() {
 	for i := range x.service.Monitors {
 		m := &x.service.Monitors[i]
 		if m.Profile != "" {
-			x.targets[string(m.ID)] = string(m.Profile)
 			x.addProbes(profile.named(string(m.Profile)), m.Parts(), gateways[m.Refines])
 			continue
 		}
@@ -70,7 +85,7 @@ func withTiming(c healthprobe.Check, of *healthprobe.Check) *healthprobe.Check {
 	return &c
 }
 
-func (x *Index) addBackends() {
+func (x *Index) addBackendDestinations() {
 	s, probePorts := x.service, map[string][]uint16{}
 	for i := range s.Probes {
 		for _, t := range s.Probes[i].Parts() {
@@ -82,10 +97,8 @@ func (x *Index) addBackends() {
 	for i := range s.Backends {
 		b := &s.Backends[i]
 		from, d := backend.named(b.Name), urlDestination(b.URL, forRequests)
-		x.link(from, d.address())
 		if k := b.Service; k.Name != "" { // a Kubernetes Service has several host names
 			d = destination{host: k.Namespace + "/" + k.Name, port: cmp.Or(k.PortName, d.port)}
-			x.link(from, address.named(d.host))
 		}
 		x.addDestination(from, d)
 		for _, port := range probePorts[b.Name] {
@@ -94,6 +107,17 @@ func (x *Index) addBackends() {
 		}
 		if b.Proxy != nil {
 			x.addDestination(from, urlDestination(b.Proxy, forRequests))
+		}
+	}
+}
+
+func (x *Index) addBackends() {
+	s := x.service
+	for i := range s.Backends {
+		b := &s.Backends[i]
+		x.link(backend.named(b.Name), urlDestination(b.URL, forRequests).address())
+		if k := b.Service; k.Name != "" {
+			x.link(backend.named(b.Name), address.named(k.Namespace+"/"+k.Name))
 		}
 	}
 	for i := range s.Pools {

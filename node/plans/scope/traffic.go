@@ -3,20 +3,27 @@ package scope
 import (
 	"fmt"
 	"slices"
+	"sync"
 )
 
 // checkTraffic checks a change against the policies that run on the requests it affects.
+// objects includes all APIs and all modified objects.
 func (c change) checkTraffic(objects []object) error {
-	changedBackends := slices.DeleteFunc(slices.Clone(objects), func(o object) bool {
-		return o.kind != backend || !c.after.has(o) || !slices.ContainsFunc(c.after.requestPath(o), c.reroutes)
+	if !slices.ContainsFunc(objects, c.reroutes) {
+		return nil
+	}
+	changedBackends := sync.OnceValue(func() []object {
+		return c.objectsWith(func(o object) bool {
+			return o.kind == backend && c.after.has(o) && slices.ContainsFunc(c.after.requestPath(o), c.reroutes)
+		})
 	})
 	for _, a := range objects {
 		if a.kind != api || !c.after.has(a) {
 			continue
 		}
 		path := c.after.requestPath(a)
-		if slices.Contains(c.after.uses[a], computed.named(string(backend))) && len(changedBackends) > 0 { // it could choose any
-			path = append(path, c.after.requestPath(changedBackends[0])...)
+		if slices.Contains(c.after.uses[a], computed.named(string(backend))) && len(changedBackends()) > 0 { // it could choose any
+			path = append(path, c.after.requestPath(changedBackends()[0])...)
 		}
 		i := slices.IndexFunc(path, c.reroutes)
 		if i < 0 {

@@ -90,6 +90,9 @@ func Nearest(text string, offset int) (found Char, ok bool) {
 // ignores full-width forms in Chinese, Japanese or Korean text, and the joiners that
 // emoji and some scripts need.
 func Suspect(text string) (Char, bool) {
+	if IsASCII(text) {
+		return Char{}, false
+	}
 	eastAsian := strings.ContainsFunc(text, func(r rune) bool {
 		return r > unicode.MaxLatin1 && unicode.In(r, unicode.Han, unicode.Hiragana, unicode.Katakana, unicode.Hangul)
 	})
@@ -103,4 +106,14 @@ func Suspect(text string) (Char, bool) {
 		previous = r
 	}
 	return Char{}, false
+}
+
+// IsASCII reports whether text has only ASCII characters, none of which counts as pasted.
+func IsASCII(text string) bool {
+	for i := range len(text) {
+		if text[i] > unicode.MaxASCII {
+			return false
+		}
+	}
+	return true
 }
