@@ -229,7 +229,7 @@ func (x *exchange) appendLine(b []byte, ended time.Time, took time.Duration, fac
 		w.text("relayed_to", string(x.route.Location), maxLogText)
 		w.text("relay_reason", x.route.Reason.Code(), maxLogText)
 	}
-	w.number("bytes_in", x.body.size())
+	w.number("bytes_in", x.body.size()+x.tunneled)
 	w.number("bytes_out", x.w.sent)
 	w.millis("total_ms", took)
 	w.flag("late", x.route.Reason.Late())

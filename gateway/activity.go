@@ -4,7 +4,6 @@ import (
 	"context"
 	"math/rand/v2"
 	"net/http"
-	"slices"
 	"time"
 
 	"meridian/gateway/disposition"
@@ -51,8 +50,9 @@ func (g *Gateway) Refresh(r *Route) {
 // findActivity completes x.route. Health checks reach a standby's backends too.
 func (x *exchange) findActivity() {
 	const grpcHealthCheck = "/grpc.health.v1.Health/Check"
-	reads := slices.Contains([]string{http.MethodGet, http.MethodHead}, x.r.Method) && x.r.Header["Upgrade"] == nil
-	if !x.probe || !reads && x.r.URL.Path != grpcHealthCheck {
+	reads := x.r.Method == http.MethodGet || x.r.Method == http.MethodHead
+	healthCheck := x.probe && (reads && x.r.Header["Upgrade"] == nil || x.r.URL.Path == grpcHealthCheck)
+	if !healthCheck {
 		x.route = x.g.WithActivity(x.route, x.arrival.Host)
 	}
 }

@@ -81,7 +81,7 @@ func (a *apiStats) count(x *exchange, took time.Duration) {
 		class = 0
 	}
 	a.classes[class].Add(1)
-	a.in.Add(uint64(max(0, x.body.size())))
+	a.in.Add(uint64(max(0, x.body.size()+x.tunneled)))
 	a.out.Add(uint64(max(0, x.w.sent)))
 	if !x.w.tunnel {
 		a.latency.observe(took)

@@ -56,8 +56,12 @@ func (x *exchange) identify() bool {
 	if x.conn.trusted {
 		x.applyProxyHeaders()
 	}
-	stripSpoofable(x.r.Header, x.conn.trusted)
-	stripSpoofable(x.r.Trailer, false)
+	if x.present.Internal || x.present.Forwarding {
+		stripSpoofable(x.r.Header, x.conn.trusted)
+	}
+	if x.r.Trailer != nil {
+		stripSpoofable(x.r.Trailer, false)
+	}
 	x.assignIDs()
 	return false
 }
@@ -65,7 +69,10 @@ func (x *exchange) identify() bool {
 // assignIDs gives the request a trace ID and a request ID. It keeps those that the
 // request already has if they are valid.
 func (x *exchange) assignIDs() {
-	h := x.r.Header
+	var h http.Header
+	if x.present.IDs {
+		h = x.r.Header
+	}
 	trace := sanitizeTrace(h)
 	if trace == "" {
 		x.traceParent = newTraceParent()
@@ -142,4 +149,33 @@ func isIdentityHeader(name string) bool {
 		return true
 	}
 	return false
+}
+
+// presentHeaders says which kinds of header a request has. Most requests have none of them, so one
+// pass over the names replaces many lookups.
+type presentHeaders struct {
+	Internal   bool // Meridian-*
+	Forwarding bool // headers in which proxies describe the client
+	HopByHop   bool // headers that stripHopByHop removes
+	IDs        bool // a request ID or trace context
+	Via        bool
+}
+
+// scanHeaders returns the kinds of header in h.
+func scanHeaders(h http.Header) (p presentHeaders) {
+	for name := range h {
+		switch {
+		case name == "Via":
+			p.Via = true
+		case name == headerRequestID, name == headerTraceParent, name == headerTraceState:
+			p.IDs = true
+		case hopByHop(name), name == "Host":
+			p.HopByHop = true
+		case isInternalHeader(name):
+			p.Internal = true
+		case isForwardingHeader(name), isIdentityHeader(name):
+			p.Forwarding = true
+		}
+	}
+	return p
 }

@@ -23,7 +23,6 @@ type requestBody struct {
 	inTrailer  http.Header // map in which net/http stores the trailers; nil if none were declared
 	outTrailer http.Header // trailers of the outgoing request
 	stall      stallTimer
-	minRate    *minRate
 	bytesRead  atomic.Int64 // number of bytes read
 	started    atomic.Bool  // Read has been called
 	fullDuplex bool         // an HTTP/1 response may begin before the body has been read
@@ -39,10 +38,10 @@ type requestBody struct {
 // with a declared length must keep up a minimum rate, because a stream of unknown
 // length can legitimately pause between messages.
 func (x *exchange) wrapBody() {
-	b := &x.reader
-	b.from, b.x = x.in.Body, x
+	b, limits := &requestBody{from: x.in.Body, x: x}, &x.g.opts.Limits
+	b.stall.Timeout, b.stall.Expire = limits.Stall, func() { _ = x.controller().SetReadDeadline(time.Unix(1, 0)) }
 	if x.in.ContentLength > 0 && !x.arrival.Relayed {
-		b.minRate = &minRate{grace: x.g.opts.Limits.BodyGrace, rate: x.g.opts.Limits.BodyRate}
+		b.stall.Grace, b.stall.MinRate = limits.BodyGrace, limits.BodyRate
 	}
 	if len(x.in.Trailer) > 0 {
 		b.inTrailer, b.outTrailer = x.in.Trailer, http.Header{}
@@ -72,7 +71,7 @@ func (b *requestBody) Read(p []byte) (int, error) {
 	b.started.Store(true)
 	call := b.x.grpc
 	if call == nil || b.x.in.ContentLength > 0 || !call.framing.BetweenMessages() { // a gRPC stream may pause indefinitely between messages
-		b.stall.begin(b.x.g.opts.Limits, func() { _ = b.x.controller().SetReadDeadline(time.Unix(1, 0)) }, b.minRate)
+		b.stall.begin()
 	}
 	n, err := b.from.Read(p)
 	b.stall.done(n)

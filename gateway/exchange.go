@@ -3,6 +3,7 @@ package gateway
 import (
 	"net/http"
 	"net/http/httptrace"
+	"runtime"
 	"time"
 
 	"meridian/gateway/disposition"
@@ -15,7 +16,7 @@ import (
 )
 
 // exchange holds the state of one request and its response. It embeds everything that
-// they need, so that it takes a single allocation. It is not reused.
+// a request without a body needs, to save allocations. It is not reused.
 type exchange struct {
 	g           *Gateway
 	in          *http.Request // the incoming request, which shares its Header map with r and may be the same as r
@@ -35,6 +36,7 @@ type exchange struct {
 	failover    *relayResult // set if a request that was to be served here has been relayed
 	relaying    bool         // counted in Gateway.relaying
 	start       time.Time
+	tunneled    int64 // bytes that the client has sent through a tunnel
 	outcome     Outcome
 	reason      Reason // set if the request was refused or its response was cut short
 	certError   error  // why the client's certificate was refused
@@ -43,18 +45,19 @@ type exchange struct {
 	closeConn   bool // close the connection after this response
 	record      record.Record
 
+	ctx           record.Context
 	informational informationalGate
 	hooks         httptrace.ClientTrace
 	headerValues  [numHeaderSlots]string
 	writer        responseWriter // storage for w
-	reader        requestBody    // storage for body
 
 	admission *admission // nil unless this gateway serves the request as the single active location
 
 	gate      Gate // nil if the request is not steered
 	measured  outlier.Request
-	responded bool // the next hop has returned a response
-	probe     bool // the request arrived with headerProbe
+	responded bool           // the next hop has returned a response
+	present   presentHeaders // in the request as it arrived
+	probe     bool           // the request arrived with headerProbe
 }
 
 // Record implements record.Holder.
@@ -89,6 +92,9 @@ func (g *Gateway) steps() []step {
 func (g *Gateway) handler(relays bool) http.Handler {
 	steps := g.steps()
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.ProtoMajor == 2 {
+			growStack(false)
+		}
 		g.inFlight.Add(1)
 		defer g.inFlight.Add(-1)
 		if relays {
@@ -109,6 +115,18 @@ func (g *Gateway) handler(relays bool) http.Handler {
 	})
 }
 
+// growStack gives the goroutine the 16 KiB of stack that a request needs. Each HTTP/2 stream
+// starts with a small stack, which would otherwise be copied twice, with dozens of frames on it.
+// Callers pass false, so that the frame is reserved without being cleared.
+//
+//go:noinline
+func growStack(touch bool) {
+	if touch {
+		var frame [8 << 10]byte
+		runtime.KeepAlive(&frame)
+	}
+}
+
 func (g *Gateway) newExchange(w http.ResponseWriter, r *http.Request, relayed bool) *exchange {
 	c, _ := r.Context().Value(connKey{}).(*conn)
 	x := &exchange{g: g, in: r, conn: c, start: time.Now(), outcome: OutcomeRefused}
@@ -116,7 +134,8 @@ func (g *Gateway) newExchange(w http.ResponseWriter, r *http.Request, relayed bo
 	if r.ProtoMajor == 2 && r.Method != "PRI" {
 		c.combineWrites()
 	}
-	x.probe = r.Header[headerProbe] != nil
+	x.present = scanHeaders(r.Header)
+	x.probe = x.present.Internal && r.Header[headerProbe] != nil
 	x.arrival = Arrival{Client: c.client, Scheme: "http", Host: HostOf(r.Host), Relayed: relayed}
 	if r.TLS != nil {
 		x.arrival.Scheme = "https"
@@ -124,12 +143,12 @@ func (g *Gateway) newExchange(w http.ResponseWriter, r *http.Request, relayed bo
 	x.writer = responseWriter{ResponseWriter: w, x: x}
 	x.w = &x.writer
 	x.hooks.Got1xxResponse = x.forwardInformational
-	ctx := httptrace.WithClientTrace(record.With(r.Context(), x), &x.hooks)
+	x.ctx = record.Context{Context: httptrace.WithClientTrace(r.Context(), &x.hooks), Holder: x}
 	if front.Serves(w) && r.Body == http.NoBody {
-		*r = *r.WithContext(ctx)
+		*r = *r.WithContext(&x.ctx)
 		x.r = r
 	} else {
-		x.r = r.WithContext(ctx) // make a copy, because the server inspects the original afterwards
+		x.r = r.WithContext(&x.ctx) // make a copy, because the server inspects the original afterwards
 	}
 	urlpath.Preserve(r.URL)
 	x.target, x.r.RequestURI, x.r.Close = r.RequestURI, "", false
@@ -231,3 +250,6 @@ func (x *exchange) clientGone() bool {
 func (x *exchange) controller() *http.ResponseController {
 	return http.NewResponseController(x.w.ResponseWriter)
 }
+
+// now returns the current time. It reads only the monotonic clock, whereas time.Now reads two.
+func (x *exchange) now() time.Time { return x.start.Add(time.Since(x.start)) }

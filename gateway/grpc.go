@@ -86,7 +86,7 @@ func (x *exchange) respondGRPC(res *http.Response) {
 	}
 	h := x.w.Header()
 	copyEndToEnd(h, res.Header)
-	h["Via"] = x.g.via.appendTo(h["Via"], protocolOf(res.ProtoMajor, 1))
+	x.g.via.add(h, res.ProtoMajor, 1)
 	_, hasStatus := grpcwire.StatusOf(h)
 	if res.StatusCode != http.StatusOK || !grpcwire.HasContentType(h) || hasStatus && res.ContentLength == 0 {
 		x.sendTrailersOnly(res.StatusCode, readErrorBody(res), h.Get("Content-Type"))

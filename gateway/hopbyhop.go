@@ -46,12 +46,15 @@ func stripHopByHop(h http.Header) {
 // copyEndToEnd copies the headers of a response, except for hop-by-hop ones. Both maps
 // then share the value slices.
 func copyEndToEnd(to, from http.Header) {
+	var connection []string
 	for name, values := range from {
 		if !hopByHop(name) {
 			to[name] = values
+		} else if name == "Connection" {
+			connection = values
 		}
 	}
-	dropConnectionHeaders(to, from["Connection"])
+	dropConnectionHeaders(to, connection)
 }
 
 // dropConnectionHeaders removes the headers that the Connection header lists.

@@ -32,8 +32,11 @@ func (x *exchange) setHeader(h http.Header, slot int, name, value string) {
 // place.
 func (x *exchange) prepareOutgoing(scheme, host string) {
 	h := x.r.Header
-	upgrade := x.upgradeProtocol()
-	stripHopByHop(h)
+	upgrade := ""
+	if x.present.HopByHop {
+		upgrade = x.upgradeProtocol()
+		stripHopByHop(h)
+	}
 	if upgrade != "" {
 		x.setHeader(h, slotConnection, "Connection", "Upgrade")
 		x.setHeader(h, slotUpgrade, "Upgrade", upgrade)
@@ -43,7 +46,7 @@ func (x *exchange) prepareOutgoing(scheme, host string) {
 	}
 	x.r.URL.Scheme, x.r.URL.Host = scheme, host
 	x.setForwardedHeaders(h)
-	h["Via"] = x.g.via.appendTo(h["Via"], protocolOf(x.in.ProtoMajor, x.in.ProtoMinor))
+	x.g.via.add(h, x.in.ProtoMajor, x.in.ProtoMinor)
 	x.setHeader(h, slotRequestID, headerRequestID, x.arrival.ID)
 	if x.traceParent != "" {
 		x.setHeader(h, slotTraceParent, headerTraceParent, x.traceParent)
@@ -79,14 +82,4 @@ func upgradeAllowed(protocol string) bool {
 		return false
 	}
 	return !strings.ContainsAny(name, ", \t")
-}
-
-func protocolOf(major, minor int) string {
-	switch {
-	case major == 2:
-		return "2.0"
-	case minor == 0:
-		return "1.0"
-	}
-	return "1.1"
 }

@@ -293,6 +293,7 @@ func FuzzClientFields(f *testing.F) {
 		for _, h := range []http.Header{{"X-Forwarded-For": {forwardedFor}}, {"Forwarded": {forwarded}}} {
 			c := &conn{client: netip.MustParseAddrPort("10.1.2.3:1"), trusted: true}
 			x := &exchange{g: &Gateway{opts: Options{Trusted: trusted}}, conn: c, r: &http.Request{Header: h, Host: host}, arrival: Arrival{Client: c.client, Scheme: "http"}}
+			x.present = scanHeaders(h)
 			x.identify()
 			if o := x.proxies; len(o.hops) > 0 && (!containsAddr(trusted, o.hops[len(o.hops)-1]) || len(o.hops) > maxForwardedHops) {
 				t.Errorf("got client %s by %v", o.client, o.hops)

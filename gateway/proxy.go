@@ -9,7 +9,6 @@ import (
 	"strconv"
 	"sync"
 	"syscall"
-	"time"
 
 	"meridian/gateway/record"
 )
@@ -33,7 +32,7 @@ func (x *exchange) forward(next nextHop) {
 	}
 	x.informational.stop()
 	if x.responded = err == nil; x.gate != nil {
-		x.measured.Responded(x.start.Add(time.Since(x.start))) // reads only one of the clocks
+		x.measured.Responded(x.now())
 	}
 	if err == nil && x.outcome == OutcomeRelayed && x.g.opts.Relayed != nil {
 		x.g.opts.Relayed(x.r, res)
@@ -131,7 +130,7 @@ func (x *exchange) respond(res *http.Response) {
 	}
 	h := x.w.Header()
 	copyEndToEnd(h, res.Header)
-	h["Via"] = x.g.via.appendTo(h["Via"], protocolOf(res.ProtoMajor, 1))
+	x.g.via.add(h, res.ProtoMajor, 1)
 	announced := declareTrailers(h, res.Trailer)
 	setContentHeaders(h, res)
 	if x.headerValues[slotUpgrade] != "" { // a refused handshake can list the supported versions
@@ -166,7 +165,7 @@ func (x *exchange) interruptReason(err error) Reason {
 		return ReasonRevoked
 	case x.body.slow():
 		return ReasonSlowBody
-	case x.w.failed && (x.w.stall.expired() || errors.Is(err, os.ErrDeadlineExceeded)):
+	case x.w.failed && (x.w.stall != nil && x.w.stall.expired() || errors.Is(err, os.ErrDeadlineExceeded)):
 		return ReasonSlowClient
 	case x.pastDeadline():
 		return ReasonDeadline

@@ -17,8 +17,8 @@ type responseWriter struct {
 	status int // 0 until the response headers are written
 	failed bool
 	tunnel bool
-	sent   int64      // bytes of body or tunnel data sent
-	stall  stallTimer // detects HTTP/2 writes that stall on the client's flow control
+	sent   int64       // bytes of body or tunnel data sent
+	stall  *stallTimer // detects HTTP/2 writes that stall on flow control; nil before the first one
 }
 
 // WriteHeader implements http.ResponseWriter.
@@ -80,7 +80,7 @@ const http2BufferSize = 4 << 10
 // handler has returned, so a write deadline replaces the stall timer as protection
 // against a client that withholds flow-control credit.
 func (w *responseWriter) writeSmall(p []byte) error {
-	_ = w.x.controller().SetWriteDeadline(time.Now().Add(w.x.g.opts.Limits.Stall)) // HTTP/2 streams always support deadlines
+	_ = w.x.controller().SetWriteDeadline(w.x.now().Add(w.x.g.opts.Limits.Stall)) // HTTP/2 streams always support deadlines
 	n, err := w.ResponseWriter.Write(p)
 	w.sent += int64(n)
 	w.failed = w.failed || err != nil
@@ -104,7 +104,10 @@ func (w *responseWriter) beginWrite() {
 	if w.x.in.ProtoMajor < 2 {
 		return
 	}
-	w.stall.begin(w.x.g.opts.Limits, func() { _ = w.x.controller().SetWriteDeadline(time.Unix(1, 0)) }, nil)
+	if w.stall == nil {
+		w.stall = &stallTimer{Timeout: w.x.g.opts.Limits.Stall, Expire: w.x.abortResponse}
+	}
+	w.stall.begin()
 }
 
 // endWrite reports a completed write of n bytes to the stall timers and the frame budget.
@@ -123,7 +126,7 @@ func (w *responseWriter) endWrite(n int) {
 
 // finish stops the stall timer.
 func (w *responseWriter) finish() {
-	if w.x.in.ProtoMajor >= 2 {
+	if w.stall != nil {
 		w.stall.stop()
 	}
 }

@@ -9,8 +9,7 @@ import (
 )
 
 // sampleRTT measures the client's round-trip time on the first request of a connection,
-// and again whenever a sample is due. It must run before the forwarding headers are
-// removed from the request.
+// and again whenever a sample is due.
 func (x *exchange) sampleRTT() bool {
 	c, sink := x.conn, x.g.opts.Samples
 	if !c.schedule.Due(sink, x.start.Sub(c.opened)) {
@@ -41,12 +40,8 @@ func (x *exchange) skipReason() (reason sampling.Reason, skip bool) {
 // proxied reports whether a request comes from a trusted proxy or through the PROXY
 // protocol, or has a header that proxies add.
 func (x *exchange) proxied() bool {
-	for name := range x.in.Header {
-		if name == "Via" || name == "Cdn-Loop" || isForwardingHeader(name) || isIdentityHeader(name) {
-			return true
-		}
-	}
-	return x.conn.trusted || x.conn.behindBalancer()
+	marked := x.present.Via || x.present.Forwarding || x.in.Header["Cdn-Loop"] != nil
+	return marked || x.conn.trusted || x.conn.behindBalancer()
 }
 
 // isHealthProbe recognizes Meridian's own health probes, and those of common load

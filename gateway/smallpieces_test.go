@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 )
 
 // counting responds with the size of the request body.
@@ -45,10 +46,11 @@ func TestSmallFrames(t *testing.T) {
 	t.Parallel()
 	const n, frame = 1000, 10
 	x := &exchange{g: &Gateway{opts: Options{}.withDefaults()}, in: &http.Request{ProtoMajor: 2}, conn: &conn{}}
-	x.reader.from, x.reader.x = strings.NewReader(strings.Repeat("x", n)), x
+	x.body = &requestBody{stall: stallTimer{Timeout: time.Minute}}
+	x.body.from, x.body.x = strings.NewReader(strings.Repeat("x", n)), x
 	x.conn.budget.overhead.Store(n * frame)
-	read, err := x.reader.Read(make([]byte, n))
-	x.reader.stall.stop()
+	read, err := x.body.Read(make([]byte, n))
+	x.body.stall.stop()
 	if owed := x.conn.budget.overhead.Load(); read != n || err != nil || owed != 0 {
 		t.Errorf("got %d octets, %v, and a debt of %d, want %d and none", read, err, owed, n)
 	}

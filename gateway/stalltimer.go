@@ -7,8 +7,13 @@ import (
 
 // stallTimer aborts a read or write that waits too long for the client. Time spent
 // elsewhere, such as waiting for the backend, does not count. It belongs to one
-// exchange and does nothing after stop. The zero value is ready to use.
+// exchange and does nothing after stop. Set the exported fields before its first use.
 type stallTimer struct {
+	Timeout time.Duration // limit of a single wait
+	Grace   time.Duration // total waiting time before MinRate is enforced
+	MinRate int           // bytes per second, or 0 for no minimum
+	Expire  func()        // must make the operation fail without blocking; called at most once
+
 	mu       sync.Mutex
 	timer    *time.Timer
 	since    time.Time     // start of the current wait; zero if there is none
@@ -19,27 +24,22 @@ type stallTimer struct {
 	stopped  bool
 }
 
-// minRate is the transfer rate that a stallTimer enforces after a grace period.
-type minRate struct {
-	grace time.Duration
-	rate  int // bytes per second
-}
-
-// begin records the start of a read or write. Only the arguments of the first call are
-// used. expire must make the operation fail, and is called at most once. If minimum is
-// nil, no rate is enforced.
-func (t *stallTimer) begin(l Limits, expire func(), minimum *minRate) {
+// begin records the start of a read or write.
+func (t *stallTimer) begin() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.since = time.Now()
-	if t.timer != nil || t.stopped {
-		return
+	if t.timer == nil && !t.stopped {
+		t.timer = time.AfterFunc(t.interval(), t.check)
 	}
-	interval := l.Stall / 4
-	if minimum != nil {
-		interval = min(interval, minimum.grace/4)
+}
+
+// interval returns the time between two checks.
+func (t *stallTimer) interval() time.Duration {
+	if t.MinRate > 0 {
+		return min(t.Timeout, t.Grace) / 4
 	}
-	t.timer = time.AfterFunc(interval, func() { t.check(l.Stall, interval, expire, minimum) })
+	return t.Timeout / 4
 }
 
 // done records the end of a read or write that transferred n bytes.
@@ -71,10 +71,10 @@ func (t *stallTimer) extend() {
 	t.extended = time.Now()
 }
 
-// check runs periodically and calls expire if the client is too slow. It holds the lock
-// during that call, so that nothing expires after stop. That is safe because expire
+// check runs periodically and calls Expire if the client is too slow. It holds the lock
+// during that call, so that nothing expires after stop. That is safe because Expire
 // only sets a deadline.
-func (t *stallTimer) check(stall, interval time.Duration, expire func(), minimum *minRate) {
+func (t *stallTimer) check() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.stopped {
@@ -82,18 +82,15 @@ func (t *stallTimer) check(stall, interval time.Duration, expire func(), minimum
 	}
 	if !t.since.IsZero() {
 		waiting := time.Since(t.since)
-		tooSlow := false
-		if minimum != nil {
-			beyond := t.waited + waiting - minimum.grace
-			tooSlow = beyond > 0 && float64(t.bytes) < beyond.Seconds()*float64(minimum.rate)
-		}
-		if waiting >= stall && time.Since(t.extended) >= stall || tooSlow {
+		beyond := t.waited + waiting - t.Grace
+		tooSlow := beyond > 0 && float64(t.bytes) < beyond.Seconds()*float64(t.MinRate)
+		if waiting >= t.Timeout && time.Since(t.extended) >= t.Timeout || tooSlow {
 			t.slow = true
-			expire()
+			t.Expire()
 			return
 		}
 	}
-	t.timer.Reset(interval)
+	t.timer.Reset(t.interval())
 }
 
 func (t *stallTimer) stop() {

@@ -53,7 +53,7 @@ func (x *exchange) upgradeResponse(res *http.Response) []byte {
 	h := x.w.Header()
 	clear(h)
 	copyEndToEnd(h, res.Header)
-	h["Via"] = x.g.via.appendTo(h["Via"], protocolOf(res.ProtoMajor, 1))
+	x.g.via.add(h, res.ProtoMajor, 1)
 	h["Connection"], h["Upgrade"] = []string{"Upgrade"}, res.Header["Upgrade"]
 	record.SpellWebSocketHeaders(h)
 	var out bytes.Buffer
@@ -83,8 +83,7 @@ func (x *exchange) runTunnel(client net.Conn, backend io.ReadWriteCloser, framed
 	if why := t.evicted.Load(); why != nil {
 		x.record.Reason = *why
 	}
-	x.w.sent = t.down.bytes
-	x.reader.bytesRead.Add(t.up.bytes)
+	x.w.sent, x.tunneled = t.down.bytes, t.up.bytes
 }
 
 // bufferedConn is a connection whose first bytes have already been read into a buffer.

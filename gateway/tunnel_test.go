@@ -354,3 +354,18 @@ func TestFrames(t *testing.T) {
 		}
 	})
 }
+
+func TestTunnelBytesAreLogged(t *testing.T) {
+	var log logged
+	local, back := pipeBackend(t)
+	client, _, _ := askUpgrade(t, start(t, Options{Router: routeFunc(here), Local: local, AccessLog: &log}), "")
+	_, _ = io.WriteString(client, "hello")
+	_ = client.(*net.TCPConn).CloseWrite()
+	_, _ = io.ReadAll(back)
+	_, _ = io.WriteString(back, "bye")
+	back.Close()
+	eventually(t, "the tunnel is logged", func() bool { return len(log.lines(t)) == 1 })
+	if got := log.lines(t)[0]; got["bytes_in"] != 5.0 || got["bytes_out"] != 3.0 {
+		t.Errorf("got %v, want 5 bytes in and 3 out", got)
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"net/http"
+	"slices"
 	"strings"
 )
 
@@ -20,7 +21,7 @@ const maxHops = 64
 // stable and does not reveal the node name.
 type via struct {
 	name   string
-	values map[string][]string // header value by protocol, for messages that have no Via yet; shared, and without spare capacity so that append copies it
+	values []string // for HTTP/1.0, HTTP/1.1 and HTTP/2
 }
 
 func newVia(node, location string) via {
@@ -28,20 +29,21 @@ func newVia(node, location string) via {
 	if node == "" {
 		_, _ = rand.Read(sum[:]) // never fails
 	}
-	v := via{name: "meridian-" + hex.EncodeToString(sum[:6]), values: map[string][]string{}}
-	for _, protocol := range []string{"1.0", "1.1", "2.0"} {
-		v.values[protocol] = []string{protocol + " " + v.name}
-	}
-	return v
+	name := "meridian-" + hex.EncodeToString(sum[:6])
+	return via{name, []string{"1.0 " + name, "1.1 " + name, "2.0 " + name}}
 }
 
-// appendTo returns the Via header prior with this gateway appended.
-func (v *via) appendTo(prior []string, protocol string) []string {
-	ours := v.values[protocol]
-	if len(prior) == 0 {
-		return ours
+// add appends this gateway to the Via header of a message that arrived with the given HTTP version.
+func (v *via) add(h http.Header, major, minor int) {
+	i := min(minor, 1)
+	if major == 2 {
+		i = 2
 	}
-	return append(append(make([]string, 0, len(prior)+1), prior...), ours[0])
+	values := v.values[i : i+1 : i+1] // shared, and without spare capacity so that append copies it
+	if prior := h["Via"]; len(prior) > 0 {
+		values = slices.Concat(prior, values)
+	}
+	h["Via"] = values
 }
 
 // isLoop reports whether a request has passed through this gateway too often, or
@@ -56,4 +58,6 @@ func (v *via) isLoop(h http.Header) bool {
 }
 
 // checkLoop refuses a request that is caught in a forwarding loop.
-func (x *exchange) checkLoop() bool { return x.g.via.isLoop(x.r.Header) && x.refuse(ReasonLoop) }
+func (x *exchange) checkLoop() bool {
+	return x.present.Via && x.g.via.isLoop(x.r.Header) && x.refuse(ReasonLoop)
+}

@@ -53,7 +53,21 @@ type AccessWatcher interface {
 type key struct{}
 
 // With returns a context in which Of finds the Record of h.
-func With(ctx context.Context, h Holder) context.Context { return context.WithValue(ctx, key{}, h) }
+func With(ctx context.Context, h Holder) context.Context { return &Context{ctx, h} }
+
+// Context is the result of With. A Holder can contain one to save an allocation.
+type Context struct {
+	context.Context //nolint:containedctx // the parent
+	Holder          Holder
+}
+
+// Value implements context.Context.
+func (c *Context) Value(k any) any {
+	if _, ok := k.(key); ok {
+		return c.Holder
+	}
+	return c.Context.Value(k)
+}
 
 // Of returns the Record in a request's context. It never returns nil. If the context
 // has no Holder, it returns a throwaway Record.
