@@ -5,7 +5,6 @@ import (
 	"bytes"
 	"encoding/json"
 	"io"
-	"math/bits"
 	"net/http"
 	"net/netip"
 	"strings"
@@ -15,8 +14,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
-	"pgregory.net/rapid"
 
+	"meridian/gateway/accesslog"
 	"meridian/gateway/record"
 )
 
@@ -96,8 +95,9 @@ func TestAccessLog(t *testing.T) {
 	if no := outcomes["refused"]; no["reason"] != "no_match" || no["status"] != 503.0 {
 		t.Errorf("got %v", no)
 	}
-	orders := p.off.stats.apis.get(seriesKey{location: "west", api: "orders"})
-	if n, in, out := orders.classes[2].Load(), orders.in.Load(), orders.out.Load(); n != 1 || in != 5 || out != uint64(len(text)) {
+	n := metric(t, p.off, "api_requests_total", "orders", "2xx", "west")
+	in, out := metric(t, p.off, "received_bytes_total", "orders", "west"), metric(t, p.off, "sent_bytes_total", "orders", "west")
+	if n != 1 || in != 5 || out != len(text) {
 		t.Errorf("got %d requests, %d bytes in and %d out", n, in, out)
 	}
 }
@@ -108,7 +108,7 @@ func TestAccessLogBlocks(t *testing.T) {
 	r, w := io.Pipe()
 	g := start(t, Options{Router: routeFunc(here), Local: mirror{}, AccessLog: w, Limits: Limits{LogRate: 1 << 30}})
 	client := h1(t)
-	for range maxQueued + 200 {
+	for range accesslog.MaxQueued + 200 {
 		get(t, client, "http://"+g.Addrs()[0].String())
 	}
 	if got := g.Counts().LogDropped; got == 0 {
@@ -127,101 +127,7 @@ func TestAccessLogBlocks(t *testing.T) {
 		t.Error(err)
 	}
 	w.Close()
-	if n := <-lines; uint64(n)+g.Counts().LogDropped != maxQueued+200 {
-		t.Errorf("got %d lines and %d dropped (%d before), want %d in all", n, g.Counts().LogDropped, dropped, maxQueued+200)
-	}
-}
-
-// TestSampler checks that the number of lines stays small under any load, and that
-// their factors add up to the number of events.
-func TestSampler(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
-		s := sampler{rate: uint64(rapid.IntRange(1, 200).Draw(t, "rate"))}
-		now := time.Unix(1000, 0)
-		all, sum := uint64(0), uint64(0)
-		for range rapid.IntRange(1, 5).Draw(t, "seconds") {
-			n := rapid.IntRange(0, 20_000).Draw(t, "requests")
-			lines := uint64(0)
-			all += uint64(n)
-			for range n {
-				if f := s.pick(now); f > 0 {
-					lines++
-					sum += f
-				}
-			}
-			if lines > s.rate*uint64(bits.Len(uint(n))+1) {
-				t.Fatalf("got %d lines of %d requests at rate %d", lines, n, s.rate)
-			}
-			if uint64(n) <= s.rate && s.factor.Load() == 1 && lines != uint64(n) {
-				t.Fatalf("got %d lines of %d requests at rate %d", lines, n, s.rate)
-			}
-			if sum+s.skipped.Load() != all {
-				t.Fatalf("the lines stand for %d of %d requests, %d are open", sum, all, s.skipped.Load())
-			}
-			now = now.Add(time.Second)
-		}
-	})
-}
-
-// TestSamplerSettles checks that a steady load yields about the configured rate.
-func TestSamplerSettles(t *testing.T) {
-	s := sampler{rate: 100}
-	for second := range 4 {
-		lines := 0
-		for range 10_000 {
-			if s.pick(time.Unix(int64(1000+second), 0)) > 0 {
-				lines++
-			}
-		}
-		if second > 0 && (lines < 50 || lines > 110) {
-			t.Errorf("second %d: got %d lines of 10000, want about 100", second, lines)
-		}
-	}
-}
-
-// FuzzLogString checks that any client input yields a single line of JSON.
-func FuzzLogString(f *testing.F) {
-	f.Add("/a\"\\\n\x00\xff\u2028")
-	f.Fuzz(func(t *testing.T, s string) {
-		var back string
-		line := appendString(nil, s)
-		if err := json.Unmarshal(line, &back); err != nil || bytes.ContainsAny(line, "\n\r\x00") {
-			t.Fatalf("%v in %q", err, line)
-		}
-		if want := strings.ToValidUTF8(s, "\ufffd"); len(back) < len(want) || strings.ReplaceAll(back, "\ufffd", "") != strings.ReplaceAll(want, "\ufffd", "") {
-			t.Fatalf("got %q of %q", back, s)
-		}
-	})
-}
-
-func TestSeriesOfRemovedAPIsAreDeleted(t *testing.T) {
-	var s apiSeries
-	for _, api := range []string{"", APIOther, "kept", "removed"} {
-		s.get(seriesKey{"west", api})
-	}
-	if got := *s.prune(func(api string) bool { return api == "kept" }); len(got) != 3 || got[seriesKey{"west", "removed"}] != nil {
-		t.Errorf("got %v; want all series but the removed one", got)
-	}
-}
-
-// TestSeriesAreBounded checks that the number of series stays bounded as APIs come and
-// go.
-func TestSeriesAreBounded(t *testing.T) {
-	var s apiSeries
-	var wg sync.WaitGroup
-	for range 4 {
-		wg.Go(func() {
-			for i := range 2 * maxSeries {
-				s.get(seriesKey{"west", formatInt(int64(i))}).classes[2].Add(1)
-			}
-		})
-	}
-	wg.Wait()
-	sum := uint64(0)
-	for _, a := range *s.current.Load() {
-		sum += a.classes[2].Load()
-	}
-	if n := len(*s.current.Load()); n > maxSeries+1 || sum != 8*maxSeries {
-		t.Errorf("got %d series with %d requests, want at most %d with %d", n, sum, maxSeries+1, 8*maxSeries)
+	if n := <-lines; uint64(n)+g.Counts().LogDropped != accesslog.MaxQueued+200 {
+		t.Errorf("got %d lines and %d dropped (%d before), want %d in all", n, g.Counts().LogDropped, dropped, accesslog.MaxQueued+200)
 	}
 }

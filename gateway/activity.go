@@ -41,7 +41,7 @@ func (g *Gateway) Refresh(r *Route) {
 	facts, peers := r.Activity.Facts()
 	r.Decision, r.Nodes = r.Decision.WithActivity(facts), nil
 	for _, i := range rand.Perm(len(peers)) {
-		if !g.ping(peers[i].Node).unanswered() {
+		if !g.peers.Ping(peers[i].Node).Unanswered() {
 			r.Location, r.Nodes = peers[i].Location, append(r.Nodes, peers[i].Node)
 		}
 	}

@@ -8,6 +8,9 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+
+	"meridian/gateway/servercert"
+	"meridian/gateway/stats"
 )
 
 // fakeBeacon has a script that describes the visitor.
@@ -27,7 +30,7 @@ func TestBeaconScript(t *testing.T) {
 		forwardedFor string
 		want         string
 	}{
-		{"direct", Options{Certificates: []Certificate{files}}, "", "127.0.0.1 direct=true certificate=true"},
+		{"direct", Options{Certificates: []servercert.Files{files}}, "", "127.0.0.1 direct=true certificate=true"},
 		{"unknown proxy", Options{}, "192.0.2.1", "127.0.0.1 direct=false certificate=false"},
 		{"trusted proxy", Options{Trusted: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}}, "192.0.2.1", "192.0.2.1 direct=false certificate=false"},
 	} {
@@ -65,7 +68,7 @@ func TestBeaconIsNotTraffic(t *testing.T) {
 			t.Errorf("%s %s: got %d, want %d", c.method, c.path, res.StatusCode, c.want)
 		}
 	}
-	eventually(t, "three beacon requests", func() bool { return p.off.Counts().Outcomes[OutcomeBeacon].Requests == 3 })
+	eventually(t, "three beacon requests", func() bool { return p.off.Counts().Outcomes[stats.OutcomeBeacon].Requests == 3 })
 	if c := p.off.Counts(); c.LateTotal != 0 || !c.ServedWhileOff.IsZero() || len(c.RelayedTo) != 0 {
 		t.Errorf("got %d late requests, served at %v, relayed %v; want none", c.LateTotal, c.ServedWhileOff, c.RelayedTo)
 	}

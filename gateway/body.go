@@ -8,12 +8,10 @@ import (
 	"sync/atomic"
 	"time"
 
+	"meridian/gateway/headers"
+	"meridian/gateway/watchdog"
 	"meridian/gateway/wire/front"
 )
-
-// frameHeaderSize is the worst-case framing overhead per byte of a body, which occurs
-// when each byte is sent in a separate HTTP/2 frame. Chunked encoding has less.
-const frameHeaderSize = 9
 
 // requestBody wraps the body of a request that is being forwarded. It fails if the
 // client sends too slowly, and it forwards the declared trailers.
@@ -22,7 +20,7 @@ type requestBody struct {
 	x          *exchange
 	inTrailer  http.Header // map in which net/http stores the trailers; nil if none were declared
 	outTrailer http.Header // trailers of the outgoing request
-	stall      stallTimer
+	stall      watchdog.StallTimer
 	bytesRead  atomic.Int64 // number of bytes read
 	started    atomic.Bool  // Read has been called
 	fullDuplex bool         // an HTTP/1 response may begin before the body has been read
@@ -31,7 +29,7 @@ type requestBody struct {
 	badFraming atomic.Bool // the client sent invalid framing but is still connected
 	abandoned  atomic.Bool // the body was closed early, so a failed read is not the client's fault
 	finished   atomic.Bool // the exchange has ended, so further reads fail
-	inBudget   atomic.Bool // counted in frameBudget.openBodies
+	inBudget   atomic.Bool // counted by Conn.ExpectBodies
 }
 
 // wrapBody replaces the body of the outgoing request with a requestBody. Only a body
@@ -46,7 +44,7 @@ func (x *exchange) wrapBody() {
 	if len(x.in.Trailer) > 0 {
 		b.inTrailer, b.outTrailer = x.in.Trailer, http.Header{}
 		for name := range x.in.Trailer {
-			if allowedInTrailer(name) {
+			if headers.AllowedInTrailer(name) {
 				b.outTrailer[name] = nil
 			}
 		}
@@ -54,7 +52,7 @@ func (x *exchange) wrapBody() {
 	}
 	if x.in.ProtoMajor >= 2 {
 		b.inBudget.Store(true)
-		x.conn.budget.openBodies.Add(1)
+		x.conn.ExpectBodies(1)
 	}
 	x.body, x.r.Body = b, b
 }
@@ -71,15 +69,15 @@ func (b *requestBody) Read(p []byte) (int, error) {
 	b.started.Store(true)
 	call := b.x.grpc
 	if call == nil || b.x.in.ContentLength > 0 || !call.framing.BetweenMessages() { // a gRPC stream may pause indefinitely between messages
-		b.stall.begin()
+		b.stall.Begin()
 	}
 	n, err := b.from.Read(p)
-	b.stall.done(n)
+	b.stall.Done(n)
 	if call != nil {
 		call.framing.Advance(p[:n])
 	}
 	b.bytesRead.Add(int64(n))
-	b.x.conn.budget.credit(int64(n + n*frameHeaderSize + frameAllowance))
+	b.x.conn.CreditBody(n)
 	switch {
 	case err == nil:
 	case errors.Is(err, io.EOF):
@@ -110,11 +108,11 @@ func (b *requestBody) onEOF() {
 	}
 }
 
-// releaseBudget tells the connection's frameBudget that no more of this body is
+// releaseBudget tells the connection that no more of this body is
 // expected.
 func (b *requestBody) releaseBudget() {
 	if b.inBudget.Swap(false) {
-		b.x.conn.budget.openBodies.Add(-1)
+		b.x.conn.ExpectBodies(-1)
 	}
 }
 
@@ -125,9 +123,9 @@ func (b *requestBody) finish() {
 		return
 	}
 	b.finished.Store(true)
-	b.stall.stop()
+	b.stall.Stop()
 	if !b.sawEOF.Load() && b.x.in.ProtoMajor >= 2 {
-		b.x.conn.budget.allowUnreadBody()
+		b.x.conn.CreditUnreadBody()
 	}
 	b.releaseBudget()
 	if b.sawEOF.Load() || b.x.in.ProtoMajor >= 2 || b.x.w.tunnel {
@@ -154,7 +152,7 @@ func (b *requestBody) blocksReuse() bool {
 }
 
 // slow reports whether the client sent too slowly.
-func (b *requestBody) slow() bool { return b != nil && b.stall.expired() }
+func (b *requestBody) slow() bool { return b != nil && b.stall.Expired() }
 
 // malformed reports whether the body's framing was invalid.
 func (b *requestBody) malformed() bool { return b != nil && b.badFraming.Load() }

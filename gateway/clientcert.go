@@ -10,12 +10,13 @@ import (
 	"slices"
 	"time"
 
+	"meridian/gateway/headers"
 	"meridian/gateway/mtls"
 )
 
 // headerClientCert carries the client's certificate chain to the node that serves a
 // relayed request, as concatenated DER in base64. Clients cannot set it, because it
-// begins with internalPrefix.
+// begins with "Meridian-".
 const headerClientCert = "Meridian-Client-Certificate"
 
 // Limits of a client's certificate chain. They keep verification cheap, and let the
@@ -37,7 +38,7 @@ func (g *Gateway) serverTLSConfig(preferHTTP1 bool) *tls.Config {
 	if preferHTTP1 {
 		slices.Reverse(protocols)
 	}
-	base := &tls.Config{MinVersion: tls.VersionTLS12, GetCertificate: g.GetCertificate, NextProtos: protocols}
+	base := &tls.Config{MinVersion: tls.VersionTLS12, GetCertificate: g.certs.Get, NextProtos: protocols}
 	asking := base.Clone()
 	asking.ClientAuth = tls.RequestClientCert
 	asking.VerifyConnection = func(s tls.ConnectionState) error { return checkChainSize(s.PeerCertificates) }
@@ -45,7 +46,7 @@ func (g *Gateway) serverTLSConfig(preferHTTP1 bool) *tls.Config {
 	asking.WrapSession, asking.UnwrapSession = asking.EncryptTicket, asking.DecryptTicket
 	base.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 		config := g.opts.MutualTLS()
-		switch config.ModeOf(HostOf(hello.ServerName)) {
+		switch config.ModeOf(headers.HostOf(hello.ServerName)) {
 		case mtls.Request: // no CAs are named, because clients would withhold certificates that a policy may accept
 			return asking, nil
 		case mtls.Require:
@@ -109,7 +110,7 @@ func (x *exchange) checkClientCertificate() bool {
 // in this way, and open a new one after status 421.
 func (x *exchange) openedWithoutAsking(config *mtls.Config) bool {
 	state := x.r.TLS
-	return state != nil && state.ServerName != "" && config.ModeOf(HostOf(state.ServerName)) == mtls.None
+	return state != nil && state.ServerName != "" && config.ModeOf(headers.HostOf(state.ServerName)) == mtls.None
 }
 
 // refuseClient refuses the request and closes the client's connection, because only a

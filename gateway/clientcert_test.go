@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"meridian/gateway/mtls"
+	"meridian/gateway/servercert"
 	"meridian/internal/testing/certtest"
 )
 
@@ -38,7 +39,7 @@ func newMutualPair(t *testing.T) *mutualPair {
 	})
 	files, _ := certFiles(t, t.TempDir(), "require.example", "request.example", "open.example")
 	p.relayPair = newRelayPair(t, local, local, func(off, on *Options) {
-		off.Listen, off.Certificates = []Listener{{Address: "127.0.0.1:0", TLS: true}, {Address: "127.0.0.1:0"}}, []Certificate{files}
+		off.Listen, off.Certificates = []Listener{{Address: "127.0.0.1:0", TLS: true}, {Address: "127.0.0.1:0"}}, []servercert.Files{files}
 		off.MutualTLS, on.MutualTLS, off.AccessLog = p.config.Load, p.config.Load, &p.log
 	})
 	return p

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/net/http2"
 	"golang.org/x/net/http2/hpack"
 
+	"meridian/gateway/clientconn"
 	"meridian/internal/testing/clocktest"
 	"meridian/internal/testing/simnet"
 )
@@ -60,7 +61,7 @@ func (h *h2raw) ping() error {
 // case sends more bytes of them than the connection's budget for control frames.
 func TestClientPings(t *testing.T) {
 	const pingSize = 17
-	count := 5 * (maxOverheadNoBody + 2*Limits{}.withDefaults().HeaderBytes) / pingSize / 4
+	count := 5 * (clientconn.MaxOverheadNoBody + 2*Limits{}.withDefaults().HeaderBytes) / pingSize / 4
 	silent := localFunc(func(r *http.Request) (*http.Response, error) {
 		body, writer := io.Pipe()
 		context.AfterFunc(r.Context(), func() { writer.Close() })

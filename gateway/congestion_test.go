@@ -70,8 +70,8 @@ func TestShutdownWaitsForPendingFrames(t *testing.T) {
 				end = cancel
 			}
 			time.AfterFunc(3*time.Second, end) // net/http closes the connection one second after GOAWAY
-			if err := g.Shutdown(ctx); !errors.Is(err, want) || g.stats.conns.open.Load() > 0 {
-				t.Fatalf("got error %v with %d open connections, want %v with none", err, g.stats.conns.open.Load(), want)
+			if err := g.Shutdown(ctx); !errors.Is(err, want) || g.conns.Open.Load() > 0 {
+				t.Fatalf("got error %v with %d open connections, want %v with none", err, g.conns.Open.Load(), want)
 			}
 			if err := <-result; (err == nil) != (want == nil) {
 				t.Errorf("the client got error %v", err)

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+
+	"meridian/gateway/stats"
 )
 
 // localFunc adapts a function to Options.Local.
@@ -37,7 +39,7 @@ func TestClientGone(t *testing.T) {
 	if err := <-ended; !errors.Is(err, context.Canceled) {
 		t.Errorf("got %v, want canceled", err)
 	}
-	if got := g.Counts().Outcomes[OutcomeHere].Errors; got != 0 {
+	if got := g.Counts().Outcomes[stats.OutcomeHere].Errors; got != 0 {
 		t.Errorf("got %d errors of ours, want 0", got)
 	}
 }

@@ -12,19 +12,14 @@
 // Package front reads requests from the connections, and leaves HTTP/2 and unusual
 // requests to net/http. Both call the same handler.
 //
-// An exchange holds the state of one request and its response. It goes through
-// the steps in Gateway.steps until one of them handles it:
+// An exchange holds the state of one request and its response. handler.go has its path, from top to
+// bottom:
 //
-//  1. Refuse a malformed target or host.
-//  2. Respond to the status paths.
-//  3. Measure the client's round-trip time for Options.Samples.
-//  4. Respond to the paths of Options.Beacon.
-//  5. Refuse a request that is misdirected or caught in a loop.
-//  6. Serve a request that a peer has relayed.
-//  7. Determine the client address and the request ID.
-//  8. Redirect HTTP to HTTPS, if that is enabled.
-//  9. Ask the Router, and then serve the request locally, relay it or refuse it.
+//  1. requestSteps lists the checks and the gateway's own paths. Each step can end the request.
+//  2. findRoute asks the Router, and dispatch serves the request locally, relays it or refuses it.
 //     Package disposition has the rules.
+//  3. forward sends it to Options.Local or to a peer, and streams the response back.
+//  4. finish cleans up, counts the request and logs it.
 //
 // Options.Local hands a request back through record.Relayer if it has no usable backend.
 // The request is then relayed if a peer can serve it (failover.go). Automatic steering measures
@@ -46,7 +41,19 @@
 // is relayed over a full-duplex HTTP/1.1 connection of its own, so that calls of different
 // clients share no flow-control window.
 //
-// Every request is counted once in Gateway.Counts, under one Outcome. Requests
+// Every request is counted once in Gateway.Counts, under one outcome. Requests
 // for the status paths and the beacon, and redirects, do not count as traffic
 // and are not written to the access log.
+//
+// # Supporting packages
+//
+// These packages keep their own state, and know nothing of exchanges:
+//
+//   - clientconn: listeners, connection limits, abuse detection and recycling
+//   - servercert: the certificates of TLS listeners
+//   - headers: which headers are forwarded, removed and added
+//   - watchdog: timers for slow clients and revoked access
+//   - peerlink: connections to other nodes, and their health
+//   - tunnel: WebSockets and other upgraded connections
+//   - stats and accesslog: counters, metrics and the access log
 package gateway

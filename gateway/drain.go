@@ -11,6 +11,78 @@ import (
 	"meridian/internal/backoff"
 )
 
+const (
+	// If no request arrives for lateQuietTime, the clients are assumed to have left. Java keeps an
+	// address for that long.
+	lateQuietTime = 30 * time.Second
+	// lateRecycleInterval is how often the connections of late clients are closed, so that they
+	// resolve the name again.
+	lateRecycleInterval = 5 * time.Second
+	// A stopping gateway closes connections with their responses for handOverTime, and then waits for
+	// a moment without requests.
+	handOverTime = 2 * time.Second
+)
+
+// Recycle makes clients resolve the service's name again, because DNS answers have changed.
+// Connections that are opened before ttl has passed may stem from an old answer. Each of
+// them is closed with a response, at a random time during the following ttl.
+//
+// The client's address plays no part, because DNS may have seen a different one.
+func (g *Gateway) Recycle(ttl time.Duration) { g.conns.Recycle(ttl, ttl) }
+
+// Leave takes the node out of service while clients move to other nodes. The status
+// paths report "leaving", new requests are relayed as the Router decides, and open
+// connections are gradually closed, each with a response.
+//
+// This lasts for ttl, the largest TTL of the service's names, plus Limits.Linger, and then for up to
+// Limits.LateRequests while clients still arrive. It ends early if ctx is done. Leave then closes the
+// client listeners and returns. Call Shutdown next.
+func (g *Gateway) Leave(ctx context.Context, ttl time.Duration) error {
+	wait := ttl + g.opts.Limits.Linger
+	limit := time.Now().Add(wait + g.opts.Limits.LateRequests)
+	g.leave(wait)
+	g.NoteClient()
+	defer func() {
+		for _, f := range g.frontends {
+			f.stop()
+		}
+	}()
+	for wait > 0 {
+		select {
+		case <-time.After(wait):
+		case <-g.closing:
+			return nil
+		case <-ctx.Done():
+			return fmt.Errorf("waiting for clients to leave the gateway: %w", ctx.Err())
+		}
+		quiet := g.availability.lastClient.Load().Add(lateQuietTime)
+		if wait = min(time.Until(limit), time.Until(quiet), lateRecycleInterval); wait > 0 {
+			g.conns.Recycle(0, lateRecycleInterval)
+		}
+	}
+	g.handOver(ctx)
+	return nil
+}
+
+// handOver moves the address of a stopping gateway to its backup before the listeners close, so that
+// late clients are not refused. While long requests are running, the address stays, and so do the
+// listeners for as long as clients arrive.
+func (g *Gateway) handOver(ctx context.Context) {
+	if covered := g.opts.Routed.Covered; covered == nil || !covered() {
+		return
+	}
+	g.conns.HandOver()
+	for wait := handOverTime; backoff.Sleep(ctx.Done(), wait); wait = 10 * time.Millisecond {
+		if g.inFlight.Load() <= g.stats.Tunnels.Load() {
+			g.opts.Routed.Withdraw(ctx)
+			return
+		}
+		if time.Since(*g.availability.lastClient.Load()) >= lateQuietTime {
+			return
+		}
+	}
+}
+
 // drain implements Shutdown. It runs only once.
 func (g *Gateway) drain(ctx context.Context) error {
 	g.leave(0)
@@ -20,8 +92,8 @@ func (g *Gateway) drain(ctx context.Context) error {
 	}
 	g.drainKeepAlives(ctx)
 	err := g.finishRequests(ctx)
-	g.tunnels.drain(ctx, tunnelGrace)
-	err = errors.Join(err, g.finishWrites(ctx))
+	g.tunnels.Drain(ctx)
+	err = errors.Join(err, g.conns.Flush(ctx))
 	g.cancel()
 	g.serving.Wait()
 	ticker := time.NewTicker(10 * time.Millisecond)
@@ -32,7 +104,7 @@ func (g *Gateway) drain(ctx context.Context) error {
 	if left := g.inFlight.Load(); left > 0 {
 		err = errors.Join(err, fmt.Errorf("draining the gateway: %d requests are still running after they were cancelled", left))
 	}
-	return errors.Join(err, g.access.stop(abortGrace))
+	return errors.Join(err, g.access.Stop(abortGrace))
 }
 
 // drainKeepAlives gives each keep-alive connection the chance to be closed with the
@@ -44,14 +116,14 @@ func (g *Gateway) drainKeepAlives(ctx context.Context) {
 	defer cancel()
 	ticker := time.NewTicker(max(1, g.opts.Limits.KeepAliveGrace/50))
 	defer ticker.Stop()
-	closes, since := g.stats.closes.Load(), time.Now()
-	for g.stats.conns.open.Load() > g.stats.tunnels.Load() {
+	closes, since := g.conns.Recycled.Load(), time.Now()
+	for g.conns.Open.Load() > g.stats.Tunnels.Load() {
 		select {
 		case <-ctx.Done():
 			return
 		case <-ticker.C:
 		}
-		if now := g.stats.closes.Load(); now != closes {
+		if now := g.conns.Recycled.Load(); now != closes {
 			closes, since = now, time.Now()
 		}
 		if time.Since(since) >= g.opts.Limits.KeepAliveGrace {
@@ -71,23 +143,9 @@ func (g *Gateway) finishRequests(ctx context.Context) error {
 	if err == nil {
 		return nil
 	}
-	err = fmt.Errorf("draining the gateway: %d requests were aborted: %w", g.inFlight.Load()-g.stats.tunnels.Load(), err)
+	err = fmt.Errorf("draining the gateway: %d requests were aborted: %w", g.inFlight.Load()-g.stats.Tunnels.Load(), err)
 	for _, f := range g.allFrontends() {
 		err = errors.Join(err, f.front.Close())
-	}
-	return err
-}
-
-// finishWrites waits until closed HTTP/2 connections have sent their pending frames, which would
-// be lost when the process exits. It discards them when ctx is done.
-func (g *Gateway) finishWrites(ctx context.Context) (err error) {
-	for key := range g.stats.conns.flushing.Range {
-		for c := key.(*conn); !c.closed.Load(); {
-			if !backoff.Sleep(ctx.Done(), 10*time.Millisecond) {
-				_ = directConn{c}.Close()
-				err = fmt.Errorf("draining the gateway: responses to slow clients were cut short: %w", ctx.Err())
-			}
-		}
 	}
 	return err
 }
@@ -95,10 +153,6 @@ func (g *Gateway) finishWrites(ctx context.Context) (err error) {
 // maxKeepAliveGraces limits the total duration of drainKeepAlives, as a multiple of
 // Limits.KeepAliveGrace.
 const maxKeepAliveGraces = 6
-
-// tunnelGrace is how long both ends of a WebSocket may take for the closing
-// handshake.
-const tunnelGrace = 2 * time.Second
 
 // abortGrace is how long an aborted request may take to return.
 const abortGrace = 5 * time.Second

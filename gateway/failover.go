@@ -5,9 +5,13 @@ import (
 	"errors"
 	"io"
 	"net/http"
+	"slices"
 
 	"meridian/gateway/disposition"
+	"meridian/gateway/headers"
+	"meridian/gateway/peerlink"
 	"meridian/gateway/record"
+	"meridian/gateway/stats"
 	"meridian/routing"
 )
 
@@ -32,9 +36,9 @@ func (x *exchange) alternatives(why disposition.Reason, canServe record.CanServe
 	}
 	var responsive, silent []Peer
 	for _, p := range x.g.opts.Alternatives(x.r, x.arrival, why, canServe) {
-		if !x.g.ping(p.Node).unanswered() {
+		if !x.g.peers.Ping(p.Node).Unanswered() {
 			responsive = append(responsive, p)
-		} else if !why.Optional() || x.conn.pins.holders.Load() != nil { // the peer may hold the client's login
+		} else if !why.Optional() || x.conn.Pinned() { // the peer may hold the client's login
 			silent = append(silent, p)
 		}
 	}
@@ -60,12 +64,6 @@ func BackendFact(optional bool) disposition.Facts {
 	return disposition.NoBackend
 }
 
-// divert reports whether a request that this gateway may serve was relayed before Options.Local
-// saw it.
-func (x *exchange) divert() bool {
-	return x.followActive() || x.tryRelay(x.route.Decision, record.Failover{}) || x.steer()
-}
-
 // tryRelay relays a request if d prefers that, and stores the result in x.failover. It returns
 // false, and leaves the request unchanged, if no peer accepts a connection.
 func (x *exchange) tryRelay(d disposition.Decision, f record.Failover) bool {
@@ -79,8 +77,8 @@ func (x *exchange) relayTo(peers []Peer, d disposition.Decision, f record.Failov
 	}
 	relayer := x.record.Relayer
 	x.record.Relayer = nil
-	out, url := *x.r, *x.r.URL
-	out.URL, url.Scheme, url.Host = &url, "http", relayHost
+	out, target := *x.r, *x.r.URL
+	out.URL, target.Scheme, target.Host = &target, "http", peerlink.Host
 	if f.Body != nil {
 		out.Body = io.NopCloser(bytes.NewReader(f.Body))
 	}
@@ -93,9 +91,22 @@ func (x *exchange) relayTo(peers []Peer, d disposition.Decision, f record.Failov
 			x.record.Relayer = relayer
 		}
 		x.releaseRelay()
-		stripInternal(x.r.Header)
+		headers.StripInternal(x.r.Header)
 		return false
 	}
-	x.outcome, x.failover = OutcomeRelayed, &relayResult{res, err}
+	x.outcome, x.failover = stats.OutcomeRelayed, &relayResult{res, err}
 	return true
+}
+
+// FirstResponsive returns a list with the first of peers that responds to a ping, or nil.
+// It takes at most a second, and does not wait for a peer that has just failed to respond.
+func (g *Gateway) FirstResponsive(peers []Peer) []Peer {
+	pings := make([]*peerlink.Ping, len(peers))
+	for i, p := range peers {
+		pings[i] = g.peers.Ping(p.Node)
+	}
+	if i := slices.IndexFunc(pings, (*peerlink.Ping).Succeeded); i >= 0 {
+		return peers[i : i+1]
+	}
+	return nil
 }

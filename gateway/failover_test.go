@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"meridian/gateway/clientconn"
 	"meridian/gateway/disposition"
 	"meridian/gateway/record"
 )
@@ -59,7 +60,7 @@ func TestGatewayDown(t *testing.T) {
 			if _, got := do(t, h1(t), r); got != tt.want {
 				t.Errorf("got %q, want %q", got, tt.want)
 			}
-			if got, want := p.off.stats.relayReasons.snapshot()["gateway_down"], strings.Count(tt.want, "there"); int(got) != want {
+			if got, want := metric(t, p.off, "relay_reasons_total", "gateway_down"), strings.Count(tt.want, "there"); got != want {
 				t.Errorf("got %d relays because the gateway is down, want %d", got, want)
 			}
 			eventually(t, "no relay is in flight", func() bool { return p.off.Counts().Relays == 0 })
@@ -97,7 +98,7 @@ func TestRelayToDeadPeerEnds(t *testing.T) {
 		}
 	}()
 	eventually(t, "the request ends", func() bool {
-		p.off.DisconnectDeadPeers(func(string) bool { return true })
+		p.off.PeerLinks().DisconnectDead(func(string) bool { return true })
 		return len(status) > 0
 	})
 	if got := <-status; got != http.StatusGatewayTimeout {
@@ -115,7 +116,7 @@ func TestSilentPeer(t *testing.T) {
 		}
 	})
 	frozenPeer(t, p)
-	x := &exchange{g: p.off, conn: &conn{}}
+	x := &exchange{g: p.off, conn: &clientconn.Conn{}}
 	eventually(t, "an optional relay leaves the silent peer out", func() bool {
 		return slices.Equal(x.alternatives(disposition.ReasonFull, nil), []Peer{healthy})
 	})

@@ -1,15 +1,15 @@
 package gateway
 
 import (
-	"net"
 	"net/http"
 	"net/netip"
 	"net/url"
 	"strings"
 	"testing"
-	"unsafe"
 
 	"github.com/google/go-cmp/cmp"
+
+	"meridian/gateway/headers"
 )
 
 // TestForwardingHeaders checks which peers are trusted, which address counts as the
@@ -58,7 +58,7 @@ func TestForwardingHeaders(t *testing.T) {
 		"a list without an end": {
 			front,
 			http.Header{"X-Forwarded-For": {strings.Repeat("10.0.0.1,", 5000)}},
-			fields{strings.Repeat("10.0.0.1, ", maxForwardedHops) + "127.0.0.1", "http", "api.contoso.com", "", "10.0.0.1"},
+			fields{strings.Repeat("10.0.0.1, ", headers.MaxForwardedHops) + "127.0.0.1", "http", "api.contoso.com", "", "10.0.0.1"},
 		},
 		"Forwarded where there is nothing else": {
 			front,
@@ -106,7 +106,7 @@ func TestForwardingHeaders(t *testing.T) {
 			if tried.Header == nil {
 				tried.Header = http.Header{}
 			}
-			from, scheme := Forwarded(tried, netip.MustParseAddr("127.0.0.1"), c.trusted)
+			from, scheme := headers.SetForwarded(tried, netip.MustParseAddr("127.0.0.1"), c.trusted)
 			if from.String() != got.Client || scheme != got.Proto {
 				t.Errorf("tried out: got %s by %s, want %s by %s", from, scheme, got.Client, got.Proto)
 			}
@@ -164,14 +164,14 @@ func TestLoop(t *testing.T) {
 	})})
 	addr = g.Addrs()[0].String()
 	res, _ := get(t, h1(t), "http://"+addr)
-	if res.StatusCode != http.StatusLoopDetected || res.Header.Get("Meridian-Reason") != "loop" || rounds != maxPasses {
-		t.Errorf("got %d %q after %d rounds, want 508 loop after %d", res.StatusCode, res.Header.Get("Meridian-Reason"), rounds, maxPasses)
+	if res.StatusCode != http.StatusLoopDetected || res.Header.Get("Meridian-Reason") != "loop" || rounds != headers.MaxPasses {
+		t.Errorf("got %d %q after %d rounds, want 508 loop after %d", res.StatusCode, res.Header.Get("Meridian-Reason"), rounds, headers.MaxPasses)
 	}
-	if got := res.Header["Via"]; len(got) != maxPasses {
-		t.Errorf("got Via %q, want %d", got, maxPasses)
+	if got := res.Header["Via"]; len(got) != headers.MaxPasses {
+		t.Errorf("got Via %q, want %d", got, headers.MaxPasses)
 	}
-	many := http.Header{"Via": {strings.Repeat("1.1 other, ", maxHops+1)}}
-	if v := newVia("a", "b"); !v.isLoop(many) || v.isLoop(http.Header{"Via": {"1.1 other"}}) {
+	many := http.Header{"Via": {strings.Repeat("1.1 other, ", headers.MaxHops+1)}}
+	if v := headers.NewVia("a", "b"); !v.IsLoop(many) || v.IsLoop(http.Header{"Via": {"1.1 other"}}) {
 		t.Error("the number of hops is not what decides")
 	}
 }
@@ -209,52 +209,14 @@ func TestTraceContext(t *testing.T) {
 		_, text := do(t, h1(t), req)
 		h := parseSeen(t, text).Header
 		got := h["Traceparent"]
-		if len(got) != 1 || traceID(got[0]) == "" || (len(c.parent) > 0 && got[0] == c.parent[0]) != c.kept {
+		if len(got) != 1 || headers.TraceID(got[0]) == "" || (len(c.parent) > 0 && got[0] == c.parent[0]) != c.kept {
 			t.Errorf("%s: got %q", name, got)
 		}
 		if _, stated := h["Tracestate"]; stated != c.stated {
 			t.Errorf("%s: got tracestate %q", name, h["Tracestate"])
 		}
-		if id := h.Get("X-Request-Id"); !c.kept && (len(got) == 0 || id != traceID(got[0])) {
+		if id := h.Get("X-Request-Id"); !c.kept && (len(got) == 0 || id != headers.TraceID(got[0])) {
 			t.Errorf("%s: got id %q of trace %q, want the trace's", name, id, got)
 		}
-	}
-}
-
-// FuzzTraceParent checks that only valid trace IDs are accepted.
-func FuzzTraceParent(f *testing.F) {
-	f.Add("00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01", "a=1")
-	f.Add(newTraceParent(), strings.Repeat("a=1,", 40))
-	f.Fuzz(func(t *testing.T, parent, state string) {
-		h := http.Header{"Traceparent": {parent}, "Tracestate": {state}}
-		id := sanitizeTrace(h)
-		if id != "" && (len(id) != 32 || !lowerHex(id) || allZeros(id) || !strings.Contains(parent, id)) {
-			t.Errorf("got id %q of %q", id, parent)
-		}
-		if (id != "") != (len(h["Traceparent"]) == 1) || id == "" && len(h) != 0 {
-			t.Errorf("got id %q and left %v", id, h)
-		}
-	})
-}
-
-// TestElementIsKept checks that a connection's cached Forwarded element changes with
-// the host and scheme.
-func TestElementIsKept(t *testing.T) {
-	c := &conn{client: addrOf(&net.TCPAddr{IP: net.IPv4(192, 0, 2, 1), Port: 7})}
-	for _, host := range []string{"a", "a", `b"`, "a"} {
-		if got, want := c.forwardedElement(host, "http"), forwardedElement(c.client.Addr(), host, "http"); got != want {
-			t.Errorf("got %s, want %s", got, want)
-		}
-	}
-}
-
-// TestIdleConnKeepsNoRequestHead checks that the cached host is a copy. The original is
-// part of a string with all the request's headers.
-func TestIdleConnKeepsNoRequestHead(t *testing.T) {
-	host := ("api.contoso.com\r\nCookie: " + strings.Repeat("a", 8<<10))[:15]
-	c := &conn{client: netip.MustParseAddrPort("192.0.2.1:1")}
-	c.forwardedElement(host, "http")
-	if got := c.forwarded.Load().host; got != host || unsafe.StringData(got) == unsafe.StringData(host) {
-		t.Errorf("got %q, want a separate copy of %q", got, host)
 	}
 }

@@ -11,8 +11,16 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"meridian/gateway/accesslog"
+	"meridian/gateway/clientconn"
+	"meridian/gateway/headers"
+	"meridian/gateway/peerlink"
+	"meridian/gateway/servercert"
+	"meridian/gateway/stats"
+	"meridian/gateway/tunnel"
 	"meridian/gateway/wire/front"
 	"meridian/internal/bufpool"
+	"meridian/internal/network/arrivals"
 	"meridian/internal/panics"
 )
 
@@ -21,17 +29,16 @@ type Gateway struct {
 	opts          Options
 	frontends     []*frontend
 	relayFrontend *frontend // nil if the node accepts no relayed requests
-	certs         *certificates
-	stats         *stats
-	peers         *peerTable
+	certs         *servercert.Store
+	stats         *stats.Recorder
+	conns         *clientconn.Group
+	peers         *peerlink.Table
 	availability  availability
-	recycler      recycler
-	handingOver   atomic.Bool // see handOver
 	log           *slog.Logger
-	access        *accessLog // nil if the access log is disabled
-	via           via
+	access        *accesslog.Log // nil if the access log is disabled
+	via           headers.Via
 	buffers       bufpool.Pool[[bufferSize]byte]
-	tunnels       tunnelSet
+	tunnels       tunnel.Set
 	inFlight      atomic.Int64 // number of in-flight requests
 	relaying      atomic.Int64 // number of in-flight requests that are being relayed to a peer
 	serving       sync.WaitGroup
@@ -49,16 +56,25 @@ func New(o Options) (*Gateway, error) {
 		return nil, err
 	}
 	o = o.withDefaults()
-	certs, err := loadCertificates(&o)
+	certs, err := servercert.Load(servercert.Options{
+		Files: o.Certificates, Issued: o.Issued, Retry: o.RetryCertificates, Logger: o.Logger,
+	})
 	if err != nil {
 		return nil, err
 	}
 	g := &Gateway{
-		opts: o, certs: certs, stats: newStats(), peers: newPeerTable(), log: o.Logger,
+		opts: o, certs: certs, stats: stats.New(), log: o.Logger,
 		closing: make(chan struct{}),
-		via:     newVia(o.Node, o.Location),
-		access:  newAccessLog(o.AccessLog, o.Limits.LogRate),
+		via:     headers.NewVia(o.Node, o.Location),
+		access:  accesslog.New(o.AccessLog, o.Limits.LogRate),
 	}
+	g.peers = peerlink.New(peerlink.Options{
+		Transport: o.Peers.RelayTransport, PingPath: StatusPath, Go: g.background, Logger: o.Logger,
+	})
+	g.conns = clientconn.NewGroup(clientconn.Options{
+		Connections: o.Limits.Connections, HeaderBytes: o.Limits.HeaderBytes, Header: o.Limits.Header, Stall: o.Limits.Stall,
+		Trusted: o.Trusted, Samples: o.Samples, Backups: o.Routed.Backups, Unpin: g.sendUnpin, Logger: o.Logger,
+	})
 	ctx, cancel := context.WithCancel(context.Background())
 	g.cancel = cancel
 	if err := g.bind(ctx); err != nil {
@@ -66,7 +82,7 @@ func New(o Options) (*Gateway, error) {
 		return nil, errors.Join(err, g.unbind())
 	}
 	if o.Registerer != nil {
-		if err := o.Registerer.Register(newCollector(g)); err != nil {
+		if err := o.Registerer.Register(g.stats.Collector(g.Counts, o.HasAPI)); err != nil {
 			cancel()
 			return nil, errors.Join(fmt.Errorf("registering gateway metrics: %w", err), g.unbind())
 		}
@@ -80,11 +96,7 @@ func (g *Gateway) bind(ctx context.Context) error {
 		if err != nil {
 			return fmt.Errorf("binding gateway listener %q: %w", l.Address, err)
 		}
-		f := g.newFrontend(ctx, bound, l, false)
-		if l.AcceptProxy {
-			f.listener.proxy = newProxyAcceptor(f.listener, g.log)
-		}
-		g.frontends = append(g.frontends, f)
+		g.frontends = append(g.frontends, g.newFrontend(ctx, bound, l, false))
 	}
 	if g.opts.Relays != nil {
 		g.relayFrontend = g.newFrontend(ctx, g.opts.Relays, Listener{}, true)
@@ -106,9 +118,9 @@ func (g *Gateway) Start() error {
 	for _, f := range g.allFrontends() {
 		g.serving.Go(func() { f.serve(g.log) })
 	}
-	g.access.start()
-	if len(g.certs.files) > 0 {
-		g.serving.Go(func() { g.certs.watch(g.opts.Limits.Reload, g.closing) })
+	g.access.Start()
+	if len(g.opts.Certificates) > 0 {
+		g.serving.Go(func() { g.certs.Watch(g.opts.Limits.Reload, g.closing) })
 	}
 	return nil
 }
@@ -120,6 +132,24 @@ func (g *Gateway) Addrs() []net.Addr {
 		out = append(out, f.listener.Addr())
 	}
 	return out
+}
+
+// Certificates returns the certificates that the gateway presents.
+func (g *Gateway) Certificates() *servercert.Store { return g.certs }
+
+// PeerLinks returns the gateway's connections to other nodes.
+func (g *Gateway) PeerLinks() *peerlink.Table { return g.peers }
+
+// Arrivals returns the record of when connections last arrived.
+func (g *Gateway) Arrivals() *arrivals.Log { return &g.conns.Arrivals }
+
+// background runs f in a goroutine that Shutdown waits for.
+func (g *Gateway) background(f func()) {
+	g.inFlight.Add(1)
+	go func() {
+		defer g.inFlight.Add(-1)
+		f()
+	}()
 }
 
 func (g *Gateway) allFrontends() []*frontend {
@@ -142,7 +172,7 @@ func (g *Gateway) Shutdown(ctx context.Context) error {
 
 // frontend is one listener and its HTTP server.
 type frontend struct {
-	listener *limitedListener
+	listener *clientconn.Listener
 	server   *http.Server // configures front, and serves the connections that front hands over
 	front    *front.Server
 	tls      bool
@@ -157,7 +187,7 @@ func (g *Gateway) newFrontend(ctx context.Context, l net.Listener, config Listen
 	protocols.SetHTTP1(true)
 	protocols.SetHTTP2(true)
 	protocols.SetUnencryptedHTTP2(!secure && !relays)
-	f := &frontend{listener: newLimitedListener(l, g.opts, &g.stats.conns), tls: secure, server: &http.Server{
+	f := &frontend{listener: g.conns.Listen(l, config.AcceptProxy), tls: secure, server: &http.Server{
 		Handler:           g.handler(relays),
 		Protocols:         protocols,
 		ReadHeaderTimeout: limits.Header,
@@ -165,8 +195,8 @@ func (g *Gateway) newFrontend(ctx context.Context, l net.Listener, config Listen
 		MaxHeaderBytes:    limits.HeaderBytes,
 		ErrorLog:          panics.ServerLog(g.log),
 		BaseContext:       func(net.Listener) context.Context { return ctx },
-		ConnContext:       connContext,
-		ConnState:         trackQuiet,
+		ConnContext:       clientconn.NewContext,
+		ConnState:         clientconn.TrackState,
 		HTTP2: &http.HTTP2Config{
 			MaxConcurrentStreams: limits.Streams,
 			SendPingTimeout:      limits.Stall / 2,
@@ -174,7 +204,7 @@ func (g *Gateway) newFrontend(ctx context.Context, l net.Listener, config Listen
 		},
 	}}
 	if relays {
-		f.server.IdleTimeout = relayServerIdleTimeout
+		f.server.IdleTimeout = peerlink.ServerIdleTimeout
 	}
 	if secure {
 		f.server.TLSConfig = g.serverTLSConfig(config.PreferHTTP1)
@@ -197,21 +227,4 @@ func (f *frontend) serve(log *slog.Logger) {
 func (f *frontend) stop() {
 	f.stopped.Store(true)
 	_ = f.listener.Close()
-}
-
-// connKey is the context key of a request's *conn.
-type connKey struct{}
-
-// connContext implements http.Server.ConnContext. It makes the *conn available to
-// handlers.
-func connContext(ctx context.Context, c net.Conn) context.Context {
-	return context.WithValue(ctx, connKey{}, unwrapConn(c))
-}
-
-// unwrapConn returns the connection that the listener accepted, without TLS or other wrappers.
-func unwrapConn(c net.Conn) net.Conn {
-	if wrapper, ok := c.(interface{ NetConn() net.Conn }); ok {
-		return unwrapConn(wrapper.NetConn())
-	}
-	return c
 }

@@ -10,8 +10,8 @@ import (
 	"strconv"
 	"strings"
 
-	"golang.org/x/net/http/httpguts"
-
+	"meridian/gateway/headers"
+	"meridian/gateway/stats"
 	"meridian/gateway/wire/grpcwire"
 )
 
@@ -85,8 +85,8 @@ func (x *exchange) respondGRPC(res *http.Response) {
 		defer res.Body.Close()
 	}
 	h := x.w.Header()
-	copyEndToEnd(h, res.Header)
-	x.g.via.add(h, res.ProtoMajor, 1)
+	headers.CopyEndToEnd(h, res.Header)
+	x.g.via.Add(h, res.ProtoMajor, 1)
 	_, hasStatus := grpcwire.StatusOf(h)
 	if res.StatusCode != http.StatusOK || !grpcwire.HasContentType(h) || hasStatus && res.ContentLength == 0 {
 		x.sendTrailersOnly(res.StatusCode, readErrorBody(res), h.Get("Content-Type"))
@@ -105,27 +105,16 @@ func (x *exchange) respondGRPC(res *http.Response) {
 	if !hasBody(&stream) {
 		_ = x.w.FlushError() // forces chunked encoding
 	}
-	if err := x.copyBody(&stream); err != nil {
+	if err := x.w.copyBody(&stream); err != nil {
 		trailer = x.interruptGRPC(err)
 	} else if _, ok := grpcwire.StatusOf(res.Trailer); ok {
 		trailer = res.Trailer
-		if x.outcome != OutcomeRelayed { // only gateways may set Meridian-Reason
-			stripInternal(trailer)
+		if x.outcome != stats.OutcomeRelayed { // only gateways may set Meridian-Reason
+			headers.StripInternal(trailer)
 		}
 	}
-	x.recordGRPCStatus(trailer, grpcwire.Internal, "The backend ended the call without a gRPC status")
-	copyTrailingMetadata(h, trailer)
-}
-
-// copyTrailingMetadata adds the trailers of a gRPC response to h. It allows more names than
-// copyTrailer does, such as X-Request-Id, because gRPC clients never merge trailers into
-// the headers.
-func copyTrailingMetadata(h, trailer http.Header) {
-	for name, values := range trailer {
-		if !hopByHop(name) && httpguts.ValidTrailerHeader(name) { // net/http does not send the others
-			h[http.TrailerPrefix+name] = values
-		}
-	}
+	x.grpc.recordStatus(trailer, grpcwire.Internal, "The backend ended the call without a gRPC status")
+	headers.CopyTrailingMetadata(h, trailer)
 }
 
 // interruptGRPC returns the trailers for a call whose response failed with err. If they
@@ -136,13 +125,13 @@ func (x *exchange) interruptGRPC(err error) http.Header {
 		panic(http.ErrAbortHandler)
 	}
 	trailer := http.Header{headerReason: {string(x.reason)}}
-	x.recordGRPCStatus(trailer, grpcwire.CodeFor(x.reason.Status()), "The stream was interrupted ("+string(x.reason)+")")
+	x.grpc.recordStatus(trailer, grpcwire.CodeFor(x.reason.Status()), "The stream was interrupted ("+string(x.reason)+")")
 	return trailer
 }
 
-// recordGRPCStatus records the status in h as that of the call. If h has none, it sets
+// recordStatus records the status in h as that of the call. If h has none, it sets
 // the given one first.
-func (x *exchange) recordGRPCStatus(h http.Header, code grpcwire.Code, message string) {
+func (c *grpcCall) recordStatus(h http.Header, code grpcwire.Code, message string) {
 	if given, ok := grpcwire.StatusOf(h); ok {
 		code = given
 	} else {
@@ -151,7 +140,7 @@ func (x *exchange) recordGRPCStatus(h http.Header, code grpcwire.Code, message s
 			h[grpcwire.HeaderMessage] = []string{grpcwire.EncodeMessage(message)}
 		}
 	}
-	x.grpc.code, x.grpc.httpStatus = code, code.HTTPStatus()
+	c.code, c.httpStatus = code, code.HTTPStatus()
 }
 
 // sendTrailersOnly ends a call with a response that has a status but no messages. Unless
@@ -164,7 +153,7 @@ func (x *exchange) sendTrailersOnly(status int, body []byte, contentType string)
 	if !given {
 		message = errorMessage(status, body, contentType, h.Get(headerReason))
 	}
-	x.recordGRPCStatus(h, grpcwire.CodeFor(status), message)
+	x.grpc.recordStatus(h, grpcwire.CodeFor(status), message)
 	if !given && status >= http.StatusBadRequest {
 		x.grpc.httpStatus = status
 	}

@@ -18,6 +18,8 @@ import (
 	"google.golang.org/grpc/interop/grpc_testing"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
+
+	"meridian/gateway/clientconn"
 )
 
 // emptyMessage is a gRPC message of length 0.
@@ -396,7 +398,7 @@ func TestGRPCClientsAreNotAbusive(t *testing.T) {
 	})
 	r := connectGRPC(t, local, Limits{})
 	r.route.set(Route{})
-	for i := range freeResets + 50 {
+	for i := range clientconn.FreeResets + 50 {
 		running.Add(1)
 		s, cancel := r.open(t)
 		if err := receiveEmpty(s); err != nil {

@@ -3,10 +3,8 @@ package gateway
 import (
 	"errors"
 	"io"
-	"net"
 	"net/http"
 	"strings"
-	"sync/atomic"
 	"time"
 )
 
@@ -98,32 +96,3 @@ func (p *bodyPump) finish() {
 func closeAfterResponse(w http.ResponseWriter) {
 	_, _ = http.MaxBytesReader(w, io.NopCloser(strings.NewReader("x")), 0).Read(make([]byte, 1))
 }
-
-// relayConn is an outgoing relay connection. Closing it closes the request body that is
-// being sent, because http.Transport does not report a lost connection while it waits for
-// more of the body.
-type relayConn struct {
-	net.Conn
-	sending atomic.Pointer[io.ReadCloser]
-	tracked atomic.Bool // it has been added to peerHealth.conns
-	closed  atomic.Bool
-}
-
-// Close implements net.Conn.
-func (c *relayConn) Close() error {
-	c.closed.Store(true)
-	if body := c.sending.Swap(nil); body != nil {
-		_ = (*body).Close()
-	}
-	return c.Conn.Close()
-}
-
-// abort makes all reads and writes fail, so that the connection's owner closes it. Unlike
-// closing a TLS connection, that cannot block.
-func (c *relayConn) abort() { _ = c.SetDeadline(time.Unix(1, 0)) }
-
-// CloseWrite half-closes the connection. Tunnels use it.
-func (c *relayConn) CloseWrite() error { return closeWrite(c.Conn) }
-
-// NetConn returns the underlying connection.
-func (c *relayConn) NetConn() net.Conn { return c.Conn }

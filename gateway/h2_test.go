@@ -8,13 +8,16 @@ import (
 	"math"
 	"net"
 	"net/http"
-	"net/netip"
 	"strings"
 	"testing"
 	"time"
 
 	"golang.org/x/net/http2"
 	"golang.org/x/net/http2/hpack"
+
+	"meridian/gateway/clientconn"
+	"meridian/gateway/peerlink"
+	"meridian/gateway/stats"
 )
 
 // h2raw is an HTTP/2 client that sends arbitrary frames.
@@ -176,7 +179,7 @@ func TestSmugglingFromHTTP2(t *testing.T) {
 
 func smuggleH2(t *testing.T, fields [][2]string, body string, relayed, good bool) {
 	rec, l := startRecorder(t)
-	tr := NewTransport(func(ctx context.Context) (net.Conn, error) {
+	tr := peerlink.NewTransport(func(ctx context.Context) (net.Conn, error) {
 		return (&net.Dialer{}).DialContext(ctx, "tcp", l.Addr().String())
 	})
 	p := newRelayPair(t, plainly{tr}, plainly{tr}, nil)
@@ -233,10 +236,10 @@ func TestHTTP2Abuse(t *testing.T) {
 	}
 	for name, c := range map[string]struct {
 		flood
-		debt int64               // what may be owed
-		who  func(Counts) uint64 // counts the closed connection; nil: net/http may have closed it
+		debt int64                     // what may be owed
+		who  func(stats.Counts) uint64 // counts the closed connection; nil: net/http may have closed it
 	}{
-		"rapid reset": {many(reset), maxOverhead / 8, nil},
+		"rapid reset": {many(reset), clientconn.MaxOverhead / 8, nil},
 		"reset of what has begun": {func(h *h2raw, gone <-chan struct{}) error {
 			h.ask(plainFields(), "")
 			select {
@@ -244,14 +247,14 @@ func TestHTTP2Abuse(t *testing.T) {
 			case <-gone:
 			}
 			return h.framer.WriteRSTStream(h.stream-2, http2.ErrCodeCancel)
-		}, math.MaxInt64, func(c Counts) uint64 { return c.ResetsClosed }},
-		"pings": {many(func(h *h2raw) error { return h.framer.WritePing(false, [8]byte{}) }), maxOverhead / 32, chatterClosed}, // fewer than net/http queues replies for
+		}, math.MaxInt64, func(c stats.Counts) uint64 { return c.ResetsClosed }},
+		"pings": {many(func(h *h2raw) error { return h.framer.WritePing(false, [8]byte{}) }), clientconn.MaxOverhead / 32, chatterClosed}, // fewer than net/http queues replies for
 		"unknown frames": {many(func(h *h2raw) error {
 			return h.framer.WriteRawFrame(0xee, 0, 0, make([]byte, 1000))
-		}), maxOverhead / 8, chatterClosed},
+		}), clientconn.MaxOverhead / 8, chatterClosed},
 	} {
 		t.Run(name, func(t *testing.T) {
-			g := startWith(t, Options{Router: routeFunc(here), Limits: Limits{Streams: 100}, Local: backend}, func(g *Gateway) { g.frontends[0].listener.overheadLimit = c.debt })
+			g := startWith(t, Options{Router: routeFunc(here), Limits: Limits{Streams: 100}, Local: backend}, func(g *Gateway) { g.frontends[0].listener.OverheadLimit = c.debt })
 			flooded(t, g.Addrs()[0].String(), c.flood)
 			if n := len(begun); n > 1000 {
 				t.Errorf("%d requests were begun", n)
@@ -263,7 +266,7 @@ func TestHTTP2Abuse(t *testing.T) {
 	}
 }
 
-func chatterClosed(c Counts) uint64 { return c.ChatterClosed }
+func chatterClosed(c stats.Counts) uint64 { return c.ChatterClosed }
 
 // flood sends one batch of a flood. gone reports whether the connection is closed.
 type flood func(h *h2raw, gone <-chan struct{}) error
@@ -294,7 +297,7 @@ func flooded(t *testing.T, addr string, send flood) {
 // TestPenalty checks that new connections are delayed after a client was disconnected
 // for abuse.
 func TestPenalty(t *testing.T) {
-	g := startWith(t, Options{Router: routeFunc(here), Local: mirror{}}, func(g *Gateway) { g.frontends[0].listener.overheadLimit = 1 << 10 })
+	g := startWith(t, Options{Router: routeFunc(here), Local: mirror{}}, func(g *Gateway) { g.frontends[0].listener.OverheadLimit = 1 << 10 })
 	begun := time.Now()
 	h := rawH2(t, g.Addrs()[0].String())
 	for g.Counts().ChatterClosed == 0 && h.times(1000, func(h *h2raw) error { return h.framer.WritePing(false, [8]byte{}) }) == nil {
@@ -303,31 +306,8 @@ func TestPenalty(t *testing.T) {
 	if res, _ := get(t, http.DefaultClient, "http://"+g.Addrs()[0].String()+"/a"); res.StatusCode != http.StatusOK {
 		t.Errorf("after the penalty: got %d, want 200", res.StatusCode)
 	}
-	if took := time.Since(begun); took < penalty {
-		t.Errorf("the abuser's address was answered %v after it began, want at least %v", took, penalty)
-	}
-}
-
-// TestPenalties checks that penalties apply per network, expire, and are bounded in
-// number.
-func TestPenalties(t *testing.T) {
-	now := time.Now()
-	var p penalties
-	for i := range maxPenalties + 1 {
-		p.add(netip.AddrFrom4([4]byte{10, 0, byte(i >> 8), byte(i)}), now)
-	}
-	if n := len(p.until); n != maxPenalties {
-		t.Errorf("%d penalties are kept, want at most %d", n, maxPenalties)
-	}
-	later := now.Add(penalty)
-	p.add(netip.MustParseAddr("2001:db8::1"), later)
-	for addr, want := range map[string]time.Duration{"2001:db8::2": penalty, "2001:db8:0:1::1": 0, "10.0.0.1": 0} {
-		if got := p.remaining(netip.MustParseAddr(addr), later); got != want {
-			t.Errorf("%s waits %v, want %v", addr, got, want)
-		}
-	}
-	if len(p.until) != 1 {
-		t.Errorf("%d penalties are kept, want those that are over gone", len(p.until))
+	if took := time.Since(begun); took < clientconn.Penalty {
+		t.Errorf("the abuser's address was answered %v after it began, want at least %v", took, clientconn.Penalty)
 	}
 }
 
@@ -403,36 +383,8 @@ func TestUnreadBodies(t *testing.T) {
 		}
 		res.Body.Close()
 	}
-	if c := g.Counts(); c.ChatterClosed != 0 || c.Outcomes[OutcomeHere].Requests < 19 {
-		t.Errorf("got %d connections closed and %d requests", c.ChatterClosed, c.Outcomes[OutcomeHere].Requests)
-	}
-}
-
-// TestFrameBudget checks that useful data is credited, and that a little overhead is forgiven
-// each second.
-func TestFrameBudget(t *testing.T) {
-	var d frameBudget
-	now := time.Now()
-	for range 1000 {
-		if d.charge(1<<20, now, maxOverhead) {
-			t.Fatal("a body is taken for chatter")
-		}
-		d.credit(1<<20 + 1)
-	}
-	for sent := 0; sent <= maxOverhead; sent += 1 << 10 {
-		if d.charge(1<<10, now, maxOverhead) && sent < maxOverhead-1<<10 {
-			t.Fatalf("closed after %d bytes", sent)
-		}
-	}
-	if !d.charge(1<<10, now, maxOverhead) {
-		t.Error("more than the limit is not too much")
-	}
-	if d.charge(1<<10, now.Add(-time.Hour), maxOverhead) {
-		t.Error("an hour forgives nothing")
-	}
-	d.disable()
-	if d.charge(1<<40, now, maxOverhead) {
-		t.Error("a tunnel owes")
+	if c := g.Counts(); c.ChatterClosed != 0 || c.Outcomes[stats.OutcomeHere].Requests < 19 {
+		t.Errorf("got %d connections closed and %d requests", c.ChatterClosed, c.Outcomes[stats.OutcomeHere].Requests)
 	}
 }
 

@@ -2,14 +2,13 @@ package gateway
 
 import (
 	"bytes"
-	"context"
 	"io"
 	"net/http"
 	"net/http/httputil"
-	"net/netip"
 	"net/url"
 	"testing"
 
+	"meridian/gateway/clientconn"
 	"meridian/internal/bufpool"
 )
 
@@ -33,7 +32,7 @@ func BenchmarkHandler(b *testing.B) {
 		b.Fatal(err)
 	}
 	defer func() { _ = g.Shutdown(b.Context()) }()
-	c := &conn{listener: g.frontends[0].listener, client: netip.MustParseAddrPort("192.0.2.1:1"), address: "192.0.2.1"}
+	_, c := acceptedConn(b, g, clientconn.MaxOverhead)
 	target, _ := url.Parse("http://backend")
 	for name, h := range map[string]http.Handler{
 		"ours": g.handler(false),
@@ -42,7 +41,7 @@ func BenchmarkHandler(b *testing.B) {
 		},
 	} {
 		b.Run(name, func(b *testing.B) {
-			made, err := http.NewRequestWithContext(context.WithValue(b.Context(), connKey{}, c), http.MethodGet, "/orders/42?x=1", nil)
+			made, err := http.NewRequestWithContext(clientconn.NewContext(b.Context(), c), http.MethodGet, "/orders/42?x=1", nil)
 			if err != nil {
 				b.Fatal(err)
 			}

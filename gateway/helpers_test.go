@@ -11,14 +11,19 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
 	"go.uber.org/goleak"
 
+	"meridian/gateway/clientconn"
 	"meridian/gateway/disposition"
+	"meridian/gateway/peerlink"
+	"meridian/gateway/servercert"
 	"meridian/internal/testing/certtest"
 	"meridian/internal/testing/waittest"
 	"meridian/routing"
@@ -75,7 +80,7 @@ func (p *peerMap) RelayTransport(node string) http.RoundTripper {
 // add makes node reachable at addr over TCP, and returns its transport.
 func (p *peerMap) add(t *testing.T, node, addr string) *http.Transport {
 	t.Helper()
-	tr := NewTransport(func(ctx context.Context) (net.Conn, error) {
+	tr := peerlink.NewTransport(func(ctx context.Context) (net.Conn, error) {
 		return (&net.Dialer{}).DialContext(ctx, "tcp", addr)
 	})
 	t.Cleanup(tr.CloseIdleConnections)
@@ -234,14 +239,14 @@ func do(t *testing.T, c *http.Client, req *http.Request) (*http.Response, string
 var eventually = waittest.Poller{Timeout: 10 * time.Second, Interval: 5 * time.Millisecond}.Until
 
 // certFiles writes a self-signed pair for names.
-func certFiles(t *testing.T, dir string, names ...string) (Certificate, *x509.Certificate) {
+func certFiles(t *testing.T, dir string, names ...string) (servercert.Files, *x509.Certificate) {
 	t.Helper()
 	cert := certtest.SelfSigned(t, x509.Certificate{
 		Subject: pkix.Name{CommonName: names[0], Organization: []string{"Contoso, \"Ltd\""}}, DNSNames: names,
 		IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}, NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(time.Hour),
 		IsCA: true, BasicConstraintsValid: true,
 	})
-	files := Certificate{CertFile: filepath.Join(dir, "cert.pem"), KeyFile: filepath.Join(dir, "key.pem")}
+	files := servercert.Files{CertFile: filepath.Join(dir, "cert.pem"), KeyFile: filepath.Join(dir, "key.pem")}
 	writeFile(t, files.KeyFile, cert.KeyPEM())
 	writeFile(t, files.CertFile, cert.PEM())
 	return files, cert.Leaf()
@@ -252,4 +257,50 @@ func writeFile(t *testing.T, path string, data []byte) {
 	if err := os.WriteFile(path, data, 0o600); err != nil {
 		t.Fatal(err)
 	}
+}
+
+// metric returns the counter meridian_gateway_NAME with the given label values, in the order of the
+// labels' names.
+func metric(t *testing.T, g *Gateway, name string, labels ...string) int {
+	t.Helper()
+	registry := prometheus.NewRegistry()
+	registry.MustRegister(g.stats.Collector(g.Counts, nil))
+	families, err := registry.Gather()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, f := range families {
+		for _, m := range f.GetMetric() {
+			var values []string
+			for _, l := range m.GetLabel() {
+				values = append(values, l.GetValue())
+			}
+			if f.GetName() == "meridian_gateway_"+name && slices.Equal(values, labels) {
+				return int(m.GetCounter().GetValue())
+			}
+		}
+	}
+	return 0
+}
+
+// acceptedConn returns both ends of a connection that belongs to g, but that no server reads from.
+func acceptedConn(tb testing.TB, g *Gateway, overheadLimit int64) (net.Conn, *clientconn.Conn) {
+	tb.Helper()
+	socket, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		tb.Fatal(err)
+	}
+	l := g.conns.Listen(socket, false)
+	defer l.Close()
+	l.OverheadLimit = overheadLimit
+	client, err := net.Dial("tcp", l.Addr().String())
+	if err != nil {
+		tb.Fatal(err)
+	}
+	accepted, err := l.Accept()
+	if err != nil {
+		tb.Fatal(err)
+	}
+	tb.Cleanup(func() { client.Close(); accepted.Close() })
+	return client, accepted.(*clientconn.Conn)
 }

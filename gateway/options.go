@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -14,21 +15,23 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"meridian/gateway/clientconn"
 	"meridian/gateway/disposition"
 	"meridian/gateway/mtls"
 	"meridian/gateway/record"
 	"meridian/gateway/sampling"
+	"meridian/gateway/servercert"
 	"meridian/routing"
 )
 
 // Options configures a Gateway.
 type Options struct {
 	Listen       []Listener
-	Certificates []Certificate // for TLS listeners; the first is the default for names that have no certificate
-	Relays       net.Listener  // accepts connections from authenticated peers and is closed by Shutdown; if nil, the node accepts no relayed requests
+	Certificates []servercert.Files // for TLS listeners; the first is the default for names that have no certificate
+	Relays       net.Listener       // accepts connections from authenticated peers and is closed by Shutdown; if nil, the node accepts no relayed requests
 
 	// Issued returns the certificate that was issued for the service, like
-	// tls.Config.GetCertificate. It is called in every handshake for a name that no
+	// tls.Config.certs.Get. It is called in every handshake for a name that no
 	// certificate file matches. It may be nil.
 	Issued func(*tls.ClientHelloInfo) (*tls.Certificate, error)
 
@@ -122,11 +125,17 @@ type Listener struct {
 	AcceptProxy bool
 }
 
-// Certificate names a pair of PEM files. Changes to the files are picked up within
-// Limits.Reload.
-type Certificate struct {
-	CertFile string // certificate chain, leaf first
-	KeyFile  string
+// Routed describes the addresses that BGP can move between gateways. A move resets all connections
+// to the address, so the gateway closes them first if it can foresee it. The zero value has none.
+type Routed struct {
+	// Backups holds the addresses of other gateways on which this one listens.
+	Backups map[netip.Addr]*clientconn.Backup
+	// IsDirect reports whether a host is the direct name of another location. It is required with Backups.
+	IsDirect func(host string) bool
+	// Covered reports whether another gateway can take over this one's address. It may be nil.
+	Covered func() bool
+	// Withdraw returns when that address has had time to move. It is required with Covered.
+	Withdraw func(context.Context)
 }
 
 // Limits holds the limits and timeouts for clients. A zero value selects the default.
@@ -171,9 +180,6 @@ func (o Options) withDefaults() Options {
 	}
 	if o.Bind == nil {
 		o.Bind = func(_ string, bind func() (net.Listener, error)) (net.Listener, error) { return bind() }
-	}
-	if o.Issued == nil {
-		o.Issued = noneIssued
 	}
 	if o.MutualTLS == nil {
 		o.MutualTLS = func() *mtls.Config { return nil }

@@ -2,7 +2,8 @@ package gateway
 
 import (
 	"net/http"
-	"strings"
+
+	"meridian/gateway/headers"
 )
 
 // Indexes into exchange.headerValues, one for each header that the gateway sets on
@@ -34,8 +35,8 @@ func (x *exchange) prepareOutgoing(scheme, host string) {
 	h := x.r.Header
 	upgrade := ""
 	if x.present.HopByHop {
-		upgrade = x.upgradeProtocol()
-		stripHopByHop(h)
+		upgrade = headers.UpgradeProtocol(x.r)
+		headers.StripHopByHop(h)
 	}
 	if upgrade != "" {
 		x.setHeader(h, slotConnection, "Connection", "Upgrade")
@@ -46,40 +47,33 @@ func (x *exchange) prepareOutgoing(scheme, host string) {
 	}
 	x.r.URL.Scheme, x.r.URL.Host = scheme, host
 	x.setForwardedHeaders(h)
-	x.g.via.add(h, x.in.ProtoMajor, x.in.ProtoMinor)
-	x.setHeader(h, slotRequestID, headerRequestID, x.arrival.ID)
+	x.g.via.Add(h, x.in.ProtoMajor, x.in.ProtoMinor)
+	x.setHeader(h, slotRequestID, headers.RequestID, x.arrival.ID)
 	if x.traceParent != "" {
-		x.setHeader(h, slotTraceParent, headerTraceParent, x.traceParent)
+		x.setHeader(h, slotTraceParent, headers.TraceParent, x.traceParent)
 	}
 }
 
-// upgradeProtocol returns the protocol that the request asks to upgrade to (RFC 9110
-// §7.8), or "" if there is none or the upgrade is not allowed. A request cannot
-// upgrade if it offers several protocols or has a body.
-func (x *exchange) upgradeProtocol() string {
-	h := x.r.Header
-	offered := h["Upgrade"]
-	if len(offered) != 1 || !upgradeAllowed(offered[0]) || !containsToken(h["Connection"], "upgrade") || x.r.ContentLength != 0 || x.r.ProtoMajor != 1 {
-		return ""
+// setForwardedHeaders sets the forwarding headers of the outgoing request. A relayed
+// request keeps those that the relaying peer has set.
+func (x *exchange) setForwardedHeaders(h http.Header) {
+	if x.arrival.Relayed && len(h["X-Forwarded-For"]) > 0 {
+		return
 	}
-	if !strings.EqualFold(offered[0], protocolWebSocket) {
-		return offered[0]
+	o, host := x.proxies, x.r.Host
+	var address, element string
+	switch {
+	case o != nil:
+		host = o.Host
+		address, element = o.Format()
+	case x.arrival.Relayed:
+		address = x.arrival.Client.Addr().String()
+		element = headers.ForwardedElement(x.arrival.Client.Addr(), host, x.arrival.Scheme)
+	default:
+		address, element = x.conn.Address, x.conn.ForwardedElement(host, x.arrival.Scheme)
 	}
-	if x.r.Method != http.MethodGet { // RFC 6455 §4.1
-		return ""
-	}
-	return protocolWebSocket
-}
-
-const protocolWebSocket = "websocket"
-
-// upgradeAllowed reports whether a tunnel may use the protocol. Protocols that carry
-// HTTP are not allowed, because their requests would bypass all policies.
-func upgradeAllowed(protocol string) bool {
-	name, _, _ := strings.Cut(strings.ToLower(protocol), "/")
-	switch name {
-	case "", "h2c", "h2", "h3", "http", "https", "tls":
-		return false
-	}
-	return !strings.ContainsAny(name, ", \t")
+	x.setHeader(h, slotForwardedFor, "X-Forwarded-For", address)
+	x.setHeader(h, slotForwardedProto, "X-Forwarded-Proto", x.arrival.Scheme)
+	x.setHeader(h, slotForwardedHost, "X-Forwarded-Host", host)
+	x.setHeader(h, slotForwarded, "Forwarded", element)
 }

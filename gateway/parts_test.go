@@ -6,131 +6,17 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/testutil"
-	"pgregory.net/rapid"
+
+	"meridian/gateway/clientconn"
+	"meridian/gateway/headers"
+	"meridian/gateway/servercert"
+	"meridian/gateway/stats"
 )
-
-// TestHistogram compares quantiles with those of the sorted durations.
-func TestHistogram(t *testing.T) {
-	for i := range buckets {
-		if got := BucketOf(BucketStart(i)); got != i {
-			t.Errorf("bucket %d starts at %s, which is in bucket %d", i, BucketStart(i), got)
-		}
-		if got := BucketOf(BucketStart(i+1) - time.Microsecond); got != i {
-			t.Errorf("bucket %d ends before %s, which is in bucket %d", i, BucketStart(i+1), got)
-		}
-	}
-	if got := BucketOf(1000 * time.Hour); got != buckets-1 {
-		t.Errorf("got bucket %d for 1000 h, want the last", got)
-	}
-	rapid.Check(t, func(t *rapid.T) {
-		all := rapid.SliceOfN(rapid.Int64Range(0, int64(70*time.Hour)), 1, 200).Draw(t, "durations")
-		var a, b atomicHistogram
-		for i, d := range all {
-			[]*atomicHistogram{&a, &b}[i%2].observe(time.Duration(d))
-		}
-		sum := a.snapshot().Plus(b.snapshot())
-		if got := sum.Count(); got != uint64(len(all)) {
-			t.Fatalf("got %d durations, want %d", got, len(all))
-		}
-		slices.Sort(all)
-		for _, q := range []float64{0.5, 0.95, 0.99, 1} {
-			want := time.Duration(all[max(0, int(q*float64(len(all))+0.999999)-1)])
-			got := sum.Quantile(q)
-			if low, high := want-want/8-2*time.Microsecond, want+want/8+2*time.Microsecond; got < low || got > high {
-				t.Fatalf("quantile %v: got %s, want about %s", q, got, want)
-			}
-		}
-	})
-}
-
-// TestNetworksAreBounded checks that the most frequent networks are retained, and that
-// their counts are never too low and at most Over too high.
-func TestNetworksAreBounded(t *testing.T) {
-	n := newTopNetworks()
-	now := time.Now()
-	true4 := netip.MustParsePrefix("192.0.2.0/24")
-	often := 0
-	for i := range 100_000 {
-		n.add(clientNetwork(netip.AddrFrom16([16]byte{0x20, 1, 0xd, 0xb8, byte(i >> 16), byte(i >> 8), byte(i)})), now)
-		if i%20 == 0 {
-			often++
-			n.add(clientNetwork(netip.AddrFrom4([4]byte{192, 0, 2, byte(i)})), now.Add(time.Duration(i)))
-		}
-	}
-	all := n.snapshot()
-	if len(all) > maxNetworks {
-		t.Errorf("got %d networks, at most %d are kept", len(all), maxNetworks)
-	}
-	first := all[0]
-	if first.Prefix != true4 || first.Requests < uint64(often) || first.Requests-first.Over > uint64(often) {
-		t.Errorf("got %+v first, want %s with %d requests", first, true4, often)
-	}
-	if want := now.Add(99_980); !first.Last.Equal(want) {
-		t.Errorf("got last %s, want %s", first.Last, want)
-	}
-}
-
-// TestLateTracker checks that disabling the location again starts a new period, and that
-// a straggler from the old period does not change its start.
-func TestLateTracker(t *testing.T) {
-	var l lateTracker
-	start := time.Now()
-	client := netip.MustParseAddr("192.0.2.1")
-	l.begin(start)
-	for i := range 100 {
-		l.arrived(start, client, start.Add(time.Duration(i)*time.Second)).countOutcome(OutcomeRelayed)
-	}
-	s := l.snapshot()
-	if s.Requests != 100 || s.Relayed != 100 || !s.Last.Equal(start.Add(99*time.Second)) {
-		t.Errorf("got %d, %d relayed, last %s", s.Requests, s.Relayed, s.Last)
-	}
-	if q := s.Ages.Quantile(0.5); q < 44*time.Second || q > 57*time.Second {
-		t.Errorf("got t50 %s, want about 50 s", q)
-	}
-	for q, want := range map[float64]time.Duration{0.5: 50 * time.Second, 0.95: 95 * time.Second, 0.99: 99 * time.Second} {
-		if got := s.Seconds.Quantile(q); (got - want).Abs() > time.Second {
-			t.Errorf("got quantile %v %s, want %s within a second", q, got, want)
-		}
-	}
-	again := start.Add(time.Hour)
-	l.arrived(again, client, again.Add(time.Second)).countOutcome(OutcomeRefused)
-	l.arrived(start, client, again.Add(2*time.Second))
-	l.arrived(time.Time{}, client, again.Add(3*time.Second))
-	s = l.snapshot()
-	if !s.Since.Equal(again) || s.Requests != 3 || s.Refused != 1 || s.Relayed != 0 || l.total.Load() != 103 {
-		t.Errorf("got %+v of %d", s, l.total.Load())
-	}
-}
-
-// TestCountsTogether checks that concurrent updates lose no counts.
-func TestCountsTogether(t *testing.T) {
-	g := &Gateway{stats: newStats()}
-	var wg sync.WaitGroup
-	since := time.Now()
-	for i := range 8 {
-		wg.Go(func() {
-			for n := range 1000 {
-				g.stats.relayedTo("b")
-				g.stats.late.arrived(since, netip.AddrFrom4([4]byte{192, 0, byte(i), byte(n)}), since.Add(time.Second))
-			}
-		})
-	}
-	wg.Wait()
-	c := g.Counts()
-	sum := uint64(0)
-	for _, n := range c.Late.Networks {
-		sum += n.Requests
-	}
-	if c.RelayedTo["b"] != 8000 || c.Late.Requests != 8000 || c.Late.Ages.Count() != 8000 || sum != 8000 || len(c.Late.Networks) != 8 {
-		t.Errorf("got %d relayed, %d late, %d ages, %d in %d networks; want 8000 of each, 8", c.RelayedTo["b"], c.Late.Requests, c.Late.Ages.Count(), sum, len(c.Late.Networks))
-	}
-}
 
 // TestMetrics checks that the metrics pass the linter and match the counters.
 func TestMetrics(t *testing.T) {
@@ -139,7 +25,7 @@ func TestMetrics(t *testing.T) {
 	get(t, h1(t), p.url())
 	p.route.set(routeFor(noMatch))
 	get(t, h1(t), p.url())
-	eventually(t, "both are counted", func() bool { return p.off.Counts().Refused[ReasonNoMatch] == 1 })
+	eventually(t, "both are counted", func() bool { return p.off.Counts().Refused[string(ReasonNoMatch)] == 1 })
 	problems, err := testutil.GatherAndLint(reg)
 	if err != nil || len(problems) > 0 {
 		t.Errorf("got %v %v", problems, err)
@@ -176,7 +62,7 @@ func TestCertificates(t *testing.T) {
 	first, _ := certFiles(t, one, "a.example")
 	second, leafTwo := certFiles(t, two, "b.example")
 	g := start(t, Options{
-		Listen: []Listener{{Address: "127.0.0.1:0", TLS: true}}, Certificates: []Certificate{first, second},
+		Listen: []Listener{{Address: "127.0.0.1:0", TLS: true}}, Certificates: []servercert.Files{first, second},
 		Limits: Limits{Reload: 10 * time.Millisecond}, Router: routeFunc(here), Local: mirror{},
 	})
 	shown := func(name string) string {
@@ -195,14 +81,14 @@ func TestCertificates(t *testing.T) {
 		t.Error("an unknown name does not get the first certificate")
 	}
 	writeFile(t, first.CertFile, []byte("half a file"))
-	eventually(t, "the broken file was read", func() bool { return g.Certificates()[0].Error != "" })
+	eventually(t, "the broken file was read", func() bool { return g.Certificates().States()[0].Error != "" })
 	if shown("a.example") != old {
 		t.Error("a file that cannot be read replaced the certificate")
 	}
 	_, leaf := certFiles(t, one, "a.example")
 	eventually(t, "the new one is shown", func() bool { return shown("a.example") == leaf.SerialNumber.String() })
-	want := CertificateState{File: first.CertFile, Names: "a.example", NotBefore: leaf.NotBefore, NotAfter: leaf.NotAfter}
-	if got := g.Certificates(); len(got) != 2 || got[0] != want || got[1].File != second.CertFile {
+	want := servercert.State{File: first.CertFile, Names: "a.example", NotBefore: leaf.NotBefore, NotAfter: leaf.NotAfter}
+	if got := g.Certificates().States(); len(got) != 2 || got[0] != want || got[1].File != second.CertFile {
 		t.Errorf("got %+v, want %+v first", got, want)
 	}
 }
@@ -217,7 +103,7 @@ func TestOptions(t *testing.T) {
 		"no listener":      func(o *Options) { o.Listen = nil },
 		"no certificate":   func(o *Options) { o.Listen[0].TLS = true },
 		"bad address":      func(o *Options) { o.Listen[0].Address = "127.0.0.1:99999" },
-		"missing files":    func(o *Options) { o.Certificates = []Certificate{{CertFile: "none", KeyFile: "none"}} },
+		"missing files":    func(o *Options) { o.Certificates = []servercert.Files{{CertFile: "none", KeyFile: "none"}} },
 		"negative limit":   func(o *Options) { o.Limits.Relays = -1 },
 		"taken registerer": func(o *Options) { o.Registerer = taken(t) },
 	} {
@@ -241,21 +127,10 @@ func TestOptions(t *testing.T) {
 func taken(t *testing.T) prometheus.Registerer {
 	t.Helper()
 	reg := prometheus.NewRegistry()
-	if err := reg.Register(newCollector(nil)); err != nil {
+	if err := reg.Register(stats.New().Collector(nil, nil)); err != nil {
 		t.Fatal(err)
 	}
 	return reg
-}
-
-// TestHostOf checks that the Router sees host names in a normalized form.
-func TestHostOf(t *testing.T) {
-	for in, want := range map[string]string{
-		"API.Contoso.com.:443": "api.contoso.com", "x": "x", "[2001:DB8::1]:80": "2001:db8::1", "[2001:db8::1]": "2001:db8::1", "": "", "x:": "x", "a:b:c": "a:b:c",
-	} {
-		if got := HostOf(in); got != want {
-			t.Errorf("%q: got %q, want %q", in, got, want)
-		}
-	}
 }
 
 // FuzzRelayField checks that no header from a peer causes a panic, and that valid ones
@@ -283,45 +158,28 @@ func FuzzRelayField(f *testing.F) {
 }
 
 // FuzzClientFields checks that for any headers from a client or its proxies, the
-// client address is never a trusted one, the gateway's own Forwarded element is
-// distinguishable, and the request ID is safe.
+// client address is never a trusted one, and the sender's claims are removed.
 func FuzzClientFields(f *testing.F) {
-	f.Add("api.contoso.com:80", "192.0.2.1", "id", "for=192.0.2.1;proto=https, for=10.0.0.1")
-	f.Add("a\"b\\", strings.Repeat("1, ", 2000), "", `for="[2001:db8::1]:80";host="a,b"`)
+	f.Add("api.contoso.com:80", "192.0.2.1", "for=192.0.2.1;proto=https, for=10.0.0.1")
+	f.Add("a\"b\\", strings.Repeat("1, ", 2000), `for="[2001:db8::1]:80";host="a,b"`)
 	trusted := []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8")}
-	f.Fuzz(func(t *testing.T, host, forwardedFor, id, forwarded string) {
+	f.Fuzz(func(t *testing.T, host, forwardedFor, forwarded string) {
 		for _, h := range []http.Header{{"X-Forwarded-For": {forwardedFor}}, {"Forwarded": {forwarded}}} {
-			c := &conn{client: netip.MustParseAddrPort("10.1.2.3:1"), trusted: true}
-			x := &exchange{g: &Gateway{opts: Options{Trusted: trusted}}, conn: c, r: &http.Request{Header: h, Host: host}, arrival: Arrival{Client: c.client, Scheme: "http"}}
-			x.present = scanHeaders(h)
+			c := &clientconn.Conn{Client: netip.MustParseAddrPort("10.1.2.3:1"), Trusted: true}
+			x := &exchange{g: &Gateway{opts: Options{Trusted: trusted}}, conn: c, r: &http.Request{Header: h, Host: host}, arrival: Arrival{Client: c.Client, Scheme: "http"}}
+			x.present = headers.Scan(h)
 			x.identify()
-			if o := x.proxies; len(o.hops) > 0 && (!containsAddr(trusted, o.hops[len(o.hops)-1]) || len(o.hops) > maxForwardedHops) {
-				t.Errorf("got client %s by %v", o.client, o.hops)
+			if o := x.proxies; len(o.Hops) > 0 && (!headers.IsTrusted(trusted, o.Hops[len(o.Hops)-1]) || len(o.Hops) > headers.MaxForwardedHops) {
+				t.Errorf("got client %s by %v", o.Client, o.Hops)
 			}
-			for _, hop := range x.proxies.hops {
-				if !containsAddr(trusted, hop) {
-					t.Errorf("client %s is behind %s, which is not trusted", x.proxies.client, hop)
+			for _, hop := range x.proxies.Hops {
+				if !headers.IsTrusted(trusted, hop) {
+					t.Errorf("client %s is behind %s, which is not trusted", x.proxies.Client, hop)
 				}
 			}
 			if len(h["X-Forwarded-For"])+len(h["Forwarded"]) > 0 {
 				t.Errorf("claims are left: %v", h)
 			}
-		}
-		if validRequestID(id) && (len(id) > maxID || strings.IndexFunc(id, invalidIDRune) >= 0) {
-			t.Errorf("got id %q", id)
-		}
-		inner := quoted(host)
-		inner = inner[1 : len(inner)-1]
-		for i := 0; i < len(inner); i++ {
-			if inner[i] == '"' {
-				t.Errorf("%q ends early in %q", host, quoted(host))
-			}
-			if inner[i] == '\\' {
-				i++
-			}
-		}
-		if once := HostOf(host); strings.Contains(once, "A") {
-			t.Errorf("got %q", once)
 		}
 	})
 }

@@ -13,7 +13,9 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
-	"time"
+
+	"meridian/gateway/peerlink"
+	"meridian/gateway/stats"
 )
 
 // rawPeer is a peer that passes each connection to serve and counts the connections.
@@ -67,8 +69,8 @@ func TestNextMember(t *testing.T) {
 			t.Errorf("request %d: got body %q, want it whole", i, s.Body)
 		}
 	}
-	if wait, ok := p.off.peers.get("dead-1").admit(time.Now()); ok || wait <= 0 {
-		t.Errorf("got %s %v after 6 failed connects, want the member out", wait, ok)
+	if _, wait, err := p.off.peers.Relay("dead-1", &http.Request{}, false); !errors.Is(err, peerlink.ErrEjected) || wait <= 0 {
+		t.Errorf("got %s %v after 6 failed connects, want the member out", wait, err)
 	}
 }
 
@@ -99,7 +101,7 @@ func TestNeverTwice(t *testing.T) {
 					t.Errorf("got %d %q, want 502 relay_failed", res.StatusCode, res.Header.Get("Meridian-Reason"))
 				}
 			}
-			if got := p.on.Counts().Outcomes[OutcomeRelayedIn].Requests; got != 0 || conns.Load() != 2 {
+			if got := p.on.Counts().Outcomes[stats.OutcomeRelayedIn].Requests; got != 0 || conns.Load() != 2 {
 				t.Errorf("%d requests went on to the next member, %d to the first; want 0 and 2", got, conns.Load())
 			}
 		})
@@ -130,7 +132,7 @@ func TestPeerDiesMidResponse(t *testing.T) {
 			}
 		}
 	}
-	eventually(t, "they are counted as errors", func() bool { return p.off.Counts().Outcomes[OutcomeRelayed].Errors == 4 })
+	eventually(t, "they are counted as errors", func() bool { return p.off.Counts().Outcomes[stats.OutcomeRelayed].Errors == 4 })
 }
 
 // TestNoReachablePeer checks that the response is a 503 with a reason, and is immediate
@@ -138,7 +140,7 @@ func TestPeerDiesMidResponse(t *testing.T) {
 func TestNoReachablePeer(t *testing.T) {
 	p := newRelayPair(t, mirror{}, mirror{}, nil)
 	dials := &atomic.Int64{}
-	tr := NewTransport(func(context.Context) (net.Conn, error) {
+	tr := peerlink.NewTransport(func(context.Context) (net.Conn, error) {
 		dials.Add(1)
 		return nil, errors.New("handshake failed")
 	})
@@ -147,7 +149,7 @@ func TestNoReachablePeer(t *testing.T) {
 	for _, nodes := range []string{"", "unknown", "dead-1"} {
 		want := int64(0)
 		if nodes == "dead-1" {
-			want = ejectAfter
+			want = peerlink.EjectAfter
 		}
 		away.Nodes = strings.Fields(nodes)
 		p.route.set(away)
@@ -160,49 +162,6 @@ func TestNoReachablePeer(t *testing.T) {
 		if got := dials.Load(); got != want {
 			t.Errorf("%q: got %d dials, want %d", nodes, got, want)
 		}
-	}
-}
-
-// TestEjection walks through the states of a peerHealth.
-func TestEjection(t *testing.T) {
-	now := time.Now()
-	m := &peerHealth{}
-	try := func(at time.Duration, want bool) {
-		t.Helper()
-		if _, ok := m.admit(now.Add(at)); ok != want {
-			t.Fatalf("at %s: admitted %v, want %v", at, ok, want)
-		}
-	}
-	m.failed(now)
-	m.failed(now)
-	m.connected()
-	m.failed(now)
-	m.failed(now)
-	try(0, true) // three failures, not in a row
-	m.failed(now)
-	try(0, false)
-	try(ejectFor-1, false)
-	try(ejectFor, true)              // the probe
-	try(ejectFor, false)             // one at a time
-	m.release(false)                 // its client went away
-	try(ejectFor, true)              // the next one
-	m.failed(now.Add(ejectFor))      // fails
-	try(2*ejectFor-1, false)         // out again, no longer than before
-	try(2*ejectFor, true)            // a probe that never ends
-	try(2*ejectFor+probeLease, true) // is replaced
-	m.connected()
-	try(2*ejectFor+probeLease, true)
-	try(2*ejectFor+probeLease, true)
-}
-
-// TestMembersAreBounded checks that the peer table stays bounded as nodes come and go.
-func TestMembersAreBounded(t *testing.T) {
-	s := newPeerTable()
-	for i := range 3 * maxPeers {
-		s.get(fmt.Sprint(i))
-	}
-	if len(s.m) > maxPeers {
-		t.Errorf("got %d members, at most %d are kept", len(s.m), maxPeers)
 	}
 }
 
@@ -231,7 +190,7 @@ func TestOverload(t *testing.T) {
 	if err := <-first; err != nil {
 		t.Error(err)
 	}
-	if got := p.off.Counts().Refused[ReasonOverload]; got != 1 {
+	if got := p.off.Counts().Refused[string(ReasonOverload)]; got != 1 {
 		t.Errorf("got %d counted, want 1", got)
 	}
 }
@@ -243,7 +202,7 @@ func TestPortExhaustionEjectsNoPeer(t *testing.T) {
 	addr := p.on.opts.Relays.Addr().String()
 	var starving atomic.Bool
 	starving.Store(true)
-	tr := NewTransport(func(ctx context.Context) (net.Conn, error) {
+	tr := peerlink.NewTransport(func(ctx context.Context) (net.Conn, error) {
 		if starving.Load() {
 			return nil, &net.OpError{Op: "dial", Net: "tcp", Err: os.NewSyscallError("connect", syscall.EADDRNOTAVAIL)}
 		}
@@ -253,7 +212,7 @@ func TestPortExhaustionEjectsNoPeer(t *testing.T) {
 	p.peers.mu.Lock()
 	p.peers.m["on-1"] = tr
 	p.peers.mu.Unlock()
-	for range 2 * ejectAfter {
+	for range 2 * peerlink.EjectAfter {
 		res, _ := get(t, h1(t), p.url())
 		if res.StatusCode != http.StatusServiceUnavailable || res.Header.Get("Meridian-Reason") != "gateway_exhausted" || res.Header.Get("Retry-After") != "1" {
 			t.Fatalf("got %d %v, want 503 gateway_exhausted", res.StatusCode, res.Header)
@@ -277,7 +236,7 @@ func pingEndsEjection(t *testing.T, pingDuringOutage bool) {
 	p := newRelayPair(t, mirror{}, mirror{}, nil)
 	var reachable atomic.Bool
 	working := p.peers.RelayTransport("on-1").(*http.Transport)
-	tr := NewTransport(func(ctx context.Context) (net.Conn, error) {
+	tr := peerlink.NewTransport(func(ctx context.Context) (net.Conn, error) {
 		if !reachable.Load() {
 			return nil, errors.New("handshake failed")
 		}
@@ -287,15 +246,17 @@ func pingEndsEjection(t *testing.T, pingDuringOutage bool) {
 	p.peers.m["on-1"] = tr
 	p.route.set(p.away)
 	if pingDuringOutage {
-		<-p.off.ping("on-1").done
+		if p.off.peers.Ping("on-1").Succeeded() {
+			t.Fatal("a ping succeeded during the outage")
+		}
 	}
-	for range ejectAfter {
+	for range peerlink.EjectAfter {
 		if res, _ := get(t, h1(t), p.url()); res.StatusCode != http.StatusServiceUnavailable {
 			t.Fatalf("got %d while the node is unreachable, want 503", res.StatusCode)
 		}
 	}
 	reachable.Store(true)
-	eventually(t, "a ping succeeds", func() bool { return p.off.ping("on-1").succeeded() })
+	eventually(t, "a ping succeeds", func() bool { return p.off.peers.Ping("on-1").Succeeded() })
 	if res, _ := get(t, h1(t), p.url()); res.StatusCode != http.StatusOK {
 		t.Errorf("got %d %s after a successful ping, want 200", res.StatusCode, res.Header.Get("Meridian-Reason"))
 	}

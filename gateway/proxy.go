@@ -8,46 +8,12 @@ import (
 	"os"
 	"strconv"
 	"sync"
-	"syscall"
 
+	"meridian/gateway/headers"
+	"meridian/gateway/peerlink"
 	"meridian/gateway/record"
+	"meridian/gateway/stats"
 )
-
-// nextHop is where an exchange is forwarded to: Options.Local or a peer.
-type nextHop struct {
-	transport http.RoundTripper
-	onFailure Reason // reason to report if the transport fails
-	onTimeout Reason // reason to report if the transport times out
-}
-
-// forward sends the request to the next hop and streams the response back, including
-// informational responses, trailers and protocol upgrades.
-func (x *exchange) forward(next nextHop) {
-	if x.body != nil && x.r.ProtoMajor < 2 {
-		x.body.fullDuplex = x.controller().EnableFullDuplex() == nil // continue without it if it is not supported
-	}
-	res, err := next.transport.RoundTrip(x.r) //nolint:bodyclose // res is nil if x.failover replaces it
-	if x.failover != nil {
-		res, err, next = x.failover.res, x.failover.err, relayHop(nil)
-	}
-	x.informational.stop()
-	if x.responded = err == nil; x.gate != nil {
-		x.measured.Responded(x.now())
-	}
-	if err == nil && x.outcome == OutcomeRelayed && x.g.opts.Relayed != nil {
-		x.g.opts.Relayed(x.r, res)
-	}
-	switch {
-	case err != nil:
-		x.handleError(next, err)
-	case res.StatusCode == http.StatusSwitchingProtocols:
-		x.switchProtocols(next, res)
-	case x.grpc != nil:
-		x.respondGRPC(res)
-	default:
-		x.respond(res)
-	}
-}
 
 // handleError sends the error response after the next hop has failed with err.
 func (x *exchange) handleError(next nextHop, err error) {
@@ -55,11 +21,11 @@ func (x *exchange) handleError(next nextHop, err error) {
 	var refusal record.Refusal
 	var timeout net.Error
 	switch {
-	case x.access.isRevoked():
+	case x.access.Revoked():
 		x.refuse(ReasonRevoked)
 	case x.pastDeadline():
 		x.refuse(ReasonDeadline)
-	case errors.As(err, &unreachable) && !isExhausted(err):
+	case errors.As(err, &unreachable) && !peerlink.IsExhausted(err):
 		x.sendRefusal(http.StatusServiceUnavailable, ReasonUnavailable, max(1, unreachable.wait), nil, "")
 	case x.body.slow():
 		x.refuse(ReasonSlowBody)
@@ -73,7 +39,7 @@ func (x *exchange) handleError(next nextHop, err error) {
 			status = http.StatusBadGateway
 		}
 		x.sendRefusal(status, Reason(reason), wait, text, contentType)
-	case isExhausted(err):
+	case peerlink.IsExhausted(err):
 		x.refuse(ReasonExhausted)
 	case errors.As(err, &timeout) && timeout.Timeout():
 		x.refuse(next.onTimeout)
@@ -81,17 +47,6 @@ func (x *exchange) handleError(next nextHop, err error) {
 		x.refuse(next.onFailure)
 	}
 	x.g.log.Debug("request failed", "request_id", x.arrival.ID, "reason", string(x.reason), "error", err)
-}
-
-// isExhausted reports whether err means that this machine has run out of ports, file
-// descriptors or buffers.
-func isExhausted(err error) bool {
-	for _, e := range []syscall.Errno{syscall.EADDRNOTAVAIL, syscall.EMFILE, syscall.ENFILE, syscall.ENOBUFS} {
-		if errors.Is(err, e) {
-			return true
-		}
-	}
-	return false
 }
 
 // informationalGate lets 1xx responses through until the final response begins. A
@@ -115,8 +70,8 @@ func (x *exchange) forwardInformational(status int, header textproto.MIMEHeader)
 		return nil // net/http sends 100 Continue itself when the body is first read
 	}
 	h := x.w.Header()
-	copyEndToEnd(h, http.Header(header))
-	stripInternal(h) // a backend must not set internal headers, and a peer sets them only in its final response
+	headers.CopyEndToEnd(h, http.Header(header))
+	headers.StripInternal(h) // a backend must not set internal headers, and a peer sets them only in its final response
 	x.w.WriteHeader(status)
 	clear(h)
 	return nil
@@ -129,18 +84,18 @@ func (x *exchange) respond(res *http.Response) {
 		defer res.Body.Close()
 	}
 	h := x.w.Header()
-	copyEndToEnd(h, res.Header)
-	x.g.via.add(h, res.ProtoMajor, 1)
-	announced := declareTrailers(h, res.Trailer)
+	headers.CopyEndToEnd(h, res.Header)
+	x.g.via.Add(h, res.ProtoMajor, 1)
+	announced := headers.DeclareTrailers(h, res.Trailer)
 	setContentHeaders(h, res)
 	if x.headerValues[slotUpgrade] != "" { // a refused handshake can list the supported versions
 		record.SpellWebSocketHeaders(h)
 	}
 	x.w.WriteHeader(res.StatusCode)
 	if x.access != nil && res.ContentLength < 0 {
-		x.access.start(x.abortResponse)
+		x.access.Start(x.abortResponse)
 	}
-	if err := x.copyBody(res); err != nil {
+	if err := x.w.copyBody(res); err != nil {
 		x.reason = x.interruptReason(err)
 		if x.arrival.Relayed {
 			_ = x.w.FlushError() // if the peer received nothing, it would send the request again
@@ -154,24 +109,24 @@ func (x *exchange) respond(res *http.Response) {
 	if len(h["Content-Length"]) == 0 {
 		_ = x.w.FlushError() // forces chunked encoding, even for a short body
 	}
-	copyTrailer(h, res.Trailer, announced)
+	headers.CopyTrailer(h, res.Trailer, announced)
 }
 
 // interruptReason returns why copying a response failed with err, or "" if the client
 // disconnected.
 func (x *exchange) interruptReason(err error) Reason {
 	switch {
-	case x.access.isRevoked():
+	case x.access.Revoked():
 		return ReasonRevoked
 	case x.body.slow():
 		return ReasonSlowBody
-	case x.w.failed && (x.w.stall != nil && x.w.stall.expired() || errors.Is(err, os.ErrDeadlineExceeded)):
+	case x.w.failed && (x.w.stall != nil && x.w.stall.Expired() || errors.Is(err, os.ErrDeadlineExceeded)):
 		return ReasonSlowClient
 	case x.pastDeadline():
 		return ReasonDeadline
 	case x.clientGone():
 		return ""
-	case x.outcome == OutcomeRelayed:
+	case x.outcome == stats.OutcomeRelayed:
 		return ReasonRelayFailed
 	}
 	return ReasonBackendBroken

@@ -18,6 +18,8 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+
+	"meridian/gateway/stats"
 )
 
 // answers is an Options.Local that returns one fixed response.
@@ -130,7 +132,7 @@ func TestBrokenResponses(t *testing.T) {
 				t.Errorf("%s, %s: the client takes it for whole", kind, name)
 			}
 		}
-		eventually(t, "both are errors of ours", func() bool { return g.Counts().Outcomes[OutcomeHere].Errors == 2 })
+		eventually(t, "both are errors of ours", func() bool { return g.Counts().Outcomes[stats.OutcomeHere].Errors == 2 })
 	}
 }
 
@@ -283,7 +285,7 @@ func TestLocalRefuses(t *testing.T) {
 		if res.StatusCode != c.status || res.Header.Get("Meridian-Reason") != c.reason || res.Header.Get("Retry-After") != c.retry || text != c.body || res.Header.Get("Content-Type") != c.typ {
 			t.Errorf("%s: got %d %v %q", name, res.StatusCode, res.Header, text)
 		}
-		eventually(t, "it is counted", func() bool { return g.Counts().Refused[Reason(c.reason)] == 1 })
+		eventually(t, "it is counted", func() bool { return g.Counts().Refused[c.reason] == 1 })
 	}
 }
 

@@ -10,6 +10,8 @@ import (
 	"net/netip"
 	"testing"
 	"time"
+
+	"meridian/gateway/servercert"
 )
 
 const (
@@ -24,7 +26,7 @@ func startBehindBalancer(t *testing.T, limits Limits, trusted ...string) *Gatewa
 	files, _ := certFiles(t, t.TempDir(), "a.example")
 	o := Options{
 		Listen:       []Listener{{Address: "127.0.0.1:0", AcceptProxy: true}, {Address: "127.0.0.1:0", AcceptProxy: true, TLS: true}},
-		Certificates: []Certificate{files}, Router: routeFunc(here), Limits: limits,
+		Certificates: []servercert.Files{files}, Router: routeFunc(here), Limits: limits,
 		Local: backend(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { io.WriteString(w, r.Header.Get("X-Forwarded-For")) })),
 	}
 	for _, network := range trusted {

@@ -8,30 +8,9 @@ import (
 
 	"golang.org/x/net/http2"
 
+	"meridian/gateway/clientconn"
 	"meridian/internal/testing/clocktest"
 )
-
-func TestHasGoAwayBug(t *testing.T) {
-	for userAgent, want := range map[string]bool{
-		"Java-http-client/11.0.28":   true,
-		"Java-http-client/17":        true,
-		"Java-http-client/17.0.16":   true,
-		"Java-http-client/17.0.17":   false,
-		"Java-http-client/17.0.21.1": false,
-		"Java-http-client/21.0.7":    true,
-		"Java-http-client/21.0.8":    false,
-		"Java-http-client/23.0.2":    true,
-		"Java-http-client/24":        false,
-		"Java-http-client/26-ea":     false,
-		"Java-http-client/":          false,
-		"Go-http-client/2.0":         false,
-		"":                           false,
-	} {
-		if got := hasGoAwayBug(userAgent); got != want {
-			t.Errorf("%q: got %t, want %t", userAgent, got, want)
-		}
-	}
-}
 
 // Ways in which a gateway can end a connection.
 const (
@@ -72,8 +51,8 @@ func TestRecycleWithoutGoAway(t *testing.T) {
 		want        string
 	}{
 		"affected client":  {userAgent: buggy, pause: time.Second, want: endedInPause},
-		"slow responses":   {userAgent: buggy, pause: time.Second, took: 2 * quietCloseTimeout, want: endedInPause},
-		"no pause":         {userAgent: buggy, pause: quietCloseDelay / 2, took: time.Second, want: endedByGoAway},
+		"slow responses":   {userAgent: buggy, pause: time.Second, took: 2 * clientconn.QuietCloseTimeout, want: endedInPause},
+		"no pause":         {userAgent: buggy, pause: clientconn.QuietCloseDelay / 2, took: time.Second, want: endedByGoAway},
 		"corrected client": {userAgent: "Java-http-client/17.0.17", pause: time.Second, want: endedByGoAway},
 		"behind a proxy": {
 			userAgent: buggy, pause: time.Second, want: endedByGoAway,

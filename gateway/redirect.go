@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"meridian/gateway/record"
+	"meridian/gateway/stats"
 )
 
 // Redirect configures the redirect from HTTP to HTTPS.
@@ -30,27 +31,28 @@ func (g *Gateway) Redirects(r *http.Request, scheme string) bool {
 // §8.3), which a backend may have to serve before any certificate exists. The token
 // is checked so that dot segments cannot lead to other paths.
 func isACMEChallenge(path string) bool {
+	const base64URL = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_"
 	token, found := strings.CutPrefix(path, "/.well-known/acme-challenge/")
-	return found && token != "" && !strings.ContainsFunc(token, func(c rune) bool { return c == '.' || c > 'z' || !isHostChar(byte(c)) })
+	return found && token != "" && strings.Trim(token, base64URL) == ""
 }
 
 // redirect sends a plain HTTP request to the same URL with HTTPS. Status 308 makes
-// the client keep the method and body (RFC 9110 §15.4.9). Health probes and relayed
-// requests are handled by earlier steps.
+// the client keep the method and body (RFC 9110 §15.4.9). The status paths and relayed
+// requests do not reach this step.
 func (x *exchange) redirect() bool {
 	if !x.g.Redirects(x.r, x.arrival.Scheme) {
 		return false
 	}
 	from := url.URL{Host: x.r.Host}
 	if x.proxies != nil {
-		from.Host = x.proxies.host
+		from.Host = x.proxies.Host
 	}
 	if from.Hostname() == "" {
 		return x.refuse(ReasonBadRequest)
 	}
 	port := strconv.Itoa(x.redirectPort(cmp.Or(from.Port(), "80")))
 	host := strings.TrimSuffix(net.JoinHostPort(from.Hostname(), port), ":443")
-	x.outcome = OutcomeRedirect
+	x.outcome = stats.OutcomeRedirect
 	x.w.Header().Set("Location", "https://"+host+x.r.URL.RequestURI())
 	x.w.sendText(http.StatusPermanentRedirect, "308 Permanent Redirect: use HTTPS\n")
 	return true
@@ -63,7 +65,7 @@ func (x *exchange) redirectPort(requested string) int {
 	if port := x.g.opts.Redirect.Port; port != 0 {
 		return port
 	}
-	if x.conn.trusted || x.conn.behindBalancer() || requested != strconv.Itoa(portOf(x.conn.listener.Addr())) {
+	if x.conn.Trusted || x.conn.BehindBalancer() || requested != strconv.Itoa(portOf(x.conn.LocalAddr())) {
 		return httpsPort
 	}
 	for _, f := range x.g.frontends {

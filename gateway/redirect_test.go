@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"meridian/gateway/servercert"
 )
 
 func TestRedirectToHTTPS(t *testing.T) {
@@ -42,7 +44,7 @@ func TestRedirectToHTTPS(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			g := start(t, Options{
-				Listen: []Listener{{Address: "127.0.0.1:0"}, {Address: "127.0.0.1:0", TLS: true}}, Certificates: []Certificate{files},
+				Listen: []Listener{{Address: "127.0.0.1:0"}, {Address: "127.0.0.1:0", TLS: true}}, Certificates: []servercert.Files{files},
 				Router: routeFunc(here), Local: instant{}, Trusted: c.trusted, Redirect: Redirect{Enabled: true, Port: c.port},
 			})
 			ports := strings.NewReplacer("PLAIN", strconv.Itoa(portOf(g.Addrs()[0])), "TLS", strconv.Itoa(portOf(g.Addrs()[1])))

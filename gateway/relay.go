@@ -1,22 +1,20 @@
 package gateway
 
 import (
-	"context"
 	"errors"
 	"fmt"
-	"io"
-	"net"
 	"net/http"
-	"net/http/httptrace"
 	"net/netip"
 	"net/url"
 	"strconv"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"meridian/gateway/disposition"
+	"meridian/gateway/headers"
+	"meridian/gateway/peerlink"
 	"meridian/gateway/record"
+	"meridian/gateway/stats"
 )
 
 // relay forwards a request that this node must not serve. It prefers peers with a usable
@@ -26,9 +24,9 @@ func (x *exchange) relay() {
 		x.refuse(ReasonOverload)
 		return
 	}
-	x.outcome = OutcomeRelayed
+	x.outcome = stats.OutcomeRelayed
 	peers := x.route.WithNodes(x.alternatives(x.route.Reason, nil))
-	x.prepareOutgoing("http", relayHost)
+	x.prepareOutgoing("http", peerlink.Host)
 	x.setRelayHeaders(nil)
 	x.forward(relayHop(&relayTransport{x, peers}))
 }
@@ -65,7 +63,7 @@ func (x *exchange) setRelayHeaders(counted []string) {
 	if record.HasConnectionAuth(x.r.Header) {
 		name = headerRelayLogin
 	}
-	value := encodeRelayHeader(a) + x.conn.pins.params()
+	value := encodeRelayHeader(a) + connParams(x.conn)
 	if len(counted) > 0 {
 		value += paramCounted + strings.Join(counted, ".")
 	}
@@ -84,21 +82,10 @@ type relayTransport struct {
 // RoundTrip implements http.RoundTripper. An *unreachableError means that nothing was
 // sent.
 func (c *relayTransport) RoundTrip(r *http.Request) (*http.Response, error) {
-	unreachable := &unreachableError{wait: ejectFor}
-	for _, peer := range c.x.preferPinned(c.peers) {
+	unreachable := &unreachableError{wait: peerlink.EjectFor}
+	for _, peer := range preferPinned(c.x.conn, c.peers) {
 		node := peer.Node
-		t := c.x.g.opts.Peers.RelayTransport(node)
-		if t == nil {
-			unreachable.add(node, errors.New("the node is unknown"), ReasonUnavailable.retryAfter())
-			continue
-		}
-		health := c.x.g.peers.get(node)
-		wait, ok := health.admit(time.Now())
-		if !ok {
-			unreachable.add(node, errors.New("the node is ejected after repeated connection failures"), wait)
-			continue
-		}
-		res, unsent, err := c.attempt(t, health, r)
+		res, wait, err := c.x.g.peers.Relay(node, r, c.x.grpc != nil)
 		if err == nil && c.x.refusedLogin(node, res) {
 			unreachable.add(node, errCannotPin, ReasonUnavailable.retryAfter())
 			if c.x.body != nil {
@@ -109,47 +96,15 @@ func (c *relayTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 		}
 		if err == nil {
 			c.x.route.Location = peer.Location
-			c.x.g.stats.relayedTo(peer.Location)
-			c.x.g.stats.relayReasons.add(c.x.route.Reason.Code())
+			c.x.g.stats.Relayed(peer.Location, c.x.route.Reason.Code())
 			return res, nil
 		}
-		if !unsent || r.Context().Err() != nil {
+		if wait == 0 {
 			return nil, fmt.Errorf("relaying to %s: %w", node, err)
 		}
-		unreachable.add(node, err, health.retryAfter(time.Now()))
+		unreachable.add(node, err, wait)
 	}
 	return nil, unreachable
-}
-
-// attempt sends the request to one node. unsent is true if the connection failed, so
-// that nothing was sent.
-func (c *relayTransport) attempt(t http.RoundTripper, health *peerHealth, r *http.Request) (res *http.Response, unsent bool, err error) {
-	var connected atomic.Bool
-	defer func() { health.release(connected.Load()) }()
-	var conn *relayConn
-	trace := &httptrace.ClientTrace{GotConn: func(info httptrace.GotConnInfo) {
-		connected.Store(true)
-		health.connected()
-		conn, _ = info.Conn.(*relayConn)
-		health.track(conn)
-		if conn != nil && c.x.grpc != nil && r.Body != nil {
-			conn.sending.Store(&r.Body)
-		}
-	}}
-	out := r.WithContext(httptrace.WithClientTrace(r.Context(), trace))
-	if r.Body != nil {
-		out.Body = io.NopCloser(r.Body) // keep the body open for the next node
-	}
-	res, err = t.RoundTrip(out)
-	if conn != nil {
-		conn.sending.CompareAndSwap(&r.Body, nil) // another request may already be using the connection
-	}
-	var connect *ConnectError
-	unsent = errors.As(err, &connect) && !connected.Load()
-	if unsent && r.Context().Err() == nil && !isExhausted(err) {
-		health.failed(time.Now())
-	}
-	return res, unsent, err
 }
 
 // unreachableError means that no node accepted a connection.
@@ -220,18 +175,14 @@ func parseRelayHeader(values []string) (Arrival, error) {
 	if a.Scheme != "http" && a.Scheme != "https" {
 		return Arrival{}, fmt.Errorf("invalid Meridian-Relay header: scheme is %q, but must be http or https", a.Scheme)
 	}
-	if !validRequestID(a.ID) {
-		return Arrival{}, fmt.Errorf("invalid Meridian-Relay header: id is %q, but must consist of 1 to %d letters, digits, hyphens, underscores and dots", a.ID, maxID)
+	if !headers.ValidRequestID(a.ID) {
+		return Arrival{}, fmt.Errorf("invalid Meridian-Relay header: id is %q, but must consist of 1 to %d letters, digits, hyphens, underscores and dots", a.ID, headers.MaxID)
 	}
 	return a, nil
 }
 
-// acceptRelayed serves a relayed request on this node, using the client details that
-// the peer reports.
+// acceptRelayed adopts the client details that a peer reports, and finds the route.
 func (x *exchange) acceptRelayed() bool {
-	if !x.arrival.Relayed {
-		return false
-	}
 	values := x.r.Header[headerRelay]
 	if values == nil {
 		values = x.r.Header[headerRelayLogin]
@@ -240,8 +191,8 @@ func (x *exchange) acceptRelayed() bool {
 	if err == nil {
 		x.r.TLS, err = relayedTLSState(x.r.Header)
 	}
-	stripInternal(x.r.Header)
-	stripInternal(x.r.Trailer)
+	headers.StripInternal(x.r.Header)
+	headers.StripInternal(x.r.Trailer)
 	if err != nil {
 		x.g.log.Warn("relayed request unreadable", "peer", x.peer(), "error", err)
 		return x.refuse(ReasonBadRelay)
@@ -255,71 +206,9 @@ func (x *exchange) acceptRelayed() bool {
 		x.record.Counted = strings.Split(ids, ".")
 	}
 	x.assignIDs()
-	if x.route = x.g.RouteRelayed(); x.route.Action == disposition.Refuse {
-		return x.refuse(x.route.Refusal())
-	}
-	if x.checkClientCertificate() { // the peer may have an older plan
-		return true
-	}
-	x.outcome = OutcomeRelayedIn
-	x.restrict()
-	x.findGate()
-	x.findActivity()
-	x.serveLocal()
-	return true
+	x.route = x.g.RouteRelayed()
+	return x.route.Action == disposition.Refuse && x.refuse(x.route.Refusal())
 }
 
 // peer returns the authenticated name of the node that relayed the request.
 func (x *exchange) peer() string { return x.g.opts.PeerOf(x.conn.Conn) }
-
-const (
-	relayHost              = "relay"          // host in relay URLs; the Host header stays the client's
-	relayServerIdleTimeout = 5 * time.Minute  // on the accepting side
-	relayClientIdleTimeout = 30 * time.Second // shorter than the server's, so that no request is sent on a connection that is being closed
-	relayConnectTimeout    = 3 * time.Second
-	relayResponseTimeout   = 5 * time.Minute // time to wait for the response headers
-	relayContinueTimeout   = 30 * time.Second
-	maxIdleRelayConns      = 256 // idle connections per node
-)
-
-// ConnectError means that the connection to a node failed, so no part of the request
-// was sent.
-type ConnectError struct{ Err error }
-
-func (e *ConnectError) Error() string {
-	return fmt.Sprintf("connecting to the relay listener: %v", e.Err)
-}
-
-func (e *ConnectError) Unwrap() error { return e.Err }
-
-// NewTransport returns a transport to one node, for use in Peers.RelayTransport. It
-// speaks HTTP/1.1 with keep-alive over the connections that dial opens. dial must
-// authenticate the node within 3 s. Its errors are wrapped in a *ConnectError.
-//
-// Any other http.RoundTripper works too. But the gateway fails over to another node
-// only if the transport returns a *ConnectError when it has sent nothing, and calls
-// httptrace.ClientTrace.GotConn before it sends.
-func NewTransport(dial func(ctx context.Context) (net.Conn, error)) *http.Transport {
-	protocols := new(http.Protocols)
-	protocols.SetHTTP1(true)
-	return &http.Transport{
-		Protocols: protocols,
-		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-			ctx, cancel := context.WithTimeout(ctx, relayConnectTimeout)
-			defer cancel()
-			c, err := dial(ctx)
-			if err != nil {
-				return nil, &ConnectError{Err: err}
-			}
-			return &relayConn{Conn: c}, nil
-		},
-		DisableCompression:     true,
-		MaxIdleConnsPerHost:    maxIdleRelayConns,
-		IdleConnTimeout:        relayClientIdleTimeout,
-		ResponseHeaderTimeout:  relayResponseTimeout,
-		ExpectContinueTimeout:  relayContinueTimeout,
-		MaxResponseHeaderBytes: 256 << 10,
-		ReadBufferSize:         bufferSize,
-		WriteBufferSize:        bufferSize,
-	}
-}

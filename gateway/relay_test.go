@@ -25,6 +25,10 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+
+	"meridian/gateway/headers"
+	"meridian/gateway/servercert"
+	"meridian/gateway/stats"
 )
 
 // seen is a backend's report of the request that it received.
@@ -162,7 +166,7 @@ func compareRelayed(t *testing.T, p *relayPair, client *http.Client, change func
 			t.Errorf("request %d: got X-Forwarded-For %q, want %q at its end", i, got[i].Header.Get("X-Forwarded-For"), want)
 		}
 		for name := range got[i].Header {
-			if isInternalHeader(name) || name == "X-Secret" || name == "Upgrade" || name == "Http2-Settings" || name == "Keep-Alive" {
+			if headers.Scan(http.Header{name: nil}).Internal || name == "X-Secret" || name == "Upgrade" || name == "Http2-Settings" || name == "Keep-Alive" {
 				t.Errorf("request %d: field %s came through", i, name)
 			}
 		}
@@ -175,7 +179,7 @@ func compareRelayed(t *testing.T, p *relayPair, client *http.Client, change func
 		if got[i].Arrival.ID != "abc.1" {
 			got[i].Header.Del("X-Request-Id")
 		}
-		if got[i].Header.Get("Via") == "" || traceID(got[i].Header.Get("Traceparent")) == "" {
+		if got[i].Header.Get("Via") == "" || headers.TraceID(got[i].Header.Get("Traceparent")) == "" {
 			t.Errorf("request %d: got Via %q and Traceparent %q", i, got[i].Header.Get("Via"), got[i].Header.Get("Traceparent"))
 		}
 		got[i].Header.Del("Via") // one hop more
@@ -192,7 +196,7 @@ func TestArrivalOverTLS(t *testing.T) {
 	files, leaf := certFiles(t, t.TempDir(), "api.contoso.com")
 	p := newRelayPair(t, mirror{}, mirror{}, func(off, _ *Options) {
 		off.Listen = []Listener{{Address: "127.0.0.1:0", TLS: true}}
-		off.Certificates = []Certificate{files}
+		off.Certificates = []servercert.Files{files}
 	})
 	roots := x509.NewCertPool()
 	roots.AddCert(leaf)
@@ -246,7 +250,7 @@ func TestRelayIsServedWhereItArrives(t *testing.T) {
 	if want := "served by y"; text != want {
 		t.Errorf("got %q, want %q", text, want)
 	}
-	if got := gates[1].Counts().Outcomes[OutcomeRelayed].Requests; got != 0 {
+	if got := gates[1].Counts().Outcomes[stats.OutcomeRelayed].Requests; got != 0 {
 		t.Errorf("the second gateway relayed %d requests, want none", got)
 	}
 }
@@ -458,9 +462,9 @@ func TestClientGoesAway(t *testing.T) {
 			cancel()
 			<-ended
 			wg.Wait()
-			eventually(t, "the account has it", func() bool { return p.off.Counts().Outcomes[OutcomeRelayed].Aborted == 1 })
-			eventually(t, "it counts as abandoned", func() bool { return p.off.Counts().Clients == ClientCounts{Requests: 1, Abandoned: 1} })
-			if got := p.off.Counts().Outcomes[OutcomeRelayed].Errors; got != 0 {
+			eventually(t, "the account has it", func() bool { return p.off.Counts().Outcomes[stats.OutcomeRelayed].Aborted == 1 })
+			eventually(t, "it counts as abandoned", func() bool { return p.off.Counts().Clients == stats.ClientCounts{Requests: 1, Abandoned: 1} })
+			if got := p.off.Counts().Outcomes[stats.OutcomeRelayed].Errors; got != 0 {
 				t.Errorf("got %d errors, want 0", got)
 			}
 		})

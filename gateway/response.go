@@ -3,10 +3,12 @@ package gateway
 import (
 	"errors"
 	"io"
-	"net"
 	"net/http"
 	"strconv"
 	"time"
+
+	"meridian/gateway/stats"
+	"meridian/gateway/watchdog"
 )
 
 // responseWriter is the http.ResponseWriter of an exchange. It records the status and
@@ -17,8 +19,8 @@ type responseWriter struct {
 	status int // 0 until the response headers are written
 	failed bool
 	tunnel bool
-	sent   int64       // bytes of body or tunnel data sent
-	stall  *stallTimer // detects HTTP/2 writes that stall on flow control; nil before the first one
+	sent   int64                // bytes of body or tunnel data sent
+	stall  *watchdog.StallTimer // detects HTTP/2 writes that stall on flow control; nil before the first one
 }
 
 // WriteHeader implements http.ResponseWriter.
@@ -38,22 +40,9 @@ func (w *responseWriter) WriteHeader(status int) {
 }
 
 func (w *responseWriter) shouldCloseConn() bool {
-	if w.x.closeConn {
-		return true
-	}
-	g, c := w.x.g, w.x.conn
-	loggingIn := w.status == http.StatusUnauthorized && c.pins.holders.Load() != nil // NTLM continues on the same connection
-	if !loggingIn && w.x.body.blocksReuse() {
-		return true
-	}
-	if !loggingIn && (g.recycler.shouldClose(c, time.Now) || g.routeMayMove(c)) {
-		g.stats.closes.Add(1)
-		if !w.x.abortsOnGoAway() {
-			return true
-		}
-		c.quiet.start()
-	}
-	return c.quiet.overdue() || c.listener.nearlyFull()
+	x := w.x
+	loggingIn := w.status == http.StatusUnauthorized && x.conn.Pinned() // NTLM continues on the same connection
+	return x.closeConn || !loggingIn && x.body.blocksReuse() || x.conn.ShouldClose(x.in, !loggingIn)
 }
 
 // Write implements http.ResponseWriter.
@@ -105,47 +94,30 @@ func (w *responseWriter) beginWrite() {
 		return
 	}
 	if w.stall == nil {
-		w.stall = &stallTimer{Timeout: w.x.g.opts.Limits.Stall, Expire: w.x.abortResponse}
+		w.stall = &watchdog.StallTimer{Timeout: w.x.g.opts.Limits.Stall, Expire: w.x.abortResponse}
 	}
-	w.stall.begin()
+	w.stall.Begin()
 }
 
 // endWrite reports a completed write of n bytes to the stall timers and the frame budget.
 func (w *responseWriter) endWrite(n int) {
 	if b := w.x.body; n > 0 && b != nil && !b.sawEOF.Load() {
-		b.stall.extend() // a stream that moves in either direction is not stalled
+		b.stall.Extend() // a stream that moves in either direction is not stalled
 	}
 	if w.x.in.ProtoMajor < 2 {
 		return
 	}
-	w.stall.done(n)
+	w.stall.Done(n)
 	if n > 0 && w.x.grpc != nil {
-		w.x.conn.budget.credit(messageAllowance)
+		w.x.conn.CreditMessage()
 	}
 }
 
 // finish stops the stall timer.
 func (w *responseWriter) finish() {
 	if w.stall != nil {
-		w.stall.stop()
+		w.stall.Stop()
 	}
-}
-
-// hijack takes over the client's connection for a tunnel.
-func (w *responseWriter) hijack() (net.Conn, error) {
-	c, brw, err := w.x.controller().Hijack()
-	if err != nil {
-		return nil, err
-	}
-	w.status, w.tunnel = http.StatusSwitchingProtocols, true
-	w.x.conn.budget.disable()
-	w.x.conn.deadlineSetAt.Store(0) // Hijack has cleared the deadlines
-	w.x.g.stats.tunnels.Add(1)
-	w.x.g.stats.tunnelsOpened.Add(1)
-	if early := brw.Reader.Buffered(); early > 0 {
-		c = &bufferedConn{Conn: c, buffer: brw.Reader, left: early}
-	}
-	return c, nil
 }
 
 // plainText is the content type of the responses that the gateway generates.
@@ -182,7 +154,7 @@ func (x *exchange) refuse(reason Reason) bool {
 // sendRefusal sends an error response. If text is nil, the body states the status and
 // the reason.
 func (x *exchange) sendRefusal(status int, reason Reason, wait time.Duration, text []byte, contentType string) {
-	x.outcome, x.reason = OutcomeRefused, reason
+	x.outcome, x.reason = stats.OutcomeRefused, reason
 	h := x.w.Header()
 	clear(h)
 	h.Set(headerReason, string(reason))
@@ -198,17 +170,17 @@ func (x *exchange) sendRefusal(status int, reason Reason, wait time.Duration, te
 
 // copyBody streams the response body to the client, flushing after each chunk. A
 // response that arrives in a single chunk is sent with a single write.
-func (x *exchange) copyBody(res *http.Response) error {
-	if !hasBody(res) || x.in.Method == http.MethodHead {
+func (w *responseWriter) copyBody(res *http.Response) error {
+	if !hasBody(res) || w.x.in.Method == http.MethodHead {
 		return nil
 	}
 	if res.ContentLength < 0 {
-		if err := x.w.FlushError(); err != nil { // a streaming client needs the headers before the first byte of the body
+		if err := w.FlushError(); err != nil { // a streaming client needs the headers before the first byte of the body
 			return err
 		}
 	}
-	buffer := x.g.buffers.Get()
-	defer x.g.buffers.Put(buffer)
+	buffer := w.x.g.buffers.Get()
+	defer w.x.g.buffers.Put(buffer)
 	sent := int64(0)
 	for {
 		n, err := res.Body.Read(buffer[:])
@@ -216,7 +188,7 @@ func (x *exchange) copyBody(res *http.Response) error {
 		if res.ContentLength > 0 && sent > res.ContentLength { // 0 may also mean that the length was not set
 			return http.ErrContentLength
 		}
-		if err := x.writeChunk(buffer[:n], sent == res.ContentLength); err != nil {
+		if err := w.writeChunk(buffer[:n], sent == res.ContentLength); err != nil {
 			return err
 		}
 		if errors.Is(err, io.EOF) && sent >= res.ContentLength {
@@ -231,20 +203,20 @@ func (x *exchange) copyBody(res *http.Response) error {
 // writeChunk writes and flushes part of the response body. The last chunk is left for
 // net/http to flush when the handler returns, except for larger HTTP/2 responses, where
 // the flush may block on the client and needs the stall timer.
-func (x *exchange) writeChunk(p []byte, last bool) error {
+func (w *responseWriter) writeChunk(p []byte, last bool) error {
 	if len(p) == 0 {
 		return nil
 	}
-	if last && x.in.ProtoMajor >= 2 && x.w.sent == 0 && len(p) <= http2BufferSize {
-		return x.w.writeSmall(p)
+	if last && w.x.in.ProtoMajor >= 2 && w.sent == 0 && len(p) <= http2BufferSize {
+		return w.writeSmall(p)
 	}
-	if _, err := x.w.Write(p); err != nil {
+	if _, err := w.Write(p); err != nil {
 		return err
 	}
-	if last && x.in.ProtoMajor < 2 {
+	if last && w.x.in.ProtoMajor < 2 {
 		return nil
 	}
-	return x.w.FlushError()
+	return w.FlushError()
 }
 
 // bufferSize is the size of the buffers for copying bodies.

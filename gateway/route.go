@@ -25,7 +25,7 @@ type Peers interface {
 	// RelayTransport returns the transport to a node's relay listener, or nil if the node
 	// is unknown. Its connections must be mutually authenticated. RelayTransport is called
 	// for each request, and should return the same transport until the node's address
-	// changes. See NewTransport.
+	// changes. See peerlink.NewTransport.
 	RelayTransport(node string) http.RoundTripper
 }
 

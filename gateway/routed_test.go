@@ -9,14 +9,15 @@ import (
 	"testing"
 	"time"
 
+	"meridian/gateway/clientconn"
 	"meridian/gateway/disposition"
 )
 
 // startBackup starts a gateway whose only address is a backup.
-func startBackup(t *testing.T, router Router) (url string, b *Backup) {
-	b = &Backup{}
+func startBackup(t *testing.T, router Router) (url string, b *clientconn.Backup) {
+	b = &clientconn.Backup{}
 	g := start(t, Options{Router: router, Local: backend(t, says("yes")), Location: "westeurope", Routed: Routed{
-		Backups:  map[netip.Addr]*Backup{netip.MustParseAddr("127.0.0.1"): b},
+		Backups:  map[netip.Addr]*clientconn.Backup{netip.MustParseAddr("127.0.0.1"): b},
 		IsDirect: func(host string) bool { return host == "direct.test" },
 	}})
 	return "http://" + g.Addrs()[0].String(), b
@@ -54,28 +55,6 @@ func TestBackupFollowsTheRules(t *testing.T) {
 		url, _ := startBackup(t, newSwitchable(routeFor(facts)))
 		if res, body := get(t, h1(t), url); res.Header.Get(headerReason) != string(want) {
 			t.Errorf("got %d %q, want the refusal %s", res.StatusCode, body, want)
-		}
-	}
-}
-
-func TestBackupClosesConnectionsBeforeTheRouteReturns(t *testing.T) {
-	g := &Gateway{}
-	for _, tt := range []struct {
-		age                     time.Duration
-		backup, returning, want bool
-	}{
-		{time.Hour, false, false, false},
-		{0, true, false, false},
-		{0, true, true, true},
-		{backupConnAge, true, false, true},
-	} {
-		c := &conn{opened: time.Now().Add(-tt.age)}
-		if tt.backup {
-			c.backup = &Backup{}
-			c.backup.Returning.Store(tt.returning)
-		}
-		if got := g.routeMayMove(c); got != tt.want {
-			t.Errorf("%+v: got %t", tt, got)
 		}
 	}
 }

@@ -12,7 +12,9 @@ import (
 	"testing"
 	"time"
 
+	"meridian/gateway/clientconn"
 	"meridian/gateway/sampling"
+	"meridian/gateway/servercert"
 )
 
 // sampleLog is a sampling.Sink that lists the addresses of the samples, and the
@@ -74,7 +76,7 @@ func TestConnectionIsSampledOnce(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			log := &sampleLog{}
 			g := start(t, Options{
-				Listen: []Listener{{Address: "127.0.0.1:0", TLS: c.scheme == "https"}}, Certificates: []Certificate{files},
+				Listen: []Listener{{Address: "127.0.0.1:0", TLS: c.scheme == "https"}}, Certificates: []servercert.Files{files},
 				Router: routeFunc(here), Local: instant{body: []byte("a")}, Samples: log,
 			})
 			wantOneSample(t, log, func() {
@@ -135,43 +137,6 @@ func TestRelayIsNotSampled(t *testing.T) {
 	}
 }
 
-// TestStreamIsSampledAgain checks that a connection without new requests is sampled
-// again when it is written to.
-func TestStreamIsSampledAgain(t *testing.T) {
-	for _, direct := range []bool{true, false} {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer l.Close()
-		client, err := net.Dial("tcp", l.Addr().String())
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer client.Close()
-		log := &sampleLog{}
-		accepted, err := newLimitedListener(l, Options{Samples: log}.withDefaults(), &connCounters{}).Accept()
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer accepted.Close()
-		c := accepted.(*conn)
-		c.schedule.Due(log, 0) // as the first request does
-		c.sampled.Store(direct)
-		for _, wait := range []time.Duration{0, sampling.Interval, 0} {
-			c.opened = c.opened.Add(-wait)
-			// The client's reply acknowledges the data.
-			c.Write([]byte("ping"))
-			io.ReadFull(client, make([]byte, 4))
-			client.Write([]byte("pong"))
-			io.ReadFull(c, make([]byte, 4))
-		}
-		if got, want := log.String(), map[bool]string{true: "127.0.0.1"}[direct]; got != want {
-			t.Errorf("direct client %v: got %q, want %q", direct, got, want)
-		}
-	}
-}
-
 // discardSamples is a sampling.Sink that keeps nothing.
 type discardSamples struct{ sampling.Sink }
 
@@ -204,21 +169,13 @@ func BenchmarkSampling(b *testing.B) {
 		})
 	}
 	b.Run("sample alone", func(b *testing.B) {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			b.Fatal(err)
-		}
-		defer l.Close()
-		c, err := net.Dial("tcp", l.Addr().String())
-		if err != nil {
-			b.Fatal(err)
-		}
-		defer c.Close()
+		g := &Gateway{conns: clientconn.NewGroup(clientconn.Options{Connections: 1, Samples: discardSamples{}})}
+		_, c := acceptedConn(b, g, clientconn.MaxOverhead)
 		r, _ := http.ReadRequest(bufio.NewReader(bytes.NewReader(request)))
-		x := &exchange{g: &Gateway{opts: Options{Samples: discardSamples{}}}, in: r, conn: &conn{Conn: c}}
+		x := &exchange{g: g, in: r, conn: c, start: time.Now()}
 		b.ReportAllocs()
 		for b.Loop() {
-			x.conn.schedule = sampling.Schedule{}
+			x.start = x.start.Add(sampling.Interval)
 			x.sampleRTT()
 		}
 	})

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/net/http2"
 	"golang.org/x/net/http2/hpack"
 
+	"meridian/gateway/stats"
 	"meridian/internal/testing/panictest"
 )
 
@@ -76,18 +77,18 @@ func TestSlowClients(t *testing.T) {
 			t.Errorf("%s: got %v %v, want 408 slow_body", name, res, err)
 		}
 	}
-	if got := g.Counts().Outcomes[OutcomeHere]; got.Aborted != 0 {
+	if got := g.Counts().Outcomes[stats.OutcomeHere]; got.Aborted != 0 {
 		t.Errorf("got %+v before the last client", got)
 	}
 	c := dial(t, g)
 	fmt.Fprint(c, "GET /big HTTP/1.1\r\nHost: x\r\n\r\n")
-	eventually(t, "the answer nobody reads is given up", func() bool { return g.Counts().Outcomes[OutcomeHere].Aborted > 0 })
-	if got := g.Counts().Outcomes[OutcomeHere].Errors; got != 0 {
+	eventually(t, "the answer nobody reads is given up", func() bool { return g.Counts().Outcomes[stats.OutcomeHere].Aborted > 0 })
+	if got := g.Counts().Outcomes[stats.OutcomeHere].Errors; got != 0 {
 		t.Errorf("got %d errors of ours, want 0", got)
 	}
 	c = dial(t, g)
 	fmt.Fprint(c, "GET / HTTP/1.1\r\nHost: x\r\n\r\nGET /big HTTP/1.1\r\nHost: x\r\n\r\n")
-	eventually(t, "a second answer that nobody reads is given up", func() bool { return g.Counts().Outcomes[OutcomeHere].Aborted > 1 })
+	eventually(t, "a second answer that nobody reads is given up", func() bool { return g.Counts().Outcomes[stats.OutcomeHere].Aborted > 1 })
 }
 
 // endless reads zeros.
@@ -209,7 +210,7 @@ func tinyWindow(t *testing.T, text string, aborted uint64) {
 		}
 	}
 	eventually(t, "it is counted", func() bool {
-		n := g.Counts().Outcomes[OutcomeHere]
+		n := g.Counts().Outcomes[stats.OutcomeHere]
 		return n.Aborted == aborted && n.Requests == 1
 	})
 }

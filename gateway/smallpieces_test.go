@@ -7,7 +7,6 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 )
 
 // counting responds with the size of the request body.
@@ -45,13 +44,20 @@ func TestSmallChunks(t *testing.T) {
 func TestSmallFrames(t *testing.T) {
 	t.Parallel()
 	const n, frame = 1000, 10
-	x := &exchange{g: &Gateway{opts: Options{}.withDefaults()}, in: &http.Request{ProtoMajor: 2}, conn: &conn{}}
-	x.body = &requestBody{stall: stallTimer{Timeout: time.Minute}}
-	x.body.from, x.body.x = strings.NewReader(strings.Repeat("x", n)), x
-	x.conn.budget.overhead.Store(n * frame)
-	read, err := x.body.Read(make([]byte, n))
-	x.body.stall.stop()
-	if owed := x.conn.budget.overhead.Load(); read != n || err != nil || owed != 0 {
-		t.Errorf("got %d octets, %v, and a debt of %d, want %d and none", read, err, owed, n)
+	g := start(t, Options{Router: routeFunc(here), Local: mirror{}})
+	client, c := acceptedConn(t, g, n*frame)
+	r := &http.Request{ProtoMajor: 2, Body: io.NopCloser(endless{})}
+	x := &exchange{g: g, in: r, r: r, conn: c}
+	x.wrapBody()
+	defer x.body.finish()
+	for range 100 { // each round uses the whole budget
+		frames := make([]byte, n*frame)
+		_, _ = client.Write(frames)
+		if _, err := io.ReadFull(c, frames); err != nil {
+			t.Fatal(err)
+		}
+		if read, err := x.body.Read(make([]byte, n)); read != n || err != nil {
+			t.Fatalf("got %d bytes and %v, want %d", read, err, n)
+		}
 	}
 }

@@ -16,6 +16,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"meridian/gateway/peerlink"
 )
 
 // recorder is a strict HTTP/1.1 backend with a separate parser. It records all bytes
@@ -265,7 +267,7 @@ func TestSmuggling(t *testing.T) {
 
 func smuggle(t *testing.T, data string, relayed bool) {
 	rec, l := startRecorder(t)
-	tr := NewTransport(func(ctx context.Context) (net.Conn, error) {
+	tr := peerlink.NewTransport(func(ctx context.Context) (net.Conn, error) {
 		return (&net.Dialer{}).DialContext(ctx, "tcp", l.Addr().String())
 	})
 	p := newRelayPair(t, plainly{tr}, plainly{tr}, func(off, _ *Options) {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"meridian/gateway/disposition"
+	"meridian/gateway/stats"
 )
 
 // TestStatusPaths checks that the status paths describe this gateway, are never
@@ -43,7 +44,7 @@ func TestStatusPaths(t *testing.T) {
 	if res.StatusCode != http.StatusMethodNotAllowed {
 		t.Errorf("POST: got %d, want 405", res.StatusCode)
 	}
-	if c := p.off.Counts(); c.Outcomes[OutcomeRelayed].Requests != 0 || c.Outcomes[OutcomeStatus].Requests != 7 || c.Outcomes[OutcomeStatus].Errors != 0 {
+	if c := p.off.Counts(); c.Outcomes[stats.OutcomeRelayed].Requests != 0 || c.Outcomes[stats.OutcomeStatus].Requests != 7 || c.Outcomes[stats.OutcomeStatus].Errors != 0 {
 		t.Errorf("got %+v, want 7 status requests, none relayed, none an error", c.Outcomes)
 	}
 }
@@ -66,7 +67,7 @@ func TestRefusals(t *testing.T) {
 		if res.StatusCode != want.status || res.Header.Get("Meridian-Reason") != string(reason) || (res.Header.Get("Retry-After") != "") != want.retry {
 			t.Errorf("got %d %v, want %d %s", res.StatusCode, res.Header, want.status, reason)
 		}
-		eventually(t, "it is counted", func() bool { return g.Counts().Refused[reason] == 1 })
+		eventually(t, "it is counted", func() bool { return g.Counts().Refused[string(reason)] == 1 })
 	}
 	late := g.Counts().Late
 	if late.Requests != 1 || late.Refused != 1 || g.Counts().LateTotal != 2 {

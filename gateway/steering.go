@@ -6,6 +6,7 @@ import (
 
 	"meridian/gateway/disposition"
 	"meridian/gateway/record"
+	"meridian/gateway/stats"
 	"meridian/gateway/wire/grpcwire"
 	"meridian/internal/outlier"
 )
@@ -62,7 +63,7 @@ func (x *exchange) steer() bool {
 		}
 		moved.Begin(&x.measured, client, x.start, timed)
 		x.measured.Exclude(upload)
-		pinned := x.conn.pins.holders.Load() != nil || record.HasConnectionAuth(x.r.Header)
+		pinned := x.conn.Pinned() || record.HasConnectionAuth(x.r.Header)
 		if !pinned && x.tryRelay(d, record.Failover{}) {
 			return true
 		}
@@ -86,7 +87,7 @@ func (x *exchange) endMeasurement(now time.Time, aborted, failed bool) {
 	if x.gate == nil {
 		return
 	}
-	if x.outcome == OutcomeRelayed && !x.route.Reason.Steered() {
+	if x.outcome == stats.OutcomeRelayed && !x.route.Reason.Steered() {
 		x.gate.Relayed()
 	}
 	status := x.effectiveStatus()

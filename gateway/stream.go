@@ -12,7 +12,10 @@ import (
 	"net/url"
 	"time"
 
+	"meridian/gateway/clientconn"
 	"meridian/gateway/disposition"
+	"meridian/gateway/peerlink"
+	"meridian/gateway/tunnel"
 )
 
 // Stream describes a layer 4 connection that one node relays to a listener in another
@@ -79,24 +82,13 @@ func parseStreamHeader(value string) (s Stream, err error) {
 // and authenticate it. Streams and relayed requests share their ejection state, so a
 // node that refuses connections gets neither for a while.
 func (g *Gateway) RelayStream(ctx context.Context, node string, dial func(ctx context.Context) (net.Conn, error), s Stream) (net.Conn, error) {
-	health := g.peers.get(node)
-	if _, ok := health.admit(time.Now()); !ok {
-		return nil, errors.New("the node is ejected after repeated connection failures")
-	}
-	ctx, cancel := context.WithTimeout(ctx, relayConnectTimeout)
+	ctx, cancel := context.WithTimeout(ctx, peerlink.ConnectTimeout)
 	defer cancel()
-	c, err := dial(ctx)
-	defer func() { health.release(c != nil) }()
+	c, err := g.peers.Dial(ctx, node, dial)
 	if err != nil {
-		if !errors.Is(ctx.Err(), context.Canceled) && !isExhausted(err) {
-			health.failed(time.Now())
-		}
-		return nil, &ConnectError{Err: err}
+		return nil, err
 	}
-	health.connected()
-	tracked := &relayConn{Conn: c}
-	health.track(tracked)
-	return openStream(ctx, tracked, s)
+	return openStream(ctx, c, s)
 }
 
 // openStream upgrades a relay connection to a stream. It closes the connection if that
@@ -115,7 +107,7 @@ func openStream(ctx context.Context, c net.Conn, s Stream) (net.Conn, error) {
 }
 
 func requestUpgrade(c net.Conn, s Stream) (net.Conn, error) {
-	_, err := fmt.Fprintf(c, "GET / HTTP/1.1\r\nHost: %s\r\nConnection: Upgrade\r\nUpgrade: %s\r\n%s: %s\r\n\r\n", relayHost, protocolStream, headerStream, s.encode())
+	_, err := fmt.Fprintf(c, "GET / HTTP/1.1\r\nHost: %s\r\nConnection: Upgrade\r\nUpgrade: %s\r\n%s: %s\r\n\r\n", peerlink.Host, protocolStream, headerStream, s.encode())
 	if err != nil {
 		return nil, err
 	}
@@ -128,7 +120,7 @@ func requestUpgrade(c net.Conn, s Stream) (net.Conn, error) {
 	if res.StatusCode != http.StatusSwitchingProtocols || res.Header.Get("Upgrade") != protocolStream {
 		return nil, fmt.Errorf("the node responded with %s (%s)", res.Status, res.Header.Get(headerReason))
 	}
-	return &bufferedConn{Conn: c, buffer: reader, left: reader.Buffered()}, nil
+	return tunnel.NewBufferedConn(c, reader), nil
 }
 
 // acceptStream serves a stream that a peer has relayed to this node.
@@ -137,7 +129,7 @@ func (g *Gateway) acceptStream(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set(headerReason, string(reason))
 		http.Error(w, string(reason), reason.Status())
 	}
-	accepted, _ := r.Context().Value(connKey{}).(*conn)
+	accepted := clientconn.Of(r)
 	s, err := parseStreamHeader(r.Header.Get(headerStream))
 	if err != nil {
 		g.log.Warn("relayed stream unreadable", "peer", g.opts.PeerOf(accepted.Conn), "error", err)
@@ -159,11 +151,10 @@ func (g *Gateway) acceptStream(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	defer c.Close()
-	g.stats.tunnels.Add(1)
-	g.stats.tunnelsOpened.Add(1)
-	defer g.stats.tunnels.Add(-1)
-	g.stats.relayedStreams.Add(1)
-	defer g.stats.relayedStreams.Add(-1)
+	g.stats.OpenTunnel()
+	defer g.stats.Tunnels.Add(-1)
+	g.stats.RelayedStreams.Add(1)
+	defer g.stats.RelayedStreams.Add(-1)
 	g.NoteServed()
 	_, err = io.WriteString(c, "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: "+protocolStream+"\r\n\r\n")
 	if err == nil {
@@ -172,14 +163,14 @@ func (g *Gateway) acceptStream(w http.ResponseWriter, r *http.Request) {
 	if err != nil {
 		return
 	}
-	serve(&streamConn{bufferedConn{Conn: accepted.Conn, buffer: buffered.Reader, left: buffered.Reader.Buffered()}, accepted})
+	serve(&streamConn{tunnel.NewBufferedConn(accepted.Conn, buffered.Reader), accepted})
 }
 
 // streamConn is an accepted relay connection that bypasses the limits for HTTP
 // requests.
 type streamConn struct {
-	bufferedConn
-	accepted *conn
+	*tunnel.BufferedConn
+	accepted *clientconn.Conn
 }
 
 // Close implements net.Conn. It also updates the count of open connections.

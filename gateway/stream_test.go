@@ -12,12 +12,16 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+
+	"meridian/gateway/peerlink"
+	"meridian/gateway/stats"
+	"meridian/gateway/tunnel"
 )
 
 // relayStream opens a stream on a gateway's relay listener.
 func relayStream(t *testing.T, relays net.Addr, s Stream) (net.Conn, error) {
 	t.Helper()
-	g := &Gateway{peers: newPeerTable()}
+	g := &Gateway{peers: peerlink.New(peerlink.Options{})}
 	c, err := g.RelayStream(t.Context(), "b", func(context.Context) (net.Conn, error) { return net.Dial("tcp", relays.String()) }, s)
 	if err == nil {
 		t.Cleanup(func() { c.Close() })
@@ -54,7 +58,7 @@ func TestListenerStreams(t *testing.T) {
 				t.Errorf("reading to the end: %v", err)
 			}
 			_, _ = c.Write(received)
-			_ = closeWrite(c)
+			_ = tunnel.CloseWrite(c)
 		}
 	}})
 	c, err := relayStream(t, l.Addr(), want)
@@ -69,14 +73,14 @@ func TestListenerStreams(t *testing.T) {
 		t.Errorf("got %d tunnels, want 1", n)
 	}
 	_, _ = io.WriteString(c, "world")
-	if err := closeWrite(c); err != nil {
+	if err := tunnel.CloseWrite(c); err != nil {
 		t.Fatal(err)
 	}
 	if got, err := io.ReadAll(c); err != nil || string(got) != "world" {
 		t.Errorf("got %q, %v after the end of the client's stream; want what it sent", got, err)
 	}
 	eventually(t, "nothing is open", func() bool { n := g.Counts(); return n.Tunnels == 0 && n.Connections == 0 && n.InFlight == 0 })
-	if n := g.Counts().Outcomes[OutcomeRelayedIn].Requests; n != 0 {
+	if n := g.Counts().Outcomes[stats.OutcomeRelayedIn].Requests; n != 0 {
 		t.Errorf("got %d relayed requests; want none, a stream is none", n)
 	}
 }
@@ -148,7 +152,7 @@ func TestStreamToSilentNode(t *testing.T) {
 
 // TestStreamsToDeadNode checks that a node is ejected after three failed connections.
 func TestStreamsToDeadNode(t *testing.T) {
-	g, dials := &Gateway{peers: newPeerTable()}, 0
+	g, dials := &Gateway{peers: peerlink.New(peerlink.Options{})}, 0
 	for range 5 {
 		_, err := g.RelayStream(t.Context(), "b", func(context.Context) (net.Conn, error) {
 			dials++
@@ -158,8 +162,8 @@ func TestStreamsToDeadNode(t *testing.T) {
 			t.Error("got no error from a dead node")
 		}
 	}
-	if dials != ejectAfter {
-		t.Errorf("got %d dials, want %d", dials, ejectAfter)
+	if dials != peerlink.EjectAfter {
+		t.Errorf("got %d dials, want %d", dials, peerlink.EjectAfter)
 	}
 }
 
@@ -170,7 +174,7 @@ func TestConnectionsInAccessLog(t *testing.T) {
 	g := start(t, Options{Local: mirror{}, Router: routeFunc(here), AccessLog: &out, Location: "a"})
 	client := netip.MustParseAddrPort("192.0.2.7:1234")
 	g.LogConnection(&Connection{
-		Listener: "db", Protocol: "TCP", Client: client, ServerName: "x\"y", Outcome: OutcomeRelayed, RelayedTo: "b",
+		Listener: "db", Protocol: "TCP", Client: client, ServerName: "x\"y", Outcome: stats.OutcomeRelayed, RelayedTo: "b",
 		Duration: 1500 * time.Millisecond, Received: 10, Sent: 20,
 	})
 	g.ArrivedLate(Route{Decision: lateRoute("").Decision, OffSince: time.Now().Add(-time.Minute)}, client.Addr())
@@ -203,7 +207,7 @@ func TestStreamToDeadPeerEnds(t *testing.T) {
 	}
 	defer c.Close()
 	eventually(t, "the stream fails", func() bool {
-		p.off.DisconnectDeadPeers(func(string) bool { return true })
+		p.off.PeerLinks().DisconnectDead(func(string) bool { return true })
 		_, err := io.WriteString(c, "a")
 		return err != nil
 	})

@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"crypto/tls"
+	"errors"
 	"net"
 	"net/http"
 	"os"
@@ -9,6 +10,8 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+
+	"meridian/gateway/servercert"
 )
 
 // trusting returns a client configuration that accepts the tests' self-signed
@@ -119,22 +122,22 @@ func TestIssued(t *testing.T) {
 	issued := map[string]*tls.Certificate{}
 	for _, name := range []string{"a.example", "c.example"} {
 		files, _ := certFiles(t, t.TempDir(), name)
-		p, err := readPair(files)
+		p, err := tls.LoadX509KeyPair(files.CertFile, files.KeyFile)
 		if err != nil {
 			t.Fatal(err)
 		}
-		issued[name] = &p.Cert
+		issued[name] = &p
 	}
 	get := func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
 		if cert := issued[hello.ServerName]; cert != nil {
 			return cert, nil
 		}
-		return nil, errNoCertificate
+		return nil, errors.New("not issued")
 	}
 	file, leaf := certFiles(t, t.TempDir(), "a.example")
 	o := Options{Listen: []Listener{{Address: "127.0.0.1:0", TLS: true}}, Router: routeFunc(here), Local: mirror{}, Issued: get}
 	without := start(t, o)
-	o.Certificates = []Certificate{file}
+	o.Certificates = []servercert.Files{file}
 	with := start(t, o)
 	own, other := leaf.SerialNumber.String(), func(name string) string { return issued[name].Leaf.SerialNumber.String() }
 	for _, c := range []struct {

@@ -15,6 +15,9 @@ import (
 	"time"
 
 	"golang.org/x/net/websocket"
+
+	"meridian/gateway/servercert"
+	"meridian/gateway/stats"
 )
 
 // TestNoRequestFails checks that no request fails while the location is repeatedly
@@ -30,7 +33,7 @@ func TestNoRequestFails(t *testing.T) {
 	}))
 	p := newRelayPair(t, backend(t, mux), backend(t, mux), func(off, _ *Options) {
 		off.Listen = []Listener{{Address: "127.0.0.1:0"}, {Address: "127.0.0.1:0", TLS: true}}
-		off.Certificates = []Certificate{files}
+		off.Certificates = []servercert.Files{files}
 	})
 	roots := x509.NewCertPool()
 	roots.AddCert(leaf)
@@ -54,21 +57,21 @@ func TestNoRequestFails(t *testing.T) {
 	}
 	flips := flip(ctx, p)
 	wg.Wait()
-	var on, off Counts
+	var on, off stats.Counts
 	eventually(t, "the ends of the last requests are counted", func() bool {
 		on, off = p.on.Counts(), p.off.Counts()
-		return on.Outcomes[OutcomeRelayedIn].Requests == off.Outcomes[OutcomeRelayed].Requests
+		return on.Outcomes[stats.OutcomeRelayedIn].Requests == off.Outcomes[stats.OutcomeRelayed].Requests
 	})
 	t.Logf("%d requests, %d switches, %d relayed, %d served here, %d connections asked to close",
-		done.Load(), flips, off.Outcomes[OutcomeRelayed].Requests, off.Outcomes[OutcomeHere].Requests, off.Closes)
+		done.Load(), flips, off.Outcomes[stats.OutcomeRelayed].Requests, off.Outcomes[stats.OutcomeHere].Requests, off.Closes)
 	if failed.Load() != 0 || done.Load() == 0 {
 		t.Errorf("%d of %d requests failed", failed.Load(), done.Load())
 	}
-	relayed := off.Outcomes[OutcomeRelayed].Requests
-	if relayed == 0 || off.Outcomes[OutcomeHere].Requests == 0 || off.Closes == 0 {
+	relayed := off.Outcomes[stats.OutcomeRelayed].Requests
+	if relayed == 0 || off.Outcomes[stats.OutcomeHere].Requests == 0 || off.Closes == 0 {
 		t.Errorf("got %+v, want some relayed, some served here, some asked to close", off.Outcomes)
 	}
-	if got := on.Outcomes[OutcomeRelayedIn].Requests; got != relayed || off.RelayedTo["b"] != relayed {
+	if got := on.Outcomes[stats.OutcomeRelayedIn].Requests; got != relayed || off.RelayedTo["b"] != relayed {
 		t.Errorf("relayed %d and %d to b, the peer served %d", relayed, off.RelayedTo["b"], got)
 	}
 }
@@ -218,40 +221,5 @@ func TestConnectionsAreAskedToCloseOnce(t *testing.T) {
 				t.Errorf("got %d connections asked to close, want 1", got)
 			}
 		})
-	}
-}
-
-// TestSpread checks that connections are closed evenly between one and two TTLs, and
-// that a further change does not postpone this.
-func TestSpread(t *testing.T) {
-	const ttl = 30 * time.Second
-	now := time.Now()
-	var p recycler
-	conns := make([]*conn, 1000)
-	for i := range conns {
-		conns[i] = &conn{opened: now.Add(ttl - time.Duration(i+1)*time.Second), recycleOrder: float64(i) / 1000}
-	}
-	asked := func(at time.Duration) int {
-		n := 0
-		for _, c := range conns {
-			if p.shouldClose(c, func() time.Time { return now.Add(at) }) {
-				n++
-			}
-		}
-		return n
-	}
-	p.schedule(now, ttl, ttl)
-	if n := asked(ttl - 1); n != 0 {
-		t.Errorf("%d were asked to close before the TTL", n)
-	}
-	if n := asked(ttl + ttl/2); n < 400 || n > 600 {
-		t.Errorf("%d of 1000 were asked to close in the first half of the spread, want about 500", n)
-	}
-	p.schedule(now.Add(50*time.Second), ttl, ttl)
-	if n := asked(2 * ttl); n < 400 || n > 600 {
-		t.Errorf("%d were asked to close, want the rest of 1000, each once", n)
-	}
-	if n := asked(2 * time.Hour); n != 0 {
-		t.Errorf("%d were asked to close twice", n)
 	}
 }

@@ -17,7 +17,9 @@ import (
 	"time"
 
 	"golang.org/x/net/websocket"
-	"pgregory.net/rapid"
+
+	"meridian/gateway/headers"
+	"meridian/gateway/tunnel"
 )
 
 // TestWebSocketsSurviveGenerations checks that 500 WebSockets keep their connections
@@ -208,8 +210,8 @@ func TestDrainIsBounded(t *testing.T) {
 	if err := g.Shutdown(t.Context()); err != nil {
 		t.Error(err)
 	}
-	if took := time.Since(begun); took < tunnelGrace || took > tunnelGrace+5*time.Second {
-		t.Errorf("took %s, want about %s", took, tunnelGrace)
+	if took := time.Since(begun); took < tunnel.Grace || took > tunnel.Grace+5*time.Second {
+		t.Errorf("took %s, want about %s", took, tunnel.Grace)
 	}
 }
 
@@ -267,7 +269,7 @@ func TestOtherUpgrades(t *testing.T) {
 			if asked != c.want || (res.StatusCode == 101) != (c.want != "") {
 				t.Fatalf("the backend was asked for %q and the client got %d, want %q", asked, res.StatusCode, c.want)
 			}
-			if res.StatusCode == 101 && c.want != protocolWebSocket {
+			if res.StatusCode == 101 && c.want != headers.WebSocket {
 				unframed(t, g, client, br, back)
 			}
 		})
@@ -328,33 +330,6 @@ func TestNoSwitch(t *testing.T) {
 	}
 }
 
-// TestFrames checks that frame boundaries are found however the bytes are split.
-func TestFrames(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
-		var all []byte
-		ends := map[int]bool{0: true}
-		for range rapid.IntRange(1, 6).Draw(t, "frames") {
-			size := rapid.SampledFrom([]int{0, 1, 125, 126, 127, 65535, 65536, 70000}).Draw(t, "size")
-			all = append(all, wsFrame(rapid.Bool().Draw(t, "masked"), strings.Repeat("x", size))...)
-			ends[len(all)] = true
-		}
-		var f frameScanner
-		for at := 0; at < len(all); {
-			piece := all[at:min(len(all), at+rapid.IntRange(1, 40_000).Draw(t, "piece"))]
-			for len(piece) > 0 {
-				n := f.next(piece)
-				if n == 0 {
-					t.Fatalf("stuck at %d", at)
-				}
-				at, piece = at+n, piece[n:]
-				if f.atBoundary() != ends[at] {
-					t.Fatalf("at %d: got whole %v, want %v", at, f.atBoundary(), ends[at])
-				}
-			}
-		}
-	})
-}
-
 func TestTunnelBytesAreLogged(t *testing.T) {
 	var log logged
 	local, back := pipeBackend(t)
@@ -369,3 +344,6 @@ func TestTunnelBytesAreLogged(t *testing.T) {
 		t.Errorf("got %v, want 5 bytes in and 3 out", got)
 	}
 }
+
+// goingAway returns a Close frame with status 1001.
+func goingAway(masked bool) []byte { return append([]byte{0x88}, wsFrame(masked, "\x03\xe9")[1:]...) }

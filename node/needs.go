@@ -47,7 +47,7 @@ func (n *Node) missing(l *current.Live) (out []readiness.Need) {
 	if g := n.config.Gateway; g != nil && slices.ContainsFunc(g.Listen, func(l configs.GatewayListener) bool { return l.TLS != nil }) {
 		out = append(out, n.certs.Missing()...)
 		if running := n.edge.Gateway(); running != nil {
-			validity := certificates.Validity{Presented: running.CertificateFor, TimeFor: n.clocks.TimeFor}
+			validity := certificates.Validity{Presented: running.Certificates().For, TimeFor: n.clocks.TimeFor}
 			out = append(out, validity.Missing(l.Service, time.Now())...)
 		}
 	}

@@ -4,7 +4,7 @@ import (
 	"encoding/json"
 	"time"
 
-	"meridian/gateway"
+	"meridian/gateway/stats"
 	"meridian/internal/redact"
 	"meridian/node/current"
 	"meridian/node/members/nodereport"
@@ -19,11 +19,11 @@ func (n *Node) arrivalCounts() (by map[string]uint64, failed uint64) {
 	}
 	by = map[string]uint64{}
 	for outcome, c := range n.edge.Gateway().Counts().Outcomes {
-		if outcome == gateway.OutcomeStatus {
+		if outcome == stats.OutcomeStatus {
 			continue
 		}
 		by[string(outcome)] = c.Requests
-		if outcome != gateway.OutcomeRelayedIn {
+		if outcome != stats.OutcomeRelayedIn {
 			failed += c.Errors
 		}
 	}

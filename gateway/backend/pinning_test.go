@@ -18,6 +18,7 @@ import (
 	"meridian/gateway"
 	"meridian/gateway/backend"
 	"meridian/gateway/disposition"
+	"meridian/gateway/peerlink"
 )
 
 // loginServer is a backend that authenticates connections, as NTLM does. The token
@@ -143,7 +144,7 @@ func acceptRelays(t *testing.T, o gateway.Options) string {
 func relayTo(t *testing.T, addrs ...string) string {
 	nodes := peers{}
 	for _, addr := range addrs {
-		nodes[addr] = gateway.NewTransport(func(context.Context) (net.Conn, error) { return net.Dial("tcp", addr) })
+		nodes[addr] = peerlink.NewTransport(func(context.Context) (net.Conn, error) { return net.Dial("tcp", addr) })
 		t.Cleanup(nodes[addr].CloseIdleConnections)
 	}
 	route := fixedRoute{Decision: disposition.Decision{Action: disposition.Relay}, Location: "b", Nodes: addrs}

@@ -74,7 +74,7 @@ func written() []string {
 
 		"cmd/meridian/zoneexport.go", // the SOA serial
 		"dnsserver/optreply.go", "dnsserver/respond.go", "dnsserver/tsig.go", "dnsserver/worker.go", "dnsserver/zonekeys.go", "node/dns/querylog/encode.go",
-		"internal/drill/stamp.go", "gateway/accesslog.go", "gateway/policy/identity/source.go",
+		"internal/drill/stamp.go", "gateway/accesslog/log.go", "gateway/policy/identity/source.go",
 		"gateway/policy/expr/time.go", "healthprobe/options.go", "healthprobe/row.go", "healthprobe/schedule.go",
 		"cluster/intent/clock.go", "node/latency/beacon/token.go", "node/edge/certificates/metrics.go", "node/replica/set.go", "node/drillrunner/drills.go", "node/support/journal/journal.go", "internal/network/outgoing/post.go", "internal/storage/store/header.go",
 	}

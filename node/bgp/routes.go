@@ -13,6 +13,7 @@ import (
 	"meridian/cluster/intent"
 	"meridian/configs"
 	"meridian/gateway"
+	"meridian/gateway/clientconn"
 	"meridian/internal/backoff"
 	"meridian/node/current"
 	"meridian/node/members"
@@ -46,7 +47,7 @@ type Options struct {
 // Routes decides on the routes of this node.
 type Routes struct {
 	o       Options
-	backups map[netip.Addr]*gateway.Backup
+	backups map[netip.Addr]*clientconn.Backup
 	closing atomic.Bool
 
 	unassigned atomic.Pointer[[]configs.BGPRoute] // those whose address this machine does not have
@@ -58,12 +59,12 @@ type Routes struct {
 
 // New returns the Routes of a node.
 func New(o Options) *Routes {
-	r := &Routes{o: o, backups: map[netip.Addr]*gateway.Backup{}, speaker: map[string]speakerState{}}
+	r := &Routes{o: o, backups: map[netip.Addr]*clientconn.Backup{}, speaker: map[string]speakerState{}}
 	r.owners = map[netip.Addr]ownerState{}
 	for _, route := range o.Routes {
 		r.speaker[route.Name] = speakerState{at: time.Now()}
 		if route.Kind == configs.BGPBackup {
-			r.backups[route.Address] = &gateway.Backup{}
+			r.backups[route.Address] = &clientconn.Backup{}
 		}
 	}
 	r.checkAddresses()

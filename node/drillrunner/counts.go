@@ -4,7 +4,7 @@ import (
 	"math"
 	"time"
 
-	"meridian/gateway"
+	"meridian/gateway/stats"
 	"meridian/internal/drill"
 	"meridian/node/current"
 	"meridian/routing"
@@ -102,7 +102,7 @@ func (d *Runner) totalCounts(l *current.Live) drill.Counts {
 		return out
 	}
 	c := d.opts.GatewayCounts()
-	here, relayed := c.Outcomes[gateway.OutcomeHere], c.Outcomes[gateway.OutcomeRelayed]
+	here, relayed := c.Outcomes[stats.OutcomeHere], c.Outcomes[stats.OutcomeRelayed]
 	out.Arrivals, out.Served, out.Relayed = c.Clients.Requests, here.Requests, relayed.Requests
 	out.Refused, out.Rejected, out.Abandoned = c.Clients.Refused, c.Clients.Rejected, c.Clients.Abandoned
 	out.Errors = here.Errors + relayed.Errors
@@ -111,10 +111,10 @@ func (d *Runner) totalCounts(l *current.Live) drill.Counts {
 }
 
 // drillHistogram converts a gateway's latency histogram to one with bounds in seconds.
-func drillHistogram(h gateway.Histogram) drill.Histogram {
-	out := drill.Histogram{Counts: make([]uint64, gateway.Buckets)}
-	for i := range gateway.Buckets - 1 {
-		out.Bounds = append(out.Bounds, gateway.BucketStart(i+1).Seconds())
+func drillHistogram(h stats.Histogram) drill.Histogram {
+	out := drill.Histogram{Counts: make([]uint64, stats.Buckets)}
+	for i := range stats.Buckets - 1 {
+		out.Bounds = append(out.Bounds, stats.BucketStart(i+1).Seconds())
 	}
 	copy(out.Counts, h.Buckets)
 	return out
@@ -126,9 +126,9 @@ const lateSeconds, lateFactor = 100, 1.18
 
 // lateHistogram converts a gateway's histogram with one bucket per second to one that
 // is small enough for a drill's log.
-func lateHistogram(h gateway.Histogram) drill.Histogram {
+func lateHistogram(h stats.Histogram) drill.Histogram {
 	var out drill.Histogram
-	for bound := 1.0; bound < gateway.EvenBuckets; {
+	for bound := 1.0; bound < stats.EvenBuckets; {
 		out.Bounds = append(out.Bounds, bound)
 		if bound++; bound > lateSeconds {
 			bound = math.Ceil(bound * lateFactor)

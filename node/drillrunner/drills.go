@@ -18,7 +18,7 @@ import (
 	"meridian/cluster"
 	"meridian/cluster/intent"
 	"meridian/configs"
-	"meridian/gateway"
+	"meridian/gateway/stats"
 	"meridian/internal/backoff"
 	"meridian/internal/catalogue"
 	"meridian/internal/drill"
@@ -81,9 +81,9 @@ type Options struct {
 
 	// GatewayCounts returns the counters of this node's gateway. It is called only if the
 	// node has the gateway role.
-	GatewayCounts func() gateway.Counts
+	GatewayCounts func() stats.Counts
 	// ProfileCounts is like GatewayCounts, for one profile.
-	ProfileCounts func(name routing.ProfileName, detailed bool) gateway.ProfileCounts
+	ProfileCounts func(name routing.ProfileName, detailed bool) stats.ProfileCounts
 	// Arrivals adds up the requests that arrive at the gateways of a location.
 	Arrivals func(context.Context, *current.Live, routing.LocationName) *api.Arrivals
 	// ClientRates returns the current requests per second of each location.

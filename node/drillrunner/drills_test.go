@@ -4,14 +4,14 @@ import (
 	"testing"
 
 	"meridian/admin/api"
-	"meridian/gateway"
+	"meridian/gateway/stats"
 	"meridian/internal/drill"
 )
 
 // TestLateHistogram checks that the histogram loses no counts, is exact below 100 seconds, and fits
 // in a drill's log.
 func TestLateHistogram(t *testing.T) {
-	h := gateway.Histogram{Even: true, Buckets: make([]uint64, gateway.EvenBuckets)}
+	h := stats.Histogram{Even: true, Buckets: make([]uint64, stats.EvenBuckets)}
 	for i := range h.Buckets {
 		h.Buckets[i] = uint64(i)
 	}
@@ -23,7 +23,7 @@ func TestLateHistogram(t *testing.T) {
 			t.Errorf("got %d requests in second %d, want %d", n, i, i)
 		}
 	}
-	if want := uint64(gateway.EvenBuckets * (gateway.EvenBuckets - 1) / 2); sum != want {
+	if want := uint64(stats.EvenBuckets * (stats.EvenBuckets - 1) / 2); sum != want {
 		t.Errorf("got %d requests, want %d", sum, want)
 	}
 	if n := len(got.Counts); n != len(got.Bounds)+1 || n > drill.MaxBuckets {

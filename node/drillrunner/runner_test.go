@@ -13,7 +13,7 @@ import (
 	"meridian/admin/api"
 	"meridian/cluster/intent"
 	"meridian/configs"
-	"meridian/gateway"
+	"meridian/gateway/stats"
 	"meridian/internal/drill"
 	"meridian/internal/testing/clocktest"
 	"meridian/node/current"
@@ -58,10 +58,10 @@ func newTestNode(t *testing.T, f *nodetest.Fixture) *testNode {
 			n.Follow(p.Load())
 			return api.Change{}, nil
 		},
-		GatewayCounts: func() gateway.Counts {
-			return gateway.Counts{Clients: gateway.ClientCounts{Requests: n.served.Load()}, Outcomes: map[gateway.Outcome]gateway.OutcomeCounts{gateway.OutcomeHere: {Requests: n.served.Load()}}}
+		GatewayCounts: func() stats.Counts {
+			return stats.Counts{Clients: stats.ClientCounts{Requests: n.served.Load()}, Outcomes: map[stats.Outcome]stats.OutcomeCounts{stats.OutcomeHere: {Requests: n.served.Load()}}}
 		},
-		ProfileCounts: func(routing.ProfileName, bool) gateway.ProfileCounts { return gateway.ProfileCounts{} },
+		ProfileCounts: func(routing.ProfileName, bool) stats.ProfileCounts { return stats.ProfileCounts{} },
 		Arrivals:      func(context.Context, *current.Live, routing.LocationName) *api.Arrivals { return nil },
 		Forecast:      func(context.Context, *current.Live, *drill.Spec, bool) *drill.Forecast { return nil },
 		ClientRates:   func() map[routing.LocationName]float64 { return nil },

@@ -22,7 +22,7 @@ func (ed *Edge) beaconProblems() []api.Problem {
 	if ed.gateway == nil {
 		return nil
 	}
-	hosts := ed.beacon.Uncertified(ed.gateway.HasCertificate)
+	hosts := ed.beacon.Uncertified(ed.gateway.Certificates().Has)
 	if len(hosts) == 0 {
 		return nil
 	}

@@ -70,7 +70,7 @@ func (ed *Edge) checkSilence() {
 	if ed.opts.Live() == nil || ed.gateway == nil {
 		return
 	}
-	ed.gateway.DisconnectDeadPeers(ed.opts.Router.PeerDown)
+	ed.gateway.PeerLinks().DisconnectDead(ed.opts.Router.PeerDown)
 	ed.opts.APIs.ProbeSuspects()
 }
 

@@ -13,6 +13,8 @@ import (
 	"meridian/gateway/l4"
 	"meridian/gateway/mtls"
 	"meridian/gateway/sampling"
+	"meridian/gateway/servercert"
+	"meridian/gateway/stats"
 	"meridian/node/current"
 	"meridian/node/support/logfile"
 	"meridian/routing"
@@ -52,7 +54,7 @@ func (ed *Edge) OpenGateway(g GatewayOptions) (err error) {
 			Address: l.Address, AcceptProxy: l.AcceptProxy, TLS: l.TLS != nil, PreferHTTP1: l.PreferHTTP1,
 		})
 		if l.TLS != nil && l.TLS.Certificate != "" {
-			o.Certificates = append(o.Certificates, gateway.Certificate{CertFile: l.TLS.Certificate, KeyFile: l.TLS.Key})
+			o.Certificates = append(o.Certificates, servercert.Files{CertFile: l.TLS.Certificate, KeyFile: l.TLS.Key})
 		}
 	}
 	o.Certificates = slices.Compact(o.Certificates) // the listeners of both address families name the same files
@@ -104,19 +106,19 @@ func (ed *Edge) Gateway() *gateway.Gateway { return ed.gateway }
 func (ed *Edge) Proxy() *l4.Proxy { return ed.proxy }
 
 // Counts returns the counters of this node's gateway, which are zero if it has none.
-func (ed *Edge) Counts() gateway.Counts {
+func (ed *Edge) Counts() stats.Counts {
 	if ed.gateway == nil {
-		return gateway.Counts{}
+		return stats.Counts{}
 	}
 	return ed.gateway.Counts()
 }
 
 // ProfileCounts is like Counts, for one profile.
-func (ed *Edge) ProfileCounts(name routing.ProfileName, detailed bool) gateway.ProfileCounts {
+func (ed *Edge) ProfileCounts(name routing.ProfileName, detailed bool) stats.ProfileCounts {
 	if ed.gateway == nil {
-		return gateway.ProfileCounts{}
+		return stats.ProfileCounts{}
 	}
-	return ed.gateway.ProfileCounts(name, detailed)
+	return ed.gateway.Stats().ProfileCounts(name, detailed)
 }
 
 // countedProfile implements gateway.Options.ProfileOf.
@@ -139,11 +141,11 @@ func (ed *Edge) GatewayAddrs() []net.Addr {
 }
 
 // CertificateFiles lists the state of the gateway's certificate files.
-func (ed *Edge) CertificateFiles() []gateway.CertificateState {
+func (ed *Edge) CertificateFiles() []servercert.State {
 	if ed.gateway == nil {
 		return nil
 	}
-	return ed.gateway.Certificates()
+	return ed.gateway.Certificates().States()
 }
 
 // FollowLocation tells the gateway whether its location is disabled or down. The publisher

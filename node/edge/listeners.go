@@ -19,6 +19,7 @@ import (
 	"meridian/gateway/disposition"
 	"meridian/gateway/l4"
 	"meridian/gateway/sampling"
+	"meridian/gateway/stats"
 	"meridian/internal/catalogue"
 )
 
@@ -28,7 +29,7 @@ func (ed *Edge) openListeners(samples sampling.Sink) (err error) {
 	ed.proxy, err = l4.New(l4.Options{
 		Dial: ed.dialBackend, Route: ed.arriveStream, RouteRelayed: ed.arriveRelayedStream,
 		Alternatives: ed.streamAlternatives, Usable: ed.streamUsable,
-		Relay: ed.relayStream, Certificates: ed.gateway.GetCertificate,
+		Relay: ed.relayStream, Certificates: ed.gateway.Certificates().Get,
 		Trusted: c.TrustedProxies, Done: ed.logStream, Samples: samples, Limits: l4.Limits{Connections: c.Limits.Connections},
 		Logger: ed.opts.Logger.With("component", "listeners"), Registerer: ed.opts.Registerer,
 	})
@@ -255,7 +256,7 @@ func (ed *Edge) relayedStreamHandler(s gateway.Stream) func(net.Conn) {
 func (ed *Edge) logStream(c l4.Connection) {
 	out := gateway.Connection{
 		Listener: c.Listener, Protocol: string(c.Protocol), Client: c.Client, ServerName: c.ServerName,
-		Outcome: gateway.Outcome(c.Outcome), Reason: string(c.Reason), Backend: c.Backend, Address: c.Address,
+		Outcome: stats.Outcome(c.Outcome), Reason: string(c.Reason), Backend: c.Backend, Address: c.Address,
 		Duration: c.Duration, Received: c.Received, Sent: c.Sent, RelayReason: c.RelayReason,
 	}
 	if c.Node != "" {

@@ -3,14 +3,14 @@ package views
 import (
 	"time"
 
-	"meridian/gateway"
+	"meridian/gateway/servercert"
 	"meridian/internal/catalogue"
 	"meridian/node/support/problems"
 )
 
 // certificateProblems reports certificates that clients reject or soon will, and
 // certificate files that cannot be read.
-func certificateProblems(list []gateway.CertificateState, now time.Time, add problems.Add) {
+func certificateProblems(list []servercert.State, now time.Time, add problems.Add) {
 	for _, c := range list {
 		subject := "certificate/" + c.File
 		if c.Missing {

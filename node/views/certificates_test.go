@@ -7,19 +7,19 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"meridian/admin/api"
-	"meridian/gateway"
+	"meridian/gateway/servercert"
 	"meridian/node/support/problems"
 )
 
 func TestCertificateProblems(t *testing.T) {
 	now := time.Date(2026, 3, 2, 3, 0, 0, 0, time.UTC)
 	day := 24 * time.Hour
-	state := func(age, left time.Duration, why string) gateway.CertificateState {
-		return gateway.CertificateState{File: "/tls/a.pem", NotBefore: now.Add(-age), NotAfter: now.Add(left), Error: why}
+	state := func(age, left time.Duration, why string) servercert.State {
+		return servercert.State{File: "/tls/a.pem", NotBefore: now.Add(-age), NotAfter: now.Add(left), Error: why}
 	}
 	for _, tt := range []struct {
 		name string
-		of   gateway.CertificateState
+		of   servercert.State
 		want []string
 	}{
 		{"good", state(60*day, 30*day, ""), nil},
@@ -32,7 +32,7 @@ func TestCertificateProblems(t *testing.T) {
 	} {
 		var got []string
 		var found []api.Problem
-		certificateProblems([]gateway.CertificateState{tt.of}, now, problems.Collect(&found))
+		certificateProblems([]servercert.State{tt.of}, now, problems.Collect(&found))
 		for _, p := range found {
 			got = append(got, p.Severity+" "+p.Code+" "+p.Subject+" "+p.Text)
 		}

@@ -28,7 +28,7 @@ func (vw *Views) clusterProblems(l *current.Live) []api.Problem {
 	add := problems.Collect(&out)
 	vw.shutdownProgress(add)
 	if vw.o.Gateway != nil {
-		files := vw.o.Gateway.Certificates()
+		files := vw.o.Gateway.Certificates().States()
 		for i, c := range files {
 			certificateProblems(files[i:i+1], vw.o.TimeFor(time.Now(), c.NotBefore, c.NotAfter), add)
 		}

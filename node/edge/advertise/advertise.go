@@ -178,7 +178,7 @@ func (ad *Address) Problems() []api.Problem {
 // TLS. A TLS listener is not chosen until it has a certificate for the name that probes
 // send, because they would fail although the gateway works.
 func (ad *Address) publicPort() (port int, withTLS bool) {
-	_, err := ad.gateway.GetCertificate(&tls.ClientHelloInfo{ServerName: probedName(ad.opts.Live())})
+	_, err := ad.gateway.Certificates().Get(&tls.ClientHelloInfo{ServerName: probedName(ad.opts.Live())})
 	at := ad.opts.Config.Public(err == nil)
 	if a, ok := ad.gateway.Addrs()[at].(*net.TCPAddr); ok {
 		port = a.Port

@@ -17,7 +17,7 @@ import (
 
 	"meridian/cluster"
 	"meridian/configs"
-	"meridian/gateway"
+	"meridian/gateway/servercert"
 	"meridian/internal/catalogue"
 	"meridian/internal/network/dnswire"
 	"meridian/internal/storage/secret"
@@ -77,7 +77,7 @@ type Options struct {
 	Live   func() *current.Live                      // returns nil until there is a plan
 	Ring   func() *secret.Ring                       // returns nil if this node has no keys
 	Secret func(name string) (value string, ok bool) // looks up the external account key
-	Files  func() []gateway.CertificateState         // certificates that the gateway loads from files
+	Files  func() []servercert.State                 // certificates that the gateway loads from files
 }
 
 // Members provides the names of nodes.

@@ -9,7 +9,7 @@ import (
 
 	"meridian/admin/api"
 	"meridian/configs"
-	"meridian/gateway"
+	"meridian/gateway/servercert"
 	"meridian/internal/storage/secret"
 	"meridian/node/current"
 	"meridian/node/support/nodetest"
@@ -26,7 +26,7 @@ func open(t *testing.T, f *nodetest.Fixture, ring *secret.Ring) *Certificates {
 		Live:    func() *current.Live { return l },
 		Ring:    func() *secret.Ring { return ring },
 		TimeFor: func(now, _, _ time.Time) time.Time { return now },
-		Files:   func() []gateway.CertificateState { return nil },
+		Files:   func() []servercert.State { return nil },
 	})
 	if err != nil {
 		t.Fatal(err)

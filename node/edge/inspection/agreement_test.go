@@ -21,6 +21,7 @@ import (
 	"meridian/gateway"
 	"meridian/gateway/backend"
 	"meridian/gateway/disposition"
+	"meridian/gateway/peerlink"
 	"meridian/gateway/pipeline"
 	"meridian/gateway/policy/limit"
 	"meridian/gateway/record"
@@ -102,7 +103,7 @@ func startSite(t *testing.T, name string, l *current.Live) *site {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.transport = gateway.NewTransport(func(context.Context) (net.Conn, error) { return net.Dial("tcp", relays.Addr().String()) })
+	s.transport = peerlink.NewTransport(func(context.Context) (net.Conn, error) { return net.Dial("tcp", relays.Addr().String()) })
 	if s.pipeline, err = pipeline.New(pipeline.Options{Limiter: limit.New(limit.Options{})}); err != nil {
 		t.Fatal(err)
 	}

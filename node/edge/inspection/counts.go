@@ -12,7 +12,7 @@ import (
 	"meridian/admin/api"
 	"meridian/cluster"
 	"meridian/cluster/intent"
-	"meridian/gateway"
+	"meridian/gateway/stats"
 	"meridian/node/current"
 	"meridian/node/members"
 	"meridian/node/members/rpc"
@@ -40,7 +40,7 @@ func (in *Inspector) serveCounts(_ context.Context, _ cluster.NodeID, body []byt
 // gatewayCounts holds the counters of a gateway and the time at which its node read
 // them.
 type gatewayCounts struct {
-	gateway.Counts
+	stats.Counts
 	Now      time.Time
 	Streams  int       // open connections of listeners, for older versions
 	Activity *activity // nil if the node runs an older version
@@ -124,7 +124,7 @@ func (in *Inspector) ArrivalsOf(ctx context.Context, l *current.Live, name routi
 // sumArrivals adds up the requests that have arrived at the gateways of a location.
 func sumArrivals(l *current.Live, name routing.LocationName, reports []gatewayReport) *api.Arrivals {
 	out := &api.Arrivals{}
-	var ages gateway.Histogram
+	var ages stats.Histogram
 	var last time.Time
 	networks, keep := map[netip.Prefix]time.Time{}, map[netip.Prefix]time.Time{}
 	for _, r := range reports {
@@ -132,9 +132,9 @@ func sumArrivals(l *current.Live, name routing.LocationName, reports []gatewayRe
 		if c == nil || r.location != name {
 			continue
 		}
-		out.Served += c.Outcomes[gateway.OutcomeHere].Requests
-		out.Relayed += c.Outcomes[gateway.OutcomeRelayed].Requests
-		out.Refused += c.Outcomes[gateway.OutcomeRefused].Requests
+		out.Served += c.Outcomes[stats.OutcomeHere].Requests
+		out.Relayed += c.Outcomes[stats.OutcomeRelayed].Requests
+		out.Refused += c.Outcomes[stats.OutcomeRefused].Requests
 		ages = ages.Plus(c.Late.Seconds)
 		if c.Late.Last.After(last) {
 			last = c.Late.Last

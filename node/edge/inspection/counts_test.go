@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"meridian/gateway"
+	"meridian/gateway/stats"
 )
 
 // TestArrivalsWithClockSkew checks that a node's clock being an hour behind does not age its last
@@ -14,7 +14,7 @@ func TestArrivalsWithClockSkew(t *testing.T) {
 	theirs := time.Now().Add(-time.Hour).Round(0)
 	a := gatewayCounts{Now: theirs}
 	a.Late.Last = theirs.Add(-time.Minute)
-	a.Late.Networks = []gateway.Network{{Last: theirs.Add(-2 * time.Minute)}}
+	a.Late.Networks = []stats.Network{{Last: theirs.Add(-2 * time.Minute)}}
 	var received gatewayCounts
 	data, err := json.Marshal(&a)
 	if err == nil {

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"meridian/admin/api"
-	"meridian/gateway"
 	"meridian/gateway/backend"
+	"meridian/gateway/stats"
 	"meridian/node/current"
 	"meridian/routing"
 )
@@ -43,7 +43,7 @@ func ageOf(t, now time.Time) *time.Duration {
 
 // localActivity returns the activity of this gateway, including its use of the backends
 // in a location.
-func (in *Inspector) localActivity(c *gateway.Counts, location string, now time.Time) *activity {
+func (in *Inspector) localActivity(c *stats.Counts, location string, now time.Time) *activity {
 	out := &activity{Uptime: now.Sub(in.opts.Started), Served: ageOf(c.ServedWhileOff, now)}
 	// The counters are not read atomically, so a difference can be negative. A connection
 	// relayed by a peer is counted both as a tunnel of the gateway and as a connection of a

@@ -18,6 +18,7 @@ import (
 	"meridian/gateway"
 	"meridian/gateway/backend/breaker"
 	"meridian/gateway/disposition"
+	"meridian/gateway/headers"
 	"meridian/gateway/pipeline"
 	"meridian/gateway/policy"
 	"meridian/gateway/record"
@@ -110,7 +111,7 @@ func (in *Inspector) trace(ctx context.Context, o traceRequest) (api.RequestResu
 		Node: in.opts.Node, Location: string(in.opts.Location), Method: r.Method, URL: in.opts.APIs.Pipeline().MaskKeys(o.Query.URL),
 		Forwards: api.List[api.Forward]{},
 	}
-	host := gateway.HostOf(r.Host)
+	host := headers.HostOf(r.Host)
 	route, limits := in.opts.Router.Arrive(host, a.Client), in.opts.Router.Restrict(host, a.Client, o.Via)
 	if o.Relayed {
 		route = in.opts.Edge.Gateway().RouteRelayed()
@@ -158,7 +159,7 @@ func (in *Inspector) traceRefusal(out api.RequestResult, host string, route gate
 func (in *Inspector) relayOf(
 	r *http.Request, client netip.Addr, route gateway.Route, e *pipeline.Explanation,
 ) (disposition.Reason, []gateway.Peer) {
-	host := gateway.HostOf(r.Host)
+	host := headers.HostOf(r.Host)
 	if route.Action != disposition.Serve {
 		peers := in.opts.Edge.Alternatives(host, client, route.Reason, in.opts.APIs.Pipeline().CanServe(r))
 		if peers = route.WithNodes(peers); len(peers) > 0 || route.Action == disposition.Relay {
@@ -230,7 +231,7 @@ func requestOf(ctx context.Context, q *api.RequestQuery, g *configs.NodeGateway)
 	}
 	r.URL.Scheme, r.URL.User = u.Scheme, nil
 	a := pipeline.Arrival{ID: explainID}
-	a.Client, a.Scheme = gateway.Forwarded(r, client.Unmap().WithZone(""), g.TrustedProxies)
+	a.Client, a.Scheme = headers.SetForwarded(r, client.Unmap().WithZone(""), g.TrustedProxies)
 	policy.Arrive(r, a.Client, explainID)
 	return r, a, nil
 }

@@ -6,7 +6,7 @@ import (
 	"net/http"
 
 	"meridian/cluster"
-	"meridian/gateway"
+	"meridian/gateway/peerlink"
 )
 
 // RelayTransport returns the transport to the named node, or nil if the node is not
@@ -20,7 +20,7 @@ func (rt *Router) RelayTransport(node string) http.RoundTripper {
 	defer rt.mu.Unlock()
 	t := rt.transports[id]
 	if t == nil {
-		t = gateway.NewTransport(func(ctx context.Context) (net.Conn, error) {
+		t = peerlink.NewTransport(func(ctx context.Context) (net.Conn, error) {
 			conn, err := rt.opts.Peers.DialRelay(ctx, id)
 			if err == nil {
 				cluster.OnRetire(conn, func() { rt.retire(id, t) })

@@ -4,22 +4,22 @@ import (
 	"maps"
 	"strconv"
 
-	"meridian/gateway"
+	"meridian/gateway/stats"
 	"meridian/node/current"
 	"meridian/routing"
 )
 
 // Gateway provides the request counters, which are zero on a node without a gateway.
 type Gateway interface {
-	Counts() gateway.Counts
-	ProfileCounts(name routing.ProfileName, detailed bool) gateway.ProfileCounts
+	Counts() stats.Counts
+	ProfileCounts(name routing.ProfileName, detailed bool) stats.ProfileCounts
 }
 
 // readCounters returns the increase of the node's counters since the last call.
 func (r *Recorder) readCounters(l *current.Live) (increase counts) {
 	var now counts
 	c := r.opts.Gateway.Counts()
-	here, relayed := c.Outcomes[gateway.OutcomeHere], c.Outcomes[gateway.OutcomeRelayed]
+	here, relayed := c.Outcomes[stats.OutcomeHere], c.Outcomes[stats.OutcomeRelayed]
 	now.add(totalTable, "", requests, c.Clients.Requests)
 	if c.Clients.Requests > 0 { // the requests in flight include health checks
 		now.add(totalTable, "", started, max(c.Clients.Requests+uint64(max(0, c.InFlight-c.InFlightForPeers)), r.counters[totalTable][key{"", started}]))
@@ -31,7 +31,7 @@ func (r *Recorder) readCounters(l *current.Live) (increase counts) {
 	}
 	for i, n := range here.Latency.Plus(relayed.Latency).Buckets {
 		const merged = 4 // leaves two buckets for each power of two
-		now.add(latencyTable, "", strconv.FormatInt(gateway.BucketStart((i/merged+1)*merged).Milliseconds()+1, 10), n)
+		now.add(latencyTable, "", strconv.FormatInt(stats.BucketStart((i/merged+1)*merged).Milliseconds()+1, 10), n)
 	}
 	r.header.TTL = 0
 	for _, id := range l.Service.Services {
@@ -55,7 +55,7 @@ func (r *Recorder) readCounters(l *current.Live) (increase counts) {
 	return increase
 }
 
-func (c *counts) addFailures(table int, row string, clients gateway.ClientCounts, errors uint64) {
+func (c *counts) addFailures(table int, row string, clients stats.ClientCounts, errors uint64) {
 	c.add(table, row, failed, errors+clients.Refused+clients.Abandoned)
 	c.add(table, row, abandoned, clients.Abandoned)
 }

@@ -5,14 +5,14 @@ import (
 	"slices"
 	"time"
 
-	"meridian/gateway"
+	"meridian/gateway/stats"
 	"meridian/node/members"
 )
 
 // Gateway is the HTTP gateway of this node.
 type Gateway interface {
 	Leave(ctx context.Context, ttl time.Duration) error
-	Counts() gateway.Counts
+	Counts() stats.Counts
 	Shutdown(context.Context) error
 }
 

@@ -10,7 +10,7 @@ import (
 	"meridian/cluster"
 	"meridian/cluster/intent"
 	"meridian/configs"
-	"meridian/gateway"
+	"meridian/gateway/stats"
 	"meridian/node/current"
 	"meridian/node/members"
 	"meridian/node/support/nodetest"
@@ -23,10 +23,10 @@ type recorder struct {
 	calls []string
 }
 
-func (r *recorder) add(call string)        { r.calls = append(r.calls, call) }
-func (r *recorder) Load() *current.Live    { return r.live }
-func (r *recorder) Flush()                 { r.add("flush") }
-func (r *recorder) Counts() gateway.Counts { return gateway.Counts{} }
+func (r *recorder) add(call string)      { r.calls = append(r.calls, call) }
+func (r *recorder) Load() *current.Live  { return r.live }
+func (r *recorder) Flush()               { r.add("flush") }
+func (r *recorder) Counts() stats.Counts { return stats.Counts{} }
 
 func (r *recorder) UpdateVoters(voters []routing.LocationName, leaving map[string]bool) {
 	r.add(fmt.Sprintf("voters %v, leaving %t", voters, leaving[nodetest.Name]))

@@ -5,14 +5,14 @@ import (
 	"runtime/metrics"
 	"time"
 
-	"meridian/gateway"
+	"meridian/gateway/stats"
 	"meridian/internal/autoscale"
 )
 
 // gauge measures the load on a gateway and its machine.
 type gauge struct {
 	meter   *meter
-	latency gateway.Histogram // the cumulative histogram at the last reading
+	latency stats.Histogram // the cumulative histogram at the last reading
 }
 
 func newGauge(root string) *gauge { return &gauge{meter: newMeter(root)} }
@@ -20,7 +20,7 @@ func newGauge(root string) *gauge { return &gauge{meter: newMeter(root)} }
 // read returns the metrics for the time since the last call, keyed by their names in
 // package autoscale. Metrics that cannot be measured are omitted. The first call
 // returns nil.
-func (g *gauge) read(now time.Time, c gateway.Counts) map[string]float64 {
+func (g *gauge) read(now time.Time, c stats.Counts) map[string]float64 {
 	first := g.meter.at.IsZero()
 	out := map[string]float64{}
 	put := func(metric string, value float64, known bool) {
@@ -47,8 +47,8 @@ func (g *gauge) read(now time.Time, c gateway.Counts) map[string]float64 {
 
 // latency95 returns the 95th percentile, in milliseconds, of the requests that
 // were served here since the last call.
-func (g *gauge) latency95(c gateway.Counts) (ms float64, known bool) {
-	all := c.Outcomes[gateway.OutcomeHere].Latency.Plus(c.Outcomes[gateway.OutcomeRelayedIn].Latency)
+func (g *gauge) latency95(c stats.Counts) (ms float64, known bool) {
+	all := c.Outcomes[stats.OutcomeHere].Latency.Plus(c.Outcomes[stats.OutcomeRelayedIn].Latency)
 	since := all.Minus(g.latency)
 	g.latency = all
 	return float64(since.Quantile(0.95).Microseconds()) / 1000, since.Count() > 0

@@ -15,7 +15,7 @@ import (
 	"meridian/cluster"
 	"meridian/cluster/intent"
 	"meridian/configs"
-	"meridian/gateway"
+	"meridian/gateway/stats"
 	"meridian/internal/autoscale"
 	"meridian/node/members"
 	"meridian/node/members/rpc"
@@ -84,7 +84,7 @@ func New(o Options) (*Tracker, error) {
 
 // Measure measures the load on this node, given the counters of its gateway. A node with a
 // gateway must call it once a second.
-func (l *Tracker) Measure(now time.Time, counts gateway.Counts) {
+func (l *Tracker) Measure(now time.Time, counts stats.Counts) {
 	if m := l.gauge.read(now, counts); m != nil {
 		l.own.Store(&m)
 	}
@@ -180,9 +180,9 @@ func (l *Tracker) add(from members.Registration, report members.Report) {
 }
 
 func readingOf(r members.Report) reading {
-	of := func(o gateway.Outcome) uint64 { return r.Arrivals[string(o)] }
-	clients := of(gateway.OutcomeHere) + of(gateway.OutcomeRelayed) + of(gateway.OutcomeRefused)
-	return reading{at: r.LastSeen, version: r.Version, renewed: r.Renewed, requests: clients + of(gateway.OutcomeRelayedIn), clients: clients}
+	of := func(o stats.Outcome) uint64 { return r.Arrivals[string(o)] }
+	clients := of(stats.OutcomeHere) + of(stats.OutcomeRelayed) + of(stats.OutcomeRefused)
+	return reading{at: r.LastSeen, version: r.Version, renewed: r.Renewed, requests: clients + of(stats.OutcomeRelayedIn), clients: clients}
 }
 
 // sample describes the interval between two reports of a gateway.

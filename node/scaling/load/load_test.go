@@ -14,7 +14,7 @@ import (
 	"meridian/cluster"
 	"meridian/cluster/intent"
 	"meridian/configs"
-	"meridian/gateway"
+	"meridian/gateway/stats"
 	"meridian/internal/autoscale"
 	"meridian/node/members"
 	"meridian/node/members/nodereport"
@@ -57,7 +57,7 @@ func (f *fleet) follow(metrics ...string) {
 // report has a gateway send the requests since its start, and its capacity.
 func (f *fleet) report(id cluster.NodeID, requests uint64, capacity float64) {
 	r := members.Report{LastSeen: f.now, Version: cluster.Version{Major: 1, Minor: uint64(f.now.Unix())}}
-	r.Arrivals = map[string]uint64{string(gateway.OutcomeHere): requests, string(gateway.OutcomeStatus): 5 * requests}
+	r.Arrivals = map[string]uint64{string(stats.OutcomeHere): requests, string(stats.OutcomeStatus): 5 * requests}
 	r.Load = map[string]float64{autoscale.Capacity: capacity}
 	f.reports[id] = r
 }
@@ -282,11 +282,11 @@ func TestGauge(t *testing.T) {
 	t.Parallel()
 	g, now := newGauge(t.TempDir()), time.Now()
 	g.meter.time = func() (time.Duration, bool) { return 0, false }
-	slow := make([]uint64, gateway.BucketOf(100*time.Millisecond)+1)
-	c := gateway.Counts{ConnectionShare: 0.25, Outcomes: map[gateway.Outcome]gateway.OutcomeCounts{}}
+	slow := make([]uint64, stats.BucketOf(100*time.Millisecond)+1)
+	c := stats.Counts{ConnectionShare: 0.25, Outcomes: map[stats.Outcome]stats.OutcomeCounts{}}
 	took := func(n uint64) {
 		slow[len(slow)-1] = n
-		c.Outcomes[gateway.OutcomeHere] = gateway.OutcomeCounts{Latency: gateway.Histogram{Buckets: slow}}
+		c.Outcomes[stats.OutcomeHere] = stats.OutcomeCounts{Latency: stats.Histogram{Buckets: slow}}
 	}
 	took(100)
 	if got := g.read(now, c); got != nil {

@@ -1,0 +1,87 @@
+package gateway
+
+import (
+	"net/http"
+	"net/netip"
+	"time"
+
+	"meridian/gateway/accesslog"
+	"meridian/gateway/disposition"
+	"meridian/gateway/stats"
+)
+
+// count reports a finished exchange to the statistics, steering, the access log and its connection.
+func (x *exchange) count() {
+	g, now := x.g, time.Now()
+	r := x.summary(now)
+	g.stats.Count(&r)
+	if x.grpc != nil {
+		g.stats.GRPCCalls[x.grpc.code].Add(1)
+	}
+	if x.outcome.IsTraffic() && !x.arrival.Relayed && g.opts.ProfileOf != nil {
+		name, overridden := g.opts.ProfileOf(x.arrival.Host)
+		profile := g.stats.Profile(name)
+		profile.Count(&r)
+		if overridden && x.route.Reason.Late() { // too large to keep for every profile of a disabled location
+			profile.ArrivedLate(x.route.OffSince, x.arrival.Client.Addr(), x.start)
+		}
+	}
+	x.endMeasurement(now, r.Aborted, r.Failed)
+	x.latePeriod.CountOutcome(x.outcome)
+	if x.outcome.IsTraffic() {
+		g.access.Add(now, r.Status >= http.StatusInternalServerError, func(w *accesslog.Line) { x.logFields(w, r.Took) })
+	}
+	if x.in.ProtoMajor >= 2 {
+		streamed := x.grpc != nil && x.w.sent > 0 // cancelling is the normal way to leave a gRPC stream
+		x.conn.EndStream(r.Took, !streamed && x.in.Context().Err() != nil)
+	}
+}
+
+// summary describes an exchange that has ended at the given time.
+func (x *exchange) summary(now time.Time) stats.Request {
+	r := stats.Request{
+		Outcome: x.outcome, Reason: string(x.reason), Status: x.effectiveStatus(), Took: now.Sub(x.start),
+		Location: x.g.opts.Location, FromPeer: x.arrival.Relayed, Tunnel: x.w.tunnel,
+		Received: x.body.size() + x.tunneled, Sent: x.w.sent,
+	}
+	switch x.outcome {
+	case stats.OutcomeHere, stats.OutcomeRelayedIn:
+		r.API = x.record.API
+	case stats.OutcomeRelayed:
+		r.Location = string(x.route.Location)
+	}
+	if !r.Tunnel {
+		r.Aborted = (x.interrupted || x.w.failed) && x.clientGone()
+		r.Failed = !r.Aborted && (x.interrupted || r.Status >= http.StatusInternalServerError && x.outcome.IsTraffic())
+	}
+	return r
+}
+
+// ArrivedLate counts a layer 4 connection that arrives at a disabled location or node
+// as a late request.
+func (g *Gateway) ArrivedLate(r Route, client netip.Addr) {
+	outcome := stats.OutcomeRelayed
+	if r.Action == disposition.Refuse {
+		outcome = stats.OutcomeRefused
+	}
+	g.stats.Late.Arrived(r.OffSince, client, time.Now()).CountOutcome(outcome)
+}
+
+// Counts returns a snapshot of the gateway's counters.
+func (g *Gateway) Counts() stats.Counts {
+	c, conns := g.stats.Counts(), g.conns
+	c.InFlight, c.Relays = g.inFlight.Load(), g.relaying.Load()
+	c.Connections, c.Rejected, c.Closes = conns.Open.Load(), conns.Rejected.Load(), conns.Recycled.Load()
+	c.ChatterClosed, c.ResetsClosed = conns.FloodCloses.Load(), conns.ResetCloses.Load()
+	c.ProxyHeaderErrors = conns.ProxyHeaderErrors.Load()
+	for _, f := range g.allFrontends() {
+		c.ConnectionShare = max(c.ConnectionShare, f.listener.Share())
+	}
+	if g.access != nil {
+		c.LogDropped = g.access.Dropped.Load()
+	}
+	return c
+}
+
+// Stats returns the live counters, which also have the counts of each profile.
+func (g *Gateway) Stats() *stats.Recorder { return g.stats }

@@ -1,0 +1,96 @@
+package stats
+
+import (
+	"maps"
+	"sync"
+	"sync/atomic"
+)
+
+// maxSeries is the maximum number of location and API pairs with separate counters.
+// Further pairs are counted under APIOther.
+const maxSeries = 1024
+
+// APIOther is the API label of requests that exceed the limit on separate counters.
+const APIOther = "(other)"
+
+// apiSeries holds the counters for each pair of serving location and API. The map is
+// copied on write, so reads take no lock.
+type apiSeries struct {
+	mu      sync.Mutex // held while replacing the map
+	current atomic.Pointer[map[seriesKey]*apiStats]
+}
+
+// seriesKey identifies an apiStats.
+type seriesKey struct {
+	location string // location that served the requests; empty if none did
+	api      string // empty if no API matched or the request was not served by this node
+}
+
+// apiStats counts the requests of one API.
+type apiStats struct {
+	classes [6]atomic.Uint64 // by the first digit of the status; index 0 counts requests without a response
+	in, out atomic.Uint64    // bytes of bodies and tunnels
+	latency atomicHistogram
+}
+
+func (s *apiSeries) get(k seriesKey) *apiStats {
+	if now := s.current.Load(); now != nil {
+		if a := (*now)[k]; a != nil {
+			return a
+		}
+	}
+	return s.insert(k)
+}
+
+// insert creates the counters for k. If the limit is reached, it returns those of
+// APIOther.
+func (s *apiSeries) insert(k seriesKey) *apiStats {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	next := map[seriesKey]*apiStats{}
+	if now := s.current.Load(); now != nil {
+		next = maps.Clone(*now)
+	}
+	if next[k] == nil && len(next) >= maxSeries {
+		k = seriesKey{api: APIOther}
+	}
+	if next[k] == nil {
+		next[k] = &apiStats{}
+		s.current.Store(&next)
+	}
+	return next[k]
+}
+
+// prune deletes the counters of APIs that no longer exist, and returns the others. It runs
+// for each scrape, because a request can end long after its API was removed.
+func (s *apiSeries) prune(exists func(api string) bool) *map[seriesKey]*apiStats {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if now := s.current.Load(); now != nil && exists != nil {
+		next := maps.Clone(*now)
+		maps.DeleteFunc(next, func(k seriesKey, _ *apiStats) bool { return k.api != "" && k.api != APIOther && !exists(k.api) })
+		s.current.Store(&next)
+	}
+	return s.current.Load()
+}
+
+func (a *apiStats) count(r *Request) {
+	class := r.Status / 100
+	if class < 0 || class >= len(a.classes) {
+		class = 0
+	}
+	a.classes[class].Add(1)
+	a.in.Add(uint64(max(0, r.Received)))
+	a.out.Add(uint64(max(0, r.Sent)))
+	if !r.Tunnel {
+		a.latency.observe(r.Took)
+	}
+}
+
+// className returns the label of a status class, such as "2xx".
+func className(hundreds int) string {
+	if hundreds == 0 {
+		return "none"
+	}
+	return string(rune('0'+hundreds)) + "xx"
+}

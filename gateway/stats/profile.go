@@ -1,0 +1,74 @@
+package stats
+
+import (
+	"net/netip"
+	"sync/atomic"
+	"time"
+
+	"meridian/routing"
+)
+
+// ProfileCounts counts the requests that clients sent directly to this gateway for the hosts of
+// one profile. All counters are cumulative.
+type ProfileCounts struct {
+	ClientCounts
+	Served, Relayed uint64
+	Errors          uint64    // of Served and Relayed, as in OutcomeCounts
+	Latency         Histogram // of Served and Relayed
+	Late            Late      // only while the profile had its own override here
+}
+
+// Profile holds the live counters behind ProfileCounts.
+type Profile struct {
+	clients                 clientStats
+	served, relayed, errors atomic.Uint64
+	latency                 atomicHistogram
+	late                    LateTracker // has a single period
+}
+
+// Profile returns the counters of a profile, and creates them if necessary.
+func (s *Recorder) Profile(name routing.ProfileName) *Profile {
+	entry, known := s.profiles.Load(name)
+	if !known {
+		entry, _ = s.profiles.LoadOrStore(name, &Profile{})
+	}
+	return entry.(*Profile)
+}
+
+// ArrivedLate counts a request that arrived after the profile was disabled here.
+func (p *Profile) ArrivedLate(since time.Time, client netip.Addr, at time.Time) {
+	p.late.Begin(time.Time{}).observe(max(0, at.Sub(since)), client, at)
+}
+
+// Count counts a finished request.
+func (p *Profile) Count(r *Request) {
+	p.clients.count(r)
+	switch r.Outcome {
+	case OutcomeHere:
+		p.served.Add(1)
+	case OutcomeRelayed:
+		p.relayed.Add(1)
+	default:
+		return
+	}
+	if r.Failed {
+		p.errors.Add(1)
+	}
+	if !r.Tunnel {
+		p.latency.observe(r.Took)
+	}
+}
+
+// ProfileCounts returns the counters of a profile. Latency and Late are set only if detailed is true.
+func (s *Recorder) ProfileCounts(name routing.ProfileName, detailed bool) ProfileCounts {
+	entry, known := s.profiles.Load(name)
+	if !known {
+		return ProfileCounts{}
+	}
+	p := entry.(*Profile)
+	out := ProfileCounts{Errors: p.errors.Load(), Served: p.served.Load(), Relayed: p.relayed.Load(), ClientCounts: p.clients.snapshot()}
+	if detailed {
+		out.Latency, out.Late = p.latency.snapshot(), p.late.snapshot()
+	}
+	return out
+}

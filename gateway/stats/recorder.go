@@ -1,0 +1,155 @@
+package stats
+
+import (
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"meridian/gateway/wire/grpcwire"
+	"meridian/routing"
+)
+
+// Request describes a finished request.
+type Request struct {
+	Outcome         Outcome
+	Reason          string // why it was refused
+	Status          int    // the HTTP status or its gRPC equivalent; 0 without a response
+	Location, API   string // where it was served
+	Took            time.Duration
+	Received, Sent  int64 // bytes of bodies and tunnels
+	FromPeer        bool
+	Tunnel          bool // OpenTunnel was called for it
+	Aborted, Failed bool // see Aborted and Errors in OutcomeCounts
+}
+
+// Recorder holds the live counters behind Counts. The gateway updates the exported ones directly.
+// Updates are lock-free, except for the networks of late requests, which use sharded locks.
+type Recorder struct {
+	Late           LateTracker
+	Tunnels        atomic.Int64
+	ForPeers       atomic.Int64
+	RelayedStreams atomic.Int64
+	Panics         atomic.Uint64
+	GRPCCalls      [grpcwire.NumCodes]atomic.Uint64
+	ServedWhileOff atomic.Pointer[time.Time]
+
+	outcomes      map[Outcome]*outcomeStats // the map itself is never modified
+	clients       clientStats
+	profiles      sync.Map // maps routing.ProfileName to *Profile
+	relayed       counterMap[routing.LocationName]
+	relayReasons  counterMap[string]
+	refused       counterMap[string]
+	apis          apiSeries
+	tunnelsOpened atomic.Uint64
+}
+
+type outcomeStats struct {
+	requests, errors, aborted atomic.Uint64
+	latency                   atomicHistogram
+}
+
+type clientStats struct{ requests, rejected, refused, abandoned atomic.Uint64 }
+
+func (s *clientStats) count(r *Request) {
+	if r.FromPeer {
+		return
+	}
+	s.requests.Add(1)
+	cancelled := r.Status == grpcwire.Cancelled.HTTPStatus()
+	switch {
+	case r.Status/100 == 4 && !cancelled:
+		s.rejected.Add(1)
+	case r.Outcome == OutcomeRefused:
+		s.refused.Add(1)
+	case r.Aborted, cancelled:
+		s.abandoned.Add(1)
+	}
+}
+
+func (s *clientStats) snapshot() ClientCounts {
+	return ClientCounts{Rejected: s.rejected.Load(), Refused: s.refused.Load(), Abandoned: s.abandoned.Load(), Requests: s.requests.Load()}
+}
+
+// New returns a Recorder whose counters are zero.
+func New() *Recorder {
+	s := &Recorder{outcomes: map[Outcome]*outcomeStats{}}
+	for _, o := range []Outcome{OutcomeHere, OutcomeRelayedIn, OutcomeRelayed, OutcomeRefused, OutcomeStatus, OutcomeBeacon, OutcomeRedirect} {
+		s.outcomes[o] = &outcomeStats{}
+	}
+	return s
+}
+
+// Relayed counts a request that another location has accepted.
+func (s *Recorder) Relayed(to routing.LocationName, reason string) {
+	s.relayed.add(to)
+	s.relayReasons.add(reason)
+}
+
+// OpenTunnel counts a new tunnel or relayed stream.
+func (s *Recorder) OpenTunnel() {
+	s.Tunnels.Add(1)
+	s.tunnelsOpened.Add(1)
+}
+
+// Count counts a finished request.
+func (s *Recorder) Count(r *Request) {
+	o := s.outcomes[r.Outcome]
+	o.requests.Add(1)
+	if r.Aborted {
+		o.aborted.Add(1)
+	} else if r.Failed {
+		o.errors.Add(1)
+	}
+	if r.Tunnel {
+		s.Tunnels.Add(-1)
+	} else {
+		o.latency.observe(r.Took)
+	}
+	if r.Outcome == OutcomeRefused {
+		s.refused.add(r.Reason)
+	}
+	if r.Outcome.IsTraffic() {
+		s.apis.get(seriesKey{r.Location, r.API}).count(r)
+		s.clients.count(r)
+	}
+}
+
+// Counts returns a snapshot of the counters. Gateway.Counts adds those that other packages keep.
+func (s *Recorder) Counts() Counts {
+	c := Counts{
+		Outcomes: map[Outcome]OutcomeCounts{}, RelayedTo: s.relayed.snapshot(), Refused: s.refused.snapshot(),
+		LateTotal: s.Late.total.Load(), Late: s.Late.snapshot(), Clients: s.clients.snapshot(),
+		Tunnels: s.Tunnels.Load(), TunnelsEver: s.tunnelsOpened.Load(), RelayedStreams: s.RelayedStreams.Load(),
+		Panics: s.Panics.Load(), InFlightForPeers: s.ForPeers.Load(),
+	}
+	if at := s.ServedWhileOff.Load(); at != nil {
+		c.ServedWhileOff = *at
+	}
+	for name, o := range s.outcomes {
+		c.Outcomes[name] = OutcomeCounts{
+			Requests: o.requests.Load(), Errors: o.errors.Load(), Aborted: o.aborted.Load(), Latency: o.latency.snapshot(),
+		}
+	}
+	return c
+}
+
+// counterMap is a set of counters for a small, bounded set of keys. The zero value is
+// ready to use.
+type counterMap[K comparable] struct{ m sync.Map } // maps K to *atomic.Uint64
+
+func (t *counterMap[K]) add(k K) {
+	n, ok := t.m.Load(k)
+	if !ok {
+		n, _ = t.m.LoadOrStore(k, new(atomic.Uint64))
+	}
+	n.(*atomic.Uint64).Add(1)
+}
+
+func (t *counterMap[K]) snapshot() map[K]uint64 {
+	out := map[K]uint64{}
+	t.m.Range(func(k, n any) bool {
+		out[k.(K)] = n.(*atomic.Uint64).Load()
+		return true
+	})
+	return out
+}

@@ -1,0 +1,44 @@
+package tunnel
+
+import (
+	"bytes"
+	"io"
+	"net"
+	"testing"
+	"time"
+
+	"meridian/internal/testing/clocktest"
+)
+
+// evictingBackend is the backend side of a tunnel that is evicted from a given time on.
+type evictingBackend struct {
+	net.Conn
+	from time.Time
+}
+
+func (b evictingBackend) Evicted(now time.Time) string {
+	if now.Before(b.from) {
+		return ""
+	}
+	return "backend_down"
+}
+
+// TestTunnelEviction checks that the client of an evicted WebSocket gets a Close frame,
+// and that the tunnel ends although its backend reads nothing.
+func TestTunnelEviction(t *testing.T) {
+	clocktest.Bubble(t, func(t *testing.T) {
+		client, clientSide := net.Pipe()
+		backendSide, _ := net.Pipe()
+		from := time.Now().Add(time.Minute)
+		open := &tunnel{Options: Options{Client: clientSide, Backend: evictingBackend{backendSide, from}}}
+		open.down = direction{to: clientSide, framed: true}
+		open.up = direction{to: backendSide, framed: true, masked: true}
+		var set Set
+		set.add(open)
+		defer set.remove(open)
+		got, err := io.ReadAll(client)
+		if late := time.Since(from); err != nil || !bytes.Equal(got, goingAway(false)) || late < 0 || late > evictionInterval+Grace {
+			t.Errorf("got %x and %v, %v after the eviction; want a Close frame and EOF within the grace period", got, err, late)
+		}
+	})
+}
