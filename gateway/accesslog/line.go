@@ -14,7 +14,10 @@ const (
 )
 
 // Line builds one JSON object of the access log.
-type Line struct{ b []byte }
+type Line struct {
+	b       []byte
+	sampled bool // it represents several events
+}
 
 // begin starts a line with its timestamp.
 func (l *Line) begin(at time.Time) {

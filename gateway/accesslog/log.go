@@ -20,6 +20,7 @@ type Log struct {
 	errorSampler sampler       // for failures; sampled separately, so that heavy traffic does not hide errors
 	Dropped      atomic.Uint64 // lines that did not fit into the queue
 	started      atomic.Bool
+	urgent       chan struct{} // ends the wait for more lines
 	closing      chan struct{}
 	done         chan struct{}
 }
@@ -28,6 +29,11 @@ type Log struct {
 const (
 	MaxQueued = 1024     // lines
 	maxBatch  = 64 << 10 // bytes in one write
+
+	// A sampled line waits up to batchDelay for batchLines others, so that a busy gateway makes few
+	// system calls. Other lines are written immediately.
+	batchDelay = 100 * time.Millisecond
+	batchLines = 32
 )
 
 // New returns a Log that begins to sample above rate lines per second, or nil if to is nil.
@@ -38,7 +44,7 @@ func New(to io.Writer, rate int) *Log {
 	return &Log{
 		out: to, queue: make(chan *Line, MaxQueued),
 		okSampler: sampler{rate: uint64(rate)}, errorSampler: sampler{rate: uint64(rate)},
-		closing: make(chan struct{}), done: make(chan struct{}),
+		urgent: make(chan struct{}, 1), closing: make(chan struct{}), done: make(chan struct{}),
 	}
 }
 
@@ -72,6 +78,13 @@ func (l *Log) run() {
 	for {
 		select {
 		case line := <-l.queue:
+			if line.sampled && len(l.queue) == 0 {
+				select {
+				case <-time.After(batchDelay):
+				case <-l.urgent:
+				case <-l.closing:
+				}
+			}
 			batch = l.gather(batch[:0], line)
 			_, _ = l.out.Write(batch)
 		case <-l.closing:
@@ -116,7 +129,7 @@ func (l *Log) Add(at time.Time, failed bool, fill func(*Line)) {
 	line := l.lines.Get()
 	line.begin(at)
 	fill(line)
-	if factor > 1 {
+	if line.sampled = factor > 1; line.sampled {
 		line.Number("sampled", int64(factor)) //nolint:gosec // a number of requests in a second
 	}
 	line.b = append(line.b, '}', '\n')
@@ -125,6 +138,12 @@ func (l *Log) Add(at time.Time, failed bool, fill func(*Line)) {
 	default:
 		l.Dropped.Add(1)
 		l.lines.Put(line)
+	}
+	if factor == 1 || len(l.queue) >= batchLines {
+		select {
+		case l.urgent <- struct{}{}:
+		default:
+		}
 	}
 }
 

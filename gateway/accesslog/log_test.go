@@ -5,10 +5,13 @@ import (
 	"encoding/json"
 	"math/bits"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"pgregory.net/rapid"
+
+	"meridian/internal/testing/clocktest"
 )
 
 // TestSampler checks that the number of lines stays small under any load, and that
@@ -71,4 +74,40 @@ func FuzzLogString(f *testing.F) {
 			t.Fatalf("got %q of %q", back, s)
 		}
 	})
+}
+
+// writeCounter counts writes and lines.
+type writeCounter struct{ writes, lines atomic.Int64 }
+
+func (w *writeCounter) Write(p []byte) (int, error) {
+	w.writes.Add(1)
+	w.lines.Add(int64(bytes.Count(p, []byte("\n"))))
+	return len(p), nil
+}
+
+// TestSampledLinesAreBatched checks that batching loses no line at any rate, and delays only sampled ones.
+func TestSampledLinesAreBatched(t *testing.T) {
+	for _, rate := range []int{100, 20_000} {
+		clocktest.Bubble(t, func(t *testing.T) {
+			var out writeCounter
+			l, added := New(&out, rate), int64(0)
+			l.Start()
+			defer l.Stop(time.Second)
+			for range 2 { // the first second begins without sampling
+				out.writes.Store(0)
+				for range 4 * rate {
+					l.Add(time.Now(), false, func(*Line) { added++ })
+					time.Sleep(time.Second / time.Duration(4*rate))
+				}
+			}
+			if got := out.writes.Load(); got > int64(rate/5) {
+				t.Errorf("rate %d: got %d writes in a second, want at most %d", rate, got, rate/5)
+			}
+			l.Add(time.Now(), true, func(*Line) { added++ })
+			time.Sleep(time.Nanosecond)
+			if got := out.lines.Load(); got != added {
+				t.Errorf("rate %d: got %d lines after an error, want all %d", rate, got, added)
+			}
+		})
+	}
 }
