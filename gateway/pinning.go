@@ -37,7 +37,7 @@ type relayedConn struct {
 
 // connParams returns the parameters that describe the connection in the relay header.
 func connParams(c *clientconn.Conn) string {
-	text := "&clientconn.Conn=" + strconv.FormatUint(c.ID(), 16)
+	text := "&conn=" + strconv.FormatUint(c.ID(), 16)
 	if c.Pinned() {
 		text += "&pinned=1"
 	}
