@@ -24,6 +24,14 @@
 //	file:line:column: path: message
 //
 // The package opens no sockets and watches no files.
+//
+// # Successive plans
+//
+// A bundle reuses what it has in common with its predecessor, by content: parsed and decoded entries
+// (parts.go), backends, static records and policies. Everything that relates entries to each other is
+// checked again. The result never depends on the predecessor, which TestEditsEqualCompilingFromNothing in
+// node/plans/resource checks. The compiler must therefore not modify the document, and must count in
+// compiler.references whatever a backend reads from outside its own entry.
 package configs
 
 //go:generate go test -run "^(TestSchemasAreCurrent|TestReferenceIsCurrent)$" . -update

@@ -102,8 +102,29 @@ func (s *jsonScanner) text() string {
 	return text
 }
 
-// unescapeSimple decodes the content of a valid JSON string, unless it has a \u escape. For the records of a
-// large zone, that is much faster than json.Unmarshal.
+// simpleEscapes are the escapes of JSON other than \u. The records of a large zone are a string of several
+// megabytes, for which the two functions below are much faster than package json.
+const simpleEscapes = `"\/bfnrt`
+
+// isSimpleString reports whether text is a valid JSON string with only simple escapes.
+func isSimpleString(text string) bool {
+	if !strings.HasPrefix(text, `"`) {
+		return false
+	}
+	for i := 1; i < len(text) && text[i] >= ' '; i++ {
+		if text[i] == '"' {
+			return i == len(text)-1
+		}
+		if text[i] == '\\' {
+			if i++; i == len(text) || strings.IndexByte(simpleEscapes, text[i]) < 0 {
+				break
+			}
+		}
+	}
+	return false
+}
+
+// unescapeSimple decodes the content of a valid JSON string, if it has only simple escapes.
 func unescapeSimple(text []byte) (string, bool) {
 	var out strings.Builder
 	out.Grow(len(text))
@@ -112,7 +133,7 @@ func unescapeSimple(text []byte) (string, bool) {
 		if out.Write(before); !found {
 			return out.String(), true
 		}
-		i := strings.IndexByte(`"\/bfnrt`, after[0])
+		i := strings.IndexByte(simpleEscapes, after[0])
 		if i < 0 {
 			return "", false
 		}

@@ -13,6 +13,7 @@ func FuzzSuccessor(f *testing.F) {
 		`}`, `,}`, `}x`, `,"name":"b"}`, `,"apis":[]}`, `,"apis":[,]}`, `,"apis":[{"name":"a"]}}`, `,"apis":[{"name":"a\`,
 		`,"records":"a TXT \"]\\\\\"\n\u003c"}`, ` , "geo" : { "overrides" : [ ] } , "ap\u0069s" : [ {"name":"a"} , {"name":"a"} ] }`,
 		`,"backends":[{"name":"a","region":"x"},{"name":"p","pool":{"services":[],"latencySensitivity":"0s"}}]}`, `,"include":["a"]}`,
+		`,"records":"\x"}`, `,"records":"a""b"}`, ",\"records\":\"\n\"}",
 	} {
 		f.Add([]byte(head + rest))
 	}

@@ -19,6 +19,7 @@ type tree struct {
 	depth int              // most labels of any name
 
 	largestTTL uint32 // of all record sets and profiles
+	static     []staticSet
 
 	added []*node // while a zone is built, its nodes, each after its parent
 }
@@ -82,7 +83,7 @@ func buildTree(v *View) (*tree, error) {
 		order[i] = &v.content.Zones[i]
 		size += len(order[i].Records) + len(order[i].Profiles)
 	}
-	t := &tree{names: make(map[string]*node, size)}
+	t := &tree{names: make(map[string]*node, size), static: make([]staticSet, 0, size)}
 	// Shorter origins first, so that a child zone of ours takes its names from its
 	// parent.
 	slices.SortStableFunc(order, func(a, b *Zone) int { return cmp.Compare(a.Origin.WireLen(), b.Origin.WireLen()) })
@@ -349,7 +350,11 @@ func (b *zoneBuild) addRecords() {
 			b.fail("%w", err)
 			continue
 		}
-		n.ensure(r.Type, r.TTL).addDistinct(data, b.zone.origin)
+		s := n.ensure(r.Type, r.TTL)
+		if s.count == 0 {
+			b.tree.static = append(b.tree.static, staticSet{s, r})
+		}
+		s.addDistinct(data, b.zone.origin)
 		if target, ok := r.Target(); ok && r.Type == dns.TypeCNAME {
 			n.alias = target.AppendWire(nil)
 		}

@@ -22,16 +22,15 @@ func (v *View) TakeUsed(profile func(routing.ProfileName), record func(name dnsw
 			profile(v.plan().Profiles[id].Name)
 		}
 	}
-	var wire []byte
-	for i := range v.content.Zones {
-		for j := range v.content.Zones[i].Records {
-			r := &v.content.Zones[i].Records[j]
-			wire = r.Name.AppendWire(wire[:0])
-			if n := v.tree.names[string(wire)]; n != nil {
-				if s := n.set(r.Type); s != nil && s.used.Load() && s.used.Swap(false) {
-					record(r.Name, r.Type)
-				}
-			}
+	for _, s := range v.tree.static {
+		if s.used.Load() && s.used.Swap(false) {
+			record(s.first.Name, s.first.Type)
 		}
 	}
+}
+
+// staticSet is a set of static records.
+type staticSet struct {
+	*rrset
+	first *dnswire.Record
 }

@@ -31,14 +31,14 @@ func ParseName(s string) (Name, error) {
 	if len(s) > 4*MaxNameOctets+1 {
 		return "", fmt.Errorf("name %.40q… has %d characters; the limit is %d bytes", s, len(s), MaxNameOctets)
 	}
-	wire, err := appendLabels(make([]byte, 0, len(s)+2), s)
+	wire, err := appendLabels(make([]byte, 0, MaxNameOctets), s)
 	if err == nil && len(wire) > MaxNameOctets {
 		err = fmt.Errorf("name is longer than %d bytes", MaxNameOctets)
 	}
 	if err != nil {
 		return "", fmt.Errorf("name %q: %w", s, err)
 	}
-	text := make([]byte, 0, len(s)+1)
+	text := make([]byte, 0, MaxNameOctets)
 	for label := range labelsOf(wire) {
 		for _, c := range label {
 			text = appendEscaped(text, c)

@@ -1,7 +1,7 @@
 // Package resource reads and changes single entries of a service document, such as one
 // profile or one backend. api.ResourceKinds lists the kinds.
 //
-// A Document is a private copy of a plan as plain JSON values. Applying an edit yields a new
+// A Document decodes only the entries that it is asked for. Applying an edit yields a new
 // bundle, which the caller compiles and commits like any other. The package has no state, so
 // the primary and the command line use the same code.
 //
