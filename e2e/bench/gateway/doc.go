@@ -15,7 +15,12 @@
 // 8 streams on each of 8 connections). Each runs saturated, and at a fixed rate
 // under the same name with the suffix -paced. All proxies use the same ECDSA
 // certificate and TLS 1.3 with AES-128-GCM, and plain HTTP/1.1 to the backends.
-// Handshakes are not measured.
+// Handshakes are not measured. The workloads backend-tls12 and backend-tls13 are
+// like http, but with TLS to the backends, and run only Meridian and nginx.
+//
+// With -before, a second build of Meridian takes part. Ratios are taken within each
+// round (rig.PairedRatio). System calls and allocations per request are counted in a
+// separate, untimed pass (rig.Counts).
 //
 // With -protected, it measures only Meridian, saturated over HTTP/1.1. It compares the
 // plain API with one that checks a subscription key, an RS256 token and a rate limit.

@@ -41,7 +41,7 @@ func TestRun(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s, err := o.NewStage(t.TempDir(), 2)
+	s, err := o.NewStage(t.TempDir(), backendCount)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -77,6 +77,7 @@ func TestConfigurationOfMeridian(t *testing.T) {
 	s := rig.Setup{Place: rig.Place{Dir: t.TempDir(), Addr: netip.MustParseAddrPort("127.0.0.1:1"), TLSAddr: netip.MustParseAddrPort("127.0.0.1:4")}, Backends: []netip.AddrPort{
 		netip.MustParseAddrPort("127.0.0.1:2"), netip.MustParseAddrPort("127.0.0.1:3"),
 	}}
+	s.Backends, s.MetricsAddr = slices.Repeat(s.Backends, backendCount/2), netip.MustParseAddrPort("127.0.0.1:5")
 	c, err := newCertificate()
 	if err != nil {
 		t.Fatal(err)

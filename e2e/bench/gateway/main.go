@@ -21,7 +21,7 @@ type options struct {
 	connections, idle int
 	streams           int
 	workloads         string
-	protected         bool
+	protected, counts bool
 	before            string // path of an earlier meridian binary
 	tlsListen         string // address of the role control
 	role              rig.Role
@@ -35,13 +35,13 @@ func run(args []string) int {
 		return 2
 	}
 	if o.role.Name != "" {
-		return rig.ExitCode("gateway", o.role.Play(backend, o.control))
+		return rig.ExitCode("gateway", o.role.Play(o.backend, o.control))
 	}
 	return rig.ExitCode("gateway", rig.Measure(o.measure))
 }
 
 func parse(args []string) (options, error) {
-	o := options{Settings: rig.Settings{Duration: 3 * time.Second, Rounds: 3, Rate: 4000}}
+	o := options{Settings: rig.Settings{Duration: 150 * time.Millisecond, Rounds: 40, Rate: 4000}}
 	flags := flag.NewFlagSet("gateway", flag.ContinueOnError)
 	o.Register(flags, "requests")
 	flags.IntVar(&o.connections, "connections", 64, "kept by the load generator, 1 to 1024")
@@ -49,7 +49,8 @@ func parse(args []string) (options, error) {
 	flags.IntVar(&o.streams, "streams", 8, "concurrent streams per HTTP/2 connection, 1 to 100; HTTP/2 opens that many times fewer connections")
 	flags.StringVar(&o.workloads, "workloads", workloads, "workloads to run, separated by commas")
 	flags.BoolVar(&o.protected, "protected", false, "instead of the workloads, compare a plain API with one that checks a key, a JWT and a rate limit")
-	flags.Func("before", "`path` of an earlier meridian binary, measured without steering as the server \"before\"", func(path string) (err error) {
+	flags.BoolVar(&o.counts, "counts", true, "count system calls (needs perf) and allocations in a separate pass")
+	flags.Func("before", "`path` of an earlier meridian binary, measured as the server \"before\"", func(path string) (err error) {
 		o.before, err = exec.LookPath(path)
 		return err
 	})
@@ -77,7 +78,7 @@ func (o *options) measure(ctx context.Context, root string) (err error) {
 	if err != nil {
 		return err
 	}
-	s, err := o.NewStage(root, 2)
+	s, err := o.NewStage(root, backendCount)
 	if err != nil {
 		return err
 	}
@@ -88,7 +89,7 @@ func (o *options) measure(ctx context.Context, root string) (err error) {
 	if err := s.Launch(o.peers(c), ready); err != nil {
 		return err
 	}
-	r := &rig.Report{Settings: o.Settings, Stage: s, Trials: o.trials(c), Idle: o.idle, Kept: exchange()}
+	r := &rig.Report{Settings: o.Settings, Stage: s, Trials: o.trials(c), Idle: o.idle, Kept: exchange(), Counted: o.counts}
 	if err := r.Measure(ctx); err != nil {
 		return err
 	}

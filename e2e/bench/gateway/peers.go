@@ -3,8 +3,9 @@
 package main
 
 import (
-	"errors"
 	"fmt"
+	"os"
+	"os/exec"
 	"strings"
 
 	"meridian/e2e/bench/rig"
@@ -31,6 +32,7 @@ func (o *options) peers(c *certificate) []rig.Proxy {
 func control() rig.Proxy {
 	plain := rig.Control()
 	return rig.Proxy{Program: plain.Program, Prepare: func(s rig.Setup) ([]string, error) {
+		s.Backends = s.Backends[:2]
 		argv, err := plain.Prepare(s)
 		return append(argv, "-tls-listen", s.TLSAddr.String()), err
 	}}
@@ -40,24 +42,32 @@ func control() rig.Proxy {
 // backends and a breaker for each, request ids, metrics, steering with a capacity,
 // and a sampled access log.
 func meridian() rig.Proxy {
-	return rig.Proxy{Program: rig.Program{Name: "meridian"}, Prepare: func(s rig.Setup) ([]string, error) { return prepareMeridian(s, "gateway", "", "") }}
+	return rig.Proxy{Program: rig.Program{Name: "meridian", Metrics: true}, Prepare: func(s rig.Setup) ([]string, error) {
+		return prepareMeridian(s, "")
+	}}
 }
 
 // steeringKey turns on automatic steering, which earlier releases lack.
 const steeringKey = ", steering: apply"
 
-// earlier is like meridian, but runs another binary.
+// earlier is like meridian, but runs another binary. If that rejects the configuration, it runs
+// without steering.
 func earlier(binary string) rig.Proxy {
-	return rig.Proxy{Program: rig.Program{Name: "before", File: binary}, Prepare: func(s rig.Setup) ([]string, error) {
+	program := rig.Program{Name: "before", File: binary, Metrics: true}
+	return rig.Proxy{Program: program, Prepare: func(s rig.Setup) ([]string, error) {
 		argv, err := meridian().Prepare(s)
-		return argv, errors.Join(err, s.Write("service.yaml", strings.Replace(meridianService(s), steeringKey, "", 1)))
+		if err != nil || exec.Command(binary, "check", s.Dir+"/node.yaml").Run() == nil {
+			return argv, err
+		}
+		fmt.Fprintln(os.Stderr, "before: the configuration was rejected, so it runs without steering")
+		return argv, s.Write("service.yaml", strings.Replace(meridianService(s), steeringKey, "", 1))
 	}}
 }
 
-// prepareMeridian writes the configuration, with additional lines for the node file and the
-// list of APIs.
-func prepareMeridian(s rig.Setup, roles, moreSettings, moreAPIs string) ([]string, error) {
-	node := fmt.Sprintf(`node: {name: bench-1, location: West Europe, roles: [%s], dataDir: data}
+// prepareMeridian writes the configuration, with additional lines for the list of APIs.
+func prepareMeridian(s rig.Setup, moreAPIs string) ([]string, error) {
+	node := fmt.Sprintf(`node: {name: bench-1, location: West Europe, roles: [gateway, admin], dataDir: data}
+admin: {socket: admin.sock, metricsListen: "%s"}
 gateway:
   listen: [{address: "%s"}, {address: "%s", tls: true, certificate: cert.pem, key: key.pem}]
   advertise: [127.0.0.1]
@@ -66,8 +76,8 @@ gateway:
   accessLog: {file: access.log, rate: 100}
 log: {level: warn}
 service: service.yaml
-`, roles, s.Addr, s.TLSAddr)
-	if err := s.Write("node.yaml", node+moreSettings); err != nil {
+`, s.MetricsAddr, s.Addr, s.TLSAddr)
+	if err := s.Write("node.yaml", node); err != nil {
 		return nil, err
 	}
 	return []string{"", "serve", "-c", "node.yaml"}, s.Write("service.yaml", meridianService(s)+moreAPIs)
@@ -75,19 +85,28 @@ service: service.yaml
 
 func meridianService(s rig.Setup) string {
 	const breaker = "circuitBreaker: {rules: [{name: failures, failureCondition: {count: 5, interval: PT1M, statusCodeRanges: [{min: 500, max: 599}], errorReasons: [Server errors]}, tripDuration: PT10S}]}"
+	var backends, apis strings.Builder
+	for i, name := range []string{"orders", "tls12", "tls13"} {
+		url := `"https://%s", tls: {validateCertificateChain: false}`
+		if i == 0 {
+			url = `"http://%s"`
+		}
+		for j, addr := range s.Backends[2*i:][:2] {
+			fmt.Fprintf(&backends, "  - {name: %s-%d, url: %s, %s}\n", name, j, fmt.Sprintf(url, addr), breaker)
+		}
+		fmt.Fprintf(&backends, "  - {name: %s, type: Pool, pool: {services: [{id: %[1]s-0}, {id: %[1]s-1}]}}\n", name)
+		fmt.Fprintf(&apis, "  - {name: %s, path: /%[1]s, backend: %[1]s}\n", name)
+	}
 	return fmt.Sprintf(`name: contoso
 zone: gtm.test
 nameServers: [{name: ns1.gtm.test, addresses: [127.0.0.1]}]
 locations:
   - {name: West Europe, primary: true, unitCapacity: {requestsPerSecond: 1000000}, gateways: [{name: bench-1, addresses: [127.0.0.1], port: %d}]}
 backends:
-  - {name: one, url: "http://%s", %s}
-  - {name: two, url: "http://%s", %s}
-  - {name: orders, type: Pool, pool: {services: [{id: one}, {id: two}]}}
+%s
 profiles: [{name: contoso, trafficRoutingMethod: Performance%s}]
 apis:
-  - {name: orders, path: /orders, backend: orders}
-`, s.Addr.Port(), s.Backends[0], breaker, s.Backends[1], breaker, steeringKey)
+%s`, s.Addr.Port(), &backends, steeringKey, &apis)
 }
 
 func caddy() rig.Proxy {
@@ -175,6 +194,8 @@ http {
   client_body_temp_path %[1]s/a; proxy_temp_path %[1]s/b; fastcgi_temp_path %[1]s/c; uwsgi_temp_path %[1]s/d; scgi_temp_path %[1]s/e;
   keepalive_requests 1000000000;
   upstream orders { server %[3]s; server %[4]s; keepalive 128; keepalive_requests 1000000000; }
+  upstream tls12 { server %[6]s; server %[7]s; keepalive 128; keepalive_requests 1000000000; }
+  upstream tls13 { server %[8]s; server %[9]s; keepalive 128; keepalive_requests 1000000000; }
   server {
     listen %[2]s;
     listen %[5]s ssl http2;
@@ -182,15 +203,16 @@ http {
     ssl_certificate_key %[1]s/key.pem;
     ssl_protocols TLSv1.3;
     ssl_conf_command Ciphersuites TLS_AES_128_GCM_SHA256;
-    location / {
-      proxy_pass http://orders;
-      proxy_http_version 1.1;
-      proxy_set_header Connection "";
-      proxy_set_header X-Forwarded-For $remote_addr;
-      proxy_set_header X-Request-Id $request_id;
-    }
+    proxy_http_version 1.1;
+    proxy_set_header Connection "";
+    proxy_set_header X-Forwarded-For $remote_addr;
+    proxy_set_header X-Request-Id $request_id;
+    proxy_ssl_protocols TLSv1.2 TLSv1.3;
+    location / { proxy_pass http://orders; }
+    location /tls12 { proxy_pass https://tls12; }
+    location /tls13 { proxy_pass https://tls13; }
   }
 }
-`, s.Dir, s.Addr, s.Backends[0], s.Backends[1], s.TLSAddr)
+`, s.Dir, s.Addr, s.Backends[0], s.Backends[1], s.TLSAddr, s.Backends[2], s.Backends[3], s.Backends[4], s.Backends[5])
 	return []string{"", "-p", s.Dir, "-e", s.Dir + "/error.log", "-c", s.Dir + "/nginx.conf"}, s.Write("nginx.conf", config)
 }

@@ -39,7 +39,7 @@ func (o *options) measureProtected(ctx context.Context, s *rig.Stage, c *certifi
 	}
 	defer issuer.Close()
 	proxy := rig.Proxy{Program: meridian().Program, Prepare: func(at rig.Setup) ([]string, error) {
-		argv, err := prepareMeridian(at, "gateway, admin", "admin: {socket: admin.sock}\n", fmt.Sprintf(protectedAPI, issuer.URL))
+		argv, err := prepareMeridian(at, fmt.Sprintf(protectedAPI, issuer.URL))
 		return argv, errors.Join(err, c.install(at.Place))
 	}}
 	if err := s.Launch([]rig.Proxy{proxy}, ready); err != nil {
@@ -60,7 +60,7 @@ func (o *options) measureProtected(ctx context.Context, s *rig.Stage, c *certifi
 	trial := func(name, title string, x rig.Exchange) rig.Trial {
 		return rig.Trial{Name: name, Title: title, Unit: "request", Connections: o.connections, Exchange: x}
 	}
-	r := &rig.Report{Settings: o.Settings, Stage: s, Trials: []rig.Trial{
+	r := &rig.Report{Settings: o.Settings, Stage: s, Counted: o.counts, Trials: []rig.Trial{
 		trial("plain", "No policies", exchange()),
 		trial("unchecked", "No policies, with the key and the token forwarded unchecked", exchangeWith("/orders", keyHeader+tokenHeader)),
 		trial("protected", fmt.Sprintf("Subscription key, cached RS256 token of %d bytes and rate limit", len(token)), protected),
@@ -71,7 +71,7 @@ func (o *options) measureProtected(ctx context.Context, s *rig.Stage, c *certifi
 	r.Print(os.Stdout)
 	fmt.Println()
 	for _, base := range r.Trials[:2] {
-		fmt.Printf("protected ÷ %s: %s\n", base.Name, rig.Ratio(r.Cost(r.Trials[2], server), r.Cost(base, server)))
+		fmt.Printf("protected ÷ %s: %s\n", base.Name, rig.PairedRatio(r.Samples(r.Trials[2], server), r.Samples(base, server)))
 	}
 	return r.Verdict()
 }

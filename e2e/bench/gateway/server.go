@@ -5,12 +5,15 @@ package main
 import (
 	"bufio"
 	"bytes"
+	"crypto/tls"
 	"fmt"
 	"net"
 	"net/http"
 	"net/http/httputil"
 	"net/netip"
 	"net/url"
+	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -30,12 +33,21 @@ const answerSize = 1024
 // answerBody returns the response body of every backend.
 func answerBody() []byte { return bytes.Repeat([]byte("0123456789abcdef"), answerSize/16) }
 
+// backendCount is the number of backends: a pair each with plain HTTP, TLS 1.2 and TLS 1.3.
+const backendCount = 6
+
 // backend sends the same response to every request, at very low cost. It
 // supports only requests without a body.
-func backend(at netip.AddrPort) error {
+func (o *options) backend(at netip.AddrPort) error {
 	l, err := net.Listen("tcp", at.String())
 	if err != nil {
 		return err
+	}
+	pair := slices.Index(strings.Split(o.role.Listen, ","), at.String()) / 2
+	if pair == 1 || pair == 2 {
+		if l, err = listenTLS(l, [...]uint16{1: tls.VersionTLS12, 2: tls.VersionTLS13}[pair]); err != nil {
+			return err
+		}
 	}
 	body := answerBody()
 	answer := fmt.Appendf(nil, "HTTP/1.1 200 OK\r\nServer: bench\r\nDate: %s\r\nContent-Type: text/plain\r\nCache-Control: no-store\r\nContent-Length: %d\r\n\r\n%s",

@@ -55,6 +55,20 @@ func (c *certificate) install(p rig.Place) error {
 	return errors.Join(p.Write("cert.pem", cert), p.Write("key.pem", key), p.Write("both.pem", cert+key))
 }
 
+// listenTLS makes a backend's listener use one version of TLS, with AES-128-GCM. The proxies do
+// not verify its certificate, because handshakes are not measured.
+func listenTLS(l net.Listener, version uint16) (net.Listener, error) {
+	c, err := newCertificate()
+	if err != nil {
+		return nil, err
+	}
+	pair, err := tls.X509KeyPair(c.certPEM, c.keyPEM)
+	return tls.NewListener(l, &tls.Config{
+		Certificates: []tls.Certificate{pair}, MinVersion: version, MaxVersion: version,
+		CipherSuites: []uint16{tls.TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256},
+	}), err
+}
+
 // handshake starts TLS 1.3. It fails if the proxy selects another cipher or
 // application protocol, because the results would not be comparable.
 func (c *certificate) handshake(raw net.Conn, protocol string) (*tls.Conn, error) {

@@ -12,7 +12,7 @@ import (
 )
 
 // workloads lists the names that the flag -workloads accepts.
-const workloads = "http,https,h2,http-paced,https-paced,h2-paced"
+const workloads = "http,https,h2,http-paced,https-paced,h2-paced,backend-tls12,backend-tls13"
 
 // trials returns the chosen workloads. All of them have the same number of
 // concurrent requests.
@@ -29,6 +29,13 @@ func (o *options) trials(c *certificate) []rig.Trial {
 		t.Title += ", saturated"
 		paced.Name, paced.Title, paced.Rate = t.Name+"-paced", fmt.Sprintf("%s, %d requests/s", paced.Title, o.Rate), o.Rate
 		out = append(out, t, paced)
+	}
+	for _, minor := range []string{"2", "3"} {
+		out = append(out, rig.Trial{
+			Name: "backend-tls1" + minor, Title: "HTTP/1.1, with TLS 1." + minor + " to the backends, saturated",
+			Unit: "request", Connections: o.connections, Servers: "meridian,before,nginx",
+			Exchange: exchangeWith("/tls1"+minor, ""),
+		})
 	}
 	return slices.DeleteFunc(out, func(t rig.Trial) bool { return !rig.Chosen(o.workloads, t.Name) })
 }

@@ -13,5 +13,5 @@
 //	latencies ─► Histogram; samples of rounds ─► Spread ─► the caller's report
 //
 // For proxies it has the rest too: a Stage of backends and proxies, the Load of
-// Trials with an Exchange each, and the Report.
+// Trials with an Exchange each, and the Report with its PairedRatio and Counts.
 package rig

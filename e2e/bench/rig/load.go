@@ -51,6 +51,27 @@ type Tally struct {
 	Latency                     Histogram
 }
 
+// add adds the result of another run.
+func (t *Tally) add(other *Tally) {
+	t.Sent += other.Sent
+	t.Answered += other.Answered
+	t.Wrong += other.Wrong
+	t.Lost += other.Lost
+	t.Elapsed += other.Elapsed
+	t.Latency.total += other.Latency.total
+	for i, n := range &other.Latency.counts {
+		t.Latency.counts[i] += n
+	}
+}
+
+// check returns an error if any response was wrong, or if one in a thousand was missing.
+func (t *Tally) check() error {
+	if t.Wrong > 0 || t.Lost*1000 > t.Sent || t.Answered == 0 {
+		return fmt.Errorf("%d wrong, %d of %d missing", t.Wrong, t.Lost, t.Sent)
+	}
+	return nil
+}
+
 // Load is a load generator with one thread and many connections, each with at
 // most one outstanding request per stream.
 type Load struct {

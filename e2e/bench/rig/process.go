@@ -13,6 +13,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"runtime"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -248,6 +249,7 @@ type Program struct {
 	Module  string   // path of a file without which the program cannot do what is measured; empty: none
 
 	NoDatagrams bool // it has no UDP
+	Metrics     bool // it serves the metrics of the Go runtime at Place.MetricsAddr
 }
 
 // Locate returns the path of a program, "" if it is not installed; Debian keeps
@@ -292,20 +294,36 @@ type Place struct {
 	Dir     string         // its working folder, absolute
 	Addr    netip.AddrPort // address on which it listens
 	TLSAddr netip.AddrPort // address on which it listens for TLS, if the benchmark uses TLS
+
+	MetricsAddr netip.AddrPort // see Program.Metrics
 }
 
-// newPlace creates a folder under root and finds two free addresses.
+// newPlace creates a folder under root and finds free addresses.
 func newPlace(root, name string) (Place, error) {
 	p := Place{Dir: filepath.Join(root, name)}
 	err := os.MkdirAll(p.Dir, 0o755)
 	if err != nil {
 		return p, err
 	}
-	p.Addr, err = FreeAddr()
-	for p.TLSAddr = p.Addr; err == nil && p.TLSAddr == p.Addr; {
-		p.TLSAddr, err = FreeAddr()
+	addrs, err := freeAddrs(3)
+	if err == nil {
+		p.Addr, p.TLSAddr, p.MetricsAddr = addrs[0], addrs[1], addrs[2]
 	}
 	return p, err
+}
+
+// freeAddrs returns n different results of FreeAddr.
+func freeAddrs(n int) (out []netip.AddrPort, err error) {
+	for len(out) < n {
+		addr, err := FreeAddr()
+		if err != nil {
+			return nil, err
+		}
+		if !slices.Contains(out, addr) {
+			out = append(out, addr)
+		}
+	}
+	return out, nil
 }
 
 // addrFor returns the address that an exchange connects to.

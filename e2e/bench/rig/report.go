@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 	"text/tabwriter"
 	"time"
 )
@@ -15,12 +16,14 @@ import (
 // Report measures servers in all trials and prints a table for each.
 type Report struct {
 	Settings
-	Stage  *Stage
-	Trials []Trial
-	Idle   int      // connections whose memory is measured; 0: not measured
-	Kept   Exchange // that each of them had before
+	Stage   *Stage
+	Trials  []Trial
+	Idle    int      // connections whose memory is measured; 0: not measured
+	Kept    Exchange // that each of them had before
+	Counted bool     // count system calls and allocations after the timed rounds
 
 	samples map[string][]Sample // by name of trial and server
+	counts  map[string]Counts   // likewise
 	memory  map[string]uint64   // by name of the server
 }
 
@@ -35,9 +38,14 @@ func (r *Report) Measure(ctx context.Context) error {
 	if err := Bind(r.ClientCPU); err != nil {
 		return err
 	}
-	err := Rounds(ctx, r.Rounds, r.Trials, r.Stage.Servers, func(_ int, t Trial, s *Server) error {
+	err := Rounds(ctx, r.Rounds, r.Trials, r.Stage.Servers, func(round int, t Trial, s *Server) error {
 		if !s.takes(t) {
 			return nil
+		}
+		if round == 0 { // the server has yet to connect to its backends and grow its heap
+			if _, err := s.Try(t, warmUp); err != nil {
+				return fmt.Errorf("%s: %w", key(t, s), err)
+			}
 		}
 		x, err := s.Try(t, r.Duration)
 		if err != nil {
@@ -46,6 +54,9 @@ func (r *Report) Measure(ctx context.Context) error {
 		r.samples[key(t, s)] = append(r.samples[key(t, s)], x)
 		return nil
 	})
+	if err == nil && r.Counted {
+		err = r.count(ctx)
+	}
 	if err != nil || r.Idle == 0 {
 		return err
 	}
@@ -60,8 +71,25 @@ func (r *Report) Measure(ctx context.Context) error {
 	return nil
 }
 
+func (r *Report) count(ctx context.Context) (err error) {
+	r.counts = map[string]Counts{}
+	for _, t := range r.Trials {
+		for _, s := range r.Stage.Servers {
+			if !s.takes(t) {
+				continue
+			}
+			if r.counts[key(t, s)], err = s.Count(ctx, t); err != nil {
+				return fmt.Errorf("counting %s: %w", key(t, s), err)
+			}
+		}
+	}
+	return nil
+}
+
 // takes reports whether a server can have a trial.
-func (s *Server) takes(t Trial) bool { return !t.Datagrams || !s.NoDatagrams }
+func (s *Server) takes(t Trial) bool {
+	return Chosen(t.Servers, s.Name) && (!t.Datagrams || !s.NoDatagrams)
+}
 
 // Verdict returns an error if any response was wrong, or if one in a thousand
 // was missing.
@@ -69,8 +97,8 @@ func (r *Report) Verdict() error {
 	var errs []error
 	for name, list := range r.samples {
 		for _, x := range list {
-			if x.Wrong > 0 || x.Lost*1000 > x.Sent || x.Answered == 0 {
-				errs = append(errs, fmt.Errorf("%s: %d wrong, %d of %d missing", name, x.Wrong, x.Lost, x.Sent))
+			if err := x.check(); err != nil {
+				errs = append(errs, fmt.Errorf("%s: %w", name, err))
 			}
 		}
 	}
@@ -82,11 +110,16 @@ func (r *Report) Verdict() error {
 func (r *Report) Print(w io.Writer) {
 	fmt.Fprintln(w, Machine())
 	fmt.Fprintf(w, "%d rounds of %v per trial, proxies on core %d, load and backends on core %d\n", r.Rounds, r.Duration, r.ServerCPU, r.ClientCPU)
+	fmt.Fprintln(w, "Ratios are taken within rounds: mean ± 95 % confidence interval (middle half of the rounds)")
 	for _, t := range r.Trials {
 		fmt.Fprintf(w, "\n### %s\n\n", t.Title)
 		tw := tabwriter.NewWriter(w, 0, 0, 1, ' ', 0)
-		fmt.Fprintf(tw, "| server\t| CPU µs/%s\t| meridian ÷ this\t| per second\t| p50 µs\t| p99 µs\t| MiB per 10,000 idle\t| answers\t| wrong\t| missing\t|\n", t.Unit)
-		fmt.Fprintf(tw, "|---\t|---:\t|---:\t|---:\t|---:\t|---:\t|---:\t|---:\t|---:\t|---:\t|\n")
+		header := "| server\t| CPU µs/" + t.Unit + "\t| meridian ÷ this\t"
+		if r.Counted {
+			header += "| system calls\t| allocations\t| bytes allocated\t"
+		}
+		header += "| per second\t| p50 µs\t| p99 µs\t| MiB per 10,000 idle\t| answers\t| wrong\t| missing\t"
+		fmt.Fprintf(tw, "%s|\n|---\t%s|\n", header, strings.Repeat("|---:\t", strings.Count(header, "|")-1))
 		for _, s := range r.Stage.Servers {
 			if s.takes(t) {
 				r.row(tw, t, s)
@@ -96,31 +129,42 @@ func (r *Report) Print(w io.Writer) {
 	}
 }
 
-// Cost returns a server's median CPU time per response in a trial.
+// Cost returns a server's mean CPU time per response in a trial.
 func (r *Report) Cost(t Trial, s *Server) time.Duration {
-	return SpreadOf(r.Samples(t, s), func(x Sample) time.Duration { return x.Cost }).Middle
+	var sum time.Duration
+	for _, x := range r.Samples(t, s) {
+		sum += x.Cost
+	}
+	return sum / time.Duration(max(1, len(r.Samples(t, s))))
 }
 
 func (r *Report) row(w io.Writer, t Trial, s *Server) {
 	ratio := "-"
 	if ours := r.Stage.Servers[0]; ours.Name == "meridian" && s != ours {
-		ratio = Ratio(r.Cost(t, ours), r.Cost(t, s))
+		ratio = PairedRatio(r.Samples(t, ours), r.Samples(t, s))
 	}
 	memory := "-"
 	if r.Idle > 0 && t.TLS == r.Kept.TLS {
 		memory = fmt.Sprintf("%.1f", float64(r.memory[s.Name])/float64(r.Idle)*10_000/(1<<20))
 	}
-	list := r.Samples(t, s)
+	fmt.Fprintf(w, "| %s%s\t| %.1f\t| %s\t", s.Title(), goVersion(s.Path), float64(r.Cost(t, s))/1e3, ratio)
+	if c := r.counts[key(t, s)]; r.Counted {
+		fmt.Fprintf(w, "| %s\t| %s\t| %s\t", formatCount(c.Syscalls, 2), formatCount(c.Allocations, 1), formatCount(c.Bytes, 0))
+	}
 	var total Tally
-	for _, x := range list {
-		total.Answered, total.Wrong, total.Lost = total.Answered+x.Answered, total.Wrong+x.Wrong, total.Lost+x.Lost
+	for _, x := range r.Samples(t, s) {
+		total.add(&x.Tally)
 	}
-	quantile := func(q float64) float64 {
-		return float64(SpreadOf(list, func(x Sample) time.Duration { return x.Latency.Quantile(q) }).Middle) / 1e3
+	fmt.Fprintf(w, "| %.0f\t| %d\t| %d\t| %s\t| %d\t| %d\t| %d\t|\n", float64(total.Answered)/total.Elapsed.Seconds(),
+		total.Latency.Quantile(0.5).Microseconds(), total.Latency.Quantile(0.99).Microseconds(),
+		memory, total.Answered, total.Wrong, total.Lost)
+}
+
+func formatCount(n float64, decimals int) string {
+	if n == 0 {
+		return "-"
 	}
-	speed := SpreadOf(list, func(x Sample) float64 { return float64(x.Answered) / x.Elapsed.Seconds() }).Middle
-	fmt.Fprintf(w, "| %s%s\t| %.1f\t| %s\t| %.0f\t| %.0f\t| %.0f\t| %s\t| %d\t| %d\t| %d\t|\n",
-		s.Title(), goVersion(s.Path), float64(r.Cost(t, s))/1e3, ratio, speed, quantile(0.5), quantile(0.99), memory, total.Answered, total.Wrong, total.Lost)
+	return fmt.Sprintf("%.*f", decimals, n)
 }
 
 // goVersion returns the Go version with which a program was built, in brackets;

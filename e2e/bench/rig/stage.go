@@ -47,16 +47,12 @@ func (s *Settings) NewStage(root string, backends int) (*Stage, error) {
 	if err := moreFiles(); err != nil {
 		return nil, err
 	}
-	out := &Stage{settings: s, root: root}
-	for range backends {
-		addr, err := FreeAddr()
-		if err != nil {
-			return nil, err
-		}
-		out.Backends = append(out.Backends, addr)
+	addrs, err := freeAddrs(backends)
+	if err != nil {
+		return nil, err
 	}
+	out := &Stage{Backends: addrs, settings: s, root: root}
 	argv := append([]string{"/proc/self/exe"}, Role{Name: backend, Listen: joined(out.Backends)}.args()...)
-	var err error
 	out.behind, err = Start(argv, root, filepath.Join(root, "backends.log"), s.ClientCPU)
 	return out, err
 }

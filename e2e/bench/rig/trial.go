@@ -18,7 +18,8 @@ type Trial struct {
 	Title       string // of its table
 	Unit        string // what a response counts as
 	Connections int
-	Rate        int // exchanges a second; 0: as many as connections and server allow
+	Rate        int    // exchanges a second; 0: as many as connections and server allow
+	Servers     string // limits the trial to these servers, separated by commas
 	Exchange
 }
 
@@ -30,14 +31,11 @@ type Sample struct {
 
 // Try runs one trial: a short warm-up, then the measured part.
 func (s *Server) Try(t Trial, d time.Duration) (Sample, error) {
-	l, err := NewLoad(s.addrFor(t.Exchange), t.Connections, t.Exchange)
+	l, err := s.warmLoad(t, min(warmUp, d/4))
 	if err != nil {
 		return Sample{}, err
 	}
 	defer l.Close()
-	if _, err := l.Run(warmUp, t.Rate); err != nil {
-		return Sample{}, err
-	}
 	var out Sample
 	used, err := s.Charge(func() error {
 		tally, err := l.Run(d, t.Rate)
@@ -48,6 +46,20 @@ func (s *Server) Try(t Trial, d time.Duration) (Sample, error) {
 		out.Cost = used.CPU / time.Duration(out.Answered)
 	}
 	return out, err
+}
+
+// warmLoad opens the connections of a trial and uses them for the duration d. The caller
+// closes the result.
+func (s *Server) warmLoad(t Trial, d time.Duration) (*Load, error) {
+	l, err := NewLoad(s.addrFor(t.Exchange), t.Connections, t.Exchange)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := l.Run(d, t.Rate); err != nil {
+		l.Close()
+		return nil, err
+	}
+	return l, nil
 }
 
 // Answers waits until the server gives one right response.
