@@ -15,6 +15,7 @@ import (
 	"net/url"
 	"time"
 
+	"meridian/gateway/wire/h1"
 	"meridian/internal/network/tcp"
 )
 
@@ -110,6 +111,9 @@ func (d *dialer) prepare(ctx context.Context, c net.Conn) (net.Conn, error) {
 		if err := RequestPostgresTLS(ctx, c); err != nil {
 			return nil, err
 		}
+	}
+	if d.config.kind == Requests {
+		c = h1.TLSSocket(c)
 	}
 	t := tls.Client(c, d.tls)
 	if err := t.HandshakeContext(ctx); err != nil {

@@ -38,7 +38,7 @@ func (c *conn) awaitRequest() error {
 
 // awaitData waits until more bytes have arrived on an idle connection.
 func (c *conn) awaitData() error {
-	now := time.Now()
+	now := c.opened.Add(time.Since(c.opened)) // reads only the monotonic clock
 	if c.waitUntil.IsZero() {
 		c.waitUntil = now.Add(c.server.config.IdleTimeout)
 	}

@@ -20,6 +20,8 @@ type conn struct {
 	in           *buffer         // read buffer; may be nil if nothing is buffered
 	raw          syscall.RawConn // nil if there is no underlying operating system socket
 	layered      bool            // nc wraps the socket, for example with TLS
+	socket       *tlsSocket      // nil unless nc is a TLS connection directly on a TLSSocket
+	probe        [1]byte         // buffer of readWouldBlock
 	state        *tls.ConnectionState
 	reused       bool
 	hasDeadline  bool      // a read deadline may be set
@@ -28,7 +30,7 @@ type conn struct {
 	limits       reuseLimits
 	abort        func() // closes nc; safe to call from any goroutine
 	writeRead    writeRead
-	stepFunc     func(fd uintptr) bool // writeRead.step, bound once to avoid an allocation per request
+	stepFunc     func(fd uintptr) bool // step or stepTLS, bound once to avoid an allocation per request
 	checkFunc    func(fd uintptr)
 	quiet        bool // result of checkFunc
 	once         sync.Once
@@ -38,7 +40,12 @@ type conn struct {
 func newConn(t *Transport, nc net.Conn) *conn {
 	c := &conn{nc: nc, transport: t, limits: reuseLimits{idleTimeout: max(t.opts.IdleTimeout, 0)}}
 	c.abort = func() { nc.Close() }
-	c.stepFunc = c.writeRead.step
+	c.stepFunc = c.step
+	if secure, ok := nc.(*tls.Conn); ok {
+		if c.socket, ok = secure.NetConn().(*tlsSocket); ok {
+			c.stepFunc = c.stepTLS
+		}
+	}
 	c.checkFunc = func(fd uintptr) { c.quiet = rawio.Quiet(fd) }
 	if s, ok := nc.(interface{ ConnectionState() tls.ConnectionState }); ok {
 		state := s.ConnectionState()
@@ -76,7 +83,7 @@ func (c *conn) reusable() bool {
 }
 
 // mayRenegotiate reports whether a read can include a TLS handshake. A handshake cannot continue after
-// a timeout, so such reads must not use the fast deadline.
+// a timeout, so such reads must not fail at the fast deadline.
 func (c *conn) mayRenegotiate() bool { return c.state != nil && c.state.Version < tls.VersionTLS13 }
 
 // handshakeInterrupted reports whether a renegotiation has failed. Every later read repeats its error.
@@ -98,12 +105,16 @@ func (c *conn) setFastDeadline(now time.Time) error {
 // readWouldBlock reports whether nc has nothing to read. Unlike rawio.Quiet, it also
 // detects data that a layer such as TLS has buffered.
 func (c *conn) readWouldBlock() bool {
-	c.hasDeadline, c.fastDeadline = true, time.Time{}
-	if c.nc.SetReadDeadline(time.Unix(1, 0)) != nil {
-		return false
+	if c.socket != nil {
+		c.socket.paused = true
+		defer func() { c.socket.paused = false }()
+	} else {
+		c.hasDeadline, c.fastDeadline = true, time.Time{}
+		if c.nc.SetReadDeadline(time.Unix(1, 0)) != nil {
+			return false
+		}
 	}
-	var one [1]byte
-	n, err := c.nc.Read(one[:])
+	n, err := c.nc.Read(c.probe[:])
 	return n == 0 && errors.Is(err, os.ErrDeadlineExceeded) && !c.handshakeInterrupted()
 }
 

@@ -13,6 +13,10 @@
 // left over. A Keep-Alive header in a response can lower the connection's idle timeout and
 // limit its number of requests.
 //
+// Before an idle connection is used, one system call checks that the backend has neither
+// closed it nor sent anything. Without that check, a request that cannot be repeated could
+// fail, or receive bytes that were not meant for it.
+//
 // Responses must follow RFC 9112 strictly: lines end with CRLF, only one framing is
 // declared, headers are not folded, and numbers have no sign. Any violation or
 // unexpected byte closes the connection.

@@ -5,15 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"net/http/httptrace"
 	"net/textproto"
 	"os"
 	"sync"
 	"time"
-
-	"meridian/internal/network/rawio"
 )
 
 const (
@@ -65,6 +62,10 @@ type exchange struct {
 	transferEncoding [1]string
 }
 
+// advance returns the current time, given an earlier one. Unlike time.Now, it reads only the
+// monotonic clock, which is enough for timeouts.
+func advance(earlier time.Time) time.Time { return earlier.Add(time.Since(earlier)) }
+
 // watchContext leaves the fast path, and arranges for the connection to be closed when
 // the request's context is cancelled.
 func (x *exchange) watchContext() {
@@ -113,13 +114,14 @@ func (x *exchange) markSent(at time.Time, err error) {
 func (x *exchange) receive(p []byte) (int, error) {
 	for {
 		if !x.watched {
-			x.now = time.Now()
-			if x.conn.mayRenegotiate() || x.now.Sub(x.startedAt) > 2*fastPathWait || x.conn.setFastDeadline(x.now) != nil {
+			x.now = advance(x.now)
+			fragile := x.conn.mayRenegotiate() && !x.hidesFastDeadline()
+			if fragile || x.now.Sub(x.startedAt) > 2*fastPathWait || x.conn.setFastDeadline(x.now) != nil {
 				x.watchContext()
 				x.sender.flush()
 			}
 		}
-		n, err := x.conn.nc.Read(p)
+		n, err := x.read(p)
 		if n > 0 {
 			x.markFirstByte()
 			return n, nil
@@ -265,7 +267,7 @@ func (x *exchange) start() error {
 		return nil
 	case x.conn.raw == nil || len(x.msg.out.b) > maxNonBlockingWrite:
 		x.watchContext()
-	case !x.conn.layered:
+	case !x.conn.layered, x.conn.socket != nil && x.conn.reused: // a handshake may have left data in the TLS buffer
 		return x.writeAndRead()
 	}
 	return x.writeRest(0)
@@ -410,73 +412,4 @@ func (x *exchange) buildResponse(h *head, f framing) {
 	x.transferEncoding[0] = "chunked"
 	x.res.TransferEncoding = x.transferEncoding[:]
 	x.res.Trailer = declaredTrailers(h.header)
-}
-
-// writeRead writes a request and reads the start of the response within a single
-// syscall.RawConn.Read. Because the wait for readability is registered before the
-// write, it saves the read that would otherwise be needed to check for an early
-// response. Each connection has one.
-type writeRead struct {
-	out, in        []byte
-	sent, received int
-	done           bool  // the read has completed
-	err            error // error of the latest system call
-}
-
-// step is the callback for RawConn.Read. If it returns false, it is called again when
-// the socket may have data.
-func (t *writeRead) step(fd uintptr) bool {
-	if t.sent < len(t.out) {
-		t.sent, t.err = rawio.Write(fd, t.out)
-		return t.sent < len(t.out)
-	}
-	t.received, t.done, t.err = rawio.Read(fd, t.in)
-	return t.done
-}
-
-// result returns the error of the whole operation, given the error err from
-// RawConn.Read.
-func (t *writeRead) result(err error) error {
-	switch {
-	case err != nil:
-		return err
-	case t.err != nil && t.done:
-		return &net.OpError{Op: "read", Net: "tcp", Err: os.NewSyscallError("read", t.err)}
-	case t.err != nil:
-		return &net.OpError{Op: "write", Net: "tcp", Err: os.NewSyscallError("write", t.err)}
-	case t.done && t.received == 0:
-		return io.EOF
-	}
-	return nil
-}
-
-// writeAndRead writes an in-memory request and waits for the start of the response, for
-// about fastPathWait.
-func (x *exchange) writeAndRead() error {
-	c := x.conn
-	t := &c.writeRead
-	t.out, t.in, t.sent, t.received, t.done, t.err = x.msg.out.b, c.in.b, 0, 0, false, nil
-	err := c.setFastDeadline(x.now)
-	if err == nil {
-		err = t.result(c.raw.Read(c.stepFunc))
-	}
-	t.out, t.in = nil, nil
-	timedOut := errors.Is(err, os.ErrDeadlineExceeded)
-	switch {
-	case t.sent == len(x.msg.out.b):
-		x.requestWritten()
-	case err == nil || t.sent == 0 && timedOut: // the socket accepted only part of the request, or the deadline passed before the write
-		x.watchContext()
-		return x.writeRest(t.sent)
-	default:
-		return x.writeFailed(t.sent, err)
-	}
-	if c.in.w = t.received; t.received > 0 {
-		x.markFirstByte()
-		return nil
-	}
-	if timedOut {
-		return x.handleTimeout()
-	}
-	return x.noResponseError(x.cause(err))
 }

@@ -73,7 +73,7 @@ func badStatus(line string) error {
 
 // parseHeaders parses n header lines from s.
 func parseHeaders(s string, n int) (http.Header, error) {
-	h := make(http.Header, n)
+	h := headerBuilder{header: make(http.Header, n)}
 	values := make([]string, n)
 	for i := range n {
 		var line string
@@ -83,9 +83,9 @@ func parseHeaders(s string, n int) (http.Header, error) {
 			return nil, err
 		}
 		values[i] = value
-		addHeader(h, name, values[i:i+1:i+1])
+		h.add(name, values[i:i+1:i+1])
 	}
-	return h, nil
+	return h.header, nil
 }
 
 // cutLine splits s after its first line, which must end with CRLF.
@@ -94,12 +94,22 @@ func cutLine(s string) (line, rest string) {
 	return s[:end-1], s[end+1:]
 }
 
-// addHeader adds a value, given as a slice of length one, to h.
-func addHeader(h http.Header, name string, value []string) {
-	if before, ok := h[name]; ok {
-		value = append(before, value...)
+// headerBuilder fills an empty header map.
+type headerBuilder struct {
+	header http.Header
+	seen   uint64 // Bloom filter of the names in header, which saves most lookups
+}
+
+// add adds a value, given as a slice of length one. name must not be empty.
+func (h *headerBuilder) add(name string, value []string) {
+	bit := uint64(1) << ((len(name)*7 + int(name[len(name)-1])) % 64)
+	if h.seen&bit != 0 {
+		if before, ok := h.header[name]; ok {
+			value = append(before, value...)
+		}
 	}
-	h[name] = value
+	h.seen |= bit
+	h.header[name] = value
 }
 
 // parseHeaderLine returns the value of a header and its name in canonical form.

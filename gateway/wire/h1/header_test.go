@@ -1,6 +1,12 @@
 package h1
 
-import "testing"
+import (
+	"math/rand/v2"
+	"net/http"
+	"reflect"
+	"strconv"
+	"testing"
+)
 
 // TestValidText compares validText with a naive implementation, for every byte at
 // every position of a short and a long value.
@@ -35,6 +41,22 @@ func TestIsReservedHeader(t *testing.T) {
 	for _, name := range []string{"", "t", "Vary", "Accept", "Cookies", "User-Agent", "Content-Lengthy", "Transfer-Encodings", "Proxy-Connections"} {
 		if isReservedHeader(name) {
 			t.Errorf("%s: got true", name)
+		}
+	}
+}
+
+// TestHeaderBuilder compares a headerBuilder with Header.Add, for names that repeat and collide.
+func TestHeaderBuilder(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 2))
+	for size := range 200 {
+		got, want := headerBuilder{header: http.Header{}}, http.Header{}
+		for i := range size {
+			name, value := "X"+strconv.Itoa(random.IntN(size)), strconv.Itoa(i)
+			got.add(name, []string{value})
+			want.Add(name, value)
+		}
+		if !reflect.DeepEqual(got.header, want) {
+			t.Fatalf("got %v, want %v", got.header, want)
 		}
 	}
 }

@@ -78,8 +78,8 @@ func parseTarget(target string, u *url.URL) bool {
 // parseRequestHeaders parses n header lines from s into r, and returns the number of
 // Host headers. ok is false if a header is not ordinary.
 func parseRequestHeaders(s string, n int, r *http.Request) (hosts int, ok bool) {
-	h, values := make(http.Header, n+spareHeaders), make([]string, n)
-	r.Header, r.ContentLength, r.Close = h, 0, false
+	h, values := headerBuilder{header: make(http.Header, n+spareHeaders)}, make([]string, n)
+	r.Header, r.ContentLength, r.Close = h.header, 0, false
 	var hasLength, hasPragma bool
 	for i := range n {
 		var line string
@@ -111,10 +111,10 @@ func parseRequestHeaders(s string, n int, r *http.Request) (hosts int, ok bool) 
 			hasPragma = true
 		}
 		values[i] = value
-		addHeader(h, name, values[i:i+1:i+1])
+		h.add(name, values[i:i+1:i+1])
 	}
 	if hasPragma {
-		applyPragma(h)
+		applyPragma(h.header)
 	}
 	return hosts, true
 }

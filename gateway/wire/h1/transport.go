@@ -146,9 +146,9 @@ func (t *Transport) getIdle() (*conn, time.Time) {
 		if c == nil {
 			return nil, time.Time{}
 		}
-		now := time.Now()
+		now := advance(c.idleSince)
 		if !c.expired(now) && c.reusable() {
-			c.reused, c.in = true, t.buffers.get()
+			c.reused = true
 			return c, now
 		}
 		c.close()
@@ -160,9 +160,7 @@ func (t *Transport) dial(ctx context.Context) (*conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := newConn(t, nc)
-	c.in = t.buffers.get()
-	return c, nil
+	return newConn(t, nc), nil
 }
 
 // putIdle returns a connection that became idle at the given time to the pool, or
