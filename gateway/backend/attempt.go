@@ -53,8 +53,8 @@ func (x *callState) attempt(e *endpoint, m *member, p breaker.Permit, now time.T
 	result := Attempt{Backend: e.name}
 	raise(&e.probes.traffic.asked)
 	res, err := x.send(e, out, &result, now)
-	end := time.Now()
-	result.Took = end.Sub(now)
+	result.Took = time.Since(now)
+	end := now.Add(result.Took)
 	x.measurement.responded(end)
 	var o breaker.Outcome
 	final := true

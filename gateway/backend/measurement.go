@@ -12,12 +12,13 @@ import (
 
 // measurement tracks one attempt at a member that is compared with others.
 type measurement struct {
-	out           outboundRequest // shares the allocation
-	member        *member
-	restricted    restricted
-	served, moved outlier.Request
-	timed, slow   bool
-	blameless     atomic.Bool // the attempt has ended, and the member did nothing wrong
+	out         outboundRequest // shares the allocation
+	member      *member
+	restricted  restricted
+	served      outlier.Request
+	moved       *outlier.Request // nil unless the attempt avoids an outlier
+	timed, slow bool
+	blameless   atomic.Bool // the attempt has ended, and the member did nothing wrong
 }
 
 // beginAttempt sets x.measurement and allocates the outgoing request. m may be nil.
@@ -37,11 +38,12 @@ func (x *callState) beginAttempt(m *member, now time.Time) *outboundRequest {
 	served := &m.stats.meters.Stayed
 	if x.divertedFrom != nil {
 		served = &m.stats.meters.Received
-		x.divertedFrom.stats.meters.Moved.Begin(&a.moved, steering.Client, now, a.timed)
+		a.moved = new(outlier.Request)
+		x.divertedFrom.stats.meters.Moved.Begin(a.moved, steering.Client, now, a.timed)
+		a.moved.Exclude(steering.Upload)
 	}
 	served.Begin(&a.served, steering.Client, now, a.timed)
 	a.served.Exclude(steering.Upload)
-	a.moved.Exclude(steering.Upload)
 	if x.steered() {
 		raise(&m.group.comparison.steered)
 		steering.Delegate(a)
@@ -75,7 +77,9 @@ func (a *measurement) responded(now time.Time) {
 	}
 	limit := time.Duration(a.member.stats.slowAfter.Load())
 	a.served.Responded(now)
-	a.moved.Responded(now)
+	if a.moved != nil {
+		a.moved.Responded(now)
+	}
 	a.slow = a.timed && limit > 0 && a.served.Latency() > limit
 	a.member.stats.latest.waitingSince.Store(0)
 }
@@ -86,7 +90,9 @@ func (a *measurement) end(result outlier.Result, now time.Time) {
 		return
 	}
 	a.served.End(result, now)
-	a.moved.End(result, now)
+	if a.moved != nil {
+		a.moved.End(result, now)
+	}
 	switch {
 	case result == outlier.Ignored, result == outlier.Rejected:
 		a.blameless.Store(true)

@@ -17,7 +17,7 @@ import (
 )
 
 // Call holds the options and results of one Target.Do. The zero value is ready to use.
-// A Call must not be reused.
+// Do does not keep it, so a Call can be reused after it has been reset to the zero value.
 type Call struct {
 	Timeout      time.Duration // timeout for the response headers, across all attempts; if 0, only each backend's own timeouts apply
 	Retry        bool          // allow built-in retries
@@ -44,7 +44,7 @@ type Call struct {
 	Region   string         // set by Do: region of that backend
 	Addr     netip.AddrPort // set by Do: last address tried
 
-	attemptsBuf [2]Attempt
+	attemptsBuf [1]Attempt
 	reserved    int // bytes reserved in Memory
 }
 

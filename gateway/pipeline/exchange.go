@@ -63,9 +63,13 @@ func (x *exchange) run() (*http.Response, error) {
 	if x.api.target == nil {
 		return nil, x.p.refused(x.in, refuseTargetless())
 	}
-	call := backend.Call{Rewrite: true}
+	call := x.p.calls.Get()
+	call.Rewrite = true
 	call.Path, call.RawPath = x.restOfPath()
-	return x.ask(x.api.target, &call)
+	resp, err := x.ask(x.api.target, call)
+	*call = backend.Call{}
+	x.p.calls.Put(call)
+	return resp, err
 }
 
 // named records the API and operation of the request.

@@ -22,6 +22,7 @@ import (
 	"meridian/gateway/policy/jwt"
 	"meridian/gateway/policy/limit"
 	"meridian/gateway/policy/subscription"
+	"meridian/internal/bufpool"
 	"meridian/internal/loglimit"
 )
 
@@ -38,6 +39,7 @@ type Pipeline struct {
 	services serviceHealth
 	limitLog loglimit.Limiter
 	cpu      *cpuScheduler
+	calls    bufpool.Pool[backend.Call] // zero values, for requests without policies
 }
 
 // New returns a Pipeline without a generation; Apply sets the first one.

@@ -86,7 +86,7 @@ func layers() []layer {
 		{path: "gateway/membudget"},
 		{path: "gateway/mtls", allow: []string{"internal/certfile"}},
 		{path: "gateway/record", allow: []string{"routing", "internal/outlier"}},
-		{path: "gateway/pipeline", allow: []string{"routing", "internal/loglimit"}},
+		{path: "gateway/pipeline", allow: []string{"routing", "internal/bufpool", "internal/loglimit"}},
 		{path: "gateway/policy", allow: []string{"routing", "internal/text/textfile/pasted", "internal/text/shorten"}},
 		{path: "gateway/backend", allow: []string{"routing", "internal/outlier", "internal/network/tcp", "internal/network/tlsclient"}},
 		{path: "gateway/sampling", allow: []string{"internal/network/tcp"}},
