@@ -26,6 +26,7 @@ type testCluster struct {
 	subjects   []Subject
 	invariant  func() // called after every decision
 	steps      int
+	suffix     string // of the node names, which determine the phases of the probes
 
 	requireReference bool // applies to nodes that start afterwards
 
@@ -101,8 +102,23 @@ func runCluster(t *testing.T, n int, check Check, test func(*testCluster)) {
 
 func runClusterWith(t *testing.T, n int, check Check, references []string, test func(*testCluster)) {
 	t.Helper()
+	runNamedCluster(t, "", n, check, references, test)
+}
+
+// sweepPhases is like runClusterWith, and then repeats the test with other phases of the probes.
+func sweepPhases(t *testing.T, repeats, n int, check Check, references []string, test func(*testCluster)) {
+	t.Helper()
+	runClusterWith(t, n, check, references, test)
+	for i := 1; i <= repeats; i++ {
+		t.Run(fmt.Sprint("phases ", i), func(t *testing.T) { runNamedCluster(t, fmt.Sprint("-", i), n, check, references, test) })
+	}
+}
+
+func runNamedCluster(t *testing.T, suffix string, n int, check Check, references []string, test func(*testCluster)) {
+	t.Helper()
 	clocktest.Bubble(t, func(t *testing.T) {
 		c := &testCluster{t: t, check: check, references: references, dropped: map[[2]int]bool{}, failure: map[int]Result{}}
+		c.suffix = suffix
 		for i := range n {
 			c.nodes, c.locations = append(c.nodes, &testNode{}), append(c.locations, location(i))
 			c.subjects = append(c.subjects, Subject{Target: gatewayOf(i), Own: location(i), Interval: check.Interval})
@@ -134,7 +150,7 @@ func (c *testCluster) recovery() time.Duration {
 func (c *testCluster) start(i int) {
 	prober, node := clusterProber{c, i}, c.nodes[i]
 	m, err := New(Options{
-		Node: fmt.Sprint("n", i), Location: location(i), Prober: prober, ReferenceProber: prober,
+		Node: fmt.Sprint("n", i, c.suffix), Location: location(i), Prober: prober, ReferenceProber: prober,
 		References: c.references, RequireReference: c.requireReference, LastQueries: prober.lastQueries,
 	})
 	if err == nil && node.stored != nil {

@@ -12,7 +12,8 @@ import (
 // panel is an Electorate with the rows of the locations that are present.
 type panel struct {
 	Electorate
-	observers []received // sorted by location
+	observers   []received // sorted by location
+	lastContact time.Time  // the latest row of the locations that are absent
 }
 
 func (q *Quorum) newPanel(locations []routing.LocationName, subjects []Subject, absent func(routing.LocationName) bool) panel {
@@ -20,7 +21,11 @@ func (q *Quorum) newPanel(locations []routing.LocationName, subjects []Subject, 
 	silent := q.everyGateway(subjects, func(s *Subject) bool { return !q.history[s.Target].responds })
 	failing := q.everyGateway(subjects, func(s *Subject) bool { return !q.history[s.Target].held })
 	e := Electorate{Electors: make([]Elector, 0, len(locations)), Here: q.Here, CutOffUntil: q.cutOffUntil}
+	var lastContact time.Time
 	for _, l := range locations {
+		if absent(l) && q.heard[l].After(lastContact) {
+			lastContact = q.heard[l]
+		}
 		e.Electors = append(e.Electors, Elector{
 			Location: l, Lost: lost[l], Silent: lost[l] && silent[l], Held: lost[l] && !failing[l],
 			Absent: absent(l), Returned: q.returned[l],
@@ -41,7 +46,7 @@ func (q *Quorum) newPanel(locations []routing.LocationName, subjects []Subject, 
 	if !absent(q.Here) {
 		q.doubtConfirmed = e.DoubtsOwnNetwork && (lost[q.Here] || q.doubtConfirmed)
 	}
-	return panel{e, observers}
+	return panel{e, observers, lastContact}
 }
 
 // absent returns the locations that do not take part in decisions: those that are gone,

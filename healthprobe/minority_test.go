@@ -35,12 +35,13 @@ func (c *testCluster) darken(n int) string {
 	return strings.Repeat("u", n) + strings.Repeat("d", len(c.nodes)-n)
 }
 
-// eachLoss runs a test for several numbers of survivors and locations, without references.
-func eachLoss(t *testing.T, check Check, test func(c *testCluster, survivors int)) {
+// eachLoss runs a test for several numbers of survivors and locations, without references. See
+// sweepPhases for repeats.
+func eachLoss(t *testing.T, repeats int, check Check, test func(c *testCluster, survivors int)) {
 	t.Helper()
 	for _, of := range [][2]int{{1, 2}, {1, 3}, {2, 3}, {2, 4}, {2, 5}, {1, 5}} {
 		t.Run(fmt.Sprintf("%d of %d survive", of[0], of[1]), func(t *testing.T) {
-			runClusterWith(t, of[1], check, nil, func(c *testCluster) { test(c, of[0]) })
+			sweepPhases(t, repeats, of[1], check, nil, func(c *testCluster) { test(c, of[0]) })
 		})
 	}
 }
@@ -49,7 +50,7 @@ func eachLoss(t *testing.T, check Check, test func(c *testCluster, survivors int
 // survivors, even if the lost ones are the majority and start to hold them.
 func TestSurvivorsDecideAndStayUp(t *testing.T) {
 	for _, check := range []Check{fastCheck(), initCheck()} {
-		eachLoss(t, check, func(c *testCluster, survivors int) {
+		eachLoss(t, 0, check, func(c *testCluster, survivors int) {
 			c.keepUp(survivors)
 			for range 2 {
 				want := c.darken(survivors)
@@ -120,7 +121,7 @@ func TestBriefOutagesOfAQuietZoneAreFlapping(t *testing.T) {
 }
 
 func TestManualFailbackAfterLoss(t *testing.T) {
-	eachLoss(t, with(fastCheck(), func(c *Check) { c.Failback = FailbackManual }), func(c *testCluster, survivors int) {
+	eachLoss(t, 2, manualCheck(), func(c *testCluster, survivors int) {
 		c.keepUp(survivors)
 		c.stopQueries(survivors)
 		want := c.darken(survivors)
@@ -140,7 +141,7 @@ func TestManualFailbackAfterLoss(t *testing.T) {
 }
 
 func TestReturningLocationFollowsHoldOfAbstainingNode(t *testing.T) {
-	runClusterWith(t, 2, with(fastCheck(), func(c *Check) { c.Failback = FailbackManual }), nil, func(c *testCluster) {
+	sweepPhases(t, 10, 2, manualCheck(), nil, func(c *testCluster) {
 		c.keepUp(1)
 		c.stopQueries(1)
 		want := c.darken(1)

@@ -84,7 +84,7 @@ type targetHistory struct {
 	steady  time.Time // see steadySince
 
 	// provisional is set if the target went down while at least half of all locations were
-	// absent, and no majority has confirmed that. Other nodes must not adopt such a status.
+	// out of contact, and no majority has confirmed that. Other nodes must not adopt such a status.
 	provisional bool
 	confirmed   bool // several locations vote down, and most locations are present
 
@@ -135,9 +135,12 @@ func (q *Quorum) Receive(written time.Time, r Row) (bool, error) {
 		q.rows = make(map[string]received)
 	}
 	next := received{row: r, written: written, at: written.Add(r.Renewed), reconnected: old.reconnected, cutOff: old.cutOff}
+	// The votes of others can bring a location back before its own rows arrive.
+	returned := q.returned[r.Location]
+	wasLost := q.lost[r.Location] || returned.After(old.at) && next.at.Sub(returned) < longSilence
 	switch gap := next.at.Sub(old.at); {
 	case gap <= rowGrace:
-	case q.lost[r.Location], known && gap >= longSilence:
+	case wasLost, known && gap >= longSilence:
 		next.reconnected, next.cutOff = next.at, time.Time{}
 	case known && r.Location != q.Here: // long enough for fast probes to fail
 		next.reconnected = next.at
@@ -207,7 +210,7 @@ func (q *Quorum) Decide(now time.Time, locations []routing.LocationName, subject
 		if decision.Target = s.Target; decision.Electors == 0 {
 			decision.NotChecked = blind
 		}
-		t.update(now, before, &decision, p.minority())
+		t.update(now, before, &decision, &p)
 		t.steady, t.notChecked = e.steadySince(votes), decision.NotChecked != ""
 		switch decision.Health {
 		case routing.Unchecked:
@@ -239,12 +242,15 @@ func (q *Quorum) Decide(now time.Time, locations []routing.LocationName, subject
 }
 
 // update records a decision about a target that had the status before.
-func (t *targetHistory) update(now time.Time, before routing.Health, d *Decision, minority bool) {
+func (t *targetHistory) update(now time.Time, before routing.Health, d *Decision, p *panel) {
+	minority := p.minority()
 	t.wasUp = t.wasUp || d.Health == routing.Up
 	t.confirmed = !minority && d.Health == routing.Down && d.Cause == CauseMajority && d.Down > 1
 	switch {
 	case d.Health != before:
 		t.changed, t.provisional = now, minority && d.Health == routing.Down
+	case minority && d.Health == routing.Down && t.changed.After(p.lastContact):
+		t.provisional = true // probes can fail sooner than a location is found absent
 	case !minority && (d.Cause == CauseHeld || d.Cause == CauseMajority && d.Down > 1):
 		t.provisional = false
 	}

@@ -50,7 +50,11 @@ func TestHealingPartition(t *testing.T) {
 			"a link fails": func(c *testCluster) { c.drop(0, 1) },
 		} {
 			t.Run(fmt.Sprint(check.Interval, " ", name), func(t *testing.T) {
-				runCluster(t, 3, check, func(c *testCluster) {
+				repeats := 1
+				if name == "one restarts" && check.Interval == time.Second {
+					repeats = 20 // few phases let the location return before its first row arrives
+				}
+				sweepPhases(t, repeats, 3, check, []string{"192.0.2.53:53"}, func(c *testCluster) {
 					c.keepUp(2)
 					c.isolate(2)
 					c.run(c.detection() + FreshFor(check.Interval))
