@@ -87,7 +87,7 @@ func (m *Monitor) repeat(ctx context.Context, w *watch, results chan *attempt, d
 			return
 		case <-next.C:
 			next.Reset(fast)
-			if (running == 0 || m.mayOverlap()) && m.enter(ctx) {
+			if (running == 0 || m.mayOverlap(w)) && m.enter(ctx) {
 				running++
 				probes.Go(func() { deliver(ctx, results, m.attempt(ctx, w)) })
 			}
@@ -97,6 +97,9 @@ func (m *Monitor) repeat(ctx context.Context, w *watch, results chan *attempt, d
 				return
 			}
 			if running--; running == 0 {
+				if time.Since(a.At) >= slowProbe && m.congested(w) {
+					return // the schedule provides the next probe
+				}
 				next.Reset(fast - time.Since(a.At))
 			}
 		}
@@ -120,15 +123,21 @@ func (m *Monitor) noteSpeed(r *Result) {
 	}
 }
 
-// mayOverlap reports whether a target may get another probe while one is running. Such probes leave half
-// of the slots to the other targets. They stop during congestion, because they would keep this node or a
-// server with many targets overloaded.
-func (m *Monitor) mayOverlap() bool {
+// congested reports whether extra probes of w might keep this node or a server with many targets overloaded.
+// That is assumed until w has a result, because all first probes start within firstSpread. Gateways are
+// exempt, because they are few, and slow servers must not delay the failover of a location.
+func (m *Monitor) congested(w *watch) bool {
+	if w.target.Check.Gateway || len(m.slots) <= congestedProbes {
+		return false
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	congested := len(m.slots) > congestedProbes && m.slowShare > 0.5
-	return len(m.slots) < cap(m.slots)/2 && !congested
+	return m.slowShare > 0.5 || w.last.Reason == ReasonUnchecked
 }
+
+// mayOverlap reports whether w may get another probe while one is running. Such probes leave half
+// of the slots to the other targets.
+func (m *Monitor) mayOverlap(w *watch) bool { return len(m.slots) < cap(m.slots)/2 && !m.congested(w) }
 
 // patience returns how long the first probe may take before a second one starts.
 func (m *Monitor) patience(w *watch, suspected bool) time.Duration {

@@ -6,10 +6,11 @@ import (
 	"fmt"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
+	"meridian/internal/testing/clocktest"
 	"meridian/routing"
 )
 
@@ -29,6 +30,8 @@ func TestOldTimeIsNoPause(t *testing.T) {
 
 // queueProber is a server that handles one probe at a time, even if that has been given up.
 type queueProber struct {
+	cost time.Duration // of one probe
+
 	mu   sync.Mutex
 	free time.Time
 }
@@ -42,7 +45,7 @@ func (q *queueProber) enqueue(work time.Duration) (wait time.Duration) {
 }
 
 func (q *queueProber) Probe(ctx context.Context, t Target) Result {
-	wait := q.enqueue(3 * time.Millisecond)
+	wait := q.enqueue(q.cost)
 	r := Result{At: time.Now(), Reason: ReasonOK, Answered: true, Phases: Phases{Total: min(wait, t.Check.Timeout)}}
 	if wait > t.Check.Timeout {
 		r.Reason = ReasonTimeoutHeaders
@@ -55,32 +58,106 @@ func (q *queueProber) Probe(ctx context.Context, t Target) Result {
 	return r
 }
 
-// Scheduled probes take 60 % of the server's time, and it stalls once for less than their timeout.
-func TestProbesDoNotOverloadASlowServer(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		server, downs := &queueProber{}, 0
+// busyServer is a server with many targets, and the nodes that probe them.
+type busyServer struct {
+	queueProber
+	outages, down atomic.Int64
+}
+
+func (s *busyServer) count(c Transition) {
+	if c.New == routing.Down {
+		s.outages.Add(1)
+		s.down.Add(1)
+	} else if c.Old == routing.Down {
+		s.down.Add(-1)
+	}
+}
+
+// startBusyServer starts nodes whose scheduled probes take a percentage of the server's time.
+func startBusyServer(t *testing.T, check Check, nodes, targets, percent int) *busyServer {
+	t.Helper()
+	s := &busyServer{}
+	s.cost = time.Duration(int64(check.Interval) * int64(percent) / int64(100*nodes*targets))
+	var all []Target
+	for i := range targets {
+		all = append(all, Target{ID: TargetID(fmt.Sprint(i)), Host: "a.test", Check: check})
+	}
+	for i := range nodes {
 		m, err := New(Options{
-			Node: "a", Location: "a", Prober: server, Concurrency: MaxConcurrency, Logger: slog.New(slog.DiscardHandler),
-			Changed: func(c Transition) {
-				if c.New == routing.Down {
-					downs++
-				}
-			},
+			Node: fmt.Sprint("n", i), Location: "a", Prober: s, Concurrency: MaxConcurrency,
+			Logger: slog.New(slog.DiscardHandler), Changed: s.count,
 		})
+		if err == nil {
+			err = errors.Join(m.SetTargets(all), m.Start())
+		}
 		if err != nil {
 			t.Fatal(err)
 		}
-		check := with(tcpCheck(5*time.Second, 3*time.Second, 2), func(c *Check) { c.FastInterval = 500 * time.Millisecond })
-		var targets []Target
-		for i := range 1000 {
-			targets = append(targets, Target{ID: TargetID(fmt.Sprint(i)), Host: "a.test", Check: check})
-		}
-		err = errors.Join(m.SetTargets(targets), m.Start())
+		t.Cleanup(func() {
+			if err := m.Shutdown(context.Background()); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+	return s
+}
+
+func overlappingCheck(interval, timeout time.Duration) Check {
+	return with(tcpCheck(interval, timeout, 2), func(c *Check) { c.FastInterval = 500 * time.Millisecond })
+}
+
+// Scheduled probes take 60 % of the server's time, and it stalls once for less than their timeout.
+func TestProbesDoNotOverloadASlowServer(t *testing.T) {
+	clocktest.Bubble(t, func(t *testing.T) {
+		server := startBusyServer(t, overlappingCheck(5*time.Second, 3*time.Second), 1, 1000, 60)
 		pass(20 * time.Second)
 		server.enqueue(2 * time.Second)
 		pass(40 * time.Second)
-		if err = errors.Join(err, m.Shutdown(t.Context())); err != nil || downs > 0 || server.enqueue(0) > time.Second {
-			t.Errorf("got error %v, %d outages and a queue of %v, want none", err, downs, server.enqueue(0))
+		if outages, queue := server.outages.Load(), server.enqueue(0); outages > 0 || queue > time.Second {
+			t.Errorf("got %d outages and a queue of %v, want none", outages, queue)
 		}
 	})
+}
+
+func TestFirstProbesDoNotOverloadABusyServer(t *testing.T) {
+	for _, check := range []Check{overlappingCheck(5*time.Second, 3*time.Second), initCheck()} {
+		for _, percent := range []int{80, 90} {
+			clocktest.Bubble(t, func(t *testing.T) {
+				server := startBusyServer(t, check, 2, 600, percent)
+				pass(time.Minute)
+				if outages, queue := server.outages.Load(), server.enqueue(0); outages > 0 || queue > time.Second {
+					t.Errorf("every %v at %d %%: got %d outages and a queue of %v, want none", check.Interval, percent, outages, queue)
+				}
+			})
+		}
+	}
+}
+
+// A stall that exceeds the timeout looks like a lost server, so it gets all fast probes.
+func TestRecoveryFromALongStall(t *testing.T) {
+	clocktest.Bubble(t, func(t *testing.T) {
+		server := startBusyServer(t, overlappingCheck(5*time.Second, 3*time.Second), 2, 500, 80)
+		pass(30 * time.Second)
+		server.enqueue(8 * time.Second)
+		pass(10 * time.Second)
+		if down := server.down.Load(); down != 1000 {
+			t.Errorf("got %d targets down after the stall, want 1000", down)
+		}
+		pass(4 * time.Minute)
+		if down, outages := server.down.Load(), server.outages.Load(); down > 0 || outages != 1000 {
+			t.Errorf("got %d targets down after %d outages, want 0 after 1000", down, outages)
+		}
+	})
+}
+
+func TestCongestionDoesNotDelayGateways(t *testing.T) {
+	m := &Monitor{slots: make(chan struct{}, MaxConcurrency), slowShare: 1}
+	for range congestedProbes + 1 {
+		m.enter(t.Context())
+	}
+	for _, gateway := range []bool{false, true} {
+		if got := m.mayOverlap(&watch{target: Target{Check: Check{Gateway: gateway}}}); got != gateway {
+			t.Errorf("gateway %v: got overlapping probes %v, want %v", gateway, got, gateway)
+		}
+	}
 }
