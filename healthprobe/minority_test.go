@@ -64,6 +64,17 @@ func TestSurvivorsDecideAndStayUp(t *testing.T) {
 	}
 }
 
+// The locations that return are a majority, and some of them still vote the survivor down.
+func TestSurvivorAdoptsNoLeftoverStatus(t *testing.T) {
+	sweepPhases(t, 6, 5, fastCheck(), nil, func(c *testCluster) {
+		c.keepUp(1)
+		c.darken(1)
+		c.run(c.detection())
+		c.heal()
+		c.run(c.detection())
+	})
+}
+
 // The network may return before the quorum has seen the vote against the other location.
 func TestBrieflyCutOffNodeHoldsNobody(t *testing.T) {
 	clocktest.Bubble(t, func(t *testing.T) {

@@ -80,8 +80,9 @@ type Quorum struct {
 
 // targetHistory is what a Quorum remembers about a target besides its status.
 type targetHistory struct {
-	changed time.Time // when the status last changed at this node; zero if it never did
-	steady  time.Time // see steadySince
+	changed  time.Time // when the status last changed at this node; zero if it never did
+	steady   time.Time // see steadySince
+	minority time.Time // when it was last decided by a minority of locations
 
 	// provisional is set if the target went down while at least half of all locations were
 	// out of contact, and no majority has confirmed that. Other nodes must not adopt such a status.
@@ -244,16 +245,25 @@ func (q *Quorum) Decide(now time.Time, locations []routing.LocationName, subject
 // update records a decision about a target that had the status before.
 func (t *targetHistory) update(now time.Time, before routing.Health, d *Decision, p *panel) {
 	minority := p.minority()
+	if minority {
+		t.minority = now
+	}
 	t.wasUp = t.wasUp || d.Health == routing.Up
 	t.confirmed = !minority && d.Health == routing.Down && d.Cause == CauseMajority && d.Down > 1
 	switch {
 	case d.Health != before:
-		t.changed, t.provisional = now, minority && d.Health == routing.Down
+		t.changed, t.provisional = now, d.Health == routing.Down && t.lacksMajority(now, d, minority)
 	case minority && d.Health == routing.Down && t.changed.After(p.lastContact):
 		t.provisional = true // probes can fail sooner than a location is found absent
 	case !minority && (d.Cause == CauseHeld || d.Cause == CauseMajority && d.Down > 1):
 		t.provisional = false
 	}
+}
+
+// lacksMajority reports whether a minority made a decision, or a single vote soon afterwards. While the
+// other locations return one by one, that vote may still stem from the partition.
+func (t *targetHistory) lacksMajority(now time.Time, d *Decision, minority bool) bool {
+	return minority || d.Cause == CauseMajority && d.Down < d.Needed && now.Sub(t.minority) < rowGrace
 }
 
 // noteVotes records what the votes say besides the status.
