@@ -11,7 +11,6 @@ import (
 	"weak"
 
 	"github.com/google/go-cmp/cmp"
-	"go.yaml.in/yaml/v4"
 	"pgregory.net/rapid"
 
 	"meridian/admin/api"
@@ -40,26 +39,26 @@ apis: [{name: a, path: /a, backend: b0, policies: {file: a.xml}}, {name: b, path
 // entryTemplates lists the kind, name and value of resources. Each # stands for a small number.
 func entryTemplates() []string {
 	return []string{
-		`profile p# {ttl: 1#, endpoints: [{name: e0, location: westus2}, {name: e1, location: eastus}]}`,
-		`profile p# {trafficRoutingMethod: Weighted, monitorConfig: {path: "/#?a&b"}, endpoints: [{name: e0, target: 192.0.2.2#}]}`,
-		`endpoint p#/e# {target: 192.0.2.3#, endpointLocation: eastus}`,
+		`profile p# {"ttl":1#,"endpoints":[{"name":"e0","location":"westus2"},{"name":"e1","location":"eastus"}]}`,
+		`profile p# {"trafficRoutingMethod":"Weighted","monitorConfig":{"path":"/#?a&b"},"endpoints":[{"name":"e0","target":"192.0.2.2#"}]}`,
+		`endpoint p#/e# {"target":"192.0.2.3#","endpointLocation":"eastus"}`,
 		`location japaneast {}`,
-		`location Lab {latitude: 1#, longitude: 2}`,
-		`backend b# {url: "http://192.0.2.1#/", region: Lab, probe: {path: "/#"}}`,
-		`backend b# {url: "http://192.0.2.1#/", tls: {serverName: ignored.test}}`,
-		`backend b# {url: "tcp://192.0.2.1#:80", circuitBreaker: {rules: []}}`,
-		`backend b# {url: "http://192.0.2.1/", credentials: {header: {A: [{secret: token}]}}}`,
-		`backend b# {url: "http://192.0.2.1/", credentials: {query: {a: ["{{token}}"]}}}`,
-		`backend pool# {type: Pool, pool: {healthOf: location, services: [{id: b#}]}}`,
-		`backend pool# {type: Pool, pool: {prefer: latency, latencySensitivity: "#ms", services: [{id: b1}]}}`,
-		`poolMember pool#/b# {weight: 1#}`,
-		`api a# {hosts: [p#.gtm.test], backend: pool#, policies: {file: b.xml}}`,
-		`api a# {path: "/v#", version: "“#”", backend: b#, jwt: {issuer: "https://login.test", audience: a}}`,
-		`hostname z#.test {dns: zone}`,
+		`location Lab {"latitude":1#,"longitude":2}`,
+		`backend b# {"url":"http://192.0.2.1#/","region":"Lab","probe":{"path":"/#"}}`,
+		`backend b# {"url":"http://192.0.2.1#/","tls":{"serverName":"ignored.test"}}`,
+		`backend b# {"url":"tcp://192.0.2.1#:80","circuitBreaker":{"rules":[]}}`,
+		`backend b# {"url":"http://192.0.2.1/","credentials":{"header":{"A":[{"secret":"token"}]}}}`,
+		`backend b# {"url":"http://192.0.2.1/","credentials":{"query":{"a":["{{token}}"]}}}`,
+		`backend pool# {"type":"Pool","pool":{"healthOf":"location","services":[{"id":"b#"}]}}`,
+		`backend pool# {"type":"Pool","pool":{"prefer":"latency","latencySensitivity":"#ms","services":[{"id":"b1"}]}}`,
+		`poolMember pool#/b# {"weight":1#}`,
+		`api a# {"hosts":["p#.gtm.test"],"backend":"pool#","policies":{"file":"b.xml"}}`,
+		`api a# {"path":"/v#","version":"“#”","backend":"b#","jwt":{"issuer":"https://login.test","audience":"a"}}`,
+		`hostname z#.test {"dns":"zone"}`,
 		`nameServer ns#.other.test {}`,
-		`recordSet r#:A {values: [192.0.2.4#, 192.0.2.9]}`,
-		`recordSet r#:CNAME {ttl: 1#, values: [p#]}`,
-		`recordSet r.z#.test.:TXT {values: ['"<#>"']}`,
+		`recordSet r#:A {"values":["192.0.2.4#","192.0.2.9"]}`,
+		`recordSet r#:CNAME {"ttl":1#,"values":["p#"]}`,
+		`recordSet r.z#.test.:TXT {"values":["\"<#>\""]}`,
 	}
 }
 
@@ -97,7 +96,7 @@ func drawEdit(t *rapid.T, roots [][]byte) api.ResourceEdit {
 	c := api.ResourceChange{Action: api.ActionPut, Kind: words[0], Name: words[1]}
 	if rapid.IntRange(0, 3).Draw(t, "action") == 3 {
 		c.Action = api.ActionDelete
-	} else if err := yaml.Unmarshal([]byte(words[2]), &c.Value); err != nil {
+	} else if err := json.Unmarshal([]byte(words[2]), &c.Value); err != nil {
 		t.Fatal(err)
 	}
 	return api.ResourceEdit{Changes: []api.ResourceChange{c}}

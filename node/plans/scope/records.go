@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"meridian/configs"
-	"meridian/dnsserver"
 	"meridian/internal/network/dnswire"
 )
 
@@ -42,13 +41,13 @@ func (x *Index) ownsRecordSet(profiles []string, set string) bool {
 }
 
 // records returns the static records of all zones.
-func (x *Index) records() []dnswire.Record { return x.changedRecords(nil) }
+func (x *Index) records() []dnswire.Record { return x.changedRecords(&configs.Service{}) }
 
-// changedRecords returns at least those that the other zones lack.
-func (x *Index) changedRecords(others []dnsserver.Zone) (all []dnswire.Record) {
+// changedRecords returns at least those that another plan lacks.
+func (x *Index) changedRecords(other *configs.Service) (all []dnswire.Record) {
 	for i := range x.service.Zones {
 		zone := &x.service.Zones[i]
-		all = append(append(all, zone.ChangedRecords(others)...), x.service.ForeignKeys[zone.Origin]...)
+		all = append(append(all, zone.ChangedRecords(other.Zones)...), x.service.ForeignKeys[zone.Origin]...)
 	}
 	return all
 }
@@ -57,10 +56,10 @@ func (x *Index) changedRecords(others []dnsserver.Zone) (all []dnswire.Record) {
 func (x *Index) recordsNotIn(other *Index) []dnswire.Record {
 	text := func(r dnswire.Record) string { return fmt.Sprintln(r.Name, r.Type, r.TTL, r.Data()) }
 	known := map[string]bool{}
-	for _, r := range other.changedRecords(x.service.Zones) {
+	for _, r := range other.changedRecords(x.service) {
 		known[text(r)] = true
 	}
-	return slices.DeleteFunc(x.changedRecords(other.service.Zones), func(r dnswire.Record) bool { return known[text(r)] })
+	return slices.DeleteFunc(x.changedRecords(other.service), func(r dnswire.Record) bool { return known[text(r)] })
 }
 
 // checkRecords rejects all changes of static records except those of the team's CNAME records.
