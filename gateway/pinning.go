@@ -83,9 +83,9 @@ func (x *exchange) refusedLogin(node string, res *http.Response) bool {
 	return true
 }
 
-// sendUnpin tells a peer, or this node if node is "", that a client connection has been closed. If that
+// unpinAt tells a peer, or this node if node is "", that a client connection has been closed. If that
 // fails, the peer closes the pinned connections when they have been idle for long enough.
-func (g *Gateway) sendUnpin(node string, number uint64) {
+func (g *Gateway) unpinAt(node string, number uint64) {
 	if node == "" {
 		g.unpin(record.ConnID{Number: number})
 		return
@@ -98,7 +98,7 @@ func (g *Gateway) sendUnpin(node string, number uint64) {
 	})
 }
 
-// acceptUnpin handles the request that sendUnpin sends.
+// acceptUnpin handles the request that unpinAt sends.
 func (x *exchange) acceptUnpin() bool {
 	if x.r.Header[headerUnpin] == nil {
 		return false

@@ -267,7 +267,7 @@ func (x *exchange) start() error {
 		return nil
 	case x.conn.raw == nil || len(x.msg.out.b) > maxNonBlockingWrite:
 		x.watchContext()
-	case !x.conn.layered, x.conn.socket != nil && x.conn.reused: // a handshake may have left data in the TLS buffer
+	case !x.conn.layered, x.conn.socket != nil && x.conn.reused: // a new TLS connection may still have buffered data
 		return x.writeAndRead()
 	}
 	return x.writeRest(0)
