@@ -48,7 +48,8 @@ func (c *compiler) apis() {
 		c.r.unique(names, lower(d.Name), i, p.key("name"), "%s is already the name of apis[%d]; names must be unique", quote(d.Name))
 		t.api(d, i, p)
 	}
-	if t.checkMemory(); !c.r.problems.Fatal() {
+	t.checkMemory()
+	if !c.r.problems.Fatal() {
 		c.bundle.policies.Store(new(t.options.Library.Results()))
 	}
 	if operations > maxOperations {

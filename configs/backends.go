@@ -53,7 +53,9 @@ func (c *compiler) addBackend(d *BackendDocument, p *path) {
 	b := cache.Load()
 	if b == nil {
 		references, problems := c.references, c.r.count()
-		if b = c.singleBackend(d, p); c.references == references && c.r.count() == problems && len(c.r.seen) == 0 {
+		b = c.singleBackend(d, p)
+		clean := c.r.count() == problems && len(c.r.seen) == 0 // an earlier error can hide a problem
+		if clean && c.references == references {
 			cache.Store(b)
 		}
 	}
@@ -82,7 +84,8 @@ func (c *compiler) singleBackend(d *BackendDocument, p *path) *compiledBackend {
 		Credentials: c.credentials(d.Credentials, p.key("credentials")), Proxy: c.proxy(d.Proxy, p.key("proxy")),
 	}
 	out.TLS.ClientCertificate = c.backendCertificate(d, p)
-	if slices.Sort(c.usedSecrets); len(c.usedSecrets) > 0 {
+	slices.Sort(c.usedSecrets)
+	if len(c.usedSecrets) > 0 {
 		c.out.BackendSecrets[d.Name] = slices.Compact(c.usedSecrets)
 	}
 	for i := range d.CircuitBreaker.Rules {

@@ -41,7 +41,7 @@ type Bundle struct {
 	split    atomic.Pointer[[]Section]        // caches Sections
 	parts    map[partKey]*part                // for the next bundle
 	records  atomic.Pointer[dnswire.ZoneFile] // the last result of Records, or else that of the previous bundle
-	policies atomic.Pointer[policy.Results]   // likewise, from Compile
+	policies atomic.Pointer[policy.Results]   // from the last call of Compile, or else from the previous bundle
 	refs     []fileRef
 
 	policyAllowance atomic.Int64 // see AllowPolicyMemory

@@ -30,7 +30,8 @@ func (b *Bundle) canonicalize() error {
 	sections := b.withReusedParts(former)
 	b.Document = JoinSections(sections)
 	b.Hash = b.hash()
-	if b.FormerHash = b.Hash; bytes.Equal(data, former) {
+	b.FormerHash = b.Hash
+	if bytes.Equal(data, former) {
 		b.shareParts(sections)
 		return nil
 	}

@@ -30,7 +30,8 @@ func (d *decoder) value(n *value, v reflect.Value, rule *rule, p *path) {
 		return
 	}
 	problems := d.r.count()
-	if d.convert(n, v, rule, p); n.part != nil {
+	d.convert(n, v, rule, p)
+	if n.part != nil {
 		n.part.hasProblems = d.r.count() > problems
 	}
 }

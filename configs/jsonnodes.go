@@ -130,7 +130,8 @@ func unescapeSimple(text []byte) (string, bool) {
 	out.Grow(len(text))
 	for {
 		before, after, found := bytes.Cut(text, []byte(`\`))
-		if out.Write(before); !found {
+		out.Write(before)
+		if !found {
 			return out.String(), true
 		}
 		i := strings.IndexByte(simpleEscapes, after[0])

@@ -23,7 +23,7 @@ type part struct {
 	lines    int
 	tree     *value // with the positions that it had in its first document
 
-	hasProblems bool          // it is not shared, so that they are reported again
+	hasProblems bool          // such a part is not shared, so that every bundle reports its problems
 	decoded     reflect.Value // valid once the part can be shared
 	canonical   string
 
@@ -115,7 +115,8 @@ func (p *partReader) parse(k partKey, lead string, at *path) *part {
 	text, valid := indentPart(k.text, lead, builder.depth)
 	out := &part{partKey: k, indented: string(text), lines: bytes.Count(text, []byte("\n")) + 1}
 	node := &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!null"}
-	if p.invalid = p.invalid || !valid; valid {
+	p.invalid = p.invalid || !valid
+	if valid {
 		node = (&jsonScanner{rest: text[len(lead):], at: pos{line: p.line, column: len(lead) + 1}}).value()
 	}
 	out.tree = builder.child(node, at)
@@ -178,7 +179,8 @@ func (b *Bundle) withReusedParts(encoded []byte) (out []Section) {
 		} else if fresh := s.Entries; tree.hasReusedEntries() {
 			s = Section{Key: f.name, Entries: make([]string, len(tree.items))}
 			for i, entry := range tree.items {
-				if s.Entries[i] = entry.part.canonical; !entry.part.reused() {
+				s.Entries[i] = entry.part.canonical
+				if !entry.part.reused() {
 					s.Entries[i], fresh = fresh[0], fresh[1:]
 				}
 			}
@@ -208,12 +210,14 @@ func (b *Bundle) share(p *part, decoded reflect.Value, canonical string) {
 	if p == nil || p.hasProblems {
 		return
 	}
-	if b.parts[p.partKey] = p; p.reused() {
+	b.parts[p.partKey] = p
+	if p.reused() {
 		return
 	}
 	p.decoded = reflect.New(decoded.Type()).Elem()
 	p.decoded.Set(decoded)
-	if p.canonical = p.text; canonical != p.text {
+	p.canonical = p.text
+	if canonical != p.text {
 		p.canonical = strings.Clone(canonical)
 	}
 }

@@ -15,7 +15,7 @@ type Prepared struct {
 	tree  atomic.Pointer[tree]
 }
 
-// Prepare checks that Build accepts c, and saves it from building the names again.
+// Prepare checks that Build accepts c, and keeps the names for that call.
 func Prepare(c Content) (*Prepared, error) {
 	v, err := Build(c, nil)
 	if err != nil {

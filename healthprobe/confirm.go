@@ -118,7 +118,8 @@ func (m *Monitor) noteSpeed(r *Result) {
 	if !r.OK() || r.reused {
 		return
 	}
-	if m.slowShare -= m.slowShare / congestedProbes; r.Phases.Total > slowProbe {
+	m.slowShare -= m.slowShare / congestedProbes
+	if r.Phases.Total > slowProbe {
 		m.slowShare += 1.0 / congestedProbes
 	}
 }

@@ -102,7 +102,8 @@ func (gs *gatewaySet) has(g *Gateway) bool {
 // for most services in a location. It reports whether it has done so.
 func (s *Snapshot) shareGatewaySet(id, other nodeID) bool {
 	a, b := s.nodes[id].gatewaySet, s.nodes[other].gatewaySet
-	if a.location != b.location || a.gateway != b.gateway || a.byHost != b.byHost || !s.gatewaysOf(a).sameGateways(s.gatewaysOf(b)) {
+	sameKind := a.location == b.location && a.gateway == b.gateway && a.byHost == b.byHost && a.minimum == b.minimum
+	if !sameKind || !s.gatewaysOf(a).sameGateways(s.gatewaysOf(b)) {
 		return false
 	}
 	first := nodeID(len(s.plan.Profiles))

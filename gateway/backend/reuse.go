@@ -71,7 +71,8 @@ func (s sharedState) keepEndpoint(key string, e *endpoint) {
 
 func (s sharedState) keepPool(p *pool) {
 	for _, g := range p.groups {
-		if s.cursors[g.cursorKey] = g.cursor; g.comparison == nil {
+		s.cursors[g.cursorKey] = g.cursor
+		if g.comparison == nil {
 			continue
 		}
 		s.comparisons[g.comparisonKey] = g.comparison

@@ -10,6 +10,9 @@ import (
 
 // Data returns the data of a record in zone file syntax, with full names.
 func (r *Record) Data() string {
+	if a, ok := r.RR.(*dns.A); ok && a.A != nil { // most records, so worth a shortcut
+		return a.A.String()
+	}
 	if null, ok := r.RR.(*dns.NULL); ok { // NULL records have no presentation format
 		return fmt.Sprintf(`\# %d %x`, len(null.Data), null.Data)
 	}

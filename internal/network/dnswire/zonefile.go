@@ -55,18 +55,6 @@ func (f *ZoneFile) Check(existing []Name) []RecordError {
 	return sortErrors(errs)
 }
 
-// AppendLine appends a record as a line with its full name and TTL, which inherits nothing from other lines.
-func (f *ZoneFile) AppendLine(out []byte, i int) []byte {
-	r, source, start := &f.Records[i], f.sources[i], len(out)
-	out = r.AppendHeader(out)
-	// Formatting the data is slow, and unnecessary if the entry already has this form.
-	data, same := strings.CutPrefix(source.text, string(out[start:]))
-	if !same || source.origin != f.zones[0] || strings.ContainsAny(data, "\r\n") {
-		data = r.Data()
-	}
-	return append(append(out, data...), '\n')
-}
-
 // AppendHeader appends the name, TTL, class and type of a record in zone file syntax, each followed by a space.
 func (r *Record) AppendHeader(out []byte) []byte {
 	out = strconv.AppendUint(append(append(out, r.Name...), ' '), uint64(r.TTL), 10)

@@ -31,7 +31,7 @@ func TestReusedRecordsEqualParsedOnes(t *testing.T) {
 		}
 		var written []byte
 		for i := range got.Records {
-			written = got.AppendLine(written, i)
+			written = append(got.Records[i].AppendHeader(written), got.Records[i].Data()+"\n"...)
 		}
 		if again := ParseZoneFile(string(written), zones, 1, got); !slices.Equal(texts(again), texts(want)) {
 			t.Fatalf("got %q from\n%s\nwant %q", texts(again), written, texts(want))

@@ -122,7 +122,8 @@ func (z *zoneParser) entry(e entry) {
 		z.fail(e.line, 0, "type and data are missing after the owner %q", token)
 		return
 	}
-	if z.record(e.line, len(token), rest); len(z.records) > len(z.sources) {
+	z.record(e.line, len(token), rest)
+	if len(z.records) > len(z.sources) {
 		z.sources = append(z.sources, source)
 	}
 }

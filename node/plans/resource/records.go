@@ -94,11 +94,11 @@ func (d *Document) replaceRecords(lines map[setKey][]byte, order []setKey) error
 		out = append(out, lines[key]...)
 		delete(lines, key)
 	}
-	for i := range file.Records {
-		if key := (setKey{file.Records[i].Name, file.Records[i].Type}); d.opened[key] != nil {
+	for _, r := range groupedBySet(file.Records) {
+		if key := (setKey{r.Name, r.Type}); d.opened[key] != nil {
 			place(key)
 		} else {
-			out = file.AppendLine(out, i)
+			out = append(append(r.AppendHeader(out), r.Data()...), '\n')
 		}
 	}
 	for _, key := range order {
@@ -106,6 +106,26 @@ func (d *Document) replaceRecords(lines map[setKey][]byte, order []setKey) error
 	}
 	d.root["records"] = string(out)
 	return nil
+}
+
+// groupedRecord is a record with the position of the first record in its set.
+type groupedRecord struct {
+	*dnswire.Record
+	first int
+}
+
+func groupedBySet(records []dnswire.Record) []groupedRecord {
+	out, firsts := make([]groupedRecord, len(records)), make(map[setKey]int, len(records))
+	for i := range records {
+		key := setKey{records[i].Name, records[i].Type}
+		first, known := firsts[key]
+		if !known {
+			first, firsts[key] = i, i
+		}
+		out[i] = groupedRecord{&records[i], first}
+	}
+	slices.SortStableFunc(out, func(a, b groupedRecord) int { return a.first - b.first })
+	return out
 }
 
 func (d *Document) appendRecordSet(out []byte, head dnswire.Record, set object) ([]byte, error) {

@@ -225,3 +225,17 @@ func TestEditsShareResultsButKeepNoEarlierPlan(t *testing.T) {
 	runtime.KeepAlive(b)
 	runtime.KeepAlive(after)
 }
+
+// Primaries of all releases must store the same text for an edit.
+func TestRecordEditRewritesAllRecords(t *testing.T) {
+	document := strings.Replace(firstDocument, "r1 CNAME r0", "r1.gtm.test. 9 IN CNAME r0 ; note\n  r0 A 192.0.2.2", 1)
+	change := api.ResourceChange{Action: api.ActionDelete, Kind: "recordSet", Name: "r0:TXT"}
+	b, err := resource.Apply(firstBundle(t, document, nil), api.ResourceEdit{Changes: []api.ResourceChange{change}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	const want = `"r0.gtm.test. 60 IN A 192.0.2.1\nr0.gtm.test. 60 IN A 192.0.2.2\nr1.gtm.test. 9 IN CNAME r0.gtm.test.\n"`
+	if !strings.Contains(string(b.Document), want) {
+		t.Errorf("got %s, want the records %s", b.Document, want)
+	}
+}

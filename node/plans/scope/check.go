@@ -69,7 +69,7 @@ type change struct {
 // objects lists the objects of both plans in a fixed order.
 func (c change) objects() []object { return c.objectsWith(func(object) bool { return true }) }
 
-// objectsWith lists those that meet a condition.
+// objectsWith lists the objects that meet a condition.
 func (c change) objectsWith(condition func(object) bool) (out []object) {
 	for o := range c.before.content {
 		if condition(o) {

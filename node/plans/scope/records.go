@@ -43,7 +43,7 @@ func (x *Index) ownsRecordSet(profiles []string, set string) bool {
 // records returns the static records of all zones.
 func (x *Index) records() []dnswire.Record { return x.changedRecords(&configs.Service{}) }
 
-// changedRecords returns at least those that another plan lacks.
+// changedRecords returns at least the static records that another plan lacks.
 func (x *Index) changedRecords(other *configs.Service) (all []dnswire.Record) {
 	for i := range x.service.Zones {
 		zone := &x.service.Zones[i]

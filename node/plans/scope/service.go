@@ -31,7 +31,7 @@ func (x *Index) addProfiles() {
 	}
 }
 
-// addDestinations adds those of endpoints and backends, which only Check needs.
+// addDestinations adds the destinations of endpoints and backends, which only Check needs.
 func (x *Index) addDestinations() {
 	x.destinationsOnce.Do(func() {
 		x.addEndpointDestinations()
