@@ -49,7 +49,8 @@ func EntryName(entry string) (name string) {
 func splitSections(text string) (out []Section, ok bool) {
 	s := jsonSplitter{text}
 	ok = s.each('{', '}', func() bool {
-		next, valid := Section{Key: s.key()}, false
+		var valid bool
+		next := Section{Key: s.key()}
 		s.skipSpace()
 		start := s.rest
 		if strings.HasPrefix(start, "[") {

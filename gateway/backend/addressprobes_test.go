@@ -17,7 +17,7 @@ func TestFailingAddresses(t *testing.T) {
 	for _, scheme := range []string{"tcp", "udp"} {
 		w := newEvictionCase(t, scheme, nil)
 		w.names.set("several.example", nil, "192.0.2.1", "192.0.2.2", "192.0.2.3")
-		w.config.Backends[0].URL.Host = "several.example:7"
+		w.config.Backends[0].URL = at(t, scheme+"://several.example:7")
 		w.apply()
 		first := w.dial()
 		for _, step := range []struct {

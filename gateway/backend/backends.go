@@ -88,7 +88,7 @@ func New(o Options) (*Backends, error) {
 
 // Build creates the Set for c and makes it the live Set, so call it after every other
 // step of applying a plan that can fail. If Build returns an error, nothing has
-// changed. c must not be modified afterwards.
+// changed. The values that the backends of c point to must not be modified afterwards.
 //
 // Unchanged backends and pools keep all their state. A backend whose breaker rule
 // changed gets a new circuit breaker, and one whose host changed gets new addresses.
@@ -109,7 +109,7 @@ func (b *Backends) Build(c Config) (*Set, error) {
 	}
 	b.mu.Lock()
 	before, next := b.shared, newSharedState(len(c.Backends))
-	s, err := b.buildSet(c, near, before, next)
+	s, err := b.buildSet(c.clone(), near, before, next)
 	if err != nil {
 		b.mu.Unlock()
 		return nil, err

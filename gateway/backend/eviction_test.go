@@ -4,6 +4,7 @@ import (
 	"context"
 	"net"
 	"net/netip"
+	"net/url"
 	"testing"
 	"time"
 
@@ -82,7 +83,7 @@ func TestEviction(t *testing.T) {
 			w.apply()
 		}, backend.EvictedRemoved},
 		"new URL": {func(w *evictionCase) {
-			w.config.Backends[0].URL.Host = "a.example:8"
+			w.config.Backends[0].URL = &url.URL{Scheme: w.config.Backends[0].URL.Scheme, Host: "a.example:8"}
 			w.apply()
 		}, backend.EvictedRemoved},
 		"address withdrawn": {func(w *evictionCase) {

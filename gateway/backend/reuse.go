@@ -9,6 +9,15 @@ import (
 
 // A new Set takes the endpoints and pools whose settings have not changed from the live one.
 
+// clone returns a copy with its own lists, to which later configurations can be compared.
+func (c Config) clone() Config {
+	c.Backends, c.Pools = slices.Clone(c.Backends), slices.Clone(c.Pools)
+	for i := range c.Pools {
+		c.Pools[i].Members = slices.Clone(c.Pools[i].Members)
+	}
+	return c
+}
+
 // equal is true only if two backends are interchangeable.
 func (b *Backend) equal(o *Backend) bool {
 	plain := b.Name == o.Name && b.Region == o.Region && b.Resolve == o.Resolve && b.Service == o.Service &&
