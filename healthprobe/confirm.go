@@ -79,7 +79,8 @@ func (m *Monitor) repeat(ctx context.Context, w *watch, results chan *attempt, d
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 
-	fast, running, next := w.target.Check.FastInterval, 1, time.NewTimer(delay)
+	fast, next := w.target.Check.FastInterval, time.NewTimer(delay)
+	running, started := 1, 1
 	defer next.Stop()
 	for {
 		select {
@@ -87,8 +88,8 @@ func (m *Monitor) repeat(ctx context.Context, w *watch, results chan *attempt, d
 			return
 		case <-next.C:
 			next.Reset(fast)
-			if (running == 0 || m.mayOverlap(w)) && m.enter(ctx) {
-				running++
+			if (running == 0 || m.mayOverlap(w, started)) && m.enter(ctx) {
+				running, started = running+1, started+1
 				probes.Go(func() { deliver(ctx, results, m.attempt(ctx, w)) })
 			}
 		case a := <-results:
@@ -113,6 +114,11 @@ const (
 	slowProbe       = time.Second
 )
 
+const (
+	crowdedProbes = 1024                   // see mayOverlap
+	lateTimer     = 250 * time.Millisecond // a timer that is later shows that this process is short of CPU time
+)
+
 // noteSpeed updates the moving share of slow successes. The lock is held.
 func (m *Monitor) noteSpeed(r *Result) {
 	if !r.OK() || r.reused {
@@ -128,17 +134,30 @@ func (m *Monitor) noteSpeed(r *Result) {
 // That is assumed until w has a result, because all first probes start within firstSpread. Gateways are
 // exempt, because they are few, and slow servers must not delay the failover of a location.
 func (m *Monitor) congested(w *watch) bool {
-	if w.target.Check.Gateway || len(m.slots) <= congestedProbes {
+	if w.target.probesGateway() || len(m.slots) <= congestedProbes {
 		return false
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.slowShare > 0.5 || w.last.Reason == ReasonUnchecked
+	return m.slowShare > 0.5 || time.Since(m.late) < slowProbe || w.last.Reason == ReasonUnchecked
 }
+
+// probesGateway reports whether t is a gateway's own check, or shares its probes. It is false for the
+// checks that services make of the same addresses, of which there can be thousands.
+func (t Target) probesGateway() bool { return t.Check.Gateway && (t.Node != "" || t.Service != "") }
 
 // mayOverlap reports whether w may get another probe while one is running. Such probes leave half
 // of the slots to the other targets.
-func (m *Monitor) mayOverlap(w *watch) bool { return len(m.slots) < cap(m.slots)/2 && !m.congested(w) }
+//
+// If a great many probes are running, this node or a server has probably stalled, and would find them all
+// waiting. A target then gets only those that are needed to take it down, which is just as fast.
+func (m *Monitor) mayOverlap(w *watch, started int) bool {
+	t := &w.target
+	if len(m.slots) > crowdedProbes && started > t.Check.Tolerated && !t.probesGateway() && t.Shared == "" {
+		return false
+	}
+	return len(m.slots) < cap(m.slots)/2 && !m.congested(w)
+}
 
 // patience returns how long the first probe may take before a second one starts.
 func (m *Monitor) patience(w *watch, suspected bool) time.Duration {

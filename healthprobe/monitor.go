@@ -54,7 +54,8 @@ type Monitor struct {
 	referencesReturned time.Time
 	epoch              uint64 // counts freezes
 	lastBeat           time.Time
-	slowShare          float64 // see noteSpeed
+	slowShare          float64   // see noteSpeed
+	late               time.Time // when a timer last exceeded lateTimer
 
 	around            Surroundings
 	paths             [2]publicPath // by family

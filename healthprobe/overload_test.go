@@ -155,9 +155,32 @@ func TestCongestionDoesNotDelayGateways(t *testing.T) {
 	for range congestedProbes + 1 {
 		m.enter(t.Context())
 	}
-	for _, gateway := range []bool{false, true} {
-		if got := m.mayOverlap(&watch{target: Target{Check: Check{Gateway: gateway}}}); got != gateway {
-			t.Errorf("gateway %v: got overlapping probes %v, want %v", gateway, got, gateway)
+	ofGateway := Check{Gateway: true}
+	for target, want := range map[*Target]bool{
+		{ID: "server"}: false,
+		{ID: "gateway", Check: ofGateway, Node: "a"}:               true,
+		{ID: "pools of a service", Check: ofGateway, Service: "s"}: true,
+		{ID: "own check of a service", Check: ofGateway}:           false,
+	} {
+		if got := m.mayOverlap(&watch{target: *target}, 1); got != want {
+			t.Errorf("%s: got overlapping probes %v, want %v", target.ID, got, want)
 		}
 	}
+}
+
+func TestCrowdedProbesDetectJustAsFast(t *testing.T) {
+	run(t, Options{Concurrency: MaxConcurrency}, initCheck(), 1, func(b *bubble) {
+		pass(time.Minute)
+		b.untilProbe()
+		for range crowdedProbes {
+			b.slots <- struct{}{}
+		}
+		began, before := time.Now(), len(b.startsOf("t0"))
+		b.set(ReasonTimeoutConnect, "t0")
+		b.Suspect("t0")
+		pass(6100 * time.Millisecond)
+		if changes, probes := b.after("t0", began), len(b.startsOf("t0"))-before; len(changes) != 1 || probes != 3 {
+			t.Errorf("got %+v after %d probes, want it down after 3", changes, probes)
+		}
+	})
 }

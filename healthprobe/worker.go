@@ -92,6 +92,11 @@ func (m *Monitor) work(ctx context.Context, w *watch) {
 }
 
 func (m *Monitor) probeOnce(ctx context.Context, w *watch, prompted bool) {
+	if now := time.Now(); now.Sub(w.slot) > lateTimer {
+		m.mu.Lock()
+		m.late = now
+		m.mu.Unlock()
+	}
 	if !m.enter(ctx) {
 		return
 	}
