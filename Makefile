@@ -188,7 +188,7 @@ bench: need-bench build ## run the benchmarks of docs/reference/performance.md
 	e2e/bench/run -dnssec -rounds 5 -duration 500ms
 	e2e/bench/run -flood -duration 10s
 	e2e/bench/size
-	e2e/bench/gateway/run -rounds 15 -duration 200ms
+	e2e/bench/gateway/run
 	e2e/bench/gateway/run -protected -rounds 15 -duration 300ms
 	e2e/bench/l4/run -rounds 5 -duration 300ms
 	e2e/bench/services
