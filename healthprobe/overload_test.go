@@ -172,7 +172,7 @@ func TestCrowdedProbesDetectJustAsFast(t *testing.T) {
 	run(t, Options{Concurrency: MaxConcurrency}, initCheck(), 1, func(b *bubble) {
 		pass(time.Minute)
 		b.untilProbe()
-		for range crowdedProbes {
+		for range crowdedProbes + 1 {
 			b.slots <- struct{}{}
 		}
 		began, before := time.Now(), len(b.startsOf("t0"))
