@@ -2,6 +2,7 @@ package healthprobe
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 )
@@ -72,15 +73,25 @@ func deliver(ctx context.Context, results chan<- *attempt, a attempt) {
 	}
 }
 
+// confirmation is the state of confirm after the first probe has failed or become slow.
+type confirmation struct {
+	suspect
+	running  []int       // the numbers of the probes without a result, in ascending order
+	sent     int         // the number of the latest probe
+	withheld []time.Time // when each probe that a silent server was spared would time out
+	timedOut *attempt    // the latest probe that did
+}
+
 // repeat starts the further probes of confirm after a delay, and judges all results, including the first.
 func (m *Monitor) repeat(ctx context.Context, w *watch, results chan *attempt, delay time.Duration) {
 	var probes sync.WaitGroup
 	defer probes.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+	c := confirmation{suspect: m.joinBacklog(w), running: []int{0}}
+	defer c.leave()
 
 	fast, next := w.target.Check.FastInterval, time.NewTimer(delay)
-	running, started := 1, 1
 	defer next.Stop()
 	for {
 		select {
@@ -88,75 +99,88 @@ func (m *Monitor) repeat(ctx context.Context, w *watch, results chan *attempt, d
 			return
 		case <-next.C:
 			next.Reset(fast)
-			if (running == 0 || m.mayOverlap(w, started)) && m.enter(ctx) {
-				running, started = running+1, started+1
-				probes.Go(func() { deliver(ctx, results, m.attempt(ctx, w)) })
+			if c.admit() && m.enter(ctx) {
+				c.send(ctx, w, &probes, results)
 			}
+			continue
+		case <-c.withheldTimeout():
+			c.judgeWithheld(ctx, w)
 		case a := <-results:
 			m.judge(ctx, w, *a)
-			if !a.Reason.Failure() || !m.probesFast(w) {
+			if !c.continuesAfter(a) {
 				return
 			}
-			if running--; running == 0 {
-				if time.Since(a.At) >= slowProbe && m.congested(w) {
-					return // the schedule provides the next probe
-				}
+			if len(c.running) == 0 {
 				next.Reset(fast - time.Since(a.At))
 			}
+		}
+		if !m.probesFast(w) {
+			return
 		}
 	}
 }
 
-// Probes are congested if more than congestedProbes are running, and most of the last that many
-// successes took longer than slowProbe. A lost network is different, because it causes no successes.
-const (
-	congestedProbes = 128
-	slowProbe       = time.Second
-)
-
-const (
-	crowdedProbes = 1024                   // see mayOverlap
-	lateTimer     = 250 * time.Millisecond // a timer that is later shows that this process is short of CPU time
-)
-
-// noteSpeed updates the moving share of slow successes. The lock is held.
-func (m *Monitor) noteSpeed(r *Result) {
-	if !r.OK() || r.reused {
-		return
+// admit decides whether the probe that is due is sent.
+func (c *confirmation) admit() bool {
+	if len(c.running) == 0 {
+		return true
 	}
-	m.slowShare -= m.slowShare / congestedProbes
-	if r.Phases.Total > slowProbe {
-		m.slowShare += 1.0 / congestedProbes
-	}
-}
-
-// congested reports whether extra probes of w might keep this node or a server with many targets overloaded.
-// That is assumed until w has a result, because all first probes start within firstSpread. Gateways are
-// exempt, because they are few, and slow servers must not delay the failover of a location.
-func (m *Monitor) congested(w *watch) bool {
-	if w.target.probesGateway() || len(m.slots) <= congestedProbes {
+	if slots := c.monitor.slots; len(slots) >= cap(slots)/2 { // the rest is left to the other targets
 		return false
 	}
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return m.slowShare > 0.5 || time.Since(m.late) < slowProbe || w.last.Reason == ReasonUnchecked
+	if !c.nodeOverloaded() && (c.state() == responsive || c.joinSample()) {
+		return true
+	}
+	if c.state() == silent {
+		c.withheld = append(c.withheld, time.Now().Add(c.target.Check.Timeout))
+	}
+	return false
 }
 
-// probesGateway reports whether t is a gateway's own check, or shares its probes. It is false for the
-// checks that services make of the same addresses, of which there can be thousands.
-func (t Target) probesGateway() bool { return t.Check.Gateway && (t.Node != "" || t.Service != "") }
+// send starts a probe. The caller has called enter.
+func (c *confirmation) send(ctx context.Context, w *watch, probes *sync.WaitGroup, results chan<- *attempt) {
+	c.sent++
+	number := c.sent
+	c.running = append(c.running, number)
+	probes.Go(func() {
+		a := c.monitor.attempt(ctx, w)
+		a.number = number
+		deliver(ctx, results, a)
+	})
+}
 
-// mayOverlap reports whether w may get another probe while one is running. Such probes leave half
-// of the slots to the other targets.
-//
-// If a great many probes are running, this node or a server has probably stalled, and would find them all
-// waiting. A target then gets only those that are needed to take it down, which is just as fast.
-func (m *Monitor) mayOverlap(w *watch, started int) bool {
-	t := &w.target
-	if len(m.slots) > crowdedProbes && started > t.Check.Tolerated && !t.probesGateway() && t.Shared == "" {
+// continuesAfter records the result of a probe, and reports whether another one is needed before the next slot.
+func (c *confirmation) continuesAfter(a *attempt) bool {
+	if a.OK() && !a.reused {
+		c.succeeded(a.number != c.running[0])
+	}
+	if !a.Reason.Failure() {
 		return false
 	}
-	return len(m.slots) < cap(m.slots)/2 && !m.congested(w)
+	c.running = slices.DeleteFunc(c.running, func(n int) bool { return n == a.number })
+	if time.Since(a.At) < c.target.Check.Timeout {
+		return true
+	}
+	c.timedOut = a
+	return c.state() != queueing
+}
+
+// withheldTimeout fires when the oldest withheld probe would time out, but not before a real one has.
+func (c *confirmation) withheldTimeout() <-chan time.Time {
+	if len(c.withheld) == 0 || c.timedOut == nil {
+		return nil
+	}
+	return time.After(time.Until(c.withheld[0]))
+}
+
+// judgeWithheld counts the oldest withheld probe as a failure, unless the server has responded meanwhile.
+func (c *confirmation) judgeWithheld(ctx context.Context, w *watch) {
+	a := *c.timedOut
+	a.At = c.withheld[0].Add(-c.target.Check.Timeout)
+	c.withheld = c.withheld[1:]
+	if c.state() == silent {
+		c.monitor.judge(ctx, w, a)
+	}
 }
 
 // patience returns how long the first probe may take before a second one starts.

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net/netip"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -54,8 +55,8 @@ type Monitor struct {
 	referencesReturned time.Time
 	epoch              uint64 // counts freezes
 	lastBeat           time.Time
-	slowShare          float64   // see noteSpeed
-	late               time.Time // when a timer last exceeded lateTimer
+	backlogs           map[netip.AddrPort]*backlog // by server
+	late               time.Time                   // when a timer last exceeded lateTimer
 
 	around            Surroundings
 	paths             [2]publicPath // by family
@@ -81,6 +82,7 @@ func New(o Options) (*Monitor, error) {
 		quit:       make(chan struct{}),
 		jobs:       make(chan func()),
 		watches:    make(map[TargetID]*watch),
+		backlogs:   make(map[netip.AddrPort]*backlog),
 
 		reconnected: map[routing.LocationName]time.Time{},
 	}

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math/rand/v2"
+	"net/netip"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -50,6 +52,11 @@ func (q *queueProber) Probe(ctx context.Context, t Target) Result {
 	if wait > t.Check.Timeout {
 		r.Reason = ReasonTimeoutHeaders
 	}
+	return waitFor(ctx, r)
+}
+
+// waitFor returns a result after the time that its probe takes.
+func waitFor(ctx context.Context, r Result) Result {
 	select {
 	case <-time.After(r.Phases.Total):
 	case <-ctx.Done():
@@ -78,13 +85,19 @@ func startBusyServer(t *testing.T, check Check, nodes, targets, percent int) *bu
 	t.Helper()
 	s := &busyServer{}
 	s.cost = time.Duration(int64(check.Interval) * int64(percent) / int64(100*nodes*targets))
+	s.startNodes(t, s, check, nodes, targets)
+	return s
+}
+
+func (s *busyServer) startNodes(t *testing.T, prober Prober, check Check, nodes, targets int) {
+	t.Helper()
 	var all []Target
 	for i := range targets {
 		all = append(all, Target{ID: TargetID(fmt.Sprint(i)), Host: "a.test", Check: check})
 	}
 	for i := range nodes {
 		m, err := New(Options{
-			Node: fmt.Sprint("n", i), Location: "a", Prober: s, Concurrency: MaxConcurrency,
+			Node: fmt.Sprint("n", i), Location: "a", Prober: prober, Concurrency: MaxConcurrency,
 			Logger: slog.New(slog.DiscardHandler), Changed: s.count,
 		})
 		if err == nil {
@@ -99,7 +112,6 @@ func startBusyServer(t *testing.T, check Check, nodes, targets, percent int) *bu
 			}
 		})
 	}
-	return s
 }
 
 func overlappingCheck(interval, timeout time.Duration) Check {
@@ -151,36 +163,144 @@ func TestRecoveryFromALongStall(t *testing.T) {
 }
 
 func TestCongestionDoesNotDelayGateways(t *testing.T) {
-	m := &Monitor{slots: make(chan struct{}, MaxConcurrency), slowShare: 1}
-	for range congestedProbes + 1 {
-		m.enter(t.Context())
-	}
-	ofGateway := Check{Gateway: true}
-	for target, want := range map[*Target]bool{
-		{ID: "server"}: false,
-		{ID: "gateway", Check: ofGateway, Node: "a"}:               true,
-		{ID: "pools of a service", Check: ofGateway, Service: "s"}: true,
-		{ID: "own check of a service", Check: ofGateway}:           false,
+	ofGateway := Check{Gateway: true, FastInterval: time.Second}
+	for cause, congest := range map[string]func(*Monitor){
+		"node": func(m *Monitor) {
+			for range manyProbes + 1 {
+				m.slots <- struct{}{}
+			}
+			m.late = time.Now()
+		},
+		"server": func(m *Monitor) {
+			for i := range manySuspects {
+				s := m.joinBacklog(&watch{target: Target{ID: TargetID(fmt.Sprint(i)), Check: ofGateway}})
+				s.joinSample()
+			}
+		},
 	} {
-		if got := m.mayOverlap(&watch{target: *target}, 1); got != want {
-			t.Errorf("%s: got overlapping probes %v, want %v", target.ID, got, want)
+		for target, want := range map[*Target]bool{
+			{ID: "server", Check: Check{FastInterval: time.Second}}:    false,
+			{ID: "gateway", Check: ofGateway, Node: "a"}:               true,
+			{ID: "pools of a service", Check: ofGateway, Service: "s"}: true,
+			{ID: "own check of a service", Check: ofGateway}:           false,
+		} {
+			clocktest.Bubble(t, func(t *testing.T) {
+				m := &Monitor{slots: make(chan struct{}, MaxConcurrency), backlogs: map[netip.AddrPort]*backlog{}}
+				congest(m)
+				c := confirmation{suspect: m.joinBacklog(&watch{target: *target}), running: []int{0}}
+				if got := c.admit(); got != want {
+					t.Errorf("busy %s, %s: got overlapping probes %v, want %v", cause, target.ID, got, want)
+				}
+			})
 		}
 	}
 }
 
+// However many targets of a server hang, each is detected as quickly as if it were the only one.
 func TestCrowdedProbesDetectJustAsFast(t *testing.T) {
+	const targets = 300
+	for _, hanging := range []int{1, manySuspects, manySuspects + 1, targets / 2, targets - 1, targets} {
+		run(t, Options{Concurrency: MaxConcurrency}, initCheck(), targets, func(b *bubble) {
+			pass(time.Minute)
+			began, probes := time.Now(), 0
+			for i := range hanging {
+				probes -= len(b.startsOf(target(i)))
+				b.set(ReasonTimeoutHeaders, target(i))
+				b.Suspect(target(i))
+			}
+			pass(6100 * time.Millisecond)
+			for i := range hanging {
+				probes += len(b.startsOf(target(i)))
+				if changes := b.after(target(i), began); len(changes) != 1 {
+					t.Errorf("%d hang: got the changes %+v of %s, want it down", hanging, changes, target(i))
+				}
+			}
+			if hanging >= targets/2 && probes > 3*hanging {
+				t.Errorf("%d hang: got %d probes, want at most 3 for each", hanging, probes)
+			}
+		})
+	}
+}
+
+// lossyProber loses a percentage of the probes.
+type lossyProber struct {
+	mu      sync.Mutex
+	percent int
+	random  *rand.Rand
+}
+
+func (l *lossyProber) lose(percent int, during time.Duration) {
+	l.mu.Lock()
+	l.percent = percent
+	l.mu.Unlock()
+	pass(during)
+}
+
+func (l *lossyProber) Probe(ctx context.Context, t Target) Result {
+	r := Result{At: time.Now(), Reason: ReasonOK, Answered: true, Phases: Phases{Total: 400 * time.Millisecond}}
+	l.mu.Lock()
+	if l.random.IntN(100) < l.percent {
+		r.Reason, r.Phases.Total = ReasonTimeoutHeaders, t.Check.Timeout
+	}
+	l.mu.Unlock()
+	return waitFor(ctx, r)
+}
+
+func TestCrowdedProbesTolerateLoss(t *testing.T) {
+	for percent, during := range map[int]time.Duration{10: time.Minute, 15: 20 * time.Second, 100: 5 * time.Second} {
+		clocktest.Bubble(t, func(t *testing.T) {
+			network, server := &lossyProber{random: rand.New(rand.NewPCG(1, 2))}, &busyServer{}
+			server.startNodes(t, network, initCheck(), 1, 5000)
+			network.lose(0, 10*time.Second)
+			network.lose(percent, during)
+			network.lose(0, 10*time.Second)
+			if outages := server.outages.Load(); outages > 0 {
+				t.Errorf("%d %% for %v: got %d outages, want none", percent, during, outages)
+			}
+		})
+	}
+}
+
+// A stall that is shorter than the timeout takes nothing down. After any stall, the queue is gone
+// in at most three times as long as without fast probes.
+func TestFastProbesDoNotProlongAStall(t *testing.T) {
+	for _, targets := range []int{100, 400} {
+		for _, percent := range []int{30, 60, 80} {
+			for _, stall := range []time.Duration{4 * time.Second, 8 * time.Second, 20 * time.Second} {
+				clocktest.Bubble(t, func(t *testing.T) {
+					server := startBusyServer(t, initCheck(), 3, targets, percent)
+					pass(90 * time.Second)
+					server.enqueue(stall)
+					pass(3 * stall * 100 / time.Duration(100-percent))
+					outages, down, queue := server.outages.Load(), server.down.Load(), server.enqueue(0)
+					if down > 0 || queue > time.Second || outages > 0 && stall < initCheck().Timeout {
+						t.Errorf("%d targets at %d %%, stalled for %v: got %d outages, %d targets down and a queue of %v",
+							targets, percent, stall, outages, down, queue)
+					}
+				})
+			}
+		}
+	}
+}
+
+func TestLateTimerShowsOverload(t *testing.T) {
 	run(t, Options{Concurrency: MaxConcurrency}, initCheck(), 1, func(b *bubble) {
-		pass(time.Minute)
-		b.untilProbe()
-		for range crowdedProbes + 1 {
+		for range manyProbes + 1 {
 			b.slots <- struct{}{}
 		}
-		began, before := time.Now(), len(b.startsOf("t0"))
-		b.set(ReasonTimeoutConnect, "t0")
-		b.Suspect("t0")
-		pass(6100 * time.Millisecond)
-		if changes, probes := b.after("t0", began), len(b.startsOf("t0"))-before; len(changes) != 1 || probes != 3 {
-			t.Errorf("got %+v after %d probes, want it down after 3", changes, probes)
+		w := &watch{target: Target{ID: "late", Check: initCheck()}}
+		w.plan = newSchedule("n", "late", time.Minute, false, time.Now())
+		s := b.joinBacklog(w)
+		for _, delay := range []time.Duration{0, 2 * lateTimer, lateTimer / 2} {
+			pass(time.Minute)
+			w.slot = time.Now().Add(-delay)
+			ctx, cancel := context.WithCancel(context.Background())
+			cancel()
+			w.tracker = b.watches["t0"].tracker
+			b.probeOnce(ctx, w, false)
+			if got, want := s.nodeOverloaded(), delay > lateTimer; got != want {
+				t.Errorf("a timer is %v late: got overloaded %v, want %v", delay, got, want)
+			}
 		}
 	})
 }

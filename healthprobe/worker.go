@@ -116,6 +116,7 @@ func (m *Monitor) probeOnce(ctx context.Context, w *watch, prompted bool) {
 // attempt is the result of a probe, with the state of this node when the probe began.
 type attempt struct {
 	Result
+	number   int    // of earlier probes in the same confirmation
 	epoch    uint64 // number of freezes
 	queries  arrivals.Times
 	inferred bool // the result comes from what this node knows, not from the target
@@ -215,7 +216,6 @@ func (m *Monitor) receive(w *watch, r Result, epoch uint64) (since time.Time, do
 		return time.Time{}, false, true
 	}
 	w.last, w.trouble = r, Result{}
-	m.noteSpeed(&r)
 	m.recount(w)
 	if !m.references.configured() || !r.unanswered() {
 		return time.Time{}, false, true
