@@ -39,13 +39,14 @@ func (s *Server) openProbes() (err error) {
 	return err
 }
 
-// setProbes replaces the probes. It leaves out invalid ones, because the monitor would reject the whole set.
-func (s *Server) setProbes(all []healthprobe.Target) {
+// setProbes replaces the probes, and reports whether they may have changed. It leaves out invalid ones,
+// because the monitor would reject the whole set.
+func (s *Server) setProbes(all []healthprobe.Target) (changed bool) {
 	var invalid []api.Problem
 	local := s.localProbes(all)
 	if s.probes.Watches(local) {
 		s.invalidProbes.Store(nil)
-		return
+		return false
 	}
 	valid := slices.DeleteFunc(local, func(t healthprobe.Target) bool {
 		err := t.Validate()
@@ -60,6 +61,7 @@ func (s *Server) setProbes(all []healthprobe.Target) {
 	if err := s.probes.SetTargets(valid); err != nil { // the node is stopping
 		s.opts.Logger.Error("backends not probed", "error", err)
 	}
+return true
 }
 
 func cannotProbe(name, why string) api.Problem {
@@ -84,11 +86,6 @@ func (s *Server) healthChanged(t healthprobe.Transition) {
 		e.Began = api.Instant(t.First)
 	}
 	s.opts.Record(e)
-}
-
-func (s *Server) hasInvalidProbes() bool {
-	invalid := s.invalidProbes.Load()
-	return invalid != nil && len(*invalid) > 0
 }
 
 // FollowProbes passes the probe results to the pools.
