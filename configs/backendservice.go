@@ -23,7 +23,8 @@ func (c *compiler) backendService(d *BackendDocument, b *backend.Backend, p *pat
 	if d.ServicePort != "" && !c.pattern(`^`+kubernetesLabel+`$`).MatchString(d.ServicePort) {
 		c.r.fail(p.key("servicePort"), "%s is not a valid port name; use up to 63 lower-case letters, digits and hyphens", quote(d.ServicePort))
 	}
-	host := c.pattern(`^(` + kubernetesLabel + `)(?:\.(` + kubernetesLabel + `)(?:\.svc(?:\..*)?)?)?$`).FindStringSubmatch(lower(b.URL.Hostname()))
+	pattern := c.pattern(`^(` + kubernetesLabel + `)(?:\.(` + kubernetesLabel + `)(?:\.svc(?:\..*)?)?)?$`)
+	host := pattern.FindStringSubmatch(lower(b.URL.Hostname()))
 	if host == nil {
 		c.r.fail(p.key("url"), "host %s does not name a Kubernetes Service; use NAME, NAME.NAMESPACE or NAME.NAMESPACE.svc.cluster.local", quote(b.URL.Hostname()))
 		return backend.Service{}

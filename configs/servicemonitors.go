@@ -34,7 +34,9 @@ func (c *compiler) serviceMonitors(endpoints []*probedEndpoint) {
 		own = c.appendOwnChecks(own[:0], e, addresses[e.Location], gateways)
 		own = e.appendPoolChecks(own, addresses[e.Location], keys[e.profile])
 		if len(own) > 0 && len(c.out.Monitors)+len(own) > healthprobe.MaxTargets { // registering a gateway must not make the document invalid
-			c.r.warn(c.origins[e.profile].at, "the plan has reached the limit of %d targets, so endpoint %s and all later ones follow the status of their location instead of their own health", healthprobe.MaxTargets, e.id)
+			c.r.warn(c.origins[e.profile].at, "the plan has reached the limit of %d targets, "+
+				"so endpoint %s and all later ones follow the status of their location instead of their own health",
+				healthprobe.MaxTargets, e.id)
 			return
 		}
 		e.OwnHealth, c.out.Monitors = len(own) > 0, append(c.out.Monitors, own...)

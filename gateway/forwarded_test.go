@@ -165,7 +165,8 @@ func TestLoop(t *testing.T) {
 	addr = g.Addrs()[0].String()
 	res, _ := get(t, h1(t), "http://"+addr)
 	if res.StatusCode != http.StatusLoopDetected || res.Header.Get("Meridian-Reason") != "loop" || rounds != headers.MaxPasses {
-		t.Errorf("got %d %q after %d rounds, want 508 loop after %d", res.StatusCode, res.Header.Get("Meridian-Reason"), rounds, headers.MaxPasses)
+		t.Errorf("got %d %q after %d rounds, want 508 loop after %d", res.StatusCode, res.Header.Get("Meridian-Reason"),
+			rounds, headers.MaxPasses)
 	}
 	if got := res.Header["Via"]; len(got) != headers.MaxPasses {
 		t.Errorf("got Via %q, want %d", got, headers.MaxPasses)

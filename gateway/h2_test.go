@@ -248,13 +248,16 @@ func TestHTTP2Abuse(t *testing.T) {
 			}
 			return h.framer.WriteRSTStream(h.stream-2, http2.ErrCodeCancel)
 		}, math.MaxInt64, func(c stats.Counts) uint64 { return c.ResetsClosed }},
-		"pings": {many(func(h *h2raw) error { return h.framer.WritePing(false, [8]byte{}) }), clientconn.MaxOverhead / 32, chatterClosed}, // fewer than net/http queues replies for
+		// Fewer than net/http queues replies for.
+		"pings": {many(func(h *h2raw) error { return h.framer.WritePing(false, [8]byte{}) }), clientconn.MaxOverhead / 32,
+			chatterClosed},
 		"unknown frames": {many(func(h *h2raw) error {
 			return h.framer.WriteRawFrame(0xee, 0, 0, make([]byte, 1000))
 		}), clientconn.MaxOverhead / 8, chatterClosed},
 	} {
 		t.Run(name, func(t *testing.T) {
-			g := startWith(t, Options{Router: routeFunc(here), Limits: Limits{Streams: 100}, Local: backend}, func(g *Gateway) { g.frontends[0].listener.OverheadLimit = c.debt })
+			g := startWith(t, Options{Router: routeFunc(here), Limits: Limits{Streams: 100}, Local: backend},
+				func(g *Gateway) { g.frontends[0].listener.OverheadLimit = c.debt })
 			flooded(t, g.Addrs()[0].String(), c.flood)
 			if n := len(begun); n > 1000 {
 				t.Errorf("%d requests were begun", n)
@@ -297,7 +300,8 @@ func flooded(t *testing.T, addr string, send flood) {
 // TestPenalty checks that new connections are delayed after a client was disconnected
 // for abuse.
 func TestPenalty(t *testing.T) {
-	g := startWith(t, Options{Router: routeFunc(here), Local: mirror{}}, func(g *Gateway) { g.frontends[0].listener.OverheadLimit = 1 << 10 })
+	g := startWith(t, Options{Router: routeFunc(here), Local: mirror{}},
+		func(g *Gateway) { g.frontends[0].listener.OverheadLimit = 1 << 10 })
 	begun := time.Now()
 	h := rawH2(t, g.Addrs()[0].String())
 	for g.Counts().ChatterClosed == 0 && h.times(1000, func(h *h2raw) error { return h.framer.WritePing(false, [8]byte{}) }) == nil {

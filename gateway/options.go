@@ -28,7 +28,9 @@ import (
 type Options struct {
 	Listen       []Listener
 	Certificates []servercert.Files // for TLS listeners; the first is the default for names that have no certificate
-	Relays       net.Listener       // accepts connections from authenticated peers and is closed by Shutdown; if nil, the node accepts no relayed requests
+	// Relays accepts connections from authenticated peers and is closed by Shutdown.
+	// If it is nil, the node accepts no relayed requests.
+	Relays net.Listener
 
 	// Issued returns the certificate that was issued for the service, like
 	// tls.Config.certs.Get. It is called in every handshake for a name that no

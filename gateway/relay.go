@@ -176,7 +176,8 @@ func parseRelayHeader(values []string) (Arrival, error) {
 		return Arrival{}, fmt.Errorf("invalid Meridian-Relay header: scheme is %q, but must be http or https", a.Scheme)
 	}
 	if !headers.ValidRequestID(a.ID) {
-		return Arrival{}, fmt.Errorf("invalid Meridian-Relay header: id is %q, but must consist of 1 to %d letters, digits, hyphens, underscores and dots", a.ID, headers.MaxID)
+		return Arrival{}, fmt.Errorf("invalid Meridian-Relay header: id is %q, but must consist of 1 to %d letters, digits, "+
+			"hyphens, underscores and dots", a.ID, headers.MaxID)
 	}
 	return a, nil
 }

@@ -166,7 +166,8 @@ func compareRelayed(t *testing.T, p *relayPair, client *http.Client, change func
 			t.Errorf("request %d: got X-Forwarded-For %q, want %q at its end", i, got[i].Header.Get("X-Forwarded-For"), want)
 		}
 		for name := range got[i].Header {
-			if headers.Scan(http.Header{name: nil}).Internal || name == "X-Secret" || name == "Upgrade" || name == "Http2-Settings" || name == "Keep-Alive" {
+			if headers.Scan(http.Header{name: nil}).Internal || name == "X-Secret" || name == "Upgrade" ||
+				name == "Http2-Settings" || name == "Keep-Alive" {
 				t.Errorf("request %d: field %s came through", i, name)
 			}
 		}
@@ -463,7 +464,8 @@ func TestClientGoesAway(t *testing.T) {
 			<-ended
 			wg.Wait()
 			eventually(t, "the account has it", func() bool { return p.off.Counts().Outcomes[stats.OutcomeRelayed].Aborted == 1 })
-			eventually(t, "it counts as abandoned", func() bool { return p.off.Counts().Clients == stats.ClientCounts{Requests: 1, Abandoned: 1} })
+			eventually(t, "it counts as abandoned",
+				func() bool { return p.off.Counts().Clients == stats.ClientCounts{Requests: 1, Abandoned: 1} })
 			if got := p.off.Counts().Outcomes[stats.OutcomeRelayed].Errors; got != 0 {
 				t.Errorf("got %d errors, want 0", got)
 			}

@@ -88,7 +88,8 @@ func TestSlowClients(t *testing.T) {
 	}
 	c = dial(t, g)
 	fmt.Fprint(c, "GET / HTTP/1.1\r\nHost: x\r\n\r\nGET /big HTTP/1.1\r\nHost: x\r\n\r\n")
-	eventually(t, "a second answer that nobody reads is given up", func() bool { return g.Counts().Outcomes[stats.OutcomeHere].Aborted > 1 })
+	eventually(t, "a second answer that nobody reads is given up",
+		func() bool { return g.Counts().Outcomes[stats.OutcomeHere].Aborted > 1 })
 }
 
 // endless reads zeros.

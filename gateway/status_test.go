@@ -44,7 +44,8 @@ func TestStatusPaths(t *testing.T) {
 	if res.StatusCode != http.StatusMethodNotAllowed {
 		t.Errorf("POST: got %d, want 405", res.StatusCode)
 	}
-	if c := p.off.Counts(); c.Outcomes[stats.OutcomeRelayed].Requests != 0 || c.Outcomes[stats.OutcomeStatus].Requests != 7 || c.Outcomes[stats.OutcomeStatus].Errors != 0 {
+	if c := p.off.Counts(); c.Outcomes[stats.OutcomeRelayed].Requests != 0 ||
+		c.Outcomes[stats.OutcomeStatus].Requests != 7 || c.Outcomes[stats.OutcomeStatus].Errors != 0 {
 		t.Errorf("got %+v, want 7 status requests, none relayed, none an error", c.Outcomes)
 	}
 }

@@ -107,7 +107,8 @@ func openStream(ctx context.Context, c net.Conn, s Stream) (net.Conn, error) {
 }
 
 func requestUpgrade(c net.Conn, s Stream) (net.Conn, error) {
-	_, err := fmt.Fprintf(c, "GET / HTTP/1.1\r\nHost: %s\r\nConnection: Upgrade\r\nUpgrade: %s\r\n%s: %s\r\n\r\n", peerlink.Host, protocolStream, headerStream, s.encode())
+	_, err := fmt.Fprintf(c, "GET / HTTP/1.1\r\nHost: %s\r\nConnection: Upgrade\r\nUpgrade: %s\r\n%s: %s\r\n\r\n",
+		peerlink.Host, protocolStream, headerStream, s.encode())
 	if err != nil {
 		return nil, err
 	}

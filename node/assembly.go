@@ -262,8 +262,9 @@ func (n *assembly) newViews() error {
 		Self: members.Describe(c, n.options.Version), Started: n.group.Started(), DataDir: c.DataDir, Probe: c.Probe, Cluster: c.Cluster,
 		Snapshots: n.current, Registry: n.members, Peers: n.members, Leaving: n.self.Leaving, Keys: n.gossipKeys, Records: n.records, Rows: n.observer.Rows(),
 		Plans: n.plans.Status, Primary: n.plans.Role.Primary, Promote: n.plans.Editor.Promote,
-		Overrides: n.overrides, Secrets: n.secrets, Edge: n.edge, Unassigned: n.router.Unassigned, Gateways: n.inspector, Journal: n.journal,
-		DNS: n.dns.Server(), Gateway: n.edge.Gateway(), Prober: n.observer.Prober(), Steering: n.gates,
+		Overrides: n.overrides, Secrets: n.secrets, Edge: n.edge, Unassigned: n.router.Unassigned, Gateways: n.inspector,
+		Journal: n.journal,
+		DNS:     n.dns.Server(), Gateway: n.edge.Gateway(), Prober: n.observer.Prober(), Steering: n.gates,
 		Readiness: n.readiness.State, Slow: n.observer.Slow, Units: n.scaling.Summary, Headroom: n.headroom.Losses, NoteSteering: n.names.NoteSteering,
 		TimeFor:   n.clocks.TimeFor,
 		AdminAddr: n.AdminAddr, // the admin API is created later, because it serves these views
@@ -294,13 +295,15 @@ func (n *assembly) newAdmin() (err error) {
 		Profiles: n.views, Locations: n.views, Location: n.views, Names: n.views, Zone: n.dns.Delegation(), Events: n.journal, Timeline: n.timeline,
 		Switches: n.overrides, Changes: n.overrides, Subscriptions: n.subscriptions,
 		Plan: n.plans.Status, PlanEdit: n.plans.Editor, Resources: n.plans.Editor, PlanHistory: n.plans.Archive,
-		Nodes: n.views, Cluster: n.views, Secrets: n.secrets, Tokens: n.secrets, Owners: n.plans.Ownership, Records: n.challenges, Matrix: n.views,
+		Nodes: n.views, Cluster: n.views, Secrets: n.secrets, Tokens: n.secrets, Owners: n.plans.Ownership,
+		Records: n.challenges, Matrix: n.views,
 		Drills: n.drills, Reports: n.drills, Backends: n.inspector, Listeners: n.inspector, Requests: n.inspector, Forecasts: n.forecasts,
 		Autoscale: n.scaling, Certificates: n.certs, Notified: n.notices, Cache: n.inspector, DNSSEC: n.dnssec,
 		Traffic: n.load, Steering: n.steering, Places: n.views, APIs: n.views, Latency: learned, LatencyEdit: learned, Backup: n.backups(),
 		Identities: n.access,
 	}
-	sources.Discard = discard.Command{Node: n.config.Name, Records: n.records, Registry: n.members, Primary: n.plans.Role.Primary, Event: n.journal.Event}.Run
+	sources.Discard = discard.Command{Node: n.config.Name, Records: n.records, Registry: n.members,
+		Primary: n.plans.Role.Primary, Event: n.journal.Event}.Run
 	sources.Audit = n.auditCopies.Query
 	sources.BGP = n.routes
 	sources.Incidents = n.incidents()

@@ -57,7 +57,8 @@ func TestRestoreAfterTotalLoss(t *testing.T) {
 	c.allServe(t, "192.0.2.2")
 	for _, r := range c.list {
 		wait(t, r.name+" has the records and one primary", func() bool {
-			return r.plans.Role.Primary() == us.records.ID() && r.current.Load().Assess("japaneast").OutOfService() && len(must[[]api.Secret](t)(r.secrets.Secrets(t.Context()))) == 1
+			return r.plans.Role.Primary() == us.records.ID() && r.current.Load().Assess("japaneast").OutOfService() &&
+				len(must[[]api.Secret](t)(r.secrets.Secrets(t.Context()))) == 1
 		})
 		if got := serial(t, r.Node); got != before || len(r.members.Registered()) != 3 {
 			t.Errorf("%s: got serial %d and %d nodes, want %d and 3", r.name, got, len(r.members.Registered()), before)

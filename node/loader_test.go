@@ -198,7 +198,9 @@ func TestReload(t *testing.T) {
 	if got := problem(status(t, n), "plan_rejected"); events != 1 || !strings.Contains(got, "service.yaml:8:10") || !strings.Contains(got, "plan 1 is still active") {
 		t.Errorf("bad document twice: got %d events and problem %q", events, got)
 	}
-	if r := must[api.PlanState](t)(n.plans.Status.Plan(t.Context())).Rejected; r == nil || !strings.Contains(r.Why, "service.yaml:8:10") || r.File != w.path("service.yaml") || r.Since.Before(n.group.Started().Truncate(0)) {
+	if r := must[api.PlanState](t)(n.plans.Status.Plan(t.Context())).Rejected; r == nil ||
+		!strings.Contains(r.Why, "service.yaml:8:10") || r.File != w.path("service.yaml") ||
+		r.Since.Before(n.group.Started().Truncate(0)) {
 		t.Errorf("bad document: the plan shows %+v", r)
 	}
 	w.write(t, "service.yaml", plain("192.0.2.9"))

@@ -182,7 +182,8 @@ func testSafetyChecks(t *testing.T, c *regionSet) {
 		{catalogue.CheckEmptyAnswer, "trafficRoutingMethod: Performance, ttl: 1}", "trafficRoutingMethod: Priority, ttl: 1, endpoints: [{name: a, target: 192.0.2.9, endpointStatus: Disabled}]}"},
 	} {
 		before := writer.seq()
-		check := must[api.PlanCheck](t)(writer.Node.plans.Status.CheckPlan(t.Context(), api.Bundle{Document: strings.Replace(threePlaces, tt.old, tt.next, 1)}))
+		check := must[api.PlanCheck](t)(writer.Node.plans.Status.CheckPlan(t.Context(),
+			api.Bundle{Document: strings.Replace(threePlaces, tt.old, tt.next, 1)}))
 		if check.OK || !slices.ContainsFunc(check.Rules, func(s string) bool { return strings.HasPrefix(s, tt.rule) }) {
 			t.Errorf("%s: check says %+v", tt.rule, check)
 		}
@@ -202,7 +203,8 @@ func testSafetyChecks(t *testing.T, c *regionSet) {
 	if _, err = writer.Node.plans.Editor.PutPlan(t.Context(), api.Bundle{Document: two}, "", terms); err != nil {
 		t.Errorf("bypassed: got %v", err)
 	}
-	if _, err = writer.Node.plans.Editor.PutPlan(t.Context(), api.Bundle{Document: strings.ReplaceAll(two, "192.0.2.10", "192.0.2.17")}, "", operatorTerms()); err != nil {
+	if _, err = writer.Node.plans.Editor.PutPlan(t.Context(),
+		api.Bundle{Document: strings.ReplaceAll(two, "192.0.2.10", "192.0.2.17")}, "", operatorTerms()); err != nil {
 		t.Errorf("a plan that leaves no fewer than there were: got %v", err)
 	}
 	terms.Bypass = []string{catalogue.CheckDegraded}
@@ -337,7 +339,8 @@ func TestPromoteOverRefusedPlan(t *testing.T) {
 			c.down(t, eu)
 			terms := api.ChangeOptions{By: "alice", Wait: api.WaitNone}
 			older := us.plan(t).Version
-			must[api.Change](t)(us.plans.Editor.EditPlan(t.Context(), api.PlanEdit{Add: &api.LocationOrder{Name: "Brazil South"}}, "", terms))
+			must[api.Change](t)(us.plans.Editor.EditPlan(t.Context(),
+				api.PlanEdit{Add: &api.LocationOrder{Name: "Brazil South"}}, "", terms))
 			newest := us.plan(t).Version
 			c.up(t, eu)
 			wait(t, "eu-1 refusing the plan", func() bool { return strings.Contains(statusOf(t, eu.Node, "plan_refused"), errFarAway.Error()) })

@@ -175,7 +175,8 @@ func TestCopiedDataDirectory(t *testing.T) {
 					t.Errorf("got %+v, want %s at %s to be reachable as %s", witness.members.Reachable(), owner.name, owner.advertise, id)
 				}
 				if witness.plans.Role.Primary() != primary || owner.records.Cloned() {
-					t.Errorf("got the primary %s and a reported clone = %t, want %s and none", witness.plans.Role.Primary(), owner.records.Cloned(), primary)
+					t.Errorf("got the primary %s and a reported clone = %t, want %s and none", witness.plans.Role.Primary(),
+						owner.records.Cloned(), primary)
 				}
 			})
 		})

@@ -69,7 +69,8 @@ func (s *Snapshot) SameInputs(prev *Snapshot, id ProfileID) bool {
 		return false
 	}
 	for i, l := range n.homes {
-		if !s.profile[id].endpoints[i].input.Equal(&prev.profile[old].endpoints[i].input) || l != NoLocation && !s.locations[l].equal(&prev.locations[l]) {
+		if !s.profile[id].endpoints[i].input.Equal(&prev.profile[old].endpoints[i].input) ||
+			l != NoLocation && !s.locations[l].equal(&prev.locations[l]) {
 			return false
 		}
 	}

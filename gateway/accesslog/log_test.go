@@ -70,7 +70,8 @@ func FuzzLogString(f *testing.F) {
 		if err := json.Unmarshal(line, &back); err != nil || bytes.ContainsAny(line, "\n\r\x00") {
 			t.Fatalf("%v in %q", err, line)
 		}
-		if want := strings.ToValidUTF8(s, "\ufffd"); len(back) < len(want) || strings.ReplaceAll(back, "\ufffd", "") != strings.ReplaceAll(want, "\ufffd", "") {
+		if want := strings.ToValidUTF8(s, "\ufffd"); len(back) < len(want) ||
+			strings.ReplaceAll(back, "\ufffd", "") != strings.ReplaceAll(want, "\ufffd", "") {
 			t.Fatalf("got %q of %q", back, s)
 		}
 	})

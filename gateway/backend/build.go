@@ -27,7 +27,8 @@ func (b *Backends) buildSet(c Config, near map[string]int, before, next sharedSt
 			return nil, fmt.Errorf("backend %q: %w", cfg.Name, err)
 		}
 		s.endpoints = append(s.endpoints, e)
-		s.targets[key] = &Target{name: cfg.Name, kind: e.origin.config.kind, single: e, budget: budgetFor(key, c.RetryBudget, before, next), counts: e.counts}
+		s.targets[key] = &Target{name: cfg.Name, kind: e.origin.config.kind, single: e,
+			budget: budgetFor(key, c.RetryBudget, before, next), counts: e.counts}
 	}
 	for _, cfg := range c.Pools {
 		key := strings.ToLower(cfg.Name)
@@ -43,7 +44,9 @@ func (b *Backends) buildSet(c Config, near map[string]int, before, next sharedSt
 				s.compared = append(s.compared, g)
 			}
 		}
-		s.targets[key] = &Target{name: cfg.Name, kind: p.members[0].origin.config.kind, pool: p, budget: budgetFor(key, c.RetryBudget, before, next), counts: reuseOrCreate(key, before.counts, next.counts, func() *counters { return &counters{} })}
+		s.targets[key] = &Target{name: cfg.Name, kind: p.members[0].origin.config.kind, pool: p,
+			budget: budgetFor(key, c.RetryBudget, before, next),
+			counts: reuseOrCreate(key, before.counts, next.counts, func() *counters { return &counters{} })}
 	}
 	slices.SortFunc(s.endpoints, func(a, b *endpoint) int { return cmp.Compare(a.name, b.name) })
 	return s, nil
@@ -62,7 +65,8 @@ func (b *Backends) newEndpoint(cfg Backend, roots rootPools, before, next shared
 	e := &endpoint{
 		config: &cfg, originKey: identity, circuitKey: circuitKey,
 		owner: b, pins: &b.pins, closeAfter: cfg.CloseAfter,
-		name: cfg.Name, region: cfg.Region, version: cfg.HTTPVersion, authHeader: cfg.Credentials.Header, authQuery: cfg.Credentials.Query, counts: n,
+		name: cfg.Name, region: cfg.Region, version: cfg.HTTPVersion, authHeader: cfg.Credentials.Header,
+		authQuery: cfg.Credentials.Query, counts: n,
 		probes:   reuseOrCreate(name, before.probes, next.probes, func() *probeState { return &probeState{} }),
 		location: reuseOrCreate(cfg.Region, before.locations, next.locations, func() *location { return &location{} }),
 		origin:   reuseOrCreate(identity, before.origins, next.origins, func() *origin { return b.newOrigin(dial, cfg, n) }),
@@ -130,7 +134,8 @@ func (b *Backends) newPool(cfg Pool, s *Set, before, next sharedState) *pool {
 	weighted := map[int]bool{} // priorities in which some member has a weight
 	for i, m := range cfg.Members {
 		e := s.targets[strings.ToLower(m.Backend)].single
-		next := &member{endpoint: e, bit: 1 << i, priority: m.Priority, weight: m.Weight, session: sessionValue(b.options.SessionKey, cfg.Name, e.name)}
+		next := &member{endpoint: e, bit: 1 << i, priority: m.Priority, weight: m.Weight,
+			session: sessionValue(b.options.SessionKey, cfg.Name, e.name)}
 		next.nameHash = hashOf(strings.ToLower(e.name))
 		if cfg.PreferRegion {
 			next.rank = s.near[e.region]

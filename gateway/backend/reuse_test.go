@@ -32,7 +32,8 @@ func outline(b *Backends) (out []string) {
 		}
 		for i, g := range target.pool.groups {
 			for _, m := range g.members {
-				out = append(out, fmt.Sprintln(name, i, m.name, m.weight, m.endpoint == s.targets[m.name].single, slices.Contains(s.compared, g)))
+				out = append(out, fmt.Sprintln(name, i, m.name, m.weight, m.endpoint == s.targets[m.name].single,
+					slices.Contains(s.compared, g)))
 			}
 		}
 	}
@@ -57,7 +58,8 @@ func TestRebuildingEqualsBuildingFromNothing(t *testing.T) {
 		}
 		rebuilt := open()
 		for range 8 {
-			settings[rapid.IntRange(0, 3).Draw(r, "backend")][rapid.IntRange(0, 3).Draw(r, "setting")] = rapid.IntRange(0, 1).Draw(r, "value")
+			backend, setting := rapid.IntRange(0, 3).Draw(r, "backend"), rapid.IntRange(0, 3).Draw(r, "setting")
+			settings[backend][setting] = rapid.IntRange(0, 1).Draw(r, "value")
 			c := Config{Pools: []Pool{{Name: "p", PreferRegion: true}, {Name: "q"}}}
 			for i, s := range settings {
 				name, u := fmt.Sprint("b", i), &url.URL{Scheme: "http", Host: fmt.Sprint("192.0.2.1:8", s[0])}

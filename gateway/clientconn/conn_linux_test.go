@@ -37,7 +37,9 @@ func TestUnsentIsLimited(t *testing.T) {
 		t.Fatal(err)
 	}
 	var most int
-	if err := raw.Control(func(fd uintptr) { most, _ = unix.GetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT) }); err != nil || most != maxUnsent {
+	if err := raw.Control(func(fd uintptr) {
+		most, _ = unix.GetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT)
+	}); err != nil || most != maxUnsent {
 		t.Errorf("got %d octets and %v, want %d", most, err, maxUnsent)
 	}
 }

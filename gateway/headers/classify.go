@@ -60,7 +60,8 @@ func StripInternal(h http.Header) {
 
 func isInternalHeader(name string) bool {
 	const n = len(internalPrefix)
-	return len(name) >= n && (name[0] == 'M' || name[0] == 'm') && strings.EqualFold(name[:n-1], internalPrefix[:n-1]) && (name[n-1] == '-' || name[n-1] == '_')
+	return len(name) >= n && (name[0] == 'M' || name[0] == 'm') && strings.EqualFold(name[:n-1], internalPrefix[:n-1]) &&
+		(name[n-1] == '-' || name[n-1] == '_')
 }
 
 // isIdentityHeader reports whether name is one of the non-standard headers in which
@@ -72,13 +73,16 @@ func isIdentityHeader(name string) bool {
 		name = textproto.CanonicalMIMEHeaderKey(strings.ReplaceAll(name, "_", "-"))
 	}
 	switch name {
-	case "X-Real-Ip", "X-Client-Ip", "Client-Ip", "True-Client-Ip", "X-Cluster-Client-Ip", "X-Remote-Ip", "X-Remote-Addr", "X-Originating-Ip",
-		"X-Original-Forwarded-For", "X-Proxyuser-Ip", "X-Envoy-External-Address", "X-Appengine-User-Ip", "Fastly-Client-Ip", "Fly-Client-Ip",
+	case "X-Real-Ip", "X-Client-Ip", "Client-Ip", "True-Client-Ip", "X-Cluster-Client-Ip", "X-Remote-Ip", "X-Remote-Addr",
+		"X-Originating-Ip",
+		"X-Original-Forwarded-For", "X-Proxyuser-Ip", "X-Envoy-External-Address", "X-Appengine-User-Ip", "Fastly-Client-Ip",
+		"Fly-Client-Ip",
 		"Cf-Connecting-Ip", "Cf-Connecting-Ipv6", "Cf-Pseudo-Ipv4", "X-Azure-Clientip", "X-Azure-Socketip":
 		return true
 	case "X-Original-Host", "X-Original-Url", "X-Rewrite-Url":
 		return true
-	case "Client-Cert", "Client-Cert-Chain", "X-Arr-Clientcert", "X-Client-Cert", "X-Ssl-Client-Cert", "X-Ssl-Client-Verify", "X-Ssl-Client-Dn", "X-Ssl-Client-S-Dn":
+	case "Client-Cert", "Client-Cert-Chain", "X-Arr-Clientcert", "X-Client-Cert", "X-Ssl-Client-Cert", "X-Ssl-Client-Verify",
+		"X-Ssl-Client-Dn", "X-Ssl-Client-S-Dn":
 		return true
 	}
 	return false

@@ -124,7 +124,8 @@ func TestCountsTogether(t *testing.T) {
 		sum += n.Requests
 	}
 	if c.RelayedTo["b"] != 8000 || c.Late.Requests != 8000 || c.Late.Ages.Count() != 8000 || sum != 8000 || len(c.Late.Networks) != 8 {
-		t.Errorf("got %d relayed, %d late, %d ages, %d in %d networks; want 8000 of each, 8", c.RelayedTo["b"], c.Late.Requests, c.Late.Ages.Count(), sum, len(c.Late.Networks))
+		t.Errorf("got %d relayed, %d late, %d ages, %d in %d networks; want 8000 of each, 8", c.RelayedTo["b"],
+			c.Late.Requests, c.Late.Ages.Count(), sum, len(c.Late.Networks))
 	}
 }
 

@@ -113,7 +113,8 @@ func (ac *Activator) addToTimeline(before, g *current.Generation, effect string)
 		entry = planstore.Entry{At: g.Applied, By: byFile}
 	}
 	e := api.Event{
-		Key: fmt.Sprintf("plan/%s/%.12s", g.Version, g.Version.Hash), At: entry.At, Kind: catalogue.PlanPublished, Subject: "plan", By: entry.By, Reason: entry.Reason,
+		Key: fmt.Sprintf("plan/%s/%.12s", g.Version, g.Version.Hash), At: entry.At, Kind: catalogue.PlanPublished,
+		Subject: "plan", By: entry.By, Reason: entry.Reason,
 		Text: fmt.Sprintf("plan %d from %s is active (%.12s)", g.Serial, g.Source, g.Service.Hash),
 	}
 	if before != nil && !before.Provisional() {

@@ -84,7 +84,8 @@ func (bs *Bootstrap) loadInitial() error {
 	}
 	bs.o.Logger.Error("service document rejected, using saved plan", "file", bs.o.File, "serial", good.Serial, "error", err)
 	bs.initial = Initial{good, bs.lastGood.Persist(good), Reason(err)}
-	bs.o.Event(catalogue.PlanRejected, "plan", "%s was rejected, so this node is serving its saved plan %d: %s", bs.o.File, good.Serial, bs.initial.Rejected)
+	bs.o.Event(catalogue.PlanRejected, "plan", "%s was rejected, so this node is serving its saved plan %d: %s", bs.o.File,
+		good.Serial, bs.initial.Rejected)
 	return nil
 }
 

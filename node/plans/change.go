@@ -130,9 +130,11 @@ func (ex *executor) checkWritable(l *current.Live, o changeRequest) error {
 	case ex.role.Primary() != ex.o.Heads.ID():
 		return ex.role.NotPrimaryError(ex.role.Primary())
 	case o.IfMatch != "" && o.IfMatch != planhead.ShowVersion(l.Version).Text:
-		return api.Errorf(api.Precondition, "the active plan is now %s, not %s; fetch the plan again and repeat the change", planhead.ShowVersion(l.Version).Text, o.IfMatch)
+		return api.Errorf(api.Precondition, "the active plan is now %s, not %s; fetch the plan again and repeat the change",
+			planhead.ShowVersion(l.Version).Text, o.IfMatch)
 	case ex.file.source() == "file" && !o.Restore && o.Dismiss == nil && (o.To != "" || !ex.isIgnoredFile(o.Bundle)):
-		return api.Errorf(api.Conflict, "the plan is managed in the file %s on node %s (planSource: file); edit that file instead", ex.o.File, ex.o.Node)
+		return api.Errorf(api.Conflict, "the plan is managed in the file %s on node %s (planSource: file); "+
+			"edit that file instead", ex.o.File, ex.o.Node)
 	}
 	return nil
 }

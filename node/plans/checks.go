@@ -50,7 +50,8 @@ func (ck *checker) check(ctx context.Context, before *current.Live, g *current.G
 
 // runSafetyChecks returns the checks that hold g, except those in bypass. If there are none
 // and dryRun is false, it also creates the DNSSEC keys that g needs.
-func (ck *checker) runSafetyChecks(ctx context.Context, before *current.Live, g *current.Generation, bypass []string, dryRun bool) []safety.Violation {
+func (ck *checker) runSafetyChecks(ctx context.Context, before *current.Live, g *current.Generation, bypass []string,
+	dryRun bool) []safety.Violation {
 	dangers := append(ck.checkRefused(before, g, bypass), ck.checkEffectOnTraffic(before, g, bypass, dryRun)...)
 	return append(dangers, ck.checkDNSSEC(ctx, before.GenerationOrNil(), g, bypass, dryRun || len(dangers) > 0)...)
 }
@@ -127,8 +128,10 @@ func (ck *checker) checkRefused(before *current.Live, g *current.Generation, byp
 		return nil
 	}
 	return []safety.Violation{{Rule: catalogue.CheckRefusedPlan, Text: fmt.Sprintf(
-		"node %s cannot use plan %s, so it cannot check whether replacing that plan is safe. Stop that node and promote one that serves the plan, "+
-			"or replace it anyway with: meridian plan apply FILE --bypass %s --reason WHY", ck.o.Node, f.version, catalogue.CheckRefusedPlan)}}
+		"node %s cannot use plan %s, so it cannot check whether replacing that plan is safe. "+
+			"Stop that node and promote one that serves the plan, "+
+			"or replace it anyway with: meridian plan apply FILE --bypass %s --reason WHY", ck.o.Node, f.version,
+		catalogue.CheckRefusedPlan)}}
 }
 
 // checkDNSSEC runs the DNSSEC checks. It creates no keys for a plan that is held.

@@ -131,7 +131,8 @@ func checkReason(reason string) error {
 // writeHead makes h the newest head, which commits the plan g, and calls apply before the
 // other nodes are told. If it fails, nothing has changed. The document is saved first, so
 // that a node that crashes afterwards finds it by the head.
-func (cm *committer) writeHead(ctx context.Context, g *current.Generation, h planhead.Head, p proposal, apply func()) (*replica.Change, error) {
+func (cm *committer) writeHead(ctx context.Context, g *current.Generation, h planhead.Head, p proposal,
+	apply func()) (*replica.Change, error) {
 	b := replica.Batch{Bypass: p.bypass, Change: p.change, Apply: func() error {
 		_ = cm.o.Heads.Save() // first, so that after a crash this node knows who wrote its plan
 		apply()
@@ -190,6 +191,7 @@ func (cm *committer) describeCommitted(out *api.Change, diff api.AnswerChanges, 
 		if len(profiles) > 0 && !cm.owners.Owns(profiles, h.Object) {
 			continue
 		}
-		out.Notes = append(out.Notes, fmt.Sprintf("%s of %s remains %s because of an override set by %s", h.Property, h.Object, h.Intent.Value, api.DescribeCaller(h.Intent.By)))
+		out.Notes = append(out.Notes, fmt.Sprintf("%s of %s remains %s because of an override set by %s", h.Property,
+			h.Object, h.Intent.Value, api.DescribeCaller(h.Intent.By)))
 	}
 }

@@ -65,13 +65,16 @@ func (ed *Editor) Promote(ctx context.Context, node string, t api.ChangeOptions)
 		return api.Change{}, err
 	}
 	if !ed.o.Clustered {
-		return api.Change{}, api.Errorf(api.Conflict, "there is no node to promote because this is a standalone node (its node file has no cluster block)")
+		return api.Change{}, api.Errorf(api.Conflict,
+			"there is no node to promote because this is a standalone node (its node file has no cluster block)")
 	}
 	if err := checkReason(t.Reason); err != nil {
 		return api.Change{}, err
 	}
 	if r.Disposable() {
-		return api.Change{}, api.Errorf(api.Conflict, "node %s cannot be promoted because it is a load-balanced gateway with node.forgetAfter, which is removed when it stops; promote a node that keeps its data directory", r.Name)
+		return api.Change{}, api.Errorf(api.Conflict,
+			"node %s cannot be promoted because it is a load-balanced gateway with node.forgetAfter, "+
+				"which is removed when it stops; promote a node that keeps its data directory", r.Name)
 	}
 	id := cluster.NodeID(r.ID)
 	if err := ed.syncer.CheckReachable(ctx, id); err != nil {
@@ -94,7 +97,9 @@ func (ed *Editor) forward(ctx context.Context, id cluster.NodeID, o changeReques
 		return api.Change{}, err
 	}
 	if id == "" {
-		return api.Change{}, api.Errorf(api.Unavailable, "there is no primary yet because no node in the primary location has registered; start one, or set primaryNode if the document has no primary location")
+		return api.Change{}, api.Errorf(api.Unavailable,
+			"there is no primary yet because no node in the primary location has registered; start one, "+
+				"or set primaryNode if the document has no primary location")
 	}
 	if err := ed.syncer.CheckReachable(ctx, id); err != nil {
 		return api.Change{}, api.Errorf(api.Unavailable, "the primary, node %s, cannot be reached (%v). Nothing was changed. "+
@@ -139,7 +144,8 @@ func callError(node string, dryRun bool, err error) error {
 	case !responded && dryRun, responded && remote.Kind == cluster.RemoteBusy:
 		return api.Errorf(api.Unavailable, "nothing was changed because the request to node %s failed: %v", node, err)
 	case !responded:
-		return api.Errorf(api.Timeout, "the change was sent to node %s, which did not respond (%v). Check meridian plan history before retrying", node, err)
+		return api.Errorf(api.Timeout, "the change was sent to node %s, which did not respond (%v). "+
+			"Check meridian plan history before retrying", node, err)
 	case remote.Kind == cluster.RemoteUnknown:
 		return api.Errorf(api.Conflict, "nothing was changed because node %s %s; upgrade it first", node, api.OlderRelease)
 	}

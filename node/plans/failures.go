@@ -135,6 +135,8 @@ func (fa *Failures) fork() *intent.PlanVersion {
 func (fa *Failures) recordFork(v intent.PlanVersion, other cluster.NodeID) {
 	if before := fa.forked.Swap(&v); before == nil || *before != v {
 		fa.o.Logger.Error("conflicting plans have one version", "version", v.String(), "writer", fa.o.Members.NameOf(other))
-		fa.o.Event(catalogue.PlanFork, "plan", "two different plans were committed as version %s, one of them by node %s. All nodes keep the plan with the higher hash", v, fa.o.Members.NameOf(other))
+		fa.o.Event(catalogue.PlanFork, "plan",
+			"two different plans were committed as version %s, one of them by node %s. "+
+				"All nodes keep the plan with the higher hash", v, fa.o.Members.NameOf(other))
 	}
 }

@@ -273,6 +273,7 @@ func (sf *serviceFile) sourceWarning() []api.Finding {
 	if sf.source() == sf.o.Source {
 		return nil
 	}
-	return warning("plan_file_missing", "node %s has no service document, so while it is the primary, change the plan with: meridian plan apply FILE. "+
+	return warning("plan_file_missing", "node %s has no service document, so while it is the primary, "+
+		"change the plan with: meridian plan apply FILE. "+
 		"To export the active plan, run: meridian plan show --out DIR", sf.o.Node)
 }

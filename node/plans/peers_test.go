@@ -119,7 +119,8 @@ func TestPlanStaysHeldWhileItsVictimIsDown(t *testing.T) {
 		t.Fatal("the plan was applied once the node that it killed was down")
 	}
 	before := n.publisher.Load()
-	if h := n.commits.checks.check(t.Context(), before, n.mustCompile(t, "192.0.2.2"), []string{catalogue.CheckNodeLost}, true); len(h.Dangers) > 0 {
+	if h := n.commits.checks.check(t.Context(), before, n.mustCompile(t, "192.0.2.2"), []string{catalogue.CheckNodeLost},
+		true); len(h.Dangers) > 0 {
 		t.Errorf("with a bypass: got %v, want no hold", h)
 	}
 	n.writeFile(t, document("192.0.2.3"))

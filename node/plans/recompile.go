@@ -70,9 +70,12 @@ func (rc *Recompiler) recompile(ctx context.Context) (took time.Duration) {
 	g, err := rc.o.Compiler.Compile(before.Bundle, before.Source, before.Version, before.Generation)
 	took = time.Since(start)
 	if err != nil { // the plan compiled before and registry changes only cause warnings, so a secret is the cause
-		if last := rc.recompileErr.Swap(&recompileFailure{with, current.RedactedError(err)}); last == nil || last.reason != current.RedactedError(err) {
+		if last := rc.recompileErr.Swap(&recompileFailure{with, current.RedactedError(err)}); last == nil ||
+			last.reason != current.RedactedError(err) {
 			rc.o.Logger.Error("plan not recompiled", "serial", before.Serial, "reason", current.RedactedError(err))
-			rc.o.Event(catalogue.PlanNotRenewed, "plan", "plan %d could not be recompiled with the current secrets, so the previous values remain in use: %s", before.Serial, current.RedactedError(err))
+			rc.o.Event(catalogue.PlanNotRenewed, "plan",
+				"plan %d could not be recompiled with the current secrets, so the previous values remain in use: %s",
+				before.Serial, current.RedactedError(err))
 		}
 		return took
 	}

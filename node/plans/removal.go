@@ -94,7 +94,8 @@ func (rm *remover) finishRemoval(ctx context.Context, name routing.LocationName,
 	if _, err := rm.submits.submit(ctx, p, terms); err != nil {
 		return err
 	}
-	rm.o.Event(catalogue.LocationRemoved, string(intent.LocationObject(string(name))), "%s was removed from the plan because it no longer receives clients", name)
+	rm.o.Event(catalogue.LocationRemoved, string(intent.LocationObject(string(name))),
+		"%s was removed from the plan because it no longer receives clients", name)
 	object := intent.LocationObject(string(name))
 	_, err := rm.o.Overrides.Execute(ctx, []intent.Command{
 		{Object: object, Property: intent.Removing, Reset: true, By: by.By, Reason: by.Reason},

@@ -167,10 +167,13 @@ func (st *Status) ReportProblems(add problems.Add) {
 		add(catalogue.PlanSuperseded, "plan/"+planhead.ShowVersion(p.Version()).Text, "%s", planstore.DescribeSuperseded(p))
 	}
 	if f := st.failures.fork(); f != nil {
-		add(catalogue.PlanFork, "plan", "two nodes acted as primary and committed different plans as version %s. All nodes keep the plan with the higher hash. Check that it has your changes with meridian plan show", f)
+		add(catalogue.PlanFork, "plan", "two nodes acted as primary and committed different plans as version %s. "+
+			"All nodes keep the plan with the higher hash. Check that it has your changes with meridian plan show", f)
 	}
 	l := st.o.Publisher.Load()
 	if l != nil && st.o.Clustered && l.Provisional() && time.Since(st.o.Group.Started()) > 10*primary.SettleTime {
-		add(catalogue.PlanProvisional, "plan", "no node has committed a plan yet, so this node is serving its local service document. Check that the primary is running and reachable with meridian nodes")
+		add(catalogue.PlanProvisional, "plan",
+			"no node has committed a plan yet, so this node is serving its local service document. "+
+				"Check that the primary is running and reachable with meridian nodes")
 	}
 }

@@ -154,11 +154,14 @@ func (sb *submitter) catchUp(ctx context.Context, out *api.Change) {
 		}
 		out.Findings = append(out.Findings, warning("plan_given_up", "this promotion supersedes plan %s. To restore it afterwards, run: %s",
 			version, planstore.RestoreCommand(h.Version()))...)
-		out.Notes = append(out.Notes, fmt.Sprintf("plan %s will be superseded and all nodes will revert to the active plan of %s, because that node cannot apply it: %s",
+		out.Notes = append(out.Notes, fmt.Sprintf("plan %s will be superseded and all nodes will revert to the active plan "+
+			"of %s, because that node cannot apply it: %s",
 			version, sb.o.Node, Reason(err)))
 	}
 	if sb.o.Members.Gossip()[h.Writer].State != cluster.Alive {
-		out.Findings = append(out.Findings, warning("primary_unreachable", "the current primary %s is unreachable. If it accepted plans after %s, "+
-			"they will be superseded, and status will report them as plan_superseded when that node returns", sb.o.Members.NameOf(h.Writer), version)...)
+		out.Findings = append(out.Findings, warning("primary_unreachable",
+			"the current primary %s is unreachable. If it accepted plans after %s, "+
+				"they will be superseded, and status will report them as plan_superseded when that node returns",
+			sb.o.Members.NameOf(h.Writer), version)...)
 	}
 }

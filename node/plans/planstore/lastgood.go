@@ -70,7 +70,9 @@ func (lg *LastGood) Compile(kept *Plan) (*current.Generation, error) {
 		if g, err := lg.o.Compiler.Compile(older.Bundle, "disk", older.Version, nil); err == nil {
 			lg.saved = older.Version // the unusable plan stays on disk
 			lg.fellBack = true
-			lg.o.State.ReportDamage(statefile.Plan, fmt.Sprintf("the last known good plan cannot be used, so this node fell back to plan %d from its history", older.Version.Seq))
+			lg.o.State.ReportDamage(statefile.Plan,
+				fmt.Sprintf("the last known good plan cannot be used, so this node fell back to plan %d from its history",
+					older.Version.Seq))
 			return g, nil
 		}
 	}

@@ -38,7 +38,8 @@ func (sy *Syncer) EntryNamed(ctx context.Context, name string) (planstore.Entry,
 	if p, found := find(); found {
 		return p, nil
 	}
-	return planstore.Entry{}, api.Errorf(api.NotFound, "plan %q is not in the history of node %s; run meridian plan history to list the versions", name, sy.o.Node)
+	return planstore.Entry{}, api.Errorf(api.NotFound,
+		"plan %q is not in the history of node %s; run meridian plan history to list the versions", name, sy.o.Node)
 }
 
 // Document returns the document of a history entry, from disk or else from
@@ -137,7 +138,8 @@ func (sy *Syncer) fetchFromAny(ctx context.Context, sources []cluster.NodeID, h 
 		case <-time.After(hedgeDelay):
 		}
 	}
-	slices.SortFunc(errs, func(a, b error) int { return cmp.Compare(a.Error(), b.Error()) }) // keeps the message stable, because it is logged whenever it changes
+	// Sorting keeps the message stable, because it is logged whenever it changes.
+	slices.SortFunc(errs, func(a, b error) int { return cmp.Compare(a.Error(), b.Error()) })
 	return nil, cmp.Or(errors.Join(errs...), errors.New("there is no other node to fetch it from"))
 }
 

@@ -117,7 +117,8 @@ func (ro *Role) othersMayHavePlan(waited time.Duration) bool {
 	reports := ro.o.Members.Reports()
 	for id, m := range ro.o.Members.Gossip() {
 		// The reports of an untrusted node never arrive.
-		if r, reported := reports[id]; m.State.Live() && (!r.Plan().Provisional() || !reported && len(reports) == 1 && waited < standInDelay) {
+		if r, reported := reports[id]; m.State.Live() &&
+			(!r.Plan().Provisional() || !reported && len(reports) == 1 && waited < standInDelay) {
 			return true
 		}
 	}

@@ -40,7 +40,8 @@ apis: [{name: a, path: /a, backend: b0, policies: {file: a.xml}}, {name: b, path
 func entryTemplates() []string {
 	return []string{
 		`profile p# {"ttl":1#,"endpoints":[{"name":"e0","location":"westus2"},{"name":"e1","location":"eastus"}]}`,
-		`profile p# {"trafficRoutingMethod":"Weighted","monitorConfig":{"path":"/#?a&b"},"endpoints":[{"name":"e0","target":"192.0.2.2#"}]}`,
+		`profile p# {"trafficRoutingMethod":"Weighted","monitorConfig":{"path":"/#?a&b"},` +
+			`"endpoints":[{"name":"e0","target":"192.0.2.2#"}]}`,
 		`endpoint p#/e# {"target":"192.0.2.3#","endpointLocation":"eastus"}`,
 		`location japaneast {}`,
 		`location Lab {"latitude":1#,"longitude":2}`,
@@ -207,7 +208,8 @@ func TestEditsShareResultsButKeepNoEarlierPlan(t *testing.T) {
 	b := received(t, nil, firstBundle(t, firstDocument, certtest.NewCA(t, "a").PEM()))
 	before, _ := b.Compile(configs.Options{})
 	bundle, service := weak.Make(b), weak.Make(before)
-	b, err := resource.Apply(b, api.ResourceEdit{Changes: []api.ResourceChange{{Action: api.ActionCreate, Kind: "location", Name: "uksouth"}}})
+	b, err := resource.Apply(b, api.ResourceEdit{Changes: []api.ResourceChange{{Action: api.ActionCreate, Kind: "location",
+		Name: "uksouth"}}})
 	if err != nil {
 		t.Fatal(err)
 	}
