@@ -61,7 +61,7 @@ func (s *Server) setProbes(all []healthprobe.Target) (changed bool) {
 	if err := s.probes.SetTargets(valid); err != nil { // the node is stopping
 		s.opts.Logger.Error("backends not probed", "error", err)
 	}
-return true
+	return true
 }
 
 func cannotProbe(name, why string) api.Problem {

@@ -255,8 +255,8 @@ func (s *Server) FollowPlan(l *current.Live) {
 			return
 		}
 		s.remote.Store(new(remoteBackends(l, s.opts.Location)))
-probesChanged := s.setProbes(l.Service.Probes)
-if probesChanged || backends != s.pipeline.Backends() {
+		probesChanged := s.setProbes(l.Service.Probes)
+		if probesChanged || backends != s.pipeline.Backends() {
 			s.FollowProbes()
 		}
 		s.RefreshKeys()
