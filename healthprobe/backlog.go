@@ -8,7 +8,7 @@ import (
 
 const (
 	manySuspects = 8 // different probes of one server that are being confirmed
-	manyLate     = 4 // late successes, of which a single slow target cannot cause more
+	manyLate     = 4 // late successes that are not yet a sign of a queue
 
 	// This node is overloaded if a timer was recently later than lateTimer, and more than manyProbes are running.
 	lateTimer  = 250 * time.Millisecond
@@ -18,19 +18,16 @@ const (
 // backlog holds the confirmations that are running for the targets of one server.
 //
 // Overlapping probes help if packets or requests get lost. If the first probes are waiting in a queue, they
-// only make it longer, until healthy targets time out. So a server with many suspects gets a sample of the
-// overlapping probes, and the way in which confirmations end shows which case it is.
+// only make it longer, until healthy targets time out. So a server with many suspects gets only a sample of
+// the overlapping probes, until a probe overtakes an earlier one and so shows that there is no queue.
 type backlog struct {
 	server   netip.AddrPort
 	suspects map[TargetID]int // targets that share their probes have one entry
 	sampled  time.Time        // when the sample last got a probe
-	successes
-}
+	newest   time.Time        // the latest start of a probe that has succeeded, for any target
 
-// successes counts the confirmations that have found their target healthy.
-type successes struct {
-	overtaking int // by a probe that was quicker than an earlier one
-	late       int // by the oldest probe that was running
+	cleared     int // suspects that have turned out to be healthy
+	lastCleared time.Time
 }
 
 // serverState is a diagnosis of why a probe has no result yet.
@@ -52,23 +49,37 @@ type suspect struct {
 	monitor *Monitor
 	target  *Target
 	backlog *backlog
-	before  successes // when it joined
+	began   time.Time // when its first probe did
+	cleared int       // of the backlog, when it joined
 	crowded bool      // it has been one of more than manySuspects
 }
 
-// joinBacklog adds w to the backlog of its server. Names that have not been resolved yet share one.
-func (m *Monitor) joinBacklog(w *watch) suspect {
+// server identifies the backlog of w. Names that have not been resolved yet share one. The lock is held.
+func (w *watch) server() netip.AddrPort {
+	return netip.AddrPortFrom(cmp.Or(w.target.Addr, w.last.Addr), w.target.Check.Port)
+}
+
+// noteSuccess records the last result of w in its server's backlog. A gateway answers its own check without
+// the servers behind it, so that says nothing about their queue. The lock is held.
+func (m *Monitor) noteSuccess(w *watch) {
+	b := m.backlogs[w.server()]
+	if b != nil && w.last.OK() && w.last.At.After(b.newest) && !w.target.probesGateway() {
+		b.newest = w.last.At
+	}
+}
+
+// joinBacklog adds w to the backlog of its server.
+func (m *Monitor) joinBacklog(w *watch, began time.Time) suspect {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	t := &w.target
-	server := netip.AddrPortFrom(cmp.Or(t.Addr, w.last.Addr), t.Check.Port)
+	t, server := &w.target, w.server()
 	b := m.backlogs[server]
 	if b == nil {
 		b = &backlog{server: server, suspects: map[TargetID]int{}}
 		m.backlogs[server] = b
 	}
 	b.suspects[cmp.Or(t.Shared, t.ID)]++
-	return suspect{monitor: m, target: t, backlog: b, before: b.successes}
+	return suspect{monitor: m, target: t, backlog: b, began: began, cleared: b.cleared}
 }
 
 func (s *suspect) leave() {
@@ -84,31 +95,36 @@ func (s *suspect) leave() {
 	}
 }
 
-// succeeded records how the confirmation has ended.
-func (s *suspect) succeeded(overtaking bool) {
+// clear records that the target has turned out to be healthy.
+func (s *suspect) clear() {
 	s.monitor.mu.Lock()
 	defer s.monitor.mu.Unlock()
-	if overtaking {
-		s.backlog.overtaking++
-	} else {
-		s.backlog.late++
-	}
+	s.backlog.cleared++
+	s.backlog.lastCleared = time.Now()
 }
 
-// state diagnoses the server from what has happened since s joined. The gateways' own checks get all
-// their probes, because they are few and decide about whole locations.
+// state diagnoses the server from what has happened since the first probe of s began.
+// The gateways' own checks get all their probes, because they are few and decide about whole locations.
 func (s *suspect) state() serverState {
 	s.monitor.mu.Lock()
 	defer s.monitor.mu.Unlock()
-	b := s.backlog
+	b, fast := s.backlog, s.target.Check.FastInterval
 	s.crowded = s.crowded || len(b.suspects) > manySuspects
+	overtaken := b.newest.Sub(s.began) >= fast
 	switch {
-	case !s.crowded, s.target.probesGateway(), b.overtaking > s.before.overtaking:
+	case !s.crowded, s.target.probesGateway(), overtaken:
 		return responsive
-	case b.late-s.before.late > manyLate:
+	case b.cleared-s.cleared > manyLate && time.Since(b.lastCleared) < 2*fast:
 		return queueing
 	}
 	return silent
+}
+
+// respondedSince reports whether another suspect of the server has been found healthy.
+func (s *suspect) respondedSince(t time.Time) bool {
+	s.monitor.mu.Lock()
+	defer s.monitor.mu.Unlock()
+	return s.backlog.lastCleared.After(t)
 }
 
 // nodeOverloaded reports whether the probe is probably waiting for this node's CPU, and not for the server.

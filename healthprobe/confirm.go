@@ -2,7 +2,6 @@ package healthprobe
 
 import (
 	"context"
-	"slices"
 	"sync"
 	"time"
 )
@@ -45,11 +44,12 @@ func (m *Monitor) probesFast(w *watch) bool {
 func (m *Monitor) confirm(ctx context.Context, w *watch, suspected bool) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+	began := time.Now()
 	results, done := make(chan *attempt, 1), make(chan struct{})
 	slow := time.AfterFunc(m.patience(w, suspected), func() {
 		defer close(done)
 		defer cancel()
-		m.repeat(ctx, w, results, 0)
+		m.repeat(ctx, w, results, began, 0)
 	})
 	switch a := m.attempt(ctx, w); {
 	case !slow.Stop():
@@ -57,7 +57,7 @@ func (m *Monitor) confirm(ctx context.Context, w *watch, suspected bool) {
 		<-done
 	case a.Reason.Failure():
 		deliver(ctx, results, a)
-		m.repeat(ctx, w, results, w.target.Check.FastInterval)
+		m.repeat(ctx, w, results, began, w.target.Check.FastInterval)
 	case ctx.Err() == nil:
 		m.judge(ctx, w, a)
 	}
@@ -76,19 +76,19 @@ func deliver(ctx context.Context, results chan<- *attempt, a attempt) {
 // confirmation is the state of confirm after the first probe has failed or become slow.
 type confirmation struct {
 	suspect
-	running  []int       // the numbers of the probes without a result, in ascending order
-	sent     int         // the number of the latest probe
-	withheld []time.Time // when each probe that a silent server was spared would time out
+	running  int
+	withheld []time.Time // when each probe that a silent server was spared was due
 	timedOut *attempt    // the latest probe that did
+	skipped  time.Time   // when a probe was last not sent to spare the server
 }
 
 // repeat starts the further probes of confirm after a delay, and judges all results, including the first.
-func (m *Monitor) repeat(ctx context.Context, w *watch, results chan *attempt, delay time.Duration) {
+func (m *Monitor) repeat(ctx context.Context, w *watch, results chan *attempt, began time.Time, delay time.Duration) {
 	var probes sync.WaitGroup
 	defer probes.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	c := confirmation{suspect: m.joinBacklog(w), running: []int{0}}
+	c := confirmation{suspect: m.joinBacklog(w, began), running: 1}
 	defer c.leave()
 
 	fast, next := w.target.Check.FastInterval, time.NewTimer(delay)
@@ -106,11 +106,13 @@ func (m *Monitor) repeat(ctx context.Context, w *watch, results chan *attempt, d
 		case <-c.withheldTimeout():
 			c.judgeWithheld(ctx, w)
 		case a := <-results:
-			m.judge(ctx, w, *a)
+			if !a.repeated || !c.excuses(a) {
+				m.judge(ctx, w, *a)
+			}
 			if !c.continuesAfter(a) {
 				return
 			}
-			if len(c.running) == 0 {
+			if c.running == 0 {
 				next.Reset(fast - time.Since(a.At))
 			}
 		}
@@ -122,29 +124,31 @@ func (m *Monitor) repeat(ctx context.Context, w *watch, results chan *attempt, d
 
 // admit decides whether the probe that is due is sent.
 func (c *confirmation) admit() bool {
-	if len(c.running) == 0 {
+	if c.running == 0 {
 		return true
 	}
 	if slots := c.monitor.slots; len(slots) >= cap(slots)/2 { // the rest is left to the other targets
 		return false
 	}
-	if !c.nodeOverloaded() && (c.state() == responsive || c.joinSample()) {
+	state := c.state()
+	if !c.nodeOverloaded() && (state == responsive || c.joinSample()) {
 		return true
 	}
-	if c.state() == silent {
-		c.withheld = append(c.withheld, time.Now().Add(c.target.Check.Timeout))
+	if state != responsive {
+		c.skipped = time.Now()
+	}
+	if state == silent {
+		c.withheld = append(c.withheld, c.skipped)
 	}
 	return false
 }
 
 // send starts a probe. The caller has called enter.
 func (c *confirmation) send(ctx context.Context, w *watch, probes *sync.WaitGroup, results chan<- *attempt) {
-	c.sent++
-	number := c.sent
-	c.running = append(c.running, number)
+	c.running++
 	probes.Go(func() {
 		a := c.monitor.attempt(ctx, w)
-		a.number = number
+		a.repeated = true
 		deliver(ctx, results, a)
 	})
 }
@@ -152,12 +156,12 @@ func (c *confirmation) send(ctx context.Context, w *watch, probes *sync.WaitGrou
 // continuesAfter records the result of a probe, and reports whether another one is needed before the next slot.
 func (c *confirmation) continuesAfter(a *attempt) bool {
 	if a.OK() && !a.reused {
-		c.succeeded(a.number != c.running[0])
+		c.clear()
 	}
 	if !a.Reason.Failure() {
 		return false
 	}
-	c.running = slices.DeleteFunc(c.running, func(n int) bool { return n == a.number })
+	c.running--
 	if time.Since(a.At) < c.target.Check.Timeout {
 		return true
 	}
@@ -170,17 +174,21 @@ func (c *confirmation) withheldTimeout() <-chan time.Time {
 	if len(c.withheld) == 0 || c.timedOut == nil {
 		return nil
 	}
-	return time.After(time.Until(c.withheld[0]))
+	return time.After(c.target.Check.Timeout - time.Since(c.withheld[0]))
 }
 
-// judgeWithheld counts the oldest withheld probe as a failure, unless the server has responded meanwhile.
+// judgeWithheld counts the oldest withheld probe as a timeout.
 func (c *confirmation) judgeWithheld(ctx context.Context, w *watch) {
 	a := *c.timedOut
-	a.At = c.withheld[0].Add(-c.target.Check.Timeout)
-	c.withheld = c.withheld[1:]
-	if c.state() == silent {
+	a.At, c.withheld = c.withheld[0], c.withheld[1:]
+	if !c.excuses(&a) {
 		c.monitor.judge(ctx, w, a)
 	}
+}
+
+// excuses reports whether a failure does not count, because a skipped probe might have succeeded before it.
+func (c *confirmation) excuses(a *attempt) bool {
+	return a.Reason.Failure() && !c.skipped.Before(a.At) && c.respondedSince(a.At)
 }
 
 // patience returns how long the first probe may take before a second one starts.

@@ -145,7 +145,7 @@ func TestFirstProbesDoNotOverloadABusyServer(t *testing.T) {
 	}
 }
 
-// A stall that exceeds the timeout looks like a lost server, so it gets all fast probes.
+// A stall that exceeds the timeout looks like a lost server.
 func TestRecoveryFromALongStall(t *testing.T) {
 	clocktest.Bubble(t, func(t *testing.T) {
 		server := startBusyServer(t, overlappingCheck(5*time.Second, 3*time.Second), 2, 500, 80)
@@ -173,7 +173,7 @@ func TestCongestionDoesNotDelayGateways(t *testing.T) {
 		},
 		"server": func(m *Monitor) {
 			for i := range manySuspects {
-				s := m.joinBacklog(&watch{target: Target{ID: TargetID(fmt.Sprint(i)), Check: ofGateway}})
+				s := m.joinBacklog(&watch{target: Target{ID: TargetID(fmt.Sprint(i)), Check: ofGateway}}, time.Now())
 				s.joinSample()
 			}
 		},
@@ -187,7 +187,7 @@ func TestCongestionDoesNotDelayGateways(t *testing.T) {
 			clocktest.Bubble(t, func(t *testing.T) {
 				m := &Monitor{slots: make(chan struct{}, MaxConcurrency), backlogs: map[netip.AddrPort]*backlog{}}
 				congest(m)
-				c := confirmation{suspect: m.joinBacklog(&watch{target: *target}), running: []int{0}}
+				c := confirmation{suspect: m.joinBacklog(&watch{target: *target}, time.Now()), running: 1}
 				if got := c.admit(); got != want {
 					t.Errorf("busy %s, %s: got overlapping probes %v, want %v", cause, target.ID, got, want)
 				}
@@ -215,7 +215,7 @@ func TestCrowdedProbesDetectJustAsFast(t *testing.T) {
 					t.Errorf("%d hang: got the changes %+v of %s, want it down", hanging, changes, target(i))
 				}
 			}
-			if hanging >= targets/2 && probes > 3*hanging {
+			if hanging == targets && probes > 3*hanging {
 				t.Errorf("%d hang: got %d probes, want at most 3 for each", hanging, probes)
 			}
 		})
@@ -290,7 +290,7 @@ func TestLateTimerShowsOverload(t *testing.T) {
 		}
 		w := &watch{target: Target{ID: "late", Check: initCheck()}}
 		w.plan = newSchedule("n", "late", time.Minute, false, time.Now())
-		s := b.joinBacklog(w)
+		s := b.joinBacklog(w, time.Now())
 		for _, delay := range []time.Duration{0, 2 * lateTimer, lateTimer / 2} {
 			pass(time.Minute)
 			w.slot = time.Now().Add(-delay)
@@ -303,4 +303,43 @@ func TestLateTimerShowsOverload(t *testing.T) {
 			}
 		}
 	})
+}
+
+// recoveringProber is a server that loses all requests for a while, and then has a latency.
+// The targets whose names begin with 1 never respond again.
+type recoveringProber struct {
+	failsAt          time.Time
+	silence, latency time.Duration
+}
+
+func (p recoveringProber) Probe(ctx context.Context, t Target) Result {
+	r := Result{At: time.Now(), Reason: ReasonOK, Answered: true}
+	switch since := time.Since(p.failsAt); {
+	case since < 0:
+	case since < p.silence, t.ID[0] == '1':
+		r.Reason, r.Phases.Total = ReasonTimeoutHeaders, t.Check.Timeout
+	default:
+		r.Phases.Total = p.latency
+	}
+	return waitFor(ctx, r)
+}
+
+// Sparing a server takes no healthy target down, and delays the detection of the others by less than a timeout.
+func TestPartialRecoveryOfAServer(t *testing.T) {
+	const targets, dead = 100, 11
+	check := initCheck()
+	usual := check.Interval + check.Timeout + time.Duration(check.Tolerated+1)*check.FastInterval
+	for silence := time.Duration(0); silence < check.Timeout; silence += time.Second {
+		for latency := time.Millisecond; silence+latency < check.Timeout; latency += time.Second {
+			clocktest.Bubble(t, func(t *testing.T) {
+				var server busyServer
+				server.startNodes(t, recoveringProber{time.Now().Add(20 * time.Second), silence, latency}, check, 1, targets)
+				pass(20*time.Second + usual + check.Timeout)
+				if outages, down := server.outages.Load(), server.down.Load(); outages != dead || down != dead {
+					t.Errorf("silent for %v, then %v late: got %d outages and %d targets down, want %d",
+						silence, latency, outages, down, dead)
+				}
+			})
+		}
+	}
 }

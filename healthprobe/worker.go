@@ -116,7 +116,7 @@ func (m *Monitor) probeOnce(ctx context.Context, w *watch, prompted bool) {
 // attempt is the result of a probe, with the state of this node when the probe began.
 type attempt struct {
 	Result
-	number   int    // of earlier probes in the same confirmation
+	repeated bool   // it is not the first probe of a confirmation
 	epoch    uint64 // number of freezes
 	queries  arrivals.Times
 	inferred bool // the result comes from what this node knows, not from the target
@@ -216,6 +216,7 @@ func (m *Monitor) receive(w *watch, r Result, epoch uint64) (since time.Time, do
 		return time.Time{}, false, true
 	}
 	w.last, w.trouble = r, Result{}
+	m.noteSuccess(w)
 	m.recount(w)
 	if !m.references.configured() || !r.unanswered() {
 		return time.Time{}, false, true
