@@ -193,7 +193,7 @@ bench: need-bench build ## run the benchmarks of docs/reference/performance.md
 	e2e/bench/l4/run -rounds 5 -duration 300ms
 	e2e/bench/services
 	e2e/bench/subscriptions
-	e2e/bench/idle 20 60
+	e2e/bench/idle 10 30
 
 generate: need-npm ## regenerate the generated files
 	$(GO) generate ./...
