@@ -65,7 +65,9 @@ func commandGroups() []commandGroup {
 	return []commandGroup{
 		{"Getting started", []string{"demo", "init", "import", "check", "serve", "zone"}},
 		{"Monitoring and troubleshooting", []string{"status", "health", "steering", "events", "report", "resolve", "request", "latency", "notify"}},
-		{"Routing and failover", []string{"location", "service", "profile", "endpoint", "recordset", "freeze", "simulate", "drill", "bgp"}},
+		{"Routing and failover", []string{
+			"location", "service", "profile", "endpoint", "recordset", "external-dns", "freeze", "simulate", "drill", "bgp",
+		}},
 		{"Gateways", []string{"api", "backend", "breaker", "listener", "policy", "cache", "scale", "autoscale"}},
 		{"Plans and cluster", []string{"plan", "change", "nodes", "cluster", "management", "backup", "restore"}},
 		{"Security", []string{

@@ -101,7 +101,7 @@ func newRoot() *cobra.Command {
 		newSecret(a), newToken(a), newSubscription(a), newRecord(a), newDrill(a),
 		newLogin(a), newLogout(a), newWhoami(a), newSession(a),
 		newService(a), newResourceGroup(a, "api", "NAME"), newResourceGroup(a, "recordSet", "NAME:TYPE"),
-		newBackend(a), newBreaker(a), newListener(a), newBGP(a), newRequest(a),
+		newBackend(a), newBreaker(a), newListener(a), newBGP(a), newExternalDNS(a), newRequest(a),
 		newAutoscale(a), newScale(a), newCertificate(a), newDNSSEC(a), newNotify(a), newCache(a),
 		newBackup(a), newRestore(a), newPolicy(a), newVersion(a), newShare(),
 	)

@@ -100,7 +100,8 @@ func layers() []layer {
 		{path: "configs/importing", allow: []string{"internal/text/shorten"}},
 		{path: "admin", allow: []string{"healthprobe", "internal/network/fdlimit", "routing", "cluster/intent", "internal/drill", "internal/text/duration", "internal/text/textfile", "internal/certfile", "internal/text/shorten"}},
 		{path: "admin/api", allow: []string{"routing", "internal/text/duration"}},
-		{path: "admin/client", allow: []string{"admin/api", "internal/certfile", "internal/text/textfile"}, only: "cmd/meridian cmd/meridian/announcer cmd/meridian/demo e2e e2e/bench"},
+		{path: "admin/client", allow: []string{"admin/api", "internal/certfile", "internal/text/textfile"},
+			only: "cmd/meridian cmd/meridian/announcer cmd/meridian/externaldns cmd/meridian/demo e2e e2e/bench"},
 		{path: "node", allow: []string{"*"}, only: "cmd/meridian e2e e2e/bench"},
 		{path: "node/access", allow: []string{
 			"admin", "admin/api", "cluster", "cluster/intent", "configs", "gateway/policy/jwt", "internal/network/outgoing",
@@ -243,6 +244,7 @@ func layers() []layer {
 		{path: "cmd/meridian/importmerge", allow: []string{"configs", "internal/network/dnswire", "routing"}},
 		{path: "cmd/meridian/importcheck", allow: []string{"configs", "configs/dnsimport", "configs/importing", "dnsserver", "internal/network/dnswire", "routing"}},
 		{path: "cmd/meridian/announcer", allow: []string{"admin/api", "admin/client", "configs"}},
+		{path: "cmd/meridian/externaldns", allow: []string{"admin/api", "admin/client", "configs", "routing"}},
 		{path: "cmd/meridian/zoneexport", allow: []string{"admin/api", "configs", "dnsserver", "internal/network/dnswire", "routing"}},
 		{path: "cmd/meridian", allow: []string{"internal/storage/atomicfile", "cmd/meridian/demo", "dnsserver", "internal/network/dnswire", "node", "node/backup", "node/plans/resource", "configs", "configs/azure", "configs/dnsimport", "configs/importing", "admin/client", "admin/api", "gateway/mtls", "internal/certfile", "gateway/policy", "gateway/policy/subscription", "internal/text/textfile", "internal/text/textfile/pasted", "internal/text/duration", "internal/text/calendar", "internal/autoscale"}},
 		{path: "e2e", allow: []string{"node", "configs", "admin/client", "admin/api"}},

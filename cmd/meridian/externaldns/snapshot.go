@@ -1,0 +1,146 @@
+package externaldns
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"meridian/admin/api"
+	"meridian/configs"
+	"meridian/routing"
+)
+
+// snapshot is the part of the plan that the token can read.
+type snapshot struct {
+	owner
+	zones     []string                // the main zone is the first
+	limitedTo []string                // the profiles of a team's token
+	profiles  map[string]api.Resource // by host name
+}
+
+func (p *Provider) read(ctx context.Context) (*snapshot, error) {
+	c := p.options.Client
+	status, err := c.Status(ctx)
+	if err != nil {
+		return nil, err
+	}
+	profiles, err := c.Resources(ctx, "profile", "")
+	if err != nil {
+		return nil, err
+	}
+	locations, err := c.Locations(ctx)
+	if err != nil {
+		return nil, err
+	}
+	s := &snapshot{limitedTo: status.LimitedTo, profiles: map[string]api.Resource{}}
+	s.location, err = findLocation(locations, p.options.Location)
+	if err != nil {
+		return nil, err
+	}
+	s.cluster = cmp.Or(p.options.Cluster, s.location)
+	for _, zone := range append([]string{status.Zone}, p.options.Zones...) {
+		s.zones = append(s.zones, canonical(zone))
+	}
+	for _, r := range profiles.Resources {
+		if host := s.hostOf(r.Name); s.serves(host) {
+			s.profiles[host] = r
+		}
+	}
+	return s, nil
+}
+
+func findLocation(all api.Locations, name string) (string, error) {
+	names := routing.LocationNames{}
+	var ids []string
+	for i := range all.Locations {
+		l := &all.Locations[i]
+		names.Add(routing.LocationName(l.ID), l.Name)
+		ids = append(ids, l.ID)
+	}
+	id, found := names.Find(name)
+	if !found {
+		return "", fmt.Errorf("--location: %q is not in the plan, which has %s", name, configs.Listed(ids))
+	}
+	return string(id), nil
+}
+
+// canonical returns the usual spelling of a host name or an address.
+func canonical(name string) string {
+	if addr, err := netip.ParseAddr(name); err == nil {
+		return addr.Unmap().String()
+	}
+	return strings.ToLower(strings.TrimSuffix(name, "."))
+}
+
+func (s *snapshot) hostOf(profile string) string {
+	switch {
+	case profile == "@":
+		return s.zones[0]
+	case strings.HasSuffix(profile, "."):
+		return canonical(profile)
+	}
+	return canonical(profile + "." + s.zones[0])
+}
+
+func (s *snapshot) profileName(host string) string {
+	return string(configs.CanonicalProfileName(s.zones[0], host+"."))
+}
+
+func (s *snapshot) serves(host string) bool {
+	return slices.ContainsFunc(s.zones, func(zone string) bool { return strings.HasSuffix("."+host, "."+zone) })
+}
+
+func (s *snapshot) permits(host string) bool {
+	return len(s.limitedTo) == 0 || slices.ContainsFunc(s.limitedTo, func(p string) bool { return s.hostOf(p) == host })
+}
+
+// targets returns the targets that this cluster has for a host name.
+func (s *snapshot) targets(host string) []string {
+	return targetsOf(s.endpoints(s.profiles[host].Value))
+}
+
+// hosts returns the host names for which this cluster has targets.
+func (s *snapshot) hosts() []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(s.profiles)), func(h string) bool { return s.targets(h) == nil })
+}
+
+// group sorts records by host name, and leaves out other zones and record types.
+func (s *snapshot) group(records []record) map[string][]record {
+	out := map[string][]record{}
+	for _, r := range records {
+		usable := len(r.Targets) > 0 && slices.Contains([]string{"A", "AAAA", "CNAME"}, r.Type)
+		if host := canonical(r.Name); usable && s.serves(host) {
+			out[host] = append(out[host], r)
+		}
+	}
+	return out
+}
+
+// mergeTargets returns the targets of a host name's records. As in ExternalDNS, addresses take precedence over names.
+func mergeTargets(records []record) []string {
+	var all []string
+	for _, r := range records {
+		for _, t := range r.Targets {
+			all = append(all, canonical(t))
+		}
+	}
+	slices.Sort(all)
+	types := byType(slices.Compact(all))
+	if addresses := slices.Concat(types["A"], types["AAAA"]); len(addresses) > 0 {
+		return addresses
+	}
+	return types["CNAME"]
+}
+
+// recordsOf returns a record for each type among the targets.
+func recordsOf(host string, targets []string, properties []property) (out []record) {
+	types := byType(targets)
+	for _, t := range slices.Sorted(maps.Keys(types)) {
+		out = append(out, record{Name: host, Type: t, Targets: types[t], Properties: properties})
+	}
+	return out
+}
