@@ -30,6 +30,7 @@ func newExternalDNS(a *globalFlags) *cobra.Command {
 	flags.StringSliceVar(&f.Zones, "extra-zone", nil, "zone of the plan to manage in addition to the main zone (repeatable)")
 	flags.StringArrayVar(&f.Defaults, "default", nil,
 		"value for resources without that annotation, such as health-protocol=HTTPS (repeatable)")
+	flags.IntVar(&f.MaxTTL, "max-ttl", 300, "largest TTL that an annotation can set, in seconds")
 	flags.StringVar(&f.listen, "listen", "127.0.0.1:8888", "loopback address for the requests of ExternalDNS")
 	flags.StringVar(&f.statusListen, "status-listen", ":8080", "address for /healthz and /metrics")
 	return cmd

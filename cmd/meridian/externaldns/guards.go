@@ -3,6 +3,7 @@ package externaldns
 import (
 	"context"
 	"slices"
+	"strings"
 	"sync"
 
 	"meridian/admin/api"
@@ -15,18 +16,26 @@ const maxProfiles = 10000
 type endpointStates struct {
 	ownEnabled bool
 	ownPassing bool // an endpoint of this cluster is not known to fail its check
-	otherUp    bool
+	otherUp    bool // another endpoint can take over the clients
 }
 
 func (o owner) summarize(endpoints []api.Endpoint) (s endpointStates) {
+	var ownIPv4, otherIPv4 bool
+	s.ownPassing = len(endpoints) == 0
 	for i := range endpoints {
-		switch e := &endpoints[i]; {
-		case clusterOf(e.Name) != o.cluster:
-			s.otherUp = s.otherUp || e.Tier == "available"
-		case e.Name != endpointPrefix+o.cluster+unusedIPv6:
+		e := &endpoints[i]
+		own, ipv4 := clusterOf(e.Name) == o.cluster, recordType(e.Target) != "AAAA"
+		switch {
+		case own && !strings.HasSuffix(e.Name, unusedIPv6):
+			ownIPv4 = ownIPv4 || ipv4
 			s.ownEnabled = s.ownEnabled || e.Status == "Enabled"
 			s.ownPassing = s.ownPassing || e.MonitorStatus != "Degraded"
+		case e.Tier == "available":
+			s.otherUp, otherIPv4 = true, otherIPv4 || ipv4
 		}
+	}
+	if ownIPv4 {
+		s.otherUp = otherIPv4
 	}
 	return s
 }
@@ -35,6 +44,7 @@ func (o owner) summarize(endpoints []api.Endpoint) (s endpointStates) {
 func (p *Provider) guard(ctx context.Context, s *snapshot, edits []*edit) error {
 	emptyListing := !slices.ContainsFunc(edits, func(e *edit) bool { return len(e.targets) > 0 }) &&
 		len(edits) >= len(s.hosts())
+	p.massRemoval = emptyListing && (p.massRemoval || len(edits) > 1)
 	endpoints := sync.OnceValues(func() (map[string][]api.Endpoint, error) { return p.liveEndpoints(ctx) })
 	for _, e := range edits {
 		before, after := s.countInUse(e.current.Value), s.countInUse(e.next)
@@ -47,7 +57,7 @@ func (p *Provider) guard(ctx context.Context, s *snapshot, edits []*edit) error 
 		}
 		states := s.summarize(live[e.host])
 		if after == 0 {
-			e.guardRemoval(states, emptyListing, len(edits))
+			e.guardRemoval(states, emptyListing, p.massRemoval)
 		} else if !states.ownEnabled {
 			e.noGrowth = true
 			e.next = s.desired(e.current.Value, e.service, e.found)
@@ -72,11 +82,11 @@ func (p *Provider) liveEndpoints(ctx context.Context) (map[string][]api.Endpoint
 
 // guardRemoval decides whether a cluster may leave a profile. An empty listing may be due to a wrong filter.
 // If the resources are really gone, their health checks show that.
-func (e *edit) guardRemoval(states endpointStates, emptyListing bool, names int) {
+func (e *edit) guardRemoval(states endpointStates, emptyListing, massRemoval bool) {
 	switch {
 	case emptyListing && e.next == nil:
 		e.found[reasonHeld] = "the profile is kept because ExternalDNS lists no names; remove it with meridian profile delete"
-	case emptyListing && names > 1 && states.ownPassing:
+	case massRemoval && states.ownPassing:
 		e.found[reasonHeld] = "the endpoint is kept until it fails its health check, because ExternalDNS lists no names"
 	case e.next != nil && states.ownPassing && !states.otherUp:
 		e.found[reasonHeld] = "the endpoint is kept until it fails its health check or another one is available"

@@ -19,6 +19,9 @@ const (
 
 	// unusedIPv6 ends the name of a disabled endpoint, which tells the other clusters that this one has IPv6.
 	unusedIPv6 = ".unused-ipv6"
+
+	// marker names a disabled endpoint that lets clusters join a profile in which none has an endpoint.
+	marker = "external-dns"
 )
 
 // owner is a cluster that has endpoints.
@@ -78,6 +81,14 @@ func isPlaceholder(endpoint object) bool {
 	return strings.HasSuffix(text(endpoint, "name"), unusedIPv6)
 }
 
+func isMarker(endpoint object) bool {
+	return text(endpoint, "name") == marker && text(endpoint, "endpointStatus") == "Disabled"
+}
+
+func isManaged(profile object) bool {
+	return firstCluster(profile) != "" || slices.ContainsFunc(endpointsOf(profile), isMarker)
+}
+
 func recordType(target string) string {
 	switch addr, _ := netip.ParseAddr(target); {
 	case addr.Is4():
@@ -121,7 +132,7 @@ func (o owner) desired(current object, s service, found problems) object {
 	if len(o.endpoints(current)) == 0 && (s.settings == nil || len(s.targets) == 0) {
 		return current
 	}
-	all := endpointsOf(current)
+	all := slices.DeleteFunc(endpointsOf(current), isMarker)
 	position := slices.IndexFunc(all, o.owns) // it is kept, because the first cluster decides the settings
 	if position < 0 {
 		position = len(all)
@@ -129,6 +140,11 @@ func (o owner) desired(current object, s service, found problems) object {
 	all = slices.Insert(slices.DeleteFunc(all, o.owns), position, o.desiredEndpoints(current, s, found)...)
 	if len(all) == 0 {
 		return nil
+	}
+	if !slices.ContainsFunc(all, func(e object) bool { return clusterOf(text(e, "name")) != "" }) {
+		last := maps.Clone(o.endpoints(current)[0])
+		last["name"], last["endpointStatus"] = marker, "Disabled"
+		all = append(all, last)
 	}
 	next := maps.Clone(current)
 	if next == nil {
@@ -145,7 +161,7 @@ func (o owner) desired(current object, s service, found problems) object {
 }
 
 func (o owner) checkOwnership(profile object) error {
-	if profile != nil && firstCluster(profile) == "" {
+	if profile != nil && !isManaged(profile) {
 		return fmt.Errorf("profile %s is not managed by ExternalDNS; delete it, or use another host name",
 			text(profile, "name"))
 	}
@@ -165,7 +181,7 @@ func setEndpoints(profile object, endpoints []object, apex bool) {
 		list[i] = e
 	}
 	profile["endpoints"] = list
-	types := byType(targetsOf(slices.DeleteFunc(endpoints, isPlaceholder)))
+	types := byType(targetsOf(endpoints))
 	if types["CNAME"] != nil && (apex || len(types) > 1) {
 		profile["flatten"] = true
 	}

@@ -27,6 +27,7 @@ type Options struct {
 	Cluster  string   // identifies this provider's endpoints; defaults to the ID of the location
 	Zones    []string // in addition to the main zone
 	Defaults []string // NAME=VALUE for each annotation that has another default
+	MaxTTL   int      // in seconds
 	Logger   *slog.Logger
 }
 
@@ -40,12 +41,17 @@ type Provider struct {
 	sources  sources
 	rejected map[string]rejection // by host name
 	reporter *reporter
+
+	massRemoval bool // several names have vanished from a listing, which has been empty since
 }
 
 // New validates the options. It does not connect to Meridian.
 func New(o Options) (*Provider, error) {
 	if !regexp.MustCompile(`^[a-z0-9-]{0,63}$`).MatchString(o.Cluster) {
 		return nil, fmt.Errorf("--cluster: %q must have at most 63 lower-case letters, digits and hyphens", o.Cluster)
+	}
+	if o.MaxTTL < 1 {
+		return nil, fmt.Errorf("--max-ttl: %d must be at least 1", o.MaxTTL)
 	}
 	given := map[string]string{}
 	for _, pair := range o.Defaults {
@@ -70,11 +76,12 @@ func (p *Provider) list(ctx context.Context) ([]record, error) {
 		return nil, err
 	}
 	p.listed = s
-	out, hosts := []record{}, s.hosts()
-	for _, host := range hosts {
-		out = append(out, recordsOf(host, s.targets(host), nil)...)
+	out, targets := []record{}, map[string][]string{}
+	for _, host := range s.hosts() {
+		targets[host] = s.targets(host)
+		out = append(out, recordsOf(host, targets[host], nil)...)
 	}
-	p.reporter.names.Set(float64(len(hosts)))
+	p.reporter.noteListing(targets)
 	return out, nil
 }
 
@@ -88,6 +95,7 @@ func (p *Provider) adjust(ctx context.Context, records []record) ([]record, erro
 	s, out, now := p.listed, []record{}, time.Now()
 	wanted := s.group(records)
 	p.sources.expire(wanted, now)
+	p.massRemoval = p.massRemoval && len(wanted) == 0
 	for _, host := range slices.Sorted(maps.Keys(wanted)) {
 		current, found := s.profiles[host].Value, problems{}
 		annotations := p.sources.choose(host, wanted[host], now)
@@ -119,6 +127,9 @@ func (p *Provider) service(s *snapshot, host string, records []record, annotatio
 	out.settings, err = p.defaults.with(annotations)
 	if err != nil {
 		found[reasonAnnotation] = "the annotations are not applied because of webhook-meridian-" + err.Error()
+	} else if limit := p.options.MaxTTL; out.settings.ttl > limit {
+		found[reasonTTL] = fmt.Sprintf("the TTL of %d is reduced to --max-ttl, which is %d", out.settings.ttl, limit)
+		out.settings.ttl = limit
 	}
 	return out
 }
@@ -172,17 +183,18 @@ func (p *Provider) editsFor(s *snapshot, c *changes) (out []*edit) {
 	touched := s.group(slices.Concat(c.Create, c.UpdateNew, c.UpdateOld, c.Delete))
 	for _, host := range slices.Sorted(maps.Keys(touched)) {
 		kept := slices.DeleteFunc(recordsOf(host, s.targets(host), nil), func(old record) bool {
-			return slices.ContainsFunc(touched[host], func(r record) bool { return r.Type == old.Type })
+			return slices.ContainsFunc(touched[host], func(r record) bool { return r.Type == old.Type }) ||
+				slices.ContainsFunc(added[host], func(r record) bool { return r.Type == "CNAME" })
 		})
 		e := &edit{current: s.profiles[host], found: problems{}}
 		e.service = p.service(s, host, append(kept, added[host]...), sources{}.choose(host, added[host], time.Time{}), e.found)
 		if added[host] == nil {
 			e.settings = nil
 		}
-		if s.permits(host) {
-			e.next = s.desired(e.current.Value, e.service, e.found)
+		if err := s.checkName(host); err != nil {
+			e.next, e.found[reasonNotOwned] = e.current.Value, err.Error()
 		} else {
-			e.found[reasonNotOwned] = "the token does not include the profile " + s.profileName(host)
+			e.next = s.desired(e.current.Value, e.service, e.found)
 		}
 		out = append(out, e)
 	}

@@ -2,6 +2,7 @@ package externaldns
 
 import (
 	"log/slog"
+	"slices"
 
 	"github.com/prometheus/client_golang/prometheus"
 )
@@ -14,6 +15,7 @@ const (
 	reasonIPv6       = "ipv6_unused"
 	reasonNotOwned   = "not_owned"
 	reasonRejected   = "rejected"
+	reasonTTL        = "ttl_limited"
 )
 
 // problems explains, by reason, why a profile differs from what the cluster asks for.
@@ -21,18 +23,14 @@ type problems map[string]string
 
 // blocking reports whether ExternalDNS should count the synchronization as failed.
 func (found problems) blocking() bool {
-	for reason := range found {
-		if reason != reasonConflict && reason != reasonIPv6 {
-			return true
-		}
-	}
-	return false
+	return found[reasonAnnotation] != "" || found[reasonNotOwned] != "" || found[reasonRejected] != ""
 }
 
 // reporter writes the log and the metrics.
 type reporter struct {
 	log      *slog.Logger
 	problems map[string]problems // by host name
+	targets  map[string][]string // as last listed or written; nil before the first listing
 
 	registry *prometheus.Registry
 	names    prometheus.Gauge
@@ -81,7 +79,22 @@ func (r *reporter) set(host string, found problems) {
 	}
 }
 
+// noteListing records the targets of this cluster, and warns of those that someone else has written.
+func (r *reporter) noteListing(targets map[string][]string) {
+	for host := range targets {
+		if r.targets != nil && !slices.Equal(r.targets[host], targets[host]) {
+			r.log.Warn("endpoints changed unexpectedly", "host", host, "targets", targets[host],
+				"advice", "if this repeats, check that no other provider has the same --cluster")
+		}
+	}
+	r.targets = targets
+	r.names.Set(float64(len(targets)))
+}
+
 func (r *reporter) countChange(host string, targets []string) {
+	if r.targets != nil {
+		r.targets[host] = targets
+	}
 	r.changes.Inc()
 	r.log.Info("profile changed", "host", host, "targets", targets)
 }

@@ -94,8 +94,18 @@ func (s *snapshot) serves(host string) bool {
 	return slices.ContainsFunc(s.zones, func(zone string) bool { return strings.HasSuffix("."+host, "."+zone) })
 }
 
-func (s *snapshot) permits(host string) bool {
-	return len(s.limitedTo) == 0 || slices.ContainsFunc(s.limitedTo, func(p string) bool { return s.hostOf(p) == host })
+// checkName returns an error if this cluster may not use a host name.
+func (s *snapshot) checkName(host string) error {
+	if len(s.limitedTo) > 0 && !slices.ContainsFunc(s.limitedTo, func(p string) bool { return s.hostOf(p) == host }) {
+		return fmt.Errorf("the token does not include the profile %s", s.profileName(host))
+	}
+	for name := host; name != "" && s.profiles[name].Value == nil; {
+		_, name, _ = strings.Cut(name, ".")
+		if wildcard, exists := s.profiles["*."+name]; exists && !isManaged(wildcard.Value) {
+			return fmt.Errorf("it would take clients from the profile %s, which is not managed by ExternalDNS", wildcard.Name)
+		}
+	}
+	return nil
 }
 
 // targets returns the targets that this cluster has for a host name.

@@ -10,10 +10,7 @@ import (
 	"meridian/admin/client"
 )
 
-const (
-	batchSize  = 100         // profiles in one plan
-	retryAfter = time.Minute // for a change that the nodes have rejected
-)
+const batchSize = 100 // profiles in one plan
 
 // edit is the change of one host name.
 type edit struct {
@@ -25,9 +22,17 @@ type edit struct {
 
 // rejection is a change that was invalid, not permitted, or held by a safety check.
 type rejection struct {
-	profile object
-	why     string
-	at      time.Time
+	profile     object
+	reason, why string
+	retryAt     time.Time
+}
+
+func newRejection(e *edit, why error) rejection {
+	if e.next == nil && client.KindOf(why) == api.Conflict {
+		// The safety check waits for an hour without queries, and each attempt causes an event.
+		return rejection{nil, reasonHeld, why.Error(), time.Now().Add(time.Hour)}
+	}
+	return rejection{e.next, reasonRejected, why.Error(), time.Now().Add(time.Minute)}
 }
 
 func (e *edit) change(s *snapshot) api.ResourceChange {
@@ -50,8 +55,8 @@ func (p *Provider) submit(ctx context.Context, s *snapshot, edits []*edit) error
 		switch last, known := p.rejected[e.host]; {
 		case sameJSON(e.current.Value, e.next):
 		case known && sameJSON(last.profile, e.next):
-			repeated[e.host], e.found[reasonRejected] = true, last.why
-			if time.Since(last.at) >= retryAfter {
+			repeated[e.host], e.found[last.reason] = true, last.why
+			if time.Now().After(last.retryAt) {
 				retries = append(retries, e)
 			}
 		case e.next == nil:
@@ -61,7 +66,7 @@ func (p *Provider) submit(ctx context.Context, s *snapshot, edits []*edit) error
 		}
 	}
 	maps.DeleteFunc(p.rejected, func(host string, _ rejection) bool { return !repeated[host] })
-	slices.SortFunc(retries, func(a, b *edit) int { return p.rejected[a.host].at.Compare(p.rejected[b.host].at) })
+	slices.SortFunc(retries, func(a, b *edit) int { return p.rejected[a.host].retryAt.Compare(p.rejected[b.host].retryAt) })
 	batches := slices.Collect(slices.Chunk(updates, batchSize))
 	batches = slices.AppendSeq(batches, slices.Chunk(deletions, batchSize))
 	for _, batch := range slices.AppendSeq(batches, slices.Chunk(retries, 1)) {
@@ -87,18 +92,18 @@ func (p *Provider) submitBatch(ctx context.Context, s *snapshot, batch []*edit) 
 	return p.submitBatch(ctx, s, batch[len(batch)/2:])
 }
 
-// handleRejection tries an edit without its annotations, so that a bad one does not keep an old address in DNS.
+// handleRejection tries to change only the targets of the existing endpoints, so that no old address stays in DNS.
 func (p *Provider) handleRejection(ctx context.Context, s *snapshot, e *edit, why error) error {
 	plain := *e
-	plain.settings = nil
+	plain.settings, plain.noGrowth = nil, true
 	plain.next = s.desired(e.current.Value, plain.service, problems{})
 	if !sameJSON(plain.next, e.current.Value) && !sameJSON(plain.next, e.next) {
 		if err := p.send(ctx, s, []*edit{&plain}); err != nil && !isRejection(err) {
 			return err
 		}
 	}
-	e.found[reasonRejected] = why.Error()
-	p.rejected[e.host] = rejection{e.next, why.Error(), time.Now()}
+	r := newRejection(e, why)
+	p.rejected[e.host], e.found[r.reason] = r, r.why
 	p.reporter.set(e.host, e.found)
 	return nil
 }
@@ -113,8 +118,8 @@ func (p *Provider) send(ctx context.Context, s *snapshot, batch []*edit) error {
 		return err
 	}
 	for _, e := range batch {
+		delete(e.found, p.rejected[e.host].reason)
 		delete(p.rejected, e.host)
-		delete(e.found, reasonRejected)
 		p.reporter.countChange(e.host, targetsOf(s.endpoints(e.next)))
 	}
 	return nil

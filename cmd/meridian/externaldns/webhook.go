@@ -51,7 +51,7 @@ func (p *Provider) Serve(ctx context.Context, webhook, status net.Listener) erro
 	failed := make(chan error, 2)
 	for listener, handler := range map[net.Listener]http.Handler{webhook: p.webhookRoutes(), status: p.statusRoutes()} {
 		server := &http.Server{Handler: handler, ReadTimeout: requestTimeout, IdleTimeout: 5 * time.Minute}
-		defer server.Close()
+		defer func() { _ = server.Close() }() // an interrupted synchronization is repeated
 		go func() { failed <- server.Serve(listener) }()
 	}
 	select {
