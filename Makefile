@@ -35,7 +35,10 @@ unit_packages = $$($(GO) list ./... | grep -v -e '^meridian/e2e')
 e2e_packages  = $$($(GO) list ./e2e/... | grep -vxE 'meridian/e2e/(disaster|kubernetes|worlds)')
 
 # The end-to-end tests of the three main jobs. e2e-jobs runs them, and e2e-rest skips them.
-job_tests = ^(TestDelegateZone|TestDisableAndEnable|TestDrill)$$
+job_tests = ^(TestDelegateZone|TestDisableAndEnable|TestDrill|TestExternalDNS.*)$$
+
+external_dns = sigs.k8s.io/external-dns@v0.21.0
+external_dns_dir = $(TOOLS)/$(notdir $(external_dns))
 e2e_flags = -count=1 -vet=off -shuffle=on -parallel=8 -timeout=30m
 
 # The packages that match these regular expressions have no concurrency, so the race target skips them.
@@ -163,7 +166,7 @@ fuzz: need-go ## run each fuzz target for FUZZTIME (12s)
 
 e2e: e2e-jobs e2e-rest ## run e2e-jobs and e2e-rest
 
-e2e-jobs: need-go ## test delegating a zone, disabling and enabling regions, and running a drill
+e2e-jobs: need-go ## test delegating a zone, disabling and enabling regions, running a drill, and the ExternalDNS provider
 	$(GO) test $(e2e_flags) -run '$(job_tests)' ./e2e
 
 e2e-rest: need-e2e $(TOOLS)/gotestsum ## run the other end-to-end tests, including those of the packages and the Terraform provider
@@ -178,10 +181,10 @@ e2e-worlds: need-e2e $(TOOLS)/gotestsum ## run generated worlds with real proces
 	$(gotestsum) --format standard-verbose -- -count=1 -vet=off -timeout=30m ./e2e/worlds $(SAMPLE:%=-sample=%) $(TESTFLAGS)
 
 # These tests have no network, so the modules of the driver's tests are downloaded first.
-e2e-kubernetes: need-e2e-kubernetes $(if $(MERIDIAN_BINARY),,build) ## test the Helm chart and the scaling driver on a real control plane; needs root
+e2e-kubernetes: need-e2e-kubernetes $(external_dns_dir)/external-dns $(if $(MERIDIAN_BINARY),,build) ## test the Helm chart, the scaling driver and ExternalDNS on a real control plane; needs root
 	$(GO) list -deps -test ./internal/autoscale/driver >/dev/null
 	mkdir -p bin
-	GO=$(GO) MERIDIAN_BINARY='$(abspath $(or $(MERIDIAN_BINARY),$(BINARY)))' $(GO) test -count=1 -vet=off -v -timeout=30m -artifacts -outputdir='$(CURDIR)/bin' ./e2e/kubernetes $(TESTFLAGS)
+	EXTERNAL_DNS='$(external_dns_dir)' GO=$(GO) MERIDIAN_BINARY='$(abspath $(or $(MERIDIAN_BINARY),$(BINARY)))' $(GO) test -count=1 -vet=off -v -timeout=30m -artifacts -outputdir='$(CURDIR)/bin' ./e2e/kubernetes $(TESTFLAGS)
 
 bench: need-bench build ## run the benchmarks of docs/reference/performance.md
 	e2e/bench/run -rounds 5 -duration 300ms
@@ -210,6 +213,12 @@ tools: $(go_tool_files)
 $(go_tool_files): internal/tools/go.mod internal/tools/go.sum | need-go
 	GOBIN=$(TOOLS) $(GO) -C internal/tools install $(filter %/$(@F),$(go_tools))
 	@touch $@
+
+# Its module includes its Helm chart.
+$(external_dns_dir)/external-dns: | need-go
+	mkdir -p $(@D)
+	ln -sfn "$$($(GO) env GOMODCACHE)/$(external_dns)/charts/external-dns" $(@D)/chart
+	GOBIN=$(@D) $(GO) install -ldflags '-s -w' $(external_dns)
 
 $(TOOLS)/biome: .ci/lint/package.json .ci/lint/package-lock.json | need-lint
 	mkdir -p $(TOOLS)/npm

@@ -30,6 +30,7 @@ const (
 // controlPlane is a running API server. kubectl and helm use it as the administrator.
 type controlPlane struct {
 	dir    string
+	url    string
 	client *http.Client
 }
 
@@ -37,14 +38,19 @@ func (c *controlPlane) path(name string) string { return filepath.Join(c.dir, na
 
 // startAPIServer starts etcd and the API server. tokens has additional lines for its token file.
 func startAPIServer(t *testing.T, tokens string) *controlPlane {
+	return startAPIServerAt(t, apiHost, tokens)
+}
+
+func startAPIServerAt(t *testing.T, host, tokens string) *controlPlane {
 	if os.Getenv(binaryEnv) == "" {
 		t.Skip("run `make e2e-kubernetes`")
 	}
-	check(t, ip("link set lo up; address replace %s dev lo", apiHost))
+	check(t, ip("link set lo up; address replace %s dev lo", host))
 	ca := certtest.NewCA(t, "kubernetes")
-	cert := ca.Issue("kube-apiserver", func(c *x509.Certificate) { c.IPAddresses = []net.IP{net.ParseIP(apiHost)} })
+	cert := ca.Issue("kube-apiserver", func(c *x509.Certificate) { c.IPAddresses = []net.IP{net.ParseIP(host)} })
 	transport := &http.Transport{TLSClientConfig: &tls.Config{RootCAs: ca.Pool()}, ForceAttemptHTTP2: true}
 	c := &controlPlane{dir: t.TempDir(), client: &http.Client{Transport: transport, Timeout: waitTimeout}}
+	c.url = "https://" + net.JoinHostPort(host, apiPort)
 	check(t, syscall.Mount("tmpfs", c.dir, "tmpfs", 0, "")) // etcd times out on a busy disk
 	t.Cleanup(func() { syscall.Unmount(c.dir, syscall.MNT_DETACH) })
 	for name, data := range map[string][]byte{
@@ -53,18 +59,20 @@ func startAPIServer(t *testing.T, tokens string) *controlPlane {
 		"kubeconfig": []byte(`
 current-context: test
 contexts: [{name: test, context: {cluster: test, user: admin}}]
-clusters: [{name: test, cluster: {server: "` + apiURL + `", certificate-authority: ca.crt}}]
+clusters: [{name: test, cluster: {server: "` + c.url + `", certificate-authority: ca.crt}}]
 users: [{name: admin, user: {token: admin}}]`),
 	} {
 		check(t, os.WriteFile(c.path(name), data, 0o600))
 	}
 	t.Setenv("KUBECONFIG", c.path("kubeconfig"))
 	t.Setenv("KUBECACHEDIR", c.path("cache"))
-	check(t, startDaemon(t, "etcd", "--data-dir", c.path("etcd")))
-	check(t, startDaemon(t, "kube-apiserver", "--etcd-servers=http://127.0.0.1:2379",
-		"--bind-address="+apiHost, "--advertise-address="+apiHost, "--service-cluster-ip-range=10.96.0.0/16",
+	etcd := "http://" + net.JoinHostPort(host, "2379")
+	check(t, startDaemon(t, "etcd", "--data-dir", c.path("etcd"), "--listen-client-urls="+etcd,
+		"--advertise-client-urls="+etcd, "--listen-peer-urls=http://"+net.JoinHostPort(host, "2380")))
+	check(t, startDaemon(t, "kube-apiserver", "--etcd-servers="+etcd,
+		"--bind-address="+host, "--advertise-address="+host, "--service-cluster-ip-range=10.96.0.0/16",
 		"--tls-cert-file="+c.path("tls.crt"), "--tls-private-key-file="+c.path("tls.key"),
-		"--service-account-issuer="+apiURL, "--service-account-key-file="+c.path("tls.crt"),
+		"--service-account-issuer="+c.url, "--service-account-key-file="+c.path("tls.crt"),
 		"--service-account-signing-key-file="+c.path("tls.key"),
 		"--token-auth-file="+c.path("tokens.csv"), "--authorization-mode=RBAC",
 		"--enable-admission-plugins=PodNodeSelector", "--disable-admission-plugins=TaintNodesByCondition"))
@@ -99,7 +107,7 @@ func (c *controlPlane) call(method, path string, body object, result any) error 
 }
 
 func (c *controlPlane) send(token, method, path string, body io.Reader) (status int, data []byte, err error) {
-	req, err := http.NewRequest(method, apiURL+path, body)
+	req, err := http.NewRequest(method, c.url+path, body)
 	if err != nil {
 		return 0, nil, err
 	}

@@ -1,6 +1,6 @@
-// Package kubernetes tests the Helm chart and the scaling driver against a real control
-// plane: etcd, kube-apiserver, kube-controller-manager and kube-scheduler. Run it as root
-// with `make e2e-kubernetes`.
+// Package kubernetes tests the Helm chart, the scaling driver and the provider for ExternalDNS
+// against a real control plane: etcd, kube-apiserver, kube-controller-manager and kube-scheduler.
+// Run it as root with `make e2e-kubernetes`.
 //
 // The tests need no container runtime. They provide stand-ins for the kubelet, the cluster
 // DNS and the cloud's load balancers, which act only on the objects in the API server.

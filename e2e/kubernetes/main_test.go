@@ -29,7 +29,7 @@ const (
 
 func TestMain(m *testing.M) {
 	runtime.LockOSThread() // Pdeathsig is tied to the thread that starts the child
-	flag.Bool("update", false, "record the API server's responses for the tests of the scaling driver")
+	flag.Bool("update", false, "record the exchanges that the tests of the scaling driver and of ExternalDNS replay")
 	var err error
 	switch {
 	case os.Args[0] == shopEntrypoint:

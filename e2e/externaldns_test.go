@@ -1,0 +1,234 @@
+//go:build linux
+
+package e2e
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"meridian/admin/api"
+	"meridian/internal/testing/porttest"
+)
+
+const webhookType = "application/external.dns.webhook+json;version=1"
+
+// dnsProvider is a running meridian external-dns.
+type dnsProvider struct{ webhook, status string }
+
+func startDNSProvider(t *testing.T, r *region, args ...string) dnsProvider {
+	t.Helper()
+	p := dnsProvider{porttest.Reserve(t, "127.0.0.1").String(), porttest.Reserve(t, "127.0.0.1").String()}
+	args = append([]string{
+		"meridian", "external-dns", "--server", r.server(), "--location", r.display,
+		"--listen", p.webhook, "--status-listen", p.status,
+	}, args...)
+	start(t, nil, args...).Says(t, startTime, "provider started")
+	return p
+}
+
+// webhookExchange is a line of the file that e2e/kubernetes records.
+type webhookExchange struct {
+	Route                     string
+	Status                    int
+	RequestType, ResponseType string
+	Request, Response         json.RawMessage
+}
+
+// sendTo sends the request, and returns the exchange with the actual response.
+func (x webhookExchange) sendTo(t *testing.T, address string) webhookExchange {
+	t.Helper()
+	method, path, _ := strings.Cut(x.Route, " ")
+	request, err := http.NewRequestWithContext(t.Context(), method, "http://"+address+path, bytes.NewReader(x.Request))
+	if err != nil {
+		t.Fatal(err)
+	}
+	request.Header.Set("Content-Type", x.RequestType)
+	response, err := http.DefaultClient.Do(request)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer response.Body.Close()
+	body, err := io.ReadAll(response.Body)
+	if err != nil {
+		t.Fatal(err)
+	}
+	x.Status, x.ResponseType, x.Response = response.StatusCode, response.Header.Get("Content-Type"), bytes.TrimSpace(body)
+	return x
+}
+
+func TestExternalDNSRecordedExchanges(t *testing.T) {
+	t.Parallel()
+	r := startCluster(t, clusterOptions{regions: 1, planSource: "api"}).regions[0]
+	p := startDNSProvider(t, r)
+	for line := range strings.Lines(read(t, "testdata/externaldns.jsonl")) {
+		var want webhookExchange
+		if err := json.Unmarshal([]byte(line), &want); err != nil {
+			t.Fatal(err)
+		}
+		got := want.sendTo(t, p.webhook)
+		if got.Status != want.Status || got.ResponseType != want.ResponseType || !bytes.Equal(got.Response, want.Response) {
+			t.Fatalf("got %d %s %s, want %s", got.Status, got.ResponseType, got.Response, line)
+		}
+	}
+	awaitAnswer(t, startTime, r.at(), "A db.gtm.test", "127.0.9.2")
+	awaitAnswer(t, startTime, r.at(), "AAAA db.gtm.test", "::1")
+	awaitAnswer(t, startTime, r.at(), "A queue.gtm.test")
+}
+
+// webhookRecord returns an A record, whose check is a connection to the port of the gateways.
+func webhookRecord(name, targets string, annotations ...string) string {
+	var properties []string
+	for _, a := range append([]string{"health-protocol=TCP", "health-port=8080"}, annotations...) {
+		key, value, _ := strings.Cut(a, "=")
+		properties = append(properties, fmt.Sprintf(`{"name":"webhook/meridian-%s","value":%q}`, key, value))
+	}
+	return fmt.Sprintf(`{"dnsName":"%s.gtm.test","recordType":"A","targets":["%s"],"providerSpecific":[%s]}`,
+		name, strings.ReplaceAll(targets, " ", `","`), strings.Join(properties, ","))
+}
+
+// change sends changes of one kind, and expects the problems, which are written as NAME:REASON.
+func (p dnsProvider) change(t *testing.T, kind, problems string, records ...string) {
+	t.Helper()
+	body := fmt.Sprintf(`{%q:[%s]}`, kind, strings.Join(records, ","))
+	got := webhookExchange{Route: "POST /records", RequestType: webhookType, Request: []byte(body)}.sendTo(t, p.webhook)
+	want := http.StatusNoContent
+	metrics := webhookExchange{Route: "GET /metrics"}.sendTo(t, p.status).Response
+	for problem := range strings.FieldsSeq(problems) {
+		name, reason, _ := strings.Cut(problem, ":")
+		if slices.Contains([]string{"invalid_annotation", "not_owned", "rejected"}, reason) {
+			want = http.StatusServiceUnavailable
+		}
+		if !bytes.Contains(metrics, fmt.Appendf(nil, `{host="%s.gtm.test",reason=%q} 1`, name, reason)) {
+			t.Errorf("got the metrics\n%s\nwant the problem %s", metrics, problem)
+		}
+	}
+	if got.Status != want {
+		t.Fatalf("%s: got %d %s, want %d", body, got.Status, got.Response, want)
+	}
+}
+
+func (n *node) awaitOnline(t *testing.T, profiles ...string) {
+	t.Helper()
+	for _, name := range profiles {
+		eventually(t, startTime, name+" being online", func() (bool, string) {
+			p, err := n.api.Profile(t.Context(), name)
+			waiting := slices.ContainsFunc(p.Endpoints, func(e api.Endpoint) bool { return e.MonitorStatus != "Online" })
+			return err == nil && !waiting, fmt.Sprint(p.Endpoints, err)
+		})
+	}
+}
+
+func TestExternalDNSSafety(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, clusterOptions{regions: 2, planSource: "api", extra: "records: |\n  static A 127.0.9.9\n"})
+	r := c.regions[0]
+	us, eu := startDNSProvider(t, r), startDNSProvider(t, c.regions[1])
+	inUS, inEU := r.address.String(), c.regions[1].address.String()
+	expect := func(name string, want ...string) {
+		t.Helper()
+		awaitAnswer(t, startTime, r.at(), "A "+name+".gtm.test +subnet="+groups()[1], want...)
+	}
+
+	t.Log("names that are taken or invalid do not block the others")
+	us.change(t, "create", "contoso:not_owned static:rejected typo:invalid_annotation",
+		webhookRecord("contoso", inUS), webhookRecord("static", inUS), webhookRecord("typo", inUS, "wieght=1"),
+		webhookRecord("a", inUS), webhookRecord("b", inUS), webhookRecord("c", inUS))
+	eu.change(t, "create", "", webhookRecord("a", inEU), webhookRecord("b", inEU))
+	expect("contoso", inEU)
+	expect("static", "127.0.9.9")
+	expect("typo")
+	expect("a", inEU)
+	for _, each := range c.regions {
+		each.awaitOnline(t, "a", "b")
+	}
+
+	t.Log("an address is followed despite a bad annotation")
+	us.change(t, "updateNew", "c:invalid_annotation", webhookRecord("c", "127.0.9.1", "weight=heavy"))
+	expect("c", "127.0.9.1")
+	us.change(t, "updateNew", "c:rejected", webhookRecord("c", "127.0.9.2", "routing-method=Geographic", "geo-mapping=MOON"))
+	expect("c", "127.0.9.2")
+
+	t.Log("an empty listing removes nothing")
+	eu.change(t, "delete", "a:held b:held", webhookRecord("a", inEU), webhookRecord("b", inEU))
+	us.change(t, "delete", "c:held", webhookRecord("a", inUS), webhookRecord("b", inUS), webhookRecord("c", "127.0.9.2"))
+	expect("a", inEU)
+
+	t.Log("a name with queries is kept")
+	us.change(t, "delete", "c:held", webhookRecord("c", "127.0.9.2"))
+	expect("c", "127.0.9.2")
+
+	t.Log("a disabled endpoint stays disabled, and the only working one is kept")
+	r.command(t, "endpoint", "disable", "a/external-dns."+c.regions[1].id, "--reason", "test", "--wait", "all")
+	eu.change(t, "updateNew", "a:held", webhookRecord("a", "127.0.9.3 127.0.9.4"))
+	eu.change(t, "updateNew", "", webhookRecord("a", inEU))
+	us.change(t, "delete", "a:held", webhookRecord("a", inUS))
+	if got := r.command(t, "profile", "show", "a", "-o", "tsv", "--query", "endpoints[].tier"); got != "available\noff\n" {
+		t.Errorf("got the tiers %q, want available and off", got)
+	}
+
+	t.Log("a cluster can return to a profile that has kept only a person's endpoint")
+	us.change(t, "create", "d:ttl_limited", webhookRecord("d", inUS, "ttl=86400", "routing-method=Priority", "priority=1"))
+	r.command(t, "endpoint", "create", "d/standby", "target=127.0.9.5", "priority=2", "alwaysServe=Enabled")
+	us.change(t, "delete", "", webhookRecord("d", inUS))
+	expect("d", "127.0.9.5")
+	eu.change(t, "create", "", webhookRecord("d", inEU, "routing-method=Priority", "priority=1"))
+	expect("d", inEU)
+
+	t.Log("a person's wildcard keeps its names")
+	r.command(t, "profile", "create", "*.w", "endpoints=[{name: e, location: "+r.id+"}]")
+	us.change(t, "create", "x.y.w:not_owned", webhookRecord("x.y.w", inEU))
+	expect("x.y.w", inUS)
+
+	t.Log("IPv6 is withdrawn when a cluster without it joins")
+	us.change(t, "create", "", webhookRecord("six", inUS+" ::1"))
+	awaitAnswer(t, startTime, r.at(), "AAAA six.gtm.test", "::1")
+	eu.change(t, "create", "", webhookRecord("six", inEU))
+	us.change(t, "updateNew", "six:ipv6_unused", webhookRecord("six", inUS+" ::1"))
+	awaitAnswer(t, startTime, r.at(), "AAAA six.gtm.test")
+	expect("six", inEU)
+
+	t.Log("a team's token is confined to its names")
+	token := r.command(t, "token", "create", "pay", "--role", "admin", "--profile", "pay", "--allow-address", inUS,
+		"-o", "tsv", "--query", "clear")
+	team := startDNSProvider(t, r, "--cluster", "pay", "--token", token)
+	team.change(t, "create", "b:not_owned other:not_owned",
+		webhookRecord("pay", inUS), webhookRecord("b", inUS), webhookRecord("other", inUS))
+	expect("pay", inUS)
+	expect("other")
+}
+
+// The nodes must accept every mix of targets, and store it so that the next synchronization finds no difference.
+func TestExternalDNSMixedTargets(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, clusterOptions{regions: 2, planSource: "api"})
+	providers := []dnsProvider{startDNSProvider(t, c.regions[0]), startDNSProvider(t, c.regions[1])}
+	kinds := []string{"127.0.9.#", "127.0.9.# 127.0.8.#", "fe80::#", "127.0.9.# fe80::#", "lb#.cloud.test"}
+	records := func(cluster int) (out []string) {
+		for i := range len(kinds) * len(kinds) {
+			kind := kinds[[]int{i / len(kinds), i % len(kinds)}[cluster]]
+			for _, method := range []string{"performance", "priority", "weighted"} {
+				targets := strings.ReplaceAll(kind, "#", strconv.Itoa(cluster+1))
+				out = append(out, webhookRecord(fmt.Sprint(method, i), targets, "routing-method="+method, "weight=7"))
+			}
+		}
+		return out
+	}
+	for _, cluster := range []int{0, 1, 0} {
+		providers[cluster].change(t, "create", "", records(cluster)...)
+	}
+	for cluster, p := range providers {
+		listed := webhookExchange{Route: "GET /records"}.sendTo(t, p.webhook)
+		adjust := webhookExchange{Route: "POST /adjustendpoints", RequestType: webhookType}
+		adjust.Request = []byte("[" + strings.Join(records(cluster), ",") + "]")
+		if got := adjust.sendTo(t, p.webhook); got.Status != http.StatusOK || !bytes.Equal(got.Response, listed.Response) {
+			t.Errorf("cluster %d: got %s, want %s", cluster, got.Response, listed.Response)
+		}
+	}
+}
