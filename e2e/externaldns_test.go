@@ -65,7 +65,7 @@ func (x webhookExchange) sendTo(t *testing.T, address string) webhookExchange {
 
 func TestExternalDNSRecordedExchanges(t *testing.T) {
 	t.Parallel()
-	r := startCluster(t, clusterOptions{regions: 1, planSource: "api"}).regions[0]
+	r := startCluster(t, clusterOptions{regions: 2, planSource: "api"}).regions[0]
 	p := startDNSProvider(t, r)
 	for line := range strings.Lines(read(t, "testdata/externaldns.jsonl")) {
 		var want webhookExchange
