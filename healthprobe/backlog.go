@@ -49,7 +49,7 @@ type suspect struct {
 	monitor *Monitor
 	target  *Target
 	backlog *backlog
-	began   time.Time // when its first probe did
+	began   time.Time // start of its first probe
 	cleared int       // of the backlog, when it joined
 	crowded bool      // it has been one of more than manySuspects
 }

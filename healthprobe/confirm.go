@@ -77,8 +77,8 @@ func deliver(ctx context.Context, results chan<- *attempt, a attempt) {
 type confirmation struct {
 	suspect
 	running  int
-	withheld []time.Time // when each probe that a silent server was spared was due
-	timedOut *attempt    // the latest probe that did
+	withheld []time.Time // when the probes were due that were not sent to a silent server
+	timedOut *attempt    // the latest probe that timed out
 	skipped  time.Time   // when a probe was last not sent to spare the server
 }
 
@@ -130,13 +130,14 @@ func (c *confirmation) admit() bool {
 	if slots := c.monitor.slots; len(slots) >= cap(slots)/2 { // the rest is left to the other targets
 		return false
 	}
+	if c.nodeOverloaded() {
+		return false
+	}
 	state := c.state()
-	if !c.nodeOverloaded() && (state == responsive || c.joinSample()) {
+	if state == responsive || c.joinSample() {
 		return true
 	}
-	if state != responsive {
-		c.skipped = time.Now()
-	}
+	c.skipped = time.Now()
 	if state == silent {
 		c.withheld = append(c.withheld, c.skipped)
 	}
