@@ -127,9 +127,10 @@ func (n *node) awaitOnline(t *testing.T, profiles ...string) {
 
 func TestExternalDNSSafety(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, clusterOptions{regions: 2, planSource: "api", extra: "records: |\n  static A 127.0.9.9\n"})
+	const extra = "hostnames: [{name: other.test, dns: zone}]\nrecords: |\n  static A 127.0.9.9\n"
+	c := startCluster(t, clusterOptions{regions: 2, planSource: "api", extra: extra})
 	r := c.regions[0]
-	us, eu := startDNSProvider(t, r), startDNSProvider(t, c.regions[1])
+	us, eu := startDNSProvider(t, r, "--extra-zone", "other.test"), startDNSProvider(t, c.regions[1])
 	inUS, inEU := r.address.String(), c.regions[1].address.String()
 	expect := func(name string, want ...string) {
 		t.Helper()
@@ -185,6 +186,14 @@ func TestExternalDNSSafety(t *testing.T) {
 	r.command(t, "profile", "create", "*.w", "endpoints=[{name: e, location: "+r.id+"}]")
 	us.change(t, "create", "x.y.w:not_owned", webhookRecord("x.y.w", inEU))
 	expect("x.y.w", inUS)
+
+	t.Log("an apex that leads to the gateways is not taken over")
+	zone := strings.Replace(webhookRecord("apex", inUS), "apex.gtm.test", "other.test", 1)
+	apex := webhookExchange{Route: "POST /records", RequestType: webhookType, Request: []byte(`{"create":[` + zone + `]}`)}
+	if got := apex.sendTo(t, us.webhook); got.Status != http.StatusServiceUnavailable {
+		t.Errorf("got status %d, want 503", got.Status)
+	}
+	awaitAnswer(t, startTime, r.at(), "A other.test +subnet="+groups()[1], inEU)
 
 	t.Log("IPv6 is withdrawn when a cluster without it joins")
 	us.change(t, "create", "", webhookRecord("six", inUS+" ::1"))

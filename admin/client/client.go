@@ -153,6 +153,9 @@ func nonZero[N int | uint64](n N) string {
 	return fmt.Sprint(n)
 }
 
+// PreferNextServer makes further calls start with the next server in the list.
+func (c *Client) PreferNextServer() { c.first.Store((c.first.Load() + 1) % uint32(len(c.servers))) }
+
 // do sends a call to the first server that responds. The caller must close the response
 // body.
 func (c *Client) do(ctx context.Context, req call) (*http.Response, error) {

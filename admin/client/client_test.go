@@ -142,6 +142,18 @@ func TestFailover(t *testing.T) {
 	}
 }
 
+func TestPreferNextServer(t *testing.T) {
+	a := serve(t, func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, `{"node":"a"}`) })
+	b := serve(t, func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, `{"node":"b"}`) })
+	c := dial(t, a.URL, b.URL)
+	for _, want := range []string{"a", "b", "a"} {
+		if got, err := c.Status(t.Context()); err != nil || got.Node != want {
+			t.Errorf("got %q, %v, want node %s", got.Node, err, want)
+		}
+		c.PreferNextServer()
+	}
+}
+
 // TestConnectTimeout checks that a slow connection attempt counts as a failure.
 func TestConnectTimeout(t *testing.T) {
 	s := serve(t, func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, `{"node":"b"}`) })

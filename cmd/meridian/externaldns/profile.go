@@ -20,7 +20,8 @@ const (
 	// unusedIPv6 ends the name of a disabled endpoint, which tells the other clusters that this one has IPv6.
 	unusedIPv6 = ".unused-ipv6"
 
-	// marker names a disabled endpoint that lets clusters join a profile in which none has an endpoint.
+	// marker names a disabled endpoint that the last cluster leaves in a profile to which someone has added
+	// endpoints, so that clusters can return.
 	marker = "external-dns"
 )
 
@@ -162,8 +163,7 @@ func (o owner) desired(current object, s service, found problems) object {
 
 func (o owner) checkOwnership(profile object) error {
 	if profile != nil && !isManaged(profile) {
-		return fmt.Errorf("profile %s is not managed by ExternalDNS; delete it, or use another host name",
-			text(profile, "name"))
+		return fmt.Errorf("profile %s was not created by ExternalDNS; use another host name", text(profile, "name"))
 	}
 	for _, e := range o.endpoints(profile) {
 		if location := text(e, "location"); location != o.location {

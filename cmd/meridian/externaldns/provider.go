@@ -141,7 +141,11 @@ func (p *Provider) apply(ctx context.Context, c *changes) error {
 	}
 	for {
 		err := p.applyOnce(ctx, c)
-		if kind := client.KindOf(err); kind != api.Precondition && kind != api.TooMany {
+		kind := client.KindOf(err)
+		if kind == api.Unavailable || ctx.Err() != nil { // the node may be cut off from the primary
+			p.options.Client.PreferNextServer()
+		}
+		if kind != api.Precondition && kind != api.TooMany {
 			return err
 		}
 		select {

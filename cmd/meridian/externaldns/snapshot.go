@@ -3,6 +3,7 @@ package externaldns
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"net/netip"
@@ -20,6 +21,7 @@ type snapshot struct {
 	zones     []string                // the main zone is the first
 	limitedTo []string                // the profiles of a team's token
 	profiles  map[string]api.Resource // by host name
+	assigned  map[string]bool         // the names and wildcards in hostnames that lead to a profile
 }
 
 func (p *Provider) read(ctx context.Context) (*snapshot, error) {
@@ -36,7 +38,14 @@ func (p *Provider) read(ctx context.Context) (*snapshot, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &snapshot{limitedTo: status.LimitedTo, profiles: map[string]api.Resource{}}
+	hostnames, err := c.Resources(ctx, "hostname", "")
+	if err != nil {
+		return nil, err
+	}
+	s := &snapshot{limitedTo: status.LimitedTo, profiles: map[string]api.Resource{}, assigned: map[string]bool{}}
+	for _, r := range hostnames.Resources {
+		s.assigned[canonical(r.Name)] = r.Value["staticApex"] != true
+	}
 	s.location, err = findLocation(locations, p.options.Location)
 	if err != nil {
 		return nil, err
@@ -101,6 +110,9 @@ func (s *snapshot) checkName(host string) error {
 	}
 	for name := host; name != "" && s.profiles[name].Value == nil; {
 		_, name, _ = strings.Cut(name, ".")
+		if s.assigned[host] || s.assigned["*."+name] {
+			return errors.New("an entry in hostnames assigns this name to another profile")
+		}
 		if wildcard, exists := s.profiles["*."+name]; exists && !isManaged(wildcard.Value) {
 			return fmt.Errorf("it would take clients from the profile %s, which is not managed by ExternalDNS", wildcard.Name)
 		}
