@@ -60,7 +60,7 @@ func (x *callState) attempt(e *endpoint, m *member, p breaker.Permit, now time.T
 	final := true
 	if err != nil {
 		o, err = x.classifyFailure(e, err)
-		raise(&e.origin.recent.failed)
+		e.origin.recent.noteFailure(err)
 	} else {
 		o, final = x.responseOutcome(e, p, res, end)
 		result.Status = res.StatusCode

@@ -128,7 +128,7 @@ func (t *Target) dial(ctx context.Context, e *endpoint, client Client, p breaker
 		var o breaker.Outcome
 		o, err = e.classifyDialError(ctx, err)
 		e.record(p, o, err)
-		raise(&e.origin.recent.failed)
+		e.origin.recent.noteFailure(err)
 		return nil, err
 	}
 	raise(&e.probes.traffic.responded)
@@ -236,7 +236,7 @@ func (c *Conn) Failed(err error) {
 		o.Reason = breaker.BackendConnectionFailure
 		c.endpoint.origin.recordFailure(c.address, err, time.Now())
 	}
-	raise(&c.endpoint.origin.recent.failed)
+	c.endpoint.origin.recent.noteFailure(err)
 	c.endpoint.record(permit, o, err)
 }
 

@@ -460,10 +460,12 @@ func TestLocalFailures(t *testing.T) {
 			var d net.Dialer
 			return d.DialContext(ctx, "tcp", strings.TrimPrefix(good.URL, "http://"))
 		}}
-		target := find(t, build(t, start(t, o), backend.Config{Backends: []backend.Backend{single(t, "a", "http://app.example", rule(1, time.Hour))}}), "a")
+		backends, app := start(t, o), single(t, "a", "http://app.example", rule(1, time.Hour))
+		target := find(t, build(t, backends, backend.Config{Backends: []backend.Backend{app}}), "a")
 		if got := load(t, target, 10, 2, backend.Call{}); got["*backend.LocalError"] != 10 {
 			t.Errorf("%v: got %v, want 10 local errors", number, got)
 		}
+		backends.SweepOnce(t.Context())
 		s := target.Explain(time.Now()).Members[0].Status
 		if s.Breaker.Failures != 0 || s.Addresses[0].Failures != 0 || !s.Addresses[0].Ejected.IsZero() || n.asked() != 0 {
 			t.Errorf("%v: got %+v and %d early lookups, want no trace", number, s, n.asked())

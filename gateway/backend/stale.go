@@ -8,8 +8,15 @@ import (
 // recentResults records how an origin's addresses have fared since the last sweep. Requests
 // write each flag about once for each sweep, so they do not contend.
 type recentResults struct {
-	failed atomic.Bool // a request or connection ended without a response, for whatever reason
+	failed atomic.Bool // a request or connection ended without a response
 	worked atomic.Bool
+}
+
+// noteFailure records a failure, unless this machine caused it. Another address would not help then.
+func (r *recentResults) noteFailure(err error) {
+	if !isLocalError(err) {
+		raise(&r.failed)
+	}
 }
 
 // refreshIfStale requests an early lookup if the addresses were tried and none responded.
