@@ -104,10 +104,13 @@ type probedEndpoint struct {
 
 // probedEndpoint returns endpoint j of a profile, whose monitorConfig has the given certificates.
 func (c *compiler) probedEndpoint(id routing.ProfileID, j int, position routing.EndpointID,
-	certificates probeCertificates) *probedEndpoint {
+	certificates probeCertificates,
+) *probedEndpoint {
 	profile, o := &c.out.Plan.Profiles[id], c.origins[id]
-	e := &probedEndpoint{Endpoint: &profile.Endpoints[j], profile: id, profileName: profile.Name, position: position,
-		certificates: certificates}
+	e := &probedEndpoint{
+		Endpoint: &profile.Endpoints[j], profile: id, profileName: profile.Name, position: position,
+		certificates: certificates,
+	}
 	e.id = healthprobe.TargetID(string(profile.Name) + "/" + string(e.Name))
 	if o.doc == nil || j >= len(o.doc.Endpoints) {
 		return e

@@ -249,8 +249,10 @@ func TestHTTP2Abuse(t *testing.T) {
 			return h.framer.WriteRSTStream(h.stream-2, http2.ErrCodeCancel)
 		}, math.MaxInt64, func(c stats.Counts) uint64 { return c.ResetsClosed }},
 		// Fewer than net/http queues replies for.
-		"pings": {many(func(h *h2raw) error { return h.framer.WritePing(false, [8]byte{}) }), clientconn.MaxOverhead / 32,
-			chatterClosed},
+		"pings": {
+			many(func(h *h2raw) error { return h.framer.WritePing(false, [8]byte{}) }), clientconn.MaxOverhead / 32,
+			chatterClosed,
+		},
 		"unknown frames": {many(func(h *h2raw) error {
 			return h.framer.WriteRawFrame(0xee, 0, 0, make([]byte, 1000))
 		}), clientconn.MaxOverhead / 8, chatterClosed},

@@ -166,8 +166,10 @@ func FuzzClientFields(f *testing.F) {
 	f.Fuzz(func(t *testing.T, host, forwardedFor, forwarded string) {
 		for _, h := range []http.Header{{"X-Forwarded-For": {forwardedFor}}, {"Forwarded": {forwarded}}} {
 			c := &clientconn.Conn{Client: netip.MustParseAddrPort("10.1.2.3:1"), Trusted: true}
-			x := &exchange{g: &Gateway{opts: Options{Trusted: trusted}}, conn: c, r: &http.Request{Header: h, Host: host},
-				arrival: Arrival{Client: c.Client, Scheme: "http"}}
+			x := &exchange{
+				g: &Gateway{opts: Options{Trusted: trusted}}, conn: c, r: &http.Request{Header: h, Host: host},
+				arrival: Arrival{Client: c.Client, Scheme: "http"},
+			}
 			x.present = headers.Scan(h)
 			x.identify()
 			if o := x.proxies; len(o.Hops) > 0 &&

@@ -302,8 +302,10 @@ func (n *assembly) newAdmin() (err error) {
 		Traffic: n.load, Steering: n.steering, Places: n.views, APIs: n.views, Latency: learned, LatencyEdit: learned, Backup: n.backups(),
 		Identities: n.access,
 	}
-	sources.Discard = discard.Command{Node: n.config.Name, Records: n.records, Registry: n.members,
-		Primary: n.plans.Role.Primary, Event: n.journal.Event}.Run
+	sources.Discard = discard.Command{
+		Node: n.config.Name, Records: n.records, Registry: n.members,
+		Primary: n.plans.Role.Primary, Event: n.journal.Event,
+	}.Run
 	sources.Audit = n.auditCopies.Query
 	sources.BGP = n.routes
 	sources.Incidents = n.incidents()

@@ -70,8 +70,10 @@ func New(o Options) (*Backends, error) {
 	if o.Logger == nil {
 		return nil, errors.New("backend: Options.Logger is required")
 	}
-	b := &Backends{options: o.orDefaults(), shared: newSharedState(0), renewSignal: make(chan struct{}, 1),
-		activity: map[activityKey]*activitySample{}}
+	b := &Backends{
+		options: o.orDefaults(), shared: newSharedState(0), renewSignal: make(chan struct{}, 1),
+		activity: map[activityKey]*activitySample{},
+	}
 	n := &counters{}
 	b.adhoc = adhocOrigins{counts: n, circuit: newCircuit("", nil, n, nil)}
 	b.current.Store(&Set{owner: b})

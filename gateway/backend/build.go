@@ -27,8 +27,10 @@ func (b *Backends) buildSet(c Config, near map[string]int, before, next sharedSt
 			return nil, fmt.Errorf("backend %q: %w", cfg.Name, err)
 		}
 		s.endpoints = append(s.endpoints, e)
-		s.targets[key] = &Target{name: cfg.Name, kind: e.origin.config.kind, single: e,
-			budget: budgetFor(key, c.RetryBudget, before, next), counts: e.counts}
+		s.targets[key] = &Target{
+			name: cfg.Name, kind: e.origin.config.kind, single: e,
+			budget: budgetFor(key, c.RetryBudget, before, next), counts: e.counts,
+		}
 	}
 	for _, cfg := range c.Pools {
 		key := strings.ToLower(cfg.Name)
@@ -44,9 +46,11 @@ func (b *Backends) buildSet(c Config, near map[string]int, before, next sharedSt
 				s.compared = append(s.compared, g)
 			}
 		}
-		s.targets[key] = &Target{name: cfg.Name, kind: p.members[0].origin.config.kind, pool: p,
+		s.targets[key] = &Target{
+			name: cfg.Name, kind: p.members[0].origin.config.kind, pool: p,
 			budget: budgetFor(key, c.RetryBudget, before, next),
-			counts: reuseOrCreate(key, before.counts, next.counts, func() *counters { return &counters{} })}
+			counts: reuseOrCreate(key, before.counts, next.counts, func() *counters { return &counters{} }),
+		}
 	}
 	slices.SortFunc(s.endpoints, func(a, b *endpoint) int { return cmp.Compare(a.name, b.name) })
 	return s, nil
@@ -134,8 +138,10 @@ func (b *Backends) newPool(cfg Pool, s *Set, before, next sharedState) *pool {
 	weighted := map[int]bool{} // priorities in which some member has a weight
 	for i, m := range cfg.Members {
 		e := s.targets[strings.ToLower(m.Backend)].single
-		next := &member{endpoint: e, bit: 1 << i, priority: m.Priority, weight: m.Weight,
-			session: sessionValue(b.options.SessionKey, cfg.Name, e.name)}
+		next := &member{
+			endpoint: e, bit: 1 << i, priority: m.Priority, weight: m.Weight,
+			session: sessionValue(b.options.SessionKey, cfg.Name, e.name),
+		}
 		next.nameHash = hashOf(strings.ToLower(e.name))
 		if cfg.PreferRegion {
 			next.rank = s.near[e.region]

@@ -21,8 +21,10 @@ func TestOverheadWithoutBody(t *testing.T) {
 		"a little":                     {bytes: MaxOverheadNoBody},
 		"much":                         {bytes: 4 * MaxOverheadNoBody, want: true},
 		"much, and a body, known late": {bytes: 4 * MaxOverheadNoBody, says: func(d *frameBudget) { d.openBodies.Add(1) }},
-		"much, and a body, too late": {bytes: 4 * MaxOverheadNoBody, says: func(d *frameBudget) { d.openBodies.Add(1) },
-			late: true, want: true},
+		"much, and a body, too late": {
+			bytes: 4 * MaxOverheadNoBody, says: func(d *frameBudget) { d.openBodies.Add(1) },
+			late: true, want: true,
+		},
 		"more than a body":              {bytes: MaxOverhead + 1, says: func(d *frameBudget) { d.openBodies.Add(1) }, want: true},
 		"many fields of requests":       {bytes: 4 * MaxOverheadNoBody, says: func(d *frameBudget) { d.credit(3 * MaxOverheadNoBody) }},
 		"pipelined HTTP/1.1":            {bytes: 4 * MaxOverheadNoBody, says: func(d *frameBudget) { d.http1.Store(true) }},
@@ -30,8 +32,10 @@ func TestOverheadWithoutBody(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			clocktest.Bubble(t, func(t *testing.T) {
-				con := &Conn{listener: &Listener{group: NewGroup(Options{HeaderBytes: 64 << 10}),
-					OverheadLimit: MaxOverhead}, opened: time.Now()}
+				con := &Conn{listener: &Listener{
+					group:         NewGroup(Options{HeaderBytes: 64 << 10}),
+					OverheadLimit: MaxOverhead,
+				}, opened: time.Now()}
 				after := handlerStartGrace / 2
 				if c.late {
 					after = 2 * handlerStartGrace

@@ -73,8 +73,10 @@ func (s *clientStats) snapshot() ClientCounts {
 // New returns a Recorder whose counters are zero.
 func New() *Recorder {
 	s := &Recorder{outcomes: map[Outcome]*outcomeStats{}}
-	for _, o := range []Outcome{OutcomeHere, OutcomeRelayedIn, OutcomeRelayed, OutcomeRefused, OutcomeStatus, OutcomeBeacon,
-		OutcomeRedirect} {
+	for _, o := range []Outcome{
+		OutcomeHere, OutcomeRelayedIn, OutcomeRelayed, OutcomeRefused, OutcomeStatus, OutcomeBeacon,
+		OutcomeRedirect,
+	} {
 		s.outcomes[o] = &outcomeStats{}
 	}
 	return s

@@ -59,8 +59,10 @@ func newTestNode(t *testing.T, f *nodetest.Fixture) *testNode {
 			return api.Change{}, nil
 		},
 		GatewayCounts: func() stats.Counts {
-			return stats.Counts{Clients: stats.ClientCounts{Requests: n.served.Load()},
-				Outcomes: map[stats.Outcome]stats.OutcomeCounts{stats.OutcomeHere: {Requests: n.served.Load()}}}
+			return stats.Counts{
+				Clients:  stats.ClientCounts{Requests: n.served.Load()},
+				Outcomes: map[stats.Outcome]stats.OutcomeCounts{stats.OutcomeHere: {Requests: n.served.Load()}},
+			}
 		},
 		ProfileCounts: func(routing.ProfileName, bool) stats.ProfileCounts { return stats.ProfileCounts{} },
 		Arrivals:      func(context.Context, *current.Live, routing.LocationName) *api.Arrivals { return nil },

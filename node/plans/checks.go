@@ -51,7 +51,8 @@ func (ck *checker) check(ctx context.Context, before *current.Live, g *current.G
 // runSafetyChecks returns the checks that hold g, except those in bypass. If there are none
 // and dryRun is false, it also creates the DNSSEC keys that g needs.
 func (ck *checker) runSafetyChecks(ctx context.Context, before *current.Live, g *current.Generation, bypass []string,
-	dryRun bool) []safety.Violation {
+	dryRun bool,
+) []safety.Violation {
 	dangers := append(ck.checkRefused(before, g, bypass), ck.checkEffectOnTraffic(before, g, bypass, dryRun)...)
 	return append(dangers, ck.checkDNSSEC(ctx, before.GenerationOrNil(), g, bypass, dryRun || len(dangers) > 0)...)
 }

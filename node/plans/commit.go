@@ -132,7 +132,8 @@ func checkReason(reason string) error {
 // other nodes are told. If it fails, nothing has changed. The document is saved first, so
 // that a node that crashes afterwards finds it by the head.
 func (cm *committer) writeHead(ctx context.Context, g *current.Generation, h planhead.Head, p proposal,
-	apply func()) (*replica.Change, error) {
+	apply func(),
+) (*replica.Change, error) {
 	b := replica.Batch{Bypass: p.bypass, Change: p.change, Apply: func() error {
 		_ = cm.o.Heads.Save() // first, so that after a crash this node knows who wrote its plan
 		apply()

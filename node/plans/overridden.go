@@ -17,8 +17,10 @@ func overriddenSettings(o *Options, l *current.Live, g *current.Generation) []ap
 	var out []api.HiddenSetting
 	for t, e := range outcome.Effective {
 		if by := e.DecidingOverride(); by != nil && t.Property.InDocument() && journal.EffectiveText(&e) != e.Plan {
-			out = append(out, api.HiddenSetting{Object: string(t.Object), Property: string(t.Property), Plan: e.Plan,
-				Intent: *o.Overrides.Describe(by, l)})
+			out = append(out, api.HiddenSetting{
+				Object: string(t.Object), Property: string(t.Property), Plan: e.Plan,
+				Intent: *o.Overrides.Describe(by, l),
+			})
 		}
 	}
 	slices.SortFunc(out, func(a, b api.HiddenSetting) int { return strings.Compare(a.Object+a.Property, b.Object+b.Property) })

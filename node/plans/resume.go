@@ -41,8 +41,10 @@ func (rs *resumer) resumeAsPrimary(ctx context.Context) {
 	if !rs.replacesPrimary() { // an operator has just promoted another node
 		return
 	}
-	_, err := rs.submits.promote(ctx, api.ChangeOptions{By: "restart", Reason: "node " + rs.o.Node + " has a new identity",
-		Wait: api.WaitNone})
+	_, err := rs.submits.promote(ctx, api.ChangeOptions{
+		By: "restart", Reason: "node " + rs.o.Node + " has a new identity",
+		Wait: api.WaitNone,
+	})
 	if err != nil && ctx.Err() == nil {
 		rs.o.Logger.Warn("primary role not resumed", "error", err)
 	}

@@ -20,8 +20,10 @@ func TestLostChanges(t *testing.T) {
 	base := plan(1, 1, "a", "A", "")
 	flagged := plan(1, 2, "a", "B", "A")
 	flagged.Superseded = true
-	afterPromotion := planhead.Head{Term: 2, Seq: 2005, Hash: "Z", Writer: "b",
-		Lineage: planhead.Spans{span(1, "a", 1, 1), span(2, "b", 2000, 2005)}}
+	afterPromotion := planhead.Head{
+		Term: 2, Seq: 2005, Hash: "Z", Writer: "b",
+		Lineage: planhead.Spans{span(1, "a", 1, 1), span(2, "b", 2000, 2005)},
+	}
 	for _, tt := range []struct {
 		name    string
 		history []Entry
@@ -36,15 +38,21 @@ func TestLostChanges(t *testing.T) {
 		{"a lost rollback", []Entry{base, plan(1, 2, "a", "A", "X")}, afterPromotion, "1.2"},
 		{"two first plans", []Entry{plan(1, 1, "c", "C", "")}, afterPromotion, "1.1"},
 		{"an entry of an earlier release", []Entry{plan(1, 1, "", "A", ""), plan(1, 2, "", "B", "")}, afterPromotion, "1.2"},
-		{"a promotion by an earlier release", []Entry{base, plan(1, 2, "a", "B", "A")},
-			planhead.Head{Term: 2, Seq: 2, Hash: "A", Writer: "b"}, "1.2"},
+		{
+			"a promotion by an earlier release",
+			[]Entry{base, plan(1, 2, "a", "B", "A")},
+			planhead.Head{Term: 2, Seq: 2, Hash: "A", Writer: "b"},
+			"1.2",
+		},
 		{"a lossless one", []Entry{base, plan(1, 2, "a", "B", "A")}, planhead.Head{Term: 2, Seq: 4, Hash: "Z", Writer: "b"}, ""},
 		{"a head without lineage keeps the flag", []Entry{base, flagged}, planhead.Head{Term: 3, Seq: 2006, Hash: "Z", Writer: "c"}, "1.2"},
 		{
 			"the branch wins after all",
 			[]Entry{base, flagged},
-			planhead.Head{Term: 3, Seq: 3000, Hash: "Z", Writer: "c",
-				Lineage: planhead.Spans{span(1, "a", 1, 2), span(3, "c", 3000, 3000)}},
+			planhead.Head{
+				Term: 3, Seq: 3000, Hash: "Z", Writer: "c",
+				Lineage: planhead.Spans{span(1, "a", 1, 2), span(3, "c", 3000, 3000)},
+			},
 			"",
 		},
 	} {

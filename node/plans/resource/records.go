@@ -34,8 +34,10 @@ func (d *Document) openRecordSets(matches func(dnswire.Name) bool) {
 			continue
 		}
 		if added[key] == nil {
-			added[key] = object{"name": d.relative(string(r.Name)), "type": dnswire.TypeName(r.Type), "ttl": float64(r.TTL),
-				"values": []any{}}
+			added[key] = object{
+				"name": d.relative(string(r.Name)), "type": dnswire.TypeName(r.Type), "ttl": float64(r.TTL),
+				"values": []any{},
+			}
 			sets = append(sets, added[key])
 		}
 		added[key]["values"] = append(added[key]["values"].([]any), r.Data())

@@ -208,8 +208,10 @@ func TestEditsShareResultsButKeepNoEarlierPlan(t *testing.T) {
 	b := received(t, nil, firstBundle(t, firstDocument, certtest.NewCA(t, "a").PEM()))
 	before, _ := b.Compile(configs.Options{})
 	bundle, service := weak.Make(b), weak.Make(before)
-	b, err := resource.Apply(b, api.ResourceEdit{Changes: []api.ResourceChange{{Action: api.ActionCreate, Kind: "location",
-		Name: "uksouth"}}})
+	b, err := resource.Apply(b, api.ResourceEdit{Changes: []api.ResourceChange{{
+		Action: api.ActionCreate, Kind: "location",
+		Name: "uksouth",
+	}}})
 	if err != nil {
 		t.Fatal(err)
 	}
