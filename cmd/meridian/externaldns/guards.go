@@ -30,7 +30,7 @@ func (o owner) summarize(endpoints []api.Endpoint) (s endpointStates) {
 			ownIPv4 = ownIPv4 || ipv4
 			s.ownEnabled = s.ownEnabled || e.Status == "Enabled"
 			s.ownPassing = s.ownPassing || e.MonitorStatus != "Degraded"
-		case e.Tier == "available":
+		case e.Tier == "available" && e.MonitorStatus != "CheckingEndpoint":
 			s.otherUp, otherIPv4 = true, otherIPv4 || ipv4
 		}
 	}
