@@ -26,7 +26,7 @@ func startDNSProvider(t *testing.T, r *region, args ...string) dnsProvider {
 	t.Helper()
 	p := dnsProvider{porttest.Reserve(t, "127.0.0.1").String(), porttest.Reserve(t, "127.0.0.1").String()}
 	args = append([]string{
-		"meridian", "external-dns", "--server", r.server(), "--location", r.display,
+		"meridian", "external-dns", "--server", r.server(), "--location", r.display, "--cluster", r.id,
 		"--listen", p.webhook, "--status-listen", p.status,
 	}, args...)
 	start(t, nil, args...).Says(t, startTime, "provider started")
@@ -93,8 +93,23 @@ func webhookRecord(name, targets string, annotations ...string) string {
 		name, strings.ReplaceAll(targets, " ", `","`), strings.Join(properties, ","))
 }
 
-// change sends changes of one kind, and expects the problems, which are written as NAME:REASON.
+// list begins a synchronization in which Kubernetes asks for the records.
+func (p dnsProvider) list(t *testing.T, records ...string) (current, adjusted webhookExchange) {
+	t.Helper()
+	adjust := webhookExchange{Route: "POST /adjustendpoints", RequestType: webhookType}
+	adjust.Request = []byte("[" + strings.Join(records, ",") + "]")
+	return webhookExchange{Route: "GET /records"}.sendTo(t, p.webhook), adjust.sendTo(t, p.webhook)
+}
+
+// change is like apply, for a cluster that also has other names.
 func (p dnsProvider) change(t *testing.T, kind, problems string, records ...string) {
+	t.Helper()
+	p.list(t, webhookRecord("another", "127.0.9.99"))
+	p.apply(t, kind, problems, records...)
+}
+
+// apply sends changes of one kind, and expects the problems, which are written as NAME:REASON.
+func (p dnsProvider) apply(t *testing.T, kind, problems string, records ...string) {
 	t.Helper()
 	body := fmt.Sprintf(`{%q:[%s]}`, kind, strings.Join(records, ","))
 	got := webhookExchange{Route: "POST /records", RequestType: webhookType, Request: []byte(body)}.sendTo(t, p.webhook)
@@ -102,7 +117,7 @@ func (p dnsProvider) change(t *testing.T, kind, problems string, records ...stri
 	metrics := webhookExchange{Route: "GET /metrics"}.sendTo(t, p.status).Response
 	for problem := range strings.FieldsSeq(problems) {
 		name, reason, _ := strings.Cut(problem, ":")
-		if slices.Contains([]string{"invalid_annotation", "not_owned", "rejected"}, reason) {
+		if slices.Contains([]string{"contested", "invalid_annotation", "not_owned", "rejected"}, reason) {
 			want = http.StatusServiceUnavailable
 		}
 		if !bytes.Contains(metrics, fmt.Appendf(nil, `{host="%s.gtm.test",reason=%q} 1`, name, reason)) {
@@ -127,7 +142,7 @@ func (n *node) awaitOnline(t *testing.T, profiles ...string) {
 
 func TestExternalDNSSafety(t *testing.T) {
 	t.Parallel()
-	const extra = "hostnames: [{name: other.test, dns: zone}]\nrecords: |\n  static A 127.0.9.9\n"
+	const extra = "hostnames: [{name: other.test, dns: zone}]\nrecords: |\n  static A 127.0.9.9\n  *.s A 127.0.9.9\n"
 	c := startCluster(t, clusterOptions{regions: 2, planSource: "api", extra: extra})
 	r := c.regions[0]
 	us, eu := startDNSProvider(t, r, "--extra-zone", "other.test"), startDNSProvider(t, c.regions[1])
@@ -157,8 +172,11 @@ func TestExternalDNSSafety(t *testing.T) {
 	expect("c", "127.0.9.2")
 
 	t.Log("an empty listing removes nothing")
-	eu.change(t, "delete", "a:held b:held", webhookRecord("a", inEU), webhookRecord("b", inEU))
-	us.change(t, "delete", "c:held", webhookRecord("a", inUS), webhookRecord("b", inUS), webhookRecord("c", "127.0.9.2"))
+	eu.list(t)
+	us.list(t)
+	eu.apply(t, "delete", "a:held", webhookRecord("a", inEU)) // a domain filter hides b
+	eu.apply(t, "delete", "a:held b:held", webhookRecord("a", inEU), webhookRecord("b", inEU))
+	us.apply(t, "delete", "c:held", webhookRecord("a", inUS), webhookRecord("b", inUS), webhookRecord("c", "127.0.9.2"))
 	expect("a", inEU)
 
 	t.Log("a name with queries is kept")
@@ -184,7 +202,8 @@ func TestExternalDNSSafety(t *testing.T) {
 
 	t.Log("a person's wildcard keeps its names")
 	r.command(t, "profile", "create", "*.w", "endpoints=[{name: e, location: "+r.id+"}]")
-	us.change(t, "create", "x.y.w:not_owned", webhookRecord("x.y.w", inEU))
+	us.change(t, "create", "x.y.w:not_owned x.s:not_owned", webhookRecord("x.y.w", inEU), webhookRecord("x.s", inEU))
+	expect("x.s", "127.0.9.9")
 	expect("x.y.w", inUS)
 
 	t.Log("an apex that leads to the gateways is not taken over")
@@ -213,6 +232,48 @@ func TestExternalDNSSafety(t *testing.T) {
 	expect("other")
 }
 
+func TestExternalDNSWithOtherWriters(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, clusterOptions{regions: 2, planSource: "api"})
+	r, first, second := c.regions[0], c.regions[0].address.String(), c.regions[1].address.String()
+	p, twin := startDNSProvider(t, r), startDNSProvider(t, r)
+	expect := func(profile, filter string, want ...string) {
+		t.Helper()
+		got := r.command(t, "profile", "show", profile, "-o", "tsv", "--query", "sort(endpoints["+filter+"].target)")
+		if !slices.Equal(strings.Fields(got), slices.Sorted(slices.Values(want))) {
+			t.Errorf("%s: got the targets %q, want %v", profile, got, want)
+		}
+	}
+
+	t.Log("a disabled address stays out while its resource is deleted and recreated")
+	const enabled = "?endpointStatus=='Enabled'"
+	endpoint := "a/external-dns." + r.id + ".2"
+	p.change(t, "create", "", webhookRecord("a", first+" "+second))
+	r.command(t, "endpoint", "create", "a/standby", "target=127.0.9.5", "alwaysServe=Enabled", "location="+r.id, "priority=1")
+	r.command(t, "endpoint", "disable", endpoint, "--reason", "test")
+	p.change(t, "delete", "a:held", webhookRecord("a", first+" "+second))
+	expect("a", enabled, "127.0.9.5")
+	p.change(t, "updateNew", "a:held", webhookRecord("a", second))
+	expect("a", enabled, "127.0.9.5")
+	p.change(t, "updateNew", "a:held", webhookRecord("a", first))
+	expect("a", enabled, first, "127.0.9.5")
+
+	t.Log("it is removed once it is not even partly disabled")
+	r.command(t, "endpoint", "reset", endpoint)
+	r.command(t, "endpoint", "disable", endpoint, "--share", "50%", "--reason", "test")
+	p.change(t, "updateNew", "a:held", webhookRecord("a", first))
+	r.command(t, "endpoint", "enable", endpoint)
+	p.change(t, "updateNew", "", webhookRecord("a", first))
+	expect("a", "", first, "127.0.9.5")
+
+	t.Log("two providers with one cluster name end up with the addresses of both")
+	for _, problem := range []string{"", "", "", "b:contested", "b:contested"} {
+		p.change(t, "updateNew", problem, webhookRecord("b", first))
+		twin.change(t, "updateNew", problem, webhookRecord("b", second))
+	}
+	expect("b", enabled, first, second)
+}
+
 // The nodes must accept every mix of targets, and store it so that the next synchronization finds no difference.
 func TestExternalDNSMixedTargets(t *testing.T) {
 	t.Parallel()
@@ -233,10 +294,8 @@ func TestExternalDNSMixedTargets(t *testing.T) {
 		providers[cluster].change(t, "create", "", records(cluster)...)
 	}
 	for cluster, p := range providers {
-		listed := webhookExchange{Route: "GET /records"}.sendTo(t, p.webhook)
-		adjust := webhookExchange{Route: "POST /adjustendpoints", RequestType: webhookType}
-		adjust.Request = []byte("[" + strings.Join(records(cluster), ",") + "]")
-		if got := adjust.sendTo(t, p.webhook); got.Status != http.StatusOK || !bytes.Equal(got.Response, listed.Response) {
+		listed, got := p.list(t, records(cluster)...)
+		if got.Status != http.StatusOK || !bytes.Equal(got.Response, listed.Response) {
 			t.Errorf("cluster %d: got %s, want %s", cluster, got.Response, listed.Response)
 		}
 	}

@@ -26,7 +26,7 @@ func newExternalDNS(a *globalFlags) *cobra.Command {
 	flags := cmd.Flags()
 	flags.StringVar(&f.Location, "location", "", "location of this Kubernetes cluster (required)")
 	flags.StringVar(&f.Cluster, "cluster", "",
-		"name that marks this provider's endpoints; no two providers may share it (default: the ID of the location)")
+		"name that marks this provider's endpoints; no two providers may share it (required)")
 	flags.StringSliceVar(&f.Zones, "extra-zone", nil, "zone of the plan to manage in addition to the main zone (repeatable)")
 	flags.StringArrayVar(&f.Defaults, "default", nil,
 		"value for resources without that annotation, such as health-protocol=HTTPS (repeatable)")
@@ -39,6 +39,9 @@ func newExternalDNS(a *globalFlags) *cobra.Command {
 func (f *externalDNSFlags) run(cmd *cobra.Command, _ []string, c *client.Client) error {
 	if f.Location == "" {
 		return errors.New("--location is required; meridian location list shows the locations")
+	}
+	if f.Cluster == "" {
+		return errors.New("--cluster is required; choose a name that no other provider uses, such as that of the cluster")
 	}
 	if address, _ := netip.ParseAddrPort(f.listen); !address.Addr().IsLoopback() {
 		return fmt.Errorf("--listen: %q must be a loopback IP address and a port, because the webhook has no authentication",

@@ -2,19 +2,40 @@ package externaldns
 
 import (
 	"context"
+	"maps"
 	"slices"
-	"strings"
 	"sync"
 
 	"meridian/admin/api"
+	"meridian/configs"
 )
 
 // maxProfiles is the most that the admin API lists.
 const maxProfiles = 10000
 
+// listing classifies the last list of names that Kubernetes asked for.
+type listing int
+
+const (
+	listingUnknown listing = iota // the provider has restarted during a synchronization
+	listingHasNames
+	listingLostLastName
+	listingLostSeveralNames // and has been empty since
+)
+
+// next classifies a list by the number of its names, and of those that the cluster has in the plan.
+func (l listing) next(wanted, published int) listing {
+	switch {
+	case wanted > 0:
+		return listingHasNames
+	case published > 1 || l == listingLostSeveralNames:
+		return listingLostSeveralNames
+	}
+	return listingLostLastName
+}
+
 // endpointStates summarizes the endpoints of a profile.
 type endpointStates struct {
-	ownEnabled bool
 	ownPassing bool // an endpoint of this cluster is not known to fail its check
 	otherUp    bool // another endpoint can take over the clients
 }
@@ -26,9 +47,8 @@ func (o owner) summarize(endpoints []api.Endpoint) (s endpointStates) {
 		e := &endpoints[i]
 		own, ipv4 := clusterOf(e.Name) == o.cluster, recordType(e.Target) != "AAAA"
 		switch {
-		case own && !strings.HasSuffix(e.Name, unusedIPv6):
+		case own && !isPlaceholderName(e.Name):
 			ownIPv4 = ownIPv4 || ipv4
-			s.ownEnabled = s.ownEnabled || e.Status == "Enabled"
 			s.ownPassing = s.ownPassing || e.MonitorStatus != "Degraded"
 		case e.Tier == "available" && e.MonitorStatus != "CheckingEndpoint":
 			s.otherUp, otherIPv4 = true, otherIPv4 || ipv4
@@ -40,36 +60,45 @@ func (o owner) summarize(endpoints []api.Endpoint) (s endpointStates) {
 	return s
 }
 
-// guard holds back the edits that could cause an outage, or return a disabled cluster to service.
+// guard holds back the edits that could cause an outage, or undo an override.
 func (p *Provider) guard(ctx context.Context, s *snapshot, edits []*edit) error {
-	emptyListing := !slices.ContainsFunc(edits, func(e *edit) bool { return len(e.targets) > 0 }) &&
-		len(edits) >= len(s.hosts())
-	p.massRemoval = emptyListing && (p.massRemoval || len(edits) > 1)
 	endpoints := sync.OnceValues(func() (map[string][]api.Endpoint, error) { return p.liveEndpoints(ctx) })
 	for _, e := range edits {
-		before, after := s.countInUse(e.current.Value), s.countInUse(e.next)
-		if before == 0 || after > 0 && after <= before {
+		before := s.endpoints(e.current.Value)
+		if len(before) == 0 || sameJSON(before, s.endpoints(e.next)) {
 			continue
 		}
 		live, err := endpoints()
 		if err != nil {
 			return err
 		}
-		states := s.summarize(live[e.host])
-		if after == 0 {
-			e.guardRemoval(states, emptyListing, p.massRemoval)
-		} else if !states.ownEnabled {
-			e.noGrowth = true
-			e.next = s.desired(e.current.Value, e.service, e.found)
-			e.found[reasonHeld] = "no further addresses are added while this cluster's endpoints are disabled"
+		e.keepOverrides(s.owner, live[e.host])
+		if len(e.targets) == 0 {
+			e.guardRemoval(s.summarize(live[e.host]), p.listing)
 		}
 	}
 	return nil
 }
 
-func (o owner) countInUse(profile object) int {
-	return len(slices.DeleteFunc(o.endpoints(profile), isPlaceholder))
+// keepOverrides computes the edit again. An endpoint that the node does not list yet counts as overridden.
+func (e *edit) keepOverrides(o owner, live []api.Endpoint) {
+	e.overridden = map[string]bool{}
+	for _, endpoint := range o.inUse(e.current.Value) {
+		e.overridden[text(endpoint, "name")] = true
+	}
+	for i := range live {
+		if live[i].Status == "Enabled" && !slices.ContainsFunc(live[i].Settings, isShed) {
+			delete(e.overridden, live[i].Name)
+		}
+	}
+	if next := o.desired(e.current.Value, e.service, e.found); !sameJSON(next, e.next) {
+		e.next = next
+		e.found[reasonHeld] = "addresses are kept or left out until these endpoints are enabled: " +
+			configs.Listed(slices.Sorted(maps.Keys(e.overridden)))
+	}
 }
+
+func isShed(s api.Setting) bool { return s.Property == "shed" && s.Intent != nil && s.Effective != "0" }
 
 func (p *Provider) liveEndpoints(ctx context.Context) (map[string][]api.Endpoint, error) {
 	all, err := p.options.Client.Profiles(ctx, maxProfiles)
@@ -82,11 +111,11 @@ func (p *Provider) liveEndpoints(ctx context.Context) (map[string][]api.Endpoint
 
 // guardRemoval decides whether a cluster may leave a profile. An empty listing may be due to a wrong filter.
 // If the resources are really gone, their health checks show that.
-func (e *edit) guardRemoval(states endpointStates, emptyListing, massRemoval bool) {
+func (e *edit) guardRemoval(states endpointStates, l listing) {
 	switch {
-	case emptyListing && e.next == nil:
+	case l != listingHasNames && e.next == nil:
 		e.found[reasonHeld] = "the profile is kept because ExternalDNS lists no names; remove it with meridian profile delete"
-	case massRemoval && states.ownPassing:
+	case (l == listingUnknown || l == listingLostSeveralNames) && states.ownPassing:
 		e.found[reasonHeld] = "the endpoint is kept until it fails its health check, because ExternalDNS lists no names"
 	case e.next != nil && states.ownPassing && !states.otherUp:
 		e.found[reasonHeld] = "the endpoint is kept until it fails its health check or another one is available"

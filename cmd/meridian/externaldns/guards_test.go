@@ -1,7 +1,10 @@
 package externaldns
 
 import (
+	"slices"
 	"testing"
+
+	"pgregory.net/rapid"
 
 	"meridian/admin/api"
 )
@@ -13,4 +16,42 @@ func TestUncheckedEndpointCannotTakeOver(t *testing.T) {
 			t.Errorf("%s: got %t, want %t", status, got, want)
 		}
 	}
+}
+
+func servedTargets(o owner, profile object, disabled map[string]bool) []string {
+	served := slices.DeleteFunc(o.inUse(profile), func(e object) bool { return disabled[text(e, "name")] })
+	return slices.Sorted(slices.Values(targetsOf(served)))
+}
+
+// Whatever Kubernetes asks for later, a disabled address stays out of DNS and all others are served.
+// If all of a cluster's endpoints were disabled, none is served.
+func TestOverridesSurviveAnyChanges(t *testing.T) {
+	o := owner{"us", "us"}
+	rapid.Check(t, func(t *rapid.T) {
+		profile := synchronize(t, o, nil, drawService(t))
+		names, addresses := map[string]bool{}, map[string]bool{}
+		for _, e := range o.inUse(profile) {
+			if rapid.Bool().Draw(t, "disabled") {
+				names[text(e, "name")], addresses[text(e, "target")] = true, true
+			}
+		}
+		all := len(names) > 0 && len(names) == len(o.inUse(profile))
+		for range 8 {
+			profile = synchronize(t, owner{"eu", "eu"}, profile, drawService(t))
+			s, found := drawService(t), problems{}
+			s.overridden = names
+			profile = synchronize(t, o, profile, s)
+			if o.desired(profile, s, found); found[reasonIPv6] != "" {
+				s.targets = byType(s.targets)["A"]
+			}
+			want := slices.DeleteFunc(s.targets, func(target string) bool { return all || addresses[target] })
+			if got := servedTargets(o, profile, names); !slices.Equal(got, want) {
+				t.Fatalf("got %v from %v, want %v", got, profile, want)
+			}
+			targets := slices.Sorted(slices.Values(targetsOf(o.endpoints(profile))))
+			if len(slices.Compact(targets)) != len(targets) {
+				t.Fatalf("got %v, want each target once", profile)
+			}
+		}
+	})
 }

@@ -20,6 +20,10 @@ const (
 	// unusedIPv6 ends the name of a disabled endpoint, which tells the other clusters that this one has IPv6.
 	unusedIPv6 = ".unused-ipv6"
 
+	// vacant ends the name of a disabled endpoint, which shows that the cluster may add addresses although
+	// all that it has left are overridden.
+	vacant = ".vacant"
+
 	// marker names a disabled endpoint that the last cluster leaves in a profile to which someone has added
 	// endpoints, so that clusters can return.
 	marker = "external-dns"
@@ -35,6 +39,8 @@ type service struct {
 	targets  []string  // sorted; empty if the cluster no longer has the name
 	settings *settings // nil keeps those in the plan
 	noGrowth bool      // endpoints may be changed or removed, but not added
+
+	overridden map[string]bool // names of the endpoints that an operator has disabled, fully or partly
 }
 
 func text(o object, key string) string {
@@ -79,7 +85,12 @@ func firstCluster(profile object) string {
 }
 
 func isPlaceholder(endpoint object) bool {
-	return strings.HasSuffix(text(endpoint, "name"), unusedIPv6)
+	return isPlaceholderName(text(endpoint, "name"))
+}
+
+func isPlaceholderName(name string) bool {
+	suffix := strings.TrimPrefix(name, endpointPrefix+clusterOf(name))
+	return suffix == unusedIPv6 || suffix == vacant
 }
 
 func isMarker(endpoint object) bool {
@@ -121,6 +132,10 @@ func (o owner) owns(endpoint object) bool { return clusterOf(text(endpoint, "nam
 
 func (o owner) endpoints(profile object) []object {
 	return slices.DeleteFunc(endpointsOf(profile), func(e object) bool { return !o.owns(e) })
+}
+
+func (o owner) inUse(profile object) []object {
+	return slices.DeleteFunc(o.endpoints(profile), isPlaceholder)
 }
 
 // desired returns the profile that results if o asks for s. A profile that does not exist is nil.

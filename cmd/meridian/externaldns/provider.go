@@ -15,16 +15,14 @@ import (
 	"meridian/admin/api"
 	"meridian/admin/client"
 	"meridian/configs"
+	"meridian/routing"
 )
-
-// maxTargets is the limit on the endpoints of a profile.
-const maxTargets = 200
 
 // Options configures a Provider.
 type Options struct {
 	Client   *client.Client
 	Location string   // name or ID
-	Cluster  string   // identifies this provider's endpoints; defaults to the ID of the location
+	Cluster  string   // identifies this provider's endpoints
 	Zones    []string // in addition to the main zone
 	Defaults []string // NAME=VALUE for each annotation that has another default
 	MaxTTL   int      // in seconds
@@ -42,13 +40,15 @@ type Provider struct {
 	rejected map[string]rejection // by host name
 	reporter *reporter
 
-	massRemoval bool // several names have vanished from a listing, which has been empty since
+	listing   listing
+	writes    writes
+	wildcards staticWildcards
 }
 
 // New validates the options. It does not connect to Meridian.
 func New(o Options) (*Provider, error) {
-	if !regexp.MustCompile(`^[a-z0-9-]{0,63}$`).MatchString(o.Cluster) {
-		return nil, fmt.Errorf("--cluster: %q must have at most 63 lower-case letters, digits and hyphens", o.Cluster)
+	if !regexp.MustCompile(`^[a-z0-9-]{1,63}$`).MatchString(o.Cluster) {
+		return nil, fmt.Errorf("--cluster: %q must have 1 to 63 lower-case letters, digits and hyphens", o.Cluster)
 	}
 	if o.MaxTTL < 1 {
 		return nil, fmt.Errorf("--max-ttl: %d must be at least 1", o.MaxTTL)
@@ -66,7 +66,8 @@ func New(o Options) (*Provider, error) {
 		return nil, fmt.Errorf("--default: %w", err)
 	}
 	return &Provider{
-		options: o, defaults: defaults, sources: sources{}, rejected: map[string]rejection{}, reporter: newReporter(o.Logger),
+		options: o, defaults: defaults, reporter: newReporter(o.Logger),
+		sources: sources{}, rejected: map[string]rejection{}, writes: writes{},
 	}, nil
 }
 
@@ -76,12 +77,11 @@ func (p *Provider) list(ctx context.Context) ([]record, error) {
 		return nil, err
 	}
 	p.listed = s
-	out, targets := []record{}, map[string][]string{}
-	for _, host := range s.hosts() {
-		targets[host] = s.targets(host)
-		out = append(out, recordsOf(host, targets[host], nil)...)
+	out, hosts := []record{}, s.hosts()
+	for _, host := range hosts {
+		out = append(out, recordsOf(host, s.targets(host), nil)...)
 	}
-	p.reporter.noteListing(targets)
+	p.reporter.names.Set(float64(len(hosts)))
 	return out, nil
 }
 
@@ -95,7 +95,8 @@ func (p *Provider) adjust(ctx context.Context, records []record) ([]record, erro
 	s, out, now := p.listed, []record{}, time.Now()
 	wanted := s.group(records)
 	p.sources.expire(wanted, now)
-	p.massRemoval = p.massRemoval && len(wanted) == 0
+	p.writes.expire(now)
+	p.listing = p.listing.next(len(wanted), len(s.hosts()))
 	for _, host := range slices.Sorted(maps.Keys(wanted)) {
 		current, found := s.profiles[host].Value, problems{}
 		annotations := p.sources.choose(host, wanted[host], now)
@@ -103,6 +104,7 @@ func (p *Provider) adjust(ctx context.Context, records []record) ([]record, erro
 		if s.targets(host) != nil && sameJSON(current, s.desired(current, service, found)) {
 			out = append(out, recordsOf(host, s.targets(host), nil)...)
 			p.reporter.set(host, found)
+			p.writes.resetIfChanged(service)
 			continue
 		}
 		properties := []property{{"meridian/changed", "true"}}
@@ -122,7 +124,7 @@ func (p *Provider) adjust(ctx context.Context, records []record) ([]record, erro
 // service interprets the records of a host name.
 func (p *Provider) service(s *snapshot, host string, records []record, annotations map[string]string, found problems) service {
 	out := service{host: host, apex: slices.Contains(s.zones, host), targets: mergeTargets(records)}
-	out.targets = out.targets[:min(len(out.targets), maxTargets+1)] // enough for the nodes to reject it
+	out.targets = out.targets[:min(len(out.targets), routing.MaxEndpoints+1)] // enough for the nodes to reject it
 	var err error
 	out.settings, err = p.defaults.with(annotations)
 	if err != nil {
@@ -161,6 +163,9 @@ func (p *Provider) applyOnce(ctx context.Context, c *changes) error {
 	if err != nil {
 		return err
 	}
+	if err := p.readWildcards(ctx, s, c.Create); err != nil {
+		return err
+	}
 	edits := p.editsFor(s, c)
 	if err := p.guard(ctx, s, edits); err != nil {
 		return err
@@ -195,7 +200,8 @@ func (p *Provider) editsFor(s *snapshot, c *changes) (out []*edit) {
 		if added[host] == nil {
 			e.settings = nil
 		}
-		if err := s.checkName(host); err != nil {
+		p.writes.limitIfContested(s.owner, e, time.Now())
+		if err := s.checkName(host, p.wildcards); err != nil {
 			e.next, e.found[reasonNotOwned] = e.current.Value, err.Error()
 		} else {
 			e.next = s.desired(e.current.Value, e.service, e.found)

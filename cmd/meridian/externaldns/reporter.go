@@ -1,8 +1,8 @@
 package externaldns
 
 import (
+	"cmp"
 	"log/slog"
-	"slices"
 
 	"github.com/prometheus/client_golang/prometheus"
 )
@@ -11,6 +11,7 @@ import (
 const (
 	reasonAnnotation = "invalid_annotation"
 	reasonConflict   = "conflict"
+	reasonContested  = "contested"
 	reasonHeld       = "held"
 	reasonIPv6       = "ipv6_unused"
 	reasonNotOwned   = "not_owned"
@@ -23,14 +24,13 @@ type problems map[string]string
 
 // blocking reports whether ExternalDNS should count the synchronization as failed.
 func (found problems) blocking() bool {
-	return found[reasonAnnotation] != "" || found[reasonNotOwned] != "" || found[reasonRejected] != ""
+	return cmp.Or(found[reasonAnnotation], found[reasonContested], found[reasonNotOwned], found[reasonRejected]) != ""
 }
 
 // reporter writes the log and the metrics.
 type reporter struct {
 	log      *slog.Logger
 	problems map[string]problems // by host name
-	targets  map[string][]string // as last listed or written; nil before the first listing
 
 	registry *prometheus.Registry
 	names    prometheus.Gauge
@@ -79,22 +79,7 @@ func (r *reporter) set(host string, found problems) {
 	}
 }
 
-// noteListing records the targets of this cluster, and warns of those that someone else has written.
-func (r *reporter) noteListing(targets map[string][]string) {
-	for host := range targets {
-		if r.targets != nil && !slices.Equal(r.targets[host], targets[host]) {
-			r.log.Warn("endpoints changed unexpectedly", "host", host, "targets", targets[host],
-				"advice", "if this repeats, check that no other provider has the same --cluster")
-		}
-	}
-	r.targets = targets
-	r.names.Set(float64(len(targets)))
-}
-
 func (r *reporter) countChange(host string, targets []string) {
-	if r.targets != nil {
-		r.targets[host] = targets
-	}
 	r.changes.Inc()
 	r.log.Info("profile changed", "host", host, "targets", targets)
 }

@@ -1,9 +1,7 @@
 package externaldns
 
 import (
-	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"net/netip"
@@ -18,6 +16,7 @@ import (
 // snapshot is the part of the plan that the token can read.
 type snapshot struct {
 	owner
+	plan      string                  // its hash
 	zones     []string                // the main zone is the first
 	limitedTo []string                // the profiles of a team's token
 	profiles  map[string]api.Resource // by host name
@@ -42,7 +41,10 @@ func (p *Provider) read(ctx context.Context) (*snapshot, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &snapshot{limitedTo: status.LimitedTo, profiles: map[string]api.Resource{}, assigned: map[string]bool{}}
+	s := &snapshot{
+		plan: status.Plan.Hash, limitedTo: status.LimitedTo,
+		profiles: map[string]api.Resource{}, assigned: map[string]bool{},
+	}
 	for _, r := range hostnames.Resources {
 		s.assigned[canonical(r.Name)] = r.Value["staticApex"] != true
 	}
@@ -50,7 +52,7 @@ func (p *Provider) read(ctx context.Context) (*snapshot, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.cluster = cmp.Or(p.options.Cluster, s.location)
+	s.cluster = p.options.Cluster
 	for _, zone := range append([]string{status.Zone}, p.options.Zones...) {
 		s.zones = append(s.zones, canonical(zone))
 	}
@@ -103,23 +105,6 @@ func (s *snapshot) serves(host string) bool {
 	return slices.ContainsFunc(s.zones, func(zone string) bool { return strings.HasSuffix("."+host, "."+zone) })
 }
 
-// checkName returns an error if this cluster may not use a host name.
-func (s *snapshot) checkName(host string) error {
-	if len(s.limitedTo) > 0 && !slices.ContainsFunc(s.limitedTo, func(p string) bool { return s.hostOf(p) == host }) {
-		return fmt.Errorf("the token does not include the profile %s", s.profileName(host))
-	}
-	for name := host; name != "" && s.profiles[name].Value == nil; {
-		_, name, _ = strings.Cut(name, ".")
-		if s.assigned[host] || s.assigned["*."+name] {
-			return errors.New("an entry in hostnames assigns this name to another profile")
-		}
-		if wildcard, exists := s.profiles["*."+name]; exists && !isManaged(wildcard.Value) {
-			return fmt.Errorf("it would take clients from the profile %s, which is not managed by ExternalDNS", wildcard.Name)
-		}
-	}
-	return nil
-}
-
 // targets returns the targets that this cluster has for a host name.
 func (s *snapshot) targets(host string) []string {
 	return targetsOf(s.endpoints(s.profiles[host].Value))
@@ -130,11 +115,13 @@ func (s *snapshot) hosts() []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(s.profiles)), func(h string) bool { return s.targets(h) == nil })
 }
 
+func hasTargets(rrtype string) bool { return rrtype == "A" || rrtype == "AAAA" || rrtype == "CNAME" }
+
 // group sorts records by host name, and leaves out other zones and record types.
 func (s *snapshot) group(records []record) map[string][]record {
 	out := map[string][]record{}
 	for _, r := range records {
-		usable := len(r.Targets) > 0 && slices.Contains([]string{"A", "AAAA", "CNAME"}, r.Type)
+		usable := len(r.Targets) > 0 && hasTargets(r.Type)
 		if host := canonical(r.Name); usable && s.serves(host) {
 			out[host] = append(out[host], r)
 		}
