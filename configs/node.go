@@ -83,6 +83,8 @@ type NodeProbe struct {
 	References []netip.AddrPort
 	// RequireReference is set if nothing but a reference may show that the network works.
 	RequireReference bool
+	// LimitFastProbes also applies to the probes that a gateway sends to its backends.
+	LimitFastProbes bool
 }
 
 // NodeResolver configures name lookups of a node.

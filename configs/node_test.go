@@ -55,7 +55,7 @@ dns:
   cookieSecretFile: keys/cookie
   tcp: {maxConnections: "7", maxConnectionsPerClient: 6, maxQueriesPerConnection: 5, idleTimeout: PT1M}
   rateLimit: {enabled: false, responsesPerSecond: 4}
-probe: {references: ["192.0.2.53:5353", "[2001:db8::53]:53"]}
+probe: {references: ["192.0.2.53:5353", "[2001:db8::53]:53"], limitFastProbes: true}
 resolver: {servers: [192.0.2.1, "2001:db8::1", "192.0.2.2:5300"]}
 admin: {listen: "[::1]:9000", socket: run/admin.sock}
 geo: {builtIn: countries, databases: [/srv/a.mmdb, b.mmdb]}
@@ -73,7 +73,9 @@ service: ../service.yaml
 			TCP:       dnsserver.Limits{Connections: 7, PerSource: 6, Queries: 5, IdleTimeout: time.Minute},
 			RateLimit: dnsserver.RateLimit{Off: true, Answers: 4},
 		},
-		Probe: configs.NodeProbe{References: []netip.AddrPort{netip.MustParseAddrPort("192.0.2.53:5353"), netip.MustParseAddrPort("[2001:db8::53]:53")}},
+		Probe: configs.NodeProbe{LimitFastProbes: true, References: []netip.AddrPort{
+			netip.MustParseAddrPort("192.0.2.53:5353"), netip.MustParseAddrPort("[2001:db8::53]:53"),
+		}},
 		Resolver: configs.NodeResolver{Servers: []netip.AddrPort{
 			netip.MustParseAddrPort("192.0.2.1:53"), netip.MustParseAddrPort("[2001:db8::1]:53"), netip.MustParseAddrPort("192.0.2.2:5300"),
 		}},

@@ -130,6 +130,10 @@ type ProbeSection struct {
 	// them only while a reference responds. Use it for active/passive services. Default:
 	// false.
 	RequireReference bool `json:"requireReference,omitempty"`
+	// If true, the node sends fewer fast probes to a server whose targets or backends become
+	// slow together, and while the node itself is overloaded. That protects a stalled server,
+	// but can delay detection. Default: false.
+	LimitFastProbes bool `json:"limitFastProbes,omitempty"`
 }
 
 // ResolverSection configures host name lookups.

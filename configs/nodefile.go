@@ -306,5 +306,8 @@ func (c *nodeCompiler) probe() NodeProbe {
 	if d.RequireReference && len(d.References) == 0 {
 		c.r.fail(p.key("requireReference"), "needs at least one address in probe.references")
 	}
-	return NodeProbe{References: c.addresses(d.References, 0, p.key("references")), RequireReference: d.RequireReference}
+	return NodeProbe{
+		References:       c.addresses(d.References, 0, p.key("references")),
+		RequireReference: d.RequireReference, LimitFastProbes: d.LimitFastProbes,
+	}
 }

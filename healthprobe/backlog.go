@@ -103,8 +103,11 @@ func (s *suspect) clear() {
 	s.backlog.lastCleared = time.Now()
 }
 
+// limited reports whether s may get fewer probes than its check asks for. The gateways' own checks
+// always get all, because they are few and decide about whole locations.
+func (s *suspect) limited() bool { return s.monitor.opt.LimitFastProbes && !s.target.probesGateway() }
+
 // state diagnoses the server from what has happened since the first probe of s began.
-// The gateways' own checks get all their probes, because they are few and decide about whole locations.
 func (s *suspect) state() serverState {
 	s.monitor.mu.Lock()
 	defer s.monitor.mu.Unlock()
@@ -112,7 +115,7 @@ func (s *suspect) state() serverState {
 	s.crowded = s.crowded || len(b.suspects) > manySuspects
 	overtaken := b.newest.Sub(s.began) >= fast
 	switch {
-	case !s.crowded, s.target.probesGateway(), overtaken:
+	case !s.crowded, !s.limited(), overtaken:
 		return responsive
 	case b.cleared-s.cleared > manyLate && time.Since(b.lastCleared) < 2*fast:
 		return queueing
@@ -132,7 +135,7 @@ func (s *suspect) nodeOverloaded() bool {
 	m := s.monitor
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return len(m.slots) > manyProbes && time.Since(m.late) < time.Second && !s.target.probesGateway()
+	return len(m.slots) > manyProbes && time.Since(m.late) < time.Second && s.limited()
 }
 
 // joinSample reports whether a probe is part of the sample, which has as many as a single target would get.

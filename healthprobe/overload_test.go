@@ -68,6 +68,7 @@ func waitFor(ctx context.Context, r Result) Result {
 // busyServer is a server with many targets, and the nodes that probe them.
 type busyServer struct {
 	queueProber
+	unlimited     bool // the nodes do not have LimitFastProbes
 	outages, down atomic.Int64
 }
 
@@ -98,7 +99,7 @@ func (s *busyServer) startNodes(t *testing.T, prober Prober, check Check, nodes,
 	for i := range nodes {
 		m, err := New(Options{
 			Node: fmt.Sprint("n", i), Location: "a", Prober: prober, Concurrency: MaxConcurrency,
-			Logger: slog.New(slog.DiscardHandler), Changed: s.count,
+			Logger: slog.New(slog.DiscardHandler), Changed: s.count, LimitFastProbes: !s.unlimited,
 		})
 		if err == nil {
 			err = errors.Join(m.SetTargets(all), m.Start())
@@ -186,10 +187,14 @@ func TestCongestionDoesNotDelayGateways(t *testing.T) {
 		} {
 			clocktest.Bubble(t, func(t *testing.T) {
 				m := &Monitor{slots: make(chan struct{}, MaxConcurrency), backlogs: map[netip.AddrPort]*backlog{}}
+				m.opt.LimitFastProbes = true
 				congest(m)
 				c := confirmation{suspect: m.joinBacklog(&watch{target: *target}, time.Now()), running: 1}
 				if got := c.admit(); got != want {
 					t.Errorf("busy %s, %s: got overlapping probes %v, want %v", cause, target.ID, got, want)
+				}
+				if m.opt.LimitFastProbes = false; !c.admit() {
+					t.Errorf("busy %s, %s: got no overlapping probe without the limit, want one", cause, target.ID)
 				}
 			})
 		}
@@ -200,7 +205,7 @@ func TestCongestionDoesNotDelayGateways(t *testing.T) {
 func TestCrowdedProbesDetectJustAsFast(t *testing.T) {
 	const targets = 300
 	for _, hanging := range []int{1, manySuspects, manySuspects + 1, targets / 2, targets - 1, targets} {
-		run(t, Options{Concurrency: MaxConcurrency}, initCheck(), targets, func(b *bubble) {
+		run(t, Options{Concurrency: MaxConcurrency, LimitFastProbes: true}, initCheck(), targets, func(b *bubble) {
 			pass(time.Minute)
 			began, probes := time.Now(), 0
 			for i := range hanging {
@@ -284,7 +289,7 @@ func TestFastProbesDoNotProlongAStall(t *testing.T) {
 }
 
 func TestLateTimerShowsOverload(t *testing.T) {
-	run(t, Options{Concurrency: MaxConcurrency}, initCheck(), 1, func(b *bubble) {
+	run(t, Options{Concurrency: MaxConcurrency, LimitFastProbes: true}, initCheck(), 1, func(b *bubble) {
 		for range manyProbes + 1 {
 			b.slots <- struct{}{}
 		}
@@ -326,15 +331,20 @@ func (p recoveringProber) Probe(ctx context.Context, t Target) Result {
 
 // Sparing a server takes no healthy target down, and delays the detection of the others by less than a timeout.
 func TestPartialRecoveryOfAServer(t *testing.T) {
+	t.Run("limited", func(t *testing.T) { testPartialRecovery(t, false, initCheck().Timeout) })
+	t.Run("unlimited", func(t *testing.T) { testPartialRecovery(t, true, 0) })
+}
+
+func testPartialRecovery(t *testing.T, unlimited bool, delay time.Duration) {
 	const targets, dead = 100, 11
 	check := initCheck()
 	usual := check.Interval + check.Timeout + time.Duration(check.Tolerated+1)*check.FastInterval
 	for silence := time.Duration(0); silence < check.Timeout; silence += time.Second {
 		for latency := time.Millisecond; silence+latency < check.Timeout; latency += time.Second {
 			clocktest.Bubble(t, func(t *testing.T) {
-				var server busyServer
+				server := busyServer{unlimited: unlimited}
 				server.startNodes(t, recoveringProber{time.Now().Add(20 * time.Second), silence, latency}, check, 1, targets)
-				pass(20*time.Second + usual + check.Timeout)
+				pass(20*time.Second + usual + delay)
 				if outages, down := server.outages.Load(), server.down.Load(); outages != dead || down != dead {
 					t.Errorf("silent for %v, then %v late: got %d outages and %d targets down, want %d",
 						silence, latency, outages, down, dead)

@@ -64,7 +64,7 @@ func (ob *Observer) OpenProber(r *resolver.Resolver) (err error) {
 	})
 	ob.prober, err = healthprobe.New(healthprobe.Options{
 		Node: o.Node, Location: o.Location, References: references, RequireReference: o.Config.RequireReference,
-		LastQueries: o.LastQueries, LastConnections: o.LastConnections,
+		LastQueries: o.LastQueries, LastConnections: o.LastConnections, LimitFastProbes: o.Config.LimitFastProbes,
 		Concurrency:     healthprobe.ConcurrencyFor(fdlimit.Get()),
 		Prober:          outageProber{real: &healthprobe.SharingProber{NetProber: prober}, outageOf: ob.outageOf},
 		ReferenceProber: healthprobe.NetReferenceProber{Resolver: names, Dialer: o.Dialer},
