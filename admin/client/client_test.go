@@ -154,6 +154,26 @@ func TestPreferNextServer(t *testing.T) {
 	}
 }
 
+func TestPreferNewestPlan(t *testing.T) {
+	node := func(status string) string {
+		return serve(t, func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, status) }).URL
+	}
+	first := node(`{"node":"a","writer":"p","plan":{"serial":5},"nodes":{"good":2}}`)
+	for other, want := range map[string]string{
+		`{"node":"b","writer":"p","plan":{"serial":5},"nodes":{"good":3}}`: "a",
+		`{"node":"b","writer":"p","plan":{"serial":6},"nodes":{"good":1}}`: "b",
+		`{"node":"b","writer":"q","plan":{"serial":6},"nodes":{"good":1}}`: "a",
+		`{"node":"b","writer":"q","plan":{"serial":6},"nodes":{"good":3}}`: "b",
+	} {
+		c := dial(t, first, closedPort, node(other))
+		current, _ := c.Status(t.Context())
+		newest := c.PreferNewestPlan(t.Context(), current)
+		if next, err := c.Status(t.Context()); err != nil || newest.Node != want || next.Node != want {
+			t.Errorf("%s: got %s and then %s, %v, want node %s", other, newest.Node, next.Node, err, want)
+		}
+	}
+}
+
 // TestConnectTimeout checks that a slow connection attempt counts as a failure.
 func TestConnectTimeout(t *testing.T) {
 	s := serve(t, func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, `{"node":"b"}`) })
