@@ -258,13 +258,27 @@ func TestExternalDNSWithOtherWriters(t *testing.T) {
 	p.change(t, "updateNew", "a:held", webhookRecord("a", first))
 	expect("a", enabled, first, "127.0.9.5")
 
-	t.Log("it is removed once it is not even partly disabled")
+	t.Log("a released address is removed once it would get clients")
 	r.command(t, "endpoint", "reset", endpoint)
 	r.command(t, "endpoint", "disable", endpoint, "--share", "50%", "--reason", "test")
-	p.change(t, "updateNew", "a:held", webhookRecord("a", first))
-	r.command(t, "endpoint", "enable", endpoint)
 	p.change(t, "updateNew", "", webhookRecord("a", first))
 	expect("a", "", first, "127.0.9.5")
+
+	t.Log("a further address does not dilute a share")
+	r.command(t, "endpoint", "disable", "a/external-dns."+r.id, "--share", "50%", "--reason", "test")
+	p.change(t, "updateNew", "a:held", webhookRecord("a", first+" "+second))
+	expect("a", "", first, "127.0.9.5")
+
+	t.Log("an override applies to the same address after the profile was lost")
+	both := webhookRecord("c", first+" "+second)
+	p.change(t, "create", "", webhookRecord("c", second))
+	p.change(t, "updateNew", "", both)
+	r.awaitOnline(t, "c")
+	r.command(t, "endpoint", "disable", "c/external-dns."+r.id+".2", "--reason", "test")
+	r.command(t, "profile", "delete", "c")
+	p.list(t, both)
+	p.apply(t, "create", "", both)
+	expect("c", enabled, second)
 
 	t.Log("two providers with one cluster name end up with the addresses of both")
 	for _, problem := range []string{"", "", "", "b:contested", "b:contested"} {

@@ -2,16 +2,16 @@ package externaldns
 
 import (
 	"fmt"
-	"maps"
 	"math"
-	"slices"
 )
 
 // desiredEndpoints returns the endpoints of o, one for each target.
 func (o owner) desiredEndpoints(profile object, s service, found problems) []object {
 	types := byType(s.targets)
 	// Address families fail over separately, so IPv6 clients could not move to a cluster without IPv6.
-	if other := o.clusterWithoutIPv6(profile); other != "" && types["A"] != nil && types["AAAA"] != nil {
+	other := o.clusterWithoutIPv6(profile)
+	withoutIPv6 := other != "" && types["A"] != nil && types["AAAA"] != nil
+	if withoutIPv6 {
 		found[reasonIPv6] = fmt.Sprintf("IPv6 addresses are left out until cluster %s has one too", other)
 		s.targets = types["A"]
 	}
@@ -25,7 +25,7 @@ func (o owner) desiredEndpoints(profile object, s service, found problems) []obj
 	if len(s.overridden) > 0 && free != "" && o.freeTarget(endpoints, s) == "" {
 		endpoints = append(endpoints, o.placeholder(vacant, free))
 	}
-	if types["AAAA"] != nil && byType(targetsOf(endpoints))["AAAA"] == nil {
+	if withoutIPv6 && byType(targetsOf(endpoints))["AAAA"] == nil {
 		endpoints = append(endpoints, o.placeholder(unusedIPv6, types["AAAA"][0]))
 	}
 	return endpoints
@@ -63,48 +63,4 @@ func (o owner) clusterWithoutIPv6(profile object) string {
 		}
 	}
 	return ""
-}
-
-// assignTargets returns copies of the endpoints with the targets of s. Overrides refer to names,
-// so a target keeps its endpoint, and a new target takes over that of a removed one.
-//
-// An overridden endpoint is never removed, and keeps its target, which could otherwise return under another name.
-// If all are overridden, the operator means the whole cluster. They then follow the targets, and none is added.
-func (o owner) assignTargets(existing []object, s service, allOverridden bool) (out []object) {
-	present := targetsOf(existing)
-	added := slices.DeleteFunc(slices.Clone(s.targets), func(t string) bool { return slices.Contains(present, t) })
-	taken := map[string]bool{}
-	for _, e := range existing {
-		e = maps.Clone(e)
-		old, overridden := text(e, "target"), s.overridden[text(e, "name")]
-		switch {
-		case slices.Contains(s.targets, old):
-		case len(added) > 0 && overridden == allOverridden:
-			i := max(0, slices.IndexFunc(added, func(t string) bool { return recordType(t) == recordType(old) }))
-			e["target"] = added[i]
-			added = slices.Delete(added, i, i+1)
-		case !overridden:
-			continue
-		}
-		out, taken[text(e, "name")] = append(out, e), true
-	}
-	for n := 1; len(added) > 0 && !s.noGrowth && !allOverridden; n++ {
-		if name := o.endpointName(n); !taken[name] {
-			e := object{"location": o.location}
-			if len(existing) > 0 {
-				maps.Copy(e, existing[0])
-				delete(e, "endpointStatus")
-			}
-			e["name"], e["target"] = name, added[0]
-			out, added = append(out, e), added[1:]
-		}
-	}
-	return out
-}
-
-func (o owner) endpointName(n int) string {
-	if n == 1 {
-		return endpointPrefix + o.cluster
-	}
-	return fmt.Sprintf("%s%s.%d", endpointPrefix, o.cluster, n)
 }

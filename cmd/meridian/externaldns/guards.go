@@ -87,7 +87,9 @@ func (e *edit) keepOverrides(o owner, live []api.Endpoint) {
 		e.overridden[text(endpoint, "name")] = true
 	}
 	for i := range live {
-		if live[i].Status == "Enabled" && !slices.ContainsFunc(live[i].Settings, isShed) {
+		// A partly disabled endpoint still gets clients, so it cannot keep an address that Kubernetes has released.
+		shed := slices.ContainsFunc(live[i].Settings, isShed) && slices.Contains(e.targets, canonical(live[i].Target))
+		if live[i].Status == "Enabled" && !shed {
 			delete(e.overridden, live[i].Name)
 		}
 	}

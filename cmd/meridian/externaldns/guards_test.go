@@ -1,6 +1,7 @@
 package externaldns
 
 import (
+	"maps"
 	"slices"
 	"testing"
 
@@ -52,6 +53,24 @@ func TestOverridesSurviveAnyChanges(t *testing.T) {
 			if len(slices.Compact(targets)) != len(targets) {
 				t.Fatalf("got %v, want each target once", profile)
 			}
+		}
+	})
+}
+
+func TestTargetsGetTheirNamesBack(t *testing.T) {
+	o := owner{"us", "us"}
+	rapid.Check(t, func(t *rapid.T) {
+		s := drawService(t)
+		profile := synchronize(t, o, synchronize(t, o, nil, drawService(t)), s)
+		s.previous = o.assignmentIn(profile)
+		left := slices.DeleteFunc(endpointsOf(profile), func(object) bool { return rapid.Bool().Draw(t, "removed") })
+		if len(left) == 0 {
+			profile = nil
+		} else {
+			setEndpoints(profile, left, false)
+		}
+		if got := o.assignmentIn(synchronize(t, o, profile, s)); !maps.Equal(got, s.previous) {
+			t.Fatalf("got %v, want %v", got, s.previous)
 		}
 	})
 }

@@ -40,6 +40,7 @@ type service struct {
 	settings *settings // nil keeps those in the plan
 	noGrowth bool      // endpoints may be changed or removed, but not added
 
+	previous   assignment
 	overridden map[string]bool // names of the endpoints that an operator has disabled, fully or partly
 }
 

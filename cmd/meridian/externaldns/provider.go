@@ -40,9 +40,10 @@ type Provider struct {
 	rejected map[string]rejection // by host name
 	reporter *reporter
 
-	listing   listing
-	writes    writes
-	wildcards staticWildcards
+	listing     listing
+	writes      writes
+	wildcards   staticWildcards
+	assignments map[string]assignment // by host name
 }
 
 // New validates the options. It does not connect to Meridian.
@@ -67,7 +68,7 @@ func New(o Options) (*Provider, error) {
 	}
 	return &Provider{
 		options: o, defaults: defaults, reporter: newReporter(o.Logger),
-		sources: sources{}, rejected: map[string]rejection{}, writes: writes{},
+		sources: sources{}, rejected: map[string]rejection{}, writes: writes{}, assignments: map[string]assignment{},
 	}, nil
 }
 
@@ -96,12 +97,17 @@ func (p *Provider) adjust(ctx context.Context, records []record) ([]record, erro
 	wanted := s.group(records)
 	p.sources.expire(wanted, now)
 	p.writes.expire(now)
+	maps.DeleteFunc(p.assignments, func(host string, _ assignment) bool { return wanted[host] == nil })
 	p.listing = p.listing.next(len(wanted), len(s.hosts()))
 	for _, host := range slices.Sorted(maps.Keys(wanted)) {
 		current, found := s.profiles[host].Value, problems{}
 		annotations := p.sources.choose(host, wanted[host], now)
 		service := p.service(s, host, wanted[host], annotations, found)
-		if s.targets(host) != nil && sameJSON(current, s.desired(current, service, found)) {
+		upToDate := s.targets(host) != nil && sameJSON(current, s.desired(current, service, found))
+		if upToDate || p.assignments[host] == nil {
+			p.assignments[host] = s.assignmentIn(current)
+		}
+		if upToDate {
 			out = append(out, recordsOf(host, s.targets(host), nil)...)
 			p.reporter.set(host, found)
 			p.writes.resetIfChanged(service)
@@ -124,6 +130,7 @@ func (p *Provider) adjust(ctx context.Context, records []record) ([]record, erro
 // service interprets the records of a host name.
 func (p *Provider) service(s *snapshot, host string, records []record, annotations map[string]string, found problems) service {
 	out := service{host: host, apex: slices.Contains(s.zones, host), targets: mergeTargets(records)}
+	out.previous = p.assignments[host]
 	out.targets = out.targets[:min(len(out.targets), routing.MaxEndpoints+1)] // enough for the nodes to reject it
 	var err error
 	out.settings, err = p.defaults.with(annotations)

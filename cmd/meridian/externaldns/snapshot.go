@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"time"
 
 	"meridian/admin/api"
 	"meridian/configs"
@@ -25,7 +26,7 @@ type snapshot struct {
 
 func (p *Provider) read(ctx context.Context) (*snapshot, error) {
 	c := p.options.Client
-	status, err := c.Status(ctx)
+	status, err := p.status(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -62,6 +63,17 @@ func (p *Provider) read(ctx context.Context) (*snapshot, error) {
 		}
 	}
 	return s, nil
+}
+
+// status moves to another server if this one has an old plan, which could make a change look unnecessary.
+func (p *Provider) status(ctx context.Context) (api.Status, error) {
+	status, err := p.options.Client.Status(ctx)
+	if err != nil || status.Nodes.Good == status.Nodes.Total {
+		return status, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+	defer cancel()
+	return p.options.Client.PreferNewestPlan(ctx, status), nil
 }
 
 func findLocation(all api.Locations, name string) (string, error) {

@@ -120,6 +120,7 @@ func (p *Provider) send(ctx context.Context, s *snapshot, batch []*edit) error {
 	for _, e := range batch {
 		delete(e.found, p.rejected[e.host].reason)
 		delete(p.rejected, e.host)
+		p.assignments[e.host] = s.assignmentIn(e.next)
 		p.writes.record(s.owner, e, time.Now())
 		p.reporter.countChange(e.host, targetsOf(s.endpoints(e.next)))
 	}

@@ -58,7 +58,7 @@ func (all writes) limitIfContested(o owner, e *edit, now time.Time) {
 	all[e.host] = last
 	e.targets, e.settings = mergeTargets([]record{{Targets: present}, {Targets: e.targets}}), nil
 	e.found[reasonContested] = "someone keeps undoing this cluster's changes, so addresses are only added; " +
-		"give each provider a different --cluster, and restart them"
+		"look for rollbacks, manual edits or a provider with the same --cluster, and then restart this one"
 }
 
 func (all writes) expire(now time.Time) {
