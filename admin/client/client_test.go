@@ -158,12 +158,11 @@ func TestPreferNewestPlan(t *testing.T) {
 	node := func(status string) string {
 		return serve(t, func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, status) }).URL
 	}
-	first := node(`{"node":"a","writer":"p","plan":{"serial":5},"nodes":{"good":2}}`)
+	first := node(`{"node":"a","plan":{"serial":5}}`)
 	for other, want := range map[string]string{
-		`{"node":"b","writer":"p","plan":{"serial":5},"nodes":{"good":3}}`: "a",
-		`{"node":"b","writer":"p","plan":{"serial":6},"nodes":{"good":1}}`: "b",
-		`{"node":"b","writer":"q","plan":{"serial":6},"nodes":{"good":1}}`: "a",
-		`{"node":"b","writer":"q","plan":{"serial":6},"nodes":{"good":3}}`: "b",
+		`{"node":"b","plan":{"serial":4}}`: "a",
+		`{"node":"b","plan":{"serial":5}}`: "a",
+		`{"node":"b","plan":{"serial":6}}`: "b",
 	} {
 		c := dial(t, first, closedPort, node(other))
 		current, _ := c.Status(t.Context())

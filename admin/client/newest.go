@@ -22,15 +22,10 @@ func (c *Client) PreferNewestPlan(ctx context.Context, current api.Status) api.S
 	}
 	calls.Wait()
 	for i, s := range statuses {
-		if s != nil && hasNewerPlan(s, &current) {
+		if s != nil && s.Plan.Serial > current.Plan.Serial { // a promotion makes the serial jump
 			current = *s
 			c.first.Store(uint32(i))
 		}
 	}
 	return current
-}
-
-// hasNewerPlan does not follow another primary into the smaller part of a partition, because it may have been replaced.
-func hasNewerPlan(s, than *api.Status) bool {
-	return s.Plan.Serial > than.Plan.Serial && (s.Writer == than.Writer || s.Nodes.Good > than.Nodes.Good)
 }
