@@ -6,28 +6,24 @@ import (
 	"slices"
 )
 
-// assignment holds the endpoint name of each target of a host name.
+// namesLost reports whether a target that is still wanted no longer has the endpoint that the provider gave it.
 //
-// A rollback or plan apply can remove endpoints, but leaves their overrides, which refer to names.
-// So the provider remembers the names, and each target gets its own back.
-type assignment map[string]string
-
-func (o owner) assignmentIn(profile object) assignment {
-	out := assignment{}
-	for _, e := range o.inUse(profile) {
-		out[text(e, "target")] = text(e, "name")
+// A rollback or plan apply replaces endpoints, but leaves their overrides, which refer to names. So the provider
+// first restores its previous endpoints. Further changes follow once the nodes show which of them are overridden.
+func (o owner) namesLost(profile object, s service) bool {
+	present := namesByTarget(o.inUse(profile))
+	for target, name := range namesByTarget(s.previous) {
+		if present[target] != name && !isPlaceholderName(name) && slices.Contains(s.targets, target) {
+			return true
+		}
 	}
-	return out
+	return false
 }
 
-// restore returns the endpoints that someone else has removed although their targets are still wanted.
-func (o owner) restore(existing []object, s service) (out []object) {
-	for _, target := range s.targets {
-		name := s.previous[target]
-		taken := slices.ContainsFunc(existing, func(e object) bool { return e["name"] == name || e["target"] == target })
-		if name != "" && !taken && !s.noGrowth {
-			out = append(out, o.newEndpoint(name, target, existing))
-		}
+func namesByTarget(endpoints []object) map[string]string {
+	out := map[string]string{}
+	for _, e := range endpoints {
+		out[text(e, "target")] = text(e, "name")
 	}
 	return out
 }
@@ -46,13 +42,9 @@ func (o owner) newEndpoint(name, target string, siblings []object) object {
 // assignTargets returns copies of the endpoints with the targets of s. Overrides refer to names,
 // so a target keeps its endpoint, and a new target takes over that of a removed one.
 //
-// An overridden endpoint is never removed, and keeps its target, which could otherwise return under another name.
+// An endpoint in s.overridden stays and keeps its target, which could otherwise return under another name.
 // If all are overridden, the operator means the whole cluster. They then follow the targets, and none is added.
 func (o owner) assignTargets(existing []object, s service, allOverridden bool) (out []object) {
-	if restored := o.restore(existing, s); restored != nil {
-		existing = append(existing, restored...)
-		s.noGrowth = true // until the nodes show which of them are overridden
-	}
 	present := targetsOf(existing)
 	added := slices.DeleteFunc(slices.Clone(s.targets), func(t string) bool { return slices.Contains(present, t) })
 	taken := map[string]bool{}

@@ -7,6 +7,9 @@ import (
 
 // desiredEndpoints returns the endpoints of o, one for each target.
 func (o owner) desiredEndpoints(profile object, s service, found problems) []object {
+	if o.namesLost(profile, s) {
+		return s.previous
+	}
 	types := byType(s.targets)
 	// Address families fail over separately, so IPv6 clients could not move to a cluster without IPv6.
 	other := o.clusterWithoutIPv6(profile)

@@ -87,9 +87,7 @@ func (e *edit) keepOverrides(o owner, live []api.Endpoint) {
 		e.overridden[text(endpoint, "name")] = true
 	}
 	for i := range live {
-		// A partly disabled endpoint still gets clients, so it cannot keep an address that Kubernetes has released.
-		shed := slices.ContainsFunc(live[i].Settings, isShed) && slices.Contains(e.targets, canonical(live[i].Target))
-		if live[i].Status == "Enabled" && !shed {
+		if !e.mustKeep(&live[i]) {
 			delete(e.overridden, live[i].Name)
 		}
 	}
@@ -100,7 +98,15 @@ func (e *edit) keepOverrides(o owner, live []api.Endpoint) {
 	}
 }
 
-func isShed(s api.Setting) bool { return s.Property == "shed" && s.Intent != nil && s.Effective != "0" }
+// mustKeep reports whether an operator has disabled an endpoint. One that is only partly disabled still
+// gets clients, so it cannot keep an address that Kubernetes has released.
+func (e *edit) mustKeep(endpoint *api.Endpoint) bool {
+	const none, all = "0", "4096" // shares in the admin API
+	wanted := slices.Contains(e.targets, canonical(endpoint.Target))
+	return endpoint.Status != "Enabled" || slices.ContainsFunc(endpoint.Settings, func(s api.Setting) bool {
+		return s.Property == "shed" && s.Intent != nil && (s.Effective == all || wanted && s.Effective != none)
+	})
+}
 
 func (p *Provider) liveEndpoints(ctx context.Context) (map[string][]api.Endpoint, error) {
 	all, err := p.options.Client.Profiles(ctx, maxProfiles)

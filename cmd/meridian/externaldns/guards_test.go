@@ -1,7 +1,6 @@
 package externaldns
 
 import (
-	"maps"
 	"slices"
 	"testing"
 
@@ -57,20 +56,28 @@ func TestOverridesSurviveAnyChanges(t *testing.T) {
 	})
 }
 
+// After any rollback, the targets that are still wanted get the names that they would have had without it.
 func TestTargetsGetTheirNamesBack(t *testing.T) {
 	o := owner{"us", "us"}
 	rapid.Check(t, func(t *rapid.T) {
-		s := drawService(t)
-		profile := synchronize(t, o, synchronize(t, o, nil, drawService(t)), s)
-		s.previous = o.assignmentIn(profile)
-		left := slices.DeleteFunc(endpointsOf(profile), func(object) bool { return rapid.Bool().Draw(t, "removed") })
-		if len(left) == 0 {
-			profile = nil
-		} else {
-			setEndpoints(profile, left, false)
+		plans := []object{nil}
+		for i := range 3 {
+			plans = append(plans, synchronize(t, o, plans[i], drawService(t)))
 		}
-		if got := o.assignmentIn(synchronize(t, o, profile, s)); !maps.Equal(got, s.previous) {
-			t.Fatalf("got %v, want %v", got, s.previous)
+		s, profile := drawService(t), rapid.SampledFrom(plans).Draw(t, "rollback")
+		s.previous = o.endpoints(plans[3])
+		before := namesByTarget(s.previous)
+		for range 2 {
+			profile = stored(t, o.desired(profile, s, problems{}))
+			s.previous = o.endpoints(profile)
+		}
+		if got := servedTargets(o, profile, nil); !slices.Equal(got, s.targets) {
+			t.Fatalf("got the targets %v, want %v", got, s.targets)
+		}
+		for target, name := range namesByTarget(s.previous) {
+			if want := before[target]; want != "" && name != want {
+				t.Fatalf("%s: got the name %s, want %s", target, name, want)
+			}
 		}
 	})
 }

@@ -40,8 +40,8 @@ type service struct {
 	settings *settings // nil keeps those in the plan
 	noGrowth bool      // endpoints may be changed or removed, but not added
 
-	previous   assignment
-	overridden map[string]bool // names of the endpoints that an operator has disabled, fully or partly
+	previous   []object        // the endpoints as the provider last wrote or accepted them
+	overridden map[string]bool // endpoint names; see keepOverrides
 }
 
 func text(o object, key string) string {

@@ -40,10 +40,10 @@ type Provider struct {
 	rejected map[string]rejection // by host name
 	reporter *reporter
 
-	listing     listing
-	writes      writes
-	wildcards   staticWildcards
-	assignments map[string]assignment // by host name
+	listing   listing
+	writes    writes
+	wildcards staticWildcards
+	previous  map[string][]object // by host name; see namesLost
 }
 
 // New validates the options. It does not connect to Meridian.
@@ -68,7 +68,7 @@ func New(o Options) (*Provider, error) {
 	}
 	return &Provider{
 		options: o, defaults: defaults, reporter: newReporter(o.Logger),
-		sources: sources{}, rejected: map[string]rejection{}, writes: writes{}, assignments: map[string]assignment{},
+		sources: sources{}, rejected: map[string]rejection{}, writes: writes{}, previous: map[string][]object{},
 	}, nil
 }
 
@@ -97,17 +97,15 @@ func (p *Provider) adjust(ctx context.Context, records []record) ([]record, erro
 	wanted := s.group(records)
 	p.sources.expire(wanted, now)
 	p.writes.expire(now)
-	maps.DeleteFunc(p.assignments, func(host string, _ assignment) bool { return wanted[host] == nil })
 	p.listing = p.listing.next(len(wanted), len(s.hosts()))
 	for _, host := range slices.Sorted(maps.Keys(wanted)) {
 		current, found := s.profiles[host].Value, problems{}
 		annotations := p.sources.choose(host, wanted[host], now)
 		service := p.service(s, host, wanted[host], annotations, found)
-		upToDate := s.targets(host) != nil && sameJSON(current, s.desired(current, service, found))
-		if upToDate || p.assignments[host] == nil {
-			p.assignments[host] = s.assignmentIn(current)
+		if !s.namesLost(current, service) {
+			p.previous[host] = s.endpoints(current)
 		}
-		if upToDate {
+		if s.targets(host) != nil && sameJSON(current, s.desired(current, service, found)) {
 			out = append(out, recordsOf(host, s.targets(host), nil)...)
 			p.reporter.set(host, found)
 			p.writes.resetIfChanged(service)
@@ -119,18 +117,27 @@ func (p *Provider) adjust(ctx context.Context, records []record) ([]record, erro
 		}
 		out = append(out, recordsOf(host, service.targets, properties)...)
 	}
+	p.forgetRemoved(s, wanted)
+	return out, nil
+}
+
+// forgetRemoved drops the state of the host names that are neither wanted nor in the plan.
+func (p *Provider) forgetRemoved(s *snapshot, wanted map[string][]record) {
+	removed := func(host string) bool { return wanted[host] == nil && s.targets(host) == nil }
 	for host := range p.reporter.problems {
-		if wanted[host] == nil && s.targets(host) == nil {
+		if removed(host) {
 			p.reporter.set(host, nil)
 		}
 	}
-	return out, nil
+	if p.listing == listingHasNames {
+		maps.DeleteFunc(p.previous, func(host string, _ []object) bool { return removed(host) })
+	}
 }
 
 // service interprets the records of a host name.
 func (p *Provider) service(s *snapshot, host string, records []record, annotations map[string]string, found problems) service {
 	out := service{host: host, apex: slices.Contains(s.zones, host), targets: mergeTargets(records)}
-	out.previous = p.assignments[host]
+	out.previous = p.previous[host]
 	out.targets = out.targets[:min(len(out.targets), routing.MaxEndpoints+1)] // enough for the nodes to reject it
 	var err error
 	out.settings, err = p.defaults.with(annotations)
@@ -151,9 +158,6 @@ func (p *Provider) apply(ctx context.Context, c *changes) error {
 	for {
 		err := p.applyOnce(ctx, c)
 		kind := client.KindOf(err)
-		if kind == api.Unavailable || ctx.Err() != nil { // the node may be cut off from the primary
-			p.options.Client.PreferNextServer()
-		}
 		if kind != api.Precondition && kind != api.TooMany {
 			return err
 		}

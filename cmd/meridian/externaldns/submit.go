@@ -94,8 +94,9 @@ func (p *Provider) submitBatch(ctx context.Context, s *snapshot, batch []*edit) 
 
 // handleRejection tries to change only the targets of the existing endpoints, so that no old address stays in DNS.
 func (p *Provider) handleRejection(ctx context.Context, s *snapshot, e *edit, why error) error {
+	delete(p.previous, e.host) // they may no longer be valid
 	plain := *e
-	plain.settings, plain.noGrowth = nil, true
+	plain.settings, plain.previous, plain.noGrowth = nil, nil, true
 	plain.next = s.desired(e.current.Value, plain.service, problems{})
 	if !sameJSON(plain.next, e.current.Value) && !sameJSON(plain.next, e.next) {
 		if err := p.send(ctx, s, []*edit{&plain}); err != nil && !isRejection(err) {
@@ -120,7 +121,7 @@ func (p *Provider) send(ctx context.Context, s *snapshot, batch []*edit) error {
 	for _, e := range batch {
 		delete(e.found, p.rejected[e.host].reason)
 		delete(p.rejected, e.host)
-		p.assignments[e.host] = s.assignmentIn(e.next)
+		p.previous[e.host] = s.endpoints(e.next)
 		p.writes.record(s.owner, e, time.Now())
 		p.reporter.countChange(e.host, targetsOf(s.endpoints(e.next)))
 	}

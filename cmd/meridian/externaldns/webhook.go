@@ -11,6 +11,9 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus/promhttp"
+
+	"meridian/admin/api"
+	"meridian/admin/client"
 )
 
 const (
@@ -101,6 +104,9 @@ func (p *Provider) handler(operation string, do func(*http.Request) (any, error)
 		defer p.mu.Unlock()
 		body, err := do(r.WithContext(ctx))
 		p.reporter.countRequest(operation, err)
+		if client.KindOf(err) == api.Unavailable || ctx.Err() != nil { // the node may be cut off from the primary
+			p.options.Client.PreferNextServer()
+		}
 		switch {
 		case errors.Is(err, errBadRequest):
 			http.Error(w, err.Error(), http.StatusBadRequest)
