@@ -124,6 +124,7 @@ func removeKeys(t *testing.T, dir string, keys ...string) {
 	files, _ := filepath.Glob(dir + "/*.yaml") // the pattern is valid
 	for _, file := range files {
 		text := lines.ReplaceAllString(hosttest.Read(t, file), "")
+		text = strings.Replace(text, "\nprobe:\n\n", "\n", 1) // an empty section is invalid
 		hosttest.Write(t, dir, filepath.Base(file), text)
 	}
 }
