@@ -177,16 +177,21 @@ func (tr *activeTrial) restart(t *testing.T, n *node) {
 	tr.wantNoFailures(t, tr.requests.since(start).where(func(s sample) bool { return !s.uses([]string{n.address}) }))
 }
 
+// dialGateway returns a connection that is closed when ctx ends, because a write to a dark region can block for 15 minutes.
 func (tr *activeTrial) dialGateway(ctx context.Context, n *node) (net.Conn, error) {
-	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	dialing, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	return tr.dial(ctx, "tcp", n.region.client, net.JoinHostPort(n.address, "443"))
+	conn, err := tr.dial(dialing, "tcp", n.region.client, net.JoinHostPort(n.address, "443"))
+	if err == nil {
+		context.AfterFunc(ctx, func() { conn.Close() })
+	}
+	return conn, err
 }
 
 // keepWriting sends requests to one gateway, whether or not earlier ones were answered.
 func (tr *activeTrial) keepWriting(ctx context.Context, n *node, kind string) {
 	transport := (&scheduledClient{cluster: tr.cluster, kind: kind}).newTransport()
-	transport.DialContext = func(ctx context.Context, _, _ string) (net.Conn, error) { return tr.dialGateway(ctx, n) }
+	transport.DialContext = func(context.Context, string, string) (net.Conn, error) { return tr.dialGateway(ctx, n) }
 	defer transport.CloseIdleConnections()
 	client := &http.Client{Transport: transport, Timeout: writeTimeout}
 	var running sync.WaitGroup
@@ -222,7 +227,6 @@ func (tr *activeTrial) useSocket(ctx context.Context, n *node) {
 		return
 	}
 	defer conn.Close()
-	defer context.AfterFunc(ctx, func() { conn.Close() })()
 	config, _ := websocket.NewConfig("wss://"+tr.host+"/socket"+writePath, "https://"+tr.host)
 	socket, err := websocket.NewClient(config, tls.Client(conn, &tls.Config{RootCAs: tr.roots, ServerName: tr.host}))
 	for err == nil && sleep(ctx, 100*time.Millisecond) {
