@@ -10,6 +10,9 @@ const (
 	manySuspects = 8 // different probes of one server that are being confirmed
 	manyLate     = 4 // late successes that are not yet a sign of a queue
 
+	// A server that both loses probes and responds more slowly than this probably has a full queue.
+	promptResponse = time.Second
+
 	// This node is overloaded if a timer was recently later than lateTimer, and more than manyProbes are running.
 	lateTimer  = 250 * time.Millisecond
 	manyProbes = 128
@@ -20,6 +23,7 @@ const (
 // Overlapping probes help if packets or requests get lost. If the first probes are waiting in a queue, they
 // only make it longer, until healthy targets time out. So a server with many suspects gets only a sample of
 // the overlapping probes, until a probe overtakes an earlier one and so shows that there is no queue.
+// A full queue drops probes, so once some are lost, only a prompt response shows that.
 type backlog struct {
 	server   netip.AddrPort
 	suspects map[TargetID]int // targets that share their probes have one entry
@@ -28,6 +32,7 @@ type backlog struct {
 
 	cleared     int // suspects that have turned out to be healthy
 	lastCleared time.Time
+	lossy       bool // a probe of one of them was lost although the server was responding
 }
 
 // serverState is a diagnosis of why a probe has no result yet.
@@ -63,7 +68,10 @@ func (w *watch) server() netip.AddrPort {
 // the servers behind it, so that says nothing about their queue. The lock is held.
 func (m *Monitor) noteSuccess(w *watch) {
 	b := m.backlogs[w.server()]
-	if b != nil && w.last.OK() && w.last.At.After(b.newest) && !w.target.probesGateway() {
+	if b == nil || b.lossy && w.last.Phases.Total > promptResponse {
+		return
+	}
+	if w.last.OK() && w.last.At.After(b.newest) && !w.target.probesGateway() {
 		b.newest = w.last.At
 	}
 }
@@ -96,16 +104,17 @@ func (s *suspect) leave() {
 }
 
 // clear records that the target has turned out to be healthy.
-func (s *suspect) clear() {
+func (s *suspect) clear(repeated bool) {
 	s.monitor.mu.Lock()
 	defer s.monitor.mu.Unlock()
+	s.backlog.lossy = s.backlog.lossy || repeated && s.cleared > 0
 	s.backlog.cleared++
 	s.backlog.lastCleared = time.Now()
 }
 
-// limited reports whether s may get fewer probes than its check asks for. The gateways' own checks
+// limits reports whether t may get fewer probes than its check asks for. The gateways' own checks
 // always get all, because they are few and decide about whole locations.
-func (s *suspect) limited() bool { return s.monitor.opt.LimitFastProbes && !s.target.probesGateway() }
+func (m *Monitor) limits(t *Target) bool { return m.opt.LimitFastProbes && !t.probesGateway() }
 
 // state diagnoses the server from what has happened since the first probe of s began.
 func (s *suspect) state() serverState {
@@ -115,7 +124,7 @@ func (s *suspect) state() serverState {
 	s.crowded = s.crowded || len(b.suspects) > manySuspects
 	overtaken := b.newest.Sub(s.began) >= fast
 	switch {
-	case !s.crowded, !s.limited(), overtaken:
+	case !s.crowded, !s.monitor.limits(s.target), overtaken:
 		return responsive
 	case b.cleared-s.cleared > manyLate && time.Since(b.lastCleared) < 2*fast:
 		return queueing
@@ -135,7 +144,7 @@ func (s *suspect) nodeOverloaded() bool {
 	m := s.monitor
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return len(m.slots) > manyProbes && time.Since(m.late) < time.Second && s.limited()
+	return len(m.slots) > manyProbes && time.Since(m.late) < time.Second && m.limits(s.target)
 }
 
 // joinSample reports whether a probe is part of the sample, which has as many as a single target would get.

@@ -32,7 +32,8 @@ func TestOldTimeIsNoPause(t *testing.T) {
 
 // queueProber is a server that handles one probe at a time, even if that has been given up.
 type queueProber struct {
-	cost time.Duration // of one probe
+	cost  time.Duration // of one probe
+	limit time.Duration // if the queue is longer, probes are dropped; 0 is no limit
 
 	mu   sync.Mutex
 	free time.Time
@@ -47,6 +48,9 @@ func (q *queueProber) enqueue(work time.Duration) (wait time.Duration) {
 }
 
 func (q *queueProber) Probe(ctx context.Context, t Target) Result {
+	if q.limit > 0 && q.enqueue(0) > q.limit {
+		return waitFor(ctx, Result{At: time.Now(), Reason: ReasonTimeoutHeaders, Phases: Phases{Total: t.Check.Timeout}})
+	}
 	wait := q.enqueue(q.cost)
 	r := Result{At: time.Now(), Reason: ReasonOK, Answered: true, Phases: Phases{Total: min(wait, t.Check.Timeout)}}
 	if wait > t.Check.Timeout {
@@ -288,6 +292,26 @@ func TestFastProbesDoNotProlongAStall(t *testing.T) {
 	}
 }
 
+// A full listen queue drops some probes, so later ones overtake them although the server is overloaded.
+func TestFastProbesDoNotKeepAQueueFull(t *testing.T) {
+	const nodes, targets = 3, 400
+	for _, percent := range []time.Duration{60, 80} {
+		for _, limit := range []time.Duration{500 * time.Millisecond, 2 * time.Second, 3 * time.Second, 4 * time.Second} {
+			clocktest.Bubble(t, func(t *testing.T) {
+				server := &busyServer{}
+				server.cost, server.limit = initCheck().Interval*percent/(100*nodes*targets), limit
+				server.startNodes(t, server, initCheck(), nodes, targets)
+				pass(time.Minute)
+				server.enqueue(4500 * time.Millisecond)
+				pass(90 * time.Second)
+				if down, queue := server.down.Load(), server.enqueue(0); down > 0 || queue > limit/2 {
+					t.Errorf("%d %%, limit %v: got %d targets down and a queue of %v, want none", percent, limit, down, queue)
+				}
+			})
+		}
+	}
+}
+
 func TestLateTimerShowsOverload(t *testing.T) {
 	run(t, Options{Concurrency: MaxConcurrency, LimitFastProbes: true}, initCheck(), 1, func(b *bubble) {
 		for range manyProbes + 1 {
@@ -351,5 +375,38 @@ func testPartialRecovery(t *testing.T, unlimited bool, delay time.Duration) {
 				}
 			})
 		}
+	}
+}
+
+// While a location's nodes are silent, its healthy server gets no extra probes, but its loss is detected quickly.
+func TestSuspectedLocationWithManyTargets(t *testing.T) {
+	const targets = 300
+	for _, limited := range []bool{true, false} {
+		run(t, Options{Concurrency: MaxConcurrency, LimitFastProbes: limited}, initCheck(), targets, func(b *bubble) {
+			var ids []TargetID
+			for i := range targets {
+				ids = append(ids, target(i))
+			}
+			suspect := func(seconds int) {
+				for range seconds {
+					b.SuspectLocation(ids)
+					pass(time.Second)
+				}
+			}
+			pass(time.Minute)
+			before := len(b.startsOf(ids[0]))
+			suspect(10)
+			if got := len(b.startsOf(ids[0])) - before; limited && got != 1 || !limited && got < 10 {
+				t.Errorf("limited %t: got %d probes, want 1 with the limit and at least 10 without", limited, got)
+			}
+			lost := time.Now()
+			b.set(ReasonTimeoutHeaders, ids...)
+			suspect(8)
+			for _, id := range ids {
+				if changes := b.after(id, lost); len(changes) != 1 {
+					t.Errorf("limited %t: got the changes %+v of %s, want it down", limited, changes, id)
+				}
+			}
+		})
 	}
 }

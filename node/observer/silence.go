@@ -54,9 +54,11 @@ func (ob *Observer) followSilence(l *current.Live, now time.Time) {
 	})
 	ob.followPeered(l, peered, now)
 	if !ob.lag.lagged.Equal(now) { // a late tick makes all reports look overdue
-		eachTarget(l, suspected, ob.prober.Suspect)
+		ob.prober.SuspectLocation(targetsIn(l, suspected))
 	}
-	eachTarget(l, returned, ob.prober.Recheck)
+	for _, id := range targetsIn(l, returned) {
+		ob.prober.Recheck(id)
+	}
 }
 
 // probeNewlySilent starts the first probes of followSilence without waiting for the next tick.
@@ -72,7 +74,7 @@ func (ob *Observer) probeNewlySilent() {
 			suspected[nodes[i].Place] = true
 		}
 	}
-	eachTarget(l, suspected, ob.prober.Suspect)
+	ob.prober.SuspectLocation(targetsIn(l, suspected))
 }
 
 // overdueAfter returns the age at which a report is overdue. In a large cluster, renewals take several hops.
@@ -131,15 +133,14 @@ func ageWithoutRenewals(age, period time.Duration) time.Duration {
 	return age + (period - age).Truncate(Interval) + Interval
 }
 
-// eachTarget calls f for the targets in the chosen locations.
-func eachTarget(l *current.Live, locations map[routing.LocationName]bool, f func(healthprobe.TargetID)) {
+// targetsIn returns the targets in the chosen locations.
+func targetsIn(l *current.Live, locations map[routing.LocationName]bool) (out []healthprobe.TargetID) {
 	for location, chosen := range locations {
 		if chosen {
-			for _, id := range l.TargetsNear(location) {
-				f(id)
-			}
+			out = append(out, l.TargetsNear(location)...)
 		}
 	}
+	return out
 }
 
 // reportAges returns the time since each node last renewed its report.
