@@ -6,28 +6,6 @@ import (
 	"slices"
 )
 
-// namesLost reports whether a target that is still wanted no longer has the endpoint that the provider gave it.
-//
-// A rollback or plan apply replaces endpoints, but leaves their overrides, which refer to names. So the provider
-// first restores its previous endpoints. Further changes follow once the nodes show which of them are overridden.
-func (o owner) namesLost(profile object, s service) bool {
-	present := namesByTarget(o.inUse(profile))
-	for target, name := range namesByTarget(s.previous) {
-		if present[target] != name && !isPlaceholderName(name) && slices.Contains(s.targets, target) {
-			return true
-		}
-	}
-	return false
-}
-
-func namesByTarget(endpoints []object) map[string]string {
-	out := map[string]string{}
-	for _, e := range endpoints {
-		out[text(e, "target")] = text(e, "name")
-	}
-	return out
-}
-
 // newEndpoint returns an endpoint with the settings of its siblings.
 func (o owner) newEndpoint(name, target string, siblings []object) object {
 	e := object{"location": o.location}

@@ -7,8 +7,8 @@ import (
 
 // desiredEndpoints returns the endpoints of o, one for each target.
 func (o owner) desiredEndpoints(profile object, s service, found problems) []object {
-	if o.namesLost(profile, s) {
-		return s.previous
+	if restored := o.restored(profile, s); restored != nil {
+		return restored
 	}
 	types := byType(s.targets)
 	// Address families fail over separately, so IPv6 clients could not move to a cluster without IPv6.

@@ -94,7 +94,6 @@ func (p *Provider) submitBatch(ctx context.Context, s *snapshot, batch []*edit) 
 
 // handleRejection tries to change only the targets of the existing endpoints, so that no old address stays in DNS.
 func (p *Provider) handleRejection(ctx context.Context, s *snapshot, e *edit, why error) error {
-	delete(p.previous, e.host) // they may no longer be valid
 	plain := *e
 	plain.settings, plain.previous, plain.noGrowth = nil, nil, true
 	plain.next = s.desired(e.current.Value, plain.service, problems{})
@@ -103,6 +102,7 @@ func (p *Provider) handleRejection(ctx context.Context, s *snapshot, e *edit, wh
 			return err
 		}
 	}
+	p.previous[e.host] = s.withMissing(e.current.Value, e.service) // the others may no longer be valid
 	r := newRejection(e, why)
 	p.rejected[e.host], e.found[r.reason] = r, r.why
 	p.reporter.set(e.host, e.found)

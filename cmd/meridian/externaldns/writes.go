@@ -57,7 +57,7 @@ func (all writes) limitIfContested(o owner, e *edit, now time.Time) {
 	last.at = now
 	all[e.host] = last
 	e.targets = mergeTargets([]record{{Targets: present}, {Targets: e.targets}})
-	e.settings, e.previous = nil, nil
+	e.settings, e.previous = nil, o.withMissing(e.current.Value, e.service)
 	e.found[reasonContested] = "someone keeps undoing this cluster's changes, so addresses are only added; " +
 		"look for rollbacks, manual edits or a provider with the same --cluster, and then restart this one"
 }
