@@ -2,64 +2,9 @@ package healthprobe
 
 import (
 	"context"
-	"net/netip"
-	"slices"
 	"sync"
 	"time"
 )
-
-// Suspect probes a target immediately, because there is a sign that it has failed. It
-// does nothing if the target is down or its check has no FastInterval. Repeated calls
-// start at most one probe per FastInterval.
-func (m *Monitor) Suspect(id TargetID) { m.prompt(id, false) }
-
-// SuspectLocation is like Suspect, for the targets of a location that may be lost.
-//
-// Overload causes the same suspicion, and further probes would keep it going. So with LimitFastProbes, the targets
-// of a server that has many are left to their schedule while it responds, and get one extra probe per interval at most.
-func (m *Monitor) SuspectLocation(ids []TargetID) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	servers := map[netip.AddrPort][]*watch{}
-	for _, id := range ids {
-		if w := m.watches[id]; w != nil && !w.tracker.votesDown() {
-			servers[w.server()] = append(servers[w.server()], w)
-		}
-	}
-	for _, watches := range servers {
-		responding := slices.ContainsFunc(watches, (*watch).justResponded)
-		for _, w := range watches {
-			if len(watches) <= manySuspects || !m.limits(&w.target) {
-				w.promptEvery(w.target.Check.FastInterval)
-			} else if !responding {
-				w.promptEvery(w.target.Check.Interval)
-			}
-		}
-	}
-}
-
-func (w *watch) justResponded() bool {
-	return w.last.OK() && time.Since(w.last.At)-w.last.Phases.Total < w.target.Check.FastInterval
-}
-
-// Recheck is like Suspect, for a target that is down and may have recovered.
-func (m *Monitor) Recheck(id TargetID) { m.prompt(id, true) }
-
-func (m *Monitor) prompt(id TargetID, ifDown bool) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if w, ok := m.watches[id]; ok && w.tracker.votesDown() == ifDown {
-		w.promptEvery(w.target.Check.FastInterval)
-	}
-}
-
-// promptEvery starts a probe unless it has started one within a period. The lock is held.
-func (w *watch) promptEvery(period time.Duration) {
-	if w.target.Check.FastInterval > 0 && time.Since(w.prompted) >= period {
-		w.prompted = time.Now()
-		w.probeAgain()
-	}
-}
 
 // probesFast reports whether a failure of w would be confirmed at its FastInterval.
 func (m *Monitor) probesFast(w *watch) bool {

@@ -295,11 +295,11 @@ func TestFastProbesDoNotProlongAStall(t *testing.T) {
 // A full listen queue drops some probes, so later ones overtake them although the server is overloaded.
 func TestFastProbesDoNotKeepAQueueFull(t *testing.T) {
 	const nodes, targets = 3, 400
-	for _, percent := range []time.Duration{60, 80} {
+	for _, percent := range []int64{60, 80} {
 		for _, limit := range []time.Duration{500 * time.Millisecond, 2 * time.Second, 3 * time.Second, 4 * time.Second} {
 			clocktest.Bubble(t, func(t *testing.T) {
 				server := &busyServer{}
-				server.cost, server.limit = initCheck().Interval*percent/(100*nodes*targets), limit
+				server.cost, server.limit = time.Duration(int64(initCheck().Interval)*percent/(100*nodes*targets)), limit
 				server.startNodes(t, server, initCheck(), nodes, targets)
 				pass(time.Minute)
 				server.enqueue(4500 * time.Millisecond)

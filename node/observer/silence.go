@@ -56,9 +56,7 @@ func (ob *Observer) followSilence(l *current.Live, now time.Time) {
 	if !ob.lag.lagged.Equal(now) { // a late tick makes all reports look overdue
 		ob.prober.SuspectLocation(targetsIn(l, suspected))
 	}
-	for _, id := range targetsIn(l, returned) {
-		ob.prober.Recheck(id)
-	}
+	ob.prober.RecheckLocation(targetsIn(l, returned))
 }
 
 // probeNewlySilent starts the first probes of followSilence without waiting for the next tick.
