@@ -43,7 +43,7 @@ func (o owner) restored(profile object, s service) (out []object) {
 		current := named(own, text(e, "name"))
 		was, is := text(e, "target"), text(current, "target")
 		replaced := !slices.Contains(s.targets, was) && slices.Contains(s.targets, is) && known[is] == ""
-		if was == is || replaced {
+		if current != nil && (was == is || replaced) {
 			e = current
 		}
 		e = maps.Clone(e)

@@ -21,6 +21,7 @@ func TestRestoreKeepsNewerChanges(t *testing.T) {
 		{"=b .2=a", "=a .2=b", ".2", "a b", "=b .2=a"},
 		{"=a .2=b", "=c", ".2", "b c", "=c .2=b"},
 		{"=a .vacant=b", "=a", "", "a", "=a .vacant=b"},
+		{"=a .2=b .3=", "=a", "", "a b", "=a .2=b .3="},
 		{"=c .3=a", "=c .4=b", ".4", "a b c", "=c .4=b .3=a"},
 	} {
 		s := service{
