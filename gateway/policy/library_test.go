@@ -3,7 +3,10 @@ package policy
 import (
 	"fmt"
 	"math"
+	"os"
+	"os/exec"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 
@@ -32,22 +35,22 @@ func readInbound(name, text string, s Scope, o Options) (*Tree, Problems) {
 	return Read(Document{Name: name, Text: []byte("<inbound><base/>" + text + "</inbound>")}, s, o)
 }
 
-// liveHeap collects garbage until the heap stops shrinking, because what earlier tests have left in pools
-// and behind cleanups takes several cycles to be freed.
 func liveHeap() int64 {
-	for last := int64(math.MaxInt64); ; {
-		runtime.GC()
-		runtime.GC() // the first one does not empty pools
-		var m runtime.MemStats
-		runtime.ReadMemStats(&m)
-		if int64(m.HeapAlloc) >= last {
-			return last
-		}
-		last = int64(m.HeapAlloc)
-	}
+	runtime.GC()
+	runtime.GC() // the first one does not empty pools
+	var m runtime.MemStats
+	runtime.ReadMemStats(&m)
+	return int64(m.HeapAlloc)
 }
 
+// This test needs its own process, because the timers and connections of other tests free memory at any time.
 func TestMemoryEstimate(t *testing.T) {
+	if alone := "-test.run=^" + t.Name() + "$"; !slices.Contains(os.Args, alone) {
+		if out, err := exec.CommandContext(t.Context(), os.Args[0], alone).CombinedOutput(); err != nil {
+			t.Fatalf("%v\n%s", err, out)
+		}
+		return
+	}
 	const include = `<include-fragment fragment-id="f0"/>`
 	regex := func(pattern string) string {
 		return `<set-variable name="a" value='@(Regex.IsMatch(context.Request.Method, @"` + pattern + `"))'/>`
