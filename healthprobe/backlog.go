@@ -2,6 +2,7 @@ package healthprobe
 
 import (
 	"cmp"
+	"maps"
 	"net/netip"
 	"time"
 )
@@ -12,6 +13,11 @@ const (
 
 	// A server that both loses probes and responds more slowly than this probably has a full queue.
 	promptResponse = time.Second
+
+	// A server counts as overloaded for this long after many of its suspects have turned out to be healthy,
+	// unless their delays were steady.
+	overloadedFor = time.Minute
+	steadyWithin  = 100 * time.Millisecond
 
 	// This node is overloaded if a timer was recently later than lateTimer, and more than manyProbes are running.
 	lateTimer  = 250 * time.Millisecond
@@ -32,7 +38,8 @@ type backlog struct {
 
 	cleared     int // suspects that have turned out to be healthy
 	lastCleared time.Time
-	lossy       bool // a probe of one of them was lost although the server was responding
+	firstDelay  time.Duration // of the response that cleared the first of them
+	lossy       bool          // a probe of one of them was lost although the server was responding
 }
 
 // serverState is a diagnosis of why a probe has no result yet.
@@ -57,6 +64,8 @@ type suspect struct {
 	began   time.Time // start of its first probe
 	cleared int       // of the backlog, when it joined
 	crowded bool      // it has been one of more than manySuspects
+
+	overloaded bool // the server counted as overloaded when it joined
 }
 
 // server identifies the backlog of w. Names that have not been resolved yet share one. The lock is held.
@@ -87,7 +96,7 @@ func (m *Monitor) joinBacklog(w *watch, began time.Time) suspect {
 		m.backlogs[server] = b
 	}
 	b.suspects[cmp.Or(t.Shared, t.ID)]++
-	return suspect{monitor: m, target: t, backlog: b, began: began, cleared: b.cleared}
+	return suspect{monitor: m, target: t, backlog: b, began: began, cleared: b.cleared, overloaded: m.isOverloaded(server)}
 }
 
 func (s *suspect) leave() {
@@ -104,17 +113,35 @@ func (s *suspect) leave() {
 }
 
 // clear records that the target has turned out to be healthy.
-func (s *suspect) clear(repeated bool) {
+func (s *suspect) clear(a *attempt) {
 	s.monitor.mu.Lock()
 	defer s.monitor.mu.Unlock()
-	s.backlog.lossy = s.backlog.lossy || repeated && s.cleared > 0
-	s.backlog.cleared++
-	s.backlog.lastCleared = time.Now()
+	m, b := s.monitor, s.backlog
+	b.lossy = b.lossy || a.repeated && s.cleared > 0
+	b.cleared++
+	b.lastCleared = time.Now()
+	// A queue grows or drains. If the delay is steady, further probes do no harm.
+	delay := a.Phases.Total
+	b.firstDelay = cmp.Or(b.firstDelay, delay)
+	queued := max(delay, b.firstDelay) >= s.target.Check.FastInterval && (delay-b.firstDelay).Abs() > steadyWithin
+	if queued && b.cleared > manyLate && len(b.suspects) > manySuspects {
+		if !m.isOverloaded(b.server) {
+			maps.DeleteFunc(m.overloads, func(server netip.AddrPort, _ time.Time) bool { return !m.isOverloaded(server) })
+		}
+		m.overloads[b.server] = b.lastCleared
+	}
+}
+
+// isOverloaded reports whether many probes of a server have recently waited in a queue. The lock is held.
+func (m *Monitor) isOverloaded(server netip.AddrPort) bool {
+	return time.Since(m.overloads[server]) < overloadedFor
 }
 
 // limits reports whether t may get fewer probes than its check asks for. The gateways' own checks
 // always get all, because they are few and decide about whole locations.
-func (m *Monitor) limits(t *Target) bool { return m.opt.LimitFastProbes && !t.probesGateway() }
+func (m *Monitor) limits(t *Target, overloaded bool) bool {
+	return (m.opt.LimitFastProbes || overloaded) && !t.probesGateway()
+}
 
 // state diagnoses the server from what has happened since the first probe of s began.
 func (s *suspect) state() serverState {
@@ -124,7 +151,7 @@ func (s *suspect) state() serverState {
 	s.crowded = s.crowded || len(b.suspects) > manySuspects
 	overtaken := b.newest.Sub(s.began) >= fast
 	switch {
-	case !s.crowded, !s.monitor.limits(s.target), overtaken:
+	case !s.crowded, !s.monitor.limits(s.target, s.overloaded), overtaken:
 		return responsive
 	case b.cleared-s.cleared > manyLate && time.Since(b.lastCleared) < 2*fast:
 		return queueing
@@ -144,7 +171,7 @@ func (s *suspect) nodeOverloaded() bool {
 	m := s.monitor
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return len(m.slots) > manyProbes && time.Since(m.late) < time.Second && m.limits(s.target)
+	return len(m.slots) > manyProbes && time.Since(m.late) < time.Second && m.limits(s.target, s.overloaded)
 }
 
 // joinSample reports whether a probe is part of the sample, which has as many as a single target would get.

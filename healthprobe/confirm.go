@@ -136,7 +136,7 @@ func (c *confirmation) send(ctx context.Context, w *watch, probes *sync.WaitGrou
 // continuesAfter records the result of a probe, and reports whether another one is needed before the next slot.
 func (c *confirmation) continuesAfter(a *attempt) bool {
 	if a.OK() && !a.reused {
-		c.clear(a.repeated)
+		c.clear(a)
 	}
 	if !a.Reason.Failure() {
 		return false

@@ -32,8 +32,8 @@
 // Locations that are out of contact do not count towards a quorum (electors.go), so any
 // number of them can be lost. A status that a minority has decided is provisional: it is
 // served, but not passed on. A suspected failure is confirmed without waiting for the
-// schedule if the check allows that (confirm.go). Options.LimitFastProbes keeps that from overloading
-// a server that has many targets (backlog.go).
+// schedule if the check allows that (confirm.go). backlog.go keeps that from overloading
+// a server that has many targets.
 //
 // A node does not vote on failures that its own position may explain (vantage.go). A target
 // that nobody can probe follows those around it (unchecked.go). Quorum.IfLost shows what the

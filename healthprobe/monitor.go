@@ -55,8 +55,9 @@ type Monitor struct {
 	referencesReturned time.Time
 	epoch              uint64 // counts freezes
 	lastBeat           time.Time
-	backlogs           map[netip.AddrPort]*backlog // by server
-	late               time.Time                   // when a timer last exceeded lateTimer
+	backlogs           map[netip.AddrPort]*backlog  // by server
+	overloads          map[netip.AddrPort]time.Time // when each server was last found overloaded
+	late               time.Time                    // when a timer last exceeded lateTimer
 
 	around            Surroundings
 	paths             [2]publicPath // by family
@@ -83,6 +84,7 @@ func New(o Options) (*Monitor, error) {
 		jobs:       make(chan func()),
 		watches:    make(map[TargetID]*watch),
 		backlogs:   make(map[netip.AddrPort]*backlog),
+		overloads:  make(map[netip.AddrPort]time.Time),
 
 		reconnected: map[routing.LocationName]time.Time{},
 	}

@@ -410,3 +410,39 @@ func TestSuspectedLocationWithManyTargets(t *testing.T) {
 		})
 	}
 }
+
+// Without LimitFastProbes, a stall can cause one burst of probes, but they do not keep the server overloaded.
+func TestOverloadEndsWithoutLimitFastProbes(t *testing.T) {
+	for _, percent := range []int{30, 60, 80} {
+		for _, stall := range []time.Duration{2 * time.Second, 4 * time.Second, 8 * time.Second} {
+			clocktest.Bubble(t, func(t *testing.T) {
+				const nodes, targets = 2, 200
+				check, server := overlappingCheck(5*time.Second, 3*time.Second), &busyServer{unlimited: true}
+				server.cost = check.Interval * time.Duration(percent) / (100 * nodes * targets)
+				server.startNodes(t, server, check, nodes, targets)
+				pass(30 * time.Second)
+				server.enqueue(stall)
+				pass(90 * time.Second)
+				down, outages := server.down.Load(), server.outages.Load()
+				if down > 0 || stall < check.Timeout && outages > 0 {
+					t.Errorf("%v at %d %%: got %d outages and %d targets down, want none", stall, percent, outages, down)
+				}
+			})
+		}
+	}
+}
+
+// The limit depends on the number of suspected targets, and not on how many others their server has.
+func TestFewSuspectsOnALargeServer(t *testing.T) {
+	run(t, Options{Concurrency: MaxConcurrency, LimitFastProbes: true}, initCheck(), 300, func(b *bubble) {
+		pass(30 * time.Second)
+		before := len(b.startsOf(target(0)))
+		for range 5 {
+			b.SuspectLocation([]TargetID{target(0), target(1)})
+			pass(time.Second)
+		}
+		if got := len(b.startsOf(target(0))) - before; got < 5 {
+			t.Errorf("got %d probes, want at least 5", got)
+		}
+	})
+}

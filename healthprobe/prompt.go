@@ -34,7 +34,7 @@ func (m *Monitor) promptAll(ids []TargetID, ifDown bool) {
 
 // promptServer probes the targets of one server. The lock is held.
 //
-// Overload also makes a location look lost, and further probes would keep it going. So with LimitFastProbes,
+// Overload also makes a location look lost, and further probes would keep it going. So where limits apply,
 // a server with many targets gets none while it responds. Otherwise, the more it has, the less often each is probed.
 func (m *Monitor) promptServer(watches []*watch, responding bool) {
 	probes := map[TargetID]bool{}
@@ -43,7 +43,7 @@ func (m *Monitor) promptServer(watches []*watch, responding bool) {
 	}
 	for _, w := range watches {
 		check := &w.target.Check
-		if len(probes) <= manySuspects || !m.limits(&w.target) {
+		if len(probes) <= manySuspects || !m.limits(&w.target, m.isOverloaded(w.server())) {
 			w.promptEvery(check.FastInterval)
 		} else if !responding {
 			w.promptEvery(min(check.Interval, check.FastInterval*time.Duration(len(probes)/manySuspects)))
