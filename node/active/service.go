@@ -54,8 +54,8 @@ type Options struct {
 	Leaving  func() bool
 	// Queries and Connections say when the name server and the gateway last had traffic.
 	Queries, Connections func() arrivals.Times
-	// Recheck probes the targets of a location ahead of their schedule.
-	Recheck func(routing.LocationName)
+	// Recheck probes the active locations of some profiles ahead of their schedule.
+	Recheck func(map[routing.ProfileName]routing.LocationName)
 	Event   func(kind, subject, format string, args ...any)
 	Group   *lifecycle.Group
 	State   *statefile.Dir
@@ -195,10 +195,14 @@ func (s *Service) follow() (inUse bool) {
 	s.announce(before.results, now.results)
 	if time.Since(s.rechecked) >= recheckInterval {
 		s.rechecked = time.Now()
-		for _, r := range now.results {
+		suspects := map[routing.ProfileName]routing.LocationName{}
+		for name, r := range now.results {
 			if r.Suspect {
-				s.opts.Recheck(r.Location)
+				suspects[name] = r.Location
 			}
+		}
+		if len(suspects) > 0 {
+			s.opts.Recheck(suspects)
 		}
 	}
 	return len(now.results) > 0

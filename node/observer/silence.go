@@ -90,13 +90,24 @@ func silenceOf(l *current.Live, n *members.Registration, ages map[cluster.NodeID
 	return age
 }
 
-// Recheck probes the targets of a location ahead of their schedule.
-func (ob *Observer) Recheck(location routing.LocationName) {
-	if l := ob.opts.Live(); l != nil && ob.prober != nil {
-		for _, id := range l.TargetsNear(location) {
-			ob.prober.Suspect(id)
-			ob.prober.Recheck(id)
+// Recheck probes the locations in which some profiles are active, ahead of their schedule. The profiles' own
+// targets are a separate group, so that the many others on their server do not limit their probes.
+func (ob *Observer) Recheck(suspects map[routing.ProfileName]routing.LocationName) {
+	l := ob.opts.Live()
+	if l == nil || ob.prober == nil {
+		return
+	}
+	var own []healthprobe.TargetID
+	locations := map[routing.LocationName]bool{}
+	for name, location := range suspects {
+		locations[location] = true
+		if id, ok := l.Structure.ProfileID(name); ok {
+			own = append(own, l.OwnTargetsIn(id, location)...)
 		}
+	}
+	for _, targets := range [][]healthprobe.TargetID{own, targetsIn(l, locations)} {
+		ob.prober.SuspectLocation(targets)
+		ob.prober.RecheckLocation(targets)
 	}
 }
 
