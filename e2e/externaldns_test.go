@@ -184,7 +184,7 @@ func TestExternalDNSSafety(t *testing.T) {
 	expect("c", "127.0.9.2")
 
 	t.Log("a disabled endpoint stays disabled, and the only working one is kept")
-	r.command(t, "endpoint", "disable", "a/external-dns."+c.regions[1].id, "--reason", "test", "--wait", "all")
+	r.command(t, "endpoint", "disable", "a/external-dns."+c.regions[1].id+"."+inEU, "--reason", "test", "--wait", "all")
 	eu.change(t, "updateNew", "a:held", webhookRecord("a", "127.0.9.3 127.0.9.4"))
 	eu.change(t, "updateNew", "", webhookRecord("a", inEU))
 	us.change(t, "delete", "a:held", webhookRecord("a", inUS))
@@ -247,7 +247,7 @@ func TestExternalDNSWithOtherWriters(t *testing.T) {
 
 	t.Log("a disabled address stays out while its resource is deleted and recreated")
 	const enabled = "?endpointStatus=='Enabled'"
-	endpoint := "a/external-dns." + r.id + ".2"
+	endpoint := "a/external-dns." + r.id + "." + second
 	p.change(t, "create", "", webhookRecord("a", first+" "+second))
 	r.command(t, "endpoint", "create", "a/standby", "target=127.0.9.5", "alwaysServe=Enabled", "location="+r.id, "priority=1")
 	r.command(t, "endpoint", "disable", endpoint, "--reason", "test")
@@ -265,20 +265,35 @@ func TestExternalDNSWithOtherWriters(t *testing.T) {
 	expect("a", "", first, "127.0.9.5")
 
 	t.Log("a further address does not dilute a share")
-	r.command(t, "endpoint", "disable", "a/external-dns."+r.id, "--share", "50%", "--reason", "test")
+	r.command(t, "endpoint", "disable", "a/external-dns."+r.id+"."+first, "--share", "50%", "--reason", "test")
 	p.change(t, "updateNew", "a:held", webhookRecord("a", first+" "+second))
 	expect("a", "", first, "127.0.9.5")
+
+	t.Log("a share applies to the next address")
+	p.change(t, "updateNew", "", webhookRecord("a", "127.0.9.6"))
+	expect("a", "?settings[?property=='shed' && effective=='2048']", "127.0.9.6")
 
 	t.Log("an override applies to the same address after the profile was lost")
 	both := webhookRecord("c", first+" "+second)
 	p.change(t, "create", "", webhookRecord("c", second))
 	p.change(t, "updateNew", "", both)
 	r.awaitOnline(t, "c")
-	r.command(t, "endpoint", "disable", "c/external-dns."+r.id+".2", "--reason", "test")
-	r.command(t, "profile", "delete", "c")
-	p.list(t, both)
-	p.apply(t, "create", "", both)
-	expect("c", enabled, second)
+	r.command(t, "endpoint", "disable", "c/external-dns."+r.id+"."+first, "--reason", "test")
+	for _, provider := range []dnsProvider{p, twin} { // the twin has never seen the profile
+		r.command(t, "profile", "delete", "c")
+		provider.list(t, both)
+		provider.apply(t, "create", "", both)
+		expect("c", enabled, second)
+	}
+
+	t.Log("an endpoint that a person adds to a disabled cluster is adopted")
+	p.change(t, "create", "", webhookRecord("d", first))
+	r.command(t, "endpoint", "create", "d/standby", "target=127.0.9.5", "alwaysServe=Enabled", "location="+r.id, "priority=1")
+	r.command(t, "endpoint", "disable", "d/external-dns."+r.id+"."+first, "--reason", "test")
+	r.command(t, "endpoint", "create", "d/external-dns."+r.id+"."+second,
+		"target="+second, "location="+r.display, "priority=1000")
+	p.change(t, "updateNew", "", webhookRecord("d", first+" "+second+" 127.0.9.6"))
+	expect("d", enabled, second, "127.0.9.5", "127.0.9.6")
 
 	t.Log("two providers with one cluster name end up with the addresses of both")
 	for _, problem := range []string{"", "", "", "b:contested", "b:contested"} {

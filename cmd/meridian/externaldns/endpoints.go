@@ -3,13 +3,11 @@ package externaldns
 import (
 	"fmt"
 	"math"
+	"slices"
 )
 
 // desiredEndpoints returns the endpoints of o, one for each target.
 func (o owner) desiredEndpoints(profile object, s service, found problems) []object {
-	if restored := o.restored(profile, s); restored != nil {
-		return restored
-	}
 	types := byType(s.targets)
 	// Address families fail over separately, so IPv6 clients could not move to a cluster without IPv6.
 	other := o.clusterWithoutIPv6(profile)
@@ -18,8 +16,9 @@ func (o owner) desiredEndpoints(profile object, s service, found problems) []obj
 		found[reasonIPv6] = fmt.Sprintf("IPv6 addresses are left out until cluster %s has one too", other)
 		s.targets = types["A"]
 	}
-	free := o.freeTarget(o.endpoints(profile), s)
-	endpoints := o.assignTargets(o.inUse(profile), s, len(s.overridden) > 0 && free == "")
+	lost := o.lost(profile, s)
+	free := o.freeTarget(slices.Concat(o.endpoints(profile), lost), s)
+	endpoints := o.assignTargets(o.inUse(profile), lost, s, len(s.overridden) > 0 && free == "")
 	if s.settings != nil {
 		for _, e := range endpoints {
 			s.configure(e, len(types[recordType(text(e, "target"))]))
@@ -45,13 +44,13 @@ func (s service) configure(e object, sharing int) {
 }
 
 func (o owner) placeholder(suffix, target string) object {
-	return object{"name": o.endpointName(1) + suffix, "location": o.location, "target": target, "endpointStatus": "Disabled"}
+	return object{"name": o.prefix() + suffix, "location": o.location, "target": target, "endpointStatus": "Disabled"}
 }
 
 // freeTarget returns the target of an endpoint that is not overridden, or "" if there is none.
 func (o owner) freeTarget(endpoints []object, s service) string {
 	for _, e := range endpoints {
-		if name := text(e, "name"); !s.overridden[name] && name != o.endpointName(1)+unusedIPv6 {
+		if name := text(e, "name"); !s.overridden[name] && name != o.prefix()+unusedIPv6 {
 			return text(e, "target")
 		}
 	}

@@ -65,7 +65,7 @@ func (p *Provider) guard(ctx context.Context, s *snapshot, edits []*edit) error 
 	endpoints := sync.OnceValues(func() (map[string][]api.Endpoint, error) { return p.liveEndpoints(ctx) })
 	for _, e := range edits {
 		before := s.endpoints(e.current.Value)
-		if len(before) == 0 || sameJSON(before, s.endpoints(e.next)) {
+		if len(before) == 0 || sameJSON(before, s.endpoints(e.next)) && len(s.lost(e.current.Value, e.service)) == 0 {
 			continue
 		}
 		live, err := endpoints()
@@ -82,30 +82,40 @@ func (p *Provider) guard(ctx context.Context, s *snapshot, edits []*edit) error 
 
 // keepOverrides computes the edit again. An endpoint that the node does not list yet counts as overridden.
 func (e *edit) keepOverrides(o owner, live []api.Endpoint) {
-	e.overridden = map[string]bool{}
+	e.overridden, e.hasShare = map[string]bool{}, map[string]bool{}
 	for _, endpoint := range o.inUse(e.current.Value) {
 		e.overridden[text(endpoint, "name")] = true
 	}
 	for i := range live {
-		if !e.mustKeep(&live[i]) {
+		// A partly disabled endpoint still gets clients, so it cannot keep an address that Kubernetes has released.
+		share, wanted := disabledShare(&live[i]), slices.Contains(e.targets, canonical(live[i].Target))
+		if share == shareNone || share != shareAll && !wanted {
 			delete(e.overridden, live[i].Name)
+			e.hasShare[live[i].Name] = share != shareNone
 		}
 	}
-	if next := o.desired(e.current.Value, e.service, e.found); !sameJSON(next, e.next) {
-		e.next = next
+	asked := e.next
+	e.next = o.desired(e.current.Value, e.service, e.found)
+	if len(e.overridden) > 0 && !sameJSON(e.next, asked) {
 		e.found[reasonHeld] = "addresses are kept or left out until these endpoints are enabled: " +
 			configs.Listed(slices.Sorted(maps.Keys(e.overridden)))
 	}
 }
 
-// mustKeep reports whether an operator has disabled an endpoint. One that is only partly disabled still
-// gets clients, so it cannot keep an address that Kubernetes has released.
-func (e *edit) mustKeep(endpoint *api.Endpoint) bool {
-	const none, all = "0", "4096" // shares in the admin API
-	wanted := slices.Contains(e.targets, canonical(endpoint.Target))
-	return endpoint.Status != "Enabled" || slices.ContainsFunc(endpoint.Settings, func(s api.Setting) bool {
-		return s.Property == "shed" && s.Intent != nil && (s.Effective == all || wanted && s.Effective != none)
-	})
+// The admin API gives shares in 4096ths.
+const shareNone, shareAll = "0", "4096"
+
+// disabledShare returns the share of an endpoint's clients that an operator has sent elsewhere.
+func disabledShare(endpoint *api.Endpoint) string {
+	if endpoint.Status != "Enabled" {
+		return shareAll
+	}
+	for _, s := range endpoint.Settings {
+		if s.Property == "shed" && s.Intent != nil {
+			return s.Effective
+		}
+	}
+	return shareNone
 }
 
 func (p *Provider) liveEndpoints(ctx context.Context) (map[string][]api.Endpoint, error) {

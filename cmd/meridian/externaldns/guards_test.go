@@ -1,6 +1,7 @@
 package externaldns
 
 import (
+	"maps"
 	"slices"
 	"testing"
 
@@ -20,7 +21,7 @@ func TestUncheckedEndpointCannotTakeOver(t *testing.T) {
 
 func servedTargets(o owner, profile object, disabled map[string]bool) []string {
 	served := slices.DeleteFunc(o.inUse(profile), func(e object) bool { return disabled[text(e, "name")] })
-	return slices.Sorted(slices.Values(targetsOf(served)))
+	return sortedTargets(served)
 }
 
 // Whatever Kubernetes asks for later, a disabled address stays out of DNS and all others are served.
@@ -66,7 +67,10 @@ func TestTargetsGetTheirNamesBack(t *testing.T) {
 		}
 		s, profile := drawService(t), rapid.SampledFrom(plans).Draw(t, "rollback")
 		s.previous = o.endpoints(plans[3])
-		before := namesByTarget(s.previous)
+		before := s.previous
+		if rapid.Bool().Draw(t, "restarted") {
+			s.previous = nil
+		}
 		for range 2 {
 			profile = stored(t, o.desired(profile, s, problems{}))
 			s.previous = o.endpoints(profile)
@@ -74,10 +78,37 @@ func TestTargetsGetTheirNamesBack(t *testing.T) {
 		if got := servedTargets(o, profile, nil); !slices.Equal(got, s.targets) {
 			t.Fatalf("got the targets %v, want %v", got, s.targets)
 		}
-		for target, name := range namesByTarget(s.previous) {
-			if want := before[target]; want != "" && name != want {
+		for _, e := range s.previous {
+			name, target := text(e, "name"), text(e, "target")
+			if want := text(find(before, "target", target), "name"); want != "" && name != want {
 				t.Fatalf("%s: got the name %s, want %s", target, name, want)
 			}
+		}
+	})
+}
+
+// A provider without any memory serves no disabled address, whichever earlier plan it finds.
+// It serves all others, unless that plan has only disabled endpoints.
+func TestOverridesSurviveRollbacksAndRestarts(t *testing.T) {
+	o := owner{"us", "us"}
+	rapid.Check(t, func(t *rapid.T) {
+		plans, disabled := []object{nil}, map[string]bool{}
+		for range 8 {
+			s, profile := drawService(t), rapid.SampledFrom(plans).Draw(t, "plan")
+			s.overridden = maps.Clone(disabled)
+			maps.DeleteFunc(s.overridden, func(name string, _ bool) bool { return find(o.inUse(profile), "name", name) == nil })
+			all := len(s.overridden) > 0 && len(s.overridden) == len(o.endpoints(profile))
+			next := synchronize(t, o, profile, s)
+			want := slices.DeleteFunc(s.targets, func(target string) bool { return all || disabled[o.endpointName(target)] })
+			if got := servedTargets(o, next, disabled); !slices.Equal(got, want) {
+				t.Fatalf("got %v from %v, want %v", got, next, want)
+			}
+			for _, e := range o.inUse(next) {
+				if rapid.IntRange(0, 3).Draw(t, "disable") == 3 {
+					disabled[text(e, "name")] = true
+				}
+			}
+			plans = append(plans, next)
 		}
 	})
 }

@@ -13,7 +13,7 @@ import (
 // object is a profile or an endpoint. It is a map, so that keys of later releases survive an edit.
 type object = map[string]any
 
-// Endpoints are named external-dns.CLUSTER, with a further label for each additional one.
+// Endpoints are named external-dns.CLUSTER.TARGET.
 const (
 	endpointPrefix = "external-dns."
 
@@ -42,6 +42,7 @@ type service struct {
 
 	previous   []object        // the endpoints as the provider last wrote or accepted them
 	overridden map[string]bool // endpoint names; see keepOverrides
+	hasShare   map[string]bool // names of the partly disabled endpoints that have lost their targets
 }
 
 func text(o object, key string) string {
@@ -127,6 +128,10 @@ func targetsOf(endpoints []object) (out []string) {
 		}
 	}
 	return out
+}
+
+func sortedTargets(endpoints []object) []string {
+	return slices.Sorted(slices.Values(targetsOf(endpoints)))
 }
 
 func (o owner) owns(endpoint object) bool { return clusterOf(text(endpoint, "name")) == o.cluster }

@@ -43,7 +43,7 @@ type Provider struct {
 	listing   listing
 	writes    writes
 	wildcards staticWildcards
-	previous  map[string][]object // by host name; see namesLost
+	previous  map[string][]object // by host name; see owner.lost
 }
 
 // New validates the options. It does not connect to Meridian.
@@ -102,10 +102,11 @@ func (p *Provider) adjust(ctx context.Context, records []record) ([]record, erro
 		current, found := s.profiles[host].Value, problems{}
 		annotations := p.sources.choose(host, wanted[host], now)
 		service := p.service(s, host, wanted[host], annotations, found)
-		if !s.namesLost(current, service) {
+		intact := len(s.lost(current, service)) == 0
+		if intact {
 			p.previous[host] = s.endpoints(current)
 		}
-		if s.targets(host) != nil && sameJSON(current, s.desired(current, service, found)) {
+		if intact && s.targets(host) != nil && sameJSON(current, s.desired(current, service, found)) {
 			out = append(out, recordsOf(host, s.targets(host), nil)...)
 			p.reporter.set(host, found)
 			p.writes.resetIfChanged(service)

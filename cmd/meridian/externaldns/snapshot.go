@@ -49,10 +49,6 @@ func (p *Provider) read(ctx context.Context) (*snapshot, error) {
 	for _, r := range hostnames.Resources {
 		s.assigned[canonical(r.Name)] = r.Value["staticApex"] != true
 	}
-	s.location, err = findLocation(locations, p.options.Location)
-	if err != nil {
-		return nil, err
-	}
 	s.cluster = p.options.Cluster
 	for _, zone := range append([]string{status.Zone}, p.options.Zones...) {
 		s.zones = append(s.zones, canonical(zone))
@@ -62,7 +58,7 @@ func (p *Provider) read(ctx context.Context) (*snapshot, error) {
 			s.profiles[host] = r
 		}
 	}
-	return s, nil
+	return s, s.resolveLocations(locations, p.options.Location)
 }
 
 // status moves to another server if this one has an old plan, which could make a change look unnecessary.
@@ -76,7 +72,9 @@ func (p *Provider) status(ctx context.Context) (api.Status, error) {
 	return p.options.Client.PreferNewestPlan(ctx, status), nil
 }
 
-func findLocation(all api.Locations, name string) (string, error) {
+// resolveLocations finds the ID of the cluster's location, and of those in its endpoints, where a person may have
+// used another spelling.
+func (s *snapshot) resolveLocations(all api.Locations, name string) error {
 	names := routing.LocationNames{}
 	var ids []string
 	for i := range all.Locations {
@@ -86,9 +84,17 @@ func findLocation(all api.Locations, name string) (string, error) {
 	}
 	id, found := names.Find(name)
 	if !found {
-		return "", fmt.Errorf("--location: %q is not in the plan, which has %s", name, configs.Listed(ids))
+		return fmt.Errorf("--location: %q is not in the plan, which has %s", name, configs.Listed(ids))
 	}
-	return string(id), nil
+	s.location = string(id)
+	for _, profile := range s.profiles {
+		for _, e := range s.endpoints(profile.Value) {
+			if other, found := names.Find(text(e, "location")); found && other == id {
+				e["location"] = s.location
+			}
+		}
+	}
+	return nil
 }
 
 // canonical returns the usual spelling of a host name or an address.

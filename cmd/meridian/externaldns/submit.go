@@ -54,6 +54,7 @@ func (p *Provider) submit(ctx context.Context, s *snapshot, edits []*edit) error
 	for _, e := range edits {
 		switch last, known := p.rejected[e.host]; {
 		case sameJSON(e.current.Value, e.next):
+			p.previous[e.host] = s.endpoints(e.next)
 		case known && sameJSON(last.profile, e.next):
 			repeated[e.host], e.found[last.reason] = true, last.why
 			if time.Now().After(last.retryAt) {
@@ -102,7 +103,6 @@ func (p *Provider) handleRejection(ctx context.Context, s *snapshot, e *edit, wh
 			return err
 		}
 	}
-	p.previous[e.host] = s.withMissing(e.current.Value, e.service) // the others may no longer be valid
 	r := newRejection(e, why)
 	p.rejected[e.host], e.found[r.reason] = r, r.why
 	p.reporter.set(e.host, e.found)

@@ -3,7 +3,6 @@ package externaldns
 import (
 	"fmt"
 	"maps"
-	"slices"
 	"time"
 )
 
@@ -32,7 +31,7 @@ func (all writes) record(o owner, e *edit, now time.Time) {
 	if e.found[reasonContested] != "" {
 		return
 	}
-	targets := slices.Sorted(slices.Values(targetsOf(o.inUse(e.next))))
+	targets := sortedTargets(o.inUse(e.next))
 	next := write{e.request(), fmt.Sprint(targets, firstCluster(e.next) == o.cluster), 1, now}
 	if last := all[e.host]; last.request == next.request && last.result == next.result {
 		next.count += last.count
@@ -57,7 +56,7 @@ func (all writes) limitIfContested(o owner, e *edit, now time.Time) {
 	last.at = now
 	all[e.host] = last
 	e.targets = mergeTargets([]record{{Targets: present}, {Targets: e.targets}})
-	e.settings, e.previous = nil, o.withMissing(e.current.Value, e.service)
+	e.settings = nil
 	e.found[reasonContested] = "someone keeps undoing this cluster's changes, so addresses are only added; " +
 		"look for rollbacks, manual edits or a provider with the same --cluster, and then restart this one"
 }
