@@ -132,7 +132,7 @@ type ProbeSection struct {
 	RequireReference bool `json:"requireReference,omitempty"`
 	// If true, the node sends fewer fast probes to a server whose targets or backends become
 	// slow together, and while the node itself is overloaded. That protects a stalled server,
-	// but can delay detection. If false, it does so only after the server has responded late. Default: false.
+	// but can delay detection. If false, it does so only for a minute after many late responses. Default: false.
 	LimitFastProbes bool `json:"limitFastProbes,omitempty"`
 }
 
