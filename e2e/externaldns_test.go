@@ -286,6 +286,11 @@ func TestExternalDNSWithOtherWriters(t *testing.T) {
 		expect("c", enabled, second)
 	}
 
+	t.Log("one synchronization restores a profile and follows a changed address")
+	r.command(t, "profile", "delete", "c")
+	p.apply(t, "create", "", webhookRecord("c", first+" 127.0.9.7"))
+	expect("c", enabled, "127.0.9.7")
+
 	t.Log("an endpoint that a person adds to a disabled cluster is adopted")
 	p.change(t, "create", "", webhookRecord("d", first))
 	r.command(t, "endpoint", "create", "d/standby", "target=127.0.9.5", "alwaysServe=Enabled", "location="+r.id, "priority=1")

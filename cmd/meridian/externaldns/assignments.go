@@ -20,84 +20,82 @@ func (o owner) endpointName(target string) string {
 
 func (o owner) prefix() string { return endpointPrefix + o.cluster }
 
-// endpointFor returns the endpoint of a target. A new one has the settings of its siblings.
-func (o owner) endpointFor(target string, existing []object) object {
+// newEndpoint returns an endpoint with the settings of its siblings.
+func (o owner) newEndpoint(target string, siblings []object) object {
 	e := object{"location": o.location}
-	if same := find(existing, "target", target); same != nil {
-		maps.Copy(e, same)
-	} else if len(existing) > 0 {
-		maps.Copy(e, existing[0])
+	if len(siblings) > 0 {
+		maps.Copy(e, siblings[0])
 		delete(e, "endpointStatus")
 	}
 	e["name"], e["target"] = o.endpointName(target), target
 	return e
 }
 
-// assignTargets returns the endpoints for the targets of s, sorted by name.
-//
-// If all are overridden, the operator means the whole cluster, so none is added. Whether the lost ones are
-// overridden is not known until they are back in the plan.
-func (o owner) assignTargets(existing, lost []object, s service, allOverridden bool) []object {
-	lost = slices.DeleteFunc(slices.Clone(lost), isPlaceholder)
-	present := targetsOf(slices.Concat(existing, lost))
-	added := slices.DeleteFunc(slices.Clone(s.targets), func(t string) bool { return slices.Contains(present, t) })
-	if len(lost) > 0 {
-		added = nil
-	}
-	out := s.keepNames(existing, slices.Clone(added), allOverridden)
-	add := func(e object) {
-		if find(out, "name", text(e, "name")) == nil && find(out, "target", text(e, "target")) == nil {
-			out = append(out, e)
-		}
-	}
-	for _, e := range lost {
-		add(maps.Clone(e))
-	}
-	for _, target := range present {
-		if slices.Contains(s.targets, target) {
-			add(o.endpointFor(target, existing))
-		}
-	}
-	for _, target := range added {
-		if !allOverridden && (!s.noGrowth || len(out) < len(existing)) {
-			add(o.endpointFor(target, existing))
-		}
-	}
-	slices.SortFunc(out, func(a, b object) int { return strings.Compare(text(a, "name"), text(b, "name")) })
-	return out
-}
-
-// keepNames returns copies of the endpoints that have overrides. If all have one, they also apply to
-// the targets that replace theirs.
-func (s service) keepNames(existing []object, added []string, allOverridden bool) (out []object) {
-	sharesFollow := !slices.ContainsFunc(existing, func(e object) bool {
-		return !s.overridden[text(e, "name")] && !s.hasShare[text(e, "name")]
-	})
-	for _, e := range existing {
-		e = maps.Clone(e)
-		name, old := text(e, "name"), text(e, "target")
-		if (allOverridden || sharesFollow && s.hasShare[name]) && len(added) > 0 && !slices.Contains(s.targets, old) {
-			i := max(0, slices.IndexFunc(added, func(t string) bool { return recordType(t) == recordType(old) }))
-			e["target"] = added[i]
-			added = slices.Delete(added, i, i+1)
-		} else if !s.overridden[name] {
+// assignTargets returns the endpoints for the targets of s. An overridden endpoint stays as it is.
+// If all are overridden, the operator means the whole cluster, so none is added.
+func (o owner) assignTargets(existing []object, s service, allOverridden bool) []object {
+	out := slices.DeleteFunc(s.moveShares(existing), func(e object) bool { return !s.keeps(e) })
+	for _, target := range s.targets {
+		if allOverridden || find(out, "target", target) != nil || s.noGrowth && len(out) >= len(existing) {
 			continue
+		}
+		e := o.newEndpoint(target, existing)
+		for find(out, "name", text(e, "name")) != nil { // a share has taken the name to another target
+			e["name"] = text(e, "name") + ".2"
 		}
 		out = append(out, e)
 	}
 	return out
 }
 
-// lost returns the endpoints that are still wanted, but that someone else has removed, for example with a rollback.
+func (s service) keeps(e object) bool {
+	return s.overridden[text(e, "name")] || slices.Contains(s.targets, text(e, "target"))
+}
+
+// moveShares returns copies of the endpoints. If all have overrides, those that still get a share of their
+// clients take over new targets, so that the cluster gets no more clients than before.
+func (s service) moveShares(existing []object) (out []object) {
+	all := !slices.ContainsFunc(existing, func(e object) bool {
+		return !s.overridden[text(e, "name")] && !s.hasShare[text(e, "name")]
+	})
+	added := slices.DeleteFunc(slices.Clone(s.targets), func(t string) bool { return find(existing, "target", t) != nil })
+	for _, e := range existing {
+		e = maps.Clone(e)
+		if all && s.hasShare[text(e, "name")] && len(added) > 0 {
+			i := max(0, slices.IndexFunc(added, func(t string) bool { return recordType(t) == recordType(text(e, "target")) }))
+			e["target"] = added[i]
+			added = slices.Delete(added, i, i+1)
+		}
+		out = append(out, e)
+	}
+	return out
+}
+
+// lost returns the endpoints that someone else has removed, for example with a rollback.
 func (o owner) lost(profile object, s service) []object {
 	own := o.endpoints(profile)
 	return slices.DeleteFunc(slices.Clone(s.previous), func(e object) bool {
-		name := text(e, "name")
-		wanted := !isPlaceholder(e) && slices.Contains(s.targets, text(e, "target")) ||
-			name == o.prefix()+vacant && len(s.targets) > 0
-		replacement := text(find(own, "target", text(e, "target")), "name")
-		return !wanted || text(e, "location") != o.location || find(own, "name", name) != nil || s.overridden[replacement]
+		return len(s.targets) == 0 || text(e, "location") != o.location || hasCounterpart(own, e)
 	})
+}
+
+// restored returns copies of the endpoints with the lost ones, or nil if none is lost. Other changes need a
+// second step, because the nodes show only the overrides of endpoints that are in the plan.
+func (o owner) restored(profile object, s service) (out []object) {
+	lost := o.lost(profile, s)
+	if len(lost) == 0 {
+		return nil
+	}
+	for _, e := range append(o.endpoints(profile), lost...) {
+		if s.keeps(e) || hasCounterpart(s.previous, e) {
+			out = append(out, maps.Clone(e))
+		}
+	}
+	return out
+}
+
+func hasCounterpart(endpoints []object, e object) bool {
+	return find(endpoints, "name", text(e, "name")) != nil || find(endpoints, "target", text(e, "target")) != nil
 }
 
 // find returns the first endpoint in which a key has the value, or nil.

@@ -12,7 +12,7 @@ func TestRestoreKeepsNewerChanges(t *testing.T) {
 		var list []any
 		for field := range strings.FieldsSeq(endpoints) {
 			name, target, renamed := strings.Cut(field, "=")
-			e := o.endpointFor(name, nil)
+			e := o.newEndpoint(name, nil)
 			if name == vacant {
 				e = o.placeholder(vacant, target)
 			} else if renamed {
@@ -24,16 +24,15 @@ func TestRestoreKeepsNewerChanges(t *testing.T) {
 	}
 	for _, tt := range []struct{ previous, plan, disabled, targets, want string }{
 		{"a=b", "a b", "b", "a b", "a b"},
+		{"a=b b=a", "a b", "b", "a b", "a b"},
 		{"a b", "a", "a", "a b", "a b"},
-		{"a b", "c", "", "b c", "b c"},
+		{"a b", "c", "", "b c", "c a b"},
 		{"a .vacant=b", "a", "a", "a", "a .vacant=b"},
-		{"a b c=", "a", "a", "a b", "a b"},
-		{"a c", "b c", "b", "a b c", "a b c"},
-		{"a b", "c", "", "b d", "b"},
+		{"a .vacant=b", "c", "", "a", "a .vacant=b"},
+		{"a b c=", "a", "a", "a b", "a b c="},
+		{"a c", "b c", "b", "a b c", "b c a"},
 		{"a=c", "b", "", "c", "a=c"},
-		{"a=c", "c", "", "c", "a=c"},
-		{"a=c", "c", "c", "c", "c"},
-		{"a=c", "a=c", "", "c", "c"},
+		{"a=c", "a=c", "", "c", "a=c"},
 	} {
 		s := service{targets: strings.Fields(tt.targets), previous: endpointsOf(profileOf(tt.previous))}
 		if tt.disabled != "" {
@@ -47,9 +46,19 @@ func TestRestoreKeepsNewerChanges(t *testing.T) {
 
 func TestShareOfOneAddressStaysWithIt(t *testing.T) {
 	o := owner{"us", "us"}
-	a, b, c := o.endpointFor("a", nil), o.endpointFor("b", nil), o.endpointFor("c", nil)
+	a, b, c := o.newEndpoint("a", nil), o.newEndpoint("b", nil), o.newEndpoint("c", nil)
 	s := service{targets: []string{"b", "c"}, hasShare: map[string]bool{o.endpointName("a"): true}}
-	if got, want := o.assignTargets([]object{a, b}, nil, s, false), []object{b, c}; !sameJSON(got, want) {
+	if got, want := o.assignTargets([]object{a, b}, s, false), []object{b, c}; !sameJSON(got, want) {
 		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
+func TestAddressReturnsAfterItsShareHasMoved(t *testing.T) {
+	o := owner{"us", "us"}
+	s := service{targets: []string{"b"}, hasShare: map[string]bool{o.endpointName("a"): true}}
+	moved := o.assignTargets([]object{o.newEndpoint("a", nil)}, s, false)
+	got := o.assignTargets(moved, service{targets: []string{"a", "b"}}, false)
+	if len(got) != 2 || !sameJSON(got[:1], moved) || got[1]["target"] != "a" || got[1]["name"] == got[0]["name"] {
+		t.Errorf("got %v, want %v and another endpoint for a", got, moved)
 	}
 }

@@ -3,11 +3,14 @@ package externaldns
 import (
 	"fmt"
 	"math"
-	"slices"
 )
 
 // desiredEndpoints returns the endpoints of o, one for each target.
 func (o owner) desiredEndpoints(profile object, s service, found problems) []object {
+	if restored := o.restored(profile, s); restored != nil {
+		s.configure(restored)
+		return restored
+	}
 	types := byType(s.targets)
 	// Address families fail over separately, so IPv6 clients could not move to a cluster without IPv6.
 	other := o.clusterWithoutIPv6(profile)
@@ -16,14 +19,9 @@ func (o owner) desiredEndpoints(profile object, s service, found problems) []obj
 		found[reasonIPv6] = fmt.Sprintf("IPv6 addresses are left out until cluster %s has one too", other)
 		s.targets = types["A"]
 	}
-	lost := o.lost(profile, s)
-	free := o.freeTarget(slices.Concat(o.endpoints(profile), lost), s)
-	endpoints := o.assignTargets(o.inUse(profile), lost, s, len(s.overridden) > 0 && free == "")
-	if s.settings != nil {
-		for _, e := range endpoints {
-			s.configure(e, len(types[recordType(text(e, "target"))]))
-		}
-	}
+	free := o.freeTarget(o.endpoints(profile), s)
+	endpoints := o.assignTargets(o.inUse(profile), s, len(s.overridden) > 0 && free == "")
+	s.configure(endpoints)
 	if len(s.overridden) > 0 && free != "" && o.freeTarget(endpoints, s) == "" {
 		endpoints = append(endpoints, o.placeholder(vacant, free))
 	}
@@ -33,13 +31,20 @@ func (o owner) desiredEndpoints(profile object, s service, found problems) []obj
 	return endpoints
 }
 
-// configure applies the settings to one of several endpoints that share the weight.
-func (s service) configure(e object, sharing int) {
-	e["weight"] = max(1, math.Round(10*float64(s.settings.weight)/float64(max(1, sharing))))
-	e["priority"], e["monitorConfig"] = s.settings.priority, s.settings.check(s.host)
-	delete(e, "geoMapping")
-	if len(s.settings.geoMapping) > 0 {
-		e["geoMapping"] = s.settings.geoMapping
+// configure applies the settings. The targets of one type share the weight.
+func (s service) configure(endpoints []object) {
+	types := byType(s.targets)
+	for _, e := range endpoints {
+		if s.settings == nil || isPlaceholder(e) {
+			continue
+		}
+		sharing := max(1, len(types[recordType(text(e, "target"))]))
+		e["weight"] = max(1, math.Round(10*float64(s.settings.weight)/float64(sharing)))
+		e["priority"], e["monitorConfig"] = s.settings.priority, s.settings.check(s.host)
+		delete(e, "geoMapping")
+		if len(s.settings.geoMapping) > 0 {
+			e["geoMapping"] = s.settings.geoMapping
+		}
 	}
 }
 

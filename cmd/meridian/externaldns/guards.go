@@ -65,7 +65,7 @@ func (p *Provider) guard(ctx context.Context, s *snapshot, edits []*edit) error 
 	endpoints := sync.OnceValues(func() (map[string][]api.Endpoint, error) { return p.liveEndpoints(ctx) })
 	for _, e := range edits {
 		before := s.endpoints(e.current.Value)
-		if len(before) == 0 || sameJSON(before, s.endpoints(e.next)) && len(s.lost(e.current.Value, e.service)) == 0 {
+		if len(before) == 0 || sameJSON(before, s.endpoints(e.next)) {
 			continue
 		}
 		live, err := endpoints()

@@ -95,20 +95,52 @@ func TestOverridesSurviveRollbacksAndRestarts(t *testing.T) {
 		plans, disabled := []object{nil}, map[string]bool{}
 		for range 8 {
 			s, profile := drawService(t), rapid.SampledFrom(plans).Draw(t, "plan")
-			s.overridden = maps.Clone(disabled)
-			maps.DeleteFunc(s.overridden, func(name string, _ bool) bool { return find(o.inUse(profile), "name", name) == nil })
+			s.overridden = visibleOverrides(o, profile, disabled)
 			all := len(s.overridden) > 0 && len(s.overridden) == len(o.endpoints(profile))
 			next := synchronize(t, o, profile, s)
 			want := slices.DeleteFunc(s.targets, func(target string) bool { return all || disabled[o.endpointName(target)] })
 			if got := servedTargets(o, next, disabled); !slices.Equal(got, want) {
 				t.Fatalf("got %v from %v, want %v", got, next, want)
 			}
-			for _, e := range o.inUse(next) {
-				if rapid.IntRange(0, 3).Draw(t, "disable") == 3 {
-					disabled[text(e, "name")] = true
-				}
-			}
+			toggleSome(t, o.inUse(next), disabled)
 			plans = append(plans, next)
 		}
 	})
+}
+
+// If the provider is running, the loss of a profile makes no difference to what is served afterwards.
+func TestLostProfileChangesNothing(t *testing.T) {
+	o := owner{"us", "us"}
+	rapid.Check(t, func(t *rapid.T) {
+		var profile object
+		disabled := map[string]bool{}
+		step := func(from object, s service, previous object) object {
+			s.overridden, s.previous = visibleOverrides(o, from, disabled), o.endpoints(previous)
+			return stored(t, o.desired(from, s, problems{}))
+		}
+		for range 8 {
+			s := drawService(t)
+			want, restored := step(profile, s, profile), step(nil, s, profile)
+			if got := step(restored, s, restored); len(s.targets) > 0 && !sameJSON(o.endpoints(got), o.endpoints(want)) {
+				t.Fatalf("got %v, want %v", got, want)
+			}
+			profile = want
+			toggleSome(t, o.inUse(profile), disabled)
+		}
+	})
+}
+
+func toggleSome(t *rapid.T, endpoints []object, disabled map[string]bool) {
+	for _, e := range endpoints {
+		if name := text(e, "name"); rapid.IntRange(0, 3).Draw(t, "toggle") == 3 {
+			disabled[name] = !disabled[name]
+		}
+	}
+}
+
+// visibleOverrides leaves out the endpoints that are not in the plan, as the nodes do.
+func visibleOverrides(o owner, profile object, disabled map[string]bool) map[string]bool {
+	out := maps.Clone(disabled)
+	maps.DeleteFunc(out, func(name string, is bool) bool { return !is || find(o.inUse(profile), "name", name) == nil })
+	return out
 }

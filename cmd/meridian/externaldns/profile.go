@@ -145,7 +145,7 @@ func (o owner) inUse(profile object) []object {
 }
 
 // desired returns the profile that results if o asks for s. A profile that does not exist is nil.
-// It does not modify current, and applying it to its own result changes nothing.
+// It does not modify current, and applying it to its own result changes nothing, except after owner.restored.
 func (o owner) desired(current object, s service, found problems) object {
 	if err := o.checkOwnership(current); err != nil {
 		found[reasonNotOwned] = err.Error()

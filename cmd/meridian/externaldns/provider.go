@@ -102,11 +102,10 @@ func (p *Provider) adjust(ctx context.Context, records []record) ([]record, erro
 		current, found := s.profiles[host].Value, problems{}
 		annotations := p.sources.choose(host, wanted[host], now)
 		service := p.service(s, host, wanted[host], annotations, found)
-		intact := len(s.lost(current, service)) == 0
-		if intact {
+		if len(s.lost(current, service)) == 0 {
 			p.previous[host] = s.endpoints(current)
 		}
-		if intact && s.targets(host) != nil && sameJSON(current, s.desired(current, service, found)) {
+		if s.targets(host) != nil && sameJSON(current, s.desired(current, service, found)) {
 			out = append(out, recordsOf(host, s.targets(host), nil)...)
 			p.reporter.set(host, found)
 			p.writes.resetIfChanged(service)
@@ -157,7 +156,7 @@ func (p *Provider) apply(ctx context.Context, c *changes) error {
 		return errors.New("ExternalDNS must run with --registry=noop, because Meridian does not store its ownership records")
 	}
 	for {
-		err := p.applyOnce(ctx, c)
+		err := p.applyOnce(ctx, c, true)
 		kind := client.KindOf(err)
 		if kind != api.Precondition && kind != api.TooMany {
 			return err
@@ -170,7 +169,8 @@ func (p *Provider) apply(ctx context.Context, c *changes) error {
 	}
 }
 
-func (p *Provider) applyOnce(ctx context.Context, c *changes) error {
+// applyOnce makes one attempt. If first is true, the second step after a restoration follows immediately.
+func (p *Provider) applyOnce(ctx context.Context, c *changes, first bool) error {
 	s, err := p.read(ctx)
 	if err != nil {
 		return err
@@ -185,6 +185,9 @@ func (p *Provider) applyOnce(ctx context.Context, c *changes) error {
 	if err := p.submit(ctx, s, edits); err != nil {
 		return err
 	}
+	if first && slices.ContainsFunc(edits, s.needsSecondStep) {
+		return p.applyOnce(ctx, c, false)
+	}
 	var failed []string
 	for _, e := range edits {
 		p.reporter.set(e.host, e.found)
@@ -196,6 +199,10 @@ func (p *Provider) applyOnce(ctx context.Context, c *changes) error {
 		return fmt.Errorf("the changes of %s were not fully applied", configs.Listed(failed))
 	}
 	return nil
+}
+
+func (o owner) needsSecondStep(e *edit) bool {
+	return len(o.lost(e.current.Value, e.service)) > 0 && !sameJSON(e.next, o.desired(e.next, e.service, problems{}))
 }
 
 // editsFor returns an edit for each host name in the changes.

@@ -54,7 +54,6 @@ func (p *Provider) submit(ctx context.Context, s *snapshot, edits []*edit) error
 	for _, e := range edits {
 		switch last, known := p.rejected[e.host]; {
 		case sameJSON(e.current.Value, e.next):
-			p.previous[e.host] = s.endpoints(e.next)
 		case known && sameJSON(last.profile, e.next):
 			repeated[e.host], e.found[last.reason] = true, last.why
 			if time.Now().After(last.retryAt) {
@@ -93,10 +92,11 @@ func (p *Provider) submitBatch(ctx context.Context, s *snapshot, batch []*edit) 
 	return p.submitBatch(ctx, s, batch[len(batch)/2:])
 }
 
-// handleRejection tries to change only the targets of the existing endpoints, so that no old address stays in DNS.
+// handleRejection tries to replace only the existing targets, so that no old address stays in DNS.
 func (p *Provider) handleRejection(ctx context.Context, s *snapshot, e *edit, why error) error {
+	delete(p.previous, e.host) // restoring endpoints may be the cause
 	plain := *e
-	plain.settings, plain.previous, plain.noGrowth = nil, nil, true
+	plain.settings, plain.noGrowth = nil, true
 	plain.next = s.desired(e.current.Value, plain.service, problems{})
 	if !sameJSON(plain.next, e.current.Value) && !sameJSON(plain.next, e.next) {
 		if err := p.send(ctx, s, []*edit{&plain}); err != nil && !isRejection(err) {
