@@ -1,6 +1,7 @@
 package externaldns
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"fmt"
 	"maps"
@@ -31,7 +32,7 @@ func (o owner) newEndpoint(target string, siblings []object) object {
 	return e
 }
 
-// assignTargets returns the endpoints for the targets of s. An overridden endpoint stays as it is.
+// assignTargets returns the sorted endpoints for the targets of s. An overridden endpoint stays as it is.
 // If all are overridden, the operator means the whole cluster, so none is added.
 func (o owner) assignTargets(existing []object, s service, allOverridden bool) []object {
 	out := slices.DeleteFunc(s.moveShares(existing), func(e object) bool { return !s.keeps(e) })
@@ -45,6 +46,10 @@ func (o owner) assignTargets(existing []object, s service, allOverridden bool) [
 		}
 		out = append(out, e)
 	}
+	slices.SortFunc(out, func(a, b object) int {
+		x, y := text(a, "target"), text(b, "target")
+		return cmp.Or(cmp.Compare(recordType(x), recordType(y)), cmp.Compare(x, y))
+	})
 	return out
 }
 

@@ -58,7 +58,7 @@ func TestAddressReturnsAfterItsShareHasMoved(t *testing.T) {
 	s := service{targets: []string{"b"}, hasShare: map[string]bool{o.endpointName("a"): true}}
 	moved := o.assignTargets([]object{o.newEndpoint("a", nil)}, s, false)
 	got := o.assignTargets(moved, service{targets: []string{"a", "b"}}, false)
-	if len(got) != 2 || !sameJSON(got[:1], moved) || got[1]["target"] != "a" || got[1]["name"] == got[0]["name"] {
+	if len(got) != 2 || !sameJSON(got[1:], moved) || got[0]["target"] != "a" || got[1]["name"] == got[0]["name"] {
 		t.Errorf("got %v, want %v and another endpoint for a", got, moved)
 	}
 }
