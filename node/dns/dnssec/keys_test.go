@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -43,6 +44,7 @@ type testCluster struct {
 	ds        []*dns.DS
 	parentErr error
 	lookups   int
+	lookupMu  sync.Mutex   // zones are looked up concurrently
 	withoutDS dnswire.Name // a second zone, to which ds does not apply
 
 	parents map[dnswire.Name]delegation.ParentDS // the parents of further zones
@@ -58,6 +60,8 @@ func (c *testCluster) ParentDS(_ context.Context, origin dnswire.Name) (delegati
 	if origin == c.withoutDS {
 		return delegation.ParentDS{Servers: []delegation.ServerDS{{}}, Proven: true}, nil
 	}
+	c.lookupMu.Lock()
+	defer c.lookupMu.Unlock()
 	if c.lookups++; c.parentErr != nil {
 		return delegation.ParentDS{}, c.parentErr
 	}
