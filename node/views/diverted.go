@@ -31,8 +31,9 @@ func (l liveView) diversions() []api.Problem {
 	}
 	for t, e := range l.Outcome.Effective {
 		if slots, _ := strconv.Atoi(e.Text); t.Property == intent.Shed && slots > 0 && !l.isDisabled(t.Object) && !l.reportReturn(add, e.By) {
-			add(catalogue.PartlyDrained, string(t.Object), "%s %s is partly drained%s, so %s. To restore it, run: meridian %[1]s enable %[2]s",
-				t.Object.Kind(), t.Object.Name(), l.describeOverride(e.By), sentElsewhere(float64(slots)/routing.Slots))
+			add(catalogue.PartlyDrained, string(t.Object), "%s %s is partly drained%s, so %s. %s",
+				t.Object.Kind(), t.Object.Name(), l.describeOverride(e.By), sentElsewhere(float64(slots)/routing.Slots),
+				l.howToUndo(t, "restore"))
 		}
 	}
 	l.movedProfiles(add)

@@ -152,9 +152,18 @@ func (l liveView) disabledProblems(asked func(profile string) bool) []api.Proble
 			}
 		}
 		out = append(out, api.NewProblem(catalogue.SwitchedOff, string(t.Object),
-			"%s %s is disabled%s%s. To enable it, run: meridian %[1]s enable %[2]s", kind, name, l.describeOverride(e.By), effect).As(severity))
+			"%s %s is disabled%s%s. %s", kind, name, l.describeOverride(e.By), effect, l.howToUndo(t, "enable")).As(severity))
 	}
 	return sorted(out)
+}
+
+// howToUndo returns advice on ending an override. An endpoint that has left the plan cannot be enabled.
+func (l liveView) howToUndo(t intent.Target, verb string) string {
+	advice, command := "To "+verb+" it", "enable"
+	if _, inPlan := l.PlanText(t); !inPlan && t.Object.Kind() == "endpoint" {
+		advice, command = "It is not in the plan, but the override applies if it returns. To remove the override", "reset"
+	}
+	return fmt.Sprintf("%s, run: meridian %s %s %s", advice, t.Object.Kind(), command, t.Object.Name())
 }
 
 // recentlyQueried returns a function that reports whether this node has received
