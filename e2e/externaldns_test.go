@@ -184,7 +184,7 @@ func TestExternalDNSSafety(t *testing.T) {
 	expect("c", "127.0.9.2")
 
 	t.Log("a disabled endpoint stays disabled, and the only working one is kept")
-	r.command(t, "endpoint", "disable", "a/external-dns."+c.regions[1].id+"."+inEU, "--reason", "test", "--wait", "all")
+	r.command(t, "endpoint", "disable", "a/external-dns."+c.regions[1].id, "--reason", "test", "--wait", "all")
 	eu.change(t, "updateNew", "a:held", webhookRecord("a", "127.0.9.3 127.0.9.4"))
 	eu.change(t, "updateNew", "", webhookRecord("a", inEU))
 	us.change(t, "delete", "a:held", webhookRecord("a", inUS))
@@ -253,7 +253,7 @@ func TestExternalDNSWithOtherWriters(t *testing.T) {
 	r.command(t, "endpoint", "disable", endpoint, "--reason", "test")
 	p.change(t, "delete", "a:held", webhookRecord("a", first+" "+second))
 	expect("a", enabled, "127.0.9.5")
-	p.change(t, "updateNew", "a:held", webhookRecord("a", second))
+	p.change(t, "updateNew", "", webhookRecord("a", second))
 	expect("a", enabled, "127.0.9.5")
 	p.change(t, "updateNew", "a:held", webhookRecord("a", first))
 	expect("a", enabled, first, "127.0.9.5")
@@ -265,7 +265,7 @@ func TestExternalDNSWithOtherWriters(t *testing.T) {
 	expect("a", "", first, "127.0.9.5")
 
 	t.Log("a further address does not dilute a share")
-	r.command(t, "endpoint", "disable", "a/external-dns."+r.id+"."+first, "--share", "50%", "--reason", "test")
+	r.command(t, "endpoint", "disable", "a/external-dns."+r.id, "--share", "50%", "--reason", "test")
 	p.change(t, "updateNew", "a:held", webhookRecord("a", first+" "+second))
 	expect("a", "", first, "127.0.9.5")
 
@@ -292,9 +292,10 @@ func TestExternalDNSWithOtherWriters(t *testing.T) {
 	expect("c", enabled, "127.0.9.7")
 
 	t.Log("an endpoint that a person adds to a disabled cluster is adopted")
-	p.change(t, "create", "", webhookRecord("d", first))
+	p.change(t, "create", "", webhookRecord("d", first+" 127.0.9.8"))
 	r.command(t, "endpoint", "create", "d/standby", "target=127.0.9.5", "alwaysServe=Enabled", "location="+r.id, "priority=1")
 	r.command(t, "endpoint", "disable", "d/external-dns."+r.id+"."+first, "--reason", "test")
+	r.command(t, "endpoint", "disable", "d/external-dns."+r.id+".127.0.9.8", "--reason", "test")
 	r.command(t, "endpoint", "create", "d/external-dns."+r.id+"."+second,
 		"target="+second, "location="+r.display, "priority=1000")
 	p.change(t, "updateNew", "", webhookRecord("d", first+" "+second+" 127.0.9.6"))

@@ -9,42 +9,72 @@ import (
 	"strings"
 )
 
-// endpointName returns the name for a target. Overrides refer to names and outlive their endpoints,
-// so a target must get the same one after any rollback or restart.
-func (o owner) endpointName(target string) string {
+// Overrides refer to the names of endpoints, so a name says what its override covers:
+//
+//	external-dns.CLUSTER         the cluster's only target, whichever that is
+//	external-dns.CLUSTER.ipv6    the only IPv6 address of a dual-stack cluster, whichever that is
+//	external-dns.CLUSTER.TARGET  one of several targets
+//
+// A name with an override is used whenever it can apply, so rollbacks and restarts do not end an override.
+
+func (o owner) mainName() string { return endpointPrefix + o.cluster }
+
+func (o owner) ipv6Name() string { return o.mainName() + ".ipv6" }
+
+func (o owner) targetName(target string) string {
 	if recordType(target) == "CNAME" {
 		label, _, _ := strings.Cut(target, ".")
 		target = fmt.Sprintf("%.16s-%.4x", label, sha256.Sum256([]byte(target)))
 	}
-	return o.prefix() + "." + strings.ReplaceAll(target, ":", "-")
+	return o.mainName() + "." + strings.ReplaceAll(target, ":", "-")
 }
 
-func (o owner) prefix() string { return endpointPrefix + o.cluster }
+func isIPv6(target string) bool { return recordType(target) == "AAAA" }
 
-// newEndpoint returns an endpoint with the settings of its siblings.
-func (o owner) newEndpoint(target string, siblings []object) object {
-	e := object{"location": o.location}
-	if len(siblings) > 0 {
-		maps.Copy(e, siblings[0])
-		delete(e, "endpointStatus")
+// assignNames returns the targets of s by endpoint name.
+func (o owner) assignNames(existing []object, s service) map[string]string {
+	main, ipv6 := slices.DeleteFunc(slices.Clone(s.targets), isIPv6), byType(s.targets)["AAAA"]
+	if len(main) == 0 && !o.keepsIPv6Name(existing, s) {
+		main, ipv6 = ipv6, nil
 	}
-	e["name"], e["target"] = o.endpointName(target), target
-	return e
+	out := o.assignFamily(o.mainName(), main, existing, s.overrides)
+	maps.Copy(out, o.assignFamily(o.ipv6Name(), ipv6, existing, s.overrides))
+	return out
 }
 
-// assignTargets returns the sorted endpoints for the targets of s. An overridden endpoint stays as it is.
-// If all are overridden, the operator means the whole cluster, so none is added.
-func (o owner) assignTargets(existing []object, s service, allOverridden bool) []object {
-	out := slices.DeleteFunc(s.moveShares(existing), func(e object) bool { return !s.keeps(e) })
-	for _, target := range s.targets {
-		if allOverridden || find(out, "target", target) != nil || s.noGrowth && len(out) >= len(existing) {
-			continue
+// keepsIPv6Name reports whether giving the main name to IPv6 addresses would change which override applies.
+func (o owner) keepsIPv6Name(existing []object, s service) bool {
+	staysInService := s.overrides.servesIPv6(existing) &&
+		slices.ContainsFunc(s.targets, func(target string) bool { return s.overrides[o.targetName(target)] == noOverride })
+	return s.overrides[o.ipv6Name()] != noOverride || s.overrides[o.mainName()] != noOverride && staysInService
+}
+
+// assignFamily names the targets of one address family. While the name for a single target has an override,
+// it keeps one target, and the others are left out.
+func (o owner) assignFamily(single string, targets []string, existing []object, all overrides) map[string]string {
+	out := map[string]string{}
+	for _, target := range targets {
+		switch name := o.targetName(target); {
+		case all[name] > all[single], all[single] == noOverride && len(targets) > 1:
+			out[name] = target
+		case out[single] == "", target == text(find(existing, "name", single), "target"):
+			out[single] = target
 		}
-		e := o.newEndpoint(target, existing)
-		for find(out, "name", text(e, "name")) != nil { // a share has taken the name to another target
-			e["name"] = text(e, "name") + ".2"
+	}
+	return out
+}
+
+// assignTargets returns the sorted endpoints for the targets of s.
+// A disabled endpoint stays even if its target is gone, so that it can be enabled.
+func (o owner) assignTargets(existing []object, s service) (out []object) {
+	for name, target := range o.assignNames(existing, s) {
+		out = append(out, o.endpoint(name, target, existing, s))
+	}
+	for _, e := range existing {
+		name := text(e, "name")
+		if s.overrides[name] == disabled && find(out, "name", name) == nil && find(out, "target", text(e, "target")) == nil {
+			out = append(out, maps.Clone(e))
 		}
-		out = append(out, e)
 	}
 	slices.SortFunc(out, func(a, b object) int {
 		x, y := text(a, "target"), text(b, "target")
@@ -53,59 +83,47 @@ func (o owner) assignTargets(existing []object, s service, allOverridden bool) [
 	return out
 }
 
-func (s service) keeps(e object) bool {
-	return s.overridden[text(e, "name")] || slices.Contains(s.targets, text(e, "target"))
-}
-
-// moveShares returns copies of the endpoints. If all have overrides, those that still get a share of their
-// clients take over new targets, so that the cluster gets no more clients than before.
-func (s service) moveShares(existing []object) (out []object) {
-	all := !slices.ContainsFunc(existing, func(e object) bool {
-		return !s.overridden[text(e, "name")] && !s.hasShare[text(e, "name")]
-	})
-	added := slices.DeleteFunc(slices.Clone(s.targets), func(t string) bool { return find(existing, "target", t) != nil })
-	for _, e := range existing {
-		e = maps.Clone(e)
-		if all && s.hasShare[text(e, "name")] && len(added) > 0 {
-			i := max(0, slices.IndexFunc(added, func(t string) bool { return recordType(t) == recordType(text(e, "target")) }))
-			e["target"] = added[i]
-			added = slices.Delete(added, i, i+1)
-		}
-		out = append(out, e)
+// endpoint returns an endpoint with the settings of the most similar existing one.
+func (o owner) endpoint(name, target string, existing []object, s service) object {
+	e := maps.Clone(find(existing, "name", name))
+	if text(e, "target") == target {
+		return e
 	}
-	return out
-}
-
-// lost returns the endpoints that someone else has removed, for example with a rollback.
-func (o owner) lost(profile object, s service) []object {
-	own := o.endpoints(profile)
-	return slices.DeleteFunc(slices.Clone(s.previous), func(e object) bool {
-		return len(s.targets) == 0 || text(e, "location") != o.location || hasCounterpart(own, e)
-	})
-}
-
-// restored returns copies of the endpoints with the lost ones, or nil if none is lost. Other changes need a
-// second step, because the nodes show only the overrides of endpoints that are in the plan.
-func (o owner) restored(profile object, s service) (out []object) {
-	lost := o.lost(profile, s)
-	if len(lost) == 0 {
-		return nil
-	}
-	for _, e := range append(o.endpoints(profile), lost...) {
-		if s.keeps(e) || hasCounterpart(s.previous, e) {
-			out = append(out, maps.Clone(e))
+	if e == nil {
+		e = object{"location": o.location}
+		if len(existing) > 0 {
+			maps.Copy(e, existing[max(0, slices.IndexFunc(existing, hasValue("target", target)))])
+			delete(e, "endpointStatus")
 		}
 	}
-	return out
+	e["name"], e["target"] = name, target
+	// A new name has no health status. If the target is online, it must not leave DNS until its next check.
+	setServesUnchecked(e, slices.Contains(s.online, target))
+	return e
 }
 
-func hasCounterpart(endpoints []object, e object) bool {
-	return find(endpoints, "name", text(e, "name")) != nil || find(endpoints, "target", text(e, "target")) != nil
+func servesUnchecked(endpoint object) bool {
+	check, _ := endpoint["monitorConfig"].(object)
+	return check["initial"] == "serve"
+}
+
+func setServesUnchecked(endpoint object, serves bool) {
+	if check, ok := endpoint["monitorConfig"].(object); ok {
+		check = maps.Clone(check)
+		if delete(check, "initial"); serves {
+			check["initial"] = "serve"
+		}
+		endpoint["monitorConfig"] = check
+	}
+}
+
+func hasValue(key, value string) func(object) bool {
+	return func(e object) bool { return text(e, key) == value }
 }
 
 // find returns the first endpoint in which a key has the value, or nil.
 func find(endpoints []object, key, value string) object {
-	if i := slices.IndexFunc(endpoints, func(e object) bool { return text(e, key) == value }); i >= 0 {
+	if i := slices.IndexFunc(endpoints, hasValue(key, value)); i >= 0 {
 		return endpoints[i]
 	}
 	return nil

@@ -1,64 +1,45 @@
 package externaldns
 
 import (
+	"maps"
 	"strings"
 	"testing"
+
+	"pgregory.net/rapid"
 )
 
-// Endpoints are written as TARGET, or as NAME=TARGET if they are named after another target.
-func TestRestoreKeepsNewerChanges(t *testing.T) {
-	o := owner{"us", "us"}
-	profileOf := func(endpoints string) object {
-		var list []any
-		for field := range strings.FieldsSeq(endpoints) {
-			name, target, renamed := strings.Cut(field, "=")
-			e := o.newEndpoint(name, nil)
-			if name == vacant {
-				e = o.placeholder(vacant, target)
-			} else if renamed {
-				e["target"] = target
-			}
-			list = append(list, e)
-		}
-		return object{"endpoints": list}
-	}
-	for _, tt := range []struct{ previous, plan, disabled, targets, want string }{
-		{"a=b", "a b", "b", "a b", "a b"},
-		{"a=b b=a", "a b", "b", "a b", "a b"},
-		{"a b", "a", "a", "a b", "a b"},
-		{"a b", "c", "", "b c", "c a b"},
-		{"a .vacant=b", "a", "a", "a", "a .vacant=b"},
-		{"a .vacant=b", "c", "", "a", "a .vacant=b"},
-		{"a b c=", "a", "a", "a b", "a b c="},
-		{"a c", "b c", "b", "a b c", "b c a"},
-		{"a=c", "b", "", "c", "a=c"},
-		{"a=c", "a=c", "", "c", "a=c"},
+func TestEndpointNames(t *testing.T) {
+	for targets, want := range map[string]map[string]string{
+		"192.0.2.1":             {"external-dns.us": "192.0.2.1"},
+		"2001:db8::1":           {"external-dns.us": "2001:db8::1"},
+		"lb.example.net":        {"external-dns.us": "lb.example.net"},
+		"192.0.2.1 2001:db8::1": {"external-dns.us": "192.0.2.1", "external-dns.us.ipv6": "2001:db8::1"},
+		"192.0.2.1 192.0.2.2":   {"external-dns.us.192.0.2.1": "192.0.2.1", "external-dns.us.192.0.2.2": "192.0.2.2"},
 	} {
-		s := service{targets: strings.Fields(tt.targets), previous: endpointsOf(profileOf(tt.previous))}
-		if tt.disabled != "" {
-			s.overridden = map[string]bool{o.endpointName(tt.disabled): true}
-		}
-		if got := o.desired(profileOf(tt.plan), s, problems{}); !sameJSON(got, profileOf(tt.want)) {
-			t.Errorf("%+v: got %v", tt, got)
+		if got := (owner{"us", "us"}).assignNames(nil, service{targets: strings.Fields(targets)}); !maps.Equal(got, want) {
+			t.Errorf("got %v, want %v", got, want)
 		}
 	}
 }
 
-func TestShareOfOneAddressStaysWithIt(t *testing.T) {
-	o := owner{"us", "us"}
-	a, b, c := o.newEndpoint("a", nil), o.newEndpoint("b", nil), o.newEndpoint("c", nil)
-	s := service{targets: []string{"b", "c"}, hasShare: map[string]bool{o.endpointName("a"): true}}
-	if got, want := o.assignTargets([]object{a, b}, s, false), []object{b, c}; !sameJSON(got, want) {
-		t.Errorf("got %v, want %v", got, want)
-	}
+// An override on a name that stood for another address would be lost in a rollback.
+func TestNamesOfTargetsNeverMove(t *testing.T) {
+	checkHistories(t, func(t *rapid.T, o owner, _ service, _, after object) {
+		for _, e := range o.inUse(after) {
+			if name := text(e, "name"); name != o.mainName() && name != o.ipv6Name() && name != o.targetName(text(e, "target")) {
+				t.Fatalf("got %v, want the name of its target", e)
+			}
+		}
+	})
 }
 
-func TestAddressReturnsAfterItsShareHasMoved(t *testing.T) {
-	o := owner{"us", "us"}
-	s := service{targets: []string{"b"}, hasShare: map[string]bool{o.endpointName("a"): true}}
-	moved := o.assignTargets([]object{o.newEndpoint("a", nil)}, s, false)
-	got := o.assignTargets(moved, service{targets: []string{"a", "b"}}, false)
-	if len(got) != 2 || !sameJSON(got[1:], moved) || got[0]["target"] != "a" || got[1]["name"] == got[0]["name"] {
-		t.Errorf("got %v, want %v and another endpoint for a", got, moved)
-	}
+func TestOnlyNewTargetsWaitForTheirCheck(t *testing.T) {
+	checkHistories(t, func(t *rapid.T, o owner, _ service, before, after object) {
+		for _, e := range o.inUse(after) {
+			old := find(o.inUse(before), "target", text(e, "target"))
+			if want := old != nil && (old["name"] != e["name"] || servesUnchecked(old)); servesUnchecked(e) != want {
+				t.Fatalf("got %v after %v, want it served before its check: %t", e, old, want)
+			}
+		}
+	})
 }

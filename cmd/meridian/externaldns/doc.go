@@ -14,4 +14,5 @@
 // The name of an endpoint identifies its cluster, so the provider stores nothing. Every edit has the ETag
 // of the profile as a condition, and bypasses no safety check (submit.go). guards.go holds back the changes
 // that the nodes would accept although they are unsafe, and writes.go those that someone keeps undoing.
+// assignments.go and overrides.go choose the names of endpoints so that overrides stay in effect.
 package externaldns

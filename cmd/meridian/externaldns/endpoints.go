@@ -3,14 +3,11 @@ package externaldns
 import (
 	"fmt"
 	"math"
+	"slices"
 )
 
 // desiredEndpoints returns the endpoints of o, one for each target.
 func (o owner) desiredEndpoints(profile object, s service, found problems) []object {
-	if restored := o.restored(profile, s); restored != nil {
-		s.configure(restored)
-		return restored
-	}
 	types := byType(s.targets)
 	// Address families fail over separately, so IPv6 clients could not move to a cluster without IPv6.
 	other := o.clusterWithoutIPv6(profile)
@@ -19,12 +16,13 @@ func (o owner) desiredEndpoints(profile object, s service, found problems) []obj
 		found[reasonIPv6] = fmt.Sprintf("IPv6 addresses are left out until cluster %s has one too", other)
 		s.targets = types["A"]
 	}
-	free := o.freeTarget(o.endpoints(profile), s)
-	endpoints := o.assignTargets(o.inUse(profile), s, len(s.overridden) > 0 && free == "")
-	s.configure(endpoints)
-	if len(s.overridden) > 0 && free != "" && o.freeTarget(endpoints, s) == "" {
-		endpoints = append(endpoints, o.placeholder(vacant, free))
+	existing := o.inUse(profile)
+	if s.noGrowth {
+		s.targets = s.replacementsFor(existing)
 	}
+	endpoints := o.holdAdditions(o.endpoints(profile), o.assignTargets(existing, s), s.overrides)
+	s.configure(endpoints)
+	s.reportHeld(endpoints, found)
 	if withoutIPv6 && byType(targetsOf(endpoints))["AAAA"] == nil {
 		endpoints = append(endpoints, o.placeholder(unusedIPv6, types["AAAA"][0]))
 	}
@@ -40,7 +38,9 @@ func (s service) configure(endpoints []object) {
 		}
 		sharing := max(1, len(types[recordType(text(e, "target"))]))
 		e["weight"] = max(1, math.Round(10*float64(s.settings.weight)/float64(sharing)))
+		serves := servesUnchecked(e)
 		e["priority"], e["monitorConfig"] = s.settings.priority, s.settings.check(s.host)
+		setServesUnchecked(e, serves)
 		delete(e, "geoMapping")
 		if len(s.settings.geoMapping) > 0 {
 			e["geoMapping"] = s.settings.geoMapping
@@ -49,17 +49,25 @@ func (s service) configure(endpoints []object) {
 }
 
 func (o owner) placeholder(suffix, target string) object {
-	return object{"name": o.prefix() + suffix, "location": o.location, "target": target, "endpointStatus": "Disabled"}
+	return object{"name": o.mainName() + suffix, "location": o.location, "target": target, "endpointStatus": "Disabled"}
 }
 
-// freeTarget returns the target of an endpoint that is not overridden, or "" if there is none.
-func (o owner) freeTarget(endpoints []object, s service) string {
+// replacementsFor returns the targets that the endpoints have already, and a new one for each that they lose.
+func (s service) replacementsFor(endpoints []object) (out []string) {
+	room := 0
 	for _, e := range endpoints {
-		if name := text(e, "name"); !s.overridden[name] && name != o.prefix()+unusedIPv6 {
-			return text(e, "target")
+		if !slices.Contains(s.targets, text(e, "target")) {
+			room++
 		}
 	}
-	return ""
+	for _, target := range s.targets {
+		if find(endpoints, "target", target) != nil {
+			out = append(out, target)
+		} else if room > 0 {
+			out, room = append(out, target), room-1
+		}
+	}
+	return out
 }
 
 func (o owner) clusterWithoutIPv6(profile object) string {

@@ -2,12 +2,9 @@ package externaldns
 
 import (
 	"context"
-	"maps"
-	"slices"
 	"sync"
 
 	"meridian/admin/api"
-	"meridian/configs"
 )
 
 // maxProfiles is the most that the admin API lists.
@@ -72,7 +69,7 @@ func (p *Provider) guard(ctx context.Context, s *snapshot, edits []*edit) error 
 		if err != nil {
 			return err
 		}
-		e.keepOverrides(s.owner, live[e.host])
+		e.recompute(s.owner, live[e.host])
 		if len(e.targets) == 0 {
 			e.guardRemoval(s.summarize(live[e.host]), p.listing)
 		}
@@ -80,42 +77,15 @@ func (p *Provider) guard(ctx context.Context, s *snapshot, edits []*edit) error 
 	return nil
 }
 
-// keepOverrides computes the edit again. An endpoint that the node does not list yet counts as overridden.
-func (e *edit) keepOverrides(o owner, live []api.Endpoint) {
-	e.overridden, e.hasShare = map[string]bool{}, map[string]bool{}
-	for _, endpoint := range o.inUse(e.current.Value) {
-		e.overridden[text(endpoint, "name")] = true
-	}
+// recompute computes the edit again with the current state of the endpoints.
+func (e *edit) recompute(o owner, live []api.Endpoint) {
+	e.overrides = e.overrides.withLive(live)
 	for i := range live {
-		// A partly disabled endpoint still gets clients, so it cannot keep an address that Kubernetes has released.
-		share, wanted := disabledShare(&live[i]), slices.Contains(e.targets, canonical(live[i].Target))
-		if share == shareNone || share != shareAll && !wanted {
-			delete(e.overridden, live[i].Name)
-			e.hasShare[live[i].Name] = share != shareNone
+		if live[i].MonitorStatus == "Online" {
+			e.online = append(e.online, canonical(live[i].Target))
 		}
 	}
-	asked := e.next
 	e.next = o.desired(e.current.Value, e.service, e.found)
-	if len(e.overridden) > 0 && !sameJSON(e.next, asked) {
-		e.found[reasonHeld] = "addresses are kept or left out until these endpoints are enabled: " +
-			configs.Listed(slices.Sorted(maps.Keys(e.overridden)))
-	}
-}
-
-// The admin API gives shares in 4096ths.
-const shareNone, shareAll = "0", "4096"
-
-// disabledShare returns the share of an endpoint's clients that an operator has sent elsewhere.
-func disabledShare(endpoint *api.Endpoint) string {
-	if endpoint.Status != "Enabled" {
-		return shareAll
-	}
-	for _, s := range endpoint.Settings {
-		if s.Property == "shed" && s.Intent != nil {
-			return s.Effective
-		}
-	}
-	return shareNone
 }
 
 func (p *Provider) liveEndpoints(ctx context.Context) (map[string][]api.Endpoint, error) {

@@ -13,7 +13,6 @@ import (
 // object is a profile or an endpoint. It is a map, so that keys of later releases survive an edit.
 type object = map[string]any
 
-// Endpoints are named external-dns.CLUSTER.TARGET.
 const (
 	endpointPrefix = "external-dns."
 
@@ -40,9 +39,8 @@ type service struct {
 	settings *settings // nil keeps those in the plan
 	noGrowth bool      // endpoints may be changed or removed, but not added
 
-	previous   []object        // the endpoints as the provider last wrote or accepted them
-	overridden map[string]bool // endpoint names; see keepOverrides
-	hasShare   map[string]bool // names of the partly disabled endpoints that have lost their targets
+	overrides overrides
+	online    []string // the targets that pass their health checks
 }
 
 func text(o object, key string) string {
@@ -145,7 +143,7 @@ func (o owner) inUse(profile object) []object {
 }
 
 // desired returns the profile that results if o asks for s. A profile that does not exist is nil.
-// It does not modify current, and applying it to its own result changes nothing, except after owner.restored.
+// It does not modify current, and applying it to its own result changes nothing.
 func (o owner) desired(current object, s service, found problems) object {
 	if err := o.checkOwnership(current); err != nil {
 		found[reasonNotOwned] = err.Error()

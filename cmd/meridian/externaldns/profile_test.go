@@ -39,6 +39,12 @@ func synchronize(t *rapid.T, o owner, profile object, s service) object {
 	if !sameJSON(profile, before) || !sameJSON(others(before), others(next)) {
 		t.Fatalf("%s changed %v to %v, want only its own endpoints changed in a copy", o.cluster, before, next)
 	}
+	own := o.endpoints(next)
+	for i, e := range own {
+		if find(own[:i], "name", text(e, "name")) != nil || find(own[:i], "target", text(e, "target")) != nil {
+			t.Fatalf("got %v, want each name and target once", next)
+		}
+	}
 	if again := o.desired(next, s, problems{}); !sameJSON(again, next) {
 		t.Fatalf("got %v after %v, want no further change", again, next)
 	}

@@ -43,7 +43,6 @@ type Provider struct {
 	listing   listing
 	writes    writes
 	wildcards staticWildcards
-	previous  map[string][]object // by host name; see owner.lost
 }
 
 // New validates the options. It does not connect to Meridian.
@@ -68,7 +67,7 @@ func New(o Options) (*Provider, error) {
 	}
 	return &Provider{
 		options: o, defaults: defaults, reporter: newReporter(o.Logger),
-		sources: sources{}, rejected: map[string]rejection{}, writes: writes{}, previous: map[string][]object{},
+		sources: sources{}, rejected: map[string]rejection{}, writes: writes{},
 	}, nil
 }
 
@@ -102,9 +101,6 @@ func (p *Provider) adjust(ctx context.Context, records []record) ([]record, erro
 		current, found := s.profiles[host].Value, problems{}
 		annotations := p.sources.choose(host, wanted[host], now)
 		service := p.service(s, host, wanted[host], annotations, found)
-		if len(s.lost(current, service)) == 0 {
-			p.previous[host] = s.endpoints(current)
-		}
 		if s.targets(host) != nil && sameJSON(current, s.desired(current, service, found)) {
 			out = append(out, recordsOf(host, s.targets(host), nil)...)
 			p.reporter.set(host, found)
@@ -121,23 +117,19 @@ func (p *Provider) adjust(ctx context.Context, records []record) ([]record, erro
 	return out, nil
 }
 
-// forgetRemoved drops the state of the host names that are neither wanted nor in the plan.
+// forgetRemoved drops the problems of the host names that are neither wanted nor in the plan.
 func (p *Provider) forgetRemoved(s *snapshot, wanted map[string][]record) {
-	removed := func(host string) bool { return wanted[host] == nil && s.targets(host) == nil }
 	for host := range p.reporter.problems {
-		if removed(host) {
+		if wanted[host] == nil && s.targets(host) == nil {
 			p.reporter.set(host, nil)
 		}
-	}
-	if p.listing == listingHasNames {
-		maps.DeleteFunc(p.previous, func(host string, _ []object) bool { return removed(host) })
 	}
 }
 
 // service interprets the records of a host name.
 func (p *Provider) service(s *snapshot, host string, records []record, annotations map[string]string, found problems) service {
 	out := service{host: host, apex: slices.Contains(s.zones, host), targets: mergeTargets(records)}
-	out.previous = p.previous[host]
+	out.overrides = s.overrides[host]
 	out.targets = out.targets[:min(len(out.targets), routing.MaxEndpoints+1)] // enough for the nodes to reject it
 	var err error
 	out.settings, err = p.defaults.with(annotations)
@@ -156,7 +148,7 @@ func (p *Provider) apply(ctx context.Context, c *changes) error {
 		return errors.New("ExternalDNS must run with --registry=noop, because Meridian does not store its ownership records")
 	}
 	for {
-		err := p.applyOnce(ctx, c, true)
+		err := p.applyOnce(ctx, c)
 		kind := client.KindOf(err)
 		if kind != api.Precondition && kind != api.TooMany {
 			return err
@@ -169,8 +161,7 @@ func (p *Provider) apply(ctx context.Context, c *changes) error {
 	}
 }
 
-// applyOnce makes one attempt. If first is true, the second step after a restoration follows immediately.
-func (p *Provider) applyOnce(ctx context.Context, c *changes, first bool) error {
+func (p *Provider) applyOnce(ctx context.Context, c *changes) error {
 	s, err := p.read(ctx)
 	if err != nil {
 		return err
@@ -185,9 +176,6 @@ func (p *Provider) applyOnce(ctx context.Context, c *changes, first bool) error 
 	if err := p.submit(ctx, s, edits); err != nil {
 		return err
 	}
-	if first && slices.ContainsFunc(edits, s.needsSecondStep) {
-		return p.applyOnce(ctx, c, false)
-	}
 	var failed []string
 	for _, e := range edits {
 		p.reporter.set(e.host, e.found)
@@ -199,10 +187,6 @@ func (p *Provider) applyOnce(ctx context.Context, c *changes, first bool) error 
 		return fmt.Errorf("the changes of %s were not fully applied", configs.Listed(failed))
 	}
 	return nil
-}
-
-func (o owner) needsSecondStep(e *edit) bool {
-	return len(o.lost(e.current.Value, e.service)) > 0 && !sameJSON(e.next, o.desired(e.next, e.service, problems{}))
 }
 
 // editsFor returns an edit for each host name in the changes.

@@ -21,6 +21,7 @@ type snapshot struct {
 	zones     []string                // the main zone is the first
 	limitedTo []string                // the profiles of a team's token
 	profiles  map[string]api.Resource // by host name
+	overrides map[string]overrides    // by host name
 	assigned  map[string]bool         // the names and wildcards in hostnames that lead to a profile
 }
 
@@ -53,6 +54,7 @@ func (p *Provider) read(ctx context.Context) (*snapshot, error) {
 	for _, zone := range append([]string{status.Zone}, p.options.Zones...) {
 		s.zones = append(s.zones, canonical(zone))
 	}
+	s.readOverrides(status.Problems)
 	for _, r := range profiles.Resources {
 		if host := s.hostOf(r.Name); s.serves(host) {
 			s.profiles[host] = r

@@ -94,7 +94,6 @@ func (p *Provider) submitBatch(ctx context.Context, s *snapshot, batch []*edit) 
 
 // handleRejection tries to replace only the existing targets, so that no old address stays in DNS.
 func (p *Provider) handleRejection(ctx context.Context, s *snapshot, e *edit, why error) error {
-	delete(p.previous, e.host) // restoring endpoints may be the cause
 	plain := *e
 	plain.settings, plain.noGrowth = nil, true
 	plain.next = s.desired(e.current.Value, plain.service, problems{})
@@ -121,7 +120,6 @@ func (p *Provider) send(ctx context.Context, s *snapshot, batch []*edit) error {
 	for _, e := range batch {
 		delete(e.found, p.rejected[e.host].reason)
 		delete(p.rejected, e.host)
-		p.previous[e.host] = s.endpoints(e.next)
 		p.writes.record(s.owner, e, time.Now())
 		p.reporter.countChange(e.host, targetsOf(s.endpoints(e.next)))
 	}

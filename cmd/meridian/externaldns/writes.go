@@ -3,7 +3,6 @@ package externaldns
 import (
 	"fmt"
 	"maps"
-	"slices"
 	"time"
 )
 
@@ -58,7 +57,6 @@ func (all writes) limitIfContested(o owner, e *edit, now time.Time) {
 	all[e.host] = last
 	e.targets = mergeTargets([]record{{Targets: present}, {Targets: e.targets}})
 	e.settings = nil
-	e.previous = slices.DeleteFunc(slices.Clone(e.previous), func(old object) bool { return !e.keeps(old) })
 	e.found[reasonContested] = "someone keeps undoing this cluster's changes, so addresses are only added; " +
 		"look for rollbacks, manual edits or a provider with the same --cluster, and then restart this one"
 }

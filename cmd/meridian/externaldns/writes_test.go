@@ -35,9 +35,6 @@ func TestProvidersWithOneNameStopOverwritingEachOther(t *testing.T) {
 				if changed && round >= 3*maxRepeats {
 					t.Fatalf("round %d: got a change from %v to %v, want none", round, profile, next)
 				}
-				if changed {
-					services[i].previous = o.endpoints(next)
-				}
 				profile, wanted = next, append(wanted, record{Targets: s.targets})
 			}
 		}
