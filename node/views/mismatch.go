@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 
 	"meridian/admin/api"
@@ -15,6 +16,8 @@ import (
 	"meridian/node/support/problems"
 	"meridian/routing"
 )
+
+const notInPlanAdvice = "It is not in the plan, but the override applies if it returns. To remove the override"
 
 // contestedTargets lists the targets that have a vote against them or an override, sorted.
 func (l liveView) contestedTargets(decisions map[healthprobe.TargetID]healthprobe.Decision) (out []healthprobe.TargetID) {
@@ -34,7 +37,7 @@ func (l liveView) mismatches(
 	decisions map[healthprobe.TargetID]healthprobe.Decision, rows map[routing.LocationName][]observerRow,
 ) []api.Problem {
 	locations := slices.Sorted(maps.Keys(rows))
-	var out []api.Problem
+	out := l.forcedWithoutEndpoint()
 	unreached := map[string][]string{} // by observer, the targets that only other observers reach
 	for _, id := range l.contestedTargets(decisions) {
 		t := l.matrixTarget(id, decisions[id], locations, rows)
@@ -79,6 +82,21 @@ func (l liveView) forced(t *api.MatrixTarget) api.Problem {
 	}
 	p.Text = fmt.Sprintf("%s is forced %s%s%s. To return to automatic health checks, run: meridian health force %[1]s auto", t.ID, t.Verdict, l.describeOverride(e.By), found)
 	return p
+}
+
+// forcedWithoutEndpoint reports the forced health statuses of endpoints that have left the plan.
+func (l liveView) forcedWithoutEndpoint() (out []api.Problem) {
+	for t, e := range l.Outcome.Effective {
+		name := t.Object.Name()
+		if t.Property != intent.Verdict || e.By == nil || strings.Count(name, "/") != 1 { // gateways have longer IDs
+			continue
+		}
+		if _, inPlan := l.EndpointOf(name); !inPlan && l.Index.Monitor[healthprobe.TargetID(name)] == nil {
+			out = append(out, api.NewProblem(catalogue.VerdictForced, "endpoint/"+name,
+				"%s is forced %s%s. %s, run: meridian health force %[1]s auto", name, e.Text, l.describeOverride(e.By), notInPlanAdvice))
+		}
+	}
+	return sorted(out)
 }
 
 // unconfirmed reports a target that is still in DNS answers although no observer
@@ -161,7 +179,7 @@ func (l liveView) disabledProblems(asked func(profile string) bool) []api.Proble
 func (l liveView) howToUndo(t intent.Target, verb string) string {
 	advice, command := "To "+verb+" it", "enable"
 	if _, inPlan := l.PlanText(t); !inPlan && t.Object.Kind() == "endpoint" {
-		advice, command = "It is not in the plan, but the override applies if it returns. To remove the override", "reset"
+		advice, command = notInPlanAdvice, "reset"
 	}
 	return fmt.Sprintf("%s, run: meridian %s %s %s", advice, t.Object.Kind(), command, t.Object.Name())
 }
