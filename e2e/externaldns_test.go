@@ -335,3 +335,20 @@ func TestExternalDNSMixedTargets(t *testing.T) {
 		}
 	}
 }
+
+func TestExternalDNSChecksChangedAddress(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, clusterOptions{regions: 2, planSource: "api"})
+	r := c.regions[0]
+	p, dead := startDNSProvider(t, r), webhookRecord("a", "127.0.9.1")
+	p.change(t, "create", "", webhookRecord("a", r.address.String()))
+	r.awaitOnline(t, "a")
+	p.change(t, "updateNew", "", dead)
+	got, err := r.api.Profile(t.Context(), "a")
+	if err != nil || len(got.Endpoints) != 1 || got.Endpoints[0].Tier != "degraded" {
+		t.Errorf("got %+v and the error %v, want one degraded endpoint", got.Endpoints, err)
+	}
+	if listed, adjusted := p.list(t, dead); !bytes.Equal(listed.Response, adjusted.Response) {
+		t.Errorf("got %s, want %s", adjusted.Response, listed.Response)
+	}
+}

@@ -66,4 +66,8 @@ func TestExternalDNSAfterRollback(t *testing.T) {
 	us.change(t, "updateNew", "a:held", webhookRecord("a", inUS+" "+first))
 	expect("a", "name=='"+name[1:]+"' && tier=='degraded'", inUS)
 	awaitAnswer(t, startTime, r.at(), "A a.gtm.test +subnet="+groups()[0], inEU)
+
+	t.Log("neither does the loss of the endpoint")
+	r.command(t, "endpoint", "delete", "a"+name)
+	us.change(t, "create", "a:held", webhookRecord("a", inUS+" "+first))
 }

@@ -54,10 +54,12 @@ func (o owner) keepsIPv6Name(existing []object, s service) bool {
 func (o owner) assignFamily(single string, targets []string, existing []object, all overrides) map[string]string {
 	out := map[string]string{}
 	for _, target := range targets {
-		switch name := o.targetName(target); {
-		case all[name] > all[single], all[single] == noOverride && len(targets) > 1:
+		name := o.targetName(target)
+		isStricter, isOneOfSeveral := all[name] > all[single], all[single] == noOverride && len(targets) > 1
+		switch {
+		case isStricter || isOneOfSeveral:
 			out[name] = target
-		case out[single] == "", target == text(find(existing, "name", single), "target"):
+		case out[single] == "" || target == text(find(existing, "name", single), "target"):
 			out[single] = target
 		}
 	}
@@ -110,7 +112,8 @@ func servesUnchecked(endpoint object) bool {
 func setServesUnchecked(endpoint object, serves bool) {
 	if check, ok := endpoint["monitorConfig"].(object); ok {
 		check = maps.Clone(check)
-		if delete(check, "initial"); serves {
+		delete(check, "initial")
+		if serves {
 			check["initial"] = "serve"
 		}
 		endpoint["monitorConfig"] = check

@@ -11,8 +11,7 @@ func (o owner) desiredEndpoints(profile object, s service, found problems) []obj
 	types := byType(s.targets)
 	// Address families fail over separately, so IPv6 clients could not move to a cluster without IPv6.
 	other := o.clusterWithoutIPv6(profile)
-	withoutIPv6 := other != "" && types["A"] != nil && types["AAAA"] != nil
-	if withoutIPv6 {
+	if other != "" && types["A"] != nil && types["AAAA"] != nil {
 		found[reasonIPv6] = fmt.Sprintf("IPv6 addresses are left out until cluster %s has one too", other)
 		s.targets = types["A"]
 	}
@@ -23,7 +22,7 @@ func (o owner) desiredEndpoints(profile object, s service, found problems) []obj
 	endpoints := o.holdAdditions(o.endpoints(profile), o.assignTargets(existing, s), s.overrides)
 	s.configure(endpoints)
 	s.reportHeld(endpoints, found)
-	if withoutIPv6 && byType(targetsOf(endpoints))["AAAA"] == nil {
+	if types["AAAA"] != nil && len(endpoints) > 0 && byType(targetsOf(endpoints))["AAAA"] == nil {
 		endpoints = append(endpoints, o.placeholder(unusedIPv6, types["AAAA"][0]))
 	}
 	return endpoints
@@ -31,7 +30,7 @@ func (o owner) desiredEndpoints(profile object, s service, found problems) []obj
 
 // configure applies the settings. The targets of one type share the weight.
 func (s service) configure(endpoints []object) {
-	types := byType(s.targets)
+	types := byType(slices.DeleteFunc(targetsOf(endpoints), func(t string) bool { return !slices.Contains(s.targets, t) }))
 	for _, e := range endpoints {
 		if s.settings == nil || isPlaceholder(e) {
 			continue

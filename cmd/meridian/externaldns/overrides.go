@@ -60,7 +60,7 @@ func (all overrides) withLive(live []api.Endpoint) overrides {
 		if e.Status != "Enabled" {
 			out[e.Name] = disabled
 		} else if slices.ContainsFunc(e.Settings, isShare) {
-			out[e.Name] = restricted
+			out[e.Name] = max(out[e.Name], restricted)
 		}
 	}
 	return out
@@ -81,7 +81,7 @@ func (o owner) holdAdditions(current, next []object, all overrides) []object {
 		if !all.servesIPv6(current) {
 			return overridden
 		}
-	case len(overridden) < 2: // an only endpoint would have the main name
+	case len(overridden) < 2: // the override is meant for one address
 	case len(free) == 0 && len(current) > 1: // an operator has taken out every address
 		return overridden
 	case len(overridden) == len(next):
@@ -104,6 +104,7 @@ func (s service) reportHeld(endpoints []object, found problems) {
 	}
 	inUse := slices.DeleteFunc(slices.Clone(endpoints), isPlaceholder)
 	if names != nil && !slices.Equal(sortedTargets(inUse), slices.Sorted(slices.Values(s.targets))) {
-		found[reasonHeld] = "addresses are kept or left out until these endpoints are enabled: " + configs.Listed(names)
+		found[reasonHeld] = "addresses are kept or left out while these endpoints have overrides (see meridian status): " +
+			configs.Listed(names)
 	}
 }

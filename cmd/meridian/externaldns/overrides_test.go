@@ -88,7 +88,8 @@ func TestOverridesSurviveRollbacksAndRestarts(t *testing.T) {
 func TestOtherAddressesAreServed(t *testing.T) {
 	checkHistories(t, func(t *rapid.T, o owner, s service, before, after object) {
 		own := o.endpoints(before)
-		allOverridden := len(own) > 1 && len(slices.DeleteFunc(own, s.overrides.covers)) == 0
+		allOverridden := len(own) > 1 && len(servedTargets(o, before, s.overrides)) == 0 &&
+			find(own, "name", o.mainName()+vacant) == nil
 		if allOverridden || s.overrides[o.mainName()] != noOverride {
 			return
 		}
@@ -107,6 +108,15 @@ func TestMissingAddressesAreReported(t *testing.T) {
 		o.desired(after, s, found)
 		if want := !slices.Equal(sortedTargets(o.inUse(after)), s.targets); want != (found[reasonHeld] != "") {
 			t.Fatalf("got the problems %v for %v, want held: %t", found, after, want)
+		}
+	})
+}
+
+// If an override hid the IPv6 addresses of a cluster, the others would withdraw theirs.
+func TestOverridesDoNotHideIPv6(t *testing.T) {
+	checkHistories(t, func(t *rapid.T, _ owner, s service, _, after object) {
+		if slices.ContainsFunc(s.targets, isIPv6) && (owner{"eu", "eu"}).clusterWithoutIPv6(after) != "" {
+			t.Fatalf("got %v, want an IPv6 address", after)
 		}
 	})
 }

@@ -18,6 +18,9 @@ import (
 	"meridian/routing"
 )
 
+// stagingTime lets the nodes forget the health status of a name before it is used again. See edit.stage.
+const stagingTime = 2 * time.Second
+
 // Options configures a Provider.
 type Options struct {
 	Client   *client.Client
@@ -147,46 +150,50 @@ func (p *Provider) apply(ctx context.Context, c *changes) error {
 	if slices.ContainsFunc(c.Create, func(r record) bool { return r.Labels["owner"] != "" }) {
 		return errors.New("ExternalDNS must run with --registry=noop, because Meridian does not store its ownership records")
 	}
-	for {
-		err := p.applyOnce(ctx, c)
-		kind := client.KindOf(err)
-		if kind != api.Precondition && kind != api.TooMany {
+	for unstaging := false; ; {
+		staged, err := p.applyOnce(ctx, c)
+		pause := 250 * time.Millisecond
+		if kind := client.KindOf(err); staged && !unstaging {
+			unstaging, pause = true, stagingTime
+		} else if kind != api.Precondition && kind != api.TooMany {
 			return err
 		}
 		select {
 		case <-ctx.Done():
 			return err
-		case <-time.After(250 * time.Millisecond):
+		case <-time.After(pause):
 		}
 	}
 }
 
-func (p *Provider) applyOnce(ctx context.Context, c *changes) error {
+// applyOnce makes one attempt, and reports whether it has staged a target.
+func (p *Provider) applyOnce(ctx context.Context, c *changes) (staged bool, err error) {
 	s, err := p.read(ctx)
 	if err != nil {
-		return err
+		return false, err
 	}
 	if err := p.readWildcards(ctx, s, c.Create); err != nil {
-		return err
+		return false, err
 	}
 	edits := p.editsFor(s, c)
 	if err := p.guard(ctx, s, edits); err != nil {
-		return err
+		return false, err
 	}
 	if err := p.submit(ctx, s, edits); err != nil {
-		return err
+		return false, err
 	}
 	var failed []string
 	for _, e := range edits {
 		p.reporter.set(e.host, e.found)
+		staged = staged || e.staged && e.found[reasonRejected] == ""
 		if e.found.blocking() {
 			failed = append(failed, e.host)
 		}
 	}
 	if failed != nil {
-		return fmt.Errorf("the changes of %s were not fully applied", configs.Listed(failed))
+		return staged, fmt.Errorf("the changes of %s were not fully applied", configs.Listed(failed))
 	}
-	return nil
+	return staged, nil
 }
 
 // editsFor returns an edit for each host name in the changes.

@@ -28,7 +28,7 @@ func (s service) request() string { return fmt.Sprint(s.targets, s.settings) }
 
 // record counts a successful write.
 func (all writes) record(o owner, e *edit, now time.Time) {
-	if e.found[reasonContested] != "" {
+	if e.found[reasonContested] != "" || e.staged {
 		return
 	}
 	targets := sortedTargets(o.inUse(e.next))
