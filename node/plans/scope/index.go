@@ -186,6 +186,9 @@ func (x *Index) Owns(profiles []string, subject string) bool {
 		name, _, _ = strings.Cut(name, "/")
 		return x.owns(profiles, x.profile(name))
 	case "target":
+		if _, inPlan := x.targets[name]; !inPlan && strings.Count(name, "/") == 1 { // an override outlives its endpoint
+			return x.Owns(profiles, "endpoint/"+name)
+		}
 		return x.owns(profiles, profile.named(x.targets[name]))
 	case "api":
 		return x.owns(profiles, api.named(name))
