@@ -70,4 +70,13 @@ func TestExternalDNSAfterRollback(t *testing.T) {
 	t.Log("neither does the loss of the endpoint")
 	r.command(t, "endpoint", "delete", "a"+name)
 	us.change(t, "create", "a:held", webhookRecord("a", inUS+" "+first))
+
+	t.Log("a team can remove such an override, but only its own")
+	r.command(t, "endpoint", "delete", "a"+name)
+	r.command(t, "health", "force", "a"+name, "auto", "--token", token)
+	us.change(t, "create", "", webhookRecord("a", inUS+" "+first))
+	awaitAnswer(t, startTime, r.at(), "A a.gtm.test +subnet="+groups()[0], inUS)
+	if got, _ := cli(t, r.server(), "health", "force", "e"+name, "auto", "--token", token); !strings.Contains(got, "not permit") {
+		t.Errorf("got %q, want a refusal", got)
+	}
 }

@@ -15,7 +15,7 @@ import (
 //	external-dns.CLUSTER.ipv6    the only IPv6 address of a dual-stack cluster, whichever that is
 //	external-dns.CLUSTER.TARGET  one of several targets
 //
-// A name with an override is used whenever it can apply, so rollbacks and restarts do not end an override.
+// A target gets the name with the strictest override, so rollbacks and restarts do not end an override.
 
 func (o owner) mainName() string { return endpointPrefix + o.cluster }
 
@@ -50,7 +50,7 @@ func (o owner) keepsIPv6Name(existing []object, s service) bool {
 }
 
 // assignFamily names the targets of one address family. While the name for a single target has an override,
-// it keeps one target, and the others are left out.
+// it keeps one target, and the others are left out unless their own overrides are stricter.
 func (o owner) assignFamily(single string, targets []string, existing []object, all overrides) map[string]string {
 	out := map[string]string{}
 	for _, target := range targets {
@@ -99,7 +99,7 @@ func (o owner) endpoint(name, target string, existing []object, s service) objec
 		}
 	}
 	e["name"], e["target"] = name, target
-	// A new name has no health status. If the target is online, it must not leave DNS until its next check.
+	// A new name has no health status. If the target is online, keep it in DNS while it waits for a check.
 	setServesUnchecked(e, slices.Contains(s.online, target))
 	return e
 }

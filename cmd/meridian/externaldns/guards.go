@@ -82,7 +82,7 @@ func (p *Provider) guard(ctx context.Context, s *snapshot, edits []*edit) error 
 func (e *edit) recompute(o owner, live []api.Endpoint) {
 	e.overrides = e.overrides.withLive(live)
 	for i := range live {
-		if live[i].MonitorStatus == "Online" && live[i].Target != "" {
+		if live[i].MonitorStatus == "Online" {
 			e.online = append(e.online, canonical(live[i].Target))
 		}
 	}
@@ -90,14 +90,14 @@ func (e *edit) recompute(o owner, live []api.Endpoint) {
 	e.stage(o)
 }
 
-// stage gives a target its own name if it replaces one that is online. Under the old name, it would inherit
-// that health status, and get clients before its first check. The next edit restores the name.
+// stage gives a target its own name if it replaces another. Under the old name, it would inherit
+// the old health status, and get clients before its first check. The next edit restores the name.
 func (e *edit) stage(o owner) {
 	e.staged = false
 	for _, next := range o.inUse(e.next) {
 		old := find(o.inUse(e.current.Value), "name", text(next, "name"))
 		target := text(next, "target")
-		if slices.Contains(e.online, text(old, "target")) && !slices.Contains(e.online, target) && !e.overrides.covers(next) {
+		if old != nil && text(old, "target") != target && !slices.Contains(e.online, target) && !e.overrides.covers(next) {
 			next["name"], e.staged = o.targetName(target), true
 		}
 	}

@@ -15,7 +15,8 @@ type override int
 
 const (
 	noOverride override = iota
-	restricted          // by a share or a forced health status, so it may still get clients
+	restricted          // to a share of its clients
+	forced              // to a health status, up or down
 	disabled
 )
 
@@ -35,7 +36,7 @@ func (all overrides) servesIPv6(endpoints []object) bool {
 func (s *snapshot) readOverrides(status []api.Problem) {
 	s.overrides = map[string]overrides{}
 	kinds := map[string]override{
-		catalogue.SwitchedOff: disabled, catalogue.PartlyDrained: restricted, catalogue.VerdictForced: restricted,
+		catalogue.SwitchedOff: disabled, catalogue.PartlyDrained: restricted, catalogue.VerdictForced: forced,
 	}
 	for i := range status {
 		kind, path, _ := strings.Cut(status[i].Subject, "/")
@@ -82,7 +83,7 @@ func (o owner) holdAdditions(current, next []object, all overrides) []object {
 			return overridden
 		}
 	case len(overridden) < 2: // the override is meant for one address
-	case len(free) == 0 && len(current) > 1: // an operator has taken out every address
+	case len(free) == 0 && len(current) > 1: // every address has an override
 		return overridden
 	case len(overridden) == len(next):
 		for _, target := range targetsOf(free) {

@@ -47,6 +47,7 @@ func TestOverridesSurviveAnyChanges(t *testing.T) {
 func checkHistories(t *testing.T, check func(t *rapid.T, o owner, s service, before, after object)) {
 	o := owner{"us", "us"}
 	rapid.Check(t, func(t *rapid.T) {
+		kinds := rapid.SampledFrom([]override{noOverride, noOverride, restricted, forced, disabled})
 		plans, all := []object{nil}, overrides{}
 		for range 10 {
 			s, before := drawService(t), rapid.SampledFrom(plans).Draw(t, "plan")
@@ -54,7 +55,7 @@ func checkHistories(t *testing.T, check func(t *rapid.T, o owner, s service, bef
 			after := synchronize(t, o, before, s)
 			check(t, o, s, before, after)
 			for _, e := range o.inUse(after) {
-				all[text(e, "name")] = rapid.SampledFrom([]override{noOverride, noOverride, restricted, disabled}).Draw(t, "override")
+				all[text(e, "name")] = kinds.Draw(t, "override")
 			}
 			plans = append(plans, after)
 		}

@@ -26,7 +26,7 @@ type write struct {
 // request identifies what Kubernetes asks for.
 func (s service) request() string { return fmt.Sprint(s.targets, s.settings) }
 
-// record counts a successful write.
+// record counts a successful write. A staged one is left out, because the rename that follows it is counted.
 func (all writes) record(o owner, e *edit, now time.Time) {
 	if e.found[reasonContested] != "" || e.staged {
 		return
