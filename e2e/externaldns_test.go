@@ -254,6 +254,10 @@ func TestExternalDNSWithOtherWriters(t *testing.T) {
 	p.change(t, "delete", "a:held", webhookRecord("a", first+" "+second))
 	expect("a", enabled, "127.0.9.5")
 	p.change(t, "updateNew", "", webhookRecord("a", second))
+	if got := (webhookExchange{Route: "GET /metrics"}).sendTo(t, p.status).Response; bytes.Contains(got, []byte(`"held"`)) {
+		t.Errorf("got the metrics\n%s\nwant nothing held, because the plan has exactly the listed address", got)
+	}
+	expect("a", "", second, "127.0.9.5")
 	expect("a", enabled, "127.0.9.5")
 	p.change(t, "updateNew", "a:held", webhookRecord("a", first))
 	expect("a", enabled, first, "127.0.9.5")

@@ -15,8 +15,8 @@ type override int
 
 const (
 	noOverride override = iota
-	restricted          // to a share of its clients
-	forced              // to a health status, up or down
+	restricted          // disabled for a share of its clients
+	forced              // its health status is forced up or down
 	disabled
 )
 
@@ -52,7 +52,7 @@ func (s *snapshot) readOverrides(status []api.Problem) {
 	}
 }
 
-// withLive adds what the status omits: endpoints that the plan disables, and shares in a disabled location.
+// withLive adds the overrides that the endpoints show. It also counts those that the plan disables.
 func (all overrides) withLive(live []api.Endpoint) overrides {
 	out := overrides{}
 	maps.Copy(out, all)
@@ -72,6 +72,7 @@ func isShare(s api.Setting) bool {
 }
 
 // holdAdditions removes from next the endpoints that would return a cluster to service.
+// If only overridden ones remain because Kubernetes has removed the others, it adds the vacant placeholder.
 func (o owner) holdAdditions(current, next []object, all overrides) []object {
 	free := slices.DeleteFunc(slices.Clone(current), func(e object) bool {
 		return text(e, "name") == o.mainName()+unusedIPv6 || all.covers(e) && !isPlaceholder(e)

@@ -17,7 +17,7 @@ type edit struct {
 	service
 	current api.Resource // the zero value if the profile does not exist
 	next    object       // nil deletes the profile
-	staged  bool         // see stage
+	staged  bool         // a target has a temporary name; see stage
 	found   problems
 }
 
