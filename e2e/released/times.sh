@@ -16,6 +16,7 @@ move_times() {
   local f
   # Traffic peaks last for a day, and have their times in the data.
   [ ! -e "$1/peaks.current" ] || set_times_to_now "$1/peaks.current"
+  for f in "$1"/sign-ins.*; do [ ! -e "$f" ] || move_sign_ins "$f"; done
   for f in "$1"/*.current "$1"/*.previous; do move_save_time "$f"; done
   for f in "$1"/history/*/*.*; do [ ! -e "$f" ] || move_segment "$f"; done
 }
@@ -40,12 +41,35 @@ print_hex() {
   printf %b "$escaped"
 }
 
+# move_sign_ins FILE moves the start of each session by whole days, because a session lasts for a week at most.
+# Records are signed (cluster/record.go), so this signs them again. All must have been written by westus2-1.
+move_sign_ins() {
+  local data at length record
+  local start=01067369676e696e # the format and the kind, "signin"
+  # The seed of the identity becomes an Ed25519 key in PKCS #8.
+  print_hex 302e020100300506032b657004220420 > "$nodes/author.der"
+  tail -c 32 "$nodes/data-westus2-1/identity.current" >> "$nodes/author.der"
+  data=$(LC_ALL=C sed "s/\"created\":\"${recorded_date}T/\"created\":\"${history_date}T/g" "$1" | to_hex)
+  # After the header and the format, each message has a length of two bytes, an age and a record (cluster/export.go).
+  for ((at = 2 * 61; at < ${#data}; at += 4 + length)); do
+    length=$((2 * (0x${data:at:2} - 128 + 128 * 0x${data:at+2:2})))
+    record=${data:at+4:length-128} record=$start${record#*"$start"}
+    { printf 'meridian record\0\10meridian'; print_hex "$record"; } > "$nodes/payload"
+    data=${data:0:at+4+length-128}$(
+      openssl pkeyutl -sign -rawin -keyform DER -inkey "$nodes/author.der" -in "$nodes/payload" | to_hex
+    )${data:at+4+length}
+  done
+  print_hex "$data" > "$1"
+}
+
+to_hex() { od -An -v -tx1 | tr -d ' \n'; }
+
 # move_segment FILE moves the times in the name and the records of a history file (segmentlog/doc.go).
 move_segment() {
   local author start end length micros=$((history_shift * 1000000))
   IFS=. read -r author start end length _ <<< "${1##*/}"
   gzip -dcf "$1" | awk -v by="$history_shift" '{printf "%.0f%s\n", substr($0, 1, 10) + by, substr($0, 11)}' |
-    sed "s/\"at\":\"${recorded_date}T/\"at\":\"${history_date}T/" > "$nodes/payload"
+    sed -E "s/(\"(at|began)\":\")${recorded_date}T/\1${history_date}T/g" > "$nodes/payload"
   rm "$1"
   if [ "$end" = log ]; then
     cp "$nodes/payload" "${1%/*}/$author.$((start + micros)).log"

@@ -10,6 +10,10 @@ readers+=(terraform_records)
 # and partly returned. They are on the date to which times.sh has moved the history.
 since=${history_date}T16:33:00Z until=${history_date}T16:35:20Z
 moments="16:34:30 16:34:43 16:34:49"
+# The periods of the first events of the node alone, of the failed requests, and of the summary.
+alone_since=${history_date}T16:32:00Z
+incident_period=(--since "${history_date}T16:34:21Z" --until "${history_date}T16:34:49Z")
+summary_period=(--since "${history_date}T12:00:00Z" --until "${history_date}T16:37:30Z")
 
 # tally prints each distinct line once, after the number of nodes that gave it.
 tally() { LC_ALL=C sort | uniq -c | sed 's/^ *//'; }
@@ -28,7 +32,7 @@ timeline() {
     ask "$n" events --since "$since" --until "$until" -o json |
       jq -c '.events[] | {at: .at[11:], kind, subject, by, profiles, locations}'
   done | tally > "$1/events.txt"
-  ask alone events --since "${history_date}T16:32:00Z" --until "$since" -o json |
+  ask alone events --since "$alone_since" --until "$since" -o json |
     jq -c '.events[] | {at: .at[11:], kind, subject}' >> "$1/events.txt"
 }
 
@@ -50,10 +54,10 @@ past_answers() {
 incident_report() {
   local n counts='def counts: {requests, counted, estimated, failed};'
   for n in $cluster; do
-    ask "$n" report --since "${history_date}T16:34:21Z" --until "${history_date}T16:34:49Z" -o json | jq -c "$counts"'
+    ask "$n" report "${incident_period[@]}" -o json | jq -c "$counts"'
       (.failures | counts), (.profiles[] | {profile, answers} + counts), (.actions[] | {kind, by, location}),
       (.incidents[] | {locations, millisecondOfDay: (.from % 86400000), length: (.to - .from)} + (.failures | counts))'
-    ask "$n" report --since "${history_date}T12:00:00Z" --until "${history_date}T16:37:30Z" --profile pay -o json |
+    ask "$n" report "${summary_period[@]}" --profile pay -o json |
       jq -c "$counts"'{summary: (.failures | counts)}'
   done | tally > "$1/incident-report.txt"
 }

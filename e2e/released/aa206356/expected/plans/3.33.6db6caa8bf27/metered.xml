@@ -1,0 +1,6 @@
+<policies>
+  <inbound>
+    <base />
+    <quota calls="3" renewal-period="0" />
+  </inbound>
+</policies>
