@@ -69,17 +69,19 @@ func compare(got results, recordings []recording, allowed []difference) []string
 		part  string // a pattern or a release
 	}
 	used := map[use]bool{}
-	isAllowed := func(request string, old recording) bool {
+	// Every entry that accepts a difference is used. Entries begin to overlap when a correction is released,
+	// because those without Want then accept its result too.
+	isAllowed := func(request string, old recording) (accepted bool) {
 		for i, d := range allowed {
 			for _, pattern := range d.Requests {
 				matches, _ := path.Match(pattern, request)
 				if matches && d.accepts(request, got[request], old, recordings) {
 					used[use{i, pattern}], used[use{i, old.version}] = true, true
-					return true
+					accepted = true
 				}
 			}
 		}
-		return false
+		return accepted
 	}
 
 	var problems []string
@@ -118,6 +120,7 @@ func TestCompare(t *testing.T) {
 	}
 	wasWrong := entry("0.1.0", "a/b")
 	wasWrong[0].Was = []string{"wrong"}
+	overlapping := append(entry("0.1.0", "a/*"), entry("0.1.0", "a/b", "new")...)
 	for _, c := range []struct {
 		name    string
 		got     results
@@ -132,6 +135,7 @@ func TestCompare(t *testing.T) {
 		{"wanted result", results{"a/b": "third"}, entry("0.1.0 0.2.0", "a/b", "third"), ""},
 		{"other result", results{"a/b": "fourth"}, entry("0.1.0 0.2.0", "a/b", "third"), "a/b differs"},
 		{"other old result", results{"a/b": "new"}, wasWrong, "a/b differs from 0.1.0"},
+		{"overlapping entries", results{"a/b": "new"}, overlapping, ""},
 		{"unused pattern", results{"a/b": "new"}, entry("0.1.0", "a/b a/c"), "differences.yaml: a/c"},
 		{"unused release", results{"a/b": "new"}, entry("0.1.0 0.2.0", "a/b"), "differences.yaml: 0.2.0"},
 		{"not recorded", results{"a/b": "new", "c": "new"}, entry("0.1.0", "a/b"), "the recording of 0.1.0"},
