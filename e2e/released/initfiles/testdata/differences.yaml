@@ -1,0 +1,134 @@
+# The differences from the recordings that are allowed. There are two kinds:
+#
+#   breaks    The command line has lost its meaning, and init is not corrected yet.
+#   accepted  The change is intended, and the command line still sets up the service that it asks for.
+#
+# "changes" holds lines as the test prints them: "FILE SETTING: OLD -> NEW". In "commands" and "changes",
+# * matches any text. Every release, command and change of an entry must match a difference.
+
+breaks:
+  - reason: >-
+      Not corrected yet. --routing-method Priority gave a plain Priority profile. Since 0.5.0 it also turns on
+      singleActive, unless --tied-to-region no is given.
+    releases: [0.2.0, 0.3.0, 0.4.0]
+    commands: [dns-priority, gateways-priority]
+    changes:
+      - "service.yaml Plan.Profiles[www].SingleActive: unset -> true"
+      - "service.yaml FailoverDelays.www: unset -> 10s"
+      - "service.yaml PoolHealth*: unset -> *"
+  - reason: >-
+      Not corrected yet. Because of singleActive, a location without backends is left out of a Priority profile,
+      and the other locations get a health check of their backends.
+    releases: [0.3.0, 0.4.0]
+    commands: [gateways-priority]
+    changes:
+      - "service.yaml Plan.Profiles[www].Endpoints: [westus2 westeurope japaneast] -> [westus2 westeurope]"
+      - "service.yaml Plan.Profiles[www].Endpoints[japaneast].*: * -> unset"
+      - "service.yaml Plan.Profiles[www].Endpoints[*].OwnHealth: unset -> true"
+      - "service.yaml Switches.Endpoints: *"
+      - "service.yaml Monitors: * -> [*/backends]"
+      - "service.yaml Monitors[www/*/backends].*: unset -> *"
+
+accepted:
+  # Since 0.5.0
+  - reason: Gateways fail over faster with a shorter TTL. Steering still waits 30 s for clients that ignore it.
+    releases: [0.3.0, 0.4.0]
+    commands: &public-gateways [gateways-acme, gateways-priority, gateways-weighted-certificate, kubernetes-gateways]
+    changes:
+      - "service.yaml Plan.Profiles[*].TTL: 30 -> 10"
+      - "values-*.yaml plan.maxTTL: 30 -> 10"
+      - "service.yaml ClientCacheTimes.www: unset -> 30s"
+      - "service.yaml Monitors[@*].Target.Check.Timeout: 5s -> 3s"
+  - reason: A gateway that is suspected to have failed is probed more often.
+    releases: [0.3.0, 0.4.0]
+    commands: [gateways-*, kubernetes-gateways]
+    changes:
+      - "service.yaml Monitors[@*].Target.Check.FastInterval: 500ms -> 250ms"
+      - "service.yaml Monitors[@*].Target.Check.FastInterval: unset -> 250ms"
+  - reason: A stopping gateway waits for clients that still use its address.
+    releases: [0.3.0, 0.4.0]
+    commands: *public-gateways
+    changes:
+      - "*.yaml Gateway.Limits.LateRequests: unset -> 1m0s"
+      - "values-*.yaml gateway.lateRequestTimeout: unset -> 60"
+  - reason: Fast probes are limited, so that they do not overload a server that has many targets.
+    releases: [0.2.0, 0.3.0, 0.4.0]
+    commands: ["*"]
+    changes: ["*Probe.LimitFastProbes: unset -> true"]
+  - reason: A team's token cannot set a TTL that would delay restarts and DNSSEC key rollovers.
+    releases: [0.2.0, 0.3.0, 0.4.0]
+    commands: ["*"]
+    changes: ["service.yaml MaxTeamTTL: unset -> 120"]
+  - reason: The audit log names callers on the Unix socket, lists all nodes, and has space for their copies.
+    releases: [0.2.0, 0.3.0, 0.4.0]
+    commands: [dns-*, gateways-*]
+    changes:
+      - "*.yaml Admin.SocketNames: unset -> true"
+      - "*.yaml Admin.MergedAudit: unset -> true"
+      - "*.yaml History.AuditBytes: unset -> 134217728"
+
+  # Since 0.4.0
+  - reason: Steering moves traffic away from errors, hangs and overload.
+    releases: [0.2.0, 0.3.0]
+    commands: ["*"]
+    changes: ["service.yaml Plan.Profiles[*].Steering: unset -> apply"]
+  - reason: A target that is suspected to have failed is probed more often.
+    releases: [0.2.0, 0.3.0]
+    commands: [dns-*, kubernetes-dns]
+    changes: ["service.yaml Monitors[*].Target.Check.FastInterval: unset -> 500ms"]
+  - reason: The other name servers are no longer references, because they fail with their region.
+    releases: [0.2.0, 0.3.0]
+    commands: [dns-ipv6-hostnames, dns-priority, gateways-*, kubernetes-gateways]
+    changes: ["*Probe.References: * -> unset"]
+  - reason: The other name servers are no longer added to the server of --reference.
+    releases: [0.2.0, 0.3.0]
+    commands: [dns-weighted-nat]
+    changes: ["*.yaml Probe.References: [192.0.2.53:53 *] -> [192.0.2.53:53]"]
+  - reason: The generated certificate also covers further services in the zone, and the direct names of locations.
+    releases: [0.3.0]
+    commands: [gateways-local, gateways-weighted-certificate, kubernetes-gateways]
+    changes:
+      - "generated.crt for *.gtm.example.com: unset -> valid"
+
+  # Since 0.3.0
+  - reason: Nodes serve the dashboard and the admin API on the loopback address, and require a token there.
+    releases: [0.2.0]
+    commands: [dns-*]
+    changes:
+      - "*.yaml Admin.Listen: unset -> 127.0.0.1:8053"
+      - "*.yaml Admin.AuthRequired: unset -> true"
+  - reason: Clients are routed by measured latency where it is known.
+    releases: [0.2.0]
+    commands: [dns-*]
+    changes:
+      - "service.yaml Learning.Mode: observe -> apply"
+      - "service.yaml Plan.Exploration: unset -> 0.02"
+  - reason: A single node needs a secrets key to enable DNSSEC.
+    releases: [0.2.0]
+    commands: [dns-single-node]
+    changes:
+      - "secrets.key: unset -> -rw-------"
+      - "node.yaml SecretsKeyFile: unset -> secrets.key"
+  - reason: >-
+      If a target was a host name or a location had no target, the targets were external endpoints, which could
+      not be disabled or drilled by location. They are now the gateways of locations, so the endpoint westus2-1
+      is named westus2, and each location has DNS names of its own.
+    releases: [0.2.0]
+    commands: [dns-ipv6-hostnames]
+    changes:
+      - "service.yaml Plan.Profiles[www].Endpoints*"
+      - "service.yaml Plan.Profiles[www-*]*: unset -> *"
+      - "service.yaml Plan.Profiles[*.node]*: unset -> *"
+      - "service.yaml Plan.Profiles: [www] -> [www *]"
+      - "service.yaml Plan.Locations*"
+      - "service.yaml Monitors*"
+      - "service.yaml Places*"
+      - "service.yaml Switches.*"
+      - "service.yaml Uses: *"
+      - "service.yaml Derived.*: unset -> true"
+      - "service.yaml Gateways*: unset -> *"
+      - "service.yaml Hosts.*: unset -> *"
+      - "service.yaml Names.japaneast: unset -> japaneast"
+      - "service.yaml Regions*: unset -> *"
+      - "service.yaml Zones[0].Profiles.*: unset -> *"
+      - "service.yaml MinEnabledLocations: unset -> 1"
