@@ -2,6 +2,7 @@ package cache
 
 import (
 	"context"
+	"iter"
 	"path"
 	"sync"
 	"sync/atomic"
@@ -20,13 +21,24 @@ type item struct {
 	expires time.Time
 }
 
+// itemTable is the part of an otter.Cache that memoryStorage uses. A field of the generic type itself
+// would make every package that imports this one, directly or not, compile otter again.
+type itemTable interface {
+	GetIfPresent(key string) (item, bool)
+	Compute(key string, update func(old item, found bool) (item, otter.ComputeOp)) (item, bool)
+	Invalidate(key string) (item, bool)
+	Keys() iter.Seq[string]
+	WeightedSize() uint64
+	StopAllGoroutines() bool
+}
+
 // memoryStorage is the internal store. The first write creates the table, because it comes
 // with a timer that a node without caching should not have.
 type memoryStorage struct {
 	limit int64
 	now   func() time.Time
 	once  sync.Once
-	table atomic.Pointer[otter.Cache[string, item]]
+	table atomic.Value // holds an itemTable
 }
 
 func (m *memoryStorage) create() {
@@ -38,8 +50,14 @@ func (m *memoryStorage) create() {
 	}))
 }
 
+// items returns the table, or nil if it has not been created.
+func (m *memoryStorage) items() itemTable {
+	t, _ := m.table.Load().(itemTable)
+	return t
+}
+
 func (m *memoryStorage) get(_ context.Context, key string) []byte {
-	if t := m.table.Load(); t != nil {
+	if t := m.items(); t != nil {
 		if it, ok := t.GetIfPresent(key); ok && m.now().Before(it.expires) {
 			return it.data
 		}
@@ -49,7 +67,7 @@ func (m *memoryStorage) get(_ context.Context, key string) []byte {
 
 func (m *memoryStorage) set(_ context.Context, key string, data []byte, ttl time.Duration, when condition) (written bool) {
 	m.once.Do(m.create)
-	t, now := m.table.Load(), m.now()
+	t, now := m.items(), m.now()
 	if t == nil { // it was closed before its first use
 		return false
 	}
@@ -63,14 +81,14 @@ func (m *memoryStorage) set(_ context.Context, key string, data []byte, ttl time
 }
 
 func (m *memoryStorage) remove(_ context.Context, key string) error {
-	if t := m.table.Load(); t != nil {
+	if t := m.items(); t != nil {
 		t.Invalidate(key)
 	}
 	return nil
 }
 
 func (m *memoryStorage) purge(pattern string) (removed int) {
-	t := m.table.Load()
+	t := m.items()
 	if t == nil {
 		return 0
 	}
@@ -91,7 +109,7 @@ func matches(pattern, key string) bool {
 }
 
 func (m *memoryStorage) used() uint64 {
-	if t := m.table.Load(); t != nil {
+	if t := m.items(); t != nil {
 		return t.WeightedSize()
 	}
 	return 0
@@ -99,7 +117,7 @@ func (m *memoryStorage) used() uint64 {
 
 func (m *memoryStorage) close() {
 	m.once.Do(func() {})
-	if t := m.table.Load(); t != nil {
+	if t := m.items(); t != nil {
 		t.StopAllGoroutines()
 	}
 }
