@@ -43,7 +43,8 @@ func layers() []layer {
 		{path: "internal/certfile", allow: []string{"internal/text/textfile"}},
 		{path: "internal/loglimit"},
 		{path: "internal/outlier"},
-		{path: "internal/panics"}, // every package that is not pure may import this and the next four
+		{path: "internal/panics"}, // every package that is not pure may import this and the next five
+		{path: "internal/random"},
 		{path: "internal/redact"},
 		{path: "internal/backoff"},
 		{path: "internal/lru"},
@@ -70,6 +71,7 @@ func layers() []layer {
 		{path: "gateway", allow: []string{"internal/network/arrivals", "routing", "internal/bufpool", "internal/outlier"}},
 		{path: "gateway/accesslog", allow: []string{"internal/bufpool"}},
 		{path: "gateway/clientconn", allow: []string{"internal/bufpool", "internal/network/arrivals", "internal/network/rawio"}},
+		{path: "gateway/gatewayconfig"},
 		{path: "gateway/headers"},
 		{path: "gateway/peerlink"},
 		{path: "gateway/servercert", allow: []string{"internal/certfile"}},
@@ -94,7 +96,7 @@ func layers() []layer {
 		{path: "cluster", allow: []string{"internal/network/tcp", "internal/loglimit"}},
 		{path: "cluster/..."},
 		{path: "internal/drill", allow: []string{"routing", "cluster/intent", "internal/text/calendar"}},
-		{path: "configs", allow: []string{"routing", "internal/text/textfile", "internal/text/textfile/pasted", "internal/text/duration", "internal/text/calendar", "internal/network/dnswire", "dnsserver", "routing/geo", "healthprobe", "internal/drill", "internal/autoscale", "internal/autoscale/driver", "gateway", "gateway/policy", "gateway/pipeline", "gateway/backend", "gateway/backend/breaker", "gateway/mtls", "internal/certfile", "gateway/policy/identity"}},
+		{path: "configs", allow: []string{"routing", "internal/text/textfile", "internal/text/textfile/pasted", "internal/text/duration", "internal/text/calendar", "internal/network/dnswire", "dnsserver/dnsconfig", "routing/geo", "healthprobe", "internal/drill", "internal/autoscale", "internal/autoscale/driver", "gateway/gatewayconfig", "gateway/policy", "gateway/pipeline", "gateway/backend", "gateway/backend/breaker", "gateway/mtls", "internal/certfile", "gateway/policy/identity"}},
 		{path: "configs/dnsimport/route53", allow: []string{"configs/importing", "routing", "routing/geo", "internal/network/dnswire", "internal/text/textfile", "internal/text/shorten"}},
 		{path: "configs/...", allow: []string{"configs/dnsimport/route53", "configs/importing", "routing", "internal/network/dnswire", "gateway/policy", "internal/autoscale", "internal/text/textfile/pasted", "internal/text/shorten"}},
 		{path: "configs/importing", allow: []string{"internal/text/shorten"}},
@@ -124,7 +126,7 @@ func layers() []layer {
 			"node/support/problems", "node/support/statefile", "routing",
 		}},
 		{path: "node/active/election", allow: []string{"routing"}, pure: true},
-		{path: "node/current", allow: []string{"node/active/election", "admin/api", "cluster/intent", "configs", "dnsserver", "gateway", "gateway/backend", "gateway/pipeline", "gateway/policy/expr", "healthprobe", "internal/drill", "internal/network/dnswire", "internal/network/resolver", "routing", "routing/geo", "routing/geo/rtt", "routing/steering"}},
+		{path: "node/current", allow: []string{"node/active/election", "admin/api", "cluster/intent", "configs", "dnsserver", "gateway/gatewayconfig", "gateway/backend", "gateway/pipeline", "gateway/policy/expr", "healthprobe", "internal/drill", "internal/network/dnswire", "internal/network/resolver", "routing", "routing/geo", "routing/geo/rtt", "routing/steering"}},
 		{path: "node/current/publisher", allow: []string{"admin/api", "cluster/intent", "configs", "dnsserver", "healthprobe", "internal/drill", "internal/network/dnswire", "internal/network/resolver", "node/current", "node/current/safety", "node/support/lifecycle", "routing", "routing/geo", "routing/geo/rtt", "routing/steering"}},
 		{path: "node/current/safety", allow: []string{"admin/api", "cluster/intent", "configs", "dnsserver", "node/current", "routing", "routing/geo", "routing/geo/rtt"}},
 		{path: "node/dns/challenges", allow: []string{"admin/api", "cluster", "cluster/intent", "dnsserver", "internal/network/dnswire", "internal/text/duration", "node/current", "node/current/publisher", "node/members/nodereport", "node/replica"}},
@@ -276,7 +278,7 @@ func layers() []layer {
 		{path: "e2e/bench/...", allow: []string{"node", "configs", "admin/client", "admin/api", "internal/network/dnswire", "routing/geo", "routing/geo/rtt", "routing", "routing/forecast", "routing/steering", "internal/outlier"}},
 		{path: "internal/arch"},
 		{path: "internal/licenses"},
-		{path: "internal/testing/simnet"},
+		{path: "internal/testing/simnet", allow: []string{"internal/testing/seedtest"}},
 		{path: "internal/testing/dnstest"},
 		{path: "internal/testing/leaktest"},
 		{path: "internal/testing/fieldtest"},
@@ -285,6 +287,8 @@ func layers() []layer {
 		{path: "internal/testing/kubetest"},
 		{path: "internal/testing/clocktest"},
 		{path: "internal/testing/longtest"},
+		{path: "internal/testing/seedtest"},
+		{path: "internal/testing/sourcetest"},
 		{path: "internal/testing/envtest"},
 		{path: "internal/testing/hosttest"},
 		{path: "internal/testing/panictest"},
@@ -346,7 +350,9 @@ func isTestSupport(dir string) bool {
 
 // mayImport reports whether the package in dir may import the one in target.
 func (l layer) mayImport(dir, target string) bool {
-	if slices.Contains([]string{"internal/panics", "internal/redact", "internal/backoff", "internal/lru", "internal/filewatch"}, target) {
+	if slices.Contains([]string{
+		"internal/panics", "internal/random", "internal/redact", "internal/backoff", "internal/lru", "internal/filewatch",
+	}, target) {
 		return !l.pure
 	}
 	if target == catalogueDir {

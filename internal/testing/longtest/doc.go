@@ -1,5 +1,5 @@
-// Package longtest marks CPU-heavy tests that add no concurrency coverage. The race detector makes
-// them ten to twenty times slower, so `make race` skips them and `make unit` runs them.
+// Package longtest marks the tests that `make test` leaves to `make check`. Both `make test` and
+// `make race` pass -short.
 //
 // It imports no other package of this module.
 package longtest

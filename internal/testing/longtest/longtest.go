@@ -2,10 +2,20 @@ package longtest
 
 import "testing"
 
-// Mark skips the test if -short is given.
+// Mark skips the test if -short is given. It is for CPU-bound tests that add no concurrency coverage,
+// because the race detector makes them ten to twenty times slower.
 func Mark(t *testing.T) {
 	t.Helper()
 	if testing.Short() {
 		t.Skip("skipping a long test in short mode")
+	}
+}
+
+// MarkUnlessRace is like Mark, but the test still runs under the race detector. It is for load tests,
+// and for others that take long and have concurrency.
+func MarkUnlessRace(t *testing.T) {
+	t.Helper()
+	if !raceEnabled {
+		Mark(t)
 	}
 }
