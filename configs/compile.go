@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"meridian/dnsserver"
+	"meridian/dnsserver/dnsconfig"
 	"meridian/internal/network/dnswire"
 	"meridian/routing"
 )
@@ -66,8 +66,8 @@ func (b *Bundle) Compile(o Options) (*Service, error) {
 		doc: &b.doc, bundle: b, r: &r, options: o,
 		out: &Service{
 			Hash: b.Hash, Plan: &routing.Plan{}, BackendSecrets: map[string][]string{}, Names: routing.LocationNames{},
-			HTTPS:         map[routing.EndpointID]dnsserver.ServiceBinding{},
-			LocationHTTPS: map[routing.LocationName]dnsserver.ServiceBinding{},
+			HTTPS:         map[routing.EndpointID]dnsconfig.ServiceBinding{},
+			LocationHTTPS: map[routing.LocationName]dnsconfig.ServiceBinding{},
 		},
 		places:         map[routing.LocationName]int{},
 		byName:         map[routing.ProfileName]int{},

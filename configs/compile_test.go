@@ -11,7 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"meridian/configs"
-	"meridian/dnsserver"
+	"meridian/dnsserver/dnsconfig"
 	"meridian/healthprobe"
 	"meridian/internal/network/dnswire"
 	"meridian/routing"
@@ -243,7 +243,7 @@ profiles: [{name: a.b, trafficRoutingMethod: Weighted, endpoints: [{name: x, tar
 	if got := own.Profiles["api.contoso.com."]; own.Origin != "api.contoso.com." || got != routing.ProfileID(gateway) {
 		t.Errorf("zone of a host name: got %s with profile %d; want api.contoso.com. with %d", own.Origin, got, gateway)
 	}
-	servers := []dnsserver.NameServer{
+	servers := []dnsconfig.NameServer{
 		{Name: "ns1.gtm.example.com.", Addresses: []netip.Addr{netip.MustParseAddr("203.0.113.10")}}, {Name: "ns2.example.net."},
 	}
 	for _, z := range s.Zones {

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"meridian/dnsserver"
+	"meridian/dnsserver/dnsconfig"
 	"meridian/internal/network/dnswire"
 )
 
@@ -46,7 +46,7 @@ func (c *compiler) dnssec() {
 }
 
 // nestedZone checks that a zone is signed like the served zone around it, if there is one.
-func (c *compiler) nestedZone(zone *dnsserver.Zone, list *path) {
+func (c *compiler) nestedZone(zone *dnsconfig.Zone, list *path) {
 	outer := c.zoneOf(zone.Origin.Parent())
 	if outer == nil || c.out.DNSSECOf(outer.Origin).Enabled == zone.Signed {
 		return
@@ -66,7 +66,7 @@ const maxForeignKeys = 8
 
 // foreignKeys moves a zone's DNSKEY records to Service.ForeignKeys, because they are served in
 // one set with the zone's own keys.
-func (c *compiler) foreignKeys(zone *dnsserver.Zone) {
+func (c *compiler) foreignKeys(zone *dnsconfig.Zone) {
 	var keys []dnswire.Record
 	zone.Records = slices.DeleteFunc(zone.Records, func(r dnswire.Record) bool {
 		if r.KeyAlgorithm() != "" {
@@ -118,5 +118,5 @@ func (s *Service) DNSSECOf(origin dnswire.Name) DNSSEC {
 
 // SignsAnyZone reports whether DNSSEC is enabled for at least one zone.
 func (s *Service) SignsAnyZone() bool {
-	return slices.ContainsFunc(s.Zones, func(z dnsserver.Zone) bool { return z.Signed })
+	return slices.ContainsFunc(s.Zones, func(z dnsconfig.Zone) bool { return z.Signed })
 }

@@ -1,7 +1,7 @@
 package configs
 
 import (
-	"meridian/dnsserver"
+	"meridian/dnsserver/dnsconfig"
 	"meridian/internal/network/dnswire"
 	"meridian/routing"
 )
@@ -15,7 +15,7 @@ type hostname struct {
 }
 
 // readHostnames converts the names outside the main zone, and adds their zones.
-func (c *compiler) readHostnames(servers []dnsserver.NameServer) {
+func (c *compiler) readHostnames(servers []dnsconfig.NameServer) {
 	taken := map[string]int{}
 	for i := range c.doc.Hostnames {
 		d, p := &c.doc.Hostnames[i], top("hostnames").item(i)
@@ -44,7 +44,7 @@ func (c *compiler) readHostnames(servers []dnsserver.NameServer) {
 	}
 }
 
-func (c *compiler) checkGlue(origin dnswire.Name, servers []dnsserver.NameServer, p *path) {
+func (c *compiler) checkGlue(origin dnswire.Name, servers []dnsconfig.NameServer, p *path) {
 	for _, s := range servers {
 		if len(s.Addresses) == 0 && s.Name.IsSubdomainOf(origin) {
 			c.r.fail(p.key("name"), "name server %s is inside this zone, so it needs glue records; list 1 to 16 addresses for it under nameServers", s.Name)

@@ -3,7 +3,7 @@ package configs
 import (
 	"slices"
 
-	"meridian/dnsserver"
+	"meridian/dnsserver/dnsconfig"
 	"meridian/routing"
 )
 
@@ -64,15 +64,15 @@ func (c *compiler) httpsRecords() {
 
 // bindingOf returns the record data for the chosen gateways, if they all offer TLS with known
 // protocols on the same port.
-func bindingOf(gateways []*Gateway, chosen func(*Gateway) bool) (b dnsserver.ServiceBinding, ok bool) {
+func bindingOf(gateways []*Gateway, chosen func(*Gateway) bool) (b dnsconfig.ServiceBinding, ok bool) {
 	for _, g := range gateways {
 		if !chosen(g) {
 			continue
 		}
 		if !g.TLS || len(g.ALPN) == 0 || ok && b.Port != g.Port {
-			return dnsserver.ServiceBinding{}, false
+			return dnsconfig.ServiceBinding{}, false
 		}
-		b, ok = dnsserver.ServiceBinding{ALPN: g.ALPN, Port: g.Port}, true
+		b, ok = dnsconfig.ServiceBinding{ALPN: g.ALPN, Port: g.Port}, true
 	}
 	return b, ok
 }

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"meridian/dnsserver"
-	"meridian/gateway"
+	"meridian/dnsserver/dnsconfig"
+	"meridian/gateway/gatewayconfig"
 	"meridian/gateway/policy/identity"
 	"meridian/internal/autoscale/driver"
 	"meridian/internal/network/dnswire"
@@ -68,8 +68,8 @@ type NodeDNS struct {
 	Advertise        []netip.Addr // public addresses behind NAT
 	NSID             string       // NSID (RFC 5001) in answers; default: the node's name
 	CookieSecretFile string       // secrets for DNS cookies (RFC 9018); if empty, a random secret is stored in DataDir
-	TCP              dnsserver.Limits
-	RateLimit        dnsserver.RateLimit
+	TCP              dnsconfig.Limits
+	RateLimit        dnsconfig.RateLimit
 	QueryLog         *NodeQueryLog // nil if disabled
 
 	SignaturesPerSecond int // 0 selects the default
@@ -133,8 +133,8 @@ type NodeGateway struct {
 	Advertise []netip.Addr      // up to 8 unmapped addresses for DNS answers
 	Backend   *url.URL          // default backend for requests that match no API; nil if there is none
 	Direct    []netip.Prefix    // clients that may use the direct names
-	Limits    gateway.Limits
-	Redirect  gateway.Redirect
+	Limits    gatewayconfig.Limits
+	Redirect  gatewayconfig.Redirect
 
 	AdvertiseHost    dnswire.Name // set instead of Advertise
 	AdvertisePort    int          // 0 selects the port of the listener or the Service

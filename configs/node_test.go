@@ -9,7 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"meridian/configs"
-	"meridian/dnsserver"
+	"meridian/dnsserver/dnsconfig"
 )
 
 func TestNodeDefaults(t *testing.T) {
@@ -24,8 +24,8 @@ func TestNodeDefaults(t *testing.T) {
 		Roles: configs.Roles{DNS: true, Probe: true, Admin: true}, DataDir: "/var/lib/meridian",
 		DNS: configs.NodeDNS{
 			Listen: []string{"0.0.0.0:53", "[::]:53"}, NSID: "west-1",
-			TCP:       dnsserver.Limits{Connections: 1000, PerSource: 64, Queries: 10000, IdleTimeout: 10 * time.Second},
-			RateLimit: dnsserver.RateLimit{Answers: 1000},
+			TCP:       dnsconfig.Limits{Connections: 1000, PerSource: 64, Queries: 10000, IdleTimeout: 10 * time.Second},
+			RateLimit: dnsconfig.RateLimit{Answers: 1000},
 		},
 		Admin:      configs.NodeAdmin{Listen: "127.0.0.1:8053"},
 		Log:        configs.NodeLog{Level: slog.LevelInfo, Format: "text"},
@@ -70,8 +70,8 @@ service: ../service.yaml
 		Name: "a-b", Location: "tokyodc", Display: "Tokyo DC", Roles: configs.Roles{DNS: true, Admin: true}, DataDir: "conf/state",
 		DNS: configs.NodeDNS{
 			Listen: []string{"127.0.1.1:5300", ":53"}, NSID: "x", CookieSecretFile: "conf/keys/cookie",
-			TCP:       dnsserver.Limits{Connections: 7, PerSource: 6, Queries: 5, IdleTimeout: time.Minute},
-			RateLimit: dnsserver.RateLimit{Off: true, Answers: 4},
+			TCP:       dnsconfig.Limits{Connections: 7, PerSource: 6, Queries: 5, IdleTimeout: time.Minute},
+			RateLimit: dnsconfig.RateLimit{Off: true, Answers: 4},
 		},
 		Probe: configs.NodeProbe{LimitFastProbes: true, References: []netip.AddrPort{
 			netip.MustParseAddrPort("192.0.2.53:5353"), netip.MustParseAddrPort("[2001:db8::53]:53"),

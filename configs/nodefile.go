@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"meridian/dnsserver"
+	"meridian/dnsserver/dnsconfig"
 	"meridian/routing"
 	"meridian/routing/geo"
 )
@@ -158,7 +158,7 @@ func (c *nodeCompiler) dns(node string) NodeDNS {
 		Advertise:        distinctAddrs(c.r, d.Advertise, p.key("advertise")),
 		NSID:             cmp.Or(d.NSID, node),
 		CookieSecretFile: c.file(d.CookieSecretFile),
-		TCP: dnsserver.Limits{
+		TCP: dnsconfig.Limits{
 			Connections: cmp.Or(d.TCP.MaxConnections, 1000),
 			PerSource:   cmp.Or(d.TCP.MaxConnectionsPerClient, 64),
 			Queries:     cmp.Or(d.TCP.MaxQueriesPerConnection, 10_000),
@@ -166,7 +166,7 @@ func (c *nodeCompiler) dns(node string) NodeDNS {
 		},
 		QueryLog:            c.queryLog(),
 		SignaturesPerSecond: d.SignaturesPerSecond,
-		RateLimit: dnsserver.RateLimit{
+		RateLimit: dnsconfig.RateLimit{
 			Off:     !orDefault(d.RateLimit.Enabled, true),
 			Answers: cmp.Or(d.RateLimit.ResponsesPerSecond, 1000),
 		},

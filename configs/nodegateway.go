@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"meridian/gateway"
+	"meridian/gateway/gatewayconfig"
 )
 
 // configured reports whether the section sets any key other than peer and backends.allow.
@@ -63,7 +63,7 @@ func (c *nodeCompiler) gateway(role bool, allowed []netip.Prefix) *NodeGateway {
 }
 
 // redirect converts the settings of the redirect from HTTP to HTTPS.
-func (c *nodeCompiler) redirect(d *GatewaySection, p *path) gateway.Redirect {
+func (c *nodeCompiler) redirect(d *GatewaySection, p *path) gatewayconfig.Redirect {
 	hasTLS := slices.ContainsFunc(d.Listen, func(l ListenerSection) bool { return l.TLS })
 	switch {
 	case !d.RedirectToHTTPS && d.RedirectPort != 0:
@@ -72,7 +72,7 @@ func (c *nodeCompiler) redirect(d *GatewaySection, p *path) gateway.Redirect {
 		c.r.fail(p.key("redirectToHttps"), "would redirect every request, because this gateway never receives HTTPS; "+
 			"add a listener with tls: true, or list the load balancer that terminates TLS under trustedProxies")
 	}
-	return gateway.Redirect{Enabled: d.RedirectToHTTPS, Port: d.RedirectPort}
+	return gatewayconfig.Redirect{Enabled: d.RedirectToHTTPS, Port: d.RedirectPort}
 }
 
 // listeners compiles gateway.listen.
@@ -130,8 +130,8 @@ func (c *nodeCompiler) keyPair(d *ListenerSection, p *path) *KeyPair {
 	return &KeyPair{Certificate: c.file(d.Certificate), Key: c.file(d.Key)}
 }
 
-func (c *nodeCompiler) gatewayLimits(d *GatewayLimitsSection, p *path) gateway.Limits {
-	return gateway.Limits{
+func (c *nodeCompiler) gatewayLimits(d *GatewayLimitsSection, p *path) gatewayconfig.Limits {
+	return gatewayconfig.Limits{
 		Connections: cmp.Or(d.MaxConnections, 10_000),
 		HeaderBytes: cmp.Or(d.MaxHeaderBytes, 64<<10),
 		Header:      c.timeout(d.HeaderTimeout, 10*time.Second, 5*time.Minute, p.key("headerTimeout")),

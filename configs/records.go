@@ -7,7 +7,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"meridian/dnsserver"
+	"meridian/dnsserver/dnsconfig"
 	"meridian/internal/network/dnswire"
 	"meridian/routing"
 )
@@ -91,11 +91,11 @@ const maxMinimum = 86400
 
 // checkRecordConflicts reports static records that conflict with a profile or a name
 // server of the same name.
-func (c *compiler) checkRecordConflicts(zone *dnsserver.Zone) {
+func (c *compiler) checkRecordConflicts(zone *dnsconfig.Zone) {
 	for i := range zone.Records {
 		rec, kind := &zone.Records[i], dnswire.TypeName(zone.Records[i].Type)
 		id, dynamic := zone.Profiles[rec.Name]
-		server := slices.ContainsFunc(zone.NameServers, func(s dnsserver.NameServer) bool { return s.Name == rec.Name })
+		server := slices.ContainsFunc(zone.NameServers, func(s dnsconfig.NameServer) bool { return s.Name == rec.Name })
 		switch {
 		case kind == "NS" && rec.Name == zone.Origin: // already reported by dnswire
 		case dynamic && (isProfileType(kind) || c.answersCNAME(id)):
@@ -114,7 +114,7 @@ func (c *compiler) answersCNAME(id routing.ProfileID) bool {
 
 // checkDelegations reports profiles below a delegated name, because resolvers would
 // send their queries elsewhere. Each delegation is reported once.
-func (c *compiler) checkDelegations(zone *dnsserver.Zone) {
+func (c *compiler) checkDelegations(zone *dnsconfig.Zone) {
 	cuts := map[dnswire.Name]*dnswire.Record{}
 	for i := range zone.Records {
 		if zone.Records[i].Type == dnswire.TypeNS {
@@ -187,7 +187,7 @@ type wildcard struct {
 
 // warnShadowedWildcards warns about names that a wildcard does not match only because
 // records exist at or below them (RFC 4592 §2.2.1).
-func (c *compiler) warnShadowedWildcards(zone *dnsserver.Zone) {
+func (c *compiler) warnShadowedWildcards(zone *dnsconfig.Zone) {
 	if !slices.ContainsFunc(zone.Records, func(r dnswire.Record) bool { return r.Name.IsWildcard() }) &&
 		!slices.ContainsFunc(slices.Collect(maps.Keys(zone.Profiles)), dnswire.Name.IsWildcard) {
 		return
@@ -200,7 +200,7 @@ func (c *compiler) warnShadowedWildcards(zone *dnsserver.Zone) {
 // wildcardChecker holds the wildcards of a zone and the names that exist in it.
 type wildcardChecker struct {
 	*compiler
-	zone      *dnsserver.Zone
+	zone      *dnsconfig.Zone
 	wildcards map[dnswire.Name]*wildcard // by the wildcard's parent name
 	holds     map[dnswire.Name]bool      // names that have records; true if one is an address or a delegation
 	reported  map[dnswire.Name]bool

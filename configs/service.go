@@ -5,7 +5,7 @@ import (
 	"net/url"
 	"time"
 
-	"meridian/dnsserver"
+	"meridian/dnsserver/dnsconfig"
 	"meridian/gateway/backend"
 	"meridian/gateway/mtls"
 	"meridian/gateway/pipeline"
@@ -38,12 +38,12 @@ type Service struct {
 	Gateways []Gateway             // listed gateways in document order, then registered ones sorted by name
 	Monitors []Monitor             // probe targets
 
-	Zones      []dnsserver.Zone                                // the service's zone first, then hostnames with dns: zone
-	UpdateKeys []dnsserver.Key                                 // keys of DNS updates, in the order of the document
+	Zones      []dnsconfig.Zone                                // the service's zone first, then hostnames with dns: zone
+	UpdateKeys []dnsconfig.Key                                 // keys of DNS updates, in the order of the document
 	Aliases    []dnswire.Name                                  // hostnames with dns: cname, in their order
-	HTTPS      map[routing.EndpointID]dnsserver.ServiceBinding // HTTPS record data for endpoints whose gateways all use TLS
+	HTTPS      map[routing.EndpointID]dnsconfig.ServiceBinding // HTTPS record data for endpoints whose gateways all use TLS
 
-	LocationHTTPS map[routing.LocationName]dnsserver.ServiceBinding // the same for locations
+	LocationHTTPS map[routing.LocationName]dnsconfig.ServiceBinding // the same for locations
 
 	DNSSEC     DNSSEC                  // the defaults; use DNSSECOf for Enabled and DeleteDS
 	ZoneDNSSEC map[dnswire.Name]DNSSEC // the zones that have their own settings

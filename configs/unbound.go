@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"meridian/dnsserver"
+	"meridian/dnsserver/dnsconfig"
 	"meridian/internal/network/dnswire"
 	"meridian/routing"
 )
@@ -141,11 +141,11 @@ func (l *locator) hasUnplaced(name routing.ProfileName) bool {
 
 // listRecords lists the static records that point at a gateway or a direct name.
 // Name servers are left out, because a disabled location keeps answering DNS.
-func (l *locator) listRecords(zone *dnsserver.Zone) {
+func (l *locator) listRecords(zone *dnsconfig.Zone) {
 	for i := range zone.Records {
 		r := &zone.Records[i]
 		location := l.recordIn(r)
-		if location == "" || slices.ContainsFunc(zone.NameServers, func(s dnsserver.NameServer) bool { return s.Name == r.Name }) {
+		if location == "" || slices.ContainsFunc(zone.NameServers, func(s dnsconfig.NameServer) bool { return s.Name == r.Name }) {
 			continue
 		}
 		u := Unbound{

@@ -3,7 +3,7 @@ package configs
 import (
 	"encoding/base64"
 
-	"meridian/dnsserver"
+	"meridian/dnsserver/dnsconfig"
 	"meridian/internal/network/dnswire"
 )
 
@@ -16,7 +16,7 @@ func (c *compiler) updates() {
 	taken := map[string]int{}
 	for i := range c.doc.Updates {
 		d, p := &c.doc.Updates[i], top("updates").item(i)
-		key := dnsserver.Key{Name: parsed(c.r, d.Key, p.key("key"), dnswire.ParseHostName)}
+		key := dnsconfig.Key{Name: parsed(c.r, d.Key, p.key("key"), dnswire.ParseHostName)}
 		c.r.unique(taken, string(key.Name), i, p.key("key"), "%s is already the key name of updates[%d]; key names must be unique", quote(d.Key))
 		value := c.secret(d.Secret, p.key("secret"))
 		if c.options.Secret != nil && (c.options.Missing == nil || !c.options.Missing(d.Secret)) {

@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"meridian/dnsserver"
+	"meridian/dnsserver/dnsconfig"
 	"meridian/internal/network/dnswire"
 	"meridian/routing"
 )
@@ -40,13 +40,13 @@ func (c *compiler) zones() {
 	c.nodeNames(&c.out.Zones[0])
 }
 
-func (c *compiler) addZone(origin dnswire.Name, servers []dnsserver.NameServer) {
+func (c *compiler) addZone(origin dnswire.Name, servers []dnsconfig.NameServer) {
 	c.zoneAt[origin] = len(c.out.Zones)
-	c.out.Zones = append(c.out.Zones, dnsserver.Zone{Origin: origin, NameServers: servers, Profiles: map[dnswire.Name]routing.ProfileID{}})
+	c.out.Zones = append(c.out.Zones, dnsconfig.Zone{Origin: origin, NameServers: servers, Profiles: map[dnswire.Name]routing.ProfileID{}})
 }
 
 // zoneOf returns the innermost served zone that contains a name, or nil if there is none.
-func (c *compiler) zoneOf(name dnswire.Name) *dnsserver.Zone {
+func (c *compiler) zoneOf(name dnswire.Name) *dnsconfig.Zone {
 	for ; name != "" && name != dnswire.Root; name = name.Parent() {
 		if at, ok := c.zoneAt[name]; ok {
 			return &c.out.Zones[at]
@@ -77,9 +77,9 @@ func (c *compiler) placeProfile(id routing.ProfileID) {
 
 // nameServers converts the zone's name servers; those inside the zone need
 // glue.
-func (c *compiler) nameServers() []dnsserver.NameServer {
+func (c *compiler) nameServers() []dnsconfig.NameServer {
 	list := top("nameServers")
-	var out []dnsserver.NameServer
+	var out []dnsconfig.NameServer
 	taken := map[string]int{}
 	for i, d := range c.doc.NameServers {
 		p := list.item(i)
@@ -91,7 +91,7 @@ func (c *compiler) nameServers() []dnsserver.NameServer {
 		if len(d.Addresses) == 0 && c.zone != "" && name.IsSubdomainOf(c.zone) {
 			c.r.fail(p.key("addresses"), "%s is inside the zone, so the parent zone needs glue records for it; list 1 to 16 addresses", quote(d.Name))
 		}
-		out = append(out, dnsserver.NameServer{Name: name, Addresses: distinctAddrs(c.r, d.Addresses, p.key("addresses"))})
+		out = append(out, dnsconfig.NameServer{Name: name, Addresses: distinctAddrs(c.r, d.Addresses, p.key("addresses"))})
 	}
 	switch len(c.doc.NameServers) {
 	case 0:
@@ -176,7 +176,7 @@ func (c *compiler) zoneTime(z *ZoneTime, least, most string, p *path) uint32 {
 // nodeNames adds the names of registered gateways to the zone. If the document already
 // uses such a name, it only warns, because a registration must not make the document
 // invalid.
-func (c *compiler) nodeNames(zone *dnsserver.Zone) {
+func (c *compiler) nodeNames(zone *dnsconfig.Zone) {
 	if len(c.options.Gateways) == 0 {
 		return
 	}
@@ -202,7 +202,7 @@ func (c *compiler) nodeNames(zone *dnsserver.Zone) {
 
 // otherNames returns the names that a node's name must not use. taken holds the names
 // of name servers, conflicting records and targets, and cuts holds the delegated names.
-func (c *compiler) otherNames(zone *dnsserver.Zone, nodes map[dnswire.Name]int) (taken, cuts map[dnswire.Name]bool) {
+func (c *compiler) otherNames(zone *dnsconfig.Zone, nodes map[dnswire.Name]int) (taken, cuts map[dnswire.Name]bool) {
 	taken, cuts = map[dnswire.Name]bool{}, map[dnswire.Name]bool{}
 	for _, s := range zone.NameServers {
 		taken[s.Name] = true

@@ -6,7 +6,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"meridian/dnsserver"
+	"meridian/dnsserver/dnsconfig"
 	"meridian/internal/network/dnswire"
 )
 
@@ -14,7 +14,7 @@ const steered = `profiles: [{name: contoso, trafficRoutingMethod: Priority, endp
 `
 
 // recordsOf lists the records of a zone as "name type".
-func recordsOf(z *dnsserver.Zone) []string {
+func recordsOf(z *dnsconfig.Zone) []string {
 	var out []string
 	for _, r := range z.Records {
 		out = append(out, r.Name.String()+" "+dnswire.TypeName(r.Type))

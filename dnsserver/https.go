@@ -19,7 +19,7 @@ const (
 
 const httpsPort = 443
 
-func (b ServiceBinding) port() uint16 { return cmp.Or(b.Port, httpsPort) }
+func portOf(b ServiceBinding) uint16 { return cmp.Or(b.Port, httpsPort) }
 
 // binding holds the data of an HTTPS record in parts, so that a reply can include hints
 // for only the families that the profile serves.
@@ -41,8 +41,8 @@ func newBinding(set routing.AnswerSet, c *Content) *binding {
 	}
 	b := &binding{head: []byte{0, 1, 0}} // ServiceMode, priority 1, target: the owner itself
 	b.head = appendParam(b.head, keyALPN, alpn)
-	if shared.port() != httpsPort {
-		b.head = appendParam(b.head, keyPort, binary.BigEndian.AppendUint16(nil, shared.port()))
+	if portOf(shared) != httpsPort {
+		b.head = appendParam(b.head, keyPort, binary.BigEndian.AppendUint16(nil, portOf(shared)))
 	}
 	b.hints[routing.IPv4] = appendHints(keyIPv4Hint, set.IPv4)
 	b.hints[routing.IPv6] = appendHints(keyIPv6Hint, set.IPv6)
@@ -57,7 +57,7 @@ func sharedBinding(set routing.AnswerSet, c *Content) (shared ServiceBinding, ok
 	}
 	for i, e := range set.Endpoints {
 		b, known := c.HTTPS[e]
-		if !known || i > 0 && (b.port() != shared.port() || !slices.Equal(b.ALPN, shared.ALPN)) {
+		if !known || i > 0 && (portOf(b) != portOf(shared) || !slices.Equal(b.ALPN, shared.ALPN)) {
 			return ServiceBinding{}, false
 		}
 		shared = b

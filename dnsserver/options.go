@@ -12,7 +12,19 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"meridian/dnsserver/dnsconfig"
 	"meridian/internal/network/dnswire"
+	"meridian/internal/random"
+)
+
+// These types are declared in dnsconfig, so that configs does not depend on the server.
+type (
+	Zone           = dnsconfig.Zone
+	NameServer     = dnsconfig.NameServer
+	ServiceBinding = dnsconfig.ServiceBinding
+	Key            = dnsconfig.Key
+	Limits         = dnsconfig.Limits
+	RateLimit      = dnsconfig.RateLimit
 )
 
 // Options configure a Server.
@@ -47,17 +59,8 @@ type Options struct {
 	// SignaturesPerSecond limits the DNSSEC signatures for names that do not exist or match
 	// a wildcard. The default is 2500 per core.
 	SignaturesPerSecond int
-}
 
-// Limits bound the resources that clients can use. Zero values are defaults.
-type Limits struct {
-	Sockets       int           // UDP sockets per address, 1 to 256; default one per core
-	Connections   int           // total TCP connections, reduced if file descriptors are scarce; default 1024
-	PerSource     int           // TCP connections per /24 or /56; default 64
-	Queries       int           // per TCP connection; default 10,000
-	IdleTimeout   time.Duration // time allowed for a complete query to arrive; default 10s
-	WriteTimeout  time.Duration // time allowed for a client to read a reply; default 5s
-	ReceiveBuffer int           // bytes per UDP socket, subject to the system limit; default 4 MiB
+	Random random.Source // used only by Respond; may be nil
 }
 
 const (

@@ -8,20 +8,6 @@ import (
 	"time"
 )
 
-// RateLimit bounds the replies to one network over UDP, so that forged queries
-// cannot be turned into a flood (response rate limiting). Networks are /24 and
-// /56; each kind of reply (positive, no data, no such name, referral, error)
-// has its own limit. Clients with a valid cookie and clients over TCP have
-// proved their address and are not limited.
-type RateLimit struct {
-	Off     bool
-	Answers int // positive answers and referrals per second; default 1000
-	Denials int // negative answers and errors per second; default 250
-	Slots   int // networks tracked at a time, rounded up to a power of 2; default 131,072
-	// Exempt networks are not limited. If it is nil, loopback addresses are exempt.
-	Exempt []netip.Prefix
-}
-
 const (
 	maxRateSlots = 1 << 24
 	rateBurst    = time.Second // burst allowance of an idle network

@@ -13,6 +13,7 @@ import (
 
 	"github.com/miekg/dns"
 
+	"meridian/dnsserver/dnsconfig"
 	"meridian/internal/network/dnswire"
 	"meridian/internal/testing/clocktest"
 	"meridian/routing"
@@ -357,13 +358,13 @@ func TestSignedDataIsTheServedData(t *testing.T) {
 
 func TestLargestTTL(t *testing.T) {
 	w := newWorld(t)
-	for _, ttl := range []uint32{60, 2 * defaultNSTTL} {
+	for _, ttl := range []uint32{60, 2 * dnsconfig.DefaultNSTTL} {
 		w.content.Zones[0].Records[0].TTL = ttl
 		view, err := Build(w.content, nil)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got, want := view.LargestTTL(), max(ttl, defaultNSTTL); got != want {
+		if got, want := view.LargestTTL(), max(ttl, dnsconfig.DefaultNSTTL); got != want {
 			t.Errorf("with a record of TTL %d: got %d, want %d", ttl, got, want)
 		}
 	}

@@ -28,6 +28,7 @@ func (w *worker) answerUDP(dst, query []byte, from netip.AddrPort, now time.Time
 func (s *Server) Respond(query []byte, from netip.Addr) []byte {
 	w := s.pool.Get().(*worker)
 	defer s.pool.Put(w)
+	w.rng.Seed(s.options.Random.Uint64(), s.options.Random.Uint64()) // so that the reply does not depend on the worker
 	return w.respond(nil, query, Peer{from, UDP}, time.Now())
 }
 

@@ -10,13 +10,6 @@ import (
 	"meridian/internal/network/dnswire"
 )
 
-// Key is a TSIG key (RFC 8945) and the names that it may update.
-type Key struct {
-	Name   dnswire.Name
-	Secret string            // in base64; empty if this server cannot read the secret
-	Names  []dnswire.Pattern // names that the key may change; empty allows all
-}
-
 // TextEdit is a change of one text at a name.
 type TextEdit struct {
 	Text

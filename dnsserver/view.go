@@ -1,11 +1,9 @@
 package dnsserver
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"net/netip"
-	"slices"
 	"sync/atomic"
 	"time"
 
@@ -50,57 +48,8 @@ type Lifetime interface {
 	Left(f routing.Family, now time.Time) uint32
 }
 
-// Zone is a zone for which the server is authoritative.
-type Zone struct {
-	Origin      dnswire.Name
-	NameServers []NameServer
-	Records     []dnswire.Record // static; as dnswire.ParseRecords returns them: no SOA, no NS at the apex
-	// Profiles maps absolute names at or below Origin to the profiles answered
-	// there.
-	Profiles map[dnswire.Name]routing.ProfileID
-	Serial   uint32      // of the SOA record; also what ZONEVERSION shows
-	SOA      dnswire.SOA // zero fields: hostmaster below Origin, and our default timers
-	// Signed is set if the plan enables DNSSEC. Answers depend only on Content.ZoneKeys.
-	Signed        bool
-	NameServerTTL uint32 // 0 for the default
-}
-
-// NSTTL returns the TTL of the zone's NS records and of its name servers' addresses.
-func (z Zone) NSTTL() uint32 { return cmp.Or(z.NameServerTTL, defaultNSTTL) }
-
-// ChangedRecords returns the static records that the zones of another plan may lack. Successive plans share
-// their unchanged records, so few are left after a small edit.
-func (z Zone) ChangedRecords(others []Zone) []dnswire.Record {
-	i := slices.IndexFunc(others, func(o Zone) bool { return o.Origin == z.Origin })
-	if i < 0 {
-		return z.Records
-	}
-	own, other := z.Records, others[i].Records
-	for len(own) > 0 && len(other) > 0 && own[0].RR == other[0].RR {
-		own, other = own[1:], other[1:]
-	}
-	for len(own) > 0 && len(other) > 0 && own[len(own)-1].RR == other[len(other)-1].RR {
-		own, other = own[:len(own)-1], other[:len(other)-1]
-	}
-	return own
-}
-
-// NameServer is one of a zone's name servers. Its addresses are published if
-// its name lies in the zone.
-type NameServer struct {
-	Name      dnswire.Name
-	Addresses []netip.Addr
-}
-
-// ServiceBinding is how an endpoint offers TLS (RFC 9460).
-type ServiceBinding struct {
-	ALPN []string // "h2", "http/1.1"; at least one
-	Port uint16   // 0 and 443 are left out of the record
-}
-
 // Times to live, in seconds.
 const (
-	defaultNSTTL  = 86400
 	minSOATTL     = 5
 	maxSOATTL     = 30
 	clientSOATTL  = 10 // longest for a negative answer that depends on the client

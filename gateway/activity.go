@@ -2,7 +2,6 @@ package gateway
 
 import (
 	"context"
-	"math/rand/v2"
 	"net/http"
 	"time"
 
@@ -40,7 +39,7 @@ func (g *Gateway) WithActivity(r Route, host string) Route {
 func (g *Gateway) Refresh(r *Route) {
 	facts, peers := r.Activity.Facts()
 	r.Decision, r.Nodes = r.Decision.WithActivity(facts), nil
-	for _, i := range rand.Perm(len(peers)) {
+	for _, i := range g.opts.Random.Perm(len(peers)) {
 		if !g.peers.Ping(peers[i].Node).Unanswered() {
 			r.Location, r.Nodes = peers[i].Location, append(r.Nodes, peers[i].Node)
 		}

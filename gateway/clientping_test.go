@@ -61,7 +61,7 @@ func (h *h2raw) ping() error {
 // case sends more bytes of them than the connection's budget for control frames.
 func TestClientPings(t *testing.T) {
 	const pingSize = 17
-	count := 5 * (clientconn.MaxOverheadNoBody + 2*Limits{}.withDefaults().HeaderBytes) / pingSize / 4
+	count := 5 * (clientconn.MaxOverheadNoBody + 2*Limits{}.WithDefaults().HeaderBytes) / pingSize / 4
 	silent := localFunc(func(r *http.Request) (*http.Response, error) {
 		body, writer := io.Pipe()
 		context.AfterFunc(r.Context(), func() { writer.Close() })

@@ -74,6 +74,7 @@ func New(o Options) (*Gateway, error) {
 	g.conns = clientconn.NewGroup(clientconn.Options{
 		Connections: o.Limits.Connections, HeaderBytes: o.Limits.HeaderBytes, Header: o.Limits.Header, Stall: o.Limits.Stall,
 		Trusted: o.Trusted, Samples: o.Samples, Backups: o.Routed.Backups, Unpin: g.unpinAt, Logger: o.Logger,
+		Random: o.Random,
 	})
 	ctx, cancel := context.WithCancel(context.Background())
 	g.cancel = cancel

@@ -10,18 +10,24 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
-	"reflect"
-	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"meridian/gateway/clientconn"
 	"meridian/gateway/disposition"
+	"meridian/gateway/gatewayconfig"
 	"meridian/gateway/mtls"
 	"meridian/gateway/record"
 	"meridian/gateway/sampling"
 	"meridian/gateway/servercert"
+	"meridian/internal/random"
 	"meridian/routing"
+)
+
+// Limits and Redirect are declared in gatewayconfig, so that configs does not depend on the server.
+type (
+	Limits   = gatewayconfig.Limits
+	Redirect = gatewayconfig.Redirect
 )
 
 // Options configures a Gateway.
@@ -113,6 +119,8 @@ type Options struct {
 	Limits     Limits
 	Logger     *slog.Logger          // nil disables logging
 	Registerer prometheus.Registerer // nil disables metrics
+
+	Random random.Source // may be nil
 }
 
 // Listener is an address on which clients connect.
@@ -140,24 +148,6 @@ type Routed struct {
 	Withdraw func(context.Context)
 }
 
-// Limits holds the limits and timeouts for clients. A zero value selects the default.
-type Limits struct {
-	Connections    int           // open connections per listener, with keep-alive disabled above 90 %; default 16384
-	HeaderBytes    int           // size of the request headers; default 64 KiB
-	Streams        int           // concurrent streams per HTTP/2 connection; default 250
-	Header         time.Duration // timeout for the TLS handshake and for the request headers; default 10 s
-	Idle           time.Duration // how long an idle connection stays open; default 2 min
-	Stall          time.Duration // how long a request body, response or tunnel write may make no progress; default 1 min
-	BodyGrace      time.Duration // time before BodyRate is enforced; default 20 s
-	BodyRate       int           // minimum bytes per second for a body with a declared length; default 500
-	Relays         int           // concurrent relayed requests, including tunnels; default 4096
-	Linger         time.Duration // how long Leave keeps relaying after the TTL has passed; default 5 s
-	LateRequests   time.Duration // how much longer it may relay while clients still arrive; default 0
-	KeepAliveGrace time.Duration // how long Shutdown waits for another request on any keep-alive connection; default 500 ms
-	Reload         time.Duration // interval between checks of the certificate files; default 2 s
-	LogRate        int           // access log lines per second above which the log is sampled; default 100
-}
-
 func (o Options) validate() error {
 	if o.Local == nil || o.Router == nil {
 		return errors.New("gateway: Local and Router are required")
@@ -170,7 +160,7 @@ func (o Options) validate() error {
 			return fmt.Errorf("gateway: listener %q uses TLS, but no certificate is configured", l.Address)
 		}
 	}
-	return o.Limits.validate()
+	return o.Limits.Validate()
 }
 
 func (o Options) withDefaults() Options {
@@ -189,7 +179,7 @@ func (o Options) withDefaults() Options {
 	if o.PeerOf == nil {
 		o.PeerOf = func(net.Conn) string { return "" }
 	}
-	o.Limits = o.Limits.withDefaults()
+	o.Limits = o.Limits.WithDefaults()
 	return o
 }
 
@@ -198,37 +188,3 @@ type noPeers struct{}
 
 // RelayTransport implements Peers.
 func (noPeers) RelayTransport(string) http.RoundTripper { return nil }
-
-func (l Limits) validate() error {
-	all := reflect.ValueOf(l)
-	for i := range all.NumField() {
-		if n := all.Field(i).Int(); n < 0 {
-			return fmt.Errorf("gateway: limit %s is %d, but must be positive, or 0 for the default", all.Type().Field(i).Name, n)
-		}
-	}
-	return nil
-}
-
-func (l Limits) withDefaults() Limits {
-	all, defaults := reflect.ValueOf(&l).Elem(), reflect.ValueOf(Limits{
-		Connections:    16384,
-		HeaderBytes:    64 << 10,
-		Streams:        250,
-		Header:         10 * time.Second,
-		Idle:           2 * time.Minute,
-		Stall:          time.Minute,
-		BodyGrace:      20 * time.Second,
-		BodyRate:       500,
-		Relays:         4096,
-		Linger:         5 * time.Second,
-		KeepAliveGrace: 500 * time.Millisecond,
-		Reload:         2 * time.Second,
-		LogRate:        100,
-	})
-	for i := range all.NumField() {
-		if all.Field(i).IsZero() {
-			all.Field(i).Set(defaults.Field(i))
-		}
-	}
-	return l
-}

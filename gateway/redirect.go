@@ -12,12 +12,6 @@ import (
 	"meridian/gateway/stats"
 )
 
-// Redirect configures the redirect from HTTP to HTTPS.
-type Redirect struct {
-	Enabled bool
-	Port    int // the port that clients are sent to; if 0, the gateway derives it
-}
-
 // httpsPort is the default port of HTTPS.
 const httpsPort = 443
 

@@ -3,13 +3,14 @@ package gateway
 import (
 	"net/http"
 
+	"meridian/gateway/gatewayconfig"
 	"meridian/gateway/stats"
 )
 
 // The status paths. StatusPath is reserved, whereas StatusPathShort works only as long
 // as no API uses it.
 const (
-	StatusPath      = "/status-0123456789abcdef"
+	StatusPath      = gatewayconfig.StatusPath
 	StatusPathShort = "/status"
 )
 

@@ -75,7 +75,7 @@ func New(o Options) (*Backends, error) {
 		activity: map[activityKey]*activitySample{},
 	}
 	n := &counters{}
-	b.adhoc = adhocOrigins{counts: n, circuit: newCircuit("", nil, n, nil)}
+	b.adhoc = adhocOrigins{counts: n, circuit: newCircuit("", nil, n, nil, nil)}
 	b.current.Store(&Set{owner: b})
 	b.metrics = newCollector(b)
 	if o.Registerer != nil {

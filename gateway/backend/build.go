@@ -75,7 +75,7 @@ func (b *Backends) newEndpoint(cfg Backend, roots rootPools, before, next shared
 		location: reuseOrCreate(cfg.Region, before.locations, next.locations, func() *location { return &location{} }),
 		origin:   reuseOrCreate(identity, before.origins, next.origins, func() *origin { return b.newOrigin(dial, cfg, n) }),
 		circuit: reuseOrCreate(circuitKey, before.circuits, next.circuits, func() *circuit {
-			return newCircuit(cfg.Name, cfg.Breaker, n, b.options.Changed)
+			return newCircuit(cfg.Name, cfg.Breaker, n, b.options.Changed, b.options.Random)
 		}),
 	}
 	e.location.set(cfg.Region, b.locations)
@@ -114,7 +114,7 @@ func (b *Backends) newOrigin(dial dialConfig, cfg Backend, n *counters) *origin 
 		config: dial, emptyDrains: cfg.EmptyDrains, names: b.options.Names, lookupName: dial.lookupName,
 		services: b.options.Services, service: cfg.Service,
 		allowed: b.options.Allowed, open: b.options.Dial, transport: b.options.Transport,
-		log: b.options.Logger, counts: n, ejections: map[netip.AddrPort]*ejection{},
+		log: b.options.Logger, counts: n, ejections: map[netip.AddrPort]*ejection{}, random: b.options.Random,
 	}
 	o.variant = b.certificateVariants(dial, cfg, n)
 	if cfg.Resolve != "" {

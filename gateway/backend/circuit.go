@@ -1,17 +1,18 @@
 package backend
 
 import (
-	"math/rand/v2"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"meridian/gateway/backend/breaker"
+	"meridian/internal/random"
 )
 
 // circuit wraps a backend's breaker.Breaker with a lock, the operator's override and a
 // callback for state transitions.
 type circuit struct {
+	random       random.Source
 	name         string
 	rule         *breaker.Rule // nil if there is no rule, in which case only an override opens the breaker
 	onTransition func(Transition)
@@ -28,8 +29,8 @@ type circuit struct {
 	breaker *breaker.Breaker
 }
 
-func newCircuit(name string, rule *breaker.Rule, n *counters, changed func(Transition)) *circuit {
-	c := &circuit{name: name, rule: rule, onTransition: changed, counts: n}
+func newCircuit(name string, rule *breaker.Rule, n *counters, changed func(Transition), source random.Source) *circuit {
+	c := &circuit{name: name, rule: rule, onTransition: changed, counts: n, random: source}
 	r := breaker.Rule{Interval: time.Minute, TripDuration: time.Minute}
 	if rule != nil {
 		r = *rule
@@ -74,7 +75,7 @@ func (c *circuit) admit(now time.Time) (breaker.Permit, bool) {
 	}
 	draw := 0.0
 	if c.rule != nil && c.rule.HalfOpen != nil {
-		draw = rand.Float64()
+		draw = c.random.Float64()
 	}
 	c.mu.Lock()
 	t, changed := c.breaker.Advance(now)

@@ -30,7 +30,7 @@ func TestClockSet(t *testing.T) {
 		addresses(start)
 		addresses(start) // from now on Names is asked now and then
 		bad := o.current.Load().all[0].ejection
-		bad.start(start)
+		bad.start(start, nil)
 		for range budgetMinimum {
 			b.takeRetry(start)
 		}

@@ -1,11 +1,12 @@
 package backend
 
 import (
-	"math/rand/v2"
 	"net/http"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"meridian/internal/random"
 )
 
 // connPool holds the connections to one address for one HTTP version. It has a limited
@@ -54,6 +55,7 @@ func closeIdleConnections(t http.RoundTripper) {
 
 // connPools holds the current connection pool of one address for each HTTP version.
 type connPools struct {
+	random    random.Source
 	byVersion [numVersions]atomic.Pointer[connPool]
 	mu        sync.Mutex
 }
@@ -70,7 +72,7 @@ func (s *connPools) get(v httpVersion, now time.Time, connect func(httpVersion) 
 		s.mu.Unlock()
 		return old
 	}
-	p := &connPool{transport: connect(v), expires: now.Add(age*4/5 + rand.N(age*2/5+1))} // age with 20 % jitter
+	p := &connPool{transport: connect(v), expires: now.Add(age*4/5 + s.random.Duration(age*2/5+1))} // age with 20 % jitter
 	s.byVersion[v].Store(p)
 	s.mu.Unlock()
 	if old != nil {

@@ -72,7 +72,7 @@ func TestRecordsAreBounded(t *testing.T) {
 	a, b := netip.MustParseAddr("192.0.2.1"), netip.MustParseAddr("192.0.2.2")
 	see(a, b)
 	bad := o.current.Load().all[0].ejection
-	bad.start(now)
+	bad.start(now, nil)
 	see(b)
 	now = now.Add(ejectionRetention - time.Second)
 	see(a, b)

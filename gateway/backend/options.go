@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"meridian/gateway/backend/breaker"
+	"meridian/internal/random"
 )
 
 // Names resolves host names. The host is spelled as in the URL, with the prefix "dns:"
@@ -53,6 +54,8 @@ type Options struct {
 	// Dial connects to a backend address over the network "tcp" or "udp". If it is nil, a
 	// net.Dialer is used.
 	Dial func(ctx context.Context, network string, a netip.AddrPort) (net.Conn, error)
+
+	Random random.Source // may be nil
 }
 
 func (o Options) orDefaults() Options {

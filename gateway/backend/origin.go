@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"math/rand/v2"
 	"net"
 	"net/http"
 	"net/netip"
@@ -16,6 +15,7 @@ import (
 	"time"
 
 	"meridian/gateway/mtls"
+	"meridian/internal/random"
 )
 
 const (
@@ -46,6 +46,7 @@ type origin struct {
 	service     Service // if set, the addresses come from services instead of names
 	allowed     func(netip.Addr) error
 	log         *slog.Logger
+	random      random.Source
 	counts      *counters
 
 	current     atomic.Pointer[addressList]
@@ -229,7 +230,7 @@ func (o *origin) addressFor(before *addressList, at netip.AddrPort, now time.Tim
 		o.ejections[at] = record
 	}
 	record.removedAt = time.Time{}
-	return &address{addr: at, since: now, ejection: record}
+	return &address{addr: at, since: now, ejection: record, pools: connPools{random: o.random}}
 }
 
 // next picks the next address to try, or returns nil if all have been tried.
@@ -313,7 +314,7 @@ func (o *origin) recordFailure(a *address, err error, now time.Time) {
 	a.ejection.lastError, a.ejection.lastErrorAt = err.Error(), now
 	eject := !a.ejection.active(now) && o.canEject(now)
 	if eject {
-		a.ejection.start(now)
+		a.ejection.start(now, o.random)
 	}
 	o.mu.Unlock()
 	if eject {
@@ -428,10 +429,10 @@ func (e *ejection) doublings(now time.Time) int {
 
 // start ejects the address. The duration doubles with each ejection in quick
 // succession.
-func (e *ejection) start(now time.Time) {
+func (e *ejection) start(now time.Time, source random.Source) {
 	n := e.doublings(now)
 	d := min(baseEjection<<n, maxEjection)
-	d = d*4/5 + rand.N(d*2/5)
+	d = d*4/5 + source.Duration(d*2/5)
 	ends := now.Add(d)
 	e.level = min(n+1, maxDoublings)
 	e.until.Store(&ends)

@@ -13,6 +13,7 @@ import (
 	"meridian/gateway/sampling"
 	"meridian/internal/backoff"
 	"meridian/internal/network/arrivals"
+	"meridian/internal/random"
 )
 
 // Options configures a Group.
@@ -26,6 +27,8 @@ type Options struct {
 	Backups     map[netip.Addr]*Backup
 	Unpin       func(node string, id uint64) // called for each of Conn.PinnedNodes on closing; must not block
 	Logger      *slog.Logger
+
+	Random random.Source // may be nil
 }
 
 // Group holds what the listeners of a gateway share. Callers may read its counters.

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"meridian/configs"
-	"meridian/gateway"
+	"meridian/gateway/gatewayconfig"
 	"meridian/healthprobe"
 	"meridian/internal/network/dnswire"
 	"meridian/routing"
@@ -95,7 +95,7 @@ func (g *Generation) Targets() []healthprobe.Target {
 		t := g.Service.Monitors[i].Target
 		_, t.EachAddress = g.Index.flattenedName(&g.Service.Monitors[i])
 		t.Location, t.Node = g.Index.subjects[i].Near, g.Service.Monitors[i].Gateway
-		if t.Check.Gateway && deep && t.Check.Path == gateway.StatusPath {
+		if t.Check.Gateway && deep && t.Check.Path == gatewayconfig.StatusPath {
 			t.Check.Path += "?deep=1"
 		}
 		out = append(out, t)
