@@ -27,7 +27,7 @@ const (
 
 // mergeAge reconciles the record's age with that of a received copy. It reports whether the age
 // changed by at least minAgeChange.
-func (h *storedRecord[V]) mergeAge(born time.Duration, estimated bool) (changed bool) {
+func (h *storedRecord) mergeAge(born time.Duration, estimated bool) (changed bool) {
 	before := h.born
 	switch {
 	case !estimated && !h.estimated:
@@ -41,7 +41,7 @@ func (h *storedRecord[V]) mergeAge(born time.Duration, estimated bool) (changed 
 }
 
 // Estimated reports whether the age of any record is an estimate.
-func (l *Ledger[V]) Estimated() bool {
+func (l *Ledger) Estimated() bool {
 	if !l.recordType.Timed && l.recordType.Lifetime == nil {
 		return false
 	}
@@ -55,7 +55,7 @@ func (l *Ledger[V]) Estimated() bool {
 
 // ShortenDowntime reduces the estimated record ages by up to d. Import estimates ages from the
 // system clock, so call ShortenDowntime if that clock is later set back by d.
-func (l *Ledger[V]) ShortenDowntime(d time.Duration) {
+func (l *Ledger) ShortenDowntime(d time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, hs := range l.byKey {

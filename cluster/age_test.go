@@ -12,7 +12,7 @@ import (
 	"meridian/internal/testing/clocktest"
 )
 
-func ageOf(t fatal, l *Ledger[note], key string) time.Duration {
+func ageOf(t fatal, l *typedLedger[note], key string) time.Duration {
 	t.Helper()
 	es := l.Of(key)
 	if len(es) != 1 {
@@ -24,13 +24,13 @@ func ageOf(t fatal, l *Ledger[note], key string) time.Duration {
 // A record keeps its true age regardless of its route or delay.
 func TestAgeIsReplicated(t *testing.T) {
 	clocktest.Bubble(t, func(t *testing.T) {
-		a, b, c := NewLedger("test", latest()), NewLedger("test", latest()), NewLedger("test", latest())
+		a, b, c := newTypedLedger("test", latest()), newTypedLedger("test", latest()), newTypedLedger("test", latest())
 		first := write(t, a, testIdentity(t, 1), "k", 1)
 		time.Sleep(7 * time.Second)
 		merge(t, b, a.Delta(nil, 1<<20)...)
 		time.Sleep(5 * time.Second)
 		merge(t, c, b.Delta(nil, 1<<20)...)
-		for name, l := range map[string]*Ledger[note]{"a": a, "b": b, "c": c} {
+		for name, l := range map[string]*typedLedger[note]{"a": a, "b": b, "c": c} {
 			if got := ageOf(t, l, "k"); got != 12*time.Second {
 				t.Errorf("age at %s: got %v, want 12s", name, got)
 			}
@@ -54,14 +54,14 @@ func TestAgeIsReplicated(t *testing.T) {
 // A restart adds the downtime to a record's age. Setting the clock back never reduces it.
 func TestAgeSurvivesRestart(t *testing.T) {
 	clocktest.Bubble(t, func(t *testing.T) {
-		a := NewLedger("test", latest())
+		a := newTypedLedger("test", latest())
 		write(t, a, testIdentity(t, 1), "k", 1)
 		time.Sleep(10 * time.Second)
 		data := a.Export()
 		for since, want := range map[time.Duration]time.Duration{
 			0: 10 * time.Second, time.Minute: 70 * time.Second, -time.Hour: 10 * time.Second, 1<<63 - 1: maxAge,
 		} {
-			l := NewLedger("test", latest())
+			l := newTypedLedger("test", latest())
 			if err := l.Import(data, since); err != nil {
 				t.Fatal(err)
 			}
@@ -101,7 +101,7 @@ func drawAgeStep(t *rapid.T) ageStep {
 }
 
 func walkAges(t *testing.T, id *Identity, walk []ageStep) (problem string) {
-	nodes := []*Ledger[note]{NewLedger("test", latest()), NewLedger("test", latest()), NewLedger("test", latest())}
+	nodes := []*typedLedger[note]{newTypedLedger("test", latest()), newTypedLedger("test", latest()), newTypedLedger("test", latest())}
 	write(t, nodes[0], id, "k", 1)
 	born, restarts, hops := time.Now(), 0, 0
 	last := make([]time.Duration, len(nodes))
@@ -110,7 +110,7 @@ func walkAges(t *testing.T, id *Identity, walk []ageStep) (problem string) {
 		time.Sleep(d.Time)
 		if d.Restart {
 			restarts++
-			nodes[d.Node] = NewLedger("test", latest())
+			nodes[d.Node] = newTypedLedger("test", latest())
 			if err := nodes[d.Node].Import(data, d.Time); err != nil {
 				return err.Error()
 			}
@@ -136,34 +136,34 @@ func walkAges(t *testing.T, id *Identity, walk []ageStep) (problem string) {
 // rest.
 func TestImport(t *testing.T) {
 	id := testIdentity(t, 1)
-	l := NewLedger("test", latest())
+	l := newTypedLedger("test", latest())
 	for _, key := range []string{"a", "b", "c"} {
 		write(t, l, id, key, 1)
 	}
 	data := l.Export()
-	back := NewLedger("test", latest())
+	back := newTypedLedger("test", latest())
 	if err := back.Import(data, 0); err != nil || !slices.Equal(heldIn(back), heldIn(l)) || !slices.Equal(back.Digest(), l.Digest()) {
 		t.Errorf("got %q, %v, want %q", heldIn(back), err, heldIn(l))
 	}
-	if err := NewLedger("test", latest()).Import(NewLedger("test", latest()).Export(), 0); err != nil {
+	if err := newTypedLedger("test", latest()).Import(newTypedLedger("test", latest()).Export(), 0); err != nil {
 		t.Errorf("nothing: got %v", err)
 	}
-	cut := NewLedger("test", latest())
+	cut := newTypedLedger("test", latest())
 	if err := cut.Import(data[:len(data)-1], 0); !errors.Is(err, ErrMalformed) || len(cut.Entries()) != 2 {
 		t.Errorf("cut off: got %d records, %v, want 2 and %v", len(cut.Entries()), err, ErrMalformed)
 	}
 	flipped := slices.Clone(data)
 	flipped[len(data)/2] ^= 1
-	torn := NewLedger("test", latest())
+	torn := newTypedLedger("test", latest())
 	if err := torn.Import(flipped, 0); err == nil || len(torn.Entries()) != 2 {
 		t.Errorf("a bit flipped: got %d records, %v, want 2 and an error", len(torn.Entries()), err)
 	}
-	other := NewLedger("other", latest())
+	other := newTypedLedger("other", latest())
 	if err := other.Import(data, 0); !errors.Is(err, ErrBadSignature) {
 		t.Errorf("of another cluster: got %v, want %v", err, ErrBadSignature)
 	}
 	for _, data := range [][]byte{nil, {9}, {exportFormat, 0xff}} {
-		if err := NewLedger("test", latest()).Import(data, 0); !errors.Is(err, ErrMalformed) {
+		if err := newTypedLedger("test", latest()).Import(data, 0); !errors.Is(err, ErrMalformed) {
 			t.Errorf("%q: got %v, want %v", data, err, ErrMalformed)
 		}
 	}
@@ -174,10 +174,10 @@ func TestEstimatedAges(t *testing.T) {
 	clocktest.Bubble(t, func(t *testing.T) {
 		timed := latest()
 		timed.Timed = true
-		first := NewLedger("test", timed)
+		first := newTypedLedger("test", timed)
 		write(t, first, testIdentity(t, 1), "k", 1)
-		restart := func(ahead time.Duration) *Ledger[note] {
-			l := NewLedger("test", timed)
+		restart := func(ahead time.Duration) *typedLedger[note] {
+			l := newTypedLedger("test", timed)
 			if err := l.Import(first.Export(), time.Minute+ahead); err != nil {
 				t.Fatal(err)
 			}
@@ -188,7 +188,7 @@ func TestEstimatedAges(t *testing.T) {
 		merge(t, wrong, right.Delta(nil, 1<<20)...)
 		wrong.ShortenDowntime(9 * time.Hour)
 		alone.ShortenDowntime(9 * time.Hour)
-		for name, l := range map[string]*Ledger[note]{"right": right, "wrong": wrong, "alone": alone} {
+		for name, l := range map[string]*typedLedger[note]{"right": right, "wrong": wrong, "alone": alone} {
 			if got := ageOf(t, l, "k"); got != time.Minute {
 				t.Errorf("%s: got age %v, want 1m", name, got)
 			}

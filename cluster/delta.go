@@ -48,7 +48,7 @@ func parseDigest(b []byte) (d digest, ok bool) {
 
 // toggle XORs the checksums of a key's records into the digest. This adds the records if the digest
 // does not include them yet, and removes them if it does.
-func toggle[V any](d *digest, key string, hs []*storedRecord[V]) {
+func toggle(d *digest, key string, hs []*storedRecord) {
 	b := bucketOf(key)
 	for _, h := range hs {
 		d[b] ^= h.sum
@@ -57,7 +57,7 @@ func toggle[V any](d *digest, key string, hs []*storedRecord[V]) {
 
 // Digest returns DigestSize bytes, which are equal for ledgers that hold the same
 // records.
-func (l *Ledger[V]) Digest() []byte {
+func (l *Ledger) Digest() []byte {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
 	b := make([]byte, 0, DigestSize)
@@ -73,7 +73,7 @@ func (l *Ledger[V]) Digest() []byte {
 //
 // If not all records fit, half of the space goes to the newest ones. The rest is filled with
 // different older records on each call, so that all are sent eventually.
-func (l *Ledger[V]) Delta(peer []byte, limit int) [][]byte {
+func (l *Ledger) Delta(peer []byte, limit int) [][]byte {
 	theirs, ok := parseDigest(peer)
 	if !ok {
 		return nil
@@ -103,7 +103,7 @@ type recordCopy struct {
 // differing returns the records that a peer may be missing, newest first. These are all records in
 // the hash buckets where the two digests differ. turn is a call counter, for use as a pseudo-random
 // seed.
-func (l *Ledger[V]) differing(theirs digest) (all []recordCopy, turn uint64) {
+func (l *Ledger) differing(theirs digest) (all []recordCopy, turn uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.digest == theirs {
@@ -122,7 +122,7 @@ func (l *Ledger[V]) differing(theirs digest) (all []recordCopy, turn uint64) {
 }
 
 // appendBucket appends the records of a bucket, except those with the given checksums.
-func (l *Ledger[V]) appendBucket(all []recordCopy, bucket int, except map[uint64]bool) []recordCopy {
+func (l *Ledger) appendBucket(all []recordCopy, bucket int, except map[uint64]bool) []recordCopy {
 	for _, hs := range l.keys[bucket] {
 		for _, h := range hs {
 			if !except[h.sum] {
@@ -134,7 +134,7 @@ func (l *Ledger[V]) appendBucket(all []recordCopy, bucket int, except map[uint64
 }
 
 // messages encodes records with their current ages.
-func (l *Ledger[V]) messages(all []recordCopy) [][]byte {
+func (l *Ledger) messages(all []recordCopy) [][]byte {
 	var out [][]byte
 	now := time.Since(l.epoch)
 	for _, c := range all {

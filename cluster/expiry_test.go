@@ -30,7 +30,7 @@ func TestExpire(t *testing.T) {
 		recordType := expiring()
 		recordType.MaxKeys = 2
 		id := testIdentity(t, 1)
-		l, late := NewLedger("test", recordType), NewLedger("test", recordType)
+		l, late := newTypedLedger("test", recordType), newTypedLedger("test", recordType)
 		write(t, l, id, "stays", 1)
 		only := l.Digest()
 		brief := write(t, l, id, "goes", 100)
@@ -59,8 +59,8 @@ func TestExpire(t *testing.T) {
 // An expired record is discarded without an error, even if only a duplicate reveals its age.
 func TestExpiredIsNotAccepted(t *testing.T) {
 	clocktest.Bubble(t, func(t *testing.T) {
-		id, old := testIdentity(t, 1), NewLedger("test", latest())
-		l, young := NewLedger("test", expiring()), NewLedger("test", expiring())
+		id, old := testIdentity(t, 1), newTypedLedger("test", latest())
+		l, young := newTypedLedger("test", expiring()), newTypedLedger("test", expiring())
 		write(t, old, id, "k", 100)
 		write(t, old, id, "j", 1)
 		disk := old.Export()
@@ -81,9 +81,9 @@ func TestExpiredIsNotAccepted(t *testing.T) {
 // outage.
 func TestExpiryAfterStart(t *testing.T) {
 	clocktest.Bubble(t, func(t *testing.T) {
-		before := NewLedger("test", expiring())
+		before := newTypedLedger("test", expiring())
 		write(t, before, testIdentity(t, 1), "k", 100)
-		l := NewLedger("test", expiring())
+		l := newTypedLedger("test", expiring())
 		if err := l.Import(before.Export(), 72*time.Hour); err != nil || l.Expire() || len(l.Entries()) != 1 {
 			t.Errorf("at the start: got %q, %v, want the record", heldIn(l), err)
 		}
@@ -99,7 +99,7 @@ func TestExpiryMakesRoom(t *testing.T) {
 	clocktest.Bubble(t, func(t *testing.T) {
 		recordType := expiring()
 		recordType.MaxKeys = 50
-		id, l := testIdentity(t, 1), NewLedger("test", recordType)
+		id, l := testIdentity(t, 1), newTypedLedger("test", recordType)
 		for round := range 3 {
 			for i := range 50 {
 				write(t, l, id, fmt.Sprint(round, "-", i), uint64(100+i))

@@ -14,7 +14,7 @@ const exportFormat = 1
 
 // Export serializes all records with their ages, for Import. The more argument holds additional
 // encoded records to include.
-func (l *Ledger[V]) Export(more ...[]byte) []byte {
+func (l *Ledger) Export(more ...[]byte) []byte {
 	var all []recordCopy
 	l.mu.RLock()
 	for _, hs := range l.byKey {
@@ -28,7 +28,7 @@ func (l *Ledger[V]) Export(more ...[]byte) []byte {
 
 // ExportKey serializes the records of one key, without their ages. If p is not nil, the result
 // reflects the ledger as if p had been added. It returns nil if there are no records.
-func (l *Ledger[V]) ExportKey(key string, p *Prepared[V]) []byte {
+func (l *Ledger) ExportKey(key string, p *Prepared) []byte {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
 	hs := l.at(key)
@@ -58,7 +58,7 @@ func encodeExport(messages [][]byte) []byte {
 // Import merges the output of Export. since is the wall-clock time elapsed since the export. If
 // positive, it is added to each record's age. Import skips rejected records and returns an error
 // that wraps the first rejection.
-func (l *Ledger[V]) Import(data []byte, since time.Duration) error {
+func (l *Ledger) Import(data []byte, since time.Duration) error {
 	err := l.importFrom(data, clampAge(since), fromPeer)
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -72,9 +72,9 @@ func (l *Ledger[V]) Import(data []byte, since time.Duration) error {
 
 // ImportVerified is like Import, but skips the expensive signature checks. Use it only for data
 // that this node exported and protected with a checksum.
-func (l *Ledger[V]) ImportVerified(data []byte) error { return l.importFrom(data, 0, fromSelf) }
+func (l *Ledger) ImportVerified(data []byte) error { return l.importFrom(data, 0, fromSelf) }
 
-func (l *Ledger[V]) importFrom(data []byte, since time.Duration, from source) error {
+func (l *Ledger) importFrom(data []byte, since time.Duration, from source) error {
 	if len(data) == 0 || data[0] != exportFormat {
 		return fmt.Errorf("importing %s ledger of %d bytes: %w: unknown format", l.recordType.Kind, len(data), ErrMalformed)
 	}
@@ -97,7 +97,7 @@ func (l *Ledger[V]) importFrom(data []byte, since time.Duration, from source) er
 	return nil
 }
 
-func (l *Ledger[V]) importOne(message []byte, since time.Duration, from source) error {
+func (l *Ledger) importOne(message []byte, since time.Duration, from source) error {
 	age, raw, err := cutMessage(message)
 	if err != nil {
 		return err

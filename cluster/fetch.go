@@ -134,7 +134,7 @@ func (g *gossip) serveFetch(_ context.Context, _ NodeID, request []byte) ([]byte
 }
 
 // checksums returns the checksums of all records in the hash buckets that mask selects.
-func (l *Ledger[V]) checksums(mask uint64) (out []byte) {
+func (l *Ledger) checksums(mask uint64) (out []byte) {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
 	for b, bucket := range &l.keys {
@@ -153,7 +153,7 @@ func (l *Ledger[V]) checksums(mask uint64) (out []byte) {
 // lacking returns up to limit bytes of records that a peer is missing. mask selects the hash
 // buckets to search, and checksums lists the records that the peer already has. done is a bit mask
 // of the buckets that were returned in full.
-func (l *Ledger[V]) lacking(mask uint64, checksums []byte, limit int) (messages [][]byte, done uint64) {
+func (l *Ledger) lacking(mask uint64, checksums []byte, limit int) (messages [][]byte, done uint64) {
 	known := map[uint64]bool{}
 	for ; len(checksums) >= 8; checksums = checksums[8:] {
 		known[binary.BigEndian.Uint64(checksums)] = true

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"meridian/internal/testing/clocktest"
+	"meridian/internal/testing/seedtest"
 	"meridian/internal/testing/simnet"
 )
 
@@ -57,6 +58,7 @@ func stampLaw() RecordType[stamp] {
 // testCluster is a cluster in memory.
 type testCluster struct {
 	t     *testing.T
+	seed  uint64
 	net   *simnet.Network
 	rand  *rand.Rand
 	nodes []*testNode
@@ -70,7 +72,7 @@ type testNode struct {
 	id      *Identity
 	host    *simnet.Host
 	cluster *Cluster
-	ledger  *Ledger[stamp]
+	ledger  *typedLedger[stamp]
 
 	mu     sync.Mutex
 	disk   []byte
@@ -79,7 +81,9 @@ type testNode struct {
 }
 
 func newTestCluster(t *testing.T, seed uint64, nodes int) *testCluster {
-	w := &testCluster{t: t, net: simnet.New(seed), rand: rand.New(rand.NewPCG(seed, 1)), log: slog.New(slog.DiscardHandler)}
+	w := &testCluster{
+		t: t, seed: seed, net: simnet.New(seed), rand: rand.New(rand.NewPCG(seed, 1)), log: slog.New(slog.DiscardHandler),
+	}
 	for i := range nodes {
 		w.nodes = append(w.nodes, w.settle(i, testIdentity(t, byte(i+1))))
 	}
@@ -95,7 +99,7 @@ func (w *testCluster) options(n *testNode) Options {
 		Label: "contoso", Identity: n.id, Name: n.host.IP(), Bind: n.host.IP() + ":7946", Streams: n.host.IP() + ":7947",
 		Join: []string{"10.0.0.1:7946"}, Keys: [][]byte{slices.Repeat([]byte{7}, 32)},
 		Network: n.host, Logger: w.log, States: map[Kind]State{stampKind: n.ledger},
-		Changed: func(Kind) { n.save() }, Roster: w.roster,
+		Changed: func(Kind) { n.save() }, Roster: w.roster, Random: seedtest.Source(w.seed, n.host.IP()),
 		Handlers: map[string]Handler{"keep": func(_ context.Context, _ NodeID, body []byte) ([]byte, error) {
 			_, err := n.ledger.Merge(body)
 			n.save()
@@ -119,7 +123,7 @@ func (w *testCluster) roster() (out []Peer) {
 // start starts a node from its disk.
 func (n *testNode) start() {
 	n.w.t.Helper()
-	n.ledger = NewLedger("contoso", stampLaw())
+	n.ledger = newTypedLedger("contoso", stampLaw())
 	if disk, at := n.load(); disk != nil {
 		if err := n.ledger.Import(disk, time.Since(at)); err != nil {
 			n.w.t.Fatalf("node %s: %v", n.host.IP(), err)

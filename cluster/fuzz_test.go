@@ -12,9 +12,9 @@ import (
 // FuzzMerge checks that Merge never panics and accepts only signed records.
 func FuzzMerge(f *testing.F) {
 	id := testIdentity(f, 1)
-	f.Add(write(f, NewLedger("test", latest()), id, "k", 1))
+	f.Add(write(f, newTypedLedger("test", latest()), id, "k", 1))
 	f.Fuzz(func(t *testing.T, message []byte) {
-		l := NewLedger("test", latest())
+		l := newTypedLedger("test", latest())
 		before := slices.Clone(message)
 		changed, err := l.Merge(message)
 		if !bytes.Equal(before, message) {
@@ -61,15 +61,15 @@ func FuzzRecord(f *testing.F) {
 
 // FuzzImport checks that Import never panics, and that imported records can be exported.
 func FuzzImport(f *testing.F) {
-	l := NewLedger("test", latest())
+	l := newTypedLedger("test", latest())
 	for _, key := range []string{"a", "b"} {
 		write(f, l, testIdentity(f, 1), key, 1)
 	}
 	f.Add(l.Export(), int64(0))
 	f.Fuzz(func(t *testing.T, data []byte, since int64) {
-		l := NewLedger("test", latest())
+		l := newTypedLedger("test", latest())
 		_ = l.Import(data, time.Duration(since)) // invalid records are skipped
-		again := NewLedger("test", latest())
+		again := newTypedLedger("test", latest())
 		if err := again.Import(l.Export(), 0); err != nil || !slices.Equal(heldIn(l), heldIn(again)) {
 			t.Errorf("got %q, %v, want %q", heldIn(again), err, heldIn(l))
 		}
@@ -79,7 +79,7 @@ func FuzzImport(f *testing.F) {
 // FuzzDelta checks that a delta fits the limit or has a single message, and is empty for an equal
 // digest.
 func FuzzDelta(f *testing.F) {
-	l := NewLedger("test", latest())
+	l := newTypedLedger("test", latest())
 	for _, key := range []string{"a", "b", "c"} {
 		write(f, l, testIdentity(f, 1), key, 1)
 	}
@@ -95,7 +95,7 @@ func FuzzDelta(f *testing.F) {
 			t.Errorf("got %d messages for an equal digest, want none", len(got))
 		}
 		for _, m := range got {
-			if _, err := NewLedger("test", latest()).Merge(m); err != nil {
+			if _, err := newTypedLedger("test", latest()).Merge(m); err != nil {
 				t.Errorf("a message of a delta: %v", err)
 			}
 		}

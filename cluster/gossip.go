@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"maps"
-	"math/rand/v2"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -15,6 +14,7 @@ import (
 
 	"meridian/internal/loglimit"
 	"meridian/internal/panics"
+	"meridian/internal/random"
 )
 
 // Replication limits.
@@ -145,7 +145,7 @@ func (g *gossip) sendFresh(stop <-chan struct{}) {
 			continue
 		}
 		to := g.members.others()
-		rand.Shuffle(len(to), func(i, j int) { to[i], to[j] = to[j], to[i] })
+		random.Shuffle(g.o.Random, to)
 		for _, p := range fresh {
 			envelope := recordsEnvelope(p.item())
 			for _, id := range to[:min(len(to), directPeers)] {

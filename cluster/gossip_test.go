@@ -182,7 +182,7 @@ func TestInboxDropsTheOldest(t *testing.T) {
 
 func TestBroadcastQueue(t *testing.T) {
 	clocktest.Bubble(t, func(t *testing.T) {
-		l, id, o := NewLedger("contoso", stampLaw()), testIdentity(t, 1), newBroadcastQueue()
+		l, id, o := newTypedLedger("contoso", stampLaw()), testIdentity(t, 1), newBroadcastQueue()
 		write := func(key string, n uint64) []byte {
 			m, _, err := l.Write(id, key, Version{1, n}, make([]byte, 100))
 			if err != nil {
@@ -391,7 +391,7 @@ func TestInsider(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer p.Close()
-		message, _, err := NewLedger("contoso", stampLaw()).Write(w.nodes[1].id, "k", Version{9, 9}, []byte("x"))
+		message, _, err := newTypedLedger("contoso", stampLaw()).Write(w.nodes[1].id, "k", Version{9, 9}, []byte("x"))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -429,11 +429,11 @@ func TestOverLoopback(t *testing.T) {
 		return slices.Clone(roster)
 	}
 	var all []*Cluster
-	var ledgers []*Ledger[stamp]
+	var ledgers []*typedLedger[stamp]
 	news := make(chan Kind, 64)
 	registry := prometheus.NewPedanticRegistry()
 	for i := range 3 {
-		l := NewLedger("contoso", stampLaw())
+		l := newTypedLedger("contoso", stampLaw())
 		o := Options{
 			Label: "contoso", Identity: testIdentity(t, byte(i+1)), Name: fmt.Sprintf("n%d", i), Bind: "127.0.0.1:0", Streams: "127.0.0.1:0",
 			Keys: [][]byte{make([]byte, 32)}, States: map[Kind]State{stampKind: l}, Roster: registered, Logger: slog.New(newCounting()),

@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"bytes"
-	"math/rand/v2"
 	"slices"
 	"time"
 
@@ -46,7 +45,7 @@ func (g *gossip) awaitRound(stop <-chan struct{}) bool {
 		return false
 	case <-g.heartbeat:
 		return backoff.Sleep(stop, max(helloDelay, time.Until(earliest)))
-	case <-time.After(helloEvery + rand.N(helloSlack)):
+	case <-time.After(helloEvery + g.o.Random.Duration(helloSlack)):
 		return true
 	}
 }
@@ -115,7 +114,7 @@ func (g *gossip) nextPeers() []NodeID {
 	g.turn = slices.DeleteFunc(g.turn, func(id NodeID) bool { return !slices.Contains(others, id) })
 	for _, id := range others {
 		if len(g.turn) < len(others) && !slices.Contains(g.turn, id) {
-			g.turn = slices.Insert(g.turn, rand.N(len(g.turn)+1), id)
+			g.turn = slices.Insert(g.turn, g.o.Random.IntN(len(g.turn)+1), id)
 		}
 	}
 	next := g.turn[:min(len(g.turn), helloPeers)]

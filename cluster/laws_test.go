@@ -52,7 +52,7 @@ func testIdentity(t testing.TB, n byte) *Identity {
 type fatal = rapid.TB
 
 // write adds a note to its author's ledger.
-func write(t fatal, l *Ledger[note], id *Identity, key string, at uint64) []byte {
+func write(t fatal, l *typedLedger[note], id *Identity, key string, at uint64) []byte {
 	t.Helper()
 	n := note{Author: id.ID(), At: at, Seen: map[NodeID]uint64{}}
 	for _, e := range l.Of(key) {
@@ -78,7 +78,7 @@ func newer(have, other map[NodeID]uint64) map[NodeID]uint64 {
 	return out
 }
 
-func merge(t fatal, l *Ledger[note], messages ...[]byte) (changed bool) {
+func merge(t fatal, l *typedLedger[note], messages ...[]byte) (changed bool) {
 	t.Helper()
 	for _, m := range messages {
 		c, err := l.Merge(m)
@@ -91,7 +91,7 @@ func merge(t fatal, l *Ledger[note], messages ...[]byte) (changed bool) {
 }
 
 // heldIn lists what a ledger holds, without ages.
-func heldIn(l *Ledger[note]) []string {
+func heldIn(l *typedLedger[note]) []string {
 	var out []string
 	for _, e := range l.Entries() {
 		out = append(out, e.Record.Key+" "+string(e.Value.Author[:4])+" "+string(e.Record.Body))

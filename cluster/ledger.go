@@ -32,17 +32,17 @@ const (
 //
 // RecordType.Displaces and RecordType.Lifetime run with the ledger locked. They must be fast and
 // must not block or call methods of the ledger.
-type Ledger[V any] struct {
+type Ledger struct {
 	label      string
-	recordType RecordType[V]
+	recordType RecordType[any]
 	epoch      time.Time // monotonic reference time for the records' creation times
 	maxBytes   int       // limit on the total size of all records, in bytes
 
 	mu         sync.RWMutex
-	keys       [buckets]map[string][]*storedRecord[V] // indexed by bucketOf(key)
-	count      int                                    // number of keys
-	byChecksum map[uint64]*storedRecord[V]            // looks up a record by the first six bytes of its checksum
-	expired    map[uint64]time.Duration               // when each expired record was dropped (relative to epoch), by checksum
+	keys       [buckets]map[string][]*storedRecord // indexed by bucketOf(key)
+	count      int                                 // number of keys
+	byChecksum map[uint64]*storedRecord            // looks up a record by the first six bytes of its checksum
+	expired    map[uint64]time.Duration            // when each expired record was dropped (relative to epoch), by checksum
 	digest     digest
 	revision   atomic.Uint64
 	bytes      int
@@ -51,9 +51,9 @@ type Ledger[V any] struct {
 }
 
 // storedRecord is a record in the ledger. Only its timing fields are mutable.
-type storedRecord[V any] struct {
+type storedRecord struct {
 	record Record // aliases raw; record.Age is not kept up to date
-	value  V
+	value  any
 	raw    []byte
 	sum    uint64
 	born   time.Duration // creation time, relative to Ledger.epoch
@@ -66,12 +66,12 @@ type storedRecord[V any] struct {
 
 // NewLedger returns an empty ledger for records of the given type. label is the cluster's name (see
 // Options.Label).
-func NewLedger[V any](label string, recordType RecordType[V]) *Ledger[V] {
+func NewLedger(label string, recordType RecordType[any]) *Ledger {
 	recordType.MaxKeys = cmp.Or(recordType.MaxKeys, defaultMaxKeys)
 	recordType.MaxPerKey = cmp.Or(recordType.MaxPerKey, defaultMaxPerKey)
-	return &Ledger[V]{
+	return &Ledger{
 		label: label, recordType: recordType, epoch: time.Now(), maxBytes: cmp.Or(recordType.MaxBytes, defaultMaxBytes),
-		byChecksum: map[uint64]*storedRecord[V]{}, expired: map[uint64]time.Duration{},
+		byChecksum: map[uint64]*storedRecord{}, expired: map[uint64]time.Duration{},
 	}
 }
 
@@ -81,13 +81,13 @@ func NewLedger[V any](label string, recordType RecordType[V]) *Ledger[V] {
 //
 // Signatures of known records are not verified again. An expired record is ignored without an
 // error, because it may not have expired on the sender yet.
-func (l *Ledger[V]) Merge(message []byte) (changed bool, err error) {
+func (l *Ledger) Merge(message []byte) (changed bool, err error) {
 	return l.merge(message, fromGossip)
 }
 
 // MergeVouched is like Merge for a message from an authenticated, trusted node. It also accepts
 // records written by nodes that have since been retired (see RecordType.Retired).
-func (l *Ledger[V]) MergeVouched(message []byte) (changed bool, err error) {
+func (l *Ledger) MergeVouched(message []byte) (changed bool, err error) {
 	return l.merge(message, fromPeer)
 }
 
@@ -100,7 +100,7 @@ const (
 	fromSelf          // like fromPeer, but the signature is not verified
 )
 
-func (l *Ledger[V]) merge(message []byte, from source) (changed bool, err error) {
+func (l *Ledger) merge(message []byte, from source) (changed bool, err error) {
 	age, raw, err := cutMessage(message)
 	if err != nil {
 		return false, err
@@ -108,7 +108,7 @@ func (l *Ledger[V]) merge(message []byte, from source) (changed bool, err error)
 	return l.mergeRecord(raw, age, isEstimated(message), from)
 }
 
-func (l *Ledger[V]) mergeRecord(raw []byte, age time.Duration, estimated bool, from source) (changed bool, err error) {
+func (l *Ledger) mergeRecord(raw []byte, age time.Duration, estimated bool, from source) (changed bool, err error) {
 	r, err := parseRecord(raw)
 	if err != nil {
 		return false, err
@@ -129,7 +129,7 @@ func (l *Ledger[V]) mergeRecord(raw []byte, age time.Duration, estimated bool, f
 // mergeKnown handles a received record that needs no signature check, because the ledger already
 // has that record or a later version of it (see RecordType.ByVersion). known is true in both cases.
 // changed reports whether the age of the stored record was corrected.
-func (l *Ledger[V]) mergeKnown(r Record, raw []byte, age time.Duration, estimated bool) (known, changed bool) {
+func (l *Ledger) mergeKnown(r Record, raw []byte, age time.Duration, estimated bool) (known, changed bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if h := l.find(r.Key, raw); h != nil {
@@ -139,13 +139,13 @@ func (l *Ledger[V]) mergeKnown(r Record, raw []byte, age time.Duration, estimate
 		}
 		return true, changed
 	}
-	return l.recordType.ByVersion && slices.ContainsFunc(l.at(r.Key), func(h *storedRecord[V]) bool {
+	return l.recordType.ByVersion && slices.ContainsFunc(l.at(r.Key), func(h *storedRecord) bool {
 		return r.Version.Less(h.record.Version) && bytes.Equal(r.Author, h.record.Author)
 	}), false
 }
 
 // read parses a record and checks its kind, author and signature.
-func (l *Ledger[V]) read(raw []byte, age time.Duration, from source) (*storedRecord[V], error) {
+func (l *Ledger) read(raw []byte, age time.Duration, from source) (*storedRecord, error) {
 	r, err := parseRecord(raw)
 	if err != nil {
 		return nil, err
@@ -166,10 +166,10 @@ func (l *Ledger[V]) read(raw []byte, age time.Duration, from source) (*storedRec
 	if err != nil {
 		return nil, fmt.Errorf("record %s/%.60q of node %s: %w: %w", r.Kind, r.Key, IDOf(r.Author), ErrMalformed, err)
 	}
-	return &storedRecord[V]{record: r, value: value, raw: raw, sum: sumOf(raw), born: time.Since(l.epoch) - age}, nil
+	return &storedRecord{record: r, value: value, raw: raw, sum: sumOf(raw), born: time.Since(l.epoch) - age}, nil
 }
 
-func (l *Ledger[V]) trusted(author ed25519.PublicKey, from source) error {
+func (l *Ledger) trusted(author ed25519.PublicKey, from source) error {
 	if l.recordType.Trusted == nil || from != fromGossip && l.recordType.Retired != nil && l.recordType.Retired(author) {
 		return nil
 	}
@@ -180,10 +180,10 @@ func (l *Ledger[V]) trusted(author ed25519.PublicKey, from source) error {
 }
 
 // at returns the records of a key.
-func (l *Ledger[V]) at(key string) []*storedRecord[V] { return l.keys[bucketOf(key)][key] }
+func (l *Ledger) at(key string) []*storedRecord { return l.keys[bucketOf(key)][key] }
 
 // byKey yields every key with its records.
-func (l *Ledger[V]) byKey(yield func(string, []*storedRecord[V]) bool) {
+func (l *Ledger) byKey(yield func(string, []*storedRecord) bool) {
 	for _, bucket := range &l.keys {
 		for key, hs := range bucket {
 			if !yield(key, hs) {
@@ -194,7 +194,7 @@ func (l *Ledger[V]) byKey(yield func(string, []*storedRecord[V]) bool) {
 }
 
 // insert adds a record unless it is expired, known or superseded. The caller must hold the lock.
-func (l *Ledger[V]) insert(h *storedRecord[V]) (changed bool, err error) {
+func (l *Ledger) insert(h *storedRecord) (changed bool, err error) {
 	if _, dropped := l.expired[h.sum]; dropped || l.hasExpired(h) || l.find(h.record.Key, h.raw) != nil {
 		return false, nil
 	}
@@ -212,8 +212,8 @@ func (l *Ledger[V]) insert(h *storedRecord[V]) (changed bool, err error) {
 
 // with returns the list that results from adding h to old. Records that h supersedes are left out.
 // If a record in old supersedes h, the result is nil.
-func (l *Ledger[V]) with(old []*storedRecord[V], h *storedRecord[V]) []*storedRecord[V] {
-	rest := make([]*storedRecord[V], 0, len(old)+1)
+func (l *Ledger) with(old []*storedRecord, h *storedRecord) []*storedRecord {
+	rest := make([]*storedRecord, 0, len(old)+1)
 	for _, o := range old {
 		if l.recordType.Displaces(o.value, h.value) {
 			return nil
@@ -231,7 +231,7 @@ type usage struct{ keys, bytes int }
 // checkCapacity returns the size that the ledger would have if a key's records changed from old to
 // now. It returns ErrFull if that would exceed a limit. The limit on bytes applies only to changes
 // that make the ledger larger.
-func (l *Ledger[V]) checkCapacity(before usage, old, now []*storedRecord[V]) (usage, error) {
+func (l *Ledger) checkCapacity(before usage, old, now []*storedRecord) (usage, error) {
 	after := usage{before.keys + 1 - min(len(old), 1), before.bytes - size(old) + size(now)}
 	var limit string
 	switch {
@@ -248,7 +248,7 @@ func (l *Ledger[V]) checkCapacity(before usage, old, now []*storedRecord[V]) (us
 	return before, fmt.Errorf("record %s/%.60q of node %s: %w: %s", r.Kind, r.Key, IDOf(r.Author), ErrFull, limit)
 }
 
-func size[V any](hs []*storedRecord[V]) (n int) {
+func size(hs []*storedRecord) (n int) {
 	for _, h := range hs {
 		n += len(h.raw)
 	}
@@ -256,7 +256,7 @@ func size[V any](hs []*storedRecord[V]) (n int) {
 }
 
 // Len returns the number of keys.
-func (l *Ledger[V]) Len() int {
+func (l *Ledger) Len() int {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
 	return l.count
@@ -264,7 +264,7 @@ func (l *Ledger[V]) Len() int {
 
 // Track returns a function that lists the keys whose records were added or dropped since
 // its last call. The first call lists all keys.
-func (l *Ledger[V]) Track() (changedKeys func() []string) {
+func (l *Ledger) Track() (changedKeys func() []string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	i := len(l.trackers)
@@ -283,10 +283,10 @@ func (l *Ledger[V]) Track() (changedKeys func() []string) {
 
 // Revision returns a number that grows whenever a record is added or dropped, or its age
 // is corrected.
-func (l *Ledger[V]) Revision() uint64 { return l.revision.Load() }
+func (l *Ledger) Revision() uint64 { return l.revision.Load() }
 
 // set replaces the records of a key. An empty list removes the key.
-func (l *Ledger[V]) set(key string, now []*storedRecord[V]) {
+func (l *Ledger) set(key string, now []*storedRecord) {
 	old := l.at(key)
 	toggle(&l.digest, key, old)
 	toggle(&l.digest, key, now)
@@ -306,13 +306,13 @@ func (l *Ledger[V]) set(key string, now []*storedRecord[V]) {
 	case len(now) == 0:
 		delete(l.keys[b], key)
 	case l.keys[b] == nil:
-		l.keys[b] = map[string][]*storedRecord[V]{key: now}
+		l.keys[b] = map[string][]*storedRecord{key: now}
 	default:
 		l.keys[b][key] = now
 	}
 }
 
-func (l *Ledger[V]) find(key string, raw []byte) *storedRecord[V] {
+func (l *Ledger) find(key string, raw []byte) *storedRecord {
 	for _, h := range l.at(key) {
 		if bytes.Equal(h.raw, raw) {
 			return h
@@ -323,14 +323,14 @@ func (l *Ledger[V]) find(key string, raw []byte) *storedRecord[V] {
 
 // Recheck drops the records whose authors are no longer trusted, and returns the number dropped.
 // Records of retired nodes are kept (see RecordType.Retired).
-func (l *Ledger[V]) Recheck() (dropped int) {
+func (l *Ledger) Recheck() (dropped int) {
 	bad := map[string]bool{}
 	for _, author := range l.Authors() {
 		bad[string(author)] = l.trusted(author, fromPeer) != nil
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.drop(func(h *storedRecord[V]) bool { return bad[string(h.record.Author)] })
+	return l.drop(func(h *storedRecord) bool { return bad[string(h.record.Author)] })
 }
 
 // expiredMemory is how long a ledger remembers expired records, so that it can ignore them if a
@@ -339,7 +339,7 @@ func (l *Ledger[V]) Recheck() (dropped int) {
 const expiredMemory = time.Hour
 
 // Expire drops the records that have expired and reports whether there were any.
-func (l *Ledger[V]) Expire() (changed bool) {
+func (l *Ledger) Expire() (changed bool) {
 	if l.recordType.Lifetime == nil {
 		return false
 	}
@@ -347,7 +347,7 @@ func (l *Ledger[V]) Expire() (changed bool) {
 	defer l.mu.Unlock()
 	now := time.Since(l.epoch)
 	maps.DeleteFunc(l.expired, func(_ uint64, at time.Duration) bool { return now-at > expiredMemory })
-	return l.drop(func(h *storedRecord[V]) bool {
+	return l.drop(func(h *storedRecord) bool {
 		if !l.hasExpired(h) {
 			return false
 		}
@@ -359,7 +359,7 @@ func (l *Ledger[V]) Expire() (changed bool) {
 // hasExpired reports whether a record has expired. No record expires until the node has been
 // running for a tenth of the record's lifetime. Without this grace period, nodes that restart after
 // a long outage would immediately drop the old records that they need to find each other.
-func (l *Ledger[V]) hasExpired(h *storedRecord[V]) bool {
+func (l *Ledger) hasExpired(h *storedRecord) bool {
 	if l.recordType.Lifetime == nil {
 		return false
 	}
@@ -368,7 +368,7 @@ func (l *Ledger[V]) hasExpired(h *storedRecord[V]) bool {
 }
 
 // drop removes the records for which bad returns true, and returns the number removed.
-func (l *Ledger[V]) drop(bad func(*storedRecord[V]) bool) (dropped int) {
+func (l *Ledger) drop(bad func(*storedRecord) bool) (dropped int) {
 	for key, hs := range l.byKey {
 		if slices.ContainsFunc(hs, bad) {
 			kept := slices.DeleteFunc(slices.Clone(hs), bad)
@@ -380,7 +380,7 @@ func (l *Ledger[V]) drop(bad func(*storedRecord[V]) bool) (dropped int) {
 }
 
 // Authors returns the public keys of all authors.
-func (l *Ledger[V]) Authors() []ed25519.PublicKey {
+func (l *Ledger) Authors() []ed25519.PublicKey {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
 	seen := map[string]bool{}
@@ -398,11 +398,11 @@ func (l *Ledger[V]) Authors() []ed25519.PublicKey {
 
 // Entries returns all records with their current ages, sorted by key, author and
 // version. The records are shared and must not be modified.
-func (l *Ledger[V]) Entries() []Entry[V] {
+func (l *Ledger) Entries() []Entry[any] {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
 	now := time.Since(l.epoch)
-	out := make([]Entry[V], 0, l.count)
+	out := make([]Entry[any], 0, l.count)
 	keys := make([]string, 0, l.count)
 	for key := range l.byKey {
 		keys = append(keys, key)
@@ -416,29 +416,29 @@ func (l *Ledger[V]) Entries() []Entry[V] {
 
 // All is like Entries, but yields the records in no particular order and allocates nothing. The
 // ledger is locked during the loop, so the loop body must not block or call methods of the ledger.
-func (l *Ledger[V]) All() iter.Seq[Entry[V]] {
-	return func(yield func(Entry[V]) bool) {
-		l.mu.RLock()
-		defer l.mu.RUnlock()
-		now := time.Since(l.epoch)
-		for _, hs := range l.byKey {
-			for _, h := range hs {
-				if !yield(h.entry(now)) {
-					return
-				}
+func (l *Ledger) All() iter.Seq[Entry[any]] { return l.each }
+
+func (l *Ledger) each(yield func(Entry[any]) bool) {
+	l.mu.RLock()
+	defer l.mu.RUnlock()
+	now := time.Since(l.epoch)
+	for _, hs := range l.byKey {
+		for _, h := range hs {
+			if !yield(h.entry(now)) {
+				return
 			}
 		}
 	}
 }
 
 // Of returns the records of one key, sorted by author and version.
-func (l *Ledger[V]) Of(key string) []Entry[V] {
+func (l *Ledger) Of(key string) []Entry[any] {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
 	return l.appendEntries(nil, key, time.Since(l.epoch))
 }
 
-func (l *Ledger[V]) appendEntries(out []Entry[V], key string, now time.Duration) []Entry[V] {
+func (l *Ledger) appendEntries(out []Entry[any], key string, now time.Duration) []Entry[any] {
 	start := len(out)
 	for _, h := range l.at(key) {
 		out = append(out, h.entry(now))
@@ -448,13 +448,13 @@ func (l *Ledger[V]) appendEntries(out []Entry[V], key string, now time.Duration)
 }
 
 // entry returns the record with its current age. now is the time since Ledger.epoch.
-func (h *storedRecord[V]) entry(now time.Duration) Entry[V] {
-	e := Entry[V]{Record: h.record, Value: h.value, raw: h.raw}
+func (h *storedRecord) entry(now time.Duration) Entry[any] {
+	e := Entry[any]{Record: h.record, Value: h.value, raw: h.raw}
 	e.Record.Age, e.Record.Renewed, e.Record.Estimated = clampAge(now-h.born), h.renewed, h.estimated
 	return e
 }
 
-func compareEntries[V any](a, b Entry[V]) int {
+func compareEntries(a, b Entry[any]) int {
 	return cmp.Or(
 		bytes.Compare(a.Record.Author, b.Record.Author),
 		cmp.Compare(a.Record.Version.Major, b.Record.Version.Major),

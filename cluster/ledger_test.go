@@ -45,7 +45,7 @@ func TestRefused(t *testing.T) {
 		"stranger":          {sealed(stranger, "test", Record{Kind: "note", Key: "k", Body: []byte(`{}`)}), ErrUntrusted},
 		"refused by parser": {sealed(id, "test", Record{Kind: "note", Key: "k", Body: []byte(`?`)}), ErrMalformed},
 	} {
-		l := NewLedger("test", recordType)
+		l := newTypedLedger("test", recordType)
 		changed, err := l.Merge(c.message)
 		if changed || !errors.Is(err, c.want) {
 			t.Errorf("%s: got %t, %v, want %v", name, changed, err, c.want)
@@ -54,7 +54,7 @@ func TestRefused(t *testing.T) {
 			t.Errorf("%s: got %d records, want an empty ledger", name, got)
 		}
 	}
-	l := NewLedger("test", recordType)
+	l := newTypedLedger("test", recordType)
 	if changed, err := l.Merge(good); !changed || err != nil {
 		t.Errorf("good: got %t, %v", changed, err)
 	}
@@ -70,7 +70,7 @@ func TestKnownRecordIsCheap(t *testing.T) {
 	recordType := latest()
 	recordType.Trusted = func(ed25519.PublicKey) error { asked++; return nil }
 	recordType.Parse = func(r Record) (note, error) { parsed++; return parseNote(r) }
-	l := NewLedger("test", recordType)
+	l := newTypedLedger("test", recordType)
 	m := write(t, l, testIdentity(t, 1), "k", 1)
 	asked, parsed = 0, 0
 	if merge(t, l, m, m, m) || asked != 0 || parsed != 0 {
@@ -81,7 +81,7 @@ func TestKnownRecordIsCheap(t *testing.T) {
 // Writing a record that is already superseded fails.
 func TestWriteSuperseded(t *testing.T) {
 	id := testIdentity(t, 1)
-	l := NewLedger("test", latest())
+	l := newTypedLedger("test", latest())
 	write(t, l, id, "k", 5)
 	if _, _, err := l.Write(id, "k", Version{Minor: 4}, []byte(`{"At":4}`)); !errors.Is(err, ErrSuperseded) {
 		t.Errorf("got %v, want %v", err, ErrSuperseded)
@@ -107,7 +107,7 @@ func TestLedgerLimits(t *testing.T) {
 	recordType := versionVector()
 	recordType.MaxKeys, recordType.MaxPerKey = 3, 2
 	id, other := testIdentity(t, 1), testIdentity(t, 2)
-	l := NewLedger("test", recordType)
+	l := newTypedLedger("test", recordType)
 	for i := range 3 {
 		write(t, l, id, fmt.Sprint(i), 1)
 	}
@@ -122,7 +122,7 @@ func TestLedgerLimits(t *testing.T) {
 		}
 	}
 	elsewhere := func(id *Identity, key string, at uint64) []byte {
-		return write(t, NewLedger("test", versionVector()), id, key, at)
+		return write(t, newTypedLedger("test", versionVector()), id, key, at)
 	}
 	full("fourth key", elsewhere(id, "3", 1))
 	merge(t, l, elsewhere(other, "0", 7))
@@ -134,7 +134,7 @@ func TestLedgerLimits(t *testing.T) {
 	l.maxBytes = l.bytes
 	full("bytes", elsewhere(other, "1", 9))
 	l.maxBytes = 0
-	shrink := NewLedger("test", latest())
+	shrink := newTypedLedger("test", latest())
 	write(t, shrink, id, "k", 1)
 	shrink.maxBytes = 0
 	if _, _, err := shrink.Write(id, "k", Version{Minor: 2}, []byte(`{"At":2}`)); err != nil {
@@ -155,10 +155,10 @@ func TestRecheck(t *testing.T) {
 	}
 	a, b := testIdentity(t, 1), testIdentity(t, 2)
 	pinned[a.ID()], pinned[b.ID()] = true, true
-	l := NewLedger("test", recordType)
+	l := newTypedLedger("test", recordType)
 	write(t, l, a, "k", 1)
 	only := l.Digest()
-	m := write(t, NewLedger("test", versionVector()), b, "k", 1)
+	m := write(t, newTypedLedger("test", versionVector()), b, "k", 1)
 	merge(t, l, m)
 	write(t, l, b, "j", 2)
 	if got := l.Recheck(); got != 0 {
@@ -179,8 +179,8 @@ func TestRecheck(t *testing.T) {
 
 // The ledger does not alias its callers' buffers, and appending to its results cannot corrupt it.
 func TestMessagesAreCopied(t *testing.T) {
-	m := write(t, NewLedger("test", latest()), testIdentity(t, 1), "k", 1)
-	l := NewLedger("test", latest())
+	m := write(t, newTypedLedger("test", latest()), testIdentity(t, 1), "k", 1)
+	l := newTypedLedger("test", latest())
 	want := slices.Clone(m)
 	merge(t, l, m)
 	clear(m)
@@ -190,7 +190,7 @@ func TestMessagesAreCopied(t *testing.T) {
 }
 
 func BenchmarkMergeKnown(b *testing.B) {
-	l := NewLedger("test", latest())
+	l := newTypedLedger("test", latest())
 	m := write(b, l, testIdentity(b, 1), "k", 1)
 	for b.Loop() {
 		if _, err := l.Merge(m); err != nil {
@@ -200,9 +200,9 @@ func BenchmarkMergeKnown(b *testing.B) {
 }
 
 func BenchmarkMergeNew(b *testing.B) {
-	m := write(b, NewLedger("test", latest()), testIdentity(b, 1), "k", 1)
+	m := write(b, newTypedLedger("test", latest()), testIdentity(b, 1), "k", 1)
 	for b.Loop() {
-		if _, err := NewLedger("test", latest()).Merge(m); err != nil {
+		if _, err := newTypedLedger("test", latest()).Merge(m); err != nil {
 			b.Fatal(err)
 		}
 	}
@@ -212,7 +212,7 @@ func BenchmarkMergeNew(b *testing.B) {
 func TestLedgerByteLimit(t *testing.T) {
 	recordType := latest()
 	recordType.MaxBytes = 1000
-	l := NewLedger("test", recordType)
+	l := newTypedLedger("test", recordType)
 	id, body := testIdentity(t, 1), append([]byte("{}"), bytes.Repeat([]byte(" "), 500)...)
 	if _, _, err := l.Write(id, "a", Version{1, 1}, body); err != nil {
 		t.Fatal(err)

@@ -301,6 +301,7 @@ func (m *members) others() (out []NodeID) {
 			out = append(out, id)
 		}
 	}
+	slices.Sort(out) // so that only Options.Random decides a shuffled order
 	return out
 }
 

@@ -10,9 +10,9 @@ import (
 
 // history holds the writes of three nodes that received only some of each other's records.
 func history(t *rapid.T, recordType RecordType[note], ids []*Identity) [][]byte {
-	nodes := make([]*Ledger[note], len(ids))
+	nodes := make([]*typedLedger[note], len(ids))
 	for i := range nodes {
-		nodes[i] = NewLedger("test", recordType)
+		nodes[i] = newTypedLedger("test", recordType)
 	}
 	var all [][]byte
 	for step := range rapid.IntRange(1, 24).Draw(t, "steps") {
@@ -33,9 +33,9 @@ func TestMergeLaws(t *testing.T) {
 		t.Run(name, rapid.MakeCheck(func(t *rapid.T) {
 			all := history(t, recordType, ids)
 			want := referenceLedger(t, recordType, all)
-			first := NewLedger("test", recordType)
+			first := newTypedLedger("test", recordType)
 			for range 2 {
-				l := NewLedger("test", recordType)
+				l := newTypedLedger("test", recordType)
 				order := rapid.Permutation(slices.Concat(all, all[:len(all)/2])).Draw(t, "order")
 				merge(t, l, order...)
 				got := heldIn(l)
@@ -62,7 +62,7 @@ func TestRepair(t *testing.T) {
 	for name, recordType := range map[string]RecordType[note]{"latest": latest(), "version vector": versionVector()} {
 		t.Run(name, rapid.MakeCheck(func(t *rapid.T) {
 			all := history(t, recordType, ids)
-			a, b := NewLedger("test", recordType), NewLedger("test", recordType)
+			a, b := newTypedLedger("test", recordType), newTypedLedger("test", recordType)
 			for _, m := range all {
 				switch rapid.IntRange(0, 2).Draw(t, "where") {
 				case 0:
@@ -101,7 +101,7 @@ func TestRepair(t *testing.T) {
 // and repeated calls get through a bucket however small the limit is.
 func TestDeltaLimit(t *testing.T) {
 	id := testIdentity(t, 1)
-	l := NewLedger("test", latest())
+	l := newTypedLedger("test", latest())
 	for i := range 200 {
 		write(t, l, id, fmt.Sprint("key", i), 1)
 	}
@@ -118,7 +118,7 @@ func TestDeltaLimit(t *testing.T) {
 	if got := l.Delta(make([]byte, DigestSize-1), 1<<20); len(got) != 0 {
 		t.Errorf("malformed digest: got %d messages, want none", len(got))
 	}
-	joiner, rounds := NewLedger("test", latest()), 0
+	joiner, rounds := newTypedLedger("test", latest()), 0
 	for ; len(joiner.Entries()) < 200 && rounds < 500; rounds++ {
 		merge(t, joiner, l.Delta(joiner.Digest(), 4000)...)
 	}
@@ -130,9 +130,9 @@ func TestDeltaLimit(t *testing.T) {
 // The newest records are repaired first.
 func TestDeltaNewestFirst(t *testing.T) {
 	id := testIdentity(t, 1)
-	l := NewLedger("test", latest())
+	l := newTypedLedger("test", latest())
 	for i := range 100 {
-		m := write(t, NewLedger("test", latest()), id, fmt.Sprint("key", i), 1)
+		m := write(t, newTypedLedger("test", latest()), id, fmt.Sprint("key", i), 1)
 		_, raw, err := cutMessage(m)
 		if err != nil {
 			t.Fatal(err)

@@ -10,6 +10,8 @@ import (
 	"net/netip"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"meridian/internal/random"
 )
 
 // Peer holds the name and addresses of a registered node.
@@ -73,6 +75,8 @@ type Options struct {
 
 	Logger     *slog.Logger          // nil disables logging
 	Registerer prometheus.Registerer // nil disables metrics
+
+	Random random.Source // may be nil
 }
 
 const (

@@ -3,7 +3,6 @@ package cluster
 import (
 	"context"
 	"errors"
-	"math/rand/v2"
 	"net"
 	"net/netip"
 	"slices"
@@ -11,6 +10,7 @@ import (
 	"time"
 
 	"meridian/internal/backoff"
+	"meridian/internal/random"
 )
 
 // Rejoin settings. After a partition of any length ends, the cluster reconnects within 1.5 times
@@ -32,7 +32,7 @@ func (g *gossip) rejoin(stop <-chan struct{}) {
 	for {
 		_, failures := g.members.counts()
 		targets := g.absent(stop)
-		rand.Shuffle(len(targets), func(i, j int) { targets[i], targets[j] = targets[j], targets[i] })
+		random.Shuffle(g.o.Random, targets)
 		joined := g.join(targets[:min(len(targets), rejoinRound)])
 		g.joinTried.Store(true)
 		switch {
@@ -43,7 +43,7 @@ func (g *gossip) rejoin(stop <-chan struct{}) {
 		default:
 			wait = min(2*wait, maxRejoin)
 		}
-		for left := wait + rand.N(wait/4+1); left > 0; left -= time.Second {
+		for left := wait + g.o.Random.Duration(wait/4+1); left > 0; left -= time.Second {
 			if !backoff.Sleep(stop, min(left, time.Second)) {
 				return
 			}
@@ -132,7 +132,7 @@ func lookUp(hostport string, stop <-chan struct{}) (out []string) {
 	}()
 	select {
 	case all := <-found:
-		rand.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] }) // so that retries reach every address
+		random.Shuffle(nil, all) // so that retries reach every address
 		for _, ip := range all[:min(len(all), maxLookup)] {
 			out = append(out, net.JoinHostPort(ip, port))
 		}

@@ -40,7 +40,7 @@ func (r *Record) SinceRenewal() time.Duration { return r.Age - r.Renewed }
 // Renew confirms that this node's record for key is still current, without rewriting it. If Renew
 // returns false, the caller must write the record again. The ledger's kind must be in
 // Options.Renewable.
-func (l *Ledger[V]) Renew(key string) bool {
+func (l *Ledger) Renew(key string) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, h := range l.at(key) {
@@ -54,7 +54,7 @@ func (l *Ledger[V]) Renew(key string) bool {
 }
 
 // Renewals returns the encoded renewals that are younger than a limit.
-func (l *Ledger[V]) Renewals(limit time.Duration) (encoded []byte) {
+func (l *Ledger) Renewals(limit time.Duration) (encoded []byte) {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
 	now := time.Since(l.epoch)
@@ -68,7 +68,7 @@ func (l *Ledger[V]) Renewals(limit time.Duration) (encoded []byte) {
 
 // MergeRenewals applies the result of another node's Renewals. It ignores renewals of
 // records that this ledger does not hold. from is the sender, or empty if it is unknown.
-func (l *Ledger[V]) MergeRenewals(from NodeID, encoded []byte) {
+func (l *Ledger) MergeRenewals(from NodeID, encoded []byte) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	now := time.Since(l.epoch)

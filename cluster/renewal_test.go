@@ -110,7 +110,7 @@ func TestPinnedNodesIgnoreRenewalsInGossip(t *testing.T) {
 
 func TestRenewalAfterSuspension(t *testing.T) {
 	clocktest.Bubble(t, func(t *testing.T) {
-		own, other := NewLedger("contoso", stampLaw()), NewLedger("contoso", stampLaw())
+		own, other := newTypedLedger("contoso", stampLaw()), newTypedLedger("contoso", stampLaw())
 		message, _, err := own.Write(testIdentity(t, 1), "k", Version{Minor: 1}, nil)
 		if err != nil {
 			t.Fatal(err)

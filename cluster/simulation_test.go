@@ -10,12 +10,12 @@ import (
 	"testing"
 	"time"
 
+	"meridian/internal/testing/seedtest"
 	"meridian/internal/testing/simnet"
 )
 
 // Use -seed N to replay a simulation, and -seeds N to run N consecutive seeds. The seed determines
-// packet handling, faults and writes. It does not control memberlist's randomness or goroutine
-// scheduling, so reproducing a failure may take several runs.
+// packet handling, faults, writes and the nodes' random draws.
 var (
 	simSeed  = flag.Uint64("seed", 0, "the seed of the first simulation; without -seeds the only one")
 	simSeeds = flag.Uint64("seeds", 0, "how many simulations to run (default 5 with -short, else 20)")
@@ -44,14 +44,11 @@ func TestSimulation(t *testing.T) {
 	default:
 		count = 20
 	}
-	start := time.Now()
-	for seed := first; seed < first+count && !t.Failed(); seed++ {
-		simulate(t, seed)
-	}
-	t.Logf("%d seeds in %v: %v each", count, time.Since(start).Round(time.Millisecond), (time.Since(start) / time.Duration(count)).Round(time.Millisecond))
+	seedtest.Run(t, seedtest.Range(first, count), simulate)
 }
 
 func simulate(t *testing.T, seed uint64) {
+	seedtest.SetGlobal(t, seed)
 	draw := rand.New(rand.NewPCG(seed, 2))
 	inBubble(t, seed, 3+draw.IntN(7), func(t *testing.T, w *testCluster) {
 		s := &simulation{testCluster: w, accepted: map[string]stamp{}, frozen: map[*testNode]bool{}, down: map[*testNode]time.Time{}}

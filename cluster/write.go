@@ -10,16 +10,16 @@ type Draft struct {
 }
 
 // Prepared holds signed records that have not been added to their ledger yet.
-type Prepared[V any] struct {
+type Prepared struct {
 	Keys     []string
 	Messages [][]byte // encoded records to send to other nodes
-	records  []*storedRecord[V]
+	records  []*storedRecord
 }
 
 // Prepare signs drafts and checks that Add would accept all of them. It leaves the ledger
 // unchanged.
-func (l *Ledger[V]) Prepare(id *Identity, drafts ...Draft) (*Prepared[V], error) {
-	p := &Prepared[V]{}
+func (l *Ledger) Prepare(id *Identity, drafts ...Draft) (*Prepared, error) {
+	p := &Prepared{}
 	for _, d := range drafts {
 		raw, err := id.seal(l.label, &Record{Kind: l.recordType.Kind, Key: d.Key, Version: d.Version, Body: d.Body})
 		if err != nil {
@@ -40,7 +40,7 @@ func (l *Ledger[V]) Prepare(id *Identity, drafts ...Draft) (*Prepared[V], error)
 
 // Add adds all prepared records or none. It fails with ErrSuperseded if a record in the
 // ledger displaces one of them, or with ErrFull.
-func (l *Ledger[V]) Add(p *Prepared[V]) error {
+func (l *Ledger) Add(p *Prepared) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	next, err := l.trial(p)
@@ -52,8 +52,8 @@ func (l *Ledger[V]) Add(p *Prepared[V]) error {
 
 // trial is a dry run of Add. It returns the resulting records for each key that p changes. The
 // caller must hold the lock.
-func (l *Ledger[V]) trial(p *Prepared[V]) (next map[string][]*storedRecord[V], err error) {
-	next, used := map[string][]*storedRecord[V]{}, usage{l.count, l.bytes}
+func (l *Ledger) trial(p *Prepared) (next map[string][]*storedRecord, err error) {
+	next, used := map[string][]*storedRecord{}, usage{l.count, l.bytes}
 	for _, h := range p.records {
 		r := h.record
 		if l.find(r.Key, h.raw) != nil {

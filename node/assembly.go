@@ -175,7 +175,10 @@ func (n *assembly) openAudit() error {
 
 func (n *assembly) newMembers() (err error) {
 	c := n.config
-	o := replica.Options{Name: c.Name, Location: c.Location, Group: n.group, State: n.state, Startup: n.startup, Logger: n.log}
+	o := replica.Options{
+		Name: c.Name, Location: c.Location, Group: n.group, State: n.state, Startup: n.startup, Logger: n.log,
+		Random: n.options.system.Random("records"),
+	}
 	if c.Cluster != nil {
 		o.Label, o.Pinned = c.Cluster.Label, c.Cluster.Pinned
 	}
@@ -189,6 +192,7 @@ func (n *assembly) newMembers() (err error) {
 		Self: members.Describe(c, n.options.Version), Cluster: c.Cluster,
 		Records: n.records, Registrations: n.registrations, Reports: n.reports, Overrides: n.overrideTable,
 		Group: n.group, Startup: n.startup, Logger: n.log,
+		Random: n.options.system.Random("gossip"),
 	}
 	if n.options.features != nil {
 		m.Self.Features = n.options.features

@@ -31,13 +31,13 @@ func TestClockSetBackBeforeStart(t *testing.T) {
 		receive func(message []byte)
 	}{
 		{"this node's disk", func(message []byte) {
-			must[bool](t)(n.registrations.Merge(message))
+			must[bool](t)(n.registrations.Ledger.Merge(message))
 			n.self.Register()
 		}},
 		{"other nodes", func(message []byte) { must[any](t)(nil, n.registrations.Receive([][]byte{message})) }},
 	} {
 		later.Major += uint64(time.Hour)
-		from.receive(nodetest.Signed(t, nodetest.IdentityIn(t, n.state), n.registrations.Kind, id, later, body))
+		from.receive(nodetest.Signed(t, nodetest.IdentityIn(t, n.state), n.registrations.AnyTable.Kind, id, later, body))
 		wait(t, "the node is registered as active again, after a farewell from "+from.name, func() bool {
 			return state() == intent.Active && later.Less(n.registrations.Of(id)[0].Record.Version)
 		})
@@ -55,9 +55,9 @@ func TestReturnAfterDays(t *testing.T) {
 		before := own()
 		gone := before
 		gone.State = intent.Leaving
-		message := nodetest.Signed(t, nodetest.IdentityIn(t, n.state), r.Kind, string(r.ID()), r.NextVersion(), must[[]byte](t)(gone.Encode()))
+		message := nodetest.Signed(t, nodetest.IdentityIn(t, n.state), r.AnyTable.Kind, string(r.ID()), r.NextVersion(), must[[]byte](t)(gone.Encode()))
 		aged := append(binary.AppendUvarint(nil, uint64(away/time.Millisecond)), message[1:]...) // the age is before the record
-		if changed, err := r.Merge(aged); !changed || err != nil || own().State != intent.Leaving {
+		if changed, err := r.Ledger.Merge(aged); !changed || err != nil || own().State != intent.Leaving {
 			t.Fatalf("got %v, %v, want the farewell held", changed, err)
 		}
 		n.self.Register()

@@ -76,6 +76,7 @@ func (n *assembly) newEdge() error {
 		PipelineConfig: func(s *configs.Service) pipeline.Config { return current.PipelineOf(s, c) },
 		Event:          n.journal.Event, Record: n.journal.Record,
 		Group: n.group, State: n.state, Startup: n.startup, Logger: n.log, Registerer: n.registry,
+		Random: n.options.system.Random("backends"),
 	})
 	n.advertised = advertise.New(advertise.Options{
 		Node: c.Name, Location: c.Location, Config: c.Gateway, Live: n.current.Load, Find: n.members.Find, Group: n.group,
@@ -84,6 +85,7 @@ func (n *assembly) newEdge() error {
 	n.router = relay.New(relay.Options{
 		Node: c.Name, Location: c.Location, Config: c.Gateway, Clustered: n.gossipKeyFile() != "", Steering: n.gates.Decisions,
 		Live: n.current.Load, Peers: n.members, Leaving: n.self.Leaving, Readiness: n.readiness.State, MayShareAddress: n.advertised.MayShare,
+		Random: n.options.system.Random("relay"),
 	})
 	n.edge = edge.New(edge.Options{
 		Node: c.Name, Location: c.Location, Config: c.Gateway,
@@ -107,6 +109,7 @@ func (n *assembly) newGateway() error {
 	o := edge.GatewayOptions{
 		Issued: n.certs.Get, Samples: n.samples, Beacon: n.beacon, GateOf: n.gates.Of, ActivityOf: n.active.Of,
 		Routed: n.routes.ForGateway(),
+		Random: n.options.system.Random("gateway"),
 	}
 	o.Listen = n.options.system.ListenGateway
 	if n.relays != nil {
@@ -120,6 +123,7 @@ func (n *assembly) newSteering() error {
 		Gates: n.gates, Cluster: n.members, Owners: n.owners, Loads: n.observer.Loads,
 		Live: n.current.Load, Clients: n.forecasts.RecentClients, Publish: n.current.UpdateShares, Event: n.journal.StateEvent,
 		Group: n.group, Logger: n.log.With("component", "steering"),
+		Random: n.options.system.Random("steering"),
 	})
 	return n.registry.Register(n.steering.Metrics())
 }
@@ -230,6 +234,7 @@ func (n *assembly) newDNS() (err error) {
 		AvoidAliases: func() bool { return !n.members.AllSupport(intent.FeatureEmptyAliases) },
 		NoSockets:    n.options.system.NoDNSSockets,
 		Group:        n.group, State: n.state, Startup: n.startup, Logger: n.log, Registerer: n.registry,
+		Random: n.options.system.Random("dns"),
 	})
 	return err
 }
@@ -253,6 +258,7 @@ func (n *assembly) newDrills() (err error) {
 		Forecast: n.headroom.Drill, Gateways: n.headroom.Gateways, Reserve: n.scaling.Reserve,
 		Arrivals: n.inspector.ArrivalsOf, ClientRates: n.load.ClientRates, Gatherer: n.current.Gatherer(n.registry),
 		Record: n.journal.Record, Group: n.group, State: n.state, Logger: n.log, Registerer: n.registry,
+		Random: n.options.system.Random("drills"),
 	})
 	return err
 }

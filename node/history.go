@@ -14,6 +14,7 @@ func (n *assembly) openHistory() {
 	n.history = history.New(history.Options{
 		Node: c.Name, Dir: filepath.Join(c.DataDir, "history"), MaxBytes: c.History.MaxBytes, Retention: c.History.Retention,
 		Location: string(c.Location), Clustered: c.Cluster != nil, Logger: n.log, AuditBytes: c.History.AuditBytes,
+		Random: n.options.system.Random("history"),
 	})
 }
 

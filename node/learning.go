@@ -24,6 +24,7 @@ func (n *assembly) newLatency() (err error) {
 		Settings:     n.learningSettings, Conditions: n.learningConditions, Apply: n.applyLearned, Announce: n.sendReport,
 		Disk: n.state.Disk(), Restore: n.state.Restore,
 		Now: time.Now, Event: n.journal.StateEvent, Logger: n.log.With("component", "latency"), Registerer: n.registry,
+		Random: n.options.system.Random("latency"),
 	})
 	return err
 }

@@ -34,13 +34,13 @@ func (s *remoteAuthor) overrideMessage(t *testing.T, n *Node, location, text str
 		Key: intent.Key{Object: intent.LocationObject(location), Property: intent.DisableGateway, Layer: intent.Standing}, Text: text, By: "bob",
 	}
 	body := must[[]byte](t)(v.Encode())
-	return nodetest.Signed(t, s.self, n.overrideTable.Kind, v.Key.String(), cluster.Version{Major: uint64(v.ID.Time)}, body)
+	return nodetest.Signed(t, s.self, n.overrideTable.AnyTable.Kind, v.Key.String(), cluster.Version{Major: uint64(v.ID.Time)}, body)
 }
 
 // push delivers messages to a node as a peer would.
 func (s *remoteAuthor) push(t *testing.T, n *Node, messages ...[]byte) error {
 	t.Helper()
-	body := must[[]byte](t)(json.Marshal(replica.Push{Kind: n.overrideTable.Kind, Messages: messages}))
+	body := must[[]byte](t)(json.Marshal(replica.Push{Kind: n.overrideTable.AnyTable.Kind, Messages: messages}))
 	answer, err := n.members.Mux["push"](t.Context(), s.self.ID(), body)
 	var r replica.Reply
 	if err == nil && (json.Unmarshal(answer, &r) != nil || !r.Applied || !r.Durable) {
@@ -130,7 +130,7 @@ func TestPushInPart(t *testing.T) {
 	if _, err := n.members.Mux["push"](t.Context(), s.self.ID(), []byte(`{"kind":"weather","messages":[]}`)); err == nil {
 		t.Error("an unknown kind: got no error")
 	}
-	many := must[[]byte](t)(json.Marshal(replica.Push{Kind: n.overrideTable.Kind, Messages: make([][]byte, replica.MaxPush+1)}))
+	many := must[[]byte](t)(json.Marshal(replica.Push{Kind: n.overrideTable.AnyTable.Kind, Messages: make([][]byte, replica.MaxPush+1)}))
 	if _, err := n.members.Mux["push"](t.Context(), s.self.ID(), many); err == nil {
 		t.Error("too many records: got no error")
 	}

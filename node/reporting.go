@@ -77,7 +77,7 @@ func (n *Node) sendReport() {
 	defer n.reportMu.Unlock()
 	report, live := redact.Value(n.redactor, n.report()), n.current.Load()
 	autoscaled := live != nil && live.Service.Autoscale[n.config.Location] != nil
-	if report.Repeats(n.lastReport, autoscaled) && n.members.CanRenew() && n.reports.Renew(string(n.members.ID())) {
+	if report.Repeats(n.lastReport, autoscaled) && n.members.CanRenew() && n.reports.Ledger.Renew(string(n.members.ID())) {
 		return
 	}
 	body, err := json.Marshal(report)
@@ -85,7 +85,7 @@ func (n *Node) sendReport() {
 		err = n.reports.CommitOwn(string(n.members.ID()), body)
 	}
 	if err != nil {
-		n.log.Error("cluster state not updated", "kind", string(n.reports.Kind), "error", err)
+		n.log.Error("cluster state not updated", "kind", string(n.reports.AnyTable.Kind), "error", err)
 		return
 	}
 	n.lastReport = report

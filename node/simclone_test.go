@@ -13,6 +13,8 @@ import (
 	"meridian/cluster/intent"
 	"meridian/configs"
 	"meridian/internal/testing/clocktest"
+	"meridian/internal/testing/longtest"
+	"meridian/internal/testing/seedtest"
 	"meridian/internal/testing/simnet"
 	"meridian/node/members"
 )
@@ -52,7 +54,7 @@ service: service.yaml
 	config := must[*configs.Node](m.t)(configs.ParseNode(filepath.Join(m.dir, "node.yaml"), []byte(text), noEnv))
 	p := &simProcess{region: &simRegion{host: m.host}}
 	m.Node = must[*Node](m.t)(New(Options{
-		Config: config, Version: "test", atlas: smallAtlas, system: &system{Network: p, ProbeDialer: p, WatchFiles: pollFiles},
+		Config: config, Version: "test", atlas: smallAtlas, system: p.system(seedtest.Sources(0, m.host.IP())),
 	}))
 	if err := m.Start(); IsClone(err) {
 		m.restart()
@@ -96,6 +98,7 @@ func (m *machine) lists(other *machine, id cluster.NodeID) bool {
 }
 
 func TestCopiedDataDirectory(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	const (
 		running     = "running"
 		brieflyDown = "briefly down"

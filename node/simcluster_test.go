@@ -14,6 +14,8 @@ import (
 
 	"meridian/configs"
 	"meridian/internal/filewatch"
+	"meridian/internal/random"
+	"meridian/internal/testing/seedtest"
 	"meridian/internal/testing/simnet"
 	"meridian/node/current"
 )
@@ -159,7 +161,7 @@ func (s *simulation) start(r *simRegion) {
 	p := &simProcess{region: r}
 	o := Options{
 		Config: s.config(r), Version: "test", Logger: s.logger(r), atlas: smallAtlas,
-		system:    &system{Network: p, ProbeDialer: p, WatchFiles: pollFiles},
+		system:    p.system(seedtest.Sources(s.seed, fmt.Sprint(r.name, r.runs))),
 		published: func(prev, next *current.Live) { s.locked(func() { s.published(p, prev, next) }) },
 	}
 	if r.downgraded {
@@ -181,6 +183,11 @@ func (s *simulation) start(r *simRegion) {
 			s.checkFirstAnswers(p, began, peers)
 		})
 	})
+}
+
+// system returns the simulated machine of the process.
+func (p *simProcess) system(sources func(component string) random.Source) *system {
+	return &system{Network: p, ProbeDialer: p, WatchFiles: pollFiles, Random: sources}
 }
 
 func pollFiles(files func() []string, changed func(), log *slog.Logger) (*filewatch.Watcher, error) {

@@ -62,9 +62,9 @@ func TestIdleNodesSendOnlyRenewals(t *testing.T) {
 	simulate(t, 1, "file", func(s *simulation) {
 		s.pass(20 * time.Second)
 		n := s.regions[0].process.node
-		before := n.observer.Rows().Revision() + n.reports.Revision()
+		before := n.observer.Rows().Ledger.Revision() + n.reports.Ledger.Revision()
 		s.pass(50 * time.Second)
-		if got := int(n.observer.Rows().Revision() + n.reports.Revision() - before); got > 2*len(s.regions) {
+		if got := int(n.observer.Rows().Ledger.Revision() + n.reports.Ledger.Revision() - before); got > 2*len(s.regions) {
 			s.failf("got %d new records in 50 s, want at most a row and a report from each node", got)
 		}
 	})

@@ -13,14 +13,13 @@ import (
 	"meridian/admin/api"
 	"meridian/cluster/intent"
 	"meridian/internal/testing/clocktest"
+	"meridian/internal/testing/seedtest"
 	"meridian/internal/testing/simnet"
 )
 
 // The simulation runs whole nodes on a fake clock and an in-memory network, and
 // applies random faults and changes to them. The seed decides the cluster, the
-// steps and the delay of each packet. It does not decide node identities, gossip
-// partners or the order of goroutines, so a failure may need several runs of its
-// seed (-count).
+// steps, the delay of each packet, and the nodes' identities and random draws.
 var (
 	simSeed  = flag.Uint64("seed", 0, "seed of the first simulation; without -seeds, the only one")
 	simSeeds = flag.Uint64("seeds", 0, "number of simulations (default 1 with -short, otherwise 4)")
@@ -38,21 +37,20 @@ func TestSimulation(t *testing.T) {
 	default:
 		count = 4
 	}
-	for seed := first; seed < first+count; seed++ {
-		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
-			planSource := []string{"api", "file", "api", "api", "file"}[seed%5]
-			steps := (*simulation).randomSteps
-			if seed%7 == 4 || *simRecovery {
-				steps = (*simulation).recoverySteps
-			}
-			simulate(t, seed, planSource, steps)
-		})
-	}
+	seedtest.Run(t, seedtest.Range(first, count), func(t *testing.T, seed uint64) {
+		planSource := []string{"api", "file", "api", "api", "file"}[seed%5]
+		steps := (*simulation).randomSteps
+		if seed%7 == 4 || *simRecovery {
+			steps = (*simulation).recoverySteps
+		}
+		simulate(t, seed, planSource, steps)
+	})
 }
 
 // simulate starts a cluster, runs the steps, ends all faults and checks the result.
 func simulate(t *testing.T, seed uint64, planSource string, steps func(*simulation)) {
 	dir := memoryDir(t)
+	seedtest.SetGlobal(t, seed)
 	clocktest.Bubble(t, func(t *testing.T) {
 		s := newSimulation(t, seed, planSource, dir)
 		s.mu.Lock()

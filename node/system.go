@@ -7,14 +7,16 @@ import (
 	"meridian/cluster"
 	"meridian/healthprobe"
 	"meridian/internal/filewatch"
+	"meridian/internal/random"
 )
 
 // system holds the operating system services that the simulations replace, because
-// blocking on them would stop the fake clock.
+// they would stop the fake clock, or make two runs of a seed differ.
 type system struct {
 	Network     cluster.Network    // carries gossip and calls between nodes
 	ProbeDialer healthprobe.Dialer // connects to targets and references; nil means a net.Dialer
 	WatchFiles  func(files func() []string, changed func(), log *slog.Logger) (*filewatch.Watcher, error)
+	Random      func(component string) random.Source
 
 	BackendDialer healthprobe.Dialer                         // connects to backends; nil means a net.Dialer
 	ListenGateway func(address string) (net.Listener, error) // binds the gateway's addresses; nil means net.Listen
@@ -22,7 +24,9 @@ type system struct {
 	NoDNSSockets  bool                                       // queries arrive only through dnsserver.Server.Respond
 }
 
-// operatingSystem returns the real network and file events.
+// operatingSystem returns the real network, file events and random numbers.
 func operatingSystem() *system {
-	return &system{Network: cluster.Machine(), WatchFiles: filewatch.New}
+	return &system{
+		Network: cluster.Machine(), WatchFiles: filewatch.New, Random: func(string) random.Source { return nil },
+	}
 }

@@ -13,6 +13,7 @@ import (
 	"meridian/admin/api"
 	"meridian/internal/testing/clocktest"
 	"meridian/internal/testing/longtest"
+	"meridian/internal/testing/seedtest"
 	"meridian/internal/testing/world"
 	"meridian/internal/testing/world/workload"
 )
@@ -23,7 +24,7 @@ var workloadHealthy = flag.Duration("healthy", 0, "run the worlds of TestWorkloa
 const workloadStatusInterval = 5 * time.Second
 
 // TestWorkloads runs whole nodes under generated traffic on fake time, and judges automatic steering by the laws of
-// package workload. The seed fixes the requests, but not the order of goroutines or the nodes' random choices.
+// package workload.
 func TestWorkloads(t *testing.T) {
 	longtest.Mark(t)
 	defer debug.SetGCPercent(debug.SetGCPercent(400)) // the heap is small, and collecting it less often saves time
@@ -31,9 +32,7 @@ func TestWorkloads(t *testing.T) {
 	if *simSeed > 0 || *simSeeds > 0 {
 		seeds = worldSeeds()
 	}
-	for _, seed := range seeds {
-		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) { testWorkload(t, workload.New(seed)) })
-	}
+	seedtest.Run(t, seeds, func(t *testing.T, seed uint64) { testWorkload(t, workload.New(seed)) })
 }
 
 func testWorkload(t *testing.T, w workload.World) {
@@ -74,6 +73,7 @@ func runWorkload(
 	t *testing.T, w workload.World, steering string, finished func(*workload.Record) bool,
 ) (_ *workload.Record, details string) {
 	dir, run := memoryDir(t), &workloadRun{world: w}
+	seedtest.SetGlobal(t, w.Seed)
 	clocktest.Bubble(t, func(t *testing.T) {
 		run.cluster = newWorkloadCluster(t, w, steering, dir)
 		defer run.cluster.stop()

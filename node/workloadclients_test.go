@@ -34,6 +34,8 @@ func (r *workloadRun) startClients() (stop func()) {
 			clients = append(clients, c)
 			// The first answers expire at different times, as if the clients had been there before.
 			ttl := c.resolve(i) * time.Duration(i+1) / workload.Clients
+			// Go would run the queries of the same instant in a random order.
+			ttl += time.Duration(region*workload.Clients+i) * time.Microsecond
 			tasks.Go(func() {
 				for server := i + 1; backoff.Sleep(ctx.Done(), ttl); server++ {
 					ttl = c.resolve(server)

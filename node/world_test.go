@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"meridian/internal/testing/clocktest"
+	"meridian/internal/testing/seedtest"
 	"meridian/internal/testing/world"
 )
 
@@ -24,24 +25,19 @@ const (
 )
 
 // TestWorlds runs whole nodes in generated worlds on fake time, and judges them by the four laws of package world.
-// As in TestSimulation, the seed does not fix the order of goroutines, so a failure may need several runs.
 func TestWorlds(t *testing.T) {
-	for _, seed := range worldSeeds() {
-		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
-			dir := memoryDir(t)
-			clocktest.Bubble(t, func(t *testing.T) { testWorld(t, world.New(seed), dir) })
-		})
-	}
+	seedtest.Run(t, worldSeeds(), func(t *testing.T, seed uint64) {
+		dir := memoryDir(t)
+		seedtest.SetGlobal(t, seed)
+		clocktest.Bubble(t, func(t *testing.T) { testWorld(t, world.New(seed), dir) })
+	})
 }
 
 // worldSeeds returns the seeds that the flags select, or else the first of those that cover all pairs of choices.
-func worldSeeds() (seeds []uint64) {
+func worldSeeds() []uint64 {
 	switch {
 	case *simSeed > 0 || *simSeeds > 0:
-		for i := range max(*simSeeds, 1) {
-			seeds = append(seeds, max(*simSeed, 1)+i)
-		}
-		return seeds
+		return seedtest.Range(max(*simSeed, 1), max(*simSeeds, 1))
 	case testing.Short():
 		costly := func(seed uint64) bool { return world.New(seed).Regions > 2 }
 		return slices.DeleteFunc(world.PairwiseSeeds(), costly)[:10]

@@ -21,6 +21,7 @@ import (
 	"meridian/internal/catalogue"
 	"meridian/internal/drill"
 	"meridian/internal/testing/certtest"
+	"meridian/internal/testing/seedtest"
 	"meridian/internal/testing/world"
 	"meridian/node/current"
 	"meridian/routing/geo"
@@ -112,7 +113,7 @@ func (c *worldCluster) start(region int) {
 		atlas: func(geo.Options) (current.Atlas, error) { return c.atlas, nil },
 		system: &system{
 			Network: p, ProbeDialer: p, BackendDialer: p, ListenGateway: p.Listen, NoDNSSockets: true,
-			WatchFiles: pollFiles, Root: c.dir,
+			WatchFiles: pollFiles, Root: c.dir, Random: seedtest.Sources(c.world.Seed, fmt.Sprint(region)),
 		},
 	}
 	if *simLogs {

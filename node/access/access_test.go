@@ -188,7 +188,7 @@ func TestEndIsFinal(t *testing.T) {
 	_, err = f.EndSessions(t.Context(), live.Key, api.ChangeOptions{})
 	f.expect(err, "")
 	for seed := range byte(8) {
-		_, _ = f.sessions.Merge(nodetest.Signed(t, nodetest.Identity(t, seed), f.sessions.Kind, live.Key, cluster.Version{Major: 3}, live.Body))
+		_, _ = f.sessions.Ledger.Merge(nodetest.Signed(t, nodetest.Identity(t, seed), f.sessions.AnyTable.Kind, live.Key, cluster.Version{Major: 3}, live.Body))
 		f.use(bearer, "has been ended")
 	}
 }

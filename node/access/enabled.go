@@ -22,7 +22,7 @@ func declareEnabled(s *replica.Set) *replica.Table[cluster.NodeID] {
 }
 
 func (s *Service) markEnabled() {
-	if s.enabled.Len() == 0 {
+	if s.enabled.Ledger.Len() == 0 {
 		draft := cluster.Draft{Key: "enabled", Version: cluster.Version{Major: 1}, Body: []byte("{}")}
 		_, _ = s.enabled.Commit(context.Background(), replica.Batch{Drafts: []cluster.Draft{draft}}) // Refresh tries again
 	}

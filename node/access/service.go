@@ -61,7 +61,7 @@ func (s *Service) config() *configs.Access {
 func (s *Service) Settings() admin.IdentitySettings {
 	c := s.config()
 	if c.SignIn == nil {
-		return admin.IdentitySettings{Enabled: len(c.Workloads) > 0 || s.enabled.Len() > 0}
+		return admin.IdentitySettings{Enabled: len(c.Workloads) > 0 || s.enabled.Ledger.Len() > 0}
 	}
 	return admin.IdentitySettings{
 		Enabled: true, SignIn: true, Dashboards: c.SignIn.Dashboards, SessionLifetime: c.SignIn.SessionLifetime,

@@ -120,7 +120,7 @@ func TestContentsFollowDeclarations(t *testing.T) {
 				t.Errorf("got age %v, want 61m", got[0].Record.Age)
 			}
 		}
-		if !f.State.Exists("report-1") || f.State.Exists("cookie") || f.Records.ID() == old.Records.ID() || f.Registrations.Len() != 1 {
+		if !f.State.Exists("report-1") || f.State.Exists("cookie") || f.Records.ID() == old.Records.ID() || f.Registrations.Ledger.Len() != 1 {
 			t.Error("want the report, but not the cookie, identity or registration of the old node")
 		}
 	})
@@ -131,7 +131,7 @@ func TestTableLargerThanStateFile(t *testing.T) {
 	const count, size = 1200, 60_000
 	old, p := nodetest.New(t), replica.Policy{File: "large", Large: true}
 	fill(t, declare(old, p), count, size)
-	if got := declare(restored(t, take(t, old, nil)), p).Len(); got != count {
+	if got := declare(restored(t, take(t, old, nil)), p).Ledger.Len(); got != count {
 		t.Errorf("got %d records, want %d", got, count)
 	}
 }
@@ -156,7 +156,7 @@ func TestPlanChangeDuringBackup(t *testing.T) {
 			fill(t, table, 1, 1)
 		}
 	})
-	if declare(restored(t, archive), p).Len() != 1 {
+	if declare(restored(t, archive), p).Ledger.Len() != 1 {
 		t.Error("the record that came with the new plan is missing")
 	}
 }

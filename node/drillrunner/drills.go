@@ -22,6 +22,7 @@ import (
 	"meridian/internal/backoff"
 	"meridian/internal/catalogue"
 	"meridian/internal/drill"
+	"meridian/internal/random"
 	"meridian/node/current"
 	"meridian/node/members"
 	"meridian/node/members/rpc"
@@ -104,6 +105,8 @@ type Options struct {
 	State      *statefile.Dir
 	Logger     *slog.Logger
 	Registerer prometheus.Registerer
+
+	Random random.Source // may be nil
 }
 
 // Runner starts and ends drills, and holds this node's measurements and stored reports.

@@ -3,12 +3,12 @@ package drillrunner
 import (
 	"context"
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"time"
 
 	"meridian/cluster"
 	"meridian/cluster/intent"
+	"meridian/internal/random"
 	"meridian/node/members"
 	"meridian/node/members/rpc"
 )
@@ -88,7 +88,7 @@ func (d *Runner) fetchPeriodically(ctx context.Context, peers []members.Registra
 // for which that failed.
 func (d *Runner) fetch(ctx context.Context, peers []members.Registration) (failed []cluster.NodeID) {
 	peers = archivingPeers(peers)
-	rand.Shuffle(len(peers), func(i, j int) { peers[i], peers[j] = peers[j], peers[i] })
+	random.Shuffle(d.opts.Random, peers)
 	return d.eachPeer(peers[:min(len(peers), fetchPeers)], func(peer cluster.NodeID) error { return d.fetchFrom(ctx, peer) })
 }
 

@@ -15,6 +15,7 @@ import (
 	"meridian/gateway/sampling"
 	"meridian/gateway/servercert"
 	"meridian/gateway/stats"
+	"meridian/internal/random"
 	"meridian/node/current"
 	"meridian/node/support/logfile"
 	"meridian/routing"
@@ -31,6 +32,8 @@ type GatewayOptions struct {
 	GateOf     func(host string) gateway.Gate
 	ActivityOf func(host string) gateway.Activity
 	Listen     func(address string) (net.Listener, error) // if not nil, replaces the host's network
+
+	Random random.Source // may be nil
 }
 
 // OpenGateway binds the gateway's addresses and creates the proxy for TCP and UDP
@@ -46,6 +49,7 @@ func (ed *Edge) OpenGateway(g GatewayOptions) (err error) {
 		Alternatives: ed.requestAlternatives, Streams: ed.relayedStreamHandler, Starting: ed.opts.APIs.ListingServices, Balanced: ed.opts.Router.Balanced, Samples: g.Samples, Beacon: g.Beacon,
 		Node: ed.opts.Node, Location: string(ed.opts.Location), NotReady: ed.opts.Router.NotReady, Restrict: ed.opts.Router.Restrict,
 		Relayed: ed.apis.Invalidate, HasAPI: ed.apis.HasAPI, Stranded: ed.Stranded, ActivityOf: g.ActivityOf, Routed: g.Routed,
+		Random: g.Random,
 		Limits: c.Limits, Trusted: c.TrustedProxies, Redirect: c.Redirect, ProfileOf: ed.countedProfile, GateOf: g.GateOf,
 		Logger: ed.opts.Logger.With("component", "gateway"), Registerer: ed.opts.Registerer, Issued: g.Issued, MutualTLS: ed.mutualTLS,
 	}

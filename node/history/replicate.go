@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"sync"
 	"time"
@@ -13,6 +12,7 @@ import (
 	"meridian/cluster"
 	"meridian/cluster/intent"
 	"meridian/internal/backoff"
+	"meridian/internal/random"
 	"meridian/internal/storage/segmentlog"
 	"meridian/node/members"
 	"meridian/node/members/rpc"
@@ -226,7 +226,7 @@ func (r *Replicator) reachable() (ids []cluster.NodeID) {
 			ids = append(ids, p.ID)
 		}
 	}
-	rand.Shuffle(len(ids), func(i, j int) { ids[i], ids[j] = ids[j], ids[i] })
+	random.Shuffle(r.store.opts.Random, ids)
 	return ids
 }
 

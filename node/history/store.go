@@ -14,6 +14,7 @@ import (
 	"unicode/utf8"
 
 	"meridian/internal/panics"
+	"meridian/internal/random"
 	"meridian/internal/storage/segmentlog"
 )
 
@@ -73,6 +74,8 @@ type Options struct {
 
 	// AuditBytes is additional space for the Audit stream. If it is 0, that stream shares MaxBytes.
 	AuditBytes int64
+
+	Random random.Source // may be nil
 }
 
 // Store holds this node's copy of the history. It is safe for concurrent use.

@@ -5,12 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"time"
 
 	"meridian/cluster"
 	"meridian/internal/catalogue"
+	"meridian/internal/random"
 	"meridian/node/members/rpc"
 )
 
@@ -140,7 +140,7 @@ func (s *Service) catchUp(ctx context.Context, nodes nodeList) bool {
 		}
 		return 1
 	}
-	rand.Shuffle(len(sources), func(i, j int) { sources[i], sources[j] = sources[j], sources[i] })
+	random.Shuffle(s.o.Random, sources)
 	slices.SortStableFunc(sources, func(a, b Node) int { return cmp.Or(b.Table.Compare(a.Table), distance(a)-distance(b)) })
 	for _, source := range sources[:min(len(sources), fetchAttempts)] {
 		if err := s.fetch(ctx, source); err != nil {

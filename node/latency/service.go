@@ -12,6 +12,7 @@ import (
 
 	"meridian/cluster"
 	"meridian/configs"
+	"meridian/internal/random"
 	"meridian/internal/storage/store"
 	"meridian/node/members"
 	"meridian/node/members/nodereport"
@@ -85,6 +86,8 @@ type Options struct {
 	Event      func(kind, subject, format string, args ...any)
 	Logger     *slog.Logger
 	Registerer prometheus.Registerer
+
+	Random random.Source // may be nil
 }
 
 // Service keeps this node's copy of the learned table, and does the learning while

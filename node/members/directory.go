@@ -49,7 +49,7 @@ func (reg *Registry) Voters() map[cluster.NodeID]routing.LocationName {
 func (reg *Registry) peers() []cluster.Peer { return reg.currentDirectory().peers }
 
 func (reg *Registry) currentDirectory() *directory {
-	now := revision{registrations: reg.o.Registrations.Revision(), overrides: reg.o.Overrides.Revision()}
+	now := revision{registrations: reg.o.Registrations.Ledger.Revision(), overrides: reg.o.Overrides.Ledger.Revision()}
 	if c := reg.transport.Cluster(); c != nil {
 		now.membership = c.Revision()
 	}

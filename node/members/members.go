@@ -9,6 +9,7 @@ import (
 	"meridian/cluster"
 	"meridian/cluster/intent"
 	"meridian/configs"
+	"meridian/internal/random"
 	"meridian/node/members/nodereport"
 	"meridian/node/members/rpc"
 	"meridian/node/overrides/overridetable"
@@ -30,6 +31,8 @@ type Options struct {
 	Group   *lifecycle.Group
 	Startup *startup.Starter
 	Logger  *slog.Logger
+
+	Random random.Source // may be nil
 }
 
 // Members is this node's view of the cluster: the registered nodes, and the transport that
@@ -60,7 +63,7 @@ func (m *Members) Bind(network cluster.Network, r prometheus.Registerer) error {
 		Network: m.o.Startup.Network(network),
 		Trusted: m.authorizeStream, Roster: m.peers,
 		Handlers: m.Mux,
-		Logger:   m.o.Logger.With("component", "cluster"), Registerer: r,
+		Logger:   m.o.Logger.With("component", "cluster"), Registerer: r, Random: m.o.Random,
 	}, m.otherNodes)
 	if err != nil {
 		return fmt.Errorf("binding the cluster: %w", err)

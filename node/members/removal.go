@@ -44,7 +44,7 @@ func (r *Registrations) ApplyRemovals(o *intent.Outcome) (dropped, self bool) {
 	for _, e := range r.Of(string(r.ID())) {
 		self = r.isRemoved(e.Value)
 	}
-	return len(versions) > 0 && r.Expire(), self
+	return len(versions) > 0 && r.Ledger.Expire(), self
 }
 
 func (r *Registrations) isRemoved(e registration) bool {

@@ -53,7 +53,7 @@ func TestForgotten(t *testing.T) {
 			if until := time.Now().Add(time.Second); tt.whole {
 				r.AllowForgetting(until)
 			}
-			r.Expire()
+			r.Ledger.Expire()
 			if got := len(r.Entries()); got != tt.want {
 				t.Errorf("%s: got %d nodes, want %d", tt.name, got, tt.want)
 			}
@@ -104,8 +104,8 @@ func TestLifetimes(t *testing.T) {
 			{365 * 24 * time.Hour, []string{"active"}, 0},
 		} {
 			time.Sleep(tt.pass)
-			r.Expire()
-			reports.Expire()
+			r.Ledger.Expire()
+			reports.Ledger.Expire()
 			if got := len(reports.Entries()); !slices.Equal(names(), tt.nodes) || got != tt.observations {
 				t.Errorf("%v later: got %q and %d observations, want %q and %d", tt.pass, names(), got, tt.nodes, tt.observations)
 			}

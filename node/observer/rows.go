@@ -69,7 +69,7 @@ func rowPause(row, sent healthprobe.Row, voters int) time.Duration {
 // written again.
 func (ob *Observer) renewRow() bool {
 	for _, key := range ob.sentKeys {
-		if !ob.rows.Renew(key) {
+		if !ob.rows.Ledger.Renew(key) {
 			return false
 		}
 	}

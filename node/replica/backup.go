@@ -51,7 +51,7 @@ func (s *Set) Snapshot() Snapshot {
 	for _, t := range s.tables {
 		if t.File != "" && !t.DropWithAuthor && !t.NoBackup {
 			out.Tables = append(out.Tables, TableSnapshot{Kind: t.Kind, File: t.File, Large: t.Large, Records: t.ledger.Export()})
-			out.SecretsKeys = append(out.SecretsKeys, t.typed.secretsKeys()...)
+			out.SecretsKeys = append(out.SecretsKeys, t.secretsKeys()...)
 		}
 	}
 	for id, n := range s.formerNodes() {
@@ -62,11 +62,11 @@ func (s *Set) Snapshot() Snapshot {
 	return out
 }
 
-func (t *Table[V]) secretsKeys() (ids []secret.KeyID) {
+func (t *AnyTable) secretsKeys() (ids []secret.KeyID) {
 	if t.spec.Encrypted == nil {
 		return nil
 	}
-	for _, e := range t.Entries() {
+	for _, e := range t.ledger.Entries() {
 		if id := t.spec.Encrypted(e.Value).Key(); id != "" {
 			ids = append(ids, id)
 		}
@@ -89,7 +89,7 @@ func (s *Set) Restore(ctx context.Context, from Snapshot, age time.Duration) err
 		drafts, known.former[id] = append(drafts, d), f.Node
 	}
 	for _, t := range from.Tables {
-		if err := Declare(s, t.unparsed()).Import(t.Records, age); err != nil {
+		if err := Declare(s, t.unparsed()).Ledger.Import(t.Records, age); err != nil {
 			return err
 		}
 	}

@@ -2,7 +2,6 @@ package replica
 
 import (
 	"context"
-	"math/rand/v2"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -10,6 +9,7 @@ import (
 
 	"meridian/cluster"
 	"meridian/internal/backoff"
+	"meridian/internal/random"
 )
 
 const (
@@ -49,7 +49,7 @@ func (s *Set) pullAll(ctx context.Context) (responded []peer) {
 	defer cancel()
 	grace := time.AfterFunc(pullTimeout, cancel)
 	defer grace.Stop()
-	others, shortened := spread(s.peers(), maxCatchUpPeers), false
+	others, shortened := s.spread(maxCatchUpPeers), false
 	results := s.pull(ctx, others, s.kinds(func(t *AnyTable) bool { return !t.Large })...)
 	for range others {
 		r := <-results
@@ -66,10 +66,11 @@ func (s *Set) pullAll(ctx context.Context) (responded []peer) {
 	return responded
 }
 
-// spread picks up to n nodes at random, from as many locations as possible. It prefers nodes
+// spread picks up to n peers at random, from as many locations as possible. It prefers nodes
 // that gossip has found.
-func spread(nodes []peer, n int) []peer {
-	rand.Shuffle(len(nodes), func(i, j int) { nodes[i], nodes[j] = nodes[j], nodes[i] })
+func (s *Set) spread(n int) []peer {
+	nodes := s.peers()
+	random.Shuffle(s.o.Random, nodes)
 	rank, seen := map[cluster.NodeID]int{}, map[string]int{}
 	for _, p := range nodes {
 		if rank[p.id] = seen[p.Location]; !p.gossip.State.Live() {
@@ -105,7 +106,7 @@ func (t *AnyTable) Prefetch(ctx context.Context, timeout time.Duration) bool {
 	defer cancel()
 	var calls sync.WaitGroup
 	var responded atomic.Bool
-	for _, p := range spread(t.set.peers(), maxCatchUpPeers) {
+	for _, p := range t.set.spread(maxCatchUpPeers) {
 		calls.Go(func() {
 			if t.set.network.Load().Prefetch(ctx, p.id, t.Kind) == nil {
 				responded.Store(true)
@@ -200,7 +201,7 @@ func (s *Set) compareAges(ctx context.Context, compared map[cluster.NodeID]bool)
 	if len(left) > 0 {
 		ctx, cancel := context.WithTimeout(ctx, pullTimeout)
 		defer cancel()
-		id := left[rand.N(len(left))].id
+		id := left[s.o.Random.IntN(len(left))].id
 		compared[id] = s.network.Load().Pull(ctx, id, kinds...) == nil
 	}
 }

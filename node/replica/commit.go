@@ -26,7 +26,7 @@ type Batch struct {
 // Commit signs and checks records, applies them on this node, and starts to send and save
 // them. If it fails, nothing has changed. The result tracks the delivery, and is nil if
 // b.Change is.
-func (t *Table[V]) Commit(ctx context.Context, b Batch) (*Change, error) {
+func (t *AnyTable) Commit(ctx context.Context, b Batch) (*Change, error) {
 	messages, err := t.add(b)
 	if err != nil {
 		return nil, err
@@ -48,10 +48,10 @@ func (t *Table[V]) Commit(ctx context.Context, b Batch) (*Change, error) {
 }
 
 // add adds the records of a batch to the ledger, and returns them as messages.
-func (t *Table[V]) add(b Batch) (messages [][]byte, err error) {
+func (t *AnyTable) add(b Batch) (messages [][]byte, err error) {
 	t.commitMu.Lock()
 	defer t.commitMu.Unlock()
-	p, err := t.Prepare(t.set.self, b.Drafts...)
+	p, err := t.ledger.Prepare(t.set.self, b.Drafts...)
 	if err != nil {
 		return nil, refusal(err)
 	}
@@ -67,7 +67,7 @@ func (t *Table[V]) add(b Batch) (messages [][]byte, err error) {
 			return nil, NotStored(err)
 		}
 	}
-	return p.Messages, refusal(t.Add(p))
+	return p.Messages, refusal(t.ledger.Add(p))
 }
 
 // refusal converts an error of the ledger for the admin API.

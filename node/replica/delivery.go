@@ -114,7 +114,7 @@ func (t *AnyTable) pushTo(ctx context.Context, to cluster.NodeID, messages [][]b
 
 // PushOnce pushes the records of a key to all other nodes, and waits until all have replied
 // or ctx is canceled.
-func (t *Table[V]) PushOnce(ctx context.Context, key string) {
+func (t *AnyTable) PushOnce(ctx context.Context, key string) {
 	var all sync.WaitGroup
 	for _, p := range t.set.peers() {
 		all.Go(func() {
@@ -127,8 +127,8 @@ func (t *Table[V]) PushOnce(ctx context.Context, key string) {
 }
 
 // Messages returns the records of a key for Receive on another node.
-func (t *Table[V]) Messages(key string) (messages [][]byte) {
-	for _, e := range t.Of(key) {
+func (t *AnyTable) Messages(key string) (messages [][]byte) {
+	for _, e := range t.ledger.Of(key) {
 		messages = append(messages, e.Message())
 	}
 	return messages

@@ -27,7 +27,7 @@ func (s *Set) WrittenBy(ctx context.Context, id cluster.NodeID) (records []Descr
 	kinds := s.kinds(func(t *AnyTable) bool { return !t.DropWithAuthor })
 	missing = s.refresh(ctx, kinds...)
 	for _, kind := range kinds {
-		records = append(records, s.table(kind).typed.writtenBy(id)...)
+		records = append(records, s.table(kind).writtenBy(id)...)
 	}
 	return records, missing
 }
@@ -44,7 +44,7 @@ func (s *Set) Discard(ctx context.Context, id cluster.NodeID, records []Descript
 	}
 	revocations := map[*AnyTable][]cluster.Draft{}
 	for _, t := range s.tables {
-		revocations[t] = t.typed.revocations(id)
+		revocations[t] = t.revocations(id)
 	}
 	c, err := s.former.Commit(ctx, Batch{Drafts: []cluster.Draft{n.draft(id)}, Bypass: bypass, Change: &change})
 	if err != nil {
@@ -62,13 +62,13 @@ func (s *Set) Discard(ctx context.Context, id cluster.NodeID, records []Descript
 }
 
 // revocations returns the deletions for the keys that have only records by one author.
-func (t *Table[V]) revocations(author cluster.NodeID) (drafts []cluster.Draft) {
+func (t *AnyTable) revocations(author cluster.NodeID) (drafts []cluster.Draft) {
 	if t.spec.Revoke == nil {
 		return nil
 	}
-	byOther := func(e cluster.Entry[V]) bool { return cluster.IDOf(e.Record.Author) != author }
-	for _, e := range t.Entries() {
-		if slices.ContainsFunc(t.Of(e.Record.Key), byOther) {
+	byOther := func(e cluster.Entry[any]) bool { return cluster.IDOf(e.Record.Author) != author }
+	for _, e := range t.ledger.Entries() {
+		if slices.ContainsFunc(t.ledger.Of(e.Record.Key), byOther) {
 			continue
 		}
 		// A version near the limit is forged, and deleting it would block the name forever.

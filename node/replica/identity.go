@@ -1,7 +1,6 @@
 package replica
 
 import (
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -32,7 +31,7 @@ func (s *Set) loadIdentity() error {
 		}
 	}
 	if !known || err != nil {
-		_, _ = rand.Read(seed) // never returns an error
+		s.o.Random.Fill(seed)
 		s.identityIsNew = true
 		s.markIncomplete()
 	}

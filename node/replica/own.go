@@ -31,7 +31,7 @@ func (t *AnyTable) NextVersion() cluster.Version {
 
 // CommitOwn commits one of this node's own records, replacing any from an earlier run. It
 // does not call the watchers.
-func (t *Table[V]) CommitOwn(key string, body []byte) error {
+func (t *AnyTable) CommitOwn(key string, body []byte) error {
 	t.Outdated(key)
 	_, err := t.Commit(context.Background(), Batch{
 		Drafts: []cluster.Draft{{Key: key, Version: t.NextVersion(), Body: body}},
@@ -75,9 +75,9 @@ func (s *Set) raiseBoot(major uint64) {
 
 // Outdated reports whether one of this node's own records is from an earlier run, and can
 // be replaced. If that run's clock was ahead, it first raises this node's versions.
-func (t *Table[V]) Outdated(key string) (outdated bool) {
+func (t *AnyTable) Outdated(key string) (outdated bool) {
 	s := t.set
-	for _, e := range t.Of(key) {
+	for _, e := range t.ledger.Of(key) {
 		major := e.Record.Version.Major
 		s.raiseBoot(major)
 		outdated = outdated || major < s.boot.Load()

@@ -10,6 +10,7 @@ import (
 
 	"meridian/cluster"
 	"meridian/cluster/intent"
+	"meridian/internal/random"
 	"meridian/node/members/rpc"
 	"meridian/node/support/lifecycle"
 	"meridian/node/support/startup"
@@ -28,6 +29,8 @@ type Options struct {
 	State   *statefile.Dir
 	Startup *startup.Starter
 	Logger  *slog.Logger
+
+	Random random.Source // may be nil
 }
 
 // SoloLabel is the cluster label with which a standalone node signs its records.
@@ -125,7 +128,7 @@ func (s *Set) Bind(o cluster.Options, others func() []intent.Node) (*cluster.Clu
 	o.Changed = func(kind cluster.Kind) { s.table(kind).changed() }
 	for _, t := range s.tables {
 		o.States[t.Kind] = t.ledger
-		if s.o.Pinned && (t.timed || t.Renewable) { // anyone with the gossip key could forge their ages
+		if s.o.Pinned && (t.spec.Records.Timed || t.Renewable) { // anyone with the gossip key could forge their ages
 			o.StreamOnly = append(o.StreamOnly, t.Kind)
 		}
 		if t.Renewable {

@@ -15,26 +15,26 @@ import (
 const lossAdvice = "its contents will be fetched from the other nodes; on a standalone node, restore a backup or repeat the lost changes"
 
 // openStorage loads the stored records and creates the saver.
-func (t *Table[V]) openStorage() {
+func (t *AnyTable) openStorage() {
 	switch {
 	case t.File == "":
 	case t.Large:
 		t.openDatabase()
 	default:
-		t.saver = &saver{table: t.AnyTable, write: t.saveFile, at: time.Now()}
+		t.saver = &saver{table: t, write: t.saveFile, at: time.Now()}
 		_, repair := t.loadFile()
-		t.saver.revision = t.Revision()
+		t.saver.revision = t.ledger.Revision()
 		_ = t.saver.start(repair).wait(saveTimeout) // the saver logs errors and retries
 	}
 }
 
 // loadFile reads the table's state file. previous is true if it had to use the previous
 // generation, which is then the only good copy.
-func (t *Table[V]) loadFile() (loaded, previous bool) {
+func (t *AnyTable) loadFile() (loaded, previous bool) {
 	state := t.set.o.State
 	loaded = state.Restore(t.File, lossAdvice, func(g store.Generation) error {
 		previous = g.Previous
-		return t.Import(g.Data, time.Since(g.SavedAt))
+		return t.ledger.Import(g.Data, time.Since(g.SavedAt))
 	})
 	if !t.DropWithAuthor && (previous || !loaded && state.Exists(t.File)) {
 		t.set.markIncomplete()
@@ -42,17 +42,17 @@ func (t *Table[V]) loadFile() (loaded, previous bool) {
 	return loaded, loaded && previous
 }
 
-func (t *Table[V]) saveFile() error {
+func (t *AnyTable) saveFile() error {
 	var staged [][]byte
 	if p := t.staged.Load(); p != nil {
 		staged = p.Messages
 	}
-	return t.set.o.State.Disk().Save(t.File, t.Export(staged...))
+	return t.set.o.State.Disk().Save(t.File, t.ledger.Export(staged...))
 }
 
 // database stores a large table with one value for each key.
-type database[V any] struct {
-	table   *Table[V]
+type database struct {
+	table   *AnyTable
 	db      *store.Database
 	changed func() []string
 	unsaved []string // keys to write again, because the disk may differ from the ledger
@@ -65,9 +65,9 @@ const maxDowngrade = 65_536
 // openDatabase loads a large table. In format version 1 it was a state file like the
 // others. That file is merged into the database and removed, and written again at a clean
 // stop, so that an older release finds either current records or none.
-func (t *Table[V]) openDatabase() {
+func (t *AnyTable) openDatabase() {
 	state := t.set.o.State
-	d := &database[V]{table: t, db: state.Disk().Database(t.File), changed: t.Track()}
+	d := &database{table: t, db: state.Disk().Database(t.File), changed: t.ledger.Track()}
 	if err := d.load(); err != nil {
 		t.set.o.Logger.Error("state file not usable", "state", t.File, "consequence", lossAdvice, "error", err)
 		state.ReportDamage(t.File, fmt.Sprintf("%v; %s", err, lossAdvice))
@@ -76,10 +76,10 @@ func (t *Table[V]) openDatabase() {
 		d.changed() // these keys are on disk
 	}
 	d.hasFile, _ = t.loadFile()
-	t.saver = &saver{table: t.AnyTable, write: d.save}
+	t.saver = &saver{table: t, write: d.save}
 	_ = t.saver.start(true).wait(saveTimeout) // the saver logs errors and retries
 	t.set.o.Group.OnStop(t.File, func(context.Context) error {
-		if n := t.Len(); n > 0 && n <= maxDowngrade && t.Save() == nil {
+		if n := t.ledger.Len(); n > 0 && n <= maxDowngrade && t.Save() == nil {
 			state.LogSaveError(t.File, t.saveFile())
 		}
 		return nil
@@ -88,23 +88,23 @@ func (t *Table[V]) openDatabase() {
 
 // load reads the database. It checks signatures only until one is valid, which shows that
 // the records belong to this cluster.
-func (d *database[V]) load() (refused error) {
+func (d *database) load() (refused error) {
 	err := d.db.Load(func(value []byte) {
-		if d.table.Len() == 0 {
-			refused = cmp.Or(refused, d.table.Import(value, 0))
+		if d.table.ledger.Len() == 0 {
+			refused = cmp.Or(refused, d.table.ledger.Import(value, 0))
 		} else {
-			refused = cmp.Or(refused, d.table.ImportVerified(value))
+			refused = cmp.Or(refused, d.table.ledger.ImportVerified(value))
 		}
 	})
 	return cmp.Or(err, refused)
 }
 
-func (d *database[V]) save() error {
-	staged := cmp.Or(d.table.staged.Load(), &cluster.Prepared[V]{})
+func (d *database) save() error {
+	staged := cmp.Or(d.table.staged.Load(), &cluster.Prepared{})
 	values := map[string][]byte{}
 	for _, keys := range [][]string{d.unsaved, d.changed(), staged.Keys} {
 		for _, key := range keys {
-			values[key] = d.table.ExportKey(key, staged)
+			values[key] = d.table.ledger.ExportKey(key, staged)
 		}
 	}
 	d.unsaved = staged.Keys

@@ -3,7 +3,6 @@ package replica
 import (
 	"cmp"
 	"context"
-	"crypto/ed25519"
 	"errors"
 	"sync"
 	"sync/atomic"
@@ -84,70 +83,37 @@ type Watcher struct {
 // but something else that belongs to them is not on disk.
 var ErrNotSaved = errors.New("the data directory cannot be written")
 
-// Table is this node's copy of one kind of record. Read it with the methods of the ledger,
-// and change it with Commit.
-type Table[V any] struct {
-	*cluster.Ledger[V]
-	*AnyTable
-	spec     Spec[V]
-	commitMu sync.Mutex
-	staged   atomic.Pointer[cluster.Prepared[V]] // records that must be saved before they are added
-}
-
 // AnyTable is the part of a Table that does not depend on the type of its values.
 type AnyTable struct {
 	Policy
 	Kind cluster.Kind
 
 	set      *Set
-	ledger   ledger
-	timed    bool
+	spec     Spec[any]
+	ledger   *cluster.Ledger
 	watchers []Watcher
 	saver    *saver // nil if the records are not stored
-	typed    typedTable
+
+	commitMu sync.Mutex
+	staged   atomic.Pointer[cluster.Prepared] // records that must be saved before they are added
 }
 
-// typedTable has the methods of a Table whose signatures do not depend on the type of its values.
-type typedTable interface {
-	Commit(context.Context, Batch) (*Change, error)
-	declareIn(*Set) *AnyTable
-	writtenBy(cluster.NodeID) []Description
-	revocations(cluster.NodeID) []cluster.Draft
-	secretsKeys() []secret.KeyID
-}
-
-// ledger is the part of a cluster.Ledger that does not depend on the type of its values.
-type ledger interface {
-	cluster.State
-	Len() int
-	Revision() uint64
-	Authors() []ed25519.PublicKey
-	Recheck() (dropped int)
-	ShortenDowntime(time.Duration)
-	Export(more ...[]byte) []byte
-	Import(data []byte, since time.Duration) error
-}
-
-// Declare adds a table to a Set and loads its stored records.
-func Declare[V any](s *Set, spec Spec[V]) *Table[V] {
+func (s *Set) declare(spec Spec[any]) *AnyTable {
 	spec.Records.Trusted = s.Trusted
 	if !spec.Policy.DropWithAuthor {
 		spec.Records.Retired = s.retired
 	}
-	l := cluster.NewLedger(cmp.Or(s.o.Label, SoloLabel), spec.Records)
-	t := &Table[V]{spec: spec, Ledger: l, AnyTable: &AnyTable{
-		Policy: spec.Policy, Kind: spec.Records.Kind, set: s, ledger: l, timed: spec.Records.Timed,
-	}}
-	t.typed = t
+	t := &AnyTable{
+		Policy: spec.Policy, Kind: spec.Records.Kind, set: s, spec: spec,
+		ledger: cluster.NewLedger(cmp.Or(s.o.Label, SoloLabel), spec.Records),
+	}
 	s.loading.Store(true)
 	t.openStorage()
 	s.loading.Store(false)
-	s.tables = append(s.tables, t.AnyTable)
+	s.tables = append(s.tables, t)
 	s.retireUnlisted()
 	return t
 }
-
-func (t *Table[V]) declareIn(s *Set) *AnyTable { return Declare(s, t.spec).AnyTable }
 
 // In returns the table of the same kind in another Set, and declares it there if necessary.
 // The conformance test uses it to run a table without its watchers.
@@ -155,16 +121,11 @@ func (t *AnyTable) In(s *Set) *AnyTable {
 	if declared := s.table(t.Kind); declared != nil {
 		return declared
 	}
-	return t.typed.declareIn(s)
+	return s.declare(t.spec)
 }
 
-// Commit is Table.Commit.
-func (t *AnyTable) Commit(ctx context.Context, b Batch) (*Change, error) {
-	return t.typed.Commit(ctx, b)
-}
-
-func (t *Table[V]) writtenBy(author cluster.NodeID) (out []Description) {
-	for _, e := range t.Entries() {
+func (t *AnyTable) writtenBy(author cluster.NodeID) (out []Description) {
+	for _, e := range t.ledger.Entries() {
 		switch {
 		case cluster.IDOf(e.Record.Author) != author:
 		case t.spec.Describe != nil:

@@ -18,13 +18,13 @@ func TestRetireAndDiscard(t *testing.T) {
 			}
 		}
 		message := other.put("a", "1")
-		n.texts.MergeVouched(message)
+		n.texts.Ledger.MergeVouched(message)
 		n.want(t, "never listed", "")
 		n.SetNodeKeys([]cluster.NodeID{other.ID()})
-		n.texts.Merge(message)
+		n.texts.Ledger.Merge(message)
 		n.want(t, "listed", "a1")
 		n.SetNodeKeys(nil)
-		n.texts.Merge(other.put("a", "2"))
+		n.texts.Ledger.Merge(other.put("a", "2"))
 		n.want(t, "retired", "a1")
 		restart()
 		n.want(t, "retired and restarted", "a1")
@@ -37,7 +37,7 @@ func TestRetireAndDiscard(t *testing.T) {
 		n.want(t, "discarded", "")
 		restart()
 		n.SetNodeKeys([]cluster.NodeID{other.ID()})
-		n.texts.MergeVouched(message)
+		n.texts.Ledger.MergeVouched(message)
 		n.want(t, "discarded and listed again", "")
 		if len(records) != 1 || !n.texts.Discarded("text") || n.texts.Discarded("token") {
 			t.Errorf("got %v, want one discarded text", records)
@@ -49,7 +49,7 @@ func TestRetireAndDiscard(t *testing.T) {
 func TestPinningKeepsRecords(t *testing.T) {
 	dir, policy := t.TempDir(), Policy{File: "texts"}
 	n := open(t, dir, false, policy)
-	n.texts.Merge(open(t, t.TempDir(), false, policy).put("a", "1"))
+	n.texts.Ledger.Merge(open(t, t.TempDir(), false, policy).put("a", "1"))
 	n.SetNodeKeys([]cluster.NodeID{n.ID()})
 	n.stop()
 	open(t, dir, true, policy).want(t, "pinned", "a1")
@@ -60,12 +60,12 @@ func TestPinningWithoutListKeepsRecords(t *testing.T) {
 	for _, policy := range []Policy{{File: "texts"}, {File: "texts", Large: true}} {
 		dir := t.TempDir()
 		n, other := open(t, dir, false, policy), open(t, t.TempDir(), false, policy)
-		n.texts.Merge(other.put("a", "1"))
+		n.texts.Ledger.Merge(other.put("a", "1"))
 		n.stop()
 		n = open(t, dir, true, policy)
 		n.SetNodeKeys([]cluster.NodeID{n.ID()})
-		n.texts.Merge(other.put("a", "2"))
-		n.texts.MergeVouched(open(t, t.TempDir(), false, policy).put("b", "1"))
+		n.texts.Ledger.Merge(other.put("a", "2"))
+		n.texts.Ledger.MergeVouched(open(t, t.TempDir(), false, policy).put("b", "1"))
 		if n.want(t, "pinned", "a1"); len(n.problems.All()) > 0 {
 			t.Errorf("got problems %v", n.problems.All())
 		}
@@ -77,7 +77,7 @@ func TestPinningWithoutListKeepsRecords(t *testing.T) {
 func TestUpgradeDoesNotReviveDroppedRecords(t *testing.T) {
 	dir, policy := t.TempDir(), Policy{File: "texts"}
 	n := open(t, dir, false, policy)
-	n.texts.Merge(open(t, t.TempDir(), false, policy).put("a", "1"))
+	n.texts.Ledger.Merge(open(t, t.TempDir(), false, policy).put("a", "1"))
 	must(0, n.o.State.SaveJSON(pinsFile, []cluster.NodeID{n.ID()}))
 	n.stop()
 	open(t, dir, true, policy).want(t, "upgraded", "")

@@ -3,7 +3,6 @@ package traffic
 import (
 	"context"
 	"errors"
-	"math/rand/v2"
 	"slices"
 
 	"meridian/cluster"
@@ -54,7 +53,7 @@ func (s *Service) callOwner(owner cluster.NodeID, m measurements) (*steering.Dec
 	if _, reached := errors.AsType[*cluster.RemoteError](err); err != nil && !reached {
 		others := slices.DeleteFunc(s.candidates(), func(id cluster.NodeID) bool { return id == owner || id == s.opts.Cluster.ID() })
 		if len(others) > 0 {
-			s.route.via = others[rand.IntN(len(others))]
+			s.route.via = others[s.opts.Random.IntN(len(others))]
 		}
 	}
 	return d, err

@@ -10,6 +10,7 @@ import (
 	"meridian/cluster"
 	"meridian/cluster/intent"
 	"meridian/healthprobe"
+	"meridian/internal/random"
 	"meridian/node/current"
 	"meridian/node/members"
 	"meridian/node/members/rpc"
@@ -49,6 +50,8 @@ type Options struct {
 	Event   func(kind, subject, format string, args ...any)
 	Group   *lifecycle.Group
 	Logger  *slog.Logger
+
+	Random random.Source // may be nil
 }
 
 // Service exchanges this node's measurements for decisions, and makes them if it is the owner.

@@ -1,11 +1,12 @@
 package simnet
 
 import (
-	"hash/fnv"
 	"math/rand/v2"
 	"net/netip"
 	"sync"
 	"time"
+
+	"meridian/internal/testing/seedtest"
 )
 
 // Network is a set of hosts and the links between them.
@@ -110,9 +111,7 @@ func (n *Network) allows(f flow) bool {
 func (n *Network) link(from, to string) *linkState {
 	l := n.links[linkKey{from, to}]
 	if l == nil {
-		h := fnv.New64a()
-		h.Write([]byte(from + ">" + to))
-		l = &linkState{Link: n.defaultLink, rand: rand.New(rand.NewPCG(n.seed, h.Sum64()))}
+		l = &linkState{Link: n.defaultLink, rand: rand.New(seedtest.Source(n.seed, from+">"+to))}
 		if from == to {
 			l.Link = Link{Delay: 50 * time.Microsecond}
 		}

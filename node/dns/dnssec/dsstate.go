@@ -71,7 +71,7 @@ func (a dsRecord) includes(b dsRecord) bool {
 func (k *Keys) loadDS() map[dnswire.Name]dnssec.DSState {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	revision := k.dsTable.Revision()
+	revision := k.dsTable.Ledger.Revision()
 	if revision == k.dsRevision {
 		return k.dsStates
 	}

@@ -113,7 +113,7 @@ func TestStatusExplainsUnknownDS(t *testing.T) {
 func TestStateFromBeforeSigning(t *testing.T) {
 	withCluster(t, 1, func(c *testCluster) {
 		c.after(900)
-		c.want([]int{c.lookups, c.nodes[0].keys.dsTable.Len()}, "[1 0]")
+		c.want([]int{c.lookups, c.nodes[0].keys.dsTable.Ledger.Len()}, "[1 0]")
 		c.secure()
 		key := c.nodes[0].keys.record(zone).Current().Keys[0].DNSKEY(zone)
 		c.servers = []delegation.ServerKeys{{SignKeys: []*dns.DNSKEY{key}, SignZone: []*dns.DNSKEY{key}}}
@@ -245,7 +245,7 @@ func TestDiscardingThePrimary(t *testing.T) {
 		n := c.nodes[1]
 		c.nodes[0].cut, c.parentErr = true, errTimeout
 		_, err := n.fixture.Records.Discard(c.Context(), c.nodes[0].ID(), nil, api.Change{}, nil)
-		c.want([]any{err, n.keys.table.Len(), n.keys.dsTable.Len()}, "[<nil> 0 0]")
+		c.want([]any{err, n.keys.table.Ledger.Len(), n.keys.dsTable.Ledger.Len()}, "[<nil> 0 0]")
 		c.after(1)
 		c.restart(1, unsignedPlan, ringOf(1))
 		c.wantAnswers("signed signed")

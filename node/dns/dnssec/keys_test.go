@@ -170,7 +170,7 @@ func (n *testNode) problems() string { return fmt.Sprint(n.keys.Problems(n.publi
 
 // gossipDS passes the node's DS states on if they have changed.
 func (n *testNode) gossipDS() {
-	if revision := n.keys.dsTable.Revision(); revision != n.gossiped && n.keys.storeDS(n.cluster.Context()) == nil {
+	if revision := n.keys.dsTable.Ledger.Revision(); revision != n.gossiped && n.keys.storeDS(n.cluster.Context()) == nil {
 		n.gossiped = revision
 	}
 }

@@ -32,7 +32,7 @@ func (k *Keys) load() map[dnswire.Name]record {
 	ledger, ring := k.table, k.opts.Ring()
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	revision := ledger.Revision()
+	revision := ledger.Ledger.Revision()
 	if revision == k.revision && ring == k.ring {
 		return k.records
 	}

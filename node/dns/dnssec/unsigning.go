@@ -103,7 +103,7 @@ func (k *Keys) Accept(ctx context.Context, before, next *current.Generation) []s
 	if before == nil {
 		return nil
 	}
-	was, revision := signedZones(before.Service), k.dsTable.Revision()
+	was, revision := signedZones(before.Service), k.dsTable.Ledger.Revision()
 	if len(without(slices.Clone(was), signedZones(next.Service))) > 0 {
 		k.dsTable.Refresh(ctx) // a concurrent version would undo the release
 	}
@@ -125,7 +125,7 @@ func (k *Keys) Accept(ctx context.Context, before, next *current.Generation) []s
 	if err != nil {
 		return []safety.Violation{{Rule: catalogue.CheckParentDS, Text: err.Error()}}
 	}
-	if k.dsTable.Revision() != revision {
+	if k.dsTable.Ledger.Revision() != revision {
 		_ = k.storeDS(ctx) // a node that misses this keeps signing until gossip reaches it
 	}
 	return nil

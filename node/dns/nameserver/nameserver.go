@@ -15,6 +15,7 @@ import (
 	"meridian/dnsserver"
 	"meridian/internal/network/dnswire"
 	"meridian/internal/network/resolver"
+	"meridian/internal/random"
 	"meridian/node/current"
 	"meridian/node/dns/delegation"
 	"meridian/node/dns/querylog"
@@ -48,6 +49,8 @@ type Options struct {
 	Startup    *startup.Starter
 	Logger     *slog.Logger
 	Registerer prometheus.Registerer
+
+	Random random.Source // may be nil
 }
 
 // NameServer answers DNS queries, if the node has that role, and checks the delegation.
@@ -110,7 +113,7 @@ func (s *NameServer) bind() error {
 		return err
 	}
 	s.server, err = dnsserver.New(dnsserver.Options{
-		Listen: o.Config.Listen, NSID: o.Config.NSID, SignaturesPerSecond: o.Config.SignaturesPerSecond,
+		Listen: o.Config.Listen, NSID: o.Config.NSID, SignaturesPerSecond: o.Config.SignaturesPerSecond, Random: o.Random,
 		Bind: func(address string, bind func() error) error {
 			if o.NoSockets {
 				return nil

@@ -29,6 +29,7 @@ import (
 	"meridian/gateway/policy/subscription"
 	"meridian/healthprobe"
 	"meridian/internal/network/dnswire"
+	"meridian/internal/random"
 	"meridian/internal/redact"
 	"meridian/internal/storage/secret"
 	"meridian/node/current"
@@ -88,6 +89,8 @@ type Options struct {
 	Startup    *startup.Starter
 	Logger     *slog.Logger
 	Registerer prometheus.Registerer
+
+	Random random.Source // may be nil
 }
 
 // Server serves requests with the APIs and backends of the active plan.
@@ -167,8 +170,8 @@ func (s *Server) Open() (err error) {
 		SigningKeys: s.opts.SigningKeys,
 		Backends: backend.Options{
 			Names: s.hosts, Services: s.services, Near: s.hosts.Near, Allowed: s.guard.Allows, Dial: s.guard.Dial, SessionKey: key, Changed: s.breakerChanged,
-			OutlierChanged: s.outlierChanged,
-			ClientOf:       func(ctx context.Context) netip.Addr { return arrivalOf(ctx).Client },
+			OutlierChanged: s.outlierChanged, Random: s.opts.Random,
+			ClientOf: func(ctx context.Context) netip.Addr { return arrivalOf(ctx).Client },
 		},
 		Services: policy.Services{
 			AccessTokens: s.accessTokens, LogEvent: s.loggers.Log, Counters: counters,

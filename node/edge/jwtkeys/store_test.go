@@ -17,8 +17,8 @@ func TestLatestKeySetSurvives(t *testing.T) {
 	f := nodetest.Open(t, dir)
 	s := New(f.Records)
 	ahead := cluster.Version{Major: uint64(time.Now().AddDate(1, 0, 0).UnixMilli())}
-	old := nodetest.Signed(t, nodetest.Identity(t, 2), s.table.Kind, keyOf(url), ahead, []byte(`{"document":{}}`))
-	if _, err := s.table.Merge(old); err != nil {
+	old := nodetest.Signed(t, nodetest.Identity(t, 2), s.table.AnyTable.Kind, keyOf(url), ahead, []byte(`{"document":{}}`))
+	if _, err := s.table.Ledger.Merge(old); err != nil {
 		t.Fatal(err)
 	}
 	want := jwt.Snapshot{Document: `"` + strings.Repeat("x", jwt.MaxSnapshotBytes-2) + `"`, Fetched: time.Now().Add(-5 * time.Hour)}
@@ -28,7 +28,7 @@ func TestLatestKeySetSurvives(t *testing.T) {
 	f.Stop(t)
 
 	s = New(nodetest.Open(t, dir).Records)
-	if changed, _ := s.table.Merge(old); changed {
+	if changed, _ := s.table.Ledger.Merge(old); changed {
 		t.Error("the old record of a node with a fast clock was accepted again")
 	}
 	if got, _ := s.Load(url); got.Document != want.Document || got.Fetched.Sub(want.Fetched).Abs() > time.Hour {

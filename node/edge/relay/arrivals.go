@@ -1,7 +1,6 @@
 package relay
 
 import (
-	"math/rand/v2"
 	"net/netip"
 	"slices"
 	"time"
@@ -74,7 +73,7 @@ func (rt *Router) followDNS(
 	from := routing.Client{Addr: client, Bits: uint8(client.BitLen())}
 	var d routing.Decision
 	l.Snapshot.Decide(&routing.Query{
-		Profile: profile, Family: from.Family(), Client: from, Draw: rand.Uint64(),
+		Profile: profile, Family: from.Family(), Client: from, Draw: rt.opts.Random.Uint64(),
 		NoExploration: true, // a relayed request is not measured
 	}, &d)
 	r.TTL, r.Location = time.Duration(d.TTL)*time.Second, rt.locationOf(l, profile, d.Set)

@@ -1,9 +1,9 @@
 package relay
 
 import (
-	"math/rand/v2"
 	"slices"
 
+	"meridian/internal/random"
 	"meridian/node/current"
 	"meridian/node/members"
 )
@@ -54,6 +54,6 @@ func (rt *Router) relayNodes(l *current.Live, nodes []string) (serving, rest []s
 			rest = append(rest, node)
 		}
 	}
-	rand.Shuffle(len(serving), func(i, j int) { serving[i], serving[j] = serving[j], serving[i] })
+	random.Shuffle(rt.opts.Random, serving)
 	return serving, rest
 }

@@ -10,6 +10,7 @@ import (
 	"meridian/cluster"
 	"meridian/cluster/intent"
 	"meridian/configs"
+	"meridian/internal/random"
 	"meridian/node/current"
 	"meridian/node/members"
 	"meridian/node/readiness"
@@ -47,6 +48,8 @@ type Options struct {
 	Steering  func() *steering.Decisions // if nil, no request is steered
 	// MayShareAddress reports whether a node may be behind the same load balancer as this one.
 	MayShareAddress func(*intent.Node) bool
+
+	Random random.Source // may be nil
 }
 
 // Router implements gateway.Router and gateway.Peers.

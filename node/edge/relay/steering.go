@@ -2,7 +2,6 @@ package relay
 
 import (
 	"cmp"
-	"math/rand/v2"
 	"net/netip"
 	"slices"
 
@@ -41,7 +40,7 @@ func (rt *Router) steeredLocations(
 		return nil
 	}
 	d := rt.opts.Steering()
-	r := steering.Request{Profile: l.Service.Plan.Profiles[profile].Name, From: rt.opts.Location, Draw: rand.Float64()}
+	r := steering.Request{Profile: l.Service.Plan.Profiles[profile].Name, From: rt.opts.Location, Draw: rt.opts.Random.Float64()}
 	switch {
 	case why.Avoids():
 		r.Reason = steering.Avoiding

@@ -42,7 +42,7 @@ type Store struct {
 // New declares the table of subscriptions and returns its Store.
 func New(o Options) *Store {
 	st := &Store{opts: o, writer: newWriter(), table: declare(o.Records), index: subscription.NewIndex(nil)}
-	st.changedKeys = st.table.Track()
+	st.changedKeys = st.table.Ledger.Track()
 	st.table.Watch(replica.Watcher{Changed: st.reload})
 	st.reload()
 	return st

@@ -51,7 +51,7 @@ func TestConcurrentEdits(t *testing.T) {
 	converge := func(step string, want bool, keys ...string) {
 		t.Helper()
 		for from, to := range map[*Store]*Store{a: b, b: a} {
-			if err := to.table.Import(from.table.Export(), 0); err != nil {
+			if err := to.table.Ledger.Import(from.table.Ledger.Export(), 0); err != nil {
 				t.Fatal(err)
 			}
 			to.reload()
@@ -149,7 +149,7 @@ func TestLimit(t *testing.T) {
 	f.Stop(t)
 	start := time.Now()
 	st = open(t, nodetest.Open(t, dir))
-	t.Logf("%d bytes, %.0f ms for a deletion, %v to start", len(st.table.Export()), deleted.Applied[0].Ms, time.Since(start))
+	t.Logf("%d bytes, %.0f ms for a deletion, %v to start", len(st.table.Ledger.Export()), deleted.Applied[0].Ms, time.Since(start))
 	if got := len(must(st.Subscriptions(ctx)).Subscriptions); got != Max || accepts(st, first.PrimaryKey) || !accepts(st, extra.PrimaryKey) || !accepts(st, "s9000") {
 		t.Errorf("got %d subscriptions after a restart, want %d with their keys and without the deleted one", got, Max)
 	}

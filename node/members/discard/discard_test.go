@@ -21,8 +21,8 @@ func TestOnlyListedRecordsAreDiscarded(t *testing.T) {
 	run := func(node, confirm, wantErr string, wantLeft int) string {
 		t.Helper()
 		out, err := c.Run(t.Context(), node, confirm, api.ChangeOptions{DryRun: confirm == "", Timeout: time.Minute})
-		if !strings.Contains(fmt.Sprint(err), wantErr) || table.Len() != wantLeft {
-			t.Errorf("got error %v and %d records, want %q and %d", err, table.Len(), wantErr, wantLeft)
+		if !strings.Contains(fmt.Sprint(err), wantErr) || table.Ledger.Len() != wantLeft {
+			t.Errorf("got error %v and %d records, want %q and %d", err, table.Ledger.Len(), wantErr, wantLeft)
 		}
 		return out.Confirm
 	}

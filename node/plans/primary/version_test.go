@@ -48,7 +48,7 @@ func TestVersionToCommit(t *testing.T) {
 	if v, err := one.VersionToCommit(0); err != nil || v != (intent.PlanVersion{Term: 1, Seq: 3}) {
 		t.Errorf("the primary: got %+v, %v, want 1.3", v, err)
 	}
-	if _, err := one.Heads.Merge(two.writeTestHead(t, 2, 7)); err != nil {
+	if _, err := one.Heads.Ledger.Merge(two.writeTestHead(t, 2, 7)); err != nil {
 		t.Fatal(err)
 	}
 	if v, err := one.VersionToCommit(0); err == nil || !strings.Contains(err.Error(), "node node-1 is not the primary") {

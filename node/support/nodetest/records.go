@@ -30,14 +30,15 @@ func IdentityIn(t testing.TB, state *statefile.Dir) *cluster.Identity {
 // Signed returns a record as a message, without checking its contents.
 func Signed(t testing.TB, author *cluster.Identity, kind cluster.Kind, key string, v cluster.Version, body []byte) []byte {
 	t.Helper()
-	l := cluster.NewLedger(replica.SoloLabel, cluster.RecordType[bool]{Kind: kind, Parse: func(cluster.Record) (bool, error) { return true, nil }})
+	accept := func(cluster.Record) (any, error) { return true, nil }
+	l := cluster.NewLedger(replica.SoloLabel, cluster.RecordType[any]{Kind: kind, Parse: accept})
 	message, err := Write(l, author, key, v, body)
 	check(t, err)
 	return message
 }
 
 // Write signs a record and adds it to a ledger, without saving or sending it.
-func Write[V any](l *cluster.Ledger[V], author *cluster.Identity, key string, v cluster.Version, body []byte) (message []byte, err error) {
+func Write(l *cluster.Ledger, author *cluster.Identity, key string, v cluster.Version, body []byte) (message []byte, err error) {
 	p, err := l.Prepare(author, cluster.Draft{Key: key, Version: v, Body: body})
 	if err != nil {
 		return nil, err
