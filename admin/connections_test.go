@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"meridian/admin"
+	"meridian/internal/testing/longtest"
 )
 
 // openConnections opens connections, each of which sends a text at once.
@@ -36,6 +37,7 @@ func openConnections(t *testing.T, network, address string, n int, text string) 
 // of a body, or kept after a request, and /healthz still answers; there are
 // never more than the limit.
 func TestManyConnectionsShutNobodyOut(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	for name, text := range map[string]string{
 		"silent": "", "header": "GET /healthz HTTP/1.1\r\nHost: local",
 		"kept": "GET /healthz HTTP/1.1\r\nHost: localhost\r\n\r\n",

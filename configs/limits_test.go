@@ -9,11 +9,13 @@ import (
 
 	"meridian/configs"
 	"meridian/internal/autoscale"
+	"meridian/internal/testing/longtest"
 )
 
 // TestOversizeDocuments: what is too much is refused by a
 // declared limit, quickly, and the limit is named.
 func TestOversizeDocuments(t *testing.T) {
+	longtest.Mark(t)
 	repeat := func(prefix, item string, n int) string { return head + prefix + strings.Repeat(item, n) }
 	endpoints := func(n int) string {
 		var b strings.Builder

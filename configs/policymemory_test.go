@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"meridian/configs"
+	"meridian/internal/testing/longtest"
 )
 
 // policyBundle returns a plan in which each operation has a file of its own with the given inbound
@@ -32,6 +33,7 @@ func policyBundle(t *testing.T, apis, operations int, inbound, fragment string) 
 }
 
 func TestRealPlansAreFarBelowThePolicyMemoryLimit(t *testing.T) {
+	longtest.Mark(t)
 	const inbound = `<include-fragment fragment-id="shared"/><rewrite-uri template="/v2"/>
 		<rate-limit-by-key calls="10" renewal-period="60" counter-key="@(context.Request.IpAddress)"/>
 		<set-header name="X-Id"><value>@(context.Request.Headers.GetValueOrDefault("X-Id", context.RequestId.ToString()))</value></set-header>`

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"meridian/gateway/disposition"
+	"meridian/internal/testing/longtest"
 )
 
 const (
@@ -53,6 +54,7 @@ func repeats(prefix string) http.Handler {
 }
 
 func TestRequestsFollowTheActiveLocation(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	type script = []disposition.Facts
 	const active, refused = disposition.Active, string(ReasonNoActive)
 	for name, test := range map[string]struct {

@@ -15,6 +15,7 @@ import (
 	"golang.org/x/net/http2/hpack"
 
 	"meridian/gateway/stats"
+	"meridian/internal/testing/longtest"
 	"meridian/internal/testing/panictest"
 )
 
@@ -122,6 +123,7 @@ func trickle(c net.Conn, every time.Duration) (stop func()) {
 // TestSlowStreams checks that a stream of unknown length may be slow as long as it
 // makes progress, and that waiting for the backend does not count against the client.
 func TestSlowStreams(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	t.Parallel()
 	limits := unhurried()
 	limits.Stall = 2 * time.Second // a busy machine may hold up an honest client for a second

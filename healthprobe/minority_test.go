@@ -10,6 +10,7 @@ import (
 
 	"meridian/internal/network/arrivals"
 	"meridian/internal/testing/clocktest"
+	"meridian/internal/testing/longtest"
 	"meridian/routing"
 )
 
@@ -49,6 +50,7 @@ func eachLoss(t *testing.T, repeats int, check Check, test func(c *testCluster, 
 // The lost locations keep running and mark the survivors down. That must not reach the
 // survivors, even if the lost ones are the majority and start to hold them.
 func TestSurvivorsDecideAndStayUp(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	for _, check := range []Check{fastCheck(), initCheck()} {
 		eachLoss(t, 0, check, func(c *testCluster, survivors int) {
 			c.keepUp(survivors)
@@ -132,6 +134,7 @@ func TestBriefOutagesOfAQuietZoneAreFlapping(t *testing.T) {
 }
 
 func TestManualFailbackAfterLoss(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	eachLoss(t, 2, manualCheck(), func(c *testCluster, survivors int) {
 		c.keepUp(survivors)
 		c.stopQueries(survivors)

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"meridian/internal/testing/clocktest"
+	"meridian/internal/testing/longtest"
 	"meridian/routing"
 )
 
@@ -256,6 +257,7 @@ func (l *lossyProber) Probe(ctx context.Context, t Target) Result {
 }
 
 func TestCrowdedProbesTolerateLoss(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	for percent, during := range map[int]time.Duration{10: time.Minute, 15: 20 * time.Second, 100: 5 * time.Second} {
 		clocktest.Bubble(t, func(t *testing.T) {
 			network, server := &lossyProber{random: rand.New(rand.NewPCG(1, 2))}, &busyServer{}
@@ -273,6 +275,7 @@ func TestCrowdedProbesTolerateLoss(t *testing.T) {
 // A stall that is shorter than the timeout takes nothing down. After any stall, the queue is gone
 // in at most three times as long as without fast probes.
 func TestFastProbesDoNotProlongAStall(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	for _, targets := range []int{100, 400} {
 		for _, percent := range []int{30, 60, 80} {
 			for _, stall := range []time.Duration{4 * time.Second, 8 * time.Second, 20 * time.Second} {
@@ -294,6 +297,7 @@ func TestFastProbesDoNotProlongAStall(t *testing.T) {
 
 // A full listen queue drops some probes, so later ones overtake them although the server is overloaded.
 func TestFastProbesDoNotKeepAQueueFull(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	const nodes, targets = 3, 400
 	for _, percent := range []int64{60, 80} {
 		for _, limit := range []time.Duration{500 * time.Millisecond, 2 * time.Second, 3 * time.Second, 4 * time.Second} {
@@ -413,6 +417,7 @@ func TestSuspectedLocationWithManyTargets(t *testing.T) {
 
 // Without LimitFastProbes, a stall can cause one burst of probes, but they do not keep the server overloaded.
 func TestOverloadEndsWithoutLimitFastProbes(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	for _, percent := range []int{30, 60, 80} {
 		for _, stall := range []time.Duration{2 * time.Second, 4 * time.Second, 8 * time.Second} {
 			clocktest.Bubble(t, func(t *testing.T) {

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"meridian/internal/testing/longtest"
 	"meridian/routing"
 )
 
@@ -42,6 +43,7 @@ func TestHoldIsNotAVote(t *testing.T) {
 // While a partition heals, the majority keeps its own regions, even if gossip makes
 // its nodes abstain or if one of its links breaks at that moment.
 func TestHealingPartition(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	for _, check := range []Check{fastCheck(), tcpCheck(5*time.Second, 3*time.Second, 2)} {
 		for name, disturb := range map[string]func(*testCluster){
 			"one abstains": func(c *testCluster) { c.nodes[1].Distrust(true) },
@@ -147,6 +149,7 @@ func TestStoredStatusIsNotAVote(t *testing.T) {
 // A gateway that really flaps is held down at all nodes, including its own node and
 // one that restarts meanwhile.
 func TestFlappingIsDamped(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	for _, n := range []int{2, 3, 5} {
 		for _, kind := range []string{"gateway", "node"} {
 			t.Run(fmt.Sprint(n, " regions, ", kind), func(t *testing.T) {

@@ -11,6 +11,7 @@ import (
 
 	"meridian/admin/api"
 	"meridian/gateway"
+	"meridian/internal/testing/longtest"
 	"meridian/node/current"
 	"meridian/routing"
 )
@@ -18,6 +19,7 @@ import (
 // TestArrivals checks that self-registered gateways appear in DNS, serve the clients of a disabled
 // location, and are withdrawn when their node leaves.
 func TestArrivals(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	t.Parallel()
 	c := startRegions(t, ownGateways, withGateways(threeRegions()))
 	c.awaitGateways(t)

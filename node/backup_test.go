@@ -9,6 +9,7 @@ import (
 
 	"meridian/admin/api"
 	"meridian/configs"
+	"meridian/internal/testing/longtest"
 	"meridian/node/backup"
 )
 
@@ -34,6 +35,7 @@ func (c *regionSet) replaceMachine(t *testing.T, r *member, archive []byte) {
 }
 
 func TestRestoreAfterTotalLoss(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	t.Parallel()
 	c := startRegions(t, shopPlan("192.0.2.1"), threeRegions())
 	us, eu, jp := c.list[0], c.list[1], c.list[2]
@@ -75,6 +77,7 @@ func TestRestoreAfterTotalLoss(t *testing.T) {
 }
 
 func TestRestoreBesideSurvivor(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	t.Parallel()
 	c := startRegions(t, shopPlan("192.0.2.1"), threeRegions()[:2])
 	us, eu := c.list[0], c.list[1]
@@ -103,6 +106,7 @@ func TestRestoreBesideSurvivor(t *testing.T) {
 }
 
 func TestRestoreWithPinnedTrust(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	t.Parallel()
 	c := startRegions(t, shopPlan("192.0.2.1"), threeRegions()[:2])
 	us, eu := c.list[0], c.list[1]

@@ -9,10 +9,12 @@ import (
 
 	"meridian/gateway"
 	"meridian/internal/network/tcp"
+	"meridian/internal/testing/longtest"
 )
 
 // TestBeacon follows a browser through a cluster, and then disables learning.
 func TestBeacon(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	t.Parallel()
 	c := startRegions(t, ownGateways+"geo: {beacon: true}\n", withGateways(threeRegions()))
 	c.awaitReachable(t)

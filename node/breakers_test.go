@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"meridian/admin/api"
+	"meridian/internal/testing/longtest"
 	"meridian/node/current"
 )
 
@@ -34,6 +35,7 @@ func (r *member) openAt(t *testing.T, of string) (open string, news api.BreakerN
 // cause and last error, and that only its gateway logs an event. It also covers stale reports and
 // operator overrides.
 func TestBreakersAreReported(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	bad := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusServiceUnavailable) }))
 	t.Cleanup(bad.Close)
 	service := ownGateways + `

@@ -11,6 +11,7 @@ import (
 
 	"meridian/internal/testing/clocktest"
 	"meridian/internal/testing/dnstest"
+	"meridian/internal/testing/longtest"
 	"meridian/internal/testing/world"
 )
 
@@ -71,6 +72,7 @@ func TestHTTPSRecordNamesTheNegotiatedProtocol(t *testing.T) {
 }
 
 func TestStoppingGatewayWaitsForLateClients(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	const key, usual = "lateRequestTimeout: 1m, ", worldGatewayTTL + 5*time.Second
 	for name, tt := range map[string]struct {
 		key             string

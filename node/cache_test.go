@@ -11,9 +11,11 @@ import (
 	"testing"
 
 	"meridian/admin/api"
+	"meridian/internal/testing/longtest"
 )
 
 func TestCachePurgeReachesAllGateways(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	var calls atomic.Int32
 	backend := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, calls.Add(1)) }))
 	defer backend.Close()

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"meridian/internal/network/dnswire"
+	"meridian/internal/testing/longtest"
 )
 
 // textsAt queries a node for the TXT records of a name, and returns nil if there are none.
@@ -28,6 +29,7 @@ func textsAt(t *testing.T, n *Node, name string) []string {
 // TestChallenges checks that all nodes serve two TXT records of one name from the time that Set
 // returns until they are deleted or expire, also across a restart.
 func TestChallenges(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	t.Parallel()
 	c := startRegions(t, threePlaces, threeRegions()[:2])
 	c.awaitReachable(t)

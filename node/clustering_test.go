@@ -10,11 +10,13 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"meridian/admin/api"
+	"meridian/internal/testing/longtest"
 )
 
 // TestGossipAddressLate checks that a node serves while its gossip address is in use, and joins the
 // cluster once the address is free.
 func TestGossipAddressLate(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	t.Parallel()
 	c := startRegions(t, threePlaces, threeRegions()[:2])
 	c.awaitReachable(t)
@@ -62,6 +64,7 @@ func TestWithoutGossipKey(t *testing.T) {
 // TestKeyFilesBecomeReadable checks that a node joins its cluster and decrypts secrets as soon as its key
 // files become readable.
 func TestKeyFilesBecomeReadable(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	t.Parallel()
 	c := startRegions(t, threePlaces, threeRegions()[:2])
 	us := c.list[0]

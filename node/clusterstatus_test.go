@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"meridian/admin/api"
+	"meridian/internal/testing/longtest"
 )
 
 // showsEverywhere waits until the problem with a code contains text on all running nodes,
@@ -23,6 +24,7 @@ func (c *regionSet) showsEverywhere(t *testing.T, code, text string) {
 }
 
 func TestStatusShowsOtherNodes(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	t.Parallel()
 	c := startRegions(t, threePlaces, threeRegions())
 	us, eu := c.list[0], c.list[1]

@@ -4,11 +4,13 @@ import (
 	"testing"
 
 	"meridian/admin/api"
+	"meridian/internal/testing/longtest"
 )
 
 // Credentials that were revoked at a discarded node stay revoked when a node returns that
 // has missed the revocation.
 func TestDiscardKeepsRevocations(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	t.Parallel()
 	c := startRegions(t, threePlaces, threeRegions())
 	c.awaitReachable(t)
@@ -53,6 +55,7 @@ func TestDiscardKeepsRevocations(t *testing.T) {
 // A node that has missed the discarded version of an override or a secret does not bring
 // back the earlier one.
 func TestDiscardSupersedesEarlierVersions(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	t.Parallel()
 	c := startRegions(t, threePlaces, threeRegions())
 	c.awaitReachable(t)

@@ -8,6 +8,7 @@ import (
 
 	"meridian/admin/api"
 	"meridian/internal/catalogue"
+	"meridian/internal/testing/longtest"
 	"meridian/node/current"
 )
 
@@ -27,6 +28,7 @@ func neverWithoutKeys(t *testing.T) func(*Options) {
 }
 
 func TestDNSSECKeysPrecedeThePlan(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	t.Parallel()
 	list := threeRegions()
 	for _, r := range list {

@@ -10,6 +10,7 @@ import (
 
 	"meridian/admin/api"
 	"meridian/internal/drill"
+	"meridian/internal/testing/longtest"
 )
 
 // failingDrill starts a drill of West US 2 in which no request may fail, and makes one
@@ -38,6 +39,7 @@ func (r *member) listed(t *testing.T, id string) string {
 // TestDrillReportOutlivesItsRegion checks that the report is stored without being
 // requested, and reads the same at all nodes after the drilled region is gone.
 func TestDrillReportOutlivesItsRegion(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	t.Parallel()
 	c := startRegions(t, ownGateways, withGateways(threeRegions()))
 	us, eu, jp := c.list[0], c.list[1], c.list[2]
@@ -70,6 +72,7 @@ func TestDrillReportOutlivesItsRegion(t *testing.T) {
 // TestDrillReportWithLateLog checks that the report names a gateway that is down when
 // the drill ends, and is completed when the gateway returns.
 func TestDrillReportWithLateLog(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	t.Parallel()
 	c := startRegions(t, ownGateways, withGateways(threeRegions()))
 	us, eu := c.list[0], c.list[1]
@@ -93,6 +96,7 @@ func TestDrillReportWithLateLog(t *testing.T) {
 // TestDrillWithRejectedRequests checks that a drill is not met if the other location
 // responds with 401, and that this does not become the baseline of the next drill.
 func TestDrillWithRejectedRequests(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	t.Parallel()
 	c := startRegions(t, ownGateways, withGateways(threeRegions()))
 	us := c.list[0]

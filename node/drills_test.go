@@ -9,6 +9,7 @@ import (
 
 	"meridian/admin/api"
 	"meridian/internal/drill"
+	"meridian/internal/testing/longtest"
 	"meridian/node/current"
 	"meridian/node/drillrunner"
 )
@@ -21,6 +22,7 @@ func inTime(d api.Drill) bool {
 
 // TestDrills runs drills in a cluster of three.
 func TestDrills(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	t.Parallel()
 	c := startRegions(t, threePlaces, threeRegions())
 	c.awaitReachable(t)

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"meridian/admin/api"
+	"meridian/internal/testing/longtest"
 	"meridian/internal/testing/porttest"
 )
 
@@ -55,6 +56,7 @@ func newRegionalApp(t *testing.T, name string) *regionalApp {
 // TestDeadApplication stops the applications of three regions one after the other. Each
 // gateway uses only the application of its own region.
 func TestDeadApplication(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	t.Parallel()
 	usApp, euApp, jpApp := newRegionalApp(t, "us"), newRegionalApp(t, "eu"), newRegionalApp(t, "jp")
 	plan := strings.Replace(ownGateways, "Performance", "Priority", 1) + fmt.Sprintf(`

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"meridian/admin/api"
+	"meridian/internal/testing/longtest"
 )
 
 // testForecast checks that a forecast changes nothing, and correctly predicts the answers for
@@ -62,6 +63,7 @@ func testForecast(t *testing.T, c *regionSet) {
 // TestForecastLoad checks that load is computed from requests, not machine usage, if the plan
 // states a gateway's capacity.
 func TestForecastLoad(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	t.Parallel()
 	plan := strings.Replace(ownGateways, "primary: true}", "primary: true, unitCapacity: {requestsPerSecond: 1}}", 1)
 	c := startRegions(t, plan, withGateways(threeRegions()[:2]))

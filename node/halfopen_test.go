@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"meridian/internal/testing/longtest"
 )
 
 // halfOpenBackend returns a backend whose breaker opens for 1 s after one failure.
@@ -22,6 +24,7 @@ func halfOpenBackend(name, url, lease string) string {
 // or stops reading releases its trial slot immediately. A client that trickles bytes holds it for
 // one lease.
 func TestHalfOpenClients(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	t.Parallel()
 	reached := make(chan struct{}, 100)
 	b := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

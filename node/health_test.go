@@ -18,6 +18,7 @@ import (
 	"meridian/healthprobe"
 	"meridian/internal/network/dnswire"
 	"meridian/internal/testing/dnstest"
+	"meridian/internal/testing/longtest"
 	"meridian/node/current"
 	"meridian/routing"
 )
@@ -428,6 +429,7 @@ profiles:
 // TestFlattenedNames checks that answers follow a name's addresses, that an endpoint without
 // addresses is withdrawn, and that addresses survive a dead resolver.
 func TestFlattenedNames(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	t.Parallel()
 	var address atomic.Value
 	address.Store("")
@@ -564,6 +566,7 @@ func containsNot(text string, parts []string) bool {
 // TestReleaseEverywhere checks that a release at one node restores a target, although a quorum
 // decides its health.
 func TestReleaseEverywhere(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	t.Parallel()
 	a := newTarget(t, "127.0.0.53")
 	list := threeRegions()

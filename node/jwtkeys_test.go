@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"meridian/internal/testing/longtest"
 	"meridian/internal/testing/porttest"
 )
 
@@ -76,6 +77,7 @@ apis:
 
 // A provider that only one location uses, and that is down, does not withdraw that location.
 func TestRegionalProviderDown(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	t.Parallel()
 	list, dead := withGateways(threeRegions()[:2]), porttest.Reserve(t, "127.0.0.1").String()
 	list[0].edit = func(*Options) {

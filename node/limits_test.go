@@ -5,11 +5,14 @@ import (
 	"net/http"
 	"testing"
 	"time"
+
+	"meridian/internal/testing/longtest"
 )
 
 // TestLimitsOfALocation checks that two gateways of a location share a rate limit, so that they
 // admit 60 ± 10 % calls a minute in total.
 func TestLimitsOfALocation(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	service := head + `
 locations: [{name: West US 2, primary: true}]
 apis: [{name: limited, path: /limited, serviceUrl: "http://127.0.0.1:9", policies: {file: limited.xml}}]

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"meridian/internal/autoscale"
+	"meridian/internal/testing/longtest"
 )
 
 // scaled is a plan with rules about the gateways' load.
@@ -22,6 +23,7 @@ autoscale:
 // TestLoad checks that every node knows the load of all gateways, and that a new node gets the
 // history of the longest-running one.
 func TestLoad(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	t.Parallel()
 	c := startRegions(t, scaled, withGateways(threeRegions()[:2]))
 	us, eu := c.list[0], c.list[1]

@@ -12,6 +12,7 @@ import (
 	"meridian/gateway"
 	"meridian/internal/testing/dnstest"
 	"meridian/internal/testing/kubetest"
+	"meridian/internal/testing/longtest"
 )
 
 // crash stops a node without telling the others.
@@ -60,6 +61,7 @@ func (c *regionSet) awaitAside(t *testing.T, r *member, why string) {
 
 // A primary that is rebuilt from its first image never serves or commits that document.
 func TestRebuiltPrimary(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	t.Parallel()
 	c := startRegions(t, ownGateways, withGateways(threeRegions()))
 	c.awaitReachable(t)
@@ -96,6 +98,7 @@ func TestRebuiltPrimary(t *testing.T) {
 
 // With cluster.existing, a rebuilt primary that is alone waits for the cluster's plan.
 func TestRebuiltPrimaryAlone(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	t.Parallel()
 	c := startRegions(t, ownGateways, withGateways(threeRegions()[:2]))
 	us, eu := c.list[0], c.list[1]
@@ -125,6 +128,7 @@ func TestRebuiltPrimaryAlone(t *testing.T) {
 
 // A node that cannot apply the newest plan relays and refuses until it is the last one.
 func TestOutdatedNode(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	t.Parallel()
 	c := startRegions(t, ownGateways, withGateways(threeRegions()[:2]))
 	us, eu := c.list[0], c.list[1]
@@ -151,6 +155,7 @@ func TestOutdatedNode(t *testing.T) {
 }
 
 func TestNotReadyWithoutSigningKey(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	t.Parallel()
 	c := startRegions(t, threePlaces+dnssecOn, threeRegions()[:2])
 	eu := c.list[1]
@@ -161,6 +166,7 @@ func TestNotReadyWithoutSigningKey(t *testing.T) {
 }
 
 func TestNotReadyWithoutPods(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	t.Parallel()
 	k, list := kubetest.New(t), withGateways(threeRegions()[:2])
 	k.Put("services", "shop", "web", `{"spec":{"ports":[{"port":80}]}}`)
@@ -183,6 +189,7 @@ func TestNotReadyWithoutPods(t *testing.T) {
 }
 
 func TestDamagedIdentityRejoins(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	t.Parallel()
 	c := startRegions(t, threePlaces, threeRegions()[:2])
 	us, eu := c.list[0], c.list[1]

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"meridian/admin/api"
+	"meridian/internal/testing/longtest"
 	"meridian/node/notify"
 )
 
@@ -83,6 +84,7 @@ func startWithOverride(t *testing.T, w *nodeDir) *Node {
 // TestNotifications checks that one of three nodes sends notifications, and that another takes over
 // with the same message when it stops.
 func TestNotifications(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	t.Parallel()
 	r := newReceiver(t)
 	list := threeRegions()
@@ -137,6 +139,7 @@ func TestNotifications(t *testing.T) {
 // TestReceiverRetries checks that a busy receiver's retry delay is respected, that a hung
 // receiver is retried, and that neither delays a third.
 func TestReceiverRetries(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	t.Parallel()
 	var mu sync.Mutex
 	asked := map[string][]time.Time{}

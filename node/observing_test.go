@@ -7,6 +7,7 @@ import (
 
 	"meridian/admin/api"
 	"meridian/internal/network/dnswire"
+	"meridian/internal/testing/longtest"
 	"meridian/node/members"
 	"meridian/node/observer"
 )
@@ -14,6 +15,7 @@ import (
 // TestIsolatedNode checks that a node that cannot reach most locations shows this in its answers and
 // status until they return.
 func TestIsolatedNode(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	t.Parallel()
 	c := startRegions(t, strings.Replace(threePlaces, "ttl: 1}", "ttl: 60}", 1), threeRegions()[:2])
 	us := c.list[0]

@@ -9,6 +9,7 @@ import (
 
 	"meridian/admin/api"
 	"meridian/internal/drill"
+	"meridian/internal/testing/longtest"
 	"meridian/routing"
 )
 
@@ -35,6 +36,7 @@ func (c *regionSet) awaitStatus(t *testing.T, location routing.LocationName, wan
 // TestOutageDrill checks that health checks, not the drill, withdraw the location, and
 // that it returns after an abort.
 func TestOutageDrill(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	t.Parallel()
 	c := startRegions(t, strings.Replace(ownGateways, "ttl: 1}", "ttl: 1, "+quickMonitor+"}", 1), withProbes(withGateways(threeRegions())))
 	us, eu, jp := c.list[0], c.list[1], c.list[2]

@@ -5,6 +5,8 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"meridian/internal/testing/longtest"
 )
 
 // keysOf returns a nodeKeys section that lists the members.
@@ -19,6 +21,7 @@ func keysOf(list ...*member) string {
 // TestPinned checks that nodes that restart with pinned trust use the keys in their stored plan.
 // They reject a plan that omits the primary's key, because they could accept no later plan.
 func TestPinned(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	t.Parallel()
 	c := startRegions(t, threePlaces, threeRegions()[:2])
 	us, eu := c.list[0], c.list[1]
@@ -62,6 +65,7 @@ func TestPinned(t *testing.T) {
 
 // A rebuilt node gets no reports until it is listed, but knows that its plan is outdated.
 func TestUnlistedNodeStandsAside(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	t.Parallel()
 	c := startRegions(t, ownGateways, withGateways(threeRegions()[:2]))
 	us, eu := c.list[0], c.list[1]

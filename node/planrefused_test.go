@@ -7,6 +7,7 @@ import (
 
 	"meridian/admin/api"
 	"meridian/internal/catalogue"
+	"meridian/internal/testing/longtest"
 )
 
 // Replacing japanEntry with withBrazil adds a location that a limitedAtlas rejects.
@@ -62,6 +63,7 @@ func TestRevertRefusedPlan(t *testing.T) {
 }
 
 func TestCorrectPlanThatAllNodesRefused(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	t.Parallel()
 	list, atlas := threeRegions()[:2], limitedAtlas{lenient: new(atomic.Bool)}
 	atlas.lenient.Store(true)

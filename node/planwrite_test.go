@@ -17,6 +17,7 @@ import (
 	"meridian/healthprobe"
 	"meridian/internal/catalogue"
 	"meridian/internal/testing/geotest"
+	"meridian/internal/testing/longtest"
 	"meridian/node/current"
 	"meridian/node/plans/resource"
 	"meridian/routing"
@@ -56,6 +57,7 @@ func byAPI() []*member {
 
 // TestPlanByAPI submits plans at the secondary node of a cluster of two.
 func TestPlanByAPI(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	t.Parallel()
 	c := startRegions(t, threePlaces, byAPI())
 	c.awaitReachable(t)
@@ -368,6 +370,7 @@ func TestPromoteOverRefusedPlan(t *testing.T) {
 // TestPlanByFile checks that only the first node's file defines the plan, even after another node
 // is promoted.
 func TestPlanByFile(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	t.Parallel()
 	c := startRegions(t, threePlaces, threeRegions()[:2])
 	c.awaitReachable(t)
@@ -449,6 +452,7 @@ func metricOf(t *testing.T, n *Node, name string) float64 {
 // TestRestartAnnouncesPlan checks that a restarted primary announces a plan that it had stored but not yet
 // announced.
 func TestRestartAnnouncesPlan(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	t.Parallel()
 	c := startRegions(t, threePlaces, threeRegions()[:2])
 	us, eu := c.list[0], c.list[1]

@@ -6,12 +6,14 @@ import (
 
 	"meridian/admin/api"
 	"meridian/internal/drill"
+	"meridian/internal/testing/longtest"
 	"meridian/routing"
 )
 
 // TestProfileDrills runs drills of two services in one location at the same time, and checks
 // that each is judged by its own traffic.
 func TestProfileDrills(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	t.Parallel()
 	const endpoints = "trafficRoutingMethod: Priority, endpoints: [{name: us, location: westus2}, {name: eu, location: westeurope}]}\n"
 	const shop = "  - {name: shop, " + endpoints

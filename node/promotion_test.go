@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"meridian/admin/api"
+	"meridian/internal/testing/longtest"
 	"meridian/internal/testing/porttest"
 	"meridian/node/plans/planhead"
 )
@@ -68,6 +69,7 @@ func promoteWithWarning(t *testing.T, at *member, node, rule string) {
 // TestUnchangedFileIsNotProposed follows two nodes, each with its own file,
 // through promotions and restarts.
 func TestUnchangedFileIsNotProposed(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	t.Parallel()
 	c := startRegions(t, shopPlan("192.0.2.1"), threeRegions()[:2])
 	us, eu := c.list[0], c.list[1]
@@ -207,6 +209,7 @@ func TestSupersededPlan(t *testing.T) {
 // TestRefusedPlanChangesNothing checks that an error means that no node serves
 // the change, also after a restart.
 func TestRefusedPlanChangesNothing(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	t.Parallel()
 	c := startRegions(t, shopPlan("192.0.2.1"), byAPI())
 	c.awaitReachable(t)
@@ -278,6 +281,7 @@ func TestFirstNodeWithoutDocument(t *testing.T) {
 
 // Neither init nor the Helm chart gives a service document to nodes outside the first region.
 func TestPromotedNodeWithoutDocumentAcceptsPlans(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	t.Parallel()
 	c := startRegions(t, shopPlan("192.0.2.1"), threeRegions())
 	us, eu, jp := c.list[0], c.list[1], c.list[2]

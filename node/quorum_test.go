@@ -8,12 +8,14 @@ import (
 
 	"meridian/admin/api"
 	"meridian/cluster/intent"
+	"meridian/internal/testing/longtest"
 	"meridian/node/current"
 )
 
 // TestQuorum checks that three locations agree on a target's health and show each vote, and that
 // answers do not change while failover is paused.
 func TestQuorum(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	t.Parallel()
 	first, second := newTarget(t, "127.0.0.51"), newTarget(t, "127.0.0.52")
 	second.down()
@@ -78,6 +80,7 @@ safety:`, 1), list)
 // TestColdStart checks that after all nodes have stopped, any one of them serves the last plan and
 // overrides alone.
 func TestColdStart(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	t.Parallel()
 	c := startRegions(t, threePlaces, threeRegions())
 	c.awaitReachable(t)
@@ -100,6 +103,7 @@ func TestColdStart(t *testing.T) {
 // TestDuplicateName checks that a second node with the same name cannot join, and that both report
 // it.
 func TestDuplicateName(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	t.Parallel()
 	c := startRegions(t, threePlaces, threeRegions()[:1])
 	twin := &member{name: "us-1", location: "westus2", display: "West US 2", roles: "dns"}
@@ -120,6 +124,7 @@ func TestDuplicateName(t *testing.T) {
 // TestNameTakenOver: a node that was stopped and has lost its data directory, as
 // a pod without a volume, comes back as a new one of the same name.
 func TestNameTakenOver(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	t.Parallel()
 	c := startRegions(t, threePlaces, threeRegions())
 	c.awaitReachable(t)

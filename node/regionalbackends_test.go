@@ -13,6 +13,7 @@ import (
 
 	"meridian/admin/api"
 	"meridian/internal/catalogue"
+	"meridian/internal/testing/longtest"
 	"meridian/internal/testing/porttest"
 )
 
@@ -36,6 +37,7 @@ func streamingBackend(t *testing.T, name string) *httptest.Server {
 
 // TestRegionalBackends runs three regions, of which two have backends.
 func TestRegionalBackends(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	t.Parallel()
 	usApp, euApp := streamingBackend(t, "us"), streamingBackend(t, "eu")
 	port := porttest.Reserve(t, "127.0.1.1").Port()

@@ -3,6 +3,8 @@ package node
 import (
 	"strings"
 	"testing"
+
+	"meridian/internal/testing/longtest"
 )
 
 // locationOf maps the gateway addresses of threePlaces to their locations.
@@ -13,6 +15,7 @@ func locationOf(address string) string {
 // TestReturningNodeIsCurrent: the first answer of a restarted node reflects the
 // override and the plan that it missed. Without other nodes it starts anyway.
 func TestReturningNodeIsCurrent(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	t.Parallel()
 	c := startRegions(t, threePlaces, threeRegions())
 	c.awaitReachable(t)
@@ -63,6 +66,7 @@ func TestRebuiltNodeIsCurrent(t *testing.T) {
 // TestRepeatedDisableWins: a disable that changes nothing at its node still wins
 // over an enable which that node cannot see, and the conflict is reported.
 func TestRepeatedDisableWins(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	t.Parallel()
 	c := startRegions(t, threePlaces, threeRegions()[:2])
 	c.awaitReachable(t)

@@ -6,11 +6,13 @@ import (
 	"testing"
 
 	"meridian/admin/api"
+	"meridian/internal/testing/longtest"
 )
 
 // TestScaledAwayNode checks that a unit that stops after a scale-in disappears from
 // every node's view, and can come back with the same data directory.
 func TestScaledAwayNode(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	t.Parallel()
 	units := &fleet{units: 2}
 	list := withGateways([]*member{

@@ -18,6 +18,7 @@ import (
 	"meridian/admin/api"
 	"meridian/cluster/intent"
 	"meridian/internal/autoscale/driver"
+	"meridian/internal/testing/longtest"
 )
 
 // fleet holds the units of a location, which the test's drivers change.
@@ -124,6 +125,7 @@ func (r *member) units(t *testing.T, location string) api.Autoscale {
 
 // TestScaling changes the number of units in a cluster of four.
 func TestScaling(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	t.Parallel()
 	europe, japan := &fleet{units: 1}, &fleet{units: 6}
 	c := startRegions(t, scaledPlaces, scaledRegions(europe, japan))
@@ -341,6 +343,7 @@ func testScaleReset(t *testing.T, c *regionSet, f *fleet) {
 // TestScalingByQuery scales a single node by a Prometheus query. The change is audited and sent to
 // the webhook once. Rules pause during a freeze, and status reports a failing server.
 func TestScalingByQuery(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	t.Parallel()
 	var broken atomic.Bool
 	metrics := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

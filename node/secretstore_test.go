@@ -6,11 +6,13 @@ import (
 
 	"meridian/admin/api"
 	"meridian/cluster"
+	"meridian/internal/testing/longtest"
 )
 
 // TestSecrets checks that secrets and tokens reach all nodes, including one that was down, survive
 // a restart, and can be deleted.
 func TestSecrets(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	t.Parallel()
 	c := startRegions(t, threePlaces, threeRegions()[:2])
 	c.awaitReachable(t)

@@ -5,11 +5,13 @@ import (
 	"testing"
 
 	"meridian/admin/api"
+	"meridian/internal/testing/longtest"
 )
 
 // TestSecretComesLater checks that a document is applied automatically once its missing secret is
 // set at any node, even if the primary gets the secret before the others.
 func TestSecretComesLater(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	t.Parallel()
 	c := startRegions(t, threePlaces, threeRegions())
 	c.awaitReachable(t)

@@ -19,6 +19,7 @@ import (
 
 	"meridian/internal/testing/clocktest"
 	"meridian/internal/testing/dnstest"
+	"meridian/internal/testing/longtest"
 	"meridian/internal/testing/world"
 	"meridian/node/active/election"
 )
@@ -218,6 +219,7 @@ func gatewayWorld(regions int, network world.Network) world.World {
 }
 
 func TestSingleActivePlannedSwitchAndRollingRestart(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	for _, w := range []world.World{gatewayWorld(3, world.NoHairpin), gatewayWorld(2, world.IPv6Only)} {
 		inActiveWorld(t, w, "", func(a *activeWorld) {
 			a.writes.Store(true)
@@ -240,6 +242,7 @@ func TestSingleActivePlannedSwitchAndRollingRestart(t *testing.T) {
 }
 
 func TestSingleActiveStopEndsLongRequests(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	inActiveWorld(t, gatewayWorld(3, world.Flat), "", func(a *activeWorld) {
 		a.tasks.Go(func() { _ = a.send(preferredRegion, endlessPath, time.Hour) })
 		time.Sleep(time.Second)
@@ -249,6 +252,7 @@ func TestSingleActiveStopEndsLongRequests(t *testing.T) {
 }
 
 func TestSingleActiveFollowsTheApplication(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	for _, w := range []world.World{gatewayWorld(3, world.IPv6Only), gatewayWorld(2, world.NoHairpin)} {
 		inActiveWorld(t, w, "failback: manual", func(a *activeWorld) {
 			for _, downtime := range []time.Duration{time.Second, 6 * time.Second, 9 * time.Second} {
@@ -275,6 +279,7 @@ func TestSingleActiveFollowsTheApplication(t *testing.T) {
 }
 
 func TestSingleActiveSurvivesTheLossOfARegion(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	for _, w := range []world.World{gatewayWorld(3, world.Peering), gatewayWorld(2, world.Flat)} {
 		inActiveWorld(t, w, "", func(a *activeWorld) {
 			a.inject(world.Dark, standbyRegion)
@@ -297,6 +302,7 @@ func TestSingleActiveSurvivesTheLossOfARegion(t *testing.T) {
 }
 
 func TestSingleActiveInPartitions(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	inActiveWorld(t, gatewayWorld(3, world.Hairpin), "", func(a *activeWorld) {
 		a.partition(preferredRegion, standbyRegion)
 		a.expect("link cut", 25*time.Second, "0")
@@ -314,6 +320,7 @@ func TestSingleActiveInPartitions(t *testing.T) {
 }
 
 func TestSingleActiveRebuiltNodeVotes(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	inActiveWorld(t, gatewayWorld(3, world.Flat), "", func(a *activeWorld) {
 		for _, region := range []int{witnessRegion, standbyRegion} {
 			a.kill(region)

@@ -8,11 +8,13 @@ import (
 	"meridian/admin/api"
 	"meridian/cluster/intent"
 	"meridian/internal/catalogue"
+	"meridian/internal/testing/longtest"
 	"meridian/node/current"
 )
 
 // TestSwitching disables and enables locations in a cluster of three.
 func TestSwitching(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	t.Parallel()
 	c := startRegions(t, threePlaces, threeRegions())
 	c.awaitReachable(t)

@@ -8,12 +8,14 @@ import (
 	"time"
 
 	"meridian/admin/api"
+	"meridian/internal/testing/longtest"
 	"meridian/node/replica"
 )
 
 // TestTables is the conformance test of replicated state. It runs every table that a node
 // declares through the same faults, and derives the expected results from the declaration.
 func TestTables(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	n := must[*Node](t)(New(newNodeDir(t, threePlaces).options(t)))
 	stop(t, n)
 	for _, table := range n.records.Tables() {

@@ -10,11 +10,14 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"meridian/internal/testing/longtest"
 )
 
 // TestUnitLeaves stops one of a location's two gateways while a client keeps using it. It must
 // leave DNS at least one TTL before it closes, and no request may fail until then.
 func TestUnitLeaves(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	t.Parallel()
 	unit := &member{name: "us-2", location: "westus2", display: "West US 2"}
 	c := startRegions(t, ownGateways, withGateways([]*member{

@@ -9,12 +9,14 @@ import (
 	"time"
 
 	"meridian/admin/api"
+	"meridian/internal/testing/longtest"
 	"meridian/internal/testing/porttest"
 )
 
 // TestUnresponsiveIsReported checks that a backend without a breaker that refuses all requests for
 // 10 s is reported on other nodes, with its last error, until it recovers.
 func TestUnresponsiveIsReported(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	t.Parallel()
 	addr := porttest.Reserve(t, "127.0.0.1").String()
 	service := ownGateways + `

@@ -8,11 +8,13 @@ import (
 	"meridian/admin/api"
 	"meridian/internal/catalogue"
 	"meridian/internal/network/dnswire"
+	"meridian/internal/testing/longtest"
 )
 
 // TestRemovingWhatHasTraffic: a plan is held if it removes something that has had
 // traffic at any node, even if that node has restarted since.
 func TestRemovingWhatHasTraffic(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	t.Parallel()
 	const (
 		idle    = "  - {name: idle, path: /idle}\n"

@@ -7,10 +7,13 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"meridian/internal/testing/longtest"
 )
 
 // TestDecideMatchesEval compares the lookup tables with eval on a million random cases.
 func TestDecideMatchesEval(t *testing.T) {
+	longtest.Mark(t)
 	const worlds, states, queries = 200, 10, 500
 	for seed := range uint64(worlds) {
 		w := newGenerator(t, seed)
@@ -53,6 +56,7 @@ func endpointStatuses(s *Snapshot) (out []string) {
 
 // TestPublishIsStateless checks that answers do not depend on the previous snapshot.
 func TestPublishIsStateless(t *testing.T) {
+	longtest.Mark(t)
 	for seed := range uint64(300) {
 		w := newGenerator(t, seed)
 		x := w.randomState()

@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 	"testing"
+
+	"meridian/internal/testing/longtest"
 )
 
 // clone copies the state, so that each possible next action can be tried.
@@ -61,6 +63,7 @@ func refusedOrNot(t *testing.T, err error) {
 // TestEveryShortHistory has two nodes toggle one location in every possible order, with and without
 // message loss.
 func TestEveryShortHistory(t *testing.T) {
+	longtest.Mark(t)
 	key := Key{Object: LocationObject("a"), Property: DisableGateway, Layer: Standing}
 	w := newModel(2, Input{Plan: map[Target]string{key.Target(): "true"}, Locations: []Object{"location/a"}})
 	n := w.explore(t, 5, commands(t, []string{"true", "false"}, []string{"a"}), func(w *model) {

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"meridian/internal/testing/longtest"
 )
 
 const (
@@ -22,6 +24,7 @@ func wantAll(t *testing.T, text string, want ...string) {
 }
 
 func TestInitAddresses(t *testing.T) {
+	longtest.Mark(t)
 	gateways := []string{"--tls=private-ca", "--backend=us-east-1=http://10.0.1.5", "--backend=eu-west-1=http://10.0.2.5"}
 	for _, tt := range []struct {
 		name       string

@@ -12,6 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"meridian/configs"
+	"meridian/internal/testing/longtest"
 )
 
 const (
@@ -35,6 +36,7 @@ func initWith(t *testing.T, flags string) (dir, out string) {
 }
 
 func TestInitTiedToRegion(t *testing.T) {
+	longtest.Mark(t)
 	const single, noWitness = "singleActive: true", "both locations can become active"
 	for _, tt := range []struct {
 		flags     string

@@ -16,6 +16,7 @@ import (
 	"meridian/admin/client"
 	"meridian/configs"
 	"meridian/internal/testing/certtest"
+	"meridian/internal/testing/longtest"
 )
 
 // savings lists the ways in which editors, shells and spreadsheets encode a text file.
@@ -158,6 +159,7 @@ func savedKinds(t *testing.T) map[string]savedKind {
 // TestSavedFiles checks that a file is read the same in every encoding, or is rejected
 // with its name, the line and the cause.
 func TestSavedFiles(t *testing.T) {
+	longtest.Mark(t)
 	place := regexp.MustCompile(`:\d+:\d+: .*UTF-8|line \d+.*UTF-8`)
 	for what, kind := range savedKinds(t) {
 		t.Run(what, func(t *testing.T) {

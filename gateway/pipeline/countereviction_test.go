@@ -10,6 +10,7 @@ import (
 	"meridian/gateway/policy"
 	"meridian/gateway/policy/limit"
 	"meridian/gateway/policy/quota"
+	"meridian/internal/testing/longtest"
 )
 
 // floodCounters overflows every table with anonymous keys that are at their limit.
@@ -26,6 +27,7 @@ func (s *stage) floodCounters() {
 }
 
 func TestOnlySubscriptionCountersSurviveFlood(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	s := keyedStage(t)
 	s.o.Limiter, s.o.Services.Counters.Rates = limit.New(limit.Options{Keys: 4096}), limit.New(limit.Options{Keys: 4096})
 	s.backend("model", says(200, `{"usage": {"prompt_tokens": 5, "completion_tokens": 5}}`), nil)

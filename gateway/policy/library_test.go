@@ -12,6 +12,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
+
+	"meridian/internal/testing/longtest"
 )
 
 // repeated repeats a format with the numbers from 0 to n-1.
@@ -45,6 +47,7 @@ func liveHeap() int64 {
 
 // This test needs its own process, because the timers and connections of other tests free memory at any time.
 func TestMemoryEstimate(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	if alone := "-test.run=^" + t.Name() + "$"; !slices.Contains(os.Args, alone) {
 		if out, err := exec.CommandContext(t.Context(), os.Args[0], alone).CombinedOutput(); err != nil {
 			t.Fatalf("%v\n%s", err, out)

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"meridian/internal/testing/longtest"
 )
 
 // caches holds every version of a record set that some resolver may have, with its expiry.
@@ -129,6 +131,7 @@ func simulate(t *testing.T, seed uint64, keys []Key, distort func(*Timing, *Serv
 }
 
 func TestCachedRecordsAlwaysValidate(t *testing.T) {
+	longtest.Mark(t)
 	keys := []Key{generate(t, "ECDSAP256SHA256"), generate(t, "ED25519"), generate(t, "ED25519")}
 	const seeds = 100
 	for seed := range uint64(seeds) {

@@ -8,9 +8,12 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"meridian/internal/testing/sourcetest"
 )
 
 func TestNoticesAreCurrent(t *testing.T) {
+	sourcetest.DependOn(t, "meridian/cmd/meridian")
 	want, err := generate(t.Context(), mainProgram("../.."))
 	if err != nil {
 		t.Fatal(err)

@@ -18,6 +18,7 @@ import (
 	"meridian/cluster"
 	"meridian/cluster/intent"
 	"meridian/internal/testing/clocktest"
+	"meridian/internal/testing/longtest"
 	"meridian/node/current"
 	"meridian/node/members"
 	"meridian/node/members/nodereport"
@@ -285,6 +286,7 @@ func (w *pagedWorld) randomChange(r *rand.Rand) {
 // TestAlertLaws checks on random histories that every lasting critical problem reaches the receivers,
 // and that every alert is resolved in the end.
 func TestAlertLaws(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	for seed := range uint64(6) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			clocktest.Bubble(t, func(t *testing.T) {
@@ -324,6 +326,7 @@ func TestWarningBecomesCritical(t *testing.T) {
 
 // TestLongOutageOfReceivers overflows the queue and outlasts the retries.
 func TestLongOutageOfReceivers(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	for _, kind := range []outage{refusing, responsesLost} {
 		clocktest.Bubble(t, func(t *testing.T) {
 			w := startPagedWorld(t)

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"testing"
 
+	"meridian/internal/testing/longtest"
 	"meridian/routing"
 )
 
@@ -159,6 +160,7 @@ func (w *generator) measureShares(s Side, profile routing.ProfileID, clients []C
 // TestForecastMatchesQueries compares forecasts for random plans and states with the results of
 // 100,000 queries.
 func TestForecastMatchesQueries(t *testing.T) {
+	longtest.Mark(t)
 	const within = 0.01
 	methods, moved := map[routing.Method]int{}, 0
 	for seed := range uint64(200) {

@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"meridian/internal/testing/longtest"
 	"meridian/routing"
 )
 
@@ -26,6 +27,7 @@ func overload(loads, capacity rates) (sum float64) {
 }
 
 func TestSolveAgainstBruteForce(t *testing.T) {
+	longtest.Mark(t)
 	const n, steps, trials = 12, 2*12 + 1, 30
 	var gaps float64
 	for seed := range uint64(trials) {

@@ -24,7 +24,9 @@ import (
 
 	"meridian/internal/testing/envtest"
 	"meridian/internal/testing/leaktest"
+	"meridian/internal/testing/longtest"
 	"meridian/internal/testing/panictest"
+	"meridian/internal/testing/sourcetest"
 )
 
 // programEnv holds the path of the executable that runs the demo's nodes.
@@ -60,6 +62,13 @@ func TestMain(m *testing.M) {
 	}))
 }
 
+// builtProgram returns the path of the executable that TestMain has built.
+func builtProgram(t *testing.T) string {
+	t.Helper()
+	sourcetest.DependOn(t, "meridian/cmd/meridian")
+	return os.Getenv(programEnv)
+}
+
 // grace is added to the demo's time limits, because other tests share the machine.
 // TestTimeLimit checks the limits themselves.
 const grace = 2 * time.Second
@@ -87,7 +96,7 @@ func run(t *testing.T) (*Demo, *record) {
 	t.Helper()
 	out := &record{}
 	runtime := filepath.Join(t.TempDir(), "run")
-	d, err := New(Options{Runtime: runtime, Out: out, Program: []string{os.Getenv(programEnv)}})
+	d, err := New(Options{Runtime: runtime, Out: out, Program: []string{builtProgram(t)}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -238,6 +247,7 @@ func checkStopAndStart(t *testing.T, d *Demo, out *record) {
 
 // TestTour runs the whole tour without pauses.
 func TestTour(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	d, out := run(t)
 	if err := d.Tour(t.Context()); err != nil {
 		t.Errorf("got %v", err)
@@ -265,7 +275,7 @@ func TestTour(t *testing.T) {
 // TestOrphans checks that the nodes exit when the demo is killed.
 func TestOrphans(t *testing.T) {
 	out := &record{}
-	cmd := exec.Command(os.Getenv(programEnv), "demo", "--dns-port", "0", "--gateway-port", "0", "--admin-port", "0")
+	cmd := exec.Command(builtProgram(t), "demo", "--dns-port", "0", "--gateway-port", "0", "--admin-port", "0")
 	cmd.Env = append(os.Environ(), "XDG_RUNTIME_DIR="+t.TempDir(), "TMPDIR="+t.TempDir())
 	cmd.Stdout, cmd.Stderr = out, out
 	if err := cmd.Start(); err != nil {

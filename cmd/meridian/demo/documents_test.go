@@ -13,7 +13,10 @@ import (
 func TestDocuments(t *testing.T) {
 	dir := t.TempDir()
 	t.Setenv("MERIDIAN_UNIT", "2") // used by the node file of additional gateways
-	o := Options{DNSPort: 5300, GatewayPort: 8080, AdminPort: 8053, gossipPort: 7946, peerPort: 7947, Program: []string{os.Getenv(programEnv)}}
+	program := builtProgram(t)
+	o := Options{
+		DNSPort: 5300, GatewayPort: 8080, AdminPort: 8053, gossipPort: 7946, peerPort: 7947, Program: []string{program},
+	}
 	service, err := writeDocuments(dir, o, []string{"127.0.0.1:1", "127.0.0.1:2", "127.0.0.1:3"})
 	if err != nil {
 		t.Fatal(err)
@@ -23,7 +26,7 @@ func TestDocuments(t *testing.T) {
 		files = append(files, nodeFile(dir, p))
 	}
 	for _, file := range files {
-		out, err := exec.Command(os.Getenv(programEnv), "check", file).CombinedOutput()
+		out, err := exec.Command(program, "check", file).CombinedOutput()
 		if err != nil || bytes.Contains(out, []byte("warning")) {
 			t.Errorf("%s: got %v and\n%s", file, err, out)
 		}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"meridian/gateway/policy/expr"
+	"meridian/internal/testing/longtest"
 )
 
 const (
@@ -135,6 +136,7 @@ func TestSyntaxErrors(t *testing.T) {
 }
 
 func TestLimits(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	const loop = `{% assign s = "xx" %}{% for i in (1..1000000000) %}`
 	long := strings.Repeat("x", 1000)
 	for _, tt := range []struct {

@@ -4,9 +4,12 @@ import (
 	"strconv"
 	"testing"
 	"time"
+
+	"meridian/internal/testing/longtest"
 )
 
 func TestProtectedCounterSurvivesFlood(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	now, id := time.Now(), Window{}.ID("subscription")
 	a, b := New("a", now), New("b", now)
 	a.Take(id.Protected(true), 1, 1000)

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"meridian/gateway/wire/h1"
+	"meridian/internal/testing/longtest"
 )
 
 // beyondFastPath is longer than an exchange can stay on the fast path.
@@ -120,6 +121,7 @@ func TestTLSSocketReuse(t *testing.T) {
 }
 
 func TestTLSSocketStopsWaiting(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	for name, sent := range map[string]string{"silence": "", "half a head": hello[:20]} {
 		eachTLSVersion(t, name, func(t *testing.T, version uint16) {
 			ctx, cancel := context.WithCancel(t.Context())

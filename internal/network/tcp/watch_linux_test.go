@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"meridian/internal/network/tcp"
+	"meridian/internal/testing/longtest"
 )
 
 // testTimeout allows several retransmissions on loopback, the first of which takes 200 ms.
@@ -71,6 +72,7 @@ func fill(t *testing.T, c *net.TCPConn) (sent int64) {
 
 // A peer that stops reading for much longer than the timeout still receives all data.
 func TestPauseIsNoFailure(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	t.Parallel()
 	here, there := pair(t)
 	sent := fill(t, here)

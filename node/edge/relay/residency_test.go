@@ -20,6 +20,7 @@ import (
 	"meridian/gateway/backend"
 	"meridian/gateway/disposition"
 	"meridian/gateway/record"
+	"meridian/internal/testing/longtest"
 	"meridian/node/current"
 	"meridian/node/members"
 	"meridian/node/support/nodetest"
@@ -210,6 +211,7 @@ func (b deadBackends) tried(ctx context.Context, name string, r record.Restricti
 }
 
 func TestNothingLeavesBoundary(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	seen := map[string]int{}
 	for seed := range uint64(300) {
 		rng := rand.New(rand.NewPCG(seed, 0))

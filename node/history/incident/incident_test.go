@@ -14,6 +14,7 @@ import (
 	"meridian/admin/api"
 	"meridian/internal/drill"
 	"meridian/internal/storage/segmentlog"
+	"meridian/internal/testing/longtest"
 	"meridian/node/current"
 	"meridian/node/history"
 	"meridian/node/members"
@@ -99,6 +100,7 @@ func (c *cluster) report(q api.TrafficQuery) (report drill.IncidentReport, markd
 }
 
 func TestEstimates(t *testing.T) {
+	longtest.MarkUnlessRace(t)
 	const silent = -1 // the node records nothing
 	// phases holds the request rates of two regions from each second on.
 	type phases map[int][2]int

@@ -16,6 +16,7 @@ import (
 	"meridian/admin/api"
 	"meridian/configs"
 	"meridian/internal/testing/certtest"
+	"meridian/internal/testing/longtest"
 	"meridian/node/plans/resource"
 )
 
@@ -175,6 +176,7 @@ func checkSame(t *rapid.T, node string, got, want any, skip ...string) {
 }
 
 func TestEditsEqualCompilingFromNothing(t *testing.T) {
+	longtest.Mark(t)
 	roots, accepted := [][]byte{certtest.NewCA(t, "a").PEM(), certtest.NewCA(t, "b").PEM()}, 0
 	rapid.Check(t, func(t *rapid.T) {
 		primary := firstBundle(t, firstDocument, roots[0])
