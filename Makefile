@@ -19,13 +19,17 @@ DIST     ?= dist
 # disaster shortens its times. Any five consecutive numbers cover all cases.
 SAMPLE   ?=
 
+# With LONG=1, as in check, unit and test also run the long simulations and the load tests.
+LONG     ?=
+
 PROVIDER_SYSTEMS ?= linux darwin windows
 PROVIDER_PLATFORMS ?= $(foreach system,$(PROVIDER_SYSTEMS),$(addprefix $(system)_,$(ARCHS)))
 
 # All targets use the same compiler settings, so that they share the build cache, even
-# between clones.
+# between clones. No target keeps DWARF data, so none is generated. GOGC lets the compiler
+# trade memory for time, and does not reach the tests or change the cache keys.
 export CGO_ENABLED = 0
-export GOFLAGS += -trimpath
+export GOFLAGS += -trimpath -gcflags=all=-dwarf=false '-toolexec=env GOGC=400'
 
 # .ci/conda installs the test programs that Debian does not have.
 export PATH := $(PATH):$(CURDIR)/bin/conda/bin
@@ -35,11 +39,14 @@ unit_packages = $$($(GO) list ./... | grep -v -e '^meridian/e2e')
 e2e_packages  = $$($(GO) list ./e2e/... | grep -vxE 'meridian/e2e/(disaster|kubernetes|worlds)')
 
 # The end-to-end tests of the three main jobs. e2e-jobs runs them, and e2e-rest skips them.
-job_tests = ^(TestDelegateZone|TestDisableAndEnable|TestDrill|TestExternalDNS.*)$$
+job_tests = ^(TestDelegateZone|TestDisableAndEnable|TestDrill|TestExternalDNSRecordedExchanges)$$
 
 external_dns = sigs.k8s.io/external-dns@v0.21.0
 external_dns_dir = $(TOOLS)/$(notdir $(external_dns))
-e2e_flags = -count=1 -vet=off -shuffle=on -parallel=8 -timeout=30m
+e2e_flags = -count=1 -vet=off $(shuffle) -parallel=8 -timeout=30m
+
+# Go does not cache the results of shuffled tests.
+shuffle = $(if $(CI),-shuffle=on)
 
 # The packages that match these regular expressions have no concurrency, so the race target skips them.
 sequential  = admin/api cluster/intent.* cmd/meridian/zoneexport configs.* gateway/backend/breaker.*
@@ -48,10 +55,7 @@ sequential += internal/text/(calendar|duration|shorten|textfile/.*) node/plans/(
 sequential += routing routing/(forecast.*|geo/gen|geo/internal/compact|geo/rtt|steering)
 race_packages = $$(grep -vxE $(sequential:%=-e 'meridian/%') <<< "$(unit_packages)")
 
-# The race detector does not use DWARF data, and compiling is faster without it.
-race_flags = -race -gcflags=all=-dwarf=false
-
-# gotestsum repeats the output of failed tests at the end.
+# gotestsum prints each package when it ends, and repeats the output of failed tests at the end.
 gotestsum = $(TOOLS)/gotestsum --format pkgname --format-hide-empty-pkg
 
 # This command compiles packages and their tests into the build cache, without linking.
@@ -84,16 +88,18 @@ terraform-provider: need-package ## build only the Terraform provider in dist
 	GO=$(GO) packaging/terraform/package '$(VERSION)' '$(DIST)' $(PROVIDER_PLATFORMS)
 
 demo: need-go ## run three locations on loopback; needs only Go
-	@[ -x bin/meridian ] || echo 'compiling Meridian: a minute or two the first time, seconds later'
+	@[ -x bin/meridian ] || echo 'compiling Meridian: up to five minutes on two cores the first time, seconds later'
 	@$(MAKE) --no-print-directory build
 	bin/meridian demo
 
-test: unit e2e-jobs ## run the unit tests and the main end-to-end tests; needs only Go
+test: unit e2e-jobs ## run the quick unit tests and the main end-to-end tests; needs only Go
 
 # The end-to-end tests mostly wait. Work that has no real-time limits uses the CPU meanwhile.
 check: need-lint need-race need-e2e $(TOOLS)/gotestsum ## run the linters and all tests except e2e-kubernetes, with a sample of the slowest
 	@echo 'The sample of slow tests is SAMPLE=$(SAMPLE)'
-	@.ci/stages test idle:compile-provider,lint,simulate,compile-race disaster e2e-rest e2e-worlds wait race fuzz
+	@.ci/stages idle:compile-race,compile-provider,lint,simulate test disaster e2e-rest e2e-worlds race fuzz
+
+check: export LONG = 1
 
 # The number of commits selects the sample, so a commit always gets the same one.
 check: export SAMPLE := $(or $(SAMPLE),$(shell git rev-list --count HEAD 2>/dev/null),0)
@@ -102,14 +108,11 @@ check: export SAMPLE := $(or $(SAMPLE),$(shell git rev-list --count HEAD 2>/dev/
 check: export FUZZTIME = 2s
 check: export FUZZTARGETS = 5
 
-# The compiler trades memory for time. This setting does not reach the tests or change the cache keys.
-check: export GOFLAGS := $(GOFLAGS) '-toolexec=env GOGC=400'
-
 compile-provider: need-go
 	$(GO) -C packaging/terraform $(compile) ./...
 
 compile-race: need-race
-	CGO_ENABLED=1 $(GO) $(compile) $(race_flags) $(race_packages)
+	CGO_ENABLED=1 $(GO) $(compile) -race $(race_packages)
 
 # These targets are CPU-bound, and finish sooner with less frequent garbage collection.
 lint simulate worlds: export GOGC = 300
@@ -127,50 +130,41 @@ fmt: $(TOOLS)/golangci-lint ## format the code with gofumpt
 
 # Many tests wait for nodes to notice something, so unit and race run four at a time,
 # and start with the packages that wait longest.
-unit: need-go ## run the unit tests
-	$(GO) test -vet=off -p=4 -parallel=4 -timeout=20m -shuffle=on meridian/node meridian/cmd/meridian/demo $(unit_packages)
+unit_flags = -vet=off $(shuffle) -p=4 -parallel=4 -timeout=20m
+longest_first = meridian/node meridian/cmd/meridian/demo
+
+unit: need-go $(TOOLS)/gotestsum ## run the unit tests; LONG=1 adds the long ones
+	$(gotestsum) --hide-summary=skipped -- $(unit_flags) $(if $(LONG),,-short) $(longest_first) $(unit_packages)
 
 race: need-race $(TOOLS)/gotestsum ## run the unit tests of concurrent code with the race detector
-	CGO_ENABLED=1 $(gotestsum) --hide-summary=skipped -- $(race_flags) -short -vet=off -shuffle=on -p=4 -parallel=4 -timeout=20m meridian/node meridian/cmd/meridian/demo $(race_packages)
+	CGO_ENABLED=1 $(gotestsum) --hide-summary=skipped -- -race -short $(unit_flags) $(longest_first) $(race_packages)
 
-# The seeds are run in blocks of 20. A block uses one core, so two run at a time.
-first_seeds = $$(seq $(if $(SAMPLE),$$((1 + $(SAMPLE) % 5 * 20)) 100,1 20) 200)
-run_worlds = (cd node && xargs -t -P 2 -I FIRST \
-	../bin/simulate/node.test -test.timeout=20m -test.run 'TestWorlds$$' -seed FIRST -seeds 20)
+# Each seed runs in a process of its own, one for each core.
+simulation = $(GO) test -count=1 -vet=off -timeout=0
 
-# A world with traffic takes longer, so these seeds are run in blocks of two.
-first_workloads = $$(seq $(if $(SAMPLE),$$((1 + $(SAMPLE) % 5 * 2)) 10,1 2) 20)
-run_workloads = (cd node && xargs -t -P 2 -I FIRST \
-	../bin/simulate/node.test -test.timeout=20m -test.run 'TestWorkloads$$' -seed FIRST -seeds 2)
+# Usage: $(call seeds,COUNT). Selects the seeds from 1 to COUNT, or the fifth of them that SAMPLE names.
+seeds = $(if $(SAMPLE),-seed $$((1 + $(SAMPLE) % 5 * $1 / 5)) -seeds $$(($1 / 5)),-seeds $1)
 
 simulate: need-go ## run both cluster simulations and the generated worlds with 200 seeds, and 20 worlds with traffic
-	mkdir -p bin/simulate
-	$(GO) test -c -vet=off -ldflags='-s -w' -o bin/simulate/ ./cluster ./node
-	for package in cluster node; do printf '%s\n' $(first_seeds) | (cd $$package && xargs -t -P 2 -I FIRST \
-		../bin/simulate/$$package.test -test.timeout=20m -test.run 'TestSimulation$$' -seed FIRST -seeds 20); done
-	printf '%s\n' $(first_seeds) | $(run_worlds)
-	printf '%s\n' $(first_workloads) | $(run_workloads)
+	$(simulation) -p=1 ./cluster ./node -run '^(TestSimulation|TestWorlds)$$' $(call seeds,200)
+	$(simulation) ./node -run '^TestWorkloads$$' $(call seeds,20)
 
 worlds: need-go ## run 5,000 generated worlds on fake time
-	mkdir -p bin/simulate
-	$(GO) test -c -vet=off -ldflags='-s -w' -o bin/simulate/ ./node
-	seq 1 20 5000 | $(run_worlds)
+	$(simulation) ./node -run '^TestWorlds$$' $(call seeds,5000)
 
 workloads: need-go ## run 500 generated worlds with traffic on fake time
-	mkdir -p bin/simulate
-	$(GO) test -c -vet=off -ldflags='-s -w' -o bin/simulate/ ./node
-	seq 1 2 500 | $(run_workloads)
+	$(simulation) ./node -run '^TestWorkloads$$' $(call seeds,500)
 
 fuzz: need-go ## run each fuzz target for FUZZTIME (12s)
 	GO=$(GO) .ci/fuzz $(FUZZTIME) $(FUZZTARGETS)
 
 e2e: e2e-jobs e2e-rest ## run e2e-jobs and e2e-rest
 
-e2e-jobs: need-go ## test delegating a zone, disabling and enabling regions, running a drill, and the ExternalDNS provider
-	$(GO) test $(e2e_flags) -run '$(job_tests)' ./e2e
+e2e-jobs: need-go $(TOOLS)/gotestsum ## test delegating a zone, disabling and enabling regions, running a drill, and the ExternalDNS provider
+	$(gotestsum) --format testname -- $(e2e_flags) -run '$(job_tests)' ./e2e
 
 e2e-rest: need-e2e $(TOOLS)/gotestsum ## run the other end-to-end tests, including those of the packages and the Terraform provider
-	$(GO) -C packaging/terraform test -vet=off -shuffle=on ./...
+	$(GO) -C packaging/terraform test -vet=off $(shuffle) ./...
 	$(gotestsum) -- $(e2e_flags) -skip '$(job_tests)' ./e2e
 	$(gotestsum) -- $(e2e_flags) $$(grep -vx meridian/e2e <<< "$(e2e_packages)")
 

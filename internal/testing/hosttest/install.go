@@ -19,11 +19,11 @@ const version = "v0.0.0-e2e"
 
 // Install builds meridian and the ACME server pebble from the source tree at root, and
 // puts dir with both of them first on PATH. If binary is not empty, it is used as
-// meridian. The flags are those of `make build`, whose cache is used.
+// meridian.
 func Install(dir, root, binary string) error {
-	builds := [][]string{{"build", "-C", "e2e/pebble", "-trimpath", "-ldflags", "-s -w", "-o", dir, "github.com/letsencrypt/pebble/v2/cmd/pebble"}}
+	builds := [][]string{goBuild("e2e/pebble", "github.com/letsencrypt/pebble/v2/cmd/pebble", dir)}
 	if binary == "" {
-		builds = append(builds, []string{"build", "-trimpath", "-buildvcs=false", "-ldflags", "-s -w -buildid= -X main.version=" + version, "-o", dir, "./cmd/meridian"})
+		builds = append(builds, goBuild(".", "./cmd/meridian", dir))
 	} else if err := copyProgram(root, binary, filepath.Join(dir, "meridian")); err != nil {
 		return err
 	}
@@ -38,6 +38,15 @@ func Install(dir, root, binary string) error {
 	}
 	// Debian installs name servers in sbin.
 	return os.Setenv("PATH", dir+":"+os.Getenv("PATH")+":/usr/local/sbin:/usr/sbin:/sbin")
+}
+
+// goBuild returns the arguments that build a program into dir. The flags are those of `make build`,
+// whose cache is used.
+func goBuild(module, program, dir string) []string {
+	return []string{
+		"build", "-C", module, "-trimpath", "-buildvcs=false", "-gcflags=all=-dwarf=false",
+		"-ldflags", "-s -w -buildid= -X main.version=" + version, "-o", dir, program,
+	}
 }
 
 // copyProgram copies an executable whose path is absolute or relative to root.

@@ -14,7 +14,8 @@ const releaseScript = `
 git archive -o "$2/source.tar" "$1"
 cd "$2"
 tar xf source.tar
-CGO_ENABLED=0 go build -trimpath -buildvcs=false -ldflags "-s -w -X main.version=$1" -o "$3.$$" ./cmd/meridian
+CGO_ENABLED=0 go build -trimpath -buildvcs=false -gcflags=all=-dwarf=false \
+	-ldflags "-s -w -X main.version=$1" -o "$3.$$" ./cmd/meridian
 mv "$3.$$" "$3"`
 
 // Release returns the path of the meridian binary of an earlier commit. It builds the binary
