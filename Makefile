@@ -8,7 +8,7 @@ GO       ?= go
 FUZZTIME ?= 12s
 VERSION  ?= $(shell packaging/version)
 LDFLAGS   = -s -w -buildid= -X main.version=$(VERSION)
-TOOLS    := $(CURDIR)/bin/tools
+TOOLS    := bin/tools
 PREFIX   ?= /usr/local
 DESTDIR  ?=
 BINARY   ?= bin/meridian
@@ -57,6 +57,7 @@ race_packages = $$(grep -vxE $(sequential:%=-e 'meridian/%') <<< "$(unit_package
 
 # gotestsum prints each package when it ends, and repeats the output of failed tests at the end.
 gotestsum = $(TOOLS)/gotestsum --format pkgname --format-hide-empty-pkg
+go_test   = --raw-command -- $(GO) test -json
 
 # This command compiles packages and their tests into the build cache, without linking.
 compile = list -export -deps -test -f '{{/* no output */}}'
@@ -97,7 +98,7 @@ test: unit e2e-jobs ## run the quick unit tests and the main end-to-end tests; n
 # The end-to-end tests mostly wait. Work that has no real-time limits uses the CPU meanwhile.
 check: need-lint need-race need-e2e $(TOOLS)/gotestsum ## run the linters and all tests except e2e-kubernetes, with a sample of the slowest
 	@echo 'The sample of slow tests is SAMPLE=$(SAMPLE)'
-	@.ci/stages idle:compile-race,compile-provider,lint,simulate test disaster e2e-rest e2e-worlds race fuzz
+	@.ci/stages test idle:compile-provider,lint,simulate,compile-race disaster e2e-rest e2e-worlds wait race fuzz
 
 check: export LONG = 1
 
@@ -122,11 +123,11 @@ lint: need-lint $(TOOLS)/golangci-lint $(TOOLS)/biome ## check the Go code, the 
 	$(TOOLS)/biome lint --error-on-warnings
 	$(GO) mod verify >/dev/null
 	$(TOOLS)/golangci-lint run --allow-parallel-runners ./...
-	cd packaging/terraform && $(TOOLS)/golangci-lint run --allow-parallel-runners ./...
+	cd packaging/terraform && ../../$(TOOLS)/golangci-lint run --allow-parallel-runners ./...
 
 fmt: $(TOOLS)/golangci-lint ## format the code with gofumpt
 	$(TOOLS)/golangci-lint fmt ./...
-	cd packaging/terraform && $(TOOLS)/golangci-lint fmt ./...
+	cd packaging/terraform && ../../$(TOOLS)/golangci-lint fmt ./...
 
 # Many tests wait for nodes to notice something, so unit and race run four at a time,
 # and start with the packages that wait longest.
@@ -134,25 +135,25 @@ unit_flags = -vet=off $(shuffle) -p=4 -parallel=4 -timeout=20m
 longest_first = meridian/node meridian/cmd/meridian/demo
 
 unit: need-go $(TOOLS)/gotestsum ## run the unit tests; LONG=1 adds the long ones
-	$(gotestsum) --hide-summary=skipped -- $(unit_flags) $(if $(LONG),,-short) $(longest_first) $(unit_packages)
+	$(gotestsum) --hide-summary=skipped $(go_test) $(unit_flags) $(if $(filter 1,$(LONG)),,-short) $(longest_first) $(unit_packages)
 
 race: need-race $(TOOLS)/gotestsum ## run the unit tests of concurrent code with the race detector
-	CGO_ENABLED=1 $(gotestsum) --hide-summary=skipped -- -race -short $(unit_flags) $(longest_first) $(race_packages)
+	CGO_ENABLED=1 $(gotestsum) --hide-summary=skipped $(go_test) -race -short $(unit_flags) $(longest_first) $(race_packages)
 
 # Each seed runs in a process of its own, one for each core.
-simulation = $(GO) test -count=1 -vet=off -timeout=0
+simulation = $(gotestsum) --format testname $(go_test) -count=1 -vet=off -timeout=0
 
 # Usage: $(call seeds,COUNT). Selects the seeds from 1 to COUNT, or the fifth of them that SAMPLE names.
 seeds = $(if $(SAMPLE),-seed $$((1 + $(SAMPLE) % 5 * $1 / 5)) -seeds $$(($1 / 5)),-seeds $1)
 
-simulate: need-go ## run both cluster simulations and the generated worlds with 200 seeds, and 20 worlds with traffic
+simulate: need-go $(TOOLS)/gotestsum ## run both cluster simulations and the generated worlds with 200 seeds, and 20 worlds with traffic
 	$(simulation) -p=1 ./cluster ./node -run '^(TestSimulation|TestWorlds)$$' $(call seeds,200)
 	$(simulation) ./node -run '^TestWorkloads$$' $(call seeds,20)
 
-worlds: need-go ## run 5,000 generated worlds on fake time
+worlds: need-go $(TOOLS)/gotestsum ## run 5,000 generated worlds on fake time
 	$(simulation) ./node -run '^TestWorlds$$' $(call seeds,5000)
 
-workloads: need-go ## run 500 generated worlds with traffic on fake time
+workloads: need-go $(TOOLS)/gotestsum ## run 500 generated worlds with traffic on fake time
 	$(simulation) ./node -run '^TestWorkloads$$' $(call seeds,500)
 
 fuzz: need-go ## run each fuzz target for FUZZTIME (12s)
@@ -161,24 +162,24 @@ fuzz: need-go ## run each fuzz target for FUZZTIME (12s)
 e2e: e2e-jobs e2e-rest ## run e2e-jobs and e2e-rest
 
 e2e-jobs: need-go $(TOOLS)/gotestsum ## test delegating a zone, disabling and enabling regions, running a drill, and the ExternalDNS provider
-	$(gotestsum) --format testname -- $(e2e_flags) -run '$(job_tests)' ./e2e
+	$(gotestsum) --format testname $(go_test) $(e2e_flags) -run '$(job_tests)' ./e2e
 
 e2e-rest: need-e2e $(TOOLS)/gotestsum ## run the other end-to-end tests, including those of the packages and the Terraform provider
 	$(GO) -C packaging/terraform test -vet=off $(shuffle) ./...
-	$(gotestsum) -- $(e2e_flags) -skip '$(job_tests)' ./e2e
-	$(gotestsum) -- $(e2e_flags) $$(grep -vx meridian/e2e <<< "$(e2e_packages)")
+	$(gotestsum) $(go_test) $(e2e_flags) -skip '$(job_tests)' ./e2e
+	$(gotestsum) $(go_test) $(e2e_flags) $$(grep -vx meridian/e2e <<< "$(e2e_packages)")
 
 disaster: need-e2e $(TOOLS)/gotestsum ## run the disaster suite with default timing; needs root
-	$(gotestsum) --format standard-verbose -- -count=1 -vet=off -timeout=90m ./e2e/disaster $(SAMPLE:%=-short -sample=%) $(TESTFLAGS)
+	$(gotestsum) --format standard-verbose $(go_test) -count=1 -vet=off -timeout=90m ./e2e/disaster $(SAMPLE:%=-short -sample=%) $(TESTFLAGS)
 
 e2e-worlds: need-e2e $(TOOLS)/gotestsum ## run generated worlds with real processes; needs root
-	$(gotestsum) --format standard-verbose -- -count=1 -vet=off -timeout=30m ./e2e/worlds $(SAMPLE:%=-sample=%) $(TESTFLAGS)
+	$(gotestsum) --format standard-verbose $(go_test) -count=1 -vet=off -timeout=30m ./e2e/worlds $(SAMPLE:%=-sample=%) $(TESTFLAGS)
 
 # These tests have no network, so the modules of the driver's tests are downloaded first.
 e2e-kubernetes: need-e2e-kubernetes $(external_dns_dir)/external-dns $(if $(MERIDIAN_BINARY),,build) ## test the Helm chart, the scaling driver and ExternalDNS on a real control plane; needs root
 	$(GO) list -deps -test ./internal/autoscale/driver >/dev/null
 	mkdir -p bin
-	EXTERNAL_DNS='$(external_dns_dir)' GO=$(GO) MERIDIAN_BINARY='$(abspath $(or $(MERIDIAN_BINARY),$(BINARY)))' $(GO) test -count=1 -vet=off -v -timeout=30m -artifacts -outputdir='$(CURDIR)/bin' ./e2e/kubernetes $(TESTFLAGS)
+	EXTERNAL_DNS='$(CURDIR)/$(external_dns_dir)' GO=$(GO) MERIDIAN_BINARY='$(abspath $(or $(MERIDIAN_BINARY),$(BINARY)))' $(GO) test -count=1 -vet=off -v -timeout=30m -artifacts -outputdir='$(CURDIR)/bin' ./e2e/kubernetes $(TESTFLAGS)
 
 bench: need-bench build ## run the benchmarks of docs/reference/performance.md
 	e2e/bench/run -rounds 5 -duration 300ms
@@ -205,14 +206,14 @@ go_tools = golang.org/x/perf/cmd/benchstat github.com/golangci/golangci-lint/v2/
 go_tool_files = $(addprefix $(TOOLS)/,$(notdir $(go_tools)))
 tools: $(go_tool_files)
 $(go_tool_files): internal/tools/go.mod internal/tools/go.sum | need-go
-	GOBIN=$(TOOLS) $(GO) -C internal/tools install $(filter %/$(@F),$(go_tools))
+	GOBIN='$(CURDIR)/$(TOOLS)' $(GO) -C internal/tools install $(filter %/$(@F),$(go_tools))
 	@touch $@
 
 # Its module includes its Helm chart.
 $(external_dns_dir)/external-dns: | need-go
 	mkdir -p $(@D)
 	ln -sfn "$$($(GO) env GOMODCACHE)/$(external_dns)/charts/external-dns" $(@D)/chart
-	GOBIN=$(@D) $(GO) install -ldflags '-s -w' $(external_dns)
+	GOBIN='$(CURDIR)/$(@D)' $(GO) install -ldflags '-s -w' $(external_dns)
 
 $(TOOLS)/biome: .ci/lint/package.json .ci/lint/package-lock.json | need-lint
 	mkdir -p $(TOOLS)/npm

@@ -101,7 +101,9 @@ func drawAgeStep(t *rapid.T) ageStep {
 }
 
 func walkAges(t *testing.T, id *Identity, walk []ageStep) (problem string) {
-	nodes := []*typedLedger[note]{newTypedLedger("test", latest()), newTypedLedger("test", latest()), newTypedLedger("test", latest())}
+	nodes := []*typedLedger[note]{
+		newTypedLedger("test", latest()), newTypedLedger("test", latest()), newTypedLedger("test", latest()),
+	}
 	write(t, nodes[0], id, "k", 1)
 	born, restarts, hops := time.Now(), 0, 0
 	last := make([]time.Duration, len(nodes))

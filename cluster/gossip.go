@@ -73,6 +73,7 @@ func newGossip(o Options) *gossip {
 // broadcast queues a message for all members.
 func (g *gossip) broadcast(k Kind, message []byte) {
 	others := g.members.others()
+	random.Shuffle(g.o.Random, others) // only a few streams send at a time, so no member may always be last
 	p := newBroadcast(k, message, max(transmitCount(len(others)+1), 1))
 	envelope := recordsEnvelope(p.item())
 	switch {

@@ -85,7 +85,10 @@ gateway:
 	if diff := cmp.Diff(prefixes("192.0.2.0/24", "2001:db8::1/128"), g.Direct, cmpAddr()); diff != "" {
 		t.Errorf("direct (-want +got):\n%s", diff)
 	}
-	want := gatewayconfig.Limits{Connections: 7, HeaderBytes: 4096, Header: 3 * time.Second, Idle: time.Minute, Stall: 8 * time.Second, Relays: 9, LogRate: 1000}
+	want := gatewayconfig.Limits{
+		Connections: 7, HeaderBytes: 4096, Header: 3 * time.Second, Idle: time.Minute, Stall: 8 * time.Second,
+		Relays: 9, LogRate: 1000,
+	}
 	if g.Limits != want {
 		t.Errorf("limits: got %+v; want %+v", g.Limits, want)
 	}
@@ -102,7 +105,10 @@ gateway: {listen: [{address: "127.0.1.1:8080"}, {address: "127.0.1.1:8081"}, {ad
 	if diff := cmp.Diff(prefixes("127.0.0.0/8", "::1/128", "10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "fc00::/7"), g.Direct, cmpAddr()); diff != "" {
 		t.Errorf("direct (-want +got):\n%s", diff)
 	}
-	want := gatewayconfig.Limits{Connections: 10_000, HeaderBytes: 64 << 10, Header: 10 * time.Second, Idle: 2 * time.Minute, Stall: time.Minute, Relays: 4096}
+	want := gatewayconfig.Limits{
+		Connections: 10_000, HeaderBytes: 64 << 10, Header: 10 * time.Second, Idle: 2 * time.Minute,
+		Stall: time.Minute, Relays: 4096,
+	}
 	if g.Limits != want || g.Public(true) != 0 {
 		t.Errorf("got limits %+v, public number %d; want %+v and the first listener", g.Limits, g.Public(true), want)
 	}

@@ -55,7 +55,8 @@ func TestReturnAfterDays(t *testing.T) {
 		before := own()
 		gone := before
 		gone.State = intent.Leaving
-		message := nodetest.Signed(t, nodetest.IdentityIn(t, n.state), r.AnyTable.Kind, string(r.ID()), r.NextVersion(), must[[]byte](t)(gone.Encode()))
+		message := nodetest.Signed(t, nodetest.IdentityIn(t, n.state), r.AnyTable.Kind, string(r.ID()), r.NextVersion(),
+			must[[]byte](t)(gone.Encode()))
 		aged := append(binary.AppendUvarint(nil, uint64(away/time.Millisecond)), message[1:]...) // the age is before the record
 		if changed, err := r.Ledger.Merge(aged); !changed || err != nil || own().State != intent.Leaving {
 			t.Fatalf("got %v, %v, want the farewell held", changed, err)

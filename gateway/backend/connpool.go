@@ -72,7 +72,8 @@ func (s *connPools) get(v httpVersion, now time.Time, connect func(httpVersion) 
 		s.mu.Unlock()
 		return old
 	}
-	p := &connPool{transport: connect(v), expires: now.Add(age*4/5 + s.random.Duration(age*2/5+1))} // age with 20 % jitter
+	lifetime := age*4/5 + s.random.Duration(age*2/5+1) // age with 20 % jitter
+	p := &connPool{transport: connect(v), expires: now.Add(lifetime)}
 	s.byVersion[v].Store(p)
 	s.mu.Unlock()
 	if old != nil {

@@ -72,7 +72,10 @@ func (c *Listener) Close() error {
 func (c *Listener) wrap(raw net.Conn) *Conn {
 	c.open.Add(1)
 	c.group.Open.Add(1)
-	out := &Conn{Conn: raw, stream: rawio.Stream(raw), listener: c, opened: time.Now(), recycleOrder: c.group.opts.Random.Float64()}
+	out := &Conn{
+		Conn: raw, stream: rawio.Stream(raw), listener: c, opened: time.Now(),
+		recycleOrder: c.group.opts.Random.Float64(),
+	}
 	from := addrOf(raw.RemoteAddr())
 	out.setClient(from)
 	out.findBackup(c.group.opts.Backups)

@@ -38,7 +38,8 @@ func (l Limits) Validate() error {
 	all := reflect.ValueOf(l)
 	for i := range all.NumField() {
 		if n := all.Field(i).Int(); n < 0 {
-			return fmt.Errorf("gateway: limit %s is %d, but must be positive, or 0 for the default", all.Type().Field(i).Name, n)
+			return fmt.Errorf("gateway: limit %s is %d, but must be positive, or 0 for the default",
+				all.Type().Field(i).Name, n)
 		}
 	}
 	return nil

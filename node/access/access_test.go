@@ -188,7 +188,8 @@ func TestEndIsFinal(t *testing.T) {
 	_, err = f.EndSessions(t.Context(), live.Key, api.ChangeOptions{})
 	f.expect(err, "")
 	for seed := range byte(8) {
-		_, _ = f.sessions.Ledger.Merge(nodetest.Signed(t, nodetest.Identity(t, seed), f.sessions.AnyTable.Kind, live.Key, cluster.Version{Major: 3}, live.Body))
+		author, kind := nodetest.Identity(t, seed), f.sessions.AnyTable.Kind
+		_, _ = f.sessions.Ledger.Merge(nodetest.Signed(t, author, kind, live.Key, cluster.Version{Major: 3}, live.Body))
 		f.use(bearer, "has been ended")
 	}
 }

@@ -120,7 +120,8 @@ func TestContentsFollowDeclarations(t *testing.T) {
 				t.Errorf("got age %v, want 61m", got[0].Record.Age)
 			}
 		}
-		if !f.State.Exists("report-1") || f.State.Exists("cookie") || f.Records.ID() == old.Records.ID() || f.Registrations.Ledger.Len() != 1 {
+		if !f.State.Exists("report-1") || f.State.Exists("cookie") || f.Records.ID() == old.Records.ID() ||
+			f.Registrations.Ledger.Len() != 1 {
 			t.Error("want the report, but not the cookie, identity or registration of the old node")
 		}
 	})

@@ -82,7 +82,8 @@ func (s *saver) start(force bool) *pendingSave {
 // current reports whether the disk has the table's records. The caller must hold s.mu.
 func (s *saver) current() bool {
 	t := s.table
-	return !s.failed && s.revision == t.ledger.Revision() && (!t.spec.Records.Timed || t.ledger.Len() == 0 || time.Since(s.at) < ageInterval)
+	return !s.failed && s.revision == t.ledger.Revision() &&
+		(!t.spec.Records.Timed || t.ledger.Len() == 0 || time.Since(s.at) < ageInterval)
 }
 
 func (s *saver) run() {

@@ -83,7 +83,7 @@ type Watcher struct {
 // but something else that belongs to them is not on disk.
 var ErrNotSaved = errors.New("the data directory cannot be written")
 
-// AnyTable is the part of a Table that does not depend on the type of its values.
+// AnyTable implements a Table, for values of any type.
 type AnyTable struct {
 	Policy
 	Kind cluster.Kind

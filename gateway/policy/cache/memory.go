@@ -32,6 +32,8 @@ type itemTable interface {
 	StopAllGoroutines() bool
 }
 
+var _ itemTable = (*otter.Cache[string, item])(nil)
+
 // memoryStorage is the internal store. The first write creates the table, because it comes
 // with a timer that a node without caching should not have.
 type memoryStorage struct {

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 )
 
 // Range returns count consecutive seeds.
@@ -37,13 +38,23 @@ func Run(t *testing.T, seeds []uint64, simulate func(t *testing.T, seed uint64))
 
 // runChild runs the selected subtest in a new process, with this one's flags.
 func runChild(t *testing.T, selection string) {
-	args := []string{selection, "-test.v"}
+	// A child that hangs prints its stacks, unless this process reaches its own deadline first.
+	timeout := 20 * time.Minute
+	if deadline, ok := t.Deadline(); ok {
+		timeout = time.Until(deadline) * 9 / 10
+	}
+	args := []string{os.Args[0], selection, "-test.v", "-test.timeout=" + timeout.String()}
 	flag.Visit(func(f *flag.Flag) {
-		if !strings.HasPrefix(f.Name, "test.") || f.Name == "test.short" || f.Name == "test.timeout" {
+		if !strings.HasPrefix(f.Name, "test.") || f.Name == "test.short" {
 			args = append(args, fmt.Sprintf("-%s=%s", f.Name, f.Value))
 		}
 	})
-	out, err := exec.CommandContext(t.Context(), os.Args[0], args...).CombinedOutput()
+	// A simulation has no real-time limits, unlike some of the tests that run beside it. With this
+	// priority, four children take about as much CPU time from those as one ordinary process.
+	if nice, err := exec.LookPath("nice"); err == nil {
+		args = append([]string{nice, "-n", "6"}, args...)
+	}
+	out, err := exec.CommandContext(t.Context(), args[0], args[1:]...).CombinedOutput()
 	switch {
 	case err != nil:
 		t.Errorf("%v\n%s", err, out)

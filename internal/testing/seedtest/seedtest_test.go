@@ -44,7 +44,9 @@ func TestRunReportsTheFailedSeed(t *testing.T) {
 	if err == nil {
 		t.Error("the test passed")
 	}
-	for _, want := range []string{"PASS: TestSeeds/seed=1", "FAIL: TestSeeds/seed=2", "PASS: TestSeeds/seed=3", "a broken law"} {
+	for _, want := range []string{
+		"PASS: TestSeeds/seed=1", "FAIL: TestSeeds/seed=2", "PASS: TestSeeds/seed=3", "a broken law",
+	} {
 		if !strings.Contains(string(out), want) {
 			t.Errorf("%q is missing from:\n%s", want, out)
 		}

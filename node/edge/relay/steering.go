@@ -40,7 +40,9 @@ func (rt *Router) steeredLocations(
 		return nil
 	}
 	d := rt.opts.Steering()
-	r := steering.Request{Profile: l.Service.Plan.Profiles[profile].Name, From: rt.opts.Location, Draw: rt.opts.Random.Float64()}
+	r := steering.Request{
+		Profile: l.Service.Plan.Profiles[profile].Name, From: rt.opts.Location, Draw: rt.opts.Random.Float64(),
+	}
 	switch {
 	case why.Avoids():
 		r.Reason = steering.Avoiding
