@@ -89,7 +89,7 @@ terraform-provider: need-package ## build only the Terraform provider in dist
 	GO=$(GO) packaging/terraform/package '$(VERSION)' '$(DIST)' $(PROVIDER_PLATFORMS)
 
 demo: need-go ## run three locations on loopback; needs only Go
-	@[ -x bin/meridian ] || echo 'compiling Meridian: up to five minutes on two cores the first time, seconds later'
+	@[ -x bin/meridian ] || echo 'compiling Meridian: three to five minutes on two cores the first time, seconds later'
 	@$(MAKE) --no-print-directory build
 	bin/meridian demo
 

@@ -75,10 +75,10 @@ func compiled(t *testing.T, schema []byte) *jsonschema.Schema {
 		t.Fatal(err)
 	}
 	c := jsonschema.NewCompiler()
-	if err := c.AddResource("schema.json", doc); err != nil {
+	if err := c.AddResource("file:///schema.json", doc); err != nil {
 		t.Fatal(err)
 	}
-	s, err := c.Compile("schema.json")
+	s, err := c.Compile("file:///schema.json")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -132,7 +132,7 @@ func TestCountsSurvivePlans(t *testing.T) {
 // TestChildZone serves a zone and another below it: each name from the closest,
 // the SOA of each its own.
 func TestChildZone(t *testing.T) {
-	server := []NameServer{{"ns1.test.", []netip.Addr{netip.MustParseAddr("192.0.2.1")}}}
+	server := []NameServer{{Name: "ns1.test.", Addresses: []netip.Addr{netip.MustParseAddr("192.0.2.1")}}}
 	view, err := Build(Content{Zones: []Zone{
 		{Origin: "sub.test.", NameServers: server, Serial: 2},
 		{Origin: "test.", NameServers: server, Serial: 1},

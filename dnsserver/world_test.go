@@ -159,8 +159,8 @@ func (w *world) zone(t testing.TB) Zone {
 	z := Zone{
 		Origin: testZone, Records: records, Serial: 7,
 		NameServers: []NameServer{
-			{"ns1.gtm.test.", []netip.Addr{netip.MustParseAddr("192.0.2.1"), netip.MustParseAddr("2001:db8::1")}},
-			{"ns2.gtm.test.", []netip.Addr{netip.MustParseAddr("192.0.2.2")}},
+			{Name: "ns1.gtm.test.", Addresses: []netip.Addr{netip.MustParseAddr("192.0.2.1"), netip.MustParseAddr("2001:db8::1")}},
+			{Name: "ns2.gtm.test.", Addresses: []netip.Addr{netip.MustParseAddr("192.0.2.2")}},
 		},
 		Profiles: map[dnswire.Name]routing.ProfileID{},
 	}

@@ -57,9 +57,13 @@ func mute(t *testing.T, c *net.TCPConn) {
 	}
 	drop := []unix.SockFilter{{Code: unix.BPF_RET | unix.BPF_K}}
 	var failed error
-	if err := raw.Control(func(fd uintptr) {
+	err = raw.Control(func(fd uintptr) {
 		failed = unix.SetsockoptSockFprog(int(fd), unix.SOL_SOCKET, unix.SO_ATTACH_FILTER, &unix.SockFprog{Len: 1, Filter: &drop[0]})
-	}); err != nil || failed != nil {
-		t.Fatalf("attaching a filter: %v %v", err, failed)
+	})
+	if errors.Is(failed, unix.EPERM) && unix.Geteuid() != 0 {
+		t.Skip("this kernel lets only root attach a filter to a TCP socket")
+	}
+	if err := errors.Join(err, failed); err != nil {
+		t.Fatalf("attaching a filter: %v", err)
 	}
 }

@@ -5,12 +5,13 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"meridian/internal/testing/clocktest"
 )
 
 func TestSourceIgnoresEarlierDraws(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	clocktest.Bubble(t, func(t *testing.T) {
 		a, b := Source(1, "node"), Source(1, "node")
 		if a() == a() { //nolint:staticcheck // each call is another draw
 			t.Error("two draws at the same time are equal")
