@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"flag"
 	"fmt"
-	"runtime/debug"
 	"strings"
 	"sync"
 	"testing"
@@ -27,7 +26,6 @@ const workloadStatusInterval = 5 * time.Second
 // package workload.
 func TestWorkloads(t *testing.T) {
 	longtest.Mark(t)
-	defer debug.SetGCPercent(debug.SetGCPercent(400)) // the heap is small, and collecting it less often saves time
 	seeds := workload.SampleSeeds()
 	if *simSeed > 0 || *simSeeds > 0 {
 		seeds = worldSeeds()

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"testing"
@@ -22,16 +23,23 @@ func Range(first, count uint64) (seeds []uint64) {
 // Run runs a subtest for each seed. A simulation needs a process to itself (see clocktest.Bubble and SetGlobal),
 // so several seeds run in parallel in child processes. t must be a top-level test.
 func Run(t *testing.T, seeds []uint64, simulate func(t *testing.T, seed uint64)) {
+	selection := func(seed uint64) string { return fmt.Sprintf("-test.run=^%s$/^seed=%d$", t.Name(), seed) }
+	isChild := slices.ContainsFunc(seeds, func(seed uint64) bool { return slices.Contains(os.Args, selection(seed)) })
+	inProcess := isChild || len(seeds) == 1
+	if !inProcess {
+		// The children have a low priority, and would hold up the package's other tests on a busy machine.
+		t.Parallel()
+	}
 	for _, seed := range seeds {
-		name := fmt.Sprint("seed=", seed)
-		selection := fmt.Sprintf("-test.run=^%s$/^%s$", t.Name(), name)
-		t.Run(name, func(t *testing.T) {
-			if len(seeds) == 1 || slices.Contains(os.Args, selection) {
+		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
+			if inProcess {
+				// The heap is small, and collecting it less often saves time.
+				defer debug.SetGCPercent(debug.SetGCPercent(400))
 				simulate(t, seed)
 				return
 			}
 			t.Parallel()
-			runChild(t, selection)
+			runChild(t, selection(seed))
 		})
 	}
 }
