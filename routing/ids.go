@@ -151,5 +151,5 @@ func nameKey(name string) string {
 
 // IsProfileName reports whether a token or an access rule may use a text as the name of a profile.
 func IsProfileName(text string) bool {
-	return regexp.MustCompile(`^[A-Za-z0-9_@*][A-Za-z0-9_.-]{0,252}$`).MatchString(text)
+	return len(text) <= 253 && regexp.MustCompile(`^[A-Za-z0-9_@*][A-Za-z0-9_.-]*$`).MatchString(text)
 }

@@ -125,7 +125,7 @@ func (a *globalFlags) addCompletion(cmd *cobra.Command) {
 		}
 	}
 	for _, flag := range []string{"location", "profile"} {
-		if cmd.LocalNonPersistentFlags().Lookup(flag) != nil {
+		if cmd.Flags().Lookup(flag) != nil {
 			_ = cmd.RegisterFlagCompletionFunc(flag, func(cmd *cobra.Command, _ []string, _ string) ([]string, cobra.ShellCompDirective) {
 				return a.fetchNames(cmd.Context(), nameSources()["--"+flag]), cobra.ShellCompDirectiveNoFileComp
 			})
