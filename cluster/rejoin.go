@@ -63,7 +63,7 @@ func (g *gossip) rejoin(stop <-chan struct{}) {
 func (g *gossip) absent(stop <-chan struct{}) (out []string) {
 	here, seen := g.present(stop)
 	for _, name := range g.expected(here) {
-		for _, a := range lookUp(name, stop) {
+		for _, a := range g.lookUp(name, stop) {
 			if !seen[a] {
 				seen[a] = true
 				out = append(out, a)
@@ -90,7 +90,7 @@ func (g *gossip) present(stop <-chan struct{}) (here map[NodeID]bool, addresses 
 		}
 	}
 	for name := range balancers {
-		for _, a := range lookUp(name, stop) {
+		for _, a := range g.lookUp(name, stop) {
 			addresses[a] = true
 		}
 	}
@@ -115,7 +115,7 @@ func (g *gossip) expected(here map[NodeID]bool) []string {
 }
 
 // lookUp resolves host:port without caching.
-func lookUp(hostport string, stop <-chan struct{}) (out []string) {
+func (g *gossip) lookUp(hostport string, stop <-chan struct{}) (out []string) {
 	if _, err := netip.ParseAddrPort(hostport); err == nil {
 		return []string{hostport}
 	}
@@ -132,7 +132,7 @@ func lookUp(hostport string, stop <-chan struct{}) (out []string) {
 	}()
 	select {
 	case all := <-found:
-		random.Shuffle(nil, all) // so that retries reach every address
+		random.Shuffle(g.o.Random, all) // so that retries reach every address
 		for _, ip := range all[:min(len(all), maxLookup)] {
 			out = append(out, net.JoinHostPort(ip, port))
 		}

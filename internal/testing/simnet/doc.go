@@ -5,9 +5,9 @@
 //
 //	Host.ListenPacket, Listen, Dial ─► Link (delay, loss and other faults) ─► the other host's socket
 //
-// Faults are random per link, derived from the network's seed and the time, so that
-// a packet's fate does not depend on other links or earlier packets. Everything waits
-// on channels and timers only: a bubble sees it as idle, and its clock runs on.
+// Faults are random per link, derived from the network's seed and the time. A packet's fate
+// therefore depends only on the packets that its link carries at the same instant. Everything
+// waits on channels and timers only: a bubble sees it as idle, and its clock runs on.
 // It has no goroutine of its own.
 //
 // It contains no protocol and imports only seedtest.
