@@ -20,6 +20,9 @@ func DependOn(t *testing.T, pkg string) {
 	if err != nil {
 		t.Fatalf("listing the sources of %s: %v", pkg, err)
 	}
+	if len(out) == 0 {
+		t.Fatalf("%s is not a package of this module", pkg)
+	}
 	for line := range strings.Lines(string(out)) {
 		// Go records the size and the modification time.
 		if _, err := os.Stat(strings.TrimSuffix(line, "\n")); err != nil {
