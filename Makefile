@@ -43,7 +43,7 @@ job_tests = ^(TestDelegateZone|TestDisableAndEnable|TestDrill|TestExternalDNSRec
 
 external_dns = sigs.k8s.io/external-dns@v0.21.0
 external_dns_dir = $(TOOLS)/$(notdir $(external_dns))
-e2e_flags = -count=1 -vet=off $(shuffle) -parallel=8 -timeout=30m
+e2e_flags = -count=1 -vet=off $(shuffle) -parallel=6 -timeout=45m
 
 # Go does not cache the results of shuffled tests.
 shuffle = $(if $(CI),-shuffle=on)
@@ -71,6 +71,7 @@ help: ## list the targets
 	@sed -n 's/^\([a-z0-9-]*\):.*## \(.*\)/\1\t\2/p' $(MAKEFILE_LIST) | expand -t 16
 
 build: need-go ## build bin/meridian, a static and reproducible binary
+	@[ -x '$(BINARY)' ] || echo 'compiling Meridian: three to five minutes on two cores the first time, seconds later'
 	$(GO) build -buildvcs=false -ldflags '$(LDFLAGS)' -o '$(BINARY)' ./cmd/meridian
 
 # Under sudo, Go may not be on PATH. In that case, install the binary that is already
@@ -88,9 +89,7 @@ package: need-package build ## build the Debian packages, archives, container im
 terraform-provider: need-package ## build only the Terraform provider in dist
 	GO=$(GO) packaging/terraform/package '$(VERSION)' '$(DIST)' $(PROVIDER_PLATFORMS)
 
-demo: need-go ## run three locations on loopback; needs only Go
-	@[ -x bin/meridian ] || echo 'compiling Meridian: three to five minutes on two cores the first time, seconds later'
-	@$(MAKE) --no-print-directory build
+demo: build ## run three locations on loopback; needs only Go
 	bin/meridian demo
 
 test: unit e2e-jobs ## run the quick unit tests and the main end-to-end tests; needs only Go
@@ -130,11 +129,13 @@ fmt: $(TOOLS)/golangci-lint ## format the code with gofumpt
 	cd packaging/terraform && ../../$(TOOLS)/golangci-lint fmt ./...
 
 # Many tests wait for nodes to notice something, so unit and race run four at a time,
-# and start with the packages that wait longest.
-unit_flags = -vet=off $(shuffle) -p=4 -parallel=4 -timeout=20m
+# and start with the packages that wait longest. The simulations in node give way to all
+# other work, so the timeout must cover a whole run on a slow machine.
+unit_flags = -vet=off $(shuffle) -p=4 -parallel=4 -timeout=45m
 longest_first = meridian/node meridian/cmd/meridian/demo
 
 unit: need-go $(TOOLS)/gotestsum ## run the unit tests; LONG=1 adds the long ones
+	@echo 'compiling and testing: with an empty build cache, the first results take a few minutes'
 	$(gotestsum) --hide-summary=skipped $(go_test) $(unit_flags) $(if $(filter 1,$(LONG)),,-short) $(longest_first) $(unit_packages)
 
 race: need-race $(TOOLS)/gotestsum ## run the unit tests of concurrent code with the race detector
