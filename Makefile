@@ -71,7 +71,7 @@ help: ## list the targets
 	@sed -n 's/^\([a-z0-9-]*\):.*## \(.*\)/\1\t\2/p' $(MAKEFILE_LIST) | expand -t 16
 
 build: need-go ## build bin/meridian, a static and reproducible binary
-	@[ -x '$(BINARY)' ] || echo 'compiling Meridian: three to five minutes on two cores the first time, seconds later'
+	@[ -x bin/meridian ] || echo 'compiling Meridian: three to five minutes on two cores the first time, and a few seconds after that'
 	$(GO) build -buildvcs=false -ldflags '$(LDFLAGS)' -o '$(BINARY)' ./cmd/meridian
 
 # Under sudo, Go may not be on PATH. In that case, install the binary that is already
@@ -129,8 +129,8 @@ fmt: $(TOOLS)/golangci-lint ## format the code with gofumpt
 	cd packaging/terraform && ../../$(TOOLS)/golangci-lint fmt ./...
 
 # Many tests wait for nodes to notice something, so unit and race run four at a time,
-# and start with the packages that wait longest. The simulations in node give way to all
-# other work, so the timeout must cover a whole run on a slow machine.
+# and start with the packages that wait longest. The simulations in node run at a low
+# priority, so the timeout must cover a whole run on a slow machine.
 unit_flags = -vet=off $(shuffle) -p=4 -parallel=4 -timeout=45m
 longest_first = meridian/node meridian/cmd/meridian/demo
 

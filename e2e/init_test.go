@@ -100,7 +100,7 @@ func adminSocket(p *process) string {
 func awaitReady(t *testing.T, servers ...string) {
 	t.Helper()
 	for _, server := range servers {
-		eventually(t, startTime, "node being ready", func() (bool, string) {
+		eventually(t, startTime, "node at "+server+" being ready", func() (bool, string) {
 			out, err := attempt(t, "meridian", "--server", server, "status", "--ready")
 			return err == nil, out
 		})
