@@ -43,7 +43,7 @@ job_tests = ^(TestDelegateZone|TestDisableAndEnable|TestDrill|TestExternalDNSRec
 
 external_dns = sigs.k8s.io/external-dns@v0.21.0
 external_dns_dir = $(TOOLS)/$(notdir $(external_dns))
-e2e_flags = -count=1 -vet=off $(shuffle) -parallel=6 -timeout=45m
+e2e_flags = -count=1 -vet=off $(shuffle) -parallel=6 -timeout=30m
 
 # Go does not cache the results of shuffled tests.
 shuffle = $(if $(CI),-shuffle=on)
@@ -129,17 +129,17 @@ fmt: $(TOOLS)/golangci-lint ## format the code with gofumpt
 	cd packaging/terraform && ../../$(TOOLS)/golangci-lint fmt ./...
 
 # Many tests wait for nodes to notice something, so unit and race run four at a time,
-# and start with the packages that wait longest. The simulations in node run at a low
-# priority, so the timeout must cover a whole run on a slow machine.
-unit_flags = -vet=off $(shuffle) -p=4 -parallel=4 -timeout=45m
+# and start with the packages that wait longest.
+unit_flags = -vet=off $(shuffle) -p=4 -parallel=4
 longest_first = meridian/node meridian/cmd/meridian/demo
 
 unit: need-go $(TOOLS)/gotestsum ## run the unit tests; LONG=1 adds the long ones
 	@echo 'compiling and testing: with an empty build cache, the first results take a few minutes'
-	$(gotestsum) --hide-summary=skipped $(go_test) $(unit_flags) $(if $(filter 1,$(LONG)),,-short) $(longest_first) $(unit_packages)
+	$(gotestsum) --hide-summary=skipped $(go_test) $(unit_flags) -timeout=20m $(if $(filter 1,$(LONG)),,-short) $(longest_first) $(unit_packages)
 
+# With the race detector, node takes over 25 minutes on two slow cores.
 race: need-race $(TOOLS)/gotestsum ## run the unit tests of concurrent code with the race detector
-	CGO_ENABLED=1 $(gotestsum) --hide-summary=skipped $(go_test) -race -short $(unit_flags) $(longest_first) $(race_packages)
+	CGO_ENABLED=1 $(gotestsum) --hide-summary=skipped $(go_test) -race -short $(unit_flags) -timeout=45m $(longest_first) $(race_packages)
 
 # Each seed runs in a process of its own, one for each core.
 simulation = $(gotestsum) --format testname $(go_test) -count=1 -vet=off -timeout=0

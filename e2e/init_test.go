@@ -36,7 +36,11 @@ func TestInit(t *testing.T) {
 		machines[host(number).String()] = machineOf(t, net.hosts[number], filepath.Join(dir, host(number).String()))
 	}
 	for at, m := range machines {
-		awaitReady(t, adminSocket(m))
+		server := adminSocket(m)
+		eventually(t, converge, "a node at "+at, func() (bool, string) {
+			out, err := attempt(t, "meridian", "--server", server, "status", "--ready")
+			return err == nil, out
+		})
 		for _, c := range []struct{ subnet, want string }{
 			{"8.8.8.0/24", host(targetHost).String()},
 			{"193.99.144.0/24", host(backendHost).String()},
@@ -67,7 +71,7 @@ func TestInitGateways(t *testing.T) {
 	copyFiles(t, dir, run(t, "meridian", "init", dir+"/conf", "--zone", "gtm.test", "--tls", "private-ca", "--dashboard", "https",
 		"--node", "us-east-1="+us, "--node", "eu-west-1="+eu, "--backend", "us-east-1="+address.String()))
 	server := adminSocket(machineOf(t, net.hosts[1], filepath.Join(dir, us)))
-	awaitReady(t, server, adminSocket(machineOf(t, net.hosts[2], filepath.Join(dir, eu))))
+	machineOf(t, net.hosts[2], filepath.Join(dir, eu))
 	answersAt(t, net.hosts[1], us, "193.99.144.0/24", eu)
 	curl := func(want string, args ...string) {
 		t.Helper()
@@ -94,17 +98,6 @@ func machineOf(t *testing.T, ns namespace, dir string) *process {
 // adminSocket returns the socket of a node that machineOf started.
 func adminSocket(p *process) string {
 	return fmt.Sprintf("unix:///proc/%d/root/run/meridian/admin.sock", p.Cmd.Process.Pid)
-}
-
-// awaitReady waits until the nodes with these admin sockets are ready.
-func awaitReady(t *testing.T, servers ...string) {
-	t.Helper()
-	for _, server := range servers {
-		eventually(t, startTime, "node at "+server+" being ready", func() (bool, string) {
-			out, err := attempt(t, "meridian", "--server", server, "status", "--ready")
-			return err == nil, out
-		})
-	}
 }
 
 // answersAt waits until a name server returns an address to the clients of a subnet.

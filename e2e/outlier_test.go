@@ -97,7 +97,6 @@ func startPoolSites(t *testing.T, members, bad int, hang bool) *poolSites {
 		machine, at := network.attach(t, number)
 		s.admin = append(s.admin, adminSocket(machineOf(t, machine, filepath.Join(dir, at.String()))))
 	}
-	awaitReady(t, s.admin...)
 	s.client = &http.Client{Timeout: 2 * time.Second, Transport: &http.Transport{
 		DialContext: func(ctx context.Context, _, to string) (conn net.Conn, err error) {
 			failed := ns.Visit(func() { conn, err = new(net.Dialer).DialContext(ctx, "tcp", to) })

@@ -275,7 +275,7 @@ func TestCrowdedProbesTolerateLoss(t *testing.T) {
 // A stall that is shorter than the timeout takes nothing down. After any stall, the queue is gone
 // in at most three times as long as without fast probes.
 func TestFastProbesDoNotProlongAStall(t *testing.T) {
-	longtest.Mark(t)
+	longtest.MarkUnlessRace(t)
 	for _, targets := range []int{100, 400} {
 		for _, percent := range []int{30, 60, 80} {
 			for _, stall := range []time.Duration{4 * time.Second, 8 * time.Second, 20 * time.Second} {
@@ -297,7 +297,7 @@ func TestFastProbesDoNotProlongAStall(t *testing.T) {
 
 // A full listen queue drops some probes, so later ones overtake them although the server is overloaded.
 func TestFastProbesDoNotKeepAQueueFull(t *testing.T) {
-	longtest.Mark(t)
+	longtest.MarkUnlessRace(t)
 	const nodes, targets = 3, 400
 	for _, percent := range []int64{60, 80} {
 		for _, limit := range []time.Duration{500 * time.Millisecond, 2 * time.Second, 3 * time.Second, 4 * time.Second} {

@@ -116,7 +116,6 @@ profiles:
 
 // The gateway profile uses all locations only while it lists no endpoints, so it must not get one.
 func TestLocationAddEndpoints(t *testing.T) {
-	longtest.Mark(t)
 	for flags, want := range map[string]string{
 		"--target www.gtm.test.=192.0.2.4":              "addresses: [192.0.2.4]",
 		"--target 192.0.2.4 --profile WWW.gtm.test.":    "addresses: [192.0.2.4]",

@@ -135,7 +135,6 @@ func TestMergeServesTheUnion(t *testing.T) {
 }
 
 func TestMergeReplacesADelegation(t *testing.T) {
-	longtest.Mark(t)
 	const parent = "$ORIGIN a.test.\n$TTL 60\ngtm NS ns.gtm\nns.gtm A 192.0.2.53\nx A 192.0.2.1\n"
 	const child = "$ORIGIN gtm.a.test.\n$TTL 60\ny A 192.0.2.2\n"
 	for _, order := range [][2]string{{parent, child}, {child, parent}} {
@@ -217,7 +216,6 @@ func TestImportsKeepNodesInThePlan(t *testing.T) {
 }
 
 func TestMergeMovesTheZoneOfAHostName(t *testing.T) {
-	longtest.Mark(t)
 	d := newMergeDir(t)
 	d.run(0, "init", d.dir, "--zone", "gtm.a.test", "--hostname", "a.test",
 		"--node", "westus=192.0.2.1", "--target", "westus=192.0.2.2")
@@ -230,7 +228,6 @@ func TestMergeMovesTheZoneOfAHostName(t *testing.T) {
 }
 
 func TestInitReplacesThePlaceholderZoneAfterAMerge(t *testing.T) {
-	longtest.Mark(t)
 	d := newMergeDir(t)
 	d.add(0, "openapi", ordersAPI, "--backend", "http://10.0.0.1")
 	d.add(0, "zone", "$ORIGIN a.test.\nx 60 A 192.0.2.1\n")
@@ -250,7 +247,6 @@ func TestAnAPITakesOverPathsOnlyIfAllowed(t *testing.T) {
 }
 
 func TestMergeIntoAFileWithoutAFinalNewline(t *testing.T) {
-	longtest.Mark(t)
 	d := newMergeDir(t)
 	d.add(0, "route53", listingOf(map[string]string{"a.test.": "profile"}), "--zone", "a.test")
 	for _, name := range []string{"x", "y"} { // adds the key records, and then replaces it
@@ -292,7 +288,6 @@ func TestAPIsNeedGateways(t *testing.T) {
 }
 
 func TestInitWarnsAboutChecksOfAnotherFamily(t *testing.T) {
-	longtest.Mark(t)
 	const v4, v6 = "192.0.2.10", "2001:db8::10"
 	for probed, needed := range map[string]string{"192.0.2.9": v4, "2001:db8::9": v6} {
 		for _, node := range []string{v4, v6, v4 + "+" + v6} {

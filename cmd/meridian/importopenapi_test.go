@@ -3,12 +3,9 @@ package main
 import (
 	"strings"
 	"testing"
-
-	"meridian/internal/testing/longtest"
 )
 
 func TestImportOpenAPI(t *testing.T) {
-	longtest.Mark(t)
 	t.Chdir(t.TempDir())
 	const v3 = `openapi: 3.1.0
 info: {title: Order Desk}

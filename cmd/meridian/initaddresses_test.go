@@ -88,7 +88,6 @@ func TestInitRefusesAddresses(t *testing.T) {
 }
 
 func TestInitAsksAboutPeering(t *testing.T) {
-	longtest.Mark(t)
 	replies := strings.Join([]string{
 		"gtm.example.com", "", "us-east-1", "203.0.113.10/10.0.1.4", "203.0.113.5+2001:db8:1::5",
 		"eu-west-1", "198.51.100.7/10.0.2.4", "198.51.100.5", "", "", "", "", "dns", "",
@@ -105,7 +104,6 @@ func TestInitAsksAboutPeering(t *testing.T) {
 }
 
 func TestAddedNodeUsesClusterNetwork(t *testing.T) {
-	longtest.Mark(t)
 	for flag, want := range map[string]string{"--private-peering": "10.0.3.4", "--private-peering=false": "192.0.2.10"} {
 		dir := t.TempDir()
 		for _, args := range [][]string{

@@ -69,7 +69,7 @@ func poisson(random *rand.Rand, mean float64) (n float64) {
 // TestComparison runs each case with even traffic, and 100 times with random arrivals, of
 // which at most 2 may have the wrong result.
 func TestComparison(t *testing.T) {
-	longtest.Mark(t)
+	longtest.MarkUnlessRace(t)
 	type at = []rates
 	for _, c := range []trafficCase{
 		{"one request before, then all rejected", 4, 12, at{{.25, 0, 0}, {}}, at{{0, 1.7, 0}, {}}, 0, "were rejected"},

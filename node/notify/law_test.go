@@ -287,11 +287,7 @@ func (w *pagedWorld) randomChange(r *rand.Rand) {
 // and that every alert is resolved in the end.
 func TestAlertLaws(t *testing.T) {
 	longtest.MarkUnlessRace(t)
-	seeds := uint64(6)
-	if testing.Short() {
-		seeds = 2
-	}
-	for seed := range seeds {
+	for seed := range uint64(6) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			clocktest.Bubble(t, func(t *testing.T) {
 				w, r := startPagedWorld(t), rand.New(rand.NewPCG(seed, 0))

@@ -100,7 +100,7 @@ func (c *cluster) report(q api.TrafficQuery) (report drill.IncidentReport, markd
 }
 
 func TestEstimates(t *testing.T) {
-	longtest.Mark(t)
+	longtest.MarkUnlessRace(t)
 	const silent = -1 // the node records nothing
 	// phases holds the request rates of two regions from each second on.
 	type phases map[int][2]int
