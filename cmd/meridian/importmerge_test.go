@@ -94,7 +94,7 @@ func listingOf(names map[string]string) string {
 
 // TestMergeServesTheUnion checks that each name keeps its first definition, in any series of imports.
 func TestMergeServesTheUnion(t *testing.T) {
-	longtest.Mark(t)
+	longtest.MarkUnlessRace(t)
 	t.Parallel()
 	for seed := range uint64(8) {
 		random, d, want := rand.New(rand.NewPCG(seed, 0)), newMergeDir(t), map[string]string{}
@@ -157,7 +157,7 @@ func TestConflictOfAPIsCannotBeSkipped(t *testing.T) {
 
 // TestInitCompletesEveryImport completes the documents of the Azure importer's tests, alone and after a merge.
 func TestInitCompletesEveryImport(t *testing.T) {
-	longtest.Mark(t)
+	longtest.MarkUnlessRace(t)
 	t.Parallel()
 	for _, name := range []string{"autoscale", "products", "profiles", "service", "template"} {
 		for _, merge := range []bool{false, true} {
@@ -190,7 +190,7 @@ func TestInitCompletesEveryImport(t *testing.T) {
 
 // A node refuses queries if the plan has locations, and its own is not among them.
 func TestImportsKeepNodesInThePlan(t *testing.T) {
-	longtest.Mark(t)
+	longtest.MarkUnlessRace(t)
 	const zone = "$ORIGIN a.test.\nx 60 A 192.0.2.1\n"
 	listing := listingOf(map[string]string{"y.a.test.": "profile"})
 	for _, initFirst := range []bool{false, true} {

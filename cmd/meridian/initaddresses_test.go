@@ -24,7 +24,7 @@ func wantAll(t *testing.T, text string, want ...string) {
 }
 
 func TestInitAddresses(t *testing.T) {
-	longtest.Mark(t)
+	longtest.MarkUnlessRace(t)
 	gateways := []string{"--tls=private-ca", "--backend=us-east-1=http://10.0.1.5", "--backend=eu-west-1=http://10.0.2.5"}
 	for _, tt := range []struct {
 		name       string

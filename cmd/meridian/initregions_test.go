@@ -36,7 +36,7 @@ func initWith(t *testing.T, flags string) (dir, out string) {
 }
 
 func TestInitTiedToRegion(t *testing.T) {
-	longtest.Mark(t)
+	longtest.MarkUnlessRace(t)
 	const single, noWitness = "singleActive: true", "both locations can become active"
 	for _, tt := range []struct {
 		flags     string

@@ -61,7 +61,7 @@ func generatedGroups(rng *rand.Rand, name string, n int) (listing string, surviv
 // A listing's groups have no unreported differences, exactly those that cannot fail over get a warning,
 // and a changed target is always noticed.
 func TestGeneratedListings(t *testing.T) {
-	longtest.Mark(t)
+	longtest.MarkUnlessRace(t)
 	for seed := range uint64(100) {
 		rng, listing, survives := rand.New(rand.NewPCG(seed, 1)), "", map[string]bool{}
 		for n, name := range []string{"a", "b.c", "*.d"} {

@@ -62,7 +62,7 @@ func TestPlannedSwitchAndBack(t *testing.T) {
 }
 
 func TestFailoverWaitsForTheDelay(t *testing.T) {
-	longtest.Mark(t)
+	longtest.MarkUnlessRace(t)
 	inEachLayout(t, func(s *sim) {
 		s.set(0, Failed)
 		s.expect(testDelay-2*time.Second, "a", "a")
@@ -78,7 +78,7 @@ func TestFailoverWaitsForTheDelay(t *testing.T) {
 }
 
 func TestNothingReplacesAFailedLocationIf(t *testing.T) {
-	longtest.Mark(t)
+	longtest.MarkUnlessRace(t)
 	for name, change := range map[string]func(*View){
 		"frozen":            func(v *View) { v.Frozen = true },
 		"forced":            func(v *View) { v.Forced = "a" },
@@ -357,7 +357,7 @@ func TestWitnessLearnsThatAnActivationEndedWhileItWasStopped(t *testing.T) {
 }
 
 func TestOneForcedGatewayKeepsItsLocationActive(t *testing.T) {
-	longtest.Mark(t)
+	longtest.MarkUnlessRace(t)
 	for seed := range uint64(20) {
 		s := newSim(t, seed, 2, 1, 1)
 		s.force("a", s.nodes)

@@ -13,7 +13,7 @@ import (
 // TestNoOverlapAfterAnActivation loses all locations but one, activates that, and lets the others return
 // in any order while they cannot reach it.
 func TestNoOverlapAfterAnActivation(t *testing.T) {
-	longtest.Mark(t)
+	longtest.MarkUnlessRace(t)
 	layouts := [][]int{{1, 1, 0}, {1, 1, 1}, {2, 2, 0}, {1, 1, 1, 0, 0}}
 	for seed := range uint64(12) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {

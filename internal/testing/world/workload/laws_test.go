@@ -89,7 +89,7 @@ func simulate(w World, s fakeSteering) *Record {
 }
 
 func TestEachLawCanFail(t *testing.T) {
-	longtest.Mark(t)
+	longtest.MarkUnlessRace(t)
 	moves := func(moves ...move) fakeSteering { return fakeSteering{moves: moves} }
 	byDNS := func(m move) fakeSteering { return fakeSteering{moves: []move{m}, byDNS: true} }
 	timely, toMember := move{0, 1, 50, 170}, move{0, 0, 50, 170}
