@@ -109,6 +109,11 @@ type Service struct {
 	RetryBudget  int                  // backend.Config.RetryBudget
 	Secrets      []string             // sorted, distinct names of the secrets that the document refers to
 
+	// Transparent is set if the gateways add neither Via nor a traceparent, and forward encoded characters in
+	// paths where those cannot affect routing.
+	Transparent bool
+	HostHeader  backend.HostHeader // for gateway.backend in the node file, if the document has no APIs
+
 	BackendSecrets map[string][]string // sorted, distinct secrets of each backend that has any, including those in named values
 	SecretPlaces   map[string][]string // up to 16 key paths that refer to each secret
 

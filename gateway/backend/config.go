@@ -33,6 +33,7 @@ type Backend struct {
 	URL           *url.URL      // for http and https, its path is prepended and its query added to each request; for tcp, tls and udp, only host and port are used
 	Region        string        // location ID, used by PreferRegion and Locations; empty if unknown
 	Breaker       *breaker.Rule // nil if the backend has no circuit breaker
+	HostHeader    HostHeader
 	Credentials   Credentials
 	TLS           TLS
 	Proxy         *url.URL // optional HTTP proxy, with user and password if it requires them

@@ -64,6 +64,8 @@ type API struct {
 	URL         *url.URL // if Backend is ""; nil: policies set the backend
 	Protocols   []string // protocols it accepts: http, https, ws, wss; none: all
 
+	HostHeader backend.HostHeader // for URL and for URLs that policies set; a backend has its own setting
+
 	Access
 
 	AsWritten bool // accept a path even if a backend could interpret it as that of another operation
