@@ -47,6 +47,9 @@ type APIDocument struct {
 	Backend string `json:"backend,omitempty" rule:"length=80"`
 	// URL that requests are forwarded to. Cannot be combined with backend.
 	ServiceURL string `json:"serviceUrl,omitempty" rule:"length=2000"`
+	// Like the hostHeader of a backend, for serviceUrl, a base-url in a policy, and gateway.backend in
+	// the node file. Default: backend for an https URL with a host name, otherwise client.
+	HostHeader string `json:"hostHeader,omitempty" rule:"enum=client|backend"`
 	// Protocols that clients may use. A request over any other protocol gets status 404.
 	// WebSocket connections need ws or wss. Default: all protocols.
 	Protocols []string `json:"protocols,omitempty" rule:"items=4,enum=http|https|ws|wss"`

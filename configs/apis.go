@@ -65,7 +65,7 @@ func (t *apiTable) api(d *APIDocument, i int, p *path) {
 	t.r.distinct(d.Protocols, p.key("protocols"))
 	out := pipeline.API{
 		Name: d.Name, DisplayName: cmp.Or(d.DisplayName, d.Name), Revision: cmp.Or(d.Revision, "1"), Version: d.Version,
-		Protocols: d.Protocols, AsWritten: d.AmbiguousPaths == "asWritten",
+		Protocols: d.Protocols, AsWritten: d.AmbiguousPaths == "asWritten", HostHeader: t.hostHeader(d.HostHeader),
 		Path: t.apiPath(d.Path, p.key("path")), Hosts: t.hostPatterns(d.Hosts, p.key("hosts")),
 	}
 	out.Access = t.access(d, p)
@@ -169,6 +169,9 @@ func (c *compiler) destination(d *APIDocument, p *path) (backend string, u *url.
 			return "", nil
 		}
 		c.requireHTTPBackend(b, p.key("backend"))
+		if d.HostHeader != "" && d.Policies == nil && c.doc.Policies == nil && len(d.Operations) == 0 {
+			c.r.warn(p.key("hostHeader"), "does not apply to backend %s; set it on that backend or its members", quote(b.Name))
+		}
 		return b.Name, nil
 	case d.ServiceURL != "":
 		return "", parsed(c.r, d.ServiceURL, p.key("serviceUrl"), parseBackend)

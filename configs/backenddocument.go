@@ -21,6 +21,10 @@ type BackendDocument struct {
 	Title string `json:"title,omitempty" rule:"blank,free,length=300"`
 	// Free-form description of the backend.
 	Description string `json:"description,omitempty" rule:"blank,free,length=2000"`
+	// Host header that the backend receives. With client, requests keep theirs, and probes send the
+	// service's public name. With backend, both send the host in url. Default: backend for an https
+	// url with a host name, otherwise client.
+	HostHeader string `json:"hostHeader,omitempty" rule:"enum=client|backend"`
 	// Credentials to add to every request to this backend.
 	Credentials *CredentialsDocument `json:"credentials,omitempty"`
 	// Version of the PROXY protocol used to pass the client's address to a tcp, tls or udp
@@ -180,7 +184,7 @@ type BackendProbeDocument struct {
 	// Number of consecutive successful probes after which the backend is healthy again.
 	// Default: 2.
 	Successes int `json:"successes,omitempty" rule:"min=1,max=10"`
-	// HTTP status codes that count as success. Default: 200 only.
+	// HTTP status codes that count as success. Default: 200; without a path, 200 to 399, 401, 403 and 404.
 	ExpectedStatusCodeRanges []StatusRangeDocument `json:"expectedStatusCodeRanges,omitempty" rule:"items=8"`
 	// Conditions that the response body of an HTTP or HTTPS probe must meet. Default: the
 	// body is not checked.
@@ -188,7 +192,7 @@ type BackendProbeDocument struct {
 	// Service name that GRPC and GRPCS probes ask about, such as shop.v1.Orders. Default:
 	// the server as a whole.
 	GRPCService string `json:"grpcService,omitempty" rule:"blank,length=512"`
-	// Headers to send with each probe. A Host header replaces the host in url.
+	// Headers to send with each probe. A Host header replaces the name that hostHeader selects.
 	CustomHeaders []HeaderDocument `json:"customHeaders,omitempty" rule:"items=8"`
 	// Settings of probes that use TLS. Default: the backend's own TLS settings, for
 	// each key that is not set here.

@@ -54,8 +54,8 @@ func (c *compiler) backendCheck(d MonitorDocument, tls *BackendTLSDocument, b *b
 	c.checkProbeRequest(&m, p)
 	c.checkProbeTLS(&d.TLS, m.Protocol, p.key("tls"))
 	m.Port = c.probePort(&m, b, p)
-	check := c.checkOf(&m, nil, false)
-	if check.Protocol.Takes(healthprobe.SettingHeaders) {
+	check := c.checkOf(c.defaults.complete(m, targetCheck), nil)
+	if check.Protocol.Takes(healthprobe.SettingHeaders) && !b.HostHeader.KeepsClients(b.URL) { // see setProbeHosts
 		host := b.URL.Host
 		if d.Port != 0 {
 			host = net.JoinHostPort(b.URL.Hostname(), strconv.Itoa(d.Port))

@@ -41,7 +41,8 @@ func (c *compiler) backends() {
 // compiledBackend is a backend of type Single, without its region.
 type compiledBackend struct {
 	backend.Backend
-	probe *healthprobe.Target // may be nil
+	probe   *healthprobe.Target // may be nil
+	edition int                 // of the defaults that it was compiled with
 }
 
 // addBackend adds a backend of type Single. Later plans reuse it if it refers to nothing else.
@@ -51,7 +52,7 @@ func (c *compiler) addBackend(d *BackendDocument, p *path) {
 		cache = &tree.part.backend
 	}
 	b := cache.Load()
-	if b == nil {
+	if b == nil || b.edition != c.defaults.edition {
 		references, problems := c.references, c.r.count()
 		b = c.singleBackend(d, p)
 		clean := c.r.count() == problems && len(c.r.seen) == 0 // an earlier error can hide a problem
@@ -100,13 +101,16 @@ func (c *compiler) singleBackend(d *BackendDocument, p *path) *compiledBackend {
 		out.URL = parsed(c.r, d.URL, p.key("url"), parseDestination)
 	}
 	if out.URL != nil {
+		if out.Kind() == backend.Requests {
+			out.HostHeader = c.hostHeader(d.HostHeader)
+		}
 		c.checkSchemeSettings(d, &out, p)
 		out.Service = c.backendService(d, &out, p)
 		if d.Probe != nil {
 			probe = new(c.backendProbe(d, &out, p.key("probe")))
 		}
 	}
-	return &compiledBackend{out, probe}
+	return &compiledBackend{out, probe, c.defaults.edition}
 }
 
 // checkSchemeSettings reports settings that do not apply to the scheme of the backend's
@@ -127,6 +131,7 @@ func (c *compiler) checkSchemeSettings(d *BackendDocument, b *backend.Backend, p
 	}
 	for key, given := range map[string]bool{
 		"protocol": d.Protocol != "", "credentials": d.Credentials != nil, "proxy": d.Proxy != nil, "httpVersion": d.HTTPVersion != "",
+		"hostHeader": d.HostHeader != "",
 	} {
 		if given {
 			c.r.fail(p.key(key), "cannot be used with a %s url; it requires an http or https url", scheme)
@@ -295,8 +300,8 @@ func (c *compiler) rejectSingleKeys(d *BackendDocument, p *path) {
 	for key, given := range map[string]bool{
 		"credentials": d.Credentials != nil, "proxy": d.Proxy != nil, "tls": d.TLS != (BackendTLSDocument{}),
 		"circuitBreaker": d.CircuitBreaker.Rules != nil, c.regionKey(p): d.AzureRegion != "", "resolve": d.Resolve != "", "servicePort": d.ServicePort != "",
-		"closeConnectionsAfter": d.CloseConnectionsAfter != nil,
-		"emptyAnswer":           d.EmptyAnswer != "", "httpVersion": d.HTTPVersion != "", "proxyProtocol": d.ProxyProtocol != "", "probe": d.Probe != nil, "timeouts": d.Timeouts != (BackendTimeoutsDocument{}),
+		"closeConnectionsAfter": d.CloseConnectionsAfter != nil, "hostHeader": d.HostHeader != "",
+		"emptyAnswer": d.EmptyAnswer != "", "httpVersion": d.HTTPVersion != "", "proxyProtocol": d.ProxyProtocol != "", "probe": d.Probe != nil, "timeouts": d.Timeouts != (BackendTimeoutsDocument{}),
 	} {
 		if given {
 			c.r.fail(p.key(key), "cannot be set on a pool; set it on the members instead")

@@ -15,6 +15,7 @@ import (
 
 // canonicalize sets the bundle's Document and its hashes.
 func (b *Bundle) canonicalize() error {
+	b.dropRedundantSingleActive()
 	rest := b.withoutReusedParts()
 	former, err := encodeJSON(rest)
 	data := former
@@ -79,6 +80,23 @@ func (b *Bundle) keepZeroSensitivity() (changed bool) {
 		}
 	}
 	return changed
+}
+
+// dropRedundantSingleActive omits singleActive: false from a document that earlier releases can read, as they do.
+// Other documents keep it, because it overrides profileDefaults.
+func (b *Bundle) dropRedundantSingleActive() {
+	for i := range b.doc.Profiles {
+		d := &b.doc.Profiles[i]
+		if orDefault(d.SingleActive, true) {
+			continue
+		}
+		if tree, _ := b.r.root.find(top("profiles").item(i)); tree.part != nil {
+			tree.part.contextual = true
+		}
+		if b.doc.Edition == 0 && b.doc.ProfileDefaults == (ProfileDefaultsDocument{}) {
+			d.SingleActive = nil
+		}
+	}
 }
 
 // appendForYAML appends a document, and escapes the characters that JSON allows in a string, but that

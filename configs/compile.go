@@ -15,10 +15,11 @@ import (
 // compiler converts a service document to a Service and reports inconsistencies between
 // its values. The decoder has already checked each value individually.
 type compiler struct {
-	doc     *ServiceDocument
-	bundle  *Bundle
-	r       *report
-	options Options
+	doc      *ServiceDocument
+	bundle   *Bundle
+	r        *report
+	options  Options
+	defaults *defaults
 
 	out            *Service
 	zone           dnswire.Name                                 // empty if the document's zone is invalid
@@ -31,6 +32,7 @@ type compiler struct {
 
 	hosts     map[routing.LocationName]hostUse // only for locations whose listed gateways have host names
 	unnamed   map[routing.LocationName]bool    // locations that get no generated names
+	nested    map[routing.ProfileName]bool     // profiles that are endpoints of others
 	addressed map[routing.ProfileName]bool     // profiles that cannot answer with a CNAME
 
 	zoneAt    map[dnswire.Name]int // index into out.Zones, by origin
@@ -59,13 +61,16 @@ type origin struct {
 // returns all errors and warnings as Problems. Otherwise the warnings are in
 // Service.Warnings. Compile may be called repeatedly on one Bundle, but not
 // concurrently.
-func (b *Bundle) Compile(o Options) (*Service, error) {
+func (b *Bundle) Compile(o Options) (*Service, error) { return b.compile(o, defaultsOf(b.doc.Edition)) }
+
+func (b *Bundle) compile(o Options, d *defaults) (*Service, error) {
 	r := *b.r // copy the report so that the bundle can be compiled again
 	r.problems, r.seen = slices.Clone(r.problems), maps.Clone(r.seen)
 	c := &compiler{
-		doc: &b.doc, bundle: b, r: &r, options: o,
+		doc: &b.doc, bundle: b, r: &r, options: o, defaults: d,
 		out: &Service{
 			Hash: b.Hash, Plan: &routing.Plan{}, BackendSecrets: map[string][]string{}, Names: routing.LocationNames{},
+			Transparent: d.transparent, HostHeader: d.hostHeader,
 			HTTPS:         map[routing.EndpointID]dnsconfig.ServiceBinding{},
 			LocationHTTPS: map[routing.LocationName]dnsconfig.ServiceBinding{},
 		},
@@ -101,7 +106,7 @@ func (b *Bundle) Compile(o Options) (*Service, error) {
 	c.learning()
 	c.safety()
 	c.checkAllowRemoval()
-	c.out.MaxTeamTTL = uint32(c.doc.Safety.MaxTeamTTL)
+	c.out.MaxTeamTTL = uint32(cmp.Or(c.doc.Safety.MaxTeamTTL, d.maxTeamTTL))
 	c.drills()
 	c.updates()
 	c.autoscale()
@@ -118,6 +123,8 @@ func (b *Bundle) Compile(o Options) (*Service, error) {
 	c.findUses()
 	c.suggestSingleActive()
 	c.monitors()
+	c.setProbeHosts()
+	c.upgradeNotes()
 	c.certificates()
 	c.notifications()
 	c.access()
@@ -132,6 +139,11 @@ func (b *Bundle) Compile(o Options) (*Service, error) {
 		return nil, c.out.Warnings
 	}
 	return c.out, nil
+}
+
+// note adds a suggestion about the key at p, which only `meridian check` shows.
+func (c *compiler) note(p *path, message string) {
+	c.out.Notes = append(c.out.Notes, c.r.problemAt(c.r.place(p), p.String(), message))
 }
 
 // pattern compiles a regular expression once for all entries of the document.

@@ -25,6 +25,12 @@
 //
 // The package opens no sockets and watches no files.
 //
+// # Defaults
+//
+// A value comes from the object itself, or else from profileDefaults, or else from the table of the
+// file's edition (edition.go). Defaults are resolved while compiling, so they are not part of a plan's
+// hash, and no other package knows a file's edition.
+//
 // # Successive plans
 //
 // A bundle reuses what it has in common with its predecessor, by content: parsed and decoded entries

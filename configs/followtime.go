@@ -8,9 +8,12 @@ import (
 
 const maxClientCacheTime = 10 * time.Minute
 
-// clientCacheTime converts and checks the key of that name.
-func (c *compiler) clientCacheTime(name routing.ProfileName, d *ProfileDocument, p *path) {
-	given := c.durationOr(d.ClientCacheTime, 0, time.Second, maxClientCacheTime, p.key("clientCacheTime"))
+// checkClientCacheTime checks the key of that name in the section at p.
+func (c *compiler) checkClientCacheTime(d Duration, p *path) {
+	c.durationOr(d, 0, time.Second, maxClientCacheTime, p.key("clientCacheTime"))
+}
+
+func (c *compiler) setClientCacheTime(name routing.ProfileName, given time.Duration) {
 	if given == 0 {
 		return
 	}

@@ -1,6 +1,7 @@
 package configs
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -17,9 +18,9 @@ func (c *compiler) generatedProfiles() {
 	}
 	if _, given := c.byName[name]; !given {
 		c.out.DefaultGatewayProfile = true
-		c.addProfile(routing.Profile{
-			Name: name, Method: routing.Performance, TTL: defaultTTL, Endpoints: c.locationEndpoints(),
-		}, origin{at: top("locations")})
+		profile := routing.Profile{Name: name, Method: routing.Performance, Endpoints: c.locationEndpoints()}
+		c.inherit(&profile, &ProfileDocument{})
+		c.addProfile(profile, origin{at: top("locations")})
 	}
 	c.chooseHostAnswers()
 	ttl := c.out.Plan.Profiles[c.byName[name]].TTL
@@ -57,7 +58,7 @@ func (c *compiler) generatedProfiles() {
 // findUnnamedLocations applies generatedNames. It ignores registered gateways, because names that
 // appeared with a registration could conflict with the document's and make it invalid.
 func (c *compiler) findUnnamedLocations() {
-	if c.doc.GeneratedNames != "used" || c.needsAllGateways() {
+	if cmp.Or(c.doc.GeneratedNames, c.defaults.generatedNames) != "used" || c.needsAllGateways() {
 		return
 	}
 	c.unnamed = map[routing.LocationName]bool{}
@@ -103,7 +104,7 @@ func (c *compiler) needsAllGateways() bool {
 	for i := range c.doc.Profiles {
 		defined[c.profileName(c.doc.Profiles[i].Name)] = true
 	}
-	if len(c.doc.APIs)+len(c.doc.Listeners) > 0 && !defined[c.gatewayName()] {
+	if c.doc.usesGateways() && !defined[c.gatewayName()] {
 		return true
 	}
 	isGenerated := func(profile string) bool { return profile != "" && !defined[c.profileName(profile)] }

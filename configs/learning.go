@@ -34,7 +34,7 @@ const (
 func (c *compiler) learning() {
 	d := &c.doc.Geo
 	c.out.Learning = Learning{
-		Mode:        cmp.Or(LearnMode(d.Learn), LearnObserve),
+		Mode:        cmp.Or(LearnMode(d.Learn), c.defaults.learn),
 		Exploration: orDefault(d.ExplorationPercent, defaultExplorationPercent) / 100,
 		Interval:    c.durationOr(d.LearnInterval, defaultLearnInterval, time.Second, time.Hour, top("geo").key("learnInterval")),
 		Beacon:      d.Beacon,

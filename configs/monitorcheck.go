@@ -1,6 +1,7 @@
 package configs
 
 import (
+	"cmp"
 	"net/http"
 	"net/url"
 	"strings"
@@ -40,12 +41,7 @@ func (c *compiler) checkMonitorConfigs(d *ProfileDocument, gateway bool, p *path
 // checkMonitorConfig validates the monitorConfig of a profile or an endpoint. gateway is set
 // in the gateway profile, and ofGateways if the protocol defaults to that of the gateways.
 func (c *compiler) checkMonitorConfig(m *MonitorDocument, gateway, ofGateways bool, p *path) {
-	if interval := intervalOf(m, gateway); m.TimeoutInSeconds > interval {
-		c.r.fail(p.key("timeoutInSeconds"), "%d is longer than the probe interval of %d seconds; must be between 1 and %d", m.TimeoutInSeconds, interval, interval)
-	}
-	if m.FastInterval != 0 {
-		c.r.checkDuration(time.Duration(m.FastInterval), healthprobe.MinFastInterval, time.Duration(intervalOf(m, gateway))*time.Second, p.key("fastInterval"))
-	}
+	c.checkProbeTiming(m, kindOfTargets(gateway), p)
 	c.checkProbeRequest(m, p)
 	c.r.checkDuration(time.Duration(orDefault(m.HoldDown, 0)), 0, time.Hour, p.key("holdDown"))
 	protocol := m.Protocol
@@ -57,6 +53,23 @@ func (c *compiler) checkMonitorConfig(m *MonitorDocument, gateway, ofGateways bo
 	for check, at := range m.additional(p) {
 		c.checkProbeRequest(check, at)
 		c.checkProbeTLS(&check.TLS, check.Protocol, at.key("tls"))
+	}
+}
+
+// checkProbeTiming checks that the times of a check fit into its interval. A shorter default than that of
+// edition 1 makes no check invalid, because checkOf extends it.
+func (c *compiler) checkProbeTiming(m *MonitorDocument, kind checkKind, p *path) {
+	complete := c.inheritTiming(m, kind)
+	interval := cmp.Or(m.IntervalInSeconds, max(complete.IntervalInSeconds, defaultsOf(1).checks[kind].IntervalInSeconds))
+	if m.TimeoutInSeconds > interval {
+		c.r.fail(p.key("timeoutInSeconds"), "%d is longer than the probe interval of %d seconds; must be between 1 and %d",
+			m.TimeoutInSeconds, interval, interval)
+	}
+	at := p.key("fastInterval")
+	if m.FastInterval > 0 {
+		c.r.checkDuration(time.Duration(m.FastInterval), healthprobe.MinFastInterval, time.Duration(interval)*time.Second, at)
+	} else if _, given := c.r.root.find(at); given && complete.FastInterval > 0 && !c.r.hasError(at) {
+		c.r.warn(at, "0 selects the default; to send no fast probes, write off")
 	}
 }
 

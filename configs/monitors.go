@@ -37,7 +37,7 @@ func (c *compiler) monitors() {
 	var shared probeCertificates
 	var locations []*probedEndpoint
 	c.out.Monitors = slices.Grow(c.out.Monitors, c.countProbed()+2*len(c.out.Gateways))
-	next, maybeOld := routing.EndpointID(0), !c.requiresServiceChecks()
+	next := routing.EndpointID(0)
 	for i := range c.out.Plan.Profiles {
 		profile, o := &c.out.Plan.Profiles[i], c.origins[i]
 		var certificates probeCertificates
@@ -45,9 +45,6 @@ func (c *compiler) monitors() {
 			certificates = c.probeCertificates(&o.doc.MonitorConfig.TLS, o.at.key("monitorConfig").key("tls"))
 			certificates.additional = c.additionalCertificates(o.doc.MonitorConfig, o.at.key("monitorConfig"))
 			c.warnIfUnprobed(profile, o.at.key("monitorConfig"))
-			if maybeOld {
-				c.warnIfFormerlyIgnored(profile, o.doc, o.at.key("monitorConfig"))
-			}
 		}
 		if profile.Name == c.gatewayName() {
 			shared = certificates
@@ -157,18 +154,11 @@ func (d *ProfileDocument) monitorOf(e *EndpointDocument) MonitorDocument {
 }
 
 // withoutRequest returns only the keys that say when to probe and how to count the results.
-func (m MonitorDocument) withoutRequest() MonitorDocument {
-	return MonitorDocument{
-		IntervalInSeconds: m.IntervalInSeconds, TimeoutInSeconds: m.TimeoutInSeconds, FastInterval: m.FastInterval,
-		ToleratedNumberOfFailures: m.ToleratedNumberOfFailures, Rise: m.Rise, Failback: m.Failback, Initial: m.Initial, HoldDown: m.HoldDown,
-	}
-}
+func (m MonitorDocument) withoutRequest() MonitorDocument { return m.timing().monitor() }
 
 // with returns m with the keys that own sets. Inherited times are limited to own's interval.
 func (m MonitorDocument) with(own MonitorDocument) MonitorDocument {
-	if n := own.IntervalInSeconds; n > 0 {
-		m.TimeoutInSeconds, m.FastInterval = min(m.TimeoutInSeconds, n), min(m.FastInterval, Duration(time.Duration(n)*time.Second))
-	}
+	own = own.withTiming(m.timing())
 	if own.Send+own.SendHex != "" {
 		m.Send, m.SendHex = "", ""
 	}
@@ -196,10 +186,10 @@ func (c *compiler) endpointMonitor(e *probedEndpoint) Monitor {
 		target, _ = parseTarget(e.doc.Host) // checkMonitorConfigs reports errors
 	}
 	m.Host, m.Addr = strings.TrimSuffix(target.Name, "."), target.Addr
-	m.Check = c.checkOf(&e.doc, e.headers, m.Profile == c.gatewayName())
+	m.Check = c.checkOf(c.inheritTiming(&e.doc, kindOfTargets(m.Profile == c.gatewayName())), e.headers)
 	e.certificates.addTo(&m.Target)
 	m.Additional = additionalTargets(&e.doc, e.certificates, func(d *MonitorDocument) healthprobe.Check {
-		return c.checkOf(d, nil, false)
+		return c.checkOf(c.inheritTiming(d, targetCheck), nil)
 	})
 	return m
 }
@@ -219,9 +209,9 @@ func (c *compiler) gatewayMonitors(certificates probeCertificates) {
 	host := c.out.Name + "." + strings.TrimSuffix(string(c.zone), ".")
 	for i := range c.out.Gateways {
 		g := &c.out.Gateways[i]
-		check := c.gatewayCheck(doc, g, host)
+		check := c.addressCheck(doc, g, host, gatewayCheck)
 		additional := additionalTargets(&doc, certificates, func(d *MonitorDocument) healthprobe.Check {
-			return c.gatewayCheck(*d, g, host)
+			return c.addressCheck(*d, g, host, gatewayCheck)
 		})
 		add := func(address string, t healthprobe.Target) {
 			t.ID, t.Check = healthprobe.TargetID("@"+string(g.Location)+"/"+g.Name+"/"+address), check
@@ -239,11 +229,15 @@ func (c *compiler) gatewayMonitors(certificates probeCertificates) {
 	}
 }
 
-// gatewayCheck returns the health check for a gateway, with the gateway defaults
+// addressCheck returns the health check for a gateway, with the gateway defaults
 // applied. Probes send the service's name as the host, because the gateway's
 // certificate is for the name that clients use, not for its address or its load
 // balancer.
-func (c *compiler) gatewayCheck(doc MonitorDocument, g *Gateway, host string) healthprobe.Check {
+func (c *compiler) addressCheck(doc MonitorDocument, g *Gateway, host string, kind checkKind) healthprobe.Check {
+	path := statusPath
+	if !g.Registered && !g.Balancer && !c.doc.usesGateways() { // one of the user's own servers
+		kind, path = serverCheck, c.defaults.serverPath
+	}
 	if doc.Protocol == "" {
 		doc.Protocol = "HTTP"
 		if g.TLS {
@@ -252,9 +246,9 @@ func (c *compiler) gatewayCheck(doc MonitorDocument, g *Gateway, host string) he
 	}
 	doc.Port = cmp.Or(doc.Port, int(g.Port))
 	if protocolOf(&doc).IsHTTP() {
-		doc.Path = cmp.Or(doc.Path, g.Status, statusPath)
+		doc.Path = cmp.Or(doc.Path, g.Status, path)
 	}
-	check := c.checkOf(&doc, nil, true)
+	check := c.checkOf(c.inheritTiming(&doc, kind), nil)
 	check.Gateway = true
 	if check.Protocol.Takes(healthprobe.SettingHeaders) {
 		check.Host = cmp.Or(check.Host, host)
@@ -264,26 +258,20 @@ func (c *compiler) gatewayCheck(doc MonitorDocument, g *Gateway, host string) he
 	return check
 }
 
-// checkOf converts a monitorConfig to a health check. It applies Azure's defaults, or
-// the gateway defaults if gateway is set. The endpoint's headers override the
-// profile's.
-func (c *compiler) checkOf(m *MonitorDocument, endpoint []HeaderDocument, gateway bool) healthprobe.Check {
-	interval := intervalOf(m, gateway)
-	tolerated, timeout := 3, max(1, min(10, interval-1))
-	if gateway {
-		tolerated, timeout = 2, min(3, interval)
-	}
+// checkOf converts a monitorConfig whose timing is complete. The endpoint's headers override the profile's.
+func (c *compiler) checkOf(m *MonitorDocument, endpoint []HeaderDocument) healthprobe.Check {
 	out := healthprobe.Check{
 		Protocol:  protocolOf(m),
-		Interval:  time.Duration(interval) * time.Second,
-		Timeout:   time.Duration(cmp.Or(m.TimeoutInSeconds, timeout)) * time.Second,
-		Tolerated: orDefault(m.ToleratedNumberOfFailures, tolerated),
-		Rise:      cmp.Or(m.Rise, 1),
+		Timeout:   time.Duration(m.TimeoutInSeconds) * time.Second,
+		Tolerated: *m.ToleratedNumberOfFailures,
+		Rise:      m.Rise,
 		Service:   m.GRPCService,
 
-		FastInterval: time.Duration(m.FastInterval),
+		FastInterval: max(0, time.Duration(m.FastInterval)),
 	}
-	if most := time.Duration(orDefault(m.HoldDown, Duration(10*time.Minute))); most == 0 {
+	// An inherited interval can be shorter than the check's own times.
+	out.Interval = max(time.Duration(m.IntervalInSeconds)*time.Second, out.Timeout, out.FastInterval)
+	if most := time.Duration(*m.HoldDown); most == 0 {
 		out.HoldDown.Off = true
 	} else {
 		out.HoldDown = healthprobe.HoldDown{Start: min(30*time.Second, most), Most: most}
@@ -295,6 +283,11 @@ func (c *compiler) checkOf(m *MonitorDocument, endpoint []HeaderDocument, gatewa
 		out.Initial = healthprobe.InitialWait
 	}
 	m.setRequest(&out, endpoint)
+	if out.Protocol.IsHTTP() && m.Path == "" && len(out.Ranges) == 0 {
+		for _, r := range c.defaults.rootStatuses {
+			out.Ranges = append(out.Ranges, healthprobe.StatusRange(r))
+		}
+	}
 	out.Values = c.probeValues(m.Send, out.Headers)
 	return out
 }
@@ -305,10 +298,10 @@ func protocolOf(m *MonitorDocument) healthprobe.Protocol {
 	return protocol
 }
 
-// intervalOf returns the probe interval in seconds.
-func intervalOf(m *MonitorDocument, gateway bool) int {
-	if gateway {
-		return cmp.Or(m.IntervalInSeconds, 5)
+// kindOfTargets returns the kind of check for the targets of a profile.
+func kindOfTargets(inGatewayProfile bool) checkKind {
+	if inGatewayProfile {
+		return serverCheck
 	}
-	return cmp.Or(m.IntervalInSeconds, 30)
+	return targetCheck
 }

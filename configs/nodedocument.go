@@ -2,6 +2,9 @@ package configs
 
 // NodeDocument is a node file, which holds the settings of one machine.
 type NodeDocument struct {
+	// Edition of the defaults. Use 2 in new files. The defaults in this reference are those of
+	// edition 2, and `meridian check --edition-changes` lists what it would change. Default: 1.
+	Edition int `json:"edition,omitempty" rule:"min=1,max=2"`
 	// Name, location, roles and data directory of this node.
 	Node NodeSection `json:"node" rule:"required"`
 	// Settings of the authoritative DNS server.
@@ -132,8 +135,8 @@ type ProbeSection struct {
 	RequireReference bool `json:"requireReference,omitempty"`
 	// If true, the node sends fewer fast probes to a server whose targets or backends become
 	// slow together, and while the node itself is overloaded. That protects a stalled server,
-	// but can delay detection. If false, it does so only for a minute after many late responses. Default: false.
-	LimitFastProbes bool `json:"limitFastProbes,omitempty"`
+	// but can delay detection. If false, it does so only for a minute after many late responses. Default: true.
+	LimitFastProbes *bool `json:"limitFastProbes,omitempty"`
 }
 
 // ResolverSection configures host name lookups.
@@ -162,13 +165,12 @@ type AdminSection struct {
 	// addresses always require authentication. Default: auto.
 	Auth string `json:"auth,omitempty" rule:"enum=auto|required"`
 	// How callers on the socket are recorded. With name, it is the user's name, from before sudo,
-	// as in socket:alice. With uid, it is the user ID of the process, as in socket:0. Default: uid.
+	// as in socket:alice. With uid, it is the user ID of the process, as in socket:0. Default: name.
 	SocketCaller string `json:"socketCaller,omitempty" rule:"enum=name|uid"`
 	// Entries that meridian audit lists without --all or a filter: those of the whole cluster, or only
-	// this node's. Default: node.
+	// this node's. Default: cluster.
 	AuditView string `json:"auditView,omitempty" rule:"enum=cluster|node"`
-	// Disk space for the copies of all nodes' audit logs, in MiB. Without it, they use the part of
-	// history.maxSizeMiB that the history leaves free.
+	// Disk space for the copies of all nodes' audit logs, in MiB. Default: 128.
 	AuditCopiesMiB int `json:"auditCopiesMiB,omitempty" rule:"min=16,max=16384"`
 	// Additional address that serves only /metrics, as IP:port. It has neither TLS nor
 	// authentication, so use it only on a private network. Default: none.
@@ -252,9 +254,9 @@ type GatewaySection struct {
 	// is disabled.
 	Direct DirectSection `json:"direct,omitzero"`
 	// How much longer than the TTL plus 5 s a stopping gateway relays requests, between 1s and
-	// 4m. It stops sooner if none has arrived for 30 s. Browsers keep an address for a minute.
-	// Default: none.
-	LateRequestTimeout Duration `json:"lateRequestTimeout,omitempty"`
+	// 4m, or 0. It stops sooner if none has arrived for 30 s. Browsers keep an address for a minute.
+	// Default: 1m.
+	LateRequestTimeout *Duration `json:"lateRequestTimeout,omitempty"`
 	// Limits and timeouts for client connections.
 	Limits GatewayLimitsSection `json:"limits,omitzero"`
 }

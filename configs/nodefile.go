@@ -31,6 +31,11 @@ func LoadNode(name string, env func(string) (string, bool)) (*Node, error) {
 // ParseNode parses and validates a node file. name is the file's path, which appears in
 // problems and is the base for relative paths. The error is of type Problems.
 func ParseNode(name string, data []byte, env func(string) (string, bool)) (*Node, error) {
+	return parseNode(name, data, env, 0)
+}
+
+// parseNode uses the defaults of the given edition, or those of the file's own if it is 0.
+func parseNode(name string, data []byte, env func(string) (string, bool), edition int) (*Node, error) {
 	src := &source{name: name, data: data}
 	r := newReport(src)
 	if r.root = parse(src, r); r.root == nil {
@@ -38,7 +43,7 @@ func ParseNode(name string, data []byte, env func(string) (string, bool)) (*Node
 	}
 	var doc NodeDocument
 	decode(r.root, &doc, r, env)
-	c := &nodeCompiler{doc: &doc, r: r, dir: filepath.Dir(name), env: env}
+	c := &nodeCompiler{doc: &doc, r: r, dir: filepath.Dir(name), env: env, defaults: defaultsOf(cmp.Or(edition, doc.Edition))}
 	n := c.node()
 	if problems := r.sorted(); problems.Fatal() {
 		return nil, problems
@@ -57,6 +62,8 @@ type nodeCompiler struct {
 	r   *report
 	dir string // directory of the node file
 	env func(string) (string, bool)
+
+	defaults *defaults
 }
 
 func (c *nodeCompiler) node() *Node {
@@ -190,7 +197,8 @@ func (c *nodeCompiler) admin() NodeAdmin {
 	out := NodeAdmin{
 		Listen: d.Listen, Socket: c.file(d.Socket), MetricsListen: d.MetricsListen,
 		ClientCAs: c.file(d.ClientCAs), ClientRoles: d.ClientRoles, AuthRequired: d.Auth == "required",
-		SocketNames: d.SocketCaller == "name", MergedAudit: d.AuditView == "cluster",
+		SocketNames: cmp.Or(d.SocketCaller, c.defaults.socketCaller) == "name",
+		MergedAudit: cmp.Or(d.AuditView, c.defaults.auditView) == "cluster",
 	}
 	if d.TLS != nil {
 		out.TLS = &KeyPair{Certificate: c.file(d.TLS.Certificate), Key: c.file(d.TLS.Key)}
@@ -308,6 +316,6 @@ func (c *nodeCompiler) probe() NodeProbe {
 	}
 	return NodeProbe{
 		References:       c.addresses(d.References, 0, p.key("references")),
-		RequireReference: d.RequireReference, LimitFastProbes: d.LimitFastProbes,
+		RequireReference: d.RequireReference, LimitFastProbes: orDefault(d.LimitFastProbes, c.defaults.limitFastProbes),
 	}
 }

@@ -14,7 +14,7 @@ import (
 func (g *GatewaySection) configured() bool {
 	return len(g.Listen) > 0 || g.advertises() || g.Backend != "" || len(g.Identities)+len(g.Loggers) > 0 || g.Backends.Refresh != 0 || g.Backends.RespectTTL || len(g.TrustedProxies) > 0 ||
 		g.RedirectToHTTPS || g.AccessLog != nil || g.Direct.Allow != nil || g.Limits != GatewayLimitsSection{} || g.Cache != NodeCacheSection{} ||
-		g.LateRequestTimeout != 0
+		orDefault(g.LateRequestTimeout, 0) != 0
 }
 
 // gateway compiles the gateway section. It returns nil if the node does not have the
@@ -41,8 +41,8 @@ func (c *nodeCompiler) gateway(role bool, allowed []netip.Prefix) *NodeGateway {
 			out.AccessLog = c.file(log.File)
 		}
 	}
-	if d.LateRequestTimeout != 0 {
-		out.Limits.LateRequests = c.timeout(d.LateRequestTimeout, 0, 4*time.Minute, p.key("lateRequestTimeout"))
+	if late := orDefault(d.LateRequestTimeout, Duration(c.defaults.lateRequestTimeout)); late != 0 {
+		out.Limits.LateRequests = c.timeout(late, 0, 4*time.Minute, p.key("lateRequestTimeout"))
 	}
 	out.Identities, out.Loggers = c.identities(d.Identities, p.key("identities")), c.loggers(d.Loggers, p.key("loggers"))
 	out.Redirect = c.redirect(d, p)

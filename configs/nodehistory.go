@@ -30,6 +30,6 @@ func (c *nodeCompiler) history() NodeHistory {
 	}
 	return NodeHistory{
 		Retention: cmp.Or(time.Duration(d.Retention), 30*day), MaxBytes: int64(cmp.Or(d.MaxSizeMiB, 180)) << 20,
-		AuditBytes: int64(c.doc.Admin.AuditCopiesMiB) << 20,
+		AuditBytes: int64(cmp.Or(c.doc.Admin.AuditCopiesMiB, c.defaults.auditCopiesMiB)) << 20,
 	}
 }

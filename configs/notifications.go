@@ -45,7 +45,8 @@ func (c *compiler) notifications() {
 	taken := map[string]int{}
 	for i := range c.doc.Notifications {
 		d, p := &c.doc.Notifications[i], top("notifications").item(i)
-		out := Notification{Name: lower(d.Name), Type: d.Type, Events: d.Events, ByCause: d.GroupBy == "cause"}
+		out := Notification{Name: lower(d.Name), Type: d.Type, Events: d.Events}
+		out.ByCause = cmp.Or(d.GroupBy, c.defaults.groupBy) == "cause"
 		c.uniqueLabel(out.Name, taken, i, p.key("name"))
 		if d.Locations != nil {
 			out.Locations = slices.Sorted(maps.Keys(c.allDeclared(d.Locations, p.key("locations"))))

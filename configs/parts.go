@@ -24,6 +24,7 @@ type part struct {
 	tree     *value // with the positions that it had in its first document
 
 	hasProblems bool          // such a part is not shared, so that every bundle reports its problems
+	contextual  bool          // its canonical form depends on other parts, so it is not shared either
 	decoded     reflect.Value // valid once the part can be shared
 	canonical   string
 
@@ -207,7 +208,7 @@ func (b *Bundle) shareParts(canonical []Section) {
 }
 
 func (b *Bundle) share(p *part, decoded reflect.Value, canonical string) {
-	if p == nil || p.hasProblems {
+	if p == nil || p.hasProblems || p.contextual {
 		return
 	}
 	b.parts[p.partKey] = p

@@ -28,7 +28,7 @@ type AdditionalCheckDocument struct {
 	Port int `json:"port,omitempty" rule:"min=1,max=65535"`
 	// Path that HTTP and HTTPS probes request. Default: /; for gateways, their status path.
 	Path string `json:"path,omitempty" rule:"length=2048"`
-	// HTTP status codes that count as success. Default: 200 only.
+	// HTTP status codes that count as success. Default: 200; without a path, 200 to 399, 401, 403 and 404.
 	ExpectedStatusCodeRanges []StatusRangeDocument `json:"expectedStatusCodeRanges,omitempty" rule:"items=8"`
 	// Conditions that the response body of an HTTP or HTTPS probe must meet.
 	ExpectedBody *ExpectedBodyDocument `json:"expectedBody,omitempty"`

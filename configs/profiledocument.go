@@ -9,7 +9,8 @@ type ProfileDocument struct {
 	ProfileStatus Toggle `json:"profileStatus,omitempty"`
 	// Routing method that selects the endpoint for each query. Default: Performance.
 	TrafficRoutingMethod string `json:"trafficRoutingMethod,omitempty" rule:"enum=Performance|Priority|Weighted|Geographic|MultiValue|Subnet"`
-	// TTL of the answers, in seconds. Default: 30.
+	// TTL of the answers, in seconds. Default: 30; 10 if the document has APIs or listeners and no
+	// endpoint has a target.
 	TTL *int `json:"ttl,omitempty" rule:"min=0,max=2147483647"`
 	// Maximum number of endpoints in a MultiValue answer, between 1 and 10. Other methods
 	// accept only 0, which is ignored. Default: 2.
@@ -40,19 +41,19 @@ type ProfileDocument struct {
 	WeightByCapacity bool `json:"weightByCapacity,omitempty"`
 	// Automatic steering, which moves requests and clients away from locations and pool members
 	// that fail, hang or are over capacity. With observe, it only reports what it would do. It
-	// also covers the profiles that are nested only in this one. Default: observe.
+	// also covers the profiles that are nested only in this one. Default: apply.
 	Steering string `json:"steering,omitempty" rule:"enum=off|observe|apply"`
 	// Whether automatic steering may send traffic to a standby of the Priority method, although
 	// the preferred endpoint passes its health checks. Default: false.
 	SteerToStandby bool `json:"steerToStandby,omitempty"`
 	// How long clients may keep an address despite a shorter TTL, between 1s and 10m. Java keeps one
 	// for 30s. Steering, headroom, drills and the recycling of connections wait this long for clients
-	// to move. Default: the TTL.
+	// to move. Default: the TTL; 30s where the default TTL is 10.
 	ClientCacheTime Duration `json:"clientCacheTime,omitempty"`
 	// Whether only one location of a Priority profile may get requests at a time. The gateways of
 	// the others relay to it or refuse. With three or more locations, the active one needs contact
 	// with a majority of them. Default: false.
-	SingleActive bool `json:"singleActive,omitempty"`
+	SingleActive *bool `json:"singleActive,omitempty"`
 	// How long the active location of a singleActive profile must be down before the next one
 	// takes over, between 1s and 10m. A shorter restart is not a failover. Default: 10s.
 	FailoverDelay Duration `json:"failoverDelay,omitempty"`
@@ -145,22 +146,22 @@ type MonitorDocument struct {
 	// Port to probe. Default: 443 with TLS, 53 for DNS, otherwise 80; for gateways, the
 	// gateway's port.
 	Port int `json:"port,omitempty" rule:"min=1,max=65535"`
-	// Path that HTTP and HTTPS probes request. Default: /; for gateways,
+	// Path that HTTP and HTTPS probes request. Default: /; for Meridian's gateways,
 	// /status-0123456789abcdef.
 	Path string `json:"path,omitempty" rule:"length=2048"`
-	// Time between probes, in seconds. Default: 30; for gateways, 5.
+	// Time between probes, in seconds. Default: 10, or the timeout if that is longer.
 	IntervalInSeconds int `json:"intervalInSeconds,omitempty" rule:"min=1,max=600"`
 	// Timeout for one probe, in seconds. It must not be longer than the interval. Default:
-	// 10, or the interval minus 1 if that is less; for gateways, at most 3.
+	// 5, or 3 for Meridian's gateways, and less if the interval requires it.
 	TimeoutInSeconds int `json:"timeoutInSeconds,omitempty" rule:"min=1,max=600"`
 	// Number of consecutive failed probes to tolerate. The next failure makes the endpoint
-	// unhealthy. Default: 3; for gateways, 2.
+	// unhealthy. Default: 2.
 	ToleratedNumberOfFailures *int `json:"toleratedNumberOfFailures,omitempty" rule:"min=0,max=9"`
 	// Time between probes while a failure is suspected, between 100ms and the interval. A
 	// failed or slow probe, or a silent node in the target's location, starts these probes.
-	// Default: none, so all probes keep the interval, as in Azure.
-	FastInterval Duration `json:"fastInterval,omitempty"`
-	// HTTP status codes that count as success. Default: 200 only.
+	// With off, all probes keep the interval, as in Azure. Default: 500ms; for Meridian's gateways, 250ms.
+	FastInterval DurationOrOff `json:"fastInterval,omitempty"`
+	// HTTP status codes that count as success. Default: 200; without a path, 200 to 399, 401, 403 and 404.
 	ExpectedStatusCodeRanges []StatusRangeDocument `json:"expectedStatusCodeRanges,omitempty" rule:"items=8"`
 	// Conditions that the response body of an HTTP or HTTPS probe must meet. Default: the
 	// body is not checked.

@@ -12,11 +12,17 @@ import (
 	"meridian/routing/geo"
 )
 
-// defaultTTL is the default TTL of a profile, in seconds.
-const defaultTTL = 30
-
 // profiles converts the profiles of the document.
 func (c *compiler) profiles() {
+	c.checkProfileDefaults()
+	c.nested = map[routing.ProfileName]bool{}
+	for i := range c.doc.Profiles {
+		for j := range c.doc.Profiles[i].Endpoints {
+			if name := c.doc.Profiles[i].Endpoints[j].Profile; name != "" {
+				c.nested[c.profileName(name)] = true
+			}
+		}
+	}
 	for i := range c.doc.Profiles {
 		d, p := &c.doc.Profiles[i], top("profiles").item(i)
 		c.checkProfileName(d.Name, p.key("name"))
@@ -63,7 +69,6 @@ func (c *compiler) profile(name routing.ProfileName, d *ProfileDocument, p *path
 	out := routing.Profile{
 		Name:            name,
 		Method:          method,
-		TTL:             uint32(orDefault(d.TTL, defaultTTL)),
 		MaxReturn:       orDefault(d.MaxReturn, 0),
 		Reroll:          d.Reroll,
 		ByCapacity:      d.WeightByCapacity,
@@ -73,7 +78,6 @@ func (c *compiler) profile(name routing.ProfileName, d *ProfileDocument, p *path
 		PartialFamilies: d.PartialFamilies,
 		SameEndpoint:    d.SameEndpoint,
 		Flatten:         d.Flatten,
-		Steering:        map[string]routing.SteeringMode{"off": routing.SteeringOff, "apply": routing.SteeringApply}[d.Steering],
 		SteerToStandby:  d.SteerToStandby,
 	}
 	if d.SameEndpoint && (!d.PartialFamilies || method == routing.MultiValue) {
@@ -96,7 +100,8 @@ func (c *compiler) profile(name routing.ProfileName, d *ProfileDocument, p *path
 		out.Endpoints = c.endpoints(d.Endpoints, method, p.key("endpoints"))
 	}
 	c.singleActive(&out, d, p)
-	c.clientCacheTime(name, d, p)
+	c.checkClientCacheTime(d.ClientCacheTime, p)
+	c.inherit(&out, d)
 	c.capacityWeights(&out, p.key("weightByCapacity"))
 	c.checkInternalEndpoints(&out, d, p)
 	c.warnIfNoEndpoints(&out, d, p)

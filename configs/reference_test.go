@@ -119,6 +119,8 @@ func referenceValue(f field) string {
 		return "`Enabled`, `Disabled`"
 	case *Duration:
 		return "duration"
+	case *DurationOrOff:
+		return "duration, or `off`"
 	case *ZoneTime:
 		return "seconds, or a duration such as `1h30m`"
 	case *Percent:

@@ -57,6 +57,29 @@ func (Duration) want() string { return "a duration between 0 and 366 days, such 
 // MarshalText implements encoding.TextMarshaler.
 func (d Duration) MarshalText() ([]byte, error) { return []byte(time.Duration(d).String()), nil }
 
+// DurationOrOff is a Duration that can also be written as off.
+type DurationOrOff Duration
+
+const off DurationOrOff = -1
+
+func (d *DurationOrOff) set(text string) bool {
+	if lower(text) == "off" {
+		*d = off
+		return true
+	}
+	return (*Duration)(d).set(text)
+}
+
+func (DurationOrOff) want() string { return "a duration such as 500ms or 2s, or off" }
+
+// MarshalText implements encoding.TextMarshaler.
+func (d DurationOrOff) MarshalText() ([]byte, error) {
+	if d == off {
+		return []byte("off"), nil
+	}
+	return Duration(d).MarshalText()
+}
+
 // ZoneTime is a length of time in seconds, written as in zone files: 3600,
 // 1h30m, 2w.
 type ZoneTime uint32

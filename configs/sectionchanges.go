@@ -42,6 +42,8 @@ func (b *Bundle) OtherChanges(next *Bundle) []string {
 		{"hostnames", "hostname"},
 		{"dnssec", "dnssec"},
 		{"updates", "update key"},
+		{"edition", "edition"},
+		{"profileDefaults", "profileDefaults"},
 		{"primaryNode", "primaryNode"},
 		{"nodeKeys", "node key"},
 		{"safety", "safety"},

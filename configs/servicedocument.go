@@ -3,6 +3,9 @@ package configs
 // ServiceDocument is a service document, which describes the whole service and is the
 // same on every node.
 type ServiceDocument struct {
+	// Edition of the defaults. Use 2 in new files. The defaults in this reference are those of
+	// edition 2, and `meridian check --edition-changes` lists what it would change. Default: 1.
+	Edition int `json:"edition,omitempty" rule:"min=1,max=2"`
 	// Name of the service. It must be a DNS label. The gateway profile, which sends clients
 	// to the gateways, has the same name.
 	Name string `json:"name" rule:"required,length=63"`
@@ -39,13 +42,16 @@ type ServiceDocument struct {
 	// location gets them only if this document lists its gateways, sets its sku or sends clients
 	// to its gateways. If no location gets them, the gateway profile is not generated either.
 	// Without APIs and backends, a location that has neither gateways nor endpoints counts as disabled.
-	// Default: all.
+	// Default: used.
 	GeneratedNames string `json:"generatedNames,omitempty" rule:"enum=all|used"`
 	// Name of the primary node, which is the only node that writes the plan. Default: the
 	// first node that registered in the primary location.
 	PrimaryNode string `json:"primaryNode,omitempty" rule:"length=63"`
 	// Nodes that are trusted by nodes with cluster.trust: pinned.
 	NodeKeys []NodeKeyDocument `json:"nodeKeys,omitempty" rule:"items=1000"`
+	// Values for the keys that a profile does not set, however the profile was created. They take
+	// precedence over the defaults of the edition.
+	ProfileDefaults ProfileDefaultsDocument `json:"profileDefaults,omitzero"`
 	// Traffic profiles. Each one defines a DNS name in the zone and the routing method that
 	// chooses its answer.
 	Profiles []ProfileDocument `json:"profiles,omitempty" rule:"items=10000"`
@@ -142,7 +148,7 @@ type GeoDocument struct {
 	Latency string `json:"latency,omitempty" rule:"length=1024"`
 	// Whether to learn latency from real traffic. With observe, the gateways measure the
 	// round-trip times of clients. With apply, Performance profiles also route by these
-	// measurements. Default: observe.
+	// measurements. Default: apply.
 	Learn string `json:"learn,omitempty" rule:"enum=off|observe|apply"`
 	// With learn: apply, the percentage of answers that send a client to a location that
 	// may be faster but has not been measured yet. 0 disables exploration. Default: 2.
@@ -278,7 +284,7 @@ type SafetyDocument struct {
 	RetryBudget Percent `json:"retryBudget,omitempty"`
 	// Largest ttl, in seconds, that a team's token may give a profile, unless another profile
 	// already has a larger one. Stopping gateways and DNSSEC key rollovers wait for the largest
-	// ttl. Default: no limit.
+	// ttl. Default: 120.
 	MaxTeamTTL int `json:"maxTeamTTL,omitempty" rule:"min=1,max=2147483647"`
 	// Parts of the previous plan that this plan may remove even though they still receive
 	// traffic, such as api/orders. When a plan is held for that reason, the message lists

@@ -7,7 +7,6 @@ import (
 	"reflect"
 	"slices"
 	"strings"
-	"time"
 
 	"meridian/gateway/backend"
 	"meridian/gateway/pipeline"
@@ -70,17 +69,16 @@ func (c *compiler) appendOwnChecks(out []Monitor, e *probedEndpoint, addresses [
 	case e.doc.Host != "":
 		return append(out, c.endpointMonitor(e))
 	}
-	doc, host := c.locationCheck(e)
+	doc, host, kind := c.locationCheck(e)
 	for i := range addresses {
 		m := e.refining(&addresses[i])
 		convert := func(d *MonitorDocument) healthprobe.Check {
-			return c.gatewayCheck(*d, gateways[addresses[i].Gateway], host)
+			return c.addressCheck(*d, gateways[addresses[i].Gateway], host, kind)
 		}
 		m.Check = convert(&doc)
 		if inherited := len(e.doc.AdditionalChecks) == 0 && len(doc.AdditionalChecks) > 0; !inherited {
 			m.Additional = additionalTargets(&e.doc, e.certificates, convert)
 		}
-		m.Check.Interval = max(m.Check.Interval, m.Check.Timeout, time.Duration(doc.FastInterval)) // if only the interval is inherited
 		if e.doc.TLS != (ProbeTLSDocument{}) || !m.Check.Protocol.UsesTLS() {
 			m.Roots, m.Certificate = "", nil
 			e.certificates.addTo(&m.Target)
@@ -92,11 +90,11 @@ func (c *compiler) appendOwnChecks(out []Monitor, e *probedEndpoint, addresses [
 
 // locationCheck completes an endpoint's check of a location with that of the gateway profile,
 // and returns its default Host header. A check that only changes the timing keeps the request.
-func (c *compiler) locationCheck(e *probedEndpoint) (doc MonitorDocument, host string) {
+func (c *compiler) locationCheck(e *probedEndpoint) (doc MonitorDocument, host string, kind checkKind) {
 	shared, own := c.gatewayMonitorConfig(), MonitorDocument{}.with(e.doc)
-	shared.Initial = "" // the status of the gateway applies until this check has one
+	shared.Initial = "serve" // the status of the gateway applies until this check has one
 	if reflect.DeepEqual(own, own.withoutRequest()) {
-		return shared.with(own), c.out.HostOf(c.gatewayName())
+		return shared.with(own), c.out.HostOf(c.gatewayName()), gatewayCheck
 	}
 	doc = shared.withoutRequest()
 	doc.TLS = shared.TLS
@@ -105,7 +103,7 @@ func (c *compiler) locationCheck(e *probedEndpoint) (doc MonitorDocument, host s
 	if protocolOf(&doc).IsHTTP() {
 		doc.Path = cmp.Or(doc.Path, shared.Path)
 	}
-	return doc, strings.Replace(c.out.HostOf(e.profileName), "*", "health-check", 1)
+	return doc, strings.Replace(c.out.HostOf(e.profileName), "*", "health-check", 1), serverCheck
 }
 
 // appendPoolChecks appends the monitors that ask the gateways about the pools of a service.

@@ -17,10 +17,11 @@ const (
 
 // singleActive converts and checks the keys singleActive and failoverDelay.
 func (c *compiler) singleActive(out *routing.Profile, d *ProfileDocument, p *path) {
+	on := orDefault(d.SingleActive, false) || c.inheritsSingleActive(out, d, p)
 	switch {
-	case !d.SingleActive && d.FailoverDelay != 0:
+	case !on && d.FailoverDelay != 0:
 		c.r.fail(p.key("failoverDelay"), "requires singleActive: true")
-	case !d.SingleActive:
+	case !on:
 	case out.Method != routing.Priority:
 		c.r.fail(p.key("singleActive"), "true cannot be used with the %s method; singleActive requires Priority", out.Method)
 	case d.SteerToStandby:
@@ -31,11 +32,26 @@ func (c *compiler) singleActive(out *routing.Profile, d *ProfileDocument, p *pat
 		}
 		c.out.FailoverDelays[out.Name] = c.durationOr(
 			d.FailoverDelay, defaultFailoverDelay, minFailoverDelay, maxFailoverDelay, p.key("failoverDelay"))
-		if i := slices.IndexFunc(out.Endpoints, func(e routing.Endpoint) bool { return e.Home() == "" }); i >= 0 {
+		if i := slices.IndexFunc(out.Endpoints, lacksLocation); i >= 0 {
 			c.r.fail(p.key("singleActive"), "requires that every endpoint has a location, but endpoint %s has none",
 				quote(string(out.Endpoints[i].Name)))
 		}
 	}
+}
+
+func lacksLocation(e routing.Endpoint) bool { return e.Home() == "" }
+
+// inheritsSingleActive reports whether a profile gets singleActive from profileDefaults, and warns if it cannot.
+func (c *compiler) inheritsSingleActive(out *routing.Profile, d *ProfileDocument, p *path) bool {
+	if !c.doc.ProfileDefaults.SingleActive || d.SingleActive != nil || out.Method != routing.Priority || d.SteerToStandby {
+		return false
+	}
+	if c.nested[out.Name] || slices.ContainsFunc(out.Endpoints, lacksLocation) {
+		c.r.warn(p.key("singleActive"), "is not inherited from profileDefaults, because the profile is nested or has an "+
+			"endpoint without a location; set it to false to accept that standbys can get requests")
+		return false
+	}
+	return len(out.Endpoints) > 0
 }
 
 // checkNestedSingleActive refuses to nest a profile with singleActive, because gateways follow only the
@@ -55,31 +71,25 @@ func (c *compiler) checkNestedSingleActive(id routing.ProfileID) {
 // suggestSingleActive adds one note about all Priority profiles that have a standby, and whose document
 // does not say whether it may get requests.
 func (c *compiler) suggestSingleActive() {
-	nested := map[routing.ProfileID]bool{}
-	for _, id := range c.out.Services {
-		for _, child := range c.children(id) {
-			nested[child] = true
-		}
-	}
 	var first *path
 	var names []string
 	for _, id := range c.out.Services {
 		p, at := &c.out.Plan.Profiles[id], c.origins[id].at
 		hasStandby := p.Method == routing.Priority && len(p.Endpoints) > 1
-		if c.origins[id].doc == nil || !hasStandby || p.SteerToStandby || nested[id] {
+		if c.origins[id].doc == nil || !hasStandby || p.SteerToStandby || c.nested[p.Name] {
 			continue
 		}
 		if _, given := c.r.root.find(at.key("singleActive")); !given {
 			first, names = cmp.Or(first, at), append(names, string(p.Name))
 		}
 	}
-	if first == nil {
+	if first == nil || c.doc.ProfileDefaults.SingleActive {
 		return
 	}
-	c.out.Notes = append(c.out.Notes, c.r.problemAt(c.r.place(first), first.key("singleActive").String(),
+	c.note(first.key("singleActive"),
 		"is not set, so the standbys of "+Listed(names)+" can get requests while the preferred endpoint does. "+
 			"If sessions or data are tied to one region, set it to true once all nodes run 0.5.0 or later. "+
-			"To hide this note, set it to false"))
+			"To hide this note, set it to false")
 }
 
 // homesOf lists the locations of a profile's endpoints.

@@ -7,6 +7,9 @@ func (c *compiler) checkSteering(id routing.ProfileID, isService bool) {
 	p, at := &c.out.Plan.Profiles[id], c.origins[id].at
 	switch {
 	case c.origins[id].doc == nil:
+	case c.origins[id].doc.Steering == "" && !isService:
+		p.Steering = routing.SteeringObserve // the outermost profile decides
+	case c.origins[id].doc.Steering == "" && p.Steering == routing.SteeringApply:
 	case !isService && p.Steering != routing.SteeringObserve:
 		c.r.warn(at.key("steering"), "%s has no effect, because this profile is only used inside other profiles; set steering on the outermost profile", p.Steering)
 	case p.Steering == routing.SteeringApply && (p.Method == routing.MultiValue || p.Strict) && len(c.children(id)) == 0:

@@ -47,7 +47,7 @@ func (m *Monitor) wasOwnOutage(w *watch, now time.Time) bool {
 	// An outage can end before the quorum has seen it, if this node's network returns during the last probe.
 	unseen := m.around.Silent && !w.outage.confirmed && now.Sub(w.tracker.since) < spreadTime
 	cutOff := (w.outage.provisional || unseen) && w.outage.queriesStopped
-	return cutOff || now.Sub(w.outage.ownLoss) < w.target.Check.detection()
+	return cutOff || now.Sub(w.outage.ownLoss) < w.target.Check.DetectionTime()
 }
 
 // weighOutage updates w.outage before the tracker sees a result. When an outage ends that

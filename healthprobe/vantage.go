@@ -353,7 +353,7 @@ func (m *Monitor) followOthers(w *watch, h targetHistory, now time.Time) {
 		w.probeAgain()
 	}
 	// A vote is as old as the time that it takes to change.
-	voted := now.Add(-w.target.Check.detection() - rowGrace)
+	voted := now.Add(-w.target.Check.DetectionTime() - rowGrace)
 	if w.target.Location == m.opt.Location && arrivals.IsPublic(addr) {
 		m.followOwnPath(w, familyOf(addr), h, voted)
 	}
@@ -373,8 +373,8 @@ func (m *Monitor) followOwnPath(w *watch, f routing.Family, h targetHistory, vot
 	}
 }
 
-// detection returns the longest time from a failure until a node votes down.
-func (c Check) detection() time.Duration {
+// DetectionTime returns the longest time from a failure until a node votes down.
+func (c Check) DetectionTime() time.Duration {
 	return c.Interval + time.Duration(c.Tolerated)*cmp.Or(c.FastInterval, c.Interval) + c.Timeout
 }
 

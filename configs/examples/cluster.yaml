@@ -1,6 +1,7 @@
 # yaml-language-server: $schema=../schema/service.json
 # A cluster of three locations. The nodes register their gateways automatically.
 # Their node files are node-westus2.yaml, node-westeurope.yaml and node-tokyo.yaml.
+edition: 2
 name: contoso
 zone: gtm.example.com
 nameServers:
@@ -29,7 +30,6 @@ nodeKeys:                                               # trusted by nodes with 
 profiles:
   - name: contoso                                       # the gateway profile, with West US 2 and West Europe
     trafficRoutingMethod: Performance
-    ttl: 30
   - name: intranet                                      # Tokyo for internal clients, the other locations for everyone else
     trafficRoutingMethod: Subnet
     endpoints:

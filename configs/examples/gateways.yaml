@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../schema/service.json
 # Three locations with listed gateways. contoso.gtm.example.com resolves to the nearest one.
+edition: 2
 name: contoso
 zone: gtm.example.com
 nameServers:
@@ -22,8 +23,6 @@ locations:
 profiles:
   - name: contoso                        # the gateway profile, which gets one endpoint per location
     trafficRoutingMethod: Performance
-    ttl: 30
-    monitorConfig: {intervalInSeconds: 5, timeoutInSeconds: 3, toleratedNumberOfFailures: 2}
   - name: eu-first
     trafficRoutingMethod: Priority
     endpoints:

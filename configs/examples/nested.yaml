@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../schema/service.json
 # Nested profiles. The outer profile picks the nearest continent, and the inner ones choose by weight or priority.
+edition: 2
 name: contoso
 zone: gtm.example.com
 nameServers:
@@ -8,13 +9,12 @@ nameServers:
 profiles:
   - name: shop
     trafficRoutingMethod: Performance
-    ttl: 30
     endpoints:
       - {name: us, profile: us.shop, endpointLocation: West US 2, minChildEndpoints: 2}
       - {name: eu, profile: eu.shop, endpointLocation: West Europe}
   - name: us.shop
     trafficRoutingMethod: Weighted
-    monitorConfig: {protocol: HTTP, port: 80, path: /status, intervalInSeconds: 10}
+    monitorConfig: {protocol: HTTP, port: 80, path: /status}
     endpoints:
       - {name: a, target: 198.51.100.20, weight: 50}
       - {name: b, target: 198.51.100.21, weight: 50}

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../schema/service.json
 # The Performance method returns the available endpoint that is nearest to the client.
+edition: 2
 name: contoso
 zone: gtm.example.com
 nameServers:
@@ -8,7 +9,6 @@ nameServers:
 profiles:
   - name: shop
     trafficRoutingMethod: Performance
-    ttl: 30
     endpoints:
       - {name: us, target: 198.51.100.20, endpointLocation: West US 2}
       - {name: eu, target: 203.0.113.30, endpointLocation: westeurope}     # a region's ID works as well as its name

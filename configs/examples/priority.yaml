@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../schema/service.json
 # The Priority method returns the available endpoint with the lowest priority number.
+edition: 2
 name: contoso
 zone: gtm.example.com
 nameServers:
@@ -8,7 +9,6 @@ nameServers:
 profiles:
   - name: shop
     trafficRoutingMethod: Priority
-    ttl: 30
     endpoints:
       - {name: primary, target: shop-us.example.net, priority: 1}
       - {name: secondary, target: shop-eu.example.net, priority: 2}

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../schema/service.json
 # The Weighted method distributes clients by weight. Each client keeps getting the same endpoint.
+edition: 2
 name: contoso
 zone: gtm.example.com
 nameServers:
@@ -8,7 +9,6 @@ nameServers:
 profiles:
   - name: shop
     trafficRoutingMethod: Weighted
-    ttl: 30
     endpoints:
       - {name: blue, target: 198.51.100.20, weight: 95}
       - {name: green, target: 198.51.100.21, weight: 5}

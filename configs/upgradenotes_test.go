@@ -18,7 +18,7 @@ profiles:
 	const plain, location = "monitorConfig: {intervalInSeconds: 5}", "{name: us, location: westus2}"
 	for name, tt := range map[string]struct {
 		gateway, endpoints string
-		warnings           int
+		notes              int
 	}{
 		"only locations":            {plain, location, 1},
 		"beside an unprobed target": {plain, location + ", {name: b, target: 192.0.2.2, alwaysServe: Enabled}", 1},
@@ -26,19 +26,31 @@ profiles:
 		"beside a probed target":    {plain, location + ", {name: b, target: 192.0.2.2}", 0},
 		"nothing is probed":         {plain, "{name: us, location: westus2, alwaysServe: Enabled}", 0},
 		"confirmed":                 {plain, "{name: us, location: westus2, monitorConfig: {}}", 0},
-		"document with steering":    {"steering: apply", location, 0},
-		"with fastInterval":         {"monitorConfig: {fastInterval: 1s}", location, 0},
+		"document with steering":    {"steering: apply", location, 1},
+		"with fastInterval":         {"monitorConfig: {fastInterval: 1s}", location, 1},
 	} {
 		s, err := compileText(t, fmt.Sprintf(document, tt.gateway, tt.endpoints))
 		if err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
 		got := 0
-		for _, w := range s.Warnings {
+		for _, w := range s.Notes {
 			got += strings.Count(w.String(), "0.3.0 ignore it")
 		}
-		if got != tt.warnings {
-			t.Errorf("%s: got %v, want %d warnings about the check", name, s.Warnings, tt.warnings)
+		if got != tt.notes {
+			t.Errorf("%s: got %v, want %d notes about the check", name, s.Notes, tt.notes)
+		}
+	}
+}
+
+func TestNoteAboutALostHTTPSRecord(t *testing.T) {
+	const document = "%s\n" + editionHead + "locations: [{name: westus2, gateways: [{name: us, addresses: [192.0.2.1], %s}]}]"
+	for _, tt := range []struct {
+		edition, keys string
+		notes         int
+	}{{"", "tls: true", 1}, {"", "tls: true, alpn: [h2]", 0}, {"", "port: 80", 0}, {"edition: 2", "tls: true", 0}} {
+		if s := compileEdition(t, fmt.Sprintf(document, tt.edition, tt.keys)); len(s.Notes) != tt.notes {
+			t.Errorf("%+v: got the notes %v", tt, s.Notes)
 		}
 	}
 }

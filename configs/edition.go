@@ -1,0 +1,110 @@
+package configs
+
+import (
+	"time"
+
+	"meridian/gateway/backend"
+)
+
+// LatestEdition is the edition of new files.
+const LatestEdition = 2
+
+// defaults holds the default values that depend on the edition of a file.
+type defaults struct {
+	edition int
+
+	// Profiles whose clients reach Meridian's gateways, and all other profiles.
+	proxied, direct ProfileDefaultsDocument
+
+	checks       [checkKinds]ProbeTimingDocument
+	serverPath   string                // probed on the user's own servers under locations[].gateways, instead of /
+	rootStatuses []StatusRangeDocument // accepted from / by a check without a path; nil means 200
+
+	hostHeader     backend.HostHeader
+	transparent    bool
+	learn          LearnMode
+	generatedNames string
+	groupBy        string
+	maxTeamTTL     int
+	upgradeNotes   bool // the document may have been written for an earlier release
+
+	// The node file.
+	socketCaller, auditView string
+	auditCopiesMiB          int
+	limitFastProbes         bool
+	lateRequestTimeout      time.Duration
+}
+
+// checkKind says what a health check probes.
+type checkKind int
+
+const (
+	targetCheck  checkKind = iota // the target of an endpoint
+	serverCheck                   // an application at the address of a location, or a target of the gateway profile
+	gatewayCheck                  // one of Meridian's gateways
+	checkKinds
+)
+
+// defaultsOf returns the defaults of an edition. Those of a released edition must never change.
+// A new one also needs a line in editionchanges.go and in docs/reference/editions.md.
+func defaultsOf(edition int) *defaults {
+	if edition < 2 {
+		return &defaults{
+			edition: 1,
+			proxied: ProfileDefaultsDocument{TTL: new(30), Steering: "observe"},
+			direct:  ProfileDefaultsDocument{TTL: new(30), Steering: "observe"},
+			checks: [...]ProbeTimingDocument{
+				targetCheck:  timing(30, 10, 3, 0),
+				serverCheck:  timing(5, 3, 2, 0),
+				gatewayCheck: timing(5, 3, 2, 0),
+			},
+			serverPath:     statusPath,
+			hostHeader:     backend.HostOfURL,
+			learn:          LearnObserve,
+			generatedNames: "all",
+			groupBy:        "time",
+			upgradeNotes:   true,
+
+			socketCaller: "uid",
+			auditView:    "node",
+		}
+	}
+	return &defaults{
+		edition: 2,
+		// A failed gateway is found sooner than a failed application, so a short TTL gains more there.
+		proxied: ProfileDefaultsDocument{TTL: new(10), Steering: "apply", ClientCacheTime: Duration(30 * time.Second)},
+		direct:  ProfileDefaultsDocument{TTL: new(30), Steering: "apply"},
+		checks: [...]ProbeTimingDocument{
+			targetCheck:  timing(10, 5, 2, 500*time.Millisecond),
+			serverCheck:  timing(10, 5, 2, 500*time.Millisecond),
+			gatewayCheck: timing(10, 3, 2, 250*time.Millisecond), // a shorter timeout takes brief pauses for failures
+		},
+		rootStatuses:   []StatusRangeDocument{{200, 399}, {401, 401}, {403, 404}},
+		hostHeader:     backend.HostByScheme,
+		transparent:    true,
+		learn:          LearnApply,
+		generatedNames: "used",
+		groupBy:        "cause",
+		maxTeamTTL:     120,
+
+		socketCaller:       "name",
+		auditView:          "cluster",
+		auditCopiesMiB:     128,
+		limitFastProbes:    true,
+		lateRequestTimeout: time.Minute, // browsers keep an address for a minute
+	}
+}
+
+func timing(interval, timeout, tolerated int, fast time.Duration) ProbeTimingDocument {
+	return ProbeTimingDocument{
+		IntervalInSeconds: interval, TimeoutInSeconds: timeout,
+		ToleratedNumberOfFailures: &tolerated, FastInterval: DurationOrOff(fast),
+	}
+}
+
+func (d *defaults) profile(proxied bool) ProfileDefaultsDocument {
+	if proxied {
+		return d.proxied
+	}
+	return d.direct
+}

@@ -1,0 +1,236 @@
+package configs_test
+
+import (
+	"cmp"
+	"fmt"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"reflect"
+	"strings"
+	"testing"
+	"time"
+
+	"pgregory.net/rapid"
+
+	"meridian/configs"
+	"meridian/configs/importing"
+	"meridian/healthprobe"
+	"meridian/routing"
+)
+
+const editionHead = "name: www\nzone: gtm.test\nnameServers: [{name: a.example.net}, {name: b.example.net}]\n"
+
+func editionBundle(t rapid.TB, text string) *configs.Bundle {
+	t.Helper()
+	b, err := configs.NewBundle("service.yaml", []byte(text), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return b
+}
+
+// compileEdition compiles a document as other nodes receive it.
+func compileEdition(t rapid.TB, text string, gateways ...configs.Gateway) *configs.Service {
+	t.Helper()
+	b := editionBundle(t, text)
+	s, err := editionBundle(t, string(b.Document)).Compile(configs.Options{Gateways: gateways})
+	if err != nil || s.Hash != b.Hash {
+		t.Fatalf("got %v or another hash for\n%s", err, text)
+	}
+	return s
+}
+
+func timingOf(c *healthprobe.Check) string {
+	return fmt.Sprint(c.Interval, c.Timeout, c.Tolerated, c.FastInterval)
+}
+
+func TestDefaultsOfEditions(t *testing.T) {
+	const (
+		target  = "profiles: [{name: a, endpoints: [{name: us, target: 192.0.2.1, endpointLocation: westus2}]}]"
+		server  = "locations: [{name: westus2, gateways: [{name: us, addresses: [192.0.2.1]}]}]"
+		gateway = "locations: [{name: eastus, sku: {capacity: 1}}]\napis: [{name: a, serviceUrl: 'http://10.0.0.1'}]"
+		own     = gateway + "\nprofiles: [{name: a, monitorConfig: {path: /up}, endpoints: [{name: us, location: eastus}]}]"
+		status  = " /status-0123456789abcdef []"
+		root    = " / [{200 399} {401 401} {403 404}]"
+	)
+	for body, want := range map[string][2]string{
+		target:  {"30 30s observe 30s 10s 3 0s / []", "30 30s apply 10s 5s 2 500ms" + root},
+		server:  {"30 30s observe 5s 3s 2 0s" + status, "30 30s apply 10s 5s 2 500ms" + root},
+		gateway: {"30 30s observe 5s 3s 2 0s" + status, "10 30s apply 10s 3s 2 250ms" + status},
+		own:     {"30 30s observe 5s 3s 2 0s /up []", "10 30s apply 10s 5s 2 500ms /up []"},
+	} {
+		for edition, want := range map[string]string{"": want[0], "edition: 1\n": want[0], "edition: 2\n": want[1]} {
+			node := configs.Gateway{Location: "eastus", Name: "n", Addrs: []netip.Addr{netip.MustParseAddr("192.0.2.9")}, Port: 80}
+			s := compileEdition(t, edition+editionHead+body, node)
+			p, c := &s.Plan.Profiles[0], &s.Monitors[len(s.Monitors)-1].Check
+			if got := fmt.Sprintln(p.TTL, s.FollowTime(0), p.Steering, timingOf(c), c.Path, c.Ranges); got != want+"\n" {
+				t.Errorf("%s%s:\ngot  %swant %s", edition, body, got, want)
+			}
+		}
+	}
+}
+
+// drawTiming returns the keys of a valid monitorConfig, and its tolerated failures plus 1 if it sets them.
+func drawTiming(t *rapid.T) (keys string, attempts int) {
+	keys = rapid.SampledFrom([]string{
+		"", "intervalInSeconds: 1,", "intervalInSeconds: 60,", "intervalInSeconds: 40, timeoutInSeconds: 25,",
+		"timeoutInSeconds: 1,", "fastInterval: off,", "intervalInSeconds: 30, fastInterval: 20s,", "failback: manual,",
+	}).Draw(t, "times")
+	if attempts = rapid.IntRange(0, 3).Draw(t, "attempts"); attempts > 0 {
+		keys += fmt.Sprint(" toleratedNumberOfFailures: ", attempts-1)
+	}
+	return keys, attempts
+}
+
+const checkedProfile = "profiles: [{name: a, trafficRoutingMethod: Priority, monitorConfig: {%s}, " +
+	"endpoints: [{name: a, target: 192.0.2.1, monitorConfig: {%s}}, {name: b, target: 192.0.2.2}]}]\n"
+
+func TestTheNearestValueIsInherited(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		shared, third := drawTiming(t)
+		profile, second := drawTiming(t)
+		endpoint, first := drawTiming(t)
+		s := compileEdition(t, fmt.Sprintf("edition: 2\n"+editionHead+checkedProfile+
+			"profileDefaults: {ttl: 0, steering: off, monitorConfig: {%s}}\n"+
+			"backends: [{name: b, url: 'http://10.0.0.1', probe: {}}]", profile, endpoint, shared))
+		m, p := &s.Monitors[0], &s.Plan.Profiles[0]
+		if err := m.Validate(); err != nil || m.Check.Tolerated+1 != cmp.Or(first, second, third, 3) {
+			t.Errorf("got %s, %v", timingOf(&m.Check), err)
+		}
+		if p.TTL != 0 || p.Steering != routing.SteeringOff {
+			t.Errorf("got the TTL %d and steering %v, want those of profileDefaults", p.TTL, p.Steering)
+		}
+		if c := &s.Probes[0].Check; timingOf(c) != "5s 3s 2 500ms" || c.Failback == healthprobe.FailbackManual {
+			t.Errorf("a backend has inherited from profileDefaults: %+v", c)
+		}
+	})
+}
+
+func TestALongTimeoutExtendsTheDefaultInterval(t *testing.T) {
+	s := compileEdition(t, fmt.Sprintf("edition: 2\n"+editionHead+checkedProfile, "timeoutInSeconds: 25", ""))
+	if got := s.Monitors[0].Check.Interval; got != 25*time.Second {
+		t.Errorf("got %v, want 25s", got)
+	}
+}
+
+func TestImportsKeepTheirBehaviour(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		shared, _ := drawTiming(t)
+		profile, _ := drawTiming(t)
+		endpoint, _ := drawTiming(t)
+		source := fmt.Sprintf(editionHead+checkedProfile+"backends: [{name: b, url: 'http://10.0.0.1'}]\n"+
+			"apis: [{name: a, serviceUrl: 'http://10.0.0.2'}]", profile, endpoint)
+		var into *configs.Bundle
+		var added string
+		if rapid.Bool().Draw(t, "merged") {
+			added = "edition: 2\nprofileDefaults: {ttl: 5, singleActive: true, monitorConfig: {" + shared + "}}\n"
+			into = editionBundle(t, added+editionHead)
+		}
+		r := &importing.Result{Document: []byte(source)}
+		if err := configs.StateSourceDefaults(r, into); err != nil {
+			t.Fatal(err)
+		}
+		behaviour := func(s *configs.Service) []any {
+			return []any{s.Plan.Profiles, s.Monitors, s.Backends, s.APIs[0].HostHeader, len(s.Warnings)}
+		}
+		got := compileEdition(t, added+string(r.Document))
+		if !got.Transparent || !reflect.DeepEqual(behaviour(got), behaviour(compileEdition(t, source))) {
+			t.Errorf("the import has changed, or lacks the edition:\n%s%s", added, r.Document)
+		}
+	})
+}
+
+func TestSingleActiveIsInherited(t *testing.T) {
+	const document = editionHead + "profileDefaults: {singleActive: true}\nlocations: [{name: eastus}]\n" +
+		"profiles: [{name: a, %s, endpoints: [{name: a, target: 192.0.2.1, %s}]}]"
+	const priority, located = "trafficRoutingMethod: Priority", "location: eastus"
+	for _, tt := range []struct {
+		profile, endpoint string
+		on, warns         bool
+	}{
+		{priority + ", failoverDelay: 5s", located, true, false},
+		{priority + ", singleActive: false", located, false, false},
+		{priority + ", steerToStandby: true", located, false, false},
+		{"trafficRoutingMethod: Weighted", located, false, false},
+		{priority, "priority: 1", false, true},
+	} {
+		s := compileEdition(t, fmt.Sprintf(document, tt.profile, tt.endpoint))
+		if on := s.Plan.Profiles[0].SingleActive; on != tt.on || strings.Contains(fmt.Sprint(s.Warnings), "inherited") != tt.warns {
+			t.Errorf("%+v: got %t and %v", tt, on, s.Warnings)
+		}
+	}
+}
+
+func TestAnEditionDoesNotOutliveItsPlan(t *testing.T) {
+	const document = editionHead + "backends: [{name: b, url: 'http://10.0.0.1', probe: {}}]\n" +
+		"profiles: [{name: a, trafficRoutingMethod: Priority, singleActive: false, endpoints: [{name: a, target: 192.0.2.1}]}]"
+	var b *configs.Bundle
+	for _, edition := range []string{"", "edition: 2\n", "", "edition: 2\n"} {
+		text, err := configs.FormatJSON([]byte(edition + document))
+		if err == nil {
+			b, err = b.Successor("service.json", text, nil)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		got, err := b.Compile(configs.Options{})
+		if want := compileEdition(t, edition+document); err != nil || got.Hash != want.Hash || !reflect.DeepEqual(got.Probes, want.Probes) {
+			t.Errorf("%q: the result depends on the previous plan (%v)", edition, err)
+		}
+		if kept := strings.Contains(string(b.Document), "singleActive"); kept != (edition != "") {
+			t.Errorf("%q: got %s, want singleActive only with an edition", edition, b.Document)
+		}
+	}
+}
+
+func TestProbesSendThePublicName(t *testing.T) {
+	const document = "edition: 2\n" + editionHead + "locations: [{name: eastus}]\nhostnames: [%s]\n" +
+		"backends: [{name: b, probe: {}, %s}, {name: p, type: Pool, pool: {services: [{id: b}]}}]\n" +
+		"apis: [{name: a, backend: p, hosts: [%s]}]"
+	const plain, named = "url: 'http://app.internal:81'", "url: 'https://app.internal'"
+	for _, tt := range []struct{ hostnames, backend, hosts, want string }{
+		{"", plain, "", "www.gtm.test"},
+		{"{name: shop.example, dns: cname}", plain, "", "shop.example"},
+		{"", plain, "a.gtm.test, a.example", "a.example"},
+		{"", plain, "'*.example.com'", "health-check.example.com"},
+		{"", plain + ", hostHeader: backend", "", "app.internal:81"},
+		{"", "url: 'https://[2001:db8::1]'", "", "www.gtm.test"},
+		{"", named, "", "app.internal"},
+		{"", named + ", hostHeader: client", "", "www.gtm.test"},
+	} {
+		if got := compileEdition(t, fmt.Sprintf(document, tt.hostnames, tt.backend, tt.hosts)).Probes[0].Check.Host; got != tt.want {
+			t.Errorf("%+v: got %s", tt, got)
+		}
+	}
+}
+
+func TestPreviewEdition(t *testing.T) {
+	for body, want := range map[string]string{
+		fmt.Sprintf(checkedProfile, "", ""):                  "up to 130 s to detect instead of 16 s",
+		"apis: [{name: a, serviceUrl: 'http://10.0.0.2'}]":   "Host header",
+		"geo: {learn: off}":                                  "safety.maxTeamTTL is unlimited instead of 120",
+		"geo: {learn: off}\nsafety: {maxTeamTTL: 5}":         "",
+		"edition: 2\n" + fmt.Sprintf(checkedProfile, "", ""): "",
+	} {
+		p, err := editionBundle(t, editionHead+body).PreviewEdition()
+		if err != nil || !strings.Contains(p.Worst, want) || (len(p.Changes) == 0) != (want == "") {
+			t.Errorf("%s: got %+v, %v, want %q", body, p, err, want)
+		}
+	}
+}
+
+func TestPreviewNodeEdition(t *testing.T) {
+	const head = "node: {name: a, location: eastus}\nservice: s.yaml\ngateway:\n  listen: [{address: ':80'}]\n"
+	for rest, want := range map[string]int{
+		"": 5, "edition: 2": 0, "  lateRequestTimeout: 0s\nprobe: {limitFastProbes: false}\nadmin: {socketCaller: uid}": 2,
+	} {
+		file := filepath.Join(t.TempDir(), "node.yaml")
+		if err := os.WriteFile(file, []byte(head+rest), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if p, err := configs.PreviewNodeEdition(file, os.LookupEnv); err != nil || len(p.Changes) != want {
+			t.Errorf("%q: got %+v, %v, want %d changes", rest, p, err, want)
+		}
+	}
+}

@@ -1,0 +1,130 @@
+package configs
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"go.yaml.in/yaml/v4"
+
+	"meridian/configs/importing"
+)
+
+// StateSourceDefaults makes an imported document independent of the defaults where it is going. Importers rely on
+// those of edition 1, which are Azure's. into is the document that the import will be merged into. If it is nil,
+// the import becomes a document of the latest edition. The resulting r.Document is YAML.
+func StateSourceDefaults(r *importing.Result, into *Bundle) error {
+	if into != nil && len(into.Inherited()) == 0 {
+		return nil
+	}
+	b, err := ImportedBundle(r.Document, r.Files)
+	if err != nil {
+		return err
+	}
+	var file yaml.Node
+	if err := yaml.Unmarshal(r.Document, &file); err != nil {
+		return fmt.Errorf("reading the imported document: %w", err)
+	}
+	s, root := sourceDefaults{defaults: defaultsOf(1), doc: &b.doc}, file.Content[0]
+	if into != nil {
+		s.shared = into.doc.ProfileDefaults
+	} else {
+		root.Content = append(keyAndValue("edition", LatestEdition), root.Content...)
+		addKey(addKey(root, "geo", struct{}{}), "learn", s.learn)
+	}
+	for i := range b.doc.Profiles {
+		s.addToProfile(&b.doc.Profiles[i], findKey(root, "profiles").Content[i])
+	}
+	for i := range b.doc.Backends {
+		if b.doc.Backends[i].Type != "Pool" {
+			addKey(findKey(root, "backends").Content[i], "hostHeader", "backend")
+		}
+	}
+	for i := range b.doc.APIs {
+		addKey(findKey(root, "apis").Content[i], "hostHeader", "backend")
+	}
+	stated, err := yaml.Marshal(root)
+	if err == nil && (into != nil || fits(stated, r.Files)) {
+		r.Document = stated
+	}
+	return err
+}
+
+// fits reports whether an import is still within the size limits. Otherwise it stays in edition 1.
+func fits(document []byte, files []importing.File) bool {
+	text, err := FormatYAML(document, "")
+	if err != nil {
+		return false
+	}
+	b, err := ImportedBundle(text, files)
+	return err == nil && b.Err() == nil
+}
+
+// sourceDefaults adds default values to the YAML tree of an imported document.
+type sourceDefaults struct {
+	*defaults
+	doc    *ServiceDocument
+	shared ProfileDefaultsDocument // of the destination
+}
+
+func (s sourceDefaults) addToProfile(d *ProfileDocument, profile *yaml.Node) {
+	addKeys(profile, keysOf(s.direct))
+	if s.shared.SingleActive && d.TrafficRoutingMethod == "Priority" {
+		addKey(profile, "singleActive", false)
+	}
+	kind := targetCheck
+	if !d.probesTargets() || string(CanonicalProfileName(s.doc.Zone, d.Name)) == lower(s.doc.Name) {
+		kind = serverCheck
+	}
+	usesShared := d.MonitorConfig != nil
+	for i := range d.Endpoints {
+		if e := &d.Endpoints[i]; e.MonitorConfig != nil {
+			s.addToCheck(d.monitorOf(e), kind, e.Target != "", findKey(profile, "endpoints").Content[i])
+		} else if e.Target != "" && e.AlwaysServe != Enabled {
+			usesShared = true
+		}
+	}
+	if usesShared {
+		s.addToCheck(orDefault(d.MonitorConfig, MonitorDocument{}), kind, d.probesTargets(), profile)
+	}
+}
+
+// addToCheck completes m, which is the monitorConfig of owner.
+func (s sourceDefaults) addToCheck(m MonitorDocument, kind checkKind, ofTarget bool, owner *yaml.Node) {
+	inherited := keysOf(s.shared.MonitorConfig.monitor().withTiming(defaultsOf(LatestEdition).checks[kind]))
+	keys := keysOf(s.complete(m, kind).timing())
+	maps.DeleteFunc(keys, func(key string, _ any) bool { return inherited[key] == nil })
+	if ofTarget && m.Path == "" && protocolOf(&m).IsHTTP() {
+		keys["path"] = "/"
+	}
+	addKeys(addKey(owner, "monitorConfig", struct{}{}), keys)
+}
+
+func findKey(mapping *yaml.Node, key string) *yaml.Node {
+	for pair := range slices.Chunk(mapping.Content, 2) {
+		if pair[0].Value == key {
+			return pair[1]
+		}
+	}
+	return nil
+}
+
+// addKey sets a key unless the mapping has it, and returns its value.
+func addKey(mapping *yaml.Node, key string, value any) *yaml.Node {
+	if findKey(mapping, key) == nil {
+		mapping.Content = append(mapping.Content, keyAndValue(key, value)...)
+	}
+	return findKey(mapping, key)
+}
+
+func addKeys(mapping *yaml.Node, keys map[string]any) {
+	for _, key := range slices.Sorted(maps.Keys(keys)) {
+		addKey(mapping, key, keys[key])
+	}
+}
+
+func keyAndValue(key string, value any) []*yaml.Node {
+	var mapping yaml.Node
+	_ = mapping.Encode(map[string]any{key: value}) // plain values can always be encoded
+	return mapping.Content
+}
