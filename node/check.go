@@ -23,6 +23,9 @@ type CheckReport struct {
 	Summary    string           // one line that describes the contents
 	Delegation []string         // records to add to the parent zones; empty if there is no service document
 	Service    *configs.Service // nil if there is no service document
+
+	Bundle      *configs.Bundle // the source of Service
+	ServiceFile string
 }
 
 // Check validates a node file together with the service document that it names, or a
@@ -95,6 +98,7 @@ func checkService(path string, c *configs.Node) (CheckReport, error) {
 	}
 	out := CheckReport{Warnings: slices.Concat(g.Service.Warnings, apiserver.CheckBackendAddresses(path, g.Service, c), apiserver.CheckDependencies(g.Service, c), edge.CheckListeners(path, g.Service, c)), Summary: summary(g)}
 	out.Warnings = append(out.Warnings, checkPrimary(path, g.Service, c)...)
+	out.Bundle, out.ServiceFile = b, path
 	out.Service, out.Notes = g.Service, g.Service.Notes
 	for _, zone := range g.Service.Zones {
 		out.Delegation = append(out.Delegation, current.DelegationLines(zone)...)

@@ -26,6 +26,8 @@ type Status struct {
 
 	Services List[ServiceStatus] `json:"services,omitempty" nullable:"false" doc:"Up to 1000 profiles that clients use, with their state in each location. Those with problems come first"`
 
+	ProfileDefaults map[string]any `json:"profileDefaults,omitempty" doc:"Keys that a profile with targets inherits from the plan's profileDefaults and from edition 2"`
+
 	LimitedTo List[string] `json:"limitedTo,omitempty" nullable:"false" doc:"Profiles that the caller is limited to. If present, ok, problems and services cover only those"`
 
 	Headroom List[Headroom] `json:"headroom,omitempty" nullable:"false" doc:"Whether the loss of each location could be absorbed at the peak of the last 24 hours. It does not affect ok"`

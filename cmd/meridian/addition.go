@@ -26,6 +26,7 @@ type object = map[string]any
 
 // addition collects what `location add` or `service add` creates.
 type addition struct {
+	bundle  *configs.Bundle
 	plan    planOutline
 	dir     string // for new files
 	changes []api.ResourceChange
@@ -78,7 +79,7 @@ func (o *additionFlags) run(cmd *cobra.Command, args []string) error {
 }
 
 func (o *additionFlags) prepare(b *configs.Bundle, dir, name string) (*addition, error) {
-	x := &addition{dir: dir}
+	x := &addition{bundle: b, dir: dir}
 	if err := json.Unmarshal(b.Document, &x.plan); err != nil {
 		return nil, fmt.Errorf("reading the plan: %w", err)
 	}
@@ -219,11 +220,10 @@ type locationOutline struct {
 func (l locationOutline) id() string { return cmp.Or(l.ID, node.LocationID(l.Name)) }
 
 type profileOutline struct {
-	Name, TrafficRoutingMethod string
-	Steering, ClientCacheTime  string
-	TTL                        *int
-	MonitorConfig              object
-	Endpoints                  []endpointOutline
+	Name, TrafficRoutingMethod     string
+	TTL, Steering, ClientCacheTime any
+	MonitorConfig                  object
+	Endpoints                      []endpointOutline
 }
 
 type endpointOutline struct {

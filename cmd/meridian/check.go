@@ -13,11 +13,14 @@ import (
 )
 
 func newCheck(a *globalFlags) *cobra.Command {
-	return &cobra.Command{
+	var listChanges bool
+	cmd := &cobra.Command{
 		Use:  "check FILE...",
 		Args: cobra.MinimumNArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error { return checkFiles(cmd, a, args) },
+		RunE: func(cmd *cobra.Command, args []string) error { return checkFiles(cmd, a, args, listChanges) },
 	}
+	cmd.Flags().BoolVar(&listChanges, "edition-changes", false, "list the settings that the latest edition would change")
+	return cmd
 }
 
 // checkResult is the result of checking one file.
@@ -27,9 +30,11 @@ type checkResult struct {
 	Summary  string            `json:"summary,omitempty"`
 	Problems []api.PlanProblem `json:"problems"`
 	Notes    []api.PlanProblem `json:"notes,omitempty"`
+
+	EditionChanges []configs.EditionChange `json:"editionChanges,omitempty"`
 }
 
-func checkFiles(cmd *cobra.Command, a *globalFlags, files []string) error {
+func checkFiles(cmd *cobra.Command, a *globalFlags, files []string, listChanges bool) error {
 	if err := a.validate(); err != nil {
 		return err
 	}
@@ -39,8 +44,14 @@ func checkFiles(cmd *cobra.Command, a *globalFlags, files []string) error {
 		if err != nil {
 			return err
 		}
+		if !listChanges {
+			one.EditionChanges = nil
+		}
 		if one.OK && !a.structuredOutput() {
 			fmt.Fprintf(cmd.OutOrStdout(), "%s: ok, %s\n", file, one.Summary)
+			if listChanges {
+				writeEditionChanges(cmd.OutOrStdout(), one.EditionChanges)
+			}
 		}
 		all, ok = append(all, one), ok && one.OK
 	}
@@ -59,6 +70,11 @@ func checkFiles(cmd *cobra.Command, a *globalFlags, files []string) error {
 func checkFile(w io.Writer, file string) (checkResult, error) {
 	r, err := node.Check(file)
 	out := checkResult{File: file, OK: err == nil, Summary: r.Summary, Problems: listProblems(r.Warnings)}
+	if out.OK {
+		var notes configs.Problems
+		notes, out.EditionChanges = previewEdition(file, r)
+		r.Notes = append(r.Notes, notes...)
+	}
 	out.Notes = listProblems(r.Notes)
 	for _, n := range r.Notes {
 		fmt.Fprintf(w, "%s:%d:%d: note: %s: %s\n", n.File, n.Line, n.Column, n.Path, n.Message)

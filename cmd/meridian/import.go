@@ -97,6 +97,9 @@ func (im importer) create(files []string) (*importing.Result, error) {
 	if err != nil || r.Document == nil {
 		return r, err
 	}
+	if err := configs.StateSourceDefaults(r, nil); err != nil {
+		return r, err
+	}
 	if err := writeImported(im.out, r, "Imported from "+strings.Join(files, ", ")+".\n"+im.advice); err != nil {
 		return r, fmt.Errorf("writing the imported files: %w", err)
 	}

@@ -37,6 +37,9 @@ func (t *importTarget) close() { _ = t.lock.Close() } // read only
 // merge adds an import to the document, and records the conflicts in the result. If there are any that cannot
 // be skipped, it writes nothing, and removes the document from the result.
 func (t *importTarget) merge(r *importing.Result, o mergeOptions) error {
+	if err := configs.StateSourceDefaults(r, t.bundle); err != nil {
+		return err
+	}
 	from, err := openImported(r)
 	if err != nil {
 		return err

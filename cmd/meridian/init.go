@@ -24,6 +24,9 @@ type initCommand struct {
 	force                                 bool
 }
 
+const pathUsage = "health check path, which must return status 200 " +
+	"(default: /, where a redirect, 401, 403 or 404 also passes)"
+
 func newInit() *cobra.Command {
 	c := &initCommand{}
 	cmd := &cobra.Command{
@@ -56,7 +59,7 @@ func newInit() *cobra.Command {
 		"the active location, as LOCATION=IP or LOCATION=PUBLIC_IP/PRIVATE_IP")
 	f.StringVar(&c.Protocol, "protocol", "HTTP", "protocol of your servers, used for health checks: HTTP, HTTPS or TCP")
 	f.StringVar(&c.port, "port", "", "port of your servers (default 80, or 443 with HTTPS)")
-	f.StringVar(&c.ProbePath, "path", "/", "health check path, which must return status 200")
+	f.StringVar(&c.ProbePath, "path", "", pathUsage)
 	f.StringVar(&c.TLS, "tls", "", "source of the gateways' certificate: acme (Let's Encrypt), files (--certificate and --key), private-ca (generated, for trials) or none")
 	f.StringVar(&c.certFile, "certificate", "", "PEM file with your certificate and its chain; implies --tls files")
 	f.StringVar(&c.keyFile, "key", "", "PEM file with the private key of --certificate")

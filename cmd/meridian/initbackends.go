@@ -68,6 +68,11 @@ func (s *setup) HasRegionalBackends() bool {
 	return slices.ContainsFunc(s.Backends(), func(b initBackend) bool { return b.Region != "" })
 }
 
+// HasSeveralServersInALocation reports whether a gateway has more than one nearest backend.
+func (s *setup) HasSeveralServersInALocation() bool {
+	return slices.ContainsFunc(s.Sites, func(at *site) bool { return len(at.Servers) > 1 })
+}
+
 // addrs returns the addresses of a backend that are known without a DNS lookup.
 func (b initBackend) addrs() []netip.Addr {
 	if strings.EqualFold(b.URL.Hostname(), "localhost") {

@@ -123,6 +123,12 @@ network's DNS answers to a location that may be slower. To turn exploration off,
 geo.explorationPercent to 0 in service.yaml.
 `)
 	}
+	if s.ProbePath == "" && s.Protocol != "TCP" && s.Source == nil && !s.HasServices() {
+		fmt.Fprint(w, `
+Health checks request /, and also accept a redirect, 401, 403 or 404. That shows only that
+your application is running. If it has a health check path, set that with --path.
+`)
+	}
 	name := "next.txt.tmpl"
 	switch {
 	case s.Kubernetes:

@@ -125,13 +125,14 @@ func (s *setup) completeSource(generated []byte) (out []initFile, err error) {
 		return nil, errors.New("the generated settings are not valid YAML")
 	}
 	own["nameServerTTL"] = "5m" // for a quick rollback
+	s.stateDefaults(own)
 	var edits []importmerge.Edit
 	for _, key := range []string{"name", "zone", "nameServers", "primaryNode"} {
 		if own[key] != nil && flowYAML(own[key]) != flowYAML(d.Keys[key]) {
 			edits = append(edits, importmerge.Edit{Path: key, Value: own[key]})
 		}
 	}
-	for _, key := range []string{"nameServerTTL", "safety", "certificates"} {
+	for _, key := range []string{"nameServerTTL", "safety", "profileDefaults", "certificates"} {
 		if own[key] != nil && d.Keys[key] == nil {
 			edits = append(edits, importmerge.Edit{Path: key, Value: own[key]})
 		}
@@ -152,6 +153,33 @@ func (s *setup) completeSource(generated []byte) (out []initFile, err error) {
 		}
 	}
 	return out, nil
+}
+
+// stateDefaults writes out the defaults on which init's document relies, if the imported one lacks them.
+func (s *setup) stateDefaults(own object) {
+	inherited, profile := s.Source.bundle.Inherited(), importmerge.Document{Keys: own}.List("profiles")[0]
+	shared, _ := own["profileDefaults"].(object)
+	delete(shared, "singleActive") // the imported profiles would inherit it
+	if s.Source.Keys["profileDefaults"] != nil || len(inherited) == 0 {
+		delete(own, "profileDefaults")
+		addMissingKeys(profile, shared)
+	}
+	addMissingKeys(profile, configs.Recommended(true, inherited))
+	if s.Source.MaxTeamTTL == 0 {
+		own["safety"] = object{"maxTeamTTL": configs.DefaultMaxTeamTTL()}
+	}
+}
+
+// addMissingKeys copies the keys that to lacks, also within sections.
+func addMissingKeys(to, from object) {
+	for key, value := range from {
+		section, isSection := value.(object)
+		if own, ok := to[key].(object); ok {
+			addMissingKeys(own, section)
+		} else if to[key] == nil && (!isSection || len(section) > 0) {
+			to[key] = value
+		}
+	}
 }
 
 // nameServerEdits adds the locations of the nodes, because a node outside a plan's locations refuses queries.

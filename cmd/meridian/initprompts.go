@@ -203,7 +203,7 @@ func (p *prompter) healthChecks() error {
 		err = p.askUnless("port", "Port of your servers", defaultPort(s.Protocol), s.setPort)
 	}
 	if err == nil && s.Protocol != "TCP" {
-		err = p.askUnless("path", "Health check path, which must return status 200", s.ProbePath, storeIn(&s.ProbePath))
+		err = p.askUnless("path", "Health check path, such as /health, which must return status 200 (recommended)", s.ProbePath, storeIn(&s.ProbePath))
 	}
 	if err == nil && len(s.Machines) == 1 {
 		err = p.askUnless("reference", "IP:PORT that the node can connect to in order to test its own network, such as your resolver 192.0.2.53:53 (optional)", "", appendTo(&s.References))

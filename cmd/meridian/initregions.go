@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"meridian/configs"
 	"meridian/node"
 )
 
@@ -29,16 +30,12 @@ func (s *setup) KeepsClientsInPlace() bool {
 	return s.regionAnswer() == "yes" && s.Method != "Priority"
 }
 
-// TTL returns the profile's TTL in seconds. Probes of the user's own servers take longer to find a
-// failure than those of gateways, so a short TTL gains less there.
+// TTL returns the profile's TTL in seconds.
 func (s *setup) TTL() int {
-	switch {
-	case s.Local:
+	if s.Local {
 		return 5
-	case s.Gateways:
-		return 10
 	}
-	return 30
+	return configs.DefaultTTL(s.Gateways)
 }
 
 // Endpoints returns the locations that are endpoints of the profile. A gateway without backends of its

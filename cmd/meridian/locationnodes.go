@@ -180,7 +180,8 @@ func (x *addition) addNodeFile(d addedNodeData, model *modelNode) error {
 		return err
 	}
 	x.files = append(x.files, initFile{name: name, data: text})
-	if keys := missingKeys(model.text, text); len(keys) > 0 {
+	implied := func(key string) bool { return slices.Contains(model.EditionKeys(), key) }
+	if keys := slices.DeleteFunc(missingKeys(model.text, text), implied); len(keys) > 0 {
 		x.step("Copy these settings from %s to %s if the new node needs them: %s", model.file, d.Path(name), strings.Join(keys, ", "))
 	}
 	if d.Local {

@@ -35,7 +35,7 @@ func newService(a *globalFlags) *cobra.Command {
 	f.StringVar(&s.Method, "routing-method", "Performance", "how a location is chosen for each client: Performance, Priority or Weighted")
 	f.StringVar(&s.Protocol, "protocol", "", "protocol of the health check: HTTP, HTTPS or TCP (default: HTTP with --target, otherwise that of the location)")
 	f.IntVar(&s.Port, "port", 0, "port of the health check (default: 80 or 443 with --target, otherwise that of the location)")
-	f.StringVar(&s.ProbePath, "path", "/", "health check path, which must return status 200")
+	f.StringVar(&s.ProbePath, "path", "", pathUsage)
 	add.MarkFlagsMutuallyExclusive("backend", "target", "location")
 	add.MarkFlagsMutuallyExclusive("backend", "protocol")
 	add.MarkFlagsMutuallyExclusive("backend", "port")
@@ -69,14 +69,7 @@ func (s *serviceAdd) build(x *addition, name string) error {
 	if err := s.findSites(&x.plan); err != nil {
 		return err
 	}
-	first := x.plan.profile(x.plan.Name)
 	profile := object{"trafficRoutingMethod": s.Method, "endpoints": s.endpoints()}
-	if first.TTL != nil {
-		profile["ttl"] = first.TTL
-	}
-	if first.ClientCacheTime != "" {
-		profile["clientCacheTime"] = first.ClientCacheTime
-	}
 	x.create("profile", name, profile)
 	hosts := []string{x.plan.host(name)}
 	for _, host := range s.Hostnames {
@@ -92,19 +85,10 @@ func (s *serviceAdd) build(x *addition, name string) error {
 	if s.Gateways {
 		s.addAPI(x, hosts)
 	} else {
-		check := s.healthCheck(first.MonitorConfig, hosts[min(1, len(hosts)-1)])
-		if len(x.plan.APIs) > 0 {
-			allowForApplication(check, first.MonitorConfig)
-		}
-		profile["monitorConfig"] = check
+		profile["monitorConfig"] = s.healthCheck(x, hosts[min(1, len(hosts)-1)])
 	}
-	// Earlier releases reject the key. A plan that already uses it shows that the nodes know it.
-	if slices.ContainsFunc(x.plan.Profiles, func(p profileOutline) bool { return p.Steering != "" }) {
-		profile["steering"] = "apply"
-	} else {
-		x.step("To move traffic away from errors and overload, add `steering: apply` to the profile once all nodes run this release.")
-	}
-	if s.Method == "Priority" {
+	x.followGatewayProfile(profile, len(s.targets) > 0)
+	if s.Method == "Priority" && x.bundle.Inherited()["singleActive"] == nil {
 		x.step("If only one location may get requests at a time, add `singleActive: true` to the profile.")
 	}
 	x.step("Check the health of the service:\nmeridian profile show %s", shellWord(name))
@@ -186,27 +170,11 @@ func numbered(name string, i int) string {
 	return fmt.Sprintf("%s-%d", name, i+1)
 }
 
-// allowForApplication raises the timeout of a check, because that of Meridian's gateways is too short for
-// an application.
-func allowForApplication(check, gateways object) {
-	const applicationTimeout = 5
-	timeout, _ := gateways["timeoutInSeconds"].(float64)
-	interval, _ := gateways["intervalInSeconds"].(float64)
-	if timeout > 0 && timeout < applicationTimeout && interval > applicationTimeout {
-		check["timeoutInSeconds"] = applicationTimeout
-	}
-}
-
-// healthCheck returns a monitorConfig with the timing of the gateway profile's.
-func (s *serviceAdd) healthCheck(shared object, host string) object {
+// healthCheck returns the monitorConfig of a service without backends.
+func (s *serviceAdd) healthCheck(x *addition, host string) object {
 	check := object{}
-	if len(s.targets) > 0 { // location endpoints inherit these
+	if len(s.targets) > 0 {
 		s.Protocol = cmp.Or(s.Protocol, "HTTP")
-		for _, key := range []string{"intervalInSeconds", "timeoutInSeconds", "fastInterval", "toleratedNumberOfFailures"} {
-			if shared[key] != nil {
-				check[key] = shared[key]
-			}
-		}
 	}
 	if s.Protocol != "" {
 		check["protocol"] = s.Protocol
@@ -215,7 +183,14 @@ func (s *serviceAdd) healthCheck(shared object, host string) object {
 		check["port"] = s.Port
 	}
 	if !strings.EqualFold(s.Protocol, "TCP") {
-		check["path"] = s.ProbePath
+		if s.ProbePath != "" {
+			check["path"] = s.ProbePath
+		} else if len(s.targets) == 0 { // it would inherit the path of the location's check
+			check["path"] = "/"
+			if statuses := x.bundle.RootStatuses(); statuses != nil {
+				check["expectedStatusCodeRanges"] = statuses
+			}
+		}
 		check["customHeaders"] = []object{{"name": "Host", "value": strings.Replace(host, "*", "health-check", 1)}}
 	}
 	return check
@@ -231,7 +206,10 @@ func (s *serviceAdd) addAPI(x *addition, hosts []string) {
 	s.Kubernetes = slices.ContainsFunc(x.plan.Backends, func(b object) bool { return b["resolve"] == "kubernetes" })
 	var members []object
 	for _, b := range s.Backends() {
-		value := object{"url": b.URL.String(), "probe": object{"path": s.ProbePath}}
+		value := object{"url": b.URL.String(), "probe": object{}}
+		if s.ProbePath != "" {
+			value["probe"] = object{"path": s.ProbePath}
+		}
 		if b.Region != "" {
 			value["region"] = b.Region
 		}
@@ -245,6 +223,9 @@ func (s *serviceAdd) addAPI(x *addition, hosts []string) {
 	settings := object{"healthOf": "location", "services": members}
 	if s.HasRegionalBackends() {
 		settings["prefer"] = "region"
+	}
+	if s.HasSeveralServersInALocation() {
+		x.step("If a session must stay on one server, add `balance: hash` to the pool %s.", pool)
 	}
 	x.create("backend", pool, object{"type": "Pool", "pool": settings})
 	x.create("api", pool, object{"hosts": hosts, "path": "/", "backend": pool})

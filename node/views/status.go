@@ -54,6 +54,7 @@ func (vw *Views) Status(ctx context.Context) (api.Status, error) {
 		return out, nil
 	}
 	out.Serving, out.Zone, out.Generation = true, string(l.Service.Zones[0].Origin), l.Number
+	out.ProfileDefaults = l.Bundle.Inherited()
 	out.Plan = api.Plan{
 		Source: l.Source, Hash: l.Service.Hash, Serial: l.Serial, Applied: api.Instant(l.Applied), Rejected: l.Rejected, Durable: l.Durable,
 		Provision: vw.o.Cluster != nil && l.Provisional(),

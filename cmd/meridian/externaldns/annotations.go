@@ -44,8 +44,11 @@ func (r *record) annotations() map[string]string {
 	return out
 }
 
+// inheritedTTL stands for the default of the plan.
+const inheritedTTL = -1
+
 func defaultSettings() settings {
-	return settings{method: "Performance", ttl: 30, weight: 100, priority: 1000, protocol: "HTTP"}
+	return settings{method: "Performance", ttl: inheritedTTL, weight: 100, priority: 1000, protocol: "HTTP"}
 }
 
 // with returns a copy of s with the values of annotations.

@@ -8,6 +8,8 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+
+	"meridian/configs"
 )
 
 // object is a profile or an endpoint. It is a map, so that keys of later releases survive an edit.
@@ -39,6 +41,7 @@ type service struct {
 	settings *settings // nil keeps those in the plan
 	noGrowth bool      // endpoints may be changed or removed, but not added
 
+	inherited object // the keys that a new profile need not set
 	overrides overrides
 	online    []string // the targets that pass their health checks
 }
@@ -168,10 +171,9 @@ func (o owner) desired(current object, s service, found problems) object {
 	}
 	next := maps.Clone(current)
 	if next == nil {
-		next = object{"monitorConfig": object{
-			"intervalInSeconds": 10, "timeoutInSeconds": 5, "toleratedNumberOfFailures": 2,
-			"fastInterval": "500ms", "initial": "wait",
-		}}
+		check, _ := configs.Recommended(false, s.inherited)["monitorConfig"].(object)
+		check["initial"] = "wait" // Kubernetes can publish an address before it serves
+		next = object{"monitorConfig": check}
 	}
 	setEndpoints(next, all, s.apex)
 	if s.settings != nil && len(s.targets) > 0 {

@@ -132,13 +132,18 @@ func (p *Provider) forgetRemoved(s *snapshot, wanted map[string][]record) {
 // service interprets the records of a host name.
 func (p *Provider) service(s *snapshot, host string, records []record, annotations map[string]string, found problems) service {
 	out := service{host: host, apex: slices.Contains(s.zones, host), targets: mergeTargets(records)}
-	out.overrides = s.overrides[host]
+	out.overrides, out.inherited = s.overrides[host], s.inherited
 	out.targets = out.targets[:min(len(out.targets), routing.MaxEndpoints+1)] // enough for the nodes to reject it
 	var err error
 	out.settings, err = p.defaults.with(annotations)
 	if err != nil {
 		found[reasonAnnotation] = "the annotations are not applied because of webhook-meridian-" + err.Error()
-	} else if limit := p.options.MaxTTL; out.settings.ttl > limit {
+		return out
+	}
+	if out.settings.ttl == inheritedTTL {
+		out.settings.ttl = s.defaultTTL()
+	}
+	if limit := p.options.MaxTTL; out.settings.ttl > limit {
 		found[reasonTTL] = fmt.Sprintf("the TTL of %d is reduced to --max-ttl, which is %d", out.settings.ttl, limit)
 		out.settings.ttl = limit
 	}

@@ -20,6 +20,7 @@ type snapshot struct {
 	plan      string                  // its hash
 	zones     []string                // the main zone is the first
 	limitedTo []string                // the profiles of a team's token
+	inherited object                  // see configs.Bundle.Inherited
 	profiles  map[string]api.Resource // by host name
 	overrides map[string]overrides    // by host name
 	assigned  map[string]bool         // the names and wildcards in hostnames that lead to a profile
@@ -44,7 +45,7 @@ func (p *Provider) read(ctx context.Context) (*snapshot, error) {
 		return nil, err
 	}
 	s := &snapshot{
-		plan: status.Plan.Hash, limitedTo: status.LimitedTo,
+		plan: status.Plan.Hash, limitedTo: status.LimitedTo, inherited: status.ProfileDefaults,
 		profiles: map[string]api.Resource{}, assigned: map[string]bool{},
 	}
 	for _, r := range hostnames.Resources {
@@ -128,6 +129,14 @@ func (s *snapshot) serves(host string) bool {
 // targets returns the targets that this cluster has for a host name.
 func (s *snapshot) targets(host string) []string {
 	return targetsOf(s.endpoints(s.profiles[host].Value))
+}
+
+// defaultTTL returns the TTL of a host name that has none in Kubernetes.
+func (s *snapshot) defaultTTL() int {
+	if ttl, ok := s.inherited["ttl"].(float64); ok {
+		return int(ttl)
+	}
+	return configs.DefaultTTL(false)
 }
 
 // hosts returns the host names for which this cluster has targets.

@@ -6,6 +6,9 @@
 {{- end }}
 
 {{- define "meridian.nodeFile.common" -}}
+{{- if gt (int .Values.edition) 1 }}
+edition: {{ .Values.edition }}
+{{- end }}
 node:
   name: {{ include "meridian.locationID" . }}-${POD_NAME}
   location: {{ quote .Values.location }}

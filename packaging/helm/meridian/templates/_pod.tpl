@@ -19,7 +19,8 @@ spec:
   automountServiceAccountToken: {{ or $isGateway (and $v.gateway.enabled (eq $v.gateway.scaledBy "meridian")) }}
   enableServiceLinks: false
   {{- /* A node drains for at most five minutes. Then it completes requests and forwarded relays. */}}
-  {{- $drain := add $v.plan.maxTTL ($own.lateRequestTimeout | default 0) }}
+  {{- $late := ternary 60 0 (and $isGateway (gt (int $v.edition) 1)) }}
+  {{- $drain := add $v.plan.maxTTL ($own.lateRequestTimeout | default $late) }}
   terminationGracePeriodSeconds: {{ add $v.loadBalancerDelay (min $drain 300) 60 }}
   securityContext: {{- toYaml $v.podSecurityContext | nindent 4 }}
   {{- with $v.image.pullSecrets }}
