@@ -221,7 +221,7 @@ func TestPreviewEdition(t *testing.T) {
 }
 
 func TestPreviewNodeEdition(t *testing.T) {
-	const head = "node: {name: a, location: eastus}\nservice: s.yaml\ngateway:\n  listen: [{address: ':80'}]\n"
+	const head = "node: {name: a, location: eastus}\nservice: s.yaml\ngateway:\n  listen: [{address: '192.0.2.1:80'}]\n"
 	for rest, want := range map[string]int{
 		"": 5, "edition: 2": 0, "  lateRequestTimeout: 0s\nprobe: {limitFastProbes: false}\nadmin: {socketCaller: uid}": 2,
 	} {

@@ -47,8 +47,8 @@ func TestAddToFilesOfInit(t *testing.T) {
 				}
 			}
 			mustSucceed(t, service+" --into teams/pay.yaml --hostname pay.contoso.com")
-			if got := fileTexts("teams/pay.yaml"); !strings.Contains(got, "steering: apply") {
-				t.Errorf("got\n%s\nwant steering: apply", got)
+			if got := effectiveSettings(t, "pay"); !strings.HasPrefix(got, "apply") {
+				t.Errorf("got %s, want steering: apply", got)
 			}
 			mustSucceed(t, location)
 			mustSucceed(t, "check japaneast-1.yaml")
@@ -62,16 +62,6 @@ func TestAddToFilesOfInit(t *testing.T) {
 				}
 			}
 		})
-	}
-}
-
-func TestServiceAddGivesApplicationsALongerTimeout(t *testing.T) {
-	t.Chdir(t.TempDir())
-	mustSucceed(t, "init --zone gtm.contoso.com --node eastus=192.0.2.1 --backend eastus=http://10.0.0.1 --tls none")
-	mustSucceed(t, "service add pay --file service.yaml --target eastus=192.0.2.9")
-	gateways, service, _ := strings.Cut(fileTexts("service.yaml"), "name: pay")
-	if !strings.Contains(gateways, "timeoutInSeconds: 3") || !strings.Contains(service, "timeoutInSeconds: 5") {
-		t.Errorf("got\n%s\nand\n%s\nwant a timeout of 3 s for gateways, and of 5 s for the service", gateways, service)
 	}
 }
 

@@ -25,7 +25,7 @@ func TestInitFlags(t *testing.T) {
 		{
 			"locations", append(two, "--target", "West US 2=203.0.113.20", "--target", "West Europe=198.51.100.20", "--protocol", "https", "--path", "/a?b=c:d"),
 			[]string{"gossip.key", "secrets.key", "service.yaml", "westeurope-1.yaml", "westus2-1.yaml"},
-			[]string{`addresses: ["198.51.100.20"], port: 443, tls: true`, `path: "/a?b=c:d"`, `bind: "10.0.0.4:7946"`, `advertise: "198.51.100.7:7946"`, "primaryNode: westus2-1", "\n  learn: apply "},
+			[]string{`addresses: ["198.51.100.20"], port: 443, tls: true`, `path: "/a?b=c:d"`, `bind: "10.0.0.4:7946"`, `advertise: "198.51.100.7:7946"`, "primaryNode: westus2-1", "\nedition: 2 "},
 		},
 		{
 			"host names", append(two, "--target", "West US 2=shop.example.net", "--plan-source", "API", "--port", "8443", "--protocol", "TCP"),
@@ -56,7 +56,7 @@ func TestInitFlags(t *testing.T) {
 			"DNS only with a public dashboard", append(two, "--target", "West US 2=203.0.113.20", "--dashboard", "https"),
 			[]string{"ca.crt", "generated.crt", "generated.key", "gossip.key", "secrets.key", "service.yaml", "westeurope-1.yaml", "westus2-1.yaml"},
 			[]string{
-				`listen: "10.0.0.4:8053"`, "tls: {certificate: generated.crt, key: generated.key}", "limitFastProbes: true",
+				`listen: "10.0.0.4:8053"`, "tls: {certificate: generated.crt, key: generated.key}", "edition: 2  # selects the defaults\n\nnode:",
 			},
 		},
 		{
@@ -72,7 +72,7 @@ func TestInitFlags(t *testing.T) {
 			"gateways without TLS, beside their backends",
 			[]string{"--zone", "gtm.example.com", "--node", "us-east-1=203.0.113.10", "--backend", "us-east-1=http://localhost:3000", "--tls", "none", "--node", "us-east-1=203.0.113.11"},
 			[]string{"gossip.key", "secrets.key", "service.yaml", "useast1-1.yaml", "useast1-2.yaml"},
-			[]string{"\"203.0.113.10:80\"\n  lateRequestTimeout: 1m", `allow: ["127.0.0.1", "::1"]`, "sku: {capacity: 2}"},
+			[]string{"\"203.0.113.10:80\"\n", `allow: ["127.0.0.1", "::1"]`, "sku: {capacity: 2}"},
 		},
 		{
 			"local trial without gateways",
@@ -297,7 +297,7 @@ func TestInitRefusals(t *testing.T) {
 		{append(good, "--protocol", "ICMP"), `--protocol: "ICMP" must be one of HTTP, HTTPS, TCP`},
 		{append(good, "--protocol", "TCP"), `--port: a port is required`},
 		{append(good, "--plan-source", "api"), "--plan-source api needs at least two nodes"},
-		{append(good, "--zone", "gtm..com"), `service.yaml:4:7: zone: `},
+		{append(good, "--zone", "gtm..com"), `service.yaml:5:7: zone: `},
 		{append(good, "--backend", "West US 2=10.0.1.5"), "--target and --backend cannot be combined"},
 		{append(good, "--tls", "private-ca"), "no effect in a DNS-only setup"},
 		{append(good, "--local"), "each node needs one loopback address"},

@@ -166,7 +166,7 @@ func (s *setup) stateDefaults(own object) {
 	}
 	addMissingKeys(profile, configs.Recommended(true, inherited))
 	if s.Source.MaxTeamTTL == 0 {
-		own["safety"] = object{"maxTeamTTL": configs.DefaultMaxTeamTTL()}
+		own["safety"] = object{"maxTeamTTL": float64(configs.DefaultMaxTeamTTL())} // edits hold JSON values
 	}
 }
 

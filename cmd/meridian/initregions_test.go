@@ -47,18 +47,19 @@ func TestInitTiedToRegion(t *testing.T) {
 		{twoClusters + byPriority, []string{single, noWitness}, []string{"--witness"}},
 		{twoBackends + byPriority + " --witness=Lab=192.0.2.3", []string{single, "most of the 3"}, []string{noWitness}},
 		{twoTargets + byPriority + " --node=eastus=192.0.2.3", []string{single, "most of the 3"}, []string{noWitness}},
-		{twoBackends + byPriority + " --tied-to-region=no", []string{"steering: apply"}, []string{single, noWitness}},
+		{twoBackends + byPriority + " --tied-to-region=no", []string{"edition: 2"}, []string{"steering:", single, noWitness}},
 		{
 			twoNodes + byPriority + " --backend=westeurope=http://10.0.2.5 --tls=none",
 			[]string{single, "endpoints:\n      - {name: westeurope,", "starting with westeurope", "without backends"},
 			[]string{"{name: westus2, location"},
 		},
-		{twoBackends, []string{"steering: apply"}, []string{"singleActive", "explorationPercent: 0"}},
+		{twoBackends, []string{"edition: 2"}, []string{"steering:", "singleActive", "explorationPercent: 0"}},
 		{
 			twoBackends + " --tied-to-region=yes",
 			[]string{"steering: observe", "explorationPercent: 0", "--routing-method Priority"},
-			[]string{"singleActive", "exploration sends"},
+			[]string{"\n    singleActive", "exploration sends", "balance"},
 		},
+		{twoBackends + " --tied-to-region=yes --backend=westus2=http://10.0.1.6", []string{"balance: hash"}, nil},
 	} {
 		dir, out := initWith(t, tt.flags)
 		_, files := contents(t, dir)

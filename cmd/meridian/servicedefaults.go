@@ -21,7 +21,7 @@ func (x *addition) followGatewayProfile(profile object, hasTargets bool) {
 			check[key] = first.MonitorConfig[key]
 		}
 	}
-	if hasCheck && len(x.plan.APIs) > 0 {
+	if hasCheck && timing["timeoutInSeconds"] != nil && len(x.plan.APIs) > 0 {
 		allowForApplication(check, first.MonitorConfig)
 	}
 }

@@ -84,8 +84,7 @@ func downgraded() fault {
 		oneNode: true, protected: true,
 		inject: func(t *testing.T, c *cluster, r *region) func() {
 			// The earlier release does not know these keys.
-			removeKeys(t, c.dirOf(r.nodes[0]),
-				"lateRequestTimeout", "socketCaller", "auditView", "auditCopiesMiB", "limitFastProbes")
+			removeKeys(t, c.dirOf(r.nodes[0]), "edition", "lateRequestTimeout")
 			restart(t, c, r.nodes[0], hosttest.Release(t, root, earlierRelease))
 			return func() {
 				restart(t, c, r.nodes[0], "")

@@ -70,7 +70,7 @@ type replayTrial struct {
 func checkReplay(t *testing.T) {
 	tr := &replayTrial{cluster: startCluster(t, setup{nodes: []int{1, 1, 1}})}
 	us, eu, ap := tr.nodes[0], tr.nodes[1], tr.nodes[2]
-	tr.replaceInPlan(t, "\nprofiles:\n", replayProfiles, "learn: apply", "learnInterval: 1s\n  explorationPercent: 20\n  learn: apply")
+	tr.replaceInPlan(t, "\nprofiles:\n", "\ngeo: {learnInterval: 1s, explorationPercent: 20}\n"+replayProfiles)
 	tr.await(t, "the new profiles", "standby", us, ap.address, tr.nodes...)
 	ctx, stop := context.WithCancel(t.Context())
 	var asking sync.WaitGroup

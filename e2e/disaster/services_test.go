@@ -40,9 +40,9 @@ func (c *cluster) addServices(t *testing.T, dir string) {
 		}
 		check := ""
 		if c.dnsOnly {
-			check = fmt.Sprintf(", monitorConfig: {port: %d, intervalInSeconds: 10, timeoutInSeconds: 5, toleratedNumberOfFailures: 2, fastInterval: 500ms}", port)
+			check = fmt.Sprintf(", monitorConfig: {port: %d}", port)
 		}
-		insert("profiles", "{name: %s, %s, endpoints: [%s]%s}", name, ttlPattern().FindString(document), strings.Join(endpoints, ", "), check)
+		insert("profiles", "{name: %s, endpoints: [%s]%s}", name, strings.Join(endpoints, ", "), check)
 		insert("backends", "{name: %s, type: Pool, pool: {prefer: region, healthOf: location, services: [%s]}}", name, strings.Join(members, ", "))
 		insert("apis", "{name: %s, hosts: [%s], backend: %[1]s}", name, other.host)
 	}

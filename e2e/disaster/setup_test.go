@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"meridian/configs"
 	"meridian/internal/testing/hosttest"
 )
 
@@ -113,10 +114,25 @@ func (c *cluster) declareCapacity(t *testing.T, dir string) {
 	hosttest.Write(t, dir, "service.yaml", document)
 }
 
-func ttlPattern() *regexp.Regexp { return regexp.MustCompile(`\bttl: \d+`) }
+// setTTL sets the TTL of all profiles, in seconds.
+func setTTL(t *testing.T, dir string, ttl int) {
+	const section = "\nprofileDefaults:\n"
+	document := regexp.MustCompile(`(?m)^  ttl: .*\n`).ReplaceAllString(hosttest.Read(t, dir+"/service.yaml"), "")
+	if !strings.Contains(document, section) {
+		document = replace(t, document, "\nprofiles:\n", section+"\nprofiles:\n")
+	}
+	hosttest.Write(t, dir, "service.yaml", replace(t, document, section, fmt.Sprintf("%s  ttl: %d\n", section, ttl)))
+}
 
-// shortenStops removes lateRequestTimeout from the node files, so that a stopping node waits only for the TTL.
-func shortenStops(t *testing.T, dir string) { removeKeys(t, dir, "lateRequestTimeout") }
+// shortenStops turns lateRequestTimeout off in the node files, so that a stopping node waits only for the TTL.
+func shortenStops(t *testing.T, dir string) {
+	removeKeys(t, dir, "lateRequestTimeout")
+	files, _ := filepath.Glob(dir + "/*.yaml") // the pattern is valid
+	for _, file := range files {
+		text := strings.Replace(hosttest.Read(t, file), "\ngateway:\n", "\ngateway:\n  lateRequestTimeout: 0s\n", 1)
+		hosttest.Write(t, dir, filepath.Base(file), text)
+	}
+}
 
 // removeKeys removes the lines that set the keys from the YAML files in dir.
 func removeKeys(t *testing.T, dir string, keys ...string) {
@@ -124,7 +140,6 @@ func removeKeys(t *testing.T, dir string, keys ...string) {
 	files, _ := filepath.Glob(dir + "/*.yaml") // the pattern is valid
 	for _, file := range files {
 		text := lines.ReplaceAllString(hosttest.Read(t, file), "")
-		text = strings.Replace(text, "\nprobe:\n\n", "\n", 1) // an empty section is invalid
 		hosttest.Write(t, dir, filepath.Base(file), text)
 	}
 }
@@ -132,15 +147,17 @@ func removeKeys(t *testing.T, dir string, keys ...string) {
 // prepareTTL returns the TTL of a service document, after shortening it for -short. Setups with
 // a capacity keep it, because a short outage has too few failed requests to estimate them within 10 %.
 func (s setup) prepareTTL(t *testing.T, dir string) time.Duration {
-	pattern, document := ttlPattern(), hosttest.Read(t, dir+"/service.yaml")
 	if testing.Short() && s.capacity == nil {
-		document = pattern.ReplaceAllString(document, "ttl: 5")
-		hosttest.Write(t, dir, "service.yaml", document)
+		setTTL(t, dir, 5)
 		shortenStops(t, dir)
 	}
-	ttl, err := time.ParseDuration(strings.TrimPrefix(pattern.FindString(document), "ttl: ") + "s")
+	bundle, err := configs.LoadBundle(dir + "/service.yaml")
 	if err != nil {
-		t.Fatalf("reading the TTL that init wrote: %v", err)
+		t.Fatal(err)
 	}
-	return ttl
+	service, err := bundle.Compile(configs.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return time.Duration(service.Plan.Profiles[0].TTL) * time.Second
 }

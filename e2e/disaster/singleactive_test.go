@@ -249,7 +249,8 @@ func witnessRegion() *region {
 
 // prepareSingleActive shortens the TTL, for which a stopping node waits, and writes the witness's files.
 func (c *cluster) prepareSingleActive(t *testing.T, dir string) {
-	document := ttlPattern().ReplaceAllString(hosttest.Read(t, dir+"/service.yaml"), "ttl: 3")
+	setTTL(t, dir, 3)
+	document := hosttest.Read(t, dir+"/service.yaml")
 	if !strings.Contains(document, "singleActive: true") {
 		document = strings.Replace(document, "Method: Priority\n", "Method: Priority\n    singleActive: true\n", 1)
 	}

@@ -72,7 +72,7 @@ func startSites(t *testing.T) (us, eu *site) {
 	run(t, os.Getenv(binaryEnv), args...)
 	// Exploration would send some answers to the other location.
 	document := filepath.Join(dir, "service.yaml")
-	check(t, writeFile(document, strings.Replace(readFile(t, document), "\ngeo:\n", "\ngeo:\n  explorationPercent: 0\n", 1)))
+	check(t, writeFile(document, readFile(t, document)+"geo: {explorationPercent: 0}\n"))
 	us.startNode(t)
 	eu.startNode(t)
 	eventually(t, func() error { return us.checkAnswer("www", us, us.address(ingressMachine)) })
