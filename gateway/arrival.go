@@ -60,27 +60,29 @@ func (x *exchange) identify() bool {
 }
 
 // assignIDs gives the request a trace ID and a request ID. It keeps those that the
-// request already has if they are valid.
+// request already has if they are valid. A transparent gateway starts no trace.
 func (x *exchange) assignIDs() {
 	var h http.Header
 	if x.present.IDs {
 		h = x.r.Header
 	}
-	trace := headers.SanitizeTrace(h)
-	if trace == "" {
+	if x.transparent {
+		x.traceID = headers.TraceID(h.Get(headers.TraceParent))
+	} else if x.traceID = headers.SanitizeTrace(h); x.traceID == "" {
 		x.traceParent = headers.NewTraceParent()
-		trace = x.traceParent[3:35]
-	}
-	x.traceID = trace
-	if x.arrival.ID != "" {
-		return // the relaying peer assigned it
+		x.traceID = x.traceParent[3:35]
 	}
 	given := h[headers.RequestID]
+	valid := len(given) == 1 && headers.ValidRequestID(given[0])
+	if !valid && (len(given) == 1 || x.transparent) {
+		x.foreignID = h.Get(headers.RequestID)
+	}
 	switch {
-	case len(given) == 1 && headers.ValidRequestID(given[0]):
+	case x.arrival.ID != "": // the relaying peer assigned it
+	case valid:
 		x.arrival.ID = given[0]
 	case x.traceParent != "":
-		x.arrival.ID = trace
+		x.arrival.ID = x.traceID
 	default:
 		x.arrival.ID = headers.NewTraceParent()[3:35]
 	}

@@ -30,7 +30,7 @@ func (x *exchange) skipReason() (reason sampling.Reason, skip bool) {
 // proxied reports whether a request comes from a trusted proxy or through the PROXY
 // protocol, or has a header that proxies add.
 func (x *exchange) proxied() bool {
-	marked := x.present.Via || x.present.Forwarding || x.in.Header["Cdn-Loop"] != nil
+	marked := x.present.Via || x.present.Forwarding
 	return marked || x.conn.Trusted || x.conn.BehindBalancer()
 }
 

@@ -47,10 +47,30 @@ func (x *exchange) prepareOutgoing(scheme, host string) {
 	}
 	x.r.URL.Scheme, x.r.URL.Host = scheme, host
 	x.setForwardedHeaders(h)
-	x.g.via.Add(h, x.in.ProtoMajor, x.in.ProtoMinor)
-	x.setHeader(h, slotRequestID, headers.RequestID, x.arrival.ID)
+	if x.transparent {
+		keepFraming(x.r)
+		if !x.arrival.Relayed { // every loop includes a gateway that receives the request as a client's
+			x.g.via.AddCDNLoop(h)
+		}
+	} else {
+		x.g.via.Add(h, x.in.ProtoMajor, x.in.ProtoMinor)
+	}
+	if x.foreignID == "" {
+		x.setHeader(h, slotRequestID, headers.RequestID, x.arrival.ID)
+	}
 	if x.traceParent != "" {
 		x.setHeader(h, slotTraceParent, headers.TraceParent, x.traceParent)
+	}
+}
+
+// keepFraming makes an HTTP/1.1 transport send what it would otherwise drop: the trailers of an HTTP/2
+// request with a length, and the Content-Length and Expect headers of an empty request, which may be signed.
+func keepFraming(r *http.Request) {
+	switch {
+	case len(r.Trailer) > 0:
+		r.TransferEncoding = []string{"chunked"}
+	case r.Body == http.NoBody && (r.Header["Content-Length"] != nil || r.Header["Expect"] != nil):
+		r.TransferEncoding = []string{"identity"}
 	}
 }
 

@@ -63,7 +63,7 @@ func (x *exchange) setRelayHeaders(counted []string) {
 	if record.HasConnectionAuth(x.r.Header) {
 		name = headerRelayLogin
 	}
-	value := encodeRelayHeader(a) + connParams(x.conn)
+	value := encodeRelayHeader(a) + peerlink.RestoreParams(x.r) + connParams(x.conn)
 	if len(counted) > 0 {
 		value += paramCounted + strings.Join(counted, ".")
 	}
@@ -198,7 +198,8 @@ func (x *exchange) acceptRelayed() bool {
 		x.g.log.Warn("relayed request unreadable", "peer", x.peer(), "error", err)
 		return x.refuse(ReasonBadRelay)
 	}
-	a.Relayed, a.Host = true, x.arrival.Host
+	peerlink.Restore(x.r, values[0])
+	a.Relayed, a.Host = true, headers.HostOf(x.r.Host)
 	if peer := x.peer(); peer != "" {
 		a.From = peer
 	}

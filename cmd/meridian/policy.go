@@ -108,7 +108,7 @@ func (t *policyTest) options(args []string) (o policy.TestOptions, err error) {
 			return o, fmt.Errorf("invalid protocol %q: must be http, https, ws or wss", p)
 		}
 	}
-	policy.Arrive(o.Request, o.Client, policy.TestID)
+	policy.Arrive(o.Request, o.Client, policy.TestID, false)
 	o.Region, o.Template, o.Answers, o.Protocols = t.region, t.template, t.backendResponses, t.protocols
 	o.Variables, o.Matched, o.Unmatched = t.variables, t.matched, t.unmatched
 	o.Options.NamedValues = map[string]string{}

@@ -70,7 +70,7 @@ func (b *Backends) newEndpoint(cfg Backend, roots rootPools, before, next shared
 		config: &cfg, originKey: identity, circuitKey: circuitKey,
 		owner: b, pins: &b.pins, closeAfter: cfg.CloseAfter,
 		name: cfg.Name, region: cfg.Region, version: cfg.HTTPVersion, authHeader: cfg.Credentials.Header,
-		authQuery: cfg.Credentials.Query, counts: n,
+		authQuery: cfg.Credentials.Query, counts: n, keepsHost: cfg.HostHeader.KeepsClients(cfg.URL),
 		probes:   reuseOrCreate(name, before.probes, next.probes, func() *probeState { return &probeState{} }),
 		location: reuseOrCreate(cfg.Region, before.locations, next.locations, func() *location { return &location{} }),
 		origin:   reuseOrCreate(identity, before.origins, next.origins, func() *origin { return b.newOrigin(dial, cfg, n) }),

@@ -16,6 +16,7 @@ type endpoint struct {
 	region      string
 	version     string
 	host        string // default value of the Host header
+	keepsHost   bool   // Call.ClientHost replaces host
 	scheme      string
 	path        string // without a trailing slash
 	escapedPath string // path in its escaped form

@@ -24,6 +24,8 @@ type Explanation struct {
 	URL     string              // URL of the request at the chosen backend
 	Retry   time.Duration       // if no backend is chosen, the shortest time until one may be available
 	Refused string              // why no request can be sent regardless of circuit breakers; empty if one can
+
+	KeepsHost bool // the chosen backend would receive Call.ClientHost if the request has no Host
 }
 
 // MemberExplanation describes why one backend would or would not be chosen.
@@ -140,6 +142,7 @@ func (t *Target) describeChoice(out *Explanation, s selector, i int, now time.Ti
 	}
 	out.Chosen, out.URL = e.name, e.url
 	if t.kind == Requests {
+		_, out.KeepsHost = e.hostHeader("", e.host)
 		f := new(outboundRequest)
 		f.prepare(&http.Request{URL: &url.URL{}, Header: http.Header{}}, e, &Call{})
 		f.url.RawQuery = "" // the query may contain credentials

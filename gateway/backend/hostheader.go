@@ -23,3 +23,28 @@ func (h HostHeader) KeepsClients(u *url.URL) bool {
 	}
 	return h != HostOfURL
 }
+
+// hostHeader returns the Host header for e, given that of the request and that of the client.
+// Both may be empty. kept reports whether the result is the client's.
+func (e *endpoint) hostHeader(requested, client string) (host string, kept bool) {
+	switch credential := e.authHeader.Get("Host"); {
+	case credential != "":
+		return credential, false
+	case e.origin.config.absoluteForm(): // the proxy connects to this host
+	case requested != "":
+		return requested, false
+	case e.keepsHost && client != "":
+		return client, true
+	}
+	return e.host, false
+}
+
+// AtWithHost is like At, but h selects the Host header. HostByScheme leaves the choice to the
+// configured backend that matches u, if there is one.
+func (s *Set) AtWithHost(u *url.URL, h HostHeader) *Target {
+	t := s.At(u)
+	if e := t.single; e != nil && (e.config == nil || h != HostByScheme) {
+		e.keepsHost = h.KeepsClients(u) // At does not share the endpoint
+	}
+	return t
+}

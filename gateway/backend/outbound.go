@@ -31,12 +31,7 @@ func (out *outboundRequest) prepare(r *http.Request, e *endpoint, c *Call) {
 	}
 	e.joinURL(&out.url, u)
 	out.req.URL, out.req.RequestURI = &out.url, ""
-	if out.req.Host == "" || e.origin.config.absoluteForm() {
-		out.req.Host = e.host
-	}
-	if h := e.authHeader.Get("Host"); h != "" {
-		out.req.Host = h
-	}
+	out.req.Host, c.KeptHost = e.hostHeader(out.req.Host, c.ClientHost)
 	_, agent := r.Header["User-Agent"]
 	upgrade := len(r.Header["Upgrade"]) > 0
 	if len(e.authHeader) == 0 && agent && !upgrade {

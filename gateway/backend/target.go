@@ -25,10 +25,15 @@ type Call struct {
 	HTTPVersion  string        // "1", "2" or "2or1"; defaults to the backend's setting
 	AlreadyTried []string      // backends that earlier calls tried for the same request, which a pool avoids if possible
 
-	// Path, if Rewrite is set, replaces the path of the request's URL, and the backend's host
-	// replaces its Host. This saves the caller from copying the request.
+	// Path, if Rewrite is set, replaces the path of the request's URL, and the request's Host
+	// is ignored. This saves the caller from copying the request.
 	Rewrite       bool
 	Path, RawPath string
+
+	// ClientHost is the Host header that the client sent. Backends that keep it receive it,
+	// unless the request or their credentials set another one.
+	ClientHost string
+	KeptHost   bool // set by Do: the last attempt used ClientHost
 
 	// Memory is charged for the copy of a body that a retry needs. If it is nil, there is no
 	// limit.
@@ -75,8 +80,8 @@ type Target struct {
 }
 
 // Do sends r and returns the response with a streaming Body. The path of r.URL is
-// relative to the target's URL. r.Host is sent unchanged, or defaults to the backend's
-// host if it is empty. Do does not modify r, and records what it did in c.
+// relative to the target's URL. r.Host is sent unchanged, and if it is empty, the backend's
+// HostHeader applies. Do does not modify r, and records what it did in c.
 //
 // An error is an *OpenError, *AttemptError, *LocalError or *BodyError, record.ErrRelayed,
 // or the error of r's context.

@@ -16,14 +16,14 @@ type Present struct {
 	Forwarding bool // headers in which proxies describe the client
 	HopByHop   bool // headers that StripHopByHop removes
 	IDs        bool // a request ID or trace context
-	Via        bool
+	Via        bool // Via or CDN-Loop
 }
 
 // Scan returns the kinds of header in h.
 func Scan(h http.Header) (p Present) {
 	for name := range h {
 		switch {
-		case name == "Via":
+		case name == "Via", name == cdnLoop:
 			p.Via = true
 		case name == RequestID, name == TraceParent, name == headerTraceState:
 			p.IDs = true

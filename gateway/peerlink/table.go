@@ -82,8 +82,9 @@ func (s *Table) Relay(node string, r *http.Request, duplex bool) (res *http.Resp
 	}}
 	out := r.WithContext(httptrace.WithClientTrace(r.Context(), trace))
 	if r.Body != nil {
-		out.Body = io.NopCloser(r.Body) // keep the body open for the next node
+		out.Body = io.NopCloser(r.Body) // keep the body open for the next node, and prevent resends
 	}
+	preserve(out, r.Body == nil || r.Body == http.NoBody)
 	res, err = t.RoundTrip(out)
 	if conn != nil {
 		conn.sending.CompareAndSwap(&r.Body, nil) // another request may already be using the connection

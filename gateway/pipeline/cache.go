@@ -52,7 +52,7 @@ func (h *host) Detach(y *policy.Exchange, f policy.Forward) cache.Send {
 	detached := &host{x: h.x}
 	detached.x.in, detached.x.rec = request, holder
 	z := &policy.Exchange{Target: y.Target, BackendCertificate: y.BackendCertificate}
-	z.Request = &expr.Request{HTTP: request}
+	z.Request = &expr.Request{HTTP: request, Original: new(*y.Request.Original)}
 	return func(ctx context.Context, header http.Header) (*http.Response, error) {
 		request.Header = header.Clone()
 		return detached.forward(record.With(ctx, holder), z, f)

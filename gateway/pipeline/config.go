@@ -20,6 +20,11 @@ type Config struct {
 	Program    *policy.Program // optional policies of the scope above all APIs; its on-error runs for requests that match no API
 	Default    string          // optional backend for requests that match no API; it receives the client's Host
 
+	// Transparent forwards paths with control characters or dot segments if those cannot affect routing.
+	Transparent bool
+	// LeadsToGateways reports whether a host name resolves to the service's own gateways. It may be nil.
+	LeadsToGateways func(host string) bool
+
 	// These decide which pools the health of this gateway depends on.
 	Listened []string  // backends and pools of the TCP and UDP listeners in this location
 	Others   []Site    // all other locations of the service
@@ -117,6 +122,15 @@ func (c *Config) check() error {
 		}
 	}
 	return nil
+}
+
+// HostHeaderFor returns the setting that applies to u. By default, a URL that leads to the gateways keeps its
+// own host, because the client's would select the same API again.
+func (c *Config) HostHeaderFor(u *url.URL, h backend.HostHeader) backend.HostHeader {
+	if h == backend.HostByScheme && c.LeadsToGateways != nil && c.LeadsToGateways(u.Hostname()) {
+		return backend.HostOfURL
+	}
+	return h
 }
 
 // backends returns the names of backends and pools, in lower case.

@@ -55,6 +55,9 @@ func (x *exchange) serve() (*http.Response, error) {
 // if they do nothing but forward.
 func (x *exchange) run() (*http.Response, error) {
 	if program := x.program(); !program.Plain() {
+		if x.unsafePath != nil && program.ReadsPath() {
+			return nil, x.p.refused(x.in, x.unsafePath)
+		}
 		if x.relayLargeBody() {
 			return nil, record.ErrRelayed
 		}
@@ -64,7 +67,7 @@ func (x *exchange) run() (*http.Response, error) {
 		return nil, x.p.refused(x.in, refuseTargetless())
 	}
 	call := x.p.calls.Get()
-	call.Rewrite = true
+	call.Rewrite, call.ClientHost = true, x.in.Host
 	call.Path, call.RawPath = x.restOfPath()
 	resp, err := x.ask(x.api.target, call)
 	*call = backend.Call{}

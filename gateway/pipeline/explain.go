@@ -175,6 +175,9 @@ func (e *explaining) send(t *backend.Target, r *http.Request) error {
 		Method: r.Method, Host: r.Host, Path: r.URL.Path, rawPath: r.URL.RawPath,
 		Query: e.g.maskKeys(r.URL.RawQuery), Explanation: t.ExplainRequest(r, e.arrival.Client, e.now),
 	}
+	if f.Host == "" && f.KeepsHost {
+		f.Host = e.in.Host
+	}
 	if rec := record.Of(r.Context()); len(e.out.Forwards) == 0 && (f.URL == "" || t.OffersRelay(rec, e.now)) {
 		e.out.Failover = e.demand().canServe(rec.Restriction, t)
 		e.out.FailoverOptional = f.URL != "" && t.UsableFor(rec.Restriction, e.now)
@@ -197,6 +200,9 @@ func (e *explaining) send(t *backend.Target, r *http.Request) error {
 
 // run applies the policies to the request.
 func (e *explaining) run() Explanation {
+	if e.unsafePath != nil && e.program().ReadsPath() {
+		return explainRefusal(e.out, e.unsafePath)
+	}
 	y := e.watched()
 	switch err := e.program().Run(e.in.Context(), y, e); {
 	case err != nil:

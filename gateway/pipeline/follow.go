@@ -78,7 +78,7 @@ func (x *exchange) begin(a Arrival) *policy.Exchange {
 // beginWithSharedHeaders is like begin, but does not copy the request headers.
 func (x *exchange) beginWithSharedHeaders(a Arrival) *policy.Exchange {
 	out := x.outgoing()
-	out.Host = ""      // the backend's, unless a policy sets one
+	out.Host = ""      // chosen for each backend, unless a policy sets one
 	state := &struct { // one allocation
 		exchange policy.Exchange
 		request  expr.Request
@@ -162,6 +162,7 @@ func (h *host) forward(ctx context.Context, y *policy.Exchange, f policy.Forward
 		r = r.WithContext(ctx)
 	}
 	call := backend.Call{Timeout: f.Timeout, HTTPVersion: f.HTTPVersion, Retry: true, AlreadyTried: h.asked, IsRetry: h.again, ClientCertificate: y.BackendCertificate, Memory: h.x.p.o.Memory, Failover: h}
+	call.ClientHost = y.Request.Original.Host
 	h.target, h.again = target, false
 	resp, err := target.Do(r, &call)
 	h.x.note(&call, err)
@@ -172,7 +173,7 @@ func (h *host) forward(ctx context.Context, y *policy.Exchange, f policy.Forward
 	if err != nil || !f.FollowRedirects {
 		return resp, err
 	}
-	return h.x.redirected(ctx, r, resp, f, y.BackendCertificate)
+	return h.x.redirected(ctx, r, resp, &call)
 }
 
 // targetOf returns the target that the policies have set. They may have built
@@ -181,7 +182,9 @@ func (h *host) forward(ctx context.Context, y *policy.Exchange, f policy.Forward
 func (x *exchange) targetOf(y *policy.Exchange) (*backend.Target, error) {
 	t := y.Target
 	switch {
-	case pathOf(y.Request.HTTP.URL).dotted(), t.URL != nil && pathOf(t.URL).dotted():
+	case x.unsafePath != nil && y.Request.HTTP.URL.Path != x.path.plain(x.rest): // only the original was checked
+		return nil, x.unsafePath
+	case x.unsafePath == nil && pathOf(y.Request.HTTP.URL).dotted(), t.URL != nil && pathOf(t.URL).dotted():
 		return nil, refuseDots()
 	case t.Backend != "":
 		found, ok := x.g.set.Find(t.Backend)
@@ -193,7 +196,7 @@ func (x *exchange) targetOf(y *policy.Exchange) (*backend.Target, error) {
 		}
 		return found, nil
 	case t.URL != nil:
-		return x.g.set.At(t.URL), nil
+		return x.g.targetAt(x.api, t.URL), nil
 	case x.api.target == nil:
 		return nil, refuseTargetless()
 	}

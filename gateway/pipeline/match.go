@@ -18,6 +18,10 @@ type match struct {
 	over string // the protocol of the request, if the API does not accept it
 	search
 
+	// unsafePath is set if the path has control characters or dot segments. It is the response if a policy
+	// reads or rewrites the path.
+	unsafePath *refusal
+
 	consumer consumer // set by authorize
 }
 
@@ -99,12 +103,15 @@ func (g *generation) claim(m *match, r *http.Request) (claimed bool, no *refusal
 	}
 	loosest := p.loosest()
 	switch {
-	case strings.ContainsFunc(p.plain(0), func(c rune) bool { return c < ' ' || c == 0x7f }): // a backend may end the path there, or a line of its log
-		return false, refusePath("The path has a control character")
+	case strings.ContainsFunc(p.plain(0), isControl): // a backend may end the path there, or a line of its log
+		m.unsafePath = refusePath("The path has a control character")
 	case dots(loosest):
-		return false, refuseDots()
+		m.unsafePath = refuseDots()
 	}
 	claimed = g.find(m, r)
+	if m.unsafePath != nil && !(g.config.Transparent && g.table.settles(m, hostOf(r.Host))) {
+		return false, m.unsafePath
+	}
 	if (claimed || m.api == nil) && loosest != p.text && g.other(m, r, path{text: loosest}) {
 		return false, refusePath("The path is ambiguous and could match another API or operation")
 	}

@@ -122,6 +122,12 @@ func (p *Pipeline) HasAPI(name string) bool {
 	return g != nil && g.apiNames[name]
 }
 
+// Transparent returns Config.Transparent of the live generation.
+func (p *Pipeline) Transparent() bool {
+	g := p.live.Load()
+	return g != nil && g.config.Transparent
+}
+
 // SetOverrides replaces all operator overrides. The map is keyed by backend name, and
 // backends that are not in it have no override.
 func (p *Pipeline) SetOverrides(overrides map[string]backend.Override) {
@@ -285,7 +291,7 @@ func newGeneration(c Config, t *table, set *backend.Set, services policy.Service
 		if a.config.Backend != "" {
 			a.target, _ = set.Find(a.config.Backend)
 		} else if a.config.URL != nil {
-			a.target = set.At(a.config.URL)
+			a.target = g.targetAt(a, a.config.URL)
 		}
 		if a.serviceURL == nil {
 			a.serviceURL = g.locate(a.config.Backend)
@@ -296,6 +302,11 @@ func newGeneration(c Config, t *table, set *backend.Set, services policy.Service
 	}
 	g.health, g.byService, g.exclusive = c.healthPools(t, nil), c.servicePools(t), c.exclusiveServices(t)
 	return g
+}
+
+// targetAt returns the target for a URL that an API or its policies have set.
+func (g *generation) targetAt(a *api, u *url.URL) *backend.Target {
+	return g.set.AtWithHost(u, g.config.HostHeaderFor(u, a.config.HostHeader))
 }
 
 // locate returns the URL of a backend by name. It is nil for a pool, whose

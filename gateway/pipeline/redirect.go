@@ -8,8 +8,6 @@ import (
 	"strings"
 
 	"meridian/gateway/backend"
-	"meridian/gateway/mtls"
-	"meridian/gateway/policy"
 	"meridian/gateway/wire/urlpath"
 )
 
@@ -17,23 +15,29 @@ import (
 const maxRedirects = 10
 
 // redirected follows the redirects of a response (RFC 9110 §15.4), as far as
-// that is possible without the request's body, which has already been sent. cert is
-// presented only to the original server.
-func (x *exchange) redirected(ctx context.Context, r *http.Request, resp *http.Response, f policy.Forward, cert *mtls.Certificate) (*http.Response, error) {
-	send := x.g.set.At
+// that is possible without the request's body, which has already been sent. Only the
+// original server gets the client certificate and the client's Host of the first call.
+func (x *exchange) redirected(
+	ctx context.Context, r *http.Request, resp *http.Response, first *backend.Call,
+) (*http.Response, error) {
+	send, cert, clientHost := x.g.set.At, first.ClientCertificate, ""
+	if first.KeptHost {
+		clientHost = first.ClientHost
+	}
 	for range maxRedirects {
 		if resp.Request == nil {
 			return resp, nil // without the URL of the response the redirect cannot be resolved
 		}
-		next := redirection(resp.Request.URL, r, resp)
+		next := redirection(resp.Request.URL, clientHost, r, resp)
 		if next == nil {
 			return resp, nil
 		}
 		_ = resp.Body.Close() // only the next response is used
 		if !sameOrigin(resp.Request.URL, next.URL) {
-			send, cert = x.g.set.AtUntrusted, nil
+			send, cert, clientHost = x.g.set.AtUntrusted, nil, ""
 		}
-		call := backend.Call{Timeout: f.Timeout, HTTPVersion: f.HTTPVersion, Retry: true, ClientCertificate: cert}
+		next.Host = clientHost
+		call := backend.Call{Timeout: first.Timeout, HTTPVersion: first.HTTPVersion, Retry: true, ClientCertificate: cert}
 		var err error
 		resp, err = send(&url.URL{Scheme: next.URL.Scheme, Host: next.URL.Host}).Do(next.WithContext(ctx), &call)
 		x.note(&call, err)
@@ -47,10 +51,17 @@ func (x *exchange) redirected(ctx context.Context, r *http.Request, resp *http.R
 
 // redirection returns the request to which a response redirects; nil if it does
 // not redirect, or if the request cannot be repeated. at is the URL of the
-// response.
-func redirection(at *url.URL, r *http.Request, resp *http.Response) *http.Request {
+// response, and clientHost is empty unless that server received the client's Host.
+func redirection(at *url.URL, clientHost string, r *http.Request, resp *http.Response) *http.Request {
 	method := redirectedMethod(r, resp.StatusCode)
 	to := redirectedTo(at, resp.Header.Get("Location"))
+	if to != nil && clientHost != "" && hostOf(to.Host) == hostOf(clientHost) {
+		// The server refers to itself by the client's Host, which must not choose where the gateway connects.
+		if port := to.Port(); port != "" && port != at.Port() && !strings.HasSuffix(clientHost, ":"+port) {
+			return nil
+		}
+		to.Scheme, to.Host = at.Scheme, at.Host
+	}
 	if method == "" || to == nil {
 		return nil
 	}
@@ -75,7 +86,8 @@ func sameOrigin(a, b *url.URL) bool { return a.Scheme == b.Scheme && strings.Equ
 func forAnybody(name string) bool {
 	switch name {
 	case "Accept", "Accept-Charset", "Accept-Encoding", "Accept-Language", "Cache-Control", "Pragma", "Range", "If-Match", "If-None-Match",
-		"If-Modified-Since", "If-Unmodified-Since", "If-Range", "Prefer", "User-Agent", "Traceparent", "Tracestate", "X-Request-Id", "Via":
+		"If-Modified-Since", "If-Unmodified-Since", "If-Range", "Prefer", "User-Agent", "Traceparent", "Tracestate",
+		"X-Request-Id", "Via", "Cdn-Loop":
 		return true
 	}
 	return false

@@ -64,7 +64,7 @@ func TestSameOrigin(t *testing.T) {
 	r := httptest.NewRequest(http.MethodGet, "https://one.test/a", http.NoBody)
 	r.Header.Set("Authorization", "v")
 	for location, want := range map[string]bool{"/b": true, "https://ONE.test/b": true, "http://one.test/b": false, "https://one.test:444/b": false, "//two.test/b": false} {
-		next := redirection(r.URL, r, &http.Response{StatusCode: http.StatusFound, Header: http.Header{"Location": {location}}})
+		next := redirection(r.URL, "", r, &http.Response{StatusCode: http.StatusFound, Header: http.Header{"Location": {location}}})
 		if got := next.Header.Get("Authorization") != ""; got != want {
 			t.Errorf("%s: got the credentials: %t, want %t", location, got, want)
 		}

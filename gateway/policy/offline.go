@@ -283,8 +283,8 @@ func AddField(r *http.Request, name, value string) {
 
 // Arrive adds the headers that a gateway sets before policies run: the body length and
 // the forwarding headers. It preserves existing forwarding headers and an existing
-// request ID.
-func Arrive(r *http.Request, client netip.Addr, id string) {
+// request ID. A transparent gateway adds CDN-Loop instead of Via.
+func Arrive(r *http.Request, client netip.Addr, id string, transparent bool) {
 	switch {
 	case r.ContentLength > 0:
 		r.Header.Set("Content-Length", strconv.FormatInt(r.ContentLength, 10))
@@ -306,5 +306,9 @@ func Arrive(r *http.Request, client netip.Addr, id string) {
 			r.Header.Set(name, value)
 		}
 	}
-	r.Header.Add("Via", "1.1 meridian")
+	if transparent {
+		r.Header.Add("Cdn-Loop", "meridian")
+	} else {
+		r.Header.Add("Via", "1.1 meridian")
+	}
 }

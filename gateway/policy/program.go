@@ -148,5 +148,11 @@ func (p *Program) ReadsClientCertificate() bool {
 	return p != nil && p.reads.Names("context.Request.Certificate")
 }
 
+// ReadsPath reports whether any of the program's policies may read the path of the request.
+func (p *Program) ReadsPath() bool {
+	return p != nil &&
+		(p.reads.Includes("context.Request.Url.Path") || p.reads.Includes("context.Request.MatchedParameters"))
+}
+
 // Handles reports whether on-error does anything.
 func (p *Program) Handles() bool { return p != nil && p.handles }

@@ -148,10 +148,7 @@ func (m *message) appendHead(b []byte, r *http.Request, proxy *url.URL) ([]byte,
 func (m *message) appendFraming(b []byte, r *http.Request) []byte {
 	switch {
 	case m.body == nil:
-		if r.Method == http.MethodPost || r.Method == http.MethodPut || r.Method == http.MethodPatch {
-			b = append(b, "Content-Length: 0\r\n"...)
-		}
-		return b
+		return appendEmptyFraming(b, r)
 	case m.length < 0:
 		b = append(b, "Transfer-Encoding: chunked\r\n"...)
 		b = appendTrailerNames(b, m.trailer)
@@ -161,6 +158,20 @@ func (m *message) appendFraming(b []byte, r *http.Request) []byte {
 		b = append(b, "\r\n"...)
 	}
 	if m.expectContinue {
+		b = append(b, "Expect: 100-continue\r\n"...)
+	}
+	return b
+}
+
+// appendEmptyFraming appends the framing of a request without a body. Its Content-Length and Expect headers
+// are kept only if its TransferEncoding is "identity".
+func appendEmptyFraming(b []byte, r *http.Request) []byte {
+	keep := slices.Equal(r.TransferEncoding, []string{"identity"})
+	needsLength := r.Method == http.MethodPost || r.Method == http.MethodPut || r.Method == http.MethodPatch
+	if needsLength || keep && r.Header["Content-Length"] != nil {
+		b = append(b, "Content-Length: 0\r\n"...)
+	}
+	if keep && hasToken(r.Header["Expect"], "100-continue") {
 		b = append(b, "Expect: 100-continue\r\n"...)
 	}
 	return b

@@ -107,6 +107,7 @@ func (in *Inspector) trace(ctx context.Context, o traceRequest) (api.RequestResu
 	if err != nil {
 		return api.RequestResult{}, api.Errorf(api.Invalid, "%v", err)
 	}
+	policy.Arrive(r, a.Client, a.ID, in.opts.APIs.Pipeline().Transparent())
 	out := api.RequestResult{
 		Node: in.opts.Node, Location: string(in.opts.Location), Method: r.Method, URL: in.opts.APIs.Pipeline().MaskKeys(o.Query.URL),
 		Forwards: api.List[api.Forward]{},
@@ -232,7 +233,6 @@ func requestOf(ctx context.Context, q *api.RequestQuery, g *configs.NodeGateway)
 	r.URL.Scheme, r.URL.User = u.Scheme, nil
 	a := pipeline.Arrival{ID: explainID}
 	a.Client, a.Scheme = headers.SetForwarded(r, client.Unmap().WithZone(""), g.TrustedProxies)
-	policy.Arrive(r, a.Client, explainID)
 	return r, a, nil
 }
 
