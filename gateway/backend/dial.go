@@ -42,7 +42,7 @@ type dialer struct {
 // dialer returns a dialer for the address a.
 func (o *origin) dialer(a *address) *dialer {
 	return &dialer{
-		config: o.config, addr: a.addr, open: o.open, onAbandoned: o.refresh,
+		config: o.config, addr: a.addr, open: o.opener(a), onAbandoned: o.refresh,
 		onFailure: func(err error) { o.recordFailure(a, err, time.Now()) },
 	}
 }

@@ -82,6 +82,7 @@ type address struct {
 	failing  atomic.Bool // its probes fail, while those of another address do not
 	ejection *ejection
 	pools    connPools
+	stalls   stallWatch
 	conns    atomic.Int64 // number of open connections from Target.Dial
 }
 
@@ -349,7 +350,7 @@ type earlyLookup struct {
 // refresh requests an early lookup, at most once per minRefreshInterval.
 func (o *origin) refresh(now time.Time) {
 	last := o.earlyLookup.Load()
-	if o.lookupName == "" || o.service.Name != "" || last != nil && now.Sub(last.at) < minRefreshInterval {
+	if !o.canMove() || last != nil && now.Sub(last.at) < minRefreshInterval {
 		return
 	}
 	next := &earlyLookup{at: now, started: make(chan struct{})}

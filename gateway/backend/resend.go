@@ -35,7 +35,15 @@ var (
 // and are listed in Call.Attempts. They do not count for the circuit breaker or the retry
 // budget, because healthy backends close idle connections too.
 func (x *callState) roundTrip(t http.RoundTripper, r *http.Request, e *endpoint, a *address) (*http.Response, error) {
+	if e.origin.canMove() {
+		a.stalls.waiting.Add(1)
+		defer a.stalls.waiting.Add(-1)
+		e.origin.scheduleStallCheck(a)
+	}
 	res, resends, err := sendWithin(t, r, maxAttempts-1-x.sends)
+	if err == nil {
+		raise(&a.stalls.responded)
+	}
 	for range resends {
 		x.call.Attempts = append(x.call.Attempts, Attempt{Backend: e.name, Addr: a.addr, Tried: 1, Err: errResent})
 		x.target.counts.retries.Add(1)

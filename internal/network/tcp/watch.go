@@ -36,3 +36,11 @@ func (w *watch) check() {
 		time.AfterFunc(w.timeout/checksPerTimeout, w.check)
 	}
 }
+
+// Stalled reports whether the peer has left two retransmissions in a row unacknowledged, and whether c
+// is still open. No connection counts as stalled on systems other than Linux.
+func Stalled(c *net.TCPConn) (stalled, open bool) {
+	raw, err := c.SyscallConn()
+	open = err == nil && raw.Control(func(fd uintptr) { stalled = retransmissions(fd) >= 2 }) == nil
+	return stalled, open
+}

@@ -26,3 +26,12 @@ func (w *watch) adjust(fd uintptr) {
 		w.limited = unresponsive
 	}
 }
+
+// retransmissions returns the number of retransmission timeouts since the last acknowledgement.
+func retransmissions(fd uintptr) uint8 {
+	info, err := unix.GetsockoptTCPInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_INFO)
+	if err != nil {
+		return 0
+	}
+	return info.Retransmits
+}
