@@ -88,6 +88,9 @@ func (x *exchange) respond(res *http.Response) {
 	x.addResponseVia(h, res)
 	announced := headers.DeclareTrailers(h, res.Trailer)
 	setContentHeaders(h, res)
+	if x.arrival.Relayed {
+		peerlink.PreserveResponse(h)
+	}
 	if x.headerValues[slotUpgrade] != "" { // a refused handshake can list the supported versions
 		record.SpellWebSocketHeaders(h)
 	}

@@ -188,6 +188,9 @@ func (g wireGenerator) response(version string, head bool) wireMessage {
 	if m.Start = status; status == "304" {
 		m.Header.Del("Content-Type")
 	}
+	if version == "2" { // the HTTP/1 client would add Cache-Control itself
+		m.Header.Set("Pragma", "no-cache")
+	}
 	if head {
 		m.Body = ""
 	}

@@ -65,3 +65,11 @@ func Restore(r *http.Request, header string) {
 		}
 	}
 }
+
+// PreserveResponse makes the relaying peer remove the Cache-Control header that its transport derives
+// from Pragma.
+func PreserveResponse(h http.Header) {
+	if h["Pragma"] != nil && h["Cache-Control"] == nil {
+		h["Connection"] = []string{"Cache-Control"}
+	}
+}
