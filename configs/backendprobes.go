@@ -55,7 +55,7 @@ func (c *compiler) backendCheck(d MonitorDocument, tls *BackendTLSDocument, b *b
 	c.checkProbeTLS(&d.TLS, m.Protocol, p.key("tls"))
 	m.Port = c.probePort(&m, b, p)
 	check := c.checkOf(c.defaults.complete(m, targetCheck), nil)
-	if check.Protocol.Takes(healthprobe.SettingHeaders) && !b.HostHeader.KeepsClients(b.URL) { // see setProbeHosts
+	if check.Protocol.Takes(healthprobe.SettingHeaders) && !b.HostHeader.KeepsClients(b.URL) { // see hostHeaders
 		host := b.URL.Host
 		if d.Port != 0 {
 			host = net.JoinHostPort(b.URL.Hostname(), strconv.Itoa(d.Port))

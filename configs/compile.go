@@ -123,7 +123,7 @@ func (b *Bundle) compile(o Options, d *defaults) (*Service, error) {
 	c.findUses()
 	c.suggestSingleActive()
 	c.monitors()
-	c.setProbeHosts()
+	c.hostHeaders()
 	c.upgradeNotes()
 	c.certificates()
 	c.notifications()

@@ -196,12 +196,19 @@ func TestProbesSendThePublicName(t *testing.T) {
 		{"", plain, "'*.example.com'", "health-check.example.com"},
 		{"", plain + ", hostHeader: backend", "", "app.internal:81"},
 		{"", "url: 'https://[2001:db8::1]'", "", "www.gtm.test"},
+		{"", "url: 'http://www.gtm.test'", "a.example", "www.gtm.test"},
 		{"", named, "", "app.internal"},
 		{"", named + ", hostHeader: client", "", "www.gtm.test"},
 	} {
 		if got := compileEdition(t, fmt.Sprintf(document, tt.hostnames, tt.backend, tt.hosts)).Probes[0].Check.Host; got != tt.want {
 			t.Errorf("%+v: got %s", tt, got)
 		}
+	}
+}
+
+func TestLocationsAloneAreAService(t *testing.T) {
+	if s := compileEdition(t, "edition: 2\n"+editionHead+"locations: [{name: eastus}]"); !s.DefaultGatewayProfile {
+		t.Error("the gateway profile was not generated")
 	}
 }
 

@@ -1,7 +1,6 @@
 package configs
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -58,7 +57,11 @@ func (c *compiler) generatedProfiles() {
 // findUnnamedLocations applies generatedNames. It ignores registered gateways, because names that
 // appeared with a registration could conflict with the document's and make it invalid.
 func (c *compiler) findUnnamedLocations() {
-	if cmp.Or(c.doc.GeneratedNames, c.defaults.generatedNames) != "used" || c.needsAllGateways() {
+	mode := c.doc.GeneratedNames
+	if mode == "" && len(c.doc.Profiles) > 0 { // without profiles, the generated names are the service
+		mode = c.defaults.generatedNames
+	}
+	if mode != "used" || c.needsAllGateways() {
 		return
 	}
 	c.unnamed = map[routing.LocationName]bool{}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"meridian/gateway/backend"
+	"meridian/gateway/pipeline"
 	"meridian/healthprobe"
 	"meridian/routing"
 )
@@ -21,24 +22,58 @@ func (c *compiler) hostHeader(value string) backend.HostHeader {
 	return c.defaults.hostHeader
 }
 
-// setProbeHosts gives a public name to the backend probes that backendCheck has left without a Host header.
-func (c *compiler) setProbeHosts() {
-	if len(c.out.Probes) == 0 {
-		return
-	}
-	names, fallback := c.publicNames()
-	for i := range c.out.Probes {
-		t := &c.out.Probes[i]
-		set := func(check *healthprobe.Check) {
-			if check.Protocol.Takes(healthprobe.SettingHeaders) {
-				check.Host = cmp.Or(check.Host, names[string(t.ID)], fallback)
+// LeadsToGateways reports whether a host name belongs to a profile that can answer with gateways.
+func (s *Service) LeadsToGateways(host string) bool {
+	id, match := s.ProfileOf(host)
+	found := []routing.ProfileID{id}
+	for i := 0; match == HostDeclared && i < len(found); i++ {
+		for _, e := range s.Plan.Profiles[found[i]].Endpoints {
+			if e.Target.Kind == routing.TargetLocation || e.Target.Kind == routing.TargetGateway {
+				return true
+			}
+			if child, ok := s.profileAt[e.Target.Profile]; ok && !slices.Contains(found, routing.ProfileID(child)) {
+				found = append(found, routing.ProfileID(child))
 			}
 		}
-		set(&t.Check)
-		t.Additional = slices.Clone(t.Additional) // it is shared with other plans
-		for j := range t.Additional {
-			set(&t.Additional[j].Check)
+	}
+	return false
+}
+
+// hostHeaders completes the Host headers of backends and their probes. They depend on the rest of the
+// document, so they cannot be part of a backend that later plans reuse.
+func (c *compiler) hostHeaders() {
+	for i := range c.doc.APIs {
+		if d := &c.doc.APIs[i]; d.HostHeader != "" && d.Backend+d.ServiceURL == "" {
+			c.out.HostHeader = c.hostHeader(d.HostHeader)
 		}
+	}
+	gateway, probes := pipeline.Config{LeadsToGateways: c.out.LeadsToGateways}, c.out.Probes
+	names, fallback := c.publicNames()
+	for i := range c.out.Backends {
+		b := &c.out.Backends[i]
+		if b.URL == nil {
+			continue // the document is invalid
+		}
+		b.HostHeader = gateway.HostHeaderFor(b.URL, b.HostHeader)
+		if len(probes) > 0 && string(probes[0].ID) == b.Name { // both lists have the order of the document
+			host := b.URL.Host
+			if b.HostHeader.KeepsClients(b.URL) {
+				host = cmp.Or(names[b.Name], fallback)
+			}
+			setDefaultHost(&probes[0], host)
+			probes = probes[1:]
+		}
+	}
+}
+
+// setDefaultHost sets the Host header of the checks that backendCheck has left without one.
+func setDefaultHost(t *healthprobe.Target, host string) {
+	if t.Check.Protocol.Takes(healthprobe.SettingHeaders) {
+		t.Check.Host = cmp.Or(t.Check.Host, host)
+	}
+	t.Additional = slices.Clone(t.Additional) // it is shared with other plans
+	for i := range t.Additional {
+		setDefaultHost(&t.Additional[i], host)
 	}
 }
 

@@ -42,7 +42,7 @@ type ServiceDocument struct {
 	// location gets them only if this document lists its gateways, sets its sku or sends clients
 	// to its gateways. If no location gets them, the gateway profile is not generated either.
 	// Without APIs and backends, a location that has neither gateways nor endpoints counts as disabled.
-	// Default: used.
+	// Default: used, or all if there are no profiles.
 	GeneratedNames string `json:"generatedNames,omitempty" rule:"enum=all|used"`
 	// Name of the primary node, which is the only node that writes the plan. Default: the
 	// first node that registered in the primary location.

@@ -5,22 +5,23 @@ import "slices"
 // upgradeNotes points out the keys of a document without an edition that earlier releases treat differently.
 func (c *compiler) upgradeNotes() {
 	if c.defaults.upgradeNotes {
-		c.noteFormerlyIgnoredChecks()
+		c.warnOfFormerlyIgnoredChecks()
 		c.noteMissingALPN()
 	}
 }
 
-// noteFormerlyIgnoredChecks adds a note for each monitorConfig that applies only to locations, unless an
+// warnOfFormerlyIgnoredChecks warns about each monitorConfig that applies only to locations, unless an
 // endpoint confirms it.
-func (c *compiler) noteFormerlyIgnoredChecks() {
+func (c *compiler) warnOfFormerlyIgnoredChecks() {
 	for i := range c.doc.Profiles {
 		d, profile := &c.doc.Profiles[i], &c.out.Plan.Profiles[i]
 		applies := profile.Name != c.gatewayName() && !d.probesTargets() && slices.ContainsFunc(profile.Endpoints, isProbed)
 		confirmed := slices.ContainsFunc(d.Endpoints, func(e EndpointDocument) bool { return e.MonitorConfig != nil })
-		if d.MonitorConfig != nil && applies && !confirmed && len(c.out.Notes) < MaxWarnings {
-			c.note(c.origins[i].at.key("monitorConfig"),
+		if d.MonitorConfig != nil && applies && !confirmed {
+			c.r.warn(c.origins[i].at.key("monitorConfig"),
 				"decides the health of this profile's locations, but releases up to 0.3.0 ignore it. "+
-					"Before you upgrade from one of them, remove it or make sure that the gateways pass it")
+					"Before you upgrade from one of them, remove it or make sure that the gateways pass it. "+
+					"To confirm it, move to edition 2, or add monitorConfig: {} to one of the endpoints")
 		}
 	}
 }

@@ -18,7 +18,7 @@ profiles:
 	const plain, location = "monitorConfig: {intervalInSeconds: 5}", "{name: us, location: westus2}"
 	for name, tt := range map[string]struct {
 		gateway, endpoints string
-		notes              int
+		warnings           int
 	}{
 		"only locations":            {plain, location, 1},
 		"beside an unprobed target": {plain, location + ", {name: b, target: 192.0.2.2, alwaysServe: Enabled}", 1},
@@ -34,11 +34,11 @@ profiles:
 			t.Fatalf("%s: %v", name, err)
 		}
 		got := 0
-		for _, w := range s.Notes {
+		for _, w := range s.Warnings {
 			got += strings.Count(w.String(), "0.3.0 ignore it")
 		}
-		if got != tt.notes {
-			t.Errorf("%s: got %v, want %d notes about the check", name, s.Notes, tt.notes)
+		if got != tt.warnings {
+			t.Errorf("%s: got %v, want %d warnings about the check", name, s.Warnings, tt.warnings)
 		}
 	}
 }

@@ -24,9 +24,14 @@ type dnsProvider struct{ webhook, status string }
 
 func startDNSProvider(t *testing.T, r *region, args ...string) dnsProvider {
 	t.Helper()
+	return startDNSProviderAt(t, r.server(), r.display, r.id, args...)
+}
+
+func startDNSProviderAt(t *testing.T, server, location, cluster string, args ...string) dnsProvider {
+	t.Helper()
 	p := dnsProvider{porttest.Reserve(t, "127.0.0.1").String(), porttest.Reserve(t, "127.0.0.1").String()}
 	args = append([]string{
-		"meridian", "external-dns", "--server", r.server(), "--location", r.display, "--cluster", r.id,
+		"meridian", "external-dns", "--server", server, "--location", location, "--cluster", cluster,
 		"--listen", p.webhook, "--status-listen", p.status,
 	}, args...)
 	start(t, nil, args...).Says(t, startTime, "provider started")

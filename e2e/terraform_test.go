@@ -24,7 +24,7 @@ func TestTerraform(t *testing.T) {
 	home := installProvider(t)
 	for name, test := range map[string]func(*testing.T, string){
 		"lifecycle": terraformLifecycle, "overrides": terraformOverrides, "team": terraformTeam, "file": terraformFileSource,
-		"identity": terraformIdentity,
+		"identity": terraformIdentity, "defaults": everyEntryPointFailsOverAlike,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -26,11 +26,7 @@ func PipelineOf(s *configs.Service, c *configs.Node) pipeline.Config {
 		Deployment: deploymentOf(s, c), Program: s.Policies, APIs: slices.Clone(s.APIs), Services: s.PoolHealth,
 		Backends: backend.Config{Backends: backendsAt(s, c.Location), Pools: s.Pools, RetryBudget: s.RetryBudget},
 	}
-	out.Transparent = s.Transparent
-	out.LeadsToGateways = func(host string) bool {
-		id, match := s.ProfileOf(host)
-		return match == configs.HostDeclared && hasGateways(s, id)
-	}
+	out.Transparent, out.LeadsToGateways = s.Transparent, s.LeadsToGateways
 	out.Listened = listenedAt(s, c.Location)
 	for _, r := range s.Regions {
 		if r.Name != c.Location {
@@ -40,49 +36,15 @@ func PipelineOf(s *configs.Service, c *configs.Node) pipeline.Config {
 	}
 	if u := c.Gateway.Backend; u != nil {
 		out.Default = NodeFileBackend
-		own := backend.Backend{Name: NodeFileBackend, URL: u, HostHeader: s.HostHeader}
+		own := backend.Backend{Name: NodeFileBackend, URL: u, HostHeader: out.HostHeaderFor(u, s.HostHeader)}
 		out.Backends.Backends = append(out.Backends.Backends, own)
 	}
-	preventLoops(&out)
 	for i := range out.APIs {
 		if a := &out.APIs[i]; a.Backend == "" && a.URL == nil {
 			a.Backend = out.Default
 		}
 	}
 	return out
-}
-
-// preventLoops applies Config.HostHeaderFor to the backends. Their list is shared with the service.
-func preventLoops(c *pipeline.Config) {
-	shared := true
-	for i := range c.Backends.Backends {
-		b := &c.Backends.Backends[i]
-		if h := c.HostHeaderFor(b.URL, b.HostHeader); h != b.HostHeader {
-			if shared {
-				c.Backends.Backends, shared = slices.Clone(c.Backends.Backends), false
-			}
-			c.Backends.Backends[i].HostHeader = h
-		}
-	}
-}
-
-// hasGateways reports whether a profile, or one that is nested in it, can answer with gateways.
-func hasGateways(s *configs.Service, id routing.ProfileID) bool {
-	found := []routing.ProfileID{id}
-	for i := 0; i < len(found); i++ {
-		for _, e := range s.Plan.Profiles[found[i]].Endpoints {
-			switch e.Target.Kind {
-			case routing.TargetLocation, routing.TargetGateway:
-				return true
-			case routing.TargetProfile:
-				if child, ok := s.FindProfile(string(e.Target.Profile)); ok && !slices.Contains(found, child) {
-					found = append(found, child)
-				}
-			case routing.TargetName, routing.TargetAddress:
-			}
-		}
-	}
-	return false
 }
 
 // backendsAt returns the backends for the gateways of a location. It marks the Kubernetes

@@ -30,10 +30,43 @@ breaks:
       - "service.yaml Monitors[www/*/backends].*: unset -> *"
 
 accepted:
+  # Since 0.6.0, which writes edition 2
+  - reason: The gateways are a transparent proxy, and probes of backends send the public name.
+    releases: [0.2.0, 0.3.0, 0.4.0, 0.5.0]
+    commands: ["*"]
+    changes:
+      - "service.yaml Transparent: unset -> true"
+      - "service.yaml *HostHeader: unset -> 2"
+      - "service.yaml Probes[*].Check.Host: * -> *.example.com"
+  - reason: Without --path, a redirect, 401, 403 or 404 at / shows that the application is running.
+    releases: [0.2.0, 0.3.0, 0.4.0, 0.5.0]
+    commands: ["*"]
+    changes: ["service.yaml *.Check.Ranges*: unset -> *"]
+  - reason: A disabled location that only runs name servers has no addresses, and gets no DNS names of its own.
+    releases: [0.3.0, 0.4.0, 0.5.0]
+    commands: [dns-ipv6-hostnames]
+    changes:
+      - "service.yaml *www-japaneast-01*: * -> unset"
+      - "service.yaml Plan.Profiles: [* www-japaneast-01.direct] -> [* westeurope-www1.node]"
+      - "service.yaml Switches.Endpoints: *"
+      - "service.yaml Switches.Profiles: *"
+      - "service.yaml Uses: *"
+  - reason: The clientCacheTime of a local trial is still its TTL, which the document now has to say.
+    releases: [0.3.0, 0.4.0, 0.5.0]
+    commands: [gateways-local]
+    changes: ["service.yaml ClientCacheTimes.www: unset -> 5s"]
+  - reason: The edition in the chart's values implies these two keys.
+    releases: [0.3.0, 0.4.0, 0.5.0]
+    commands: [kubernetes-*]
+    changes:
+      - "values-*.yaml edition: 1 -> 2"
+      - "values-*.yaml *.nodeConfig.Probe.LimitFastProbes: true -> unset"
+      - "values-*.yaml gateway.lateRequestTimeout: 60 -> unset"
+
   # Since 0.5.0
   - reason: Gateways fail over faster with a shorter TTL. Steering still waits 30 s for clients that ignore it.
     releases: [0.3.0, 0.4.0]
-    commands: &public-gateways [gateways-acme, gateways-priority, gateways-weighted-certificate, kubernetes-gateways]
+    commands: [gateways-acme, gateways-priority, gateways-weighted-certificate, kubernetes-gateways]
     changes:
       - "service.yaml Plan.Profiles[*].TTL: 30 -> 10"
       - "values-*.yaml plan.maxTTL: 30 -> 10"
@@ -47,10 +80,9 @@ accepted:
       - "service.yaml Monitors[@*].Target.Check.FastInterval: unset -> 250ms"
   - reason: A stopping gateway waits for clients that still use its address.
     releases: [0.3.0, 0.4.0]
-    commands: *public-gateways
+    commands: [gateways-acme, gateways-priority, gateways-weighted-certificate]
     changes:
       - "*.yaml Gateway.Limits.LateRequests: unset -> 1m0s"
-      - "values-*.yaml gateway.lateRequestTimeout: unset -> 60"
   - reason: Fast probes are limited, so that they do not overload a server that has many targets.
     releases: [0.2.0, 0.3.0, 0.4.0]
     commands: ["*"]
