@@ -36,7 +36,9 @@ listeners:
   - {name: names, protocol: UDP, port: 53, backend: names}
   - {name: web, port: 80, backend: web}
   - {name: balanced, port: 81, backend: web, acceptProxyProtocol: true}
+  - {name: mariadb, port: 3306, backend: mariadb}
 backends:
+  - {name: mariadb, url: "tcp://`+gateway2+`:7008", probe: {expect: {hex: "00 00 00 0a"}, interval: 1s}}
   - {name: redis-1, url: "tcp://127.0.0.1:7001"}
   - {name: redis-2, url: "tcp://127.0.0.1:7002"}
   - {name: redis, type: Pool, pool: {services: [{id: redis-1}, {id: redis-2}]}}
@@ -54,6 +56,7 @@ backends:
 	n.ready(t)
 	t.Run("redis", n.redis)
 	t.Run("postgresql", n.postgresql)
+	t.Run("mariadb", n.mariadb)
 	t.Run("dns", n.names)
 	t.Run("proxy protocol", n.proxyProtocol)
 
@@ -159,6 +162,43 @@ func (n listenerNode) postgresql(t *testing.T) {
 			t.Errorf("%s, TLS %s: got %q, want the connection refused", host, mode, got)
 		}
 	}
+}
+
+// mariadb checks the manual's recipe. The probe notices that the server has blocked the gateway, and
+// skip-name-resolve prevents the blocking. The server is not on 127.0.0.1, which is never blocked.
+func (n listenerNode) mariadb(t *testing.T) {
+	need(t, "mariadbd", "mariadb", "unshare")
+	dir := folder(t)
+	write(t, dir, "hosts", gateway2+" gateway.test\n") // errors are not counted while the reverse lookup fails
+	serve := func(option string) *process {
+		p := start(t, nil, n.ns.Command("unshare", "-m", "sh", "-c", `mount --bind "$0" /etc/hosts && exec "$@"`,
+			dir+"/hosts", "mariadbd", "--no-defaults", "--user=root", "--datadir="+dir, "--socket="+dir+"/socket",
+			"--port=7008", "--skip-grant-tables", "--skip-innodb", "--default-storage-engine=MyISAM",
+			"--max-connect-errors=2", option)...)
+		p.Says(t, startTime, "ready for connections")
+		return p
+	}
+	await := func(want string, command ...string) {
+		t.Helper()
+		eventually(t, startTime, want, func() (bool, string) {
+			got, err := attempt(t, n.ns.Command(command...)...)
+			got = fmt.Sprint(got, err)
+			return strings.Contains(got, want), got
+		})
+	}
+	probe := []string{"meridian", "--server", n.server(), "backend", "show", "mariadb", "-o", "json"}
+	client := []string{"mariadb", "--no-defaults", "-h", gateway1, "-Ne", "SELECT 111111 * 2"}
+
+	server := serve("--skip-name-resolve=OFF")
+	await(`"reason": "body"`, probe...)
+	await("1129", client...)
+	server.Kill()
+
+	serve("--skip-name-resolve")
+	await("ENOUGH", "mariadb", "--no-defaults", "--socket="+dir+"/socket", "-Ne", "SELECT UPPER('enough') "+
+		"FROM information_schema.global_status WHERE variable_name = 'aborted_connects' AND variable_value > 3")
+	await(`"health": "up"`, probe...)
+	await("222222", client...)
 }
 
 // names checks that each DNS client gets its own complete answers, from the address that it
