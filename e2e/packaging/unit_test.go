@@ -49,8 +49,22 @@ func verifyUnit(t *testing.T, path string) {
 }
 
 // TestUnitPrivilegesSuffice runs the binary as the unit does, as a non-root user with only
-// CAP_NET_BIND_SERVICE and with NOTIFY_SOCKET.
+// CAP_NET_BIND_SERVICE and with NOTIFY_SOCKET. It follows both of the manual's ways to permit ICMP checks.
 func TestUnitPrivilegesSuffice(t *testing.T) {
+	manual, err := os.ReadFile(root + "/docs/dns/health.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, rest, found := strings.Cut(string(manual), "[Service]")
+	if !found {
+		t.Fatal("the manual has no drop-in for ICMP checks")
+	}
+	dropIn, _, _ := strings.Cut(rest, "```")
+	t.Run("sysctl", func(t *testing.T) { runAsUnit(t, "") })
+	t.Run("drop-in", func(t *testing.T) { runAsUnit(t, dropIn) })
+}
+
+func runAsUnit(t *testing.T, dropIn string) {
 	need(t, "setpriv", "ip", "dig")
 	inside := namespace(t)
 	dir := folder(t)
@@ -60,6 +74,11 @@ func TestUnitPrivilegesSuffice(t *testing.T) {
 zone: gtm.test
 nameServers: [{name: ns1.gtm.test, addresses: [172.30.0.11]}, {name: ns2.gtm.test, addresses: [172.30.0.12]}]
 locations: [{name: West US 2, primary: true, gateways: [{name: gw, addresses: [172.30.0.21], port: 8080}]}]
+profiles:
+  - name: ping
+    trafficRoutingMethod: Priority
+    monitorConfig: {protocol: ICMP}
+    endpoints: [{name: a, target: 172.30.0.31}]
 `
 	if err := os.WriteFile(dir+"/service.yaml", []byte(service), 0o644); err != nil {
 		t.Fatal(err)
@@ -70,10 +89,19 @@ locations: [{name: West US 2, primary: true, gateways: [{name: gw, addresses: [1
 		t.Fatal(err)
 	}
 	run(t, "install", "-d", "-m", "0700", "-o", fmt.Sprint(user), "-g", fmt.Sprint(user), dir+"/state")
+	run(t, inside[0], slices.Concat(inside[1:], []string{"ip", "addr", "add", "172.30.0.31/32", "dev", "lo"})...)
 	heard := listen(t, dir+"/notify")
 
-	p := start(t, []string{"NOTIFY_SOCKET=" + dir + "/notify"}, slices.Concat(inside, privileges(t), []string{bin, "serve", "-c", dir + "/node.yaml"})...)
+	serve := slices.Concat(inside, privileges(t, dropIn), []string{bin, "serve", "-c", dir + "/node.yaml"})
+	p := start(t, []string{"NOTIFY_SOCKET=" + dir + "/notify"}, serve...)
 	expect(t, heard, "READY=1")
+	ping := []string{"sh", "-c", bin + " --server unix://" + dir + "/state/admin.sock health probe ping/a || true"}
+	if dropIn == "" {
+		eventually(t, func(out string) bool { return strings.Contains(out, "ICMP is not permitted") }, ping...)
+		allow := fmt.Sprintf("echo %d %[1]d >/proc/sys/net/ipv4/ping_group_range", user)
+		run(t, inside[0], slices.Concat(inside[1:], []string{"sh", "-c", allow})...)
+	}
+	eventually(t, func(out string) bool { return strings.Contains(out, "echo reply") }, ping...)
 	dig := append(slices.Clone(inside), "dig", "+short", "+tries=1", "+time=1", "@127.0.0.1", "contoso.gtm.test")
 	answered := func(out string) bool { return strings.HasPrefix(out, "172.30.0.2") }
 	eventually(t, answered, dig...)
@@ -89,22 +117,24 @@ locations: [{name: West US 2, primary: true, gateways: [{name: gw, addresses: [1
 }
 
 // privileges returns the arguments that give a command the privileges of the
-// unit and the user of these tests.
-func privileges(t *testing.T) []string {
+// unit, extended by any drop-ins, and the user of these tests.
+func privileges(t *testing.T, dropIns ...string) []string {
 	t.Helper()
 	text, err := os.ReadFile(unit)
 	if err != nil {
 		t.Fatal(err)
 	}
 	set := func(key, prefix string) string {
-		_, rest, ok := strings.Cut(string(text), "\n"+key+"=")
-		if !ok {
+		assignments := strings.Split(string(text)+strings.Join(dropIns, "\n"), "\n"+key+"=")[1:]
+		if len(assignments) == 0 {
 			t.Fatalf("the unit does not set %s", key)
 		}
-		line, _, _ := strings.Cut(rest, "\n")
 		list := ""
-		for _, word := range strings.Fields(line) {
-			list += ",+" + strings.ReplaceAll(strings.TrimPrefix(strings.ToLower(word), prefix), "-", "_")
+		for _, rest := range assignments { // systemd merges them
+			line, _, _ := strings.Cut(rest, "\n")
+			for _, word := range strings.Fields(line) {
+				list += ",+" + strings.ReplaceAll(strings.TrimPrefix(strings.ToLower(word), prefix), "-", "_")
+			}
 		}
 		return list
 	}
