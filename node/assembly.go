@@ -282,7 +282,7 @@ func (n *assembly) newViews() error {
 			return slices.Concat(n.edge.Problems(), n.apis.Problems(l), n.steering.Problems(l), n.scaling.Problems(l), n.certs.Problems(now),
 				n.history.Problems(), n.dns.Problems(now), n.notices.Problems(l, now), n.latency.Problems(),
 				n.readiness.State().Problems(now), n.failover.Problems(), n.active.Problems(l), n.clocks.Problems(now),
-				n.routes.Problems(now), n.access.Problems(now))
+				n.routes.Problems(now), n.access.Problems(now), n.neverPassed.Problems())
 		},
 	})
 	return nil

@@ -3,12 +3,14 @@ package node
 import (
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"meridian/admin/api"
+	"meridian/internal/testing/waittest"
 )
 
 // TestBackendProbes checks that a pool member gets no requests while its probes fail, even if it
@@ -69,4 +71,22 @@ apis: [{name: a, path: /, backend: pool}]
 	if problem(must[api.Status](t)(s.views.Status(t.Context())), "backend_down") != "" {
 		t.Error("status still tells of a backend that is up again")
 	}
+}
+
+// TestWrongProbeIsACauseOfItsOwn has an application that redirects its probe to a login page.
+func TestWrongProbeIsACauseOfItsOwn(t *testing.T) {
+	t.Parallel()
+	app := httptest.NewServer(http.RedirectHandler("/login", http.StatusFound))
+	t.Cleanup(app.Close)
+	s := startGatewayNode(t, newNodeDir(t, head+`
+locations: [{name: West US 2, primary: true}]
+backends: [{name: app, url: "`+app.URL+`", probe: {}}]
+apis: [{name: a, path: /, backend: app}]
+`), allowLoopback, nil)
+	slow := waittest.Poller{Timeout: 3 * patience, Interval: 100 * time.Millisecond} // the warning takes about 10 s
+	slow.Until(t, "advice on the probe", func() bool {
+		return slices.ContainsFunc(must[api.Status](t)(s.views.Status(t.Context())).Causes, func(c api.Cause) bool {
+			return c.Code == "check_never_passed" && strings.Contains(c.Text, "status 302 Found. Set probe.path")
+		})
+	})
 }

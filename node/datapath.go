@@ -8,6 +8,7 @@ import (
 	"meridian/cluster/intent"
 	"meridian/configs"
 	"meridian/gateway/pipeline"
+	"meridian/healthprobe"
 	"meridian/internal/network/arrivals"
 	"meridian/node/active"
 	"meridian/node/bgp"
@@ -25,6 +26,7 @@ import (
 	"meridian/node/edge/relay"
 	"meridian/node/edge/upstream"
 	"meridian/node/failover"
+	"meridian/node/failover/neverpassed"
 	"meridian/node/members"
 	"meridian/node/observer"
 	"meridian/node/plans"
@@ -194,6 +196,16 @@ func (n *assembly) newFailover() error {
 		Publisher: n.current, Nodes: n.members.Registered,
 		LacksReference: func(f routing.Family) bool {
 			return n.observer.Prober() != nil && !n.observer.Prober().HasPublicReference(f)
+		},
+	})
+	n.neverPassed = neverpassed.New(neverpassed.Options{
+		Live: n.current.Load, Peers: n.members, State: n.state, HadPlan: n.startup.HadPlan(),
+		Targets: n.verdicts, BackendProblems: n.apis.Problems,
+		Backends: func() map[string]*healthprobe.Verdict {
+			if n.apis.Pipeline() == nil {
+				return nil
+			}
+			return n.apis.ProbeResults()
 		},
 	})
 	return n.registry.Register(n.failover)

@@ -38,6 +38,7 @@ import (
 	"meridian/node/edge/relay"
 	"meridian/node/edge/subscriptions"
 	"meridian/node/failover"
+	"meridian/node/failover/neverpassed"
 	"meridian/node/history"
 	"meridian/node/history/audit"
 	"meridian/node/history/incident"
@@ -118,6 +119,7 @@ type Node struct {
 	notices       *notify.Notifier
 	observer      *observer.Observer
 	failover      *failover.Watcher
+	neverPassed   *neverpassed.Watcher
 	edge          *edge.Edge
 	apis          *apiserver.Server
 	router        *relay.Router
@@ -203,6 +205,7 @@ func (n *Node) Start() error {
 	n.group.Every("problems", time.Second, n.pollProblems)
 	n.group.Every("contact", time.Second, func() { n.timeline.FollowContact(time.Now()) })
 	n.group.Every("failover", failover.Interval, n.failover.Update)
+	n.neverPassed.Start(n.group)
 	n.notices.Start()
 	n.plans.Start()
 	n.journal.Started(n.options.Version)

@@ -189,6 +189,10 @@ func layers() []layer {
 			"admin/api", "cluster/intent", "gateway/stats", "internal/drill",
 			"internal/storage/segmentlog", "node/current", "node/history", "node/members", "routing",
 		}},
+		{path: "node/failover/neverpassed", allow: []string{
+			"admin/api", "cluster", "configs", "gateway/gatewayconfig", "healthprobe", "node/current", "node/members",
+			"node/members/rpc", "node/support/lifecycle", "node/support/statefile", "routing",
+		}},
 		{path: "node/failover", allow: []string{
 			"admin/api", "cluster/intent", "healthprobe", "internal/network/arrivals", "node/current", "node/members",
 			"node/support/lifecycle", "node/support/problems", "routing",

@@ -25,6 +25,7 @@ const (
 	TargetDown         = "target_down"
 	AddressDown        = "address_down"
 	CheckConflict      = "check_conflict"
+	CheckNeverPassed   = "check_never_passed"
 	TargetUnchecked    = "target_unchecked"
 	DownUnconfirmed    = "down_unconfirmed"
 	HealthDisputed     = "health_disputed"
@@ -173,4 +174,4 @@ const (
 	BeaconCertificateMissing = "beacon_certificate_missing"
 )
 
-const problemCount = 161
+const problemCount = 162

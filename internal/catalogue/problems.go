@@ -124,6 +124,11 @@ func problems() [problemCount]Problem {
 				"[upgrade](upgrading.md#from-030-or-earlier) another node.",
 		},
 		{
+			Code: CheckNeverPassed, Severity: Warning, Kind: Health, Shared: true,
+			Advice: "Failover is off, because a health check [has never passed]" +
+				"(../dns/health.md#a-check-that-has-never-passed). Change the key that the message names.",
+		},
+		{
 			Code: TargetUnchecked, Severity: Warning, Kind: Health, Scope: OwnNode,
 			Advice: "A probe has failed, but the target has no health status yet.",
 		},

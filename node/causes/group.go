@@ -30,7 +30,8 @@ func (f *Finder) Group(l *current.Live, problems []api.Problem) []api.Cause {
 		g.findBackends(problems, f.opts.BackendProfiles)
 	}
 	for i := range problems {
-		if p := &problems[i]; g != nil && isSerious(p) {
+		// A wrong check is not the result of a failure, and its advice must not be hidden below one.
+		if p := &problems[i]; g != nil && isSerious(p) && p.Code != catalogue.CheckNeverPassed {
 			p.Cause = g.causeOf(p)
 		}
 	}

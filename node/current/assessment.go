@@ -344,6 +344,13 @@ func (l *Live) ExplainsFailure(m *configs.Monitor, locationLost bool) bool {
 	return l.Health(m.Refines) == routing.Down && (m.Service != "" || locationLost || l.Assess(m.Location).Withheld())
 }
 
+// FailsOnItsOwn reports whether a target is down, and neither its gateway, a drill nor a disabled
+// location explains that.
+func (l *Live) FailsOnItsOwn(m *configs.Monitor) bool {
+	explained := l.Health(m.Refines) == routing.Down || l.Assess(l.LocationOf(m)).Withheld()
+	return l.Health(m.ID) == routing.Down && !explained
+}
+
 // HasWorkingAlternative reports whether another location takes clients and passes its checks, so
 // that disabling this one can be recommended.
 func (l *Live) HasWorkingAlternative(location routing.LocationName) bool {
