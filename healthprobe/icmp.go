@@ -18,7 +18,7 @@ import (
 )
 
 const detailNoICMP = "ICMP is not permitted; add the node's group (%d) to the sysctl net.ipv4.ping_group_range, " +
-	"or grant CAP_NET_RAW"
+	"or add CAP_NET_RAW to the service's AmbientCapabilities and CapabilityBoundingSet"
 
 // probeICMP sends echo requests until one is answered.
 func (p *NetProber) probeICMP(ctx context.Context, x *exchange) error {
