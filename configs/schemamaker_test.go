@@ -116,7 +116,7 @@ func (m *schemaMaker) schema(t reflect.Type, r rule) object {
 	case *Duration:
 		return object{"type": "string", "pattern": `^(0|([0-9]+(\.[0-9]*)?(ns|us|µs|ms|s|m|h))+|P([0-9.]+W)?([0-9.]+D)?(T([0-9.]+H)?([0-9.]+M)?([0-9.]+S)?)?)$`}
 	case *DurationOrOff:
-		return object{"anyOf": []any{m.schema(reflect.TypeFor[Duration](), r), object{"enum": []any{"off"}}}}
+		return object{"anyOf": []any{m.schema(reflect.TypeFor[Duration](), r), object{"type": "string", "enum": []any{"off"}}}}
 	case *ZoneTime:
 		return object{"anyOf": []any{object{"type": "integer", "minimum": 0}, object{"type": "string", "pattern": `^([0-9]+[smhdwSMHDW]?)+$`}}}
 	case *Percent:

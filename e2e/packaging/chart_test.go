@@ -116,6 +116,10 @@ func TestChartVariants(t *testing.T) {
 			{"ServiceMonitor/meridian-metrics spec endpoints", "[map[interval:30s port:metrics]]"},
 			{"Service/meridian-nodes spec ports 4 name", "metrics"},
 		},
+		"--set=edition=2": {
+			{gateway + "template spec terminationGracePeriodSeconds", "195"},
+			{core + "template spec terminationGracePeriodSeconds", "135"},
+		},
 		"--set=gateway.lateRequestTimeout=60": {
 			{gateway + "template spec terminationGracePeriodSeconds", "195"},
 			{core + "template spec terminationGracePeriodSeconds", "135"},
