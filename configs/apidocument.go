@@ -47,9 +47,8 @@ type APIDocument struct {
 	Backend string `json:"backend,omitempty" rule:"length=80"`
 	// URL that requests are forwarded to. Cannot be combined with backend.
 	ServiceURL string `json:"serviceUrl,omitempty" rule:"length=2000"`
-	// Like the hostHeader of a backend, for serviceUrl and a base-url in a policy. APIs that use
-	// gateway.backend in the node file share the last value that one of them sets.
-	// Default: backend for an https URL with a host name, otherwise client.
+	// Like the hostHeader of a backend, for serviceUrl, a base-url in a policy, and gateway.backend in
+	// the node file. Default: backend for an https URL with a host name, otherwise client.
 	HostHeader string `json:"hostHeader,omitempty" rule:"enum=client|backend"`
 	// Protocols that clients may use. A request over any other protocol gets status 404.
 	// WebSocket connections need ws or wss. Default: all protocols.

@@ -55,10 +55,11 @@ func TestDefaultsOfEditions(t *testing.T) {
 		root    = " / [{200 399} {401 401} {403 404}]"
 	)
 	for body, want := range map[string][2]string{
-		target:  {"30 30s observe 30s 10s 3 0s / []", "30 30s apply 10s 5s 2 500ms" + root},
-		server:  {"30 30s observe 5s 3s 2 0s" + status, "30 30s apply 10s 5s 2 500ms" + root},
-		gateway: {"30 30s observe 5s 3s 2 0s" + status, "10 30s apply 10s 3s 2 250ms" + status},
-		own:     {"30 30s observe 5s 3s 2 0s /up []", "10 30s apply 10s 5s 2 500ms /up []"},
+		target:                         {"30 30s observe 30s 10s 3 0s / []", "30 30s apply 10s 5s 2 500ms" + root},
+		server:                         {"30 30s observe 5s 3s 2 0s" + status, "30 30s apply 10s 5s 2 500ms" + root},
+		server + "\napis: [{name: a}]": {"30 30s observe 5s 3s 2 0s" + status, "30 30s apply 10s 5s 2 500ms" + root},
+		gateway:                        {"30 30s observe 5s 3s 2 0s" + status, "10 30s apply 10s 3s 2 250ms" + status},
+		own:                            {"30 30s observe 5s 3s 2 0s /up []", "10 30s apply 10s 5s 2 500ms /up []"},
 	} {
 		for edition, want := range map[string]string{"": want[0], "edition: 1\n": want[0], "edition: 2\n": want[1]} {
 			node := configs.Gateway{Location: "eastus", Name: "n", Addrs: []netip.Addr{netip.MustParseAddr("192.0.2.9")}, Port: 80}
@@ -147,7 +148,7 @@ func TestSingleActiveIsInherited(t *testing.T) {
 	const priority, located = "trafficRoutingMethod: Priority", "location: eastus"
 	for _, tt := range []struct {
 		profile, endpoint string
-		on, warns         bool
+		on, fails         bool
 	}{
 		{priority + ", failoverDelay: 5s", located, true, false},
 		{priority + ", singleActive: false", located, false, false},
@@ -155,9 +156,10 @@ func TestSingleActiveIsInherited(t *testing.T) {
 		{"trafficRoutingMethod: Weighted", located, false, false},
 		{priority, "priority: 1", false, true},
 	} {
-		s := compileEdition(t, fmt.Sprintf(document, tt.profile, tt.endpoint))
-		if on := s.Plan.Profiles[0].SingleActive; on != tt.on || strings.Contains(fmt.Sprint(s.Warnings), "inherited") != tt.warns {
-			t.Errorf("%+v: got %t and %v", tt, on, s.Warnings)
+		stored := editionBundle(t, fmt.Sprintf(document, tt.profile, tt.endpoint)).Document
+		s, err := editionBundle(t, string(stored)).Compile(configs.Options{})
+		if (err != nil) != tt.fails || err == nil && s.Plan.Profiles[0].SingleActive != tt.on {
+			t.Errorf("%+v: got another result, with the error %v", tt, err)
 		}
 	}
 }
@@ -203,6 +205,16 @@ func TestProbesSendThePublicName(t *testing.T) {
 		if got := compileEdition(t, fmt.Sprintf(document, tt.hostnames, tt.backend, tt.hosts)).Probes[0].Check.Host; got != tt.want {
 			t.Errorf("%+v: got %s", tt, got)
 		}
+	}
+}
+
+func TestImpliedChanges(t *testing.T) {
+	const document = "edition: 2\n" + editionHead + "locations: [{name: eastus}]\n" +
+		"profiles: [{name: www, trafficRoutingMethod: Priority}]\nbackends: [{name: b, url: 'http://10.0.0.1', probe: {}}]\n"
+	next := compileEdition(t, document+"profileDefaults: {singleActive: true}\nhostnames: [{name: a.example, dns: cname}]")
+	const want = "[~ profile www: singleActive becomes true ~ backend b: probes send the Host a.example]"
+	if got := fmt.Sprint(compileEdition(t, document).ImpliedChanges(next)); got != want {
+		t.Errorf("got %s, want %s", got, want)
 	}
 }
 

@@ -70,8 +70,11 @@ func PreviewNodeEdition(name string, env func(string) (string, bool)) (EditionPr
 	return now.settings().preview(latest.settings()), nil
 }
 
-// EditionKeys lists the keys of the node's file whose defaults depend on the edition.
-func (n *Node) EditionKeys() []string { return n.settings().names }
+// Agrees reports whether an edition has a default for a key, and both nodes have the same value for it.
+func (n *Node) Agrees(other *Node, key string) bool {
+	value, known := n.settings().values[key]
+	return known && value == other.settings().values[key]
+}
 
 // settings returns the values that an edition can change, starting with the most important.
 func (n *Node) settings() *settings {
@@ -103,10 +106,10 @@ func (b *Bundle) PreviewEdition() (EditionPreview, error) {
 	p := now.settings().preview(latest.settings())
 	changesHost := func(c EditionChange) bool { return strings.HasPrefix(c.Setting, "hostHeader") }
 	slow, fast := slowestDetection(now, latest)
-	switch hidesHost := slices.ContainsFunc(p.Changes, changesHost); {
-	case slow > 2*fast || slow > fast && !hidesHost:
+	switch {
+	case slow > fast*3/2:
 		p.Worst = fmt.Sprintf("a failure takes up to %.0f s to detect instead of %.0f s", slow.Seconds(), fast.Seconds())
-	case hidesHost:
+	case slices.ContainsFunc(p.Changes, changesHost):
 		p.Worst = "backends do not receive the client's Host header, which can break logins and redirects"
 	}
 	return p, nil
@@ -187,7 +190,7 @@ func (s *settings) addProxy(from *Service) {
 		addHost("gateway.backend", from.HostHeader, unknown)
 	}
 	s.add("adding Via and traceparent", either(from.Transparent, "off", "on"))
-	s.add("forwarding encoded control characters in paths", either(from.Transparent, "on", "off"))
+	s.add("forwarding control characters and dot segments in paths", either(from.Transparent, "on", "off"))
 }
 
 func (s *settings) addProfiles(from *Service) {

@@ -100,6 +100,9 @@ func (c *compiler) disableIdleLocations() int {
 	return len(idle)
 }
 
+// usesGateways reports whether the document has anything that Meridian's gateways serve.
+func (d *ServiceDocument) usesGateways() bool { return len(d.APIs)+len(d.Listeners) > 0 }
+
 // needsAllGateways reports whether the document has something that every gateway serves, or refers
 // to a profile that must be generated.
 func (c *compiler) needsAllGateways() bool {

@@ -42,11 +42,6 @@ func (s *Service) LeadsToGateways(host string) bool {
 // hostHeaders completes the Host headers of backends and their probes. They depend on the rest of the
 // document, so they cannot be part of a backend that later plans reuse.
 func (c *compiler) hostHeaders() {
-	for i := range c.doc.APIs {
-		if d := &c.doc.APIs[i]; d.HostHeader != "" && d.Backend+d.ServiceURL == "" {
-			c.out.HostHeader = c.hostHeader(d.HostHeader)
-		}
-	}
 	gateway, probes := pipeline.Config{LeadsToGateways: c.out.LeadsToGateways}, c.out.Probes
 	names, fallback := c.publicNames()
 	for i := range c.out.Backends {

@@ -235,7 +235,7 @@ func (c *compiler) gatewayMonitors(certificates probeCertificates) {
 // balancer.
 func (c *compiler) addressCheck(doc MonitorDocument, g *Gateway, host string, kind checkKind) healthprobe.Check {
 	path := statusPath
-	if !g.Registered && !g.Balancer && !c.doc.usesGateways() { // one of the user's own servers
+	if !g.Registered && !g.Balancer { // one of the user's own servers
 		kind, path = serverCheck, c.defaults.serverPath
 	}
 	if doc.Protocol == "" {

@@ -9,14 +9,14 @@ import (
 // Programs that add profiles to a document use this file to leave out the keys that a profile inherits.
 
 // Inherited returns the keys for which the document has chosen defaults, through profileDefaults or by naming
-// the latest edition. The values are those of a profile with targets.
+// an edition after the first. The values are those of a profile with targets.
 func (b *Bundle) Inherited() map[string]any {
 	d := b.doc.ProfileDefaults
-	if b.doc.Edition == LatestEdition {
-		latest := defaultsOf(LatestEdition)
-		d.TTL, d.Steering = cmp.Or(d.TTL, latest.direct.TTL), cmp.Or(d.Steering, latest.direct.Steering)
+	if b.doc.Edition > 1 {
+		e := defaultsOf(b.doc.Edition)
+		d.TTL, d.Steering = cmp.Or(d.TTL, e.direct.TTL), cmp.Or(d.Steering, e.direct.Steering)
 		d.ClientCacheTime = cmp.Or(d.ClientCacheTime, Duration(time.Duration(max(1, *d.TTL))*time.Second))
-		d.MonitorConfig = latest.complete(d.MonitorConfig.monitor(), targetCheck).timing()
+		d.MonitorConfig = d.MonitorConfig.monitor().withTiming(e.checks[targetCheck]).timing()
 	}
 	return keysOf(d)
 }

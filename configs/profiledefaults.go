@@ -16,13 +16,20 @@ func (c *compiler) checkProfileDefaults() {
 	c.checkMonitorConfig(new(d.MonitorConfig.monitor()), false, false, p.key("monitorConfig"))
 }
 
-// usesGateways reports whether the document has anything that Meridian's gateways serve.
-func (d *ServiceDocument) usesGateways() bool { return len(d.APIs)+len(d.Listeners) > 0 }
+// isProxied reports whether all of a profile's endpoints are locations that list none of the user's own servers.
+// It depends on no other profile or API, so that one team's change cannot affect the defaults of another.
+func (c *compiler) isProxied(p *routing.Profile) bool {
+	isServer := func(g GatewayDocument) bool { return !g.LoadBalancer }
+	return !slices.ContainsFunc(p.Endpoints, func(e routing.Endpoint) bool {
+		at, known := c.places[e.Target.Location] // the document's locations are the first places
+		isLocation := known && e.Target.Kind == routing.TargetLocation && at < len(c.doc.Locations)
+		return !isLocation || slices.ContainsFunc(c.doc.Locations[at].Gateways, isServer)
+	})
+}
 
 // inherit sets the TTL, the steering mode and the clientCacheTime of a profile.
 func (c *compiler) inherit(out *routing.Profile, d *ProfileDocument) {
-	hasTarget := slices.ContainsFunc(d.Endpoints, func(e EndpointDocument) bool { return e.Target != "" })
-	shared, edition := &c.doc.ProfileDefaults, c.defaults.profile(c.doc.usesGateways() && !hasTarget)
+	shared, edition := &c.doc.ProfileDefaults, c.defaults.profile(c.isProxied(out))
 	modes := map[string]routing.SteeringMode{"off": routing.SteeringOff, "apply": routing.SteeringApply}
 	out.TTL = uint32(*cmp.Or(d.TTL, shared.TTL, edition.TTL))
 	out.Steering = modes[cmp.Or(d.Steering, shared.Steering, edition.Steering)]

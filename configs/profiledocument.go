@@ -9,8 +9,7 @@ type ProfileDocument struct {
 	ProfileStatus Toggle `json:"profileStatus,omitempty"`
 	// Routing method that selects the endpoint for each query. Default: Performance.
 	TrafficRoutingMethod string `json:"trafficRoutingMethod,omitempty" rule:"enum=Performance|Priority|Weighted|Geographic|MultiValue|Subnet"`
-	// TTL of the answers, in seconds. Default: 30; 10 if the document has APIs or listeners and no
-	// endpoint has a target.
+	// TTL of the answers, in seconds. Default: 30; 10 if all endpoints answer with Meridian's gateways.
 	TTL *int `json:"ttl,omitempty" rule:"min=0,max=2147483647"`
 	// Maximum number of endpoints in a MultiValue answer, between 1 and 10. Other methods
 	// accept only 0, which is ignored. Default: 2.

@@ -3,9 +3,12 @@ package configs
 import (
 	"bytes"
 	"encoding/json"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
+
+	"meridian/healthprobe"
 )
 
 // namedSection is a top-level key of the document, with the noun for one of its entries.
@@ -56,6 +59,29 @@ func (b *Bundle) OtherChanges(next *Bundle) []string {
 		out = append(out, "~ geo: "+strings.Join(keys, ", "))
 	}
 	return append(out, b.AccessChanges(next)...)
+}
+
+// ImpliedChanges lists the effects of a plan on entries whose own keys may be unchanged.
+func (s *Service) ImpliedChanges(next *Service) (out []string) {
+	for i := range next.Plan.Profiles {
+		p := &next.Plan.Profiles[i]
+		if at, known := s.profileAt[p.Name]; known && s.Plan.Profiles[at].SingleActive != p.SingleActive {
+			out = append(out, fmt.Sprintf("~ profile %s: singleActive becomes %t", p.Name, p.SingleActive))
+		}
+	}
+	before := make(map[string]*healthprobe.Target, len(s.Probes))
+	for i := range s.Probes {
+		before[string(s.Probes[i].ID)] = &s.Probes[i]
+	}
+	for i := range next.Probes {
+		t := &next.Probes[i]
+		was := before[string(t.ID)]
+		sameServer := was != nil && was.Host == t.Host && was.Check.Port == t.Check.Port
+		if sameServer && t.Check.Host != "" && was.Check.Host != t.Check.Host {
+			out = append(out, fmt.Sprintf("~ backend %s: probes send the Host %s", t.ID, t.Check.Host))
+		}
+	}
+	return out
 }
 
 // AccessChanges is like GatewayChanges for the access section.

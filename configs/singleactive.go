@@ -41,13 +41,13 @@ func (c *compiler) singleActive(out *routing.Profile, d *ProfileDocument, p *pat
 
 func lacksLocation(e routing.Endpoint) bool { return e.Home() == "" }
 
-// inheritsSingleActive reports whether a profile gets singleActive from profileDefaults, and warns if it cannot.
+// inheritsSingleActive reports whether a profile gets singleActive from profileDefaults.
 func (c *compiler) inheritsSingleActive(out *routing.Profile, d *ProfileDocument, p *path) bool {
 	if !c.doc.ProfileDefaults.SingleActive || d.SingleActive != nil || out.Method != routing.Priority || d.SteerToStandby {
 		return false
 	}
 	if c.nested[out.Name] || slices.ContainsFunc(out.Endpoints, lacksLocation) {
-		c.r.warn(p.key("singleActive"), "is not inherited from profileDefaults, because the profile is nested or has an "+
+		c.r.fail(p.key("singleActive"), "cannot be inherited from profileDefaults, because the profile is nested or has an "+
 			"endpoint without a location; set it to false to accept that standbys can get requests")
 		return false
 	}

@@ -9,7 +9,7 @@ func (c *compiler) checkSteering(id routing.ProfileID, isService bool) {
 	case c.origins[id].doc == nil:
 	case c.origins[id].doc.Steering == "" && !isService:
 		p.Steering = routing.SteeringObserve // the outermost profile decides
-	case c.origins[id].doc.Steering == "" && p.Steering == routing.SteeringApply:
+	case c.origins[id].doc.Steering == "" && p.Steering == routing.SteeringApply: // a default needs no warning
 	case !isService && p.Steering != routing.SteeringObserve:
 		c.r.warn(at.key("steering"), "%s has no effect, because this profile is only used inside other profiles; set steering on the outermost profile", p.Steering)
 	case p.Steering == routing.SteeringApply && (p.Method == routing.MultiValue || p.Strict) && len(c.children(id)) == 0:

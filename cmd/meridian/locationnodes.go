@@ -176,11 +176,12 @@ func (x *addition) addNodeFile(d addedNodeData, model *modelNode) error {
 	if err != nil {
 		return err
 	}
-	if _, err := configs.ParseNode(filepath.Join(x.dir, name), text, os.LookupEnv); err != nil {
+	added, err := configs.ParseNode(filepath.Join(x.dir, name), text, os.LookupEnv)
+	if err != nil {
 		return err
 	}
 	x.files = append(x.files, initFile{name: name, data: text})
-	implied := func(key string) bool { return slices.Contains(model.EditionKeys(), key) }
+	implied := func(key string) bool { return model.Agrees(added, key) }
 	if keys := slices.DeleteFunc(missingKeys(model.text, text), implied); len(keys) > 0 {
 		x.step("Copy these settings from %s to %s if the new node needs them: %s", model.file, d.Path(name), strings.Join(keys, ", "))
 	}

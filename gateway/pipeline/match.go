@@ -85,12 +85,17 @@ func (g *generation) findAt(m *match, r *http.Request, at path) bool {
 	return true
 }
 
-// hostOf converts a Host field to the form used in the table.
+// hostOf converts a Host header to the form used in the table. It is as lenient as backends are, so that a
+// malformed name cannot reach a site through the API of another.
 func hostOf(host string) string {
-	if i := strings.LastIndexByte(host, ':'); i >= 0 && !strings.HasSuffix(host, "]") {
-		host = host[:i]
+	start := strings.IndexByte(host, ']') + 1
+	if !strings.HasPrefix(host, "[") {
+		start = 0
 	}
-	return lower(strings.TrimSuffix(host, "."))
+	if i := strings.IndexByte(host[start:], ':'); i >= 0 {
+		host = host[:start+i]
+	}
+	return lower(strings.TrimRight(host, "."))
 }
 
 // claim fills in m and reports whether anything matches the request. It rejects a path

@@ -122,3 +122,13 @@ func TestTransparentPaths(t *testing.T) {
 		}
 	}
 }
+
+func TestMalformedHostsSelectTheirOwnAPI(t *testing.T) {
+	for host, want := range map[string]string{
+		"A.test..": "a.test", "a.test:80:80": "a.test", "a.test.:]": "a.test", "[::1]:80": "[::1]", "[::1]": "[::1]",
+	} {
+		if got := hostOf(host); got != want {
+			t.Errorf("%s: got %s, want %s", host, got, want)
+		}
+	}
+}

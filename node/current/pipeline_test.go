@@ -1,9 +1,12 @@
 package current
 
 import (
+	"net/url"
 	"testing"
 
 	"meridian/configs"
+	"meridian/gateway/backend"
+	"meridian/gateway/pipeline"
 )
 
 func TestBackendsThatLeadToGatewaysKeepTheirHost(t *testing.T) {
@@ -19,5 +22,14 @@ backends:
 		if got, want := b.HostHeader.KeepsClients(b.URL), b.Name != "gateways"; got != want {
 			t.Errorf("%s keeps the client's Host: got %t, want %t", b.Name, got, want)
 		}
+	}
+}
+
+func TestAPIsOfTheNodesBackendHaveTheirOwnHostHeader(t *testing.T) {
+	s := &configs.Service{HostHeader: backend.HostByScheme, APIs: []pipeline.API{{HostHeader: backend.HostByScheme}, {}}}
+	u := &url.URL{Scheme: "http", Host: "10.0.0.1"}
+	got := PipelineOf(s, &configs.Node{Gateway: &configs.NodeGateway{Backend: u}}).APIs
+	if got[0].Backend != NodeFileBackend || got[1].URL != u {
+		t.Errorf("got %+v, want the node's backend by name and then by URL", got)
 	}
 }

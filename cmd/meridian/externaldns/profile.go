@@ -172,7 +172,9 @@ func (o owner) desired(current object, s service, found problems) object {
 	next := maps.Clone(current)
 	if next == nil {
 		check, _ := configs.Recommended(false, s.inherited)["monitorConfig"].(object)
-		check["initial"] = "wait" // Kubernetes can publish an address before it serves
+		if shared, _ := s.inherited["monitorConfig"].(object); shared["initial"] == nil {
+			check["initial"] = "wait" // Kubernetes can publish an address before it serves
+		}
 		next = object{"monitorConfig": check}
 	}
 	setEndpoints(next, all, s.apex)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+	"unicode"
 )
 
 const (
@@ -20,7 +21,8 @@ const (
 func OnlyCounts(path string) bool {
 	switch path[strings.LastIndexAny(path, "/:")+1:] {
 	case "count_tokens", "count-tokens", "countTokens", "input_tokens", "tokenize":
-		return !strings.ContainsAny(path, ";?#") // a backend might end the path there
+		// A backend might end the path at one of these characters.
+		return !strings.ContainsAny(path, ";?#") && !strings.ContainsFunc(path, unicode.IsControl)
 	}
 	return false
 }

@@ -51,6 +51,7 @@ func CompareSnapshots(before *current.Live, g *current.Generation, after *routin
 	}
 	d.Zone = zoneDifference(before.Service.Zones, g.Service.Zones)
 	d.Gateway, d.Other = before.Bundle.GatewayChanges(g.Bundle), before.Bundle.OtherChanges(g.Bundle)
+	d.Other = append(d.Other, before.Service.ImpliedChanges(g.Service)...)
 	slices.SortStableFunc(d.Profiles, func(a, b api.ProfileChange) int { return cmp.Compare(b.Groups, a.Groups) })
 	d.Text = textOf(d)
 	return d
