@@ -208,6 +208,18 @@ func TestProbesSendThePublicName(t *testing.T) {
 	}
 }
 
+func TestProbesSendThePublicScheme(t *testing.T) {
+	for keys, want := range map[string]string{
+		"probe: {}": "[{X-Forwarded-Proto https}]", "probe: {}, hostHeader: backend": "[]", "probe: {protocol: TCP}": "[]",
+		"probe: {customHeaders: [{name: x-forwarded-proto, value: http}]}": "[{x-forwarded-proto http}]",
+	} {
+		s := compileEdition(t, "edition: 2\n"+editionHead+"backends: [{name: b, url: 'http://10.0.0.1', "+keys+"}]")
+		if got := fmt.Sprint(s.Probes[0].Check.Headers); got != want {
+			t.Errorf("%s: got %s, want %s", keys, got, want)
+		}
+	}
+}
+
 func TestImpliedChanges(t *testing.T) {
 	const document = "edition: 2\n" + editionHead + "locations: [{name: eastus}]\n" +
 		"profiles: [{name: www, trafficRoutingMethod: Priority}]\nbackends: [{name: b, url: 'http://10.0.0.1', probe: {}}]\n"

@@ -218,12 +218,16 @@ func (s *settings) addCheck(owner string, t *healthprobe.Target) {
 }
 
 func (s *settings) addRequest(owner string, c *healthprobe.Check) {
-	var statuses []string
+	var headers, statuses []string
+	for _, h := range c.Headers {
+		headers = append(headers, h.Name)
+	}
 	for _, r := range c.Ranges {
 		statuses = append(statuses, fmt.Sprint(either(r.Min == r.Max, r.Min, fmt.Sprintf("%d-%d", r.Min, r.Max))))
 	}
 	s.add("probe path of "+owner, cmp.Or(c.Path, "none"))
 	s.add("probe Host of "+owner, cmp.Or(c.Host, "none"))
+	s.add("probe headers of "+owner, cmp.Or(strings.Join(headers, ", "), "none"))
 	s.add("expected statuses of "+owner, cmp.Or(strings.Join(statuses, ", "), "200"))
 }
 

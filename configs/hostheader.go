@@ -51,24 +51,31 @@ func (c *compiler) hostHeaders() {
 		}
 		b.HostHeader = gateway.HostHeaderFor(b.URL, b.HostHeader)
 		if len(probes) > 0 && string(probes[0].ID) == b.Name { // both lists have the order of the document
-			host := b.URL.Host
-			if b.HostHeader.KeepsClients(b.URL) {
+			host, public := b.URL.Host, b.HostHeader.KeepsClients(b.URL)
+			if public {
 				host = cmp.Or(names[b.Name], fallback)
 			}
-			setDefaultHost(&probes[0], host)
+			setProbeHeaders(&probes[0], host, public)
 			probes = probes[1:]
 		}
 	}
 }
 
-// setDefaultHost sets the Host header of the checks that backendCheck has left without one.
-func setDefaultHost(t *healthprobe.Target, host string) {
-	if t.Check.Protocol.Takes(healthprobe.SettingHeaders) {
-		t.Check.Host = cmp.Or(t.Check.Host, host)
+// setProbeHeaders sets the Host header of the checks that backendCheck has left without one. With a public name,
+// they also claim to use HTTPS, because an application that requires it would redirect them even while it is broken.
+func setProbeHeaders(t *healthprobe.Target, host string, public bool) {
+	check, scheme := &t.Check, healthprobe.Header{Name: "X-Forwarded-Proto", Value: "https"}
+	if check.Protocol.Takes(healthprobe.SettingHeaders) {
+		check.Host = cmp.Or(check.Host, host)
+	}
+	isScheme := func(h healthprobe.Header) bool { return strings.EqualFold(h.Name, scheme.Name) }
+	hasRoom := len(check.Headers) < healthprobe.MaxHeaders
+	if public && check.Protocol.IsHTTP() && hasRoom && !slices.ContainsFunc(check.Headers, isScheme) {
+		check.Headers = append(slices.Clip(check.Headers), scheme)
 	}
 	t.Additional = slices.Clone(t.Additional) // it is shared with other plans
 	for i := range t.Additional {
-		setDefaultHost(&t.Additional[i], host)
+		setProbeHeaders(&t.Additional[i], host, public)
 	}
 }
 

@@ -35,7 +35,7 @@ func TestNotifications(t *testing.T) {
 	}
 	_, rest, _ := strings.Cut(string(page), "```yaml\n")
 	example, _, _ := strings.Cut(rest, "```")
-	service, err := receivers(t, example)
+	service, err := receivers(t, "edition: 2\n"+example)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -43,8 +43,11 @@ func TestNotifications(t *testing.T) {
 	want := []configs.Notification{
 		{Name: "ops", Type: "Slack", URL: "value of slack-ops", Events: all},
 		{Name: "europe", Type: "Teams", URL: "value of teams-europe", Events: []string{"verdicts", "drills"}, Locations: []routing.LocationName{"westeurope"}},
-		{Name: "on-call", Type: "PagerDuty", URL: configs.DefaultPagerDuty, Key: "value of pagerduty-key", Events: []string{"verdicts", "problems"}, ByCause: true},
+		{Name: "on-call", Type: "PagerDuty", URL: configs.DefaultPagerDuty, Key: "value of pagerduty-key", Events: []string{"verdicts", "problems"}},
 		{Name: "tickets", Type: "Webhook", URL: "https://tickets.example.com/meridian", Key: "value of tickets-key", Events: all},
+	}
+	for i := range want {
+		want[i].ByCause = true
 	}
 	if diff := cmp.Diff(want, service.Notifications); diff != "" || len(service.Warnings) > 0 {
 		t.Errorf("warnings %v, notifications (-want +got):\n%s", service.Warnings, diff)

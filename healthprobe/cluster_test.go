@@ -131,7 +131,7 @@ func runNamedCluster(t *testing.T, suffix string, n int, check Check, references
 		for i := range n {
 			c.start(i)
 		}
-		c.run(c.DetectionTime())
+		c.run(c.detection())
 		c.expect("at the start", strings.Repeat("u", n))
 		test(c)
 	})
@@ -344,7 +344,7 @@ func (c *testCluster) keepUp(n int) {
 func (c *testCluster) outage(i int, begin, end func(int)) {
 	c.t.Helper()
 	begin(i)
-	c.run(c.DetectionTime())
+	c.run(c.detection())
 	if got := c.status((i + 1) % len(c.nodes)); got[i] != 'd' {
 		c.t.Fatalf("during the outage of %d: got %s, want it down", i, got)
 	}

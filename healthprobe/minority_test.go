@@ -56,7 +56,7 @@ func TestSurvivorsDecideAndStayUp(t *testing.T) {
 			c.keepUp(survivors)
 			for range 2 {
 				want := c.darken(survivors)
-				c.run(c.DetectionTime())
+				c.run(c.detection())
 				c.expect("during the loss", want, 0, survivors-1)
 				c.heal()
 				c.run(c.recovery() + 45*time.Second)
@@ -71,9 +71,9 @@ func TestSurvivorAdoptsNoLeftoverStatus(t *testing.T) {
 	sweepPhases(t, 6, 5, fastCheck(), nil, func(c *testCluster) {
 		c.keepUp(1)
 		c.darken(1)
-		c.run(c.DetectionTime())
+		c.run(c.detection())
 		c.heal()
-		c.run(c.DetectionTime())
+		c.run(c.detection())
 	})
 }
 
@@ -139,7 +139,7 @@ func TestManualFailbackAfterLoss(t *testing.T) {
 		c.keepUp(survivors)
 		c.stopQueries(survivors)
 		want := c.darken(survivors)
-		c.run(c.DetectionTime() + longSilence)
+		c.run(c.detection() + longSilence)
 		c.heal()
 		c.stopQueries(len(c.nodes))
 		c.run(c.recovery() + longSilence)
@@ -159,7 +159,7 @@ func TestReturningLocationFollowsHoldOfAbstainingNode(t *testing.T) {
 		c.keepUp(1)
 		c.stopQueries(1)
 		want := c.darken(1)
-		c.run(c.DetectionTime() + longSilence)
+		c.run(c.detection() + longSilence)
 		c.heal()
 		c.nodes[0].Distrust(true)
 		c.run(c.recovery())
@@ -189,7 +189,7 @@ func TestEvidenceForAMinority(t *testing.T) {
 					c.start(i)
 					c.nodes[i].around.Silent = true
 				}
-				c.run(c.DetectionTime())
+				c.run(c.detection())
 				c.mu.Lock()
 				c.silentReferences = tc.silent
 				c.mu.Unlock()
@@ -200,7 +200,7 @@ func TestEvidenceForAMinority(t *testing.T) {
 				if !tc.failsOver {
 					want = strings.Repeat("u", of[1])
 				}
-				c.run(c.DetectionTime() + longSilence)
+				c.run(c.detection() + longSilence)
 				c.expect(tc.name, want, 0)
 			})
 		}
@@ -210,7 +210,7 @@ func TestEvidenceForAMinority(t *testing.T) {
 func TestLocationThatOnlySends(t *testing.T) {
 	runClusterWith(t, 2, fastCheck(), nil, func(c *testCluster) {
 		c.drop(0, 1)
-		c.run(c.DetectionTime() + longSilence)
+		c.run(c.detection() + longSilence)
 		c.expect("the other location receives nothing", "ud", 0)
 	})
 }

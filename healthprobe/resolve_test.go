@@ -23,10 +23,10 @@ func TestHoldIsNotAVote(t *testing.T) {
 				c.outage(2, c.isolate, c.reconnect)
 				c.release(2)
 				c.isolate(2)
-				c.run(c.DetectionTime())
+				c.run(c.detection())
 				c.heal()
 				c.drop(0, 1)
-				c.run(c.DetectionTime())
+				c.run(c.detection())
 				for _, v := range c.nodes[2].Verdicts() {
 					if v.Health != routing.Up || v.Level != 0 {
 						c.t.Errorf("%s at the formerly isolated node: got %v at level %d, want up at level 0", v.Target, v.Health, v.Level)
@@ -59,10 +59,10 @@ func TestHealingPartition(t *testing.T) {
 				sweepPhases(t, repeats, 3, check, []string{"192.0.2.53:53"}, func(c *testCluster) {
 					c.keepUp(2)
 					c.isolate(2)
-					c.run(c.DetectionTime() + FreshFor(check.Interval))
+					c.run(c.detection() + FreshFor(check.Interval))
 					c.heal()
 					disturb(c)
-					c.run(c.DetectionTime())
+					c.run(c.detection())
 				})
 			})
 		}
@@ -82,10 +82,10 @@ func TestFailuresFromBeforeReconnecting(t *testing.T) {
 	t.Run("confirmed", func(t *testing.T) {
 		runCluster(t, 2, fastCheck(), func(c *testCluster) {
 			c.isolate(1)
-			c.run(c.DetectionTime())
+			c.run(c.detection())
 			c.fail(0)
 			c.heal()
-			c.run(c.DetectionTime())
+			c.run(c.detection())
 			c.expect("after a real failure during the partition", "du")
 		})
 	})
@@ -98,7 +98,7 @@ func TestHoldFromBeforeReturning(t *testing.T) {
 		c.keepUp(1)
 		c.outage(1, c.isolate, c.reconnect)
 		c.release(1)
-		c.run(c.DetectionTime())
+		c.run(c.detection())
 		c.expect("after the second location has returned", "uu", 0)
 	})
 }
@@ -110,11 +110,11 @@ func TestOneWayPartition(t *testing.T) {
 		c.nodes[1].Distrust(true)
 		c.drop(0, 2)
 		c.drop(1, 2)
-		c.run(c.DetectionTime())
+		c.run(c.detection())
 		c.expect("while one node abstains", "uud", 0, 1)
 		c.crash(1)
 		c.start(1)
-		c.run(c.DetectionTime())
+		c.run(c.detection())
 		c.expect("after a restart", "uud", 0, 1)
 	})
 }
@@ -126,7 +126,7 @@ func TestBrokenLinkAndRestart(t *testing.T) {
 		c.crash(2)
 		c.run(30 * time.Second)
 		c.start(2)
-		c.run(c.DetectionTime())
+		c.run(c.detection())
 		c.expect("with one broken link", "uuu")
 	})
 }
@@ -205,7 +205,7 @@ func TestPartitionIsNotAFlapOfOthers(t *testing.T) {
 	runCluster(t, 3, fastCheck(), func(c *testCluster) {
 		c.outage(1, c.isolate, c.reconnect)
 		c.outage(2, c.isolate, func(i int) { c.crash(i); c.heal(); c.start(i) })
-		c.run(c.DetectionTime())
+		c.run(c.detection())
 		c.outage(0, c.crash, c.start)
 		c.expect("after its first crash", "uuu")
 	})

@@ -25,7 +25,7 @@ type initCommand struct {
 }
 
 const pathUsage = "health check path, which must return status 200 " +
-	"(default: /, where a redirect, 401, 403 or 404 also passes)"
+	"(default: /, where a redirect, 401, 403 or 404 also passes in edition 2)"
 
 func newInit() *cobra.Command {
 	c := &initCommand{}

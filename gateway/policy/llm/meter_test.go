@@ -194,3 +194,11 @@ func FuzzMeter(f *testing.F) {
 		}
 	})
 }
+
+func TestOnlyCounts(t *testing.T) {
+	for separator, want := range map[string]bool{"": true, ";": false, "\n": false, "\t": false} {
+		if got := OnlyCounts("/v1/messages" + separator + "/count_tokens"); got != want {
+			t.Errorf("%q: got %t, want %t", separator, got, want)
+		}
+	}
+}

@@ -31,13 +31,14 @@ breaks:
 
 accepted:
   # Since 0.6.0, which writes edition 2
-  - reason: The gateways are a transparent proxy, and probes of backends send the public name.
+  - reason: The gateways are a transparent proxy, and probes of backends send the public name and scheme.
     releases: [0.2.0, 0.3.0, 0.4.0, 0.5.0]
     commands: ["*"]
     changes:
       - "service.yaml Transparent: unset -> true"
       - "service.yaml *HostHeader: unset -> 2"
       - "service.yaml Probes[*].Check.Host: * -> *.example.com"
+      - "service.yaml Probes[*].Check.Headers*: unset -> *"
   - reason: Without --path, a redirect, 401, 403 or 404 at / shows that the application is running.
     releases: [0.2.0, 0.3.0, 0.4.0, 0.5.0]
     commands: ["*"]
