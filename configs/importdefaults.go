@@ -29,8 +29,11 @@ func StateSourceDefaults(r *importing.Result, into *Bundle) error {
 	if into != nil {
 		s.shared = into.doc.ProfileDefaults
 	} else {
-		root.Content = append(keyAndValue("edition", LatestEdition), root.Content...)
-		addKey(addKey(root, "geo", struct{}{}), "learn", s.learn)
+		head := keyAndValue("edition", LatestEdition)
+		if b.doc.usesGateways() && len(b.doc.Profiles) > 0 { // only gateways measure clients
+			head = append(head, keyAndValue("geo", map[string]any{"learn": s.learn})...)
+		}
+		root.Content = append(head, root.Content...)
 	}
 	for i := range b.doc.Profiles {
 		s.addToProfile(&b.doc.Profiles[i], findKey(root, "profiles").Content[i])
