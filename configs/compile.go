@@ -70,7 +70,7 @@ func (b *Bundle) compile(o Options, d *defaults) (*Service, error) {
 		doc: &b.doc, bundle: b, r: &r, options: o, defaults: d,
 		out: &Service{
 			Hash: b.Hash, Plan: &routing.Plan{}, BackendSecrets: map[string][]string{}, Names: routing.LocationNames{},
-			Transparent: d.transparent, HostHeader: d.hostHeader,
+			Transparent: d.transparent, HostHeader: d.hostHeader, Protective: d.protective,
 			HTTPS:         map[routing.EndpointID]dnsconfig.ServiceBinding{},
 			LocationHTTPS: map[routing.LocationName]dnsconfig.ServiceBinding{},
 		},

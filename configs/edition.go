@@ -22,6 +22,7 @@ type defaults struct {
 
 	hostHeader     backend.HostHeader
 	transparent    bool
+	protective     bool
 	learn          LearnMode
 	generatedNames string
 	groupBy        string
@@ -82,6 +83,7 @@ func defaultsOf(edition int) *defaults {
 		rootStatuses:   []StatusRangeDocument{{200, 399}, {401, 401}, {403, 404}},
 		hostHeader:     backend.HostByScheme,
 		transparent:    true,
+		protective:     true,
 		learn:          LearnApply,
 		generatedNames: "used",
 		groupBy:        "cause",

@@ -189,6 +189,8 @@ func (s *settings) addProxy(from *Service) {
 		}
 		addHost("gateway.backend", from.HostHeader, unknown)
 	}
+	s.add("disabling the last working application", either(from.Protective, "refused", "warning"))
+	s.add("aborting a drill whose clients do not recover", either(from.Protective, "on", "off"))
 	s.add("adding Via and traceparent", either(from.Transparent, "off", "on"))
 	s.add("forwarding control characters and dot segments in paths", either(from.Transparent, "on", "off"))
 }

@@ -112,7 +112,10 @@ type Service struct {
 	// Transparent is set if the gateways add neither Via nor a traceparent, and forward encoded characters in
 	// paths where those cannot affect routing.
 	Transparent bool
-	HostHeader  backend.HostHeader // for gateway.backend in the node file
+	// Protective is set if disabling the last working application is refused, and if a drill aborts when
+	// its clients do not recover.
+	Protective bool
+	HostHeader backend.HostHeader // for gateway.backend in the node file
 
 	BackendSecrets map[string][]string // sorted, distinct secrets of each backend that has any, including those in named values
 	SecretPlaces   map[string][]string // up to 16 key paths that refer to each secret

@@ -1,13 +1,18 @@
 package gateway
 
 import (
+	"cmp"
+	"crypto/tls"
+	"net"
 	"net/http"
 	"net/netip"
 	"time"
 
 	"meridian/gateway/accesslog"
+	"meridian/gateway/clientconn"
 	"meridian/gateway/disposition"
 	"meridian/gateway/stats"
+	"meridian/routing"
 )
 
 // count reports a finished exchange to the statistics, steering, the access log and its connection.
@@ -18,13 +23,8 @@ func (x *exchange) count() {
 	if x.grpc != nil {
 		g.stats.GRPCCalls[x.grpc.code].Add(1)
 	}
-	if x.outcome.IsTraffic() && !x.arrival.Relayed && g.opts.ProfileOf != nil {
-		name, overridden := g.opts.ProfileOf(x.arrival.Host)
-		profile := g.stats.Profile(name)
-		profile.Count(&r)
-		if overridden && x.route.Reason.Late() { // too large to keep for every profile of a disabled location
-			profile.ArrivedLate(x.route.OffSince, x.arrival.Client.Addr(), x.start)
-		}
+	if x.outcome.IsTraffic() && g.opts.ProfileOf != nil {
+		x.countForProfile(&r)
 	}
 	x.endMeasurement(now, r.Aborted, r.Failed)
 	x.latePeriod.CountOutcome(x.outcome)
@@ -34,6 +34,53 @@ func (x *exchange) count() {
 	if x.in.ProtoMajor >= 2 {
 		streamed := x.grpc != nil && x.w.sent > 0 // cancelling is the normal way to leave a gRPC stream
 		x.conn.EndStream(r.Took, !streamed && x.in.Context().Err() != nil)
+	}
+}
+
+func (x *exchange) countForProfile(r *stats.Request) {
+	name, overridden := x.g.opts.ProfileOf(x.arrival.Host)
+	profile := x.g.stats.Profile(name)
+	if !x.probe {
+		r.HandledIn = routing.LocationName(x.handledIn(r.Status))
+		r.Limited = x.record.Attempts == 0 && (r.Status == http.StatusTooManyRequests || isQuota(x.reason))
+		profile.CountResult(r, x.in.URL.Path, x.arrival.Client.Addr())
+	}
+	if x.arrival.Relayed {
+		return
+	}
+	profile.Count(r)
+	if overridden && x.route.Reason.Late() { // too large to keep for every profile of a disabled location
+		profile.ArrivedLate(x.route.OffSince, x.arrival.Client.Addr(), x.start)
+	}
+}
+
+// isQuota reports whether a reason is that of a quota, whose status is 403.
+func isQuota(r Reason) bool { return r == "quota" || r == "token_quota" }
+
+// handledIn returns stats.Request.HandledIn.
+func (x *exchange) handledIn(status int) string {
+	action := x.route.Action
+	switch {
+	case x.record.Attempts > 0:
+		return cmp.Or(x.record.Region, x.g.opts.Location)
+	case status < http.StatusBadRequest, x.failover != nil, x.reason == ReasonNoActive:
+		return ""
+	case !x.arrival.Relayed && (action == disposition.Refuse || action == disposition.Relay):
+		return ""
+	}
+	return x.g.opts.Location
+}
+
+// trackConn is the ConnState hook of the listeners. It counts the failed handshakes of clients that named a host.
+func (g *Gateway) trackConn(nc net.Conn, state http.ConnState) {
+	clientconn.TrackState(nc, state)
+	secure, ok := nc.(*tls.Conn)
+	if !ok || state != http.StateClosed || g.opts.ProfileOf == nil {
+		return
+	}
+	if s := secure.ConnectionState(); !s.HandshakeComplete && s.ServerName != "" {
+		name, _ := g.opts.ProfileOf(s.ServerName)
+		g.stats.Profile(name).HandshakeFailed(routing.LocationName(g.opts.Location))
 	}
 }
 

@@ -197,7 +197,7 @@ func (g *Gateway) newFrontend(ctx context.Context, l net.Listener, config Listen
 		ErrorLog:          panics.ServerLog(g.log),
 		BaseContext:       func(net.Listener) context.Context { return ctx },
 		ConnContext:       clientconn.NewContext,
-		ConnState:         clientconn.TrackState,
+		ConnState:         g.trackConn,
 		HTTP2: &http.HTTP2Config{
 			MaxConcurrentStreams: limits.Streams,
 			SendPingTimeout:      limits.Stall / 2,

@@ -11,6 +11,7 @@ import (
 	"meridian/healthprobe"
 	"meridian/internal/network/arrivals"
 	"meridian/node/active"
+	"meridian/node/application"
 	"meridian/node/bgp"
 	"meridian/node/current"
 	"meridian/node/dns/lookup"
@@ -197,6 +198,9 @@ func (n *assembly) newFailover() error {
 		LacksReference: func(f routing.Family) bool {
 			return n.observer.Prober() != nil && !n.observer.Prober().HasPublicReference(f)
 		},
+	})
+	n.applications = application.New(application.Options{
+		Location: n.config.Location, Cluster: n.members, Publish: n.current.UpdateApplications,
 	})
 	n.neverPassed = neverpassed.New(neverpassed.Options{
 		Live: n.current.Load, Peers: n.members, State: n.state, HadPlan: n.startup.HadPlan(),

@@ -19,6 +19,7 @@
 //	replica       stores and replicates the tables that other packages declare
 //	members       the registered nodes and the owners of tasks; rpc, nodereport, roster, discard
 //	current       compiles plans into snapshots; publisher, safety
+//	application   finds out whether the applications behind the gateways work
 //	failover      finds out whether clients would leave a lost location
 //	clocks        compares the clocks of the nodes
 //	readiness     decides which nodes can serve correctly

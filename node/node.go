@@ -19,6 +19,7 @@ import (
 	"meridian/internal/redact"
 	"meridian/node/access"
 	"meridian/node/active"
+	"meridian/node/application"
 	"meridian/node/bgp"
 	"meridian/node/causes"
 	"meridian/node/clocks"
@@ -119,6 +120,7 @@ type Node struct {
 	notices       *notify.Notifier
 	observer      *observer.Observer
 	failover      *failover.Watcher
+	applications  *application.Watcher
 	neverPassed   *neverpassed.Watcher
 	edge          *edge.Edge
 	apis          *apiserver.Server

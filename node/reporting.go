@@ -57,6 +57,7 @@ func (n *Node) tick() {
 	n.roster.FindOldNodes(now)
 	if g := n.edge.Gateway(); g != nil {
 		n.load.Measure(now, g.Counts())
+		n.applications.Measure(now, n.current.Load(), g.Stats())
 	}
 	n.readiness.Update()
 	n.routes.Update(now)
@@ -64,6 +65,7 @@ func (n *Node) tick() {
 	if c := n.members.Cluster(); c != nil {
 		c.Heartbeat()
 	}
+	n.applications.Assess(now, n.current.Load())
 	n.load.Collect(now)
 	n.scaling.Watch(now)
 }
@@ -110,6 +112,7 @@ func (n *Node) report() nodereport.Report {
 	r.Unassigned = n.router.Unassigned(l.Generation)
 	r.Outliers = n.inspector.OwnOutliers()
 	r.SetUnusable(n.inspector.UnusableBackends(now), l.Index.Backends)
+	n.applications.FillReport(&r)
 	r.Steering = n.steering.Deciding()
 	r.Answers = n.answerCounts(l)
 	r.Arrivals, r.Errors = n.arrivalCounts()

@@ -121,7 +121,7 @@ func (x *exchange) note(c *backend.Call, err error) {
 	}
 	x.rec.Attempts += len(c.Attempts)
 	if len(c.Attempts) > 0 {
-		x.rec.Backend, x.rec.Address = c.Backend, c.Addr
+		x.rec.Backend, x.rec.Region, x.rec.Address = c.Backend, c.Region, c.Addr
 		x.rec.BackendTime = c.Attempts[len(c.Attempts)-1].Took
 	}
 	for i := range c.Attempts {

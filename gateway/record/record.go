@@ -13,6 +13,7 @@ type Record struct {
 	API         string         // name of the API; empty if none matched
 	Operation   string         // name of the operation; empty if the API has none
 	Backend     string         // name of the last backend tried; empty if none was
+	Region      string         // of Backend
 	Address     netip.AddrPort // address of the last attempt
 	Attempts    int            // total over all backends
 	Breaker     string         // why a circuit breaker rejected the request or tripped; empty if neither happened

@@ -2,6 +2,7 @@ package stats
 
 import (
 	"net/netip"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -24,6 +25,8 @@ type Profile struct {
 	served, relayed, errors atomic.Uint64
 	latency                 atomicHistogram
 	late                    LateTracker // has a single period
+	results                 sync.Map    // maps routing.LocationName to *Results
+	paths                   pathSet
 }
 
 // Profile returns the counters of a profile, and creates them if necessary.

@@ -20,6 +20,12 @@ type Request struct {
 	FromPeer        bool
 	Tunnel          bool // OpenTunnel was called for it
 	Aborted, Failed bool // see Aborted and Errors in OutcomeCounts
+	Limited         bool // a rate limit or a quota of the gateway rejected it
+
+	// HandledIn is the location that is responsible for the result: the region of the backend, or else
+	// that of the gateway. It is empty if a cache or a policy responded successfully, or if the
+	// request belonged to another location and could not be relayed.
+	HandledIn routing.LocationName
 }
 
 // Recorder holds the live counters behind Counts. The gateway updates the exported ones directly.

@@ -43,6 +43,7 @@ func layers() []layer {
 		{path: "internal/certfile", allow: []string{"internal/text/textfile"}},
 		{path: "internal/loglimit"},
 		{path: "internal/outlier"},
+		{path: "internal/success", pure: true},
 		{path: "internal/panics"}, // every package that is not pure may import this and the next five
 		{path: "internal/random"},
 		{path: "internal/redact"},
@@ -75,7 +76,7 @@ func layers() []layer {
 		{path: "gateway/headers"},
 		{path: "gateway/peerlink"},
 		{path: "gateway/servercert", allow: []string{"internal/certfile"}},
-		{path: "gateway/stats", allow: words},
+		{path: "gateway/stats", allow: []string{"routing", "internal/success"}},
 		{path: "gateway/tunnel"},
 		{path: "gateway/watchdog"},
 		{path: "gateway/wire/front", allow: []string{"internal/bufpool", "internal/network/epoll", "internal/network/rawio"}},
@@ -116,6 +117,10 @@ func layers() []layer {
 			"admin/api", "cluster", "cluster/intent", "configs", "gateway", "gateway/clientconn", "healthprobe",
 			"node/current", "node/members",
 			"node/support/problems", "routing",
+		}},
+		{path: "node/application", allow: []string{
+			"cluster", "cluster/intent", "gateway/stats", "internal/success", "node/current", "node/members",
+			"node/members/nodereport", "routing",
 		}},
 		{path: "node/causes", allow: []string{"admin/api", "configs", "healthprobe", "node/current", "routing"}},
 		{path: "node/clocks", allow: []string{"admin/api", "cluster", "internal/drill", "internal/text/duration", "node/members", "node/members/rpc", "node/support/problems"}},
@@ -202,7 +207,9 @@ func layers() []layer {
 		{path: "node/latency/beacon", allow: []string{"configs", "dnsserver", "gateway", "internal/network/dnswire", "internal/storage/secret", "node/current", "routing", "routing/geo/rtt"}},
 		{path: "node/members", allow: []string{"admin/api", "cluster", "cluster/intent", "configs", "internal/network/dnswire", "node/current", "node/members/nodereport", "node/members/rpc", "node/overrides/overridetable", "node/replica", "node/support/lifecycle", "node/support/startup", "routing"}},
 		{path: "node/members/discard", allow: []string{"admin/api", "cluster", "cluster/intent", "node/members", "node/replica"}},
-		{path: "node/members/nodereport", allow: []string{"cluster", "cluster/intent", "internal/text/shorten"}},
+		{path: "node/members/nodereport", allow: []string{
+			"cluster", "cluster/intent", "internal/success", "internal/text/shorten", "routing",
+		}},
 		{path: "node/members/roster", allow: []string{
 			"cluster", "cluster/intent", "configs", "gateway/stats",
 			"node/current", "node/members", "node/replica", "node/support/lifecycle", "routing",

@@ -1,6 +1,7 @@
 package current
 
 import (
+	"cmp"
 	"slices"
 	"sync/atomic"
 
@@ -21,6 +22,8 @@ type Assessment struct {
 	Health   routing.Health
 	ByFamily [2]routing.Health
 	Reason   Reason
+	// Application is set only in the assessments of a service.
+	Application Application
 
 	// Drill is the mode of a drill that affects all clients, or "".
 	Drill drill.Mode
@@ -264,36 +267,50 @@ func (l *Live) AssessFor(profile routing.ProfileID, location routing.LocationNam
 // belong to no location are listed under "". The result must not be modified.
 func (l *Live) AssessProfile(profile routing.ProfileID) map[routing.LocationName]Assessment {
 	return cached(l, l.assessed.profiles, int(profile), func() map[routing.LocationName]Assessment {
-		all := l.assessEndpoints(profile)
-		for location, a := range all {
-			l.addOverrides(&a, profile, location)
-			all[location] = a
-		}
-		return all
+		return l.assessEndpoints(profile, func(_ routing.EndpointID, e *routing.Endpoint) routing.LocationName {
+			return e.Home()
+		})
+	})
+}
+
+// AssessWhereabouts is like AssessProfile, but also lists an endpoint under a location that it is only
+// near to, and whose overrides it does not follow.
+func (l *Live) AssessWhereabouts(profile routing.ProfileID) map[routing.LocationName]Assessment {
+	return l.assessEndpoints(profile, func(id routing.EndpointID, e *routing.Endpoint) routing.LocationName {
+		return cmp.Or(e.Home(), l.Index.near[id])
 	})
 }
 
 // assessEndpoints combines the endpoints of a profile by location.
-func (l *Live) assessEndpoints(profile routing.ProfileID) map[routing.LocationName]Assessment {
+func (l *Live) assessEndpoints(
+	profile routing.ProfileID, locate func(routing.EndpointID, *routing.Endpoint) routing.LocationName,
+) map[routing.LocationName]Assessment {
 	all := map[routing.LocationName]Assessment{}
 	// A nested profile is no better than the endpoint that nests it.
-	limits := map[routing.ProfileID]routing.Tier{profile: routing.TierAvailable}
+	limits := map[routing.ProfileID]Assessment{profile: {Rank: routing.TierAvailable}}
 	for todo := []routing.ProfileID{profile}; len(todo) > 0; todo = todo[1:] {
 		for id, e := range l.Endpoints(todo[0]) {
-			part := l.AssessEndpoint(id)
-			part.Rank = min(part.Rank, limits[todo[0]])
-			if e.Home() != "" || e.Target.Kind != routing.TargetProfile {
-				if others, found := all[e.Home()]; found {
+			part, limit := l.AssessEndpoint(id), limits[todo[0]]
+			if part.Rank = min(part.Rank, limit.Rank); limit.Reason == ReasonDisabled {
+				part.Reason = ReasonDisabled
+			}
+			if at := locate(id, e); e.Home() != "" || e.Target.Kind != routing.TargetProfile {
+				if others, found := all[at]; found {
 					part.add(others)
 				}
-				all[e.Home()] = part
+				all[at] = part
 				continue
 			}
 			child, _ := l.Structure.ProfileID(e.Target.Profile)
-			if limit, seen := limits[child]; !seen || part.Rank > limit {
-				limits[child], todo = part.Rank, append(todo, child)
+			if known, seen := limits[child]; !seen || part.Rank > known.Rank {
+				limits[child], todo = part, append(todo, child)
 			}
 		}
+	}
+	for location, a := range all {
+		l.addOverrides(&a, profile, location)
+		l.addApplication(&a, profile, location)
+		all[location] = a
 	}
 	return all
 }
@@ -351,9 +368,17 @@ func (l *Live) FailsOnItsOwn(m *configs.Monitor) bool {
 	return l.Health(m.ID) == routing.Down && !explained
 }
 
-// HasWorkingAlternative reports whether another location takes clients and passes its checks, so
-// that disabling this one can be recommended.
+// HasWorkingAlternative reports whether other locations can serve the clients of this one, so that
+// disabling it can be recommended.
 func (l *Live) HasWorkingAlternative(location routing.LocationName) bool {
+	return l.anotherIsUp(location) && !slices.ContainsFunc(l.Service.Services, func(id routing.ProfileID) bool {
+		_, lost := l.WithoutLocation(id, location)
+		return lost
+	})
+}
+
+// anotherIsUp reports whether another location takes clients and passes its checks.
+func (l *Live) anotherIsUp(location routing.LocationName) bool {
 	return slices.ContainsFunc(l.Service.Regions, func(r configs.Region) bool {
 		a := l.Assess(r.Name)
 		return r.Name != location && a.Steady() && a.Health == routing.Up
@@ -366,5 +391,5 @@ func (l *Live) FailsOpenTo(location routing.LocationName) bool {
 	responds := slices.ContainsFunc(l.Index.byLocation[location], func(id healthprobe.TargetID) bool {
 		return l.healthDetail(id).Resort.Responds()
 	})
-	return responds && l.Assess(location).LastResort() && len(l.Service.Regions) > 1 && !l.HasWorkingAlternative(location)
+	return responds && l.Assess(location).LastResort() && len(l.Service.Regions) > 1 && !l.anotherIsUp(location)
 }

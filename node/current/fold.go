@@ -31,6 +31,8 @@ type Folding struct {
 	Active    ActiveLocations // see forecastActive for its value in forecasts
 	Folded    time.Time       // the time to which the ages of overrides and gateways refer
 
+	Applications Applications
+
 	drillModes map[routing.LocationName]drill.Mode
 }
 

@@ -139,7 +139,7 @@ func (l *Live) SnapshotWith(g *Generation, in intent.Input) *routing.Snapshot {
 func (l *Live) refold(g *Generation, o *intent.Outcome, leaving map[string]bool) *Folding {
 	f := g.Fold(o, l.Statuses, l.Addresses, leaving, l.Folded)
 	f.Crashed, f.OldNodes, f.Warming = l.Crashed, l.OldNodes, l.Warming
-	f.Active = f.forecastActive(l.Active)
+	f.Active, f.Applications = f.forecastActive(l.Active), l.Applications
 	f.Steer(l.Shares)
 	return f
 }

@@ -102,7 +102,7 @@ func profileFindings(l *current.Live, d *steering.Decisions, name routing.Profil
 	if !known || len(p.Moves) == 0 {
 		return nil
 	}
-	s := situation{profile: p, mode: l.SteeringMode(id), fixed: !l.Steerable(id), frozen: current.Frozen(l.Outcome), available: available(l, id)}
+	s := situation{profile: p, mode: l.SteeringMode(id), fixed: !l.Steerable(id), frozen: current.Frozen(l.Outcome), available: locationsWhere(l, id, current.Assessment.TakesClients)}
 	s.stopped, s.singleActive = l.SteeringStopped(id), l.Service.Plan.Profiles[id].SingleActive
 	for _, at := range s.available {
 		s.Move, s.target = p.Moves[at], steering.Target{Profile: name, Location: at}

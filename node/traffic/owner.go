@@ -117,7 +117,7 @@ func (o *owner) receive(from cluster.NodeID, m measurements) bool {
 }
 
 // step runs the controller once.
-func (o *owner) step(l *current.Live, gateways []gatewayNode, sample *clientSample) *steering.Decisions {
+func (o *owner) step(l *current.Live, gateways []members.Registration, sample *clientSample) *steering.Decisions {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	now, last := time.Now(), o.latest()
@@ -126,17 +126,14 @@ func (o *owner) step(l *current.Live, gateways []gatewayNode, sample *clientSamp
 	}
 	o.reports.expire(now)
 	used, reported := o.takeUsage(now), o.reports.byProfile()
-	var backends current.BackendHealth
-	if len(used) > 0 {
-		backends = backendHealth(l, gateways)
-	}
 	in := steering.Input{Now: now, Frozen: current.Frozen(l.Outcome), Sites: o.sites(l, gateways, now)}
 	for id := range routing.ProfileID(len(l.Service.Plan.Profiles)) {
 		if p := &l.Service.Plan.Profiles[id]; used[p.Name] != nil || reported[p.Name] != nil || o.controller.Tracks(p.Name) {
 			in.Services = append(in.Services, steering.Service{
 				Name: p.Name, Mode: l.SteeringMode(id), TTL: time.Duration(p.TTL) * time.Second, FollowTime: l.Service.FollowTime(id),
 				Fixed: !l.Steerable(id), Direct: isDirect(l, id),
-				HasStandby: hasStandby(l, id), Available: available(l, id), Bypassed: backends.Bypassed(id),
+				HasStandby: hasStandby(l, id),
+				Available:  locationsWhere(l, id, current.Assessment.TakesClients), Bypassed: locationsWhere(l, id, isBypassed),
 				Usage: used[p.Name], Reports: reported[p.Name],
 			})
 		}
@@ -196,7 +193,7 @@ func (o *owner) takeUsage(now time.Time) map[routing.ProfileName]map[routing.Loc
 }
 
 // sites describes the locations. Idle nodes get a moment to learn that they should call.
-func (o *owner) sites(l *current.Live, gateways []gatewayNode, now time.Time) map[routing.LocationName]steering.Site {
+func (o *owner) sites(l *current.Live, gateways []members.Registration, now time.Time) map[routing.LocationName]steering.Site {
 	out := map[routing.LocationName]steering.Site{}
 	for i := range l.Service.Regions {
 		r, site := &l.Service.Regions[i], steering.Site{Silent: true}
@@ -212,19 +209,12 @@ func (o *owner) sites(l *current.Live, gateways []gatewayNode, now time.Time) ma
 	return out
 }
 
-func backendHealth(l *current.Live, gateways []gatewayNode) current.BackendHealth {
-	unusable := map[routing.LocationName][]map[string]bool{}
-	for i := range gateways {
-		g := &gateways[i]
-		unusable[g.Place] = append(unusable[g.Place], g.report.UnusableSet(l.Version.Hash, l.Index.Backends))
-	}
-	return l.BackendHealth(unusable)
-}
+func isBypassed(a current.Assessment) bool { return a.Application == current.BackendsDown }
 
-// available lists the healthy, enabled locations of a profile.
-func available(l *current.Live, id routing.ProfileID) (out []routing.LocationName) {
+// locationsWhere lists the locations of a profile whose assessments match.
+func locationsWhere(l *current.Live, id routing.ProfileID, match func(current.Assessment) bool) (out []routing.LocationName) {
 	for at, a := range l.AssessProfile(id) {
-		if at != "" && a.TakesClients() {
+		if at != "" && match(a) {
 			out = append(out, at)
 		}
 	}

@@ -166,19 +166,13 @@ func (s *Service) decide(l *current.Live, m measurements) *steering.Decisions {
 	return d
 }
 
-// gatewayNode is a node whose gateway is in service.
-type gatewayNode struct {
-	members.Registration
-	report members.Report
-}
-
 // gateways lists the nodes whose gateways are in contact and in service. Older releases do not
 // report their load, so their capacity would look unused.
-func (s *Service) gateways() (out []gatewayNode) {
+func (s *Service) gateways() (out []members.Registration) {
 	reports := s.opts.Cluster.Reports()
 	for _, n := range s.opts.Cluster.Registered() {
 		if r := reports[n.ID]; n.CanTakeOver() && n.Supports(intent.FeatureSteering) && time.Since(r.LastSeen) < members.ContactTime && r.Readiness.Gateway == "" {
-			out = append(out, gatewayNode{n, r})
+			out = append(out, n)
 		}
 	}
 	return out

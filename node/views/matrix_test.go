@@ -104,7 +104,7 @@ func TestNoAdviceToDisableTheLastWorkingLocation(t *testing.T) {
 		if !strings.Contains(got, tt.want) || strings.Contains(got, "disable") != (tt.other == routing.Up) {
 			t.Errorf("%+v: got %s", tt, got)
 		}
-		state := liveView{l}.services(current.BackendHealth{})[0].Locations["westus2"]
+		state := liveView{l}.services()[0].Locations["westus2"]
 		if (state == "degraded") != tt.disputed {
 			t.Errorf("%+v: got the state %s", tt, state)
 		}

@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"meridian/healthprobe"
-	"meridian/node/current"
 	"meridian/routing"
 )
 
@@ -25,7 +24,7 @@ profiles:
 	l := liveView{servingDocument(t, document, statuses)}
 	want := "[{contoso contoso.gtm.test map[westeurope:disabled westus2:down] map[]  <nil>} " +
 		"{shop shop.gtm.test map[westus2:degraded] map[]  <nil>} {pay pay.gtm.test map[westus2:up] map[]  <nil>}]"
-	if got := fmt.Sprint(l.services(current.BackendHealth{})); got != want || len(l.lost()) != 0 {
+	if got := fmt.Sprint(l.services()); got != want || len(l.lost()) != 0 {
 		t.Errorf("got %s and lost locations %v, want %s and none", got, l.lost(), want)
 	}
 	statuses["pay/us"+us] = down
@@ -42,38 +41,7 @@ profiles:
   - {name: shop, trafficRoutingMethod: Performance, endpoints: [{name: eu, profile: part, endpointLocation: westeurope}]}
   - {name: part, endpoints: [{name: a, location: westus2, target: 192.0.2.8}, {name: b, location: westeurope, target: 192.0.2.9}]}
 `, map[healthprobe.TargetID]healthprobe.Decision{"part/a": {Health: routing.Up}, "part/b": {Health: routing.Down}})}
-	if got := l.services(current.BackendHealth{})[0].Locations; got["westeurope"] != "down" || got["westus2"] != "up" {
+	if got := l.services()[0].Locations; got["westeurope"] != "down" || got["westus2"] != "up" {
 		t.Errorf("got %v, want it down only in westeurope", got)
-	}
-}
-
-func TestServiceWithoutBackendsIsDegraded(t *testing.T) {
-	up := healthprobe.Decision{Health: routing.Up}
-	l := liveView{servingDocument(t, `
-locations:
-  - {name: westus2, gateways: [{name: us, addresses: [192.0.2.1]}]}
-  - {name: westeurope, gateways: [{name: eu, addresses: [192.0.2.2]}]}
-backends:
-  - {name: US1, url: "http://10.0.1.1", region: westus2}
-  - {name: US2, url: "http://10.0.1.2", region: westus2}
-  - {name: EU1, url: "http://10.0.2.1", region: westeurope}
-  - {name: Nearest, type: Pool, pool: {services: [{id: US1}, {id: US2}, {id: EU1}]}}
-apis: [{name: default, path: /, backend: Nearest}]
-`, map[healthprobe.TargetID]healthprobe.Decision{"@westus2/us/192.0.2.1": up, "@westeurope/eu/192.0.2.2": up})}
-	both, one := map[string]bool{"us1": true, "us2": true}, map[string]bool{"us1": true}
-	for name, tt := range map[string]struct {
-		us, eu []map[string]bool // the backends that each gateway cannot use
-		want   string
-	}{
-		"no reports":                  {want: "up"},
-		"all backends fail":           {us: []map[string]bool{both, both}, want: "degraded"},
-		"one backend works":           {us: []map[string]bool{one}, want: "up"},
-		"one gateway reaches them":    {us: []map[string]bool{both, one}, want: "up"},
-		"private to their own region": {us: []map[string]bool{{"eu1": true}}, eu: []map[string]bool{both}, want: "up"},
-	} {
-		backends := l.BackendHealth(map[routing.LocationName][]map[string]bool{"westus2": tt.us, "westeurope": tt.eu})
-		if got := l.services(backends)[0].Locations; got["westus2"] != tt.want || got["westeurope"] != "up" {
-			t.Errorf("%s: got %v, want westus2 %s and westeurope up", name, got, tt.want)
-		}
 	}
 }

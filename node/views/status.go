@@ -74,7 +74,7 @@ func (vw *Views) Status(ctx context.Context) (api.Status, error) {
 		out.Queries = vw.o.DNS.Queries()
 	}
 	liveView{l}.count(&out)
-	out.Services = vw.withSteering(l, liveView{l}.services(vw.backendHealth(l)))
+	out.Services = vw.withSteering(l, liveView{l}.services())
 	vw.countNodes(&out)
 	out.Units, out.Headroom = vw.o.Units(l), vw.o.Headroom(l)
 	out.OK = !slices.ContainsFunc(out.Problems, func(p api.Problem) bool { return p.Severity != catalogue.Info })

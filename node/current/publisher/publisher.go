@@ -86,6 +86,7 @@ type Publisher struct {
 	oldNodes  bool            // see SetOldNodes
 	shares    steering.Shares
 	active    current.ActiveLocations
+	apps      current.Applications
 	recovered recoveries
 	alone     bool // this node has lost contact with most locations
 
@@ -223,7 +224,7 @@ func (p *Publisher) publishFrom(base *current.Live) {
 	}
 	p.recovered.dropUnsteered(next)
 	next.Crashed, next.OldNodes, next.Warming = p.crashed, p.oldNodes, p.warming(now)
-	next.Active = p.active
+	next.Active, next.Applications = p.active, p.apps
 	next.Steer(p.shares)
 	changes := p.changes
 	changes.Plan = changes.Plan || base != prev // anything may have changed during a rebuild

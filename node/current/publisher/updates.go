@@ -174,6 +174,11 @@ func (p *Publisher) UpdateShares(shares steering.Shares) {
 	p.enqueue(func(p *Publisher) { p.shares, p.dirty = shares, true })
 }
 
+// UpdateApplications sets the state of the applications behind the gateways.
+func (p *Publisher) UpdateApplications(apps current.Applications) {
+	p.enqueue(func(p *Publisher) { p.apps, p.dirty = apps, true })
+}
+
 // UpdateActive sets the active locations, and waits until they are published.
 func (p *Publisher) UpdateActive(active current.ActiveLocations) {
 	p.wait(func(p *Publisher) { p.active, p.dirty = active, true })

@@ -11,7 +11,9 @@ import (
 
 	"meridian/cluster"
 	"meridian/cluster/intent"
+	"meridian/internal/success"
 	"meridian/internal/text/shorten"
+	"meridian/routing"
 )
 
 // Report is the status that each node sends to the others, or renews, every second. Its
@@ -39,6 +41,9 @@ type Report struct {
 
 	Unusable     []string `json:"unusable,omitempty"`     // backends that the gateway cannot use, in lower case
 	MoreUnusable []byte   `json:"moreUnusable,omitempty"` // see SetUnusable
+
+	Results     Results `json:"results,omitempty"`
+	MoreResults bool    `json:"moreResults,omitempty"` // some services did not fit
 
 	Outliers []Outlier `json:"outliers,omitempty"`
 
@@ -76,6 +81,10 @@ type Report struct {
 	// from Arrivals.
 	Load map[string]float64 `json:"load,omitempty"`
 }
+
+// Results holds the results of a gateway's requests for the services that may be failing, by
+// the location that handled them.
+type Results = map[routing.ProfileName]map[routing.LocationName]*success.Evidence
 
 func (r Report) Plan() intent.PlanVersion {
 	return intent.PlanVersion{Term: r.Term, Seq: r.Seq, Hash: r.Hash}

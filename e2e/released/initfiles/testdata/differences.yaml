@@ -39,6 +39,11 @@ accepted:
       - "service.yaml *HostHeader: unset -> 2"
       - "service.yaml Probes[*].Check.Host: * -> *.example.com"
       - "service.yaml Probes[*].Check.Headers*: unset -> *"
+  - reason: Disabling the last working application needs a bypass, and a drill aborts if its clients do not recover.
+    releases: [0.2.0, 0.3.0, 0.4.0, 0.5.0]
+    commands: ["*"]
+    changes:
+      - "service.yaml Protective: unset -> true"
   - reason: Without --path, a redirect, 401, 403 or 404 at / shows that the application is running.
     releases: [0.2.0, 0.3.0, 0.4.0, 0.5.0]
     commands: ["*"]

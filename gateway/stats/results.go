@@ -1,0 +1,133 @@
+package stats
+
+import (
+	"iter"
+	"net/http"
+	"net/netip"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"meridian/gateway/wire/grpcwire"
+	"meridian/internal/success"
+	"meridian/routing"
+)
+
+// patience is how long a client must have waited for its departure to count against the service.
+const patience = time.Second
+
+// Results counts how the requests of one profile that one location handled have ended.
+type Results struct {
+	succeeded, failed, rejected, doubtful atomic.Uint64
+	clients                               atomic.Uint64
+}
+
+// Counts returns the cumulative counts.
+func (r *Results) Counts() success.Counts {
+	return success.Counts{
+		Succeeded: r.succeeded.Load(), Failed: r.failed.Load(), Rejected: r.rejected.Load(), Doubtful: r.doubtful.Load(),
+	}
+}
+
+// TakeClients returns the rejected clients since the last call, as success.History takes them.
+func (r *Results) TakeClients() uint64 { return r.clients.Swap(0) }
+
+// Results returns the results of a profile, by Request.HandledIn. A relayed request is counted by the
+// gateway that received it from its peer, so the sum over all gateways has each request once.
+func (s *Recorder) Results(name routing.ProfileName) iter.Seq2[routing.LocationName, *Results] {
+	return func(yield func(routing.LocationName, *Results) bool) {
+		if p, known := s.profiles.Load(name); known {
+			p.(*Profile).results.Range(func(at, r any) bool { return yield(at.(routing.LocationName), r.(*Results)) })
+		}
+	}
+}
+
+func (p *Profile) resultsIn(at routing.LocationName) *Results {
+	r, known := p.results.Load(at)
+	if !known {
+		r, _ = p.results.LoadOrStore(at, &Results{})
+	}
+	return r.(*Results)
+}
+
+// HandshakeFailed counts a TLS handshake that failed at a gateway in a location.
+func (p *Profile) HandshakeFailed(at routing.LocationName) { p.resultsIn(at).rejected.Add(1) }
+
+// CountResult counts the result of a finished request, which may have come from a peer.
+func (p *Profile) CountResult(r *Request, path string, client netip.Addr) {
+	succeeded := r.Status > 0 && r.Status < http.StatusBadRequest && !r.Failed
+	if succeeded {
+		p.paths.add(path)
+	}
+	if r.Outcome == OutcomeRelayed || r.Status == http.StatusNotImplemented {
+		return
+	}
+	switch in := p.resultsIn(r.HandledIn); {
+	case succeeded:
+		in.succeeded.Add(1)
+	case r.Failed:
+		in.failed.Add(1)
+	case r.Status == 0, r.Status == grpcwire.Cancelled.HTTPStatus():
+		if r.Sent > 0 { // cancelling is the normal way to leave a gRPC stream
+			in.succeeded.Add(1)
+		} else if r.Took >= patience {
+			in.rejected.Add(1)
+		}
+	case r.Limited:
+		in.doubtful.Add(1)
+	case p.paths.has(path):
+		in.rejected.Add(1)
+		in.clients.Or(1 << (hashClient(client) % 64))
+	case !p.paths.used.Load() && r.Status != http.StatusNotFound: // a standby has seen no path succeed
+		in.rejected.Add(1)
+	default:
+		in.doubtful.Add(1)
+	}
+}
+
+// pathSet remembers roughly which paths have succeeded. A new path can replace an older one.
+type pathSet struct {
+	hashes [128]atomic.Uint32
+	used   atomic.Bool
+}
+
+func (s *pathSet) add(path string) {
+	h := hashPath(path)
+	if slot := &s.hashes[h%uint32(len(s.hashes))]; slot.Load() != h {
+		slot.Store(h)
+		s.used.Store(true)
+	}
+}
+
+func (s *pathSet) has(path string) bool {
+	h := hashPath(path)
+	return s.hashes[h%uint32(len(s.hashes))].Load() == h
+}
+
+// The parameters of the FNV-1a hash.
+const fnvOffset, fnvPrime uint32 = 2166136261, 16777619
+
+// hashPath hashes the first segment of a path without its digits, because the rest often has unique IDs.
+func hashPath(path string) uint32 {
+	h := fnvOffset
+	segment, _, _ := strings.Cut(strings.TrimPrefix(path, "/"), "/")
+	for i := range len(segment) {
+		if c := segment[i]; c < '0' || c > '9' {
+			h = (h ^ uint32(c)) * fnvPrime
+		}
+	}
+	return h
+}
+
+// hashClient hashes an IPv4 address or an IPv6 /64.
+func hashClient(client netip.Addr) uint32 {
+	h, b := fnvOffset, client.As16()
+	significant := b[:8]
+	if client.Unmap().Is4() {
+		significant = b[12:]
+	}
+	for _, c := range significant {
+		h = (h ^ uint32(c)) * fnvPrime
+	}
+	return h
+}

@@ -1,0 +1,135 @@
+package application
+
+import (
+	"slices"
+	"strings"
+
+	"meridian/node/current"
+	"meridian/routing"
+)
+
+// gateway is the view that one gateway has of the backends.
+type gateway struct {
+	location routing.LocationName
+	enabled  bool
+	unusable map[string]bool
+}
+
+// member is a backend. One without a region belongs to every location.
+type member struct {
+	name   string // in lower case
+	region routing.LocationName
+}
+
+// backendFindings are the conclusions from the backends alone.
+type backendFindings struct {
+	in       map[current.Deployment]current.Application
+	unserved map[routing.ProfileName]bool // see current.NoUsableBackend
+	down     map[string]bool
+}
+
+// unusableAt reports whether some gateways match, and none of them can use a backend.
+func unusableAt(gateways []gateway, name string, match func(gateway) bool) bool {
+	return slices.ContainsFunc(gateways, match) &&
+		!slices.ContainsFunc(gateways, func(g gateway) bool { return match(g) && !g.unusable[name] })
+}
+
+func in(location routing.LocationName) func(gateway) bool {
+	return func(g gateway) bool { return location == "" || g.location == location }
+}
+
+func assessBackends(l *current.Live, gateways []gateway) backendFindings {
+	f := backendFindings{map[current.Deployment]current.Application{}, map[routing.ProfileName]bool{}, map[string]bool{}}
+	members := membersByName(l)
+	for _, name := range l.Index.Backends {
+		if unusableAt(gateways, name, in(members[name][0].region)) {
+			f.down[name] = true
+		}
+	}
+	for _, id := range l.Service.Services {
+		name, targets, locations := l.Service.Plan.Profiles[id].Name, targetsOf(l, id, members), gatewayLocations(l, id)
+		for _, at := range locations {
+			if state := stateIn(at, targets, gateways); state != current.NoFault {
+				f.in[current.Deployment{Profile: name, Location: at}] = state
+			}
+		}
+		usable := func(m member) bool {
+			return !unusableAt(gateways, m.name, func(g gateway) bool { return g.enabled })
+		}
+		served := slices.ContainsFunc(targets, func(t []member) bool { return t == nil || slices.ContainsFunc(t, usable) })
+		if !served && len(targets) > 0 && len(locations) > 0 {
+			f.unserved[name] = true
+		}
+	}
+	return f
+}
+
+// membersByName returns the backends of each pool and backend, by its name in lower case.
+func membersByName(l *current.Live) map[string][]member {
+	members := make(map[string][]member, len(l.Index.Backends)+len(l.Service.Pools))
+	for i, name := range l.Index.Backends {
+		members[name] = []member{{name, routing.LocationName(l.Service.Backends[i].Region)}}
+	}
+	for i := range l.Service.Pools {
+		pool := strings.ToLower(l.Service.Pools[i].Name)
+		for _, m := range l.Service.Pools[i].Members {
+			members[pool] = append(members[pool], members[strings.ToLower(m.Backend)]...)
+		}
+	}
+	return members
+}
+
+// targetsOf returns the backends of each API of a service, or else those of its listeners. They are nil
+// for an API that forwards to a URL or responds itself.
+func targetsOf(l *current.Live, service routing.ProfileID, members map[string][]member) (out [][]member) {
+	uses := l.Service.Uses[service]
+	for _, i := range uses.APIs {
+		out = append(out, members[strings.ToLower(l.Service.APIs[i].Backend)])
+	}
+	if len(out) > 0 {
+		return out
+	}
+	for _, i := range uses.Listeners {
+		for _, name := range l.Service.Listeners[i].Backends() {
+			out = append(out, members[strings.ToLower(name)])
+		}
+	}
+	return out
+}
+
+// gatewayLocations lists the locations to whose gateways a service sends clients.
+func gatewayLocations(l *current.Live, service routing.ProfileID) (out []routing.LocationName) {
+	for _, e := range l.Endpoints(l.Tree(service)...) {
+		if at := e.Target.Location; at != "" && !slices.Contains(out, at) {
+			out = append(out, at)
+		}
+	}
+	return out
+}
+
+// stateIn judges the backends of a location by the reports of its own gateways, because the others
+// may have no route to them.
+func stateIn(at routing.LocationName, targets [][]member, gateways []gateway) current.Application {
+	var working, down, elsewhere bool
+	local := func(m member) bool { return m.region == "" || m.region == at }
+	usable := func(m member) bool { return local(m) && !unusableAt(gateways, m.name, in(at)) }
+	for _, members := range targets {
+		switch {
+		case slices.ContainsFunc(members, usable):
+			working = true
+		case slices.ContainsFunc(members, local):
+			down = true
+		case members != nil:
+			elsewhere = true
+		}
+	}
+	switch {
+	case down && working:
+		return current.SomeBackendsDown
+	case down:
+		return current.BackendsDown
+	case elsewhere && !working:
+		return current.NoBackends
+	}
+	return current.NoFault
+}

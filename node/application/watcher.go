@@ -1,0 +1,188 @@
+package application
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"meridian/cluster"
+	"meridian/cluster/intent"
+	"meridian/gateway/stats"
+	"meridian/internal/success"
+	"meridian/node/current"
+	"meridian/node/members"
+	"meridian/node/members/nodereport"
+	"meridian/routing"
+)
+
+const (
+	// alarmPriority keeps a service that is known to fail in the reports.
+	alarmPriority = 3
+	// settleSeconds is how long the successes from before a failure stay in the evidence.
+	settleSeconds = 20
+)
+
+// Cluster provides the nodes and their reports, including this node's.
+type Cluster interface {
+	Registered() []members.Registration
+	Reports() map[cluster.NodeID]members.Report
+}
+
+// Options are the parameters of New. All are required.
+type Options struct {
+	Location routing.LocationName
+	Cluster  Cluster
+	Publish  func(current.Applications) // called only if they have changed
+}
+
+// Watcher keeps current.Applications up to date. Measure and Assess must be called every second, from one goroutine.
+type Watcher struct {
+	o        Options
+	outgoing atomic.Pointer[nodereport.Report] // only its results are set
+
+	meter     meter
+	wanted    priorities
+	plan      string // its hash
+	overrides []intent.ID
+	changed   time.Time
+
+	generation *current.Generation // with reports, the input from which backends was computed
+	reports    []report
+	backends   backendFindings
+
+	alarms    map[current.Deployment]success.Alarm
+	streaks   map[current.Deployment]int // seconds for which all requests have failed
+	unserved  map[routing.ProfileName]unserved
+	published current.Applications
+}
+
+// report is the report of a gateway that is in contact.
+type report struct {
+	*nodereport.Report
+	location routing.LocationName
+	enabled  bool
+}
+
+// unserved follows a service for which no gateway has a usable backend.
+type unserved struct {
+	seconds int
+	// refuted is set if its requests succeed anyway, as they do when only the probes are wrong.
+	refuted bool
+}
+
+// New returns a Watcher.
+func New(o Options) *Watcher { return &Watcher{o: o, meter: meter{}} }
+
+// Measure reads the counters of this node's gateway. l is nil if there is no plan.
+func (w *Watcher) Measure(now time.Time, l *current.Live, counters *stats.Recorder) {
+	if l == nil {
+		return
+	}
+	var overrides []intent.ID
+	for i := range l.Overrides {
+		overrides = append(overrides, l.Overrides[i].ID)
+	}
+	slices.SortFunc(overrides, intent.ID.Compare)
+	if len(w.meter) > 0 && (l.Service.Hash != w.plan || !slices.Equal(overrides, w.overrides)) {
+		w.changed = now
+	}
+	w.plan, w.overrides = l.Service.Hash, overrides
+	results := w.meter.measure(l, w.o.Location, counters, now.Sub(w.changed), w.wanted)
+	w.outgoing.Store(&nodereport.Report{Results: results, MoreResults: w.wanted.limit(results)})
+}
+
+// FillReport adds the results of Measure to this node's report. It is safe for concurrent use.
+func (w *Watcher) FillReport(r *nodereport.Report) {
+	if own := w.outgoing.Load(); own != nil && len(own.Results) > 0 {
+		r.Results, r.MoreResults = own.Results, own.MoreResults
+	}
+}
+
+// Assess draws conclusions from the reports of all gateways, and publishes them.
+func (w *Watcher) Assess(now time.Time, l *current.Live) {
+	if l == nil {
+		return
+	}
+	var sums map[current.Deployment]*success.Evidence
+	w.readReports(now, l)
+	sums, w.wanted = sumResults(w.reports)
+	next := current.Applications{
+		In: maps.Clone(w.backends.in), DownBackends: w.backends.down,
+		Failing: map[routing.ProfileName]current.ServiceFailure{},
+	}
+	w.judgeRequests(sums, &next)
+	w.judgeUnserved(sums, &next)
+	was := w.published
+	for name, f := range next.Failing {
+		f.Since = cmp.Or(was.Failing[name].Since, now)
+		next.Failing[name] = f
+	}
+	if !maps.Equal(next.In, was.In) || !maps.Equal(next.Failing, was.Failing) ||
+		!maps.Equal(next.DownBackends, was.DownBackends) {
+		w.published = next
+		w.o.Publish(next)
+	}
+}
+
+// readReports sets w.reports, and assesses the backends again if their state has changed.
+func (w *Watcher) readReports(now time.Time, l *current.Live) {
+	var reports []report
+	all := w.o.Cluster.Reports()
+	for _, n := range w.o.Cluster.Registered() {
+		if r := all[n.ID]; n.CanTakeOver() && r.Hash != "" && now.Sub(r.LastSeen) < members.ContactTime {
+			reports = append(reports, report{&r.Report, n.Place, !l.Assess(n.Place).Disabled()})
+		}
+	}
+	unchanged := w.generation == l.Generation && slices.EqualFunc(reports, w.reports, func(a, b report) bool {
+		return a.location == b.location && a.enabled == b.enabled && a.Hash == b.Hash &&
+			slices.Equal(a.Unusable, b.Unusable) && slices.Equal(a.MoreUnusable, b.MoreUnusable)
+	})
+	if w.generation, w.reports = l.Generation, reports; unchanged {
+		return
+	}
+	gateways := make([]gateway, len(reports))
+	for i, r := range reports {
+		gateways[i] = gateway{r.location, r.enabled, r.UnusableSet(l.Version.Hash, l.Index.Backends)}
+	}
+	w.backends = assessBackends(l, gateways)
+}
+
+// judgeRequests adds the services and locations whose requests do not succeed. A series of failures
+// is enough for a location, because steering soon leaves it few requests.
+func (w *Watcher) judgeRequests(sums map[current.Deployment]*success.Evidence, out *current.Applications) {
+	alarms, streaks := map[current.Deployment]success.Alarm{}, map[current.Deployment]int{}
+	for key, e := range sums {
+		if alarms[key] = w.alarms[key].Next(e); e.Failing() && key.Location != "" {
+			streaks[key] = w.streaks[key] + 1
+		}
+		if !alarms[key].Raised() && streaks[key] < success.Confirmations {
+			continue
+		}
+		switch w.wanted[key.Profile] = alarmPriority; {
+		case key.Location != "":
+			out.In[key] = max(out.In[key], current.RequestsFail)
+		case e.Long.Now.Failed > e.Long.Now.Rejected:
+			out.Failing[key.Profile] = current.ServiceFailure{Symptom: current.ServerErrors}
+		default:
+			out.Failing[key.Profile] = current.ServiceFailure{Symptom: current.Rejections}
+		}
+	}
+	w.alarms, w.streaks = alarms, streaks
+}
+
+// judgeUnserved adds the services that have no usable backend, unless their requests succeed anyway.
+func (w *Watcher) judgeUnserved(sums map[current.Deployment]*success.Evidence, out *current.Applications) {
+	next := map[routing.ProfileName]unserved{}
+	for name := range w.backends.unserved {
+		u, e := w.unserved[name], cmp.Or(sums[current.Deployment{Profile: name}], &success.Evidence{})
+		u.seconds++
+		u.refuted = u.refuted && !e.Failing() || e.Succeeding && u.seconds > settleSeconds
+		if u.seconds > success.Confirmations && !u.refuted && !e.Succeeding {
+			out.Failing[name] = current.ServiceFailure{Symptom: current.NoUsableBackend}
+		}
+		next[name], w.wanted[name] = u, alarmPriority
+	}
+	w.unserved = next
+}
