@@ -1,12 +1,17 @@
 package success
 
-import "math/bits"
+import (
+	"math"
+	"math/bits"
+)
 
 const (
 	// minRequests is the number of requests that any conclusion needs.
 	minRequests = 10
 	// minClients is the number of rejected clients that shows an outage without a recent past.
 	minClients = 5
+	// likely and certain are the standard deviations by which successes must have fallen.
+	likely, certain = 3.5, 5
 	// Confirmations is the number of seconds for which a conclusion must hold. The evidence of other
 	// gateways arrives within that time.
 	Confirmations = 4
@@ -16,18 +21,35 @@ const (
 type Comparison struct {
 	Before Counts `json:"b,omitzero"`
 	Now    Counts `json:"n,omitzero"`
+	// Changed is set if the plan or an override has just changed. Doubtful rejections then count too.
+	Changed bool `json:"c,omitempty"`
 }
 
 func (c Comparison) plus(o Comparison) Comparison {
-	return Comparison{c.Before.Plus(o.Before), c.Now.Plus(o.Now)}
+	return Comparison{c.Before.Plus(o.Before), c.Now.Plus(o.Now), c.Changed || o.Changed}
 }
 
 // replaced reports whether bad requests have taken the place of most successes. That is not so if the
 // clients have left, or if the bad requests are additional ones.
-func (c Comparison) replaced() bool {
+func (c Comparison) replaced(deviations float64) bool {
 	was, is := c.Before.Succeeded, c.Now.Succeeded
-	lost := was >= minRequests && 4*is <= was
-	return lost && c.Now.Bad() >= c.Before.Bad()+max(minRequests, (was-is)/2) && Worse(c.Before, c.Now)
+	if was < minRequests || 4*is > was || float64(was-is) < deviations*math.Sqrt(float64(was+is)) {
+		return false
+	}
+	rose := func(before, now Counts) bool {
+		return now.Bad() >= before.Bad()+max(minRequests, (was-is)/2) && Worse(before, now)
+	}
+	return rose(c.Before, c.Now) || c.Changed && rose(c.Before.Strict(), c.Now.Strict())
+}
+
+// replacedAtSameRate needs fewer requests than replaced, but no additional traffic may have appeared,
+// and there must be a change or other evidence.
+func (c Comparison) replacedAtSameRate(corroborated bool) bool {
+	return (corroborated || c.Changed) && c.Now.Total() <= c.Before.Total()+c.Before.Succeeded && c.replaced(likely)
+}
+
+func (c Comparison) mostlyBad() bool {
+	return c.Now.Bad() > c.Now.Succeeded || c.Changed && c.Now.Strict().Bad() > c.Now.Succeeded
 }
 
 // Evidence is the summary of a History, or the sum of several.
@@ -47,7 +69,7 @@ func (e *Evidence) Add(o *Evidence) {
 
 // Suspicious reports whether the evidence of the other gateways is needed to rule out an outage.
 func (e *Evidence) Suspicious() bool {
-	return e.Short.Now.Bad() > e.Short.Now.Succeeded || e.Long.Now.Bad() > e.Long.Now.Succeeded || e.Streak >= minRequests
+	return e.Short.mostlyBad() || e.Long.mostlyBad() || e.Streak >= minRequests
 }
 
 // Failing reports whether all of the latest requests have failed. It needs no past, so it also judges a standby.
@@ -62,7 +84,10 @@ func (e *Evidence) Failing() bool {
 func (e *Evidence) stopped() bool {
 	manyClients := bits.OnesCount64(e.Clients) >= minClients && e.Long.Now.Rejected >= 2*minRequests
 	nothingWorks := e.Short.Now.Succeeded == 0 && (manyClients || e.Failing() && e.Streak >= 2*minRequests)
-	return e.Short.replaced() || e.Long.replaced() || nothingWorks
+	// A few missing successes can be chance, and one client can be rejected for its own reasons.
+	several := bits.OnesCount64(e.Clients) > 2 || e.Failing()
+	return e.Short.replaced(certain) || e.Short.replacedAtSameRate(several) || e.Long.replacedAtSameRate(several) ||
+		nothingWorks
 }
 
 // Alarm is raised when requests stop succeeding, and stays so until they succeed again or nobody sends any.

@@ -48,7 +48,7 @@ func (b *buckets) window(i int) (sum Counts) {
 }
 
 // compare compares the latest window with the median of the earlier ones, so that a burst raises no
-// expectations. After a change, the window just before it is enough.
+// expectations. After a change, steady traffic just before it is enough.
 func (b *buckets) compare(window int, sinceChange time.Duration) Comparison {
 	var all [pastWindows]Counts
 	past := all[:min(max(1, (b.seconds-1)/window), pastWindows)]
@@ -58,13 +58,14 @@ func (b *buckets) compare(window int, sinceChange time.Duration) Comparison {
 	previous := past[0]
 	slices.SortFunc(past, func(a, b Counts) int { return cmp.Compare(a.Succeeded, b.Succeeded) })
 	c := Comparison{Before: past[len(past)/2], Now: b.window(0)}
-	if sinceChange > time.Duration(window)*time.Second+changeDelay {
-		return c
-	}
-	if previous.Succeeded > c.Before.Succeeded {
+	c.Changed = sinceChange <= time.Duration(window)*time.Second+changeDelay
+	burst := slices.ContainsFunc(b.counts[bucketsPerWindow:][:bucketsPerWindow], func(c Counts) bool {
+		return c.Succeeded >= minRequests && 2*c.Succeeded > previous.Succeeded
+	})
+	if c.Changed && !burst && previous.Succeeded > c.Before.Succeeded {
 		c.Before = previous
 	}
-	return Comparison{Before: c.Before.Strict(), Now: c.Now.Strict()}
+	return c
 }
 
 func (b *buckets) forgetFailures() {
