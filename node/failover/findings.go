@@ -21,6 +21,7 @@ type finding struct {
 	profiles []string // the services that it affects; empty if it is not specific to any
 
 	blocks    bool // health checks are meant to move these clients, and would not
+	unserved  bool // they would move, but to an application that does not work; status already says so
 	chosen    bool // an operator has asked for it, and status already says so
 	transient bool // it is normal for a moment
 
@@ -66,6 +67,30 @@ func describe(o current.Obstacle, s current.Stuck) finding {
 	return f
 }
 
+// lostApplications notes the services whose application works only in a location.
+func (e *evidence) lostApplications(location routing.LocationName) (out []finding) {
+	var broken, single []string
+	for _, id := range e.live.Service.Services {
+		name := string(e.live.Service.Plan.Profiles[id].Name)
+		switch rest, lost := e.live.WithoutLocation(id, location); {
+		case !lost:
+		case rest.Down():
+			broken = append(broken, name)
+		default:
+			single = append(single, name)
+		}
+	}
+	add := func(f finding, services []string, why string) {
+		if len(services) > 0 {
+			f.text = fmt.Sprintf("%s would not survive its loss, because %s", problems.Abbreviate(services), why)
+			out = append(out, f)
+		}
+	}
+	add(finding{cause: "application", unserved: true}, broken, "the application works in no other location")
+	add(finding{cause: "single_region"}, single, "no other location in service has backends")
+	return out
+}
+
 // uncheckedTargets notes the targets in a location whose own failure nobody would notice.
 func (e *evidence) uncheckedTargets(location routing.LocationName) []finding {
 	var targets []string
@@ -108,7 +133,7 @@ func problemOf(location routing.LocationName, findings []finding) api.Problem {
 	state, texts := "limited", []string(nil)
 	for i := range findings {
 		f := &findings[i]
-		if f.blocks {
+		if f.blocks || f.unserved {
 			state = "not ready"
 		}
 		if f.blocks && !f.chosen {

@@ -50,7 +50,7 @@ type Watcher struct {
 // New returns a Watcher without findings.
 func New(o Options) *Watcher {
 	w := &Watcher{o: o, ready: prometheus.NewDesc("meridian_failover_ready",
-		"Whether health checks would move clients out of the location if it were lost now.", []string{"location"}, nil)}
+		"Whether health checks would move clients to a working location if this one were lost now.", []string{"location"}, nil)}
 	w.latest.Store(&map[routing.LocationName][]finding{})
 	return w
 }
@@ -124,6 +124,7 @@ func (e *evidence) evaluate(location routing.LocationName) (out []finding) {
 			cause: "all_down", text: "all locations fail their health checks, so clients would leave only a silent one",
 		})
 	}
+	out = append(out, e.lostApplications(location)...)
 	if onlyNameServers && survivors {
 		out = append(out, finding{cause: "name_servers", text: "no name server would be left. Run one in another location"})
 	}
@@ -174,7 +175,7 @@ func (w *Watcher) Describe(ch chan<- *prometheus.Desc) { ch <- w.ready }
 func (w *Watcher) Collect(ch chan<- prometheus.Metric) {
 	for location, findings := range *w.latest.Load() {
 		ready := 1.0
-		if slices.ContainsFunc(findings, func(f finding) bool { return f.blocks && f.settled }) {
+		if slices.ContainsFunc(findings, func(f finding) bool { return (f.blocks || f.unserved) && f.settled }) {
 			ready = 0
 		}
 		ch <- prometheus.MustNewConstMetric(w.ready, prometheus.GaugeValue, ready, string(location))

@@ -37,6 +37,8 @@ type twoRegions struct {
 	nameServers string // likewise
 	change      func(*healthprobe.Row, *healthprobe.Entry)
 
+	us current.Application // the state of www in westus2
+
 	generation *current.Generation
 	live       *current.Live
 }
@@ -71,6 +73,7 @@ func (c *twoRegions) Evidence() (*healthprobe.Quorum, []routing.LocationName) {
 	}
 	outcome := &intent.Outcome{Effective: map[intent.Target]intent.Effective{c.override: {Text: c.value}}}
 	c.live = &current.Live{Folding: c.generation.Fold(outcome, statuses, nil, nil, now), Outcome: outcome}
+	c.live.Applications.In = map[current.Deployment]current.Application{{Profile: "www", Location: "westus2"}: c.us}
 	c.live.Snapshot = c.live.Folding.Snapshot()
 	return q, locationsIn(c.observers)
 }
@@ -168,5 +171,21 @@ func expectReady(t *testing.T, w *Watcher, ready bool) {
 	first := families[0].GetMetric()[0]
 	if first.GetLabel()[0].GetValue() != "westeurope" || (first.GetGauge().GetValue() == 1) != ready {
 		t.Errorf("got %v, want ready = %t", first, ready)
+	}
+}
+
+func TestLostApplications(t *testing.T) {
+	for state, want := range map[current.Application]string{
+		current.NoFault: "", current.SomeBackendsDown: "", current.NoBackends: "single_region",
+		current.RequestsFail: "application", current.BackendsDown: "application",
+	} {
+		c := &twoRegions{us: state, generation: nodetest.Compile(t, document)}
+		e, got := evidence{live: c.Load()}, ""
+		for _, f := range slices.Concat(e.lostApplications("westeurope"), e.lostApplications("westus2")) {
+			got += f.cause
+		}
+		if got != want {
+			t.Errorf("%q: got %q, want %q", state, got, want)
+		}
 	}
 }

@@ -155,9 +155,11 @@ func (o *Overrides) accept(ctx context.Context, commands []intent.Command, t api
 		}
 	}
 	id := intent.ID{Time: o.table.Tick(now), Node: intent.NodeID(o.table.ID())}
-	if err := o.runSafetyChecks(ctx, l, commands, drafts, before, id); err != nil {
+	warnings, err := o.runSafetyChecks(ctx, l, commands, drafts, before, id)
+	if err != nil {
 		return nil, out, err
 	}
+	out.Findings = append(out.Findings, warnings...)
 	if len(drafts) > 0 {
 		out.Notes = append(out.Notes, geographyNotesFor(l, before.With(drafts, id))...)
 	}

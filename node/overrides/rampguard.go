@@ -83,7 +83,7 @@ func rampFaults(l *current.Live, d *steering.Decisions, object intent.Object) (r
 			faults = append(faults, fmt.Sprintf("the health checks of %s failed", name))
 		case move.Phase == outlier.Avoided && !move.Returning:
 			reason = fmt.Sprintf("more requests for %s failed or were slow than in other locations", name)
-		case move.Failing || move.Phase == outlier.Comparing:
+		case move.Failing, move.Phase == outlier.Comparing, l.AssessFor(id, at).Application == current.RequestsFail:
 			faults = append(faults, fmt.Sprintf("many requests for %s failed or were slow", name))
 		}
 	}

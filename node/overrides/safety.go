@@ -14,19 +14,21 @@ import (
 	"meridian/routing"
 )
 
-// runSafetyChecks returns an error if the drafts fail a safety check.
-func (o *Overrides) runSafetyChecks(ctx context.Context, l *current.Live, commands []intent.Command, drafts []intent.Value, in intent.Input, id intent.ID) error {
+// runSafetyChecks returns an error if the drafts fail a safety check, and otherwise its warnings.
+func (o *Overrides) runSafetyChecks(
+	ctx context.Context, l *current.Live, commands []intent.Command, drafts []intent.Value, in intent.Input, id intent.ID,
+) ([]api.Finding, error) {
 	if err := o.checkSupport(commands); err != nil {
-		return err
+		return nil, err
 	}
 	var refused *intent.Refusal
 	switch err := intent.Admit(drafts, in, id); {
 	case errors.As(err, &refused):
-		return api.Errorf(api.Conflict, "%s. Enable another location first, or use --bypass %s with a reason", refused.Why, refused.Rule)
+		return nil, api.Errorf(api.Conflict, "%s. Enable another location first, or use --bypass %s with a reason", refused.Why, refused.Rule)
 	case err != nil:
-		return api.Errorf(api.Invalid, "%v", err)
+		return nil, api.Errorf(api.Invalid, "%v", err)
 	case len(drafts) == 0:
-		return nil
+		return nil, nil
 	}
 	next := l.WithOverrides(in.With(drafts, id))
 	for _, c := range commands {
@@ -40,10 +42,10 @@ func (o *Overrides) runSafetyChecks(ctx context.Context, l *current.Live, comman
 			err = checkBackend(l, next, c)
 		}
 		if err != nil {
-			return err
+			return nil, err
 		}
 	}
-	return nil
+	return checkApplications(l, next, commands)
 }
 
 // checkLocation rejects enabling a location whose gateways are down, and disabling one
@@ -90,12 +92,16 @@ func checkBackend(l, next *current.Live, c intent.Command) error {
 // enabledIn counts the members of a pool that operators have not disabled.
 func enabledIn(l *current.Live, p *backend.Pool) (n int) {
 	for _, m := range p.Members {
-		t := intent.Target{Object: intent.BackendObject(strings.ToLower(m.Backend)), Property: intent.BackendStatus}
-		if l.Outcome.At(t).Text != current.Disabled {
+		if isEnabled(l, m) {
 			n++
 		}
 	}
 	return n
+}
+
+func isEnabled(l *current.Live, m backend.Member) bool {
+	t := intent.Target{Object: intent.BackendObject(strings.ToLower(m.Backend)), Property: intent.BackendStatus}
+	return l.Outcome.At(t).Text != current.Disabled
 }
 
 // ExplainPool replaces err with a more helpful error if the object was given as a

@@ -30,7 +30,11 @@ func (o *Overrides) Simulate(ctx context.Context, l *current.Live, g *current.Ge
 	}
 	id := intent.ID{Time: o.table.Tick(time.Now()), Node: intent.NodeID(o.table.ID())}
 	var refused *api.Error
-	switch err := o.runSafetyChecks(ctx, l, commands, drafts, in, id); {
+	warnings, err := o.runSafetyChecks(ctx, l, commands, drafts, in, id)
+	for _, w := range warnings {
+		notes = append(notes, w.Text)
+	}
+	switch {
 	case errors.As(err, &refused) && refused.Kind == api.Conflict:
 		notes = append(notes, "this change would be rejected: "+refused.Error())
 		for i := range drafts {

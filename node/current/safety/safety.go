@@ -32,6 +32,12 @@ func Check(before *current.Live, g *current.Generation, overrides []intent.Held,
 		}
 	}
 	checkMinEnabled(before, g, next.Outcome, add)
+	next.Snapshot = after
+	for _, s := range Strandings(before, next) {
+		if s.Refused {
+			add(catalogue.CheckMinEnabled, "%s", s.Text)
+		}
+	}
 	if names := emptied(before, g, after); len(names) > 0 {
 		add(catalogue.CheckEmptyAnswer, "%s would no longer return an answer, including %s", api.Counted(len(names), "profile", "profiles"), names[0])
 	}
