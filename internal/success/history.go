@@ -47,22 +47,31 @@ func (b *buckets) window(i int) (sum Counts) {
 	return sum
 }
 
-// compare compares the latest window with the median of the earlier ones, so that a burst raises no
-// expectations. After a change, steady traffic just before it is enough.
+// pastWindow is like window, but leaves out successes that came in one burst, because they raise no expectations.
+func (b *buckets) pastWindow(i int) Counts {
+	sum := b.window(i)
+	for _, c := range b.counts[i*bucketsPerWindow:][:bucketsPerWindow] {
+		if c.Succeeded >= minRequests && 3*c.Succeeded > 2*sum.Succeeded {
+			sum.Succeeded -= c.Succeeded
+			break
+		}
+	}
+	return sum
+}
+
+// compare compares the latest window with the median of the earlier ones. After a change, the window
+// just before it is enough.
 func (b *buckets) compare(window int, sinceChange time.Duration) Comparison {
 	var all [pastWindows]Counts
 	past := all[:min(max(1, (b.seconds-1)/window), pastWindows)]
 	for i := range past {
-		past[i] = b.window(1 + i)
+		past[i] = b.pastWindow(1 + i)
 	}
 	previous := past[0]
 	slices.SortFunc(past, func(a, b Counts) int { return cmp.Compare(a.Succeeded, b.Succeeded) })
 	c := Comparison{Before: past[len(past)/2], Now: b.window(0)}
 	c.Changed = sinceChange <= time.Duration(window)*time.Second+changeDelay
-	burst := slices.ContainsFunc(b.counts[bucketsPerWindow:][:bucketsPerWindow], func(c Counts) bool {
-		return c.Succeeded >= minRequests && 2*c.Succeeded > previous.Succeeded
-	})
-	if c.Changed && !burst && previous.Succeeded > c.Before.Succeeded {
+	if c.Changed && previous.Succeeded > c.Before.Succeeded {
 		c.Before = previous
 	}
 	return c

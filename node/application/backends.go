@@ -47,9 +47,17 @@ func assessBackends(l *current.Live, gateways []gateway) backendFindings {
 		}
 	}
 	for _, id := range l.Service.Services {
-		name, targets, locations := l.Service.Plan.Profiles[id].Name, targetsOf(l, id, members), gatewayLocations(l, id)
+		name, locations := l.Service.Plan.Profiles[id].Name, gatewayLocations(l, id)
+		targets, listeners := targetsOf(l, id, members)
+		if len(targets) == 0 {
+			targets, listeners = listeners, nil
+		}
 		for _, at := range locations {
-			if state := stateIn(at, targets, gateways); state != current.NoFault {
+			state := stateIn(at, targets, gateways)
+			if stateIn(at, listeners, gateways).Faulty() {
+				state = max(state, current.SomeBackendsDown)
+			}
+			if state != current.NoFault {
 				f.in[current.Deployment{Profile: name, Location: at}] = state
 			}
 		}
@@ -79,22 +87,23 @@ func membersByName(l *current.Live) map[string][]member {
 	return members
 }
 
-// targetsOf returns the backends of each API of a service, or else those of its listeners. They are nil
-// for an API that forwards to a URL or responds itself.
-func targetsOf(l *current.Live, service routing.ProfileID, members map[string][]member) (out [][]member) {
-	uses := l.Service.Uses[service]
-	for _, i := range uses.APIs {
-		out = append(out, members[strings.ToLower(l.Service.APIs[i].Backend)])
-	}
-	if len(out) > 0 {
-		return out
-	}
+// targetsOf returns the backends of each API and each listener of a service. They are nil for an API that
+// forwards to a URL or responds itself. The APIs for all hosts do not stand in for a service's own.
+func targetsOf(l *current.Live, service routing.ProfileID, members map[string][]member) (apis, listeners [][]member) {
+	uses, name := l.Service.Uses[service], l.Service.Plan.Profiles[service].Name
+	hasOwn := slices.ContainsFunc(uses.APIs, func(i int) bool { return len(l.Service.APIs[i].Hosts) > 0 })
 	for _, i := range uses.Listeners {
-		for _, name := range l.Service.Listeners[i].Backends() {
-			out = append(out, members[strings.ToLower(name)])
+		hasOwn = hasOwn || l.Service.Listeners[i].Profile != ""
+		for _, backend := range l.Service.Listeners[i].Backends() {
+			listeners = append(listeners, members[strings.ToLower(backend)])
 		}
 	}
-	return out
+	for _, i := range uses.APIs {
+		if a := &l.Service.APIs[i]; len(a.Hosts) > 0 || !hasOwn || string(name) == l.Service.Name {
+			apis = append(apis, members[strings.ToLower(a.Backend)])
+		}
+	}
+	return apis, listeners
 }
 
 // gatewayLocations lists the locations to whose gateways a service sends clients.

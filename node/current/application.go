@@ -22,7 +22,7 @@ const (
 // String completes the sentence "The service cannot rely on the location, because …".
 func (a Application) String() string {
 	return [...]string{
-		"", "some of its APIs have no working backend there", "it has no backends there",
+		"", "some of its APIs or listeners have no working backend there", "it has no backends there",
 		"its requests do not succeed there", "its backends there are down",
 	}[a]
 }
