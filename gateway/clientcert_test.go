@@ -104,6 +104,7 @@ func TestClientCertificates(t *testing.T) {
 			{"open.example", "require.example", alice, "421 misdirected"},
 			{"open.example", "request.example", alice, "421 misdirected"},
 			{"request.example", "Require.Example.:443", stranger, "403 client_certificate_invalid"},
+			{"require.example", "require.example..", nil, "403 client_certificate_missing"},
 			{"", "require.example", alice, "403 client_certificate_missing"},
 		} {
 			for _, http2 := range []bool{false, true} {

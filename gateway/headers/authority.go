@@ -64,7 +64,8 @@ func isPort(text string) bool {
 }
 
 // HostOf normalizes a Host header to the form that a Router expects: lower case,
-// without port, brackets or trailing dot.
+// without port, brackets or trailing dots. It must remove as much as the pipeline does to select an API,
+// or a request could reach that API without the client certificate that its host requires.
 func HostOf(host string) string {
 	if strings.IndexByte(host, ':') >= 0 {
 		if h, _, err := net.SplitHostPort(host); err == nil {
@@ -72,5 +73,5 @@ func HostOf(host string) string {
 		}
 	}
 	host = strings.TrimSuffix(strings.TrimPrefix(host, "["), "]")
-	return strings.ToLower(strings.TrimSuffix(host, "."))
+	return strings.ToLower(strings.TrimRight(host, "."))
 }
