@@ -39,6 +39,17 @@ func (e *endpoint) hostHeader(requested, client string) (host string, kept bool)
 	return e.host, false
 }
 
+// WithClientHost returns a target for the same backend that keeps or replaces the client's Host header.
+// A pool is returned unchanged.
+func (t *Target) WithClientHost(keep bool) *Target {
+	if t.single == nil || t.single.keepsHost == keep {
+		return t
+	}
+	out, e := *t, *t.single
+	out.single, e.keepsHost = &e, keep
+	return &out
+}
+
 // AtWithHost is like At, but h selects the Host header. HostByScheme leaves the choice to the
 // configured backend that matches u, if there is one.
 func (s *Set) AtWithHost(u *url.URL, h HostHeader) *Target {

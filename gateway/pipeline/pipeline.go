@@ -278,9 +278,12 @@ type generation struct {
 // newGeneration creates a generation from a Config that was checked.
 func newGeneration(c Config, t *table, set *backend.Set, services policy.Services) *generation {
 	g := &generation{config: c, table: t, set: set, services: services, urls: make(map[string]*url.URL, len(c.Backends.Backends))}
+	var defaultURL *url.URL
 	for i := range c.Backends.Backends {
 		if b := &c.Backends.Backends[i]; b.Name != c.Default {
 			g.urls[strings.ToLower(b.Name)] = b.URL
+		} else {
+			defaultURL = b.URL
 		}
 	}
 	if c.Default != "" {
@@ -288,9 +291,12 @@ func newGeneration(c Config, t *table, set *backend.Set, services policy.Service
 	}
 	for _, a := range t.apis {
 		a.serviceURL = a.config.URL
-		if a.config.Backend != "" {
+		switch {
+		case defaultURL != nil && a.config.Backend == c.Default:
+			a.target = g.unclaimed.WithClientHost(c.HostHeaderFor(defaultURL, a.config.HostHeader).KeepsClients(defaultURL))
+		case a.config.Backend != "":
 			a.target, _ = set.Find(a.config.Backend)
-		} else if a.config.URL != nil {
+		case a.config.URL != nil:
 			a.target = g.targetAt(a, a.config.URL)
 		}
 		if a.serviceURL == nil {

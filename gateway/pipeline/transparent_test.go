@@ -37,6 +37,8 @@ func TestHostHeader(t *testing.T) {
 	s.config.Backends.Pools = []backend.Pool{
 		{Name: "pool", Members: []backend.Member{{Backend: "broken", Priority: 1}, {Backend: "own", Priority: 2}}},
 	}
+	s.backend("node", echo, nil)
+	s.config.Default = "node"
 	const client = "Shop.test:8443"
 	own := s.config.Backends.Backends[0].URL
 	root := &url.URL{Scheme: "http", Host: own.Host}
@@ -50,6 +52,8 @@ func TestHostHeader(t *testing.T) {
 		query, want string
 	}{
 		"default":                 {API{Backend: "own", HostHeader: backend.HostOfClient}, "", own.Host},
+		"node file":               {API{Backend: "node"}, "", s.config.Backends.Backends[5].URL.Host},
+		"node file, kept":         {API{Backend: "node", HostHeader: backend.HostOfClient}, "", client},
 		"kept":                    {API{Backend: "keeps"}, "", client},
 		"credential":              {API{Backend: "credential"}, "", "credential.test"},
 		"forward proxy":           {API{Backend: "proxied"}, "", "origin.test"},

@@ -40,12 +40,8 @@ func PipelineOf(s *configs.Service, c *configs.Node) pipeline.Config {
 		out.Backends.Backends = append(out.Backends.Backends, own)
 	}
 	for i := range out.APIs {
-		switch a := &out.APIs[i]; {
-		case a.Backend != "" || a.URL != nil:
-		case a.HostHeader == s.HostHeader:
+		if a := &out.APIs[i]; a.Backend == "" && a.URL == nil {
 			a.Backend = out.Default
-		default:
-			a.URL = c.Gateway.Backend // the same backend, with the API's hostHeader
 		}
 	}
 	return out

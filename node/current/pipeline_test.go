@@ -25,11 +25,12 @@ backends:
 	}
 }
 
-func TestAPIsOfTheNodesBackendHaveTheirOwnHostHeader(t *testing.T) {
+// A URL could match a backend of the document, and the API would then send that backend's credentials.
+func TestHostHeaderDoesNotChangeTheBackendOfAnAPI(t *testing.T) {
 	s := &configs.Service{HostHeader: backend.HostByScheme, APIs: []pipeline.API{{HostHeader: backend.HostByScheme}, {}}}
 	u := &url.URL{Scheme: "http", Host: "10.0.0.1"}
 	got := PipelineOf(s, &configs.Node{Gateway: &configs.NodeGateway{Backend: u}}).APIs
-	if got[0].Backend != NodeFileBackend || got[1].URL != u {
-		t.Errorf("got %+v, want the node's backend by name and then by URL", got)
+	if got[0].Backend != NodeFileBackend || got[1].Backend != NodeFileBackend {
+		t.Errorf("got %+v, want the node's backend by name", got)
 	}
 }
