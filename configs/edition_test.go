@@ -193,18 +193,31 @@ func TestProbesSendThePublicName(t *testing.T) {
 	const plain, named = "url: 'http://app.internal:81'", "url: 'https://app.internal'"
 	for _, tt := range []struct{ hostnames, backend, hosts, want string }{
 		{"", plain, "", "www.gtm.test"},
-		{"{name: shop.example, dns: cname}", plain, "", "shop.example"},
-		{"", plain, "a.gtm.test, a.example", "a.example"},
-		{"", plain, "'*.example.com'", "health-check.example.com"},
+		{"{name: shop.example, dns: cname}", plain, "", "shop.example www.gtm.test"},
+		{"", plain, "a.gtm.test, a.example", "a.example a.gtm.test www.gtm.test"},
+		{"{name: shop.example, dns: cname}", plain, "a.example", "a.example shop.example www.gtm.test"},
+		{"", plain, "a.test, b.test, c.test, d.test, e.test", "a.test b.test c.test d.test www.gtm.test"},
+		{"", plain, "new.test]}, {name: old, backend: b, hosts: [old.test", "new.test www.gtm.test old.test"},
+		{"", plain, "'*.example.com'", "health-check.example.com www.gtm.test"},
 		{"", plain + ", hostHeader: backend", "", "app.internal:81"},
 		{"", "url: 'https://[2001:db8::1]'", "", "www.gtm.test"},
 		{"", "url: 'http://www.gtm.test'", "a.example", "www.gtm.test"},
 		{"", named, "", "app.internal"},
 		{"", named + ", hostHeader: client", "", "www.gtm.test"},
 	} {
-		if got := compileEdition(t, fmt.Sprintf(document, tt.hostnames, tt.backend, tt.hosts)).Probes[0].Check.Host; got != tt.want {
+		c := compileEdition(t, fmt.Sprintf(document, tt.hostnames, tt.backend, tt.hosts)).Probes[0].Check
+		if got := strings.Join(append([]string{c.Host}, c.OtherHosts...), " "); got != tt.want {
 			t.Errorf("%+v: got %s", tt, got)
 		}
+	}
+}
+
+func TestAStatedProbeHostHasNoFallback(t *testing.T) {
+	s := compileEdition(t, "edition: 2\n"+editionHead+"locations: [{name: eastus}]\n"+
+		"backends: [{name: b, url: 'http://10.0.0.1', probe: {customHeaders: [{name: Host, value: b.test}]}}]\n"+
+		"apis: [{name: a, backend: b, hosts: [a.test]}]")
+	if c := s.Probes[0].Check; c.Host != "b.test" || c.OtherHosts != nil {
+		t.Errorf("got %s and %v, want only b.test", c.Host, c.OtherHosts)
 	}
 }
 

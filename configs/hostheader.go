@@ -1,15 +1,18 @@
 package configs
 
 import (
-	"cmp"
 	"slices"
 	"strings"
+	"sync"
 
 	"meridian/gateway/backend"
 	"meridian/gateway/pipeline"
 	"meridian/healthprobe"
 	"meridian/routing"
 )
+
+// maxProbeNames limits the Host headers that one probe tries.
+const maxProbeNames = 5
 
 // hostHeader converts the key of that name.
 func (c *compiler) hostHeader(value string) backend.HostHeader {
@@ -43,7 +46,7 @@ func (s *Service) LeadsToGateways(host string) bool {
 // document, so they cannot be part of a backend that later plans reuse.
 func (c *compiler) hostHeaders() {
 	gateway, probes := pipeline.Config{LeadsToGateways: c.out.LeadsToGateways}, c.out.Probes
-	names, fallback := c.publicNames()
+	publicNames := sync.OnceValues(c.publicNames)
 	for i := range c.out.Backends {
 		b := &c.out.Backends[i]
 		if b.URL == nil {
@@ -51,11 +54,14 @@ func (c *compiler) hostHeaders() {
 		}
 		b.HostHeader = gateway.HostHeaderFor(b.URL, b.HostHeader)
 		if len(probes) > 0 && string(probes[0].ID) == b.Name { // both lists have the order of the document
-			host, public := b.URL.Host, b.HostHeader.KeepsClients(b.URL)
+			hosts, public := []string{b.URL.Host}, b.HostHeader.KeepsClients(b.URL)
 			if public {
-				host = cmp.Or(names[b.Name], fallback)
+				names, fallback := publicNames()
+				if hosts = names[b.Name]; hosts == nil {
+					hosts = fallback
+				}
 			}
-			setProbeHeaders(&probes[0], host, public)
+			setProbeHeaders(&probes[0], hosts, public)
 			probes = probes[1:]
 		}
 	}
@@ -63,10 +69,10 @@ func (c *compiler) hostHeaders() {
 
 // setProbeHeaders sets the Host header of the checks that backendCheck has left without one. With a public name,
 // they also claim to use HTTPS, because an application that requires it would redirect them even while it is broken.
-func setProbeHeaders(t *healthprobe.Target, host string, public bool) {
+func setProbeHeaders(t *healthprobe.Target, hosts []string, public bool) {
 	check, scheme := &t.Check, healthprobe.Header{Name: "X-Forwarded-Proto", Value: "https"}
-	if check.Protocol.Takes(healthprobe.SettingHeaders) {
-		check.Host = cmp.Or(check.Host, host)
+	if check.Protocol.Takes(healthprobe.SettingHeaders) && check.Host == "" {
+		check.Host, check.OtherHosts = hosts[0], append([]string(nil), hosts[1:]...)
 	}
 	isScheme := func(h healthprobe.Header) bool { return strings.EqualFold(h.Name, scheme.Name) }
 	hasRoom := len(check.Headers) < healthprobe.MaxHeaders
@@ -75,46 +81,57 @@ func setProbeHeaders(t *healthprobe.Target, host string, public bool) {
 	}
 	t.Additional = slices.Clone(t.Additional) // it is shared with other plans
 	for i := range t.Additional {
-		setProbeHeaders(&t.Additional[i], host, public)
+		setProbeHeaders(&t.Additional[i], hosts, public)
 	}
 }
 
-// publicNames returns the name by which clients reach each backend, through the first API that uses it. The
-// fallback is the name of the gateway profile.
-func (c *compiler) publicNames() (byBackend map[string]string, fallback string) {
-	fallback = c.publicName(c.hostsOf(c.gatewayName()))
+// publicNames returns the names by which clients reach each backend, beginning with the preferred name of the
+// first API that uses it. The fallback holds the names of the gateway profile.
+func (c *compiler) publicNames() (byBackend map[string][]string, fallback []string) {
+	hostnames := map[routing.ProfileName][]string{}
+	for _, h := range c.hostnames {
+		hostnames[h.profile] = c.probeNames(nil, append(hostnames[h.profile], hostText(h.name)))
+	}
+	hostsOf := func(p routing.ProfileName) []string { return append([]string{c.out.HostOf(p)}, hostnames[p]...) }
 	members := map[string][]backend.Member{}
 	for i := range c.out.Pools {
 		members[c.out.Pools[i].Name] = c.out.Pools[i].Members
 	}
-	byBackend = map[string]string{}
-	for i := len(c.out.APIs) - 1; i >= 0; i-- {
-		a := &c.out.APIs[i]
-		name := c.publicName(a.Hosts)
-		byBackend[a.Backend] = name
-		for _, m := range members[a.Backend] {
-			byBackend[m.Backend] = name
+	byBackend, fallback = map[string][]string{}, c.probeNames(nil, hostsOf(c.gatewayName()))
+	for i := range c.out.APIs {
+		a, ofProfile := &c.out.APIs[i], fallback
+		names := c.probeNames(nil, a.Hosts)
+		if len(names) > 0 {
+			if id, match := c.out.ProfileOf(names[0]); match > HostFallback {
+				ofProfile = hostsOf(c.out.Plan.Profiles[id].Name)
+			}
+		}
+		names = c.probeNames(names, ofProfile)
+		for _, m := range append([]backend.Member{{Backend: a.Backend}}, members[a.Backend]...) {
+			if earlier := byBackend[m.Backend]; earlier == nil {
+				byBackend[m.Backend] = names
+			} else {
+				byBackend[m.Backend] = c.probeNames(earlier, names)
+			}
 		}
 	}
 	return byBackend, fallback
 }
 
-// hostsOf returns a profile's own name, and its entries in hostnames.
-func (c *compiler) hostsOf(profile routing.ProfileName) []string {
-	hosts := []string{c.out.HostOf(profile)}
-	for _, h := range c.hostnames {
-		if h.profile == profile {
-			hosts = append(hosts, hostText(h.name))
+// probeNames adds hosts to a copy of names, up to maxProbeNames. It prefers hosts outside the zone, because one
+// inside is then usually only the target of a CNAME record, but it keeps the last place for one inside.
+func (c *compiler) probeNames(names, hosts []string) []string {
+	names = slices.Clip(names)
+	add := func(inside bool, limit int) {
+		for _, host := range hosts {
+			host = strings.Replace(host, "*", "health-check", 1)
+			fits := len(names) < limit && !slices.Contains(names, host)
+			if fits && strings.HasSuffix("."+host+".", "."+string(c.zone)) == inside {
+				names = append(names, host)
+			}
 		}
 	}
-	return hosts
-}
-
-// publicName prefers a host outside the zone, because the one inside is then only the target of a CNAME record.
-func (c *compiler) publicName(hosts []string) string {
-	if len(hosts) == 0 {
-		return ""
-	}
-	outside := func(host string) bool { return !strings.HasSuffix("."+host+".", "."+string(c.zone)) }
-	return strings.Replace(hosts[max(0, slices.IndexFunc(hosts, outside))], "*", "health-check", 1)
+	add(false, maxProbeNames-1)
+	add(true, maxProbeNames)
+	return names
 }

@@ -43,21 +43,21 @@ func newExchange(parts []Target, a netip.Addr, full bool) *exchange {
 	return x
 }
 
-// attemptAll runs the checks of one address concurrently.
-func (p *NetProber) attemptAll(ctx context.Context, x *exchange) {
+// attemptAll runs the checks of one address concurrently, and returns the exchange that holds their results.
+func (p *NetProber) attemptAll(ctx context.Context, x *exchange) *exchange {
 	var wg sync.WaitGroup
-	for _, other := range x.additional {
+	for i, other := range x.additional {
 		switch err := other.target.Check.checkValues(); {
 		case err != nil:
 			other.skip(err.Error())
 		case other.target.lacksCertificate():
 			other.skip(detailNoCertificate)
 		default:
-			wg.Go(func() { p.attempt(ctx, other) })
+			wg.Go(func() { x.additional[i] = p.attemptHosts(ctx, other) })
 		}
 	}
-	p.attempt(ctx, x)
-	wg.Wait()
+	defer wg.Wait()
+	return p.attemptHosts(ctx, x)
 }
 
 // addAdditional gives the result of the main check the outcome of the check that decides the probe. It

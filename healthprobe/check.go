@@ -36,6 +36,7 @@ type Check struct {
 	Port        uint16
 	Path        string        // HTTP(S): absolute, with query; empty for other protocols
 	Host        string        // HTTP(S) and gRPC: Host header, "name" or "name:port"; defaults to the target's name
+	OtherHosts  []string      // tried in order if the server rejects Host
 	Headers     []Header      // HTTP(S) and gRPC: at most 8, never Host
 	Ranges      []StatusRange // HTTP(S) statuses that count as success; defaults to 200 only
 	Body        BodyMatch     // HTTP(S): conditions for the response body

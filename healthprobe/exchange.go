@@ -44,6 +44,35 @@ type exchange struct {
 	additional []*exchange // for Target.Additional
 }
 
+// attemptHosts runs one check of one address, and repeats it with Check.OtherHosts while the server rejects
+// the name. It returns the first exchange that is not rejected, or else x.
+func (p *NetProber) attemptHosts(ctx context.Context, x *exchange) *exchange {
+	if p.attempt(ctx, x); !x.hostRejected() {
+		return x
+	}
+	for _, host := range x.target.Check.OtherHosts {
+		next := &exchange{
+			target: x.target, addr: x.addr, full: x.full, answered: true, secrets: x.secrets, additional: x.additional,
+		}
+		next.target.Check.Host = host
+		if p.attempt(ctx, next); !next.hostRejected() {
+			return next
+		}
+	}
+	return x
+}
+
+// hostRejected reports whether the check has failed in a way that an unknown Host header can cause.
+// An expected 403 or 404 is final, because some working proxies respond to the other names with 503.
+func (x *exchange) hostRejected() bool {
+	if x.response == nil {
+		return x.phase == phaseHeaders && (x.reason == ReasonClosed || x.reason == ReasonReset)
+	}
+	status := x.response.StatusCode
+	unexpected := x.reason == ReasonStatus || x.reason == ReasonBody
+	return unexpected && status >= 300 && status < 500 && status != http.StatusTooManyRequests
+}
+
 // attempt runs one check of one address.
 func (p *NetProber) attempt(ctx context.Context, x *exchange) {
 	start := time.Now()

@@ -105,11 +105,11 @@ func (p *NetProber) look(ctx context.Context, t Target, full bool) ([]*exchange,
 	for i, a := range addrs {
 		tries[i] = newExchange(parts, a, full)
 		if len(addrs) == 1 { // a new goroutine would wake another thread, and have to grow its stack
-			p.attemptAll(ctx, tries[i])
+			tries[i] = p.attemptAll(ctx, tries[i])
 			break
 		}
 		wg.Go(func() {
-			p.attemptAll(ctx, tries[i])
+			tries[i] = p.attemptAll(ctx, tries[i])
 			if tries[i].result().OK() && !full && !t.EachAddress {
 				cancel()
 			}

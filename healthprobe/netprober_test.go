@@ -12,8 +12,10 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/http/httptest"
 	"net/netip"
 	"runtime"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -74,6 +76,48 @@ func TestSwitchedOffGateway(t *testing.T) {
 		target.Check.Gateway = tc.gateway
 		if got := NewNetProber(ProberOptions{}).Probe(t.Context(), target); got.Reason != tc.want || got.Leaving != strings.Contains(tc.answer, "leaving") {
 			t.Errorf("%q, gateway %v: got %+v, want %s, and leaving where it says so", tc.answer, tc.gateway, got, tc.want)
+		}
+	}
+}
+
+func TestOtherHostsAreTried(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch r.Host {
+		case "close":
+			panic(http.ErrAbortHandler)
+		case "hang":
+			<-r.Context().Done()
+		default:
+			status, _ := strconv.Atoi(r.Host)
+			w.WriteHeader(status)
+		}
+	}))
+	defer server.Close()
+	for hosts, want := range map[string]string{
+		"400 close 301 421 200": "ok 200",
+		"400 404":               "ok 404",
+		"404 503":               "ok 404",
+		"302 400 close":         "status 302",
+		"400 503 200":           "status 503",
+		"500 200":               "status 500",
+		"429 200":               "status 429",
+		"400 hang 200":          "timeout_headers 0",
+	} {
+		target, names := httpTarget(netip.MustParseAddrPort(server.Listener.Addr().String())), strings.Fields(hosts)
+		if strings.Contains(hosts, "hang") {
+			target.Check.Timeout = 500 * time.Millisecond
+		}
+		target.Check.Host, target.Check.OtherHosts = names[0], names[1:]
+		target.Check.Ranges = []StatusRange{{200, 200}, {404, 404}}
+		prober := NewNetProber(ProberOptions{})
+		r := prober.Probe(t.Context(), target)
+		if got := fmt.Sprintf("%s %d", r.Reason, r.Status); got != want {
+			t.Errorf("%s: got %s, want %s", hosts, got, want)
+		}
+		target.Additional = []Target{{Check: target.Check}}
+		target.Check.Host, target.Check.OtherHosts = "400", []string{"200"}
+		if got := prober.Probe(t.Context(), target); got.Reason != r.Reason {
+			t.Errorf("%s in an additional check: got %s, want %s", hosts, got.Reason, r.Reason)
 		}
 	}
 }

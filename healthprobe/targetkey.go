@@ -42,6 +42,7 @@ func (k targetKey) request(t *Target) targetKey {
 	k = k.numbers(int64(len(c.Headers)), int64(len(c.Ranges)), int64(len(c.Values)), int64(len(c.DNS.Rcodes)), int64(len(chain)))
 	k = k.flags(c.Head, c.StatusOnly, c.AllowLegacy, c.Gateway, c.DNS.TCP, t.lacksCertificate())
 	k = k.texts(c.Path, c.Host, c.Service, c.ServerName, c.Dialog.Send, c.DNS.Name, c.DNS.Type, t.Roots).texts(c.DNS.Rcodes...)
+	k = k.numbers(int64(len(c.OtherHosts))).texts(c.OtherHosts...)
 	for _, m := range [...]*BodyMatch{&c.Body, &c.Dialog.Greeting, &c.Dialog.Expect, &c.DNS.Expect} {
 		k = k.texts(m.Contains, m.Regex)
 	}

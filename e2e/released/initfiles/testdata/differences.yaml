@@ -38,6 +38,7 @@ accepted:
       - "service.yaml Transparent: unset -> true"
       - "service.yaml *HostHeader: unset -> 2"
       - "service.yaml Probes[*].Check.Host: * -> *.example.com"
+      - "service.yaml Probes[*].Check.OtherHosts*: unset -> *"
       - "service.yaml Probes[*].Check.Headers*: unset -> *"
   - reason: Disabling the last working application needs a bypass, and a drill aborts if its clients do not recover.
     releases: [0.2.0, 0.3.0, 0.4.0, 0.5.0]
