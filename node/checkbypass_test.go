@@ -5,10 +5,13 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"meridian/internal/testing/longtest"
 )
 
 // Check knows that the node will register its gateway beside the listed servers.
 func TestCheckWarnsOfBypass(t *testing.T) {
+	longtest.SkipUnderRace(t)
 	dir := t.TempDir()
 	for name, text := range map[string]string{
 		"node.yaml": "node: {name: us-1, location: westus2}\nservice: service.yaml\nprobe: {references: ['127.0.0.1:1']}\ndns: {listen: ['127.0.0.1:0']}\ngateway: {listen: [{address: '192.0.2.9:80'}]}\n",

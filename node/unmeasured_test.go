@@ -5,11 +5,14 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"meridian/internal/testing/longtest"
 )
 
 // TestCheckNamesUnmeasured checks that an unknown location in the latency table is reported with
 // its position.
 func TestCheckNamesUnmeasured(t *testing.T) {
+	longtest.SkipUnderRace(t)
 	dir := t.TempDir()
 	for name, text := range map[string]string{
 		"service.yaml": "name: contoso\nzone: gtm.example.com\nnameServers: [{name: ns1.example.com}, {name: ns2.example.com}]\ngeo: {latency: times.csv}\n" +
@@ -33,6 +36,7 @@ func TestCheckNamesUnmeasured(t *testing.T) {
 // TestCheckWarnsOfEmptyLatencyTable checks that the warnings of the table reach the
 // operator.
 func TestCheckWarnsOfEmptyLatencyTable(t *testing.T) {
+	longtest.SkipUnderRace(t)
 	w := newNodeDir(t, threePlaces+"geo: {latency: times.csv}\n")
 	w.write(t, "times.csv", "")
 	r := must[CheckReport](t)(Check(w.path("service.yaml")))

@@ -5,10 +5,13 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"meridian/internal/testing/longtest"
 )
 
 // TestUnservedListeners checks that Check reports listeners that cannot work with a node file.
 func TestUnservedListeners(t *testing.T) {
+	longtest.SkipUnderRace(t)
 	dir := t.TempDir()
 	write := func(name, text string) string {
 		path := filepath.Join(dir, name)

@@ -66,6 +66,7 @@ func TestAddToFilesOfInit(t *testing.T) {
 }
 
 func TestServiceAddToOlderPlan(t *testing.T) {
+	longtest.SkipUnderRace(t)
 	t.Chdir(t.TempDir())
 	mustSucceed(t, "init --zone gtm.contoso.com --node eastus=192.0.2.1 --target eastus=192.0.2.9")
 	write(t, ".", "service.yaml", strings.Replace(fileTexts("service.yaml"), "steering: apply", "", 1))
@@ -106,6 +107,7 @@ profiles:
 
 // The gateway profile uses all locations only while it lists no endpoints, so it must not get one.
 func TestLocationAddEndpoints(t *testing.T) {
+	longtest.SkipUnderRace(t)
 	for flags, want := range map[string]string{
 		"--target www.gtm.test.=192.0.2.4":              "addresses: [192.0.2.4]",
 		"--target 192.0.2.4 --profile WWW.gtm.test.":    "addresses: [192.0.2.4]",

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"meridian/configs"
+	"meridian/internal/testing/longtest"
 )
 
 // effectiveSettings returns the steering mode, the TTL and the probe timing of a profile in service.yaml.
@@ -37,6 +38,7 @@ apis: [{name: a, serviceUrl: "http://10.0.0.1"}]
 `
 
 func TestServiceAddFollowsTheDocument(t *testing.T) {
+	longtest.SkipUnderRace(t)
 	const first = "profiles:\n  - {name: www, ttl: 10, steering: %s, " +
 		"monitorConfig: {intervalInSeconds: 10, timeoutInSeconds: 3, fastInterval: 250ms}}\n"
 	for keys, want := range map[string]string{
@@ -57,6 +59,7 @@ func TestServiceAddFollowsTheDocument(t *testing.T) {
 }
 
 func TestCheckPreviewsTheEdition(t *testing.T) {
+	longtest.SkipUnderRace(t)
 	t.Chdir(t.TempDir())
 	write(t, ".", "service.yaml", gatewayDocument)
 	code, out, errs := lineOf("check", "service.yaml", "--edition-changes")
@@ -67,6 +70,7 @@ func TestCheckPreviewsTheEdition(t *testing.T) {
 }
 
 func TestDualStackDashboard(t *testing.T) {
+	longtest.SkipUnderRace(t)
 	t.Chdir(t.TempDir())
 	mustSucceed(t, "init --zone gtm.test --node eastus=192.0.2.1+2001:db8::1 --target eastus=192.0.2.9 --dashboard https")
 	if got := fileTexts("node.yaml"); !strings.Contains(got, `listen: ":8053"`) {

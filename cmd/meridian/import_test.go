@@ -53,6 +53,7 @@ func TestImportAzure(t *testing.T) {
 
 // TestImportPolicyFile checks that a skipped policy document is reported exactly once.
 func TestImportPolicyFile(t *testing.T) {
+	longtest.SkipUnderRace(t)
 	dir := t.TempDir()
 	api := `{"type": "Microsoft.ApiManagement/service/apis", "name": "s/shop", "properties": {"path": "shop", "serviceUrl": "http://shop.example.net"}}`
 	for name, text := range map[string]string{"shop.json": api, "second.json": `{"value": []}`, "policy.xml": "<policies/>"} {
@@ -77,6 +78,7 @@ func TestImportPolicyFile(t *testing.T) {
 // the directory or its JSON files are given, and that an API is refused if its policy
 // is.
 func TestImportExtracted(t *testing.T) {
+	longtest.SkipUnderRace(t)
 	const deny = "<policies><inbound><base /><return-response><set-status code=\"403\" /></return-response></inbound></policies>"
 	const definition = "openapi: 3.0.1\ninfo: {title: Stock, version: '1'}\nservers: [{url: 'http://stock.example.net'}, {url: 'https://stock.example.net/v2'}]\n" +
 		"paths:\n  /items:\n    get:\n      operationId: List_Items\n      parameters: [{name: page, in: query, required: true}]\n      responses: {200: {description: ok}}\n"

@@ -94,7 +94,7 @@ func listingOf(names map[string]string) string {
 
 // TestMergeServesTheUnion checks that each name keeps its first definition, in any series of imports.
 func TestMergeServesTheUnion(t *testing.T) {
-	longtest.MarkUnlessRace(t)
+	longtest.Mark(t)
 	t.Parallel()
 	for seed := range uint64(8) {
 		random, d, want := rand.New(rand.NewPCG(seed, 0)), newMergeDir(t), map[string]string{}
@@ -135,6 +135,7 @@ func TestMergeServesTheUnion(t *testing.T) {
 }
 
 func TestMergeReplacesADelegation(t *testing.T) {
+	longtest.SkipUnderRace(t)
 	const parent = "$ORIGIN a.test.\n$TTL 60\ngtm NS ns.gtm\nns.gtm A 192.0.2.53\nx A 192.0.2.1\n"
 	const child = "$ORIGIN gtm.a.test.\n$TTL 60\ny A 192.0.2.2\n"
 	for _, order := range [][2]string{{parent, child}, {child, parent}} {
@@ -150,6 +151,7 @@ func TestMergeReplacesADelegation(t *testing.T) {
 const ordersAPI = `{"openapi": "3.0.0", "info": {"title": "orders"}, "paths": {"/a": {"get": {}}}}`
 
 func TestConflictOfAPIsCannotBeSkipped(t *testing.T) {
+	longtest.SkipUnderRace(t)
 	d := newMergeDir(t)
 	d.add(0, "openapi", ordersAPI, "--backend", "http://10.0.0.1")
 	wantAll(t, d.add(exitRefused, "openapi", ordersAPI, "--backend", "http://10.0.0.2", "--skip-conflicts"), "differs in serviceUrl")
@@ -157,7 +159,7 @@ func TestConflictOfAPIsCannotBeSkipped(t *testing.T) {
 
 // TestInitCompletesEveryImport completes the documents of the Azure importer's tests, alone and after a merge.
 func TestInitCompletesEveryImport(t *testing.T) {
-	longtest.MarkUnlessRace(t)
+	longtest.Mark(t)
 	t.Parallel()
 	for _, name := range []string{"autoscale", "products", "profiles", "service", "template"} {
 		for _, merge := range []bool{false, true} {
@@ -190,7 +192,7 @@ func TestInitCompletesEveryImport(t *testing.T) {
 
 // A node refuses queries if the plan has locations, and its own is not among them.
 func TestImportsKeepNodesInThePlan(t *testing.T) {
-	longtest.MarkUnlessRace(t)
+	longtest.Mark(t)
 	const zone = "$ORIGIN a.test.\nx 60 A 192.0.2.1\n"
 	listing := listingOf(map[string]string{"y.a.test.": "profile"})
 	for _, initFirst := range []bool{false, true} {
@@ -216,6 +218,7 @@ func TestImportsKeepNodesInThePlan(t *testing.T) {
 }
 
 func TestMergeMovesTheZoneOfAHostName(t *testing.T) {
+	longtest.SkipUnderRace(t)
 	d := newMergeDir(t)
 	d.run(0, "init", d.dir, "--zone", "gtm.a.test", "--hostname", "a.test",
 		"--node", "westus=192.0.2.1", "--target", "westus=192.0.2.2")
@@ -228,6 +231,7 @@ func TestMergeMovesTheZoneOfAHostName(t *testing.T) {
 }
 
 func TestInitReplacesThePlaceholderZoneAfterAMerge(t *testing.T) {
+	longtest.SkipUnderRace(t)
 	d := newMergeDir(t)
 	d.add(0, "openapi", ordersAPI, "--backend", "http://10.0.0.1")
 	d.add(0, "zone", "$ORIGIN a.test.\nx 60 A 192.0.2.1\n")
@@ -238,6 +242,7 @@ func TestInitReplacesThePlaceholderZoneAfterAMerge(t *testing.T) {
 }
 
 func TestAnAPITakesOverPathsOnlyIfAllowed(t *testing.T) {
+	longtest.SkipUnderRace(t)
 	d := newMergeDir(t)
 	d.run(0, "init", d.dir, "--zone", "a.test", "--tls", "none",
 		"--node", "westus=192.0.2.1", "--backend", "westus=http://10.0.0.1")
@@ -247,6 +252,7 @@ func TestAnAPITakesOverPathsOnlyIfAllowed(t *testing.T) {
 }
 
 func TestMergeIntoAFileWithoutAFinalNewline(t *testing.T) {
+	longtest.SkipUnderRace(t)
 	d := newMergeDir(t)
 	d.add(0, "route53", listingOf(map[string]string{"a.test.": "profile"}), "--zone", "a.test")
 	for _, name := range []string{"x", "y"} { // adds the key records, and then replaces it
@@ -274,6 +280,7 @@ func TestSetYAML(t *testing.T) {
 }
 
 func TestAPIsNeedGateways(t *testing.T) {
+	longtest.SkipUnderRace(t)
 	d := newMergeDir(t)
 	d.add(0, "zone", "$ORIGIN a.test.\n$TTL 60\nx A 192.0.2.1\n")
 	released := strings.Replace(d.document(), "generatedNames: used\n", "", 1) // as earlier releases write it
@@ -288,6 +295,7 @@ func TestAPIsNeedGateways(t *testing.T) {
 }
 
 func TestInitWarnsAboutChecksOfAnotherFamily(t *testing.T) {
+	longtest.SkipUnderRace(t)
 	const v4, v6 = "192.0.2.10", "2001:db8::10"
 	for probed, needed := range map[string]string{"192.0.2.9": v4, "2001:db8::9": v6} {
 		for _, node := range []string{v4, v6, v4 + "+" + v6} {

@@ -3,9 +3,12 @@ package main
 import (
 	"strings"
 	"testing"
+
+	"meridian/internal/testing/longtest"
 )
 
 func TestImportOpenAPI(t *testing.T) {
+	longtest.SkipUnderRace(t)
 	t.Chdir(t.TempDir())
 	const v3 = `openapi: 3.1.0
 info: {title: Order Desk}

@@ -4,6 +4,8 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"meridian/internal/testing/longtest"
 )
 
 // importOneFile saves text in the current directory, imports it, and checks the document if there is one.
@@ -25,6 +27,7 @@ func importOneFile(t *testing.T, kind, file, text string, flags ...string) (code
 }
 
 func TestImportZone(t *testing.T) {
+	longtest.SkipUnderRace(t)
 	t.Chdir(t.TempDir())
 	const zone = "$TTL 60\n@ SOA ns me (\n1 2h 1h 1w 30 )\nwww A 192.0.2.1\n"
 	code, said, document := importOneFile(t, "zone", "db.example.com", zone)
@@ -44,6 +47,7 @@ func TestImportZone(t *testing.T) {
 }
 
 func TestImportZoneIncludesStayInside(t *testing.T) {
+	longtest.SkipUnderRace(t)
 	dir := t.TempDir()
 	t.Chdir(dir)
 	os.Mkdir("zones", 0o700)

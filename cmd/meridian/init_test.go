@@ -227,6 +227,7 @@ func TestInitQuestionsAboutKubernetes(t *testing.T) {
 // TestInitServiceInSomeLocations checks that no gateway looks for a Service that its
 // cluster does not have.
 func TestInitServiceInSomeLocations(t *testing.T) {
+	longtest.SkipUnderRace(t)
 	dir := t.TempDir()
 	if code, _, errs := lineOf("init", dir, "--kubernetes", "--zone=gtm.example.com", "--image=meridian:1.0", "--tls=none",
 		"--node=westus2=192.0.2.1", "--cluster-address=westus2=192.0.2.2", "--backend=westus2=http://shop.us.svc",
@@ -280,6 +281,7 @@ func TestInitCertificateFiles(t *testing.T) {
 
 // TestInitRefusals checks that errors name the flag or line, and that nothing is written.
 func TestInitRefusals(t *testing.T) {
+	longtest.SkipUnderRace(t)
 	good := []string{"--zone", "gtm.example.com", "--node", "West US 2=203.0.113.10", "--target", "West US 2=203.0.113.20"}
 	gateways := []string{"--zone", "gtm.example.com", "--node", "West US 2=203.0.113.10", "--backend", "West US 2=10.0.1.5"}
 	kubernetes := slices.Clip(append(gateways, "--kubernetes", "--tls", "none", "--image", "meridian:v1"))

@@ -24,7 +24,7 @@ func wantAll(t *testing.T, text string, want ...string) {
 }
 
 func TestInitAddresses(t *testing.T) {
-	longtest.MarkUnlessRace(t)
+	longtest.Mark(t)
 	gateways := []string{"--tls=private-ca", "--backend=us-east-1=http://10.0.1.5", "--backend=eu-west-1=http://10.0.2.5"}
 	for _, tt := range []struct {
 		name       string
@@ -88,6 +88,7 @@ func TestInitRefusesAddresses(t *testing.T) {
 }
 
 func TestInitAsksAboutPeering(t *testing.T) {
+	longtest.SkipUnderRace(t)
 	replies := strings.Join([]string{
 		"gtm.example.com", "", "us-east-1", "203.0.113.10/10.0.1.4", "203.0.113.5+2001:db8:1::5",
 		"eu-west-1", "198.51.100.7/10.0.2.4", "198.51.100.5", "", "", "", "", "dns", "",
@@ -104,6 +105,7 @@ func TestInitAsksAboutPeering(t *testing.T) {
 }
 
 func TestAddedNodeUsesClusterNetwork(t *testing.T) {
+	longtest.SkipUnderRace(t)
 	for flag, want := range map[string]string{"--private-peering": "10.0.3.4", "--private-peering=false": "192.0.2.10"} {
 		dir := t.TempDir()
 		for _, args := range [][]string{

@@ -36,7 +36,7 @@ func initWith(t *testing.T, flags string) (dir, out string) {
 }
 
 func TestInitTiedToRegion(t *testing.T) {
-	longtest.MarkUnlessRace(t)
+	longtest.Mark(t)
 	const single, noWitness = "singleActive: true", "both locations can become active"
 	for _, tt := range []struct {
 		flags     string
@@ -100,6 +100,7 @@ func TestInitAsksAboutRegions(t *testing.T) {
 }
 
 func TestInitWitness(t *testing.T) {
+	longtest.SkipUnderRace(t)
 	dir, out := initWith(t, twoBackends+byPriority+" --private-peering --dashboard=https --witness=Lab=192.0.2.3/10.0.3.4")
 	load := func(name string) *configs.Node {
 		n, err := configs.LoadNode(filepath.Join(dir, name), os.LookupEnv)
@@ -147,6 +148,7 @@ func TestInitWitnessErrors(t *testing.T) {
 }
 
 func TestCheckMentionsSingleActive(t *testing.T) {
+	longtest.SkipUnderRace(t)
 	document := strings.Replace(good, "Enabled}]", "Enabled}, {name: b, target: 192.0.2.2}]", 1)
 	file := write(t, t.TempDir(), "service.yaml", document)
 	code, out, errs := lineOf("check", file, "-o", "json")

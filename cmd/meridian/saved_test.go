@@ -159,7 +159,7 @@ func savedKinds(t *testing.T) map[string]savedKind {
 // TestSavedFiles checks that a file is read the same in every encoding, or is rejected
 // with its name, the line and the cause.
 func TestSavedFiles(t *testing.T) {
-	longtest.MarkUnlessRace(t)
+	longtest.Mark(t)
 	place := regexp.MustCompile(`:\d+:\d+: .*UTF-8|line \d+.*UTF-8`)
 	for what, kind := range savedKinds(t) {
 		t.Run(what, func(t *testing.T) {

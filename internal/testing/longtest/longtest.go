@@ -19,3 +19,13 @@ func MarkUnlessRace(t *testing.T) {
 		Mark(t)
 	}
 }
+
+// SkipUnderRace skips the test only under the race detector. It is for tests without concurrency that
+// are quick enough for `make test`, but slow when instrumented, such as those that validate a
+// configuration with the built-in geolocation table.
+func SkipUnderRace(t *testing.T) {
+	t.Helper()
+	if raceEnabled {
+		t.Skip("skipping a sequential test under the race detector")
+	}
+}

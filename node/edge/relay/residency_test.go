@@ -211,7 +211,7 @@ func (b deadBackends) tried(ctx context.Context, name string, r record.Restricti
 }
 
 func TestNothingLeavesBoundary(t *testing.T) {
-	longtest.MarkUnlessRace(t)
+	longtest.Mark(t)
 	seen := map[string]int{}
 	for seed := range uint64(300) {
 		rng := rand.New(rand.NewPCG(seed, 0))
