@@ -26,7 +26,7 @@ func must[T any](value T, err error) T {
 	return value
 }
 
-func open(t *testing.T, dir string, pinned bool, policy Policy) *testNode {
+func open(t testing.TB, dir string, pinned bool, policy Policy) *testNode {
 	n, log, event := &testNode{}, slog.New(slog.DiscardHandler), func(string, string, string, ...any) {}
 	state := must(statefile.Open(statefile.Options{Path: dir, Logger: log, Problems: &n.problems, Event: event}))
 	n.Set = must(New(Options{Name: "a", Label: "test", Pinned: pinned, Group: lifecycle.New(log), State: state, Logger: log}))
