@@ -193,7 +193,9 @@ func serial(t *testing.T, n *Node) uint32 {
 	return m.Answer[0].Serial
 }
 
-var wait = waittest.Poller{Timeout: patience, Interval: 10 * time.Millisecond}.Until
+var wait = poller.Until
+
+var poller = waittest.Poller{Timeout: patience, Interval: 10 * time.Millisecond}
 
 // get calls the admin API and returns the status code. It decodes the response into out unless that
 // is nil.

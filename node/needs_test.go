@@ -28,7 +28,10 @@ func (r *member) crash(t *testing.T) {
 
 func (r *member) awaitReady(t *testing.T) {
 	t.Helper()
-	wait(t, r.name+" to be ready", func() bool { return r.records.Complete() && r.views.Ready().Ready })
+	if !poller.Poll(func() bool { return r.records.Complete() && r.views.Ready().Ready }) {
+		t.Fatalf("%s is not ready after %v (records complete: %t, reasons: %q). Its log:\n%s",
+			r.name, patience, r.records.Complete(), r.views.Ready().Reasons, r.files.log.String())
+	}
 	r.sendReport()
 }
 
