@@ -55,6 +55,11 @@ sequential += internal/text/(calendar|duration|shorten|textfile/.*) node/plans/(
 sequential += routing routing/(forecast.*|geo/gen|geo/internal/compact|geo/rtt|steering)
 race_packages = $$(grep -vxE $(sequential:%=-e 'meridian/%') <<< "$(unit_packages)")
 
+# The race detector leaves out the standard library's public-key arithmetic. When that is instrumented, TLS
+# handshakes between nodes time out on a busy machine, and their retries make it even busier.
+arithmetic = bigmod edwards25519/... mlkem nistec/fiat
+race_flags = -race $(arithmetic:%='-gcflags=crypto/internal/fips140/%=-race=false -dwarf=false')
+
 # gotestsum prints each package when it ends, and repeats the output of failed tests at the end.
 gotestsum = $(TOOLS)/gotestsum --format pkgname --format-hide-empty-pkg
 go_test   = --raw-command -- $(GO) test -json
@@ -112,7 +117,7 @@ compile-provider: need-go
 	$(GO) -C packaging/terraform $(compile) ./...
 
 compile-race: need-race
-	CGO_ENABLED=1 $(GO) $(compile) -race $(race_packages)
+	CGO_ENABLED=1 $(GO) $(compile) $(race_flags) $(race_packages)
 
 # These targets are CPU-bound, and finish sooner with less frequent garbage collection.
 lint simulate worlds: export GOGC = 300
@@ -137,9 +142,9 @@ unit: need-go $(TOOLS)/gotestsum ## run the unit tests; LONG=1 adds the long one
 	@echo 'compiling and testing: with an empty build cache, the first results take a few minutes'
 	$(gotestsum) --hide-summary=skipped $(go_test) $(unit_flags) -timeout=20m $(if $(filter 1,$(LONG)),,-short) $(longest_first) $(unit_packages)
 
-# With the race detector, node takes over 25 minutes on two slow cores.
+# With the race detector, node can take 25 minutes on two slow cores.
 race: need-race $(TOOLS)/gotestsum ## run the unit tests of concurrent code with the race detector
-	CGO_ENABLED=1 $(gotestsum) --hide-summary=skipped $(go_test) -race -short $(unit_flags) -timeout=45m $(longest_first) $(race_packages)
+	CGO_ENABLED=1 $(gotestsum) --hide-summary=skipped $(go_test) $(race_flags) -short $(unit_flags) -timeout=45m $(longest_first) $(race_packages)
 
 # Each seed runs in a process of its own, one for each core.
 simulation = $(gotestsum) --format testname $(go_test) -count=1 -vet=off -timeout=0
