@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"runtime/debug"
 	"testing"
 	"time"
 
@@ -24,7 +25,16 @@ func TestMain(m *testing.M) {
 	}
 	envtest.Clear()
 	catchInteropFailures()
+	collectRarely()
 	os.Exit(testAll(m))
+}
+
+// collectRarely makes garbage collections rare. A collection stops all goroutines until each child
+// process that is starting has reached exec, which can take seconds on a busy disk. Meanwhile, the
+// servers in this process fail their health checks.
+func collectRarely() {
+	debug.SetGCPercent(2000)
+	debug.SetMemoryLimit(1 << 30)
 }
 
 // backend responds 200 to every request, with the path in a header, until it is

@@ -72,6 +72,8 @@ func startTargets(t *testing.T, n *internet) (first, second netip.Addr) {
 
 // TestObservers cuts observers off from a target. An isolated observer abstains, a minority changes
 // nothing, and a majority changes the answers of all nodes.
+//
+// The health check uses TCP, because the kernel accepts connections even while this process is stalled.
 func TestObservers(t *testing.T) {
 	t.Parallel()
 	n := newInternet(t)
@@ -81,7 +83,7 @@ func TestObservers(t *testing.T) {
 		extra: fmt.Sprintf(`  - name: shop
     trafficRoutingMethod: Priority
     ttl: 5
-    monitorConfig: {protocol: HTTP, port: 80, path: /, intervalInSeconds: 1, timeoutInSeconds: 1, toleratedNumberOfFailures: %d, holdDown: 0s}
+    monitorConfig: {protocol: TCP, port: 80, intervalInSeconds: 1, timeoutInSeconds: 1, toleratedNumberOfFailures: %d, holdDown: 0s}
     endpoints: [{name: r1, target: %s}, {name: r2, target: %s}]
 `, tolerated, first, second),
 	})

@@ -1,6 +1,7 @@
 package dnstest
 
 import (
+	"bytes"
 	"encoding/binary"
 	"encoding/hex"
 	"fmt"
@@ -208,7 +209,7 @@ func UDP(to netip.AddrPort, query []byte, timeout time.Duration) ([]byte, error)
 	if err != nil {
 		return nil, fmt.Errorf("reading from %v: %w", to, err)
 	}
-	return buf[:n], nil
+	return bytes.Clone(buf[:n]), nil // the copy keeps buf off the heap
 }
 
 // TCP sends one message over a new connection and returns the reply.
