@@ -51,7 +51,7 @@ shuffle = $(if $(CI),-shuffle=on)
 # The packages that match these regular expressions have no concurrency, so the race target skips them.
 sequential  = admin/api cluster/intent.* cmd/meridian/zoneexport configs.* gateway/backend/breaker.*
 sequential += gateway/(headers|wire/grpcwire|wire/urlpath) internal/(arch|autoscale|dnssec|licenses|network/dnswire.*|storage/secret)
-sequential += internal/text/(calendar|duration|shorten|textfile/.*) node/plans/(resource|scope)
+sequential += internal/text/(calendar|duration|shorten|textfile/.*) node/(application|plans/(resource|scope))
 sequential += routing routing/(forecast.*|geo/gen|geo/internal/compact|geo/rtt|steering)
 race_packages = $$(grep -vxE $(sequential:%=-e 'meridian/%') <<< "$(unit_packages)")
 
