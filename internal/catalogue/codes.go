@@ -17,6 +17,7 @@ const (
 	BGPBackupInUse        = "bgp_backup_in_use"
 	BGPBackupUnusable     = "bgp_backup_unusable"
 	BGPNotFollowed        = "bgp_not_followed"
+	BGPSessionDown        = "bgp_session_down"
 	BGPAddressMissing     = "bgp_address_missing"
 	DelegationDiffers     = "delegation_differs"
 	DelegationBogus       = "delegation_bogus"
@@ -152,6 +153,7 @@ const (
 	CertificateExpired       = "certificate_expired"
 	CertificateNotYetValid   = "certificate_not_yet_valid"
 	CertificateUnreadable    = "certificate_unreadable"
+	CertificateWrongName     = "certificate_wrong_name"
 	CertificateMissing       = "certificate_missing"
 	CertificateNotRenewed    = "certificate_not_renewed"
 	CertificateRevoked       = "certificate_revoked"
@@ -163,6 +165,7 @@ const (
 	SecretMissing            = "secret_missing"
 	AdminTokenExpires        = "admin_token_expires"
 	AdminTokenExpired        = "admin_token_expired"
+	SignInClientRefused      = "sign_in_client_refused"
 	IdentityProviderFailing  = "identity_provider_failing"
 
 	GeoUnreadable            = "geo_unreadable"
@@ -174,4 +177,4 @@ const (
 	BeaconCertificateMissing = "beacon_certificate_missing"
 )
 
-const problemCount = 162
+const problemCount = 165

@@ -56,7 +56,7 @@ func problems() [problemCount]Problem {
 		},
 		{
 			Code: ResolverDoubtful, Severity: Warning, Kind: Answers, Scope: OwnNode,
-			Advice: "The resolver returns NXDOMAIN for most names, so [its answers are " +
+			Advice: "The resolver fails, or returns NXDOMAIN for most names, so [its answers are " +
 				"ignored](../dns/health.md#when-the-resolver-fails).",
 		},
 		{
@@ -85,6 +85,11 @@ func problems() [problemCount]Problem {
 			Code: BGPNotFollowed, Severity: Warning, Kind: Answers, Scope: OwnNode, Shared: true,
 			Advice: "No BGP speaker has reported on one of the node's [routes](../dns/bgp.md) for 30 s. Check that " +
 				"BIRD and `meridian-bgp.service` are running, and that `bird.conf` has a protocol of that name.",
+		},
+		{
+			Code: BGPSessionDown, Severity: Warning, Kind: Answers, Scope: OwnNode, Shared: true,
+			Advice: "No BGP session has been established for one of the node's [routes](../dns/bgp.md) for 10 s. " +
+				"Run `birdc show protocols all` on its machine.",
 		},
 		{
 			Code: BGPAddressMissing, Severity: Critical, Kind: Answers, Scope: OwnNode,
@@ -717,6 +722,11 @@ func problems() [problemCount]Problem {
 			Advice: "A certificate or its key cannot be read. Replace the files, which are reloaded automatically.",
 		},
 		{
+			Code: CertificateWrongName, Severity: Warning, Kind: Secrets, Scope: OwnNode, Shared: true,
+			Advice: "A gateway's certificate files do not cover the [service's " +
+				"names](../gateway/certificates.md#names). Replace them, or correct `hostnames`.",
+		},
+		{
 			Code: CertificateMissing, Severity: Critical, Kind: Secrets,
 			Advice: "The certificate authority has not issued a certificate for a host name. See " +
 				"[Troubleshooting](../gateway/certificates.md#troubleshooting).",
@@ -760,6 +770,11 @@ func problems() [problemCount]Problem {
 		{
 			Code: SecretMissing, Severity: Critical, Kind: Secrets,
 			Advice: "The plan refers to a secret that has no value. Run `meridian secret set NAME`.",
+		},
+		{
+			Code: SignInClientRefused, Severity: Warning, Kind: Secrets, Scope: OwnNode, Shared: true,
+			Advice: "The identity provider refuses the client ID or secret in `access.signIn`. Correct them with " +
+				"[emergency access](sso.md#during-an-outage).",
 		},
 		{
 			Code: IdentityProviderFailing, Severity: Warning, Kind: Secrets, Scope: OwnNode,
