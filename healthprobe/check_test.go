@@ -120,7 +120,7 @@ func TestReasons(t *testing.T) {
 		ReasonProtocol: "failure answered", ReasonHeadersTooLarge: "failure answered", ReasonTimeoutTLS: "failure answered",
 		ReasonTimeoutHeaders: "failure answered", ReasonTimeoutBody: "failure answered", ReasonTimeoutConnect: "failure",
 		ReasonUnreachable: "failure", ReasonTimeoutResolve: "unknown", ReasonDNSFailure: "unknown", ReasonNoAddress: "unknown",
-		ReasonNXDomain: "failure", ReasonNoData: "failure", ReasonAliasLoop: "failure",
+		ReasonNXDomain: "failure", ReasonNoData: "failure", ReasonAliasLoop: "failure", ReasonUnresolvable: "failure",
 		ReasonNoRoute: "unknown", ReasonLocal: "unknown", ReasonCanceled: "unknown", ReasonPanic: "unknown", "": "unknown",
 	} {
 		got := []string{}

@@ -39,6 +39,10 @@ type ProberOptions struct {
 	// the probe inconclusive. It may be nil.
 	Address func(*Check, netip.Addr) (netip.Addr, error)
 
+	// Unresolvable returns an error if clients must look up a target's name, and cannot. The probe then
+	// fails, even if the Resolver still has addresses. It may be nil.
+	Unresolvable func(TargetID) error
+
 	// ClusterTime returns the range of the time by the clocks of all nodes. It may be nil.
 	ClusterTime func(now time.Time) (earliest, latest time.Time)
 }
@@ -130,6 +134,11 @@ func (p *NetProber) addresses(ctx context.Context, t Target) ([]netip.Addr, Reas
 	}
 	if p.opt.Resolver == nil {
 		return nil, ReasonNoAddress, "no resolver"
+	}
+	if p.opt.Unresolvable != nil {
+		if err := p.opt.Unresolvable(t.ID); err != nil {
+			return nil, ReasonUnresolvable, clip(err.Error())
+		}
 	}
 	found, err := p.opt.Resolver.LookupAddrs(ctx, t.Host)
 	denial, denied := errors.AsType[*Denial](err)

@@ -56,6 +56,8 @@ const (
 	ReasonNXDomain  Reason = "nxdomain"   // the name does not exist
 	ReasonNoData    Reason = "nodata"     // it has no address, of either family
 	ReasonAliasLoop Reason = "alias_loop" // its CNAME records lead to no end
+
+	ReasonUnresolvable Reason = "unresolvable" // see ProberOptions.Unresolvable
 )
 
 // There was no response from the target: it may be down, or this node isolated.
@@ -107,7 +109,7 @@ func (r Reason) Failure() bool { return r != ReasonOK && !r.Unknown() }
 func (r Reason) Answered() bool {
 	switch r {
 	case ReasonTimeoutConnect, ReasonUnreachable, ReasonDrill, ReasonNetworkLost,
-		ReasonNXDomain, ReasonNoData, ReasonAliasLoop:
+		ReasonNXDomain, ReasonNoData, ReasonAliasLoop, ReasonUnresolvable:
 		return false
 	}
 	return !r.Unknown()

@@ -219,13 +219,14 @@ func (n *assembly) newProber() error {
 	if !n.config.Roles.Probe {
 		return nil
 	}
-	return n.observer.OpenProber(n.names.Resolver())
+	return n.observer.OpenProber(n.names.Resolver(), n.names.Unresolvable)
 }
 
 func (n *assembly) newNames() (err error) {
 	n.names, err = lookup.New(lookup.Options{
 		Servers: n.config.Resolver.Servers, Live: n.current.Load, Publisher: n.current, Peers: n.members,
 		Group: n.group, State: n.state, Logger: n.log, Registerer: n.registry,
+		Suspect: n.observer.Suspect,
 	})
 	return err
 }

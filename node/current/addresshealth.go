@@ -28,6 +28,21 @@ func (x *index) flattenedName(m *configs.Monitor) (name dnswire.Name, ok bool) {
 	return name, x.flatHosts[name]
 }
 
+// AliasTargets returns the probed host names that are only returned as CNAMEs, with their targets.
+func (g *Generation) AliasTargets() map[dnswire.Name][]healthprobe.TargetID {
+	out := map[dnswire.Name][]healthprobe.TargetID{}
+	for i := range g.Service.Monitors {
+		m := &g.Service.Monitors[i]
+		if _, flattened := g.Index.flattenedName(m); flattened || m.Indirect || m.Addr.IsValid() {
+			continue
+		}
+		if name, err := dnswire.ParseHostName(m.Host); err == nil {
+			out[name] = append(out[name], m.ID)
+		}
+	}
+	return out
+}
+
 // Subjects returns the targets that the quorum decides on, with the current addresses of
 // flattened names and the location of an outage drill, if any. The result must not be modified.
 func (g *Generation) Subjects(addresses map[dnswire.Name]resolver.Answer, drilled routing.LocationName) []healthprobe.Subject {

@@ -52,8 +52,8 @@ func denials() map[resolver.Kind]healthprobe.Reason {
 }
 
 // OpenProber creates the prober, which looks up the names of targets with r. It must be
-// called before Load and Start.
-func (ob *Observer) OpenProber(r *resolver.Resolver) (err error) {
+// called before Load and Start. For unresolvable, see healthprobe.ProberOptions.
+func (ob *Observer) OpenProber(r *resolver.Resolver, unresolvable func(healthprobe.TargetID) error) (err error) {
 	o, names := &ob.opts, addrResolver{r}
 	var references []string
 	for _, address := range o.Config.References {
@@ -61,6 +61,7 @@ func (ob *Observer) OpenProber(r *resolver.Resolver) (err error) {
 	}
 	prober := healthprobe.NewNetProber(healthprobe.ProberOptions{
 		Resolver: names, Dialer: o.Dialer, Allowed: o.Allowed, ClusterTime: o.ClusterTime, Address: o.ProbeAddress,
+		Unresolvable: unresolvable,
 	})
 	ob.prober, err = healthprobe.New(healthprobe.Options{
 		Node: o.Node, Location: o.Location, References: references, RequireReference: o.Config.RequireReference,
@@ -75,6 +76,13 @@ func (ob *Observer) OpenProber(r *resolver.Resolver) (err error) {
 	}
 	o.Group.OnStop("prober", ob.prober.Shutdown)
 	return nil
+}
+
+// Suspect probes a target ahead of its schedule, unless it is down.
+func (ob *Observer) Suspect(id healthprobe.TargetID) {
+	if ob.prober != nil {
+		ob.prober.Suspect(id)
+	}
 }
 
 // onTransition requests a save when the status of a target changes. Otherwise a node that crashes

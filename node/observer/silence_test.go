@@ -41,7 +41,7 @@ func (d failingDialer) DialContext(context.Context, string, string) (net.Conn, e
 func openObserver(t *testing.T, o Options) *Observer {
 	t.Helper()
 	ob := New(o)
-	if err := ob.OpenProber(nil); err != nil {
+	if err := ob.OpenProber(nil, nil); err != nil {
 		t.Fatal(err)
 	}
 	ob.Load()

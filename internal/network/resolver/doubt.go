@@ -1,8 +1,15 @@
 package resolver
 
 import (
+	"context"
 	"fmt"
+	"math/rand/v2"
+	"slices"
 	"time"
+
+	"github.com/miekg/dns"
+
+	"meridian/internal/network/dnswire"
 )
 
 // These constants control when a negative answer (NXDOMAIN or NODATA) is trusted.
@@ -123,8 +130,9 @@ func (r *Resolver) compare(e *entry, now time.Time) otherNames {
 }
 
 // Doubtful counts the watched or recently used names whose negative answer is not trusted, because
-// the DNS server may be faulty. It also returns the error for one of those names.
-func (r *Resolver) Doubtful() (names int, example error) {
+// the DNS server may be faulty. It also returns the error for one of those names. It skips the
+// names in except.
+func (r *Resolver) Doubtful(except ...dnswire.Name) (names int, example error) {
 	r.mu.RLock()
 	defer r.mu.RUnlock()
 	for _, e := range r.entries.All() {
@@ -132,11 +140,25 @@ func (r *Resolver) Doubtful() (names int, example error) {
 			continue
 		}
 		for i := range e.families {
-			if err := e.families[i].err; err != nil && err.Kind == Doubtful {
+			if err := e.families[i].err; err != nil && err.Kind == Doubtful && !slices.Contains(except, e.name) {
 				names, example = names+1, err
 				break
 			}
 		}
 	}
 	return names, example
+}
+
+// Works reports whether the servers can resolve names in a top-level domain, such as "net.". They must
+// answer for a random name, which they cannot have cached. They must also know the root's name servers,
+// because a faulty server may deny every name.
+func (r *Resolver) Works(ctx context.Context, domain string) bool {
+	ctx, cancel := context.WithTimeout(ctx, r.budget())
+	defer cancel()
+	random := dnswire.Name(fmt.Sprintf("meridian-%x.%s", rand.Uint64(), domain))
+	if got := r.lookup(ctx, random, dns.TypeA, 0); got.err != nil && !got.err.Kind.Definite() {
+		return false
+	}
+	roots, _ := r.NameServers(ctx, ".") // there are none after an error
+	return len(roots) > 0
 }

@@ -1,6 +1,6 @@
 // Package lookup resolves the host names of endpoints. It keeps the addresses of
 // flattened names up to date, provides the resolver that probes use, and checks that
-// names which are returned as CNAMEs without probing still resolve.
+// names which are returned as CNAMEs still resolve (aliases.go).
 //
 // The last known addresses are cached in memory and on disk, so that a resolver failure
 // never causes an empty answer. A node that cannot resolve a flattened name asks the other

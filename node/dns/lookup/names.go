@@ -8,9 +8,11 @@ import (
 	"net/netip"
 	"slices"
 	"sync/atomic"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"meridian/healthprobe"
 	"meridian/internal/network/dnswire"
 	"meridian/internal/network/resolver"
 	"meridian/node/current"
@@ -29,6 +31,10 @@ type Names struct {
 	flattened atomic.Pointer[[]dnswire.Name] // the flattened names of the plan
 	followed  chan struct{}                  // signals a new plan
 
+	probed   *resolver.Watch // the names in aliases
+	aliases  atomic.Pointer[map[dnswire.Name][]healthprobe.TargetID]
+	failures atomic.Pointer[aliasFailures]
+
 	saved map[dnswire.Name][]netip.Addr // the addresses that were last saved; only saveAddresses uses it
 }
 
@@ -45,7 +51,8 @@ type Options struct {
 	Servers    []netip.AddrPort     // recursive DNS servers
 	Live       func() *current.Live // returns the active snapshot, or nil if there is none yet
 	Publisher  Publisher
-	Peers      Peers // may be nil
+	Peers      Peers                      // may be nil
+	Suspect    func(healthprobe.TargetID) // probes a target immediately
 	Group      *lifecycle.Group
 	State      *statefile.Dir
 	Logger     *slog.Logger
@@ -55,18 +62,24 @@ type Options struct {
 // New returns a Names that sends no queries until Start.
 func New(o Options) (*Names, error) {
 	n := &Names{opts: o, followed: make(chan struct{}, 1)}
+	n.aliases.Store(&map[dnswire.Name][]healthprobe.TargetID{})
+	n.failures.Store(&aliasFailures{})
 	if o.Peers != nil {
 		callAddresses.Handle(o.Peers, n.shareAddresses)
 	}
 	var err error
 	n.resolver, err = resolver.New(resolver.Options{
-		Servers: o.Servers, MaxNames: 2 * current.MaxFlattened, Logger: o.Logger.With("component", "resolver"), Registerer: o.Registerer,
+		Servers: o.Servers, MaxNames: 2*current.MaxFlattened + healthprobe.MaxTargets,
+		Logger: o.Logger.With("component", "resolver"), Registerer: o.Registerer,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("configuring the resolver: %w", err)
 	}
 	o.Group.OnStop("resolver", n.resolver.Shutdown)
 	if n.flat, err = n.resolver.WatchRenewals(nil, o.Publisher.UpdateAddresses); err != nil {
+		return nil, err
+	}
+	if n.probed, err = n.resolver.Watch(nil, func(dnswire.Name, resolver.Answer) {}); err != nil {
 		return nil, err
 	}
 	n.unprobed, err = n.resolver.Watch(nil, func(dnswire.Name, resolver.Answer) {})
@@ -80,7 +93,10 @@ func (n *Names) Resolver() *resolver.Resolver { return n.resolver }
 func (n *Names) Follow(g *current.Generation) error {
 	n.resolver.SetLocal(staticNames(n.opts.Live()))
 	unprobed, flattened := slices.Sorted(maps.Keys(g.Index.Unprobed)), g.FlattenedNames()
-	err := errors.Join(n.flat.Set(g.ResolvedNames()), n.unprobed.Set(unprobed))
+	aliases := g.AliasTargets()
+	probed := slices.Collect(maps.Keys(aliases))
+	err := errors.Join(n.flat.Set(g.ResolvedNames()), n.unprobed.Set(unprobed), n.probed.Set(probed))
+	n.aliases.Store(&aliases)
 	n.flattened.Store(&flattened)
 	select {
 	case n.followed <- struct{}{}:
@@ -101,5 +117,6 @@ func (n *Names) StartTasks() {
 	n.startSaving()
 	n.opts.Group.Every("asking other nodes for addresses", borrowEvery, n.AskPeers)
 	n.opts.Group.OnSignal("asking other nodes for the addresses of a plan", n.followed, borrowEvery, n.AskPeers)
+	n.opts.Group.Every("checking CNAME targets", time.Second, func() { n.checkAliases(time.Now()) })
 	n.opts.Group.Every("geo-steering check", steeringEvery, func() { n.FindSteering(n.opts.Group.Context()) })
 }

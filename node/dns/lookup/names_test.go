@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"meridian/admin/api"
+	"meridian/healthprobe"
 	"meridian/internal/testing/dnstest"
 	"meridian/internal/testing/porttest"
 	"meridian/internal/testing/waittest"
@@ -36,6 +37,15 @@ func startWith(
 	t *testing.T, f *nodetest.Fixture, document string, peers Peers, answer func(name, rrtype string) dnstest.Answer,
 ) (*Names, *publisher.Publisher) {
 	t.Helper()
+	n, p := startResolver(t, f, document, peers, answer)
+	n.StartTasks()
+	return n, p
+}
+
+func startResolver(
+	t *testing.T, f *nodetest.Fixture, document string, peers Peers, answer func(name, rrtype string) dnstest.Answer,
+) (*Names, *publisher.Publisher) {
+	t.Helper()
 	server, err := dnstest.NewServer(porttest.Reserve(t, "127.0.0.1").String(), true, answer)
 	if err != nil {
 		t.Fatal(err)
@@ -45,6 +55,7 @@ func startWith(
 	n, err := New(Options{
 		Servers: []netip.AddrPort{server.Addr()}, Live: p.Load, Publisher: p, Peers: peers,
 		Group: f.Group, State: f.State, Logger: f.Logger, Registerer: f.Registry,
+		Suspect: func(healthprobe.TargetID) {},
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -53,7 +64,6 @@ func startWith(
 	if err := n.Follow(p.Load().Generation); err != nil {
 		t.Fatal(err)
 	}
-	n.StartTasks()
 	return n, p
 }
 

@@ -6,6 +6,7 @@ import (
 
 	"meridian/admin/api"
 	"meridian/internal/catalogue"
+	"meridian/internal/network/dnswire"
 	"meridian/internal/network/resolver"
 	"meridian/node/current"
 )
@@ -75,11 +76,23 @@ func (n *Names) missingNames(l *current.Live) []api.Problem {
 }
 
 // resolverProblems reports a resolver that returns negative answers for so many names
-// that they are not trusted.
+// that they are not trusted, or that fails for names which are not known to be at fault.
 func (n *Names) resolverProblems() []api.Problem {
-	names, example := n.resolver.Doubtful()
+	var confirmed []dnswire.Name
+	var failing []api.Problem
+	failures := n.failures.Load().byName
+	for _, name := range slices.Sorted(maps.Keys(failures)) {
+		if f := failures[name]; f.confirmed {
+			confirmed = append(confirmed, name)
+		} else if f.doubted && failing == nil {
+			failing = append(failing, api.NewProblem(catalogue.ResolverDoubtful, "resolver",
+				"this node cannot resolve some endpoints, so it probes their last known addresses; "+
+					"check its resolver (for example: %v)", f.err))
+		}
+	}
+	names, example := n.resolver.Doubtful(confirmed...)
 	if names == 0 {
-		return nil
+		return failing
 	}
 	return []api.Problem{api.NewProblem(catalogue.ResolverDoubtful, "resolver",
 		"the resolver returns negative answers for %s and appears to be broken, so the last known addresses and health status are still used; check this node's resolver (for example: %v)", api.Counted(names, "name"), example)}

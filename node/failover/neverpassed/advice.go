@@ -53,7 +53,8 @@ func advice(p healthprobe.Protocol, reason healthprobe.Reason, status int) strin
 			return "If the server is running, allow pings in its firewall, or change KEY.protocol"
 		}
 		return "If the server is running, allow probes in its firewall, or correct KEY.port"
-	case healthprobe.ReasonNXDomain, healthprobe.ReasonNoData, healthprobe.ReasonAliasLoop:
+	case healthprobe.ReasonNXDomain, healthprobe.ReasonNoData, healthprobe.ReasonAliasLoop,
+		healthprobe.ReasonUnresolvable:
 		return "Correct the host name or its DNS records"
 	case healthprobe.ReasonTLSNameMismatch:
 		return "Set KEY.tls.serverName to a name in the certificate"
