@@ -46,6 +46,7 @@ func (e *Event) Classify() {
 
 // FirstHealthCheck marks the text of a backend_down event if the gateway has not seen the backend
 // up since it started. Incident reports look for it in stored events, so it must not be reworded.
+// It marks a target_down event in the same way.
 const FirstHealthCheck = " at its first health check"
 
 // EventLost is the kind of the first event in a stream if events after the requested ID

@@ -366,3 +366,27 @@ func BenchmarkThirtyDays(b *testing.B) {
 		b.ReportMetric(time.Since(began).Seconds(), "s/report-"+name)
 	}
 }
+
+func TestSlowStartIsNoFault(t *testing.T) {
+	start := time.Now()
+	event := func(second time.Duration, kind, subject, text string) api.Event {
+		return api.Event{At: start.Add(second * time.Second), Kind: kind, Subject: subject, Text: text}
+	}
+	var h drill.History
+	addEvents(&h, []api.Event{
+		event(0, "target_down", "killed", api.FirstHealthCheck),
+		event(0, "target_down", "late", api.FirstHealthCheck),
+		event(0, "target_down", "never", api.FirstHealthCheck),
+		event(3, "target_up", "killed", ""),
+		event(10, "target_down", "killed", ""),
+		event(15, "target_up", "killed", ""),
+		event(90, "target_up", "late", ""),
+	}, nil)
+	var got []string
+	for _, f := range h.Faults {
+		got = append(got, fmt.Sprint(f.Subject, " ", f.At.Since(drill.StampOf(start))))
+	}
+	if want := "late 0s, never 0s, killed 10s"; strings.Join(got, ", ") != want {
+		t.Errorf("got %q, want %s", got, want)
+	}
+}

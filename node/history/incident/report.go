@@ -16,6 +16,7 @@ import (
 const (
 	maxEvents   = 10_000
 	reportSteps = 2400
+	startTime   = time.Minute
 )
 
 // IncidentReport describes the incidents of a period in a format: json, markdown or html.
@@ -72,7 +73,7 @@ func addEvents(h *drill.History, events []api.Event, visible func(*api.Event) bo
 		f.Hidden = visible != nil && !visible(&e)
 		kind := catalogue.EventOf(e.Kind)
 		// A gateway may never be able to reach the backends of other regions.
-		begins := kind.IsFault() && !strings.Contains(e.Text, api.FirstHealthCheck)
+		begins := kind.IsFault() && (e.Kind == catalogue.TargetDown || !strings.Contains(e.Text, api.FirstHealthCheck))
 		open[ending{e.Kind, e.Subject}] = slices.DeleteFunc(open[ending{e.Kind, e.Subject}], func(i int) bool {
 			if begun := &h.Faults[i]; begun.Ended == 0 && !e.OwnView && shareLocation(begun.Locations, f.Locations) {
 				begun.Ended = f.At
@@ -92,6 +93,13 @@ func addEvents(h *drill.History, events []api.Event, visible func(*api.Event) bo
 			h.Events = append(h.Events, eventOf(&e, &f))
 		}
 	}
+	h.Faults = slices.DeleteFunc(h.Faults, isSlowStart)
+}
+
+// isSlowStart reports whether a fault only shows that a target was not ready for its first health checks.
+// If requests failed meanwhile, they still form an incident.
+func isSlowStart(f drill.Fault) bool {
+	return strings.Contains(f.Text, api.FirstHealthCheck) && f.Ended != 0 && f.Ended.Since(f.At) < startTime
 }
 
 // describeServices limits the services of each fault to the report's profile, and marks the faults that

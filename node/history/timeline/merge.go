@@ -130,6 +130,10 @@ func (o *occurrence) event(self string) api.Event {
 	}
 	slices.Sort(e.Nodes)
 	e.Text, e.By, e.Reason = best.Text, best.By, best.Reason
+	workedBefore := func(r *record) bool { return !strings.Contains(r.Text, api.FirstHealthCheck) }
+	if e.Kind == catalogue.TargetDown && slices.ContainsFunc(o.records, workedBefore) {
+		e.Text = strings.TrimSuffix(e.Text, ","+api.FirstHealthCheck)
+	}
 	e.Classify()
 	return e
 }

@@ -184,6 +184,9 @@ func (j *Journal) healthChanged(id healthprobe.TargetID, from, to routing.Health
 	} else if d := l.Statuses[id]; d.Up+d.Down > 0 { // the timeline takes the cause from a node that saw it
 		e.Text += fmt.Sprintf(": of %s, %d voted down and %d up", api.Counted(d.Electors, "location"), d.Down, d.Up)
 	}
+	if from == routing.Unchecked && to == routing.Down && !changedBefore {
+		e.Text += "," + api.FirstHealthCheck
+	}
 	firstUp := from == routing.Unchecked && to == routing.Up && (!changedBefore || last.To == in.To)
 	isNew = !firstUp && (known || !j.catchingUp())
 	j.add(e, isNew)
