@@ -178,6 +178,22 @@ func (c *compiler) tlsHosts() (all []string) {
 	return all
 }
 
+// clientNames returns tlsHosts without the beacon's names. If there are other names, it also leaves out
+// the service's own, which may only be the target of their CNAME records.
+func (c *compiler) clientNames() (out []string) {
+	own, _ := c.zone.Child(c.out.Name) // an invalid name is reported elsewhere
+	for _, host := range c.tlsHosts() {
+		if host != string(own) && host != "*.regional."+string(c.zone) {
+			out = append(out, strings.TrimSuffix(host, "."))
+		}
+	}
+	if len(out) == 0 && c.zone != "" && own != "" {
+		return []string{hostText(own)}
+	}
+	slices.Sort(out)
+	return slices.Compact(out)
+}
+
 // isPublic reports whether a name or wildcard can exist in the public DNS. It must have
 // at least two labels and must not be under a reserved top-level domain (RFC 2606,
 // 6761, 6762, 7686, 8375 and 9476, and ICANN's .internal).

@@ -118,6 +118,7 @@ func (b *Bundle) compile(o Options, d *defaults) (*Service, error) {
 	c.warnOfBypass()
 	c.listeners()
 	c.indexHosts()
+	c.out.ClientNames = c.clientNames()
 	c.checkTargetLoops()
 	c.checkGatewayLoops()
 	c.findUses()

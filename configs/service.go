@@ -89,6 +89,7 @@ type Service struct {
 	Autoscale map[routing.LocationName]*Autoscale // no entry for locations without an autoscale setting
 
 	Certificates *Certificates // nil if ACME is not configured
+	ClientNames  []string      // the host names that clients use for TLS with the gateways
 	MutualTLS    *mtls.Config  // client certificates, and the rules for those of clients
 
 	Notifications []Notification // receivers, in the order of the document

@@ -98,6 +98,7 @@ func checkService(path string, c *configs.Node) (CheckReport, error) {
 	}
 	out := CheckReport{Warnings: slices.Concat(g.Service.Warnings, apiserver.CheckBackendAddresses(path, g.Service, c), apiserver.CheckDependencies(g.Service, c), edge.CheckListeners(path, g.Service, c)), Summary: summary(g)}
 	out.Warnings = append(out.Warnings, checkPrimary(path, g.Service, c)...)
+	out.Warnings = append(out.Warnings, edge.CheckCertificates(path, g.Service, c)...)
 	out.Bundle, out.ServiceFile = b, path
 	out.Service, out.Notes = g.Service, g.Service.Notes
 	for _, zone := range g.Service.Zones {

@@ -84,5 +84,5 @@ func (ed *Edge) NotReady(l *current.Live) string {
 
 // Problems reports what is wrong with the gateway's address and listeners.
 func (ed *Edge) Problems() []api.Problem {
-	return slices.Concat(ed.opts.Address.Problems(), ed.unboundListeners(), ed.beaconProblems())
+	return slices.Concat(ed.opts.Address.Problems(), ed.unboundListeners(), ed.beaconProblems(), ed.nameProblems())
 }

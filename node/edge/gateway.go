@@ -7,7 +7,6 @@ import (
 	"net"
 	"net/netip"
 	"os"
-	"slices"
 
 	"meridian/gateway"
 	"meridian/gateway/l4"
@@ -57,11 +56,8 @@ func (ed *Edge) OpenGateway(g GatewayOptions) (err error) {
 		o.Listen = append(o.Listen, gateway.Listener{
 			Address: l.Address, AcceptProxy: l.AcceptProxy, TLS: l.TLS != nil, PreferHTTP1: l.PreferHTTP1,
 		})
-		if l.TLS != nil && l.TLS.Certificate != "" {
-			o.Certificates = append(o.Certificates, servercert.Files{CertFile: l.TLS.Certificate, KeyFile: l.TLS.Key})
-		}
 	}
-	o.Certificates = slices.Compact(o.Certificates) // the listeners of both address families name the same files
+	o.Certificates = certificateFiles(ed.opts.Config)
 	if o.AccessLog, err = ed.openAccessLog(); ed.opts.Startup.ContinueWithout("gateway.accessLog", "requests are not written to the access log", err) != nil {
 		return err
 	}
