@@ -52,9 +52,10 @@ type fixture struct {
 	server *httptest.Server
 	key    ed25519.PrivateKey
 
-	mu        sync.Mutex
-	responses map[string]object // by path
-	challenge string
+	mu          sync.Mutex
+	responses   map[string]object // by path
+	challenge   string
+	wrongSecret bool
 }
 
 func newFixture(t *testing.T) *fixture {
@@ -97,6 +98,9 @@ func (f *fixture) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	response := f.responses[r.URL.Path]
 	if r.FormValue("code") != "" && oauth2.S256ChallengeFromVerifier(r.FormValue("code_verifier")) != f.challenge {
 		response = object{"error": "invalid_grant"}
+	}
+	if f.wrongSecret && r.URL.Path == "/token" {
+		response = object{"error": "invalid_client"}
 	}
 	w.Header().Set("Content-Type", "application/json")
 	if response == nil || response["error"] != nil {

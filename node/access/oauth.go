@@ -26,6 +26,9 @@ type oauthClient struct {
 	signIn      *configs.SignIn
 	http        *http.Client
 	userInfoURL string
+
+	refusal  error // the error of a call with the credentials
+	accepted bool  // the provider has issued tokens
 }
 
 // withClient calls do with the client of the authorization code flow, or of the device flow if redirectURI
@@ -64,7 +67,10 @@ func (s *Service) withClient(
 		ClientID: credentials.ID, ClientSecret: credentials.Secret, RedirectURL: redirectURI, Scopes: c.Scopes,
 		Endpoint: oauth2.Endpoint{AuthURL: m.AuthURL, DeviceAuthURL: m.DeviceURL, TokenURL: m.TokenURL, AuthStyle: style},
 	}
-	return do(context.WithValue(ctx, oauth2.HTTPClient, p.client), &oauthClient{config, c, p.client, m.UserInfoURL})
+	ctx = context.WithValue(ctx, oauth2.HTTPClient, p.client)
+	client := &oauthClient{Config: config, signIn: c, http: p.client, userInfoURL: m.UserInfoURL}
+	defer s.checkCredentials(ctx, clientKey{c.Issuer, credentials}, client)
+	return do(ctx, client)
 }
 
 func checkMetadata(m *jwt.Metadata, issuer string) error {
@@ -84,6 +90,7 @@ func checkMetadata(m *jwt.Metadata, issuer string) error {
 
 // callError converts the error of a call with the client's credentials, which the response may repeat.
 func (c *oauthClient) callError(err error) error {
+	c.refusal = err
 	response, ok := errors.AsType[*oauth2.RetrieveError](err)
 	switch {
 	case !ok:

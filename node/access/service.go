@@ -37,6 +37,7 @@ type Service struct {
 
 	mu        sync.Mutex
 	providers map[providerKey]*provider
+	refused   map[clientKey]time.Time // when the provider last refused each client
 }
 
 // maxSignIns keeps sign-ins that wait for a lost provider from using up the admin API's concurrent requests.
@@ -47,6 +48,7 @@ func New(o Options) *Service {
 	return &Service{
 		opts: o, sessions: declare(o.Records), signIns: make(chan struct{}, maxSignIns),
 		enabled: declareEnabled(o.Records), providers: map[providerKey]*provider{},
+		refused: map[clientKey]time.Time{},
 	}
 }
 
@@ -76,7 +78,8 @@ func (s *Service) Authenticate(ctx context.Context, bearer string) (admin.Princi
 	return s.authenticateWorkload(ctx, bearer)
 }
 
-// Problems reports the providers that this node cannot reach, or whose keys it cannot save.
+// Problems reports the providers that this node cannot reach, or whose keys it cannot save, and
+// the clients that they refuse.
 func (s *Service) Problems(now time.Time) (out []api.Problem) {
 	for _, p := range s.inUse() {
 		for _, outage := range p.verifier.Outages(now) {
@@ -91,7 +94,7 @@ func (s *Service) Problems(now time.Time) (out []api.Problem) {
 			}
 		}
 	}
-	return out
+	return append(out, s.clientProblems(now)...)
 }
 
 func refuse(format string, args ...any) error { return api.Errorf(api.Unauthorized, format, args...) }

@@ -59,6 +59,7 @@ func (s *Service) FinishLogin(ctx context.Context, g api.LoginGrant, remote stri
 		if err != nil || out.Pending {
 			return err
 		}
+		c.accepted = true
 		if v.identity, err = s.identifyPerson(ctx, c, g, tokens); err == nil {
 			out, err = s.begin(ctx, c.signIn, v)
 		}
