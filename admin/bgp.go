@@ -20,7 +20,7 @@ const reportBGPSpeaker = "reportBGPSpeaker"
 type BGPSource interface {
 	BGPRoutes() api.BGPRoutes
 	// NoteSpeaker records which routes the BGP speaker has, and whether each is enabled.
-	NoteSpeaker(enabled map[string]bool)
+	NoteSpeaker(api.BGPSpeaker)
 }
 
 type bgpSpeakerInput struct{ Body api.BGPSpeaker }
@@ -59,7 +59,7 @@ func (r *routes) bgpRoutes(context.Context, *struct{}) (api.BGPRoutes, error) {
 }
 
 func (r *routes) reportBGPSpeaker(_ context.Context, in *bgpSpeakerInput) (api.BGPRoutes, error) {
-	r.sources.BGP.NoteSpeaker(in.Body.Routes)
+	r.sources.BGP.NoteSpeaker(in.Body)
 	return r.sources.BGP.BGPRoutes(), nil
 }
 

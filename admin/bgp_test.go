@@ -13,7 +13,7 @@ import (
 // fakeBGP counts the reports of the speaker, unless reports is nil.
 type fakeBGP struct{ reports *atomic.Int32 }
 
-func (b fakeBGP) NoteSpeaker(map[string]bool) {
+func (b fakeBGP) NoteSpeaker(api.BGPSpeaker) {
 	if b.reports != nil {
 		b.reports.Add(1)
 	}

@@ -15,9 +15,13 @@ type BGPRoute struct {
 	Planned  bool   `json:"planned,omitempty" doc:"The route is withdrawn on purpose, and not because of a fault"`
 	Covered  bool   `json:"covered" doc:"Another node announces the address"`
 	Enabled  bool   `json:"enabled" doc:"The BGP speaker has said in the last seconds that the route is enabled"`
+
+	SessionDown bool `json:"sessionDown,omitempty" doc:"The BGP speaker has no established session for the route"`
 }
 
 // BGPSpeaker is the state of a node's BGP speaker.
 type BGPSpeaker struct {
 	Routes map[string]bool `json:"routes" maxProperties:"256" doc:"Names of the routes that it has, and whether each is enabled"`
+
+	SessionDown []string `json:"sessionDown,omitempty" maxItems:"256" doc:"Routes without an established session"`
 }

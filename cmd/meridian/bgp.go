@@ -45,7 +45,9 @@ func writeBGPRoutes(w io.Writer, all *api.BGPRoutes) {
 			decision = "announce"
 		}
 		announced := "no"
-		if r.Enabled {
+		if r.SessionDown {
+			r.Reason += "; the BGP session is down"
+		} else if r.Enabled {
 			announced = "yes"
 		}
 		lines = append(lines, []any{r.Name, r.Address, r.Kind, announced, decision, r.Reason})

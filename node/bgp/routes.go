@@ -79,6 +79,7 @@ func (r *Routes) BGPRoutes() (out api.BGPRoutes) {
 		out.Routes = append(out.Routes, api.BGPRoute{
 			Name: route.Name, Address: route.Address.String(), Kind: string(route.Kind),
 			Announce: d.announce, Reason: d.reason, Planned: d.planned, Covered: f.covered, Enabled: r.enabled(route),
+			SessionDown: r.speakerState(route).sessionDown(),
 		})
 	}
 	return out

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"meridian/admin/api"
 	"meridian/cluster"
 	"meridian/cluster/intent"
 	"meridian/configs"
@@ -167,7 +168,13 @@ func TestOnlyTheSpeakerSaysWhatIsAnnounced(t *testing.T) {
 	if r.BGPRoutes(); len(r.Announced()) > 0 {
 		t.Errorf("without a speaker: got %v", r.Announced())
 	}
-	r.NoteSpeaker(map[string]bool{"own": true, "backup": false, "misspelt": true})
+	enabled := map[string]bool{"own": true, "backup": false, "misspelt": true}
+	r.NoteSpeaker(api.BGPSpeaker{Routes: enabled, SessionDown: []string{"own"}})
+	early, late := r.speakerProblems(time.Now()), r.speakerProblems(time.Now().Add(2*sessionTimeout))
+	if len(r.Announced()) > 0 || len(early) > 0 || len(late) != 1 || late[0].Code != "bgp_session_down" {
+		t.Errorf("without a session: got %v, and the problems %v and later %v", r.Announced(), early, late)
+	}
+	r.NoteSpeaker(api.BGPSpeaker{Routes: enabled})
 	if got := r.Announced(); len(got) != 1 || got[0].String() != ownAddress {
 		t.Errorf("got %v, want only %s", got, ownAddress)
 	}
@@ -242,7 +249,7 @@ func TestFollowingTheOwner(t *testing.T) {
 	} {
 		now = now.Add(step.after)
 		for name := range r.speaker {
-			r.speaker[name] = speakerState{true, now}
+			r.speaker[name] = speakerState{enabled: true, at: now}
 		}
 		step.change()
 		r.Update(now)

@@ -1,6 +1,7 @@
 package bgp
 
 import (
+	"cmp"
 	"errors"
 	"net"
 	"net/netip"
@@ -19,21 +20,32 @@ const (
 	speakerTimeout = 5 * time.Second
 	// followTimeout is how long a route may go without such a report before that is a problem.
 	followTimeout = 30 * time.Second
+	// sessionTimeout is how long a session may take to be established before that is a problem.
+	sessionTimeout = 10 * time.Second
 )
 
 // speakerState is what the BGP speaker last said about a route.
 type speakerState struct {
 	enabled bool
 	at      time.Time // the start of the node, until there is a report
+	lost    time.Time // since when it has had no established session, or zero
+}
+
+func (s speakerState) sessionDown() bool {
+	return !s.lost.IsZero() && time.Since(s.at) < speakerTimeout
 }
 
 // NoteSpeaker implements admin.BGPSource.
-func (r *Routes) NoteSpeaker(enabled map[string]bool) {
+func (r *Routes) NoteSpeaker(speaker api.BGPSpeaker) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for name := range r.speaker {
-		if state, listed := enabled[name]; listed {
-			r.speaker[name] = speakerState{state, time.Now()}
+	for name, last := range r.speaker {
+		if state, listed := speaker.Routes[name]; listed {
+			next := speakerState{enabled: state, at: time.Now()}
+			if slices.Contains(speaker.SessionDown, name) {
+				next.lost = cmp.Or(last.lost, next.at)
+			}
+			r.speaker[name] = next
 		}
 	}
 }
@@ -49,10 +61,10 @@ func (r *Routes) enabled(route configs.BGPRoute) bool {
 	return s.enabled && time.Since(s.at) < speakerTimeout
 }
 
-// Announced lists the addresses whose routes are enabled in the BGP speaker, for the node's report.
+// Announced lists the addresses whose routes are enabled and have a session, for the node's report.
 func (r *Routes) Announced() (addresses []netip.Addr) {
 	for _, route := range r.o.Routes {
-		if r.enabled(route) {
+		if r.enabled(route) && !r.speakerState(route).sessionDown() {
 			addresses = append(addresses, route.Address)
 		}
 	}
@@ -88,11 +100,17 @@ func (r *Routes) checkAddresses() {
 // speakerProblems reports the routes that cannot be announced from this machine.
 func (r *Routes) speakerProblems(now time.Time) (out []api.Problem) {
 	add := problems.Collect(&out)
-	var unfollowed []string
+	var unfollowed, down []string
 	for _, route := range r.o.Routes {
-		if now.Sub(r.speakerState(route).at) > followTimeout {
+		if s := r.speakerState(route); now.Sub(s.at) > followTimeout {
 			unfollowed = append(unfollowed, route.Name)
+		} else if s.sessionDown() && now.Sub(s.lost) > sessionTimeout {
+			down = append(down, route.Name)
 		}
+	}
+	if len(down) > 0 {
+		add(catalogue.BGPSessionDown, "node/"+r.o.Node,
+			"node %s cannot announce the routes %v, because its BGP session is down", r.o.Node, down)
 	}
 	if len(unfollowed) > 0 {
 		add(catalogue.BGPNotFollowed, "node/"+r.o.Node, "nothing announces or withdraws the BGP routes %v of node %s; "+

@@ -24,7 +24,7 @@ const (
 // Options are the parameters of Run. All are required.
 type Options struct {
 	// Routes asks the node, and tells it which routes are enabled in BIRD.
-	Routes func(ctx context.Context, enabled map[string]bool) (api.BGPRoutes, error)
+	Routes func(context.Context, api.BGPSpeaker) (api.BGPRoutes, error)
 	Socket string // BIRD's control socket
 	Logger *slog.Logger
 }
@@ -58,25 +58,29 @@ func (a *announcer) round(ctx context.Context) error {
 		return fmt.Errorf("connecting to BIRD: %w", err)
 	}
 	defer bird.close()
-	enabled, err := bird.routes()
+	protocols, err := bird.run("show protocols all")
 	if err != nil {
 		return err
 	}
-	err = a.poll(ctx, enabled)
+	speaker := parseProtocols(protocols)
+	err = a.poll(ctx, speaker)
 	if ctx.Err() != nil {
 		return nil
 	}
 	if a.routes == nil {
 		return err
 	}
-	return errors.Join(err, a.apply(bird, enabled, a.wanted(time.Now())))
+	return errors.Join(err, a.apply(bird, speaker.Routes, a.wanted(time.Now())))
 }
 
 // poll updates a.routes, which is empty if the node is lost, and nil until that is known.
-func (a *announcer) poll(ctx context.Context, enabled map[string]bool) error {
+func (a *announcer) poll(ctx context.Context, speaker api.BGPSpeaker) error {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	list, err := a.o.Routes(ctx, enabled)
+	list, err := a.o.Routes(ctx, speaker)
+	if err != nil && speaker.SessionDown != nil { // nodes before 0.6.0 reject this field
+		list, err = a.o.Routes(ctx, api.BGPSpeaker{Routes: speaker.Routes})
+	}
 	if err != nil {
 		if _, gone := errors.AsType[*client.ConnectError](err); gone || time.Since(a.responded) >= patience {
 			a.routes = map[string]api.BGPRoute{}

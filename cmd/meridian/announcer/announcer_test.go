@@ -84,8 +84,8 @@ func TestRound(t *testing.T) {
 		{name: "node stays busy", err: errors.New("busy"), silentFor: patience, want: none, wantError: "busy"},
 	} {
 		bird, socket := startBIRD(t)
-		routes := func(_ context.Context, enabled map[string]bool) (api.BGPRoutes, error) {
-			if got := fmt.Sprint(enabled); got != "map[meridian_a:false meridian_b:true]" {
+		routes := func(_ context.Context, speaker api.BGPSpeaker) (api.BGPRoutes, error) {
+			if got := fmt.Sprint(speaker.Routes); got != "map[meridian_a:false meridian_b:true]" {
 				t.Errorf("%s: the node was told %s", tt.name, got)
 			}
 			return api.BGPRoutes{Routes: []api.BGPRoute{tt.route}}, tt.err
@@ -136,6 +136,23 @@ func TestHoldDown(t *testing.T) {
 		}
 		if got := now.Sub(start); got != tt.want {
 			t.Errorf("step %d: got a hold of %v, want %v", i, got, tt.want)
+		}
+	}
+}
+
+func TestSessions(t *testing.T) {
+	const routes = "meridian_4 Static master4 up 07:00\n    Table: master4\nmeridian_6 Static master6 up 07:00\n"
+	session := func(state, table string) string {
+		return "peer BGP --- " + state + " 07:00\n  Description: my first router\n    Table: " + table + "\n"
+	}
+	for _, tt := range []struct{ sessions, down string }{
+		{"", "[]"},
+		{session("start", "master4"), "[meridian_4 meridian_6]"},
+		{session("up", "master4") + session("down", "master4"), "[]"},
+		{session("up", "master4") + session("start", "master6"), "[meridian_6]"},
+	} {
+		if got := parseProtocols(strings.Split(tt.sessions+routes, "\n")); fmt.Sprint(got.SessionDown) != tt.down {
+			t.Errorf("%q: got %v, want %s", tt.sessions, got.SessionDown, tt.down)
 		}
 	}
 }

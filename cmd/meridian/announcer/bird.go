@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"meridian/admin/api"
 	"meridian/configs"
 )
 
@@ -74,15 +75,35 @@ func (s *birdSession) run(command string) (text []string, err error) {
 	return text, nil
 }
 
-// routes returns Meridian's static protocols, and whether each is enabled.
-func (s *birdSession) routes() (map[string]bool, error) {
-	lines, err := s.run("show protocols")
-	enabled := map[string]bool{}
+// parseProtocols finds Meridian's static protocols in the output of "show protocols all". A route needs a
+// BGP session on its own table or, if that table has none, on any other.
+func parseProtocols(lines []string) api.BGPSpeaker {
+	const anyTable = ""
+	out, established := api.BGPSpeaker{Routes: map[string]bool{}}, map[string]bool{}
+	var routes []struct{ name, table string }
+	var isBGP, up bool // of the protocol that the line belongs to
 	for _, line := range lines {
-		// The columns begin with the name, the type, the table and the state.
-		if f := strings.Fields(line); len(f) >= 4 && f[1] == "Static" && strings.HasPrefix(f[0], configs.BGPRoutePrefix) {
-			enabled[f[0]] = f[3] == "up" || f[3] == "start"
+		// A protocol begins with its name, type, table and state. Its details are indented.
+		switch f := strings.Fields(line); {
+		case len(f) >= 4 && !strings.HasPrefix(line, "  "):
+			if isBGP, up = f[1] == "BGP", f[3] == "up"; isBGP {
+				established[anyTable] = established[anyTable] || up
+			} else if f[1] == "Static" && strings.HasPrefix(f[0], configs.BGPRoutePrefix) {
+				out.Routes[f[0]] = up || f[3] == "start"
+				routes = append(routes, struct{ name, table string }{f[0], f[2]})
+			}
+		case isBGP && len(f) == 2 && f[0] == "Table:":
+			established[f[1]] = established[f[1]] || up
 		}
 	}
-	return enabled, err
+	for _, route := range routes {
+		works, known := established[route.table]
+		if !known {
+			works, known = established[anyTable]
+		}
+		if known && !works {
+			out.SessionDown = append(out.SessionDown, route.name)
+		}
+	}
+	return out
 }
