@@ -12,7 +12,9 @@ import (
 )
 
 func TestCheckCertificates(t *testing.T) {
-	const profiles = "\nprofiles: [{name: a, trafficRoutingMethod: Priority, endpoints: [{name: a, target: 192.0.2.1}]}]\n"
+	const profiles = `
+profiles: [{name: a, trafficRoutingMethod: Priority, endpoints: [{name: a, target: 192.0.2.1}]}]
+`
 	const api = `backends: [{name: b, url: "http://192.0.2.2"}]
 apis: [{name: a, path: /, hosts: [www.example.com], backend: b}]
 `

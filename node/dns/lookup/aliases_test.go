@@ -46,7 +46,7 @@ profiles:
 		n.checkAliases(time.Now().Add(confirmTime))
 		alias, flat, blame := n.Unresolvable("alias/a"), n.Unresolvable("flat/a"), codes(n.resolverProblems())
 		if (alias != nil) != tt.want || flat != nil || (blame == "") != tt.want {
-			t.Errorf("%s: got %v, %v if flattened, and problems %q, want unresolvable: %v", name, alias, flat, blame, tt.want)
+			t.Errorf("%s: got %v, %v if flattened, and %q, want an error: %v", name, alias, flat, blame, tt.want)
 		}
 	}
 }
