@@ -271,7 +271,7 @@ func (n *assembly) newDrills() (err error) {
 		Obstacle: n.failover.Obstacle,
 		Node:     c.Name, Location: c.Location, Roles: c.Roles, Transport: n.guardedTransport(),
 		Snapshots: n.current, Peers: n.members, Owners: n.owners, Primary: n.plans.Role.Primary, Override: n.overrides.Execute,
-		GatewayCounts: n.edge.Counts, ProfileCounts: n.edge.ProfileCounts,
+		GatewayCounts: n.edge.Counts, ProfileCounts: n.edge.ProfileCounts, Counters: n.edge.Counters,
 		Forecast: n.headroom.Drill, Gateways: n.headroom.Gateways, Reserve: n.scaling.Reserve,
 		Arrivals: n.inspector.ArrivalsOf, ClientRates: n.load.ClientRates, Gatherer: n.current.Gatherer(n.registry),
 		Record: n.journal.Record, Group: n.group, State: n.state, Logger: n.log, Registerer: n.registry,

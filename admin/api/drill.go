@@ -30,7 +30,7 @@ type DrillHypothesis struct {
 
 	MaxDetectionSeconds *float64 `json:"maxDetectionSeconds,omitempty" minimum:"0" doc:"Outage mode: maximum time until all nodes have marked the location as down"`
 	MaxDNSSeconds       *float64 `json:"maxDnsSeconds,omitempty" minimum:"0" doc:"Maximum time until no name server returns the location"`
-	MaxRecoverySeconds  *float64 `json:"maxRecoverySeconds,omitempty" minimum:"0" doc:"Maximum time until no cached DNS answer contains the location"`
+	MaxRecoverySeconds  *float64 `json:"maxRecoverySeconds,omitempty" minimum:"0" doc:"Maximum time until clients have recovered; see recoverySeconds"`
 }
 
 // DrillSignal is a signal that is watched during a drill. URL or metric must be
@@ -78,8 +78,11 @@ type Drill struct {
 	Stayed           List[string] `json:"stayed,omitempty" nullable:"false" doc:"Profiles whose DNS answers still contained the location. Not included in lists"`
 	DetectionSeconds *float64     `json:"detectionSeconds,omitempty" doc:"Outage mode: time until the last node marked the location as down. Not included in lists"`
 	DNSSeconds       *float64     `json:"dnsSeconds,omitempty" doc:"Time until no name server returned the location. Not included in lists"`
-	RecoverySeconds  *float64     `json:"recoverySeconds,omitempty" doc:"dnsSeconds plus the longest TTL. Not included in lists"`
+	RecoverySeconds  *float64     `json:"recoverySeconds,omitempty" doc:"Time until requests succeeded without the location. Without traffic, dnsSeconds plus the longest TTL. Not included in lists"`
 	DNSOnly          bool         `json:"dnsOnly,omitempty" doc:"Whether the cluster had no gateways, so that no requests were counted"`
+
+	Served         bool    `json:"served,omitempty" doc:"Whether requests were seen to recover elsewhere. Not included in lists"`
+	FailedRequests *uint64 `json:"failedRequests,omitempty" doc:"Requests that failed during the drill. Not included in lists"`
 }
 
 // SignalState is the state of a signal.

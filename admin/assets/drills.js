@@ -50,11 +50,11 @@ function drillSection(d, page) {
 function measurements(d) {
   const curve = d.curve ?? [];
   const complete = !d.incomplete?.length;
-  const failed = curve.filter((p) => p.second > 0).reduce((sum, p) => sum + p.errors, 0);
+  const failed = d.failedRequests ?? 0;
   return [
     h("div", null,
       h("p", null, !d.dnsOnly && failureText(failed, complete), d.detectionSeconds !== undefined && ` Health checks detected the outage after ${number(d.detectionSeconds)} s.`,
-        d.recoverySeconds !== undefined && ` DNS moved after ${number(d.dnsSeconds)} s, and cached answers expire after ${number(d.recoverySeconds)} s.`),
+        d.recoverySeconds !== undefined && recoveryText(d)),
       d.verdict && h("p", null, "Hypothesis: ", hypothesisResult(d)),
       d.stayed?.length > 0 && h("p", null, badge("bad", "stayed"), ` Profiles that have not left the location: ${d.stayed.join(", ")}.`),
       d.regressions?.length > 0 && h("p", null, badge("bad", "clients affected"), ` ${d.regressions.join("; ")}.`),
@@ -65,6 +65,12 @@ function measurements(d) {
     d.state === "running" && d.arrivals?.t95Seconds !== undefined && note(`95% of late requests arrived within ${number(d.arrivals.t95Seconds)} s of the start.`),
     d.signals.length > 0 && h("ul", { class: "plain" }, d.signals.map((s) => h("li", null, s.good ? badge("good", "passing") : badge("bad", "failing"), ` ${s.name} ${s.value ?? ""}`))),
   ];
+}
+
+function recoveryText(d) {
+  if (d.served) return ` Clients recovered after ${number(d.recoverySeconds)} s.`;
+  return ` DNS moved after ${number(d.dnsSeconds)} s, and cached answers expire after ${number(d.recoverySeconds)} s.` +
+    " This measures only DNS and health checks.";
 }
 
 // failureText describes the failed requests. If some were not counted, the count is a lower bound.

@@ -104,7 +104,9 @@ func writeDrill(w io.Writer, d *api.Drill) {
 	if d.DetectionSeconds != nil {
 		fmt.Fprintf(w, "health checks detected the outage after %.1f s\n", *d.DetectionSeconds)
 	}
-	if d.DNSSeconds != nil && d.RecoverySeconds != nil {
+	if d.Served && d.RecoverySeconds != nil {
+		fmt.Fprintf(w, "clients recovered after %.1f s\n", *d.RecoverySeconds)
+	} else if d.DNSSeconds != nil && d.RecoverySeconds != nil {
 		fmt.Fprintf(w, "DNS moved after %.1f s, and cached answers expire after %.1f s\n", *d.DNSSeconds, *d.RecoverySeconds)
 	}
 	if d.Arrivals != nil && d.State == "running" && !d.DNSOnly { // these are current counts, not those of the drill
@@ -138,6 +140,9 @@ func drillRequests(d *api.Drill) string {
 		if p.Second > 0 {
 			failed += p.Errors
 		}
+	}
+	if d.FailedRequests != nil { // earlier releases have only the curve, which continues after the drill
+		failed = *d.FailedRequests
 	}
 	switch {
 	case len(d.Incomplete) == 0:
@@ -236,7 +241,7 @@ func drillProblem(d *api.Drill) string {
 	case d.Verdict == "met":
 		return ""
 	case d.Verdict == "not_met":
-		return "the hypothesis was not met"
+		return strings.Join(append([]string{"the hypothesis was not met"}, d.Regressions...), "; ")
 	case d.Verdict == "":
 		return "the drill has no hypothesis to check; start drills with a limit such as --max-errors or --max-recovery-seconds"
 	}
@@ -316,7 +321,7 @@ func (s *drillStart) addFlags(cmd *cobra.Command) {
 	limit(&s.p99, time.Millisecond, "max-p99-ms", "maximum 99th percentile latency")
 	limit(&s.detection, time.Second, "max-detection-seconds", "maximum time until all nodes have detected the outage; needs --mode outage")
 	limit(&s.dns, time.Second, "max-dns-seconds", "maximum time until no name server returns the location")
-	limit(&s.recovery, time.Second, "max-recovery-seconds", "maximum time until no cached DNS answer contains the location")
+	limit(&s.recovery, time.Second, "max-recovery-seconds", "maximum time until clients are served without the location")
 	f.StringArrayVar(&s.block, "block-unless", nil, "do not start the drill unless this condition is true; can be repeated")
 	f.StringArrayVar(&s.abort, "abort-unless", nil, "abort the drill as soon as this condition is false; can be repeated")
 }

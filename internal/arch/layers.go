@@ -96,7 +96,7 @@ func layers() []layer {
 		{path: "gateway/l4", allow: []string{"internal/network/tcp", "internal/network/udp", "internal/bufpool"}},
 		{path: "cluster", allow: []string{"internal/network/tcp", "internal/loglimit"}},
 		{path: "cluster/..."},
-		{path: "internal/drill", allow: []string{"routing", "cluster/intent", "internal/text/calendar"}},
+		{path: "internal/drill", allow: []string{"routing", "cluster/intent", "internal/success", "internal/text/calendar"}},
 		{path: "configs", allow: []string{"routing", "internal/text/textfile", "internal/text/textfile/pasted", "internal/text/duration", "internal/text/calendar", "internal/network/dnswire", "dnsserver/dnsconfig", "routing/geo", "healthprobe", "internal/drill", "internal/autoscale", "internal/autoscale/driver", "gateway/gatewayconfig", "gateway/policy", "gateway/pipeline", "gateway/backend", "gateway/backend/breaker", "gateway/mtls", "internal/certfile", "gateway/policy/identity"}},
 		{path: "configs/dnsimport/route53", allow: []string{"configs/importing", "routing", "routing/geo", "internal/network/dnswire", "internal/text/textfile", "internal/text/shorten"}},
 		{path: "configs/...", allow: []string{"configs/dnsimport/route53", "configs/importing", "routing", "internal/network/dnswire", "gateway/policy", "internal/autoscale", "internal/text/textfile/pasted", "internal/text/shorten"}},
@@ -142,7 +142,7 @@ func layers() []layer {
 		{path: "node/dns/reach", allow: []string{"admin/api", "cluster", "cluster/intent", "internal/network/dnswire", "internal/network/resolver", "node/current", "node/dns/delegation", "node/members", "node/members/rpc", "routing"}},
 		{path: "node/dns/querylog", allow: []string{"admin/api", "configs", "dnsserver", "internal/network/dnswire", "internal/storage/diskspace"}},
 		{path: "node/drillrunner", allow: []string{
-			"internal/text/shorten", "admin/api", "cluster", "cluster/intent",
+			"internal/success", "internal/text/shorten", "admin/api", "cluster", "cluster/intent",
 			"configs", "gateway/stats", "healthprobe", "internal/backoff", "internal/drill", "internal/storage/store",
 			"node/current", "node/current/publisher", "node/members", "node/members/nodereport", "node/members/rpc",
 			"node/replica", "node/support/lifecycle", "node/support/statefile", "routing",

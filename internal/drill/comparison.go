@@ -3,9 +3,9 @@ package drill
 import (
 	"fmt"
 	"maps"
-	"math"
 	"slices"
 
+	"meridian/internal/success"
 	"meridian/routing"
 )
 
@@ -14,16 +14,11 @@ import (
 const (
 	// minChange is the smallest change in a request count that can be a regression.
 	minChange = 5
-	// deviations is the number of standard deviations by which a count may vary by chance.
-	deviations = 3.0
 
 	// Traffic changes with the time of day, so counts may drift from their expected value. The
 	// tolerated fraction starts at minDrift and grows with the length of the drill.
 	minDrift, driftPerMinute, maxDrift = 0.02, 0.01, 0.75
 
-	// minRise is how much the fraction of rejected or abandoned requests must rise to be a
-	// regression.
-	minRise = 0.05
 	// minLoss is a fraction of the requests diverted from the drilled location. If more than this
 	// fraction never arrives elsewhere, that is a regression.
 	minLoss = 2.0 / 3
@@ -99,7 +94,7 @@ func (r *Report) Regressions() (out []string) {
 // comparisons compares the request counts during the drill with those before it. complete must be
 // true only if all gateways supplied their counts. The returned notes explain what could not be
 // compared.
-func (t *Timeline) comparisons(complete bool) (out []Comparison, notes []string) {
+func (t *Timeline) comparisons(complete bool, services []recovery) (out []Comparison, notes []string) {
 	all, known := t.traffic()
 	if !known {
 		return nil, nil
@@ -121,6 +116,9 @@ func (t *Timeline) comparisons(complete bool) (out []Comparison, notes []string)
 	}
 	if !complete || t.sentToUncounted(all) {
 		return out, append(notes, "The total number of requests was not compared with the time before the drill, because clients may have moved to servers that supplied no counts.")
+	}
+	if slices.ContainsFunc(services, func(r recovery) bool { return r.stopped }) {
+		return out, append(notes, "Some clients stopped sending requests and DNS queries after they had moved.")
 	}
 	return append(out, compareTotal(all, drilled, moved)), notes
 }
@@ -171,9 +169,8 @@ func compareRise(m Measure, all, own, incoming traffic, moved float64) Compariso
 		noise = min(noise, requests/2) // cap the tolerance, because too little data from before the drill inflates it
 	}
 
-	rise := counted - expected
-	matters := rise > minRise*requests || moved > noise && rise > minRise*moved
-	return newComparison(m, requests, counted, expected, rise >= minChange && rise > noise && matters)
+	rise := success.Rise{Excess: counted - expected, Noise: noise, Requests: requests, Affected: moved}
+	return newComparison(m, requests, counted, expected, rise.Excess >= minChange && rise.Worse())
 }
 
 // compareTotal checks whether the total number of requests dropped during the drill. A drop
@@ -197,7 +194,7 @@ func newComparison(m Measure, requests, counted, expected float64, worse bool) C
 // for random variation and for gradual changes in traffic.
 func (g traffic) noise(expected, variance float64) float64 {
 	drift := min(minDrift+driftPerMinute*g.to.Since(g.from).Minutes(), maxDrift)
-	return deviations*math.Sqrt(variance) + drift*expected
+	return success.Noise(variance) + drift*expected
 }
 
 // sentToUncounted reports whether clients may have been sent to a location without

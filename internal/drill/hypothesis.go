@@ -57,6 +57,9 @@ func evaluateHypothesis(r *Report) (Verdict, []Clause) {
 			How: "the health status and the answers were computed as if the location had gone silent when the drill started",
 		})
 	}
+	if c, applies := r.clientsClause(len(list) > 0); applies {
+		list = append(list, c)
+	}
 	if len(list) == 0 {
 		return NoHypothesis, nil
 	}
@@ -69,13 +72,17 @@ func evaluateHypothesis(r *Report) (Verdict, []Clause) {
 	if c, violated := stayedClause(r); violated {
 		list = append(list, c)
 	}
+	return worstVerdict(list), list
+}
+
+func worstVerdict(list []Clause) Verdict {
 	verdict := Met
 	for _, c := range list {
 		if c.Verdict == NotMet || c.Verdict == NotMeasurable && verdict == Met {
 			verdict = c.Verdict
 		}
 	}
-	return verdict, list
+	return verdict
 }
 
 // requireFullCounts downgrades a clause from Met to NotMeasurable if some requests were not

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"meridian/internal/success"
 	"meridian/routing"
 )
 
@@ -259,11 +260,11 @@ func (h *History) faultPeriods(faults []Fault) (out Periods) {
 func (r *Recording) bursts(in routing.LocationName, within Period) (out Periods) {
 	step, _ := r.resolution()
 	// Lower the threshold for long intervals, which average out a short burst.
-	share := minRise * min(1, incidentDistance.Since(0).Seconds()/step.Seconds())
+	share := success.MinRise * min(1, incidentDistance.Since(0).Seconds()/step.Seconds())
 	for _, l := range r.gateways(in).logs {
 		g, usual := traffic{logs: []*NodeLog{l}}, l.medianFailureRate()
 		normal := func(p Period) bool {
-			return g.count(failedRequests, p.From, p.To) <= min(minRise, share+3*usual)*g.count(TotalRequests, p.From, p.To)
+			return g.count(failedRequests, p.From, p.To) <= min(success.MinRise, share+3*usual)*g.count(TotalRequests, p.From, p.To)
 		}
 		var steps Periods
 		for _, s := range l.Samples {

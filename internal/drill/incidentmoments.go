@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"meridian/internal/catalogue"
 	"meridian/routing"
 )
 
@@ -43,6 +44,7 @@ func (h *History) incident(counts *Recording, g *group, concurrent bool) Inciden
 	in := Incident{Period: p, Faults: g.faults}
 	in.Began = Moment{Known: true, At: p.From, How: beganMethod}
 	in.locate(counts, h.Location, g.losses)
+	in.beginWithDrill(h.Events)
 	var only []routing.LocationName
 	if concurrent {
 		only = in.Locations
@@ -68,6 +70,21 @@ func (h *History) incident(counts *Recording, g *group, concurrent bool) Inciden
 
 const beganMethod = "the first failed request or probe, or the last report of a location that fell silent; " +
 	"without traffic, a fault can begin up to one probe interval before a probe fails"
+
+// beginWithDrill dates an incident from the outage drill that caused it, as the drill's own report does.
+func (in *Incident) beginWithDrill(events []Event) {
+	for _, e := range slices.Backward(events) {
+		if e.At > in.From+recordingLag || e.At < in.From-maxDetection || !slices.Contains(in.Locations, e.Location) {
+			continue
+		}
+		if e.Kind == catalogue.DrillStarted && strings.HasPrefix(e.Text, string(Outage)) {
+			in.Began.At, in.Began.How = e.At, "the start of the outage drill"
+		}
+		if e.Kind == catalogue.DrillStarted || e.Kind == catalogue.DrillEnded {
+			return
+		}
+	}
+}
 
 func (in *Incident) findCause() {
 	services := map[string]bool{}

@@ -3,6 +3,7 @@ package drill
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"net/netip"
 	"slices"
 	"sort"
@@ -64,11 +65,17 @@ type NodeLog struct {
 	// HasRejections is false in logs of releases that did not count rejected and abandoned
 	// requests.
 	HasRejections bool `json:"hasRejections,omitempty"`
+
+	// Results has the counts of each drilled service, from a minute before the drill until its end.
+	Results map[routing.ProfileName][]resultRow `json:"results,omitempty"`
+	// HasResults is false in logs of releases that did not record them.
+	HasResults bool `json:"hasResults,omitempty"`
 }
 
 // clone copies the log. The maps and slices inside samples are immutable, so they are shared.
 func (l NodeLog) clone() NodeLog {
 	l.Samples = slices.Clone(l.Samples)
+	l.Results = maps.Clone(l.Results)
 	l.Marks = slices.Clone(l.Marks)
 	l.Networks = slices.Clone(l.Networks)
 	return l
@@ -94,6 +101,7 @@ func (l NodeLog) Validate() error {
 	checkLength(&p, "networks", len(l.Networks), maxNetworks)
 	if len(p.list) == 0 {
 		l.checkSamples(&p)
+		l.checkResults(&p)
 		checkEach(&p, "marks", l.Marks, Mark.check)
 		checkEach(&p, "profiles", l.Profiles, ProfileResult.check)
 		checkEach(&p, "networks", l.Networks, Network.check)

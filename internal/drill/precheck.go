@@ -59,6 +59,14 @@ type PrecheckInput struct {
 	Outage  OutageInput
 	// Forecast predicts the load on the other locations. It is nil if there is no traffic data.
 	Forecast *Forecast
+	Standbys []StandbyFault
+}
+
+// StandbyFault is a known fault of a service's application outside the drilled location.
+type StandbyFault struct {
+	Service routing.ProfileName
+	Why     string
+	Down    bool // no other location can serve its clients
 }
 
 // Precheck checks whether a drill is safe to start. It returns the findings that block the drill,
@@ -83,7 +91,7 @@ func Precheck(in PrecheckInput) []Finding {
 	for _, check := range []func(*prechecker){
 		(*prechecker).location, (*prechecker).outage, (*prechecker).minEnabled, (*prechecker).otherDrills, (*prechecker).health,
 		(*prechecker).capacity, (*prechecker).signals, (*prechecker).windows, (*prechecker).measurable, (*prechecker).failover,
-		(*prechecker).recoveryLimit,
+		(*prechecker).recoveryLimit, (*prechecker).standbys,
 	} {
 		check(&c)
 	}
@@ -139,7 +147,8 @@ func (c *prechecker) measurable() {
 // recoveryLimit warns if the TTL alone uses up the allowed recovery time.
 func (c *prechecker) recoveryLimit() {
 	limit, ttl := c.Spec.Hypothesis.MaxRecoverySeconds, c.Spec.Context.TTL
-	if limit != nil && ttl > 0 && *limit <= ttl.Seconds() {
+	relayed := c.Spec.Mode == Drain && c.drilled.Load > 0
+	if limit != nil && !relayed && ttl > 0 && *limit <= ttl.Seconds() {
 		c.warn(catalogue.CheckMeasurable, "the recovery time cannot meet its limit of %s, because it includes "+
 			"the longest TTL of %s; raise the limit or lower the TTL", seconds(*limit), duration(ttl))
 	}
@@ -176,6 +185,17 @@ func (c *prechecker) health() {
 	}
 	if up == 0 && !c.Elsewhere {
 		c.refuse(c.Spec.Force, catalogue.CheckRemainingHealth, "no other location is up, so the drill would end immediately")
+	}
+}
+
+func (c *prechecker) standbys() {
+	const text = "service %s cannot rely on its standby, because %s"
+	for _, f := range c.Standbys {
+		if f.Down {
+			c.refuse(c.Spec.Force, catalogue.CheckRemainingHealth, text, f.Service, f.Why)
+		} else {
+			c.warn(catalogue.CheckRemainingHealth, text, f.Service, f.Why)
+		}
 	}
 }
 

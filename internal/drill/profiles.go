@@ -26,6 +26,8 @@ type Movement string
 const (
 	Moved  Movement = "moved"  // no DNS answer contains the location
 	Stayed Movement = "stayed" // some clients are still sent to the drilled location
+
+	NotRecovered Movement = "not recovered" // DNS moved, but the clients were not served elsewhere
 )
 
 // ProfileResult says how a drill affected one profile. It is preliminary while the drill is
@@ -33,7 +35,7 @@ const (
 type ProfileResult struct {
 	Profile routing.ProfileName `json:"profile"`
 	Result  Movement            `json:"result"`
-	// Why explains why clients were still sent to the drilled location.
+	// Why explains a result other than Moved.
 	Why string `json:"why,omitempty"`
 	// Requests counts the profile's requests at all gateways during the drill.
 	Requests uint64 `json:"requests,omitempty"`
@@ -127,6 +129,9 @@ func (r *Report) profilesSection() section {
 		return section{}
 	}
 	t := &table{Caption: "Result by profile", Head: []string{"Profile", "Result", "Requests", "Failed", "Why it stayed"}}
+	if r.clients().Verdict == NotMet {
+		t.Head[4] = "Why"
+	}
 	for _, p := range r.Profiles {
 		requests, failed := none, none
 		if p.Requests > 0 {

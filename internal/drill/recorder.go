@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"meridian/internal/success"
 	"meridian/routing"
 )
 
@@ -33,13 +34,15 @@ type Recorder struct {
 
 	// beforeRestart holds each profile's request counts from before the node restarted.
 	beforeRestart map[routing.ProfileName]ProfileResult
+	// lastRows holds the previous reading of each service's counters.
+	lastRows map[routing.ProfileName]resultRow
 }
 
 // NewRecorder starts the log of a drill on a node. before holds the node's counters from the
 // minutes before the drill, which become the first samples. It may be nil.
 func NewRecorder(drill, node string, location routing.LocationName, before *Baseline, now time.Time) *Recorder {
 	r := &Recorder{log: NodeLog{Drill: drill, Node: node, Location: location, StepMillis: sampleStep.Milliseconds(), HasRejections: true}}
-	r.started, r.origin = now, StampOf(now)
+	r.started, r.origin, r.lastRows = now, StampOf(now), map[routing.ProfileName]resultRow{}
 	for _, k := range before.readings() {
 		r.sample(r.stamp(k.at), k.counts, false)
 	}
@@ -50,7 +53,7 @@ func NewRecorder(drill, node string, location routing.LocationName, before *Base
 // assumes that the counters have restarted at zero.
 func Resume(log NodeLog, now time.Time) *Recorder {
 	r := &Recorder{log: log, started: now, origin: max(StampOf(now), log.end())}
-	r.totals.restarted = true
+	r.totals.restarted, r.lastRows = true, map[routing.ProfileName]resultRow{}
 	r.beforeRestart = map[routing.ProfileName]ProfileResult{}
 	for _, p := range log.Profiles {
 		r.beforeRestart[p.Profile] = p
@@ -250,6 +253,8 @@ type Counts struct {
 	Late Histogram
 	// Latency records the durations of served and relayed requests, in seconds.
 	Latency Histogram
+	// Results holds the results of one profile, by the location that handled the requests. It is immutable.
+	Results map[routing.LocationName]success.Counts
 }
 
 // Histogram counts values in buckets.

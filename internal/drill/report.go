@@ -47,6 +47,8 @@ type Report struct {
 	// Comparisons compares the request counts during the drill with those before it.
 	Comparisons []Comparison `json:"comparisons,omitempty"`
 
+	Clients *Clients `json:"clients,omitempty"`
+
 	Verdict Verdict  `json:"verdict"`
 	Clauses []Clause `json:"clauses,omitempty"`
 	Events  []Event  `json:"events,omitempty"`
@@ -115,7 +117,9 @@ func NewReport(t *Timeline) *Report {
 	r.Latency = t.phases(spans)
 	r.Detection = t.detection(r.Decided, spans)
 	r.Incomplete = t.incomplete(spans)
-	r.Comparisons, r.Notes = t.comparisons(len(r.Incomplete) == 0)
+	services := t.recoveries()
+	r.judgeClients(t, services)
+	r.Comparisons, r.Notes = t.comparisons(len(r.Incomplete) == 0, services)
 	r.Verdict, r.Clauses = evaluateHypothesis(r)
 	r.Events = t.events()
 	r.Notes = append(t.notes(), r.Notes...)
@@ -201,7 +205,7 @@ type Cause string
 // These are the reasons why a drill can end.
 const (
 	Expired    Cause = "expired"    // the drill ran for its full duration
-	Aborted    Cause = "aborted"    // a person or an abort signal ended the drill
+	Aborted    Cause = "aborted"    // a person, an abort signal or the recovery check ended the drill
 	Yielded    Cause = "yielded"    // no other location was up
 	Superseded Cause = "superseded" // another drill of the same location replaced this one
 )

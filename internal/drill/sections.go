@@ -32,6 +32,9 @@ func (r *Report) lead() []string {
 	if stayed := r.stayedText(); stayed != "" {
 		out = slices.Insert(out, 3, stayed+".")
 	}
+	if r.Clients != nil {
+		out = slices.Insert(out, 3, r.Clients.sentence())
+	}
 	if s.Profile != "" {
 		out[0] = fmt.Sprintf("For profile %s only, %s", s.Profile, out[0])
 	}

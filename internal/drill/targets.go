@@ -18,6 +18,8 @@ type Context struct {
 	Person    string   `json:"person,omitempty"` // Spec.By in words
 	// TTL is the longest one of the drilled services.
 	TTL time.Duration `json:"ttl,omitempty"`
+	// UncountedTTL is the longest one of those that have no APIs, so that gateways count no requests for them.
+	UncountedTTL time.Duration `json:"uncountedTtl,omitempty"`
 	// DNSOnly is true if no node had the gateway role.
 	DNSOnly bool `json:"dnsOnly,omitempty"`
 }
@@ -52,9 +54,23 @@ func (r *Report) DNSMoved() Moment {
 	return m
 }
 
-// Recovery returns when the last cached DNS answer with the location expired.
+// Recovery returns when clients were served without the location. Where no requests show that, it is
+// when the last cached DNS answer with the location expired.
 func (r *Report) Recovery() Moment {
-	m, ttl := r.DNSMoved(), r.Spec.Context.TTL
+	c, ttl := r.clients(), r.Spec.Context.UncountedTTL
+	switch uncounted := r.cacheExpiry(ttl); {
+	case c.Verdict == "":
+		return r.cacheExpiry(r.Spec.Context.TTL)
+	case c.Verdict != Met:
+		return Moment{How: c.Why}
+	case len(r.Stayed()) > 0, ttl > 0 && uncounted.At > c.Recovered.At:
+		return uncounted
+	}
+	return c.Recovered
+}
+
+func (r *Report) cacheExpiry(ttl time.Duration) Moment {
+	m := r.DNSMoved()
 	if r.Spec.Context.Zone == "" {
 		return Moment{How: "the TTL was not recorded"}
 	}
@@ -71,6 +87,7 @@ type timeTarget struct {
 	name, claim string
 	limit       *float64
 	measured    Moment
+	clients     Verdict // of the requests from which the time is measured, if any
 }
 
 func (r *Report) timeTargets() []timeTarget {
@@ -81,10 +98,14 @@ func (r *Report) timeTargets() []timeTarget {
 	if r.Spec.Mode != Outage {
 		caveat += ", without detection"
 	}
+	recovers := "cached DNS answers expire"
+	if r.clients().Verdict != "" {
+		recovers = "clients recover"
+	}
 	return []timeTarget{
-		{"Detection time", "health checks detect the outage", h.MaxDetectionSeconds, r.detected()},
-		{"Time until DNS had moved" + caveat, "DNS answers move", h.MaxDNSSeconds, r.DNSMoved()},
-		{"Recovery time" + caveat, "cached DNS answers expire", h.MaxRecoverySeconds, r.Recovery()},
+		{"Detection time", "health checks detect the outage", h.MaxDetectionSeconds, r.detected(), ""},
+		{"Time until DNS had moved" + caveat, "DNS answers move", h.MaxDNSSeconds, r.DNSMoved(), ""},
+		{"Recovery time" + caveat, recovers, h.MaxRecoverySeconds, r.Recovery(), r.clients().Verdict},
 	}
 }
 
@@ -95,7 +116,7 @@ func (r *Report) timeClause(t timeTarget) Clause {
 	switch {
 	case t.measured.Known:
 		c.Measured, c.Verdict = formatPrecise(t.measured.After), verdictOf(t.measured.After.Seconds() <= *t.limit)
-	case ranFully && r.Spec.For.Seconds() >= *t.limit:
+	case t.clients == NotMet, t.clients != NotMeasurable && ranFully && r.Spec.For.Seconds() >= *t.limit:
 		c.Measured, c.Verdict = "not within the drill", NotMet
 	default:
 		c.Verdict, c.Why = NotMeasurable, t.measured.How

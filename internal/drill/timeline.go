@@ -119,6 +119,12 @@ func (l NodeLog) shifted(by Stamp) NodeLog {
 	for i := range l.Samples {
 		l.Samples[i].At += by
 	}
+	for name, rows := range l.Results {
+		l.Results[name] = slices.Clone(rows)
+		for i := range rows {
+			l.Results[name][i][colTime] += uint64(by)
+		}
+	}
 	for i := range l.Marks {
 		l.Marks[i].At += by
 	}

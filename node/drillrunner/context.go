@@ -30,7 +30,10 @@ func (d *Runner) contextOf(l *current.Live, s *drill.Spec) drill.Context {
 	for _, id := range drilledProfiles(l, s) {
 		if !l.Service.Unused(id) && len(endpointsAt(l, id, s.Location)) > 0 {
 			drilled[id] = true
-			c.TTL = max(c.TTL, time.Duration(l.Service.Plan.Profiles[id].TTL)*time.Second)
+			ttl := time.Duration(l.Service.Plan.Profiles[id].TTL) * time.Second
+			if c.TTL = max(c.TTL, ttl); !c.DNSOnly && len(l.Service.Uses[id].APIs) == 0 {
+				c.UncountedTTL = max(c.UncountedTTL, ttl)
+			}
 		}
 	}
 	size := 0

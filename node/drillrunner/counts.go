@@ -6,6 +6,7 @@ import (
 
 	"meridian/gateway/stats"
 	"meridian/internal/drill"
+	"meridian/internal/success"
 	"meridian/node/current"
 	"meridian/routing"
 )
@@ -33,7 +34,7 @@ func (d *Runner) readCounters(l *current.Live, drills ...drill.Spec) counters {
 	out := counters{total: d.totalCounts(l), profiles: map[routing.ProfileName]drill.Counts{}}
 	for _, id := range l.Service.Services {
 		name := l.Service.Plan.Profiles[id].Name
-		if c := d.profileCounts(l, name, false); c.Arrivals > 0 || c.Answers != nil {
+		if c := d.profileCounts(l, name, false); c.Arrivals > 0 || c.Answers != nil || c.Results != nil {
 			out.profiles[name] = c
 		}
 	}
@@ -85,6 +86,12 @@ func (d *Runner) requestCounts(name routing.ProfileName, histograms bool) drill.
 	c := d.opts.ProfileCounts(name, histograms)
 	out := drill.Counts{
 		Arrivals: c.Requests, Served: c.Served, Relayed: c.Relayed, Errors: c.Errors, Refused: c.Refused, Rejected: c.Rejected, Abandoned: c.Abandoned,
+	}
+	for at, results := range d.opts.Counters().Results(name) {
+		if out.Results == nil {
+			out.Results = map[routing.LocationName]success.Counts{}
+		}
+		out.Results[at] = results.Counts()
 	}
 	if histograms {
 		out.Late, out.Latency = lateHistogram(c.Late.Seconds), drillHistogram(c.Latency)

@@ -85,6 +85,8 @@ type Options struct {
 	GatewayCounts func() stats.Counts
 	// ProfileCounts is like GatewayCounts, for one profile.
 	ProfileCounts func(name routing.ProfileName, detailed bool) stats.ProfileCounts
+	// Counters is like GatewayCounts, but returns the live counters.
+	Counters func() *stats.Recorder
 	// Arrivals adds up the requests that arrive at the gateways of a location.
 	Arrivals func(context.Context, *current.Live, routing.LocationName) *api.Arrivals
 	// ClientRates returns the current requests per second of each location.
@@ -154,6 +156,7 @@ type drillRun struct {
 	before   counters              // at its start
 	results  []drill.ProfileResult // without request counts
 	examined uint64                // the number of the snapshot that results describe
+	check    recoveryCheck
 
 	participants []drill.Participant // nil if an earlier release recorded the drill
 	monitors     []drill.Monitor     // the monitor settings at the start of the drill
@@ -293,6 +296,7 @@ func (d *Runner) beginDrill(h *intent.Held, l *current.Live, now time.Time) {
 		recorder: drill.NewRecorder(spec.ID, d.opts.Node, d.opts.Location, d.baselines[spec.Profile], now),
 		monitors: monitorsOf(l, &spec), before: d.before,
 	}
+	r.recorder.BeginResults(&spec, d.baselines, d.before.profiles)
 	d.noteParticipants(r)
 	// If this node has restarted since the drill began, it has already recorded the
 	// decision.
@@ -328,6 +332,7 @@ func because(reason string) string {
 // drillOver records that a drill has ended. The caller must hold d.mu.
 func (d *Runner) drillOver(r *drillRun, l *current.Live, now time.Time, counts drill.Counts) {
 	d.noteProfiles(r)
+	r.recorder.SampleResults(&r.spec, now, d.readCounters(l).profiles)
 	r.live, r.before, r.results = nil, counters{}, nil
 	r.ended, r.cause, r.saved = now, drill.Expired, time.Time{}
 	at := r.began.Add(r.spec.For)
@@ -398,9 +403,14 @@ func (d *Runner) Measure() {
 	}
 	d.mu.Lock()
 	now := time.Now()
-	d.addBaselines(now, d.readCounters(l))
+	counts := d.readCounters(l)
+	d.addBaselines(now, counts)
 	var toSave []*drillRun
 	for _, r := range d.runs {
+		if r.recorder != nil && r.ended.IsZero() {
+			r.recorder.SampleResults(&r.spec, now, counts.profiles)
+			d.checkRecovery(r, l, now)
+		}
 		if r.recorder != nil && !r.settled && d.sample(r, now, d.drillCounts(l, &r.spec)) {
 			toSave = append(toSave, r)
 		}

@@ -65,6 +65,7 @@ func newTestNode(t *testing.T, f *nodetest.Fixture) *testNode {
 			}
 		},
 		ProfileCounts: func(routing.ProfileName, bool) stats.ProfileCounts { return stats.ProfileCounts{} },
+		Counters:      func() *stats.Recorder { return &stats.Recorder{} },
 		Arrivals:      func(context.Context, *current.Live, routing.LocationName) *api.Arrivals { return nil },
 		Forecast:      func(context.Context, *current.Live, *drill.Spec, bool) *drill.Forecast { return nil },
 		ClientRates:   func() map[routing.LocationName]float64 { return nil },

@@ -121,6 +121,14 @@ func (ed *Edge) ProfileCounts(name routing.ProfileName, detailed bool) stats.Pro
 	return ed.gateway.Stats().ProfileCounts(name, detailed)
 }
 
+// Counters returns the live counters of the gateway, which are empty if there is none.
+func (ed *Edge) Counters() *stats.Recorder {
+	if ed.gateway == nil {
+		return &stats.Recorder{}
+	}
+	return ed.gateway.Stats()
+}
+
 // countedProfile implements gateway.Options.ProfileOf.
 func (ed *Edge) countedProfile(host string) (name routing.ProfileName, overridden bool) {
 	if l := ed.opts.Live(); l != nil {

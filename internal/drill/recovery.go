@@ -1,0 +1,236 @@
+package drill
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"meridian/routing"
+)
+
+// RecoveryCheck is recorded as the actor if a drill is aborted because its clients did not recover.
+const RecoveryCheck = "recovery check"
+
+const recoveryMethod = "the time from which each service's requests succeeded as before the drill, " +
+	"without the location's backends"
+
+// These are the reasons why a service has not recovered.
+const (
+	whyFailed   = "its requests failed"
+	whyRejected = "its requests were rejected or abandoned, or their TLS handshakes failed"
+	whyLocal    = "it was still served by the backends in the drilled location"
+	whyLate     = "its clients kept arriving at the drilled location"
+	whyVanished = "its clients did not arrive at another location"
+)
+
+// Clients says whether clients were served without the drilled location. Reports of earlier releases have none.
+type Clients struct {
+	// Verdict is empty if there was no traffic to judge.
+	Verdict   Verdict `json:"verdict,omitempty"`
+	Why       string  `json:"why,omitempty"`
+	Recovered Moment  `json:"recovered,omitzero"`
+}
+
+// recovery is the result of one service.
+type recovery struct {
+	service routing.ProfileName
+	verdict Verdict // empty if there was no traffic to judge
+	why     string
+	at      Stamp // the end of the last bad requests
+	stopped bool  // its clients moved, and later stopped sending
+}
+
+func (r recovery) String() string {
+	if r.verdict == NotMet {
+		return fmt.Sprintf("%s did not recover, because %s", r.service, r.why)
+	}
+	return fmt.Sprintf("no request for %s was seen to succeed elsewhere", r.service)
+}
+
+// failure returns the end of the last bad requests, and a reason if they have not ended.
+func (s *serviceTraffic) failure() (end Stamp, why string) {
+	all, partly := s.between(min(s.To, s.From+inFlight), s.To), s.timeline.Spec.Portion() < 1
+	for _, kind := range []struct {
+		column int
+		why    string
+	}{{colLocal, whyLocal}, {colFailed, whyFailed}, {colRejected, whyRejected}} {
+		if kind.column == colLocal && partly && all[colServed] > all[colLocal]/10 {
+			continue // pools keep using a location that has lost only a share of its clients
+		}
+		at, over := s.lastWorse(kind.column)
+		if !over {
+			return at, kind.why
+		}
+		nothingElse := !s.partial && kind.column != colRejected && all[colServed]+all[colCached] == 0
+		if nothingElse && all[kind.column] >= fewRequests {
+			return s.From + Stamp(s.peak(0, func(r results) float64 { return r[kind.column] })[colTime]), kind.why
+		}
+		end = max(end, at)
+	}
+	at, over := s.lastRefused()
+	if !over {
+		return at, whyLate
+	}
+	return max(end, at), ""
+}
+
+// judge returns the result of the service. counted is false if clients may have moved to servers without counts.
+func (s *serviceTraffic) judge(counted bool) recovery {
+	out := recovery{service: s.name, verdict: NotMet}
+	if out.at, out.why = s.failure(); out.why != "" {
+		return out
+	}
+	missing, resolving := s.absence()
+	if counted && missing && resolving && !s.arrived() {
+		out.at, out.why = s.To, whyVanished
+		return out
+	}
+	out.verdict, out.stopped = s.evidence(out.at, counted), missing && !resolving && s.arrived()
+	return out
+}
+
+// evidence judges a service that has not clearly failed since the given time.
+func (s *serviceTraffic) evidence(since Stamp, counted bool) Verdict {
+	all, rest := s.between(s.From, s.To), s.between(since, s.To)
+	used := s.before[colDrilled]+s.before[colLocal]+all[colDrilled] > 0
+	hadClients := s.steady*all[colTime] >= minChange || all[colLate] >= minChange || all[colFailed] > 0
+	switch {
+	case used && rest[colServed] > 0:
+		return Met
+	case counted && hadClients && rest[colServed]+rest[colCached] == 0:
+		return NotMeasurable
+	}
+	return ""
+}
+
+// expectedMove returns when clients that keep a DNS answer for the given time should have left.
+func (t *Timeline) expectedMove(cached time.Duration) Stamp {
+	applied, _ := t.earliest(Applied)
+	if _, slowest := DetectionRange(t.Monitors); t.Spec.Mode == Outage {
+		cached += slowest
+	}
+	return applied.mark.At + Stamp(cached.Milliseconds())
+}
+
+// expectedRecovery is like expectedMove, but knows that no request should fail in a drain.
+func (t *Timeline) expectedRecovery(cached time.Duration) Stamp {
+	if t.Spec.Mode == Drain {
+		cached = 0
+	}
+	return t.expectedMove(cached)
+}
+
+// withoutResults describes the gateways whose results are missing.
+func (t *Timeline) withoutResults() []string {
+	out := t.absentGateways()
+	for _, l := range t.Nodes {
+		if l.fromGateway() && !l.HasResults {
+			out = append(out, fmt.Sprintf("the release of gateway %s does not record which backends responded", l.Node))
+		}
+	}
+	return out
+}
+
+// recoveries judges each service, in alphabetical order.
+func (t *Timeline) recoveries() (out []recovery) {
+	all, known := t.traffic()
+	if !known {
+		return nil
+	}
+	services := map[routing.ProfileName][]resultRow{}
+	for _, l := range all.logs {
+		maps.Copy(services, l.Results)
+	}
+	partial, expiry := len(t.withoutResults()) > 0, t.expectedMove(t.Spec.Context.TTL)
+	counted := !partial && len(t.incomplete(t.spans())) == 0 && !t.sentToUncounted(all)
+	for _, name := range slices.Sorted(maps.Keys(services)) {
+		s := serviceTraffic{Period: Period{all.from, all.to}, timeline: t, name: name, partial: partial, expiry: expiry}
+		s.load()
+		out = append(out, s.judge(counted))
+	}
+	return out
+}
+
+// Overdue describes a service that should have recovered by now and has not, or returns "". last is the
+// time of its latest bad request. cached is the longest time for which clients keep a DNS answer.
+func (t *Timeline) Overdue(cached time.Duration) (why string, last Stamp) {
+	const grace = 3 * oneSecond
+	for _, r := range t.recoveries() {
+		due := t.expectedRecovery(t.Spec.Context.TTL)
+		if r.why == whyLate || r.why == whyVanished {
+			due = t.expectedMove(cached)
+		}
+		if r.verdict == NotMet && r.at > max(last, due+grace) {
+			why, last = r.String(), r.at
+		}
+	}
+	return why, last
+}
+
+// judgeClients sets r.Clients, and corrects the results of the profiles.
+func (r *Report) judgeClients(t *Timeline, services []recovery) {
+	if !slices.ContainsFunc(t.Nodes, func(l NodeLog) bool { return l.HasResults }) {
+		return
+	}
+	all, _ := t.traffic()
+	hadTime := r.Outcome.Cause == Expired || all.to >= t.expectedRecovery(t.Spec.Context.TTL)
+	by, at := map[Verdict][]string{}, all.from
+	for _, s := range services {
+		if s.verdict == NotMet && !hadTime {
+			s.verdict = NotMeasurable
+		}
+		by[s.verdict], at = append(by[s.verdict], s.String()), max(at, s.at)
+		i := slices.IndexFunc(r.Profiles, func(p ProfileResult) bool { return p.Profile == s.service })
+		if s.verdict == NotMet && i >= 0 && r.Profiles[i].Result == Moved {
+			r.Profiles[i].Result, r.Profiles[i].Why = NotRecovered, s.why
+		}
+	}
+	if all.during(TotalRequests) > 0 {
+		by[NotMeasurable] = append(by[NotMeasurable], t.withoutResults()...)
+	}
+	r.Profiles, r.Clients = worstFirst(r.Profiles), r.worstOf(by, at)
+}
+
+// worstOf combines the results of the services, which are given as texts.
+func (r *Report) worstOf(by map[Verdict][]string, recovered Stamp) *Clients {
+	if r.Outcome.By == RecoveryCheck && by[NotMet] == nil {
+		by[NotMet] = []string{r.Outcome.Text}
+	}
+	for _, v := range []Verdict{NotMet, NotMeasurable} {
+		if list := by[v]; len(list) > 0 {
+			return &Clients{Verdict: v, Why: strings.Join(list[:min(len(list), namedProfiles)], "; ")}
+		}
+	}
+	if by[Met] == nil {
+		return &Clients{}
+	}
+	at := nodeMark{mark: Mark{At: recovered}}
+	return &Clients{Verdict: Met, Recovered: newMoment(r.Decided, at, true, recoveryMethod, "")}
+}
+
+func (r *Report) clients() *Clients { return cmp.Or(r.Clients, &Clients{}) }
+
+// clientsClause is part of every hypothesis. A drill without one can fail by it, but cannot pass.
+func (r *Report) clientsClause(hypothesis bool) (c Clause, applies bool) {
+	c = Clause{
+		Measure: "Clients", Claim: "clients are served without the location",
+		Verdict: r.clients().Verdict, Measured: r.clients().Why, How: recoveryMethod,
+	}
+	return c, c.Verdict == NotMet || c.Verdict == NotMeasurable && hypothesis
+}
+
+func (c *Clients) sentence() string {
+	switch c.Verdict {
+	case Met:
+		return "Requests succeeded without the location's backends after " + duration(c.Recovered.After) + "."
+	case NotMet:
+		return "Clients were not served elsewhere: " + c.Why + "."
+	case NotMeasurable:
+		return "It is unknown whether clients were served elsewhere: " + c.Why + "."
+	}
+	return "Only DNS and health checks were measured, because no gateway saw HTTP requests move to other backends. " +
+		"This drill does not show that the application works elsewhere."
+}

@@ -1,0 +1,124 @@
+package drill
+
+import (
+	"slices"
+	"sort"
+	"time"
+
+	"meridian/routing"
+)
+
+// The columns of a resultRow. They are stored by position, so new ones must be added at the end.
+const (
+	colTime     = iota
+	colAnswers  // DNS answers
+	colArrivals // requests that clients sent to this gateway
+	colServed   // successes of backends outside the drilled location
+	colLocal    // successes of the drilled location's backends
+	colCached   // successes that needed no backend
+	colFailed   // server errors
+	colRejected // success.Counts.Rejected and Doubtful
+	colDoubtful
+	storedColumns
+)
+
+// These limit the rows of one service, and of all services in a log.
+const maxServiceRows, maxRows = 900, 50_000
+
+// resultRow holds a node's cumulative counts for one service.
+type resultRow [storedColumns]uint64
+
+func rowOf(c *Counts, drilled routing.LocationName) resultRow {
+	row := resultRow{colAnswers: sum(c.Answers), colArrivals: c.Arrivals}
+	for at, n := range c.Results {
+		switch at {
+		case drilled:
+			row[colLocal] += n.Succeeded
+		case "":
+			row[colCached] += n.Succeeded
+		default:
+			row[colServed] += n.Succeeded
+		}
+		row[colFailed] += n.Failed
+		row[colRejected] += n.Rejected + n.Doubtful
+		row[colDoubtful] += n.Doubtful
+	}
+	return row
+}
+
+// BeginResults records the results of the drilled services before the drill, and at its start.
+func (r *Recorder) BeginResults(
+	s *Spec, before map[routing.ProfileName]*Baseline, services map[routing.ProfileName]Counts,
+) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.log.HasResults = true
+	for name, c := range services {
+		for i, k := range append(before[name].readings(), timedCounts{r.started, c}) {
+			row := rowOf(&k.counts, s.Location)
+			if i == 0 {
+				r.lastRows[name] = row
+			}
+			r.addRow(s, name, k.at, row, len(services))
+		}
+	}
+}
+
+// SampleResults records the results of the drilled services. Call it once a second until the drill ends.
+func (r *Recorder) SampleResults(s *Spec, now time.Time, services map[routing.ProfileName]Counts) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for name, c := range services {
+		r.addRow(s, name, now, rowOf(&c, s.Location), len(services))
+	}
+}
+
+func (r *Recorder) addRow(s *Spec, name routing.ProfileName, now time.Time, reading resultRow, services int) {
+	if s.Context.DNSOnly || s.Profile != "" && s.Profile != name {
+		return
+	}
+	if r.log.Results == nil {
+		r.log.Results = map[routing.ProfileName][]resultRow{}
+	}
+	rows := r.log.Results[name]
+	if len(rows) == 0 {
+		rows = []resultRow{{colTime: uint64(r.stamp(now.Add(-sampleStep)))}}
+	}
+	row := rows[len(rows)-1]
+	for i, last := range r.lastRows[name] {
+		row[i] += increase(last, reading[i])
+	}
+	row[colTime] = max(row[colTime], uint64(r.stamp(now)))
+	// Thin out only the last third, so that the failover and the latest seconds keep their resolution.
+	if limit := max(12, min(maxServiceRows, maxRows/services)); len(rows) >= limit {
+		kept := slices.Clone(rows[:limit*2/3])
+		for i := len(kept) + 1; i < len(rows); i += 2 {
+			kept = append(kept, rows[i])
+		}
+		rows = kept
+	}
+	r.log.Results[name], r.lastRows[name] = append(rows, row), reading
+}
+
+func (l NodeLog) checkResults(p *problems) {
+	for name, rows := range l.Results {
+		p.text("results", string(name), maxProfileName)
+		for i := 0; i < len(rows) && len(p.list) == 0; i++ {
+			p.add(!grew(rows[i][:], rows[max(0, i-1)][:]), "results: a counter has decreased or is too large")
+		}
+	}
+}
+
+// interpolateRows estimates the counts at an instant.
+func interpolateRows(rows []resultRow, t Stamp) (out results) {
+	if len(rows) == 0 {
+		return out
+	}
+	next := sort.Search(len(rows), func(i int) bool { return Stamp(rows[i][colTime]) > t })
+	a, b := &rows[max(0, next-1)], &rows[min(next, len(rows)-1)]
+	part := float64(t-Stamp(a[colTime])) / float64(max(1, b[colTime]-a[colTime]))
+	for i := range a {
+		out[i] = float64(a[i]) + part*float64(b[i]-a[i])
+	}
+	return out
+}
