@@ -27,6 +27,7 @@ type Profile struct {
 	late                    LateTracker // has a single period
 	results                 sync.Map    // maps routing.LocationName to *Results
 	paths                   pathSet
+	marked                  atomic.Pointer[time.Time] // see MarkOpen
 }
 
 // Profile returns the counters of a profile, and creates them if necessary.

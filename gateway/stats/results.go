@@ -20,10 +20,16 @@ const patience = time.Second
 type Results struct {
 	succeeded, failed, rejected, doubtful atomic.Uint64
 	clients                               atomic.Uint64
+	carriedOver                           atomic.Uint64 // see FreshCounts
 }
 
 // Counts returns the cumulative counts.
 func (r *Results) Counts() success.Counts {
+	return r.FreshCounts().Plus(success.Counts{Succeeded: r.carriedOver.Load()})
+}
+
+// FreshCounts is like Counts, without the successes of requests that were open at a call of MarkOpen.
+func (r *Results) FreshCounts() success.Counts {
 	return success.Counts{
 		Succeeded: r.succeeded.Load(), Failed: r.failed.Load(), Rejected: r.rejected.Load(), Doubtful: r.doubtful.Load(),
 	}
@@ -64,12 +70,12 @@ func (p *Profile) CountResult(r *Request, path string, client netip.Addr) {
 	}
 	switch in := p.resultsIn(r.HandledIn); {
 	case succeeded:
-		in.succeeded.Add(1)
+		p.countSuccess(in, r)
 	case r.Failed:
 		in.failed.Add(1)
 	case r.Status == 0, r.Status == grpcwire.Cancelled.HTTPStatus():
 		if r.Sent > 0 { // cancelling is the normal way to leave a gRPC stream
-			in.succeeded.Add(1)
+			p.countSuccess(in, r)
 		} else if r.Took >= patience {
 			in.rejected.Add(1)
 		}
@@ -82,6 +88,17 @@ func (p *Profile) CountResult(r *Request, path string, client netip.Addr) {
 		in.rejected.Add(1)
 	default:
 		in.doubtful.Add(1)
+	}
+}
+
+// MarkOpen sets apart the requests and streams that are open now, because they say nothing about a change.
+func (p *Profile) MarkOpen(now time.Time) { p.marked.Store(&now) }
+
+func (p *Profile) countSuccess(in *Results, r *Request) {
+	if at := p.marked.Load(); at != nil && r.Took > time.Second && r.Took > time.Since(*at) {
+		in.carriedOver.Add(1)
+	} else {
+		in.succeeded.Add(1)
 	}
 }
 

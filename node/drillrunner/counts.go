@@ -91,7 +91,7 @@ func (d *Runner) requestCounts(name routing.ProfileName, histograms bool) drill.
 		if out.Results == nil {
 			out.Results = map[routing.LocationName]success.Counts{}
 		}
-		out.Results[at] = results.Counts()
+		out.Results[at] = results.FreshCounts()
 	}
 	if histograms {
 		out.Late, out.Latency = lateHistogram(c.Late.Seconds), drillHistogram(c.Latency)

@@ -85,7 +85,7 @@ type Options struct {
 	GatewayCounts func() stats.Counts
 	// ProfileCounts is like GatewayCounts, for one profile.
 	ProfileCounts func(name routing.ProfileName, detailed bool) stats.ProfileCounts
-	// Counters is like GatewayCounts, but returns the live counters.
+	// Counters returns the gateway's live counters, which are empty if there is no gateway.
 	Counters func() *stats.Recorder
 	// Arrivals adds up the requests that arrive at the gateways of a location.
 	Arrivals func(context.Context, *current.Live, routing.LocationName) *api.Arrivals
@@ -295,6 +295,9 @@ func (d *Runner) beginDrill(h *intent.Held, l *current.Live, now time.Time) {
 		spec: spec, node: d.opts.Peers.NameOf(cluster.NodeID(h.ID.Node)), began: h.ID.Time.Wall(), applied: now.Add(-h.Age),
 		recorder: drill.NewRecorder(spec.ID, d.opts.Node, d.opts.Location, d.baselines[spec.Profile], now),
 		monitors: monitorsOf(l, &spec), before: d.before,
+	}
+	for _, id := range drilledProfiles(l, &spec) {
+		d.opts.Counters().Profile(l.Service.Plan.Profiles[id].Name).MarkOpen(now)
 	}
 	r.recorder.BeginResults(&spec, d.baselines, d.before.profiles)
 	d.noteParticipants(r)
