@@ -79,6 +79,10 @@ func (s *serviceTraffic) failure() (end Stamp, why string) {
 
 // judge returns the result of the service. counted is false if clients may have moved to servers without counts.
 func (s *serviceTraffic) judge(counted bool) recovery {
+	onlyScanners := s.before[colDoubtful]+s.before[colLate] > 0 && s.before.successes() == 0
+	if all := s.between(s.From, s.To); onlyScanners && all.successes()+all[colFailed] == 0 && !s.partial {
+		return recovery{service: s.name}
+	}
 	out := recovery{service: s.name, verdict: NotMet}
 	if out.at, out.why = s.failure(); out.why != "" {
 		return out

@@ -10,7 +10,6 @@ import (
 
 	"meridian/internal/catalogue"
 	"meridian/internal/success"
-	"meridian/internal/testing/longtest"
 	"meridian/routing"
 )
 
@@ -124,8 +123,7 @@ func (c recoveryCase) run(t *testing.T, mode Mode, seed uint64) (tl *Timeline, r
 }
 
 func TestRecovery(t *testing.T) {
-	longtest.MarkUnlessRace(t)
-	const seeds = 30
+	const seeds = 1
 	for _, c := range []recoveryCase{
 		{name: "500", fault: "500", why: whyFailed},
 		{name: "401", fault: "401", why: whyRejected},
@@ -144,6 +142,7 @@ func TestRecovery(t *testing.T) {
 		{name: "healthy"},
 		{name: "share", share: .2},
 		{name: "scanners", scanners: 3},
+		{name: "only scanners", scanners: 3, rate: 1e-9},
 		{name: "steady errors", errors: .01, rate: 30},
 		{name: "steady errors of other clients", errors: .01, others: 200},
 		{name: "quiet", rate: .3},

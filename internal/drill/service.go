@@ -196,7 +196,7 @@ func (s *serviceTraffic) lastRefused() (end Stamp, over bool) {
 	}
 	from := max(s.From, min(s.To-minBaseline, max(s.expiry, s.To-3*timeFor(usual, oneSecond))))
 	tail := s.between(from, s.To)
-	if tail[colLate] >= fewRequests && tooMany(tail, 2) {
+	if tail[colLate] >= fewRequests && tooMany(tail, 2) && !s.servedAsBefore(tail) {
 		if tail = s.between(s.To-(s.To-from)/3, s.To); tooMany(tail, 0) {
 			return s.To, false
 		}
@@ -204,6 +204,12 @@ func (s *serviceTraffic) lastRefused() (end Stamp, over bool) {
 	background := tail.rate(colLate) + min(tail.rate(colLate)/2, usual/10) + usual/100
 	p := s.peak(0, func(r results) float64 { return r[colLate] - background*r[colTime] })
 	return s.From + Stamp(p[colTime]), true
+}
+
+// servedAsBefore reports whether hardly any successes are missing, so that refused requests are additional ones.
+func (s *serviceTraffic) servedAsBefore(r results) bool {
+	expected, moved := s.before.successes()*r[colTime]/max(1, s.before[colTime]), s.steady*r[colTime]
+	return moved > 0 && expected-r.successes()+success.Noise(max(0, expected-moved)) < maxStragglers*moved
 }
 
 // absence reports whether the drilled location's traffic is missing since its DNS answers expired,
