@@ -360,7 +360,7 @@ type HypothesisDocument struct {
 	MaxDetectionTime *Duration `json:"maxDetectionTime,omitempty"`
 	// Maximum time until no name server returns the location.
 	MaxDNSTime *Duration `json:"maxDnsTime,omitempty"`
-	// Maximum time until no cached DNS answer contains the location.
+	// Maximum time until clients are served without the location.
 	MaxRecoveryTime *Duration `json:"maxRecoveryTime,omitempty"`
 }
 

@@ -138,7 +138,7 @@ func TestDrill(t *testing.T) {
 					sum += p.Errors
 				}
 			}
-			return sum == refused, fmt.Sprint(sum, err)
+			return sum == refused && d.FailedRequests != nil && *d.FailedRequests == refused, fmt.Sprint(sum, err)
 		})
 	})
 }

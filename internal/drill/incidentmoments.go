@@ -44,7 +44,7 @@ func (h *History) incident(counts *Recording, g *group, concurrent bool) Inciden
 	in := Incident{Period: p, Faults: g.faults}
 	in.Began = Moment{Known: true, At: p.From, How: beganMethod}
 	in.locate(counts, h.Location, g.losses)
-	in.beginWithDrill(h.Events)
+	drilled := in.beginWithDrill(h.Events)
 	var only []routing.LocationName
 	if concurrent {
 		only = in.Locations
@@ -52,6 +52,9 @@ func (h *History) incident(counts *Recording, g *group, concurrent bool) Inciden
 	in.Impact = h.impact(h.Read(h.Clip(p), h.Profile), g.losses, only)
 	in.NoAlternative = slices.ContainsFunc(in.Faults, func(f Fault) bool { return f.NoAlternative })
 	in.timeFaults()
+	if drilled && in.FirstChanged.Known { // a drill does not count the circuit breakers, which can be faster
+		in.Detected = in.FirstChanged
+	}
 	in.timeFailures(g.bursts, g.losses)
 	in.timeMove(counts, g.losses)
 	in.Faults = slices.DeleteFunc(in.Faults, func(f Fault) bool { return f.Hidden })
@@ -72,18 +75,20 @@ const beganMethod = "the first failed request or probe, or the last report of a 
 	"without traffic, a fault can begin up to one probe interval before a probe fails"
 
 // beginWithDrill dates an incident from the outage drill that caused it, as the drill's own report does.
-func (in *Incident) beginWithDrill(events []Event) {
+func (in *Incident) beginWithDrill(events []Event) (found bool) {
 	for _, e := range slices.Backward(events) {
 		if e.At > in.From+recordingLag || e.At < in.From-maxDetection || !slices.Contains(in.Locations, e.Location) {
 			continue
 		}
 		if e.Kind == catalogue.DrillStarted && strings.HasPrefix(e.Text, string(Outage)) {
 			in.Began.At, in.Began.How = e.At, "the start of the outage drill"
+			return true
 		}
 		if e.Kind == catalogue.DrillStarted || e.Kind == catalogue.DrillEnded {
-			return
+			break
 		}
 	}
+	return false
 }
 
 func (in *Incident) findCause() {

@@ -186,7 +186,7 @@ func (r *Report) judgeClients(t *Timeline, services []recovery) {
 		if s.verdict == NotMet && !hadTime {
 			s.verdict = NotMeasurable
 		}
-		by[s.verdict], at = append(by[s.verdict], s.String()), max(at, s.at)
+		by[s.verdict], at = append(by[s.verdict], s.String()), max(at, s.at-oneSecond/2) // the middle of its sample
 		i := slices.IndexFunc(r.Profiles, func(p ProfileResult) bool { return p.Profile == s.service })
 		if s.verdict == NotMet && i >= 0 && r.Profiles[i].Result == Moved {
 			r.Profiles[i].Result, r.Profiles[i].Why = NotRecovered, s.why

@@ -60,6 +60,7 @@ func TestDNSOnlyReportHasOneDetectionTimeAndNoRequests(t *testing.T) {
 func TestRecoveryLimitMustExceedTheTTL(t *testing.T) {
 	for limit, want := range map[float64]int{5: 1, 30: 1, 31: 0} {
 		in := threeLocations()
+		in.Spec.Mode = Loss
 		in.Spec.Hypothesis.MaxRecoverySeconds, in.Spec.Context.TTL = &limit, 30*time.Second
 		got := Precheck(in)
 		if _, refused := Refusal(got); refused || len(got) != want {
