@@ -264,7 +264,8 @@ func (r *Recording) bursts(in routing.LocationName, within Period) (out Periods)
 	for _, l := range r.gateways(in).logs {
 		g, usual := traffic{logs: []*NodeLog{l}}, l.medianFailureRate()
 		normal := func(p Period) bool {
-			return g.count(failedRequests, p.From, p.To) <= min(success.MinRise, share+3*usual)*g.count(TotalRequests, p.From, p.To)
+			tolerated := min(success.MinRise, share+3*usual)
+			return g.count(failedRequests, p.From, p.To) <= tolerated*g.count(TotalRequests, p.From, p.To)
 		}
 		var steps Periods
 		for _, s := range l.Samples {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"math"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -20,7 +21,7 @@ type recoveryCase struct {
 	length     int     // the default is 60
 	fault      string  // the result of the moved requests
 	part       float64 // of the moved requests that have the fault; the default is all
-	from, to   int     // of the fault, if not zero
+	from, to   int     // of the fault, if not zero; an earlier fault also affects east's own clients
 	others     float64 // the rate of east's own clients
 	errors     float64 // the usual share
 	cached     float64
@@ -93,7 +94,7 @@ func (c recoveryCase) run(t *testing.T, mode Mode, seed uint64) (tl *Timeline, r
 			send("west", "west", map[bool]string{false: "404", true: "refused"}[s >= 0 && mode != Drain])
 		}
 		for range int(poisson(random, c.others)) {
-			send("east", "east", "")
+			send("east", "east", map[bool]string{true: c.fault}[c.from < 0 && random.Float64() < cmp.Or(c.part, 1)])
 		}
 		if c.stop > 0 && s >= c.stop {
 			continue
@@ -123,7 +124,7 @@ func (c recoveryCase) run(t *testing.T, mode Mode, seed uint64) (tl *Timeline, r
 }
 
 func TestRecovery(t *testing.T) {
-	const seeds = 1
+	const seeds = 1 // raise this when changing a threshold
 	for _, c := range []recoveryCase{
 		{name: "500", fault: "500", why: whyFailed},
 		{name: "401", fault: "401", why: whyRejected},
@@ -136,6 +137,9 @@ func TestRecovery(t *testing.T) {
 		{name: "drilled backends", fault: "west", why: whyLocal},
 		{name: "drilled backends for a share", fault: "west", share: .3, why: whyLocal},
 		{name: "share fails", fault: "500", rate: 100, share: .03, why: whyFailed},
+		{name: "failing before", fault: "500", from: -30, others: 50, why: whyFailed},
+		{name: "rejecting before", fault: "401", from: -30, others: 8, why: whyRejected},
+		{name: "partly failing before", fault: "500", part: .3, from: -30, rate: 20, others: 20, why: whyFailed},
 		{name: "collapse", fault: "500", from: 45, why: whyFailed},
 		{name: "quiet and broken", fault: "500", rate: .4, why: whyFailed},
 
@@ -145,6 +149,7 @@ func TestRecovery(t *testing.T) {
 		{name: "only scanners", scanners: 3, rate: 1e-9},
 		{name: "steady errors", errors: .01, rate: 30},
 		{name: "steady errors of other clients", errors: .01, others: 200},
+		{name: "many steady errors", errors: .1, others: 50},
 		{name: "quiet", rate: .3},
 		{name: "stragglers", stragglers: .12},
 		{name: "load stops", stop: 22},
@@ -161,7 +166,9 @@ func TestRecovery(t *testing.T) {
 				if r.Verdict != verdictOf(healthy) || r.Profiles[0].Why != c.why || overdue < 4 != healthy {
 					t.Errorf("%s, %s, seed %d: got %s, %q, overdue for %v s; want the reason %q",
 						c.name, mode, seed, r.Verdict, r.Clients.Why, overdue, c.why)
-				} else if got := r.Recovery().After; healthy && c.stragglers+c.scanners == 0 && math.Abs(got.Seconds()-want) > 2 {
+				}
+				exact := healthy && c.stragglers+c.scanners == 0
+				if got := r.Recovery().After; exact && math.Abs(got.Seconds()-want) > 2 {
 					t.Errorf("%s, %s, seed %d: got a recovery after %s, want %v s", c.name, mode, seed, got, want)
 				}
 			}
@@ -177,6 +184,13 @@ func TestRecoveryNeedsEvidence(t *testing.T) {
 			}
 		}
 	}
+	busyService := func(tl *Timeline) {
+		busy, _, _ := recoveryCase{rate: 500}.run(t, Outage, 0)
+		for _, l := range tl.Nodes {
+			i := slices.IndexFunc(busy.Nodes, func(o NodeLog) bool { return o.Node == l.Node })
+			l.Results["busy"] = busy.Nodes[i].Results["shop"]
+		}
+	}
 	noLimits := func(tl *Timeline) { tl.Spec.Hypothesis = Hypothesis{} }
 	for _, c := range []struct {
 		traffic recoveryCase
@@ -186,6 +200,7 @@ func TestRecoveryNeedsEvidence(t *testing.T) {
 	}{
 		{recoveryCase{fault: "500"}, oldStandby, NotMeasurable, "release of gateway east"},
 		{recoveryCase{fault: "500"}, noLimits, NotMet, whyFailed},
+		{recoveryCase{fault: "500", rate: 1}, busyService, NotMet, "elsewhere: shop did not recover"},
 		{recoveryCase{stragglers: 1}, noLimits, NotMet, whyLate},
 		{recoveryCase{length: 4}, noLimits, NotMet, whyLate},
 		{recoveryCase{rate: 1e-9}, noLimits, NoHypothesis, "Only DNS and health checks were measured"},

@@ -123,7 +123,7 @@ func (s *serviceTraffic) worse(column, from, to int) bool {
 		rise.Noise = min(success.Noise((s.before[column]+r[column])*s.scale(r)), r.requests()/2)
 	}
 	if expected := r[column] - rise.Excess; expected > 0 { // many periods are tested, so chance gets more room
-		rise.Noise += minChange + min(expected, (r.requests()-expected)/4)
+		rise.Noise += minChange + min(expected, r.requests()-expected)/5
 	}
 	if s.partial { // the baseline may lack the usual failures of the clients that moved
 		rise.Noise = max(rise.Noise, r.requests()/3)

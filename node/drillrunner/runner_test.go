@@ -33,12 +33,18 @@ type testNode struct {
 	*Runner
 	overrides []intent.Held
 	served    atomic.Uint64 // the request counter of the node's gateway
+	counters  stats.Recorder
 }
 
 func newTestNode(t *testing.T, f *nodetest.Fixture) *testNode {
 	t.Helper()
+	return newTestNodeOf(t, f, twoLocations)
+}
+
+func newTestNodeOf(t *testing.T, f *nodetest.Fixture, document string) *testNode {
+	t.Helper()
 	n := &testNode{}
-	p := f.Publisher(t, twoLocations, publisher.Hooks{Overrides: func() []intent.Held { return n.overrides }})
+	p := f.Publisher(t, document, publisher.Hooks{Overrides: func() []intent.Held { return n.overrides }})
 	var err error
 	n.Runner, err = New(Options{
 		Node: nodetest.Name, Location: nodetest.Location, Roles: configs.Roles{Gateway: true},
@@ -65,7 +71,7 @@ func newTestNode(t *testing.T, f *nodetest.Fixture) *testNode {
 			}
 		},
 		ProfileCounts: func(routing.ProfileName, bool) stats.ProfileCounts { return stats.ProfileCounts{} },
-		Counters:      func() *stats.Recorder { return &stats.Recorder{} },
+		Counters:      func() *stats.Recorder { return &n.counters },
 		Arrivals:      func(context.Context, *current.Live, routing.LocationName) *api.Arrivals { return nil },
 		Forecast:      func(context.Context, *current.Live, *drill.Spec, bool) *drill.Forecast { return nil },
 		ClientRates:   func() map[routing.LocationName]float64 { return nil },
