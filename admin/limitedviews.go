@@ -58,10 +58,17 @@ func (r *routes) ownProblems(ctx context.Context, all []api.Problem) (out []api.
 		if p.Code != catalogue.NoPlan && !r.owns(ctx, p.Subject) {
 			continue
 		}
+		text, change, _ := strings.Cut(p.Text, api.AfterChange)
+		p.Text = text
 		unserved := p.Code == catalogue.ServingNothing || p.Code == catalogue.ServingBestEffort
 		if unserved && shared[cmp.Or(p.FollowsFrom, p.Subject)] {
 			name := strings.TrimPrefix(p.Subject, "profile/")
 			p.Text = name + " has no endpoint that is enabled and up. For details, run: meridian profile show " + name
+		}
+		if c := p.Change; c != nil && r.seesChange(ctx, &api.Change{By: c.By, Object: c.Subject}) {
+			p.Text += api.AfterChange + change
+		} else if change != "" {
+			p.Text, p.Change = p.Text+api.AfterChange+"a change that an administrator can see in the status", nil
 		}
 		if !r.owns(ctx, p.FollowsFrom) {
 			p.FollowsFrom = ""
@@ -90,10 +97,10 @@ func (r *routes) ownCauses(ctx context.Context, all []api.Cause, problems []api.
 		if len(own) > 0 {
 			c.Severity, c.Code, c.Advice = own[0].Severity, own[0].Code, catalogue.ProblemOf(own[0].Code).PlainAdvice()
 		}
-		switch {
-		case shared && c.Kind == api.CauseServices:
+		switch afterChange := len(own) > 0 && own[0].Change != nil; {
+		case !afterChange && shared && c.Kind == api.CauseServices:
 			c.Subject = ""
-		case shared, c.Failure && r.owns(ctx, c.Subject):
+		case !afterChange && (shared || c.Failure && r.owns(ctx, c.Subject)):
 		default:
 			c.ID, c.Kind = api.CauseID(api.CauseOther, own[0].Code+"/"+own[0].Subject), api.CauseOther
 			c.Subject, c.Summary, c.Failure, c.Since = own[0].Subject, own[0].Text, false, nil
@@ -154,6 +161,7 @@ func (r *routes) ownDrills(ctx context.Context, limit int) (api.Drills, error) {
 func (r *routes) ownLocations(ctx context.Context, all []api.Location) []api.Location {
 	all = slices.Clone(all)
 	for i := range all {
+		all[i].Failing = owned(ctx, r, all[i].Failing, func(name *string) string { return "profile/" + *name })
 		all[i].Profiles = owned(ctx, r, all[i].Profiles, func(s *api.ProfileSettings) string { return "profile/" + s.Profile })
 	}
 	return all

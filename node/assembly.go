@@ -274,6 +274,8 @@ func (n *assembly) newViews() error {
 		AdminAddr: n.AdminAddr, // the admin API is created later, because it serves these views
 		Causes:    n.causes,
 		Problems:  n.problems, Tracker: &n.tracker, DiskError: n.state.Disk().Failed, Redactor: n.redactor,
+		PlanChanges: n.plans.Activator.RecentChanges, SecretProfiles: n.plans.Ownership.SecretProfiles,
+		Concerns: n.timeline.Matches,
 		DNSProblems: func(l *current.Live) []api.Problem {
 			return slices.Concat(n.dns.Delegation().Problems(), n.reach.Problems(), n.names.Problems(l), n.dnssec.Problems(l))
 		},

@@ -170,6 +170,9 @@ func (n *assembly) newNotices() (err error) {
 
 // guardedTransport returns a transport for the URLs in a plan that the node calls itself.
 func (n *assembly) guardedTransport() http.RoundTripper {
+	if t := n.options.system.Transport; t != nil {
+		return t
+	}
 	return outgoing.NewGuardedTransport(upstream.NewControlGuard(n.config.AllowedAddresses).Allows)
 }
 

@@ -40,8 +40,8 @@ func registerProcess(r prometheus.Registerer) error {
 // tableSizes counts the entries of the active routing tables at scrape time, which
 // keeps that work out of publishing.
 type tableSizes struct {
-	live             func() *current.Live
-	profiles, tables *prometheus.Desc
+	live                      func() *current.Live
+	profiles, tables, failing *prometheus.Desc
 }
 
 func newTableSizes(of func() *current.Live) *tableSizes {
@@ -49,6 +49,8 @@ func newTableSizes(of func() *current.Live) *tableSizes {
 		live:     of,
 		profiles: prometheus.NewDesc("meridian_profiles", "Number of profiles, by the tier of the endpoints they return.", []string{"tier"}, nil),
 		tables:   prometheus.NewDesc("meridian_routing_table_size", "Sizes of the routing tables.", []string{"table"}, nil),
+		failing: prometheus.NewDesc("meridian_service_failing",
+			"1 for each service that has the problem service_failing.", []string{"profile"}, nil),
 	}
 }
 
@@ -56,6 +58,7 @@ func newTableSizes(of func() *current.Live) *tableSizes {
 func (c *tableSizes) Describe(ch chan<- *prometheus.Desc) {
 	ch <- c.profiles
 	ch <- c.tables
+	ch <- c.failing
 }
 
 // Collect implements prometheus.Collector.
@@ -72,6 +75,9 @@ func (c *tableSizes) Collect(ch chan<- prometheus.Metric) {
 	}
 	for _, tier := range []routing.Tier{routing.TierOff, routing.TierDegraded, routing.TierDrill, routing.TierAvailable} {
 		ch <- prometheus.MustNewConstMetric(c.profiles, prometheus.GaugeValue, float64(tiers[tier]), tier.String())
+	}
+	for name := range l.Applications.Failing {
+		ch <- prometheus.MustNewConstMetric(c.failing, prometheus.GaugeValue, 1, string(name))
 	}
 	size := l.Snapshot.Size()
 	for name, n := range map[string]int{

@@ -8,6 +8,7 @@ import (
 	"meridian/internal/redact"
 	"meridian/node/current"
 	"meridian/node/members/nodereport"
+	"meridian/node/views"
 )
 
 // arrivalCounts returns the number of requests that this node's gateway has received,
@@ -113,6 +114,11 @@ func (n *Node) report() nodereport.Report {
 	r.Outliers = n.inspector.OwnOutliers()
 	r.SetUnusable(n.inspector.UnusableBackends(now), l.Index.Backends)
 	n.applications.FillReport(&r)
+	if g := n.edge.Gateway(); g != nil {
+		if c := g.Certificates().Replaced(); c != nil && now.Sub(c.At) < views.ChangeWindow {
+			r.Replaced = (*nodereport.ReplacedCertificate)(c)
+		}
+	}
 	r.Steering = n.steering.Deciding()
 	r.Answers = n.answerCounts(l)
 	r.Arrivals, r.Errors = n.arrivalCounts()

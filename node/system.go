@@ -3,6 +3,7 @@ package node
 import (
 	"log/slog"
 	"net"
+	"net/http"
 
 	"meridian/cluster"
 	"meridian/healthprobe"
@@ -22,6 +23,8 @@ type system struct {
 	ListenGateway func(address string) (net.Listener, error) // binds the gateway's addresses; nil means net.Listen
 	Root          string                                     // holds the proc and sys from which load is read; empty means /
 	NoDNSSockets  bool                                       // queries arrive only through dnsserver.Server.Respond
+
+	Transport http.RoundTripper // calls the URLs in a plan; nil means a guarded transport
 }
 
 // operatingSystem returns the real network, file events and random numbers.

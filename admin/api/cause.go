@@ -33,7 +33,7 @@ type Cause struct {
 // AffectedService is the effect of a cause on the DNS answers of one service.
 type AffectedService struct {
 	Profile string `json:"profile"`
-	Effect  string `json:"effect" enum:"moved,standby,unchecked,noAlternative,undetected" doc:"moved: its clients get other addresses. standby: they did not use the endpoint. The other values say why they are still sent there"`
+	Effect  string `json:"effect" enum:"moved,sameLocation,standby,unchecked,noAlternative,undetected" doc:"moved: its clients get other addresses. sameLocation: they get the other gateways of the location. standby: they did not use the endpoint. The other values say why they are still sent there"`
 }
 
 // The kinds of cause.
@@ -51,6 +51,7 @@ const (
 // The effects on a service.
 const (
 	EffectMoved         = "moved"
+	EffectSameLocation  = "sameLocation"
 	EffectStandby       = "standby"
 	EffectUnchecked     = "unchecked"
 	EffectNoAlternative = "noAlternative"
@@ -122,6 +123,7 @@ func effectText(services []AffectedService) string {
 	var clauses []string
 	for _, e := range []struct{ effect, one, many string }{
 		{EffectMoved, "moved", "moved"},
+		{EffectSameLocation, "uses the location's other gateways", "use the location's other gateways"},
 		{EffectUnchecked, "did not move because it has no health check", "did not move because they have no health check"},
 		{EffectNoAlternative, "has no healthy alternative", "have no healthy alternative"},
 		{EffectUndetected, "has not been marked as down", "have not been marked as down"},

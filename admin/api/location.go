@@ -24,6 +24,8 @@ type Location struct {
 	Arrivals       *Arrivals             `json:"arrivals,omitempty" doc:"Traffic that arrives at the location. Not included in lists"`
 	Regional       string                `json:"regionalName,omitempty" doc:"DNS name that returns this location, even if it is unhealthy"`
 	Direct         string                `json:"directName,omitempty" doc:"DNS name that always returns this location, even if it is disabled"`
+
+	Failing List[string] `json:"failing,omitempty" nullable:"false" doc:"Services whose application fails here"`
 }
 
 // ProfileSettings holds the overrides of one profile in a location.

@@ -21,7 +21,19 @@ type Problem struct {
 	Cause       string `json:"cause,omitempty" doc:"ID of the entry in causes that it belongs to" example:"location/westeurope"`
 
 	Remedies List[string] `json:"remedies,omitempty" nullable:"false" doc:"Subjects of the disabled objects that are up, and could serve the affected clients"`
+
+	Change *PrecedingChange `json:"change,omitempty" doc:"Change that was made just before the outage began"`
 }
+
+// PrecedingChange identifies the change that the text of a problem names.
+type PrecedingChange struct {
+	Subject string    `json:"subject" example:"secret/backend-key"`
+	By      string    `json:"by,omitempty"`
+	At      time.Time `json:"at"`
+}
+
+// AfterChange separates the text of a problem from the description of the preceding change.
+const AfterChange = ". This began after "
 
 // NewProblem returns a problem with the usual severity of its code. The text is formatted as by fmt.Sprintf.
 func NewProblem(code, subject, format string, args ...any) Problem {

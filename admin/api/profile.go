@@ -14,6 +14,9 @@ type Profile struct {
 	Serving string `json:"serving" enum:"available,drill,bestEffort,off" doc:"Tier of the endpoints that are returned. drill means that only endpoints in a drill are left, bestEffort that all enabled endpoints are down, and off that nothing is returned"`
 	Why     string `json:"why" doc:"Explanation of the status" example:"2 of 3 endpoints are available; eu is down since 10:02:11 (timeout_connect)"`
 
+	Failing   bool         `json:"failing,omitempty" doc:"Whether the service has the problem service_failing"`
+	FailingIn List[string] `json:"failingIn,omitempty" nullable:"false" doc:"Locations where its application fails"`
+
 	Active *ActiveLocation `json:"active,omitempty" doc:"Active location. Absent unless the profile has singleActive"`
 
 	Monitor   *MonitorConfig `json:"monitorConfig,omitempty" doc:"Probe settings. Absent if the profile has no probed endpoints"`

@@ -62,6 +62,8 @@ type Count struct {
 	Good  int `json:"good"`
 	Bad   int `json:"bad"`
 	Off   int `json:"off"`
+
+	Failing int `json:"failing,omitempty" doc:"Good profiles or locations whose application fails"`
 }
 
 // Plan describes the active plan.

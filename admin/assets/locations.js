@@ -11,9 +11,10 @@ export const readDrills = () => read("/v1/drills?limit=20");
 // The list is empty until it has been loaded.
 export function readLocations() {
   const running = readDrills().data?.drills.filter((d) => d.state === "running") ?? [];
-  const { problems = [], causes = [] } = read("/v1/status").data ?? {};
+  const { problems = [], causes = [], services = [] } = read("/v1/status").data ?? {};
   return (read("/v1/locations").data?.locations ?? []).map((l, i) => ({
     ...l, colour: i % colours, drill: running.find((d) => d.location === l.id && !d.profile),
+    allFail: services.every((s) => !s.locations[l.id] || l.failing?.includes(s.profile)),
     avoided: problems.some((p) => p.code === "location_avoided" && p.subject.split("/")[2] === l.id),
     impaired: causes.some((c) => ["location", "address", "services"].includes(c.kind) && c.locations?.length === 1 && c.locations[0] === l.id),
   }));
@@ -58,6 +59,7 @@ const statuses = {
 export function locationStatus(l) {
   if (l.drill) return [refusesRequests(l.drill) ? "bad" : "warn", `${l.drill.mode} drill`];
   if (l.disableGateway) return ["off", "disabled"];
+  if (l.failing && l.status === "Online") return l.allFail ? ["bad", "failing"] : ["warn", "partly failing"];
   if (l.avoided && l.status === "Online") return ["warn", "avoided"];
   if (l.impaired && l.status === "Online") return ["warn", "partly down"];
   return statuses[l.status] ?? ["off", l.status.toLowerCase()];

@@ -67,6 +67,7 @@ function drillItem({ name, drill }, page) {
 
 const effects = {
   moved: "Its clients were moved.",
+  sameLocation: "Its clients use the location's other gateways.",
   standby: "It uses that endpoint only as a standby.",
   unchecked: "Its clients are still sent there, because the endpoint has no health check.",
   noAlternative: "Its clients are still sent there, because it has no healthy alternative.",
@@ -79,7 +80,7 @@ function causeItem(cause, page, service) {
   const { kind, severity, summary, failure, since, advice, services = [] } = cause;
   const problems = page.status.data.problems.filter((p) => p.cause === cause.id);
   const related = service ? [] : problems.filter((p) => p.text !== summary);
-  const stayed = service ? [] : services.filter((s) => !["moved", "standby"].includes(s.effect));
+  const stayed = service ? [] : services.filter((s) => !["moved", "sameLocation", "standby"].includes(s.effect));
   const effect = service ? effects[services.find((s) => s.profile === service)?.effect] : cause.effect;
   // The API rates a lost location as a warning, because other locations serve its clients.
   const label = kind === "location" && severity === "warning" ? badge("bad", "outage") : badge(severityKinds[severity], severity);

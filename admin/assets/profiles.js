@@ -39,7 +39,14 @@ const servingStatuses = {
 
 export function profileStatus(p) {
   if (p.active?.noMajority) return ["bad", "no majority, so this node answers SERVFAIL"];
-  return servingStatuses[p.serving] ?? (p.profileMonitorStatus === "Degraded" ? ["warn", "degraded"] : ["good", "healthy"]);
+  if (p.failing) return ["bad", "failing"];
+  const degraded = p.failingIn || p.profileMonitorStatus === "Degraded";
+  return servingStatuses[p.serving] ?? (degraded ? ["warn", "degraded"] : ["good", "healthy"]);
+}
+
+export function endpointBadge(p, e) {
+  const failing = e.tier === "available" && (p.failing || p.failingIn?.includes(e.location));
+  return failing ? badge("bad", "failing") : badge(tierKinds[e.tier], e.endpointMonitorStatus);
 }
 
 // profileTables lists unhealthy profiles first, and collapses the generated ones.
@@ -63,7 +70,7 @@ function profileRow(p, { canChange }) {
     [badge(...profileStatus(p)), p.active?.location && note(p.active.text)],
     collapsed(`${available} of ${p.endpoints.length} available`,
       p.endpoints.map((e) => h("div", { class: "row" },
-        badge(tierKinds[e.tier], e.endpointMonitorStatus), ` ${e.name} `, note(e.why), canChange && toggleEndpoint(p, e))),
+        endpointBadge(p, e), ` ${e.name} `, note(e.why), canChange && toggleEndpoint(p, e))),
       canChange && toggleProfile(p)),
   ];
 }

@@ -9,7 +9,7 @@ import { h } from "./dom.js";
 import { caller, capitalize, hostname, remaining, timestamp } from "./format.js";
 import { locationName, readDrills } from "./locations.js";
 import { causeList } from "./problems.js";
-import { profileStatus, tierKinds } from "./profiles.js";
+import { endpointBadge, profileStatus } from "./profiles.js";
 import { encode, link, readQuery } from "./query.js";
 import { readHistory } from "./range.js";
 import { stateCell } from "./services.js";
@@ -93,7 +93,7 @@ function endpointTable(profile, page) {
   const columns = ["Endpoint", "Target", "Status", "In DNS", "Checks", ...(page.canChange ? ["Action"] : [])];
   return table("Endpoints", columns, profile.endpoints.map((e) => [
     e.name, h("div", { class: "prose" }, e.target ?? e.profile ?? `Gateways of ${locationName(page.locations, e.location)}`),
-    badge(tierKinds[e.tier], e.endpointMonitorStatus), e.candidate ? "yes" : "no", checks(e),
+    endpointBadge(profile, e), e.candidate ? "yes" : "no", checks(e),
     page.canChange && toggleEndpoint(profile, e),
   ]));
 }

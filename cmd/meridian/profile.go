@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -30,12 +32,13 @@ func newProfile(a *globalFlags) *cobra.Command {
 
 func writeProfiles(w io.Writer, all *api.Profiles) {
 	tableOf(w, []any{"PROFILE", "METHOD", "TTL", "STATUS", "SERVING", "WHY"}, all.Profiles, func(p *api.Profile) []any {
-		return []any{p.Name, p.Method, p.TTL, p.MonitorStatus, p.Serving, p.Why}
+		return []any{p.Name, p.Method, p.TTL, orFailing(p.MonitorStatus, p.FailingIn), p.Serving, p.Why}
 	})
 }
 
 func writeProfile(w io.Writer, p *api.Profile) {
-	fmt.Fprintf(w, "%s %s, ttl %d, %s, serving %s\n", p.FQDN, p.Method, p.TTL, p.MonitorStatus, p.Serving)
+	fmt.Fprintf(w, "%s %s, ttl %d, %s, serving %s\n", p.FQDN, p.Method, p.TTL,
+		orFailing(p.MonitorStatus, p.FailingIn), p.Serving)
 	if p.Active != nil {
 		fmt.Fprintln(w, p.Active.Text)
 	}
@@ -45,8 +48,24 @@ func writeProfile(w io.Writer, p *api.Profile) {
 	}
 	writeSettings(w, p.Settings)
 	tableOf(w, []any{"ENDPOINT", "TARGET", "STATUS", "TIER", "CANDIDATE", "WHY"}, p.Endpoints, func(e *api.Endpoint) []any {
-		return []any{e.Name, targetOf(e), e.MonitorStatus, e.Tier, e.Candidate, e.Why}
+		status := e.MonitorStatus
+		if slices.Contains(p.FailingIn, e.Home) {
+			status = orFailing(status, []string{e.Home})
+		}
+		return []any{e.Name, targetOf(e), status, e.Tier, e.Candidate, e.Why}
 	})
+}
+
+// orFailing replaces the status Online if the application fails in the named services or locations.
+func orFailing(status string, names []string) string {
+	const maxNames = 3
+	if status != "Online" || len(names) == 0 {
+		return status
+	}
+	if len(names) > maxNames {
+		names = append(names[:maxNames:maxNames], "…")
+	}
+	return "Failing(" + strings.Join(names, ",") + ")"
 }
 
 // targetOf returns the location, address or nested profile to which an endpoint points.

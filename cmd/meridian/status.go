@@ -58,7 +58,9 @@ func writeStatus(w io.Writer, s *api.Status, all bool) {
 		fmt.Fprintf(w, ", primary %s", s.Writer)
 	}
 	fmt.Fprintf(w, "\nlisteners %s\n%d queries answered, snapshot %d\n\n", strings.Join(s.Listeners, ", "), s.Queries, s.Generation)
-	line := func(name string, c api.Count) []any { return []any{name, c.Total, c.Good, c.Bad, c.Off} }
+	line := func(name string, c api.Count) []any {
+		return []any{name, c.Total, c.Good - c.Failing, c.Bad + c.Failing, c.Off}
+	}
 	rows(w, []any{"", "TOTAL", "GOOD", "BAD", "OFF"}, [][]any{
 		line("profiles", s.Profiles), line("endpoints", s.Endpoints), line("locations", s.Locations), line("targets", s.Targets),
 		line("nodes", s.Nodes),

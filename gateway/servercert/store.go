@@ -32,7 +32,19 @@ type Store struct {
 	issued func(*tls.ClientHelloInfo) (*tls.Certificate, error)
 	log    *slog.Logger
 	loaded atomic.Pointer[[]*keyPair]
+
+	replaced atomic.Pointer[Replacement]
 }
+
+// Replacement describes the change of a certificate file.
+type Replacement struct {
+	File  string
+	At    time.Time
+	Hosts []string // some names of the previous certificate
+}
+
+// Replaced returns the latest change of a certificate file, or nil.
+func (c *Store) Replaced() *Replacement { return c.replaced.Load() }
 
 // keyPair is the certificate that was last loaded from a pair of files.
 type keyPair struct {
@@ -148,6 +160,10 @@ func (c *Store) reload(f Files, old *keyPair) *keyPair {
 	}
 	if p.Equal(&old.Pair) {
 		return p
+	}
+	if was := old.Cert.Leaf; was != nil {
+		const maxHosts = 16
+		c.replaced.Store(&Replacement{f.CertFile, time.Now().UTC(), was.DNSNames[:min(len(was.DNSNames), maxHosts)]})
 	}
 	c.log.Info("certificate replaced", "cert_file", f.CertFile, "not_after", p.Cert.Leaf.NotAfter)
 	return p

@@ -3,6 +3,7 @@ package catalogue
 // The codes of problems. Scripts rely on them, so a released one never changes.
 const (
 	ServingNothing        = "serving_nothing"
+	ServiceFailing        = "service_failing"
 	ServingBestEffort     = "serving_best_effort"
 	BoundaryDown          = "boundary_down"
 	SwitchedOff           = "switched_off"
@@ -177,4 +178,4 @@ const (
 	BeaconCertificateMissing = "beacon_certificate_missing"
 )
 
-const problemCount = 165
+const problemCount = 166

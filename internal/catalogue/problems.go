@@ -242,8 +242,8 @@ func problems() [problemCount]Problem {
 
 		{
 			Code: RequestsFailing, Severity: Warning, Kind: Steering,
-			Advice: "Requests fail or are abandoned in a location that passes its probes. The text says why they " +
-				"are not moved. Check the backends.",
+			Advice: "Requests fail, are rejected or are abandoned in a location that passes its probes. " +
+				"Check the backends.",
 		},
 		{
 			Code: MoveTrial, Severity: Warning, Kind: Steering,
@@ -298,6 +298,12 @@ func problems() [problemCount]Problem {
 				"longest-running node.",
 		},
 
+		{
+			Code: ServiceFailing, Severity: Critical, Kind: Gateways,
+			Command: "meridian profile show %s", Resolved: "%s is no longer failing",
+			Advice: "The service's requests [have stopped succeeding](monitoring.md#failing-services), or it has no " +
+				"usable backend. If the text names a change, undo it. Otherwise check the backends and the access log.",
+		},
 		{
 			Code: BackendsOut, Severity: Critical, Kind: Gateways,
 			Advice: "No member of a pool is available at a gateway. Run `meridian backend list`.",

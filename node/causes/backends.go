@@ -78,15 +78,21 @@ func (g *grouping) backendCause(profile string, at routing.LocationName) string 
 // poolCause returns the narrowest cause among the members of a pool, or "". The members in a lost
 // location would not have emptied it alone.
 func (g *grouping) poolCause(name string) (cause string) {
-	for i := range g.Service.Pools {
-		if g.Service.Pools[i].Name != name {
-			continue
-		}
-		for _, member := range g.Service.Pools[i].Members {
-			if b := g.backends[strings.ToLower(member.Backend)]; b != nil {
-				cause = narrower(cause, b.cause)
-			}
+	for _, member := range g.membersOf(name) {
+		if b := g.backends[strings.ToLower(member)]; b != nil {
+			cause = narrower(cause, b.cause)
 		}
 	}
 	return cause
+}
+
+func (g *grouping) membersOf(pool string) (names []string) {
+	for i := range g.Service.Pools {
+		if p := &g.Service.Pools[i]; strings.EqualFold(p.Name, pool) {
+			for _, member := range p.Members {
+				names = append(names, member.Backend)
+			}
+		}
+	}
+	return names
 }

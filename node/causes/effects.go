@@ -79,7 +79,9 @@ func (g *grouping) addEffects(byID map[string]*cause) {
 
 // effectOn says what has become of the clients of a service whose endpoints are affected.
 func (g *grouping) effectOn(service routing.ProfileID, affected []routing.EndpointID) string {
-	if g.Active[g.Service.Plan.Profiles[service].Name].NoMajority {
+	name := g.Service.Plan.Profiles[service].Name
+	_, failing := g.Applications.Failing[name]
+	if failing || g.Active[name].NoMajority || g.Snapshot.ProfileTier(service) <= routing.TierDegraded {
 		return api.EffectNoAlternative
 	}
 	id, answered := g.AnsweredAmong(service, affected, false)
@@ -98,6 +100,9 @@ func (g *grouping) effectOn(service routing.ProfileID, affected []routing.Endpoi
 	}
 	for _, target := range g.TargetsOf(profile, i) {
 		if g.Health(target) == routing.Down {
+			if g.Service.Plan.Profiles[profile].Endpoints[i].Target.Kind == routing.TargetLocation {
+				return api.EffectSameLocation
+			}
 			return api.EffectMoved // to the endpoint's other addresses
 		}
 	}

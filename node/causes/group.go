@@ -35,6 +35,9 @@ func (f *Finder) Group(l *current.Live, problems []api.Problem) []api.Cause {
 			p.Cause = g.causeOf(p)
 		}
 	}
+	if g != nil {
+		g.groupOutages(problems)
+	}
 	groupRest(problems)
 	all := collect(problems)
 	if g != nil {
@@ -42,11 +45,11 @@ func (f *Finder) Group(l *current.Live, problems []api.Problem) []api.Cause {
 	}
 	out := make([]api.Cause, len(all))
 	for i, c := range all {
-		c.Compose()
+		c.compose()
 		out[i] = c.Cause
 	}
 	slices.SortStableFunc(out, func(a, b api.Cause) int {
-		return cmp.Or(catalogue.Rank(a.Severity)-catalogue.Rank(b.Severity),
+		return cmp.Or(catalogue.Rank(a.Severity)-catalogue.Rank(b.Severity), outageRank(&a)-outageRank(&b),
 			len(b.Services)-len(a.Services), min(len(b.Locations), 1)-min(len(a.Locations), 1))
 	})
 	return out
@@ -205,8 +208,10 @@ func collect(problems []api.Problem) (all []*cause) {
 	}
 	for _, c := range all {
 		main := c.problems[max(0, slices.IndexFunc(c.problems, func(p *api.Problem) bool { return p.FollowsFrom == "" }))]
-		if i := slices.IndexFunc(c.problems, func(p *api.Problem) bool { return p.Code == catalogue.LocationLost }); i >= 0 {
-			main = c.problems[i]
+		for _, code := range []string{catalogue.LocationLost, catalogue.ServiceFailing} {
+			if i := slices.IndexFunc(c.problems, func(p *api.Problem) bool { return p.Code == code }); i >= 0 {
+				main = c.problems[i]
+			}
 		}
 		c.Kind, _, _ = strings.Cut(c.ID, "/")
 		c.Code, c.Subject, c.Summary, c.Problems = main.Code, main.Subject, main.Text, len(c.problems)

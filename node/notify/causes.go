@@ -27,9 +27,8 @@ type causeTracker struct {
 	grew     time.Time            // when a problem last appeared
 }
 
-// causesOf groups the problems of a snapshot, and returns a problem for each cause. open holds the
-// announced ones.
-func (n *Notifier) causesOf(l *current.Live, s *snapshot, open map[string]Notice) (out []problem) {
+// groupByCause returns the causes in a snapshot, and their problems by ID.
+func (n *Notifier) groupByCause(l *current.Live, s *snapshot) ([]api.Cause, map[string][]*problem) {
 	problems := slices.DeleteFunc(slices.Clone(s.problems), func(p problem) bool { return p.Severity == info })
 	slices.SortStableFunc(problems, func(a, b problem) int { return catalogue.Rank(a.Severity) - catalogue.Rank(b.Severity) })
 	originals := make([]api.Problem, len(problems))
@@ -40,6 +39,13 @@ func (n *Notifier) causesOf(l *current.Live, s *snapshot, open map[string]Notice
 	for i := range problems {
 		members[originals[i].Cause] = append(members[originals[i].Cause], &problems[i])
 	}
+	return causes, members
+}
+
+// causesOf groups the problems of a snapshot, and returns a problem for each cause. open holds the
+// announced ones.
+func (n *Notifier) causesOf(l *current.Live, s *snapshot, open map[string]Notice) (out []problem) {
+	causes, members := n.groupByCause(l, s)
 	t := &n.causes
 	t.update(s.now, members, open, n.opts.Timing)
 	seen := map[string]time.Time{}

@@ -83,6 +83,7 @@ func (m *record) newProblems(s *snapshot, id string) (out []Notice) {
 				m.Open[key+escalated] = earlier
 			}
 		}
+		incident = cmp.Or(s.joins[key], incident)
 		n := Notice{
 			Event: categoryOf(p.Code), Kind: p.Code, State: begun, Severity: p.Severity, Subject: p.Subject,
 			Location: p.location, Text: nodereport.Cut(p.Text, maxText), Next: suggestedCommand(&p.Problem),
@@ -148,7 +149,7 @@ func (m *record) resolvedProblems(s *snapshot) (out []Notice) {
 		delete(m.Open, key)
 		n.Lowered = false
 		n.State, n.Severity, n.Next, n.Joins, n.Text = over, info, "", false, resolvedText(&n, s)
-		if replaced[n.key()] {
+		if replaced[n.key()] || s.absorbed[n.key()] {
 			n.Text = "replaced by a new alert: " + n.Summary
 		}
 		out = append(out, n)

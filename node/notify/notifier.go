@@ -106,6 +106,7 @@ type Notifier struct {
 
 	fetched  map[cluster.NodeID]fetchedProblems // owned by step
 	causes   causeTracker                       // owned by step
+	folded   map[string]time.Time               // see foldOutages; owned by step
 	rejoined time.Time                          // since when own-view messages have been held, or zero; owned by step
 
 	mu     sync.Mutex // guards state and synced, and is held while the record is written
@@ -202,6 +203,7 @@ func (n *Notifier) poll(l *current.Live, m *record, now time.Time) error {
 		n.update(func(m *record) { m.start(s) })
 		return nil
 	}
+	n.foldOutages(l, s, m.Open)
 	if slices.ContainsFunc(l.Service.Notifications, func(to configs.Notification) bool { return to.ByCause }) {
 		causes := n.causesOf(l, s, m.Open)
 		if !slices.ContainsFunc(l.Service.Notifications, func(to configs.Notification) bool { return !to.ByCause }) {
@@ -215,7 +217,7 @@ func (n *Notifier) poll(l *current.Live, m *record, now time.Time) error {
 		n.changed = time.Time{}
 	case n.changed.IsZero():
 		n.changed = now
-	case now.Sub(n.changed) >= n.opts.Timing.Batch:
+	case now.Sub(n.changed) >= n.batchTime(l, found):
 		n.changed = time.Time{}
 		receivers, ownView := l.Service.Notifications, n.ownView()
 		n.update(func(m *record) {

@@ -30,6 +30,8 @@ type snapshot struct {
 	drills    []api.Drill       // newest first
 	problems  []problem         // worst first
 	names     map[string]string // display names of locations, by ID
+	joins     map[string]string // the open incident that a new problem belongs to, by its key
+	absorbed  map[string]bool   // the keys of causes that have become part of a failing service
 }
 
 // name returns the display name of a location.

@@ -37,6 +37,7 @@ func resolvedText(n *Notice, s *snapshot) string {
 // withoutAdvice removes the sentence that suggests a command from the text of a
 // problem, together with everything after it.
 func withoutAdvice(text string) string {
+	text, _, _ = strings.Cut(text, api.AfterChange)
 	before, _, found := strings.Cut(text, " meridian ")
 	if end := max(strings.LastIndex(before, ". "), strings.LastIndex(before, "; ")); found && end > 0 {
 		return before[:end]

@@ -3,7 +3,10 @@ package plans
 import (
 	"context"
 	"fmt"
+	"path/filepath"
+	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -12,7 +15,9 @@ import (
 	"meridian/internal/catalogue"
 	"meridian/node/current"
 	"meridian/node/current/safety"
+	"meridian/node/plans/planhead"
 	"meridian/node/plans/planstore"
+	"meridian/node/plans/scope"
 	"meridian/node/plans/trials"
 	"meridian/node/replica"
 )
@@ -27,6 +32,9 @@ type Activator struct {
 	file     *serviceFile
 	owners   *Ownership
 	loads    *prometheus.CounterVec
+
+	mu     sync.Mutex
+	recent []api.Event
 }
 
 // activate saves g, makes it the active plan, and returns the changes to DNS answers.
@@ -119,6 +127,7 @@ func (ac *Activator) addToTimeline(before, g *current.Generation, effect string)
 	}
 	if before != nil && !before.Provisional() {
 		e.Kind, e.Text = catalogue.PlanChanged, fmt.Sprintf("plan %d replaces %d", g.Serial, before.Serial)
+		ac.remember(before, g, e)
 		var changes []string
 		if changes, e.Profiles = ac.owners.changedObjects(before, g); len(changes) > 0 {
 			e.Text += " (" + strings.Join(changes, ", ") + ")"
@@ -136,4 +145,34 @@ func (ac *Activator) addToTimeline(before, g *current.Generation, effect string)
 		e.Text += ": " + e.Reason
 	}
 	ac.o.Timeline(e)
+}
+
+// maxRecent limits the changes that RecentChanges returns.
+const maxRecent = 32
+
+// remember adds the replacement of a plan to RecentChanges, if clients can notice it.
+func (ac *Activator) remember(before, g *current.Generation, e api.Event) {
+	if e.Profiles = scope.Affected(ac.owners.index(before), ac.owners.index(g)); len(e.Profiles) == 0 {
+		return
+	}
+	was, is := planhead.ShowVersion(before.Version).Text, planhead.ShowVersion(g.Version).Text
+	e.Text = fmt.Sprintf("%s applied plan %s", api.DescribeCaller(e.By), is)
+	if e.By == byFile {
+		e.Text = fmt.Sprintf("plan %s was read from %s", is, filepath.Base(g.Source))
+	}
+	if ac.file.primarySource() == "api" {
+		e.Text += ". To undo it, run: meridian plan rollback " + was + " --reason WHY"
+	} else {
+		e.Text += ". To undo it, restore the edited files on node " + ac.o.Members.NameOf(ac.file.role.Primary())
+	}
+	ac.mu.Lock()
+	defer ac.mu.Unlock()
+	ac.recent = append(ac.recent[max(0, len(ac.recent)+1-maxRecent):], e)
+}
+
+// RecentChanges lists the latest changes of the plan. The text of each says how to undo it.
+func (ac *Activator) RecentChanges() []api.Event {
+	ac.mu.Lock()
+	defer ac.mu.Unlock()
+	return slices.Clone(ac.recent)
 }

@@ -130,3 +130,8 @@ func (ow *Ownership) BackendProfiles(name string) []string {
 	}
 	return nil
 }
+
+// SecretProfiles lists the profiles that depend on a secret.
+func (ow *Ownership) SecretProfiles(l *current.Live, name string) []string {
+	return ow.index(l.Generation).SecretProfiles(name)
+}

@@ -104,6 +104,9 @@ func profileFindings(l *current.Live, d *steering.Decisions, name routing.Profil
 	}
 	s := situation{profile: p, mode: l.SteeringMode(id), fixed: !l.Steerable(id), frozen: current.Frozen(l.Outcome), available: locationsWhere(l, id, current.Assessment.TakesClients)}
 	s.stopped, s.singleActive = l.SteeringStopped(id), l.Service.Plan.Profiles[id].SingleActive
+	s.spare = locationsWhere(l, id, func(a current.Assessment) bool {
+		return a.Withheld() && a.Health != routing.Down && a.Application < current.NoBackends
+	})
 	for _, at := range s.available {
 		s.Move, s.target = p.Moves[at], steering.Target{Profile: name, Location: at}
 		s.failed, s.busy = p.Failed[at]
@@ -128,8 +131,9 @@ type situation struct {
 	stopped       bool // by an operator
 	singleActive  bool
 	available     []routing.LocationName
-	failed        float64 // share of the recent requests
-	busy          bool    // there were recent requests
+	spare         []routing.LocationName // out of service, and not known to fail
+	failed        float64                // share of the recent requests
+	busy          bool                   // there were recent requests
 }
 
 func (s *situation) found(severity, code, label, evidence, action string) finding {
@@ -216,6 +220,8 @@ func (s *situation) whyNotMoved() string {
 	switch obstacle := s.obstacle(); {
 	case s.FailOpen && s.mode == routing.SteeringApply:
 		return "It may be cut off from the other locations, so its name servers send clients to their usual locations (fail-open)"
+	case len(s.spare) > 0 && s.everywhere(func(m steering.Move) bool { return m.Failing }):
+		return "All locations in service are affected, and " + string(s.spare[0]) + " is disabled or in a drill"
 	case obstacle != "":
 		return obstacle
 	case s.Phase == outlier.Avoided:

@@ -66,7 +66,7 @@ func (vw *Views) location(l *current.Live, id routing.LocationID) api.Location {
 		ID: string(plan.Name), Name: plan.Display, Primary: l.Service.Primary == plan.Name,
 		DisableGateway: st.Switch == routing.Off, MinHealthy: max(1, plan.MinHealthyGateways),
 		Settings: vw.o.Overrides.Settings(l, intent.LocationObject(string(plan.Name)), intent.DisableGateway, intent.Shed),
-		Profiles: vw.profileSettings(l, plan.Name),
+		Profiles: vw.profileSettings(l, plan.Name), Failing: liveView{l}.failingAt(plan.Name),
 	}
 	if at := place.Coordinates; at != nil {
 		out.Latitude, out.Longitude = &at.Latitude, &at.Longitude

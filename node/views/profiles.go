@@ -67,6 +67,7 @@ func (l liveView) profile(id routing.ProfileID) api.Profile {
 		MonitorStatus: l.Snapshot.ProfileStatus(id).ProfileString(),
 		Serving:       journal.ServingOf(l.Snapshot.ProfileTier(id)),
 		Generated:     l.Service.Derived[p.Name],
+		Failing:       l.isFailing(id), FailingIn: l.failingIn(id),
 	}
 	up := 0
 	var faults []string

@@ -15,7 +15,7 @@ const maxServices = 1000
 // services returns the grid of services by location.
 func (l liveView) services() (out []api.ServiceStatus) {
 	worst := map[string]current.Reason{}
-	for _, id := range l.Service.Services {
+	for _, id := range l.listedProfiles() {
 		name := l.Service.Plan.Profiles[id].Name
 		row := api.ServiceStatus{Profile: string(name), Host: l.Service.HostOf(name), Locations: map[string]string{}}
 		row.SteeringState, row.Active = l.steeringState(id), l.activeLocation(id)
@@ -30,6 +30,20 @@ func (l liveView) services() (out []api.ServiceStatus) {
 	}
 	slices.SortStableFunc(out, func(a, b api.ServiceStatus) int { return cmp.Compare(worst[b.Profile], worst[a.Profile]) })
 	return out[:min(len(out), maxServices)]
+}
+
+// listedProfiles returns the services, and the profiles of which a service is only an alias.
+func (l liveView) listedProfiles() []routing.ProfileID {
+	out := slices.Clone(l.Service.Services)
+	for _, id := range l.Service.Services {
+		if p := &l.Service.Plan.Profiles[id]; len(p.Endpoints) == 1 {
+			if to, nested := l.Structure.ProfileID(p.Endpoints[0].Target.Profile); nested && !l.Service.IsGenerated(to) {
+				out = append(out, to)
+			}
+		}
+	}
+	slices.Sort(out)
+	return slices.Compact(out)
 }
 
 // withSteering adds the findings of steering to the grid, and lists the services that have one

@@ -98,6 +98,8 @@ func (vw *Views) collectProblems(ctx context.Context, l *current.Live) []api.Pro
 		vw.clusterProblems(l), liveView{l}.diversions(), liveView{l}.boundaryProblems(), vw.proberProblems(l),
 		vw.o.Problems.All(), vw.o.DNSProblems(l), vw.outages(ctx, l), vw.o.OtherProblems(l),
 	)
+	out = append(liveView{l}.failingServices(out), out...)
+	vw.nameChanges(ctx, l, out)
 	vw.linkCauses(l, out)
 	sortByUrgency(out)
 	return out
@@ -259,28 +261,30 @@ func inconclusiveProblem(verdicts []healthprobe.Verdict) []api.Problem {
 func (l liveView) count(out *api.Status) {
 	for i := range l.Snapshot.Plan().Profiles {
 		if id := routing.ProfileID(i); !l.Service.Unused(id) {
-			tally(&out.Profiles, l.Snapshot.ProfileTier(id), l.Snapshot.ProfileSwitch(id) == routing.Off)
+			tally(&out.Profiles, l.Snapshot.ProfileTier(id), l.Snapshot.ProfileSwitch(id) == routing.Off, l.isFailing(id))
 		}
 	}
 	for id := range routing.EndpointID(l.Snapshot.Size().Endpoints) {
-		if profile, _ := l.Structure.Endpoint(id); l.Service.Unused(profile) {
+		profile, _ := l.Structure.Endpoint(id)
+		home, _ := l.PositionOf(id)
+		if l.Service.Unused(profile) {
 			continue
 		}
 		off := l.Snapshot.EndpointStatus(id) == routing.Disabled || l.Snapshot.EndpointStatus(id) == routing.Inactive
-		tally(&out.Endpoints, l.Snapshot.EndpointTier(id), off)
+		tally(&out.Endpoints, l.Snapshot.EndpointTier(id), off, l.failsIn(profile, home))
 	}
 	for i := range l.Service.Places {
 		if !l.Service.Places[i].Declared {
 			continue
 		}
 		a := l.Assess(l.Service.Places[i].Name)
-		tally(&out.Locations, a.Rank, a.Disabled())
+		tally(&out.Locations, a.Rank, a.Disabled(), len(l.failingAt(l.Service.Places[i].Name)) > 0)
 	}
 	for id := range l.Index.Monitor {
 		if h := l.Health(id); !h.Judged() {
 			out.Targets.Total++ // neither up nor down
 		} else {
-			tally(&out.Targets, tierOf(h), false)
+			tally(&out.Targets, tierOf(h), false, false)
 		}
 	}
 }
@@ -292,13 +296,16 @@ func tierOf(h routing.Health) routing.Tier {
 	return routing.TierAvailable
 }
 
-func tally(c *api.Count, t routing.Tier, off bool) {
+func tally(c *api.Count, t routing.Tier, off, failing bool) {
 	c.Total++
 	switch {
 	case off:
 		c.Off++
 	case t >= routing.TierDrill:
 		c.Good++
+		if failing {
+			c.Failing++
+		}
 	default:
 		c.Bad++
 	}

@@ -3,6 +3,7 @@ package views
 import (
 	"context"
 	"net"
+	"sync/atomic"
 	"time"
 
 	"meridian/admin/api"
@@ -68,6 +69,7 @@ type Plans interface {
 
 // Secrets reports the problems of secrets and tokens.
 type Secrets interface {
+	Secrets(context.Context) ([]api.Secret, error)
 	TokenProblems(time.Time, problems.Add)
 	SecretProblems(*current.Live, problems.Add)
 }
@@ -137,6 +139,10 @@ type Options struct {
 	Units        func(*current.Live) []api.Autoscale // summarizes autoscaling
 	NoteSteering func(*current.Live, *routing.Trace) // adds notes on flattened names to a trace
 
+	PlanChanges    func() []api.Event
+	SecretProfiles func(l *current.Live, name string) []string
+	Concerns       func(api.EventQuery, api.Event) bool // see timeline.Timeline.Matches
+
 	Causes        *causes.Finder
 	Problems      *problems.List
 	Tracker       *problems.Tracker
@@ -147,10 +153,13 @@ type Options struct {
 }
 
 // Views implements the parts of the admin API that combine data from several components.
-type Views struct{ o Options }
+type Views struct {
+	o             Options
+	outageRecords atomic.Pointer[map[string]outageRecord] // by subject
+}
 
 // New returns a Views.
-func New(o Options) *Views { return &Views{o} }
+func New(o Options) *Views { return &Views{o: o} }
 
 // here returns the location of this node.
 func (vw *Views) here() routing.LocationName { return routing.LocationName(vw.o.Self.Location) }

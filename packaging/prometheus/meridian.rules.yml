@@ -27,6 +27,13 @@ groups:
           summary: "{{ $value }} profiles return unhealthy endpoints, because no healthy one is enabled"
           description: "Find the failing endpoints with: meridian health"
           runbook: docs/operate/runbooks.md
+      - alert: MeridianServiceFailing
+        expr: max by (job, profile) (meridian_service_failing) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "The requests of {{ $labels.profile }} do not succeed"
+          description: "If a change preceded the outage, undo it. See: meridian status"
+          runbook: docs/operate/monitoring.md#failing-services
       - alert: MeridianNoActiveLocation
         expr: |
           group by (job, profile) (meridian_active_location)

@@ -47,6 +47,8 @@ type Report struct {
 
 	Outliers []Outlier `json:"outliers,omitempty"`
 
+	Replaced *ReplacedCertificate `json:"replaced,omitempty"`
+
 	PlanSource string `json:"planSource,omitempty"` // how the plan is changed while the node is the primary
 
 	Superseded []intent.PlanVersion `json:"superseded,omitempty"` // superseded plans that are neither restored nor dismissed
@@ -80,6 +82,13 @@ type Report struct {
 	// autoscale. Metrics that were not measured are omitted. Request counts are derived
 	// from Arrivals.
 	Load map[string]float64 `json:"load,omitempty"`
+}
+
+// ReplacedCertificate is a recent servercert.Replacement.
+type ReplacedCertificate struct {
+	File  string    `json:"file"`
+	At    time.Time `json:"at"`
+	Hosts []string  `json:"hosts"`
 }
 
 // Results holds the results of a gateway's requests for the services that may be failing, by

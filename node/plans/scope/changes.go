@@ -1,6 +1,10 @@
 package scope
 
-import "slices"
+import (
+	"slices"
+
+	"meridian/routing"
+)
 
 // Changes describes the objects that differ between two plans, and lists the profiles that use
 // them. profiles is nil if a change may concern any profile.
@@ -31,4 +35,42 @@ func profilesIn(owners []string) []string {
 		return nil
 	}
 	return slices.Compact(slices.Sorted(slices.Values(owners)))
+}
+
+// Affected lists the profiles whose clients can notice the difference between two plans. Unlike
+// Changes, it follows the objects that belong to no team.
+func Affected(before, after *Index) []string {
+	c := change{before: before, after: after}
+	changed := c.objectsWith(c.modifies)
+	return profilesIn(append(before.dependents(changed...), after.dependents(changed...)...))
+}
+
+// SecretProfiles lists the profiles that depend on a secret.
+func (x *Index) SecretProfiles(name string) []string { return x.dependents(secret.named(name)) }
+
+// dependents lists the profiles that depend on any of the objects.
+func (x *Index) dependents(objects ...object) (profiles []string) {
+	users, reached, all := map[object][]object{}, map[object]bool{}, false
+	for user, used := range x.uses {
+		for _, o := range used {
+			users[o] = append(users[o], user)
+		}
+	}
+	harmless := []string{"notifications", "drills", "safety", "access"}
+	for todo := slices.Clone(objects); len(todo) > 0; todo = todo[1:] {
+		if o := todo[0]; !reached[o] {
+			reached[o], todo = true, append(todo, users[o]...)
+			all = all || o.kind == product || o.kind == section && !slices.Contains(harmless, o.name)
+		}
+	}
+	apiReached := func(i int) bool { return reached[api.named(x.service.APIs[i].Name)] }
+	toGateways := func(e routing.Endpoint) bool { return e.Target.Location != "" }
+	for i := range x.service.Plan.Profiles {
+		p := &x.service.Plan.Profiles[i]
+		byAPI := slices.ContainsFunc(p.Endpoints, toGateways) && slices.ContainsFunc(x.service.Uses[i].APIs, apiReached)
+		if all || byAPI || reached[profile.named(string(p.Name))] {
+			profiles = append(profiles, string(p.Name))
+		}
+	}
+	return profiles
 }
