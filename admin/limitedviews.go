@@ -97,10 +97,10 @@ func (r *routes) ownCauses(ctx context.Context, all []api.Cause, problems []api.
 		if len(own) > 0 {
 			c.Severity, c.Code, c.Advice = own[0].Severity, own[0].Code, catalogue.ProblemOf(own[0].Code).PlainAdvice()
 		}
-		switch afterChange := len(own) > 0 && own[0].Change != nil; {
-		case !afterChange && shared && c.Kind == api.CauseServices:
+		switch {
+		case shared && c.Kind == api.CauseServices:
 			c.Subject = ""
-		case !afterChange && (shared || c.Failure && r.owns(ctx, c.Subject)):
+		case shared, c.Failure && r.owns(ctx, c.Subject):
 		default:
 			c.ID, c.Kind = api.CauseID(api.CauseOther, own[0].Code+"/"+own[0].Subject), api.CauseOther
 			c.Subject, c.Summary, c.Failure, c.Since = own[0].Subject, own[0].Text, false, nil

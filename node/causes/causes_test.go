@@ -241,3 +241,22 @@ func BenchmarkGroup(b *testing.B) {
 		dark.group(l)
 	}
 }
+
+func TestServicesThatFailTogether(t *testing.T) {
+	now := time.Now()
+	failing := func(name string, ago time.Duration) api.Problem {
+		return api.NewProblem(catalogue.ServiceFailing, "profile/"+name, "%s is failing", name).From(new(now.Add(-ago)))
+	}
+	const afterChange = "s3 is down" + api.AfterChange + "a change"
+	got := textsOf(finderOf(nil).Group(nodetest.Live(t, document(4)), []api.Problem{
+		failing("s0", time.Hour), failing("s1", 0), failing("s2", 5*time.Second),
+		api.NewProblem(catalogue.ServingBestEffort, "profile/s3", afterChange),
+		api.NewProblem(catalogue.TargetDown, "target/s3/westus2", "down"),
+		api.NewProblem(catalogue.RequestsFailing, "profileLocation/s2/westus2", "steering"),
+		api.NewProblem(catalogue.CheckNeverPassed, "profile/s3", "wrong check"),
+	}))
+	want := []string{afterChange, "s0 is failing", "s1 and 1 other service are failing", "wrong check"}
+	if !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

@@ -208,10 +208,11 @@ func collect(problems []api.Problem) (all []*cause) {
 	}
 	for _, c := range all {
 		main := c.problems[max(0, slices.IndexFunc(c.problems, func(p *api.Problem) bool { return p.FollowsFrom == "" }))]
-		for _, code := range []string{catalogue.LocationLost, catalogue.ServiceFailing} {
-			if i := slices.IndexFunc(c.problems, func(p *api.Problem) bool { return p.Code == code }); i >= 0 {
-				main = c.problems[i]
-			}
+		if i := slices.IndexFunc(c.problems, func(p *api.Problem) bool { return p.Code == catalogue.LocationLost }); i >= 0 {
+			main = c.problems[i]
+		}
+		if i := slices.IndexFunc(c.problems, isOutage); i >= 0 {
+			main = c.problems[i]
 		}
 		c.Kind, _, _ = strings.Cut(c.ID, "/")
 		c.Code, c.Subject, c.Summary, c.Problems = main.Code, main.Subject, main.Text, len(c.problems)

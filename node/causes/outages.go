@@ -14,29 +14,42 @@ import (
 // sameOutage is the time within which services must fail to share a cause.
 const sameOutage = 30 * time.Second
 
+// isOutage reports whether a problem is a failing service, or one whose endpoints all went down after a change.
+func isOutage(p *api.Problem) bool { return p.Code == catalogue.ServiceFailing || changeIn(p) != "" }
+
 // groupOutages gives one cause to the services that began to fail together, and to the problems of their parts.
 func (g *grouping) groupOutages(problems []api.Problem) {
 	var failing []*api.Problem
 	for i := range problems {
-		if problems[i].Code == catalogue.ServiceFailing {
+		if isOutage(&problems[i]) {
 			failing = append(failing, &problems[i])
 		}
 	}
 	if len(failing) == 0 {
 		return
 	}
-	since := func(p *api.Problem) time.Time { return *cmp.Or(p.Since, new(time.Now())) }
+	now := time.Now()
+	since := func(p *api.Problem) time.Time { return *cmp.Or(p.Since, &now) }
 	slices.SortStableFunc(failing, func(a, b *api.Problem) int { return since(a).Compare(since(b)) })
 	causes, first := map[string]string{}, map[string]*api.Problem{} // by subject in lower case, and by change
 	for _, p := range failing {
+		if causes[p.Subject] != "" {
+			continue
+		}
 		change := changeIn(p)
 		if first[change] == nil || since(p).Sub(since(first[change])) > sameOutage {
 			first[change] = p
 		}
-		for _, subject := range append(g.partsOf(strings.TrimPrefix(p.Subject, "profile/")), p.Subject) {
+		for _, subject := range append(g.partsOf(p), p.Subject) {
 			causes[strings.ToLower(subject)] = first[change].Subject + "/failing"
 		}
 	}
+	g.addDependents(problems, causes)
+	g.absorb(problems, causes)
+}
+
+// addDependents adds the subjects that are not parts of one service to causes.
+func (g *grouping) addDependents(problems []api.Problem, causes map[string]string) {
 	for _, p := range problems {
 		subject := strings.ToLower(p.Subject)
 		if strings.HasPrefix(p.FollowsFrom, "profileLocation/") { // steering's summary of many services
@@ -52,7 +65,6 @@ func (g *grouping) groupOutages(problems []api.Problem) {
 			}
 		}
 	}
-	g.absorb(problems, causes)
 }
 
 // absorb sets the causes that are given by subject. An unreachable location remains a cause of its own.
@@ -60,14 +72,15 @@ func (g *grouping) absorb(problems []api.Problem, causes map[string]string) {
 	for i := range problems {
 		p := &problems[i]
 		unreachable := g.isSilent(routing.LocationName(strings.TrimPrefix(p.Cause, api.CauseLocation+"/")))
-		if p.Code == catalogue.ServiceFailing || isSerious(p) && p.Code != catalogue.CheckNeverPassed && !unreachable {
+		if isOutage(p) || isSerious(p) && p.Code != catalogue.CheckNeverPassed && !unreachable {
 			p.Cause = cmp.Or(causes[strings.ToLower(p.Subject)], p.Cause)
 		}
 	}
 }
 
 // partsOf returns the subjects that can have problems because a service fails.
-func (g *grouping) partsOf(service string) (subjects []string) {
+func (g *grouping) partsOf(p *api.Problem) (subjects []string) {
+	service := strings.TrimPrefix(p.Subject, "profile/")
 	id, known := g.Structure.ProfileID(routing.ProfileName(service))
 	if !known {
 		return nil
@@ -81,6 +94,9 @@ func (g *grouping) partsOf(service string) (subjects []string) {
 		for _, target := range g.TargetsOf(g.Structure.Endpoint(endpoint)) {
 			subjects = append(subjects, "target/"+string(target))
 		}
+	}
+	if p.Code != catalogue.ServiceFailing {
+		return subjects
 	}
 	var backends []string
 	for _, i := range g.Service.Uses[id].APIs {
@@ -106,20 +122,18 @@ func changeIn(p *api.Problem) string {
 	return ""
 }
 
-// compose sets the text of a cause. It counts the services that fail together, and names the preceding change.
+// compose sets the text of a cause. It counts the services that fail together.
 func (c *cause) compose() {
-	others, change := -1, ""
+	others := -1
 	for _, p := range c.problems {
-		if change = cmp.Or(change, changeIn(p)); p.Code == catalogue.ServiceFailing {
+		if p.Code == catalogue.ServiceFailing {
 			others, c.Since = others+1, cmp.Or(c.Since, p.Since)
 		}
 	}
 	if others > 0 {
 		c.Summary = strings.Replace(c.Summary, " is ", " and "+api.Counted(others, "other service")+" are ", 1)
 	}
-	if c.Compose(); c.Failure {
-		c.Effect, c.Text = c.Effect+change, c.Text+change
-	}
+	c.Compose()
 }
 
 // outageRank sorts the outages that follow a change first, and then the other failing services.

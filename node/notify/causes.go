@@ -118,7 +118,8 @@ func (t *causeTracker) waits(now time.Time, age time.Duration, id string, proble
 		alert := t.covered[p.key()]
 		return !p.transient && (alert == "" || alert == id || age >= timing.Warning)
 	})
-	return !isNews || now.Sub(t.grew) < timing.Batch/2 && age < 3*timing.Batch
+	urgent := slices.ContainsFunc(problems, func(p *problem) bool { return p.Code == catalogue.ServiceFailing })
+	return !isNews || !urgent && now.Sub(t.grew) < timing.Batch/2 && age < 3*timing.Batch
 }
 
 // causeProblem converts a cause.

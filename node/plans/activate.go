@@ -3,7 +3,6 @@ package plans
 import (
 	"context"
 	"fmt"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -158,7 +157,7 @@ func (ac *Activator) remember(before, g *current.Generation, e api.Event) {
 	was, is := planhead.ShowVersion(before.Version).Text, planhead.ShowVersion(g.Version).Text
 	e.Text = fmt.Sprintf("%s applied plan %s", api.DescribeCaller(e.By), is)
 	if e.By == byFile {
-		e.Text = fmt.Sprintf("plan %s was read from %s", is, filepath.Base(g.Source))
+		e.Text = "an edit of the service document (plan " + is + ")"
 	}
 	if ac.file.primarySource() == "api" {
 		e.Text += ". To undo it, run: meridian plan rollback " + was + " --reason WHY"

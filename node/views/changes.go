@@ -3,6 +3,7 @@ package views
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -12,6 +13,7 @@ import (
 	"meridian/cluster/intent"
 	"meridian/internal/catalogue"
 	"meridian/node/current"
+	"meridian/node/support/problems"
 	"meridian/routing"
 )
 
@@ -30,49 +32,56 @@ type outageRecord struct {
 	noticed, seen time.Time
 	from, until   time.Time // the period in which a change can have caused it
 	change        api.Event
-	ended         bool
+	open          bool
 }
 
 // nameChanges adds the preceding change to the problems that are outages.
-func (vw *Views) nameChanges(ctx context.Context, l *current.Live, problems []api.Problem) {
+func (vw *Views) nameChanges(ctx context.Context, l *current.Live, all []api.Problem) {
 	now, outages := time.Now(), map[string]outageRecord{}
 	changes, known := sync.OnceValue(func() []api.Event { return vw.changes(ctx, l) }), vw.outageRecords.Load()
 	if known != nil {
-		for subject, o := range *known {
-			if now.Sub(o.seen) < ChangeWindow {
-				outages[subject] = o
-			}
-		}
+		maps.Copy(outages, *known)
+		maps.DeleteFunc(outages, func(_ string, o outageRecord) bool { return now.Sub(o.seen) >= ChangeWindow })
 	}
 	present := map[string]bool{}
-	for i := range problems {
-		p := &problems[i]
-		if p.Code != catalogue.ServiceFailing && p.Code != catalogue.ServingBestEffort {
+	for i := range all {
+		p := &all[i]
+		if p.Code != catalogue.ServiceFailing && p.Code != catalogue.ServingBestEffort ||
+			l.Service.Derived[profileOf(p.Subject)] {
 			continue
 		}
-		o, found := outages[p.Subject]
-		if !found || o.ended { // the fix of the previous outage is not a candidate
+		o := outages[p.Subject]
+		if !o.open { // the fix of the previous outage is not a candidate
 			from := slices.MaxFunc([]time.Time{o.seen, vw.o.Started, now.Add(-ChangeWindow)}, time.Time.Compare)
-			o = outageRecord{noticed: now, from: from, until: vw.latestOnset(l, p, now)}
+			o = outageRecord{open: true, noticed: now, from: from, until: vw.latestOnset(l, p, now)}
 		}
 		if now.Sub(o.noticed) < changeSpread {
 			o.change = vw.latestChange(changes(), profileOf(p.Subject), &o)
 		}
-		if c := &o.change; c.Text != "" {
-			p.Text += api.AfterChange + c.Text
-			p.Change = &api.PrecedingChange{Subject: c.Subject, By: c.By, At: c.At.UTC()}
-		}
+		addChange(p, &o.change)
 		o.seen = now
 		outages[p.Subject], present[p.Subject] = o, true
 	}
 	for subject, o := range outages { // an outage continues while a changed health check has no result
 		id, exists := l.Structure.ProfileID(profileOf(subject))
-		o.ended = o.ended || !present[subject] && (!exists || l.Snapshot.ProfileStatus(id) != routing.CheckingEndpoint)
+		o.open = present[subject] || o.open && exists && l.Snapshot.ProfileStatus(id) == routing.CheckingEndpoint
 		outages[subject] = o
 	}
 	if l == vw.o.Snapshots.Load() {
 		vw.outageRecords.CompareAndSwap(known, &outages)
 	}
+}
+
+// addChange adds a change, unless it is zero, to a problem. The text must still fit into an alert.
+func addChange(p *api.Problem, c *api.Event) {
+	if c.Text == "" {
+		return
+	}
+	text, _, _ := strings.Cut(p.Text, ". For details")
+	if p.FollowsFrom != "" {
+		text = "all enabled endpoints of " + string(profileOf(p.Subject)) + " are down"
+	}
+	p.Text, p.Change = text+api.AfterChange+c.Text, &api.PrecedingChange{Subject: c.Subject, By: c.By, At: c.At.UTC()}
 }
 
 func profileOf(subject string) routing.ProfileName {
@@ -138,24 +147,27 @@ func (vw *Views) changes(ctx context.Context, l *current.Live) []api.Event {
 			})
 		}
 	}
-	for id, r := range vw.o.Registry.Reports() {
-		if c := r.Replaced; c != nil {
-			out = append(out, api.Event{
-				Subject: "certificate/", At: c.At, Profiles: profilesOfHosts(l, c.Hosts),
-				Text: fmt.Sprintf("the certificate %s was replaced on node %s. To undo it, restore that file and "+
-					"its key", c.File, vw.o.Registry.NameOf(id)),
-			})
-		}
-	}
-	return out
+	return append(out, vw.certificateChanges(l)...)
 }
 
-// profilesOfHosts lists the profiles that the names in a certificate cover.
-func profilesOfHosts(l *current.Live, hosts []string) (out []string) {
-	for _, host := range hosts {
-		for _, id := range l.Service.ProfilesOf(host) {
-			out = append(out, string(l.Service.Plan.Profiles[id].Name))
+// certificateChanges lists the replaced certificate files. Each text names all nodes that replaced the file.
+func (vw *Views) certificateChanges(l *current.Live) (out []api.Event) {
+	reports, nodes := vw.o.Registry.Reports(), map[string][]string{}
+	for id, r := range reports {
+		if c := r.Replaced; c != nil {
+			e := api.Event{Subject: "file/" + c.File, At: c.At}
+			for _, host := range c.Hosts {
+				for _, profile := range l.Service.ProfilesOf(host) {
+					e.Profiles = append(e.Profiles, string(l.Service.Plan.Profiles[profile].Name))
+				}
+			}
+			out, nodes[e.Subject] = append(out, e), append(nodes[e.Subject], vw.o.Registry.NameOf(id))
 		}
+	}
+	for i, e := range out {
+		slices.Sort(nodes[e.Subject])
+		out[i].Text = fmt.Sprintf("the certificate %s was replaced on %s. To undo it, restore that file and its key",
+			strings.TrimPrefix(e.Subject, "file/"), problems.Abbreviate(nodes[e.Subject]))
 	}
 	return out
 }
