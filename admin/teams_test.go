@@ -109,3 +109,18 @@ func TestStatusDoesNotNameOtherTeams(t *testing.T) {
 		}
 	}
 }
+
+func TestStatusDoesNotNameChangesOfOthers(t *testing.T) {
+	r := &routes{sources: Sources{Owners: ownsByName{}}}
+	for change, want := range map[api.PrecedingChange]bool{
+		{Subject: "secret/pay", By: "alice"}:  true,
+		{Subject: "plan", By: "team"}:         true,
+		{Subject: "secret/shop", By: "alice"}: false,
+	} {
+		p := api.Problem{Subject: "profile/pay", Text: "pay is failing" + api.AfterChange + "details", Change: &change}
+		got := r.ownProblems(teamContext(t, "pay"), []api.Problem{p})[0]
+		if strings.Contains(got.Text, "details") != want || (got.Change != nil) != want {
+			t.Errorf("%v: got %+v, want details: %t", change, got, want)
+		}
+	}
+}

@@ -260,3 +260,20 @@ func TestServicesThatFailTogether(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
+
+func TestServicesThatHaveNotMoved(t *testing.T) {
+	healthy := nodetest.Live(t, nodetest.Header+`
+locations:
+  - {name: westus2, gateways: [{name: a, addresses: [192.0.2.1]}, {name: b, addresses: [192.0.2.2]}]}
+  - {name: westeurope, gateways: [{name: c, addresses: [192.0.2.3]}]}
+profiles: [{name: contoso, trafficRoutingMethod: Priority}]
+`)
+	for gateways, want := range map[int]string{1: api.EffectSameLocation, 3: api.EffectNoAlternative} {
+		causes, _ := scene{down: func(int, string) bool { gateways--; return gateways >= 0 }}.group(healthy)
+		for _, c := range causes {
+			if len(c.Services) != 1 || c.Services[0].Effect != want {
+				t.Errorf("got %q, want the effect %s", c.Text, want)
+			}
+		}
+	}
+}
