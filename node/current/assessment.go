@@ -69,6 +69,11 @@ func (a Assessment) Steady() bool { return a.TakesClients() && !a.Lost() }
 // Working reports whether the location is in service and is not known to be down.
 func (a Assessment) Working() bool { return !a.OutOfService() && a.Health != routing.Down }
 
+// Spare reports whether the location is Withheld, although nothing is known against it.
+func (a Assessment) Spare() bool {
+	return a.Withheld() && a.Health != routing.Down && a.Application < NoBackends
+}
+
 // Usable reports whether the location could take clients if it were not in a drill.
 func (a Assessment) Usable() bool { return a.Rank >= routing.TierDrill }
 

@@ -104,9 +104,7 @@ func profileFindings(l *current.Live, d *steering.Decisions, name routing.Profil
 	}
 	s := situation{profile: p, mode: l.SteeringMode(id), fixed: !l.Steerable(id), frozen: current.Frozen(l.Outcome), available: locationsWhere(l, id, current.Assessment.TakesClients)}
 	s.stopped, s.singleActive = l.SteeringStopped(id), l.Service.Plan.Profiles[id].SingleActive
-	s.spare = locationsWhere(l, id, func(a current.Assessment) bool {
-		return a.Withheld() && a.Health != routing.Down && a.Application < current.NoBackends
-	})
+	s.spare = locationsWhere(l, id, current.Assessment.Spare)
 	for _, at := range s.available {
 		s.Move, s.target = p.Moves[at], steering.Target{Profile: name, Location: at}
 		s.failed, s.busy = p.Failed[at]
