@@ -16,6 +16,8 @@ const (
 	incompleteFile = "incomplete"
 	// methodComplete returns a node's Complete.
 	methodComplete rpc.Method[rpc.None, bool] = "records.complete"
+	// completeTimeout allows for a TLS handshake on a busy node, because each retry begins a new one.
+	completeTimeout = 5 * time.Second
 	// maxSources is the number of nodes that a starting node fetches whole tables from.
 	maxSources = 3
 	// maxRefusals is how often a fetch is repeated because some of its records were refused. A
@@ -72,7 +74,7 @@ func (s *Set) fetchAll(ctx context.Context, refusals *int) {
 
 // fetchFrom fetches all stored tables from a node, and reports whether that node was complete.
 func (s *Set) fetchFrom(ctx context.Context, p peer) (complete bool, err error) {
-	call, cancel := context.WithTimeout(ctx, pullTimeout)
+	call, cancel := context.WithTimeout(ctx, completeTimeout)
 	defer cancel()
 	complete, err = methodComplete.Call(call, s.network.Load().Call, p.id, rpc.None{})
 	if _, older := errors.AsType[*cluster.RemoteError](err); older {
