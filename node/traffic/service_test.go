@@ -28,12 +28,11 @@ const us, eu = "westus2", "westeurope"
 
 // testCluster has one node in each location, whose ID is the name of that location.
 type testCluster struct {
-	nodes    map[cluster.NodeID]*testNode
-	live     *current.Live
-	owner    cluster.NodeID
-	cut      bool // all calls fail
-	calls    int
-	unusable []string // as all gateways report them
+	nodes map[cluster.NodeID]*testNode
+	live  *current.Live
+	owner cluster.NodeID
+	cut   bool // all calls fail
+	calls int
 }
 
 type testNode struct {
@@ -81,7 +80,7 @@ func (c *testCluster) Registered() (out []members.Registration) {
 func (c *testCluster) Reports() map[cluster.NodeID]members.Report {
 	out := map[cluster.NodeID]members.Report{}
 	for id, n := range c.nodes {
-		out[id] = members.Report{Report: nodereport.Report{Steering: n.service.Deciding(), Unusable: c.unusable}, LastSeen: time.Now()}
+		out[id] = members.Report{Report: nodereport.Report{Steering: n.service.Deciding()}, LastSeen: time.Now()}
 	}
 	return out
 }
@@ -201,10 +200,12 @@ backends:
   - {name: c, url: "http://192.0.2.33", region: West US 2}
   - {name: pool, type: Pool, pool: {services: [{id: A}, {id: b}, {id: c}]}}
 `)
-		for _, c.unusable = range [][]string{{"a"}, {"a", "b"}, nil} {
+		for _, state := range []current.Application{current.RequestsFail, current.BackendsDown, current.NoFault} {
+			c.live.Applications.In = map[current.Deployment]current.Application{{Profile: "contoso", Location: eu}: state}
+			c.live.CacheAssessments()
 			c.run(20, 100)
-			if got := c.nodes[eu].service.opts.Gates.Decisions().Profiles["contoso"].Moves[eu]; (got.Phase == outlier.Avoided) != (len(c.unusable) < 2) {
-				t.Errorf("with %v down: got %+v", c.unusable, got)
+			if got := c.nodes[eu].service.opts.Gates.Decisions().Profiles["contoso"].Moves[eu]; (got.Phase == outlier.Avoided) != (state != current.BackendsDown) {
+				t.Errorf("%q: got %+v", state, got)
 			}
 		}
 	})
