@@ -2,6 +2,7 @@ package lookup
 
 import (
 	"maps"
+	"net/netip"
 	"slices"
 	"strings"
 	"time"
@@ -58,7 +59,7 @@ func (n *Names) checkAliases(now time.Time) {
 	}
 	elsewhere, works := n.resolvedByPeers(slices.Collect(maps.Keys(next.byName))), map[string]bool{}
 	for name, f := range next.byName {
-		f.update(now, elsewhere[name], f.confirmed || n.resolverWorks(name, f.err, works))
+		f.update(now, elsewhere[name], f.confirmed || elsewhere[name] || n.resolverWorks(name, f.err, works))
 		if next.byName[name] = f; f.confirmed {
 			for _, id := range aliases[name] {
 				next.byTarget[id], suspects = f.err, append(suspects, id)
@@ -87,6 +88,11 @@ func (f *aliasFailure) update(now time.Time, resolvedElsewhere, resolverWorks bo
 func (n *Names) resolverWorks(name dnswire.Name, err error, known map[string]bool) bool {
 	kinds := []resolver.Kind{resolver.ServFail, resolver.Timeout, resolver.Doubtful}
 	if !slices.Contains(kinds, resolver.KindOf(err)) {
+		return false
+	}
+	// A resolver that has lost a private zone denies all its names, and still resolves public ones.
+	last, _ := n.resolver.Cached(name)
+	if resolver.KindOf(err) == resolver.Doubtful && slices.ContainsFunc(last.Addrs, netip.Addr.IsPrivate) {
 		return false
 	}
 	domain := string(name[strings.LastIndexByte(string(name[:len(name)-1]), '.')+1:])
