@@ -83,7 +83,9 @@ func (p *Profile) CountResult(r *Request, path string, client netip.Addr) {
 		in.doubtful.Add(1)
 	case p.paths.has(path):
 		in.rejected.Add(1)
-		in.clients.Or(1 << (hashClient(client) % 64))
+		if r.Status != http.StatusNotFound && r.Status != http.StatusMethodNotAllowed { // scanners try /api/.env
+			in.clients.Or(1 << (hashClient(client) % 64))
+		}
 	case !p.paths.used.Load() && r.Status != http.StatusNotFound: // a standby has seen no path succeed
 		in.rejected.Add(1)
 	default:

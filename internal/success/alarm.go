@@ -93,8 +93,9 @@ func (e *Evidence) stopped() bool {
 // Alarm is raised when requests stop succeeding, and stays so until they succeed again or nobody sends any.
 // Its zero value is ready to use.
 type Alarm struct {
-	seconds int
-	usual   uint64 // successes in a short window before the outage
+	seconds  int
+	usual    uint64 // successes in a short window before the outage
+	doubtful bool   // it was raised by doubtful rejections, which therefore keep it raised
 }
 
 // Raised reports whether requests have stopped succeeding.
@@ -104,9 +105,9 @@ func (a Alarm) Raised() bool { return a.seconds >= Confirmations }
 func (a Alarm) Next(e *Evidence) Alarm {
 	now := e.Short.Now
 	recovered := now.Succeeded > now.Bad() && (now.Succeeded >= now.Doubtful || 2*now.Succeeded >= a.usual)
-	silent := e.Long.Now.Total() == e.Long.Now.Succeeded && now.Total() == now.Succeeded
+	silent := e.Long.Now.Bad()+now.Bad() == 0 && (!a.doubtful || e.Long.Now.Doubtful == 0)
 	switch {
-	case recovered, silent:
+	case recovered, silent && a.Raised():
 		return Alarm{}
 	case a.Raised():
 		if now.Succeeded >= minRequests && 2*now.Succeeded >= a.usual {
@@ -114,7 +115,7 @@ func (a Alarm) Next(e *Evidence) Alarm {
 		}
 		return a
 	case e.stopped():
-		return Alarm{a.seconds + 1, max(a.usual, e.Short.Before.Succeeded)}
+		return Alarm{a.seconds + 1, max(a.usual, e.Short.Before.Succeeded), e.Long.Now.Bad() < minRequests}
 	}
 	return Alarm{}
 }

@@ -13,7 +13,7 @@ const (
 	pastWindows             = 5
 	// changeDelay is how long a change can take to affect requests.
 	changeDelay = 20 * time.Second
-	// forgetAfter is the number of seconds without any request after which failures no longer count.
+	// forgetAfter is the number of seconds with at most doubtful requests after which failures no longer count.
 	forgetAfter = 60
 )
 
@@ -77,9 +77,11 @@ func (b *buckets) compare(window int, sinceChange time.Duration) Comparison {
 	return c
 }
 
-func (b *buckets) forgetFailures() {
+func (b *buckets) forgetFailures(keepDoubtful bool) {
 	for i, c := range b.counts[:bucketsPerWindow] {
-		b.counts[i] = Counts{Succeeded: c.Succeeded}
+		if b.counts[i] = (Counts{Succeeded: c.Succeeded}); keepDoubtful {
+			b.counts[i].Doubtful = c.Doubtful
+		}
 	}
 }
 
@@ -89,24 +91,24 @@ func (h *History) Add(c Counts, clients uint64) {
 	h.short.add(c, shortWindow)
 	h.long.add(c, longWindow)
 	h.streak, h.clients, h.idle = h.streak+c.Failed, h.clients|clients, h.idle+1
-	if c.Total() > 0 {
+	if c.Total() > c.Doubtful {
 		h.idle = 0
 	}
 	if h.idle == forgetAfter {
-		h.ForgetFailures()
+		h.long.forgetFailures(true)
 	}
 	if c.Succeeded > 0 || h.long.window(0).Bad() == 0 {
 		h.streak, h.clients = 0, 0
 	}
 	if now := h.short.window(0); now.Succeeded > now.Bad() {
-		h.long.forgetFailures()
+		h.long.forgetFailures(false)
 	}
 }
 
 // ForgetFailures drops the recent failures, because their cause has ended or they are intended.
 func (h *History) ForgetFailures() {
-	h.short.forgetFailures()
-	h.long.forgetFailures()
+	h.short.forgetFailures(false)
+	h.long.forgetFailures(false)
 	h.streak, h.clients = 0, 0
 }
 

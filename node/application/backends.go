@@ -119,7 +119,7 @@ func gatewayLocations(l *current.Live, service routing.ProfileID) (out []routing
 // stateIn judges the backends of a location by the reports of its own gateways, because the others
 // may have no route to them.
 func stateIn(at routing.LocationName, targets [][]member, gateways []gateway) current.Application {
-	var working, down, elsewhere bool
+	var working, down, elsewhere, unknown bool
 	local := func(m member) bool { return m.region == "" || m.region == at }
 	usable := func(m member) bool { return local(m) && !unusableAt(gateways, m.name, in(at)) }
 	for _, members := range targets {
@@ -130,10 +130,12 @@ func stateIn(at routing.LocationName, targets [][]member, gateways []gateway) cu
 			down = true
 		case members != nil:
 			elsewhere = true
+		default:
+			unknown = true
 		}
 	}
 	switch {
-	case down && working:
+	case down && (working || unknown):
 		return current.SomeBackendsDown
 	case down:
 		return current.BackendsDown

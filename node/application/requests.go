@@ -13,14 +13,15 @@ import (
 	"meridian/routing"
 )
 
-// maxReported limits the services and locations in a report, which then takes about 15 KiB.
+// maxReported limits the services and locations in a report, where each takes 100 to 250 bytes.
 const maxReported = 120
 
 // series follows one of this gateway's counters.
 type series struct {
-	history     success.History
-	last        success.Counts
-	backendDown bool
+	history      success.History
+	last         success.Counts
+	backendDown  bool
+	onlyFailures bool // responses from the cache or a policy would hide broken backends
 }
 
 // meter follows the results of this gateway's requests.
@@ -35,10 +36,15 @@ func (m meter) measure(
 	for _, id := range l.Service.Services {
 		name := l.Service.Plan.Profiles[id].Name
 		_, include := wanted[name]
+		forwards := l.AssessFor(id, here).Application == current.BackendsDown
+		for at, results := range counters.Results(name) {
+			forwards = forwards || at != "" && results.Counts().Succeeded > 0
+		}
 		for at, results := range counters.Results(name) {
 			if m[results] == nil {
 				m[results] = &series{}
 			}
+			m[results].onlyFailures = at == "" && forwards
 			m[results].add(results, l.AssessFor(id, cmp.Or(at, here)))
 			e := m[results].history.Evidence(sinceChange)
 			include = include || e.Suspicious()
@@ -60,6 +66,9 @@ func (m meter) measure(
 // backends that have recovered since.
 func (s *series) add(results *stats.Results, a current.Assessment) {
 	counts, down := results.Counts(), a.Application == current.BackendsDown
+	if s.onlyFailures {
+		s.last.Succeeded = counts.Succeeded
+	}
 	s.history.Add(counts.Minus(s.last), results.TakeClients())
 	if a.Lost() || s.backendDown && !down {
 		s.history.ForgetFailures()
@@ -83,8 +92,7 @@ func (p priorities) limit(all nodereport.Results) (cut bool) {
 	return size > maxReported
 }
 
-// sumResults adds up the reports. The location "" has the sum for the whole service. A service is left
-// out if some gateway had no room for it, because its successes would be missing.
+// sumResults adds up the reports. The location "" has the sum for the whole service.
 func sumResults(reports []report) (sums map[current.Deployment]*success.Evidence, wanted priorities) {
 	sums, wanted = map[current.Deployment]*success.Evidence{}, priorities{}
 	add := func(name routing.ProfileName, at routing.LocationName, e *success.Evidence) {
@@ -96,13 +104,12 @@ func sumResults(reports []report) (sums map[current.Deployment]*success.Evidence
 	}
 	for _, r := range reports {
 		for name, locations := range r.Results {
-			incomplete := slices.ContainsFunc(reports, func(o report) bool { return o.MoreResults && o.Results[name] == nil })
 			for at, e := range locations {
-				if e != nil && e.Suspicious() {
-					wanted[name] = max(wanted[name], 1+int(min(1, e.Short.Before.Succeeded)))
-				}
-				if e == nil || incomplete {
+				if e == nil {
 					continue
+				}
+				if e.Suspicious() {
+					wanted[name] = max(wanted[name], 1+int(min(1, e.Short.Before.Succeeded)))
 				}
 				if add(name, "", e); at != "" {
 					add(name, at, e)
@@ -111,4 +118,11 @@ func sumResults(reports []report) (sums map[current.Deployment]*success.Evidence
 		}
 	}
 	return sums, wanted
+}
+
+// incomplete reports whether a sum may lack the successes of some gateway.
+func incomplete(reports []report, sum current.Deployment) bool {
+	return slices.ContainsFunc(reports, func(r report) bool {
+		return !r.AllResults && r.Results[sum.Profile] == nil && (sum.Location == "" || sum.Location == r.location)
+	})
 }

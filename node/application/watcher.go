@@ -90,13 +90,13 @@ func (w *Watcher) Measure(now time.Time, l *current.Live, counters *stats.Record
 	}
 	w.plan, w.overrides = l.Service.Hash, overrides
 	results := w.meter.measure(l, w.o.Location, counters, now.Sub(w.changed), w.wanted)
-	w.outgoing.Store(&nodereport.Report{Results: results, MoreResults: w.wanted.limit(results)})
+	w.outgoing.Store(&nodereport.Report{Results: results, AllResults: !w.wanted.limit(results)})
 }
 
 // FillReport adds the results of Measure to this node's report. It is safe for concurrent use.
 func (w *Watcher) FillReport(r *nodereport.Report) {
-	if own := w.outgoing.Load(); own != nil && len(own.Results) > 0 {
-		r.Results, r.MoreResults = own.Results, own.MoreResults
+	if own := w.outgoing.Load(); own != nil {
+		r.Results, r.AllResults = own.Results, own.AllResults
 	}
 }
 
@@ -117,7 +117,7 @@ func (w *Watcher) Assess(now time.Time, l *current.Live) {
 	was := w.published
 	for name, f := range next.Failing {
 		f.Since = cmp.Or(was.Failing[name].Since, now)
-		next.Failing[name] = f
+		next.Failing[name], w.wanted[name] = f, alarmPriority
 	}
 	if !maps.Equal(next.In, was.In) || !maps.Equal(next.Failing, was.Failing) ||
 		!maps.Equal(next.DownBackends, was.DownBackends) {
@@ -154,13 +154,16 @@ func (w *Watcher) readReports(now time.Time, l *current.Live) {
 func (w *Watcher) judgeRequests(sums map[current.Deployment]*success.Evidence, out *current.Applications) {
 	alarms, streaks := map[current.Deployment]success.Alarm{}, map[current.Deployment]int{}
 	for key, e := range sums {
+		if incomplete(w.reports, key) && !w.alarms[key].Raised() {
+			continue
+		}
 		if alarms[key] = w.alarms[key].Next(e); e.Failing() && key.Location != "" {
 			streaks[key] = w.streaks[key] + 1
 		}
 		if !alarms[key].Raised() && streaks[key] < success.Confirmations {
 			continue
 		}
-		switch w.wanted[key.Profile] = alarmPriority; {
+		switch w.wanted[key.Profile] = max(w.wanted[key.Profile], 1); {
 		case key.Location != "":
 			out.In[key] = max(out.In[key], current.RequestsFail)
 		case e.Long.Now.Failed > e.Long.Now.Rejected:
@@ -182,7 +185,7 @@ func (w *Watcher) judgeUnserved(sums map[current.Deployment]*success.Evidence, o
 		if u.seconds > success.Confirmations && !u.refuted && !e.Succeeding {
 			out.Failing[name] = current.ServiceFailure{Symptom: current.NoUsableBackend}
 		}
-		next[name], w.wanted[name] = u, alarmPriority
+		next[name], w.wanted[name] = u, max(w.wanted[name], 1)
 	}
 	w.unserved = next
 }

@@ -92,6 +92,7 @@ type flow struct {
 	path    string
 	clients int  // in addition to the first
 	limited bool // by the gateway
+	cached  bool
 	only    routing.LocationName
 }
 
@@ -101,6 +102,9 @@ func (f *fleet) send(flows ...flow) {
 			i, client := f.IntN(len(f.nodes)), netip.AddrFrom4([4]byte{10, 0, 0, byte(f.IntN(w.clients + 1))})
 			r := stats.Request{
 				Status: w.status, Failed: w.status >= 500, Limited: w.limited, HandledIn: f.nodes[i].Place, Took: 2 * time.Second,
+			}
+			if w.cached {
+				r.HandledIn = ""
 			}
 			if w.only == "" || w.only == r.HandledIn {
 				f.counters[i].Profile("contoso").CountResult(&r, w.path, client)
@@ -148,7 +152,7 @@ func TestTotalOutage(t *testing.T) {
 		if after := f.run(150, good, scanner); before != 0 || during != 300 || after != 0 {
 			t.Errorf("seed %d, %+v: failing for %d, %d and %d s, want 0, 300 and 0", seed, bad, before, during, after)
 		}
-		if r := f.reports["0"]; r.Results != nil {
+		if r := f.reports["0"]; len(r.Results) > 0 {
 			t.Errorf("seed %d: a healthy service is still reported", seed)
 		}
 	}
@@ -169,8 +173,8 @@ func TestOutageOfQuietService(t *testing.T) {
 		if f.run(150, tt.bad); !f.tick() {
 			t.Errorf("%s: the service is not failing", name)
 		}
-		if f.run(70); f.tick() {
-			t.Errorf("%s: the service is still failing without any requests", name)
+		if f.run(70, flow{rate: 1, status: 404, path: "/.env"}); f.tick() {
+			t.Errorf("%s: the service is still failing with only a scanner", name)
 		}
 	}
 }
@@ -267,10 +271,17 @@ func TestFullReportsHideNoSuccesses(t *testing.T) {
 	for i := range 2 * maxReported {
 		results[routing.ProfileName(fmt.Sprint(i))] = map[routing.LocationName]*success.Evidence{"": {Streak: 99}}
 	}
-	other := nodereport.Results{"98": results["98"], "99": results["99"]}
-	full := nodereport.Report{Results: results, MoreResults: priorities{"99": 1}.limit(results)}
-	sums, _ := sumResults([]report{{Report: &full}, {Report: &nodereport.Report{Results: other}}})
-	if len(sums) != maxReported || sums[current.Deployment{Profile: "98"}] != nil || sums[current.Deployment{Profile: "99"}] == nil {
-		t.Errorf("got %d services, want %d, with 99 and without 98", len(sums), maxReported)
+	full := []report{{Report: &nodereport.Report{Results: results, AllResults: !priorities{"99": 1}.limit(results)}}}
+	lacks := func(name routing.ProfileName) bool { return incomplete(full, current.Deployment{Profile: name}) }
+	if len(results) != maxReported || !lacks("98") || lacks("99") {
+		t.Errorf("got %d services, want %d, with 99 and without 98", len(results), maxReported)
+	}
+}
+
+func TestCacheHidesNoOutage(t *testing.T) {
+	f, cached := newFleet(nodetest.Live(t, document+oneAPI), 2, 1), flow{rate: 20, status: 200, cached: true}
+	f.run(30, cached, flow{rate: 5, status: 200})
+	if f.run(25, cached, flow{rate: 5, status: 502}); !f.tick() {
+		t.Error("the service is not failing")
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"meridian/admin/api"
 	"meridian/cluster/intent"
@@ -33,12 +34,20 @@ func checkApplications(l, next *current.Live, commands []intent.Command) (out []
 		found = safety.Strandings(l, next)
 	}
 	for _, s := range found {
-		if s.Refused && !slices.Contains(c.Bypass, check) {
+		if s.Refused && !backendJustEnabled(l) && !slices.Contains(c.Bypass, check) {
 			return nil, api.Errorf(api.Conflict, "%s. Repair that first, or use --bypass %s with a reason", s.Text, check)
 		}
 		out = append(out, api.Finding{Rule: api.FindingLastRegion, Severity: "warning", Text: s.Text})
 	}
 	return out, nil
+}
+
+// backendJustEnabled reports whether the gateways may still list an enabled backend as unusable.
+func backendJustEnabled(l *current.Live) bool {
+	const reportDelay = 4 * time.Second
+	return slices.ContainsFunc(l.Overrides, func(h intent.Held) bool {
+		return h.Property == intent.BackendStatus && h.Text != current.Disabled && h.Age+time.Since(l.Folded) < reportDelay
+	})
 }
 
 // strandedPools lists the pools whose last working member would be disabled.

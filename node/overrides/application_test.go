@@ -33,18 +33,19 @@ apis: [{name: default, path: /, backend: nearest}]
 		change []api.Switch
 		want   string // in edition 2
 	}{
-		"both work":          {works, works, disableLocation("westus2"), accepted},
-		"the broken one":     {works, down, disableLocation("westeurope"), accepted},
-		"both are broken":    {current.RequestsFail, down, disableLocation("westus2"), accepted},
-		"backends are down":  {works, down, disableLocation("westus2"), refused},
-		"requests fail":      {works, current.RequestsFail, disableLocation("westus2"), refused},
-		"one API is down":    {works, current.SomeBackendsDown, disableLocation("westus2"), warned},
-		"only in one region": {works, current.NoBackends, disableLocation("westus2"), warned},
-		"one profile":        {works, down, setProfile("contoso", "westus2", "true"), refused},
-		"endpoint":           {works, down, set("endpoint/contoso/westus2", intent.EndpointStatus, "Disabled"), refused},
-		"drain":              {works, down, set("location/westus2", intent.Shed, "8"), warned},
-		"working backend":    {works, down, set("backend/us", intent.BackendStatus, "Disabled"), refused},
-		"broken backend":     {works, down, set("backend/eu", intent.BackendStatus, "Disabled"), accepted},
+		"both work":                {works, works, disableLocation("westus2"), accepted},
+		"the broken one":           {works, down, disableLocation("westeurope"), accepted},
+		"both are broken":          {current.RequestsFail, down, disableLocation("westus2"), accepted},
+		"backends are down":        {works, down, disableLocation("westus2"), refused},
+		"requests fail":            {works, current.RequestsFail, disableLocation("westus2"), refused},
+		"one API is down":          {works, current.SomeBackendsDown, disableLocation("westus2"), warned},
+		"only in one region":       {works, current.NoBackends, disableLocation("westus2"), warned},
+		"one profile":              {works, down, setProfile("contoso", "westus2", "true"), refused},
+		"endpoint":                 {works, down, set("endpoint/contoso/westus2", intent.EndpointStatus, "Disabled"), refused},
+		"drain":                    {works, down, set("location/westus2", intent.Shed, "8"), warned},
+		"working backend":          {works, down, set("backend/us", intent.BackendStatus, "Disabled"), refused},
+		"backend was just enabled": {works, down, set("backend/us", intent.BackendStatus, "Disabled"), warned},
+		"broken backend":           {works, down, set("backend/eu", intent.BackendStatus, "Disabled"), accepted},
 	} {
 		result := func(edition string, bypass ...string) string {
 			o := openWith(t, nodetest.New(t), document+edition, nil)
@@ -55,6 +56,13 @@ apis: [{name: default, path: /, backend: nearest}]
 				DownBackends: map[string]bool{"eu": tt.eu == down},
 			})
 			o.current.Flush()
+			if name == "backend was just enabled" {
+				for _, text := range []string{"Disabled", "Enabled"} {
+					if _, err := o.Switch(t.Context(), set("backend/eu", intent.BackendStatus, text), terms()); err != nil {
+						t.Fatal(err)
+					}
+				}
+			}
 			switch c, err := o.Switch(t.Context(), tt.change, terms(bypass...)); {
 			case err != nil:
 				t.Log(err)

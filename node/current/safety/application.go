@@ -39,6 +39,8 @@ func Strandings(before, after *current.Live) (out []Stranding) {
 				order = append(order, r)
 			}
 			services[r] = append(services[r], string(name))
+		} else if at := failingDestination(before.AssessProfile(id), after.AssessProfile(next)); at != "" {
+			out = append(out, Stranding{Text: fmt.Sprintf("clients of %s may go to %s, but %s", name, at, current.RequestsFail)})
 		}
 	}
 	for _, r := range order {
@@ -49,6 +51,30 @@ func Strandings(before, after *current.Live) (out []Stranding) {
 		})
 	}
 	return out
+}
+
+// failingDestination returns a location that may get the clients of a working one, and would fail their
+// requests instead of relaying them.
+func failingDestination(before, after map[routing.LocationName]current.Assessment) (at routing.LocationName) {
+	leaves := false
+	for name, a := range after {
+		leaves = leaves || before[name].Serves() && !a.Serves()
+		if a.TakesClients() && a.Application == current.RequestsFail {
+			at = max(at, name)
+		}
+	}
+	if !leaves {
+		return ""
+	}
+	return at
+}
+
+func sameBackends(a, b *configs.Service) bool {
+	same := len(a.Backends) == len(b.Backends)
+	for i := 0; same && i < len(a.Backends); i++ {
+		same = *a.Backends[i].URL == *b.Backends[i].URL
+	}
+	return same
 }
 
 // best returns the location in service whose application is in the best state. If none can serve

@@ -34,7 +34,7 @@ func Check(before *current.Live, g *current.Generation, overrides []intent.Held,
 	checkMinEnabled(before, g, next.Outcome, add)
 	next.Snapshot = after
 	for _, s := range Strandings(before, next) {
-		if s.Refused {
+		if s.Refused && sameBackends(before.Service, g.Service) { // otherwise the plan may be the repair
 			add(catalogue.CheckMinEnabled, "%s", s.Text)
 		}
 	}

@@ -42,8 +42,8 @@ type Report struct {
 	Unusable     []string `json:"unusable,omitempty"`     // backends that the gateway cannot use, in lower case
 	MoreUnusable []byte   `json:"moreUnusable,omitempty"` // see SetUnusable
 
-	Results     Results `json:"results,omitempty"`
-	MoreResults bool    `json:"moreResults,omitempty"` // some services did not fit
+	Results    Results `json:"results,omitempty"`
+	AllResults bool    `json:"allResults,omitempty"` // false if some did not fit, and in releases before 0.6.0
 
 	Outliers []Outlier `json:"outliers,omitempty"`
 
