@@ -68,7 +68,7 @@ go_test   = --raw-command -- $(GO) test -json
 compile = list -export -deps -test -f '{{/* no output */}}'
 
 .PHONY: help build install package terraform-provider demo test check compile-provider compile-race lint fmt unit race
-.PHONY: fuzz simulate worlds workloads e2e e2e-jobs e2e-rest disaster e2e-worlds e2e-kubernetes bench
+.PHONY: fuzz simulate worlds workloads exercises e2e e2e-jobs e2e-rest disaster e2e-worlds e2e-kubernetes bench
 .PHONY: generate notices tools clean
 .PHONY: need-go need-binary need-package need-lint need-race need-e2e need-e2e-kubernetes need-bench need-npm
 
@@ -152,15 +152,19 @@ simulation = $(gotestsum) --format testname $(go_test) -count=1 -vet=off -timeou
 # Usage: $(call seeds,COUNT). Selects the seeds from 1 to COUNT, or the fifth of them that SAMPLE names.
 seeds = $(if $(SAMPLE),-seed $$((1 + $(SAMPLE) % 5 * $1 / 5)) -seeds $$(($1 / 5)),-seeds $1)
 
-simulate: need-go $(TOOLS)/gotestsum ## run both cluster simulations and the generated worlds with 200 seeds, and 20 worlds with traffic
+simulate: need-go $(TOOLS)/gotestsum ## run both cluster simulations and the generated worlds with 200 seeds, 20 worlds with traffic and 30 exercises
 	$(simulation) -p=1 ./cluster ./node -run '^(TestSimulation|TestWorlds)$$' $(call seeds,200)
 	$(simulation) ./node -run '^TestWorkloads$$' $(call seeds,20)
+	$(simulation) ./node -run '^TestExercises$$' $(call seeds,30)
 
 worlds: need-go $(TOOLS)/gotestsum ## run 5,000 generated worlds on fake time
 	$(simulation) ./node -run '^TestWorlds$$' $(call seeds,5000)
 
 workloads: need-go $(TOOLS)/gotestsum ## run 500 generated worlds with traffic on fake time
 	$(simulation) ./node -run '^TestWorkloads$$' $(call seeds,500)
+
+exercises: need-go $(TOOLS)/gotestsum ## run 500 generated worlds with a drill or a disabled location on fake time
+	$(simulation) ./node -run '^TestExercises$$' $(call seeds,500)
 
 fuzz: need-go ## run each fuzz target for FUZZTIME (12s)
 	GO=$(GO) .ci/fuzz $(FUZZTIME) $(FUZZTARGETS)

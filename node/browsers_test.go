@@ -20,7 +20,7 @@ func inTwoRegions(t *testing.T, w world.World, edit func(region int, text string
 	dir := memoryDir(t)
 	clocktest.Bubble(t, func(t *testing.T) {
 		w.Gateways, w.Regions, w.Network, w.Method = true, 2, world.Flat, world.Performance
-		c := newWorldCluster(t, w, dir)
+		c := newWorldCluster(t, w, dir, worldService{})
 		defer c.stop()
 		c.editNodeFile = edit
 		c.setFaults()
@@ -73,18 +73,18 @@ func TestHTTPSRecordNamesTheNegotiatedProtocol(t *testing.T) {
 
 func TestStoppingGatewayWaitsForLateClients(t *testing.T) {
 	longtest.MarkUnlessRace(t)
-	const key, usual = "lateRequestTimeout: 1m, ", worldGatewayTTL + 5*time.Second
+	const usual = worldGatewayTTL + 5*time.Second
 	for name, tt := range map[string]struct {
 		key             string
 		clients, atMost time.Duration // how long clients arrive, and how long the gateway relays
 	}{
-		"without the key":  {"", time.Hour, usual},
-		"no late clients":  {key, 0, 30 * time.Second},
-		"late clients":     {key, 41 * time.Second, 70 * time.Second},
-		"they never leave": {key, time.Hour, usual + time.Minute},
+		"turned off":       {"  lateRequestTimeout: 0s\n", time.Hour, usual},
+		"no late clients":  {"", 0, 30 * time.Second},
+		"late clients":     {"", 41 * time.Second, 70 * time.Second},
+		"they never leave": {"", time.Hour, usual + time.Minute},
 	} {
 		t.Run(name, func(t *testing.T) {
-			edit := func(_ int, text string) string { return strings.Replace(text, "gateway: {", "gateway: {"+tt.key, 1) }
+			edit := func(_ int, text string) string { return strings.Replace(text, "gateway:\n", "gateway:\n"+tt.key, 1) }
 			inTwoRegions(t, world.World{}, edit, func(c *worldCluster) {
 				start, a := time.Now(), &activeWorld{worldCluster: c}
 				c.tasks.Go(func() {

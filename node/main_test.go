@@ -1,6 +1,7 @@
 package node
 
 import (
+	"os"
 	"testing"
 
 	"go.uber.org/goleak"
@@ -11,5 +12,8 @@ import (
 
 func TestMain(m *testing.M) {
 	envtest.Clear()
-	goleak.VerifyTestMain(leaktest.Settled(m))
+	goleak.VerifyTestMain(leaktest.Settled(m), goleak.Cleanup(func(code int) {
+		os.RemoveAll(worldBuildDir)
+		os.Exit(code)
+	}))
 }

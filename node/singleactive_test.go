@@ -9,7 +9,6 @@ import (
 	"net/http"
 	"net/netip"
 	"os"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"sync"
@@ -56,8 +55,8 @@ func inActiveWorld(t *testing.T, w world.World, monitorConfig string, test func(
 	t.Run(fmt.Sprintf("%d-%s", w.Regions, w.Network), func(t *testing.T) {
 		dir := memoryDir(t)
 		clocktest.Bubble(t, func(t *testing.T) {
-			w.Method = world.Priority
-			a := &activeWorld{worldCluster: newWorldCluster(t, w, dir)}
+			w.Method, w.SingleActive = world.Priority, true
+			a := &activeWorld{worldCluster: newWorldCluster(t, w, dir, worldService{witness: w.Regions > witnessRegion})}
 			defer a.stop()
 			a.configure(monitorConfig)
 			a.startApp(preferredRegion)
@@ -79,15 +78,8 @@ func inActiveWorld(t *testing.T, w world.World, monitorConfig string, test func(
 }
 
 func (a *activeWorld) configure(monitorConfig string) {
-	document := worldDocument(a.world, a.net.sites[:witnessRegion], worldService{steering: "apply", members: 1})
-	document = strings.Replace(document, "    monitorConfig:\n",
-		"    singleActive: true\n    monitorConfig:\n      "+monitorConfig+"\n", 1)
-	a.check(os.WriteFile(filepath.Join(a.dir, "service.yaml"), []byte(document), 0o600))
-	a.editNodeFile = func(region int, text string) string {
-		if region != witnessRegion {
-			return text
-		}
-		return regexp.MustCompile(`dns, |, gateway|(?m)^(dns|gateway): .*`).ReplaceAllString(text, "")
+	if monitorConfig != "" {
+		a.setProfileKey("monitorConfig: {" + monitorConfig + "}")
 	}
 	a.partition()
 	a.net.SetFirewall(func(from, to netip.AddrPort) bool {

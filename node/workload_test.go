@@ -30,6 +30,7 @@ func TestWorkloads(t *testing.T) {
 	if *simSeed > 0 || *simSeeds > 0 {
 		seeds = worldSeeds()
 	}
+	buildMeridian(t)
 	seedtest.Run(t, seeds, func(t *testing.T, seed uint64) { testWorkload(t, workload.New(seed)) })
 }
 

@@ -7,8 +7,6 @@ import (
 	"io"
 	"net/http"
 	"net/netip"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -35,7 +33,7 @@ const (
 // newWorkloadCluster returns a cluster with gateways in regions that are 80 ms apart. It starts nothing.
 func newWorkloadCluster(t *testing.T, w workload.World, steering, dir string) *worldCluster {
 	setup := world.World{Seed: w.Seed, Gateways: true, Method: w.Method, Regions: len(w.Regions), Network: world.Flat}
-	c := newWorldCluster(t, setup, dir)
+	c := newWorldCluster(t, setup, dir, worldService{members: w.Members})
 	c.atlas = workloadAtlas{}
 	var nodes []string
 	for _, s := range c.net.sites {
@@ -44,13 +42,15 @@ func newWorkloadCluster(t *testing.T, w workload.World, steering, dir string) *w
 	c.net.Change(nodes, nodes, func(l *simnet.Link) {
 		*l = simnet.Link{Delay: 38 * time.Millisecond, Jitter: 4 * time.Millisecond}
 	})
-	service := worldService{steering: steering, members: w.Members}
-	for _, r := range w.Regions {
+	if steering != "apply" {
+		c.setProfileKey("steering: " + steering)
+	}
+	for i, r := range w.Regions {
 		if w.Declared && r.Capacity > 0 {
-			service.capacities = append(service.capacities, r.Capacity)
+			location := "  - name: " + simLocations()[i] + "\n"
+			c.editDocument(location, fmt.Sprintf("%s    unitCapacity: {requestsPerSecond: %v}\n", location, r.Capacity))
 		}
 	}
-	c.check(os.WriteFile(filepath.Join(dir, "service.yaml"), []byte(worldDocument(setup, c.net.sites, service)), 0o600))
 	return c
 }
 

@@ -16,9 +16,8 @@ const (
 	worldTTL        = 30 * time.Second
 	worldGatewayTTL = 10 * time.Second
 
-	// worldDetection allows for one probe interval, one timeout, three fast probes and the exchange of votes.
-	worldDetection = 20 * time.Second
-
+	worldFlap     = 20 * time.Second // each outage of a flapping region
+	worldFault    = time.Minute      // from the start of the faults until the statuses are read
 	worldSettling = 20 * time.Second // from the start of the nodes to the first observations
 	worldRecovery = 90 * time.Second // from the repair until new clients and the status are normal
 	worldHoldDown = time.Minute      // the longest hold-down, after a third outage
@@ -26,6 +25,7 @@ const (
 
 // TestWorlds runs whole nodes in generated worlds on fake time, and judges them by the four laws of package world.
 func TestWorlds(t *testing.T) {
+	buildMeridian(t)
 	seedtest.Run(t, worldSeeds(), func(t *testing.T, seed uint64) {
 		dir := memoryDir(t)
 		seedtest.SetGlobal(t, seed)
@@ -64,11 +64,29 @@ func rareWorlds() []uint64 {
 	}
 }
 
+// worldFailover returns the detection time plus the TTL, for the files of init.
+func worldFailover(w world.World) time.Duration {
+	const interval, confirmation = 10 * time.Second, 2 * time.Second // fast probes and the exchange of votes
+	timeout, ttl := 5*time.Second, worldTTL
+	if w.Gateways {
+		timeout, ttl = 3*time.Second, worldGatewayTTL
+	}
+	detection := interval + timeout + confirmation
+	partlyOffline := func(f world.Fault) bool { return w.Has(f.Region, world.IPv4Lost, world.IPv6Lost, world.PublicLost) }
+	switch {
+	case w.Gateways && len(w.Faults) == 1 && w.Has(w.Faults[0].Region, world.Dark, world.NodeKilled):
+		detection = 6 * time.Second // as in the README; the node's silence starts the probes
+	case slices.ContainsFunc(w.Faults, partlyOffline):
+		detection += 3 * time.Second // the node has to find out that its own network is at fault
+	}
+	return detection + ttl
+}
+
 func testWorld(t *testing.T, w world.World, dir string) {
-	cluster := newWorldCluster(t, w, dir)
+	cluster := newWorldCluster(t, w, dir, worldService{})
 	defer cluster.stop()
 	run := worldRun{cluster: cluster, clients: newWorldClients(cluster), record: world.Record{
-		Locations: simLocations()[:w.Regions], Failover: worldDetection + worldTTL,
+		Locations: simLocations()[:w.Regions], Failover: worldFailover(w),
 		ProbeInterval: 10 * time.Second,
 	}}
 	run.settle()
@@ -112,7 +130,7 @@ func (r *worldRun) flap() {
 	}
 	for _, pause := range []time.Duration{20 * time.Second, 4 * time.Second} {
 		r.cluster.setFaults(outages...)
-		r.clients.pass(worldDetection)
+		r.clients.pass(worldFlap)
 		r.cluster.setFaults()
 		r.clients.pass(pause)
 	}
@@ -123,7 +141,8 @@ func (r *worldRun) injectFaults() {
 	r.faultsBegan = start
 	r.cluster.setFaults(r.cluster.world.Faults...)
 	stop := r.clients.timeMove(start)
-	for _, at := range []time.Duration{time.Second, 12 * time.Second, 30 * time.Second, r.record.Failover} {
+	// One of the rounds of requests is exactly at the limit.
+	for at := r.record.Failover % worldLookupInterval; at <= worldFault; at += worldLookupInterval {
 		r.clients.pass(at - time.Since(start))
 		if at == r.record.Failover {
 			r.clients.resolveThoroughly()

@@ -104,7 +104,7 @@ func (cs *worldClients) ask(c world.Client, server int, over world.Family) {
 func (cs *worldClients) request(phaseStart time.Time) {
 	at := time.Since(phaseStart)
 	for _, c := range cs.cluster.world.Clients() {
-		maps.DeleteFunc(cs.cached[c], func(_ netip.Addr, expiry time.Time) bool { return !expiry.After(time.Now()) })
+		maps.DeleteFunc(cs.cached[c], func(_ netip.Addr, expiry time.Time) bool { return expiry.Before(time.Now()) })
 		addresses := slices.SortedFunc(maps.Keys(cs.cached[c]), netip.Addr.Compare)
 		if len(addresses) == 0 {
 			addresses = []netip.Addr{{}}
@@ -113,7 +113,7 @@ func (cs *worldClients) request(phaseStart time.Time) {
 			cs.requests.Go(func() {
 				s := world.Sample{At: at, Client: c, Location: world.Nowhere}
 				if address.IsValid() {
-					s.Location, s.OK = cs.cluster.net.regions[address], cs.get(c, address)
+					s.Location, s.OK = cs.cluster.net.regions[address], cs.cluster.get(c, address, "Host: "+worldName)
 				}
 				cs.mu.Lock()
 				defer cs.mu.Unlock()
@@ -124,21 +124,21 @@ func (cs *worldClients) request(phaseStart time.Time) {
 }
 
 // get sends a request on a new connection, and reports whether it succeeded.
-func (cs *worldClients) get(c world.Client, address netip.Addr) bool {
-	network, port := cs.cluster.net, uint16(worldAppPort)
-	if cs.cluster.world.Gateways {
+func (c *worldCluster) get(client world.Client, address netip.Addr, headers string) bool {
+	from, port := c.net.host(c.net.sites[client.Region].client[client.Family]), uint16(worldAppPort)
+	if c.world.Gateways {
 		port = worldGatewayPort
 	}
 	deadline := time.Now().Add(worldRequestTimeout)
 	ctx, cancel := context.WithDeadline(context.Background(), deadline)
 	defer cancel()
-	conn, err := network.host(network.sites[c.Region].client[c.Family]).Dial(ctx, netip.AddrPortFrom(address, port).String())
+	conn, err := from.Dial(ctx, netip.AddrPortFrom(address, port).String())
 	if err != nil {
 		return false
 	}
 	defer conn.Close()
 	_ = conn.SetDeadline(deadline)
-	_, _ = io.WriteString(conn, "GET /x HTTP/1.1\r\nHost: "+worldName+"\r\n\r\n")
+	_, _ = io.WriteString(conn, "GET /x HTTP/1.1\r\n"+headers+"\r\n\r\n")
 	response := make([]byte, 512)
 	n, _ := conn.Read(response)
 	return bytes.HasPrefix(response[:n], []byte("HTTP/1.1 200 "))

@@ -17,7 +17,6 @@ import (
 	"time"
 
 	"meridian/admin/api"
-	"meridian/configs"
 	"meridian/internal/catalogue"
 	"meridian/internal/drill"
 	"meridian/internal/testing/certtest"
@@ -34,25 +33,22 @@ type worldCluster struct {
 	dir   string
 	net   *worldNetwork
 	atlas current.Atlas
-	nodes []*worldProcess // by region; nil while the node is down
-	apps  []net.Listener  // likewise
-	kills []int           // by region; names the data directory
+	nodes []*worldProcess // by machine; nil while the node is down
+	apps  []net.Listener  // by region; nil while the application is down
+	kills []int           // by machine; names the data directory
 	tasks sync.WaitGroup
 	log   syncedBuffer
 
 	editNodeFile func(region int, text string) string // may be nil
 }
 
-func newWorldCluster(t *testing.T, w world.World, dir string) *worldCluster {
-	c := &worldCluster{
-		t: t, world: w, dir: dir, net: newWorldNetwork(w),
-		nodes: make([]*worldProcess, w.Regions), apps: make([]net.Listener, w.Regions), kills: make([]int, w.Regions),
-	}
+func newWorldCluster(t *testing.T, w world.World, dir string, service worldService) *worldCluster {
+	c := &worldCluster{t: t, world: w, dir: dir, net: newWorldNetwork(w), apps: make([]net.Listener, w.Regions)}
+	c.nodes, c.kills = make([]*worldProcess, len(c.net.machines)), make([]int, len(c.net.machines))
 	c.atlas = worldAtlas{sites: c.net.sites}
 	files := map[string]string{
-		"service.yaml": worldDocument(w, c.net.sites, worldService{steering: "apply", members: 1}),
-		"gossip.key":   strings.Repeat("5a", 32) + "\n",
-		"secrets.key":  strings.Repeat("6b", 32) + "\n",
+		"gossip.key":  strings.Repeat("5a", 32) + "\n",
+		"secrets.key": strings.Repeat("6b", 32) + "\n",
 	}
 	if w.NoCertificates {
 		// The only certificate is for another name, or comes from an authority that the probes do not trust.
@@ -63,6 +59,7 @@ func newWorldCluster(t *testing.T, w world.World, dir string) *worldCluster {
 	for name, text := range files {
 		c.check(os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
 	}
+	c.runInit(service)
 	return c
 }
 
@@ -93,66 +90,58 @@ func (c *worldCluster) logf(format string, args ...any) {
 	fmt.Fprintf(&c.log, "%s %s\n", time.Now().Format("15:04:05.000"), fmt.Sprintf(format, args...))
 }
 
-func (c *worldCluster) dataDir(region int) string {
-	return filepath.Join(c.dir, fmt.Sprintf("data-%d-%d", region, c.kills[region]))
+func (c *worldCluster) dataDir(machine int) string {
+	return filepath.Join(c.dir, fmt.Sprintf("data-%d-%d", machine, c.kills[machine]))
 }
 
-// start starts a region's node in the background.
-func (c *worldCluster) start(region int) {
-	text := worldNodeFile(c.world, c.net.sites, region, c.dataDir(region))
-	if c.editNodeFile != nil {
-		text = c.editNodeFile(region, text)
-	}
-	noVariables := func(string) (string, bool) { return "", false }
-	config, err := configs.ParseNode(filepath.Join(c.dir, "node.yaml"), []byte(text), noVariables)
-	c.check(err)
-	site := c.net.sites[region]
+// start starts a machine's node in the background. The first machine of a region has that region's number.
+func (c *worldCluster) start(machine int) {
+	site := c.net.machines[machine]
 	p := &worldProcess{net: c.net, site: site, gossip: gossipAddress(c.world, site)}
 	o := Options{
-		Config: config, Version: "test",
+		Config: c.nodeConfig(machine), Version: "test",
 		atlas: func(geo.Options) (current.Atlas, error) { return c.atlas, nil },
 		system: &system{
 			Network: p, ProbeDialer: p, BackendDialer: p, ListenGateway: p.Listen, NoDNSSockets: true,
-			WatchFiles: pollFiles, Root: c.dir, Random: seedtest.Sources(c.world.Seed, fmt.Sprint(region)),
+			WatchFiles: pollFiles, Root: c.dir, Random: seedtest.Sources(c.world.Seed, fmt.Sprint(machine)),
 		},
 	}
 	if *simLogs {
-		o.Logger = slog.New(slog.NewTextHandler(&c.log, nil)).With("region", region)
+		o.Logger = slog.New(slog.NewTextHandler(&c.log, nil)).With("node", site.name)
 	}
-	p.node, err = New(o)
-	c.check(err)
-	c.nodes[region] = p
+	p.node = must[*Node](c.t)(New(o))
+	c.nodes[machine] = p
 	p.started = make(chan struct{})
 	c.tasks.Go(func() {
 		defer close(p.started)
 		if err := p.node.Start(); err != nil {
-			c.t.Errorf("%v: starting node %d: %v", c.world, region, err)
+			c.t.Errorf("%v: starting node %d: %v", c.world, machine, err)
 		}
 	})
 }
 
 // kill closes a node's sockets and moves its data directory, so that nothing it does afterwards has any effect.
-func (c *worldCluster) kill(region int) {
-	p := c.nodes[region]
+func (c *worldCluster) kill(machine int) {
+	p := c.nodes[machine]
 	if p == nil {
 		return
 	}
 	<-p.started
 	p.killed.Store(true)
 	c.net.kill(p.site.nodeAddresses())
-	c.nodes[region] = nil
-	old := c.dataDir(region)
-	c.kills[region]++
-	c.check(os.Rename(old, c.dataDir(region)))
-	c.check(os.Remove(filepath.Join(c.dataDir(region), "lock")))
+	c.nodes[machine] = nil
+	old := c.dataDir(machine)
+	c.kills[machine]++
+	c.check(os.Rename(old, c.dataDir(machine)))
+	c.check(os.Remove(filepath.Join(c.dataDir(machine), "lock")))
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
 	c.tasks.Go(func() { _ = p.node.Shutdown(ctx) }) // only ends its goroutines
 }
 
-// serving returns a region's node, or nil if it is down or still starting.
-func (c *worldCluster) serving(region int) *Node {
-	if p := c.nodes[region]; p != nil {
+// serving returns a machine's node, or nil if it is down or still starting.
+func (c *worldCluster) serving(machine int) *Node {
+	if p := c.nodes[machine]; p != nil {
 		select {
 		case <-p.started:
 			return p.node
@@ -196,8 +185,10 @@ func respondOK(conn net.Conn) {
 
 // stop ends all nodes and applications, and waits for their goroutines.
 func (c *worldCluster) stop() {
-	for region := range c.world.Regions {
-		c.kill(region)
+	for machine := range c.nodes {
+		c.kill(machine)
+	}
+	for region := range c.apps {
 		c.setApp(region, false)
 	}
 	c.tasks.Wait()
@@ -207,14 +198,14 @@ func (c *worldCluster) stop() {
 
 // statuses returns the status of each running node.
 func (c *worldCluster) statuses() (all []world.Status) {
-	for region := range c.world.Regions {
-		n := c.serving(region)
+	for machine, site := range c.net.machines {
+		n := c.serving(machine)
 		if n == nil {
 			continue
 		}
 		status, err := n.views.Status(c.t.Context())
 		c.check(err)
-		s := world.Status{Region: region}
+		s := world.Status{Region: site.region}
 		c.check(json.Unmarshal(must[[]byte](c.t)(json.Marshal(status)), &s))
 		all = append(all, s)
 	}

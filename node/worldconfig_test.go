@@ -1,138 +1,206 @@
 package node
 
 import (
+	"flag"
 	"fmt"
 	"net/netip"
+	"os"
+	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
+	"testing"
 
+	"meridian/configs"
 	"meridian/internal/testing/geotest"
+	"meridian/internal/testing/sourcetest"
 	"meridian/internal/testing/world"
 	"meridian/routing"
 	"meridian/routing/geo"
 	"meridian/routing/geo/rtt"
 )
 
-// This file writes the configuration of a generated world, with the settings of `meridian init`.
+// This file configures a generated world by running `meridian init`.
 
-const worldName = "www.gtm.test"
+const (
+	worldZone = "gtm.test"
+	worldName = "www." + worldZone
+)
+
+var (
+	worldBinary = flag.String("binary", "", "existing build whose init configures the generated worlds")
+
+	worldBuild    sync.Mutex // guards worldBinary and worldBuildDir
+	worldBuildDir string     // TestMain removes it
+)
+
+// buildMeridian builds the program once, and returns its path. The child processes of a later seedtest.Run
+// inherit the path as a flag.
+func buildMeridian(t *testing.T) string {
+	worldBuild.Lock()
+	defer worldBuild.Unlock()
+	if *worldBinary != "" {
+		return *worldBinary
+	}
+	sourcetest.DependOn(t, "meridian/cmd/meridian")
+	if worldBuildDir == "" {
+		worldBuildDir = must[string](t)(os.MkdirTemp("", "meridian-worlds-"))
+	}
+	path := filepath.Join(worldBuildDir, "meridian")
+	build := exec.Command("go", "build", "-buildvcs=false", "-ldflags=-s -w", "-o", path, "meridian/cmd/meridian")
+	build.Env = append(os.Environ(), "CGO_ENABLED=0") // shares the cache of make build
+	if out, err := build.CombinedOutput(); err != nil {
+		t.Fatalf("building the program: %v\n%s", err, out)
+	}
+	if err := flag.Set("binary", path); err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
 
 // worldCountry returns the country of a region's clients. The locations are those of simLocations.
 func worldCountry(region int) routing.GeoCode {
 	return []routing.GeoCode{"US", "DE", "JP", "BR", "AU"}[region]
 }
 
-// worldService holds the settings of the service that a world.World does not choose.
+// worldService holds the choices for init that a world.World does not make.
 type worldService struct {
-	steering   string
-	members    int       // backends in each region, on consecutive ports
-	capacities []float64 // requests a second for each region, or nil
+	members int  // backends in each region, on consecutive ports; 0 means 1
+	witness bool // the last region has only a witness
 }
 
-// worldDocument returns the service document.
-func worldDocument(w world.World, sites []worldSite, service worldService) string {
-	var servers, locations, backends, members, endpoints strings.Builder
-	for i, s := range sites {
-		name := simLocations()[i]
-		fmt.Fprintf(&servers, "  - {name: ns%d.gtm.test, addresses: %s}\n", i+1, nodeAddressList(w, s))
-		switch {
-		case service.capacities != nil:
-			fmt.Fprintf(&locations, "  - {name: %s, sku: {capacity: 1}, unitCapacity: {requestsPerSecond: %v}}\n",
-				name, service.capacities[i])
-		case w.Gateways:
-			fmt.Fprintf(&locations, "  - {name: %s, sku: {capacity: 1}}\n", name)
-		default:
-			fmt.Fprintf(&locations, "  - {name: %s, gateways: [{name: %[1]s-www1, addresses: %s, port: %d}]}\n",
-				name, addressList(s.target, w.Families()), worldAppPort)
-		}
-		for m := range service.members {
-			fmt.Fprintf(&backends, "  - {name: %s-backend%d, url: 'http://%s:%d', region: %[1]s, probe: {path: /status}}\n",
-				name, m+1, s.backend, worldAppPort+m)
-			fmt.Fprintf(&members, "{id: %s-backend%d}, ", name, m+1)
-		}
-		fmt.Fprintf(&endpoints, "      - {name: %s, location: %[1]s, geoMapping: [%s]}\n", name, worldCountry(i))
+// meridian runs a command that edits files.
+func (c *worldCluster) meridian(args ...string) {
+	if out, err := exec.Command(buildMeridian(c.t), args...).CombinedOutput(); err != nil {
+		c.t.Fatalf("%v: meridian %v: %v\n%s", c.world, args, err, out)
 	}
-	ttl, timeout, fastInterval := worldTTL, 5, "500ms"
+}
+
+// runInit writes the service document and the node files. It keeps the existing keys.
+func (c *worldCluster) runInit(service worldService) {
+	w := c.world
+	args := []string{
+		"init", c.dir, "--force", "--zone", worldZone, "--path", "/status",
+		"--routing-method", initMethod(w), "--reference", c.net.sites[0].reference(),
+	}
+	if w.Method == world.Priority && !w.SingleActive {
+		args = append(args, "--tied-to-region", "no")
+	}
+	if w.Network == world.Peering {
+		args = append(args, "--private-peering")
+	}
 	if w.Gateways {
-		ttl, timeout, fastInterval = worldGatewayTTL, 3, "250ms"
+		args = append(args, "--tls", "none")
+	} else {
+		args = append(args, "--port", fmt.Sprint(worldAppPort))
 	}
-	document := fmt.Sprintf(`name: www
-zone: gtm.test
-nameServers:
-%sprimaryNode: %s-1
-locations:
-%ssafety: {maxTeamTTL: 120}
-geo: {learn: apply}
-profiles:
-  - name: www
-    trafficRoutingMethod: %s
-    ttl: %d
-    clientCacheTime: 30s
-    steering: %s
-    monitorConfig:
-      intervalInSeconds: 10
-      timeoutInSeconds: %d
-      fastInterval: %s
-`, &servers, simLocations()[0], &locations, w.Method, int(ttl.Seconds()), service.steering, timeout, fastInterval)
-	if !w.Gateways {
-		document += "      path: /status\n"
+	for i, s := range c.net.machines {
+		if service.witness && s.region == w.Regions-1 {
+			c.net.machines[i].name = s.location() + "-witness"
+			args = append(args, "--witness", s.nodeFlag(w))
+		} else {
+			args = slices.Concat(args, []string{"--node", s.nodeFlag(w)}, s.serverFlags(w, max(service.members, 1)))
+		}
 	}
+	c.meridian(args...)
 	if w.Method == world.Geographic {
-		document += "    endpoints:\n" + endpoints.String()
+		profile := "trafficRoutingMethod: Geographic\n    endpoints:\n"
+		for _, s := range c.net.sites {
+			profile += fmt.Sprintf("      - {name: %s, location: %[1]s, geoMapping: [%s]}\n",
+				s.location(), worldCountry(s.region))
+		}
+		c.editDocument("trafficRoutingMethod: Performance\n", profile)
 	}
-	if w.Gateways {
-		document += fmt.Sprintf(`backends:
-%s  - {name: nearest, type: Pool, pool: {prefer: region, services: [%s]}}
-apis:
-  - {name: default, path: /, backend: nearest}
-`, &backends, &members)
-	}
-	return document
 }
 
-// worldNodeFile returns the node file of a region. It has no admin role, because the test calls the views.
-func worldNodeFile(w world.World, sites []worldSite, region int, dataDir string) string {
-	s := sites[region]
-	var join []string
-	for _, other := range slices.Delete(slices.Clone(sites), region, region+1) {
-		join = append(join, fmt.Sprintf("%q", netip.AddrPortFrom(gossipAddress(w, other), worldGossipPort)))
+// initMethod returns the value of --routing-method, which does not offer Geographic.
+func initMethod(w world.World) string {
+	if w.Method == world.Geographic {
+		return string(world.Performance)
 	}
-	roles, advertise, more := "dns, probe", "", ""
-	if w.Gateways {
-		roles, more = roles+", gateway", worldGatewaySection(w, s)
-	} else if w.Network == world.Peering {
-		advertise = ", advertise: " + nodeAddressList(w, s)
-	}
-	if region == 0 {
-		more += "service: service.yaml\n"
-	}
-	return fmt.Sprintf(`node: {name: %s-1, location: %[1]s, roles: [%s], dataDir: %q, secretsKeyFile: secrets.key}
-resolver: {servers: ["127.0.0.1:9"]}
-probe: {references: [%q]}
-dns: {listen: [%q]%s}
-cluster: {bind: %q, advertise: %q, join: [%s], keyFile: gossip.key}
-%s`, simLocations()[region], roles, dataDir,
-		netip.AddrPortFrom(s.resolver, worldDNSPort), netip.AddrPortFrom(s.private, worldDNSPort), advertise,
-		netip.AddrPortFrom(s.private, worldGossipPort), netip.AddrPortFrom(gossipAddress(w, s), worldGossipPort),
-		strings.Join(join, ", "), more)
+	return string(w.Method)
 }
 
-// worldGatewaySection returns the gateway section of a node file. In a world without certificates, it has TLS
-// listeners whose certificate fails the probes, and clients use the plain listeners.
-func worldGatewaySection(w world.World, s worldSite) string {
+func (s worldSite) location() string  { return simLocations()[s.region] }
+func (s worldSite) reference() string { return netip.AddrPortFrom(s.resolver, worldDNSPort).String() }
+
+func (s worldSite) nodeFlag(w world.World) string {
+	value := fmt.Sprintf("%s=%s/%s", s.location(), s.public[w.NodeFamily()], s.private)
+	if w.Network == world.DualStack {
+		value += "+" + s.public[world.IPv6].String()
+	}
+	return value
+}
+
+func (s worldSite) backendFlag(port int) string {
+	return fmt.Sprintf("--backend=%s=http://%s", s.location(), netip.AddrPortFrom(s.backend, uint16(port)))
+}
+
+func (s worldSite) serverFlags(w world.World, members int) (flags []string) {
+	if w.Gateways {
+		for m := range members {
+			flags = append(flags, s.backendFlag(worldAppPort+m))
+		}
+		return flags
+	}
+	var addresses []string
+	for _, f := range w.Families() {
+		addresses = append(addresses, s.target[f].String())
+	}
+	return []string{"--target", s.location() + "=" + strings.Join(addresses, "+")}
+}
+
+// replace replaces the first occurrence of old in a text that init wrote, and fails the test if there is none.
+func (c *worldCluster) replace(text, old, replacement string) string {
+	if !strings.Contains(text, old) {
+		c.t.Fatalf("%v: init did not write %q:\n%s", c.world, old, text)
+	}
+	return strings.Replace(text, old, replacement, 1)
+}
+
+func (c *worldCluster) editDocument(old, replacement string) {
+	path := filepath.Join(c.dir, "service.yaml")
+	text := c.replace(string(must[[]byte](c.t)(os.ReadFile(path))), old, replacement)
+	c.check(os.WriteFile(path, []byte(text), 0o600))
+}
+
+// setProfileKey adds a line such as "steering: observe" to the first profile.
+func (c *worldCluster) setProfileKey(line string) {
+	c.editDocument("    trafficRoutingMethod:", "    "+line+"\n    trafficRoutingMethod:")
+}
+
+// nodeConfig reads a node file, and changes the settings that would need the real machine. The node has no
+// admin role, because the test calls the views.
+func (c *worldCluster) nodeConfig(machine int) *configs.Node {
+	s := c.net.machines[machine]
+	path := filepath.Join(c.dir, s.name+".yaml")
+	text := string(must[[]byte](c.t)(os.ReadFile(path))) + "resolver: {servers: ['127.0.0.1:9']}\n"
+	text = c.replace(text, "\nnode:\n", fmt.Sprintf("\nnode:\n  dataDir: %q\n", c.dataDir(machine)))
+	text = c.replace(text, c.net.sites[0].reference(), s.reference()) // init gives all nodes the same one
+	if c.world.NoCertificates {
+		text = c.replace(text, "  listen:\n", "  listen:\n"+badListeners(c.world, s))
+	}
+	if c.editNodeFile != nil {
+		text = c.editNodeFile(machine, text)
+	}
+	config, err := configs.ParseNode(path, []byte(text), func(string) (string, bool) { return "", false })
+	c.check(err)
+	config.Roles.Admin = false
+	return config
+}
+
+// badListeners returns TLS listeners whose certificate fails the probes. Clients use the plain listeners.
+func badListeners(w world.World, s worldSite) (lines string) {
 	bound := []netip.Addr{s.private}
 	if w.Network == world.DualStack {
 		bound = append(bound, s.public[world.IPv6])
 	}
-	var listeners []string
 	for _, a := range bound {
-		listeners = append(listeners, fmt.Sprintf("{address: %q}", netip.AddrPortFrom(a, worldGatewayPort)))
-		if w.NoCertificates {
-			listeners = append(listeners, fmt.Sprintf("{address: %q, tls: true, certificate: bad.crt, key: bad.key}",
-				netip.AddrPortFrom(a, worldTLSPort)))
-		}
+		lines += fmt.Sprintf("    - {address: %q, tls: true, certificate: bad.crt, key: bad.key}\n",
+			netip.AddrPortFrom(a, worldTLSPort))
 	}
-	return fmt.Sprintf("gateway: {listen: [%s], advertise: %s}\n", strings.Join(listeners, ", "), nodeAddressList(w, s))
+	return lines
 }
 
 // gossipAddress returns the address at which other nodes reach the node of a site.
@@ -141,18 +209,6 @@ func gossipAddress(w world.World, s worldSite) netip.Addr {
 		return s.private
 	}
 	return s.public[w.NodeFamily()]
-}
-
-func nodeAddressList(w world.World, s worldSite) string {
-	return addressList(s.public, slices.DeleteFunc(w.Families(), func(f world.Family) bool { return !w.NodesHave(f) }))
-}
-
-func addressList(addresses worldAddresses, families []world.Family) string {
-	var quoted []string
-	for _, f := range families {
-		quoted = append(quoted, fmt.Sprintf("%q", addresses[f]))
-	}
-	return "[" + strings.Join(quoted, ", ") + "]"
 }
 
 // worldAtlas locates the clients of a world. The next nearest location of a client is the next one in the list.

@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/netip"
 	"os"
+	"slices"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -28,8 +29,11 @@ const (
 // worldAddresses holds one address for each family.
 type worldAddresses map[world.Family]netip.Addr
 
-// worldSite holds the addresses of one region.
+// worldSite holds the addresses of one node and of its region.
 type worldSite struct {
+	region int
+	name   string // of the node
+
 	public, target, client worldAddresses
 	private, backend       netip.Addr // behind NAT, private is the address of the node
 	resolver               netip.Addr
@@ -38,6 +42,7 @@ type worldSite struct {
 func newWorldSite(w world.World, region int) worldSite {
 	address := func(format string) netip.Addr { return netip.MustParseAddr(fmt.Sprintf(format, region+1)) }
 	s := worldSite{
+		region: region, name: simLocations()[region] + "-1",
 		public:  worldAddresses{world.IPv4: address("203.0.113.%d0"), world.IPv6: address("2001:db8:%d::10")},
 		target:  worldAddresses{world.IPv4: address("203.0.113.%d5"), world.IPv6: address("2001:db8:%d::5")},
 		client:  worldAddresses{world.IPv4: address("198.18.%d.10"), world.IPv6: address("2001:db8:c%d::10")},
@@ -50,6 +55,13 @@ func newWorldSite(w world.World, region int) worldSite {
 		outside := map[world.Family]string{world.IPv4: "192.0.2.53", world.IPv6: "2001:db8:f::53"}
 		s.resolver = netip.MustParseAddr(outside[w.NodeFamily()])
 	}
+	return s
+}
+
+// secondNode returns the site of the region's second node.
+func (s worldSite) secondNode() worldSite {
+	s.name, s.private = s.location()+"-2", s.private.Next()
+	s.public = worldAddresses{world.IPv4: s.public[world.IPv4].Next(), world.IPv6: s.public[world.IPv6].Next()}
 	return s
 }
 
@@ -66,9 +78,10 @@ func (s worldSite) appAddresses() []netip.Addr {
 // worldNetwork connects the regions and the Internet.
 type worldNetwork struct {
 	*simnet.Network
-	sites   []worldSite
-	regions map[netip.Addr]int          // lacks the addresses on the Internet
-	current atomic.Pointer[world.World] // has the faults that are in effect
+	sites    []worldSite                 // by region
+	machines []worldSite                 // the sites, followed by those of second nodes
+	regions  map[netip.Addr]int          // lacks the addresses on the Internet
+	current  atomic.Pointer[world.World] // has the faults that are in effect
 }
 
 func newWorldNetwork(w world.World) *worldNetwork {
@@ -76,6 +89,7 @@ func newWorldNetwork(w world.World) *worldNetwork {
 	n.setFaults(w.With())
 	n.SetFirewall(n.allows)
 	n.SetAll(simnet.Link{Delay: 30 * time.Millisecond, Jitter: 10 * time.Millisecond})
+	var seconds []worldSite
 	for region := range w.Regions {
 		s := newWorldSite(w, region)
 		n.sites = append(n.sites, s)
@@ -83,6 +97,11 @@ func newWorldNetwork(w world.World) *worldNetwork {
 		inside := append(s.nodeAddresses(), s.appAddresses()...)
 		if w.ResolverInside {
 			inside = append(inside, s.resolver)
+		}
+		if slices.Contains(w.SecondNodes, region) {
+			second := s.secondNode()
+			seconds, inside = append(seconds, second), append(inside, second.nodeAddresses()...)
+			n.forward(second.public, second.private)
 		}
 		var names []string
 		for _, a := range inside {
@@ -92,6 +111,7 @@ func newWorldNetwork(w world.World) *worldNetwork {
 		n.forward(s.public, s.private)
 		n.forward(s.target, s.backend)
 	}
+	n.machines = slices.Concat(n.sites, seconds)
 	return n
 }
 
@@ -130,7 +150,11 @@ func (n *worldNetwork) allows(from, to netip.AddrPort) bool {
 	if fromRegion && toRegion && source == destination {
 		return private || w.Network != world.NoHairpin
 	}
-	if private && (w.Network != world.Peering || to.Port() == worldAppPort) {
+	routed := w.Network == world.Peering
+	if to.Port() >= worldAppPort && to.Addr() == n.sites[destination].backend {
+		routed = w.SharedBackends
+	}
+	if private && !routed {
 		return false
 	}
 	return (!fromRegion || edgeAllows(w, source, to, false)) && (!toRegion || edgeAllows(w, destination, to, true))

@@ -35,7 +35,7 @@ func sampleWorld(t *testing.T, w world.World) (sample []string) {
 	dir := memoryDir(t)
 	seedtest.SetGlobal(t, w.Seed)
 	clocktest.Bubble(t, func(t *testing.T) {
-		cluster := newWorldCluster(t, w, dir)
+		cluster := newWorldCluster(t, w, dir, worldService{})
 		defer cluster.stop()
 		cluster.setFaults()
 		time.Sleep(worldSettling)

@@ -12,6 +12,10 @@
 //
 // [World.Judge] then applies four laws to the record: served, no harm, truth and recovery.
 //
+// An [Exercise] adds steady traffic, a second service, a second node, applications that fail behind a passing probe,
+// and an operator who drills or disables a location. If a drill is met, the runner makes that location go dark, so
+// that [Exercise.Judge] can compare the drill with a real loss.
+//
 // # Topology
 //
 // Each region has one node and one application behind an edge router. Clients are on the Internet near a region, so

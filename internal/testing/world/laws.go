@@ -173,6 +173,7 @@ func (j *judge) checkStatus(w World, when string, s Status) {
 		return
 	}
 	j.checkCauses(w, when, s)
+	j.checkAlert(w, when, s)
 	for location, id := range j.record.Locations {
 		known := slices.DeleteFunc(w.Families(), func(f Family) bool { return !w.canLearn(s.Region, location, f) })
 		// A gateway that relays its requests passes its probes, so only gossip shows that its backend has failed.
@@ -188,6 +189,15 @@ func (j *judge) checkStatus(w World, when string, s Status) {
 	}
 }
 
+// checkAlert requires that the service is not called failing while all of its clients are served.
+func (j *judge) checkAlert(w World, when string, s Status) {
+	failedLate := func(s Sample) bool { return !s.OK && s.At >= j.record.Failover }
+	served := len(w.Faults) == 0 || !slices.ContainsFunc(j.record.During.Samples, failedLate)
+	if served && slices.ContainsFunc(s.Problems, func(p Problem) bool { return p.Code == serviceFailing }) {
+		j.report(Truth, "node %d reports %s %s, although all clients are served", s.Region, serviceFailing, when)
+	}
+}
+
 // blames reports whether a status says that a location has failed.
 func blames(s Status, location string) bool {
 	return s.state(location) == "down" || slices.ContainsFunc(s.Problems, func(p Problem) bool {
@@ -195,11 +205,16 @@ func blames(s Status, location string) bool {
 	})
 }
 
-// adviceIsSafe checks that no suggested command sends a client to a failure that it did not meet without it. Shares
-// of failures are not compared, because they are random if the name servers disagree or the method is Weighted.
+// worseOff reports whether a client has begun to fail, or is no longer served at all. Shares of failures are not
+// compared, because they are random if the name servers disagree or the method is Weighted.
+func worseOff(before, after []Sample) bool {
+	was, is := len(failures(before)), len(failures(after))
+	return is > 0 && was == 0 || is == len(after) && was < len(before)
+}
+
+// adviceIsSafe checks that no suggested command sends a client to a failure that it did not meet without it.
 func (j *judge) adviceIsSafe(c Client) {
 	without := samplesOf(c, j.record.During.Samples, j.record.Failover)
-	wasServed := len(failures(without)) < len(without)
 	for _, trial := range j.record.Trials {
 		with := samplesOf(c, trial.Samples, 0)
 		failed := failures(with)
@@ -208,7 +223,7 @@ func (j *judge) adviceIsSafe(c Client) {
 		switch {
 		case len(with) == 0:
 			j.report(Truth, "%v sent no requests after %s", c, command)
-		case len(failed) > 0 && len(failures(without)) == 0, len(failed) == len(with) && wasServed:
+		case worseOff(without, with):
 			j.report(Truth, "%v are worse off after %s: %s", c, command, describe(failed, with))
 		}
 	}

@@ -31,6 +31,19 @@ func lawfulRun() (World, Record) {
 }
 
 func TestEachLawCanFail(t *testing.T) {
+	t.Run("worlds", testWorldLaws)
+	t.Run("exercises", testExerciseLaws)
+}
+
+func checkViolations(t *testing.T, name string, got []Violation, want Law) {
+	t.Helper()
+	otherLaw := slices.ContainsFunc(got, func(v Violation) bool { return v.Law != want })
+	if otherLaw || len(got) == 0 && want != "" {
+		t.Errorf("%s: got %v, want violations of %q only", name, got, want)
+	}
+}
+
+func testWorldLaws(t *testing.T) {
 	stay := func(r *Record) { r.During.Samples[0].Location, r.During.Samples[0].OK = 0, false }
 	warn := func(r *Record) {
 		r.Before.Statuses[1].Problems = []Problem{{Code: "failover_not_ready", Subject: "location/us"}}
@@ -50,6 +63,9 @@ func TestEachLawCanFail(t *testing.T) {
 		{"lawful", func(*World, *Record) {}, ""},
 		{"failure before detection", func(_ *World, r *Record) { failEarly(r, 0) }, ""},
 		{"no failover", func(_ *World, r *Record) { stay(r) }, Served},
+		{"relapse", func(_ *World, r *Record) {
+			r.During.Samples = append(r.During.Samples, Sample{2 * time.Minute, Client{0, IPv4}, 0, false})
+		}, Served},
 		{"no late samples", func(_ *World, r *Record) { r.Failover = time.Hour }, Served},
 		{"warning about an observable fault", func(_ *World, r *Record) { stay(r); warn(r) }, Served},
 		{"unobservable fault", func(w *World, r *Record) { w.NoCertificates = true; stay(r) }, Served},
@@ -74,6 +90,9 @@ func TestEachLawCanFail(t *testing.T) {
 		{"wrong incident", func(_ *World, r *Record) { r.Reports[0].Incidents[0].Locations[0] = "eu" }, Truth},
 		{"wrong start", func(_ *World, r *Record) { r.Reports[0].Incidents[0].Began = 3 * time.Second }, Truth},
 		{"wrong move", func(_ *World, r *Record) { r.Reports[0].Incidents[0].Moved = 0 }, Truth},
+		{"false alert", func(_ *World, r *Record) {
+			r.During.Statuses[1].Problems = []Problem{{Code: serviceFailing}}
+		}, Truth},
 		{"no status", func(_ *World, r *Record) { r.During.Statuses = nil }, Truth},
 		{"harmful advice", func(_ *World, r *Record) { r.Trials[0].Samples[1].OK = false }, Truth},
 		{"no return", func(_ *World, r *Record) { r.After.Samples[0].Location = 1 }, Recovery},
@@ -85,10 +104,6 @@ func TestEachLawCanFail(t *testing.T) {
 	for _, tt := range tests {
 		w, r := lawfulRun()
 		tt.change(&w, &r)
-		got := w.Judge(r)
-		otherLaw := slices.ContainsFunc(got, func(v Violation) bool { return v.Law != tt.want })
-		if otherLaw || len(got) == 0 && tt.want != "" {
-			t.Errorf("%s: got %v, want violations of %q only", tt.name, got, tt.want)
-		}
+		checkViolations(t, tt.name, w.Judge(r), tt.want)
 	}
 }

@@ -82,6 +82,11 @@ type World struct {
 	// certificate. Clients use another name, which has one.
 	NoCertificates bool
 
+	// Only NewExercise sets these fields.
+	SingleActive   bool  // the first service uses one location at a time, as init sets it up for Priority
+	SharedBackends bool  // gateways can reach the backends of other regions
+	SecondNodes    []int // the regions with a second node, which NodeKilled leaves running
+
 	Faults []Fault
 }
 
