@@ -114,6 +114,9 @@ func (w *Watcher) Assess(now time.Time, l *current.Live) {
 	}
 	w.judgeRequests(sums, &next)
 	w.judgeUnserved(sums, &next)
+	maps.DeleteFunc(next.Failing, func(name routing.ProfileName, f current.ServiceFailure) bool {
+		return w.mayBeServedElsewhere(l, name, f.Symptom)
+	})
 	was := w.published
 	for name, f := range next.Failing {
 		f.Since = cmp.Or(was.Failing[name].Since, now)
@@ -124,6 +127,26 @@ func (w *Watcher) Assess(now time.Time, l *current.Live) {
 		w.published = next
 		w.o.Publish(next)
 	}
+}
+
+// mayBeServedElsewhere reports whether DNS sends a service's clients to gateways that are out of contact. If
+// requests fail at the other gateways, that must be true of all clients.
+func (w *Watcher) mayBeServedElsewhere(l *current.Live, name routing.ProfileName, symptom current.Symptom) bool {
+	id, known := l.Structure.ProfileID(name)
+	if !known {
+		return false
+	}
+	all, heard, silent := l.AssessProfile(id), routing.TierOff, routing.TierOff
+	for _, n := range w.o.Cluster.Registered() {
+		switch a := all[n.Place]; {
+		case !n.CanTakeOver():
+		case slices.ContainsFunc(w.reports, func(r report) bool { return r.location == n.Place }):
+			heard = max(heard, a.Rank)
+		case a.Application != current.NoBackends:
+			silent = max(silent, a.Rank)
+		}
+	}
+	return silent > heard || silent == heard && silent != routing.TierOff && symptom == current.NoUsableBackend
 }
 
 // readReports sets w.reports, and assesses the backends again if their state has changed.
