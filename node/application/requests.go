@@ -40,12 +40,13 @@ func (m meter) measure(
 		for at, results := range counters.Results(name) {
 			forwards = forwards || at != "" && results.Counts().Succeeded > 0
 		}
+		_, failing := l.Applications.Failing[name]
 		for at, results := range counters.Results(name) {
 			if m[results] == nil {
 				m[results] = &series{}
 			}
 			m[results].onlyFailures = at == "" && forwards
-			m[results].add(results, l.AssessFor(id, cmp.Or(at, here)))
+			m[results].add(results, l.AssessFor(id, cmp.Or(at, here)), failing)
 			e := m[results].history.Evidence(sinceChange)
 			include = include || e.Suspicious()
 		}
@@ -62,15 +63,15 @@ func (m meter) measure(
 	return out
 }
 
-// add adds another second. Failures that a drill causes do not count, and neither do those of
-// backends that have recovered since.
-func (s *series) add(results *stats.Results, a current.Assessment) {
+// add adds another second. Failures that a drill causes do not count unless the service is already
+// failing, and neither do those of backends that have recovered since.
+func (s *series) add(results *stats.Results, a current.Assessment, failing bool) {
 	counts, down := results.Counts(), a.Application == current.BackendsDown
 	if s.onlyFailures {
 		s.last.Succeeded = counts.Succeeded
 	}
 	s.history.Add(counts.Minus(s.last), results.TakeClients())
-	if a.Lost() || s.backendDown && !down {
+	if a.Lost() && !failing || s.backendDown && !down {
 		s.history.ForgetFailures()
 	}
 	s.last, s.backendDown = counts, down
