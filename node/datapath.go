@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -268,8 +269,10 @@ func (n *assembly) newHeadroom() (err error) {
 func (n *assembly) newDrills() (err error) {
 	c := n.config
 	n.drills, err = drillrunner.New(drillrunner.Options{
-		Obstacle: n.failover.Obstacle,
-		Node:     c.Name, Location: c.Location, Roles: c.Roles, Transport: n.guardedTransport(),
+		Obstacle: func(location routing.LocationName, profile routing.ProfileName) string {
+			return cmp.Or(n.failover.Obstacle(location, profile), n.active.Obstacle(location, profile))
+		},
+		Node: c.Name, Location: c.Location, Roles: c.Roles, Transport: n.guardedTransport(),
 		Snapshots: n.current, Peers: n.members, Owners: n.owners, Primary: n.plans.Role.Primary, Override: n.overrides.Execute,
 		GatewayCounts: n.edge.Counts, ProfileCounts: n.edge.ProfileCounts, Counters: n.edge.Counters,
 		Forecast: n.headroom.Drill, Gateways: n.headroom.Gateways, Reserve: n.scaling.Reserve,

@@ -91,15 +91,37 @@ func (s *Service) Problems(l *current.Live) (out []api.Problem) {
 	return out
 }
 
+// Obstacle returns why losing a location would leave a profile without a majority, or "" if it would not. A drill
+// cannot show that, because the drilled nodes keep voting. profile limits the question, unless it is empty.
+func (s *Service) Obstacle(location routing.LocationName, profile routing.ProfileName) string {
+	o := s.outcome()
+	if !o.majorityAtRisk() || slices.Contains(o.unresponsive, string(location)) {
+		return ""
+	}
+	for _, name := range slices.Sorted(maps.Keys(o.results)) {
+		if profile == "" || profile == name {
+			return string(name) + " would lose its majority, because there are no replies from " +
+				configs.Listed(o.unresponsive)
+		}
+	}
+	return ""
+}
+
+// majorityAtRisk reports whether the loss of one more location would leave no majority.
+func (o *outcome) majorityAtRisk() bool {
+	remaining := o.locations - len(o.unresponsive)
+	return o.locations > 2 && len(o.unresponsive) > 0 && 2*(remaining-1) <= o.locations
+}
+
 // voterProblems reports the locations that a safe failover of a profile lacks.
 func (o *outcome) voterProblems(name routing.ProfileName) (out []api.Problem) {
 	add := problems.Collect(&out)
-	switch remaining := o.locations - len(o.unresponsive); {
+	switch {
 	case o.locations == 2:
 		add(catalogue.NoWitness, subjectOf(name),
 			"if the two locations lose contact while both have clients, both can become active for %s. "+
 				"To prevent that, add a node with the probe role in a third location", name)
-	case len(o.unresponsive) > 0 && 2*(remaining-1) <= o.locations:
+	case o.majorityAtRisk():
 		add(catalogue.MajorityAtRisk, subjectOf(name),
 			"this node gets no replies from %s, so %s would not be served if one more location were lost or restarted",
 			configs.Listed(o.unresponsive), name)
