@@ -49,6 +49,7 @@ func worldSeeds() []uint64 {
 // rareWorlds returns the seeds of faults that need rules of their own.
 func rareWorlds() []uint64 {
 	return []uint64{
+		19,   // a node without gossip must not call a service failing whose clients have moved
 		202,  // a node whose queries have stopped must not blame a location whose node was killed
 		297,  // IPv6 traffic does not make a node credible that has lost IPv4
 		628,  // only the other location's name server shows that a node's public network works

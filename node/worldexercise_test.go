@@ -31,7 +31,12 @@ const (
 // TestExercises drills or disables a location during a fault, and compares what Meridian says with what clients get.
 func TestExercises(t *testing.T) {
 	longtest.Mark(t)
-	seeds := seedtest.Range(1, 4)
+	seeds := []uint64{
+		2,  // a healthy world
+		6,  // the drilled location keeps serving, because the standby's application has stopped
+		21, // a real loss would leave no majority for singleActive
+		27, // a drill must not end the alert of a service that was already failing
+	}
 	if *simSeed > 0 || *simSeeds > 0 {
 		seeds = worldSeeds()
 	}
