@@ -162,12 +162,13 @@ func (o *Overrides) accept(ctx context.Context, commands []intent.Command, t api
 	out.Findings = append(out.Findings, warnings...)
 	if len(drafts) > 0 {
 		out.Notes = append(out.Notes, geographyNotesFor(l, before.With(drafts, id))...)
+		out.Findings = append(out.Findings, lastRegionFindings(l, before.With(drafts, id), commands[0])...)
 	}
 	switch {
 	case t.DryRun:
 		after := l.WithOverrides(before.With(drafts, id)).SnapshotFrom(l, current.Changes{Nodes: true})
 		out.Answers = safety.OnlyProfiles(safety.CompareSnapshots(l, l.Generation, after), t.Profiles)
-		out.Noop, out.Findings = len(drafts) == 0, append(out.Findings, lastRegionFindings(l, after, commands[0])...)
+		out.Noop = len(drafts) == 0
 		return nil, out, nil
 	case len(drafts) == 0:
 		out.Noop = true

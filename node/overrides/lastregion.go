@@ -12,11 +12,12 @@ import (
 )
 
 // lastRegionFindings warns if a command disables a location or an endpoint, and leaves a service
-// that has used it without a working endpoint. after is the snapshot with the command applied.
-func lastRegionFindings(l *current.Live, after *routing.Snapshot, c intent.Command) (out []api.Finding) {
+// that has used it without a working endpoint. next holds the overrides with the command applied.
+func lastRegionFindings(l *current.Live, next intent.Input, c intent.Command) (out []api.Finding) {
 	if !slices.Contains([]intent.Property{intent.DisableGateway, intent.DisableLocation, intent.EndpointStatus}, c.Property) {
 		return nil
 	}
+	after := l.WithOverrides(next).SnapshotFrom(l, current.Changes{Nodes: true})
 	stranded := map[routing.Tier][]string{} // by the best remaining tier
 	for _, id := range l.Service.Services {
 		if tier := after.ProfileTier(id); tier < routing.TierDrill && losesEndpoint(l, after, id) {
