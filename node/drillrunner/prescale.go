@@ -1,6 +1,7 @@
 package drillrunner
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -24,7 +25,8 @@ const applyTimeout = 5 * time.Second
 // wait for the new gateways, and then checks again with those that are healthy.
 func (d *Runner) prepare(ctx context.Context, l *current.Live, spec *drill.Spec, t api.ChangeOptions, blocked []drill.Interval, wait time.Duration) ([]api.Finding, error) {
 	if d.opts.Obstacle != nil {
-		spec.Obstacle = shorten.To(d.opts.Obstacle(spec.Location, spec.Profile), drill.MaxObstacle)
+		why := cmp.Or(d.opts.Obstacle(spec.Location, spec.Profile), failingStandby(l, spec))
+		spec.Obstacle = shorten.To(why, drill.MaxObstacle)
 	}
 	forecast := d.opts.Forecast(ctx, l, spec, len(t.Profiles) == 0) // a limited caller may not scale
 	findings := d.precheck(ctx, l, *spec, t, blocked, forecast)

@@ -2,6 +2,7 @@ package drillrunner
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"time"
 
@@ -43,6 +44,22 @@ func (d *Runner) checkRecovery(r *drillRun, l *current.Live, now time.Time) {
 		defer d.mu.Unlock()
 		r.check.running, r.check.since = false, since
 	})
+}
+
+// failingStandby describes one of several standbys that is still in DNS although its requests fail, or returns "".
+// Steering hides most of those failures from a drill, but keeps testing the standby with real requests.
+func failingStandby(l *current.Live, s *drill.Spec) string {
+	for _, id := range drilledProfiles(l, s) {
+		if _, lost := l.WithoutLocation(id, s.Location); lost || len(endpointsAt(l, id, s.Location)) == 0 {
+			continue
+		}
+		for at, a := range l.AssessProfile(id) {
+			if at != s.Location && a.TakesClients() && a.Application == current.RequestsFail {
+				return fmt.Sprintf("requests for %s do not succeed in %s", l.Service.Plan.Profiles[id].Name, at)
+			}
+		}
+	}
+	return ""
 }
 
 // standbyFaults lists the drilled services that are known not to work fully without the location.
