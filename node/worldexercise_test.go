@@ -36,6 +36,8 @@ func TestExercises(t *testing.T) {
 		6,  // the drilled location keeps serving, because the standby's application has stopped
 		21, // a real loss would leave no majority for singleActive
 		27, // a drill must not end the alert of a service that was already failing
+		46, // steering hides most failures of the nearest standby
+		62, // the disabled location is the only one of the second service
 	}
 	if *simSeed > 0 || *simSeeds > 0 {
 		seeds = worldSeeds()
