@@ -84,7 +84,9 @@ func TestStoppingGatewayWaitsForLateClients(t *testing.T) {
 		"they never leave": {"", time.Hour, usual + time.Minute},
 	} {
 		t.Run(name, func(t *testing.T) {
-			edit := func(_ int, text string) string { return strings.Replace(text, "gateway:\n", "gateway:\n"+tt.key, 1) }
+			edit := func(_ int, text string) string {
+				return strings.Replace(text, "gateway:\n", "gateway:\n"+tt.key, 1)
+			}
 			inTwoRegions(t, world.World{}, edit, func(c *worldCluster) {
 				start, a := time.Now(), &activeWorld{worldCluster: c}
 				c.tasks.Go(func() {

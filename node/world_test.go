@@ -73,7 +73,9 @@ func worldFailover(w world.World) time.Duration {
 		timeout, ttl = 3*time.Second, worldGatewayTTL
 	}
 	detection := interval + timeout + confirmation
-	partlyOffline := func(f world.Fault) bool { return w.Has(f.Region, world.IPv4Lost, world.IPv6Lost, world.PublicLost) }
+	partlyOffline := func(f world.Fault) bool {
+		return w.Has(f.Region, world.IPv4Lost, world.IPv6Lost, world.PublicLost)
+	}
 	switch {
 	case w.Gateways && len(w.Faults) == 1 && w.Has(w.Faults[0].Region, world.Dark, world.NodeKilled):
 		detection = 6 * time.Second // as in the README; the node's silence starts the probes

@@ -67,7 +67,8 @@ func (r *exerciseRun) startClients() (stop func()) {
 		resolvers := make([]exerciseResolver, exerciseResolvers*r.world.Regions)
 		tasks.Go(func() {
 			for n := 0; backoff.Sleep(ctx.Done(), exerciseRequestInterval); n++ {
-				client, cache := world.Client{Region: n % r.world.Regions, Family: world.IPv4}, &resolvers[n%len(resolvers)]
+				client := world.Client{Region: n % r.world.Regions, Family: world.IPv4}
+				cache := &resolvers[n%len(resolvers)]
 				if !time.Now().Before(cache.expiry) {
 					addresses, ttl := r.resolve(host, client, draw)
 					if n < len(resolvers) { // the first answers expire at different times

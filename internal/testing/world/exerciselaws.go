@@ -94,7 +94,8 @@ func (j *exerciseJudge) alertsAreTrue(service int) {
 		recent := j.samples(service, Period{reading.At - alertTime, reading.At})
 		failed := len(failures(recent))
 		for _, s := range reading.Statuses {
-			if alert := slices.ContainsFunc(s.Problems, isAlert); alert && failed == 0 || !alert && failed == len(recent) {
+			alert := slices.ContainsFunc(s.Problems, isAlert)
+			if alert && failed == 0 || !alert && failed == len(recent) {
 				j.report(Truth, "%d of the last %d requests for %s had failed at %v, but %s is %t in region %d",
 					failed, len(recent), name, reading.At, serviceFailing, alert, s.Region)
 				return
