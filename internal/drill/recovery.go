@@ -51,6 +51,7 @@ func (r recovery) String() string {
 }
 
 // failure returns the end of the last bad requests, and a reason if they have not ended.
+// Every other reason takes precedence over whyLocal, which does not hurt clients.
 func (s *serviceTraffic) failure() (end Stamp, why string) {
 	all, partly := s.between(min(s.To, s.From+inFlight), s.To), s.timeline.Spec.Portion() < 1
 	for _, kind := range []struct {
@@ -61,12 +62,14 @@ func (s *serviceTraffic) failure() (end Stamp, why string) {
 			continue // pools keep using a location that has lost only a share of its clients
 		}
 		at, over := s.lastWorse(kind.column)
-		if !over {
-			return at, kind.why
+		nothingElse := !s.partial && why == "" && kind.column != colRejected && all[colServed]+all[colCached] == 0
+		if over && nothingElse && all[kind.column] >= fewRequests {
+			at, over = s.From+Stamp(s.peak(0, func(r results) float64 { return r[kind.column] })[colTime]), false
 		}
-		nothingElse := !s.partial && kind.column != colRejected && all[colServed]+all[colCached] == 0
-		if nothingElse && all[kind.column] >= fewRequests {
-			return s.From + Stamp(s.peak(0, func(r results) float64 { return r[kind.column] })[colTime]), kind.why
+		if !over {
+			if why = kind.why; why != whyLocal {
+				return at, why
+			}
 		}
 		end = max(end, at)
 	}
@@ -74,7 +77,7 @@ func (s *serviceTraffic) failure() (end Stamp, why string) {
 	if !over {
 		return at, whyLate
 	}
-	return max(end, at), ""
+	return max(end, at), why
 }
 
 // judge returns the result of the service. counted is false if clients may have moved to servers without counts.
@@ -84,25 +87,32 @@ func (s *serviceTraffic) judge(counted bool) recovery {
 		return recovery{service: s.name}
 	}
 	out := recovery{service: s.name, verdict: NotMet}
-	if out.at, out.why = s.failure(); out.why != "" {
+	if out.at, out.why = s.failure(); out.why != "" && out.why != whyLocal {
 		return out
 	}
 	missing, resolving := s.absence()
 	if counted && missing && resolving && !s.arrived() {
 		out.at, out.why = s.To, whyVanished
+	}
+	if out.why != "" {
 		return out
 	}
 	out.verdict, out.stopped = s.evidence(out.at, counted), missing && !resolving && s.arrived()
 	return out
 }
 
+// usedLocation reports whether any request reached the drilled location's gateways or backends.
+func (s *serviceTraffic) usedLocation() bool {
+	all := s.between(s.From, s.To)
+	return s.before[colDrilled]+s.before[colLocal]+all[colDrilled]+all[colLocal] > 0
+}
+
 // evidence judges a service that has not clearly failed since the given time.
 func (s *serviceTraffic) evidence(since Stamp, counted bool) Verdict {
 	all, rest := s.between(s.From, s.To), s.between(since, s.To)
-	used := s.before[colDrilled]+s.before[colLocal]+all[colDrilled] > 0
 	hadClients := s.steady*all[colTime] >= minChange || all[colLate] >= minChange || all[colFailed] > 0
 	switch {
-	case used && rest[colServed] > 0:
+	case s.usedLocation() && rest[colServed] > 0:
 		return Met
 	case counted && hadClients && rest[colServed]+rest[colCached] == 0:
 		return NotMeasurable
@@ -138,7 +148,7 @@ func (t *Timeline) withoutResults() []string {
 	return out
 }
 
-// recoveries judges each service, in alphabetical order.
+// recoveries judges each service that has an endpoint or traffic in the location, in alphabetical order.
 func (t *Timeline) recoveries() (out []recovery) {
 	all, known := t.traffic()
 	if !known {
@@ -150,15 +160,18 @@ func (t *Timeline) recoveries() (out []recovery) {
 	}
 	partial, expiry := len(t.withoutResults()) > 0, t.expectedMove(t.Spec.Context.TTL)
 	counted := !partial && len(t.incomplete(t.spans())) == 0 && !t.sentToUncounted(all)
+	drilled := t.profiles()
 	for _, name := range slices.Sorted(maps.Keys(services)) {
 		s := serviceTraffic{Period: Period{all.from, all.to}, timeline: t, name: name, partial: partial, expiry: expiry}
 		s.load()
-		out = append(out, s.judge(counted))
+		if s.usedLocation() || slices.ContainsFunc(drilled, func(p ProfileResult) bool { return p.Profile == name }) {
+			out = append(out, s.judge(counted))
+		}
 	}
 	return out
 }
 
-// Overdue describes a service that should have recovered by now and has not, or returns "". last is the
+// Overdue describes a service whose clients should be served by now and are not, or returns "". last is the
 // time of its latest bad request. cached is the longest time for which clients keep a DNS answer.
 func (t *Timeline) Overdue(cached time.Duration) (why string, last Stamp) {
 	const grace = 3 * oneSecond
@@ -167,7 +180,7 @@ func (t *Timeline) Overdue(cached time.Duration) (why string, last Stamp) {
 		if r.why == whyLate || r.why == whyVanished {
 			due = t.expectedMove(cached)
 		}
-		if r.verdict == NotMet && r.at > max(last, due+grace) {
+		if r.verdict == NotMet && r.why != whyLocal && r.at > max(last, due+grace) {
 			why, last = r.String(), r.at
 		}
 	}

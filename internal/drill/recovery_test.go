@@ -29,6 +29,9 @@ type recoveryCase struct {
 	stragglers float64
 	share      float64
 	stop       int
+	extra      int  // the rate of additional rejections during the drill
+	local      bool // all backends are in west
+	services   int  // that share the log
 }
 
 const caseTTL, caseDetection = 10, 5
@@ -61,7 +64,7 @@ func (c recoveryCase) run(t *testing.T, mode Mode, seed uint64) (tl *Timeline, r
 			n = success.Counts{Rejected: 1}
 		case result == "500", result == "refused", random.Float64() < c.errors:
 			n = success.Counts{Failed: 1}
-		case result == "west":
+		case result == "west", c.local:
 			backend = "west"
 		}
 		counts[gateway].Arrivals++
@@ -74,14 +77,14 @@ func (c recoveryCase) run(t *testing.T, mode Mode, seed uint64) (tl *Timeline, r
 		for at, r := range recorders {
 			now := worldZero.Add(time.Duration(s+31) * time.Second)
 			r.Sample(now, *counts[at])
-			r.SampleResults(&spec, now, map[routing.ProfileName]Counts{"shop": *counts[at]})
+			r.addRow(&spec, "shop", now, rowOf(counts[at], "west"), max(1, c.services))
 			r.SetProfiles([]ProfileResult{{Profile: "shop", Result: Moved}})
 			if kind, ok := map[int]Kind{0: Applied, length: Lifted}[s]; ok {
 				r.Mark(now, Mark{Kind: kind}, *counts[at])
 			}
 			tl.Nodes = append(tl.Nodes, r.Log())
 		}
-		if s%2 == 0 {
+		if s%2 == 0 && (s < 60 || s > length-10) {
 			_, last := tl.Overdue(spec.Context.TTL)
 			since = min(cmp.Or(since, last), last)
 			overdue = max(overdue, last.Since(since).Seconds())
@@ -95,6 +98,9 @@ func (c recoveryCase) run(t *testing.T, mode Mode, seed uint64) (tl *Timeline, r
 		}
 		for range int(poisson(random, c.others)) {
 			send("east", "east", map[bool]string{true: c.fault}[c.from < 0 && random.Float64() < cmp.Or(c.part, 1)])
+		}
+		for i := 0; s >= 5 && i < c.extra; i++ {
+			send("east", "east", "401")
 		}
 		if c.stop > 0 && s >= c.stop {
 			continue
@@ -142,8 +148,18 @@ func TestRecovery(t *testing.T) {
 		{name: "partly failing before", fault: "500", part: .3, from: -30, rate: 20, others: 20, why: whyFailed},
 		{name: "collapse", fault: "500", from: 45, why: whyFailed},
 		{name: "quiet and broken", fault: "500", rate: .4, why: whyFailed},
+		{name: "drilled backends with steady errors", local: true, errors: .03, why: whyLocal},
+		{name: "drilled backends with a brief fault", local: true, fault: "500", from: 30, to: 32, why: whyLocal},
+		{name: "drilled backends fail", local: true, fault: "500", part: .3, why: whyFailed},
+		{name: "drilled backends and a firewall", local: true, fault: "firewall", others: 8, why: whyVanished},
+		{name: "401 beside other clients", fault: "401", others: 16, why: whyRejected},
+		{name: "401 for one API of five", fault: "401", part: .2, rate: 30, why: whyRejected},
+		{name: "collapse in a full log", services: 1000, length: 300, fault: "500", from: 280, why: whyFailed},
 
 		{name: "healthy"},
+		{name: "full log", services: 1000, length: 300},
+		{name: "additional rejections", extra: 3},
+		{name: "many additional rejections", extra: 30, others: 8},
 		{name: "share", share: .2},
 		{name: "scanners", scanners: 3},
 		{name: "only scanners", scanners: 3, rate: 1e-9},
@@ -157,13 +173,14 @@ func TestRecovery(t *testing.T) {
 		{name: "short", length: 2},
 	} {
 		for _, mode := range []Mode{Drain, Loss, Outage} {
-			if c.length > 0 && mode != Drain || c.share > 0 && mode == Outage {
+			if c.name == "short" && mode != Drain || c.share > 0 && mode == Outage {
 				continue
 			}
 			for seed := range uint64(seeds) {
 				tl, want, overdue := c.run(t, mode, seed)
 				r, healthy := NewReport(tl), c.why == ""
-				if r.Verdict != verdictOf(healthy) || r.Profiles[0].Why != c.why || overdue < 4 != healthy {
+				harmless := healthy || c.why == whyLocal
+				if r.Verdict != verdictOf(healthy) || r.Profiles[0].Why != c.why || overdue < 4 != harmless {
 					t.Errorf("%s, %s, seed %d: got %s, %q, overdue for %v s; want the reason %q",
 						c.name, mode, seed, r.Verdict, r.Clients.Why, overdue, c.why)
 				}
@@ -191,6 +208,12 @@ func TestRecoveryNeedsEvidence(t *testing.T) {
 			l.Results["busy"] = busy.Nodes[i].Results["shop"]
 		}
 	}
+	unrelated := func(tl *Timeline) {
+		for _, l := range tl.Nodes {
+			end := l.Results["shop"][90][colTime]
+			l.Results["other"] = []resultRow{{colTime: end - 30_000}, {colTime: end, colFailed: 300}}
+		}
+	}
 	noLimits := func(tl *Timeline) { tl.Spec.Hypothesis = Hypothesis{} }
 	for _, c := range []struct {
 		traffic recoveryCase
@@ -201,6 +224,7 @@ func TestRecoveryNeedsEvidence(t *testing.T) {
 		{recoveryCase{fault: "500"}, oldStandby, NotMeasurable, "release of gateway east"},
 		{recoveryCase{fault: "500"}, noLimits, NotMet, whyFailed},
 		{recoveryCase{fault: "500", rate: 1}, busyService, NotMet, "elsewhere: shop did not recover"},
+		{recoveryCase{}, unrelated, Met, "Requests succeeded"},
 		{recoveryCase{stragglers: 1}, noLimits, NotMet, whyLate},
 		{recoveryCase{length: 4}, noLimits, NotMet, whyLate},
 		{recoveryCase{rate: 1e-9}, noLimits, NoHypothesis, "Only DNS and health checks were measured"},

@@ -1,6 +1,7 @@
 package drill
 
 import (
+	"math"
 	"slices"
 	"sort"
 	"time"
@@ -89,15 +90,31 @@ func (r *Recorder) addRow(s *Spec, name routing.ProfileName, now time.Time, read
 		row[i] += increase(last, reading[i])
 	}
 	row[colTime] = max(row[colTime], uint64(r.stamp(now)))
-	// Thin out only the last third, so that the failover and the latest seconds keep their resolution.
 	if limit := max(12, min(maxServiceRows, maxRows/services)); len(rows) >= limit {
-		kept := slices.Clone(rows[:limit*2/3])
-		for i := len(kept) + 1; i < len(rows); i += 2 {
-			kept = append(kept, rows[i])
-		}
-		rows = kept
+		rows = thinRows(slices.Clone(rows), limit*9/10)
 	}
 	r.log.Results[name], r.lastRows[name] = append(rows, row), reading
+}
+
+// thinRows removes the rows at which the rates change least, until n are left. It keeps the latest ones.
+func thinRows(rows []resultRow, n int) []resultRow {
+	for len(rows) > n {
+		drop, least := 1, math.Inf(1)
+		for i := 1; i < len(rows)-n/8; i++ {
+			a, b, change := &rows[i-1], &rows[i+1], 0.0
+			part := float64(rows[i][colTime]-a[colTime]) / float64(max(1, b[colTime]-a[colTime]))
+			for c := range a {
+				expected := part * float64(b[c]-a[c])
+				miss := float64(rows[i][c]-a[c]) - expected
+				change += miss * miss / (expected*(1-part) + 0.1) // chi-squared, limited for single requests
+			}
+			if change < least {
+				drop, least = i, change
+			}
+		}
+		rows = slices.Delete(rows, drop, drop+1)
+	}
+	return rows
 }
 
 func (l NodeLog) checkResults(p *problems) {

@@ -72,18 +72,23 @@ func (l Late) sentence(m Mode) string {
 	if !l.Known {
 		return "The number of late requests is unknown, because " + l.How + "."
 	}
-	out := fmt.Sprintf("Relayed %s from %s, which would have failed in a real loss of the location.", count(l.Relayed, "request"), networks(l.Networks, l.More))
+	out := fmt.Sprintf("Relayed %s%s, which would have failed in a real loss of the location.",
+		count(l.Relayed, "request"), fromNetworks(l.Networks, l.More))
 	if m != Drain || l.Refused > 0 {
-		out = fmt.Sprintf("Refused %s from %s, which clients saw as errors. %s", count(l.Refused, "request"), networks(l.RefusedNetworks, l.More), out)
+		out = fmt.Sprintf("Refused %s%s, which clients saw as errors. %s",
+			count(l.Refused, "request"), fromNetworks(l.RefusedNetworks, l.More), out)
 	}
 	return out
 }
 
-func networks(n int, more bool) string {
-	if more {
-		return "at least " + count(n, "network")
+func fromNetworks(n int, more bool) string {
+	if n == 0 {
+		return ""
 	}
-	return count(n, "network")
+	if more {
+		return " from at least " + count(n, "network")
+	}
+	return " from " + count(n, "network")
 }
 
 // count formats a number with a singular or plural noun, such as "1 request" or "2 requests".

@@ -135,17 +135,20 @@ func (s *serviceTraffic) worse(column, from, to int) bool {
 	return rise.Worse()
 }
 
-// rejectsClients distinguishes the rejections of clients from those of scanners, which ask for
-// unknown paths and do not take the place of successes.
+// rejectsClients reports whether rejections took the place of successes, unlike those of scanners.
+// If too few clients moved for that to show, it is enough that known paths were rejected.
 func (s *serviceTraffic) rejectsClients(r results) bool {
 	scale := r[colTime] / max(1, s.before[colTime])
 	expected, got := s.before.successes()*scale, r.successes()+r[colLate]
-	replaced := got == 0 && expected >= minChange || expected-got > success.Noise(expected*(1+scale))+expected/10
+	fall, noise := expected-got, success.Noise(expected*(1+scale))
+	replaced := got == 0 && expected >= minChange || fall > noise+expected/10
 	knownPaths := s.excess(colDoubtful, r) < s.excess(colRejected, r)/2
 	if s.partial {
 		return knownPaths
 	}
-	return replaced || knownPaths && expected > 0
+	moved := max(s.before[colDrilled]-s.before[colLate], s.before[colLocal]) * scale * s.timeline.Spec.Portion()
+	hidden := moved > 0 && moved < expected/5
+	return replaced || knownPaths && (hidden || fall > max(noise, min(moved, s.excess(colRejected, r))/2))
 }
 
 // peak returns the point at which a score is highest, counting from an earlier point.
@@ -177,8 +180,12 @@ func (s *serviceTraffic) lastWorse(column int) (end Stamp, over bool) {
 			share := func(r results) float64 { return s.excess(column, r) / max(1, r.requests()) }
 			tolerated := share(s.points[to].minus(s.points[from])) / 4
 			p := s.peak(from, func(r results) float64 { return s.excess(column, r) - tolerated*r.requests() })
+			if column == colRejected && !s.rejectsClients(p.minus(s.points[from])) {
+				continue // the successes only dipped by chance
+			}
 			if at, rest := s.From+Stamp(p[colTime]), s.points[last].minus(p); at > end {
-				end, over = at, (share(p.minus(s.points[from]))-4*max(0, share(rest)))*rest[colServed] >= enough
+				served := rest[colServed] + rest[colLocal]
+				end, over = at, (share(p.minus(s.points[from]))-4*max(0, share(rest)))*served >= enough
 			}
 			break
 		}
