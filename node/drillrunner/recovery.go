@@ -9,6 +9,7 @@ import (
 	"meridian/internal/drill"
 	"meridian/node/current"
 	"meridian/node/members"
+	"meridian/node/support/lifecycle"
 )
 
 // confirmTime is how long requests must keep failing before a drill is aborted.
@@ -22,14 +23,16 @@ type recoveryCheck struct {
 }
 
 // checkRecovery starts the check of a running drill if it is due. It reads all logs, so only the
-// reachable node with the lowest name runs it, and less often as the logs grow. The caller must hold d.mu.
+// reachable node with the lowest name runs it, and less often if it is slow. The caller must hold d.mu.
 func (d *Runner) checkRecovery(r *drillRun, l *current.Live, now time.Time) {
 	precedes := func(n members.Registration) bool { return n.Name < d.opts.Node }
 	due := l.Service.Protective && !r.spec.Context.DNSOnly && !r.check.running && !now.Before(r.check.next)
-	if !due || slices.ContainsFunc(d.opts.Peers.Reachable(), precedes) {
+	_, detection := drill.DetectionRange(r.monitors)
+	expected := map[drill.Mode]time.Duration{drill.Loss: r.spec.Context.TTL, drill.Outage: r.spec.Context.TTL + detection}
+	if !due || now.Sub(r.began) < expected[r.spec.Mode] || slices.ContainsFunc(d.opts.Peers.Reachable(), precedes) {
 		return
 	}
-	r.check.running, r.check.next = true, now.Add(1500*time.Millisecond+min(now.Sub(r.began)/200, 8*time.Second))
+	r.check.running = true
 	since := r.check.since
 	d.opts.Group.Go(func() {
 		var cached time.Duration
@@ -42,7 +45,11 @@ func (d *Runner) checkRecovery(r *drillRun, l *current.Live, now time.Time) {
 		}
 		d.mu.Lock()
 		defer d.mu.Unlock()
-		r.check.running, r.check.since = false, since
+		pause := max(1500*time.Millisecond, lifecycle.Cooldown(time.Since(now)))
+		if since != r.check.since { // confirm a new failure soon
+			pause = min(pause, confirmTime)
+		}
+		r.check = recoveryCheck{next: now.Add(pause), since: since}
 	})
 }
 
@@ -73,7 +80,8 @@ func standbyFaults(l *current.Live, s *drill.Spec) (out []drill.StandbyFault) {
 		}
 		if rest != current.NoFault && !l.Service.Unused(id) && len(endpointsAt(l, id, s.Location)) > 0 {
 			name := l.Service.Plan.Profiles[id].Name
-			out = append(out, drill.StandbyFault{Service: name, Why: rest.String(), Down: lost && rest.Down()})
+			down := lost && (rest.Down() || l.Service.Protective && s.Mode != drill.Drain)
+			out = append(out, drill.StandbyFault{Service: name, Why: rest.String(), Down: down})
 		}
 	}
 	return out

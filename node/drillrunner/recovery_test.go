@@ -10,19 +10,21 @@ import (
 	"meridian/gateway/stats"
 	"meridian/internal/drill"
 	"meridian/internal/testing/clocktest"
+	"meridian/node/current"
 	"meridian/node/support/nodetest"
 )
 
-func TestRelapseAbortsOnlyInEdition2(t *testing.T) {
-	const shop = `profiles:
+const shopInBoth = `profiles:
   - name: shop
     trafficRoutingMethod: Priority
     endpoints: [{name: eu, location: westeurope}, {name: us, location: westus2}]
 `
+
+func TestRelapseAbortsOnlyInEdition2(t *testing.T) {
 	for edition, want := range map[string]string{"": "", "edition: 2\n": drill.RecoveryCheck} {
 		dir := t.TempDir()
 		clocktest.Bubble(t, func(t *testing.T) {
-			n := newTestNodeOf(t, nodetest.Open(t, dir), twoLocations+shop+edition)
+			n := newTestNodeOf(t, nodetest.Open(t, dir), twoLocations+shopInBoth+edition)
 			order := api.DrillOrder{Location: "westeurope", For: "10m", Force: true}
 			change, err := n.StartDrill(t.Context(), order, api.ChangeOptions{By: "alice"})
 			if err != nil {
@@ -42,7 +44,26 @@ func TestRelapseAbortsOnlyInEdition2(t *testing.T) {
 				}
 			}
 			serve(stats.Request{Status: 200, HandledIn: "westus2"}, "")
+			l, loss := n.opts.Snapshots.Load(), drillRun{began: time.Now(), spec: n.findLocking(id).spec}
+			loss.spec.Mode = drill.Loss
+			if n.checkRecovery(&loss, l, loss.began.Add(time.Second)); loss.check != (recoveryCheck{}) {
+				t.Error("the check of a loss drill started before the TTL had passed")
+			}
 			serve(stats.Request{Status: 500, Failed: true, HandledIn: "westus2"}, want)
 		})
+	}
+}
+
+func TestStandbyWithoutBackends(t *testing.T) {
+	for _, edition := range []string{"", "edition: 2\n"} {
+		l := *newTestNodeOf(t, nodetest.Open(t, t.TempDir()), twoLocations+shopInBoth+edition).opts.Snapshots.Load()
+		standby := current.Deployment{Profile: "shop", Location: "westus2"}
+		l.Applications.In = map[current.Deployment]current.Application{standby: current.NoBackends}
+		for _, mode := range []drill.Mode{drill.Drain, drill.Loss, drill.Outage} {
+			got := standbyFaults(&l, &drill.Spec{Location: "westeurope", Mode: mode})
+			if len(got) != 1 || got[0].Down != (edition != "" && mode != drill.Drain) {
+				t.Errorf("%q, %s: got %+v", edition, mode, got)
+			}
+		}
 	}
 }
