@@ -201,7 +201,7 @@ func (n *assembly) newFailover() error {
 		},
 	})
 	n.applications = application.New(application.Options{
-		Location: n.config.Location, Cluster: n.members, Publish: n.current.UpdateApplications,
+		Location: n.config.Location, Cluster: n.members, Avoided: n.gates.Failing, Publish: n.current.UpdateApplications,
 	})
 	n.neverPassed = neverpassed.New(neverpassed.Options{
 		Live: n.current.Load, Peers: n.members, State: n.state, HadPlan: n.startup.HadPlan(),

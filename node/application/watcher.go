@@ -34,7 +34,9 @@ type Cluster interface {
 type Options struct {
 	Location routing.LocationName
 	Cluster  Cluster
-	Publish  func(current.Applications) // called only if they have changed
+	// Avoided lists where steering has found that most requests fail or hang. Few requests are left there.
+	Avoided func() []current.Deployment
+	Publish func(current.Applications) // called only if they have changed
 }
 
 // Watcher keeps current.Applications up to date. Measure and Assess must be called every second, from one goroutine.
@@ -111,6 +113,9 @@ func (w *Watcher) Assess(now time.Time, l *current.Live) {
 	next := current.Applications{
 		In: maps.Clone(w.backends.in), DownBackends: w.backends.down,
 		Failing: map[routing.ProfileName]current.ServiceFailure{},
+	}
+	for _, d := range w.o.Avoided() {
+		next.In[d] = max(next.In[d], current.RequestsFail)
 	}
 	w.judgeRequests(sums, &next)
 	w.judgeUnserved(sums, &next)

@@ -50,6 +50,18 @@ func NewGates(location routing.LocationName, live func() *current.Live) *Gates {
 // Decisions returns the decisions in force. The result is never nil.
 func (gs *Gates) Decisions() *steering.Decisions { return gs.decisions.Load() }
 
+// Failing lists the locations that services avoid, and in which most of their requests fail or are abandoned.
+func (gs *Gates) Failing() (out []current.Deployment) {
+	for name, p := range gs.Decisions().Profiles {
+		for at, m := range p.Moves {
+			if m.Phase == outlier.Avoided && !m.Returning && !m.Reported && p.Failed[at] > 0.5 {
+				out = append(out, current.Deployment{Profile: name, Location: at})
+			}
+		}
+	}
+	return out
+}
+
 // Of implements gateway.Options.GateOf.
 func (gs *Gates) Of(host string) gateway.Gate {
 	l := gs.live()

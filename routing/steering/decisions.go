@@ -53,7 +53,7 @@ type Profile struct {
 	Demand map[routing.LocationName]float64 `json:"demand,omitempty"`
 
 	// Failed is the recent error rate of each location in Moves that has received requests. The
-	// caller of Controller.Step fills it in, for display only.
+	// caller of Controller.Step fills it in.
 	Failed map[routing.LocationName]float64 `json:"failed,omitempty"`
 }
 
