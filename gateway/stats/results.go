@@ -20,16 +20,21 @@ const patience = time.Second
 type Results struct {
 	succeeded, failed, rejected, doubtful atomic.Uint64
 	clients                               atomic.Uint64
-	carriedOver                           atomic.Uint64 // see FreshCounts
+	carriedOver, redirected               atomic.Uint64 // see FreshCounts
 }
 
 // Counts returns the cumulative counts.
 func (r *Results) Counts() success.Counts {
-	return r.FreshCounts().Plus(success.Counts{Succeeded: r.carriedOver.Load()})
+	return r.counts().Plus(success.Counts{Succeeded: r.carriedOver.Load() + r.redirected.Load()})
 }
 
-// FreshCounts is like Counts, without the successes of requests that were open at a call of MarkOpen.
+// FreshCounts returns the counts by which a move is judged. They leave out the requests that were open at a
+// call of MarkOpen. Temporary redirects are doubtful, because they may lead to a sign-in or maintenance page.
 func (r *Results) FreshCounts() success.Counts {
+	return r.counts().Plus(success.Counts{Doubtful: r.redirected.Load()})
+}
+
+func (r *Results) counts() success.Counts {
 	return success.Counts{
 		Succeeded: r.succeeded.Load(), Failed: r.failed.Load(), Rejected: r.rejected.Load(), Doubtful: r.doubtful.Load(),
 	}
@@ -79,6 +84,13 @@ func (p *Profile) CountResult(r *Request, path string, client netip.Addr) {
 		} else if r.Took >= patience {
 			in.rejected.Add(1)
 		}
+	default:
+		p.countRejection(in, r, path, client)
+	}
+}
+
+func (p *Profile) countRejection(in *Results, r *Request, path string, client netip.Addr) {
+	switch {
 	case r.Limited:
 		in.doubtful.Add(1)
 	case p.paths.has(path):
@@ -97,9 +109,12 @@ func (p *Profile) CountResult(r *Request, path string, client netip.Addr) {
 func (p *Profile) MarkOpen(now time.Time) { p.marked.Store(&now) }
 
 func (p *Profile) countSuccess(in *Results, r *Request) {
-	if at := p.marked.Load(); at != nil && r.Took > time.Second && r.Took > time.Since(*at) {
+	switch at := p.marked.Load(); {
+	case at != nil && r.Took > time.Second && r.Took > time.Since(*at):
 		in.carriedOver.Add(1)
-	} else {
+	case r.Status == http.StatusFound, r.Status == http.StatusSeeOther, r.Status == http.StatusTemporaryRedirect:
+		in.redirected.Add(1)
+	default:
 		in.succeeded.Add(1)
 	}
 }

@@ -20,7 +20,7 @@ const recoveryMethod = "the time from which each service's requests succeeded as
 // These are the reasons why a service has not recovered.
 const (
 	whyFailed   = "its requests failed"
-	whyRejected = "its requests were rejected or abandoned, or their TLS handshakes failed"
+	whyRejected = "its requests were rejected, redirected or abandoned, or their TLS handshakes failed"
 	whyLocal    = "it was still served by the backends in the drilled location"
 	whyLate     = "its clients kept arriving at the drilled location"
 	whyVanished = "its clients did not arrive at another location"
