@@ -101,6 +101,17 @@ func writeDrill(w io.Writer, d *api.Drill) {
 	} else if d.State == "running" {
 		fmt.Fprintln(w, "no measurements yet")
 	}
+	writeDrillTimes(w, d)
+	if d.Arrivals != nil && d.State == "running" && !d.DNSOnly { // these are current counts, not those of the drill
+		fmt.Fprintln(w, "gateways in this location: "+d.Arrivals.Text)
+	}
+	if d.Verdict != "" {
+		fmt.Fprintln(w, "hypothesis: "+strings.ReplaceAll(d.Verdict, "_", " "))
+	}
+	writeDrillWarnings(w, d)
+}
+
+func writeDrillTimes(w io.Writer, d *api.Drill) {
 	if d.DetectionSeconds != nil {
 		fmt.Fprintf(w, "health checks detected the outage after %.1f s\n", *d.DetectionSeconds)
 	}
@@ -109,13 +120,6 @@ func writeDrill(w io.Writer, d *api.Drill) {
 	} else if d.DNSSeconds != nil && d.RecoverySeconds != nil {
 		fmt.Fprintf(w, "DNS moved after %.1f s, and cached answers expire after %.1f s\n", *d.DNSSeconds, *d.RecoverySeconds)
 	}
-	if d.Arrivals != nil && d.State == "running" && !d.DNSOnly { // these are current counts, not those of the drill
-		fmt.Fprintln(w, "gateways in this location: "+d.Arrivals.Text)
-	}
-	if d.Verdict != "" {
-		fmt.Fprintln(w, "hypothesis: "+strings.ReplaceAll(d.Verdict, "_", " "))
-	}
-	writeDrillWarnings(w, d)
 }
 
 func writeDrillWarnings(w io.Writer, d *api.Drill) {

@@ -245,7 +245,8 @@ func TestBackends(t *testing.T) {
 		"without a region": {"apis: [{name: a, path: /, backend: Shared}]", [][]string{{"shared"}, nil}, down, works, "degraded"},
 		"one of two APIs": {
 			"apis: [{name: a, path: /a, backend: Shared}, {name: b, path: /b, backend: Nearest}]",
-			[][]string{us, nil}, current.SomeBackendsDown, works, "degraded",
+			[][]string{us, nil},
+			current.SomeBackendsDown, works, "degraded",
 		},
 	} {
 		f := newFleet(nodetest.Live(t, document+tt.apis), len(tt.unusable), 1)

@@ -8,7 +8,7 @@ import (
 )
 
 func BenchmarkRead(b *testing.B) {
-	type value struct{ fields [12]string }
+	type value struct{ _ [12]string }
 	table := Declare(open(b, b.TempDir(), false, Policy{}).Set, Spec[value]{Records: cluster.RecordType[value]{
 		Kind: "value", MaxKeys: 100, Displaces: func(_, _ value) bool { return false },
 		Parse: func(cluster.Record) (value, error) { return value{}, nil },

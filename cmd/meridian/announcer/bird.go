@@ -75,10 +75,11 @@ func (s *birdSession) run(command string) (text []string, err error) {
 	return text, nil
 }
 
+const anyTable = ""
+
 // parseProtocols finds Meridian's static protocols in the output of "show protocols all". A route needs a
 // BGP session on its own table or, if that table has none, on any other.
 func parseProtocols(lines []string) api.BGPSpeaker {
-	const anyTable = ""
 	out, established := api.BGPSpeaker{Routes: map[string]bool{}}, map[string]bool{}
 	var routes []struct{ name, table string }
 	var isBGP, up bool // of the protocol that the line belongs to
@@ -97,13 +98,17 @@ func parseProtocols(lines []string) api.BGPSpeaker {
 		}
 	}
 	for _, route := range routes {
-		works, known := established[route.table]
-		if !known {
-			works, known = established[anyTable]
-		}
-		if known && !works {
+		if lacksSession(established, route.table) {
 			out.SessionDown = append(out.SessionDown, route.name)
 		}
 	}
 	return out
+}
+
+func lacksSession(established map[string]bool, table string) bool {
+	works, known := established[table]
+	if !known {
+		works, known = established[anyTable]
+	}
+	return known && !works
 }

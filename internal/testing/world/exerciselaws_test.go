@@ -13,7 +13,7 @@ type exerciseCase struct {
 
 // lawfulExercise returns a drill of region 0 in a healthy world. Each phase lasts a minute.
 func lawfulExercise() *exerciseCase {
-	minute := func(n time.Duration) Period { return Period{n * time.Minute, (n + 1) * time.Minute} }
+	minute := func(n int) Period { return Period{time.Duration(n) * time.Minute, time.Duration(n+1) * time.Minute} }
 	c := &exerciseCase{
 		Exercise{World: World{Regions: 2, Gateways: true}, Apps: [][]App{{Working, Working}}, Operation: "drain"},
 		ExerciseRecord{
@@ -34,9 +34,9 @@ func lawfulExercise() *exerciseCase {
 }
 
 // fail fails the requests between two seconds, inclusive.
-func (c *exerciseCase) fail(from, to time.Duration) {
+func (c *exerciseCase) fail(from, to float64) {
 	for i, r := range c.record.Requests {
-		c.record.Requests[i].OK = r.OK && (r.At < from*time.Second || r.At > to*time.Second)
+		c.record.Requests[i].OK = r.OK && (r.At.Seconds() < from || r.At.Seconds() > to)
 	}
 }
 

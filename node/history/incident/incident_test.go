@@ -369,8 +369,8 @@ func BenchmarkThirtyDays(b *testing.B) {
 
 func TestSlowStartIsNoFault(t *testing.T) {
 	start := time.Now()
-	event := func(second time.Duration, kind, subject, text string) api.Event {
-		return api.Event{At: start.Add(second * time.Second), Kind: kind, Subject: subject, Text: text}
+	event := func(second int, kind, subject, text string) api.Event {
+		return api.Event{At: start.Add(time.Duration(second) * time.Second), Kind: kind, Subject: subject, Text: text}
 	}
 	var h drill.History
 	addEvents(&h, []api.Event{

@@ -72,8 +72,7 @@ func addEvents(h *drill.History, events []api.Event, visible func(*api.Event) bo
 		f := faultOf(&e)
 		f.Hidden = visible != nil && !visible(&e)
 		kind := catalogue.EventOf(e.Kind)
-		// A gateway may never be able to reach the backends of other regions.
-		begins := kind.IsFault() && (e.Kind == catalogue.TargetDown || !strings.Contains(e.Text, api.FirstHealthCheck))
+		begins := kind.IsFault() && !neverReached(&e)
 		open[ending{e.Kind, e.Subject}] = slices.DeleteFunc(open[ending{e.Kind, e.Subject}], func(i int) bool {
 			if begun := &h.Faults[i]; begun.Ended == 0 && !e.OwnView && shareLocation(begun.Locations, f.Locations) {
 				begun.Ended = f.At
@@ -94,6 +93,11 @@ func addEvents(h *drill.History, events []api.Event, visible func(*api.Event) bo
 		}
 	}
 	h.Faults = slices.DeleteFunc(h.Faults, isSlowStart)
+}
+
+// neverReached reports whether an event is about a backend that may be private to another region.
+func neverReached(e *api.Event) bool {
+	return e.Kind != catalogue.TargetDown && strings.Contains(e.Text, api.FirstHealthCheck)
 }
 
 // isSlowStart reports whether a fault only shows that a target was not ready for its first health checks.

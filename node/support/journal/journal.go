@@ -166,11 +166,7 @@ func (j *Journal) healthChanged(id healthprobe.TargetID, from, to routing.Health
 		in.Reason, in.Verdict = string(t.Reason), t.At.UTC()
 		in.FirstProbe = api.Instant(t.First)
 	}
-	if ttl, affected := l.DependentProfiles(id, changed); len(affected) > 0 {
-		in.Profiles = affected
-		in.FirstChangedAnswer = api.Instant(l.At)
-		in.CachesExpire = api.Instant(l.At.Add(time.Duration(ttl) * time.Second))
-	}
+	addProfiles(&in, id, l, changed)
 	last, changedBefore := j.incidents[id]
 	j.incidents[id] = in
 	j.mu.Unlock()
@@ -191,6 +187,15 @@ func (j *Journal) healthChanged(id healthprobe.TargetID, from, to routing.Health
 	isNew = !firstUp && (known || !j.catchingUp())
 	j.add(e, isNew)
 	return isNew
+}
+
+// addProfiles adds the changed profiles that depend on a target to its incident.
+func addProfiles(in *api.Incident, id healthprobe.TargetID, l *current.Live, changed []routing.ProfileID) {
+	if ttl, affected := l.DependentProfiles(id, changed); len(affected) > 0 {
+		in.Profiles = affected
+		in.FirstChangedAnswer = api.Instant(l.At)
+		in.CachesExpire = api.Instant(l.At.Add(time.Duration(ttl) * time.Second))
+	}
 }
 
 // tierEvent records an event if a profile's answers now come from a different tier.
