@@ -23,7 +23,7 @@ const (
 	whyRejected = "its requests were rejected, redirected or abandoned, or their TLS handshakes failed"
 	whyLocal    = "it was still served by the backends in the drilled location"
 	whyLate     = "its clients kept arriving at the drilled location"
-	whyVanished = "its clients did not arrive at another location"
+	whyVanished = "its clients got no response from another location"
 )
 
 // Clients says whether clients were served without the drilled location. Reports of earlier releases have none.
@@ -82,7 +82,7 @@ func (s *serviceTraffic) failure() (end Stamp, why string) {
 
 // judge returns the result of the service. counted is false if clients may have moved to servers without counts.
 func (s *serviceTraffic) judge(counted bool) recovery {
-	onlyScanners := s.before[colDoubtful]+s.before[colLate] > 0 && s.before.successes() == 0
+	onlyScanners := s.before[colDoubtful]+s.before[colLate] > 0 && !s.expectsSuccesses()
 	if all := s.between(s.From, s.To); onlyScanners && all.successes()+all[colFailed] == 0 && !s.partial {
 		return recovery{service: s.name}
 	}
@@ -101,6 +101,11 @@ func (s *serviceTraffic) judge(counted bool) recovery {
 	return out
 }
 
+// expectsSuccesses reports whether the service had successes, or an earlier drill may have prevented them.
+func (s *serviceTraffic) expectsSuccesses() bool {
+	return s.before.successes() > 0 || s.timeline.PreviousEnd > s.From-rateBaseline
+}
+
 // usedLocation reports whether any request reached the drilled location's gateways or backends.
 func (s *serviceTraffic) usedLocation() bool {
 	all := s.between(s.From, s.To)
@@ -111,8 +116,11 @@ func (s *serviceTraffic) usedLocation() bool {
 func (s *serviceTraffic) evidence(since Stamp, counted bool) Verdict {
 	all, rest := s.between(s.From, s.To), s.between(since, s.To)
 	hadClients := s.steady*all[colTime] >= minChange || all[colLate] >= minChange || all[colFailed] > 0
+	hadClients = hadClients || s.expectsSuccesses() && all[colRejected] >= minChange
+	share := s.timeline.Spec.Portion()
+	moved := share == 1 || rest.rate(colDrilled) <= s.before.rate(colDrilled)*(1-share/2) || s.before[colServed] == 0
 	switch {
-	case s.usedLocation() && rest[colServed] > 0:
+	case s.usedLocation() && moved && rest[colServed] > 0:
 		return Met
 	case counted && hadClients && rest[colServed]+rest[colCached] == 0:
 		return NotMeasurable

@@ -214,6 +214,9 @@ func TestRecoveryNeedsEvidence(t *testing.T) {
 			l.Results["other"] = []resultRow{{colTime: end - 30_000}, {colTime: end, colFailed: 300}}
 		}
 	}
+	repeated := func(tl *Timeline) {
+		tl.PreviousEnd = StampOf(worldZero.Add(24 * time.Second))
+	}
 	noLimits := func(tl *Timeline) { tl.Spec.Hypothesis = Hypothesis{} }
 	for _, c := range []struct {
 		traffic recoveryCase
@@ -224,6 +227,7 @@ func TestRecoveryNeedsEvidence(t *testing.T) {
 		{recoveryCase{fault: "500"}, oldStandby, NotMeasurable, "release of gateway east"},
 		{recoveryCase{fault: "500"}, noLimits, NotMet, whyFailed},
 		{recoveryCase{fault: "500", rate: 1}, busyService, NotMet, "elsewhere: shop did not recover"},
+		{recoveryCase{fault: "404", from: -30, others: 5, rate: 1e-9}, repeated, NotMeasurable, "seen to succeed"},
 		{recoveryCase{}, unrelated, Met, "Requests succeeded"},
 		{recoveryCase{stragglers: 1}, noLimits, NotMet, whyLate},
 		{recoveryCase{length: 4}, noLimits, NotMet, whyLate},

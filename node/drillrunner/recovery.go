@@ -10,6 +10,7 @@ import (
 	"meridian/node/current"
 	"meridian/node/members"
 	"meridian/node/support/lifecycle"
+	"meridian/routing"
 )
 
 // confirmTime is how long requests must keep failing before a drill is aborted.
@@ -70,19 +71,44 @@ func failingStandby(l *current.Live, s *drill.Spec) string {
 }
 
 // standbyFaults lists the drilled services that are known not to work fully without the location.
-func standbyFaults(l *current.Live, s *drill.Spec) (out []drill.StandbyFault) {
+// recovering is set if backends may only be down because of an earlier drill.
+func standbyFaults(l *current.Live, s *drill.Spec, recovering bool) (out []drill.StandbyFault) {
 	for _, id := range drilledProfiles(l, s) {
-		rest, lost := l.WithoutLocation(id, s.Location)
-		for at, a := range l.AssessProfile(id) {
-			if !lost && at != s.Location && a.TakesClients() && a.Application.Faulty() {
-				rest = max(rest, a.Application)
-			}
+		if l.Service.Unused(id) || len(endpointsAt(l, id, s.Location)) == 0 {
+			continue
 		}
-		if rest != current.NoFault && !l.Service.Unused(id) && len(endpointsAt(l, id, s.Location)) > 0 {
-			name := l.Service.Plan.Profiles[id].Name
-			down := lost && (rest.Down() || l.Service.Protective && s.Mode != drill.Drain)
+		name := l.Service.Plan.Profiles[id].Name
+		rest, lost := standbyState(l, id, s.Location)
+		down := lost && (rest.Down() || l.Service.Protective && s.Mode != drill.Drain)
+		if _, failing := l.Applications.Failing[name]; failing && !down {
+			out = append(out, drill.StandbyFault{Service: name, Why: "it is already failing", Down: true})
+		} else if rest != current.NoFault {
+			down = down && (!recovering || rest != current.BackendsDown)
 			out = append(out, drill.StandbyFault{Service: name, Why: rest.String(), Down: down})
 		}
 	}
 	return out
+}
+
+// standbyState is like Live.WithoutLocation, but also returns a fault that only some standbys have.
+func standbyState(l *current.Live, id routing.ProfileID, drilled routing.LocationName) (current.Application, bool) {
+	rest, lost := l.WithoutLocation(id, drilled)
+	for at, a := range l.AssessProfile(id) {
+		if !lost && at != drilled && a.TakesClients() && a.Application.Faulty() {
+			rest = max(rest, a.Application)
+		}
+	}
+	return rest, lost
+}
+
+// anotherWasLost reports whether a drill has just failed the backend probes of another location.
+func (d *Runner) anotherWasLost(location routing.LocationName) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for _, r := range d.runs {
+		if r.spec.Location != location && r.spec.Mode != drill.Drain && time.Since(r.ended) < time.Minute {
+			return true
+		}
+	}
+	return false
 }

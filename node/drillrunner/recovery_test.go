@@ -60,7 +60,7 @@ func TestStandbyWithoutBackends(t *testing.T) {
 		standby := current.Deployment{Profile: "shop", Location: "westus2"}
 		l.Applications.In = map[current.Deployment]current.Application{standby: current.NoBackends}
 		for _, mode := range []drill.Mode{drill.Drain, drill.Loss, drill.Outage} {
-			got := standbyFaults(&l, &drill.Spec{Location: "westeurope", Mode: mode})
+			got := standbyFaults(&l, &drill.Spec{Location: "westeurope", Mode: mode}, false)
 			if len(got) != 1 || got[0].Down != (edition != "" && mode != drill.Drain) {
 				t.Errorf("%q, %s: got %+v", edition, mode, got)
 			}

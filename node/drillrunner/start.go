@@ -190,7 +190,8 @@ func commandOf(spec *drill.Spec, t api.ChangeOptions) (intent.Command, error) {
 func (d *Runner) precheck(ctx context.Context, l *current.Live, spec drill.Spec, t api.ChangeOptions, blocked []drill.Interval, forecast *drill.Forecast) []drill.Finding {
 	in := drill.PrecheckInput{
 		Spec: spec, Now: time.Now(), MinEnabled: l.Service.MinEnabledLocations, Blocked: blocked, Forecast: forecast,
-		Bypass: slices.Contains(t.Bypass, catalogue.CheckMinEnabled), Standbys: standbyFaults(l, &spec),
+		Bypass:   slices.Contains(t.Bypass, catalogue.CheckMinEnabled),
+		Standbys: standbyFaults(l, &spec, d.anotherWasLost(spec.Location)),
 	}
 	loads := d.opts.ClientRates()
 	gossip := d.opts.Peers.Gossip()
