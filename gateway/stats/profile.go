@@ -26,7 +26,7 @@ type Profile struct {
 	latency                 atomicHistogram
 	late                    LateTracker // has a single period
 	results                 sync.Map    // maps routing.LocationName to *Results
-	paths                   pathSet
+	paths, prefixes         pathSet
 	marked                  atomic.Pointer[time.Time] // see MarkOpen
 }
 

@@ -69,6 +69,7 @@ func (p *Profile) CountResult(r *Request, path string, client netip.Addr) {
 	succeeded := r.Status > 0 && r.Status < http.StatusBadRequest && !r.Failed
 	if succeeded {
 		p.paths.add(path)
+		p.prefixes.add(firstSegment(path))
 	}
 	if r.Outcome == OutcomeRelayed || r.Status == http.StatusNotImplemented {
 		return
@@ -90,15 +91,14 @@ func (p *Profile) CountResult(r *Request, path string, client netip.Addr) {
 }
 
 func (p *Profile) countRejection(in *Results, r *Request, path string, client netip.Addr) {
+	missing := r.Status == http.StatusNotFound || r.Status == http.StatusMethodNotAllowed
 	switch {
-	case r.Limited:
+	case r.Limited, missing && !p.paths.has(path): // scanners also try /api/.env
 		in.doubtful.Add(1)
-	case p.paths.has(path):
+	case p.prefixes.has(firstSegment(path)):
 		in.rejected.Add(1)
-		if r.Status != http.StatusNotFound && r.Status != http.StatusMethodNotAllowed { // scanners try /api/.env
-			in.clients.Or(1 << (hashClient(client) % 64))
-		}
-	case !p.paths.used.Load() && r.Status != http.StatusNotFound: // a standby has seen no path succeed
+		in.clients.Or(1 << (hashClient(client) % 64))
+	case !p.prefixes.used.Load(): // a standby has seen no path succeed
 		in.rejected.Add(1)
 	default:
 		in.doubtful.Add(1)
@@ -141,12 +141,16 @@ func (s *pathSet) has(path string) bool {
 // The parameters of the FNV-1a hash.
 const fnvOffset, fnvPrime uint32 = 2166136261, 16777619
 
-// hashPath hashes the first segment of a path without its digits, because the rest often has unique IDs.
+func firstSegment(path string) string {
+	segment, _, _ := strings.Cut(strings.TrimPrefix(path, "/"), "/")
+	return segment
+}
+
+// hashPath hashes a path without its digits, which are often IDs.
 func hashPath(path string) uint32 {
 	h := fnvOffset
-	segment, _, _ := strings.Cut(strings.TrimPrefix(path, "/"), "/")
-	for i := range len(segment) {
-		if c := segment[i]; c < '0' || c > '9' {
+	for i := range len(path) {
+		if c := path[i]; c < '0' || c > '9' {
 			h = (h ^ uint32(c)) * fnvPrime
 		}
 	}

@@ -21,6 +21,8 @@ func TestResults(t *testing.T) {
 		"interrupted":       {Request{Status: 200, Failed: true}, "/new", failed, failed},
 		"known path":        {Request{Status: 403}, "/v2/users/7", rejected, rejected},
 		"other path":        {Request{Status: 403}, "/.env", doubtful, doubtful},
+		"missing page":      {Request{Status: 404}, "/v1/orders", rejected, rejected},
+		"scanner":           {Request{Status: 404}, "/v1/.env", doubtful, doubtful},
 		"rate limit":        {Request{Status: 429, Limited: true}, "/v1", doubtful, doubtful},
 		"client gave up":    {Request{Took: time.Second}, "/v1", rejected, rejected},
 		"client left early": {path: "/v1"},

@@ -1,8 +1,10 @@
 package application
 
 import (
+	"maps"
 	"slices"
 	"strings"
+	"sync"
 
 	"meridian/node/current"
 	"meridian/routing"
@@ -70,6 +72,22 @@ func assessBackends(l *current.Live, gateways []gateway) backendFindings {
 		}
 	}
 	return f
+}
+
+// withFailingBackends returns DownBackends together with the backends of the locations in which requests fail.
+func withFailingBackends(l *current.Live, apps *current.Applications) map[string]bool {
+	down, members := maps.Clone(apps.DownBackends), sync.OnceValue(func() map[string][]member { return membersByName(l) })
+	for d, state := range apps.In {
+		if id, known := l.Structure.ProfileID(d.Profile); known && state == current.RequestsFail {
+			apis, _ := targetsOf(l, id, members())
+			for _, m := range slices.Concat(apis...) {
+				if m.region == d.Location {
+					down[m.name] = true
+				}
+			}
+		}
+	}
+	return down
 }
 
 // membersByName returns the backends of each pool and backend, by its name in lower case.

@@ -122,6 +122,7 @@ func (w *Watcher) Assess(now time.Time, l *current.Live) {
 	maps.DeleteFunc(next.Failing, func(name routing.ProfileName, f current.ServiceFailure) bool {
 		return w.mayBeServedElsewhere(l, name, f.Symptom)
 	})
+	next.DownBackends = withFailingBackends(l, &next)
 	was := w.published
 	for name, f := range next.Failing {
 		f.Since = cmp.Or(was.Failing[name].Since, now)

@@ -185,6 +185,9 @@ func TestOneLocationFails(t *testing.T) {
 		f := newFleet(nodetest.Live(t, document+oneAPI), 4, 1)
 		f.run(60, flow{rate: 10, status: 200})
 		failing := f.run(300, flow{rate: 10, status: 200, only: "westus2"}, flow{rate: 10, status: status, only: "westeurope"})
+		if down := f.live.Applications.DownBackends; len(down) != 1 || !down["eu1"] {
+			t.Errorf("%d: got the failing backends %v, want eu1", status, down)
+		}
 		if us, eu := f.state("westus2"), f.state("westeurope"); failing > 0 || !us.Serves() || eu.Serves() {
 			t.Errorf("%d: failing for %d s with %q and %q, want only westeurope down", status, failing, us.Application, eu.Application)
 		}

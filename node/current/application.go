@@ -38,7 +38,7 @@ func (a Application) Faulty() bool { return a.Down() || a == SomeBackendsDown }
 type Applications struct {
 	In           map[Deployment]Application
 	Failing      map[routing.ProfileName]ServiceFailure
-	DownBackends map[string]bool // unusable in their own locations, by name in lower case
+	DownBackends map[string]bool // unusable or failing in their own locations, by name in lower case
 }
 
 // Deployment is a service in one location.

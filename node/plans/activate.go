@@ -160,7 +160,7 @@ func (ac *Activator) remember(before, g *current.Generation, e api.Event) {
 		e.Text = "an edit of the service document (plan " + is + ")"
 	}
 	if ac.file.primarySource() == "api" {
-		e.Text += ". To undo it, run: meridian plan rollback " + was + " --reason WHY"
+		e.Text += ". To undo it, run: meridian plan rollback " + was + " --bypass liveTraffic --reason WHY"
 	} else {
 		e.Text += ". To undo it, restore the edited files on node " + ac.o.Members.NameOf(ac.file.role.Primary())
 	}
