@@ -83,6 +83,9 @@ func (x *exchange) respond(res *http.Response) {
 	if res.Body != nil {
 		defer res.Body.Close()
 	}
+	if x.outcome == stats.OutcomeRelayed {
+		peerlink.RestoreResponse(res.Header)
+	}
 	h := x.w.Header()
 	headers.CopyEndToEnd(h, res.Header)
 	x.addResponseVia(h, res)

@@ -66,10 +66,22 @@ func Restore(r *http.Request, header string) {
 	}
 }
 
+// headerNoCacheControl marks a response for RestoreResponse.
+const headerNoCacheControl = "Meridian-No-Cache-Control"
+
 // PreserveResponse makes the relaying peer remove the Cache-Control header that its transport derives
 // from Pragma.
 func PreserveResponse(h http.Header) {
 	if h["Pragma"] != nil && h["Cache-Control"] == nil {
-		h["Connection"] = []string{"Cache-Control"}
+		h[headerNoCacheControl] = []string{"1"}
+		h["Connection"] = []string{"Cache-Control, " + headerNoCacheControl} // for older peers; "close" can replace it
+	}
+}
+
+// RestoreResponse undoes the changes that relaying has made to the headers of a response.
+func RestoreResponse(h http.Header) {
+	if h[headerNoCacheControl] != nil {
+		delete(h, headerNoCacheControl)
+		delete(h, "Cache-Control")
 	}
 }
