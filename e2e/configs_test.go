@@ -70,7 +70,7 @@ func withSecrets(t *testing.T) string {
 		_, _ = rand.Read(raw) // never fails
 		put(name, []byte(hex.EncodeToString(raw)+"\n"))
 	}
-	cert, key := certificate(t, time.Now().Add(time.Hour), "contoso.test")
+	cert, key := certificate(t, time.Now().Add(time.Hour), "contoso.test", "contoso.gtm.example.com")
 	for _, name := range []string{"tls/contoso", "tls/admin", "tls/clients"} {
 		put(name+".pem", cert)
 		put(name+".key", key)
