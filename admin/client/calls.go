@@ -37,7 +37,12 @@ func (c *Client) BGPRoutes(ctx context.Context) (api.BGPRoutes, error) {
 
 // FollowBGPRoutes is like BGPRoutes, but also tells the node which routes the BGP speaker has, and
 // whether each is enabled.
-func (c *Client) FollowBGPRoutes(ctx context.Context, speaker api.BGPSpeaker) (api.BGPRoutes, error) {
+func (c *Client) FollowBGPRoutes(ctx context.Context, enabled map[string]bool) (api.BGPRoutes, error) {
+	return c.ReportBGPSpeaker(ctx, api.BGPSpeaker{Routes: enabled})
+}
+
+// ReportBGPSpeaker is like FollowBGPRoutes, but can also report the routes without a session.
+func (c *Client) ReportBGPSpeaker(ctx context.Context, speaker api.BGPSpeaker) (api.BGPRoutes, error) {
 	report := call{method: http.MethodPut, path: "/v1/bgp/speaker", body: speaker}
 	return doJSON[api.BGPRoutes](ctx, c, report)
 }

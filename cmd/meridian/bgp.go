@@ -24,7 +24,7 @@ func newBGP(a *globalFlags) *cobra.Command {
 		ctx, cancel := signal.NotifyContext(cmd.Context(), syscall.SIGINT, syscall.SIGTERM)
 		defer cancel()
 		log := slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), nil))
-		announcer.Run(ctx, announcer.Options{Routes: c.FollowBGPRoutes, Socket: socket, Logger: log})
+		announcer.Run(ctx, announcer.Options{Routes: c.ReportBGPSpeaker, Socket: socket, Logger: log})
 		return nil
 	}))
 	announce.Flags().StringVar(&socket, "bird-socket", "/run/bird/bird.ctl", "path of BIRD's control socket")
