@@ -89,9 +89,9 @@ linters:
   exclusions:
     generated: strict
     rules:
-      - path: _test\.go
+      - path: _test\.go|^e2e/harness/
         linters: [bodyclose, containedctx, errcheck, gocyclo, promlinter]
-      - path: _test\.go
+      - path: _test\.go|^e2e/harness/
         linters: [forbidigo]
         text: state of the whole process
       - path: ^internal/testing/clocktest/

@@ -9,7 +9,8 @@ COPY go.mod go.sum ./
 RUN go mod download
 COPY . .
 ARG VERSION
-RUN CGO_ENABLED=0 go build -trimpath -buildvcs=false -gcflags=all=-dwarf=false \
+ARG PGO=packaging/meridian.pgo
+RUN CGO_ENABLED=0 go build -trimpath -buildvcs=false -gcflags=all=-dwarf=false -pgo="$PGO" \
     -ldflags "-s -w -buildid= ${VERSION:+-X main.version=$VERSION}" -o /out/meridian ./cmd/meridian
 RUN mkdir -p /out/var/lib/meridian /out/run/meridian /out/etc/meridian
 

@@ -15,6 +15,9 @@ BINARY   ?= bin/meridian
 ARCHS    ?= amd64 arm64
 DIST     ?= dist
 
+# The CPU profile with which package optimizes its binaries. PGO=off saves compiling every package again.
+PGO      ?= packaging/meridian.pgo
+
 # With a number in SAMPLE, disaster, e2e-worlds and simulate run one fifth of their slow cases, and
 # disaster shortens its times. Any five consecutive numbers cover all cases.
 SAMPLE   ?=
@@ -38,6 +41,9 @@ export PATH := $(PATH):$(CURDIR)/bin/conda/bin
 unit_packages = $$($(GO) list ./... | grep -v -e '^meridian/e2e')
 e2e_packages  = $$($(GO) list ./e2e/... | grep -vxE 'meridian/e2e/(disaster|kubernetes|worlds)')
 
+# These end-to-end packages use e2e/harness. They run together, and share one build and one limit of -parallel.
+e2e_suites = meridian/e2e $(addprefix meridian/e2e/,access cli cluster dns gateway harness)
+
 # The end-to-end tests of the three main jobs. e2e-jobs runs them, and e2e-rest skips them.
 job_tests = ^(TestDelegateZone|TestDisableAndEnable|TestDrill|TestExternalDNSRecordedExchanges)$$
 
@@ -51,7 +57,7 @@ shuffle = $(if $(CI),-shuffle=on)
 # The packages that match these regular expressions have no concurrency, so the race target skips them.
 sequential  = admin/api cluster/intent.* cmd/meridian/zoneexport configs.* gateway/backend/breaker.*
 sequential += gateway/(headers|wire/grpcwire|wire/urlpath) internal/(arch|autoscale|dnssec|licenses|network/dnswire.*|storage/secret)
-sequential += internal/text/(calendar|duration|shorten|textfile/.*) node/(application|plans/(resource|scope))
+sequential += internal/text/(calendar|duration|shorten|textfile/.*) node/(state/election|decide/application|declare/plans/(resource|scope))
 sequential += routing routing/(forecast.*|geo/gen|geo/internal/compact|geo/rtt|steering)
 race_packages = $$(grep -vxE $(sequential:%=-e 'meridian/%') <<< "$(unit_packages)")
 
@@ -69,7 +75,7 @@ compile = list -export -deps -test -f '{{/* no output */}}'
 
 .PHONY: help build install package terraform-provider demo test check compile-provider compile-race lint fmt unit race
 .PHONY: fuzz simulate worlds workloads exercises standby-worlds e2e e2e-jobs e2e-rest disaster e2e-worlds
-.PHONY: change-worlds e2e-kubernetes bench generate notices tools clean
+.PHONY: change-worlds e2e-kubernetes release pgo bench generate notices tools clean
 .PHONY: need-go need-binary need-package need-lint need-race need-e2e need-e2e-kubernetes need-bench need-npm
 
 help: ## list the targets
@@ -77,7 +83,13 @@ help: ## list the targets
 
 build: need-go ## build bin/meridian, a static and reproducible binary
 	@[ -x bin/meridian ] || echo 'compiling Meridian: three to five minutes on two cores the first time, and a few seconds after that'
-	$(GO) build -buildvcs=false -ldflags '$(LDFLAGS)' -o '$(BINARY)' ./cmd/meridian
+	$(GO) build $(build_flags) -buildvcs=false -ldflags '$(LDFLAGS)' -o '$(BINARY)' ./cmd/meridian
+
+release: ## like build, but with profile-guided optimization, as in the packages
+	$(MAKE) -s build build_flags='-pgo=$(PGO)'
+
+pgo: build ## record a new CPU profile for release and package; needs curl
+	GO=$(GO) e2e/bench/pgo '$(BINARY)' packaging/meridian.pgo
 
 # Under sudo, Go may not be on PATH. In that case, install the binary that is already
 # built.
@@ -87,7 +99,8 @@ install: $(if $(shell command -v $(GO)),build,need-binary) ## install the binary
 
 package: need-package build ## build the Debian packages, archives, container image, Helm chart and Terraform provider in dist
 	rm -rf '$(DIST)'
-	for arch in $(ARCHS); do GOOS=linux GOARCH=$$arch $(MAKE) -s build BINARY='$(DIST)'/$$arch/meridian VERSION='$(VERSION)'; done
+	for arch in $(ARCHS); do \
+	  GOOS=linux GOARCH=$$arch $(MAKE) -s release BINARY='$(DIST)'/$$arch/meridian VERSION='$(VERSION)'; done
 	$(MAKE) -s terraform-provider VERSION='$(VERSION)'
 	GO=$(GO) packaging/package '$(VERSION)' bin/meridian '$(DIST)' $(ARCHS)
 
@@ -136,42 +149,45 @@ fmt: $(TOOLS)/golangci-lint ## format the code with gofumpt
 # Many tests wait for nodes to notice something, so unit and race run four at a time,
 # and start with the packages that wait longest.
 unit_flags = -vet=off $(shuffle) -p=4 -parallel=4
-longest_first = meridian/node meridian/cmd/meridian/demo
+longest_first = meridian/node/nodetest/simulation meridian/cmd/meridian/demo
 
+# race starts the integration tests later, so that they compete less with the simulations.
+unit: longest_first += meridian/node/nodetest/integration
 unit: need-go $(TOOLS)/gotestsum ## run the unit tests; LONG=1 adds the long ones
 	@echo 'compiling and testing: with an empty build cache, the first results take a few minutes'
 	$(gotestsum) --hide-summary=skipped $(go_test) $(unit_flags) -timeout=20m $(if $(filter 1,$(LONG)),,-short) $(longest_first) $(unit_packages)
 
-# With the race detector, node can take 25 minutes on two slow cores.
+# With the race detector, the tests of whole nodes can take 25 minutes on two slow cores.
 race: need-race $(TOOLS)/gotestsum ## run the unit tests of concurrent code with the race detector
 	CGO_ENABLED=1 $(gotestsum) --hide-summary=skipped $(go_test) $(race_flags) -short $(unit_flags) -timeout=45m $(longest_first) $(race_packages)
 
 # Each seed runs in a process of its own, one for each core.
 simulation = $(gotestsum) --format testname $(go_test) -count=1 -vet=off -timeout=0
+node_simulation = ./node/nodetest/simulation
 
 # Usage: $(call seeds,COUNT). Selects the seeds from 1 to COUNT, or the fifth of them that SAMPLE names.
 seeds = $(if $(SAMPLE),-seed $$((1 + $(SAMPLE) % 5 * $1 / 5)) -seeds $$(($1 / 5)),-seeds $1)
 
 simulate: need-go $(TOOLS)/gotestsum ## run both cluster simulations and the generated worlds with 200 seeds, 20 worlds with traffic and 30 exercises
-	$(simulation) -p=1 ./cluster ./node -run '^(TestSimulation|TestWorlds)$$' $(call seeds,200)
-	$(simulation) ./node -run '^TestWorkloads$$' $(call seeds,20)
-	$(simulation) ./node -run '^TestExercises$$' $(call seeds,30)
+	$(simulation) -p=1 ./cluster $(node_simulation) -run '^(TestSimulation|TestWorlds)$$' $(call seeds,200)
+	$(simulation) $(node_simulation) -run '^TestWorkloads$$' $(call seeds,20)
+	$(simulation) $(node_simulation) -run '^TestExercises$$' $(call seeds,30)
 
 worlds: need-go $(TOOLS)/gotestsum ## run 5,000 generated worlds on fake time
-	$(simulation) ./node -run '^TestWorlds$$' $(call seeds,5000)
+	$(simulation) $(node_simulation) -run '^TestWorlds$$' $(call seeds,5000)
 
 workloads: need-go $(TOOLS)/gotestsum ## run 500 generated worlds with traffic on fake time
-	$(simulation) ./node -run '^TestWorkloads$$' $(call seeds,500)
+	$(simulation) $(node_simulation) -run '^TestWorkloads$$' $(call seeds,500)
 
 exercises: need-go $(TOOLS)/gotestsum ## run 500 generated worlds with a drill or a disabled location on fake time
-	$(simulation) ./node -run '^TestExercises$$' $(call seeds,500)
+	$(simulation) $(node_simulation) -run '^TestExercises$$' $(call seeds,500)
 
 standby-worlds: need-go $(TOOLS)/gotestsum ## run 500 generated worlds with singleActive on fake time
-	$(simulation) ./node -run '^TestStandbyWorlds$$' $(call seeds,500)
+	$(simulation) $(node_simulation) -run '^TestStandbyWorlds$$' $(call seeds,500)
 
 change-worlds: need-go $(TOOLS)/gotestsum ## run 500 generated worlds with plan changes, and 200 good changes on noisy traffic
-	$(simulation) ./node -run '^TestChangeWorlds$$' $(call seeds,500)
-	$(simulation) ./node -run '^TestGoodChangesOnNoisyTraffic$$' -changes 200
+	$(simulation) $(node_simulation) -run '^TestChangeWorlds$$' $(call seeds,500)
+	$(simulation) $(node_simulation) -run '^TestGoodChangesOnNoisyTraffic$$' -changes 200
 
 fuzz: need-go ## run each fuzz target for FUZZTIME (12s)
 	GO=$(GO) .ci/fuzz $(FUZZTIME) $(FUZZTARGETS)
@@ -183,8 +199,10 @@ e2e-jobs: need-go $(TOOLS)/gotestsum ## test delegating a zone, disabling and en
 
 e2e-rest: need-e2e $(TOOLS)/gotestsum ## run the other end-to-end tests, including those of the packages and the Terraform provider
 	$(GO) -C packaging/terraform test -vet=off $(shuffle) ./...
-	$(gotestsum) $(go_test) $(e2e_flags) -skip '$(job_tests)' ./e2e
-	$(gotestsum) $(go_test) $(e2e_flags) $$(grep -vx meridian/e2e <<< "$(e2e_packages)")
+	$(GO) $(compile) $(e2e_suites)
+	E2E_SHARED=$$(mktemp -d); export E2E_SHARED E2E_SUITES=$(words $(e2e_suites)); trap 'rm -rf "$$E2E_SHARED"' EXIT; \
+	  $(gotestsum) $(go_test) $(e2e_flags) -p=$$E2E_SUITES -skip '$(job_tests)' $(e2e_suites)
+	$(gotestsum) $(go_test) $(e2e_flags) $$(grep -vx $(e2e_suites:%=-e %) <<< "$(e2e_packages)")
 
 disaster: need-e2e $(TOOLS)/gotestsum ## run the disaster suite with default timing; needs root
 	$(gotestsum) --format standard-verbose $(go_test) -count=1 -vet=off -timeout=90m ./e2e/disaster $(SAMPLE:%=-short -sample=%) $(TESTFLAGS)
@@ -204,6 +222,7 @@ bench: need-bench build ## run the benchmarks of docs/reference/performance.md
 	e2e/bench/run -flood -duration 10s
 	e2e/bench/size
 	e2e/bench/gateway/run
+	e2e/bench/gateway/run -workloads http -idle 8000
 	e2e/bench/gateway/run -protected -rounds 15 -duration 300ms
 	e2e/bench/l4/run -rounds 5 -duration 300ms
 	e2e/bench/services

@@ -61,9 +61,7 @@ func (o AuditOptions) validate() error {
 func (o AuditOptions) withDefaults() AuditOptions {
 	o.FileSize = cmp.Or(o.FileSize, 16<<20)
 	o.Files = cmp.Or(o.Files, 64)
-	if o.Logger == nil {
-		o.Logger = slog.New(slog.DiscardHandler)
-	}
+	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	if o.create == nil {
 		o.create = createAudit
 	}

@@ -187,7 +187,7 @@ type Principal struct {
 	Subject string // see api.Caller
 	Session string // ID of the session, if the caller has signed in
 
-	Identity string // verified claims of a person or workload, encoded by package node/access
+	Identity string // verified claims of a person or workload, encoded by package node/declare/access
 	Run      string // a workload's actor and run for the audit log, each after a space
 
 	// Names lists the DNS names for which the record role may set records, separated by

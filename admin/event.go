@@ -35,12 +35,7 @@ type eventsInput struct {
 }
 
 // start returns the id after which events are requested.
-func (in *eventsInput) start() string {
-	if in.LastEventID != "" {
-		return in.LastEventID
-	}
-	return in.After
-}
+func (in *eventsInput) start() string { return cmp.Or(in.LastEventID, in.After) }
 
 func (r *routes) addEvents() {
 	list := r.huma.OpenAPI().Components.Schemas.Schema(reflect.TypeFor[api.Events](), true, "")

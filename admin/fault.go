@@ -1,11 +1,15 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"log/slog"
 	"net/http"
+	"slices"
+	"strings"
 
 	"github.com/danielgtaylor/huma/v2"
 
@@ -34,12 +38,11 @@ func faultOf(ctx context.Context, log *slog.Logger, err error) *api.Fault {
 	return newFault(api.Internal, "internal error; see this node's log for details")
 }
 
-// asFault is a huma transformer: it turns huma's own errors into our problem
-// document.
-func asFault(ctx huma.Context, _ string, v any) (any, error) {
+// asFault turns huma's own errors into our problem document, and returns other values unchanged.
+func asFault(ctx huma.Context, schemas huma.Registry, v any) any {
 	model, ok := v.(*huma.ErrorModel)
 	if !ok {
-		return v, nil
+		return v
 	}
 	f := newFault(kindOf(model.Status), model.Detail)
 	f.Status = model.Status
@@ -50,7 +53,28 @@ func asFault(ctx huma.Context, _ string, v any) (any, error) {
 		}
 		f.Errors = append(f.Errors, api.FaultField{Location: e.Location, Message: e.Message, Value: shown(e.Value)})
 	}
-	return f, nil
+	if slices.ContainsFunc(f.Errors, func(e api.FaultField) bool { return e.Location == "body" }) {
+		f.Detail += bodyHint(ctx.Operation().RequestBody, schemas)
+	}
+	return f
+}
+
+// bodyHint describes the smallest JSON request that an operation accepts.
+func bodyHint(body *huma.RequestBody, schemas huma.Registry) string {
+	if body == nil || body.Content["application/json"] == nil {
+		return ""
+	}
+	hint := "; send the header Content-Type: application/json"
+	object := schemas.SchemaFromRef(cmp.Or(body.Content["application/json"].Schema, &huma.Schema{}).Ref)
+	if object == nil || len(object.Required) == 0 {
+		return hint
+	}
+	var fields []string
+	for _, name := range object.Required {
+		value := map[string]string{"boolean": "true", "string": `"..."`, "array": "[...]"}[object.Properties[name].Type]
+		fields = append(fields, fmt.Sprintf("%q: %s", name, cmp.Or(value, "...")))
+	}
+	return hint + " and a body such as {" + strings.Join(fields, ", ") + "}"
 }
 
 // kindOf returns the kind of a status that huma chose.

@@ -14,7 +14,7 @@ import (
 	"meridian/admin/api"
 )
 
-// Identities authenticates callers with OpenID Connect providers. Package node/access implements it.
+// Identities authenticates callers with OpenID Connect providers. Package node/declare/access implements it.
 type Identities interface {
 	Settings() IdentitySettings
 	// Authenticate checks a bearer token for which api.IsIdentity is true. Its errors are those of an Authenticator.

@@ -137,8 +137,8 @@ func humaConfig(secrets *redact.Redactor) huma.Config {
 	c := huma.DefaultConfig("Meridian admin API", apiVersion)
 	c.OpenAPIPath, c.DocsPath, c.SchemasPath = "", "", ""
 	c.CreateHooks = nil
-	c.Transformers = []huma.Transformer{asFault, func(_ huma.Context, _ string, v any) (any, error) {
-		return redact.Value(secrets, v), nil
+	c.Transformers = []huma.Transformer{func(ctx huma.Context, _ string, v any) (any, error) {
+		return redact.Value(secrets, asFault(ctx, c.Components.Schemas, v)), nil
 	}}
 	c.RejectUnknownQueryParameters = true
 	c.Info.Description = "Inspect and control a Meridian node and its cluster. Errors are returned as problem details (RFC 9457)."

@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"cmp"
 	"context"
 	"net/http"
 	"reflect"
@@ -9,6 +8,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"meridian/admin/api"
+	"meridian/healthprobe"
 	"meridian/routing"
 )
 
@@ -97,8 +97,7 @@ const gatewayCache = 120
 // probes keep a fixed schedule. ttl is in seconds.
 func FailoverOf(m api.MonitorConfig, ttl uint32) api.Failover {
 	tolerated, cached := float64(m.Tolerated), float64(ttl)
-	best := cmp.Or(m.FastInterval, m.Interval) * tolerated
-	worst := best + m.Interval + m.Timeout + m.FastInterval
+	best, worst := healthprobe.DetectionRange(m.Interval, m.FastInterval, m.Timeout, m.Tolerated)
 	return api.Failover{
 		DetectionBest:  best,
 		DetectionWorst: worst,

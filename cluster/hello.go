@@ -17,8 +17,8 @@ const (
 	// helloDelay is the wait between a call of Cluster.Heartbeat and sending heartbeat messages. It
 	// gives the node time to finish renewing its records.
 	helloDelay = 30 * time.Millisecond
-	// helloPeers is the number of members that get a heartbeat message each second. A higher number
-	// spreads updates faster, but causes more traffic.
+	// helloPeers is the number of members that get a heartbeat message each second in a large cluster.
+	// A higher number spreads updates faster, but causes more traffic.
 	helloPeers = 6
 	// largeCluster is the number of members above which a cluster counts as large.
 	largeCluster = 2 * helloPeers
@@ -107,8 +107,8 @@ func (g *gossip) refresh() (sums []item) {
 	return sums
 }
 
-// nextPeers returns the members that get the next heartbeat message. It cycles through all live
-// members in a fixed random order.
+// nextPeers returns the members that get the next heartbeat message. In a large cluster, it cycles
+// through all live members in a fixed random order.
 func (g *gossip) nextPeers() []NodeID {
 	others := g.members.others()
 	g.turn = slices.DeleteFunc(g.turn, func(id NodeID) bool { return !slices.Contains(others, id) })
@@ -117,7 +117,10 @@ func (g *gossip) nextPeers() []NodeID {
 			g.turn = slices.Insert(g.turn, g.o.Random.IntN(len(g.turn)+1), id)
 		}
 	}
-	next := g.turn[:min(len(g.turn), helloPeers)]
+	if len(g.turn) < largeCluster { // forwarded renewals can be late enough to look like silence
+		return g.turn
+	}
+	next := g.turn[:helloPeers]
 	g.turn = slices.Concat(g.turn[len(next):], next)
 	return next
 }

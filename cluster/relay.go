@@ -95,13 +95,11 @@ func (r *relays) serves() bool {
 }
 
 func (r *relays) deliver(accepting context.Context, c *relayConn) bool {
-	timer := time.NewTimer(relayWait)
-	defer timer.Stop()
 	select {
 	case r.conns <- c:
 		return true
 	case <-r.closed:
-	case <-timer.C:
+	case <-time.After(relayWait):
 	case <-accepting.Done():
 	}
 	return false

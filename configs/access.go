@@ -4,12 +4,17 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"net"
 	"net/netip"
 	"net/url"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
+	"meridian/configs/netparse"
+	"meridian/configs/yamldoc"
 	"meridian/routing"
 )
 
@@ -49,50 +54,56 @@ type Workload struct {
 	Name, Audience string
 }
 
-// eachCAFile calls f with every caFile of the section.
-func (d *AccessDocument) eachCAFile(f func(string, *path)) {
+// EachCAFile calls f with every caFile of the section.
+func (d *AccessDocument) EachCAFile(f func(string, *yamldoc.Path)) {
 	if d.SignIn != nil {
-		f(d.SignIn.CAFile, top("access").key("signIn").key("caFile"))
+		f(d.SignIn.CAFile, yamldoc.Top("access").Key("signIn").Key("caFile"))
 	}
 	for i := range d.Workloads {
-		f(d.Workloads[i].CAFile, top("access").key("workloads").item(i).key("caFile"))
+		f(d.Workloads[i].CAFile, yamldoc.Top("access").Key("workloads").Item(i).Key("caFile"))
 	}
 }
 
-func (c *compiler) access() {
+// accessCompiler compiles the identity providers of the admin API.
+type accessCompiler struct {
+	*compiler
+	secrets *secretCompiler
+}
+
+func (c *accessCompiler) compile() {
 	out, taken := &c.out.Access, map[string]int{}
 	if d := c.doc.Access.SignIn; d != nil {
-		out.SignIn = c.signIn(d, top("access").key("signIn"))
+		out.SignIn = c.signIn(d, yamldoc.Top("access").Key("signIn"))
 	}
 	for i := range c.doc.Access.Workloads {
-		d, p := &c.doc.Access.Workloads[i], top("access").key("workloads").item(i)
+		d, p := &c.doc.Access.Workloads[i], yamldoc.Top("access").Key("workloads").Item(i)
 		w := Workload{c.identityProvider(d.Issuer, d.CAFile, cmp.Or(d.NameClaim, "sub"), d.Rules, p), lower(d.Name), d.Audience}
-		c.uniqueLabel(w.Name, taken, i, p.key("name"))
+		c.uniqueLabel(w.Name, taken, i, p.Key("name"))
 		c.requireOwners(d, p)
 		if d.JWKSURL != "" {
-			parsed(c.r, d.JWKSURL, p.key("jwksUrl"), ParseSecureURL)
+			yamldoc.Parsed(c.r, d.JWKSURL, p.Key("jwksUrl"), ParseSecureURL)
 			w.KeysURL = d.JWKSURL
 		}
 		sameIssuer := out.SignIn != nil && SameIssuer(out.SignIn.Issuer, w.Issuer)
 		if sameIssuer && (w.Audience == out.SignIn.Client.ID || w.Audience == out.SignIn.DeviceClient.ID) {
-			c.r.fail(p.key("audience"), "%s is a client ID of signIn, so people's tokens would be accepted without a "+
-				"session; use another audience", quote(w.Audience))
+			c.r.Fail(p.Key("audience"), "%s is a client ID of signIn, so people's tokens would be accepted without a "+
+				"session; use another audience", yamldoc.Quote(w.Audience))
 		}
 		out.Workloads = append(out.Workloads, w)
 	}
 }
 
-func (c *compiler) signIn(d *SignInDocument, p *path) *SignIn {
-	lifetime := c.durationOr(d.SessionLifetime, 12*time.Hour, time.Minute, MaxSessionLifetime, p.key("sessionLifetime"))
+func (c *accessCompiler) signIn(d *SignInDocument, p *yamldoc.Path) *SignIn {
+	lifetime := c.r.DurationOr(d.SessionLifetime, 12*time.Hour, time.Minute, MaxSessionLifetime, p.Key("sessionLifetime"))
 	out := &SignIn{
 		IdentityProvider: c.identityProvider(d.Issuer, d.CAFile, cmp.Or(d.NameClaim, "email"), d.Rules, p),
-		Client:           OAuthClient{d.ClientID, c.secret(d.Secret, p.key("secret"))},
+		Client:           OAuthClient{d.ClientID, c.secrets.value(d.Secret, p.Key("secret"))},
 		Scopes:           []string{"openid", "email", "profile"},
 		SessionLifetime:  lifetime,
-		Dashboards:       parseEach(c.r, d.Dashboards, p.key("dashboards"), parseOrigin),
+		Dashboards:       yamldoc.ParseEach(c.r, d.Dashboards, p.Key("dashboards"), parseOrigin),
 	}
 	if out.DeviceClient = out.Client; d.DeviceClient != nil {
-		secret := c.secret(d.DeviceClient.Secret, p.key("deviceClient").key("secret"))
+		secret := c.secrets.value(d.DeviceClient.Secret, p.Key("deviceClient").Key("secret"))
 		out.DeviceClient = OAuthClient{d.DeviceClient.ClientID, secret}
 	}
 	if len(d.Scopes) > 0 {
@@ -102,49 +113,49 @@ func (c *compiler) signIn(d *SignInDocument, p *path) *SignIn {
 	return out
 }
 
-func (c *compiler) identityProvider(issuer, caFile, nameClaim string, rules []AccessRuleDocument, p *path) IdentityProvider {
+func (c *accessCompiler) identityProvider(issuer, caFile, nameClaim string, rules []AccessRuleDocument, p *yamldoc.Path) IdentityProvider {
 	const discovery = "/.well-known/openid-configuration"
-	u := parsed(c.r, issuer, p.key("issuer"), ParseSecureURL)
+	u := yamldoc.Parsed(c.r, issuer, p.Key("issuer"), ParseSecureURL)
 	if u != nil && (u.RawQuery != "" || strings.HasSuffix(u.Path, discovery)) {
-		c.r.fail(p.key("issuer"), "must be the issuer itself, without a query or %s", discovery)
+		c.r.Fail(p.Key("issuer"), "must be the issuer itself, without a query or %s", discovery)
 	}
 	out := IdentityProvider{
 		Issuer: issuer, KeysURL: strings.TrimSuffix(issuer, "/") + discovery,
-		Roots: c.caFile(caFile, p.key("caFile")).text, NameClaim: nameClaim, Rules: rules,
+		Roots: c.secrets.caFile(caFile, p.Key("caFile")).text, NameClaim: nameClaim, Rules: rules,
 	}
-	if len(rules) == 0 && !c.r.hasErrorWithin(p) {
-		c.r.fail(p.key("rules"), "must have at least one rule")
+	if len(rules) == 0 && !c.r.HasErrorWithin(p) {
+		c.r.Fail(p.Key("rules"), "must have at least one rule")
 	}
 	for i := range out.Rules {
-		c.accessRule(&out.Rules[i], p.key("rules").item(i))
+		c.accessRule(&out.Rules[i], p.Key("rules").Item(i))
 	}
 	return out
 }
 
 // accessRule checks a rule.
-func (c *compiler) accessRule(d *AccessRuleDocument, p *path) {
+func (c *accessCompiler) accessRule(d *AccessRuleDocument, p *yamldoc.Path) {
 	selective := false
 	for name, values := range d.Claims {
 		if len(values) == 0 {
-			c.r.fail(p.key("claims").key(name), "must list at least one value")
+			c.r.Fail(p.Key("claims").Key(name), "must list at least one value")
 		}
 		anything := slices.ContainsFunc(values, func(v string) bool { return strings.Trim(v, "*") == "" })
 		selective = selective || !anything && !slices.Contains([]string{"iss", "aud", "azp", "email_verified"}, name)
 	}
-	if !selective && !c.r.hasErrorWithin(p) {
-		c.r.fail(p.key("claims"), "would match everyone who can get a token from the issuer; "+
+	if !selective && !c.r.HasErrorWithin(p) {
+		c.r.Fail(p.Key("claims"), "would match everyone who can get a token from the issuer; "+
 			"require a claim such as groups, email or sub")
 	}
-	if _, given := c.r.root.find(p.key("profiles")); given && len(d.Profiles) == 0 {
-		c.r.fail(p.key("profiles"), "must name at least one profile; leave it out to allow all")
+	if c.r.Has(p.Key("profiles")) && len(d.Profiles) == 0 {
+		c.r.Fail(p.Key("profiles"), "must name at least one profile; leave it out to allow all")
 	}
 	if len(d.AllowedAddresses) > 0 && len(d.Profiles) == 0 {
-		c.r.fail(p.key("allowedAddresses"), "applies only to a rule that is limited to profiles; add profiles")
+		c.r.Fail(p.Key("allowedAddresses"), "applies only to a rule that is limited to profiles; add profiles")
 	}
-	parseEach(c.r, d.AllowedAddresses, p.key("allowedAddresses"), ParseAddressGrant)
+	yamldoc.ParseEach(c.r, d.AllowedAddresses, p.Key("allowedAddresses"), ParseAddressGrant)
 	for i, name := range d.Profiles {
 		if !routing.IsProfileName(name) {
-			c.r.fail(p.key("profiles").item(i), "%s must be the name of a profile, such as shop", quote(name))
+			c.r.Fail(p.Key("profiles").Item(i), "%s must be the name of a profile, such as shop", yamldoc.Quote(name))
 		}
 	}
 }
@@ -154,14 +165,14 @@ func SameIssuer(a, b string) bool { return strings.TrimSuffix(a, "/") == strings
 
 // ParseSecureURL parses a URL that credentials may be sent to.
 func ParseSecureURL(text string) (*url.URL, error) {
-	if validWebURL(text) {
+	if netparse.ValidWebURL(text) {
 		u, _ := url.Parse(text)
 		address, _ := netip.ParseAddr(u.Hostname())
 		if u.Scheme == "https" || address.IsLoopback() || u.Hostname() == "localhost" {
 			return u, nil
 		}
 	}
-	return nil, fmt.Errorf("%s must be an https URL, or an http URL on loopback", quoteURL(text))
+	return nil, fmt.Errorf("%s must be an https URL, or an http URL on loopback", netparse.QuoteURL(text))
 }
 
 // parseOrigin returns a URL as browsers write it in the Origin header.
@@ -178,4 +189,69 @@ func parseOrigin(text string) (string, error) {
 	}
 	defaultPort := map[string]string{"http": ":80", "https": ":443"}[u.Scheme]
 	return u.Scheme + "://" + strings.TrimSuffix(lower(u.Host), defaultPort), nil
+}
+
+// ownerClaims returns the claims that tell customers apart, if an issuer gives anyone a token for any audience.
+func ownerClaims(issuer string) []string {
+	switch strings.TrimSuffix(issuer, "/") {
+	case "https://token.actions.githubusercontent.com":
+		return []string{"repository_id", "repository", "repository_owner_id", "repository_owner", "enterprise_id", "sub"}
+	case "https://gitlab.com":
+		return []string{"project_id", "project_path", "namespace_id", "namespace_path", "sub"}
+	}
+	return nil
+}
+
+// requireOwners rejects the rules that a stranger's pipeline could match.
+func (c *accessCompiler) requireOwners(d *WorkloadDocument, p *yamldoc.Path) {
+	claims := ownerClaims(d.Issuer)
+	anyOwner := func(value string) bool {
+		owner, _, _ := strings.Cut(value, "/")
+		return strings.Contains(owner, "*")
+	}
+	for i, rule := range d.Rules {
+		namesOwner := func(claim string) bool {
+			return rule.Claims[claim] != nil && !slices.ContainsFunc(rule.Claims[claim], anyOwner)
+		}
+		if claims != nil && !slices.ContainsFunc(claims, namesOwner) {
+			c.r.Fail(p.Key("rules").Item(i).Key("claims"), "would match the pipelines of strangers; require one of %s, "+
+				"without * in the name of the owner", strings.Join(claims, ", "))
+		}
+	}
+}
+
+// AddressGrant is a pattern for the destinations that a team may add to the plan.
+type AddressGrant struct {
+	Network netip.Prefix
+	Name    string // NAME, *.SUFFIX, NAMESPACE/NAME or NAMESPACE/*; empty if Network is set
+	Port    string // empty for all ports
+}
+
+// ParseAddressGrant parses a value of --allow-address or allowedAddresses.
+func ParseAddressGrant(text string) (g AddressGrant, _ error) {
+	name := regexp.MustCompile(`^((\*\.)?([\w-]+\.)*[a-zA-Z][\w-]*|[a-zA-Z0-9-]+/(\*|[a-zA-Z][a-zA-Z0-9-]*))\.?$`)
+	host := text
+	if h, port, err := net.SplitHostPort(text); err == nil {
+		if n, err := strconv.ParseUint(port, 10, 16); err != nil || n == 0 {
+			return g, fmt.Errorf("address %.80q: the port must be between 1 and 65535", text)
+		}
+		host, g.Port = h, strings.TrimLeft(port, "0")
+	}
+	ip, _ := netip.ParseAddr(host)
+	g.Network, _ = netip.ParsePrefix(host) // invalid for all other forms
+	switch {
+	case len(text) > 260 || strings.ContainsAny(text, "% "):
+		return g, fmt.Errorf("address %.80q: must have at most 260 characters, and no space or %%", text)
+	case g.Network != g.Network.Masked():
+		return g, fmt.Errorf("address %.80q is not the start of a network; did you mean %s?", text, g.Network.Masked())
+	case g.Network.IsValid():
+	case ip.IsValid():
+		g.Network = netip.PrefixFrom(ip.Unmap(), ip.Unmap().BitLen())
+	case name.MatchString(host):
+		g.Name = strings.TrimSuffix(lower(host), ".")
+	default:
+		return g, fmt.Errorf("address %.80q: must be an IP address, a CIDR, NAME, *.SUFFIX, NAMESPACE/NAME or "+
+			"NAMESPACE/*, with an optional :PORT", text)
+	}
+	return g, nil
 }

@@ -1,5 +1,7 @@
 package configs
 
+import "meridian/configs/yamldoc"
+
 // AccessDocument lets the admin API accept identities from OpenID Connect providers.
 type AccessDocument struct {
 	// Provider at which people sign in, in the dashboard or with meridian login.
@@ -23,7 +25,7 @@ type SignInDocument struct {
 	// Claim that names the person in events and in the audit log. Default: email.
 	NameClaim string `json:"nameClaim,omitempty" rule:"length=255"`
 	// Time after which people must sign in again, between 1m and 7d. Default: 12h.
-	SessionLifetime Duration `json:"sessionLifetime,omitempty"`
+	SessionLifetime yamldoc.Duration `json:"sessionLifetime,omitempty"`
 	// URLs of the nodes' dashboards, such as https://us-1.example.com:8053. A browser that signs in
 	// at one is signed in at all of them. Default: only the one that it has opened.
 	Dashboards []string `json:"dashboards,omitempty" rule:"items=16,length=300"`

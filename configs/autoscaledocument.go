@@ -1,5 +1,7 @@
 package configs
 
+import "meridian/configs/yamldoc"
+
 // AutoscaleDocument defines how the number of units (gateway nodes) in a location
 // follows its load. The keys are those of an Azure Monitor autoscale setting.
 type AutoscaleDocument struct {
@@ -17,11 +19,11 @@ type AutoscaleDocument struct {
 	// Webhooks to call whenever the number of units changes.
 	Notifications []AutoscaleNotificationDocument `json:"notifications,omitempty" rule:"items=10"`
 	// Accepted for compatibility with Azure and ignored.
-	TargetResourceURI Ignored `json:"-" ignored:"targetResourceUri"`
+	TargetResourceURI yamldoc.Ignored `json:"-" ignored:"targetResourceUri"`
 	// Accepted for compatibility with Azure and ignored.
-	TargetResourceLocation Ignored `json:"-" ignored:"targetResourceLocation"`
+	TargetResourceLocation yamldoc.Ignored `json:"-" ignored:"targetResourceLocation"`
 	// Accepted for compatibility with Azure and ignored.
-	PredictiveAutoscalePolicy Ignored `json:"-" ignored:"predictiveAutoscalePolicy"`
+	PredictiveAutoscalePolicy yamldoc.Ignored `json:"-" ignored:"predictiveAutoscalePolicy"`
 }
 
 // AutoscaleProfileDocument is a set of limits and rules. A profile with a fixed date
@@ -104,13 +106,13 @@ type AutoscaleTriggerDocument struct {
 	// Prometheus query that provides the metric. Set either metricName or prometheus.
 	Prometheus *AutoscaleQueryDocument `json:"prometheus,omitempty"`
 	// Length of one sampling interval (a grain), between 5s and 12h. Default: 1m.
-	TimeGrain *Duration `json:"timeGrain,omitempty"`
+	TimeGrain *yamldoc.Duration `json:"timeGrain,omitempty"`
 	// How the values that the units report during one grain are combined into one sample.
 	// Default: Average.
 	Statistic string `json:"statistic,omitempty" rule:"enum=Average|Min|Max|Sum|Count"`
 	// How far back the rule looks. The window must be between 1 and 720 grains long.
 	// Default: 30m.
-	TimeWindow *Duration `json:"timeWindow,omitempty"`
+	TimeWindow *yamldoc.Duration `json:"timeWindow,omitempty"`
 	// How the samples in the time window are combined into one value. Default: Average.
 	TimeAggregation string `json:"timeAggregation,omitempty" rule:"enum=Average|Minimum|Maximum|Total|Count|Last"`
 	// Operator that compares the combined value with the threshold.
@@ -126,11 +128,11 @@ type AutoscaleTriggerDocument struct {
 	// Same as dimensions. The Azure portal writes the key with a capital letter.
 	PortalDimensions []AutoscaleDimensionDocument `json:"Dimensions,omitempty" rule:"items=10"`
 	// Accepted for compatibility with Azure and ignored.
-	MetricNamespace Ignored `json:"-" ignored:"metricNamespace"`
+	MetricNamespace yamldoc.Ignored `json:"-" ignored:"metricNamespace"`
 	// Accepted for compatibility with Azure and ignored.
-	MetricResourceURI Ignored `json:"-" ignored:"metricResourceUri"`
+	MetricResourceURI yamldoc.Ignored `json:"-" ignored:"metricResourceUri"`
 	// Accepted for compatibility with Azure and ignored.
-	MetricResourceLocation Ignored `json:"-" ignored:"metricResourceLocation"`
+	MetricResourceLocation yamldoc.Ignored `json:"-" ignored:"metricResourceLocation"`
 }
 
 // AutoscaleDimensionDocument selects the locations whose metrics are used.
@@ -147,7 +149,7 @@ type AutoscaleDimensionDocument struct {
 type AutoscaleQueryDocument struct {
 	// Base URL of the Prometheus server, such as http://prometheus.example.com:9090.
 	URL string `json:"url" rule:"required,length=1024"`
-	// PromQL query. It must return a single number.
+	// PromQL query. Each series in its result counts as one unit.
 	Query string `json:"query" rule:"required,free,length=4096"`
 	// Authorization header to send to the Prometheus server.
 	Authorization *AutoscaleAuthorizationDocument `json:"authorization,omitempty"`
@@ -174,7 +176,7 @@ type AutoscaleActionDocument struct {
 	Value int `json:"value,omitempty" rule:"min=1,max=10000"`
 	// How long this rule waits after the last scaling action of any rule, between 0 and 7
 	// days. Default: 5m.
-	Cooldown *Duration `json:"cooldown,omitempty"`
+	Cooldown *yamldoc.Duration `json:"cooldown,omitempty"`
 }
 
 // AutoscaleNotificationDocument lists the receivers of scaling notifications.

@@ -1,5 +1,7 @@
 package configs
 
+import "meridian/configs/yamldoc"
+
 // BackendDocument defines a server that gateways forward traffic to, or a pool of such
 // servers. Keys other than name, type, title, description and pool apply only to single
 // backends.
@@ -66,7 +68,7 @@ type BackendDocument struct {
 	// How long open TCP connections, WebSockets and UDP sessions continue once the backend
 	// fails its probe, has an open circuit breaker, is disabled or removed, or no longer has
 	// their address, between 0 and 24h. Default: 0 for UDP, otherwise no limit.
-	CloseConnectionsAfter *Duration `json:"closeConnectionsAfter,omitempty"`
+	CloseConnectionsAfter *yamldoc.Duration `json:"closeConnectionsAfter,omitempty"`
 	// Timeouts for connections and requests to this backend.
 	Timeouts BackendTimeoutsDocument `json:"timeouts,omitzero"`
 }
@@ -110,7 +112,7 @@ type CredentialDocument struct {
 	Secret string `json:"secret,omitempty" rule:"length=64"`
 }
 
-func (*CredentialDocument) shortFor() string { return "value" }
+func (*CredentialDocument) ShortFor() string { return "value" }
 
 // ProxyDocument is an HTTP proxy through which a backend is reached.
 type ProxyDocument struct {
@@ -150,16 +152,16 @@ type BackendTLSDocument struct {
 type BackendTimeoutsDocument struct {
 	// Timeout for establishing a connection, including the TLS handshake, between 1ms and
 	// 5m. Default: 5s.
-	Connect Duration `json:"connect,omitempty"`
+	Connect yamldoc.Duration `json:"connect,omitempty"`
 	// How long to wait for the response headers after the request has been sent, between
 	// 1ms and 1h. A timeout in the forward-request policy takes precedence. Default: 300s.
-	Response Duration `json:"response,omitempty"`
+	Response yamldoc.Duration `json:"response,omitempty"`
 	// How long an idle connection stays in the connection pool, between 1s and 1h. Default:
 	// 90s.
-	Idle Duration `json:"idle,omitempty"`
+	Idle yamldoc.Duration `json:"idle,omitempty"`
 	// Maximum age of a connection, after which it is no longer reused, between 1s and 366
 	// days. Default: 1h.
-	Age Duration `json:"age,omitempty"`
+	Age yamldoc.Duration `json:"age,omitempty"`
 }
 
 // BackendProbeDocument configures the health check of a backend. If its host name has
@@ -175,10 +177,10 @@ type BackendProbeDocument struct {
 	// Path that HTTP and HTTPS probes request. Default: /.
 	Path string `json:"path,omitempty" rule:"length=2048"`
 	// Time between probes, between 1s and 10m. Default: 5s.
-	Interval Duration `json:"interval,omitempty"`
+	Interval yamldoc.Duration `json:"interval,omitempty"`
 	// Timeout for one probe. It must be at least 100ms and no longer than interval.
 	// Default: 3s, or interval if that is shorter.
-	Timeout Duration `json:"timeout,omitempty"`
+	Timeout yamldoc.Duration `json:"timeout,omitempty"`
 	// Number of consecutive failed probes after which the backend is unhealthy. Default: 3.
 	Failures int `json:"failures,omitempty" rule:"min=1,max=10"`
 	// Number of consecutive successful probes after which the backend is healthy again.
@@ -216,7 +218,7 @@ type BreakerRuleDocument struct {
 	// Condition that opens the circuit breaker.
 	FailureCondition FailureConditionDocument `json:"failureCondition" rule:"required"`
 	// How long the circuit breaker stays open, between 1ms and 366 days.
-	TripDuration Duration `json:"tripDuration" rule:"required"`
+	TripDuration yamldoc.Duration `json:"tripDuration" rule:"required"`
 	// Whether a Retry-After header in the failing response overrides tripDuration. Default:
 	// false.
 	AcceptRetryAfter bool `json:"acceptRetryAfter,omitempty"`
@@ -241,7 +243,7 @@ type FailureConditionDocument struct {
 	// 10.
 	MinimumVolume int `json:"minimumVolume,omitempty" rule:"min=1,max=1000000"`
 	// Length of the sliding window in which failures are counted, between 1ms and 366 days.
-	Interval Duration `json:"interval" rule:"required"`
+	Interval yamldoc.Duration `json:"interval" rule:"required"`
 	// HTTP status codes that count as failures.
 	StatusCodeRanges []FailureRangeDocument `json:"statusCodeRanges,omitempty" rule:"items=10"`
 	// Kinds of errors that count as failures: "Server errors", "Timeout" or
@@ -267,10 +269,10 @@ type HalfOpenDocument struct {
 	Successes int `json:"successes,omitempty" rule:"min=1,max=1000"`
 	// How long to wait for the result of a trial request, between 1ms and 1h. Default: 30s,
 	// or tripDuration if that is shorter.
-	Lease Duration `json:"lease,omitempty"`
+	Lease yamldoc.Duration `json:"lease,omitempty"`
 	// Time over which the backend's share of requests grows back to 100%, between 0 and 1h.
 	// Default: 0.
-	Ramp Duration `json:"ramp,omitempty"`
+	Ramp yamldoc.Duration `json:"ramp,omitempty"`
 }
 
 // FailureResponseDocument is the response that a gateway sends when a backend is
@@ -298,7 +300,7 @@ type PoolDocument struct {
 	Prefer string `json:"prefer,omitempty" rule:"enum=region|latency"`
 	// With prefer: latency, how much slower than the fastest member a member may be and
 	// still receive requests, between 0 and 10s. Default: 10ms.
-	LatencySensitivity Duration `json:"latencySensitivity,omitempty"`
+	LatencySensitivity yamldoc.Duration `json:"latencySensitivity,omitempty"`
 	// Set to location to make a gateway report itself as unhealthy while too few members of
 	// this pool are healthy. DNS then sends its clients elsewhere.
 	HealthOf string `json:"healthOf,omitempty" rule:"enum=location"`
@@ -320,7 +322,7 @@ type PoolServiceDocument struct {
 	// weight 0 receives no traffic while another member has a higher weight. Default: 1.
 	Weight *int `json:"weight,omitempty" rule:"min=0,max=100"`
 	// Accepted for compatibility with Azure and ignored.
-	PreferredCarbonEmission Ignored `json:"-" ignored:"preferredCarbonEmission"`
+	PreferredCarbonEmission yamldoc.Ignored `json:"-" ignored:"preferredCarbonEmission"`
 }
 
 // SessionAffinityDocument configures sticky sessions.
@@ -335,4 +337,55 @@ type SessionIDDocument struct {
 	Source string `json:"source" rule:"required,enum=cookie"`
 	// Name of the session cookie.
 	Name string `json:"name" rule:"required,length=128"`
+}
+
+// ListenerDocument defines a port on which the gateways proxy TCP connections or UDP
+// datagrams.
+type ListenerDocument struct {
+	// Unique name of the listener. It must be a DNS label.
+	Name string `json:"name" rule:"required,length=63"`
+	// Transport protocol of the listener. Default: TCP.
+	Protocol string `json:"protocol,omitempty" rule:"enum=TCP|UDP"`
+	// Port to listen on. Each gateway opens it on the IP addresses in its gateway.listen.
+	Port int `json:"port" rule:"required,min=1,max=65535"`
+	// Backend or pool for clients that match no route. It must have tcp, tls or udp URLs.
+	// Required unless routes is set. Without it, clients that match no route are rejected.
+	Backend string `json:"backend,omitempty" rule:"length=80"`
+	// How a TCP listener handles TLS. With terminate, the gateway decrypts the connection
+	// using its own certificate. With passthrough, it only reads the server name and
+	// forwards the encrypted connection. Default: bytes are forwarded without inspection.
+	TLS string `json:"tls,omitempty" rule:"enum=terminate|passthrough"`
+	// Application protocols that the gateway negotiates with clients (ALPN), in order of
+	// preference, such as [h2] for gRPC. The backend must speak all of them. Requires tls:
+	// terminate. Default: no protocol is negotiated.
+	ALPN []string `json:"alpn,omitempty" rule:"items=16,length=255"`
+	// Routes that select a backend by TLS server name (SNI). An exact name takes precedence
+	// over a wildcard, and a longer wildcard over a shorter one. Requires tls.
+	Routes []ListenerRouteDocument `json:"routes,omitempty" rule:"items=1000"`
+	// Whether a TCP listener reads the client's address from a PROXY protocol header
+	// (version 1 or 2) on connections from gateway.trustedProxies. Default: false.
+	AcceptProxyProtocol bool `json:"acceptProxyProtocol,omitempty"`
+	// How long a connection or UDP flow may be idle in both directions before it is closed,
+	// between 1s and 366 days. Default: 1h for TCP, 1m for UDP.
+	IdleTimeout yamldoc.Duration `json:"idleTimeout,omitempty"`
+	// How long existing connections stay open after their location is disabled, between 1s
+	// and 24h. Default: 10m.
+	DrainTimeout yamldoc.Duration `json:"drainTimeout,omitempty"`
+	// Profile that the listener belongs to. Connections follow its overrides, failover order
+	// and residency boundaries. Default: the profile of the TLS server name, or else the
+	// gateway profile.
+	Profile string `json:"profile,omitempty" rule:"length=253"`
+	// Locations whose gateways open this listener. Default: all locations.
+	Locations []string `json:"locations,omitempty" rule:"items=300,length=255"`
+}
+
+// ListenerRouteDocument selects a backend by TLS server name.
+type ListenerRouteDocument struct {
+	// TLS server names that the route matches, such as db.example.com or *.db.example.com.
+	ServerNames []string `json:"serverNames" rule:"required,items=100"`
+	// Backend or pool that receives the matching connections.
+	Backend string `json:"backend" rule:"required,length=80"`
+	// Application protocols for the matching connections (ALPN). Requires tls: terminate.
+	// Default: the listener's alpn.
+	ALPN []string `json:"alpn,omitempty" rule:"items=16,length=255"`
 }

@@ -8,21 +8,22 @@ import (
 	"strings"
 	"time"
 
+	"meridian/configs/yamldoc"
 	"meridian/gateway/backend"
 	"meridian/healthprobe"
 )
 
 // backendProbe compiles the health check of a backend. The probe resolves the host the
 // same way as requests do; see backend.Names.
-func (c *compiler) backendProbe(d *BackendDocument, b *backend.Backend, p *path) healthprobe.Target {
+func (c *backendCompiler) backendProbe(d *BackendDocument, b *backend.Backend, p *yamldoc.Path) healthprobe.Target {
 	m := d.Probe.monitor()
 	out := c.backendCheck(*m, &d.TLS, b, p)
 	for additional, at := range m.additional(p) {
 		out.Additional = append(out.Additional, c.backendCheck(*additional, &d.TLS, b, at))
 	}
 	check := &out.Check
-	check.Interval = c.durationOr(d.Probe.Interval, 5*time.Second, healthprobe.MinInterval, healthprobe.MaxInterval, p.key("interval"))
-	check.Timeout = c.durationOr(d.Probe.Timeout, min(3*time.Second, check.Interval), healthprobe.MinTimeout, check.Interval, p.key("timeout"))
+	check.Interval = c.r.DurationOr(d.Probe.Interval, 5*time.Second, healthprobe.MinInterval, healthprobe.MaxInterval, p.Key("interval"))
+	check.Timeout = c.r.DurationOr(d.Probe.Timeout, min(3*time.Second, check.Interval), healthprobe.MinTimeout, check.Interval, p.Key("timeout"))
 	check.Tolerated, check.Rise = cmp.Or(d.Probe.Failures, 3)-1, cmp.Or(d.Probe.Successes, 2)
 	check.HoldDown.Off, check.FastInterval = true, 0
 	if d.Probe.Interval == 0 && d.Probe.Timeout == 0 && d.Probe.Failures == 0 {
@@ -33,8 +34,8 @@ func (c *compiler) backendProbe(d *BackendDocument, b *backend.Backend, p *path)
 		out.Host = b.Resolve + ":" + out.Host
 	}
 	// Earlier releases accept such a probe, so an error would keep their stored plans from loading.
-	if err := out.Validate(); err != nil && !c.r.hasErrorWithin(p) {
-		c.r.warn(p, "is invalid, so the backend is used without probes: %v", err)
+	if err := out.Validate(); err != nil && !c.r.HasErrorWithin(p) {
+		c.r.Warn(p, "is invalid, so the backend is used without probes: %v", err)
 	}
 	return out
 }
@@ -49,13 +50,13 @@ func (d *BackendProbeDocument) monitor() *MonitorDocument {
 }
 
 // backendCheck compiles the request and the certificates of one check of a backend.
-func (c *compiler) backendCheck(d MonitorDocument, tls *BackendTLSDocument, b *backend.Backend, p *path) healthprobe.Target {
+func (c *backendCompiler) backendCheck(d MonitorDocument, tls *BackendTLSDocument, b *backend.Backend, p *yamldoc.Path) healthprobe.Target {
 	m := d
 	m.Protocol, m.TLS = probeProtocol(&d, b), inheritTLS(d.TLS, tls)
-	c.checkProbeRequest(&m, p)
-	c.checkProbeTLS(&d.TLS, m.Protocol, p.key("tls"))
+	c.checks.checkRequest(&m, p)
+	c.checks.checkTLS(&d.TLS, m.Protocol, p.Key("tls"))
 	m.Port = c.probePort(&m, b, p)
-	check := c.checkOf(c.defaults.complete(m, targetCheck), nil)
+	check := c.checks.checkOf(c.defaults.complete(m, targetCheck), nil)
 	if check.Protocol.Takes(healthprobe.SettingHeaders) && !b.HostHeader.KeepsClients(b.URL) { // see hostHeaders
 		host := b.URL.Host
 		if d.Port != 0 {
@@ -67,31 +68,31 @@ func (c *compiler) backendCheck(d MonitorDocument, tls *BackendTLSDocument, b *b
 		check.ServerName = cmp.Or(check.ServerName, b.URL.Hostname())
 	}
 	out := healthprobe.Target{Check: check}
-	own := c.probeCertificates(&d.TLS, p.key("tls"))
+	own := c.checks.probeCertificates(&d.TLS, p.Key("tls"))
 	probeCertificates{roots: cmp.Or(own.roots, string(b.TLS.Roots)), client: cmp.Or(own.client, b.TLS.ClientCertificate)}.addTo(&out)
 	if check.Protocol.UsesTLS() && usesTLS(b) && m.Port == urlPort(b) {
-		c.compareProbeTLS(&out, b, p.key("tls"))
+		c.compareProbeTLS(&out, b, p.Key("tls"))
 	}
 	return out
 }
 
 // compareProbeTLS reports a probe of the backend's own port that accepts servers which requests reject.
 // Keys that earlier releases accept get only a warning.
-func (c *compiler) compareProbeTLS(t *healthprobe.Target, b *backend.Backend, p *path) {
+func (c *backendCompiler) compareProbeTLS(t *healthprobe.Target, b *backend.Backend, p *yamldoc.Path) {
 	const advice = "the probe could pass although requests cannot connect; set this in the backend's tls, which probes inherit"
 	switch {
 	case t.Check.AllowLegacy && !b.TLS.AllowLegacy:
-		c.r.fail(p.key("allowLegacy"), advice)
+		c.r.Fail(p.Key("allowLegacy"), advice)
 	case b.TLS.SkipChain:
 	case t.Check.Verify == healthprobe.VerifyNone:
-		c.r.warn(p.key("validateCertificateChain"), advice)
+		c.r.Warn(p.Key("validateCertificateChain"), advice)
 	case t.Roots != string(b.TLS.Roots):
-		c.r.warn(p.key("caFile"), advice)
+		c.r.Warn(p.Key("caFile"), advice)
 	case b.TLS.SkipName:
 	case t.Check.Verify == healthprobe.VerifyChain:
-		c.r.warn(p.key("validateCertificateName"), advice)
+		c.r.Warn(p.Key("validateCertificateName"), advice)
 	case !strings.EqualFold(t.Check.ServerName, cmp.Or(b.TLS.ServerName, b.URL.Hostname())):
-		c.r.warn(p.key("serverName"), advice)
+		c.r.Warn(p.Key("serverName"), advice)
 	}
 }
 
@@ -111,7 +112,7 @@ func probeProtocol(d *MonitorDocument, b *backend.Backend) string {
 
 // inheritTLS completes the verification settings of a probe with those of its backend.
 func inheritTLS(probe ProbeTLSDocument, b *BackendTLSDocument) ProbeTLSDocument {
-	if probe.ValidateCertificateChain == nil && !orDefault(probe.ValidateCertificateName, false) { // verifying the name requires the chain
+	if probe.ValidateCertificateChain == nil && !yamldoc.Or(probe.ValidateCertificateName, false) { // verifying the name requires the chain
 		probe.ValidateCertificateChain = b.ValidateCertificateChain
 	}
 	probe.ValidateCertificateName = cmp.Or(probe.ValidateCertificateName, b.ValidateCertificateName)
@@ -128,17 +129,17 @@ func urlPort(b *backend.Backend) int {
 
 // probePort returns the port to probe, and reports probe settings that cannot work with
 // this backend.
-func (c *compiler) probePort(m *MonitorDocument, b *backend.Backend, p *path) int {
+func (c *backendCompiler) probePort(m *MonitorDocument, b *backend.Backend, p *yamldoc.Path) int {
 	own, protocol := urlPort(b), protocolOf(m)
 	requests := protocol != healthprobe.TCP || m.hasDialog()
 	switch {
 	case b.Proxy != nil:
-		c.r.fail(p, "a backend with a proxy cannot be probed, because probes connect directly; remove either probe or proxy")
+		c.r.Fail(p, "a backend with a proxy cannot be probed, because probes connect directly; remove either probe or proxy")
 	case !protocol.Takes(healthprobe.SettingPort):
-	case b.Kind() == backend.Datagrams && protocol != healthprobe.DNS && m.Port == 0 && !c.r.hasError(p.key("port")):
-		c.r.fail(p, "port is required for a udp backend; set it to a TCP port on which the backend accepts connections")
+	case b.Kind() == backend.Datagrams && protocol != healthprobe.DNS && m.Port == 0 && !c.r.HasError(p.Key("port")):
+		c.r.Fail(p, "port is required for a udp backend; set it to a TCP port on which the backend accepts connections")
 	case requests && b.Kind() != backend.Requests && b.ProxyProtocol != 0 && cmp.Or(m.Port, own) == own:
-		c.r.fail(p.key("protocol"), "%s probes cannot use a port that expects the PROXY protocol; "+
+		c.r.Fail(p.Key("protocol"), "%s probes cannot use a port that expects the PROXY protocol; "+
 			"use protocol TCP without send and expect, or a different port", protocol)
 	}
 	return cmp.Or(m.Port, own)

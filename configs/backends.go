@@ -1,38 +1,55 @@
 package configs
 
 import (
+	"cmp"
 	"net/url"
 	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/net/http/httpguts"
-
+	"meridian/configs/netparse"
+	"meridian/configs/yamldoc"
 	"meridian/gateway/backend"
 	"meridian/gateway/backend/breaker"
 	"meridian/healthprobe"
 	"meridian/internal/network/dnswire"
 	"meridian/internal/text/duration"
+	"meridian/routing"
+	"meridian/routing/geo"
 )
 
-// backends compiles the single backends first and then the pools, so that a pool may
+// backendCompiler compiles backends and pools, and resolves references to them.
+type backendCompiler struct {
+	*compiler
+	secrets   *secretCompiler
+	locations *locationCompiler
+	checks    *checkCompiler
+
+	backendAt map[string]int    // index into doc.Backends, by lowercase name
+	regionIDs map[string]string // see regionOfBackend
+}
+
+// compile compiles the single backends first and then the pools, so that a pool may
 // refer to backends that are listed after it.
-func (c *compiler) backends() {
+func (c *backendCompiler) compile() {
+	c.backendAt, c.regionIDs = make(map[string]int, len(c.doc.Backends)), map[string]string{}
 	c.out.Backends = slices.Grow(c.out.Backends, len(c.doc.Backends))
+	list := yamldoc.Top("backends")
 	for i := range c.doc.Backends {
-		d, p := &c.doc.Backends[i], top("backends").item(i)
+		d, p := &c.doc.Backends[i], list.Item(i)
 		if strings.ContainsAny(d.Name, "*#&+:<>?/\\%{}\"'") || !isPrintable(d.Name) {
-			c.r.fail(p.key("name"), "%s contains a character that is not allowed; use letters, digits, spaces, dots, dashes and underscores", quote(d.Name))
+			c.r.Fail(p.Key("name"), "%s contains a character that is not allowed; use letters, digits, spaces, dots, dashes and underscores", yamldoc.Quote(d.Name))
 		}
-		c.r.unique(c.backendAt, lower(d.Name), i, p.key("name"), "%s is already the name of backends[%d]; names must be unique", quote(d.Name))
+		c.r.Unique(c.backendAt, lower(d.Name), i, p.Key("name"),
+			"%s is already the name of backends[%d]; names must be unique", yamldoc.Quoted(d.Name))
 		if d.Type != "Pool" {
 			c.addBackend(d, p)
 		}
 	}
 	for i := range c.doc.Backends {
-		if d := &c.doc.Backends[i]; d.Type == "Pool" {
-			c.pool(d, top("backends").item(i))
+		if c.doc.Backends[i].Type == "Pool" {
+			c.addPool(i, list.Item(i))
 		}
 	}
 	c.out.RetryBudget = int(c.doc.Safety.RetryBudget)
@@ -46,59 +63,58 @@ type compiledBackend struct {
 }
 
 // addBackend adds a backend of type Single. Later plans reuse it if it refers to nothing else.
-func (c *compiler) addBackend(d *BackendDocument, p *path) {
-	region, cache := c.backendRegion(d.AzureRegion, p.key(c.regionKey(p))), new(atomic.Pointer[compiledBackend])
-	if tree, exact := c.r.root.find(p); exact && tree.part != nil {
-		cache = &tree.part.backend
+func (c *backendCompiler) addBackend(d *BackendDocument, p *yamldoc.Path) {
+	region, cache := c.regionOfBackend(d, p), new(atomic.Value)
+	if own := c.backendPart(p.Index); own != nil {
+		cache = &own.Compiled
 	}
-	b := cache.Load()
+	b, _ := cache.Load().(*compiledBackend)
 	if b == nil || b.edition != c.defaults.edition {
-		references, problems := c.references, c.r.count()
+		references, problems := c.secrets.references, c.r.Count()
 		b = c.singleBackend(d, p)
-		clean := c.r.count() == problems && len(c.r.seen) == 0 // an earlier error can hide a problem
-		if clean && c.references == references {
+		if c.r.CleanSince(problems) && c.secrets.references == references {
 			cache.Store(b)
 		}
 	}
 	if b.probe != nil {
-		c.out.Probes = append(slices.Grow(c.out.Probes, len(c.doc.Backends)-p.index), *b.probe)
+		c.out.Probes = append(slices.Grow(c.out.Probes, len(c.doc.Backends)-p.Index), *b.probe)
 	}
 	c.out.Backends = append(c.out.Backends, b.Backend)
 	c.out.Backends[len(c.out.Backends)-1].Region = region
 }
 
-func (c *compiler) singleBackend(d *BackendDocument, p *path) *compiledBackend {
+func (c *backendCompiler) singleBackend(d *BackendDocument, p *yamldoc.Path) *compiledBackend {
 	var probe *healthprobe.Target
-	c.usedSecrets = nil
-	timeouts := p.key("timeouts")
+	c.secrets.used = nil
+	timeouts := p.Key("timeouts")
 	out := backend.Backend{
 		Name:    d.Name,
 		Resolve: d.Resolve, EmptyDrains: d.EmptyAnswer == "drain", HTTPVersion: d.HTTPVersion, ProxyProtocol: proxyVersion(d.ProxyProtocol),
-		TLS:        c.backendTLS(&d.TLS, p.key("tls")),
-		CloseAfter: c.closeAfter(d.CloseConnectionsAfter, p.key("closeConnectionsAfter")),
+		TLS:        c.backendTLS(&d.TLS, p.Key("tls")),
+		CloseAfter: c.closeAfter(d.CloseConnectionsAfter, p.Key("closeConnectionsAfter")),
 		Timeouts: backend.Timeouts{
-			Connect: c.duration(d.Timeouts.Connect, 5*time.Minute, timeouts.key("connect")),
-			Header:  c.duration(d.Timeouts.Response, time.Hour, timeouts.key("response")),
-			Idle:    c.duration(d.Timeouts.Idle, time.Hour, timeouts.key("idle")),
-			Age:     c.duration(d.Timeouts.Age, duration.Max, timeouts.key("age")),
+			Connect: c.r.Duration(d.Timeouts.Connect, 5*time.Minute, timeouts.Key("connect")),
+			Header:  c.r.Duration(d.Timeouts.Response, time.Hour, timeouts.Key("response")),
+			Idle:    c.r.Duration(d.Timeouts.Idle, time.Hour, timeouts.Key("idle")),
+			Age:     c.r.Duration(d.Timeouts.Age, duration.Max, timeouts.Key("age")),
 		},
-		Credentials: c.credentials(d.Credentials, p.key("credentials")), Proxy: c.proxy(d.Proxy, p.key("proxy")),
+		Credentials: c.credentials(d.Credentials, p.Key("credentials")), Proxy: c.proxy(d.Proxy, p.Key("proxy")),
 	}
-	out.TLS.ClientCertificate = c.backendCertificate(d, p)
-	slices.Sort(c.usedSecrets)
-	if len(c.usedSecrets) > 0 {
-		c.out.BackendSecrets[d.Name] = slices.Compact(c.usedSecrets)
+	out.TLS.ClientCertificate = c.secrets.backendCertificate(d, p)
+	slices.Sort(c.secrets.used)
+	if len(c.secrets.used) > 0 {
+		c.out.BackendSecrets[d.Name] = slices.Compact(c.secrets.used)
 	}
 	for i := range d.CircuitBreaker.Rules {
-		out.Breaker = c.breakerRule(&d.CircuitBreaker.Rules[i], p.key("circuitBreaker").key("rules").item(i))
+		out.Breaker = c.breakerRule(&d.CircuitBreaker.Rules[i], p.Key("circuitBreaker").Key("rules").Item(i))
 	}
 	if d.Pool != nil {
-		c.r.fail(p.key("pool"), "requires type: Pool")
+		c.r.Fail(p.Key("pool"), "requires type: Pool")
 	}
 	if d.URL == "" {
-		c.r.fail(p.key("url"), "is missing: set a URL such as https://backend.example.com/api, or set type: Pool")
+		c.r.Fail(p.Key("url"), "is missing: set a URL such as https://backend.example.com/api, or set type: Pool")
 	} else {
-		out.URL = parsed(c.r, d.URL, p.key("url"), parseDestination)
+		out.URL = yamldoc.Parsed(c.r, d.URL, p.Key("url"), netparse.DestinationURL)
 	}
 	if out.URL != nil {
 		if out.Kind() == backend.Requests {
@@ -107,7 +123,7 @@ func (c *compiler) singleBackend(d *BackendDocument, p *path) *compiledBackend {
 		c.checkSchemeSettings(d, &out, p)
 		out.Service = c.backendService(d, &out, p)
 		if d.Probe != nil {
-			probe = new(c.backendProbe(d, &out, p.key("probe")))
+			probe = new(c.backendProbe(d, &out, p.Key("probe")))
 		}
 	}
 	return &compiledBackend{out, probe, c.defaults.edition}
@@ -115,16 +131,16 @@ func (c *compiler) singleBackend(d *BackendDocument, p *path) *compiledBackend {
 
 // checkSchemeSettings reports settings that do not apply to the scheme of the backend's
 // URL.
-func (c *compiler) checkSchemeSettings(d *BackendDocument, b *backend.Backend, p *path) {
+func (c *backendCompiler) checkSchemeSettings(d *BackendDocument, b *backend.Backend, p *yamldoc.Path) {
 	scheme, kind := b.URL.Scheme, b.Kind()
 	if d.TLS != (BackendTLSDocument{}) && scheme != "https" && scheme != "tls" {
-		c.r.warn(p.key("tls"), "is ignored because the url scheme is %s", scheme)
+		c.r.Warn(p.Key("tls"), "is ignored because the url scheme is %s", scheme)
 	}
-	switch at := p.key("proxyProtocol"); {
+	switch at := p.Key("proxyProtocol"); {
 	case d.ProxyProtocol == "v1" && kind == backend.Datagrams:
-		c.r.fail(at, "v1 does not support UDP; use v2 with a udp url")
+		c.r.Fail(at, "v1 does not support UDP; use v2 with a udp url")
 	case d.ProxyProtocol != "" && kind == backend.Requests:
-		c.r.fail(at, "%s requires a tcp, tls or udp url; HTTP backends receive the client address in X-Forwarded-For", d.ProxyProtocol)
+		c.r.Fail(at, "%s requires a tcp, tls or udp url; HTTP backends receive the client address in X-Forwarded-For", d.ProxyProtocol)
 	}
 	if kind == backend.Requests {
 		return
@@ -134,7 +150,7 @@ func (c *compiler) checkSchemeSettings(d *BackendDocument, b *backend.Backend, p
 		"hostHeader": d.HostHeader != "",
 	} {
 		if given {
-			c.r.fail(p.key(key), "cannot be used with a %s url; it requires an http or https url", scheme)
+			c.r.Fail(p.Key(key), "cannot be used with a %s url; it requires an http or https url", scheme)
 		}
 	}
 }
@@ -144,225 +160,123 @@ func proxyVersion(text string) uint8 { return map[string]uint8{"v1": 1, "v2": 2}
 
 // kindOf returns the kind of traffic that a backend accepts. For a pool, it is that of
 // the first member.
-func (c *compiler) kindOf(d *BackendDocument) backend.Kind {
+func (c *backendCompiler) kindOf(d *BackendDocument) backend.Kind {
 	if d.Pool != nil && len(d.Pool.Services) > 0 {
-		if first, known := c.findBackend(d.Pool.Services[0].ID); known && first.Pool == nil {
+		if first, known := c.find(d.Pool.Services[0].ID); known && first.Pool == nil {
 			d = first
 		}
 	}
 	if strings.HasPrefix(d.URL, "http") {
 		return backend.Requests
 	}
-	u, err := parseDestination(d.URL)
+	u, err := netparse.DestinationURL(d.URL)
 	if err != nil {
 		return backend.Requests // the invalid URL is reported when that backend is compiled
 	}
 	return backend.Backend{URL: u}.Kind()
 }
 
-// requireHTTPBackend reports an error at p unless the backend accepts HTTP requests.
-func (c *compiler) requireHTTPBackend(d *BackendDocument, p *path) {
+// requireHTTP reports an error at p unless the backend accepts HTTP requests.
+func (c *backendCompiler) requireHTTP(d *BackendDocument, p *yamldoc.Path) {
 	if kind := c.kindOf(d); kind != backend.Requests {
-		c.r.fail(p, "backend %s accepts %s, not HTTP requests; use a backend with an http or https url", quote(d.Name), kind)
+		c.r.Fail(p, "backend %s accepts %s, not HTTP requests; use a backend with an http or https url",
+			yamldoc.Quote(d.Name), kind)
 	}
 }
 
-func (c *compiler) backendTLS(d *BackendTLSDocument, p *path) backend.TLS {
+func (c *backendCompiler) backendTLS(d *BackendTLSDocument, p *yamldoc.Path) backend.TLS {
 	chain, name := c.certificateChecks(d.ValidateCertificateChain, d.ValidateCertificateName, d.ServerName, p)
 	return backend.TLS{
 		SkipChain: !chain, SkipName: !name, ServerName: d.ServerName, AllowLegacy: d.AllowLegacy,
-		Roots: c.caFile(d.CAFile, p.key("caFile")).data,
+		Roots: c.secrets.caFile(d.CAFile, p.Key("caFile")).data,
 	}
 }
 
 // certificateChecks returns whether the chain and the name of a server's certificate
 // are to be verified.
-func (c *compiler) certificateChecks(checkChain, checkName *bool, server string, p *path) (chain, name bool) {
-	chain = orDefault(checkChain, true)
-	name = orDefault(checkName, chain)
+func (c *compiler) certificateChecks(checkChain, checkName *bool, server string, p *yamldoc.Path) (chain, name bool) {
+	chain = yamldoc.Or(checkChain, true)
+	name = yamldoc.Or(checkName, chain)
 	if !chain && name {
-		c.r.fail(p.key("validateCertificateName"), "cannot be true while validateCertificateChain is false, because the name in an unverified certificate proves nothing")
+		c.r.Fail(p.Key("validateCertificateName"), "cannot be true while validateCertificateChain is false, because the name in an unverified certificate proves nothing")
 	}
 	if server != "" {
-		parsed(c.r, server, p.key("serverName"), dnswire.ParseHostName)
+		yamldoc.Parsed(c.r, server, p.Key("serverName"), dnswire.ParseHostName)
 	}
 	return chain, name
 }
 
 // proxy returns the URL of a backend's proxy, or nil if it has none.
-func (c *compiler) proxy(d *ProxyDocument, p *path) *url.URL {
+func (c *backendCompiler) proxy(d *ProxyDocument, p *yamldoc.Path) *url.URL {
 	if d == nil || d.URL == "" {
 		return nil
 	}
-	u, err := parseBackend(d.URL)
+	u, err := netparse.BackendURL(d.URL)
 	if err != nil || u.Scheme != "http" || u.Path != "" && u.Path != "/" {
-		c.r.fail(p.key("url"), "%s must be the URL of an HTTP proxy, such as http://192.0.2.8:3128", quoteURL(d.URL))
+		c.r.Fail(p.Key("url"), "%s must be the URL of an HTTP proxy, such as http://192.0.2.8:3128", netparse.QuoteURL(d.URL))
 		return nil
 	}
-	password := c.credential(d.Password, d.Secret, "password", p)
+	password := c.secrets.credential(d.Password, d.Secret, "password", p)
 	switch {
 	case d.Username != "":
 		u.User = url.UserPassword(d.Username, password)
 	case password != "":
-		c.r.fail(p, "a password requires a username")
+		c.r.Fail(p, "a password requires a username")
 	}
 	return u
 }
 
-// findBackend looks up a backend or pool by its name, by /backends/name, or by an Azure
+// find looks up a backend or pool by its name, by /backends/name, or by an Azure
 // resource ID that ends in /backends/name.
-func (c *compiler) findBackend(reference string) (*BackendDocument, bool) {
+func (c *backendCompiler) find(reference string) (*BackendDocument, bool) {
+	if at, known := c.backendIndex(reference); known {
+		return &c.doc.Backends[at], true
+	}
+	return nil, false
+}
+
+// backendIndex is like find, but returns the position in the document.
+func (c *backendCompiler) backendIndex(reference string) (int, bool) {
 	name := lower(reference)
 	if i := strings.LastIndex(name, "/backends/"); i >= 0 {
 		name = name[i+len("/backends/"):]
 	}
 	at, known := c.backendAt[name]
-	if !known {
-		return nil, false
-	}
-	return &c.doc.Backends[at], true
+	return at, known
 }
 
-// unknownBackend reports a reference to a backend that does not exist.
-func (c *compiler) unknownBackend(reference string, p *path) {
-	var names []string
-	for i := range c.doc.Backends {
-		names = append(names, c.doc.Backends[i].Name)
-	}
-	slices.Sort(names)
-	c.r.fail(p, "unknown backend %s; %s", quote(reference), suggest(reference, names, "backends"))
-}
-
-// pool converts a backend of type Pool.
-func (c *compiler) pool(d *BackendDocument, p *path) {
-	c.rejectSingleKeys(d, p)
-	at := p.key("pool")
-	if d.Pool == nil {
-		c.r.fail(at, "is missing: a backend of type Pool must list its members under pool.services")
-		return
-	}
-	out := backend.Pool{
-		Name: d.Name, PreferRegion: d.Pool.Prefer == "region", PreferLatency: d.Pool.Prefer == "latency", HealthOfLocation: d.Pool.HealthOf == "location",
-		FailureStatus: orDefault(d.Pool.FailureResponse, FailureResponseDocument{}).StatusCode,
-		Members:       c.members(d.Pool, at.key("services")),
-	}
-	if affinity := d.Pool.SessionAffinity; affinity != nil {
-		out.SessionCookie = affinity.SessionID.Name
-		if out.SessionCookie != "" && !httpguts.ValidHeaderFieldName(out.SessionCookie) {
-			c.r.fail(at.key("sessionAffinity").key("sessionId").key("name"), "%s is not a valid cookie name; use letters, digits, dashes and underscores", quote(out.SessionCookie))
+// require is like find, and reports an error at p if the backend does not exist.
+func (c *backendCompiler) require(reference string, p *yamldoc.Path) (*BackendDocument, bool) {
+	d, known := c.find(reference)
+	if !known && reference != "" {
+		var names []string
+		for i := range c.doc.Backends {
+			names = append(names, c.doc.Backends[i].Name)
 		}
+		slices.Sort(names)
+		c.r.Fail(p, "unknown backend %s; %s", yamldoc.Quote(reference), suggest(reference, names, "backends"))
 	}
-	if kind := c.kindOf(d); kind != backend.Requests {
-		for key, given := range map[string]bool{"sessionAffinity": d.Pool.SessionAffinity != nil, "failureResponse": d.Pool.FailureResponse != nil} {
-			if given {
-				c.r.fail(at.key(key), "requires members with http or https urls, but the members of this pool accept %s", kind)
-			}
-		}
-	}
-	located := func(m backend.Member) bool {
-		b, _ := c.findBackend(m.Backend)
-		return b != nil && b.AzureRegion != ""
-	}
-	if out.PreferRegion && !slices.ContainsFunc(out.Members, located) {
-		c.r.warn(at.key("prefer"), "has no effect, because no member of the pool has a region")
-	}
-	c.latencyPreference(d.Pool, &out, at)
-	c.balancing(d.Pool, c.kindOf(d), &out, at)
-	c.out.Pools = append(c.out.Pools, out)
-}
-
-// latencyPreference compiles the settings for prefer: latency.
-func (c *compiler) latencyPreference(d *PoolDocument, out *backend.Pool, p *path) {
-	if !out.PreferLatency {
-		if _, given := c.r.root.find(p.key("latencySensitivity")); given {
-			c.r.fail(p.key("latencySensitivity"), "requires prefer: latency")
-		}
-		return
-	}
-	out.Sensitivity = c.durationOr(d.LatencySensitivity, 10*time.Millisecond, 0, 10*time.Second, p.key("latencySensitivity"))
-	out.Sensitivity = out.Sensitivity.Truncate(time.Microsecond) // see keepZeroSensitivity
-	for _, m := range out.Members {
-		if b, _ := c.findBackend(m.Backend); b != nil && b.Probe == nil {
-			c.r.fail(p.key("prefer"), "latency requires a probe on every member, but %s has none; add probe: {} to it", quote(m.Backend))
-		}
-	}
-}
-
-// rejectSingleKeys reports keys of a pool that are valid only on a Single backend. The
-// messages for url and protocol start with Azure's wording.
-func (c *compiler) rejectSingleKeys(d *BackendDocument, p *path) {
-	if d.URL != "" {
-		c.r.fail(p.key("url"), "Url is not supported for backend pool; set it on the members instead")
-	}
-	if d.Protocol != "" {
-		c.r.fail(p.key("protocol"), "Protocol is not supported for backend pool; set it on the members instead")
-	}
-	for key, given := range map[string]bool{
-		"credentials": d.Credentials != nil, "proxy": d.Proxy != nil, "tls": d.TLS != (BackendTLSDocument{}),
-		"circuitBreaker": d.CircuitBreaker.Rules != nil, c.regionKey(p): d.AzureRegion != "", "resolve": d.Resolve != "", "servicePort": d.ServicePort != "",
-		"closeConnectionsAfter": d.CloseConnectionsAfter != nil, "hostHeader": d.HostHeader != "",
-		"emptyAnswer": d.EmptyAnswer != "", "httpVersion": d.HTTPVersion != "", "proxyProtocol": d.ProxyProtocol != "", "probe": d.Probe != nil, "timeouts": d.Timeouts != (BackendTimeoutsDocument{}),
-	} {
-		if given {
-			c.r.fail(p.key(key), "cannot be set on a pool; set it on the members instead")
-		}
-	}
-}
-
-// members compiles the members of a pool. It warns about a member without a weight if
-// others have one, because the default of 1 is then easy to overlook.
-func (c *compiler) members(d *PoolDocument, p *path) []backend.Member {
-	if len(d.Services) == 0 {
-		c.r.fail(p, "a pool must have between 1 and 30 members")
-	}
-	kind := c.kindOf(&BackendDocument{Pool: d})
-	var out []backend.Member
-	taken, largest := map[string]int{}, map[int]int{}
-	for i, s := range d.Services {
-		at := p.item(i).key("id")
-		largest[s.Priority] = max(largest[s.Priority], orDefault(s.Weight, 1))
-		b, known := c.findBackend(s.ID)
-		switch {
-		case s.ID == "":
-			continue
-		case !known:
-			c.unknownBackend(s.ID, at)
-			continue
-		case b.Type == "Pool":
-			c.r.fail(at, "%s is a pool, and pools cannot be nested", quote(b.Name))
-		case c.kindOf(b) != kind:
-			c.r.fail(at, "%s accepts %s, but other members accept %s; the members' urls must be all http or https, all tcp or tls, or all udp", quote(b.Name), c.kindOf(b), kind)
-		}
-		c.r.unique(taken, b.Name, i, at, "%s is already listed as services[%d]", quote(b.Name))
-		out = append(out, backend.Member{Backend: b.Name, Priority: s.Priority, Weight: orDefault(s.Weight, 1)})
-	}
-	weighted := slices.ContainsFunc(d.Services, func(s PoolServiceDocument) bool { return s.Weight != nil })
-	for i, s := range d.Services {
-		if s.Weight == nil && weighted && largest[s.Priority] > 1 {
-			c.r.warn(p.item(i), "has no weight although other members do, so it gets the default weight of 1")
-		}
-	}
-	return out
+	return d, known
 }
 
 // breakerRule converts the rule of a backend's breaker.
-func (c *compiler) breakerRule(d *BreakerRuleDocument, p *path) *breaker.Rule {
-	f, at := &d.FailureCondition, p.key("failureCondition")
+func (c *backendCompiler) breakerRule(d *BreakerRuleDocument, p *yamldoc.Path) *breaker.Rule {
+	f, at := &d.FailureCondition, p.Key("failureCondition")
 	out := &breaker.Rule{
 		Count: f.Count, Percentage: f.Percentage, MinimumVolume: f.MinimumVolume,
-		Interval:         c.duration(f.Interval, duration.Max, at.key("interval")),
-		TripDuration:     c.duration(d.TripDuration, duration.Max, p.key("tripDuration")),
+		Interval:         c.r.Duration(f.Interval, duration.Max, at.Key("interval")),
+		TripDuration:     c.r.Duration(d.TripDuration, duration.Max, p.Key("tripDuration")),
 		AcceptRetryAfter: d.AcceptRetryAfter,
 		HalfOpen:         c.halfOpen(d, p),
-		FailureStatus:    orDefault(d.FailureResponse, FailureResponseDocument{}).StatusCode,
+		FailureStatus:    yamldoc.Or(d.FailureResponse, FailureResponseDocument{}).StatusCode,
 	}
 	if d.Name != "" && !c.pattern(`^[a-zA-Z0-9]([a-zA-Z0-9-]{0,78}[a-zA-Z0-9])?$`).MatchString(d.Name) { // the pattern that Azure enforces
-		c.r.fail(p.key("name"), "%s must be 1 to 80 letters, digits and hyphens, and must start and end with a letter or digit", quote(d.Name))
+		c.r.Fail(p.Key("name"), "%s must be 1 to 80 letters, digits and hyphens, and must start and end with a letter or digit", yamldoc.Quote(d.Name))
 	}
 	c.checkFailureCondition(f, at)
 	for i, r := range f.StatusCodeRanges {
 		if r.Min > r.Max && r.Max != 0 {
-			c.r.fail(at.key("statusCodeRanges").item(i), "min %d is greater than max %d", r.Min, r.Max)
+			c.r.Fail(at.Key("statusCodeRanges").Item(i), "min %d is greater than max %d", r.Min, r.Max)
 		}
 		out.Statuses = append(out.Statuses, breaker.Range(r))
 	}
@@ -370,42 +284,149 @@ func (c *compiler) breakerRule(d *BreakerRuleDocument, p *path) *breaker.Rule {
 		known, ok := breaker.ParseReason(reason)
 		out.Reasons |= breaker.Reasons(known)
 		if !ok && reason != "" {
-			c.r.warn(at.key("errorReasons").item(i), "unknown reason %s never matches; known reasons are Server errors, Timeout and BackendConnectionFailure", quote(reason))
+			c.r.Warn(at.Key("errorReasons").Item(i), "unknown reason %s never matches; known reasons are Server errors, Timeout and BackendConnectionFailure", yamldoc.Quote(reason))
 		}
 	}
 	return out
 }
 
 // checkFailureCondition validates the failure condition of a circuit breaker rule.
-func (c *compiler) checkFailureCondition(f *FailureConditionDocument, p *path) {
-	if c.r.hasError(p) {
+func (c *backendCompiler) checkFailureCondition(f *FailureConditionDocument, p *yamldoc.Path) {
+	if c.r.HasError(p) {
 		return
 	}
-	whole := !c.r.hasErrorWithin(p)
+	whole := !c.r.HasErrorWithin(p)
 	switch {
 	case whole && f.Count+f.Percentage == 0:
-		c.r.fail(p, "either count or percentage must be set")
+		c.r.Fail(p, "either count or percentage must be set")
 	case f.Count != 0 && f.Percentage != 0:
-		c.r.fail(p, "count and percentage cannot both be set")
+		c.r.Fail(p, "count and percentage cannot both be set")
 	case f.MinimumVolume != 0 && f.Count != 0:
-		c.r.fail(p.key("minimumVolume"), "%d cannot be used with count; minimumVolume requires percentage", f.MinimumVolume)
+		c.r.Fail(p.Key("minimumVolume"), "%d cannot be used with count; minimumVolume requires percentage", f.MinimumVolume)
 	case len(f.StatusCodeRanges)+len(f.ErrorReasons) == 0 && whole:
-		c.r.fail(p, "set statusCodeRanges, errorReasons or both to define what counts as a failure")
+		c.r.Fail(p, "set statusCodeRanges, errorReasons or both to define what counts as a failure")
 	}
 }
 
 // halfOpen compiles the half-open settings of a circuit breaker. It returns nil unless
 // recovery is halfOpen.
-func (c *compiler) halfOpen(d *BreakerRuleDocument, p *path) *breaker.Recovery {
+func (c *backendCompiler) halfOpen(d *BreakerRuleDocument, p *yamldoc.Path) *breaker.Recovery {
 	if d.Recovery != "halfOpen" {
 		if d.HalfOpen != nil {
-			c.r.fail(p.key("halfOpen"), "requires recovery: halfOpen")
+			c.r.Fail(p.Key("halfOpen"), "requires recovery: halfOpen")
 		}
 		return nil
 	}
-	h, at := orDefault(d.HalfOpen, HalfOpenDocument{}), p.key("halfOpen")
-	c.r.checkDuration(time.Duration(h.Ramp), 0, time.Hour, at.key("ramp"))
+	h, at := yamldoc.Or(d.HalfOpen, HalfOpenDocument{}), p.Key("halfOpen")
+	c.r.CheckDuration(time.Duration(h.Ramp), 0, time.Hour, at.Key("ramp"))
 	return &breaker.Recovery{
-		Probes: max(h.Probes, 1), Successes: max(h.Successes, 1), Lease: c.duration(h.Lease, time.Hour, at.key("lease")), Ramp: time.Duration(h.Ramp),
+		Probes: max(h.Probes, 1), Successes: max(h.Successes, 1), Lease: c.r.Duration(h.Lease, time.Hour, at.Key("lease")), Ramp: time.Duration(h.Ramp),
 	}
+}
+
+// closeAfter compiles the closeConnectionsAfter key of a backend. It returns nil if the
+// key is not set.
+func (c *backendCompiler) closeAfter(d *yamldoc.Duration, p *yamldoc.Path) *time.Duration {
+	if d == nil {
+		return nil
+	}
+	return new(c.r.DurationOr(*d, 0, 0, 24*time.Hour, p))
+}
+
+// kubernetesLabel matches the name of a namespace or a Service port (RFC 1123).
+const kubernetesLabel = `[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?`
+
+// backendService returns the Kubernetes Service that a backend's URL names, if the backend
+// has resolve: kubernetes.
+func (c *backendCompiler) backendService(d *BackendDocument, b *backend.Backend, p *yamldoc.Path) backend.Service {
+	if d.Resolve != "kubernetes" {
+		if d.ServicePort != "" {
+			c.r.Fail(p.Key("servicePort"), "requires resolve: kubernetes")
+		}
+		return backend.Service{}
+	}
+	if d.Proxy != nil {
+		c.r.Fail(p.Key("proxy"), "cannot be used with resolve: kubernetes, because the gateway connects to the pods directly")
+	}
+	if d.EmptyAnswer == "keep" {
+		c.r.Fail(p.Key("emptyAnswer"), "keep cannot be used with resolve: kubernetes, because the address of a removed pod may be given to another pod")
+	}
+	if d.ServicePort != "" && !c.pattern(`^`+kubernetesLabel+`$`).MatchString(d.ServicePort) {
+		c.r.Fail(p.Key("servicePort"), "%s is not a valid port name; use up to 63 lower-case letters, digits and hyphens", yamldoc.Quote(d.ServicePort))
+	}
+	pattern := c.pattern(`^(` + kubernetesLabel + `)(?:\.(` + kubernetesLabel + `)(?:\.svc(?:\..*)?)?)?$`)
+	host := pattern.FindStringSubmatch(lower(b.URL.Hostname()))
+	if host == nil {
+		c.r.Fail(p.Key("url"), "host %s does not name a Kubernetes Service; use NAME, NAME.NAMESPACE or NAME.NAMESPACE.svc.cluster.local", yamldoc.Quote(b.URL.Hostname()))
+		return backend.Service{}
+	}
+	out := backend.Service{Name: host[1], Namespace: host[2], Port: uint16(urlPort(b)), PortName: d.ServicePort, Protocol: "TCP"}
+	if b.Kind() == backend.Datagrams {
+		out.Protocol = "UDP"
+	}
+	return out
+}
+
+// mergeRegionKeys moves the region of each backend to azureRegion. Older releases
+// know only that key, so the canonical document uses it, and a plan has the same
+// hash whichever key its author wrote.
+func (b *Bundle) mergeRegionKeys() {
+	for i := range b.doc.Backends {
+		d := &b.doc.Backends[i]
+		if d.Region != "" && d.AzureRegion != "" && routing.ParseLocationName(d.Region) != routing.ParseLocationName(d.AzureRegion) {
+			b.r.Fail(yamldoc.Top("backends").Item(i).Key("azureRegion"), "%s conflicts with region %s; the two keys mean the same, so remove azureRegion", yamldoc.Quote(d.AzureRegion), yamldoc.Quote(d.Region))
+		}
+		d.AzureRegion, d.Region = cmp.Or(d.Region, d.AzureRegion), ""
+	}
+}
+
+// regionKey returns the key that the author used for the region of the backend at p.
+func (c *backendCompiler) regionKey(p *yamldoc.Path) string {
+	if c.r.Has(p.Key("region")) {
+		return "region"
+	}
+	return "azureRegion"
+}
+
+// regionOfBackend calls backendRegion for the backend at p, but only once for a region without problems.
+func (c *backendCompiler) regionOfBackend(d *BackendDocument, p *yamldoc.Path) string {
+	id, known := c.regionIDs[d.AzureRegion]
+	if !known {
+		problems := c.r.Count()
+		if id = c.backendRegion(d.AzureRegion, p.Key(c.regionKey(p))); c.r.CleanSince(problems) {
+			c.regionIDs[d.AzureRegion] = id
+		}
+	}
+	return id
+}
+
+// backendRegion returns the id of a backend's region, and warns if gateways cannot
+// tell how far away it is.
+func (c *backendCompiler) backendRegion(text string, p *yamldoc.Path) string {
+	if text == "" || c.r.HasError(p) {
+		return ""
+	}
+	id := c.locations.idOf(text, p)
+	if id == "" {
+		c.r.Fail(p, "%s must contain letters or digits, such as \"West US 2\"", yamldoc.Quote(text))
+		return ""
+	}
+	const effect = "so pools with prefer: region treat this backend as the farthest"
+	at, isPlace := c.locations.places[id]
+	if isPlace && c.out.Places[at].Coordinates != nil {
+		return string(id)
+	}
+	_, knownByID := geo.Region(id)
+	_, knownByName := geo.RegionOf(text)
+	switch {
+	case isPlace:
+		c.r.Warn(p, "%s has no known coordinates, %s; set the latitude and longitude of the location",
+			yamldoc.Quote(text), effect)
+	case knownByID:
+	case knownByName:
+		c.r.Warn(p, "%s has the id %s, which AWS and Google Cloud both use, %s; put aws or gcp in front of the name, or add it under locations", yamldoc.Quote(text), id, effect)
+	default:
+		c.r.Warn(p, "%s is neither a location of this service nor a known region of Azure, AWS or Google Cloud, %s", yamldoc.Quote(text), effect)
+	}
+	return string(id)
 }

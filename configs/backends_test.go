@@ -4,12 +4,14 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
 
 	"meridian/configs"
+	"meridian/configs/yamldoc"
 	"meridian/gateway/backend"
 	"meridian/gateway/backend/breaker"
 	"meridian/gateway/pipeline"
@@ -153,11 +155,11 @@ func TestSecrets(t *testing.T) {
 	}
 }
 
-// problemAt returns the message of a problem by its path; empty where there is
+// ProblemAt returns the message of a problem by its path; empty where there is
 // none.
 func problemAt(t *testing.T, err error, path string) string {
 	t.Helper()
-	problems, ok := err.(configs.Problems) //nolint:errorlint // Compile returns Problems as they are
+	problems, ok := err.(yamldoc.Problems) //nolint:errorlint // Compile returns Problems as they are
 	if !ok {
 		t.Fatalf("got %v; want Problems", err)
 	}
@@ -227,7 +229,7 @@ apis:
 		t.Fatal(err)
 	}
 	_, err = b.Compile(configs.Options{})
-	problems, _ := err.(configs.Problems) //nolint:errorlint // Compile returns Problems as they are
+	problems, _ := err.(yamldoc.Problems) //nolint:errorlint // Compile returns Problems as they are
 	var got []string
 	for _, p := range problems {
 		got = append(got, fmt.Sprintf("%s:%d:%d", p.File, p.Line, p.Column))
@@ -247,6 +249,40 @@ func TestDeploymentRegion(t *testing.T) {
 	} {
 		if got := configs.DeploymentRegion(name); got != want {
 			t.Errorf("%q: got %q; want %q", name, got, want)
+		}
+	}
+}
+
+func backendWith(keys string) string {
+	return head + "backends: [{name: a, url: 'http://10.0.0.5', " + keys + "}]\n"
+}
+
+// Older nodes reject unknown keys, so both spellings must give the same plan.
+func TestRegionIsStoredAsAzureRegion(t *testing.T) {
+	want := mustCompile(t, backendWith("azureRegion: West US 2"))
+	for _, keys := range []string{"region: West US 2", "region: West US 2, azureRegion: westus2"} {
+		if got := mustCompile(t, backendWith(keys)); got.Hash != want.Hash || got.Backends[0].Region != "westus2" {
+			t.Errorf("%s: got hash %s and region %q, want %s and westus2", keys, got.Hash, got.Backends[0].Region, want.Hash)
+		}
+	}
+	_, err := compileText(t, backendWith("region: West US 2, azureRegion: West Europe"))
+	if got := problemAt(t, err, "backends[0].azureRegion"); !strings.Contains(got, "conflicts with region") {
+		t.Errorf("got %q, want a conflict", got)
+	}
+}
+
+func TestRegionsOfOtherClouds(t *testing.T) {
+	for _, c := range []struct{ region, locations, warning string }{
+		{region: "eu-west-1"},
+		{region: "europe-west4"},
+		{region: "aws us-east-1"},
+		{region: "us-east-1", locations: "locations: [{name: us-east-1, sku: {capacity: 1}}]"},
+		{region: "us-east-1", warning: "put aws or gcp in front"},
+		{region: "Atlantis", warning: "neither a location"},
+	} {
+		got := mustCompile(t, backendWith("region: "+c.region)+c.locations).Warnings
+		if c.warning == "" && len(got) > 0 || c.warning != "" && (len(got) != 1 || got[0].Path != "backends[0].region" || !strings.Contains(got[0].Message, c.warning)) {
+			t.Errorf("%s: got warnings %v, want %q", c.region, got, c.warning)
 		}
 	}
 }

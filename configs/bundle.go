@@ -15,9 +15,11 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"meridian/configs/yamldoc"
 	"meridian/gateway/policy"
 	"meridian/internal/network/dnswire"
 	"meridian/internal/text/textfile"
+	"meridian/routing"
 )
 
 // MaxBundle is the size limit, in bytes, of a service document and its files together.
@@ -38,10 +40,10 @@ type Bundle struct {
 	// from Hash only for documents that they encoded incorrectly.
 	FormerHash string
 
-	split    atomic.Pointer[[]Section]        // caches Sections
-	parts    map[partKey]*part                // for the next bundle
-	records  atomic.Pointer[dnswire.ZoneFile] // the last result of Records, or else that of the previous bundle
-	policies atomic.Pointer[policy.Results]   // from the last call of Compile, or else from the previous bundle
+	split    atomic.Pointer[[]yamldoc.Section] // caches Sections
+	parts    yamldoc.SharedParts               // for the next bundle
+	records  atomic.Pointer[dnswire.ZoneFile]  // the last result of Records, or else that of the previous bundle
+	policies atomic.Pointer[policy.Results]    // from the last call of Compile, or else from the previous bundle
 	refs     []fileRef
 
 	policyAllowance atomic.Int64 // see AllowPolicyMemory
@@ -50,18 +52,15 @@ type Bundle struct {
 	patterns []string // the valid entries of include
 
 	doc ServiceDocument
-	r   *report // problems found while decoding; Compile adds to a copy
+	r   *yamldoc.Report // problems found while decoding; Compile adds to a copy
 }
-
-// ReadDocument returns the text of a node file or service document.
-func ReadDocument(name string) ([]byte, error) { return textfile.Read(name, MaxDocument) }
 
 // LoadBundle reads the service document at name and the files it refers to, which must
 // be inside its directory. If the document cannot be parsed, the error is of type
 // Problems. All other problems are reported by Compile, so that the user sees them
 // together.
 func LoadBundle(name string) (*Bundle, error) {
-	data, err := ReadDocument(name)
+	data, err := yamldoc.ReadFile(name)
 	if err != nil {
 		return nil, fmt.Errorf("reading service document: %w", err)
 	}
@@ -78,9 +77,9 @@ func NewBundle(name string, data []byte, read func(file string) ([]byte, error))
 }
 
 func newBundle(dir, name string, data []byte, read func(file string) ([]byte, error)) (*Bundle, error) {
-	r := newReport(&source{name: name, data: data})
-	if r.root = parse(r.src, r); r.root == nil {
-		return nil, r.sorted()
+	r := yamldoc.Parse(name, data)
+	if r.Root == nil {
+		return nil, r.Sorted()
 	}
 	return (&Bundle{r: r, dir: dir}).load(read)
 }
@@ -88,15 +87,15 @@ func newBundle(dir, name string, data []byte, read func(file string) ([]byte, er
 // Successor is like NewBundle for a JSON document that a program has written. It reuses the unchanged parts
 // of b, which may be nil. Problems are reported with the line numbers of the indented JSON.
 func (b *Bundle) Successor(name string, data []byte, read func(file string) ([]byte, error)) (*Bundle, error) {
-	next := &Bundle{r: newReport(&source{name: name})}
+	next := &Bundle{r: yamldoc.NewReport(&yamldoc.Source{Name: name})}
 	b = cmp.Or(b, &Bundle{})
 	next.Reuse(b)
-	problem := oversize(data)
+	problem := yamldoc.Oversize(data)
 	if problem == "" {
-		next.r.root = parseParts(string(data), b.parts, next.r)
+		next.r.Root = yamldoc.ParseParts(string(data), b.parts, next.r)
 	}
-	if next.r.root == nil {
-		return nil, Problems{{File: name, Line: 1, Column: 1, Message: cmp.Or(problem, "the document is not a valid JSON object")}}
+	if next.r.Root == nil {
+		return nil, yamldoc.Problems{{File: name, Line: 1, Column: 1, Message: cmp.Or(problem, "the document is not a valid JSON object")}}
 	}
 	return next.load(read)
 }
@@ -110,34 +109,34 @@ func (b *Bundle) Reuse(other *Bundle) {
 // load completes a bundle whose document has been parsed.
 func (b *Bundle) load(read func(file string) ([]byte, error)) (*Bundle, error) {
 	r := b.r
-	if r.root.lookup("include") != nil {
+	if r.Root.Lookup("include") != nil {
 		b.mergeIncludes(read)
 	}
-	decode(r.root, &b.doc, r, nil)
+	yamldoc.Decode(r.Root, &b.doc, r, nil)
 	b.doc.Include = nil
 	b.mergeRegionKeys()
 	b.readFiles(read)
-	if r.problems.Fatal() {
+	if r.Failed() {
 		return b, nil
 	}
 	if err := b.canonicalize(); err != nil {
 		return nil, fmt.Errorf("writing service document: %w", err)
 	}
 	if size := b.Size(); size > MaxBundle {
-		r.fail(nil, "the document and its files total %d bytes; the limit is %d", size, MaxBundle)
+		r.Fail(nil, "the document and its files total %d bytes; the limit is %d", size, MaxBundle)
 	}
-	if problem := oversize(b.Document); problem != "" {
-		r.fail(nil, "after conversion to JSON, %s", problem)
+	if problem := yamldoc.Oversize(b.Document); problem != "" {
+		r.Fail(nil, "after conversion to JSON, %s", problem)
 	}
 	return b, nil
 }
 
 // Err returns the errors that were found while loading, as Problems, or nil. Compile may find more.
 func (b *Bundle) Err() error {
-	if !b.r.problems.Fatal() {
+	if !b.r.Failed() {
 		return nil
 	}
-	return slices.DeleteFunc(b.r.sorted(), func(p Problem) bool { return p.Warning })
+	return slices.DeleteFunc(b.r.Sorted(), func(p yamldoc.Problem) bool { return p.Warning })
 }
 
 // hash returns the SHA-256 of the document and its files. Each part is prefixed with
@@ -156,6 +155,9 @@ func (b *Bundle) hash() string {
 	return hex.EncodeToString(h.Sum(nil))
 }
 
+// Decoded returns the keys of the document, which must not be changed.
+func (b *Bundle) Decoded() *ServiceDocument { return &b.doc }
+
 // Size returns the total size of the document and its files in bytes.
 func (b *Bundle) Size() int {
 	size := len(b.Document)
@@ -169,22 +171,17 @@ func (b *Bundle) Size() int {
 // document. If the key is absent, it returns the position of the nearest parent.
 // Callers use it for problems that another node found in the canonical form.
 func (b *Bundle) Place(problem string) (file string, line, column int) {
-	at := b.r.place(parsePath(problem))
-	return b.r.sourceOf(at).name, at.line, at.column
+	at := b.r.Place(yamldoc.ParsePath(problem))
+	return b.r.SourceOf(at).Name, at.Line, at.Column
 }
 
-// file returns a file of the bundle; nil if there is none.
-func (b *Bundle) file(name string) *File {
+// File returns a file of the bundle; nil if there is none.
+func (b *Bundle) File(name string) *File {
 	i, found := slices.BinarySearchFunc(b.Files, name, func(f File, name string) int { return cmp.Compare(f.Name, name) })
 	if !found {
 		return nil
 	}
 	return &b.Files[i]
-}
-
-// fileNotFound returns the error that os.ReadFile returns for a missing file.
-func fileNotFound(name string) error {
-	return &fs.PathError{Op: "open", Path: name, Err: fs.ErrNotExist}
 }
 
 // WriteTo writes the document as service.json, together with its files, into dir, which
@@ -222,7 +219,7 @@ var errInvalidDocument = errors.New("the service document has errors")
 // the document limits.
 func indented(document []byte) []byte {
 	var buf bytes.Buffer
-	if json.Indent(&buf, document, "", "  ") != nil || oversize(buf.Bytes()) != "" {
+	if json.Indent(&buf, document, "", "  ") != nil || yamldoc.Oversize(buf.Bytes()) != "" {
 		return document
 	}
 	buf.WriteByte('\n')
@@ -238,64 +235,64 @@ const maxFiles = 5000
 // fileRef is a file name in a document, with the path of the key that holds it.
 type fileRef struct {
 	name string
-	at   *path
+	at   *yamldoc.Path
 }
 
 // fileRefs lists the files that the document refers to.
 func (b *Bundle) fileRefs() []fileRef {
 	var out []fileRef
-	add := func(name string, at *path) {
+	add := func(name string, at *yamldoc.Path) {
 		if name != "" {
 			out = append(out, fileRef{name, at})
 		}
 	}
-	policies := func(d *PoliciesDocument, at *path) {
+	policies := func(d *PoliciesDocument, at *yamldoc.Path) {
 		if d != nil {
-			add(d.File, at.key("policies").key("file"))
+			add(d.File, at.Key("policies").Key("file"))
 		}
 	}
-	add(b.doc.Geo.Latency, top("geo").key("latency"))
+	add(b.doc.Geo.Latency, yamldoc.Top("geo").Key("latency"))
 	if d := b.doc.Certificates; d != nil {
-		add(d.Roots, top("certificates").key("roots"))
+		add(d.Roots, yamldoc.Top("certificates").Key("roots"))
 	}
 	for i := range b.doc.Backends {
 		b.doc.Backends[i].eachCAFile(i, add)
 	}
 	for i := range b.doc.Profiles {
-		b.doc.Profiles[i].eachCAFile(top("profiles").item(i), add)
+		b.doc.Profiles[i].eachCAFile(yamldoc.Top("profiles").Item(i), add)
 	}
-	b.doc.Access.eachCAFile(add)
+	b.doc.Access.EachCAFile(add)
 	if d := b.doc.ClientAuth; d != nil {
-		add(d.CAFile, top("clientAuth").key("caFile"))
-		add(d.CRLFile, top("clientAuth").key("crlFile"))
+		add(d.CAFile, yamldoc.Top("clientAuth").Key("caFile"))
+		add(d.CRLFile, yamldoc.Top("clientAuth").Key("crlFile"))
 	}
 	for i, d := range b.doc.ClientCertificates {
-		add(d.File, top("clientCertificates").item(i).key("file"))
+		add(d.File, yamldoc.Top("clientCertificates").Item(i).Key("file"))
 	}
 	for i, f := range b.doc.Fragments {
-		add(f.File, top("fragments").item(i).key("file"))
+		add(f.File, yamldoc.Top("fragments").Item(i).Key("file"))
 	}
 	policies(b.doc.Policies, nil)
 	for i := range b.doc.Products {
-		policies(b.doc.Products[i].Policies, top("products").item(i))
+		policies(b.doc.Products[i].Policies, yamldoc.Top("products").Item(i))
 	}
 	for i := range b.doc.APIs {
-		at := top("apis").item(i)
+		at := yamldoc.Top("apis").Item(i)
 		policies(b.doc.APIs[i].Policies, at)
 		for j := range b.doc.APIs[i].Operations {
-			policies(b.doc.APIs[i].Operations[j].Policies, at.key("operations").item(j))
+			policies(b.doc.APIs[i].Operations[j].Policies, at.Key("operations").Item(j))
 		}
 	}
 	return out
 }
 
-// eachCAFile visits the CA files of the backend at an index.
-func (d *BackendDocument) eachCAFile(i int, visit func(name string, at *path)) {
+// EachCAFile visits the CA files of the backend at an index.
+func (d *BackendDocument) eachCAFile(i int, visit func(name string, at *yamldoc.Path)) {
 	if d.TLS.CAFile != "" {
-		visit(d.TLS.CAFile, top("backends").item(i).key("tls").key("caFile"))
+		visit(d.TLS.CAFile, yamldoc.Top("backends").Item(i).Key("tls").Key("caFile"))
 	}
 	if p := d.Probe; p != nil && (p.TLS.CAFile != "" || len(p.AdditionalChecks) > 0) {
-		p.monitor().eachCAFile(top("backends").item(i).key("probe"), visit)
+		p.monitor().eachCAFile(yamldoc.Top("backends").Item(i).Key("probe"), visit)
 	}
 }
 
@@ -309,11 +306,11 @@ func (b *Bundle) readFiles(read func(string) ([]byte, error)) {
 		}
 		done[f.name] = true
 		if len(done) > maxFiles {
-			b.r.fail(f.at, "the document refers to more than %d files", maxFiles)
+			b.r.Fail(f.at, "the document refers to more than %d files", maxFiles)
 			return
 		}
 		if !filepath.IsLocal(filepath.FromSlash(f.name)) || f.name == bundleName {
-			b.r.fail(f.at, "%s must be a relative path inside the document's directory, and must not be %s", quote(f.name), bundleName)
+			b.r.Fail(f.at, "%s must be a relative path inside the document's directory, and must not be %s", yamldoc.Quote(f.name), bundleName)
 			continue
 		}
 		data, err := read(f.name)
@@ -321,14 +318,27 @@ func (b *Bundle) readFiles(read func(string) ([]byte, error)) {
 			err = inner.Err // drop the OS path; the message shows the name from the document
 		}
 		if err != nil {
-			b.r.fail(f.at, "cannot read %s: %v; the file must be in the document's directory or a subdirectory", quote(f.name), err)
+			b.r.Fail(f.at, "cannot read %s: %v; the file must be in the document's directory or a subdirectory", yamldoc.Quote(f.name), err)
 			continue
 		}
 		if left -= len(data); left < 0 {
-			b.r.fail(f.at, "with %s, the document and its files exceed the total size limit of %d bytes", quote(f.name), MaxBundle)
+			b.r.Fail(f.at, "with %s, the document and its files exceed the total size limit of %d bytes", yamldoc.Quote(f.name), MaxBundle)
 			return
 		}
 		b.Files = append(b.Files, File{Name: f.name, Data: data})
 	}
 	slices.SortFunc(b.Files, func(x, y File) int { return cmp.Compare(x.Name, y.Name) })
+}
+
+// EndpointWarning returns a warning about an endpoint of the compiled plan, for
+// findings that need more than the document, such as the client table. It points
+// at the endpoint, or at its location if the document does not list the endpoint.
+func (b *Bundle) EndpointWarning(profile routing.ProfileID, endpoint int, location routing.LocationID, message string) yamldoc.Problem {
+	p := yamldoc.Top("locations").Item(int(location))
+	if int(profile) < len(b.doc.Profiles) && endpoint < len(b.doc.Profiles[profile].Endpoints) {
+		p = yamldoc.Top("profiles").Item(int(profile)).Key("endpoints").Item(endpoint)
+	}
+	out := b.r.Problem(p, message)
+	out.Warning = true
+	return out
 }

@@ -7,12 +7,15 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"meridian/configs"
+	"meridian/configs/nodefile"
+	"meridian/configs/yamldoc"
 	"meridian/gateway/policy"
 	"meridian/internal/testing/certtest"
 )
@@ -62,7 +65,7 @@ func TestBundlesComeBack(t *testing.T) {
 			}
 			// A position in the source differs between the YAML file and its stored form.
 			positions := cmpopts.IgnoreFields(policy.Dependency{}, "At.File", "At.Line", "At.Column", "At.Source")
-			notePositions := cmpopts.IgnoreFields(configs.Problem{}, "File", "Line", "Column", "Source")
+			notePositions := cmpopts.IgnoreFields(yamldoc.Problem{}, "File", "Line", "Column", "Source")
 			for how, b := range map[string]*configs.Bundle{"again": first, "written": written, "stored": stored} {
 				if b.Hash != first.Hash || !bytes.Equal(b.Document, first.Document) {
 					t.Errorf("%s: got hash %s of\n%s\nwant %s of\n%s", how, b.Hash, b.Document, first.Hash, first.Document)
@@ -186,7 +189,7 @@ func TestMissingDocument(t *testing.T) {
 	if _, err := configs.LoadBundle("testdata/none.yaml"); err == nil || !strings.Contains(err.Error(), "reading service document") {
 		t.Errorf("got %v; want reading service document: …", err)
 	}
-	if _, err := configs.LoadNode("testdata/none.yaml", noEnv); err == nil || !strings.Contains(err.Error(), "reading node file") {
+	if _, err := nodefile.Load("testdata/none.yaml", noEnv); err == nil || !strings.Contains(err.Error(), "reading node file") {
 		t.Errorf("got %v; want reading node file: …", err)
 	}
 }
@@ -253,6 +256,48 @@ func TestAuthorities(t *testing.T) {
 		}
 		if !strings.Contains(got, want) || want == "" && got != "" {
 			t.Errorf("%.200q: got %q, want %q", text, got, want)
+		}
+	}
+}
+
+// TestOnlyRegularFilesAreRead: what is no file neither holds up who reads it nor
+// fills the memory.
+func TestOnlyRegularFilesAreRead(t *testing.T) {
+	dir := t.TempDir()
+	pipe := filepath.Join(dir, "pipe")
+	if err := syscall.Mkfifo(pipe, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	document := filepath.Join(dir, "service.yaml")
+	if err := os.WriteFile(document, []byte(head+"geo: {latency: pipe}\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	compile := func(name string) error {
+		b, err := configs.LoadBundle(name)
+		if err == nil {
+			_, err = b.Compile(configs.Options{})
+		}
+		return err
+	}
+	node := func(name string) error {
+		_, err := nodefile.Load(name, os.LookupEnv)
+		return err
+	}
+	for _, tt := range []struct {
+		what string
+		load func(string) error
+		name string
+		want string
+	}{
+		{"node file", node, pipe, "pipe: is a named pipe, not a regular file"},
+		{"node file", node, "/dev/zero", "/dev/zero: is a device, not a regular file"},
+		{"node file", node, dir, "is a directory, not a regular file"},
+		{"service document", compile, pipe, "pipe: is a named pipe, not a regular file"},
+		{"service document", compile, "/dev/zero", "/dev/zero: is a device, not a regular file"},
+		{"latency table", compile, document, `geo.latency: cannot read "pipe": is a named pipe, not a regular file`},
+	} {
+		if err := tt.load(tt.name); err == nil || !strings.Contains(err.Error(), tt.want) {
+			t.Errorf("%s %s: got %v, want an error with %q", tt.what, tt.name, err, tt.want)
 		}
 	}
 }

@@ -4,9 +4,14 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"io/fs"
+	"math"
 	"regexp"
+	"slices"
 	"time"
 	"unicode/utf8"
+
+	"meridian/configs/yamldoc"
 )
 
 // A node verifies a plan by decoding its document, encoding it again and comparing the
@@ -16,7 +21,8 @@ import (
 // canonicalize sets the bundle's Document and its hashes.
 func (b *Bundle) canonicalize() error {
 	b.dropRedundantSingleActive()
-	rest := b.withoutReusedParts()
+	rest := new(b.doc)
+	b.r.RemoveReusedParts(rest)
 	former, err := encodeJSON(rest)
 	data := former
 	if err == nil && b.keepZeroSensitivity() {
@@ -28,15 +34,15 @@ func (b *Bundle) canonicalize() error {
 	if err != nil {
 		return err
 	}
-	sections := b.withReusedParts(former)
-	b.Document = JoinSections(sections)
+	sections := b.r.WithReusedParts(&b.doc, former)
+	b.Document = yamldoc.JoinSections(sections)
 	b.Hash = b.hash()
 	b.FormerHash = b.Hash
 	if bytes.Equal(data, former) {
-		b.shareParts(sections)
+		b.parts = b.r.ShareParts(&b.doc, sections)
 		return nil
 	}
-	b.Document = JoinSections(b.withReusedParts(data))
+	b.Document = yamldoc.JoinSections(b.r.WithReusedParts(&b.doc, data))
 	b.Hash = b.hash()
 	return nil
 }
@@ -47,12 +53,12 @@ func withoutEmptySections(data []byte) ([]byte, error) {
 		return data, nil
 	}
 	// A section that holds only empty lists is written as {}, and omitted the next time.
-	r := newReport(&source{name: bundleName, data: data})
+	r := yamldoc.Parse(bundleName, data)
 	var again ServiceDocument
-	if r.root = parse(r.src, r); r.root != nil {
-		decode(r.root, &again, r, nil)
+	if r.Root != nil {
+		yamldoc.Decode(r.Root, &again, r, nil)
 	}
-	if r.problems.Fatal() { // the caller reports an invalid or oversized document
+	if r.Failed() { // the caller reports an invalid or oversized document
 		return data, nil
 	}
 	return encodeJSON(&again)
@@ -75,8 +81,8 @@ func (b *Bundle) keepZeroSensitivity() (changed bool) {
 		if pool == nil || pool.LatencySensitivity != 0 {
 			continue
 		}
-		if _, given := b.r.root.find(top("backends").item(i).key("pool").key("latencySensitivity")); given {
-			pool.LatencySensitivity, changed = Duration(time.Nanosecond), true
+		if b.r.Has(yamldoc.Top("backends").Item(i).Key("pool").Key("latencySensitivity")) {
+			pool.LatencySensitivity, changed = yamldoc.Duration(time.Nanosecond), true
 		}
 	}
 	return changed
@@ -87,11 +93,11 @@ func (b *Bundle) keepZeroSensitivity() (changed bool) {
 func (b *Bundle) dropRedundantSingleActive() {
 	for i := range b.doc.Profiles {
 		d := &b.doc.Profiles[i]
-		if orDefault(d.SingleActive, true) {
+		if yamldoc.Or(d.SingleActive, true) {
 			continue
 		}
-		if tree, _ := b.r.root.find(top("profiles").item(i)); tree.part != nil {
-			tree.part.contextual = true
+		if tree, _ := b.r.Root.Find(yamldoc.Top("profiles").Item(i)); tree.Part != nil {
+			tree.Part.Contextual = true
 		}
 		if b.doc.Edition == 0 && b.doc.ProfileDefaults == (ProfileDefaultsDocument{}) {
 			d.SingleActive = nil
@@ -128,4 +134,113 @@ func asHashed(stored []byte) []byte {
 		out, _ := encodeJSON(text)
 		return out
 	})
+}
+
+// Section returns the JSON of a top-level key in the canonical document, or "".
+func (b *Bundle) Section(key string) string { return yamldoc.FindSection(b.Sections(), key).JSON }
+
+// SameExcept reports whether two bundles differ only in the sections with the given keys.
+func (b *Bundle) SameExcept(other *Bundle, keys ...string) bool {
+	for _, s := range slices.Concat(b.Sections(), other.Sections()) {
+		if !slices.Contains(keys, s.Key) && b.Section(s.Key) != other.Section(s.Key) {
+			return false
+		}
+	}
+	return slices.EqualFunc(b.Files, other.Files, func(x, y File) bool { return x.Name == y.Name && bytes.Equal(x.Data, y.Data) })
+}
+
+// Sections returns the canonical document in parts, so that callers need to decode only those that they
+// use. The result must not be changed.
+func (b *Bundle) Sections() []yamldoc.Section {
+	if b.split.Load() == nil {
+		sections, _ := yamldoc.SplitSections(string(b.Document)) // there are none if the document has errors
+		b.split.Store(&sections)
+	}
+	return *b.split.Load()
+}
+
+// bundleFormat is the version of the form in which bundles are stored.
+const bundleFormat = 1
+
+// storedBundle is a Bundle as it is stored.
+type storedBundle struct {
+	Format   int               `json:"format"`
+	Document json.RawMessage   `json:"document"`
+	Files    map[string][]byte `json:"files,omitempty"`
+	Hash     string            `json:"hash"`
+}
+
+// Encode serializes the bundle for DecodeBundle. It fails if the document has errors.
+func (b *Bundle) Encode() ([]byte, error) {
+	if b.Document == nil {
+		return nil, fmt.Errorf("encoding bundle: %w", errInvalidDocument)
+	}
+	stored := storedBundle{Format: bundleFormat, Hash: b.Hash}
+	for _, f := range b.Files {
+		if stored.Files == nil {
+			stored.Files = map[string][]byte{}
+		}
+		stored.Files[f.Name] = f.Data
+	}
+	data, err := json.Marshal(stored)
+	if err != nil {
+		return nil, fmt.Errorf("encoding bundle: %w", err)
+	}
+	// The encoder would spend most of its time on validating the document.
+	before, after, _ := bytes.Cut(data, []byte("null"))
+	out := append(make([]byte, 0, len(data)+len(b.Document)), before...)
+	return append(appendForYAML(out, b.Document), after...), nil
+}
+
+// decodeStored does not validate the document.
+func decodeStored(data []byte) (stored storedBundle, err error) {
+	sections, ok := yamldoc.SplitSections(string(data))
+	if i := slices.IndexFunc(sections, func(s yamldoc.Section) bool { return s.Key == "document" }); ok && i >= 0 {
+		stored.Document = []byte(sections[i].JSON)
+		data = yamldoc.JoinSections(slices.Delete(sections, i, i+1))
+	}
+	err = json.Unmarshal(data, &stored)
+	return stored, err
+}
+
+// DecodeBundle parses the output of Encode and verifies its hash. Problems in the
+// document are reported with the file name name and with line numbers of the indented
+// JSON.
+func DecodeBundle(name string, data []byte) (*Bundle, error) { return DecodeSuccessor(nil, name, data) }
+
+// DecodeSuccessor is like DecodeBundle, and reuses the unchanged parts of prev, which may be nil.
+func DecodeSuccessor(prev *Bundle, name string, data []byte) (*Bundle, error) {
+	if limit := 3 * MaxBundle; len(data) > limit {
+		return nil, fmt.Errorf("decoding bundle: the data has %d bytes; the limit is %d", len(data), limit)
+	}
+	stored, err := decodeStored(data)
+	if err != nil {
+		return nil, fmt.Errorf("decoding bundle: %w", err)
+	}
+	if stored.Format != bundleFormat {
+		return nil, fmt.Errorf("decoding bundle: unsupported format %d; this version reads format %d", stored.Format, bundleFormat)
+	}
+	b, err := prev.Successor(name, stored.Document, func(file string) ([]byte, error) {
+		if content, ok := stored.Files[file]; ok {
+			return content, nil
+		}
+		return nil, fs.ErrNotExist
+	})
+	if err != nil {
+		return nil, fmt.Errorf("decoding bundle: %w", err)
+	}
+	if b.Document == nil {
+		return nil, fmt.Errorf("decoding bundle: %w", b.r.Sorted())
+	}
+	b.AllowPolicyMemory(math.MaxInt64) // a primary has accepted it, possibly before there was a limit
+	if b.Hash != stored.Hash {
+		// Earlier releases stored some documents in a form that is not canonical. Such a plan
+		// keeps its text, because the cluster knows it by that hash.
+		b.Document = asHashed(stored.Document)
+		b.Hash = b.hash()
+	}
+	if b.Hash != stored.Hash {
+		return nil, fmt.Errorf("decoding bundle: the content has hash %q, but the stored hash is %q", b.Hash, stored.Hash)
+	}
+	return b, nil
 }

@@ -14,13 +14,14 @@ import (
 
 	"go.yaml.in/yaml/v4"
 
+	"meridian/configs/yamldoc"
 	"meridian/internal/testing/longtest"
 )
 
 // edgeValues returns the values of a document type that an encoding is likely to lose.
 // The first one is the most likely to be valid.
-func edgeValues(t reflect.Type, r rule) []any {
-	if _, ok := reflect.New(t).Interface().(textual); ok {
+func edgeValues(t reflect.Type, r yamldoc.Rule) []any {
+	if _, ok := reflect.New(t).Interface().(yamldoc.Textual); ok {
 		return []any{"1m", "0s", 0, "1.0005ms", false, true, "100%", nil}
 	}
 	switch t.Kind() {
@@ -28,9 +29,9 @@ func edgeValues(t reflect.Type, r rule) []any {
 		return edgeValues(t.Elem(), r)
 	case reflect.Struct:
 		least := map[string]any{}
-		for _, f := range specOf(t).fields {
-			if f.rule.required {
-				least[f.name] = edgeValues(f.typ, f.rule)[0]
+		for _, f := range yamldoc.SpecOf(t).Fields {
+			if f.Rule.Required {
+				least[f.Name] = edgeValues(f.Type, f.Rule)[0]
 			}
 		}
 		return []any{least, nil}
@@ -42,12 +43,12 @@ func edgeValues(t reflect.Type, r rule) []any {
 	case reflect.Bool:
 		return []any{true, false}
 	case reflect.String:
-		if r.enum != nil {
-			return []any{r.enum[0], strings.ToUpper(r.enum[len(r.enum)-1])}
+		if r.Enum != nil {
+			return []any{r.Enum[0], strings.ToUpper(r.Enum[len(r.Enum)-1])}
 		}
 		return []any{"a", "", "null", ` <&>"\u003c':{} # `, "/\x7f\u0080\u0085\u2028\ufeff\uffff\U0001f600", "a\x00\t\r\n"}
 	}
-	return []any{max(r.min, 1), 0, json.Number("-0.0"), 1e-7, min(r.max, 1e9)}
+	return []any{max(r.Min, 1), 0, json.Number("-0.0"), 1e-7, min(r.Max, 1e9)}
 }
 
 // mutator puts edge values into every key that the document types have, and checks each
@@ -62,7 +63,7 @@ type mutator struct {
 }
 
 // visit mutates the children of node, which has the document type t.
-func (m *mutator) visit(node any, t reflect.Type, r rule, at string) {
+func (m *mutator) visit(node any, t reflect.Type, r yamldoc.Rule, at string) {
 	if t.Kind() == reflect.Pointer {
 		t = t.Elem()
 	}
@@ -72,19 +73,19 @@ func (m *mutator) visit(node any, t reflect.Type, r rule, at string) {
 			m.mutate(node[i], t.Elem(), r, at+"[]", func(v any) { node[i] = v })
 		}
 	case map[string]any:
-		var fields []field
+		var fields []yamldoc.Field
 		if t.Kind() == reflect.Struct {
-			fields = specOf(t).fields
+			fields = yamldoc.SpecOf(t).Fields
 		} else {
 			for _, name := range slices.Sorted(maps.Keys(node)) {
-				fields = append(fields, field{name: name, typ: t.Elem(), rule: r})
+				fields = append(fields, yamldoc.Field{Name: name, Type: t.Elem(), Rule: r})
 			}
 		}
 		for _, f := range fields {
-			old, given := node[f.name]
-			m.mutate(old, f.typ, f.rule, at+"."+f.name, func(v any) { node[f.name] = v })
+			old, given := node[f.Name]
+			m.mutate(old, f.Type, f.Rule, at+"."+f.Name, func(v any) { node[f.Name] = v })
 			if !given {
-				delete(node, f.name)
+				delete(node, f.Name)
 			}
 		}
 	}
@@ -92,7 +93,7 @@ func (m *mutator) visit(node any, t reflect.Type, r rule, at string) {
 
 // mutate tries the edge values in one place, and then restores the old value. A key that
 // is valid only next to others is tried again in other places.
-func (m *mutator) mutate(old any, t reflect.Type, r rule, at string, set func(any)) {
+func (m *mutator) mutate(old any, t reflect.Type, r yamldoc.Rule, at string, set func(any)) {
 	if m.tried[at]++; !m.valid[at] && (old != nil || m.tried[at] < 8) {
 		for _, v := range edgeValues(t, r) {
 			if set(v); m.check(at, v) {
@@ -196,7 +197,7 @@ func TestValidDocumentsSurviveDistribution(t *testing.T) {
 		if err := yaml.Unmarshal(text, &m.root); err != nil || !m.check(name, nil) {
 			t.Fatalf("%s is not a valid document (error %v)", name, err)
 		}
-		m.visit(m.root, reflect.TypeFor[ServiceDocument](), rule{}, "")
+		m.visit(m.root, reflect.TypeFor[ServiceDocument](), yamldoc.Rule{}, "")
 	}
 	t.Logf("%d valid documents; %d of %d key paths accepted an edge value", m.count, len(m.valid), len(m.tried))
 	if len(m.valid) < len(m.tried)/2 {
@@ -212,8 +213,8 @@ func TestValidDocumentsSurviveDistribution(t *testing.T) {
 		case kind == reflect.Slice && typ.Elem().Kind() == reflect.Struct:
 			walk(typ.Elem(), at+"[]")
 		case kind == reflect.Struct:
-			for _, f := range specOf(typ).fields {
-				walk(f.typ, at+"."+f.name)
+			for _, f := range yamldoc.SpecOf(typ).Fields {
+				walk(f.Type, at+"."+f.Name)
 			}
 		}
 	}

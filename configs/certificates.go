@@ -1,17 +1,15 @@
 package configs
 
 import (
-	"bytes"
 	"cmp"
-	"crypto/x509"
-	"encoding/pem"
 	"fmt"
 	"net/mail"
 	"net/url"
 	"slices"
 	"strings"
 
-	"meridian/internal/certfile"
+	"meridian/configs/netparse"
+	"meridian/configs/yamldoc"
 	"meridian/routing"
 )
 
@@ -45,52 +43,52 @@ type Certificates struct {
 }
 
 // certificates compiles the ACME configuration.
-func (c *compiler) certificates() {
-	d, p := c.doc.Certificates, top("certificates")
+func (c *hostCompiler) certificates() {
+	d, p := c.doc.Certificates, yamldoc.Top("certificates")
 	if d == nil {
 		return
 	}
 	out := &Certificates{
 		Directory: DefaultDirectory, Email: d.Email, TermsAgreed: d.TermsAgreed,
-		Roots: c.caFile(d.Roots, p.key("roots")).data, KeyType: cmp.Or(d.KeyType, "P256"), Profile: d.Profile,
+		Roots: c.secrets.caFile(d.Roots, p.Key("roots")).data, KeyType: cmp.Or(d.KeyType, "P256"), Profile: d.Profile,
 	}
 	if d.Directory != "" {
-		out.Directory = parsed(c.r, d.Directory, p.key("directory"), parseDirectory)
+		out.Directory = yamldoc.Parsed(c.r, d.Directory, p.Key("directory"), parseDirectory)
 	}
 	if d.Email != "" {
 		if a, err := mail.ParseAddress(d.Email); err != nil || a.Address != d.Email {
-			c.r.fail(p.key("email"), "%s must be an email address such as ops@example.com", quote(d.Email))
+			c.r.Fail(p.Key("email"), "%s must be an email address such as ops@example.com", yamldoc.Quote(d.Email))
 		}
 	}
 	if e := d.ExternalAccount; e != nil {
 		out.KeyID, out.Secret = e.KeyID, e.Secret
-		c.secret(e.Secret, p.key("externalAccount").key("secret"))
+		c.secrets.value(e.Secret, p.Key("externalAccount").Key("secret"))
 	}
-	out.Hosts = c.certificateHosts(c.hostPatterns(d.Hosts, p.key("hosts")), d.Roots == "", p)
+	out.Hosts = c.certificateHosts(c.hostPatterns(d.Hosts, p.Key("hosts")), d.Roots == "", p)
 	if len(out.Hosts) > maxCertificates {
-		c.r.fail(p, "%d host names need a certificate, but the limit is %d; use a wildcard such as *.example.com to cover several", len(out.Hosts), maxCertificates)
+		c.r.Fail(p, "%d host names need a certificate, but the limit is %d; use a wildcard such as *.example.com to cover several", len(out.Hosts), maxCertificates)
 	}
 	out.addOptional(c.optionalHosts(out, d.Roots == ""))
 	c.out.Certificates = out
 }
 
 // optionalHosts returns the names that lead to the gateways and have no certificate yet.
-func (c *compiler) optionalHosts(listed *Certificates, public bool) (out []string) {
+func (c *hostCompiler) optionalHosts(listed *Certificates, public bool) (out []string) {
 	if len(c.out.Regions) > 0 {
 		out = append(out, c.out.HostOf("*.direct"))
 	}
 	for _, id := range c.out.Services {
-		if c.reachesGateways(id) {
+		if c.profiles.reachesGateways(id) {
 			out = append(out, c.out.HostOf(c.out.Plan.Profiles[id].Name))
 		}
 	}
 	return slices.DeleteFunc(out, func(host string) bool {
-		return host == "" || strings.Contains(host, "_") || public && !isPublic(host) || listed.covers(host)
+		return host == "" || strings.Contains(host, "_") || public && !isPublic(host) || listed.Covers(host)
 	})
 }
 
 // reachesGateways reports whether a profile can answer with the gateways of a location.
-func (c *compiler) reachesGateways(profile routing.ProfileID) bool {
+func (c *profileCompiler) reachesGateways(profile routing.ProfileID) bool {
 	return slices.ContainsFunc(routing.WalkProfiles(profile, c.children, nil), func(id routing.ProfileID) bool {
 		return c.isDerived(id) ||
 			slices.ContainsFunc(c.out.Plan.Profiles[id].Endpoints, func(e routing.Endpoint) bool { return e.Target.Kind == routing.TargetLocation })
@@ -117,8 +115,9 @@ func (c *Certificates) addOptional(hosts []string) {
 
 func parseDirectory(text string) (string, error) {
 	u, err := url.Parse(text)
-	if err != nil || u.Scheme != "https" || u.User != nil || u.Fragment != "" || !validHostPort(u.Hostname(), u.Port(), false) {
-		return "", fmt.Errorf("%s must be the https URL of an ACME directory, such as %s", quoteURL(text), DefaultDirectory)
+	if err != nil || u.Scheme != "https" || u.User != nil || u.Fragment != "" || !netparse.ValidHostPort(u.Hostname(), u.Port(), false) {
+		return "", fmt.Errorf("%s must be the https URL of an ACME directory, such as %s", netparse.QuoteURL(text),
+			DefaultDirectory)
 	}
 	return text, nil
 }
@@ -126,7 +125,7 @@ func parseDirectory(text string) (string, error) {
 // certificateHosts returns the names that need a certificate: those that the gateways
 // serve, plus further. It omits names that a listed wildcard covers and, if the CA is
 // public, names that a public CA would reject.
-func (c *compiler) certificateHosts(further []string, public bool, p *path) []string {
+func (c *hostCompiler) certificateHosts(further []string, public bool, p *yamldoc.Path) []string {
 	all := append(c.tlsHosts(), further...)
 	var out, private []string
 	for _, host := range all {
@@ -143,7 +142,7 @@ func (c *compiler) certificateHosts(further []string, public bool, p *path) []st
 	}
 	if len(private) > 0 {
 		few := strings.Join(private[:min(len(private), 10)], ", ")
-		c.r.warn(p, "no certificate is ordered for %s because public CAs do not issue certificates for such names; to use a private CA, set roots", few)
+		c.r.Warn(p, "no certificate is ordered for %s because public CAs do not issue certificates for such names; to use a private CA, set roots", few)
 	}
 	return out
 }
@@ -151,7 +150,7 @@ func (c *compiler) certificateHosts(further []string, public bool, p *path) []st
 // tlsHosts returns the names that the gateways serve over TLS. These are the service's
 // name, its hostnames, the hosts of APIs, the server names of listeners that terminate
 // TLS and, if the beacon is enabled, the regional names.
-func (c *compiler) tlsHosts() (all []string) {
+func (c *hostCompiler) tlsHosts() (all []string) {
 	if c.zone != "" {
 		if own, err := c.zone.Child(c.out.Name); err == nil {
 			all = append(all, string(own))
@@ -160,8 +159,9 @@ func (c *compiler) tlsHosts() (all []string) {
 			all = append(all, "*.regional."+string(c.zone))
 		}
 	}
-	for _, h := range c.hostnames {
-		if at, ok := c.byName[h.profile]; ok && (h.profile == c.gatewayName() || c.reachesGateways(routing.ProfileID(at))) {
+	for _, h := range c.zones.hostnames {
+		at, ok := c.profiles.byName[h.profile]
+		if ok && (h.profile == c.gatewayName() || c.profiles.reachesGateways(routing.ProfileID(at))) {
 			all = append(all, hostText(h.name))
 		}
 	}
@@ -180,7 +180,7 @@ func (c *compiler) tlsHosts() (all []string) {
 
 // clientNames returns tlsHosts without the beacon's names. If there are other names, it also leaves out
 // the service's own, which may only be the target of their CNAME records.
-func (c *compiler) clientNames() (out []string) {
+func (c *hostCompiler) clientNames() (out []string) {
 	own, _ := c.zone.Child(c.out.Name) // an invalid name is reported elsewhere
 	for _, host := range c.tlsHosts() {
 		if host != string(own) && host != "*.regional."+string(c.zone) {
@@ -203,45 +203,8 @@ func isPublic(host string) bool {
 	return len(labels) > 1 && !slices.Contains(reserved, labels[len(labels)-1])
 }
 
-// caFile returns the content of a PEM file in the bundle, which is empty if there is no
-// such file. It reports an error if the file has no valid certificate, and a warning if some
-// of its blocks are invalid.
-func (c *compiler) caFile(name string, p *path) caBundle {
-	if name != "" {
-		c.references++
-	}
-	f := c.bundle.file(name)
-	if f == nil {
-		return caBundle{}
-	}
-	ca, known := c.caBundles[name]
-	if !known {
-		ca = parseCABundle(f.Data)
-		c.caBundles[name] = ca
-	}
-	usable, all := ca.usable, ca.blocks
-	switch {
-	case usable == 0:
-		c.r.fail(p, "%s contains no PEM certificate%s", quote(name), certfile.ConversionHint(f.Data))
-	case usable < all:
-		c.r.warn(p, "%s: %d of its %d PEM blocks are not valid certificates and are ignored", quote(name), all-usable, all)
-	}
-	return ca
-}
-
-// caBundle is a PEM file with CA certificates. The backends and probes that use it share one copy.
-type caBundle struct {
-	data           []byte
-	text           string // the same as data
-	blocks, usable int
-}
-
-func parseCABundle(data []byte) caBundle {
-	ca := caBundle{data: bytes.Clone(data), text: string(data), blocks: bytes.Count(data, []byte("-----BEGIN "))}
-	for block, rest := pem.Decode(data); block != nil; block, rest = pem.Decode(rest) {
-		if _, err := x509.ParseCertificate(block.Bytes); err == nil && block.Type == "CERTIFICATE" && len(block.Headers) == 0 {
-			ca.usable++
-		}
-	}
-	return ca
+// Covers reports whether a certificate is ordered for a host or its wildcard.
+func (c *Certificates) Covers(host string) bool {
+	_, parent, _ := strings.Cut(host, ".")
+	return slices.Contains(c.Hosts, host) || slices.Contains(c.Hosts, "*."+parent)
 }

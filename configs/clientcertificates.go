@@ -2,23 +2,27 @@ package configs
 
 import (
 	"bytes"
+	"crypto/x509"
+	"encoding/pem"
 	"slices"
 	"strings"
 
+	"meridian/configs/netparse"
+	"meridian/configs/yamldoc"
 	"meridian/gateway/mtls"
 	"meridian/internal/certfile"
 )
 
 // clientCertificates compiles the named client certificates.
-func (c *compiler) clientCertificates() {
+func (c *secretCompiler) clientCertificates() {
 	c.out.MutualTLS = &mtls.Config{}
 	taken := map[string]int{}
 	for i := range c.doc.ClientCertificates {
-		d, p := &c.doc.ClientCertificates[i], top("clientCertificates").item(i)
+		d, p := &c.doc.ClientCertificates[i], yamldoc.Top("clientCertificates").Item(i)
 		if strings.ContainsAny(d.Name, "*#&+:<>?/\\") || !isPrintable(d.Name) {
-			c.r.fail(p.key("name"), "%s contains a character that is not allowed; use letters, digits, dots, dashes and underscores", quote(d.Name))
+			c.r.Fail(p.Key("name"), "%s contains a character that is not allowed; use letters, digits, dots, dashes and underscores", yamldoc.Quote(d.Name))
 		}
-		c.r.unique(taken, lower(d.Name), i, p.key("name"), "%s is already the name of clientCertificates[%d]; names must be unique", quote(d.Name))
+		c.r.Unique(taken, lower(d.Name), i, p.Key("name"), "%s is already the name of clientCertificates[%d]; names must be unique", yamldoc.Quote(d.Name))
 		cert := c.loadClientCertificate(d, p)
 		if cert == nil {
 			cert = &mtls.Certificate{}
@@ -30,70 +34,70 @@ func (c *compiler) clientCertificates() {
 
 // loadClientCertificate reads a certificate from its file and its secrets. It returns
 // nil if there is an error, or if the value of a secret is not available.
-func (c *compiler) loadClientCertificate(d *ClientCertificateDocument, p *path) *mtls.Certificate {
+func (c *secretCompiler) loadClientCertificate(d *ClientCertificateDocument, p *yamldoc.Path) *mtls.Certificate {
 	c.checkCertificateSources(d, p)
-	chain, public := c.publicCertificate(d.File, p.key("file"))
+	chain, public := c.publicCertificate(d.File, p.Key("file"))
 	if d.Secret == "" {
 		return public
 	}
-	value, password := c.secret(d.Secret, p.key("secret")), c.secret(d.PasswordSecret, p.key("passwordSecret"))
-	if c.r.hasErrorWithin(p) || c.isPlaceholder(d.Secret, value) || c.isPlaceholder(d.PasswordSecret, password) {
+	value, password := c.value(d.Secret, p.Key("secret")), c.value(d.PasswordSecret, p.Key("passwordSecret"))
+	if c.r.HasErrorWithin(p) || c.isPlaceholder(d.Secret, value) || c.isPlaceholder(d.PasswordSecret, password) {
 		return nil
 	}
 	cert, err := mtls.Parse(append(chain, value...), password)
 	switch {
 	case err != nil:
-		c.r.fail(p.key("secret"), "cannot load the certificate from secret %s: %v", quote(d.Secret), err)
+		c.r.Fail(p.Key("secret"), "cannot load the certificate from secret %s: %v", yamldoc.Quote(d.Secret), err)
 	case cert.TLS == nil && d.File != "":
-		c.r.fail(p.key("secret"), "secret %s must contain the PEM private key of %s%s", quote(d.Secret), quote(d.File), certfile.ConversionHint([]byte(value)))
+		c.r.Fail(p.Key("secret"), "secret %s must contain the PEM private key of %s%s", yamldoc.Quote(d.Secret), yamldoc.Quote(d.File), certfile.ConversionHint([]byte(value)))
 	}
 	return cert
 }
 
-func (c *compiler) checkCertificateSources(d *ClientCertificateDocument, p *path) {
+func (c *secretCompiler) checkCertificateSources(d *ClientCertificateDocument, p *yamldoc.Path) {
 	switch {
-	case c.r.hasErrorWithin(p):
+	case c.r.HasErrorWithin(p):
 	case d.Secret == "" && d.File == "":
-		c.r.fail(p, "secret, file or both must be set")
+		c.r.Fail(p, "secret, file or both must be set")
 	case d.PasswordSecret != "" && d.File != "":
-		c.r.fail(p.key("passwordSecret"), "cannot be combined with file, because it applies only to a PKCS #12 file in secret")
+		c.r.Fail(p.Key("passwordSecret"), "cannot be combined with file, because it applies only to a PKCS #12 file in secret")
 	}
 }
 
 // publicCertificate reads a certificate file of the bundle. It returns the PEM text,
 // which ends with a line break, and the certificate.
-func (c *compiler) publicCertificate(name string, p *path) ([]byte, *mtls.Certificate) {
-	f := c.bundle.file(name)
+func (c *secretCompiler) publicCertificate(name string, p *yamldoc.Path) ([]byte, *mtls.Certificate) {
+	f := c.bundle.File(name)
 	if f == nil || !c.rejectPrivateKey(f, p) {
 		return nil, nil
 	}
 	cert, err := mtls.Parse(f.Data, "")
 	if err != nil || !bytes.Contains(f.Data, []byte("-----BEGIN ")) {
-		c.r.fail(p, "%s must contain a certificate chain in PEM format (a secret can also hold a PKCS #12 file)%s", quote(name), certfile.ConversionHint(f.Data))
+		c.r.Fail(p, "%s must contain a certificate chain in PEM format (a secret can also hold a PKCS #12 file)%s", yamldoc.Quote(name), certfile.ConversionHint(f.Data))
 		return nil, nil
 	}
 	return slices.Concat(f.Data, []byte("\n")), cert
 }
 
 // rejectPrivateKey reports an error and returns false if f contains a private key.
-func (c *compiler) rejectPrivateKey(f *File, p *path) bool {
+func (c *secretCompiler) rejectPrivateKey(f *File, p *yamldoc.Path) bool {
 	if mtls.HasPrivateKey(f.Data) {
-		c.r.fail(p, "%s contains a private key, which anyone who can read the plan would see; remove it from the file, and store keys with: meridian secret set", quote(f.Name))
+		c.r.Fail(p, "%s contains a private key, which anyone who can read the plan would see; remove it from the file, and store keys with: meridian secret set", yamldoc.Quote(f.Name))
 		return false
 	}
 	return true
 }
 
-// isPlaceholder reports whether the value that compiler.secret returned only stands in
+// isPlaceholder reports whether the value that secretCompiler.value returned only stands in
 // for a secret that is not available.
-func (c *compiler) isPlaceholder(name, value string) bool {
+func (c *secretCompiler) isPlaceholder(name, value string) bool {
 	return name != "" && (value == placeholder || c.options.Missing != nil && c.options.Missing(name))
 }
 
 // clientCertificate returns the certificate that is to be presented to a server, and
-// adds its secrets to usedSecrets. It returns nil if reference is empty. The TLS field
+// adds its secrets to c.used. It returns nil if reference is empty. The TLS field
 // of the result is nil if this node cannot read the secret.
-func (c *compiler) clientCertificate(reference string, p *path) *mtls.Certificate {
+func (c *secretCompiler) clientCertificate(reference string, p *yamldoc.Path) *mtls.Certificate {
 	if reference == "" {
 		return nil
 	}
@@ -109,33 +113,34 @@ func (c *compiler) clientCertificate(reference string, p *path) *mtls.Certificat
 			names = append(names, other.Name)
 		}
 		slices.Sort(names)
-		c.r.fail(p, "unknown client certificate %s; %s", quote(reference), suggest(reference, names, "clientCertificates"))
+		c.r.Fail(p, "unknown client certificate %s; %s", yamldoc.Quote(reference),
+			suggest(reference, names, "clientCertificates"))
 		return nil
 	}
 	i := slices.Index(all.Certificates, cert)
 	d := &c.doc.ClientCertificates[i]
 	switch {
 	case d.Secret == "":
-		c.r.fail(p, "client certificate %s has no private key; store the key as a secret and set clientCertificates[%d].secret", quote(d.Name), i)
+		c.r.Fail(p, "client certificate %s has no private key; store the key as a secret and set clientCertificates[%d].secret", yamldoc.Quote(d.Name), i)
 	case cert.Leaf != nil && cert.TLS == nil:
-		c.r.fail(top("clientCertificates").item(i).key("secret"), "secret %s must also contain the private key, because %s presents the certificate", quote(d.Secret), p)
+		c.r.Fail(yamldoc.Top("clientCertificates").Item(i).Key("secret"), "secret %s must also contain the private key, because %s presents the certificate", yamldoc.Quote(d.Secret), p)
 	}
-	c.usedSecrets = append(c.usedSecrets, d.Secret)
+	c.used = append(c.used, d.Secret)
 	if d.PasswordSecret != "" {
-		c.usedSecrets = append(c.usedSecrets, d.PasswordSecret)
+		c.used = append(c.used, d.PasswordSecret)
 	}
 	return cert
 }
 
 // backendCertificate returns the client certificate of a backend, which is named either
 // by tls.clientCertificate or by one of Azure's keys under credentials.
-func (c *compiler) backendCertificate(d *BackendDocument, p *path) *mtls.Certificate {
-	reference, at := d.TLS.ClientCertificate, p.key("tls").key("clientCertificate")
+func (c *secretCompiler) backendCertificate(d *BackendDocument, p *yamldoc.Path) *mtls.Certificate {
+	reference, at := d.TLS.ClientCertificate, p.Key("tls").Key("clientCertificate")
 	choose := func(key string, list []string) {
 		for i, item := range list {
-			here := p.key("credentials").key(key).item(i)
+			here := p.Key("credentials").Key(key).Item(i)
 			if reference != "" {
-				c.r.fail(here, "cannot be combined with %s, because a backend has only one client certificate", at)
+				c.r.Fail(here, "cannot be combined with %s, because a backend has only one client certificate", at)
 				continue
 			}
 			reference, at = item, here
@@ -146,4 +151,93 @@ func (c *compiler) backendCertificate(d *BackendDocument, p *path) *mtls.Certifi
 		choose("certificate", d.Credentials.Certificate)
 	}
 	return c.clientCertificate(reference, at)
+}
+
+// caFile returns the content of a PEM file in the bundle, which is empty if there is no
+// such file. It reports an error if the file has no valid certificate, and a warning if some
+// of its blocks are invalid.
+func (c *secretCompiler) caFile(name string, p *yamldoc.Path) caBundle {
+	if name != "" {
+		c.references++
+	}
+	f := c.bundle.File(name)
+	if f == nil {
+		return caBundle{}
+	}
+	ca, known := c.caBundles[name]
+	if !known {
+		ca = parseCABundle(f.Data)
+		c.caBundles[name] = ca
+	}
+	usable, all := ca.usable, ca.blocks
+	switch {
+	case usable == 0:
+		c.r.Fail(p, "%s contains no PEM certificate%s", yamldoc.Quote(name), certfile.ConversionHint(f.Data))
+	case usable < all:
+		c.r.Warn(p, "%s: %d of its %d PEM blocks are not valid certificates and are ignored", yamldoc.Quote(name),
+			all-usable, all)
+	}
+	return ca
+}
+
+// caBundle is a PEM file with CA certificates. The backends and probes that use it share one copy.
+type caBundle struct {
+	data           []byte
+	text           string // the same as data
+	blocks, usable int
+}
+
+func parseCABundle(data []byte) caBundle {
+	ca := caBundle{data: bytes.Clone(data), text: string(data), blocks: bytes.Count(data, []byte("-----BEGIN "))}
+	for block, rest := pem.Decode(data); block != nil; block, rest = pem.Decode(rest) {
+		if _, err := x509.ParseCertificate(block.Bytes); err == nil && block.Type == "CERTIFICATE" && len(block.Headers) == 0 {
+			ca.usable++
+		}
+	}
+	return ca
+}
+
+// clientAuth compiles the rules for the certificates of clients.
+func (c *secretCompiler) clientAuth() {
+	d, p := c.doc.ClientAuth, yamldoc.Top("clientAuth")
+	if d == nil {
+		return
+	}
+	out := c.out.MutualTLS
+	out.Trust, out.Hosts = c.clientTrust(d, p), mtls.Hosts{}
+	taken := map[string]int{}
+	for i, h := range d.Hosts {
+		at, name := p.Key("hosts").Item(i), strings.TrimSuffix(lower(h.Name), ".")
+		if name != "*" && !netparse.IsHostName(strings.TrimPrefix(name, "*.")) && !c.r.HasError(at.Key("name")) {
+			c.r.Fail(at.Key("name"), "%s must be a host name without a port, such as api.example.com or *.example.com, or * for all hosts", yamldoc.Quote(h.Name))
+		}
+		c.r.Unique(taken, name, i, at.Key("name"), "%s is already listed as hosts[%d]", yamldoc.Quote(h.Name))
+		if h.Mode == "require" && d.CAFile == "" {
+			c.r.Fail(at.Key("mode"), "require needs clientAuth.caFile, the file of the CAs that sign the certificates of clients")
+		}
+		out.Hosts[name] = map[string]mtls.Mode{"request": mtls.Request, "require": mtls.Require}[h.Mode]
+	}
+}
+
+// clientTrust returns the CAs and revocation lists for the certificates of clients, or
+// nil if there are none.
+func (c *secretCompiler) clientTrust(d *ClientAuthDocument, p *yamldoc.Path) *mtls.Trust {
+	if d.CAFile == "" && d.CRLFile != "" {
+		c.r.Fail(p.Key("crlFile"), "requires caFile, the file of the CAs that sign the revocation lists")
+	}
+	cas := c.bundle.File(d.CAFile)
+	if cas == nil || !c.rejectPrivateKey(cas, p.Key("caFile")) {
+		return nil
+	}
+	trust, err := mtls.NewTrust(cas.Data, nil)
+	if err != nil {
+		c.r.Fail(p.Key("caFile"), "cannot use %s: %v", yamldoc.Quote(d.CAFile), err)
+		return nil
+	}
+	if lists := c.bundle.File(d.CRLFile); lists != nil {
+		if trust, err = mtls.NewTrust(cas.Data, append([]byte{}, lists.Data...)); err != nil {
+			c.r.Fail(p.Key("crlFile"), "cannot use %s: %v", yamldoc.Quote(d.CRLFile), err)
+		}
+	}
+	return trust
 }

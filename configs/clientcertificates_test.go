@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"meridian/configs"
-	"meridian/configs/azure"
 	"meridian/configs/importing"
+	"meridian/configs/importing/azure"
 	"meridian/gateway/mtls"
 	"meridian/internal/testing/certtest"
 )

@@ -2,59 +2,34 @@ package configs
 
 import (
 	"cmp"
-	"maps"
+	"crypto/ed25519"
+	"encoding/hex"
+	"reflect"
 	"regexp"
 	"slices"
+	"strings"
 	"time"
 
+	"meridian/configs/netparse"
+	"meridian/configs/yamldoc"
 	"meridian/dnsserver/dnsconfig"
 	"meridian/internal/network/dnswire"
+	"meridian/internal/text/textfile"
 	"meridian/routing"
 )
 
-// compiler converts a service document to a Service and reports inconsistencies between
-// its values. The decoder has already checked each value individually.
+// compiler holds what all parts of a compilation share. Each part converts some sections of the document, and
+// reports inconsistencies between their values. The decoder has already checked each value individually.
 type compiler struct {
 	doc      *ServiceDocument
 	bundle   *Bundle
-	r        *report
+	r        *yamldoc.Report
 	options  Options
 	defaults *defaults
 
-	out            *Service
-	zone           dnswire.Name                                 // empty if the document's zone is invalid
-	places         map[routing.LocationName]int                 // index into out.Plan.Locations
-	origins        []origin                                     // parallel to out.Plan.Profiles
-	byName         map[routing.ProfileName]int                  // index into out.Plan.Profiles
-	placePaths     []*path                                      // the key that introduced each place; parallel to out.Places
-	gatewayPaths   []*path                                      // parallel to out.Gateways; nil for a gateway that a node registered
-	internalRanges map[routing.LocationName][]routing.AddrRange // client networks of Internal locations
-
-	hosts     map[routing.LocationName]hostUse // only for locations whose listed gateways have host names
-	unnamed   map[routing.LocationName]bool    // locations that get no generated names
-	nested    map[routing.ProfileName]bool     // profiles that are endpoints of others
-	addressed map[routing.ProfileName]bool     // profiles that cannot answer with a CNAME
-
-	zoneAt    map[dnswire.Name]int // index into out.Zones, by origin
-	hostnames []hostname
-
-	backendAt    map[string]int    // index into doc.Backends, by lowercase name
-	namedValues  map[string]string // value of each named value
-	namedSecrets map[string]string // secret name of each named value that is a secret
-	usedSecrets  []string          // secrets used by the backend that is being compiled
-
-	references int // counts the uses of secrets, named values, certificates and files
-
-	caBundles map[string]caBundle // by file name
-	patterns  map[string]*regexp.Regexp
-}
-
-// origin records where a profile of the plan is defined, for error messages.
-type origin struct {
-	at        *path
-	doc       *ProfileDocument // nil for a generated profile
-	node      bool             // generated for a registered gateway
-	endpoints map[routing.EndpointName]*path
+	out      *Service
+	zone     dnswire.Name // empty if the document's zone is invalid
+	patterns map[string]*regexp.Regexp
 }
 
 // Compile validates the document and converts it to a Service. If there are errors, it
@@ -64,88 +39,89 @@ type origin struct {
 func (b *Bundle) Compile(o Options) (*Service, error) { return b.compile(o, defaultsOf(b.doc.Edition)) }
 
 func (b *Bundle) compile(o Options, d *defaults) (*Service, error) {
-	r := *b.r // copy the report so that the bundle can be compiled again
-	r.problems, r.seen = slices.Clone(r.problems), maps.Clone(r.seen)
-	c := &compiler{
-		doc: &b.doc, bundle: b, r: &r, options: o, defaults: d,
-		out: &Service{
-			Hash: b.Hash, Plan: &routing.Plan{}, BackendSecrets: map[string][]string{}, Names: routing.LocationNames{},
-			Transparent: d.transparent, HostHeader: d.hostHeader, Protective: d.protective,
-			HTTPS:         map[routing.EndpointID]dnsconfig.ServiceBinding{},
-			LocationHTTPS: map[routing.LocationName]dnsconfig.ServiceBinding{},
-		},
-		places:         map[routing.LocationName]int{},
-		byName:         map[routing.ProfileName]int{},
-		internalRanges: map[routing.LocationName][]routing.AddrRange{},
-		hosts:          map[routing.LocationName]hostUse{},
-		zoneAt:         map[dnswire.Name]int{},
-
-		caBundles: map[string]caBundle{}, patterns: map[string]*regexp.Regexp{},
-		backendAt: make(map[string]int, len(b.doc.Backends)), namedValues: map[string]string{}, namedSecrets: map[string]string{},
+	c := &compiler{doc: &b.doc, bundle: b, r: b.r.Clone(), options: o, defaults: d, patterns: map[string]*regexp.Regexp{}}
+	c.out = &Service{
+		Name: lower(b.doc.Name), Hash: b.Hash, Plan: &routing.Plan{}, Names: routing.LocationNames{},
+		Transparent: d.transparent, HostHeader: d.hostHeader, Protective: d.protective,
+		ProbeStandby: d.probeStandby, SecondAttempt: d.secondAttempt,
+		MaxTeamTTL:       uint32(cmp.Or(b.doc.Safety.MaxTeamTTL, d.maxTeamTTL)),
+		Latency:          b.File(b.doc.Geo.Latency),
+		BackendSecrets:   map[string][]string{},
+		SecretPlaces:     map[string][]string{},
+		HTTPS:            map[routing.EndpointID]dnsconfig.ServiceBinding{},
+		LocationHTTPS:    map[routing.LocationName]dnsconfig.ServiceBinding{},
+		ForeignKeys:      map[dnswire.Name][]dnswire.Record{},
+		Derived:          map[routing.ProfileName]bool{},
+		FailoverDelays:   map[routing.ProfileName]time.Duration{},
+		ClientCacheTimes: map[routing.ProfileName]time.Duration{},
+		profileAt:        map[routing.ProfileName]int{},
 	}
-	c.out.Derived = map[routing.ProfileName]bool{}
-	c.out.profileAt = c.byName
-	c.out.Name = lower(b.doc.Name)
-	c.r.check(top("name"), checkLabel(c.out.Name))
-	c.zone = parsed(c.r, b.doc.Zone, top("zone"), dnswire.ParseHostName)
-	c.clientCertificates()
-	c.compileNamedValues()
-	c.locations()
-	c.findUnnamedLocations()
-	c.registered()
-	c.checkGatewayCounts()
-	c.primaryAndTrustedNodes()
-	c.profiles()
-	c.generatedProfiles()
-	c.checkCoordinates()
-	c.zones()
-	c.nameServerTTL()
-	c.dnssec()
-	c.httpsRecords()
-	c.overrides()
-	c.learning()
-	c.safety()
-	c.checkAllowRemoval()
-	c.out.MaxTeamTTL = uint32(cmp.Or(c.doc.Safety.MaxTeamTTL, d.maxTeamTTL))
-	c.drills()
-	c.updates()
-	c.autoscale()
-	c.backends()
-	c.clientAuth()
-	c.apis()
-	c.warnOfHiddenAPIs()
-	c.askForPolicies()
-	c.warnOfBypass()
-	c.listeners()
-	c.indexHosts()
-	c.out.ClientNames = c.clientNames()
-	c.checkTargetLoops()
-	c.checkGatewayLoops()
-	c.findUses()
-	c.suggestSingleActive()
-	c.activationRules()
-	c.monitors()
-	c.hostHeaders()
-	c.upgradeNotes()
-	c.certificates()
-	c.notifications()
-	c.access()
-	c.checkPlan()
-	c.checkResidency()
-	c.findUnbound()
-	if b.doc.Geo.Latency != "" {
-		c.out.Latency = b.file(b.doc.Geo.Latency)
-	}
-	c.out.Warnings = c.r.sorted()
-	if c.out.Warnings.Fatal() {
+	c.r.Check(yamldoc.Top("name"), netparse.CheckLabel(c.out.Name))
+	c.zone = yamldoc.Parsed(c.r, b.doc.Zone, yamldoc.Top("zone"), dnswire.ParseHostName)
+	c.compileParts()
+	if c.out.Warnings = c.r.Sorted(); c.r.Failed() {
 		return nil, c.out.Warnings
 	}
 	return c.out, nil
 }
 
-// note adds a suggestion about the key at p, which only `meridian check` shows.
-func (c *compiler) note(p *path, message string) {
-	c.out.Notes = append(c.out.Notes, c.r.problemAt(c.r.place(p), p.String(), message))
+// compileParts builds each part from the earlier ones that it needs. The order of the steps also decides which
+// error is reported if a key has several.
+func (c *compiler) compileParts() {
+	secrets := &secretCompiler{compiler: c, caBundles: map[string]caBundle{}}
+	secrets.clientCertificates()
+	secrets.compileNamedValues()
+
+	locations := &locationCompiler{compiler: c}
+	locations.compile()
+	c.primaryAndTrustedNodes()
+
+	checks := &checkCompiler{c, secrets, yamldoc.SpecOf(reflect.TypeFor[MonitorDocument]())}
+	profiles := &profileCompiler{compiler: c, locations: locations, checks: checks, byName: c.out.profileAt}
+	profiles.compile()
+
+	zones := &zoneCompiler{compiler: c, profiles: profiles, zoneAt: map[dnswire.Name]int{}}
+	zones.compile()
+	zones.nameServerTTL()
+	zones.dnssec()
+	locations.httpsRecords()
+	locations.overrides()
+	c.learning()
+	locations.safety()
+	c.checkAllowRemoval()
+	(&drillCompiler{c, locations, profiles}).compile()
+	secrets.updates()
+	(&autoscaleCompiler{c, secrets, locations}).compile()
+
+	backends := &backendCompiler{compiler: c, secrets: secrets, locations: locations, checks: checks}
+	backends.compile()
+	secrets.clientAuth()
+	(&apiCompiler{compiler: c, secrets: secrets, backends: backends}).compile()
+	profiles.warnOfBypass()
+	(&listenerCompiler{c, locations, profiles, backends}).compile()
+
+	hosts := &hostCompiler{c, secrets, locations, profiles, zones}
+	monitors := &monitorCompiler{c, secrets, locations, checks, profiles}
+	hosts.indexHosts()
+	c.out.ClientNames = hosts.clientNames()
+	hosts.checkTargetLoops()
+	hosts.checkGatewayLoops()
+	hosts.findUses()
+	profiles.suggestSingleActive()
+	monitors.activationRules()
+	monitors.compile()
+	hosts.hostHeaders()
+	if c.defaults.upgradeNotes {
+		profiles.warnOfFormerlyIgnoredChecks()
+		locations.noteMissingALPN()
+	}
+	hosts.certificates()
+	(&notificationCompiler{c, secrets, locations}).compile()
+	(&accessCompiler{c, secrets}).compile()
+
+	profiles.checkPlan()
+	hosts.checkResidency()
+	hosts.findUnbound()
 }
 
 // pattern compiles a regular expression once for all entries of the document.
@@ -161,118 +137,64 @@ func (c *compiler) gatewayName() routing.ProfileName { return routing.ProfileNam
 
 // uniqueLabel checks that the name of list entry i, at p, is a DNS label that no
 // earlier entry has.
-func (c *compiler) uniqueLabel(name string, taken map[string]int, i int, p *path) {
-	if c.r.check(p, checkLabel(name)) {
-		c.r.unique(taken, name, i, p, "%s is already the name of %s[%d]; names must be unique", quote(name), p.up.up.name)
+func (c *compiler) uniqueLabel(name string, taken map[string]int, i int, p *yamldoc.Path) {
+	if c.r.Check(p, netparse.CheckLabel(name)) {
+		c.r.Unique(taken, name, i, p, "%s is already the name of %s[%d]; names must be unique", yamldoc.Quote(name),
+			p.Up.Up.Name)
 	}
 }
 
-// duration returns d. If the document sets it, it must be between 1ms and most.
-func (c *compiler) duration(d Duration, most time.Duration, p *path) time.Duration {
-	if _, given := c.r.root.find(p); given {
-		c.r.checkDuration(time.Duration(d), time.Millisecond, most, p)
-	}
-	return time.Duration(d)
-}
-
-// durationOr returns d if the document sets it, and the default usual otherwise. It
-// reports an error if d is not between least and most.
-func (c *compiler) durationOr(d Duration, usual, least, most time.Duration, p *path) time.Duration {
-	if _, given := c.r.root.find(p); !given || c.r.hasError(p) {
-		return usual
-	}
-	c.r.checkDuration(time.Duration(d), least, most, p)
-	return time.Duration(d)
-}
-
-// safety checks that the document leaves enough locations enabled.
-func (c *compiler) safety() {
-	p := top("safety").key("minEnabledLocations")
-	idle := c.disableIdleLocations()
-	declared, enabled := max(0, len(c.out.Switches.Locations)-idle), 0
-	for i, s := range c.out.Switches.Locations {
-		switch {
-		case !c.out.Places[i].Declared:
-			declared--
-		case s == routing.On:
-			enabled++
+// checkAllowRemoval checks the syntax of the safety.allowRemoval entries. It cannot
+// check the names, because they refer to the previous plan.
+func (c *compiler) checkAllowRemoval() {
+	for i, entry := range c.doc.Safety.AllowRemoval {
+		kind, name, _ := strings.Cut(entry, "/")
+		named := name != "" && slices.Contains([]string{"api", "operation", "policies", "jwt", "listener", "name"}, kind)
+		if !named && entry != "policies" && entry != "certificates" {
+			c.r.Fail(yamldoc.Top("safety").Key("allowRemoval").Item(i), "%s: must be api/NAME, operation/API/NAME, policies, policies/API, "+
+				"policies/API/OPERATION, jwt/API, listener/NAME, name/DNSNAME or certificates", yamldoc.Quote(entry))
 		}
 	}
-	c.out.MaxShift = cmp.Or(int(c.doc.Safety.MaxShiftPerMinute), 100)
-	least := orDefault(c.doc.Safety.MinEnabledLocations, min(1, declared))
-	c.out.MinEnabledLocations = least
-	switch {
-	case least > declared:
-		c.r.fail(p, "%d is more than the number of locations (%d); must be between 0 and %d", least, declared, declared)
-	case enabled < least:
-		if c.doc.Safety.MinEnabledLocations == nil {
-			p = top("locations")
+}
+
+// NodeKey identifies a trusted node by its public key or its ID.
+type NodeKey struct {
+	Name string
+	Key  []byte // Ed25519 public key; nil if ID is set
+	ID   string // 32 lowercase hexadecimal digits; empty if Key is set
+}
+
+// primaryAndTrustedNodes compiles primaryNode and nodeKeys.
+func (c *compiler) primaryAndTrustedNodes() {
+	c.out.PrimaryNode = lower(c.doc.PrimaryNode)
+	if c.doc.PrimaryNode != "" {
+		c.r.Check(yamldoc.Top("primaryNode"), netparse.CheckLabel(c.out.PrimaryNode))
+	}
+	names, keys := map[string]int{}, map[string]int{}
+	for i, d := range c.doc.NodeKeys {
+		p := yamldoc.Top("nodeKeys").Item(i)
+		key := NodeKey{Name: lower(d.Name)}
+		c.r.Check(p.Key("name"), netparse.CheckLabel(key.Name))
+		if id, err := hex.DecodeString(d.Key); err == nil && len(id) == 16 {
+			key.ID = hex.EncodeToString(id)
+		} else if key.Key = textfile.ParseKey(d.Key, ed25519.PublicKeySize); key.Key == nil {
+			c.r.Fail(p.Key("key"), "%s must be a 32-byte public key in base64 or hexadecimal, or a node id of 32 hexadecimal digits", yamldoc.Quote(d.Key))
 		}
-		c.r.fail(p, "%d of %d locations are enabled, but safety.minEnabledLocations requires at least %d", enabled, declared, least)
+		const already = "is the same as in nodeKeys[%d]; list each node once"
+		c.r.Unique(names, key.Name, i, p.Key("name"), already)
+		c.r.Unique(keys, string(key.Key)+key.ID, i, p.Key("key"), already)
+		c.out.NodeKeys = append(c.out.NodeKeys, key)
 	}
 }
 
-// checkPlan runs routing.Check and reports its issues at the corresponding keys of the
-// document. It skips issues about names, which the compiler checks itself, and issues
-// caused by errors that were already reported.
-func (c *compiler) checkPlan() {
-	var found routing.Issues
-	for _, issue := range routing.Check(c.out.Plan) {
-		if issue.Field != "name" && issue.Field != "locations" && !c.causedByEarlierError(&issue) {
-			found = append(found, issue)
-		}
-	}
-	for i := range found {
-		p := c.issuePath(&found[i])
-		message := found[i].Problem
-		if found[i].Value != "" {
-			message = found[i].Value + ": " + found[i].Problem
-		}
-		c.r.add(c.r.place(p), p.String(), found[i].Warning, message)
-	}
+func lower(s string) string { return strings.ToLower(s) }
+
+// isPrintable reports whether text has only visible characters and spaces.
+func isPrintable(text string) bool {
+	return !strings.ContainsFunc(text, func(r rune) bool { return r < ' ' || r == 0x7f })
 }
 
-// causedByEarlierError reports whether an error was already reported at the issue's key
-// or in the enclosing endpoint or profile.
-func (c *compiler) causedByEarlierError(issue *routing.Issue) bool {
-	at := c.issuePath(issue)
-	if at == nil {
-		return c.r.problems.Fatal()
-	}
-	if c.r.hasErrorWithin(at) || c.r.hasError(at.up) {
-		return true
-	}
-	profile := c.origins[c.byName[issue.Profile]].at
-	if c.r.hasError(profile.key("trafficRoutingMethod")) {
-		return true
-	}
-	_, exact := c.r.root.find(at)
-	return !exact && issue.Endpoint == "" && c.r.hasErrorWithin(profile.key("endpoints"))
-}
-
-// issuePath returns the path of the key that an issue refers to, or of the enclosing
-// endpoint or profile.
-func (c *compiler) issuePath(issue *routing.Issue) *path {
-	at, known := c.byName[issue.Profile]
-	if !known {
-		return nil
-	}
-	p := c.origins[at].at
-	if issue.Endpoint != "" && c.origins[at].endpoints[issue.Endpoint] != nil {
-		p = c.origins[at].endpoints[issue.Endpoint]
-	}
-	if issue.Field == "" || c.origins[at].doc == nil {
-		return p
-	}
-	return c.entry(p.key(issue.Field), issue.Value)
-}
-
-// entry returns the entry of the list at p that has this text; p itself if
-// there is none.
-func (c *compiler) entry(p *path, text string) *path {
-	found, exact := c.r.root.find(p)
-	if i := found.index(text); exact && i >= 0 {
-		return p.item(i)
-	}
-	return p
+// note adds a suggestion about the key at p, which only `meridian check` shows.
+func (c *compiler) note(p *yamldoc.Path, message string) {
+	c.out.Notes = append(c.out.Notes, c.r.Problem(p, message))
 }

@@ -9,12 +9,13 @@ import (
 
 	"golang.org/x/net/http/httpguts"
 
+	"meridian/configs/yamldoc"
 	"meridian/gateway/backend"
 )
 
 // credentials converts the credentials that are sent with every request to a
 // backend.
-func (c *compiler) credentials(d *CredentialsDocument, p *path) backend.Credentials {
+func (c *backendCompiler) credentials(d *CredentialsDocument, p *yamldoc.Path) backend.Credentials {
 	var out backend.Credentials
 	if d == nil {
 		return out
@@ -23,14 +24,14 @@ func (c *compiler) credentials(d *CredentialsDocument, p *path) backend.Credenti
 		out.Header = http.Header{}
 	}
 	for _, name := range slices.Sorted(maps.Keys(d.Header)) {
-		at := p.key("header").key(name)
+		at := p.Key("header").Key(name)
 		c.headerName(name, at)
 		if lower(name) == "host" {
-			c.r.fail(at, "the %s header cannot be set here because it is taken from the url", quote(name))
+			c.r.Fail(at, "the %s header cannot be set here because it is taken from the url", yamldoc.Quote(name))
 		}
 		key := http.CanonicalHeaderKey(name)
 		if out.Header[key] != nil {
-			c.r.fail(at, "header %s is listed twice (header names are case-insensitive)", quote(name))
+			c.r.Fail(at, "header %s is listed twice (header names are case-insensitive)", yamldoc.Quote(name))
 		}
 		out.Header[key] = c.credentialValues(d.Header[name], at)
 	}
@@ -38,57 +39,38 @@ func (c *compiler) credentials(d *CredentialsDocument, p *path) backend.Credenti
 		out.Query = url.Values{}
 	}
 	for _, name := range slices.Sorted(maps.Keys(d.Query)) {
-		out.Query[name] = c.credentialValues(d.Query[name], p.key("query").key(name))
+		out.Query[name] = c.credentialValues(d.Query[name], p.Key("query").Key(name))
 	}
-	c.authorization(d.Authorization, &out, p.key("authorization"))
+	c.authorization(d.Authorization, &out, p.Key("authorization"))
 	return out
 }
 
-func (c *compiler) credentialValues(docs []CredentialDocument, p *path) []string {
-	if len(docs) == 0 && !c.r.hasErrorWithin(p) {
-		c.r.fail(p, "must have at least one value")
+func (c *backendCompiler) credentialValues(docs []CredentialDocument, p *yamldoc.Path) []string {
+	if len(docs) == 0 && !c.r.HasErrorWithin(p) {
+		c.r.Fail(p, "must have at least one value")
 	}
 	var out []string
 	for i := range docs {
-		at := p.item(i)
-		if docs[i] == (CredentialDocument{}) && !c.r.hasErrorWithin(at) {
-			c.r.fail(at, "either value or secret must be set")
+		at := p.Item(i)
+		if docs[i] == (CredentialDocument{}) && !c.r.HasErrorWithin(at) {
+			c.r.Fail(at, "either value or secret must be set")
 		}
-		out = append(out, c.credential(docs[i].Value, docs[i].Secret, "value", at))
+		out = append(out, c.secrets.credential(docs[i].Value, docs[i].Secret, "value", at))
 	}
 	return out
 }
 
 // authorization adds an Authorization header.
-func (c *compiler) authorization(d *AuthorizationDocument, out *backend.Credentials, p *path) {
+func (c *backendCompiler) authorization(d *AuthorizationDocument, out *backend.Credentials, p *yamldoc.Path) {
 	if d == nil || d.Scheme == "" {
 		return
 	}
 	if !httpguts.ValidHeaderFieldName(d.Scheme) {
-		c.r.fail(p.key("scheme"), "%s must be an authentication scheme such as Bearer or Basic", quote(d.Scheme))
+		c.r.Fail(p.Key("scheme"), "%s must be an authentication scheme such as Bearer or Basic", yamldoc.Quote(d.Scheme))
 	}
 	if out.Header["Authorization"] != nil {
-		c.r.fail(p, "cannot be combined with an Authorization entry under header; remove one of them")
+		c.r.Fail(p, "cannot be combined with an Authorization entry under header; remove one of them")
 		return
 	}
-	out.Header["Authorization"] = []string{strings.TrimSpace(d.Scheme + " " + c.credential(d.Parameter, d.Secret, "parameter", p))}
-}
-
-// credential returns a credential that is given either in plain text (under key) or as
-// a secret. Error messages never include the value.
-func (c *compiler) credential(value, secret, key string, p *path) string {
-	if secret == "" {
-		value = c.expandNamedValues(value, p)
-	} else {
-		if value != "" {
-			c.r.fail(p, "%s and secret cannot both be set", key)
-		}
-		c.usedSecrets = append(c.usedSecrets, secret)
-		value = c.secret(secret, p.key("secret"))
-	}
-	if !httpguts.ValidHeaderFieldValue(value) || strings.ContainsAny(value, "\r\n") {
-		c.r.fail(p, "the value must not contain line breaks or control characters")
-		return ""
-	}
-	return value
+	out.Header["Authorization"] = []string{strings.TrimSpace(d.Scheme + " " + c.secrets.credential(d.Parameter, d.Secret, "parameter", p))}
 }

@@ -7,8 +7,9 @@ import (
 	"testing"
 
 	"meridian/configs"
-	"meridian/configs/azure"
 	"meridian/configs/importing"
+	"meridian/configs/importing/azure"
+	"meridian/configs/yamldoc"
 )
 
 // TestDefinitions: what a definition says of operations and backend is read, or
@@ -57,7 +58,7 @@ func TestDefinitions(t *testing.T) {
 			"type": "Microsoft.ApiManagement/service/apis", "name": "gw/stock",
 			"properties": map[string]any{"path": "stock", "subscriptionRequired": false, "format": "openapi", "value": tt.definition},
 		})
-		r := azure.Import([]importing.Source{{Name: "a.json", Data: body}}, azure.Options{FromYAML: configs.FormatJSON, Check: configs.JudgeImport(configs.Options{})})
+		r := azure.Import([]importing.Source{{Name: "a.json", Data: body}}, azure.Options{FromYAML: yamldoc.FormatJSON, Check: configs.JudgeImport(configs.Options{})})
 		var got []string
 		for line := range strings.Lines(importReport(t, r)) {
 			if strings.Contains(line, "a.json: ") || strings.Contains(line, "serviceUrl: ") || strings.Contains(line, "urlTemplate: ") {

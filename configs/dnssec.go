@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"meridian/configs/yamldoc"
 	"meridian/dnsserver/dnsconfig"
 	"meridian/internal/network/dnswire"
 )
@@ -23,41 +24,41 @@ type DNSSEC struct {
 }
 
 // dnssec converts the DNSSEC settings and marks the zones as signed.
-func (c *compiler) dnssec() {
+func (c *zoneCompiler) dnssec() {
 	const day = 24 * time.Hour
-	d, p := &c.doc.DNSSEC, top("dnssec")
+	d, p := &c.doc.DNSSEC, yamldoc.Top("dnssec")
 	c.out.DNSSEC = DNSSEC{
 		Enabled: d.Enabled, Algorithm: cmp.Or(d.Algorithm, "ECDSAP256SHA256"), DeleteDS: d.DeleteDS, IgnoreUnreachableServers: d.IgnoreUnreachableServers,
-		KeyTTL:           c.durationOr(d.KeyTTL, time.Hour, time.Second, day, p.key("keyTTL")),
-		CacheTime:        c.durationOr(d.CacheTime, 0, time.Second, 7*day, p.key("cacheTime")),
+		KeyTTL:           c.r.DurationOr(d.KeyTTL, time.Hour, time.Second, day, p.Key("keyTTL")),
+		CacheTime:        c.r.DurationOr(d.CacheTime, 0, time.Second, 7*day, p.Key("cacheTime")),
 		PropagationDelay: time.Hour,
-		CheckInterval:    c.durationOr(d.CheckInterval, 5*time.Minute, time.Second, time.Hour, p.key("checkInterval")),
+		CheckInterval:    c.r.DurationOr(d.CheckInterval, 5*time.Minute, time.Second, time.Hour, p.Key("checkInterval")),
 	}
 	if d.PropagationDelay != nil {
-		c.out.DNSSEC.PropagationDelay = c.durationOr(*d.PropagationDelay, time.Hour, 0, 7*day, p.key("propagationDelay"))
+		c.out.DNSSEC.PropagationDelay = c.r.DurationOr(*d.PropagationDelay, time.Hour, 0, 7*day, p.Key("propagationDelay"))
 	}
-	c.dnssecZones(p.key("zones"))
+	c.dnssecZones(p.Key("zones"))
 	for i := range c.out.Zones {
 		zone := &c.out.Zones[i]
 		zone.Signed = c.out.DNSSECOf(zone.Origin).Enabled
 		c.foreignKeys(zone)
-		c.nestedZone(zone, p.key("zones"))
+		c.nestedZone(zone, p.Key("zones"))
 	}
 }
 
 // nestedZone checks that a zone is signed like the served zone around it, if there is one.
-func (c *compiler) nestedZone(zone *dnsconfig.Zone, list *path) {
+func (c *zoneCompiler) nestedZone(zone *dnsconfig.Zone, list *yamldoc.Path) {
 	outer := c.zoneOf(zone.Origin.Parent())
 	if outer == nil || c.out.DNSSECOf(outer.Origin).Enabled == zone.Signed {
 		return
 	}
 	if zone.Signed {
-		c.r.warn(list, "resolvers cannot validate %s because it is inside the unsigned zone %s", hostText(zone.Origin), hostText(outer.Origin))
+		c.r.Warn(list, "resolvers cannot validate %s because it is inside the unsigned zone %s", hostText(zone.Origin), hostText(outer.Origin))
 		return
 	}
 	// Both zones have the same name servers, so a resolver never gets a referral, and expects
 	// signatures. Unbound discards unsigned answers and waits for the remaining servers.
-	c.r.fail(list, "%s must be signed because it is inside the signed zone %s; otherwise some resolvers time out while any name server is down. "+
+	c.r.Fail(list, "%s must be signed because it is inside the signed zone %s; otherwise some resolvers time out while any name server is down. "+
 		"List it in dnssec.zones with enabled: true in the same plan, and add deleteDS: true if resolvers should not validate it", hostText(zone.Origin), hostText(outer.Origin))
 }
 
@@ -66,7 +67,7 @@ const maxForeignKeys = 8
 
 // foreignKeys moves a zone's DNSKEY records to Service.ForeignKeys, because they are served in
 // one set with the zone's own keys.
-func (c *compiler) foreignKeys(zone *dnsconfig.Zone) {
+func (c *zoneCompiler) foreignKeys(zone *dnsconfig.Zone) {
 	var keys []dnswire.Record
 	zone.Records = slices.DeleteFunc(zone.Records, func(r dnswire.Record) bool {
 		if r.KeyAlgorithm() != "" {
@@ -74,36 +75,34 @@ func (c *compiler) foreignKeys(zone *dnsconfig.Zone) {
 		}
 		return r.KeyAlgorithm() != ""
 	})
-	switch p, name := top("records"), hostText(zone.Origin); {
+	switch p, name := yamldoc.Top("records"), hostText(zone.Origin); {
 	case len(keys) == 0:
 		return
 	case !zone.Signed:
-		c.r.fail(p, "DNSKEY records of %s: another provider's keys can only be published in a signed zone; set dnssec.enabled, or remove them", name)
+		c.r.Fail(p, "DNSKEY records of %s: another provider's keys can only be published in a signed zone; set dnssec.enabled, or remove them", name)
 	case len(keys) > maxForeignKeys:
-		c.r.fail(p, "%d DNSKEY records of %s: at most %d are allowed", len(keys), name, maxForeignKeys)
+		c.r.Fail(p, "%d DNSKEY records of %s: at most %d are allowed", len(keys), name, maxForeignKeys)
 	case slices.ContainsFunc(keys, func(r dnswire.Record) bool { return r.KeyAlgorithm() != c.out.DNSSEC.Algorithm }):
-		c.r.warn(p, "a DNSKEY record of %s does not use %s; both providers need the same algorithm, so set dnssec.algorithm or import a matching key", name, c.out.DNSSEC.Algorithm)
-	}
-	if c.out.ForeignKeys == nil {
-		c.out.ForeignKeys = map[dnswire.Name][]dnswire.Record{}
+		c.r.Warn(p, "a DNSKEY record of %s does not use %s; both providers need the same algorithm, so set dnssec.algorithm or import a matching key", name, c.out.DNSSEC.Algorithm)
 	}
 	c.out.ForeignKeys[zone.Origin] = keys
 }
 
-func (c *compiler) dnssecZones(list *path) {
+func (c *zoneCompiler) dnssecZones(list *yamldoc.Path) {
 	c.out.ZoneDNSSEC = map[dnswire.Name]DNSSEC{}
 	taken := map[string]int{}
 	for i, d := range c.doc.DNSSEC.Zones {
-		p := list.item(i).key("name")
+		p := list.Item(i).Key("name")
 		origin, err := dnswire.ParseHostName(d.Name)
-		if !c.r.check(p, err) || !c.r.unique(taken, string(origin), i, p, "%s is already listed as zones[%d]", quote(d.Name)) {
+		if !c.r.Check(p, err) || !c.r.Unique(taken, string(origin), i, p, "%s is already listed as zones[%d]", yamldoc.Quote(d.Name)) {
 			continue
 		}
 		if _, served := c.zoneAt[origin]; !served && c.zone != "" {
-			c.r.fail(p, "%s is not a served zone; must be %s or an entry of hostnames with dns: zone", quote(d.Name), c.doc.Zone)
+			c.r.Fail(p, "%s is not a served zone; must be %s or an entry of hostnames with dns: zone", yamldoc.Quote(d.Name),
+				c.doc.Zone)
 		}
 		own := c.out.DNSSEC
-		own.Enabled, own.DeleteDS = orDefault(d.Enabled, own.Enabled), orDefault(d.DeleteDS, own.DeleteDS)
+		own.Enabled, own.DeleteDS = yamldoc.Or(d.Enabled, own.Enabled), yamldoc.Or(d.DeleteDS, own.DeleteDS)
 		c.out.ZoneDNSSEC[origin] = own
 	}
 }

@@ -1,6 +1,5 @@
-// Package configs parses and validates the two configuration files: the node file,
-// which configures one machine, and the service document, which is the same on every
-// node.
+// Package configs validates and compiles the service document, which is the same on every node.
+// Package nodefile does the same for the node file, and package plandiff compares two plans.
 //
 // The structs in the *document.go files define the keys. Their rule tags drive
 // validation, and their comments become the JSON Schemas in schema/ and the tables in
@@ -8,20 +7,15 @@
 //
 // A file passes through these stages:
 //
-//	bytes ─► YAML tree with positions (parse.go), merged with included files (include.go)
-//	      ─► document structs, with types and ranges checked (decode.go)
-//	      ─► Node (nodefile.go) or Bundle (bundle.go)
+//	bytes ─► YAML tree with positions (yamldoc.Parse), merged with included files (include.go)
+//	      ─► document structs, with types and ranges checked (yamldoc.Decode)
+//	      ─► Bundle (bundle.go)
 //	Bundle ─► Service, with names and references checked (compile.go)
 //
 // A Bundle is a service document together with the files it refers to, in a canonical
 // form that nodes hash, store and send to each other. Compiling it produces a Service,
 // which holds the configuration of the other packages: the routing.Plan, probe targets,
-// DNS zones, backends and APIs.
-//
-// Validation continues after an error, so that the user sees all problems in one run.
-// Each problem is reported as
-//
-//	file:line:column: path: message
+// DNS zones, backends and APIs. compileParts lists the parts of the compiler and their inputs.
 //
 // The package opens no sockets and watches no files.
 //
@@ -29,15 +23,15 @@
 //
 // A value comes from the object itself, or else from profileDefaults, or else from the table of the
 // file's edition (edition.go). Defaults are resolved while compiling, so they are not part of a plan's
-// hash, and no other package knows a file's edition.
+// hash, and no package outside this folder knows a file's edition.
 //
 // # Successive plans
 //
 // A bundle reuses what it has in common with its predecessor, by content: parsed and decoded entries
-// (parts.go), backends, static records and policies. Everything that relates entries to each other is
+// (yamldoc.Part), backends, pools, static records and policies. Everything that relates entries to each other is
 // checked again. The result never depends on the predecessor, which TestEditsEqualCompilingFromNothing in
-// node/plans/resource checks. The compiler must therefore not modify the document, and must count in
-// compiler.references whatever a backend reads from outside its own entry.
+// node/declare/plans/resource checks. The compiler must therefore not modify the document, and must count in
+// secretCompiler.references whatever a backend reads from outside its own entry.
 package configs
 
-//go:generate go test -run "^(TestSchemasAreCurrent|TestReferenceIsCurrent)$" . -update
+//go:generate go test -run "^(TestSchemasAreCurrent|TestReferenceIsCurrent)$" ./schema -update

@@ -3,6 +3,7 @@ package configs
 import (
 	"time"
 
+	"meridian/configs/yamldoc"
 	"meridian/gateway/backend"
 )
 
@@ -21,20 +22,16 @@ type defaults struct {
 	rootStatuses []StatusRangeDocument // accepted from / by a check without a path; nil means 200
 
 	hostHeader     backend.HostHeader
+	secondAttempt  bool
 	transparent    bool
 	protective     bool
+	probeStandby   bool
 	manualFailback bool // of the active location, not of health checks
 	learn          LearnMode
 	generatedNames string
 	groupBy        string
 	maxTeamTTL     int
 	upgradeNotes   bool // the document may have been written for an earlier release
-
-	// The node file.
-	socketCaller, auditView string
-	auditCopiesMiB          int
-	limitFastProbes         bool
-	lateRequestTimeout      time.Duration
 }
 
 // checkKind says what a health check probes.
@@ -48,7 +45,7 @@ const (
 )
 
 // defaultsOf returns the defaults of an edition. Those of a released edition must never change.
-// A new one also needs a line in editionchanges.go and in docs/reference/editions.md.
+// A new one also needs a line in editionchanges.go, from which the table in the manual is generated.
 func defaultsOf(edition int) *defaults {
 	if edition < 2 {
 		return &defaults{
@@ -66,16 +63,16 @@ func defaultsOf(edition int) *defaults {
 			generatedNames: "all",
 			groupBy:        "time",
 			upgradeNotes:   true,
-
-			socketCaller: "uid",
-			auditView:    "node",
 		}
 	}
 	return &defaults{
 		edition: 2,
 		// A failed gateway is found sooner than a failed application, so a short TTL gains more there.
-		proxied: ProfileDefaultsDocument{TTL: new(10), Steering: "apply", ClientCacheTime: Duration(30 * time.Second)},
-		direct:  ProfileDefaultsDocument{TTL: new(30), Steering: "apply"},
+		proxied: ProfileDefaultsDocument{
+			TTL: new(10), Steering: "apply",
+			ClientCacheTime: yamldoc.Duration(30 * time.Second),
+		},
+		direct: ProfileDefaultsDocument{TTL: new(30), Steering: "apply"},
 		checks: [...]ProbeTimingDocument{
 			targetCheck:  timing(10, 5, 2, 500*time.Millisecond),
 			serverCheck:  timing(10, 5, 2, 500*time.Millisecond),
@@ -83,26 +80,22 @@ func defaultsOf(edition int) *defaults {
 		},
 		rootStatuses:   []StatusRangeDocument{{200, 399}, {401, 401}, {403, 404}},
 		hostHeader:     backend.HostByScheme,
+		secondAttempt:  true,
 		transparent:    true,
 		protective:     true,
+		probeStandby:   true,
 		manualFailback: true,
 		learn:          LearnApply,
 		generatedNames: "used",
 		groupBy:        "cause",
 		maxTeamTTL:     120,
-
-		socketCaller:       "name",
-		auditView:          "cluster",
-		auditCopiesMiB:     128,
-		limitFastProbes:    true,
-		lateRequestTimeout: time.Minute, // browsers keep an address for a minute
 	}
 }
 
 func timing(interval, timeout, tolerated int, fast time.Duration) ProbeTimingDocument {
 	return ProbeTimingDocument{
 		IntervalInSeconds: interval, TimeoutInSeconds: timeout,
-		ToleratedNumberOfFailures: &tolerated, FastInterval: DurationOrOff(fast),
+		ToleratedNumberOfFailures: &tolerated, FastInterval: yamldoc.DurationOrOff(fast),
 	}
 }
 

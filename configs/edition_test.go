@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"net/netip"
-	"os"
-	"path/filepath"
 	"reflect"
 	"strings"
 	"testing"
@@ -15,6 +13,8 @@ import (
 
 	"meridian/configs"
 	"meridian/configs/importing"
+	"meridian/configs/plandiff"
+	"meridian/configs/yamldoc"
 	"meridian/healthprobe"
 	"meridian/routing"
 )
@@ -169,7 +169,7 @@ func TestAnEditionDoesNotOutliveItsPlan(t *testing.T) {
 		"profiles: [{name: a, trafficRoutingMethod: Priority, singleActive: false, endpoints: [{name: a, target: 192.0.2.1}]}]"
 	var b *configs.Bundle
 	for _, edition := range []string{"", "edition: 2\n", "", "edition: 2\n"} {
-		text, err := configs.FormatJSON([]byte(edition + document))
+		text, err := yamldoc.FormatJSON([]byte(edition + document))
 		if err == nil {
 			b, err = b.Successor("service.json", text, nil)
 		}
@@ -238,7 +238,7 @@ func TestImpliedChanges(t *testing.T) {
 		"profiles: [{name: www, trafficRoutingMethod: Priority}]\nbackends: [{name: b, url: 'http://10.0.0.1', probe: {}}]\n"
 	next := compileEdition(t, document+"profileDefaults: {singleActive: true}\nhostnames: [{name: a.example, dns: cname}]")
 	const want = "[~ profile www: singleActive becomes true ~ backend b: probes send the Host a.example]"
-	if got := fmt.Sprint(compileEdition(t, document).ImpliedChanges(next)); got != want {
+	if got := fmt.Sprint(plandiff.ImpliedChanges(compileEdition(t, document), next)); got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }
@@ -260,21 +260,6 @@ func TestPreviewEdition(t *testing.T) {
 		p, err := editionBundle(t, editionHead+body).PreviewEdition()
 		if err != nil || !strings.Contains(p.Worst, want) || (len(p.Changes) == 0) != (want == "") {
 			t.Errorf("%s: got %+v, %v, want %q", body, p, err, want)
-		}
-	}
-}
-
-func TestPreviewNodeEdition(t *testing.T) {
-	const head = "node: {name: a, location: eastus}\nservice: s.yaml\ngateway:\n  listen: [{address: '192.0.2.1:80'}]\n"
-	for rest, want := range map[string]int{
-		"": 5, "edition: 2": 0, "  lateRequestTimeout: 0s\nprobe: {limitFastProbes: false}\nadmin: {socketCaller: uid}": 2,
-	} {
-		file := filepath.Join(t.TempDir(), "node.yaml")
-		if err := os.WriteFile(file, []byte(head+rest), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		if p, err := configs.PreviewNodeEdition(file, os.LookupEnv); err != nil || len(p.Changes) != want {
-			t.Errorf("%q: got %+v, %v, want %d changes", rest, p, err, want)
 		}
 	}
 }

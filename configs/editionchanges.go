@@ -28,65 +28,40 @@ type EditionChange struct {
 	To      string `json:"to"`
 }
 
-// settings holds effective values by name, in the order in which they were added.
-type settings struct {
+// EditionSettings holds effective values by name, in the order in which they were added.
+type EditionSettings struct {
 	names  []string
-	values map[string]string
+	Values map[string]string
 }
 
-func (s *settings) add(name string, value any) {
-	if s.values == nil {
-		s.values = map[string]string{}
+// Add records a value, unless the name already has one.
+func (s *EditionSettings) Add(name string, value any) {
+	if s.Values == nil {
+		s.Values = map[string]string{}
 	}
-	if _, known := s.values[name]; !known {
-		s.names, s.values[name] = append(s.names, name), fmt.Sprint(value)
+	if _, known := s.Values[name]; !known {
+		s.names, s.Values[name] = append(s.names, name), fmt.Sprint(value)
 	}
 }
 
-func (s *settings) preview(latest *settings) (p EditionPreview) {
+// AddEither adds one of two values.
+func (s *EditionSettings) AddEither(name string, condition bool, yes, no any) {
+	if condition {
+		s.Add(name, yes)
+	} else {
+		s.Add(name, no)
+	}
+}
+
+// Preview lists the values that differ in the latest edition.
+func (s *EditionSettings) Preview(latest *EditionSettings) (p EditionPreview) {
 	for _, name := range s.names {
-		if from, to := s.values[name], cmp.Or(latest.values[name], "none"); from != to {
+		if from, to := s.Values[name], cmp.Or(latest.Values[name], "none"); from != to {
 			p.Changes = append(p.Changes, EditionChange{name, from, to})
 			p.Worst = cmp.Or(p.Worst, fmt.Sprintf("%s is %s instead of %s", name, from, to))
 		}
 	}
 	return p
-}
-
-// PreviewNodeEdition previews the latest edition for a valid node file. The arguments are those of LoadNode.
-func PreviewNodeEdition(name string, env func(string) (string, bool)) (EditionPreview, error) {
-	data, err := ReadDocument(name)
-	if err != nil {
-		return EditionPreview{}, fmt.Errorf("reading node file: %w", err)
-	}
-	now, err := parseNode(name, data, env, 0)
-	if err != nil {
-		return EditionPreview{}, err
-	}
-	latest, err := parseNode(name, data, env, LatestEdition)
-	if err != nil {
-		return EditionPreview{}, err
-	}
-	return now.settings().preview(latest.settings()), nil
-}
-
-// Agrees reports whether an edition has a default for a key, and both nodes have the same value for it.
-func (n *Node) Agrees(other *Node, key string) bool {
-	value, known := n.settings().values[key]
-	return known && value == other.settings().values[key]
-}
-
-// settings returns the values that an edition can change, starting with the most important.
-func (n *Node) settings() *settings {
-	s := &settings{}
-	if n.Gateway != nil {
-		s.add("gateway.lateRequestTimeout", n.Gateway.Limits.LateRequests)
-	}
-	s.add("probe.limitFastProbes", n.Probe.LimitFastProbes)
-	s.add("admin.socketCaller", either(n.Admin.SocketNames, "name", "uid"))
-	s.add("admin.auditView", either(n.Admin.MergedAudit, "cluster", "node"))
-	s.add("admin.auditCopiesMiB", either(n.History.AuditBytes > 0, n.History.AuditBytes>>20, "shared with the history"))
-	return s
 }
 
 // PreviewEdition previews the latest edition for a valid service document.
@@ -103,7 +78,7 @@ func (b *Bundle) PreviewEdition() (EditionPreview, error) {
 	if err != nil {
 		return EditionPreview{}, err
 	}
-	p := now.settings().preview(latest.settings())
+	p := now.settings().Preview(latest.settings())
 	changesHost := func(c EditionChange) bool { return strings.HasPrefix(c.Setting, "hostHeader") }
 	slow, fast := slowestDetection(now, latest)
 	switch {
@@ -143,8 +118,8 @@ func slowestDetection(now, latest *Service) (slow, fast time.Duration) {
 }
 
 // settings returns the values that an edition can change, starting with the most important.
-func (s *Service) settings() *settings {
-	out := &settings{}
+func (s *Service) settings() *EditionSettings {
+	out := &EditionSettings{}
 	out.addProxy(s)
 	out.addProfiles(s)
 	for i := range s.Monitors {
@@ -158,19 +133,22 @@ func (s *Service) settings() *settings {
 		out.addCheck("backend "+string(s.Probes[i].ID), &s.Probes[i])
 	}
 	for i := range s.Regions {
-		out.add("location "+string(s.Regions[i].Name), either(s.Switches.Locations[i] == routing.On, "enabled", "disabled"))
+		out.AddEither("location "+string(s.Regions[i].Name), s.Switches.Locations[i] == routing.On, "enabled", "disabled")
 	}
 	for i := range s.Notifications {
-		out.add("groupBy of notification "+s.Notifications[i].Name, either(s.Notifications[i].ByCause, "cause", "time"))
+		out.AddEither("groupBy of notification "+s.Notifications[i].Name, s.Notifications[i].ByCause, "cause", "time")
 	}
-	out.add("geo.learn", s.Learning.Mode)
-	out.add("safety.maxTeamTTL", either(s.MaxTeamTTL > 0, s.MaxTeamTTL, "unlimited"))
+	if len(s.Regions) > 3 || len(s.Regions) > 1 && len(s.Probes) > 0 {
+		out.AddEither("relying on the probes of other nodes", s.ProbeStandby, "on", "off")
+	}
+	out.Add("geo.learn", s.Learning.Mode)
+	out.AddEither("safety.maxTeamTTL", s.MaxTeamTTL > 0, s.MaxTeamTTL, "unlimited")
 	return out
 }
 
-func (s *settings) addProxy(from *Service) {
+func (s *EditionSettings) addProxy(from *Service) {
 	addHost := func(owner string, h backend.HostHeader, u *url.URL) {
-		s.add("hostHeader of "+owner, either(h.KeepsClients(u), "client", "backend"))
+		s.AddEither("hostHeader of "+owner, h.KeepsClients(u), "client", "backend")
 	}
 	for i := range from.Backends {
 		if b := &from.Backends[i]; b.Kind() == backend.Requests {
@@ -189,55 +167,56 @@ func (s *settings) addProxy(from *Service) {
 		}
 		addHost("gateway.backend", from.HostHeader, unknown)
 	}
-	s.add("disabling the last working application", either(from.Protective, "refused", "warning"))
-	s.add("aborting a drill whose clients do not recover", either(from.Protective, "on", "off"))
-	s.add("holding a plan for its probes, its trial, an exclusion or a lockout", either(from.Protective, "on", "off"))
-	s.add("adding Via and traceparent", either(from.Transparent, "off", "on"))
-	s.add("forwarding control characters and dot segments in paths", either(from.Transparent, "on", "off"))
+	s.AddEither("disabling the last working application", from.Protective, "refused", "warning")
+	s.AddEither("aborting a drill whose clients do not recover", from.Protective, "on", "off")
+	s.AddEither("holding a plan for its probes, its trial, an exclusion or a lockout", from.Protective, "on", "off")
+	s.AddEither("keeping one service from using up a gateway's limits", from.Protective, "on", "off")
+	s.AddEither("a certificate file that loses a served name", from.Protective, "ignored", "loaded")
+	s.AddEither("backends and name servers of a removed location", from.Protective, "deleted", "kept")
+	s.AddEither("default of apis[].secondAttempt", from.SecondAttempt, "true", "false")
+	s.AddEither("adding Via and traceparent", from.Transparent, "off", "on")
+	s.AddEither("forwarding control characters and dot segments in paths", from.Transparent, "on", "off")
 }
 
-func (s *settings) addProfiles(from *Service) {
+func (s *EditionSettings) addProfiles(from *Service) {
 	for id := range routing.ProfileID(len(from.Plan.Profiles)) {
 		p := &from.Plan.Profiles[id]
-		s.add("DNS name "+from.HostOf(p.Name), "served")
+		s.Add("DNS name "+from.HostOf(p.Name), "served")
 		if of := " of profile " + string(p.Name); !from.Derived[p.Name] && !from.Unused(id) {
-			s.add("failback"+of, either(from.ManualFailback[p.Name], "manual", "auto"))
-			s.add("steering"+of, p.Steering)
-			s.add("ttl"+of, p.TTL)
-			s.add("clientCacheTime"+of, from.FollowTime(id))
+			s.AddEither("failback"+of, from.ManualFailback[p.Name], "manual", "auto")
+			s.Add("steering"+of, p.Steering)
+			s.Add("ttl"+of, p.TTL)
+			s.Add("clientCacheTime"+of, from.FollowTime(id))
 		}
 	}
 }
 
-func (s *settings) addCheck(owner string, t *healthprobe.Target) {
+func (s *EditionSettings) addCheck(owner string, t *healthprobe.Target) {
 	c := &t.Check
-	s.add("probe interval of "+owner, c.Interval)
-	s.add("probe timeout of "+owner, c.Timeout)
-	s.add("tolerated failures of "+owner, c.Tolerated)
-	s.add("fastInterval of "+owner, either(c.FastInterval > 0, c.FastInterval, "off"))
+	s.Add("probe interval of "+owner, c.Interval)
+	s.Add("probe timeout of "+owner, c.Timeout)
+	s.Add("tolerated failures of "+owner, c.Tolerated)
+	s.AddEither("fastInterval of "+owner, c.FastInterval > 0, c.FastInterval, "off")
 	s.addRequest(owner, c)
 	for i := range t.Additional {
 		s.addRequest(fmt.Sprintf("%s, additionalChecks[%d]", owner, i), &t.Additional[i].Check)
 	}
 }
 
-func (s *settings) addRequest(owner string, c *healthprobe.Check) {
+func (s *EditionSettings) addRequest(owner string, c *healthprobe.Check) {
 	var headers, statuses []string
 	for _, h := range c.Headers {
 		headers = append(headers, h.Name)
 	}
 	for _, r := range c.Ranges {
-		statuses = append(statuses, fmt.Sprint(either(r.Min == r.Max, r.Min, fmt.Sprintf("%d-%d", r.Min, r.Max))))
+		text := fmt.Sprint(r.Min)
+		if r.Max != r.Min {
+			text = fmt.Sprintf("%d-%d", r.Min, r.Max)
+		}
+		statuses = append(statuses, text)
 	}
-	s.add("probe path of "+owner, cmp.Or(c.Path, "none"))
-	s.add("probe Host of "+owner, cmp.Or(c.Host, "none"))
-	s.add("probe headers of "+owner, cmp.Or(strings.Join(headers, ", "), "none"))
-	s.add("expected statuses of "+owner, cmp.Or(strings.Join(statuses, ", "), "200"))
-}
-
-func either(condition bool, yes, no any) any {
-	if condition {
-		return yes
-	}
-	return no
+	s.Add("probe path of "+owner, cmp.Or(c.Path, "none"))
+	s.Add("probe Host of "+owner, cmp.Or(c.Host, "none"))
+	s.Add("probe headers of "+owner, cmp.Or(strings.Join(headers, ", "), "none"))
+	s.Add("expected statuses of "+owner, cmp.Or(strings.Join(statuses, ", "), "200"))
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"meridian/configs"
+	"meridian/configs/nodefile"
 	"meridian/routing"
 )
 
@@ -33,7 +34,7 @@ func TestExamplesCompile(t *testing.T) {
 	for _, name := range examples(t) {
 		t.Run(name, func(t *testing.T) {
 			if isNodeFile(name) {
-				node, err := configs.LoadNode(name, noEnv)
+				node, err := nodefile.Load(name, noEnv)
 				if err != nil {
 					t.Fatalf("got problems:\n%v", err)
 				}

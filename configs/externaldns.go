@@ -4,81 +4,85 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+
+	"meridian/configs/yamldoc"
 )
 
-func isExternalDNS(endpoint *value) bool {
-	name, status := endpoint.lookup("name").text, cmp.Or(endpoint.lookup("endpointStatus"), &value{}).text
+func isExternalDNS(endpoint *yamldoc.Value) bool {
+	name, status := endpoint.Lookup("name").Text, cmp.Or(endpoint.Lookup("endpointStatus"), &yamldoc.Value{}).Text
 	return strings.HasPrefix(name, "external-dns.") || name == "external-dns" && status == "Disabled"
 }
 
-func hasExternalDNS(profile *value) bool {
-	return slices.ContainsFunc(profile.entries("endpoints"), isExternalDNS)
+func hasExternalDNS(profile *yamldoc.Value) bool {
+	return slices.ContainsFunc(profile.Entries("endpoints"), isExternalDNS)
 }
 
 // KeepExternalDNS returns b with the profiles of ExternalDNS that active has, and without those that it lacks.
 // Problems keep their positions in the text of b.
 func (b *Bundle) KeepExternalDNS(active *Bundle) (*Bundle, error) {
-	all := slices.Concat(b.r.root.entries("profiles"), active.r.root.entries("profiles"))
+	all := slices.Concat(b.r.Root.Entries("profiles"), active.r.Root.Entries("profiles"))
 	if b.Err() != nil || !slices.ContainsFunc(all, hasExternalDNS) {
 		return b, nil //nolint:nilerr // compiling b reports its errors
 	}
-	r := newReport(&source{name: b.r.src.name, data: b.r.src.data})
-	if r.src.data == nil || b.r.root.lookup("include") != nil {
-		r.src.data = appendForYAML(nil, b.Indented())
+	data := b.r.Src.Data
+	if data == nil || b.r.Root.Lookup("include") != nil {
+		data = appendForYAML(nil, b.Indented())
 	}
-	if r.root = parse(r.src, r); r.root == nil {
-		return nil, r.sorted()
+	r := yamldoc.Parse(b.r.Src.Name, data)
+	if r.Root == nil {
+		return nil, r.Sorted()
 	}
-	r.root.set("profiles", &value{shape: list, pos: r.place(top("profiles")), items: b.mergeProfiles(r.root, active)})
-	read := func(name string) ([]byte, error) { return cmp.Or(b.file(name), active.file(name)).Data, nil }
+	at := r.Place(yamldoc.Top("profiles"))
+	r.Root.Set("profiles", &yamldoc.Value{Shape: yamldoc.List, Pos: at, Items: b.mergeProfiles(r.Root, active)})
+	read := func(name string) ([]byte, error) { return cmp.Or(b.File(name), active.File(name)).Data, nil }
 	return (&Bundle{r: r}).load(read)
 }
 
 // HashWithoutExternalDNS returns the Hash that b would have without the profiles and endpoints of ExternalDNS.
 func (b *Bundle) HashWithoutExternalDNS() string {
-	if own, err := b.KeepExternalDNS(&Bundle{r: &report{root: &value{}}}); err == nil {
+	if own, err := b.KeepExternalDNS(&Bundle{r: &yamldoc.Report{Root: &yamldoc.Value{}}}); err == nil {
 		return cmp.Or(own.Hash, b.Hash)
 	}
 	return b.Hash
 }
 
-func (b *Bundle) mergeProfiles(root *value, active *Bundle) []*value {
-	nameOf := func(p *value) string { return string(CanonicalProfileName(b.doc.Zone, p.lookup("name").text)) }
-	out, listed, exists := root.entries("profiles"), map[string]*value{}, map[string]bool{}
+func (b *Bundle) mergeProfiles(root *yamldoc.Value, active *Bundle) []*yamldoc.Value {
+	nameOf := func(p *yamldoc.Value) string { return string(CanonicalProfileName(b.doc.Zone, p.Lookup("name").Text)) }
+	out, listed, exists := root.Entries("profiles"), map[string]*yamldoc.Value{}, map[string]bool{}
 	for _, p := range out {
 		listed[nameOf(p)] = p
 	}
-	for _, text := range section(active.Sections(), "profiles").Entries {
-		src := &source{data: appendForYAML(nil, []byte(text))}
-		p := parse(src, newReport(src))
-		p.setFile(src)
-		src.name, exists[nameOf(p)] = "ExternalDNS profile "+nameOf(p), hasExternalDNS(p)
+	for _, text := range yamldoc.FindSection(active.Sections(), "profiles").Entries {
+		r := yamldoc.Parse("", appendForYAML(nil, []byte(text)))
+		p, src := r.Root, r.Src
+		p.SetFile(src)
+		src.Name, exists[nameOf(p)] = "ExternalDNS profile "+nameOf(p), hasExternalDNS(p)
 		if own := listed[nameOf(p)]; own != nil && hasExternalDNS(p) {
 			copyExternalDNS(own, p)
 		} else if hasExternalDNS(p) {
 			out = append(out, p)
 		}
 	}
-	return slices.DeleteFunc(out, func(p *value) bool {
+	return slices.DeleteFunc(out, func(p *yamldoc.Value) bool {
 		if !hasExternalDNS(p) || exists[nameOf(p)] {
 			return false
 		}
-		endpoints := p.lookup("endpoints")
-		endpoints.items = slices.DeleteFunc(endpoints.items, isExternalDNS)
-		return len(endpoints.items) == 0
+		endpoints := p.Lookup("endpoints")
+		endpoints.Items = slices.DeleteFunc(endpoints.Items, isExternalDNS)
+		return len(endpoints.Items) == 0
 	})
 }
 
 // copyExternalDNS copies the endpoints and keys that ExternalDNS sets from one profile to another.
-func copyExternalDNS(to, from *value) {
-	endpoints := slices.DeleteFunc(to.entries("endpoints"), isExternalDNS)
-	for i, e := range from.entries("endpoints") {
+func copyExternalDNS(to, from *yamldoc.Value) {
+	endpoints := slices.DeleteFunc(to.Entries("endpoints"), isExternalDNS)
+	for i, e := range from.Entries("endpoints") {
 		if isExternalDNS(e) {
 			endpoints = slices.Insert(endpoints, min(i, len(endpoints)), e)
 		}
 	}
-	from.lookup("endpoints").items = endpoints
+	from.Lookup("endpoints").Items = endpoints
 	for _, name := range []string{"endpoints", "trafficRoutingMethod", "ttl", "flatten", "partialFamilies"} {
-		to.set(name, from.lookup(name))
+		to.Set(name, from.Lookup(name))
 	}
 }

@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"meridian/configs"
+	"meridian/configs/nodefile"
+	"meridian/configs/yamldoc"
 	"meridian/routing"
 )
 
@@ -39,11 +41,11 @@ func seed(f *testing.F, node bool) {
 // checkProblems holds what every refusal must be: bounded, at a place, printable.
 func checkProblems(t *testing.T, data []byte, err error) {
 	t.Helper()
-	var problems configs.Problems
+	var problems yamldoc.Problems
 	if !errors.As(err, &problems) || !problems.Fatal() {
 		t.Fatalf("got error %v; want Problems that are not warnings only", err)
 	}
-	if most := configs.MaxProblems + configs.MaxWarnings; len(problems) > most+1 {
+	if most := yamldoc.MaxProblems + yamldoc.MaxWarnings; len(problems) > most+1 {
 		t.Errorf("got %d problems; want at most %d and a last one", len(problems), most)
 	}
 	lines := strings.Count(string(data), "\n") + strings.Count(string(data), "\r") + strings.Count(string(data), "\u2028") +
@@ -93,7 +95,7 @@ func FuzzServiceDocument(f *testing.F) {
 func FuzzNodeFile(f *testing.F) {
 	seed(f, true)
 	f.Fuzz(func(t *testing.T, data []byte) {
-		node, err := configs.ParseNode("node.yaml", data, func(name string) (string, bool) { return "x", name == "X" })
+		node, err := nodefile.Parse("node.yaml", data, func(name string) (string, bool) { return "x", name == "X" })
 		if err != nil {
 			checkProblems(t, data, err)
 			return

@@ -2,24 +2,26 @@ package configs
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 
+	"meridian/configs/netparse"
+	"meridian/configs/yamldoc"
+	"meridian/internal/network/dnswire"
 	"meridian/routing"
 )
 
 // generatedProfiles adds the profiles that are derived from the locations: the gateway
 // profile, the regional, direct and internal names, and a name for each gateway.
-func (c *compiler) generatedProfiles() {
+func (c *profileCompiler) generatedProfiles() {
 	name := c.gatewayName()
-	if len(c.doc.Locations) == len(c.unnamed) {
+	if len(c.doc.Locations) == len(c.locations.unnamed) {
 		return
 	}
 	if _, given := c.byName[name]; !given {
 		c.out.DefaultGatewayProfile = true
-		profile := routing.Profile{Name: name, Method: routing.Performance, Endpoints: c.locationEndpoints()}
+		profile := routing.Profile{Name: name, Method: routing.Performance, Endpoints: c.locations.endpoints()}
 		c.inherit(&profile, &ProfileDocument{})
-		c.addProfile(profile, origin{at: top("locations")})
+		c.addProfile(profile, origin{at: yamldoc.Top("locations")})
 	}
 	c.chooseHostAnswers()
 	ttl := c.out.Plan.Profiles[c.byName[name]].TTL
@@ -29,101 +31,29 @@ func (c *compiler) generatedProfiles() {
 		gateways[at] = append(gateways[at], i)
 	}
 	for i := range c.doc.Locations {
-		p := top("locations").item(i)
-		if c.hasInvalidName(p) || c.unnamed[c.doc.Locations[i].id()] {
+		p := yamldoc.Top("locations").Item(i)
+		if c.locations.hasInvalidName(p) || c.locations.unnamed[c.doc.Locations[i].id()] {
 			continue
 		}
 		id := c.doc.Locations[i].id()
 		own := func(word string, serve routing.Serve) {
 			name := c.locationName(id, word)
 			endpoints := []routing.Endpoint{locationEndpoint(id, serve)}
-			endpoints[0].Target.ByHost = c.hosts[id] == onlyHosts && !c.addressed[name]
+			endpoints[0].Target.ByHost = c.locations.hosts[id] == onlyHosts && !c.addressed[name]
 			if word == "regional" {
 				endpoints = c.withFallback(endpoints[0])
 			}
-			if c.fitsInZone(name, p.key("name")) {
-				c.addGenerated(c.fallbackProfile(id, name, ttl, endpoints), p.key("name"))
+			if c.fitsInZone(name, p.Key("name")) {
+				c.addGenerated(c.fallbackProfile(id, name, ttl, endpoints), p.Key("name"))
 			}
 		}
 		own("regional", routing.ServeAlways)
 		own("direct", routing.ServePinned)
-		if c.internal(id) {
+		if c.locations.internal(id) {
 			own("internal", routing.ServeProbed)
 		}
 		c.nodeProfiles(gateways[id], ttl)
 	}
-}
-
-// findUnnamedLocations applies generatedNames. It ignores registered gateways, because names that
-// appeared with a registration could conflict with the document's and make it invalid.
-func (c *compiler) findUnnamedLocations() {
-	mode := c.doc.GeneratedNames
-	if mode == "" && len(c.doc.Profiles) > 0 { // without profiles, the generated names are the service
-		mode = c.defaults.generatedNames
-	}
-	if mode != "used" || c.needsAllGateways() {
-		return
-	}
-	c.unnamed = map[routing.LocationName]bool{}
-	for i := range c.doc.Locations {
-		if l := &c.doc.Locations[i]; len(l.Gateways) == 0 && l.SKU.Capacity == 0 {
-			c.unnamed[l.id()] = true
-		}
-	}
-	for i := range c.doc.Profiles {
-		for j := range c.doc.Profiles[i].Endpoints {
-			if e := &c.doc.Profiles[i].Endpoints[j]; e.answersGateways() {
-				id, _ := c.out.Names.Find(e.Location)
-				delete(c.unnamed, id)
-			}
-		}
-	}
-}
-
-// disableIdleLocations disables the unnamed locations that only run name servers, and returns their number.
-// Otherwise they would let an operator disable the last location that serves clients.
-func (c *compiler) disableIdleLocations() int {
-	if len(c.doc.Backends)+len(c.doc.APIs) > 0 {
-		return 0
-	}
-	idle := maps.Clone(c.unnamed)
-	for i := range c.out.Plan.Profiles {
-		for _, e := range c.out.Plan.Profiles[i].Endpoints {
-			delete(idle, e.Location)
-		}
-	}
-	for id := range idle {
-		if at, valid := c.places[id]; valid {
-			c.out.Switches.Locations[at] = routing.Off
-		}
-	}
-	return len(idle)
-}
-
-// usesGateways reports whether the document has anything that Meridian's gateways serve.
-func (d *ServiceDocument) usesGateways() bool { return len(d.APIs)+len(d.Listeners) > 0 }
-
-// needsAllGateways reports whether the document has something that every gateway serves, or refers
-// to a profile that must be generated.
-func (c *compiler) needsAllGateways() bool {
-	defined := map[routing.ProfileName]bool{}
-	for i := range c.doc.Profiles {
-		defined[c.profileName(c.doc.Profiles[i].Name)] = true
-	}
-	if c.doc.usesGateways() && !defined[c.gatewayName()] {
-		return true
-	}
-	isGenerated := func(profile string) bool { return profile != "" && !defined[c.profileName(profile)] }
-	for i := range c.doc.Profiles {
-		p := &c.doc.Profiles[i]
-		allLocations := len(p.Endpoints) == 0 && c.profileName(p.Name) == c.gatewayName()
-		if allLocations || slices.ContainsFunc(p.Endpoints, func(e EndpointDocument) bool { return isGenerated(e.Profile) }) {
-			return true
-		}
-	}
-	return slices.ContainsFunc(c.doc.Hostnames, func(h HostnameDocument) bool {
-		return isGenerated(h.Profile) || h.Profile == "" && !h.StaticApex && !defined[c.gatewayName()]
-	})
 }
 
 // Unused reports whether a profile was generated only for locations that need no gateways. Such
@@ -137,15 +67,15 @@ func (s *Service) Unused(id routing.ProfileID) bool {
 }
 
 // nodeProfiles adds a profile for each of a location's gateways.
-func (c *compiler) nodeProfiles(gateways []int, ttl uint32) {
+func (c *profileCompiler) nodeProfiles(gateways []int, ttl uint32) {
 	for _, i := range gateways {
-		g, at := &c.out.Gateways[i], c.gatewayPaths[i]
-		if at != nil && c.r.hasError(at.key("name")) {
+		g, at := &c.out.Gateways[i], c.locations.gatewayPaths[i]
+		if at != nil && c.r.HasError(at.Key("name")) {
 			continue
 		}
 		own := routing.Endpoint{
 			Name:     routing.EndpointName(g.Name),
-			Target:   routing.Target{Kind: routing.TargetGateway, Location: g.Location, Node: g.Name, ByHost: len(g.Hosts) > 0 && c.hosts[g.Location] == onlyHosts},
+			Target:   routing.Target{Kind: routing.TargetGateway, Location: g.Location, Node: g.Name, ByHost: len(g.Hosts) > 0 && c.locations.hosts[g.Location] == onlyHosts},
 			Location: g.Location,
 		}
 		name := routing.ProfileName(g.Name + ".node")
@@ -153,8 +83,8 @@ func (c *compiler) nodeProfiles(gateways []int, ttl uint32) {
 		switch {
 		case at == nil:
 			c.addRegistered(profile, g)
-		case c.fitsInZone(name, at.key("name")):
-			c.addGenerated(profile, at.key("name"))
+		case c.fitsInZone(name, at.Key("name")):
+			c.addGenerated(profile, at.Key("name"))
 		}
 		for _, node := range g.Nodes { // their names lead to the load balancer
 			if !slices.ContainsFunc(c.out.Gateways, func(other Gateway) bool { return other.Name == node }) {
@@ -167,15 +97,15 @@ func (c *compiler) nodeProfiles(gateways []int, ttl uint32) {
 // addRegistered adds the profile of a registered gateway. A registration must not make
 // the document invalid, so a name conflict is only a warning, and the gateway gets no
 // name.
-func (c *compiler) addRegistered(profile routing.Profile, g *Gateway) {
-	p := c.placePaths[c.places[g.Location]]
+func (c *profileCompiler) addRegistered(profile routing.Profile, g *Gateway) {
+	p := c.locations.placePaths[c.locations.places[g.Location]]
 	if at, taken := c.byName[profile.Name]; taken {
-		c.r.warn(c.origins[at].at.key("name"), "%s is also the generated DNS name of a node, so that node gets no DNS name; rename the profile", quote(string(profile.Name)))
+		c.r.Warn(c.origins[at].at.Key("name"), "%s is also the generated DNS name of a node, so that node gets no DNS name; rename the profile", yamldoc.Quote(string(profile.Name)))
 		return
 	}
 	if c.zone != "" {
 		if _, err := c.zone.Child(string(profile.Name)); err != nil {
-			c.r.warn(p, "node %s gets no DNS name because the name would be too long: %v", g.Name, err)
+			c.r.Warn(p, "node %s gets no DNS name because the name would be too long: %v", g.Name, err)
 			return
 		}
 	}
@@ -191,14 +121,14 @@ func (c *compiler) locationName(id routing.LocationName, word string) routing.Pr
 // fallbackProfile returns a profile that answers with its first endpoint, which is in
 // location id, and falls back to the others. If the location is Internal, clients
 // outside its networks always get the fallback.
-func (c *compiler) fallbackProfile(id routing.LocationName, name routing.ProfileName, ttl uint32, endpoints []routing.Endpoint) routing.Profile {
+func (c *profileCompiler) fallbackProfile(id routing.LocationName, name routing.ProfileName, ttl uint32, endpoints []routing.Endpoint) routing.Profile {
 	out := routing.Profile{
 		Name: name, Method: routing.Priority, TTL: ttl, Endpoints: endpoints,
 		PartialFamilies: true, SameEndpoint: true, // only the address families of the location matter, not those of the fallback
 	}
-	if c.internal(id) {
+	if c.locations.internal(id) {
 		out.Method = routing.Subnet
-		out.Endpoints[0].Subnets = c.internalRanges[id]
+		out.Endpoints[0].Subnets = c.locations.internalRanges[id]
 		out.NoMatchNoData = len(endpoints) == 1
 	}
 	return out
@@ -208,7 +138,7 @@ func (c *compiler) fallbackProfile(id routing.LocationName, name routing.Profile
 // profile tree must answer either only names or only addresses. Therefore own is
 // flattened if the gateway profile answers addresses, and gets no fallback if it
 // answers addresses while the gateway profile answers names.
-func (c *compiler) withFallback(own routing.Endpoint) []routing.Endpoint {
+func (c *profileCompiler) withFallback(own routing.Endpoint) []routing.Endpoint {
 	name := c.gatewayName()
 	switch {
 	case !c.answersNames(name, map[routing.ProfileName]bool{}):
@@ -224,7 +154,7 @@ func (c *compiler) withFallback(own routing.Endpoint) []routing.Endpoint {
 
 // fitsInZone reports whether a generated name is short enough for the zone. If it is
 // not, it reports an error at p.
-func (c *compiler) fitsInZone(name routing.ProfileName, p *path) bool {
+func (c *profileCompiler) fitsInZone(name routing.ProfileName, p *yamldoc.Path) bool {
 	if c.zone == "" {
 		return true
 	}
@@ -232,13 +162,13 @@ func (c *compiler) fitsInZone(name routing.ProfileName, p *path) bool {
 	if err != nil {
 		err = fmt.Errorf("the DNS name generated from it would be too long: %w", err)
 	}
-	return c.r.check(p, err)
+	return c.r.Check(p, err)
 }
 
 // addGenerated adds a profile that is generated from the value at p.
-func (c *compiler) addGenerated(profile routing.Profile, p *path) {
+func (c *profileCompiler) addGenerated(profile routing.Profile, p *yamldoc.Path) {
 	if at, taken := c.byName[profile.Name]; taken {
-		c.r.fail(c.origins[at].at.key("name"), "%s conflicts with the generated DNS name of a location or gateway; rename the profile", quote(string(profile.Name)))
+		c.r.Fail(c.origins[at].at.Key("name"), "%s conflicts with the generated DNS name of a location or gateway; rename the profile", yamldoc.Quote(string(profile.Name)))
 		return
 	}
 	c.addProfile(profile, origin{at: p})
@@ -246,7 +176,7 @@ func (c *compiler) addGenerated(profile routing.Profile, p *path) {
 
 // answersNames reports whether a profile answers with a CNAME. It tolerates nesting
 // loops, because it runs before the plan is checked.
-func (c *compiler) answersNames(name routing.ProfileName, visited map[routing.ProfileName]bool) bool {
+func (c *profileCompiler) answersNames(name routing.ProfileName, visited map[routing.ProfileName]bool) bool {
 	at, known := c.byName[name]
 	if !known || visited[name] {
 		return false
@@ -274,24 +204,97 @@ func (c *compiler) answersNames(name routing.ProfileName, visited map[routing.Pr
 	return false
 }
 
-// checkCoordinates reports endpoints of Performance profiles whose location has no
-// coordinates.
-func (c *compiler) checkCoordinates() {
-	for i := range c.out.Plan.Profiles {
-		profile := &c.out.Plan.Profiles[i]
-		if profile.Method != routing.Performance {
-			continue
+// hostUse says whether a location's listed gateways have host names.
+type hostUse uint8
+
+const (
+	noHosts   hostUse = iota
+	someHosts         // host names and IP addresses
+	onlyHosts         // only host names, so the location can be answered with a CNAME
+)
+
+// addresses parses the IP addresses and host names of a gateway. taken maps each
+// address seen so far to its gateway.
+func (c *locationCompiler) addresses(out *Gateway, d *GatewayDocument, p *yamldoc.Path,
+	taken map[routing.Target]string,
+) {
+	once := func(text string) (routing.Target, error) {
+		t, err := netparse.Target(text)
+		if err != nil {
+			return t, err
 		}
-		for j := range profile.Endpoints {
-			at, known := c.places[profile.Endpoints[j].Location]
-			if !known || c.out.Places[at].Coordinates != nil || c.r.hasErrorWithin(c.placePaths[at].up) {
-				continue
-			}
-			format := "%s is not a known cloud region; use a known region, or a location of this service that has latitude and longitude"
-			if c.out.Places[at].Declared {
-				format = "the Performance method needs the coordinates of %s; set latitude and longitude on the location"
-			}
-			c.r.fail(c.placePaths[at], format, quote(c.out.Plan.Locations[at].Display))
+		if other, twice := taken[t]; twice {
+			return t, fmt.Errorf("%s is already an address of gateway %s", text, yamldoc.Quote(other))
+		}
+		taken[t] = d.Name
+		return t, nil
+	}
+	for _, t := range yamldoc.ParseEach(c.r, d.Addresses, p, once) {
+		if t.Kind == routing.TargetName {
+			out.Hosts = append(out.Hosts, dnswire.Name(t.Name))
+		} else {
+			out.Addrs = append(out.Addrs, t.Addr)
 		}
 	}
+}
+
+// chooseHostAnswers decides, for each profile added so far, whether locations with host
+// names are answered with a CNAME or flattened. The decision depends only on the
+// document, so registering a node never changes the type of an answer.
+func (c *profileCompiler) chooseHostAnswers() {
+	if len(c.locations.hosts) == 0 {
+		return
+	}
+	c.addressed = c.addressedProfiles()
+	for i := range c.out.Plan.Profiles {
+		profile := &c.out.Plan.Profiles[i]
+		for j := range profile.Endpoints {
+			t := &profile.Endpoints[j].Target
+			t.ByHost = t.Kind == routing.TargetLocation && c.locations.hosts[t.Location] == onlyHosts &&
+				!c.addressed[profile.Name]
+		}
+	}
+}
+
+// addressedProfiles returns the profiles that cannot answer with a CNAME. A tree of
+// nested profiles must answer either only names or only addresses, so the restriction
+// spreads to every profile that is connected by nesting.
+func (c *profileCompiler) addressedProfiles() map[routing.ProfileName]bool {
+	todo := []routing.ProfileName{apexProfile}
+	for i := range c.doc.Hostnames {
+		if d := &c.doc.Hostnames[i]; d.DNS == "zone" {
+			todo = append(todo, c.hostnameProfile(d))
+		}
+	}
+	for _, r := range c.out.Regions { // the generated profiles are added later, but other profiles may already nest them
+		if c.locations.hosts[r.Name] != onlyHosts {
+			todo = append(todo, c.locationName(r.Name, "regional"), c.locationName(r.Name, "direct"), c.locationName(r.Name, "internal"))
+		}
+	}
+	connected := map[routing.ProfileName][]routing.ProfileName{}
+	for i := range c.out.Plan.Profiles {
+		profile := &c.out.Plan.Profiles[i]
+		if profile.Flatten || slices.ContainsFunc(profile.Endpoints, c.hasAddresses) {
+			todo = append(todo, profile.Name)
+		}
+		for j := range profile.Endpoints {
+			if t := &profile.Endpoints[j].Target; t.Kind == routing.TargetProfile {
+				connected[profile.Name] = append(connected[profile.Name], t.Profile)
+				connected[t.Profile] = append(connected[t.Profile], profile.Name)
+			}
+		}
+	}
+	found := map[routing.ProfileName]bool{}
+	for ; len(todo) > 0; todo = todo[1:] {
+		if name := todo[0]; !found[name] {
+			found[name], todo = true, append(todo, connected[name]...)
+		}
+	}
+	return found
+}
+
+// hasAddresses reports whether an endpoint is an IP address, or a location whose
+// gateways have IP addresses or may register some.
+func (c *profileCompiler) hasAddresses(e routing.Endpoint) bool {
+	return e.Target.Kind == routing.TargetAddress || e.Target.Kind == routing.TargetLocation && c.locations.hosts[e.Target.Location] != onlyHosts
 }

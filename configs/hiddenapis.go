@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"meridian/configs/yamldoc"
 	"meridian/gateway/pipeline"
 	"meridian/gateway/policy"
 )
@@ -15,8 +16,8 @@ type apiRoutes map[string]map[string]int
 
 // warnOfHiddenAPIs reports protected APIs whose requests go to an open API on some host, because
 // the gateway compares hosts before paths.
-func (c *compiler) warnOfHiddenAPIs() {
-	if c.r.problems.Fatal() { // an API with an invalid policy would look open
+func (c *apiCompiler) warnOfHiddenAPIs() {
+	if c.r.Failed() { // an API with an invalid policy would look open
 		return
 	}
 	apis, routes := c.out.APIs, routesOf(c.out.APIs)
@@ -29,15 +30,15 @@ func (c *compiler) warnOfHiddenAPIs() {
 		for _, broader := range broaderHosts(host) {
 			for path, i := range routes[broader] {
 				if winner, ok := routes.longest(host, path); ok && weakest[winner] < strongest[i] && winner != i {
-					hiddenBy[i] = append(hiddenBy[i], quote(apis[winner].Name)+" on "+host)
+					hiddenBy[i] = append(hiddenBy[i], yamldoc.Quote(apis[winner].Name)+" on "+host)
 				}
 			}
 		}
 	}
 	for i, winners := range hiddenBy {
 		if len(winners) > 0 {
-			c.r.warn(top("apis").item(i), "API %s is protected, but requests for %s go to an open API with a more specific host: %s; "+
-				"set hosts to the exact names that it should serve, or protect the other API", quote(apis[i].Name), apis[i].Path, Listed(slices.Compact(winners)))
+			c.r.Warn(yamldoc.Top("apis").Item(i), "API %s is protected, but requests for %s go to an open API with a more specific host: %s; "+
+				"set hosts to the exact names that it should serve, or protect the other API", yamldoc.Quote(apis[i].Name), apis[i].Path, Listed(slices.Compact(winners)))
 		}
 	}
 }

@@ -44,7 +44,7 @@ func (s *Service) LeadsToGateways(host string) bool {
 
 // hostHeaders completes the Host headers of backends and their probes. They depend on the rest of the
 // document, so they cannot be part of a backend that later plans reuse.
-func (c *compiler) hostHeaders() {
+func (c *hostCompiler) hostHeaders() {
 	gateway, probes := pipeline.Config{LeadsToGateways: c.out.LeadsToGateways}, c.out.Probes
 	publicNames := sync.OnceValues(c.publicNames)
 	for i := range c.out.Backends {
@@ -87,9 +87,9 @@ func setProbeHeaders(t *healthprobe.Target, hosts []string, public bool) {
 
 // publicNames returns the names by which clients reach each backend, beginning with the preferred name of the
 // first API that uses it. The fallback holds the names of the gateway profile.
-func (c *compiler) publicNames() (byBackend map[string][]string, fallback []string) {
+func (c *hostCompiler) publicNames() (byBackend map[string][]string, fallback []string) {
 	hostnames := map[routing.ProfileName][]string{}
-	for _, h := range c.hostnames {
+	for _, h := range c.zones.hostnames {
 		hostnames[h.profile] = c.probeNames(nil, append(hostnames[h.profile], hostText(h.name)))
 	}
 	hostsOf := func(p routing.ProfileName) []string { return append([]string{c.out.HostOf(p)}, hostnames[p]...) }
@@ -120,7 +120,7 @@ func (c *compiler) publicNames() (byBackend map[string][]string, fallback []stri
 
 // probeNames adds hosts to a copy of names, up to maxProbeNames. It prefers hosts outside the zone, because one
 // inside is then usually only the target of a CNAME record, but it keeps the last place for one inside.
-func (c *compiler) probeNames(names, hosts []string) []string {
+func (c *hostCompiler) probeNames(names, hosts []string) []string {
 	names = slices.Clip(names)
 	add := func(inside bool, limit int) {
 		for _, host := range hosts {

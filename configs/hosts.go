@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"meridian/configs/yamldoc"
 	"meridian/internal/network/dnswire"
 	"meridian/routing"
 )
@@ -127,15 +128,24 @@ func (s *Service) assign(host string, o hostOwner, wildcards map[string]hostOwne
 	}
 }
 
+// hostCompiler assigns host names to profiles, and compiles everything that depends on that assignment.
+type hostCompiler struct {
+	*compiler
+	secrets   *secretCompiler
+	locations *locationCompiler
+	profiles  *profileCompiler
+	zones     *zoneCompiler
+}
+
 // indexHosts assigns the host names to their profiles, in order of precedence.
-func (c *compiler) indexHosts() {
+func (c *hostCompiler) indexHosts() {
 	c.out.Hosts = map[string]routing.ProfileID{}
 	c.out.hostIndex = hostIndex{
 		exact: map[string]hostOwner{}, dnsWildcards: map[string]hostOwner{}, suffixes: map[string]hostOwner{},
 		existing: c.existingNames(), below: map[string][]routing.ProfileID{},
 	}
 	x := &c.out.hostIndex
-	if gateway, exists := c.byName[c.gatewayName()]; exists {
+	if gateway, exists := c.profiles.byName[c.gatewayName()]; exists {
 		x.fallback = hostOwner{routing.ProfileID(gateway), HostFallback}
 	}
 	for i := range c.out.Zones {
@@ -152,7 +162,7 @@ func (c *compiler) indexHosts() {
 	}
 }
 
-func (c *compiler) existingNames() map[string]bool {
+func (c *hostCompiler) existingNames() map[string]bool {
 	size := len(c.out.Plan.Profiles)
 	for i := range c.out.Zones {
 		size += len(c.out.Zones[i].Records)
@@ -162,11 +172,11 @@ func (c *compiler) existingNames() map[string]bool {
 		out[hostText(c.out.Zones[i].Origin)] = true
 	}
 	add := func(name dnswire.Name) {
-		for ; !out[hostText(name)] && c.zoneOf(name) != nil; name = name.Parent() {
+		for ; !out[hostText(name)] && c.zones.zoneOf(name) != nil; name = name.Parent() {
 			out[hostText(name)] = true
 		}
 	}
-	for _, name := range c.generatedNames() {
+	for _, name := range c.zones.generatedNames() {
 		add(name)
 	}
 	for i := range c.out.Zones {
@@ -180,34 +190,34 @@ func (c *compiler) existingNames() map[string]bool {
 }
 
 // profileAnswering returns the profile whose own name or wildcard matches a DNS name.
-func (c *compiler) profileAnswering(name dnswire.Name) (routing.ProfileName, bool) {
-	if c.zoneOf(name) == nil {
+func (c *hostCompiler) profileAnswering(name dnswire.Name) (routing.ProfileName, bool) {
+	if c.zones.zoneOf(name) == nil {
 		return "", false
 	}
 	profile := c.profileName(c.out.hostIndex.source(hostText(name)) + ".")
-	at, found := c.byName[profile]
-	return profile, found && !c.origins[at].node
+	at, found := c.profiles.byName[profile]
+	return profile, found && !c.profiles.origins[at].node
 }
 
 // indexAliases adds the hostnames with dns: cname.
-func (c *compiler) indexAliases() {
-	for _, h := range c.hostnames {
+func (c *hostCompiler) indexAliases() {
+	for _, h := range c.zones.hostnames {
 		switch own, answered := c.profileAnswering(h.name); {
 		case !answered && h.doc.DNS != "zone" && h.profile != "":
 			wildcards := c.out.hostIndex.suffixes
-			if c.zoneOf(h.name) != nil {
+			if c.zones.zoneOf(h.name) != nil {
 				wildcards = c.out.hostIndex.dnsWildcards
 			}
-			c.out.assign(hostText(h.name), hostOwner{routing.ProfileID(c.byName[h.profile]), HostDeclared}, wildcards)
+			c.out.assign(hostText(h.name), hostOwner{routing.ProfileID(c.profiles.byName[h.profile]), HostDeclared}, wildcards)
 		case answered && h.doc.Profile != "" && c.profileName(h.doc.Profile) != own:
-			c.r.fail(h.at.key("profile"), "%s is already answered by profile %s; remove this key or that profile", quote(h.doc.Name), quote(string(own)))
+			c.r.Fail(h.at.Key("profile"), "%s is already answered by profile %s; remove this key or that profile", yamldoc.Quote(h.doc.Name), yamldoc.Quote(string(own)))
 		}
 	}
 }
 
 // indexCNAMEs adds the static CNAME records that lead to a profile. The generated names of
 // locations and nodes stand for the gateway profile.
-func (c *compiler) indexCNAMEs() {
+func (c *hostCompiler) indexCNAMEs() {
 	x, targets := &c.out.hostIndex, map[string]string{}
 	for i := range c.out.Zones {
 		for j := range c.out.Zones[i].Records {
@@ -236,4 +246,160 @@ func (c *compiler) indexCNAMEs() {
 
 func (c *compiler) isDerived(id routing.ProfileID) bool {
 	return c.out.Derived[c.out.Plan.Profiles[id].Name]
+}
+
+// indexAPIHosts assigns the hosts that only APIs mention, and warns about them.
+func (c *hostCompiler) indexAPIHosts() {
+	x, candidates := &c.out.hostIndex, c.inferProfiles()
+	for i := range c.out.APIs {
+		for _, host := range c.out.APIs[i].Hosts {
+			parent, wildcard := strings.CutPrefix(host, "*.")
+			switch profiles, undeclared := candidates[host]; {
+			case !undeclared:
+				// The API also serves the names that other records hide from a DNS wildcard.
+				if wildcard && c.zones.zoneOf(dnswire.Name(host+".")) != nil {
+					x.suffixes[parent] = hostOwner{x.find(host).profile, HostInferred}
+				}
+			case len(profiles) == 1:
+				c.out.assign(host, hostOwner{profiles[0], HostInferred}, x.suffixes)
+			case len(profiles) > 1:
+				c.out.assign(host, x.fallback, x.suffixes)
+			}
+		}
+	}
+	if len(candidates) > 0 && !c.r.Failed() { // an error may be the reason for a missing name
+		c.warnOfUndeclaredHosts(candidates)
+	}
+}
+
+// inferProfiles returns the possible profiles of each API host that has none yet. An API with
+// hosts of known profiles passes those on to its other hosts, and from there to further APIs.
+// Two profiles are enough to make a host ambiguous, so no more are listed.
+func (c *hostCompiler) inferProfiles() map[string][]routing.ProfileID {
+	out, listedBy := map[string][]routing.ProfileID{}, map[string][]int{}
+	ofAPI := map[int][]routing.ProfileID{}
+	for i := range c.out.APIs {
+		for _, host := range c.out.APIs[i].Hosts {
+			if id, match := c.out.ProfileOf(host); match != HostDeclared {
+				out[host], listedBy[host] = nil, append(listedBy[host], i)
+			} else if !c.isDerived(id) {
+				ofAPI[i] = firstTwo(ofAPI[i], id)
+			}
+		}
+	}
+	for len(ofAPI) > 0 {
+		reached := map[string][]routing.ProfileID{}
+		for i, profiles := range ofAPI {
+			for _, host := range c.out.APIs[i].Hosts {
+				if listedBy[host] != nil {
+					reached[host] = firstTwo(reached[host], profiles...)
+				}
+			}
+		}
+		ofAPI = map[int][]routing.ProfileID{}
+		for host, profiles := range reached {
+			for _, i := range listedBy[host] {
+				ofAPI[i] = firstTwo(ofAPI[i], profiles...)
+			}
+			out[host], listedBy[host] = profiles, nil
+		}
+	}
+	return out
+}
+
+// firstTwo returns the two lowest distinct IDs.
+func firstTwo(ids []routing.ProfileID, more ...routing.ProfileID) []routing.ProfileID {
+	ids = slices.Concat(ids, more)
+	slices.Sort(ids)
+	ids = slices.Compact(ids)
+	return ids[:min(2, len(ids))]
+}
+
+// warnOfUndeclaredHosts reports each host once if it has no DNS name or its profile is ambiguous.
+func (c *hostCompiler) warnOfUndeclaredHosts(candidates map[string][]routing.ProfileID) {
+	resolves := c.resolvableHosts()
+	for i := range c.out.APIs {
+		for j, host := range c.out.APIs[i].Hosts {
+			profiles, undeclared := candidates[host]
+			p := yamldoc.Top("apis").Item(i).Key("hosts").Item(j)
+			delete(candidates, host)
+			problem, fix := "is not in a served zone or under hostnames", "list it under hostnames with its profile"
+			if zone := c.zones.zoneOf(dnswire.Name(host + ".")); zone != nil {
+				problem, fix = "has no address in its zone", "add a profile of that name"
+				if hostText(zone.Origin) != host {
+					fix += ", or a CNAME record that points to one"
+				}
+			}
+			switch {
+			case !undeclared:
+			case len(profiles) > 1:
+				c.r.Warn(p, "%s could belong to profile %s or %s%s; %s", yamldoc.Quote(host),
+					c.out.Plan.Profiles[profiles[0]].Name, c.out.Plan.Profiles[profiles[1]].Name, c.assumedProfile(host), fix)
+			case !resolves(host):
+				c.r.Warn(p, "%s has no DNS name here because it %s%s; %s", yamldoc.Quote(host), problem, c.assumedProfile(host),
+					fix)
+			}
+		}
+	}
+}
+
+func (c *hostCompiler) assumedProfile(host string) string {
+	if id, match := c.out.ProfileOf(host); match != HostUnmatched {
+		return ", and is treated as a host of profile " + string(c.out.Plan.Profiles[id].Name)
+	}
+	return ""
+}
+
+// resolvableHosts returns a function that reports whether the document gives an address to a
+// host, or to any name that a wildcard matches. Delegated names are assumed to have one.
+func (c *hostCompiler) resolvableHosts() func(host string) bool {
+	x, uses, covering := &c.out.hostIndex, c.out.NameUses(func(dnswire.Name) bool { return true }), map[string]bool{}
+	for _, name := range slices.Concat(c.out.Aliases, c.zones.generatedNames()) {
+		uses[name] = NameUse{Addresses: true}
+	}
+	for name, use := range uses {
+		for parent := range parentsOf(hostText(name)) {
+			covering[parent] = covering[parent] || use.Addresses
+		}
+	}
+	return func(host string) bool {
+		parent, wildcard := strings.CutPrefix(host, "*.")
+		return wildcard && covering[parent] || uses[dnswire.Name(x.source(host)+".")].Addresses ||
+			slices.Contains(uses[dnswire.Name(x.encloser(host)+".")].types, dnswire.TypeNS) ||
+			strings.HasSuffix(host, ".node."+hostText(c.zone)) // nodes register later
+	}
+}
+
+// checkTargetLoops reports targets that are names of profiles. They could
+// form a loop, so the user should nest the profile instead.
+func (c *hostCompiler) checkTargetLoops() {
+	for i := range c.out.Plan.Profiles {
+		profile := &c.out.Plan.Profiles[i]
+		for j := range profile.Endpoints {
+			target := &profile.Endpoints[j].Target
+			if target.Kind != routing.TargetName {
+				continue
+			}
+			if name, own := c.profileAnswering(dnswire.Name(target.Name)); own {
+				c.r.Fail(c.profiles.origins[i].at.Key("endpoints").Item(j).Key("target"), "%s is a profile in this zone; nest it with \"profile: %s\" instead of using target",
+					yamldoc.Quote(target.Name), name)
+			}
+		}
+	}
+}
+
+// checkGatewayLoops reports gateway host names that are names of this service, which
+// would create a loop.
+func (c *hostCompiler) checkGatewayLoops() {
+	own := map[dnswire.Name]bool{}
+	for _, h := range c.zones.hostnames {
+		own[h.name] = true
+	}
+	for i := range c.out.Gateways {
+		for _, host := range c.out.Gateways[i].Hosts {
+			if _, isProfile := c.profileAnswering(host); c.locations.gatewayPaths[i] != nil && (isProfile || own[host]) {
+				c.r.Fail(c.locations.gatewayPaths[i].Key("addresses"), "%s is a name of this service, which would cause a loop; use the host name of the gateway or its load balancer", yamldoc.Quote(string(host)))
+			}
+		}
+	}
 }

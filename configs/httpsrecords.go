@@ -3,14 +3,15 @@ package configs
 import (
 	"slices"
 
+	"meridian/configs/yamldoc"
 	"meridian/dnsserver/dnsconfig"
 	"meridian/routing"
 )
 
 // listedALPN validates the application protocols of a gateway that the document lists.
-func (c *compiler) listedALPN(d *GatewayDocument, p *path) []string {
+func (c *locationCompiler) listedALPN(d *GatewayDocument, p *yamldoc.Path) []string {
 	if len(d.ALPN) > 0 && !d.TLS {
-		c.r.fail(p, "requires tls: true, because the protocol is negotiated in the TLS handshake")
+		c.r.Fail(p, "requires tls: true, because the protocol is negotiated in the TLS handshake")
 	}
 	c.checkProtocolNames(d.ALPN, p)
 	return d.ALPN
@@ -28,7 +29,7 @@ func ALPN(prefersHTTP1 bool) []string {
 
 // httpsRecords finds the locations and the endpoints that get HTTPS records. A client may combine a
 // cached record with the address of another location, so there are none if two gateways differ.
-func (c *compiler) httpsRecords() {
+func (c *locationCompiler) httpsRecords() {
 	locations := map[routing.LocationName][]*Gateway{}
 	var protocols []string
 	for i := range c.out.Gateways {

@@ -1,16 +1,17 @@
 package configs
 
 import (
-	"bytes"
-	"encoding/json"
 	"errors"
 	"fmt"
+	"io/fs"
+	"maps"
 	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v4"
 
 	"meridian/configs/importing"
+	"meridian/configs/yamldoc"
 )
 
 // importedName is the file name of an imported document while it is checked.
@@ -34,7 +35,7 @@ func ImportedBundle(document []byte, files []importing.File) (*Bundle, error) {
 	return NewBundle(importedName, document, func(name string) ([]byte, error) {
 		i := slices.IndexFunc(files, func(f importing.File) bool { return f.Name == name })
 		if i < 0 {
-			return nil, fileNotFound(name)
+			return nil, fs.ErrNotExist
 		}
 		return files[i].Data, nil
 	})
@@ -42,12 +43,9 @@ func ImportedBundle(document []byte, files []importing.File) (*Bundle, error) {
 
 // importProblems converts a compile error to importing.Problems, dropping the warnings.
 func importProblems(err error) []importing.Problem {
-	problems, ok := errors.AsType[Problems](err)
-	if !ok {
-		if err != nil {
-			return []importing.Problem{{Message: err.Error()}}
-		}
-		return nil
+	problems, ok := errors.AsType[yamldoc.Problems](err)
+	if err != nil && !ok {
+		return []importing.Problem{{Message: err.Error()}}
 	}
 	var out []importing.Problem
 	for _, p := range problems {
@@ -62,81 +60,125 @@ func importProblems(err error) []importing.Problem {
 	return out
 }
 
-// FormatJSON converts a YAML document to JSON.
-func FormatJSON(document []byte) ([]byte, error) {
-	src := &source{data: document}
-	r := newReport(src)
-	node := read(src, r)
-	if node == nil {
-		p := r.problems[0]
-		return nil, fmt.Errorf("line %d, column %d: %s", p.Line, p.Column, p.Message)
+// StateSourceDefaults makes an imported document independent of the defaults where it is going. Importers rely on
+// those of edition 1, which are Azure's. into is the document that the import will be merged into. If it is nil,
+// the import becomes a document of the latest edition. The resulting r.Document is YAML.
+func StateSourceDefaults(r *importing.Result, into *Bundle) error {
+	if into != nil && len(into.Inherited()) == 0 {
+		return nil
 	}
-	var out any
-	if err := node.Decode(&out); err != nil {
-		return nil, fmt.Errorf("reading YAML: %w", err)
+	b, err := ImportedBundle(r.Document, r.Files)
+	if err != nil {
+		return err
 	}
-	return json.Marshal(stringKeys(out))
-}
-
-// stringKeys converts all mapping keys to strings, because YAML allows keys such as 200
-// and JSON does not.
-func stringKeys(v any) any {
-	switch v := v.(type) {
-	case []any:
-		for i := range v {
-			v[i] = stringKeys(v[i])
+	var file yaml.Node
+	if err := yaml.Unmarshal(r.Document, &file); err != nil {
+		return fmt.Errorf("reading the imported document: %w", err)
+	}
+	s, root := sourceDefaults{defaults: defaultsOf(1), doc: &b.doc}, file.Content[0]
+	if into != nil {
+		s.shared = into.doc.ProfileDefaults
+	} else {
+		head := keyAndValue("edition", LatestEdition)
+		if b.doc.usesGateways() && len(b.doc.Profiles) > 0 { // only gateways measure clients
+			head = append(head, keyAndValue("geo", map[string]any{"learn": s.learn})...)
 		}
-	case map[string]any:
-		for key := range v {
-			v[key] = stringKeys(v[key])
+		root.Content = append(head, root.Content...)
+	}
+	for i := range b.doc.Profiles {
+		s.addToProfile(&b.doc.Profiles[i], findKey(root, "profiles").Content[i])
+	}
+	for i := range b.doc.Backends {
+		if b.doc.Backends[i].Type != "Pool" {
+			addKey(findKey(root, "backends").Content[i], "hostHeader", "backend")
 		}
-	case map[any]any:
-		out := make(map[string]any, len(v))
-		for key, item := range v {
-			out[fmt.Sprint(key)] = stringKeys(item)
+	}
+	for i := range b.doc.APIs {
+		addKey(findKey(root, "apis").Content[i], "hostHeader", "backend")
+		addKey(findKey(root, "apis").Content[i], "secondAttempt", false)
+	}
+	stated, err := yaml.Marshal(root)
+	if err == nil && (into != nil || fits(stated, r.Files)) {
+		r.Document = stated
+	}
+	return err
+}
+
+// fits reports whether an import is still within the size limits. Otherwise it stays in edition 1.
+func fits(document []byte, files []importing.File) bool {
+	text, err := yamldoc.FormatYAML(document, "")
+	if err != nil {
+		return false
+	}
+	b, err := ImportedBundle(text, files)
+	return err == nil && b.Err() == nil
+}
+
+// sourceDefaults adds default values to the YAML tree of an imported document.
+type sourceDefaults struct {
+	*defaults
+	doc    *ServiceDocument
+	shared ProfileDefaultsDocument // of the destination
+}
+
+func (s sourceDefaults) addToProfile(d *ProfileDocument, profile *yaml.Node) {
+	addKeys(profile, keysOf(s.direct))
+	if s.shared.SingleActive && d.TrafficRoutingMethod == "Priority" {
+		addKey(profile, "singleActive", false)
+	}
+	kind := targetCheck
+	if !d.probesTargets() || string(CanonicalProfileName(s.doc.Zone, d.Name)) == lower(s.doc.Name) {
+		kind = serverCheck
+	}
+	usesShared := d.MonitorConfig != nil
+	for i := range d.Endpoints {
+		if e := &d.Endpoints[i]; e.MonitorConfig != nil {
+			s.addToCheck(d.monitorOf(e), kind, e.Target != "", findKey(profile, "endpoints").Content[i])
+		} else if e.Target != "" && e.AlwaysServe != yamldoc.Enabled {
+			usesShared = true
 		}
-		return out
 	}
-	return v
-}
-
-// FormatYAML converts a JSON document to YAML, preserving the key order, and puts
-// comment at the top.
-func FormatYAML(document []byte, comment string) ([]byte, error) {
-	var root yaml.Node
-	if err := yaml.Unmarshal(document, &root); err != nil {
-		return nil, fmt.Errorf("writing YAML: %w", err)
-	}
-	plainStyle(&root, 0)
-	var b bytes.Buffer
-	for line := range strings.Lines(strings.TrimSuffix(comment, "\n")) {
-		b.WriteString("# " + strings.TrimSuffix(line, "\n") + "\n")
-	}
-	encoder := yaml.NewEncoder(&b)
-	encoder.SetIndent(2)
-	if err := errors.Join(encoder.Encode(&root), encoder.Close()); err != nil {
-		return nil, fmt.Errorf("writing YAML: %w", err)
-	}
-	return b.Bytes(), nil
-}
-
-// plainStyle formats values as people write them: blocks, with small mappings
-// on one line and quotes only where they are needed.
-func plainStyle(n *yaml.Node, depth int) {
-	n.Style = 0
-	if n.Kind == yaml.ScalarNode && n.Tag == "!!str" {
-		return
-	}
-	if n.Kind == yaml.MappingNode && depth > 2 && len(n.Content) <= 6 && flat(n) {
-		n.Style = yaml.FlowStyle
-	}
-	for _, item := range n.Content {
-		plainStyle(item, depth+1)
+	if usesShared {
+		s.addToCheck(yamldoc.Or(d.MonitorConfig, MonitorDocument{}), kind, d.probesTargets(), profile)
 	}
 }
 
-// flat reports whether a mapping contains only short scalars.
-func flat(n *yaml.Node) bool {
-	const longest = 40
-	return !slices.ContainsFunc(n.Content, func(item *yaml.Node) bool { return item.Kind != yaml.ScalarNode || len(item.Value) > longest })
+// addToCheck completes m, which is the monitorConfig of owner.
+func (s sourceDefaults) addToCheck(m MonitorDocument, kind checkKind, ofTarget bool, owner *yaml.Node) {
+	inherited := keysOf(s.shared.MonitorConfig.monitor().withTiming(defaultsOf(LatestEdition).checks[kind]))
+	keys := keysOf(s.complete(m, kind).timing())
+	maps.DeleteFunc(keys, func(key string, _ any) bool { return inherited[key] == nil })
+	if ofTarget && m.Path == "" && protocolOf(&m).IsHTTP() {
+		keys["path"] = "/"
+	}
+	addKeys(addKey(owner, "monitorConfig", struct{}{}), keys)
+}
+
+func findKey(mapping *yaml.Node, key string) *yaml.Node {
+	for pair := range slices.Chunk(mapping.Content, 2) {
+		if pair[0].Value == key {
+			return pair[1]
+		}
+	}
+	return nil
+}
+
+// addKey sets a key unless the mapping has it, and returns its value.
+func addKey(mapping *yaml.Node, key string, value any) *yaml.Node {
+	if findKey(mapping, key) == nil {
+		mapping.Content = append(mapping.Content, keyAndValue(key, value)...)
+	}
+	return findKey(mapping, key)
+}
+
+func addKeys(mapping *yaml.Node, keys map[string]any) {
+	for _, key := range slices.Sorted(maps.Keys(keys)) {
+		addKey(mapping, key, keys[key])
+	}
+}
+
+func keyAndValue(key string, value any) []*yaml.Node {
+	var mapping yaml.Node
+	_ = mapping.Encode(map[string]any{key: value}) // plain values can always be encoded
+	return mapping.Content
 }

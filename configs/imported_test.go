@@ -10,14 +10,15 @@ import (
 	"testing"
 
 	"meridian/configs"
-	"meridian/configs/azure"
 	"meridian/configs/importing"
+	"meridian/configs/importing/azure"
+	"meridian/configs/yamldoc"
 )
 
-// importFile imports one document of configs/azure/testdata.
+// importFile imports one document of configs/importing/azure/testdata.
 func importFile(t *testing.T, name string, without bool) *importing.Result {
 	t.Helper()
-	data, err := os.ReadFile(filepath.Join("azure", "testdata", name))
+	data, err := os.ReadFile(filepath.Join("importing", "azure", "testdata", name))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -47,7 +48,7 @@ func importReport(t *testing.T, r *importing.Result) string {
 	if r.Document == nil {
 		return out
 	}
-	text, err := configs.FormatYAML(r.Document, "Imported.")
+	text, err := yamldoc.FormatYAML(r.Document, "Imported.")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -57,7 +58,7 @@ func importReport(t *testing.T, r *importing.Result) string {
 // TestImports: what was imported is reported line by line, and it compiles as the
 // YAML it is written as.
 func TestImports(t *testing.T) {
-	names, err := filepath.Glob("azure/testdata/*.json")
+	names, err := filepath.Glob("importing/azure/testdata/*.json")
 	if err != nil || len(names) < 10 {
 		t.Fatalf("documents: got %d, %v; want at least 10", len(names), err)
 	}
@@ -79,7 +80,7 @@ func TestImports(t *testing.T) {
 // compileImported compiles what was imported from its YAML.
 func compileImported(t *testing.T, r *importing.Result) *configs.Service {
 	t.Helper()
-	text, err := configs.FormatYAML(r.Document, "Imported.")
+	text, err := yamldoc.FormatYAML(r.Document, "Imported.")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -6,14 +6,14 @@ import (
 	"testing"
 
 	"meridian/configs"
-	"meridian/configs/azure"
 	"meridian/configs/importing"
+	"meridian/configs/importing/azure"
 )
 
 // FuzzImport: whatever the foreign document, the import ends, and what it
 // returns compiles.
 func FuzzImport(f *testing.F) {
-	names, err := filepath.Glob("azure/testdata/*.json")
+	names, err := filepath.Glob("importing/azure/testdata/*.json")
 	if err != nil || len(names) == 0 {
 		f.Fatalf("seeds: got %d, %v", len(names), err)
 	}

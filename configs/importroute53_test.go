@@ -8,8 +8,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"meridian/configs"
-	"meridian/configs/dnsimport"
 	"meridian/configs/importing"
+	"meridian/configs/importing/dnsimport"
 )
 
 const route53SOA = `{"Name":"gtm.test.","Type":"SOA","TTL":900,"ResourceRecords":[{"Value":"ns.example.net. admin.example.net. 1 7200 900 1209600 86400"}]}`

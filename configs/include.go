@@ -1,73 +1,67 @@
 package configs
 
 import (
-	"cmp"
 	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
+
+	"meridian/configs/yamldoc"
 )
 
 // Included files are merged into the YAML tree before it is decoded, so the canonical
 // document is the same as if their entries had been written in the service document.
 
-// includableLists returns the keys that an included file may have.
-func includableLists() []string {
-	return []string{"profiles", "hostnames", "backends", "apis", "namedValues", "fragments", "products", "listeners", "clientCertificates", "drills", "notifications"}
-}
-
 // mergeIncludes appends the lists of the included files to those of the document.
 func (b *Bundle) mergeIncludes(read func(string) ([]byte, error)) {
-	size, values, names := len(b.r.src.data), 0, map[*source]string{}
+	size, values, names := len(b.r.Src.Data), 0, map[*yamldoc.Source]string{}
 	for _, f := range b.includedFiles() {
 		data, err := read(f.name)
 		if err != nil {
-			b.r.fail(f.at, "cannot read %s: %v", quote(f.name), err)
+			b.r.Fail(f.at, "cannot read %s: %v", yamldoc.Quote(f.name), err)
 			continue
 		}
-		if size += len(data); size > MaxDocument || len(names) == maxFiles {
-			b.r.fail(f.at, "with %s, the document exceeds the limit of %d bytes or %d included files", quote(f.name), MaxDocument, maxFiles)
+		if size += len(data); size > yamldoc.MaxSize || len(names) == maxFiles {
+			b.r.Fail(f.at, "with %s, the document exceeds the limit of %d bytes or %d included files", yamldoc.Quote(f.name), yamldoc.MaxSize, maxFiles)
 			return
 		}
-		src := &source{name: filepath.Join(b.dir, f.name), data: data}
+		src := &yamldoc.Source{Name: filepath.Join(b.dir, f.name), Data: data}
 		names[src] = f.name
-		if values += b.mergeFile(src); values > maxTokens { // aliases make a file larger than its text
-			b.r.fail(f.at, "with %s, the included files have more than %d values", quote(f.name), maxTokens)
+		if values += b.r.MergeFile(src); values > yamldoc.MaxTokens { // aliases make a file larger than its text
+			b.r.Fail(f.at, "with %s, the included files have more than %d values", yamldoc.Quote(f.name), yamldoc.MaxTokens)
 			return
 		}
 	}
 	// The paths in a file are relative to that file. Only the decoder knows which values are paths.
 	merged := &Bundle{}
-	decode(b.r.root, &merged.doc, newReport(b.r.src), nil)
+	yamldoc.Decode(b.r.Root, &merged.doc, yamldoc.NewReport(b.r.Src), nil)
 	for _, f := range merged.fileRefs() {
-		if v, _ := b.r.root.find(f.at); v.pos.file != nil && !filepath.IsAbs(v.text) {
-			v.text = filepath.ToSlash(filepath.Join(filepath.Dir(names[v.pos.file]), v.text))
+		if v, _ := b.r.Root.Find(f.at); v.Pos.File != nil && !filepath.IsAbs(v.Text) {
+			v.Text = filepath.ToSlash(filepath.Join(filepath.Dir(names[v.Pos.File]), v.Text))
 		}
 	}
 }
 
 // includedFiles returns each file that the patterns under include match, once.
 func (b *Bundle) includedFiles() (out []fileRef) {
-	seen := map[string]bool{filepath.Base(b.r.src.name): true}
-	for i, v := range b.r.root.lookup("include").items {
-		p := top("include").item(i)
+	seen := map[string]bool{filepath.Base(b.r.Src.Name): true}
+	for i, v := range b.r.Root.Lookup("include").Items {
+		p := yamldoc.Top("include").Item(i)
 		switch {
-		case v.tag != "!!str" || i >= maxFiles: // the decoder reports it
+		case v.Tag != "!!str" || i >= maxFiles: // the decoder reports it
 			continue
 		case b.dir == "":
-			b.r.fail(p, "works only in a document that is read from a file; meridian plan apply sends the merged document")
+			b.r.Fail(p, "works only in a document that is read from a file; meridian plan apply sends the merged document")
 			continue
-		case !filepath.IsLocal(v.text):
-			b.r.fail(p, "%s must be a relative path inside the document's directory", quote(v.text))
+		case !filepath.IsLocal(v.Text):
+			b.r.Fail(p, "%s must be a relative path inside the document's directory", yamldoc.Quote(v.Text))
 			continue
 		}
-		b.patterns = append(b.patterns, v.text)
-		names, err := matchFiles(b.dir, v.text)
+		b.patterns = append(b.patterns, v.Text)
+		names, err := matchFiles(b.dir, v.Text)
 		if err != nil {
-			b.r.fail(p, "%s: %v", quote(v.text), err)
+			b.r.Fail(p, "%s: %v", yamldoc.Quote(v.Text), err)
 		}
 		for _, name := range names {
 			if !seen[name] {
@@ -109,62 +103,6 @@ func matchFiles(dir, pattern string) (out []string, err error) {
 	return out, err
 }
 
-// mergeFile merges one included file, and returns its number of values.
-func (b *Bundle) mergeFile(src *source) (values int) {
-	r := newReport(src)
-	if empty, commented := hasNoValues(src.data); empty && commented {
-		return 0
-	} else if empty {
-		// The safety checks would not keep a truncated file from removing idle services, drills or notifications.
-		r.add(pos{line: 1, column: 1}, "", false,
-			"the document is empty, as it would be after a failed save; if that is intended, add a comment to it")
-	} else if r.root = parse(src, r); r.root != nil {
-		values = r.root.setFile(src)
-		for i, k := range r.root.keys {
-			switch v, own := r.root.items[i], b.r.root.lookup(k.name); {
-			case !slices.Contains(includableLists(), k.name):
-				r.failAt(k.pos, top(k.name), "an included file can have only the keys %s", strings.Join(includableLists(), ", "))
-			case v.shape != list:
-				r.fail(top(k.name), "is %s, but must be a list", v.shape)
-			case own == nil:
-				b.r.root.keys, b.r.root.items = append(b.r.root.keys, k), append(b.r.root.items, v)
-			case own.shape == list:
-				own.items = append(own.items, v.items...)
-			}
-		}
-	}
-	for _, p := range r.problems {
-		b.r.addProblem(p)
-	}
-	return values
-}
-
-// hasNoValues reports whether a YAML text has only blank lines, comments and document markers.
-func hasNoValues(data []byte) (empty, commented bool) {
-	isLineBreak := func(r rune) bool { return strings.ContainsRune("\r\n\u0085\u2028\u2029", r) }
-	for line := range strings.FieldsFuncSeq(strings.TrimPrefix(string(data), "\ufeff"), isLineBreak) {
-		text, _, hasComment := strings.Cut(line, "#")
-		if text = strings.TrimSpace(text); text != "" && text != "---" {
-			return false, false
-		}
-		commented = commented || hasComment
-	}
-	return true, commented
-}
-
-// setFile marks a tree as coming from an included file, and returns its number of values.
-func (v *value) setFile(src *source) int {
-	count := 1
-	v.pos.file = src
-	for i := range v.keys {
-		v.keys[i].pos.file = src
-	}
-	for _, item := range v.items {
-		count += item.setFile(src)
-	}
-	return count
-}
-
 // HasIncludes reports whether the document was merged from several files.
 func (b *Bundle) HasIncludes() bool { return len(b.patterns) > 0 }
 
@@ -190,34 +128,7 @@ func (b *Bundle) Sources() []string {
 	return slices.Compact(names)
 }
 
-// problemAt returns a problem in the file that a position belongs to.
-func (r *report) problemAt(at pos, name, message string) Problem {
-	src := r.sourceOf(at)
-	if r.root != nil && r.root.lookup("include") != nil {
-		name, message = r.unmerged(name, false), r.unmerged(message, true)
-	}
-	return Problem{File: src.name, Line: at.line, Column: at.column, Path: name, Message: message, Source: src.line(at.line)}
-}
-
-func (r *report) sourceOf(at pos) *source { return cmp.Or(at.file, r.src) }
-
-// unmerged rewrites the positions in merged lists, such as profiles[7], to those in the entry's own file.
-func (r *report) unmerged(text string, withFile bool) string {
-	return regexp.MustCompile(`[\w.]+\[\d+\]`).ReplaceAllStringFunc(text, func(entry string) string {
-		p := parsePath(entry)
-		v, exact := r.root.find(p)
-		if !exact || entry[0] == '.' || p.up == nil || !slices.Contains(includableLists(), p.up.String()) {
-			return entry
-		}
-		p.index -= slices.IndexFunc(r.root.lookup(p.up.name).items, func(item *value) bool { return item.pos.file == v.pos.file })
-		if withFile {
-			return fmt.Sprintf("%s (%s:%d)", p, r.sourceOf(v.pos).name, v.pos.line)
-		}
-		return p.String()
-	})
-}
-
 // Locate returns a problem that a node found in the canonical document, at its place in the original files.
-func (b *Bundle) Locate(keyPath, message string) Problem {
-	return b.r.problemAt(b.r.place(parsePath(keyPath)), keyPath, message)
+func (b *Bundle) Locate(keyPath, message string) yamldoc.Problem {
+	return b.r.ProblemAt(b.r.Place(yamldoc.ParsePath(keyPath)), keyPath, message)
 }

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"meridian/configs/yamldoc"
 )
 
 const includingHeader = "name: www\nzone: gtm.test\nnameServers: [{name: ns1.example.net}]\nprofiles: [{name: www}]\n"
@@ -61,7 +63,7 @@ func TestIncludeErrors(t *testing.T) {
 		{"t/*", "include: [b.yaml]", "t/a.yaml:1:1: include: an included file can have only"},
 		{"t/*", "", "t/a.yaml:1:1: the document is empty"},
 		{"t/*", "fragments: [{name: a, file: ../../x}]", "must be a relative path inside"},
-		{"t/*", strings.Repeat("#", MaxDocument), "exceeds the limit"},
+		{"t/*", strings.Repeat("#", yamldoc.MaxSize), "exceeds the limit"},
 		{"../*", "{}", "must be a relative path inside"},
 		{"gone/*", "{}", "no such file"},
 		{"gone.yaml", "{}", "no such file"},

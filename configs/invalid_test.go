@@ -11,6 +11,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"meridian/configs"
+	"meridian/configs/nodefile"
+	"meridian/configs/yamldoc"
 )
 
 // update rewrites the golden files: go test ./configs -update.
@@ -26,18 +28,18 @@ func TestMain(m *testing.M) {
 }
 
 // problemsOf reads a document as its name says and returns all that is wrong.
-func problemsOf(t *testing.T, name string) configs.Problems {
+func problemsOf(t *testing.T, name string) yamldoc.Problems {
 	t.Helper()
 	var err error
 	if isNodeFile(name) {
-		_, err = configs.LoadNode(name, noEnv)
+		_, err = nodefile.Load(name, noEnv)
 	} else {
 		var bundle *configs.Bundle
 		if bundle, err = configs.LoadBundle(name); err == nil {
 			_, err = bundle.Compile(configs.Options{})
 		}
 	}
-	var problems configs.Problems
+	var problems yamldoc.Problems
 	if !errors.As(err, &problems) {
 		t.Fatalf("got error %v; want Problems", err)
 	}

@@ -45,23 +45,3 @@ func TestBadLearningKeys(t *testing.T) {
 		}
 	}
 }
-
-func TestChangesMentionLearningKeys(t *testing.T) {
-	bundle := func(text string) *configs.Bundle {
-		b, err := configs.NewBundle("service.yaml", []byte(head+text), noFiles)
-		if err != nil {
-			t.Fatal(err)
-		}
-		return b
-	}
-	for _, tt := range []struct{ before, after, want string }{
-		{"geo: {learn: observe}", "geo: {learn: apply, explorationPercent: 1}", "~ geo: explorationPercent, learn"},
-		{"", "geo: {learn: apply}", "~ geo: learn"},
-		{"geo: {beacon: true, learnInterval: 1m}", "", "~ geo: beacon, learnInterval"},
-		{"geo: {learn: apply}", "geo: {learn: apply} # a comment", ""},
-	} {
-		if got := strings.Join(bundle(tt.before).OtherChanges(bundle(tt.after)), "\n"); got != tt.want {
-			t.Errorf("from %q to %q: got %q, want %q", tt.before, tt.after, got, tt.want)
-		}
-	}
-}

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"meridian/configs"
+	"meridian/configs/yamldoc"
 	"meridian/internal/autoscale"
 	"meridian/internal/testing/longtest"
 )
@@ -25,7 +26,7 @@ func TestOversizeDocuments(t *testing.T) {
 		return head + "profiles:\n  - name: a\n    trafficRoutingMethod: Weighted\n    endpoints:\n" + b.String()
 	}
 	for name, c := range map[string]struct{ text, want string }{
-		"octets":         {strings.Repeat("#", configs.MaxDocument+1), "bytes; the limit is 8388608"},
+		"octets":         {strings.Repeat("#", yamldoc.MaxSize+1), "bytes; the limit is 8388608"},
 		"values":         {repeat("x: [", "a,", 1_300_000) + "]", "the limit is 1200000"},
 		"nesting":        {repeat("x: ", "[", 100_000), "max depth of 96"},
 		"block nesting":  {repeat("x:\n", "- ", 100_000), "max depth of 96"},
@@ -63,12 +64,12 @@ func TestWarningsDoNotHideErrors(t *testing.T) {
 	last := "0 more errors and 150 more warnings are not shown; at most 200 errors and 50 warnings are listed at a time"
 
 	s := mustCompile(t, b.String()+fmt.Sprintf(profiles, "192.0.2.1"))
-	if n := len(s.Warnings); n != configs.MaxWarnings+1 || s.Warnings[n-1].Message != last || !s.Warnings[n-1].Warning {
-		t.Errorf("warnings alone: got %d, the last of them %v; want %d and a warning %q", n, s.Warnings[n-1], configs.MaxWarnings+1, last)
+	if n := len(s.Warnings); n != yamldoc.MaxWarnings+1 || s.Warnings[n-1].Message != last || !s.Warnings[n-1].Warning {
+		t.Errorf("warnings alone: got %d, the last of them %v; want %d and a warning %q", n, s.Warnings[n-1], yamldoc.MaxWarnings+1, last)
 	}
 
 	_, err := compileText(t, b.String()+fmt.Sprintf(profiles, "300.0.0.1"))
-	var problems configs.Problems
+	var problems yamldoc.Problems
 	if !errors.As(err, &problems) || !problems.Fatal() {
 		t.Fatalf("with an error: got %v; want problems", err)
 	}

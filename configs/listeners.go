@@ -6,6 +6,8 @@ import (
 	"strings"
 	"time"
 
+	"meridian/configs/netparse"
+	"meridian/configs/yamldoc"
 	"meridian/gateway/backend"
 	"meridian/internal/text/duration"
 	"meridian/routing"
@@ -38,28 +40,37 @@ func (l *Listener) At(location routing.LocationName) bool {
 	return l.Locations == nil || l.Locations[location]
 }
 
-// listeners converts the listeners of the document.
-func (c *compiler) listeners() {
+// listenerCompiler compiles the TCP and UDP listeners.
+type listenerCompiler struct {
+	*compiler
+	locations *locationCompiler
+	profiles  *profileCompiler
+	backends  *backendCompiler
+}
+
+// compile converts the listeners of the document.
+func (c *listenerCompiler) compile() {
 	names, ports := map[string]int{}, map[string]string{}
 	for i := range c.out.Gateways {
-		if g := &c.out.Gateways[i]; c.gatewayPaths[i] != nil { // a registered gateway must not make the document invalid
+		// A registered gateway must not make the document invalid.
+		if g := &c.out.Gateways[i]; c.locations.gatewayPaths[i] != nil {
 			ports[portKey("TCP", g.Port, g.Location)] = "gateway " + g.Name
 		}
 	}
 	for i := range c.doc.Listeners {
-		d, p := &c.doc.Listeners[i], top("listeners").item(i)
-		if c.r.check(p.key("name"), checkLabel(lower(d.Name))) {
-			c.r.unique(names, lower(d.Name), i, p.key("name"), "%s is already the name of listeners[%d]; names must be unique", quote(d.Name))
+		d, p := &c.doc.Listeners[i], yamldoc.Top("listeners").Item(i)
+		if c.r.Check(p.Key("name"), netparse.CheckLabel(lower(d.Name))) {
+			c.r.Unique(names, lower(d.Name), i, p.Key("name"), "%s is already the name of listeners[%d]; names must be unique", yamldoc.Quote(d.Name))
 		}
 		out := c.listener(d, p)
-		c.listenerProfile(d.Profile, &out, p.key("profile"))
-		c.claimPort(&out, ports, p.key("port"))
+		c.listenerProfile(d.Profile, &out, p.Key("profile"))
+		c.claimPort(&out, ports, p.Key("port"))
 		c.out.Listeners = append(c.out.Listeners, out)
 	}
 }
 
 // listener compiles one listener.
-func (c *compiler) listener(d *ListenerDocument, p *path) Listener {
+func (c *listenerCompiler) listener(d *ListenerDocument, p *yamldoc.Path) Listener {
 	out := Listener{
 		Name: lower(d.Name), Protocol: cmp.Or(d.Protocol, "TCP"), Port: uint16(d.Port), TLS: d.TLS, AcceptProxy: d.AcceptProxyProtocol,
 	}
@@ -68,30 +79,30 @@ func (c *compiler) listener(d *ListenerDocument, p *path) Listener {
 		idle = time.Minute
 		c.rejectTCPKeys(d, p)
 	}
-	out.Idle = c.timeout(d.IdleTimeout, idle, duration.Max, p.key("idleTimeout"))
-	out.Drain = c.timeout(d.DrainTimeout, 10*time.Minute, 24*time.Hour, p.key("drainTimeout"))
+	out.Idle = c.r.DurationOr(d.IdleTimeout, idle, time.Second, duration.Max, p.Key("idleTimeout"))
+	out.Drain = c.r.DurationOr(d.DrainTimeout, 10*time.Minute, time.Second, 24*time.Hour, p.Key("drainTimeout"))
 	if d.Locations != nil {
-		out.Locations = c.allDeclared(d.Locations, p.key("locations"))
+		out.Locations = c.locations.allDeclared(d.Locations, p.Key("locations"))
 	}
 	switch {
 	case d.Backend != "":
-		out.Backend = c.listenerBackend(d.Backend, &out, p.key("backend"))
-	case len(d.Routes) == 0 && !c.r.hasError(p.key("backend")) && !c.r.hasError(p.key("routes")):
-		c.r.fail(p, "a listener needs a backend, routes, or both")
+		out.Backend = c.listenerBackend(d.Backend, &out, p.Key("backend"))
+	case len(d.Routes) == 0 && !c.r.HasError(p.Key("backend")) && !c.r.HasError(p.Key("routes")):
+		c.r.Fail(p, "a listener needs a backend, routes, or both")
 	}
-	out.ALPN = c.alpn(d.ALPN, &out, p.key("alpn"))
-	out.Routes = c.listenerRoutes(d, &out, p.key("routes"))
+	out.ALPN = c.alpn(d.ALPN, &out, p.Key("alpn"))
+	out.Routes = c.listenerRoutes(d, &out, p.Key("routes"))
 	return out
 }
 
 // listenerProfile assigns a listener to the profile that the document names.
-func (c *compiler) listenerProfile(text string, l *Listener, p *path) {
+func (c *listenerCompiler) listenerProfile(text string, l *Listener, p *yamldoc.Path) {
 	if text == "" {
 		return
 	}
 	l.Profile = c.profileName(text)
-	if _, known := c.byName[l.Profile]; !known || c.out.Derived[l.Profile] {
-		c.r.fail(p, "%s is not a profile of this document", quote(text))
+	if _, known := c.profiles.byName[l.Profile]; !known || c.out.Derived[l.Profile] {
+		c.r.Fail(p, "%s is not a profile of this document", yamldoc.Quote(text))
 	}
 	if c.out.ListenerHosts == nil {
 		c.out.ListenerHosts = map[string]string{}
@@ -100,57 +111,52 @@ func (c *compiler) listenerProfile(text string, l *Listener, p *path) {
 }
 
 // rejectTCPKeys reports keys of a UDP listener that apply only to TCP.
-func (c *compiler) rejectTCPKeys(d *ListenerDocument, p *path) {
+func (c *listenerCompiler) rejectTCPKeys(d *ListenerDocument, p *yamldoc.Path) {
 	if d.TLS != "" {
-		c.r.fail(p.key("tls"), "%s cannot be used with protocol: UDP; tls requires TCP", d.TLS)
+		c.r.Fail(p.Key("tls"), "%s cannot be used with protocol: UDP; tls requires TCP", d.TLS)
 	}
 	if d.AcceptProxyProtocol {
-		c.r.fail(p.key("acceptProxyProtocol"), "cannot be used with protocol: UDP; it requires TCP")
+		c.r.Fail(p.Key("acceptProxyProtocol"), "cannot be used with protocol: UDP; it requires TCP")
 	}
 }
 
 // alpn validates the application protocols of a listener or of one of its routes.
-func (c *compiler) alpn(protocols []string, l *Listener, p *path) []string {
+func (c *listenerCompiler) alpn(protocols []string, l *Listener, p *yamldoc.Path) []string {
 	if len(protocols) > 0 && l.TLS != "terminate" {
-		c.r.fail(p, "requires tls: terminate, because the protocol is negotiated in the TLS handshake")
+		c.r.Fail(p, "requires tls: terminate, because the protocol is negotiated in the TLS handshake")
 	}
 	c.checkProtocolNames(protocols, p)
 	return protocols
 }
 
-func (c *compiler) checkProtocolNames(protocols []string, p *path) {
+func (c *compiler) checkProtocolNames(protocols []string, p *yamldoc.Path) {
 	taken := map[string]int{}
 	for i, name := range protocols {
 		if strings.ContainsFunc(name, func(r rune) bool { return r <= ' ' || r > '~' || r == ',' }) {
-			c.r.fail(p.item(i), "%s must be one protocol name in printable ASCII without spaces or commas, such as h2 or http/1.1", quote(name))
+			c.r.Fail(p.Item(i), "%s must be one protocol name in printable ASCII without spaces or commas, such as h2 or http/1.1", yamldoc.Quote(name))
 		}
-		c.r.unique(taken, name, i, p.item(i), "%s is already listed as alpn[%d]", quote(name))
+		c.r.Unique(taken, name, i, p.Item(i), "%s is already listed as alpn[%d]", yamldoc.Quote(name))
 	}
 }
 
-// timeout is durationOr with a minimum of one second.
-func (c *compiler) timeout(d Duration, usual, most time.Duration, p *path) time.Duration {
-	return c.durationOr(d, usual, time.Second, most, p)
-}
-
 // listenerRoutes converts the routes of a listener.
-func (c *compiler) listenerRoutes(d *ListenerDocument, l *Listener, p *path) []ListenerRoute {
-	if len(d.Routes) > 0 && d.TLS == "" && !c.r.hasError(p.up.key("tls")) {
-		c.r.fail(p, "routes require tls: terminate or tls: passthrough, because clients send the server name in the TLS handshake")
+func (c *listenerCompiler) listenerRoutes(d *ListenerDocument, l *Listener, p *yamldoc.Path) []ListenerRoute {
+	if len(d.Routes) > 0 && d.TLS == "" && !c.r.HasError(p.Up.Key("tls")) {
+		c.r.Fail(p, "routes require tls: terminate or tls: passthrough, because clients send the server name in the TLS handshake")
 	}
 	var out []ListenerRoute
 	taken := map[string]int{}
 	for i := range d.Routes {
-		r, at := &d.Routes[i], p.item(i)
-		names := c.hostPatterns(r.ServerNames, at.key("serverNames"))
+		r, at := &d.Routes[i], p.Item(i)
+		names := c.hostPatterns(r.ServerNames, at.Key("serverNames"))
 		for j, name := range names {
-			c.r.unique(taken, name, i, at.key("serverNames").item(j), "%s is already listed in routes[%d]", quote(name))
+			c.r.Unique(taken, name, i, at.Key("serverNames").Item(j), "%s is already listed in routes[%d]", yamldoc.Quote(name))
 		}
-		if len(r.ServerNames) == 0 && !c.r.hasError(at.key("serverNames")) {
-			c.r.fail(at.key("serverNames"), "must list at least one name, such as db.example.com")
+		if len(r.ServerNames) == 0 && !c.r.HasError(at.Key("serverNames")) {
+			c.r.Fail(at.Key("serverNames"), "must list at least one name, such as db.example.com")
 		}
 		out = append(out, ListenerRoute{
-			ServerNames: names, Backend: c.listenerBackend(r.Backend, l, at.key("backend")), ALPN: c.alpn(r.ALPN, l, at.key("alpn")),
+			ServerNames: names, Backend: c.listenerBackend(r.Backend, l, at.Key("backend")), ALPN: c.alpn(r.ALPN, l, at.Key("alpn")),
 		})
 	}
 	return out
@@ -158,24 +164,20 @@ func (c *compiler) listenerRoutes(d *ListenerDocument, l *Listener, p *path) []L
 
 // listenerBackend resolves a reference to a backend or pool and checks that it accepts
 // the listener's protocol. It returns the backend's name.
-func (c *compiler) listenerBackend(reference string, l *Listener, p *path) string {
-	if reference == "" {
-		return ""
-	}
-	b, known := c.findBackend(reference)
-	if !known {
-		c.unknownBackend(reference, p)
+func (c *listenerCompiler) listenerBackend(reference string, l *Listener, p *yamldoc.Path) string {
+	b, known := c.backends.require(reference, p)
+	if reference == "" || !known {
 		return ""
 	}
 	want, schemes := backend.Connections, "tcp or tls"
 	if l.Protocol == "UDP" {
 		want, schemes = backend.Datagrams, "udp"
 	}
-	if kind := c.kindOf(b); kind != want {
-		c.r.fail(p, "backend %s accepts %s; use a backend with a %s url for a %s listener", quote(b.Name), kind, schemes, l.Protocol)
+	if kind := c.backends.kindOf(b); kind != want {
+		c.r.Fail(p, "backend %s accepts %s; use a backend with a %s url for a %s listener", yamldoc.Quote(b.Name), kind, schemes, l.Protocol)
 	}
 	if strings.HasPrefix(lower(b.URL), "tls:") && l.TLS == "passthrough" {
-		c.r.warn(p, "backend %s has a tls url, so the client's TLS would be wrapped in a second TLS connection; use a tcp url, or tls: terminate", quote(b.Name))
+		c.r.Warn(p, "backend %s has a tls url, so the client's TLS would be wrapped in a second TLS connection; use a tcp url, or tls: terminate", yamldoc.Quote(b.Name))
 	}
 	return b.Name
 }
@@ -183,8 +185,8 @@ func (c *compiler) listenerBackend(reference string, l *Listener, p *path) strin
 // claimPort records the listener's port in each of its locations, and reports an error
 // if a gateway or another listener already uses it. ports maps each portKey to its
 // current user.
-func (c *compiler) claimPort(l *Listener, ports map[string]string, p *path) {
-	if c.r.hasError(p) {
+func (c *listenerCompiler) claimPort(l *Listener, ports map[string]string, p *yamldoc.Path) {
+	if c.r.HasError(p) {
 		return
 	}
 	regions := c.out.Regions
@@ -198,15 +200,11 @@ func (c *compiler) claimPort(l *Listener, ports map[string]string, p *path) {
 		}
 		key := portKey(l.Protocol, l.Port, at.Name)
 		if owner, taken := ports[key]; taken {
-			c.r.fail(p, "%s port %d in %s is already used by %s", l.Protocol, l.Port, quote(at.Display), owner)
+			c.r.Fail(p, "%s port %d in %s is already used by %s", l.Protocol, l.Port, yamldoc.Quote(at.Display), owner)
 			return
 		}
 		ports[key] = "listener " + l.Name
 	}
-}
-
-func portKey(protocol string, port uint16, location routing.LocationName) string {
-	return fmt.Sprintf("%s %d %s", protocol, port, location)
 }
 
 // Backends lists the backends and pools that the listener uses.
@@ -218,4 +216,8 @@ func (l *Listener) Backends() (names []string) {
 		names = append(names, r.Backend)
 	}
 	return names
+}
+
+func portKey(protocol string, port uint16, location routing.LocationName) string {
+	return fmt.Sprintf("%s %d %s", protocol, port, location)
 }

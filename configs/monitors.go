@@ -2,11 +2,16 @@ package configs
 
 import (
 	"cmp"
+	"crypto/sha256"
+	"encoding/hex"
 	"reflect"
 	"slices"
 	"strings"
-	"time"
 
+	"meridian/configs/netparse"
+	"meridian/configs/yamldoc"
+	"meridian/gateway/backend"
+	"meridian/gateway/pipeline"
 	"meridian/healthprobe"
 	"meridian/routing"
 )
@@ -31,20 +36,29 @@ type Monitor struct {
 	Indirect bool
 }
 
-// monitors builds the probe targets: every target endpoint without alwaysServe, every
+// monitorCompiler builds the probe targets of endpoints and gateways.
+type monitorCompiler struct {
+	*compiler
+	secrets   *secretCompiler
+	locations *locationCompiler
+	checks    *checkCompiler
+	profiles  *profileCompiler
+}
+
+// compile builds the probe targets: every target endpoint without alwaysServe, every
 // address of every gateway, and the checks that services make of those addresses.
-func (c *compiler) monitors() {
+func (c *monitorCompiler) compile() {
 	var shared probeCertificates
 	var locations []*probedEndpoint
 	c.out.Monitors = slices.Grow(c.out.Monitors, c.countProbed()+2*len(c.out.Gateways))
 	next := routing.EndpointID(0)
 	for i := range c.out.Plan.Profiles {
-		profile, o := &c.out.Plan.Profiles[i], c.origins[i]
+		profile, o := &c.out.Plan.Profiles[i], c.profiles.origins[i]
 		var certificates probeCertificates
 		if o.doc != nil && o.doc.MonitorConfig != nil {
-			certificates = c.probeCertificates(&o.doc.MonitorConfig.TLS, o.at.key("monitorConfig").key("tls"))
-			certificates.additional = c.additionalCertificates(o.doc.MonitorConfig, o.at.key("monitorConfig"))
-			c.warnIfUnprobed(profile, o.at.key("monitorConfig"))
+			certificates = c.checks.probeCertificates(&o.doc.MonitorConfig.TLS, o.at.Key("monitorConfig").Key("tls"))
+			certificates.additional = c.checks.additionalCertificates(o.doc.MonitorConfig, o.at.Key("monitorConfig"))
+			c.warnIfUnprobed(profile, o.at.Key("monitorConfig"))
 		}
 		if profile.Name == c.gatewayName() {
 			shared = certificates
@@ -65,7 +79,7 @@ func (c *compiler) monitors() {
 }
 
 // countProbed returns the number of endpoints that are likely to get a monitor.
-func (c *compiler) countProbed() (n int) {
+func (c *monitorCompiler) countProbed() (n int) {
 	for i := range c.doc.Profiles {
 		d := &c.doc.Profiles[i]
 		if d.MonitorConfig != nil || len(c.out.Pools) > 0 || d.probesTargets() {
@@ -79,9 +93,9 @@ func isProbed(e routing.Endpoint) bool {
 	return e.Serve == routing.ServeProbed && e.Target.Kind != routing.TargetProfile
 }
 
-func (c *compiler) warnIfUnprobed(profile *routing.Profile, p *path) {
+func (c *monitorCompiler) warnIfUnprobed(profile *routing.Profile, p *yamldoc.Path) {
 	if profile.Name != c.gatewayName() && len(profile.Endpoints) > 0 && !slices.ContainsFunc(profile.Endpoints, isProbed) {
-		c.r.warn(p, "has no effect because it applies to none of this profile's endpoints; it is not used for nested profiles or endpoints with alwaysServe")
+		c.r.Warn(p, "has no effect because it applies to none of this profile's endpoints; it is not used for nested profiles or endpoints with alwaysServe")
 	}
 }
 
@@ -100,10 +114,10 @@ type probedEndpoint struct {
 }
 
 // probedEndpoint returns endpoint j of a profile, whose monitorConfig has the given certificates.
-func (c *compiler) probedEndpoint(id routing.ProfileID, j int, position routing.EndpointID,
+func (c *monitorCompiler) probedEndpoint(id routing.ProfileID, j int, position routing.EndpointID,
 	certificates probeCertificates,
 ) *probedEndpoint {
-	profile, o := &c.out.Plan.Profiles[id], c.origins[id]
+	profile, o := &c.out.Plan.Profiles[id], c.profiles.origins[id]
 	e := &probedEndpoint{
 		Endpoint: &profile.Endpoints[j], profile: id, profileName: profile.Name, position: position,
 		certificates: certificates,
@@ -119,13 +133,13 @@ func (c *compiler) probedEndpoint(id routing.ProfileID, j int, position routing.
 	if d.MonitorConfig == nil {
 		return e
 	}
-	at := o.at.key("endpoints").item(j).key("monitorConfig")
+	at := o.at.Key("endpoints").Item(j).Key("monitorConfig")
 	if d.MonitorConfig.TLS != (ProbeTLSDocument{}) {
-		e.certificates = c.probeCertificates(&e.doc.TLS, at.key("tls"))
+		e.certificates = c.checks.probeCertificates(&e.doc.TLS, at.Key("tls"))
 		e.certificates.additional = certificates.additional
 	}
 	if len(d.MonitorConfig.AdditionalChecks) > 0 {
-		e.certificates.additional = c.additionalCertificates(d.MonitorConfig, at)
+		e.certificates.additional = c.checks.additionalCertificates(d.MonitorConfig, at)
 	}
 	return e
 }
@@ -137,12 +151,12 @@ func (e *probedEndpoint) monitor() Monitor {
 
 // probesTargets reports whether an endpoint of the profile has a target that is probed.
 func (d *ProfileDocument) probesTargets() bool {
-	return slices.ContainsFunc(d.Endpoints, func(e EndpointDocument) bool { return e.Target != "" && e.AlwaysServe != Enabled })
+	return slices.ContainsFunc(d.Endpoints, func(e EndpointDocument) bool { return e.Target != "" && e.AlwaysServe != yamldoc.Enabled })
 }
 
 // monitorOf returns the profile's monitorConfig with the changes of one endpoint.
 func (d *ProfileDocument) monitorOf(e *EndpointDocument) MonitorDocument {
-	m := orDefault(d.MonitorConfig, MonitorDocument{})
+	m := yamldoc.Or(d.MonitorConfig, MonitorDocument{})
 	own := e.MonitorConfig
 	if own == nil {
 		return m
@@ -170,48 +184,48 @@ func copySetKeys(to, from reflect.Value) {
 	for i := range from.NumField() {
 		if from.Type().Field(i).Anonymous {
 			copySetKeys(to.Field(i), from.Field(i))
-			continue
-		}
-		// An empty list is not distributed to other nodes, so it must not count here either.
-		if f := from.Field(i); !f.IsZero() && (f.Kind() != reflect.Slice || f.Len() > 0) {
+		} else if f := from.Field(i); isSet(f) {
 			to.Field(i).Set(f)
 		}
 	}
 }
 
+// isSet reports whether a key has a value. An empty list is not distributed to other nodes, so it does not count.
+func isSet(f reflect.Value) bool { return !f.IsZero() && (f.Kind() != reflect.Slice || f.Len() > 0) }
+
 // endpointMonitor returns the monitor of an endpoint's target, or of monitorConfig.host.
-func (c *compiler) endpointMonitor(e *probedEndpoint) Monitor {
+func (c *monitorCompiler) endpointMonitor(e *probedEndpoint) Monitor {
 	m, target := e.monitor(), e.Target
 	if m.Indirect = e.doc.Host != ""; m.Indirect {
-		target, _ = parseTarget(e.doc.Host) // checkMonitorConfigs reports errors
+		target, _ = netparse.Target(e.doc.Host) // checkMonitorConfigs reports errors
 	}
 	m.Host, m.Addr = strings.TrimSuffix(target.Name, "."), target.Addr
-	m.Check = c.checkOf(c.inheritTiming(&e.doc, kindOfTargets(m.Profile == c.gatewayName())), e.headers)
+	m.Check = c.checks.checkOf(c.checks.inheritTiming(&e.doc, kindOfTargets(m.Profile == c.gatewayName())), e.headers)
 	e.certificates.addTo(&m.Target)
 	m.Additional = additionalTargets(&e.doc, e.certificates, func(d *MonitorDocument) healthprobe.Check {
-		return c.checkOf(c.inheritTiming(d, targetCheck), nil)
+		return c.checks.checkOf(c.checks.inheritTiming(d, targetCheck), nil)
 	})
 	return m
 }
 
 // gatewayMonitorConfig returns the monitorConfig of the gateway profile.
-func (c *compiler) gatewayMonitorConfig() (doc MonitorDocument) {
+func (c *profileCompiler) gatewayMonitorConfig() (doc MonitorDocument) {
 	if at, ok := c.byName[c.gatewayName()]; ok && c.origins[at].doc != nil {
-		return orDefault(c.origins[at].doc.MonitorConfig, doc)
+		return yamldoc.Or(c.origins[at].doc.MonitorConfig, doc)
 	}
 	return doc
 }
 
 // gatewayMonitors lists the addresses and host names of gateways, with the probe
 // settings of the gateway profile.
-func (c *compiler) gatewayMonitors(certificates probeCertificates) {
-	doc := c.gatewayMonitorConfig()
+func (c *monitorCompiler) gatewayMonitors(certificates probeCertificates) {
+	doc := c.profiles.gatewayMonitorConfig()
 	host := c.out.Name + "." + strings.TrimSuffix(string(c.zone), ".")
 	for i := range c.out.Gateways {
 		g := &c.out.Gateways[i]
-		check := c.addressCheck(doc, g, host, gatewayCheck)
+		check := c.checks.addressCheck(doc, g, host, gatewayCheck)
 		additional := additionalTargets(&doc, certificates, func(d *MonitorDocument) healthprobe.Check {
-			return c.addressCheck(*d, g, host, gatewayCheck)
+			return c.checks.addressCheck(*d, g, host, gatewayCheck)
 		})
 		add := func(address string, t healthprobe.Target) {
 			t.ID, t.Check = healthprobe.TargetID("@"+string(g.Location)+"/"+g.Name+"/"+address), check
@@ -229,79 +243,146 @@ func (c *compiler) gatewayMonitors(certificates probeCertificates) {
 	}
 }
 
-// addressCheck returns the health check for a gateway, with the gateway defaults
-// applied. Probes send the service's name as the host, because the gateway's
-// certificate is for the name that clients use, not for its address or its load
-// balancer.
-func (c *compiler) addressCheck(doc MonitorDocument, g *Gateway, host string, kind checkKind) healthprobe.Check {
-	path := statusPath
-	if !g.Registered && !g.Balancer { // one of the user's own servers
-		kind, path = serverCheck, c.defaults.serverPath
-	}
-	if doc.Protocol == "" {
-		doc.Protocol = "HTTP"
-		if g.TLS {
-			doc.Protocol = "HTTPS"
-		}
-	}
-	doc.Port = cmp.Or(doc.Port, int(g.Port))
-	if protocolOf(&doc).IsHTTP() {
-		doc.Path = cmp.Or(doc.Path, g.Status, path)
-	}
-	check := c.checkOf(c.inheritTiming(&doc, kind), nil)
-	check.Gateway = true
-	if check.Protocol.Takes(healthprobe.SettingHeaders) {
-		check.Host = cmp.Or(check.Host, host)
-	} else if check.Protocol.UsesTLS() {
-		check.ServerName = cmp.Or(check.ServerName, host)
-	}
-	return check
-}
-
-// checkOf converts a monitorConfig whose timing is complete. The endpoint's headers override the profile's.
-func (c *compiler) checkOf(m *MonitorDocument, endpoint []HeaderDocument) healthprobe.Check {
-	out := healthprobe.Check{
-		Protocol:  protocolOf(m),
-		Timeout:   time.Duration(m.TimeoutInSeconds) * time.Second,
-		Tolerated: *m.ToleratedNumberOfFailures,
-		Rise:      m.Rise,
-		Service:   m.GRPCService,
-
-		FastInterval: max(0, time.Duration(m.FastInterval)),
-	}
-	// An inherited interval can be shorter than the check's own times.
-	out.Interval = max(time.Duration(m.IntervalInSeconds)*time.Second, out.Timeout, out.FastInterval)
-	if most := time.Duration(*m.HoldDown); most == 0 {
-		out.HoldDown.Off = true
-	} else {
-		out.HoldDown = healthprobe.HoldDown{Start: min(30*time.Second, most), Most: most}
-	}
-	if m.Failback == "manual" {
-		out.Failback = healthprobe.FailbackManual
-	}
-	if m.Initial == "wait" {
-		out.Initial = healthprobe.InitialWait
-	}
-	m.setRequest(&out, endpoint)
-	if out.Protocol.IsHTTP() && m.Path == "" && len(out.Ranges) == 0 {
-		for _, r := range c.defaults.rootStatuses {
-			out.Ranges = append(out.Ranges, healthprobe.StatusRange(r))
-		}
-	}
-	out.Values = c.probeValues(m.Send, out.Headers)
-	return out
-}
-
-// protocolOf returns the protocol of a probe, which is HTTP by default.
-func protocolOf(m *MonitorDocument) healthprobe.Protocol {
-	protocol, _ := healthprobe.ParseProtocol(cmp.Or(m.Protocol, "HTTP")) // the decoder has already validated the protocol
-	return protocol
-}
-
 // kindOfTargets returns the kind of check for the targets of a profile.
 func kindOfTargets(inGatewayProfile bool) checkKind {
 	if inGatewayProfile {
 		return serverCheck
 	}
 	return targetCheck
+}
+
+// serviceMonitors gives location endpoints a health of their own, from their profile's
+// monitorConfig and from the pools of its APIs. The monitors of the gateways must exist.
+func (c *monitorCompiler) serviceMonitors(endpoints []*probedEndpoint) {
+	addresses, gateways := map[routing.LocationName][]Monitor{}, map[string]*Gateway{}
+	for i := range c.out.Monitors {
+		if m := &c.out.Monitors[i]; m.Gateway != "" {
+			addresses[m.Location] = append(addresses[m.Location], *m)
+		}
+	}
+	for i := range c.out.Gateways {
+		gateways[c.out.Gateways[i].Name] = &c.out.Gateways[i]
+	}
+	keys, services := c.poolServices(endpoints)
+	c.out.PoolHealth = services
+	var own []Monitor
+	for _, e := range endpoints {
+		own = c.appendOwnChecks(own[:0], e, addresses[e.Location], gateways)
+		own = e.appendPoolChecks(own, addresses[e.Location], keys[e.profile])
+		if len(own) > 0 && len(c.out.Monitors)+len(own) > healthprobe.MaxTargets { // registering a gateway must not make the document invalid
+			c.r.Warn(c.profiles.origins[e.profile].at, "the plan has reached the limit of %d targets, "+
+				"so endpoint %s and all later ones follow the status of their location instead of their own health",
+				healthprobe.MaxTargets, e.id)
+			return
+		}
+		e.OwnHealth, c.out.Monitors = len(own) > 0, append(c.out.Monitors, own...)
+	}
+}
+
+// refining returns a monitor of the endpoint that repeats the check of a gateway address.
+func (e *probedEndpoint) refining(address *Monitor) Monitor {
+	m := e.monitor()
+	m.Target, m.Refines = address.Target, address.ID
+	m.ID = e.id + address.ID
+	if len(m.ID) > maxOwnID {
+		m.ID = e.id + "@" + healthprobe.TargetID(shortHash(string(address.ID)))
+	}
+	return m
+}
+
+// maxOwnID keeps the ID of a target within the limit of the prober.
+const maxOwnID = 400
+
+func shortHash(s string) string {
+	sum := sha256.Sum256([]byte(s))
+	return hex.EncodeToString(sum[:6])
+}
+
+// appendOwnChecks appends the monitors for the monitorConfig of a location endpoint.
+func (c *monitorCompiler) appendOwnChecks(out []Monitor, e *probedEndpoint, addresses []Monitor, gateways map[string]*Gateway) []Monitor {
+	switch {
+	case !e.ownCheck:
+		return out
+	case e.doc.Host != "":
+		return append(out, c.endpointMonitor(e))
+	}
+	doc, host, kind := c.locationCheck(e)
+	for i := range addresses {
+		m := e.refining(&addresses[i])
+		convert := func(d *MonitorDocument) healthprobe.Check {
+			return c.checks.addressCheck(*d, gateways[addresses[i].Gateway], host, kind)
+		}
+		m.Check = convert(&doc)
+		if inherited := len(e.doc.AdditionalChecks) == 0 && len(doc.AdditionalChecks) > 0; !inherited {
+			m.Additional = additionalTargets(&e.doc, e.certificates, convert)
+		}
+		if e.doc.TLS != (ProbeTLSDocument{}) || !m.Check.Protocol.UsesTLS() {
+			m.Roots, m.Certificate = "", nil
+			e.certificates.addTo(&m.Target)
+		}
+		out = append(out, m)
+	}
+	return out
+}
+
+// locationCheck completes an endpoint's check of a location with that of the gateway profile,
+// and returns its default Host header. A check that only changes the timing keeps the request.
+func (c *monitorCompiler) locationCheck(e *probedEndpoint) (doc MonitorDocument, host string, kind checkKind) {
+	shared, own := c.profiles.gatewayMonitorConfig(), MonitorDocument{}.with(e.doc)
+	shared.Initial = "serve" // the status of the gateway applies until this check has one
+	if reflect.DeepEqual(own, own.withoutRequest()) {
+		return shared.with(own), c.out.HostOf(c.gatewayName()), gatewayCheck
+	}
+	doc = shared.withoutRequest()
+	doc.TLS = shared.TLS
+	doc.TLS.ServerName = ""
+	doc = doc.with(own)
+	if protocolOf(&doc).IsHTTP() {
+		doc.Path = cmp.Or(doc.Path, shared.Path)
+	}
+	return doc, strings.Replace(c.out.HostOf(e.profileName), "*", "health-check", 1), serverCheck
+}
+
+// appendPoolChecks appends the monitors that ask the gateways about the pools of a service.
+func (e *probedEndpoint) appendPoolChecks(out []Monitor, addresses []Monitor, key string) []Monitor {
+	for i := range addresses {
+		if key != "" && strings.HasPrefix(addresses[i].Check.Path, "/status") {
+			m := e.refining(&addresses[i])
+			m.ID, m.Service, m.Check.Initial = m.ID+"/backends", key, healthprobe.InitialServe
+			out = append(out, m)
+		}
+	}
+	return out
+}
+
+// poolServices returns the services whose pools the gateways check separately, and the key of
+// each profile. There are none if the health of the gateways is right for every profile.
+func (c *monitorCompiler) poolServices(endpoints []*probedEndpoint) (keys map[routing.ProfileID]string, services []pipeline.Service) {
+	byPools := slices.ContainsFunc(c.out.Pools, func(p backend.Pool) bool { return p.HealthOfLocation })
+	keys, differ := map[routing.ProfileID]string{}, false
+	for _, e := range endpoints {
+		profile := &c.out.Plan.Profiles[e.profile]
+		if !byPools && !profile.SingleActive {
+			continue
+		}
+		if differ = differ || e.ownCheck || profile.SingleActive; keys[e.profile] != "" {
+			continue
+		}
+		uses := c.out.Uses[e.profile]
+		s := pipeline.Service{Key: shortHash(string(e.profileName)), APIs: uses.APIs}
+		if profile.SingleActive {
+			s.Exclusive = &pipeline.Exclusive{
+				Profile: string(profile.Name), Locations: homesOf(profile), Delay: c.out.FailoverDelays[profile.Name],
+			}
+		}
+		for _, i := range uses.Listeners {
+			s.Listened = append(s.Listened, c.out.Listeners[i].Backends()...)
+		}
+		keys[e.profile], services = s.Key, append(services, s)
+		differ = differ || len(uses.APIs) < len(c.out.APIs) || len(uses.Listeners) < len(c.out.Listeners)
+	}
+	if !differ {
+		return nil, nil
+	}
+	return keys, services
 }

@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 
+	"meridian/configs/netparse"
+	"meridian/configs/yamldoc"
 	"meridian/routing"
 )
 
@@ -40,18 +42,25 @@ type Notification struct {
 	ByCause   bool                   // it gets one alert for each cause, instead of the problems
 }
 
-// notifications converts the receivers of notifications.
-func (c *compiler) notifications() {
+// notificationCompiler compiles the receivers of notifications.
+type notificationCompiler struct {
+	*compiler
+	secrets   *secretCompiler
+	locations *locationCompiler
+}
+
+// compile converts the receivers of notifications.
+func (c *notificationCompiler) compile() {
 	taken := map[string]int{}
 	for i := range c.doc.Notifications {
-		d, p := &c.doc.Notifications[i], top("notifications").item(i)
+		d, p := &c.doc.Notifications[i], yamldoc.Top("notifications").Item(i)
 		out := Notification{Name: lower(d.Name), Type: d.Type, Events: d.Events}
 		out.ByCause = cmp.Or(d.GroupBy, c.defaults.groupBy) == "cause"
-		c.uniqueLabel(out.Name, taken, i, p.key("name"))
+		c.uniqueLabel(out.Name, taken, i, p.Key("name"))
 		if d.Locations != nil {
-			out.Locations = slices.Sorted(maps.Keys(c.allDeclared(d.Locations, p.key("locations"))))
+			out.Locations = slices.Sorted(maps.Keys(c.locations.allDeclared(d.Locations, p.Key("locations"))))
 		}
-		if !c.r.hasErrorWithin(p) {
+		if !c.r.HasErrorWithin(p) {
 			c.receiver(d, &out, p)
 		}
 		c.out.Notifications = append(c.out.Notifications, out)
@@ -59,33 +68,33 @@ func (c *compiler) notifications() {
 }
 
 // receiver sets the URL, key and events of a receiver according to its type.
-func (c *compiler) receiver(d *NotificationDocument, out *Notification, p *path) {
-	url := c.expandNamedValues(d.URL, p.key("url"))
+func (c *notificationCompiler) receiver(d *NotificationDocument, out *Notification, p *yamldoc.Path) {
+	url := c.secrets.expand(d.URL, p.Key("url"))
 	plain := url == d.URL && url != "" // a URL with a named value is not validated, because the value may be a secret
 	if plain {
-		parsed(c.r, url, p.key("url"), parseServiceURI)
+		yamldoc.Parsed(c.r, url, p.Key("url"), netparse.ServiceURI)
 	}
-	secret := c.secret(d.Secret, p.key("secret"))
+	secret := c.secrets.value(d.Secret, p.Key("secret"))
 	switch d.Type {
 	case Slack, Teams:
 		if (url == "") == (secret == "") {
-			c.r.fail(p, "exactly one of url and secret must be set; preferably, store the webhook URL with meridian secret set and put the secret's name in secret")
+			c.r.Fail(p, "exactly one of url and secret must be set; preferably, store the webhook URL with meridian secret set and put the secret's name in secret")
 		}
 		if plain {
-			c.r.warn(p.key("url"), "anyone who can read the plan can use this URL to post to the channel; store it as a secret and set secret instead")
+			c.r.Warn(p.Key("url"), "anyone who can read the plan can use this URL to post to the channel; store it as a secret and set secret instead")
 		}
 		out.URL = cmp.Or(secret, url)
 	case PagerDuty:
 		if secret == "" {
-			c.r.fail(p, "secret is required; set it to the name of a secret that holds a PagerDuty Events API v2 integration key")
+			c.r.Fail(p, "secret is required; set it to the name of a secret that holds a PagerDuty Events API v2 integration key")
 		}
 		out.URL, out.Key = cmp.Or(url, DefaultPagerDuty), secret
 		if slices.ContainsFunc(d.Events, func(e string) bool { return e != AboutVerdicts && e != AboutProblems }) {
-			c.r.fail(p.key("events"), "PagerDuty only receives events that need a response; use verdicts (health status changes), problems, or both")
+			c.r.Fail(p.Key("events"), "PagerDuty only receives events that need a response; use verdicts (health status changes), problems, or both")
 		}
 	default:
 		if url == "" {
-			c.r.fail(p, "url is required; set it to the URL that receives the notifications")
+			c.r.Fail(p, "url is required; set it to the URL that receives the notifications")
 		}
 		out.URL, out.Key = url, secret
 	}

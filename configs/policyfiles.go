@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"meridian/configs/yamldoc"
 	"meridian/gateway/backend"
 	"meridian/gateway/policy"
 	"meridian/routing"
@@ -15,7 +16,7 @@ type policyReader struct {
 	*compiler
 	options policy.Options
 	trees   map[treeKey]*policy.Tree
-	sources map[string]*source // file contents, for quoting the line of a problem
+	sources map[string]*yamldoc.Source // file contents, for quoting the line of a problem
 	seen    map[policy.Problem]bool
 
 	programs map[[3]*policy.Tree]*policy.Program // see link
@@ -40,36 +41,34 @@ type treeKey struct {
 	subscriptions bool // see policy.Options
 }
 
-func (c *compiler) newPolicyReader() *policyReader {
+func (c *apiCompiler) newPolicyReader() *policyReader {
 	r := &policyReader{
-		compiler: c, trees: map[treeKey]*policy.Tree{}, sources: map[string]*source{}, seen: map[policy.Problem]bool{},
-		programs: map[[3]*policy.Tree]*policy.Program{},
+		compiler: c.compiler, trees: map[treeKey]*policy.Tree{}, sources: map[string]*yamldoc.Source{},
+		seen: map[policy.Problem]bool{}, programs: map[[3]*policy.Tree]*policy.Program{},
 		options: policy.Options{
-			NamedValues: c.namedValues,
-			Secret:      func(name string) bool { return c.namedSecrets[name] != "" },
-			Missing: func(name string) bool {
-				return c.namedSecrets[name] != "" && c.options.Missing != nil && c.options.Missing(c.namedSecrets[name])
-			},
-			MutualTLS: c.out.MutualTLS,
-			Library:   policy.NewLibrary(max(MaxPolicyMemory, c.bundle.policyAllowance.Load())),
-			Fragments: map[string]policy.Document{},
+			NamedValues: c.secrets.namedValues,
+			Secret:      func(name string) bool { return c.secrets.namedSecrets[name] != "" },
+			Missing:     func(name string) bool { return c.secrets.isPlaceholder(c.secrets.namedSecrets[name], "") },
+			MutualTLS:   c.out.MutualTLS,
+			Library:     policy.NewLibrary(max(MaxPolicyMemory, c.bundle.policyAllowance.Load())),
+			Fragments:   map[string]policy.Document{},
 			Backend: func(name string) bool {
-				b, known := c.findBackend(name)
-				return known && b.Name == name && c.kindOf(b) == backend.Requests
+				b, known := c.backends.find(name)
+				return known && b.Name == name && c.backends.kindOf(b) == backend.Requests
 			},
 		},
 	}
-	r.options.Library.Reuse(orDefault(c.bundle.policies.Load(), policy.Results{}))
+	r.options.Library.Reuse(yamldoc.Or(c.bundle.policies.Load(), policy.Results{}))
 	if len(c.out.Regions) > 0 {
 		r.options.Region = c.isDeploymentRegion
 	}
 	taken := map[string]int{}
 	for i, d := range c.doc.Fragments {
-		p := top("fragments").item(i)
-		if d.Name == "" || !c.r.unique(taken, lower(d.Name), i, p.key("name"), "%s is already the name of fragments[%d]; names must be unique", quote(d.Name)) {
+		p := yamldoc.Top("fragments").Item(i)
+		if d.Name == "" || !c.r.Unique(taken, lower(d.Name), i, p.Key("name"), "%s is already the name of fragments[%d]; names must be unique", yamldoc.Quote(d.Name)) {
 			continue
 		}
-		if f := c.bundle.file(d.File); f != nil {
+		if f := c.bundle.File(d.File); f != nil {
 			r.options.Fragments[d.Name] = policy.Document{Name: f.Name, Text: f.Data}
 		}
 	}
@@ -78,7 +77,7 @@ func (c *compiler) newPolicyReader() *policyReader {
 
 // isDeploymentRegion reports whether display is the context.Deployment.Region of any
 // location.
-func (c *compiler) isDeploymentRegion(display string, ignoreCase bool) bool {
+func (c *apiCompiler) isDeploymentRegion(display string, ignoreCase bool) bool {
 	return slices.ContainsFunc(c.out.Regions, func(region Region) bool {
 		name := DeploymentRegion(region.Display)
 		return name == display || ignoreCase && lower(name) == lower(display)
@@ -95,7 +94,7 @@ func (r *policyReader) tree(d *PoliciesDocument, scope policy.Scope) *policy.Tre
 	if tree, done := r.trees[key]; done {
 		return tree
 	}
-	f := r.bundle.file(d.File)
+	f := r.bundle.File(d.File)
 	if f == nil {
 		return nil
 	}
@@ -132,7 +131,7 @@ func (r *policyReader) checkMemory() {
 	r.out.PolicyMemory = library.Used()
 	if library.Exceeded() {
 		name, bytes := library.Largest()
-		r.r.fail(top("apis"), "the compiled policies would exceed the limit of %d MiB of memory; "+
+		r.r.Fail(yamldoc.Top("apis"), "the compiled policies would exceed the limit of %d MiB of memory; "+
 			"the largest contributor is %s, with at least %.1f MiB. Move what many documents repeat into a fragment or an outer scope",
 			MaxPolicyMemory>>20, name, float64(bytes)/(1<<20))
 	}
@@ -143,7 +142,7 @@ func (r *policyReader) report(problems policy.Problems) {
 	for _, problem := range problems {
 		if !r.seen[problem] {
 			r.seen[problem] = true
-			r.r.addProblem(r.withSource(problem))
+			r.r.AddProblem(r.withSource(problem))
 		}
 	}
 }
@@ -161,16 +160,16 @@ func (r *policyReader) addDependencies(tree *policy.Tree) {
 
 // withSource returns the problem with its file name resolved against the service
 // document and its source line filled in.
-func (r *policyReader) withSource(p policy.Problem) Problem {
+func (r *policyReader) withSource(p policy.Problem) yamldoc.Problem {
 	src := r.sources[p.File]
 	if src == nil {
-		src = &source{name: filepath.Join(filepath.Dir(r.r.src.name), filepath.FromSlash(p.File))}
-		if f := r.bundle.file(p.File); f != nil {
-			src.data = f.Data
+		src = &yamldoc.Source{Name: filepath.Join(filepath.Dir(r.r.Src.Name), filepath.FromSlash(p.File))}
+		if f := r.bundle.File(p.File); f != nil {
+			src.Data = f.Data
 		}
 		r.sources[p.File] = src
 	}
-	p.File, p.Source = src.name, src.line(p.Line)
+	p.File, p.Source = src.Name, src.Line(p.Line)
 	return p
 }
 

@@ -1,10 +1,13 @@
-package configs
+package configs_test
 
 import (
 	"fmt"
 	"slices"
 	"strings"
 	"testing"
+
+	"meridian/configs"
+	"meridian/configs/plandiff"
 )
 
 // withPrimaryChecks returns the keys of a DNS-only profile, for compileShop.
@@ -36,8 +39,8 @@ func TestPrimaryCheckErrors(t *testing.T) {
 
 func TestPrimaryCheckBundlesItsCAFile(t *testing.T) {
 	text := singleActiveDocument + withPrimaryChecks("{urls: [https://a], tls: {caFile: ca.pem}}", "http://b") + "}"
-	b, err := NewBundle("service.yaml", []byte(text), func(string) ([]byte, error) { return []byte("x"), nil })
-	if err != nil || b.file("ca.pem") == nil {
+	b, err := configs.NewBundle("service.yaml", []byte(text), func(string) ([]byte, error) { return []byte("x"), nil })
+	if err != nil || b.File("ca.pem") == nil {
 		t.Errorf("got error %v, want a bundle with ca.pem", err)
 	}
 }
@@ -62,7 +65,7 @@ func TestPrimaryChecks(t *testing.T) {
 		if strings.Join(got, ", ") != tt[1] || strings.Contains(s.Warnings.Error(), "failback") {
 			t.Errorf("%s: got %q, %v, want %s and no warning about failback", tt[0], got, s.Warnings, tt[1])
 		}
-		if got := before.ImpliedChanges(s); !slices.Equal(got, []string{"~ profile shop: primaryCheck"}) {
+		if got := plandiff.ImpliedChanges(before, s); !slices.Equal(got, []string{"~ profile shop: primaryCheck"}) {
 			t.Errorf("%s: got the changes %q, want primaryCheck", tt[0], got)
 		}
 		before = s

@@ -52,7 +52,7 @@ type ExpectDocument struct {
 	Regex string `json:"regex,omitempty" rule:"free,length=1024"`
 }
 
-func (*ExpectDocument) shortFor() string { return "contains" }
+func (*ExpectDocument) ShortFor() string { return "contains" }
 
 // DNSProbeDocument is the query of a DNS probe, and the conditions for its response.
 type DNSProbeDocument struct {
@@ -83,4 +83,4 @@ type PrimaryCheckDocument struct {
 	ExpectedBody *ExpectedBodyDocument `json:"expectedBody,omitempty"`
 }
 
-func (*PrimaryCheckDocument) shortFor() string { return "urls" }
+func (*PrimaryCheckDocument) ShortFor() string { return "urls" }

@@ -1,12 +1,14 @@
 package configs
 
+import "meridian/configs/yamldoc"
+
 // ProfileDocument defines a DNS name and the routing method that chooses its answer.
 type ProfileDocument struct {
 	// DNS name of the profile, relative to the zone. Use @ for the zone apex. A name with a
 	// trailing dot is a full name in any served zone. The first label may be * for a wildcard.
 	Name string `json:"name" rule:"required,length=253"`
 	// Set to Disabled to stop answering queries for this name. Default: Enabled.
-	ProfileStatus Toggle `json:"profileStatus,omitempty"`
+	ProfileStatus yamldoc.Toggle `json:"profileStatus,omitempty"`
 	// Routing method that selects the endpoint for each query. Default: Performance.
 	TrafficRoutingMethod string `json:"trafficRoutingMethod,omitempty" rule:"enum=Performance|Priority|Weighted|Geographic|MultiValue|Subnet"`
 	// TTL of the answers, in seconds. Default: 30; 10 if all endpoints answer with Meridian's gateways.
@@ -48,14 +50,14 @@ type ProfileDocument struct {
 	// How long clients may keep an address despite a shorter TTL, between 1s and 10m. Java keeps one
 	// for 30s. Steering, headroom, drills and the recycling of connections wait this long for clients
 	// to move. Default: the TTL; 30s where the default TTL is 10.
-	ClientCacheTime Duration `json:"clientCacheTime,omitempty"`
+	ClientCacheTime yamldoc.Duration `json:"clientCacheTime,omitempty"`
 	// Whether only one location of a Priority profile may get requests at a time. The gateways of
 	// the others relay to it or refuse. With three or more locations, the active one needs contact
 	// with a majority of them. Default: false.
 	SingleActive *bool `json:"singleActive,omitempty"`
 	// How long the active location of a singleActive profile must be down before the next one
 	// takes over, between 1s and 10m. A shorter restart is not a failover. Default: 10s.
-	FailoverDelay Duration `json:"failoverDelay,omitempty"`
+	FailoverDelay yamldoc.Duration `json:"failoverDelay,omitempty"`
 	// Whether to resolve host name targets and answer with their IP addresses instead of a
 	// CNAME. Default: false.
 	Flatten bool `json:"flatten,omitempty"`
@@ -66,7 +68,7 @@ type ProfileDocument struct {
 	// endpoint lacks the queried family, the answer is empty. Requires partialFamilies. Default: false.
 	SameEndpoint bool `json:"sameEndpoint,omitempty"`
 	// Accepted for compatibility with Azure and ignored.
-	ProfileMonitorStatus Ignored `json:"-" ignored:"profileMonitorStatus"`
+	ProfileMonitorStatus yamldoc.Ignored `json:"-" ignored:"profileMonitorStatus"`
 }
 
 // EndpointDocument is one possible answer of a profile. It needs a target, a location
@@ -84,7 +86,7 @@ type EndpointDocument struct {
 	// answer.
 	Profile string `json:"profile,omitempty" rule:"length=253"`
 	// Set to Disabled to remove the endpoint from DNS answers. Default: Enabled.
-	EndpointStatus Toggle `json:"endpointStatus,omitempty"`
+	EndpointStatus yamldoc.Toggle `json:"endpointStatus,omitempty"`
 	// Relative share of the clients, for the Weighted method. To send no clients to an
 	// endpoint, set endpointStatus: Disabled. Default: 1.
 	Weight int `json:"weight,omitempty" rule:"min=1,max=1000"`
@@ -118,12 +120,12 @@ type EndpointDocument struct {
 	MinChildEndpointsIPv6 int `json:"minChildEndpointsIPv6,omitempty" rule:"min=1,max=200"`
 	// Set to Enabled to skip health checks and always treat the endpoint as healthy.
 	// Default: Disabled.
-	AlwaysServe Toggle `json:"alwaysServe,omitempty"`
+	AlwaysServe yamldoc.Toggle `json:"alwaysServe,omitempty"`
 	// Check that passes only where the database has its primary, such as Patroni's /primary. The location
 	// in which it passes is active. Requires singleActive, and must be set for all locations or none.
 	PrimaryCheck *PrimaryCheckDocument `json:"primaryCheck,omitempty"`
 	// Accepted for compatibility with Azure and ignored.
-	EndpointMonitorStatus Ignored `json:"-" ignored:"endpointMonitorStatus"`
+	EndpointMonitorStatus yamldoc.Ignored `json:"-" ignored:"endpointMonitorStatus"`
 }
 
 // SubnetDocument is a range of client addresses, given either as first and scope or as
@@ -162,7 +164,7 @@ type MonitorDocument struct {
 	// Time between probes while a failure is suspected, between 100ms and the interval. A
 	// failed or slow probe, or a silent node in the target's location, starts these probes.
 	// With off, all probes keep the interval, as in Azure. Default: 500ms; for Meridian's gateways, 250ms.
-	FastInterval DurationOrOff `json:"fastInterval,omitempty"`
+	FastInterval yamldoc.DurationOrOff `json:"fastInterval,omitempty"`
 	// HTTP status codes that count as success. Default: 200; without a path, 200 to 399, 401, 403 and 404.
 	ExpectedStatusCodeRanges []StatusRangeDocument `json:"expectedStatusCodeRanges,omitempty" rule:"items=8"`
 	// Conditions that the response body of an HTTP or HTTPS probe must meet. Default: the
@@ -187,12 +189,12 @@ type MonitorDocument struct {
 	TLS ProbeTLSDocument `json:"tls,omitzero"`
 	// Maximum time for which a flapping endpoint is kept out of DNS answers, between 0 and
 	// 1h. 0 disables the hold-down. Default: 10m.
-	HoldDown *Duration `json:"holdDown,omitempty"`
+	HoldDown *yamldoc.Duration `json:"holdDown,omitempty"`
 	ProbeRequestDocument
 	// Further checks of the same address. They run with each probe, and all must pass.
 	AdditionalChecks []AdditionalCheckDocument `json:"additionalChecks,omitempty" rule:"items=4"`
 	// Accepted for compatibility with Azure and ignored.
-	ProfileMonitorStatus Ignored `json:"-" ignored:"profileMonitorStatus"`
+	ProfileMonitorStatus yamldoc.Ignored `json:"-" ignored:"profileMonitorStatus"`
 }
 
 // ProbeTLSDocument holds the settings of probes that use TLS.
@@ -227,7 +229,7 @@ type ExpectedBodyDocument struct {
 	Regex string `json:"regex,omitempty" rule:"free,length=1024"`
 }
 
-func (*ExpectedBodyDocument) shortFor() string { return "contains" }
+func (*ExpectedBodyDocument) ShortFor() string { return "contains" }
 
 // StatusRangeDocument is an inclusive range of HTTP status codes.
 type StatusRangeDocument struct {
@@ -243,4 +245,39 @@ type HeaderDocument struct {
 	Name string `json:"name" rule:"required"`
 	// Value of the header. Except for Host, it may contain named values as {{name}}.
 	Value string `json:"value" rule:"required,length=4096"`
+}
+
+// ProfileDefaultsDocument holds the values of keys that a profile does not set.
+type ProfileDefaultsDocument struct {
+	// TTL of the answers, in seconds.
+	TTL *int `json:"ttl,omitempty" rule:"min=0,max=2147483647"`
+	// Automatic steering. Use observe if sessions or data are tied to a region.
+	Steering string `json:"steering,omitempty" rule:"enum=off|observe|apply"`
+	// How long clients may keep an address despite a shorter TTL, between 1s and 10m.
+	ClientCacheTime yamldoc.Duration `json:"clientCacheTime,omitempty"`
+	// Whether only one location may get requests at a time. Only Priority profiles without
+	// steerToStandby inherit it.
+	SingleActive bool `json:"singleActive,omitempty"`
+	// Timing of the health checks of endpoints and gateways.
+	MonitorConfig ProbeTimingDocument `json:"monitorConfig,omitzero"`
+}
+
+// ProbeTimingDocument holds the keys of a monitorConfig that say when to probe and how to count the results.
+type ProbeTimingDocument struct {
+	// Time between probes, in seconds.
+	IntervalInSeconds int `json:"intervalInSeconds,omitempty" rule:"min=1,max=600"`
+	// Timeout for one probe, in seconds. It must not be longer than the interval.
+	TimeoutInSeconds int `json:"timeoutInSeconds,omitempty" rule:"min=1,max=600"`
+	// Number of consecutive failed probes to tolerate.
+	ToleratedNumberOfFailures *int `json:"toleratedNumberOfFailures,omitempty" rule:"min=0,max=9"`
+	// Time between probes while a failure is suspected, between 100ms and the interval.
+	FastInterval yamldoc.DurationOrOff `json:"fastInterval,omitempty"`
+	// Number of consecutive successful probes after which an endpoint is healthy again.
+	Rise int `json:"rise,omitempty" rule:"min=1,max=10"`
+	// Whether a recovered endpoint returns to DNS answers automatically, or waits for an operator.
+	Failback string `json:"failback,omitempty" rule:"enum=auto|manual"`
+	// Whether an endpoint is included in answers while its health status is not yet known.
+	Initial string `json:"initial,omitempty" rule:"enum=serve|wait"`
+	// Maximum time for which a flapping endpoint is kept out of DNS answers, between 0 and 1h.
+	HoldDown *yamldoc.Duration `json:"holdDown,omitempty"`
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"meridian/configs/yamldoc"
 	"meridian/internal/network/dnswire"
 	"meridian/routing"
 )
@@ -71,15 +72,15 @@ func parseHostPattern(text string) (dnswire.Name, error) {
 }
 
 // checkProfileName checks that a profile's name is a valid, unique DNS name.
-func (c *compiler) checkProfileName(text string, p *path) {
+func (c *profileCompiler) checkProfileName(text string, p *yamldoc.Path) {
 	name := c.profileName(text)
 	if _, err := parseHostPattern(strings.TrimSuffix(text, ".") + ".x"); text != apexProfile && err != nil {
-		c.r.fail(p, "%s must be a DNS name relative to the zone (shop, *.shop, or @ for the apex), or a full name with a trailing dot; use only letters, digits, hyphens and dots", quote(text))
+		c.r.Fail(p, "%s must be a DNS name relative to the zone (shop, *.shop, or @ for the apex), or a full name with a trailing dot; use only letters, digits, hyphens and dots", yamldoc.Quote(text))
 	} else if at, taken := c.byName[name]; taken {
-		c.r.fail(p, "%s is already the name of %s; names must be unique", quote(text), c.origins[at].at)
+		c.r.Fail(p, "%s is already the name of %s; names must be unique", yamldoc.Quote(text), c.origins[at].at)
 	} else if c.zone != "" {
 		_, err := qualify(c.zone, name)
-		c.r.check(p, err)
+		c.r.Check(p, err)
 	}
 }
 

@@ -2,17 +2,15 @@ package configs
 
 import (
 	"maps"
+	"regexp"
 	"slices"
-	"strconv"
 	"strings"
-	"unicode/utf8"
 
 	"meridian/dnsserver/dnsconfig"
 	"meridian/internal/network/dnswire"
+	"meridian/internal/text/textfile/pasted"
 	"meridian/routing"
 )
-
-const recordsKey = "records"
 
 // RecordTTL is the default TTL of static records, in seconds.
 const RecordTTL = 3600
@@ -37,17 +35,17 @@ func (b *Bundle) Zones() []dnswire.Name {
 }
 
 // records checks the static records and adds them to their zones.
-func (c *compiler) records() {
+func (c *zoneCompiler) records() {
 	file := c.bundle.Records()
 	if c.doc.Records == "" {
 		return
 	}
 	records, generated := file.Records, c.generatedNames()
 	for _, e := range file.Check(generated) {
-		c.recordProblem(e.Line, e.Column, false, e.Problem)
+		c.r.RecordProblem(e.Line, e.Column, false, e.Problem)
 	}
 	for _, w := range dnswire.MissingDots(records, generated, c.bundle.Zones()) {
-		c.recordProblem(w.Line, 0, true, w.Problem)
+		c.r.RecordProblem(w.Line, 0, true, w.Problem)
 	}
 	c.warnPastedRecords()
 	c.warnRoutedRecords()
@@ -72,7 +70,7 @@ func (c *compiler) records() {
 
 // generatedNames lists the names that exist without a static record: those of profiles
 // and of name servers with addresses.
-func (c *compiler) generatedNames() (names []dnswire.Name) {
+func (c *zoneCompiler) generatedNames() (names []dnswire.Name) {
 	for i := range c.out.Zones {
 		zone := &c.out.Zones[i]
 		names = slices.AppendSeq(names, maps.Keys(zone.Profiles))
@@ -91,30 +89,30 @@ const maxMinimum = 86400
 
 // checkRecordConflicts reports static records that conflict with a profile or a name
 // server of the same name.
-func (c *compiler) checkRecordConflicts(zone *dnsconfig.Zone) {
+func (c *zoneCompiler) checkRecordConflicts(zone *dnsconfig.Zone) {
 	for i := range zone.Records {
 		rec, kind := &zone.Records[i], dnswire.TypeName(zone.Records[i].Type)
 		id, dynamic := zone.Profiles[rec.Name]
 		server := slices.ContainsFunc(zone.NameServers, func(s dnsconfig.NameServer) bool { return s.Name == rec.Name })
 		switch {
 		case kind == "NS" && rec.Name == zone.Origin: // already reported by dnswire
-		case dynamic && (isProfileType(kind) || c.answersCNAME(id)):
-			c.recordProblem(rec.Line, 0, false, "the "+kind+" record at "+rec.Name.String()+" conflicts with the profile of that name; use a different name or record type")
+		case dynamic && (isProfileType(kind) || c.profiles.answersCNAME(id)):
+			c.r.RecordProblem(rec.Line, 0, false, "the "+kind+" record at "+rec.Name.String()+" conflicts with the profile of that name; use a different name or record type")
 		case server && isAddress(kind):
-			c.recordProblem(rec.Line, 0, false, "the "+kind+" record at "+rec.Name.String()+" conflicts with the name server of that name; list its addresses under nameServers instead")
+			c.r.RecordProblem(rec.Line, 0, false, "the "+kind+" record at "+rec.Name.String()+" conflicts with the name server of that name; list its addresses under nameServers instead")
 		}
 	}
 }
 
 // answersCNAME reports whether a profile answers with a CNAME, which cannot coexist
 // with other records.
-func (c *compiler) answersCNAME(id routing.ProfileID) bool {
+func (c *profileCompiler) answersCNAME(id routing.ProfileID) bool {
 	return c.answersNames(c.out.Plan.Profiles[id].Name, map[routing.ProfileName]bool{})
 }
 
 // checkDelegations reports profiles below a delegated name, because resolvers would
 // send their queries elsewhere. Each delegation is reported once.
-func (c *compiler) checkDelegations(zone *dnsconfig.Zone) {
+func (c *zoneCompiler) checkDelegations(zone *dnsconfig.Zone) {
 	cuts := map[dnswire.Name]*dnswire.Record{}
 	for i := range zone.Records {
 		if zone.Records[i].Type == dnswire.TypeNS {
@@ -124,7 +122,7 @@ func (c *compiler) checkDelegations(zone *dnsconfig.Zone) {
 	for _, name := range slices.Sorted(maps.Keys(zone.Profiles)) {
 		for above := name.Parent(); len(cuts) > 0 && above != zone.Origin && above.IsSubdomainOf(zone.Origin); above = above.Parent() {
 			if cut := cuts[above]; cut != nil {
-				c.recordProblem(cut.Line, 0, false, above.String()+" is delegated to other name servers, so queries for the profile "+name.String()+" would never arrive here; rename the profile or remove the delegation")
+				c.r.RecordProblem(cut.Line, 0, false, above.String()+" is delegated to other name servers, so queries for the profile "+name.String()+" would never arrive here; rename the profile or remove the delegation")
 				delete(cuts, above)
 			}
 		}
@@ -140,45 +138,6 @@ func isProfileType(kind string) bool {
 // isAddress reports whether a record type leads to addresses.
 func isAddress(kind string) bool { return slices.Contains([]string{"A", "AAAA", "CNAME"}, kind) }
 
-// recordProblem reports a problem at a line and column of the records; column 0
-// means the whole line. Records with warnings are still used.
-func (c *compiler) recordProblem(line, column int, warning bool, problem string) {
-	if !warning && c.r.full() {
-		return
-	}
-	p := top(recordsKey)
-	at := c.r.place(p)
-	found, exact := c.r.root.find(p)
-	if exact && found.literal {
-		at = c.literalPlace(found, line, column)
-	} else if line > 1 {
-		problem += " (line " + strconv.Itoa(line) + " of the records)"
-	}
-	c.r.add(at, recordsKey, warning, problem)
-	if !warning {
-		c.r.seen[recordsKey] = true
-	}
-}
-
-// literalPlace converts a line and column inside a literal block scalar (|) to a
-// position in the file. The block's text starts on the line after the indicator, and is
-// indented.
-func (c *compiler) literalPlace(v *value, line, column int) pos {
-	at := pos{line: v.pos.line + line, column: max(column, 1)}
-	text := v.text
-	for range line - 1 {
-		_, text, _ = strings.Cut(text, "\n")
-	}
-	text, _, _ = strings.Cut(text, "\n")
-	if before, ok := strings.CutSuffix(c.r.src.line(at.line), text); ok {
-		at.column += utf8.RuneCountInString(before)
-	}
-	if column == 0 {
-		at.column += len(text) - len(strings.TrimLeft(text, " \t"))
-	}
-	return at
-}
-
 // wildcard describes the records of one wildcard.
 type wildcard struct {
 	name    dnswire.Name
@@ -187,7 +146,7 @@ type wildcard struct {
 
 // warnShadowedWildcards warns about names that a wildcard does not match only because
 // records exist at or below them (RFC 4592 §2.2.1).
-func (c *compiler) warnShadowedWildcards(zone *dnsconfig.Zone) {
+func (c *zoneCompiler) warnShadowedWildcards(zone *dnsconfig.Zone) {
 	if !slices.ContainsFunc(zone.Records, func(r dnswire.Record) bool { return r.Name.IsWildcard() }) &&
 		!slices.ContainsFunc(slices.Collect(maps.Keys(zone.Profiles)), dnswire.Name.IsWildcard) {
 		return
@@ -199,7 +158,7 @@ func (c *compiler) warnShadowedWildcards(zone *dnsconfig.Zone) {
 
 // wildcardChecker holds the wildcards of a zone and the names that exist in it.
 type wildcardChecker struct {
-	*compiler
+	*zoneCompiler
 	zone      *dnsconfig.Zone
 	wildcards map[dnswire.Name]*wildcard // by the wildcard's parent name
 	holds     map[dnswire.Name]bool      // names that have records; true if one is an address or a delegation
@@ -234,11 +193,11 @@ func (s *wildcardChecker) read() {
 func (s *wildcardChecker) warn() {
 	for i := range s.zone.Records {
 		r := &s.zone.Records[i]
-		s.checkAncestors(r.Name, func(problem string) { s.recordProblem(r.Line, 0, true, problem) })
+		s.checkAncestors(r.Name, func(problem string) { s.r.RecordProblem(r.Line, 0, true, problem) })
 	}
 	for _, name := range slices.Sorted(maps.Keys(s.zone.Profiles)) {
-		if o := &s.origins[s.zone.Profiles[name]]; o.doc != nil {
-			s.checkAncestors(name, func(problem string) { s.r.warn(o.at.key("name"), "%s", problem) })
+		if o := &s.profiles.origins[s.zone.Profiles[name]]; o.doc != nil {
+			s.checkAncestors(name, func(problem string) { s.r.Warn(o.at.Key("name"), "%s", problem) })
 		}
 	}
 }
@@ -259,5 +218,75 @@ func (s *wildcardChecker) checkAncestors(from dnswire.Name, report func(problem 
 			because = "exists as a parent of " + from.String()
 		}
 		report(name.String() + " " + because + ", so the wildcard " + w.name.String() + " does not match it (RFC 4592); add an address record for it if it needs one")
+	}
+}
+
+// warnPastedRecords warns about suspicious characters in the zone records.
+func (c *zoneCompiler) warnPastedRecords() {
+	if pasted.IsASCII(c.doc.Records) {
+		return
+	}
+	for i, line := range strings.Split(c.doc.Records, "\n") {
+		quoted := false
+		comment := strings.IndexFunc(line, func(r rune) bool {
+			quoted = quoted != (r == '"')
+			return r == ';' && !quoted
+		})
+		if char, found := pasted.Suspect(line); found && (comment < 0 || char.Offset < comment) {
+			c.r.RecordProblem(i+1, char.Offset+1, true, "contains "+char.String())
+		}
+	}
+}
+
+// NameUse describes the records that a plan serves at a name.
+type NameUse struct {
+	types     []uint16 // types of the static records
+	Addresses bool     // the name resolves to an address, directly or indirectly
+	replaces  bool     // a profile, a CNAME or a delegation, which can take the place of address records
+}
+
+// NameUses describes the names of profiles, and those of the static records that are wanted.
+func (s *Service) NameUses(wanted func(dnswire.Name) bool) map[dnswire.Name]NameUse {
+	out := map[dnswire.Name]NameUse{}
+	for i := range s.Zones {
+		for name := range s.Zones[i].Profiles {
+			out[name] = NameUse{Addresses: true, replaces: true}
+		}
+		for j := range s.Zones[i].Records {
+			r := &s.Zones[i].Records[j]
+			if !wanted(r.Name) {
+				continue
+			}
+			use, kind := out[r.Name], dnswire.TypeName(r.Type)
+			use.types = append(use.types, r.Type)
+			use.replaces = use.replaces || kind == "CNAME" || kind == "NS"
+			use.Addresses = use.Addresses || use.replaces || isAddress(kind)
+			out[r.Name] = use
+		}
+	}
+	return out
+}
+
+// Keeps reports whether clients that used a record still get an answer.
+func (u NameUse) Keeps(r *dnswire.Record) bool {
+	kind := dnswire.TypeName(r.Type)
+	return slices.Contains(u.types, r.Type) || u.replaces && isProfileType(kind) || u.Addresses && kind == "CNAME"
+}
+
+// warnRoutedRecords warns about records with a Route 53 routing policy or health check in their
+// comment, as cli53 and similar tools export them. It is no error, because stored plans must compile.
+func (c *zoneCompiler) warnRoutedRecords() {
+	if !strings.Contains(c.doc.Records, ";") {
+		return
+	}
+	record := regexp.MustCompile(`^(?:[^;"\\]|\\.|"(?:[^"\\]|\\.)*")*;`)
+	attribute := regexp.MustCompile(`(?i)\bAWS\s+\w+=|\b(SetIdentifier|HealthCheckId)"?\s*[=:]|\bfailover"?\s*[=:]\s*"?(PRIMARY|SECONDARY)`)
+	for i, line := range strings.Split(c.doc.Records, "\n") {
+		if semicolon := strings.IndexByte(line, ';'); semicolon < 0 || strings.TrimSpace(line[:semicolon]) == "" || !strings.ContainsAny(line[semicolon:], "=:") {
+			continue
+		}
+		if end := len(record.FindString(line)); end > 0 && attribute.MatchString(line[end:]) {
+			c.r.RecordProblem(i+1, end, true, "the Route 53 routing policy and health check in this comment are ignored, so the record is always returned; convert it to a profile with meridian import route53")
+		}
 	}
 }

@@ -2,10 +2,14 @@ package configs
 
 import (
 	"cmp"
+	"crypto/sha256"
 	"fmt"
 	"net/netip"
 	"slices"
 
+	"meridian/configs/netparse"
+	"meridian/configs/yamldoc"
+	"meridian/internal/network/dnswire"
 	"meridian/routing"
 )
 
@@ -23,7 +27,7 @@ type Unassigned struct {
 
 // registration merges registered gateways into those of the document.
 type registration struct {
-	*compiler
+	*locationCompiler
 	names map[string]bool
 	addrs map[netip.Addr]string
 	count map[routing.LocationName]int
@@ -34,7 +38,7 @@ type registration struct {
 // registered merges the gateways that nodes have registered with those listed in the
 // document. It sorts them first, so that every node gets the same result. It reports no
 // errors, because a registration must not make the document invalid.
-func (c *compiler) registered() {
+func (c *locationCompiler) registered() {
 	all := slices.Clone(c.options.Gateways)
 	slices.SortFunc(all, compareRegistered)
 	r := registration{c, map[string]bool{}, map[netip.Addr]string{}, map[routing.LocationName]int{}, map[routing.LocationName]bool{}}
@@ -68,7 +72,7 @@ func (c *compiler) registered() {
 	}
 	r.supersede()
 	c.out.Gateways = append(c.out.Gateways, accepted...)
-	c.gatewayPaths = append(c.gatewayPaths, make([]*path, len(accepted))...)
+	c.gatewayPaths = append(c.gatewayPaths, make([]*yamldoc.Path, len(accepted))...)
 }
 
 // claim reserves the name and the addresses of a gateway.
@@ -94,9 +98,9 @@ func compareRegistered(a, b Gateway) int {
 func (r *registration) unclaimedAddrs(addrs []netip.Addr) []netip.Addr {
 	var out []netip.Addr
 	for _, a := range addrs {
-		a, err := parseAddr(a.String())
+		a, err := netparse.Addr(a.String())
 		if _, taken := r.addrs[a]; err == nil && !taken {
-			out = appendOnce(out, a)
+			out = netparse.AppendOnce(out, a)
 		}
 	}
 	return out
@@ -105,16 +109,17 @@ func (r *registration) unclaimedAddrs(addrs []netip.Addr) []netip.Addr {
 // rejectionReason returns why a registered gateway cannot be used, or "" if it can.
 func (r *registration) rejectionReason(g *Gateway) string {
 	at, known := r.places[g.Location]
-	label := checkLabel(g.Name)
+	label := netparse.CheckLabel(g.Name)
 	switch {
 	case !known || !r.out.Places[at].Declared:
-		return fmt.Sprintf("location %s is not in the plan; %s", quote(string(g.Location)), r.suggestLocation(string(g.Location)))
+		return fmt.Sprintf("location %s is not in the plan; %s", yamldoc.Quote(string(g.Location)), r.suggestLocation(string(g.Location)))
 	case r.count[g.Location] >= maxRegistered:
 		return fmt.Sprintf("location %s already has the maximum of %d registered gateways", g.Location, maxRegistered)
 	case r.names[g.Name]:
-		return fmt.Sprintf("another node has already registered the name %s; node names must be unique", quote(g.Name))
+		return fmt.Sprintf("another node has already registered the name %s; node names must be unique",
+			yamldoc.Quote(g.Name))
 	case slices.ContainsFunc(r.out.Gateways, func(listed Gateway) bool { return listed.Name == g.Name && len(listed.Hosts) > 0 }):
-		return fmt.Sprintf("the service document lists a gateway %s with a host name; give the node a different name", quote(g.Name))
+		return fmt.Sprintf("the service document lists a gateway %s with a host name; give the node a different name", yamldoc.Quote(g.Name))
 	case label != nil:
 		return label.Error()
 	case len(g.Addrs)+len(g.Hosts) == 0 || len(g.Addrs) > maxGatewayAddrs:
@@ -122,7 +127,7 @@ func (r *registration) rejectionReason(g *Gateway) string {
 	case g.Port == 0:
 		return "port 0 is invalid; must be between 1 and 65535"
 	case g.Status != "" && !validPath(g.Status):
-		return fmt.Sprintf("status path %s must start with a single slash", quote(g.Status))
+		return fmt.Sprintf("status path %s must start with a single slash", yamldoc.Quote(g.Status))
 	case r.isIdle(g):
 		return "it has nothing to serve, so DNS returns only the location's listed servers; add backends and apis"
 	}
@@ -159,14 +164,14 @@ func (r *registration) supersede() {
 			continue
 		}
 		if r.names[g.Name] {
-			r.r.warn(at.key("name"), "node %s has registered its own gateway, which replaces this entry; remove the entry from the document", quote(g.Name))
+			r.r.Warn(at.Key("name"), "node %s has registered its own gateway, which replaces this entry; remove the entry from the document", yamldoc.Quote(g.Name))
 			continue
 		}
 		before := len(g.Addrs)
 		g.Addrs = slices.DeleteFunc(g.Addrs, func(a netip.Addr) bool {
 			node, taken := r.addrs[a]
 			if taken {
-				r.r.warn(at.key("addresses"), "address %s of gateway %s is ignored because node %s has registered it; remove it from the document", a, quote(g.Name), quote(node))
+				r.r.Warn(at.Key("addresses"), "address %s of gateway %s is ignored because node %s has registered it; remove it from the document", a, yamldoc.Quote(g.Name), yamldoc.Quote(node))
 			}
 			return taken
 		})
@@ -174,4 +179,106 @@ func (r *registration) supersede() {
 			r.out.Gateways, r.gatewayPaths = append(r.out.Gateways, *g), append(r.gatewayPaths, at)
 		}
 	}
+}
+
+// sharesAddress reports whether two gateways have an IP address or a host name in common.
+func (g *Gateway) sharesAddress(other *Gateway) bool {
+	return slices.ContainsFunc(g.Addrs, func(a netip.Addr) bool { return slices.Contains(other.Addrs, a) }) ||
+		slices.ContainsFunc(g.Hosts, func(h dnswire.Name) bool { return slices.Contains(other.Hosts, h) })
+}
+
+// addressKey is equal for gateways that have the same location and addresses.
+func (g *Gateway) addressKey() string {
+	return fmt.Sprint(g.Location, slices.SortedFunc(slices.Values(g.Addrs), netip.Addr.Compare), g.Hosts)
+}
+
+// splitBalanced separates the nodes that advertise a load balancer from those with
+// addresses of their own. An address is a load balancer's if the node or the document
+// says so, or if several nodes of a location advertise the same addresses.
+func (r *registration) splitBalanced(all []Gateway) (balanced, direct []Gateway) {
+	first, shared := map[string]string{}, map[string]bool{}
+	for i := range all {
+		key := all[i].addressKey()
+		first[key] = cmp.Or(first[key], all[i].Name)
+		shared[key] = first[key] != all[i].Name
+	}
+	for _, g := range all {
+		listed := slices.ContainsFunc(r.out.Gateways, func(l Gateway) bool { return l.Balancer && l.sharesAddress(&g) })
+		if g.Balancer || len(g.Hosts) > 0 || listed || shared[g.addressKey()] {
+			balanced = append(balanced, g)
+		} else {
+			direct = append(direct, g)
+		}
+	}
+	// The first node determines the addresses and the port. A node that is stopping may
+	// have outdated ones, and one that is starting may not have its certificate yet.
+	rank := map[bool]int{true: 1}
+	slices.SortStableFunc(balanced, func(a, b Gateway) int {
+		return cmp.Or(cmp.Compare(rank[a.Leaving], rank[b.Leaving]), cmp.Compare(rank[b.TLS], rank[a.TLS]))
+	})
+	return balanced, direct
+}
+
+// joinBalancer adds a node to the load balancer that it advertises, which is created if
+// the document does not list it. It returns why that is not possible, or "".
+func (r *registration) joinBalancer(node Gateway) string {
+	node.Addrs, node.ALPN = r.unclaimedAddrs(node.Addrs), nil // the load balancer may terminate TLS
+	if why := r.rejectionReason(&node); why != "" {
+		return why
+	}
+	at := -1
+	for i := range r.out.Gateways {
+		switch g := &r.out.Gateways[i]; {
+		case !g.sharesAddress(&node):
+		case g.Location != node.Location:
+			return fmt.Sprintf("its advertised address belongs to location %s; each location needs its own load balancer", g.Location)
+		case at < 0:
+			at = i
+		}
+	}
+	if at < 0 {
+		if slices.ContainsFunc(node.Hosts, r.isServiceName) {
+			return "its advertised host name belongs to this service, which could cause a loop; use the host name of the load balancer"
+		}
+		at = r.addBalancer(node)
+	}
+	b := &r.out.Gateways[at]
+	if len(b.Nodes) == 0 && b.defaultPort(r.doc) {
+		b.Port, b.TLS = node.Port, node.TLS
+	}
+	b.Balancer, b.Registered, b.Nodes = true, true, append(b.Nodes, node.Name)
+	r.names[node.Name] = true
+	r.count[node.Location]++
+	return ""
+}
+
+// addBalancer adds the load balancer that a node advertises, and returns its index. Its
+// name, and therefore its health history, does not depend on the nodes behind it.
+func (r *registration) addBalancer(node Gateway) int {
+	sum := sha256.Sum256([]byte(node.addressKey()))
+	node.Name, node.Leaving, node.Behind = fmt.Sprintf("lb-%x", sum[:4]), false, r.fronted[node.Location]
+	r.names[node.Name] = true
+	r.out.Gateways, r.gatewayPaths = append(r.out.Gateways, node), append(r.gatewayPaths, nil)
+	return len(r.out.Gateways) - 1
+}
+
+// defaultPort reports whether the document lists the gateway with neither port nor tls.
+func (g *Gateway) defaultPort(doc *ServiceDocument) bool {
+	for i := range doc.Locations {
+		for _, listed := range doc.Locations[i].Gateways {
+			if lower(listed.Name) == g.Name {
+				return listed.Port == 0 && !listed.TLS
+			}
+		}
+	}
+	return false
+}
+
+// isServiceName reports whether host is in the service's zone, or is one of its hostnames or profiles.
+func (r *registration) isServiceName(host dnswire.Name) bool {
+	zone, _ := dnswire.ParseHostName(r.doc.Zone)
+	return zone != "" && host.IsSubdomainOf(zone) || slices.ContainsFunc(r.doc.Hostnames, func(d HostnameDocument) bool {
+		name, _ := dnswire.ParseHostName(d.Name)
+		return name == host
+	}) || slices.ContainsFunc(r.doc.Profiles, func(d ProfileDocument) bool { return lower(d.Name) == string(host) })
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"meridian/configs/yamldoc"
 	"meridian/gateway/backend"
 	"meridian/gateway/pipeline"
 	"meridian/routing"
@@ -21,15 +22,15 @@ func (s *Service) ProfileResolving(host string) (routing.ProfileID, bool) {
 
 // residencyCheck finds the ways in which clients could leave a residency boundary.
 type residencyCheck struct {
-	*compiler
+	*hostCompiler
 	backendByName map[string]*backend.Backend
 	poolByName    map[string]*backend.Pool
 }
 
 // checkResidency rejects nesting that fails over out of a boundary, and warns about
 // destinations whose location is unknown. It needs an otherwise valid plan.
-func (c *compiler) checkResidency() {
-	if c.r.problems.Fatal() || !slices.ContainsFunc(c.out.Plan.Profiles, func(p routing.Profile) bool { return p.Residency }) {
+func (c *hostCompiler) checkResidency() {
+	if c.r.Failed() || !slices.ContainsFunc(c.out.Plan.Profiles, func(p routing.Profile) bool { return p.Residency }) {
 		return
 	}
 	r := residencyCheck{c, map[string]*backend.Backend{}, map[string]*backend.Pool{}}
@@ -49,20 +50,20 @@ func (c *compiler) checkResidency() {
 
 // confined reports whether a profile has residency, or is another name for one that has.
 func (c residencyCheck) confined(id routing.ProfileID) bool {
-	p, children := &c.out.Plan.Profiles[id], c.children(id)
+	p, children := &c.out.Plan.Profiles[id], c.profiles.children(id)
 	return p.HasResidency() || len(p.Endpoints) == 1 && len(children) == 1 && c.confined(children[0])
 }
 
 func (c residencyCheck) checkNesting(id routing.ProfileID) {
-	p, o := &c.out.Plan.Profiles[id], &c.origins[id]
+	p, o := &c.out.Plan.Profiles[id], &c.profiles.origins[id]
 	if p.Residency && p.Method != routing.Geographic {
-		c.r.fail(o.at.key("geographic"), "residency cannot be used with the %s method; it requires Geographic", p.Method)
+		c.r.Fail(o.at.Key("geographic"), "residency cannot be used with the %s method; it requires Geographic", p.Method)
 	}
 	for i := range p.Endpoints {
 		e := &p.Endpoints[i]
-		if e.Target.Kind == routing.TargetProfile && (len(p.Endpoints) > 1 || p.Residency) && c.confined(routing.ProfileID(c.byName[e.Target.Profile])) {
-			c.r.fail(o.endpoints[e.Name].key("profile"), "%s has residency boundaries, and this profile could send its clients out of them; "+
-				"set geographic: residency only on the outermost profile", quote(string(e.Target.Profile)))
+		if e.Target.Kind == routing.TargetProfile && (len(p.Endpoints) > 1 || p.Residency) && c.confined(routing.ProfileID(c.profiles.byName[e.Target.Profile])) {
+			c.r.Fail(o.endpoints[e.Name].Key("profile"), "%s has residency boundaries, and this profile could send its clients out of them; "+
+				"set geographic: residency only on the outermost profile", yamldoc.Quote(string(e.Target.Profile)))
 		}
 	}
 }
@@ -87,7 +88,7 @@ func (c residencyCheck) extentOf(root routing.ProfileID) extent {
 		}
 		for i := range p.Endpoints {
 			e := &p.Endpoints[i]
-			at, child := e.Home(), visit{c.byName[e.Target.Profile], todo[0].bound || e.Bound}
+			at, child := e.Home(), visit{c.profiles.byName[e.Target.Profile], todo[0].bound || e.Bound}
 			if e.Target.Kind != routing.TargetProfile {
 				if at = cmp.Or(at, e.Location); at == "" && !todo[0].bound {
 					out.unlocated = append(out.unlocated, string(p.Name)+"/"+string(e.Name))
@@ -105,9 +106,9 @@ func (c residencyCheck) extentOf(root routing.ProfileID) extent {
 
 // checkDestinations checks the endpoints of a profile, and the backends that its clients reach.
 func (c residencyCheck) checkDestinations(id routing.ProfileID) {
-	at, x := c.origins[id].at.key("name"), c.extentOf(id)
+	at, x := c.profiles.origins[id].at.Key("name"), c.extentOf(id)
 	if len(x.generated) > 0 {
-		c.r.fail(at, "a profile with residency cannot nest %s, which fails over to any location; use an endpoint with location instead", Listed(x.generated))
+		c.r.Fail(at, "a profile with residency cannot nest %s, which fails over to any location; use an endpoint with location instead", Listed(x.generated))
 	}
 	names, findings := c.destinationsOf(id)
 	if len(names)+len(findings) > 0 && len(x.unlocated) > 0 {
@@ -123,7 +124,7 @@ func (c residencyCheck) checkDestinations(id routing.ProfileID) {
 	}
 	slices.Sort(findings)
 	if findings = slices.DeleteFunc(slices.Compact(findings), func(f string) bool { return f == "" }); len(findings) > 0 {
-		c.r.warn(at, "residency of %s: %s", quote(string(c.out.Plan.Profiles[id].Name)), strings.Join(findings, "; "))
+		c.r.Warn(at, "residency of %s: %s", yamldoc.Quote(string(c.out.Plan.Profiles[id].Name)), strings.Join(findings, "; "))
 	}
 }
 
@@ -137,7 +138,8 @@ func (c residencyCheck) destinationsOf(id routing.ProfileID) (names, findings []
 		l := &c.out.Listeners[i]
 		names = append(names, l.Backends()...)
 		if l.Profile == "" && l.TLS == "" && c.out.Plan.Profiles[id].Name != c.gatewayName() {
-			findings = append(findings, "listener "+quote(l.Name)+" has no profile, so the boundaries do not apply to it")
+			findings = append(findings,
+				"listener "+yamldoc.Quote(l.Name)+" has no profile, so the boundaries do not apply to it")
 		}
 	}
 	computed := false
@@ -149,7 +151,8 @@ func (c residencyCheck) destinationsOf(id routing.ProfileID) (names, findings []
 				names = append(names, route.API.Backend)
 			}
 			if to.URL || to.Default && route.API.Backend == "" {
-				findings = append(findings, "API "+quote(route.API.Name)+" forwards to a URL, whose region cannot be checked")
+				findings = append(findings,
+					"API "+yamldoc.Quote(route.API.Name)+" forwards to a URL, whose region cannot be checked")
 			}
 		}
 	}
@@ -166,7 +169,7 @@ func (c residencyCheck) backendFinding(name string, x extent) string {
 	if b == nil {
 		return ""
 	}
-	subject := "backend " + quote(b.Name)
+	subject := "backend " + yamldoc.Quote(b.Name)
 	if profile, ours := c.out.ProfileResolving(cmp.Or(b.URL, &url.URL{}).Hostname()); ours {
 		switch own := c.extentOf(profile); {
 		case len(own.unlocated) > 0:

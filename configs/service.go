@@ -5,6 +5,7 @@ import (
 	"net/url"
 	"time"
 
+	"meridian/configs/yamldoc"
 	"meridian/dnsserver/dnsconfig"
 	"meridian/gateway/backend"
 	"meridian/gateway/mtls"
@@ -118,16 +119,19 @@ type Service struct {
 	// Transparent is set if the gateways add neither Via nor a traceparent, and forward encoded characters in
 	// paths where those cannot affect routing.
 	Transparent bool
-	// Protective is set if disabling the last working application is refused, and if a drill aborts when
-	// its clients do not recover.
+	// Protective turns on the safeguards that refuse something which edition 1 allows, such as disabling
+	// the last working application, or one service using up a gateway's connections.
 	Protective bool
-	HostHeader backend.HostHeader // for gateway.backend in the node file
+	// ProbeStandby lets a node leave healthy targets and unused backends to the probes of other nodes.
+	ProbeStandby  bool
+	HostHeader    backend.HostHeader // for gateway.backend in the node file
+	SecondAttempt bool               // likewise
 
 	BackendSecrets map[string][]string // sorted, distinct secrets of each backend that has any, including those in named values
 	SecretPlaces   map[string][]string // up to 16 key paths that refer to each secret
 
-	Warnings Problems
-	Notes    Problems // suggestions for a document that is fine as it is, which only `meridian check` shows
+	Warnings yamldoc.Problems
+	Notes    yamldoc.Problems // suggestions for a document that is fine as it is, which only `meridian check` shows
 
 	Dependencies []policy.Dependency // identities, loggers and hosts that policies need from the node file
 }
@@ -135,7 +139,7 @@ type Service struct {
 // BaseURL is a URL that a policy sends requests to.
 type BaseURL struct {
 	URL *url.URL
-	At  Problem // position in the policy file; the message is empty
+	At  yamldoc.Problem // position in the policy file; the message is empty
 }
 
 // Switches says which profiles, endpoints and locations the document enables

@@ -1,5 +1,7 @@
 package configs
 
+import "meridian/configs/yamldoc"
+
 // ServiceDocument is a service document, which describes the whole service and is the
 // same on every node.
 type ServiceDocument struct {
@@ -19,7 +21,7 @@ type ServiceDocument struct {
 	NameServers []NameServerDocument `json:"nameServers" rule:"required,items=13"`
 	// TTL of the NS records and of the name servers' addresses, in seconds or with units as
 	// in zone files, between 1m and 7d. Default: 1d.
-	NameServerTTL *ZoneTime `json:"nameServerTTL,omitempty"`
+	NameServerTTL *yamldoc.ZoneTime `json:"nameServerTTL,omitempty"`
 	// Host names outside the zone that point to a profile, such as api.example.com, and
 	// further zones to serve.
 	Hostnames []HostnameDocument `json:"hostnames,omitempty" rule:"items=1000"`
@@ -125,16 +127,16 @@ type SOADocument struct {
 	Contact string `json:"contact,omitempty"`
 	// Interval at which secondary servers would check for a new version of the zone,
 	// between 1m and 30d. Default: 1h.
-	Refresh *ZoneTime `json:"refresh,omitempty"`
+	Refresh *yamldoc.ZoneTime `json:"refresh,omitempty"`
 	// Interval at which secondary servers would retry a failed refresh, between 1m and 30d.
 	// Default: 10m.
-	Retry *ZoneTime `json:"retry,omitempty"`
+	Retry *yamldoc.ZoneTime `json:"retry,omitempty"`
 	// How long secondary servers would keep serving the zone without a successful refresh,
 	// between 1h and 366d. It must be longer than refresh. Default: 2w.
-	Expire *ZoneTime `json:"expire,omitempty"`
+	Expire *yamldoc.ZoneTime `json:"expire,omitempty"`
 	// How long resolvers cache negative answers, between 1s and 1d. Default: the smallest
 	// TTL of the zone's profiles, clamped to between 5s and 30s.
-	Minimum *ZoneTime `json:"minimum,omitempty"`
+	Minimum *yamldoc.ZoneTime `json:"minimum,omitempty"`
 }
 
 // GeoDocument configures how clients are located and how their latency is estimated.
@@ -155,7 +157,7 @@ type GeoDocument struct {
 	ExplorationPercent *float64 `json:"explorationPercent,omitempty" rule:"min=0,max=50"`
 	// How often the learned latency table is updated, between 1s and 1h. A large table is
 	// updated less often. Default: 15s.
-	LearnInterval Duration `json:"learnInterval,omitempty"`
+	LearnInterval yamldoc.Duration `json:"learnInterval,omitempty"`
 	// Whether the gateways serve the beacon, a script that makes browsers contact every
 	// location so that its latency can be measured. Default: false.
 	Beacon bool `json:"beacon,omitempty"`
@@ -214,7 +216,7 @@ type LocationDocument struct {
 	// Time over which a new gateway's share of the location's DNS answers grows to its full
 	// share, between 0 and 1h. It applies only if other gateways are already healthy.
 	// Default: 1m if the location has an autoscale setting, otherwise 0.
-	SlowStart *Duration `json:"slowStart,omitempty"`
+	SlowStart *yamldoc.Duration `json:"slowStart,omitempty"`
 	// Set to Internal to return the location only to clients in internalNetworks. An
 	// Internal location is not added to the gateway profile automatically. Default:
 	// External.
@@ -277,11 +279,11 @@ type SafetyDocument struct {
 	MinEnabledLocations *int `json:"minEnabledLocations,omitempty" rule:"min=0,max=300"`
 	// Maximum percentage of clients that plan changes and automatic weight changes may move
 	// per minute. It does not limit overrides, drills or failover. Default: 100%.
-	MaxShiftPerMinute Percent `json:"maxShiftPerMinute,omitempty"`
+	MaxShiftPerMinute yamldoc.Percent `json:"maxShiftPerMinute,omitempty"`
 	// Maximum number of retries, as a percentage of the requests to a backend or pool. It
 	// limits both the built-in retry and the retry policy. Default: 20% for the built-in
 	// retry, no limit for the retry policy.
-	RetryBudget Percent `json:"retryBudget,omitempty"`
+	RetryBudget yamldoc.Percent `json:"retryBudget,omitempty"`
 	// Largest ttl, in seconds, that a team's token may give a profile, unless another profile
 	// already has a larger one. Stopping gateways and DNSSEC key rollovers wait for the largest
 	// ttl. Default: 120.
@@ -307,9 +309,9 @@ type DrillDocument struct {
 	// must detect the failure. Default: drain.
 	Mode string `json:"mode,omitempty" rule:"enum=drain|loss|outage"`
 	// Duration of the drill, between 1m and 24h. It must not be longer than the window.
-	For *Duration `json:"for" rule:"required"`
+	For *yamldoc.Duration `json:"for" rule:"required"`
 	// Percentage of the location's clients that the drill affects. Default: 100%.
-	Share Percent `json:"share,omitempty"`
+	Share yamldoc.Percent `json:"share,omitempty"`
 	// Weekly time window for the drill. The drill starts as soon as nothing blocks it,
 	// provided that it can finish within the window.
 	Window WindowDocument `json:"window" rule:"required"`
@@ -331,7 +333,7 @@ type WindowDocument struct {
 	// Time of day at which the window opens, such as 09:30.
 	Start string `json:"start" rule:"required,length=5"`
 	// How long the window stays open, between 1m and 24h.
-	Duration *Duration `json:"duration" rule:"required"`
+	Duration *yamldoc.Duration `json:"duration" rule:"required"`
 	// Time zone of the window and of the blocked dates, such as Europe/Berlin. Default:
 	// UTC.
 	TimeZone string `json:"timeZone,omitempty" rule:"length=64"`
@@ -353,15 +355,15 @@ type HypothesisDocument struct {
 	// Maximum number of requests that may fail.
 	MaxErrors *int `json:"maxErrors,omitempty" rule:"min=0"`
 	// Maximum time until 95% of the clients have left the location.
-	MaxShiftTime *Duration `json:"maxShiftTime,omitempty"`
+	MaxShiftTime *yamldoc.Duration `json:"maxShiftTime,omitempty"`
 	// Maximum 99th-percentile request latency.
-	MaxP99 *Duration `json:"maxP99,omitempty"`
+	MaxP99 *yamldoc.Duration `json:"maxP99,omitempty"`
 	// Maximum time until all nodes have marked the location as down. It needs outage mode.
-	MaxDetectionTime *Duration `json:"maxDetectionTime,omitempty"`
+	MaxDetectionTime *yamldoc.Duration `json:"maxDetectionTime,omitempty"`
 	// Maximum time until no name server returns the location.
-	MaxDNSTime *Duration `json:"maxDnsTime,omitempty"`
+	MaxDNSTime *yamldoc.Duration `json:"maxDnsTime,omitempty"`
 	// Maximum time until clients are served without the location.
-	MaxRecoveryTime *Duration `json:"maxRecoveryTime,omitempty"`
+	MaxRecoveryTime *yamldoc.Duration `json:"maxRecoveryTime,omitempty"`
 }
 
 // SignalsDocument lists the checks that guard a drill.
@@ -390,7 +392,33 @@ type SignalDocument struct {
 	// Value that the metric is compared with. Required with metric.
 	Threshold *float64 `json:"threshold,omitempty"`
 	// Time between checks, between 1s and 1m. Default: 1s.
-	Every *Duration `json:"every,omitempty"`
+	Every *yamldoc.Duration `json:"every,omitempty"`
 	// Number of consecutive failed checks after which the signal fails. Default: 2.
 	Failures int `json:"failures,omitempty" rule:"min=1,max=10"`
+}
+
+// NotificationDocument defines a receiver of notifications.
+type NotificationDocument struct {
+	// Unique name of the receiver. It must be a DNS label.
+	Name string `json:"name" rule:"required,length=63"`
+	// Type of the receiver. A Webhook receiver is any HTTP service that accepts JSON.
+	Type string `json:"type" rule:"required,enum=Slack|Teams|PagerDuty|Webhook"`
+	// URL to send notifications to (http or https). It may refer to a named value as
+	// {{name}}. Required for Webhook. Default: the value of secret for Slack and Teams,
+	// https://events.pagerduty.com/v2/enqueue for PagerDuty.
+	URL string `json:"url,omitempty" rule:"free,length=2000"`
+	// Name of a secret. For Slack and Teams, it holds the webhook URL. For PagerDuty, it
+	// holds the integration key. For Webhook, it is optional and holds one or more signing
+	// keys, separated by spaces, each of 24, 32, 48 or 64 bytes in base64 or hexadecimal.
+	Secret string `json:"secret,omitempty" rule:"length=64"`
+	// Kinds of events to send. The value verdicts stands for health status changes, and
+	// orders stands for operator overrides. Default: all events, or verdicts and problems
+	// for PagerDuty.
+	Events []string `json:"events,omitempty" rule:"items=5,enum=verdicts|orders|drills|plans|problems"`
+	// Locations to send events for. Events that are not about a single location are always
+	// sent. Default: all locations.
+	Locations []string `json:"locations,omitempty" rule:"items=300,length=255"`
+	// How problems are combined into alerts. With cause, each cause in the status is one alert. With
+	// time, the problems that begin together are one alert. Default: cause.
+	GroupBy string `json:"groupBy,omitempty" rule:"enum=cause|time"`
 }

@@ -2,9 +2,16 @@ package configs
 
 import (
 	"cmp"
+	"net/netip"
+	"net/url"
 	"slices"
+	"strconv"
+	"strings"
 	"time"
 
+	"meridian/configs/netparse"
+	"meridian/configs/yamldoc"
+	"meridian/healthprobe"
 	"meridian/routing"
 )
 
@@ -16,34 +23,32 @@ const (
 )
 
 // singleActive converts and checks the keys singleActive and failoverDelay.
-func (c *compiler) singleActive(out *routing.Profile, d *ProfileDocument, p *path) {
-	on := orDefault(d.SingleActive, false) || c.inheritsSingleActive(out, d, p)
+func (c *profileCompiler) singleActive(out *routing.Profile, d *ProfileDocument, p *yamldoc.Path) {
+	on := yamldoc.Or(d.SingleActive, false) || c.inheritsSingleActive(out, d, p)
 	switch {
 	case !on && d.FailoverDelay != 0:
-		c.r.fail(p.key("failoverDelay"), "requires singleActive: true")
+		c.r.Fail(p.Key("failoverDelay"), "requires singleActive: true")
 	case !on:
 	case out.Method != routing.Priority:
-		c.r.fail(p.key("singleActive"), "true cannot be used with the %s method; singleActive requires Priority", out.Method)
+		c.r.Fail(p.Key("singleActive"), "true cannot be used with the %s method; singleActive requires Priority", out.Method)
 	case d.SteerToStandby:
-		c.r.fail(p.key("steerToStandby"), "true cannot be used with singleActive, which sends no requests to a standby")
+		c.r.Fail(p.Key("steerToStandby"), "true cannot be used with singleActive, which sends no requests to a standby")
 	default:
-		if out.SingleActive = true; c.out.FailoverDelays == nil {
-			c.out.FailoverDelays = map[routing.ProfileName]time.Duration{}
-		}
-		c.out.FailoverDelays[out.Name] = c.durationOr(
-			d.FailoverDelay, defaultFailoverDelay, minFailoverDelay, maxFailoverDelay, p.key("failoverDelay"))
+		out.SingleActive = true
+		c.out.FailoverDelays[out.Name] = c.r.DurationOr(
+			d.FailoverDelay, defaultFailoverDelay, minFailoverDelay, maxFailoverDelay, p.Key("failoverDelay"))
 		if i := slices.IndexFunc(out.Endpoints, lacksLocation); i >= 0 {
-			c.r.fail(p.key("singleActive"), "requires that every endpoint has a location, but endpoint %s has none",
-				quote(string(out.Endpoints[i].Name)))
+			c.r.Fail(p.Key("singleActive"), "requires that every endpoint has a location, but endpoint %s has none",
+				yamldoc.Quote(string(out.Endpoints[i].Name)))
 		}
 	}
 }
 
 // activationRules compiles the primary checks of each profile, or else its failback mode.
-func (c *compiler) activationRules() {
+func (c *monitorCompiler) activationRules() {
 	c.out.PrimaryChecks, c.out.ManualFailback = map[routing.ProfileName][]PrimaryCheck{}, map[routing.ProfileName]bool{}
 	for i := range c.doc.Profiles {
-		p, o := &c.out.Plan.Profiles[i], c.origins[i]
+		p, o := &c.out.Plan.Profiles[i], c.profiles.origins[i]
 		if checks := c.primaryChecks(p, o); len(checks) > 0 {
 			c.out.PrimaryChecks[p.Name] = checks
 		} else if p.SingleActive {
@@ -53,7 +58,7 @@ func (c *compiler) activationRules() {
 }
 
 // manualFailback resolves failback as each endpoint's health check does. If they differ, manual takes precedence.
-func (c *compiler) manualFailback(p *routing.Profile, o origin) bool {
+func (c *monitorCompiler) manualFailback(p *routing.Profile, o origin) bool {
 	modes := map[string]bool{}
 	for i := range p.Endpoints {
 		var m MonitorDocument
@@ -61,13 +66,13 @@ func (c *compiler) manualFailback(p *routing.Profile, o origin) bool {
 			m = o.doc.monitorOf(&o.doc.Endpoints[i])
 		}
 		if p.Endpoints[i].Target.Kind == routing.TargetLocation && m.Host == "" {
-			m.Failback = cmp.Or(m.Failback, c.gatewayMonitorConfig().Failback)
+			m.Failback = cmp.Or(m.Failback, c.profiles.gatewayMonitorConfig().Failback)
 		}
 		modes[cmp.Or(m.Failback, c.doc.ProfileDefaults.MonitorConfig.Failback)] = true
 	}
 	manual := modes["manual"] || !modes["auto"] && c.defaults.manualFailback
-	if !manual && !modes["auto"] && !c.r.hasErrorWithin(o.at) {
-		c.r.warn(o.at.key("monitorConfig").key("failback"), "is not set, so a failed location becomes active again when "+
+	if !manual && !modes["auto"] && !c.r.HasErrorWithin(o.at) {
+		c.r.Warn(o.at.Key("monitorConfig").Key("failback"), "is not set, so a failed location becomes active again when "+
 			"it recovers, even if its data is stale. To prevent that, move to edition 2 or set it to manual. "+
 			"To keep automatic failback, set it to auto")
 	}
@@ -77,12 +82,12 @@ func (c *compiler) manualFailback(p *routing.Profile, o origin) bool {
 func lacksLocation(e routing.Endpoint) bool { return e.Home() == "" }
 
 // inheritsSingleActive reports whether a profile gets singleActive from profileDefaults.
-func (c *compiler) inheritsSingleActive(out *routing.Profile, d *ProfileDocument, p *path) bool {
+func (c *profileCompiler) inheritsSingleActive(out *routing.Profile, d *ProfileDocument, p *yamldoc.Path) bool {
 	if !c.doc.ProfileDefaults.SingleActive || d.SingleActive != nil || out.Method != routing.Priority || d.SteerToStandby {
 		return false
 	}
 	if c.nested[out.Name] || slices.ContainsFunc(out.Endpoints, lacksLocation) {
-		c.r.fail(p.key("singleActive"), "cannot be inherited from profileDefaults, because the profile is nested or has an "+
+		c.r.Fail(p.Key("singleActive"), "cannot be inherited from profileDefaults, because the profile is nested or has an "+
 			"endpoint without a location; set it to false to accept that standbys can get requests")
 		return false
 	}
@@ -91,22 +96,22 @@ func (c *compiler) inheritsSingleActive(out *routing.Profile, d *ProfileDocument
 
 // checkNestedSingleActive refuses to nest a profile with singleActive, because gateways follow only the
 // setting of the profile whose name a request has.
-func (c *compiler) checkNestedSingleActive(id routing.ProfileID) {
+func (c *profileCompiler) checkNestedSingleActive(id routing.ProfileID) {
 	if c.origins[id].doc == nil {
 		return
 	}
 	for _, child := range c.children(id) {
 		if nested := &c.out.Plan.Profiles[child]; nested.SingleActive {
-			c.r.fail(c.origins[id].at.key("endpoints"), "cannot nest profile %s, because it has singleActive",
-				quote(string(nested.Name)))
+			c.r.Fail(c.origins[id].at.Key("endpoints"), "cannot nest profile %s, because it has singleActive",
+				yamldoc.Quote(string(nested.Name)))
 		}
 	}
 }
 
 // suggestSingleActive adds one note about all Priority profiles that have a standby, and whose document
 // does not say whether it may get requests.
-func (c *compiler) suggestSingleActive() {
-	var first *path
+func (c *profileCompiler) suggestSingleActive() {
+	var first *yamldoc.Path
 	var names []string
 	for _, id := range c.out.Services {
 		p, at := &c.out.Plan.Profiles[id], c.origins[id].at
@@ -114,14 +119,14 @@ func (c *compiler) suggestSingleActive() {
 		if c.origins[id].doc == nil || !hasStandby || p.SteerToStandby || c.nested[p.Name] {
 			continue
 		}
-		if _, given := c.r.root.find(at.key("singleActive")); !given {
+		if !c.r.Has(at.Key("singleActive")) {
 			first, names = cmp.Or(first, at), append(names, string(p.Name))
 		}
 	}
 	if first == nil || c.doc.ProfileDefaults.SingleActive {
 		return
 	}
-	c.note(first.key("singleActive"),
+	c.note(first.Key("singleActive"),
 		"is not set, so the standbys of "+Listed(names)+" can get requests while the preferred endpoint does. "+
 			"If sessions or data are tied to one region, set it to true once all nodes run 0.5.0 or later. "+
 			"To hide this note, set it to false")
@@ -133,4 +138,75 @@ func homesOf(p *routing.Profile) (out []string) {
 		out = append(out, string(p.Endpoints[i].Home()))
 	}
 	return out
+}
+
+// PrimaryCheck is one URL of an endpoint's primaryCheck. Its Location is the endpoint's, and it has no timing.
+type PrimaryCheck struct {
+	healthprobe.Target
+	LocalOnly bool // only the nodes in Location probe it
+}
+
+// primaryChecks compiles the primaryCheck of each endpoint of a profile.
+func (c *monitorCompiler) primaryChecks(profile *routing.Profile, o origin) (out []PrimaryCheck) {
+	var checked []routing.LocationName
+	for i := range o.doc.Endpoints {
+		if d, e := o.doc.Endpoints[i].PrimaryCheck, &profile.Endpoints[i]; d != nil {
+			at := o.at.Key("endpoints").Item(i).Key("primaryCheck")
+			if !profile.SingleActive {
+				c.r.Fail(at, "requires a Priority profile with singleActive: true")
+			}
+			out, checked = append(out, c.primaryCheck(d, e, at)...), append(checked, e.Home())
+		}
+	}
+	for i := range o.doc.Endpoints {
+		if home := profile.Endpoints[i].Home(); profile.SingleActive && checked != nil && !slices.Contains(checked, home) {
+			c.r.Fail(o.at.Key("endpoints").Item(i), "location %s has no primaryCheck, so it could never become active; "+
+				"set primaryCheck for all locations of the profile or for none", yamldoc.Quote(string(home)))
+		}
+	}
+	for i := range out {
+		a := &out[i]
+		a.LocalOnly = a.LocalOnly || slices.ContainsFunc(out, func(b PrimaryCheck) bool {
+			sameURL := a.Host == b.Host && a.Check.Port == b.Check.Port && a.Check.Path == b.Check.Path
+			return sameURL && a.Location != b.Location
+		})
+	}
+	return out
+}
+
+func (c *monitorCompiler) primaryCheck(d *PrimaryCheckDocument, e *routing.Endpoint,
+	p *yamldoc.Path,
+) (out []PrimaryCheck) {
+	if len(d.URLs) == 0 && !c.r.HasErrorWithin(p) {
+		c.r.Fail(p.Key("urls"), "must list at least one URL")
+	}
+	m := MonitorDocument{TLS: d.TLS, CustomHeaders: d.CustomHeaders, ExpectedBody: d.ExpectedBody}
+	c.checks.checkRequest(&m, p)
+	certificates := c.checks.probeCertificates(&d.TLS, p.Key("tls"))
+	for i, text := range d.URLs {
+		u, err := url.Parse(text)
+		if err != nil || !netparse.ValidWebURL(text) || !validPath(u.RequestURI()) {
+			c.r.Fail(p.Key("urls").Item(i), "%s must be an http or https URL without credentials or a fragment, "+
+				"such as http://10.0.1.5:8008/primary", netparse.QuoteURL(text))
+			continue
+		}
+		m.Protocol, m.Path = strings.ToUpper(u.Scheme), u.RequestURI()
+		m.Port, _ = strconv.Atoi(u.Port()) // 0 selects the default
+		c.checks.checkTLS(&d.TLS, m.Protocol, p.Key("tls"))
+		t := healthprobe.Target{Host: strings.TrimSuffix(lower(u.Hostname()), "."), Location: e.Home()}
+		t.Check.Protocol = protocolOf(&m)
+		m.setRequest(&t.Check, nil)
+		t.Check.Values = c.secrets.probeValues("", t.Check.Headers)
+		certificates.addTo(&t)
+		addr, _ := netip.ParseAddr(t.Host)
+		loopback := addr.IsLoopback() || addr.IsUnspecified() || strings.HasSuffix("."+t.Host, ".localhost")
+		out = append(out, PrimaryCheck{Target: t, LocalOnly: loopback || c.locations.leadsToGateways(e)})
+	}
+	return out
+}
+
+// leadsToGateways reports whether the clients of an endpoint reach Meridian's gateways.
+func (c *locationCompiler) leadsToGateways(e *routing.Endpoint) bool {
+	return c.isProxied(&routing.Profile{Endpoints: []routing.Endpoint{*e}}) ||
+		slices.ContainsFunc(c.out.Gateways, func(g Gateway) bool { return g.Registered && g.Location == e.Target.Location })
 }

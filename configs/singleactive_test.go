@@ -1,4 +1,4 @@
-package configs
+package configs_test
 
 import (
 	"bytes"
@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"meridian/configs"
 )
 
 const (
@@ -24,12 +26,12 @@ profiles:
 	nestingShop = "}\n  - {name: outer, trafficRoutingMethod: Weighted, endpoints: [{name: a, profile: shop}]"
 )
 
-func compileShop(keys string) (*Service, error) {
-	b, err := NewBundle("service.yaml", []byte(singleActiveDocument+keys+"}\n"), nil)
+func compileShop(keys string) (*configs.Service, error) {
+	b, err := configs.NewBundle("service.yaml", []byte(singleActiveDocument+keys+"}\n"), nil)
 	if err != nil {
 		return nil, err
 	}
-	return b.Compile(Options{})
+	return b.Compile(configs.Options{})
 }
 
 func TestSingleActiveErrors(t *testing.T) {
@@ -58,7 +60,8 @@ func TestFailoverDelay(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := s.FailoverDelays["shop"]; got != want || !s.Plan.Profiles[s.profileAt["shop"]].SingleActive {
+		_, shop := profileNamed(t, s, "shop")
+		if got := s.FailoverDelays["shop"]; got != want || !shop.SingleActive {
 			t.Errorf("%q: got %v, want a single active location and %v", keys, got, want)
 		}
 	}
@@ -93,7 +96,7 @@ func TestSingleActiveNote(t *testing.T) {
 // TestSingleActiveFalseIsNotDistributed checks that hiding the note does not make nodes of 0.4.0 reject
 // the plan.
 func TestSingleActiveFalseIsNotDistributed(t *testing.T) {
-	b, err := NewBundle("service.yaml", []byte(singleActiveDocument+activePassive+", singleActive: false}"), nil)
+	b, err := configs.NewBundle("service.yaml", []byte(singleActiveDocument+activePassive+", singleActive: false}"), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -119,16 +122,16 @@ func TestManualFailback(t *testing.T) {
 	} {
 		for _, edition := range []int{1, 2} {
 			text := fmt.Sprintf("%s%s}\nedition: %d", singleActiveDocument, tt.keys, edition)
-			b, err := NewBundle("service.yaml", []byte(text), nil)
+			b, err := configs.NewBundle("service.yaml", []byte(text), nil)
 			if err != nil {
 				t.Fatal(err)
 			}
-			s, err := b.Compile(Options{})
+			s, err := b.Compile(configs.Options{})
 			if err != nil {
 				t.Fatal(err)
 			}
 			preview, _ := b.PreviewEdition()
-			listed := slices.Contains(preview.Changes, EditionChange{"failback of profile shop", "auto", "manual"})
+			listed := slices.Contains(preview.Changes, configs.EditionChange{"failback of profile shop", "auto", "manual"})
 			got := [...]bool{s.ManualFailback["shop"], strings.Contains(s.Warnings.Error(), "failback"), listed}
 			outdated := tt.mode == "" && edition == 1
 			if want := [...]bool{tt.mode != "auto" && !outdated, outdated, outdated}; got != want {

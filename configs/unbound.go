@@ -23,7 +23,7 @@ type Unbound struct {
 
 // locator determines which location of the document a target belongs to.
 type locator struct {
-	*compiler
+	*hostCompiler
 	gateways map[routing.Target]routing.LocationName      // by address and host name
 	nodes    map[routing.Target]bool                      // addresses of registered gateways, which cause no warning
 	direct   map[routing.ProfileName]routing.LocationName // location of each direct name; these are answered even while it is disabled
@@ -31,19 +31,19 @@ type locator struct {
 }
 
 // findUnbound fills Service.Unbound and adds a warning for each entry.
-func (c *compiler) findUnbound() {
-	if len(c.out.Regions) == 0 || c.r.problems.Fatal() { // an invalid document may have nesting loops
+func (c *hostCompiler) findUnbound() {
+	if len(c.out.Regions) == 0 || c.r.Failed() { // an invalid document may have nesting loops
 		return
 	}
 	l := locator{
-		compiler: c, gateways: map[routing.Target]routing.LocationName{}, nodes: map[routing.Target]bool{},
+		hostCompiler: c, gateways: map[routing.Target]routing.LocationName{}, nodes: map[routing.Target]bool{},
 		direct: map[routing.ProfileName]routing.LocationName{}, unplaced: map[routing.ProfileName]bool{},
 	}
 	for i := range c.out.Gateways {
 		g := &c.out.Gateways[i]
 		for _, a := range g.Addrs {
 			t := routing.Target{Kind: routing.TargetAddress, Addr: a}
-			l.gateways[t], l.nodes[t] = g.Location, c.gatewayPaths[i] == nil && !g.Balancer
+			l.gateways[t], l.nodes[t] = g.Location, c.locations.gatewayPaths[i] == nil && !g.Balancer
 		}
 		for _, host := range g.Hosts {
 			l.gateways[routing.Target{Kind: routing.TargetName, Name: string(host)}] = g.Location
@@ -76,7 +76,7 @@ func (l *locator) listEndpoints() {
 			}
 			l.out.Unbound = append(l.out.Unbound, u)
 			if l.out.Switches.Profiles[i] == routing.On && l.out.Switches.Endpoints[id] == routing.On && !l.nodes[e.Target] {
-				l.r.warn(l.origins[i].endpoints[e.Name], "%s", u.warning())
+				l.r.Warn(l.profiles.origins[i].endpoints[e.Name], "%s", u.warning())
 			}
 		}
 	}
@@ -117,7 +117,7 @@ func (l *locator) endpointIn(e *routing.Endpoint) (location routing.LocationName
 		}
 	case routing.TargetName, routing.TargetAddress:
 	}
-	if at, known := l.places[e.Location]; known && l.out.Places[at].Declared {
+	if at, known := l.locations.places[e.Location]; known && l.out.Places[at].Declared {
 		return e.Location, "endpointLocation only sets its position"
 	}
 	return "", ""
@@ -132,7 +132,7 @@ func (l *locator) hasUnplaced(name routing.ProfileName) bool {
 		return found
 	}
 	l.unplaced[name] = false
-	found = slices.ContainsFunc(l.out.Plan.Profiles[l.byName[name]].Endpoints, func(e routing.Endpoint) bool {
+	found = slices.ContainsFunc(l.out.Plan.Profiles[l.profiles.byName[name]].Endpoints, func(e routing.Endpoint) bool {
 		return e.Location == "" && l.gateways[e.Target] == "" && (e.Target.Kind != routing.TargetProfile || l.hasUnplaced(e.Target.Profile))
 	})
 	l.unplaced[name] = found
@@ -154,7 +154,7 @@ func (l *locator) listRecords(zone *dnsconfig.Zone) {
 		}
 		l.out.Unbound = append(l.out.Unbound, u)
 		if a, _ := r.Addr(); !l.nodes[routing.Target{Kind: routing.TargetAddress, Addr: a}] {
-			l.recordProblem(r.Line, 1, true, u.warning())
+			l.r.RecordProblem(r.Line, 1, true, u.warning())
 		}
 	}
 }

@@ -14,19 +14,19 @@ type Uses struct {
 }
 
 // findUses fills Service.Services and Service.Uses.
-func (c *compiler) findUses() {
+func (c *hostCompiler) findUses() {
 	profiles := c.out.Plan.Profiles
 	c.out.Uses = make([]Uses, len(profiles))
 	named, shared := c.apisByHost()
 	nested := map[routing.ProfileID]bool{}
 	for id := range routing.ProfileID(len(profiles)) {
-		for _, child := range c.children(id) {
+		for _, child := range c.profiles.children(id) {
 			nested[child] = true
 		}
 	}
-	for _, h := range c.hostnames {
+	for _, h := range c.zones.hostnames {
 		if h.profile != "" {
-			delete(nested, routing.ProfileID(c.byName[h.profile]))
+			delete(nested, routing.ProfileID(c.profiles.byName[h.profile]))
 		}
 	}
 	listeners := map[routing.ProfileName][]int{}
@@ -39,8 +39,8 @@ func (c *compiler) findUses() {
 		return !c.out.Derived[name] && (!nested[id] || len(named[id])+len(listeners[name]) > 0 || name == c.gatewayName())
 	}
 	for id := range routing.ProfileID(len(profiles)) {
-		c.checkSteering(id, isService(id))
-		c.checkNestedSingleActive(id)
+		c.profiles.checkSteering(id, isService(id))
+		c.profiles.checkNestedSingleActive(id)
 		if isService(id) {
 			c.out.Services = append(c.out.Services, id)
 			c.out.Uses[id] = c.usesOf(id, named[id], listeners[profiles[id].Name], shared)
@@ -50,7 +50,7 @@ func (c *compiler) findUses() {
 }
 
 // apisByHost returns the APIs that list a host of each profile, and what is served on all hosts.
-func (c *compiler) apisByHost() (named map[routing.ProfileID][]int, shared Uses) {
+func (c *hostCompiler) apisByHost() (named map[routing.ProfileID][]int, shared Uses) {
 	named = map[routing.ProfileID][]int{}
 	for i := range c.out.APIs {
 		hosts := c.out.APIs[i].Hosts
@@ -60,7 +60,7 @@ func (c *compiler) apisByHost() (named map[routing.ProfileID][]int, shared Uses)
 		for _, host := range hosts {
 			for _, id := range c.out.ProfilesOf(host) {
 				if c.isDerived(id) {
-					id = routing.ProfileID(c.byName[c.gatewayName()])
+					id = routing.ProfileID(c.profiles.byName[c.gatewayName()])
 				}
 				named[id] = append(named[id], i)
 			}
@@ -71,7 +71,7 @@ func (c *compiler) apisByHost() (named map[routing.ProfileID][]int, shared Uses)
 
 // usesOf returns the uses of a service. Its clients also reach the APIs for all hosts, unless
 // one of its own takes every path.
-func (c *compiler) usesOf(id routing.ProfileID, named, listeners []int, shared Uses) Uses {
+func (c *hostCompiler) usesOf(id routing.ProfileID, named, listeners []int, shared Uses) Uses {
 	switch own := (Uses{APIs: slices.Compact(named), Listeners: listeners}); {
 	case len(named)+len(listeners) == 0:
 		return shared
@@ -85,15 +85,15 @@ func (c *compiler) usesOf(id routing.ProfileID, named, listeners []int, shared U
 }
 
 // passUsesDown adds the uses of a service to the profiles that are only parts of it.
-func (c *compiler) passUsesDown(service routing.ProfileID, isService func(routing.ProfileID) bool) {
+func (c *hostCompiler) passUsesDown(service routing.ProfileID, isService func(routing.ProfileID) bool) {
 	isPart := func(id routing.ProfileID, _ map[routing.ProfileID]bool) bool { return !isService(id) }
-	for _, id := range routing.WalkProfiles(service, c.children, isPart)[1:] {
+	for _, id := range routing.WalkProfiles(service, c.profiles.children, isPart)[1:] {
 		c.out.Uses[id] = c.out.Uses[id].union(c.out.Uses[service])
 	}
 }
 
 // children lists the profiles that a profile of the document nests.
-func (c *compiler) children(id routing.ProfileID) (out []routing.ProfileID) {
+func (c *profileCompiler) children(id routing.ProfileID) (out []routing.ProfileID) {
 	p := &c.out.Plan.Profiles[id]
 	for i := range p.Endpoints {
 		t := &p.Endpoints[i].Target

@@ -1,11 +1,13 @@
 package configs_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
 
+	"meridian/configs"
 	"meridian/dnsserver/dnsconfig"
 	"meridian/internal/network/dnswire"
 )
@@ -156,6 +158,53 @@ records: "* CNAME `+target+`"
 `)
 		if (err != nil) != loop || loop && !strings.Contains(err.Error(), "CNAME loop") {
 			t.Errorf("* CNAME %s: got %v, want a loop: %t", target, err, loop)
+		}
+	}
+}
+
+func TestHTTPSRecordNeedsKnownProtocols(t *testing.T) {
+	node := registered("westeurope", "eu-1", "192.0.2.11")
+	balanced := node
+	balanced.Balancer = true
+	const balancer = "{name: lb, addresses: [192.0.2.%d], tls: true, loadBalancer: true%s}"
+	for name, tt := range map[string]struct {
+		listed string
+		node   configs.Gateway
+		want   string
+	}{
+		"a node":                      {"", node, "[h2 http/1.1]"},
+		"a node and another server":   {"{name: other, addresses: [192.0.2.1], tls: true}", node, "[]"},
+		"an advertised load balancer": {"", balanced, "[]"},
+		"a listed load balancer":      {fmt.Sprintf(balancer, 1, ""), node, "[]"},
+		"one with alpn":               {fmt.Sprintf(balancer, 1, ", alpn: [h2, http/1.1]"), node, "[h2 http/1.1]"},
+		"one that is also advertised": {fmt.Sprintf(balancer, 11, ", alpn: [http/1.1]"), balanced, "[http/1.1]"},
+	} {
+		document := head + "locations: [{name: West Europe, sku: {capacity: 1}, gateways: [" + tt.listed + "]}]\n"
+		s := compileWith(t, document, []configs.Gateway{tt.node})
+		if got := fmt.Sprint(s.LocationHTTPS["westeurope"].ALPN); got != tt.want {
+			t.Errorf("%s: got alpn %s, want %s", name, got, tt.want)
+		}
+	}
+}
+
+func TestWarningsAfterMigration(t *testing.T) {
+	const head = "name: www\nzone: gtm.test\nnameServers: [{name: ns1.example.net}, {name: ns2.example.net}]\n"
+	const records, regional = "records: |\n  ", "locations: [{name: us-east-1}]\nprofiles: [{name: a, endpoints: [{name: a, location: us-east-1"
+	for _, tc := range []struct {
+		text, warning string
+		want          bool
+	}{
+		{records + `a A 192.0.2.1 ; AWS routing="FAILOVER" failover="PRIMARY" identifier="a"`, "Route 53", true},
+		{records + `a TXT "x\";" ;AWS healthCheckId="1"`, "Route 53", true},
+		{records + `a A 192.0.2.1 ; Failover: SECONDARY`, "Route 53", true},
+		{records + `a TXT "; AWS routing=x"`, "Route 53", false},
+		{records + `; a A 192.0.2.1 ; AWS routing="WEIGHTED"`, "Route 53", false},
+		{records + `a A 192.0.2.1 ; note: moved from AWS`, "Route 53", false},
+		{regional + "}]}]", "no gateways", true},
+		{regional + ", target: 192.0.2.1}]}]", "no gateways", false},
+	} {
+		if got := fmt.Sprint(mustCompile(t, head+tc.text+"\n").Warnings); strings.Contains(got, tc.warning) != tc.want {
+			t.Errorf("%s: got %q, want a warning about %s: %v", tc.text, got, tc.warning, tc.want)
 		}
 	}
 }

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"meridian/admin/api"
+	"meridian/e2e/harness"
+	"meridian/internal/testing/hosttest"
 )
 
 // settleTime is slightly longer than the period that a drill still measures after its end.
@@ -38,7 +40,7 @@ type quantile struct {
 	Open      bool
 }
 
-// drillReport holds the fields of a report that the tests read.
+// fetchDrillReport holds the fields of a report that the tests read.
 type drillReport struct {
 	Outcome struct{ State, Cause, By, Text string }
 
@@ -61,65 +63,55 @@ type drillReport struct {
 	Verdict  string
 }
 
-// startDrill starts a drill at a region and returns its id.
-func (r *region) startDrill(t *testing.T, o api.DrillOrder) string {
-	t.Helper()
-	c, err := r.api.StartDrill(t.Context(), o, api.ChangeOptions{Reason: "test", Timeout: 5 * time.Second})
-	if err != nil {
-		t.Fatalf("starting a drill of %s at %s: %v", o.Location, r.name, err)
-	}
-	return strings.TrimPrefix(c.Object, "drill/")
-}
-
 // drillEnds waits until a region says that a drill has ended, and returns it.
-func (r *region) drillEnds(t *testing.T, within time.Duration, id string) (d api.Drill) {
+func drillEnds(t *testing.T, r *harness.Region, within time.Duration, id string) (d api.Drill) {
 	t.Helper()
-	eventually(t, within, fmt.Sprintf("drill %s having ended at %s", id, r.name), func() (bool, string) {
+	hosttest.Eventually(t, within, fmt.Sprintf("drill %s having ended at %s", id, r.Name), func() (bool, string) {
 		var err error
-		d, err = r.api.Drill(t.Context(), id)
+		d, err = r.API.Drill(t.Context(), id)
 		return err == nil && d.State == "ended", fmt.Sprintf("%v %+v", err, d)
 	})
 	return d
 }
 
-func (r *region) drillReport(t *testing.T, id string) (out drillReport) {
+func fetchDrillReport(t *testing.T, r *harness.Region, id string) (out drillReport) {
 	t.Helper()
-	got, err := r.api.DrillReport(t.Context(), id, "json")
+	got, err := r.API.DrillReport(t.Context(), id, "json")
 	if err == nil {
 		err = json.Unmarshal(got.Body, &out)
 	}
 	if err != nil {
-		t.Fatalf("report of drill %s at %s: %v", id, r.name, err)
+		t.Fatalf("report of drill %s at %s: %v", id, r.Name, err)
 	}
 	return out
 }
 
 // drillCluster is a cluster of three regions with clients that record their results.
 type drillCluster struct {
-	*cluster
+	*harness.Cluster
 	drillClients *drillClients
 }
 
 // TestDrill runs a drill in each mode under load from clients that never look a
 // name up again, and compares its report with what the clients saw.
 func TestDrill(t *testing.T) {
-	t.Parallel()
-	c := startCluster(t, clusterOptions{ttl: 1})
+	harness.Parallel(t)
+	c := harness.StartCluster(t, harness.ClusterOptions{TTL: 1})
 	t.Run("drain", func(t *testing.T) {
-		w := drillCluster{c, startDrillClients(c.regions)}
-		id, got := w.conduct(t, "drain", c.regions[1], c.regions[0])
+		w := drillCluster{c, startDrillClients(c.Regions)}
+		id, got := w.conduct(t, "drain", c.Regions[1], c.Regions[0])
 		if n := got.Failures.Errors + got.Failures.Refused; n > 0 || got.Verdict != "met" {
 			t.Errorf("%d failures, hypothesis %q, want none and met", n, got.Verdict)
 		}
 		if n := w.refused(); n > 0 {
 			t.Errorf("%d requests refused, want none", n)
 		}
-		w.checkLate(t, c.regions[1], got)
+		w.checkLate(t, c.Regions[1], got)
 		w.documents(t, id, got)
 	})
 	t.Run("loss", func(t *testing.T) {
-		w := drillCluster{c, startDrillClients(c.regions)}
-		id, got := w.conduct(t, "loss", c.regions[2], c.regions[1])
+		w := drillCluster{c, startDrillClients(c.Regions)}
+		id, got := w.conduct(t, "loss", c.Regions[2], c.Regions[1])
 		refused := w.refused()
 		if n := got.Failures.Errors + got.Failures.Refused; n != refused || refused == 0 {
 			t.Errorf("the report has %d failures, the clients %d: want the same, and some", n, refused)
@@ -130,8 +122,8 @@ func TestDrill(t *testing.T) {
 		if got.Verdict != "not met" {
 			t.Errorf("hypothesis of no failures: got %q, want not met", got.Verdict)
 		}
-		eventually(t, startTime, fmt.Sprintf("%d errors in the curve", refused), func() (bool, string) {
-			d, err := c.regions[0].api.Drill(t.Context(), id)
+		hosttest.Eventually(t, harness.StartTime, fmt.Sprintf("%d errors in the curve", refused), func() (bool, string) {
+			d, err := c.Regions[0].API.Drill(t.Context(), id)
 			var sum uint64
 			for _, p := range d.Curve {
 				if p.Second > 0 {
@@ -145,21 +137,21 @@ func TestDrill(t *testing.T) {
 
 // conduct runs a drill of 6 s from beginning to end, stops the load and returns
 // the report, compared with what the clients saw.
-func (w drillCluster) conduct(t *testing.T, mode string, of, at *region) (string, drillReport) {
+func (w drillCluster) conduct(t *testing.T, mode string, of, at *harness.Region) (string, drillReport) {
 	t.Helper()
-	pause(t, 2*time.Second)
+	harness.Pause(t, 2*time.Second)
 	none := int64(0)
-	id := at.startDrill(t, api.DrillOrder{Location: of.id, Mode: mode, For: "6s", Hypothesis: &api.DrillHypothesis{MaxErrors: &none}})
-	for _, r := range w.regions {
-		r.drillEnds(t, 30*time.Second, id)
+	id := at.StartDrill(t, api.DrillOrder{Location: of.ID, Mode: mode, For: "6s", Hypothesis: &api.DrillHypothesis{MaxErrors: &none}})
+	for _, r := range w.Regions {
+		drillEnds(t, r, 30*time.Second, id)
 	}
-	pause(t, 3*time.Second) // collects answers after the drill
-	w.drillClients.stop()
-	pause(t, settleTime)
-	if n, examples := w.drillClients.failed(); n > 0 {
+	harness.Pause(t, 3*time.Second) // collects answers after the drill
+	w.drillClients.Stop()
+	harness.Pause(t, settleTime)
+	if n, examples := w.drillClients.Failed(); n > 0 {
 		t.Errorf("%d requests failed:\n%s", n, examples)
 	}
-	got := w.regions[0].drillReport(t, id)
+	got := fetchDrillReport(t, w.Regions[0], id)
 	t.Logf("%s: %+v", mode, got)
 	if got.Outcome.State != "ended" || got.Outcome.Cause != "expired" {
 		t.Errorf("got %+v, want a drill that expired", got.Outcome)
@@ -182,15 +174,15 @@ func (w drillCluster) refused() (n uint64) {
 }
 
 // checkTimeline compares a report's timestamps with the observed DNS answers.
-func (w drillCluster) checkTimeline(t *testing.T, of, at *region, got drillReport) {
+func (w drillCluster) checkTimeline(t *testing.T, of, at *harness.Region, got drillReport) {
 	t.Helper()
 	in := span{got.LastApplied.time(), got.FirstRestored.time()}
-	for _, r := range w.regions {
+	for _, r := range w.Regions {
 		if n := countObservations(w.drillClients.answers[r], in, leads(of)); n.least > 0 {
-			t.Errorf("%s answered the location %v times while every node had the drill", r.name, n)
+			t.Errorf("%s answered the location %v times while every node had the drill", r.Name, n)
 		}
 		if n := countObservations(w.drillClients.answers[r], span{got.LastRestored.time(), got.LastRestored.time().Add(time.Hour)}, leads(of)); n.least == 0 {
-			t.Errorf("%s never answered the location after it was restored", r.name)
+			t.Errorf("%s never answered the location after it was restored", r.Name)
 		}
 	}
 	ordered := []timestamp{got.Decided, got.FirstApplied, got.LastApplied, got.FirstRestored, got.LastRestored}
@@ -203,8 +195,9 @@ func (w drillCluster) checkTimeline(t *testing.T, of, at *region, got drillRepor
 	if !slices.IsSortedFunc(ordered, order) || slices.ContainsFunc(ordered, func(m timestamp) bool { return !m.Known }) {
 		t.Errorf("moments %+v, want all known and in this order", ordered)
 	}
-	if got.Decided.Node != at.name || got.LastApplied.After > converge {
-		t.Errorf("decided %+v, last applied %+v: want %s and %v at most", got.Decided, got.LastApplied, at.name, converge)
+	if got.Decided.Node != at.Name || got.LastApplied.After > harness.ConvergeTime {
+		t.Errorf("decided %+v, last applied %+v: want %s and %v at most", got.Decided, got.LastApplied, at.Name,
+			harness.ConvergeTime)
 	}
 	for _, m := range ordered[3:] {
 		if off := m.After - 6*time.Second; off < -2*time.Second || off > 2*time.Second {
@@ -215,21 +208,21 @@ func (w drillCluster) checkTimeline(t *testing.T, of, at *region, got drillRepor
 
 // checkShares compares what the report counted during the drill with what the
 // clients saw.
-func (w drillCluster) checkShares(t *testing.T, of *region, got drillReport) {
+func (w drillCluster) checkShares(t *testing.T, of *harness.Region, got drillReport) {
 	t.Helper()
 	var answers, arrivals countRange
 	during := w.spans(got)
-	for _, r := range w.regions {
-		answers = answers.plus(countObservations(w.drillClients.answers[r], during[r.name], anything))
-		arrivals = arrivals.plus(countObservations(w.drillClients.requests[r], during[r.name], anything))
+	for _, r := range w.Regions {
+		answers = answers.plus(countObservations(w.drillClients.answers[r], during[r.Name], anything))
+		arrivals = arrivals.plus(countObservations(w.drillClients.requests[r], during[r.Name], anything))
 	}
 	for _, s := range got.Shares {
-		i := slices.IndexFunc(w.regions, func(r *region) bool { return r.id == s.Location })
-		to := w.regions[i]
-		arrived := countObservations(w.drillClients.requests[to], during[to.name], anything)
+		i := slices.IndexFunc(w.Regions, func(r *harness.Region) bool { return r.ID == s.Location })
+		to := w.Regions[i]
+		arrived := countObservations(w.drillClients.requests[to], during[to.Name], anything)
 		var led countRange
-		for _, r := range w.regions {
-			led = led.plus(countObservations(w.drillClients.answers[r], during[r.name], leads(to)))
+		for _, r := range w.Regions {
+			led = led.plus(countObservations(w.drillClients.answers[r], during[r.Name], leads(to)))
 		}
 		if !led.holds(s.Answers[1].N) || !answers.holds(s.Answers[1].Of) {
 			t.Errorf("%s: got %+v answers, want %v of %v", s.Location, s.Answers[1], led, answers)
@@ -238,7 +231,7 @@ func (w drillCluster) checkShares(t *testing.T, of *region, got drillReport) {
 			t.Errorf("%s: got %+v arrivals, want %v of %v", s.Location, s.Arrivals[1], arrived, arrivals)
 		}
 	}
-	if len(got.Shares) != len(w.regions) || answers.least == 0 || arrivals.least == 0 {
+	if len(got.Shares) != len(w.Regions) || answers.least == 0 || arrivals.least == 0 {
 		t.Errorf("%d locations, %v answers, %v arrivals, want 3 and some", len(got.Shares), answers, arrivals)
 	}
 }
@@ -254,10 +247,10 @@ func (w drillCluster) spans(got drillReport) map[string]span {
 
 // checkLate compares the reported late requests with those that clients sent to the disabled
 // location.
-func (w drillCluster) checkLate(t *testing.T, of *region, got drillReport) {
+func (w drillCluster) checkLate(t *testing.T, of *harness.Region, got drillReport) {
 	t.Helper()
 	list := w.drillClients.requests[of]
-	in := w.spans(got)[of.name]
+	in := w.spans(got)[of.Name]
 	late := countObservations(list, in, anything)
 	if !late.holds(got.Late.N) || !late.holds(got.Late.Relayed) || got.Late.Refused != 0 || got.Late.Networks != len(sources()) {
 		t.Errorf("got %+v, want %v relayed from %d networks", got.Late, late, len(sources()))
@@ -284,15 +277,15 @@ func (w drillCluster) documents(t *testing.T, id string, got drillReport) {
 		fmt.Sprintf("Relayed %d requests from %d networks, which would have failed in a real loss of the location.", got.Late.Relayed, got.Late.Networks),
 		"Result: met",
 	}
-	for _, r := range w.regions {
-		out := run(t, "meridian", "--server", r.server(), "drill", "report", id)
+	for _, r := range w.Regions {
+		out := hosttest.Run(t, "meridian", "--server", r.Server(), "drill", "report", id)
 		for _, text := range want {
 			if !strings.Contains(out, text) {
-				t.Errorf("report at %s: no %q in\n%s", r.name, text, out)
+				t.Errorf("report at %s: no %q in\n%s", r.Name, text, out)
 			}
 		}
 	}
-	page, err := w.regions[2].api.DrillReport(t.Context(), id, "html")
+	page, err := w.Regions[2].API.DrillReport(t.Context(), id, "html")
 	if err != nil {
 		t.Fatal(err)
 	}

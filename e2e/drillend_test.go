@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"meridian/admin/api"
+	"meridian/e2e/harness"
+	"meridian/internal/testing/hosttest"
 )
 
 // drillEndTolerance is the permitted error in a drill's end time.
@@ -23,74 +25,76 @@ const abortTime = 5 * time.Second
 
 // TestDrillEnds covers every way in which a drill can end.
 func TestDrillEnds(t *testing.T) {
-	t.Parallel()
+	harness.Parallel(t)
 	first := netip.AddrFrom4([4]byte{127, 240, 16, 1})
 	// The probe reference is in the surviving region, so that it trusts its failed probes of the
 	// others.
-	c := startCluster(t, clusterOptions{ttl: 1, first: first, references: fmt.Sprintf(`["%s:%d"]`, first.Next(), fixedPort)})
-	t.Run("share", c.drillShare)
-	t.Run("abort", c.drillAbort)
-	t.Run("url", c.drillURL)
-	t.Run("metric", c.drillMetric)
-	t.Run("blocked", c.drillBlocked)
-	c.drillOrphan(t)
-	c.drillYields(t)
+	c := harness.StartCluster(t, harness.ClusterOptions{TTL: 1, First: first, References: fmt.Sprintf(`["%s:%d"]`, first.Next(), harness.FixedPort)})
+	t.Run("share", func(t *testing.T) { drillShare(t, c) })
+	t.Run("abort", func(t *testing.T) { drillAbort(t, c) })
+	t.Run("url", func(t *testing.T) { drillURL(t, c) })
+	t.Run("metric", func(t *testing.T) { drillMetric(t, c) })
+	t.Run("blocked", func(t *testing.T) { drillBlocked(t, c) })
+	drillOrphan(t, c)
+	drillYields(t, c)
 }
 
-// off waits until every name server has withdrawn a location. on waits for the reverse.
-func (c *cluster) off(t *testing.T, of *region) { c.shows(t, of, false, converge, c.regions...) }
-
-func (c *cluster) on(t *testing.T, of *region, within time.Duration) time.Duration {
-	return c.shows(t, of, true, within, c.regions...)
+// awaitWithdrawn waits until every name server has withdrawn a location. awaitRestored waits for the reverse.
+func awaitWithdrawn(t *testing.T, c *harness.Cluster, of *harness.Region) {
+	awaitRegional(t, c, of, false, harness.ConvergeTime, c.Regions...)
 }
 
-func (c *cluster) shows(t *testing.T, of *region, itself bool, within time.Duration, at ...*region) time.Duration {
+func awaitRestored(t *testing.T, c *harness.Cluster, of *harness.Region, within time.Duration) time.Duration {
+	return awaitRegional(t, c, of, true, within, c.Regions...)
+}
+
+func awaitRegional(t *testing.T, c *harness.Cluster, of *harness.Region, itself bool, within time.Duration, at ...*harness.Region) time.Duration {
 	t.Helper()
 	begin := time.Now()
 	for _, r := range at {
-		eventually(t, within-time.Since(begin), fmt.Sprintf("%s answering %s itself: %t", r.name, of.id, itself), func() (bool, string) {
-			got, err := r.regional(of.id)
-			return err == nil && (got == of.address) == itself, fmt.Sprintf("%v %v", got, err)
+		hosttest.Eventually(t, within-time.Since(begin), fmt.Sprintf("%s answering %s itself: %t", r.Name, of.ID, itself), func() (bool, string) {
+			got, err := r.Regional(of.ID)
+			return err == nil && (got == of.Address) == itself, fmt.Sprintf("%v %v", got, err)
 		})
 	}
 	return time.Since(begin)
 }
 
-// ended checks that every region says how a drill ended.
-func (c *cluster) ended(t *testing.T, id, cause, by, why string, at ...*region) {
+// checkEnded checks that every region says how a drill ended.
+func checkEnded(t *testing.T, c *harness.Cluster, id, cause, by, why string, at ...*harness.Region) {
 	t.Helper()
 	for _, r := range at {
-		d := r.drillEnds(t, converge, id)
+		d := drillEnds(t, r, harness.ConvergeTime, id)
 		if d.End != cause || !strings.Contains(d.AbortedBy, by) || !strings.Contains(d.Why, why) {
-			t.Errorf("%s: ended %q by %q, %q: want %q by %q, %q", r.name, d.End, d.AbortedBy, d.Why, cause, by, why)
+			t.Errorf("%s: ended %q by %q, %q: want %q by %q, %q", r.Name, d.End, d.AbortedBy, d.Why, cause, by, why)
 		}
-		out := r.drillReport(t, id).Outcome
+		out := fetchDrillReport(t, r, id).Outcome
 		if out.Cause != cause || !strings.Contains(out.By, by) || !strings.Contains(out.Text, why) {
-			t.Errorf("report at %s: got %+v, want %q by %q, %q", r.name, out, cause, by, why)
+			t.Errorf("report at %s: got %+v, want %q by %q, %q", r.Name, out, cause, by, why)
 		}
 	}
 }
 
 // drillAbort aborts a drill from the drilled node, which did not start it.
-func (c *cluster) drillAbort(t *testing.T) {
-	of := c.regions[2]
-	id := c.regions[0].startDrill(t, api.DrillOrder{Location: of.id, For: "10m"})
-	c.off(t, of)
+func drillAbort(t *testing.T, c *harness.Cluster) {
+	of := c.Regions[2]
+	id := c.Regions[0].StartDrill(t, api.DrillOrder{Location: of.ID, For: "10m"})
+	awaitWithdrawn(t, c, of)
 	begin := time.Now()
-	out := run(t, "meridian", "--server", of.server(), "drill", "abort", "--reason", "seen enough")
+	out := hosttest.Run(t, "meridian", "--server", of.Server(), "drill", "abort", "--reason", "seen enough")
 	if !strings.Contains(out, "APPLIED AT") {
 		t.Errorf("drill abort printed %q, want the nodes that have it", out)
 	}
-	c.on(t, of, converge)
+	awaitRestored(t, c, of, harness.ConvergeTime)
 	t.Logf("aborted everywhere after %v", time.Since(begin))
-	c.ended(t, id, "aborted", "socket:0", "seen enough", c.regions...)
-	if _, err := c.regions[1].api.AbortDrill(t.Context(), id, api.ChangeOptions{}); err == nil {
+	checkEnded(t, c, id, "aborted", "socket:0", "seen enough", c.Regions...)
+	if _, err := c.Regions[1].API.AbortDrill(t.Context(), id, api.ChangeOptions{}); err == nil {
 		t.Error("a drill that has ended was aborted once more, want a refusal")
 	}
 }
 
 // drillURL aborts a drill through a URL signal that starts to fail.
-func (c *cluster) drillURL(t *testing.T) {
+func drillURL(t *testing.T, c *harness.Cluster) {
 	var bad atomic.Bool
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		if bad.Load() {
@@ -98,45 +102,45 @@ func (c *cluster) drillURL(t *testing.T) {
 		}
 	}))
 	defer s.Close()
-	of := c.regions[1]
-	id := c.regions[2].startDrill(t, api.DrillOrder{Location: of.id, For: "10m", Abort: api.List[api.DrillSignal]{{Name: "shop", URL: s.URL}}})
-	c.off(t, of)
-	always(t, 2*time.Second, "drill running while its signal is good", func() (bool, string) {
-		d, err := c.regions[0].api.Drill(t.Context(), id)
+	of := c.Regions[1]
+	id := c.Regions[2].StartDrill(t, api.DrillOrder{Location: of.ID, For: "10m", Abort: api.List[api.DrillSignal]{{Name: "shop", URL: s.URL}}})
+	awaitWithdrawn(t, c, of)
+	harness.Always(t, 2*time.Second, "drill running while its signal is good", func() (bool, string) {
+		d, err := c.Regions[0].API.Drill(t.Context(), id)
 		return err == nil && d.State == "running", fmt.Sprintf("%v %+v", err, d)
 	})
 	bad.Store(true)
-	t.Logf("over everywhere %v after the signal turned bad", c.on(t, of, abortTime))
-	c.ended(t, id, "aborted", "signal shop", "returned 500, expected 200", c.regions...)
+	t.Logf("over everywhere %v after the signal turned bad", awaitRestored(t, c, of, abortTime))
+	checkEnded(t, c, id, "aborted", "signal shop", "returned 500, expected 200", c.Regions...)
 }
 
 // drillMetric ends a drill by a metric of one node.
-func (c *cluster) drillMetric(t *testing.T) {
+func drillMetric(t *testing.T, c *harness.Cluster) {
 	const metric = `meridian_gateway_requests_total{outcome="here"}`
-	of, busy := c.regions[2], c.regions[0]
-	out := run(t, "meridian", "--server", c.regions[1].server(), "drill", "start", of.id, "--for", "10m",
+	of, busy := c.Regions[2], c.Regions[0]
+	out := hosttest.Run(t, "meridian", "--server", c.Regions[1].Server(), "drill", "start", of.ID, "--for", "10m",
 		"--abort-unless", metric+" < 1000", "--reason", "metric", "-o", "json", "--query", "object")
 	id := strings.TrimPrefix(strings.Trim(strings.TrimSpace(out), `"`), "drill/")
-	c.off(t, of)
+	awaitWithdrawn(t, c, of)
 	h := clientFrom(netip.MustParseAddr("127.0.0.1"), false)
 	defer h.CloseIdleConnections()
 	for range 1000 {
-		resp, err := h.Get(busy.url())
+		resp, err := h.Get(busy.URL())
 		if err != nil {
 			t.Fatal(err)
 		}
 		_ = resp.Body.Close() // empty
 	}
-	t.Logf("over everywhere %v after the metric turned bad", c.on(t, of, abortTime))
-	c.ended(t, id, "aborted", "signal signal-1", "expected < 1000", c.regions...)
+	t.Logf("over everywhere %v after the metric turned bad", awaitRestored(t, c, of, abortTime))
+	checkEnded(t, c, id, "aborted", "signal signal-1", "expected < 1000", c.Regions...)
 }
 
 // drillBlocked has a blocking signal refuse a drill.
-func (c *cluster) drillBlocked(t *testing.T) {
+func drillBlocked(t *testing.T, c *harness.Cluster) {
 	s := httptest.NewServer(http.NotFoundHandler())
 	defer s.Close()
-	o := api.DrillOrder{Location: c.regions[1].id, For: "1m", Block: api.List[api.DrillSignal]{{Name: "quiet", URL: s.URL}}}
-	_, err := c.regions[1].api.StartDrill(t.Context(), o, api.ChangeOptions{Reason: "test"})
+	o := api.DrillOrder{Location: c.Regions[1].ID, For: "1m", Block: api.List[api.DrillSignal]{{Name: "quiet", URL: s.URL}}}
+	_, err := c.Regions[1].API.StartDrill(t.Context(), o, api.ChangeOptions{Reason: "test"})
 	if err == nil || !strings.Contains(err.Error(), "blocking signal quiet is red") || !strings.Contains(err.Error(), "returned 404, expected 200") {
 		t.Errorf("got %v, want a refusal that tells of the signal", err)
 	}
@@ -144,70 +148,54 @@ func (c *cluster) drillBlocked(t *testing.T) {
 
 // drillOrphan kills the node a drill was started at: the drill ends on all nodes
 // when its time is over, also on the one that was killed.
-func (c *cluster) drillOrphan(t *testing.T) {
-	of, starter, rest := c.regions[2], c.regions[0], c.regions[1:]
+func drillOrphan(t *testing.T, c *harness.Cluster) {
+	of, starter, rest := c.Regions[2], c.Regions[0], c.Regions[1:]
 	begin := time.Now()
-	id := starter.startDrill(t, api.DrillOrder{Location: of.id, For: "12s"})
+	id := starter.StartDrill(t, api.DrillOrder{Location: of.ID, For: "12s"})
 	starter.Kill()
-	c.shows(t, of, false, converge, rest...)
-	starter.start(t)
-	starter.ready(t)
-	c.off(t, of)
-	always(t, time.Until(begin.Add(12*time.Second-drillEndTolerance)), "drill in force", func() (bool, string) {
-		got, err := rest[0].regional(of.id)
-		return err == nil && got != of.address, fmt.Sprintf("%v %v", got, err)
+	awaitRegional(t, c, of, false, harness.ConvergeTime, rest...)
+	starter.Start(t)
+	starter.Ready(t)
+	awaitWithdrawn(t, c, of)
+	harness.Always(t, time.Until(begin.Add(12*time.Second-drillEndTolerance)), "drill in force", func() (bool, string) {
+		got, err := rest[0].Regional(of.ID)
+		return err == nil && got != of.Address, fmt.Sprintf("%v %v", got, err)
 	})
-	c.on(t, of, time.Until(begin.Add(12*time.Second+drillEndTolerance)))
+	awaitRestored(t, c, of, time.Until(begin.Add(12*time.Second+drillEndTolerance)))
 	t.Logf("over everywhere %v after it was started, for 12 s", time.Since(begin))
-	c.ended(t, id, "expired", "", "", c.regions...)
-}
-
-// awaitHealthy waits until the regions know each other and all locations are up.
-func (c *cluster) awaitHealthy(t *testing.T) {
-	t.Helper()
-	c.settled(t, c.regions...)
-	for _, r := range c.regions {
-		eventually(t, startTime, r.name+" finding all locations well", func() (bool, string) {
-			all, err := r.api.Locations(t.Context())
-			for i := range all.Locations {
-				if all.Locations[i].Status != "Online" {
-					err = fmt.Errorf("%s is %s", all.Locations[i].ID, all.Locations[i].Status)
-				}
-			}
-			return err == nil, fmt.Sprint(err)
-		})
-	}
+	checkEnded(t, c, id, "expired", "", "", c.Regions...)
 }
 
 // drillYields checks that a drill aborts when the other regions are lost.
-func (c *cluster) drillYields(t *testing.T) {
-	of := c.regions[1]
-	c.awaitHealthy(t)
-	id := c.regions[0].startDrill(t, api.DrillOrder{Location: of.id, For: "10m"})
-	c.off(t, of)
-	c.regions[0].Kill()
-	c.regions[2].Kill()
+func drillYields(t *testing.T, c *harness.Cluster) {
+	of := c.Regions[1]
+	c.AwaitHealthy(t)
+	id := c.Regions[0].StartDrill(t, api.DrillOrder{Location: of.ID, For: "10m"})
+	awaitWithdrawn(t, c, of)
+	c.Regions[0].Kill()
+	c.Regions[2].Kill()
 	begin := time.Now()
-	lost := c.shows(t, of, true, 30*time.Second, of)
-	of.drillEnds(t, abortTime, id)
+	lost := awaitRegional(t, c, of, true, 30*time.Second, of)
+	drillEnds(t, of, abortTime, id)
 	t.Logf("the location answered again %v after the others were killed, the drill was over after %v", lost, time.Since(begin))
-	c.ended(t, id, "yielded", "drill", "none of the 2 other locations is available", of)
-	of.event(t, "drill_ended")
+	checkEnded(t, c, id, "yielded", "drill", "none of the 2 other locations is available", of)
+	of.Event(t, "drill_ended")
 }
 
 // drillShare drills 20 % of a location's clients. Every name server must move the same networks.
-func (c *cluster) drillShare(t *testing.T) {
-	of := c.regions[0]
-	before := c.answersByNetwork(t, c.regions[1])
-	run(t, "meridian", "--server", c.regions[1].server(), "drill", "start", of.id, "--for", "10m", "--share", "20%", "--reason", "share")
-	eventually(t, converge, "some clients being led elsewhere", func() (bool, string) {
-		now := c.answersByNetwork(t, c.regions[0])
+func drillShare(t *testing.T, c *harness.Cluster) {
+	of := c.Regions[0]
+	before := answersByNetwork(t, c, c.Regions[1])
+	hosttest.Run(t, "meridian", "--server", c.Regions[1].Server(), "drill", "start", of.ID, "--for", "10m", "--share",
+		"20%", "--reason", "share")
+	hosttest.Eventually(t, harness.ConvergeTime, "some clients being led elsewhere", func() (bool, string) {
+		now := answersByNetwork(t, c, c.Regions[0])
 		return moved(before, now, of) > 0, fmt.Sprint(len(now))
 	})
-	during := c.answersByNetwork(t, c.regions[0])
+	during := answersByNetwork(t, c, c.Regions[0])
 	n, all := moved(before, during, of), 0
 	for _, a := range before {
-		if a == of.address {
+		if a == of.Address {
 			all++
 		}
 	}
@@ -217,9 +205,9 @@ func (c *cluster) drillShare(t *testing.T) {
 	if all < 200 || share < .12 || share > .28 {
 		t.Errorf("%d of %d networks were moved, want 20 %% ± 8", n, all)
 	}
-	for _, r := range c.regions[1:] {
-		eventually(t, converge, r.name+" moving the same networks", func() (bool, string) {
-			other := c.answersByNetwork(t, r)
+	for _, r := range c.Regions[1:] {
+		hosttest.Eventually(t, harness.ConvergeTime, r.Name+" moving the same networks", func() (bool, string) {
+			other := answersByNetwork(t, c, r)
 			for network, a := range during {
 				if other[network] != a {
 					return false, fmt.Sprintf("%s: %v, elsewhere %v", network, other[network], a)
@@ -228,22 +216,22 @@ func (c *cluster) drillShare(t *testing.T) {
 			return true, ""
 		})
 	}
-	run(t, "meridian", "--server", of.server(), "drill", "abort", "--reason", "seen enough")
-	eventually(t, converge, "all clients being back", func() (bool, string) {
-		back := c.answersByNetwork(t, c.regions[2])
+	hosttest.Run(t, "meridian", "--server", of.Server(), "drill", "abort", "--reason", "seen enough")
+	hosttest.Eventually(t, harness.ConvergeTime, "all clients being back", func() (bool, string) {
+		back := answersByNetwork(t, c, c.Regions[2])
 		return moved(before, back, of) == 0, fmt.Sprint(moved(before, back, of))
 	})
 }
 
 // answersByNetwork returns the answers for 400 networks in one part of the world.
-func (c *cluster) answersByNetwork(t *testing.T, at *region) map[string]netip.Addr {
+func answersByNetwork(t *testing.T, c *harness.Cluster, at *harness.Region) map[string]netip.Addr {
 	t.Helper()
 	out := map[string]netip.Addr{}
 	for i := range 400 {
 		network := fmt.Sprintf("8.%d.%d.0/24", 8+i/100, i%100)
-		a, err := at.firstAddress("A contoso.gtm.test +subnet=" + network)
+		a, err := at.FirstAddress("A contoso.gtm.test +subnet=" + network)
 		if err != nil {
-			t.Fatalf("asking %s for %s: %v", at.name, network, err)
+			t.Fatalf("asking %s for %s: %v", at.Name, network, err)
 		}
 		out[network] = a
 	}
@@ -251,9 +239,9 @@ func (c *cluster) answersByNetwork(t *testing.T, at *region) map[string]netip.Ad
 }
 
 // moved counts the networks that are no longer sent to a location.
-func moved(before, now map[string]netip.Addr, of *region) (n int) {
+func moved(before, now map[string]netip.Addr, of *harness.Region) (n int) {
 	for network, a := range before {
-		if a == of.address && now[network] != a {
+		if a == of.Address && now[network] != a {
 			n++
 		}
 	}

@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"golang.org/x/net/websocket"
+
+	"meridian/e2e/harness"
 )
 
 // clientPace is the time between two requests of one client.
@@ -34,12 +36,12 @@ type observation struct {
 // drillClients are sticky HTTP clients and DNS clients that record each result, independently of
 // the drill's report.
 type drillClients struct {
-	stickyClients
-	regions []*region
+	harness.StickyClients
+	regions []*harness.Region
 
 	notes    sync.Mutex
-	requests map[*region][]observation // by the gateway they went to
-	answers  map[*region][]observation // by the name server that gave them
+	requests map[*harness.Region][]observation // by the gateway they went to
+	answers  map[*harness.Region][]observation // by the name server that gave them
 }
 
 // sources returns the source addresses of a region's HTTP clients. The last is for WebSockets, and
@@ -57,10 +59,10 @@ func groups() []string {
 
 // startDrillClients has four clients at each region's gateway, and four at its name
 // server, until stop.
-func startDrillClients(regions []*region) *drillClients {
+func startDrillClients(regions []*harness.Region) *drillClients {
 	w := &drillClients{
-		stickyClients: stickyClients{quit: make(chan struct{})}, regions: regions,
-		requests: map[*region][]observation{}, answers: map[*region][]observation{},
+		StickyClients: harness.StickyClients{Quit: make(chan struct{})}, regions: regions,
+		requests: map[*harness.Region][]observation{}, answers: map[*harness.Region][]observation{},
 	}
 	all := sources()
 	for _, r := range regions {
@@ -69,7 +71,7 @@ func startDrillClients(regions []*region) *drillClients {
 			w.paced(func() { w.get(h, r) })
 		}
 		w.paced(func() { w.tunnel(r) })
-		w.done.Go(func() { w.remain(r) })
+		w.Done.Go(func() { w.remain(r) })
 		for _, g := range groups() {
 			w.paced(func() { w.resolve(r, g) })
 		}
@@ -89,12 +91,12 @@ func clientFrom(source netip.Addr, single bool) *http.Client {
 
 // paced repeats something at the clients' pace.
 func (w *drillClients) paced(do func()) {
-	w.done.Go(func() {
+	w.Done.Go(func() {
 		tick := time.NewTicker(clientPace)
 		defer tick.Stop()
 		for {
 			select {
-			case <-w.quit:
+			case <-w.Quit:
 				return
 			case <-tick.C:
 				do()
@@ -103,7 +105,7 @@ func (w *drillClients) paced(do func()) {
 	})
 }
 
-func (w *drillClients) note(in map[*region][]observation, r *region, s observation) {
+func (w *drillClients) note(in map[*harness.Region][]observation, r *harness.Region, s observation) {
 	w.notes.Lock()
 	defer w.notes.Unlock()
 	in[r] = append(in[r], s)
@@ -111,7 +113,7 @@ func (w *drillClients) note(in map[*region][]observation, r *region, s observati
 
 // get sends a request to a region's gateway. Any result other than success or a clean refusal is a
 // failure.
-func (w *drillClients) get(h *http.Client, r *region) {
+func (w *drillClients) get(h *http.Client, r *harness.Region) {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()
 	s := observation{from: time.Now()}
@@ -119,15 +121,15 @@ func (w *drillClients) get(h *http.Client, r *region) {
 		s.to = time.Now()
 		w.note(w.requests, r, s)
 	}()
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, r.url(), strings.NewReader("body"))
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, r.URL(), strings.NewReader("body"))
 	if err != nil {
-		w.fail("%v", err)
+		w.Fail("%v", err)
 		return
 	}
 	req.Host = "contoso.gtm.test"
 	resp, err := h.Do(req)
 	if err != nil {
-		w.fail("%s: %v", r.name, err)
+		w.Fail("%s: %v", r.Name, err)
 		return
 	}
 	body, err := io.ReadAll(resp.Body)
@@ -135,25 +137,25 @@ func (w *drillClients) get(h *http.Client, r *region) {
 	s.status = resp.StatusCode
 	if err != nil || s.status == http.StatusOK && string(body) != "body" {
 		s.status = 0
-		w.fail("%s: %q %v", r.name, body, err)
+		w.Fail("%s: %q %v", r.Name, body, err)
 	}
 }
 
 // tunnel opens a WebSocket, echoes once, and leaves.
-func (w *drillClients) tunnel(r *region) {
+func (w *drillClients) tunnel(r *harness.Region) {
 	s := observation{from: time.Now()}
-	ws, err := r.dialEcho()
+	ws, err := r.DialEcho()
 	switch {
 	case err == nil:
 		s.status = http.StatusSwitchingProtocols
-		if !w.echo(ws, r, "visiting") {
+		if !w.Echo(ws, r, "visiting") {
 			s.status = 0
 		}
 		_ = ws.Close()
 	case errors.Is(err, websocket.ErrBadStatus):
 		s.status = http.StatusServiceUnavailable // assumed, because the error does not include the status
 	default:
-		w.fail("%s: opening a WebSocket: %v", r.name, err)
+		w.Fail("%s: opening a WebSocket: %v", r.Name, err)
 	}
 	s.to = time.Now().Add(tunnelEnd)
 	w.note(w.requests, r, s)
@@ -161,25 +163,25 @@ func (w *drillClients) tunnel(r *region) {
 
 // remain keeps one WebSocket until the clients are stopped; a gateway counts it
 // when it ends.
-func (w *drillClients) remain(r *region) {
-	w.stay(r)
+func (w *drillClients) remain(r *harness.Region) {
+	w.Stay(r)
 	now := time.Now()
 	w.note(w.requests, r, observation{from: now.Add(-5 * time.Second), to: now.Add(tunnelEnd), status: http.StatusSwitchingProtocols})
 }
 
 // resolve asks a region's name server for the service, as a resolver of
 // clients in a network does.
-func (w *drillClients) resolve(r *region, network string) {
+func (w *drillClients) resolve(r *harness.Region, network string) {
 	s := observation{from: time.Now()}
-	got, err := askWithin(r.at(), "A contoso.gtm.test +subnet="+network, 2*time.Second)
+	got, err := harness.AskWithin(r.At(), "A contoso.gtm.test +subnet="+network, 2*time.Second)
 	s.to = time.Now()
-	all := got.answers()
+	all := got.Answers()
 	if err != nil || len(all) != 1 {
-		w.fail("%s: asking for clients in %s: %v, %v", r.name, network, all, err)
+		w.Fail("%s: asking for clients in %s: %v, %v", r.Name, network, all, err)
 		return
 	}
 	if s.address, err = netip.ParseAddr(all[0]); err != nil {
-		w.fail("%s: %v", r.name, err)
+		w.Fail("%s: %v", r.Name, err)
 		return
 	}
 	w.note(w.answers, r, s)
@@ -222,6 +224,6 @@ func anything(observation) bool { return true }
 
 func refused(s observation) bool { return s.status == http.StatusServiceUnavailable }
 
-func leads(to *region) func(observation) bool {
-	return func(s observation) bool { return s.address == to.address }
+func leads(to *harness.Region) func(observation) bool {
+	return func(s observation) bool { return s.address == to.Address }
 }

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"meridian/admin/api"
+	"meridian/e2e/harness"
+	"meridian/internal/testing/hosttest"
 )
 
 // weekdays are all days: the tests' windows are open on any of them.
@@ -32,60 +34,60 @@ drills:
 // TestDrillSchedule checks that a scheduled drill starts exactly once, and that a blocked one does
 // not start. It then tries a drill without enough capacity.
 func TestDrillSchedule(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, clusterOptions{ttl: 1, extra: schedules(time.Now())})
-	for _, r := range c.regions {
-		service := read(t, r.path("service.yaml"))
+	harness.Parallel(t)
+	c := harness.NewCluster(t, harness.ClusterOptions{TTL: 1, Extra: schedules(time.Now())})
+	for _, r := range c.Regions {
+		service := hosttest.Read(t, r.Path("service.yaml"))
 		service = strings.ReplaceAll(service, "primary: true}", "primary: true, unitCapacity: {requestsPerSecond: 20}}")
 		service = strings.ReplaceAll(service, "primary: false}", "primary: false, unitCapacity: {requestsPerSecond: 20}}")
-		write(t, r.dir, "service.yaml", service)
+		hosttest.Write(t, r.Dir, "service.yaml", service)
 	}
-	for _, r := range c.regions {
-		r.start(t)
+	for _, r := range c.Regions {
+		r.Start(t)
 	}
-	for _, r := range c.regions {
-		r.ready(t)
+	for _, r := range c.Regions {
+		r.Ready(t)
 	}
-	of := c.regions[1]
-	for _, r := range c.regions {
-		eventually(t, 2*startTime, r.name+" knowing a drill", func() (bool, string) {
-			all, err := r.api.Drills(t.Context(), 0)
+	of := c.Regions[1]
+	for _, r := range c.Regions {
+		hosttest.Eventually(t, 2*harness.StartTime, r.Name+" knowing a drill", func() (bool, string) {
+			all, err := r.API.Drills(t.Context(), 0)
 			return err == nil && len(all.Drills) > 0, fmt.Sprintf("%v %+v", err, all)
 		})
 	}
-	c.shows(t, of, false, converge, c.regions...)
-	first := c.scheduled(t)
+	awaitRegional(t, c, of, false, harness.ConvergeTime, c.Regions...)
+	first := scheduledDrill(t, c)
 	if !strings.HasPrefix(first.ID, "weekly-") || first.Schedule != "weekly" || first.By != "schedule weekly" {
 		t.Errorf("got %+v, want the drill of the schedule", first)
 	}
-	run(t, "meridian", "--server", of.server(), "drill", "abort", "--reason", "seen enough")
-	c.on(t, of, converge)
-	eventually(t, startTime, "the end of the drill being on disk", func() (bool, string) {
-		data, err := os.ReadFile(c.regions[0].path("state/drills.current"))
+	hosttest.Run(t, "meridian", "--server", of.Server(), "drill", "abort", "--reason", "seen enough")
+	awaitRestored(t, c, of, harness.ConvergeTime)
+	hosttest.Eventually(t, harness.StartTime, "the end of the drill being on disk", func() (bool, string) {
+		data, err := os.ReadFile(c.Regions[0].Path("state/drills.current"))
 		return strings.Contains(string(data), `"ended":`), fmt.Sprint(err)
 	})
 	// A restarted primary must not repeat the drill in the same window.
-	c.regions[0].Kill()
-	c.regions[0].start(t)
-	c.regions[0].ready(t)
-	c.awaitHealthy(t)
-	always(t, 3*time.Second, "one drill", func() (bool, string) {
-		return c.scheduled(t).ID == first.ID, ""
+	c.Regions[0].Kill()
+	c.Regions[0].Start(t)
+	c.Regions[0].Ready(t)
+	c.AwaitHealthy(t)
+	harness.Always(t, 3*time.Second, "one drill", func() (bool, string) {
+		return scheduledDrill(t, c).ID == first.ID, ""
 	})
-	c.checkSchedules(t)
-	c.drillCapacity(t)
+	checkSchedules(t, c)
+	drillCapacity(t, c)
 }
 
-// scheduled returns the single drill that all regions agree on.
-func (c *cluster) scheduled(t *testing.T) (out api.Drill) {
+// scheduledDrill returns the single drill that all regions agree on.
+func scheduledDrill(t *testing.T, c *harness.Cluster) (out api.Drill) {
 	t.Helper()
-	for _, r := range c.regions {
-		all, err := r.api.Drills(t.Context(), 0)
+	for _, r := range c.Regions {
+		all, err := r.API.Drills(t.Context(), 0)
 		if err != nil {
 			t.Fatal(err)
 		}
 		if len(all.Drills) != 1 || out.ID != "" && out.ID != all.Drills[0].ID {
-			t.Fatalf("%s knows %+v, want one drill, %s", r.name, all.Drills, out.ID)
+			t.Fatalf("%s knows %+v, want one drill, %s", r.Name, all.Drills, out.ID)
 		}
 		out = all.Drills[0]
 	}
@@ -93,9 +95,9 @@ func (c *cluster) scheduled(t *testing.T) (out api.Drill) {
 }
 
 // checkSchedules checks the list of upcoming drills.
-func (c *cluster) checkSchedules(t *testing.T) {
+func checkSchedules(t *testing.T, c *harness.Cluster) {
 	t.Helper()
-	all, err := c.regions[2].api.Drills(t.Context(), 0)
+	all, err := c.Regions[2].API.Drills(t.Context(), 0)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -114,28 +116,28 @@ func (c *cluster) checkSchedules(t *testing.T) {
 }
 
 // drillCapacity drills while the others could not carry the load.
-func (c *cluster) drillCapacity(t *testing.T) {
-	of := c.regions[2]
-	load := startDrillClients(c.regions)
-	defer load.stop()
-	order := api.DrillOrder{Location: of.id, For: "10m"}
+func drillCapacity(t *testing.T, c *harness.Cluster) {
+	of := c.Regions[2]
+	load := startDrillClients(c.Regions)
+	defer load.Stop()
+	order := api.DrillOrder{Location: of.ID, For: "10m"}
 	numbers := regexp.MustCompile(`the load of ([0-9,]+) rps would exceed the remaining locations' capacity of 40 rps`)
-	eventually(t, startTime, "a drill being refused for want of capacity", func() (bool, string) {
-		dry, err := of.api.StartDrill(t.Context(), order, api.ChangeOptions{Reason: "test", DryRun: true})
+	hosttest.Eventually(t, harness.StartTime, "a drill being refused for want of capacity", func() (bool, string) {
+		dry, err := of.API.StartDrill(t.Context(), order, api.ChangeOptions{Reason: "test", DryRun: true})
 		seen := fmt.Sprintf("%v %+v", err, dry.Findings)
 		return err == nil && numbers.MatchString(seen), seen
 	})
-	_, err := of.api.StartDrill(t.Context(), order, api.ChangeOptions{Reason: "test"})
+	_, err := of.API.StartDrill(t.Context(), order, api.ChangeOptions{Reason: "test"})
 	if err == nil || !numbers.MatchString(err.Error()) {
 		t.Fatalf("got %v, want a refusal with numbers", err)
 	}
 	t.Logf("refused: %v", err)
 	order.Force = true
-	change, err := of.api.StartDrill(t.Context(), order, api.ChangeOptions{Reason: "test"})
+	change, err := of.API.StartDrill(t.Context(), order, api.ChangeOptions{Reason: "test"})
 	if err != nil || !numbers.MatchString(fmt.Sprint(change.Findings)) {
 		t.Fatalf("by force: got %v %+v, want it started, with the finding", err, change.Findings)
 	}
-	c.off(t, of)
-	run(t, "meridian", "--server", c.regions[0].server(), "drill", "abort", "--reason", "seen enough")
-	c.on(t, of, converge)
+	awaitWithdrawn(t, c, of)
+	hosttest.Run(t, "meridian", "--server", c.Regions[0].Server(), "drill", "abort", "--reason", "seen enough")
+	awaitRestored(t, c, of, harness.ConvergeTime)
 }

@@ -6,7 +6,6 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
-	"io"
 	"net/http"
 	"slices"
 	"strconv"
@@ -14,131 +13,34 @@ import (
 	"testing"
 
 	"meridian/admin/api"
-	"meridian/internal/testing/porttest"
+	"meridian/e2e/harness"
+	"meridian/internal/testing/hosttest"
 )
 
-const webhookType = "application/external.dns.webhook+json;version=1"
-
-// dnsProvider is a running meridian external-dns.
-type dnsProvider struct{ webhook, status string }
-
-func startDNSProvider(t *testing.T, r *region, args ...string) dnsProvider {
-	t.Helper()
-	return startDNSProviderAt(t, r.server(), r.display, r.id, args...)
-}
-
-func startDNSProviderAt(t *testing.T, server, location, cluster string, args ...string) dnsProvider {
-	t.Helper()
-	p := dnsProvider{porttest.Reserve(t, "127.0.0.1").String(), porttest.Reserve(t, "127.0.0.1").String()}
-	args = append([]string{
-		"meridian", "external-dns", "--server", server, "--location", location, "--cluster", cluster,
-		"--listen", p.webhook, "--status-listen", p.status,
-	}, args...)
-	start(t, nil, args...).Says(t, startTime, "provider started")
-	return p
-}
-
-// webhookExchange is a line of the file that e2e/kubernetes records.
-type webhookExchange struct {
-	Route                     string
-	Status                    int
-	RequestType, ResponseType string
-	Request, Response         json.RawMessage
-}
-
-// sendTo sends the request, and returns the exchange with the actual response.
-func (x webhookExchange) sendTo(t *testing.T, address string) webhookExchange {
-	t.Helper()
-	method, path, _ := strings.Cut(x.Route, " ")
-	request, err := http.NewRequestWithContext(t.Context(), method, "http://"+address+path, bytes.NewReader(x.Request))
-	if err != nil {
-		t.Fatal(err)
-	}
-	request.Header.Set("Content-Type", x.RequestType)
-	response, err := http.DefaultClient.Do(request)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer response.Body.Close()
-	body, err := io.ReadAll(response.Body)
-	if err != nil {
-		t.Fatal(err)
-	}
-	x.Status, x.ResponseType, x.Response = response.StatusCode, response.Header.Get("Content-Type"), bytes.TrimSpace(body)
-	return x
-}
-
 func TestExternalDNSRecordedExchanges(t *testing.T) {
-	t.Parallel()
-	r := startCluster(t, clusterOptions{regions: 2, planSource: "api"}).regions[0]
-	p := startDNSProvider(t, r)
-	for line := range strings.Lines(read(t, "testdata/externaldns.jsonl")) {
-		var want webhookExchange
+	harness.Parallel(t)
+	r := harness.StartCluster(t, harness.ClusterOptions{Regions: 2, PlanSource: "api"}).Regions[0]
+	p := harness.StartDNSProvider(t, r)
+	for line := range strings.Lines(hosttest.Read(t, "testdata/externaldns.jsonl")) {
+		var want harness.WebhookExchange
 		if err := json.Unmarshal([]byte(line), &want); err != nil {
 			t.Fatal(err)
 		}
-		got := want.sendTo(t, p.webhook)
+		got := want.SendTo(t, p.Webhook)
 		if got.Status != want.Status || got.ResponseType != want.ResponseType || !bytes.Equal(got.Response, want.Response) {
 			t.Fatalf("got %d %s %s, want %s", got.Status, got.ResponseType, got.Response, line)
 		}
 	}
-	awaitAnswer(t, startTime, r.at(), "A db.gtm.test", "127.0.9.2")
-	awaitAnswer(t, startTime, r.at(), "AAAA db.gtm.test", "::1")
-	awaitAnswer(t, startTime, r.at(), "A queue.gtm.test")
+	harness.AwaitAnswer(t, harness.StartTime, r.At(), "A db.gtm.test", "127.0.9.2")
+	harness.AwaitAnswer(t, harness.StartTime, r.At(), "AAAA db.gtm.test", "::1")
+	harness.AwaitAnswer(t, harness.StartTime, r.At(), "A queue.gtm.test")
 }
 
-// webhookRecord returns an A record, whose check is a connection to the port of the gateways.
-func webhookRecord(name, targets string, annotations ...string) string {
-	var properties []string
-	for _, a := range append([]string{"health-protocol=TCP", "health-port=8080"}, annotations...) {
-		key, value, _ := strings.Cut(a, "=")
-		properties = append(properties, fmt.Sprintf(`{"name":"webhook/meridian-%s","value":%q}`, key, value))
-	}
-	return fmt.Sprintf(`{"dnsName":"%s.gtm.test","recordType":"A","targets":["%s"],"providerSpecific":[%s]}`,
-		name, strings.ReplaceAll(targets, " ", `","`), strings.Join(properties, ","))
-}
-
-// list begins a synchronization in which Kubernetes asks for the records.
-func (p dnsProvider) list(t *testing.T, records ...string) (current, adjusted webhookExchange) {
-	t.Helper()
-	adjust := webhookExchange{Route: "POST /adjustendpoints", RequestType: webhookType}
-	adjust.Request = []byte("[" + strings.Join(records, ",") + "]")
-	return webhookExchange{Route: "GET /records"}.sendTo(t, p.webhook), adjust.sendTo(t, p.webhook)
-}
-
-// change is like apply, for a cluster that also has other names.
-func (p dnsProvider) change(t *testing.T, kind, problems string, records ...string) {
-	t.Helper()
-	p.list(t, webhookRecord("another", "127.0.9.99"))
-	p.apply(t, kind, problems, records...)
-}
-
-// apply sends changes of one kind, and expects the problems, which are written as NAME:REASON.
-func (p dnsProvider) apply(t *testing.T, kind, problems string, records ...string) {
-	t.Helper()
-	body := fmt.Sprintf(`{%q:[%s]}`, kind, strings.Join(records, ","))
-	got := webhookExchange{Route: "POST /records", RequestType: webhookType, Request: []byte(body)}.sendTo(t, p.webhook)
-	want := http.StatusNoContent
-	metrics := webhookExchange{Route: "GET /metrics"}.sendTo(t, p.status).Response
-	for problem := range strings.FieldsSeq(problems) {
-		name, reason, _ := strings.Cut(problem, ":")
-		if slices.Contains([]string{"contested", "invalid_annotation", "not_owned", "rejected"}, reason) {
-			want = http.StatusServiceUnavailable
-		}
-		if !bytes.Contains(metrics, fmt.Appendf(nil, `{host="%s.gtm.test",reason=%q} 1`, name, reason)) {
-			t.Errorf("got the metrics\n%s\nwant the problem %s", metrics, problem)
-		}
-	}
-	if got.Status != want {
-		t.Fatalf("%s: got %d %s, want %d", body, got.Status, got.Response, want)
-	}
-}
-
-func (n *node) awaitOnline(t *testing.T, profiles ...string) {
+func awaitOnline(t *testing.T, n *harness.Node, profiles ...string) {
 	t.Helper()
 	for _, name := range profiles {
-		eventually(t, startTime, name+" being online", func() (bool, string) {
-			p, err := n.api.Profile(t.Context(), name)
+		hosttest.Eventually(t, harness.StartTime, name+" being online", func() (bool, string) {
+			p, err := n.API.Profile(t.Context(), name)
 			waiting := slices.ContainsFunc(p.Endpoints, func(e api.Endpoint) bool { return e.MonitorStatus != "Online" })
 			return err == nil && !waiting, fmt.Sprint(p.Endpoints, err)
 		})
@@ -146,105 +48,110 @@ func (n *node) awaitOnline(t *testing.T, profiles ...string) {
 }
 
 func TestExternalDNSSafety(t *testing.T) {
-	t.Parallel()
+	harness.Parallel(t)
 	const extra = "hostnames: [{name: other.test, dns: zone}]\nrecords: |\n  static A 127.0.9.9\n  *.s A 127.0.9.9\n"
-	c := startCluster(t, clusterOptions{regions: 2, planSource: "api", extra: extra})
-	r := c.regions[0]
-	us, eu := startDNSProvider(t, r, "--extra-zone", "other.test"), startDNSProvider(t, c.regions[1])
-	inUS, inEU := r.address.String(), c.regions[1].address.String()
+	c := harness.StartCluster(t, harness.ClusterOptions{Regions: 2, PlanSource: "api", Extra: extra})
+	r := c.Regions[0]
+	us, eu := harness.StartDNSProvider(t, r, "--extra-zone", "other.test"), harness.StartDNSProvider(t, c.Regions[1])
+	inUS, inEU := r.Address.String(), c.Regions[1].Address.String()
 	expect := func(name string, want ...string) {
 		t.Helper()
-		awaitAnswer(t, startTime, r.at(), "A "+name+".gtm.test +subnet="+groups()[1], want...)
+		harness.AwaitAnswer(t, harness.StartTime, r.At(), "A "+name+".gtm.test +subnet="+groups()[1], want...)
 	}
 
 	t.Log("names that are taken or invalid do not block the others")
-	us.change(t, "create", "contoso:not_owned static:rejected typo:invalid_annotation",
-		webhookRecord("contoso", inUS), webhookRecord("static", inUS), webhookRecord("typo", inUS, "wieght=1"),
-		webhookRecord("a", inUS), webhookRecord("b", inUS), webhookRecord("c", inUS))
-	eu.change(t, "create", "", webhookRecord("a", inEU), webhookRecord("b", inEU))
+	us.Change(t, "create", "contoso:not_owned static:rejected typo:invalid_annotation",
+		harness.WebhookRecord("contoso", inUS), harness.WebhookRecord("static", inUS), harness.WebhookRecord("typo", inUS,
+			"wieght=1"),
+		harness.WebhookRecord("a", inUS), harness.WebhookRecord("b", inUS), harness.WebhookRecord("c", inUS))
+	eu.Change(t, "create", "", harness.WebhookRecord("a", inEU), harness.WebhookRecord("b", inEU))
 	expect("contoso", inEU)
 	expect("static", "127.0.9.9")
 	expect("typo")
 	expect("a", inEU)
-	for _, each := range c.regions {
-		each.awaitOnline(t, "a", "b")
+	for _, each := range c.Regions {
+		awaitOnline(t, each.Node, "a", "b")
 	}
 
 	t.Log("an address is followed despite a bad annotation")
-	us.change(t, "updateNew", "c:invalid_annotation", webhookRecord("c", "127.0.9.1", "weight=heavy"))
+	us.Change(t, "updateNew", "c:invalid_annotation", harness.WebhookRecord("c", "127.0.9.1", "weight=heavy"))
 	expect("c", "127.0.9.1")
-	us.change(t, "updateNew", "c:rejected", webhookRecord("c", "127.0.9.2", "routing-method=Geographic", "geo-mapping=MOON"))
+	us.Change(t, "updateNew", "c:rejected", harness.WebhookRecord("c", "127.0.9.2", "routing-method=Geographic",
+		"geo-mapping=MOON"))
 	expect("c", "127.0.9.2")
 
 	t.Log("an empty listing removes nothing")
-	eu.list(t)
-	us.list(t)
-	eu.apply(t, "delete", "a:held", webhookRecord("a", inEU)) // a domain filter hides b
-	eu.apply(t, "delete", "a:held b:held", webhookRecord("a", inEU), webhookRecord("b", inEU))
-	us.apply(t, "delete", "c:held", webhookRecord("a", inUS), webhookRecord("b", inUS), webhookRecord("c", "127.0.9.2"))
+	eu.List(t)
+	us.List(t)
+	eu.Apply(t, "delete", "a:held", harness.WebhookRecord("a", inEU)) // a domain filter hides b
+	eu.Apply(t, "delete", "a:held b:held", harness.WebhookRecord("a", inEU), harness.WebhookRecord("b", inEU))
+	us.Apply(t, "delete", "c:held", harness.WebhookRecord("a", inUS), harness.WebhookRecord("b", inUS),
+		harness.WebhookRecord("c", "127.0.9.2"))
 	expect("a", inEU)
 
 	t.Log("a name with queries is kept")
-	us.change(t, "delete", "c:held", webhookRecord("c", "127.0.9.2"))
+	us.Change(t, "delete", "c:held", harness.WebhookRecord("c", "127.0.9.2"))
 	expect("c", "127.0.9.2")
 
 	t.Log("a disabled endpoint stays disabled, and the only working one is kept")
-	r.command(t, "endpoint", "disable", "a/external-dns."+c.regions[1].id, "--reason", "test", "--wait", "all")
-	eu.change(t, "updateNew", "a:held", webhookRecord("a", "127.0.9.3 127.0.9.4"))
-	eu.change(t, "updateNew", "", webhookRecord("a", inEU))
-	us.change(t, "delete", "a:held", webhookRecord("a", inUS))
-	if got := r.command(t, "profile", "show", "a", "-o", "tsv", "--query", "endpoints[].tier"); got != "available\noff\n" {
+	r.Command(t, "endpoint", "disable", "a/external-dns."+c.Regions[1].ID, "--reason", "test", "--wait", "all")
+	eu.Change(t, "updateNew", "a:held", harness.WebhookRecord("a", "127.0.9.3 127.0.9.4"))
+	eu.Change(t, "updateNew", "", harness.WebhookRecord("a", inEU))
+	us.Change(t, "delete", "a:held", harness.WebhookRecord("a", inUS))
+	if got := r.Command(t, "profile", "show", "a", "-o", "tsv", "--query", "endpoints[].tier"); got != "available\noff\n" {
 		t.Errorf("got the tiers %q, want available and off", got)
 	}
 
 	t.Log("a cluster can return to a profile that has kept only a person's endpoint")
-	us.change(t, "create", "d:ttl_limited", webhookRecord("d", inUS, "ttl=86400", "routing-method=Priority", "priority=1"))
-	r.command(t, "endpoint", "create", "d/standby", "target=127.0.9.5", "priority=2", "alwaysServe=Enabled")
-	us.change(t, "delete", "", webhookRecord("d", inUS))
+	us.Change(t, "create", "d:ttl_limited", harness.WebhookRecord("d", inUS, "ttl=86400", "routing-method=Priority",
+		"priority=1"))
+	r.Command(t, "endpoint", "create", "d/standby", "target=127.0.9.5", "priority=2", "alwaysServe=Enabled")
+	us.Change(t, "delete", "", harness.WebhookRecord("d", inUS))
 	expect("d", "127.0.9.5")
-	eu.change(t, "create", "", webhookRecord("d", inEU, "routing-method=Priority", "priority=1"))
+	eu.Change(t, "create", "", harness.WebhookRecord("d", inEU, "routing-method=Priority", "priority=1"))
 	expect("d", inEU)
 
 	t.Log("a person's wildcard keeps its names")
-	r.command(t, "profile", "create", "*.w", "endpoints=[{name: e, location: "+r.id+"}]")
-	us.change(t, "create", "x.y.w:not_owned x.s:not_owned", webhookRecord("x.y.w", inEU), webhookRecord("x.s", inEU))
+	r.Command(t, "profile", "create", "*.w", "endpoints=[{name: e, location: "+r.ID+"}]")
+	us.Change(t, "create", "x.y.w:not_owned x.s:not_owned", harness.WebhookRecord("x.y.w", inEU),
+		harness.WebhookRecord("x.s", inEU))
 	expect("x.s", "127.0.9.9")
 	expect("x.y.w", inUS)
 
 	t.Log("an apex that leads to the gateways is not taken over")
-	zone := strings.Replace(webhookRecord("apex", inUS), "apex.gtm.test", "other.test", 1)
-	apex := webhookExchange{Route: "POST /records", RequestType: webhookType, Request: []byte(`{"create":[` + zone + `]}`)}
-	if got := apex.sendTo(t, us.webhook); got.Status != http.StatusServiceUnavailable {
+	zone := strings.Replace(harness.WebhookRecord("apex", inUS), "apex.gtm.test", "other.test", 1)
+	apex := harness.WebhookExchange{Route: "POST /records", RequestType: harness.WebhookType, Request: []byte(`{"create":[` + zone + `]}`)}
+	if got := apex.SendTo(t, us.Webhook); got.Status != http.StatusServiceUnavailable {
 		t.Errorf("got status %d, want 503", got.Status)
 	}
-	awaitAnswer(t, startTime, r.at(), "A other.test +subnet="+groups()[1], inEU)
+	harness.AwaitAnswer(t, harness.StartTime, r.At(), "A other.test +subnet="+groups()[1], inEU)
 
 	t.Log("IPv6 is withdrawn when a cluster without it joins")
-	us.change(t, "create", "", webhookRecord("six", inUS+" ::1"))
-	awaitAnswer(t, startTime, r.at(), "AAAA six.gtm.test", "::1")
-	eu.change(t, "create", "", webhookRecord("six", inEU))
-	us.change(t, "updateNew", "six:ipv6_unused", webhookRecord("six", inUS+" ::1"))
-	awaitAnswer(t, startTime, r.at(), "AAAA six.gtm.test")
+	us.Change(t, "create", "", harness.WebhookRecord("six", inUS+" ::1"))
+	harness.AwaitAnswer(t, harness.StartTime, r.At(), "AAAA six.gtm.test", "::1")
+	eu.Change(t, "create", "", harness.WebhookRecord("six", inEU))
+	us.Change(t, "updateNew", "six:ipv6_unused", harness.WebhookRecord("six", inUS+" ::1"))
+	harness.AwaitAnswer(t, harness.StartTime, r.At(), "AAAA six.gtm.test")
 	expect("six", inEU)
 
 	t.Log("a team's token is confined to its names")
-	token := r.command(t, "token", "create", "pay", "--role", "admin", "--profile", "pay", "--allow-address", inUS,
+	token := r.Command(t, "token", "create", "pay", "--role", "admin", "--profile", "pay", "--allow-address", inUS,
 		"-o", "tsv", "--query", "clear")
-	team := startDNSProvider(t, r, "--cluster", "pay", "--token", token)
-	team.change(t, "create", "b:not_owned other:not_owned",
-		webhookRecord("pay", inUS), webhookRecord("b", inUS), webhookRecord("other", inUS))
+	team := harness.StartDNSProvider(t, r, "--cluster", "pay", "--token", token)
+	team.Change(t, "create", "b:not_owned other:not_owned",
+		harness.WebhookRecord("pay", inUS), harness.WebhookRecord("b", inUS), harness.WebhookRecord("other", inUS))
 	expect("pay", inUS)
 	expect("other")
 }
 
 func TestExternalDNSWithOtherWriters(t *testing.T) {
-	t.Parallel()
-	c := startCluster(t, clusterOptions{regions: 2, planSource: "api"})
-	r, first, second := c.regions[0], c.regions[0].address.String(), c.regions[1].address.String()
-	p, twin := startDNSProvider(t, r), startDNSProvider(t, r)
+	harness.Parallel(t)
+	c := harness.StartCluster(t, harness.ClusterOptions{Regions: 2, PlanSource: "api"})
+	r, first, second := c.Regions[0], c.Regions[0].Address.String(), c.Regions[1].Address.String()
+	p, twin := harness.StartDNSProvider(t, r), harness.StartDNSProvider(t, r)
 	expect := func(profile, filter string, want ...string) {
 		t.Helper()
-		got := r.command(t, "profile", "show", profile, "-o", "tsv", "--query", "sort(endpoints["+filter+"].target)")
+		got := r.Command(t, "profile", "show", profile, "-o", "tsv", "--query", "sort(endpoints["+filter+"].target)")
 		if !slices.Equal(strings.Fields(got), slices.Sorted(slices.Values(want))) {
 			t.Errorf("%s: got the targets %q, want %v", profile, got, want)
 		}
@@ -252,93 +159,95 @@ func TestExternalDNSWithOtherWriters(t *testing.T) {
 
 	t.Log("a disabled address stays out while its resource is deleted and recreated")
 	const enabled = "?endpointStatus=='Enabled'"
-	endpoint := "a/external-dns." + r.id + "." + second
-	p.change(t, "create", "", webhookRecord("a", first+" "+second))
-	r.command(t, "endpoint", "create", "a/standby", "target=127.0.9.5", "alwaysServe=Enabled", "location="+r.id, "priority=1")
-	r.command(t, "endpoint", "disable", endpoint, "--reason", "test")
-	p.change(t, "delete", "a:held", webhookRecord("a", first+" "+second))
+	endpoint := "a/external-dns." + r.ID + "." + second
+	p.Change(t, "create", "", harness.WebhookRecord("a", first+" "+second))
+	r.Command(t, "endpoint", "create", "a/standby", "target=127.0.9.5", "alwaysServe=Enabled", "location="+r.ID, "priority=1")
+	r.Command(t, "endpoint", "disable", endpoint, "--reason", "test")
+	p.Change(t, "delete", "a:held", harness.WebhookRecord("a", first+" "+second))
 	expect("a", enabled, "127.0.9.5")
-	p.change(t, "updateNew", "", webhookRecord("a", second))
-	if got := (webhookExchange{Route: "GET /metrics"}).sendTo(t, p.status).Response; bytes.Contains(got, []byte(`"held"`)) {
+	p.Change(t, "updateNew", "", harness.WebhookRecord("a", second))
+	if got := (harness.WebhookExchange{Route: "GET /metrics"}).SendTo(t, p.Status).Response; bytes.Contains(got, []byte(`"held"`)) {
 		t.Errorf("got the metrics\n%s\nwant nothing held, because the plan has exactly the listed address", got)
 	}
 	expect("a", "", second, "127.0.9.5")
 	expect("a", enabled, "127.0.9.5")
-	p.change(t, "updateNew", "a:held", webhookRecord("a", first))
+	p.Change(t, "updateNew", "a:held", harness.WebhookRecord("a", first))
 	expect("a", enabled, first, "127.0.9.5")
 
 	t.Log("a released address is removed once it would get clients")
-	r.command(t, "endpoint", "reset", endpoint)
-	r.command(t, "endpoint", "disable", endpoint, "--share", "50%", "--reason", "test")
-	p.change(t, "updateNew", "", webhookRecord("a", first))
+	r.Command(t, "endpoint", "reset", endpoint)
+	r.Command(t, "endpoint", "disable", endpoint, "--share", "50%", "--reason", "test")
+	p.Change(t, "updateNew", "", harness.WebhookRecord("a", first))
 	expect("a", "", first, "127.0.9.5")
 
 	t.Log("a further address does not dilute a share")
-	r.command(t, "endpoint", "disable", "a/external-dns."+r.id, "--share", "50%", "--reason", "test")
-	p.change(t, "updateNew", "a:held", webhookRecord("a", first+" "+second))
+	r.Command(t, "endpoint", "disable", "a/external-dns."+r.ID, "--share", "50%", "--reason", "test")
+	p.Change(t, "updateNew", "a:held", harness.WebhookRecord("a", first+" "+second))
 	expect("a", "", first, "127.0.9.5")
 
 	t.Log("a share applies to the next address")
-	p.change(t, "updateNew", "", webhookRecord("a", "127.0.9.6"))
+	p.Change(t, "updateNew", "", harness.WebhookRecord("a", "127.0.9.6"))
 	expect("a", "?settings[?property=='shed' && effective=='2048']", "127.0.9.6")
 
 	t.Log("an override applies to the same address after the profile was lost")
-	both := webhookRecord("c", first+" "+second)
-	p.change(t, "create", "", webhookRecord("c", second))
-	p.change(t, "updateNew", "", both)
-	r.awaitOnline(t, "c")
-	r.command(t, "endpoint", "disable", "c/external-dns."+r.id+"."+first, "--reason", "test")
-	for _, provider := range []dnsProvider{p, twin} { // the twin has never seen the profile
-		r.command(t, "profile", "delete", "c")
-		provider.list(t, both)
-		provider.apply(t, "create", "", both)
+	both := harness.WebhookRecord("c", first+" "+second)
+	p.Change(t, "create", "", harness.WebhookRecord("c", second))
+	p.Change(t, "updateNew", "", both)
+	awaitOnline(t, r.Node, "c")
+	r.Command(t, "endpoint", "disable", "c/external-dns."+r.ID+"."+first, "--reason", "test")
+	for _, provider := range []harness.DNSProvider{p, twin} { // the twin has never seen the profile
+		r.Command(t, "profile", "delete", "c")
+		provider.List(t, both)
+		provider.Apply(t, "create", "", both)
 		expect("c", enabled, second)
 	}
 
 	t.Log("one synchronization restores a profile and follows a changed address")
-	r.command(t, "profile", "delete", "c")
-	p.apply(t, "create", "", webhookRecord("c", first+" 127.0.9.7"))
+	r.Command(t, "profile", "delete", "c")
+	p.Apply(t, "create", "", harness.WebhookRecord("c", first+" 127.0.9.7"))
 	expect("c", enabled, "127.0.9.7")
 
 	t.Log("an endpoint that a person adds to a disabled cluster is adopted")
-	p.change(t, "create", "", webhookRecord("d", first+" 127.0.9.8"))
-	r.command(t, "endpoint", "create", "d/standby", "target=127.0.9.5", "alwaysServe=Enabled", "location="+r.id, "priority=1")
-	r.command(t, "endpoint", "disable", "d/external-dns."+r.id+"."+first, "--reason", "test")
-	r.command(t, "endpoint", "disable", "d/external-dns."+r.id+".127.0.9.8", "--reason", "test")
-	r.command(t, "endpoint", "create", "d/external-dns."+r.id+"."+second,
-		"target="+second, "location="+r.display, "priority=1000")
-	p.change(t, "updateNew", "", webhookRecord("d", first+" "+second+" 127.0.9.6"))
+	p.Change(t, "create", "", harness.WebhookRecord("d", first+" 127.0.9.8"))
+	r.Command(t, "endpoint", "create", "d/standby", "target=127.0.9.5", "alwaysServe=Enabled", "location="+r.ID, "priority=1")
+	r.Command(t, "endpoint", "disable", "d/external-dns."+r.ID+"."+first, "--reason", "test")
+	r.Command(t, "endpoint", "disable", "d/external-dns."+r.ID+".127.0.9.8", "--reason", "test")
+	r.Command(t, "endpoint", "create", "d/external-dns."+r.ID+"."+second,
+		"target="+second, "location="+r.Display, "priority=1000")
+	p.Change(t, "updateNew", "", harness.WebhookRecord("d", first+" "+second+" 127.0.9.6"))
 	expect("d", enabled, second, "127.0.9.5", "127.0.9.6")
 
 	t.Log("two providers with one cluster name end up with the addresses of both")
 	for _, problem := range []string{"", "", "", "b:contested", "b:contested"} {
-		p.change(t, "updateNew", problem, webhookRecord("b", first))
-		twin.change(t, "updateNew", problem, webhookRecord("b", second))
+		p.Change(t, "updateNew", problem, harness.WebhookRecord("b", first))
+		twin.Change(t, "updateNew", problem, harness.WebhookRecord("b", second))
 	}
 	expect("b", enabled, first, second)
 }
 
 // The nodes must accept every mix of targets, and store it so that the next synchronization finds no difference.
 func TestExternalDNSMixedTargets(t *testing.T) {
-	t.Parallel()
-	c := startCluster(t, clusterOptions{regions: 2, planSource: "api"})
-	providers := []dnsProvider{startDNSProvider(t, c.regions[0]), startDNSProvider(t, c.regions[1])}
+	harness.Parallel(t)
+	c := harness.StartCluster(t, harness.ClusterOptions{Regions: 2, PlanSource: "api"})
+	providers := []harness.DNSProvider{
+		harness.StartDNSProvider(t, c.Regions[0]), harness.StartDNSProvider(t, c.Regions[1]),
+	}
 	kinds := []string{"127.0.9.#", "127.0.9.# 127.0.8.#", "fe80::#", "127.0.9.# fe80::#", "lb#.cloud.test"}
 	records := func(cluster int) (out []string) {
 		for i := range len(kinds) * len(kinds) {
 			kind := kinds[[]int{i / len(kinds), i % len(kinds)}[cluster]]
 			for _, method := range []string{"performance", "priority", "weighted"} {
 				targets := strings.ReplaceAll(kind, "#", strconv.Itoa(cluster+1))
-				out = append(out, webhookRecord(fmt.Sprint(method, i), targets, "routing-method="+method, "weight=7"))
+				out = append(out, harness.WebhookRecord(fmt.Sprint(method, i), targets, "routing-method="+method, "weight=7"))
 			}
 		}
 		return out
 	}
 	for _, cluster := range []int{0, 1, 0} {
-		providers[cluster].change(t, "create", "", records(cluster)...)
+		providers[cluster].Change(t, "create", "", records(cluster)...)
 	}
 	for cluster, p := range providers {
-		listed, got := p.list(t, records(cluster)...)
+		listed, got := p.List(t, records(cluster)...)
 		if got.Status != http.StatusOK || !bytes.Equal(got.Response, listed.Response) {
 			t.Errorf("cluster %d: got %s, want %s", cluster, got.Response, listed.Response)
 		}
@@ -346,18 +255,18 @@ func TestExternalDNSMixedTargets(t *testing.T) {
 }
 
 func TestExternalDNSChecksChangedAddress(t *testing.T) {
-	t.Parallel()
-	c := startCluster(t, clusterOptions{regions: 2, planSource: "api"})
-	r := c.regions[0]
-	p, dead := startDNSProvider(t, r), webhookRecord("a", "127.0.9.1")
-	p.change(t, "create", "", webhookRecord("a", r.address.String()))
-	r.awaitOnline(t, "a")
-	p.change(t, "updateNew", "", dead)
-	got, err := r.api.Profile(t.Context(), "a")
+	harness.Parallel(t)
+	c := harness.StartCluster(t, harness.ClusterOptions{Regions: 2, PlanSource: "api"})
+	r := c.Regions[0]
+	p, dead := harness.StartDNSProvider(t, r), harness.WebhookRecord("a", "127.0.9.1")
+	p.Change(t, "create", "", harness.WebhookRecord("a", r.Address.String()))
+	awaitOnline(t, r.Node, "a")
+	p.Change(t, "updateNew", "", dead)
+	got, err := r.API.Profile(t.Context(), "a")
 	if err != nil || len(got.Endpoints) != 1 || got.Endpoints[0].Tier != "degraded" {
 		t.Errorf("got %+v and the error %v, want one degraded endpoint", got.Endpoints, err)
 	}
-	if listed, adjusted := p.list(t, dead); !bytes.Equal(listed.Response, adjusted.Response) {
+	if listed, adjusted := p.List(t, dead); !bytes.Equal(listed.Response, adjusted.Response) {
 		t.Errorf("got %s, want %s", adjusted.Response, listed.Response)
 	}
 }

@@ -12,16 +12,18 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"meridian/e2e/harness"
 )
 
 // TestLateClients checks that the reported duration of traffic to a disabled location is accurate to a
 // second, and that networks that ignore the TTL are listed.
 func TestLateClients(t *testing.T) {
-	t.Parallel()
+	harness.Parallel(t)
 	const clients, last = 100, 12500 * time.Millisecond
-	c := startCluster(t, clusterOptions{regions: 2, ttl: 1})
-	off := c.regions[0]
-	off.awaitApplied(t, off.mustSetDisabled(t, off.id, true), len(c.regions))
+	c := harness.StartCluster(t, harness.ClusterOptions{Regions: 2, TTL: 1})
+	off := c.Regions[0]
+	off.AwaitApplied(t, off.MustSetDisabled(t, off.ID, true), len(c.Regions))
 	begin := time.Now()
 	ages := make([]time.Duration, clients)
 	var all sync.WaitGroup
@@ -34,9 +36,11 @@ func TestLateClients(t *testing.T) {
 		all.Go(func() {
 			<-time.After(time.Until(begin.Add(after)))
 			from := net.Dialer{LocalAddr: net.TCPAddrFromAddrPort(netip.AddrPortFrom(network, 0))}
-			h := http.Client{Timeout: startTime, Transport: &http.Transport{DisableKeepAlives: true, DialContext: from.DialContext}}
+			h := http.Client{
+				Timeout: harness.StartTime, Transport: &http.Transport{DisableKeepAlives: true, DialContext: from.DialContext},
+			}
 			ages[i] = time.Since(begin)
-			req, err := http.NewRequestWithContext(context.Background(), http.MethodGet, off.url(), nil)
+			req, err := http.NewRequestWithContext(context.Background(), http.MethodGet, off.URL(), nil)
 			if err != nil {
 				t.Error(err)
 				return
@@ -51,7 +55,7 @@ func TestLateClients(t *testing.T) {
 		})
 	}
 	all.Wait()
-	l, err := c.regions[1].api.Location(t.Context(), off.id)
+	l, err := c.Regions[1].API.Location(t.Context(), off.ID)
 	if err != nil || l.Arrivals == nil || l.Arrivals.T50 == nil {
 		t.Fatalf("got %+v, %v; want arrivals", l.Arrivals, err)
 	}

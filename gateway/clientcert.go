@@ -122,13 +122,13 @@ func (x *exchange) refuseClient(reason Reason) bool {
 
 // relayClientCertificate adds the client's certificates to a request that is about to
 // be relayed.
-func (x *exchange) relayClientCertificate() {
+func (x *exchange) relayClientCertificate(h http.Header) {
 	var der []byte
 	for _, c := range x.clientChain() {
 		der = append(der, c.Raw...)
 	}
 	if der != nil {
-		x.r.Header[headerClientCert] = []string{base64.StdEncoding.EncodeToString(der)}
+		h[headerClientCert] = []string{base64.StdEncoding.EncodeToString(der)}
 	}
 }
 

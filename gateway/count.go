@@ -40,8 +40,8 @@ func (x *exchange) count() {
 func (x *exchange) countForProfile(r *stats.Request) {
 	name, overridden := x.g.opts.ProfileOf(x.arrival.Host)
 	profile := x.g.stats.Profile(name)
-	if !x.probe {
-		r.HandledIn = routing.LocationName(x.handledIn(r.Status))
+	if unused := x.isRepeat && (r.Status == 0 || r.Status >= http.StatusBadRequest); !x.probe && !unused {
+		r.HandledIn, r.MatchedAPI = routing.LocationName(x.handledIn(r.Status)), x.record.API
 		r.Limited = x.record.Attempts == 0 && (r.Status == http.StatusTooManyRequests || isQuota(x.reason))
 		profile.CountResult(r, x.in.URL.Path, x.arrival.Client.Addr())
 	}

@@ -50,6 +50,7 @@
 // These packages keep their own state, and know nothing of exchanges:
 //
 //   - clientconn: listeners, connection limits, abuse detection and recycling
+//   - fairshare: how much of a shared limit one service may hold
 //   - servercert: the certificates of TLS listeners
 //   - headers: which headers are forwarded, removed and added
 //   - watchdog: timers for slow clients and revoked access

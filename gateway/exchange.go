@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"meridian/gateway/clientconn"
+	"meridian/gateway/fairshare"
 	"meridian/gateway/headers"
 	"meridian/gateway/record"
 	"meridian/gateway/stats"
@@ -13,7 +14,7 @@ import (
 	"meridian/gateway/wire/front"
 	"meridian/gateway/wire/grpcwire"
 	"meridian/gateway/wire/urlpath"
-	"meridian/internal/outlier"
+	"meridian/routing/outlier"
 )
 
 // exchange holds the state of one request and its response. It embeds everything that
@@ -34,7 +35,9 @@ type exchange struct {
 	present headers.Present
 	probe   bool // the request has headerProbe
 
-	transparent bool // the result of Options.Transparent
+	transparent    bool // the result of Options.Transparent
+	holdsShare     bool // takeShare has counted the request
+	holdsProbeSlot bool
 
 	// Set by the steps up to dispatch.
 	arrival     Arrival
@@ -47,8 +50,10 @@ type exchange struct {
 	route       Route
 	gate        Gate // nil if the request is not steered
 	latePeriod  *stats.LatePeriod
+	service     *fairshare.Service
 
 	// Set while the request is forwarded.
+	repetition
 	headerValues  [numHeaderSlots]string
 	record        record.Record
 	measured      outlier.Request

@@ -13,6 +13,7 @@ import (
 
 	"meridian/gateway/accesslog"
 	"meridian/gateway/clientconn"
+	"meridian/gateway/fairshare"
 	"meridian/gateway/headers"
 	"meridian/gateway/peerlink"
 	"meridian/gateway/servercert"
@@ -32,6 +33,7 @@ type Gateway struct {
 	certs         *servercert.Store
 	stats         *stats.Recorder
 	conns         *clientconn.Group
+	shares        *fairshare.Ledger
 	peers         *peerlink.Table
 	availability  availability
 	log           *slog.Logger
@@ -74,8 +76,10 @@ func New(o Options) (*Gateway, error) {
 	g.conns = clientconn.NewGroup(clientconn.Options{
 		Connections: o.Limits.Connections, HeaderBytes: o.Limits.HeaderBytes, Header: o.Limits.Header, Stall: o.Limits.Stall,
 		Trusted: o.Trusted, Samples: o.Samples, Backups: o.Routed.Backups, Unpin: g.unpinAt, Logger: o.Logger,
-		Random: o.Random,
+		Random: o.Random, Streams: o.Limits.Streams,
 	})
+	g.shares = fairshare.NewLedger(o.OpenFiles, &g.conns.Open)
+	g.shares.Enforced = o.FairShares
 	ctx, cancel := context.WithCancel(context.Background())
 	g.cancel = cancel
 	if err := g.bind(ctx); err != nil {

@@ -31,6 +31,7 @@ func requestSteps(relayed bool) []step {
 		return slices.Concat([]step{(*exchange).acceptUnpin}, common, []step{
 			(*exchange).acceptRelayed,
 			(*exchange).checkClientCertificate, // the peer may have an older plan
+			(*exchange).takeShare,
 			(*exchange).dispatch,
 		})
 	}
@@ -39,6 +40,7 @@ func requestSteps(relayed bool) []step {
 		(*exchange).redirect,
 		(*exchange).checkClientCertificate,
 		(*exchange).findRoute,
+		(*exchange).takeShare,
 		(*exchange).dispatch,
 	)
 }
@@ -145,7 +147,7 @@ func (t localTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 		return nil, record.ErrRelayed
 	}
 	if x.admission != nil {
-		r = r.WithContext(x.admission.ctx)
+		r = x.admission.apply(r)
 	}
 	rec.Client.Addr = x.arrival.Client
 	switch {
@@ -224,6 +226,7 @@ func (x *exchange) finish() {
 	x.releaseRelay()
 	x.body.finish()
 	x.w.finish()
+	x.returnShare()
 	x.interrupted = x.interrupted || recovered != nil
 	x.count()
 	x.grpc.finish()

@@ -49,6 +49,9 @@ func (x *exchange) logFields(w *accesslog.Line, took time.Duration) {
 		w.Millis("backend_ms", s.BackendTime)
 	}
 	w.Text("reason", cmp.Or(string(x.reason), s.Reason))
+	if x.reason == ReasonOverShare || x.reason == ReasonOverload {
+		w.Text("profile", x.service.Name)
+	}
 	if chain := x.clientChain(); len(chain) > 0 {
 		w.Text("client_subject", mtls.FormatName(chain[0].RawSubject))
 		w.Text("client_thumbprint", mtls.Thumbprint(chain[0]))

@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -63,6 +64,8 @@ type Options struct {
 	// as they are. It is called for every request, and may be nil.
 	Transparent func() bool
 
+	FairShares func() bool // see fairshare.Ledger.Enforced
+
 	// Relayed is called with a peer's response before the client receives it. It may be nil.
 	Relayed func(*http.Request, *http.Response)
 	// HasAPI reports whether an API exists. The metrics of other APIs are deleted. It may be nil.
@@ -122,6 +125,7 @@ type Options struct {
 	RetryCertificates bool
 
 	Limits     Limits
+	OpenFiles  uint64                // the process's limit, or 0 if it has none
 	Logger     *slog.Logger          // nil disables logging
 	Registerer prometheus.Registerer // nil disables metrics
 
@@ -169,9 +173,7 @@ func (o Options) validate() error {
 }
 
 func (o Options) withDefaults() Options {
-	if o.Logger == nil {
-		o.Logger = slog.New(slog.DiscardHandler)
-	}
+	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	if o.Peers == nil {
 		o.Peers = noPeers{}
 	}

@@ -37,17 +37,14 @@ func relayHop(t http.RoundTripper) nextHop {
 
 // acquireRelay counts the request towards Limits.Relays, and reports whether it fits.
 func (x *exchange) acquireRelay() bool {
-	x.relaying = true
-	if x.g.relaying.Add(1) > int64(x.g.opts.Limits.Relays) {
-		x.releaseRelay()
-	}
+	x.relaying = x.takeRelaySlot()
 	return x.relaying
 }
 
 func (x *exchange) releaseRelay() {
 	if x.relaying {
 		x.relaying = false
-		x.g.relaying.Add(-1)
+		x.returnRelaySlot()
 	}
 }
 
@@ -57,18 +54,23 @@ const paramCounted = "&counted="
 
 // setRelayHeaders adds the headers that describe the client to a peer.
 func (x *exchange) setRelayHeaders(counted []string) {
-	a := x.arrival
-	a.From, a.Via, a.TTL = x.g.opts.Node, x.g.opts.Location, x.route.TTL
 	name := headerRelay
 	if record.HasConnectionAuth(x.r.Header) {
 		name = headerRelayLogin
 	}
-	value := encodeRelayHeader(a) + peerlink.RestoreParams(x.r) + connParams(x.conn)
+	x.setHeader(x.r.Header, slotRelay, name, x.relayHeader("", counted))
+	x.relayClientCertificate(x.r.Header)
+}
+
+// relayHeader returns the value of the relay header, with some more parameters.
+func (x *exchange) relayHeader(params string, counted []string) string {
+	a := x.arrival
+	a.From, a.Via, a.TTL = x.g.opts.Node, x.g.opts.Location, x.route.TTL
+	value := encodeRelayHeader(a) + peerlink.RestoreParams(x.r) + connParams(x.conn) + params
 	if len(counted) > 0 {
 		value += paramCounted + strings.Join(counted, ".")
 	}
-	x.setHeader(x.r.Header, slotRelay, name, value)
-	x.relayClientCertificate()
+	return value
 }
 
 // relayTransport implements the built-in pool @locations for one request. It tries the
@@ -207,6 +209,7 @@ func (x *exchange) acceptRelayed() bool {
 	if _, ids, found := strings.Cut(values[0], paramCounted); found {
 		x.record.Counted = strings.Split(ids, ".")
 	}
+	x.isRepeat = strings.Contains(values[0], paramRepeat)
 	x.assignIDs()
 	x.route = x.g.RouteRelayed()
 	return x.route.Action == disposition.Refuse && x.refuse(x.route.Refusal())

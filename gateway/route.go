@@ -83,6 +83,7 @@ const (
 	ReasonNotReady      Reason = "node_not_ready"     // the plan or the records of this node are out of date
 	ReasonNoActive      Reason = "no_active_location" // only one location may be active, and no gateway of it could be reached
 	ReasonOverload      Reason = "relay_overload"     // Limits.Relays was exceeded
+	ReasonOverShare     Reason = "overload"           // the service holds more than its share of a limit
 	ReasonRelayFailed   Reason = "relay_failed"       // a node received at least part of the request but did not respond
 	ReasonRelayTimeout  Reason = "relay_timeout"      // a node received the request but did not respond in time
 	ReasonLocalFailed   Reason = "local_failed"       // the request could not be served on this node
@@ -141,7 +142,7 @@ func (r Reason) retryAfter() time.Duration {
 	switch r {
 	case ReasonExhausted:
 		return time.Second
-	case ReasonDrillLoss, ReasonUnavailable, ReasonOverload, ReasonNotReady, ReasonNoActive:
+	case ReasonDrillLoss, ReasonUnavailable, ReasonOverload, ReasonOverShare, ReasonNotReady, ReasonNoActive:
 		return 5 * time.Second
 	}
 	return 0

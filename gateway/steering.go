@@ -8,7 +8,7 @@ import (
 	"meridian/gateway/record"
 	"meridian/gateway/stats"
 	"meridian/gateway/wire/grpcwire"
-	"meridian/internal/outlier"
+	"meridian/routing/outlier"
 )
 
 // Gate applies automatic steering to the requests of one profile. Its methods are called
@@ -17,6 +17,10 @@ type Gate interface {
 	// Admit returns disposition.Avoided or disposition.Full if a request should be moved, and
 	// otherwise 0. If movable is false, it only counts the request against the capacity.
 	Admit(now time.Time, client netip.Addr, movable bool) disposition.Facts
+	// HasRoom reports whether the capacity allows a peer's second attempt, and counts it if so.
+	HasRoom(now time.Time) bool
+	// Repeats returns nil unless steering may begin to move requests.
+	Repeats() *Repeats
 	// Applies reports whether the profile has `steering: apply`.
 	Applies() bool
 	// Limited reports whether it applies steering, and any location has a capacity.
@@ -55,7 +59,10 @@ func (x *exchange) steer() bool {
 	if x.body != nil && x.grpc == nil { // a gRPC stream can wait for the client and the backend at the same time
 		upload = &x.body.stall
 	}
-	if fact := x.gate.Admit(x.start, client, !x.arrival.Relayed); fact != 0 {
+	if x.isRepeat && !x.gate.HasRoom(x.start) {
+		return x.fail(ReasonOverload)
+	}
+	if fact := x.admit(); fact != 0 {
 		d := x.route.Then(fact)
 		moved := &meters.Overflowed
 		if d.Reason.Avoids() {
@@ -69,6 +76,7 @@ func (x *exchange) steer() bool {
 		}
 		x.measured.End(outlier.Ignored, x.start)
 		x.gate.Admit(x.start, client, false)
+		x.followed = false
 	}
 	served := &meters.Stayed
 	if x.arrival.Relayed {
@@ -79,7 +87,22 @@ func (x *exchange) steer() bool {
 	x.record.Steering = record.Steering{
 		Apply: x.gate.Applies(), Limited: x.gate.Limited(), Untimed: !timed, Client: client, Location: &x.measured, Upload: upload,
 	}
+	if x.repeats != nil && x.repeatable() {
+		x.record.Steering.Repeater = x
+	}
 	return false
+}
+
+// admit is like Gate.Admit, but also follows the results of second attempts.
+func (x *exchange) admit() disposition.Facts {
+	if x.isRepeat {
+		return 0
+	}
+	x.repeats = x.gate.Repeats()
+	if x.followed = x.follows(); x.followed {
+		return disposition.Avoided
+	}
+	return x.gate.Admit(x.start, x.arrival.Client.Addr(), !x.arrival.Relayed)
 }
 
 // endMeasurement counts a finished exchange for steering.
@@ -106,4 +129,5 @@ func (x *exchange) endMeasurement(now time.Time, aborted, failed bool) {
 		result = outlier.Ignored
 	}
 	x.measured.End(result, now)
+	x.learn(result, now)
 }

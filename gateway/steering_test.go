@@ -10,7 +10,7 @@ import (
 
 	"meridian/gateway/disposition"
 	"meridian/gateway/record"
-	"meridian/internal/outlier"
+	"meridian/routing/outlier"
 )
 
 // fixedGate gives the same reason for every request that can be moved.
@@ -28,6 +28,10 @@ func (g *fixedGate) Admit(_ time.Time, _ netip.Addr, movable bool) disposition.F
 }
 
 func (*fixedGate) Arrived() {}
+
+func (g *fixedGate) HasRoom(time.Time) bool { return true }
+
+func (g *fixedGate) Repeats() *Repeats { return nil }
 
 func (g *fixedGate) Limited() bool { return false }
 

@@ -14,6 +14,7 @@ import (
 
 	"meridian/gateway/clientconn"
 	"meridian/gateway/disposition"
+	"meridian/gateway/fairshare"
 	"meridian/gateway/peerlink"
 	"meridian/gateway/tunnel"
 )
@@ -146,6 +147,14 @@ func (g *Gateway) acceptStream(w http.ResponseWriter, r *http.Request) {
 		refuse(ReasonNoListener)
 		return
 	}
+	service := g.shares.Arrive(fairshare.ID{Name: s.Listener, Listener: true}, time.Now())
+	if !accepted.Admit(service) {
+		w.Header().Set("Connection", "close")
+		refuse(ReasonOverShare)
+		return
+	}
+	accepted.Enter(service)
+	defer accepted.Leave(service)
 	c, buffered, err := http.NewResponseController(w).Hijack()
 	if err != nil {
 		refuse(ReasonLocalFailed)

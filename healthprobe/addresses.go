@@ -86,9 +86,9 @@ func (m *Monitor) observeAddresses(w *watch, results []Result, now time.Time) {
 		change, changed := a.tracker.Observe(now, r)
 		if changed && len(results) > 1 && (change.Old == routing.Down || change.New == routing.Down) {
 			change.Target, change.Addr = w.target.ID, r.Addr
-			m.queueForLog(change)
+			m.notifier.queueForLog(change)
 		} else if changed {
-			m.wake()
+			m.notifier.wake()
 		}
 	}
 	w.addresses = next
@@ -106,8 +106,8 @@ func (w *watch) inheritAddresses(old *watch) {
 	}
 }
 
-// addressVerdicts returns the verdicts on w's addresses, in ascending order.
-func (w *watch) addressVerdicts() (out []AddressVerdict) {
+// appendAddressVerdicts appends the verdicts on w's addresses, in ascending order.
+func (w *watch) appendAddressVerdicts(out []AddressVerdict) []AddressVerdict {
 	for i := range w.addresses {
 		a := &w.addresses[i]
 		out = append(out, AddressVerdict{Addr: a.last.Addr, Health: a.tracker.health, Since: a.tracker.since, Last: a.last})
@@ -116,9 +116,9 @@ func (w *watch) addressVerdicts() (out []AddressVerdict) {
 }
 
 // appendAddressEntries adds the entries of w's addresses to those of a row. It adds none
-// for a name with a single address, or if the row would exceed MaxTargets.
+// for a name with a single address or on standby, or if the row would exceed MaxTargets.
 func (w *watch) appendAddressEntries(entries []Entry, now time.Time) []Entry {
-	if len(w.addresses) < 2 || len(entries)+len(w.addresses) > MaxTargets {
+	if len(w.addresses) < 2 || w.onStandby() || len(entries)+len(w.addresses) > MaxTargets {
 		return entries
 	}
 	for i := range w.addresses {

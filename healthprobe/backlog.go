@@ -2,8 +2,10 @@ package healthprobe
 
 import (
 	"cmp"
+	"context"
 	"maps"
 	"net/netip"
+	"sync"
 	"time"
 )
 
@@ -23,6 +25,27 @@ const (
 	lateTimer  = 250 * time.Millisecond
 	manyProbes = 128
 )
+
+// congestion limits the probes while a server or this node is overloaded.
+type congestion struct {
+	limitAlways bool          // Options.LimitFastProbes
+	slots       chan struct{} // semaphore for in-flight probes
+
+	mu        *sync.Mutex                  // Monitor.mu, which guards all below
+	backlogs  map[netip.AddrPort]*backlog  // by server
+	overloads map[netip.AddrPort]time.Time // when each server was last found overloaded
+	late      time.Time                    // when a timer last exceeded lateTimer
+}
+
+// enter waits until the concurrency limit allows another probe.
+func (c *congestion) enter(ctx context.Context) bool {
+	select {
+	case c.slots <- struct{}{}:
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
 
 // backlog holds the confirmations that are running for the targets of one server.
 //
@@ -58,12 +81,12 @@ const (
 
 // suspect is a target's entry in the backlog of its server.
 type suspect struct {
-	monitor *Monitor
-	target  *Target
-	backlog *backlog
-	began   time.Time // start of its first probe
-	cleared int       // of the backlog, when it joined
-	crowded bool      // it has been one of more than manySuspects
+	congestion *congestion
+	target     *Target
+	backlog    *backlog
+	began      time.Time // start of its first probe
+	cleared    int       // of the backlog, when it joined
+	crowded    bool      // it has been one of more than manySuspects
 
 	overloaded bool // the server counted as overloaded when it joined
 }
@@ -75,8 +98,8 @@ func (w *watch) server() netip.AddrPort {
 
 // noteSuccess records the last result of w in its server's backlog. A gateway answers its own check without
 // the servers behind it, so that says nothing about their queue. The lock is held.
-func (m *Monitor) noteSuccess(w *watch) {
-	b := m.backlogs[w.server()]
+func (c *congestion) noteSuccess(w *watch) {
+	b := c.backlogs[w.server()]
 	if b == nil || b.lossy && w.last.Phases.Total > promptResponse {
 		return
 	}
@@ -86,37 +109,38 @@ func (m *Monitor) noteSuccess(w *watch) {
 }
 
 // joinBacklog adds w to the backlog of its server.
-func (m *Monitor) joinBacklog(w *watch, began time.Time) suspect {
-	m.mu.Lock()
-	defer m.mu.Unlock()
+func (c *congestion) joinBacklog(w *watch, began time.Time) suspect {
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	t, server := &w.target, w.server()
-	b := m.backlogs[server]
+	b := c.backlogs[server]
 	if b == nil {
 		b = &backlog{server: server, suspects: map[TargetID]int{}}
-		m.backlogs[server] = b
+		c.backlogs[server] = b
 	}
 	b.suspects[cmp.Or(t.Shared, t.ID)]++
-	return suspect{monitor: m, target: t, backlog: b, began: began, cleared: b.cleared, overloaded: m.isOverloaded(server)}
+	overloaded := c.isOverloaded(server)
+	return suspect{congestion: c, target: t, backlog: b, began: began, cleared: b.cleared, overloaded: overloaded}
 }
 
 func (s *suspect) leave() {
-	s.monitor.mu.Lock()
-	defer s.monitor.mu.Unlock()
+	s.congestion.mu.Lock()
+	defer s.congestion.mu.Unlock()
 	b, id := s.backlog, cmp.Or(s.target.Shared, s.target.ID)
 	b.suspects[id]--
 	if b.suspects[id] == 0 {
 		delete(b.suspects, id)
 	}
 	if len(b.suspects) == 0 {
-		delete(s.monitor.backlogs, b.server)
+		delete(s.congestion.backlogs, b.server)
 	}
 }
 
 // clear records that the target has turned out to be healthy.
 func (s *suspect) clear(a *attempt) {
-	s.monitor.mu.Lock()
-	defer s.monitor.mu.Unlock()
-	m, b := s.monitor, s.backlog
+	s.congestion.mu.Lock()
+	defer s.congestion.mu.Unlock()
+	c, b := s.congestion, s.backlog
 	b.lossy = b.lossy || a.repeated && s.cleared > 0
 	b.cleared++
 	b.lastCleared = time.Now()
@@ -125,33 +149,33 @@ func (s *suspect) clear(a *attempt) {
 	b.firstDelay = cmp.Or(b.firstDelay, delay)
 	queued := max(delay, b.firstDelay) >= s.target.Check.FastInterval && (delay-b.firstDelay).Abs() > steadyWithin
 	if queued && b.cleared > manyLate && len(b.suspects) > manySuspects {
-		if !m.isOverloaded(b.server) {
-			maps.DeleteFunc(m.overloads, func(server netip.AddrPort, _ time.Time) bool { return !m.isOverloaded(server) })
+		if !c.isOverloaded(b.server) {
+			maps.DeleteFunc(c.overloads, func(server netip.AddrPort, _ time.Time) bool { return !c.isOverloaded(server) })
 		}
-		m.overloads[b.server] = b.lastCleared
+		c.overloads[b.server] = b.lastCleared
 	}
 }
 
 // isOverloaded reports whether many probes of a server have recently waited in a queue. The lock is held.
-func (m *Monitor) isOverloaded(server netip.AddrPort) bool {
-	return time.Since(m.overloads[server]) < overloadedFor
+func (c *congestion) isOverloaded(server netip.AddrPort) bool {
+	return time.Since(c.overloads[server]) < overloadedFor
 }
 
 // limits reports whether t may get fewer probes than its check asks for. The gateways' own checks
 // always get all, because they are few and decide about whole locations.
-func (m *Monitor) limits(t *Target, overloaded bool) bool {
-	return (m.opt.LimitFastProbes || overloaded) && !t.probesGateway()
+func (c *congestion) limits(t *Target, overloaded bool) bool {
+	return (c.limitAlways || overloaded) && !t.probesGateway()
 }
 
 // state diagnoses the server from what has happened since the first probe of s began.
 func (s *suspect) state() serverState {
-	s.monitor.mu.Lock()
-	defer s.monitor.mu.Unlock()
+	s.congestion.mu.Lock()
+	defer s.congestion.mu.Unlock()
 	b, fast := s.backlog, s.target.Check.FastInterval
 	s.crowded = s.crowded || len(b.suspects) > manySuspects
 	overtaken := b.newest.Sub(s.began) >= fast
 	switch {
-	case !s.crowded, !s.monitor.limits(s.target, s.overloaded), overtaken:
+	case !s.crowded, !s.congestion.limits(s.target, s.overloaded), overtaken:
 		return responsive
 	case b.cleared-s.cleared > manyLate && time.Since(b.lastCleared) < 2*fast:
 		return queueing
@@ -161,23 +185,23 @@ func (s *suspect) state() serverState {
 
 // respondedSince reports whether another suspect of the server has been found healthy.
 func (s *suspect) respondedSince(t time.Time) bool {
-	s.monitor.mu.Lock()
-	defer s.monitor.mu.Unlock()
+	s.congestion.mu.Lock()
+	defer s.congestion.mu.Unlock()
 	return s.backlog.lastCleared.After(t)
 }
 
 // nodeOverloaded reports whether the probe is probably waiting for this node's CPU, and not for the server.
 func (s *suspect) nodeOverloaded() bool {
-	m := s.monitor
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return len(m.slots) > manyProbes && time.Since(m.late) < time.Second && m.limits(s.target, s.overloaded)
+	c := s.congestion
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return len(c.slots) > manyProbes && time.Since(c.late) < time.Second && c.limits(s.target, s.overloaded)
 }
 
 // joinSample reports whether a probe is part of the sample, which has as many as a single target would get.
 func (s *suspect) joinSample() bool {
-	s.monitor.mu.Lock()
-	defer s.monitor.mu.Unlock()
+	s.congestion.mu.Lock()
+	defer s.congestion.mu.Unlock()
 	if time.Since(s.backlog.sampled) < s.target.Check.FastInterval {
 		return false
 	}

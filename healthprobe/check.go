@@ -1,6 +1,7 @@
 package healthprobe
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/http"
@@ -85,29 +86,6 @@ func (c Check) Validate() error {
 	}
 	errs = append(errs, c.validateSettings(), c.validateNames(), validateEach("custom headers", c.Headers, MaxHeaders))
 	return errors.Join(errs...)
-}
-
-// validateSettings rejects the settings that the protocol does not use.
-func (c Check) validateSettings() error {
-	for _, s := range []struct {
-		name  string
-		group Setting
-		set   bool
-	}{
-		{"a path", SettingHTTP, c.Path != ""},
-		{"a status range", SettingHTTP, len(c.Ranges) > 0},
-		{"matching the response body", SettingHTTP, c.Body.isSet()},
-		{"method HEAD or statusOnly", SettingHTTP, c.Head || c.StatusOnly},
-		{"a header", SettingHeaders, c.Host != "" || len(c.Headers) > 0},
-		{"a gRPC service", SettingGRPC, c.Service != ""},
-		{"send or expect", SettingDialog, c.Dialog != Dialog{}},
-		{"a DNS query", SettingDNS, c.DNS.Name != ""},
-	} {
-		if s.set && !c.Protocol.Takes(s.group) {
-			return fmt.Errorf("%s requires protocol %s, not %s", s.name, ProtocolsWith(s.group), c.Protocol)
-		}
-	}
-	return nil
 }
 
 func between(name string, got, low, high int) error {
@@ -214,3 +192,18 @@ const (
 	InitialServe Initial = iota // Unchecked, which serves (Azure)
 	InitialWait                 // Down until the first success
 )
+
+// DetectionRange returns the best-case and the worst-case time to detect a failure. At best, it starts just
+// before a probe, and probes fail immediately. At worst, it starts just after a probe, and probes time out.
+// fast is zero without a FastInterval.
+func DetectionRange[T time.Duration | float64](interval, fast, timeout T, tolerated int) (best, worst T) {
+	best = T(tolerated) * cmp.Or(fast, interval)
+	return best, best + interval + timeout + fast
+}
+
+// DetectionTime returns the longest time from a failure until a node votes down, leaving out the extra
+// FastInterval for which it waits before it repeats a slow probe.
+func (c Check) DetectionTime() time.Duration {
+	_, worst := DetectionRange(c.Interval, c.FastInterval, c.Timeout, c.Tolerated)
+	return worst - c.FastInterval
+}

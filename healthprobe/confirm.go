@@ -11,7 +11,7 @@ func (m *Monitor) probesFast(w *watch) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return w.target.Check.FastInterval > 0 && !w.tracker.votesDown() && !m.self.isolated && !w.doubted &&
-		(!w.hidden || m.infers(w) && !m.around.Serving)
+		(!w.hidden || m.vantage.infers(w) && !m.vantage.around.Serving)
 }
 
 // confirm probes w. If that probe fails or is unusually slow, it starts another one every
@@ -55,6 +55,7 @@ func deliver(ctx context.Context, results chan<- *attempt, a attempt) {
 // confirmation is the state of confirm after the first probe has failed or become slow.
 type confirmation struct {
 	suspect
+	monitor  *Monitor
 	running  int
 	withheld []time.Time // when the probes were due that were not sent to a silent server
 	timedOut *attempt    // the latest probe that timed out
@@ -67,8 +68,10 @@ func (m *Monitor) repeat(ctx context.Context, w *watch, results chan *attempt, b
 	defer probes.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	c := confirmation{suspect: m.joinBacklog(w, began), running: 1}
+	c := confirmation{suspect: m.congestion.joinBacklog(w, began), monitor: m, running: 1}
 	defer c.leave()
+	m.setConfirming(w, true)
+	defer m.setConfirming(w, false)
 
 	fast, next := w.target.Check.FastInterval, time.NewTimer(delay)
 	defer next.Stop()
@@ -78,7 +81,7 @@ func (m *Monitor) repeat(ctx context.Context, w *watch, results chan *attempt, b
 			return
 		case <-next.C:
 			next.Reset(fast)
-			if c.admit() && m.enter(ctx) {
+			if c.admit() && m.congestion.enter(ctx) {
 				c.send(ctx, w, &probes, results)
 			}
 			continue
@@ -106,7 +109,7 @@ func (c *confirmation) admit() bool {
 	if c.running == 0 {
 		return true
 	}
-	if slots := c.monitor.slots; len(slots) >= cap(slots)/2 { // the rest is left to the other targets
+	if slots := c.congestion.slots; len(slots) >= cap(slots)/2 { // the rest is left to the other targets
 		return false
 	}
 	if c.nodeOverloaded() {

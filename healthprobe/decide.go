@@ -187,10 +187,19 @@ func upSince(votes []Vote) time.Time {
 	return base.Add(offsets[(len(offsets)-1)/2])
 }
 
+// usualElectors is the capacity of lists of electors. It is constant so that they need no allocation.
+const usualElectors = 8
+
 // deciding returns the locations that decide.
 func (e Electorate) deciding() []routing.LocationName {
-	all, others := make([]routing.LocationName, 0, len(e.Electors)), false
-	for _, s := range e.Electors {
+	return e.decidingIn(make([]routing.LocationName, 0, usualElectors))
+}
+
+// decidingIn is like deciding, but fills an empty buffer.
+func (e Electorate) decidingIn(all []routing.LocationName) []routing.LocationName {
+	others := false
+	for i := range e.Electors {
+		s := &e.Electors[i]
 		if s.Absent || s.Blind {
 			continue
 		}

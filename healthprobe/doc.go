@@ -19,7 +19,7 @@
 // Tracker, Decide and Quorum are pure: they take the current time as an argument and
 // return any changes. Monitor drives them. It owns all goroutines and waits for them in
 // Shutdown. The only callback that it invokes while holding its lock is
-// Options.Changed.
+// Options.Changed. Its parts (watchSet, vantage, congestion and notifier) share that lock.
 //
 // Three rules apply throughout:
 //
@@ -40,7 +40,8 @@
 // loss of a location would lead to.
 //
 // Targets with identical probes share them (share.go). One probe of a gateway also gives
-// the health of every service behind it (services.go).
+// the health of every service behind it (services.go). A node can leave a target to the probes
+// of others (standby.go). In a large cluster, only a few probe a healthy target (assignment.go).
 //
 // Of this module, it imports only routing, arrivals, tlsclient, redact, backoff and panics.
 // Names are looked up through a Resolver that the caller provides.

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"meridian/internal/network/arrivals"
 	"meridian/routing"
 )
 
@@ -59,12 +60,8 @@ func (q *Quorum) absent(now time.Time, locations []routing.LocationName, subject
 	}
 	var newest time.Time
 	for _, h := range q.rows {
-		if h.at.After(heard[h.row.Location]) {
-			heard[h.row.Location] = h.at
-		}
-		if h.at.After(newest) {
-			newest = h.at
-		}
+		heard[h.row.Location] = arrivals.Latest(heard[h.row.Location], h.at)
+		newest = arrivals.Latest(newest, h.at)
 	}
 	q.heard = heard
 	absent := q.gone(now, subjects)

@@ -199,7 +199,7 @@ func TestCensusFollowsTargets(t *testing.T) {
 				t.Fatal(err)
 			}
 			b.Monitor.mu.Lock()
-			if got := b.Monitor.census; got != tc.want {
+			if got := b.Monitor.watches.census; got != tc.want {
 				t.Errorf("%s: got %+v want %+v", tc.name, got, tc.want)
 			}
 			b.Monitor.mu.Unlock()

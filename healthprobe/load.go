@@ -81,8 +81,8 @@ func (m *Monitor) Loads() map[TargetID]LoadReport {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	out := map[TargetID]LoadReport{}
-	for _, w := range m.sorted {
-		if servers := w.last.loads(); len(servers) > 0 {
+	for _, w := range m.watches.sorted {
+		if servers := w.last.loads(); len(servers) > 0 && !w.onStandby() {
 			out[w.target.ID] = LoadReport{w.last.At, loadIntervals*w.target.Check.Interval + w.target.Check.Timeout, servers}
 		}
 	}

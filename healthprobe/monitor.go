@@ -5,13 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"net/netip"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
+	"meridian/internal/backoff"
 	"meridian/routing"
 )
 
@@ -25,48 +24,31 @@ var (
 // Monitor probes targets on a fixed schedule, tracks their health, checks its own
 // network and reports changes. It is safe for concurrent use.
 type Monitor struct {
-	opt              Options
-	metrics          *metrics
-	references       references
-	publicReferences [2]references // by family
-	peerServers      [2]references // likewise; see Surroundings.NameServers
-	slots            chan struct{} // semaphore for in-flight probes
-	changed          chan struct{} // signals the notifier; capacity 1
-	quit             chan struct{} // closed by Shutdown
-	wg               sync.WaitGroup
-	jobs             chan func()  // see dispatch
-	idle             atomic.Int32 // workers that wait for a job
+	opt        Options
+	metrics    *metrics
+	references references
+	workers    workerPool
 
-	mu       sync.Mutex // guards all below and every watch's judged fields
-	watches  map[TargetID]*watch
-	sorted   []*watch                // by ID
-	listed   []*watch                // in the order of SetTargets
-	warm     map[TargetID]warmTarget // imported verdicts whose targets are not set yet
-	started  bool
-	closed   bool
-	n        uint64 // rows made
-	pending  []Transition
-	census   census
+	mu         sync.Mutex // guards all below and every watch's judged fields
+	watches    watchSet
+	vantage    vantage
+	congestion congestion
+	notifier   notifier
+	warm       map[TargetID]warmTarget // imported verdicts whose targets are not set yet
+	started    bool
+	closed     bool
+	n          uint64 // rows made
+	assigning  bool   // healthy targets are divided among the nodes; see assign
+	epoch      uint64 // counts freezes
+	lastBeat   time.Time
+
 	self     isolation
 	slow     bool // this process is slow: Distrust
 	anchor   Anchor
 	anchored time.Time // when anchor was determined
 	// referencesReturned is when the references last responded after they had not.
 	referencesReturned time.Time
-	epoch              uint64 // counts freezes
-	lastBeat           time.Time
-	backlogs           map[netip.AddrPort]*backlog  // by server
-	overloads          map[netip.AddrPort]time.Time // when each server was last found overloaded
-	late               time.Time                    // when a timer last exceeded lateTimer
-
-	around            Surroundings
-	paths             [2]publicPath // by family
-	recent            []sample      // the oldest is about arrivalDelay old
-	neighborsPrompted time.Time
-	referencesSilent  bool      // see CheckReferences
-	cutOffUntil       time.Time // see Electorate.CutOffUntil
-
-	reconnected map[routing.LocationName]time.Time // when each location last came back into contact
+	referencesSilent   bool // see CheckReferences
 }
 
 // New returns a Monitor without targets. It starts nothing.
@@ -78,18 +60,17 @@ func New(o Options) (*Monitor, error) {
 	m := &Monitor{
 		opt: o, metrics: newMetrics(),
 		references: references{prober: o.ReferenceProber, required: o.RequireReference},
-		slots:      make(chan struct{}, o.Concurrency),
-		changed:    make(chan struct{}, 1),
-		quit:       make(chan struct{}),
-		jobs:       make(chan func()),
-		watches:    make(map[TargetID]*watch),
-		backlogs:   make(map[netip.AddrPort]*backlog),
-		overloads:  make(map[netip.AddrPort]time.Time),
-
-		reconnected: map[routing.LocationName]time.Time{},
+		workers:    workerPool{jobs: make(chan func()), quit: make(chan struct{})},
+		watches:    watchSet{byID: map[TargetID]*watch{}},
+		notifier:   notifier{log: o.Logger, changed: make(chan struct{}, 1)},
 	}
-	for f := range m.publicReferences {
-		m.publicReferences[f].prober, m.peerServers[f].prober = o.ReferenceProber, o.ReferenceProber
+	m.congestion = congestion{
+		mu: &m.mu, limitAlways: o.LimitFastProbes, slots: make(chan struct{}, o.Concurrency),
+		backlogs: map[netip.AddrPort]*backlog{}, overloads: map[netip.AddrPort]time.Time{},
+	}
+	m.vantage = vantage{mu: &m.mu, opt: &m.opt, watches: &m.watches, reconnected: map[routing.LocationName]time.Time{}}
+	for f := range m.vantage.publicReferences {
+		m.vantage.publicReferences[f].prober, m.vantage.peerServers[f].prober = o.ReferenceProber, o.ReferenceProber
 	}
 	m.SetReferences(o.References)
 	if err := m.metrics.register(o.Registerer); err != nil {
@@ -107,9 +88,9 @@ func (m *Monitor) Start() error {
 	}
 	m.started = true
 	m.lastBeat = time.Now()
-	m.wg.Go(m.beats)
-	m.wg.Go(m.notifier)
-	for _, w := range m.watches {
+	m.workers.wg.Go(m.beats)
+	m.workers.wg.Go(m.reportChanges)
+	for _, w := range m.watches.byID {
 		m.launch(w)
 	}
 	return nil
@@ -121,15 +102,15 @@ func (m *Monitor) Shutdown(ctx context.Context) error {
 	m.mu.Lock()
 	if !m.closed {
 		m.closed = true
-		close(m.quit)
+		close(m.workers.quit)
 	}
-	for _, w := range m.watches {
+	for _, w := range m.watches.byID {
 		w.cancel()
 	}
 	m.mu.Unlock()
 	done := make(chan struct{})
 	go func() {
-		m.wg.Wait()
+		m.workers.wg.Wait()
 		close(done)
 	}()
 	select {
@@ -145,11 +126,11 @@ func (m *Monitor) Shutdown(ctx context.Context) error {
 func (m *Monitor) Release(id TargetID) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	w, ok := m.watches[id]
+	w, ok := m.watches.byID[id]
 	if !ok {
 		return fmt.Errorf("releasing %q: %w", id, ErrUnknownTarget)
 	}
-	for _, o := range m.watches {
+	for _, o := range m.watches.byID {
 		if o != w && !o.target.isServiceOf(w.target) {
 			continue
 		}
@@ -167,15 +148,16 @@ func (m *Monitor) Follow(row Row, q *Quorum) {
 	now := time.Now()
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	q.cutOffUntil = m.cutOffUntil
+	q.cutOffUntil = m.vantage.cutOffUntil
+	m.assign(q, now)
 	for i := range row.Entries {
 		e := &row.Entries[i]
-		w, ok := m.watches[e.Target]
+		w, ok := m.watches.byID[e.Target]
 		if !ok {
 			continue
 		}
 		h := q.history[e.Target]
-		m.followOthers(w, h, now)
+		m.vantage.followOthers(w, h, now)
 		if e.Health != routing.Up {
 			w.outage.provisional = w.outage.provisional || h.provisional || h.unanchored
 			w.outage.confirmed = w.outage.confirmed || h.confirmed
@@ -199,7 +181,7 @@ func (m *Monitor) Follow(row Row, q *Quorum) {
 func (m *Monitor) SetStopping(id TargetID, stopping bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if w, ok := m.watches[id]; ok {
+	if w, ok := m.watches.byID[id]; ok {
 		w.tracker.stopping = stopping
 	}
 }
@@ -211,7 +193,7 @@ func (m *Monitor) Distrust(slow bool) {
 	defer m.mu.Unlock()
 	if m.slow != slow {
 		m.slow = slow
-		m.wake()
+		m.notifier.wake()
 	}
 }
 
@@ -219,7 +201,7 @@ func (m *Monitor) Distrust(slow bool) {
 // result does not affect the target's health.
 func (m *Monitor) ProbeNow(ctx context.Context, id TargetID) (Description, error) {
 	m.mu.Lock()
-	w, ok := m.watches[id]
+	w, ok := m.watches.byID[id]
 	m.mu.Unlock()
 	if !ok {
 		return Description{}, fmt.Errorf("probing %q: %w", id, ErrUnknownTarget)
@@ -234,82 +216,10 @@ func (m *Monitor) ProbeNow(ctx context.Context, id TargetID) (Description, error
 // announce passes a change to the owner and queues it for the log. The lock is held.
 func (m *Monitor) announce(w *watch, change Transition) {
 	m.opt.Changed(change)
-	m.recount(w)
+	m.watches.recount(w)
 	m.metrics.health(change.Target, change.New)
 	m.metrics.changes.WithLabelValues(change.New.String()).Inc()
-	m.queueForLog(change)
-}
-
-// queueForLog passes a change to the notifier. The lock is held.
-func (m *Monitor) queueForLog(change Transition) {
-	if len(m.pending) >= 2*MaxTargets {
-		m.pending = m.pending[1:]
-	}
-	m.pending = append(m.pending, change)
-	m.wake()
-}
-
-// wake makes the notifier report soon.
-func (m *Monitor) wake() {
-	select {
-	case m.changed <- struct{}{}:
-	default:
-	}
-}
-
-// recount updates the census after w changed. The lock is held.
-func (m *Monitor) recount(w *watch) {
-	now := w.census()
-	m.census.alive += now.alive - w.counted.alive
-	m.census.unanswered += now.unanswered - w.counted.unanswered
-	w.counted = now
-}
-
-// census is w's part of the census.
-func (w *watch) census() census {
-	switch h, _ := w.tracker.Health(); {
-	case h == routing.Down:
-		return census{}
-	case w.last.unanswered():
-		return census{alive: 1, unanswered: 1}
-	default:
-		return census{alive: 1}
-	}
-}
-
-// watch is a target that is being probed.
-type watch struct {
-	target Target
-	timer  *time.Timer        // calls Monitor.work; nil before the start
-	again  atomic.Bool        // probe now
-	cancel context.CancelFunc // ends its probes
-
-	working sync.Mutex // guards plan and slot
-	plan    schedule
-	slot    time.Time // of the next probe
-
-	// guarded by Monitor.mu
-	tracker  Tracker
-	last     Result
-	trouble  Result    // the last probe, if inconclusive; else zero
-	observed time.Time // when the last result counted; zero if none has since the start or the last freeze
-	known    time.Time // like observed, but preserved across freezes and restarts
-	prompted time.Time // when Suspect or Recheck last started a probe
-	reached  bool      // a probe has succeeded since the start
-	outage   outageEvidence
-
-	hidden       bool // it may be in this location, and cannot be probed from here
-	contradicted bool // other locations reach it, although this node never has
-	refuted      bool // other locations get a response that fails the check, which this node cannot see
-	reprobing    bool // evidence against the doubt has started a probe
-	doubted      bool // its silence may be a fault of this location
-
-	silentProbes int       // the number of probes since its last response
-	silentSince  time.Time // start of the first of those since its location came back into contact
-
-	counted census // what it adds to Monitor.census
-
-	addresses []addressWatch // with Target.EachAddress, in ascending order
+	m.notifier.queueForLog(change)
 }
 
 // SetTargets replaces the set of targets. An unchanged target keeps its state and
@@ -326,20 +236,21 @@ func (m *Monitor) SetTargets(targets []Target) error {
 		return fmt.Errorf("setting probe targets: %w", ErrClosed)
 	}
 	m.prune(wanted)
-	m.listed = make([]*watch, len(targets))
+	m.watches.listed = make([]*watch, len(targets))
 	for i, t := range targets {
 		m.adopt(t)
-		m.listed[i] = m.watches[t.ID]
+		m.watches.listed[i] = m.watches.byID[t.ID]
 	}
-	m.sorted = slices.SortedFunc(maps.Values(m.watches), func(a, b *watch) int { return cmp.Compare(a.target.ID, b.target.ID) })
-	m.wake()
+	m.watches.sorted = slices.Clone(m.watches.listed)
+	slices.SortFunc(m.watches.sorted, func(a, b *watch) int { return cmp.Compare(a.target.ID, b.target.ID) })
+	m.notifier.wake()
 	return nil
 }
 
 // Watches reports whether targets are those of the last call of SetTargets.
 func (m *Monitor) Watches(targets []Target) bool {
 	m.mu.Lock()
-	listed, closed := m.listed, m.closed
+	listed, closed := m.watches.listed, m.closed
 	m.mu.Unlock()
 	if closed || listed == nil || len(listed) != len(targets) {
 		return false
@@ -354,10 +265,10 @@ func (m *Monitor) Watches(targets []Target) bool {
 
 // prune ends and forgets the watches of targets that are gone.
 func (m *Monitor) prune(wanted map[TargetID]bool) {
-	for id, w := range m.watches {
+	for id, w := range m.watches.byID {
 		if !wanted[id] {
-			m.retire(w)
-			delete(m.watches, id)
+			m.watches.retire(w)
+			delete(m.watches.byID, id)
 			m.metrics.up.DeleteLabelValues(string(id))
 		}
 	}
@@ -380,23 +291,14 @@ func index(targets []Target) (map[TargetID]bool, error) {
 	return wanted, errors.Join(errs...)
 }
 
-// retire stops a watch. Its worker exits asynchronously, and Shutdown waits for it. The
-// caller must hold the lock.
-func (m *Monitor) retire(w *watch) {
-	w.cancel()
-	m.census.alive -= w.counted.alive
-	m.census.unanswered -= w.counted.unanswered
-	w.counted = census{}
-}
-
 // adopt starts watching t if it is not watched yet. The caller must hold the lock.
 func (m *Monitor) adopt(t Target) {
-	old, known := m.watches[t.ID]
+	old, known := m.watches.byID[t.ID]
 	if known && old.target.same(&t) {
 		return
 	}
 	if known {
-		m.retire(old)
+		m.watches.retire(old)
 	}
 	now := time.Now()
 	w := &watch{
@@ -413,8 +315,8 @@ func (m *Monitor) adopt(t Target) {
 		m.restore(w, warm, now)
 	}
 	delete(m.warm, t.ID)
-	m.watches[t.ID] = w
-	m.recount(w)
+	m.watches.byID[t.ID] = w
+	m.watches.recount(w)
 	h, _ := w.tracker.Health()
 	m.metrics.health(t.ID, h)
 	if m.started {
@@ -432,17 +334,10 @@ const (
 
 // beats calls beat regularly, so that a freeze is noticed.
 func (m *Monitor) beats() {
-	ticker := time.NewTicker(beatEvery)
-	defer ticker.Stop()
-	for {
-		select {
-		case <-m.quit:
-			return
-		case <-ticker.C:
-			m.mu.Lock()
-			m.beat(time.Now())
-			m.mu.Unlock()
-		}
+	for range backoff.Ticks(m.workers.quit, beatEvery) {
+		m.mu.Lock()
+		m.beat(time.Now())
+		m.mu.Unlock()
 	}
 }
 
@@ -462,10 +357,10 @@ func (m *Monitor) beat(now time.Time) {
 		return
 	}
 	m.epoch++
-	for _, w := range m.watches {
+	for _, w := range m.watches.byID {
 		m.restart(w)
 	}
-	m.wake()
+	m.notifier.wake()
 }
 
 // restart discards a target's last result and triggers an immediate probe.
@@ -477,7 +372,7 @@ func (m *Monitor) restart(w *watch) {
 		w.addresses[i].observed = time.Time{}
 		w.addresses[i].tracker.Interrupt()
 	}
-	m.recount(w)
+	m.watches.recount(w)
 	w.probeAgain()
 }
 

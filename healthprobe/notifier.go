@@ -1,24 +1,49 @@
 package healthprobe
 
 import (
+	"log/slog"
 	"time"
 
 	"meridian/internal/backoff"
 	"meridian/routing"
 )
 
-// notifier reports changes, outside the lock, as fast as pace allows.
-func (m *Monitor) notifier() {
+// notifier holds the changes that have not been reported yet.
+type notifier struct {
+	log     *slog.Logger
+	changed chan struct{} // signals Monitor.reportChanges; capacity 1
+	pending []Transition  // guarded by Monitor.mu
+}
+
+// queueForLog adds a change to the next report. The lock is held.
+func (n *notifier) queueForLog(change Transition) {
+	if len(n.pending) >= 2*MaxTargets {
+		n.pending = n.pending[1:]
+	}
+	n.pending = append(n.pending, change)
+	n.wake()
+}
+
+// wake requests a report.
+func (n *notifier) wake() {
+	select {
+	case n.changed <- struct{}{}:
+	default:
+	}
+}
+
+// reportChanges reports changes, outside the lock, as fast as pace allows.
+func (m *Monitor) reportChanges() {
 	var seen reported
 	var pace pace
 	for {
 		select {
-		case <-m.quit:
+		case <-m.workers.quit:
 			return
-		case <-m.changed:
+		case <-m.notifier.changed:
 		}
 		m.report(&seen)
-		if !backoff.Sleep(m.quit, pace.pause(time.Now())) {
+		if !backoff.Sleep(m.workers.quit, pace.pause(time.Now())) {
 			return
 		}
 	}
@@ -52,14 +77,14 @@ type reported struct {
 // report logs the changes and passes the row to the owner.
 func (m *Monitor) report(seen *reported) {
 	m.mu.Lock()
-	row, changes := m.row(time.Now()), m.pending
-	m.pending = nil
+	row, changes := m.row(time.Now()), m.notifier.pending
+	m.notifier.pending = nil
 	now := reported{isolated: m.self.isolated, epoch: m.epoch}
 	m.mu.Unlock()
 	m.logSelf(*seen, now)
 	*seen = now
 	for _, c := range changes {
-		m.logChange(c)
+		m.notifier.logChange(c)
 	}
 	m.opt.Notify(row)
 }
@@ -76,10 +101,10 @@ func (m *Monitor) logSelf(was, is reported) {
 	}
 }
 
-func (m *Monitor) logChange(c Transition) {
-	log := m.opt.Logger.Info
+func (n *notifier) logChange(c Transition) {
+	log := n.log.Info
 	if c.New == routing.Down {
-		log = m.opt.Logger.Warn
+		log = n.log.Warn
 	}
 	if c.Addr.IsValid() {
 		log("address health changed", "target", c.Target, "address", c.Addr, "old", c.Old, "new", c.New, "reason", c.Reason, "detail", c.Detail)

@@ -170,14 +170,14 @@ func TestRecoveryFromALongStall(t *testing.T) {
 
 func TestCongestionDoesNotDelayGateways(t *testing.T) {
 	ofGateway := Check{Gateway: true, FastInterval: time.Second}
-	for cause, congest := range map[string]func(*Monitor){
-		"node": func(m *Monitor) {
+	for cause, congest := range map[string]func(*congestion){
+		"node": func(m *congestion) {
 			for range manyProbes + 1 {
 				m.slots <- struct{}{}
 			}
 			m.late = time.Now()
 		},
-		"server": func(m *Monitor) {
+		"server": func(m *congestion) {
 			for i := range manySuspects {
 				s := m.joinBacklog(&watch{target: Target{ID: TargetID(fmt.Sprint(i)), Check: ofGateway}}, time.Now())
 				s.joinSample()
@@ -191,14 +191,16 @@ func TestCongestionDoesNotDelayGateways(t *testing.T) {
 			{ID: "own check of a service", Check: ofGateway}:           false,
 		} {
 			clocktest.Bubble(t, func(t *testing.T) {
-				m := &Monitor{slots: make(chan struct{}, MaxConcurrency), backlogs: map[netip.AddrPort]*backlog{}}
-				m.opt.LimitFastProbes = true
+				m := &congestion{
+					mu: new(sync.Mutex), limitAlways: true,
+					slots: make(chan struct{}, MaxConcurrency), backlogs: map[netip.AddrPort]*backlog{},
+				}
 				congest(m)
 				c := confirmation{suspect: m.joinBacklog(&watch{target: *target}, time.Now()), running: 1}
 				if got := c.admit(); got != want {
 					t.Errorf("busy %s, %s: got overlapping probes %v, want %v", cause, target.ID, got, want)
 				}
-				if m.opt.LimitFastProbes = false; !c.admit() {
+				if m.limitAlways = false; !c.admit() {
 					t.Errorf("busy %s, %s: got no overlapping probe without the limit, want one", cause, target.ID)
 				}
 			})
@@ -319,17 +321,17 @@ func TestFastProbesDoNotKeepAQueueFull(t *testing.T) {
 func TestLateTimerShowsOverload(t *testing.T) {
 	run(t, Options{Concurrency: MaxConcurrency, LimitFastProbes: true}, initCheck(), 1, func(b *bubble) {
 		for range manyProbes + 1 {
-			b.slots <- struct{}{}
+			b.congestion.slots <- struct{}{}
 		}
 		w := &watch{target: Target{ID: "late", Check: initCheck()}}
 		w.plan = newSchedule("n", "late", time.Minute, false, time.Now())
-		s := b.joinBacklog(w, time.Now())
+		s := b.congestion.joinBacklog(w, time.Now())
 		for _, delay := range []time.Duration{0, 2 * lateTimer, lateTimer / 2} {
 			pass(time.Minute)
 			w.slot = time.Now().Add(-delay)
 			ctx, cancel := context.WithCancel(context.Background())
 			cancel()
-			w.tracker = b.watches["t0"].tracker
+			w.tracker = b.watches.byID["t0"].tracker
 			b.probeOnce(ctx, w, false)
 			if got, want := s.nodeOverloaded(), delay > lateTimer; got != want {
 				t.Errorf("a timer is %v late: got overloaded %v, want %v", delay, got, want)

@@ -23,12 +23,12 @@ func (m *Monitor) promptAll(ids []TargetID, ifDown bool) {
 	defer m.mu.Unlock()
 	servers := map[netip.AddrPort][]*watch{}
 	for _, id := range ids {
-		if w := m.watches[id]; w != nil && w.tracker.votesDown() == ifDown {
+		if w := m.watches.byID[id]; w != nil && w.tracker.votesDown() == ifDown {
 			servers[w.server()] = append(servers[w.server()], w)
 		}
 	}
 	for _, watches := range servers {
-		m.promptServer(watches, !ifDown && slices.ContainsFunc(watches, (*watch).justResponded))
+		m.congestion.promptServer(watches, !ifDown && slices.ContainsFunc(watches, (*watch).justResponded))
 	}
 }
 
@@ -36,14 +36,14 @@ func (m *Monitor) promptAll(ids []TargetID, ifDown bool) {
 //
 // Overload also makes a location look lost, and further probes would keep it going. So where limits apply,
 // a server with many targets gets none while it responds. Otherwise, the more it has, the less often each is probed.
-func (m *Monitor) promptServer(watches []*watch, responding bool) {
+func (c *congestion) promptServer(watches []*watch, responding bool) {
 	probes := map[TargetID]bool{}
 	for _, w := range watches {
 		probes[cmp.Or(w.target.Shared, w.target.ID)] = true
 	}
 	for _, w := range watches {
 		check := &w.target.Check
-		if len(probes) <= manySuspects || !m.limits(&w.target, m.isOverloaded(w.server())) {
+		if len(probes) <= manySuspects || !c.limits(&w.target, c.isOverloaded(w.server())) {
 			w.promptEvery(check.FastInterval)
 		} else if !responding {
 			w.promptEvery(min(check.Interval, check.FastInterval*time.Duration(len(probes)/manySuspects)))
@@ -61,7 +61,7 @@ func (m *Monitor) Recheck(id TargetID) { m.prompt(id, true) }
 func (m *Monitor) prompt(id TargetID, ifDown bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if w, ok := m.watches[id]; ok && w.tracker.votesDown() == ifDown {
+	if w, ok := m.watches.byID[id]; ok && w.tracker.votesDown() == ifDown {
 		w.promptEvery(w.target.Check.FastInterval)
 	}
 }

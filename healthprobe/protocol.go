@@ -72,6 +72,52 @@ func (p Protocol) spec() protocolSpec {
 	}[p]
 }
 
+// protocolKey is a configuration key that only some protocols take.
+type protocolKey struct {
+	name    string
+	group   Setting
+	isSet   bool   // in a Check; of several keys for the same field, only the first says so
+	subject string // for the error of Check.Validate
+}
+
+// protocolKeys returns the table from which both documents and checks are validated.
+func (c Check) protocolKeys() [13]protocolKey {
+	return [...]protocolKey{
+		{name: "port", group: SettingPort},
+		{"path", SettingHTTP, c.Path != "", "a path"},
+		{"method", SettingHTTP, c.Head, "method HEAD or statusOnly"},
+		{"statusOnly", SettingHTTP, c.StatusOnly, "method HEAD or statusOnly"},
+		{"expectedStatusCodeRanges", SettingHTTP, len(c.Ranges) > 0, "a status range"},
+		{"expectedBody", SettingHTTP, c.Body.isSet(), "matching the response body"},
+		{"customHeaders", SettingHeaders, c.Host != "" || len(c.Headers) > 0, "a header"},
+		{"grpcService", SettingGRPC, c.Service != "", "a gRPC service"},
+		{"greeting", SettingDialog, c.Dialog != Dialog{}, "send or expect"},
+		{name: "send", group: SettingDialog},
+		{name: "sendHex", group: SettingDialog},
+		{name: "expect", group: SettingDialog},
+		{"dns", SettingDNS, c.DNS.Name != "", "a DNS query"},
+	}
+}
+
+// validateSettings rejects the settings that the protocol does not use.
+func (c Check) validateSettings() error {
+	for _, k := range c.protocolKeys() {
+		if k.isSet && !c.Protocol.Takes(k.group) {
+			return fmt.Errorf("%s requires protocol %s, not %s", k.subject, ProtocolsWith(k.group), c.Protocol)
+		}
+	}
+	return nil
+}
+
+// UnusedKeys yields the configuration keys that p does not take, with their groups.
+func (p Protocol) UnusedKeys(yield func(string, Setting) bool) {
+	for _, k := range (Check{}).protocolKeys() {
+		if !p.Takes(k.group) && !yield(k.name, k.group) {
+			return
+		}
+	}
+}
+
 // ProtocolNames returns the names of all protocols.
 func ProtocolNames() []string { return namesWith(0) }
 

@@ -92,6 +92,7 @@ type targetHistory struct {
 	provisional bool
 	confirmed   bool // several locations vote down, and most locations are present
 
+	relays          bool // see Subject
 	wasUp           bool
 	notChecked      bool
 	unanchored      bool // the votes do not decide, because no reference responds
@@ -287,7 +288,7 @@ func (t *targetHistory) noteVotes(s *Subject, e Electorate, d *Decision, votes [
 	}
 	others := !slices.Contains(e.deciding(), e.Own)
 	t.reachedByAny, t.responds, t.held = d.Up > 0, e.respondsTo(votes), d.Resort == routing.Held
-	t.unanchored = d.Cause == CauseUnanchored
+	t.unanchored, t.relays = d.Cause == CauseUnanchored, s.Relays
 	t.reachedByOthers = others && d.Up > 0 && d.Down == 0
 	t.refuted = others && d.Up == 0 && slices.ContainsFunc(votes, func(v Vote) bool {
 		return v.Location != e.Own && v.Health == routing.Down && v.current(e.Fresh) && v.Reason.impaired()

@@ -83,12 +83,18 @@ const (
 	ReasonPanic          Reason = "panic" // a defect of this program
 )
 
+// These appear only in the entries of targets that are up. See assignment.go.
+const (
+	ReasonStandby   Reason = "standby"   // the observer leaves the probes to others
+	ReasonSuspected Reason = "suspected" // a probe has failed or is slow
+)
+
 // Unknown reports whether r has no information about the target. Such a result
 // keeps the last verdict and changes no counter.
 func (r Reason) Unknown() bool {
 	switch r {
 	case ReasonTimeoutResolve, ReasonDNSFailure, ReasonNoAddress, ReasonNoRoute, ReasonLocal,
-		ReasonNoHairpin, ReasonNeverReached, ReasonOwnNetwork,
+		ReasonNoHairpin, ReasonNeverReached, ReasonOwnNetwork, ReasonStandby,
 		ReasonNoCertificate, ReasonCanceled, ReasonPanic, ReasonUnchecked, "":
 		return true
 	}
@@ -97,7 +103,7 @@ func (r Reason) Unknown() bool {
 
 // blind reports whether r says that the prober has tried, and cannot check the target.
 func (r Reason) blind() bool {
-	return r.Unknown() && r != ReasonUnchecked && r != ReasonCanceled && r != ""
+	return r.Unknown() && r != ReasonUnchecked && r != ReasonCanceled && r != ReasonStandby && r != ""
 }
 
 // Failure reports whether r counts against the target.

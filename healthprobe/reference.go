@@ -197,8 +197,8 @@ func (w *references) configured() bool { return w.required || len(w.list()) > 0 
 // SetReferences replaces Options.References.
 func (m *Monitor) SetReferences(addresses []string) {
 	m.references.set(addresses)
-	for f := range m.publicReferences {
-		m.publicReferences[f].set(publicOnly(addresses, routing.Family(f)))
+	for f := range m.vantage.publicReferences {
+		m.vantage.publicReferences[f].set(publicOnly(addresses, routing.Family(f)))
 	}
 }
 

@@ -28,13 +28,15 @@ func (r Row) Repeats(earlier Row) bool {
 // Failures returns r with only the targets that are failing, down or being held back. It
 // returns the zero Row if there are none.
 func (r Row) Failures() Row {
-	r.Entries = slices.DeleteFunc(slices.Clone(r.Entries), func(e Entry) bool {
-		return e.Health != routing.Down && e.Held != routing.Down && !e.Holding && !e.Reason.Failure()
-	})
+	r.Entries = slices.DeleteFunc(slices.Clone(r.Entries), func(e Entry) bool { return !e.showsFailure() })
 	if len(r.Entries) == 0 {
 		return Row{}
 	}
 	return r
+}
+
+func (e *Entry) showsFailure() bool {
+	return e.Health == routing.Down || e.Held == routing.Down || e.Holding || e.Reason.Failure()
 }
 
 // AgeAt returns an upper bound on the entry's Age at the time of a renewal. renewed is

@@ -204,7 +204,7 @@ func (e Electorate) commonStatus(votes []Vote) routing.Health {
 // It returns the zero time if fewer than half find it up.
 func (e Electorate) steadySince(votes []Vote) time.Time {
 	electors := e.deciding()
-	times := make([]time.Time, 0, len(electors))
+	times := make([]time.Time, 0, usualElectors)
 	for _, location := range electors {
 		if since, ok := e.locationUpSince(location, e.narrow(location, votes)); ok {
 			times = append(times, since)

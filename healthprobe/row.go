@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"meridian/internal/binread"
 	"meridian/routing"
 )
 
@@ -185,6 +186,12 @@ func PartOf(observer string, i int) string {
 	return fmt.Sprintf("%s/%d", observer, i)
 }
 
+// node reverses PartOf.
+func (r *Row) node() string {
+	node, _, _ := strings.Cut(r.Observer, "/")
+	return node
+}
+
 // encodeHead writes everything but the entries.
 func (r Row) encodeHead() (head []byte, reasons []Reason) {
 	for i := range r.Entries {
@@ -253,20 +260,20 @@ func appendAgo(b []byte, at, t time.Time) []byte {
 // DecodeRow reads what Encode wrote. targets finds a target by its hash;
 // unknown ones are left out: they belong to another plan.
 func DecodeRow(data []byte, targets func(hash uint64) (TargetID, bool)) (Row, error) {
-	d := rowDecoder{rest: data}
+	d := rowDecoder{binread.Reader{Rest: data}}
 	var r Row
-	if d.octet() != rowFormat {
+	if d.Byte() != rowFormat {
 		return r, fmt.Errorf("row of %d bytes: %w: unknown format", len(data), ErrRowFormat)
 	}
-	flags := d.octet()
+	flags := d.Byte()
 	r.Anchor, r.Abstains, r.Unanchored = Anchor(flags&3), flags&4 != 0, flags&8 != 0
-	r.At = time.UnixMilli(d.varint()).UTC()
-	r.Location = routing.LocationName(d.text())
-	reasons := make([]Reason, min(int(d.octet()), maxReasons))
+	r.At = time.UnixMilli(d.Varint()).UTC()
+	r.Location = routing.LocationName(d.Text())
+	reasons := make([]Reason, min(int(d.Byte()), maxReasons))
 	for i := range reasons {
-		reasons[i] = Reason(d.text())
+		reasons[i] = Reason(d.Text())
 	}
-	for len(d.rest) > 0 && !d.short {
+	for len(d.Rest) > 0 {
 		if len(r.Entries) >= MaxTargets {
 			return Row{}, fmt.Errorf("row of %d bytes: %w: more than %d entries", len(data), ErrRowFormat, MaxTargets)
 		}
@@ -278,7 +285,7 @@ func DecodeRow(data []byte, targets func(hash uint64) (TargetID, bool)) (Row, er
 			r.Entries = append(r.Entries, e)
 		}
 	}
-	if d.short {
+	if d.Failed {
 		return Row{}, fmt.Errorf("row of %d bytes: %w: truncated", len(data), ErrRowFormat)
 	}
 	slices.SortFunc(r.Entries, func(a, b Entry) int { return strings.Compare(string(a.Target), string(b.Target)) })
@@ -287,54 +294,13 @@ func DecodeRow(data []byte, targets func(hash uint64) (TargetID, bool)) (Row, er
 
 // rowDecoder reads values from an encoded row. After the end of the data all
 // values are zero.
-type rowDecoder struct {
-	rest  []byte
-	short bool
-}
-
-func (d *rowDecoder) take(n int) []byte {
-	if len(d.rest) < n {
-		d.rest, d.short = nil, true
-		return make([]byte, min(n, maxRowText))
-	}
-	out := d.rest[:n]
-	d.rest = d.rest[n:]
-	return out
-}
-
-func (d *rowDecoder) octet() byte { return d.take(1)[0] }
-
-func (d *rowDecoder) text() string {
-	n := int(d.octet())
-	return string(d.take(n))
-}
-
-func (d *rowDecoder) varint() int64 {
-	v, n := binary.Varint(d.rest)
-	d.skip(n)
-	return v
-}
-
-func (d *rowDecoder) uvarint() uint64 {
-	v, n := binary.Uvarint(d.rest)
-	d.skip(n)
-	return v
-}
-
-// skip advances by the n bytes of a number; n below 1 means that there is none.
-func (d *rowDecoder) skip(n int) {
-	if n <= 0 {
-		d.rest, d.short = nil, true
-		return
-	}
-	d.rest = d.rest[n:]
-}
+type rowDecoder struct{ binread.Reader }
 
 // maxAgo limits how long ago a time may be: ten years.
 const maxAgo = 10 * 365 * 24 * 60 * 60 * 1000
 
 func (d *rowDecoder) ago(at time.Time) time.Time {
-	v := d.uvarint()
+	v := d.Uvarint()
 	if v == 0 {
 		return time.Time{}
 	}
@@ -342,8 +308,8 @@ func (d *rowDecoder) ago(at time.Time) time.Time {
 }
 
 func (d *rowDecoder) entry(at time.Time, reasons []Reason) (hash uint64, e Entry) {
-	hash = binary.BigEndian.Uint64(d.take(8))
-	flags, reason := d.octet(), int(d.octet())
+	hash = binary.BigEndian.Uint64(d.Bytes(8))
+	flags, reason := d.Byte(), int(d.Byte())
 	e.Health, e.Held, e.Answered = routing.Health(flags&3), routing.Health(flags>>2&3), flags&flagAnswered != 0
 	e.Extended = flags&flagExtended != 0
 	if flags&flagAddress != 0 {
@@ -356,7 +322,7 @@ func (d *rowDecoder) entry(at time.Time, reasons []Reason) (hash uint64, e Entry
 		e.Reason = reasons[reason]
 	}
 	e.Since, e.First = d.ago(at), d.ago(at)
-	e.Age = time.Duration(min(d.uvarint(), maxAgo))*time.Millisecond - time.Millisecond
+	e.Age = time.Duration(min(d.Uvarint(), maxAgo))*time.Millisecond - time.Millisecond
 	if e.Age < 0 {
 		e.Age = -1
 	}

@@ -13,14 +13,21 @@ import (
 // a SharingProber then sends one probe for all of them. Each keeps its own health status.
 func Share(targets []Target) {
 	var key targetKey
-	first := map[[sha256.Size]byte]*Target{}
+	first, shared := map[[sha256.Size]byte]*Target{}, map[string]TargetID{}
 	for i := range targets {
 		t := &targets[i]
 		key = key[:0].probe(t)
+		if id, known := shared[string(key)]; known {
+			t.Shared = id
+			continue
+		}
 		sum := sha256.Sum256(key)
 		if other, seen := first[sum]; seen {
 			t.Shared = TargetID(sum[:])
 			other.Shared = t.Shared
+			if t.Roots == "" && len(t.Additional) == 0 { // other keys can be large
+				shared[string(key)] = t.Shared
+			}
 		} else {
 			first[sum] = t
 		}

@@ -90,7 +90,7 @@ func (t Target) Extended() bool {
 }
 
 // Place identifies the network destination that a health status belongs to.
-func (t Target) Place() string { return fmt.Sprintf("%s %v", t.Host, t.Addr) }
+func (t Target) Place() string { return t.Host + " " + t.Addr.String() }
 
 // hostHeader is the value of the Host header field: the custom one, else the
 // target's name, else its address.

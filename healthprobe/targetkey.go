@@ -9,6 +9,12 @@ import (
 // all targets, and reflection would be too slow. It contains secrets, and is neither stored nor sent.
 type targetKey []byte
 
+// SameProbe reports whether o has the same Fingerprint.
+func (t Target) SameProbe(o *Target) bool {
+	var a, b [512]byte
+	return bytes.Equal(targetKey(a[:0]).probe(&t), targetKey(b[:0]).probe(o))
+}
+
 // same reports whether o is probed and judged exactly as t is.
 func (t Target) same(o *Target) bool {
 	var a, b [512]byte

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"net/netip"
+	"sync"
 	"time"
 
 	"meridian/internal/network/arrivals"
@@ -34,35 +35,55 @@ type Surroundings struct {
 	// NameServers lists those of the other locations, as IP:port. A response shows that this location's
 	// public network works, but their silence shows nothing.
 	NameServers []string
+	// StandbyID is the Observer of this node's rows at the other nodes. If it is empty, this node
+	// leaves no targets to them.
+	StandbyID string
+}
+
+// vantage interprets probe results with the evidence about this location's own network.
+type vantage struct {
+	opt              *Options
+	publicReferences [2]references // by family
+	peerServers      [2]references // likewise; see Surroundings.NameServers
+
+	mu                *sync.Mutex // Monitor.mu, which guards all below
+	watches           *watchSet
+	around            Surroundings
+	paths             [2]publicPath // by family
+	recent            []sample      // the oldest is about arrivalDelay old
+	neighborsPrompted time.Time
+	cutOffUntil       time.Time                          // see Electorate.CutOffUntil
+	reconnected       map[routing.LocationName]time.Time // when each location last came back into contact
 }
 
 // SetSurroundings replaces the Surroundings. It must be called about once a second. The caller must
 // not modify s.Peered afterwards.
 func (m *Monitor) SetSurroundings(s Surroundings) {
-	for f := range m.peerServers {
-		m.peerServers[f].set(publicOnly(s.NameServers, routing.Family(f)))
+	v := &m.vantage
+	for f := range v.peerServers {
+		v.peerServers[f].set(publicOnly(s.NameServers, routing.Family(f)))
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if s.Serving != m.around.Serving {
-		for _, w := range m.sorted {
-			if m.infers(w) {
+	if s.Serving != v.around.Serving {
+		for _, w := range m.watches.sorted {
+			if v.infers(w) {
 				w.probeAgain()
 			}
 		}
 	}
 	for location, returned := range s.Returned {
 		if returned {
-			m.reconnected[location] = time.Now()
+			v.reconnected[location] = time.Now()
 		}
 	}
-	m.around = s
-	m.recent = append(m.recent, sample{time.Now(), m.opt.LastQueries(), m.opt.LastConnections()})
-	for f := range m.paths {
-		m.paths[f].noteQuery(m.opt.LastQueries().Public[f])
+	v.around = s
+	v.recent = append(v.recent, sample{time.Now(), m.opt.LastQueries(), m.opt.LastConnections()})
+	for f := range v.paths {
+		v.paths[f].noteQuery(m.opt.LastQueries().Public[f])
 	}
-	for len(m.recent) > 1 && time.Since(m.recent[1].at) >= arrivalDelay {
-		m.recent = m.recent[1:]
+	for len(v.recent) > 1 && time.Since(v.recent[1].at) >= arrivalDelay {
+		v.recent = v.recent[1:]
 	}
 }
 
@@ -77,23 +98,23 @@ type sample struct {
 }
 
 // arrived returns the arrivals that count as evidence. The lock is held.
-func (m *Monitor) arrived() sample {
-	if len(m.recent) == 0 {
+func (v *vantage) arrived() sample {
+	if len(v.recent) == 0 {
 		return sample{}
 	}
-	return m.recent[0]
+	return v.recent[0]
 }
 
 // infers reports whether w is this node's own gateway, and cannot be probed. The lock is held.
-func (m *Monitor) infers(w *watch) bool { return w.hidden && w.target.Node == m.opt.Node }
+func (v *vantage) infers(w *watch) bool { return w.hidden && w.target.Node == v.opt.Node }
 
 // knownFailure returns the result for this node's own gateway if no probe is needed to know that it fails.
-func (m *Monitor) knownFailure(w *watch) (r Result, fails bool) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
+func (v *vantage) knownFailure(w *watch) (r Result, fails bool) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
 	r = Result{At: time.Now(), Addr: w.target.Addr, Reason: ReasonStatus, Answered: true}
 	r.Detail = "this node's gateway cannot serve requests"
-	return r, m.infers(w) && !m.around.Serving
+	return r, v.infers(w) && !v.around.Serving
 }
 
 // publicPath is the evidence about this location's public network in one address family.
@@ -119,44 +140,44 @@ func (p *publicPath) needsHairpin(r *Result) bool {
 func familyOf(a netip.Addr) routing.Family { return routing.Client{Addr: a.Unmap()}.Family() }
 
 // lastWorked returns when the public path was last seen to work. The lock is held.
-func (m *Monitor) lastWorked(f routing.Family) time.Time {
-	return arrivals.Latest(m.paths[f].worked, m.arrived().queries.Public[f], m.arrived().connections.Public[f])
+func (v *vantage) lastWorked(f routing.Family) time.Time {
+	return arrivals.Latest(v.paths[f].worked, v.arrived().queries.Public[f], v.arrived().connections.Public[f])
 }
 
 // interpret changes a result that this node's position explains.
-func (m *Monitor) interpret(ctx context.Context, w *watch, a *attempt) {
-	if w.target.Location == m.opt.Location {
-		m.interpretOwn(w, a)
+func (v *vantage) interpret(ctx context.Context, w *watch, a *attempt) {
+	if w.target.Location == v.opt.Location {
+		v.interpretOwn(w, a)
 		return
 	}
-	if w.target.Location == "" && m.interpretUnplaced(w, a) {
+	if w.target.Location == "" && v.interpretUnplaced(w, a) {
 		return
 	}
-	since, doubtful := m.doubts(w, &a.Result)
+	since, doubtful := v.doubts(w, &a.Result)
 	if !doubtful {
-		m.repeatFirstSilence(w, a, since)
+		v.repeatFirstSilence(w, a, since)
 		return
 	}
 	f := familyOf(a.Addr)
-	anchor := m.checkPublicPath(ctx, f, since)
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	path := &m.paths[f]
+	anchor := v.checkPublicPath(ctx, f, since)
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	path := &v.paths[f]
 	if anchor == AnchorAnswered {
 		path.worked = time.Now()
 	}
-	if m.lastWorked(f).After(since) {
+	if v.lastWorked(f).After(since) {
 		w.doubted = false
 		return
 	}
-	if m.lastWorked(f).After(path.doubtedSince) || path.silent == nil {
+	if v.lastWorked(f).After(path.doubtedSince) || path.silent == nil {
 		path.silent = map[routing.LocationName]bool{}
 	}
 	path.doubtedSince, path.referenceSilent = arrivals.Latest(path.doubtedSince, since), anchor == AnchorNoResponse
 	if w.reached {
 		path.silent[w.target.Location] = true
 	}
-	if !m.lastWorked(1 - f).After(since) {
+	if !v.lastWorked(1 - f).After(since) {
 		// If this location's public side is lost, no resolver sees the answers of its name server.
 		return
 	}
@@ -174,21 +195,21 @@ func (a *attempt) blameOwnNetwork() {
 // repeatFirstSilence discards the first timeout of a target that was down but still responded, and probes
 // again. Otherwise its rank would drop before the other address family shows whose network has failed.
 // since is the start of the silence, or zero if this node's network cannot be the cause.
-func (m *Monitor) repeatFirstSilence(w *watch, a *attempt, since time.Time) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
+func (v *vantage) repeatFirstSilence(w *watch, a *attempt, since time.Time) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
 	first := !since.IsZero() && w.silentProbes == 1 && w.tracker.votesDown() && w.last.Answered
-	if f := familyOf(a.Addr); first && m.paths[1-f].used && !m.lastWorked(f).After(since) {
+	if f := familyOf(a.Addr); first && v.paths[1-f].used && !v.lastWorked(f).After(since) {
 		a.blameOwnNetwork()
-		m.promptNeighbors(w)
+		v.promptNeighbors(w)
 		w.probeAgain()
 	}
 }
 
 // checkPublicPath probes the public references of a family, or else the name servers of other locations.
-func (m *Monitor) checkPublicPath(ctx context.Context, f routing.Family, notBefore time.Time) Anchor {
-	anchor := m.publicReferences[f].check(ctx, notBefore)
-	if anchor == AnchorNone && m.peerServers[f].check(ctx, notBefore) == AnchorAnswered {
+func (v *vantage) checkPublicPath(ctx context.Context, f routing.Family, notBefore time.Time) Anchor {
+	anchor := v.publicReferences[f].check(ctx, notBefore)
+	if anchor == AnchorNone && v.peerServers[f].check(ctx, notBefore) == AnchorAnswered {
 		return AnchorAnswered
 	}
 	return anchor
@@ -196,9 +217,9 @@ func (m *Monitor) checkPublicPath(ctx context.Context, f routing.Family, notBefo
 
 // doubts records the result of a target in another location. It reports whether the result would
 // count as down although this location may be the one that has lost its path, and since when.
-func (m *Monitor) doubts(w *watch, r *Result) (since time.Time, doubtful bool) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
+func (v *vantage) doubts(w *watch, r *Result) (since time.Time, doubtful bool) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
 	defer func() { w.doubted, w.reprobing = doubtful, false }()
 	if !arrivals.IsPublic(r.Addr) {
 		return since, false
@@ -206,25 +227,25 @@ func (m *Monitor) doubts(w *watch, r *Result) (since time.Time, doubtful bool) {
 	f := familyOf(r.Addr)
 	// A loss of contact explains the silence up to its end. Traffic from the moment of the return says
 	// nothing about a path that has failed again since.
-	if !w.silentSince.After(m.reconnected[w.target.Location]) {
+	if !w.silentSince.After(v.reconnected[w.target.Location]) {
 		w.silentSince = r.At
 	}
 	w.silentProbes++
 	if r.Answered || r.OK() {
-		m.paths[f].worked, w.silentSince, w.silentProbes = time.Now(), time.Time{}, 0
+		v.paths[f].worked, w.silentSince, w.silentProbes = time.Now(), time.Time{}, 0
 	}
 	// Without a target of its own on this path, a location that is wrong sees all alike.
-	if !r.unanswered() || r.Reason == ReasonDrill || !m.around.Peers || !m.paths[f].used {
+	if !r.unanswered() || r.Reason == ReasonDrill || !v.around.Peers || !v.paths[f].used {
 		return since, false
 	}
 	since = w.silentSince
-	if m.lastWorked(f).After(since) {
+	if v.lastWorked(f).After(since) {
 		return since, false
 	}
 	if w.tracker.streak.ok {
-		m.promptNeighbors(w)
+		v.promptNeighbors(w)
 	}
-	inContact := m.around.Peered[w.target.Location] || m.lastWorked(1-f).After(since)
+	inContact := v.around.Peered[w.target.Location] || v.lastWorked(1-f).After(since)
 	return since, inContact && w.wouldBeDown(r)
 }
 
@@ -236,17 +257,17 @@ func (w *watch) wouldBeDown(r *Result) bool {
 
 // promptNeighbors probes one address of each family in every other location, so that their results
 // are known before w is judged. The lock is held.
-func (m *Monitor) promptNeighbors(w *watch) {
-	if time.Since(m.neighborsPrompted) < w.target.Check.Timeout {
+func (v *vantage) promptNeighbors(w *watch) {
+	if time.Since(v.neighborsPrompted) < w.target.Check.Timeout {
 		return
 	}
-	m.neighborsPrompted = time.Now()
+	v.neighborsPrompted = time.Now()
 	type place struct {
 		location routing.LocationName
 		family   routing.Family
 	}
 	prompted := map[place]bool{}
-	for _, other := range m.sorted {
+	for _, other := range v.watches.sorted {
 		at := place{other.target.Location, familyOf(other.last.Addr)}
 		responds := other.last.OK() || other.last.Answered
 		if other != w && responds && other.target.Check.FastInterval > 0 && !prompted[at] {
@@ -257,59 +278,59 @@ func (m *Monitor) promptNeighbors(w *watch) {
 }
 
 // interpretOwn is interpret for a target in this node's location.
-func (m *Monitor) interpretOwn(w *watch, a *attempt) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
+func (v *vantage) interpretOwn(w *watch, a *attempt) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
 	f, public := familyOf(a.Addr), arrivals.IsPublic(a.Addr)
-	needsHairpin := public && m.paths[f].needsHairpin(&a.Result)
-	w.hidden = m.around.Peers && !w.reached && a.Reason.Failure() && a.Reason != ReasonDrill && (needsHairpin || w.contradicted)
+	needsHairpin := public && v.paths[f].needsHairpin(&a.Result)
+	w.hidden = v.around.Peers && !w.reached && a.Reason.Failure() && a.Reason != ReasonDrill && (needsHairpin || w.contradicted)
 	switch {
-	case public && m.hasLost(f):
+	case public && v.hasLost(f):
 		a.Reason, a.Answered = ReasonUnreachable, true
-		if m.paths[f].trafficStopped() {
+		if v.paths[f].trafficStopped() {
 			a.Reason = ReasonNetworkLost
 		}
 		a.Detail, a.inferred = fmt.Sprintf("this location has lost its public %s network", f), true
 	case !w.hidden:
-	case m.infers(w) && m.around.Serving && !w.refuted:
+	case v.infers(w) && v.around.Serving && !w.refuted:
 		a.Detail = fmt.Sprintf("this node's gateway is serving, although its address cannot be probed from here (%s)", a.Reason)
 		a.Reason, a.Answered, a.inferred = ReasonOK, true, true
 	default:
 		a.Detail = fmt.Sprintf("%s; this location's own address has never responded from here", a.Reason)
-		m.discard(w, a, ReasonNoHairpin)
+		v.discard(w, a, ReasonNoHairpin)
 	}
 }
 
 // interpretUnplaced handles a target whose location is unknown, and which may therefore be in this
 // one. It reports whether it has changed the result.
-func (m *Monitor) interpretUnplaced(w *watch, a *attempt) bool {
-	m.mu.Lock()
-	defer m.mu.Unlock()
+func (v *vantage) interpretUnplaced(w *watch, a *attempt) bool {
+	v.mu.Lock()
+	defer v.mu.Unlock()
 	if w.hidden = w.contradicted && !w.reached && a.Reason.Failure() && a.Reason != ReasonDrill; w.hidden {
 		a.Detail = fmt.Sprintf("%s; it has never responded here, although it does in other locations", a.Reason)
-		m.discard(w, a, ReasonNeverReached)
+		v.discard(w, a, ReasonNeverReached)
 	}
 	return w.hidden
 }
 
 // discard makes a failure inconclusive, and withdraws the vote that earlier ones have led to. The lock is held.
-func (m *Monitor) discard(w *watch, a *attempt, why Reason) {
+func (v *vantage) discard(w *watch, a *attempt, why Reason) {
 	a.Reason, a.Answered = why, false
 	w.observed, w.last = time.Time{}, Result{Reason: ReasonUnchecked}
 	if w.tracker.health != routing.Unchecked || w.tracker.reason != ReasonUnchecked {
 		w.tracker = NewTracker(w.target.ID, w.target.Check, time.Now())
 	}
-	m.recount(w)
+	v.watches.recount(w)
 }
 
 // hasLost reports whether this location, rather than the others, must have lost its public path: a
 // reference on it is silent too, or several locations are while the other family works. The lock is held.
-func (m *Monitor) hasLost(f routing.Family) bool {
-	path := &m.paths[f]
-	if len(path.silent) == 0 || m.lastWorked(f).After(path.doubtedSince) {
+func (v *vantage) hasLost(f routing.Family) bool {
+	path := &v.paths[f]
+	if len(path.silent) == 0 || v.lastWorked(f).After(path.doubtedSince) {
 		return false
 	}
-	return path.referenceSilent || len(path.silent) > 1 && m.lastWorked(1-f).After(path.doubtedSince)
+	return path.referenceSilent || len(path.silent) > 1 && v.lastWorked(1-f).After(path.doubtedSince)
 }
 
 // Queries are steady if they have arrived for steadyTime without a pause longer than steadyGap.
@@ -331,7 +352,7 @@ func (p *publicPath) noteQuery(at time.Time) {
 func (m *Monitor) QueriesStopped(f routing.Family) time.Time {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if p := &m.paths[f]; p.wasSteady() && time.Since(p.lastQuery) >= steadyTime {
+	if p := &m.vantage.paths[f]; p.wasSteady() && time.Since(p.lastQuery) >= steadyTime {
 		return p.lastQuery
 	}
 	return time.Time{}
@@ -346,16 +367,16 @@ func (p *publicPath) trafficStopped() bool {
 }
 
 // followOthers learns from the votes of other locations. The lock is held.
-func (m *Monitor) followOthers(w *watch, h targetHistory, now time.Time) {
+func (v *vantage) followOthers(w *watch, h targetHistory, now time.Time) {
 	addr := cmp.Or(w.trouble.Addr, w.last.Addr)
-	if w.doubted && !w.reprobing && m.lastWorked(familyOf(addr)).After(w.silentSince) {
+	if w.doubted && !w.reprobing && v.lastWorked(familyOf(addr)).After(w.silentSince) {
 		w.reprobing = true
 		w.probeAgain()
 	}
 	// A vote is as old as the time that it takes to change.
 	voted := now.Add(-w.target.Check.DetectionTime() - rowGrace)
-	if w.target.Location == m.opt.Location && arrivals.IsPublic(addr) {
-		m.followOwnPath(w, familyOf(addr), h, voted)
+	if w.target.Location == v.opt.Location && arrivals.IsPublic(addr) {
+		v.followOwnPath(w, familyOf(addr), h, voted)
 	}
 	w.refuted = h.refuted || w.refuted && !h.reachedByOthers
 	if h.reachedByAny && !w.reached && w.tracker.votesDown() && w.tracker.failingSince(now).Before(voted) {
@@ -364,18 +385,13 @@ func (m *Monitor) followOthers(w *watch, h targetHistory, now time.Time) {
 }
 
 // followOwnPath is followOthers for a public address of this location. The lock is held.
-func (m *Monitor) followOwnPath(w *watch, f routing.Family, h targetHistory, voted time.Time) {
+func (v *vantage) followOwnPath(w *watch, f routing.Family, h targetHistory, voted time.Time) {
 	if h.reachedByOthers {
-		m.paths[f].worked = arrivals.Latest(m.paths[f].worked, voted)
+		v.paths[f].worked = arrivals.Latest(v.paths[f].worked, voted)
 	}
-	if lost := m.hasLost(f); lost && !w.tracker.votesDown() || !lost && w.last.Reason == ReasonNetworkLost {
+	if lost := v.hasLost(f); lost && !w.tracker.votesDown() || !lost && w.last.Reason == ReasonNetworkLost {
 		w.probeAgain()
 	}
-}
-
-// DetectionTime returns the longest time from a failure until a node votes down.
-func (c Check) DetectionTime() time.Duration {
-	return c.Interval + time.Duration(c.Tolerated)*cmp.Or(c.FastInterval, c.Interval) + c.Timeout
 }
 
 // publicOnly returns the references that have a public address of a family.
@@ -391,7 +407,7 @@ func publicOnly(references []string, f routing.Family) (out []string) {
 // HasPublicReference reports whether a reference can show that this location's public network works
 // in an address family.
 func (m *Monitor) HasPublicReference(f routing.Family) bool {
-	return m.publicReferences[f].configured()
+	return m.vantage.publicReferences[f].configured()
 }
 
 // CheckReferences finds out whether this node would trust its network if a location fell silent now.

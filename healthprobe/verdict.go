@@ -23,6 +23,10 @@ type Verdict struct {
 	Trouble  Result    // the last probe, if inconclusive (Reason.Unknown); else zero
 	Observed time.Time // when it counted; zero: not since start or thaw
 
+	Standby   bool // other nodes probe the target instead
+	Stale     bool // it is on standby, or has not been probed since
+	Suspected bool // its latest probe has failed or is slow
+
 	HeldUntil time.Time        // end of the hold-down; zero unless Waiting is hold_down
 	Addresses []AddressVerdict // with Target.EachAddress, in ascending order
 }
@@ -31,21 +35,23 @@ type Verdict struct {
 func (m *Monitor) Verdicts() []Verdict {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	all := make([]Verdict, 0, len(m.watches))
-	for _, w := range m.sorted {
-		all = append(all, w.verdict())
+	all := make([]Verdict, 0, len(m.watches.byID))
+	for _, w := range m.watches.sorted {
+		all = append(all, w.verdict(nil))
 	}
 	return all
 }
 
-// EachVerdict is like Verdicts for frequent callers. The verdicts are not all from the same moment.
+// EachVerdict is like Verdicts for frequent callers. The verdicts are not all from the same moment,
+// and their Addresses are valid only until yield returns.
 func (m *Monitor) EachVerdict(yield func(Verdict) bool) {
 	m.mu.Lock()
-	sorted := m.sorted
+	sorted := m.watches.sorted
 	m.mu.Unlock()
+	var v Verdict
 	for _, w := range sorted {
 		m.mu.Lock()
-		v := w.verdict()
+		v = w.verdict(v.Addresses[:0])
 		m.mu.Unlock()
 		if !yield(v) {
 			return
@@ -53,12 +59,14 @@ func (m *Monitor) EachVerdict(yield func(Verdict) bool) {
 	}
 }
 
-func (w *watch) verdict() Verdict {
-	t := &w.tracker
+func (w *watch) verdict(buffer []AddressVerdict) Verdict {
+	t, standby := &w.tracker, w.onStandby()
 	return Verdict{
 		Target: w.target.ID, Health: t.health, Since: t.since, Reason: t.reason, First: t.down, Doubted: w.doubted,
 		Waiting: t.Waiting(), Holding: t.holding, Level: t.level, Last: w.last, Trouble: w.trouble, Observed: w.observed,
-		HeldUntil: t.heldUntil(), Addresses: w.addressVerdicts(),
+		HeldUntil: t.heldUntil(), Addresses: w.appendAddressVerdicts(buffer),
+		Standby: standby, Stale: standby || w.last.At.Before(w.resumed),
+		Suspected: w.confirming || w.last.Reason.Failure(),
 	}
 }
 
@@ -75,17 +83,22 @@ func (m *Monitor) row(now time.Time) Row {
 	r := Row{
 		Observer: m.opt.Node, Location: m.opt.Location, Boot: m.opt.Boot, N: m.n, At: now,
 		Anchor: m.currentAnchor(now), Abstains: m.self.isolated || m.slow, Unanchored: m.unanchored(),
-		Entries: make([]Entry, 0, len(m.watches)),
+		Entries: make([]Entry, 0, len(m.watches.byID)),
 	}
-	for _, w := range m.sorted {
+	for _, w := range m.watches.sorted {
 		e := w.tracker.entry(w.observed, now, w.target.Check.Interval)
 		e.Extended, e.Inferred, e.Doubted = w.target.Extended(), w.hidden, w.doubted
-		if w.trouble.Reason.blind() && (e.Age < 0 || e.Age >= FreshFor(w.target.Check.Interval)) {
+		switch {
+		case w.trouble.Reason.blind() && (e.Age < 0 || e.Age >= FreshFor(w.target.Check.Interval)):
 			e.Reason = w.trouble.Reason
+		case w.onStandby():
+			e.Reason, e.Age, e.Overdue = ReasonStandby, -1, false
+		case m.assigning && e.Health == routing.Up && w.suspected():
+			e.Reason = ReasonSuspected
 		}
 		r.Entries = append(r.Entries, e)
 	}
-	for _, w := range m.sorted {
+	for _, w := range m.watches.sorted {
 		r.Entries = w.appendAddressEntries(r.Entries, now)
 	}
 	slices.SortFunc(r.Entries, func(a, b Entry) int { return cmp.Compare(a.Target, b.Target) })
@@ -120,7 +133,7 @@ func (m *Monitor) currentAnchor(now time.Time) Anchor {
 		return AnchorNone
 	}
 	longest := referenceEvery
-	for _, w := range m.sorted {
+	for _, w := range m.watches.sorted {
 		longest = max(longest, w.target.Check.Interval)
 	}
 	if m.anchored.IsZero() || now.Sub(m.anchored) > 2*longest {

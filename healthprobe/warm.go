@@ -49,14 +49,14 @@ type warmTarget struct {
 func (m *Monitor) Export() []byte {
 	now := time.Now()
 	m.mu.Lock()
-	file := warmFile{Version: warmVersion, Targets: make([]warmTarget, 0, len(m.watches))}
-	for _, w := range m.watches {
+	file := warmFile{Version: warmVersion, Targets: make([]warmTarget, 0, len(m.watches.byID))}
+	for _, w := range m.watches.byID {
 		if w.tracker.proven {
 			file.Targets = append(file.Targets, w.export(now))
 		}
 	}
-	for f := range m.paths {
-		file.Hairpins[f] = m.paths[f].hairpins
+	for f := range m.vantage.paths {
+		file.Hairpins[f] = m.vantage.paths[f].hairpins
 	}
 	m.mu.Unlock()
 	data, _ := json.Marshal(file) // JSON can encode every field
@@ -90,14 +90,14 @@ func (m *Monitor) Import(data []byte, age time.Duration) error {
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	for f := range m.paths {
-		m.paths[f].hairpins = m.paths[f].hairpins || hairpins[f]
+	for f := range m.vantage.paths {
+		m.vantage.paths[f].hairpins = m.vantage.paths[f].hairpins || hairpins[f]
 	}
-	for id, w := range m.watches {
+	for id, w := range m.watches.byID {
 		warm, ok := found[id]
 		if ok && warm.Place == w.target.Place() && !w.tracker.proven {
 			m.restore(w, warm, time.Now())
-			m.recount(w)
+			m.watches.recount(w)
 			h, _ := w.tracker.Health()
 			m.metrics.health(id, h)
 		}

@@ -54,7 +54,7 @@ func TestWarmStart(t *testing.T) {
 		if got := c.held["t1"]; got != routing.Down {
 			t.Errorf("a node alone: got %v, want what it held before", got)
 		}
-		if _, ok := m.watches["t1"].tracker.Observe(time.Now(), Result{At: time.Now(), Reason: ReasonOK}); ok {
+		if _, ok := m.watches.byID["t1"].tracker.Observe(time.Now(), Result{At: time.Now(), Reason: ReasonOK}); ok {
 			t.Error("manual failback was forgotten")
 		}
 		// A second restart without a probe in between does not make it younger.

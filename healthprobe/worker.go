@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"meridian/internal/network/arrivals"
@@ -32,30 +34,38 @@ func (m *Monitor) launch(w *watch) {
 		cancel()
 		w.wakeUp()
 	}
-	m.wg.Add(1)
+	m.workers.wg.Add(1)
 	w.working.Lock()
 	defer w.working.Unlock()
 	work := func() { m.work(ctx, w) }
-	w.timer = time.AfterFunc(0, func() { m.dispatch(work) })
+	w.timer = time.AfterFunc(0, func() { m.workers.dispatch(work) })
+}
+
+// workerPool owns the goroutines of a Monitor.
+type workerPool struct {
+	wg   sync.WaitGroup
+	quit chan struct{} // closed by Shutdown
+	jobs chan func()
+	idle atomic.Int32 // workers that wait for a job
 }
 
 // dispatch passes a job to an idle worker, or else becomes one. Growing the stack of a new goroutine
 // would add a fifth to the cost of a probe.
-func (m *Monitor) dispatch(job func()) {
+func (p *workerPool) dispatch(job func()) {
 	const maxIdle = 32
 	select {
-	case m.jobs <- job:
+	case p.jobs <- job:
 		return
 	default:
 	}
-	m.wg.Add(1)
-	defer m.wg.Done()
-	defer m.idle.Add(-1)
-	for job(); m.idle.Add(1) <= maxIdle; job() {
+	p.wg.Add(1)
+	defer p.wg.Done()
+	defer p.idle.Add(-1)
+	for job(); p.idle.Add(1) <= maxIdle; job() {
 		select {
-		case job = <-m.jobs:
-			m.idle.Add(-1)
-		case <-m.quit:
+		case job = <-p.jobs:
+			p.idle.Add(-1)
+		case <-p.quit:
 			return
 		}
 	}
@@ -82,7 +92,7 @@ func (m *Monitor) work(ctx context.Context, w *watch) {
 		m.probeOnce(ctx, w, prompted)
 	}
 	if ctx.Err() != nil {
-		m.wg.Done()
+		m.workers.wg.Done()
 		return
 	}
 	w.timer.Reset(time.Until(w.slot))
@@ -94,10 +104,14 @@ func (m *Monitor) work(ctx context.Context, w *watch) {
 func (m *Monitor) probeOnce(ctx context.Context, w *watch, prompted bool) {
 	if now := time.Now(); now.Sub(w.slot) > lateTimer {
 		m.mu.Lock()
-		m.late = now
+		m.congestion.late = now
 		m.mu.Unlock()
 	}
-	if !m.enter(ctx) {
+	if !prompted && m.skipsSlot(w) {
+		w.slot = w.plan.next(time.Now())
+		return
+	}
+	if !m.congestion.enter(ctx) {
 		return
 	}
 	if !prompted {
@@ -124,29 +138,19 @@ type attempt struct {
 
 // attempt probes w once. The caller has called enter, and attempt releases that slot.
 func (m *Monitor) attempt(ctx context.Context, w *watch) attempt {
-	defer func() { <-m.slots }()
+	defer func() { <-m.congestion.slots }()
 	a := attempt{epoch: m.currentEpoch(), queries: m.opt.LastQueries()}
-	if a.Result, a.inferred = m.knownFailure(w); a.inferred {
+	if a.Result, a.inferred = m.vantage.knownFailure(w); a.inferred {
 		return a
 	}
 	a.Result = m.endDisputedOutage(w, m.probe(ctx, w.target))
-	if a.Reason == ReasonNoRoute && m.routeWithdrawn(w) {
+	if a.Reason == ReasonNoRoute && m.vantage.routeWithdrawn(w) {
 		a.Reason = ReasonUnreachable
 	}
 	if ctx.Err() == nil {
-		m.interpret(ctx, w, &a)
+		m.vantage.interpret(ctx, w, &a)
 	}
 	return a
-}
-
-// enter waits until the concurrency limit allows another probe.
-func (m *Monitor) enter(ctx context.Context) bool {
-	select {
-	case m.slots <- struct{}{}:
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }
 
 // probe probes t. A panic becomes a result like any other.
@@ -173,7 +177,7 @@ func (m *Monitor) judge(ctx context.Context, w *watch, a attempt) {
 	}
 	anchor := AnchorUnchecked
 	switch {
-	case !m.references.configured(), doubtful && m.reachedFromInternet(w, &a):
+	case !m.references.configured(), doubtful && m.vantage.reachedFromInternet(w, &a):
 		anchor = AnchorNone
 	case doubtful:
 		anchor = m.references.check(ctx, since)
@@ -216,12 +220,12 @@ func (m *Monitor) receive(w *watch, r Result, epoch uint64) (since time.Time, do
 		return time.Time{}, false, true
 	}
 	w.last, w.trouble = r, Result{}
-	m.noteSuccess(w)
-	m.recount(w)
+	m.congestion.noteSuccess(w)
+	m.watches.recount(w)
 	if !m.references.configured() || !r.unanswered() {
 		return time.Time{}, false, true
 	}
-	if m.self.isolated || m.census.suspicious() || w.tracker.Drops(r) || !w.tracker.proven {
+	if m.self.isolated || m.watches.census.suspicious() || w.tracker.Drops(r) || !w.tracker.proven {
 		return r.At.Add(-reuse), true, true
 	}
 	health, _ := w.tracker.Health()
@@ -231,7 +235,7 @@ func (m *Monitor) receive(w *watch, r Result, epoch uint64) (since time.Time, do
 // current reports whether a result of w begun in epoch may count. The lock is
 // held.
 func (m *Monitor) current(w *watch, epoch uint64, now time.Time) bool {
-	if m.watches[w.target.ID] != w {
+	if m.watches.byID[w.target.ID] != w {
 		return false
 	}
 	m.beat(now)
@@ -251,7 +255,7 @@ func (m *Monitor) settle(w *watch, a attempt, anchor Anchor) {
 		return
 	}
 	m.noteReferences(anchor, now)
-	if m.self.update(m.census, anchor) {
+	if m.self.update(m.watches.census, anchor) {
 		m.isolationChanged()
 	}
 	if m.self.isolated {
@@ -264,17 +268,17 @@ func (m *Monitor) settle(w *watch, a attempt, anchor Anchor) {
 		w.tracker.Excuse(r)
 	}
 	m.observeAddresses(w, r.Addresses, now)
-	m.weighOutage(w, a, now)
+	m.vantage.weighOutage(w, a, now)
 	holding := w.tracker.holding
 	change, changed := w.tracker.Observe(now, r)
 	if !w.tracker.storedUp { // a tolerated failure must not turn a stored status into a vote
 		w.observed, w.known = now, now
 	}
-	m.recount(w)
+	m.watches.recount(w)
 	if changed {
 		m.announce(w, change)
 	} else if holding != w.tracker.holding {
-		m.wake() // the vote has changed
+		m.notifier.wake() // the vote has changed
 	}
 }
 
@@ -284,7 +288,7 @@ func (m *Monitor) noteReferences(a Anchor, now time.Time) {
 		return
 	}
 	if m.anchor != a || m.anchored.IsZero() && m.references.configured() {
-		m.wake()
+		m.notifier.wake()
 	}
 	m.anchor, m.anchored = a, now
 }
@@ -292,8 +296,8 @@ func (m *Monitor) noteReferences(a Anchor, now time.Time) {
 // isolationChanged begins or ends abstention. The lock is held.
 func (m *Monitor) isolationChanged() {
 	m.metrics.isolation(m.self.isolated)
-	for _, w := range m.watches {
+	for _, w := range m.watches.byID {
 		w.tracker.Interrupt()
 	}
-	m.wake()
+	m.notifier.wake()
 }

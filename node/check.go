@@ -10,16 +10,18 @@ import (
 	"meridian/admin/api"
 	"meridian/cluster/intent"
 	"meridian/configs"
-	"meridian/node/current"
-	"meridian/node/dns/nameserver"
-	"meridian/node/edge"
-	"meridian/node/edge/apiserver"
+	"meridian/configs/nodefile"
+	"meridian/configs/yamldoc"
+	"meridian/node/serve/apiproxy"
+	"meridian/node/serve/edge"
+	"meridian/node/serve/nameserver"
+	"meridian/node/state/snapshot"
 )
 
 // CheckReport is the result of checking a valid file.
 type CheckReport struct {
-	Warnings   configs.Problems
-	Notes      configs.Problems // see configs.Service
+	Warnings   yamldoc.Problems
+	Notes      yamldoc.Problems // see configs.Service
 	Summary    string           // one line that describes the contents
 	Delegation []string         // records to add to the parent zones; empty if there is no service document
 	Service    *configs.Service // nil if there is no service document
@@ -31,14 +33,14 @@ type CheckReport struct {
 // Check validates a node file together with the service document that it names, or a
 // service document alone. It takes the same steps as New, but binds no sockets.
 func Check(path string) (CheckReport, error) {
-	head, err := configs.ReadDocument(path)
+	head, err := yamldoc.ReadFile(path)
 	if err != nil {
 		return CheckReport{}, fmt.Errorf("reading file: %w", err)
 	}
 	if !isNodeFile(head) {
-		return checkService(path, nil)
+		return CheckService(path, nil)
 	}
-	c, err := configs.LoadNode(path, os.LookupEnv)
+	c, err := nodefile.Load(path, os.LookupEnv)
 	if err != nil {
 		return CheckReport{}, err
 	}
@@ -49,7 +51,7 @@ func Check(path string) (CheckReport, error) {
 	if c.Service == "" {
 		return CheckReport{Warnings: c.Warnings, Summary: "node " + c.Name + " gets its plan from the other nodes"}, nil
 	}
-	r, err := checkService(c.Service, c)
+	r, err := CheckService(c.Service, c)
 	r.Warnings = slices.Concat(c.Warnings, r.Warnings)
 	return r, err
 }
@@ -69,12 +71,13 @@ func isNodeFile(data []byte) bool {
 	return false
 }
 
-func checkService(path string, c *configs.Node) (CheckReport, error) {
+// CheckService validates a service document for the node c, which may be nil.
+func CheckService(path string, c *nodefile.Node) (CheckReport, error) {
 	b, err := configs.LoadBundle(path)
 	if err != nil {
 		return CheckReport{}, err
 	}
-	compiler := &current.Compiler{Atlas: current.OpenAtlas, Log: slog.New(slog.DiscardHandler), ReadOnly: true}
+	compiler := &snapshot.Compiler{Atlas: snapshot.OpenAtlas, Log: slog.New(slog.DiscardHandler), ReadOnly: true}
 	if c != nil {
 		compiler.Databases, compiler.Node = c.Geo.Databases, c
 		compiler.SetGateways(c.Registration())
@@ -96,30 +99,37 @@ func checkService(path string, c *configs.Node) (CheckReport, error) {
 			return CheckReport{}, fmt.Errorf("geo database %s cannot be used: %s", d.Path, d.Error)
 		}
 	}
-	out := CheckReport{Warnings: slices.Concat(g.Service.Warnings, apiserver.CheckBackendAddresses(path, g.Service, c), apiserver.CheckDependencies(g.Service, c), edge.CheckListeners(path, g.Service, c)), Summary: summary(g)}
+	out := CheckReport{Warnings: slices.Concat(g.Service.Warnings, apiproxy.CheckBackendAddresses(path, g.Service, c), apiproxy.CheckDependencies(g.Service, c), edge.CheckListeners(path, g.Service, c)), Summary: summary(g)}
 	out.Warnings = append(out.Warnings, checkPrimary(path, g.Service, c)...)
 	out.Warnings = append(out.Warnings, edge.CheckCertificates(path, g.Service, c)...)
 	out.Bundle, out.ServiceFile = b, path
 	out.Service, out.Notes = g.Service, g.Service.Notes
 	for _, zone := range g.Service.Zones {
-		out.Delegation = append(out.Delegation, current.DelegationLines(zone)...)
+		out.Delegation = append(out.Delegation, snapshot.DelegationLines(zone)...)
 	}
 	return out, nil
 }
 
 // checkPrimary warns if a document gives a new cluster no primary. c may be nil.
-func checkPrimary(path string, s *configs.Service, c *configs.Node) configs.Problems {
+func checkPrimary(path string, s *configs.Service, c *nodefile.Node) yamldoc.Problems {
 	if c == nil || c.Cluster == nil || s.Primary != "" || s.PrimaryNode != "" {
 		return nil
 	}
-	return configs.Problems{{
-		File: path, Path: "primaryNode", Warning: true,
-		Message: "is not set and no location has primary: true, so a new cluster has no primary and cannot change its plan",
+	return yamldoc.Problems{{
+		File: path, Line: 1, Column: 1, Path: "primaryNode", Warning: true,
+		Message: "is not set and no location has primary: true, so a new cluster has no primary and cannot change its plan. " +
+			"Nodes without this file would never answer DNS queries. Add the line `primaryNode: " + c.Name + "`",
 	}}
 }
 
-func summary(g *current.Generation) string {
-	return fmt.Sprintf("service %s: %s, %s, %s",
-		g.Service.Name, api.Counted(len(g.Service.Plan.Profiles), "profile"), api.Counted(len(g.Service.Switches.Endpoints), "endpoint"),
-		api.Counted(len(g.Service.Places), "location"))
+// summary leaves out the generated names of locations and nodes, which depend on the registered gateways.
+func summary(g *snapshot.Generation) string {
+	var profiles, endpoints int
+	for i := range g.Service.Plan.Profiles {
+		if p := &g.Service.Plan.Profiles[i]; !g.Service.Derived[p.Name] {
+			profiles, endpoints = profiles+1, endpoints+len(p.Endpoints)
+		}
+	}
+	return fmt.Sprintf("service %s: %s, %s, %s", g.Service.Name,
+		api.Counted(profiles, "profile"), api.Counted(endpoints, "endpoint"), api.Counted(len(g.Service.Places), "location"))
 }

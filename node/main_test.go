@@ -1,7 +1,6 @@
 package node
 
 import (
-	"os"
 	"testing"
 
 	"go.uber.org/goleak"
@@ -12,8 +11,5 @@ import (
 
 func TestMain(m *testing.M) {
 	envtest.Clear()
-	goleak.VerifyTestMain(leaktest.Settled(m), goleak.Cleanup(func(code int) {
-		os.RemoveAll(worldBuildDir)
-		os.Exit(code)
-	}))
+	goleak.VerifyTestMain(leaktest.Settled(m))
 }

@@ -3,17 +3,17 @@ package node
 import (
 	"cmp"
 	"fmt"
-	"path/filepath"
 	"time"
 
 	"meridian/admin"
 	"meridian/admin/api"
+	"meridian/node/base"
 	"meridian/routing"
 	"meridian/routing/geo"
 )
 
 // AuditDir returns the directory of the audit log inside a data directory.
-func AuditDir(dataDir string) string { return filepath.Join(dataDir, "audit") }
+func AuditDir(dataDir string) string { return base.AuditDir(dataDir) }
 
 // VerifyAudit verifies the files of an audit log without a running node. If noted is
 // not zero, it is a previously recorded head that the log must contain.

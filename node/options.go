@@ -8,15 +8,17 @@ import (
 
 	"meridian/cluster/intent"
 	"meridian/configs"
+	"meridian/configs/nodefile"
 	"meridian/internal/autoscale/driver"
-	"meridian/node/current"
-	"meridian/node/notify"
+	"meridian/node/base"
+	"meridian/node/report/notify"
+	"meridian/node/state/snapshot"
 	"meridian/routing/geo"
 )
 
 // Options are the parameters of New.
 type Options struct {
-	Config   *configs.Node        // required
+	Config   *nodefile.Node       // required
 	Version  string               // version of the program
 	Logger   *slog.Logger         // defaults to discarding the log
 	Registry *prometheus.Registry // served at /metrics; defaults to a new registry
@@ -25,16 +27,22 @@ type Options struct {
 	// which is a good time to release memory.
 	Settled func()
 
-	atlas  func(geo.Options) (current.Atlas, error)                   // locates clients; defaults to current.OpenAtlas
-	driver func(*driver.Options, *slog.Logger) (driver.Driver, error) // creates the autoscaling driver; defaults to driver.New
+	// Ballast lets a busy gateway enlarge the heap of the process, to collect garbage less often.
+	Ballast bool
 
-	readDocument func(path string) (*configs.Bundle, error) // reads the service document; nil means configs.LoadBundle
-	published    func(prev, next *current.Live)             // if not nil, called after each publish, before the components
+	Test TestOptions
+}
 
-	features []intent.Feature // if not nil, registered instead of those of this build
+// TestOptions let a test replace or observe parts of a node.
+type TestOptions struct {
+	Atlas        func(geo.Options) (snapshot.Atlas, error)                  // defaults to snapshot.OpenAtlas
+	OpenDriver   func(*driver.Options, *slog.Logger) (driver.Driver, error) // for autoscaling; defaults to driver.New
+	ReadDocument func(path string) (*configs.Bundle, error)                 // defaults to configs.LoadBundle
 
-	notices notify.Timing // defaults to notify.DefaultTiming
-	system  *system       // defaults to the real network and file events
+	Published func(prev, next *snapshot.Live) // if not nil, called after each publish, before the components
+	Features  []intent.Feature                // if not nil, registered instead of those of this build
+	Notices   notify.Timing                   // defaults to notify.DefaultTiming
+	System    *base.System                    // defaults to the real network and file events
 }
 
 func (o *Options) validate() error {
@@ -50,17 +58,17 @@ func (o *Options) validate() error {
 	if o.Settled == nil {
 		o.Settled = func() {}
 	}
-	if o.atlas == nil {
-		o.atlas = current.OpenAtlas
+	if o.Test.Atlas == nil {
+		o.Test.Atlas = snapshot.OpenAtlas
 	}
-	if o.system == nil {
-		o.system = operatingSystem()
+	if o.Test.System == nil {
+		o.Test.System = base.OperatingSystem()
 	}
-	if o.driver == nil {
-		o.driver = driver.New
+	if o.Test.OpenDriver == nil {
+		o.Test.OpenDriver = driver.New
 	}
-	if o.notices == (notify.Timing{}) {
-		o.notices = notify.DefaultTiming()
+	if o.Test.Notices == (notify.Timing{}) {
+		o.Test.Notices = notify.DefaultTiming()
 	}
 	return nil
 }

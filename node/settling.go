@@ -4,17 +4,30 @@ import (
 	"sync/atomic"
 	"time"
 
-	"meridian/node/current"
-	"meridian/node/support/lifecycle"
+	"meridian/node/base/lifecycle"
+	"meridian/node/state"
+	"meridian/node/state/snapshot"
 )
 
 // planSettleTime is how long after a new plan its follow-up work is assumed to be done.
 // Several plans may arrive in a row, and ECS scopes are refined after a plan is active.
 const planSettleTime = time.Second
 
+// afterPlans returns a Follower that calls settled when the work that follows a new plan has finished.
+func afterPlans(g *lifecycle.Group, settled func()) state.Follower {
+	trigger := debounce(g, settled)
+	return func(prev, next *snapshot.Live) {
+		// A recompilation for a new gateway leaves too little garbage to be worth collecting.
+		isNew := prev == nil || prev.Bundle != next.Bundle || prev.Structure.Clients() != next.Structure.Clients()
+		if isNew && next.Recompiled(prev) {
+			trigger(settleTime(prev, next))
+		}
+	}
+}
+
 // settleTime returns how long to wait for further plans after next has replaced prev, which may be nil.
 // Releasing the memory of a large plan costs more than an edit, and would slow down a series of them.
-func settleTime(prev, next *current.Live) time.Duration {
+func settleTime(prev, next *snapshot.Live) time.Duration {
 	const bytesPerSecond = 16 << 10
 	if prev == nil || prev.Structure.Clients() != next.Structure.Clients() {
 		return planSettleTime

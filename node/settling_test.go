@@ -7,31 +7,8 @@ import (
 	"time"
 
 	"meridian/internal/testing/clocktest"
-	"meridian/node/support/lifecycle"
+	"meridian/node/base/lifecycle"
 )
-
-// TestSettled checks that the caller is notified when the work for the first and for each later
-// plan is done.
-func TestSettled(t *testing.T) {
-	t.Parallel()
-	w := newNodeDir(t, plain("192.0.2.1"))
-	settled := make(chan struct{}, 8)
-	w.start(t, func(o *Options) { o.Settled = func() { settled <- struct{}{} } })
-	wait := func(what string) {
-		t.Helper()
-		select {
-		case <-settled:
-		case <-time.After(patience):
-			t.Fatalf("%s: not settled within %v", what, patience)
-		}
-	}
-	wait("start")
-	w.write(t, "service.yaml", plain("192.0.2.2"))
-	wait("new plan")
-	if len(settled) != 0 {
-		t.Errorf("settled %d times more than there were plans", len(settled))
-	}
-}
 
 // TestAfterLast: a thousand calls of the trigger do not leave a goroutine each, and
 // the delay counts from the last one.

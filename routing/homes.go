@@ -1,6 +1,9 @@
 package routing
 
-import "cmp"
+import (
+	"cmp"
+	"slices"
+)
 
 // Homes returns the location that each endpoint belongs to, indexed by EndpointID. Unlike with
 // Endpoint.Home, the endpoints of a nested profile inherit the location of their parent endpoint.
@@ -23,8 +26,11 @@ func (p *Plan) Whereabouts() []LocationName {
 
 func (p *Plan) locate(own func(EndpointID, *Endpoint) LocationName, ignoreUnknown bool) []LocationName {
 	const several LocationName = "?"
-	var out []LocationName
-	var owners []ProfileName
+	count := 0
+	for i := range p.Profiles {
+		count += len(p.Profiles[i].Endpoints)
+	}
+	out, owners := slices.Grow([]LocationName(nil), count), make([]ProfileName, 0, count)
 	nestedBy := map[ProfileName][]int{}
 	for i := range p.Profiles {
 		for j := range p.Profiles[i].Endpoints {
@@ -39,7 +45,7 @@ func (p *Plan) locate(own func(EndpointID, *Endpoint) LocationName, ignoreUnknow
 	var inherited func(ProfileName) LocationName
 	inherited = func(profile ProfileName) LocationName {
 		common, done := known[profile]
-		if done {
+		if done || nestedBy[profile] == nil {
 			return common
 		}
 		for _, parent := range nestedBy[profile] {

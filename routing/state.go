@@ -123,7 +123,7 @@ func (l *LocationState) equal(o *LocationState) bool {
 
 // sameGateways compares the gateways of two states, which may be nil.
 func (l *LocationState) sameGateways(o *LocationState) bool {
-	if l == nil || o == nil {
+	if l == o || l == nil || o == nil {
 		return l == o
 	}
 	return slices.Equal(l.Gateways, o.Gateways) && maps.EqualFunc(l.HostAddrs, o.HostAddrs, slices.Equal[[]netip.Addr])

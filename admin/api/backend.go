@@ -63,6 +63,8 @@ type BackendProbe struct {
 	At     *time.Time `json:"at,omitempty" doc:"Start time of the last probe"`
 	Reason string     `json:"reason" doc:"Result of the last probe" example:"refused"`
 	Text   string     `json:"text,omitempty" doc:"Details of the result"`
+
+	Standby bool `json:"standby,omitempty" doc:"The gateway rarely probes the backend, and relies on its location"`
 }
 
 // Breaker is the state of a circuit breaker.

@@ -70,11 +70,11 @@ type Drill struct {
 	Missing    List[string]      `json:"missing,omitempty" nullable:"false" doc:"Nodes whose measurements could not be read, and are missing from the curve and the result. Not included in lists"`
 	Curve      List[DrillPoint]  `json:"curve,omitempty" nullable:"false" doc:"The location's share of DNS answers and requests over time. Not included in lists"`
 	Arrivals   *Arrivals         `json:"arrivals,omitempty" doc:"Traffic that still reached the location. Not included in lists"`
-	Verdict    string            `json:"verdict,omitempty" enum:"met,not_met,not_measurable" doc:"Result of the hypothesis, once the drill has ended"`
+	Verdict    string            `json:"verdict,omitempty" enum:"met,not_met,not_measurable" doc:"Whether the limits were met, once the drill has ended"`
 
 	Provisional      bool         `json:"provisional,omitempty" doc:"The drill has just ended, and requests in progress can still change the result"`
 	Incomplete       List[string] `json:"incomplete,omitempty" nullable:"false" doc:"Reasons why some requests were not counted, which makes the error counts lower bounds. Not included in lists"`
-	Regressions      List[string] `json:"regressions,omitempty" nullable:"false" doc:"Request counts that are clearly worse than before the drill. If there are any, the hypothesis is not met"`
+	Regressions      List[string] `json:"regressions,omitempty" nullable:"false" doc:"Request counts that are clearly worse than before the drill. If there are any, the result is not_met"`
 	Stayed           List[string] `json:"stayed,omitempty" nullable:"false" doc:"Profiles whose DNS answers still contained the location. Not included in lists"`
 	DetectionSeconds *float64     `json:"detectionSeconds,omitempty" doc:"Outage mode: time until the last node marked the location as down. Not included in lists"`
 	DNSSeconds       *float64     `json:"dnsSeconds,omitempty" doc:"Time until no name server returned the location. Not included in lists"`

@@ -62,7 +62,7 @@ type AddressHealth struct {
 // Vote is one location's vote on a target.
 type Vote struct {
 	Location string     `json:"location"`
-	Verdict  string     `json:"verdict" enum:"unchecked,up,down,abstains,silent"`
+	Verdict  string     `json:"verdict" enum:"unchecked,up,down,abstains,silent,standby"`
 	At       *time.Time `json:"at,omitempty" doc:"Time of the observation"`
 }
 
@@ -168,7 +168,7 @@ type MatrixTarget struct {
 // Cell is one observer's result for one target.
 type Cell struct {
 	Observer string   `json:"observer" doc:"ID of the observing location"`
-	Verdict  string   `json:"verdict" enum:"unchecked,up,down,abstains,silent"`
+	Verdict  string   `json:"verdict" enum:"unchecked,up,down,abstains,silent,standby"`
 	Reason   string   `json:"reason,omitempty" example:"timeout_connect"`
 	AgeMs    *float64 `json:"ageMs,omitempty" doc:"Age of the observation. Absent if there is none"`
 	Fresh    bool     `json:"fresh" doc:"Whether the observation is recent enough to count towards the quorum"`

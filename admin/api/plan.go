@@ -153,6 +153,9 @@ type PlanOrder struct {
 	Bypass List[string] `json:"bypass,omitempty" nullable:"false" maxItems:"8" doc:"Safety checks to skip. Requires a reason"`
 }
 
+// ExternalDNSReason begins the reason of each change that ExternalDNS makes.
+const ExternalDNSReason = "ExternalDNS in cluster "
+
 // PreviousPlan is the RollbackOrder.To that undoes the latest change.
 const PreviousPlan = "previous"
 

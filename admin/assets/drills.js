@@ -18,9 +18,9 @@ export function render(page) {
   const name = (drill) => subject(drill, page);
   return whenLoaded(readDrills(), ({ drills, schedules }) => [
     h("div", null, drills.length > 0 && drillSection(drills.find((d) => d.state === "running") ?? drills[0], page)),
-    section("History", table("Drill history", ["Location", "Started", "Mode", "Status", "Hypothesis", "Report"], drills.map((d) => [
+    section("History", table("Drill history", ["Location", "Started", "Mode", "Status", "Limits", "Report"], drills.map((d) => [
       name(d), [timestamp(d.startedAt), note(`by ${caller(d.by)}`, d.reason && `: ${d.reason}`)], [d.mode, d.share && note(`${d.share} of clients`)],
-      [badge(d.state === "running" ? "busy" : "plain", d.end ?? d.state), d.why && note(d.why)], hypothesisResult(d),
+      [badge(d.state === "running" ? "busy" : "plain", drillState(d)), d.why && note(d.why)], hypothesisResult(d),
       reportLinks((format) => `${path("drills", d.id)}/report?format=${format}`),
     ]), "No drills have run yet."), page.canChange && startDrill(page, page.limited ? page.status.data?.services?.map((s) => s.profile) : undefined)),
     section("Schedule", table("Drill schedule", ["Name", "Location", "Mode", "Window", "Next run"], schedules.map((s) => [
@@ -30,6 +30,7 @@ export function render(page) {
 }
 
 const results = { met: ["good", "met"], not_met: ["bad", "not met"], not_measurable: ["warn", "not measurable"] };
+export const drillState = (d) => (d.end === "expired" ? "completed" : d.end ?? d.state);
 export const hypothesisResult = (d) => (results[d.verdict] ? badge(...results[d.verdict]) : d.hypothesis ? "pending" : "–");
 
 // subject names the location of a drill or a schedule, and its profile if it has one.
@@ -39,7 +40,7 @@ const subject = (d, page) => locationName(page.locations, d.location) + (d.profi
 function drillSection(d, page) {
   const [running, name] = [d.state === "running", subject(d, page)];
   return section(`${running ? "Running" : "Latest"} drill in ${name}`, [
-    h("p", null, running ? badge(refusesRequests(d) ? "bad" : "warn", `ends in ${remaining(d.until)}`) : badge("plain", d.end ?? "ended"),
+    h("p", null, running ? badge(refusesRequests(d) ? "bad" : "warn", `ends in ${remaining(d.until)}`) : badge("plain", drillState(d)),
       ` ${capitalize(d.mode)} drill: ${drillEffect(d)}.`),
     note(`Started at ${timestamp(d.startedAt)} by ${caller(d.by)}`, d.reason && ` (${d.reason})`, ".",
       d.endedAt && ` Ended after ${duration((new Date(d.endedAt) - new Date(d.startedAt)) / 1000)}${d.why ? ` (${d.why})` : ""}.`),
@@ -55,7 +56,7 @@ function measurements(d) {
     h("div", null,
       h("p", null, !d.dnsOnly && failureText(failed, complete), d.detectionSeconds !== undefined && ` Health checks detected the outage after ${number(d.detectionSeconds)} s.`,
         d.recoverySeconds !== undefined && recoveryText(d)),
-      d.verdict && h("p", null, "Hypothesis: ", hypothesisResult(d)),
+      d.verdict && h("p", null, "Limits: ", hypothesisResult(d)),
       d.stayed?.length > 0 && h("p", null, badge("bad", "stayed"), ` Profiles that have not left the location: ${d.stayed.join(", ")}.`),
       d.regressions?.length > 0 && h("p", null, badge("bad", "clients affected"), ` ${d.regressions.join("; ")}.`),
       !complete && !d.dnsOnly && h("p", null, badge("warn", "incomplete"), ` Some requests were not counted: ${d.incomplete.join("; ")}.`),

@@ -4,7 +4,7 @@ import { startDrill, stopDrill, toggleEndpoint, toggleProfile, toggleServiceLoca
 import { path } from "./api.js";
 import { read } from "./cache.js";
 import { badge, note, reportLinks, section, table, whenLoaded } from "./components.js";
-import { hypothesisResult } from "./drills.js";
+import { drillState, hypothesisResult } from "./drills.js";
 import { h } from "./dom.js";
 import { caller, capitalize, hostname, remaining, timestamp } from "./format.js";
 import { locationName, readDrills } from "./locations.js";
@@ -103,7 +103,7 @@ function drillSection(profile, row, page) {
   return section("Drills", whenLoaded(readDrills(), ({ drills }) => table("Drills of this service",
     ["Location", "Started", "Status", "Result", "Report"], drills.filter((d) => d.profile === profile.name).map((d) => [
       locationName(page.locations, d.location), [timestamp(d.startedAt), note(`${d.mode} drill by ${caller(d.by)}`)],
-      d.state === "running" ? badge("busy", `ends in ${remaining(d.until)}`) : badge("plain", d.end), hypothesisResult(d),
+      d.state === "running" ? badge("busy", `ends in ${remaining(d.until)}`) : badge("plain", drillState(d)), hypothesisResult(d),
       reportLinks((format) => `${path("drills", d.id)}/report?format=${format}`),
     ]), "This service has no recent drills.")),
   page.canChange && locations.length > 0 && startDrill({ ...page, locations }, [profile.name]));

@@ -6,7 +6,7 @@
 // The package is pure. It uses no clock, randomness, sockets, logs or locks, takes the
 // current time as an argument, and imports no other package of this module. Package
 // cluster replicates the values as opaque records, package node applies them to the
-// published state, and node/overrides uses this package to preview a command.
+// published state, and node/declare/overrides uses this package to preview a command.
 //
 //	Command ─► Drafts ─► Admit ─► Stamp ─► (signed, sent) ─► Values ─► Resolve ─► Fold ─► Effective
 //

@@ -73,6 +73,8 @@ const (
 	// FeatureSwitchover means that the node supports switchovers, and shares the vote of its location when
 	// an active location is elected.
 	FeatureSwitchover Feature = "switchover"
+	// FeatureProbeStandby means that the node alerts the nodes that rely on its probes when a target fails.
+	FeatureProbeStandby Feature = "probeStandby"
 )
 
 // Features returns the features of this build.
@@ -83,7 +85,7 @@ func Features() []Feature {
 		FeatureOutageDrills, FeatureDrillReports, FeatureLearnedLatency, FeatureCloseConnections,
 		FeatureRenewals, FeatureSubscriptions, FeatureDNSSEC, FeatureDSState,
 		FeatureRetirement, FeatureJWTKeys, FeatureReadiness, FeatureZoneDNSSEC, FeaturePurges, FeatureForeignKeys,
-		FeatureEmptyAliases, FeatureSteeringStop, FeatureProbeValues, FeatureSwitchover,
+		FeatureEmptyAliases, FeatureSteeringStop, FeatureProbeValues, FeatureSwitchover, FeatureProbeStandby,
 	}
 }
 

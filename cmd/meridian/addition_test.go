@@ -5,9 +5,12 @@ import (
 	"strings"
 	"testing"
 
+	"meridian/cmd/meridian/localplan"
+	"meridian/cmd/meridian/yamledit"
 	"meridian/configs"
+	"meridian/configs/plandiff"
 	"meridian/internal/testing/longtest"
-	"meridian/node/plans/resource"
+	"meridian/node/declare/plans/resource"
 )
 
 func mustSucceed(t *testing.T, line string) {
@@ -74,20 +77,20 @@ func TestAddToFilesOfInit(t *testing.T) {
 // removeJapanEast returns the texts that result from the deletions which a primary would list.
 func removeJapanEast(t *testing.T) string {
 	t.Helper()
-	p, err := openLocalPlan("service.yaml")
+	p, err := localplan.Open("service.yaml")
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer p.lock.Close()
-	plan := configs.Compiled{Service: &configs.Service{Protective: true}, Bundle: p.bundle}
+	defer p.Close()
+	plan := plandiff.Compiled{Service: &configs.Service{Protective: true}, Bundle: p.Bundle}
 	changes, err := resource.LocationRemoval(plan, "japaneast", func(a any) bool { return a == "192.0.2.3" })
 	if err == nil {
-		_, err = p.add(changes, "")
+		_, err = p.Add(changes, "")
 	}
 	if err != nil {
 		t.Fatal(err)
 	}
-	return string(p.texts["service.yaml"]) + string(p.texts["teams/pay.yaml"])
+	return string(p.Texts["service.yaml"]) + string(p.Texts["teams/pay.yaml"])
 }
 
 func TestDeleteYAML(t *testing.T) {
@@ -98,7 +101,7 @@ func TestDeleteYAML(t *testing.T) {
 	} {
 		head, rest, _ := strings.Cut(text, "«")
 		deleted, tail, _ := strings.Cut(rest, "»")
-		if got, err := deleteYAML([]byte(head+deleted+tail), "a[1]"); err != nil || string(got) != head+tail {
+		if got, err := yamledit.Delete([]byte(head+deleted+tail), "a[1]"); err != nil || string(got) != head+tail {
 			t.Errorf("got %q and error %v, want %q", got, err, text)
 		}
 	}
@@ -128,7 +131,7 @@ func TestAppendYAML(t *testing.T) {
 	} {
 		head, rest, _ := strings.Cut(want, "«")
 		added, tail, _ := strings.Cut(rest, "»")
-		if got, err := appendYAML([]byte(head+tail), "a", object{"id": "x"}); err != nil || string(got) != head+added+tail {
+		if got, err := yamledit.Append([]byte(head+tail), "a", map[string]any{"id": "x"}); err != nil || string(got) != head+added+tail {
 			t.Errorf("got %q and error %v, want %q", got, err, want)
 		}
 	}

@@ -6,24 +6,21 @@ import (
 	"io"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
 	"meridian/admin/api"
 	"meridian/admin/client"
-	"meridian/internal/text/duration"
+	"meridian/cmd/meridian/output"
 )
 
 func newAutoscale(a *globalFlags) *cobra.Command {
 	cmd := &cobra.Command{Use: "autoscale"}
 	limit := 20
-	history := &cobra.Command{
-		Use: "history [NAME]", Args: cobra.MaximumNArgs(1),
-		RunE: runQuery(a, func(ctx context.Context, c *client.Client, args []string) (api.Scalings, error) {
-			return c.Scalings(ctx, strings.Join(args, ""), limit)
-		}, writeScalings),
-	}
+	history := command("history [NAME]")
+	history.RunE = runQuery(a, func(ctx context.Context, c *client.Client, args []string) (api.Scalings, error) {
+		return c.Scalings(ctx, strings.Join(args, ""), limit)
+	}, writeScalings)
 	history.Flags().IntVar(&limit, "limit", limit, "maximum number of operations to list")
 	cmd.AddCommand(
 		subcommand("list", runQuery(a, noArgument((*client.Client).Autoscale), writeAutoscales)),
@@ -34,7 +31,7 @@ func newAutoscale(a *globalFlags) *cobra.Command {
 }
 
 func newScale(a *globalFlags) *cobra.Command {
-	return a.mutation(&cobra.Command{Use: "scale NAME N", Args: cobra.ExactArgs(2)}, func(ctx context.Context, c *client.Client, args []string, t api.ChangeOptions) (api.Change, error) {
+	return a.mutation(command("scale NAME N"), func(ctx context.Context, c *client.Client, args []string, t api.ChangeOptions) (api.Change, error) {
 		n, err := strconv.Atoi(args[1])
 		if err != nil {
 			return api.Change{}, fmt.Errorf("invalid number of units %q: must be a whole number, such as 3", args[1])
@@ -44,7 +41,7 @@ func newScale(a *globalFlags) *cobra.Command {
 }
 
 func writeAutoscales(w io.Writer, all *api.AutoscaleList) {
-	tableOf(w, []any{"LOCATION", "NAME", "UNITS", "WANTED", "LIMITS", "SETTING", "PROFILE", "NODE", "DRIVER", "WHY"}, all.Locations, func(s *api.Autoscale) []any {
+	output.Table(w, []any{"LOCATION", "NAME", "UNITS", "WANTED", "LIMITS", "SETTING", "PROFILE", "NODE", "DRIVER", "WHY"}, all.Locations, func(s *api.Autoscale) []any {
 		limits, profile, why := "-", "-", s.Why
 		if e := s.Evaluation; e != nil {
 			limits, profile = fmt.Sprintf("%d to %d", e.Minimum, e.Maximum), e.Profile
@@ -77,17 +74,18 @@ func scalingErrorText(s *api.Autoscale) string {
 }
 
 func writeAutoscale(w io.Writer, s *api.Autoscale) {
-	printLine(w, "%s (%s): %s, %d wanted: %s", s.Location, s.Name, api.Counted(s.Units, "unit"), s.Wanted, s.Why)
+	output.Line(w, "%s (%s): %s, %d wanted: %s", s.Location, s.Name, api.Counted(s.Units, "unit"), s.Wanted, s.Why)
 	switch {
 	case s.Node == "":
-		printLine(w, "this location cannot be scaled, because no reachable node has a scaling section in its node file")
+		output.Line(w, "this location cannot be scaled, "+
+			"because no reachable node has a scaling section in its node file")
 	case s.Answer == "":
-		printLine(w, "scaled by %s (%s driver)", s.Node, s.Driver)
+		output.Line(w, "scaled by %s (%s driver)", s.Node, s.Driver)
 	default:
-		printLine(w, "scaled by %s (%s driver), last response: %s", s.Node, s.Driver, s.Answer)
+		output.Line(w, "scaled by %s (%s driver), last response: %s", s.Node, s.Driver, s.Answer)
 	}
 	if s.Error != "" {
-		printLine(w, "%s", scalingErrorText(s))
+		output.Line(w, "%s", scalingErrorText(s))
 	}
 	if s.CooldownUntil != nil {
 		fmt.Fprintf(w, "cooling down until %s\n", formatTime(s.CooldownUntil))
@@ -111,15 +109,15 @@ func writeAutoscale(w io.Writer, s *api.Autoscale) {
 
 func writeEvaluation(w io.Writer, setting string, e *api.Evaluation) {
 	fmt.Fprintf(w, "setting %s, profile %s: %d to %d units, default %d if a metric is missing\n", setting, e.Profile, e.Minimum, e.Maximum, e.Default)
-	printLine(w, "%s: %s", formatTime(&e.At), e.Text)
+	output.Line(w, "%s: %s", formatTime(&e.At), e.Text)
 	if e.Waits != "" {
-		printLine(w, "rules are paused: %s", e.Waits)
+		output.Line(w, "rules are paused: %s", e.Waits)
 	}
 	if len(e.Rules) == 0 {
 		return
 	}
 	fmt.Fprintln(w)
-	tableOf(w, []any{"METRIC", "WINDOW", "VALUE", "WHEN", "HOLDS", "THEN", "COOLDOWN", "DETAIL"}, e.Rules, func(r *api.RuleReading) []any {
+	output.Table(w, []any{"METRIC", "WINDOW", "VALUE", "WHEN", "HOLDS", "THEN", "COOLDOWN", "DETAIL"}, e.Rules, func(r *api.RuleReading) []any {
 		value := "missing"
 		switch {
 		case !r.Collected:
@@ -135,12 +133,8 @@ func writeEvaluation(w io.Writer, setting string, e *api.Evaluation) {
 	})
 }
 
-func formatSeconds(seconds float64) string {
-	return duration.Short(time.Duration(seconds * float64(time.Second)))
-}
-
 func writeScalings(w io.Writer, all *api.Scalings) {
-	tableOf(w, []any{"AT", "LOCATION", "FROM", "TO", "BY", "REASON"}, all.Scalings, func(s *api.Scaling) []any {
+	output.Table(w, []any{"AT", "LOCATION", "FROM", "TO", "BY", "REASON"}, all.Scalings, func(s *api.Scaling) []any {
 		reason := s.Reason
 		if s.Replaced {
 			reason = strings.TrimSpace("(replaced) " + reason)

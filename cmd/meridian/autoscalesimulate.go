@@ -13,7 +13,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"meridian/admin/api"
+	"meridian/cmd/meridian/output"
 	"meridian/configs"
+	"meridian/configs/yamldoc"
 	"meridian/internal/autoscale"
 	"meridian/internal/text/calendar"
 	"meridian/internal/text/textfile"
@@ -30,11 +32,8 @@ type simulation struct {
 
 func newAutoscaleSimulate(a *globalFlags) *cobra.Command {
 	s := &simulation{}
-	cmd := &cobra.Command{
-		Use:  "simulate FILE --metrics CSV",
-		Args: cobra.ExactArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error { return s.run(cmd, a, args[0]) },
-	}
+	cmd := command("simulate FILE --metrics CSV")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error { return s.run(cmd, a, args[0]) }
 	f := cmd.Flags()
 	f.StringVar(&s.metrics, "metrics", "", "CSV file with the recorded load")
 	f.StringVar(&s.setting, "setting", "", "name of the autoscale setting to use, if the document has several")
@@ -124,7 +123,7 @@ func (s *simulation) loadSetting(w io.Writer, file string) (*autoscale.Setting, 
 	if err != nil {
 		return nil, err
 	}
-	warnings := slices.DeleteFunc(slices.Clone(service.Warnings), func(p configs.Problem) bool { return !strings.HasPrefix(p.Path, "autoscale") })
+	warnings := slices.DeleteFunc(slices.Clone(service.Warnings), func(p yamldoc.Problem) bool { return !strings.HasPrefix(p.Path, "autoscale") })
 	if err := warnings.Print(w); err != nil {
 		return nil, err
 	}
@@ -181,7 +180,7 @@ func summarize(name string, p *autoscale.Simulation) *simulationResult {
 }
 
 func writeSimulated(w io.Writer, s *simulationResult, p *autoscale.Simulation) {
-	printLine(w, "%s, %s to %s: %s, %d to %s, %.1f on average", s.Setting, formatTime(&s.From), formatTime(&s.To),
+	output.Line(w, "%s, %s to %s: %s, %d to %s, %.1f on average", s.Setting, formatTime(&s.From), formatTime(&s.To),
 		api.Counted(len(s.Changes), "change"), s.Least, api.Counted(s.Most, "unit"), s.Average)
 	fmt.Fprintln(w)
 	drawUnits(w, s, p)
@@ -189,7 +188,7 @@ func writeSimulated(w io.Writer, s *simulationResult, p *autoscale.Simulation) {
 		return
 	}
 	fmt.Fprintln(w)
-	tableOf(w, []any{"TIME", "UNITS", "PROFILE", "BECAUSE"}, s.Changes, func(c *simulatedStep) []any {
+	output.Table(w, []any{"TIME", "UNITS", "PROFILE", "BECAUSE"}, s.Changes, func(c *simulatedStep) []any {
 		_, why, _ := strings.Cut(c.Why, ": ")
 		return []any{formatTime(&c.At), fmt.Sprintf("%d -> %d", c.From, c.To), c.Profile, why}
 	})

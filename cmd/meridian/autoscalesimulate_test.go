@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"meridian/configs"
+	"meridian/configs/yamldoc"
 	"meridian/internal/autoscale"
 )
 
@@ -23,8 +23,8 @@ func TestDrawUnits(t *testing.T) {
 		t.Errorf("got %d lines, want %d", len(lines), drawnRows+2)
 	}
 	for _, line := range lines {
-		if configs.Columns(line) > 80 {
-			t.Errorf("got %d columns, want at most 80: %q", configs.Columns(line), line)
+		if yamldoc.Columns(line) > 80 {
+			t.Errorf("got %d columns, want at most 80: %q", yamldoc.Columns(line), line)
 		}
 	}
 	for i, want := range map[int]string{

@@ -12,17 +12,17 @@ import (
 
 	"meridian/admin/api"
 	"meridian/admin/client"
+	"meridian/cmd/meridian/output"
 )
 
 func newBackend(a *globalFlags) *cobra.Command {
-	cmd := &cobra.Command{Use: "backend"}
-	cmd.AddCommand(
+	cmd := group("backend",
 		subcommand("list", runQuery(a, noArgument((*client.Client).Backends), writeBackends)),
 		subcommand("show NAME", runQuery(a, firstArgument((*client.Client).Backend), writeBackend)),
 	)
 	var closeConnections bool
 	switches := a.switchCommands(switchable{
-		argument: "NAME", resettable: true,
+		argument: "NAME",
 		patch: func(ctx context.Context, c *client.Client, name string, p api.EndpointPatch, t api.ChangeOptions) (api.Change, error) {
 			return c.PatchBackend(ctx, name, api.BackendPatch{Disabled: isDisabled(p.Status), For: p.For, CloseConnections: closeConnections}, t)
 		},
@@ -53,7 +53,7 @@ func writeBackends(w io.Writer, all *api.Backends) {
 			lines[i] = lines[i][:len(header)]
 		}
 	}
-	rows(w, header, lines)
+	output.Rows(w, header, lines)
 	for i := range all.Backends {
 		writeLocationState(w, &all.Backends[i])
 	}
@@ -64,9 +64,9 @@ func writeBackends(w io.Writer, all *api.Backends) {
 func writeLocationState(w io.Writer, b *api.Backend) {
 	switch b.LocationState {
 	case "disabled":
-		printLine(w, "%s: location %s is disabled, so pools use it only if no other member is available", b.Name, b.Region)
+		output.Line(w, "%s: location %s is disabled, so pools use it only if no other member is available", b.Name, b.Region)
 	case "lost":
-		printLine(w, "%s: a drill is simulating the loss of location %s, so requests to this backend fail", b.Name, b.Region)
+		output.Line(w, "%s: a drill is simulating the loss of location %s, so requests to this backend fail", b.Name, b.Region)
 	}
 }
 
@@ -79,6 +79,8 @@ func probeText(p *api.BackendProbe) string {
 	switch {
 	case p == nil:
 		return ""
+	case p.Standby && p.Reason == "ok":
+		return p.Health + ", on standby"
 	case p.Reason == "ok" || p.Reason == p.Health:
 		return p.Health
 	}
@@ -156,15 +158,15 @@ func writeBackendState(w io.Writer, n *api.BackendState) {
 	writeAttempts(w, "last minute", n.Recent)
 	writeAttempts(w, "total", n.Total)
 	for _, o := range n.Outliers {
-		fmt.Fprintf(w, "since %s: %s\n", formatTime(&o.Since), sanitize(o.Text))
+		fmt.Fprintf(w, "since %s: %s\n", formatTime(&o.Since), output.Sanitize(o.Text))
 	}
 	if e := failureText(n.Breaker.LastError); e != "" {
-		fmt.Fprintf(w, "last error: %s\n", sanitize(e))
+		fmt.Fprintf(w, "last error: %s\n", output.Sanitize(e))
 	}
 	if p := n.Probe; p != nil {
 		fmt.Fprintf(w, "probes: %s since %s", probeText(p), formatTime(p.Since))
 		if p.Text != "" {
-			fmt.Fprintf(w, " (%s)", sanitize(p.Text))
+			fmt.Fprintf(w, " (%s)", output.Sanitize(p.Text))
 		}
 		fmt.Fprintln(w)
 	}
@@ -174,7 +176,7 @@ func writeBackendState(w io.Writer, n *api.BackendState) {
 	if len(n.Addresses) == 0 {
 		return
 	}
-	tableOf(w, []any{"ADDRESS", "SOURCE", "AGE", "STATE", "IN FLIGHT", "LAST ERROR"}, n.Addresses, func(d *api.BackendAddress) []any {
+	output.Table(w, []any{"ADDRESS", "SOURCE", "AGE", "STATE", "IN FLIGHT", "LAST ERROR"}, n.Addresses, func(d *api.BackendAddress) []any {
 		state := "used"
 		if d.Stale {
 			state = "stale"

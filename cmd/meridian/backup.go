@@ -11,8 +11,9 @@ import (
 
 	"meridian/admin/api"
 	"meridian/admin/client"
-	"meridian/configs"
-	"meridian/node/backup"
+	"meridian/cmd/meridian/output"
+	"meridian/configs/nodefile"
+	"meridian/node/declare/backup"
 )
 
 func newBackup(a *globalFlags) *cobra.Command {
@@ -31,7 +32,7 @@ func newBackup(a *globalFlags) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		writeBackupWarnings(cmd.ErrOrStderr(), &b)
+		output.UnwrappedLines(cmd.ErrOrStderr(), "warning: ", b.Warnings)
 		return a.show(out, b, func(w io.Writer) {
 			fmt.Fprintf(w, "saved plan %s and the records of node %s\n", b.Plan.Text, b.Node)
 			fmt.Fprintln(w, "The secrets key (node.secretsKeyFile) is not in the backup. Keep a copy of it in a separate place.")
@@ -47,7 +48,7 @@ func newBackup(a *globalFlags) *cobra.Command {
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if word := args[0]; len(args) == 1 && (word == "create" || word == "list") {
 			// This is not refused, because a scheduled job may rely on it.
-			printLine(cmd.ErrOrStderr(), "warning: %q is not a subcommand, so the backup is written to the file ./%[1]s", word)
+			output.Line(cmd.ErrOrStderr(), "warning: %q is not a subcommand, so the backup is written to the file ./%[1]s", word)
 		}
 		return save(cmd, args[len(args)-1:])
 	}
@@ -61,7 +62,7 @@ func newRestore(a *globalFlags) *cobra.Command {
 		if err := a.validate(); err != nil {
 			return err
 		}
-		c, err := configs.LoadNode(path, os.LookupEnv)
+		c, err := nodefile.Load(path, os.LookupEnv)
 		if err != nil {
 			return err
 		}
@@ -79,7 +80,7 @@ func newRestore(a *globalFlags) *cobra.Command {
 		if err != nil {
 			return fmt.Errorf("restoring %s: %w", args[0], err)
 		}
-		writeBackupWarnings(cmd.ErrOrStderr(), &r.Backup)
+		output.UnwrappedLines(cmd.ErrOrStderr(), "warning: ", r.Backup.Warnings)
 		return a.show(cmd.OutOrStdout(), r, func(w io.Writer) { writeRestored(w, &r, c) })
 	})
 	cmd.Flags().StringVarP(&path, "config", "c", "node.yaml", "path of the node file")
@@ -88,13 +89,7 @@ func newRestore(a *globalFlags) *cobra.Command {
 	return cmd
 }
 
-func writeBackupWarnings(w io.Writer, b *api.Backup) {
-	for _, text := range b.Warnings {
-		fmt.Fprintln(w, "warning:", text)
-	}
-}
-
-func writeRestored(w io.Writer, r *api.Restored, c *configs.Node) {
+func writeRestored(w io.Writer, r *api.Restored, c *nodefile.Node) {
 	fmt.Fprintf(w, "restored plan %s into %s, from the backup of node %s at %s\n", r.Backup.Plan.Text, r.DataDir, r.Backup.Node, r.Backup.At.Format(time.RFC3339))
 	fmt.Fprintf(w, "Start this node before any others. Its new ID is %s.\n", r.NodeID)
 	if c.Cluster != nil && c.Cluster.Pinned {

@@ -13,6 +13,7 @@ import (
 	"meridian/admin/api"
 	"meridian/admin/client"
 	"meridian/cmd/meridian/announcer"
+	"meridian/cmd/meridian/output"
 )
 
 func newBGP(a *globalFlags) *cobra.Command {
@@ -28,9 +29,8 @@ func newBGP(a *globalFlags) *cobra.Command {
 		return nil
 	}))
 	announce.Flags().StringVar(&socket, "bird-socket", "/run/bird/bird.ctl", "path of BIRD's control socket")
-	cmd := &cobra.Command{Use: "bgp"}
-	cmd.AddCommand(subcommand("list", runQuery(a, noArgument((*client.Client).BGPRoutes), writeBGPRoutes)), announce)
-	return cmd
+	list := subcommand("list", runQuery(a, noArgument((*client.Client).BGPRoutes), writeBGPRoutes))
+	return group("bgp", list, announce)
 }
 
 func writeBGPRoutes(w io.Writer, all *api.BGPRoutes) {
@@ -52,5 +52,5 @@ func writeBGPRoutes(w io.Writer, all *api.BGPRoutes) {
 		}
 		lines = append(lines, []any{r.Name, r.Address, r.Kind, announced, decision, r.Reason})
 	}
-	rows(w, []any{"ROUTE", "ADDRESS", "KIND", "ANNOUNCED", "DECISION", "REASON"}, lines)
+	output.Rows(w, []any{"ROUTE", "ADDRESS", "KIND", "ANNOUNCED", "DECISION", "REASON"}, lines)
 }

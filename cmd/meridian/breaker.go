@@ -9,22 +9,21 @@ import (
 
 	"meridian/admin/api"
 	"meridian/admin/client"
+	"meridian/cmd/meridian/output"
 )
 
 func newBreaker(a *globalFlags) *cobra.Command {
-	cmd := &cobra.Command{Use: "breaker"}
-	cmd.AddCommand(
+	return group("breaker",
 		subcommand("list", runQuery(a, noArgument((*client.Client).Breakers), writeBreakers)),
 		newBreakerTrip(a), newBreakerReset(a),
 	)
-	return cmd
 }
 
 func writeBreakers(w io.Writer, all *api.Breakers) {
 	if len(all.Breakers) == 0 {
 		fmt.Fprintln(w, "no gateway reports an open circuit breaker")
 	} else {
-		tableOf(w, []any{"BACKEND", "STATE", "LOCATION", "NODE", "SINCE", "UNTIL", "CAUSE", "LAST ERROR", "AGE"}, all.Breakers, breakerRow)
+		output.Table(w, []any{"BACKEND", "STATE", "LOCATION", "NODE", "SINCE", "UNTIL", "CAUSE", "LAST ERROR", "AGE"}, all.Breakers, breakerRow)
 	}
 	for i := range all.Nodes {
 		writeBreakerWarnings(w, &all.Nodes[i])
@@ -60,7 +59,7 @@ func writeBreakerWarnings(w io.Writer, n *api.BreakerNews) {
 
 func newBreakerTrip(a *globalFlags) *cobra.Command {
 	o := api.BreakerTrip{}
-	cmd := a.mutationWithReason(&cobra.Command{Use: "trip NAME --for DURATION --reason TEXT", Args: cobra.ExactArgs(1)}, func(ctx context.Context, c *client.Client, args []string, t api.ChangeOptions) (api.Change, error) {
+	cmd := a.mutationWithReason(command("trip NAME --for DURATION --reason TEXT"), func(ctx context.Context, c *client.Client, args []string, t api.ChangeOptions) (api.Change, error) {
 		return c.TripBreaker(ctx, args[0], o, t)
 	})
 	cmd.Flags().StringVar(&o.For, "for", "", "how long to keep the breaker open, such as 10m")
@@ -70,7 +69,7 @@ func newBreakerTrip(a *globalFlags) *cobra.Command {
 
 func newBreakerReset(a *globalFlags) *cobra.Command {
 	o := api.BreakerReset{}
-	cmd := a.guardedMutation(&cobra.Command{Use: "reset NAME", Args: cobra.ExactArgs(1)}, func(ctx context.Context, c *client.Client, args []string, t api.ChangeOptions) (api.Change, error) {
+	cmd := a.guardedMutation(command("reset NAME"), func(ctx context.Context, c *client.Client, args []string, t api.ChangeOptions) (api.Change, error) {
 		return c.ResetBreaker(ctx, args[0], o, t)
 	})
 	cmd.Flags().StringVar(&o.For, "for", "", "how long to prevent the breaker from tripping again, such as 10m (default 10s)")

@@ -9,6 +9,7 @@ import (
 
 	"meridian/admin/api"
 	"meridian/admin/client"
+	"meridian/cmd/meridian/output"
 )
 
 func newCache(a *globalFlags) *cobra.Command {
@@ -26,16 +27,14 @@ func newCache(a *globalFlags) *cobra.Command {
 		}
 		return nil
 	}
-	cmd := &cobra.Command{Use: "cache"}
-	cmd.AddCommand(purge)
-	return cmd
+	return group("cache", purge)
 }
 
 func writeCachePurged(w io.Writer, r *api.CachePurged) {
-	tableOf(w, []any{"NODE", "LOCATION", "REMOVED", "ERROR"}, r.Nodes, func(n *api.NodeCachePurged) []any {
+	output.Table(w, []any{"NODE", "LOCATION", "REMOVED", "ERROR"}, r.Nodes, func(n *api.NodeCachePurged) []any {
 		return []any{n.Node, n.Location, n.Removed, orDash(n.Error)}
 	})
 	if !r.Complete {
-		printLine(w, "the purge is incomplete; these gateways will apply it when the errors are resolved")
+		output.Line(w, "the purge is incomplete; these gateways will apply it when the errors are resolved")
 	}
 }

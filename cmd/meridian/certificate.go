@@ -10,22 +10,21 @@ import (
 
 	"meridian/admin/api"
 	"meridian/admin/client"
+	"meridian/cmd/meridian/output"
 )
 
 func newCertificate(a *globalFlags) *cobra.Command {
-	cmd := &cobra.Command{Use: "certificate"}
-	cmd.AddCommand(
+	return group("certificate",
 		subcommand("list", runQuery(a, noArgument((*client.Client).Certificates), writeCertificates)),
 		subcommand("show HOST", runQuery(a, firstArgument((*client.Client).Certificate), writeCertificate)),
-		a.mutation(&cobra.Command{Use: "renew HOST", Args: cobra.ExactArgs(1)}, mutateNamed((*client.Client).RenewCertificate)),
+		a.mutation(command("renew HOST"), mutateNamed((*client.Client).RenewCertificate)),
 		newCertificateRevoke(a),
 	)
-	return cmd
 }
 
 func newCertificateRevoke(a *globalFlags) *cobra.Command {
 	var r api.Revocation
-	cmd := a.mutation(&cobra.Command{Use: "revoke HOST", Args: cobra.ExactArgs(1)}, func(ctx context.Context, c *client.Client, args []string, t api.ChangeOptions) (api.Change, error) {
+	cmd := a.mutation(command("revoke HOST"), func(ctx context.Context, c *client.Client, args []string, t api.ChangeOptions) (api.Change, error) {
 		if _, err := api.RevocationCode(r.ReasonCode); err != nil {
 			return api.Change{}, err
 		}
@@ -45,26 +44,26 @@ func newCertificateRevoke(a *globalFlags) *cobra.Command {
 }
 
 func writeCertificates(w io.Writer, all *api.Certificates) {
-	tableOf(w, []any{"HOST", "STATE", "EXPIRES", "RENEWAL", "SOURCE", "NODE", "DETAIL"}, all.Certificates, func(c *api.Certificate) []any {
+	output.Table(w, []any{"HOST", "STATE", "EXPIRES", "RENEWAL", "SOURCE", "NODE", "DETAIL"}, all.Certificates, func(c *api.Certificate) []any {
 		return []any{c.Host, c.State, formatTime(c.NotAfter), formatTime(c.Renewal), c.Source, orDash(c.Node), orDash(c.Error)}
 	})
 }
 
 func writeCertificate(w io.Writer, c *api.Certificate) {
-	printLine(w, "%s: %s", c.Host, c.State)
+	output.Line(w, "%s: %s", c.Host, c.State)
 	if c.NotAfter != nil {
-		printLine(w, "valid from %s to %s, issued by %s, serial number %s", formatTime(c.NotBefore), formatTime(c.NotAfter), orDash(c.Issuer), orDash(c.Serial))
+		output.Line(w, "valid from %s to %s, issued by %s, serial number %s", formatTime(c.NotBefore), formatTime(c.NotAfter), orDash(c.Issuer), orDash(c.Serial))
 	}
 	if c.Renewal != nil {
-		printLine(w, "renewal is due at %s, from %s", formatTime(c.Renewal), c.Directory)
+		output.Line(w, "renewal is due at %s, from %s", formatTime(c.Renewal), c.Directory)
 	}
 	if c.Node != "" {
-		printLine(w, "ordered by %s", c.Node)
+		output.Line(w, "ordered by %s", c.Node)
 	}
 	if c.Alias != "" {
-		printLine(w, "add this record to the host's DNS zone: %s", c.Alias)
+		output.Line(w, "add this record to the host's DNS zone: %s", c.Alias)
 	}
 	if c.Error != "" {
-		printLine(w, "%s failed, next retry at %s: %s", api.Counted(c.Attempts, "attempt"), formatTime(c.Retry), c.Error)
+		output.Line(w, "%s failed, next retry at %s: %s", api.Counted(c.Attempts, "attempt"), formatTime(c.Retry), c.Error)
 	}
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -10,15 +11,14 @@ import (
 
 	"meridian/admin/api"
 	"meridian/admin/client"
+	"meridian/cmd/meridian/output"
 )
 
 // showChange prints a change. The command exits 3 if some of the requested nodes have
 // not applied it yet.
 func (a *globalFlags) showChange(w io.Writer, c *api.Change) error {
-	if err := a.show(w, c, func(w io.Writer) { writeChange(w, c) }); err != nil {
-		return err
-	}
-	return incomplete(c)
+	err := a.show(w, c, func(w io.Writer) { writeChange(w, c) })
+	return cmp.Or(err, incomplete(c))
 }
 
 func incomplete(c *api.Change) error {
@@ -30,15 +30,13 @@ func incomplete(c *api.Change) error {
 
 func writeChange(w io.Writer, c *api.Change) {
 	for i := range c.Findings {
-		printLine(w, "%s: %s", c.Findings[i].Severity, c.Findings[i].Text)
+		output.Line(w, "%s: %s", c.Findings[i].Severity, c.Findings[i].Text)
 	}
 	writeChangeSummary(w, c)
 	if c.Held != "" {
-		printLine(w, "held: %s", c.Held)
+		output.Line(w, "held: %s", c.Held)
 	}
-	for _, note := range c.Notes {
-		printLine(w, "%s", note)
-	}
+	output.Lines(w, "", c.Notes)
 	if c.Answers != nil {
 		writeAnswerChanges(w, c.Answers)
 	}
@@ -56,7 +54,7 @@ func writeChange(w io.Writer, c *api.Change) {
 // not.
 func writeChangeProgress(w io.Writer, c *api.Change) {
 	if len(c.Applied) > 0 {
-		tableOf(w, []any{"APPLIED AT", "LOCATION", "MS"}, c.Applied, func(n *api.Applied) []any {
+		output.Table(w, []any{"APPLIED AT", "LOCATION", "MS"}, c.Applied, func(n *api.Applied) []any {
 			return []any{n.Name, locationLabel(n.Location), fmt.Sprintf("%.1f", n.Ms)}
 		})
 	}
@@ -156,25 +154,21 @@ func writeAnswerChanges(w io.Writer, d *api.AnswerChanges) {
 			fmt.Fprintf(w, "  %s %s: %s -> %s\n", e.Client, e.Geo, e.Before, e.After)
 		}
 	}
-	for _, line := range d.Zone {
-		fmt.Fprintln(w, line)
-	}
+	output.UnwrappedLines(w, "", d.Zone)
 }
 
 func newChange(a *globalFlags) *cobra.Command {
-	cmd := &cobra.Command{Use: "change"}
-	cmd.AddCommand(
+	return group("change",
 		listCommand(a, &cobra.Command{Use: "list"}, "changes", (*client.Client).Changes, writeChanges),
 		subcommand("show ID", runQuery(a, func(ctx context.Context, c *client.Client, args []string) (api.Change, error) {
 			return findChange(ctx, c, args[0], api.ChangeOptions{})
 		}, writeChange)),
 		newChangeWait(a),
 	)
-	return cmd
 }
 
 func writeChanges(w io.Writer, all *api.Changes) {
-	tableOf(w, []any{"CHANGE", "AT", "OBJECT", "PROPERTY", "VALUE", "BY", "APPLIED", "REASON"}, all.Changes, func(c *api.Change) []any {
+	output.Table(w, []any{"CHANGE", "AT", "OBJECT", "PROPERTY", "VALUE", "BY", "APPLIED", "REASON"}, all.Changes, func(c *api.Change) []any {
 		return []any{c.ID, formatTime(&c.At), c.Object, c.Property, c.Value, c.By, fmt.Sprintf("%d of %d", len(c.Applied), len(c.Applied)+len(c.Missing)), c.Reason}
 	})
 }
@@ -191,7 +185,7 @@ func findChange(ctx context.Context, c *client.Client, text string, t api.Change
 // changeID expands an ID that was truncated in a table, such as "01a296ab479...". A
 // complete ID is returned unchanged.
 func changeID(ctx context.Context, c *client.Client, text string) (string, error) {
-	start, short := strings.CutSuffix(text, ellipsis)
+	start, short := strings.CutSuffix(text, output.Ellipsis)
 	if !short {
 		return text, nil
 	}

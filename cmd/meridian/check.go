@@ -4,11 +4,15 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 
 	"github.com/spf13/cobra"
 
 	"meridian/admin/api"
+	"meridian/cmd/meridian/output"
 	"meridian/configs"
+	"meridian/configs/nodefile"
+	"meridian/configs/yamldoc"
 	"meridian/node"
 )
 
@@ -71,7 +75,7 @@ func checkFile(w io.Writer, file string) (checkResult, error) {
 	r, err := node.Check(file)
 	out := checkResult{File: file, OK: err == nil, Summary: r.Summary, Problems: listProblems(r.Warnings)}
 	if out.OK {
-		var notes configs.Problems
+		var notes yamldoc.Problems
 		notes, out.EditionChanges = previewEdition(file, r)
 		r.Notes = append(r.Notes, notes...)
 	}
@@ -82,7 +86,7 @@ func checkFile(w io.Writer, file string) (checkResult, error) {
 	if err := r.Warnings.Print(w); err != nil || out.OK {
 		return out, err
 	}
-	var problems configs.Problems
+	var problems yamldoc.Problems
 	if !errors.As(err, &problems) {
 		out.Problems = append(out.Problems, api.PlanProblem{File: file, Message: err.Error()})
 		err = fmt.Errorf("%s: %w", file, err)
@@ -93,10 +97,44 @@ func checkFile(w io.Writer, file string) (checkResult, error) {
 }
 
 // listProblems converts problems to their admin API representation.
-func listProblems(all configs.Problems) []api.PlanProblem {
+func listProblems(all yamldoc.Problems) []api.PlanProblem {
 	out := []api.PlanProblem{}
 	for _, p := range all {
 		out = append(out, api.PlanProblem{File: p.File, Line: p.Line, Column: p.Column, Path: p.Path, Message: p.Message, Warning: p.Warning})
 	}
 	return out
+}
+
+// previewEdition returns what the latest edition would change in a checked file and in its service document,
+// and a note for each of the two that would change.
+func previewEdition(file string, r node.CheckReport) (notes yamldoc.Problems, changes []configs.EditionChange) {
+	add := func(file string, p configs.EditionPreview, err error) {
+		message := fmt.Sprintf("this file has older defaults, so %s. To see what edition: %d would change, "+
+			"run meridian check --edition-changes %s", p.Worst, configs.LatestEdition, output.ShellWord(file))
+		if err != nil {
+			message = fmt.Sprintf("this file would be invalid with edition: %d: %v", configs.LatestEdition, err)
+		}
+		if err != nil || len(p.Changes) > 0 {
+			notes = append(notes, yamldoc.Problem{File: file, Line: 1, Column: 1, Path: "edition", Message: message})
+		}
+		changes = append(changes, p.Changes...)
+	}
+	if r.ServiceFile != file {
+		p, err := nodefile.PreviewEdition(file, os.LookupEnv)
+		add(file, p, err)
+	}
+	if r.Bundle != nil {
+		p, err := r.Bundle.PreviewEdition()
+		add(r.ServiceFile, p, err)
+	}
+	return notes, changes
+}
+
+func writeEditionChanges(w io.Writer, changes []configs.EditionChange) {
+	if len(changes) == 0 {
+		fmt.Fprintf(w, "edition %d would change nothing\n", configs.LatestEdition)
+		return
+	}
+	header := []any{"SETTING", "NOW", fmt.Sprint("EDITION ", configs.LatestEdition)}
+	output.Table(w, header, changes, func(c *configs.EditionChange) []any { return []any{c.Setting, c.From, c.To} })
 }

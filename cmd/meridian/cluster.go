@@ -12,18 +12,19 @@ import (
 
 	"meridian/admin/api"
 	"meridian/admin/client"
+	"meridian/cmd/meridian/output"
 	"meridian/internal/text/textfile"
 )
 
 func newCluster(a *globalFlags) *cobra.Command {
 	see := noArgument((*client.Client).Cluster)
-	cmd := &cobra.Command{Use: "cluster", Args: cobra.NoArgs, RunE: runQuery(a, see, writeCluster)}
-	keys := &cobra.Command{Use: "keys", Args: cobra.NoArgs, RunE: runQuery(a, see, writeKeys)}
+	cmd := subcommand("cluster", runQuery(a, see, writeCluster))
+	keys := subcommand("keys", runQuery(a, see, writeKeys))
 	keys.AddCommand(
 		newKeyAdd(a),
 		newKeyCommand(a, "use"),
 		newKeyCommand(a, "remove"),
-		a.mutation(&cobra.Command{Use: "rotate", Args: cobra.NoArgs},
+		a.mutation(command("rotate"),
 			func(ctx context.Context, c *client.Client, _ []string, t api.ChangeOptions) (api.Change, error) {
 				return c.ChangeKeys(ctx, api.KeyOrder{Do: "rotate"}, t)
 			}),
@@ -41,7 +42,7 @@ func newKeyCommand(a *globalFlags, action string) *cobra.Command {
 
 func newKeyAdd(a *globalFlags) *cobra.Command {
 	var file string
-	cmd := a.mutation(&cobra.Command{Use: "add", Args: cobra.NoArgs},
+	cmd := a.mutation(command("add"),
 		func(ctx context.Context, c *client.Client, _ []string, t api.ChangeOptions) (api.Change, error) {
 			o := api.KeyOrder{Do: "add"}
 			if file != "" {
@@ -78,7 +79,8 @@ func writeCluster(w io.Writer, c *api.Cluster) {
 	if c.Isolated {
 		fmt.Fprintln(w, "ISOLATED: this node cannot reach a majority of the locations")
 	}
-	tableOf(w, []any{"NODE", "ADDRESS", "STATE", "FOR", "UDP", "RTT MS", "ID"}, c.Members, func(m *api.Member) []any {
+	header := []any{"NODE", "ADDRESS", "STATE", "FOR", "UDP", "RTT MS", "ID"}
+	output.Table(w, header, c.Members, func(m *api.Member) []any {
 		return []any{m.Name, m.Address, m.State, age(m.Since), m.UDP, fmt.Sprintf("%.1f", m.RTTMs), m.ID}
 	})
 	writeKeys(w, c)
@@ -86,20 +88,20 @@ func writeCluster(w io.Writer, c *api.Cluster) {
 
 func writeKeys(w io.Writer, c *api.Cluster) {
 	list := func(names []string) string { return orDash(strings.Join(names, " ")) }
-	tableOf(w, []any{"KEY", "NODES", "USED BY", "LACKING", "NOT ASKED"}, c.Keys, func(k *api.KeyUse) []any {
+	output.Table(w, []any{"KEY", "NODES", "USED BY", "LACKING", "NOT ASKED"}, c.Keys, func(k *api.KeyUse) []any {
 		return []any{k.Fingerprint, list(k.Nodes), list(k.Using), list(k.Lacking), list(k.Unknown)}
 	})
 }
 
 func newNodes(a *globalFlags) *cobra.Command {
 	cmd := subcommand("nodes", runQuery(a, noArgument((*client.Client).Nodes), writeNodes))
-	cmd.AddCommand(a.guardedMutation(&cobra.Command{Use: "forget NODE", Args: cobra.ExactArgs(1)}, mutateNamed((*client.Client).ForgetNode)))
+	cmd.AddCommand(a.guardedMutation(command("forget NODE"), mutateNamed((*client.Client).ForgetNode)))
 	cmd.AddCommand(newNodesDiscard(a))
 	return cmd
 }
 
 func newNodesDiscard(a *globalFlags) *cobra.Command {
-	cmd, o := &cobra.Command{Use: "discard NODE", Args: cobra.ExactArgs(1)}, &mutationFlags{}
+	cmd, o := command("discard NODE"), &mutationFlags{}
 	o.addFlags(cmd)
 	o.addBypass(cmd)
 	confirm := cmd.Flags().String("confirm", "", "discard the records, using the `code` that was printed with their list")
@@ -114,15 +116,15 @@ func newNodesDiscard(a *globalFlags) *cobra.Command {
 }
 
 func writeDiscarded(w io.Writer, d *api.Discarded) {
-	tableOf(w, []any{"TYPE", "NAME", "DETAIL"}, d.Records, func(r *api.DiscardedRecord) []any { return []any{r.Type, r.Name, r.Detail} })
+	output.Table(w, []any{"TYPE", "NAME", "DETAIL"}, d.Records, func(r *api.DiscardedRecord) []any { return []any{r.Type, r.Name, r.Detail} })
 	writeChange(w, &d.Change)
 	if d.Change.DryRun {
-		printLine(w, "to discard the node and these records, run: meridian nodes discard %s --confirm %s", d.Node, d.Confirm)
+		output.Line(w, "to discard the node and these records, run: meridian nodes discard %s --confirm %s", d.Node, d.Confirm)
 	}
 }
 
 func writeNodes(w io.Writer, all *api.Nodes) {
-	tableOf(w, []any{"NODE", "LOCATION", "STATE", "MEMBER", "ROLES", "PLAN", "VERSION", "ID", "WHY"}, all.Nodes, func(n *api.Node) []any {
+	output.Table(w, []any{"NODE", "LOCATION", "STATE", "MEMBER", "ROLES", "PLAN", "VERSION", "ID", "WHY"}, all.Nodes, func(n *api.Node) []any {
 		name := n.Name
 		if n.Primary {
 			name += " (primary)"
@@ -132,7 +134,6 @@ func writeNodes(w io.Writer, all *api.Nodes) {
 }
 
 func newManagement(a *globalFlags) *cobra.Command {
-	cmd := &cobra.Command{Use: "management"}
-	cmd.AddCommand(a.mutationWithReason(&cobra.Command{Use: "promote NODE --reason TEXT", Args: cobra.ExactArgs(1)}, mutateNamed((*client.Client).Promote)))
-	return cmd
+	promote := a.mutationWithReason(command("promote NODE --reason TEXT"), mutateNamed((*client.Client).Promote))
+	return group("management", promote)
 }

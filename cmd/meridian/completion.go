@@ -8,11 +8,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/jmespath/go-jmespath"
 	"github.com/spf13/cobra"
 
 	"meridian/admin/api"
 	"meridian/admin/client"
+	"meridian/cmd/meridian/output"
 	"meridian/configs"
 )
 
@@ -30,14 +30,10 @@ func namesFrom[A any](call func(*client.Client, context.Context) (A, error), pat
 		if err != nil {
 			return nil, err
 		}
-		plain, err := toJSONValue(all)
-		if err != nil {
-			return nil, err
-		}
-		found, err := jmespath.Search(path, plain)
+		found, err := output.Query(all, path)
 		list, _ := found.([]any)
 		for _, name := range list {
-			names = append(names, plainText(name))
+			names = append(names, output.PlainText(name))
 		}
 		return names, err
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"meridian/cmd/meridian/daemon"
 	"meridian/cmd/meridian/demo"
 )
 
@@ -19,14 +20,10 @@ const tourPause = 4 * time.Second
 func newDemo() *cobra.Command {
 	o := demo.Options{}
 	tour := false
-	cmd := &cobra.Command{
-		Use:  "demo",
-		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			o.Out = cmd.OutOrStdout()
-			return runDemo(cmd.Context(), o, tour)
-		},
-	}
+	cmd := subcommand("demo", func(cmd *cobra.Command, _ []string) error {
+		o.Out = cmd.OutOrStdout()
+		return runDemo(cmd.Context(), o, tour)
+	})
 	cmd.Flags().BoolVar(&tour, "tour", false, "run through all scenarios automatically, then exit")
 	cmd.Flags().IntVar(&o.GatewayPort, "gateway-port", demo.DefaultGatewayPort, "port of the gateways; 0 picks a free port")
 	cmd.Flags().IntVar(&o.AdminPort, "admin-port", demo.DefaultAdminPort, "port of the admin APIs; 0 picks a free port")
@@ -61,7 +58,7 @@ func runDemo(ctx context.Context, o demo.Options, tour bool) (err error) {
 		return err
 	}
 	defer func() {
-		bounded, done := context.WithTimeout(context.Background(), shutdownTimeout)
+		bounded, done := context.WithTimeout(context.Background(), daemon.ShutdownTimeout)
 		defer done()
 		err = errors.Join(err, d.Shutdown(bounded))
 	}()

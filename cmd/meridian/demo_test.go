@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"go.uber.org/goleak"
+
+	"meridian/cmd/meridian/daemon"
 )
 
 // TestDemoErrors checks that the demo's errors say how to fix the problem.
@@ -83,7 +85,7 @@ func TestServeUntilInputEnds(t *testing.T) {
 		if code != exitOK {
 			t.Errorf("got exit %d and\n%s", code, errs.String())
 		}
-	case <-time.After(shutdownTimeout + 5*time.Second):
+	case <-time.After(daemon.ShutdownTimeout + 5*time.Second):
 		t.Fatal("it serves on although its input has ended")
 	}
 }

@@ -11,35 +11,34 @@ import (
 
 	"meridian/admin/api"
 	"meridian/admin/client"
+	"meridian/cmd/meridian/output"
 	"meridian/internal/text/textfile"
 )
 
 const maxDNSSECKeyFile = 16 << 10
 
 func newDNSSEC(a *globalFlags) *cobra.Command {
-	cmd := &cobra.Command{Use: "dnssec"}
-	cmd.AddCommand(
+	return group("dnssec",
 		subcommand("status", runQuery(a, noArgument((*client.Client).DNSSEC), writeDNSSEC)),
 		&cobra.Command{Use: "ds [ZONE]", Args: cobra.MaximumNArgs(1), RunE: runQuery(a, fetchDS, func(w io.Writer, lines *api.List[string]) {
 			fmt.Fprintln(w, strings.Join(*lines, "\n"))
 		})},
-		a.guardedMutation(&cobra.Command{Use: "rollover [ZONE]", Args: cobra.MaximumNArgs(1)},
+		a.guardedMutation(command("rollover [ZONE]"),
 			func(ctx context.Context, c *client.Client, args []string, t api.ChangeOptions) (api.Change, error) {
 				return c.StartRollover(ctx, cmp.Or(args...), t)
 			}),
 		a.guardedMutation(&cobra.Command{Use: "import FILE...", Args: cobra.MinimumNArgs(1)}, importDNSSECKeys),
-		a.guardedMutation(&cobra.Command{Use: "cancel [ZONE]", Args: cobra.MaximumNArgs(1)},
+		a.guardedMutation(command("cancel [ZONE]"),
 			func(ctx context.Context, c *client.Client, args []string, t api.ChangeOptions) (api.Change, error) {
 				return c.CancelRollover(ctx, cmp.Or(args...), t)
 			}),
 		newConfirmDS(a),
 	)
-	return cmd
 }
 
 func newConfirmDS(a *globalFlags) *cobra.Command {
 	var body api.DSConfirmation
-	cmd := &cobra.Command{Use: "confirm-ds [ZONE]", Args: cobra.MaximumNArgs(1)}
+	cmd := command("confirm-ds [ZONE]")
 	cmd.Flags().IntVar(&body.Key, "key", 0, "tag of the only key for which the parent has a DS record")
 	cmd.Flags().IntVar(&body.TTL, "ttl", 0, "TTL of the parent's DS records in seconds (default: dnssec.cacheTime, or else two days)")
 	cmd.Flags().BoolVar(&body.Absent, "absent", false, "confirm that neither the parent nor any cache has a DS record")
@@ -98,20 +97,19 @@ func writeDNSSEC(w io.Writer, status *api.DNSSEC) {
 		if i > 0 {
 			fmt.Fprintln(w)
 		}
-		printLine(w, "%s: %s", strings.TrimSuffix(z.Zone, "."), z.State)
+		output.Line(w, "%s: %s", strings.TrimSuffix(z.Zone, "."), z.State)
 		if z.Waiting != "" {
-			printLine(w, "%s", z.Waiting)
+			output.Line(w, "%s", z.Waiting)
 		}
 		if len(z.Keys) > 0 {
-			tableOf(w, []any{"KEY", "ALGORITHM", "ROLE", "STATE", "CREATED"}, z.Keys, func(k *api.DNSSECKey) []any {
+			header := []any{"KEY", "ALGORITHM", "ROLE", "STATE", "CREATED"}
+			output.Table(w, header, z.Keys, func(k *api.DNSSECKey) []any {
 				return []any{fmt.Sprint(k.Tag), k.Algorithm, k.Role, k.State, formatTime(&k.Created)}
 			})
 		}
 		for _, k := range z.DeletedKeys {
-			printLine(w, "Deleted key %d is kept until %s", k.Tag, formatTime(&k.KeptUntil))
+			output.Line(w, "Deleted key %d is kept until %s", k.Tag, formatTime(&k.KeptUntil))
 		}
-		for _, ds := range z.ParentDS {
-			printLine(w, "DS in the parent zone: %s", ds)
-		}
+		output.Lines(w, "DS in the parent zone: ", z.ParentDS)
 	}
 }

@@ -11,8 +11,16 @@
 //	globalflags.go  connecting to a node, and read-only commands (runQuery)
 //	mutation.go     commands that change something (--reason, --dry-run, --wait)
 //	planedit.go     the create, set and delete subcommands
-//	output.go       JSON, YAML, TSV and --query
-//	table.go        tables that fit the terminal
 //	completion.go   shell completion of names, and "did you mean"
 //	usage.go        errors for unknown commands, flags and arguments
+//
+// Other jobs have their own packages, none of which knows about cobra:
+//
+//	output                        tables, JSON, YAML, TSV and --query
+//	setup                         the files of init, location add and service add
+//	localplan, yamledit           editing a service document on this machine
+//	remoteplan                    reading and editing the plan of a cluster
+//	login                         signing in, and saved sessions
+//	daemon                        signals and systemd, for serve
+//	policytest, zonecompare, ...  the work of one command each
 package main

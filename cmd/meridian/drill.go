@@ -13,13 +13,13 @@ import (
 
 	"meridian/admin/api"
 	"meridian/admin/client"
+	"meridian/cmd/meridian/output"
 	"meridian/configs"
 	"meridian/internal/backoff"
 )
 
 func newDrill(a *globalFlags) *cobra.Command {
-	cmd := &cobra.Command{Use: "drill"}
-	cmd.AddCommand(
+	return group("drill",
 		newDrillStart(a), newDrillAbort(a), newDrillReport(a),
 		&cobra.Command{
 			Use: "status [ID]", Aliases: []string{"show"}, Args: cobra.MaximumNArgs(1),
@@ -33,7 +33,6 @@ func newDrill(a *globalFlags) *cobra.Command {
 		},
 		listCommand(a, &cobra.Command{Use: "list"}, "drills", (*client.Client).Drills, writeDrills),
 	)
-	return cmd
 }
 
 // drillID returns the ID given in args. Without one, it returns the only running drill
@@ -81,11 +80,20 @@ func drillSubject(location, profile string) string {
 	return locationLabel(location) + " (profile " + profile + ")"
 }
 
+// drillEnd says how a drill ended. TSV has the value of the API.
+func drillEnd(w io.Writer, d *api.Drill) string {
+	if d.End == "expired" && !output.PrinterOf(w).TSV {
+		return "completed"
+	}
+	return d.End
+}
+
 func writeDrill(w io.Writer, d *api.Drill) {
-	fmt.Fprintf(w, "drill %s of %s, mode %s, %s %s\n", d.ID, drillSubject(d.Location, d.Profile), d.Mode, d.State, strings.TrimSpace(d.End+" "+d.Why))
+	fmt.Fprintf(w, "drill %s of %s, mode %s, %s %s\n", d.ID, drillSubject(d.Location, d.Profile), d.Mode, d.State,
+		strings.TrimSpace(drillEnd(w, d)+" "+d.Why))
 	fmt.Fprintf(w, "by %s %q, %s to %s, ended %s\n", api.DescribeCaller(d.By), d.Reason, formatTime(&d.At), formatTime(&d.Until), formatTime(d.Ended))
 	for i := range d.Findings {
-		printLine(w, "%s: %s", d.Findings[i].Severity, d.Findings[i].Text)
+		output.Line(w, "%s: %s", d.Findings[i].Severity, d.Findings[i].Text)
 	}
 	for i := range d.Signals {
 		s := &d.Signals[i]
@@ -106,7 +114,8 @@ func writeDrill(w io.Writer, d *api.Drill) {
 		fmt.Fprintln(w, "gateways in this location: "+d.Arrivals.Text)
 	}
 	if d.Verdict != "" {
-		fmt.Fprintln(w, "hypothesis: "+strings.ReplaceAll(d.Verdict, "_", " "))
+		label := map[bool]string{false: "limits: ", true: "hypothesis: "}[output.PrinterOf(w).TSV]
+		fmt.Fprintln(w, label+strings.ReplaceAll(d.Verdict, "_", " "))
 	}
 	writeDrillWarnings(w, d)
 }
@@ -124,16 +133,14 @@ func writeDrillTimes(w io.Writer, d *api.Drill) {
 
 func writeDrillWarnings(w io.Writer, d *api.Drill) {
 	if len(d.Stayed) > 0 {
-		printLine(w, "warning: profiles that have not left the location: %s", configs.Listed(d.Stayed))
+		output.Line(w, "warning: profiles that have not left the location: %s", configs.Listed(d.Stayed))
 	}
 	if len(d.Missing) > 0 {
-		printLine(w, "warning: the measurements of %s could not be read and are not included", strings.Join(d.Missing, ", "))
+		output.Line(w, "warning: the measurements of %s could not be read and are not included", strings.Join(d.Missing, ", "))
 	}
-	for _, text := range d.Regressions {
-		printLine(w, "warning: %s", text)
-	}
+	output.Lines(w, "warning: ", d.Regressions)
 	if len(d.Incomplete) > 0 && !d.DNSOnly {
-		printLine(w, "warning: some requests were not counted: %s", strings.Join(d.Incomplete, "; "))
+		output.Line(w, "warning: some requests were not counted: %s", strings.Join(d.Incomplete, "; "))
 	}
 }
 
@@ -157,7 +164,7 @@ func drillRequests(d *api.Drill) string {
 	return "number of errors unknown"
 }
 
-// drillResult formats the result of a drill for the HYPOTHESIS column.
+// drillResult formats the result of a drill for the LIMITS column.
 func drillResult(d *api.Drill) string {
 	switch {
 	case d.Verdict != "":
@@ -169,8 +176,11 @@ func drillResult(d *api.Drill) string {
 }
 
 func writeDrills(w io.Writer, all *api.Drills) {
-	tableOf(w, []any{"DRILL", "LOCATION", "MODE", "STATE", "END", "STARTED", "HYPOTHESIS", "BY", "REASON"}, all.Drills, func(d *api.Drill) []any {
-		return []any{d.ID, drillSubject(d.Location, d.Profile), d.Mode, d.State, orDash(d.End), formatTime(&d.At), drillResult(d), d.By, d.Reason}
+	output.Table(w, []any{"DRILL", "LOCATION", "MODE", "STATE", "END", "STARTED", "LIMITS", "BY", "REASON"}, all.Drills, func(d *api.Drill) []any {
+		return []any{
+			d.ID, drillSubject(d.Location, d.Profile), d.Mode, d.State, orDash(drillEnd(w, d)),
+			formatTime(&d.At), drillResult(d), d.By, d.Reason,
+		}
 	})
 	for i := range all.Schedules {
 		s := &all.Schedules[i]
@@ -179,7 +189,7 @@ func writeDrills(w io.Writer, all *api.Drills) {
 }
 
 func newDrillAbort(a *globalFlags) *cobra.Command {
-	return a.mutation(&cobra.Command{Use: "abort [ID]", Args: cobra.MaximumNArgs(1)}, func(ctx context.Context, c *client.Client, args []string, t api.ChangeOptions) (api.Change, error) {
+	return a.mutation(command("abort [ID]"), func(ctx context.Context, c *client.Client, args []string, t api.ChangeOptions) (api.Change, error) {
 		id, err := drillID(ctx, c, args, true)
 		if err != nil {
 			return api.Change{}, err
@@ -189,34 +199,31 @@ func newDrillAbort(a *globalFlags) *cobra.Command {
 }
 
 func newDrillReport(a *globalFlags) *cobra.Command {
-	var output reportOutput
+	var report reportOutput
 	var check bool
-	cmd := &cobra.Command{
-		Use: "report [ID]", Args: cobra.MaximumNArgs(1),
-		RunE: a.withClient(func(cmd *cobra.Command, args []string, c *client.Client) error {
-			id, err := drillID(cmd.Context(), c, args, false)
-			if err != nil {
-				return err
-			}
-			fetch := func(format string) (api.DrillReport, error) { return c.DrillReport(cmd.Context(), id, format) }
-			if !check {
-				return output.write(cmd, a, id, fetch)
-			}
-			d, err := settledDrill(cmd.Context(), c, id)
-			if err != nil {
-				return err
-			}
-			if err := output.write(cmd, a, id, fetch); err != nil {
-				return err
-			}
-			if problem := drillProblem(&d); problem != "" {
-				printLine(cmd.ErrOrStderr(), "drill %s: %s", id, problem)
-				return exitError(exitRefused)
-			}
-			return nil
-		}),
-	}
-	output.addFlags(cmd)
+	cmd := subcommand("report [ID]", a.withClient(func(cmd *cobra.Command, args []string, c *client.Client) error {
+		id, err := drillID(cmd.Context(), c, args, false)
+		if err != nil {
+			return err
+		}
+		fetch := func(format string) (api.DrillReport, error) { return c.DrillReport(cmd.Context(), id, format) }
+		if !check {
+			return report.write(cmd, a, id, fetch)
+		}
+		d, err := settledDrill(cmd.Context(), c, id)
+		if err != nil {
+			return err
+		}
+		if err := report.write(cmd, a, id, fetch); err != nil {
+			return err
+		}
+		if problem := drillProblem(&d); problem != "" {
+			output.Line(cmd.ErrOrStderr(), "drill %s: %s", id, problem)
+			return exitError(exitRefused)
+		}
+		return nil
+	}))
+	report.addFlags(cmd)
 	cmd.Flags().BoolVar(&check, "check", false, "exit 0 only if the drill has ended within its limits, and no profile stayed in the location")
 	return cmd
 }
@@ -245,11 +252,11 @@ func drillProblem(d *api.Drill) string {
 	case d.Verdict == "met":
 		return ""
 	case d.Verdict == "not_met":
-		return strings.Join(append([]string{"the hypothesis was not met"}, d.Regressions...), "; ")
+		return strings.Join(append([]string{"the limits were not met"}, d.Regressions...), "; ")
 	case d.Verdict == "":
-		return "the drill has no hypothesis to check; start drills with a limit such as --max-errors or --max-recovery-seconds"
+		return "the drill has no limits to check; start drills with a limit such as --max-errors or --max-recovery-seconds"
 	}
-	return "the hypothesis could not be verified; see the report for the reason"
+	return "the limits could not be verified; see the report for the reason"
 }
 
 // drillStart holds the flags of "drill start".
@@ -264,7 +271,7 @@ type drillStart struct {
 
 func newDrillStart(a *globalFlags) *cobra.Command {
 	s := &drillStart{}
-	cmd := &cobra.Command{Use: "start LOCATION --for DURATION", Args: cobra.ExactArgs(1)}
+	cmd := command("start LOCATION --for DURATION")
 	s.addFlags(cmd)
 	_ = cmd.MarkFlagRequired("for")
 	return a.guardedMutation(cmd, func(ctx context.Context, c *client.Client, args []string, t api.ChangeOptions) (api.Change, error) {
@@ -296,7 +303,7 @@ func (s *drillStart) start(ctx context.Context, progress io.Writer, c *client.Cl
 			break
 		}
 		if f.Rule == api.RuleScaling {
-			printLine(progress, "%s; waiting up to %s for them to be healthy", f.Text, s.scaleTimeout)
+			output.Line(progress, "%s; waiting up to %s for them to be healthy", f.Text, s.scaleTimeout)
 			t.Timeout = s.scaleTimeout
 		}
 	}

@@ -32,7 +32,7 @@ func TestWriteDrill(t *testing.T) {
 func TestWriteDrillMissing(t *testing.T) {
 	var b strings.Builder
 	writeDrill(&b, &api.Drill{ID: "d1", State: "ended", Verdict: "met", Missing: []string{"eu-1", "jp-1"}})
-	if got, want := b.String(), "hypothesis: met\nwarning: the measurements of eu-1, jp-1 could not be read"; !strings.Contains(got, want) {
+	if got, want := b.String(), "limits: met\nwarning: the measurements of eu-1, jp-1 could not be read"; !strings.Contains(got, want) {
 		t.Errorf("got\n%swant %q", got, want)
 	}
 }

@@ -12,15 +12,15 @@ import (
 
 	"meridian/admin/api"
 	"meridian/admin/client"
+	"meridian/cmd/meridian/output"
 )
 
 var errNoEndpoint = errors.New("not found")
 
 func newEndpoint(a *globalFlags) *cobra.Command {
-	cmd := &cobra.Command{Use: "endpoint"}
-	cmd.AddCommand(newEndpointList(a), newEndpointShow(a))
+	cmd := group("endpoint", newEndpointList(a), newEndpointShow(a))
 	cmd.AddCommand(a.switchCommands(switchable{
-		argument: "PROFILE/ENDPOINT", shares: true, resettable: true, confirms: true,
+		argument: "PROFILE/ENDPOINT", shares: true, confirms: true,
 		patch: func(ctx context.Context, c *client.Client, name string, p api.EndpointPatch, t api.ChangeOptions) (api.Change, error) {
 			profile, endpoint, err := splitEndpoint(name)
 			if err != nil {
@@ -49,8 +49,13 @@ func newEndpointList(a *globalFlags) *cobra.Command {
 			return err
 		}
 		return a.show(cmd.OutOrStdout(), p.Endpoints, func(w io.Writer) {
-			tableOf(w, []any{"ENDPOINT", "STATUS", "EFFECTIVE", "PLAN", "INTENT", "WHY"}, p.Endpoints, func(e *api.Endpoint) []any {
-				return slices.Concat([]any{p.Name + "/" + e.Name, e.MonitorStatus}, settingCells(e.Settings, "endpointStatus"), []any{e.Why})
+			header := []any{"ENDPOINT", "TARGET", "STATUS", "EFFECTIVE", "PLAN", "OVERRIDE", "WHY"}
+			output.Table(w, header, p.Endpoints, func(e *api.Endpoint) []any {
+				row := []any{p.Name + "/" + e.Name}
+				if !output.PrinterOf(w).TSV { // scripts depend on the positions of the columns
+					row = append(row, targetOf(e))
+				}
+				return slices.Concat(row, []any{e.MonitorStatus}, settingCells(e.Settings, "endpointStatus"), []any{e.Why})
 			})
 		})
 	}))

@@ -10,6 +10,7 @@ import (
 
 	"meridian/admin/api"
 	"meridian/admin/client"
+	"meridian/cmd/meridian/output"
 )
 
 const (
@@ -24,7 +25,7 @@ func newEvents(a *globalFlags) *cobra.Command {
 		since, until timeFlag
 		q            api.EventQuery
 	)
-	cmd := &cobra.Command{Use: "events", Args: cobra.NoArgs}
+	cmd := command("events")
 	list := runQuery(a, func(ctx context.Context, c *client.Client, _ []string) (api.Events, error) {
 		if local {
 			return c.Events(ctx, "", 0)
@@ -104,7 +105,7 @@ func writeEvent(w io.Writer, e *api.Event) {
 		}
 		seen = "  [" + seen + "]"
 	}
-	text := sanitize(e.Text)
+	text := output.Sanitize(e.Text)
 	if e.OwnView {
 		text = "own view of a cut-off node: " + text
 	}
@@ -118,7 +119,5 @@ func writeEventNotes(w io.Writer, all *api.Events) {
 	if all.More {
 		fmt.Fprintln(w, "note: there are earlier events; use --until or --limit to see them")
 	}
-	for _, note := range all.Notes {
-		fmt.Fprintln(w, "note:", note)
-	}
+	output.UnwrappedLines(w, "note: ", all.Notes)
 }

@@ -2,10 +2,12 @@ package main
 
 import (
 	"cmp"
+	"fmt"
 	"strconv"
 	"time"
 
 	"meridian/configs"
+	"meridian/internal/text/duration"
 )
 
 // locationLabel returns the readable name for a location ID. It contains no spaces, so
@@ -42,3 +44,34 @@ func age(t time.Time) string {
 	}
 	return time.Since(t).Round(time.Second).String()
 }
+
+// beforeAfter formats a value before and after a change, or only once if it is
+// unchanged.
+func beforeAfter(before, after string) string {
+	if before == after {
+		return before
+	}
+	return before + " -> " + after
+}
+
+func percent(share float64) string {
+	switch p := 100 * share; {
+	case p > 0 && p < 0.1:
+		return "<0.1%"
+	case p < 10 && p > 0:
+		return fmt.Sprintf("%.1f%%", p)
+	default:
+		return fmt.Sprintf("%.0f%%", p)
+	}
+}
+
+func ms(t *float64) string {
+	if t == nil {
+		return "-"
+	}
+	return fmt.Sprintf("%.0f ms", *t)
+}
+
+func seconds(s float64) time.Duration { return time.Duration(s * float64(time.Second)) }
+
+func formatSeconds(s float64) string { return duration.Short(seconds(s)) }

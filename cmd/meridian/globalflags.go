@@ -12,6 +12,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"meridian/admin/client"
+	"meridian/cmd/meridian/login"
+	"meridian/cmd/meridian/output"
 )
 
 // defaultServers are the admin socket and TCP address of a node on this machine. They
@@ -54,7 +56,7 @@ func (a *globalFlags) client() (*client.Client, error) {
 		return nil, err
 	}
 	if o.Token == "" && o.TLS.Cert == "" {
-		session := loadSessions().find(o)
+		session := login.Load().Find(o)
 		o.Token, o.SignedInAt = session.Token, session.Servers
 	}
 	return client.New(o)
@@ -96,10 +98,26 @@ func (a *globalFlags) withClient(do func(*cobra.Command, []string, *client.Clien
 	}
 }
 
-// subcommand returns a command that requires exactly the arguments named in use. For
-// example, "show NAME" requires one.
+// command returns a command that takes the arguments which use names before any flags. For example,
+// "show NAME" requires one, and "diff [FROM [TO]]" accepts up to two.
+func command(use string) *cobra.Command {
+	arguments, _, _ := strings.Cut(use, " --")
+	all, optional := strings.Count(arguments, " "), strings.Count(arguments, " [")
+	return &cobra.Command{Use: use, Args: cobra.RangeArgs(all-optional, all)}
+}
+
+// subcommand is like command, and also sets the function to run.
 func subcommand(use string, run func(*cobra.Command, []string) error) *cobra.Command {
-	return &cobra.Command{Use: use, Args: cobra.ExactArgs(strings.Count(use, " ")), RunE: run}
+	cmd := command(use)
+	cmd.RunE = run
+	return cmd
+}
+
+// group returns a command that only has subcommands.
+func group(name string, commands ...*cobra.Command) *cobra.Command {
+	cmd := &cobra.Command{Use: name}
+	cmd.AddCommand(commands...)
+	return cmd
 }
 
 // fetchFunc reads something from a node, given the arguments of a command.
@@ -162,4 +180,19 @@ func ifFlag(flag *bool, set, unset func(*cobra.Command, []string) error) func(*c
 		}
 		return unset(cmd, args)
 	}
+}
+
+// structuredOutput reports whether the output is JSON, YAML or a query result, rather
+// than the command's own text.
+func (a *globalFlags) structuredOutput() bool {
+	return a.query != "" || a.format == "json" || a.format == "yaml"
+}
+
+// show writes result in the format selected by --output and --query.
+func (a *globalFlags) show(w io.Writer, result any, table func(io.Writer)) error {
+	format := a.format
+	if a.query != "" && !a.formatSet() {
+		format = "json"
+	}
+	return output.Show(w, format, a.query, result, table)
 }

@@ -13,6 +13,7 @@ import (
 
 	"meridian/admin/api"
 	"meridian/admin/client"
+	"meridian/cmd/meridian/output"
 )
 
 func newHealth(a *globalFlags) *cobra.Command {
@@ -24,11 +25,7 @@ func newHealth(a *globalFlags) *cobra.Command {
 	observers := runQuery(a, func(ctx context.Context, c *client.Client, _ []string) (api.Matrix, error) {
 		return c.Matrix(ctx, "", 0)
 	}, writeMatrix)
-	cmd := &cobra.Command{
-		Use:  "health",
-		Args: cobra.NoArgs,
-		RunE: ifFlag(&matrix, observers, list),
-	}
+	cmd := subcommand("health", ifFlag(&matrix, observers, list))
 	f := cmd.Flags()
 	f.StringVar(&filter.Profile, "profile", "", "show only the targets of this profile")
 	f.StringVar(&filter.Location, "location", "", "show only the targets in this location")
@@ -50,7 +47,7 @@ func writeHealth(w io.Writer, h *api.Health) {
 		fmt.Fprintf(w, ": %s", h.Prober.Reason)
 	}
 	fmt.Fprintln(w)
-	tableOf(w, []any{"TARGET", "VERDICT", "REASON", "SINCE", "LAST PROBE", "CHECK"}, h.Targets, func(t *api.TargetHealth) []any {
+	output.Table(w, []any{"TARGET", "HEALTH", "REASON", "SINCE", "LAST PROBE", "CHECK"}, h.Targets, func(t *api.TargetHealth) []any {
 		last := "-"
 		if t.LastProbe != nil {
 			last = fmt.Sprintf("%s in %.1f ms", t.LastProbe.Reason, t.LastProbe.TotalMs)
@@ -61,14 +58,14 @@ func writeHealth(w io.Writer, h *api.Health) {
 	for i := range h.Targets {
 		writeAddressHealth(w, &h.Targets[i])
 		if p := h.Targets[i].LastProbe; p != nil && p.LoadError != "" {
-			printLine(w, "%s: a value in its Meridian-Load header is ignored: %s", h.Targets[i].ID, p.LoadError)
+			output.Line(w, "%s: a value in its Meridian-Load header is ignored: %s", h.Targets[i].ID, p.LoadError)
 		}
 		if in := h.Targets[i].LastChange; in != nil {
 			writeIncident(w, in)
 		}
 		if _, hold := healthReason(&h.Targets[i]); hold != "" {
 			id := h.Targets[i].ID
-			printLine(w, "%s passes its probes, but %s. To restore it now, run: meridian health release %s", id, hold, shellWord(id))
+			output.Line(w, "%s passes its probes, but %s. To restore it now, run: meridian health release %s", id, hold, output.ShellWord(id))
 		}
 	}
 }
@@ -95,7 +92,7 @@ func writeAddressHealth(w io.Writer, t *api.TargetHealth) {
 		if a.Down {
 			state = "down"
 		}
-		printLine(w, "%s: address %s is %s (last probe: %s)", t.ID, a.Address, state, a.LastProbe.Reason)
+		output.Line(w, "%s: address %s is %s (last probe: %s)", t.ID, a.Address, state, a.LastProbe.Reason)
 	}
 }
 
@@ -111,15 +108,15 @@ func writeIncident(w io.Writer, in *api.Incident) {
 	if in.CachesExpire != nil {
 		text += ", cached answers expire at " + timeOfDay(*in.CachesExpire)
 	}
-	printLine(w, "%s", text)
+	output.Line(w, "%s", text)
 }
 
 func writeMatrix(w io.Writer, m *api.Matrix) {
-	header := []any{"TARGET", "VERDICT"}
+	header := []any{"TARGET", "HEALTH"}
 	for i := range m.Observers {
 		header = append(header, strings.ToUpper(locationLabel(m.Observers[i].Location)))
 	}
-	tableOf(w, append(header, "CONCLUSION"), m.Targets, func(t *api.MatrixTarget) []any {
+	output.Table(w, append(header, "CONCLUSION"), m.Targets, func(t *api.MatrixTarget) []any {
 		line := []any{t.ID, t.Verdict}
 		for k := range m.Observers {
 			line = append(line, matrixCell(t, m.Observers[k].Location))
@@ -128,13 +125,13 @@ func writeMatrix(w io.Writer, m *api.Matrix) {
 	})
 	for i := range m.Targets {
 		if t := &m.Targets[i]; t.Text != "" {
-			printLine(w, "%s: %s", t.ID, t.Text)
+			output.Line(w, "%s: %s", t.ID, t.Text)
 		}
 	}
 	for i := range m.Observers {
 		if o := &m.Observers[i]; o.State != "voting" || o.Conclusion != "ok" {
 			facts := slices.DeleteFunc([]string{o.State, o.Conclusion, o.Text, o.Reason}, func(s string) bool { return s == "" || s == "ok" })
-			printLine(w, "observer %s is %s", locationLabel(o.Location), strings.Join(facts, ": "))
+			output.Line(w, "observer %s is %s", locationLabel(o.Location), strings.Join(facts, ": "))
 		}
 	}
 }
@@ -153,7 +150,7 @@ func matrixCell(t *api.MatrixTarget, observer string) string {
 		if c.AgeMs != nil {
 			text += " " + time.Duration(*c.AgeMs*float64(time.Millisecond)).Round(100*time.Millisecond).String() + " ago"
 		}
-		if !c.Fresh {
+		if !c.Fresh && c.Verdict != "standby" {
 			text += " (stale)"
 		}
 		return text
@@ -163,7 +160,7 @@ func matrixCell(t *api.MatrixTarget, observer string) string {
 
 func newHealthForce(a *globalFlags) *cobra.Command {
 	var length string
-	cmd := a.guardedMutation(&cobra.Command{Use: "force TARGET up|down|auto", Args: cobra.ExactArgs(2)}, func(ctx context.Context, c *client.Client, args []string, t api.ChangeOptions) (api.Change, error) {
+	cmd := a.guardedMutation(command("force TARGET up|down|auto"), func(ctx context.Context, c *client.Client, args []string, t api.ChangeOptions) (api.Change, error) {
 		p := api.TargetPatch{For: length}
 		switch args[1] {
 		case "up", "down":

@@ -3,12 +3,18 @@ package main
 import (
 	"cmp"
 	_ "embed"
+	"errors"
 	"fmt"
 	"io"
+	"os"
+	"path/filepath"
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/cobra/doc"
 	"github.com/spf13/pflag"
+
+	"meridian/cmd/meridian/output"
 )
 
 //go:embed help.txt
@@ -100,8 +106,8 @@ func writeHelp(w io.Writer, cmd *cobra.Command) {
 		section("Aliases", "  "+cmd.NameAndAliases())
 	}
 	section("Examples", cmd.Example)
-	section("Available Commands", commandList(cmd, terminalWidth(w) == 0))
-	section("Flags", ownFlags(cmd).FlagUsagesWrapped(cmp.Or(terminalWidth(w), defaultWidth)))
+	section("Available Commands", commandList(cmd, output.TerminalWidth(w) == 0))
+	section("Flags", ownFlags(cmd).FlagUsagesWrapped(cmp.Or(output.TerminalWidth(w), output.DefaultWidth)))
 	fmt.Fprintln(w)
 	if cmd.HasAvailableSubCommands() {
 		fmt.Fprintf(w, "Use \"%s [command] --help\" for more information about a command.\n", cmd.CommandPath())
@@ -153,4 +159,30 @@ func ownFlags(cmd *cobra.Command) *pflag.FlagSet {
 		flags.AddFlagSet(parent.PersistentFlags())
 	}
 	return flags
+}
+
+// newShare returns the command that generates the files installed with the binary. It
+// is hidden because only package builds need it.
+func newShare() *cobra.Command {
+	return &cobra.Command{
+		Use: "share DIRECTORY", Args: cobra.ExactArgs(1), Hidden: true,
+		RunE: func(cmd *cobra.Command, args []string) error { return writeShare(cmd.Root(), args[0]) },
+	}
+}
+
+func writeShare(root *cobra.Command, dir string) error {
+	man := filepath.Join(dir, "man", "man1")
+	errs := []error{os.MkdirAll(man, 0o755)}
+	root.DisableAutoGenTag = true // the tag contains a date, which would make builds irreproducible
+	header := &doc.GenManHeader{Source: "Meridian " + strings.TrimPrefix(version, "v"), Manual: "Meridian"}
+	errs = append(errs, doc.GenManTree(root, header, man))
+	for name, write := range map[string]func(file string) error{
+		"bash-completion/completions/meridian":    func(file string) error { return root.GenBashCompletionFileV2(file, true) },
+		"zsh/site-functions/_meridian":            root.GenZshCompletionFile,
+		"fish/vendor_completions.d/meridian.fish": func(file string) error { return root.GenFishCompletionFile(file, true) },
+	} {
+		file := filepath.Join(dir, filepath.FromSlash(name))
+		errs = append(errs, os.MkdirAll(filepath.Dir(file), 0o755), write(file))
+	}
+	return errors.Join(errs...)
 }

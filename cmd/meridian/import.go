@@ -7,21 +7,23 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
-	"meridian/cmd/meridian/importcheck"
+	"meridian/admin/api"
+	"meridian/cmd/meridian/localplan"
+	"meridian/cmd/meridian/output"
 	"meridian/configs"
 	"meridian/configs/importing"
-	"meridian/node"
+	"meridian/configs/importing/azure"
+	"meridian/configs/importing/dnsimport"
+	"meridian/configs/yamldoc"
+	"meridian/internal/text/textfile"
 )
 
 func newImport(a *globalFlags) *cobra.Command {
-	cmd := &cobra.Command{Use: "import"}
-	cmd.AddCommand(newImportAzure(a), newImportOpenAPI(a), newImportRoute53(a), newImportZone(a))
-	return cmd
+	return group("import", newImportAzure(a), newImportOpenAPI(a), newImportRoute53(a), newImportZone(a))
 }
 
 // importer holds the parts in which the import commands differ.
@@ -33,7 +35,7 @@ type importer struct {
 
 	out   string
 	merge bool
-	mergeOptions
+	localplan.MergeOptions
 }
 
 // attach makes cmd run the importer, and adds the flags that all importers have.
@@ -41,10 +43,10 @@ func (im importer) attach(cmd *cobra.Command, a *globalFlags) {
 	f := cmd.Flags()
 	f.StringVar(&im.out, "out", "imported", "output directory; without --merge, it must not contain a service.yaml")
 	f.BoolVar(&im.merge, "merge", false, "add to the service.yaml in the output directory")
-	f.BoolVar(&im.skipConflicts, "skip-conflicts", false,
+	f.BoolVar(&im.SkipConflicts, "skip-conflicts", false,
 		"with --merge, leave out the records and profiles that conflict with the document")
 	if im.zone != nil {
-		f.BoolVar(&im.allowOverlap, "allow-overlap", false, "with --merge, accept APIs below the path of an existing API")
+		f.BoolVar(&im.AllowOverlap, "allow-overlap", false, "with --merge, accept APIs below the path of an existing API")
 	}
 	cmd.RunE = func(cmd *cobra.Command, files []string) error { return im.run(cmd, a, files) }
 }
@@ -53,7 +55,7 @@ func (im importer) document() string { return filepath.Join(im.out, "service.yam
 
 func (im importer) checkFlags(cmd *cobra.Command) error {
 	switch _, err := os.Lstat(im.document()); {
-	case im.mergeOptions != mergeOptions{} && !im.merge:
+	case im.MergeOptions != localplan.MergeOptions{} && !im.merge:
 		return errors.New("--skip-conflicts and --allow-overlap require --merge")
 	case im.merge && cmd.Flags().Changed("name"):
 		return errors.New("--name cannot be used with --merge, because the document keeps its name")
@@ -75,7 +77,7 @@ func (im importer) run(cmd *cobra.Command, a *globalFlags, files []string) error
 	}
 	r, err := write(files)
 	if err == nil && r.Document != nil {
-		if err := checkImported(im.document(), r); err != nil {
+		if err := localplan.CheckImport(im.document(), r); err != nil {
 			r.Refused = append(r.Refused, importing.Note{File: im.document(), Message: err.Error()})
 		}
 	}
@@ -100,7 +102,7 @@ func (im importer) create(files []string) (*importing.Result, error) {
 	if err := configs.StateSourceDefaults(r, nil); err != nil {
 		return r, err
 	}
-	if err := writeImported(im.out, r, "Imported from "+strings.Join(files, ", ")+".\n"+im.advice); err != nil {
+	if err := localplan.WriteImport(im.out, r, "Imported from "+strings.Join(files, ", ")+".\n"+im.advice); err != nil {
 		return r, fmt.Errorf("writing the imported files: %w", err)
 	}
 	return r, nil
@@ -108,11 +110,11 @@ func (im importer) create(files []string) (*importing.Result, error) {
 
 // extend imports the files into the existing document.
 func (im importer) extend(files []string) (*importing.Result, error) {
-	t, err := openImportTarget(im.document())
+	t, err := localplan.OpenImportTarget(im.document())
 	if err != nil {
 		return nil, err
 	}
-	defer t.close()
+	defer t.Close()
 	if im.zone != nil && *im.zone == "" {
 		*im.zone = strings.TrimSuffix(string(t.Zone()), ".")
 	}
@@ -120,25 +122,7 @@ func (im importer) extend(files []string) (*importing.Result, error) {
 	if err != nil || r.Document == nil {
 		return r, err
 	}
-	return r, t.merge(r, im.mergeOptions)
-}
-
-// checkImported compares the written document with the input, and adds the warnings of meridian check.
-func checkImported(document string, r *importing.Result) error {
-	report, err := node.Check(document)
-	if err == nil {
-		err = importcheck.Verify(report.Service, r)
-	}
-	if err != nil {
-		return fmt.Errorf("the document was written, but could not be verified: %w", err)
-	}
-	for _, p := range report.Warnings {
-		if p.Line > 0 {
-			p.File += fmt.Sprint(":", p.Line)
-		}
-		r.Warnings = append(r.Warnings, importing.Note{File: p.File, Path: p.Path, Message: p.Message})
-	}
-	return nil
+	return r, t.Merge(r, im.MergeOptions)
 }
 
 // show prints the summary of an import. JSON and YAML output also includes the notes. The
@@ -159,6 +143,9 @@ func (im importer) show(w io.Writer, a *globalFlags, document string, r *importi
 		all["document"], code = nil, exitRefused
 	}
 	err := a.show(w, all, func(w io.Writer) {
+		if im.merge && !output.PrinterOf(w).TSV {
+			document = "merged into " + document
+		}
 		if r.Document != nil {
 			fmt.Fprintf(w, "%s: %s\n", document, summary)
 		}
@@ -191,44 +178,127 @@ func writeNotes(w io.Writer, r *importing.Result) {
 			continue
 		}
 		fmt.Fprintf(w, "%s:\n", list.title)
-		for _, n := range list.notes {
-			fmt.Fprintf(w, "  %s\n", n)
+		output.UnwrappedLines(w, "  ", list.notes)
+	}
+}
+
+func newImportAzure(a *globalFlags) *cobra.Command {
+	o := azure.Options{FromYAML: yamldoc.FormatJSON, Check: configs.JudgeImport(configs.Options{})}
+	cmd := &cobra.Command{Use: "azure FILE|DIRECTORY...", Args: cobra.MinimumNArgs(1)}
+	importer{zone: &o.Zone, summary: apiImportSummary, convert: func(files []string) (*importing.Result, error) {
+		sources, err := importSources(cmd.ErrOrStderr(), files)
+		if err != nil {
+			return nil, err
 		}
+		return azure.Import(sources, o), nil
+	}}.attach(cmd, a)
+	f := cmd.Flags()
+	f.StringVar(&o.Name, "name", "", "name of the service (default: the name of the API Management service)")
+	f.StringVar(&o.Zone, "zone", "", "DNS zone of the service (default: a placeholder)")
+	f.BoolVar(&o.WithoutPolicies, "without-refused-policies", false, "if an API's policy cannot be imported, import the API without it")
+	return cmd
+}
+
+func apiImportSummary(r *importing.Result) (string, map[string]any) {
+	profiles := api.Counted(r.Profiles, "profile")
+	if r.Autoscale > 0 {
+		profiles += ", " + api.Counted(r.Autoscale, "autoscale setting")
+	}
+	text := fmt.Sprintf("%s, %d backends and pools, %s with %s, %s; %d changed, %d ignored, %d refused",
+		api.Counted(r.Locations, "location"), r.Backends, api.Counted(r.APIs, "API"), api.Counted(r.Operations, "operation"), profiles,
+		len(r.Changed), len(r.Ignored), len(r.Refused))
+	return text, map[string]any{
+		"locations": r.Locations, "backends": r.Backends, "apis": r.APIs, "operations": r.Operations, "profiles": r.Profiles, "autoscale": r.Autoscale,
 	}
 }
 
-// writeImported writes the service document and its files to dir.
-func writeImported(dir string, r *importing.Result, comment string) error {
-	text, err := configs.FormatYAML(r.Document, comment)
+// importSources reads the files of an Azure import.
+func importSources(w io.Writer, given []string) ([]importing.Source, error) {
+	names, err := azure.FindFiles(w, given)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	if len(text) > configs.MaxDocument {
-		return fmt.Errorf("the service document would have %d bytes; the limit is %d", len(text), configs.MaxDocument)
+	var out []importing.Source
+	for _, name := range names {
+		data, err := yamldoc.ReadFile(name)
+		if err != nil {
+			return nil, fmt.Errorf("reading %s: %w", name, err)
+		}
+		out = append(out, importing.Source{Name: name, Data: data})
 	}
-	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return err
-	}
-	root, err := os.OpenRoot(dir)
-	if err != nil {
-		return err
-	}
-	errs := []error{}
-	write := func(name string, data []byte) {
-		errs = append(errs, root.MkdirAll(filepath.Dir(name), 0o755), root.WriteFile(name, data, 0o644))
-	}
-	for _, f := range importedFiles(r) {
-		write(f.Name, f.Data)
-	}
-	write("service.yaml", text)
-	return errors.Join(append(errs, root.Close())...)
+	return out, nil
 }
 
-// importedFiles lists the files beside the document. Policies that were refused go to the subdirectory "refused".
-func importedFiles(r *importing.Result) []importing.File {
-	all := slices.Clone(r.Files)
-	for _, f := range r.Unused {
-		all = append(all, importing.File{Name: filepath.Join("refused", f.Name), Data: f.Data})
+func newImportOpenAPI(a *globalFlags) *cobra.Command {
+	o := azure.OpenAPIOptions{Options: azure.Options{FromYAML: yamldoc.FormatJSON, Check: configs.JudgeImport(configs.Options{})}}
+	cmd := command("openapi FILE")
+	const advice = "The gateway does not authenticate requests to this API until you configure that."
+	importer{advice: advice, zone: &o.Zone, summary: openAPIImportSummary, convert: func(files []string) (*importing.Result, error) {
+		data, err := textfile.ReadGiven(files[0], yamldoc.MaxSize)
+		if err != nil {
+			return nil, err
+		}
+		return azure.ImportOpenAPI(importing.Source{Name: files[0], Data: data}, o), nil
+	}}.attach(cmd, a)
+	f := cmd.Flags()
+	f.StringVar(&o.Name, "name", "", "name of the service (default: the title of the API)")
+	f.StringVar(&o.Zone, "zone", "", "DNS zone of the service (default: a placeholder)")
+	f.StringVar(&o.Path, "path", "", "base path of the API at the gateway (default: the path of its server)")
+	f.StringVar(&o.Backend, "backend", "", "URL to forward requests to (default: the server in the definition)")
+	return cmd
+}
+
+func openAPIImportSummary(r *importing.Result) (string, map[string]any) {
+	text := fmt.Sprintf("%s with %s; %d changed, %d ignored, %d refused",
+		api.Counted(r.APIs, "API"), api.Counted(r.Operations, "operation"), len(r.Changed), len(r.Ignored), len(r.Refused))
+	return text, map[string]any{"apis": r.APIs, "operations": r.Operations}
+}
+
+// newDNSImport completes a command that imports the DNS data in its file arguments.
+func newDNSImport(a *globalFlags, cmd *cobra.Command, convert func([]importing.Source, dnsimport.Options) *importing.Result) *cobra.Command {
+	o := dnsimport.Options{Check: configs.JudgeImport(configs.Options{})}
+	importer{summary: dnsImportSummary, convert: func(files []string) (*importing.Result, error) {
+		var sources []importing.Source
+		for _, name := range files {
+			data, err := textfile.ReadGiven(name, dnsimport.MaxInput)
+			if err != nil {
+				return nil, err
+			}
+			sources = append(sources, importing.Source{Name: name, Data: data})
+		}
+		return convert(sources, o), nil
+	}}.attach(cmd, a)
+	cmd.Flags().StringVar(&o.Name, "name", "", "name of the service (default: imported)")
+	cmd.Flags().StringVar(&o.Zone, "zone", "", "name of the zone (default: taken from the input)")
+	return cmd
+}
+
+func dnsImportSummary(r *importing.Result) (string, map[string]any) {
+	count := map[importing.Status]int{}
+	for _, g := range r.Groups {
+		count[g.Status]++
 	}
-	return all
+	exact, approximated, unsupported := count[importing.Exact], count[importing.Approximated], count[importing.Unsupported]
+	text := fmt.Sprintf("%s, %s, %s; %s: %d exact, %d approximated, %d unsupported",
+		api.Counted(r.Records, "static record"), api.Counted(r.Profiles, "profile"), api.Counted(r.Locations, "location"),
+		api.Counted(len(r.Groups), "record group"), exact, approximated, unsupported)
+	if len(r.Refused) > 0 {
+		text += fmt.Sprintf("; %d refused", len(r.Refused))
+	}
+	return text, map[string]any{
+		"records": r.Records, "profiles": r.Profiles, "locations": r.Locations, "groups": append([]importing.Group{}, r.Groups...),
+		"exact": exact, "approximated": approximated, "unsupported": unsupported,
+	}
+}
+
+func newImportRoute53(a *globalFlags) *cobra.Command {
+	return newDNSImport(a, &cobra.Command{Use: "route53 FILE...", Args: cobra.MinimumNArgs(1)}, dnsimport.Route53)
+}
+
+func newImportZone(a *globalFlags) *cobra.Command {
+	cmd := command("zone FILE")
+	return newDNSImport(a, cmd, func(files []importing.Source, o dnsimport.Options) *importing.Result {
+		include := func(name string) ([]byte, error) { return dnsimport.ReadIncluded(files[0].Name, name) }
+		return dnsimport.ZoneFile(files[0], include, o)
+	})
 }

@@ -15,7 +15,7 @@ func TestImportAzure(t *testing.T) {
 	longtest.Mark(t)
 	dir := t.TempDir()
 	out := filepath.Join(dir, "out")
-	samples := filepath.Join("..", "..", "configs", "azure", "testdata")
+	samples := filepath.Join("..", "..", "configs", "importing", "azure", "testdata")
 	code, said, errs := lineOf("import", "azure", filepath.Join(samples, "template.json"), filepath.Join(samples, "backends.json"), "--out", out, "--name", "contoso", "--zone", "gtm.example.net")
 	if code != exitIncomplete || errs != "" {
 		t.Fatalf("got exit %d, %s; want %d", code, errs, exitIncomplete)
@@ -146,11 +146,100 @@ func TestImportExtracted(t *testing.T) {
 func TestImportAutoscale(t *testing.T) {
 	longtest.Mark(t)
 	out := filepath.Join(t.TempDir(), "out")
-	code, said, errs := lineOf("import", "azure", filepath.Join("..", "..", "configs", "azure", "testdata", "autoscale-shown.json"), "--out", out)
+	code, said, errs := lineOf("import", "azure", filepath.Join("..", "..", "configs", "importing", "azure", "testdata", "autoscale-shown.json"), "--out", out)
 	if code != exitOK || !strings.Contains(said, "1 location, ") || !strings.Contains(said, "0 profiles, 1 autoscale setting; ") {
 		t.Errorf("got exit %d, %s%s; want one location and one setting", code, said, errs)
 	}
 	if code, said, errs := lineOf("check", filepath.Join(out, "service.yaml")); code != exitOK {
 		t.Errorf("check: got exit %d, %s%s", code, said, errs)
+	}
+}
+
+func TestImportOpenAPI(t *testing.T) {
+	longtest.SkipUnderRace(t)
+	t.Chdir(t.TempDir())
+	const v3 = `openapi: 3.1.0
+info: {title: Order Desk}
+servers: [{url: "https://orders.example.net/v1"}]
+paths:
+  /orders/{id}:
+    get: {operationId: read, security: []}
+    put: {operationId: write}
+`
+	const v2 = `{"swagger": "2.0", "basePath": "/v2", "securityDefinitions": {"key": {"type": "apiKey", "in": "header", "name": "X-Key"}},
+"paths": {"/a": {"get": {"security": [{"key": []}]}}}}`
+	for _, c := range []struct {
+		text, flags string
+		code        int
+		want        []string
+	}{
+		{v3, "", exitOK, []string{"2 operations", "name: order-desk", "path: /v1", "serviceUrl: https://orders.example.net/v1"}},
+		{v3 + "security: [{login: [admin]}]", "--path /o", exitIncomplete, []string{`"login" (undefined admin) of write;`, "path: /o"}},
+		{v2, "--backend http://192.0.2.1", exitIncomplete, []string{`"key" (apiKey header X-Key) of all operations`, "serviceUrl: http://192.0.2.1/v2"}},
+		{v3 + "    x-amazon-apigateway-any-method: {}", "", exitIncomplete, []string{"unknown HTTP method"}},
+		{v2, "", exitIncomplete, []string{"has no backend"}},
+		{v2[:60], "", exitRefused, []string{"invalid JSON"}},
+		{"openapi: 3.0.0\npaths: {/a: {$ref: a.yaml}}", "", exitRefused, []string{"another file", "no operations"}},
+		{"name: x", "", exitRefused, []string{"expected an API definition"}},
+	} {
+		code, said, document := importOneFile(t, "openapi", "definition", c.text, strings.Fields(c.flags)...)
+		for _, want := range c.want {
+			if code != c.code || !strings.Contains(said+document, want) {
+				t.Errorf("%s: got exit %d, %s%s; want %d and %q", c.text, code, said, document, c.code, want)
+			}
+		}
+	}
+}
+
+// importOneFile saves text in the current directory, imports it, and checks the document if there is one.
+func importOneFile(t *testing.T, kind, file, text string, flags ...string) (code int, said, document string) {
+	t.Helper()
+	os.RemoveAll("imported")
+	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	code, said, errs := lineOf(append([]string{"import", kind, file}, flags...)...)
+	data, err := os.ReadFile("imported/service.yaml")
+	if (err != nil) != (code == exitRefused) {
+		t.Fatalf("got exit %d and %v: %s%s", code, err, said, errs)
+	}
+	if checked, out, problems := lineOf("check", "imported/service.yaml"); err == nil && checked != exitOK {
+		t.Errorf("check: got exit %d, %s%s", checked, out, problems)
+	}
+	return code, said + errs, string(data)
+}
+
+func TestImportZone(t *testing.T) {
+	longtest.SkipUnderRace(t)
+	t.Chdir(t.TempDir())
+	const zone = "$TTL 60\n@ SOA ns me (\n1 2h 1h 1w 30 )\nwww A 192.0.2.1\n"
+	code, said, document := importOneFile(t, "zone", "db.example.com", zone)
+	if code != exitOK || !strings.Contains(said, "1 exact, 1 approximated, 0 unsupported") || !strings.Contains(document, "records: |\n  www 60 A 192.0.2.1\n") {
+		t.Fatalf("got exit %d, %s%s", code, said, document)
+	}
+	crlf := strings.ReplaceAll(zone, "\n", "\r\n")
+	for _, text := range []string{"\ufeff" + crlf, "\xff\xfe" + strings.Join(strings.Split(crlf, ""), "\x00") + "\x00"} {
+		if _, out, got := importOneFile(t, "zone", "db.example.com", text); out != said || got != document {
+			t.Errorf("%q: got %s%s; want %s%s", text, out, got, said, document)
+		}
+	}
+	code, said, _ = importOneFile(t, "zone", "z", zone+"old DNAME new\n", "--zone", "example.net", "-o", "json")
+	if code != exitIncomplete || !strings.Contains(said, `"www.example.net."`) || !strings.Contains(said, `"line 5"`) {
+		t.Errorf("with a DNAME: got exit %d, %s", code, said)
+	}
+}
+
+func TestImportZoneIncludesStayInside(t *testing.T) {
+	longtest.SkipUnderRace(t)
+	dir := t.TempDir()
+	t.Chdir(dir)
+	os.Mkdir("zones", 0o700)
+	os.WriteFile("outside", []byte("a TXT private"), 0o600)
+	os.WriteFile("zones/inside", []byte("a TXT public"), 0o600)
+	os.Symlink("../outside", "zones/link")
+	for name, want := range map[string]int{"inside": exitOK, dir + "/zones/inside": exitOK, "../outside": exitRefused, dir + "/outside": exitRefused, "link": exitRefused} {
+		if code, said, _ := importOneFile(t, "zone", "zones/example.com.zone", `$INCLUDE "`+name+`"`); code != want {
+			t.Errorf("%s: got exit %d, %s; want %d", name, code, said, want)
+		}
 	}
 }

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"meridian/cmd/meridian/localplan"
+	"meridian/cmd/meridian/yamledit"
 	"meridian/configs"
 	"meridian/internal/testing/longtest"
 )
@@ -49,11 +51,11 @@ func (d mergeDir) add(wantCode int, kind, input string, flags ...string) string 
 
 func (d mergeDir) service() *configs.Service {
 	d.t.Helper()
-	target, err := openImportTarget(filepath.Join(d.dir, "service.yaml"))
+	target, err := localplan.OpenImportTarget(filepath.Join(d.dir, "service.yaml"))
 	if err != nil {
 		d.t.Fatal(err)
 	}
-	defer target.close()
+	defer target.Close()
 	return target.Service
 }
 
@@ -163,7 +165,8 @@ func TestInitCompletesEveryImport(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"autoscale", "products", "profiles", "service", "template"} {
 		for _, merge := range []bool{false, true} {
-			d, args := newMergeDir(t), []string{"import", "azure", "../../configs/azure/testdata/" + name + ".json"}
+			d := newMergeDir(t)
+			args := []string{"import", "azure", "../../configs/importing/azure/testdata/" + name + ".json"}
 			if merge {
 				d.add(0, "zone", "$ORIGIN a.test.\n$TTL 60\nns2 A 192.0.2.53\n")
 				args = append(args, "--merge")
@@ -273,7 +276,7 @@ func TestSetYAML(t *testing.T) {
 		{"a.b", "a: {b: [1, {c: 2}], d: 3}", "a: {b: x, d: 3}"},
 		{"b", `{"a": 1}`, `{"a": 1, "b": "x"}`},
 	} {
-		if got, err := setYAML([]byte(tt.text), tt.path, "x"); err != nil || string(got) != tt.want {
+		if got, err := yamledit.Set([]byte(tt.text), tt.path, "x"); err != nil || string(got) != tt.want {
 			t.Errorf("%s in %q: got %q and error %v, want %q", tt.path, tt.text, got, err, tt.want)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"meridian/cmd/meridian/setup"
 	"meridian/internal/testing/longtest"
 )
 
@@ -138,7 +139,7 @@ func TestInitQuestions(t *testing.T) {
 	asked, told := filepath.Join(t.TempDir(), "asked"), filepath.Join(t.TempDir(), "told")
 	answers := strings.Join([]string{
 		"nonsense", "gtm.example.com", "", // zone, name
-		"", "Frankfurt", "203.0.113", "203.0.113.10", "http://x", "203.0.113.20", "91,0", "50.1,8.7",
+		"", "Frankfurt", "203.0.113", "203.0.113.10", "ftp://x", "203.0.113.20", "91,0", "50.1,8.7",
 		"West Europe", "", "198.51.100.20 198.51.100.21", "", // no machine there, no more locations
 		"gopher", "https", "0", "8443", "/health", "192.0.2.53:53", "",
 	}, "\n")
@@ -146,7 +147,7 @@ func TestInitQuestions(t *testing.T) {
 	if code := run([]string{"init", asked}, strings.NewReader(answers), &out, &errs); code != exitOK {
 		t.Fatalf("got exit %d\n%s", code, errs.String())
 	}
-	for _, want := range []string{`zone "nonsense"`, "at least one Meridian node", `"203.0.113"`, `"http://x"`, `"91,0"`, `"gopher"`, `port "0"`} {
+	for _, want := range []string{`zone "nonsense"`, "at least one Meridian node", `"203.0.113"`, `"ftp://x"`, `"91,0"`, `"gopher"`, `port "0"`} {
 		if !strings.Contains(errs.String(), want) {
 			t.Errorf("the questions say nothing of %s:\n%s", want, errs.String())
 		}
@@ -368,5 +369,19 @@ func TestInitKeeps(t *testing.T) {
 	}
 	if info, err := os.Stat(filepath.Join(dir, "gossip.key")); err != nil || info.Mode().Perm() != 0o600 {
 		t.Errorf("gossip.key: got %v, %v, want mode 0600", info, err)
+	}
+}
+
+func TestNoCNAMEForAnApex(t *testing.T) {
+	for apex, hosts := range map[bool]string{
+		true:  "example.com Example.NET. example.co.uk corp.example.com shop.internal",
+		false: "www.example.com www.example.co.uk *.example.com *.internal orp.example.com a.corp.example.com",
+	} {
+		for host := range strings.FieldsSeq(hosts) {
+			got := setup.HostRecord(host, "www.gtm.corp.example.com", "gtm.Corp.example.com.")
+			if (got[0] == ';') != apex {
+				t.Errorf("%s: got %q, want a comment: %v", host, got, apex)
+			}
+		}
 	}
 }

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bufio"
 	"io"
 	"os"
 	"path/filepath"
@@ -11,7 +10,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"meridian/configs"
+	"meridian/cmd/meridian/setup"
+	"meridian/configs/nodefile"
 	"meridian/internal/testing/longtest"
 )
 
@@ -95,13 +95,20 @@ func TestInitAsksAboutRegions(t *testing.T) {
 		{"Performance", "yes\n", true, false, true},
 		{"Performance", "", false, false, false},
 	} {
-		s := &setup{Method: tt.method, Gateways: true, Sites: []*site{{Name: "westus2"}, {Name: "westeurope"}}}
-		p := &prompter{
-			in: bufio.NewReader(strings.NewReader(tt.reply)), out: io.Discard, setup: s,
-			hasFlag: func(string) bool { return tt.flagged }, interactive: tt.interactive,
+		s := &setup.Init{
+			NodeFlags:   []string{"westus2=192.0.2.1"},
+			TargetFlags: []string{"westus2=192.0.2.2", "westeurope=192.0.2.3"},
+			// The replies give the zone, and accept the defaults up to the question about regions.
+			In:  strings.NewReader("gtm.test\n\n\n\n\n\n\n\n" + tt.reply),
+			Err: io.Discard, Interactive: tt.interactive,
+			HasFlag: func(name string) bool { return name == "target" || name == "tied-to-region" && tt.flagged },
 		}
-		if err := p.tiedToRegion(); err != nil || (s.regionAnswer() == "yes") != tt.tied {
-			t.Errorf("%+v: got %s, %v", tt, s.regionAnswer(), err)
+		s.Method, s.Protocol = tt.method, "HTTP"
+		if tt.flagged {
+			s.TiedToRegion = "no"
+		}
+		if err := s.Complete(); err != nil || (s.SingleActive() || s.KeepsClientsInPlace()) != tt.tied {
+			t.Errorf("%+v: got %q, %v", tt, s.TiedToRegion, err)
 		}
 	}
 }
@@ -109,14 +116,14 @@ func TestInitAsksAboutRegions(t *testing.T) {
 func TestInitWitness(t *testing.T) {
 	longtest.SkipUnderRace(t)
 	dir, out := initWith(t, twoBackends+byPriority+" --private-peering --dashboard=https --witness=Lab=192.0.2.3/10.0.3.4")
-	load := func(name string) *configs.Node {
-		n, err := configs.LoadNode(filepath.Join(dir, name), os.LookupEnv)
+	load := func(name string) *nodefile.Node {
+		n, err := nodefile.Load(filepath.Join(dir, name), os.LookupEnv)
 		if err != nil {
 			t.Fatal(err)
 		}
 		return n
 	}
-	if got := load("lab-witness.yaml").Roles; got != (configs.Roles{Probe: true, Admin: true}) {
+	if got := load("lab-witness.yaml").Roles; got != (nodefile.Roles{Probe: true, Admin: true}) {
 		t.Errorf("got the roles %+v, want probe and admin", got)
 	}
 	for name, want := range map[string][]string{

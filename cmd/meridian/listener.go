@@ -7,21 +7,19 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
 	"meridian/admin/api"
 	"meridian/admin/client"
+	"meridian/cmd/meridian/output"
 )
 
 func newListener(a *globalFlags) *cobra.Command {
-	cmd := &cobra.Command{Use: "listener"}
-	cmd.AddCommand(
+	return group("listener",
 		subcommand("list", runQuery(a, noArgument((*client.Client).Listeners), writeListeners)),
 		subcommand("show NAME", runQuery(a, firstArgument((*client.Client).Listener), writeListener)),
 	)
-	return cmd
 }
 
 func writeListeners(w io.Writer, all *api.Listeners) {
@@ -43,7 +41,7 @@ func writeListeners(w io.Writer, all *api.Listeners) {
 			lines = append(lines, []any{l.Name, port, listenerTarget(l), "-", "-", "-", "-", "-", "-"})
 		}
 	}
-	rows(w, []any{"LISTENER", "PORT", "BACKEND", "LOCATION", "NODE", "STATE", "OPEN", "ENDED", "REFUSED"}, lines)
+	output.Rows(w, []any{"LISTENER", "PORT", "BACKEND", "LOCATION", "NODE", "STATE", "OPEN", "ENDED", "REFUSED"}, lines)
 }
 
 // listenerTarget returns the listener's backend, or its number of routes.
@@ -70,19 +68,19 @@ func finishedConnections(n *api.ListenerState) uint64 {
 }
 
 func writeListener(w io.Writer, l *api.Listener) {
-	printLine(w, "%s: %s port %d, TLS: %s", l.Name, l.Protocol, l.Port, cmp.Or(l.TLS, "not handled"))
+	output.Line(w, "%s: %s port %d, TLS: %s", l.Name, l.Protocol, l.Port, cmp.Or(l.TLS, "not handled"))
 	if len(l.ALPN) > 0 {
-		printLine(w, "ALPN: %s", strings.Join(l.ALPN, ", "))
+		output.Line(w, "ALPN: %s", strings.Join(l.ALPN, ", "))
 	}
 	for i := range l.Routes {
-		printLine(w, "%s: %s", strings.Join(l.Routes[i].ServerNames, ", "), l.Routes[i].Backend)
+		output.Line(w, "%s: %s", strings.Join(l.Routes[i].ServerNames, ", "), l.Routes[i].Backend)
 	}
-	printLine(w, "default backend: %s", cmp.Or(l.Backend, "none (clients without a route are refused)"))
-	printLine(w, "idle timeout %v, drain timeout %v after the location is disabled", seconds(l.IdleSeconds), seconds(l.DrainSeconds))
+	output.Line(w, "default backend: %s", cmp.Or(l.Backend, "none (clients without a route are refused)"))
+	output.Line(w, "idle timeout %v, drain timeout %v after the location is disabled", seconds(l.IdleSeconds), seconds(l.DrainSeconds))
 	for i := range l.Nodes {
 		n := &l.Nodes[i]
 		fmt.Fprintf(w, "\nat %s in %s: %d open, %d bytes received, %d sent\n", n.Node, locationLabel(n.Location), n.Open, n.Received, n.Sent)
-		tableOf(w, []any{"ADDRESS", "STATE", "SINCE"}, n.Addresses, func(d *api.ListenerAddress) []any {
+		output.Table(w, []any{"ADDRESS", "STATE", "SINCE"}, n.Addresses, func(d *api.ListenerAddress) []any {
 			state := "bound"
 			if !d.Bound {
 				state = "not bound: " + d.Problem
@@ -94,8 +92,6 @@ func writeListener(w io.Writer, l *api.Listener) {
 	}
 }
 
-func seconds(s float64) time.Duration { return time.Duration(s * float64(time.Second)) }
-
 // writeCounters writes named counters on one line, or nothing if there are none.
 func writeCounters(w io.Writer, title string, counts map[string]uint64) {
 	var words []string
@@ -103,6 +99,6 @@ func writeCounters(w io.Writer, title string, counts map[string]uint64) {
 		words = append(words, fmt.Sprintf("%s %d", name, counts[name]))
 	}
 	if len(words) > 0 {
-		printLine(w, "%s: %s", title, strings.Join(words, ", "))
+		output.Line(w, "%s: %s", title, strings.Join(words, ", "))
 	}
 }

@@ -14,11 +14,12 @@ import (
 
 	"meridian/admin/api"
 	"meridian/admin/client"
+	"meridian/cmd/meridian/output"
+	"meridian/cmd/meridian/setup"
 )
 
 func newLocation(a *globalFlags) *cobra.Command {
-	cmd := &cobra.Command{Use: "location"}
-	cmd.AddCommand(
+	cmd := group("location",
 		subcommand("list", runQuery(a, noArgument((*client.Client).Locations), writeLocations)),
 		subcommand("show NAME", runQuery(a, firstArgument((*client.Client).Location), writeLocation)),
 		newLocationAdd(a), newLocationRemove(a), newLocationScale(a),
@@ -26,7 +27,7 @@ func newLocation(a *globalFlags) *cobra.Command {
 	var profile string
 	var share, over string
 	switches := a.switchCommands(switchable{
-		argument: "NAME", shares: true, resettable: true, confirms: true,
+		argument: "NAME", shares: true, confirms: true,
 		patch: func(ctx context.Context, c *client.Client, name string, p api.EndpointPatch, t api.ChangeOptions) (api.Change, error) {
 			patch := api.LocationPatch{DisableGateway: isDisabled(p.Status), For: p.For, Share: cmp.Or(p.Share, share), Over: over}
 			if profile != "" {
@@ -47,38 +48,6 @@ func newLocation(a *globalFlags) *cobra.Command {
 	return cmd
 }
 
-// profileFlag is a flag that narrows a command to one profile. It rejects an empty value, so that
-// an unset shell variable cannot move a whole region.
-type profileFlag string
-
-func (p *profileFlag) String() string { return string(*p) }
-func (*profileFlag) Type() string     { return "string" }
-
-func (p *profileFlag) Set(name string) error {
-	switch {
-	case strings.Trim(name, ". ") == "":
-		return errors.New("must be the name of a profile")
-	case *p != "":
-		return errors.New("only one profile can be given")
-	}
-	*p = profileFlag(name)
-	return nil
-}
-
-// nonEmptyFlag rejects an empty value, so that an unset shell variable cannot remove a limit.
-type nonEmptyFlag string
-
-func (f *nonEmptyFlag) String() string { return string(*f) }
-func (*nonEmptyFlag) Type() string     { return "string" }
-
-func (f *nonEmptyFlag) Set(value string) error {
-	if value == "" {
-		return errors.New("must not be empty")
-	}
-	*f = nonEmptyFlag(value)
-	return nil
-}
-
 // isDisabled reports whether status is "Disabled". It returns nil if status is nil.
 func isDisabled(status *string) *bool {
 	if status == nil {
@@ -88,12 +57,12 @@ func isDisabled(status *string) *bool {
 }
 
 func writeLocations(w io.Writer, all *api.Locations) {
-	tableOf(w, []any{"LOCATION", "NAME", "STATUS", "EFFECTIVE", "PLAN", "INTENT", "WHY"}, all.Locations, func(l *api.Location) []any {
+	output.Table(w, []any{"LOCATION", "NAME", "STATUS", "EFFECTIVE", "PLAN", "OVERRIDE", "WHY"}, all.Locations, func(l *api.Location) []any {
 		return slices.Concat([]any{l.ID, l.Name, orFailing(w, l.Status, l.Failing)}, locationColumns(l), []any{l.Why})
 	})
 }
 
-// locationColumns returns the EFFECTIVE, PLAN and INTENT cells for disableGateway. If
+// locationColumns returns the EFFECTIVE, PLAN and OVERRIDE cells for disableGateway. If
 // the node reports no settings, only the effective value is known.
 func locationColumns(l *api.Location) []any {
 	if len(l.Settings) == 0 {
@@ -103,17 +72,17 @@ func locationColumns(l *api.Location) []any {
 }
 
 func writeLocation(w io.Writer, l *api.Location) {
-	printLine(w, "%s (%s), %s: %s", l.ID, l.Name, orFailing(w, l.Status, l.Failing), l.Why)
+	output.Line(w, "%s (%s), %s: %s", l.ID, l.Name, orFailing(w, l.Status, l.Failing), l.Why)
 	fmt.Fprintf(w, "capacity %s, live nodes %d of %d: %s\n", cmp.Or(nonZero(l.Capacity), "not set"), l.LiveNodes, len(l.Nodes), orDash(strings.Join(l.Nodes, " ")))
 	writeSettings(w, l.Settings)
 	for _, p := range l.Profiles {
 		for i := range p.Settings {
 			for _, line := range overrideLines(&p.Settings[i]) {
-				printLine(w, "profile %s: %s", p.Profile, line)
+				output.Line(w, "profile %s: %s", p.Profile, line)
 			}
 		}
 	}
-	tableOf(w, []any{"NODE", "GATEWAY", "VERDICT", "STATE"}, l.Gateways, func(g *api.Gateway) []any {
+	output.Table(w, []any{"NODE", "GATEWAY", "HEALTH", "STATE"}, l.Gateways, func(g *api.Gateway) []any {
 		state := orDash(g.State)
 		if len(g.Nodes) > 0 {
 			state = "load balancer for " + strings.Join(g.Nodes, " ")
@@ -146,12 +115,12 @@ func gatewayHealth(g *api.Gateway) string {
 
 func newLocationRemove(a *globalFlags) *cobra.Command {
 	now, o := false, &additionFlags{global: a}
-	cmd := &cobra.Command{Use: "remove NAME", Args: cobra.ExactArgs(1)}
+	cmd := command("remove NAME")
 	cmd.RunE = a.withClient(func(cmd *cobra.Command, args []string, c *client.Client) error {
-		o.build = func(x *addition, name string) error { // a file that removes an enabled location would be held
+		o.build = func(x *setup.Addition, name string) error { // a file that removes an enabled location would be held
 			drain, err := c.RemoveLocation(cmd.Context(), name, false, o.terms(a))
-			x.changes = drain.Deletions
-			x.step("Remove the location's name servers from the parent zone, and stop its nodes after the TTL.")
+			x.Changes = drain.Deletions
+			x.Step("Remove the location's name servers from the parent zone, and stop its nodes after the TTL.")
 			return err
 		}
 		if p, _ := c.Plan(cmd.Context()); now && (p.Source == "file" || o.file != "") {
@@ -171,7 +140,7 @@ func newLocationRemove(a *globalFlags) *cobra.Command {
 }
 
 func newLocationScale(a *globalFlags) *cobra.Command {
-	return a.mutation(&cobra.Command{Use: "scale NAME N", Args: cobra.ExactArgs(2)}, func(ctx context.Context, c *client.Client, args []string, t api.ChangeOptions) (api.Change, error) {
+	return a.mutation(command("scale NAME N"), func(ctx context.Context, c *client.Client, args []string, t api.ChangeOptions) (api.Change, error) {
 		n, err := strconv.Atoi(args[1])
 		if err != nil || n < 1 {
 			return api.Change{}, fmt.Errorf("invalid number of nodes %q: must be a whole number of at least 1", args[1])
@@ -184,7 +153,61 @@ func newLocationScale(a *globalFlags) *cobra.Command {
 func writeArrivalCounts(w io.Writer, n *api.Arrivals, gateways []api.Gateway) {
 	hasNodes := slices.ContainsFunc(gateways, func(g api.Gateway) bool { return g.State != "" || len(g.Nodes) > 0 })
 	if hasNodes || n.Served+n.Relayed+n.Refused > 0 {
-		printLine(w, "arrivals: %d served, %d relayed, %d refused, last late request at %s",
+		output.Line(w, "arrivals: %d served, %d relayed, %d refused, last late request at %s",
 			n.Served, n.Relayed, n.Refused, formatTime(n.LastLate))
 	}
+}
+
+func newLocationAdd(a *globalFlags) *cobra.Command {
+	l := &setup.LocationAdd{}
+	o := &additionFlags{global: a, build: l.Build}
+	cmd := command("add NAME")
+	f := cmd.Flags()
+	f.StringVar(&l.ID, "id", "", "ID of the location, consisting of a-z and 0-9 (default: derived from the name)")
+	f.IntVar(&l.Capacity, "capacity", 0, "number of nodes that the location is expected to have")
+	f.StringSliceVar((*[]string)(&l.Zones), "zones", nil, "availability zones of the location")
+	l.Disabled = f.Bool("disabled", true, "add the location in the disabled state")
+	latitude := f.Float64("latitude", 0, "latitude in degrees; not needed for well-known cloud regions")
+	longitude := f.Float64("longitude", 0, "longitude in degrees; not needed for well-known cloud regions")
+	f.StringArrayVar(&l.Nodes, "node", nil, "machine that will run Meridian, as IP, or PUBLIC_IP/PRIVATE_IP behind NAT; "+
+		"append +IPV6 for dual stack (repeatable)")
+	f.StringArrayVar(&l.Backends, "backend", nil, "server that the gateways forward requests to, as URL, SERVICE=URL or POOL=URL (repeatable)")
+	f.StringArrayVar(&l.Targets, "target", nil, "server that clients connect to directly, as HOST, or SERVICE=HOST for a service with its own targets (repeatable)")
+	f.StringArrayVar(&l.Profiles, "profile", nil, "another profile that should use the location's addresses (repeatable)")
+	f.StringVar(&l.Like, "like", "", "node file of an existing node, on which the new ones are based (default: one next to the service document or in the current directory)")
+	f.StringVar(&l.Out, "out", "", "directory for the new node files (default: that of the service document, or the current one)")
+	o.addFile(cmd)
+	cmd.MarkFlagsRequiredTogether("latitude", "longitude")
+	locationOnly := a.mutationWithFlags(cmd, &o.mutationFlags, func(ctx context.Context, c *client.Client, _ []string, t api.ChangeOptions) (api.Change, error) {
+		return c.AddLocation(ctx, l.LocationOrder, t)
+	}).RunE
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if l.Name = args[0]; f.Changed("latitude") {
+			l.Latitude, l.Longitude = latitude, longitude
+		}
+		if len(l.Nodes) == 0 && l.Like+l.Out != "" {
+			return errors.New("--like and --out require --node")
+		}
+		if slices.ContainsFunc([]string{"node", "backend", "target", "profile", "file", "bypass"}, f.Changed) {
+			return o.run(cmd, args)
+		}
+		return locationOnly(cmd, args)
+	}
+	return cmd
+}
+
+// writeOpenTraffic lists the connections that stopping a location would cut off.
+func writeOpenTraffic(w io.Writer, a *api.Arrivals) {
+	if a.Open != nil {
+		fmt.Fprintf(w, "open at its gateways: %s\n", a.Open)
+	}
+	if missing := slices.Concat(a.Unknown, a.Outdated); len(missing) > 0 {
+		output.Line(w, "not counted: %s", strings.Join(missing, ", "))
+	}
+	if len(a.Backends) == 0 {
+		return
+	}
+	output.Table(w, []any{"BACKEND", "USED BY", "LOCATION", "OPEN", "LAST USED"}, a.Backends, func(b *api.BackendTraffic) []any {
+		return []any{b.Backend, b.Node, locationLabel(b.Location), b.Open.String(), formatTime(b.LastUsed)}
+	})
 }

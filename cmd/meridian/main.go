@@ -10,9 +10,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"meridian/admin/api"
 	"meridian/admin/client"
-	"meridian/configs"
+	"meridian/cmd/meridian/output"
+	"meridian/cmd/meridian/remoteplan"
+	"meridian/configs/yamldoc"
 	"meridian/node"
 )
 
@@ -48,7 +49,10 @@ func run(args []string, in io.Reader, out, errs io.Writer) int {
 		return int(code)
 	}
 	printError(errs, err)
-	return exitCodeOf(err)
+	if remoteplan.OutcomeUnknown(err) {
+		return exitUnknown
+	}
+	return exitRefused
 }
 
 // exitError carries the exit code of an outcome that has already been printed.
@@ -56,23 +60,11 @@ type exitError int
 
 func (e exitError) Error() string { return fmt.Sprintf("exit status %d", int(e)) }
 
-// exitCodeOf maps an error to an exit code.
-func exitCodeOf(err error) int {
-	var connect *client.ConnectError
-	var unknown *client.UnknownError
-	switch {
-	case errors.As(err, &connect), errors.As(err, &unknown), client.KindOf(err) == api.Unknown:
-		return exitUnknown
-	default:
-		return exitRefused
-	}
-}
-
 // printError writes err to w. Problems in a document are printed with their source
 // lines.
 func printError(w io.Writer, err error) {
-	w = printerOf(w)
-	var problems configs.Problems
+	w = output.PrinterOf(w)
+	var problems yamldoc.Problems
 	if errors.As(err, &problems) {
 		_ = problems.Print(w)
 		return
@@ -182,21 +174,17 @@ type buildInfo struct {
 }
 
 func newVersion(a *globalFlags) *cobra.Command {
-	return &cobra.Command{
-		Use:  "version",
-		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := a.validate(); err != nil {
-				return err
-			}
-			origin, err := node.EmbeddedGeo()
-			if err != nil {
-				return err
-			}
-			b := buildInfo{Version: version, Go: runtime.Version(), Platform: runtime.GOOS + "/" + runtime.GOARCH, Geo: origin}
-			return a.show(cmd.OutOrStdout(), b, func(w io.Writer) {
-				fmt.Fprintf(w, "meridian %s (%s, %s)\n%s\n", b.Version, b.Go, b.Platform, b.Geo)
-			})
-		},
-	}
+	return subcommand("version", func(cmd *cobra.Command, _ []string) error {
+		if err := a.validate(); err != nil {
+			return err
+		}
+		origin, err := node.EmbeddedGeo()
+		if err != nil {
+			return err
+		}
+		b := buildInfo{Version: version, Go: runtime.Version(), Platform: runtime.GOOS + "/" + runtime.GOARCH, Geo: origin}
+		return a.show(cmd.OutOrStdout(), b, func(w io.Writer) {
+			fmt.Fprintf(w, "meridian %s (%s, %s)\n%s\n", b.Version, b.Go, b.Platform, b.Geo)
+		})
+	})
 }

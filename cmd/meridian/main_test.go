@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"encoding/json"
-	"log/slog"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -129,7 +128,7 @@ func TestCommands(t *testing.T) {
 		{"zone delegation", exitOK, "gtm.test. 86400 IN NS ns1.gtm.test.\n", ""},
 		{"zone delegation", exitOK, "\n; DNSSEC is enabled", ""},
 		{"zone check", exitRefused, "note: no DS yet", ""},
-		{"zone check", exitRefused, "parent delegates to nobody", ""},
+		{"zone check", exitRefused, "error: parent delegates to nobody", ""},
 		{"events", exitOK, "2026-01-02 03:04:05.000Z  plan_published       plan 7 is in service\n", ""},
 		{"status -o xml", exitRefused, "", `output format "xml"; must be table, json, yaml or tsv`},
 		{"nonsense", exitRefused, "", `unknown command "nonsense"`},
@@ -373,44 +372,6 @@ func TestServeLogsJSON(t *testing.T) {
 	}
 }
 
-// hanging is a node whose reloads block until the test releases them.
-type hanging struct{ begun, letGo chan struct{} }
-
-func (h *hanging) Reload(context.Context) (api.AnswerChanges, error) {
-	h.begun <- struct{}{}
-	<-h.letGo
-	return api.AnswerChanges{}, nil
-}
-
-// TestSignalsDuringReload checks that reload requests are merged while a reload hangs,
-// and that a stop signal still takes effect.
-func TestSignalsDuringReload(t *testing.T) {
-	newSupervisor(t)
-	signals := make(chan os.Signal)
-	h := &hanging{begun: make(chan struct{}), letGo: make(chan struct{})}
-	shown := 0
-	r := &reloadQueue{node: h, show: func(api.AnswerChanges, error) { shown++ }}
-	stopped := make(chan struct{})
-	go func() {
-		handleSignals(t.Context(), r, signals, nil, slog.New(slog.DiscardHandler))
-		close(stopped)
-	}()
-	signals <- syscall.SIGHUP
-	<-h.begun
-	for range 3 {
-		signals <- syscall.SIGHUP
-	}
-	h.letGo <- struct{}{}
-	<-h.begun // the one that follows
-	signals <- syscall.SIGTERM
-	<-stopped
-	close(h.letGo)
-	r.wait()
-	if shown != 2 {
-		t.Errorf("reloads: got %d, want 2", shown)
-	}
-}
-
 // TestServeFails checks that a node that cannot start reports the reason and never
 // becomes ready.
 func TestServeFails(t *testing.T) {
@@ -433,35 +394,5 @@ func TestServeFails(t *testing.T) {
 	}
 	if len(s.heard) > 0 {
 		t.Errorf("the supervisor heard %q", <-s.heard)
-	}
-}
-
-// stubborn is a node whose shutdown returns only when it is canceled.
-type stubborn struct{ begun chan struct{} }
-
-func (s *stubborn) Shutdown(ctx context.Context) error {
-	close(s.begun)
-	<-ctx.Done()
-	return context.Cause(ctx)
-}
-
-// TestSecondSignal checks that a second stop signal cancels a graceful shutdown, and
-// that SIGHUP does not.
-func TestSecondSignal(t *testing.T) {
-	signals := make(chan os.Signal, 2)
-	n := &stubborn{begun: make(chan struct{})}
-	ended := make(chan error, 1)
-	start := time.Now()
-	go func() { ended <- shutdown(n, signals) }()
-	<-n.begun
-	signals <- syscall.SIGHUP
-	select {
-	case err := <-ended:
-		t.Fatalf("SIGHUP ended it: %v", err)
-	case <-time.After(100 * time.Millisecond):
-	}
-	signals <- syscall.SIGTERM
-	if err := <-ended; err == nil || time.Since(start) > shutdownTimeout/2 {
-		t.Errorf("got %v after %v, want an error at once", err, time.Since(start))
 	}
 }

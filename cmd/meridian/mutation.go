@@ -1,14 +1,19 @@
 package main
 
 import (
+	"bufio"
 	"context"
+	"errors"
 	"fmt"
+	"io"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"meridian/admin/api"
 	"meridian/admin/client"
+	"meridian/cmd/meridian/output"
 )
 
 // mutationFlags holds the flags of a command that changes something.
@@ -86,10 +91,9 @@ func (o *mutationFlags) terms(a *globalFlags) api.ChangeOptions {
 
 // switchable describes a kind of object that operators can disable and enable.
 type switchable struct {
-	argument   string // placeholder for the object's name in the usage line
-	resettable bool   // the object has a reset subcommand
-	shares     bool   // disable supports --share
-	confirms   bool   // disable asks before it removes the last working region
+	argument string // placeholder for the object's name in the usage line
+	shares   bool   // disable supports --share
+	confirms bool   // disable asks before it removes the last working region
 
 	// patch sends the override, which is expressed as an endpoint patch for every kind of
 	// object. A nil status removes all overrides.
@@ -103,9 +107,6 @@ func (a *globalFlags) switchCommands(s switchable) (out []*cobra.Command) {
 		name   string
 		status *string
 	}{{"disable", new("Disabled")}, {"enable", new("Enabled")}, {"reset", nil}} {
-		if action.name == "reset" && !s.resettable {
-			continue
-		}
 		p := api.EndpointPatch{Status: action.status}
 		cmd := &cobra.Command{Use: action.name + " " + s.argument, Args: cobra.ExactArgs(1)}
 		send := func(ctx context.Context, c *client.Client, args []string, t api.ChangeOptions) (api.Change, error) {
@@ -124,4 +125,64 @@ func (a *globalFlags) switchCommands(s switchable) (out []*cobra.Command) {
 		out = append(out, cmd)
 	}
 	return out
+}
+
+// confirmation describes when a command asks before it applies a change.
+type confirmation struct {
+	rule      string // of the finding that needs a confirmation
+	condition string // completes the help of --yes
+	question  string
+}
+
+func confirmLastRegion() confirmation {
+	return confirmation{api.FindingLastRegion, "no working endpoint would be left", "Disable it anyway?"}
+}
+
+// confirming adds --yes to cmd, and returns a function that asks an operator at a terminal before
+// send makes a change that needs a confirmation.
+func confirming(cmd *cobra.Command, ask confirmation, send mutateFunc) mutateFunc {
+	yes := cmd.Flags().Bool("yes", false, "do not ask for confirmation if "+ask.condition)
+	return func(ctx context.Context, c *client.Client, args []string, t api.ChangeOptions) (api.Change, error) {
+		change := func(t api.ChangeOptions) (api.Change, error) { return send(ctx, c, args, t) }
+		if *yes || t.DryRun || !output.IsInteractive(cmd.InOrStdin(), cmd.OutOrStdout(), cmd.ErrOrStderr()) {
+			return change(t)
+		}
+		return ask.changeIfConfirmed(ctx, cmd.InOrStdin(), cmd.ErrOrStderr(), t, change)
+	}
+}
+
+// changeIfConfirmed previews a change, and asks before applying it if the preview has the finding.
+func (ask confirmation) changeIfConfirmed(
+	ctx context.Context, in io.Reader, out io.Writer, t api.ChangeOptions, change func(api.ChangeOptions) (api.Change, error),
+) (api.Change, error) {
+	dry := t
+	dry.DryRun = true
+	preview, err := change(dry)
+	if err != nil {
+		return api.Change{}, err
+	}
+	findings := slices.DeleteFunc(preview.Findings, func(f api.Finding) bool { return f.Rule != ask.rule })
+	for _, f := range findings {
+		output.Line(out, "%s: %s", f.Severity, f.Text)
+	}
+	if len(findings) > 0 && !askYes(ctx, in, out, ask.question) {
+		return api.Change{}, errors.New("not confirmed, so nothing was changed")
+	}
+	return change(t)
+}
+
+// askYes asks a question, and reports whether the reply is yes. An interrupt counts as no.
+func askYes(ctx context.Context, in io.Reader, out io.Writer, question string) bool {
+	fmt.Fprintf(out, "%s [y/N] ", question)
+	replies := make(chan string, 1)
+	go func() { // a read from a terminal cannot be cancelled, but the process exits after an interrupt
+		reply, _ := bufio.NewReader(in).ReadString('\n')
+		replies <- strings.ToLower(strings.TrimSpace(reply))
+	}()
+	select {
+	case reply := <-replies:
+		return reply == "y" || reply == "yes"
+	case <-ctx.Done():
+		return false
+	}
 }

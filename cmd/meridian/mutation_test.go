@@ -13,6 +13,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"meridian/admin/api"
+	"meridian/cmd/meridian/output"
 )
 
 // settings returns the settings of an object that has one override.
@@ -216,11 +217,12 @@ func TestClusterOutput(t *testing.T) {
 		{"location show nobody", exitRefused, "", "no such thing"},
 		{"location scale westus2 none", exitRefused, "", `number of nodes "none": must be a whole number`},
 		{"location add X --latitude 3", exitRefused, "", "longitude"},
-		{"endpoint list shop", exitOK, "shop/us   Disabled  Disabled   Enabled  Disabled by token:alice", ""},
+		{"endpoint list shop", exitOK, "shop/us   192.0.2.1  Disabled  Disabled   Enabled  Disabled by token:alice", ""},
+		{"endpoint list shop -o tsv", exitOK, "shop/us\tDisabled\tDisabled\tEnabled\t", ""},
 		{"endpoint show shop/us", exitOK, "shop/us 192.0.2.1, Disabled: off", ""},
 		{"endpoint show shop/eu", exitRefused, "", `endpoint "eu"`},
 		{"endpoint show shop", exitRefused, "", "must be PROFILE/ENDPOINT"},
-		{"health --matrix", exitOK, "shop/us  down     down refused 1.5s ago  -           target_down", ""},
+		{"health --matrix", exitOK, "shop/us  down    down refused 1.5s ago  -           target_down", ""},
 		{"health --matrix", exitOK, "observer westeurope is silent: observer_cut_off: it hears nobody", ""},
 		{"health force shop/us sick", exitRefused, "", `health status "sick": must be up, down or auto`},
 		{"freeze", exitOK, "automatic failover is active\n", ""},
@@ -243,7 +245,7 @@ func TestClusterOutput(t *testing.T) {
 		{"cluster keys", exitOK, "k1   a-1    a-1      b-1", ""},
 		{"secret list", exitOK, "backend-key  value  3", ""},
 		{"token list", exitOK, "ci     operator", ""},
-		{"drill list", exitOK, "d1     westus2   loss   ended    expired", ""},
+		{"drill list", exitOK, "d1     westus2   loss   ended    completed", ""},
 		{"drill status", exitOK, "after 30 s: 0.0 % of answers, 25.0 % of arrivals, 3 errors", ""},
 		{"drill report", exitOK, "of d2", ""},
 		{"drill start westus2", exitRefused, "", `--for is required`},
@@ -418,5 +420,42 @@ func TestColumns(t *testing.T) {
 		if diff := cmp.Diff(tt.want, settingCells(tt.all, "disableGateway")); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", tt.name, diff)
 		}
+	}
+}
+
+func TestChangeIfConfirmed(t *testing.T) {
+	for _, tt := range []struct {
+		rule, reply    string
+		asked, applied bool
+	}{
+		{"capacity", "", false, true},
+		{api.FindingLastRegion, "y\n", true, true},
+		{api.FindingLastRegion, " YES \n", true, true},
+		{api.FindingLastRegion, "n\n", true, false},
+		{api.FindingLastRegion, "\n", true, false},
+		{api.FindingLastRegion, "", true, false},
+	} {
+		var out strings.Builder
+		applied := false
+		change := func(o api.ChangeOptions) (api.Change, error) {
+			applied = applied || !o.DryRun
+			return api.Change{Findings: []api.Finding{{Rule: tt.rule, Severity: "warning", Text: "no answer"}}}, nil
+		}
+		_, err := confirmLastRegion().changeIfConfirmed(t.Context(), strings.NewReader(tt.reply), &out, api.ChangeOptions{}, change)
+		asked := out.String() == "warning: no answer\nDisable it anyway? [y/N] "
+		if asked != tt.asked || applied != tt.applied || (err == nil) != tt.applied {
+			t.Errorf("%+v: got output %q, applied %t and error %v", tt, &out, applied, err)
+		}
+	}
+}
+
+func TestNullDeviceIsNotInteractive(t *testing.T) {
+	null, err := os.Open(os.DevNull)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer null.Close()
+	if output.IsInteractive(null) || output.IsInteractive(&strings.Builder{}) {
+		t.Error("a script would be asked for confirmation")
 	}
 }

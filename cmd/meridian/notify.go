@@ -9,17 +9,16 @@ import (
 
 	"meridian/admin/api"
 	"meridian/admin/client"
+	"meridian/cmd/meridian/output"
 )
 
 func newNotify(a *globalFlags) *cobra.Command {
-	cmd := &cobra.Command{Use: "notify"}
 	test := subcommand("test NAME",
 		runCheck(a, firstArgument((*client.Client).TestNotification), writeNotificationTest, func(t *api.NotificationTest) bool { return t.Accepted }))
-	cmd.AddCommand(
+	return group("notify",
 		subcommand("list", runQuery(a, noArgument((*client.Client).Notifications), writeNotifications)),
 		test,
 	)
-	return cmd
 }
 
 func writeNotifications(w io.Writer, all *api.Notifications) {
@@ -27,22 +26,22 @@ func writeNotifications(w io.Writer, all *api.Notifications) {
 		fmt.Fprintln(w, "the plan has no notification receivers")
 		return
 	}
-	tableOf(w, []any{"NAME", "TYPE", "EVENTS", "LOCATIONS", "WAITING", "FAILING SINCE", "ERROR"}, all.Notifications, func(n *api.Notification) []any {
+	output.Table(w, []any{"NAME", "TYPE", "EVENTS", "LOCATIONS", "WAITING", "FAILING SINCE", "ERROR"}, all.Notifications, func(n *api.Notification) []any {
 		return []any{
 			n.Name, n.Type, strings.Join(n.Events, ", "), orDash(strings.Join(n.Locations, ", ")), n.Waiting, formatTime(n.Since), orDash(n.Error),
 		}
 	})
 	for i := range all.Notifications {
 		if d := all.Notifications[i].Dropped; d != nil {
-			printLine(w, "%s missed %s, most recently at %s (%s): %s", all.Notifications[i].Name, api.Counted(d.Count, "message"), formatTime(&d.Last), d.Reason, d.Text)
+			output.Line(w, "%s missed %s, most recently at %s (%s): %s", all.Notifications[i].Name, api.Counted(d.Count, "message"), formatTime(&d.Last), d.Reason, d.Text)
 		}
 	}
 }
 
 func writeNotificationTest(w io.Writer, t *api.NotificationTest) {
 	if t.Accepted {
-		printLine(w, "%s accepted the test message from %s: %s", t.Name, t.Node, t.Answer)
+		output.Line(w, "%s accepted the test message from %s: %s", t.Name, t.Node, t.Answer)
 		return
 	}
-	printLine(w, "%s did not accept the test message from %s: %s", t.Name, t.Node, t.Answer)
+	output.Line(w, "%s did not accept the test message from %s: %s", t.Name, t.Node, t.Answer)
 }

@@ -1,15 +1,21 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
+	"io"
 	"os"
 	"strings"
 	"testing"
 	"time"
 
+	"go.yaml.in/yaml/v4"
+
 	"meridian/admin/api"
+	"meridian/cmd/meridian/output"
 	"meridian/internal/testing/clocktest"
 	"meridian/internal/testing/longtest"
 )
@@ -53,7 +59,7 @@ func TestFormats(t *testing.T) {
 			t.Errorf("%q: got exit %d, %q, %q; want %q", tt.args, code, out, errs, tt.want)
 		}
 	}
-	if _, out, _ := lineOf("location", "list", "--server", node, "-o", "tsv"); strings.Count(out, "\n") != 2 || !strings.HasPrefix(out, "westus2\tWest US 2\tDisabled\t") || strings.Contains(out, ellipsis) {
+	if _, out, _ := lineOf("location", "list", "--server", node, "-o", "tsv"); strings.Count(out, "\n") != 2 || !strings.HasPrefix(out, "westus2\tWest US 2\tDisabled\t") || strings.Contains(out, output.Ellipsis) {
 		t.Errorf("tsv: got %q, want whole cells of two lines", out)
 	}
 }
@@ -76,7 +82,7 @@ func TestEverythingIsJSON(t *testing.T) {
 		{"status"},
 		{"status", "--ready"},
 		{"location", "get", "westus2"},
-		{"import", "azure", "../../configs/azure/testdata/backends.json", "--out", t.TempDir()},
+		{"import", "azure", "../../configs/importing/azure/testdata/backends.json", "--out", t.TempDir()},
 		{"policy", "test", "../../configs/examples/policies/create.xml", "--scope", "operation"},
 	} {
 		_, out, errs := lineOf(append(args, "--server", node, "-o", "json")...)
@@ -145,16 +151,18 @@ func TestColors(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = null.Close() }()
-	if !useColor(null) || useColor(&strings.Builder{}) {
+	if !output.PrinterOf(null).Color || output.PrinterOf(&strings.Builder{}).Color {
 		t.Error("got no colours on a terminal, or some elsewhere")
 	}
 	var b strings.Builder
-	rows(&printer{Writer: &b, out: &b, color: true}, []any{"A", "B"}, [][]any{{"x", "Online"}, {"y", "fine"}})
+	colored := output.PrinterOf(&b)
+	colored.Color = true
+	output.Rows(colored, []any{"A", "B"}, [][]any{{"x", "Online"}, {"y", "fine"}})
 	if got, want := b.String(), "\x1b[1mA\x1b[0m  \x1b[1mB\x1b[0m\nx  \x1b[32mOnline\x1b[0m\ny  fine\n"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 	t.Setenv("NO_COLOR", "1")
-	if useColor(null) {
+	if output.PrinterOf(null).Color {
 		t.Error("got colours in spite of NO_COLOR")
 	}
 }
@@ -166,7 +174,7 @@ func TestTSVEscapesFormulas(t *testing.T) {
 	} {
 		for _, cell := range all {
 			var out strings.Builder
-			rows(newPrinter(&out, true), nil, [][]any{{"x", cell}})
+			output.Rows(output.NewPrinter(&out, true), nil, [][]any{{"x", cell}})
 			if want := "x\t" + prefix + cell + "\n"; out.String() != want {
 				t.Errorf("got %q, want %q", out.String(), want)
 			}
@@ -186,7 +194,7 @@ func TestLocationRmIsDelete(t *testing.T) {
 func TestFailingApplicationChangesNoTSVValue(t *testing.T) {
 	output := func(tsv bool, failing ...string) string {
 		var out strings.Builder
-		w := newPrinter(&out, tsv)
+		w := output.NewPrinter(&out, tsv)
 		p := api.Profile{MonitorStatus: "Online", FailingIn: failing}
 		p.Endpoints = []api.Endpoint{{MonitorStatus: "Online", Home: "eu"}}
 		writeProfile(w, &p)
@@ -200,5 +208,32 @@ func TestFailingApplicationChangesNoTSVValue(t *testing.T) {
 	}
 	if got := output(false, "eu"); strings.Contains(got, "Online") {
 		t.Errorf("a table shows a failing application as online:\n%s", got)
+	}
+}
+
+// TestNoOutputControlsTheTerminal prints text with control characters in every format. JSON and YAML
+// must still decode to the same text.
+func TestNoOutputControlsTheTerminal(t *testing.T) {
+	for _, control := range []string{"\x1b", "\r", "\u009b", "\u202e", "\u2066"} {
+		text := "a" + control + "31m"
+		for _, format := range []string{"table", "tsv", "json", "yaml", "error"} {
+			var out bytes.Buffer
+			if format == "error" {
+				printError(&out, errors.New(text))
+			} else if err := (&globalFlags{format: format}).show(&out, map[string]string{"title": text}, func(w io.Writer) {
+				fmt.Fprintln(w, text)
+			}); err != nil {
+				t.Fatal(err)
+			}
+			if got := out.String(); strings.Contains(got, control) || !strings.Contains(got, "31m") {
+				t.Errorf("%s: got %q, want the text without %q", format, got, control)
+			}
+			var decoded map[string]string
+			if format == "json" || format == "yaml" {
+				if err := yaml.Unmarshal(out.Bytes(), &decoded); err != nil || decoded["title"] != text {
+					t.Errorf("%s: %q decodes to %q, error %v, want %q", format, &out, decoded, err, text)
+				}
+			}
+		}
 	}
 }

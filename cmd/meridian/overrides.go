@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"meridian/admin/api"
+	"meridian/cmd/meridian/output"
 )
 
 // settingOf returns the setting with the given property name, or nil.
@@ -19,7 +20,7 @@ func settingOf(all []api.Setting, property string) *api.Setting {
 	return nil
 }
 
-// settingCells returns the EFFECTIVE, PLAN and INTENT cells of a setting.
+// settingCells returns the EFFECTIVE, PLAN and OVERRIDE cells of a setting.
 func settingCells(all []api.Setting, property string) []any {
 	s := settingOf(all, property)
 	if s == nil {
@@ -105,6 +106,6 @@ func writeSettings(w io.Writer, all []api.Setting) {
 		}
 	}
 	if len(lines) > 0 {
-		rows(w, []any{"SWITCH", "EFFECTIVE", "PLAN", "INTENT"}, lines)
+		output.Rows(w, []any{"SWITCH", "EFFECTIVE", "PLAN", "OVERRIDE"}, lines)
 	}
 }

@@ -2,24 +2,24 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"path/filepath"
-	"regexp"
 	"strings"
-	"unicode/utf8"
+	"sync"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"meridian/admin/api"
 	"meridian/admin/client"
-	"meridian/configs"
+	"meridian/cmd/meridian/output"
+	"meridian/cmd/meridian/remoteplan"
+	"meridian/internal/backoff"
 )
 
 func newPlan(a *globalFlags) *cobra.Command {
-	cmd := &cobra.Command{Use: "plan"}
-	cmd.AddCommand(
+	return group("plan",
 		newPlanShow(a), newPlanApply(a),
 		listCommand(a, &cobra.Command{Use: "history"}, "plans", (*client.Client).PlanHistory, writePlans),
 		&cobra.Command{
@@ -31,21 +31,20 @@ func newPlan(a *globalFlags) *cobra.Command {
 		},
 		subcommand("check FILE",
 			runCheck(a, func(ctx context.Context, c *client.Client, args []string) (api.PlanCheck, error) {
-				b, err := readPlan(args[0])
+				b, err := remoteplan.Read(args[0])
 				if err != nil {
 					return api.PlanCheck{}, err
 				}
 				found, err := c.CheckPlan(ctx, b)
-				locateProblems(args[0], &found)
+				remoteplan.LocateProblems(args[0], &found)
 				return found, err
 			}, writePlanCheck, func(found *api.PlanCheck) bool { return found.OK })),
-		a.mutationWithReason(&cobra.Command{Use: "rollback [VERSION] --reason TEXT", Args: cobra.MaximumNArgs(1)},
+		a.mutationWithReason(command("rollback [VERSION] --reason TEXT"),
 			func(ctx context.Context, c *client.Client, args []string, t api.ChangeOptions) (api.Change, error) {
 				return c.RollbackPlan(ctx, append(args, api.PreviousPlan)[0], t)
 			}),
-		a.mutation(&cobra.Command{Use: "dismiss VERSION", Args: cobra.ExactArgs(1)}, mutateNamed((*client.Client).DismissPlan)),
+		a.mutation(command("dismiss VERSION"), mutateNamed((*client.Client).DismissPlan)),
 	)
-	return cmd
 }
 
 func newPlanShow(a *globalFlags) *cobra.Command {
@@ -65,32 +64,9 @@ func newPlanShow(a *globalFlags) *cobra.Command {
 	return cmd
 }
 
-// fetchPlan downloads a plan. An empty version selects the active one.
-func fetchPlan(ctx context.Context, c *client.Client, version string) (*configs.Bundle, *api.PlanVersion, error) {
-	sent, err := c.PlanDocument(ctx, version)
-	if err != nil {
-		return nil, nil, err
-	}
-	files := map[string][]byte{}
-	for _, f := range sent.Files {
-		files[f.Path] = f.Data
-	}
-	b, err := configs.NewBundle("service.json", []byte(sent.Document), func(name string) ([]byte, error) {
-		data, found := files[name]
-		if !found {
-			return nil, fmt.Errorf("file %q is not part of the plan", name)
-		}
-		return data, nil
-	})
-	if err != nil {
-		return nil, nil, err
-	}
-	return b, sent.Version, b.Err()
-}
-
 // exportPlan writes a plan's service document and files to dir.
 func exportPlan(cmd *cobra.Command, a *globalFlags, c *client.Client, version, dir string) error {
-	b, found, err := fetchPlan(cmd.Context(), c, version)
+	b, found, err := remoteplan.Fetch(cmd.Context(), c, version)
 	if err != nil {
 		return err
 	}
@@ -109,7 +85,7 @@ func exportPlan(cmd *cobra.Command, a *globalFlags, c *client.Client, version, d
 
 func writePlanState(w io.Writer, p *api.PlanState) {
 	writePlanHead(w, p)
-	tableOf(w, []any{"NODE", "LOCATION", "SERVES", "CURRENT", "REACHABLE", "SEEN"}, p.Nodes, func(n *api.PlanNode) []any {
+	output.Table(w, []any{"NODE", "LOCATION", "SERVES", "CURRENT", "REACHABLE", "SEEN"}, p.Nodes, func(n *api.PlanNode) []any {
 		version := "-"
 		if n.Version != nil {
 			version = n.Version.Text
@@ -134,7 +110,7 @@ func writePlanHead(w io.Writer, p *api.PlanState) {
 		fmt.Fprintf(w, " %q", p.Reason)
 	}
 	fmt.Fprintf(w, "\nplanSource %s\n", strings.TrimSpace(p.Source+" "+p.File))
-	fmt.Fprintf(w, "writer %s: %s\n", orDash(p.Writer.Name), p.Writer.Why)
+	fmt.Fprintf(w, "primary %s: %s\n", orDash(p.Writer.Name), p.Writer.Why)
 	if p.Provisional {
 		fmt.Fprintln(w, "PROVISIONAL: this node read the plan from a file, and has not received one from the primary yet")
 	}
@@ -173,7 +149,7 @@ func writeProblem(w io.Writer, p *api.PlanProblem) {
 }
 
 func writePlans(w io.Writer, all *api.PlanHistory) {
-	tableOf(w, []any{"PLAN", "COMMITTED", "WRITER", "BY", "SERVING", "PARENT", "REASON"}, all.Plans, func(p *api.PlanEntry) []any {
+	output.Table(w, []any{"PLAN", "COMMITTED", "PRIMARY", "BY", "SERVING", "PARENT", "REASON"}, all.Plans, func(p *api.PlanEntry) []any {
 		parent := "-"
 		if p.Parent != nil {
 			parent = fmt.Sprintf("%d.%d", p.Parent.Term, p.Parent.Seq)
@@ -183,9 +159,9 @@ func writePlans(w io.Writer, all *api.PlanHistory) {
 	for i := range all.Plans {
 		switch p := &all.Plans[i]; {
 		case p.Restore != "":
-			printLine(w, "plan %s was superseded. To restore it, run: %s", p.Version.Text, p.Restore)
+			output.Line(w, "plan %s was superseded. To restore it, run: %s", p.Version.Text, p.Restore)
 		case p.Superseded:
-			printLine(w, "plan %s was superseded", p.Version.Text)
+			output.Line(w, "plan %s was superseded", p.Version.Text)
 		}
 	}
 }
@@ -196,84 +172,11 @@ func writePlanDiff(w io.Writer, d *api.PlanDiff) {
 	fmt.Fprint(w, d.Document)
 }
 
-// readPlan reads a service document and the files that it refers to. It returns an
-// error with line numbers if the document cannot be parsed. The original text is sent
-// to the node, so that the node's errors have the same line numbers as the file. A document
-// with includes is sent merged.
-func readPlan(file string) (api.Bundle, error) {
-	b, err := configs.LoadBundle(file)
-	if err != nil {
-		return api.Bundle{}, err
-	}
-	if b.Document == nil {
-		return api.Bundle{}, problemsOf(b)
-	}
-	text, err := configs.ReadDocument(file)
-	if err != nil {
-		return api.Bundle{}, err
-	}
-	out := canonicalPlan(b)
-	if !b.HasIncludes() && utf8.Valid(text) { // JSON can carry only UTF-8
-		out.Name, out.Document = filepath.Base(file), string(text)
-	}
-	return out, nil
-}
-
-// canonicalPlan returns a bundle for a request, with its document as JSON.
-func canonicalPlan(b *configs.Bundle) api.Bundle {
-	out := api.Bundle{Name: "service.json", Document: string(b.Document)}
-	for _, f := range b.Files {
-		out.Files = append(out.Files, api.File{Path: f.Name, Data: f.Data})
-	}
-	return out
-}
-
-// locateProblems maps the problems of a merged document to the files that it came from.
-func locateProblems(file string, found *api.PlanCheck) {
-	b, err := configs.LoadBundle(file)
-	if err != nil || !b.HasIncludes() {
-		return
-	}
-	for _, n := range append([]api.PlanRefusal{{Problems: found.Problems}}, found.Nodes...) {
-		for i := range n.Problems {
-			if p := &n.Problems[i]; p.File == "service.json" {
-				at := b.Locate(p.Path, p.Message)
-				p.File, p.Line, p.Column, p.Path, p.Message = at.File, at.Line, at.Column, at.Path, at.Message
-			}
-		}
-	}
-}
-
-// locateError is like locateProblems, for the text of a rejection.
-func locateError(file string, rejection error) error {
-	if kind := client.KindOf(rejection); kind != api.Invalid && kind != api.Conflict {
-		return rejection
-	}
-	b, err := configs.LoadBundle(file)
-	if err != nil || !b.HasIncludes() {
-		return rejection
-	}
-	problem := regexp.MustCompile(`service\.json:\d+:\d+: (\S+): (.*)`)
-	return errors.New(problem.ReplaceAllStringFunc(rejection.Error(), func(line string) string {
-		parts := problem.FindStringSubmatch(line)
-		return b.Locate(parts[1], parts[2]).String()
-	}))
-}
-
-// problemsOf returns the errors of a bundle whose document could not be parsed.
-func problemsOf(b *configs.Bundle) error {
-	_, err := b.Compile(configs.Options{})
-	if err == nil {
-		return fmt.Errorf("the service document could not be parsed, but the compiler reported no error")
-	}
-	return err
-}
-
 func newPlanApply(a *globalFlags) *cobra.Command {
 	var version string
-	cmd := &cobra.Command{Use: "apply FILE", Args: cobra.ExactArgs(1)}
+	cmd := command("apply FILE")
 	apply := func(ctx context.Context, c *client.Client, args []string, t api.ChangeOptions) (api.Change, error) {
-		b, err := readPlan(args[0])
+		b, err := remoteplan.Read(args[0])
 		if err != nil {
 			return api.Change{}, err
 		}
@@ -286,7 +189,7 @@ func newPlanApply(a *globalFlags) *cobra.Command {
 		}
 		defer followTrial(ctx, c, cmd.ErrOrStderr())()
 		out, err := c.PutPlan(ctx, b, version, t)
-		return out, locateError(args[0], err)
+		return out, remoteplan.LocateError(args[0], err)
 	}
 	cmd.Flags().StringVar(&version, "if-version", "", "apply only if this version is still active; empty accepts any")
 	return a.guardedMutation(cmd, apply)
@@ -299,9 +202,7 @@ func writePlanCheck(w io.Writer, p *api.PlanCheck) {
 	for i := range p.Nodes {
 		writeRefusal(w, &p.Nodes[i])
 	}
-	for _, rule := range p.Rules {
-		fmt.Fprintln(w, "held: "+rule)
-	}
+	output.UnwrappedLines(w, "held: ", p.Rules)
 	for i := range p.Hidden {
 		h := &p.Hidden[i]
 		fmt.Fprintf(w, "hidden: the plan sets %s %s to %s, but an override takes precedence: %s\n", h.Object, h.Property, h.Plan, overrideText(h.Property, &h.Intent))
@@ -312,4 +213,19 @@ func writePlanCheck(w io.Writer, p *api.PlanCheck) {
 	if p.OK {
 		fmt.Fprintln(w, "ok")
 	}
+}
+
+// followTrial prints the progress of a plan's trial until stop is called.
+func followTrial(ctx context.Context, c *client.Client, w io.Writer) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var polling sync.WaitGroup
+	polling.Go(func() {
+		for last := ""; backoff.Sleep(ctx.Done(), time.Second); {
+			if p, err := c.Plan(ctx); err == nil && p.Trial != "" && p.Trial != last {
+				last = p.Trial
+				output.Line(w, "%s", last)
+			}
+		}
+	})
+	return func() { cancel(); polling.Wait() }
 }

@@ -12,9 +12,11 @@ import (
 
 	"meridian/admin/api"
 	"meridian/admin/client"
+	"meridian/cmd/meridian/output"
+	"meridian/cmd/meridian/remoteplan"
+	"meridian/cmd/meridian/yamledit"
 	"meridian/configs"
 	"meridian/internal/text/textfile"
-	"meridian/node/plans/resource"
 )
 
 // newResourceGroup returns the commands for a kind of resource that has no run-time state.
@@ -30,9 +32,9 @@ func listResources(kind string) func(*client.Client, context.Context) (api.Resou
 }
 
 func writeResources(w io.Writer, all *api.Resources) {
-	tableOf(w, []any{"NAME", "SETTINGS"}, all.Resources, func(r *api.Resource) []any {
+	output.Table(w, []any{"NAME", "SETTINGS"}, all.Resources, func(r *api.Resource) []any {
 		delete(r.Value, "name")
-		return []any{r.Name, flowYAML(r.Value)}
+		return []any{r.Name, yamledit.Flow(r.Value)}
 	})
 }
 
@@ -50,8 +52,8 @@ func editCommands(a *globalFlags, kind, argument string) []*cobra.Command {
 	}
 	return []*cobra.Command{
 		subcommand("get "+argument, runQuery(a, get, func(w io.Writer, value *map[string]any) {
-			for _, key := range orderedKeys(*value) {
-				fmt.Fprintf(w, "%s: %s\n", key, flowYAML((*value)[key]))
+			for _, key := range yamledit.Keys(*value) {
+				fmt.Fprintf(w, "%s: %s\n", key, yamledit.Flow((*value)[key]))
 			}
 		})),
 		editCommand(a, kind, api.ActionCreate, &cobra.Command{Use: "create " + argument + " KEY=VALUE...", Args: cobra.MinimumNArgs(1)}),
@@ -78,7 +80,7 @@ func editCommand(a *globalFlags, kind, action string, cmd *cobra.Command) *cobra
 			return out, err
 		}
 		defer followTrial(ctx, c, cmd.ErrOrStderr())()
-		return sendEdit(ctx, c, e, t)
+		return remoteplan.Edit(ctx, c, e, t)
 	})
 }
 
@@ -108,49 +110,4 @@ func readUploads(uploads []string) (out []api.File, err error) {
 		out = append(out, api.File{Path: path, Data: data})
 	}
 	return out, nil
-}
-
-// sendEdit has the primary apply an edit. If the plan is read from a file, the error says how
-// to edit that file. If a node of an earlier release is involved, it replaces the whole plan.
-func sendEdit(ctx context.Context, c *client.Client, e api.ResourceEdit, t api.ChangeOptions) (api.Change, error) {
-	out, refusal := c.EditResources(ctx, e, t)
-	older := client.IsOlderRelease(refusal)
-	if !older && client.KindOf(refusal) != api.Conflict {
-		return out, refusal
-	}
-	p, err := c.Plan(ctx)
-	if err != nil || !older && p.Source != "file" {
-		return out, refusal
-	}
-	before, _, err := fetchPlan(ctx, c, p.Version.Text)
-	if err != nil {
-		return out, refusal
-	}
-	after, err := resource.Apply(before, e)
-	if err != nil {
-		return out, err
-	}
-	if p.Source == "file" {
-		return out, fileEditInstructions(&p, before, after, e.Changes[0])
-	}
-	return c.PutPlan(ctx, canonicalPlan(after), p.Version.Text, t)
-}
-
-// fileEditInstructions returns an error that shows a change, and where to make it.
-func fileEditInstructions(p *api.PlanState, before, after *configs.Bundle, c api.ResourceChange) error {
-	where, diff := p.File+" on node "+p.Writer.Name, ""
-	for i, b := range []*configs.Bundle{before, after} {
-		d, err := resource.Open(b)
-		if err != nil {
-			return err
-		}
-		if r, err := d.Get(c.Kind, c.Name); err == nil {
-			diff += fmt.Sprintf("\n%c %s", "-+"[i], flowYAML(r.Value))
-		}
-		if local, err := configs.LoadBundle(p.File); err == nil && b == before && local.Hash == p.Version.Hash {
-			file, line, _ := local.Place(d.Path(c.Kind, c.Name))
-			where = fmt.Sprintf("%s:%d", file, line)
-		}
-	}
-	return fmt.Errorf("nothing was changed, because the plan is read from a file; %s the %s in %s%s", c.Action, api.ResourceKindOf(c.Kind).Noun, where, diff)
 }

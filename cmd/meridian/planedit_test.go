@@ -124,7 +124,7 @@ func canonicalOf(t *testing.T, document string) string {
 		t.Fatal(err)
 	}
 	if b.Document == nil {
-		t.Fatal(problemsOf(b))
+		t.Fatal(b.Err())
 	}
 	return string(b.Document)
 }

@@ -9,10 +9,11 @@ import (
 
 	"meridian/admin/api"
 	"meridian/admin/client"
+	"meridian/cmd/meridian/output"
 )
 
 func newRecord(a *globalFlags) *cobra.Command {
-	cmd := &cobra.Command{Use: "record"}
+	cmd := group("record")
 	list := runQuery(a, noArgument((*client.Client).Records), func(w io.Writer, all *api.TextRecords) {
 		if writeRecords(w, all); len(all.Records) == 0 {
 			fmt.Fprintln(cmd.ErrOrStderr(), "There are no temporary TXT records. To list the records of the plan, run: meridian recordset list")
@@ -23,7 +24,7 @@ func newRecord(a *globalFlags) *cobra.Command {
 }
 
 func writeRecords(w io.Writer, all *api.TextRecords) {
-	tableOf(w, []any{"RECORD", "TEXT", "TTL", "UNTIL", "BY"}, all.Records, func(r *api.TextRecord) []any {
+	output.Table(w, []any{"RECORD", "TEXT", "TTL", "UNTIL", "BY"}, all.Records, func(r *api.TextRecord) []any {
 		return []any{r.Name, r.Text, r.TTL, formatTime(&r.Expires), r.By}
 	})
 }
@@ -31,7 +32,7 @@ func writeRecords(w io.Writer, all *api.TextRecords) {
 func newRecordSet(a *globalFlags) *cobra.Command {
 	var o api.RecordOrder
 	var ttl int
-	cmd := &cobra.Command{Use: "set NAME --text TEXT", Args: cobra.ExactArgs(1)}
+	cmd := command("set NAME --text TEXT")
 	a.mutation(cmd, func(ctx context.Context, c *client.Client, args []string, t api.ChangeOptions) (api.Change, error) {
 		o.TTL = &ttl
 		return c.SetRecord(ctx, args[0], o, t)
@@ -45,7 +46,7 @@ func newRecordSet(a *globalFlags) *cobra.Command {
 
 func newRecordDelete(a *globalFlags) *cobra.Command {
 	var text string
-	cmd := a.mutation(&cobra.Command{Use: "delete NAME", Args: cobra.ExactArgs(1)}, func(ctx context.Context, c *client.Client, args []string, t api.ChangeOptions) (api.Change, error) {
+	cmd := a.mutation(command("delete NAME"), func(ctx context.Context, c *client.Client, args []string, t api.ChangeOptions) (api.Change, error) {
 		return c.DeleteRecord(ctx, args[0], text, t)
 	})
 	cmd.Flags().StringVar(&text, "text", "", "delete only the record with this text (default: all records with the name)")

@@ -10,6 +10,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"meridian/cmd/meridian/output"
 )
 
 const regenerateReference = "UPDATE_GOLDEN=1 go test ./cmd/meridian -run TestCommandReference"
@@ -48,7 +50,7 @@ func commandReference(root *cobra.Command) string {
 	}
 	shared := sharedFlags(root)
 	page.WriteString("\n## Shared flags\n\nMany commands take these flags, and list them by name.\n\n```text\n")
-	page.WriteString(shared.FlagUsagesWrapped(defaultWidth) + "```\n")
+	page.WriteString(shared.FlagUsagesWrapped(output.DefaultWidth) + "```\n")
 	writeCommandSections(&page, root, shared)
 	return page.String()
 }

@@ -14,22 +14,19 @@ import (
 
 func newReport(a *globalFlags) *cobra.Command {
 	var (
-		output       reportOutput
+		report       reportOutput
 		since, until timeFlag
 		q            api.TrafficQuery
 	)
-	cmd := &cobra.Command{
-		Use: "report", Args: cobra.NoArgs,
-		RunE: a.withClient(func(cmd *cobra.Command, _ []string, c *client.Client) error {
-			q.Since, q.Until = since.Time, until.Time
-			return output.write(cmd, a, "", func(format string) (api.DrillReport, error) { return c.IncidentReport(cmd.Context(), q, format) })
-		}),
-	}
+	cmd := subcommand("report", a.withClient(func(cmd *cobra.Command, _ []string, c *client.Client) error {
+		q.Since, q.Until = since.Time, until.Time
+		return report.write(cmd, a, "", func(format string) (api.DrillReport, error) { return c.IncidentReport(cmd.Context(), q, format) })
+	}))
 	cmd.Flags().Var(&since, "since", "start of the period, as a time in UTC or a duration ago (default: an hour before its end)")
 	cmd.Flags().Var(&until, "until", "end of the period (default: now)")
 	cmd.Flags().StringVar(&q.Profile, "profile", "", "report only on this profile")
 	cmd.Flags().StringVar(&q.Location, "location", "", "report only on the faults and requests in this location")
-	output.addFlags(cmd)
+	report.addFlags(cmd)
 	return cmd
 }
 

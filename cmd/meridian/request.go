@@ -10,26 +10,25 @@ import (
 
 	"meridian/admin/api"
 	"meridian/admin/client"
+	"meridian/cmd/meridian/output"
+	"meridian/cmd/meridian/policytest"
 )
 
 func newRequest(a *globalFlags) *cobra.Command {
 	q := api.RequestQuery{}
 	var headers []string
-	cmd := &cobra.Command{
-		Use:  "request URL",
-		Args: cobra.ExactArgs(1),
-		RunE: runQuery(a, func(ctx context.Context, c *client.Client, args []string) (out api.RequestResult, err error) {
-			q.URL = args[0]
-			for _, text := range headers {
-				name, value, err := parseHeader(text)
-				if err != nil {
-					return out, err
-				}
-				q.Headers = append(q.Headers, api.Header{Name: name, Value: value})
+	cmd := command("request URL")
+	cmd.RunE = runQuery(a, func(ctx context.Context, c *client.Client, args []string) (out api.RequestResult, err error) {
+		q.URL = args[0]
+		for _, text := range headers {
+			name, value, err := policytest.ParseHeader(text)
+			if err != nil {
+				return out, err
 			}
-			return c.Request(ctx, q)
-		}, writeRequest),
-	}
+			q.Headers = append(q.Headers, api.Header{Name: name, Value: value})
+		}
+		return c.Request(ctx, q)
+	}, writeRequest)
 	f := cmd.Flags()
 	f.StringVar(&q.Client, "client", "", "IP address of the client (default 127.0.0.1)")
 	f.StringVar(&q.Location, "location", "", "location of the gateway that receives the request (default: the location of the node you connect to)")
@@ -40,23 +39,13 @@ func newRequest(a *globalFlags) *cobra.Command {
 	return cmd
 }
 
-// parseHeader parses "Name: value".
-func parseHeader(text string) (name, value string, err error) {
-	name, value, found := strings.Cut(text, ":")
-	name, value = strings.TrimSpace(name), strings.TrimSpace(value)
-	if !found || name == "" {
-		return "", "", fmt.Errorf("invalid header %q: must be \"Name: value\"", text)
-	}
-	return name, value, nil
-}
-
 func writeRequest(w io.Writer, r *api.RequestResult) {
 	fmt.Fprintf(w, "%s %s at %s, traced by %s (generation %d)\n", r.Method, r.URL, locationLabel(r.Location), r.Node, r.Generation)
 	if r.Residency != "" {
 		fmt.Fprintln(w, "residency:", r.Residency)
 	}
 	if r.Steering != "" {
-		printLine(w, "steering: %s", r.Steering)
+		output.Line(w, "steering: %s", r.Steering)
 	}
 	if r.Relay != nil {
 		fmt.Fprintf(w, "relay to %s: %s\n", strings.TrimSpace(orDash(r.Relay.To)+" "+r.Relay.Node), r.Relay.Why)
@@ -97,7 +86,7 @@ func writePolicies(w io.Writer, r *api.RequestResult) {
 	if len(r.Policies) == 0 {
 		return
 	}
-	tableOf(w, []any{"SECTION", "SCOPE", "ELEMENT", "AT", "WHAT"}, r.Policies, func(s *api.PolicyStep) []any {
+	output.Table(w, []any{"SECTION", "SCOPE", "ELEMENT", "AT", "WHAT"}, r.Policies, func(s *api.PolicyStep) []any {
 		text := s.Text
 		for _, v := range s.Values {
 			text += fmt.Sprintf(" %s=%s", v.Name, v.Value)
@@ -120,7 +109,7 @@ func writeForward(w io.Writer, f *api.Forward) {
 		return
 	}
 	if len(f.Members) > 0 {
-		tableOf(w, []any{"MEMBER", "PRIORITY", "WEIGHT", "WHY", "WAIT", "BREAKER"}, f.Members, func(m *api.RequestMember) []any {
+		output.Table(w, []any{"MEMBER", "PRIORITY", "WEIGHT", "WHY", "WAIT", "BREAKER"}, f.Members, func(m *api.RequestMember) []any {
 			wait := "-"
 			if m.RetryAfter > 0 {
 				wait = fmt.Sprintf("%.0fs", m.RetryAfter)
@@ -130,10 +119,10 @@ func writeForward(w io.Writer, f *api.Forward) {
 	}
 	for i := range f.Members {
 		if note := f.Members[i].Outlier; note != "" {
-			printLine(w, "%s", note)
+			output.Line(w, "%s", note)
 		}
 		if m := &f.Members[i]; len(m.Pods) > 0 {
-			tableOf(w, []any{"MEMBER", "POD", "ADDRESS"}, m.Pods, func(p *api.Pod) []any { return []any{m.Backend, p.Name, p.Address} })
+			output.Table(w, []any{"MEMBER", "POD", "ADDRESS"}, m.Pods, func(p *api.Pod) []any { return []any{m.Backend, p.Name, p.Address} })
 		}
 	}
 	if f.Chosen == "" {
@@ -142,6 +131,6 @@ func writeForward(w io.Writer, f *api.Forward) {
 	}
 	fmt.Fprintf(w, "chosen %s, address %s\n", f.Chosen, orDash(f.Address))
 	if f.Basis != "" {
-		printLine(w, "%s is chosen because %s", f.Chosen, f.Basis)
+		output.Line(w, "%s is chosen because %s", f.Chosen, f.Basis)
 	}
 }

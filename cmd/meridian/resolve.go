@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -12,28 +13,26 @@ import (
 
 	"meridian/admin/api"
 	"meridian/admin/client"
+	"meridian/cmd/meridian/output"
 )
 
 func newResolve(a *globalFlags) *cobra.Command {
 	var from, through, rrtype string
 	var explain bool
 	var at timeFlag
-	cmd := &cobra.Command{
-		Use:  "resolve NAME",
-		Args: cobra.ExactArgs(1),
-		RunE: runQuery(a, func(ctx context.Context, c *client.Client, args []string) (out api.ResolveResult, err error) {
-			q := api.ResolveRequest{Name: args[0], Type: strings.ToUpper(rrtype), Explain: explain, At: at.Time}
-			if q.Client, err = parseClient(from); err != nil {
-				return out, err
+	cmd := command("resolve NAME")
+	cmd.RunE = runQuery(a, func(ctx context.Context, c *client.Client, args []string) (out api.ResolveResult, err error) {
+		q := api.ResolveRequest{Name: args[0], Type: strings.ToUpper(rrtype), Explain: explain, At: at.Time}
+		if q.Client, err = parseClient(from); err != nil {
+			return out, err
+		}
+		if through != "" {
+			if q.Resolver, err = netip.ParseAddr(through); err != nil {
+				return out, fmt.Errorf("invalid resolver %q: must be an IP address", through)
 			}
-			if through != "" {
-				if q.Resolver, err = netip.ParseAddr(through); err != nil {
-					return out, fmt.Errorf("invalid resolver %q: must be an IP address", through)
-				}
-			}
-			return c.Resolve(ctx, q)
-		}, writeResolve),
-	}
+		}
+		return c.Resolve(ctx, q)
+	}, writeResolve)
 	f := cmd.Flags()
 	f.StringVar(&from, "client", "", "IP address or network of the client, sent as the EDNS client subnet")
 	f.StringVar(&through, "resolver", "", "IP address of the resolver, used if --client is private or not set (default 127.0.0.1)")
@@ -85,14 +84,9 @@ func writeResolve(w io.Writer, r *api.ResolveResult) {
 }
 
 func writeReplay(w io.Writer, r *api.ResolveResult) {
-	asker := "resolver " + r.Resolver
-	if r.Client != "" {
-		asker = r.Client
-	}
+	asker := cmp.Or(r.Client, "resolver "+r.Resolver)
 	fmt.Fprintf(w, "%s %s for %s at %s UTC\n", r.Name, r.Type, asker, r.At.UTC().Format(time.DateTime))
-	for _, note := range r.Notes {
-		fmt.Fprintln(w, "Note:", note)
-	}
+	output.UnwrappedLines(w, "Note: ", r.Notes)
 	for i := range r.Groups {
 		writeReplayGroup(w, &r.Groups[i])
 	}
@@ -126,9 +120,7 @@ func writeReplayGroup(w io.Writer, g *api.ResolveGroup) {
 		fmt.Fprint(w, "  ", line)
 	}
 	for _, e := range g.Causes {
-		fmt.Fprintf(w, "  Cause: %s  %s\n", e.At.UTC().Format(time.DateTime), sanitize(e.Text))
+		fmt.Fprintf(w, "  Cause: %s  %s\n", e.At.UTC().Format(time.DateTime), output.Sanitize(e.Text))
 	}
-	for _, note := range g.Notes {
-		fmt.Fprintln(w, "  Note:", note)
-	}
+	output.UnwrappedLines(w, "  Note: ", g.Notes)
 }

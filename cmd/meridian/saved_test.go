@@ -15,6 +15,7 @@ import (
 
 	"meridian/admin/client"
 	"meridian/configs"
+	"meridian/configs/nodefile"
 	"meridian/internal/testing/certtest"
 	"meridian/internal/testing/longtest"
 )
@@ -124,7 +125,7 @@ func savedKinds(t *testing.T) map[string]savedKind {
 	}
 	return map[string]savedKind{
 		"node file": {"node.yaml", "# ä\nnode:\n  name: n1\n  location: West US 2\ndns:\n  listen: [\"127.0.0.1:5353\"]\nprobe:\n  references: [\"192.0.2.53:53\"]\nservice: service.yaml\n", func(file string) (string, error) {
-			n, err := configs.LoadNode(file, os.LookupEnv)
+			n, err := nodefile.Load(file, os.LookupEnv)
 			if err != nil {
 				return "", err
 			}
@@ -141,8 +142,8 @@ func savedKinds(t *testing.T) map[string]savedKind {
 		},
 		"policies of a document": {"p.xml", "<policies>\n  <inbound>\n    <base /><!-- ä -->\n  </inbound>\n</policies>\n", compiled("apis: [{name: a, path: a, serviceUrl: 'https://a.example.net', policies: {file: p.xml}}]\n")},
 		"certificates":           {"ca.pem", testCertificate(t), compiled("backends: [{name: a, url: 'https://a.example.net', tls: {caFile: ca.pem}}]\n")},
-		"gossip keys":            {"gossip.key", key, keys(configs.ReadGossipKeys)},
-		"sealing keys":           {"secrets.key", key, keys(configs.ReadSecretsKeys)},
+		"gossip keys":            {"gossip.key", key, keys(nodefile.ReadGossipKeys)},
+		"sealing keys":           {"secrets.key", key, keys(nodefile.ReadSecretsKeys)},
 		"token":                  {"token", "mrd_0123456789abcdef\n", client.ReadToken},
 		"template": {"in/template.json", "{\"$schema\": \"https://schema.management.azure.com/schemas/2019-04-01/deploymentTemplate.json#\", // ä\n \"variables\": {\"host\": \"a.example.net\"},\n" +
 			" \"resources\": [{\"type\": \"Microsoft.ApiManagement/service/backends\", \"name\": \"s/a\",\n  \"properties\": {\"url\": \"[concat('https://', variables('host'))]\", \"title\": \"ä\", \"protocol\": \"http\"}}]}\n", imported},

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -14,6 +15,7 @@ import (
 
 	"meridian/admin/api"
 	"meridian/admin/client"
+	"meridian/cmd/meridian/output"
 	"meridian/internal/text/textfile"
 )
 
@@ -21,35 +23,30 @@ import (
 const maxSecret = 32 << 10
 
 func newSecret(a *globalFlags) *cobra.Command {
-	cmd := &cobra.Command{Use: "secret"}
-	cmd.AddCommand(
+	return group("secret",
 		subcommand("list", runQuery(a, noArgument((*client.Client).Secrets), writeSecrets)),
 		newSecretSet(a), newSecretRotate(a),
-		a.mutation(&cobra.Command{Use: "rollback NAME", Args: cobra.ExactArgs(1)},
+		a.mutation(command("rollback NAME"),
 			mutateNamed((*client.Client).RollbackSecret)),
-		a.mutation(&cobra.Command{Use: "delete NAME", Args: cobra.ExactArgs(1)}, mutateNamed((*client.Client).DeleteSecret)),
+		a.mutation(command("delete NAME"), mutateNamed((*client.Client).DeleteSecret)),
 	)
-	return cmd
 }
 
 func writeSecrets(w io.Writer, all *api.Secrets) {
-	tableOf(w, []any{"SECRET", "KIND", "VERSION", "FINGERPRINT", "CREATED", "BY", "USED BY"}, all.Secrets, func(s *api.Secret) []any {
+	output.Table(w, []any{"SECRET", "KIND", "VERSION", "FINGERPRINT", "CREATED", "BY", "USED BY"}, all.Secrets, func(s *api.Secret) []any {
 		return []any{s.Name, s.Kind, s.Version, s.Fingerprint, formatTime(&s.Created), s.By, orDash(strings.Join(s.Used, " "))}
 	})
 }
 
 func newSecretRotate(a *globalFlags) *cobra.Command {
 	o := &mutationFlags{}
-	cmd := &cobra.Command{
-		Use: "rotate NAME", Args: cobra.ExactArgs(1),
-		RunE: a.withClient(func(cmd *cobra.Command, args []string, c *client.Client) error {
-			change, err := c.RotateSecret(cmd.Context(), args[0], o.terms(a))
-			if err != nil {
-				return err
-			}
-			return a.showGenerated(cmd, &change, &change, change.Clear)
-		}),
-	}
+	cmd := subcommand("rotate NAME", a.withClient(func(cmd *cobra.Command, args []string, c *client.Client) error {
+		change, err := c.RotateSecret(cmd.Context(), args[0], o.terms(a))
+		if err != nil {
+			return err
+		}
+		return a.showGenerated(cmd, &change, &change, change.Clear)
+	}))
 	o.addFlags(cmd)
 	return cmd
 }
@@ -63,10 +60,7 @@ func (a *globalFlags) showGenerated(cmd *cobra.Command, result any, change *api.
 			fmt.Fprintln(w, secret)
 		}
 	})
-	if err != nil {
-		return err
-	}
-	return incomplete(change)
+	return cmp.Or(err, incomplete(change))
 }
 
 func newSecretSet(a *globalFlags) *cobra.Command {

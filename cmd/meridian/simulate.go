@@ -12,37 +12,36 @@ import (
 
 	"meridian/admin/api"
 	"meridian/admin/client"
+	"meridian/cmd/meridian/output"
+	"meridian/cmd/meridian/remoteplan"
 )
 
 func newSimulate(a *globalFlags) *cobra.Command {
 	var s api.Scenario
 	var endpoints []string
 	var plan string
-	cmd := &cobra.Command{
-		Use:  "simulate",
-		Args: cobra.NoArgs,
-		RunE: runQuery(a, func(ctx context.Context, c *client.Client, _ []string) (out api.Forecast, err error) {
-			if len(s.Disable)+len(s.Enable)+len(s.Down)+len(endpoints) == 0 && plan == "" {
-				return out, errors.New("nothing to simulate; use --disable, --enable, --down, --endpoint or --plan")
+	cmd := command("simulate")
+	cmd.RunE = runQuery(a, func(ctx context.Context, c *client.Client, _ []string) (out api.Forecast, err error) {
+		if len(s.Disable)+len(s.Enable)+len(s.Down)+len(endpoints) == 0 && plan == "" {
+			return out, errors.New("nothing to simulate; use --disable, --enable, --down, --endpoint or --plan")
+		}
+		s.Endpoints = nil
+		for _, text := range endpoints {
+			e, err := parseScenarioEndpoint(text)
+			if err != nil {
+				return out, err
 			}
-			s.Endpoints = nil
-			for _, text := range endpoints {
-				e, err := parseScenarioEndpoint(text)
-				if err != nil {
-					return out, err
-				}
-				s.Endpoints = append(s.Endpoints, e)
+			s.Endpoints = append(s.Endpoints, e)
+		}
+		if plan != "" {
+			b, err := remoteplan.Read(plan)
+			if err != nil {
+				return out, err
 			}
-			if plan != "" {
-				b, err := readPlan(plan)
-				if err != nil {
-					return out, err
-				}
-				s.Plan = &b
-			}
-			return c.Simulate(ctx, s)
-		}, writeForecast),
-	}
+			s.Plan = &b
+		}
+		return c.Simulate(ctx, s)
+	}, writeForecast)
 	f := cmd.Flags()
 	f.StringArrayVar((*[]string)(&s.Disable), "disable", nil, "location to disable; can be repeated")
 	f.StringArrayVar((*[]string)(&s.Enable), "enable", nil, "location to enable; can be repeated")
@@ -83,25 +82,23 @@ func parseScenarioEndpoint(text string) (e api.ScenarioEndpoint, err error) {
 }
 
 func writeForecast(w io.Writer, f *api.Forecast) {
-	printLine(w, "%s", f.Text)
-	for _, warning := range f.Warnings {
-		printLine(w, "warning: %s", warning)
-	}
+	output.Line(w, "%s", f.Text)
+	output.Lines(w, "warning: ", f.Warnings)
 	if len(f.Locations) > 0 {
 		fmt.Fprintln(w)
-		tableOf(w, []any{"LOCATION", "CLIENTS", "ROUND TRIP", "ITS CLIENTS", "LOAD"}, f.Locations, func(l *api.ForecastLocation) []any {
+		output.Table(w, []any{"LOCATION", "CLIENTS", "ROUND TRIP", "ITS CLIENTS", "LOAD"}, f.Locations, func(l *api.ForecastLocation) []any {
 			return []any{l.Name, beforeAfter(percent(l.Before), percent(l.After)), beforeAfter(ms(l.Latency.Before), ms(l.Latency.After)), gain(l.Gained), loadOf(l.Load)}
 		})
 	}
 	writeForecastSteering(w, f.Steering)
 	if len(f.Profiles) > 1 {
 		fmt.Fprintln(w)
-		tableOf(w, []any{"PROFILE", "QUERIES", "MOVE", "NO ANSWER", "ROUND TRIP"}, f.Profiles, func(p *api.ForecastProfile) []any {
+		output.Table(w, []any{"PROFILE", "QUERIES", "MOVE", "NO ANSWER", "ROUND TRIP"}, f.Profiles, func(p *api.ForecastProfile) []any {
 			return []any{p.Name, percent(p.Share), percent(p.Moved), percent(p.Unanswered), beforeAfter(ms(p.Latency.Before), ms(p.Latency.After))}
 		})
 	}
 	fmt.Fprintln(w)
-	printLine(w, "%s", forecastBasis(&f.Clients))
+	output.Line(w, "%s", forecastBasis(&f.Clients))
 	var rough []string
 	for i := range f.Locations {
 		if l := &f.Locations[i]; l.Load != nil && l.Load.Basis == "resources" {
@@ -109,7 +106,7 @@ func writeForecast(w io.Writer, f *api.Forecast) {
 		}
 	}
 	if len(rough) > 0 {
-		printLine(w, "The load of %s is based on CPU or connection usage, which includes idle overhead. Set unitCapacity in the plan to base it on requests.", strings.Join(rough, ", "))
+		output.Line(w, "The load of %s is based on CPU or connection usage, which includes idle overhead. Set unitCapacity in the plan to base it on requests.", strings.Join(rough, ", "))
 	}
 }
 
@@ -123,33 +120,6 @@ func forecastBasis(c *api.ForecastClients) string {
 		text += "; no response from: " + strings.Join(c.Missing, ", ")
 	}
 	return text
-}
-
-// beforeAfter formats a value before and after a change, or only once if it is
-// unchanged.
-func beforeAfter(before, after string) string {
-	if before == after {
-		return before
-	}
-	return before + " -> " + after
-}
-
-func percent(share float64) string {
-	switch p := 100 * share; {
-	case p > 0 && p < 0.1:
-		return "<0.1%"
-	case p < 10 && p > 0:
-		return fmt.Sprintf("%.1f%%", p)
-	default:
-		return fmt.Sprintf("%.0f%%", p)
-	}
-}
-
-func ms(t *float64) string {
-	if t == nil {
-		return "-"
-	}
-	return fmt.Sprintf("%.0f ms", *t)
 }
 
 func gain(t *float64) string {
@@ -177,4 +147,32 @@ func loadOf(l *api.ForecastLoad) string {
 		text += " OVER"
 	}
 	return text
+}
+
+// writeForecastSteering writes the steering decisions before and after a simulated change.
+func writeForecastSteering(w io.Writer, s *api.ForecastSteering) {
+	if s == nil {
+		return
+	}
+	if len(s.InForce) > 0 {
+		fmt.Fprintln(w, "\nsteering in force:")
+		output.Table(w, []any{"PROFILE", "LOCATION", "CLIENTS MOVED", "REQUESTS RELAYED"}, s.InForce, func(m *api.ForecastMove) []any {
+			return []any{m.Profile, locationLabel(m.Location), percent(m.Clients), percent(m.Requests)}
+		})
+	}
+	if len(s.Locations) > 0 {
+		fmt.Fprintln(w, "\nrequests per second after the change:")
+		output.Table(w, []any{"LOCATION", "BEFORE STEERING", "SENT ELSEWHERE", "AFTER STEERING"}, s.Locations, func(l *api.ForecastSteeredLoad) []any {
+			load := func(rate float64) string {
+				if l.Capacity == 0 {
+					return fmt.Sprintf("%.0f", rate)
+				}
+				return fmt.Sprintf("%.0f (%s)", rate, percent(rate/l.Capacity))
+			}
+			return []any{l.Name, load(l.Unsteered), percent(l.Share), load(l.Steered)}
+		})
+	}
+	if s.Note != "" {
+		output.Line(w, "note: %s", s.Note)
+	}
 }

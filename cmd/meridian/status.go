@@ -12,6 +12,8 @@ import (
 
 	"meridian/admin/api"
 	"meridian/admin/client"
+	"meridian/cmd/meridian/output"
+	"meridian/internal/catalogue"
 )
 
 func newStatus(a *globalFlags) *cobra.Command {
@@ -19,11 +21,7 @@ func newStatus(a *globalFlags) *cobra.Command {
 	write := func(w io.Writer, s *api.Status) { writeStatus(w, s, all) }
 	readiness := runCheck(a, noArgument((*client.Client).Ready), writeReady, func(r *api.Ready) bool { return r.Ready })
 	summary := runCheck(a, noArgument((*client.Client).Status), write, func(s *api.Status) bool { return s.OK })
-	cmd := &cobra.Command{
-		Use:  "status",
-		Args: cobra.NoArgs,
-		RunE: ifFlag(&ready, readiness, summary),
-	}
+	cmd := subcommand("status", ifFlag(&ready, readiness, summary))
 	cmd.Flags().BoolVar(&ready, "ready", false, "check only that the node is serving a plan, and exit 0 even if endpoints are down")
 	cmd.Flags().BoolVar(&all, "all", false, "list every problem and every service, instead of grouping them")
 	return cmd
@@ -36,9 +34,7 @@ func writeReady(w io.Writer, r *api.Ready) {
 		fmt.Fprintln(w, "ready")
 		lead = "missing: "
 	}
-	for _, reason := range r.Reasons {
-		fmt.Fprintln(w, lead+reason)
-	}
+	output.UnwrappedLines(w, lead, r.Reasons)
 }
 
 func writeStatus(w io.Writer, s *api.Status, all bool) {
@@ -46,8 +42,9 @@ func writeStatus(w io.Writer, s *api.Status, all bool) {
 		fmt.Fprintf(w, "showing only the problems and services of %s\n", strings.Join(s.LimitedTo, ", "))
 	}
 	writeProblems(w, s, all)
-	fmt.Fprintf(w, "node %s in %s, roles %s, version %s, up since %s\n", s.Node, cmp.Or(s.Display, s.Location), strings.Join(s.Roles, " "), s.Version, formatTime(&s.Started))
-	fmt.Fprintf(w, "zone %s, plan %d from %s (%.12s)", s.Zone, s.Plan.Serial, s.Plan.Source, s.Plan.Hash)
+	fmt.Fprintf(w, "node %s in %s, roles %s, version %s, up since %s\n",
+		s.Node, locationLabel(s.Location), strings.Join(s.Roles, " "), s.Version, formatTime(&s.Started))
+	fmt.Fprintf(w, "zone %s, plan %d from %s (%.12s)", orDash(s.Zone), s.Plan.Serial, orDash(s.Plan.Source), orDash(s.Plan.Hash))
 	if s.Plan.Durable {
 		fmt.Fprint(w, ", saved to disk")
 	}
@@ -59,12 +56,12 @@ func writeStatus(w io.Writer, s *api.Status, all bool) {
 	}
 	fmt.Fprintf(w, "\nlisteners %s\n%d queries answered, snapshot %d\n\n", strings.Join(s.Listeners, ", "), s.Queries, s.Generation)
 	line := func(name string, c api.Count) []any {
-		if printerOf(w).tsv { // see orFailing
+		if output.PrinterOf(w).TSV { // see orFailing
 			c.Failing = 0
 		}
 		return []any{name, c.Total, c.Good - c.Failing, c.Bad + c.Failing, c.Off}
 	}
-	rows(w, []any{"", "TOTAL", "GOOD", "BAD", "OFF"}, [][]any{
+	output.Rows(w, []any{"", "TOTAL", "GOOD", "BAD", "OFF"}, [][]any{
 		line("profiles", s.Profiles), line("endpoints", s.Endpoints), line("locations", s.Locations), line("targets", s.Targets),
 		line("nodes", s.Nodes),
 	})
@@ -77,7 +74,7 @@ func writeStatus(w io.Writer, s *api.Status, all bool) {
 	}
 	if len(s.Units) > 0 {
 		fmt.Fprintln(w)
-		tableOf(w, []any{"LOCATION", "UNITS", "WANTED", "WHY"}, s.Units, func(u *api.Autoscale) []any {
+		output.Table(w, []any{"LOCATION", "UNITS", "WANTED", "WHY"}, s.Units, func(u *api.Autoscale) []any {
 			return []any{locationLabel(u.Location), u.Units, u.Wanted, u.Why}
 		})
 	}
@@ -125,7 +122,7 @@ func writeServices(w io.Writer, services []api.ServiceStatus, all bool) {
 		}
 	}
 	fmt.Fprintln(w)
-	tableOf(w, header, shown, func(r *serviceRow) []any {
+	output.Table(w, header, shown, func(r *serviceRow) []any {
 		row := []any{r.name}
 		if r.others > 0 {
 			row[0] = fmt.Sprintf("%s and %d more", r.name, r.others)
@@ -154,4 +151,95 @@ func serviceStates(s *api.ServiceStatus, locations []string) (states []string) {
 // showsServices reports whether the table of services says more than the summary does.
 func showsServices(s *api.Status) bool {
 	return len(s.Services) > 1 || len(s.LimitedTo) > 0 || len(s.Services) == 1 && s.Services[0].Active != nil
+}
+
+// maxDetails limits the problems that are shown below a cause.
+const maxDetails = 2
+
+// writeProblems lists the causes, most severe first, or says that there are none. With all, it lists
+// every problem below its cause.
+func writeProblems(w io.Writer, s *api.Status, all bool) {
+	if s.OK && !slices.ContainsFunc(s.Causes, func(c api.Cause) bool { return c.Severity != catalogue.Info }) {
+		fmt.Fprintln(w, allIsWell(s.Problems))
+	}
+	if len(s.Causes) == 0 { // the node runs an earlier release
+		for _, p := range s.Folded() {
+			output.Line(w, "%s: %s", p.Severity, p.Text)
+		}
+	}
+	if len(s.Causes) > 0 && isOwnView(s) {
+		fmt.Fprintln(w, "This node cannot reach most locations, so the following is only its own view.")
+	}
+	members := map[string][]api.Problem{}
+	for _, p := range s.Problems {
+		members[p.Cause] = append(members[p.Cause], p)
+	}
+	hidden := 0
+	for i := range s.Causes {
+		c := &s.Causes[i]
+		output.Line(w, "%s: %s", c.Severity, c.Text)
+		rest := slices.DeleteFunc(members[c.ID], func(p api.Problem) bool { return p.Text == c.Text })
+		shown := rest
+		if !all && len(rest) > maxDetails {
+			shown = examples(rest)
+		}
+		for _, p := range shown {
+			output.Line(w, "  - %s", p.Text)
+		}
+		hidden += len(rest) - len(shown)
+	}
+	if hidden > 0 {
+		fmt.Fprintf(w, "To list %s, run: meridian status --all\n", api.Counted(hidden, "more problem"))
+	}
+	fmt.Fprintln(w)
+}
+
+// isOwnView reports whether the status comes from a node that may be cut off.
+func isOwnView(s *api.Status) bool {
+	isolated := slices.ContainsFunc(s.Problems, func(p api.Problem) bool {
+		return p.Code == catalogue.Isolated && (len(p.Nodes) == 0 || slices.Contains(p.Nodes, s.Node))
+	})
+	return isolated || slices.ContainsFunc(s.Causes, func(c api.Cause) bool { return c.OwnView })
+}
+
+func allIsWell(problems []api.Problem) string {
+	has := func(code string) bool {
+		return slices.ContainsFunc(problems, func(p api.Problem) bool { return p.Code == code })
+	}
+	switch {
+	case has(catalogue.DrillRunning):
+		return "all is well, but a drill is running:"
+	case has(catalogue.SwitchedOff):
+		return "all is well, but some items are disabled:"
+	case has(catalogue.PartlyDrained):
+		return "all is well, but some items are partly drained:"
+	}
+	return "all is well"
+}
+
+// examples returns the most urgent problems that have different codes.
+func examples(problems []api.Problem) (out []api.Problem) {
+	for _, p := range problems {
+		repeats := slices.ContainsFunc(out, func(q api.Problem) bool { return q.Code == p.Code })
+		if len(out) < maxDetails && !repeats {
+			out = append(out, p)
+		}
+	}
+	return out
+}
+
+// writeHeadroom writes whether the loss of each location could be absorbed.
+func writeHeadroom(w io.Writer, all []api.Headroom) {
+	if len(all) == 0 {
+		return
+	}
+	fmt.Fprintln(w)
+	if !slices.ContainsFunc(all, func(h api.Headroom) bool { return h.PeakAt != nil }) {
+		output.Line(w, "headroom for the loss of a location: unknown, because %s", all[0].Text)
+		return
+	}
+	answers := map[string]string{api.HeadroomAbsorbed: "yes", api.HeadroomNeedsScaling: "after scaling", api.HeadroomOverloaded: "no", api.HeadroomStranded: "no"}
+	output.Table(w, []any{"LOSS OF", "ABSORBED", "AT THE PEAK OF THE LAST 24 HOURS"}, all, func(h *api.Headroom) []any {
+		return []any{h.Name, cmp.Or(answers[h.Result], h.Result), h.Text}
+	})
 }

@@ -13,6 +13,7 @@ import (
 
 	"meridian/admin/api"
 	"meridian/admin/client"
+	"meridian/cmd/meridian/output"
 )
 
 func newSteering(a *globalFlags) *cobra.Command {
@@ -51,7 +52,7 @@ func writeSteering(w io.Writer, s *api.Steering) {
 	}
 	fmt.Fprintf(w, "decisions are made by node %s\n", s.Node)
 	header := []any{"PROFILE", "LOCATION", "MODE", "ARRIVED/S", "SERVED/S", "ERRORS", "ABANDONED", "LATENCY", "LOAD", "DECISION"}
-	tableOf(w, header, s.Services, func(r *api.SteeredService) []any {
+	output.Table(w, header, s.Services, func(r *api.SteeredService) []any {
 		mode := r.Mode
 		if r.Stopped {
 			mode = "stopped"
@@ -63,7 +64,7 @@ func writeSteering(w io.Writer, s *api.Steering) {
 	})
 	for _, r := range s.Services {
 		if r.Text != "" {
-			printLine(w, "%s in %s: %s", r.Profile, locationLabel(r.Location), r.Text)
+			output.Line(w, "%s in %s: %s", r.Profile, locationLabel(r.Location), r.Text)
 		}
 	}
 }

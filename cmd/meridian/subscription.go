@@ -13,25 +13,21 @@ import (
 
 	"meridian/admin/api"
 	"meridian/admin/client"
+	"meridian/cmd/meridian/output"
+	"meridian/cmd/meridian/policytest"
 )
 
 func newSubscription(a *globalFlags) *cobra.Command {
-	named := func(verb string) *cobra.Command { return &cobra.Command{Use: verb + " NAME", Args: cobra.ExactArgs(1)} }
-	show := named("show")
-	show.RunE = runQuery(a, func(ctx context.Context, c *client.Client, args []string) (api.Subscription, error) {
-		return c.Subscription(ctx, args[0])
-	}, writeSubscription)
-	cmd := &cobra.Command{Use: "subscription"}
-	cmd.AddCommand(
+	return group("subscription",
 		subcommand("list", runQuery(a, noArgument((*client.Client).Subscriptions), writeSubscriptions)),
-		show, newSubscriptionCreate(a), newSubscriptionUpdate(a), newSubscriptionRotate(a),
-		a.guardedMutation(named("suspend"), mutateNamed((*client.Client).SuspendSubscription)),
-		a.mutation(named("activate"), func(ctx context.Context, c *client.Client, args []string, t api.ChangeOptions) (api.Change, error) {
+		subcommand("show NAME", runQuery(a, firstArgument((*client.Client).Subscription), writeSubscription)),
+		newSubscriptionCreate(a), newSubscriptionUpdate(a), newSubscriptionRotate(a),
+		a.guardedMutation(command("suspend NAME"), mutateNamed((*client.Client).SuspendSubscription)),
+		a.mutation(command("activate NAME"), func(ctx context.Context, c *client.Client, args []string, t api.ChangeOptions) (api.Change, error) {
 			return c.UpdateSubscription(ctx, args[0], api.SubscriptionSettings{State: "active"}, t)
 		}),
-		a.mutation(named("delete"), mutateNamed((*client.Client).DeleteSubscription)),
+		a.mutation(command("delete NAME"), mutateNamed((*client.Client).DeleteSubscription)),
 	)
-	return cmd
 }
 
 func scopeText(s *api.Subscription) string {
@@ -42,7 +38,7 @@ func scopeText(s *api.Subscription) string {
 }
 
 func writeSubscriptions(w io.Writer, all *api.Subscriptions) {
-	tableOf(w, []any{"SUBSCRIPTION", "SCOPE", "STATE", "OWNER", "CREATED", "EXPIRES"}, all.Subscriptions, func(s *api.Subscription) []any {
+	output.Table(w, []any{"SUBSCRIPTION", "SCOPE", "STATE", "OWNER", "CREATED", "EXPIRES"}, all.Subscriptions, func(s *api.Subscription) []any {
 		owner := "-"
 		if s.Owner != nil {
 			owner = s.Owner.ID
@@ -71,10 +67,7 @@ func writeSubscription(w io.Writer, s *api.Subscription) {
 	}
 }
 
-// ownerFlags holds the flags that describe the owner of a subscription.
-type ownerFlags api.SubscriptionOwner
-
-func (o *ownerFlags) addFlags(cmd *cobra.Command) {
+func addOwnerFlags(cmd *cobra.Command, o *api.SubscriptionOwner) {
 	f := cmd.Flags()
 	f.StringVar(&o.ID, "owner", "", "ID of the user who owns the subscription, as returned by context.User.Id")
 	f.StringVar(&o.Email, "owner-email", "", "email address of the owner")
@@ -84,18 +77,11 @@ func (o *ownerFlags) addFlags(cmd *cobra.Command) {
 	f.StringSliceVar(&o.Groups, "owner-groups", nil, "groups that the owner belongs to")
 }
 
-func (o *ownerFlags) check() error {
-	if o.ID == "" && (o.Email+o.FirstName+o.LastName+o.Note != "" || len(o.Groups) > 0) {
-		return errors.New("the --owner-* flags require --owner")
-	}
-	return nil
-}
-
 // subscriptionFlags holds the flags that "subscription create" and "update" share.
 type subscriptionFlags struct {
 	values       api.SubscriptionSettings
 	product, api string
-	owner        ownerFlags
+	owner        api.SubscriptionOwner
 }
 
 func (s *subscriptionFlags) addFlags(cmd *cobra.Command, a *globalFlags) {
@@ -107,7 +93,7 @@ func (s *subscriptionFlags) addFlags(cmd *cobra.Command, a *globalFlags) {
 	f.StringVar(&s.values.DisplayName, "display-name", "", "human-readable name, as returned by context.Subscription.Name")
 	f.StringVar(&s.values.Start, "start", "", "date or RFC 3339 time from which quota periods are counted")
 	f.StringVar(&s.values.Expires, "expires", "", "date or RFC 3339 time from which the keys are refused, or \"never\"")
-	s.owner.addFlags(cmd)
+	addOwnerFlags(cmd, &s.owner)
 	states := []string{"active", "submitted", "suspended", "expired", "rejected", "cancelled"}
 	_ = cmd.RegisterFlagCompletionFunc("state", cobra.FixedCompletions(states, cobra.ShellCompDirectiveNoFileComp))
 	for flag, path := range map[string]string{"api": "apis[].name", "product": "sort(apis[].products[])"} {
@@ -129,34 +115,32 @@ func (s *subscriptionFlags) settings(cmd *cobra.Command) (api.SubscriptionSettin
 		out.Scope = prefix + name
 	}
 	if cmd.Flags().Changed("owner") {
-		out.Owner = new(api.SubscriptionOwner(s.owner))
+		out.Owner = &s.owner
 	}
-	return out, s.owner.check()
+	return out, policytest.CheckOwner(s.owner)
 }
 
 func newSubscriptionCreate(a *globalFlags) *cobra.Command {
 	o, flags := &mutationFlags{}, &subscriptionFlags{}
 	var file string
-	cmd := &cobra.Command{
-		Use: "create NAME", Args: cobra.ExactArgs(1),
-		RunE: a.withClient(func(cmd *cobra.Command, args []string, c *client.Client) (err error) {
-			body := api.NewSubscription{Name: args[0]}
-			if body.SubscriptionSettings, err = flags.settings(cmd); err != nil {
-				return err
-			}
-			if body.Scope == "" {
-				return errors.New("subscription create requires --product, --api or --scope")
-			}
-			if body.PrimaryKey, body.SecondaryKey, err = readKeys(cmd.InOrStdin(), file); err != nil {
-				return err
-			}
-			keys, err := c.CreateSubscription(cmd.Context(), body, o.terms(a))
-			if err != nil {
-				return err
-			}
-			return a.showKeys(cmd, &keys)
-		}),
-	}
+	cmd := command("create NAME")
+	cmd.RunE = a.withClient(func(cmd *cobra.Command, args []string, c *client.Client) (err error) {
+		body := api.NewSubscription{Name: args[0]}
+		if body.SubscriptionSettings, err = flags.settings(cmd); err != nil {
+			return err
+		}
+		if body.Scope == "" {
+			return errors.New("subscription create requires --product, --api or --scope")
+		}
+		if body.PrimaryKey, body.SecondaryKey, err = readKeys(cmd.InOrStdin(), file); err != nil {
+			return err
+		}
+		keys, err := c.CreateSubscription(cmd.Context(), body, o.terms(a))
+		if err != nil {
+			return err
+		}
+		return a.showKeys(cmd, &keys)
+	})
 	o.addFlags(cmd)
 	flags.addFlags(cmd, a)
 	cmd.Flags().StringVar(&file, "key-file", "", "use the existing keys in this file, or - for standard input")
@@ -165,7 +149,7 @@ func newSubscriptionCreate(a *globalFlags) *cobra.Command {
 
 func newSubscriptionUpdate(a *globalFlags) *cobra.Command {
 	flags := &subscriptionFlags{}
-	cmd := &cobra.Command{Use: "update NAME", Args: cobra.ExactArgs(1)}
+	cmd := command("update NAME")
 	flags.addFlags(cmd, a)
 	return a.mutation(cmd, func(ctx context.Context, c *client.Client, args []string, t api.ChangeOptions) (api.Change, error) {
 		settings, err := flags.settings(cmd)
@@ -180,30 +164,27 @@ func newSubscriptionRotate(a *globalFlags) *cobra.Command {
 	o := &mutationFlags{}
 	var file string
 	var primary, secondary bool
-	cmd := &cobra.Command{
-		Use: "rotate NAME", Args: cobra.ExactArgs(1),
-		RunE: a.withClient(func(cmd *cobra.Command, args []string, c *client.Client) error {
-			if primary == secondary {
-				return errors.New("subscription rotate requires either --primary or --secondary")
-			}
-			key, extra, err := readKeys(cmd.InOrStdin(), file)
-			if err != nil {
-				return err
-			}
-			if extra != "" {
-				return fmt.Errorf("--key-file %s: must contain only the new key, but has two keys", file)
-			}
-			body := api.KeyRotation{Key: "primary", Value: key}
-			if secondary {
-				body.Key = "secondary"
-			}
-			keys, err := c.RotateSubscriptionKey(cmd.Context(), args[0], body, o.terms(a))
-			if err != nil {
-				return err
-			}
-			return a.showKeys(cmd, &keys)
-		}),
-	}
+	cmd := subcommand("rotate NAME", a.withClient(func(cmd *cobra.Command, args []string, c *client.Client) error {
+		if primary == secondary {
+			return errors.New("subscription rotate requires either --primary or --secondary")
+		}
+		key, extra, err := readKeys(cmd.InOrStdin(), file)
+		if err != nil {
+			return err
+		}
+		if extra != "" {
+			return fmt.Errorf("--key-file %s: must contain only the new key, but has two keys", file)
+		}
+		body := api.KeyRotation{Key: "primary", Value: key}
+		if secondary {
+			body.Key = "secondary"
+		}
+		keys, err := c.RotateSubscriptionKey(cmd.Context(), args[0], body, o.terms(a))
+		if err != nil {
+			return err
+		}
+		return a.showKeys(cmd, &keys)
+	}))
 	o.addFlags(cmd)
 	cmd.Flags().BoolVar(&primary, "primary", false, "replace the primary key")
 	cmd.Flags().BoolVar(&secondary, "secondary", false, "replace the secondary key")

@@ -10,7 +10,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"meridian/admin/api"
-	"meridian/configs"
+	"meridian/cmd/meridian/output"
+	"meridian/configs/yamldoc"
 )
 
 // onTerminal runs a command line on a terminal of the given width, and returns the
@@ -71,7 +72,7 @@ func TestTerminal(t *testing.T) {
 	} {
 		args := append(strings.Fields(tt.verb), "--server", node)
 		_, piped, errs := lineOf(args...)
-		if piped == "" || errs != "" || strings.Contains(piped, ellipsis) {
+		if piped == "" || errs != "" || strings.Contains(piped, output.Ellipsis) {
 			t.Errorf("%s: got %q, %q, want all of it", tt.verb, piped, errs)
 		}
 		for _, columns := range []int{tt.least, 140} {
@@ -80,11 +81,11 @@ func TestTerminal(t *testing.T) {
 				t.Errorf("%s: got %q, want %q and no control characters", tt.verb, out, tt.whole)
 			}
 			for line := range strings.Lines(out) {
-				if got := configs.Columns(strings.TrimSuffix(line, "\n")); got > columns {
+				if got := yamldoc.Columns(strings.TrimSuffix(line, "\n")); got > columns {
 					t.Errorf("%s: got %d columns, want %d: %s", tt.verb, got, columns, line)
 				}
 			}
-			if strings.Join(strings.Fields(out), " ") != strings.Join(strings.Fields(piped), " ") && !strings.Contains(out, ellipsis) {
+			if strings.Join(strings.Fields(out), " ") != strings.Join(strings.Fields(piped), " ") && !strings.Contains(out, output.Ellipsis) {
 				t.Errorf("%s: got %q, want the words of %q", tt.verb, out, piped)
 			}
 		}
@@ -101,7 +102,7 @@ func TestTruncatedChangeID(t *testing.T) {
 	node := fakeNode(t, all)
 	_, out := onTerminal(t, 100, "change", "list", "--server", node)
 	shown := strings.Fields(strings.Split(out, "\n")[1])[0]
-	if code, out, errs := lineOf("change", "show", shown, "--server", node); code != exitOK || !strings.HasSuffix(shown, ellipsis) || !strings.Contains(out, id) {
+	if code, out, errs := lineOf("change", "show", shown, "--server", node); code != exitOK || !strings.HasSuffix(shown, output.Ellipsis) || !strings.Contains(out, id) {
 		t.Errorf("%s: got exit %d, %q, %q, want %s", shown, code, out, errs, id)
 	}
 	if code, _, errs := lineOf("change", "show", "ff...", "--server", node); code != exitRefused || !strings.Contains(errs, "matches 0 recent changes") {

@@ -9,20 +9,19 @@ import (
 
 	"meridian/admin/api"
 	"meridian/admin/client"
+	"meridian/cmd/meridian/output"
 )
 
 func newToken(a *globalFlags) *cobra.Command {
-	cmd := &cobra.Command{Use: "token"}
-	cmd.AddCommand(
+	return group("token",
 		subcommand("list", runQuery(a, noArgument((*client.Client).Tokens), writeTokens)),
 		newTokenCreate(a),
-		a.mutation(&cobra.Command{Use: "delete NAME", Args: cobra.ExactArgs(1)}, mutateNamed((*client.Client).DeleteToken)),
+		a.mutation(command("delete NAME"), mutateNamed((*client.Client).DeleteToken)),
 	)
-	return cmd
 }
 
 func writeTokens(w io.Writer, all *api.Tokens) {
-	tableOf(w, []any{"TOKEN", "ROLE", "CREATED", "BY", "EXPIRES", "NAMES", "PROFILES", "ADDRESSES"}, all.Tokens, func(t *api.Token) []any {
+	output.Table(w, []any{"TOKEN", "ROLE", "CREATED", "BY", "EXPIRES", "NAMES", "PROFILES", "ADDRESSES"}, all.Tokens, func(t *api.Token) []any {
 		return []any{
 			t.Name, t.Role, formatTime(&t.Created), t.By, formatTime(t.Expires), orDash(strings.Join(t.Names, " ")), orDash(strings.Join(t.Profiles, " ")),
 			orDash(strings.Join(t.AllowedAddresses, " ")),
@@ -33,20 +32,18 @@ func writeTokens(w io.Writer, all *api.Tokens) {
 func newTokenCreate(a *globalFlags) *cobra.Command {
 	o := &mutationFlags{}
 	body := api.TokenOrder{}
-	cmd := &cobra.Command{
-		Use: "create NAME --role ROLE", Args: cobra.ExactArgs(1),
-		RunE: a.withClient(func(cmd *cobra.Command, args []string, c *client.Client) error {
-			body.Name = args[0]
-			if cmd.Flags().Changed("profile") && len(body.Profiles) == 0 { // an unset shell variable must not lift the limit
-				return errors.New("--profile must name at least one profile")
-			}
-			made, err := c.AddToken(cmd.Context(), body, o.terms(a))
-			if err != nil {
-				return err
-			}
-			return a.showGenerated(cmd, made, &made.Change, made.Clear)
-		}),
-	}
+	cmd := command("create NAME --role ROLE")
+	cmd.RunE = a.withClient(func(cmd *cobra.Command, args []string, c *client.Client) error {
+		body.Name = args[0]
+		if cmd.Flags().Changed("profile") && len(body.Profiles) == 0 { // an unset shell variable must not lift the limit
+			return errors.New("--profile must name at least one profile")
+		}
+		made, err := c.AddToken(cmd.Context(), body, o.terms(a))
+		if err != nil {
+			return err
+		}
+		return a.showGenerated(cmd, made, &made.Change, made.Clear)
+	})
 	o.addFlags(cmd)
 	cmd.Flags().StringVar(&body.Role, "role", "viewer", "role of the token: viewer, operator, admin, or record (can only set and delete TXT records)")
 	cmd.Flags().StringSliceVar(&body.Names, "names", nil, "DNS names that a token with the role \"record\" may set, such as _acme-challenge.* or www.example.com; subdomains are included")

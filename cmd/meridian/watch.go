@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+
+	"meridian/cmd/meridian/output"
 )
 
 // watchInterval is the refresh interval of --watch.
@@ -21,7 +23,7 @@ func addWatchFlag(cmd *cobra.Command) {
 			return show(cmd, args)
 		}
 		return watch(cmd.Context(), func(first bool) error {
-			if isTerminal(cmd.OutOrStdout()) {
+			if output.IsTerminal(cmd.OutOrStdout()) {
 				fmt.Fprint(cmd.OutOrStdout(), "\x1b[H\x1b[2J") // clear the screen
 			}
 			err := show(cmd, args)

@@ -6,10 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
-	"net/netip"
-	"net/url"
-	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -18,13 +14,11 @@ import (
 
 	"meridian/admin/api"
 	"meridian/admin/client"
+	"meridian/cmd/meridian/output"
+	"meridian/cmd/meridian/remoteplan"
 	"meridian/cmd/meridian/zonecompare"
 	"meridian/configs"
-	"meridian/configs/dnsimport"
-	"meridian/configs/importing"
 	"meridian/dnsserver"
-	"meridian/internal/network/dnswire"
-	"meridian/internal/text/textfile"
 )
 
 type zoneCompareFlags struct {
@@ -42,7 +36,7 @@ type zoneComparison struct {
 
 func newZoneCompare(a *globalFlags) *cobra.Command {
 	z := &zoneCompareFlags{globalFlags: a}
-	cmd := &cobra.Command{Use: "compare [ZONE]", Args: cobra.MaximumNArgs(1)}
+	cmd := command("compare [ZONE]")
 	cmd.RunE = runCheck(a, func(ctx context.Context, c *client.Client, args []string) (zoneComparison, error) {
 		return z.run(ctx, cmd, c, cmp.Or(args...))
 	}, writeZoneComparison, func(r *zoneComparison) bool { return r.OK })
@@ -62,7 +56,7 @@ func (z *zoneCompareFlags) run(ctx context.Context, cmd *cobra.Command, c *clien
 	if z.rate < 1 {
 		return out, fmt.Errorf("--rate %d: must be at least 1", z.rate)
 	}
-	b, _, err := fetchPlan(ctx, c, "")
+	b, _, err := remoteplan.Fetch(ctx, c, "")
 	if err != nil {
 		return out, err
 	}
@@ -105,44 +99,9 @@ func (z *zoneCompareFlags) options(s *configs.Service, zone *dnsserver.Zone) (zo
 		}
 	}
 	if o.HasOldNames = z.oldZone != ""; o.HasOldNames {
-		return o, addOldNames(o.Names, z.oldZone, zone.Origin)
+		return o, zonecompare.AddOldNames(o.Names, z.oldZone, zone.Origin)
 	}
 	return o, nil
-}
-
-// addOldNames adds all record groups of a file, including those that cannot be imported.
-func addOldNames(names zonecompare.Names, file string, origin dnswire.Name) error {
-	data, err := textfile.ReadGiven(file, dnsimport.MaxInput)
-	if err != nil {
-		return err
-	}
-	source, o := importing.Source{Name: file, Data: data}, dnsimport.Options{Zone: string(origin), Check: configs.JudgeImport(configs.Options{})}
-	var r *importing.Result
-	if text := strings.TrimSpace(string(data)); strings.HasPrefix(text, "{") || strings.HasPrefix(text, "[") {
-		r = dnsimport.Route53([]importing.Source{source}, o)
-	} else {
-		r = dnsimport.ZoneFile(source, func(name string) ([]byte, error) { return readIncludedZone(file, name) }, o)
-	}
-	if len(r.Groups) == 0 && len(r.Refused) > 0 { // other refusals, such as of health checks, do not affect the names
-		return fmt.Errorf("--old-zone: %s", r.Refused[0])
-	}
-	found := false
-	for _, g := range r.Groups {
-		name, err := dnswire.ParseName(g.Name)
-		if err != nil || !name.IsSubdomainOf(origin) {
-			continue
-		}
-		found = true
-		if rrtype, err := dnswire.ParseType(g.Type); err == nil {
-			names.Add(name, rrtype)
-		} else { // a provider's own type, such as ALIAS
-			names.AddHost(name)
-		}
-	}
-	if !found {
-		return fmt.Errorf("--old-zone %s: the file has no records of %s", file, origin)
-	}
-	return nil
 }
 
 // findMeridian returns a name server that serves the node's plan. It does not use the delegation,
@@ -154,7 +113,7 @@ func (z *zoneCompareFlags) findMeridian(ctx context.Context, c *client.Client, z
 	}
 	hosts := []string{z.meridian}
 	if z.meridian == "" {
-		hosts = nameServerHosts(z.serverList(), status.Listeners, zone.NameServers)
+		hosts = zonecompare.NameServerHosts(z.serverList(), status.Listeners, zone.NameServers)
 	}
 	var errs []error
 	for _, host := range hosts {
@@ -173,46 +132,10 @@ func (z *zoneCompareFlags) findMeridian(ctx context.Context, c *client.Client, z
 	return nil, fmt.Errorf("no Meridian name server answers with the current plan; use --meridian to name one:\n%w", errors.Join(errs...))
 }
 
-// nameServerHosts lists the addresses of a node's DNS listeners, followed by the plan's name servers.
-func nameServerHosts(adminServers, listeners []string, planned []dnsserver.NameServer) (hosts []string) {
-	for _, listener := range listeners {
-		addr, err := netip.ParseAddrPort(strings.TrimPrefix(listener, "dns udp "))
-		switch {
-		case err != nil:
-		case addr.Addr().IsUnspecified():
-			for _, server := range adminServers {
-				hosts = append(hosts, net.JoinHostPort(adminHost(server), fmt.Sprint(addr.Port())))
-			}
-		default:
-			hosts = append(hosts, addr.String())
-		}
-	}
-	for _, ns := range planned {
-		for _, addr := range ns.Addresses {
-			hosts = append(hosts, addr.String())
-		}
-		if len(ns.Addresses) == 0 {
-			hosts = append(hosts, string(ns.Name))
-		}
-	}
-	return slices.Compact(hosts)
-}
-
-// adminHost returns the host in a value of --server.
-func adminHost(server string) string {
-	if !strings.Contains(server, "://") {
-		server = "http://" + server
-	}
-	if u, err := url.Parse(server); err == nil && u.Scheme != "unix" {
-		return u.Hostname()
-	}
-	return "localhost"
-}
-
 // compareProgress returns a function that updates one line on a terminal, and otherwise prints a
 // line every few seconds.
 func compareProgress(w io.Writer) func(done, total int) {
-	terminal, interval := isTerminal(w), 3*time.Second
+	terminal, interval := output.IsTerminal(w), 3*time.Second
 	if terminal {
 		interval = 200 * time.Millisecond
 	}
@@ -235,26 +158,24 @@ func compareProgress(w io.Writer) func(done, total int) {
 
 func writeZoneComparison(w io.Writer, c *zoneComparison) {
 	for _, r := range c.Servers {
-		printLine(w, "%s at %s (old) and %s (Meridian): %s, %d queries", r.Zone, r.Old, r.Meridian, api.Counted(r.Names, "name"), r.Queries)
+		output.Line(w, "%s at %s (old) and %s (Meridian): %s, %d queries", r.Zone, r.Old, r.Meridian, api.Counted(r.Names, "name"), r.Queries)
 		writeZoneDifferences(w, r.Expected, " (expected)")
 		writeZoneDifferences(w, r.Differences, "")
 		fmt.Fprintln(w)
 		for _, f := range r.Unanswered {
-			printLine(w, "unanswered: %s: %s", f.Name, f.Error)
+			output.Line(w, "unanswered: %s: %s", f.Name, f.Error)
 		}
-		for _, note := range r.Notes {
-			printLine(w, "note: %s", note)
-		}
+		output.Lines(w, "note: ", r.Notes)
 		if len(r.Differences) > 0 {
-			printLine(w, "%s", api.Counted(len(r.Differences), "unexpected difference"))
+			output.Line(w, "%s", api.Counted(len(r.Differences), "unexpected difference"))
 		}
 		switch failed := len(r.Unanswered) + r.Skipped; {
 		case failed > 0:
-			printLine(w, "incomplete: %s could not be compared; check both servers, or lower --rate", api.Counted(failed, "name"))
+			output.Line(w, "incomplete: %s could not be compared; check both servers, or lower --rate", api.Counted(failed, "name"))
 		case r.OK && r.OldNames == "none":
-			printLine(w, "no unexpected differences in the names that Meridian has")
+			output.Line(w, "no unexpected differences in the names that Meridian has")
 		case r.OK:
-			printLine(w, "no unexpected differences")
+			output.Line(w, "no unexpected differences")
 		}
 	}
 }
@@ -265,7 +186,7 @@ func writeZoneDifferences(w io.Writer, differences []zonecompare.Difference, suf
 		"data": "different data", "ttl": "different TTL", "share": "different shares of the answers",
 	}
 	for _, d := range differences {
-		fmt.Fprintf(w, "\n%s %s: %s%s\n  old:      %s\n  Meridian: %s\n", d.Name, d.Type, kinds[d.Kind], suffix, sanitize(d.Old.String()), sanitize(d.Meridian.String()))
+		fmt.Fprintf(w, "\n%s %s: %s%s\n  old:      %s\n  Meridian: %s\n", d.Name, d.Type, kinds[d.Kind], suffix, output.Sanitize(d.Old.String()), output.Sanitize(d.Meridian.String()))
 		if len(d.Clients) > 0 {
 			fmt.Fprintf(w, "  clients:  %s\n", strings.Join(d.Clients, ", "))
 		}

@@ -42,6 +42,7 @@ func serveApplication(region, address string) error {
 	mux.HandleFunc(writablePath, serveQuery("DELETE FROM orders WHERE false"))
 	mux.Handle("/socket"+writePath, websocket.Handler(serveSocketWrites))
 	mux.HandleFunc("PUT /behavior", app.configure)
+	mux.HandleFunc("GET /received", app.listReceived)
 	mux.HandleFunc(healthpb.Health_Check_FullMethodName, func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Region", region)
 		calls.ServeHTTP(w, r)

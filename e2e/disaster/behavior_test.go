@@ -20,6 +20,8 @@ const (
 	probePath = "/"
 	// failingPath gets an error response in every region.
 	failingPath = "/failing"
+	// sentHeader has the time at which a scheduled client sent the request.
+	sentHeader = "Sent-At"
 )
 
 // behavior describes how an application handles HTTP requests.
@@ -34,14 +36,41 @@ type behavior struct {
 // setBehavior changes the behavior of a running application.
 func (r *region) setBehavior(t *testing.T, b behavior) {
 	body, _ := json.Marshal(b)
-	request, _ := http.NewRequestWithContext(t.Context(), http.MethodPut, "http://"+r.backend.String()+"/behavior", bytes.NewReader(body))
+	r.callApplication(t, http.MethodPut, "/behavior", body)
+}
+
+// countReceived returns how many requests that clients sent in a period have reached the application,
+// including repeated ones.
+func (r *region) countReceived(t *testing.T, start, end time.Time) (count int) {
+	var times []time.Time
+	if err := json.Unmarshal(r.callApplication(t, http.MethodGet, "/received", nil), &times); err != nil {
+		t.Fatal(err)
+	}
+	for _, sent := range times {
+		if !sent.Before(start) && sent.Before(end) {
+			count++
+		}
+	}
+	return count
+}
+
+// callApplication sends a request from inside the region, and returns the body of the response.
+func (r *region) callApplication(t *testing.T, method, path string, body []byte) []byte {
+	url := "http://" + r.backend.String() + path
+	request, _ := http.NewRequestWithContext(t.Context(), method, url, bytes.NewReader(body))
 	var conn net.Conn
 	var err error
 	r.router.Inside(t, func() { conn, err = net.Dial("tcp", r.backend.String()) })
 	transport := &http.Transport{DisableKeepAlives: true, DialContext: func(context.Context, string, string) (net.Conn, error) { return conn, err }}
-	if response, err := transport.RoundTrip(request); err != nil || response.StatusCode != http.StatusNoContent {
-		t.Fatalf("configuring the application in %s: got %v (error %v), want status 204", r.name, response, err)
+	response, err := transport.RoundTrip(request)
+	if err != nil || response.StatusCode != http.StatusOK {
+		t.Fatalf("%s %s in %s: got %v (error %v), want status 200", method, path, r.name, response, err)
 	}
+	defer response.Body.Close()
+	if body, err = io.ReadAll(response.Body); err != nil {
+		t.Fatal(err)
+	}
+	return body
 }
 
 // application serves HTTP requests according to a behavior.
@@ -51,7 +80,8 @@ type application struct {
 	mu       sync.Mutex
 	behavior behavior
 	workers  chan struct{}
-	draws    []int // shuffled percentiles, so that errors are random but their share is exact
+	draws    []int    // shuffled percentiles, so that errors are random but their share is exact
+	received []string // the sentHeader of each request
 }
 
 func (a *application) configure(w http.ResponseWriter, r *http.Request) {
@@ -62,7 +92,12 @@ func (a *application) configure(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	a.workers, a.draws = make(chan struct{}, a.behavior.Workers), nil
-	w.WriteHeader(http.StatusNoContent)
+}
+
+func (a *application) listReceived(w http.ResponseWriter, _ *http.Request) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	json.NewEncoder(w).Encode(a.received)
 }
 
 func (a *application) drawPercentile() (n int) {
@@ -80,6 +115,9 @@ func (a *application) serve(w http.ResponseWriter, r *http.Request) {
 	io.Copy(io.Discard, r.Body) // the server only notices a closed connection after the body
 	a.mu.Lock()
 	b, workers := a.behavior, a.workers
+	if sent := r.Header.Get(sentHeader); sent != "" {
+		a.received = append(a.received, sent)
+	}
 	a.mu.Unlock()
 
 	probe := r.URL.Path == probePath

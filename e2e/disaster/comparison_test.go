@@ -16,38 +16,49 @@ import (
 const comparisonTime = 2 * time.Minute
 
 // contender is a system that the comparison runs.
-type contender struct {
-	name  string
-	start func(*testing.T, setup) *cluster
-}
+type contender string
 
-func (c contender) title() string { return c.name }
+const (
+	meridianNodes      contender = "meridian"
+	haproxy            contender = "haproxy"
+	haproxyWithRetries contender = "haproxy-retry"
+	nginx              contender = "nginx"
+)
+
+func (c contender) title() string { return string(c) }
+
+func (c contender) start(t *testing.T, s setup) *cluster {
+	if c == meridianNodes {
+		return startCluster(t, s)
+	}
+	return startPeers(t, s, c)
+}
 
 // comparison holds the trials of one row, in the order of the table's columns.
 type comparison [3]*steeringTrial
 
-// compareWithPeers runs the faults of the steering rows, and the loss of a region with enough
+// compareFaults runs the faults of the steering rows, and the loss of a region with enough
 // room next to it, against Meridian and against gdnsd with HAProxy.
-func compareWithPeers(t *testing.T) {
+func compareFaults(t *testing.T) {
 	hosttest.Need(t, "gdnsd", "haproxy")
 	loss := row{setup: setup{name: "load-3", nodes: []int{1, 1, 1}}, name: "dark", fault: dark(), regions: []int{1}}
 	// A row runs three clusters, but those of the peers cost little.
-	publish(t, runRows(t, append(steeringRows(), steeringRow{row: loss}), *clusters, compareRow), comparisonTable)
+	all := append(steeringRows(), steeringRow{row: loss})
+	publish(t, runRows(t, all, *clusters, func(t *testing.T, r steeringRow) *comparison {
+		return compareRow(t, r, 10*time.Second, comparisonTime, haproxy, haproxyWithRetries)
+	}), comparisonTable)
 }
 
-func compareRow(t *testing.T, r steeringRow) *comparison {
-	contenders := []contender{
-		{"meridian", startCluster},
-		{"peers", func(t *testing.T, s setup) *cluster { return startPeers(t, s, false) }},
-		{"peers-retry", func(t *testing.T, s setup) *cluster { return startPeers(t, s, true) }},
-	}
+// compareRow runs a row's fault against Meridian and two other contenders at the same time.
+func compareRow(t *testing.T, r steeringRow, warmUp, period time.Duration, second, third contender) *comparison {
+	contenders := []contender{meridianNodes, second, third}
 	// The fault begins at a random point of the probe interval.
-	warmUp := 5*time.Second + rand.N(10*time.Second)
+	warmUp += rand.N(10*time.Second) - 5*time.Second
 	var trials comparison
 	for i, o := range runRows(t, contenders, len(contenders), func(t *testing.T, c contender) *steeringTrial {
 		tr := newSteeringTrial(t, c.start(t, r.setup), r)
 		<-time.After(warmUp)
-		tr.runFault(t, comparisonTime)
+		tr.runFault(t, period)
 		tr.endFault()
 		tr.logTimeline(t)
 		return tr

@@ -18,7 +18,8 @@
 // The rows in realrows_test.go use unmodified libraries and browsers, which realclients_test.go starts.
 // The rows in bgprows_test.go add BIRD routers, which move addresses between regions.
 // With -sample, only the rows that selection_test.go chooses are run.
-// With -peers, comparison_test.go runs their faults against gdnsd and HAProxy as well.
+// With -peers, comparison_test.go runs the faults of the steering rows against gdnsd and HAProxy,
+// and deployrows_test.go runs bad deploys against HAProxy and nginx. Both also run Meridian.
 //
 // The rows in which Patroni promotes the database run only with -patroni, which CI does not set:
 //

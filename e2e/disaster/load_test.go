@@ -3,6 +3,7 @@
 package disaster
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -23,7 +24,7 @@ import (
 )
 
 // clientsPerRegion is the number of scheduled clients near each region. Each has its own
-// /24 network, and sends one request per second.
+// /24 network, and by default sends one request per second.
 const clientsPerRegion = 20
 
 // clientRange contains the networks of the clients near a place.
@@ -57,7 +58,7 @@ func (c *cluster) startLoad(t *testing.T) {
 			})
 		}
 		for i := range clientsPerRegion {
-			running.Go(func() { c.runClient(ctx, home, i, c.path, time.Second, &c.requests) })
+			running.Go(func() { c.runClient(ctx, home, i, c.path, cmp.Or(c.interval, time.Second), &c.requests) })
 		}
 	}
 	c.settle(t)
@@ -133,11 +134,12 @@ func (u *scheduledClient) send(ctx context.Context) sample {
 	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(info httptrace.GotConnInfo) {
 		s.addresses[0], _, _ = net.SplitHostPort(info.Conn.RemoteAddr().String())
 	}})
-	method, content := http.MethodGet, ""
-	if rand.N(2) == 0 {
-		method, content = http.MethodPost, "order"
+	var content string
+	if s.method = http.MethodGet; rand.N(100) >= cmp.Or(u.cluster.getPercent, 50) {
+		s.method, content = http.MethodPost, "order"
 	}
-	request, _ := http.NewRequestWithContext(ctx, method, "https://"+host+u.path, strings.NewReader(content))
+	request, _ := http.NewRequestWithContext(ctx, s.method, "https://"+host+u.path, strings.NewReader(content))
+	request.Header.Set(sentHeader, s.sent.Format(time.RFC3339Nano))
 	request.Host = u.cluster.host
 
 	transport := u.transport.Load()

@@ -20,7 +20,7 @@ const root = "../.."
 
 var (
 	update   = flag.Bool("update", false, "rewrite the tables in e2e/disaster/README.md")
-	peers    = flag.Bool("peers", false, "run the comparison with gdnsd and HAProxy instead of the suite")
+	peers    = flag.Bool("peers", false, "run the comparisons with gdnsd, HAProxy and nginx instead of the suite")
 	patroni  = flag.Bool("patroni", false, "also run the rows that need Patroni and etcd")
 	timeline = flag.Bool("timeline", false, "log where the requests of the steering rows went, even if they pass")
 	sampleID = flag.Int("sample", allRows, "run the essential rows and the fifth of the others that this number selects")
@@ -57,7 +57,8 @@ func TestDisaster(t *testing.T) {
 	}
 	hosttest.Need(t, "ip", "nft", "mount", "unbound")
 	if *peers {
-		compareWithPeers(t)
+		t.Run("deploys", compareDeploys)
+		t.Run("faults", compareFaults)
 		return
 	}
 	t.Run("build-earlier-release", func(t *testing.T) { hosttest.Release(t, root, earlierRelease) }) // before any times are measured

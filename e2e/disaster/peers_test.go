@@ -21,8 +21,8 @@ type peerSite struct {
 	Workers                         int
 }
 
-// startPeers runs gdnsd and HAProxy in place of every node, with the certificate of init.
-func startPeers(t *testing.T, s setup, retry bool) *cluster {
+// startPeers runs gdnsd and a proxy in place of every node, with the certificate of init.
+func startPeers(t *testing.T, s setup, proxy contender) *cluster {
 	c := prepareCluster(t, s)
 	templates := template.Must(template.ParseGlob("testdata/peers/*"))
 	var sites []peerSite
@@ -36,7 +36,8 @@ func startPeers(t *testing.T, s setup, retry bool) *cluster {
 		render := func(name string) string {
 			var text strings.Builder
 			if err := templates.ExecuteTemplate(&text, name, map[string]any{
-				"Dir": dir, "Self": sites[i], "Sites": sites, "Backups": backups, "TTL": c.ttl.Seconds(), "Retry": retry,
+				"Dir": dir, "Self": sites[i], "Sites": sites, "Backups": backups, "TTL": c.ttl.Seconds(),
+				"Retry": proxy == haproxyWithRetries,
 			}); err != nil {
 				t.Fatal(err)
 			}
@@ -47,13 +48,18 @@ func startPeers(t *testing.T, s setup, retry bool) *cluster {
 		}
 		hosttest.Write(t, dir, "haproxy.cfg", render("haproxy.cfg"), "config", render("gdnsd.conf"), "zones/gtm.example.com", render("zone"),
 			"site.pem", hosttest.Read(t, dir+"/generated.crt")+hosttest.Read(t, dir+"/generated.key"), "ca.crt", hosttest.Read(t, c.dir+"/conf/ca.crt"))
-		hosttest.Run(t, n.machine.Command("haproxy", "-c", "-f", dir+"/haproxy.cfg")...)
+		hosttest.Write(t, dir, "nginx.conf", render("nginx.conf"))
 		hosttest.Run(t, n.machine.Command("gdnsd", "-c", dir, "checkconf")...)
 	}
 	for _, n := range c.nodes {
-		startPeer(t, n, "haproxy", "-db", "-f", c.dirOf(n)+"/haproxy.cfg")
+		command, checkFlag := []string{"haproxy", "-db", "-f", c.dirOf(n) + "/haproxy.cfg"}, "-c"
+		if proxy == nginx {
+			command, checkFlag = []string{"nginx", "-e", "stderr", "-c", c.dirOf(n) + "/nginx.conf"}, "-t"
+		}
+		hosttest.Run(t, append(n.machine.Command(command...), checkFlag)...)
+		startPeer(t, n, command...)
 		// If gdnsd's first check failed, it would withdraw the region for 30 s.
-		hosttest.Eventually(t, startTime, "starting HAProxy", func() (bool, string) {
+		hosttest.Eventually(t, startTime, "starting "+command[0], func() (bool, string) {
 			conn, err := c.dial(t.Context(), "tcp", n.region.client, n.address+":80")
 			return err == nil && conn.Close() == nil, fmt.Sprint(err)
 		})

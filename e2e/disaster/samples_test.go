@@ -4,6 +4,7 @@ package disaster
 
 import (
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 	"sync"
@@ -18,10 +19,13 @@ type sample struct {
 	addresses []string      // the address that the client dialed, or the DNS answer
 	servedBy  string        // the region of the application that responded
 	took      time.Duration // only set by scheduled clients and keepWriting
+	method    string        // only set by scheduled clients
 	err       error
 }
 
 func (s sample) failed() bool { return s.err != nil }
+
+func (s sample) isPost() bool { return s.method == http.MethodPost }
 
 // away reports whether the client did not get the service from its own region.
 func (s sample) away() bool {
@@ -73,7 +77,8 @@ func (all samples) describe(start time.Time) string {
 	for i, s := range all {
 		if i < 4 || i >= len(all)-4 {
 			fmt.Fprintf(&text, "\n  %s: client near %s (%s): addresses %v, application %q, error %v",
-				seconds(s.sent.Sub(start)), s.home.name, s.source, s.addresses, s.servedBy, s.err)
+				seconds(s.sent.Sub(start)), s.home.name, strings.TrimSpace(s.source+" "+s.method),
+				s.addresses, s.servedBy, s.err)
 		}
 	}
 	return text.String()

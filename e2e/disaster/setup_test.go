@@ -26,6 +26,9 @@ type setup struct {
 	roundTrip time.Duration // between regions
 	capacity  []int         // requests per second that each region can serve, and its unitCapacity
 
+	interval   time.Duration // between the requests of a scheduled client; 1 s if zero
+	getPercent int           // share of GET among those requests; 50 if zero
+
 	bgp          bool // gateways have backup routes, and share a name server address; see prepareBGP
 	singleActive bool // the method is Priority, and data is tied to a region
 	witness      bool // a third region has a witness

@@ -21,6 +21,10 @@ type steeringRow struct {
 	reported    bool // the incident report must agree with the clients
 }
 
+func newRow(s setup, name string, f fault, regions ...int) row {
+	return row{setup: s, name: name, fault: f, regions: regions}
+}
+
 func steeringRows() []steeringRow {
 	var (
 		two   = setup{name: "load-2", nodes: []int{1, 1}}
@@ -28,31 +32,30 @@ func steeringRows() []steeringRow {
 		// The first two regions are each other's nearest, and only the third has room for another's clients.
 		limited = setup{name: "capacity-3", nodes: []int{1, 1, 1}, capacity: []int{28, 28, 120}}
 
-		hang = degraded(func(b *behavior) { b.Hang = true })
 		slow = degraded(func(b *behavior) { b.ServiceTime *= 20 })
 	)
-	in := func(s setup, name string, f fault, regions ...int) row {
-		return row{setup: s, name: name, fault: f, regions: regions}
-	}
 	everywhere := errorResponses(30)
 	everywhere.causes = []string{"requests_failing"}
 	return []steeringRow{
-		{row: in(two, "errors-30", errorResponses(30), 1), check: clientsRecover, reported: true},
-		{row: in(three, "errors-100", errorResponses(100), 0), check: clientsRecover, reported: true},
-		{row: in(three, "hang", hang, 1), check: clientsRecover, reported: true},
-		{row: in(three, "slow", slow, 2), check: losesTraffic},
-		{row: in(limited, "dark-refusing", dark(), 1), refuseAfter: 250 * time.Millisecond, check: survivorsCope, reported: true},
-		{row: in(limited, "owner-dark-queueing", dark(), 0), check: survivorsCope, reported: true},
-		{row: in(three, "errors-30-everywhere", everywhere, 0, 1, 2), check: nobodyMoves(32)},
-		{row: in(three, "isolated-errors", isolatedErrors(), 1), check: attractsNobody, reported: true},
-		{row: in(three, "failing-client", failingClient(), 1), check: nobodyMoves(0)},
+		{row: newRow(two, "errors-30", errorResponses(30), 1), check: clientsRecover, reported: true},
+		{row: newRow(three, "errors-100", errorResponses(100), 0), check: clientsRecover, reported: true},
+		{row: newRow(three, "hang", hangs(), 1), check: clientsRecover, reported: true},
+		{row: newRow(three, "slow", slow, 2), check: losesTraffic},
+		{
+			row: newRow(limited, "dark-refusing", dark(), 1), refuseAfter: 250 * time.Millisecond,
+			check: survivorsCope, reported: true,
+		},
+		{row: newRow(limited, "owner-dark-queueing", dark(), 0), check: survivorsCope, reported: true},
+		{row: newRow(three, "errors-30-everywhere", everywhere, 0, 1, 2), check: nobodyMovesForLong},
+		{row: newRow(three, "isolated-errors", isolatedErrors(), 1), check: attractsNobody, reported: true},
+		{row: newRow(three, "failing-client", failingClient(), 1), check: nobodyMoves},
 	}
 }
 
 // relayRows have no counterpart among the peers, which do not relay.
 func relayRows() []steeringRow {
 	three := setup{name: "load-3", nodes: []int{1, 1, 1}}
-	return []steeringRow{{row: row{setup: three, name: "errors-relay-blocked", fault: relayBlocked(), regions: []int{1}}, check: clientsRecover}}
+	return []steeringRow{{row: newRow(three, "errors-relay-blocked", relayBlocked(), 1), check: clientsRecover}}
 }
 
 // relayBlocked breaks an application, and drops its gateway's packets to the relay port of the
@@ -79,6 +82,8 @@ func degraded(change func(*behavior)) fault {
 		return func() { r.setBehavior(t, r.behavior) }
 	}}
 }
+
+func hangs() fault { return degraded(func(b *behavior) { b.Hang = true }) }
 
 func errorResponses(percent int) fault {
 	return degraded(func(b *behavior) { b.ErrorPercent = percent })
@@ -137,13 +142,49 @@ func losesTraffic(t *testing.T, tr *steeringTrial) {
 	noFailures(t, effect{start: tr.start, failed: tr.during(0).where(sample.failed)})
 }
 
-func nobodyMoves(failedPercent float64) func(*testing.T, *steeringTrial) {
-	return func(t *testing.T, tr *steeringTrial) {
-		failed := tr.during(0).percent(sample.failed)
-		tr.measured(t, failed <= failedPercent, "%.1f %% fail (limit %v)", failed, failedPercent)
-		moved := tr.during(0).where(func(s sample) bool { s.err = nil; return s.away() })
-		tr.measured(t, len(moved) == 0, "%d requests move (limit 0)", len(moved))
+func nobodyMoves(t *testing.T, tr *steeringTrial) {
+	failed, moved := tr.during(0).percent(sample.failed), tr.during(0).where(hasMoved)
+	tr.measured(t, failed == 0, "%.1f %% fail (limit 0)", failed)
+	tr.measured(t, len(moved) == 0, "%d requests move (limit 0)", len(moved))
+}
+
+// nobodyMovesForLong is the requirement for 30 % errors in all regions.
+func nobodyMovesForLong(t *testing.T, tr *steeringTrial) {
+	failed := tr.during(0).percent(sample.failed)
+	tr.measured(t, failed <= 32, "%.1f %% fail (limit 32)", failed)
+	addsLittleLoad(t, tr)
+	writesStay(t, tr)
+	if moved := tr.during(0).where(func(s sample) bool { return !s.home.received(s) }); len(moved) > 0 {
+		t.Errorf("clients moved to another gateway: %s", moved.describe(tr.start))
 	}
+	reads := tr.during(0).where(func(s sample) bool { return !s.isPost() && hasMoved(s) })
+	repeated := tr.attempts - len(tr.during(0))
+	if len(reads) > repeated || slices.ContainsFunc(reads, sample.failed) {
+		t.Errorf("got moved GET requests, want only the successful ones of %d second attempts: %s",
+			repeated, reads.describe(tr.start))
+	}
+}
+
+// writesStay allows for the writes that follow a chance run of rescued requests, until the next success.
+func writesStay(t *testing.T, tr *steeringTrial) {
+	var peak float64
+	for _, r := range tr.regions {
+		writes := tr.during(0).where(func(s sample) bool { return s.isPost() && s.home == r })
+		for end := tr.start.Add(shareWindow); !end.After(tr.end); end = end.Add(time.Second) {
+			peak = max(peak, writes.since(end.Add(-shareWindow)).before(end).percent(hasMoved))
+		}
+	}
+	tr.measured(t, peak <= 10, "up to %.1f %% of a region's writes move in 10 s (limit 10)", peak)
+}
+
+func addsLittleLoad(t *testing.T, tr *steeringTrial) {
+	tr.measured(t, tr.extraLoad() <= 10, "backends get %.1f %% more requests (limit 10)", tr.extraLoad())
+}
+
+// hasMoved reports whether a request went to another region, whatever its result.
+func hasMoved(s sample) bool {
+	s.err = nil
+	return s.away()
 }
 
 func survivorsCope(t *testing.T, tr *steeringTrial) {

@@ -23,6 +23,7 @@ const (
 type steeringTrial struct {
 	trial
 	start, end   time.Time // of the fault
+	attempts     int       // requests of that period that the applications received
 	measurements []string
 	back         time.Duration
 }
@@ -73,6 +74,16 @@ func (tr *steeringTrial) runFault(t *testing.T, period time.Duration) {
 	tr.start = tr.inject(t, tr.row.regions)
 	tr.end = tr.start.Add(period)
 	<-time.After(time.Until(tr.end) + quietTime)
+	tr.attempts = 0
+	for _, r := range tr.regions {
+		tr.attempts += r.countReceived(t, tr.start, tr.end)
+	}
+}
+
+// extraLoad returns by how many percent the applications received more requests than the clients sent.
+func (tr *steeringTrial) extraLoad() float64 {
+	sent := len(tr.during(0))
+	return 100 * float64(tr.attempts-sent) / float64(sent)
 }
 
 // awaitReturn repairs the fault, and waits until every client is served by its own region.

@@ -15,7 +15,7 @@ import (
 
 	"go.yaml.in/yaml/v4"
 
-	"meridian/configs"
+	"meridian/configs/nodefile"
 )
 
 const (
@@ -73,11 +73,11 @@ func (m manifests) get(path string) string {
 }
 
 // node parses a component's node file as its first pod would.
-func (m manifests) node(t *testing.T, component, podIP string) *configs.Node {
+func (m manifests) node(t *testing.T, component, podIP string) *nodefile.Node {
 	t.Helper()
 	env := map[string]string{"POD_NAME": "meridian-" + component + "-0", "POD_IP": podIP}
 	text := m.get("ConfigMap/meridian-" + component + " data node.yaml")
-	n, err := configs.ParseNode("node.yaml", []byte(text), func(name string) (string, bool) { return env[name], env[name] != "" })
+	n, err := nodefile.Parse("node.yaml", []byte(text), func(name string) (string, bool) { return env[name], env[name] != "" })
 	if err != nil {
 		t.Fatalf("%v\n%s", err, text)
 	}

@@ -61,7 +61,8 @@ func (s storage) image(t *testing.T) string {
 	run(t, "go", "mod", "download") // the build has no network, and wants all modules
 	goroot, modules, cache := run(t, "go", "env", "GOROOT"), run(t, "go", "env", "GOMODCACHE"), run(t, "go", "env", "GOCACHE")
 	s.buildah(t, "bud", "--format", "docker", "--isolation", "chroot", "--volume", goroot+":/usr/local/go:ro",
-		"--volume", modules+":/go/pkg/mod", "--volume", cache+":/gocache", "--build-arg", "VERSION="+version, "-t", "localhost/meridian", ".")
+		"--volume", modules+":/go/pkg/mod", "--volume", cache+":/gocache", "--build-arg", "VERSION="+version,
+		"--build-arg", withoutPGO, "-t", "localhost/meridian", ".")
 	return "localhost/meridian"
 }
 

@@ -9,6 +9,9 @@ import (
 	"testing"
 )
 
+// withoutPGO lets a release build use the build cache, which saves several minutes.
+const withoutPGO = "PGO=off"
+
 // TestInstallations installs from the checkout, from the .deb and from the
 // archive, each into a folder of its own, and runs the demo from there. It also
 // runs a node from the image archive.
@@ -16,7 +19,8 @@ func TestInstallations(t *testing.T) {
 	need(t, "dpkg-deb", "ip", "tar", "zip", "make", "skopeo", "umoci", "dig", "chroot")
 	dir := folder(t)
 	dist, arch := filepath.Join(dir, "dist"), runtime.GOARCH
-	run(t, "make", "-s", "-C", root, "package", "PROVIDER_SYSTEMS=linux", "ARCHS="+arch, "VERSION="+version, "DIST="+dist)
+	run(t, "make", "-s", "-C", root, "package", withoutPGO,
+		"PROVIDER_SYSTEMS=linux", "ARCHS="+arch, "VERSION="+version, "DIST="+dist)
 	checked := run(t, "sh", "-c", "cd "+dist+" && sha256sum -c SHA256SUMS")
 	if n := strings.Count(checked, ": OK"); n != 5 {
 		t.Errorf("SHA256SUMS: got %s, want five files", checked)

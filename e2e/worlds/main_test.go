@@ -22,15 +22,16 @@ const (
 	// unset is the default of -seed and -sample.
 	unset = -1
 
-	// batchSize is the number of worlds that two cores can run at the same time. A sample is no
-	// larger, so it takes as long as its slowest world.
-	batchSize = 14
+	sampleSize = 14 // the largest number of worlds in a sample
+
+	// concurrentWorlds leaves two cores partly idle. On a saturated machine, healthy requests time out.
+	concurrentWorlds = 5
 )
 
 var (
 	seed     = flag.Int64("seed", unset, "run only the world of this seed")
 	sampleID = flag.Int("sample", unset, "run only the part of the pairwise worlds that this number selects")
-	clusters = flag.Int("clusters", batchSize, "number of worlds that run at the same time")
+	clusters = flag.Int("clusters", concurrentWorlds, "number of worlds that run at the same time")
 )
 
 func TestWorlds(t *testing.T) {
@@ -72,7 +73,7 @@ func selectedSeeds(t *testing.T) []uint64 {
 }
 
 // sampleCount returns the number of different samples of the seeds.
-func sampleCount(seeds []uint64) int { return (len(seeds) + batchSize - 1) / batchSize }
+func sampleCount(seeds []uint64) int { return (len(seeds) + sampleSize - 1) / sampleSize }
 
 // sampleOf assigns the seeds to the samples in turn, and returns those of one sample.
 func sampleOf(seeds []uint64, sample int) (selected []uint64) {
@@ -90,8 +91,8 @@ func TestSamplesCoverAllWorlds(t *testing.T) {
 		var got []uint64
 		for i := range sampleCount(seeds) {
 			sample := sampleOf(seeds, first+i)
-			if len(sample) > batchSize {
-				t.Errorf("sample %d: got %d worlds, want at most %d", first+i, len(sample), batchSize)
+			if len(sample) > sampleSize {
+				t.Errorf("sample %d: got %d worlds, want at most %d", first+i, len(sample), sampleSize)
 			}
 			got = append(got, sample...)
 		}

@@ -62,12 +62,10 @@ func (l *Log) Stop(limit time.Duration) error {
 		return nil
 	}
 	close(l.closing)
-	timer := time.NewTimer(limit)
-	defer timer.Stop()
 	select {
 	case <-l.done:
 		return nil
-	case <-timer.C:
+	case <-time.After(limit):
 		return errors.New("closing the access log: timed out waiting for a write to finish")
 	}
 }

@@ -10,7 +10,7 @@ import (
 	"meridian/gateway/backend/breaker"
 	"meridian/gateway/record"
 	"meridian/gateway/wire/h1"
-	"meridian/internal/outlier"
+	"meridian/routing/outlier"
 )
 
 const maxAttempts = 3 // per call, including built-in retries and the resends of transports
@@ -36,6 +36,7 @@ type callState struct {
 	private bool           // the current attempt must not share its connection with other clients
 
 	divertedFrom *member      // the outlier that the current attempt avoids, or nil
+	race         *race        // of the current attempt; nil if it cannot have a second one
 	measurement  *measurement // of the current attempt; nil unless its member is compared with others
 }
 
@@ -78,7 +79,6 @@ func (x *callState) attempt(e *endpoint, m *member, p breaker.Permit, now time.T
 		}
 		x.measurement.end(resultOf(o, left), end)
 	}
-	result.Err = err
 	c := x.call
 	c.Attempts = append(c.Attempts, result)
 	c.Backend, c.Region, c.Addr = e.name, e.region, result.Addr
@@ -97,6 +97,9 @@ func (x *callState) send(e *endpoint, out *outboundRequest, result *Attempt, now
 		return nil, &ConnectError{Err: err}
 	}
 	out.prepare(x.req, e, x.call)
+	if x.race != nil {
+		out.req = *out.req.WithContext(x.race)
+	}
 	v := chooseVersion(x.req, x.call.HTTPVersion, e.version, e.origin.config.secure, x.grpc)
 	addrs := addressIterator{selector: x.selector, list: list, limit: maxTries}
 	v, pinned := x.choosePinning(&out.req, e, v)
@@ -161,7 +164,8 @@ func (x *callState) tryAddress(e *endpoint, out *outboundRequest, a *address, v 
 // nothingSent reports whether err is a connection failure that occurred before any part
 // of the request was sent, so that it is safe to try elsewhere.
 func (x *callState) nothingSent(err error) bool {
-	return isConnectError(err) && x.sends < maxAttempts && x.req.Context().Err() == nil && (x.body == nil || !x.body.started.Load())
+	wanted := x.req.Context().Err() == nil && !x.race.isLost()
+	return isConnectError(err) && x.sends < maxAttempts && wanted && (x.body == nil || !x.body.started.Load())
 }
 
 // classifyFailure converts a transport error into an outcome for the circuit breaker
@@ -174,6 +178,8 @@ func (x *callState) classifyFailure(e *endpoint, err error) (breaker.Outcome, er
 	var timeoutErr interface{ Timeout() bool }
 	o := breaker.Outcome{Detail: err.Error()}
 	switch {
+	case x.race.isLost():
+		o.Reason, o.Ignored = breaker.Timeout, true
 	case x.requestError(err) != nil:
 		o.Ignored = true
 		return o, x.requestError(err)

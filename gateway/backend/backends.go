@@ -187,8 +187,8 @@ func (b *Backends) applyOverrides() {
 func (b *Backends) circuitsAndOrigins() (circuits []*circuit, origins []*origin) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	circuits = slices.Collect(maps.Values(b.shared.circuits))
-	origins = slices.Collect(maps.Values(b.shared.origins))
+	circuits = slices.AppendSeq(make([]*circuit, 0, len(b.shared.circuits)), maps.Values(b.shared.circuits))
+	origins = slices.AppendSeq(make([]*origin, 0, len(b.shared.origins)), maps.Values(b.shared.origins))
 	for _, o := range b.adhoc.byKey.All() {
 		origins = append(origins, o)
 	}

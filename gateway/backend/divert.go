@@ -16,10 +16,14 @@ func (x *callState) steered() bool {
 }
 
 // divert returns the member to use after the pool has picked m. That is another member of the
-// group if m is an outlier and has had its share.
+// group if m is an outlier and has had its share, or if the request follows second attempts.
 func (x *callState) divert(m *member, permit breaker.Permit, now time.Time) (*member, breaker.Permit) {
 	x.divertedFrom = nil
-	if m.stats == nil || !x.steered() || permit.Probe() || m.stats.valve.Admit() {
+	if m.stats == nil || !x.steered() || permit.Probe() {
+		return m, permit
+	}
+	follows := !x.mayRepeat() && m.stats.pairs.Follows(&m.stats.decision.Load().State, now)
+	if !follows && m.stats.valve.Admit() {
 		return m, permit
 	}
 	s := x.selector.divertedFrom(m, x.record.Steering.Client)

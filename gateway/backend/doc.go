@@ -37,6 +37,8 @@
 // from one that is clearly worse (divert.go). While another member works, its failures do not
 // count against the gateway's location (measurement.go).
 //
+// A read that fails or stalls gets a second attempt at another member or location (second.go).
+//
 // Backends.SetLocations marks the locations that pools should avoid and those whose
 // loss a drill simulates. Backends.Activity reports the traffic that a location still
 // receives.

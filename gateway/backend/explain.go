@@ -42,13 +42,8 @@ type MemberExplanation struct {
 	Status   Status
 }
 
-// Explain describes the choice that the target would make at now for a request without
-// headers from an unknown client. It does not change any state.
-func (t *Target) Explain(now time.Time) Explanation {
-	return t.ExplainRequest(&http.Request{}, netip.Addr{}, now)
-}
-
-// ExplainRequest is like Explain, for the request r from client.
+// ExplainRequest describes the choice that the target would make at now for the request r from
+// client. It does not change any state.
 func (t *Target) ExplainRequest(r *http.Request, client netip.Addr, now time.Time) Explanation {
 	out := Explanation{Target: t.name, Pool: t.pool != nil}
 	var s selector

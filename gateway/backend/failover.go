@@ -64,6 +64,11 @@ func (p *pool) privateMembers() (members uint64) {
 	return members
 }
 
+// HasPrivate reports whether the target has a backend that only another location can reach.
+func (t *Target) HasPrivate() bool {
+	return t.pool.privateMembers() != 0 || t.single != nil && t.single.probes.private.Load()
+}
+
 // behindGateways returns the members that should be reached through the gateways of their own
 // regions, because only those keep a region within its capacity.
 func (x *callState) behindGateways() uint64 {

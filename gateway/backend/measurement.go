@@ -7,18 +7,19 @@ import (
 
 	"meridian/gateway/backend/breaker"
 	"meridian/gateway/record"
-	"meridian/internal/outlier"
+	"meridian/routing/outlier"
 )
 
 // measurement tracks one attempt at a member that is compared with others.
 type measurement struct {
-	out         outboundRequest // shares the allocation
-	member      *member
-	restricted  restricted
-	served      outlier.Request
-	moved       *outlier.Request // nil unless the attempt avoids an outlier
-	timed, slow bool
-	blameless   atomic.Bool // the attempt has ended, and the member did nothing wrong
+	out                     outboundRequest // shares the allocation
+	member                  *member
+	restricted              restricted
+	served                  outlier.Request
+	moved                   *outlier.Request // nil unless the attempt avoids an outlier
+	followed                *outlier.Pairs   // of that outlier, unless the request can be repeated
+	timed, slow, repeatable bool
+	blameless               atomic.Bool // the attempt has ended, and the member did nothing wrong
 }
 
 // beginAttempt sets x.measurement and allocates the outgoing request. m may be nil.
@@ -32,7 +33,7 @@ func (x *callState) beginAttempt(m *member, now time.Time) *outboundRequest {
 		return new(outboundRequest)
 	}
 	a := &measurement{member: m, restricted: x.selector.restricted, timed: !steering.Untimed}
-	x.measurement = a
+	x.measurement, a.repeatable = a, x.race != nil
 	raise(&m.group.comparison.used)
 	m.stats.latest.begin(now)
 	served := &m.stats.meters.Stayed
@@ -41,6 +42,9 @@ func (x *callState) beginAttempt(m *member, now time.Time) *outboundRequest {
 		a.moved = new(outlier.Request)
 		x.divertedFrom.stats.meters.Moved.Begin(a.moved, steering.Client, now, a.timed)
 		a.moved.Exclude(steering.Upload)
+		if x.steered() && !x.mayRepeat() {
+			a.followed = &x.divertedFrom.stats.pairs
+		}
 	}
 	served.Begin(&a.served, steering.Client, now, a.timed)
 	a.served.Exclude(steering.Upload)
@@ -67,7 +71,7 @@ func resultOf(o breaker.Outcome, clientLeft bool) outlier.Result {
 // clientLeft reports whether the request was cancelled or expired while it waited for the backend.
 func (x *callState) clientLeft() bool {
 	ctx := x.original.Context()
-	return (ctx.Err() != nil || x.grpc && deadlineReached(ctx, x.start)) && !x.reader.waitingForClient()
+	return (ctx.Err() != nil || x.race.isLost() || x.grpc && deadlineReached(ctx, x.start)) && !x.reader.waitingForClient()
 }
 
 // responded records that the wait for the response headers is over. a may be nil.
@@ -93,6 +97,10 @@ func (a *measurement) end(result outlier.Result, now time.Time) {
 	if a.moved != nil {
 		a.moved.End(result, now)
 	}
+	if a.followed != nil {
+		a.followed.Followed(result, now)
+	}
+	a.member.stats.pairs.Served(result, a.repeatable, now.Add(-a.served.Latency()), now)
 	switch {
 	case result == outlier.Ignored, result == outlier.Rejected:
 		a.blameless.Store(true)
@@ -152,6 +160,14 @@ func (l *latestAttempts) succeed(now time.Time) {
 	if n := l.penalty.Load(); n > 0 {
 		l.penalty.CompareAndSwap(n, n-1)
 	}
+}
+
+// lastSuccess returns the zero time if there has been none.
+func (l *latestAttempts) lastSuccess() (at time.Time) {
+	if age := l.succeeded.Load(); age != 0 {
+		at = l.epoch.Add(time.Duration(age))
+	}
+	return at
 }
 
 func (l *latestAttempts) working(now time.Time, maxWait time.Duration) bool {

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"meridian/internal/outlier"
+	"meridian/routing/outlier"
 )
 
 const (
@@ -35,6 +35,7 @@ type memberStats struct {
 	meters    outlier.Meters
 	slowAfter atomic.Int64  // the latest result of Detector.SlowAfter
 	excluded  atomic.Uint64 // the bits of the members in Detector.Excluded
+	pairs     outlier.Pairs
 	valve     outlier.Valve
 	decision  atomic.Pointer[Outlier] // never nil
 	badSteps  atomic.Int32            // see graceSteps

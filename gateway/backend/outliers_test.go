@@ -12,8 +12,8 @@ import (
 
 	"meridian/gateway/backend"
 	"meridian/gateway/record"
-	"meridian/internal/outlier"
 	"meridian/internal/testing/clocktest"
+	"meridian/routing/outlier"
 )
 
 type responder = func(*http.Request) (*http.Response, error)

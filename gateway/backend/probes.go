@@ -12,6 +12,8 @@ import (
 // Probe is the result of this gateway's own health probes of a backend.
 type Probe struct {
 	Failing   bool
+	Suspected bool          // its latest probe has failed or is slow
+	Pending   bool          // its check has changed and has not run yet, so a backend that was failing is still avoided
 	Unreached bool          // it is in another location and has never passed a probe, so it may be private
 	Private   bool          // it is Unreached, and no packet came back from the latest probe
 	At        time.Time     // time of the latest probe
@@ -28,6 +30,7 @@ type probeState struct {
 	latency atomic.Int64 // moving average of Probe.Took in nanoseconds; 0 if unknown
 	at      time.Time    // time of the latest probe; guarded by Backends.mu
 
+	suspected atomic.Bool
 	unreached atomic.Bool
 	private   atomic.Bool
 	traffic   responsiveness
@@ -52,22 +55,23 @@ func (p *probeState) addLatency(result Probe) {
 // no other member is available, so a misconfigured probe cannot leave a pool without
 // members.
 func (b *Backends) Probed(results map[string]Probe) {
-	lower := make(map[string]Probe, len(results))
-	for name, result := range results {
-		lower[strings.ToLower(name)] = result
-	}
+	lower := byLowerName(results)
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for _, e := range b.current.Load().endpoints {
-		if result, ok := lower[strings.ToLower(e.name)]; ok && !result.Failing && e.probes.failing.Load() {
+		if !e.probes.failing.Load() {
+			continue
+		}
+		if result, ok := lower[strings.ToLower(e.name)]; ok && !result.Failing && !result.Pending {
 			e.circuit.unresponsive.Store(nil) // it has recovered, but may get no request that shows it
 		}
 	}
 	for name, p := range b.shared.probes {
 		result, ok := lower[name]
 		p.probed.Store(ok)
-		p.failing.Store(result.Failing)
+		p.failing.Store(result.Failing || result.Pending && p.failing.Load())
 		p.passing.Store(!result.At.IsZero())
+		p.suspected.Store(result.Suspected)
 		p.unreached.Store(result.Unreached)
 		p.private.Store(result.Private)
 		p.addLatency(result)
@@ -82,6 +86,21 @@ func (b *Backends) Probed(results map[string]Probe) {
 			list.markFailing(lower[o.variantOf].FailingAddresses)
 		}
 	}
+}
+
+// byLowerName returns results with its keys in lower case. It makes a copy only if necessary.
+func byLowerName(results map[string]Probe) map[string]Probe {
+	for key := range results {
+		if key == strings.ToLower(key) {
+			continue
+		}
+		lower := make(map[string]Probe, len(results))
+		for name, result := range results {
+			lower[strings.ToLower(name)] = result
+		}
+		return lower
+	}
+	return results
 }
 
 // markFailing records which addresses are to be avoided because their probes fail. If all

@@ -26,10 +26,8 @@ func sendWithin(t http.RoundTripper, r *http.Request, maxResends int) (*http.Res
 	return res, 0, err
 }
 
-var (
-	errResent         = errors.New("the backend closed the connection or refused the stream without responding")
-	errTooManyResends = errors.New("the backend refused the request or closed the connection each time that it was sent")
-)
+var errTooManyResends = errors.New(
+	"the backend refused the request or closed the connection each time that it was sent")
 
 // roundTrip sends r to the address a. The transport's resends count towards maxAttempts
 // and are listed in Call.Attempts. They do not count for the circuit breaker or the retry
@@ -45,7 +43,7 @@ func (x *callState) roundTrip(t http.RoundTripper, r *http.Request, e *endpoint,
 		raise(&a.stalls.responded)
 	}
 	for range resends {
-		x.call.Attempts = append(x.call.Attempts, Attempt{Backend: e.name, Addr: a.addr, Tried: 1, Err: errResent})
+		x.call.Attempts = append(x.call.Attempts, Attempt{Backend: e.name, Addr: a.addr, Tried: 1})
 		x.target.counts.retries.Add(1)
 	}
 	x.sends += resends

@@ -18,8 +18,8 @@ func (c Config) clone() Config {
 	return c
 }
 
-// equal is true only if two backends are interchangeable.
-func (b *Backend) equal(o *Backend) bool {
+// Equal is true only if two backends are interchangeable.
+func (b *Backend) Equal(o *Backend) bool {
 	plain := b.Name == o.Name && b.Region == o.Region && b.Resolve == o.Resolve && b.Service == o.Service &&
 		b.Timeouts == o.Timeouts && b.HTTPVersion == o.HTTPVersion && b.ProxyProtocol == o.ProxyProtocol &&
 		b.EmptyDrains == o.EmptyDrains && b.HostHeader == o.HostHeader
@@ -40,7 +40,7 @@ func sameValue[T any](a, b *T) bool { return a == b || reflect.DeepEqual(a, b) }
 
 // unchangedEndpoint returns the endpoint of a backend if s has it with the same settings. key is its name in lower case.
 func (s *Set) unchangedEndpoint(key string, cfg *Backend) *endpoint {
-	if t := s.targets[key]; t != nil && t.single != nil && t.single.config.equal(cfg) {
+	if t := s.targets[key]; t != nil && t.single != nil && t.single.config.Equal(cfg) {
 		return t.single
 	}
 	return nil
@@ -62,15 +62,20 @@ func (s *Set) unchangedPool(key string, cfg *Pool, next *Set) *pool {
 
 // isBuiltFrom reports whether building a Set from c would change nothing.
 func (s *Set) isBuiltFrom(c Config, near map[string]int) bool {
-	if s.targets == nil || c.RetryBudget != s.config.RetryBudget || len(c.Backends) != len(s.config.Backends) || !maps.Equal(near, s.near) {
+	return s.targets != nil && maps.Equal(near, s.near) && c.Equal(s.config)
+}
+
+// Equal is true only if two configurations are interchangeable.
+func (c Config) Equal(o Config) bool {
+	if c.RetryBudget != o.RetryBudget || len(c.Backends) != len(o.Backends) {
 		return false
 	}
 	for i := range c.Backends {
-		if !c.Backends[i].equal(&s.config.Backends[i]) {
+		if !c.Backends[i].Equal(&o.Backends[i]) {
 			return false
 		}
 	}
-	return reflect.DeepEqual(c.Pools, s.config.Pools)
+	return reflect.DeepEqual(c.Pools, o.Pools)
 }
 
 func (s sharedState) keepEndpoint(key string, e *endpoint) {

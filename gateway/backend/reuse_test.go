@@ -16,7 +16,7 @@ import (
 )
 
 func TestBackendsDifferInEveryField(t *testing.T) {
-	fieldtest.CheckEqual(t, (*Backend).equal, ".TLS.ClientCertificate")
+	fieldtest.CheckEqual(t, (*Backend).Equal, ".TLS.ClientCertificate")
 	if (&TLS{ClientCertificate: &mtls.Certificate{}}).equal(&TLS{ClientCertificate: &mtls.Certificate{}}) {
 		t.Error("got equal settings for two certificates")
 	}

@@ -102,9 +102,11 @@ func (b *Backends) maintain(ctx context.Context, o *origin, now time.Time) {
 // retires expired connection pools.
 func (o *origin) expire(now time.Time) {
 	o.mu.Lock()
-	maps.DeleteFunc(o.ejections, func(_ netip.AddrPort, record *ejection) bool {
-		return !record.removedAt.IsZero() && now.Sub(record.removedAt) >= ejectionRetention
-	})
+	if r := o.current.Load(); r == nil || len(o.ejections) != len(r.all) { // each current address has a record
+		maps.DeleteFunc(o.ejections, func(_ netip.AddrPort, record *ejection) bool {
+			return !record.removedAt.IsZero() && now.Sub(record.removedAt) >= ejectionRetention
+		})
+	}
 	for len(o.ejections) > maxEjectionRecords && o.forgetOldest() {
 	}
 	o.mu.Unlock()

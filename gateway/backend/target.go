@@ -41,7 +41,8 @@ type Call struct {
 
 	ClientCertificate *mtls.Certificate // presented instead of the backend's own; may be nil
 
-	Failover Failover // may be nil
+	Failover   Failover   // may be nil
+	Repeatable Repeatable // nil if the request must not have a second attempt
 
 	Sent     bool           // set by Do: a backend may have received the request
 	Attempts []Attempt      // set by Do: all attempts, in order
@@ -60,9 +61,8 @@ type Attempt struct {
 	Addr    netip.AddrPort // last address tried
 	Tried   int            // number of addresses tried, including the last
 	Status  int            // response status; 0 if there was no response
-	Err     error
-	Took    time.Duration // time until the response headers or the failure
-	Tripped bool          // this attempt opened the circuit breaker
+	Took    time.Duration  // time until the response headers or the failure
+	Tripped bool           // this attempt opened the circuit breaker
 }
 
 var errCallTimeout = errors.New("the request timeout expired")
@@ -157,7 +157,10 @@ func (t *Target) run(x *callState) (*http.Response, error) {
 			m, permit = x.divert(m, permit, now)
 			e = m.endpoint
 		}
-		res, err := x.attempt(e, m, permit, now)
+		res, rescued, err := x.attemptTwice(e, m, permit, now)
+		if rescued {
+			return res, err
+		}
 		if err == nil {
 			x.bindSession(res, m)
 			return res, nil
@@ -178,9 +181,12 @@ func (t *Target) run(x *callState) (*http.Response, error) {
 // first returns the backend for the first attempt, unless the request is relayed or no
 // backend is available.
 func (t *Target) first(x *callState, now time.Time) (*endpoint, *member, breaker.Permit, error) {
+	if x.tried != 0 { // a member that has failed once is better than one that cannot be reached
+		x.tried |= t.pool.privateMembers()
+	}
 	e, m, permit := t.choose(x.selector, x.tried, now)
 	switch {
-	case e != nil && e.healthy() && (m == nil || m.bit&x.behindGateways() == 0):
+	case e != nil && e.healthy() && (m == nil || m.bit&(x.tried|x.behindGateways()) == 0):
 	case x.failOver(nil, now):
 		if e != nil {
 			e.circuit.record(permit, breaker.Outcome{Ignored: true}, time.Now())

@@ -40,6 +40,7 @@ type Conn struct {
 	forwarded        atomic.Pointer[cachedElement]
 	combiner         atomic.Pointer[rawio.Combiner] // set by the first HTTP/2 request
 	pins             connPins
+	requests         openRequests
 	budget           frameBudget
 	resets           resetCounter
 	quiet            quietCloser

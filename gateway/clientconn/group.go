@@ -19,6 +19,7 @@ import (
 // Options configures a Group.
 type Options struct {
 	Connections int            // limit of each listener
+	Streams     int            // limit of each HTTP/2 connection
 	HeaderBytes int            // size limit of request headers
 	Header      time.Duration  // timeout for the PROXY protocol header
 	Stall       time.Duration  // how long a write may make no progress

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"meridian/gateway/fairshare"
 	"meridian/gateway/headers"
 	"meridian/internal/bufpool"
 	"meridian/internal/network/rawio"
@@ -21,7 +22,8 @@ const maxUnsent = 128 << 10
 // immediately. It is safe to call Close more than once.
 type Listener struct {
 	net.Listener
-	open          atomic.Int64 // open connections of this listener
+	open          atomic.Int64       // open connections of this listener
+	held          fairshare.Counters // those on which each service has a request
 	group         *Group
 	OverheadLimit int64                // overhead limit of each connection, in bytes; may be changed before Accept
 	proxy         *proxyAcceptor       // nil unless the listener expects the PROXY protocol

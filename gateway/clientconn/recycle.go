@@ -25,7 +25,8 @@ func (c *Conn) ShouldClose(r *http.Request, movable bool) bool {
 		}
 		c.quiet.start()
 	}
-	return c.quiet.overdue() || c.listener.nearlyFull()
+	crowded := c.requests.crowdedAt.Load() != 0 && !c.abortsOnGoAway(r)
+	return crowded || c.quiet.overdue() || c.listener.nearlyFull()
 }
 
 // recycler decides when client connections are closed. The zero value closes none.

@@ -56,6 +56,7 @@ const (
 	ReasonFull
 	ReasonNoBackend
 	ReasonDistantBackend
+	ReasonFailed
 	numReasons
 )
 

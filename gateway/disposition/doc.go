@@ -14,5 +14,5 @@
 // If only one location of its profile is active, Decision.WithActivity follows the first step, and is
 // repeated while the request is held.
 //
-// Which gateway receives a relayed request is up to package node/edge/relay.
+// Which gateway receives a relayed request is up to package node/serve/relay.
 package disposition

@@ -32,10 +32,11 @@ const (
 	AnswerNoMatch   // nowhere, because of a strict mapping or residency
 	AnswerEmpty     // nowhere, because all endpoints are disabled
 
-	// The next four become known while the request is being served.
+	// The next five become known while the request is being served.
 
 	Avoided        // steering moves the request, because it would fare better elsewhere
 	Full           // steering moves the request, because the gateway is at its capacity
+	Failed         // a backend has failed or stalled, and the request may have a second attempt
 	NoBackend      // no usable backend is left
 	DistantBackend // the usable backends should be reached through the gateways of their own regions
 
@@ -47,7 +48,7 @@ const (
 	withdrawn = Disabled | Unassigned | HandsOver
 	answers   = AnswerElsewhere | AnswerNoMatch | AnswerEmpty
 	activity  = Active | Inactive | ActiveElsewhere | Switching
-	later     = Avoided | Full | NoBackend | DistantBackend
+	later     = Avoided | Full | Failed | NoBackend | DistantBackend
 )
 
 // If returns f if condition is true, and otherwise no facts.

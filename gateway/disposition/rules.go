@@ -92,6 +92,9 @@ func rules() [numReasons]rule {
 		traits: fromBackends | optional,
 		text:   "{node} has no usable backend in its own region, and capacities limit the other regions",
 	}, {
+		when: Failed, action: PreferRelay, reason: ReasonFailed, code: "second_attempt", traits: optional | avoids,
+		text: "a GET or HEAD request has failed or stalled at a backend of {node}",
+	}, {
 		action: Serve, reason: ReasonNone,
 		text: "no other rule applies",
 	}}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"meridian/gateway/backend"
+	"meridian/gateway/fairshare"
 )
 
 // flow is the part of an open TCP connection or UDP session that the periodic sweep
@@ -18,6 +19,7 @@ import (
 type flow struct {
 	listener *listener // the listener as it was configured when the flow started
 	owner    flowOwner
+	service  *fairshare.Service // nil without Options.Shares
 	opened   time.Time
 	received atomic.Int64 // bytes from the client
 	sent     atomic.Int64 // bytes to the client
@@ -45,7 +47,9 @@ type flowOwner interface {
 // changes.
 type flowTable struct {
 	limit     int
-	tlsConfig *tls.Config // for TLSTerminate; guarded by Proxy.mu
+	name      string
+	shares    *fairshare.Ledger // may be nil
+	tlsConfig *tls.Config       // for TLSTerminate; guarded by Proxy.mu
 
 	mu       sync.Mutex
 	open     map[*flow]struct{}
@@ -63,16 +67,31 @@ func newFlowTable(limit int) *flowTable {
 // add adds a flow, or returns false if the table is full or closed. Every flow that was
 // added must be removed later.
 func (t *flowTable) add(f *flow) bool {
+	if t.shares != nil {
+		f.service = t.shares.Arrive(fairshare.ID{Name: t.name, Listener: true}, f.opened)
+	}
+	overShare := f.service != nil && !f.service.AdmitDescriptors(0)
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.closed || len(t.open) >= t.limit {
+	if t.closed || overShare || len(t.open) >= t.limit {
 		t.outcomes[OutcomeRefused]++
 		t.reasons[ReasonOverload]++
 		return false
 	}
 	f.lastActive, f.jitter = f.opened, rand.Float64()
 	t.open[f] = struct{}{}
+	f.countDescriptors(1)
 	return true
+}
+
+// countDescriptors adds or subtracts the flow's sockets. A UDP session has none for its client.
+func (f *flow) countDescriptors(sign int64) {
+	if _, tcp := f.owner.(*connection); tcp {
+		sign *= 2
+	}
+	if f.service != nil {
+		f.service.AddDescriptors(sign)
+	}
 }
 
 // remove removes a flow that has ended and counts its outcome.
@@ -81,6 +100,7 @@ func (t *flowTable) remove(f *flow, outcome Outcome, reason Reason) {
 	defer t.mu.Unlock()
 	t.count(f)
 	delete(t.open, f)
+	f.countDescriptors(-1)
 	t.outcomes[outcome]++
 	if reason != "" {
 		t.reasons[reason]++

@@ -14,6 +14,7 @@ import (
 
 	"meridian/gateway/backend"
 	"meridian/gateway/disposition"
+	"meridian/gateway/fairshare"
 	"meridian/gateway/sampling"
 )
 
@@ -38,6 +39,9 @@ type Options struct {
 	// connection. The result must implement CloseWrite. If Relay is nil, connections cannot
 	// be relayed.
 	Relay func(ctx context.Context, node, listener string, client backend.Client, serverName string) (net.Conn, error)
+
+	// Shares divides the descriptors between listeners and HTTP services. It may be nil.
+	Shares *fairshare.Ledger
 
 	Certificates func(*tls.ClientHelloInfo) (*tls.Certificate, error) // for listeners with TLSTerminate; if nil, their handshakes fail
 	Trusted      []netip.Prefix                                       // proxies whose PROXY protocol header is accepted
@@ -124,8 +128,6 @@ type State struct {
 // retrying until it succeeds.
 type Problem struct {
 	Listener string
-	Protocol Protocol
-	Address  netip.AddrPort
 	Err      error
 }
 
@@ -147,7 +149,7 @@ type Reason string
 
 // The reasons for refusing or aborting a connection.
 const (
-	ReasonOverload     Reason = "overload"            // Limits.Connections was exceeded
+	ReasonOverload     Reason = "overload"            // Limits.Connections or the listener's share was exceeded
 	ReasonProxyHeader  Reason = "proxy_header"        // the PROXY protocol header is missing, invalid or from an untrusted address
 	ReasonHandshake    Reason = "handshake"           // the TLS handshake failed, or the ClientHello is invalid
 	ReasonNoRoute      Reason = "no_route"            // the listener has no backend for this server name
@@ -189,9 +191,7 @@ func (o Options) validate() error {
 }
 
 func (o Options) withDefaults() Options {
-	if o.Logger == nil {
-		o.Logger = slog.New(slog.DiscardHandler)
-	}
+	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	if o.Route == nil {
 		o.Route = func(string, string, netip.Addr) Decision { return Decision{} }
 	}

@@ -101,7 +101,7 @@ func (p *Proxy) Apply(listeners []Listener) []Problem {
 	var out []Problem
 	for _, f := range p.ordered {
 		if f.err != nil {
-			out = append(out, Problem{Listener: f.listener.Load().Name, Protocol: f.protocol, Address: f.address, Err: f.err})
+			out = append(out, Problem{Listener: f.listener.Load().Name, Err: f.err})
 		}
 	}
 	return out
@@ -113,6 +113,7 @@ func (p *Proxy) flowTableFor(name string) *flowTable {
 	a := p.flowTables[name]
 	if a == nil {
 		a = newFlowTable(p.opts.Limits.Connections)
+		a.name, a.shares = name, p.opts.Shares
 		p.flowTables[name] = a
 	}
 	return a

@@ -1,6 +1,10 @@
 package membudget
 
-import "time"
+import (
+	"time"
+
+	"meridian/gateway/fairshare"
+)
 
 // Allowance is how many bytes an Account may use without drawing on the budget. It is
 // about what a request costs anyway for its goroutine, headers and connection buffers.
@@ -14,6 +18,8 @@ type Canceler interface{ Done() <-chan struct{} }
 type Account struct {
 	// Busy, if not nil, is released before the account waits for memory or for a body.
 	Busy interface{ Release() }
+	// Service, if not nil, is charged for the memory. It must be set before the first reservation.
+	Service *fairshare.Service
 
 	budget  *Budget
 	request Canceler
@@ -39,7 +45,9 @@ func (a *Account) Sibling() *Account {
 	if a == nil {
 		return nil
 	}
-	return new(a.budget.Open(a.request))
+	sibling := a.budget.Open(a.request)
+	sibling.Service = a.Service
+	return &sibling
 }
 
 func (a *Account) unlimited() bool { return a == nil || a.budget == nil }
@@ -99,7 +107,11 @@ func (a *Account) acquire(size int64, piece bool) error {
 	if a.failure != nil {
 		return a.failure
 	}
-	w, err := a.budget.enqueue(a, size, piece)
+	var w *waiter
+	err := a.awaitShare()
+	if err == nil {
+		w, err = a.budget.enqueue(a, size, piece)
+	}
 	if w != nil {
 		err = a.await(w)
 	}

@@ -153,6 +153,9 @@ func (b *Budget) withdraw(w *waiter) error {
 func (b *Budget) charge(a *Account, size int64, piece bool) {
 	a.held += size
 	b.used += size
+	if a.Service != nil {
+		a.Service.Memory.Add(size)
+	}
 	if piece {
 		b.receiving += size
 	}

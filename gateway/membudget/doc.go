@@ -13,9 +13,10 @@
 //     the youngest fail immediately. This resolves what would be a deadlock.
 //   - A body is charged as it arrives, not by its declared length. While requests are
 //     waiting, the buffers of peers that send or receive slowly are discarded.
+//   - New requests of a service that holds more than its share wait outside the queue.
 //
 // Memory that the node can do without, such as a copy of a body for a retry, is reserved
 // with Budget.TryReserve. It never waits and is limited to a quarter of the budget.
 //
-// A nil Budget or Account has no limit. The package imports nothing from this module.
+// A nil Budget or Account has no limit.
 package membudget

@@ -22,6 +22,8 @@ type Config struct {
 
 	// Transparent forwards paths with control characters or dot segments if those cannot affect routing.
 	Transparent bool
+	// SecondAttempt is like that of an API, for requests that match none.
+	SecondAttempt bool
 	// LeadsToGateways reports whether a host name resolves to the service's own gateways. It may be nil.
 	LeadsToGateways func(host string) bool
 
@@ -73,7 +75,8 @@ type API struct {
 
 	Access
 
-	AsWritten bool // accept a path even if a backend could interpret it as that of another operation
+	SecondAttempt bool // a read that fails or stalls may be sent again, where steering may move it
+	AsWritten     bool // accept a path even if a backend could interpret it as that of another operation
 
 	Operations []Operation     // none: every method and path, with Program
 	Program    *policy.Program // if nil, requests are only forwarded; if no operation matches, only on-error runs
@@ -146,13 +149,17 @@ func (c *Config) backends() map[string]bool {
 }
 
 // Check returns why a Config cannot be served, without side effects. Apply
-// accepts a Config that passes.
-func Check(c Config) error {
+// accepts a Config that passes. The backends are not validated again if they equal valid,
+// which may be nil.
+func Check(c Config, valid *backend.Config) error {
 	if err := c.check(); err != nil {
 		return err
 	}
 	if _, err := newTable(c.APIs); err != nil {
 		return err
+	}
+	if valid != nil && valid.Equal(c.Backends) {
+		return nil
 	}
 	return c.Backends.Validate(true)
 }

@@ -86,6 +86,7 @@ func (x *exchange) named() {
 // ask sends a request without applying policies.
 func (x *exchange) ask(t *backend.Target, call *backend.Call) (*http.Response, error) {
 	call.Memory, call.Retry, call.Failover = x.p.o.Memory, true, plainFailover{x.rec}
+	call.Repeatable = x.repeatable(plainFailover{x.rec})
 	resp, err := t.Do(x.in, call)
 	x.note(call, err)
 	if err != nil {

@@ -106,29 +106,49 @@ func (p *Pipeline) CanServe(r *http.Request) record.CanServe {
 // same target in every location.
 type plainFailover struct{ rec *record.Record }
 
-// Relay implements backend.Failover.
-func (f plainFailover) Relay(t *backend.Target, body []byte, optional bool) bool {
+// Describe implements backend.Repeatable.
+func (f plainFailover) Describe(t *backend.Target) record.Failover {
 	now := time.Now()
-	return f.rec.Relayer != nil && f.rec.Relayer.Relay(record.Failover{
-		Body: body, Optional: optional,
-		CanServe: func(_ string, unusable map[string]bool) bool {
-			return t.UsableElsewhere(f.rec.Restriction, unusable, now)
-		},
-	})
+	return record.Failover{CanServe: func(_ string, unusable map[string]bool) bool {
+		return t.UsableElsewhere(f.rec.Restriction, unusable, now)
+	}}
 }
 
-// Relay implements backend.Failover for a request whose inbound policies have run.
+// Relay implements backend.Failover.
+func (f plainFailover) Relay(t *backend.Target, body []byte, optional bool) bool {
+	offer := f.Describe(t)
+	offer.Body, offer.Optional = body, optional
+	return f.rec.Relayer != nil && f.rec.Relayer.Relay(offer)
+}
+
+// Describe implements backend.Repeatable for a request whose inbound policies have run.
+func (h *host) Describe(t *backend.Target) record.Failover {
+	return record.Failover{CanServe: h.x.demand().canServe(h.x.rec.Restriction, t), Counted: h.state.Counted()}
+}
+
+// Relay implements backend.Failover. A request that a backend has received is relayed only if a retry
+// policy would otherwise not reach the other members.
 func (h *host) Relay(t *backend.Target, body []byte, optional bool) bool {
-	if h.x.rec.Relayer == nil {
+	if h.relayer == nil { // as for a request in the background
 		return false
+	}
+	relayer, offer := h.x.rec.Relayer, h.Describe(t)
+	if relayer == nil && h.again && t.HasPrivate() {
+		relayer, offer.CanServe, optional = h.relayer, offer.CanServe.Without(h.asked...), true
 	}
 	if received, buffered := h.state.Request.Received(); buffered {
 		body = received
 	}
-	h.state.Relayed = h.x.rec.Relayer.Relay(record.Failover{
-		CanServe: h.x.demand().canServe(h.x.rec.Restriction, t), Body: body, Counted: h.state.Counted(), Optional: optional,
-	})
-	return h.state.Relayed
+	offer.Body, offer.Optional = body, optional
+	return relayer != nil && relayer.Relay(offer)
+}
+
+// repeatable returns r if the request's API allows second attempts, and otherwise nil.
+func (x *exchange) repeatable(r backend.Repeatable) backend.Repeatable {
+	if x.api != nil && x.api.config.SecondAttempt || x.api == nil && x.g.config.SecondAttempt {
+		return r
+	}
+	return nil
 }
 
 // relayLargeBody relays a request before its policies run, if it will find no usable backend

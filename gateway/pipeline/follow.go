@@ -13,6 +13,7 @@ import (
 	"meridian/gateway/policy"
 	"meridian/gateway/policy/expr"
 	"meridian/gateway/policy/limit"
+	"meridian/gateway/record"
 )
 
 // headerReason is the field with the reason why a response was created here.
@@ -112,8 +113,9 @@ type host struct {
 	asked   []string       // backends tried by all Forwards
 	first   [1]string      // initial storage of asked
 
-	target *backend.Target // target of the last Forward in the current retry attempt; nil if there was none
-	again  bool            // the next Forward is a repetition that the retry budget has already been charged for
+	target  *backend.Target // target of the last Forward in the current retry attempt; nil if there was none
+	relayer record.Relayer  // as it was before a backend received the request
+	again   bool            // the next Forward is a repetition that the retry budget has already been charged for
 }
 
 // Forward implements policy.Host.
@@ -162,9 +164,12 @@ func (h *host) forward(ctx context.Context, y *policy.Exchange, f policy.Forward
 		r = r.WithContext(ctx)
 	}
 	call := backend.Call{Timeout: f.Timeout, HTTPVersion: f.HTTPVersion, Retry: true, AlreadyTried: h.asked, IsRetry: h.again, ClientCertificate: y.BackendCertificate, Memory: h.x.p.o.Memory, Failover: h}
-	call.ClientHost = y.Request.Original.Host
-	h.target, h.again = target, false
+	call.ClientHost, call.Repeatable = y.Request.Original.Host, h.x.repeatable(h)
+	if h.x.rec.Relayer != nil {
+		h.relayer = h.x.rec.Relayer
+	}
 	resp, err := target.Do(r, &call)
+	h.target, h.again, y.Relayed = target, false, errors.Is(err, record.ErrRelayed)
 	h.x.note(&call, err)
 	for i := range call.Attempts {
 		h.asked = append(h.asked, call.Attempts[i].Backend)

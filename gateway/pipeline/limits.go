@@ -23,6 +23,7 @@ func (x *exchange) newHost(y *policy.Exchange) *host {
 	h := &host{x: *x, state: y, memory: x.p.o.Memory.Open(x.in.Context())}
 	y.Memory, h.asked = &h.memory, h.first[:0]
 	h.turn.host = h
+	h.memory.Service = x.rec.Service
 	y.CPU, h.memory.Busy = &h.turn, &h.turn
 	return h
 }

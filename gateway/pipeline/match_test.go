@@ -168,7 +168,7 @@ func TestRefusedTables(t *testing.T) {
 		"same with a query":     {two("/a?x=1", "/a?x=1"), "match the same requests"},
 		"same rest, whatever n": {two("/a/*", "/a/{*rest}"), "match the same requests"},
 	} {
-		err := Check(Config{APIs: test.apis})
+		err := Check(Config{APIs: test.apis}, nil)
 		if err == nil || !strings.Contains(err.Error(), test.want) {
 			t.Errorf("%s: got %v, want %q", name, err, test.want)
 		}

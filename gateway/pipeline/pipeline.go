@@ -1,6 +1,7 @@
 package pipeline
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -138,6 +139,9 @@ func (p *Pipeline) SetOverrides(overrides map[string]backend.Override) {
 // Backends that are missing are not probed.
 func (p *Pipeline) Probed(results map[string]backend.Probe) { p.backends.Probed(results) }
 
+// SpareBackends returns the result of backend.Backends.Spares.
+func (p *Pipeline) SpareBackends(now time.Time) map[string]bool { return p.backends.Spares(now) }
+
 // SetFrozen pauses or resumes the decisions about outliers in pools.
 func (p *Pipeline) SetFrozen(frozen bool) { p.backends.SetFrozen(frozen) }
 
@@ -238,9 +242,7 @@ type Arrival struct {
 }
 
 func (o Options) withDefaults() Options {
-	if o.Logger == nil {
-		o.Logger = slog.New(slog.DiscardHandler)
-	}
+	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	if o.Services.Counters == nil {
 		o.Services.Counters = policy.NewCounters()
 	}
@@ -271,6 +273,7 @@ type generation struct {
 	health    []healthPool
 	byService map[string][]healthPool     // by Service.Key
 	exclusive map[string]exclusiveService // by Service.Key
+	byProfile map[string]exclusiveService // the same services
 
 	candidates sync.Map // caches *candidates by locatedDemand
 }
@@ -307,6 +310,10 @@ func newGeneration(c Config, t *table, set *backend.Set, services policy.Service
 		}
 	}
 	g.health, g.byService, g.exclusive = c.healthPools(t, nil), c.servicePools(t), c.exclusiveServices(t)
+	g.byProfile = make(map[string]exclusiveService, len(g.exclusive))
+	for _, s := range g.exclusive {
+		g.byProfile[s.Profile] = s
+	}
 	return g
 }
 

@@ -83,7 +83,7 @@ func says(status int, text string) http.HandlerFunc {
 
 func (s *stage) apply() {
 	s.t.Helper()
-	if err := Check(s.config); err != nil {
+	if err := Check(s.config, nil); err != nil {
 		s.t.Fatal(err)
 	}
 	if err := s.Apply(s.config); err != nil {

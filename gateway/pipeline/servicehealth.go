@@ -117,10 +117,7 @@ func (p *Pipeline) Readiness(profile string, now time.Time) Readiness {
 	if g == nil {
 		return NotProbed
 	}
-	for _, s := range g.exclusive {
-		if s.Profile != profile {
-			continue
-		}
+	if s, known := g.byProfile[profile]; known {
 		switch counts := s.probes(g.set, now); {
 		case counts.AllSkipped(), counts.All > 0 && counts.Down == counts.All:
 			return Broken

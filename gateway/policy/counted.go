@@ -31,7 +31,17 @@ func (x *Exchange) Counted() (ids []string) {
 	for _, l := range x.counted[:min(len(x.counted), maxCounted)] {
 		ids = append(ids, l.id())
 	}
-	return ids
+	return append(ids, slices.Repeat([]string{retryID}, x.retries)...)
+}
+
+// retryID stands in the result of Counted for each retry so far, so that a relay does not restart the count.
+const retryID = "retry"
+
+func (x *Exchange) retriesElsewhere() int {
+	if i := slices.Index(x.CountedElsewhere, retryID); i >= 0 {
+		return len(x.CountedElsewhere) - i
+	}
+	return 0
 }
 
 func (x *Exchange) countedElsewhere(l callLimit) bool {

@@ -106,6 +106,7 @@ type Exchange struct {
 	// Relayed is set by a Host.Forward that has passed the request to another gateway. The
 	// run then ends with the error of that call, and counts nothing more.
 	Relayed bool
+	retries int // of the retry policy that is running
 
 	// Exceeded is set by a run that has hit a limit. It describes the first one.
 	Exceeded *ExceededLimit

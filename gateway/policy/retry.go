@@ -53,7 +53,9 @@ func compileRetry(c *compiler, e *element, t terms) runner {
 func (o *retry) run(ctx context.Context, r *run) error {
 	p := o.pauses(r)
 	self := r.step
-	for pass := 0; ; pass++ {
+	defer func(outer int) { r.x.retries = outer }(r.x.retries)
+	for pass := min(r.x.retriesElsewhere(), p.count); ; pass++ {
+		r.x.retries = pass
 		if r.x.Trace != nil {
 			r.note(fmt.Sprintf("attempt %d of at most %d", pass+1, p.count+1))
 		}

@@ -1,6 +1,10 @@
 package record
 
-import "errors"
+import (
+	"errors"
+	"maps"
+	"strings"
+)
 
 // ErrRelayed ends the local processing of a request that a Relayer has taken over.
 var ErrRelayed = errors.New("the request was relayed to another gateway")
@@ -23,3 +27,15 @@ type Failover struct {
 // CanServe reports whether a gateway in a location has a backend for a request, given the
 // lower-case names of the backends that it cannot use.
 type CanServe func(location string, unusable map[string]bool) bool
+
+// Without returns the test for a gateway that has a backend other than some.
+func (c CanServe) Without(backends ...string) CanServe {
+	return func(location string, unusable map[string]bool) bool {
+		all := make(map[string]bool, len(unusable)+len(backends))
+		maps.Copy(all, unusable)
+		for _, name := range backends {
+			all[strings.ToLower(name)] = true
+		}
+		return c(location, all)
+	}
+}

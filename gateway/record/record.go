@@ -5,6 +5,8 @@ import (
 	"net/http"
 	"net/netip"
 	"time"
+
+	"meridian/gateway/fairshare"
 )
 
 // Record describes how a request was served. It belongs to the goroutine that runs the
@@ -35,6 +37,8 @@ type Record struct {
 
 	Client Client // set by the gateway
 	Pinned bool   // the client's connection has pinned backend connections; set by the gateway for earlier requests, and by the code that pins one
+
+	Service *fairshare.Service // set by the gateway
 }
 
 // Holder provides a Record.

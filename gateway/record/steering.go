@@ -3,7 +3,7 @@ package record
 import (
 	"net/netip"
 
-	"meridian/internal/outlier"
+	"meridian/routing/outlier"
 )
 
 // Steering holds the properties of a request that pools need to avoid outliers.
@@ -14,6 +14,7 @@ type Steering struct {
 	Client   netip.Addr
 	Location *outlier.Request // measures the request for the gateway's location; may be nil
 	Upload   outlier.Upload   // may be nil
+	Repeater Repeater         // nil if the request cannot have a second attempt
 }
 
 // Delegate names the pool attempt that may handle a failure before it counts against the location.

@@ -24,8 +24,9 @@ type Profile struct {
 	clients                 clientStats
 	served, relayed, errors atomic.Uint64
 	latency                 atomicHistogram
-	late                    LateTracker // has a single period
-	results                 sync.Map    // maps routing.LocationName to *Results
+	late                    LateTracker                         // has a single period
+	results                 sync.Map                            // maps routing.LocationName to *Results
+	apis                    atomic.Pointer[map[string]*Results] // see CountAPIs
 	paths, prefixes         pathSet
 	marked                  atomic.Pointer[time.Time] // see MarkOpen
 }

@@ -15,6 +15,7 @@ type Request struct {
 	Reason          string // why it was refused
 	Status          int    // the HTTP status or its gRPC equivalent; 0 without a response
 	Location, API   string // where it was served
+	MatchedAPI      string // is also set if it was relayed afterwards
 	Took            time.Duration
 	Received, Sent  int64 // bytes of bodies and tunnels
 	FromPeer        bool

@@ -1,6 +1,7 @@
 package stats
 
 import (
+	"cmp"
 	"iter"
 	"net/http"
 	"net/netip"
@@ -19,18 +20,20 @@ const patience = time.Second
 // Results counts how the requests of one profile that one location handled have ended.
 type Results struct {
 	succeeded, failed, rejected, doubtful atomic.Uint64
-	limited                               atomic.Uint64
+	limited, relayed, moved               atomic.Uint64 // see Details
+	lastError                             atomic.Int64
 	clients                               atomic.Uint64
-	carriedOver, redirected               atomic.Uint64 // see FreshCounts
+	carriedOver, redirected, rescued      atomic.Uint64 // see FreshCounts
 }
 
 // Counts returns the cumulative counts.
 func (r *Results) Counts() success.Counts {
-	return r.counts().Plus(success.Counts{Succeeded: r.carriedOver.Load() + r.redirected.Load()})
+	return r.counts().Plus(success.Counts{Succeeded: r.carriedOver.Load() + r.redirected.Load(), Failed: r.rescued.Load()})
 }
 
 // FreshCounts returns the counts by which a move is judged. They leave out the requests that were open at a
-// call of MarkOpen. Temporary redirects are doubtful, because they may lead to a sign-in or maintenance page.
+// call of MarkOpen, and the failures that a second attempt has hidden. Temporary redirects are doubtful, because
+// they may lead to a sign-in or maintenance page.
 func (r *Results) FreshCounts() success.Counts {
 	return r.counts().Plus(success.Counts{Doubtful: r.redirected.Load()})
 }
@@ -44,8 +47,35 @@ func (r *Results) counts() success.Counts {
 	}
 }
 
-// Limited returns how many of the doubtful requests the gateway's own rate limits and quotas have rejected.
-func (r *Results) Limited() uint64 { return r.limited.Load() }
+// Details holds the cumulative counts that the trial of a plan needs beyond Counts.
+type Details struct {
+	Limited   uint64 // doubtful requests that the gateway's own rate limits and quotas have rejected
+	Redirects uint64 // successes that were temporary or permanent redirects
+	Relayed   uint64 // counted only for an API
+	LastError int    // the latest status from 400 on
+}
+
+// Details returns the present Details.
+func (r *Results) Details() Details {
+	return Details{r.limited.Load(), r.redirected.Load() + r.moved.Load(), r.relayed.Load(), int(r.lastError.Load())}
+}
+
+// CountAPIs sets the APIs whose results are also counted separately. It must not be called concurrently.
+func (p *Profile) CountAPIs(names []string) {
+	next := make(map[string]*Results, len(names))
+	for _, name := range names {
+		next[name] = cmp.Or(p.API(name), &Results{})
+	}
+	p.apis.Store(&next)
+}
+
+// API returns the results of an API that CountAPIs has named, or nil.
+func (p *Profile) API(name string) *Results {
+	if all := p.apis.Load(); all != nil {
+		return (*all)[name]
+	}
+	return nil
+}
 
 // TakeClients returns the rejected clients since the last call, as success.History takes them.
 func (r *Results) TakeClients() uint64 { return r.clients.Swap(0) }
@@ -73,16 +103,40 @@ func (p *Profile) HandshakeFailed(at routing.LocationName) { p.resultsIn(at).rej
 
 // CountResult counts the result of a finished request, which may have come from a peer.
 func (p *Profile) CountResult(r *Request, path string, client netip.Addr) {
-	succeeded := r.Status > 0 && r.Status < http.StatusBadRequest && !r.Failed
-	if succeeded {
+	if r.succeeded() {
 		p.paths.add(path)
 		p.prefixes.add(firstSegment(path))
 	}
-	if r.Outcome == OutcomeRelayed || r.Status == http.StatusNotImplemented {
-		return
+	if api := p.API(r.MatchedAPI); api != nil {
+		p.countIn(api, r, path, client)
 	}
-	switch in := p.resultsIn(r.HandledIn); {
-	case succeeded:
+	if r.Outcome != OutcomeRelayed && r.Status != http.StatusNotImplemented {
+		p.countIn(p.resultsIn(r.HandledIn), r, path, client)
+	}
+}
+
+// CountRescued counts a failed attempt whose client got the response to a second one. status may be 0.
+func (p *Profile) CountRescued(at routing.LocationName, api string, status int) {
+	for _, in := range []*Results{p.resultsIn(at), p.API(api)} {
+		if in != nil {
+			in.rescued.Add(1)
+			in.lastError.Store(int64(status))
+		}
+	}
+}
+
+func (r *Request) succeeded() bool {
+	return r.Status > 0 && r.Status < http.StatusBadRequest && !r.Failed
+}
+
+func (p *Profile) countIn(in *Results, r *Request, path string, client netip.Addr) {
+	if r.Status >= http.StatusBadRequest {
+		in.lastError.Store(int64(r.Status))
+	}
+	switch {
+	case r.Outcome == OutcomeRelayed:
+		in.relayed.Add(1)
+	case r.succeeded():
 		p.countSuccess(in, r)
 	case r.Failed:
 		in.failed.Add(1)
@@ -124,6 +178,9 @@ func (p *Profile) HasServed(prefix string) bool {
 func (p *Profile) MarkOpen(now time.Time) { p.marked.Store(&now) }
 
 func (p *Profile) countSuccess(in *Results, r *Request) {
+	if r.Status == http.StatusMovedPermanently || r.Status == http.StatusPermanentRedirect {
+		in.moved.Add(1)
+	}
 	switch at := p.marked.Load(); {
 	case at != nil && r.Took > time.Second && r.Took > time.Since(*at):
 		in.carriedOver.Add(1)

@@ -38,3 +38,20 @@ func TestResults(t *testing.T) {
 		}
 	}
 }
+
+func TestResultsOfAnAPI(t *testing.T) {
+	p := &Profile{}
+	for _, r := range []Request{
+		{MatchedAPI: "busy", Status: 200},
+		{MatchedAPI: "small", Status: 301},
+		{MatchedAPI: "small", Status: 502, Failed: true},
+		{MatchedAPI: "small", Status: 200, Outcome: OutcomeRelayed},
+	} {
+		p.CountAPIs([]string{"small", "busy"})
+		p.CountResult(&r, "/", netip.Addr{})
+	}
+	counts, details := p.API("small").Counts(), p.API("small").Details()
+	if counts.Succeeded != 1 || counts.Failed != 1 || details != (Details{Redirects: 1, Relayed: 1, LastError: 502}) {
+		t.Errorf("got %+v and %+v, want a redirect, a failure and a relay", counts, details)
+	}
+}

@@ -98,6 +98,6 @@ func TestTableIsAcyclic(t *testing.T) {
 		}
 	}
 	for _, row := range layers() {
-		visit(strings.TrimSuffix(row.path, "/..."), nil)
+		visit(row.path, nil)
 	}
 }

@@ -9,10 +9,10 @@ import (
 )
 
 // decidesUse reports whether a package may decide how far a location can be used. The assessment is
-// made by node/current with its pure core routing, and gateway/disposition turns it into the action
+// made by node/state/snapshot with its pure core routing, and gateway/disposition turns it into the action
 // for a request.
 func decidesUse(dir string) bool {
-	return slices.Contains([]string{"routing", "node/current", "gateway/disposition"}, dir)
+	return slices.Contains([]string{"routing", "node/state/snapshot", "gateway/disposition"}, dir)
 }
 
 // inputsOfAssessment maps constants, fields and methods to the kind of input that they stand for.

@@ -14,7 +14,7 @@ import (
 // checkLinks checks the links of all pages to files and headings, and the pages
 // that code, messages and scripts refer to.
 func checkLinks(t *Tree) []Finding {
-	named := regexp.MustCompile(`\b((?:docs/[a-zA-Z/-]+|README|CONTRIBUTING|SECURITY)\.md)(#[\w-]+)?`)
+	named := regexp.MustCompile(`\b((?:docs/[a-zA-Z/-]+|README|ARCHITECTURE|CONTRIBUTING|SECURITY)\.md)(#[\w-]+)?`)
 	quoted := regexp.MustCompile("`([a-z0-9_/]+/[a-z0-9_-]+\\.(?:go|md))(#[\\w-]+)?`")
 	linked := regexp.MustCompile(`\]\(([^)\s:#]*)(#[^)\s]+)?\)`)
 	var out []Finding

@@ -10,13 +10,36 @@ import (
 // underNode reports whether dir is a package below node.
 func underNode(dir string) bool { return strings.HasPrefix(dir, "node/") }
 
-// checkComponents checks that each package under node has tests, and that no struct in
+// stageOf returns the position of a package's stage, or -1 if it is in none.
+func stageOf(dir string) int {
+	name, _, _ := strings.Cut(strings.TrimPrefix(dir, "node/"), "/")
+	return slices.Index([]string{"base", "state", "declare", "observe", "decide", "serve", "report", "nodetest"}, name)
+}
+
+// isStage reports whether dir is the root of a stage, which only builds and connects components.
+func isStage(dir string) bool { return path.Dir(dir) == "node" && !isTestSupport(dir) }
+
+// stageMayImport reports whether the package in dir, which is under node, may import target. Imports never
+// lead to a later stage, and a component gets what it needs in its Options rather than as a whole stage.
+func stageMayImport(dir, target string) bool {
+	if !underNode(target) {
+		return target != "node" && !strings.HasPrefix(target, "cmd/") && !strings.HasPrefix(target, "e2e")
+	}
+	return stageOf(target) <= stageOf(dir) && (isStage(dir) || !isStage(target))
+}
+
+// checkComponents checks that each component under node has tests, and that no struct in
 // node or below embeds the main type of another package under node. A main type is one
 // that a constructor (New, Open, NewX or OpenX) returns.
 func checkComponents(t *Tree) []Finding {
 	var out []Finding
 	for _, dir := range t.Dirs {
-		if underNode(dir) && !slices.ContainsFunc(t.Files, func(f *File) bool { return f.Dir == dir && f.Test }) {
+		tested := slices.ContainsFunc(t.Files, func(f *File) bool { return f.Dir == dir && f.Test })
+		switch {
+		case !underNode(dir):
+		case stageOf(dir) < 0:
+			out = append(out, Finding{Path: dir + "/", What: "the package is in no stage"})
+		case !tested && !isStage(dir): // the tests under node/nodetest cover the stages
 			out = append(out, Finding{Path: dir + "/", What: "the package has no tests"})
 		}
 	}
@@ -74,7 +97,7 @@ func withoutPointer(e ast.Expr) ast.Expr {
 // checkCalls checks that only package rpc deals with the untyped handlers of calls between nodes.
 func checkCalls(t *Tree) (out []Finding) {
 	for _, f := range t.Product() {
-		if f.Dir != "node" && !underNode(f.Dir) || f.Dir == "node/members/rpc" {
+		if f.Dir != "node" && !underNode(f.Dir) || f.Dir == "node/base/members/rpc" {
 			continue
 		}
 		for n := range ast.Preorder(f.AST) {

@@ -4,11 +4,11 @@ package arch
 func Rules() []Rule {
 	return []Rule{
 		{"packages", "every package needs a declared place in the architecture", checkPackages},
-		{"layers", "imports must follow the table in layers.go; to use another component, declare a small interface and let node pass it in", checkLayers},
+		{"layers", "imports must follow the table in layers.go and the order of the stages; to use another component, declare a small interface and let node pass it in", checkLayers},
 		{"components", "each package under node must be constructed and tested alone; put what it needs in its Options", checkComponents},
 		{"calls", "calls between nodes are typed; declare an rpc.Method and register it with an rpc.Registry", checkCalls},
 		{"pure", "decision logic must be deterministic, so it takes the time and randomness as arguments and returns values", checkPure},
-		{"assessment", "private rules for whether a location is usable soon disagree with DNS; add a method to current.Assessment", checkAssessment},
+		{"assessment", "private rules for whether a location is usable soon disagree with DNS; add a method to snapshot.Assessment", checkAssessment},
 		{"libraries", "each third-party library is confined to a few packages, so that it is easy to replace", checkLibraries},
 		{"vars", "a package variable is shared state without an owner; only sentinel errors (errX, ErrX), var _ Interface = …, go:embed and the version set by the linker are allowed", checkVars},
 		{"later", "unfinished work belongs in the issue tracker, not in a comment", checkLater},

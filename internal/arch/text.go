@@ -59,24 +59,24 @@ func selector(expr ast.Node) string {
 // for equality.
 func written() []string {
 	return []string{
-		"routing/geo/cachefile.go",          // the build date of a database, on disk
-		"gateway/policy/cache/entry.go",     // the ages of responses, in Redis
-		"routing/geo/rtt/series.go",         // the dates of samples, in the learned table
-		"gateway/policy/quota/window.go",    // windows and runs, on disk and between nodes
-		"node/edge/purges/log.go",           // the versions of replicated records
-		"node/edge/jwtkeys/store.go",        // the versions of replicated records
-		"node/dns/delegation/signatures.go", // the validity periods in RRSIG records
-		"node/dns/dnssec/dsstate.go",        // the versions of replicated records
+		"routing/geo/cachefile.go",              // the build date of a database, on disk
+		"gateway/policy/cache/entry.go",         // the ages of responses, in Redis
+		"routing/geo/rtt/series.go",             // the dates of samples, in the learned table
+		"gateway/policy/quota/window.go",        // windows and runs, on disk and between nodes
+		"node/serve/purges/log.go",              // the versions of replicated records
+		"node/base/jwtkeys/store.go",            // the versions of replicated records
+		"node/declare/delegation/signatures.go", // the validity periods in RRSIG records
+		"node/declare/dnssec/dsstate.go",        // the versions of replicated records
 
 		// The times of stored history records.
-		"internal/storage/segmentlog/log.go", "internal/storage/segmentlog/segment.go", "node/history/store.go",
-		"node/history/timeline/query.go",
+		"internal/storage/segmentlog/log.go", "internal/storage/segmentlog/segment.go", "node/base/history/store.go",
+		"node/report/timeline/query.go",
 
-		"cmd/meridian/zoneexport.go", // the SOA serial
-		"dnsserver/optreply.go", "dnsserver/respond.go", "dnsserver/tsig.go", "dnsserver/worker.go", "dnsserver/zonekeys.go", "node/dns/querylog/encode.go",
+		"cmd/meridian/zone.go", // the SOA serial
+		"dnsserver/optreply.go", "dnsserver/respond.go", "dnsserver/tsig.go", "dnsserver/worker.go", "dnsserver/zonekeys.go", "node/serve/querylog/encode.go",
 		"internal/drill/stamp.go", "gateway/accesslog/log.go", "gateway/policy/identity/source.go",
 		"gateway/policy/expr/time.go", "healthprobe/options.go", "healthprobe/row.go", "healthprobe/schedule.go",
-		"cluster/intent/clock.go", "node/latency/beacon/token.go", "node/edge/certificates/metrics.go", "node/replica/set.go", "node/drillrunner/drills.go", "node/support/journal/journal.go", "internal/network/outgoing/post.go", "internal/storage/store/header.go",
+		"cluster/intent/clock.go", "node/observe/latency/beacon/token.go", "node/serve/certificates/metrics.go", "node/base/replica/set.go", "node/decide/drillrunner/drills.go", "node/state/journal/journal.go", "internal/network/outgoing/post.go", "internal/storage/store/header.go",
 	}
 }
 

@@ -29,7 +29,7 @@ type Tree struct {
 type File struct {
 	Path      string
 	Dir       string // "" for the root
-	Test      bool   // *_test.go
+	Test      bool   // *_test.go, or part of the end-to-end harness
 	Generated bool   // "Code generated … DO NOT EDIT."
 	AST       *ast.File
 	src       []byte
@@ -120,7 +120,7 @@ func (t *Tree) addGo(p string, data []byte) error {
 	t.Files = append(t.Files, &File{
 		Path:      p,
 		Dir:       dir,
-		Test:      strings.HasSuffix(p, "_test.go"),
+		Test:      strings.HasSuffix(p, "_test.go") || strings.HasPrefix(p, "e2e/harness/"),
 		Generated: ast.IsGenerated(file),
 		AST:       file,
 		src:       data,

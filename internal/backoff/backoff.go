@@ -22,3 +22,27 @@ func Sleep(stop <-chan struct{}, d time.Duration) bool {
 		return false
 	}
 }
+
+// Ticks yields once per period until stop is closed.
+func Ticks(stop <-chan struct{}, period time.Duration) func(yield func() bool) {
+	return ticks(stop, period, false)
+}
+
+// Polls is like Ticks, but also yields immediately, even if stop is closed.
+func Polls(stop <-chan struct{}, period time.Duration) func(yield func() bool) {
+	return ticks(stop, period, true)
+}
+
+func ticks(stop <-chan struct{}, period time.Duration, immediately bool) func(yield func() bool) {
+	return func(yield func() bool) {
+		ticker := time.NewTicker(period)
+		defer ticker.Stop()
+		for more := !immediately || yield(); more; more = yield() {
+			select {
+			case <-ticker.C:
+			case <-stop:
+				return
+			}
+		}
+	}
+}

@@ -88,6 +88,7 @@ const (
 	LoggerMissing          = "logger_missing"
 	LoggerFailing          = "logger_failing"
 	PoliciesOverloaded     = "policies_overloaded"
+	ServiceOverloaded      = "service_overloaded"
 	CachePurgeDeferred     = "cache_purge_deferred"
 	CacheUnavailable       = "cache_unavailable"
 	ListenerNotBound       = "listener_not_bound"
@@ -181,4 +182,4 @@ const (
 	BeaconCertificateMissing = "beacon_certificate_missing"
 )
 
-const problemCount = 169
+const problemCount = 170

@@ -16,21 +16,22 @@ func TestManual(t *testing.T) {
 		tables[p.Kind] += fmt.Sprintf("| `%s` | %s | %s |\n", p.Code, p.Severity, p.Advice)
 	}
 	for kind, rows := range tables {
-		wantTable(t, "monitoring.md", "### "+string(kind), "| code | severity | meaning and action |\n|---|---|---|\n", rows)
+		wantTable(t, "reference/status-codes.md", "## "+string(kind),
+			"| code | severity | meaning and action |\n|---|---|---|\n", rows)
 	}
 	checks := map[CheckScope]string{}
 	for _, c := range Checks() {
 		checks[c.Scope] += fmt.Sprintf("| `%s` | %s |\n", c.Name, c.Finds)
 	}
-	wantTable(t, "operating.md", "### Safety checks", "| check | holds a plan that |\n|---|---|\n", checks[OfPlan])
-	wantTable(t, "operating.md", "### Safety checks", "| check | refuses a command that |\n|---|---|\n", checks[OfCommand])
-	wantTable(t, "drills.md", "## Checks before a drill", "| check | finds that |\n|---|---|\n", checks[OfDrill])
+	wantTable(t, "operate/plan.md", "## Safety checks", "| check | holds a plan that |\n|---|---|\n", checks[OfPlan])
+	wantTable(t, "operate/plan.md", "## Safety checks", "| check | refuses a command that |\n|---|---|\n", checks[OfCommand])
+	wantTable(t, "operate/drills.md", "## Checks before a drill", "| check | finds that |\n|---|---|\n", checks[OfDrill])
 }
 
 // wantTable checks the rows of the first table with some header below a heading.
 func wantTable(t *testing.T, page, heading, header, want string) {
 	t.Helper()
-	path := "../../docs/operate/" + page
+	path := "../../docs/" + page
 	data, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)

@@ -104,7 +104,7 @@ func problems() [problemCount]Problem {
 		{
 			Code: DelegationBogus, Severity: Critical, Kind: Answers,
 			Advice: "Validating resolvers reject the zone, because its keys or signatures do not match the parent's " +
-				"DS records. See [the runbook](runbooks.md#dnssec-validation-fails).",
+				"DS records. See [the runbook](../operate/runbooks.md#dnssec-validation-fails).",
 		},
 
 		{
@@ -124,9 +124,9 @@ func problems() [problemCount]Problem {
 		},
 		{
 			Code: CheckConflict, Severity: Warning, Kind: Health, Scope: OwnNode,
-			Advice: "A profile's `monitorConfig`, which nodes of 0.3.0 or earlier ignore, disagrees with the health " +
+			Advice: "A profile's `monitorConfig`, which older nodes ignore, disagrees with the health " +
 				"of a gateway or has not been probed yet. Correct or remove it before you " +
-				"[upgrade](upgrading.md#from-030-or-earlier) another node.",
+				"[upgrade](../operate/upgrading.md#from-030-or-earlier) another node.",
 		},
 		{
 			Code: CheckNeverPassed, Severity: Warning, Kind: Health, Shared: true,
@@ -177,7 +177,7 @@ func problems() [problemCount]Problem {
 			Advice: "This node is out of contact with most locations, or with one that may have been activated during an " +
 				"outage, so it does not serve a profile with " +
 				"[`singleActive`](../dns/single-active.md#partitions). Restore the connection, or [activate a " +
-				"location](runbooks.md#an-activepassive-service-has-lost-its-majority). If a switchover is unfinished " +
+				"location](../operate/runbooks.md#an-activepassive-service-has-lost-its-majority). If a switchover is unfinished " +
 				"instead, the text says how to end it.",
 		},
 		{
@@ -304,7 +304,7 @@ func problems() [problemCount]Problem {
 		},
 		{
 			Code: SteeringStopped, Severity: Info, Kind: Steering,
-			Advice: "An operator has [stopped steering](runbooks.md#automatic-steering-is-making-things-worse) for " +
+			Advice: "An operator has [stopped steering](../operate/runbooks.md#automatic-steering-is-making-things-worse) for " +
 				"one profile or for all. The text names the nodes whose release ignores that. Resume it with " +
 				"`meridian steering resume [PROFILE]`.",
 		},
@@ -317,7 +317,7 @@ func problems() [problemCount]Problem {
 		{
 			Code: ServiceFailing, Severity: Critical, Kind: Gateways,
 			Command: "meridian profile show %s", Resolved: "%s is no longer failing",
-			Advice: "The service's requests [have stopped succeeding](monitoring.md#failing-services), or it has no " +
+			Advice: "The service's requests [have stopped succeeding](../operate/monitoring.md#failing-services), or it has no " +
 				"usable backend. If the text names a change, undo it. Otherwise check the backends and the access log.",
 		},
 		{
@@ -432,6 +432,11 @@ func problems() [problemCount]Problem {
 				"gateway has.",
 		},
 		{
+			Code: ServiceOverloaded, Severity: Warning, Kind: Gateways, Scope: OwnNode,
+			Advice: "A service has reached its [share of a limit](gateway.md#shared-limits) in the last " +
+				"minute. Check whether its backends hang.",
+		},
+		{
 			Code: CachePurgeDeferred, Severity: Info, Kind: Gateways,
 			Advice: "The Redis user may not run `SCAN`, so purged entries are removed only when they are requested. " +
 				"[Allow it](../policies/caching.md#permissions).",
@@ -458,7 +463,7 @@ func problems() [problemCount]Problem {
 		},
 		{
 			Code: PlanCrashed, Severity: Warning, Kind: Plans, Scope: OwnNode,
-			Advice: "This node [died while loading a plan](operating.md#plans-that-kill-a-node), usually for lack " +
+			Advice: "This node [died while loading a plan](../operate/plan.md#plans-that-kill-a-node), usually for lack " +
 				"of memory. Reported for ten minutes, or until it applies a plan.",
 		},
 		{
@@ -469,7 +474,7 @@ func problems() [problemCount]Problem {
 		{
 			Code: PlanHeld, Severity: Warning, Kind: Plans,
 			Advice: "A new plan was not applied. Run `meridian plan show`, then [correct the plan or skip the " +
-				"check](operating.md#safety-checks).",
+				"check](../operate/plan.md#safety-checks).",
 		},
 		{
 			Code: PlanFork, Severity: Critical, Kind: Plans,
@@ -479,7 +484,7 @@ func problems() [problemCount]Problem {
 		{
 			Code: PlanSuperseded, Severity: Warning, Kind: Plans,
 			Advice: "A promotion dropped an accepted plan. [Restore or dismiss " +
-				"it](runbooks.md#a-plan-was-superseded).",
+				"it](../operate/runbooks.md#a-plan-was-superseded).",
 		},
 		{
 			Code: PlanProvisional, Severity: Warning, Kind: Plans,
@@ -488,13 +493,12 @@ func problems() [problemCount]Problem {
 		},
 		{
 			Code: NoPlan, Severity: Critical, Kind: Plans,
-			Advice: "This node has no plan, so it refuses DNS queries. Check that a node is running in the primary " +
-				"location.",
+			Advice: "This node has no plan, so it refuses DNS queries. Check that `primaryNode` is set and running.",
 		},
 		{
 			Code: PlanFileIgnored, Severity: Info, Kind: Plans, Scope: OwnNode,
 			Advice: "This node's service document differs from the plan. The file is ignored if another node is the " +
-				"primary or `planSource` is `api`. A [promoted node](runbooks.md#the-primary-is-lost) or a " +
+				"primary or `planSource` is `api`. A [promoted node](../operate/runbooks.md#the-primary-is-lost) or a " +
 				"restored one also ignores its file until you edit it, as does the primary after a rollback.",
 		},
 		{
@@ -504,7 +508,7 @@ func problems() [problemCount]Problem {
 		{
 			Code: WriterUnreachable, Severity: Warning, Kind: Plans, FromSilence: true,
 			Advice: "The primary is unreachable, so the plan cannot be changed. See [The primary is " +
-				"lost](runbooks.md#the-primary-is-lost).",
+				"lost](../operate/runbooks.md#the-primary-is-lost).",
 		},
 		{
 			Code: IntentHeld, Severity: Warning, Kind: Plans,
@@ -522,7 +526,7 @@ func problems() [problemCount]Problem {
 		},
 		{
 			Code: RampStopped, Severity: Warning, Kind: Plans,
-			Advice: "The [gradual return](operating.md#returning-gradually) of a location has stopped. Fix the " +
+			Advice: "The [gradual return](../operate/disable-region.md#returning-gradually) of a location has stopped. Fix the " +
 				"reported cause, and enable the location again.",
 		},
 		{
@@ -557,7 +561,7 @@ func problems() [problemCount]Problem {
 		{
 			Code: IdentityTwice, Severity: Critical, Kind: Nodes,
 			Advice: "Two nodes run with copies of the same data directory. Restart [the " +
-				"copy](runbooks.md#a-machine-was-cloned) with an empty directory and a name of its own.",
+				"copy](../operate/runbooks.md#a-machine-was-cloned) with an empty directory and a name of its own.",
 		},
 		{
 			Code: NodeNotReady, Severity: Warning, Kind: Nodes,
@@ -575,7 +579,7 @@ func problems() [problemCount]Problem {
 		},
 		{
 			Code: NodeUnreachable, Severity: Warning, Kind: Nodes,
-			Advice: "A node does not respond. Start it, or [forget](runbooks.md#a-node-is-permanently-lost) it.",
+			Advice: "A node does not respond. Start it, or [forget](../operate/runbooks.md#a-node-is-permanently-lost) it.",
 		},
 		{
 			Code: NodeApart, Severity: Warning, Kind: Nodes,
@@ -672,12 +676,12 @@ func problems() [problemCount]Problem {
 		},
 		{
 			Code: NotificationFailing, Severity: Warning, Kind: Operations,
-			Advice: "A [receiver](notifications.md) does not accept messages. Fix the error in the text, then run " +
+			Advice: "A [receiver](../operate/notifications.md) does not accept messages. Fix the error in the text, then run " +
 				"`meridian notify test NAME`.",
 		},
 		{
 			Code: NotificationDropped, Severity: Warning, Kind: Operations,
-			Advice: "A receiver [missed messages](notifications.md#delivery). Fix the cause, then run `meridian " +
+			Advice: "A receiver [missed messages](../operate/notifications.md#delivery). Fix the cause, then run `meridian " +
 				"notify test NAME` to clear the warning.",
 		},
 
@@ -704,7 +708,7 @@ func problems() [problemCount]Problem {
 		{
 			Code: DNSSECNodeBehind, Severity: Warning, Kind: Secrets,
 			Advice: "Key rollovers are paused until the node in the message uses the current keys. If that node " +
-				"will not return, [remove it from the cluster](runbooks.md#a-node-is-permanently-lost).",
+				"will not return, [remove it from the cluster](../operate/runbooks.md#a-node-is-permanently-lost).",
 		},
 		{
 			Code: DNSSECClockSkew, Severity: Warning, Kind: Secrets,
@@ -796,12 +800,12 @@ func problems() [problemCount]Problem {
 		{
 			Code: SignInClientRefused, Severity: Warning, Kind: Secrets, Scope: OwnNode, Shared: true,
 			Advice: "The identity provider refuses the client ID or secret in `access.signIn`. Correct them with " +
-				"[emergency access](sso.md#during-an-outage).",
+				"[emergency access](../operate/sso.md#during-an-outage).",
 		},
 		{
 			Code: IdentityProviderFailing, Severity: Warning, Kind: Secrets, Scope: OwnNode,
 			Advice: "The node cannot fetch the signing keys of a provider in `access`. Check `issuer`, `caFile` and the " +
-				"provider. If you cannot sign in, use [emergency access](sso.md#during-an-outage).",
+				"provider. If you cannot sign in, use [emergency access](../operate/sso.md#during-an-outage).",
 		},
 		{
 			Code: AdminTokenExpires, Severity: Warning, Kind: Secrets,

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"math"
 	"time"
+
+	"meridian/healthprobe"
 )
 
 // Monitor holds a profile's health check settings and DNS TTL. They determine how soon clients stop
@@ -21,16 +23,16 @@ type Monitor struct {
 	FastInterval time.Duration `json:"fastInterval,omitempty"`
 }
 
-// Fastest returns the best-case time to detect an outage. It assumes that the outage starts just
-// before a probe, and that probes fail immediately.
+// Fastest returns the best-case time to detect an outage.
 func (m Monitor) Fastest() time.Duration {
-	return time.Duration(m.Tolerated) * cmp.Or(m.FastInterval, m.Interval)
+	best, _ := healthprobe.DetectionRange(m.Interval, m.FastInterval, m.Timeout, m.Tolerated)
+	return best
 }
 
-// Slowest returns the worst-case time to detect an outage. It assumes that the outage starts just
-// after a probe, and that probes time out.
+// Slowest returns the worst-case time to detect an outage.
 func (m Monitor) Slowest() time.Duration {
-	return m.Fastest() + m.Interval + m.Timeout + m.FastInterval
+	_, worst := healthprobe.DetectionRange(m.Interval, m.FastInterval, m.Timeout, m.Tolerated)
+	return worst
 }
 
 // DetectionRange returns the shortest and the longest detection time of the monitors.

@@ -16,6 +16,11 @@ const (
 	NoHypothesis  Verdict = "no hypothesis stated"
 )
 
+// Label returns the result as text for people.
+func (v Verdict) Label() string {
+	return strings.Replace(string(v), string(NoHypothesis), "no limits set", 1)
+}
+
 // Clause holds one claim of a drill's hypothesis, such as "at most 5 requests fail", and the result
 // of checking it.
 type Clause struct {

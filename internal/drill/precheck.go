@@ -139,7 +139,7 @@ func (c *prechecker) location() {
 // measurable warns if a limit concerns requests, but the location has no gateway to count requests.
 func (c *prechecker) measurable() {
 	if c.drilled.Nodes == 0 && c.Spec.Hypothesis.countsRequests() {
-		c.warn(catalogue.CheckMeasurable, "no Meridian gateway is running in %s to count requests, so the hypothesis cannot be met; "+
+		c.warn(catalogue.CheckMeasurable, "no Meridian gateway is running in %s to count requests, so the limits cannot be met; "+
 			"limit the recovery time, or use --abort-unless with a URL or a metric instead", c.drilled.Name.Label())
 	}
 }

@@ -48,7 +48,7 @@ func TestPrecheck(t *testing.T) {
 		{"load not known", func(in *PrecheckInput) { in.Locations[0].LoadKnown = false }, []Finding{{Severity: Warn, Rule: catalogue.CheckCapacity, Text: "cannot check capacity without knowing the load of west"}}},
 		{"no gateway counts requests", func(in *PrecheckInput) { in.Locations[0].Nodes = 0 }, []Finding{{
 			Severity: Warn, Rule: catalogue.CheckMeasurable,
-			Text: "no Meridian gateway is running in west to count requests, so the hypothesis cannot be met; limit the recovery time, or use --abort-unless with a URL or a metric instead",
+			Text: "no Meridian gateway is running in west to count requests, so the limits cannot be met; limit the recovery time, or use --abort-unless with a URL or a metric instead",
 		}}},
 		{"no gateway, no hypothesis", func(in *PrecheckInput) { in.Locations[0].Nodes, in.Spec.Hypothesis = 0, Hypothesis{} }, nil},
 		{"failover is not ready", func(in *PrecheckInput) { in.Spec.Obstacle = "paused" }, []Finding{

@@ -210,6 +210,14 @@ const (
 	Superseded Cause = "superseded" // another drill of the same location replaced this one
 )
 
+// Label returns the cause as text for people.
+func (c Cause) Label() string {
+	if c == Expired {
+		return "completed"
+	}
+	return string(c)
+}
+
 func endState(applied bool) State {
 	if applied {
 		return Aborting

@@ -17,7 +17,7 @@ func (r *Report) lead() []string {
 		fmt.Sprintf("%s was taken out of service for a drill in %s mode: %s of its clients, for %s.",
 			s.Location.Label(), s.Mode, percent(s.Portion()), duration(s.For)),
 		r.Outcome.sentence(),
-		"Result: " + string(r.Verdict) + ".",
+		"Result: " + r.Verdict.Label() + ".",
 		r.Late.sentence(s.Mode),
 		r.Detection.sentence(s.Mode),
 	}
@@ -100,9 +100,9 @@ func count[N int | uint64](n N, thing string) string {
 }
 
 func (r *Report) hypothesisSection() section {
-	s := section{Title: "Hypothesis"}
+	s := section{Title: "Limits"}
 	if len(r.Clauses) == 0 {
-		s.Text = []string{"No hypothesis was stated, so the drill can neither pass nor fail."}
+		s.Text = []string{"No limits were set, so the drill can neither pass nor fail."}
 		return s
 	}
 	s.Table = &table{Caption: "Claims and measurements", Head: []string{"Claim", "Result", "Measured", "Why not measurable", "Method"}}
@@ -239,7 +239,7 @@ func eventsSection(title string, events []Event, start Stamp) section {
 	for _, e := range events {
 		what := string(e.Kind)
 		if e.Cause != "" {
-			what += ": " + string(e.Cause)
+			what += ": " + e.Cause.Label()
 		}
 		t.add(e.At.String(), formatPrecise(e.At.Since(start)), e.Node, strings.ReplaceAll(what, "_", " "), orDash(e.Location.Label()), orDash(e.By), orDash(e.Text))
 	}

@@ -1,6 +1,7 @@
 package drill
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -48,10 +49,7 @@ const (
 
 // Interval returns the time between two checks of the signal.
 func (s Signal) Interval() time.Duration {
-	if s.Every == 0 {
-		return defaultEvery
-	}
-	return s.Every
+	return cmp.Or(s.Every, defaultEvery)
 }
 
 // Timeout returns the time limit for one check, which is at most 1 s. It never exceeds the check
@@ -60,18 +58,12 @@ func (s Signal) Timeout() time.Duration { return min(s.Interval(), maxTimeout) }
 
 // FailureThreshold returns the number of consecutive failed checks that abort the drill.
 func (s Signal) FailureThreshold() int {
-	if s.Failures == 0 {
-		return 2
-	}
-	return s.Failures
+	return cmp.Or(s.Failures, 2)
 }
 
 // status returns the expected HTTP status.
 func (s Signal) status() int {
-	if s.Status == 0 {
-		return http.StatusOK
-	}
-	return s.Status
+	return cmp.Or(s.Status, http.StatusOK)
 }
 
 // green reports whether the metric value v satisfies the signal's condition. NaN never does.

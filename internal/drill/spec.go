@@ -1,6 +1,7 @@
 package drill
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -108,10 +109,7 @@ func (s Spec) Subject() string {
 // Portion is the share of the location's clients that are sent elsewhere, in
 // (0,1].
 func (s Spec) Portion() float64 {
-	if s.Share == 0 {
-		return 1
-	}
-	return s.Share
+	return cmp.Or(s.Share, 1)
 }
 
 // Encode returns the JSON of a valid spec, at most MaxSpec bytes.

@@ -6,9 +6,10 @@ import (
 	"fmt"
 	"log/slog"
 	"sync"
-	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"meridian/internal/backoff"
 )
 
 // WatcherOptions configures a Watcher.
@@ -120,9 +121,8 @@ func (w *Watcher) watch(s Spec) *watch {
 // poll checks signal s of the drill with the given ID periodically until ctx ends. After too many
 // consecutive failures, it aborts the drill and returns.
 func (w *Watcher) poll(ctx context.Context, d *watch, id string, s Signal) {
-	ticker := time.NewTicker(s.Interval())
-	defer ticker.Stop()
-	for red := 0; ; {
+	red := 0
+	for range backoff.Polls(ctx.Done(), s.Interval()) {
 		r := w.opts.Reader.Read(ctx, s)
 		if ctx.Err() != nil {
 			return
@@ -130,11 +130,6 @@ func (w *Watcher) poll(ctx context.Context, d *watch, id string, s Signal) {
 		red = w.record(id, r, red)
 		if red >= s.FailureThreshold() {
 			d.once.Do(func() { w.abort(id, r) })
-			return
-		}
-		select {
-		case <-ticker.C:
-		case <-ctx.Done():
 			return
 		}
 	}

@@ -18,7 +18,7 @@ groups:
         annotations:
           summary: "{{ $value }} profiles have no enabled endpoint with an address"
           description: "Enable at least one endpoint. See: meridian status"
-          runbook: docs/operate/monitoring.md#status-codes
+          runbook: docs/reference/status-codes.md
       - alert: MeridianServingBestEffort
         expr: max by (job) (meridian_profiles{tier="degraded"}) > 0
         for: 1m
@@ -115,7 +115,7 @@ groups:
         annotations:
           summary: "{{ $value }} overrides are {{ $labels.state }}"
           description: "A held override would leave too few locations enabled. A disputed one conflicts with another, so run the intended command again. See: meridian status"
-          runbook: docs/operate/monitoring.md#status-codes
+          runbook: docs/reference/status-codes.md
       - alert: MeridianDelegationDiffers
         expr: max by (job) (meridian_zone_delegation_ok) == 0
         for: 15m
@@ -123,7 +123,7 @@ groups:
         annotations:
           summary: "The parent zone or a name server does not match the configured delegation"
           description: "See the differences: meridian zone check"
-          runbook: docs/start/install.md#delegating-the-zone
+          runbook: docs/start/delegate.md
       - alert: MeridianDNSSECKeyMissing
         expr: meridian_dnssec_key_missing == 1
         for: 2m
@@ -234,7 +234,7 @@ groups:
         annotations:
           summary: "{{ $labels.location }} has not reached the requested {{ $value }} units"
           description: "See why: meridian autoscale show {{ $labels.location }}"
-          runbook: docs/operate/monitoring.md#status-codes
+          runbook: docs/reference/status-codes.md
       - alert: MeridianListenerNotBound
         expr: meridian_listener_unbound_addresses > 0
         for: 2m
@@ -242,7 +242,7 @@ groups:
         annotations:
           summary: "Listener {{ $labels.listener }} cannot bind its port on {{ $labels.instance }}"
           description: "Stop the program that uses the port, or choose another port: meridian listener show {{ $labels.listener }}"
-          runbook: docs/operate/monitoring.md#status-codes
+          runbook: docs/reference/status-codes.md
       - alert: MeridianRequestsFailing
         expr: max by (job, location) (meridian_steering_problem{code="requests_failing", severity="warning"}) > 0
         for: 2m

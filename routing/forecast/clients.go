@@ -2,6 +2,7 @@ package forecast
 
 import (
 	"cmp"
+	"encoding/binary"
 	"maps"
 	"math"
 	"net/netip"
@@ -142,6 +143,6 @@ func eachIPv4Block(t *routing.ClientTable, visit func(class routing.ClassID, fir
 // addOffset returns the n-th IPv4 address after a.
 func addOffset(a netip.Addr, n uint32) netip.Addr {
 	b := a.As4()
-	n += uint32(b[0])<<24 | uint32(b[1])<<16 | uint32(b[2])<<8 | uint32(b[3])
-	return netip.AddrFrom4([4]byte{byte(n >> 24), byte(n >> 16), byte(n >> 8), byte(n)})
+	binary.BigEndian.PutUint32(b[:], binary.BigEndian.Uint32(b[:])+n)
+	return netip.AddrFrom4(b)
 }

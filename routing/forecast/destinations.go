@@ -155,7 +155,7 @@ func (c *indexedSide) inService(name routing.ProfileName) (out []int) {
 		at, _ := c.EndpointID(name, e.Name)
 		found := []int{c.endpoints[at].destination}
 		switch {
-		case c.EndpointTier(at) != routing.TierAvailable:
+		case c.EndpointTier(at) != routing.TierAvailable, c.EndpointState(at).Role == routing.Excluded:
 			continue
 		case e.Target.Kind == routing.TargetProfile && c.endpoints[at].location == routing.NoLocation:
 			found = c.inService(e.Target.Profile)

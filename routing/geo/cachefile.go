@@ -11,6 +11,7 @@ import (
 	"io"
 	"time"
 
+	"meridian/internal/binread"
 	"meridian/routing"
 )
 
@@ -82,83 +83,54 @@ func decodeLayer(file []byte, digest string, from source) (*layer, databaseInfo,
 	if end < 0 || crc32.ChecksumIEEE(file[:end]) != binary.BigEndian.Uint32(file[end:]) {
 		return nil, databaseInfo{}, errCacheDamaged
 	}
-	r := cacheReader{rest: file[:end]}
+	r := cacheReader{binread.Reader{Rest: file[:end]}}
 	if !bytes.Equal(r.bytes(), cacheKey(digest)) {
 		return nil, databaseInfo{}, errors.New("the file was written by another release or for another database")
 	}
 	info := databaseInfo{kind: string(r.bytes())}
-	info.layout = layout(r.atMost(uint64(layoutIPinfo)))
-	info.built = time.Unix(int64(r.number()), 0).UTC()
-	info.networks = int(r.number())
+	info.layout = layout(r.AtMost(uint64(layoutIPinfo)))
+	info.built = time.Unix(int64(r.Uvarint()), 0).UTC()
+	info.networks = int(r.Uvarint())
 	l := &layer{facts: r.facts(from)}
 	l.ipv4 = r.steps()
 	l.ipv6 = r.steps()
-	if r.failed || len(r.rest) > 0 || !validSteps(l.ipv4, 32, len(l.facts)) || !validSteps(l.ipv6, 128, len(l.facts)) {
+	if r.Failed || len(r.Rest) > 0 || !validSteps(l.ipv4, 32, len(l.facts)) || !validSteps(l.ipv6, 128, len(l.facts)) {
 		return nil, databaseInfo{}, errCacheDamaged
 	}
 	return l, info, nil
 }
 
 // cacheReader reads the fields of a cache file. After an error, all reads return zero.
-type cacheReader struct {
-	rest   []byte
-	failed bool
-}
-
-func (r *cacheReader) fail() { r.rest, r.failed = nil, true }
-
-func (r *cacheReader) number() uint64 {
-	v, n := binary.Uvarint(r.rest)
-	if n <= 0 {
-		r.fail()
-		return 0
-	}
-	r.rest = r.rest[n:]
-	return v
-}
-
-func (r *cacheReader) atMost(limit uint64) uint64 {
-	v := r.number()
-	if v > limit {
-		r.fail()
-		return 0
-	}
-	return v
-}
+type cacheReader struct{ binread.Reader }
 
 // count reads the length of a list whose items take at least size bytes each.
 func (r *cacheReader) count(size int) int {
-	n := r.number()
-	if n > uint64(len(r.rest)/size) {
-		r.fail()
+	n := r.Uvarint()
+	if n > uint64(len(r.Rest)/size) {
+		r.Fail()
 		return 0
 	}
 	return int(n)
 }
 
-func (r *cacheReader) bytes() []byte {
-	n := r.count(1)
-	b := r.rest[:n:n]
-	r.rest = r.rest[n:]
-	return b
-}
+func (r *cacheReader) bytes() []byte { return r.Bytes(r.count(1)) }
 
 func (r *cacheReader) facts(from source) []fact {
 	facts := make([]fact, 1+r.count(2))
 	codes := map[string]routing.GeoCode{"": ""}
-	for i := 1; i < len(facts) && !r.failed; i++ {
-		name, at := r.bytes(), r.number()
+	for i := 1; i < len(facts) && !r.Failed; i++ {
+		name, at := r.bytes(), r.Uvarint()
 		code, known := codes[string(name)]
 		if !known {
 			var err error
 			if code, err = routing.ParseGeoCode(string(name)); err != nil {
-				r.fail()
+				r.Fail()
 			}
 			codes[string(code)] = code
 		}
 		facts[i] = fact{geo: code, at: point{int16(at >> 16), int16(at)}, located: at != 0, geoFrom: from, atFrom: from}
 		if facts[i].at.coordinates().Validate() != nil {
-			r.fail()
+			r.Fail()
 		}
 	}
 	return facts
@@ -167,16 +139,16 @@ func (r *cacheReader) facts(from source) []fact {
 func (r *cacheReader) steps() steps {
 	chunks := make([]chunk, r.count(16))
 	for i := range chunks {
-		c := chunk{first: key{r.number(), r.number()}, count: uint16(r.atMost(chunkSteps))}
+		c := chunk{first: key{r.Uvarint(), r.Uvarint()}, count: uint16(r.AtMost(chunkSteps))}
 		columns := r.bytes()
 		if len(columns) != 6 {
-			r.fail()
+			r.Fail()
 			break
 		}
 		c.hi, c.lo, c.value = column{columns[0], columns[1]}, column{columns[2], columns[3]}, column{columns[4], columns[5]}
 		c.data = r.bytes()
 		if _, _, size := c.offsets(); c.count == 0 || len(c.data) != int(c.count)*size+8 {
-			r.fail()
+			r.Fail()
 		}
 		chunks[i] = c
 	}

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"meridian/internal/outlier"
 	"meridian/routing"
+	"meridian/routing/outlier"
 )
 
 const (

@@ -3,8 +3,8 @@ package steering
 import (
 	"maps"
 
-	"meridian/internal/outlier"
 	"meridian/routing"
+	"meridian/routing/outlier"
 )
 
 // valid reports whether all values are between 0 and 1e15. NaN is invalid.

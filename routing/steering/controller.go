@@ -6,8 +6,8 @@ import (
 	"math"
 	"time"
 
-	"meridian/internal/outlier"
 	"meridian/routing"
+	"meridian/routing/outlier"
 )
 
 const (

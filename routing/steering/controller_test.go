@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"meridian/internal/outlier"
 	"meridian/routing"
+	"meridian/routing/outlier"
 )
 
 const testTTL = 30

@@ -3,8 +3,8 @@ package steering
 import (
 	"time"
 
-	"meridian/internal/outlier"
 	"meridian/routing"
+	"meridian/routing/outlier"
 )
 
 // Decisions says how much traffic to move away from each location. It is the result of

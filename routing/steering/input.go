@@ -3,8 +3,8 @@ package steering
 import (
 	"time"
 
-	"meridian/internal/outlier"
 	"meridian/routing"
+	"meridian/routing/outlier"
 )
 
 // Input holds the measurements for Controller.Step, which runs about once a second.

@@ -3,8 +3,8 @@ package steering
 import (
 	"testing"
 
-	"meridian/internal/outlier"
 	"meridian/routing"
+	"meridian/routing/outlier"
 )
 
 func TestIsolatedLocationFailsOpen(t *testing.T) {

@@ -4,8 +4,8 @@ import (
 	"math"
 	"slices"
 
-	"meridian/internal/outlier"
 	"meridian/routing"
+	"meridian/routing/outlier"
 )
 
 // Reason says why a gateway wants to relay a request.

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"meridian/internal/outlier"
 	"meridian/routing"
+	"meridian/routing/outlier"
 )
 
 func TestPlaceFillsNoLocationAboveTheCommonLevel(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"meridian/admin/api"
-	"meridian/configs"
+	"meridian/configs/nodefile"
 )
 
 const (
@@ -89,7 +89,7 @@ func parseProtocols(lines []string) api.BGPSpeaker {
 		case len(f) >= 4 && !strings.HasPrefix(line, "  "):
 			if isBGP, up = f[1] == "BGP", f[3] == "up"; isBGP {
 				established[anyTable] = established[anyTable] || up
-			} else if f[1] == "Static" && strings.HasPrefix(f[0], configs.BGPRoutePrefix) {
+			} else if f[1] == "Static" && strings.HasPrefix(f[0], nodefile.BGPRoutePrefix) {
 				out.Routes[f[0]] = up || f[3] == "start"
 				routes = append(routes, struct{ name, table string }{f[0], f[2]})
 			}

@@ -44,9 +44,9 @@ func (t *tour) drill(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	printLine(t.out, "  hypothesis (no request fails): %s", d.Verdict)
+	printLine(t.out, "  limit (no request fails): %s", d.Verdict)
 	if d.Verdict != "met" {
-		t.fail(fmt.Errorf("the drill did not meet its hypothesis; the result is %q", d.Verdict))
+		t.fail(fmt.Errorf("the drill did not meet its limit; the result is %q", d.Verdict))
 	}
 	return nil
 }

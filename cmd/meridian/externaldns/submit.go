@@ -113,7 +113,7 @@ func (p *Provider) send(ctx context.Context, s *snapshot, batch []*edit) error {
 	for _, e := range batch {
 		request.Changes = append(request.Changes, e.change(s))
 	}
-	options := api.ChangeOptions{Reason: "ExternalDNS in cluster " + s.cluster, Timeout: 3 * time.Second}
+	options := api.ChangeOptions{Reason: api.ExternalDNSReason + s.cluster, Timeout: 3 * time.Second}
 	if _, err := p.options.Client.EditResources(ctx, request, options); err != nil {
 		return err
 	}

@@ -7,11 +7,16 @@ import (
 	"maps"
 	"net/netip"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/miekg/dns"
 
+	"meridian/configs"
+	"meridian/configs/importing"
+	"meridian/configs/importing/dnsimport"
 	"meridian/internal/network/dnswire"
+	"meridian/internal/text/textfile"
 )
 
 const (
@@ -132,4 +137,40 @@ func (c *comparison) otherTypes(ctx context.Context, name dnswire.Name, known []
 		found = append(found, slices.DeleteFunc(a.types, isSigningType)...)
 	}
 	return found, nil
+}
+
+// AddOldNames adds all record groups of a file, including those that cannot be imported.
+func AddOldNames(names Names, file string, origin dnswire.Name) error {
+	data, err := textfile.ReadGiven(file, dnsimport.MaxInput)
+	if err != nil {
+		return err
+	}
+	source, o := importing.Source{Name: file, Data: data}, dnsimport.Options{Zone: string(origin), Check: configs.JudgeImport(configs.Options{})}
+	var r *importing.Result
+	if text := strings.TrimSpace(string(data)); strings.HasPrefix(text, "{") || strings.HasPrefix(text, "[") {
+		r = dnsimport.Route53([]importing.Source{source}, o)
+	} else {
+		include := func(name string) ([]byte, error) { return dnsimport.ReadIncluded(file, name) }
+		r = dnsimport.ZoneFile(source, include, o)
+	}
+	if len(r.Groups) == 0 && len(r.Refused) > 0 { // other refusals, such as of health checks, do not affect the names
+		return fmt.Errorf("--old-zone: %s", r.Refused[0])
+	}
+	found := false
+	for _, g := range r.Groups {
+		name, err := dnswire.ParseName(g.Name)
+		if err != nil || !name.IsSubdomainOf(origin) {
+			continue
+		}
+		found = true
+		if rrtype, err := dnswire.ParseType(g.Type); err == nil {
+			names.Add(name, rrtype)
+		} else { // a provider's own type, such as ALIAS
+			names.AddHost(name)
+		}
+	}
+	if !found {
+		return fmt.Errorf("--old-zone %s: the file has no records of %s", file, origin)
+	}
+	return nil
 }

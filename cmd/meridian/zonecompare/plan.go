@@ -1,7 +1,12 @@
 package zonecompare
 
 import (
+	"fmt"
+	"net"
 	"net/netip"
+	"net/url"
+	"slices"
+	"strings"
 
 	"meridian/configs"
 	"meridian/dnsserver"
@@ -62,4 +67,40 @@ func (p *Profile) include(s *configs.Service, id routing.ProfileID, seen map[rou
 			p.include(s, child, seen)
 		}
 	}
+}
+
+// NameServerHosts lists the addresses of a node's DNS listeners, followed by the plan's name servers.
+func NameServerHosts(adminServers, listeners []string, planned []dnsserver.NameServer) (hosts []string) {
+	for _, listener := range listeners {
+		addr, err := netip.ParseAddrPort(strings.TrimPrefix(listener, "dns udp "))
+		switch {
+		case err != nil:
+		case addr.Addr().IsUnspecified():
+			for _, server := range adminServers {
+				hosts = append(hosts, net.JoinHostPort(adminHost(server), fmt.Sprint(addr.Port())))
+			}
+		default:
+			hosts = append(hosts, addr.String())
+		}
+	}
+	for _, ns := range planned {
+		for _, addr := range ns.Addresses {
+			hosts = append(hosts, addr.String())
+		}
+		if len(ns.Addresses) == 0 {
+			hosts = append(hosts, string(ns.Name))
+		}
+	}
+	return slices.Compact(hosts)
+}
+
+// adminHost returns the host in a value of --server.
+func adminHost(server string) string {
+	if !strings.Contains(server, "://") {
+		server = "http://" + server
+	}
+	if u, err := url.Parse(server); err == nil && u.Scheme != "unix" {
+		return u.Hostname()
+	}
+	return "localhost"
 }

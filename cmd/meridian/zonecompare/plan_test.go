@@ -3,6 +3,7 @@ package zonecompare
 import (
 	"fmt"
 	"maps"
+	"os"
 	"slices"
 	"testing"
 
@@ -30,5 +31,18 @@ profiles:
 	const want = "[eu.z.test. nested-tables.z.test. www.z.test.]"
 	if got := fmt.Sprint(slices.Sorted(maps.Keys(OptionsFor(s, &s.Zones[0]).Names))); got != want {
 		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
+func TestOldNamesNeedNoHealthChecks(t *testing.T) {
+	const listing = `[{"Name":"a.z.test.","Type":"A","TTL":60,"SetIdentifier":"p","Failover":"PRIMARY","HealthCheckId":"c","ResourceRecords":[{"Value":"192.0.2.1"}]}]`
+	for text, valid := range map[string]bool{listing: true, listing[:len(listing)-1]: false} {
+		file, names := t.TempDir()+"/records.json", Names{}
+		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if err := AddOldNames(names, file, "z.test."); (err == nil) != valid || (names["a.z.test."] != nil) != valid {
+			t.Errorf("%s: got %v, %v; want valid = %t", text, names, err, valid)
+		}
 	}
 }

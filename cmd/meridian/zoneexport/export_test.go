@@ -2,6 +2,8 @@ package zoneexport
 
 import (
 	"net/netip"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -92,5 +94,17 @@ profiles: [{name: p, trafficRoutingMethod: Priority, endpoints: [{name: a, targe
 	}
 	if f := New(s, Options{}).Export(&s.Zones[0]); !f.Complete || len(f.Warnings) > 0 || !strings.Contains(f.Text, "192.0.2.1") {
 		t.Errorf("got %+v, want a complete file without warnings", f)
+	}
+}
+
+func TestIncompleteExportKeepsEarlierFile(t *testing.T) {
+	dir := t.TempDir()
+	if _, err := Save([]File{{Zone: "a.test.", Text: "all", Complete: true}, {Zone: "a.test.", Text: "part"}}, dir); err != nil {
+		t.Fatal(err)
+	}
+	for name, want := range map[string]string{"a.test.zone": "all", "a.test.zone.incomplete": "part"} {
+		if got, err := os.ReadFile(filepath.Join(dir, name)); string(got) != want {
+			t.Errorf("%s: got %q (error %v), want %q", name, got, err, want)
+		}
 	}
 }

@@ -350,7 +350,8 @@ func prepareMeridian(s setup, dnsKeys, serviceKeys string) ([]string, error) {
 	if s.database != "" {
 		geo = fmt.Sprintf("geo: {databases: [%q]}\n", s.database)
 	}
-	node := fmt.Sprintf(`node: {name: bench, location: West Europe, roles: [dns], dataDir: data, secretsKeyFile: secrets.key}
+	node := fmt.Sprintf(`node: {name: bench, location: West Europe, roles: [dns, admin], dataDir: data, secretsKeyFile: secrets.key}
+admin: {socket: admin.sock}
 dns: {listen: ["%s"], %s}
 %slog: {level: warn}
 service: service.yaml

@@ -157,6 +157,9 @@ func (r *report) row(w io.Writer, t trial, s *server, list []sample, ours time.D
 	ratio := "-"
 	if first := r.servers[0]; s != first && first.Name == "meridian" {
 		ratio = rig.Ratio(ours, cost.Middle)
+		if s.Name == "before" { // two builds differ too little to compare their medians
+			ratio = rig.PairedRatio(costs(r.samples[sampleKey(t, first)]), costs(list))
+		}
 	}
 	memory := rig.SpreadOf(list, func(x sample) uint64 { return x.memory })
 	var answered, missing, scoped, wrong uint64
@@ -167,6 +170,14 @@ func (r *report) row(w io.Writer, t trial, s *server, list []sample, ours time.D
 	fmt.Fprintf(w, "| %s\t| %s\t| %s .. %s\t| %s\t| %s\t| %.0f\t| %d\t| %d\t| %d\t| %.0f %%\t| %s\t|\n",
 		s.Title(), micros(cost.Middle), micros(cost.Least), micros(cost.Most), ratio, speed(t, list),
 		float64(memory.Most)/(1<<20), answered, wrong, missing, 100*float64(scoped)/float64(max(answered, 1)), s.peer.means[t.role.name])
+}
+
+func costs(list []sample) []rig.Sample {
+	out := make([]rig.Sample, len(list))
+	for i, x := range list {
+		out[i].Cost = x.perQuery
+	}
+	return out
 }
 
 // speed returns the median rate of a saturated trial, or the median latencies

@@ -45,7 +45,7 @@ func parse(args []string) (options, error) {
 	flags := flag.NewFlagSet("gateway", flag.ContinueOnError)
 	o.Register(flags, "requests")
 	flags.IntVar(&o.connections, "connections", 64, "kept by the load generator, 1 to 1024")
-	flags.IntVar(&o.idle, "idle", 8000, "connections whose memory is measured, 0 to 9000; 0: not measured")
+	flags.IntVar(&o.idle, "idle", 0, "idle connections whose memory is measured, up to 9000; sets GOGC=100")
 	flags.IntVar(&o.streams, "streams", 8, "concurrent streams per HTTP/2 connection, 1 to 100; HTTP/2 opens that many times fewer connections")
 	flags.StringVar(&o.workloads, "workloads", workloads, "workloads to run, separated by commas")
 	flags.BoolVar(&o.protected, "protected", false, "instead of the workloads, compare a plain API with one that checks a key, a JWT and a rate limit")
@@ -74,6 +74,11 @@ func (o *options) validate() error {
 }
 
 func (o *options) measure(ctx context.Context, root string) (err error) {
+	if o.idle > 0 { // Meridian's minimum heap would hide the memory of the connections
+		if err := os.Setenv("GOGC", "100"); err != nil {
+			return err
+		}
+	}
 	c, err := newCertificate()
 	if err != nil {
 		return err

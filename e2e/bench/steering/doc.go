@@ -2,6 +2,6 @@
 // and through a healthy week. The README in e2e/bench describes the method.
 //
 // population.go models the clients. simulation.go connects them to real routing snapshots and to
-// the controller, as node/traffic does. gateways.go treats requests as a fluid, which
+// the controller, as node/decide/steering does. gateways.go treats requests as a fluid, which
 // steering.Decisions.Place divides among the regions. trial.go takes the measurements.
 package main

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"sort"
 
-	"meridian/internal/outlier"
 	"meridian/routing"
+	"meridian/routing/outlier"
 	"meridian/routing/steering"
 )
 

@@ -18,7 +18,7 @@ const (
 	ttl             = 30
 	headroom        = 1.5 // a region's capacity, relative to its mean load
 	minCapacity     = meanRate / 100
-	modelledClients = 3000 // as in node/traffic
+	modelledClients = 3000 // as in node/decide/steering
 	none            = -1   // no region
 )
 

@@ -3,8 +3,8 @@ package main
 import (
 	"slices"
 
-	"meridian/internal/outlier"
 	"meridian/routing"
+	"meridian/routing/outlier"
 )
 
 const (

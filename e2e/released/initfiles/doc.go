@@ -11,7 +11,7 @@
 // # What is compared
 //
 //   - The names and modes of the files, and the host names and addresses in certificates.
-//   - Every exported field of the configs.Node of each node file.
+//   - Every exported field of the nodefile.Node of each node file.
 //   - Every exported field of the configs.Service, compiled with the gateways that the nodes register.
 //   - Helm values, merged over the defaults of the current chart. The chart is not rendered, so each
 //     nodeConfig is compiled on top of a minimal node file.

@@ -15,6 +15,7 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"meridian/configs"
+	"meridian/configs/nodefile"
 	"meridian/internal/testing/hosttest"
 )
 
@@ -59,8 +60,8 @@ func settingsOf(t *testing.T, source string, written files) settings {
 	return out
 }
 
-func parseNode(name string, data []byte) (*configs.Node, error) {
-	node, err := configs.ParseNode(name, data, func(string) (string, bool) { return "", false })
+func parseNode(name string, data []byte) (*nodefile.Node, error) {
+	node, err := nodefile.Parse(name, data, func(string) (string, bool) { return "", false })
 	if err != nil {
 		return nil, err
 	}

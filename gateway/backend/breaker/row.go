@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"meridian/internal/binread"
 	"meridian/internal/text/shorten"
 )
 
@@ -141,83 +142,52 @@ func DecodeRow(data []byte, now time.Time) (Row, error) {
 	if len(data) > MaxRow {
 		return Row{}, fmt.Errorf("%w of %d bytes: must be at most %d bytes", ErrRowFormat, len(data), MaxRow)
 	}
-	d := rowDecoder{rest: data, now: now}
-	if d.readByte() != rowFormat {
+	d := rowDecoder{Reader: binread.Reader{Rest: data}, now: now}
+	if d.Byte() != rowFormat {
 		return Row{}, fmt.Errorf("%w of %d bytes: unknown format", ErrRowFormat, len(data))
 	}
 	r := Row{Omitted: d.count()}
-	for len(d.rest) > 0 {
+	for len(d.Rest) > 0 {
 		e := d.entry()
-		if d.failed || e.Backend == "" || e.State > ForcedClosed {
+		if d.Failed || e.Backend == "" || e.State > ForcedClosed {
 			return Row{}, fmt.Errorf("%w of %d bytes: entry %d is truncated, or has no name or an unknown state", ErrRowFormat, len(data), len(r.Entries))
 		}
 		r.Entries = append(r.Entries, e)
 	}
-	if d.failed {
+	if d.Failed {
 		return Row{}, fmt.Errorf("%w of %d bytes: truncated", ErrRowFormat, len(data))
 	}
 	return r, nil
 }
 
-// rowDecoder reads values from an encoded Row. Reading past the end yields zero values
-// and sets failed.
+// rowDecoder reads values from an encoded Row.
 type rowDecoder struct {
-	rest   []byte
-	now    time.Time
-	failed bool
+	binread.Reader
+	now time.Time
 }
 
 func (d *rowDecoder) entry() (e Entry) {
-	e.Backend = d.text()
-	flags := d.readByte()
+	e.Backend = d.Text()
+	flags := d.Byte()
 	e.State, e.Disabled = State(flags&flagState), flags&flagDisabled != 0
 	e.Share = share(e.State)
 	e.Since, e.Until = d.readTime(-1), d.readTime(1)
 	e.Failures, e.Attempts = d.count(), d.count()
-	e.Cause = d.text()
+	e.Cause = d.Text()
 	if flags&flagFailure == 0 {
 		return e
 	}
-	e.LastError = Failure{At: d.readTime(-1), Status: d.count(), Reason: Reason(d.readByte()), Detail: d.text()}
+	e.LastError = Failure{At: d.readTime(-1), Status: d.count(), Reason: Reason(d.Byte()), Detail: d.Text()}
 	return e
 }
 
-func (d *rowDecoder) take(n int) []byte {
-	if n > len(d.rest) {
-		d.rest, d.failed = nil, true
-		return nil
-	}
-	out := d.rest[:n]
-	d.rest = d.rest[n:]
-	return out
-}
-
-func (d *rowDecoder) readByte() byte {
-	if b := d.take(1); b != nil {
-		return b[0]
-	}
-	return 0
-}
-
-func (d *rowDecoder) text() string { return string(d.take(int(d.readByte()))) }
-
-func (d *rowDecoder) uvarint() uint64 {
-	v, n := binary.Uvarint(d.rest)
-	if n <= 0 {
-		d.rest, d.failed = nil, true
-		return 0
-	}
-	d.rest = d.rest[n:]
-	return v
-}
-
 // count reads a number, capped so that it fits an int32.
-func (d *rowDecoder) count() int { return int(min(d.uvarint(), 1<<31-1)) } //nolint:gosec // it fits
+func (d *rowDecoder) count() int { return int(min(d.Uvarint(), 1<<31-1)) } //nolint:gosec // it fits
 
 // readTime reads an offset and returns the time that far before now if sign is -1, or
 // after now if sign is 1.
 func (d *rowDecoder) readTime(sign int64) time.Time {
-	v := d.uvarint()
+	v := d.Uvarint()
 	if v == 0 {
 		return time.Time{}
 	}

@@ -20,11 +20,8 @@ type Message interface {
 	// can still be sent. After any other error the body is lost.
 	Body(memory *membudget.Account, limit int) ([]byte, error)
 
-	// SetBody replaces the body. data is kept, not copied.
-	SetBody(data []byte)
-
-	// SetReservedBody is like SetBody, but the caller has already charged data to the memory
-	// account. The charge is released when the body is replaced.
+	// SetReservedBody replaces the body with data, which is kept, not copied. The caller has already
+	// charged data to the memory account. The charge is released when the body is replaced.
 	SetReservedBody(memory *membudget.Account, data []byte)
 
 	message() message

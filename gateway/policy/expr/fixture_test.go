@@ -85,3 +85,8 @@ func problemText(src string, p Problem) string {
 	before := src[:min(p.At, len(src))]
 	return fmt.Sprintf("problem %d:%d: %s", 1+strings.Count(before, "\n"), len(before)-strings.LastIndexByte(before, '\n'), p.Message)
 }
+
+// Compile compiles an expression without shared patterns.
+func Compile(src string, block bool, want Type) (*Program, []Problem) {
+	return Shared{}.Compile(src, block, want)
+}

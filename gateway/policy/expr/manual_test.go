@@ -11,12 +11,12 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-var update = flag.Bool("update", false, "write what docs/policies/policies.md says of the types")
+var update = flag.Bool("update", false, "write what docs/policies/expressions.md says of the types")
 
-// TestManualIsCurrent checks that the list of types in docs/policies/policies.md matches the member
+// TestManualIsCurrent checks that the list of types in docs/policies/expressions.md matches the member
 // tables.
 func TestManualIsCurrent(t *testing.T) {
-	const name = "../../../docs/policies/policies.md"
+	const name = "../../../docs/policies/expressions.md"
 	const begin, end = "<!-- types, made by go generate ./gateway/policy/expr -->\n", "<!-- end of types -->\n"
 	data, err := os.ReadFile(name)
 	if err != nil {

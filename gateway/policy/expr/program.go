@@ -37,11 +37,6 @@ type Program struct {
 // Compile compiles a policy expression. src is the text inside @(…), or inside @{…} if block is
 // true. want is the required result type, which is Any, String, Bool or Int. On failure, Compile
 // returns at least one Problem.
-func Compile(src string, block bool, want Type) (*Program, []Problem) {
-	return Shared{}.Compile(src, block, want)
-}
-
-// Compile is like the function Compile, but uses the shared patterns.
 func (s Shared) Compile(src string, block bool, want Type) (p *Program, problems []Problem) {
 	c := &compiler{src: src, want: want, shared: s, paths: contextPaths{}}
 	defer func() {

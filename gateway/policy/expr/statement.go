@@ -4,7 +4,6 @@ import "slices"
 
 // statement is a node of a block.
 type statement interface {
-	at() int
 	build(c *compiler) action
 }
 

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"meridian/internal/binread"
 )
 
 // format is the first byte of a message. Each counter follows as its hash, and varints for
@@ -64,15 +66,16 @@ func (s *Store) Merge(data []byte, now time.Time) error {
 	if len(data) == 0 || data[0] != format {
 		return fmt.Errorf("reading quota counters: the data is not in format %d", format)
 	}
-	d := decoder{rest: data[1:]}
+	d := binread.Reader{Rest: data[1:]}
+	value := func() int64 { return int64(d.AtMost(MaxValue)) }
 	var c counter
-	for len(d.rest) > 0 {
-		id := ID{hash: [hashSize]byte(d.bytes(hashSize)), end: d.number(MaxValue)}
-		c.limit, c.shares = d.number(MaxValue), c.shares[:0]
-		for range d.number(sharesPerShard) {
-			c.shares = append(c.shares, share{binary.BigEndian.Uint64(d.bytes(8)), d.number(MaxValue), d.number(MaxValue), d.number(MaxValue)})
+	for len(d.Rest) > 0 {
+		id := ID{hash: [hashSize]byte(d.Bytes(hashSize)), end: value()}
+		c.limit, c.shares = value(), c.shares[:0]
+		for range d.AtMost(sharesPerShard) {
+			c.shares = append(c.shares, share{binary.BigEndian.Uint64(d.Bytes(8)), value(), value(), value()})
 		}
-		if d.failed {
+		if d.Failed {
 			return errors.New("reading quota counters: a counter is truncated or out of range")
 		}
 		if !id.expired(now) {
@@ -80,29 +83,4 @@ func (s *Store) Merge(data []byte, now time.Time) error {
 		}
 	}
 	return nil
-}
-
-// decoder reads the parts of a message. It returns zeros for a part that is invalid.
-type decoder struct {
-	rest   []byte
-	failed bool
-}
-
-func (d *decoder) bytes(n int) (b []byte) {
-	if len(d.rest) < n {
-		d.failed = true
-		return make([]byte, n)
-	}
-	b, d.rest = d.rest[:n], d.rest[n:]
-	return b
-}
-
-func (d *decoder) number(limit uint64) int64 {
-	n, size := binary.Uvarint(d.rest)
-	if size <= 0 || n > limit {
-		d.failed = true
-		return 0
-	}
-	d.rest = d.rest[size:]
-	return int64(n)
 }

@@ -5,6 +5,6 @@
 // version carries a version vector, and Merge combines concurrent versions in a way that
 // never restores access that one of them has revoked.
 //
-// The package does no I/O. Package node/edge/subscriptions stores and replicates
+// The package does no I/O. Package node/declare/subscriptions stores and replicates
 // subscriptions, and package gateway/pipeline checks requests against an Index.
 package subscription

@@ -3,8 +3,10 @@ package front
 import (
 	"context"
 	"errors"
+	"maps"
 	"net"
 	"net/http"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -165,11 +167,7 @@ func (s *Server) drain() []*conn {
 			close(s.emptied)
 		}
 	}
-	open := make([]*conn, 0, len(s.conns))
-	for _, c := range s.conns {
-		open = append(open, c)
-	}
-	return open
+	return slices.Collect(maps.Values(s.conns))
 }
 
 // Shutdown closes the listener and the idle connections, and waits until the others

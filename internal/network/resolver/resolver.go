@@ -13,6 +13,7 @@ import (
 
 	"github.com/miekg/dns"
 
+	"meridian/internal/backoff"
 	"meridian/internal/loglimit"
 	"meridian/internal/lru"
 	"meridian/internal/network/dnswire"
@@ -256,11 +257,7 @@ func (r *Resolver) store(e *entry, found *resolution) {
 func (r *Resolver) confirm(e *entry) {
 	wait := time.Until(e.due())
 	r.run(func(ctx context.Context) {
-		timer := time.NewTimer(wait)
-		defer timer.Stop()
-		select {
-		case <-timer.C:
-		case <-ctx.Done():
+		if !backoff.Sleep(ctx.Done(), wait) {
 			return
 		}
 		r.mu.Lock()

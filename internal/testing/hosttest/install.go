@@ -36,7 +36,11 @@ func Install(dir, root, binary string) error {
 			return fmt.Errorf("%v: %w\n%s", build, err, out)
 		}
 	}
-	// Debian installs name servers in sbin.
+	return PrependPath(dir)
+}
+
+// PrependPath puts dir first on PATH. It also appends sbin, where Debian installs name servers.
+func PrependPath(dir string) error {
 	return os.Setenv("PATH", dir+":"+os.Getenv("PATH")+":/usr/local/sbin:/usr/sbin:/sbin")
 }
 

@@ -22,7 +22,7 @@ const (
 )
 
 // Traffic counts what a host has sent.
-type Traffic struct{ Packets, PacketBytes, Dials, StreamBytes int }
+type Traffic struct{ Packets, PacketBytes, StreamBytes int }
 
 // Host is a machine with one IP address. It implements the network interface
 // that a node uses.
@@ -187,7 +187,6 @@ func (h *Host) Listen(addr string) (net.Listener, error) {
 func (h *Host) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, tcpTimeout)
 	defer cancel()
-	h.count(func(t *Traffic) { t.Dials++ })
 	at, err := netip.ParseAddrPort(addr)
 	if err != nil {
 		return nil, &net.OpError{Op: "dial", Net: "tcp", Err: err}

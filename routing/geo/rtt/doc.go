@@ -23,6 +23,6 @@
 // A Table holds all that a new Estimator needs to continue on another node.
 // e2e/bench/latency measures the effect of the constants in this package.
 //
-// The package is pure: it has no clock, randomness, lock or log. node/latency
+// The package is pure: it has no clock, randomness, lock or log. node/observe/latency
 // moves batches and tables between the nodes.
 package rtt

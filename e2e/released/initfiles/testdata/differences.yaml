@@ -34,6 +34,10 @@ accepted:
     releases: [0.5.0]
     commands: [dns-priority-witness, gateways-priority-tied]
     changes: ["service.yaml ManualFailback.www: unset -> true"]
+  - reason: A read that fails or stalls gets a second attempt.
+    releases: [0.2.0, 0.3.0, 0.4.0, 0.5.0]
+    commands: ["*"]
+    changes: ["service.yaml *SecondAttempt: unset -> true"]
   - reason: The gateways are a transparent proxy, and probes of backends send the public name and scheme.
     releases: [0.2.0, 0.3.0, 0.4.0, 0.5.0]
     commands: ["*"]
@@ -48,6 +52,11 @@ accepted:
     commands: ["*"]
     changes:
       - "service.yaml Protective: unset -> true"
+  - reason: The probes that reach an application no longer grow with the number of regions.
+    releases: [0.2.0, 0.3.0, 0.4.0, 0.5.0]
+    commands: ["*"]
+    changes:
+      - "service.yaml ProbeStandby: unset -> true"
   - reason: Without --path, a redirect, 401, 403 or 404 at / shows that the application is running.
     releases: [0.2.0, 0.3.0, 0.4.0, 0.5.0]
     commands: ["*"]

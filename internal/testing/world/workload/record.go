@@ -18,6 +18,8 @@ type Result struct {
 	// Backend is the region of the backend that responded, or [world.Nowhere].
 	Backend, Member int
 	Hit             bool
+	// Repeated is true if a backend had already received the request during the incident. A second attempt is no move.
+	Repeated bool
 }
 
 // Tally counts the requests and DNS answers of one home in a period. Requests count when they were sent.
@@ -101,7 +103,7 @@ func (r *Record) AddResult(request Request, result Result) {
 	if request.Class == Poll && result.Status == 0 && result.Expired {
 		return
 	}
-	failed, served := result.Status != request.Class.status(), result.Backend != world.Nowhere
+	failed, served := result.Status != request.Class.status(), result.Backend != world.Nowhere && !result.Repeated
 	t := Tally{
 		Requests:  1,
 		Failed:    count(failed),

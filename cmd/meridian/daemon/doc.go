@@ -1,0 +1,2 @@
+// Package daemon reloads and stops a running node on signals, and reports its state to systemd.
+package daemon

@@ -1,0 +1,49 @@
+package main
+
+import (
+	"io"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"meridian/cmd/meridian/setup"
+)
+
+func TestInitPromptsTakeURLs(t *testing.T) {
+	const url = "https://10.0.1.5:8443"
+	for interactive, replies := range map[bool][]string{
+		true:  {"gtm.test", "", "gateways", "", "westus2", "", "192.0.2.1", url, "", "/health", "", "none"},
+		false: {"gtm.test", "", "westus2", "192.0.2.1", url, "", "", "", "/health", "", "dns", "", "", "none"},
+	} {
+		s := &setup.Init{
+			In: strings.NewReader(strings.Join(replies, "\n")), Err: io.Discard, Interactive: interactive,
+			HasFlag: func(string) bool { return false },
+		}
+		s.Method, s.Protocol = "Performance", "HTTP"
+		if err := s.Complete(); err != nil {
+			t.Fatalf("interactive %t: %v", interactive, err)
+		}
+		if b := s.Backends(); !s.Gateways || len(b) != 1 || b[0].URL.String() != url || s.ProbePath != "/health" {
+			t.Errorf("interactive %t: got gateways %t, %v and path %q", interactive, s.Gateways, b, s.ProbePath)
+		}
+	}
+}
+
+func TestInitWithoutGateways(t *testing.T) {
+	flags := strings.Fields(twoNodes + " --target=westus2=10.0.1.5 --target=westeurope=192.0.2.9")
+	code, out, errs := lineOf(append([]string{"init", t.TempDir()}, flags...)...)
+	if code != exitOK || !strings.Contains(errs, "private address 10.0.1.5") || strings.Contains(errs, "192.0.2.9") {
+		t.Errorf("got exit %d and %q, want a warning about the private target only", code, errs)
+	}
+	if strings.Contains(out, "Latency learning") {
+		t.Errorf("latency learning needs gateways, but got:\n%s", out)
+	}
+}
+
+func TestCheckCountsTheSameForEveryFile(t *testing.T) {
+	dir, _ := initWith(t, twoBackends)
+	_, out, _ := lineOf("check", filepath.Join(dir, "service.yaml"), filepath.Join(dir, "westus2-1.yaml"))
+	if want := "1 profile, 2 endpoints, 2 locations"; strings.Count(out, want) != 2 {
+		t.Errorf("got %q, want %q twice", out, want)
+	}
+}

@@ -1,0 +1,3 @@
+// Package login signs a person in through the cluster's identity provider, and keeps the sessions
+// in their configuration directory.
+package login

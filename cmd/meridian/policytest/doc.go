@@ -1,0 +1,2 @@
+// Package policytest runs a policy file against a simulated request, caller and backend. It sends nothing.
+package policytest

@@ -1,0 +1,234 @@
+package setup
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"meridian/cmd/meridian/output"
+	"meridian/configs"
+)
+
+// ServiceAdd holds the flags of `meridian service add`.
+type ServiceAdd struct {
+	Installation
+	BackendFlags, TargetFlags, Locations []string
+}
+
+// Build adds the profile of the service to x, with its host names, backends and API.
+func (s *ServiceAdd) Build(x *Addition, name string) error {
+	s.Name, s.Gateways = name, len(s.BackendFlags) > 0
+	if x.plan.isGatewayProfile(name) {
+		return fmt.Errorf("profile %q already exists", name)
+	}
+	if err := choose(&s.Method, s.Method, methods()); err != nil {
+		return fmt.Errorf("--routing-method: %w", err)
+	}
+	if err := s.findSites(&x.plan); err != nil {
+		return err
+	}
+	profile := object{"trafficRoutingMethod": s.Method, "endpoints": s.endpoints()}
+	x.create("profile", name, profile)
+	hosts := []string{x.plan.host(name)}
+	for _, host := range s.Hostnames {
+		host = strings.TrimSuffix(host, ".")
+		hosts = append(hosts, host)
+		x.create("hostname", host, object{"dns": "cname", "profile": name})
+		if isLikelyApex(host, x.plan.Zone) {
+			x.Step("Point %s to %s. It %s", host, hosts[0], apexAdvice)
+		} else {
+			x.Step("Add this record to the zone of %s:\n%s", host, HostRecord(host, hosts[0], x.plan.Zone))
+		}
+	}
+	if s.Gateways {
+		s.addAPI(x, hosts)
+	} else {
+		profile["monitorConfig"] = s.healthCheck(x, hosts[min(1, len(hosts)-1)])
+	}
+	x.followGatewayProfile(profile, len(s.TargetFlags) > 0)
+	if s.Method == "Priority" && x.bundle.Inherited()["singleActive"] == nil {
+		x.Step("If only one location may get requests at a time, add `singleActive: true` to the profile.")
+	}
+	x.Step("Check the health of the service:\nmeridian profile show %s", output.ShellWord(name))
+	return nil
+}
+
+// findSites sets the locations of the service, in the order of the flags.
+func (s *ServiceAdd) findSites(plan *planOutline) error {
+	for _, text := range slices.Concat(s.BackendFlags, s.TargetFlags) {
+		if err := s.addPair(plan, text); err != nil {
+			return fmt.Errorf("%q: %w", text, err)
+		}
+	}
+	for _, name := range s.Locations {
+		if err := s.addSite(plan, name); err != nil {
+			return fmt.Errorf("--location: %w", err)
+		}
+	}
+	if len(s.Sites) > 0 {
+		return nil
+	}
+	for _, l := range plan.Locations {
+		if len(l.Gateways) > 0 {
+			s.Sites = append(s.Sites, &site{Name: l.Name, ID: l.id()})
+		}
+	}
+	if len(s.Sites) == 0 {
+		return errors.New("no location lists addresses that the service could share; pass --backend, --target or --location")
+	}
+	return nil
+}
+
+func (s *ServiceAdd) addPair(plan *planOutline, text string) error {
+	location, server, err := splitPair(text)
+	if err != nil {
+		return err
+	}
+	if s.Gateways && parseBackendURL(server) == nil {
+		return errors.New("--backend needs an http or https URL, such as http://10.0.0.5:8080")
+	}
+	if err := s.addSite(plan, location); err != nil {
+		return err
+	}
+	return s.addServer(location, server)
+}
+
+func (s *ServiceAdd) addSite(plan *planOutline, name string) error {
+	l, err := plan.location(name)
+	if err != nil {
+		return err
+	}
+	if s.Gateways && l.SKU.Capacity == 0 && len(l.Gateways) > 0 && len(plan.APIs) == 0 {
+		return fmt.Errorf("--backend needs Meridian gateways, but location %q lists only your own servers; use --target", l.Name)
+	}
+	if !slices.ContainsFunc(s.Sites, func(at *site) bool { return at.ID == l.id() }) {
+		s.Sites = append(s.Sites, &site{Name: l.Name, ID: l.id()})
+	}
+	return nil
+}
+
+func (s *ServiceAdd) endpoints() (out []object) {
+	for _, at := range s.Sites {
+		if len(s.TargetFlags) == 0 {
+			out = append(out, object{"name": at.ID, "location": at.Name})
+			continue
+		}
+		for i, target := range at.Servers {
+			out = append(out, object{"name": numbered(at.ID, i), "location": at.Name, "target": target})
+		}
+	}
+	return out
+}
+
+// numbered returns name, name-2, name-3 and so on.
+func numbered(name string, i int) string {
+	if i == 0 {
+		return name
+	}
+	return fmt.Sprintf("%s-%d", name, i+1)
+}
+
+// healthCheck returns the monitorConfig of a service without backends.
+func (s *ServiceAdd) healthCheck(x *Addition, host string) object {
+	check := object{}
+	if len(s.TargetFlags) > 0 {
+		s.Protocol = cmp.Or(s.Protocol, "HTTP")
+	}
+	if s.Protocol != "" {
+		check["protocol"] = s.Protocol
+	}
+	if s.Port != 0 {
+		check["port"] = s.Port
+	}
+	if !strings.EqualFold(s.Protocol, "TCP") {
+		if s.ProbePath != "" {
+			check["path"] = s.ProbePath
+		} else if len(s.TargetFlags) == 0 { // it would inherit the path of the location's check
+			check["path"] = "/"
+			if statuses := x.bundle.RootStatuses(); statuses != nil {
+				check["expectedStatusCodeRanges"] = statuses
+			}
+		}
+		check["customHeaders"] = []object{{"name": "Host", "value": strings.Replace(host, "*", "health-check", 1)}}
+	}
+	return check
+}
+
+// poolName returns the name of a service's pool and API.
+func poolName(service string) string {
+	return strings.NewReplacer("*", "any", "@", "apex", ".", "-").Replace(strings.TrimSuffix(service, "."))
+}
+
+func (s *ServiceAdd) addAPI(x *Addition, hosts []string) {
+	pool := poolName(s.Name)
+	s.Kubernetes = slices.ContainsFunc(x.plan.Backends, func(b object) bool { return b["resolve"] == "kubernetes" })
+	var members []object
+	for _, b := range s.Backends() {
+		value := object{"url": b.URL.String(), "probe": object{}}
+		if s.ProbePath != "" {
+			value["probe"] = object{"path": s.ProbePath}
+		}
+		if b.Region != "" {
+			value["region"] = b.Region
+		}
+		if b.Namespace != "" {
+			value["resolve"] = "kubernetes"
+		}
+		x.create("backend", pool+"-"+b.Name, value)
+		x.noteLoopback(b)
+		members = append(members, object{"id": pool + "-" + b.Name})
+	}
+	settings := object{"healthOf": "location", "services": members}
+	if s.HasRegionalBackends() {
+		settings["prefer"] = "region"
+	}
+	if s.HasSeveralServersInALocation() {
+		x.Step("If a session must stay on one server, add `balance: hash` to the pool %s.", pool)
+	}
+	x.create("backend", pool, object{"type": "Pool", "pool": settings})
+	x.create("api", pool, object{"hosts": hosts, "path": "/", "backend": pool})
+	if x.plan.Certificates == nil {
+		x.Step("If the gateways serve HTTPS, make sure that their certificate covers %s.", strings.Join(hosts, ", "))
+		return
+	}
+	for _, host := range hosts {
+		x.Step("Follow the certificate order, and add any DNS record that it asks for:\nmeridian certificate show %s", output.ShellWord(host))
+	}
+}
+
+// followGatewayProfile completes a new profile in a document that has chosen no defaults. Such a document keeps its
+// choices in the gateway profile, and the new service would otherwise fail over much more slowly than the first.
+func (x *Addition) followGatewayProfile(profile object, hasTargets bool) {
+	first, missing := x.plan.profile(x.plan.Name), configs.Recommended(true, x.bundle.Inherited())
+	for key, value := range (object{"ttl": first.TTL, "clientCacheTime": first.ClientCacheTime, "steering": first.Steering}) {
+		if missing[key] != nil && value != nil {
+			profile[key] = value
+		}
+	}
+	if missing["steering"] != nil && first.Steering == nil {
+		x.Step("To move traffic away from errors and overload, add `steering: apply` to the profile.")
+	}
+	check, hasCheck := profile["monitorConfig"].(object)
+	timing, _ := missing["monitorConfig"].(object)
+	for key := range timing {
+		if hasTargets && first.MonitorConfig[key] != nil { // location endpoints inherit these
+			check[key] = first.MonitorConfig[key]
+		}
+	}
+	if hasCheck && timing["timeoutInSeconds"] != nil && len(x.plan.APIs) > 0 {
+		allowForApplication(check, first.MonitorConfig)
+	}
+}
+
+// allowForApplication raises the timeout of a check, because that of Meridian's gateways is too short for
+// an application.
+func allowForApplication(check, gateways object) {
+	const applicationTimeout = 5
+	timeout, _ := gateways["timeoutInSeconds"].(float64)
+	interval, _ := gateways["intervalInSeconds"].(float64)
+	if timeout > 0 && timeout < applicationTimeout && interval > applicationTimeout {
+		check["timeoutInSeconds"] = applicationTimeout
+	}
+}

@@ -1,0 +1,2 @@
+// Package netparse parses the addresses, networks, host names and URLs in configuration files.
+package netparse

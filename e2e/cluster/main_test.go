@@ -1,0 +1,14 @@
+//go:build linux
+
+package cluster
+
+import (
+	"os"
+	"testing"
+
+	"meridian/e2e/harness"
+)
+
+func TestMain(m *testing.M) {
+	os.Exit(harness.Main(m, harness.Root))
+}

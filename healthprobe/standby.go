@@ -1,0 +1,80 @@
+package healthprobe
+
+import (
+	"cmp"
+	"time"
+
+	"meridian/internal/network/arrivals"
+	"meridian/routing"
+)
+
+// A target is on standby at a node that relies on the probes of other nodes. It keeps its health status,
+// and gets only the probes that a suspicion prompts, and a rare one that checks the network path.
+
+const (
+	// standbyDelay is how long a target is still probed after its standby was allowed.
+	standbyDelay = 10 * time.Second
+	// standbySlots is the least number of intervals between two scheduled probes of a target on standby.
+	standbySlots = 24
+	// standbySpacing is the least mean time between two such probes, across all targets.
+	standbySpacing = 2 * time.Second
+)
+
+// AllowStandby sets the targets that may go on standby. One that leaves standby is probed immediately.
+func (m *Monitor) AllowStandby(allowed map[TargetID]bool) {
+	now := time.Now()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, w := range m.watches.sorted {
+		w.allowStandby(allowed[w.target.ID], now)
+	}
+}
+
+// allowStandby is AllowStandby for one target. The lock is held.
+func (w *watch) allowStandby(allowed bool, now time.Time) {
+	if allowed {
+		w.standbyFrom = cmp.Or(w.standbyFrom, now.Add(standbyDelay))
+		return
+	}
+	if w.onStandby() {
+		w.resumed = now
+		w.probeAgain()
+	}
+	w.standbyFrom = time.Time{}
+}
+
+// onStandby reports whether standby is allowed and the results are stable: the target either passes its
+// probes, or has never been reached from here. The lock is held.
+func (w *watch) onStandby() bool {
+	if w.standbyFrom.IsZero() || arrivals.Latest(w.last.At, w.trouble.At).Before(w.standbyFrom) {
+		return false
+	}
+	if !w.reached {
+		return w.tracker.votesDown() || w.trouble.Reason.blind()
+	}
+	return w.tracker.health == routing.Up && w.last.OK() && w.trouble.Reason == "" && !w.suspected()
+}
+
+// suspected reports whether the target or one of its addresses may be failing. The lock is held.
+func (w *watch) suspected() bool {
+	for i := range w.addresses {
+		if a := &w.addresses[i]; a.last.Reason.Failure() || a.tracker.health == routing.Down {
+			return true
+		}
+	}
+	return w.confirming || w.last.Reason.Failure()
+}
+
+// skipsSlot reports whether the scheduled probe that is due is omitted. The caller holds w.working.
+func (m *Monitor) skipsSlot(w *watch) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if !w.onStandby() {
+		return false
+	}
+	t := &w.target
+	slots := max(standbySlots, len(m.watches.byID)*int(standbySpacing)/int(t.Check.Interval))
+	phase := mix(TargetHash(TargetID(m.opt.Node) + cmp.Or(t.Shared, t.ID)))
+	w.skipped++
+	return (phase+w.skipped)%uint64(slots) != 0
+}

@@ -1,0 +1,137 @@
+package active
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"reflect"
+	"testing"
+	"time"
+
+	"meridian/cluster"
+	"meridian/node/base/members/rpc"
+	"meridian/node/state/election"
+	"meridian/routing"
+)
+
+// releasedCall is the only method of release 0.5.0.
+const releasedCall rpc.Method[*election.Status, *election.Status] = "active-status"
+
+type exchangeNode struct {
+	released      bool
+	status, heard *election.Status
+	exchange      exchange
+	mux           rpc.Mux
+	calls, bytes  int // that it has handled
+}
+
+func startExchangeNode(at int, released bool) *exchangeNode {
+	n := &exchangeNode{released: released, mux: rpc.Mux{}, status: &election.Status{
+		Started: time.Unix(int64(at), 0).UTC(), Profiles: map[routing.ProfileName]election.ProfileStatus{},
+	}}
+	serve := func(_ cluster.NodeID, theirs *election.Status) (*election.Status, error) {
+		n.heard = theirs
+		return n.status, nil
+	}
+	if !released {
+		(&exchangeServer{serve: serve}).register(n.mux)
+		return n
+	}
+	releasedCall.Handle(n.mux, func(_ context.Context, id cluster.NodeID, s *election.Status) (*election.Status, error) {
+		return serve(id, s)
+	})
+	return n
+}
+
+// setTerm publishes a new status. A negative term removes the profile.
+func (n *exchangeNode) setTerm(profile, term int) {
+	next, name := *n.status, routing.ProfileName(fmt.Sprint("p", profile))
+	next.Sequence, next.Leaving, next.Profiles = next.Sequence+1, term == 1, maps.Clone(next.Profiles)
+	if delete(next.Profiles, name); term >= 0 {
+		next.Profiles[name] = election.ProfileStatus{Saved: election.Saved{Record: election.Record{Term: uint64(term)}}}
+	}
+	n.status = &next
+}
+
+func (n *exchangeNode) call(ctx context.Context, send rpc.Transport) (*election.Status, error) {
+	if n.released {
+		return releasedCall.Call(ctx, send, "b", n.status)
+	}
+	return n.exchange.call(ctx, send, "b", n.status)
+}
+
+func (n *exchangeNode) handle(ctx context.Context, _ cluster.NodeID, method string, body []byte) ([]byte, error) {
+	n.calls++
+	if handler := n.mux[method]; handler != nil {
+		if reply, err := handler(ctx, "a", body); err == nil {
+			n.bytes += len(body) + len(reply)
+			return reply, nil
+		}
+	}
+	return nil, &cluster.RemoteError{}
+}
+
+// Calls are lost, delayed and repeated, and nodes restart with either release.
+func TestDeltasEqualWholeStatuses(t *testing.T) {
+	for seed := range uint64(30) {
+		random := rand.New(rand.NewPCG(seed, 0))
+		nodes := [2]*exchangeNode{startExchangeNode(0, false), startExchangeNode(0, false)}
+		var requests []func() ([]byte, error)
+		var lost bool
+		send := func(ctx context.Context, to cluster.NodeID, method string, body []byte) ([]byte, error) {
+			sent := nodes[0].status
+			deliver := func() ([]byte, error) {
+				nodes[1].heard = nil
+				reply, err := nodes[1].handle(ctx, to, method, body)
+				if err == nil && !reflect.DeepEqual(nodes[1].heard, sent) {
+					t.Fatalf("seed %d: the callee got %v, want %v", seed, nodes[1].heard, sent)
+				}
+				return reply, err
+			}
+			requests = append(requests[max(0, len(requests)-4):], deliver)
+			if lost = random.IntN(6) == 0; lost {
+				return nil, context.DeadlineExceeded
+			}
+			return deliver()
+		}
+		for step := 1; step < 400; step++ {
+			switch i, action := random.IntN(2), random.IntN(20); {
+			case action == 0:
+				nodes[i] = startExchangeNode(step, random.IntN(4) == 0)
+			case action < 4 && len(requests) > 0:
+				_, _ = requests[random.IntN(len(requests))]() // the reply is lost
+			case action < 11:
+				nodes[i].setTerm(random.IntN(4), random.IntN(4)-1)
+			default:
+				got, err := nodes[0].call(t.Context(), send)
+				want := map[bool]*election.Status{false: nodes[1].status}[lost]
+				if !reflect.DeepEqual(got, want) {
+					t.Fatalf("seed %d: the caller got %v and %v, want %v", seed, got, err, want)
+				}
+			}
+		}
+	}
+}
+
+func TestCallsCarryOnlyChanges(t *testing.T) {
+	for _, c := range []struct {
+		released          bool
+		changes, maxBytes int
+	}{{false, 0, 150}, {false, 1, 400}, {true, 0, 20000}} {
+		a, b := startExchangeNode(0, false), startExchangeNode(0, c.released)
+		for _, changes := range []int{200, c.changes} {
+			for i := range changes {
+				a.setTerm(i, changes)
+				b.setTerm(i, changes)
+			}
+			b.calls, b.bytes = 0, 0
+			if _, err := a.call(t.Context(), b.handle); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if b.calls != 1 || b.bytes > c.maxBytes {
+			t.Errorf("%+v: got %d calls with %d bytes, want one call", c, b.calls, b.bytes)
+		}
+	}
+}

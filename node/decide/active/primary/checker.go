@@ -1,0 +1,166 @@
+package primary
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/http"
+	"reflect"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"meridian/configs"
+	"meridian/healthprobe"
+	"meridian/node/base/lifecycle"
+	"meridian/node/state/snapshot"
+	"meridian/routing"
+)
+
+const (
+	interval     = 500 * time.Millisecond
+	timeout      = 2 * time.Second
+	passLifetime = 5 * time.Second // if no HTTP response follows
+	failureDelay = 10 * time.Second
+)
+
+// Options configures a Checker. All fields are required.
+type Options struct {
+	Location routing.LocationName
+	Prober   healthprobe.Prober
+	Group    *lifecycle.Group
+	Changed  func() // called when Passing may have changed, but never by Follow; must not block
+}
+
+// Checker probes the URLs that apply to this node. It is safe for concurrent use.
+type Checker struct {
+	opts Options
+
+	mu      sync.Mutex
+	service *configs.Service
+	checks  map[routing.ProfileName][]*check
+}
+
+// check is the state of one URL.
+type check struct {
+	target    healthprobe.Target
+	stop      context.CancelFunc
+	passUntil time.Time
+	failure   string    // empty if the last probe got status 200 or 503
+	failedAt  time.Time // the first of the consecutive failures
+}
+
+// New returns a Checker, which is idle until Follow gets a plan with checks.
+func New(o Options) *Checker { return &Checker{opts: o} }
+
+// Follow starts and stops probes to match the plan of l, which may be nil.
+func (c *Checker) Follow(l *snapshot.Live) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if l == nil || l.Service == c.service {
+		return
+	}
+	next := map[routing.ProfileName][]*check{}
+	for profile, list := range l.Service.PrimaryChecks {
+		for i := range list {
+			if !list[i].LocalOnly || list[i].Location == c.opts.Location {
+				next[profile] = append(next[profile], c.keepOrStart(list[i].Target, c.checks[profile]))
+			}
+		}
+	}
+	for profile, list := range c.checks {
+		for _, old := range list {
+			if !slices.Contains(next[profile], old) {
+				old.stop()
+			}
+		}
+	}
+	c.service, c.checks = l.Service, next
+}
+
+// keepOrStart returns the running check of t. A new one has its location's result until its first probe ends.
+func (c *Checker) keepOrStart(t healthprobe.Target, running []*check) *check {
+	t.Check.Timeout = timeout
+	var passUntil time.Time
+	for _, old := range running {
+		if reflect.DeepEqual(old.target, t) {
+			return old
+		}
+		if old.target.Location == t.Location && old.passUntil.After(passUntil) {
+			passUntil = old.passUntil
+		}
+	}
+	ctx, stop := context.WithCancel(c.opts.Group.Context())
+	k := &check{target: t, stop: stop, passUntil: passUntil, failure: "not probed yet", failedAt: time.Now()}
+	c.opts.Group.Go(func() { c.run(ctx, k) })
+	return k
+}
+
+// run is the only writer of k, so it can read k without the lock.
+func (c *Checker) run(ctx context.Context, k *check) {
+	expiry := time.AfterFunc(time.Until(k.passUntil), c.opts.Changed)
+	defer expiry.Stop()
+	for first, tick := true, time.Tick(interval); ctx.Err() == nil; first = false {
+		r := c.opts.Prober.Probe(ctx, k.target)
+		if c.record(k, &r, first) {
+			c.opts.Changed()
+		}
+		if r.OK() {
+			expiry.Reset(time.Until(k.passUntil))
+		}
+		select {
+		case <-tick:
+		case <-ctx.Done():
+		}
+	}
+}
+
+func (c *Checker) record(k *check, r *healthprobe.Result, first bool) (changed bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	now, before := time.Now(), k.passUntil
+	if r.OK() {
+		k.passUntil = r.At.Add(passLifetime)
+	} else if r.Status != 0 || first {
+		k.passUntil = time.Time{}
+	}
+	if k.failure == "" {
+		k.failedAt = now
+	}
+	if k.failure = ""; r.Status != http.StatusOK && r.Status != http.StatusServiceUnavailable {
+		k.failure = fmt.Sprintf("%s port %d: %s", k.target.Host, k.target.Check.Port, cmp.Or(r.Detail, string(r.Reason)))
+	}
+	return now.Before(before) != now.Before(k.passUntil)
+}
+
+// Passing returns the sorted locations in which at least one URL passes.
+func (c *Checker) Passing(profile routing.ProfileName) (out []routing.LocationName) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, k := range c.checks[profile] {
+		if time.Now().Before(k.passUntil) {
+			out = append(out, k.target.Location)
+		}
+	}
+	slices.Sort(out)
+	return slices.Compact(out)
+}
+
+// Failure returns the reasons if no URL of this node's location returns 200 or 503, or else "". lasting
+// is true if that has been so for longer than a restart takes.
+func (c *Checker) Failure(profile routing.ProfileName) (text string, lasting bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	var reasons []string
+	lasting = true
+	for _, k := range c.checks[profile] {
+		if k.target.Location == c.opts.Location {
+			if k.failure == "" {
+				return "", false
+			}
+			reasons, lasting = append(reasons, k.failure), lasting && time.Since(k.failedAt) >= failureDelay
+		}
+	}
+	return strings.Join(reasons, "; "), lasting && len(reasons) > 0
+}

@@ -1,0 +1,311 @@
+package drillrunner
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"meridian/admin/api"
+	"meridian/cluster/intent"
+	"meridian/internal/drill"
+	"meridian/node/base/members"
+)
+
+// record is a stored report together with its drill, so that a node that took no part
+// in the drill can list it. It has the same form on disk and between nodes.
+type record struct {
+	Drill   storedDrill     `json:"drill"`
+	Summary summary         `json:"summary"`
+	Report  json.RawMessage `json:"report"`
+}
+
+// maxRecord is the maximum size of an encoded record, in bytes.
+const maxRecord = drill.MaxReport + 256<<10
+
+func decodeRecord(data []byte) (rec record, report *drill.Report, err error) {
+	if len(data) > maxRecord {
+		return rec, nil, fmt.Errorf("the stored drill report is %d bytes long; the maximum is %d", len(data), maxRecord)
+	}
+	if err := json.Unmarshal(data, &rec); err != nil {
+		return rec, nil, fmt.Errorf("reading stored drill report: %w", err)
+	}
+	if rec.Drill.Ended.IsZero() {
+		return rec, nil, errors.New("reading stored drill report: the drill has no end time")
+	}
+	report, err = drill.DecodeReport(rec.Report)
+	return rec, report, err
+}
+
+const (
+	// builderDelay is how long a node waits for each longer-running node to build a report
+	// first.
+	builderDelay = 2 * time.Second
+	// A rebuild that changes nothing is repeated after a delay that doubles.
+	minRebuildDelay, maxRebuildDelay = time.Second, time.Hour
+)
+
+// rebuildSchedule limits how often the report of one drill is rebuilt. It starts over
+// when the stage or the number of reachable participants changes.
+type rebuildSchedule struct {
+	stage     stage
+	reachable int
+	next      time.Time
+	delay     time.Duration
+}
+
+// due reports whether to rebuild now, after waiting an extra time for other nodes.
+func (s *rebuildSchedule) due(now time.Time, at stage, reachable int, wait time.Duration) bool {
+	if s.next.IsZero() || s.stage != at || s.reachable != reachable {
+		*s = rebuildSchedule{stage: at, reachable: reachable, next: now, delay: minRebuildDelay}
+	}
+	return !now.Before(s.next.Add(wait))
+}
+
+// postpone records an attempt.
+func (s *rebuildSchedule) postpone(now time.Time) {
+	s.next, s.delay = now.Add(s.delay), min(2*s.delay, maxRebuildDelay)
+}
+
+// rebuildState returns the stage that the logs of an ended drill have reached, the
+// number of its participants that are reachable, and whether rebuilding could improve
+// the stored report. The caller must hold d.mu.
+func (d *Runner) rebuildState(r *drillRun, peers []members.Registration, now time.Time) (expected stage, reachable int, improvable bool) {
+	if r.ended.IsZero() || r.summary.finished() || d.find(r.spec.ID) != r {
+		return 0, 0, false
+	}
+	reachable = 1
+	for _, peer := range peers {
+		if r.participants == nil || slices.ContainsFunc(r.participants, func(p drill.Participant) bool { return p.Name == peer.Name }) {
+			reachable++
+		}
+	}
+	expected = expectedStage(r.ended, now)
+	return expected, reachable, r.summary.improvable(expected, reachable)
+}
+
+// maintainReports fetches and rebuilds the reports that need it. All nodes do so, but
+// each waits for the longer-running ones, whose reports usually make that unnecessary.
+func (d *Runner) maintainReports(ctx context.Context) {
+	peers := d.opts.Peers.Reachable()
+	d.fetchPeriodically(ctx, peers)
+	builders := d.opts.Owners.Candidates(members.WholeCluster, func(n members.Registration, _ members.Report) bool {
+		return n.Supports(intent.FeatureDrillReports)
+	})
+	ahead := slices.Index(builders, d.opts.Peers.ID())
+	if ahead < 0 { // this node has just started
+		ahead = len(peers)
+	}
+	wait := time.Duration(ahead) * builderDelay
+	var due []*drillRun
+	d.mu.Lock()
+	now := time.Now()
+	for _, r := range slices.Backward(d.runs) {
+		expected, reachable, improvable := d.rebuildState(r, peers, now)
+		if r.rebuild.due(now, expected, reachable, wait) && improvable {
+			r.rebuild.postpone(now)
+			due = append(due, r)
+		}
+	}
+	d.mu.Unlock()
+	for _, r := range due {
+		if ctx.Err() == nil {
+			d.refresh(ctx, r)
+		}
+	}
+}
+
+// refresh brings the stored report of an ended drill up to date: from other nodes if
+// they have a better version, otherwise from the logs.
+func (d *Runner) refresh(ctx context.Context, r *drillRun) {
+	if !d.beginRefresh(ctx, r) {
+		return
+	}
+	defer d.endRefresh(r)
+	peers := d.opts.Peers.Reachable()
+	d.fetch(ctx, peers)
+	d.mu.Lock()
+	_, _, improvable := d.rebuildState(r, peers, time.Now())
+	d.mu.Unlock()
+	if !improvable {
+		return
+	}
+	t := d.collect(ctx, r)
+	if ctx.Err() != nil { // logs may be missing only because the node is stopping
+		return
+	}
+	data, err := d.recordOf(r, t)
+	kept := false
+	if err == nil {
+		kept, err = d.storeIfBetter(data)
+	}
+	d.opts.State.LogSaveError("drill report", err)
+	if kept {
+		d.offer(ctx, peers, data)
+	}
+}
+
+// beginRefresh waits until no other refresh of the drill is running. It returns false if
+// ctx ends first, which happens when that refresh is waiting for an unresponsive node.
+func (d *Runner) beginRefresh(ctx context.Context, r *drillRun) bool {
+	for {
+		d.mu.Lock()
+		other := r.refreshing
+		if other == nil {
+			r.refreshing = make(chan struct{})
+		}
+		d.mu.Unlock()
+		if other == nil {
+			return true
+		}
+		select {
+		case <-other:
+		case <-ctx.Done():
+			return false
+		}
+	}
+}
+
+func (d *Runner) endRefresh(r *drillRun) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	close(r.refreshing)
+	r.refreshing = nil
+}
+
+// recordOf builds and encodes the record of a drill.
+func (d *Runner) recordOf(r *drillRun, t *drill.Timeline) ([]byte, error) {
+	report := drill.NewReport(t)
+	encoded, err := report.Encode()
+	if err != nil {
+		return nil, err
+	}
+	d.mu.Lock()
+	stored, err := r.stored()
+	d.mu.Unlock()
+	if err != nil {
+		return nil, err
+	}
+	stored.Summary = nil
+	return json.Marshal(record{Drill: stored, Summary: summarize(report, encoded, t.Tail(), time.Now()), Report: encoded})
+}
+
+// storeIfBetter stores a record if it is better than the one this node has.
+func (d *Runner) storeIfBetter(data []byte) (kept bool, err error) {
+	rec, report, err := decodeRecord(data)
+	if err != nil {
+		return false, err
+	}
+	id := report.Spec.ID
+	d.saving.Lock()
+	defer d.saving.Unlock()
+	d.mu.Lock()
+	wanted := d.wants(indexEntry{ID: id, Began: rec.Drill.Began, Summary: rec.Summary})
+	if wanted {
+		d.adopt(report.Spec, &rec).unsaved = data
+	}
+	d.mu.Unlock()
+	if !wanted {
+		return false, nil
+	}
+	if err = d.opts.State.Disk().Save(reportFile(id), data); err == nil {
+		d.mu.Lock()
+		if r := d.find(id); r != nil {
+			r.unsaved = nil
+		}
+		d.mu.Unlock()
+	}
+	d.saveList()
+	return true, err
+}
+
+// wants reports whether this node would store a version of a report. The caller must
+// hold d.mu.
+func (d *Runner) wants(e indexEntry) bool {
+	if r := d.find(e.ID); r != nil {
+		return !r.ended.IsZero() && e.Summary.replaces(r.summary)
+	}
+	return len(d.runs) < maxDrills || e.Began.After(d.runs[0].began)
+}
+
+// adopt makes a record the stored report of its drill, and adds the drill if this node
+// did not know it. The caller must hold d.mu.
+func (d *Runner) adopt(spec drill.Spec, rec *record) *drillRun {
+	s := &rec.Drill
+	r := d.find(spec.ID)
+	if r == nil {
+		r = s.run(spec)
+		d.add(r)
+	}
+	if r.ended.Sub(s.Ended) > drill.Settle { // this node was down or isolated when the drill ended
+		r.ended, r.cause, r.by, r.why = s.Ended, s.Cause, s.By, s.Why
+	}
+	r.participants, r.summary = withParticipants(r.participants, s.Participants...), &rec.Summary
+	return r
+}
+
+// storedReport returns the encoded record of a drill and the report in it. An
+// unreadable record is discarded, so that it will be fetched or rebuilt.
+func (d *Runner) storedReport(r *drillRun) ([]byte, *drill.Report, error) {
+	d.saving.Lock()
+	defer d.saving.Unlock()
+	d.mu.Lock()
+	data, stored := r.unsaved, r.summary != nil
+	d.mu.Unlock()
+	if !stored {
+		return nil, nil, fmt.Errorf("drill %s has no stored report", r.spec.ID)
+	}
+	var loadErr error
+	if data == nil {
+		g, err := d.opts.State.Disk().Load(reportFile(r.spec.ID))
+		data, loadErr = g.Data, err
+	}
+	rec, report, err := decodeRecord(data)
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if err != nil {
+		r.summary, r.rebuild = nil, rebuildSchedule{}
+		return nil, nil, errors.Join(loadErr, err)
+	}
+	r.summary = &rec.Summary // the file may be the previous generation
+	return data, report, nil
+}
+
+// lookup returns a drill. If this node does not know it, it asks other nodes first.
+func (d *Runner) lookup(ctx context.Context, id string) (*drillRun, error) {
+	r := d.findLocking(id)
+	if r == nil {
+		d.fetch(ctx, d.opts.Peers.Reachable())
+		r = d.findLocking(id)
+	}
+	if r == nil {
+		return nil, api.Errorf(api.NotFound, "drill %q is not known to node %s; run `meridian drill list` to see the known drills", id, d.opts.Node)
+	}
+	return r, nil
+}
+
+// reportOf returns the stored report of an ended drill, and otherwise builds one.
+func (d *Runner) reportOf(ctx context.Context, r *drillRun) *drill.Report {
+	for range 2 { // the second attempt replaces an unreadable file
+		d.mu.Lock()
+		running, finished := r.ended.IsZero(), r.summary.finished()
+		d.mu.Unlock()
+		if running {
+			break
+		}
+		if !finished {
+			d.refresh(ctx, r)
+		}
+		_, report, err := d.storedReport(r)
+		if err == nil {
+			return report
+		}
+		if ctx.Err() != nil { // the refresh had no time to store a report
+			break
+		}
+		d.opts.Logger.Warn("stored drill report not readable", "drill", r.spec.ID, "error", err)
+	}
+	return drill.NewReport(d.collect(ctx, r))
+}

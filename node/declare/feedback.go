@@ -1,0 +1,48 @@
+package declare
+
+import (
+	"context"
+
+	"meridian/gateway"
+	"meridian/gateway/l4"
+	"meridian/healthprobe"
+	"meridian/node/declare/delegation"
+	"meridian/node/declare/plans/preflight"
+	"meridian/node/state/snapshot"
+	"meridian/routing"
+)
+
+// Feedback is what the checks of a change ask the later stages. It must not be called while stages are built.
+type Feedback interface {
+	Probes
+	Elections
+	Servers
+}
+
+// Probes is implemented by the observe stage.
+type Probes interface {
+	Prober() *healthprobe.NetProber // returns nil without the probe role
+	SetTargets(*snapshot.Generation) (localRow func() healthprobe.Row)
+}
+
+// Elections is implemented by the decide stage.
+type Elections interface {
+	IsActive(routing.ProfileName, routing.LocationName) bool
+}
+
+// Servers is implemented by the serve stage.
+type Servers interface {
+	APIs
+	Gateway() *gateway.Gateway // returns nil without the gateway role
+	ListenerCounts() []l4.ListenerStatus
+	Relayable(context.Context, *snapshot.Live, routing.LocationName) error
+	Drained(context.Context, *snapshot.Live, routing.LocationName) bool
+	Delegation() *delegation.Checker
+}
+
+// APIs is the request pipeline of this node's gateway.
+type APIs interface {
+	preflight.Gateway
+	TakeUsedAPIs(used func(api, operation string))
+	Try(*snapshot.Generation) (restore func())
+}

@@ -1,0 +1,115 @@
+package overrides
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"meridian/admin/api"
+	"meridian/cluster/intent"
+	"meridian/configs"
+	"meridian/internal/backoff"
+	"meridian/node/state/snapshot"
+	"meridian/routing"
+)
+
+// activePollInterval is how often a change checks whether its location has become active.
+const activePollInterval = 100 * time.Millisecond
+
+// checkActivation validates a command if it sets or clears the active location of a profile. Overrides
+// can always be reset.
+func checkActivation(g *snapshot.Generation, in intent.Input, c intent.Command) error {
+	if c.Property != intent.ActiveLocation || c.Reset && hasOverride(in, c.Object) {
+		return nil
+	}
+	id, err := g.NamedProfile(c.Object.Name())
+	switch {
+	case err != nil:
+		return err
+	case !g.Service.Plan.Profiles[id].SingleActive:
+		return api.Errorf(api.Invalid, "profile %s has no active location, because it does not have singleActive. "+
+			"To move its clients, run: meridian location disable LOCATION --profile %[1]s", c.Object.Name())
+	case c.Reset:
+		return nil
+	}
+	outcome, location := intent.Fold(in), routing.LocationName(c.Text)
+	if err := g.Fold(&outcome, nil, nil, nil, time.Now()).CheckActivation(id, location); err != nil {
+		kind := api.Conflict
+		if len(g.EndpointsIn(location, id)) == 0 {
+			kind = api.Invalid
+		}
+		return api.Errorf(kind, "%s cannot be activated for profile %s, because %v", location, c.Object.Name(), err)
+	}
+	return nil
+}
+
+// activationNotes qualifies a forecast while a location is activated, because forecasts follow only
+// DNS. It names no profile, which may belong to another team.
+func activationNotes(l *snapshot.Live) []string {
+	if !slices.ContainsFunc(l.SingleActiveProfiles(), func(id routing.ProfileID) bool { return l.ForcedLocation(id) != "" }) {
+		return nil
+	}
+	return []string{"if a location that an operator has activated for a profile fails, no other location serves that " +
+		"profile, even if DNS sends its clients there"}
+}
+
+// contactFindings warns if a command sets or clears an active location while nodes of other locations
+// are out of contact.
+func (o *Overrides) contactFindings(l *snapshot.Live, c intent.Command) []api.Finding {
+	if c.Property != intent.ActiveLocation {
+		return nil
+	}
+	silent := slices.DeleteFunc(o.silentLocations(), func(location string) bool { return location == c.Text })
+	if len(silent) == 0 {
+		return nil
+	}
+	effect := "If they are still running, two locations can serve " + c.Object.Name() + " at the same time. " +
+		"Make sure that they are stopped"
+	if c.Reset {
+		id, err := l.NamedProfile(c.Object.Name())
+		if err != nil || l.ForcedLocation(id) == "" {
+			return nil
+		}
+		effect = "Without the override, " + c.Object.Name() + " is not served by nodes that lack a majority"
+		if forced := string(l.ForcedLocation(id)); slices.Contains(silent, forced) {
+			effect = forced + " cannot learn of this, so it remains the active location until it is in contact again"
+		}
+	}
+	text := fmt.Sprintf("nodes in %s are out of contact. %s", configs.Listed(silent), effect)
+	return []api.Finding{{Rule: api.FindingOutOfContact, Severity: "warning", Text: text}}
+}
+
+// silentLocations lists the locations that have a node that is out of contact.
+func (o *Overrides) silentLocations() (out []string) {
+	reports := o.members.Reports()
+	for _, n := range o.members.Registered() {
+		if n.ID != o.table.Any.ID() && n.State != intent.Left && !reports[n.ID].InContact(time.Now()) {
+			out = append(out, string(n.Place))
+		}
+	}
+	slices.Sort(out)
+	return slices.Compact(out)
+}
+
+// awaitActive waits until the location that a change activates has taken over, and adds the result to
+// the change. That takes longer than applying the override, because the previous location stops first.
+func (o *Overrides) awaitActive(ctx context.Context, c api.Change, wait string, deadline time.Time) api.Change {
+	if c.Property != string(intent.ActiveLocation) || c.Value == "" || c.DryRun || wait == api.WaitNone {
+		return c
+	}
+	profile, location := routing.ProfileName(intent.Object(c.Object).Name()), routing.LocationName(c.Value)
+	ctx, cancel := context.WithDeadline(ctx, deadline)
+	defer cancel()
+	for !o.opts.IsActive(profile, location) {
+		if !backoff.Sleep(ctx.Done(), activePollInterval) {
+			c.Reached = c.Noop // there is no change that the caller could wait for
+			c.Notes = append(slices.Clip(c.Notes), fmt.Sprintf("%s is not active yet. Its gateways must be in contact "+
+				"with this node, and they wait until the previous location must have stopped", location))
+			return c
+		}
+	}
+	c.Notes = append(slices.Clip(c.Notes), fmt.Sprintf("%s is active. Automatic failover is off for %s until you run: "+
+		"meridian profile activate %[2]s auto", location, profile))
+	return c
+}

@@ -1,0 +1,75 @@
+package overrides
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"meridian/admin/api"
+	"meridian/node/base/members"
+	"meridian/node/base/overridetable"
+	"meridian/node/base/replica"
+	"meridian/node/state/snapshot"
+	"meridian/routing"
+)
+
+// Options are the parameters of New. All are required.
+type Options struct {
+	Node      string // name of this node
+	Table     *overridetable.Table
+	Members   members.View
+	Delivery  *replica.Set
+	Publisher snapshot.Republisher
+
+	// CheckRelay is the relay safety check. It returns an error if the clients that
+	// still arrive at a location could not be relayed once it is disabled.
+	CheckRelay func(ctx context.Context, l *snapshot.Live, off routing.LocationName) error
+	// IsActive reports whether a location has taken over a profile with singleActive.
+	IsActive func(routing.ProfileName, routing.LocationName) bool
+}
+
+// Overrides accepts overrides and applies them on all nodes. It implements
+// admin.Switches and admin.ChangeSource.
+type Overrides struct {
+	Describer
+	opts      Options
+	table     *overridetable.Table
+	members   members.View
+	delivery  *replica.Set
+	publisher snapshot.Republisher
+
+	mu sync.Mutex // serializes changes
+}
+
+// New returns the Overrides of a node.
+func New(o Options) *Overrides {
+	o.Table.Any.Watch(replica.Watcher{Changed: o.Publisher.Republish, Applied: func(context.Context) error {
+		o.Publisher.Flush()
+		_, err := o.Publisher.Serving()
+		return err
+	}})
+	return &Overrides{
+		Describer: NewDescriber(o.Members.NameOf),
+		opts:      o, table: o.Table, members: o.Members, delivery: o.Delivery, publisher: o.Publisher,
+	}
+}
+
+// Change returns the delivery status of a change, after waiting for the nodes that t
+// asks for.
+func (o *Overrides) Change(ctx context.Context, id string, t api.ChangeOptions) (api.Change, error) {
+	c := o.delivery.Accepted(id)
+	if c == nil {
+		return api.Change{}, api.Errorf(api.NotFound, "change %q was not found on node %s. Only the node that accepted a change tracks it, and only until it restarts", id, o.opts.Node)
+	}
+	deadline := time.Now().Add(t.Timeout)
+	return o.awaitActive(ctx, c.Await(ctx, t.Wait, t.Timeout), t.Wait, deadline), nil
+}
+
+// Changes lists the most recent changes that this node accepted.
+func (o *Overrides) Changes(_ context.Context, limit int) ([]api.Change, error) {
+	var out []api.Change
+	for _, c := range o.delivery.Newest(limit) {
+		out = append(out, c.View(api.WaitReachable))
+	}
+	return out, nil
+}

@@ -1,0 +1,66 @@
+package overrides
+
+import (
+	"cmp"
+	"fmt"
+	"strconv"
+	"time"
+
+	"meridian/admin/api"
+	"meridian/cluster/intent"
+	"meridian/configs"
+	"meridian/node/state/snapshot"
+	"meridian/routing"
+)
+
+// withRamp turns a shed command into a gradual return. If it has no share, a location that is in
+// service starts from its present one.
+func (o *Overrides) withRamp(c intent.Command, over time.Duration) (intent.Command, error) {
+	c.Detail = intent.Ramp{Over: over}.Detail()
+	l, err := o.publisher.Serving()
+	if err != nil || over == 0 {
+		return c, err
+	}
+	if outdated := o.lacking(intent.FeatureRamps); len(outdated) > 0 {
+		return c, api.Errorf(api.Conflict, "the release running on %s cannot raise a share over time. Upgrade all nodes first, or use --share without --over", configs.Listed(outdated))
+	}
+	if snapshot.Frozen(l.Outcome) {
+		return c, api.Errorf(api.Conflict, "a share cannot grow while automatic failover is paused. Resume it first, or use --share without --over")
+	}
+	present := cmp.Or(l.Outcome.At(intent.Target{Object: c.Object, Property: c.Property}).Text, "0")
+	if outOfService(l, c.Object) || present == strconv.Itoa(api.Shares) {
+		present = strconv.Itoa(intent.RampStart)
+	}
+	c.Text = cmp.Or(c.Text, present)
+	return c, nil
+}
+
+// rampNotes describes the course of a gradual return, since the command's value is only its start.
+func rampNotes(c intent.Command) []string {
+	var h intent.Held
+	h.Property, h.Text, h.Detail = c.Property, c.Text, c.Detail
+	ramp, ok := h.Ramp()
+	shed, _ := strconv.Atoi(c.Text)
+	if !ok || ramp.Ended || ramp.Over == 0 || shed == 0 {
+		return nil
+	}
+	return []string{fmt.Sprintf("the location starts with %.3g%% of its clients, and has all of them after %s unless errors rise", 100-100*float64(shed)/api.Shares, ramp.Over)}
+}
+
+// lacking returns the names of the nodes that do not have a feature.
+func (o *Overrides) lacking(f intent.Feature) (names []string) {
+	for _, n := range o.members.Registered() {
+		if !n.Supports(f) {
+			names = append(names, n.Name)
+		}
+	}
+	return names
+}
+
+// outOfService reports whether a location, or a profile in a location, is disabled or drilled.
+func outOfService(l *snapshot.Live, object intent.Object) bool {
+	if id, location, ok := l.ProfileLocationOf(object); ok {
+		return l.AssessFor(id, location).OutOfService()
+	}
+	return l.Assess(routing.LocationName(object.Name())).OutOfService()
+}

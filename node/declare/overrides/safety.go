@@ -1,0 +1,125 @@
+package overrides
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+
+	"meridian/admin/api"
+	"meridian/cluster/intent"
+	"meridian/gateway/backend"
+	"meridian/internal/catalogue"
+	"meridian/node/state/snapshot"
+	"meridian/routing"
+)
+
+// runSafetyChecks returns an error if the drafts fail a safety check, and otherwise its warnings.
+func (o *Overrides) runSafetyChecks(
+	ctx context.Context, l *snapshot.Live, commands []intent.Command, drafts []intent.Value, in intent.Input, id intent.ID,
+) ([]api.Finding, error) {
+	if err := o.checkSupport(commands); err != nil {
+		return nil, err
+	}
+	var refused *intent.Refusal
+	switch err := intent.Admit(drafts, in, id); {
+	case errors.As(err, &refused):
+		return nil, api.Errorf(api.Conflict, "%s. Enable another location first, or use --bypass %s with a reason", refused.Why, refused.Rule)
+	case err != nil:
+		return nil, api.Errorf(api.Invalid, "%v", err)
+	case len(drafts) == 0:
+		return nil, nil
+	}
+	next := l.WithOverrides(in.With(drafts, id))
+	for _, c := range commands {
+		var err error
+		switch {
+		case c.Property == intent.DisableGateway && c.Object.Kind() == "location":
+			err = o.checkLocation(ctx, l, next, c)
+		case c.Property == intent.DisableLocation:
+			err = o.checkProfile(ctx, l, next, c)
+		case c.Property == intent.BackendStatus:
+			err = checkBackend(l, next, c)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	return checkApplications(l, next, commands)
+}
+
+// checkLocation rejects enabling a location whose gateways are down, and disabling one
+// that could not relay the clients that still arrive. The end of a drill is never
+// rejected.
+func (o *Overrides) checkLocation(ctx context.Context, l, next *snapshot.Live, c intent.Command) error {
+	name := routing.LocationName(c.Object.Name())
+	at, known := l.Structure.LocationID(name)
+	if !known {
+		return nil
+	}
+	if _, err := checkStranded(l, c); err != nil {
+		return err
+	}
+	is := next.Location(at)
+	was, off := l.Assess(name).OutOfService(), is.Switch != routing.On
+	if was && !off && !c.Drill && l.Structure.StatusWith(name, is.Gateways) == routing.Degraded && !slices.Contains(c.Bypass, catalogue.CheckDegraded) {
+		return api.Errorf(api.Conflict, "the gateways of %s are down. If it is enabled, clients will be sent there whenever no other location is healthy. To enable it anyway, use --bypass %s with a reason", name, catalogue.CheckDegraded)
+	}
+	if !was && off && !slices.Contains(c.Bypass, catalogue.CheckRelay) {
+		return o.opts.CheckRelay(ctx, l, name)
+	}
+	return nil
+}
+
+// checkBackend rejects disabling the last enabled member of a pool, because every
+// request to the pool would get a 503 response.
+func checkBackend(l, next *snapshot.Live, c intent.Command) error {
+	if slices.Contains(c.Bypass, catalogue.CheckEmptyPool) {
+		return nil
+	}
+	for i := range l.Service.Pools {
+		p := &l.Service.Pools[i]
+		has := slices.ContainsFunc(p.Members, func(m backend.Member) bool { return strings.EqualFold(m.Backend, c.Object.Name()) })
+		if has && enabledIn(l, p) > 0 && enabledIn(next, p) == 0 {
+			return api.Errorf(api.Conflict,
+				"pool %s would have no enabled member (it has %d). Enable another member first, or use --bypass %s with a reason",
+				p.Name, len(p.Members), catalogue.CheckEmptyPool)
+		}
+	}
+	return nil
+}
+
+// enabledIn counts the members of a pool that operators have not disabled.
+func enabledIn(l *snapshot.Live, p *backend.Pool) (n int) {
+	for _, m := range p.Members {
+		if isEnabled(l, m) {
+			n++
+		}
+	}
+	return n
+}
+
+func isEnabled(l *snapshot.Live, m backend.Member) bool {
+	t := intent.Target{Object: intent.BackendObject(strings.ToLower(m.Backend)), Property: intent.BackendStatus}
+	return l.Outcome.At(t).Text != snapshot.Disabled
+}
+
+// ExplainPool replaces err with a more helpful error if the object was given as a
+// backend but is a pool.
+func ExplainPool(l *snapshot.Live, o intent.Object, err error) error {
+	if o.Kind() != "backend" {
+		return err
+	}
+	for i := range l.Service.Pools {
+		p := &l.Service.Pools[i]
+		if !strings.EqualFold(p.Name, o.Name()) {
+			continue
+		}
+		var names []string
+		for _, m := range p.Members {
+			names = append(names, m.Backend)
+		}
+		return api.Errorf(api.NotFound, "%q is a pool, not a backend; its members are %s", p.Name, strings.Join(names, ", "))
+	}
+	return err
+}

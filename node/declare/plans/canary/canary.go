@@ -1,0 +1,160 @@
+package canary
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"meridian/cluster"
+	"meridian/gateway"
+	"meridian/node/base/members"
+	"meridian/node/base/members/rpc"
+	"meridian/node/state/snapshot"
+	"meridian/routing"
+)
+
+const (
+	callTrial rpc.Method[request, response] = "plan.trial"
+
+	firstLease, secondLease = 4 * time.Second, 2 * time.Second
+	callTimeout             = 2 * time.Second // beyond the leases
+)
+
+// Services lists the path prefixes of each service whose requests a plan handles differently.
+type Services = map[routing.ProfileName][]string
+
+// request asks for a trial, or without Plan only for the traffic.
+type request struct {
+	Services Services      `json:"services,omitempty"`
+	Plan     []byte        `json:"plan,omitempty"`
+	Lease    time.Duration `json:"lease,omitempty"`
+	Progress string        `json:"progress,omitempty"` // for Canary.Progress
+}
+
+type response struct {
+	Rate     float64 `json:"rate"`               // successes per second of the services that can be judged
+	Evidence string  `json:"evidence,omitempty"` // empty unless the plan has failed
+}
+
+type progress struct {
+	text  string
+	until time.Time
+}
+
+// Options are the parameters of New. All are required.
+type Options struct {
+	Location routing.LocationName
+	Members  members.Peers
+	Compiler *snapshot.Compiler
+	Live     func() *snapshot.Live
+	Gateway  func() *gateway.Gateway // is not called before Measure
+	// Serve makes this node's gateway use the APIs and backends of a plan.
+	Serve func(*snapshot.Generation) (restore func())
+}
+
+// Canary runs the check on the primary, and the trials on gateways.
+type Canary struct {
+	o        Options
+	progress atomic.Pointer[progress]
+	trying   sync.Mutex // held during a trial
+
+	mu      sync.Mutex
+	history map[subject][]reading
+}
+
+// New registers the method that the primary calls.
+func New(o Options) *Canary {
+	c := &Canary{o: o}
+	callTrial.Handle(o.Members, c.serve)
+	return c
+}
+
+// Progress describes the trial that is running in the cluster, or returns "".
+func (c *Canary) Progress() string {
+	if p := c.progress.Load(); p != nil && time.Now().Before(p.until) {
+		return p.text
+	}
+	return ""
+}
+
+// Trial tries a plan on live requests, and returns why it must be held, or "".
+type Trial func(context.Context, *snapshot.Generation) string
+
+// Prepare chooses gateways among this node and the running ones. It returns nil if none has enough traffic.
+func (c *Canary) Prepare(ctx context.Context, services Services, running map[cluster.NodeID]bool) Trial {
+	nodes := slices.DeleteFunc(slices.Clone(c.o.Members.Registered()), func(n members.Registration) bool {
+		return len(services) == 0 || !running[n.ID] && n.ID != c.o.Members.ID()
+	})
+	gateways := c.choose(ctx, nodes, services)
+	if len(gateways) == 0 {
+		return nil
+	}
+	return func(ctx context.Context, next *snapshot.Generation) string {
+		r := request{Services: services, Lease: firstLease}
+		r.Plan, _ = next.Bundle.Encode() // the other nodes have compiled it
+		text := c.stage(ctx, nodes, gateways[:1], r)
+		if r.Lease = secondLease; text == "" && len(gateways) > 1 {
+			text = c.stage(ctx, nodes, gateways[1:], r)
+		}
+		return text
+	}
+}
+
+func (c *Canary) call(ctx context.Context, nodes []members.Registration, r request) ([]response, []error) {
+	timeout := callTimeout
+	if r.Plan != nil {
+		timeout += 2*r.Lease + controlTime
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	return rpc.Each(nodes, func(n members.Registration) (response, error) {
+		if n.ID == c.o.Members.ID() {
+			return c.serve(ctx, n.ID, r)
+		}
+		return callTrial.Call(ctx, c.o.Members.CallAlive, n.ID, r)
+	})
+}
+
+// choose returns the busiest gateway of each location that has traffic, the busiest of all first.
+func (c *Canary) choose(ctx context.Context, nodes []members.Registration, services Services) (out []members.Registration) {
+	responses, _ := c.call(ctx, nodes, request{Services: services}) // a node that fails has no rate
+	rates, taken := map[cluster.NodeID]float64{}, map[routing.LocationName]bool{}
+	for i := range nodes {
+		rates[nodes[i].ID] = responses[i].Rate
+	}
+	slices.SortStableFunc(nodes, func(a, b members.Registration) int { return cmp.Compare(rates[b.ID], rates[a.ID]) })
+	for _, n := range nodes {
+		if rates[n.ID] > 0 && !taken[n.Place] {
+			out, taken[n.Place] = append(out, n), true
+		}
+	}
+	return out
+}
+
+// stage has some gateways try a plan, and returns why it must be held, or "".
+func (c *Canary) stage(ctx context.Context, all, gateways []members.Registration, r request) string {
+	var names []string
+	for i := range gateways {
+		names = append(names, gateways[i].Name)
+	}
+	text := fmt.Sprintf("trying the plan on live requests at %s for %v", strings.Join(names, ", "), r.Lease)
+	_, _ = c.call(ctx, all, request{Progress: text, Lease: r.Lease})
+	responses, errs := c.call(ctx, gateways, r)
+	for i, name := range names {
+		if evidence := responses[i].Evidence; evidence != "" {
+			return fmt.Sprintf("the plan failed its trial on node %s: %s", name, evidence)
+		} else if err := cmp.Or(ctx.Err(), errs[i]); err != nil {
+			return fmt.Sprintf("the trial of the plan on node %s did not finish (%v), so apply it again", name, err)
+		}
+	}
+	_, errs = c.call(ctx, all, request{})
+	if failed := len(slices.DeleteFunc(errs, func(err error) bool { return err == nil })); 2*failed >= len(all) {
+		return "the primary lost contact with other nodes during the trial of the plan, so apply it again"
+	}
+	return ""
+}

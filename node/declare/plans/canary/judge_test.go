@@ -1,0 +1,86 @@
+package canary
+
+import (
+	"math/rand/v2"
+	"testing"
+	"time"
+
+	"meridian/internal/success"
+)
+
+// traffic holds the requests per second that have each result.
+type traffic struct{ succeeded, failed, doubtful, relayed, hanging, redirected float64 }
+
+// advance adds the Poisson arrivals of some time to a reading.
+func (tr traffic) advance(rng *rand.Rand, r reading, d time.Duration) reading {
+	draw := func(rate float64) (n uint64) {
+		for left := rate*d.Seconds() - rng.ExpFloat64(); left > 0; left -= rng.ExpFloat64() {
+			n++
+		}
+		return n
+	}
+	r.Counts = r.Plus(success.Counts{Succeeded: draw(tr.succeeded), Failed: draw(tr.failed), Doubtful: draw(tr.doubtful)})
+	r.at, r.relayed, r.open = r.at.Add(d), r.relayed+draw(tr.relayed), r.open+int64(draw(tr.hanging))
+	redirects := draw(tr.redirected)
+	r.Succeeded, r.redirects = r.Succeeded+redirects, r.redirects+redirects
+	return r
+}
+
+// isHeld simulates both attempts of a trial.
+func isHeld(rng *rand.Rand, before, during traffic) bool {
+	now := reading{at: time.Unix(1e9, 0)}
+	var history []reading
+	for range historyLength {
+		history, now = append(history, now), before.advance(rng, now, time.Second)
+	}
+	base := baseline(history, now)
+	fails := func() bool {
+		j := judge{base, now, now}
+		for left := firstLease - judgeInterval; left >= 0; left -= judgeInterval {
+			if now = during.advance(rng, now, judgeInterval); j.evidence(now, left == 0) != "" {
+				return true
+			}
+		}
+		return false
+	}
+	first := base.isTestable() && fails()
+	return first && fails()
+}
+
+func TestGoodPlansPassOnNoisyTraffic(t *testing.T) {
+	rng := rand.New(rand.NewPCG(1, 1))
+	for range 5000 {
+		rate := []float64{1, 5, 20, 200}[rng.IntN(4)]
+		before := traffic{succeeded: rate, failed: rate * 0.3 * rng.Float64() * rng.Float64(), doubtful: rate * rng.Float64()}
+		before.redirected = rate * rng.Float64() * rng.Float64()
+		during := before
+		during.doubtful *= []float64{1, 10}[rng.IntN(2)] // a scanner begins
+		if isHeld(rng, before, during) {
+			t.Errorf("held with %+v, and then %+v", before, during)
+		}
+	}
+}
+
+func TestBadPlansAreHeld(t *testing.T) {
+	rng := rand.New(rand.NewPCG(1, 2))
+	for _, during := range []traffic{
+		{failed: 20},
+		{succeeded: 14, failed: 6},
+		{succeeded: 2, doubtful: 18},
+		{relayed: 20},
+		{hanging: 20},
+		{redirected: 20},
+	} {
+		for range 200 {
+			if !isHeld(rng, traffic{succeeded: 20, failed: 0.2}, during) {
+				t.Fatalf("not held with %+v", during)
+			}
+		}
+	}
+}
+
+func TestRepairIsNotHeld(t *testing.T) {
+	if isHeld(rand.New(rand.NewPCG(1, 3)), traffic{succeeded: 5, failed: 15}, traffic{failed: 20}) {
+		t.Error("a change to a failing service is held")
+	}
+}

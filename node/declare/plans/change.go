@@ -1,0 +1,193 @@
+package plans
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"meridian/admin/api"
+	"meridian/cluster"
+	"meridian/configs"
+	"meridian/internal/catalogue"
+	"meridian/node/base/members/rpc"
+	"meridian/node/base/planhead"
+	"meridian/node/declare/plans/plansync"
+	"meridian/node/declare/plans/primary"
+	"meridian/node/state/snapshot"
+	"meridian/routing"
+)
+
+// executor executes the change requests that reach the primary.
+type executor struct {
+	o        *Options
+	role     *primary.Role
+	syncer   *plansync.Syncer
+	file     *serviceFile
+	owners   *Ownership
+	failures *Failures
+	submits  *submitter
+	removals *remover
+}
+
+// RPC methods for changing the plan.
+const (
+	callWrite   rpc.Method[changeRequest, changeResponse] = "write"   // have the primary change the plan
+	callDismiss rpc.Method[changeRequest, changeResponse] = "dismiss" // separate from callWrite, so that earlier releases reject it
+	callLimited rpc.Method[changeRequest, changeResponse] = "limited" // callWrite with Terms.Profiles, which earlier releases would ignore
+	callEdit    rpc.Method[changeRequest, changeResponse] = "edit"    // callWrite with Resources, which earlier releases must reject
+)
+
+// changeRequest is a plan change that a node forwards to the primary.
+type changeRequest struct {
+	Promote bool              `json:"promote,omitempty"`
+	Bundle  *api.Bundle       `json:"bundle,omitempty"`
+	Edit    *api.PlanEdit     `json:"edit,omitempty"`
+	To      string            `json:"to,omitempty"` // version to roll back to
+	IfMatch string            `json:"ifMatch,omitempty"`
+	Terms   api.ChangeOptions `json:"terms"`
+	Caller  string            `json:"caller,omitempty"` // see Options.Caller
+
+	Resources *api.ResourceEdit `json:"resources,omitempty"`
+
+	// Restore tells a primary of an earlier release that To is a superseded plan. Bundle may
+	// accompany To in any case, for a primary that does not have that plan.
+	Restore bool           `json:"restore,omitempty"`
+	Dismiss *planhead.Span `json:"dismiss,omitempty"` // superseded plans to dismiss
+}
+
+// changeResponse is the response to a changeRequest.
+type changeResponse struct {
+	Change api.Change `json:"change"`
+	Kind   api.Kind   `json:"kind,omitempty"` // kind of error; empty on success
+	Detail string     `json:"detail,omitempty"`
+}
+
+// handleChange handles the calls that carry a changeRequest.
+func (ex *executor) handleChange(ctx context.Context, _ cluster.NodeID, o changeRequest) (changeResponse, error) {
+	c, err := ex.execute(context.WithValue(ctx, callerKey{}, o.Caller), o)
+	var fault *api.Error
+	switch {
+	case errors.As(err, &fault):
+		return changeResponse{Kind: fault.Kind, Detail: fault.Detail}, nil
+	case err != nil:
+		return changeResponse{}, err
+	}
+	return changeResponse{Change: c}, nil
+}
+
+// execute executes a change on the primary, or on the node that is being promoted.
+func (ex *executor) execute(ctx context.Context, o changeRequest) (api.Change, error) {
+	if o.Promote {
+		return ex.submits.promote(ctx, o.Terms)
+	}
+	l := ex.o.Publisher.Load()
+	if err := ex.checkWritable(l, o); err != nil {
+		return api.Change{}, err
+	}
+	if o.To == api.PreviousPlan {
+		return ex.undoLatest(ctx, l, o)
+	}
+	if o.To != "" { // with the profiles of ExternalDNS, the hash may not be the one that resolves a superseded plan
+		if past, err := ex.syncer.EntryNamed(ctx, o.To); err != nil && o.Bundle == nil {
+			return api.Change{}, err
+		} else if past.Superseded && !past.Resolved {
+			o.Dismiss = new(past.Branch())
+		}
+	}
+	if e := o.Edit; e != nil && e.Remove != "" && !e.Now {
+		return ex.removals.startRemoval(ctx, l, routing.LocationName(e.Remove), o.Terms)
+	}
+	if o.Resources != nil || o.Edit != nil {
+		return ex.submits.submitEdit(ctx, ex.proposalFor(ctx, o), o)
+	}
+	return ex.submits.submit(ctx, ex.proposalFor(ctx, o), o.Terms)
+}
+
+// proposalFor returns a proposal that applies a request to the plan that is active when its turn comes.
+func (ex *executor) proposalFor(ctx context.Context, o changeRequest) proposal {
+	p := proposal{source: "api", by: o.Terms.By, reason: o.Terms.Reason, bypass: o.Terms.Bypass, dismiss: o.Dismiss}
+	p.whole, p.rollback = o.To != "" || o.Bundle != nil, o.To != ""
+	if ex.file.source() == "file" {
+		p.source = ex.o.File
+	}
+	if o.Edit != nil && o.Edit.Now { // --now skips this safety check
+		p.bypass = append(slices.Clone(p.bypass), catalogue.CheckLiveLocation)
+	}
+	p.amend = func(l *snapshot.Live) (*configs.Bundle, error) {
+		if err := ex.checkWritable(l, o); err != nil { // the plan or the primary may have changed while waiting for the load lock
+			return nil, err
+		}
+		b, err := ex.requestedBundle(ctx, l, o)
+		if err == nil && (o.Bundle != nil || o.To != "") && ex.file.source() != "file" {
+			b, err = b.KeepExternalDNS(l.Bundle)
+		}
+		if err != nil {
+			return nil, err
+		}
+		return b, checkAccess(l.Bundle, b, o)
+	}
+	return p
+}
+
+// checkWritable rejects a request if this node is not the primary, or if it was based
+// on another version of the plan. If plans come from a file, it allows only rolling back,
+// resolving a superseded plan, and applying the unchanged file.
+func (ex *executor) checkWritable(l *snapshot.Live, o changeRequest) error {
+	switch {
+	case l == nil:
+		return api.Errorf(api.Unavailable, "this node has no active plan yet%s", ex.failures.noPlanAdvice())
+	case ex.role.Primary() != ex.o.Heads.Any.ID():
+		return ex.role.NotPrimaryError(ex.role.Primary())
+	case o.IfMatch != "" && o.IfMatch != planhead.ShowVersion(l.Version).Text:
+		return api.Errorf(api.Precondition, "the active plan is now %s, not %s; fetch the plan again and repeat the change",
+			planhead.ShowVersion(l.Version).Text, o.IfMatch)
+	case o.Edit != nil && o.Edit.Remove != "" && !o.Edit.Now: // draining only sets overrides
+	case ex.file.source() == "file" && o.To == "" && o.Dismiss == nil && !ex.isIgnoredFile(o.Bundle):
+		return api.Errorf(api.Conflict, "the plan is managed in the file %s on node %s (planSource: file); "+
+			"edit that file instead, and the node applies it automatically. "+
+			"To preview a copy, use meridian plan check", ex.o.File, ex.o.Node)
+	}
+	return nil
+}
+
+// requestedBundle returns the plan that results from applying a request to l.
+func (ex *executor) requestedBundle(ctx context.Context, l *snapshot.Live, o changeRequest) (*configs.Bundle, error) {
+	switch {
+	case o.Dismiss != nil && o.To == "":
+		return l.Bundle, nil
+	case o.To != "":
+		past, err := ex.syncer.DocumentNamed(ctx, o.To)
+		if err == nil {
+			return past.Bundle, nil
+		}
+		if o.Bundle == nil {
+			return nil, err
+		}
+		return parseBundle(*o.Bundle)
+	case o.Bundle != nil:
+		return parseBundle(*o.Bundle)
+	case o.Resources != nil:
+		return ex.owners.applyEdit(l, *o.Resources, o.Terms)
+	case o.Edit == nil:
+		return nil, api.Errorf(api.Invalid, "the request contains no change")
+	}
+	b, err := ex.removals.editLocation(l, o.Edit)
+	if err != nil {
+		return nil, api.Errorf(api.Invalid, "%v", err)
+	}
+	return b, nil
+}
+
+// isIgnoredFile reports whether in matches this node's service document and differs
+// from the newest plan.
+func (ex *executor) isIgnoredFile(in *api.Bundle) bool {
+	if in == nil {
+		return false
+	}
+	b, err := parseBundle(*in)
+	if err != nil || b.Hash == planHash(ex.o.Publisher.Load()) && !ex.failures.Refused() {
+		return false
+	}
+	hash, err := ex.file.hash()
+	return err == nil && hash == b.Hash
+}

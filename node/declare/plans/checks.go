@@ -1,0 +1,185 @@
+package plans
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"meridian/admin/api"
+	"meridian/cluster"
+	"meridian/internal/catalogue"
+	"meridian/node/base/members"
+	"meridian/node/declare/plans/planstore"
+	"meridian/node/declare/plans/primary"
+	"meridian/node/state/safety"
+	"meridian/node/state/snapshot"
+)
+
+// checker decides whether a plan is held.
+type checker struct {
+	o        *Options
+	history  *planstore.History
+	role     *primary.Role
+	lock     *loadLock
+	file     *serviceFile
+	failures *Failures
+	peers    *peerCompiler
+	owners   *Ownership
+
+	shifts safety.Shifts
+}
+
+// check runs the safety checks on g, and has the other nodes compile it. A dry run does the latter
+// even if a safety check fails.
+func (ck *checker) check(ctx context.Context, before *snapshot.Live, g *snapshot.Generation, bypass []string, dryRun bool,
+) (held *HeldPlan, running map[cluster.NodeID]bool) {
+	running = ck.peers.rollCall(ctx) // first, because the safety checks send the plan to other nodes too
+	held = &HeldPlan{At: time.Now(), Version: g.Version}
+	held.Dangers, held.Warnings = ck.runSafetyChecks(ctx, before, g, bypass, dryRun)
+	if len(held.Dangers) > 0 && !dryRun {
+		return held, running
+	}
+	var lost map[cluster.NodeID]bool
+	held.Rejections, lost = ck.peers.compileOnPeers(ctx, g, running)
+	if err := ck.peers.checkProbeValues(before.GenerationOrNil(), g); err != nil && len(held.Rejections) == 0 {
+		held.Rejections = []peerRejection{{Node: ck.o.Heads.Any.ID(), Name: ck.o.Node, Problems: problemsOf(err)}}
+	}
+	isActive := before != nil && !before.Provisional() && before.Version.Hash == g.Version.Hash // as in a promotion
+	if ctx.Err() == nil && !isActive && !slices.Contains(bypass, catalogue.CheckNodeLost) {
+		if ck.peers.rememberLost(g.Version.Hash, lost, running); len(lost) > 0 {
+			held.Dangers = append(held.Dangers, ck.peers.lostViolation(lost))
+		}
+	}
+	return held, running
+}
+
+// runSafetyChecks returns the checks that hold g, except those in bypass.
+func (ck *checker) runSafetyChecks(ctx context.Context, before *snapshot.Live, g *snapshot.Generation, bypass []string,
+	dryRun bool,
+) (dangers []safety.Violation, warnings []api.Finding) {
+	dangers = append(ck.checkRefused(before, g, bypass), ck.checkEffectOnTraffic(ctx, before, g, bypass, dryRun)...)
+	if before != nil && !before.Provisional() && !slices.Contains(bypass, catalogue.CheckProbes) {
+		dangers = append(dangers, ck.o.CheckProbes(context.WithoutCancel(ctx), before.Generation, g, dryRun)...)
+	}
+	dangers, warnings = enforce(before.GenerationOrNil(), g, append(dangers, ck.checkLockout(ctx, before, g)...), bypass)
+	return append(dangers, ck.checkDNSSEC(ctx, before.GenerationOrNil(), g, bypass, true)...), warnings
+}
+
+// enforce separates the failed checks that hold g from those that only warn about it.
+func enforce(before, g *snapshot.Generation, failed []safety.Violation, bypass []string) (dangers []safety.Violation, warnings []api.Finding) {
+	for _, v := range failed {
+		switch check, _ := catalogue.CheckOf(v.Rule); {
+		case slices.Contains(bypass, v.Rule):
+		case check.Protective && !g.Service.Protective && (before == nil || !before.Service.Protective):
+			warnings = append(warnings, warning(v.Rule, "%s", v.Text)...)
+		default:
+			dangers = append(dangers, v)
+		}
+	}
+	return dangers, warnings
+}
+
+// checkEffectOnTraffic runs the safety checks that do not concern DNSSEC.
+func (ck *checker) checkEffectOnTraffic(ctx context.Context, before *snapshot.Live, g *snapshot.Generation,
+	bypass []string, dryRun bool,
+) []safety.Violation {
+	dangers := safety.Check(before, g, ck.o.Held(), ck.shifts.LastMinute(time.Now()), bypass)
+	if before == nil {
+		return dangers
+	}
+	if before.Provisional() {
+		bypass = append(slices.Clip(bypass), catalogue.CheckLiveTraffic)
+	}
+	return append(dangers, ck.checkLiveTraffic(ctx, before.Generation, g, bypass, dryRun)...)
+}
+
+// checkLiveTraffic runs the safety checks that protect whatever has recently had traffic.
+func (ck *checker) checkLiveTraffic(ctx context.Context, before, g *snapshot.Generation, bypass []string, dryRun bool,
+) (dangers []safety.Violation) {
+	if !slices.Contains(bypass, catalogue.CheckLiveTraffic) {
+		dangers = ck.o.CheckTraffic(ctx, before, g)
+	}
+	// A plan that is held for its dependencies is retried. A removal must not be, because it would
+	// pass after an hour without traffic.
+	if len(dangers) == 0 && !slices.Contains(bypass, catalogue.CheckDependencies) {
+		dangers = ck.o.CheckDependencies(ctx, before, g, dryRun)
+	}
+	return dangers
+}
+
+// holdAtStart holds the document that a node starts with if it breaks something that had
+// traffic under the saved plan, or fails a DNSSEC check. saved may be nil.
+func (ck *checker) holdAtStart(saved, g *snapshot.Generation) error {
+	ctx := ck.o.Group.Context()
+	var dangers []safety.Violation
+	switch {
+	case ck.o.Clustered: // the other checks run when the primary commits the document
+		dangers = ck.o.DNSSEC.CheckUnsigning(ctx, saved, g, nil)
+	case saved == nil: // there is no plan to fall back to, and importing a key needs a running node
+		for _, d := range ck.checkDNSSEC(ctx, nil, g, nil, false) {
+			ck.o.Logger.Error("dnssec keys not created", "reason", d.Text)
+		}
+	default:
+		p := proposal{whole: true}
+		for _, w := range ck.allowUndo(&p, saved, g) {
+			ck.o.Logger.Warn("service document loaded with warning", "warning", w.Text)
+		}
+		dangers = append(ck.checkLiveTraffic(ctx, saved, g, p.bypass, false), ck.earlierFailures(saved, g)...)
+		dangers, _ = enforce(saved, g, dangers, p.bypass)
+		dangers = append(dangers, ck.checkDNSSEC(ctx, saved, g, nil, len(dangers) > 0)...)
+	}
+	return ck.failures.holdFor(g, dangers)
+}
+
+// recordShift counts the traffic that g has moved towards the limit for later plans. g must be active.
+func (ck *checker) recordShift(at time.Time, before *snapshot.Live, g *snapshot.Generation) {
+	if after := ck.o.Publisher.Load(); before != nil && after != nil {
+		ck.shifts.Add(at, safety.Shift(before, after.Snapshot, g))
+	}
+}
+
+// checkRefused fails while the primary cannot use the newest plan. The other checks then compare g
+// with an earlier plan, and miss the effect on the nodes that serve the newest one.
+//
+// If no node serves the newest plan, a corrected document passes, because it may end an outage.
+// A rollback to the primary's active plan is always held. It may have failed another check before
+// the restart, and would now be compared only with itself.
+func (ck *checker) checkRefused(before *snapshot.Live, g *snapshot.Generation, bypass []string) []safety.Violation {
+	f := ck.failures.applyErr.Load()
+	if f == nil || !f.invalid || ck.role.Primary() != ck.o.Heads.Any.ID() || slices.Contains(bypass, catalogue.CheckRefusedPlan) {
+		return nil
+	}
+	reports := ck.o.Members.Reports()
+	mayBeServed := slices.ContainsFunc(ck.o.Members.Others(), func(n members.Registration) bool {
+		r, reported := reports[n.ID]
+		return !reported || r.Hash != "" && r.RefusedSeq != f.version.Seq
+	})
+	reverts := before != nil && !before.Provisional() && before.Version.Hash == g.Version.Hash
+	if !mayBeServed && !reverts {
+		return nil
+	}
+	return []safety.Violation{{Rule: catalogue.CheckRefusedPlan, Text: fmt.Sprintf(
+		"node %s cannot use plan %s, so it cannot check whether replacing that plan is safe. "+
+			"Stop that node and promote one that serves the plan, "+
+			"or replace it anyway with: meridian plan apply FILE --bypass %s --reason WHY", ck.o.Node, f.version,
+		catalogue.CheckRefusedPlan)}}
+}
+
+// checkDNSSEC runs the DNSSEC checks. It creates no keys for a plan that is held.
+func (ck *checker) checkDNSSEC(ctx context.Context, before, g *snapshot.Generation, bypass []string, dryRun bool) []safety.Violation {
+	dangers := ck.o.DNSSEC.CheckUnsigning(ctx, before, g, bypass)
+	if dryRun || len(dangers) > 0 {
+		return append(dangers, ck.o.DNSSEC.PrepareSigning(ctx, before, g, bypass, true)...)
+	}
+	return ck.acceptDNSSEC(ctx, before, g, bypass)
+}
+
+// acceptDNSSEC creates the keys and updates the DS states for a plan that has passed every other check.
+func (ck *checker) acceptDNSSEC(ctx context.Context, before, g *snapshot.Generation, bypass []string,
+) []safety.Violation {
+	if dangers := ck.o.DNSSEC.PrepareSigning(ctx, before, g, bypass, false); len(dangers) > 0 {
+		return dangers
+	}
+	return ck.o.DNSSEC.Accept(ctx, before, g)
+}

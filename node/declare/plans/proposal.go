@@ -1,0 +1,50 @@
+package plans
+
+import (
+	"slices"
+
+	"meridian/admin/api"
+	"meridian/configs"
+	"meridian/internal/catalogue"
+	"meridian/node/base/planhead"
+	"meridian/node/state/snapshot"
+)
+
+// proposal is a plan that is about to be committed.
+type proposal struct {
+	bundle *configs.Bundle
+	amend  func(*snapshot.Live) (*configs.Bundle, error) // if not nil, derives bundle from the active plan
+	source string
+	by     string
+	reason string
+	bypass []string // safety checks to skip
+	term   uint64   // new term if this is a promotion, otherwise 0
+
+	whole    bool           // the author gave a whole document or a version, and not an edit
+	rollback bool           // the author gave a version
+	profiles []string       // if not empty, the author may change only the objects of these profiles
+	grants   []string       // with profiles, the address patterns that the author may add
+	fileHash string         // hash of this node's service document, recorded with the plan; may be empty
+	dismiss  *planhead.Span // superseded plans to dismiss
+
+	urgent    bool   // it ends the trial of another plan
+	reapplied bool   // see planhead.Head
+	forcedID  string // planstore.DocumentID, if the author skips the probes or the trial
+
+	change *api.Change // if not nil, it is completed, and the plan is pushed to the other nodes
+}
+
+// isShared reports whether the outcome of p concerns all operators. A team's edit that is held is
+// only refused, and one that succeeds does not settle the plan that is held for someone else.
+func (p proposal) isShared() bool { return len(p.profiles) == 0 }
+
+// isForced reports whether the author skips the probes or the trial.
+func (p proposal) isForced() bool {
+	return slices.Contains(p.bypass, catalogue.CheckTrial) || slices.Contains(p.bypass, catalogue.CheckProbes)
+}
+
+// changesNothing reports whether committing p would only give the active plan a new
+// version.
+func (p proposal) changesNothing(before *snapshot.Live) bool {
+	return p.term == 0 && p.dismiss == nil && before != nil && p.bundle.Hash == before.Version.Hash
+}

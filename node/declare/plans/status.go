@@ -1,0 +1,184 @@
+package plans
+
+import (
+	"context"
+	"time"
+
+	"meridian/admin/api"
+	"meridian/cluster"
+	"meridian/internal/catalogue"
+	"meridian/node/base/members"
+	"meridian/node/base/members/rpc"
+	"meridian/node/base/planhead"
+	"meridian/node/base/problems"
+	"meridian/node/declare/plans/planstore"
+	"meridian/node/declare/plans/primary"
+	"meridian/node/declare/plans/trials"
+	"meridian/node/state/safety"
+	"meridian/node/state/snapshot"
+)
+
+// Status describes the active plan, its problems and the effect of a draft.
+type Status struct {
+	o        *Options
+	trials   *trials.Log
+	history  *planstore.History
+	role     *primary.Role
+	file     *serviceFile
+	failures *Failures
+	checks   *checker
+	loader   *Loader
+}
+
+// Plan returns the active plan, its primary, and the plan that each node serves.
+func (st *Status) Plan(context.Context) (api.PlanState, error) {
+	l, err := st.o.Publisher.Serving()
+	if err != nil {
+		return api.PlanState{}, err
+	}
+	out := api.PlanState{
+		Version: planhead.ShowVersion(l.Version), Source: st.file.primarySource(), Writer: st.role.Show(),
+		At: api.Instant(l.Applied), Provisional: l.Provisional(), Fork: st.failures.fork() != nil,
+		Held: st.showHeld(), Rejected: st.showRejected(l), Trial: st.o.Canary.Progress(),
+	}
+	if out.Source == "file" && out.Writer.Here {
+		out.File = st.o.File
+	}
+	if h, known := st.o.Heads.Newest(); known {
+		out.At, out.By, out.Reason = api.Instant(h.At), h.By, h.Reason
+		if out.Source == "file" && !out.Writer.Here {
+			out.File = h.Source
+		}
+	}
+	out.Nodes, out.Schedules = st.planNodes(l), l.Schedules()
+	return out, nil
+}
+
+func (st *Status) showHeld() *api.PlanHeld {
+	h := st.failures.held.Load()
+	if h == nil {
+		return nil
+	}
+	v := planhead.ShowVersion(h.Version)
+	out := &api.PlanHeld{Version: &v, Since: h.At.UTC(), Why: h.Error()}
+	for _, d := range h.Dangers {
+		out.Rules = append(out.Rules, d.Rule)
+	}
+	for _, r := range h.Rejections {
+		out.Problems = append(out.Problems, showRefusal(r))
+	}
+	return out
+}
+
+func showRefusal(r peerRejection) api.PlanRefusal {
+	return api.PlanRefusal{Node: string(r.Node), Name: r.Name, Problems: showProblems(r.Problems)}
+}
+
+func showProblems(lines []documentProblem) []api.PlanProblem {
+	var out []api.PlanProblem
+	for _, p := range lines {
+		out = append(out, api.PlanProblem(p))
+	}
+	return out
+}
+
+func (st *Status) planNodes(l *snapshot.Live) []api.PlanNode {
+	newest := l.Version
+	if h, known := st.o.Heads.Newest(); known && h.Version().Compare(newest) > 0 {
+		newest = h.Version()
+	}
+	reports, gossip := st.o.Members.Reports(), st.o.Members.Gossip()
+	var out []api.PlanNode
+	for _, r := range st.o.Members.Registered() {
+		x := api.PlanNode{Node: string(r.ID), Name: r.Name, Location: string(r.Place), Reachable: gossip[r.ID].State == cluster.Alive}
+		h, known := reports[r.ID]
+		if r.ID == st.o.Heads.Any.ID() {
+			h, known = members.Report{LastSeen: time.Now()}, true
+			st.FillReport(&h.Report, l)
+		}
+		if known {
+			v := planhead.ShowVersion(h.Plan())
+			x.Version, x.Current, x.LastSeen = &v, h.Plan() == newest, api.Instant(h.LastSeen)
+		}
+		if h.Refused != "" {
+			x.Refusal = &api.PlanRefusal{Node: string(r.ID), Name: r.Name, Problems: []api.PlanProblem{{Message: h.Refused}}}
+		}
+		out = append(out, x)
+	}
+	return out
+}
+
+// CompileDraft compiles a plan on this node without applying it.
+func (st *Status) CompileDraft(in api.Bundle) (*snapshot.Generation, error) {
+	b, err := st.parseDraft(in)
+	if err != nil {
+		return nil, err
+	}
+	g, err := st.o.Compiler.Compile(b, "api", st.role.NextVersion(), st.o.Publisher.Load().GenerationOrNil())
+	if err != nil {
+		return nil, api.Errorf(api.Invalid, "%v", err)
+	}
+	return g, nil
+}
+
+// CheckPlan compiles a plan on this node and on every reachable node, runs the safety
+// checks, and reports what would change. It applies nothing.
+func (st *Status) CheckPlan(ctx context.Context, in api.Bundle) (api.PlanCheck, error) {
+	b, err := st.parseDraft(in)
+	if err != nil {
+		return api.PlanCheck{}, err
+	}
+	before := st.o.Publisher.Load()
+	g, err := st.o.Compiler.Compile(b, "api", st.role.NextVersion(), before.GenerationOrNil())
+	if err != nil {
+		return api.PlanCheck{Problems: showProblems(problemsOf(err))}, nil
+	}
+	v := planhead.ShowVersion(g.Version)
+	out := api.PlanCheck{OK: true, Version: &v, Problems: showProblems(problemsOf(g.Service.Warnings))}
+	if len(g.Service.Warnings) == 0 {
+		out.Problems = nil
+	}
+	p := proposal{whole: true}
+	warnings := st.checks.allowUndo(&p, before.GenerationOrNil(), g)
+	held, _ := st.checks.check(rpc.WithSkipList(ctx), before, g, p.bypass, true)
+	for _, d := range held.Dangers {
+		out.Rules, out.OK = append(out.Rules, d.Rule+": "+d.Text), false
+	}
+	for _, w := range append(warnings, held.Warnings...) {
+		out.Problems = append(out.Problems, api.PlanProblem{Message: w.Text, Warning: true})
+	}
+	for _, r := range held.Rejections {
+		out.Nodes, out.OK = append(out.Nodes, showRefusal(r)), false
+	}
+	if before != nil {
+		out.Answers, out.Hidden = safety.Compare(before, g), overriddenSettings(st.o, before, g)
+	}
+	return out, nil
+}
+
+// ReportProblems reports plans that are held, superseded, forked or provisional, a plan that
+// this node cannot apply, and an ignored service document.
+func (st *Status) ReportProblems(add problems.Add) {
+	if h := st.failures.held.Load(); h != nil {
+		add(catalogue.PlanHeld, "plan", "%s", h.Error())
+	}
+	if r := st.failures.applyErr.Load(); r != nil {
+		add(catalogue.PlanRefused, "plan", refusedFormat, r.version.Seq, r.reason+st.failures.noPlanAdvice())
+	}
+	st.trials.ReportCrash(add)
+	if hash := st.file.ignored.Load(); hash != nil && planHash(st.o.Publisher.Load()) != *hash {
+		add(catalogue.PlanFileIgnored, "plan", "%s differs from the plan: %s", st.o.File, st.file.whyIgnored())
+	}
+	for _, p := range st.history.Unresolved() {
+		add(catalogue.PlanSuperseded, "plan/"+planhead.ShowVersion(p.Version()).Text, "%s", planstore.DescribeSuperseded(p))
+	}
+	if f := st.failures.fork(); f != nil {
+		add(catalogue.PlanFork, "plan", "two nodes acted as primary and committed different plans as version %s. "+
+			"All nodes keep the plan with the higher hash. Check that it has your changes with meridian plan show", f)
+	}
+	l := st.o.Publisher.Load()
+	if l != nil && st.o.Clustered && l.Provisional() && time.Since(st.o.Group.Started()) > 10*primary.SettleTime {
+		add(catalogue.PlanProvisional, "plan",
+			"no primary has committed a plan yet, so this node serves its local service document (%s)", st.role.Show().Why)
+	}
+}

@@ -1,0 +1,117 @@
+package plans
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"meridian/cluster"
+	"meridian/configs"
+	"meridian/internal/catalogue"
+	"meridian/node/declare/plans/canary"
+	"meridian/node/declare/plans/scope"
+	"meridian/node/state/safety"
+	"meridian/node/state/snapshot"
+)
+
+// Canary tries plans on live requests. See package canary.
+type Canary interface {
+	Prepare(ctx context.Context, s canary.Services, running map[cluster.NodeID]bool) canary.Trial
+	Progress() string
+}
+
+// earlierFailures returns the probes or the trial that g has failed. They hold a file until it is edited or
+// applied by a command, because it could pass in a quiet hour or during a restart. before may be nil.
+func (ck *checker) earlierFailures(before, g *snapshot.Generation) []safety.Violation {
+	if before == nil || before.Bundle.Hash == g.Bundle.Hash {
+		return nil
+	}
+	suspect, _ := ck.history.Suspect(g.Bundle.Hash)
+	return suspect.Failed
+}
+
+// checkProposal runs the checks and the trial for a commit. Its only error is errRetry.
+func (ck *checker) checkProposal(ctx context.Context, before *snapshot.Live, g *snapshot.Generation, p proposal,
+) (_ *HeldPlan, err error) {
+	active := before.GenerationOrNil()
+	if dangers, _ := enforce(active, g, ck.earlierFailures(active, g), p.bypass); p.by == byFile && len(dangers) > 0 {
+		return &HeldPlan{At: time.Now(), Version: g.Version, Dangers: dangers}, nil
+	}
+	held, running := ck.check(ctx, before, g, p.bypass, false)
+	if held.isHeldBy(catalogue.CheckProbes) {
+		isOther := func(v safety.Violation) bool { return v.Rule != catalogue.CheckProbes }
+		ck.history.SetSuspect(g.Bundle.Hash, p.whole, slices.DeleteFunc(slices.Clone(held.Dangers), isOther))
+	}
+	if len(held.Dangers)+len(held.Rejections) > 0 {
+		return held, nil
+	}
+	accepted := slices.IndexFunc(p.bypass, acceptsFailures)
+	switch trial := ck.o.Canary.Prepare(ctx, ck.servicesToTry(active, g, p.bypass), running); {
+	case trial == nil:
+	case accepted >= 0:
+		held.Warnings = append(held.Warnings, warning("trial_skipped",
+			"the plan was not tried on live requests, because --bypass %s also skips the trial", p.bypass[accepted])...)
+	default:
+		held.Dangers, err = ck.try(ctx, trial, active, g, p)
+	}
+	if err == nil && ctx.Err() == nil && len(held.Dangers) == 0 {
+		held.Dangers = ck.acceptDNSSEC(ctx, active, g, p.bypass)
+	}
+	return held, err
+}
+
+// acceptsFailures reports whether skipping a check means that live requests are expected to fail.
+func acceptsFailures(check string) bool {
+	return check == catalogue.CheckLiveTraffic || check == catalogue.CheckDependencies || check == catalogue.CheckProbes
+}
+
+func (ck *checker) servicesToTry(before, g *snapshot.Generation, bypass []string) canary.Services {
+	if before == nil || !g.Service.Protective || slices.Contains(bypass, catalogue.CheckTrial) ||
+		len(before.Service.APIs) == 0 || before.Bundle.SameExcept(g.Bundle, "profiles", "records") {
+		return nil
+	}
+	return scope.ChangedRequests(ck.owners.index(before), ck.owners.index(g))
+}
+
+// try runs the trial of g, and saves the result for earlierFailures. Its only error is errRetry.
+func (ck *checker) try(ctx context.Context, trial canary.Trial, before, g *snapshot.Generation, p proposal,
+) (failed []safety.Violation, err error) {
+	var watcher sync.WaitGroup
+	defer watcher.Wait()
+	ctx, end := context.WithCancelCause(ctx)
+	defer end(nil)
+	ck.lock.update(func() { ck.lock.endTrial = end })
+	if p.by == byFile { // the file watcher is waiting for this load
+		watcher.Go(func() {
+			ck.file.awaitEdit(ctx, g.Bundle)
+			end(errRetry)
+		})
+	}
+	ck.history.SetSuspect(g.Bundle.Hash, p.whole, trialFailure("the primary stopped during the trial of the plan"))
+	var text string
+	if ctx.Err() == nil {
+		text = trial(ctx, g)
+	}
+	switch cause := context.Cause(ctx); {
+	case errors.Is(cause, errRetry):
+		ck.lock.interrupted.Store(&interruption{time.Now(), before.Version})
+		err = cause
+	case errors.Is(cause, errTrialStopped):
+		ck.lock.stopped.Add(1)
+		failed = trialFailure(cause.Error())
+	case text != "":
+		if opened := before.Service.APIsOpenedBy(g.Service); len(opened) > 0 {
+			text += ". During the trial, API " + configs.Listed(opened) + " had weaker authentication"
+		}
+		failed = trialFailure(text)
+	}
+	ck.history.SetSuspect(g.Bundle.Hash, p.whole && failed != nil, failed)
+	return failed, err
+}
+
+func trialFailure(text string) []safety.Violation {
+	const advice = ". To repeat the trial, run meridian plan apply FILE. To skip it, add --bypass trial --reason WHY"
+	return []safety.Violation{{Rule: catalogue.CheckTrial, Text: text + advice}}
+}

@@ -1,0 +1,26 @@
+package edge
+
+import (
+	"cmp"
+
+	"meridian/admin/api"
+	"meridian/internal/catalogue"
+)
+
+// overloadProblems reports the services that have reached their share of one of the gateway's limits.
+func (ed *Edge) overloadProblems() (out []api.Problem) {
+	if ed.gateway == nil {
+		return nil
+	}
+	for _, r := range ed.gateway.Shares().Refusals() {
+		kind, name := "profile", cmp.Or(r.Name, "(none)")
+		if r.Listener {
+			kind = "listener"
+		}
+		out = append(out, api.NewProblem(catalogue.ServiceOverloaded, kind+"/"+name,
+			"%s %s holds %d%% of the %s, so this gateway refuses it more to keep room for other services and probes. "+
+				"Check whether its backends hang; otherwise raise the limit or add gateways",
+			kind, name, 100*r.Held/r.Limit, r.Resource))
+	}
+	return out
+}

@@ -1,0 +1,75 @@
+package relay
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"meridian/admin/api"
+	"meridian/cluster/intent"
+	"meridian/internal/catalogue"
+	"meridian/node/base/lifecycle"
+	"meridian/node/base/members"
+	"meridian/node/base/replica"
+	"meridian/node/state/snapshot"
+	"meridian/routing"
+)
+
+// Check is the safety check that runs before a location is disabled.
+type Check struct {
+	Location   routing.LocationName          // of this node
+	HasGateway bool                          // whether this node runs a gateway
+	Others     func() []members.Registration // returns the other registered nodes
+	Transport  Peers
+	Group      *lifecycle.Group
+}
+
+// Relayable returns an error if location off must not be disabled because no gateway in
+// another location accepts relay connections. Requests from clients that still have the
+// old DNS answer could not be served then.
+func (c Check) Relayable(ctx context.Context, l *snapshot.Live, off routing.LocationName) error {
+	if !c.Transport.Connected() {
+		return nil
+	}
+	relays := slices.DeleteFunc(c.Others(), func(r members.Registration) bool {
+		return r.Place == off || !r.Has(intent.RoleGateway) || l.Assess(r.Place).OutOfService()
+	})
+	if len(relays) == 0 || c.HasGateway && c.Location != off { // or this node can serve them itself
+		return nil
+	}
+	errs := c.dialRelays(ctx, relays)
+	if len(errs) < len(relays) {
+		return nil
+	}
+	return api.Errorf(api.Conflict, "cannot disable %s: no gateway in another location accepts relayed requests (%s), so clients that still have the old DNS answer would be refused; to disable it anyway, add --bypass %s and a reason",
+		off, strings.Join(errs, "; "), catalogue.CheckRelay)
+}
+
+// dialRelays connects to all relays concurrently and returns as soon as one accepts. It
+// returns the errors seen until then, so there is one error per relay only if all of
+// them failed.
+func (c Check) dialRelays(ctx context.Context, relays []members.Registration) (errs []string) {
+	ctx, cancel := context.WithTimeout(ctx, replica.NodeTimeout)
+	defer cancel()
+	outcomes := make(chan error, len(relays))
+	for _, r := range relays {
+		c.Group.Go(func() {
+			conn, err := c.Transport.DialRelay(ctx, r.ID)
+			if err == nil {
+				_ = conn.Close() // the connection was only a test
+			} else {
+				err = fmt.Errorf("%s: %w", r.Name, err)
+			}
+			outcomes <- err
+		})
+	}
+	for range relays {
+		err := <-outcomes
+		if err == nil {
+			return errs
+		}
+		errs = append(errs, err.Error())
+	}
+	return errs
+}

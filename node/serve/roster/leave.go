@@ -1,0 +1,76 @@
+package roster
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"meridian/gateway/stats"
+	"meridian/node/base/members"
+)
+
+// Gateway is the HTTP gateway of this node.
+type Gateway interface {
+	Leave(ctx context.Context, ttl time.Duration) error
+	Counts() stats.Counts
+	Shutdown(context.Context) error
+}
+
+// shutdownReserve is the part of the shutdown timeout that a step leaves for later steps.
+const shutdownReserve = 10 * time.Second
+
+// Leave withdraws this node from DNS before any component stops, relays the requests
+// that still arrive until clients' DNS caches have expired, and then leaves gossip.
+func (r *Roster) Leave(ctx context.Context) {
+	if !r.joined.Load() {
+		return
+	}
+	r.o.Membership.MarkLeaving()
+	r.announce(ctx)
+	r.drainGateway(ctx)
+	if err := r.o.Membership.LeaveGossip(ctx); err != nil {
+		r.o.Logger.Debug("leave message not acknowledged", "error", err)
+	}
+}
+
+// announce withdraws this node's gateway from its own answers first and then from those
+// of the other nodes, so that the clients it relays are not sent back to it.
+func (r *Roster) announce(ctx context.Context) {
+	r.Update()
+	r.o.Publisher.Flush()
+	r.o.Membership.Register()
+	r.Update()
+	r.o.Push(ctx, string(r.o.Registrations.Any.ID()))
+}
+
+// drainGateway stops the gateway while the rest of the node is still running, so that DNS
+// queries are answered and the status shows the remaining requests.
+func (r *Roster) drainGateway(ctx context.Context) {
+	gw := r.o.Gateway
+	if gw == nil {
+		return
+	}
+	drain, cancel := allBut(ctx, shutdownReserve)
+	defer cancel()
+	if l := r.o.Publisher.Load(); l != nil && slices.ContainsFunc(r.o.Registry.Reachable(), members.Registration.CanTakeOver) {
+		relay, done := allBut(drain, shutdownReserve) // in-flight requests need time to finish afterwards
+		if err := gw.Leave(relay, l.Index.DrainTTL); err != nil {
+			r.o.Logger.Warn("gateway stopped before client caches expired", "error", err)
+		}
+		done()
+	}
+	r.o.CloseListeners(drain)
+	c := gw.Counts()
+	r.o.Logger.Info("gateway draining", "requests", c.InFlight-c.Tunnels, "tunnels", c.Tunnels, "connections", c.Connections)
+	_ = gw.Shutdown(drain) // the gateway's stop hook returns the same error
+}
+
+// allBut returns a context that expires earlier than ctx by reserve, or by half of the
+// remaining time if that is less.
+func allBut(ctx context.Context, reserve time.Duration) (context.Context, context.CancelFunc) {
+	deadline, ok := ctx.Deadline()
+	if !ok {
+		return context.WithCancel(ctx)
+	}
+	return context.WithDeadline(ctx, deadline.Add(-min(reserve, time.Until(deadline)/2)))
+}

@@ -1,0 +1,146 @@
+package snapshot
+
+import (
+	"strings"
+	"time"
+
+	"meridian/configs"
+	"meridian/healthprobe"
+	"meridian/internal/network/dnswire"
+	"meridian/routing"
+)
+
+// MaxFlattened is the maximum number of host names that a plan may need resolved.
+const MaxFlattened = 1 << 15
+
+// index holds lookup tables that are derived from the service document alone.
+type index struct {
+	nesting
+	balancers map[string][]string // the nodes behind each gateway that is a load balancer
+
+	ownHealth   map[routing.EndpointID]routing.LocationID // the endpoints with routing.Endpoint.OwnHealth
+	ownHealthAt map[routing.LocationID][]routing.EndpointID
+
+	Monitor      map[healthprobe.TargetID]*configs.Monitor
+	byEndpoint   map[routing.EndpointID][]healthprobe.TargetID
+	byLocation   map[routing.LocationName][]healthprobe.TargetID
+	byGateway    map[string][]healthprobe.TargetID
+	hashes       map[uint64]healthprobe.TargetID // by healthprobe.TargetHash
+	subjects     []healthprobe.Subject           // the targets that the quorum decides on
+	Gateways     map[routing.LocationName][]gatewayAddr
+	hostLocation map[dnswire.Name]routing.LocationName // the location of each gateway host name
+	flatHosts    map[dnswire.Name]bool                 // gateway host names that some profile flattens
+	Flattened    map[routing.EndpointID]dnswire.Name   // the host name of each flattened endpoint
+	ByName       map[dnswire.Name][]routing.EndpointID
+	Unprobed     map[dnswire.Name]routing.EndpointID // host names that are returned unflattened and without probes, each with one endpoint that uses it
+	Backends     []string                            // the names of Service.Backends, in lower case
+	BackendAt    map[string]int                      // index into Service.Backends, by name
+	LargestTTL   time.Duration                       // among the profiles that return locations
+	DrainTTL     time.Duration                       // the largest TTL that a stopping gateway waits for
+	singleActive []routing.ProfileID
+	byCapacity   bool // some weights depend on the number of gateways
+}
+
+func newIndex(s *configs.Service) index {
+	x := index{
+		nesting:    newNesting(s),
+		Monitor:    make(map[healthprobe.TargetID]*configs.Monitor, len(s.Monitors)),
+		byEndpoint: make(map[routing.EndpointID][]healthprobe.TargetID, len(s.Monitors)),
+		byLocation: map[routing.LocationName][]healthprobe.TargetID{},
+		byGateway:  map[string][]healthprobe.TargetID{},
+		hashes:     make(map[uint64]healthprobe.TargetID, len(s.Monitors)),
+		Gateways:   gatewaysOf(s),
+		Flattened:  map[routing.EndpointID]dnswire.Name{}, ByName: map[dnswire.Name][]routing.EndpointID{},
+		Unprobed: map[dnswire.Name]routing.EndpointID{},
+	}
+	x.subjects = subjectsOf(s, x.near)
+	x.addProfiles(s)
+	x.addHosts(s)
+	x.addOwnHealth(s)
+	x.singleActive = singleActiveProfiles(s)
+	x.BackendAt = make(map[string]int, len(s.Backends))
+	for i := range s.Backends {
+		x.BackendAt[s.Backends[i].Name] = i
+		x.Backends = append(x.Backends, strings.ToLower(s.Backends[i].Name))
+	}
+	for i := range s.Monitors {
+		m := &s.Monitors[i]
+		x.Monitor[m.ID], x.hashes[healthprobe.TargetHash(m.ID)] = m, m.ID
+		if m.Gateway == "" {
+			x.byEndpoint[m.Position] = append(x.byEndpoint[m.Position], m.ID)
+			continue
+		}
+		x.byLocation[m.Location] = append(x.byLocation[m.Location], m.ID)
+		x.byGateway[m.Gateway] = append(x.byGateway[m.Gateway], m.ID)
+	}
+	return x
+}
+
+func (x *index) addProfiles(s *configs.Service) {
+	id := routing.EndpointID(0)
+	for i := range s.Plan.Profiles {
+		p := &s.Plan.Profiles[i]
+		x.byCapacity = x.byCapacity || p.ByCapacity
+		for j := range p.Endpoints {
+			t := &p.Endpoints[j].Target
+			if t.Kind == routing.TargetLocation || p.Endpoints[j].Bound {
+				ttl := time.Duration(p.TTL) * time.Second
+				x.LargestTTL = max(x.LargestTTL, ttl)
+				x.DrainTTL = max(x.DrainTTL, drainTTL(ttl, string(p.Name) == s.Name))
+			}
+			switch name := dnswire.Name(t.Name); {
+			case t.Kind != routing.TargetName:
+			case p.Flatten:
+				x.Flattened[id] = name
+				x.ByName[name] = append(x.ByName[name], id)
+			case p.Endpoints[j].Serve != routing.ServeProbed:
+				x.Unprobed[name] = id
+			}
+			id++
+		}
+	}
+}
+
+// addHosts indexes the host names of gateways.
+func (x *index) addHosts(s *configs.Service) {
+	flattened := map[routing.LocationName]bool{}
+	for i := range s.Plan.Profiles {
+		for j := range s.Plan.Profiles[i].Endpoints {
+			if t := &s.Plan.Profiles[i].Endpoints[j].Target; t.Kind == routing.TargetLocation && !t.ByHost {
+				flattened[t.Location] = true
+			}
+		}
+	}
+	x.hostLocation, x.flatHosts = map[dnswire.Name]routing.LocationName{}, map[dnswire.Name]bool{}
+	x.balancers = map[string][]string{}
+	for i := range s.Gateways {
+		g := &s.Gateways[i]
+		x.balancers[g.Name] = g.Nodes
+		for _, host := range g.Hosts {
+			x.hostLocation[host] = g.Location
+			if flattened[g.Location] {
+				x.flatHosts[host] = true
+			}
+		}
+	}
+}
+
+// Target looks up a target by the hash that identifies it in probe results.
+func (x *index) Target(hash uint64) (healthprobe.TargetID, bool) {
+	id, known := x.hashes[hash]
+	return id, known
+}
+
+// TargetsOf lists the targets that determine the health of a profile's i-th endpoint.
+func (g *Generation) TargetsOf(profile routing.ProfileID, i int) []healthprobe.TargetID {
+	p := &g.Structure.Plan().Profiles[profile]
+	id, _ := g.Structure.EndpointID(p.Name, p.Endpoints[i].Name)
+	switch t, own := &p.Endpoints[i].Target, g.Index.byEndpoint[id]; {
+	case t.Kind == routing.TargetLocation && len(own) == 0:
+		return g.Index.byLocation[t.Location]
+	case t.Kind == routing.TargetGateway:
+		return g.Index.byGateway[t.Node]
+	default:
+		return own
+	}
+}

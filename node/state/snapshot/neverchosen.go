@@ -1,0 +1,269 @@
+package snapshot
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"meridian/admin/api"
+	"meridian/configs/yamldoc"
+	"meridian/routing"
+	"meridian/routing/geo"
+)
+
+// NeverChosen is a location that a Performance profile ranks first for no client,
+// although the document enables it. With the country table, it may also be one that
+// only clients in other countries choose.
+type NeverChosen struct {
+	Location routing.LocationName
+	Message  string // the reason and what to do
+
+	id       routing.LocationID
+	profile  routing.ProfileID // the first profile that never chooses it
+	endpoint int               // its position in that profile
+	others   int               // the number of further such profiles
+	instead  routing.LocationID
+	among    clientGroup
+}
+
+// clientGroup selects the clients whose choices are examined. The zero value selects
+// all of them.
+type clientGroup struct {
+	private bool   // only those in private networks
+	country string // only those in this country
+}
+
+// candidate is an enabled endpoint of a Performance profile.
+type candidate struct {
+	endpoint int
+	location routing.LocationID
+}
+
+// choiceFinder finds out which locations are some client's first choice.
+type choiceFinder struct {
+	*Generation
+	classes map[clientGroup][]routing.ClassID      // those that have addresses
+	chosen  map[string]map[routing.LocationID]bool // by set of candidates; many profiles have the same
+	reach   map[routing.ProfileName]reach
+	homes   map[routing.LocationID]string
+}
+
+// findNeverChosen examines every profile on its own, because a nested profile can
+// also be queried by its own name. A location is listed once, however many profiles
+// never choose it.
+func (g *Generation) findNeverChosen() []NeverChosen {
+	f := choiceFinder{g, map[clientGroup][]routing.ClassID{}, map[string]map[routing.LocationID]bool{}, map[routing.ProfileName]reach{}, map[routing.LocationID]string{}}
+	var out []NeverChosen
+	first := 0 // the EndpointID of the profile's first endpoint
+	for i := range g.Service.Plan.Profiles {
+		p := &g.Service.Plan.Profiles[i]
+		if p.Method == routing.Performance && g.Service.Switches.Profiles[i] == routing.On {
+			out = f.examine(out, routing.ProfileID(i), f.candidates(p, first))
+		}
+		first += len(p.Endpoints)
+	}
+	for i := range out {
+		out[i].Message = g.explainNeverChosen(&out[i])
+	}
+	return out
+}
+
+// candidates returns the first enabled endpoint in each location, by LocationID.
+func (f *choiceFinder) candidates(p *routing.Profile, first int) []candidate {
+	var out []candidate
+	for i := range p.Endpoints {
+		e := &p.Endpoints[i]
+		id, known := f.Structure.LocationID(cmp.Or(e.Location, e.Target.Location))
+		if known && f.Service.Switches.Endpoints[first+i] == routing.On && f.enabled(&e.Target) {
+			out = append(out, candidate{i, id})
+		}
+	}
+	slices.SortStableFunc(out, func(a, b candidate) int { return cmp.Compare(a.location, b.location) })
+	return slices.CompactFunc(out, func(a, b candidate) bool { return a.location == b.location })
+}
+
+// enabled reports whether the document enables the profile or location that a
+// target names.
+func (f *choiceFinder) enabled(t *routing.Target) bool {
+	if t.Kind == routing.TargetProfile {
+		id, _ := f.Structure.ProfileID(t.Profile)
+		return f.Service.Switches.Profiles[id] == routing.On
+	}
+	id, named := f.Structure.LocationID(t.Location)
+	return !named || f.Service.Switches.Locations[id] == routing.On
+}
+
+// examine adds the candidates of a profile that are never chosen to found.
+func (f *choiceFinder) examine(found []NeverChosen, profile routing.ProfileID, candidates []candidate) []NeverChosen {
+	if len(candidates) < 2 {
+		return found
+	}
+	all := clientGroup{private: f.reachOf(f.Service.Plan.Profiles[profile].Name) == reachPrivate}
+	chosenByAll := f.firstChoices(candidates, all)
+	for _, c := range candidates {
+		among, chosen := all, chosenByAll
+		if chosen[c.location] && !all.private && f.Geo.builtIn == geo.Countries {
+			among = clientGroup{country: f.home(c.location)}
+			chosen = f.firstChoices(candidates, among)
+		}
+		if chosen[c.location] || len(chosen) == 0 { // with no first choice at all, clients are spread evenly
+			continue
+		}
+		if i := slices.IndexFunc(found, func(n NeverChosen) bool { return n.id == c.location && n.among == among }); i >= 0 {
+			found[i].others++
+			continue
+		}
+		found = append(found, NeverChosen{
+			Location: f.Service.Places[c.location].Name, id: c.location, profile: profile, endpoint: c.endpoint,
+			instead: f.nearestChosen(c.location, candidates, chosen), among: among,
+		})
+	}
+	return found
+}
+
+// home returns the country of a location if that is one with states, and otherwise
+// "". Only the states give enough points to tell the country from coordinates.
+func (f *choiceFinder) home(location routing.LocationID) string {
+	country, done := f.homes[location]
+	if done {
+		return country
+	}
+	least := math.Inf(1)
+	for codes := []routing.GeoCode{routing.World}; len(codes) > 0; codes = codes[1:] {
+		codes = append(codes, routing.GeoChildren(codes[0])...)
+		if at, known := geo.Country(codes[0]); known {
+			if km := at.DistanceKm(*f.Service.Places[location].Coordinates); km < least {
+				country, least = countryOf(codes[0]), km
+			}
+		}
+	}
+	if len(routing.GeoChildren(routing.GeoCode(country))) == 0 {
+		country = ""
+	}
+	f.homes[location] = country
+	return country
+}
+
+// countryOf returns the country of a state, or the code of a country itself.
+func countryOf(code routing.GeoCode) string {
+	country, _, _ := strings.Cut(string(code), "-")
+	return country
+}
+
+// firstChoices returns the candidates that some class of clients ranks first, alone
+// or in a tie. Clients that rank none of them are spread evenly, and do not count.
+func (f *choiceFinder) firstChoices(candidates []candidate, among clientGroup) map[routing.LocationID]bool {
+	isCandidate := make([]bool, len(f.Service.Places))
+	key := fmt.Append(nil, among)
+	for _, c := range candidates {
+		isCandidate[c.location] = true
+		key = append(key, byte(c.location>>8), byte(c.location))
+	}
+	if chosen, done := f.chosen[string(key)]; done {
+		return chosen
+	}
+	chosen := map[routing.LocationID]bool{}
+	f.chosen[string(key)] = chosen
+	for _, class := range f.classesWithAddresses(among) {
+		info := f.Structure.Clients().Info(class)
+		addFirstChoices(chosen, &info, isCandidate)
+		if len(chosen) == len(candidates) {
+			break
+		}
+	}
+	return chosen
+}
+
+// addFirstChoices adds the candidates that a class ranks first to chosen.
+func addFirstChoices(chosen map[routing.LocationID]bool, info *routing.ClassInfo, isCandidate []bool) {
+	for group := range info.Groups() {
+		found := false
+		for _, id := range group {
+			if isCandidate[id] {
+				chosen[id], found = true, true
+			}
+		}
+		if found {
+			return
+		}
+	}
+}
+
+// classesWithAddresses returns the classes that some client of a group has.
+func (f *choiceFinder) classesWithAddresses(among clientGroup) []routing.ClassID {
+	if out, done := f.classes[among]; done {
+		return out
+	}
+	t := f.Structure.Clients()
+	used := make([]bool, t.Classes())
+	if among.private {
+		for _, network := range privateNetworks() {
+			for b := t.Find(network.Addr()); int(b) < t.Len() && t.Prefix(b).Overlaps(network); b++ {
+				used[t.Class(b)] = true
+			}
+		}
+	} else {
+		for class := range used {
+			used[class] = t.InUse(routing.ClassID(class))
+		}
+	}
+	var out []routing.ClassID
+	for class := range used {
+		if used[class] && (among.country == "" || among.country == countryOf(t.Info(routing.ClassID(class)).Geo)) {
+			out = append(out, routing.ClassID(class))
+		}
+	}
+	f.classes[among] = out
+	return out
+}
+
+// nearestChosen returns the chosen candidate that is nearest to a location. All
+// locations of a Performance profile have coordinates.
+func (f *choiceFinder) nearestChosen(to routing.LocationID, candidates []candidate, chosen map[routing.LocationID]bool) (nearest routing.LocationID) {
+	least := math.Inf(1)
+	for _, c := range candidates {
+		if km := f.Service.Places[to].Coordinates.DistanceKm(*f.Service.Places[c.location].Coordinates); chosen[c.location] && km < least {
+			nearest, least = c.location, km
+		}
+	}
+	return nearest
+}
+
+func (g *Generation) explainNeverChosen(n *NeverChosen) string {
+	plan := g.Service.Plan
+	profiles := "profile " + string(plan.Profiles[n.profile].Name)
+	if n.others > 0 {
+		profiles += " and " + api.Counted(n.others, "other profile")
+	}
+	name := func(id routing.LocationID) string {
+		return cmp.Or(plan.Locations[id].Display, string(plan.Locations[id].Name))
+	}
+	if n.among.country != "" {
+		return fmt.Sprintf("location %s is never chosen by %s for clients in %s, its own country. The country table places them all at one point, "+
+			"so they go to %s. To tell them apart, set geo.builtIn: regions in the node file", name(n.id), profiles, n.among.country, name(n.instead))
+	}
+	clients, remedy := "client", "send networks to it with geo.overrides or geo.latency"
+	switch {
+	case n.among.private:
+		clients = "private network"
+	case g.Geo.builtIn == geo.Countries:
+		remedy += ", or set geo.builtIn: regions in the node file"
+	case len(g.databases) == 0:
+		remedy += ", or add a city database to geo.databases in the node file"
+	}
+	return fmt.Sprintf("location %s is never chosen by %s, because every %s with a known position ranks another location first, such as %s. "+
+		"It only gets failover traffic and a share of the clients whose position is unknown. Unless it is meant as a standby, %s",
+		name(n.id), profiles, clients, name(n.instead), remedy)
+}
+
+// neverChosenWarnings returns a warning about the document for each location that
+// is never chosen.
+func (g *Generation) neverChosenWarnings() (out yamldoc.Problems) {
+	for i := range min(len(g.NeverChosen), yamldoc.MaxWarnings) {
+		n := &g.NeverChosen[i]
+		out = append(out, g.Bundle.EndpointWarning(n.profile, n.endpoint, n.id, n.Message))
+	}
+	return out
+}
