@@ -99,8 +99,8 @@ func withParticipants(list []drill.Participant, more ...drill.Participant) []dri
 }
 
 // noteParticipants adds the nodes that are running now to the participants of a drill. A
-// node that had stopped or crashed before the drill has no requests to count. The
-// caller must hold d.mu.
+// node that had stopped or crashed before the drill has no requests to count, and neither
+// has one that is still starting. The caller must hold d.mu.
 func (d *Runner) noteParticipants(r *drillRun) {
 	r.participants = withParticipants(r.participants, drill.Participant{Name: d.opts.Node, Gateway: d.opts.Roles.Gateway})
 	gossip, registered := d.opts.Peers.Gossip(), d.opts.Peers.Registered()
@@ -108,7 +108,11 @@ func (d *Runner) noteParticipants(r *drillRun) {
 	for _, n := range registered {
 		live[n.Name] = gossip[n.ID].State.Live()
 	}
+	reports := d.opts.Peers.Reports()
 	for _, n := range registered {
+		if report, reported := reports[n.ID]; live[n.Name] && (!reported || report.Readiness.Starting) {
+			continue
+		}
 		if live[n.Name] || n.State == intent.Active && stillServes(d.opts.Snapshots.Load(), &n, live) {
 			r.participants = withParticipants(r.participants, participantOf(n.Node))
 		}

@@ -43,7 +43,8 @@ type worldCluster struct {
 	tasks sync.WaitGroup
 	log   syncedBuffer
 
-	editNodeFile func(region int, text string) string // may be nil
+	editNodeFile  func(region int, text string) string // may be nil
+	atlasLoadTime time.Duration                        // for nodes that start from now on
 
 	appConnections             atomic.Int64 // accepted by all applications
 	reloadsBegun, reloadsEnded atomic.Int64 // of service documents whose files have changed
@@ -103,12 +104,15 @@ func (c *worldCluster) dataDir(machine int) string {
 
 // start starts a machine's node in the background. The first machine of a region has that region's number.
 func (c *worldCluster) start(machine int) {
-	site := c.net.machines[machine]
+	site, loadTime := c.net.machines[machine], c.atlasLoadTime
 	p := &worldProcess{net: c.net, site: site, gossip: gossipAddress(c.world, site)}
 	o := node.Options{
 		Config: c.nodeConfig(machine), Version: "test",
 		Test: node.TestOptions{
-			Atlas: func(geo.Options) (snapshot.Atlas, error) { return c.atlas, nil },
+			Atlas: func(geo.Options) (snapshot.Atlas, error) {
+				time.Sleep(loadTime)
+				return c.atlas, nil
+			},
 			System: &base.System{
 				Network: p, ProbeDialer: p, BackendDialer: p, ListenGateway: p.Listen, NoDNSSockets: true,
 				WatchFiles: c.watchFiles, Root: c.dir, Random: seedtest.Sources(c.world.Seed, fmt.Sprint(machine)),
