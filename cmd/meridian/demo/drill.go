@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -46,7 +47,8 @@ func (t *tour) drill(ctx context.Context) error {
 	}
 	printLine(t.out, "  limit (no request fails): %s", d.Verdict)
 	if d.Verdict != "met" {
-		t.fail(fmt.Errorf("the drill did not meet its limit; the result is %q", d.Verdict))
+		findings := slices.Concat([]string{d.Verdict}, d.Incomplete, d.Regressions)
+		t.fail(fmt.Errorf("the drill did not meet its limit: %s", strings.Join(findings, "; ")))
 	}
 	return nil
 }
