@@ -98,9 +98,12 @@ func withParticipants(list []drill.Participant, more ...drill.Participant) []dri
 	return list
 }
 
+// joinTime is how long a new node may take to load its first plan.
+const joinTime = time.Minute
+
 // noteParticipants adds the nodes that are running now to the participants of a drill. A
-// node that had stopped or crashed before the drill has no requests to count, and neither
-// has one that is still starting. The caller must hold d.mu.
+// node that had stopped or crashed before the drill has no requests to count. A new node
+// takes part once it reports a plan, or after joinTime. The caller must hold d.mu.
 func (d *Runner) noteParticipants(r *drillRun) {
 	r.participants = withParticipants(r.participants, drill.Participant{Name: d.opts.Node, Gateway: d.opts.Roles.Gateway})
 	gossip, registered := d.opts.Peers.Gossip(), d.opts.Peers.Registered()
@@ -110,7 +113,8 @@ func (d *Runner) noteParticipants(r *drillRun) {
 	}
 	reports := d.opts.Peers.Reports()
 	for _, n := range registered {
-		if report, reported := reports[n.ID]; live[n.Name] && (!reported || report.Readiness.Starting) {
+		isNew := time.Since(n.Registered.Wall()) < joinTime
+		if isNew && live[n.Name] && reports[n.ID].Hash == "" {
 			continue
 		}
 		if live[n.Name] || n.State == intent.Active && stillServes(d.opts.Snapshots.Load(), &n, live) {

@@ -3,6 +3,7 @@ package drillrunner
 import (
 	"slices"
 	"testing"
+	"time"
 
 	"meridian/cluster"
 	"meridian/cluster/intent"
@@ -19,24 +20,21 @@ type gatewayPeers struct {
 
 func (p gatewayPeers) Gossip() map[cluster.NodeID]cluster.Member { return p.gossip }
 
-// Reports omits the nodes "unreported" and "w", and marks the node "starting" as starting.
-func (p gatewayPeers) Reports() map[cluster.NodeID]members.Report {
-	out := map[cluster.NodeID]members.Report{}
+func (p gatewayPeers) Registered() (out []members.Registration) {
 	for id := range p.gossip {
-		var r members.Report
-		r.Readiness.Starting = id == "starting"
-		out[id] = r
+		n := intent.Node{Name: string(id), State: intent.Active}
+		if id == "joins" || id == "has-no-plan-yet" {
+			n.Registered = intent.TimeOf(time.Now())
+		}
+		out = append(out, members.Registration{ID: id, Place: "westus2", Node: n})
 	}
-	delete(out, "unreported")
-	delete(out, "w")
 	return out
 }
 
-func (p gatewayPeers) Registered() (out []members.Registration) {
-	for id := range p.gossip {
-		out = append(out, members.Registration{ID: id, Place: "westus2", Node: intent.Node{Name: string(id), State: intent.Active}})
-	}
-	return out
+func (gatewayPeers) Reports() map[cluster.NodeID]members.Report {
+	var r members.Report
+	r.Hash = "plan"
+	return map[cluster.NodeID]members.Report{"joins": r}
 }
 
 // TestParticipants checks that a drill needs the logs of all nodes that may have served
@@ -45,7 +43,7 @@ func TestParticipants(t *testing.T) {
 	n := newTestNode(t, nodetest.New(t))
 	peers := gatewayPeers{n.opts.Peers, map[cluster.NodeID]cluster.Member{
 		"crashed-before": {State: cluster.Dead}, "crashes-during": {State: cluster.Alive}, "w": {State: cluster.Dead},
-		"unreported": {State: cluster.Alive}, "starting": {State: cluster.Alive},
+		"has-no-plan-yet": {State: cluster.Alive},
 	}}
 	n.opts.Peers = peers
 	var r drillRun
@@ -53,7 +51,7 @@ func TestParticipants(t *testing.T) {
 	peers.gossip["crashes-during"], peers.gossip["joins"] = cluster.Member{State: cluster.Dead}, cluster.Member{State: cluster.Alive}
 	n.noteParticipants(&r)
 	for name, want := range map[string]bool{
-		"crashed-before": false, "crashes-during": true, "joins": true, "w": true, "unreported": false, "starting": false,
+		"crashed-before": false, "crashes-during": true, "joins": true, "w": true, "has-no-plan-yet": false,
 	} {
 		if got := slices.Contains(r.participants, drill.Participant{Name: name}); got != want {
 			t.Errorf("%s takes part: got %v, want %v", name, got, want)
