@@ -48,7 +48,7 @@ func (t *tour) drill(ctx context.Context) error {
 	printLine(t.out, "  limit (no request fails): %s", d.Verdict)
 	if d.Verdict != "met" {
 		findings := slices.Concat([]string{d.Verdict}, d.Incomplete, d.Regressions)
-		t.fail(fmt.Errorf("the drill did not meet its limit: %s", strings.Join(findings, "; ")))
+		t.fail(fmt.Errorf("the drill's result is %s", strings.Join(findings, "; ")))
 	}
 	return nil
 }

@@ -16,9 +16,10 @@ import (
 )
 
 // Each gateway gets two clients, each of which sends a request every loadEvery. One
-// reuses its connection, and the other opens a new one each time.
+// reuses its connection, and the other opens a new one each time. All clients together
+// stay below the threshold for scaling out, because a new gateway would change the answers.
 const (
-	loadEvery      = 20 * time.Millisecond
+	loadEvery      = 60 * time.Millisecond
 	requestTimeout = 5 * time.Second
 	loadBody       = 64 << 10 // bytes to read from a response
 )
