@@ -8,6 +8,7 @@ import (
 
 	"meridian/internal/testing/world"
 	"meridian/node"
+	"meridian/routing"
 )
 
 // This file holds the events of TestStandbyWorlds. Each reports whether it was possible.
@@ -302,6 +303,9 @@ func (r *standbyRun) switchToStandby() bool {
 	}
 	if m.regions[region].mayBeDeposed {
 		r.releaseAt(n, region)
+		if n.Decide.Active.IsActive("www", routing.LocationName(r.net.sites[region].location())) {
+			return true // it has replaced a failed location, so there is nothing to switch
+		}
 	}
 	pause := oneOf(r.random, false, true) && r.world.Gateways
 	r.begin("switchover to region %d (pause %t)", region, pause)
