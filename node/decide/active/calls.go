@@ -72,8 +72,7 @@ func (s *Service) call(ctx context.Context, to cluster.NodeID, previous *exchang
 	defer cancel()
 	reply, err := previous.call(ctx, s.opts.Cluster.Call, to, own)
 	c.Reply = reply
-	// A node that is starting, or runs an earlier release, shows that the network works too.
-	c.Refused = isDeclined(err) || errors.Is(err, syscall.ECONNREFUSED)
+	c.Declined, c.Refused = isDeclined(err), errors.Is(err, syscall.ECONNREFUSED)
 	s.step(func(e *election.Election, now time.Time) {
 		c.Ended = now
 		e.Called(&c)

@@ -14,6 +14,8 @@ const (
 	minSilence = 2500 * time.Millisecond
 	// maxRoundTrip is how long before an outage a call can have been sent that fails because of it.
 	maxRoundTrip = 750 * time.Millisecond
+	// maxStartup is how long to wait for a starting node, which may know that this location was replaced.
+	maxStartup = 4 * time.Second
 	// dialMargin is how long a new connection may take beyond its round trips.
 	dialMargin = 150 * time.Millisecond
 	// publicMemory is how long public traffic shows that a node usually has some. Traffic from private
@@ -35,6 +37,7 @@ type Call struct {
 	Arrivals    Arrivals // when it was sent
 	Reply       *Status  // nil if the call has failed
 	Refused     bool     // the node's machine has refused the connection
+	Declined    bool     // the node runs, but takes no part in elections yet
 }
 
 // peer is what this node knows about another.
@@ -44,6 +47,8 @@ type peer struct {
 	known   time.Time // when this node learned of it
 	called  bool      // a call has ended
 	replied time.Time // when the latest call that it answered was sent
+
+	declinedSince time.Time // zero unless it has declined the latest call
 
 	roundTrip time.Duration                 // of its fastest call
 	confirmed map[routing.ProfileName]Saved // its latest reply
@@ -65,7 +70,7 @@ func (s *silence) add(c *Call, arrival time.Time) {
 		s.firstFailure = c.Sent
 	}
 	switch {
-	case c.Refused:
+	case c.Refused, c.Declined:
 		s.since, s.until, s.outlasted = c.Ended.Add(-minSilence), c.Ended, true
 	case c.Reply != nil:
 		*s = silence{}
@@ -111,6 +116,9 @@ func (e *Election) Called(c *Call) {
 		public = latest(c.Arrivals.Query, c.Arrivals.Request)
 	}
 	p.called = true
+	if e.awaitsStartup(p, c) {
+		return
+	}
 	p.silence.add(c, latest(c.Arrivals.Public, c.Arrivals.Request))
 	p.publicSilence.add(c, public)
 	if c.Reply == nil {
@@ -124,6 +132,19 @@ func (e *Election) Called(c *Call) {
 	for name, s := range c.Reply.Profiles {
 		p.confirmed[name] = s.Saved
 	}
+}
+
+// awaitsStartup records whether a node has declined a call, and reports whether to wait for its reply.
+// There is no need to wait if this node has recently checked that it was not replaced.
+func (e *Election) awaitsStartup(p *peer, c *Call) bool {
+	if !c.Declined {
+		p.declinedSince = time.Time{}
+		return false
+	}
+	if p.declinedSince.IsZero() {
+		p.declinedSince = c.Ended
+	}
+	return c.Ended.Sub(e.checkedOthers()) >= Lease && c.Ended.Sub(p.declinedSince) < maxStartup
 }
 
 // present reports whether a node is this one, or is in contact.

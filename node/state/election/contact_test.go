@@ -1,0 +1,38 @@
+package election
+
+import (
+	"testing"
+	"time"
+)
+
+// TestStartingNodeIsAwaited checks that a node waits for a starting node only if it may have been
+// replaced, and only for a limited time.
+func TestStartingNodeIsAwaited(t *testing.T) {
+	for name, tt := range map[string]struct {
+		previous  Call
+		ago, wait time.Duration
+	}{
+		"the standby restarts":    {Call{Reply: &Status{}}, time.Second, 0},
+		"a stopped standby boots": {Call{Refused: true}, time.Second, 0},
+		"this node was cut off":   {Call{Reply: &Status{}}, time.Minute, maxStartup},
+		"it never had contact":    {Call{}, time.Second, maxStartup},
+	} {
+		t.Run(name, func(t *testing.T) {
+			start := time.Unix(1000, 0)
+			e := New(Member{ID: "a", Location: "us", Gateway: true}, start, nil, nil)
+			e.members = []Member{e.self, {ID: "b", Location: "eu", Gateway: true}}
+			call := func(c Call, after time.Duration) {
+				e.now = start.Add(after)
+				c.To, c.Sent, c.Ended = "b", e.now, e.now
+				e.Called(&c)
+			}
+			call(tt.previous, 0)
+			for elapsed := time.Duration(0); elapsed < 3*maxStartup; elapsed += time.Second {
+				call(Call{Declined: true}, tt.ago+elapsed)
+				if got := e.now.Sub(e.checkedOthers()) < Lease; got != (elapsed >= tt.wait) {
+					t.Errorf("after %v: has a lease is %t, want one from %v on", elapsed, got, tt.wait)
+				}
+			}
+		})
+	}
+}
