@@ -37,7 +37,7 @@ type Call struct {
 	Arrivals    Arrivals // when it was sent
 	Reply       *Status  // nil if the call has failed
 	Refused     bool     // the node's machine has refused the connection
-	Declined    bool     // the node runs, but takes no part in elections yet
+	Declined    bool     // the node returned an error, because it is starting or runs an earlier release
 }
 
 // peer is what this node knows about another.
@@ -47,8 +47,6 @@ type peer struct {
 	known   time.Time // when this node learned of it
 	called  bool      // a call has ended
 	replied time.Time // when the latest call that it answered was sent
-
-	declinedSince time.Time // zero unless it has declined the latest call
 
 	roundTrip time.Duration                 // of its fastest call
 	confirmed map[routing.ProfileName]Saved // its latest reply
@@ -116,7 +114,7 @@ func (e *Election) Called(c *Call) {
 		public = latest(c.Arrivals.Query, c.Arrivals.Request)
 	}
 	p.called = true
-	if e.awaitsStartup(p, c) {
+	if e.awaitsStartup(c) {
 		return
 	}
 	p.silence.add(c, latest(c.Arrivals.Public, c.Arrivals.Request))
@@ -134,17 +132,15 @@ func (e *Election) Called(c *Call) {
 	}
 }
 
-// awaitsStartup records whether a node has declined a call, and reports whether to wait for its reply.
-// There is no need to wait if this node has recently checked that it was not replaced.
-func (e *Election) awaitsStartup(p *peer, c *Call) bool {
-	if !c.Declined {
-		p.declinedSince = time.Time{}
-		return false
+// awaitsStartup reports whether to wait for a node that has declined a call. There is no need to if this
+// node has recently checked that it was not replaced. All nodes share one time limit.
+func (e *Election) awaitsStartup(c *Call) bool {
+	if c.Ended.Sub(e.checkedOthers()) < Lease {
+		e.startupEnd = time.Time{}
+	} else if c.Declined && e.startupEnd.IsZero() {
+		e.startupEnd = c.Ended.Add(maxStartup)
 	}
-	if p.declinedSince.IsZero() {
-		p.declinedSince = c.Ended
-	}
-	return c.Ended.Sub(e.checkedOthers()) >= Lease && c.Ended.Sub(p.declinedSince) < maxStartup
+	return c.Declined && c.Ended.Before(e.startupEnd)
 }
 
 // present reports whether a node is this one, or is in contact.

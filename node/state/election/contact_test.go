@@ -28,6 +28,7 @@ func TestStartingNodeIsAwaited(t *testing.T) {
 			}
 			call(tt.previous, 0)
 			for elapsed := time.Duration(0); elapsed < 3*maxStartup; elapsed += time.Second {
+				call(Call{}, tt.ago+elapsed) // other failures must not prolong the wait
 				call(Call{Declined: true}, tt.ago+elapsed)
 				if got := e.now.Sub(e.checkedOthers()) < Lease; got != (elapsed >= tt.wait) {
 					t.Errorf("after %v: has a lease is %t, want one from %v on", elapsed, got, tt.wait)

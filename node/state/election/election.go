@@ -21,6 +21,7 @@ type Election struct {
 	agreed        quorum    // see Status.Electorates
 	votersChanged time.Time // when an electorate was last dropped
 	unreachable   time.Time // see Unreachable
+	startupEnd    time.Time // see awaitsStartup
 
 	// These fields describe the latest Step.
 	now        time.Time
