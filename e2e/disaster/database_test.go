@@ -114,7 +114,12 @@ func (c *cluster) startEtcd(t *testing.T) {
 // addPrimaryChecks makes the profile follow Patroni. Only a region's own nodes can reach its check.
 func (c *cluster) addPrimaryChecks(t *testing.T, dir string) {
 	const method = "    trafficRoutingMethod: Priority\n"
-	const endpoint = "      - {name: %s, location: %[1]s, primaryCheck: \"http://%s:8008/primary\"}\n"
+	const endpoint = `      - name: %s
+        location: %[1]s
+        primaryCheck:
+          urls: ["http://%s:8008/primary"]
+          expectedBody: {regex: '"role": "(primary|master)"'}
+`
 	profile := method + "    endpoints:\n"
 	for _, r := range c.regions {
 		profile += fmt.Sprintf(endpoint, r.name, r.backend.Addr())
