@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"meridian/admin/api"
+	"meridian/internal/testing/clocktest"
 	"meridian/internal/testing/longtest"
 	"meridian/internal/testing/world"
 )
@@ -15,25 +16,31 @@ import (
 func TestGatewayJoinsAsDrillEnds(t *testing.T) {
 	longtest.MarkUnlessRace(t)
 	const newMachine = 2
+	w := world.World{Gateways: true, Regions: 2, Network: world.Flat, Method: world.Performance, ExtraNodes: []int{1}}
 	for lead := 100 * time.Millisecond; lead < 4*time.Second; lead += lead / 2 {
 		t.Run(lead.Round(time.Millisecond).String(), func(t *testing.T) {
-			inTwoRegions(t, world.World{ExtraNodes: []int{1}}, nil, func(c *worldCluster) {
+			dir := memoryDir(t)
+			clocktest.Bubble(t, func(t *testing.T) {
+				c := newWorldCluster(t, w, dir, worldService{})
+				defer c.stop()
+				c.setFaults()
+				time.Sleep(worldSettling)
 				drills := c.serving(0).Decide.Drills
 				order := api.DrillOrder{
 					Location: c.net.sites[0].location(), For: "6s", Force: true,
 					Hypothesis: &api.DrillHypothesis{MaxErrors: new(int64)},
 				}
-				change, err := drills.StartDrill(c.t.Context(), order, api.ChangeOptions{By: "operator", Reason: "test"})
+				change, err := drills.StartDrill(t.Context(), order, api.ChangeOptions{By: "operator", Reason: "test"})
 				c.check(err)
 				c.check((&activeWorld{worldCluster: c}).send(0, "/", time.Second))
 				time.Sleep(time.Until(*change.Until) - lead)
 				c.atlasLoadTime = 2 * time.Second
 				c.start(newMachine)
 				time.Sleep(lead + 10*time.Second)
-				got, err := drills.Drill(c.t.Context(), strings.TrimPrefix(change.Object, "drill/"))
+				got, err := drills.Drill(t.Context(), strings.TrimPrefix(change.Object, "drill/"))
 				c.check(err)
 				if got.Verdict != "met" {
-					c.t.Errorf("got the result %s because of %q, want met", got.Verdict, got.Incomplete)
+					t.Errorf("got the result %s because of %q, want met", got.Verdict, got.Incomplete)
 				}
 			})
 		})
