@@ -82,7 +82,7 @@ help: ## list the targets
 	@sed -n 's/^\([a-z0-9-]*\):.*## \(.*\)/\1\t\2/p' $(MAKEFILE_LIST) | expand -t 16
 
 build: need-go ## build bin/meridian, a static and reproducible binary
-	@[ -x bin/meridian ] || echo 'compiling Meridian: three to five minutes on two cores the first time, and a few seconds after that'
+	@[ -x bin/meridian ] || echo 'compiling Meridian: two to five minutes on two cores the first time, and a few seconds after that'
 	$(GO) build $(build_flags) -buildvcs=false -ldflags '$(LDFLAGS)' -o '$(BINARY)' ./cmd/meridian
 
 release: ## like build, but with profile-guided optimization, as in the packages
