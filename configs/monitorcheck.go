@@ -153,7 +153,8 @@ func (c *checkCompiler) checkExpect(d *ExpectDocument, p *yamldoc.Path) {
 		c.r.Fail(p.Key("hex"), "cannot be combined with contains")
 	}
 	yamldoc.Parsed(c.r, d.Hex, p.Key("hex"), parseHex)
-	c.checkExpectedBody(new(ExpectedBodyDocument(d.match())), p)
+	match := d.match()
+	c.checkExpectedBody(&ExpectedBodyDocument{Contains: match.Contains, Regex: match.Regex}, p)
 }
 
 func (c *checkCompiler) checkDNSProbe(d *DNSProbeDocument, p *yamldoc.Path) {

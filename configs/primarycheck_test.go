@@ -71,3 +71,15 @@ func TestPrimaryChecks(t *testing.T) {
 		before = s
 	}
 }
+
+func TestPrimaryCheckRejectsAnUnfinishedPromotion(t *testing.T) {
+	s, err := compileShop(withPrimaryChecks("http://a", "{urls: [http://b], expectedBody: {contains: x}}"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i, want := range []string{`"role": "replica"`, ""} {
+		if got := s.PrimaryChecks["shop"][i].Check.Body.Excludes; got != want {
+			t.Errorf("check %d excludes %q, want %q", i, got, want)
+		}
+	}
+}

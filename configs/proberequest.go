@@ -30,7 +30,7 @@ func (m *MonitorDocument) setRequest(out *healthprobe.Check, endpoint []HeaderDo
 		out.Host, out.Headers = mergeHeaders(m.CustomHeaders, endpoint)
 	}
 	if protocol.IsHTTP() {
-		out.Path, out.Body = cmp.Or(m.Path, "/"), healthprobe.BodyMatch(yamldoc.Or(m.ExpectedBody, ExpectedBodyDocument{}))
+		out.Path, out.Body = cmp.Or(m.Path, "/"), m.ExpectedBody.match()
 		out.Head, out.StatusOnly = m.Method == http.MethodHead, yamldoc.Or(m.StatusOnly, false)
 		for _, r := range m.ExpectedStatusCodeRanges {
 			out.Ranges = append(out.Ranges, healthprobe.StatusRange(r))
@@ -41,7 +41,7 @@ func (m *MonitorDocument) setRequest(out *healthprobe.Check, endpoint []HeaderDo
 	if d := m.DNS; d != nil {
 		out.DNS = healthprobe.DNSQuery{
 			Name: d.Name, Type: cmp.Or(d.Type, "A"), TCP: d.Transport == "TCP", Rcodes: append([]string(nil), d.ExpectedRcodes...),
-			Expect: healthprobe.BodyMatch(yamldoc.Or(d.Expect, ExpectedBodyDocument{})),
+			Expect: d.Expect.match(),
 		}
 	}
 }
@@ -58,6 +58,13 @@ func (d *ExpectDocument) match() healthprobe.BodyMatch {
 	}
 	binary, _ := parseHex(d.Hex) // checkExpect reports errors
 	return healthprobe.BodyMatch{Contains: d.Contains + binary, Regex: d.Regex}
+}
+
+func (d *ExpectedBodyDocument) match() healthprobe.BodyMatch {
+	if d == nil {
+		return healthprobe.BodyMatch{}
+	}
+	return healthprobe.BodyMatch{Contains: d.Contains, Regex: d.Regex}
 }
 
 func parseHex(text string) (string, error) {

@@ -196,6 +196,10 @@ func (c *monitorCompiler) primaryCheck(d *PrimaryCheckDocument, e *routing.Endpo
 		t := healthprobe.Target{Host: strings.TrimSuffix(lower(u.Hostname()), "."), Location: e.Home()}
 		t.Check.Protocol = protocolOf(&m)
 		m.setRequest(&t.Check, nil)
+		if d.ExpectedBody == nil {
+			// Patroni returns 200 as soon as it has the leader lock, before PostgreSQL accepts writes.
+			t.Check.Body.Excludes = `"role": "replica"`
+		}
 		t.Check.Values = c.secrets.probeValues("", t.Check.Headers)
 		certificates.addTo(&t)
 		addr, _ := netip.ParseAddr(t.Host)

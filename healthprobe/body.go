@@ -23,6 +23,7 @@ const (
 type BodyMatch struct {
 	Contains string // case-sensitive substring
 	Regex    string // in the syntax of package regexp; it may match anywhere
+	Excludes string // case-sensitive substring that must not occur
 }
 
 func (m BodyMatch) isSet() bool { return m != BodyMatch{} }
@@ -70,6 +71,9 @@ func (m BodyMatch) mismatch(body []byte) string {
 func (m BodyMatch) mismatchIn(subject string, body []byte) string {
 	if !bytes.Contains(body, []byte(m.Contains)) {
 		return fmt.Sprintf("%s does not contain %q", subject, m.Contains)
+	}
+	if m.Excludes != "" && bytes.Contains(body, []byte(m.Excludes)) {
+		return fmt.Sprintf("%s contains %#q", subject, m.Excludes)
 	}
 	if m.Regex == "" {
 		return ""

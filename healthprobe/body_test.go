@@ -18,6 +18,8 @@ func TestBodyMatch(t *testing.T) {
 		{ok, BodyMatch{Contains: "ready"}, ReasonBody, "does not contain"},
 		{ok + `{"db": "up"}`, BodyMatch{Regex: `"db":\s*"up"`}, ReasonOK, "status 200"},
 		{ok + `{"db": "down"}`, BodyMatch{Contains: "db", Regex: `"db":\s*"up"`}, ReasonBody, "does not match the regular expression `\"db\":\\s*\"up\"`"},
+		{ok + "primary", BodyMatch{Excludes: "replica"}, ReasonOK, "status 200"},
+		{ok + "a replica", BodyMatch{Excludes: "replica"}, ReasonBody, "the body contains `replica`"},
 		{"HTTP/1.1 503 Busy\r\n\r\nready", BodyMatch{Contains: "ready"}, ReasonStatus, "status 503"},
 		{ok + strings.Repeat("x", MaxBody-5) + "ready and more", BodyMatch{Contains: "ready"}, ReasonOK, "status 200"},
 		{ok + strings.Repeat("x", MaxBody-4) + "ready", BodyMatch{Contains: "ready"}, ReasonBody, "the first 64 KiB of the body"},

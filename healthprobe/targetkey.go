@@ -50,7 +50,7 @@ func (k targetKey) request(t *Target) targetKey {
 	k = k.texts(c.Path, c.Host, c.Service, c.ServerName, c.Dialog.Send, c.DNS.Name, c.DNS.Type, t.Roots).texts(c.DNS.Rcodes...)
 	k = k.numbers(int64(len(c.OtherHosts))).texts(c.OtherHosts...)
 	for _, m := range [...]*BodyMatch{&c.Body, &c.Dialog.Greeting, &c.Dialog.Expect, &c.DNS.Expect} {
-		k = k.texts(m.Contains, m.Regex)
+		k = k.texts(m.Contains, m.Regex, m.Excludes)
 	}
 	for _, h := range c.Headers {
 		k = k.texts(h.Name, h.Value)

@@ -116,9 +116,7 @@ func (c *cluster) addPrimaryChecks(t *testing.T, dir string) {
 	const method = "    trafficRoutingMethod: Priority\n"
 	const endpoint = `      - name: %s
         location: %[1]s
-        primaryCheck:
-          urls: ["http://%s:8008/primary"]
-          expectedBody: {regex: '"role": "(primary|master)"'}
+        primaryCheck: http://%s:8008/primary
 `
 	profile := method + "    endpoints:\n"
 	for _, r := range c.regions {
