@@ -118,8 +118,8 @@ func (o *outcome) electionProblems(name routing.ProfileName, v *election.View) (
 	switch {
 	case r.NoMajority && r.Awaited != nil:
 		add(catalogue.NoActiveLocation, subjectOf(name),
-			"%s is not served here until there is contact with %s, where an operator may have activated it while "+
-				"there was no majority. The last known active location is %s. If the other nodes really are lost, run: "+
+			"%s is not served here until there is contact with %s, which may have become active in the meantime. "+
+				"The last known active location is %s. If the other nodes really are lost, run: "+
 				"meridian profile activate %[1]s LOCATION",
 			name, configs.Listed(r.Awaited), r.Location)
 	case r.NoMajority:

@@ -33,6 +33,10 @@ type modelNode struct {
 	rebuilt  bool // it has lost its data, and no majority has been seen since
 	mayVote  bool // it may hold a share of its location's vote
 
+	// These fields apply to two locations.
+	alone   bool // it has had no contact with the other location since before the last checkpoint
+	mayWait bool // it stopped while the other location could depose its own
+
 	rebuiltAt time.Time
 }
 
@@ -41,6 +45,10 @@ type modelRegion struct {
 	links       map[int]linkFault // by the other region
 
 	mayBeActive, mayBeDeposed, deposed bool
+
+	// These fields apply to two locations.
+	paired   bool // it was active with all nodes at the last checkpoint, and is still in contact with the standby
+	mustWait bool // all its nodes then stopped, and there has been no contact since
 
 	failedAt  time.Time // when it last could look failed to other locations
 	activeAt  time.Time // when it may last have been active
@@ -231,6 +239,21 @@ func (m *standbyModel) update() {
 	m.disturbed = m.disturbed || !m.canContinue(m.active) || m.mayLookFailed(m.active)
 	if m.twoLocations() {
 		m.updateDivergence()
+		m.updateRestarts()
+	}
+}
+
+// updateRestarts records which of two locations has to hear from the other before it serves again.
+func (m *standbyModel) updateRestarts() {
+	contact := m.inContact(0, 1)
+	for i := range m.regions {
+		r := &m.regions[i]
+		r.mustWait, r.paired = !contact && (r.mustWait || r.paired && !m.hasNode(i)), r.paired && contact
+	}
+	for i := range m.nodes {
+		n := &m.nodes[i]
+		n.alone = n.alone && !contact
+		n.mayWait = n.mayWait || m.setup.Gateways && !n.running && !n.alone && m.regions[n.region].mayBeActive
 	}
 }
 
@@ -252,9 +275,12 @@ func (m *standbyModel) updateDivergence() {
 	}
 }
 
-// mayResume reports whether a location can rule out that an operator has activated another.
+// mayResume reports whether a location can rule out that another has become active while it was stopped.
 func (m *standbyModel) mayResume(region int) bool {
-	return !m.majorityLost || m.twoLocations() || !m.anyCandidate(func(r int) bool { return !m.inContact(region, r) })
+	if m.twoLocations() {
+		return m.inContact(0, 1) || m.count(region, func(n modelNode) bool { return n.running && !n.mayWait }) > 0
+	}
+	return !m.majorityLost || !m.anyCandidate(func(r int) bool { return !m.inContact(region, r) })
 }
 
 func (m *standbyModel) canTakeOver(region int) bool {
@@ -306,6 +332,9 @@ func (m *standbyModel) moveTo(region int) {
 func (m *standbyModel) received(region int, work time.Duration) {
 	now := time.Now()
 	m.checkUse(region, "a request")
+	if m.regions[region].mustWait && m.hasNode(region) {
+		m.violate("deposed: region %d got a request after a restart, before it reached the other", region)
+	}
 	promised := !m.setup.primaryCheck && now.Sub(m.splitAt) > standbyDetection
 	for other, r := range m.regions {
 		if promised && other != region && now.Before(r.busyUntil) {
@@ -342,12 +371,16 @@ func (m *standbyModel) confirm() {
 		n.informed = n.running && m.linked(n.region, m.active)
 		n.steady = n.informed && (n.steady || majority)
 		n.rebuilt = n.rebuilt && !n.steady
+		if n.informed {
+			n.alone, n.mayWait = !m.inContact(0, 1), false
+		}
 		if majority && !m.partitioned() && m.hasNode(n.region) {
 			n.mayVote = n.running
 		}
 	}
 	for i := range m.regions {
-		m.regions[i].mayBeActive = i == m.active
+		complete := m.count(i, func(n modelNode) bool { return !n.running }) == 0
+		m.regions[i].mayBeActive, m.regions[i].paired = i == m.active, i == m.active && complete && m.inContact(0, 1)
 	}
 	m.regions[m.active].mayBeDeposed = false
 	m.target, m.disturbed, m.majorityLost, m.diverged = world.Nowhere, false, false, false

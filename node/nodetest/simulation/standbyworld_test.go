@@ -41,6 +41,7 @@ func TestStandbyWorlds(t *testing.T) {
 		29,  // the nodes of a location are behind NAT without hairpinning
 		92,  // a node that starts must not give votes back to stopped nodes
 		116, // two rebuilt nodes must not take each other for the whole cluster
+		162, // exactly half of the locations are up, and one of them is rebuilt
 		169, // requests follow the database
 	}
 	if *simSeed > 0 || *simSeeds > 0 {

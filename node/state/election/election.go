@@ -52,6 +52,7 @@ type profile struct {
 
 	lastMajority time.Time // when this node was last part of a majority that may serve
 	awaited      []string  // see Result.Awaited
+	resumed      bool      // see trackStandby
 }
 
 // New returns the Election of a node that starts.

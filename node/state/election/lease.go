@@ -102,7 +102,8 @@ func (e *Election) inQuorum(p *profile, among func(NodeID) bool) bool {
 // lacksMajority is stricter for a gateway, because only the replies to its own calls give it a lease.
 func (e *Election) lacksMajority(p *profile) bool {
 	inContact := func(id NodeID) bool { return e.present(id) && (!e.self.Gateway || e.responds(id, Lease)) }
-	return e.needsMajority(p) && e.now.Sub(e.started) > Lease && (p.awaited != nil || !e.inQuorum(p, inContact))
+	lacks := p.awaited != nil && !p.Forced || e.needsMajority(p) && !e.inQuorum(p, inContact)
+	return lacks && e.now.Sub(e.started) > Lease
 }
 
 // isStranded returns Result.Stranded.

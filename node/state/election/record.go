@@ -144,6 +144,7 @@ func (p *profile) setView(v *View) {
 
 // moveTo writes the next Record.
 func (e *Election) moveTo(p *profile, location routing.LocationName, cause Cause) {
+	p.resumed = true
 	next := Record{
 		Term: p.Term + 1, Location: location, Previous: p.Location, Cause: cause,
 		ForcedTerm: p.ForcedTerm, Failback: p.Failback,

@@ -19,9 +19,12 @@ const maxRestart = time.Minute
 func (e *Election) trackMajority(p *profile) {
 	p.Current, p.awaited = false, nil
 	if !e.quorum.hasMajorities() || p.view.FollowsPrimary {
-		p.lastMajority = e.now
+		if e.trackStandby(p); p.awaited == nil {
+			p.lastMajority = e.now
+		}
 		return
 	}
+	p.StandbyLost = false
 	if !e.inQuorum(p, e.present) {
 		return
 	}
@@ -31,7 +34,27 @@ func (e *Election) trackMajority(p *profile) {
 		p.awaited = e.possiblyActivated(p, p.view)
 	}
 	if p.Current = p.awaited == nil && (vouched || e.knowsAllVoters()); p.Current {
-		p.lastMajority = e.now
+		p.lastMajority, p.resumed = e.now, true
+	}
+}
+
+// trackStandby sets p.StandbyLost and p.awaited for two locations. The standby can depose the active location
+// alone, so after a restart that location waits to hear from it, unless the standby was lost first.
+func (e *Election) trackStandby(p *profile) {
+	var standby []string
+	inContact := false
+	for _, m := range e.members {
+		if m.Location != e.self.Location && m.Voter && p.view.index(m.Location) >= 0 {
+			standby, inContact = []string{string(m.Location)}, inContact || e.present(m.ID) && !e.gone(m.ID)
+		}
+	}
+	outlasted := p.StandbyLost || e.anyPeer(p.name, func(theirs ProfileStatus) bool { return theirs.StandbyLost })
+	deposes := p.view.Protective && p.view.ManualFailback && p.view.HasGateways()
+	p.resumed = p.resumed || !deposes || inContact || outlasted || p.view.Forced == e.self.Location
+
+	isolated := deposes && p.Location == e.self.Location && !inContact
+	if p.StandbyLost = isolated && p.resumed; isolated && !p.resumed {
+		p.awaited = standby
 	}
 }
 

@@ -232,3 +232,64 @@ func TestAddedLocationInterruptsNothing(t *testing.T) {
 		s.expect(moment, "a", "a")
 	}
 }
+
+func TestRestartWithTwoLocations(t *testing.T) {
+	for name, test := range map[string]func(s *sim){
+		"a deposed location returns while its successor is down": func(s *sim) {
+			restartA := s.stop("a")
+			s.set(0, Failed)
+			s.expect(time.Minute, "b", "b")
+			restartB := s.stop("b")
+			s.set(0, Fit)
+			s.messages = nil
+			restartA()
+			s.expect(time.Minute, "", "")
+			s.stop("a")()
+			s.expect(time.Minute, "", "")
+			if r := s.nodes[0].result; !r.NoMajority || !slices.Equal(r.Awaited, []string{"b"}) {
+				s.t.Errorf("got %+v, want it to wait for b", r)
+			}
+			restartB()
+			s.expect(time.Minute, "b", "b")
+		},
+		"the standby was lost first": func(s *sim) {
+			s.stop("b")
+			s.run(stopTime)
+			for range 2 {
+				s.stop("a")()
+				s.expect(stopTime, "a", "a")
+			}
+		},
+		"the successor restarts": func(s *sim) {
+			s.stop("a")
+			s.set(0, Failed)
+			s.run(time.Minute)
+			s.stop("b")()
+			s.expect(stopTime, "b", "b")
+		},
+		"an operator ends the wait": func(s *sim) {
+			s.stop("b")
+			s.stop("a")()
+			s.messages = nil
+			s.expect(time.Minute, "", "")
+			s.force("a", s.nodes)
+			s.force("", s.nodes)
+			s.expect(time.Minute, "a", "a")
+		},
+		"edition 1 does not wait": func(s *sim) {
+			s.eachView(func(v *View) { v.Protective = false })
+			s.stop("b")
+			s.stop("a")()
+			s.messages = nil
+			s.expect(stopTime, "a", "a")
+		},
+	} {
+		for gateways := 1; gateways <= 3; gateways++ {
+			t.Run(fmt.Sprint(name, "/", gateways), func(t *testing.T) {
+				s := settled(t, gateways, gateways)
+				s.eachView(manualFailback)
+				test(s)
+			})
+		}
+	}
+}
