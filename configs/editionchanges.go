@@ -173,6 +173,8 @@ func (s *EditionSettings) addProxy(from *Service) {
 	s.AddEither("keeping one service from using up a gateway's limits", from.Protective, "on", "off")
 	s.AddEither("a certificate file that loses a served name", from.Protective, "ignored", "loaded")
 	s.AddEither("backends and name servers of a removed location", from.Protective, "deleted", "kept")
+	s.AddEither("waiting for the standby after a restart without a witness", from.Protective, "on", "off")
+	s.AddEither("URLs of a pool in cache keys", from.Protective, "on", "off")
 	s.AddEither("default of apis[].secondAttempt", from.SecondAttempt, "true", "false")
 	s.AddEither("adding Via and traceparent", from.Transparent, "off", "on")
 	s.AddEither("forwarding control characters and dot segments in paths", from.Transparent, "on", "off")

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"meridian/gateway/backend"
 	"meridian/gateway/record"
 )
 
@@ -186,6 +187,25 @@ func TestCachedValuesKeepTheirTypes(t *testing.T) {
 		for _, want := range []string{"1", c.want, c.want} {
 			if got := s.getAs("/", "", ""); got != want {
 				t.Errorf("%s: got %s; want %s", c.value, got, want)
+			}
+		}
+	}
+}
+
+func TestCachedResponsesDoNotOutlastTheirServer(t *testing.T) {
+	const element = `<http-cache default-ttl="60"/>`
+	for own, inbound := range map[string]string{"Pool": element, "b": `<set-backend-service backend-id="Pool"/>` + element} {
+		s := cachedAPI(t, "", "")
+		s.backend("wrong", says(http.StatusOK, "wrong"), nil)
+		s.config.CacheByOrigin = true
+		s.config.APIs = []API{{Name: "a", Backend: own, Program: program(t, "<policies><inbound>"+inbound+"</inbound></policies>")}}
+		for _, step := range []struct{ member, path, want string }{
+			{"b", "/old", "1"}, {"wrong", "/new", "wrong"}, {"b", "/new", "2"}, {"b", "/old", "1"},
+		} {
+			s.config.Backends.Pools = []backend.Pool{{Name: "Pool", Members: []backend.Member{{Backend: step.member}}}}
+			s.apply()
+			if got := s.getAs(step.path, "", ""); got != step.want {
+				t.Errorf("%s: %s from %s is %q, want %q", inbound, step.path, step.member, got, step.want)
 			}
 		}
 	}

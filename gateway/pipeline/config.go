@@ -24,6 +24,8 @@ type Config struct {
 	Transparent bool
 	// SecondAttempt is like that of an API, for requests that match none.
 	SecondAttempt bool
+	// CacheByOrigin adds the URLs of a pool to cache keys, so that a wrong server's responses do not outlast its plan.
+	CacheByOrigin bool
 	// LeadsToGateways reports whether a host name resolves to the service's own gateways. It may be nil.
 	LeadsToGateways func(host string) bool
 

@@ -93,6 +93,7 @@ func (x *exchange) beginWithSharedHeaders(a Arrival) *policy.Exchange {
 	y.Locate, y.Services, y.ClientHeader = x.g.locate, &x.g.services, x.in.Header
 	if x.api != nil {
 		y.API, y.Request.Backend = x.api.about, x.api.serviceURL
+		y.Origins, y.APIBackend = x.g.origins, x.api.config.Backend
 	}
 	x.consumer.expose(y)
 	if x.op != nil {

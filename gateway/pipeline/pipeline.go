@@ -9,6 +9,7 @@ import (
 	"net/netip"
 	"net/url"
 	"runtime"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -270,6 +271,7 @@ type generation struct {
 	apiNames  map[string]bool
 	keyedAPIs map[string]*api     // the APIs that check subscription keys, by ID
 	urls      map[string]*url.URL // of backends, by name in lower case
+	origins   map[string]string   // see policy.Exchange.Origins
 	health    []healthPool
 	byService map[string][]healthPool     // by Service.Key
 	exclusive map[string]exclusiveService // by Service.Key
@@ -288,6 +290,9 @@ func newGeneration(c Config, t *table, set *backend.Set, services policy.Service
 		} else {
 			defaultURL = b.URL
 		}
+	}
+	if c.CacheByOrigin {
+		g.origins = g.listOrigins()
 	}
 	if c.Default != "" {
 		g.unclaimed, _ = set.Find(c.Default)
@@ -315,6 +320,23 @@ func newGeneration(c Config, t *table, set *backend.Set, services policy.Service
 		g.byProfile[s.Profile] = s
 	}
 	return g
+}
+
+func (g *generation) listOrigins() map[string]string {
+	origins := make(map[string]string, len(g.urls)+len(g.config.Backends.Pools))
+	for name, u := range g.urls {
+		origins[name] = u.String()
+	}
+	for i := range g.config.Backends.Pools {
+		pool := &g.config.Backends.Pools[i]
+		var urls []string
+		for _, m := range pool.Members {
+			urls = append(urls, origins[strings.ToLower(m.Backend)])
+		}
+		slices.Sort(urls)
+		origins[strings.ToLower(pool.Name)] = strings.Join(urls, " ")
+	}
+	return origins
 }
 
 // targetAt returns the target for a URL that an API or its policies have set.

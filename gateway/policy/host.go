@@ -90,6 +90,11 @@ type Exchange struct {
 	Trace  func(TraceEntry)              // nil: no trace
 	Locate func(backend string) *url.URL // URL of a backend by name; nil for a pool. May be nil
 
+	// Origins identifies the URLs of each backend and pool, by name in lower case. It may be nil.
+	Origins map[string]string
+	// APIBackend is the backend or pool that applies if Target is empty.
+	APIBackend string
+
 	// ClientHeader holds the request headers as they were before any policy ran. It must not
 	// be modified.
 	ClientHeader http.Header

@@ -28,7 +28,7 @@ func PipelineOf(s *configs.Service, c *nodefile.Node) pipeline.Config {
 		Backends: backend.Config{Backends: backendsAt(s, c.Location), Pools: s.Pools, RetryBudget: s.RetryBudget},
 	}
 	out.Transparent, out.LeadsToGateways, out.SecondAttempt = s.Transparent, s.LeadsToGateways, s.SecondAttempt
-	out.Listened = listenedAt(s, c.Location)
+	out.Listened, out.CacheByOrigin = listenedAt(s, c.Location), s.Protective
 	for _, r := range s.Regions {
 		if r.Name != c.Location {
 			other := &nodefile.Node{Location: r.Name}
