@@ -132,6 +132,22 @@ func TestStaleOrForcedDocumentIsNoUndo(t *testing.T) {
 	})
 }
 
+func TestPreviousDocumentIsNoUndoHoursLater(t *testing.T) {
+	clocktest.Bubble(t, func(t *testing.T) {
+		n := startNode(t, t.TempDir(), withAPI("stale.test"), withTrials)
+		n.mustLoad(t, withAPI("new.test"))
+		n.Stop(t)
+		time.Sleep(2 * time.Hour)
+		n = startNode(t, n.dir, withAPI("new.test"), withTrials)
+		holdEveryPlan(n.o)
+		_, err := n.put(t, "stale.test")
+		wantError(t, err, api.Conflict, "it removes traffic")
+		if _, err := n.Editor.RollbackPlan(t.Context(), api.PreviousPlan, terms()); err != nil {
+			t.Error(err)
+		}
+	})
+}
+
 func TestRollbackAfterAFailedTrialKeepsTheGoodChange(t *testing.T) {
 	clocktest.Bubble(t, func(t *testing.T) {
 		n := startNode(t, t.TempDir(), withAPI("a.test"), withTrials)

@@ -12,7 +12,7 @@ import (
 // A return to a plan is an undo for this long after the plan was replaced.
 const (
 	undoWindow     = 24 * time.Hour
-	documentWindow = time.Hour // for a document older than the previous one, which may be a stale copy
+	documentWindow = time.Hour // for a document, which a pipeline may apply from a stale checkout
 )
 
 // DocumentID returns the same value for documents that are the same for the purpose of an undo.
@@ -45,7 +45,7 @@ func NewUndoStack(history []Entry) (s UndoStack, canUndo bool) {
 // IsUndo reports whether applying a document, as opposed to naming its version, is an undo.
 func (s UndoStack) IsUndo(documentID string, now time.Time) bool {
 	i := s.Find(documentID, now)
-	return i >= 0 && (i == len(s)-2 || now.Sub(s[i+1].At) < documentWindow)
+	return i >= 0 && now.Sub(s[i+1].At) < documentWindow
 }
 
 // Find returns the position of a document that was recently replaced, or -1.
