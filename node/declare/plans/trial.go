@@ -90,8 +90,12 @@ func (ck *checker) try(ctx context.Context, trial canary.Trial, before, g *snaps
 		})
 	}
 	ck.history.SetSuspect(g.Bundle.Hash, p.whole, trialFailure("the primary stopped during the trial of the plan"))
-	var text string
+	var text, exposure string
 	if ctx.Err() == nil {
+		if opened := before.Service.APIsOpenedBy(g.Service); len(opened) > 0 {
+			ck.o.Logger.Warn("trying a plan with weaker authentication", "apis", opened)
+			exposure = ". During the trial, API " + configs.Listed(opened) + " had weaker authentication"
+		}
 		text = trial(ctx, g)
 	}
 	switch cause := context.Cause(ctx); {
@@ -100,12 +104,9 @@ func (ck *checker) try(ctx context.Context, trial canary.Trial, before, g *snaps
 		err = cause
 	case errors.Is(cause, errTrialStopped):
 		ck.lock.stopped.Add(1)
-		failed = trialFailure(cause.Error())
+		failed = trialFailure(cause.Error() + exposure)
 	case text != "":
-		if opened := before.Service.APIsOpenedBy(g.Service); len(opened) > 0 {
-			text += ". During the trial, API " + configs.Listed(opened) + " had weaker authentication"
-		}
-		failed = trialFailure(text)
+		failed = trialFailure(text + exposure)
 	}
 	ck.history.SetSuspect(g.Bundle.Hash, p.whole && failed != nil, failed)
 	return failed, err
