@@ -123,8 +123,11 @@ func newLocationRemove(a *globalFlags) *cobra.Command {
 			x.Step("Remove the location's name servers from the parent zone, and stop its nodes after the TTL.")
 			return err
 		}
-		if p, _ := c.Plan(cmd.Context()); now && (p.Source == "file" || o.file != "") {
+		if p, _ := c.Plan(cmd.Context()); now && p.Source == "file" {
 			return o.run(cmd, args)
+		}
+		if o.file != "" {
+			return errors.New("--file requires --now and a reachable cluster with planSource: file")
 		}
 		change, err := c.RemoveLocation(cmd.Context(), args[0], now, o.terms(a))
 		if err != nil {
@@ -134,7 +137,7 @@ func newLocationRemove(a *globalFlags) *cobra.Command {
 	})
 	o.addFlags(cmd)
 	o.addBypass(cmd)
-	cmd.Flags().StringVar(&o.file, "file", "", "with --now, edit this copy of the primary's service document")
+	cmd.Flags().StringVar(&o.file, "file", "", "with --now, disable the location and delete it from this copy of the primary's document")
 	cmd.Flags().BoolVar(&now, "now", false, "delete the location immediately, without waiting for its traffic to end")
 	return cmd
 }
