@@ -119,6 +119,9 @@ func (s *Settings) Launch(p Program, root string, prepare func(Place) (argv []st
 	if err := ready(out); err != nil {
 		return nil, errors.Join(err, out.Stop())
 	}
+	if err := bindThreads(out.PID(), s.ServerCPU); err != nil {
+		return nil, errors.Join(err, out.Stop())
+	}
 	fmt.Fprintf(os.Stderr, "%s: process %d answers at %s\n", out.Title(), out.PID(), out.Addr)
 	return out, nil
 }
@@ -401,6 +404,24 @@ func startOn(core int, f func() error) error {
 		return err
 	}
 	return errors.Join(f(), unix.SchedSetaffinity(0, &before))
+}
+
+// bindThreads moves all threads of a process to a core. Knot binds its workers to cores of its own
+// choice, and would otherwise share one with the load generator.
+func bindThreads(pid, core int) error {
+	if core < 0 {
+		return nil
+	}
+	var set unix.CPUSet
+	set.Set(core)
+	threads, err := os.ReadDir(fmt.Sprintf("/proc/%d/task", pid))
+	for _, thread := range threads {
+		id, _ := strconv.Atoi(thread.Name()) // all names are numbers
+		if err := unix.SchedSetaffinity(id, &set); err != nil && !errors.Is(err, unix.ESRCH) {
+			return fmt.Errorf("binding thread %d to core %d: %w", id, core, err)
+		}
+	}
+	return err
 }
 
 // Bind binds the calling thread to a core; core < 0: to none.
