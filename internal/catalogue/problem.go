@@ -56,7 +56,7 @@ type Problem struct {
 	// Command investigates the problem, and Resolved announces its end. Both are optional. In
 	// them, %s stands for the name of the subject.
 	Command, Resolved string
-	// Advice gives the meaning and the action, in Markdown. Links are relative to docs/operate.
+	// Advice gives the meaning and the action, in Markdown. Links are relative to docs/reference.
 	Advice string
 }
 

@@ -37,7 +37,7 @@ func (g *Group) OnStartOrFail(p Phase, start func() error) {
 }
 
 // Periodic registers a task that runs once in each period, from the given phase until the node stops.
-// Constructors use it instead of Every, which starts the task immediately.
+// The first run is one period after the phase begins. Constructors use it instead of Every, which ignores phases.
 func (g *Group) Periodic(p Phase, name string, period time.Duration, task func()) {
 	g.OnStart(p, func() { g.Every(name, period, task) })
 }
