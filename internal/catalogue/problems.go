@@ -174,7 +174,7 @@ func problems() [problemCount]Problem {
 		},
 		{
 			Code: NoActiveLocation, Severity: Critical, Kind: Health, Scope: OwnNode, FromSilence: true,
-			Advice: "This node is out of contact with most locations, or with one that may have been activated during an " +
+			Advice: "This node is out of contact with most locations, or with one that may have become active during an " +
 				"outage, so it does not serve a profile with " +
 				"[`singleActive`](../dns/single-active.md#partitions). Restore the connection, or [activate a " +
 				"location](../operate/runbooks.md#an-activepassive-service-has-lost-its-majority). If a switchover is unfinished " +

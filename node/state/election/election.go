@@ -86,7 +86,7 @@ type Result struct {
 	WithoutPrimary time.Duration
 	// Serving lists the other gateways that serve the profile.
 	Serving []NodeID
-	// NoMajority is true if this node needs contact with a majority of the locations, and lacks it.
+	// NoMajority is true if this node needs contact with a majority of the locations or with Awaited, and lacks it.
 	// Without gateways it is false, because DNS cannot prevent overlap anyway.
 	NoMajority bool
 	// Stranded is true if NoMajority is set only because this node can neither reach nor replace the active
@@ -94,7 +94,7 @@ type Result struct {
 	Stranded bool
 	// Unchecked lists other locations whose primaryCheck has had no proper reply for some time.
 	Unchecked Locations
-	// Awaited lists the locations that a majority must hear from before it counts again (resume.go).
+	// Awaited lists the locations that must be heard from before the profile is served again (resume.go).
 	Awaited []string
 	// FailedSince is when the active location failed, or the zero time.
 	FailedSince time.Time

@@ -19,7 +19,8 @@ const maxRestart = time.Minute
 func (e *Election) trackMajority(p *profile) {
 	p.Current, p.awaited = false, nil
 	if !e.quorum.hasMajorities() || p.view.FollowsPrimary {
-		if e.trackStandby(p); p.awaited == nil {
+		e.trackStandby(p)
+		if p.awaited == nil {
 			p.lastMajority = e.now
 		}
 		return
@@ -42,18 +43,21 @@ func (e *Election) trackMajority(p *profile) {
 // alone, so after a restart that location waits to hear from it, unless the standby was lost first.
 func (e *Election) trackStandby(p *profile) {
 	var standby []string
-	inContact := false
+	var heard, running bool
 	for _, m := range e.members {
 		if m.Location != e.self.Location && m.Voter && p.view.index(m.Location) >= 0 {
-			standby, inContact = []string{string(m.Location)}, inContact || e.present(m.ID) && !e.gone(m.ID)
+			standby = []string{string(m.Location)}
+			heard, running = heard || e.present(m.ID), running || e.present(m.ID) && !e.gone(m.ID)
 		}
 	}
-	outlasted := p.StandbyLost || e.anyPeer(p.name, func(theirs ProfileStatus) bool { return theirs.StandbyLost })
+	lostFirst := p.StandbyLost || e.anyPeer(p.name, func(theirs ProfileStatus) bool { return theirs.StandbyLost })
+	removed := standby == nil && e.now.Sub(e.started) > Lease
 	deposes := p.view.Protective && p.view.ManualFailback && p.view.HasGateways()
-	p.resumed = p.resumed || !deposes || inContact || outlasted || p.view.Forced == e.self.Location
+	p.resumed = p.resumed || !deposes || heard || lostFirst || removed || p.view.Forced == e.self.Location
 
-	isolated := deposes && p.Location == e.self.Location && !inContact
-	if p.StandbyLost = isolated && p.resumed; isolated && !p.resumed {
+	isolated := deposes && p.Location == e.self.Location && !running
+	p.StandbyLost = isolated && p.resumed
+	if isolated && !p.resumed {
 		p.awaited = standby
 	}
 }

@@ -276,6 +276,18 @@ func TestRestartWithTwoLocations(t *testing.T) {
 			s.force("", s.nodes)
 			s.expect(time.Minute, "a", "a")
 		},
+		"the standby is forgotten, and its replacement is unreachable": func(s *sim) {
+			s.stop("b")
+			s.stop("a")()
+			s.messages = nil
+			s.expect(time.Minute, "", "")
+			for _, unknown := range []routing.LocationName{"b", ""} {
+				for _, n := range s.nodes {
+					n.unknown = unknown
+				}
+				s.expect(time.Minute, "a", "a")
+			}
+		},
 		"edition 1 does not wait": func(s *sim) {
 			s.eachView(func(v *View) { v.Protective = false })
 			s.stop("b")

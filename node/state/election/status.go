@@ -45,7 +45,7 @@ type Saved struct {
 	Pinned bool `json:"pinned,omitempty"`
 	// Releases grows whenever Pinned ends. It tells a node that saw the end from one that missed the start.
 	Releases uint64 `json:"releases,omitempty"`
-	// StandbyLost is true if this node's location is the active one of two, and has outlasted the other.
+	// StandbyLost is true if this node's location is the active one of two, and was running when it lost contact.
 	StandbyLost bool `json:"standbyLost,omitempty"`
 }
 

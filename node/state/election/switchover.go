@@ -16,7 +16,7 @@ func (e *Election) CheckChange(name routing.ProfileName) error {
 	switch p := e.profiles[name]; {
 	case p == nil, !e.settled, p.Location == "":
 		return errors.New("no active location has been chosen yet")
-	case e.needsMajority(p) && (p.awaited != nil || !e.quorum.reaches(majority, e.present)):
+	case p.awaited != nil && !p.Forced, e.needsMajority(p) && !e.quorum.reaches(majority, e.present):
 		return errors.New("this node is out of contact with too many locations")
 	}
 	return nil
