@@ -38,6 +38,7 @@ func TestChangeWorlds(t *testing.T) {
 		11,  // an outage that was just undone must not be the baseline of a trial
 		13,  // a trial must not pass because its region has gone dark
 		152, // a primary that dies during a trial must not commit the file when it starts again
+		164, // a location that was just enabled has more traffic than its history shows
 	}
 	runChangeWorlds(t, seeds, newChangeWorld, func(r *changeRun) {
 		steps := []func(){r.rightChange, r.wrongChange, r.forcedChange, r.renameExcluded}

@@ -48,14 +48,17 @@ func between(from, to reading) period {
 
 func (p period) rate() float64 { return float64(p.Succeeded) / p.seconds }
 
-// baseline returns the results that a trial must match. It is the last seconds if an incident has begun or ended.
+// baseline returns the results that a trial must match. It is the last seconds if an incident has begun or ended,
+// or if traffic has grown.
 func baseline(history []reading, now reading) period {
 	if len(history) == 0 {
 		return period{seconds: 1}
 	}
 	long, short := between(history[0], now), between(history[max(0, len(history)-3)], now)
 	incident := short.Bad() >= min(abortAfter, short.Succeeded) && success.Worse(long.Counts, short.Counts)
-	if incident || success.Worse(short.Counts, long.Counts) || short.Total() == 0 || short.rate() > 2*long.rate() {
+	usual := long.rate() * short.seconds
+	busier := float64(short.Succeeded)-usual > min(usual, max(usual/4, success.Noise(2*usual)))
+	if incident || success.Worse(short.Counts, long.Counts) || short.Total() == 0 || busier {
 		return short
 	}
 	return long
