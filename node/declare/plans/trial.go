@@ -44,6 +44,9 @@ func (ck *checker) checkProposal(ctx context.Context, before *snapshot.Live, g *
 		isOther := func(v safety.Violation) bool { return v.Rule != catalogue.CheckProbes }
 		ck.history.SetSuspect(g.Bundle.Hash, p.whole, slices.DeleteFunc(slices.Clone(held.Dangers), isOther))
 	}
+	if p.reapplied && len(held.Dangers) > 0 {
+		held.Dangers[0].Text += ". The document matches a recent plan. To return to it, run: meridian plan rollback VERSION"
+	}
 	if len(held.Dangers)+len(held.Rejections) > 0 {
 		return held, nil
 	}

@@ -141,7 +141,7 @@ func TestPreviousDocumentIsNoUndoHoursLater(t *testing.T) {
 		n = startNode(t, n.dir, withAPI("new.test"), withTrials)
 		holdEveryPlan(n.o)
 		_, err := n.put(t, "stale.test")
-		wantError(t, err, api.Conflict, "it removes traffic")
+		wantError(t, err, api.Conflict, "meridian plan rollback VERSION")
 		if _, err := n.Editor.RollbackPlan(t.Context(), api.PreviousPlan, terms()); err != nil {
 			t.Error(err)
 		}
