@@ -55,7 +55,7 @@ func (r *run) cacheRequest() (out cache.Request, personal bool) {
 	if x.Subscription != nil { // subscriptions may share responses, but not with anonymous requests
 		out.Partition, personal = append(out.Partition, "subscribed"), true
 	}
-	if origin := x.Origins[strings.ToLower(cmp.Or(x.Target.Backend, x.APIBackend))]; origin != "" {
+	if origin := x.Origins[strings.ToLower(cmp.Or(x.Target.Backend, x.APIBackend))]; origin != "" && x.Target.URL == nil {
 		out.Partition = append(out.Partition, "origin", origin)
 	}
 	if x.Target.URL != nil {
