@@ -123,11 +123,12 @@ func newLocationRemove(a *globalFlags) *cobra.Command {
 			x.Step("Remove the location's name servers from the parent zone, and stop its nodes after the TTL.")
 			return err
 		}
-		if p, _ := c.Plan(cmd.Context()); now && p.Source == "file" {
+		p, err := c.Plan(cmd.Context())
+		if now && p.Source == "file" {
 			return o.run(cmd, args)
 		}
 		if o.file != "" {
-			return errors.New("--file requires --now and a reachable cluster with planSource: file")
+			return cmp.Or(err, errors.New("--file requires --now and a cluster with planSource: file"))
 		}
 		change, err := c.RemoveLocation(cmd.Context(), args[0], now, o.terms(a))
 		if err != nil {
