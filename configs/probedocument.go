@@ -79,7 +79,7 @@ type PrimaryCheckDocument struct {
 	TLS ProbeTLSDocument `json:"tls,omitzero"`
 	// Headers to send with each probe.
 	CustomHeaders []HeaderDocument `json:"customHeaders,omitempty" rule:"items=8"`
-	// Conditions that the response body must also meet. By default, it must not contain `"role": "replica"`,
+	// Conditions that the response body must also meet. If omitted, it must not contain `"role": "replica"`,
 	// which Patroni reports until a promotion is complete.
 	ExpectedBody *ExpectedBodyDocument `json:"expectedBody,omitempty"`
 }
