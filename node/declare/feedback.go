@@ -5,6 +5,7 @@ import (
 
 	"meridian/gateway"
 	"meridian/gateway/l4"
+	"meridian/gateway/policy/limit"
 	"meridian/healthprobe"
 	"meridian/node/declare/delegation"
 	"meridian/node/declare/plans/preflight"
@@ -45,4 +46,5 @@ type APIs interface {
 	preflight.Gateway
 	TakeUsedAPIs(used func(api, operation string))
 	Try(*snapshot.Generation) (restore func())
+	WatchLimits(func()) limit.Forecast
 }

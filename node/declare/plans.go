@@ -75,7 +75,7 @@ func newUsage(b *base.Stage, st *state.Stage, fb Feedback) *usage.Tracker {
 func newCanary(b *base.Stage, st *state.Stage, fb Feedback, compiler *snapshot.Compiler) *canary.Canary {
 	c := canary.New(canary.Options{
 		Location: b.Config.Location, Members: b.Members, Compiler: compiler, Live: st.Publisher.Load,
-		Gateway: fb.Gateway, Serve: fb.Try,
+		Gateway: fb.Gateway, Serve: fb.Try, WatchLimits: fb.WatchLimits,
 	})
 	st.Reporter.Before.Add(func(time.Time) {
 		if fb.Gateway() != nil {

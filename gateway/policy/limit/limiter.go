@@ -43,6 +43,7 @@ type Limiter struct {
 	peers    atomic.Pointer[[]*peer] // copied on write
 	peersMu  sync.Mutex              // held while replacing peers
 	evicted  atomic.Uint64
+	watcher  atomic.Pointer[watcher] // nil outside Watch
 }
 
 // New returns an empty Limiter.
@@ -62,6 +63,9 @@ func New(o Options) *Limiter {
 // none otherwise. A counter is identified by key and period, so the limit may differ
 // between calls. If n is less than 1, Take behaves like Peek.
 func (l *Limiter) Take(key string, calls int, period time.Duration, n int, now time.Time) Result {
+	if w := l.watcher.Load(); w != nil && n > 0 {
+		w.add(watchedKey{newCounterID(key, period), calls}, now)
+	}
 	return l.count(key, request{calls: calls, n: n}, period, now)
 }
 

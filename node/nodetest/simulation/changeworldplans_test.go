@@ -124,7 +124,7 @@ func (r *changeRun) wrongPolicy() string {
 		setHeaderPolicy("Tenant", `@(context.Request.Headers["X-Tenant"][0])`),
 		`<ip-filter action="allow"><address>192.0.2.1</address></ip-filter>`,
 		`<return-response><set-status code="401" reason="Unauthorized"/></return-response>`,
-		rateLimitPolicy(10),
+		rateLimitPolicy([]int{10, 100, 200}[r.world.Seed/3%3]),
 	)
 	if region := r.busyRegion(); r.random.IntN(3) == 0 {
 		condition := fmt.Sprintf(`context.Deployment.Region.Replace(" ", "").ToLower() == %q`, simLocations()[region])

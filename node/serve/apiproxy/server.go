@@ -27,6 +27,7 @@ import (
 	"meridian/gateway/policy/eventlog"
 	"meridian/gateway/policy/identity"
 	"meridian/gateway/policy/jwt"
+	"meridian/gateway/policy/limit"
 	"meridian/gateway/policy/subscription"
 	"meridian/healthprobe"
 	"meridian/internal/network/dnswire"
@@ -265,6 +266,9 @@ func (s *Server) Try(g *snapshot.Generation) (restore func()) {
 	s.apply()
 	return func() { s.Try(nil) }
 }
+
+// WatchLimits forecasts the effect of the rate limits that apply while f runs.
+func (s *Server) WatchLimits(f func()) limit.Forecast { return s.opts.Counters.Rates().Watch(f) }
 
 // apply updates the pipeline. The caller holds mu.
 func (s *Server) apply() {

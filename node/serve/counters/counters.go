@@ -70,6 +70,9 @@ func (c *Counters) Open() (*policy.Counters, error) {
 	return all, errors.Join(r.Register(all.Rates), r.Register(all.Quotas), r.Register(&all.Metrics))
 }
 
+// Rates returns the rate limit counters. It must not be called before Open.
+func (c *Counters) Rates() *limit.Limiter { return c.counters.Rates }
+
 // Start starts exchanging counters.
 func (c *Counters) Start() {
 	c.opts.Group.Every("rate limit exchange", limitsInterval, c.sendLimits)

@@ -12,6 +12,7 @@ import (
 
 	"meridian/cluster"
 	"meridian/gateway"
+	"meridian/gateway/policy/limit"
 	"meridian/node/base/members"
 	"meridian/node/base/members/rpc"
 	"meridian/node/state/snapshot"
@@ -55,6 +56,8 @@ type Options struct {
 	Gateway  func() *gateway.Gateway // is not called before Measure
 	// Serve makes this node's gateway use the APIs and backends of a plan.
 	Serve func(*snapshot.Generation) (restore func())
+	// WatchLimits is limit.Limiter.Watch for this node's gateway.
+	WatchLimits func(func()) limit.Forecast
 }
 
 // Canary runs the check on the primary, and the trials on gateways.

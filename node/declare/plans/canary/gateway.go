@@ -121,12 +121,17 @@ func (c *Canary) serve(ctx context.Context, _ cluster.NodeID, r request) (out re
 }
 
 func (c *Canary) tryTwice(ctx context.Context, g *snapshot.Generation, before baselines, lease time.Duration) string {
-	first := c.try(ctx, g, before, lease, finding{})
+	var first, second finding
+	tight := tightLimits(c.o.WatchLimits(func() { first = c.try(ctx, g, before, lease, finding{}) }), before)
+	if first.evidence == "" && len(tight) == 0 {
+		return ""
+	}
 	start := map[subject]reading{}
 	for name := range before {
 		start[name] = c.read(name)
 	}
-	if first.evidence == "" || !backoff.Sleep(ctx.Done(), controlTime) {
+	existing := c.o.WatchLimits(func() { backoff.Sleep(ctx.Done(), controlTime) })
+	if ctx.Err() != nil || first.evidence == "" && limitEvidence(tight, existing, tight) == "" {
 		return first.evidence
 	}
 	for name, p := range before { // faults that continue under the active plan are not the new one's
@@ -136,7 +141,8 @@ func (c *Canary) tryTwice(ctx context.Context, g *snapshot.Generation, before ba
 			before[name] = control
 		}
 	}
-	return c.try(ctx, g, before, secondLease, first).evidence
+	again := c.o.WatchLimits(func() { second = c.try(ctx, g, before, secondLease, first) })
+	return cmp.Or(second.evidence, limitEvidence(tight, existing, tightLimits(again, before)))
 }
 
 // finding is the result of an attempt. It is the zero value if the plan has passed.
