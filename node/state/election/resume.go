@@ -51,7 +51,7 @@ func (e *Election) trackStandby(p *profile) {
 		}
 	}
 	lostFirst := p.StandbyLost || e.anyPeer(p.name, func(theirs ProfileStatus) bool { return theirs.StandbyLost })
-	removed := standby == nil && e.now.Sub(e.started) > Lease
+	removed := standby == nil && e.knowsAllVoters() && e.now.Sub(e.started) > Lease
 	deposes := p.view.Protective && p.view.ManualFailback && p.view.HasGateways()
 	p.resumed = p.resumed || !deposes || heard || lostFirst || removed || p.view.Forced == e.self.Location
 
