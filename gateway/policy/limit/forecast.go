@@ -7,17 +7,21 @@ import (
 
 const (
 	maxWatched = 4096 // keys
-	// A key counts as steady if it has minSteady calls, spread over half of the time.
+	// A key is steady if it has at least minSteady calls that span at least half of the watch.
 	minSteady = 5
 )
 
-// Rule is a limit, whatever its keys are.
+// Rule identifies a rate limit by its number of calls and its period.
 type Rule struct {
 	Calls  int
 	Period time.Duration
 }
 
-// Forecast holds the share of its calls that each rule would refuse if they continued for a whole period.
+// Rate returns the calls per second that the rule allows for each key.
+func (r Rule) Rate() float64 { return float64(r.Calls) / r.Period.Seconds() }
+
+// Forecast maps each rule to the fraction of calls that it would reject at the current rate. The fraction
+// is 0 if most keys stay within the limit, because throttling a few clients is what a limit is for.
 type Forecast map[Rule]float64
 
 // watcher records the calls of Take.
@@ -65,14 +69,20 @@ func (w *watcher) add(key watchedKey, now time.Time) {
 func (w *watcher) forecast(elapsed time.Duration) Forecast {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	out := Forecast{}
+	out, keys, exceeding := Forecast{}, map[Rule]int{}, map[Rule]int{}
 	for key, calls := range w.keys {
-		rule, excess := Rule{key.calls, key.id.period}, 0.0
-		if calls.n >= minSteady && calls.last.Sub(calls.first) >= elapsed/2 {
-			allowed := float64(rule.Calls) * elapsed.Seconds() / rule.Period.Seconds()
-			excess = max(0, float64(calls.n)-allowed)
+		rule := Rule{key.calls, key.id.period}
+		keys[rule]++
+		steady := calls.n >= minSteady && calls.last.Sub(calls.first) >= elapsed/2
+		if excess := float64(calls.n) - rule.Rate()*elapsed.Seconds(); steady && excess > 0 {
+			out[rule] += excess / float64(w.totals[rule])
+			exceeding[rule]++
 		}
-		out[rule] += excess / float64(w.totals[rule])
+	}
+	for rule, n := range keys {
+		if 2*exceeding[rule] < n {
+			out[rule] = 0
+		}
 	}
 	return out
 }

@@ -37,3 +37,18 @@ func TestForecast(t *testing.T) {
 		})
 	}
 }
+
+func TestForecastIgnoresOneGreedyClient(t *testing.T) {
+	clocktest.Bubble(t, func(t *testing.T) {
+		l := New(Options{})
+		forecast := l.Watch(func() {
+			for i := range 80 {
+				l.Take(fmt.Sprint(min(i, 5)), 10, time.Minute, 1, time.Now())
+				time.Sleep(50 * time.Millisecond)
+			}
+		})
+		if forecast[Rule{10, time.Minute}] != 0 {
+			t.Errorf("got %v, want 0", forecast)
+		}
+	})
+}

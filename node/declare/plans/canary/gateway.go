@@ -122,16 +122,18 @@ func (c *Canary) serve(ctx context.Context, _ cluster.NodeID, r request) (out re
 
 func (c *Canary) tryTwice(ctx context.Context, g *snapshot.Generation, before baselines, lease time.Duration) string {
 	var first, second finding
-	tight := tightLimits(c.o.WatchLimits(func() { first = c.try(ctx, g, before, lease, finding{}) }), before)
-	if first.evidence == "" && len(tight) == 0 {
+	limits := c.o.WatchLimits(func() { first = c.try(ctx, g, before, lease, finding{}) })
+	if first.evidence == "" && tightLimit(limits, nil, before) == "" {
 		return ""
 	}
 	start := map[subject]reading{}
 	for name := range before {
 		start[name] = c.read(name)
 	}
-	existing := c.o.WatchLimits(func() { backoff.Sleep(ctx.Done(), controlTime) })
-	if ctx.Err() != nil || first.evidence == "" && limitEvidence(tight, existing, tight) == "" {
+	backoff.Sleep(ctx.Done(), controlTime/4) // open requests still run the policies of the trial
+	existing := c.o.WatchLimits(func() { backoff.Sleep(ctx.Done(), controlTime*3/4) })
+	wasTight := tightLimit(limits, existing, before) != ""
+	if passed := first.evidence == "" && !wasTight; passed || ctx.Err() != nil {
 		return first.evidence
 	}
 	for name, p := range before { // faults that continue under the active plan are not the new one's
@@ -141,8 +143,11 @@ func (c *Canary) tryTwice(ctx context.Context, g *snapshot.Generation, before ba
 			before[name] = control
 		}
 	}
-	again := c.o.WatchLimits(func() { second = c.try(ctx, g, before, secondLease, first) })
-	return cmp.Or(second.evidence, limitEvidence(tight, existing, tightLimits(again, before)))
+	limits = c.o.WatchLimits(func() { second = c.try(ctx, g, before, secondLease, first) })
+	if second.evidence == "" && wasTight {
+		return tightLimit(limits, existing, before)
+	}
+	return second.evidence
 }
 
 // finding is the result of an attempt. It is the zero value if the plan has passed.

@@ -2,33 +2,33 @@ package canary
 
 import (
 	"fmt"
-	"maps"
 
 	"meridian/gateway/policy/limit"
 )
 
-// A trial is shorter than the period of most rate limits, so it forecasts their effect.
-
-// tightLimits returns the rate limits that would reject most of their requests. It returns none if
-// requests were already limited, because the plan may raise that limit.
-func tightLimits(f limit.Forecast, before baselines) limit.Forecast {
+// tightLimit describes a new rate limit that would reject most of its requests, or returns "". It uses
+// forecasts, because a trial is shorter than most periods. control is the forecast under the active plan.
+func tightLimit(trial, control limit.Forecast, before baselines) string {
 	for _, p := range before {
-		if p.limited > 0 {
-			return nil
+		if p.limited > 0 { // the plan may raise that limit
+			return ""
 		}
 	}
-	maps.DeleteFunc(f, func(_ limit.Rule, share float64) bool { return share <= 0.5 })
-	return f
-}
-
-// limitEvidence describes a limit that was tight in both attempts, and that the active plan did not apply
-// between them. It returns "" if there is none.
-func limitEvidence(first, control, second limit.Forecast) string {
-	for rule, share := range first {
-		if _, existing := control[rule]; !existing && second[rule] > 0 {
-			return fmt.Sprintf("at the current traffic, the rate limit of %d calls per %.0f s would reject %.0f%% of its requests",
+	for rule, share := range trial {
+		if share > 0.5 && !keepsOrRaises(rule, trial, control) {
+			return fmt.Sprintf("the rate limit of %d calls per %.0f s would reject %.0f%% of its current requests",
 				rule.Calls, rule.Period.Seconds(), 100*share)
 		}
 	}
 	return ""
+}
+
+// keepsOrRaises reports whether the active plan has the same rule, or a stricter one that the trial lacks.
+func keepsOrRaises(rule limit.Rule, trial, control limit.Forecast) bool {
+	for old := range control {
+		if _, kept := trial[old]; old == rule || !kept && old.Rate() <= rule.Rate() {
+			return true
+		}
+	}
+	return false
 }
