@@ -145,7 +145,7 @@ func (c *Canary) stage(ctx context.Context, all, gateways []members.Registration
 	for i := range gateways {
 		names = append(names, gateways[i].Name)
 	}
-	text := fmt.Sprintf("trying the plan on live requests at %s for %v", strings.Join(names, ", "), r.Lease)
+	text := fmt.Sprintf("trying the plan on live requests at %s for about %v", strings.Join(names, ", "), r.Lease)
 	_, _ = c.call(ctx, all, request{Progress: text, Lease: r.Lease})
 	responses, errs := c.call(ctx, gateways, r)
 	for i, name := range names {

@@ -104,8 +104,9 @@ func (c *Canary) serve(ctx context.Context, _ cluster.NodeID, r request) (out re
 		c.progress.Store(&progress{r.Progress, time.Now().Add(r.Lease)})
 	}
 	before := c.baselines(r.Services)
+	var lease time.Duration
 	for _, p := range before {
-		out.Rate += p.rate()
+		out.Rate, lease = out.Rate+p.rate(), max(lease, p.lease())
 	}
 	if r.Plan == nil || len(before) == 0 {
 		return out, nil
@@ -116,7 +117,7 @@ func (c *Canary) serve(ctx context.Context, _ cluster.NodeID, r request) (out re
 	if err != nil {
 		return out, err
 	}
-	out.Evidence = c.tryTwice(ctx, g, before, min(r.Lease, firstLease))
+	out.Evidence = c.tryTwice(ctx, g, before, min(r.Lease, lease))
 	return out, nil
 }
 

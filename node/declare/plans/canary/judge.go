@@ -67,6 +67,15 @@ func baseline(history []reading, now reading) period {
 // isTestable reports whether a service has enough traffic and mostly works. Otherwise the plan may be its repair.
 func (p period) isTestable() bool { return p.rate() >= minRate && p.Succeeded > p.Bad() }
 
+// lease returns how long a first attempt takes. A busy service needs less, which leaves time for a second one.
+func (p period) lease() time.Duration {
+	const busyRate, busyLease = 10, 3500 * time.Millisecond
+	if p.rate() >= busyRate {
+		return busyLease
+	}
+	return firstLease
+}
+
 // judge follows one service during a trial.
 type judge struct {
 	before      period

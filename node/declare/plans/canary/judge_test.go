@@ -36,7 +36,7 @@ func isHeld(rng *rand.Rand, before, during traffic) bool {
 	base := baseline(history, now)
 	fails := func() bool {
 		j := judge{base, now, now}
-		for left := firstLease - judgeInterval; left >= 0; left -= judgeInterval {
+		for left := base.lease() - judgeInterval; left >= 0; left -= judgeInterval {
 			if now = during.advance(rng, now, judgeInterval); j.evidence(now, left == 0) != "" {
 				return true
 			}
