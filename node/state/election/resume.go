@@ -42,24 +42,34 @@ func (e *Election) trackMajority(p *profile) {
 // trackStandby sets p.StandbyLost and p.awaited for two locations. The standby can depose the active location
 // alone, so after a restart that location waits to hear from it, unless the standby was lost first.
 func (e *Election) trackStandby(p *profile) {
-	var standby []string
-	var heard, running bool
-	for _, m := range e.members {
-		if m.Location != e.self.Location && m.Voter && p.view.index(m.Location) >= 0 {
-			standby = []string{string(m.Location)}
-			heard, running = heard || e.present(m.ID), running || e.present(m.ID) && !e.gone(m.ID)
-		}
-	}
-	lostFirst := p.StandbyLost || e.anyPeer(p.name, func(theirs ProfileStatus) bool { return theirs.StandbyLost })
+	standby, heard, running := e.standbyOf(p)
 	removed := standby == nil && e.knowsAllVoters() && e.now.Sub(e.started) > Lease
 	deposes := p.view.Protective && p.view.ManualFailback && p.view.HasGateways()
-	p.resumed = p.resumed || !deposes || heard || lostFirst || removed || p.view.Forced == e.self.Location
+	p.resumed = p.resumed || !deposes || heard || removed || e.mayServeAlone(p)
 
 	isolated := deposes && p.Location == e.self.Location && !running
 	p.StandbyLost = isolated && p.resumed
 	if isolated && !p.resumed {
 		p.awaited = standby
 	}
+}
+
+// standbyOf returns the other of two locations, if it is a candidate and has voters. heard is true if one
+// of them was recently in contact, and running if it has not been seen to stop since.
+func (e *Election) standbyOf(p *profile) (standby []string, heard, running bool) {
+	for _, m := range e.members {
+		if m.Location != e.self.Location && m.Voter && p.view.index(m.Location) >= 0 {
+			standby = []string{string(m.Location)}
+			heard, running = heard || e.present(m.ID), running || e.present(m.ID) && !e.gone(m.ID)
+		}
+	}
+	return standby, heard, running
+}
+
+// mayServeAlone reports whether an operator has activated this location, or one of its nodes saw the standby fail.
+func (e *Election) mayServeAlone(p *profile) bool {
+	sawLoss := func(theirs ProfileStatus) bool { return theirs.StandbyLost }
+	return p.view.Forced == e.self.Location || p.StandbyLost || e.anyPeer(p.name, sawLoss)
 }
 
 // knowsAllVoters is false for a rebuilt node that has only a part of the registry so far.
