@@ -58,11 +58,11 @@ backends:
 		c := &p.Check
 		got = append(got, fmt.Sprintf("%s %s:%d %q %q name=%s verify=%d ca=%t client=%s", p.ID, c.Protocol, c.Port, c.Service, c.Body, c.ServerName, c.Verify, p.Roots != "", client))
 	}
-	want := `shop/a GRPCS:443 "shop.Orders" {"" ""} name= verify=0 ca=true client=prober
-inherits GRPCS:443 "" {"" ""} name=api.internal verify=1 ca=true client=gateway
-overrides HTTPS:443 "" {"ready" ""} name=api.internal verify=0 ca=true client=prober
-plaintext GRPC:9090 "" {"" ""} name= verify=0 ca=false client=none
-missing HTTPS:9443 "" {"" "^ok"} name=a.example.net verify=0 ca=false client=unavailable`
+	want := `shop/a GRPCS:443 "shop.Orders" {"" "" ""} name= verify=0 ca=true client=prober
+inherits GRPCS:443 "" {"" "" ""} name=api.internal verify=1 ca=true client=gateway
+overrides HTTPS:443 "" {"ready" "" ""} name=api.internal verify=0 ca=true client=prober
+plaintext GRPC:9090 "" {"" "" ""} name= verify=0 ca=false client=none
+missing HTTPS:9443 "" {"" "^ok" ""} name=a.example.net verify=0 ca=false client=unavailable`
 	if got := strings.Join(got, "\n"); got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}
