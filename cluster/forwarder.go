@@ -20,6 +20,7 @@ const (
 
 // forwarder proxies cluster traffic from this node's load balancer to the destination node.
 // Destination addresses come from the membership list and the registry, never from a request.
+// If this node crashes or freezes, the requests that it is forwarding can fail, although another node serves them.
 type forwarder struct {
 	self      NodeID
 	transport *transport

@@ -195,6 +195,7 @@ func (g *Gateway) addressKey() string {
 // splitBalanced separates the nodes that advertise a load balancer from those with
 // addresses of their own. An address is a load balancer's if the node or the document
 // says so, or if several nodes of a location advertise the same addresses.
+// In the last case, the address's health history restarts whenever it becomes shared or stops being shared.
 func (r *registration) splitBalanced(all []Gateway) (balanced, direct []Gateway) {
 	first, shared := map[string]string{}, map[string]bool{}
 	for i := range all {

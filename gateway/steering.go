@@ -48,6 +48,7 @@ func (x *exchange) findGate() {
 
 // steer begins measuring a request that is about to be served here, and reports whether it was
 // relayed instead. No backend has seen the request yet, so any request can be relayed.
+// The exception is NTLM and Negotiate, which authenticate a connection. Session affinity is ignored.
 func (x *exchange) steer() bool {
 	x.record.Steering.Client = x.arrival.Client.Addr()
 	if x.gate == nil {

@@ -8,6 +8,7 @@ import "slices"
 
 // UsualLocation returns the location of the client's usual endpoint. It returns NoLocation if the routing method
 // ranks several endpoints equally for the client. Of several nested profiles, it uses the one that the client gets.
+// A nested profile that spans several locations therefore cannot tell which clients its parent has displaced.
 func (s *Snapshot) UsualLocation(q *Query) LocationID {
 	k := s.steeringKey(q)
 	if k.addr.Is6() {

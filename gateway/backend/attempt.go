@@ -170,6 +170,7 @@ func (x *callState) nothingSent(err error) bool {
 
 // classifyFailure converts a transport error into an outcome for the circuit breaker
 // and an error for the caller.
+// Circuit breakers ignore a request that the client cancelled.
 func (x *callState) classifyFailure(e *endpoint, err error) (breaker.Outcome, error) {
 	if ctxErr := x.original.Context().Err(); ctxErr != nil {
 		return breaker.Outcome{Ignored: true}, ctxErr

@@ -34,6 +34,7 @@ type selector struct {
 
 // selectorFor returns the selector of a request. It calls clientOf only if the pool
 // hashes the client's address.
+// It runs after the inbound policies, so set-header can derive the hashed header from any expression.
 func (p *pool) selectorFor(r *http.Request, clientOf func(context.Context) netip.Addr) selector {
 	var s selector
 	switch {

@@ -141,6 +141,7 @@ func (t *Target) dial(ctx context.Context, e *endpoint, client Client, p breaker
 
 // dialAddresses tries e's addresses until one accepts the connection. If they all fail
 // and lastResort is set, it also checks once for new addresses.
+// A TLS backend is offered only the protocol that the client negotiated, because nothing is translated.
 func (e *endpoint) dialAddresses(ctx context.Context, client Client, s selector, lastResort bool, now time.Time) (net.Conn, *address, error) {
 	if err := e.simulatedFailure(); err != nil {
 		return nil, nil, err

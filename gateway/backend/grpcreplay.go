@@ -14,6 +14,7 @@ var errUnprocessed = errors.New("the backend did not accept the call on this con
 
 // sendReplaying sends a gRPC call whose body can be read only once. Like gRPC clients, it
 // transparently resends a call that the backend has not processed.
+// That is impossible if the body exceeds maxReplayBytes, or if a read is still waiting for the client.
 func sendReplaying(t http.RoundTripper, r *http.Request, maxResends int) (*http.Response, int, error) {
 	if bounded, ok := t.(*boundedTransport); ok {
 		t = bounded.Transport // its time limit does not suit client streams

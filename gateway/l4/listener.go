@@ -45,6 +45,8 @@ func (t *flowTable) tlsConfigFor(certificates func(*tls.ClientHelloInfo) (*tls.C
 // configWithALPN returns the TLS configuration with the application protocols for the
 // client's server name, or nil if there are none. The session ticket keys remain those of
 // the listener's configuration.
+// A client that offers only other protocols is refused, except that crypto/tls accepts an http/1.1
+// client without a protocol if h2 is listed. A client that offers none is always accepted.
 func configWithALPN(h *tls.ClientHelloInfo) (*tls.Config, error) {
 	c, ok := h.Conn.(*bufferedConn)
 	if !ok {

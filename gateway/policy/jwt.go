@@ -259,6 +259,7 @@ func (r *run) moveQueryToken(header string) {
 }
 
 // find returns the token of the request without its scheme.
+// A leading Bearer is removed even without require-scheme, wherever the token comes from.
 func (o *tokenCheck) find(r *run) (string, *Failure) {
 	values, required := o.source(r)
 	if len(values) > 1 { // the backend might read a different one than the gateway has verified

@@ -67,6 +67,7 @@ func (z Zone) Revive(p Parent) Zone {
 // Cancel makes the previous keys current again. The zone must have old keys. If a resolver
 // may depend on the newest keys, they become old keys and leave by the usual steps.
 // Otherwise they are deleted immediately.
+// A second Cancel while they are still old keys resumes the rollover.
 func (z Zone) Cancel(now time.Time, p Parent) Zone {
 	newest, previous := z.Current(), z.Sets[len(z.Sets)-2]
 	offered := z.Progress.Offered

@@ -11,6 +11,7 @@ import (
 
 // A change is a regression only if it is larger than the usual variation of the traffic,
 // and also large enough to matter.
+// The comparison therefore misses clients whose traffic is smaller than the variation of their new location.
 const (
 	// minChange is the smallest change in a request count that can be a regression.
 	minChange = 5

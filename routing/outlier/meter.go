@@ -151,6 +151,7 @@ const (
 )
 
 // ResultOf returns the result of a complete response from a backend.
+// Status 501 is not a failure. Only the temporary redirects 302, 303 and 307 count as Redirected.
 func ResultOf(status int) Result {
 	switch {
 	case status == http.StatusNotImplemented:

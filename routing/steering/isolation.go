@@ -19,6 +19,7 @@ const (
 // It acts if this node is cut off from at least half of the locations, and nearly all requests fail
 // in the locations that it still sees as available. It then sets Move.FailOpen for the failing
 // locations. DNS now sees all locations as down, and gives each its usual clients (it fails open).
+// A location without usual clients then gets no requests, so it is slow to notice a repair.
 //
 // Profiles with a standby are skipped. Failing open would send all clients back to the preferred
 // endpoint, so the standby would get no requests that could show its recovery.

@@ -100,6 +100,7 @@ func (o owner) endpoint(name, target string, existing []object, s service) objec
 	}
 	e["name"], e["target"] = name, target
 	// A new name has no health status. If the target is online, keep it in DNS while it waits for a check.
+	// Like a new address, a renamed endpoint has no hold-down and does not wait for a manual failback.
 	setServesUnchecked(e, slices.Contains(s.online, target))
 	return e
 }

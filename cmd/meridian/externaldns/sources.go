@@ -21,6 +21,7 @@ type source struct {
 }
 
 // choose returns the annotations of the alphabetically first resource that has any.
+// The choice is kept only in memory, so another resource can apply briefly after a restart.
 func (all sources) choose(host string, records []record, now time.Time) map[string]string {
 	best := all[host]
 	for _, r := range records {

@@ -59,6 +59,7 @@ func (s *Installation) addsGatewayProfile() bool {
 
 // NameServer returns the host name of the name server with an index. It avoids the names of an imported zone,
 // which may be those of the old servers.
+// The names are ns1, ns2 and so on, with the prefix meridian- if the zone uses one of them.
 func (s *Installation) NameServer(index int) string {
 	isTaken := func(name string) bool { return s.Source.Uses(dnswire.Name(strings.ToLower(name) + ".")) }
 	for prefix := "ns"; ; prefix = "meridian-" + prefix {

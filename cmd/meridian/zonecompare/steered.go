@@ -61,6 +61,7 @@ func (q *question) askBoth(ctx context.Context, subnet netip.Prefix) (old, ours 
 }
 
 // varies reports whether either server may have more than one answer.
+// A static name varies if the old server returns a subnet scope, or if its answers to three clients differ.
 func (q *question) varies(ctx context.Context, first Answer) (bool, error) {
 	if q.rrtype != dns.TypeA && q.rrtype != dns.TypeAAAA && q.rrtype != dns.TypeCNAME {
 		return first.scoped, nil
@@ -132,6 +133,7 @@ func (q *question) compareClient(ctx context.Context, c client) error {
 
 // compareSamples compares how often each record occurs. It continues while only one server has
 // returned a record, until chance no longer explains that.
+// It can miss endpoints with less than about 1% of the answers, or 10% if they are sampled for a single client.
 func (q *question) compareSamples(ctx context.Context, clients ...client) error {
 	old, ours := tally{counts: map[string]int{}}, tally{counts: map[string]int{}}
 	// Meridian always gives one subnet the same answer, which only has to be a possible one.

@@ -127,6 +127,8 @@ func (p *profile) isPublic(e *routing.Endpoint) bool {
 }
 
 // rank returns the sort key of a candidate. The lowest is preferred.
+// Healthy endpoints come first. Ties are broken by priority in a Priority profile, and otherwise by
+// the WORLD mapping, then the largest weight, then the primary location.
 func (x *Exporter) rank(p *profile, c candidate) []int {
 	last := map[bool]int{true: 1}
 	if p.Method == routing.Priority {

@@ -108,6 +108,8 @@ func hasOctalEscape(text string) bool {
 
 // qualifyTargets handles targets such as "mail.example.net", which look like full names but lack the
 // trailing dot. The standard appends the origin, but some providers export full names in this way.
+// The dot is always added for Azure DNS. For Route 53 and GoDaddy, it is added only if the target does not
+// lead into an existing part of the zone.
 func (z *zoneReader) qualifyTargets() {
 	exists, hasChildren := z.names()
 	targetField := map[string]int{"CNAME": 0, "NS": 0, "PTR": 0, "HTTPS": 1, "SVCB": 1, "MX": 1, "SOA": 1, "SRV": 3}

@@ -152,6 +152,7 @@ func (g *Group) flattenIfMixed(endpoints []endpoint) {
 }
 
 // aliasEndpoint nests the profile of another group.
+// If a routed alias ignores its target's health, it also gets an unprobed copy of the target, named all-unhealthy.
 func (g *Group) aliasEndpoint(s *RecordSet, target *Group) endpoint {
 	e := endpoint{name: "target", child: target.root}
 	switch {

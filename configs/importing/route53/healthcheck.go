@@ -125,6 +125,7 @@ func (t *translator) withCalculated(g *Group, e endpoint, c *healthCheck) endpoi
 }
 
 // probe returns the monitorConfig of a check that connects to a server.
+// Like Route 53, the probe accepts status 200 to 399, any certificate and old TLS versions.
 func (c *healthCheck) probe(g *Group) (m importing.Table) {
 	protocol, searches := strings.CutSuffix(c.Type, "_STR_MATCH")
 	interval, threshold, timeout, usualPort := cmp.Or(c.RequestInterval, 30), cmp.Or(c.FailureThreshold, 3), 10, 80

@@ -149,6 +149,7 @@ type Selection struct {
 }
 
 // pattern returns a glob pattern for the keys of the selected entries.
+// API names and paths match regardless of case.
 func (s Selection) pattern() string {
 	switch {
 	case s.Key != "":

@@ -80,6 +80,7 @@ func Invalidates(method string, status int) bool {
 }
 
 // Invalidate removes the responses that an unsafe request may have changed.
+// These are the responses for its URL, and for the same host's URLs in Location and Content-Location.
 func (s *Store) Invalidate(ctx context.Context, r Request, resp *http.Response) {
 	if !Invalidates(r.Method, resp.StatusCode) {
 		return

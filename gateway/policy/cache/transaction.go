@@ -93,6 +93,7 @@ func (t *Transaction) report(ctx context.Context) {
 func (t *Transaction) now() time.Time { return t.cache.opts.Now() }
 
 // bypassStatus returns why the request cannot use the cache, or "".
+// NTLM and Negotiate bypass it, because later requests on a logged-in connection carry no credentials.
 func (t *Transaction) bypassStatus(ctx context.Context) string {
 	switch h := t.req.Header; {
 	case t.req.Method != http.MethodGet && t.req.Method != http.MethodHead:

@@ -102,6 +102,7 @@ func (t *Tokens) Check(clientID, resource string) error {
 }
 
 // Token returns a token for a resource. It waits only if no valid token is cached.
+// The first call after half of a token's lifetime refreshes it in the background.
 func (t *Tokens) Token(ctx context.Context, clientID, resource string) (string, error) {
 	source, err := t.opts.Sources.Find(clientID, resource)
 	if err != nil {

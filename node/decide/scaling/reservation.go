@@ -87,6 +87,7 @@ type hold struct {
 }
 
 // followDrills updates s.hold.
+// The units are held until clients have had twice the longest FollowTime to return, up to maxReturnTime.
 func (s *Scaler) followDrills(l *snapshot.Live, now time.Time) {
 	units := 0
 	for _, h := range snapshot.Drills(l.Outcome) {

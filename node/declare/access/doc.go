@@ -5,6 +5,7 @@
 //
 // Package jwt validates all tokens. The rules of the active plan are applied to every request, so a
 // change of the plan also affects the people who have signed in.
+// Rules compare claim values case-sensitively, except for email.
 //
 // Only signing in needs the provider. Sessions and signing keys are replicated, so any node accepts
 // them while the provider and the primary are lost. A node keeps nothing about an unfinished sign-in:

@@ -29,6 +29,7 @@ const caaCritical = 128
 
 // checkCAA checks the nearest CAA records at or above a host. It follows CNAME records, but does not continue
 // with the parents of their targets (RFC 8659 §3).
+// If a profile answers with CNAME records, only the CAA records of one of its targets are read.
 func (h *hostLookup) checkCAA(ctx context.Context, host string, ca func() issuer) finding {
 	host, wildcard := strings.CutPrefix(host, "*.")
 	name, err := dnswire.ParseName(host + ".")

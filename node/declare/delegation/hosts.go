@@ -32,6 +32,7 @@ func notChecked(format string, args ...any) finding {
 }
 
 // checkHosts checks where the host names with dns: cname lead, and the CAA records of all certificates.
+// All checks share the time limit api.HostCheckTime, and those that exceed it are reported as not checked.
 func (z *Checker) checkHosts(ctx context.Context, l *snapshot.Live) *api.HostChecks {
 	ctx, cancel := context.WithTimeout(ctx, api.HostCheckTime)
 	defer cancel()

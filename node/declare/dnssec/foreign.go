@@ -63,6 +63,8 @@ func wantedDS(s *configs.Service, z dnssec.Zone) []string {
 }
 
 // checkForeignKeys holds a plan whose change to the foreign keys would break validation.
+// That is the case if it adds a key with another algorithm, or removes one that a delegated server signs with.
+// A removal is also held while the parent or a delegated server of the other provider does not answer.
 func (k *Keys) checkForeignKeys(ctx context.Context, before *snapshot.Generation, next *configs.Service) (held []safety.Violation) {
 	previous := &configs.Service{}
 	if before != nil && !before.Provisional() {

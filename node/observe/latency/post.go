@@ -42,6 +42,7 @@ type postHeader struct {
 // Post delivers samples to the learner. The batch must not be changed afterwards. The
 // learner publishes them without waiting for its next round, usually before Post
 // returns. Errors are of the kinds api.Conflict and api.Unavailable.
+// If the learner stops before it publishes, as it may while a drill delays that, the samples must be posted again.
 func (s *Service) Post(ctx context.Context, batch *rtt.Batch) error {
 	ctx, cancel := context.WithTimeout(ctx, postTimeout)
 	defer cancel()

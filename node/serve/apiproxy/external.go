@@ -30,6 +30,7 @@ const (
 )
 
 // openExternal creates the identities and loggers of the node file.
+// Their URLs are exempt from the address restrictions, because they do not come from the plan.
 func (s *Server) openExternal() (err error) {
 	c, log := s.opts.Config, s.opts.Logger.With("component", "pipeline")
 	if s.accessTokens, err = identity.New(identity.Options{Sources: c.Identities, Logger: log, Registerer: s.opts.Registerer}); err != nil {

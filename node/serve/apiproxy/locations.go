@@ -11,6 +11,7 @@ import (
 //
 // A gateway never avoids its own location. While that location is disabled, the gateway
 // serves only requests that are meant for it, such as tests through its direct name.
+// Other locations also stay avoided while they are enabled for less than half of their clients.
 func backendLocations(l *snapshot.Live, here routing.LocationName) backend.Locations {
 	out := backend.Locations{Avoided: map[string]bool{}, Lost: map[string]bool{}}
 	for i := range l.Service.Regions {

@@ -70,6 +70,7 @@ func cannotProbe(name, why string) api.Problem {
 }
 
 // healthChanged records that a backend has failed or recovered.
+// After a restart, it records a failed backend again, but not one that has recovered in the meantime.
 func (s *Server) healthChanged(t healthprobe.Transition) {
 	if t.Old != routing.Down && t.New != routing.Down || s.mayBePrivate(t.Target) {
 		return

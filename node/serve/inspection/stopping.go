@@ -69,6 +69,7 @@ func (in *Inspector) localActivity(c *stats.Counts, location string, now time.Ti
 }
 
 // stopCheck collects the evidence on whether a location is safe to stop.
+// The quiet period starts again when one of the gateways that it depends on restarts.
 type stopCheck struct {
 	location    routing.LocationName
 	hasBackends bool     // the plan has backends in the location, so every gateway has to report

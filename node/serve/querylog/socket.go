@@ -14,6 +14,7 @@ import (
 const socketTimeout = 5 * time.Second
 
 // socket is a bidirectional Frame Streams connection to a reader.
+// Readers do not acknowledge frames, so those that are still unread when the connection breaks count as written.
 type socket struct {
 	network, address string
 

@@ -23,6 +23,7 @@ type outcome struct {
 }
 
 // ask fills in the possible answers of a replayed state.
+// If the IPv6 hints of an HTTPS record are random, it lists only one choice for each set of IPv4 hints.
 func (g *group) ask(c *compiled, l *snapshot.Live, q api.ResolveRequest) error {
 	question, err := answer.Question(l.Service, q)
 	if err != nil {

@@ -11,6 +11,7 @@ const (
 	Lease = 5 * time.Second
 	// DrainTime is how long open requests may take after that. They are aborted then, which takes up
 	// to AbortTime.
+	// A backend that works on an aborted request for longer than that can overlap with the next location.
 	DrainTime = 4 * time.Second
 	AbortTime = 1500 * time.Millisecond
 	// stopTime is the time after which a gateway without a confirmation has stopped.

@@ -53,6 +53,7 @@ func (r *recoveries) dropUnsteered(l *snapshot.Live) {
 
 // observe records the locations that have recovered between two states, and reports whether there
 // are any. prev may be nil.
+// A location warms up only if another one has stayed fully in service, and never for a new endpoint.
 func (r *recoveries) observe(prev, next *snapshot.Live) (found bool) {
 	if !r.targetRecovered(prev, next) {
 		return false

@@ -75,6 +75,7 @@ func (r ramp) units(since []time.Time, now time.Time) int {
 
 // warmUp sets the warm-up step of each gateway of a location, and the location's units
 // for automatic weights.
+// A load balancer's address warms up as a whole, so slowStart does not protect a new gateway behind it.
 func (f *Folding) warmUp(id routing.LocationID, l *routing.LocationState) {
 	r := f.rampOf(id)
 	if r.slowStart == 0 && !f.Index.byCapacity {

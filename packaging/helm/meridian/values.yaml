@@ -45,6 +45,8 @@ cluster:
   # loadBalancerClass, loadBalancerSourceRanges, externalTrafficPolicy, externalIPs,
   # sessionAffinity, ipFamilies, ipFamilyPolicy, allocateLoadBalancerNodePorts and
   # publishNotReadyAddresses.
+  # The cluster Service includes unready pods, because a new region gets its first plan through it.
+  # Afterwards, publishNotReadyAddresses: false deregisters stopping pods sooner.
   service:
     type: LoadBalancer
 

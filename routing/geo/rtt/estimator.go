@@ -150,6 +150,7 @@ func (e *Estimator) remove(list []*clients, drop func(*clients) bool) []*clients
 // that were seen recently, have many samples or have preferred locations of their own. Networks
 // score lower if many others share their IPv6 /32, so that a flood from one /32 cannot displace the
 // rest.
+// Evicted networks follow their groups again immediately, regardless of safety.maxShiftPerMinute.
 func (e *Estimator) evict(now timestamp) {
 	const fairShare = 256 // the number of /24 networks in an IPv4 /16
 	perBlock := map[prefixKey]int{}

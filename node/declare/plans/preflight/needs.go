@@ -70,6 +70,7 @@ type localPlan struct {
 }
 
 // routesOf lists what the operations of a plan need at this gateway.
+// Listeners and the URLs of send-request are not included.
 func (c *Checker) routesOf(g *snapshot.Generation, withSecrets bool) map[plandiff.TrafficKey]route {
 	config := snapshot.PipelineOf(g.Service, c.opts.Node)
 	p := localPlan{g, c.opts.Node, c.opts.Gateway, map[string]need{}}

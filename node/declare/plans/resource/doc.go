@@ -6,4 +6,6 @@
 // the primary and the command line use the same code.
 //
 // Record sets are a view of the zone file text under the key records (records.go).
+//
+// An ETag covers one entry with its endpoints or members and its files, so edits of other entries do not change it.
 package resource

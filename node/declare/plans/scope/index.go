@@ -84,6 +84,7 @@ type Index struct {
 
 // NewIndex indexes a bundle and the service that it compiles to. The default backend and the
 // secrets in the node file, which may be nil, belong to the cluster.
+// The primary checks edits, so the default backends in other nodes' files are not recognized as the cluster's.
 func NewIndex(b *configs.Bundle, s *configs.Service, n *nodefile.Node) *Index {
 	size := len(s.Plan.Profiles) + len(s.APIs) + len(s.Backends) + len(s.Pools) + len(b.Files)
 	x := &Index{

@@ -11,6 +11,7 @@
 A client-side patch identifies a Service's ports by number alone. If TCP and UDP share a
 number, adding or removing one of them silently loses a port, so this template refuses
 such an upgrade. Takes root, name and ports.
+It cannot check `kubectl apply`, or the first upgrade with --server-side=false.
 */}}
 {{- define "meridian.checkPortChange" -}}
 {{- $name := print (include "meridian.name" .root) "-" .name }}
