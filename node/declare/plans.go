@@ -16,6 +16,7 @@ import (
 	"meridian/node/declare/plans/canary"
 	"meridian/node/declare/plans/preflight"
 	"meridian/node/declare/plans/primary"
+	"meridian/node/declare/plans/trials"
 	"meridian/node/declare/plans/usage"
 	"meridian/node/declare/secretstore"
 	"meridian/node/state"
@@ -27,9 +28,13 @@ func newPlans(
 	b *base.Stage, st *state.Stage, fb Feedback, a *applier, switches *overrides.Overrides, values *secretstore.Values,
 ) (*plans.Plans, error) {
 	c, traffic := b.Config, newUsage(b, st, fb)
+	crashes := trials.Open(trials.Options{
+		Disk: b.Files.Disk(), Live: st.Publisher.Load, Group: b.Group, Logger: b.Log, Event: st.Journal.Event,
+	})
 	compiler := &snapshot.Compiler{
 		Atlas: st.Atlas, Databases: c.Geo.Databases, Log: b.Log.With("component", "geo"),
 		Changed: st.Publisher.CheckClientTable, Learned: st.Publisher.Learned, Node: c, Secret: values.Value,
+		Guard: crashes.Guard,
 	}
 	compiler.SetGateways(b.Members.RegisteredGateways()) // from the previous run, for the first answers
 	checks := preflight.New(preflight.Options{
@@ -40,7 +45,7 @@ func newPlans(
 	p, err := plans.New(plans.Options{
 		Node: c.Name, File: c.Service, Source: c.PlanSource, HadPlan: b.Startup.HadPlan(), Clustered: c.Cluster != nil,
 		Pinned: c.Cluster != nil && c.Cluster.Pinned, Existing: c.Cluster != nil && c.Cluster.Existing,
-		Compiler: compiler, Complete: b.Records.Complete, Heads: b.Heads, Held: b.Overrides.Held,
+		Compiler: compiler, Crashes: crashes, Complete: b.Records.Complete, Heads: b.Heads, Held: b.Overrides.Held,
 		Publisher: st.Publisher, Serve: a.apply, Members: b.Members, RPC: b.Members,
 		Canary: newCanary(b, st, fb, compiler), Overrides: switches, DNSSEC: a.keys, SafeToRemove: fb.Drained,
 		CheckTraffic: traffic.Check, CheckDependencies: checks.Check, CheckProbes: checks.Probe,

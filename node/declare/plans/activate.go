@@ -15,7 +15,6 @@ import (
 	"meridian/node/base/planhead"
 	"meridian/node/base/replica"
 	"meridian/node/declare/plans/planstore"
-	"meridian/node/declare/plans/trials"
 	"meridian/node/state/safety"
 	"meridian/node/state/snapshot"
 )
@@ -23,7 +22,6 @@ import (
 // Activator saves a plan and makes it the active one.
 type Activator struct {
 	o        *Options
-	trials   *trials.Log
 	history  *planstore.History
 	lastGood *planstore.LastGood
 	lock     *loadLock
@@ -43,7 +41,7 @@ func (ac *Activator) activate(before *snapshot.Live, g *snapshot.Generation) api
 		diff = *safety.Compare(before, g)
 	}
 	ac.Serve(g, ac.lastGood.Persist(g), "")
-	ac.trials.Dismiss()
+	ac.o.Crashes.Dismiss()
 	ac.loads.WithLabelValues("loaded").Inc()
 	ac.o.Group.Go(func() { ac.addToTimeline(before.GenerationOrNil(), g, diff.Summary()) }) // comparing large plans takes time
 	if before == nil {
@@ -56,7 +54,7 @@ func (ac *Activator) activate(before *snapshot.Live, g *snapshot.Generation) api
 
 // Serve calls Options.Serve for a plan that this process has not served yet.
 func (ac *Activator) Serve(g *snapshot.Generation, durable bool, rejected string) {
-	ac.trials.Apply(g.Version.Hash, func() {
+	ac.o.Crashes.Apply(g.Version.Hash, func() {
 		ac.o.Serve(g, durable, rejected)
 		ac.o.Publisher.Flush() // waits for the gateway
 	})

@@ -18,7 +18,6 @@ import (
 // Bootstrap chooses the plan that the node starts with.
 type Bootstrap struct {
 	o         *Options
-	trials    *trials.Log
 	history   *planstore.History
 	lastGood  *planstore.LastGood
 	role      *primary.Role
@@ -43,9 +42,9 @@ type Initial struct {
 func (bs *Bootstrap) Open() error {
 	bs.history.Load()
 	bs.file.loadKnown()
-	bs.trials.AnnounceCrash()
+	bs.o.Crashes.AnnounceCrash()
 	err := bs.loadInitial()
-	if err != nil && bs.trials.AllowRetry() { // there is no other plan to start with
+	if err != nil && bs.o.Crashes.AllowRetry() { // there is no other plan to start with
 		err = bs.loadInitial()
 	}
 	if g := bs.initial.Generation; g != nil && !bs.o.Clustered && !g.Provisional() {

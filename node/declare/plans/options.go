@@ -15,6 +15,7 @@ import (
 	"meridian/node/base/planhead"
 	"meridian/node/base/statefile"
 	"meridian/node/declare/plans/plansync"
+	"meridian/node/declare/plans/trials"
 	"meridian/node/state/publisher"
 	"meridian/node/state/safety"
 	"meridian/node/state/snapshot"
@@ -32,6 +33,7 @@ type Options struct {
 	HadPlan   bool   // whether this node has served a plan before
 
 	Compiler   *snapshot.Compiler
+	Crashes    *trials.Log // provides the Guard of Compiler
 	Heads      *planhead.Table
 	Held       func() []intent.Held // returns the overrides
 	Complete   func() bool          // see replica.Set.Complete

@@ -16,7 +16,6 @@ import (
 	"meridian/node/declare/plans/planstore"
 	"meridian/node/declare/plans/plansync"
 	"meridian/node/declare/plans/primary"
-	"meridian/node/declare/plans/trials"
 )
 
 // Plans connects the components that handle plans, and runs their background tasks.
@@ -36,7 +35,6 @@ type Plans struct {
 	Status     *Status
 
 	o         *Options
-	trials    *trials.Log
 	lock      *loadLock
 	file      *serviceFile
 	commits   *committer
@@ -55,7 +53,6 @@ func New(options Options) (*Plans, error) {
 		Name: "meridian_plan_loads_total", Help: "Number of times the service document was loaded, by outcome.",
 	}, []string{"outcome"})
 	pl := assemble(o, loads)
-	o.Compiler.Guard = pl.trials.Guard
 	o.Heads.Any.Watch(replica.Watcher{Changed: pl.Follower.Wake, Applied: pl.Follower.applyPushed})
 	if err := o.Registerer.Register(loads); err != nil {
 		return nil, fmt.Errorf("registering metrics: %w", err)
@@ -66,9 +63,6 @@ func New(options Options) (*Plans, error) {
 // assemble creates the components and registers their RPC handlers. Each uses only those before it.
 func assemble(o *Options, loads *prometheus.CounterVec) *Plans {
 	pl, live := &Plans{o: o}, o.Publisher.Load
-	pl.trials = trials.Open(trials.Options{
-		Disk: o.State.Disk(), Live: live, Group: o.Group, Logger: o.Logger, Event: o.Event,
-	})
 	storage := planstore.Options{
 		Clustered: o.Clustered, State: o.State, Heads: o.Heads, Compiler: o.Compiler, NameOf: o.Members.NameOf,
 		Logger: o.Logger, Event: o.Event,
@@ -94,7 +88,7 @@ func assemble(o *Options, loads *prometheus.CounterVec) *Plans {
 	}
 
 	pl.Activator = &Activator{
-		o: o, trials: pl.trials, history: history, lastGood: pl.LastGood, lock: pl.lock,
+		o: o, history: history, lastGood: pl.LastGood, lock: pl.lock,
 		file: pl.file, owners: pl.Ownership, loads: loads,
 	}
 	pl.commits = &committer{
@@ -106,7 +100,7 @@ func assemble(o *Options, loads *prometheus.CounterVec) *Plans {
 		file: pl.file, failures: pl.Failures, peers: peers, activator: pl.Activator, wake: make(chan struct{}, 1),
 	}
 	pl.Bootstrap = &Bootstrap{
-		o: o, trials: pl.trials, history: history, lastGood: pl.LastGood, role: pl.Role,
+		o: o, history: history, lastGood: pl.LastGood, role: pl.Role,
 		file: pl.file, checks: checks, activator: pl.Activator, loads: loads,
 	}
 	pl.Loader = &Loader{
@@ -128,7 +122,7 @@ func assemble(o *Options, loads *prometheus.CounterVec) *Plans {
 	pl.Editor = &Editor{o: o, role: pl.Role, syncer: pl.Syncer, changes: changes}
 	pl.Archive = &Archive{o: o, history: history, syncer: pl.Syncer}
 	pl.Status = &Status{
-		o: o, trials: pl.trials, history: history, role: pl.Role, file: pl.file,
+		o: o, history: history, role: pl.Role, file: pl.file,
 		failures: pl.Failures, checks: checks, loader: pl.Loader,
 	}
 
@@ -236,6 +230,6 @@ func (pl *Plans) Close(ctx context.Context) {
 		pl.o.Logger.Warn("reload interrupted", "error", err)
 		return
 	}
-	pl.trials.AllowRetry() // the node may get more memory before it starts again
+	pl.o.Crashes.AllowRetry() // the node may get more memory before it starts again
 	pl.lock.release()
 }

@@ -13,7 +13,6 @@ import (
 	"meridian/node/base/problems"
 	"meridian/node/declare/plans/planstore"
 	"meridian/node/declare/plans/primary"
-	"meridian/node/declare/plans/trials"
 	"meridian/node/state/safety"
 	"meridian/node/state/snapshot"
 )
@@ -21,7 +20,6 @@ import (
 // Status describes the active plan, its problems and the effect of a draft.
 type Status struct {
 	o        *Options
-	trials   *trials.Log
 	history  *planstore.History
 	role     *primary.Role
 	file     *serviceFile
@@ -165,7 +163,7 @@ func (st *Status) ReportProblems(add problems.Add) {
 	if r := st.failures.applyErr.Load(); r != nil {
 		add(catalogue.PlanRefused, "plan", refusedFormat, r.version.Seq, r.reason+st.failures.noPlanAdvice())
 	}
-	st.trials.ReportCrash(add)
+	st.o.Crashes.ReportCrash(add)
 	if hash := st.file.ignored.Load(); hash != nil && planHash(st.o.Publisher.Load()) != *hash {
 		add(catalogue.PlanFileIgnored, "plan", "%s differs from the plan: %s", st.o.File, st.file.whyIgnored())
 	}
