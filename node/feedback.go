@@ -18,8 +18,8 @@ import (
 	"meridian/routing"
 )
 
-// feedback implements the Feedback interfaces of the stages. Apart from hooks, it is the only way in which a stage
-// calls a later one. It is connected before the first phase begins.
+// feedback implements the Feedback interfaces of the stages. A stage uses them to call a later one where no hook
+// fits. It is connected before the first phase begins.
 type feedback struct {
 	declare.Probes
 	declare.Elections
