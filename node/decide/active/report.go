@@ -72,6 +72,11 @@ func (s *Service) Problems(l *snapshot.Live) (out []api.Problem) {
 			add(catalogue.NoActiveLocation, subjectOf(name), "%s", describeSwitchover(name, &r, false))
 		case r.Phase != election.Complete:
 			add(catalogue.StandbyActive, subjectOf(name), "%s", describeSwitchover(name, &r, false))
+		case r.Contested:
+			add(catalogue.NoActiveLocation, subjectOf(name), "%s is not served, because %s has stopped passing its "+
+				"primaryCheck. %s does not take over, because both were primary at the same time. If its database is "+
+				"the right one, run: meridian profile switchover %[1]s %[4]s",
+				name, r.Location, configs.Listed(r.Primaries.List()), r.Primaries.List()[0])
 		case r.Stranded:
 			add(catalogue.NoActiveLocation, subjectOf(name), "%s is not served here, because its active location %s is out "+
 				"of contact, and this one is deposed or does not have the primary database", name, r.Location)

@@ -84,6 +84,8 @@ type Result struct {
 	Primaries Locations
 	// WithoutPrimary is how long none has passed.
 	WithoutPrimary time.Duration
+	// Contested is true if only other locations pass, and they are not used because they may be stale.
+	Contested bool
 	// Serving lists the other gateways that serve the profile.
 	Serving []NodeID
 	// NoMajority is true if this node needs contact with a majority of the locations or with Awaited, and lacks it.
@@ -156,6 +158,7 @@ func (e *Election) result(p *profile) Result {
 		p.hadPrimary = e.now
 	}
 	r.WithoutPrimary = e.now.Sub(latest(p.hadPrimary, p.began))
+	r.Contested = p.Contested && !p.Forced && r.Primaries != "" && !r.Primaries.Has(p.Location)
 	if r.Stranded = !r.NoMajority && e.isStranded(p); r.Stranded {
 		r.NoMajority, r.Awaited = true, []string{string(p.Location)}
 	}
@@ -230,9 +233,7 @@ func (e *Election) adopt(p *profile) {
 			p.mergeRecord(&theirs.Saved)
 		case p.overrules(theirs):
 			p.Term = theirs.Term
-			e.moveTo(p, p.Location, CauseForced)
-			p.Previous = theirs.Location
-			p.Failback = p.Failback.after(p.Record, true, p.view)
+			e.overrule(p, theirs.Location)
 		default:
 			p.setRecord(theirs.Record, e.now)
 			p.Pinned, p.Releases = theirs.Pinned, theirs.Releases
@@ -252,6 +253,13 @@ func (e *Election) adopt(p *profile) {
 func (p *profile) overrules(theirs ProfileStatus) bool {
 	byOperator := theirs.ForcedTerm >= p.Term || theirs.Pinned
 	return p.Forced && p.Pinned && p.Busy && theirs.Location != p.Location && !byOperator
+}
+
+// overrule writes a Record that keeps the activated location, and deposes another that may have replaced it.
+func (e *Election) overrule(p *profile, other routing.LocationName) {
+	e.moveTo(p, p.Location, CauseForced)
+	p.Previous = other
+	p.Failback = p.Failback.after(p.Record, true, p.view)
 }
 
 // elect writes the next Record if a quorum wants another location, and reports whether it did.

@@ -1,6 +1,7 @@
 package election
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -132,6 +133,9 @@ func TestFollowsThePrimary(t *testing.T) {
 		step.do()
 		if s.run(moment); s.locations(s.open) != step.want {
 			t.Errorf("%s: %q is active, want %q", step.what, s.locations(s.open), step.want)
+		}
+		if got, want := a.result.Contested, strings.HasSuffix(step.what, "node restarts"); got != want {
+			t.Errorf("%s: got Contested = %t, want %t", step.what, got, want)
 		}
 	}
 }

@@ -15,6 +15,9 @@ import (
 // location that had been lost before.
 const maxRestart = time.Minute
 
+// activationLead is more terms than other locations can have started while they were out of contact.
+const activationLead = 1000
+
 // trackMajority sets p.Current and p.awaited.
 func (e *Election) trackMajority(p *profile) {
 	p.Current, p.awaited = false, nil
@@ -31,8 +34,8 @@ func (e *Election) trackMajority(p *profile) {
 	}
 	keptRunning := e.self.Gateway && p.Location == e.self.Location && !p.lastMajority.IsZero()
 	vouched := keptRunning || e.anyPeer(p.name, func(theirs ProfileStatus) bool { return theirs.Current })
-	if p.Location != "" && p.view.Forced != p.Location && !vouched && p.view.HasGateways() {
-		p.awaited = e.possiblyActivated(p, p.view)
+	if p.Location != "" && !vouched && p.view.HasGateways() {
+		e.await(p, e.possiblyActivated(p, p.view))
 	}
 	if p.Current = p.awaited == nil && (vouched || e.knowsAllVoters()); p.Current {
 		p.lastMajority, p.resumed = e.now, true
@@ -45,13 +48,29 @@ func (e *Election) trackStandby(p *profile) {
 	standby, heard, running := e.standbyOf(p)
 	removed := standby == nil && e.knowsAllVoters() && e.now.Sub(e.started) > Lease
 	deposes := p.view.Protective && p.view.ManualFailback && p.view.HasGateways()
-	p.resumed = p.resumed || !deposes || heard || removed || e.mayServeAlone(p)
+	p.resumed = p.resumed || !deposes || heard || removed || e.sawStandbyFail(p)
 
 	isolated := deposes && p.Location == e.self.Location && !running
-	p.StandbyLost = isolated && p.resumed
 	if isolated && !p.resumed {
-		p.awaited = standby
+		e.await(p, standby)
 	}
+	p.StandbyLost = isolated && p.resumed
+}
+
+// await makes a profile wait for locations that may have a later Record, unless an operator has activated
+// the active one. It then deposes them with a Record that outranks theirs, even after the activation has ended.
+func (e *Election) await(p *profile, locations []string) {
+	if p.view.Forced != p.Location {
+		p.awaited = locations
+		return
+	}
+	if locations != nil && !p.Pinned && e.knowsAllVoters() {
+		p.Term += activationLead
+		for _, other := range locations {
+			e.overrule(p, routing.LocationName(other))
+		}
+	}
+	p.resumed = true
 }
 
 // standbyOf returns the other of two locations, if it is a candidate and has voters. heard is true if one
@@ -66,10 +85,10 @@ func (e *Election) standbyOf(p *profile) (standby []string, heard, running bool)
 	return standby, heard, running
 }
 
-// mayServeAlone reports whether an operator has activated this location, or one of its nodes saw the standby fail.
-func (e *Election) mayServeAlone(p *profile) bool {
+// sawStandbyFail reports whether this node or one in contact was running when the standby was lost.
+func (e *Election) sawStandbyFail(p *profile) bool {
 	sawLoss := func(theirs ProfileStatus) bool { return theirs.StandbyLost }
-	return p.view.Forced == e.self.Location || p.StandbyLost || e.anyPeer(p.name, sawLoss)
+	return p.StandbyLost || e.anyPeer(p.name, sawLoss)
 }
 
 // knowsAllVoters is false for a rebuilt node that has only a part of the registry so far.

@@ -81,6 +81,23 @@ func TestStartAfterATotalOutage(t *testing.T) {
 	s.expect(2*maxRestart, "a", "a")
 }
 
+func TestLaterActivationOutlastsAnEarlierOneOutOfContact(t *testing.T) {
+	s := settled(t, 1, 1, 0)
+	s.eachView(func(v *View) { v.ManualFailback = true })
+	restartA, restartWitness := s.stop("a"), s.stop("c")
+	s.force("b", s.nodes[1:2])
+	s.expect(time.Minute, "b", "b")
+	restartB := s.stop("b")
+	s.messages = nil
+	restartA()
+	restartWitness()
+	s.expect(time.Minute, "", "")
+	s.force("a", s.nodes)
+	s.force("", s.nodes)
+	restartB()
+	s.expect(time.Minute, "a", "a")
+}
+
 func TestNodeThatMissedAnActivationDoesNotEndIt(t *testing.T) {
 	for earlier := range 2 {
 		s := settled(t, 1, 1, 0)
@@ -274,6 +291,20 @@ func TestRestartWithTwoLocations(t *testing.T) {
 			s.expect(time.Minute, "", "")
 			s.force("a", s.nodes)
 			s.force("", s.nodes)
+			s.expect(time.Minute, "a", "a")
+		},
+		"a successor returns after an activation has ended": func(s *sim) {
+			restartA := s.stop("a")
+			s.set(0, Failed)
+			s.expect(time.Minute, "b", "b")
+			restartB := s.stop("b")
+			s.set(0, Fit)
+			s.messages = nil
+			restartA()
+			s.expect(time.Minute, "", "")
+			s.force("a", s.nodes)
+			s.force("", s.nodes)
+			restartB()
 			s.expect(time.Minute, "a", "a")
 		},
 		"the standby is forgotten, and its replacement is unreachable": func(s *sim) {
