@@ -47,6 +47,7 @@ type check struct {
 	target    healthprobe.Target
 	stop      context.CancelFunc
 	passUntil time.Time
+	isPrimary bool      // it was the last URL of its location to pass, and has not reported a replica since
 	failure   string    // empty if the last probe got status 200 or 503
 	failedAt  time.Time // the first of the consecutive failures
 }
@@ -120,18 +121,35 @@ func (c *Checker) record(k *check, r *healthprobe.Result, first bool) (changed b
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	now, before := time.Now(), k.passUntil
+	status := r.Status
+	if status == http.StatusOK && !r.OK() && r.Reason != healthprobe.ReasonBody {
+		status = 0 // the body did not arrive, which does not show that the database is a replica
+	}
 	if r.OK() {
 		k.passUntil = r.At.Add(passLifetime)
-	} else if r.Status != 0 || first {
+	} else if status != 0 || first {
 		k.passUntil = time.Time{}
 	}
 	if k.failure == "" {
 		k.failedAt = now
 	}
-	if k.failure = ""; r.Status != http.StatusOK && r.Status != http.StatusServiceUnavailable {
+	if k.failure = ""; status != http.StatusOK && status != http.StatusServiceUnavailable {
 		k.failure = fmt.Sprintf("%s port %d: %s", k.target.Host, k.target.Check.Port, cmp.Or(r.Detail, string(r.Reason)))
 	}
+	c.trackPrimary(k, r.OK())
 	return now.Before(before) != now.Before(k.passUntil)
+}
+
+// trackPrimary sets isPrimary after a probe of k.
+func (c *Checker) trackPrimary(k *check, passed bool) {
+	for _, list := range c.checks {
+		if passed && slices.Contains(list, k) {
+			for _, other := range list {
+				other.isPrimary = other.isPrimary && other.target.Location != k.target.Location
+			}
+		}
+	}
+	k.isPrimary = passed || k.isPrimary && k.failure != ""
 }
 
 // Passing returns the sorted locations in which at least one URL passes.
@@ -147,15 +165,18 @@ func (c *Checker) Passing(profile routing.ProfileName) (out []routing.LocationNa
 	return slices.Compact(out)
 }
 
-// Failure returns the reasons if no URL of this node's location returns 200 or 503, or else "". lasting
-// is true if that has been so for longer than a restart takes.
+// Failure returns the reasons if no URL of this node's location returns 200 or 503, or else "". Replicas
+// are ignored while the primary does not respond. lasting is true if that has been so for longer than a restart takes.
 func (c *Checker) Failure(profile routing.ProfileName) (text string, lasting bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	var reasons []string
 	lasting = true
+	primarySilent := slices.ContainsFunc(c.checks[profile], func(k *check) bool {
+		return k.target.Location == c.opts.Location && k.isPrimary && k.failure != ""
+	})
 	for _, k := range c.checks[profile] {
-		if k.target.Location == c.opts.Location {
+		if k.target.Location == c.opts.Location && (k.isPrimary || !primarySilent) {
 			if k.failure == "" {
 				return "", false
 			}

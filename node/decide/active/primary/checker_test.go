@@ -17,6 +17,9 @@ import (
 	"meridian/node/nodetest"
 )
 
+// stalledBody stands for status 200 with a body that never ends.
+const stalledBody = -1
+
 // servers maps hosts to HTTP statuses. Other hosts time out.
 type servers struct{ sync.Map }
 
@@ -29,6 +32,8 @@ func (s *servers) Probe(_ context.Context, t healthprobe.Target) healthprobe.Res
 		r.Reason = healthprobe.ReasonTimeoutConnect
 	case 200:
 		r.Reason = healthprobe.ReasonOK
+	case stalledBody:
+		r.Status, r.Reason = 200, healthprobe.ReasonTimeoutBody
 	}
 	return r
 }
@@ -52,10 +57,14 @@ func TestChecker(t *testing.T) {
 		{"silence", "", statuses{"us2": 0}, time.Second, us, ""},
 		{"unrelated change", strings.ReplaceAll(plan, "blog", "news"), nil, 3800 * ms, us, ""},
 		{"expiry", "", nil, 200 * ms, "", ""},
-		{"one member responds", "", nil, time.Minute, "", ""},
+		{"only the replica responds", "", nil, time.Minute, "", "us2 port 80: timeout_connect"},
+		{"demotion of the silent member", "", statuses{"us2": 503}, timeout + interval, "", ""},
+		{"one member responds", "", statuses{"us2": 0}, time.Minute, "", ""},
 		{"brief failure", "", statuses{"us1": 404}, failureDelay, "", ""},
 		{"lasting failure", "", nil, interval, "", "us1 port 80: status; us2 port 80: timeout_connect"},
 		{"recovery", "", statuses{"us1": 200}, interval, us, ""},
+		{"stalled body", "", statuses{"us1": stalledBody}, time.Second, us, ""},
+		{"complete body", "", statuses{"us1": 200}, interval, us, ""},
 		{"changed check", strings.ReplaceAll(plan, "//us1", "//us3"), nil, timeout - ms, us, ""},
 		{"its first probe ends", "", nil, 2 * ms, "", ""},
 		{"no checks", nodetest.SingleActive, statuses{"us3": 200}, time.Minute, "", ""},
