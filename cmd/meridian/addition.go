@@ -88,7 +88,10 @@ func (o *additionFlags) runOnPrimary(cmd *cobra.Command, name string, c *client.
 	if err != nil || o.dryRun || o.wait == api.WaitNone {
 		return err
 	}
-	if now, applied := o.awaitPlan(cmd.Context(), c, hash); !applied {
+	stop := followTrial(cmd.Context(), c, cmd.ErrOrStderr())
+	now, applied := o.awaitPlan(cmd.Context(), c, hash)
+	stop()
+	if !applied {
 		fmt.Fprintln(cmd.ErrOrStderr(), "The files were changed, but the new plan is not yet applied on all requested nodes.")
 		writePlanHead(cmd.ErrOrStderr(), &now)
 		return exitError(exitIncomplete)
@@ -99,9 +102,13 @@ func (o *additionFlags) runOnPrimary(cmd *cobra.Command, name string, c *client.
 func (o *additionFlags) awaitPlan(ctx context.Context, c *client.Client, hash string) (last api.PlanState, applied bool) {
 	behind := func(n api.PlanNode) bool { return !n.Current && (n.Reachable || o.wait == api.WaitAll) }
 	for end := time.Now().Add(cmp.Or(o.global.timeout, 10*time.Second)); !applied && time.Now().Before(end); {
+		polled := time.Now()
 		time.Sleep(100 * time.Millisecond)
 		if p, err := c.Plan(ctx); err == nil {
 			last, applied = p, p.Version.Hash == hash && !slices.ContainsFunc(p.Nodes, behind)
+			if p.Trial != "" { // the timeout is for the nodes to apply the plan, and a trial has its own limit
+				end = end.Add(time.Since(polled))
+			}
 		}
 	}
 	return last, applied

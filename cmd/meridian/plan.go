@@ -117,6 +117,9 @@ func writePlanHead(w io.Writer, p *api.PlanState) {
 	if p.Fork {
 		fmt.Fprintln(w, "FORK: two different plans have the same version number")
 	}
+	if p.Trial != "" {
+		fmt.Fprintln(w, "TRIAL:", p.Trial)
+	}
 	if r := p.Rejected; r != nil {
 		fmt.Fprintf(w, "REJECTED since %s: %s on node %s was not applied, so the plan above remains active: %s\n", formatTime(&r.Since), r.File, r.Node, r.Why)
 	}
