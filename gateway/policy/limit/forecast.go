@@ -7,8 +7,8 @@ import (
 
 const (
 	maxWatched = 4096 // keys
-	// A key is steady if it has at least minSteady calls that span at least half of the watch.
-	minSteady = 5
+	// A key is steady if it has steadyRate calls per second, and they span at least a third of the watch.
+	steadyRate = 0.75
 )
 
 // Rule identifies a rate limit by its number of calls and its period.
@@ -24,7 +24,7 @@ func (r Rule) Rate() float64 { return float64(r.Calls) / r.Period.Seconds() }
 // is 0 if most keys stay within the limit, because throttling a few clients is what a limit is for.
 type Forecast map[Rule]float64
 
-// watcher records the calls of Take.
+// watcher records the calls of Take and Add.
 type watcher struct {
 	mu     sync.Mutex
 	totals map[Rule]int
@@ -41,7 +41,7 @@ type watchedCalls struct {
 	first, last time.Time
 }
 
-// Watch returns the forecast for the calls that Take sees while f runs. Calls of Watch must not overlap.
+// Watch returns the forecast for the calls that are counted while f runs. Calls of Watch must not overlap.
 func (l *Limiter) Watch(f func()) Forecast {
 	w, start := &watcher{totals: map[Rule]int{}, keys: map[watchedKey]watchedCalls{}}, time.Now()
 	l.watcher.Store(w)
@@ -73,7 +73,7 @@ func (w *watcher) forecast(elapsed time.Duration) Forecast {
 	for key, calls := range w.keys {
 		rule := Rule{key.calls, key.id.period}
 		keys[rule]++
-		steady := calls.n >= minSteady && calls.last.Sub(calls.first) >= elapsed/2
+		steady := float64(calls.n) >= steadyRate*elapsed.Seconds() && calls.last.Sub(calls.first) >= elapsed/3
 		if excess := float64(calls.n) - rule.Rate()*elapsed.Seconds(); steady && excess > 0 {
 			out[rule] += excess / float64(w.totals[rule])
 			exceeding[rule]++

@@ -18,6 +18,7 @@ func TestForecast(t *testing.T) {
 	}{
 		"far too low":  {120, 1, watched, 0.9},
 		"four clients": {120, 4, watched, 0.6},
+		"slow clients": {6, 20, watched, 0.9},
 		"high enough":  {1200, 1, watched, 0},
 		"many clients": {10, 40, watched, 0},
 		"a burst":      {120, 1, time.Second, 0},

@@ -63,9 +63,6 @@ func New(o Options) *Limiter {
 // none otherwise. A counter is identified by key and period, so the limit may differ
 // between calls. If n is less than 1, Take behaves like Peek.
 func (l *Limiter) Take(key string, calls int, period time.Duration, n int, now time.Time) Result {
-	if w := l.watcher.Load(); w != nil && n > 0 {
-		w.add(watchedKey{newCounterID(key, period), calls}, now)
-	}
 	return l.count(key, request{calls: calls, n: n}, period, now)
 }
 
@@ -96,6 +93,9 @@ func (l *Limiter) Protect(key string, period time.Duration) {
 func (l *Limiter) count(key string, a request, period time.Duration, now time.Time) Result {
 	a.calls, a.n = min(a.calls, maxCalls), min(a.n, maxCalls)
 	id := newCounterID(key, period)
+	if w := l.watcher.Load(); w != nil && a.n > 0 {
+		w.add(watchedKey{id, a.calls}, now)
+	}
 	c, at := l.shardFor(id), l.sinceEpoch(now)
 	c.mu.Lock()
 	defer c.mu.Unlock()

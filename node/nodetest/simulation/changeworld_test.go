@@ -67,6 +67,24 @@ func TestGoodChangesOnNoisyTraffic(t *testing.T) {
 	})
 }
 
+// TestSlowFailuresAreHeld applies a plan whose requests are still open, and then fail, between two attempts.
+func TestSlowFailuresAreHeld(t *testing.T) {
+	longtest.Mark(t)
+	setup := func(seed uint64, _ *rand.Rand) changeWorld {
+		w := world.World{Seed: seed, Gateways: true, Method: world.Performance, Regions: 3, Network: world.Flat}
+		return changeWorld{World: w, service: worldService{useAPI: true}}
+	}
+	runChangeWorlds(t, []uint64{1, 2}, setup, func(r *changeRun) {
+		wrong := r.plan
+		wrong.policy = `<choose><when condition="@(new Random().Next(2) == 0)">
+			<retry condition="@(true)" count="1" interval="1"><set-variable name="wait" value="1"/></retry>
+			<return-response><set-status code="500" reason="Error"/></return-response>
+		</when></choose>`
+		const unseen = 2 * 10 // each attempt ends with a second's worth of requests that have yet to fail
+		r.expectHeld(wrong, trialFailures+unseen)
+	})
+}
+
 // changeWorld is the setup of a world with changes.
 type changeWorld struct {
 	world.World

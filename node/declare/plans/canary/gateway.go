@@ -123,10 +123,12 @@ func (c *Canary) serve(ctx context.Context, _ cluster.NodeID, r request) (out re
 
 func (c *Canary) tryTwice(ctx context.Context, g *snapshot.Generation, before baselines, lease time.Duration) string {
 	var first, second finding
+	open := c.o.Gateway().InFlight()
 	limits := c.o.WatchLimits(func() { first = c.try(ctx, g, before, lease, finding{}) })
 	if first.evidence == "" && tightLimit(limits, nil, before) == "" {
 		return ""
 	}
+	unfinished := uint64(max(0, c.o.Gateway().InFlight()-open)) // they may fail under the active plan
 	start := map[subject]reading{}
 	for name := range before {
 		start[name] = c.read(name)
@@ -140,7 +142,7 @@ func (c *Canary) tryTwice(ctx context.Context, g *snapshot.Generation, before ba
 	for name, p := range before { // faults that continue under the active plan are not the new one's
 		control := between(start[name], c.read(name))
 		noisier := float64(control.Bad()+control.limited)/control.seconds > 2*float64(p.Bad()+p.limited)/p.seconds
-		if noisier && control.Bad()+control.limited >= minBad && control.rate() > p.rate()/2 {
+		if noisier && control.Bad()+control.limited >= minBad+unfinished && control.rate() > p.rate()/2 {
 			before[name] = control
 		}
 	}
@@ -178,12 +180,22 @@ func (c *Canary) try(ctx context.Context, g *snapshot.Generation, before baselin
 			if evidence := j.evidence(c.read(name), final); evidence != "" {
 				return finding{name, fmt.Sprintf("for %s, %s", name, evidence)}
 			}
-			if name == earlier.subject && j.hasRecovered(c.read(name), final) {
+			if name == earlier.subject && j.hasRecovered(c.read(name), final) && !c.anyMostlyFails(judges) {
 				earlier, end = finding{}, time.Now()
 			}
 		}
 	}
 	return earlier
+}
+
+// anyMostlyFails reports whether most requests of a subject fail. A small API can do so while its service recovers.
+func (c *Canary) anyMostlyFails(judges map[subject]*judge) bool {
+	for name, j := range judges {
+		if p := j.results(c.read(name)); p.Bad() > p.Succeeded && !c.isWithheld(name.profile) {
+			return true
+		}
+	}
+	return false
 }
 
 func (c *Canary) isWithheld(name routing.ProfileName) bool {

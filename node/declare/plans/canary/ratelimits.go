@@ -10,7 +10,7 @@ import (
 // forecasts, because a trial is shorter than most periods. control is the forecast under the active plan.
 func tightLimit(trial, control limit.Forecast, before baselines) string {
 	for _, p := range before {
-		if p.limited > 0 { // the plan may raise that limit
+		if 10*p.limited > p.Succeeded { // the plan may raise that limit, and throttled clients inflate the rate by retrying
 			return ""
 		}
 	}

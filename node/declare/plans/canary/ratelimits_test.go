@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"meridian/gateway/policy/limit"
+	"meridian/internal/success"
 )
 
 func TestOnlyANewAndTightLimitHoldsAPlan(t *testing.T) {
@@ -22,9 +23,10 @@ func TestOnlyANewAndTightLimitHoldsAPlan(t *testing.T) {
 		"unchanged":             {share: 0.9, control: perMinute(100, 0)},
 		"raised":                {share: 0.9, control: perMinute(50, 0)},
 		"slightly too low":      {share: 0.3},
-		"requests were limited": {share: 0.9, limitedBefore: 1},
+		"requests were limited": {share: 0.9, limitedBefore: 20},
+		"a scanner was limited": {share: 0.9, limitedBefore: 1, held: true},
 	} {
-		before := baselines{{}: {reading: reading{limited: tt.limitedBefore}}}
+		before := baselines{{}: {reading: reading{Counts: success.Counts{Succeeded: 100}, limited: tt.limitedBefore}}}
 		if got := tightLimit(perMinute(100, tt.share), tt.control, before); (got != "") != tt.held {
 			t.Errorf("%s: got %q, want held %t", name, got, tt.held)
 		}
