@@ -59,7 +59,16 @@ func New(o Options) *Checker { return &Checker{opts: o} }
 func (c *Checker) Follow(l *snapshot.Live) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if l == nil || l.Service == c.service {
+	if l == nil {
+		return
+	}
+	for profile, list := range c.checks { // a silent primary no longer matters once another location is active
+		for _, k := range list {
+			active := l.Active[profile].Location
+			k.isPrimary = k.isPrimary && (k.failure == "" || active == "" || active == k.target.Location)
+		}
+	}
+	if l.Service == c.service {
 		return
 	}
 	next := map[routing.ProfileName][]*check{}
@@ -98,7 +107,7 @@ func (c *Checker) keepOrStart(t healthprobe.Target, running []*check) *check {
 	return k
 }
 
-// run is the only writer of k, so it can read k without the lock.
+// run is the only writer of k.passUntil, so it can read that without the lock.
 func (c *Checker) run(ctx context.Context, k *check) {
 	expiry := time.AfterFunc(time.Until(k.passUntil), c.opts.Changed)
 	defer expiry.Stop()

@@ -15,6 +15,8 @@ import (
 	"meridian/internal/testing/clocktest"
 	"meridian/node/base/lifecycle"
 	"meridian/node/nodetest"
+	"meridian/node/state/snapshot"
+	"meridian/routing"
 )
 
 // stalledBody stands for status 200 with a body that never ends.
@@ -102,5 +104,34 @@ func TestChecker(t *testing.T) {
 			}
 			before = got
 		}
+	})
+}
+
+func TestSilentPrimaryIsForgottenAfterAFailover(t *testing.T) {
+	plan := strings.NewReplacer(
+		"target: 192.0.2.1,", `target: 192.0.2.1, primaryCheck: {urls: ["http://us1", "http://us2"]},`,
+		"target: 192.0.2.2,", `target: 192.0.2.2, primaryCheck: "http://eu",`,
+	).Replace(nodetest.SingleActive)
+	clocktest.Bubble(t, func(t *testing.T) {
+		var network servers
+		network.Store("us1", 200)
+		network.Store("us2", 503)
+		c := New(Options{
+			Location: "westus2", Prober: &network, Group: lifecycle.New(slog.New(slog.DiscardHandler)), Changed: func() {},
+		})
+		l := nodetest.Live(t, plan)
+		c.Follow(l)
+		time.Sleep(time.Second)
+		network.Delete("us1")
+		time.Sleep(time.Minute)
+		for _, active := range []routing.LocationName{"westus2", "westeurope"} {
+			l.Active = snapshot.ActiveLocations{"db": {Location: active}}
+			c.Follow(l)
+			if _, got := c.Failure("db"); got != (active == "westus2") {
+				t.Errorf("with %s active: got a lasting failure = %t", active, got)
+			}
+		}
+		c.Follow(nodetest.Live(t, nodetest.SingleActive))
+		time.Sleep(time.Minute)
 	})
 }
