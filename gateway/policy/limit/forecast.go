@@ -9,6 +9,8 @@ const (
 	maxWatched = 4096 // keys
 	// A key is steady if it has steadyRate calls per second, and they span at least a third of the watch.
 	steadyRate = 0.75
+	// A rule with fewer calls per second gets no forecast, because another brief watch could miss it entirely.
+	minRuleRate = 3
 )
 
 // Rule identifies a rate limit by its number of calls and its period.
@@ -80,7 +82,7 @@ func (w *watcher) forecast(elapsed time.Duration) Forecast {
 		}
 	}
 	for rule, n := range keys {
-		if 2*exceeding[rule] < n {
+		if 2*exceeding[rule] < n || float64(w.totals[rule]) < minRuleRate*elapsed.Seconds() {
 			out[rule] = 0
 		}
 	}

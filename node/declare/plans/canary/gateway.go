@@ -180,7 +180,7 @@ func (c *Canary) try(ctx context.Context, g *snapshot.Generation, before baselin
 			if evidence := j.evidence(c.read(name), final); evidence != "" {
 				return finding{name, fmt.Sprintf("for %s, %s", name, evidence)}
 			}
-			if name == earlier.subject && j.hasRecovered(c.read(name), final) && !c.anyMostlyFails(judges) {
+			if name == earlier.subject && j.hasRecovered(c.read(name), final) && !c.anyMostlyFails(judges, final) {
 				earlier, end = finding{}, time.Now()
 			}
 		}
@@ -189,9 +189,11 @@ func (c *Canary) try(ctx context.Context, g *snapshot.Generation, before baselin
 }
 
 // anyMostlyFails reports whether most requests of a subject fail. A small API can do so while its service recovers.
-func (c *Canary) anyMostlyFails(judges map[subject]*judge) bool {
+func (c *Canary) anyMostlyFails(judges map[subject]*judge, final bool) bool {
 	for name, j := range judges {
-		if p := j.results(c.read(name)); p.Bad() > p.Succeeded && !c.isWithheld(name.profile) {
+		p := j.results(c.read(name))
+		byChance := final && p.Bad() == 1
+		if p.Bad() > p.Succeeded && !byChance && !c.isWithheld(name.profile) {
 			return true
 		}
 	}
