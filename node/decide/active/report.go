@@ -73,10 +73,7 @@ func (s *Service) Problems(l *snapshot.Live) (out []api.Problem) {
 		case r.Phase != election.Complete:
 			add(catalogue.StandbyActive, subjectOf(name), "%s", describeSwitchover(name, &r, false))
 		case r.Contested:
-			add(catalogue.NoActiveLocation, subjectOf(name), "%s is not served, because %s has stopped passing its "+
-				"primaryCheck. %s does not take over, because both were primary at the same time. If its database is "+
-				"the right one, run: meridian profile switchover %[1]s %[4]s",
-				name, r.Location, configs.Listed(r.Primaries.List()), r.Primaries.List()[0])
+			add(catalogue.NoActiveLocation, subjectOf(name), "%s", describeContest(name, &r))
 		case r.Stranded:
 			add(catalogue.NoActiveLocation, subjectOf(name), "%s is not served here, because its active location %s is out "+
 				"of contact, and this one is deposed or does not have the primary database", name, r.Location)
@@ -97,6 +94,17 @@ func (s *Service) Problems(l *snapshot.Live) (out []api.Problem) {
 		}
 	}
 	return out
+}
+
+// describeContest says how to choose between two databases that have been primary at the same time.
+func describeContest(name routing.ProfileName, r *election.Result) string {
+	rival := r.Primaries.List()[0]
+	remedy := fmt.Sprintf("run: meridian profile switchover %s %s", name, rival)
+	if r.Stranded { // a switchover needs contact with the active location
+		remedy = fmt.Sprintf("make sure that %s is stopped, and run: meridian profile activate %s %s", r.Location, name, rival)
+	}
+	return fmt.Sprintf("%s is not served here, because %s no longer responds to its primaryCheck. %s does not take "+
+		"over, because both were primary at the same time. If its database is the right one, %s", name, r.Location, rival, remedy)
 }
 
 func (s *Service) primaryProblems(name routing.ProfileName, r *election.Result) (out []api.Problem) {

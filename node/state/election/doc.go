@@ -15,12 +15,13 @@
 //
 // A majority and a half always share a voter (quorum.go), also while the voters change (voters.go), and
 // a voter never confirms two locations at once. Steps 2 to 4 make any Record safe, so an operator's
-// switchover simply writes one (record.go). Only durations are compared, so clocks need not agree.
+// switchover simply writes one (record.go). Leases compare only durations, so clocks need not agree.
 //
 // Two locations have no majority once one is lost. Each then decides alone if the other does not
 // respond although its own network works, so both can be active in a partition. The same rule
 // applies while an operator forces a location to be active. Nodes that were stopped first make sure
-// that this has not happened meanwhile (resume.go).
+// that this has not happened meanwhile (resume.go). The term of an activation is its time, so that the
+// latest one wins when locations that were out of contact meet again.
 //
 // A profile with primaryCheck needs no votes, because its database has elected a primary (primary.go).
 package election

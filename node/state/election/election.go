@@ -133,6 +133,7 @@ func (e *Election) Step(now time.Time, members []Member, views map[routing.Profi
 func (e *Election) stepProfile(p *profile) {
 	e.adopt(p)
 	e.updatePinned(p)
+	e.renewActivation(p)
 	e.trackMajority(p)
 	e.deposeLate(p)
 	e.advance(p)
@@ -233,10 +234,16 @@ func (e *Election) adopt(p *profile) {
 			p.mergeRecord(&theirs.Saved)
 		case p.overrules(theirs):
 			p.Term = theirs.Term
-			e.overrule(p, theirs.Location)
+			e.moveTo(p, p.Location, CauseForced)
+			p.Previous = theirs.Location
+			p.Failback = p.Failback.after(p.Record, true, p.view)
 		default:
+			old := p.Record
 			p.setRecord(theirs.Record, e.now)
 			p.Pinned, p.Releases = theirs.Pinned, theirs.Releases
+			if p.overlooks(old) {
+				p.depose(old.Location)
+			}
 		}
 		if theirs.Busy {
 			p.busyAt[id] = latest(p.busyAt[id], other.heard)
@@ -253,13 +260,6 @@ func (e *Election) adopt(p *profile) {
 func (p *profile) overrules(theirs ProfileStatus) bool {
 	byOperator := theirs.ForcedTerm >= p.Term || theirs.Pinned
 	return p.Forced && p.Pinned && p.Busy && theirs.Location != p.Location && !byOperator
-}
-
-// overrule writes a Record that keeps the activated location, and deposes another that may have replaced it.
-func (e *Election) overrule(p *profile, other routing.LocationName) {
-	e.moveTo(p, p.Location, CauseForced)
-	p.Previous = other
-	p.Failback = p.Failback.after(p.Record, true, p.view)
 }
 
 // elect writes the next Record if a quorum wants another location, and reports whether it did.

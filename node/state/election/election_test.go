@@ -328,7 +328,9 @@ func TestMajorityFollowsAForcedLocationBeforeItHasTheOverride(t *testing.T) {
 // force sets the activated location at some nodes, and lets it take effect.
 func (s *sim) force(location routing.LocationName, nodes []*simNode) {
 	for _, n := range nodes {
-		n.view.Forced = location
+		if n.view.Forced, n.view.ForcedAt = location, 0; location != "" {
+			n.view.ForcedAt = uint64(s.now.UnixMilli())
+		}
 	}
 	s.run(stopTime + moment)
 }

@@ -68,7 +68,9 @@ type Record struct {
 	Previous routing.LocationName `json:"previous,omitempty"`
 	Cause    Cause                `json:"cause,omitempty"`
 	// ForcedTerm is the Term of the last Record up to this one that has CauseForced.
-	ForcedTerm uint64   `json:"forcedTerm,omitempty"`
+	ForcedTerm uint64 `json:"forcedTerm,omitempty"`
+	// ForcedFrom is the Term that the one in ForcedTerm has replaced, or 0 if that is not known.
+	ForcedFrom uint64   `json:"forcedFrom,omitempty"`
 	Phase      Phase    `json:"phase,omitempty"`
 	Failback   Failback `json:"failback,omitzero"`
 }
@@ -76,6 +78,18 @@ type Record struct {
 // compare orders records. Two that differ only in their other fields are equal.
 func (r Record) compare(o Record) int {
 	return cmp.Or(cmp.Compare(r.Term, o.Term), cmp.Compare(r.Location, o.Location))
+}
+
+// overlooks reports whether r follows an activation whose author did not know that o had made another
+// location active. The data of the two locations may then differ.
+func (r Record) overlooks(o Record) bool {
+	return r.ForcedFrom > 0 && r.ForcedFrom < o.Term && o.Term < r.ForcedTerm && o.Location != r.Location
+}
+
+// depose marks a location that has been active without the knowledge of the present one.
+func (p *profile) depose(location routing.LocationName) {
+	p.Failback = p.Failback.after(Record{Location: p.Location, Previous: location}, true, p.view)
+	p.Failback.Revision++
 }
 
 // Failback is what keeps a profile from returning to the location with the best priority. Each Record
@@ -147,10 +161,11 @@ func (e *Election) moveTo(p *profile, location routing.LocationName, cause Cause
 	p.resumed = true
 	next := Record{
 		Term: p.Term + 1, Location: location, Previous: p.Location, Cause: cause,
-		ForcedTerm: p.ForcedTerm, Failback: p.Failback,
+		ForcedTerm: p.ForcedTerm, ForcedFrom: p.ForcedFrom, Failback: p.Failback,
 	}
-	if cause == CauseForced {
-		next.ForcedTerm = next.Term
+	if cause == CauseForced { // it must outrank what locations that are out of contact have written before
+		next.Term = max(next.Term, p.view.ForcedAt)
+		next.ForcedTerm, next.ForcedFrom = next.Term, p.Term
 	}
 	if next.Failback.Preferred = p.preferred(p.view); !p.view.ManualFailback {
 		next.Failback.Deposed = ""

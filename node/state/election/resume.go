@@ -15,8 +15,14 @@ import (
 // location that had been lost before.
 const maxRestart = time.Minute
 
-// activationLead is more terms than other locations can have started while they were out of contact.
-const activationLead = 1000
+// renewActivation writes a Record if an operator activates the location that a waiting node already takes
+// for the active one. Otherwise a successor could return after the activation has ended, and win.
+func (e *Election) renewActivation(p *profile) {
+	waiting := !p.resumed || p.awaited != nil
+	if waiting && e.settled && !p.Pinned && p.view.Forced == p.Location && p.Term < p.view.ForcedAt {
+		e.moveTo(p, p.Location, CauseForced)
+	}
+}
 
 // trackMajority sets p.Current and p.awaited.
 func (e *Election) trackMajority(p *profile) {
@@ -34,8 +40,8 @@ func (e *Election) trackMajority(p *profile) {
 	}
 	keptRunning := e.self.Gateway && p.Location == e.self.Location && !p.lastMajority.IsZero()
 	vouched := keptRunning || e.anyPeer(p.name, func(theirs ProfileStatus) bool { return theirs.Current })
-	if p.Location != "" && !vouched && p.view.HasGateways() {
-		e.await(p, e.possiblyActivated(p, p.view))
+	if p.Location != "" && p.view.Forced != p.Location && !vouched && p.view.HasGateways() {
+		p.awaited = e.possiblyActivated(p, p.view)
 	}
 	if p.Current = p.awaited == nil && (vouched || e.knowsAllVoters()); p.Current {
 		p.lastMajority, p.resumed = e.now, true
@@ -48,29 +54,13 @@ func (e *Election) trackStandby(p *profile) {
 	standby, heard, running := e.standbyOf(p)
 	removed := standby == nil && e.knowsAllVoters() && e.now.Sub(e.started) > Lease
 	deposes := p.view.Protective && p.view.ManualFailback && p.view.HasGateways()
-	p.resumed = p.resumed || !deposes || heard || removed || e.sawStandbyFail(p)
+	p.resumed = p.resumed || !deposes || heard || removed || e.mayServeAlone(p)
 
 	isolated := deposes && p.Location == e.self.Location && !running
-	if isolated && !p.resumed {
-		e.await(p, standby)
-	}
 	p.StandbyLost = isolated && p.resumed
-}
-
-// await makes a profile wait for locations that may have a later Record, unless an operator has activated
-// the active one. It then deposes them with a Record that outranks theirs, even after the activation has ended.
-func (e *Election) await(p *profile, locations []string) {
-	if p.view.Forced != p.Location {
-		p.awaited = locations
-		return
+	if isolated && !p.resumed {
+		p.awaited = standby
 	}
-	if locations != nil && !p.Pinned && e.knowsAllVoters() {
-		p.Term += activationLead
-		for _, other := range locations {
-			e.overrule(p, routing.LocationName(other))
-		}
-	}
-	p.resumed = true
 }
 
 // standbyOf returns the other of two locations, if it is a candidate and has voters. heard is true if one
@@ -85,10 +75,10 @@ func (e *Election) standbyOf(p *profile) (standby []string, heard, running bool)
 	return standby, heard, running
 }
 
-// sawStandbyFail reports whether this node or one in contact was running when the standby was lost.
-func (e *Election) sawStandbyFail(p *profile) bool {
+// mayServeAlone reports whether an operator has activated this location, or one of its nodes saw the standby fail.
+func (e *Election) mayServeAlone(p *profile) bool {
 	sawLoss := func(theirs ProfileStatus) bool { return theirs.StandbyLost }
-	return p.StandbyLost || e.anyPeer(p.name, sawLoss)
+	return p.view.Forced == e.self.Location || p.StandbyLost || e.anyPeer(p.name, sawLoss)
 }
 
 // knowsAllVoters is false for a rebuilt node that has only a part of the registry so far.

@@ -81,21 +81,74 @@ func TestStartAfterATotalOutage(t *testing.T) {
 	s.expect(2*maxRestart, "a", "a")
 }
 
-func TestLaterActivationOutlastsAnEarlierOneOutOfContact(t *testing.T) {
-	s := settled(t, 1, 1, 0)
-	s.eachView(func(v *View) { v.ManualFailback = true })
-	restartA, restartWitness := s.stop("a"), s.stop("c")
-	s.force("b", s.nodes[1:2])
-	s.expect(time.Minute, "b", "b")
+// TestLatestActivationWins activates a after a restart while b is lost, and lets b return when that has ended.
+func TestLatestActivationWins(t *testing.T) {
+	for _, witness := range []string{"none", "starts before", "starts after"} {
+		for _, wasActive := range []bool{false, true} {
+			t.Run(fmt.Sprint(witness, ", b was active: ", wasActive), func(t *testing.T) {
+				layout := []int{1, 1, 0}
+				if witness == "none" {
+					layout = layout[:2]
+				}
+				s := settled(t, layout...)
+				s.eachView(manualFailback)
+				restartA, restartWitness := s.stop("a"), s.stop("c")
+				wantDeposed := Locations("")
+				if wasActive {
+					wantDeposed = "b"
+					s.force("b", s.nodes[1:2])
+					s.expect(time.Minute, "b", "b")
+				}
+				restartB := s.stop("b")
+				s.messages = nil
+				if restartA(); witness == "starts before" {
+					restartWitness()
+				}
+				s.expect(time.Minute, "", "")
+				if s.force("a", s.nodes); witness == "starts after" {
+					restartWitness()
+				}
+				s.expect(time.Minute, "a", "a")
+				s.force("", s.nodes)
+				restartB()
+				s.expect(time.Minute, "a", "a")
+				if got := s.nodes[0].result.Deposed; got != wantDeposed {
+					t.Errorf("%q is deposed, want %q", got, wantDeposed)
+				}
+			})
+		}
+	}
+}
+
+func TestActivationOfTheStandbyOutranksAnEarlierOne(t *testing.T) {
+	s := settled(t, 1, 1)
+	s.eachView(manualFailback)
 	restartB := s.stop("b")
+	s.stop("a")()
 	s.messages = nil
-	restartA()
-	restartWitness()
 	s.expect(time.Minute, "", "")
 	s.force("a", s.nodes)
 	s.force("", s.nodes)
+	restartA := s.stop("a")
+	s.messages = nil
 	restartB()
-	s.expect(time.Minute, "a", "a")
+	s.force("b", s.nodes)
+	s.force("", s.nodes)
+	restartA()
+	s.expect(time.Minute, "b", "b")
+}
+
+func TestNodeThatStartsDuringAnActivationDeposesNobody(t *testing.T) {
+	s := settled(t, 2, 1)
+	s.eachView(manualFailback)
+	s.nodes[1].election = nil
+	s.force("a", s.nodes)
+	s.start(s.nodes[1])
+	s.expect(stopTime, "a", "a")
+	s.force("", s.nodes)
+	s.stop("a")
+	s.set(0, Failed)
+	s.expect(time.Minute, "b", "b")
 }
 
 func TestNodeThatMissedAnActivationDoesNotEndIt(t *testing.T) {
@@ -192,7 +245,7 @@ func TestNameServersFollowAnActivationBeforeTheyHaveTheOverride(t *testing.T) {
 		restartB()
 		s.run(moment)
 		for _, n := range s.nodes {
-			if n.result.Location != activated || n.result.Term != 2 {
+			if n.result.Location != activated || n.result.Term != s.nodes[2].view.ForcedAt {
 				t.Errorf("%s follows %+v, want %s without further changes", n.ID, n.result.Record, activated)
 			}
 		}

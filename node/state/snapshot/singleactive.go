@@ -150,6 +150,11 @@ func (l *Live) ElectionView(id routing.ProfileID) *election.View {
 	v := &election.View{Forced: l.ForcedLocation(id), Frozen: Frozen(l.Outcome), Delay: l.Service.FailoverDelays[p.Name]}
 	v.ManualFailback, v.FollowsPrimary = l.Service.ManualFailback[p.Name], l.FollowsPrimary(p.Name)
 	v.Protective = l.Service.Protective
+	if v.Forced != "" {
+		if by := l.Outcome.Effective[l.ActivationTarget(id)].By; by != nil {
+			v.ForcedAt = uint64(by.ID.Time.Wall().UnixMilli())
+		}
+	}
 	rank := func(e routing.Endpoint) int { return cmp.Or(e.Priority, routing.MaxPriority+1) }
 	byPriority := func(a, b routing.Endpoint) int { return cmp.Compare(rank(a), rank(b)) }
 	for _, e := range slices.SortedStableFunc(slices.Values(p.Endpoints), byPriority) {
