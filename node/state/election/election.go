@@ -241,9 +241,7 @@ func (e *Election) adopt(p *profile) {
 			old := p.Record
 			p.setRecord(theirs.Record, e.now)
 			p.Pinned, p.Releases = theirs.Pinned, theirs.Releases
-			if p.overlooks(old) {
-				p.depose(old.Location)
-			}
+			p.deposeOverlooked(old)
 		}
 		if theirs.Busy {
 			p.busyAt[id] = latest(p.busyAt[id], other.heard)

@@ -69,7 +69,7 @@ type Record struct {
 	Cause    Cause                `json:"cause,omitempty"`
 	// ForcedTerm is the Term of the last Record up to this one that has CauseForced.
 	ForcedTerm uint64 `json:"forcedTerm,omitempty"`
-	// ForcedFrom is the Term that the one in ForcedTerm has replaced, or 0 if that is not known.
+	// ForcedFrom is the latest Term before ForcedTerm that is known, or 0.
 	ForcedFrom uint64   `json:"forcedFrom,omitempty"`
 	Phase      Phase    `json:"phase,omitempty"`
 	Failback   Failback `json:"failback,omitzero"`
@@ -78,18 +78,6 @@ type Record struct {
 // compare orders records. Two that differ only in their other fields are equal.
 func (r Record) compare(o Record) int {
 	return cmp.Or(cmp.Compare(r.Term, o.Term), cmp.Compare(r.Location, o.Location))
-}
-
-// overlooks reports whether r follows an activation whose author did not know that o had made another
-// location active. The data of the two locations may then differ.
-func (r Record) overlooks(o Record) bool {
-	return r.ForcedFrom > 0 && r.ForcedFrom < o.Term && o.Term < r.ForcedTerm && o.Location != r.Location
-}
-
-// depose marks a location that has been active without the knowledge of the present one.
-func (p *profile) depose(location routing.LocationName) {
-	p.Failback = p.Failback.after(Record{Location: p.Location, Previous: location}, true, p.view)
-	p.Failback.Revision++
 }
 
 // Failback is what keeps a profile from returning to the location with the best priority. Each Record
@@ -231,6 +219,6 @@ func (p *profile) completed(r Record) Record {
 func (p *profile) mergeRecord(theirs *Saved) {
 	p.Phase, p.Established = min(p.Phase, theirs.Phase), p.Established || theirs.Established
 	if theirs.Failback.compare(p.Failback) > 0 {
-		p.Failback = theirs.Failback
+		p.Failback, p.ForcedFrom = theirs.Failback, max(p.ForcedFrom, theirs.ForcedFrom)
 	}
 }

@@ -15,15 +15,6 @@ import (
 // location that had been lost before.
 const maxRestart = time.Minute
 
-// renewActivation writes a Record if an operator activates the location that a waiting node already takes
-// for the active one. Otherwise a successor could return after the activation has ended, and win.
-func (e *Election) renewActivation(p *profile) {
-	waiting := !p.resumed || p.awaited != nil
-	if waiting && e.settled && !p.Pinned && p.view.Forced == p.Location && p.Term < p.view.ForcedAt {
-		e.moveTo(p, p.Location, CauseForced)
-	}
-}
-
 // trackMajority sets p.Current and p.awaited.
 func (e *Election) trackMajority(p *profile) {
 	p.Current, p.awaited = false, nil
