@@ -40,7 +40,7 @@ type Candidate struct {
 type View struct {
 	Candidates []Candidate          // in the order of their priority
 	Forced     routing.LocationName // by an operator; empty if none is
-	ForcedAt   uint64               // when the operator did that, in Unix milliseconds, or 0
+	ForcedAt   uint64               // the timestamp of that override, or 0
 	Frozen     bool
 	Delay      time.Duration
 
