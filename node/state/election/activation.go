@@ -23,3 +23,9 @@ func (p *profile) deposeOverlooked(old Record) {
 		p.ForcedFrom = old.Term // other nodes that return with the same Record must not undo a release
 	}
 }
+
+// showsActivation reports whether a gateway's status tells if the active location is forced. One from
+// before the activation cannot show that it has ended.
+func (p *profile) showsActivation(theirs ProfileStatus) bool {
+	return theirs.Location == p.Location && (theirs.Forced || theirs.Term >= p.ForcedTerm)
+}

@@ -126,9 +126,7 @@ func (e *Election) updatePinned(p *profile) {
 			continue
 		}
 		registered = true
-		// A status from before the activation cannot show that it has ended.
-		informed := theirs.Forced || theirs.Term >= p.ForcedTerm
-		if informed && theirs.Location == p.Location && (m.ID == e.self.ID || last.Sub(e.peer(m.ID).heard) < Lease) {
+		if p.showsActivation(theirs) && (m.ID == e.self.ID || last.Sub(e.peer(m.ID).heard) < Lease) {
 			heard, forced = true, forced || theirs.Forced
 		}
 	}
