@@ -20,8 +20,8 @@
 // Two locations have no majority once one is lost. Each then decides alone if the other does not
 // respond although its own network works, so both can be active in a partition. The same rule
 // applies while an operator forces a location to be active. Nodes that were stopped first make sure
-// that this has not happened meanwhile (resume.go). When locations that were out of contact meet
-// again, the latest activation wins (activation.go).
+// that this has not happened meanwhile (resume.go). activation.go decides between the Records of
+// locations that were out of contact during an activation.
 //
 // A profile with primaryCheck needs no votes, because its database has elected a primary (primary.go).
 package election

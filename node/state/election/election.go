@@ -50,9 +50,10 @@ type profile struct {
 	failedSince time.Time            // when the active location failed; zero if it has not
 	busyAt      map[NodeID]time.Time // when each gateway was last busy, or was confirmed by this node
 
-	lastMajority time.Time // when this node was last part of a majority that may serve
+	lastMajority time.Time // when Current was last true
 	awaited      []string  // see Result.Awaited
 	resumed      bool      // see trackStandby
+	knewOverride bool      // see trackActivation
 }
 
 // New returns the Election of a node that starts.
@@ -119,7 +120,7 @@ func (e *Election) Step(now time.Time, members []Member, views map[routing.Profi
 		p := e.profiles[name]
 		if p == nil {
 			p = &profile{name: name, view: v, began: now, since: now, busyAt: map[NodeID]time.Time{}}
-			p.Saved = e.saved[name]
+			p.Saved, p.knewOverride = e.saved[name], true
 			p.Record, e.profiles[name] = p.completed(p.Record), p
 		}
 		p.setView(v)
@@ -143,7 +144,7 @@ func (e *Election) stepProfile(p *profile) {
 	} else if e.choose(p); e.settled && (p.awaited == nil || forced) && e.elect(p, forced) {
 		e.choose(p)
 	}
-	p.Forced = forced && p.view.Forced == p.Location
+	p.trackActivation()
 	e.confirm(p)
 }
 
@@ -232,15 +233,12 @@ func (e *Election) adopt(p *profile) {
 		case theirs.compare(p.Record) < 0:
 		case theirs.compare(p.Record) == 0:
 			p.mergeRecord(&theirs.Saved)
-		case p.overrules(theirs):
-			p.Term = theirs.Term
-			e.moveTo(p, p.Location, CauseForced)
-			p.Previous = theirs.Location
-			p.Failback = p.Failback.after(p.Record, true, p.view)
+		case p.servesByActivation(theirs), e.outlastsActivation(p, theirs):
+			e.overrule(p, theirs.Record)
 		default:
 			old := p.Record
 			p.setRecord(theirs.Record, e.now)
-			p.Pinned, p.Releases = theirs.Pinned, theirs.Releases
+			p.Pinned, p.Releases, p.knewOverride = theirs.Pinned, theirs.Releases, p.knewOverride || theirs.Ended
 			p.deposeOverlooked(old)
 		}
 		if theirs.Busy {
@@ -251,13 +249,6 @@ func (e *Election) adopt(p *profile) {
 		p.busyAt[e.self.ID] = e.now
 	}
 	maps.DeleteFunc(p.busyAt, func(_ NodeID, at time.Time) bool { return e.now.Sub(at) >= stopTime })
-}
-
-// overrules reports whether this gateway serves because of an operator, and a majority that does not know
-// of that has chosen another location. Statuses can arrive long before the override does.
-func (p *profile) overrules(theirs ProfileStatus) bool {
-	byOperator := theirs.ForcedTerm >= p.Term || theirs.Pinned
-	return p.Forced && p.Pinned && p.Busy && theirs.Location != p.Location && !byOperator
 }
 
 // elect writes the next Record if a quorum wants another location, and reports whether it did.

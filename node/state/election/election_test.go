@@ -328,8 +328,10 @@ func TestMajorityFollowsAForcedLocationBeforeItHasTheOverride(t *testing.T) {
 // force sets the activated location at some nodes, and lets it take effect.
 func (s *sim) force(location routing.LocationName, nodes []*simNode) {
 	for _, n := range nodes {
-		if n.view.Forced, n.view.ForcedAt = location, 0; location != "" {
-			n.view.ForcedAt = uint64(s.now.UnixMilli())
+		n.view.Forced, n.view.ForcedAt, n.view.ForcedTerm = location, time.Time{}, 0
+		if location != "" {
+			n.view.ForcedAt = s.now.Add(s.skew)
+			n.view.ForcedTerm = uint64(n.view.ForcedAt.UnixMilli())
 		}
 	}
 	s.run(stopTime + moment)

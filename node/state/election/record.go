@@ -67,6 +67,8 @@ type Record struct {
 	Location routing.LocationName `json:"location"`
 	Previous routing.LocationName `json:"previous,omitempty"`
 	Cause    Cause                `json:"cause,omitempty"`
+	// Decided is when the location was chosen. Only Records with different histories are compared by it.
+	Decided time.Time `json:"decided,omitzero"`
 	// ForcedTerm is the Term of the last Record up to this one that has CauseForced.
 	ForcedTerm uint64 `json:"forcedTerm,omitempty"`
 	// ForcedFrom is the latest Term before ForcedTerm that is known, or 0.
@@ -148,12 +150,15 @@ func (p *profile) setView(v *View) {
 func (e *Election) moveTo(p *profile, location routing.LocationName, cause Cause) {
 	p.resumed = true
 	next := Record{
-		Term: p.Term + 1, Location: location, Previous: p.Location, Cause: cause,
+		Term: p.Term + 1, Location: location, Previous: p.Location, Cause: cause, Decided: e.now.UTC(),
 		ForcedTerm: p.ForcedTerm, ForcedFrom: p.ForcedFrom, Failback: p.Failback,
 	}
 	if cause == CauseForced { // it must outrank what locations that are out of contact have written before
-		next.Term = max(next.Term, p.view.ForcedAt)
-		next.ForcedTerm, next.ForcedFrom = next.Term, p.Term
+		next.Term, next.Decided = max(next.Term, p.view.ForcedTerm), p.view.ForcedAt.UTC()
+		next.ForcedTerm = next.Term
+		if repeated := p.Cause == CauseForced && p.Location == location; !repeated || p.ForcedFrom == 0 {
+			next.ForcedFrom = p.Term
+		}
 	}
 	if next.Failback.Preferred = p.preferred(p.view); !p.view.ManualFailback {
 		next.Failback.Deposed = ""
@@ -203,6 +208,7 @@ func (e *Election) isLost(p *profile, c Candidate) bool {
 }
 
 func (p *profile) setRecord(r Record, now time.Time) {
+	p.knewOverride = p.knewOverride && r.ForcedTerm == p.ForcedTerm
 	p.Saved, p.failedSince, p.since = Saved{Record: p.completed(r)}, time.Time{}, now
 }
 

@@ -31,10 +31,14 @@ func (e *Election) trackMajority(p *profile) {
 	}
 	keptRunning := e.self.Gateway && p.Location == e.self.Location && !p.lastMajority.IsZero()
 	vouched := keptRunning || e.anyPeer(p.name, func(theirs ProfileStatus) bool { return theirs.Current })
-	if p.Location != "" && p.view.Forced != p.Location && !vouched && p.view.HasGateways() {
-		p.awaited = e.possiblyActivated(p, p.view)
+	var missing []string
+	if p.Location != "" && p.view.Forced != p.Location && !vouched {
+		missing = e.possiblyActivated(p, p.view)
 	}
-	if p.Current = p.awaited == nil && (vouched || e.knowsAllVoters()); p.Current {
+	if p.view.HasGateways() { // DNS cannot prevent overlap anyway
+		p.awaited = missing
+	}
+	if p.Current = missing == nil && (vouched || e.knowsAllVoters()); p.Current {
 		p.lastMajority, p.resumed = e.now, true
 	}
 }

@@ -175,7 +175,7 @@ func TestNameServersFollowAnActivationBeforeTheyHaveTheOverride(t *testing.T) {
 		restartB()
 		s.run(moment)
 		for _, n := range s.nodes {
-			if n.result.Location != activated || n.result.Term != s.nodes[2].view.ForcedAt {
+			if n.result.Location != activated || n.result.Term != s.nodes[2].view.ForcedTerm {
 				t.Errorf("%s follows %+v, want %s without further changes", n.ID, n.result.Record, activated)
 			}
 		}

@@ -21,7 +21,7 @@ const (
 	testDelay   = 10 * time.Second
 )
 
-var seeds = flag.Int("seeds", 6, "number of seeds for TestNoOverlapWhileVotersChange")
+var seeds = flag.Int("seeds", 6, "number of seeds for each layout in the generated tests")
 
 // simNode is a node with a gateway whose requests never end unless they are aborted.
 type simNode struct {
@@ -65,6 +65,7 @@ type sim struct {
 	unready   routing.LocationName             // it has no backend that works
 	leaving   routing.LocationName             // its nodes are shutting down
 	noHairpin bool                             // the nodes of a location cannot reach each other
+	skew      time.Duration                    // of the clock that dates activations
 	overlaps  bool                             // several locations may serve at once
 }
 

@@ -40,7 +40,8 @@ type Candidate struct {
 type View struct {
 	Candidates []Candidate          // in the order of their priority
 	Forced     routing.LocationName // by an operator; empty if none is
-	ForcedAt   uint64               // the timestamp of that override, or 0
+	ForcedAt   time.Time            // when that override was set
+	ForcedTerm uint64               // the same time, as a number
 	Frozen     bool
 	Delay      time.Duration
 

@@ -152,7 +152,7 @@ func (l *Live) ElectionView(id routing.ProfileID) *election.View {
 	v.Protective = l.Service.Protective
 	if v.Forced != "" {
 		if by := l.Outcome.Effective[l.ActivationTarget(id)].By; by != nil {
-			v.ForcedAt = uint64(by.ID.Time)
+			v.ForcedAt, v.ForcedTerm = by.ID.Time.Wall(), uint64(by.ID.Time)
 		}
 	}
 	rank := func(e routing.Endpoint) int { return cmp.Or(e.Priority, routing.MaxPriority+1) }
