@@ -60,7 +60,8 @@ func (o *Overrides) contactFindings(l *snapshot.Live, c intent.Command) []api.Fi
 	if c.Property != intent.ActiveLocation {
 		return nil
 	}
-	silent := slices.DeleteFunc(o.silentLocations(), func(location string) bool { return location == c.Text })
+	silent, locations := o.silentLocations()
+	silent = slices.DeleteFunc(silent, func(location string) bool { return location == c.Text })
 	if len(silent) == 0 {
 		return nil
 	}
@@ -71,25 +72,33 @@ func (o *Overrides) contactFindings(l *snapshot.Live, c intent.Command) []api.Fi
 		if err != nil || l.ForcedLocation(id) == "" {
 			return nil
 		}
-		effect = "Without the override, " + c.Object.Name() + " is not served by nodes that lack a majority"
-		if forced := string(l.ForcedLocation(id)); slices.Contains(silent, forced) {
+		switch forced := string(l.ForcedLocation(id)); {
+		case slices.Contains(silent, forced):
 			effect = forced + " cannot learn of this, so it remains the active location until it is in contact again"
+		case locations > 2:
+			effect = "Without the override, " + c.Object.Name() + " is not served by nodes that lack a majority"
+		default:
+			effect = "If they are still running, they can take over " + c.Object.Name() + " while " + forced + " serves it too"
 		}
 	}
 	text := fmt.Sprintf("nodes in %s are out of contact. %s", configs.Listed(silent), effect)
 	return []api.Finding{{Rule: api.FindingOutOfContact, Severity: "warning", Text: text}}
 }
 
-// silentLocations lists the locations that have a node that is out of contact.
-func (o *Overrides) silentLocations() (out []string) {
-	reports := o.members.Reports()
+// silentLocations lists the locations that have a node that is out of contact, and counts all locations.
+func (o *Overrides) silentLocations() (silent []string, all int) {
+	reports, locations := o.members.Reports(), map[string]bool{}
 	for _, n := range o.members.Registered() {
-		if n.ID != o.table.Any.ID() && n.State != intent.Left && !reports[n.ID].InContact(time.Now()) {
-			out = append(out, string(n.Place))
+		if n.State == intent.Left {
+			continue
+		}
+		locations[string(n.Place)] = true
+		if n.ID != o.table.Any.ID() && !reports[n.ID].InContact(time.Now()) {
+			silent = append(silent, string(n.Place))
 		}
 	}
-	slices.Sort(out)
-	return slices.Compact(out)
+	slices.Sort(silent)
+	return slices.Compact(silent), len(locations)
 }
 
 // awaitActive waits until the location that a change activates has taken over, and adds the result to
