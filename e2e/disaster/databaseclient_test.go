@@ -24,6 +24,10 @@ const (
 // orderID identifies the row that a request inserts.
 func (s sample) orderID() string { return strconv.FormatInt(s.sent.UnixNano(), 10) }
 
+// connections limits concurrent inserts, as an application's pool does. Otherwise PostgreSQL starts a process
+// for each request that a switchover has held, and completes none of them for seconds on a busy machine.
+var connections = make(chan struct{}, 8)
+
 // serveInsert is like serveWrite, but stores an order. Some requests do so late, and would
 // fail if the database were stopped before the region has drained.
 func serveInsert(w http.ResponseWriter, r *http.Request) {
@@ -34,6 +38,8 @@ func serveInsert(w http.ResponseWriter, r *http.Request) {
 		<-time.After(rand.N(longestWrite))
 	}
 	id, _ := strconv.ParseInt(r.URL.Query().Get("id"), 10, 64)
+	connections <- struct{}{}
+	defer func() { <-connections }()
 	if err := execute(fmt.Sprintf("INSERT INTO orders VALUES (%d)", id)); err != nil {
 		http.Error(w, err.Error(), http.StatusInternalServerError)
 		return
