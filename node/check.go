@@ -28,6 +28,7 @@ type CheckReport struct {
 
 	Bundle      *configs.Bundle // the source of Service
 	ServiceFile string
+	ClusterNode string // the node's name, if the file is a node file with a cluster section
 }
 
 // Check validates a node file together with the service document that it names, or a
@@ -48,10 +49,13 @@ func Check(path string) (CheckReport, error) {
 		return CheckReport{}, err
 	}
 	c.Warnings = append(c.Warnings, nameserver.CheckListen(path, c)...)
-	if c.Service == "" {
-		return CheckReport{Warnings: c.Warnings, Summary: "node " + c.Name + " gets its plan from the other nodes"}, nil
+	r := CheckReport{Summary: "node " + c.Name + " gets its plan from the other nodes"}
+	if c.Service != "" {
+		r, err = CheckService(c.Service, c)
 	}
-	r, err := CheckService(c.Service, c)
+	if c.Cluster != nil {
+		r.ClusterNode = c.Name
+	}
 	r.Warnings = slices.Concat(c.Warnings, r.Warnings)
 	return r, err
 }

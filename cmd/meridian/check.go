@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -36,6 +38,8 @@ type checkResult struct {
 	Notes    []api.PlanProblem `json:"notes,omitempty"`
 
 	EditionChanges []configs.EditionChange `json:"editionChanges,omitempty"`
+
+	clusterNode, primaryNode, serviceFile string // for checkPrimaryNode
 }
 
 func checkFiles(cmd *cobra.Command, a *globalFlags, files []string, listChanges bool) error {
@@ -59,6 +63,9 @@ func checkFiles(cmd *cobra.Command, a *globalFlags, files []string, listChanges 
 		}
 		all, ok = append(all, one), ok && one.OK
 	}
+	if err := checkPrimaryNode(cmd.ErrOrStderr(), all); err != nil {
+		return err
+	}
 	if a.structuredOutput() {
 		if err := a.show(cmd.OutOrStdout(), all, nil); err != nil {
 			return err
@@ -70,10 +77,46 @@ func checkFiles(cmd *cobra.Command, a *globalFlags, files []string, listChanges 
 	return nil
 }
 
+// checkPrimaryNode warns once for each service document whose primaryNode is in none of the checked node
+// files. It needs several node files, because a single one says nothing about the rest of the cluster.
+func checkPrimaryNode(w io.Writer, results []checkResult) error {
+	var names []string
+	for i := range results {
+		if name := results[i].clusterNode; name != "" && !slices.Contains(names, name) {
+			names = append(names, name)
+		}
+	}
+	if len(names) < 2 {
+		return nil
+	}
+	warned := map[string]bool{}
+	for i := range results {
+		r := &results[i]
+		if r.primaryNode == "" || slices.Contains(names, r.primaryNode) || warned[r.serviceFile] {
+			continue
+		}
+		warned[r.serviceFile] = true
+		warning := yamldoc.Problems{{
+			File: r.serviceFile, Line: 1, Column: 1, Path: "primaryNode", Warning: true,
+			Message: fmt.Sprintf("%q is not one of the checked nodes (%s). Unless another node has that name, "+
+				"a new cluster has no primary", r.primaryNode, strings.Join(names, ", ")),
+		}}
+		r.Problems = append(r.Problems, listProblems(warning)...)
+		if err := warning.Print(w); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // checkFile checks one file, and writes its problems to w as text.
 func checkFile(w io.Writer, file string) (checkResult, error) {
 	r, err := node.Check(file)
 	out := checkResult{File: file, OK: err == nil, Summary: r.Summary, Problems: listProblems(r.Warnings)}
+	out.clusterNode = r.ClusterNode
+	if r.Service != nil {
+		out.primaryNode, out.serviceFile = r.Service.PrimaryNode, r.ServiceFile
+	}
 	if out.OK {
 		var notes yamldoc.Problems
 		notes, out.EditionChanges = previewEdition(file, r)

@@ -2,6 +2,7 @@ package main
 
 import (
 	"io"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -46,4 +47,29 @@ func TestCheckCountsTheSameForEveryFile(t *testing.T) {
 	if want := "1 profile, 2 endpoints, 2 locations"; strings.Count(out, want) != 2 {
 		t.Errorf("got %q, want %q twice", out, want)
 	}
+}
+
+func TestCheckWarnsOfUnknownPrimaryNode(t *testing.T) {
+	dir, _ := initWith(t, twoBackends)
+	service := filepath.Join(dir, "service.yaml")
+	us, eu := filepath.Join(dir, "westus2-1.yaml"), filepath.Join(dir, "westeurope-1.yaml")
+	check := func(want int, files ...string) {
+		t.Helper()
+		const warning = `is not one of the checked nodes (westus2-1, westeurope-1)`
+		code, _, errs := lineOf(append([]string{"check"}, files...)...)
+		if code != exitOK || strings.Count(errs, "primaryNode") != want || strings.Count(errs, warning) != want {
+			t.Errorf("%v: got exit %d and %q, want exit 0 and %d warnings", files, code, errs, want)
+		}
+	}
+	check(0, us, eu)
+	document, err := os.ReadFile(service)
+	if err != nil {
+		t.Fatal(err)
+	}
+	misspelled := strings.Replace(string(document), "primaryNode: west", "primaryNode: wset", 1)
+	if err := os.WriteFile(service, []byte(misspelled), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	check(1, service, us, eu)
+	check(0, us)
 }
