@@ -24,6 +24,8 @@ type Status struct {
 	Locations Count `json:"locations" doc:"Location counts. A location is bad if it is Degraded, and off if it is disabled"`
 	Targets   Count `json:"targets" doc:"Target counts. A target is bad if it is down"`
 
+	Defined *DefinedCounts `json:"defined,omitempty" doc:"Counts without the profiles that Meridian generates for each location and gateway"`
+
 	Services List[ServiceStatus] `json:"services,omitempty" nullable:"false" doc:"Up to 1000 profiles that clients use, with their state in each location. Those with problems come first"`
 
 	ProfileDefaults map[string]any `json:"profileDefaults,omitempty" doc:"Keys that a profile with targets inherits from the plan's profileDefaults and from edition 2"`
@@ -42,6 +44,12 @@ type Status struct {
 	Generation uint64 `json:"generation" doc:"Generation of the current routing state"`
 
 	Audit *AuditHead `json:"audit,omitempty" doc:"Last entry of this node's audit log. Store it elsewhere to detect later truncation or rewriting"`
+}
+
+// DefinedCounts counts the profiles that are not generated, and their endpoints.
+type DefinedCounts struct {
+	Profiles  Count `json:"profiles"`
+	Endpoints Count `json:"endpoints"`
 }
 
 // ServiceStatus is one row of the grid of services by location.

@@ -211,6 +211,18 @@ func TestFailingApplicationChangesNoTSVValue(t *testing.T) {
 	}
 }
 
+func TestStatusLeavesOutGeneratedProfiles(t *testing.T) {
+	s := api.Status{Profiles: api.Count{Total: 5, Good: 5}, Endpoints: api.Count{Total: 8, Good: 8}}
+	s.Defined = &api.DefinedCounts{Profiles: api.Count{Total: 1, Good: 1}, Endpoints: api.Count{Total: 2, Good: 2}}
+	for tsv, want := range map[bool]string{false: "profiles 1 1 0 0 endpoints 2 2", true: "profiles 5 5 0 0 endpoints 8 8"} {
+		var out strings.Builder
+		writeCounts(output.NewPrinter(&out, tsv), &s)
+		if got := strings.Join(strings.Fields(out.String()), " "); !strings.Contains(got, want) {
+			t.Errorf("tsv %t: got %q, want %q", tsv, got, want)
+		}
+	}
+}
+
 // TestNoOutputControlsTheTerminal prints text with control characters in every format. JSON and YAML
 // must still decode to the same text.
 func TestNoOutputControlsTheTerminal(t *testing.T) {

@@ -55,16 +55,7 @@ func writeStatus(w io.Writer, s *api.Status, all bool) {
 		fmt.Fprintf(w, ", primary %s", s.Writer)
 	}
 	fmt.Fprintf(w, "\nlisteners %s\n%d queries answered, snapshot %d\n\n", strings.Join(s.Listeners, ", "), s.Queries, s.Generation)
-	line := func(name string, c api.Count) []any {
-		if output.PrinterOf(w).TSV { // see orFailing
-			c.Failing = 0
-		}
-		return []any{name, c.Total, c.Good - c.Failing, c.Bad + c.Failing, c.Off}
-	}
-	output.Rows(w, []any{"", "TOTAL", "GOOD", "BAD", "OFF"}, [][]any{
-		line("profiles", s.Profiles), line("endpoints", s.Endpoints), line("locations", s.Locations), line("targets", s.Targets),
-		line("nodes", s.Nodes),
-	})
+	writeCounts(w, s)
 	if showsServices(s) {
 		writeServices(w, s.Services, all)
 	}
@@ -81,6 +72,24 @@ func writeStatus(w io.Writer, s *api.Status, all bool) {
 	if !s.DNSOnly || slices.ContainsFunc(s.Headroom, func(h api.Headroom) bool { return h.PeakAt != nil }) {
 		writeHeadroom(w, s.Headroom)
 	}
+}
+
+// writeCounts writes the table of counts. It leaves out generated profiles, except in TSV, which scripts read.
+func writeCounts(w io.Writer, s *api.Status) {
+	line := func(name string, c api.Count) []any {
+		if output.PrinterOf(w).TSV { // see orFailing
+			c.Failing = 0
+		}
+		return []any{name, c.Total, c.Good - c.Failing, c.Bad + c.Failing, c.Off}
+	}
+	profiles, endpoints := s.Profiles, s.Endpoints
+	if s.Defined != nil && !output.PrinterOf(w).TSV {
+		profiles, endpoints = s.Defined.Profiles, s.Defined.Endpoints
+	}
+	output.Rows(w, []any{"", "TOTAL", "GOOD", "BAD", "OFF"}, [][]any{
+		line("profiles", profiles), line("endpoints", endpoints), line("locations", s.Locations), line("targets", s.Targets),
+		line("nodes", s.Nodes),
+	})
 }
 
 // maxServiceRows keeps the status on one screen. More services share rows, of which maxSharedRows are shown.

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"meridian/admin/api"
 	"meridian/healthprobe"
 	"meridian/routing"
 )
@@ -27,6 +28,12 @@ profiles:
 		"{part part.gtm.test map[westus2:degraded] map[]  <nil>} {pay pay.gtm.test map[westus2:up] map[]  <nil>}]"
 	if got := fmt.Sprint(l.services()); got != want || len(l.lost()) != 0 {
 		t.Errorf("got %s and lost locations %v, want %s and none", got, l.lost(), want)
+	}
+	var status api.Status
+	l.count(&status)
+	// The three profiles of the document and the gateway profile are defined.
+	if got := status.Defined; got.Profiles.Total != 4 || got.Endpoints.Total != 6 || status.Profiles.Total <= 4 {
+		t.Errorf("got %+v of %+v, want 4 defined profiles with 6 endpoints, and more in total", got, status.Profiles)
 	}
 	statuses["pay/us"+us] = down
 	l = liveView{servingDocument(t, document, statuses)}

@@ -260,20 +260,11 @@ func inconclusiveProblem(verdicts []healthprobe.Verdict) []api.Problem {
 
 // count sets the numbers of profiles, endpoints, locations and targets in each state.
 func (l liveView) count(out *api.Status) {
-	for i := range l.Snapshot.Plan().Profiles {
-		if id := routing.ProfileID(i); !l.Service.Unused(id) {
-			tally(&out.Profiles, l.Snapshot.ProfileTier(id), l.Snapshot.ProfileSwitch(id) == routing.Off, l.isFailing(id))
-		}
-	}
-	for id := range routing.EndpointID(l.Snapshot.Size().Endpoints) {
-		profile, _ := l.Structure.Endpoint(id)
-		home, _ := l.PositionOf(id)
-		if l.Service.Unused(profile) {
-			continue
-		}
-		off := l.Snapshot.EndpointStatus(id) == routing.Disabled || l.Snapshot.EndpointStatus(id) == routing.Inactive
-		tally(&out.Endpoints, l.Snapshot.EndpointTier(id), off, l.failsIn(profile, home))
-	}
+	out.Profiles, out.Endpoints = l.countProfiles(l.Service.Unused)
+	out.Defined = &api.DefinedCounts{}
+	out.Defined.Profiles, out.Defined.Endpoints = l.countProfiles(func(id routing.ProfileID) bool {
+		return l.Service.Unused(id) || l.Service.Derived[l.Service.Plan.Profiles[id].Name]
+	})
 	for i := range l.Service.Places {
 		if !l.Service.Places[i].Declared {
 			continue
@@ -288,6 +279,25 @@ func (l liveView) count(out *api.Status) {
 			tally(&out.Targets, tierOf(h), false, false)
 		}
 	}
+}
+
+// countProfiles counts the profiles that are not skipped, and their endpoints.
+func (l liveView) countProfiles(skip func(routing.ProfileID) bool) (profiles, endpoints api.Count) {
+	for i := range l.Snapshot.Plan().Profiles {
+		if id := routing.ProfileID(i); !skip(id) {
+			tally(&profiles, l.Snapshot.ProfileTier(id), l.Snapshot.ProfileSwitch(id) == routing.Off, l.isFailing(id))
+		}
+	}
+	for id := range routing.EndpointID(l.Snapshot.Size().Endpoints) {
+		profile, _ := l.Structure.Endpoint(id)
+		home, _ := l.PositionOf(id)
+		if skip(profile) {
+			continue
+		}
+		off := l.Snapshot.EndpointStatus(id) == routing.Disabled || l.Snapshot.EndpointStatus(id) == routing.Inactive
+		tally(&endpoints, l.Snapshot.EndpointTier(id), off, l.failsIn(profile, home))
+	}
+	return profiles, endpoints
 }
 
 func tierOf(h routing.Health) routing.Tier {
