@@ -132,6 +132,7 @@ func (j *judge) evidence(now reading, final bool) string {
 	if all := between(j.start, now); now.lastError > 0 && 2*(all.Bad()+all.Doubtful) >= p.Bad() {
 		how = fmt.Sprint("the latest error had status ", now.lastError)
 	}
-	return fmt.Sprintf("%d of %d requests did not succeed (%s), against %d of %d before",
+	return fmt.Sprintf("%d of %d sampled requests did not succeed (%s), against %d of %d before. "+
+		"The sample covers only part of the trial, so clients may have seen more failures",
 		p.Bad(), p.Bad()+p.Succeeded, how, j.before.Bad(), j.before.Bad()+j.before.Succeeded)
 }

@@ -2,6 +2,7 @@ package canary
 
 import (
 	"math/rand/v2"
+	"strings"
 	"testing"
 	"time"
 
@@ -82,5 +83,14 @@ func TestBadPlansAreHeld(t *testing.T) {
 func TestRepairIsNotHeld(t *testing.T) {
 	if isHeld(rand.New(rand.NewPCG(1, 3)), traffic{succeeded: 5, failed: 15}, traffic{failed: 20}) {
 		t.Error("a change to a failing service is held")
+	}
+}
+
+func TestEvidenceIsDescribedAsASample(t *testing.T) {
+	j := judge{before: period{reading{Counts: success.Counts{Succeeded: 600}}, 30}}
+	now := reading{at: j.start.at.Add(time.Second), Counts: success.Counts{Failed: 20}}
+	got := j.evidence(now, false)
+	if !strings.HasPrefix(got, "20 of 20 sampled requests") || !strings.Contains(got, "may have seen more failures") {
+		t.Errorf("got %q, want the counts described as a sample", got)
 	}
 }
