@@ -106,8 +106,9 @@ func Checks() []Check {
 		{Name: CheckLockout, Protective: true, Finds: "locks out the administrator who applies it"},
 		{Name: CheckAccess, Finds: "is a rollback that would change the `access` section"},
 		{
-			Name:  CheckDNSSECKeys,
-			Finds: "starts signing a zone although a name server cannot get the key, or another key may exist",
+			Name: CheckDNSSECKeys,
+			Finds: "starts signing a zone although a name server cannot get the key or another key may exist, " +
+				"or could break validation by adding or removing another provider's key",
 		},
 		{Name: CheckParentDS, Finds: "stops signing a zone although resolvers may still have its DS record"},
 		{Name: CheckShift, Traffic: true, Finds: "moves more clients in a minute than `safety` allows"},
