@@ -17,13 +17,13 @@ func (e *Election) renewActivation(p *profile) {
 	}
 }
 
-// trackActivation sets p.Forced and p.Ended. A Record can arrive before its override, so a missing override
-// shows the end only to a node that has had it, has heard of the end, or has restarted with the Record.
+// trackActivation sets p.Forced and p.ActivationEnded. A Record can arrive before its override, so a missing
+// override shows the end only to a node that has had it, has heard of the end, or has restarted with the Record.
 func (p *profile) trackActivation() {
 	forced := p.view.Forced != ""
 	p.Forced = forced && p.view.Forced == p.Location
 	p.knewOverride = p.knewOverride || p.Forced
-	p.Ended = !forced && p.knewOverride && p.ForcedTerm > 0
+	p.ActivationEnded = !forced && p.knewOverride && p.Cause == CauseForced && p.Term == p.ForcedTerm
 }
 
 // showsActivation reports whether a gateway's status tells if the active location is forced. One from
@@ -39,18 +39,21 @@ func (p *profile) servesByActivation(theirs ProfileStatus) bool {
 	return p.Forced && p.Pinned && p.Busy && theirs.Location != p.Location && !byOperator
 }
 
-// outlastsActivation reports whether another node's Record comes from an activation that began and ended in
-// a minority, while this side has kept its majority or has made a later decision.
-func (e *Election) outlastsActivation(p *profile, theirs ProfileStatus) bool {
-	if !theirs.Ended || theirs.ForcedTerm <= p.Term || theirs.Established && e.quorum.hasMajorities() {
+// outranksEndedActivation reports whether another node's Record is an activation that began and ended in a
+// minority, while this side has had a majority all along or has made a later decision.
+func (e *Election) outranksEndedActivation(p *profile, theirs ProfileStatus) bool {
+	if !theirs.ActivationEnded || theirs.Established && e.quorum.hasMajorities() {
 		return false
 	}
-	return p.Current && p.Established || theirs.overlooked(p.Record) && p.Decided.After(theirs.Decided)
+	hasMajority := p.Current && p.Established && e.now.Sub(p.lastMajority) < stopTime // the machine may have been suspended
+	keptMajority := hasMajority && p.CurrentSince.Before(theirs.Decided)
+	return keptMajority || theirs.overlooked(p.Record) && p.Decided.After(theirs.Decided)
 }
 
 // overlooked reports whether the last activation in r was made without knowing another Record.
 func (r Record) overlooked(other Record) bool {
-	return r.ForcedFrom > 0 && r.ForcedFrom < other.Term && other.Term < r.ForcedTerm
+	repeats := other.Cause == CauseForced && other.Location == r.Location
+	return !repeats && r.ForcedFrom > 0 && r.ForcedFrom < other.Term && other.Term < r.ForcedTerm
 }
 
 // overrule writes this node's Record again, with a term above that of a Record with another history.

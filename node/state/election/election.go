@@ -50,7 +50,7 @@ type profile struct {
 	failedSince time.Time            // when the active location failed; zero if it has not
 	busyAt      map[NodeID]time.Time // when each gateway was last busy, or was confirmed by this node
 
-	lastMajority time.Time // when Current was last true
+	lastMajority time.Time // when this node last knew that its side had not been replaced
 	awaited      []string  // see Result.Awaited
 	resumed      bool      // see trackStandby
 	knewOverride bool      // see trackActivation
@@ -233,12 +233,12 @@ func (e *Election) adopt(p *profile) {
 		case theirs.compare(p.Record) < 0:
 		case theirs.compare(p.Record) == 0:
 			p.mergeRecord(&theirs.Saved)
-		case p.servesByActivation(theirs), e.outlastsActivation(p, theirs):
+		case p.servesByActivation(theirs), e.outranksEndedActivation(p, theirs):
 			e.overrule(p, theirs.Record)
 		default:
 			old := p.Record
 			p.setRecord(theirs.Record, e.now)
-			p.Pinned, p.Releases, p.knewOverride = theirs.Pinned, theirs.Releases, p.knewOverride || theirs.Ended
+			p.Pinned, p.Releases, p.knewOverride = theirs.Pinned, theirs.Releases, theirs.ActivationEnded
 			p.deposeOverlooked(old)
 		}
 		if theirs.Busy {

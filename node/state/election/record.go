@@ -67,9 +67,9 @@ type Record struct {
 	Location routing.LocationName `json:"location"`
 	Previous routing.LocationName `json:"previous,omitempty"`
 	Cause    Cause                `json:"cause,omitempty"`
-	// Decided is when the location was chosen. Only Records with different histories are compared by it.
+	// Decided is when the location was chosen, by the clock of any node that wrote the Record (see activation.go).
 	Decided time.Time `json:"decided,omitzero"`
-	// ForcedTerm is the Term of the last Record up to this one that has CauseForced.
+	// ForcedTerm is the Term of the last activation that this Record follows or overrules.
 	ForcedTerm uint64 `json:"forcedTerm,omitempty"`
 	// ForcedFrom is the latest Term before ForcedTerm that is known, or 0.
 	ForcedFrom uint64   `json:"forcedFrom,omitempty"`
@@ -153,6 +153,9 @@ func (e *Election) moveTo(p *profile, location routing.LocationName, cause Cause
 		Term: p.Term + 1, Location: location, Previous: p.Location, Cause: cause, Decided: e.now.UTC(),
 		ForcedTerm: p.ForcedTerm, ForcedFrom: p.ForcedFrom, Failback: p.Failback,
 	}
+	if mayBeReplaced := e.needsMajority(p) && !p.Current; mayBeReplaced && cause != CauseSwitchover {
+		next.Decided = p.Decided // a failover among returning name servers must not outrank an activation
+	}
 	if cause == CauseForced { // it must outrank what locations that are out of contact have written before
 		next.Term, next.Decided = max(next.Term, p.view.ForcedTerm), p.view.ForcedAt.UTC()
 		next.ForcedTerm = next.Term
@@ -208,8 +211,7 @@ func (e *Election) isLost(p *profile, c Candidate) bool {
 }
 
 func (p *profile) setRecord(r Record, now time.Time) {
-	p.knewOverride = p.knewOverride && r.ForcedTerm == p.ForcedTerm
-	p.Saved, p.failedSince, p.since = Saved{Record: p.completed(r)}, time.Time{}, now
+	p.Saved, p.failedSince, p.since, p.knewOverride = Saved{Record: p.completed(r)}, time.Time{}, now, false
 }
 
 // completed adds the Failback to a Record of release 0.5.0.

@@ -39,8 +39,22 @@ func (e *Election) trackMajority(p *profile) {
 		p.awaited = missing
 	}
 	if p.Current = missing == nil && (vouched || e.knowsAllVoters()); p.Current {
+		if e.now.Sub(p.lastMajority) >= stopTime {
+			p.CurrentSince = e.majoritySince(p)
+		}
 		p.lastMajority, p.resumed = e.now, true
 	}
+}
+
+// majoritySince returns when the majority that this node joins was formed.
+func (e *Election) majoritySince(p *profile) time.Time {
+	for _, m := range e.members {
+		theirs := e.statusOf(m.ID).Profiles[p.name]
+		if m.ID != e.self.ID && !m.Legacy && e.present(m.ID) && theirs.Current {
+			return theirs.CurrentSince
+		}
+	}
+	return e.now.UTC()
 }
 
 // trackStandby sets p.StandbyLost and p.awaited for two locations. The standby can depose the active location

@@ -74,11 +74,15 @@ type ProfileStatus struct {
 	Primary    Locations `json:"primary,omitempty"`    // those that pass their primaryCheck at this node
 	CheckFails bool      `json:"checkFails,omitempty"` // that of its own location gets no proper reply
 
+	// CurrentSince is when the majority of Current last formed after a gap.
+	CurrentSince time.Time `json:"currentSince,omitzero"`
+	// ActivationEnded is true if the Record is an activation whose override is known to be gone.
+	ActivationEnded bool `json:"activationEnded,omitempty"`
+
 	Current bool `json:"current,omitempty"` // it is part of a majority that knows it was not replaced
 	Ready   bool `json:"ready,omitempty"`   // its gateway has a backend that works
 	Broken  bool `json:"broken,omitempty"`  // all backends of its gateway are known to fail
 	Forced  bool `json:"forced,omitempty"`  // an operator has activated the location, so it needs no majority
-	Ended   bool `json:"ended,omitempty"`   // the activation of ForcedTerm is known to be over
 	Busy    bool `json:"busy,omitempty"`    // its gateway admits requests, or still has open ones
 	Serving bool `json:"serving,omitempty"` // other gateways may relay to it
 }

@@ -41,7 +41,7 @@ type View struct {
 	Candidates []Candidate          // in the order of their priority
 	Forced     routing.LocationName // by an operator; empty if none is
 	ForcedAt   time.Time            // when that override was set
-	ForcedTerm uint64               // the same time, as a number
+	ForcedTerm uint64               // the lowest term for that activation, which grows with ForcedAt
 	Frozen     bool
 	Delay      time.Duration
 
