@@ -114,6 +114,8 @@ func protectionOf(a *pipeline.API) (weakest, strongest protection) {
 	return weakest, strongest
 }
 
+// protectionBy returns the protection that a policy gives. It recognizes check-header, ip-filter, and the
+// checks of tokens and client certificates.
 func protectionBy(program *policy.Program) protection {
 	out := unprotected
 	if program.ReadsClientCertificate() {

@@ -7,7 +7,9 @@ type ProbeRequestDocument struct {
 	Method string `json:"method,omitempty" rule:"enum=GET|HEAD"`
 	// Whether HTTP and HTTPS probes ignore malformed headers and do not read the body. Default: false.
 	StatusOnly *bool `json:"statusOnly,omitempty"`
-	// Greeting that TCP and TLS probes wait for before they send, such as an SMTP banner.
+	// Greeting that TCP and TLS probes wait for before they send, such as an SMTP banner. Mail servers
+	// penalize clients that send early, so match the whole banner. With a greeting, expect sees only later
+	// data.
 	Greeting *ExpectDocument `json:"greeting,omitempty"`
 	// Text that TCP and TLS probes send. No line break is added. It may contain named values as {{name}}.
 	Send string `json:"send,omitempty" rule:"free,blank,length=4096"`

@@ -191,7 +191,8 @@ type MonitorDocument struct {
 	// 1h. 0 disables the hold-down. Default: 10m.
 	HoldDown *yamldoc.Duration `json:"holdDown,omitempty"`
 	ProbeRequestDocument
-	// Further checks of the same address. They run with each probe, and all must pass.
+	// Further checks of the same address. They run with each probe, and all must pass. An endpoint inherits
+	// its profile's list, unless it has its own list or a different protocol.
 	AdditionalChecks []AdditionalCheckDocument `json:"additionalChecks,omitempty" rule:"items=4"`
 	// Accepted for compatibility with Azure and ignored.
 	ProfileMonitorStatus yamldoc.Ignored `json:"-" ignored:"profileMonitorStatus"`

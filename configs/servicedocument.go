@@ -109,9 +109,9 @@ type HostnameDocument struct {
 	// points to the profile's name. With zone, you delegate it to the service's name
 	// servers as a separate zone, which can also hold profiles and records.
 	DNS string `json:"dns" rule:"required,enum=cname|zone"`
-	// Profile that the name belongs to. It decides where requests for the name are relayed,
-	// and answers at the apex of a zone. Default: the profile that has this name, or else the
-	// gateway profile.
+	// Profile that the name belongs to. It decides where requests for the name are relayed, and answers at the
+	// apex of a zone. At an apex, it must answer with addresses. Default: the profile that has this name, or
+	// else the gateway profile.
 	Profile string `json:"profile,omitempty" rule:"length=254"`
 	// With dns: zone, whether the apex has only its static records, instead of the answers of the
 	// gateway profile. Default: false.
@@ -152,8 +152,9 @@ type GeoDocument struct {
 	// round-trip times of clients. With apply, Performance profiles also route by these
 	// measurements. Default: apply.
 	Learn string `json:"learn,omitempty" rule:"enum=off|observe|apply"`
-	// With learn: apply, the percentage of answers that send a client to a location that
-	// may be faster but has not been measured yet. 0 disables exploration. Default: 2.
+	// With learn: apply, the percentage of answers that send a client to a location that may be faster but has
+	// not been measured yet. 0 disables exploration. meridian simulate includes these answers, but a plan's
+	// answer changes do not. Default: 2.
 	ExplorationPercent *float64 `json:"explorationPercent,omitempty" rule:"min=0,max=50"`
 	// How often the learned latency table is updated, between 1s and 1h. A large table is
 	// updated less often. Default: 15s.

@@ -17,7 +17,8 @@ const (
 
 // signingState is shared by all workers. Clients can invent any number of names that do not
 // exist or that match a wildcard, so those have their own cache and a budget. The signatures
-// of existing names are bounded by the plan.
+// of existing names are bounded by the plan. Signing invented names for TCP clients uses at most half of
+// the cores, or one core if there is only one.
 type signingState struct {
 	existing, synthesized signatureCache
 	budget, cookieBudget  signingBudget

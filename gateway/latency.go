@@ -9,7 +9,8 @@ import (
 	"meridian/gateway/stats"
 )
 
-// sampleRTT measures the client's round-trip time if a sample is due.
+// sampleRTT measures the client's round-trip time if a sample is due. Requests for the status paths never
+// get here, so they are neither measured nor counted as skipped.
 func (x *exchange) sampleRTT() bool {
 	x.conn.Sample(x.start, x.skipReason)
 	return false
@@ -79,7 +80,8 @@ func (g *Gateway) ServesBeacon(path string) bool {
 }
 
 // serveBeacon responds to the beacon's paths, even if the location is disabled. The
-// connection has already been sampled, so a ping needs no further work.
+// connection has already been sampled, so a ping needs no further work. These requests are never relayed,
+// and do not count as traffic for safe to stop, drills or autoscaling.
 func (x *exchange) serveBeacon() bool {
 	if !x.g.ServesBeacon(x.r.URL.Path) {
 		return false

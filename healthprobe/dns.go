@@ -41,7 +41,8 @@ func (c Check) validateDNS() error {
 	return errors.Join(ValidateQueryName(c.DNS.Name), c.DNS.Expect.validate())
 }
 
-// probeDNS sends one query, and repeats it over TCP if the response is truncated.
+// probeDNS sends one query, and repeats it over TCP if the response is truncated. The query asks for
+// recursion.
 func (p *NetProber) probeDNS(ctx context.Context, x *exchange) (err error) {
 	q := &x.target.Check.DNS
 	query := new(dns.Msg).SetQuestion(dns.Fqdn(q.Name), dns.StringToType[q.Type]).SetEdns0(dnsPayloadSize, false)

@@ -54,7 +54,8 @@ func (p *NetProber) probeGRPC(ctx context.Context, x *exchange) error {
 	return nil
 }
 
-// callHealth calls the health service on conn and reads the whole response.
+// callHealth calls the health service on conn and reads the whole response. Each probe uses a new HTTP/2
+// connection.
 func (p *NetProber) callHealth(ctx context.Context, x *exchange, conn net.Conn) error {
 	x.phase = phaseHeaders
 	req := p.newHealthRequest(x).WithContext(ctx)
@@ -90,7 +91,8 @@ func newHTTP2Client(ctx context.Context, conn net.Conn, u *url.URL) (*http.Clien
 	return t.NewClientConn(ctx, u.Scheme, u.Host)
 }
 
-// newHealthRequest returns the request, and records it in x.
+// newHealthRequest returns the request, and records it in x. Custom headers are sent as metadata, and a
+// Host header sets the authority.
 func (p *NetProber) newHealthRequest(x *exchange) *http.Request {
 	check := &x.target.Check
 	var message []byte

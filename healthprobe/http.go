@@ -75,7 +75,9 @@ type malformed struct{ err error }
 
 func (m malformed) Error() string { return m.err.Error() }
 
-// probeHTTP sends one request on a new connection. It neither follows redirects nor decompresses.
+// probeHTTP sends one request on a new connection. It neither follows redirects nor decompresses. The
+// probe fails if a header is malformed, or if the body is cut short or hangs, unless Check.StatusOnly is
+// set.
 func (p *NetProber) probeHTTP(ctx context.Context, x *exchange) error {
 	conn, err := p.open(ctx, x, "http/1.1")
 	if err != nil {

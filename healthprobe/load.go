@@ -49,7 +49,8 @@ func (l *Load) Set(key, text string) error {
 	return nil
 }
 
-// ParseLoad returns the valid values of Result.Load, and an error for the first invalid one.
+// ParseLoad returns the valid values of Result.Load, and an error for the first invalid one. The header
+// never changes a target's health status.
 func ParseLoad(header string) (l Load, first error) {
 	if len(header) > maxLoadHeader {
 		return l, fmt.Errorf("the header is longer than %d bytes", maxLoadHeader)

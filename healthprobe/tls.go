@@ -53,7 +53,8 @@ func (p *NetProber) secure(ctx context.Context, x *exchange, conn net.Conn, alpn
 }
 
 // closeTLS ends a connection, and returns an error if the server rejects the client certificate.
-// In TLS 1.3, the client's handshake is complete before the server has seen the certificate.
+// In TLS 1.3, the client's handshake is complete before the server has seen the certificate. The probe
+// therefore waits about a second for the server's alert.
 func (x *exchange) closeTLS(ctx context.Context, conn *tls.Conn) error {
 	// CloseWrite sets a deadline of its own, which could outlast the probe.
 	defer context.AfterFunc(ctx, func() { conn.NetConn().Close() })()

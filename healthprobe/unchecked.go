@@ -49,7 +49,8 @@ func (s *Subject) scopes() [3]scope {
 }
 
 // followNeighbors gives each target that nobody can check the status of its closest neighbors that
-// are checked, if those are all down. Otherwise, it keeps only a previous status of down.
+// are checked, if those are all down. Otherwise, it keeps only a previous status of down. An endpoint with
+// alwaysServe is not probed, so it neither follows its neighbors nor keeps them up.
 func followNeighbors(subjects []Subject, decisions []Decision) {
 	if !slices.ContainsFunc(decisions, func(d Decision) bool { return d.NotChecked != "" }) {
 		return

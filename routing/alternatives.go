@@ -53,7 +53,8 @@ func (s *Structure) boundaryFrom(profile ProfileID, client netip.Addr, from Loca
 
 // appendAlternatives appends the healthy locations of profile n to out in failover order. from is
 // the location that received the request, and home is the default location for endpoints that have
-// none. exhausted is true if failover may continue with the parent profile's next endpoint.
+// none. exhausted is true if failover may continue with the parent profile's next endpoint. An endpoint
+// with both a target and a location stands for the gateways of that location.
 func (s *Snapshot) appendAlternatives(out []LocationID, n *profileNode, k *queryKey, from, home LocationID) (_ []LocationID, exhausted bool) {
 	order, exhausted := s.failoverOrder(n, k, from)
 	if k.steering && !n.Steerable() && len(order) > 1 {

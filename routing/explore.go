@@ -7,7 +7,9 @@ import (
 
 // Exploration sends a small share of a client's queries to a location other than its nearest, so
 // that the round-trip time to that location can be measured. ClassInfo.Explore names the location,
-// and Plan.Exploration sets the share.
+// and Plan.Exploration sets the share. An explored answer has the usual TTL and ECS scope, so a resolver
+// gives it to all its clients in that scope until it expires. A gateway that is warming up gets only its
+// current share of these answers.
 
 // explorationThreshold scales a share between 0 and 1 to the range of a uint64.
 func explorationThreshold(share float64) uint64 {

@@ -136,7 +136,8 @@ func writeMatrix(w io.Writer, m *api.Matrix) {
 	}
 }
 
-// matrixCell formats an observer's result for a target, with its age.
+// matrixCell formats an observer's result for a target, with its age. A vote that is too old to count is
+// marked (stale).
 func matrixCell(t *api.MatrixTarget, observer string) string {
 	for i := range t.Cells {
 		c := &t.Cells[i]

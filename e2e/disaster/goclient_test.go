@@ -79,6 +79,8 @@ func newGoClient(name, address string) (requestFunc, error) {
 	return nil, fmt.Errorf("unknown client %q", name)
 }
 
+// documentedHTTPClient has the settings of docs/dns/clients.md. Over HTTP/1.1, a client notices a dead
+// connection only when its timeout expires, so a longer timeout can delay a failover.
 func documentedHTTPClient() *http.Client {
 	transport := http.DefaultTransport.(*http.Transport).Clone()
 	transport.HTTP2 = &http.HTTP2Config{
@@ -89,6 +91,10 @@ func documentedHTTPClient() *http.Client {
 	return client
 }
 
+// documentedGRPCClient has the settings of docs/dns/clients.md. The shortest keepalive interval that
+// grpc-go allows is 10 s. Keepalive alone is not enough, because the first new connection may get the dead
+// address from a cache. By default, grpc-go would try it for 20 s, and not look the name up again for 30
+// s.
 func documentedGRPCClient(host string) (*grpc.ClientConn, error) {
 	retry := backoff.DefaultConfig
 	retry.MaxDelay = time.Second

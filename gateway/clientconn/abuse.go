@@ -13,7 +13,8 @@ import (
 // Limits on overhead, which is received data that belongs to neither a request nor a
 // body: HTTP/2 pings, settings, window updates and padding. net/http limits the replies
 // that it queues for a client that does not read them, but it would reply forever to a
-// client that does.
+// client that does. Keepalive pings at any reasonable rate stay within these limits, also on idle
+// connections and during long streams.
 const (
 	MaxOverhead        = 2 << 20     // must exceed the 1 MiB that may sit unread in the HTTP/2 window
 	MaxOverheadNoBody  = 128 << 10   // limit while no body is expected, on top of two maximum-size headers

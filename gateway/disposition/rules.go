@@ -17,6 +17,7 @@ func rules() [numReasons]rule {
 		when: Relayed | Stale, action: Refuse, reason: ReasonRelayedStale, code: "node_not_ready",
 		text: "the request was relayed, and the plan or the records of {node} are out of date",
 	}, {
+		// With singleActive, a standby passes on a request that was already relayed to it.
 		when: Relayed, unless: Inactive, action: Serve, reason: ReasonRelayed,
 		text: "the request has already been relayed, and {node} may serve its profile",
 	}, {

@@ -24,7 +24,8 @@ type holdDown struct {
 }
 
 // observe records the node's decision, and returns whether to announce the route. A route that no
-// other node announces is never held back.
+// other node announces is never held back. A planned withdrawal, such as a clean stop, is not a fault and
+// causes no wait.
 func (h *holdDown) observe(now time.Time, r api.BGPRoute) bool {
 	if !r.Announce {
 		if !h.wantedSince.IsZero() && !r.Planned {

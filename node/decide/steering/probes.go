@@ -39,7 +39,8 @@ func serversOf(l *snapshot.Live, id routing.ProfileID) map[routing.LocationName]
 	return out
 }
 
-// probedReports turns the headers of probe responses into reports for the profiles that use them.
+// probedReports turns the headers of probe responses into reports for the profiles that use them. Profiles
+// that share a health check also share its report. The rates of different profiles are not added up.
 func probedReports(l *snapshot.Live, loads map[healthprobe.TargetID]healthprobe.LoadReport) reports {
 	out := reports{}
 	if len(loads) == 0 {

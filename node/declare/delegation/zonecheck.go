@@ -60,7 +60,8 @@ type Options struct {
 	CAAIdentity CAAIdentity
 }
 
-// New returns a Checker. It checks on request and, after Start, periodically.
+// New returns a Checker. It checks on request and, after Start, periodically. The periodic check runs
+// every five minutes, and sooner after a failure.
 func New(o Options) *Checker {
 	o.Port = cmp.Or(o.Port, DNSPort)
 	if o.Local == nil {

@@ -40,7 +40,8 @@ func (k *Keys) observation(origin dnswire.Name) observation {
 }
 
 // CheckParents looks for DS records before the first answer, in case the stored state is
-// older than they are. If the parents are slow, Step completes the check.
+// older than they are. If the parents are slow, Step completes the check. Until then, the name server
+// answers from its stored state. Reserved names such as test and example.com are not checked at startup.
 func (k *Keys) CheckParents() error {
 	l := k.opts.Publisher.Load()
 	if l == nil || !k.opts.NameServer {

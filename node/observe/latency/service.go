@@ -21,6 +21,7 @@ import (
 )
 
 const (
+	// stateFile names the stored table, which is latency.current and latency.previous in the data directory.
 	stateFile = "latency"
 	// checkInterval is how often a node looks at the reports of the others.
 	checkInterval = time.Second

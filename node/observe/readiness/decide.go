@@ -26,7 +26,8 @@ func roles() []Scope { return []Scope{Gateway, NameServer} }
 // CertificatePrefix begins the key of the Need for a valid certificate. The host name follows.
 const CertificatePrefix = "certificate/"
 
-// Need is something that a node requires and does not have.
+// Need is something that a node requires and does not have. The pods of a backend and the keys that sign
+// JWTs are Local needs, so a gateway waits for them only if another in its location has them.
 type Need struct {
 	// Key is the same on all nodes. It should be the subject of the matching status problem,
 	// because that is how nodes of earlier releases report it.

@@ -68,7 +68,8 @@ type Options struct {
 	Redactor *redact.Redactor // may be nil
 	Logger   *slog.Logger
 
-	// ExplainSteering says why steering may relay requests for a host. It is optional.
+	// ExplainSteering says why steering may relay requests for a host. It is optional. A trace mentions
+	// steering and capacity without following them, because they move only a share of the requests.
 	ExplainSteering func(host string) string
 }
 

@@ -18,7 +18,7 @@ import (
 
 // Alternatives lists the healthy gateways that have a usable backend for a request, in the
 // order in which DNS would fail over to their locations. If the request cannot be served here,
-// those that are down follow.
+// those that are down follow. Locations that are disabled or in a drill are left out.
 func (rt *Router) Alternatives(
 	host string, client netip.Addr, why disposition.Reason, canServe record.CanServe,
 ) (out []gateway.Peer) {

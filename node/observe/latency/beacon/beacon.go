@@ -74,7 +74,8 @@ func (b *Beacon) Follow(l *snapshot.Live) {
 // Enabled implements gateway.Beacon.
 func (b *Beacon) Enabled() bool { return b.plan.Load() != nil }
 
-// Script implements gateway.Beacon.
+// Script implements gateway.Beacon. A script that was requested through a proxy has no token. If the
+// browser blocks localStorage, the script runs on one page view in ten.
 func (b *Beacon) Script(v gateway.Visitor) []byte {
 	config := scriptConfig{URLs: []string{}}
 	if p := b.plan.Load(); p != nil {

@@ -30,6 +30,8 @@ func (t target) url() string {
 	return scheme + net.JoinHostPort(t.host, strconv.Itoa(int(t.port))) + gateway.BeaconPingPath
 }
 
+// reachableFrom reports whether a client should contact t. An Internal location is contacted only by
+// clients in its networks.
 func (t target) reachableFrom(client netip.Addr) bool {
 	return t.internal == nil || slices.ContainsFunc(t.internal, func(p netip.Prefix) bool { return p.Contains(client) })
 }
