@@ -128,6 +128,7 @@ const (
 // Append numbers, chains and writes an entry. Concurrent callers share one fsync. After
 // auditWait it returns an error, and the entry is written when the disk responds. If the
 // entry records a change, Append also waits for the AuditCopier.
+// Rejected requests and dry runs do not wait for their copy.
 func (l *AuditLog) Append(e api.AuditEntry) error {
 	bound(&e)
 	e.Node = l.o.Node

@@ -94,6 +94,7 @@ func (d *delegate) MergeRemoteState(b []byte, _ bool) { d.in.put(bytes.Clone(b))
 
 // libraryLog returns a logger for memberlist that forwards at most one line per second for each log
 // level. Lines below the configured level are discarded.
+// The lines name nodes by ID, which "meridian nodes -o json" shows.
 func libraryLog(to *slog.Logger) *log.Logger {
 	if !to.Enabled(context.Background(), slog.LevelError) {
 		return log.New(io.Discard, "", 0)

@@ -67,7 +67,8 @@ type BackendDocument struct {
 	HTTPVersion string `json:"httpVersion,omitempty" rule:"enum=1|2|2or1"`
 	// How long open TCP connections, WebSockets and UDP sessions continue once the backend
 	// fails its probe, has an open circuit breaker, is disabled or removed, or no longer has
-	// their address, between 0 and 24h. Default: 0 for UDP, otherwise no limit.
+	// their address, between 0 and 24h. The delay starts over if the backend recovers. HTTP
+	// requests and gRPC streams can always finish. Default: 0 for UDP, otherwise no limit.
 	CloseConnectionsAfter *yamldoc.Duration `json:"closeConnectionsAfter,omitempty"`
 	// Timeouts for connections and requests to this backend.
 	Timeouts BackendTimeoutsDocument `json:"timeouts,omitzero"`

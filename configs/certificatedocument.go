@@ -52,7 +52,8 @@ type ClientCertificateDocument struct {
 	PasswordSecret string `json:"passwordSecret,omitempty" rule:"length=64"`
 	// Path of a PEM file with the certificate chain, relative to this document. The file
 	// becomes part of the plan, so it must not contain the private key. Set secret, file or
-	// both.
+	// both. With both, a replacement file must be for the same key. Without a secret, policies
+	// can only compare a client's certificate or its issuer with this one.
 	File string `json:"file,omitempty" rule:"length=1024"`
 }
 

@@ -170,6 +170,7 @@ func (g *Gateway) allFrontends() []*frontend {
 //
 // When ctx is done, the remaining requests are aborted, but WebSockets still get a
 // Close frame. Further calls return the result of the first.
+// HTTP/2 clients get GOAWAY, so that they reconnect without losing requests or gRPC calls.
 func (g *Gateway) Shutdown(ctx context.Context) error {
 	g.shutdown.Do(func() { g.shutdownErr = g.drain(ctx) })
 	return g.shutdownErr
@@ -202,6 +203,7 @@ func (g *Gateway) newFrontend(ctx context.Context, l net.Listener, config Listen
 		BaseContext:       func(net.Listener) context.Context { return ctx },
 		ConnContext:       clientconn.NewContext,
 		ConnState:         g.trackConn,
+		// The gateway pings an HTTP/2 client that has been silent for half of gateway.limits.stallTimeout.
 		HTTP2: &http.HTTP2Config{
 			MaxConcurrentStreams: limits.Streams,
 			SendPingTimeout:      limits.Stall / 2,

@@ -119,6 +119,8 @@ func (x *exchange) respondGRPC(res *http.Response) {
 
 // interruptGRPC returns the trailers for a call whose response failed with err. If they
 // cannot reach the client, it aborts the stream instead.
+// A call ends with UNAVAILABLE if the backend resets its stream, or if the connection to the backend or to
+// another location is lost.
 func (x *exchange) interruptGRPC(err error) http.Header {
 	x.interrupted, x.reason = true, x.interruptReason(err)
 	if x.reason == "" || x.w.failed {
@@ -146,6 +148,7 @@ func (c *grpcCall) recordStatus(h http.Header, code grpcwire.Code, message strin
 // sendTrailersOnly ends a call with a response that has a status but no messages. Unless
 // the response headers already contain a gRPC status, it is derived from the given HTTP
 // response.
+// Clients receive the headers, such as Meridian-Reason and Retry-After, as trailing metadata.
 func (x *exchange) sendTrailersOnly(status int, body []byte, contentType string) {
 	h := x.w.Header()
 	_, given := grpcwire.StatusOf(h)

@@ -107,6 +107,7 @@ func (x *exchange) admit() disposition.Facts {
 }
 
 // endMeasurement counts a finished exchange for steering.
+// A relayed request counts where it was served. Successful responses from the cache or a policy are left out.
 func (x *exchange) endMeasurement(now time.Time, aborted, failed bool) {
 	if x.gate == nil {
 		return

@@ -115,6 +115,7 @@ func (t *Tracker) fail(now time.Time, r Result) (Transition, bool) {
 	if t.health == routing.Down {
 		return Transition{}, false
 	}
+	// A failure that a drill simulates causes no hold-down.
 	t.expected = t.streak.leaving || t.stopping || !t.proven || simulated
 	if !t.expected {
 		t.lastOutage, t.beforeOutage = t.streak.first, t.flapHistory

@@ -229,6 +229,7 @@ func (f *foldState) apply(h *Held) {
 
 // emptiesProfile reports whether h must be blocked because it would disable a profile's last
 // location. Drills are exempt, because they never cause an empty DNS answer.
+// If two operators disable the last two locations concurrently, the later override is held.
 func (f *foldState) emptiesProfile(h *Held) bool {
 	others, restricted := f.in.Alternatives[h.Object]
 	if !restricted || h.Property != DisableLocation || h.Layer == Drill || !h.Off() || h.bypasses(catalogue.CheckMinEnabled) {

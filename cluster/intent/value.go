@@ -41,6 +41,8 @@ func ProfileObject(profile string) Object { return object(profileKind, profile) 
 
 // ProfileLocationObject returns the Object for overrides that affect a location for only one
 // profile.
+// They apply to every endpoint of the profile in that location, including those added later. They are
+// independent of the overrides of the whole location and of single endpoints, and the strictest applies.
 func ProfileLocationObject(profile, location string) Object {
 	return object(profileLocationKind, profile, location)
 }

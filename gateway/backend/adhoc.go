@@ -10,6 +10,9 @@ import (
 	"meridian/internal/lru"
 )
 
+// maxAdhocOrigins is the number of ad hoc origins that keep their connections. Each URL that a policy sets needs
+// one, as does each combination of a backend and a policy's client certificate. The least recently used origin
+// is dropped first.
 const maxAdhocOrigins = 256
 
 // adhocOrigins is an LRU cache of the origins of URLs that match no configured backend,

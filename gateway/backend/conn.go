@@ -167,6 +167,7 @@ func (e *endpoint) dialAddresses(ctx context.Context, client Client, s selector,
 		d := e.origin.dialer(a)
 		d.tls, d.proxyHeader, d.postgres = e.origin.config.tls, header, client.Postgres
 		a.conns.Add(1)
+		// The gateway does not translate protocols, so it offers a TLS backend the one that the client negotiated.
 		if d.tls != nil && client.ALPN != "" {
 			d.tls = d.tls.Clone()
 			d.tls.NextProtos = []string{client.ALPN}

@@ -158,6 +158,7 @@ func (b *grpcResponseBody) Read(p []byte) (int, error) {
 // backendAtFault reports whether an interrupted response counts as a failure. It does not
 // once data has arrived, because healthy servers end long streams when they limit the age
 // of connections.
+// A cancelled call does not count either.
 func (b *grpcResponseBody) backendAtFault() bool {
 	ctx := b.request.Context()
 	return !b.received && ctx.Err() == nil && !deadlineReached(ctx, b.start) && (b.body == nil || b.body.readErr.Load() == nil)

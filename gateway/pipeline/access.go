@@ -188,6 +188,7 @@ func (x *exchange) watchKey() {
 }
 
 // runChecked calls run if the request passes the key check, and records its consumer.
+// For a relayed request, this happens at the gateway that serves it.
 func (x *exchange) runChecked() (resp *http.Response, err error) {
 	if x.api.keys == nil {
 		return x.run()

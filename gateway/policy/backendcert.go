@@ -14,6 +14,7 @@ import (
 
 // backendCertificateKind is <authentication-certificate>. It sets the client
 // certificate that is presented to the backend.
+// The certificate applies to all members of a pool.
 func backendCertificateKind() kind {
 	return kind{
 		name: "authentication-certificate", in: in(inbound),

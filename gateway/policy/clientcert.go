@@ -164,6 +164,8 @@ func (c *compiler) checkClaim(t *term) {
 	}
 }
 
+// run rejects a request whose certificate fails the check. With ignore-error, the failure appears only in the
+// trace.
 func (o *certificateCheck) run(_ context.Context, r *run) error {
 	failure := o.check(r)
 	switch {

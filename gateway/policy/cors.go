@@ -164,6 +164,7 @@ func (o *cors) allows(r *run, origin string) string {
 }
 
 // answer adds the CORS fields to the response, wherever that comes from.
+// That includes rejections, so that a web page can read a 401 or a 429.
 func (o *cors) answer(r *run, allowed string) {
 	say := func(name, value string) {
 		if value != "" {

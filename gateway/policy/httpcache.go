@@ -66,6 +66,7 @@ func (p *Program) UsesHTTPCache() bool {
 }
 
 // forwardThroughCache is like Host.Forward, but uses the cache if <http-cache> has run.
+// gRPC calls and WebSocket handshakes are never cached.
 func (r *run) forwardThroughCache(ctx context.Context, f Forward) error {
 	x := r.x
 	var store *cache.Store

@@ -52,6 +52,7 @@ func NewSwitch(l Literal) (Switch, Problems) {
 
 // varyByOrigin adds Vary to the responses that get no CORS headers. Otherwise a browser or a CDN
 // could reuse them for an allowed origin (Fetch, "CORS protocol and HTTP caches").
+// Requests from origins that are not allowed are still served.
 func varyByOrigin(cors runner) runner {
 	return func(ctx context.Context, r *run) error {
 		before := len(r.fields)

@@ -11,6 +11,7 @@ const accessInterval = time.Second
 
 // Access ends a streamed response or a gRPC call when its client loses access. Tunnels
 // are checked by package tunnel instead.
+// A gRPC call ends with UNAUTHENTICATED, and a response without Content-Length is aborted.
 type Access struct {
 	Allowed func() bool
 	revoked atomic.Bool

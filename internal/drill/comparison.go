@@ -177,6 +177,8 @@ func compareRise(m Measure, all, own, incoming traffic, moved float64) Compariso
 // compareTotal checks whether the total number of requests dropped during the drill. A drop
 // suggests that clients could not reach the other locations, for example because of a firewall or a
 // certificate.
+// The drop counts if it exceeds half of the total, or if most of the drilled traffic has left and more than
+// minLoss of that has not arrived elsewhere.
 func compareTotal(all, drilled traffic, moved float64) Comparison {
 	counted, expected := all.during(TotalRequests), all.projected(TotalRequests)
 	noise := all.noise(expected, expected*(1+all.timeScale())*all.dispersion(TotalRequests))

@@ -257,6 +257,7 @@ func (h *History) faultPeriods(faults []Fault) (out Periods) {
 }
 
 // bursts returns the periods in which a considerable share of a gateway's requests failed.
+// At least minChange requests must have failed. A share above success.MinRise always counts as considerable.
 func (r *Recording) bursts(in routing.LocationName, within Period) (out Periods) {
 	step, _ := r.resolution()
 	// Lower the threshold for long intervals, which average out a short burst.

@@ -192,6 +192,7 @@ func (in *Incident) timeMove(counts *Recording, losses []attributedLoss) {
 }
 
 // estimateMove returns when the clients that no gateway sees should have moved.
+// That is the time of the DNS change plus the longest TTL.
 func (in *Incident) estimateMove(ttl Stamp) Moment {
 	const unseen = "no gateway there had requests before the incident"
 	expiry := in.FirstChanged.At + ttl

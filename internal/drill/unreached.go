@@ -165,6 +165,7 @@ func (r *Recording) sentUntil(location routing.LocationName, f Fault) Stamp {
 
 // losses estimates how many requests failed to reach each gateway within a period. If several
 // gateways lost their traffic at overlapping times, that is treated as one outage.
+// A client that waits for each timeout sends fewer requests, so it counts fewer failures than this estimate.
 func (r *Recording) losses(faults []Fault, within Period) (out []loss) {
 	if step, _ := r.resolution(); step > maxEstimateStep {
 		return nil

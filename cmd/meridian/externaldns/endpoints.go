@@ -29,6 +29,7 @@ func (o owner) desiredEndpoints(profile object, s service, found problems) []obj
 }
 
 // configure applies the settings. The targets of one type share the weight.
+// It replaces the monitorConfig of the endpoints, but not that of the profile.
 func (s service) configure(endpoints []object) {
 	types := byType(slices.DeleteFunc(targetsOf(endpoints), func(t string) bool { return !slices.Contains(s.targets, t) }))
 	for _, e := range endpoints {

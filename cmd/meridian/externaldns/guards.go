@@ -94,6 +94,8 @@ func (p *Provider) liveEndpoints(ctx context.Context) (map[string][]api.Endpoint
 
 // guardRemoval decides whether a cluster may leave a profile. An empty listing may be due to a wrong filter.
 // If the resources are really gone, their health checks show that.
+// While the listing is empty, no profile is deleted, and a cluster with several names loses only failing
+// endpoints.
 func (e *edit) guardRemoval(states endpointStates, l listing) {
 	switch {
 	case l != listingHasNames && e.next == nil:

@@ -35,6 +35,9 @@ func (p *Provider) readWildcards(ctx context.Context, s *snapshot, created []rec
 }
 
 // checkName returns an error if this cluster may not use a host name.
+// It may not take a name that hostnames assigns to a profile, unless that is a zone with staticApex. Nor may it
+// take a name below an unmanaged wildcard profile. A name below a wildcard A, AAAA or CNAME record needs a
+// team's token that includes it.
 func (s *snapshot) checkName(host string, static staticWildcards) error {
 	if len(s.limitedTo) > 0 && !slices.ContainsFunc(s.limitedTo, func(p string) bool { return s.hostOf(p) == host }) {
 		return fmt.Errorf("the token does not include the profile %s", s.profileName(host))

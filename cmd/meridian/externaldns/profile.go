@@ -68,6 +68,7 @@ func endpointsOf(profile object) (out []object) {
 }
 
 // clusterOf returns the cluster that owns an endpoint, or "" if someone else has made it.
+// A rebuilt cluster with the same --cluster and location takes over the old endpoints.
 func clusterOf(endpointName string) string {
 	rest, managed := strings.CutPrefix(endpointName, endpointPrefix)
 	if !managed {
@@ -196,6 +197,7 @@ func (o owner) checkOwnership(profile object) error {
 }
 
 // setEndpoints sets the endpoints of a profile, and the keys that their mix of targets requires.
+// Load balancer names are answered as CNAMEs, but are flattened at an apex or if they are mixed with addresses.
 func setEndpoints(profile object, endpoints []object, apex bool) {
 	list := make([]any, len(endpoints))
 	for i, e := range endpoints {

@@ -27,6 +27,8 @@ type rejection struct {
 	retryAt     time.Time
 }
 
+// newRejection schedules the next attempt. A held deletion is retried after an hour, and any other change after
+// a minute.
 func newRejection(e *edit, why error) rejection {
 	if e.next == nil && client.KindOf(why) == api.Conflict {
 		// The safety check waits for an hour without queries, and each attempt causes an event.

@@ -72,6 +72,7 @@ func plannedScaling(f *drill.Forecast) (out []api.Finding) {
 }
 
 // scale requests the gateways in spec.Scaling, and records how many become healthy in time.
+// Interrupting the request cancels the drill.
 func (d *Runner) scale(ctx context.Context, spec *drill.Spec, wait time.Duration) error {
 	for _, s := range spec.Scaling {
 		if !s.Grows() {

@@ -128,6 +128,7 @@ func (s *Service) Drill(ctx context.Context, l *snapshot.Live, spec *drill.Spec,
 }
 
 // size returns the units that the autoscaled receivers need, and raises x.capacity accordingly.
+// It requests no more than the maximum of the active autoscale profile.
 func (s *Service) size(l *snapshot.Live, x *loss, all peaks, portion float64) (out []drill.Scaling) {
 	highest := rates{}
 	for _, d := range all {

@@ -103,6 +103,7 @@ func (c *Copies) Start() {
 }
 
 // compare copies the entries that the history lacks, and verifies the files against the copy.
+// A fault is stored with the copies, so it stays in the view even if the files are repaired.
 func (c *Copies) compare(ctx context.Context) error {
 	last := c.opts.Log.Head().Seq
 	c.opts.Store.Flush(ctx)

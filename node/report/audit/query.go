@@ -15,6 +15,7 @@ import (
 )
 
 // Query returns the newest matching entries, and verifies the chains. q.Limit must be positive.
+// Entries are ordered by the clocks of the nodes that wrote them.
 func (c *Copies) Query(ctx context.Context, q api.AuditQuery) (api.ClusterAudit, error) {
 	p, err := newPage(q)
 	if err == nil {

@@ -116,6 +116,8 @@ func (f *failures) isSilent(at routing.LocationName) bool { return !f.silent[at]
 
 // findLost finds the locations that have failed as a whole. If the nodes of one still report, a single
 // address or service is the likelier cause, and so is anything that all locations have in common.
+// A location has failed if all its gateways are down, if its nodes are silent and most of its checks fail, or if
+// all its checks fail and they cover several services and addresses.
 func (f *failures) findLost(locations map[routing.LocationName]*tally) {
 	f.lost = map[routing.LocationName]bool{}
 	anyWorks := len(locations) < 2 || slices.ContainsFunc(slices.Collect(maps.Values(locations)),
@@ -127,6 +129,7 @@ func (f *failures) findLost(locations map[routing.LocationName]*tally) {
 }
 
 // sharedCause returns the location, gateway or address that explains a target, or "".
+// An address is the cause if several services use it and most of their checks fail.
 func (f *failures) sharedCause(m *configs.Monitor, host *tally) string {
 	if gateway := f.Index.Monitor[m.Refines]; gateway != nil && f.Health(gateway.ID) == routing.Down {
 		m = gateway

@@ -50,6 +50,7 @@ type RecorderOptions struct {
 }
 
 // Recorder writes the traffic of this node to the history.
+// A node that crashes loses the counts of the intervals that it has not written yet.
 type Recorder struct {
 	opts            RecorderOptions
 	header          record

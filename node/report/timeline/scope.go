@@ -50,6 +50,9 @@ func (s *scope) concerns(profile string) bool {
 	return s.global() || strings.HasPrefix(s.Subject, "backend/")
 }
 
+// matches reports whether a query selects the event. A filter by profile also selects the events of its nested
+// profiles, backends and locations. Events of the whole cluster, such as freezes, match every profile and
+// location.
 func (s *scope) matches(q *api.EventQuery) bool {
 	return (q.Profile == "" || s.concerns(q.Profile)) &&
 		(q.Location == "" || s.global() || slices.Contains(s.Locations, q.Location)) &&

@@ -117,6 +117,7 @@ func (vw *Views) PollProblems(ctx context.Context) {
 }
 
 // currentReports returns the reports of the other active nodes that are in contact, by name.
+// The problems of a silent node therefore disappear from the status.
 func (vw *Views) currentReports() map[string]nodereport.Report {
 	out, reports := map[string]nodereport.Report{}, vw.o.Registry.Reports()
 	for _, n := range vw.o.Registry.Others() {
