@@ -16,6 +16,7 @@ type ServiceDocument struct {
 	// Files whose lists, such as profiles, backends and apis, are appended to those of this
 	// document. Each entry is a path or a pattern such as `teams/*.yaml`, inside the document's
 	// directory.
+	// A pattern may match nothing, but its directory must exist. A file with only comments adds nothing.
 	Include []string `json:"include,omitempty" rule:"items=1000,length=1024"`
 	// Name servers of the zone. They should match the delegation in the parent zone.
 	NameServers []NameServerDocument `json:"nameServers" rule:"required,items=13"`

@@ -405,8 +405,8 @@ type ProcessSection struct {
 	// -c, node.yaml]. The unit's number is passed in the environment variable
 	// MERIDIAN_UNIT.
 	Run []string `json:"run" rule:"required,items=100,env,blank,length=4096"`
-	// Directory for the units' log files, relative to the node file. Default: the units
-	// subdirectory of node.dataDir.
+	// Directory for the units' log files, relative to the node file. They are named unit-2.log,
+	// unit-3.log and so on. Default: the units subdirectory of node.dataDir.
 	Dir string `json:"dir,omitempty" rule:"env,length=4096"`
 	// How long a unit may take to shut down before it is killed, between 1s and 1h.
 	// Default: 5m30s.

@@ -9,6 +9,8 @@ import (
 
 // referToCredentials records the secrets and credentials of a document and its fragments that
 // other documents or a backend may see. That is assumed unless their use is known to be private.
+// Two uses are private if they contain no expression: a <key> that validates tokens, and a child of a
+// <send-one-way-request> that does not copy the request.
 func (c *compiler) referToCredentials(root *element) {
 	exposed := exposedCredentials(root)
 	for _, id := range slices.Sorted(maps.Keys(c.fragments)) {

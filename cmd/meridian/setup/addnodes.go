@@ -74,6 +74,7 @@ func (l *LocationAdd) findModel(dir string) (found *modelNode, err error) {
 
 // addedNodeData is the input of init's template for a node that joins a running cluster.
 // Its fields replace the values that init derives from its flags.
+// Ports and the names of key files are those of init, even if the existing node uses others.
 type addedNodeData struct {
 	nodeFileData
 	Clustered                                bool

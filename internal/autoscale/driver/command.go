@@ -40,6 +40,7 @@ func (c command) Units(ctx context.Context) (n int, known bool, err error) {
 
 // Scale runs the program with the scaling request in its environment, and returns the
 // end of its output.
+// The status of the scaling operation shows it.
 func (c command) Scale(ctx context.Context, req Request) (string, error) {
 	stdout, stderr, err := c.run(ctx, c.Run, []string{
 		"MERIDIAN_UNITS=" + strconv.Itoa(req.To),

@@ -33,6 +33,7 @@ func (w webhook) Units(context.Context) (n int, known bool, err error) { return 
 func (w webhook) Shutdown(context.Context) error { return nil }
 
 // Scale posts the request to the webhook.
+// It returns the start of the response body, which the status of the scaling operation shows.
 func (w webhook) Scale(ctx context.Context, req Request) (string, error) {
 	m, err := w.message(req)
 	if err != nil {

@@ -36,6 +36,8 @@ func (s *Service) currentTraffic(ctx context.Context, g *snapshot.Generation) *m
 
 // Steering returns the decisions in force, and the loads that the current traffic would cause in
 // after, which is a snapshot of g.
+// It returns no loads if traffic has only just started, or if g changes the list of locations or profiles. The
+// forecast then estimates them from the share of clients of each location.
 func (s *Service) Steering(ctx context.Context, l *snapshot.Live, g *snapshot.Generation, after *routing.Snapshot) api.ForecastSteering {
 	decisions := s.opts.Decisions()
 	out, m := api.ForecastSteering{InForce: inForce(l, decisions)}, s.currentTraffic(ctx, g)

@@ -20,6 +20,7 @@ const (
 )
 
 // notify sends a change to webhooks in the background.
+// A failed request is retried with the same webhook-id, unless it gets a permanent 4xx status.
 func (s *Scaler) notify(hooks []driver.Webhook, task driver.Request) {
 	for i := range hooks {
 		select {

@@ -81,6 +81,7 @@ func (r *roster) scaledAway(location routing.LocationName, wanted int, recent sc
 
 // removeScaledAway removes the nodes that were scaled away from the registry of all
 // nodes. If that fails, the next evaluation tries again.
+// The primary is never removed. A removed node registers again if it is restarted.
 func (s *Scaler) removeScaledAway(l *snapshot.Live, r *roster, is *situation) {
 	if is.pending || is.isolated || !is.known && is.request == nil {
 		return

@@ -30,6 +30,7 @@ func (s *Scaler) roster(now time.Time) roster {
 }
 
 // of lists the active nodes of a location.
+// Nodes that are shutting down are not counted.
 func (r *roster) of(location routing.LocationName) (out []members.Registration) {
 	for _, n := range r.nodes {
 		if n.Place == location && n.State == intent.Active {

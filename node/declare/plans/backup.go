@@ -58,6 +58,7 @@ func (ar *Archive) Snapshot() (s Snapshot, err error) {
 // A cluster node announces the plan under its original version. That makes it the primary of
 // nodes that have no plan or an older one, while it follows any node that has survived with
 // the same or a newer plan. Its first change starts a new term, like a promotion.
+// The SOA serial stays that of the backup until then.
 func (s *Snapshot) Restore(ctx context.Context, state *statefile.Dir, records *replica.Set, file string) error {
 	if err := planstore.Verify(s.Plan, s.Head.Version()); err != nil {
 		return err

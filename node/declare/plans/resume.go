@@ -52,6 +52,7 @@ func (rs *resumer) resumeAsPrimary(ctx context.Context) {
 
 // replacesPrimary reports whether this node has taken the primary's name, and can be
 // promoted without superseding a plan that any remaining node has.
+// It must reach all other nodes, and must never have run at the same time as the old primary.
 func (rs *resumer) replacesPrimary() bool {
 	h, _ := rs.o.Heads.Newest()
 	dir := rs.o.Members.Directory()

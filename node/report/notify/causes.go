@@ -168,6 +168,7 @@ func (m *record) loweredCauses(s *observation) (out []Notice) {
 }
 
 // describeCause completes the notice of a cause.
+// Its kind is the code of the main problem.
 func (p *problem) describeCause(n *Notice) {
 	n.Cause, n.Summary, n.Mixed = p.cause, shorten.To(withoutAdvice(p.summary), maxText), p.verdicts && p.others
 	n.Outages = p.outages

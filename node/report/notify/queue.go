@@ -98,6 +98,7 @@ func (n *Notifier) cancelExcept(to []configs.Notification) {
 
 // retryNow cancels the deliveries to failing receivers, so that the next attempt does not
 // wait for the rest of a long pause.
+// It is called when there is a new critical problem.
 func (n *Notifier) retryNow(failing map[string]failure) {
 	n.jobsMu.Lock()
 	defer n.jobsMu.Unlock()

@@ -9,6 +9,7 @@ import (
 )
 
 // Limits of following CNAME records.
+// Records are no longer followed once there are more than maxChances possible answers.
 const (
 	maxAliases = 8
 	maxChances = 256

@@ -15,6 +15,7 @@ import (
 )
 
 // Limits of the search for events.
+// A group of name servers lists at most maxCauses causes.
 const (
 	maxCauses       = 16
 	eventsPerSearch = 200
@@ -131,6 +132,7 @@ func (g *group) takeEvents(events []api.Event) []cause {
 
 // findCauses adds the latest event for each cause to the groups, and returns notes on missing ones.
 // It searches again if the events of some causes may have displaced those of the others.
+// A cause has no event if that has expired, or if the plan itself disables the endpoint.
 func (r *Replayer) findCauses(ctx context.Context, at time.Time, groups []*group) (notes []string) {
 	ctx, cancel := context.WithTimeout(ctx, causesTimeout)
 	defer cancel()

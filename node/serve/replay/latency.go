@@ -25,6 +25,8 @@ const (
 
 // latencyRecord is an entry of history.Latency. It holds an rtt.Diff from the previous record of its
 // segment, as two compressed tables.
+// Only each network's ranking is recorded, without the measured times. Every name server records its own copy,
+// so a large table expires early.
 type latencyRecord struct {
 	Digest  string `json:"digest"` // identifies the resulting routes
 	Changed []byte `json:"changed,omitempty"`

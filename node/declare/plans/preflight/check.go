@@ -90,6 +90,7 @@ func New(o Options) *Checker {
 
 // Check fails if replacing before with next would break an API that has recently had traffic. A
 // preview does not try destinations that contain a secret.
+// It covers the operations that have recently had traffic, or all of them if none has.
 func (c *Checker) Check(ctx context.Context, before, next *snapshot.Generation, preview bool) []safety.Violation {
 	// Profiles and records add no needs, because a need has a host name and not its addresses.
 	if before.Bundle.SameExcept(next.Bundle, "profiles", "records") || len(before.Service.APIs) == 0 {

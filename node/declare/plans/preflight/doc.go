@@ -7,4 +7,5 @@
 //
 // The check must not block a repair. It ignores operations that are already broken, backends of
 // other locations, and gateways that are out of service, unreachable or of an earlier release.
+// Check does not connect to backends, and does not cover destinations that depend on the request.
 package preflight

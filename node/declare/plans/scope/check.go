@@ -143,6 +143,9 @@ func (c change) backendHint(o object) string {
 
 // checkUses checks the references of from, which is the modified object or one of the
 // fragments, products, named values and certificates that become part of it.
+// A team can keep a reference to the backend, file, named value, logger or profile of another owner if an
+// administrator has added it. Secrets, client certificates and managed identities must be its own. It owns an
+// identity for a resource if only its own policies use that pair.
 func (c change) checkUses(modified, from object) error {
 	for _, to := range c.after.uses[from] {
 		// An administrator has granted the references that already exist.

@@ -101,6 +101,10 @@ func (c change) addedDestinations(o object) []destination {
 }
 
 // checkDestinations rejects the destinations that the team neither uses nor has been granted.
+// The address of another owner's backend is refused even with a grant. Without a grant, endpoints may probe
+// public addresses, and those of locations on ports 80 and 443 and on the ports of the gateways and their
+// checks. A grant for an OpenID provider also covers its jwks_uri, and the default endpoint of
+// validate-azure-ad-token needs none.
 func (c change) checkDestinations() error {
 	objects := c.objectsWith(func(o object) bool { return c.after.owns(c.profiles, o) && len(c.addedDestinations(o)) > 0 })
 	if len(objects) == 0 {

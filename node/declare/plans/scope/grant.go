@@ -22,6 +22,7 @@ func ParseGrants(patterns []string) (out []Grant, _ error) {
 }
 
 // matches reports whether g covers d. If exact is set, g must name a single host.
+// ICMP has no port, so it matches only grants without one.
 func (g Grant) matches(d destination, exact bool) bool {
 	switch {
 	case g.Port != "" && g.Port != d.port:

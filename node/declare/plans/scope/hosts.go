@@ -6,6 +6,7 @@ import (
 )
 
 // ownersOfHosts returns the owners of an API with these hosts.
+// An API belongs to no team if it has no hosts, or if one of them is unassigned.
 func (x *Index) ownersOfHosts(patterns []string) (owners []string) {
 	if len(patterns) == 0 {
 		return []string{cluster}

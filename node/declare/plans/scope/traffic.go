@@ -8,6 +8,8 @@ import (
 
 // checkTraffic checks a change against the policies that run on the requests it affects.
 // objects includes all APIs and all modified objects.
+// A backend does not belong to an API that selects it only by a computed ID. If such an API uses a credential
+// that a team does not own, that team cannot add or change any backend.
 func (c change) checkTraffic(objects []object) error {
 	if !slices.ContainsFunc(objects, c.reroutes) {
 		return nil

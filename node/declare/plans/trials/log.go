@@ -149,6 +149,7 @@ func (t *Log) refusal(hash string) error {
 }
 
 // AllowRetry gives each refused plan one more trial, and reports whether there was any.
+// Each clean restart of the node allows one.
 func (t *Log) AllowRetry() bool {
 	refused := slices.DeleteFunc(t.list(), func(u unfinishedTrial) bool { return u.Count < MaxCrashes })
 	for _, u := range refused {
