@@ -97,6 +97,7 @@ type proofInput struct {
 
 // ownHost returns the Host of a request if it names this node. Another server must not be able to obtain a
 // proof for its own name.
+// The node's names are its loopback address, those in its certificate, and access.signIn.dashboards.
 func (g *gate) ownHost(r *http.Request) string {
 	c, host := callerOf(r.Context()), hostOnly(r.Host)
 	own := g.listedOrigin(r) != ""

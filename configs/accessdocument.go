@@ -18,16 +18,19 @@ type SignInDocument struct {
 	ClientID string `json:"clientId" rule:"required,length=255"`
 	// Name of the secret that holds the client secret. Default: none, for a public client.
 	Secret string `json:"secret,omitempty" rule:"length=64"`
-	// Client for the device flow, if the provider requires a separate one. Default: the same client.
+	// Client for the device flow, if the provider requires a separate one. For Entra ID, allow public
+	// client flows, and repeat the clientId here without a secret. Default: the same client.
 	DeviceClient *DeviceClientDocument `json:"deviceClient,omitempty"`
 	// Scopes to request in addition to openid. Default: email and profile.
 	Scopes []string `json:"scopes,omitempty" rule:"items=20,length=255"`
-	// Claim that names the person in events and in the audit log. Default: email.
+	// Claim that names the person in events and in the audit log. A session keeps the name from its
+	// sign-in. For Entra ID without the claim xms_edov, use preferred_username. Default: email.
 	NameClaim string `json:"nameClaim,omitempty" rule:"length=255"`
 	// Time after which people must sign in again, between 1m and 7d. Default: 12h.
 	SessionLifetime yamldoc.Duration `json:"sessionLifetime,omitempty"`
 	// URLs of the nodes' dashboards, such as https://us-1.example.com:8053. A browser that signs in
-	// at one is signed in at all of them. Default: only the one that it has opened.
+	// at one is signed in at all those that it can reach and whose certificates it trusts. For an SSH
+	// tunnel, list an address such as http://localhost:8053. Default: only the one that it has opened.
 	Dashboards []string `json:"dashboards,omitempty" rule:"items=16,length=300"`
 	// PEM file with the CA certificates that verify the provider. Default: the system's CAs.
 	CAFile string `json:"caFile,omitempty" rule:"length=1024"`

@@ -6,6 +6,7 @@ import "meridian/configs/yamldoc"
 // {{name}}.
 type NamedValueDocument struct {
 	// Name of the value. It may contain letters, digits, dots, dashes and underscores.
+	// It takes precedence over a Liquid variable with the same name.
 	Name string `json:"name" rule:"required,length=256"`
 	// The value in plain text. Set either value or secret.
 	Value *string `json:"value,omitempty" rule:"blank,free,length=4096"`

@@ -95,7 +95,8 @@ type EndpointDocument struct {
 	// returned. Default: the position in the list.
 	Priority int `json:"priority,omitempty" rule:"min=1,max=1000"`
 	// Location or cloud region of a target or nested profile, such as "North Europe" or
-	// northeurope. The Performance method uses it to find the nearest endpoint.
+	// northeurope. The Performance method uses it to find the nearest endpoint. Unlike location,
+	// it does not disable, drain or drill the endpoint with that location.
 	EndpointLocation string `json:"endpointLocation,omitempty" rule:"length=255"`
 	// Geographic codes of the clients that this endpoint serves, for the Geographic method.
 	// Examples are WORLD, GEO-EU, DE and US-WA.

@@ -1,4 +1,5 @@
 // Service: the state, checks, traffic, events and drills of one service.
+// A team's token can disable or drill its service in one location here, but not the whole location.
 
 import { startDrill, stopDrill, toggleEndpoint, toggleProfile, toggleServiceLocation } from "./actions.js";
 import { path } from "./api.js";

@@ -10,6 +10,7 @@ import (
 // If u lies below the URL of a configured backend, the target uses that backend's TLS and
 // proxy settings, but neither its Credentials nor its circuit breaker. A proxy that is not
 // nil replaces the backend's.
+// The backend's timeouts and its client certificate apply too, and no API has to use that backend.
 func (s *Set) External(u, proxy *url.URL) *Target {
 	server := &url.URL{Scheme: u.Scheme, Host: u.Host}
 	host, port, err := hostPort(server)

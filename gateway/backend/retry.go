@@ -25,6 +25,7 @@ func (t *Target) TakeRetry(now time.Time) bool {
 // and buffers the body if so. It also counts the request towards the retry budget. The
 // default budget counts only retryable requests, whereas a configured budget counts all
 // requests.
+// A body that exceeds maxReplayBytes, or for whose copy there is no memory, is sent only once.
 func (t *Target) prepareRetries(x *callState, now time.Time) (bool, error) {
 	if t.budget == nil {
 		return false, nil

@@ -32,6 +32,7 @@ type transfer struct {
 }
 
 // discardSlowTransfers frees the memory of slow peers. Requests call it while they wait.
+// The slow peer's request gets a 503, or is aborted if its response has begun.
 func (b *Budget) discardSlowTransfers() {
 	b.mu.Lock()
 	defer b.mu.Unlock()

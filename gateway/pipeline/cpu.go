@@ -17,6 +17,7 @@ const (
 // cpuScheduler limits how many CPU-heavy policy evaluations run at a time. The Go scheduler treats
 // all goroutines alike, so otherwise each DNS query, probe and ordinary request would wait for a
 // time slice of every such evaluation.
+// There is one turn for each processor, and one more.
 //
 // One API can use every processor, but cannot have all turns. If several APIs wait, the next turn goes to the one that has had
 // the least time.

@@ -89,6 +89,7 @@ func (s *sender) report(r *http.Request, result string, err error) {
 }
 
 // sendOneWay implements policy.Services.SendOneWay.
+// The requests in flight are optional memory, which is limited to a quarter of the budget for bodies.
 func (s *sender) sendOneWay(r *http.Request, o policy.SendOptions) {
 	size := requestSize(r)
 	if !s.memory.TryReserve(size) {

@@ -36,6 +36,8 @@ func digestWith(digest func() string, text string) func() string {
 // cacheRequest describes the request to the cache. Its partition covers the policies, the
 // destination and the user, except for the query and which subscription it has. personal
 // reports whether the client sent any credentials.
+// It includes the operation, the location, and the client certificate that a policy has selected for the
+// backend.
 func (r *run) cacheRequest() (out cache.Request, personal bool) {
 	x, req := r.x, r.x.Request.HTTP
 	out = cache.Request{
@@ -85,6 +87,8 @@ func (r *run) cacheRequest() (out cache.Request, personal bool) {
 
 // separatesUsers reports whether a header belongs in the cache key, given its values before
 // and after the policies, and whether they read it.
+// A credential belongs there even if a policy has removed it. If a policy computes a header's name or uses the
+// whole collection, all headers count as read, unless it only logs or counts them.
 func separatesUsers(name string, received, sent []string, read bool) bool {
 	switch {
 	case received == nil && sent == nil:
@@ -103,6 +107,8 @@ func (p *Program) variesBy(path string) bool { return p.inputs.Includes(path) ||
 
 // addInputs adds what the policies read, apart from headers, to the key of a response that is
 // stored after they have processed it. It reports whether that identifies the caller.
+// That covers query parameters, template parameters and the client's address, unless they are read only in
+// on-error or for traces, logs, metrics, limits and one-way requests.
 func (r *run) addInputs(out *cache.Request) (personal bool) {
 	p, req := r.p, r.x.Request
 	if r.x.Subscription != nil && slices.ContainsFunc([]string{"context.Subscription", "context.User", "context.Product"}, p.variesBy) {

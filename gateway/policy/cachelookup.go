@@ -157,6 +157,8 @@ func (r *run) cachedQuery(query string, names []string) string {
 }
 
 // setCacheControl tells downstream caches what they may do with a cached response.
+// The type none sends "no-store, no-cache", and private and public are sent with the duration as max-age. The
+// type public has already become private if the request has a subscription key or other credentials.
 func (s *lookupState) setCacheControl(h http.Header, duration time.Duration) {
 	value := "no-store, no-cache"
 	if s.downstream != "none" {

@@ -91,6 +91,9 @@ func cacheLookupValueKind() kind {
 }
 
 // cacheStoreValueKind is <cache-store-value>.
+// Values keep their types in both stores, and each lookup returns a copy. Strings, numbers, Booleans, dates,
+// time spans, Guid, Uri, JSON, Jwt, IResponse and collections of these can be stored. Other types fail with
+// status 500.
 func cacheStoreValueKind() kind {
 	duration := cacheDurationAttr()
 	duration.min = math.MinInt32 // a duration that is computed from a token's expiry can be negative

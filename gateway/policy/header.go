@@ -177,6 +177,7 @@ func (o *header) setHost(r *run, host *string, action string) error {
 }
 
 // set evaluates the values and sets the field.
+// Several values are joined with commas, unless they need a line each.
 func (o *header) set(r *run, h http.Header, name, action string) error {
 	if len(o.values) == 0 {
 		return r.did(name + " has no value")

@@ -22,6 +22,7 @@ type Detacher interface {
 
 // httpCache is an <http-cache>. The element only selects itself, and takes effect in
 // forward-request, so that a cached response never skips an inbound policy.
+// It is specific to Meridian. Without max-ttl, the maximum is one day, or default-ttl if that is longer.
 type httpCache struct {
 	t     terms
 	rules cache.Rules

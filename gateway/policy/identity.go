@@ -24,6 +24,8 @@ type AccessTokens interface {
 }
 
 // managedIdentityKind is <authentication-managed-identity>.
+// With ignore-error, a failure sets the output variable to null. The attribute authentication-provider is
+// accepted, but does not affect the choice of the identity.
 func managedIdentityKind() kind {
 	return kind{
 		name: "authentication-managed-identity", in: everywhere,

@@ -31,6 +31,8 @@ func tokenAttrs() []attr {
 }
 
 // jwtKind is <validate-jwt>.
+// A rejection has the status failed-validation-httpcode, and its message is failed-validation-error-message or
+// else the cause. A 401 also has a WWW-Authenticate header.
 func jwtKind() kind {
 	return kind{
 		name: "validate-jwt", in: in(inbound), content: elements,
@@ -260,6 +262,7 @@ func (r *run) moveQueryToken(header string) {
 
 // find returns the token of the request without its scheme.
 // A leading Bearer is removed even without require-scheme, wherever the token comes from.
+// A request with several tokens is rejected as jwt_invalid.
 func (o *tokenCheck) find(r *run) (string, *Failure) {
 	values, required := o.source(r)
 	if len(values) > 1 { // the backend might read a different one than the gateway has verified
@@ -282,6 +285,7 @@ func (o *tokenCheck) find(r *run) (string, *Failure) {
 }
 
 // source returns the values in which the token is expected, and the scheme that is required.
+// The attribute require-scheme applies only to the Authorization header.
 func (o *tokenCheck) source(r *run) (values []string, scheme string) {
 	req := r.x.Request.HTTP
 	if t := o.t["token-value"]; t != nil {

@@ -16,6 +16,8 @@ const (
 )
 
 // entraKind is <validate-azure-ad-token>, which validates tokens of Microsoft Entra ID.
+// It accepts tokens of versions 1.0 and 2.0. The default authentication-endpoint is
+// https://login.microsoftonline.com.
 func entraKind() kind {
 	return kind{
 		name: "validate-azure-ad-token", in: in(inbound), content: elements,
@@ -109,6 +111,7 @@ func (o *entraCheck) tenant(r *run) *entraTenant {
 }
 
 // check checks the tenant and the applications of a verified token.
+// A backend application ID matches the audience with or without the prefix api://.
 func (o *entraCheck) check(r *run, token *jwt.Token) *Failure {
 	if slices.Contains(token.Claim("tid"), jwt.PersonalTenant) && o.tenant(r).name == anyOrganization {
 		return verifierFailure(jwt.ErrIssuer)

@@ -23,6 +23,8 @@ type Library struct {
 }
 
 // NewLibrary returns a Library whose documents may need limit bytes together.
+// A plan with 500 APIs and 2,000 small policy files needs about 35 MiB. While a plan is being replaced, a node
+// holds both versions.
 func NewLibrary(limit int64) *Library {
 	return &Library{
 		results: map[any]*result{}, valid: map[*result]bool{},

@@ -32,6 +32,8 @@ func (e limitError) Error() string { return string(e) }
 
 // noteLimit records err if it is about a limit, and returns it in the form that on-error
 // sees.
+// A request that gets no memory or no turn on the CPU has a 503 with Retry-After, and one that needs more than
+// the whole memory budget has a 500. An expression cannot catch these errors.
 func (r *run) noteLimit(err error) error {
 	exceeded := ExceededLimit{Kind: LimitPolicy, Message: err.Error()}
 	_, own := errors.AsType[limitError](err)

@@ -19,6 +19,7 @@ const (
 )
 
 // metricKind is <emit-metric>.
+// The default namespace is "API Management".
 func metricKind() kind {
 	return kind{
 		name: "emit-metric", in: everywhere, content: elements,

@@ -68,6 +68,8 @@ type TestMessage struct {
 
 // Test reads a document and runs it with a simulated backend. It returns no
 // result if the document does not compile.
+// That backend has the request's host name, which context.Request.Url shows until a policy sets base-url. The
+// cache starts empty, and errors lack the Meridian-Reason header that a gateway adds.
 func Test(ctx context.Context, o TestOptions) (*TestResult, Problems, error) {
 	o.Options.Subscriptions = o.Options.Subscriptions || o.Consumer != TestConsumer{}
 	tree, problems := Read(o.Document, o.Scope, o.Options)

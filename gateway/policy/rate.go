@@ -263,6 +263,8 @@ func (o *rateByKey) countLater(r *run, c Count) {
 
 // counterKey returns the value of counter-key, and whether it identifies the request's
 // subscription or its owner. Such counters are protected from eviction by other keys.
+// A key qualifies if it equals the subscription's ID or key, or if it reads context.Subscription or
+// context.User but neither context.Request nor a variable.
 func (t terms) counterKey(r *run) (key string, protected bool) {
 	k, s := t["counter-key"], r.x.Subscription
 	key = k.ofClient(r)

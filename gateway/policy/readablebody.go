@@ -11,11 +11,14 @@ import (
 
 // ReasonUnreadableBody is the reason in context.LastError if a policy needs a body that is
 // partial or cannot be decompressed.
+// The status is 415 for a request with an unknown coding, 400 for a damaged request, and 502 for such a
+// response or for a byte range that the backend sends although Range was ignored.
 const ReasonUnreadableBody = "BodyNotReadable"
 
 // requestReadableBody changes a request so that the policies can read the response's body as far
 // as they need it. It reports whether they need all of it. A client could otherwise evade a filter
 // by fetching a secret in several ranges.
+// If they need its text, the backend is offered only gzip and deflate.
 func (r *run) requestReadableBody(needs responseNeeds, method string, h http.Header) (whole bool) {
 	if needs.text {
 		coding.Restrict(h)

@@ -132,6 +132,7 @@ func (o *retry) pauses(r *run) pauses {
 
 // before returns the delay before retry n, where n starts at 0. It uses Azure's
 // formulas, whose documented example gives 10, 20, 40, 80 and 100.
+// With max-interval, the delay is interval + (2^n - 1) * delta, where delta varies by up to 20 %.
 func (p pauses) before(n int, draw func() float64) time.Duration {
 	wait := p.interval
 	switch {

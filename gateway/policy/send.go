@@ -22,6 +22,7 @@ const (
 )
 
 // oneWayKind is <send-one-way-request>, which sends a request in the background.
+// A failed or dropped call does not affect the client.
 func oneWayKind() kind {
 	return kind{
 		name: "send-one-way-request", in: everywhere, content: elements,

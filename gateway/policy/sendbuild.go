@@ -92,6 +92,7 @@ func (o *sendElement) prepare(ctx context.Context, r *run) (*externalCall, error
 }
 
 // copyRequest initializes a call from the current request.
+// The copy has no body if it is made in outbound, or after the body was streamed to the backend.
 func (o *sendElement) copyRequest(r *run, call *externalCall) error {
 	from := r.x.Request
 	call.request.Method, call.request.URL = from.HTTP.Method, r.forwardURL()

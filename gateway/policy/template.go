@@ -11,6 +11,7 @@ import (
 type bodySource func(r *run) ([]byte, error)
 
 // bodySource compiles the content of <set-body>. It returns nil after reporting an error.
+// A template's body is the one that is being replaced, so it is empty in a new request or response.
 func (c *compiler) bodySource(e *element, t terms) bodySource {
 	if t["template"].constant() != "liquid" {
 		if value := c.raw(e, attr{name: "body", code: true}); value != nil {

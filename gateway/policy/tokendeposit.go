@@ -9,6 +9,8 @@ import (
 
 // settleDeposit records what a background response was charged in advance, and returns the unused
 // part to the quotas when a client fetches the result.
+// The fetch must be in the same period and have the same key. Nothing is returned to tokens-per-minute or to
+// metrics, so clients should set max_output_tokens no higher than they need.
 //
 // Quota counters only grow, so refunds have a counter of their own. Only the gateway that took a
 // deposit refunds it, because several gateways could otherwise do so at the same time.

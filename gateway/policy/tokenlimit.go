@@ -163,6 +163,8 @@ func (o *tokenLimit) run(_ context.Context, r *run) error {
 }
 
 // report writes the remaining and consumed tokens to the headers or to the variables.
+// In inbound, the variable for tokens-consumed holds the estimated prompt, if estimate-prompt-tokens is set.
+// The header also has only the estimated prompt if the response is not buffered.
 func (o *tokenLimit) report(r *run, budgets []tokenBudget, suffix string, write func(*term, int)) {
 	for _, b := range budgets {
 		if name := o.t[b.output+suffix]; name != nil {
@@ -175,6 +177,8 @@ func (o *tokenLimit) report(r *run, budgets []tokenBudget, suffix string, write 
 	}
 }
 
+// refuse returns the rejection of a request. If tokens of the rate remain but the prompt does not fit, its
+// reason is TokenLimitExceededAfterPrompt.
 func (o *tokenLimit) refuse(r *run, b tokenBudget, estimate int) error {
 	held := r.x.Services.Counters.InFlight.Held(b.key)
 	left, after := b.balance(r, held+max(estimate, 1))

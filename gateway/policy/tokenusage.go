@@ -47,6 +47,10 @@ type tokenAttempt struct {
 const defaultDeposit = 4096
 
 // tokens returns the charge for the attempt so far.
+// Reported usage includes cached prompt tokens. A success without usage costs the estimated prompt and
+// completion. A disconnect or a timeout before the headers costs the estimated prompt, and so does a response
+// in a coding that cannot be read. Errors and stored data without usage cost nothing, and neither do requests
+// that only count tokens or that reach no backend.
 func (a *tokenAttempt) tokens(request llm.Usage) (prompt, completion int) {
 	var used llm.Usage
 	if a.response != nil {
@@ -64,6 +68,8 @@ func (a *tokenAttempt) tokens(request llm.Usage) (prompt, completion int) {
 
 // chargeOnce keeps a stored response from being charged each time it is fetched. Its charges
 // are recorded in a quota counter, so at worst it is charged again after that counter is gone.
+// That happens on another day (UTC), or at another gateway while the plan has no quota. Fetching a response
+// with "background": false costs nothing.
 func (a *tokenAttempt) chargeOnce(r *run, request llm.Usage) {
 	used, fetched := a.response.Usage(), r.x.Request.HTTP.Method == http.MethodGet && r.x.Request.HTTP.ContentLength == 0
 	switch {

@@ -13,6 +13,8 @@ import (
 const maxWaitBranches = 64
 
 // waitKind is <wait>, which runs its children concurrently.
+// An error in one child cancels the others, and a canceled child sets no variables. In traces and offline
+// runs, for="any" runs only the first child.
 //
 // Each child is a coroutine, so only one of them uses the state of the request at a time.
 // A child is suspended in run.await, and only the network calls run in parallel.

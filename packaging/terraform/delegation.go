@@ -34,7 +34,7 @@ func (*delegationSource) Schema(_ context.Context, _ datasource.SchemaRequest, r
 		"zone":         schema.StringAttribute{Optional: true, Computed: true, Description: "Name of a served zone. Default: the zone of the service."},
 		"name_servers": schema.ListAttribute{Computed: true, ElementType: types.StringType, Description: "Data of the NS records."},
 		"glue":         schema.MapAttribute{Computed: true, ElementType: types.ListType{ElemType: types.StringType}, Description: "Addresses of the name servers that are inside the zone."},
-		"ds_records":   schema.ListAttribute{Computed: true, ElementType: types.StringType, Description: "Data of the DS records. Empty until one is safe to publish."},
+		"ds_records":   schema.ListAttribute{Computed: true, ElementType: types.StringType, Description: "Data of the DS records. Empty until one is safe to publish. Reading fails if an empty list would remove a DS record that the parent must keep."},
 		"dnssec_state": schema.StringAttribute{Computed: true, Description: "DNSSEC state of the zone, such as unsigned, awaiting-ds or secure."},
 	}
 }

@@ -8,6 +8,7 @@
 // The cluster stores values in a canonical form, which may differ from the configuration.
 // The provider does not repeat those rules. It keeps the configured values in the state for
 // as long as the entry has the ETag that writing them returned.
+// After an import or drift, another spelling, such as PT2M for 2m0s, appears once as a difference.
 //
 // A node may be outdated, so the state changes only after a confirmation; see confirm.go.
 package main

@@ -23,6 +23,7 @@ func endedByRenaming(override) bool { return true }
 
 // endedByDeletion selects the overrides that the primary resets with their object. The others
 // still apply if the object is created again. Terraform does not say whether it will be.
+// The selected overrides are those of "meridian location disable LOCATION --profile PROFILE".
 func endedByDeletion(o override) bool { return o.perProfile }
 
 // endedByUpdate selects the overrides of the endpoints that a profile keeps under another name.

@@ -53,7 +53,7 @@ func (*meridianProvider) Schema(_ context.Context, _ provider.SchemaRequest, res
 		"key_file":          schema.StringAttribute{Optional: true, Description: "PEM file with the key of the client certificate."},
 		"reason":            schema.StringAttribute{Optional: true, Description: "Reason to record with each change. Default: Terraform."},
 		"bypass":            schema.ListAttribute{Optional: true, ElementType: types.StringType, Description: "Safety checks to skip, such as liveTraffic."},
-		"discard_overrides": schema.BoolAttribute{Optional: true, Description: "Whether to allow changes that end an operator's override. Default: false."},
+		"discard_overrides": schema.BoolAttribute{Optional: true, Description: "Whether to allow changes that end an operator's override. Required to bypass minEnabledLocations. Default: false."},
 		"retry_timeout":     schema.StringAttribute{Optional: true, Description: "Time for which a request is retried while the cluster is busy or has no primary. Default: 30s."},
 	}
 }

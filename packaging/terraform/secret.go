@@ -31,7 +31,7 @@ func (*secretResource) Metadata(_ context.Context, req resource.MetadataRequest,
 func (*secretResource) Schema(_ context.Context, _ resource.SchemaRequest, resp *resource.SchemaResponse) {
 	resp.Schema.Attributes = map[string]schema.Attribute{
 		"name":             schema.StringAttribute{Required: true, PlanModifiers: []planmodifier.String{stringplanmodifier.RequiresReplace()}, Description: "Name of the secret."},
-		"value_wo":         schema.StringAttribute{Required: true, WriteOnly: true, Sensitive: true, Description: "Value of the secret. It is not stored in the state or the plan."},
+		"value_wo":         schema.StringAttribute{Required: true, WriteOnly: true, Sensitive: true, Description: "Value of the secret. It is not stored in the state or the plan. The next apply writes it again after an import or an outside change."},
 		"value_wo_version": schema.Int64Attribute{Optional: true, Computed: true, Default: int64default.StaticInt64(1), Description: "Change this number to write value_wo again. Default: 1."},
 		"fingerprint":      schema.StringAttribute{Computed: true, Description: "Hash of the value, with a key that only the cluster has."},
 	}

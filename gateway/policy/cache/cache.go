@@ -234,6 +234,7 @@ const valuePrefix = "v:"
 func valueKey(key string) string { return valuePrefix + digest(key) }
 
 // urlKey returns the prefix of all keys that belong to a URL.
+// It contains the request's path, which anyone with access to Redis can therefore read.
 func urlKey(api string, u *url.URL) string {
 	return "r:" + keyText(api) + ":" + keyText(u.Path) + ":" + digest(strings.ToLower(u.Host), u.EscapedPath(), u.RawQuery) + ":"
 }

@@ -17,6 +17,8 @@ const (
 
 // deferredPurges holds the purges that Redis cannot execute, because it does not allow SCAN. A
 // selected key is removed when this gateway first looks it up instead.
+// That costs one more miss per entry and gateway, and again after each restart within PurgeLifetime. Beyond
+// maxDeferred purges, all entries are treated as purged.
 type deferredPurges struct {
 	mu      sync.Mutex
 	added   uint64

@@ -14,6 +14,8 @@ import (
 // from the old one. The gateway therefore numbers its invalidations, and stores the latest number
 // in Redis as a checkpoint. Replication keeps the order of writes, so a server with a lower
 // checkpoint has missed the invalidations after it. Each new connection checks for that.
+// If more than maxBacklog are lost, all responses and values are removed. Invalidations from before a restart
+// of the gateway are not repeated.
 
 // serverCheckInterval is how often the gateway checks that its connections still lead to the
 // server at the configured address.

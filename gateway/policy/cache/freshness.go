@@ -194,6 +194,7 @@ func containsAny(s string, parts ...string) bool {
 // refusesCDN reports whether a response may not be reused by a CDN (RFC 9213). Its
 // Cache-Control header is then meant for browsers. A lifetime for CDNs is not used, because
 // it assumes that the operator purges the CDN.
+// The directives private, no-store and no-cache in CDN-Cache-Control prevent storing.
 func refusesCDN(h http.Header) bool {
 	return parseDirectives(http.Header{"Cache-Control": h["Cdn-Cache-Control"]}).has("private", "no-store", "no-cache")
 }

@@ -36,6 +36,7 @@ var _ itemTable = (*otter.Cache[string, item])(nil)
 
 // memoryStorage is the internal store. The first write creates the table, because it comes
 // with a timer that a node without caching should not have.
+// When the store is full, rarely used entries are evicted first.
 type memoryStorage struct {
 	limit int64
 	now   func() time.Time
@@ -127,6 +128,7 @@ func (m *memoryStorage) close() {
 // usageTable charges the bodies that requests are using to the memory budget, because a
 // slow client keeps a body in memory even after it has been evicted. Requests that share a
 // body are charged once.
+// If the budget has no room for a body, the response is streamed from the backend instead.
 type usageTable struct {
 	budget *membudget.Budget
 	mu     sync.Mutex

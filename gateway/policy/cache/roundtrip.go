@@ -40,6 +40,7 @@ type Backend struct {
 
 // RoundTrip returns the response from the cache or from the backend, as RFC 9111 specifies
 // for a shared cache.
+// A stored response to GET also serves HEAD, conditional requests and single byte ranges.
 func (t *Transaction) RoundTrip(ctx context.Context, rules Rules, b Backend) (*http.Response, error) {
 	defer t.report(ctx)
 	request := parseDirectives(t.req.Header)

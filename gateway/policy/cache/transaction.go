@@ -82,6 +82,8 @@ func (t *Transaction) releaseStored() {
 }
 
 // Status returns this cache's member of the Cache-Status header (RFC 9211).
+// Examples are "Meridian; hit; ttl=27", "Meridian; fwd=miss; collapsed" for a coalesced request, and
+// "Meridian; fwd=stale; fwd-status=304" after a revalidation. A stale hit has a negative ttl.
 func (t *Transaction) Status() string { return "Meridian; " + t.status }
 
 // report adds the result to the metrics and the access log.
@@ -152,6 +154,8 @@ func (t *Transaction) hit(request http.Header) *http.Response {
 }
 
 // decline ends the fetch without storing the response.
+// The reason appears as detail in Cache-Status: no-lifetime, no-store, private, authorization, set-cookie,
+// vary, status, stream or too-large.
 func (t *Transaction) decline(reason string) {
 	t.status += "; detail=" + reason
 	t.fetch.end(stopWaiting)

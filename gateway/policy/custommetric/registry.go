@@ -24,6 +24,7 @@ const (
 type Labels map[string]string
 
 // LabelName converts the name of a dimension to that of a label: "API ID" becomes api_id.
+// Reserved names, such as job, get the prefix dimension_.
 func LabelName(dimension string) string {
 	words := strings.FieldsFunc(strings.ToLower(clip(dimension)), func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) })
 	var b strings.Builder

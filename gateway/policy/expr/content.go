@@ -197,6 +197,7 @@ func (x *Context) SetContent(m Message, data []byte) {
 
 // ReplaceContent is like Message.SetReservedBody, and also corrects the headers that described
 // a compressed body.
+// Content-Encoding and the digests are removed, and the ETag becomes weak.
 func ReplaceContent(m Message, memory *membudget.Account, data []byte) {
 	old := m.message()
 	if names := coding.Applied(old.header); len(names) > 0 && !precompressed(old, names, data) {

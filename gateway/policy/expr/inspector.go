@@ -105,6 +105,7 @@ func (in Inspector) Member(v Value, name string) Value {
 }
 
 // property reads a property of v, including those that API Management offers only to templates.
+// One of them is Request.HasBody.
 func (in Inspector) property(v Value, name string) Value {
 	switch {
 	case v.k == kRequest && name == "HasBody":

@@ -70,6 +70,7 @@ func (v *Verifier) Plan(urls []string) {
 
 // Refresh starts the fetches that are due, and takes newer keys from the Store. Call it about
 // once a second.
+// A failed fetch is repeated every fetchInterval.
 func (v *Verifier) Refresh(s Sender, now time.Time) {
 	v.mu.RLock()
 	urls := v.planned

@@ -147,6 +147,7 @@ func (v *Verifier) fetch(ctx context.Context, s Sender, url string, p *provider,
 
 // lacksKeys reports whether the keys of one of the providers are unknown. That excludes a
 // provider that a request has named and that does not exist, such as an unknown tenant.
+// Such a provider responds with 400 or 404, and the token is then rejected as invalid.
 func (v *Verifier) lacksKeys(urls []string, sets []*keySet) bool {
 	v.mu.RLock()
 	defer v.mu.RUnlock()

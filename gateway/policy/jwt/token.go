@@ -90,6 +90,7 @@ func isCanonical(text string) bool {
 
 // decrypt returns the token inside an encrypted one. RSA1_5 and PBES2 are not accepted,
 // because the former is open to padding oracles and the latter lets the client choose the cost.
+// The content can be encrypted with AES-CBC-HMAC or AES-GCM.
 func decrypt(text string, keys []Key) (string, fingerprint, error) {
 	encrypted, err := jose.ParseEncryptedCompact(text,
 		[]jose.KeyAlgorithm{

@@ -205,6 +205,7 @@ func (v *Verifier) authenticate(t *Token, signed *jose.JSONWebSignature, r *Rule
 // candidates returns the keys to try, and the error to report if none of them fits. All keys
 // of the policy itself are tried, but of a provider only those with a matching ID.
 // Keys and URLs in the token's own header (jwk, jku, x5c, x5u) are never used.
+// A key whose ID equals the token's kid is tried first.
 func (r *Rules) candidates(t *Token, sets []*keySet) (keys []*Key, otherwise error) {
 	for _, set := range sets {
 		for i := 0; set != nil && i < len(set.keys); i++ {

@@ -11,6 +11,7 @@ import (
 
 // xmlElement is an element of an XML body. Templates find its children and attributes by
 // their local names, ignoring case.
+// A repeated element is an array, and a loop over an element visits its children.
 type xmlElement struct {
 	name       string
 	attributes []xml.Attr

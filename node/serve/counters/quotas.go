@@ -27,6 +27,7 @@ const (
 
 	saveInterval = time.Second
 	// saveRate limits the bytes written per second, so a large table is saved less often.
+	// That begins at about 25,000 entries, and a full table is saved about every 8 s.
 	saveRate = 1 << 20
 )
 

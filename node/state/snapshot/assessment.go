@@ -110,6 +110,8 @@ func (a Assessment) Status() routing.Status {
 type Reason uint8
 
 // The reasons.
+// A service is impaired, for example, if none of its local backends is usable, or if the only locations that
+// find it down are down themselves.
 const (
 	ReasonUp        Reason = iota
 	ReasonUnchecked        // the document asks for no health check
