@@ -73,4 +73,5 @@ type tooMany struct {
 func (t *tooMany) Error() string { return t.text }
 
 // retryAfter converts a delay to the seconds of a Retry-After header.
+// The error too_many has that header.
 func retryAfter(wait time.Duration) int { return max(1, int(math.Ceil(wait.Seconds()))) }

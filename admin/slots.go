@@ -12,6 +12,7 @@ const teamsFactor = 3
 // slots limits how many of something callers can use concurrently. Unrestricted callers share one
 // set of slots, and so do the tokens that are limited to the same profiles, so that a team cannot
 // lock others out.
+// A caller that finds no free slot gets the error busy, with a Retry-After header.
 type slots struct {
 	limit int
 	what  string // plural noun for messages

@@ -170,7 +170,7 @@ type AutoscaleActionDocument struct {
 	Direction string `json:"direction" rule:"required,enum=Increase|Decrease"`
 	// How to interpret value: as a number of units to add or remove (ChangeCount), as a
 	// percentage of the current units (PercentChangeCount), or as the new number of units
-	// (ExactCount). Default: ChangeCount.
+	// (ExactCount). A percentage is rounded down, but is at least one unit. Default: ChangeCount.
 	Type string `json:"type,omitempty" rule:"enum=ChangeCount|PercentChangeCount|ExactCount,later=ServiceAllowedNextValue"`
 	// Number of units or percentage, depending on type. Default: 1.
 	Value int `json:"value,omitempty" rule:"min=1,max=10000"`

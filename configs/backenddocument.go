@@ -290,7 +290,8 @@ type PoolDocument struct {
 	// How traffic is distributed among equally preferred members. With roundRobin, they take
 	// turns. With leastRequests, the member with the fewest requests, connections or UDP
 	// sessions in progress is chosen. With hash, a consistent hash of the client's address or
-	// of hashHeader chooses the member. All methods respect weights. Default: roundRobin.
+	// of hashHeader chooses the member. All methods respect weights. Except with leastRequests,
+	// a slow member keeps its share unless it becomes an outlier. Default: roundRobin.
 	Balance string `json:"balance,omitempty" rule:"enum=roundRobin|leastRequests|hash"`
 	// With balance: hash, the request header to hash. Requests without it are distributed by
 	// round robin. Default: none, so the client's address is hashed.

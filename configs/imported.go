@@ -63,6 +63,7 @@ func importProblems(err error) []importing.Problem {
 // StateSourceDefaults makes an imported document independent of the defaults where it is going. Importers rely on
 // those of edition 1, which are Azure's. into is the document that the import will be merged into. If it is nil,
 // the import becomes a document of the latest edition. The resulting r.Document is YAML.
+// If that has both gateways and profiles, it gets geo.learn: observe, so learned latency does not change its routing.
 func StateSourceDefaults(r *importing.Result, into *Bundle) error {
 	if into != nil && len(into.Inherited()) == 0 {
 		return nil

@@ -59,7 +59,7 @@ type ProfileDocument struct {
 	// takes over, between 1s and 10m. A shorter restart is not a failover. Default: 10s.
 	FailoverDelay yamldoc.Duration `json:"failoverDelay,omitempty"`
 	// Whether to resolve host name targets and answer with their IP addresses instead of a
-	// CNAME. Default: false.
+	// CNAME. Unlike in Azure, this allows a host name as the target at a zone apex. Default: false.
 	Flatten bool `json:"flatten,omitempty"`
 	// Whether to allow an address family (IPv4 or IPv6) that only some endpoints have.
 	// Queries for that family are answered from those endpoints. Default: false.

@@ -31,6 +31,7 @@ type ServiceDocument struct {
 	SOA SOADocument `json:"soa,omitzero"`
 	// Static DNS records in zone file syntax, for the zone and for hostnames with dns:
 	// zone. Names without a trailing dot are relative to the zone.
+	// A document can hold 100,000 records.
 	Records string `json:"records,omitempty" rule:"free,blank,length=8388608"`
 	// Signs the answers of all zones with DNSSEC.
 	DNSSEC DNSSECDocument `json:"dnssec,omitzero"`

@@ -54,6 +54,7 @@ func NewZoneKeys(origin dnswire.Name, keys []SigningKey, ttl uint32, deleteDS bo
 	}
 	if slices.ContainsFunc(keys, func(k SigningKey) bool { return k.Foreign }) {
 		// A parent that followed these sets would delete the other provider's DS record.
+		// They are therefore left empty, unless deleteDS is set.
 		z.cds, z.cdnskey = rrset{rrtype: dns.TypeCDS, ttl: ttl}, rrset{rrtype: dns.TypeCDNSKEY, ttl: ttl}
 	}
 	if deleteDS {

@@ -13,7 +13,7 @@ import (
 )
 
 // Limits of a check. They match Azure's, except that shorter intervals and timeouts are
-// allowed.
+// allowed. Azure probes every 10 or 30 seconds.
 const (
 	MaxHeaders   = 8
 	MaxRanges    = 8

@@ -7,6 +7,7 @@ import (
 )
 
 // Protocol is how a target is probed.
+// Azure Traffic Manager has only HTTP, HTTPS and TCP.
 type Protocol uint8
 
 // The protocols. Each has a row in spec.

@@ -60,8 +60,8 @@ type NodeSection struct {
 	// name immediately. Use it for interchangeable nodes such as pods. It does not apply
 	// while the node is the primary. Default: never.
 	ForgetAfter yamldoc.Duration `json:"forgetAfter,omitempty"`
-	// Directory in which the node stores its state, relative to the node file. Default:
-	// /var/lib/meridian.
+	// Directory in which the node stores its state, relative to the node file. This state lets
+	// the node start serving even if no other node is reachable. Default: /var/lib/meridian.
 	DataDir string `json:"dataDir,omitempty" rule:"env,length=4096"`
 	// Path of the file with the keys that encrypt secrets, relative to the node file. Each
 	// line holds a 32-byte key in base64 or hexadecimal. The first key encrypts, and all
@@ -431,6 +431,7 @@ type ClusterSection struct {
 	// Address of a TCP load balancer in front of the gossip ports of the nodes on this
 	// network, as host:port. Nodes with the same value connect to each other directly. All
 	// others send their gossip, calls and relayed requests through the load balancer.
+	// Regions with and without a load balancer can be mixed.
 	// Default: none, so all nodes must be able to reach the advertised addresses.
 	LoadBalancer string `json:"loadBalancer,omitempty" rule:"env"`
 	// Gossip addresses of the nodes to join, each as host:port. Host names are resolved

@@ -6,6 +6,8 @@
 // DNS and the cloud's load balancers, which act only on the objects in the API server.
 // Each pod is a real process with its own network namespace and root file system.
 // Resource limits, seccomp profiles and per-pod PID namespaces are not applied.
+// The values for AWS, Azure, Google Cloud and MetalLB, IPv6 pods, separate UDP Services and the
+// ServiceMonitor are never installed here. The chart's other tests only render them.
 //
 // A region is one Kubernetes namespace, one Node and one pod network behind NAT:
 //

@@ -24,6 +24,7 @@ const (
 
 // Via writes and checks the Via header (RFC 9110 §7.6.3). The gateway's pseudonym is
 // stable and does not reveal the node name.
+// Unlike Azure API Management, a gateway adds it to both requests and responses, unless it is transparent.
 type Via struct {
 	name   string
 	values []string // for HTTP/1.0, HTTP/1.1, HTTP/2 and CDN-Loop

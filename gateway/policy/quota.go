@@ -49,6 +49,7 @@ func (c *compiler) quotaRule(e *element, t terms, outer quotaRule) quotaRule {
 // quotaKind is <quota>, which limits each subscription.
 // Periods begin at the subscription's start date, or at its creation if it has none. Nested limits apply in
 // addition to the outer one, and inherit its period.
+// Any document may contain it, whereas Azure allows it only in that of a product.
 func quotaKind() kind {
 	return kind{
 		name: "quota", in: in(inbound), content: elements, once: true, attributes: quotaAttrs(true),
@@ -123,6 +124,7 @@ func (rules subscriptionQuota) run(_ context.Context, r *run) error {
 // quotaByKeyKind is <quota-by-key>. All scopes and APIs share the counter of a key.
 // If increment-condition or increment-count reads the response or a variable, the call is counted after the
 // response.
+// Unlike in Azure, renewal-period may also be between 1 and 299 seconds.
 func quotaByKeyKind() kind {
 	return kind{
 		name: "quota-by-key", in: in(inbound),

@@ -220,6 +220,7 @@ func (t *term) unsettled() bool {
 
 // rateByKey is a <rate-limit-by-key>. If the number of calls depends on the
 // response, it checks the limit first and counts later.
+// Azure can allow one extra call in that case.
 type rateByKey struct {
 	t     terms
 	later bool

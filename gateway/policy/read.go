@@ -9,6 +9,7 @@ import (
 // Read parses and compiles the document of a scope: <policies>, a snippet
 // without it, or a <fragment>. The Tree is nil if there is an error, but not if
 // there are only warnings.
+// Azure rejects a document without <policies>.
 func Read(d Document, s Scope, o Options) (*Tree, Problems) {
 	type key struct {
 		name          string

@@ -11,6 +11,7 @@ import (
 
 // Limits of an autoscale setting. MaxProfiles and MaxRules are the same as in Azure. Unlike in
 // Azure, sampling intervals (grains) and cooldowns may be shorter than a minute.
+// Azure also requires a window of at least 5 minutes, and allows 0 to 1000 units.
 const (
 	MaxProfiles = 20
 	MaxRules    = 10  // per profile

@@ -92,6 +92,7 @@ func canonicalData(rr dns.RR) string {
 }
 
 // differenceKind returns the value of Difference.Kind, or "" if the answers are equivalent.
+// The order of records does not matter. Callers ignore the TTL of a flattened profile.
 func differenceKind(old, ours Answer, ignoreTTL bool) string {
 	switch {
 	case len(old.Records) > 0 && len(ours.Records) == 0:

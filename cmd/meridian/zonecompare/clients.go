@@ -9,6 +9,7 @@ type client struct {
 }
 
 // worldClients returns networks of universities and carriers that each lie in one country.
+// There are 24 of them. Profiles are also queried for the networks of their Subnet endpoints, and for --client.
 func worldClients() (out []client) {
 	for _, c := range [][2]string{
 		{"US", "128.32.0.0/16"},

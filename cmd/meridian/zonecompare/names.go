@@ -112,6 +112,7 @@ func queryName(name dnswire.Name) dnswire.Name {
 }
 
 // otherTypes returns the types that the old server has at a name, besides the known ones.
+// It queries 13 common types.
 func (c *comparison) otherTypes(ctx context.Context, name dnswire.Name, known []uint16) (found []uint16, err error) {
 	types := []uint16{
 		dns.TypeA, dns.TypeAAAA, dns.TypeMX, dns.TypeTXT, dns.TypeSRV, dns.TypeCAA, dns.TypeHTTPS, dns.TypeSVCB,

@@ -16,6 +16,7 @@ import (
 
 // OptionsFor returns the options that follow from a plan. Names that Meridian generates are
 // compared only if the old zone lists them too.
+// That includes the profiles named nested-* that the Route 53 importer adds.
 func OptionsFor(s *configs.Service, z *dnsserver.Zone) Options {
 	o := Options{Names: Names{}, Profiles: map[dnswire.Name]Profile{}}
 	for _, r := range z.Records {

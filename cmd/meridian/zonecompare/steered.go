@@ -134,6 +134,7 @@ func (q *question) compareClient(ctx context.Context, c client) error {
 // compareSamples compares how often each record occurs. It continues while only one server has
 // returned a record, until chance no longer explains that.
 // It can miss endpoints with less than about 1% of the answers, or 10% if they are sampled for a single client.
+// Weighted and MultiValue profiles are compared in this way, with several hundred samples.
 func (q *question) compareSamples(ctx context.Context, clients ...client) error {
 	old, ours := tally{counts: map[string]int{}}, tally{counts: map[string]int{}}
 	// Meridian always gives one subnet the same answer, which only has to be a possible one.

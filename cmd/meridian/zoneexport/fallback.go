@@ -160,6 +160,7 @@ func (x *Exporter) fallback(r request) answer {
 }
 
 // additional returns the addresses that a further candidate adds to an answer.
+// A MultiValue profile exports the addresses of all its healthy endpoints.
 func (x *Exporter) additional(p *profile, c candidate, a answer) []netip.Addr {
 	switch {
 	case a.alias != "":
@@ -214,6 +215,7 @@ func (x *Exporter) gatewayAddresses(t routing.Target) []string {
 }
 
 // answerOf converts IP addresses and host names to an answer.
+// A host name becomes a CNAME. Where that is not allowed, as at the apex, its current addresses are used.
 func (x *Exporter) answerOf(targets []string, mayAlias bool) (a answer) {
 	for _, target := range targets {
 		host := strings.TrimSuffix(target, ".") + "."

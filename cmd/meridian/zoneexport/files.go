@@ -64,6 +64,7 @@ func fetchProfiles(ctx context.Context, c *client.Client, s *configs.Service) ([
 
 // Save replaces each file atomically, and returns their paths, one on each line. An
 // incomplete export does not replace an earlier one.
+// Its file then gets the suffix .incomplete.
 func Save(files []File, dir string) (paths string, err error) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return "", err

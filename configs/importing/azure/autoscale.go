@@ -63,6 +63,7 @@ func (im *importer) scaling(r *resource) {
 }
 
 // enabled reports whether Azure acts on a setting.
+// Azure's default depends on the API version, whereas Meridian's is true.
 func (im *importer) enabled(r *resource) bool {
 	flag := r.properties.get("enabled")
 	if why := firstUnresolved(flag.v); why != "" {

@@ -33,6 +33,7 @@ func dnsTTL(im *importer, n node) any {
 }
 
 // profile imports a Traffic Manager profile.
+// The import does not enable DNSSEC.
 func (im *importer) profile(r *resource) {
 	name, ok := im.profileName(r)
 	if !ok {

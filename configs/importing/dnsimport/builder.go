@@ -142,6 +142,7 @@ func (b *Builder) apex(g *Group) {
 }
 
 // keepSOA converts the SOA record to the soa key of the document.
+// The negative caching TTL is the lower of the record's TTL and its last field, up to one day.
 func (b *Builder) keepSOA(g *Group) {
 	const minute, hour, day = 60, 3600, 86400
 	g.Approximate("Meridian sets the primary name server and the serial number")

@@ -86,6 +86,7 @@ func (r *fileRecord) note(message string) importing.Note {
 }
 
 // data returns the record's data in canonical form, or the reason why it cannot be imported.
+// TXT strings are split at 255 bytes.
 func (r *fileRecord) data() (string, error) {
 	text := strings.Join(r.fields, " ")
 	rrtype, err := dnswire.ParseType(r.rrtype)

@@ -159,6 +159,7 @@ func (z *zoneReader) names() (exists, hasChildren map[dnswire.Name]bool) {
 func isProxied(comment string) bool { return strings.Contains(comment, "cf-proxied:true") }
 
 // allowsSharedCNAME reports whether the provider serves a CNAME beside other records of its name.
+// Cloudflare does. The importer flattens such a CNAME, so that records such as MX can stay.
 func (d dialect) allowsSharedCNAME(r *fileRecord) bool { return d.cloudflare || isProxied(r.comment) }
 
 // applyCloudflareTags reports the Cloudflare features that a record's comment names.

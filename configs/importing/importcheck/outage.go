@@ -18,6 +18,7 @@ const (
 )
 
 // outageRisks describes the values that clients still get after their server or their region has died.
+// Static records get no such warning.
 func (q *routedQuery) outageRisks(usual []string) (out []string) {
 	servers, endpoints := map[string][]string{}, map[string][]string{} // by reason
 	for _, dead := range q.outages(usual) {

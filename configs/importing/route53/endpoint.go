@@ -105,6 +105,7 @@ func (t *translator) aliased(g *Group, alias *AliasTarget) (dnswire.Name, *Group
 
 // routedTarget returns the group that a CNAME points to if it has become a profile, which must be
 // nested instead of named as a target. It returns nil if the name's A and AAAA records differ.
+// The group with the CNAME is then unsupported.
 func (t *translator) routedTarget(g *Group, host string) (target *Group) {
 	owner := t.ownerOf(host)
 	for _, rrtype := range []string{"CNAME", "A", "AAAA"} {

@@ -126,6 +126,8 @@ func (t *translator) withCalculated(g *Group, e endpoint, c *healthCheck) endpoi
 
 // probe returns the monitorConfig of a check that connects to a server.
 // Like Route 53, the probe accepts status 200 to 399, any certificate and old TLS versions.
+// It keeps the check's host, port, path, interval and threshold. Unless the check searches the body, the probe
+// ignores the rest of the response.
 func (c *healthCheck) probe(g *Group) (m importing.Table) {
 	protocol, searches := strings.CutSuffix(c.Type, "_STR_MATCH")
 	interval, threshold, timeout, usualPort := cmp.Or(c.RequestInterval, 30), cmp.Or(c.FailureThreshold, 3), 10, 80

@@ -41,6 +41,7 @@ func (s *RecordSet) policies() (out []policy) {
 }
 
 // applyPolicy combines the endpoints of a group, which are parallel to its record sets.
+// For IP-based routing, the narrowest block that contains a client takes precedence.
 func (t *translator) applyPolicy(g *Group, endpoints []endpoint) *profile {
 	switch g.policy {
 	case failover:

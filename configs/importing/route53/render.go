@@ -48,6 +48,7 @@ func (t *translator) render() {
 }
 
 // markIPv6 adds the flattened profiles of a tree, which may be nil, to r.ipv6.
+// If one target of such a profile lacks IPv6, only the clients of that target get an empty AAAA answer.
 func (r *renderer) markIPv6(p *profile) {
 	if p == nil || !p.flattened || r.ipv6[p] {
 		return
@@ -104,6 +105,8 @@ func (r *renderer) pair(v4, v6 *Group) []*profile {
 }
 
 // nestedName returns an unused name with a single label, which cannot hide part of a wildcard's domain.
+// The name starts with nested-, and becomes a name in the zone. For example, a routed record with several values
+// needs such a profile, and so does a name with different A and AAAA records.
 func (r *renderer) nestedName(g *Group, part string) string {
 	text := strings.NewReplacer("@", "apex", "*", "any").Replace(strings.ToLower(r.relative(g) + "-" + part))
 	text = "nested-" + strings.Join(strings.FieldsFunc(text, func(c rune) bool { return (c < 'a' || c > 'z') && (c < '0' || c > '9') }), "-")

@@ -19,6 +19,7 @@ const (
 	staleAge   = 10 * time.Minute
 
 	// A provider gets at most fetchBurst fetches in a row, and then one per fetchInterval.
+	// This also limits the fetches for tokens with an unknown key, which Azure makes at most every 5 minutes.
 	fetchBurst    = 3
 	fetchInterval = 10 * time.Second
 	fetchTimeout  = 5 * time.Second

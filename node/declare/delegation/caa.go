@@ -15,6 +15,7 @@ import (
 
 // CAAIdentity returns the names of a certificate authority in CAA records, of which there is at least one. It
 // also returns the URL of the service's account, or "" if that is not known.
+// If it fails, as when the authority's directory lists no caaIdentities, a name with CAA records is not checked.
 type CAAIdentity func(context.Context, *configs.Certificates) (names []string, account string, err error)
 
 // issuer holds the results of a CAAIdentity.

@@ -34,6 +34,7 @@ func (h *hostLookup) profileName(id routing.ProfileID) dnswire.Name {
 }
 
 // checkTarget checks that a host name leads to its profile.
+// A wildcard is tested with one sample name.
 func (h *hostLookup) checkTarget(ctx context.Context, host dnswire.Name) finding {
 	profile, _ := h.live.Service.ProfileOf(string(host))
 	want := h.profileName(profile)

@@ -78,6 +78,7 @@ func (z *Checker) due() bool {
 }
 
 // Start starts the periodic checks.
+// They run every five minutes, or every 30 seconds while they fail.
 func (z *Checker) Start() {
 	ctx, cancel := context.WithCancel(context.Background())
 	z.stop = cancel

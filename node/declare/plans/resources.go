@@ -38,6 +38,7 @@ func (ed *Editor) activeDocument() (*resource.Document, error) {
 }
 
 // EditResources has the primary apply changes to the newest plan.
+// Concurrent edits wait for each other there.
 func (ed *Editor) EditResources(ctx context.Context, e api.ResourceEdit, t api.ChangeOptions) (api.Change, error) {
 	return ed.forward(ctx, ed.role.Primary(), changeRequest{Resources: &e, Terms: t})
 }

@@ -6,6 +6,7 @@
 edition: 1
 
 # Required. ID or ASCII name of this region's location in the service document.
+# A node is named after its location and its pod, as in westus2-meridian-core-0.
 location: ""
 
 # Push Meridian's image to your registry, and set the repository. A packaged chart uses
@@ -62,6 +63,7 @@ dns:
 admin:
   # Secret of type kubernetes.io/tls. If it is set, the admin API and the dashboard get
   # a Service on port 8053. Otherwise use `kubectl exec` or `kubectl port-forward`.
+  # Commands that run in a pod need no token.
   tlsSecret: ""
   # Pod port that serves only /metrics, without TLS or a token, such as 9153. 0 disables it.
   metricsPort: 0
@@ -70,6 +72,8 @@ admin:
     sessionAffinity: ClientIP  # a dashboard session is valid on only one node
 
 # Core nodes answer DNS queries, run health checks and store the state.
+# DNSSEC needs no extra values, but core pods must reach the parent zone's name servers on
+# port 53. Its keys are stored on their volumes, encrypted with secrets.key, so back up both.
 core:
   replicas: 2
   storage:
@@ -80,6 +84,7 @@ core:
     limits: {memory: 512Mi}
   disruptionBudget: {enabled: true, maxUnavailable: 1}
   # Settings to merge into the node file. A list replaces the chart's list.
+  # Pods restart when their node file changes.
   nodeConfig: {}
   # `core` and `gateway` also accept env, envFrom, volumes, volumeMounts, podLabels,
   # podAnnotations, serviceAccountAnnotations, nodeSelector, tolerations, affinity,
@@ -90,6 +95,8 @@ gateway:
   enabled: true  # false for a region that only runs name servers
   # Owner of the replica count: helm (the replicas value), meridian (`meridian scale`
   # and autoscale rules) or external (such as a HorizontalPodAutoscaler).
+  # An upgrade that switches to meridian or external keeps the current count, and a rollback
+  # to that revision restores it.
   scaledBy: helm
   replicas: 2
   # IP addresses, or one host name, for DNS answers. By default, the gateways read

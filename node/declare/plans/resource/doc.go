@@ -8,4 +8,5 @@
 // Record sets are a view of the zone file text under the key records (records.go).
 //
 // An ETag covers one entry with its endpoints or members and its files, so edits of other entries do not change it.
+// Entries are returned in the canonical form, in which the region of a backend is azureRegion, for example.
 package resource

@@ -84,6 +84,7 @@ func (d *Document) changeAll(given []api.ResourceChange) error {
 
 // listImplicitEndpoints writes out the endpoints that the gateway profile has while it lists
 // none, so that adding the named endpoint does not remove them. It ignores other profiles.
+// Each of these endpoints is named after the ID of its location.
 func (d *Document) listImplicitEndpoints(endpoint string) {
 	s, err := d.find("endpoint", endpoint)
 	if err != nil || s.entries != nil || d.relative(text(s.owner, "name")) != d.relative(text(d.root, "name")) {

@@ -1,4 +1,4 @@
-{{/* Ports of every pod. */}}
+{{/* Ports of every pod. The headless Service NAME-nodes has them too, for the release's pods and Prometheus. */}}
 {{- define "meridian.ports.node" -}}
 - {name: cluster, port: 7946, protocol: TCP}
 - {name: gossip, port: 7946, protocol: UDP}
