@@ -305,6 +305,8 @@ type PoolDocument struct {
 	LatencySensitivity yamldoc.Duration `json:"latencySensitivity,omitempty"`
 	// Set to location to make a gateway report itself as unhealthy while too few members of
 	// this pool are healthy. DNS then sends its clients elsewhere.
+	// Give the members probes. Without them, a gateway that gets no traffic cannot notice a failure, and assumes
+	// recovery when the circuit breaker's tripDuration ends.
 	HealthOf string `json:"healthOf,omitempty" rule:"enum=location"`
 	// Sends all requests of a client to the same member (sticky sessions).
 	SessionAffinity *SessionAffinityDocument `json:"sessionAffinity,omitempty"`

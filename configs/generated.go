@@ -121,6 +121,7 @@ func (c *compiler) locationName(id routing.LocationName, word string) routing.Pr
 // fallbackProfile returns a profile that answers with its first endpoint, which is in
 // location id, and falls back to the others. If the location is Internal, clients
 // outside its networks always get the fallback.
+// Otherwise every client gets that location while it is available, even if the gateway profile has residency.
 func (c *profileCompiler) fallbackProfile(id routing.LocationName, name routing.ProfileName, ttl uint32, endpoints []routing.Endpoint) routing.Profile {
 	out := routing.Profile{
 		Name: name, Method: routing.Priority, TTL: ttl, Endpoints: endpoints,
@@ -241,6 +242,8 @@ func (c *locationCompiler) addresses(out *Gateway, d *GatewayDocument, p *yamldo
 // chooseHostAnswers decides, for each profile added so far, whether locations with host
 // names are answered with a CNAME or flattened. The decision depends only on the
 // document, so registering a node never changes the type of an answer.
+// A host name that only nodes advertise is therefore flattened. If a location lists several host names, each
+// CNAME leads to a healthy one that is chosen at random.
 func (c *profileCompiler) chooseHostAnswers() {
 	if len(c.locations.hosts) == 0 {
 		return

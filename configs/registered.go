@@ -222,6 +222,7 @@ func (r *registration) splitBalanced(all []Gateway) (balanced, direct []Gateway)
 
 // joinBalancer adds a node to the load balancer that it advertises, which is created if
 // the document does not list it. It returns why that is not possible, or "".
+// If the document lists the load balancer, that entry provides its name and, if it has one, its port.
 func (r *registration) joinBalancer(node Gateway) string {
 	node.Addrs, node.ALPN = r.unclaimedAddrs(node.Addrs), nil // the load balancer may terminate TLS
 	if why := r.rejectionReason(&node); why != "" {

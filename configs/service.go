@@ -171,6 +171,7 @@ type Gateway struct {
 	// Behind is set for a registered gateway in a location that lists a load balancer. Clients
 	// reach the gateway through that load balancer, so its addresses are not in the
 	// location's DNS answers.
+	// It is still probed, receives relayed requests and keeps its own node name in DNS.
 	Behind bool
 
 	// Balancer is set if the addresses are those of a load balancer. Registrations that

@@ -149,6 +149,7 @@ type GeoDocument struct {
 	// Path of a CSV file with measured round-trip times, relative to this document. Each
 	// line has the form client,location,ms. The file must be in the document's directory or
 	// a subdirectory.
+	// It counts towards the plan's size limit of 8 MiB.
 	Latency string `json:"latency,omitempty" rule:"length=1024"`
 	// Whether to learn latency from real traffic. With observe, the gateways measure the
 	// round-trip times of clients. With apply, Performance profiles also route by these

@@ -83,6 +83,7 @@ func (x *exchange) stepForm() bool {
 	switch {
 	case x.parsed != rcodeSuccess:
 		return x.refuse(x.parsed)
+	// A query with several questions, or with records in its answer section, gets FORMERR.
 	case q.counts[0] > 1, q.counts[1] != 0, q.counts[2] != 0 && q.rrtype != dns.TypeIXFR: // RFC 9619
 		return x.refuse(rcodeFormErr)
 	}

@@ -24,6 +24,7 @@ func explorationThreshold(share float64) uint64 {
 
 // explores reports whether a query may be sent to another location to measure latency. This is
 // decided once per query, even for nested profiles. It is always false if q.Draw is 0.
+// A nested profile explores only its own endpoints, so clients stay within their residency boundary.
 func (s *Structure) explores(q *Query) bool {
 	return s.exploreThreshold != 0 && !q.NoExploration && mix(q.Draw*saltExplore) > ^s.exploreThreshold
 }

@@ -94,6 +94,7 @@ func (c *chooser) residency(chain []GeoCode, t *Step) option {
 
 // inTerritory chooses among the endpoints allowed in a residency area. It prefers the healthiest
 // tier, then the most specific geographic code, then the lowest priority number.
+// With PartialFamilies, the answer is empty if none of them has the queried address family.
 func (c *chooser) inTerritory(in *territory, t *Step) option {
 	top := c.topTier(in.members...)
 	if top == TierOff {

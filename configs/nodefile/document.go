@@ -82,10 +82,10 @@ type DNSSection struct {
 	// Server identifier returned to queries with the NSID option (RFC 5001). Default: the
 	// node's name.
 	NSID string `json:"nsid,omitempty" rule:"env,length=64"`
-	// Path of the file with the DNS cookie secrets (RFC 9018), relative to the node file.
-	// Each line holds 32 hexadecimal digits. The first secret creates cookies, and all are
-	// accepted. Other users must not have access. Default: a random secret stored in
-	// node.dataDir.
+	// Path of the file with the DNS cookie secrets (RFC 9018), relative to the node file. Each line holds 32
+	// hexadecimal digits. The first secret creates cookies, and all are accepted. Other users must not have
+	// access. To share cookies with name servers outside the cluster, give all of them the same file. Default: a
+	// secret that the cluster shares, or without a cluster a random one stored in node.dataDir.
 	CookieSecretFile string `json:"cookieSecretFile,omitempty" rule:"env,length=4096"`
 	// Limits for DNS over TCP.
 	TCP TCPSection `json:"tcp,omitzero"`
@@ -195,6 +195,8 @@ type NodeGeoSection struct {
 	BuiltIn string `json:"builtIn,omitempty" rule:"enum=regions|countries"`
 	// Paths of MaxMind DB (mmdb) files that override the built-in table, relative to the
 	// node file. If several files contain an address, the last one takes precedence.
+	// To restart quickly, the node keeps decoded copies in geo-cache in its data directory. You can delete them or
+	// leave them out of backups, which only slows down the next start.
 	Databases []string `json:"databases,omitempty" rule:"items=16,env,length=4096"`
 }
 
@@ -227,8 +229,9 @@ type GatewaySection struct {
 	// Port at the advertised address that leads to the first TLS listener, or to the first
 	// listener if none uses TLS. Default: the port of the Service or of that listener.
 	AdvertisePort int `json:"advertisePort,omitempty" rule:"min=1,max=65535"`
-	// Whether advertise is the address of a load balancer, even while no other node shares
-	// it. A host name or advertiseService implies this. Default: false.
+	// Whether advertise is the address of a load balancer, even while no other node shares it. A host name or
+	// advertiseService implies this. Each node behind it counts towards minHealthyGateways and weightByCapacity,
+	// and its node name in DNS leads to the load balancer. Default: false.
 	LoadBalanced bool `json:"loadBalanced,omitempty"`
 	// Address on which this node accepts plan transfers and relayed requests from other
 	// nodes, as IP:port or :port. It requires cluster, and is used even without the gateway

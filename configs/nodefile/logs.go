@@ -13,8 +13,11 @@ import (
 type QueryLogSection struct {
 	// Path of the log file, relative to the node file. Set exactly one of file, socket and
 	// address.
+	// It must be a regular file, not a FIFO, a device or a symbolic link. You can read it while it is written. If
+	// another program moves or deletes it, the node starts a new one.
 	File string `json:"file,omitempty" rule:"env,length=4096"`
 	// Path of the Unix socket on which a dnstap reader listens, relative to the node file.
+	// The systemd unit hides /tmp and /home from the node.
 	Socket string `json:"socket,omitempty" rule:"env,length=4096"`
 	// TCP address of a dnstap reader, as host:port. The connection is not encrypted.
 	Address string `json:"address,omitempty" rule:"env"`

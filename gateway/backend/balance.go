@@ -86,6 +86,7 @@ func (m *member) share() int64 { return int64(max(m.weight, 1)) }
 
 // leastLoaded returns the bit set of the available members that are not in skip and have
 // the fewest requests in progress for their weight.
+// Streams and WebSockets count as requests. Members with equal loads take turns.
 func (g *group) leastLoaded(skip uint64, now time.Time) (members uint64) {
 	var bestLoad, bestShare int64
 	for _, m := range g.members {

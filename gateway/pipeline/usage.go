@@ -35,6 +35,8 @@ func (c *Config) locationPools() map[string]int {
 
 // usageAt returns how a site's gateways use the backends and pools, by name in
 // lower case. If only is not nil, it considers just that service.
+// It evaluates the policy expressions that depend on context.Deployment, both in conditions and in backend
+// IDs, so each region can have its own pool that a choose policy selects.
 func (c *Config) usageAt(site Site, t *table, only *Service) map[string]usage {
 	out := map[string]usage{}
 	for _, name := range site.Listened {
@@ -151,6 +153,8 @@ type healthPool struct {
 // Pools that this gateway never uses are excluded. If the gateway has a dedicated pool,
 // pools in other locations that all gateways share are excluded too, because their
 // failure would otherwise mark every location down.
+// A pool that only some requests select counts if one of its preferred members is in this location, if no
+// other location can select it, or if it has received more than trafficShare of the recent requests.
 func (c *Config) healthPools(t *table, only *Service) (out []healthPool) {
 	if len(c.locationPools()) == 0 {
 		return nil

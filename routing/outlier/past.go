@@ -27,6 +27,7 @@ const (
 )
 
 // past holds the usual results of a peer's own requests.
+// It fades over pastSpan, so slowness and errors that no move cures become normal within about half an hour.
 type past struct {
 	sum       Sample
 	covers    time.Duration

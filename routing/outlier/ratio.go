@@ -24,6 +24,7 @@ const (
 const symptomCount = 3
 
 // symptoms lists the measures that can raise a suspicion, in the order in which they are tested.
+// Rejections and redirects never raise a suspicion.
 func symptoms() [symptomCount]Cause { return [...]Cause{serverErrors, Errors, Slow} }
 
 // minGap returns the smallest difference of rates that matters. It is large for slow requests,

@@ -279,6 +279,7 @@ func (c *Controller) loads(in *Input, services []*service) map[routing.LocationN
 
 // overloaded returns the next value of Full. Bursts can exceed the capacity although the average
 // load does not, so it also considers the rate of requests for which the gateways had no room.
+// The status warns once that rate exceeds 2% of the capacity.
 func (l *Location) overloaded(excess float64) bool {
 	const minExcess = 0.02
 	if l.Full {

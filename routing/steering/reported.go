@@ -31,7 +31,8 @@ const (
 
 // followReports steers a profile without gateways, using the metrics that its locations report. A
 // location that stops reporting gets all of its clients back. Only locations that report an error
-// rate take part in outlier detection.
+// rate take part in outlier detection. Errors move clients if they have risen or were there from the first
+// report, and another location reports clearly fewer.
 func (s *service) followReports(in *Input, elapsed time.Duration) {
 	var seen []outlier.Observation
 	for _, at := range s.Available {

@@ -121,6 +121,7 @@ func (s *Server) mayBePrivate(id healthprobe.TargetID) bool {
 }
 
 // failingAddresses returns the addresses of a backend whose probes fail.
+// A new address gets traffic immediately, and is taken out if its first probe fails.
 func failingAddresses(v *healthprobe.Verdict) (out []netip.Addr) {
 	for i := range v.Addresses {
 		if a := &v.Addresses[i]; a.Failing() {

@@ -52,6 +52,8 @@ type Log struct {
 	stop, done chan struct{}
 	cancel     context.CancelFunc
 
+	// Collectors do not acknowledge entries, so those that are still unread when a connection breaks count as
+	// written.
 	written, lost atomic.Uint64
 	lastLoss      atomic.Int64 // nanoseconds since created, or 0
 	created       time.Time

@@ -30,6 +30,7 @@ func (t *truncation) address(a netip.Addr) netip.Addr {
 // message returns a DNS message with a shortened client subnet. Of a query, it keeps only
 // the first question and the OPT record. Of a malformed message, it keeps only the ID and
 // the flags, because an address could be anywhere in the rest.
+// Entries that were logged before truncation was enabled are not changed.
 func (t *truncation) message(wire []byte) []byte {
 	if len(wire) == 0 {
 		return nil
@@ -56,6 +57,7 @@ func (t *truncation) message(wire []byte) []byte {
 
 // options keeps the EDNS options that are known to be harmless. Cookies identify a client,
 // and some forwarders send its IP or MAC address in a private option.
+// Apart from the client subnet, only a reply's NSID, TCP keepalive and extended errors are kept.
 func (t *truncation) options(all []dns.EDNS0, reply bool) (kept []dns.EDNS0) {
 	for _, option := range all {
 		switch o := option.(type) {

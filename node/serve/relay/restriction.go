@@ -12,6 +12,8 @@ import (
 )
 
 // restriction implements record.Restriction for a request of one profile.
+// An override or drill of one profile does not affect probes and circuit breakers, because other services may
+// share the backends.
 type restriction struct {
 	live     *snapshot.Live
 	profile  routing.ProfileID

@@ -16,6 +16,9 @@ import (
 // NeverChosen is a location that a Performance profile ranks first for no client,
 // although the document enables it. With the country table, it may also be one that
 // only clients in other countries choose.
+// It gets only failover traffic and a share of the clients whose position is unknown. `meridian status` takes
+// learned latency into account, but `meridian check` does not, and includes a node's databases only if it is
+// given the node file.
 type NeverChosen struct {
 	Location routing.LocationName
 	Message  string // the reason and what to do
@@ -96,6 +99,8 @@ func (f *choiceFinder) enabled(t *routing.Target) bool {
 }
 
 // examine adds the candidates of a profile that are never chosen to found.
+// If all addresses of the profile are private, only clients in private networks are considered, and nothing is
+// reported until one of those networks has a position.
 func (f *choiceFinder) examine(found []NeverChosen, profile routing.ProfileID, candidates []candidate) []NeverChosen {
 	if len(candidates) < 2 {
 		return found

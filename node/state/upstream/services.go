@@ -228,6 +228,7 @@ func (s *Services) Stale(want backend.Service) (since time.Time, err error) {
 
 // Starting reports whether the Services of the first plan are still being listed. Services
 // that a later plan adds do not count, because all gateways would become unready together.
+// The gateway is not ready until each first list has succeeded or failed, which takes at most 10 s.
 func (s *Services) Starting() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
