@@ -1,6 +1,10 @@
 package election
 
-import "meridian/routing"
+import (
+	"slices"
+
+	"meridian/routing"
+)
 
 // An operator may activate a location while others are out of contact and hold Records that it does not know.
 // The term of an activation is its time (see moveTo), so it outranks those even after it has ended. An
@@ -85,4 +89,12 @@ func (p *profile) depose(location routing.LocationName) {
 		p.Failback = p.Failback.after(Record{Location: p.Location, Previous: location}, true, p.view)
 		p.Failback.Revision++
 	}
+}
+
+// mayBeReplaced reports whether an operator may have activated a location while this node was stopped.
+func (e *Election) mayBeReplaced(p *profile) bool {
+	if e.needsMajority(p) {
+		return !p.Current
+	}
+	return slices.ContainsFunc(e.members, func(m Member) bool { return m.Voter && e.lastHeard(m.Location).IsZero() })
 }

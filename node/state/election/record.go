@@ -153,8 +153,8 @@ func (e *Election) moveTo(p *profile, location routing.LocationName, cause Cause
 		Term: p.Term + 1, Location: location, Previous: p.Location, Cause: cause, Decided: e.now.UTC(),
 		ForcedTerm: p.ForcedTerm, ForcedFrom: p.ForcedFrom, Failback: p.Failback,
 	}
-	if mayBeReplaced := e.needsMajority(p) && !p.Current; mayBeReplaced && cause != CauseSwitchover {
-		next.Decided = p.Decided // a failover among returning name servers must not outrank an activation
+	if e.mayBeReplaced(p) && cause != CauseSwitchover {
+		next.Decided = p.Decided // a failover among returning nodes must not outrank an activation
 	}
 	if cause == CauseForced { // it must outrank what locations that are out of contact have written before
 		next.Term, next.Decided = max(next.Term, p.view.ForcedTerm), p.view.ForcedAt.UTC()

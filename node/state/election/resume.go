@@ -39,15 +39,16 @@ func (e *Election) trackMajority(p *profile) {
 		p.awaited = missing
 	}
 	if p.Current = missing == nil && (vouched || e.knowsAllVoters()); p.Current {
-		if e.now.Sub(p.lastMajority) >= stopTime {
-			p.CurrentSince = e.majoritySince(p)
-		}
+		p.CurrentSince = e.majoritySince(p)
 		p.lastMajority, p.resumed = e.now, true
 	}
 }
 
-// majoritySince returns when the majority that this node joins was formed.
+// majoritySince returns when the majority of this node was formed. A short gap does not count.
 func (e *Election) majoritySince(p *profile) time.Time {
+	if e.now.Sub(p.lastMajority) < stopTime {
+		return p.CurrentSince
+	}
 	for _, m := range e.members {
 		theirs := e.statusOf(m.ID).Profiles[p.name]
 		if m.ID != e.self.ID && !m.Legacy && e.present(m.ID) && theirs.Current {

@@ -302,3 +302,79 @@ func TestOverruledActivationIsDeposed(t *testing.T) {
 		})
 	}
 }
+
+// Both locations stop. a restarts and is activated because b is lost. b returns before its link to a does.
+func TestReturningStandbyYieldsToAnActivation(t *testing.T) {
+	s := settled(t, 1, 1)
+	s.eachView(manualFailback)
+	s.overlaps = true
+	restartA, restartB := s.stop("a"), s.stop("b")
+	s.messages = nil
+	s.run(2 * time.Minute)
+	restartA()
+	s.run(stopTime)
+	s.force("a", s.nodes[:1])
+	s.force("", s.nodes[:1])
+	s.expect(time.Minute, "a", "a")
+	s.isolate("b")
+	restartB()
+	s.set(0, Failed, "b")
+	s.run(30 * time.Second)
+	s.set(0, Fit)
+	clear(s.cut)
+	s.run(2 * stopTime)
+	if r := s.nodes[0].result; r.Location != "a" || s.locations(s.open) != "a" {
+		t.Errorf("got %+v, want a", r.Record)
+	}
+}
+
+// a and b are lost, and c is promoted and activated. They return before they reach c, and elect b's database.
+func TestReturningPrimaryYieldsToAnActivation(t *testing.T) {
+	s := newSim(t, 1, 1, 1, 1)
+	s.eachView(func(v *View) { v.FollowsPrimary = true })
+	s.overlaps, s.nodes[0].primary = true, "a"
+	s.run(20 * time.Second)
+	restartA, restartB := s.stop("a"), s.stop("b")
+	s.run(2 * time.Minute)
+	s.force("c", s.nodes[2:]) // before its check passes
+	s.nodes[2].primary = "c"
+	s.force("", s.nodes[2:])
+	s.isolate("c")
+	s.nodes[0].primary, s.nodes[1].primary = "", "b"
+	restartA()
+	restartB()
+	s.run(30 * time.Second)
+	clear(s.cut)
+	s.run(2 * stopTime)
+	if r := s.nodes[2].result; r.Location != "c" || s.locations(s.open) != "c" {
+		t.Errorf("got %+v, want c", r.Record)
+	}
+}
+
+func TestEndedActivationInHalfOfFourLocations(t *testing.T) {
+	for _, lost := range []bool{true, false} {
+		s := settled(t, 1, 1, 1, 1)
+		s.eachView(manualFailback)
+		s.overlaps = true
+		s.nodes[2].side, s.nodes[3].side = 1, 1
+		want := "a"
+		if lost {
+			want, s.nodes[0].election, s.nodes[1].election = "c", nil, nil
+		}
+		s.run(time.Minute)
+		s.force("c", s.nodes[2:])
+		s.force("", s.nodes[2:])
+		if lost {
+			s.start(s.nodes[0])
+			s.start(s.nodes[1])
+		}
+		s.run(30 * time.Second)
+		s.nodes[2].side, s.nodes[3].side = 0, 0
+		s.run(2 * stopTime)
+		sequence := s.nodes[0].status.Sequence
+		s.run(stopTime)
+		if got := s.locations(s.open); got != want || sequence != s.nodes[0].status.Sequence {
+			t.Errorf("lost %v: got %q, want %q and a stable status", lost, got, want)
+		}
+	}
+}
