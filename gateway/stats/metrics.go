@@ -44,7 +44,7 @@ func (s *Recorder) Collector(counts func() Counts, hasAPI func(string) bool) pro
 	return &collector{
 		live: s, counts: counts, hasAPI: hasAPI,
 		requests: prometheus.NewDesc("meridian_gateway_requests_total", "Number of requests, by outcome.", []string{"outcome"}, nil),
-		errors:   prometheus.NewDesc("meridian_gateway_request_errors_total", "Number of requests whose response had status 500 or above, or was interrupted by the gateway.", []string{"outcome"}, nil),
+		errors:   prometheus.NewDesc("meridian_gateway_request_errors_total", "Number of requests whose response had status 500 or above, or was interrupted by the gateway. Includes gRPC calls with an equivalent status.", []string{"outcome"}, nil),
 		aborted:  prometheus.NewDesc("meridian_gateway_request_aborts_total", "Number of requests whose client disconnected before the end of the response.", []string{"outcome"}, nil),
 		seconds:  prometheus.NewDesc("meridian_gateway_request_duration_seconds", "Time from the start of a request to the end of its response, excluding tunnels.", []string{"outcome"}, nil),
 		refused:  prometheus.NewDesc("meridian_gateway_refused_requests_total", "Number of refused requests, by reason.", []string{"reason"}, nil),
