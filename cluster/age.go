@@ -82,12 +82,3 @@ func isEstimated(message []byte) bool {
 	_, n := binary.Uvarint(message)
 	return n > 1 && message[n-1] == 0
 }
-
-// Aged returns a copy of message with d added to its age.
-func Aged(message []byte, d time.Duration) []byte {
-	age, raw, err := cutMessage(message)
-	if err != nil {
-		return message
-	}
-	return newMessage(age+d, isEstimated(message), raw)
-}

@@ -438,6 +438,26 @@ func (l *Ledger) Of(key string) []Entry[any] {
 	return l.appendEntries(nil, key, time.Since(l.epoch))
 }
 
+// Current returns what to send now in place of an earlier message: its record with the present age or, if
+// that has been superseded, the records of the same key.
+func (l *Ledger) Current(message []byte) (messages [][]byte) {
+	_, raw, err := cutMessage(message)
+	if err != nil {
+		return nil
+	}
+	r, err := parseRecord(raw)
+	if err != nil {
+		return nil
+	}
+	for _, e := range l.Of(r.Key) {
+		if bytes.Equal(e.raw, raw) {
+			return [][]byte{e.Message()}
+		}
+		messages = append(messages, e.Message())
+	}
+	return messages
+}
+
 func (l *Ledger) appendEntries(out []Entry[any], key string, now time.Duration) []Entry[any] {
 	start := len(out)
 	for _, h := range l.at(key) {

@@ -59,15 +59,16 @@ const (
 )
 
 // deliver pushes a change to one node until the node has applied it, or until so many
-// changes have followed that nobody can ask for its progress.
+// changes have followed that nobody can ask for its progress. If the change has been undone
+// meanwhile, it pushes the newer records, so that a node that returns does not act on the old ones.
 func (t *AnyTable) deliver(c *Change, to cluster.NodeID, messages [][]byte) {
 	ctx, sent := t.set.o.Group.Context(), time.Now()
 	for attempt := 0; time.Since(sent) < maxRetryAge && !c.forgotten.Load(); attempt++ {
-		aged := make([][]byte, len(messages))
-		for i, m := range messages {
-			aged[i] = cluster.Aged(m, time.Since(sent))
+		var current [][]byte
+		for _, m := range messages {
+			current = append(current, t.ledger.Current(m)...)
 		}
-		reply, err := t.pushTo(ctx, to, aged)
+		reply, err := t.pushTo(ctx, to, current)
 		if ctx.Err() != nil {
 			return
 		}
