@@ -88,7 +88,7 @@ func (s *Service) Problems(l *snapshot.Live) (out []api.Problem) {
 		for _, c := range v.Candidates {
 			if r.Deposed.Has(c.Location) {
 				add(catalogue.LocationDeposed, fmt.Sprintf("profileLocation/%s/%s", name, c.Location),
-					"%s gets no requests for %s and cannot take over, because it was replaced while it was down. When its "+
+					"%s gets no requests for %s and cannot take over, because its data may be stale. When its "+
 						"database is an up-to-date replica again, run: meridian profile release %[2]s %[1]s", c.Location, name)
 			}
 		}

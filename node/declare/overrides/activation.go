@@ -118,7 +118,7 @@ func (o *Overrides) awaitActive(ctx context.Context, c api.Change, wait string, 
 			return c
 		}
 	}
-	c.Notes = append(slices.Clip(c.Notes), fmt.Sprintf("%s is active. Automatic failover is off for %s until you run: "+
-		"meridian profile activate %[2]s auto", location, profile))
+	c.Notes = append(slices.Clip(c.Notes), fmt.Sprintf("%s is active. Automatic failover is off for %s while this "+
+		"override lasts. To end it, run: meridian profile activate %[2]s auto", location, profile))
 	return c
 }
