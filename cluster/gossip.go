@@ -84,8 +84,7 @@ func (g *gossip) broadcast(k Kind, message []byte) {
 			g.send(to, p.name, envelope)
 		}
 		return
-	case p.size() <= maxPacketPayload:
-		g.out.put(p, true)
+	case g.out.put(p, true):
 		return
 	}
 	for _, to := range others {
@@ -279,9 +278,7 @@ func (g *gossip) forward(i item) {
 	if slices.Contains(g.o.StreamOnly, i.kind) || slices.Contains(g.o.Renewable, i.kind) {
 		return
 	}
-	if p := newBroadcast(i.kind, i.body, forwarded); p.size() <= maxPacketPayload {
-		g.out.put(p, false)
-	}
+	g.out.put(newBroadcast(i.kind, i.body, forwarded), false)
 }
 
 // notify schedules a call of Options.Changed for records of kind k.

@@ -217,6 +217,12 @@ func TestBroadcastQueue(t *testing.T) {
 		if diff := cmp.Diff(map[string]int{"a2": 2, "b1": 3}, sent); diff != "" {
 			t.Errorf("sent (-want +got):\n%s", diff)
 		}
+		small := newBroadcast(stampKind, write("c", 1), 2)
+		o.put(small, true)
+		queued := o.put(&broadcast{name: small.name, raw: make([]byte, maxPacketPayload)}, true)
+		if n, _ := o.depth(); queued || n != 0 {
+			t.Errorf("%d records wait after one that is too large has replaced the other, want 0", n)
+		}
 		for i := range maxBroadcasts + 5 {
 			o.put(&broadcast{raw: []byte{byte(i)}, age: -1, left: 1}, false)
 		}

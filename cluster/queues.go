@@ -214,12 +214,17 @@ func transmitCount(members int) int {
 	return retransmits * int(math.Ceil(math.Log10(float64(members+1))))
 }
 
-// put queues a broadcast. If fresh is true, sendFresh also sends it immediately.
-func (o *broadcastQueue) put(p *broadcast, fresh bool) {
+// put queues a broadcast. If fresh is true, sendFresh also sends it immediately. It returns false for one that
+// does not fit in a packet, which still replaces the older record.
+func (o *broadcastQueue) put(p *broadcast, fresh bool) (queued bool) {
 	o.mu.Lock()
 	if p.name != "" {
 		same := func(q *broadcast) bool { return q.name == p.name }
 		o.waiting, o.fresh = slices.DeleteFunc(o.waiting, same), slices.DeleteFunc(o.fresh, same)
+	}
+	if p.size() > maxPacketPayload {
+		o.mu.Unlock()
+		return false
 	}
 	o.waiting = append(o.waiting, p)
 	if len(o.waiting) > maxBroadcasts {
@@ -234,6 +239,7 @@ func (o *broadcastQueue) put(p *broadcast, fresh bool) {
 	if fresh {
 		nudge(o.wake)
 	}
+	return true
 }
 
 // takeFresh returns the broadcasts that were not sent to any member yet.
