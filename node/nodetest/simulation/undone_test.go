@@ -25,13 +25,13 @@ func TestChangeThatWasUndoneInAPartitionIsNotReplayed(t *testing.T) {
 			options.Bypass = []string{"relay", "degraded"}
 			for round := range 4 {
 				a.partition(witnessRegion, preferredRegion, standbyRegion)
-				time.Sleep(3 * time.Second)
+				a.expectNoFailures("partition", 3*time.Second, "0")
 				for _, c := range []api.Switch{change, {Object: change.Object, Property: change.Property, Reset: true}} {
 					_, err := witness.Switch(a.t.Context(), []api.Switch{c}, options)
 					a.check(err)
-					time.Sleep(2 * time.Second)
+					a.expectNoFailures("change at the witness", 2*time.Second, "0")
 				}
-				time.Sleep(time.Duration(10+2*round) * time.Second)
+				a.expectNoFailures("retries", time.Duration(10+2*round)*time.Second, "0")
 				a.partition()
 				a.expectNoFailures(fmt.Sprint(change.Property, " in round ", round), 10*time.Second, "0")
 			}
