@@ -218,17 +218,13 @@ func (tr *activeTrial) wantNoFailback(t *testing.T, region int) {
 	tr.awaitProblem(t, tr.database != promotedByPatroni, "location_deposed")
 }
 
-// problemTime allows for a database that recovers for longer than the failover delay after its gateway has
-// returned. That is a second outage, so a hold-down of 30 s follows.
-const problemTime = 90 * time.Second
-
 // awaitProblem waits until every node reports a problem with one of the codes, or until none does.
 func (tr *activeTrial) awaitProblem(t *testing.T, want bool, codes ...string) {
 	t.Helper()
 	matches := func(p api.Problem) bool { return slices.Contains(codes, p.Code) }
 	for _, n := range tr.nodes {
 		admin, what := n.admin(t), fmt.Sprintf("%v in the status of %s, want %t", codes, n.address, want)
-		hosttest.Eventually(t, problemTime, what, func() (bool, string) {
+		hosttest.Eventually(t, time.Minute, what, func() (bool, string) {
 			status, err := admin.Status(t.Context())
 			return err == nil && slices.ContainsFunc(status.Problems, matches) == want, fmt.Sprint(err, status.Problems)
 		})

@@ -25,7 +25,7 @@ func TestChangeThatWasUndoneInAPartitionIsNotReplayed(t *testing.T) {
 			options.Bypass = []string{"relay", "degraded"}
 			for round := range 4 {
 				a.partition(witnessRegion, preferredRegion, standbyRegion)
-				a.expectNoFailures("partition", 30*time.Second, "0") // until no connection is left
+				a.expectNoFailures("partition", 3*time.Second, "0")
 				for _, c := range []api.Switch{change, {Object: change.Object, Property: change.Property, Reset: true}} {
 					_, err := witness.Switch(a.t.Context(), []api.Switch{c}, options)
 					a.check(err)
