@@ -399,3 +399,29 @@ func BenchmarkDialAndCall(b *testing.B) {
 		c.conn.Close()
 	}
 }
+
+func TestAbandonedCallIsNotExecutedAfterAPartition(t *testing.T) {
+	clocktest.Bubble(t, func(t *testing.T) {
+		n := newStreamNet()
+		var calls atomic.Int64
+		n.start(t, 1, func(o *Options) {
+			o.Handlers["count"] = func(context.Context, NodeID, []byte) ([]byte, error) {
+				calls.Add(1)
+				return nil, nil
+			}
+		})
+		s, to := n.start(t, 2, nil), testIdentity(t, 1).ID()
+		if _, err := s.call(within(t, time.Second), to, "count", nil); err != nil { // leaves an idle connection
+			t.Fatal(err)
+		}
+		n.net.Split([]string{ip(1)}, []string{ip(2)})
+		if _, err := s.call(within(t, time.Second), to, "count", nil); err == nil {
+			t.Error("got no error during the partition")
+		}
+		n.net.Heal()
+		time.Sleep(10 * time.Second)
+		if got := calls.Load(); got != 1 {
+			t.Errorf("got %d calls, want only the one before the partition", got)
+		}
+	})
+}

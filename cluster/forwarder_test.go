@@ -149,6 +149,27 @@ func TestClusterBehindLoadBalancers(t *testing.T) {
 	})
 }
 
+// The writer stops before the partition heals, so its record could only come from a closed tunnel.
+func TestSilentTunnelDeliversNothingAfterAPartition(t *testing.T) {
+	inRegions(t, func(t *testing.T, w *testCluster) {
+		writer := w.ips(6)
+		pass(2 * time.Second)
+		w.net.Split(writer, []string{"192.0.2.1", "192.0.2.2"})
+		w.net.Split(writer, w.ips(0, 1, 2, 3, 4, 5))
+		w.nodes[6].write("stale", 10)
+		pass(tunnelSilence + time.Second)
+		if err := w.nodes[6].cluster.Shutdown(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		w.nodes[6].cluster = nil
+		w.net.Change(writer, []string{"192.0.2.1", "192.0.2.2"}, func(l *simnet.Link) { l.Cut = false })
+		pass(10 * time.Second)
+		if got := w.holding("stale"); got != 0 {
+			t.Errorf("got the record on %d nodes, want none", got)
+		}
+	})
+}
+
 func TestRestartingForwardersFailsNoCall(t *testing.T) {
 	inRegions(t, func(t *testing.T, w *testCluster) {
 		var done atomic.Bool

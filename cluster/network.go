@@ -44,6 +44,17 @@ func (machine) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	return c, err
 }
 
+// discardOnClose makes the kernel drop the data that the peer has not acknowledged when conn is closed.
+// By default it keeps retransmitting, so an outdated message could arrive after a partition has healed.
+func discardOnClose(conn net.Conn) {
+	switch c := conn.(type) {
+	case interface{ SetLinger(seconds int) error }:
+		_ = c.SetLinger(0) // fails only if the connection is closed
+	case interface{ NetConn() net.Conn }:
+		discardOnClose(c.NetConn())
+	}
+}
+
 // keepAlive is the TCP keep-alive of idle streams.
 func keepAlive() net.KeepAliveConfig {
 	return net.KeepAliveConfig{Enable: true, Idle: ackTimeout, Interval: time.Second, Count: 3}

@@ -89,6 +89,7 @@ func (p *pool) connect(ctx context.Context, to NodeID) (*callConn, error) {
 	if err != nil {
 		return nil, err
 	}
+	discardOnClose(conn) // any unacknowledged data belongs to an abandoned call
 	c := newCallConn(conn)
 	if !p.adopt(c, to) {
 		conn.Close()

@@ -98,6 +98,7 @@ func (r *router) runTunnel(ctx context.Context, balancer string, t *packetTunnel
 	OnRetire(conn, t.cancel)
 	r.running.Go(func() {
 		awaitSilence(conn)
+		discardOnClose(conn)
 		conn.Close() // interrupts a blocked write
 		t.cancel()
 	})

@@ -6,6 +6,7 @@ import (
 	"net"
 	"os"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 )
@@ -17,6 +18,7 @@ type conn struct {
 	in, out     *pipe
 	done        chan struct{}
 	once        sync.Once
+	discard     atomic.Bool // see SetLinger
 
 	reading, writing *deadline
 }
@@ -55,7 +57,13 @@ func (c *conn) Write(b []byte) (int, error) {
 	return n, c.failed("write", err)
 }
 
-// Close ends both directions. Data already written still arrives.
+// SetLinger with 0 makes Close drop the data that waits for a retransmission, as with net.TCPConn.
+func (c *conn) SetLinger(seconds int) error {
+	c.discard.Store(seconds == 0)
+	return nil
+}
+
+// Close ends both directions. By default, data already written still arrives.
 func (c *conn) Close() error {
 	c.end()
 	return nil
@@ -66,6 +74,9 @@ func (c *conn) end() {
 		close(c.done)
 		c.reading.stop()
 		c.writing.stop()
+		if c.discard.Load() {
+			c.out.dropStalled()
+		}
 		c.out.send(nil, true) //nolint:errcheck // the other end may be gone already
 		c.in.hangUp()
 		c.host.mu.Lock()
@@ -213,6 +224,15 @@ func (p *pipe) retry() {
 		return
 	}
 	p.scheduleDelivery(min(max(retransmit, idle), maxRetransmit))
+}
+
+// dropStalled drops the pieces in transit if they wait for a retransmission.
+func (p *pipe) dropStalled() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if !p.stuck.IsZero() {
+		p.inFlight, p.used = nil, len(p.arrived)
+	}
 }
 
 func (p *pipe) deliver(in piece) {
