@@ -68,20 +68,21 @@ func TestGoodChangesOnNoisyTraffic(t *testing.T) {
 }
 
 // TestSlowFailuresAreHeld applies a plan whose requests are still open, and then fail, between two attempts.
+// Busy gateways have plenty of successes before the first failure.
 func TestSlowFailuresAreHeld(t *testing.T) {
 	longtest.Mark(t)
 	setup := func(seed uint64, _ *rand.Rand) changeWorld {
 		w := world.World{Seed: seed, Gateways: true, Method: world.Performance, Regions: 3, Network: world.Flat}
-		return changeWorld{World: w, service: worldService{useAPI: true}}
+		return changeWorld{World: w, service: worldService{useAPI: true}, busy: seed%3 == 0}
 	}
-	runChangeWorlds(t, []uint64{1, 2}, setup, func(r *changeRun) {
+	runChangeWorlds(t, []uint64{1, 2, 3}, setup, func(r *changeRun) {
 		wrong := r.plan
 		wrong.policy = `<choose><when condition="@(new Random().Next(2) == 0)">
 			<retry condition="@(true)" count="1" interval="1"><set-variable name="wait" value="1"/></retry>
 			<return-response><set-status code="500" reason="Error"/></return-response>
 		</when></choose>`
 		const unseen = 2 * 10 // each attempt ends with a second's worth of requests that have yet to fail
-		r.expectHeld(wrong, trialFailures+unseen)
+		r.expectHeld(wrong, (trialFailures+unseen)*r.setup.load())
 	})
 }
 
@@ -90,6 +91,15 @@ type changeWorld struct {
 	world.World
 	service worldService
 	noisy   bool // applications return some errors, and scanners send bursts of requests
+	busy    bool // see load
+}
+
+// load returns the factor by which the traffic exceeds changeRate.
+func (w changeWorld) load() int {
+	if w.busy {
+		return 4
+	}
+	return 1
 }
 
 func newChangeWorld(seed uint64, r *rand.Rand) changeWorld {

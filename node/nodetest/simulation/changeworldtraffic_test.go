@@ -142,7 +142,7 @@ func (r *changeRun) addClients() {
 
 // pass lets time pass while requests arrive at random.
 func (r *changeRun) pass(d time.Duration) {
-	rate := float64(changeRate * r.world.Regions)
+	rate := float64(changeRate * r.setup.load() * r.world.Regions)
 	if !r.world.Gateways {
 		rate /= 4 // the nodes do not see these requests
 	}

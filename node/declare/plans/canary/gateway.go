@@ -163,6 +163,7 @@ type finding struct {
 // The evidence of an earlier attempt stands unless requests succeed.
 func (c *Canary) try(ctx context.Context, g *snapshot.Generation, before baselines, lease time.Duration, earlier finding,
 ) finding {
+	open := c.o.Gateway().InFlight()
 	restore := c.o.Serve(g)
 	judges := map[subject]*judge{}
 	for name, p := range before {
@@ -173,6 +174,7 @@ func (c *Canary) try(ctx context.Context, g *snapshot.Generation, before baselin
 	defer restore()
 	for end, final := time.Now().Add(lease), false; !final && backoff.Sleep(ctx.Done(), judgeInterval); {
 		final = !time.Now().Before(end)
+		settled := final || c.o.Gateway().InFlight() <= open // requests that pile up may be about to fail
 		for name, j := range judges {
 			if c.isWithheld(name.profile) { // its requests are relayed on purpose
 				continue
@@ -180,7 +182,8 @@ func (c *Canary) try(ctx context.Context, g *snapshot.Generation, before baselin
 			if evidence := j.evidence(c.read(name), final); evidence != "" {
 				return finding{name, fmt.Sprintf("for %s, %s", name, evidence)}
 			}
-			if name == earlier.subject && j.hasRecovered(c.read(name), final) && !c.anyMostlyFails(judges, final) {
+			recovered := settled && name == earlier.subject && j.hasRecovered(c.read(name), final)
+			if recovered && !c.anyMostlyFails(judges, final) {
 				earlier, end = finding{}, time.Now()
 			}
 		}
