@@ -217,8 +217,9 @@ func activeLocations(results map[routing.ProfileName]election.Result) snapshot.A
 	out := snapshot.ActiveLocations{}
 	for name, r := range results {
 		out[name] = snapshot.ActiveLocation{
-			Location: r.Location, NoMajority: r.NoMajority, Awaited: strings.Join(r.Awaited, ", "),
-			Deposed: r.Deposed, Preferred: r.Preferred, Switching: r.Phase != election.Complete,
+			Location: r.Location, ByMajority: r.ByMajority, NoMajority: r.NoMajority,
+			Awaited: strings.Join(r.Awaited, ", "), Deposed: r.Deposed, Preferred: r.Preferred,
+			Switching: r.Phase != election.Complete,
 		}
 	}
 	return out

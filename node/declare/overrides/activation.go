@@ -60,8 +60,7 @@ func (o *Overrides) contactFindings(l *snapshot.Live, c intent.Command) []api.Fi
 	if c.Property != intent.ActiveLocation {
 		return nil
 	}
-	silent, locations := o.silentLocations()
-	silent = slices.DeleteFunc(silent, func(location string) bool { return location == c.Text })
+	silent := slices.DeleteFunc(o.silentLocations(), func(location string) bool { return location == c.Text })
 	if len(silent) == 0 {
 		return nil
 	}
@@ -72,10 +71,13 @@ func (o *Overrides) contactFindings(l *snapshot.Live, c intent.Command) []api.Fi
 		if err != nil || l.ForcedLocation(id) == "" {
 			return nil
 		}
+		name := l.Service.Plan.Profiles[id].Name
 		switch forced := string(l.ForcedLocation(id)); {
 		case slices.Contains(silent, forced):
 			effect = forced + " cannot learn of this, so it remains the active location until it is in contact again"
-		case locations > 2:
+		case l.FollowsPrimary(name):
+			effect = "Without the override, " + c.Object.Name() + " stops if its primaryCheck does not respond"
+		case l.Active[name].ByMajority:
 			effect = "Without the override, " + c.Object.Name() + " is not served by nodes that lack a majority"
 		default:
 			effect = "If they are still running, they can take over " + c.Object.Name() + " while " + forced + " serves it too"
@@ -85,20 +87,16 @@ func (o *Overrides) contactFindings(l *snapshot.Live, c intent.Command) []api.Fi
 	return []api.Finding{{Rule: api.FindingOutOfContact, Severity: "warning", Text: text}}
 }
 
-// silentLocations lists the locations that have a node that is out of contact, and counts all locations.
-func (o *Overrides) silentLocations() (silent []string, all int) {
-	reports, locations := o.members.Reports(), map[string]bool{}
+// silentLocations lists the locations that have a node that is out of contact.
+func (o *Overrides) silentLocations() (silent []string) {
+	reports := o.members.Reports()
 	for _, n := range o.members.Registered() {
-		if n.State == intent.Left {
-			continue
-		}
-		locations[string(n.Place)] = true
-		if n.ID != o.table.Any.ID() && !reports[n.ID].InContact(time.Now()) {
+		if n.State != intent.Left && n.ID != o.table.Any.ID() && !reports[n.ID].InContact(time.Now()) {
 			silent = append(silent, string(n.Place))
 		}
 	}
 	slices.Sort(silent)
-	return slices.Compact(silent), len(locations)
+	return slices.Compact(silent)
 }
 
 // awaitActive waits until the location that a change activates has taken over, and adds the result to

@@ -118,6 +118,24 @@ func TestActivateWarnsAboutOtherSilentLocations(t *testing.T) {
 	}
 }
 
+func TestEndingAnActivationWarnsOfTheRuleThatReturns(t *testing.T) {
+	o, dry := openSingleActive(t), terms()
+	dry.DryRun = true
+	if _, err := o.Switch(t.Context(), activate("db", "westeurope"), terms()); err != nil {
+		t.Fatal(err)
+	}
+	o.members = withPeer{o.members, time.Now().Add(-time.Minute)}
+	p := o.publisher.(*publisher.Publisher)
+	for byMajority, want := range map[bool]string{true: "lack a majority", false: "while westeurope serves it too"} {
+		p.UpdateActive(snapshot.ActiveLocations{"db": {Location: "westeurope", ByMajority: byMajority}})
+		p.Flush()
+		c, err := o.Switch(t.Context(), activate("db", ""), dry)
+		if err != nil || !strings.Contains(fmt.Sprint(c.Findings), want) {
+			t.Errorf("got %+v, %v, want %q", c.Findings, err, want)
+		}
+	}
+}
+
 // A preview must not claim that an unrelated change undoes an activation, or restores a majority.
 func TestPreviewsKeepActiveLocation(t *testing.T) {
 	o, dry := openSingleActive(t), terms()

@@ -89,6 +89,8 @@ type Result struct {
 	Contested bool
 	// Serving lists the other gateways that serve the profile.
 	Serving []NodeID
+	// ByMajority is true if a majority chooses the active location, unless an operator activates one.
+	ByMajority bool
 	// NoMajority is true if this node needs contact with a majority of the locations or with Awaited, and lacks it.
 	// Without gateways it is false, because DNS cannot prevent overlap anyway.
 	NoMajority bool
@@ -153,7 +155,7 @@ func (e *Election) result(p *profile) Result {
 		Record: p.Record, Since: p.since, Serving: e.serving(p), FailedSince: p.failedSince, Suspect: p.suspect,
 		Deposed: p.deposed(p.view), Preferred: p.preferred(p.view), Primaries: e.primaries(p),
 		NoMajority: e.lacksMajority(p) && p.view.HasGateways(), Awaited: p.awaited,
-		Drained:     e.drained(p),
+		ByMajority: e.byMajority(p), Drained: e.drained(p),
 		StillForced: p.view.Forced == "" && p.Pinned && e.now.Sub(e.lastHeard(p.Location)) >= Lease,
 	}
 	if r.Primaries != "" || !p.view.FollowsPrimary || p.Forced {

@@ -87,9 +87,11 @@ func (e *Election) confirmedAt(id NodeID, p *profile) time.Time {
 	return at
 }
 
-func (e *Election) needsMajority(p *profile) bool {
-	return e.quorum.hasMajorities() && !p.Forced && !p.view.FollowsPrimary
+func (e *Election) byMajority(p *profile) bool {
+	return e.quorum.hasMajorities() && !p.view.FollowsPrimary
 }
+
+func (e *Election) needsMajority(p *profile) bool { return e.byMajority(p) && !p.Forced }
 
 // inQuorum reports whether some nodes are enough to keep or to replace the active location.
 func (e *Election) inQuorum(p *profile, among func(NodeID) bool) bool {

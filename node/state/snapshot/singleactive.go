@@ -13,6 +13,7 @@ import (
 // ActiveLocation is the result of a profile's election at this node.
 type ActiveLocation struct {
 	Location   routing.LocationName // empty until one has been chosen
+	ByMajority bool                 // see election.Result
 	NoMajority bool                 // see election.Result
 	Awaited    string               // election.Result.Awaited, separated by commas
 
