@@ -61,6 +61,7 @@ const (
 // deliver pushes a change to one node until the node has applied it, or until so many
 // changes have followed that nobody can ask for its progress. If the change has been undone
 // meanwhile, it pushes the newer records, so that a node that returns does not act on the old ones.
+// Records that have expired are left out, because there is nothing left to apply.
 func (t *AnyTable) deliver(c *Change, to cluster.NodeID, messages [][]byte) {
 	ctx, sent := t.set.o.Group.Context(), time.Now()
 	for attempt := 0; time.Since(sent) < maxRetryAge && !c.forgotten.Load(); attempt++ {
@@ -102,8 +103,18 @@ func (s *Set) trackLocal(c *Change, saving *pendingSave, applyErr error) {
 	})
 }
 
-// pushTo pushes records to one node.
+// pushTo pushes records to one node. If they need several calls, it returns the last reply, which
+// covers the earlier records too, because a node applies and saves its whole table.
 func (t *AnyTable) pushTo(ctx context.Context, to cluster.NodeID, messages [][]byte) (Reply, error) {
+	for ; len(messages) > MaxPush; messages = messages[MaxPush:] {
+		if reply, err := t.pushPart(ctx, to, messages[:MaxPush]); err != nil {
+			return reply, err
+		}
+	}
+	return t.pushPart(ctx, to, messages)
+}
+
+func (t *AnyTable) pushPart(ctx context.Context, to cluster.NodeID, messages [][]byte) (Reply, error) {
 	n, timeout := t.set.network.Load(), NodeTimeout
 	if n.cluster.Reaches(to) {
 		timeout = cmp.Or(t.ApplyTimeout, timeout)
