@@ -31,8 +31,7 @@ var connections = make(chan struct{}, 8)
 // serveInsert is like serveWrite, but stores an order. Some requests do so late, and would
 // fail if the database were stopped before the region has drained.
 func serveInsert(w http.ResponseWriter, r *http.Request) {
-	logWrite()
-	defer logWrite()
+	defer logWrite()()
 	body, _ := io.ReadAll(r.Body)
 	if rand.N(4) == 0 {
 		<-time.After(rand.N(longestWrite))

@@ -3,7 +3,6 @@
 package disaster
 
 import (
-	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -13,9 +12,7 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
-	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"syscall"
@@ -117,7 +114,7 @@ func runActiveTrial(t *testing.T, r activeRow) *activeTrial {
 	tr.awaitActive(t, 0, startTime)
 	r.run(t, tr)
 	if got := tr.order(); !slices.Equal(got, r.order) {
-		t.Errorf("the applications logged requests in the order %v, want %v", got, r.order)
+		t.Errorf("the applications logged requests in the order %v, want %v:%s", got, r.order, tr.describeRuns())
 	}
 	return tr
 }
@@ -127,38 +124,11 @@ func (tr *activeTrial) gateways() []*node {
 	return slices.Concat(tr.regions[0].nodes, tr.regions[1].nodes)
 }
 
-// logWrite is called by the application while it works on a request.
-func logWrite() { fmt.Println("write", time.Now().UnixNano()) }
-
 func serveWrite(w http.ResponseWriter, r *http.Request) {
-	logWrite()
-	defer logWrite()
+	defer logWrite()()
 	body, _ := io.ReadAll(r.Body)
 	w.Write(body)
 	<-time.After(rand.N(longestWrite))
-}
-
-// order merges the logs of the applications, and lists the region of each run of lines. An overlap adds runs.
-func (tr *activeTrial) order() (regions []int) {
-	for i, r := range tr.regions {
-		tr.applications[r.application] = i
-	}
-	type line struct {
-		at     int64
-		region int
-	}
-	var writes []line
-	for p, region := range tr.applications {
-		for _, match := range regexp.MustCompile(`write (\d+)\n`).FindAllStringSubmatch(p.Log.String(), -1) {
-			at, _ := strconv.ParseInt(match[1], 10, 64)
-			writes = append(writes, line{at, region})
-		}
-	}
-	slices.SortFunc(writes, func(a, b line) int { return cmp.Compare(a.at, b.at) })
-	for _, w := range writes {
-		regions = append(regions, w.region)
-	}
-	return slices.Compact(regions)
 }
 
 // awaitActive waits until a region's application gets requests, and then until those that were held have ended.
@@ -357,7 +327,7 @@ func (tr *activeTrial) useSocket(ctx context.Context, n *node) {
 
 func serveSocketWrites(conn *websocket.Conn) {
 	for websocket.Message.Receive(conn, new(string)) == nil {
-		logWrite()
+		logWrite()()
 	}
 }
 
