@@ -36,7 +36,7 @@ func (s *Service) announce(before, after results) {
 func because(r election.Record) string {
 	switch r.Cause {
 	case election.CauseForced:
-		return ", because an operator has activated it"
+		return ", after an activation by an operator"
 	case election.CauseWithdrawn:
 		return fmt.Sprintf(", because %s was taken out of service", r.Previous)
 	case election.CauseDown:

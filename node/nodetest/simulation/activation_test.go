@@ -2,6 +2,7 @@ package simulation
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -60,6 +61,11 @@ func TestActivationWithoutMajority(t *testing.T) {
 			a.net.setFaults(a.world.With(
 				world.Fault{Kind: world.Dark, Region: preferredRegion}, world.Fault{Kind: world.Dark, Region: witnessRegion}))
 			a.expect("loss of the majority", 30*time.Second, "0?")
+			status := must[api.Status](a.t)(a.serving(standbyRegion).API.Views.Status(a.t.Context()))
+			if text := fmt.Sprint(status.Problems); !strings.Contains(text, "profile activate www LOCATION") ||
+				strings.Contains(text, "too few backends") || strings.Contains(text, "all clients of www") {
+				a.t.Errorf("got the problems %s, want the lost majority, and nothing about healthy backends", text)
+			}
 			activate(simLocations()[standbyRegion])
 			a.expect("activation", 5*time.Second, "1")
 			a.expectNoFailures("alone", 10*time.Second, "1")

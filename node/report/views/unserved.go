@@ -39,6 +39,9 @@ func (l liveView) unserved() []api.Problem {
 		if l.Service.Unused(id) || l.failureIsRedundant(&l.Snapshot.Plan().Profiles[i]) {
 			continue
 		}
+		if l.Active[name].NoMajority { // its clients get SERVFAIL, which the election reports
+			continue
+		}
 		r := remedySearch{liveView: l, gateways: gateways}
 		r.search(id, 0)
 		c := cause{code: catalogue.ServingBestEffort, remedies: strings.Join(r.remedies, "; ")}
