@@ -2,6 +2,7 @@ package geo
 
 import (
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"net/netip"
 	"slices"
@@ -142,18 +143,11 @@ func (o *oracle) info(a netip.Addr) routing.ClassInfo {
 			info.Rank = append(info.Rank, routing.LocationID(i))
 		}
 	}
-	const same = 1e-6 // tolerance for rounding errors, in ms
-	slices.SortStableFunc(info.Rank, func(x, y routing.LocationID) int {
-		switch mx, my := ms[int(x)], ms[int(y)]; {
-		case mx < my-same:
-			return -1
-		case mx > my+same:
-			return 1
-		}
-		return 0
-	})
+	// Times that are equal to the microsecond are a tie.
+	micros := func(id routing.LocationID) int { return int(math.Round(ms[int(id)] * 1000)) }
+	slices.SortStableFunc(info.Rank, func(x, y routing.LocationID) int { return micros(x) - micros(y) })
 	for i := 1; i < len(info.Rank); i++ {
-		if ms[int(info.Rank[i])]-ms[int(info.Rank[i-1])] < same {
+		if micros(info.Rank[i]) == micros(info.Rank[i-1]) {
 			info.Ties = append(info.Ties, uint16(i))
 		}
 	}
