@@ -392,13 +392,13 @@ func problems() [problemCount]Problem {
 				"provider.",
 		},
 		{
-			Code: JWTIssuerMismatch, Severity: Warning, Kind: Gateways, Scope: OwnNode,
+			Code: JWTIssuerMismatch, Severity: Critical, Kind: Gateways, Scope: OwnNode,
 			Advice: "The provider's discovery document names another issuer than the API's " +
 				"[`jwt.issuer`](../gateway/protecting-apis.md#tokens), so its tokens are rejected. Set `issuer` " +
 				"to the `iss` claim of the tokens, and `jwksUrl` to the address of the keys.",
 		},
 		{
-			Code: JWTAnyTenant, Severity: Warning, Kind: Gateways, Scope: OwnNode,
+			Code: JWTAnyTenant, Severity: Info, Kind: Gateways, Scope: OwnNode,
 			Advice: "A `validate-jwt` policy accepts every tenant of a multi-tenant provider without saying so. " +
 				"[List the tenants, or accept any tenant explicitly](../policies/jwt.md#several-tenants).",
 		},
