@@ -151,6 +151,7 @@ func (t *transport) readPackets() {
 		select {
 		case t.packetCh <- p:
 		default:
+			// The queue can also overflow without an attack, for example after this process was paused.
 			t.refused("packet", from.String(), refusedFlood)
 		}
 	}

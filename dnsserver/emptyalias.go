@@ -63,6 +63,8 @@ func parseEmptyAlias(name []byte) typeSet {
 
 // denyClient gives an empty answer to this client. scope is the one to send if other clients may
 // get records.
+// If no empty alias can be used, the answer is NODATA with that scope and a TTL of 0. Unbound keeps it to
+// the client's network, but PowerDNS Recursor gives it to other clients for about a second.
 func (x *exchange) denyClient(o owner, scope uint8) {
 	if x.decision.Scope == 0 {
 		x.deny(rcodeSuccess, min(clientSOATTL, max(x.decision.TTL, 1)))

@@ -70,6 +70,7 @@ func (x *exchange) signatures(s *rrset, o owner, ttl uint32) *rrset {
 		x.askToRetry()
 		return nil
 	}
+	// Signatures of synthesized names for TCP clients may use half of the cores, or the only core.
 	if o.synthesized && x.peer.Transport == TCP {
 		state.tcpSlots <- struct{}{}
 		defer func() { <-state.tcpSlots }()

@@ -61,6 +61,7 @@ func (x *exchange) identify() bool {
 
 // assignIDs gives the request a trace ID and a request ID. It keeps those that the
 // request already has if they are valid. A transparent gateway starts no trace.
+// If the gateway starts a trace, the trace ID also serves as the request ID of a request that has none.
 func (x *exchange) assignIDs() {
 	var h http.Header
 	if x.present.IDs {

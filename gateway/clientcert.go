@@ -80,6 +80,7 @@ func (x *exchange) clientChain() []*x509.Certificate {
 
 // checkClientCertificate applies the mode of the request's host. The mode of the
 // connection's server name does not matter, because the client chooses both names.
+// A request over plain HTTP has no certificate, so mtls.Require refuses it with status 403.
 func (x *exchange) checkClientCertificate() bool {
 	config := x.g.opts.MutualTLS()
 	mode := config.ModeOf(x.arrival.Host)

@@ -78,6 +78,7 @@ type LoadReport struct {
 }
 
 // Loads returns the reports of the targets whose latest probe has one.
+// A host name gives one report, unless it is flattened and so has a result for each address.
 func (m *Monitor) Loads() map[TargetID]LoadReport {
 	m.mu.Lock()
 	defer m.mu.Unlock()

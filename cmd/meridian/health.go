@@ -71,7 +71,7 @@ func writeHealth(w io.Writer, h *api.Health) {
 }
 
 // healthReason returns the reason for a target's status. If the target has recovered but is still
-// down, hold explains why.
+// down, the reason is held_down (it has been flapping) or awaits_release, and hold explains why.
 func healthReason(t *api.TargetHealth) (reason, hold string) {
 	switch {
 	case t.HeldUntil != nil:

@@ -51,6 +51,8 @@ func (p *Pipeline) SetCutOff(profiles []string) {
 
 // AwaitedBackends lists the failed backends of the profiles with a single active location that have
 // no other here. Their recovery must be noticed within the failover delay.
+// A probe that sets its own interval, timeout or failures is never repeated early, so the delay must
+// also cover the wait for its next scheduled probes.
 func (p *Pipeline) AwaitedBackends(now time.Time) (names []string) {
 	if g := p.live.Load(); g != nil {
 		for _, s := range g.exclusive {
@@ -112,6 +114,7 @@ const (
 )
 
 // Readiness returns the state of a profile's backends.
+// Failed requests do not affect it, so a backend without a probe counts as working even if they all fail.
 func (p *Pipeline) Readiness(profile string, now time.Time) Readiness {
 	g := p.live.Load()
 	if g == nil {

@@ -203,6 +203,7 @@ func hasIdentity(r *run, chain []*x509.Certificate, identity terms) bool {
 }
 
 // verificationFailure converts an error of mtls.Trust.Verify.
+// A certificate whose revocation status is unknown also gets the reason ClientCertificateNotTrusted.
 func verificationFailure(err error) *Failure {
 	reason := "ClientCertificateNotTrusted"
 	switch {

@@ -125,6 +125,8 @@ func (rules subscriptionQuota) run(_ context.Context, r *run) error {
 // If increment-condition or increment-count reads the response or a variable, the call is counted after the
 // response.
 // Unlike in Azure, renewal-period may also be between 1 and 299 seconds.
+// Periods are counted from first-period-start, which defaults to 0001-01-01T00:00:00Z. Each gateway starts
+// a new period by its own clock.
 func quotaByKeyKind() kind {
 	return kind{
 		name: "quota-by-key", in: in(inbound),

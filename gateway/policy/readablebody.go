@@ -19,6 +19,7 @@ const ReasonUnreadableBody = "BodyNotReadable"
 // as they need it. It reports whether they need all of it. A client could otherwise evade a filter
 // by fetching a secret in several ranges.
 // If they need its text, the backend is offered only gzip and deflate.
+// It is also applied to the request that a <send-request mode="copy"> copies from the client's.
 func (r *run) requestReadableBody(needs responseNeeds, method string, h http.Header) (whole bool) {
 	if needs.text {
 		coding.Restrict(h)

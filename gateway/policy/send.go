@@ -35,6 +35,7 @@ func oneWayKind() kind {
 }
 
 // sendKind is <send-request>, which sends a request and stores the response.
+// ignore-error does not apply to errors in expressions or to an exhausted memory budget.
 func sendKind() kind {
 	return kind{
 		name: "send-request", in: everywhere, content: elements,

@@ -49,6 +49,7 @@ func (c *compiler) bodySource(e *element, t terms) bodySource {
 }
 
 // template compiles a Liquid template, and reports an error at the start of its line.
+// Named values are substituted first, so they take precedence over template variables with the same name.
 func (c *compiler) template(e *element) *liquid.Template {
 	var text strings.Builder
 	for _, p := range e.parts {

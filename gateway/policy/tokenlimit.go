@@ -56,6 +56,8 @@ func compileTokenLimit(c *compiler, e *element, t terms) runner {
 }
 
 // tokenBudget is the rate or the quota of a token limit, for one key.
+// A rate covers the last minute, and is kept with the rate limit counters, which are not saved to disk.
+// A quota is kept with the quota counters, so it survives a restart.
 type tokenBudget struct {
 	key    string
 	limit  int

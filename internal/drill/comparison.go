@@ -166,6 +166,7 @@ func compareRise(m Measure, all, own, incoming traffic, moved float64) Compariso
 	// Estimate the variance of counted - expected, assuming that the drill had no effect.
 	variance := (failedBefore + counted) * scale * max(own.dispersion(m), incoming.dispersion(m))
 	noise := own.noise(expected, variance)
+	// Even without a baseline, it is a regression if most requests are rejected or abandoned.
 	if failedBefore < minChange || own.before(TotalRequests) < requests {
 		noise = min(noise, requests/2) // cap the tolerance, because too little data from before the drill inflates it
 	}

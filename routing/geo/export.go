@@ -29,6 +29,9 @@ const (
 // areas cannot be expressed as a single network or geographic code. Also, a single average for a
 // large country would send all its clients to one location.
 //
+// A latency table always prefers the lowest time, so using an export as geo.latency can move
+// networks whose gain was too small for learned routing.
+//
 // Location IDs consist of letters and digits, so no cell needs quoting or can be mistaken for a
 // spreadsheet formula.
 func ExportLatency(t *rtt.Table, places routing.LocationNames, all bool) (csv []byte, omittedRows int) {

@@ -61,6 +61,8 @@ type rateLimiter struct {
 }
 
 // admit lets a request use a share of the bucket.
+// The bucket holds a quarter of the capacity or minBurst requests, whichever is more, but never more than
+// the capacity. A burst can exceed the capacity by about that many requests before any is relayed.
 func (l *rateLimiter) admit(now time.Time, capacity, share float64, movable bool) bool {
 	const slice, length = time.Second / limiterSlices, limiterSlices + 1
 	if l.start.IsZero() {

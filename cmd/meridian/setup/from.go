@@ -185,7 +185,7 @@ func addMissingKeys(to, from object) {
 	}
 }
 
-// nameServerEdits adds the locations of the nodes, because a node outside a plan's locations refuses queries.
+// nameServerEdits adds the locations of the nodes, because a node outside the plan's locations is unassigned.
 func (s *Installation) nameServerEdits(own importmerge.Document) (edits []importmerge.Edit) {
 	onlyUsed := s.Source.Keys["generatedNames"] == "used"
 	if s.Source.Keys["generatedNames"] == nil && (s.Source.HasPlaceholders() || len(s.Source.Regions) == 0) {

@@ -12,6 +12,7 @@ import (
 )
 
 // zoneName returns the name of the zone in a file. guessed is true if only the file's name says it.
+// The given name takes precedence, followed by the SOA record, the header of an export and $ORIGIN.
 func zoneName(file, text, given string) (zone dnswire.Name, guessed bool, err error) {
 	switch start := strings.TrimSpace(text); {
 	case start == "":

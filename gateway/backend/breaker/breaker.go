@@ -230,6 +230,7 @@ func (f Forced) state() State {
 
 // probeLeases tracks the probes of a half-open breaker. Each probe holds a lease, which
 // ends when its outcome is recorded or when it times out.
+// A slow client can therefore delay recovery. More Probes or a shorter Lease reduce that delay.
 type probeLeases struct {
 	config     Recovery
 	leases     []lease // at most config.Probes

@@ -82,6 +82,7 @@ func (p *Program) Text(x *Context) (string, error) {
 
 // Body evaluates the expression for use as a message body. Results other than byte[] are converted
 // to text. The data is charged to x.Memory, so pass it to Message.SetReservedBody.
+// Serializing JSON briefly needs memory for several copies of the text, in addition to the parsed body.
 func (p *Program) Body(x *Context) (data []byte, err error) {
 	_, err = p.eval(x, func(f *frame, v Value) Value {
 		var text string

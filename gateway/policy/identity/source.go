@@ -100,6 +100,7 @@ func (s *Source) transport() (*http.Transport, error) {
 }
 
 // fetch requests a new token.
+// It reads CredentialFile each time, so any kind of credential can be rotated without a restart.
 func (s *Source) fetch(ctx context.Context, resource string) (token string, lifetime time.Duration, err error) {
 	credential, err := s.credential()
 	if err != nil {

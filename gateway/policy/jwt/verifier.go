@@ -140,6 +140,7 @@ func (v *Verifier) verifyUncached(ctx context.Context, s Sender, text string, r 
 		return nil, err
 	}
 	err = v.authenticate(t, signed, r, sets)
+	// Keys are fetched from one provider at a time, so a request can wait up to fetchTimeout for each.
 	for i, url := range r.Providers {
 		if !needsFetch(err, sets[i]) {
 			continue

@@ -53,6 +53,7 @@ func (l libraryFilters) AddFilter(name string, fn any) {
 
 // allFilters returns the filters of API Management. Those implemented here are missing
 // from the library, differ from DotLiquid's, or need a limit.
+// Arithmetic filters convert strings to numbers.
 func allFilters() map[string]filter {
 	library := libraryFilters{}
 	filters.AddStandardFilters(library)

@@ -110,6 +110,8 @@ func (s *Service) receive(from cluster.NodeID, theirs *election.Status) (*electi
 }
 
 // lookForSuccessors renews the lease of a gateway that decides alone, if a request needs it.
+// While the other location is silent, the first request after a pause in all traffic therefore waits
+// for one attempt to connect to that location.
 func (s *Service) lookForSuccessors(results results) {
 	needed := false
 	for name, r := range results {

@@ -128,6 +128,7 @@ func (s *Service) Start() error {
 			s.sleep(ctx, s.follow())
 		}
 		// The gateway drains for longer than the other nodes wait for a silent one.
+		// Open requests and WebSockets of these profiles are therefore aborted after DrainTime.
 		for _, g := range s.gates.Range {
 			time.AfterFunc(election.DrainTime, g.(*gate).retire)
 		}
@@ -317,6 +318,7 @@ func memberOf(id cluster.NodeID, n *intent.Node) election.Member {
 }
 
 // membersOf lists the nodes, oldest first. Nodes that come and go vote only in a location without others.
+// Only nodes with the probe role vote, so a location without such a node has no vote.
 func membersOf(known []members.Registration) []election.Member {
 	sorted := slices.SortedFunc(slices.Values(known), func(a, b members.Registration) int {
 		return cmp.Or(cmp.Compare(a.Registered, b.Registered), cmp.Compare(a.ID, b.ID))

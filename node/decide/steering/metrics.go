@@ -75,6 +75,7 @@ func (m *metrics) Collect(out chan<- prometheus.Metric) {
 		out <- prometheus.MustNewConstMetric(m.abandoned, prometheus.CounterValue, t.Abandoned, string(name), here)
 		out <- prometheus.MustNewConstSummary(m.latency, uint64(t.Timed), t.Seconds, nil, string(name), here)
 	}
+	// The ratios are absent for a location without a finding, and 0 unless the profile has steering: apply.
 	for name := range d.Profiles {
 		for at, t := range decisionsOf(l, d, name) {
 			out <- prometheus.MustNewConstMetric(m.relayShare, prometheus.GaugeValue, t.RelayShare, string(name), string(at))

@@ -60,6 +60,7 @@ func (v session) ended() cluster.Draft {
 	return v.draft()
 }
 
+// declare declares the table of sessions, which is saved on disk but left out of backups.
 func declare(s *replica.Set) *replica.Table[session] {
 	return replica.Declare(s, replica.Spec[session]{
 		Records: cluster.RecordType[session]{

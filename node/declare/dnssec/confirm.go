@@ -18,6 +18,7 @@ import (
 const assumedDSTTL = 48 * time.Hour
 
 // ConfirmDS uses an operator's statement in place of a lookup in the parent zone.
+// It refuses a statement that a lookup contradicts, unless the safety check dnssecParentDS is bypassed.
 func (k *Keys) ConfirmDS(ctx context.Context, c api.DSConfirmation, t api.ChangeOptions) (api.Change, error) {
 	if c.Absent == (c.Key != 0) {
 		return api.Change{}, api.Errorf(api.Invalid, "give either the key tag of the parent's DS record (--key), or --absent")

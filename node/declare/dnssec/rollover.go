@@ -21,6 +21,7 @@ import (
 const resealInterval = 5 * time.Second
 
 // registrarDelay is how long a DS record may take from the operator to the parent zone.
+// If dnssec.cacheTime is set, it is used instead.
 const registrarDelay = 48 * time.Hour
 
 // schedule spaces out the checks. After a change, the pause between them grows

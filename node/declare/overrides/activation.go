@@ -101,6 +101,7 @@ func (o *Overrides) silentLocations() (silent []string) {
 
 // awaitActive waits until the location that a change activates has taken over, and adds the result to
 // the change. That takes longer than applying the override, because the previous location stops first.
+// If the deadline passes first, the override stays in force.
 func (o *Overrides) awaitActive(ctx context.Context, c api.Change, wait string, deadline time.Time) api.Change {
 	if c.Property != string(intent.ActiveLocation) || c.Value == "" || c.DryRun || wait == api.WaitNone {
 		return c

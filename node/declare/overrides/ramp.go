@@ -15,6 +15,7 @@ import (
 
 // withRamp turns a shed command into a gradual return. If it has no share, a location that is in
 // service starts from its present one.
+// A location that is out of service starts with 5 % of its clients (intent.RampStart).
 func (o *Overrides) withRamp(c intent.Command, over time.Duration) (intent.Command, error) {
 	c.Detail = intent.Ramp{Over: over}.Detail()
 	l, err := o.publisher.Serving()

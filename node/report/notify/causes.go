@@ -113,6 +113,8 @@ func (t *causeTracker) isRecovering(problems []*problem) bool {
 }
 
 // waits reports whether a cause is too recent to be announced.
+// A new cause waits until no problem has appeared for half of Timing.Batch, but for at most three times
+// Timing.Batch. A failing service does not wait for that. The usual batching follows in both cases.
 func (t *causeTracker) waits(now time.Time, age time.Duration, id string, problems []*problem, timing Timing) bool {
 	isNews := slices.ContainsFunc(problems, func(p *problem) bool {
 		alert := t.covered[p.key()]

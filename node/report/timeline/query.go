@@ -29,6 +29,7 @@ const (
 )
 
 // Query returns the newest events that match, oldest first.
+// If the result has More, the caller gets earlier events by passing the time of the first one as Until.
 func (t *Timeline) Query(ctx context.Context, q api.EventQuery) (api.Events, error) {
 	if q.Limit <= 0 {
 		q.Limit = defaultLimit

@@ -68,6 +68,8 @@ func attractions(l *snapshot.Live, here routing.LocationName) map[endpointKey]at
 
 // movedTTLs returns the TTLs of the profiles whose changes can move clients away from this
 // location, and the longest of their follow times. The failure of another location moves none.
+// Clients can move if another location returns, if this one accepts fewer of them, or if the
+// profile's method, priorities or weights change.
 func movedTTLs(before, after map[endpointKey]attraction) (ttls []time.Duration, follow time.Duration) {
 	for key, a := range after {
 		b, existed := before[key]

@@ -62,6 +62,7 @@ func (rt *Router) locationFacts(l *snapshot.Live, host string, client netip.Addr
 
 // followDNS returns the facts about the answer that DNS would now give the client, and adds the
 // gateways that it leads to to r.
+// Relayed requests therefore respect the share of a location that is returning gradually.
 func (rt *Router) followDNS(
 	l *snapshot.Live, host string, client netip.Addr, known disposition.Facts, r *gateway.Route,
 ) disposition.Facts {

@@ -139,6 +139,7 @@ func othersConfine(l *snapshot.Live, assumed routing.ProfileID) bool {
 }
 
 // servingPeers lists the other gateways of a location that are healthy and pass canServe.
+// They are all nodes of the cluster, so nothing is relayed to a location that has only listed servers.
 func (rt *Router) servingPeers(l *snapshot.Live, profile routing.ProfileID, location routing.LocationName, canServe record.CanServe) (out []gateway.Peer) {
 	if !l.AssessFor(profile, location).TakesRelays() {
 		return nil

@@ -80,6 +80,7 @@ func (r *recoveries) observe(prev, next *snapshot.Live) (found bool) {
 }
 
 // targetRecovered reports whether probes have found a target up again.
+// Forcing a health status is not a recovery, so it starts no warm-up.
 func (r *recoveries) targetRecovered(prev, next *snapshot.Live) (recovered bool) {
 	if next.Changes.Plan {
 		maps.DeleteFunc(r.wasUp, func(id healthprobe.TargetID, _ bool) bool { return next.Index.Monitor[id] == nil })

@@ -21,6 +21,7 @@ var ErrNoReadyPods = errors.New("has no ready pods")
 // selectPods returns the pods that receive the traffic for a Service port. As in
 // kube-proxy, these are the ready pods or, if there are none, the terminating pods that
 // still serve. Only one IP family is used, so that a dual-stack pod is not counted twice.
+// That is the Service's primary family, unless only the other one has such pods.
 func selectPods(want backend.Service, service *kube.Service, all []kube.EndpointSlice) *backend.Pods {
 	port, err := findPort(want, service)
 	if err != nil {
