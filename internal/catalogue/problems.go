@@ -223,7 +223,7 @@ func problems() [problemCount]Problem {
 		},
 		{
 			Code: NoWitness, Severity: Info, Kind: Health,
-			Advice: "With only two locations, both can be active in a partition. Add a " +
+			Advice: "With fewer than three voting locations, two can be active in a partition. Add a " +
 				"[witness](../dns/single-active.md#partitions).",
 		},
 		{

@@ -179,10 +179,10 @@ func (o *outcome) voterProblems(name routing.ProfileName, v *election.View) (out
 	add := problems.Collect(&out)
 	switch {
 	case o.results[name].NoMajority, v.Forced != "":
-	case o.locations == 2:
+	case o.lacksWitness:
 		add(catalogue.NoWitness, subjectOf(name),
-			"if the two locations lose contact while both have clients, both can become active for %s. "+
-				"To prevent that, add a node with the probe role in a third location", name)
+			"if two locations lose contact while both have clients, both can become active for %s. "+
+				"To prevent that, run a node with the probe role in each of three locations", name)
 	case o.majorityAtRisk() && !v.HasGateways():
 		add(catalogue.MajorityAtRisk, subjectOf(name),
 			"this node gets no replies from %s, and %s fails over only while most locations are in contact",

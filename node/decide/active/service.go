@@ -93,6 +93,7 @@ type outcome struct {
 	results      map[routing.ProfileName]election.Result
 	locations    int      // that vote
 	unresponsive []string // those of them that have not replied for unresponsiveTime
+	lacksWitness bool
 	settled      bool
 	news         uint64 // counts the changes that the other nodes should be called about
 }
@@ -128,7 +129,7 @@ func (s *Service) Start() error {
 			s.sleep(ctx, s.follow())
 		}
 		// The gateway drains for longer than the other nodes wait for a silent one.
-		// Open requests and WebSockets of these profiles are therefore aborted after DrainTime.
+		// At shutdown, open requests and WebSockets of singleActive profiles are therefore aborted after DrainTime.
 		for _, g := range s.gates.Range {
 			time.AfterFunc(election.DrainTime, g.(*gate).retire)
 		}
@@ -284,6 +285,7 @@ func (s *Service) stepLocked(
 		s.latest = outcome{
 			status: status, results: results, settled: s.election.Settled(), news: s.latest.news,
 			locations: s.election.Locations(), unresponsive: s.election.Unresponsive(unresponsiveTime),
+			lacksWitness: s.election.LacksWitness(),
 		}
 		if changed {
 			s.latest.news++

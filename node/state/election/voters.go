@@ -17,7 +17,7 @@ import (
 //
 // Whoever still uses a dropped electorate therefore learns of the next one before it has a quorum.
 
-// votersByLocation lists the registered voters, oldest first.
+// votersByLocation lists the registered voters, oldest first. If there are none, this node is the only one.
 func (e *Election) votersByLocation() map[routing.LocationName][]NodeID {
 	out := map[routing.LocationName][]NodeID{}
 	for _, m := range e.members {
@@ -29,6 +29,18 @@ func (e *Election) votersByLocation() map[routing.LocationName][]NodeID {
 		out[e.self.Location] = []NodeID{e.self.ID}
 	}
 	return out
+}
+
+// LacksWitness reports whether a partition can leave two locations active, because too few locations vote.
+// A location with only gateways has no vote, but it can be one of the two.
+func (e *Election) LacksWitness() bool {
+	involved := map[routing.LocationName]bool{}
+	for _, m := range e.members {
+		if m.Gateway || m.Voter {
+			involved[m.Location] = true
+		}
+	}
+	return len(involved) > 1 && !e.registered.hasMajorities()
 }
 
 // updateQuorum sets e.registered and e.quorum, and takes the steps above.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"meridian/internal/testing/longtest"
+	"meridian/routing"
 )
 
 func TestEitherNodeOfEachLocationIsEnough(t *testing.T) {
@@ -136,4 +137,30 @@ func TestFailoverIfSiblingsCannotReachEachOther(t *testing.T) {
 	s.stop("a")
 	s.set(0, Failed)
 	s.expect(2*stopTime, "b", "b")
+}
+
+// TestLacksWitness tries every combination of roles in three locations.
+func TestLacksWitness(t *testing.T) {
+	const gateway, voter, combinations = 1, 2, 4
+	for n := range combinations * combinations * combinations {
+		var members []Member
+		voters, involved, rest := 0, 0, n
+		for _, location := range []routing.LocationName{"a", "b", "c"} {
+			roles := rest % combinations
+			rest /= combinations
+			m := Member{ID: NodeID(location), Location: location, Gateway: roles&gateway != 0, Voter: roles&voter != 0}
+			members = append(members, m)
+			voters += roles / voter
+			involved += min(roles, 1)
+		}
+		for _, self := range members {
+			e := New(self, time.Unix(1000, 0), nil, nil)
+			e.members = members
+			e.voters = e.votersByLocation()
+			e.updateQuorum()
+			if got, want := e.LacksWitness(), voters < 3 && involved > 1; got != want {
+				t.Errorf("%s of %+v: got %t, want %t", self.ID, members, got, want)
+			}
+		}
+	}
 }
