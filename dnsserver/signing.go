@@ -70,7 +70,7 @@ func (x *exchange) signatures(s *rrset, o owner, ttl uint32) *rrset {
 		x.askToRetry()
 		return nil
 	}
-	// Signatures of synthesized names for TCP clients may use half of the cores, or the only core.
+	// Signing synthesized names for TCP clients is limited to half of the cores, with a minimum of one.
 	if o.synthesized && x.peer.Transport == TCP {
 		state.tcpSlots <- struct{}{}
 		defer func() { <-state.tcpSlots }()

@@ -25,8 +25,8 @@
 // The request is then relayed if a peer can serve it (failover.go). Automatic steering measures
 // each request, and can relay it before Options.Local sees it (steering.go).
 //
-// A relayed request is not relayed again, except that a standby passes it on to the active
-// location. Otherwise the node that receives it serves it, even if its location is disabled.
+// The node that receives a relayed request serves it even if its location is disabled, but refuses it if
+// its plan or records are out of date. Only a singleActive standby relays it again, to the active location.
 //
 // Options.Local may pin a backend connection to a client connection, as NTLM and
 // Negotiate require. The gateway identifies that connection in each request's record,

@@ -80,8 +80,7 @@ func (x *exchange) effectiveStatus() int {
 
 // respondGRPC streams the response to a gRPC call. Whatever happens to the response, the
 // client receives a gRPC status.
-// If the backend failed before it sent any headers or messages, its status is in the header grpc-status
-// instead of a trailer, so policies can read it.
+// If the backend sends a Trailers-Only response, grpc-status is a header, so outbound policies can read it.
 func (x *exchange) respondGRPC(res *http.Response) {
 	if res.Body != nil {
 		defer res.Body.Close()

@@ -81,7 +81,7 @@ func (x *exchange) interceptProbe() bool {
 
 // sendInService responds on a status path while the gateway wants clients. The status of a
 // deep check is that of the worst pool, and a header tells probes which services it applies to.
-// A gateway that can neither serve nor relay any request fails Meridian's probes even without a deep check.
+// If Options.Stranded reports true, Meridian's probes get status 503 even without a deep check.
 func (x *exchange) sendInService() {
 	x.listUnhealthy()
 	if x.failsDeepCheck() || x.probe && x.g.opts.Stranded != nil && x.g.opts.Stranded() {

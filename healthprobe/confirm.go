@@ -170,7 +170,7 @@ func (c *confirmation) judgeWithheld(ctx context.Context, w *watch) {
 }
 
 // excuses reports whether a failure does not count, because a skipped probe might have succeeded before it.
-// If only some of a server's targets recover, the others are therefore detected up to one timeout later.
+// If only some of a server's targets recover, the others are therefore marked down up to one timeout later.
 func (c *confirmation) excuses(a *attempt) bool {
 	return a.Reason.Failure() && !c.skipped.Before(a.At) && c.respondedSince(a.At)
 }

@@ -78,7 +78,7 @@ type LoadReport struct {
 }
 
 // Loads returns the reports of the targets whose latest probe has one.
-// A host name gives one report, unless it is flattened and so has a result for each address.
+// Servers has one entry for a host name, or one per reporting address if the target has EachAddress.
 func (m *Monitor) Loads() map[TargetID]LoadReport {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -43,7 +43,8 @@ type scope struct {
 	gateways bool
 }
 
-// scopes returns the sets that s may follow, closest first.
+// scopes returns the sets that s may follow, closest first: its own group, then its location's gateways,
+// and then all targets in its location.
 func (s *Subject) scopes() [3]scope {
 	return [3]scope{{s.Near, s.Group, false}, {s.Near, "", true}, {s.Near, "", false}}
 }

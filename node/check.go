@@ -76,6 +76,7 @@ func isNodeFile(data []byte) bool {
 }
 
 // CheckService validates a service document for the node c, which may be nil.
+// It reads the node's cache of geo databases, but never writes to it.
 func CheckService(path string, c *nodefile.Node) (CheckReport, error) {
 	b, err := configs.LoadBundle(path)
 	if err != nil {

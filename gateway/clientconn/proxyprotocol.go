@@ -98,8 +98,9 @@ func (a *proxyAcceptor) admit(ctx context.Context, c *Conn) {
 // the PROXY protocol header. A connection without a header is marked, so that it can be
 // used for the status paths only.
 //
-// Forwarding headers are then trusted only if that client is a trusted proxy too. If the header
-// names no client, as with LOCAL or UNKNOWN, the load balancer itself counts as the client.
+// Forwarding headers are trusted only if the client in the PROXY header is also a trusted proxy. If the
+// header names no client, as with LOCAL or UNKNOWN, the load balancer's address is used as the client's,
+// and forwarding headers are not trusted.
 func (c *Conn) readProxyHeader() error {
 	if err := c.Conn.SetReadDeadline(c.opened.Add(c.listener.group.opts.Header)); err != nil {
 		return err

@@ -126,8 +126,8 @@ func (d denial) refusal() *refusal {
 }
 
 // authorize checks the key of a request that matches an API, and sets x.consumer.
-// Keys are optional for an API that is in a product but does not require a subscription. A request without
-// a valid key is then served without a subscription, and without a product unless one is open.
+// A request without a valid key is served without a subscription if the API is in an open product or does
+// not require a subscription. Its product is the open one, if there is one.
 func (x *exchange) authorize() (d denial, ok bool) {
 	keys := x.api.keys
 	if keys == nil {

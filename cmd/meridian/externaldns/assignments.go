@@ -68,7 +68,7 @@ func (o owner) assignFamily(single string, targets []string, existing []object, 
 
 // assignTargets returns the sorted endpoints for the targets of s.
 // A disabled endpoint stays even if its target is gone, so that it can be enabled.
-// One that is disabled only for a share of its clients does not stay, because it still gets the others.
+// A partly drained endpoint is removed with its target, because it would still receive some clients.
 func (o owner) assignTargets(existing []object, s service) (out []object) {
 	for name, target := range o.assignNames(existing, s) {
 		out = append(out, o.endpoint(name, target, existing, s))

@@ -73,8 +73,8 @@ func isShare(s api.Setting) bool {
 
 // holdAdditions removes from next the endpoints that would return a cluster to service.
 // If only overridden ones remain because Kubernetes has removed the others, it adds the vacant placeholder.
-// If all of a cluster's several endpoints have overrides, additions resume when an operator removes an
-// override, or creates the endpoint external-dns.CLUSTER.TARGET for one of the missing targets.
+// If a cluster has one endpoint per address and all have overrides, additions resume when an operator
+// removes an override, or creates the endpoint external-dns.CLUSTER.TARGET for a missing target.
 func (o owner) holdAdditions(current, next []object, all overrides) []object {
 	free := slices.DeleteFunc(slices.Clone(current), func(e object) bool {
 		return text(e, "name") == o.mainName()+unusedIPv6 || all.covers(e) && !isPlaceholder(e)

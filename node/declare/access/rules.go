@@ -151,7 +151,7 @@ func wildcardMatch(pattern, value string) bool {
 
 // principal applies the rules. The result has no role if none matches.
 // The first matching rule sets the role. Later matching rules with that role add their profiles and allowed
-// addresses, or remove the limits if they have no profiles.
+// addresses. If any of these rules has no profiles, the caller gets the role without restrictions.
 func (who identity) principal(c *configs.IdentityProvider, plan *configs.Service) admin.Principal {
 	out := admin.Principal{Name: who.Name, Subject: who.Issuer + " " + who.Subject}
 	var profiles, addresses []string

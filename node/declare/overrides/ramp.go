@@ -13,9 +13,8 @@ import (
 	"meridian/routing"
 )
 
-// withRamp turns a shed command into a gradual return. If it has no share, a location that is in
-// service starts from its present one.
-// A location that is out of service starts with 5 % of its clients (intent.RampStart).
+// withRamp turns a shed command into a gradual return. If the command has no share, the location starts from
+// its present share, or with 5 % of its clients (intent.RampStart) if it is out of service or fully drained.
 func (o *Overrides) withRamp(c intent.Command, over time.Duration) (intent.Command, error) {
 	c.Detail = intent.Ramp{Over: over}.Detail()
 	l, err := o.publisher.Serving()

@@ -30,6 +30,7 @@ const (
 
 // Query returns the newest events that match, oldest first.
 // If the result has More, the caller gets earlier events by passing the time of the first one as Until.
+// Until is inclusive, so the events at that time are returned again.
 func (t *Timeline) Query(ctx context.Context, q api.EventQuery) (api.Events, error) {
 	if q.Limit <= 0 {
 		q.Limit = defaultLimit

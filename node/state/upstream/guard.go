@@ -164,8 +164,8 @@ func (g *Guard) forbidden(a netip.Addr) string {
 }
 
 // Dial connects to an address if it is allowed; network is tcp or udp.
-// It checks the resolved address, so a host name cannot bypass the rules. For a request that goes through
-// a proxy, that is the proxy's address.
+// It checks the resolved address, so a host name cannot bypass the rules on a direct connection.
+// If a request uses a proxy, only the proxy's address is checked.
 func (g *Guard) Dial(ctx context.Context, network string, to netip.AddrPort) (net.Conn, error) {
 	to = netip.AddrPortFrom(to.Addr().Unmap(), to.Port())
 	if !slices.Contains(g.trusted, to) {
