@@ -40,7 +40,9 @@ func newCluster(t testing.TB, size int, age time.Duration) *cluster {
 	}
 	for _, r := range c.nodes {
 		r.opts.Store.Start()
+		t.Cleanup(func() { r.opts.Store.Stop(context.Background()) })
 		r.begin(c.start, true)
+		r.opts.Store.Flush(t.Context())
 	}
 	return c
 }
