@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -83,6 +84,41 @@ func (g *Gateway) handOver(ctx context.Context) {
 	}
 }
 
+// awaitedRequests counts the open requests that began before AwaitOpenRequests was called.
+type awaitedRequests struct {
+	open   atomic.Int64
+	closed atomic.Bool
+}
+
+// add reports whether it has counted a new request.
+func (a *awaitedRequests) add() bool {
+	if a.closed.Load() {
+		return false
+	}
+	a.open.Add(1)
+	return true
+}
+
+func (x *exchange) stopAwaiting() {
+	if x.awaited {
+		x.awaited = false
+		x.g.awaited.open.Add(-1)
+	}
+}
+
+// AwaitOpenRequests waits until the requests that are open now have ended, or ctx is done. It waits
+// neither for tunnels nor for new requests, which the gateway continues to serve. Call it only once.
+func (g *Gateway) AwaitOpenRequests(ctx context.Context) {
+	g.awaited.closed.Store(true)
+	for g.awaited.open.Load() > 0 && ctx.Err() == nil {
+		backoff.Sleep(ctx.Done(), 10*time.Millisecond)
+	}
+}
+
+// ErrDrainCutShort is the cause with which to cancel the context of Shutdown in order to abort the
+// remaining requests deliberately.
+var ErrDrainCutShort = errors.New("requests are waiting for this gateway to restart or be replaced")
+
 // drain implements Shutdown. It runs only once.
 func (g *Gateway) drain(ctx context.Context) error {
 	g.leave(0)
@@ -94,6 +130,10 @@ func (g *Gateway) drain(ctx context.Context) error {
 	err := g.finishRequests(ctx)
 	g.tunnels.Drain(ctx)
 	err = errors.Join(err, g.conns.Flush(ctx))
+	if err != nil && errors.Is(context.Cause(ctx), ErrDrainCutShort) {
+		g.log.Warn("gateway drain cut short", "reason", ErrDrainCutShort, "error", err)
+		err = nil
+	}
 	g.cancel()
 	g.serving.Wait()
 	ticker := time.NewTicker(10 * time.Millisecond)

@@ -130,3 +130,47 @@ func TestTunnelsAreNotifiedAfterDeadline(t *testing.T) {
 		}
 	}
 }
+
+func TestAwaitOpenRequestsIgnoresTunnelsAndNewRequests(t *testing.T) {
+	t.Parallel()
+	arrived, release := make(chan struct{}), make(chan struct{})
+	g := start(t, Options{Router: routeFunc(here), Local: roundTrip(func(r *http.Request) (*http.Response, error) {
+		switch r.URL.Path {
+		case "/old":
+			arrived <- struct{}{}
+			<-release
+			return nil, io.ErrUnexpectedEOF
+		case "/new":
+			arrived <- struct{}{}
+			<-r.Context().Done()
+			return nil, r.Context().Err()
+		}
+		switching, _ := pipeBackend(t)
+		return switching.RoundTrip(r)
+	})})
+	send := func(path string) {
+		fmt.Fprintf(dial(t, g), "GET %s HTTP/1.1\r\nHost: x\r\n\r\n", path)
+		<-arrived
+	}
+	askUpgrade(t, g, "")
+	send("/old")
+	ended := make(chan struct{})
+	go func() {
+		defer close(ended)
+		g.AwaitOpenRequests(t.Context())
+	}()
+	eventually(t, "the gateway waits", g.awaited.closed.Load)
+	send("/new")
+	select {
+	case <-ended:
+		t.Error("got the end of the wait while a request was open")
+	default:
+	}
+	close(release)
+	<-ended
+	ctx, cancel := context.WithCancelCause(t.Context())
+	cancel(ErrDrainCutShort)
+	if err := g.Shutdown(ctx); err != nil {
+		t.Errorf("got %v, want no error for a request that was aborted deliberately", err)
+	}
+}

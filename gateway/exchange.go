@@ -38,6 +38,7 @@ type exchange struct {
 	transparent    bool // the result of Options.Transparent
 	holdsShare     bool // takeShare has counted the request
 	holdsProbeSlot bool
+	awaited        bool // counted in Gateway.awaited
 
 	// Set by the steps up to dispatch.
 	arrival     Arrival

@@ -43,6 +43,7 @@ type Gateway struct {
 	tunnels       tunnel.Set
 	inFlight      atomic.Int64 // number of in-flight requests
 	relaying      atomic.Int64 // number of in-flight requests that are being relayed to a peer
+	awaited       awaitedRequests
 	serving       sync.WaitGroup
 	cancel        context.CancelFunc // cancels all requests and tunnels
 	closing       chan struct{}      // closed by Shutdown
@@ -169,7 +170,8 @@ func (g *Gateway) allFrontends() []*frontend {
 // waits for in-flight requests, and then closes the tunnels.
 //
 // When ctx is done, the remaining requests are aborted, but WebSockets still get a
-// Close frame. Further calls return the result of the first.
+// Close frame. That is an error, unless the cause is ErrDrainCutShort. Further calls return
+// the result of the first.
 // HTTP/2 clients get GOAWAY, so that they reconnect without losing requests or gRPC calls.
 func (g *Gateway) Shutdown(ctx context.Context) error {
 	g.shutdown.Do(func() { g.shutdownErr = g.drain(ctx) })

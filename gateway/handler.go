@@ -65,6 +65,7 @@ func (g *Gateway) handler(relays bool) http.Handler {
 		}
 		x := g.newExchange(w, r, relays)
 		defer x.finish()
+		x.awaited = g.awaited.add()
 		for _, step := range steps {
 			if step(x) {
 				return
@@ -227,6 +228,7 @@ func (x *exchange) finish() {
 	x.body.finish()
 	x.w.finish()
 	x.returnShare()
+	x.stopAwaiting()
 	x.interrupted = x.interrupted || recovered != nil
 	x.count()
 	x.grpc.finish()

@@ -40,6 +40,7 @@ func (x *exchange) switchProtocols(next nextHop, res *http.Response) {
 	if a := x.admission; a != nil && a.fence != nil {
 		client = fencedConn{client, a.fence}
 	}
+	x.stopAwaiting()
 	result := x.g.tunnels.Run(x.r.Context(), tunnel.Options{
 		Client: client, Backend: backend, WebSocket: protocol == headers.WebSocket, HalfOpen: x.g.opts.Limits.Stall,
 		Evicted: func() string {

@@ -97,7 +97,8 @@ func newRoster(b *base.Stage, st *state.Stage, d *declare.Stage, o *observe.Stag
 		Publisher: st.Publisher, Primary: d.Plans.Role.Primary, ForgetAfter: b.Config.ForgetAfter,
 		GatewaysChanged: d.Plans.Recompiler.FollowGateways, DescribeGateway: g.address.DescribeGateway,
 		NodesChanged: g.router.SetNodeIDs, Group: b.Group, Logger: b.Log,
-		Withdrawn: func(node string) bool { return o.Readiness.State().Withdrawn(node) },
+		Withdrawn:     func(node string) bool { return o.Readiness.State().Withdrawn(node) },
+		IsLastGateway: dc.Active.IsLastGateway,
 		CloseListeners: func(ctx context.Context) {
 			dc.Active.Withdraw(ctx)
 			g.edge.CloseListeners(ctx)

@@ -33,10 +33,10 @@ type gate struct {
 	gapSince    time.Time     // when the first request found no gateway; zero if there is one
 	closedAt    time.Time     // when the gate last admitted requests
 	cancelledAt time.Time     // when a request last ended before its backend had finished
+	abortedAt   time.Time     // when the gate last began to abort requests, which is late if the process was suspended
 	tickets     map[*ticket]bool
 	alone       bool // see election.Result
 	unfenced    bool // see liftFence
-	retired     bool // see retire
 }
 
 // ticket is a request or connection that the gate has admitted.
@@ -67,7 +67,7 @@ func (g *gate) Facts() (disposition.Facts, []gateway.Peer) {
 
 func (g *gate) Wait(ctx context.Context, since time.Time) bool {
 	g.mu.Lock()
-	changed, expired := g.changed, g.retired || time.Since(since) >= g.holdTime
+	changed, expired := g.changed, time.Since(since) >= g.holdTime
 	g.mu.Unlock()
 	if expired {
 		return false
@@ -159,12 +159,9 @@ type gateState struct {
 func (g *gate) set(now time.Time, r *election.Result, serving []gateway.Peer, delay time.Duration) (s gateState) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	openUntil := r.OpenUntil
-	if g.alone, g.unfenced = r.Alone, false; g.retired {
-		openUntil = time.Time{}
-	}
+	g.alone, g.unfenced = r.Alone, false
 	wasOpen := now.Before(g.openUntil)
-	if s.open = now.Before(openUntil); wasOpen {
+	if s.open = now.Before(r.OpenUntil); wasOpen {
 		g.closedAt = now
 	} else if g.openUntil.After(g.closedAt) {
 		g.closedAt = g.openUntil
@@ -173,15 +170,19 @@ func (g *gate) set(now time.Time, r *election.Result, serving []gateway.Peer, de
 		close(g.changed)
 		g.changed = make(chan struct{})
 	}
-	if g.openUntil, g.serving, g.holdTime = openUntil, serving, holdTime(now, r, delay); s.open || len(serving) > 0 {
+	if g.openUntil, g.serving, g.holdTime = r.OpenUntil, serving, holdTime(now, r, delay); s.open || len(serving) > 0 {
 		g.gapSince = time.Time{}
 	}
 	closedFor := now.Sub(g.closedAt)
 	if !s.open && closedFor >= election.DrainTime {
 		s.overdue = slices.DeleteFunc(slices.Collect(maps.Keys(g.tickets)), func(t *ticket) bool { return r.Alone && t.fenced })
 	}
+	if len(s.overdue) > 0 && g.abortedAt.Before(g.closedAt) {
+		g.abortedAt = now
+	}
 	working := len(g.tickets) > 0 || now.Sub(g.cancelledAt) < election.AbortTime
-	s.busy = s.open || working && (r.Alone || closedFor < election.DrainTime+election.AbortTime)
+	stopping := closedFor < election.DrainTime+election.AbortTime || now.Sub(g.abortedAt) < election.AbortTime
+	s.busy = s.open || working && (r.Alone || stopping)
 	return s
 }
 
@@ -191,17 +192,6 @@ func holdTime(now time.Time, r *election.Result, delay time.Duration) time.Durat
 		return max(delay+holdMargin, election.PauseTime)
 	}
 	return delay + holdMargin
-}
-
-// retire closes the gate for good, and aborts the open requests.
-func (g *gate) retire() {
-	g.mu.Lock()
-	g.retired, g.openUntil = true, time.Time{}
-	open := slices.Collect(maps.Keys(g.tickets))
-	g.mu.Unlock()
-	for _, t := range open {
-		t.end(true)
-	}
 }
 
 func (g *gate) noteAsked() {

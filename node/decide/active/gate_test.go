@@ -53,6 +53,20 @@ func TestGateStaysBusyAfterACancelledRequest(t *testing.T) {
 	}
 }
 
+func TestGateStaysBusyAfterALateAbort(t *testing.T) {
+	clocktest.Bubble(t, func(t *testing.T) {
+		g := newGate(func() {})
+		g.set(time.Now(), &election.Result{OpenUntil: time.Now().Add(election.Lease)}, nil, 0)
+		g.Enter(func() {})
+		time.Sleep(time.Minute) // the process is suspended
+		first := g.set(time.Now(), &election.Result{}, nil, 0)
+		time.Sleep(election.AbortTime)
+		if later := g.set(time.Now(), &election.Result{}, nil, 0); len(first.overdue) != 1 || !first.busy || later.busy {
+			t.Errorf("got %d aborts, and busy %t at first and %t later", len(first.overdue), first.busy, later.busy)
+		}
+	})
+}
+
 func TestFenceWaitsForTheSearchForASuccessor(t *testing.T) {
 	for _, replaced := range []bool{false, true} {
 		clocktest.Bubble(t, func(t *testing.T) {

@@ -69,9 +69,9 @@ func (s *Service) Problems(l *snapshot.Live) (out []api.Problem) {
 		r, v := o.results[name], l.ElectionView(id)
 		switch {
 		case r.Phase != election.Complete && time.Since(r.Since) >= election.PauseTime:
-			add(catalogue.NoActiveLocation, subjectOf(name), "%s", describeSwitchover(name, &r, false))
+			add(catalogue.NoActiveLocation, subjectOf(name), "%s", describeSwitchover(name, &r, false, v.FollowsPrimary))
 		case r.Phase != election.Complete:
-			add(catalogue.StandbyActive, subjectOf(name), "%s", describeSwitchover(name, &r, false))
+			add(catalogue.StandbyActive, subjectOf(name), "%s", describeSwitchover(name, &r, false, v.FollowsPrimary))
 		case r.Contested:
 			add(catalogue.NoActiveLocation, subjectOf(name), "%s", describeContest(name, &r))
 		case r.Stranded:

@@ -128,11 +128,6 @@ func (s *Service) Start() error {
 		for ctx.Err() == nil {
 			s.sleep(ctx, s.follow())
 		}
-		// The gateway drains for longer than the other nodes wait for a silent one.
-		// At shutdown, open requests and WebSockets of singleActive profiles are therefore aborted after DrainTime.
-		for _, g := range s.gates.Range {
-			time.AfterFunc(election.DrainTime, g.(*gate).retire)
-		}
 	})
 	return nil
 }
@@ -170,6 +165,19 @@ func (s *Service) gate(name routing.ProfileName) *gate {
 		g, _ = s.gates.LoadOrStore(name, newGate(s.Wake))
 	}
 	return g.(*gate)
+}
+
+// IsLastGateway reports whether a profile is active in this node's location, and no other gateway serves it.
+func (s *Service) IsLastGateway() bool {
+	here := routing.LocationName(s.opts.Self.Location)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for name, r := range s.latest.results {
+		if r.Location == here && len(r.Serving) == 0 && s.views[name].HasGatewaysIn(here) {
+			return true
+		}
+	}
+	return false
 }
 
 // Withdraw tells the other gateways to stop relaying to this one, which is about to close its listeners.
@@ -269,12 +277,14 @@ func (s *Service) stepLocked(
 	all := membersOf(known)
 	for changed := true; changed; { // a node's own status is part of its input
 		now := time.Now()
+		for name := range s.views {
+			failure, _ := s.primary.Failure(name)
+			s.election.SetChecks(name, election.LocationsOf(s.primary.Passing(name)...), failure != "")
+		}
 		results, local := s.election.Step(now, all, s.views), map[routing.ProfileName]election.Local{}
 		for name, r := range results {
 			g := s.gate(name).set(now, &r, peersOf(r.Serving, known), s.views[name].Delay)
-			failure, _ := s.primary.Failure(name)
 			local[name] = election.Local{
-				Primary: election.LocationsOf(s.primary.Passing(name)...), CheckFails: failure != "",
 				Ready: backends[name] == pipeline.Ready, Broken: backends[name] == pipeline.Broken,
 				Busy: g.busy, Serving: g.open && !s.closing,
 			}

@@ -101,13 +101,14 @@ func (s *Service) Switchover(ctx context.Context, profile, to string, pause bool
 		return pause && r.Location == c.location && r.Drained || s.IsActive(c.profile, c.location)
 	})
 	if r := s.outcome().results[c.profile]; !t.DryRun {
-		c.Notes = append(c.Notes, describeSwitchover(c.profile, &r, s.IsActive(c.profile, r.Location)))
+		serves := s.IsActive(c.profile, r.Location)
+		c.Notes = append(c.Notes, describeSwitchover(c.profile, &r, serves, l.FollowsPrimary(c.profile)))
 	}
 	return c.Change, err
 }
 
 // describeSwitchover says which location is active, and what an operator must do next.
-func describeSwitchover(name routing.ProfileName, r *election.Result, serves bool) string {
+func describeSwitchover(name routing.ProfileName, r *election.Result, serves, followsPrimary bool) string {
 	var next string
 	switch {
 	case serves:
@@ -120,9 +121,14 @@ func describeSwitchover(name routing.ProfileName, r *election.Result, serves boo
 	default:
 		next = string(r.Location) + " opens as soon as it passes its checks, so check its application and database"
 	}
+	afterPause := "fail"
+	if followsPrimary {
+		afterPause = fmt.Sprintf("return to %s if it is still the primary, or else fail", r.Previous)
+	}
 	return fmt.Sprintf("%s is the active location of %s, but is not open yet. %s is drained. Requests are held for the "+
-		"first %.0f s, and then fail. %s. To go back instead, make sure that the primary database is in %[3]s, and run: "+
-		"meridian profile switchover %[2]s %[3]s", r.Location, name, r.Previous, election.PauseTime.Seconds(), next)
+		"first %.0f s, and then %s. %s. To go back instead, make sure that the primary database is in %[3]s, and run: "+
+		"meridian profile switchover %[2]s %[3]s",
+		r.Location, name, r.Previous, election.PauseTime.Seconds(), afterPause, next)
 }
 
 // Release implements admin.ActiveLocations.

@@ -1,7 +1,6 @@
 package active
 
 import (
-	"slices"
 	"time"
 
 	"meridian/node/state/election"
@@ -20,8 +19,5 @@ func (s *Service) IsActive(name routing.ProfileName, location routing.LocationNa
 	if v == nil || r.Location != location || r.Phase != election.Complete {
 		return false
 	}
-	gateways := slices.ContainsFunc(v.Candidates, func(c election.Candidate) bool {
-		return c.Location == location && c.Gateways
-	})
-	return !gateways || len(r.Serving) > 0 || time.Now().Before(r.OpenUntil)
+	return !v.HasGatewaysIn(location) || len(r.Serving) > 0 || time.Now().Before(r.OpenUntil)
 }

@@ -12,6 +12,7 @@ import (
 	"net/netip"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -19,6 +20,8 @@ import (
 	"time"
 
 	"meridian/admin/api"
+	"meridian/internal/backoff"
+	"meridian/internal/catalogue"
 	"meridian/internal/testing/clocktest"
 	"meridian/internal/testing/dnstest"
 	"meridian/internal/testing/longtest"
@@ -36,8 +39,12 @@ const (
 	witnessRegion
 )
 
-// endlessPath gets no response.
-const endlessPath = "/endless"
+const (
+	endlessPath = "/endless" // gets no response
+	instantPath = "/instant" // gets a response immediately
+	slowPath    = "/slow"    // gets a response after slowTime
+	slowTime    = 2 * time.Minute
+)
 
 // activeWorld is a cluster whose profile has singleActive. Its applications fail the test if both have
 // requests at once. Its clients use every gateway, whatever DNS says.
@@ -119,9 +126,15 @@ func (a *activeWorld) startApp(region int) {
 				a.count(region, 1)
 				defer a.count(region, -1)
 				// It does not notice a cancelled request, which is allowed for AbortTime.
-				if time.Sleep(rand.N(election.AbortTime)); r.URL.Path == endlessPath {
+				if r.URL.Path != instantPath {
+					time.Sleep(rand.N(election.AbortTime))
+				}
+				switch r.URL.Path {
+				case endlessPath:
 					_, _ = io.Copy(io.Discard, r.Body) // the server only notices a closed connection after the body
 					<-r.Context().Done()
+				case slowPath:
+					backoff.Sleep(r.Context().Done(), slowTime)
 				}
 			}
 		}))
@@ -276,16 +289,6 @@ func TestSingleActivePlannedSwitchAndRollingRestart(t *testing.T) {
 	}
 }
 
-func TestSingleActiveStopEndsLongRequests(t *testing.T) {
-	longtest.MarkUnlessRace(t)
-	inActiveWorld(t, gatewayWorld(3, world.Flat), "", func(a *activeWorld) {
-		a.tasks.Go(func() { _ = a.send(preferredRegion, endlessPath, time.Hour) })
-		time.Sleep(time.Second)
-		a.check(a.nodes[preferredRegion].node.Shutdown(a.t.Context()))
-		a.expect("stop", 20*time.Second, "01")
-	})
-}
-
 func TestSingleActiveFollowsTheApplication(t *testing.T) {
 	longtest.MarkUnlessRace(t)
 	for _, w := range []world.World{gatewayWorld(3, world.IPv6Only), gatewayWorld(2, world.NoHairpin)} {
@@ -422,6 +425,37 @@ func TestSingleActiveWithoutGateways(t *testing.T) {
 			expect("switchover", time.Second, preferredRegion)
 			a.disablePreferred()
 			expect("switch", 2*time.Second, standbyRegion)
+		})
+	}
+}
+
+// TestSilentStandbyBarelyDelaysRequests checks the wait for one connection attempt, which only the
+// first request after a pause in all traffic has.
+func TestSilentStandbyBarelyDelaysRequests(t *testing.T) {
+	longtest.MarkUnlessRace(t)
+	inActiveWorld(t, gatewayWorld(2, world.Flat), "", func(a *activeWorld) {
+		a.left[preferredRegion].Store(true)
+		a.left[standbyRegion].Store(true)
+		a.inject(world.Dark, standbyRegion)
+		for range 5 {
+			time.Sleep(20 * time.Second)
+			if err := a.send(preferredRegion, instantPath, time.Second); err != nil {
+				a.t.Errorf("after a pause: %v", err)
+			}
+		}
+		a.expect("quiet", 0, "0")
+	})
+}
+
+func TestNoWitnessIsReported(t *testing.T) {
+	longtest.MarkUnlessRace(t)
+	for regions, want := range map[int]bool{2: true, 3: false} {
+		inActiveWorld(t, gatewayWorld(regions, world.NoHairpin), "", func(a *activeWorld) {
+			n := a.serving(preferredRegion)
+			problems := n.Decide.Active.Problems(n.State.Publisher.Load())
+			if slices.ContainsFunc(problems, func(p api.Problem) bool { return p.Code == catalogue.NoWitness }) != want {
+				a.t.Errorf("got the problems %v, want no_witness: %t", problems, want)
+			}
 		})
 	}
 }

@@ -5,13 +5,17 @@ import (
 	"slices"
 	"time"
 
+	"meridian/gateway"
 	"meridian/gateway/stats"
+	"meridian/internal/backoff"
 	"meridian/node/base/members"
+	"meridian/node/state/election"
 )
 
 // Gateway is the HTTP gateway of this node.
 type Gateway interface {
 	Leave(ctx context.Context, ttl time.Duration) error
+	AwaitOpenRequests(context.Context)
 	Counts() stats.Counts
 	Shutdown(context.Context) error
 }
@@ -45,6 +49,9 @@ func (r *Roster) announce(ctx context.Context) {
 
 // drainGateway stops the gateway while the rest of the node is still running, so that DNS
 // queries are answered and the status shows the remaining requests.
+//
+// The last gateway of a single active location leaves a gap from when it closes its listeners until it has
+// restarted or been replaced. It therefore finishes its long requests first, while it still serves.
 func (r *Roster) drainGateway(ctx context.Context) {
 	gw := r.o.Gateway
 	if gw == nil {
@@ -52,13 +59,26 @@ func (r *Roster) drainGateway(ctx context.Context) {
 	}
 	drain, cancel := allBut(ctx, shutdownReserve)
 	defer cancel()
+	serve, done := allBut(drain, shutdownReserve) // in-flight requests need time to finish afterwards
+	defer done()
 	if l := r.o.Publisher.Load(); l != nil && slices.ContainsFunc(r.o.Registry.Reachable(), members.Registration.CanTakeOver) {
-		relay, done := allBut(drain, shutdownReserve) // in-flight requests need time to finish afterwards
-		if err := gw.Leave(relay, l.Index.DrainTTL); err != nil {
+		if err := gw.Leave(serve, l.Index.DrainTTL); err != nil {
 			r.o.Logger.Warn("gateway stopped before client caches expired", "error", err)
 		}
-		done()
 	}
+	if r.o.IsLastGateway() {
+		r.o.Logger.Info("last active gateway finishing its open requests")
+		gw.AwaitOpenRequests(serve)
+	}
+	drain, cutShort := context.WithCancelCause(drain)
+	defer cutShort(nil)
+	r.o.Group.Go(func() {
+		for backoff.Sleep(drain.Done(), election.DrainTime) { // the location's other gateways may stop meanwhile
+			if r.o.IsLastGateway() {
+				cutShort(gateway.ErrDrainCutShort)
+			}
+		}
+	})
 	r.o.CloseListeners(drain)
 	c := gw.Counts()
 	r.o.Logger.Info("gateway draining", "requests", c.InFlight-c.Tunnels, "tunnels", c.Tunnels, "connections", c.Connections)

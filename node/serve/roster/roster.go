@@ -41,6 +41,7 @@ type Options struct {
 	Gateway         Gateway               // nil without the gateway role
 	DescribeGateway func(*intent.Node)    // adds the gateway's addresses to a registration
 	CloseListeners  func(context.Context) // drains the TCP and UDP listeners
+	IsLastGateway   func() bool           // see active.Service.IsLastGateway
 
 	Withdrawn func(node string) bool // reports whether a gateway stands aside; DNS treats it like one that is leaving
 

@@ -40,6 +40,8 @@ func (r *recorder) Leave(context.Context, time.Duration) error {
 	return nil
 }
 
+func (r *recorder) AwaitOpenRequests(context.Context) { r.add("await requests") }
+
 func (r *recorder) Shutdown(context.Context) error {
 	r.add("shutdown")
 	return nil
@@ -61,6 +63,7 @@ func options(f *nodetest.Fixture, r *recorder, peers ...members.Registration) Op
 		Primary:         f.Members.ID,
 		DescribeGateway: func(*intent.Node) {},
 		CloseListeners:  func(context.Context) { r.add("close listeners") },
+		IsLastGateway:   func() bool { return false },
 		NodesChanged:    func(map[string]cluster.NodeID) {},
 		GatewaysChanged: func([]configs.Gateway) {},
 		Group:           f.Group, Logger: f.Logger,

@@ -294,8 +294,6 @@ func (e *Election) serving(p *profile) (ids []NodeID) {
 // Local is the state of one profile at this node. See ProfileStatus.
 type Local struct {
 	Ready, Broken, Busy, Serving bool
-	Primary                      Locations
-	CheckFails                   bool
 }
 
 // Publish returns the status to send from now on, which must not be modified, and reports whether it
@@ -306,7 +304,6 @@ func (e *Election) Publish(leaving bool, local func(routing.ProfileName) Local) 
 	next.Profiles = make(map[routing.ProfileName]ProfileStatus, len(e.profiles))
 	for name, p := range e.profiles {
 		g := local(name)
-		p.Primary, p.CheckFails = g.Primary, g.CheckFails
 		p.Ready, p.Broken, p.Busy, p.Serving = g.Ready, g.Broken, g.Busy, g.Serving
 		s := p.ProfileStatus
 		if !e.settled {

@@ -16,13 +16,16 @@ func (e *Election) confirm(p *profile) {
 	p.Established = e.quorum.reaches(majority, confirmed) && e.othersStopped(p, e.votersChanged)
 }
 
-// drained returns Result.Drained. Without a majority, a silent location may continue to serve.
+// drained returns Result.Drained. Without a majority, a silent location may continue to serve,
+// and is then still busy when it returns, although p.Clear is set.
 func (e *Election) drained(p *profile) bool {
 	if e.needsMajority(p) {
 		return p.Clear && p.Established
 	}
 	informed := func(s *Status) bool { return s.Profiles[p.name].compare(p.Record) == 0 }
-	return p.Clear && (e.anyGateway(p.Previous, informed) || !p.view.candidate(p.Previous).Gateways)
+	busy := func(s *Status) bool { return s.Profiles[p.name].Busy }
+	idle := e.anyGateway(p.Previous, informed) && !e.anyGateway(p.Previous, busy)
+	return p.Clear && (idle || !p.view.HasGatewaysIn(p.Previous))
 }
 
 // othersStopped reports whether no gateway outside the active location can be serving with this

@@ -26,6 +26,14 @@ func (e *Election) followPrimary(p *profile) {
 	}
 }
 
+// SetChecks sets ProfileStatus.Primary and CheckFails. It must be called right before each Step, because
+// the results of the previous one are out of date if the process was suspended in between.
+func (e *Election) SetChecks(name routing.ProfileName, passing Locations, fails bool) {
+	if p := e.profiles[name]; p != nil {
+		p.Primary, p.CheckFails = passing, fails
+	}
+}
+
 // trackChecks sets p.demoted and p.Contested.
 func (e *Election) trackChecks(p *profile) {
 	rival := p.Primary.set(p.Location, false) != ""

@@ -378,3 +378,20 @@ func TestEndedActivationInHalfOfFourLocations(t *testing.T) {
 		}
 	}
 }
+
+func TestHealedLocationIsNotDrainedWhileBusy(t *testing.T) {
+	s := settled(t, 1, 1)
+	s.isolate("a")
+	s.nodes[1].election.Switchover(testProfile, "b", true)
+	s.run(12 * time.Second)
+	clear(s.cut)
+	var early time.Duration
+	for range 200 {
+		if s.run(tick); s.nodes[1].result.Drained && s.busy(s.nodes[0]) {
+			early += tick
+		}
+	}
+	if early > 0 || !s.nodes[1].result.Drained {
+		t.Errorf("b reports that a is drained %v too early", early)
+	}
+}

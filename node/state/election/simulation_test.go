@@ -120,6 +120,7 @@ func (s *sim) step(n *simNode) {
 		}
 	}
 	for changed := true; changed; {
+		n.election.SetChecks(testProfile, n.primary, n.checkFails)
 		n.result = n.election.Step(s.now, members, map[routing.ProfileName]*View{testProfile: &n.view})[testProfile]
 		if s.open(n) {
 			n.lastOpen = s.now
@@ -127,7 +128,6 @@ func (s *sim) step(n *simNode) {
 		n.status, changed = n.election.Publish(n.Location == s.leaving, func(routing.ProfileName) Local {
 			return Local{
 				Ready: n.Location != s.unready, Broken: n.Location == s.unready, Busy: s.busy(n), Serving: s.open(n),
-				Primary: n.primary, CheckFails: n.checkFails,
 			}
 		})
 		if changed {

@@ -55,6 +55,11 @@ func (v *View) HasGateways() bool {
 	return slices.ContainsFunc(v.Candidates, func(c Candidate) bool { return c.Gateways })
 }
 
+// HasGatewaysIn reports whether a location serves the profile through gateways.
+func (v *View) HasGatewaysIn(location routing.LocationName) bool {
+	return v.candidate(location).Gateways
+}
+
 func (v *View) index(location routing.LocationName) int {
 	return slices.IndexFunc(v.Candidates, func(c Candidate) bool { return c.Location == location })
 }
