@@ -247,18 +247,14 @@ func (c *Cluster) Call(ctx context.Context, to NodeID, method string, body []byt
 	return c.streams.call(ctx, to, method, body)
 }
 
-// Accepts reports whether a node accepts a new connection. Unlike Call, it needs no handshake, and does
-// not depend on a connection that an outage has broken.
-func (c *Cluster) Accepts(ctx context.Context, to NodeID) bool {
-	peer, err := c.streams.peer(to)
-	if err != nil {
-		return false
-	}
-	conn, err := c.streams.connect(ctx, peer)
+// Handshake opens a new connection to a node, and closes it. Unlike Call, it does not depend on a
+// connection that an outage has broken.
+func (c *Cluster) Handshake(ctx context.Context, to NodeID) error {
+	conn, err := c.streams.dial(ctx, to, callProtocol)
 	if err == nil {
 		conn.Close()
 	}
-	return err == nil
+	return err
 }
 
 // DialRelay opens a relay connection to a node. This is an authenticated byte stream, which

@@ -57,9 +57,12 @@ func (t *Transport) Call(ctx context.Context, to cluster.NodeID, method string, 
 	return t.cluster.Load().Call(ctx, to, method, body)
 }
 
-// Accepts reports whether another node accepts a new connection.
-func (t *Transport) Accepts(ctx context.Context, to cluster.NodeID) bool {
-	return t.cluster.Load() != nil && t.cluster.Load().Accepts(ctx, to)
+// Handshake checks that another node responds on a new connection.
+func (t *Transport) Handshake(ctx context.Context, to cluster.NodeID) error {
+	if t.cluster.Load() == nil {
+		return cluster.ErrStopped
+	}
+	return t.cluster.Load().Handshake(ctx, to)
 }
 
 // Caller calls methods on other nodes. Transport implements it.

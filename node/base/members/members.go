@@ -72,7 +72,7 @@ type Peers interface {
 	View
 	Caller
 	rpc.Registry
-	Accepts(ctx context.Context, to cluster.NodeID) bool
+	Handshake(ctx context.Context, to cluster.NodeID) error
 	CallAlive(ctx context.Context, to cluster.NodeID, method string, body []byte) ([]byte, error)
 }
 

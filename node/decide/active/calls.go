@@ -73,6 +73,7 @@ func (s *Service) call(ctx context.Context, to cluster.NodeID, previous *exchang
 	reply, err := previous.call(ctx, s.opts.Cluster.Call, to, own)
 	c.Reply = reply
 	c.Declined, c.Refused = isDeclined(err), errors.Is(err, syscall.ECONNREFUSED)
+	c.NoHandshake = errors.Is(err, cluster.ErrHandshake)
 	s.step(func(e *election.Election, now time.Time) {
 		c.Ended = now
 		e.Called(&c)
@@ -111,7 +112,8 @@ func (s *Service) receive(from cluster.NodeID, theirs *election.Status) (*electi
 
 // lookForSuccessors renews the lease of a gateway that decides alone, if a request needs it.
 // While the other location is silent, the first request after a pause in all traffic therefore waits
-// for one attempt to connect to that location.
+// for one attempt to connect to that location. An idle gateway cannot check any earlier, because a
+// silent standby looks the same as the loss of its own network until the first packet arrives.
 func (s *Service) lookForSuccessors(results results) {
 	needed := false
 	for name, r := range results {
@@ -119,9 +121,9 @@ func (s *Service) lookForSuccessors(results results) {
 		needed = needed || expires && time.Since(s.gate(name).lastAsked()) < callInterval
 	}
 	s.mu.Lock()
-	ids, timeout := s.election.Successors()
+	successors, timeout := s.election.Successors()
 	s.mu.Unlock()
-	if !needed || len(ids) == 0 || s.looking.Swap(true) {
+	if !needed || len(successors) == 0 || s.looking.Swap(true) {
 		return
 	}
 	s.opts.Group.Go(func() {
@@ -129,12 +131,15 @@ func (s *Service) lookForSuccessors(results results) {
 		began := time.Now()
 		ctx, cancel := context.WithTimeout(s.opts.Group.Context(), timeout)
 		defer cancel()
-		accepted := make(chan bool, len(ids))
-		for _, id := range ids {
-			s.opts.Group.Go(func() { accepted <- s.opts.Cluster.Accepts(ctx, cluster.NodeID(id)) })
+		mayRespond := make(chan bool, len(successors))
+		for _, n := range successors {
+			s.opts.Group.Go(func() {
+				err := s.opts.Cluster.Handshake(ctx, cluster.NodeID(n.ID))
+				mayRespond <- err == nil || errors.Is(err, cluster.ErrHandshake) && !n.Hung
+			})
 		}
-		for range ids {
-			if <-accepted {
+		for range successors {
+			if <-mayRespond {
 				backoff.Sleep(s.opts.Group.Context().Done(), election.Lease) // the next calls decide
 				return
 			}

@@ -38,6 +38,7 @@ type Call struct {
 	Reply       *Status  // nil if the call has failed
 	Refused     bool     // the node's machine has refused the connection
 	Declined    bool     // the node returned an error, because it is starting or runs an earlier release
+	NoHandshake bool     // the connection was accepted, but the node did not complete the handshake
 }
 
 // peer is what this node knows about another.
@@ -53,6 +54,7 @@ type peer struct {
 
 	silence       silence // is enough to continue to serve
 	publicSilence silence // is needed to take over
+	hang          silence // calls with NoHandshake
 }
 
 // silence is a run of calls that have failed although this node's network worked.
@@ -119,6 +121,11 @@ func (e *Election) Called(c *Call) {
 	}
 	p.silence.add(c, latest(c.Arrivals.Public, c.Arrivals.Request))
 	p.publicSilence.add(c, public)
+	if c.NoHandshake {
+		p.hang.add(c, c.Sent)
+	} else {
+		p.hang = silence{}
+	}
 	if c.Reply == nil {
 		return
 	}
@@ -181,22 +188,30 @@ func (e *Election) checkedOthers() time.Time {
 	return latest(latest(replied, silent), e.unreachable)
 }
 
-// Successors lists the nodes that would know if this one had been replaced, and returns how long a new
-// connection to them may take. There are none until their calls have had time to fail.
-func (e *Election) Successors() (ids []NodeID, timeout time.Duration) {
+// Successor is a node that would know if this one had been replaced.
+type Successor struct {
+	ID NodeID
+	// Hung is true if its kernel or load balancer has been accepting connections on which it does not respond.
+	Hung bool
+}
+
+// Successors lists the nodes to ask, and returns how long a new connection to them may take.
+// There are none until their calls have had time to fail.
+func (e *Election) Successors() (all []Successor, timeout time.Duration) {
 	for _, m := range e.members {
 		if p := e.peer(m.ID); m.Location != e.self.Location && (m.Gateway || m.Voter) {
 			if e.present(m.ID) || e.now.Sub(p.known) < minSilence {
 				return nil, 0
 			}
-			ids, timeout = append(ids, m.ID), max(timeout, dialMargin+3*cmp.Or(p.roundTrip, dialMargin))
+			all = append(all, Successor{ID: m.ID, Hung: e.now.Sub(p.hang.shownAt()) < Lease})
+			timeout = max(timeout, dialMargin+3*cmp.Or(p.roundTrip, dialMargin))
 		}
 	}
-	return ids, timeout
+	return all, timeout
 }
 
-// Unreachable records that none of the Successors accepted a connection at a time when a request
-// had just arrived. Without traffic, failed calls do not show which side is cut off.
+// Unreachable records that none of the Successors responded at a time when a request had just arrived.
+// Without traffic, failed calls do not show which side is cut off.
 func (e *Election) Unreachable(at time.Time) { e.unreachable = at }
 
 // lastHeard returns when any node of a location was last in contact.

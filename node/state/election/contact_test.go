@@ -37,3 +37,20 @@ func TestStartingNodeIsAwaited(t *testing.T) {
 		})
 	}
 }
+
+func TestOnlyALastingLackOfHandshakesIsAHang(t *testing.T) {
+	// In a call, h stands for a failed handshake, and c for a failed connection.
+	for calls, want := range map[string]bool{"ccch": false, "hhhc": false, "hhch": false, "cchh": true, "hhhh": true} {
+		now := time.Unix(1000, 0)
+		e := New(Member{ID: "a", Location: "us", Gateway: true}, now, nil, nil)
+		e.members = []Member{e.self, {ID: "b", Location: "eu", Gateway: true}}
+		for _, kind := range calls {
+			e.Called(&Call{To: "b", Sent: now, Ended: now.Add(callTimeout), NoHandshake: kind == 'h'})
+			now = now.Add(callTimeout)
+		}
+		e.now = now
+		if got, _ := e.Successors(); len(got) != 1 || got[0].Hung != want {
+			t.Errorf("after the calls %s: got %v, want hung %t", calls, got, want)
+		}
+	}
+}

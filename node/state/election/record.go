@@ -182,7 +182,9 @@ func (e *Election) hasFailed(p *profile, cause Cause) bool {
 	silent := !e.anyGateway(p.Location, func(*Status) bool { return true })
 	// One node's silence counts only where the health status cannot be relied on.
 	unjudged := cause == CauseForced || p.view.Frozen || c.Drilled && cause == CauseDown || !e.quorum.hasMajorities()
-	return silent && c.Gateways && unjudged || !c.Drilled && (cause == CauseDown || c.Down)
+	// After a partition, the health status can still reflect what the other side saw.
+	works := (cause == CauseSwitchover || cause == CausePreferred) && c.Gateways && e.ready(p.name, c)
+	return silent && c.Gateways && unjudged || !c.Drilled && (cause == CauseDown || c.Down && !works)
 }
 
 // deposeLate deposes the previous location if an operator has replaced it before its failure was detected.

@@ -33,6 +33,21 @@ func TestDeposedLocationWaitsForAnOperator(t *testing.T) {
 	})
 }
 
+func TestSwitchoverDeposesOnlyALocationThatDoesNotWork(t *testing.T) {
+	for unready, want := range map[routing.LocationName]Locations{"": "", "a": "a"} {
+		s := settled(t, 1, 1)
+		s.eachView(manualFailback)
+		s.eachView(func(v *View) { v.Candidates[0].Down = true })
+		s.unready = unready
+		s.run(moment)
+		s.switchover("b", false)
+		s.expect(2*stopTime, "ab", "b")
+		if got := s.nodes[1].result.Deposed; got != want {
+			t.Errorf("with %q unready: got %q deposed, want %q", unready, got, want)
+		}
+	}
+}
+
 func TestOnlyARealFailureDeposes(t *testing.T) {
 	for c, want := range map[Candidate]Locations{
 		{Fitness: Disabled}: "", {Fitness: Disabled, Down: true}: "a", {Fitness: Failed, Down: true, Drilled: true}: "",
