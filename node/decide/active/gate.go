@@ -173,17 +173,24 @@ func (g *gate) set(now time.Time, r *election.Result, serving []gateway.Peer, de
 	if g.openUntil, g.serving, g.holdTime = r.OpenUntil, serving, holdTime(now, r, delay); s.open || len(serving) > 0 {
 		g.gapSince = time.Time{}
 	}
-	closedFor := now.Sub(g.closedAt)
-	if !s.open && closedFor >= election.DrainTime {
-		s.overdue = slices.DeleteFunc(slices.Collect(maps.Keys(g.tickets)), func(t *ticket) bool { return r.Alone && t.fenced })
+	if s.busy = s.open; !s.open {
+		s.busy, s.overdue = g.drain(now)
 	}
-	if len(s.overdue) > 0 && g.abortedAt.Before(g.closedAt) {
+	return s
+}
+
+// drain reports whether the backends of a closed gate may still have requests, and lists those to abort.
+func (g *gate) drain(now time.Time) (busy bool, overdue []*ticket) {
+	closedFor := now.Sub(g.closedAt)
+	if closedFor >= election.DrainTime {
+		overdue = slices.DeleteFunc(slices.Collect(maps.Keys(g.tickets)), func(t *ticket) bool { return g.alone && t.fenced })
+	}
+	if len(overdue) > 0 && g.abortedAt.Before(g.closedAt) {
 		g.abortedAt = now
 	}
 	working := len(g.tickets) > 0 || now.Sub(g.cancelledAt) < election.AbortTime
 	stopping := closedFor < election.DrainTime+election.AbortTime || now.Sub(g.abortedAt) < election.AbortTime
-	s.busy = s.open || working && (r.Alone || stopping)
-	return s
+	return working && (g.alone || stopping), overdue
 }
 
 // holdTime returns how long requests wait for a gateway that serves them.
