@@ -117,7 +117,7 @@ func (g *Gateway) AwaitOpenRequests(ctx context.Context) {
 
 // ErrDrainCutShort is the cause with which to cancel the context of Shutdown in order to abort the
 // remaining requests deliberately.
-var ErrDrainCutShort = errors.New("requests are waiting for this gateway to restart or be replaced")
+var ErrDrainCutShort = errors.New("no other gateway serves the active location")
 
 // drain implements Shutdown. It runs only once.
 func (g *Gateway) drain(ctx context.Context) error {

@@ -20,8 +20,12 @@ type Gateway interface {
 	Shutdown(context.Context) error
 }
 
-// shutdownReserve is the part of the shutdown timeout that a step leaves for later steps.
-const shutdownReserve = 10 * time.Second
+const (
+	// shutdownReserve is the part of the shutdown timeout that a step leaves for later steps.
+	shutdownReserve = 10 * time.Second
+	// peerRestartTime leaves this node time to restart while gateways still hold requests, which is 15 s by default.
+	peerRestartTime = 12 * time.Second
+)
 
 // Leave withdraws this node from DNS before any component stops, relays the requests
 // that still arrive until clients' DNS caches have expired, and then leaves gossip.
@@ -73,16 +77,27 @@ func (r *Roster) drainGateway(ctx context.Context) {
 	drain, cutShort := context.WithCancelCause(drain)
 	defer cutShort(nil)
 	r.o.Group.Go(func() {
-		for backoff.Sleep(drain.Done(), election.DrainTime) { // the location's other gateways may stop meanwhile
-			if r.o.IsLastGateway() {
-				cutShort(gateway.ErrDrainCutShort)
-			}
+		if r.gapLastsTooLong(drain) {
+			cutShort(gateway.ErrDrainCutShort)
 		}
 	})
 	r.o.CloseListeners(drain)
 	c := gw.Counts()
 	r.o.Logger.Info("gateway draining", "requests", c.InFlight-c.Tunnels, "tunnels", c.Tunnels, "connections", c.Connections)
 	_ = gw.Shutdown(drain) // the gateway's stop hook returns the same error
+}
+
+// gapLastsTooLong returns true once this gateway has been the last one of an active location for
+// DrainTime, or false when ctx ends. If another gateway stops later, it gets peerRestartTime to return.
+func (r *Roster) gapLastsTooLong(ctx context.Context) bool {
+	for deadline := time.Now().Add(election.DrainTime); backoff.Sleep(ctx.Done(), 250*time.Millisecond); {
+		if !r.o.IsLastGateway() {
+			deadline = time.Now().Add(peerRestartTime)
+		} else if !time.Now().Before(deadline) {
+			return true
+		}
+	}
+	return false
 }
 
 // allBut returns a context that expires earlier than ctx by reserve, or by half of the

@@ -11,8 +11,10 @@ import (
 	"meridian/cluster/intent"
 	"meridian/configs"
 	"meridian/gateway/stats"
+	"meridian/internal/testing/clocktest"
 	"meridian/node/base/members"
 	"meridian/node/nodetest"
+	"meridian/node/state/election"
 	"meridian/node/state/snapshot"
 	"meridian/routing"
 )
@@ -101,5 +103,26 @@ func TestOnlyKnownSecondariesExpire(t *testing.T) {
 		if got := f.Members.Registered()[0].ForgetAfter; got != want {
 			t.Errorf("primary %q: got ForgetAfter %v, want %v", primary, got, want)
 		}
+	}
+}
+
+func TestOnlyALastingGapCutsTheDrainShort(t *testing.T) {
+	const never = time.Minute
+	for name, tt := range map[string]struct{ from, until, want time.Duration }{
+		"the only gateway":         {0, never, election.DrainTime},
+		"the other one restarts":   {20 * time.Second, 30 * time.Second, never},
+		"the other one stays down": {20*time.Second + 1, never, 20*time.Second + peerRestartTime},
+	} {
+		clocktest.Bubble(t, func(t *testing.T) {
+			start := time.Now()
+			r := &Roster{o: Options{IsLastGateway: func() bool {
+				return time.Since(start) >= tt.from && time.Since(start) < tt.until
+			}}}
+			ctx, cancel := context.WithTimeout(t.Context(), never)
+			defer cancel()
+			if cut := r.gapLastsTooLong(ctx); cut != (tt.want != never) || time.Since(start) != tt.want {
+				t.Errorf("%s: got %t after %v, want the end after %v", name, cut, time.Since(start), tt.want)
+			}
+		})
 	}
 }

@@ -52,7 +52,11 @@ func (e *Election) trackChecks(p *profile) {
 func (e *Election) hasYielded(p *profile) bool {
 	nodes, replica := 0, false
 	for _, m := range e.members {
-		if theirs, reported := e.statusOf(m.ID).Profiles[p.name]; m.Location == p.Location {
+		theirs, reported := e.statusOf(m.ID).Profiles[p.name]
+		if m.ID == e.self.ID {
+			theirs = p.ProfileStatus // the published status is older than SetChecks
+		}
+		if m.Location == p.Location {
 			nodes, replica = nodes+1, replica || reported && e.present(m.ID) && !theirs.CheckFails
 		}
 	}

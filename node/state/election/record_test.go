@@ -155,6 +155,21 @@ func TestFollowsThePrimary(t *testing.T) {
 	}
 }
 
+func TestFailingCheckDoesNotYieldToAStalePrimary(t *testing.T) {
+	s := newSim(t, 1, 1, 1)
+	s.eachView(func(v *View) { v.FollowsPrimary = true })
+	a, b := s.nodes[0], s.nodes[1]
+	a.primary, b.primary = "a", "a" // without gateways, every node runs all checks
+	s.run(stopTime)
+	a.primary, b.primary = LocationsOf("a", "b"), LocationsOf("a", "b")
+	s.run(2 * stopTime)
+	b.primary = "b"
+	s.run(moment)
+	a.primary, a.checkFails = "b", true
+	s.run(stopTime)
+	s.expectEverywhere("a")
+}
+
 func TestPromotedStandbyDoesNotWaitForItsHealthStatus(t *testing.T) {
 	s := settled(t, 1, 1, 0)
 	s.stop("a")

@@ -182,15 +182,26 @@ func (c *Checker) Failure(profile routing.ProfileName) (text string, lasting boo
 	var reasons []string
 	lasting = true
 	primarySilent := slices.ContainsFunc(c.checks[profile], func(k *check) bool {
-		return k.target.Location == c.opts.Location && k.isPrimary && k.failure != ""
+		return k.target.Location == c.opts.Location && k.isPrimary && k.reason() != ""
 	})
 	for _, k := range c.checks[profile] {
 		if k.target.Location == c.opts.Location && (k.isPrimary || !primarySilent) {
-			if k.failure == "" {
+			reason := k.reason()
+			if reason == "" {
 				return "", false
 			}
-			reasons, lasting = append(reasons, k.failure), lasting && time.Since(k.failedAt) >= failureDelay
+			reasons = append(reasons, reason)
+			lasting = lasting && k.failure != "" && time.Since(k.failedAt) >= failureDelay
 		}
 	}
 	return strings.Join(reasons, "; "), lasting && len(reasons) > 0
+}
+
+// reason is like k.failure, but includes a pass that has expired while this process was suspended.
+// That does not show that the database has become a replica.
+func (k *check) reason() string {
+	if k.failure == "" && k.isPrimary && !time.Now().Before(k.passUntil) {
+		return "not probed recently"
+	}
+	return k.failure
 }

@@ -135,3 +135,12 @@ func TestSilentPrimaryIsForgottenAfterAFailover(t *testing.T) {
 		time.Sleep(time.Minute)
 	})
 }
+
+func TestPassThatExpiresInASuspensionIsNoDemotion(t *testing.T) {
+	k := &check{target: healthprobe.Target{Location: "us"}, isPrimary: true, passUntil: time.Now().Add(-time.Minute)}
+	c := New(Options{Location: "us"})
+	c.checks = map[routing.ProfileName][]*check{"db": {k}}
+	if failure, lasting := c.Failure("db"); c.Passing("db") != nil || failure == "" || lasting {
+		t.Errorf("got passing %q, failure %q and lasting %t, want a brief failure", c.Passing("db"), failure, lasting)
+	}
+}
