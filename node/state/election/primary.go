@@ -95,10 +95,12 @@ func (e *Election) unchecked(p *profile) (all Locations) {
 }
 
 // mayServeAsPrimary reports whether this gateway of the active location may open. A check that gets no
-// proper reply does not stop it while all other locations are in contact and do not pass.
+// proper reply does not stop it while all other locations reply to calls and do not pass. Their own calls
+// prove nothing, because those may have been queued while this process was suspended.
 func (e *Election) mayServeAsPrimary(p *profile) bool {
 	mayBePrimary := func(c Candidate) bool {
-		return c.Location != p.Location && (e.now.Sub(e.lastHeard(c.Location)) >= Lease || e.isPrimary(p, c.Location))
+		replies := func(m Member) bool { return m.Location == c.Location && e.now.Sub(e.peer(m.ID).replied) < Lease }
+		return c.Location != p.Location && (!slices.ContainsFunc(e.members, replies) || e.isPrimary(p, c.Location))
 	}
 	return p.Primary.Has(p.Location) || p.CheckFails && !p.demoted && !slices.ContainsFunc(p.view.Candidates, mayBePrimary)
 }

@@ -170,6 +170,20 @@ func TestFailingCheckDoesNotYieldToAStalePrimary(t *testing.T) {
 	s.expectEverywhere("a")
 }
 
+func TestQueuedStatusDoesNotOpenASuspendedLocation(t *testing.T) {
+	s := newSim(t, 1, 1, 1)
+	s.eachView(func(v *View) { v.FollowsPrimary = true })
+	a, b := s.nodes[0], s.nodes[1]
+	a.primary = "a"
+	s.expect(stopTime, "a", "a")
+	s.now = s.now.Add(2 * Lease)
+	a.primary, a.checkFails = "", true
+	a.election.Receive(s.now, b.ID, b.status)
+	if s.step(a); s.open(a) {
+		t.Error("a is open, although b may have been promoted since it sent its status")
+	}
+}
+
 func TestPromotedStandbyDoesNotWaitForItsHealthStatus(t *testing.T) {
 	s := settled(t, 1, 1, 0)
 	s.stop("a")
