@@ -34,7 +34,7 @@ type AutoscaleProfileDocument struct {
 	Name string `json:"name" rule:"required,free,length=512"`
 	// Minimum, maximum and default number of units.
 	Capacity AutoscaleCapacityDocument `json:"capacity" rule:"required"`
-	// Rules that add or remove units. A profile without rules keeps capacity.default units.
+	// Rules that add or remove units. A profile without rules only enforces its minimum and maximum.
 	Rules []AutoscaleRuleDocument `json:"rules,omitempty" rule:"items=10"`
 	// Activates the profile for one period of time.
 	FixedDate *AutoscaleDateDocument `json:"fixedDate,omitempty"`
