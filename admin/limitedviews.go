@@ -47,6 +47,7 @@ func (r *routes) ownStatus(ctx context.Context, s api.Status) api.Status {
 
 // ownProblems keeps the caller's problems. Of several profiles that fail for the same reason, the
 // first one's text names all of them, so a group that includes other teams gets a text of its own.
+// Unrestricted callers and the receivers of notifications still see the problems of every team.
 func (r *routes) ownProblems(ctx context.Context, all []api.Problem) (out []api.Problem) {
 	shared := map[string]bool{} // by the subject of the group's first problem
 	for _, p := range all {

@@ -26,6 +26,8 @@ type pprofResponse struct {
 	Body        []byte
 }
 
+// addPprof serves the runtime profiles. go tool pprof cannot send a token, so where one is needed,
+// download the profile with another client first.
 func (r *routes) addPprof() {
 	serve(r, spec{
 		method: http.MethodGet, path: "/debug/pprof/{name}", id: "getPprof", summary: "Download a runtime profile of this node",

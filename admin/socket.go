@@ -12,6 +12,7 @@ import (
 // identifyOnSocket applies a session, an identity token or a token that is limited to profiles, so that a
 // caller keeps its name and its limits on a node. It ignores other tokens and invalid sessions, because the
 // socket must work without them.
+// A team's token that has expired or was deleted is ignored too, so its caller is an administrator here.
 func (g *gate) identifyOnSocket(r *http.Request, c *caller) (Principal, error) {
 	local, err := g.socketPrincipal(r, c)
 	bearer, _ := bearerOf(r)

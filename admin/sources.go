@@ -242,6 +242,7 @@ type NotificationSource interface {
 // accepted and Reached is false. Without a wait condition, Reached is true. A request
 // that changes nothing returns a Change with Noop set. A dry run returns what would
 // change, including Answers.
+// An accepted change is never rolled back, even if some nodes fail to apply it.
 
 // Switches applies operator overrides. All switches of a call form one Change, which is
 // named after the first. ReadFreeze reports whether automatic failover is paused.

@@ -15,6 +15,7 @@ type SteeringSource interface {
 }
 
 // reportLoad is an operation that is repeated constantly, so it is audited only if it is denied.
+// It still counts towards the rate limit for changes.
 const reportLoad = "reportLoad"
 
 type steeringInput struct {

@@ -18,6 +18,7 @@ type Network interface {
 // ackTimeout is how long sent data may go without a TCP acknowledgment before the connection is
 // closed. It detects nodes that have lost power or connectivity. It does not affect a node that is
 // merely slow to read.
+// Together with keepAlive, it makes requests that were relayed to such a node fail within about 10 s.
 const ackTimeout = 5 * time.Second
 
 // Machine returns the host's network, for callers that wrap it.

@@ -51,6 +51,7 @@ func newRouter(o Options) *router {
 
 // direct reports whether a peer can be dialled directly. That is the case if it has no load
 // balancer or shares ours.
+// The choice is made for each peer, so a cluster can mix regions with and without a load balancer.
 func direct(own, other string) bool { return other == "" || other == own }
 
 // dial connects to a node that has the given address and load balancer.

@@ -176,6 +176,7 @@ func ParseSecureURL(text string) (*url.URL, error) {
 }
 
 // parseOrigin returns a URL as browsers write it in the Origin header.
+// It accepts an IP address, although Google refuses those in redirect URIs and needs a host name.
 func parseOrigin(text string) (string, error) {
 	u, err := ParseSecureURL(text)
 	if err != nil {
@@ -192,6 +193,7 @@ func parseOrigin(text string) (string, error) {
 }
 
 // ownerClaims returns the claims that tell customers apart, if an issuer gives anyone a token for any audience.
+// Rules should prefer the IDs, because the name of a repository or project can pass to someone else.
 func ownerClaims(issuer string) []string {
 	switch strings.TrimSuffix(issuer, "/") {
 	case "https://token.actions.githubusercontent.com":
@@ -228,6 +230,7 @@ type AddressGrant struct {
 }
 
 // ParseAddressGrant parses a value of --allow-address or allowedAddresses.
+// A network can have a port too, as in 10.1.0.0/16:443 or [fd00::/8]:443.
 func ParseAddressGrant(text string) (g AddressGrant, _ error) {
 	name := regexp.MustCompile(`^((\*\.)?([\w-]+\.)*[a-zA-Z][\w-]*|[a-zA-Z0-9-]+/(\*|[a-zA-Z][a-zA-Z0-9-]*))\.?$`)
 	host := text

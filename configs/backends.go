@@ -337,7 +337,8 @@ func (c *backendCompiler) closeAfter(d *yamldoc.Duration, p *yamldoc.Path) *time
 const kubernetesLabel = `[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?`
 
 // backendService returns the Kubernetes Service that a backend's URL names, if the backend
-// has resolve: kubernetes.
+// has resolve: kubernetes. The host is NAME for the gateway's own namespace, or NAME.NAMESPACE, which
+// .svc and the cluster domain may follow. It is also the default TLS server name.
 func (c *backendCompiler) backendService(d *BackendDocument, b *backend.Backend, p *yamldoc.Path) backend.Service {
 	if d.Resolve != "kubernetes" {
 		if d.ServicePort != "" {

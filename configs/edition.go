@@ -35,6 +35,8 @@ type defaults struct {
 }
 
 // checkKind says what a health check probes.
+// The user's own servers can be slow under load, so edition 2 gives them a longer timeout and fastInterval
+// than Meridian's gateways.
 type checkKind int
 
 const (

@@ -122,6 +122,7 @@ func (c *compiler) locationName(id routing.LocationName, word string) routing.Pr
 // location id, and falls back to the others. If the location is Internal, clients
 // outside its networks always get the fallback.
 // Otherwise every client gets that location while it is available, even if the gateway profile has residency.
+// The fallback nests the gateway profile, so it stays within the residency boundaries of that profile.
 func (c *profileCompiler) fallbackProfile(id routing.LocationName, name routing.ProfileName, ttl uint32, endpoints []routing.Endpoint) routing.Profile {
 	out := routing.Profile{
 		Name: name, Method: routing.Priority, TTL: ttl, Endpoints: endpoints,

@@ -12,6 +12,8 @@ import (
 
 // Included files are merged into the YAML tree before it is decoded, so the canonical
 // document is the same as if their entries had been written in the service document.
+// Nodes receive only that merged document, so `meridian plan show --out` does not restore the separate
+// files.
 
 // mergeIncludes appends the lists of the included files to those of the document.
 func (b *Bundle) mergeIncludes(read func(string) ([]byte, error)) {

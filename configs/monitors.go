@@ -209,6 +209,7 @@ func (c *monitorCompiler) endpointMonitor(e *probedEndpoint) Monitor {
 }
 
 // gatewayMonitorConfig returns the monitorConfig of the gateway profile.
+// That check also gives the health status of a location itself, as opposed to that of one service in it.
 func (c *profileCompiler) gatewayMonitorConfig() (doc MonitorDocument) {
 	if at, ok := c.byName[c.gatewayName()]; ok && c.origins[at].doc != nil {
 		return yamldoc.Or(c.origins[at].doc.MonitorConfig, doc)
@@ -253,6 +254,7 @@ func kindOfTargets(inGatewayProfile bool) checkKind {
 
 // serviceMonitors gives location endpoints a health of their own, from their profile's
 // monitorConfig and from the pools of its APIs. The monitors of the gateways must exist.
+// Each kind of check adds a target for every gateway address, which counts towards healthprobe.MaxTargets.
 func (c *monitorCompiler) serviceMonitors(endpoints []*probedEndpoint) {
 	addresses, gateways := map[routing.LocationName][]Monitor{}, map[string]*Gateway{}
 	for i := range c.out.Monitors {

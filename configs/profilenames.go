@@ -14,6 +14,7 @@ const apexProfile = "@"
 
 // CanonicalProfileName returns the name that the plan uses for a profile of a document. It is
 // relative for a profile in the main zone, and has a trailing dot for any other.
+// Command output and metrics use this form too.
 func CanonicalProfileName(zone, name string) routing.ProfileName {
 	zone, name = lower(strings.TrimSuffix(zone, "."))+".", lower(name)
 	if name == zone {

@@ -150,6 +150,7 @@ func (c *secretCompiler) probeValues(send string, headers []healthprobe.Header) 
 
 // checkHeaderValues validates the named values in a probe's header. It reports only warnings,
 // because earlier releases accept any text.
+// An undefined name in a header is sent literally, whereas it is an error in the text of send.
 func (c *secretCompiler) checkHeaderValues(text string, p *yamldoc.Path) {
 	values, unknown := c.valuesIn(text)
 	for _, name := range unknown {

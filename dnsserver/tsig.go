@@ -18,6 +18,7 @@ const fudge = 300
 
 // verify checks the signature of a message (RFC 8945 §5.2). It returns the key, and
 // the TSIG error if the signature is not valid.
+// Several clients default to HMAC-MD5 or HMAC-SHA1, which are refused, so the error names the alternatives.
 func (v *View) verify(msg []byte, signature *dns.TSIG) (Key, *refusal) {
 	algorithm := dns.CanonicalName(signature.Algorithm)
 	if !slices.Contains([]string{dns.HmacSHA256, dns.HmacSHA384, dns.HmacSHA512}, algorithm) {

@@ -30,6 +30,8 @@ func (x *exchange) skipReason() (reason sampling.Reason, skip bool) {
 
 // proxied reports whether a request comes from a trusted proxy or through the PROXY
 // protocol, or has a header that proxies add.
+// A load balancer that passes TCP through and preserves the client's address is not a proxy in this sense,
+// and does not affect measuring.
 func (x *exchange) proxied() bool {
 	marked := x.present.Via || x.present.Forwarding
 	return marked || x.conn.Trusted || x.conn.BehindBalancer()

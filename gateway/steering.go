@@ -108,6 +108,7 @@ func (x *exchange) admit() disposition.Facts {
 
 // endMeasurement counts a finished exchange for steering.
 // A relayed request counts where it was served. Successful responses from the cache or a policy are left out.
+// A response that is cut short counts as failed, whatever its status.
 func (x *exchange) endMeasurement(now time.Time, aborted, failed bool) {
 	if x.gate == nil {
 		return

@@ -129,6 +129,7 @@ func (w *watch) appendAddressEntries(entries []Entry, now time.Time) []Entry {
 }
 
 // addressSubjects returns a Subject for each of s.Addresses, or none if there is only one.
+// A new address stays in answers until a quorum has seen it fail, even if the target has InitialWait.
 func (s Subject) addressSubjects() (out []Subject) {
 	if len(s.Addresses) < 2 {
 		return nil

@@ -40,6 +40,7 @@ func (c Check) validateGRPC() error {
 	return nil
 }
 
+// probeGRPC checks the gRPC health service. With TLS, the server must negotiate h2 with ALPN.
 func (p *NetProber) probeGRPC(ctx context.Context, x *exchange) error {
 	conn, err := p.open(ctx, x, "h2")
 	if err != nil {

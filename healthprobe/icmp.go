@@ -58,6 +58,8 @@ func (p *NetProber) probeICMP(ctx context.Context, x *exchange) error {
 }
 
 // openICMP opens an unprivileged ping socket, or else a raw socket.
+// The former needs the process's group in net.ipv4.ping_group_range, which also applies to IPv6 despite its
+// name. The latter needs CAP_NET_RAW.
 func (x *exchange) openICMP(ctx context.Context, to netip.Addr) (datagramConn, error) {
 	ping, raw, local := "udp4", "ip4:1", "0.0.0.0"
 	if to.Is6() {

@@ -12,6 +12,7 @@ const (
 	headerLoad    = "Meridian-Load"
 	maxLoadHeader = 200
 	// loadIntervals is the number of probe intervals for which a report is used.
+	// The timeout is added, so that a report does not expire while a slow probe is running.
 	loadIntervals = 3
 )
 

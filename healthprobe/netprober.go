@@ -33,6 +33,7 @@ type ProberOptions struct {
 	Agent    string         // User-Agent; defaults to "Meridian"
 
 	// Allowed returns an error for an address that must not be probed. It may be nil.
+	// A refused probe has ReasonLocal, so it does not change the health status.
 	Allowed func(netip.Addr) error
 
 	// Address returns where to connect in order to check an address that BGP can move. An error makes

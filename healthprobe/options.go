@@ -37,6 +37,9 @@ type Options struct {
 
 	// RequireReference makes the response of a reference the only evidence that this node's
 	// network works, even if there are no references.
+	// A standby's reference should lie behind the same links as the active region, so that the standby does
+	// not take over when it is cut off itself. Both regions can still become active if only the link between
+	// them fails.
 	RequireReference bool
 	// LastQueries returns when DNS queries last arrived. It runs with the Monitor's lock
 	// held, and may be nil.

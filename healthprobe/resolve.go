@@ -137,6 +137,8 @@ func (e Electorate) applyHolds(previous routing.Health, d *Decision, votes []Vot
 
 // missedHold reports whether another location holds a target because of an outage that
 // began before this node regained its network.
+// Until such a vote arrives, the name servers of a location that has just returned may include it in their
+// answers, although the other locations still hold it.
 func (e Electorate) missedHold(v Vote) bool {
 	return v.Holding && v.Location != e.Here && v.current(e.Fresh) && v.Since.Before(e.CutOffUntil)
 }

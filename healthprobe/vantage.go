@@ -278,6 +278,8 @@ func (v *vantage) promptNeighbors(w *watch) {
 }
 
 // interpretOwn is interpret for a target in this node's location.
+// If the node cannot reach its own gateway from inside, it votes up while that gateway is serving. It leaves
+// any other such target to the other locations.
 func (v *vantage) interpretOwn(w *watch, a *attempt) {
 	v.mu.Lock()
 	defer v.mu.Unlock()

@@ -301,6 +301,7 @@ func (p *publisher) probedStatus(n *profileNode, i int, state *endpointState) (s
 // Azure, the child needs minChildEndpoints available endpoints. drilled is true if reaching that
 // minimum relies on endpoints in a drill. failed is true if it relies on endpoints that have failed
 // every probe so far.
+// A child below the minimum is not excluded: the parent still uses it if it has no better endpoint.
 func childStatus(e *Endpoint, child *summary) (status Status, drilled, failed bool) {
 	possible := child.online.plus(child.checking)
 	switch {

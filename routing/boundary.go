@@ -83,6 +83,7 @@ func (s *Structure) findBoundaries() {
 
 // locationsOf returns the sorted locations of the given endpoints, including those in nested
 // profiles.
+// An endpoint's endpointLocation counts too, although it does not tie the endpoint to that location.
 func (s *Structure) locationsOf(n *profileNode, endpoints []uint8) (out []LocationName) {
 	for _, e := range endpoints {
 		at := n.Endpoints[e].Home()

@@ -54,6 +54,8 @@ func (p *publisher) multiValueTable(c *chooser) *lookupTable {
 	return &lookupTable{kind: tableRing, windows: w}
 }
 
+// multiValue validates a MultiValue profile. Its endpoints must be IP addresses, so it supports neither
+// host names, even flattened ones, nor locations or nested profiles.
 func (c *checker) multiValue(p *Profile) {
 	c.inRange(p, nil, "maxReturn", p.MaxReturn, 0, MaxReturn)
 	for i := range p.Endpoints {

@@ -20,6 +20,8 @@ const (
 	// Held means that the target passes its probes again, but its return is being delayed.
 	Held
 	// Broken means that the target is known not to work, so even an unresponsive one is preferred.
+	// That applies if its location has lost the address family, or if it is not checked and its neighbors
+	// have stopped listening.
 	Broken
 )
 

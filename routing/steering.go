@@ -11,6 +11,7 @@ const (
 	// SteeringObserve reports what steering would do, but moves no clients.
 	SteeringObserve SteeringMode = iota
 
+	// SteeringOff only counts requests.
 	SteeringOff
 	SteeringApply
 )

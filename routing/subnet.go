@@ -29,6 +29,7 @@ func (c *chooser) subnet(k *queryKey, t *Step) option {
 // forRange returns the routing result for clients in the address ranges of endpoint e. It chooses
 // e, unless a fallback endpoint (one without ranges) is in a better availability tier. e is -1 for
 // clients outside all ranges.
+// With PartialFamilies, the answer is empty if neither e nor a fallback has the queried address family.
 func (c *chooser) forRange(e int, t *Step) option {
 	own, fallback := TierOff, c.n.fallback()
 	if e >= 0 {

@@ -37,6 +37,7 @@ func (s *Snapshot) nestedChoice(n *profileNode, k *queryKey) *profileNode {
 }
 
 // usualEndpoint returns the index of the client's usual endpoint, if it has one.
+// The clients of a Weighted profile have none unless their queries carry a client subnet.
 func (s *Snapshot) usualEndpoint(n *profileNode, k *queryKey) (_ uint8, ok bool) {
 	if !n.Steerable() || n.Method == Weighted && !k.hasSubnet {
 		return 0, false

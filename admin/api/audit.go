@@ -98,6 +98,7 @@ type ClusterAuditEntry struct {
 }
 
 // The states of an AuditNode.
+// A node is gone if it has left the cluster or was removed. Its copied entries are still listed.
 const (
 	AuditNodeReachable    = "reachable"
 	AuditNodeUnreachable  = "unreachable"

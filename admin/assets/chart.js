@@ -1,4 +1,5 @@
 // Line charts with axes. The pointer or the arrow keys select a point and show its values.
+// Page Up and Page Down move between the marks of events, so that these can be read without a pointer.
 
 import { badge, swatch } from "./components.js";
 import { h, patch, svg } from "./dom.js";

@@ -70,6 +70,8 @@ function render() {
 
 // staleNotice warns that the page may be out of date, because the session has ended, the
 // node is not responding, or the node is isolated from the cluster.
+// If the node is not responding, the page also turns grey (the class "stale"), and the notice gives the
+// age of the data and suggests other nodes, as links where otherNodes can build them.
 function staleNotice({ status, stale, nodes }) {
   const notice = (...content) => h("p", { class: "bad" }, content);
   if (connection.sessionEnded) return notice("Your session has ended. ", h("a", { href: "/login" }, "Log in again"), ".");

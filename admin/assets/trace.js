@@ -1,5 +1,6 @@
 // Trace: the DNS answer that a client would get, the endpoints that were considered, and
 // the path of its HTTP request through a gateway. With a time, it replays an earlier answer.
+// HTTP requests can be traced only for the present.
 
 import { get, optional, post } from "./api.js";
 import { read } from "./cache.js";

@@ -10,6 +10,8 @@ import { fixedRange } from "./range.js";
 import { eventLegend, eventMarks, omittedEvents, readTimeline } from "./timeline.js";
 
 // trafficCharts applies the filters of a History query. Dragging across a chart opens that view.
+// That zooms in on the dragged range, which becomes part of the URL with the filters, so that the
+// selection can be shared.
 export function trafficCharts(traffic, { locations, dnsOnly }, query) {
   const shown = withRemoved(locations, traffic.locations.map((t) => t.id))
     .filter((l) => !query.location || l.id === query.location)

@@ -62,6 +62,7 @@ const (
 
 // CloseConnectionsDetail makes gateways close their open connections to a disabled backend. It goes
 // in the Detail field of the BackendStatus override. Earlier releases ignore it.
+// It can be added to a backend that is already disabled, so that clients first get time to finish.
 const CloseConnectionsDetail = `{"closeConnections":true}`
 
 // definition describes where a property applies and which values it accepts. The kinds and allowed

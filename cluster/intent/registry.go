@@ -27,6 +27,7 @@ type Refused struct {
 // If several nodes have the same name, only one is listed. A running node is preferred to a stopped
 // or unreachable one. Among running nodes, the one that took the name first wins. Among stopped
 // nodes, the last wins.
+// A node that was replaced therefore gets its name back if it returns, unless it has been forgotten.
 func NewRegistry(nodes []Node, forgotten, unreachable []NodeID) Registry {
 	gone, away := setOf(forgotten), setOf(unreachable)
 	stopped := func(n Node) bool { return n.State == Left || away[n.ID] }

@@ -187,6 +187,7 @@ func writeLatencyEntries(w io.Writer, all *api.LatencyEntries) {
 		e := &all.Entries[i]
 		area := orDash(e.Code)
 		if e.Cell != 0 {
+			// An area such as US-WA#5540 is one cell of the geographic grid within that code.
 			area += fmt.Sprintf("#%d", e.Cell)
 		}
 		for _, t := range e.Times {

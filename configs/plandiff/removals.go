@@ -78,6 +78,8 @@ func (s Compiled) RemovedBy(next Compiled) []Removal {
 }
 
 // removedOfAPI compares one of the previous APIs with its successor among all.
+// Dropping the policies or the jwt key of an API counts as a removal too, even though its requests would
+// still be served.
 func removedOfAPI(a *configs.APIDocument, previous, all []configs.APIDocument) (out []Removal) {
 	traffic := APITraffic(a.Name, "")
 	next := successor(a, previous, all)

@@ -76,6 +76,7 @@ func (d *dialer) connect(ctx context.Context) (net.Conn, error) {
 	// Have the kernel close the connection if the peer vanishes, that is, if it
 	// acknowledges neither data nor keep-alive probes. A backend that merely stops reading
 	// is not affected. For TCP streams, the caller of Dial sets this up.
+	// A backend that stops responding may only be busy, so its requests wait for their own timeout.
 	if t, ok := c.(*net.TCPConn); ok && d.config.kind == Requests {
 		_ = t.SetKeepAliveConfig(net.KeepAliveConfig{Enable: true, Idle: peerTimeout / 2, Interval: peerTimeout / 6, Count: 3})
 		tcp.Watch(t, peerTimeout)

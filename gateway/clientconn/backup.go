@@ -8,6 +8,7 @@ import (
 
 // backupConnAge is the age from which a connection to a Backup is closed with its next response.
 // The client then looks up the name again, and has left by the time that the route moves back.
+// Leaving takes about two TTLs, so a route that returns sooner still resets HTTP connections.
 const backupConnAge = 5 * time.Second
 
 // Backup is the address of another gateway, whose clients arrive here while its route is withdrawn.

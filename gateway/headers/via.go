@@ -31,6 +31,7 @@ type Via struct {
 }
 
 // NewVia returns the Via of a node.
+// Unlike Azure, a gateway adds itself to the Via header of requests and responses, unless it is transparent.
 func NewVia(node, location string) Via {
 	sum := sha256.Sum256([]byte(location + "/" + node))
 	if node == "" {

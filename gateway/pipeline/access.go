@@ -166,6 +166,7 @@ func (x *exchange) identify() (d denial, ok bool) {
 }
 
 // inScope reports whether a scope includes the API, and returns its product if it names one.
+// Scopes are matched by name, so keys whose product or API has left the plan work again when it returns.
 func (a *api) inScope(scope subscription.Scope) (*product, bool) {
 	p := fold(a.keys.byName, scope.Product())
 	return p, p != nil || scope == subscription.AllAPIs || strings.EqualFold(scope.API(), a.about.ID)

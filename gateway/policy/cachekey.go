@@ -147,6 +147,7 @@ func (r *run) subscriptionPartition() string {
 
 // withoutSubscriptionKey returns nil if values is just the request's verified subscription
 // key, which the elements account for themselves.
+// It is not applied to a header that a policy reads, so subscriptions then never share responses.
 func (r *run) withoutSubscriptionKey(name string, values []string) []string {
 	if s := r.x.Subscription; s != nil && s.Key != "" && len(values) == 1 && values[0] == s.Key && strings.Contains(strings.ToLower(name), "key") {
 		return nil

@@ -16,6 +16,7 @@ import (
 )
 
 // cacheLookupKind is <cache-lookup>.
+// Unlike <http-cache>, it neither revalidates responses nor coalesces concurrent misses.
 func cacheLookupKind() kind {
 	return kind{
 		name: "cache-lookup", in: in(inbound), content: elements,

@@ -193,6 +193,8 @@ func (o *certificateCheck) check(r *run) *Failure {
 	return nil
 }
 
+// hasIdentity reports whether a certificate matches all attributes of one <identity>. A certificate needs to
+// match only one of a policy's identities.
 func hasIdentity(r *run, chain []*x509.Certificate, identity terms) bool {
 	for _, claim := range claims() {
 		if t := identity[claim.name]; t != nil && !claim.matches(r, chain, t) {

@@ -122,6 +122,7 @@ const (
 // Unmatched responds to a request that matches no API or operation: with a 404,
 // which on-error may change or replace. No other section runs, and if on-error
 // fails, the 404 remains. It leaves x.Response set, or returns ctx's error.
+// The program consists of the global document, and of that of the API if only the operation is unknown.
 func (p *Program) Unmatched(ctx context.Context, x *Exchange, h Host) error {
 	r := p.begin(x, h)
 	defer r.end()

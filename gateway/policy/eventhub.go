@@ -9,6 +9,7 @@ import (
 )
 
 // eventHubKind is <log-to-eventhub>, which queues a message for a logger of the node file.
+// Loggers are defined there so that a plan cannot choose where a node writes.
 func eventHubKind() kind {
 	return kind{
 		name: "log-to-eventhub", in: everywhere, content: anything,

@@ -9,6 +9,7 @@ import (
 
 // includeKind is <include-fragment fragment-id="…" />: it is replaced by the
 // steps of a fragment, compiled for the enclosing section.
+// That section must therefore allow all elements of the fragment.
 func includeKind() kind {
 	return kind{
 		name: "include-fragment", in: everywhere,

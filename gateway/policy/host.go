@@ -68,6 +68,7 @@ type Failure struct {
 func (f *Failure) Error() string { return f.Message }
 
 // Reasons of context.LastError.
+// ReasonClient means that the request itself was faulty, for example because its body was incomplete.
 const (
 	ReasonTimeout     = "Timeout"
 	ReasonConnection  = "BackendConnectionFailure"

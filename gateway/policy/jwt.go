@@ -263,6 +263,7 @@ func (r *run) moveQueryToken(header string) {
 // find returns the token of the request without its scheme.
 // A leading Bearer is removed even without require-scheme, wherever the token comes from.
 // A request with several tokens is rejected as jwt_invalid.
+// A token with the wrong scheme counts as missing.
 func (o *tokenCheck) find(r *run) (string, *Failure) {
 	values, required := o.source(r)
 	if len(values) > 1 { // the backend might read a different one than the gateway has verified
@@ -311,6 +312,7 @@ func tokenFailure(reason, refusal, message string) *Failure {
 }
 
 // verifierFailure converts an error of the Verifier.
+// A token that cannot be decrypted is jwt_invalid, and one without a signature is jwt_signature.
 func verifierFailure(err error) *Failure {
 	reason, refusal := "JwtInvalid", "jwt_invalid"
 	switch {

@@ -68,6 +68,7 @@ func (l *textList) allows(r *run, values []string, equal func(listed, value stri
 }
 
 // requiredClaim is a <claim> in <required-claims>.
+// The claim must be present even if no values are listed. A separator splits it into several values.
 type requiredClaim struct {
 	name, match, separator *term
 	values                 textList

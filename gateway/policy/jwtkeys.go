@@ -16,6 +16,7 @@ type keyList struct {
 }
 
 // keySource is a <key>. Either secret, certificate, or modulus and exponent are set.
+// The certificate of a decryption key must have a private key.
 type keySource struct {
 	id                                     string
 	secret, certificate, modulus, exponent *term

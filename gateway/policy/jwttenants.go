@@ -14,6 +14,8 @@ const TenantAdvice = `list the tenants in <issuers>, ` +
 // acceptsAnyTenant reports whether a multi-tenant discovery document admits all its tenants.
 // A policy with <issuers> has chosen its tenants, and one that ignores the audience would
 // accept the tokens of every application.
+// A policy with neither therefore accepts no tenant. Like <validate-azure-ad-token>, this is tested only
+// against a simulation of Entra ID.
 func (o *tokenCheck) acceptsAnyTenant() bool {
 	return o.entra != nil || len(o.issuers.terms) == 0 && (len(o.audiences.terms) > 0 || o.restrictsClaim("aud"))
 }

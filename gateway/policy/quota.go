@@ -193,6 +193,8 @@ func (o *quotaByKey) run(_ context.Context, r *run) error {
 }
 
 // quotaUse applies a rule to one request.
+// Calls and bytes have separate counters, so a rule that limits both takes two entries of the table for
+// each key.
 type quotaUse struct {
 	quotaRule
 	r         *run

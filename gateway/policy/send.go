@@ -198,6 +198,7 @@ func (c *externalCall) fetch(ctx context.Context, s *Services, memory *membudget
 }
 
 // failure converts an error of the call to the form that on-error sees.
+// Its status is 500 even after a timeout, whereas a timeout of the backend gives 504.
 func (c *externalCall) failure(ctx context.Context, err error) *Failure {
 	host := c.request.URL.Host
 	if deadline, _ := ctx.Deadline(); errors.Is(err, context.DeadlineExceeded) || !time.Now().Before(deadline) {

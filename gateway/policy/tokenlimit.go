@@ -31,6 +31,8 @@ func tokenLimitKind(name string) kind {
 }
 
 // tokenOutputs lists the numbers that a token limit can write to a header or a variable.
+// The number retry-after is the seconds to wait after a rejection, and its header defaults to
+// Retry-After.
 func tokenOutputs() []string {
 	return []string{"retry-after", "remaining-tokens", "remaining-quota-tokens", "tokens-consumed"}
 }
@@ -111,6 +113,8 @@ func (b tokenBudget) charge(r *run, n int) {
 }
 
 // admit reports whether the estimate fits. If so, it is held until the real usage is charged.
+// Completions are never reserved. Without estimate-prompt-tokens, a streaming request reserves as much of
+// its prompt as fits, and is rejected only if no tokens are free.
 func (b tokenBudget) admit(r *run, u *tokenUsage, estimate int) bool {
 	left, _ := b.balance(r, 0)
 	if r.x.Trace != nil {

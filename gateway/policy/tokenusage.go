@@ -44,6 +44,7 @@ type tokenAttempt struct {
 
 // defaultDeposit replaces max_output_tokens in a background request that has none. That many
 // tokens are charged in advance, because the usage is not known unless the client fetches it.
+// The real usage can exceed the deposit, also because stored context or tools add to the prompt.
 const defaultDeposit = 4096
 
 // tokens returns the charge for the attempt so far.
@@ -70,6 +71,7 @@ func (a *tokenAttempt) tokens(request llm.Usage) (prompt, completion int) {
 // are recorded in a quota counter, so at worst it is charged again after that counter is gone.
 // That happens on another day (UTC), or at another gateway while the plan has no quota. Fetching a response
 // with "background": false costs nothing.
+// A response that is fetched as a stream is charged again, because only buffered responses get here.
 func (a *tokenAttempt) chargeOnce(r *run, request llm.Usage) {
 	used, fetched := a.response.Usage(), r.x.Request.HTTP.Method == http.MethodGet && r.x.Request.HTTP.ContentLength == 0
 	switch {
@@ -87,6 +89,7 @@ func (a *tokenAttempt) chargeOnce(r *run, request llm.Usage) {
 }
 
 // meterTokens returns the request's tokenUsage. The first call estimates the prompt.
+// A body larger than MaxBuffered is counted while it is sent, so its prompt is not checked in advance.
 func (r *run) meterTokens() (*tokenUsage, error) {
 	if r.tokens != nil {
 		return r.tokens, nil

@@ -146,6 +146,7 @@ func (z Zone) propagated(t Timing) time.Time {
 
 // Advance records what the name servers and the parent were serving just before now, and
 // takes the next step if that is safe. The zone must have keys.
+// If the parent cannot be checked, a DS record is still offered, but no old key is deleted.
 func (z Zone) Advance(now time.Time, t Timing, servers Servers, parent Parent) Zone {
 	p := &z.Progress
 	if servers.Different {

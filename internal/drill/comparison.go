@@ -27,6 +27,8 @@ const (
 
 // Comparison compares a request count during the drill with the time before it. It finds
 // the failures that do not show as server errors.
+// It cannot tell what caused a change, so test traffic must have a fixed rate from before the drill until
+// its end.
 type Comparison struct {
 	Measure Measure `json:"measure"`
 	// Location is empty if the comparison covers all locations together.

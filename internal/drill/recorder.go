@@ -246,6 +246,7 @@ type Counts struct {
 	// Errors counts the served or relayed requests whose client got a 5xx or no response.
 	Errors uint64
 	// Rejected counts the requests that got a 4xx or its gRPC equivalent from a gateway or backend.
+	// Like Abandoned, it counts a relayed request at the gateway to which the client sent it.
 	Rejected uint64
 	// Abandoned counts the requests whose client disconnected before the end of the response.
 	Abandoned uint64

@@ -27,6 +27,7 @@ func (p Period) Clip(o Period) Period {
 // WithContext returns p extended at both ends, as needed to analyze incidents. The time before p
 // shows the usual traffic, and the time after p covers faults that began in p but were detected
 // later.
+// A report looks no further back, so it misses the start of an incident that began long before p.
 func (p Period) WithContext() Period { return p.widen(baselineLength*oneSecond, maxDetection) }
 
 func (p Period) widen(before, after Stamp) Period { return Period{p.From - before, p.To + after} }

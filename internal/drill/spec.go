@@ -31,6 +31,8 @@ const (
 
 	// Outage makes the location's probes and requests fail. The location stays in DNS until health
 	// checks detect the failure, as in a real outage.
+	// If the location has its own servers instead of Meridian's gateways, only the probes fail, so the
+	// report has a detection time but no request counts.
 	Outage Mode = "outage"
 )
 

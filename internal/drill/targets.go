@@ -90,6 +90,8 @@ type timeTarget struct {
 	clients     Verdict // of the requests from which the time is measured, if any
 }
 
+// timeTargets returns the times that a hypothesis can limit. They include failure detection only in
+// outage mode, and apply only to the moved clients if the drill has a Share. Their labels say so.
 func (r *Report) timeTargets() []timeTarget {
 	h, caveat := r.Spec.Hypothesis, ""
 	if r.Spec.Portion() < 1 {

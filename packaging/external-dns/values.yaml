@@ -1,4 +1,6 @@
 # Values for ExternalDNS's Helm chart, with Meridian as its provider. See docs/operate/external-dns.md.
+# Each release of the chart has one provider, so other zones need a separate release.
+# An Ingress whose own host is in Meridian's zone needs no annotations.
 image:
   tag: v0.21.0
 annotationPrefix: external-dns.alpha.kubernetes.io/  # v0.22 has another default

@@ -15,6 +15,7 @@ import (
 )
 
 // planResource manages the entries of one kind in the service document.
+// Each resource is a separate change of Meridian's plan, which must therefore be valid after every one.
 type planResource struct {
 	kind    kind
 	cluster *cluster

@@ -29,6 +29,8 @@ const (
 	Regions BuiltIn = "regions"
 	// Countries locates clients only by country. It preserves the DNS answers of releases that
 	// predate the Regions table.
+	// The country is the one in which a network's owner is registered, which need not be where its clients
+	// are.
 	Countries BuiltIn = "countries"
 )
 

@@ -31,6 +31,7 @@ const (
 //
 // A latency table always prefers the lowest time, so using an export as geo.latency can move
 // networks whose gain was too small for learned routing.
+// Learned routing no longer applies to a network in that table, even if it has a time for only one location.
 //
 // Location IDs consist of letters and digits, so no cell needs quoting or can be mistaken for a
 // spreadsheet formula.

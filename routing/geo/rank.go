@@ -58,6 +58,8 @@ func (s *site) model(bias float64) float64 {
 
 // newRanker returns a ranker for the places. It gives all places in one city the same coordinates,
 // so that clients are spread over them instead of all using the one that is slightly nearer.
+// To prefer one of them, an operator can give them different times in the latency table, or nest a Priority
+// profile.
 func newRanker(places []Place) *ranker {
 	r := &ranker{places: make([]rankPlace, len(places)), sites: make([]site, len(places))}
 	var cities []vector

@@ -19,6 +19,8 @@ const (
 // Overflow judges the requests that a peer passes on because it is full. They move without a trial, because an
 // overload cannot wait. If other peers reject them, as they do with regional sessions, the peer keeps them instead,
 // unless its own requests then begin to fail. The zero value is ready to use.
+// If its own clients overload it that badly, some are moved although their sessions work nowhere else.
+// Steering aims for 90% of the capacity, so more of them can then fail than the overload would cost.
 type Overflow struct {
 	stayed, passed history
 

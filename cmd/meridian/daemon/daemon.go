@@ -16,6 +16,8 @@ import (
 
 // ShutdownTimeout limits a graceful shutdown, during which the node relays requests
 // until clients' cached DNS answers have expired.
+// Kubernetes' default grace period of 30 s cuts this short and drops requests. 330 s is always enough, plus
+// the time of any preStop hook.
 const ShutdownTimeout = 5 * time.Minute
 
 // HandleSignals reloads on SIGHUP, and returns when the node should stop. It returns an

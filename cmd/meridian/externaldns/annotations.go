@@ -33,6 +33,7 @@ type settings struct {
 }
 
 // annotations returns the annotations of a record, without their prefix.
+// ExternalDNS's own ttl annotation arrives as the record's TTL, and applies unless Meridian's is set too.
 func (r *record) annotations() map[string]string {
 	out := map[string]string{}
 	if r.TTL > 0 {

@@ -16,6 +16,8 @@ import (
 //	external-dns.CLUSTER.TARGET  one of several targets
 //
 // A target gets the name with the strictest override, so rollbacks and restarts do not end an override.
+// Endpoints without overrides are renamed when the number of targets changes. If one is disabled during its
+// renaming, for example at a node that is cut off, the override applies only from the next synchronization.
 
 func (o owner) mainName() string { return endpointPrefix + o.cluster }
 

@@ -15,4 +15,7 @@
 // of the profile as a condition, and bypasses no safety check (submit.go). guards.go holds back the changes
 // that the nodes would accept although they are unsafe, and writes.go those that someone keeps undoing.
 // assignments.go and overrides.go choose the names of endpoints so that overrides stay in effect.
+//
+// While Meridian's primary is down, answers and failover continue, and a later synchronization makes the
+// changes that have failed.
 package externaldns

@@ -25,7 +25,7 @@ type Options struct {
 	Cluster  string   // identifies this provider's endpoints
 	Zones    []string // in addition to the main zone
 	Defaults []string // NAME=VALUE for each annotation that has another default
-	MaxTTL   int      // in seconds
+	MaxTTL   int      // in seconds; limited because restarts wait for the largest TTL in the plan
 	Logger   *slog.Logger
 }
 

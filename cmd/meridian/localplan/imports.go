@@ -76,6 +76,8 @@ func (t *ImportTarget) Merge(r *importing.Result, o MergeOptions) error {
 type MergeOptions struct{ SkipConflicts, AllowOverlap bool }
 
 // report adds conflicts to the result, and reports whether the options accept them all.
+// Only conflicts in DNS data can be skipped, because otherwise an API would end up with the wrong backend or
+// without its policies.
 func (t *ImportTarget) report(r *importing.Result, conflicts []importmerge.Conflict, o MergeOptions) bool {
 	accepted := true
 	for _, c := range conflicts {

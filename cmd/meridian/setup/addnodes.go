@@ -108,6 +108,7 @@ func (m *modelNode) templateData(x *Addition) addedNodeData {
 }
 
 // addNodes adds a node file and a name server for each --node.
+// The existing node that they are based on needs a cluster section, which tells them where to join.
 func (l *LocationAdd) addNodes(x *Addition, location object) error {
 	if len(l.Nodes) == 0 {
 		return nil

@@ -18,6 +18,7 @@ type ServiceAdd struct {
 }
 
 // Build adds the profile of the service to x, with its host names, backends and API.
+// It reads the whole plan, which is why a token that is limited to profiles cannot add a service.
 func (s *ServiceAdd) Build(x *Addition, name string) error {
 	s.Name, s.Gateways = name, len(s.BackendFlags) > 0
 	if x.plan.isGatewayProfile(name) {

@@ -127,7 +127,9 @@ func (s *Installation) completeSource(generated []byte) (out []generatedFile, er
 	if own == nil {
 		return nil, errors.New("the generated settings are not valid YAML")
 	}
-	own["nameServerTTL"] = "5m" // for a quick rollback
+	// A short TTL lets resolvers follow a rollback of the delegation quickly. If only a record is wrong,
+	// correcting it in the plan is faster than such a rollback.
+	own["nameServerTTL"] = "5m"
 	s.stateDefaults(own)
 	var edits []importmerge.Edit
 	for _, key := range []string{"name", "zone", "nameServers", "primaryNode"} {

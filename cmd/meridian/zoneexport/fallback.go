@@ -121,6 +121,7 @@ func (x *Exporter) findCandidates() {
 }
 
 // isPublic is false for an endpoint that only certain networks get, and which may be internal.
+// A Subnet profile therefore exports only its fallback, and its name is left out if it has none.
 func (p *profile) isPublic(e *routing.Endpoint) bool {
 	return p.Method != routing.Subnet || len(e.Subnets) == 0 ||
 		slices.ContainsFunc(e.Subnets, func(r routing.AddrRange) bool { return r.First.IsUnspecified() && !r.Last.Next().IsValid() })

@@ -24,6 +24,7 @@ type OpenAPIOptions struct {
 // ImportOpenAPI converts an OpenAPI 2 or 3 definition, in JSON or YAML, to a service document with
 // one API. Its security requirements are listed as refused, because a definition does not have the
 // keys, issuers and audiences that the gateway would need to enforce them.
+// By default the API gets the path of the definition's server, so that clients keep their paths.
 func ImportOpenAPI(s importing.Source, o OpenAPIOptions) *importing.Result {
 	im := newImporter(o.Options)
 	im.standalone = true

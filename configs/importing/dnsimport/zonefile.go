@@ -87,6 +87,7 @@ func (r *fileRecord) note(message string) importing.Note {
 
 // data returns the record's data in canonical form, or the reason why it cannot be imported.
 // TXT strings are split at 255 bytes.
+// A type without a known name is accepted in the generic syntax of RFC 3597.
 func (r *fileRecord) data() (string, error) {
 	text := strings.Join(r.fields, " ")
 	rrtype, err := dnswire.ParseType(r.rrtype)
@@ -145,6 +146,8 @@ func describe(records []*fileRecord) []importing.RecordSet {
 }
 
 // addFileRecords groups the records by name and type, and adds the groups.
+// If the TTLs in a group differ, all its records get the first one.
+// A CNAME beside other records is unsupported, unless it is at the apex or the provider allows it.
 func (b *Builder) addFileRecords(records []*fileRecord, d dialect) {
 	type key struct {
 		name   dnswire.Name
@@ -210,6 +213,7 @@ func (g *Group) addFileRecord(r *fileRecord) {
 }
 
 // flatten replaces a group's alias with a profile that answers with the addresses of its target.
+// The profile has no health check.
 func (b *Builder) flatten(g *Group) {
 	if len(slices.Compact(g.Data)) > 1 {
 		g.Refuse("an alias must have exactly one target")

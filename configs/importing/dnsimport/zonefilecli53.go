@@ -25,6 +25,7 @@ func (r *fileRecord) routing() string {
 func (r *fileRecord) usesRoute53() bool { return r.class == "AWS" || r.routing() != "" }
 
 // addCLI53 translates the records of a cli53 export like a Route 53 listing.
+// Such an export has only the IDs of health checks, and cannot express geoproximity or IP-based routing.
 func (b *Builder) addCLI53(records []*fileRecord) {
 	p := cli53Parser{attribute: regexp.MustCompile(`^(\w+)=("(?:\\.|[^"\\])*"|[^\s"]+)\s*`), escape: regexp.MustCompile(`\\(\d{3}|.)`)}
 	var sets []route53.RecordSet

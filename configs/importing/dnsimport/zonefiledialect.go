@@ -86,6 +86,8 @@ func (r *fileRecord) readAzureNAPTR(line string) {
 func isGdnsdType(rrtype string) bool { return rrtype == "DYNA" || rrtype == "DYNC" }
 
 // readUnquotedText repairs or reports a TXT record that lacks quotes. line is the record as written.
+// DigitalOcean can omit the quotes, and the rest of the line is then the text. Other files are read as BIND
+// reads them, so the text is split at spaces and ends at a semicolon.
 func (z *zoneReader) readUnquotedText(r *fileRecord, line string) {
 	_, text, found := strings.Cut(line, " IN TXT ")
 	if z.digitalOcean && found && !strings.ContainsAny(r.fields[0][:1], `"\`) {
@@ -156,6 +158,7 @@ func (z *zoneReader) names() (exists, hasChildren map[dnswire.Name]bool) {
 }
 
 // isProxied reports whether a record's comment says that Cloudflare proxies it.
+// An export without cf_tags comments does not say which records are proxied.
 func isProxied(comment string) bool { return strings.Contains(comment, "cf-proxied:true") }
 
 // allowsSharedCNAME reports whether the provider serves a CNAME beside other records of its name.
@@ -163,6 +166,8 @@ func isProxied(comment string) bool { return strings.Contains(comment, "cf-proxi
 func (d dialect) allowsSharedCNAME(r *fileRecord) bool { return d.cloudflare || isProxied(r.comment) }
 
 // applyCloudflareTags reports the Cloudflare features that a record's comment names.
+// Tunnels and placeholder origins, such as 192.0.2.1 and 100::, are unsupported because they work only
+// through the proxy.
 func (g *Group) applyCloudflareTags(comment, data string) {
 	switch proxied := isProxied(comment); {
 	case proxied && (data == "100::" || strings.HasSuffix(data, ".cfargotunnel.com.")):

@@ -57,6 +57,8 @@ func linePath(line int) string { return "line " + strconv.Itoa(line) }
 // startsWithHash reports whether an entry may be meant as a comment. By the standard, it is a record.
 func startsWithHash(e dnswire.Entry) bool { return len(e.Fields) > 0 && e.Fields[0][0] == '#' }
 
+// read reads the entries of one file. Only a zone transfer has an end marker, so another file that was cut
+// off may still be valid. The report therefore points out a last line without a line break.
 func (z *zoneReader) read(f *fileScope, text string) {
 	if last := text[strings.LastIndexAny(text, "\r\n")+1:]; strings.Trim(last, " \t\x1a") != "" {
 		z.notes = append(z.notes, importing.Note{File: f.name, Message: "the last line has no line break, so check that the file was not cut off: " + importing.Printable(last)})
@@ -166,7 +168,8 @@ func (z *zoneReader) record(f *fileScope, e dnswire.Entry) error {
 	if hasTTL && !z.fixedTTL {
 		z.ttl = r.ttl
 	}
-	// BIND keeps its signing state in TYPE65534.
+	// Records that the old server generates, such as signatures, are counted and ignored. They do not make
+	// the import incomplete. BIND keeps its signing state in TYPE65534.
 	if slices.Contains([]string{"RRSIG", "NSEC", "NSEC3", "NSEC3PARAM", "ZONEMD", "TSIG"}, r.rrtype) || r.rrtype == "TYPE65534" && r.owner == z.zone {
 		z.skipped[r.rrtype]++
 		return nil

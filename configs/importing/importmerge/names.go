@@ -115,6 +115,7 @@ func (m *merger) names() error {
 }
 
 // newRecords returns the lines to add. They have full names, because the existing ones may change $ORIGIN.
+// If the import delegates one of the document's zones, that delegation is left out.
 func (m *merger) newRecords(existing nameIndex) string {
 	var out strings.Builder
 	imported, reported := m.from.index(), map[string]bool{}

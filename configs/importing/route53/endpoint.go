@@ -168,6 +168,7 @@ func (g *Group) aliasEndpoint(s *RecordSet, target *Group) endpoint {
 }
 
 // resourceEndpoint converts an alias of an AWS resource.
+// Unless it is a CNAME, it is flattened, and then answers both A and AAAA queries.
 func (g *Group) resourceEndpoint(s *RecordSet, host string) endpoint {
 	g.limitTTL(aliasTTL)
 	switch {

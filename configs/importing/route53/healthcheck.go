@@ -71,6 +71,8 @@ func (g *Group) loseCheck(id, why string) {
 }
 
 // withCheck applies a health check to an endpoint that has no probes.
+// A disabled check leaves the endpoint always healthy, or disables it if the check is also inverted. A check
+// that is missing from the input or has an unknown type counts as healthy, and makes the import incomplete.
 func (t *translator) withCheck(g *Group, e endpoint, id string, isChild bool) endpoint {
 	switch c := t.checks[id]; {
 	case c == nil:
@@ -99,6 +101,7 @@ func (t *translator) withCheck(g *Group, e endpoint, id string, isChild bool) en
 }
 
 // withCalculated nests a copy of the endpoint for each child check, and requires enough healthy ones.
+// A multivalue answer record cannot be nested, so its check is imported only if it has a single child.
 func (t *translator) withCalculated(g *Group, e endpoint, c *healthCheck) endpoint {
 	switch n := len(c.ChildHealthChecks); {
 	case c.HealthThreshold == nil:
@@ -128,6 +131,7 @@ func (t *translator) withCalculated(g *Group, e endpoint, c *healthCheck) endpoi
 // Like Route 53, the probe accepts status 200 to 399, any certificate and old TLS versions.
 // It keeps the check's host, port, path, interval and threshold. Unless the check searches the body, the probe
 // ignores the rest of the response.
+// A search covers the first 64 KiB of the body, whereas Route 53 searches 5,120 bytes.
 func (c *healthCheck) probe(g *Group) (m importing.Table) {
 	protocol, searches := strings.CutSuffix(c.Type, "_STR_MATCH")
 	interval, threshold, timeout, usualPort := cmp.Or(c.RequestInterval, 30), cmp.Or(c.FailureThreshold, 3), 10, 80

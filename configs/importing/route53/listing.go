@@ -40,6 +40,9 @@ func (p position) String() string { return cmp.Or(p.path, "the file") }
 type object = map[string]json.RawMessage
 
 // Read adds the output of one or more AWS CLI commands to the listing.
+// The file can be in UTF-8 or UTF-16. Arrays from --query work if they contain whole entries. A listing with
+// a pagination token is refused as truncated, but --query removes that token. A listing does not say whether
+// its zone is private.
 func (l *Listing) Read(source importing.Source) error {
 	data, err := textfile.Decode(source.Data)
 	switch {

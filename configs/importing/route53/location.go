@@ -103,6 +103,7 @@ func regionInHost(host string) string {
 }
 
 // statedLocation returns the location of a latency or geoproximity record.
+// A Local Zone is placed in its parent region. A region with unknown coordinates makes the group unsupported.
 func (g *Group) statedLocation(s *RecordSet) location {
 	region := s.Region
 	switch p := s.GeoProximityLocation; {

@@ -197,6 +197,7 @@ func (t *translator) static(g *Group) {
 
 // marksOwnership reports whether a group has only the TXT records with which external-dns marks the
 // names that it manages. They copy the routing policy of those names, but no client uses them.
+// They are therefore imported as static records, without that policy.
 func (g *Group) marksOwnership() bool {
 	return g.Type == "TXT" && !slices.ContainsFunc(g.sets, func(s *RecordSet) bool {
 		return len(s.ResourceRecords) != 1 || !strings.HasPrefix(s.values()[0], `"heritage=external-dns,`)

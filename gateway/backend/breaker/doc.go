@@ -16,6 +16,9 @@
 // at zero. If the rule has HalfOpen set, some probes must succeed first. Each probe
 // holds a lease that expires, so a lost outcome cannot block recovery.
 //
+// A breaker does not compare backends, so it opens even if all of them fail equally.
+// Automatic steering is the better protection against such errors.
+//
 // Every state change starts a new generation. A permit belongs to the generation that
 // granted it, and its outcome is ignored in any other.
 //

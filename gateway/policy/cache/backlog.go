@@ -16,6 +16,8 @@ type invalidation struct {
 }
 
 // backlog holds the invalidations that Redis has missed. Redis is read only while it is empty.
+// It is kept in memory, so a restart loses the removals. Purges survive, because the cluster replicates
+// them.
 type backlog struct {
 	mu      sync.Mutex
 	added   uint64

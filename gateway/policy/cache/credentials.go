@@ -7,6 +7,7 @@ import (
 
 // IsCredential reports whether a header or query parameter may identify a user. It errs on
 // the side of yes, because that only costs a cache miss.
+// User-Agent is exempt, although its name contains "user".
 func IsCredential(name string, values []string) bool {
 	name = strings.ToLower(name)
 	if name == "user-agent" || name == "sec-fetch-user" {

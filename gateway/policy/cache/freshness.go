@@ -138,6 +138,8 @@ func (e *entry) satisfies(request directives, now time.Time) bool {
 }
 
 // stalePeriod returns how long e may be served stale under a directive of RFC 5861.
+// A response with no-cache, must-revalidate or proxy-revalidate is never served stale, even if it has
+// that directive. The directive s-maxage disables only the fallback.
 func (e *entry) stalePeriod(directive string, fallback time.Duration) time.Duration {
 	switch d := parseDirectives(e.header); {
 	case d.has("no-cache", "must-revalidate", "proxy-revalidate"):

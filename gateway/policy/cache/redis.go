@@ -31,6 +31,8 @@ const (
 
 // RedisOptions configures the external store. The functions are called for each new
 // connection, so that credentials can change without a restart.
+// Each location usually has its own server. Address must follow the current primary, for example as a DNS
+// name, a virtual IP address or a Kubernetes Service.
 type RedisOptions struct {
 	Address   string // host:port
 	Database  int
@@ -258,6 +260,7 @@ func (s *redisStorage) remove(ctx context.Context, key string) error {
 }
 
 // overwrite removes keys without DEL or UNLINK. An empty value is a miss until it has expired.
+// It needs one command for each key, so purges are slower.
 func (s *redisStorage) overwrite(ctx context.Context, keys ...string) error {
 	for _, key := range keys {
 		if _, err := s.send(ctx, s.opts.Timeout, "SET", key, "", "PX", 1, string(ifPresent)); err != nil {
@@ -278,6 +281,7 @@ func (s *redisStorage) removeAll(ctx context.Context, keys []string) error {
 }
 
 // errNoScan is the result of a purge that has been deferred.
+// It makes the purge appear as incomplete to the operator.
 var errNoScan = errors.New("its user may not run SCAN, so the entries stay in Redis, but this gateway no longer serves them")
 
 // purge removes the matching keys. It then stores a marker, so that gateways which learn of

@@ -82,6 +82,8 @@ func Invalidates(method string, status int) bool {
 
 // Invalidate removes the responses that an unsafe request may have changed.
 // These are the responses for its URL, and for the same host's URLs in Location and Content-Location.
+// The internal stores of other gateways keep their copies until they expire, so operators should purge
+// before a failback if that is too long.
 func (s *Store) Invalidate(ctx context.Context, r Request, resp *http.Response) {
 	if !Invalidates(r.Method, resp.StatusCode) {
 		return

@@ -84,6 +84,8 @@ func (t *Transaction) releaseStored() {
 // Status returns this cache's member of the Cache-Status header (RFC 9211).
 // Examples are "Meridian; hit; ttl=27", "Meridian; fwd=miss; collapsed" for a coalesced request, and
 // "Meridian; fwd=stale; fwd-status=304" after a revalidation. A stale hit has a negative ttl.
+// A response that replaces an error has "fwd=stale; detail=stale-if-error", and a request whose method
+// bypasses the cache has "fwd=method".
 func (t *Transaction) Status() string { return "Meridian; " + t.status }
 
 // report adds the result to the metrics and the access log.

@@ -13,6 +13,8 @@ import (
 // The tape lists the text offset of each value and property name, in order. An object or array has
 // a second entry, which holds the tape index just past its last child. The tape is at most four
 // times the size of the text.
+// The text is a copy, so As<JObject>() takes one to five times the size of a body, besides the body
+// itself. Writing the result with set-body takes several more copies.
 type document struct {
 	text    string
 	tape    []int32

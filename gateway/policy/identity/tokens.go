@@ -103,6 +103,7 @@ func (t *Tokens) Check(clientID, resource string) error {
 
 // Token returns a token for a resource. It waits only if no valid token is cached.
 // The first call after half of a token's lifetime refreshes it in the background.
+// Concurrent calls for the same token share one fetch.
 func (t *Tokens) Token(ctx context.Context, clientID, resource string) (string, error) {
 	source, err := t.opts.Sources.Find(clientID, resource)
 	if err != nil {

@@ -54,6 +54,7 @@ func ClaimedIssuer(text string) string {
 
 // parse decrypts a token if necessary, and parses it without verifying the signature.
 // The caller must limit the size of text.
+// The RS, PS, ES and HS algorithms are each accepted with 256, 384 or 512 bits.
 func parse(text string, decryptionKeys []Key) (t *Token, signed *jose.JSONWebSignature, err error) {
 	t = &Token{Text: text}
 	if strings.Count(text, ".") == 4 {

@@ -28,6 +28,7 @@ func OnlyCounts(path string) bool {
 }
 
 // requestVisitor estimates the prompt of a request.
+// It cannot see the earlier turns of a conversation that the provider has stored.
 type requestVisitor struct {
 	prompt     estimator
 	other      estimator // strings outside the known members, which count if there is no known prompt

@@ -11,6 +11,8 @@
 // version, which repairs lost messages and is also the format on disk. Store.Merge reads
 // both. Requests never wait for another node, so a quota can be exceeded by the usage that
 // a node has not heard of yet.
+// A key that is used at only one node is counted exactly, but a burst between two messages can use the
+// whole remaining quota at each node.
 //
 // Keys are stored and sent only as hashes, and the number of shares is limited.
 package quota

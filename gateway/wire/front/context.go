@@ -104,6 +104,7 @@ func (r *requestContext) scheduleWatch() {
 }
 
 // watch cancels the context if the client disconnects before it sends anything else.
+// A half-close counts as a disconnect, because TCP does not show the difference.
 func (r *requestContext) watch() {
 	w := r.waiters.Load()
 	r.mu.Lock()

@@ -20,6 +20,7 @@ const (
 
 // hostConfig holds this machine's hosts file and search list, and reloads them when they
 // change. It is safe for concurrent use.
+// The search list applies even if Options.Servers replaces the servers of resolv.conf.
 type hostConfig struct {
 	mu         sync.Mutex
 	resolvConf polledFile

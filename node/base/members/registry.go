@@ -75,6 +75,7 @@ func (reg *Registry) Reachable() []Registration {
 // authorizeStream returns an error if the node with the given key may not open streams
 // to this one. The node must be registered, which requires the gossip key. If trust is
 // pinned, the plan must also list it.
+// A refusal is normal while a node joins, because its streams can arrive before its registration.
 func (reg *Registry) authorizeStream(key ed25519.PublicKey) error {
 	if err := reg.o.Records.Trusted(key); err != nil {
 		return err

@@ -80,6 +80,7 @@ const restoreTimeout = 10 * time.Minute
 // Restore verifies and stores the records of a snapshot of the given age, and retires their
 // authors. s must be new and not pinned, and cannot be started afterwards: the records are
 // only parsed when a node opens the data directory.
+// The age is added to that of each record, so timed overrides still end at their original time.
 func (s *Set) Restore(ctx context.Context, from Snapshot, age time.Duration) error {
 	var drafts []cluster.Draft
 	known := trust{listed: map[cluster.NodeID]bool{}, former: map[cluster.NodeID]formerNode{}}

@@ -215,6 +215,7 @@ func activeDesc() *prometheus.Desc {
 func (s *Service) Describe(out chan<- *prometheus.Desc) { out <- activeDesc() }
 
 // Collect implements prometheus.Collector.
+// The label location is empty until a location has been chosen.
 func (s *Service) Collect(out chan<- prometheus.Metric) {
 	desc := activeDesc()
 	for name, r := range s.outcome().results {

@@ -38,6 +38,7 @@ func checkProfile(l *snapshot.Live, s *drill.Spec) error {
 }
 
 // overlap reports whether two drills affect the same clients.
+// Drills of different profiles can run at the same time, unless one profile nests the other.
 func overlap(l *snapshot.Live, a, b *drill.Spec) bool {
 	nests := func(parent, child routing.ProfileName) bool {
 		id, known := l.Structure.ProfileID(child)
@@ -147,6 +148,7 @@ func endpointsAt(l *snapshot.Live, profile routing.ProfileID, location routing.L
 }
 
 // stillAnswered returns one of a profile's endpoints in the drilled location that is still in its answers.
+// It examines the possible answers, so a profile has stayed even if no affected client sent a query.
 func stillAnswered(l *snapshot.Live, s *drill.Spec, profile routing.ProfileID, there []routing.EndpointID) (_ routing.EndpointID, found bool) {
 	drained := s.Portion() < 1
 	if id, found := l.AnsweredAmong(profile, there, drained); found {
@@ -163,6 +165,7 @@ func endpointOf(l *snapshot.Live, id routing.EndpointID) (routing.ProfileID, *ro
 }
 
 // whyStayed explains why an endpoint is still in the answers of a profile.
+// If health checks were merely too slow, more frequent probes or a longer drill will help.
 func whyStayed(l *snapshot.Live, s *drill.Spec, profile routing.ProfileID, id routing.EndpointID) string {
 	owner, e := endpointOf(l, id)
 	name := fmt.Sprintf("endpoint %s/%s", l.Service.Plan.Profiles[owner].Name, e.Name)

@@ -98,6 +98,8 @@ func inForce(l *snapshot.Live, d *steering.Decisions) (out []api.ForecastMove) {
 
 // Drill predicts the loads during a drill. If scale is set, it first sizes the receiving locations
 // for the recent peak. It returns nil if no traffic is known.
+// `meridian simulate` uses the same model, so it shows the loads that a drill's capacity check tests, but
+// without the scaling.
 func (s *Service) Drill(ctx context.Context, l *snapshot.Live, spec *drill.Spec, scale bool) *drill.Forecast {
 	m, all := s.currentTraffic(ctx, l.Generation), s.addPeaks()
 	if m != nil {

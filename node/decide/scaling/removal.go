@@ -82,6 +82,7 @@ func (r *roster) scaledAway(location routing.LocationName, wanted int, recent sc
 // removeScaledAway removes the nodes that were scaled away from the registry of all
 // nodes. If that fails, the next evaluation tries again.
 // The primary is never removed. A removed node registers again if it is restarted.
+// If the driver can count units, this also removes those that a tool such as kubectl scale has stopped.
 func (s *Scaler) removeScaledAway(l *snapshot.Live, r *roster, is *situation) {
 	if is.pending || is.isolated || !is.known && is.request == nil {
 		return

@@ -46,6 +46,7 @@ func (o *request) reserved() *reservation {
 }
 
 // MaxUnits returns the size to which autoscaling may grow a location now, or 0 if it cannot act.
+// A drill therefore scales nothing while autoscaling is disabled or a freeze is active.
 func (s *Scaler) MaxUnits(l *snapshot.Live, at routing.LocationName) int {
 	a := l.Service.Autoscale[at]
 	if a == nil || suspendReason(l, a, at, false) != "" {

@@ -90,6 +90,8 @@ func (s *Service) inUse() (out []*provider) {
 }
 
 // Refresh keeps the signing keys up to date. Call it about once a second.
+// It is enough that one node can fetch them. The others get its copy, and so learn of a new key within five
+// minutes.
 func (s *Service) Refresh() {
 	used := s.inUse()
 	if len(used) > 0 {

@@ -99,6 +99,8 @@ func (who identity) matches(rule configs.AccessRuleDocument) bool {
 }
 
 // skippedRules returns a warning if a rule before the first matching one uses a claim that is missing.
+// Entra ID omits the groups of anyone who is in more than 200. App roles avoid that, and so does sending only
+// the groups that are assigned to the application.
 func (who identity) skippedRules(rules []configs.AccessRuleDocument, claims jwt.Claims) string {
 	earlier := rules[:max(slices.IndexFunc(rules, who.matches), 0)]
 	if !lacksClaims(claims, acceptedValues(earlier)) {

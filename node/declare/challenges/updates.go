@@ -21,6 +21,8 @@ const (
 
 // Update applies the edits of a DNS update that was signed with key. It implements
 // dnsserver.Options.Update.
+// It returns once the reachable name servers serve the records, or after updateTimeout, so ACME clients
+// need almost no propagation delay of their own.
 func (c *Challenges) Update(ctx context.Context, key dnswire.Name, edits []dnsserver.TextEdit) error {
 	var all []Edit
 	for _, e := range edits {

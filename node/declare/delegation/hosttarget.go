@@ -65,6 +65,8 @@ func (h *hostLookup) checkTarget(ctx context.Context, host dnswire.Name) finding
 }
 
 // checkApex compares the addresses at a zone apex with those that a profile can answer.
+// The apex passes if the profile can answer all its addresses, no IP version is missing, and its TTL is at
+// most maxFlattenedTTL or that of the profile.
 func (h *hostLookup) checkApex(ctx context.Context, apex dnswire.Name, profile routing.ProfileID) finding {
 	want := h.profileName(profile)
 	records, err := h.resolve(ctx, apex, dns.TypeA, dns.TypeAAAA)

@@ -116,6 +116,8 @@ func (z *Checker) externalDS(ctx context.Context, origin dnswire.Name) (ParentDS
 }
 
 // resolvedDS queries the parent that the resolver names.
+// Only signed answers count as proof here, because an unsigned parent could be an internal copy that hides
+// a public DS record.
 func (z *Checker) resolvedDS(ctx context.Context, origin dnswire.Name) (ParentDS, error) {
 	up, err := z.findParent(ctx, origin)
 	if err != nil {

@@ -15,6 +15,9 @@ import (
 
 // ZoneKeys decides how each zone of a plan is served: signed with the keys in its entry,
 // refused if the entry is nil, or unsigned if it has none.
+// A node that lacks the key of a signed zone answers without signatures instead of refusing, if no DS
+// record may exist and the parent or an operator has confirmed that there is none. Keys outlive a plan that
+// turns DNSSEC off, and sign again if it is enabled later or a DS record appears.
 func (k *Keys) ZoneKeys(s *configs.Service) map[dnswire.Name]*dnsserver.ZoneKeys {
 	if len(k.load())+len(k.loadDS()) == 0 && !s.SignsAnyZone() {
 		return nil

@@ -28,6 +28,7 @@ type RampGuard struct {
 }
 
 // Check examines the running ramps. Only the owner changes them. It is not safe for concurrent use.
+// A ramp also stops if its location is disabled or drilled for only a share of its clients.
 func (g *RampGuard) Check(ctx context.Context, d *steering.Decisions, owner bool) (err error) {
 	l, before := g.Overrides.publisher.Load(), g.earlier
 	if l == nil {

@@ -11,6 +11,7 @@
 // the reports that all nodes exchange every second, so there is no election, and
 // each side of a partition has its own learner. The table is the learner's only
 // state: a node that takes over fetches the newest one and continues from it.
+// Samples that the previous learner had not published yet are lost.
 //
 // # Replication
 //

@@ -10,6 +10,7 @@ import (
 
 // Reset empties the table on all nodes. When it returns, the reachable nodes have the
 // empty table. The others get it when they are back, and then discard their samples.
+// Clients return to their default locations immediately, regardless of safety.maxShiftPerMinute.
 func (s *Service) Reset(ctx context.Context) error {
 	now, nodes, own := s.o.Now(), s.nodes(), s.version()
 	var clock intent.Clock

@@ -6,4 +6,7 @@
 // never causes an empty answer. A node that cannot resolve a flattened name asks the other
 // nodes for its addresses (peers.go). Static names in the plan's own zones are read from
 // the plan (static.go).
+// They therefore need no delegation, and changes to them apply immediately. Names of profiles are looked up
+// like any other. The hosts file and the search domains are not used, because an endpoint's name must mean
+// the same to every node and to clients.
 package lookup

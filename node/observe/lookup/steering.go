@@ -84,6 +84,8 @@ func distantClients(t *routing.ClientTable) (america, europe netip.Prefix, found
 }
 
 // steeredText explains what is wrong with flattening a name.
+// If the name has to stay flattened, the operator can use the CDN's anycast addresses instead, or list one
+// endpoint for each of its regions in a Performance profile.
 func steeredText(name dnswire.Name) string {
 	return fmt.Sprintf("%s resolves to different addresses depending on the client's location, but it is flattened, so all clients get the addresses chosen for this node; turn off flatten to preserve the geo-steering", name)
 }

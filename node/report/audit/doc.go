@@ -8,4 +8,7 @@
 // runs of consecutive entries (index.go), and the runs are joined into chains (chain.go). A chain is
 // named after the node's identity, which distinguishes a rebuilt node from a rewritten log. A query
 // uses the summaries to read only the segments that its page needs (query.go).
+//
+// Copies are not signed. An intruder who controls one node can therefore add entries in any node's name,
+// or displace the real copies by filling their space.
 package audit

@@ -155,6 +155,7 @@ func narrower(a, b string) string {
 
 // groupRest gives a cause to the problems that no failure explains. One that follows from another gets
 // the cause of that one, and many with the same code share a cause.
+// Otherwise, the problems of one certificate keep that certificate as their cause.
 func groupRest(problems []api.Problem) {
 	type kind struct{ code, severity string }
 	bySubject, alike := map[string]*api.Problem{}, map[kind]int{}

@@ -76,6 +76,7 @@ func (n *Notifier) causesOf(l *snapshot.Live, s *observation, open map[string]No
 func causeKey(id string) string { return "cause " + id }
 
 // update records the present causes, given their problems.
+// The alert of a wider cause stays open for up to Timing.Warning while the checks that it covered recover.
 func (t *causeTracker) update(now time.Time, members map[string][]*problem, open map[string]Notice, timing Timing) {
 	covered, leftover := map[string]string{}, map[string]time.Time{}
 	for id, problems := range members {

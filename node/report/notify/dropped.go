@@ -38,6 +38,7 @@ func (n *Notifier) drop(r *record, receiver, id, text, reason string) {
 }
 
 // recentDrops returns the drops of a receiver if the last one is recent enough to be shown.
+// The warning therefore ends failureRetention after the last drop, unless a successful test clears it sooner.
 func (m *record) recentDrops(receiver string, now time.Time) (d drops, ok bool) {
 	d, ok = m.Dropped[receiver]
 	return d, ok && now.Sub(d.Last) < failureRetention

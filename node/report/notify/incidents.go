@@ -162,6 +162,7 @@ func (m *record) resolvedProblems(s *observation) (out []Notice) {
 
 // closeUnlisted ends the incidents whose problems are not known. Those that still exist are
 // not in Open, so they are announced again.
+// The notices have no subject, because each ends all problems of its incident.
 func (m *record) closeUnlisted() (out []Notice) {
 	for _, incident := range m.Unlisted {
 		out = append(out, Notice{

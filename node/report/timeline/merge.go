@@ -43,6 +43,8 @@ func (r *record) series() series {
 }
 
 // merge groups records into occurrences, oldest first. It reorders its argument.
+// Records without a key are matched by their authors' clocks, so a node whose clock is wrong gets
+// occurrences of its own.
 func merge(records []*record) (out []*occurrence) {
 	slices.SortStableFunc(records, func(a, b *record) int {
 		return cmp.Or(a.recorded.Compare(b.recorded), cmp.Compare(a.node, b.node))
@@ -106,6 +108,7 @@ func (r *record) resembles(other *record) bool {
 }
 
 // event describes an occurrence. Its ID is that in the log of the node self, if there is one.
+// It has the time of the first record, and the text of the most detailed one.
 func (o *occurrence) event(self string) api.Event {
 	best := o.first()
 	e := api.Event{ID: best.ID, At: best.time(), Kind: best.Kind, Subject: best.Subject, OwnView: o.ownView}

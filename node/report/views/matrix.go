@@ -102,6 +102,8 @@ func (l liveView) matrixTarget(
 }
 
 // conclude interprets the numbers of observers that see a target as up and as down.
+// Observers notice a change at different times, so path_broken also appears for a few seconds after a region
+// fails or recovers.
 func conclude(up, down int) (conclusion, text string) {
 	switch {
 	case up == 0 && down == 0:

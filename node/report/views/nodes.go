@@ -68,6 +68,7 @@ func isUnassigned(n *intent.Node, l *snapshot.Live) bool {
 }
 
 // ForgetNode permanently removes a node from the registry.
+// A new node can use its name immediately.
 func (vw *Views) ForgetNode(ctx context.Context, node string, t api.ChangeOptions) (api.Change, error) {
 	r, err := vw.o.Registry.Find(node)
 	if err != nil {

@@ -62,6 +62,8 @@ func (r *Routes) enabled(route nodefile.BGPRoute) bool {
 }
 
 // Announced lists the addresses whose routes are enabled and have a session, for the node's report.
+// Other nodes rely on a route only if it is listed, so they ignore the backup routes of a node whose
+// speaker sends no reports.
 func (r *Routes) Announced() (addresses []netip.Addr) {
 	for _, route := range r.o.Routes {
 		if r.enabled(route) && !r.speakerState(route).sessionDown() {

@@ -66,6 +66,7 @@ func (c *Certificates) RevokeCertificate(ctx context.Context, host string, r api
 
 // revocable returns the record of a host if it has a certificate that can be revoked.
 // If serial is not empty, the certificate must have that serial number.
+// Certificates from files have no record, and must be revoked with the tool that obtained them.
 func (c *Certificates) revocable(host, serial string) (*hostRecord, error) {
 	if err := c.checkReadable(host); err != nil {
 		return nil, err

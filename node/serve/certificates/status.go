@@ -133,6 +133,8 @@ func (c *Certificates) Problems(now time.Time) (out []api.Problem) {
 }
 
 // report adds the problem with this host's certificate, if there is one.
+// A renewal that is overdue but has not failed is reported only during the last problems.ExpiresSoon of the
+// certificate's lifetime, or during the last fifth if that is shorter.
 func (it *hostRecord) report(now time.Time, add problems.Add) {
 	subject := "certificate/" + it.Host
 	if it.cert == nil {

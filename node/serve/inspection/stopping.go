@@ -208,7 +208,7 @@ func (c *stopCheck) result() (safe bool, text string) {
 
 // Drained reports whether the gateways of a disabled location have no clients
 // left, so that it can be removed from the plan. Its backends do not matter,
-// because a pool without prefer: region never stops using them.
+// because a pool that has no other healthy member never stops using them.
 func (in *Inspector) Drained(ctx context.Context, l *snapshot.Live, name routing.LocationName) bool {
 	reports := in.fetchCounts(ctx, name, false)
 	c := &stopCheck{location: name, now: time.Now(), quietPeriod: in.opts.QuietPeriod}

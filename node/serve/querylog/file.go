@@ -69,6 +69,7 @@ func (f *rotatingFile) reopen() (err error) {
 
 // resume prepares the file for appending. It removes the stop frame, or an incomplete frame
 // that a crash has left.
+// It refuses a file that has another format, or that another node is writing to.
 func (f *rotatingFile) resume() error {
 	if errors.Is(unix.Flock(int(f.file.Fd()), unix.LOCK_EX|unix.LOCK_NB), unix.EWOULDBLOCK) {
 		return fmt.Errorf("%s is in use by another process", f.path)

@@ -44,6 +44,7 @@ func (rt *Router) inService(l *snapshot.Live, node string) bool {
 
 // relayNodes divides the other nodes behind a load balancer into those in service and the
 // rest. The former are shuffled to spread relayed requests.
+// Those requests go to the nodes' relay listeners, and not through the load balancer's public address.
 func (rt *Router) relayNodes(l *snapshot.Live, nodes []string) (serving, rest []string) {
 	for _, node := range nodes {
 		switch {

@@ -36,6 +36,7 @@ type compiled struct {
 }
 
 // compile returns the plan of a name server, from the cache if possible.
+// A node keeps every plan that it has served, so a document is lost only if all those nodes were rebuilt.
 func (r *Replayer) compile(ctx context.Context, q *query, in *inputs) *compiled {
 	for _, c := range r.cache {
 		if c.latency == in.server.Latency && reflect.DeepEqual(c.plan, in.plan) {

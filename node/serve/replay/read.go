@@ -31,6 +31,7 @@ func startOf(s segmentlog.Segment) time.Time { return time.UnixMicro(s.Start) }
 func formatTime(t time.Time) string { return t.UTC().Format(time.DateTime) + " UTC" }
 
 // readInputs reads the inputs at a time from the segments of one author, which are ordered by their start.
+// Records carry their author's time, so an answer within a second of a change may be from either side of it.
 func readInputs(log *segmentlog.Log, segments []segmentlog.Segment, at time.Time) (*inputs, error) {
 	next := slices.IndexFunc(segments, func(s segmentlog.Segment) bool { return startOf(s).After(at) })
 	switch {

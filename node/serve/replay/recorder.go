@@ -68,6 +68,7 @@ func (r *Recorder) Stop(now time.Time) {
 }
 
 // SetRefusing records whether the name server refuses all queries.
+// Refusals for a zone that lacks its signing key are not recorded, so a replay shows answers for that zone.
 func (r *Recorder) SetRefusing(now time.Time, refusing bool) {
 	r.update(now, func() { r.refusing = refusing })
 }

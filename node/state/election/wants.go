@@ -80,6 +80,8 @@ const (
 )
 
 // choose sets the location that this node wants.
+// A standby without a working backend counts as failed, so it replaces the active location only if an
+// operator has disabled that one.
 func (e *Election) choose(p *profile) {
 	v, active := p.view, e.assessActive(p)
 	e.trackFailure(p, active.Fitness)

@@ -157,6 +157,7 @@ func (j *Journal) Published(prev, next *snapshot.Live) {
 
 // healthChanged records the event and the incident for a changed health status. isNew is false
 // if the node has only learned the initial status.
+// Such an event, like a target's first successful check, is in this node's log but not in the timeline.
 func (j *Journal) healthChanged(id healthprobe.TargetID, from, to routing.Health, l *snapshot.Live, changed []routing.ProfileID) (isNew bool) {
 	j.mu.Lock()
 	t, known := j.transitions[id]
@@ -290,6 +291,7 @@ func isDelayedEffect(was *intent.Outcome, e, former *intent.Effective) bool {
 }
 
 // settingEvent records and logs the new value of a setting. by is nil if no override sets it.
+// Every node logs the change, whereas only the node that got the request writes an audit entry.
 func (j *Journal) settingEvent(t intent.Target, value string, by *intent.Held, toTimeline bool) {
 	text := settingText(t, value, by)
 	e := api.Event{Kind: catalogue.Switched, Subject: string(t.Object), Text: text}

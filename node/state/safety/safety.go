@@ -106,6 +106,8 @@ func abandoned(before *snapshot.Live, g *snapshot.Generation) []routing.Location
 
 // Shift returns the percentage of clients that would get a different answer from the
 // service's profile. All countries are weighted equally.
+// The result ignores the real traffic. `meridian simulate --plan` shows how many of the actual clients a
+// plan moves.
 func Shift(before *snapshot.Live, after *routing.Snapshot, g *snapshot.Generation) float64 {
 	name := routing.ProfileName(g.Service.Name)
 	id, known := g.Structure.ProfileID(name)

@@ -13,6 +13,7 @@ import (
 )
 
 // routes returns the learned table if the plan routes by it, and otherwise nil.
+// With geo.learn off, the table is not used, but stays on disk until it is reset.
 func (g *Generation) routes() *rtt.Table {
 	if g.Service.Learning.Mode != configs.LearnApply {
 		return nil

@@ -107,6 +107,8 @@ func (g *Generation) Targets() []healthprobe.Target {
 }
 
 // subjectsOf lists the targets that the quorum decides on, in the order of the monitors.
+// A profile's own checks of a gateway also get Subject.Relays. A profile that is down in all locations
+// therefore still prefers those whose gateways respond.
 func subjectsOf(service *configs.Service, near []routing.LocationName) []healthprobe.Subject {
 	relays := map[routing.LocationName]bool{}
 	for i := range service.Gateways {

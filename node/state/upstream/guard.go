@@ -84,8 +84,9 @@ func (g *Guard) WithDialer(d Dialer) *Guard {
 	return &changed
 }
 
-// NewControlGuard returns the guard for endpoint probes, notifications, drill signals, ACME and
-// Prometheus servers. Such servers often run on this machine, or on a container's host
+// NewControlGuard returns the guard for probes of endpoints and locations, notifications (including
+// those of autoscaling), drill signals, ACME and Prometheus servers.
+// Such servers often run on this machine, or on a container's host
 // at a link-local address. Both are allowed, because clients of the gateway can neither
 // influence these requests nor see the responses. Metadata services are still refused.
 func NewControlGuard(allowed []netip.Prefix) *Guard { return &Guard{allowed: allowed, local: true} }

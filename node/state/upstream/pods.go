@@ -22,6 +22,10 @@ var ErrNoReadyPods = errors.New("has no ready pods")
 // kube-proxy, these are the ready pods or, if there are none, the terminating pods that
 // still serve. Only one IP family is used, so that a dual-stack pod is not counted twice.
 // That is the Service's primary family, unless only the other one has such pods.
+//
+// A pod that is left out finishes its open requests, and its TCP connections and WebSockets follow
+// Backend.CloseAfter. Kubernetes stops a pod at the same time as it updates the EndpointSlices, so a
+// rollout without errors needs pods that sleep in preStop and finish their requests on SIGTERM.
 func selectPods(want backend.Service, service *kube.Service, all []kube.EndpointSlice) *backend.Pods {
 	port, err := findPort(want, service)
 	if err != nil {

@@ -30,10 +30,14 @@ plan:
   source: api
   # Text of the service document: --set-file plan.document=service.yaml
   # Only the primary's region needs it.
+  # You can install the regions in any order, but pods without the document stay unready
+  # until they have received the plan.
   document: ""
   # Files that the document refers to, such as policies, by relative path.
   files: {}
   # Largest TTL in the service document, in seconds. It sets the pods' grace period.
+  # That period is loadBalancerDelay, plus the time to drain, plus 60 s to complete requests.
+  # The time to drain is maxTTL, plus lateRequestTimeout for gateways, and at most 300 s.
   maxTTL: 60
 
 cluster:
@@ -66,6 +70,7 @@ admin:
   # Commands that run in a pod need no token.
   tlsSecret: ""
   # Pod port that serves only /metrics, without TLS or a token, such as 9153. 0 disables it.
+  # Only the headless Service has this port, so no load balancer exposes it.
   metricsPort: 0
   service:
     type: ClusterIP
@@ -75,6 +80,8 @@ admin:
 # DNSSEC needs no extra values, but core pods must reach the parent zone's name servers on
 # port 53. Its keys are stored on their volumes, encrypted with secrets.key, so back up both.
 core:
+  # After you lower this, run `meridian nodes forget` for each removed pod that `meridian nodes`
+  # still lists. If one was the primary, first promote another core node.
   replicas: 2
   storage:
     size: 1Gi
@@ -91,12 +98,16 @@ core:
   # priorityClassName, dnsConfig, dnsPolicy and topologySpreadConstraints. By default, pods
   # are spread over zones and machines.
 
+# Gateways need no persistent volume. Each pod starts as a new node, and fetches the plan,
+# overrides and secrets from the others. Its emptyDir preserves the node's identity if only
+# the container restarts. After a pod is deleted, other nodes keep the copies of its audit log.
 gateway:
   enabled: true  # false for a region that only runs name servers
   # Owner of the replica count: helm (the replicas value), meridian (`meridian scale`
   # and autoscale rules) or external (such as a HorizontalPodAutoscaler).
   # An upgrade that switches to meridian or external keeps the current count, and a rollback
   # to that revision restores it.
+  # Argo CD cannot pass the current count to the chart, so with it the switch resets the count to 1.
   scaledBy: helm
   replicas: 2
   # IP addresses, or one host name, for DNS answers. By default, the gateways read
@@ -115,6 +126,7 @@ gateway:
     redirect: true  # redirect HTTP to HTTPS
     preferHttp1: false  # negotiate HTTP/1.1 with clients that also offer HTTP/2
   # Ports of the plan's listeners, such as {name: mqtt, port: 8883, protocol: TCP}.
+  # The gateways' Service exposes them too, so open them to clients.
   listeners: []
   # Expect the PROXY protocol on the HTTP and TLS ports. Requires trustedProxies.
   proxyProtocol: false
@@ -144,8 +156,8 @@ serviceMonitor:
   interval: 30s
   labels: {}
   # By default, the certificate must be valid for the admin Service (NAME.NAMESPACE.svc),
-  # and is verified with the entry ca.crt of admin.tlsSecret. For a certificate from a
-  # public CA, set {serverName: NAME} instead.
+  # and is verified with the entry ca.crt of admin.tlsSecret. ACME issuers do not supply that
+  # entry, so for a certificate from a public CA, set {serverName: NAME} instead.
   tlsConfig: {}
 
 # Seconds for which a terminating pod keeps serving, and for which a new pod must be

@@ -146,6 +146,8 @@ func (c change) backendHint(o object) string {
 // A team can keep a reference to the backend, file, named value, logger or profile of another owner if an
 // administrator has added it. Secrets, client certificates and managed identities must be its own. It owns an
 // identity for a resource if only its own policies use that pair.
+// All APIs share the keys of cached values, quotas, and rate and concurrency limits, so a team's keys need
+// its prefix. The cache and rateLimit settings of an API name no such key, and need no prefix.
 func (c change) checkUses(modified, from object) error {
 	for _, to := range c.after.uses[from] {
 		// An administrator has granted the references that already exist.

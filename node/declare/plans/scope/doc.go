@@ -12,4 +12,7 @@
 //
 // Ownership cannot tell that two names are the same server, so destinations are an allow-list:
 // a token adds only those that its objects already use, or that one of its Grants matches.
+//
+// Teams have no quotas of their own. They share the limits on the size of the plan, the number of secrets
+// and the number of stored drill reports.
 package scope

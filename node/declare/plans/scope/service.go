@@ -68,6 +68,7 @@ func (x *Index) addEndpointDestinations() {
 
 // addProbes adds the destinations of an endpoint's checks. Repeating the gateway profile's checks of the
 // same address needs no grant.
+// Otherwise, each additional check is a destination of its own.
 func (x *Index) addProbes(from object, checks, ofGateway []healthprobe.Target) {
 	for i := range checks {
 		d, inherited := probeDestination(&checks[i]), healthprobe.Check{}
