@@ -294,6 +294,8 @@ func (e *estimator) smoothShortfall(p Period) (mean float64) {
 	return mean
 }
 
+// losses estimates the requests that reached no gateway. If some counts are missing, a loss is
+// unconfirmed, unless all of the traffic has reappeared at the other gateways.
 func (e *estimator) losses(within Period) (out []loss) {
 	first, part := e.silences[0], within.Clip(e.outage)
 	lost, unconfirmed := min(e.smoothShortfall(part), e.affected*float64(part.To-part.From)), !e.moved && e.uncounted()
