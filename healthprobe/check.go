@@ -170,8 +170,8 @@ func (c Check) header() http.Header {
 }
 
 // NoticesBackup reports whether the check fails if BGP routes it to the backup of a gateway.
-// TCP and gRPC checks do not, and neither do those of an endpoint whose target is a gateway's address. They
-// are sent to the gateway's address in the cluster instead.
+// TCP and gRPC checks do not, and neither do those of an endpoint whose target is a gateway's address.
+// Such checks are sent to the gateway's address in the cluster instead.
 func (c Check) NoticesBackup() bool { return c.Gateway && c.Protocol.IsHTTP() }
 
 // rise is the number of successes in a row that mean up.
