@@ -84,6 +84,43 @@ func TestCrashAtEveryStep(t *testing.T) {
 	}
 }
 
+// A save that was killed at any step is followed by one on a full disk, which crashes at any step.
+func TestCrashOnFullDisk(t *testing.T) {
+	crashAt := func(d *memDisk, k int) {
+		d.fault = func(op int) error {
+			if op == k {
+				return errCrash
+			}
+			return nil
+		}
+	}
+	const maxSteps = 25
+	acknowledged := 0
+	for first := 1; first <= maxSteps; first++ {
+		for second := 1; second <= maxSteps; second++ {
+			s, d := saved(t, false)
+			crashAt(d, first)
+			want := []string{"full", "three", "two"}
+			if s.Save("plan", []byte("three")) == nil {
+				want = want[:2]
+			}
+			d = d.afterKill()
+			d.full = true
+			crashAt(d, second)
+			if (&Store{disk: d}).SaveEvenIfFull("plan", []byte("full")) == nil {
+				want = want[:1]
+				acknowledged++
+			}
+			for _, found := range append(d.afterPowerLoss(), d.afterKill()) {
+				check(t, found, want...)
+			}
+		}
+	}
+	if acknowledged == 0 {
+		t.Error("no save on the full disk succeeded")
+	}
+}
+
 // TestFaultAtEveryStep: one error is met by a second
 // attempt; a lasting one is reported; neither loses a generation.
 func TestFaultAtEveryStep(t *testing.T) {

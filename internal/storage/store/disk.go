@@ -25,6 +25,9 @@ type content interface {
 	read(name string, limit int64) ([]byte, error)
 	// create makes a new file with mode 0600; one of that name is an error.
 	create(name string) (handle, error)
+	// reopen sets the size of an existing file, and opens it for overwriting. It fails if the file has
+	// another hard link.
+	reopen(name string, size int64) (handle, error)
 	// remove deletes a file. A missing file is not an error.
 	remove(name string) error
 }
@@ -74,6 +77,21 @@ func (f folder) read(name string, limit int64) ([]byte, error) {
 
 func (f folder) create(name string) (handle, error) {
 	return os.OpenFile(filepath.Join(f.path, name), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+}
+
+func (f folder) reopen(name string, size int64) (handle, error) {
+	path := filepath.Join(f.path, name)
+	var info unix.Stat_t
+	if err := unix.Lstat(path, &info); err != nil {
+		return nil, err
+	}
+	if info.Nlink != 1 || info.Mode&unix.S_IFMT != unix.S_IFREG {
+		return nil, fmt.Errorf("%s must be a regular file with one link", name)
+	}
+	if err := os.Truncate(path, size); err != nil {
+		return nil, err
+	}
+	return os.OpenFile(path, os.O_WRONLY, 0)
 }
 
 func (f folder) move(from, to string) error {

@@ -59,6 +59,30 @@ func TestDiskFull(t *testing.T) {
 	}
 }
 
+func TestSaveEvenIfFull(t *testing.T) {
+	dir := mount(t)
+	s := open(t, dir)
+	save(t, s, "active", "one", "two")
+	for _, want := range []string{"three", "4", "five"} {
+		err := os.WriteFile(filepath.Join(dir, "ballast"), make([]byte, 1<<20), 0o600)
+		if !errors.Is(err, unix.ENOSPC) {
+			t.Fatalf("filling the disk: got %v, want ENOSPC", err)
+		}
+		if err := s.SaveEvenIfFull("active", []byte(want)); err != nil || !errors.Is(s.Failed(), unix.ENOSPC) {
+			t.Fatalf("saving %s: got %v and the status %v, want nil and ENOSPC", want, err, s.Failed())
+		}
+		if g, err := s.Load("active"); err != nil || string(g.Data) != want || g.Previous {
+			t.Errorf("loading: got %+v, %v, want %s", g, err, want)
+		}
+	}
+	if err := s.SaveEvenIfFull("active", make([]byte, 100<<10)); !errors.Is(err, unix.ENOSPC) {
+		t.Errorf("saving a blob that has grown: got %v, want ENOSPC", err)
+	}
+	if g, err := s.Load("active"); err != nil || string(g.Data) != "five" || g.Previous {
+		t.Errorf("loading: got %+v, %v, want five", g, err)
+	}
+}
+
 // TestReadOnly: a disk that turns read-only is reported and
 // still read.
 func TestReadOnly(t *testing.T) {

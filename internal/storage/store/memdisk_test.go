@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"maps"
 	"slices"
+	"syscall"
 	"testing"
 )
 
@@ -34,6 +35,7 @@ type memDisk struct {
 	fault  func(op int) error // what happens to an operation; nil: nothing
 	off    bool               // errCrash happened: nothing works any more
 	noLink bool
+	full   bool // no file can be created
 }
 
 func newMemDisk(t *testing.T) *memDisk {
@@ -90,8 +92,25 @@ func (d *memDisk) create(name string) (handle, error) {
 	if d.names[name] != nil {
 		return nil, fs.ErrExist
 	}
+	if d.full {
+		return nil, syscall.ENOSPC
+	}
 	file := &inode{}
 	d.change(nameChange{name: file})
+	return &memHandle{disk: d, file: file}, nil
+}
+
+func (d *memDisk) reopen(name string, _ int64) (handle, error) {
+	if err := d.step(); err != nil {
+		return nil, err
+	}
+	file := d.names[name]
+	for other, linked := range d.names {
+		if linked == file && other != name {
+			return nil, syscall.EMLINK
+		}
+	}
+	file.data, file.safe = nil, false
 	return &memHandle{disk: d, file: file}, nil
 }
 

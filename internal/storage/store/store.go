@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 )
 
@@ -109,7 +110,23 @@ func (s *Store) read(name, file string) (Generation, error) {
 // previous one. It returns nil only when the new generation is durable. After a
 // failure, it retries once with a new file, and then returns a *SaveError. It returns
 // ErrStalled instead of waiting for a frozen disk.
-func (s *Store) Save(name string, data []byte) error {
+func (s *Store) Save(name string, data []byte) error { return s.saveWith(s.save, name, data) }
+
+// SaveEvenIfFull is like Save, but on a full disk it overwrites the previous generation instead of
+// creating a file. That works if the blob has not grown, unless the file system is copy-on-write.
+// Failed still reports the full disk.
+func (s *Store) SaveEvenIfFull(name string, data []byte) error {
+	return s.saveWith(func(name string, file, data []byte) error {
+		err := s.save(name, file, data)
+		isFull := errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
+		if isFull && s.write(name, file, data, s.reusePrevious) == nil {
+			return nil
+		}
+		return err
+	}, name, data)
+}
+
+func (s *Store) saveWith(save func(name string, file, data []byte) error, name string, data []byte) error {
 	if err := s.checkWritable(name); err != nil {
 		return err
 	}
@@ -117,13 +134,13 @@ func (s *Store) Save(name string, data []byte) error {
 		return fmt.Errorf("state %q: %w: %d", name, ErrTooLarge, len(data))
 	}
 	file := encode(name, time.Now(), data)
-	return s.unlessStalled(func() error { return s.save(name, file, file[headerSize:]) })
+	return s.unlessStalled(func() error { return save(name, file, file[headerSize:]) })
 }
 
 func (s *Store) save(name string, file, data []byte) error {
-	err := s.write(name, file, data)
+	err := s.write(name, file, data, s.createNew)
 	if err != nil {
-		err = s.write(name, file, data)
+		err = s.write(name, file, data, s.createNew)
 	}
 	if err != nil {
 		_ = s.disk.remove(newFile(name)) // frees the space; Save removes it too
@@ -150,15 +167,15 @@ func (s *Store) simulateFault() error {
 	return s.fault()
 }
 
-// write is one attempt: a new file, the previous generation, the switch.
-func (s *Store) write(name string, file, data []byte) error {
+// write makes one attempt to save a blob. writeNew must leave the synced content in NAME.new.
+func (s *Store) write(name string, file, data []byte, writeNew func(name string, file []byte) error) error {
 	for _, step := range []struct {
 		doing string
 		do    func() error
 	}{
 		{"writing", s.simulateFault},
 		{"removing a leftover temporary file", func() error { return s.disk.remove(newFile(name)) }},
-		{"writing", func() error { return s.writeFile(newFile(name), file) }},
+		{"writing", func() error { return writeNew(name, file) }},
 		{"keeping the previous generation", func() error { return s.keepPrevious(name, data) }},
 		{"switching to the new generation", func() error { return s.disk.move(newFile(name), currentFile(name)) }},
 		{"syncing the directory", s.disk.sync},
@@ -170,9 +187,26 @@ func (s *Store) write(name string, file, data []byte) error {
 	return nil
 }
 
-// writeFile writes and syncs a new file.
-func (s *Store) writeFile(file string, content []byte) error {
-	h, err := s.disk.create(file)
+func (s *Store) createNew(name string, file []byte) error {
+	return writeFile(s.disk.create, newFile(name), file)
+}
+
+// reusePrevious renames the previous generation to NAME.new and overwrites it. The rename must be
+// durable first, because that file may still be the current one on disk.
+func (s *Store) reusePrevious(name string, file []byte) error {
+	if err := s.disk.move(previousFile(name), newFile(name)); err != nil {
+		return err
+	}
+	if err := s.disk.sync(); err != nil {
+		return err
+	}
+	reopen := func(path string) (handle, error) { return s.disk.reopen(path, int64(len(file))) }
+	return writeFile(reopen, newFile(name), file)
+}
+
+// writeFile opens, writes and syncs a file.
+func writeFile(open func(string) (handle, error), file string, content []byte) error {
+	h, err := open(file)
 	if err != nil {
 		return err
 	}
@@ -197,7 +231,7 @@ func (s *Store) keepGeneration(name string, g Generation) error {
 		return err
 	}
 	if s.disk.keep(currentFile(name), keptFile(name)) != nil { // no hard links here: make a copy
-		if err := s.writeFile(keptFile(name), encode(name, g.SavedAt, g.Data)); err != nil {
+		if err := writeFile(s.disk.create, keptFile(name), encode(name, g.SavedAt, g.Data)); err != nil {
 			return err
 		}
 	}
