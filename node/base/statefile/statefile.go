@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
+	"sync"
 	"time"
 
 	"meridian/admin/api"
@@ -34,6 +35,10 @@ type Options struct {
 type Dir struct {
 	o    Options
 	disk *store.Store
+
+	mu      sync.Mutex
+	unsaved map[string][]byte // see Keep
+	retry   *time.Timer       // nil unless a retry is scheduled
 }
 
 // Open opens and locks the data directory, creating it if necessary.
@@ -42,11 +47,19 @@ func Open(o Options) (*Dir, error) {
 	if err != nil {
 		return nil, fmt.Errorf("opening the data directory: %w", err)
 	}
-	return &Dir{o: o, disk: disk}, nil
+	return &Dir{o: o, disk: disk, unsaved: map[string][]byte{}}, nil
 }
 
-// Close releases the data directory.
-func (d *Dir) Close() error { return d.disk.Close() }
+// Close makes a last attempt to save what Keep could not, and releases the data directory.
+func (d *Dir) Close() error {
+	d.saveUnsaved()
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if clear(d.unsaved); d.retry != nil {
+		d.retry.Stop()
+	}
+	return d.disk.Close()
+}
 
 // Disk returns the underlying store, which reads and writes raw bytes and does not
 // report damage.

@@ -37,6 +37,9 @@ const (
 	recheckInterval = time.Second
 	// unresponsiveTime is longer than a restart.
 	unresponsiveTime = 30 * time.Second
+	// savedSize is the disk space that is reserved for each profile, so that a node with a full disk
+	// still remembers a failover after a restart.
+	savedSize = 1024
 )
 
 // Options configures a Service.
@@ -304,11 +307,11 @@ func (s *Service) stepLocked(
 	}
 	if saved := s.election.Saved(); !maps.Equal(saved, s.saved) {
 		s.saved = saved
-		s.opts.State.LogSaveError(stateFile, s.opts.State.SaveJSON(stateFile, saved))
+		s.opts.State.Keep(stateFile, saved, len(saved)*savedSize)
 	}
 	if voters := s.latest.status.Electorates; !reflect.DeepEqual(voters, s.voters) {
 		s.voters = voters
-		s.opts.State.LogSaveError(votersFile, s.opts.State.SaveJSON(votersFile, voters))
+		s.opts.State.Keep(votersFile, voters, 0)
 	}
 	return overdue
 }
