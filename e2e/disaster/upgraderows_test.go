@@ -23,6 +23,8 @@ const (
 func runUpgradeRows(t *testing.T) {
 	hosttest.Release(t, root, oldQuorumRelease) // before any times are measured
 	s := setup{name: "single-active", nodes: []int{2, 2}, singleActive: true, witness: true, release: oldQuorumRelease}
+	small := s
+	small.nodes = []int{1, 1}
 	runRows(t, []activeRow{
 		{row{setup: s, name: "old-majority-first"}, func(t *testing.T, tr *activeTrial) {
 			oldMajority, newMajority := tr.majorities()
@@ -32,6 +34,12 @@ func runUpgradeRows(t *testing.T) {
 			oldMajority, newMajority := tr.majorities()
 			tr.upgrade(t, newMajority, oldMajority)
 		}, []int{0, 1, 0}},
+		{row{setup: small, name: "activation-on-new-node"}, func(t *testing.T, tr *activeTrial) {
+			tr.activateWithMixedReleases(t, 1)
+		}, []int{0, 1, 0, 1, 0}},
+		{row{setup: small, name: "activation-on-old-node"}, func(t *testing.T, tr *activeTrial) {
+			tr.activateWithMixedReleases(t, 0, 2)
+		}, []int{0, 1, 0, 1, 0}},
 	}, *clusters, runActiveTrial)
 }
 
@@ -79,6 +87,40 @@ func (tr *activeTrial) upgrade(t *testing.T, early, late []*node) {
 	separate(t, oldMajority, newMajority)
 	tr.wantStandby(t, 1, takeoverTime)
 	tr.awaitServed(t, newMajority[:2], time.Now())
+}
+
+// activateWithMixedReleases upgrades some regions, and follows the runbook for a lost majority.
+// It then activates the standby again, while all nodes are in contact.
+func (tr *activeTrial) activateWithMixedReleases(t *testing.T, upgraded ...int) {
+	for _, region := range upgraded {
+		tr.restart(t, tr.regions[region].nodes[0])
+	}
+	activate := func(at int, location string) {
+		t.Log(tr.regions[at].nodes[0].run(t, "profile", "activate", "www", location))
+	}
+	standby := tr.regions[1]
+
+	restoreActive := powerCut().inject(t, tr.cluster, tr.regions[0])
+	restoreWitness := powerCut().inject(t, tr.cluster, tr.regions[2])
+	tr.wantStandby(t, 1, takeoverTime)
+	activate(1, standby.name)
+	tr.awaitActive(t, 1, 5*time.Second)
+	start := time.Now()
+	restoreActive()
+	restoreWitness()
+	tr.awaitServed(t, tr.gateways(), time.Now())
+	tr.wantStandby(t, 0, takeoverTime)
+	tr.wantNoFailures(t, tr.endedRequests(t, start).through(standby.nodes...))
+	activate(0, "auto")
+	tr.awaitRecovery(t)
+	tr.awaitActive(t, 0, failbackTime)
+
+	start = time.Now()
+	activate(0, standby.name)
+	tr.awaitActive(t, 1, 5*time.Second)
+	activate(1, "auto")
+	tr.awaitActive(t, 0, failbackTime)
+	tr.wantNoFailures(t, tr.endedRequests(t, start))
 }
 
 // awaitRecovery waits until no node reports a problem. Repeated partitions count as flapping, so it
