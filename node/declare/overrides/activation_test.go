@@ -81,6 +81,9 @@ func TestActivateSaysIfLocationIsNotActiveYet(t *testing.T) {
 	if err != nil || c.Reached || !strings.Contains(fmt.Sprint(c.Notes), "not active yet") {
 		t.Fatalf("got %+v, %v, want an incomplete change", c, err)
 	}
+	if again, err := o.Switch(t.Context(), activate("db", "westeurope"), short); err != nil || again.Reached || again.Noop {
+		t.Errorf("repeating it: got %+v, %v, want an incomplete change", again, err)
+	}
 	calls := 0
 	o.opts.IsActive = func(routing.ProfileName, routing.LocationName) bool { calls++; return calls > 1 }
 	if c, err = o.Change(t.Context(), c.ID, terms()); err != nil || !c.Reached || strings.Contains(fmt.Sprint(c.Notes), "yet") {
