@@ -141,8 +141,8 @@ func (t *Tracker) succeed(now time.Time, r Result) (Transition, bool) {
 
 // mayRise reports whether a target that is down may come up with r, the last
 // of a streak of successes.
-// With manual failback, a held location takes over if the last healthy one fails too, and both then stay down
-// until an operator releases one of them.
+// With manual failback, DNS returns a held location if the last healthy one fails too. After that one
+// recovers, both can be held down, and each needs its own release.
 func (t *Tracker) mayRise(r Result) bool {
 	if t.streak.count < t.check.rise() {
 		return false

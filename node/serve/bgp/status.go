@@ -83,8 +83,8 @@ func (r *Routes) Problems(now time.Time) []api.Problem {
 
 // backupProblems goes by the connections that have arrived, because a node that is out of contact may
 // still have its route.
-// With only two locations, a gateway address that neither of them announces therefore goes unnoticed,
-// unless a speaker reports a lost session: the backup probes that gateway at its address in the cluster.
+// With only two locations, a gateway address that neither announces goes unnoticed unless speakerProblems
+// reports the cause, because the backup probes that gateway at its address in the cluster.
 func (r *Routes) backupProblems(add problems.Add, route nodefile.BGPRoute, now time.Time) {
 	const inUse = "the address %s of node %s is served by its backup %s"
 	r.mu.Lock()

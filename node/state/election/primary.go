@@ -95,12 +95,26 @@ func (e *Election) unchecked(p *profile) (all Locations) {
 }
 
 // mayServeAsPrimary reports whether this gateway of the active location may open. A check that gets no
-// proper reply does not stop it while all other locations reply to calls and do not pass. Their own calls
-// prove nothing, because those may have been queued while this process was suspended.
+// proper reply does not stop it, unless another location may be serving.
 func (e *Election) mayServeAsPrimary(p *profile) bool {
-	mayBePrimary := func(c Candidate) bool {
-		replies := func(m Member) bool { return m.Location == c.Location && e.now.Sub(e.peer(m.ID).replied) < Lease }
-		return c.Location != p.Location && (!slices.ContainsFunc(e.members, replies) || e.isPrimary(p, c.Location))
+	mayServe := func(c Candidate) bool { return c.Location != p.Location && e.mayBePrimary(p, c.Location) }
+	return p.Primary.Has(p.Location) || p.CheckFails && !p.demoted && !slices.ContainsFunc(p.view.Candidates, mayServe)
+}
+
+// mayBePrimary reports whether another location passes its check, or could do so without this node knowing.
+// Only replies count, because the other nodes' own calls may have been queued while this process was
+// suspended. A node whose check gets no proper reply cannot speak for a silent gateway beside it.
+func (e *Election) mayBePrimary(p *profile, location routing.LocationName) bool {
+	var anyReply, seesReplica, silentGateway bool
+	for _, m := range e.members {
+		switch {
+		case m.Location != location:
+		case e.now.Sub(e.peer(m.ID).replied) >= Lease:
+			silentGateway = silentGateway || m.Gateway
+		default:
+			theirs, reported := e.statusOf(m.ID).Profiles[p.name]
+			anyReply, seesReplica = true, seesReplica || reported && !theirs.CheckFails
+		}
 	}
-	return p.Primary.Has(p.Location) || p.CheckFails && !p.demoted && !slices.ContainsFunc(p.view.Candidates, mayBePrimary)
+	return e.isPrimary(p, location) || !anyReply || silentGateway && !seesReplica
 }

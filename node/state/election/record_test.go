@@ -170,6 +170,23 @@ func TestFailingCheckDoesNotYieldToAStalePrimary(t *testing.T) {
 	s.expectEverywhere("a")
 }
 
+func TestStandbyNodeWithoutACheckResultCannotVouchForItsLocation(t *testing.T) {
+	s := newSim(t, 1, 1, 2)
+	s.eachView(func(v *View) { v.FollowsPrimary = true })
+	a, cutOff, other := s.nodes[0], s.nodes[1], s.nodes[2]
+	a.primary = "a"
+	s.expect(stopTime, "a", "a")
+	a.primary, a.checkFails, other.checkFails = "", true, true
+	s.expect(stopTime, "a", "a") // both nodes of the standby reply
+	cutOff.side, other.checkFails = 1, false
+	s.expect(stopTime, "a", "a") // the other node sees a replica
+	other.checkFails = true
+	s.run(stopTime) // a's open requests end
+	cutOff.primary = "b"
+	s.run(moment)
+	s.expect(stopTime, "b", "b")
+}
+
 func TestQueuedStatusDoesNotOpenASuspendedLocation(t *testing.T) {
 	s := newSim(t, 1, 1, 1)
 	s.eachView(func(v *View) { v.FollowsPrimary = true })
