@@ -125,6 +125,7 @@ const (
 	GossipKeyDiffers        = "gossip_key_differs"
 	NodeLeaving             = "node_leaving"
 	NodeUDP                 = "node_udp"
+	RelayUnreachable        = "relay_unreachable"
 	LoadBalancerUnreachable = "load_balancer_unreachable"
 	Forgotten               = "forgotten"
 	OpenFilesExhausted      = "open_files_exhausted"
@@ -182,4 +183,4 @@ const (
 	BeaconCertificateMissing = "beacon_certificate_missing"
 )
 
-const problemCount = 170
+const problemCount = 171

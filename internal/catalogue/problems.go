@@ -68,8 +68,7 @@ func problems() [problemCount]Problem {
 			Code: NameServerUnreachable, Severity: Warning, Kind: Answers, Scope: OwnNode,
 			Advice: "A name server in another location has missed this node's queries for 30 s, although its node " +
 				"is running. Allow UDP port 53 to it. With two locations, the cause can also be a rule for this " +
-				"node's outgoing traffic. Nothing is reported if no queries between locations have ever got " +
-				"through.",
+				"node's outgoing traffic.",
 		},
 		{
 			Code: BGPBackupInUse, Severity: Warning, Kind: Answers, Scope: OwnNode, Shared: true, FromSilence: true,
@@ -597,6 +596,10 @@ func problems() [problemCount]Problem {
 		{
 			Code: NodeUDP, Severity: Warning, Kind: Nodes,
 			Advice: "Gossip datagrams are being lost. Allow UDP on the gossip port in both directions.",
+		},
+		{
+			Code: RelayUnreachable, Severity: Warning, Kind: Nodes, Scope: OwnNode, Shared: true, FromSilence: true,
+			Advice: "A gateway cannot relay to other locations. Allow TCP port 7947 between nodes.",
 		},
 		{
 			Code: LoadBalancerUnreachable, Severity: Warning, Kind: Nodes, FromSilence: true,

@@ -61,6 +61,12 @@ func New(b *base.Stage, st *state.Stage, d *declare.Stage, o *observe.Stage, dc 
 	runDNS(b, dns, inputs)
 	b.Group.OnStartOrFail(lifecycle.Serve, g.edge.Serve)
 	b.Group.OnStart(lifecycle.Run, func() { certs.Start(o.Names.Resolver().Alias, dns.Delegation().Current) })
+	if c.Gateway != nil && c.Cluster != nil {
+		monitor := &relay.Monitor{Check: s.RelayCheck, Node: c.Name, Problems: b.Problems}
+		b.Group.OnStart(lifecycle.Run, func() {
+			b.Group.Every("testing relay connections", relay.MonitorInterval, func() { monitor.Poll(b.Group.Context()) })
+		})
+	}
 	return s, err
 }
 

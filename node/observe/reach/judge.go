@@ -32,7 +32,8 @@ type witness struct {
 }
 
 // blocked reports whether s does not answer, for a reason that is unlikely to be this node's own
-// network. all holds the servers outside this node's location.
+// network. all holds the servers outside this node's location. Nothing is reported if no queries
+// between locations have ever got through.
 func blocked(s *server, all []*server, witnesses []witness) bool {
 	reachedFromOutside := func(w witness) bool {
 		return w.location != s.location && slices.Contains(w.reaches, s.addr.Addr())

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"meridian/admin/api"
 	"meridian/cluster/intent"
@@ -35,22 +36,44 @@ func (c Check) Relayable(ctx context.Context, l *snapshot.Live, off routing.Loca
 	relays := slices.DeleteFunc(c.Others(), func(r members.Registration) bool {
 		return r.Place == off || !r.Has(intent.RoleGateway) || l.Assess(r.Place).OutOfService()
 	})
-	if len(relays) == 0 || c.HasGateway && c.Location != off { // or this node can serve them itself
+	canServe := c.HasGateway && c.Location != off
+	if len(relays) == 0 && !canServe {
 		return nil
 	}
-	errs := c.dialRelays(ctx, relays)
-	if len(errs) < len(relays) {
+	if reported := c.reportedFailure(off); reported != "" && l.Assess(off).Health != routing.Down {
+		return refusal(off, reported)
+	}
+	if canServe {
 		return nil
 	}
-	return api.Errorf(api.Conflict, "cannot disable %s: no gateway in another location accepts relayed requests (%s), so clients that still have the old DNS answer would be refused; to disable it anyway, add --bypass %s and a reason",
-		off, strings.Join(errs, "; "), catalogue.CheckRelay)
+	if errs := c.dialRelays(ctx, relays, replica.NodeTimeout); len(errs) == len(relays) {
+		return refusal(off, "no gateway in another location accepts relayed requests ("+strings.Join(errs, "; ")+")")
+	}
+	return nil
+}
+
+func refusal(off routing.LocationName, cause string) error {
+	return api.Errorf(api.Conflict, "cannot disable %s, because clients that still have the old DNS answer would be "+
+		"refused: %s; to disable it anyway, add --bypass %s and a reason", off, cause, catalogue.CheckRelay)
+}
+
+// reportedFailure returns the problem that the Monitor of a gateway in a location has found, or "".
+func (c Check) reportedFailure(location routing.LocationName) string {
+	for r, report := range members.InContact(c.Transport, time.Now()) {
+		for _, p := range report.Own {
+			if r.Place == location && p.Code == catalogue.RelayUnreachable {
+				return p.Text
+			}
+		}
+	}
+	return ""
 }
 
 // dialRelays connects to all relays concurrently and returns as soon as one accepts. It
 // returns the errors seen until then, so there is one error per relay only if all of
 // them failed.
-func (c Check) dialRelays(ctx context.Context, relays []members.Registration) (errs []string) {
-	ctx, cancel := context.WithTimeout(ctx, replica.NodeTimeout)
+func (c Check) dialRelays(ctx context.Context, relays []members.Registration, timeout time.Duration) (errs []string) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	outcomes := make(chan error, len(relays))
 	for _, r := range relays {

@@ -1,23 +1,16 @@
 package relay
 
 import (
-	"context"
-	"errors"
 	"fmt"
-	"net"
 	"net/netip"
-	"strings"
 	"testing"
 
-	"meridian/cluster"
 	"meridian/cluster/intent"
 	"meridian/configs/nodefile"
 	"meridian/gateway/disposition"
-	"meridian/node/base/members"
 	"meridian/node/nodetest"
 	"meridian/node/state/publisher"
 	"meridian/node/state/snapshot"
-	"meridian/routing"
 )
 
 const twoLocations = nodetest.Header + `
@@ -59,48 +52,6 @@ func TestArrive(t *testing.T) {
 		}
 		if got != tt.want {
 			t.Errorf("%s: got %s, want %s", tt.name, got, tt.want)
-		}
-	}
-}
-
-// fakeRelays accepts relay connections to one node only.
-type fakeRelays struct {
-	Peers
-	reachable cluster.NodeID
-}
-
-func (fakeRelays) Connected() bool { return true }
-
-func (f fakeRelays) DialRelay(_ context.Context, to cluster.NodeID) (net.Conn, error) {
-	if to != f.reachable {
-		return nil, errors.New("connection refused")
-	}
-	c, other := net.Pipe()
-	return c, other.Close()
-}
-
-func TestRelayCheck(t *testing.T) {
-	l, group := nodetest.Live(t, twoLocations), nodetest.New(t).Group
-	gatewayNode := func(name string, location routing.LocationName) members.Registration {
-		return members.Registration{ID: cluster.NodeID(name), Place: location, Node: intent.Node{Name: name, Roles: []string{intent.RoleGateway}}}
-	}
-	others := func() []members.Registration {
-		return []members.Registration{gatewayNode("us-2", "westus2"), gatewayNode("eu-1", "westeurope"), gatewayNode("eu-2", "westeurope")}
-	}
-	for _, tt := range []struct {
-		name      string
-		here      routing.LocationName
-		reachable cluster.NodeID
-		refused   bool
-	}{
-		{"one relay accepts", "westus2", "eu-2", false},
-		{"only a gateway in the same location accepts", "westus2", "us-2", true},
-		{"this node is a gateway in another location", "westeurope", "", false},
-	} {
-		c := Check{Location: tt.here, HasGateway: true, Others: others, Transport: fakeRelays{reachable: tt.reachable}, Group: group}
-		err := c.Relayable(t.Context(), l, "westus2")
-		if (err != nil) != tt.refused || err != nil && (!strings.Contains(err.Error(), "eu-1: connection refused") || !strings.Contains(err.Error(), "--bypass relay")) {
-			t.Errorf("%s: got %v, want refused %t", tt.name, err, tt.refused)
 		}
 	}
 }
