@@ -264,7 +264,8 @@ func blockDisk(t *testing.T, w *nodeDir) (unblock func()) {
 		t.Fatal(err)
 	}
 	return func() {
-		if err := os.RemoveAll(inTheWay); err != nil {
+		// A rename is atomic, whereas deleting the tree would race with the node's own retry.
+		if err := os.Rename(inTheWay, w.path("unblocked")); err != nil {
 			t.Fatal(err)
 		}
 	}
