@@ -72,7 +72,10 @@ func writeChangeSummary(w io.Writer, c *api.Change) {
 	case c.Noop:
 		fmt.Fprintf(w, "%s: no change needed\n", what)
 		return
-	case c.Property == "switchover", c.Property == "release", c.ID == "" && !c.Reached: // the notes give the result
+	case c.Property == "switchover", c.Property == "release": // the notes give the result
+		return
+	case c.Property == "activeLocation" && c.ID == "":
+		fmt.Fprintf(w, "%s: already requested\n", what)
 		return
 	case c.ID == "":
 		fmt.Fprintf(w, "%s: done by %s\n", what, c.Node)
