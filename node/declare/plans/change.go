@@ -94,8 +94,14 @@ func (ex *executor) execute(ctx context.Context, o changeRequest) (api.Change, e
 			o.Dismiss = new(past.Branch())
 		}
 	}
-	if e := o.Edit; e != nil && e.Remove != "" && !e.Now {
-		return ex.removals.startRemoval(ctx, l, routing.LocationName(e.Remove), o.Terms)
+	if e := o.Edit; e != nil && e.Remove != "" {
+		name := routing.LocationName(e.Remove)
+		if !e.Now {
+			return ex.removals.startRemoval(ctx, l, name, o.Terms)
+		}
+		if err := ex.removals.checkImmediate(ctx, l, name, o.Terms); err != nil {
+			return api.Change{}, err
+		}
 	}
 	if o.Resources != nil || o.Edit != nil {
 		return ex.submits.submitEdit(ctx, ex.proposalFor(ctx, o), o)

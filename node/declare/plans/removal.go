@@ -3,7 +3,9 @@ package plans
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"maps"
 	"net/netip"
 	"slices"
 	"strings"
@@ -29,7 +31,7 @@ type remover struct {
 	submits *submitter
 
 	lastPlan  *snapshot.Generation // as of the last call of clearRemoved
-	removalAt time.Time            // last check of pending removals
+	nextCheck time.Time            // of pending removals
 }
 
 // SafeQuiet is how long a disabled location must have received no clients before it is
@@ -64,9 +66,31 @@ func (rm *remover) startRemoval(ctx context.Context, l *snapshot.Live, name rout
 	if out.Deletions = deletions; rm.submits.file.source() == "file" {
 		out.Notes = append(out.Notes, "Wait until the location has no clients. "+FileRemovalAdvice)
 	} else if err == nil {
-		out.Notes = append(out.Notes, fmt.Sprintf("%s is disabled and will be removed from the plan once it has received no clients for %s; use --now to remove it immediately", name, SafeQuiet))
+		out.Notes = append(out.Notes, fmt.Sprintf("%s is disabled and will be removed from the plan once it has had "+
+			"no traffic for %s; use --now to remove it immediately", name, SafeQuiet))
 	}
 	return out, err
+}
+
+// checkImmediate refuses to remove a location without draining if clients depend on it. The trial of the
+// new plan is not enough, because it needs traffic and would cause a failover. Edition 1 has no such check.
+func (rm *remover) checkImmediate(ctx context.Context, l *snapshot.Live, name routing.LocationName, t api.ChangeOptions) error {
+	if !l.Service.Protective || !l.Declares(name) || slices.Contains(t.Bypass, catalogue.CheckLiveLocation) {
+		return nil
+	}
+	for _, profile := range slices.Sorted(maps.Keys(l.Active)) {
+		if l.Active[profile].Location == name && l.Assess(name).Health != routing.Down {
+			return api.Errorf(api.Conflict, "%s is the active location of profile %s. Switch over to another "+
+				"location first, or add --bypass %s and a reason", name, profile, catalogue.CheckLiveLocation)
+		}
+	}
+	disable := intent.Command{
+		Object: intent.LocationObject(string(name)), Property: intent.DisableGateway, Text: snapshot.True,
+		By: t.By, Reason: t.Reason, Bypass: t.Bypass,
+	}
+	t.DryRun = true
+	_, err := rm.o.Overrides.Execute(ctx, []intent.Command{disable}, t)
+	return err
 }
 
 // without returns the plan without a location and the objects that belong to it, and lists the deletions.
@@ -106,10 +130,10 @@ func locationDeletions(plan plandiff.Compiled, name string, hosts func(any) bool
 // nothing unless this node is the primary.
 func (rm *remover) finishRemovals(ctx context.Context) {
 	l := rm.o.Publisher.Load()
-	if l == nil || time.Since(rm.removalAt) < removalInterval || !rm.role.IsPrimary() {
+	if l == nil || time.Now().Before(rm.nextCheck) || !rm.role.IsPrimary() {
 		return
 	}
-	rm.removalAt = time.Now()
+	rm.nextCheck = time.Now().Add(removalInterval)
 	for t, e := range l.Outcome.Effective {
 		name := routing.LocationName(t.Object.Name())
 		requested := Removing(t, &e) && !rm.fromBackup(e.By) && l.Declares(name) && rm.submits.file.source() != "file"
@@ -121,6 +145,9 @@ func (rm *remover) finishRemovals(ctx context.Context) {
 		terms := api.ChangeOptions{By: p.by, Reason: p.reason, Wait: api.WaitNone, Timeout: replica.NodeTimeout}
 		if _, err := rm.submits.submit(ctx, p, terms); err != nil {
 			rm.o.Logger.Error("location not removed", "location", string(name), "error", err)
+			if refusal, ok := errors.AsType[*api.Error](err); ok && refusal.Kind == api.Conflict {
+				rm.nextCheck = time.Now().Add(SafeQuiet) // each trial of a held plan can fail requests
+			}
 			continue
 		}
 		rm.o.Event(catalogue.LocationRemoved, string(t.Object),

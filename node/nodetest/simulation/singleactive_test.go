@@ -65,11 +65,15 @@ type activeWorld struct {
 
 // inActiveWorld runs a test on a settled cluster. A third region is the witness.
 func inActiveWorld(t *testing.T, w world.World, monitorConfig string, test func(*activeWorld)) {
+	inActiveWorldWith(t, w, worldService{}, monitorConfig, test)
+}
+
+func inActiveWorldWith(t *testing.T, w world.World, service worldService, monitorConfig string, test func(*activeWorld)) {
 	t.Run(fmt.Sprintf("%d-%s", w.Regions, w.Network), func(t *testing.T) {
 		dir := memoryDir(t)
 		clocktest.Bubble(t, func(t *testing.T) {
-			w.Method, w.SingleActive = world.Priority, true
-			a := &activeWorld{worldCluster: newWorldCluster(t, w, dir, worldService{witness: w.Regions > witnessRegion})}
+			w.Method, w.SingleActive, service.witness = world.Priority, true, w.Regions > witnessRegion
+			a := &activeWorld{worldCluster: newWorldCluster(t, w, dir, service)}
 			defer a.stop()
 			a.configure(monitorConfig)
 			a.startApp(preferredRegion)

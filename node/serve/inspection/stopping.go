@@ -206,13 +206,22 @@ func (c *stopCheck) result() (safe bool, text string) {
 	return true, fmt.Sprintf("safe to stop: nothing is open, and there has been no traffic for %.0f min", c.quietPeriod.Minutes())
 }
 
-// Drained reports whether the gateways of a disabled location have no clients
-// left, so that it can be removed from the plan. Its backends do not matter,
-// because a pool that has no other healthy member never stops using them.
+// Drained reports whether a disabled location can be removed from the plan: its gateways
+// have no clients left, and no other gateway uses a backend that the removal would delete.
 func (in *Inspector) Drained(ctx context.Context, l *snapshot.Live, name routing.LocationName) bool {
-	reports := in.fetchCounts(ctx, name, false)
-	c := &stopCheck{location: name, now: time.Now(), quietPeriod: in.opts.QuietPeriod}
+	deletesBackends := removalDeletesBackends(l, name)
+	reports := in.fetchCounts(ctx, name, deletesBackends)
+	c := &stopCheck{location: name, hasBackends: deletesBackends, now: time.Now(), quietPeriod: in.opts.QuietPeriod}
 	c.addAll(reports, l.OffSince(name))
 	safe, _ := c.result()
 	return safe && l.Assess(name).OutOfService()
+}
+
+// removalDeletesBackends reports whether resource.LocationRemoval deletes backends with a location.
+// It keeps them in edition 1, and if the plan has no others. Their traffic may then never end.
+func removalDeletesBackends(l *snapshot.Live, name routing.LocationName) bool {
+	inside := func(b backend.Backend) bool { return b.Region == string(name) }
+	outside := func(b backend.Backend) bool { return !inside(b) }
+	all := l.Service.Backends
+	return l.Service.Protective && slices.ContainsFunc(all, inside) && slices.ContainsFunc(all, outside)
 }

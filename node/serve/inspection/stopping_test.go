@@ -1,12 +1,18 @@
 package inspection
 
 import (
+	"context"
 	"encoding/json"
 	"strings"
 	"testing"
 	"time"
 
 	"meridian/admin/api"
+	"meridian/cluster"
+	"meridian/cluster/intent"
+	"meridian/node/base/members"
+	"meridian/node/base/members/rpc"
+	"meridian/node/nodetest"
 )
 
 func TestSafeToStop(t *testing.T) {
@@ -51,6 +57,62 @@ func TestSafeToStop(t *testing.T) {
 		c.addAll([]gatewayReport{inside, outside}, now.Add(-time.Hour))
 		if safe, text := c.result(); !strings.HasPrefix(text, test.want) || safe != (test.want == "safe to stop") {
 			t.Errorf("%s: got %t, %q; want %q", test.name, safe, text, test.want)
+		}
+	}
+}
+
+// fakeGateway is a cluster with one gateway, in westus2, which reports the given activity.
+type fakeGateway struct {
+	fakeTracers
+	activity *activity
+}
+
+func (fakeGateway) ID() cluster.NodeID { return "primary" }
+
+func (fakeGateway) Registered() []members.Registration {
+	node := intent.Node{Name: "us-1", Roles: []string{intent.RoleGateway}}
+	return []members.Registration{{ID: "us-1", Place: "westus2", Node: node}}
+}
+
+func (g fakeGateway) Call(context.Context, cluster.NodeID, string, []byte) ([]byte, error) {
+	return json.Marshal(gatewayCounts{Activity: g.activity})
+}
+
+func TestRemovalWaitsForBackends(t *testing.T) {
+	const (
+		onlyEU = `
+name: www
+zone: gtm.test
+nameServers: [{name: ns.example.net}]
+locations: [{name: westus2}, {name: westeurope, disableGateway: true}]
+profiles: [{name: www, trafficRoutingMethod: Performance}]
+backends:
+  - {name: eu, url: "http://192.0.2.1", region: westeurope}
+`
+		both = onlyEU + `  - {name: us, url: "http://192.0.2.2", region: westus2}`
+	)
+	reporting := func(backends ...backendActivity) *activity {
+		return &activity{Uptime: time.Hour, Backends: backends}
+	}
+	used := reporting(backendActivity{Backend: "eu", Used: new(time.Minute)})
+	open := reporting(backendActivity{Backend: "eu", Open: api.OpenTraffic{TCPConnections: 1}})
+	for _, test := range []struct {
+		name, document string
+		activity       *activity
+		want           bool
+	}{
+		{"idle", "edition: 2" + both, reporting(), true},
+		{"recently used", "edition: 2" + both, used, false},
+		{"open connection", "edition: 2" + both, open, false},
+		{"activity not reported", "edition: 2" + both, nil, false},
+		{"edition 1 keeps backends", both, used, true},
+		{"the only backend is kept", "edition: 2" + onlyEU, used, true},
+	} {
+		l := nodetest.Live(t, test.document)
+		l.Applied = time.Now().Add(-time.Hour)
+		in := New(Options{Peers: fakeGateway{activity: test.activity}, RPC: rpc.Mux{}, QuietPeriod: 10 * time.Minute})
+		if got := in.Drained(t.Context(), l, "westeurope"); got != test.want {
+			t.Errorf("%s: got %t, want %t", test.name, got, test.want)
 		}
 	}
 }
