@@ -599,7 +599,7 @@ func problems() [problemCount]Problem {
 		},
 		{
 			Code: RelayUnreachable, Severity: Warning, Kind: Nodes, Scope: OwnNode, Shared: true, FromSilence: true,
-			Advice: "A gateway cannot relay to other locations. Allow TCP port 7947 between nodes.",
+			Advice: "A gateway has reached no other location for 30 s. Allow TCP on the `peer` port.",
 		},
 		{
 			Code: LoadBalancerUnreachable, Severity: Warning, Kind: Nodes, FromSilence: true,

@@ -107,7 +107,7 @@ func TestCrashOnFullDisk(t *testing.T) {
 			d = d.afterKill()
 			d.full = true
 			crashAt(d, second)
-			if (&Store{disk: d}).SaveEvenIfFull("plan", []byte("full")) == nil {
+			if (&Store{disk: d}).SaveReserved("plan", []byte("full"), 0) == nil {
 				want = want[:1]
 				acknowledged++
 			}

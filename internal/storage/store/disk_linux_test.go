@@ -59,27 +59,43 @@ func TestDiskFull(t *testing.T) {
 	}
 }
 
-func TestSaveEvenIfFull(t *testing.T) {
-	dir := mount(t)
-	s := open(t, dir)
-	save(t, s, "active", "one", "two")
-	for _, want := range []string{"three", "4", "five"} {
-		err := os.WriteFile(filepath.Join(dir, "ballast"), make([]byte, 1<<20), 0o600)
-		if !errors.Is(err, unix.ENOSPC) {
-			t.Fatalf("filling the disk: got %v, want ENOSPC", err)
-		}
-		if err := s.SaveEvenIfFull("active", []byte(want)); err != nil || !errors.Is(s.Failed(), unix.ENOSPC) {
-			t.Fatalf("saving %s: got %v and the status %v, want nil and ENOSPC", want, err, s.Failed())
-		}
-		if g, err := s.Load("active"); err != nil || string(g.Data) != want || g.Previous {
-			t.Errorf("loading: got %+v, %v, want %s", g, err, want)
-		}
-	}
-	if err := s.SaveEvenIfFull("active", make([]byte, 100<<10)); !errors.Is(err, unix.ENOSPC) {
-		t.Errorf("saving a blob that has grown: got %v, want ENOSPC", err)
-	}
-	if g, err := s.Load("active"); err != nil || string(g.Data) != "five" || g.Previous {
-		t.Errorf("loading: got %+v, %v, want five", g, err)
+func TestSaveReserved(t *testing.T) {
+	const reserve = 20 << 10
+	for _, tt := range []struct {
+		name     string
+		prepared bool // SaveReserved was called once before the disk became full
+		size     int
+	}{
+		{"the data grows within its reserve", true, reserve - 100},
+		{"no space was reserved", false, 100},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			dir := mount(t)
+			s := open(t, dir)
+			save(t, s, "active", "one", "two")
+			if tt.prepared {
+				if err := s.SaveReserved("active", []byte("two"), reserve); err != nil {
+					t.Fatal(err)
+				}
+			}
+			var want []byte
+			for _, letter := range []byte("abbcd") {
+				err := os.WriteFile(filepath.Join(dir, "ballast"), make([]byte, 1<<20), 0o600)
+				if !errors.Is(err, unix.ENOSPC) {
+					t.Fatalf("filling the disk: got %v, want ENOSPC", err)
+				}
+				want = bytes.Repeat([]byte{letter}, tt.size)
+				if err := s.SaveReserved("active", want, reserve); err != nil || !errors.Is(s.Failed(), unix.ENOSPC) {
+					t.Fatalf("saving %c: got %v and the status %v, want nil and ENOSPC", letter, err, s.Failed())
+				}
+			}
+			if err := s.SaveReserved("active", make([]byte, 100<<10), reserve); !errors.Is(err, unix.ENOSPC) {
+				t.Errorf("saving more than the reserve: got %v, want ENOSPC", err)
+			}
+			if g, err := s.Load("active"); err != nil || !bytes.Equal(bytes.TrimSpace(g.Data), want) || g.Previous {
+				t.Errorf("loading: got %.20q, %v, want the last data that was saved", g.Data, err)
+			}
+		})
 	}
 }
 

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"time"
 )
 
@@ -110,31 +109,22 @@ func (s *Store) read(name, file string) (Generation, error) {
 // previous one. It returns nil only when the new generation is durable. After a
 // failure, it retries once with a new file, and then returns a *SaveError. It returns
 // ErrStalled instead of waiting for a frozen disk.
-func (s *Store) Save(name string, data []byte) error { return s.saveWith(s.save, name, data) }
-
-// SaveEvenIfFull is like Save, but on a full disk it overwrites the previous generation instead of
-// creating a file. That works if the blob has not grown, unless the file system is copy-on-write.
-// Failed still reports the full disk.
-func (s *Store) SaveEvenIfFull(name string, data []byte) error {
-	return s.saveWith(func(name string, file, data []byte) error {
-		err := s.save(name, file, data)
-		isFull := errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
-		if isFull && s.write(name, file, data, s.reusePrevious) == nil {
-			return nil
-		}
+func (s *Store) Save(name string, data []byte) error {
+	if err := s.checkSave(name, data); err != nil {
 		return err
-	}, name, data)
+	}
+	file := encode(name, time.Now(), data)
+	return s.unlessStalled(func() error { return s.save(name, file, file[headerSize:]) })
 }
 
-func (s *Store) saveWith(save func(name string, file, data []byte) error, name string, data []byte) error {
+func (s *Store) checkSave(name string, data []byte) error {
 	if err := s.checkWritable(name); err != nil {
 		return err
 	}
 	if len(data) > MaxSize {
 		return fmt.Errorf("state %q: %w: %d", name, ErrTooLarge, len(data))
 	}
-	file := encode(name, time.Now(), data)
-	return s.unlessStalled(func() error { return save(name, file, file[headerSize:]) })
+	return nil
 }
 
 func (s *Store) save(name string, file, data []byte) error {
@@ -189,19 +179,6 @@ func (s *Store) write(name string, file, data []byte, writeNew func(name string,
 
 func (s *Store) createNew(name string, file []byte) error {
 	return writeFile(s.disk.create, newFile(name), file)
-}
-
-// reusePrevious renames the previous generation to NAME.new and overwrites it. The rename must be
-// durable first, because that file may still be the current one on disk.
-func (s *Store) reusePrevious(name string, file []byte) error {
-	if err := s.disk.move(previousFile(name), newFile(name)); err != nil {
-		return err
-	}
-	if err := s.disk.sync(); err != nil {
-		return err
-	}
-	reopen := func(path string) (handle, error) { return s.disk.reopen(path, int64(len(file))) }
-	return writeFile(reopen, newFile(name), file)
 }
 
 // writeFile opens, writes and syncs a file.

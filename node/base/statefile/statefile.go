@@ -37,8 +37,8 @@ type Dir struct {
 	disk *store.Store
 
 	mu      sync.Mutex
-	unsaved map[string][]byte // see Keep
-	retry   *time.Timer       // nil unless a retry is scheduled
+	unsaved map[string]unsavedFile // see SaveOrRetry
+	retry   *time.Timer            // nil unless a retry is scheduled
 }
 
 // Open opens and locks the data directory, creating it if necessary.
@@ -47,10 +47,10 @@ func Open(o Options) (*Dir, error) {
 	if err != nil {
 		return nil, fmt.Errorf("opening the data directory: %w", err)
 	}
-	return &Dir{o: o, disk: disk, unsaved: map[string][]byte{}}, nil
+	return &Dir{o: o, disk: disk, unsaved: map[string]unsavedFile{}}, nil
 }
 
-// Close makes a last attempt to save what Keep could not, and releases the data directory.
+// Close makes a last attempt to save what SaveOrRetry could not, and releases the data directory.
 func (d *Dir) Close() error {
 	d.saveUnsaved()
 	d.mu.Lock()

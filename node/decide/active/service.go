@@ -116,6 +116,9 @@ func New(o Options) *Service {
 func (s *Service) Start() error {
 	s.opts.State.Restore(stateFile, "the active locations are taken from the other nodes", statefile.JSON(&s.saved))
 	s.opts.State.Restore(votersFile, "the voters are taken from the other nodes", statefile.JSON(&s.voters))
+	if len(s.saved) > 0 { // a file of an earlier release has no reserved space
+		s.opts.State.SaveOrRetry(stateFile, s.saved, len(s.saved)*savedSize)
+	}
 	s.mu.Lock()
 	s.election = election.New(memberOf(s.opts.Cluster.ID(), &s.opts.Self), time.Now(), s.saved, s.voters)
 	s.mu.Unlock()
@@ -307,11 +310,11 @@ func (s *Service) stepLocked(
 	}
 	if saved := s.election.Saved(); !maps.Equal(saved, s.saved) {
 		s.saved = saved
-		s.opts.State.Keep(stateFile, saved, len(saved)*savedSize)
+		s.opts.State.SaveOrRetry(stateFile, saved, len(saved)*savedSize)
 	}
 	if voters := s.latest.status.Electorates; !reflect.DeepEqual(voters, s.voters) {
 		s.voters = voters
-		s.opts.State.Keep(votersFile, voters, 0)
+		s.opts.State.SaveOrRetry(votersFile, voters, 0)
 	}
 	return overdue
 }

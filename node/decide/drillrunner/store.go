@@ -105,7 +105,7 @@ func (d *Runner) saveList() {
 	evicted := slices.DeleteFunc(d.evicted, func(id string) bool { return d.find(id) != nil })
 	d.evicted = nil
 	d.mu.Unlock()
-	d.opts.State.Keep(drillsFile, list, 0)
+	d.opts.State.SaveOrRetry(drillsFile, list, 0)
 	for _, id := range evicted {
 		if err := errors.Join(d.opts.State.Disk().Remove(logFile(id)), d.opts.State.Disk().Remove(reportFile(id))); err != nil {
 			d.opts.Logger.Warn("files of old drill not removed", "drill", id, "error", err)

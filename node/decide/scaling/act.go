@@ -158,7 +158,7 @@ func (s *Scaler) markApplied(id intent.ID) {
 	s.mu.Lock()
 	s.applied, s.learned = id, time.Now()
 	s.mu.Unlock()
-	s.opts.State.Keep(stateFile, stored{id}, 0)
+	s.opts.State.SaveOrRetry(stateFile, stored{id}, 0)
 }
 
 // done reports whether this node knows that a request has been executed, and how long

@@ -53,8 +53,8 @@ func (c Check) Relayable(ctx context.Context, l *snapshot.Live, off routing.Loca
 }
 
 func refusal(off routing.LocationName, cause string) error {
-	return api.Errorf(api.Conflict, "cannot disable %s, because clients that still have the old DNS answer would be "+
-		"refused: %s; to disable it anyway, add --bypass %s and a reason", off, cause, catalogue.CheckRelay)
+	return api.Errorf(api.Conflict, "cannot disable %s, because requests of clients with the old DNS answer would "+
+		"fail: %s. To disable the location anyway, add --bypass %s and a reason", off, cause, catalogue.CheckRelay)
 }
 
 // reportedFailure returns the problem that the Monitor of a gateway in a location has found, or "".

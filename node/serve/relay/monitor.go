@@ -17,7 +17,7 @@ import (
 // MonitorInterval is how often Monitor.Poll should run.
 const MonitorInterval = 10 * time.Second
 
-// A few slow connections must not count, or packet loss would keep an operator from disabling a location.
+// These limits are generous, so that packet loss does not keep an operator from disabling a location.
 const (
 	monitorTimeout   = 8 * time.Second
 	failuresToReport = 3
@@ -62,7 +62,7 @@ func (m *Monitor) connect(ctx context.Context) (errs []string) {
 		}
 		errs = append(errs, failed...)
 	}
-	if len(m.runningRelays()) == 0 { // they were lost meanwhile, which is reported as such
+	if len(m.runningRelays()) == 0 { // they have failed meanwhile, which has its own status code
 		return nil
 	}
 	slices.Sort(errs)

@@ -103,7 +103,7 @@ func (e *Election) mayServeAsPrimary(p *profile) bool {
 
 // mayBePrimary reports whether another location passes its check, or could do so without this node knowing.
 // Only replies count, because the other nodes' own calls may have been queued while this process was
-// suspended. A node whose check gets no proper reply cannot speak for a silent gateway beside it.
+// suspended. If one gateway is silent, another node there must confirm that the database is a replica.
 func (e *Election) mayBePrimary(p *profile, location routing.LocationName) bool {
 	var anyReply, seesReplica, silentGateway bool
 	for _, m := range e.members {

@@ -35,7 +35,7 @@ func (hs *History) SetSuspect(id string, suspect bool, failed []safety.Violation
 	} else if len(all) == len(hs.suspects) {
 		return
 	}
-	hs.o.State.Keep(suspectsBlob, all, 0)
+	hs.o.State.SaveOrRetry(suspectsBlob, all, 0)
 	hs.index.mu.Lock()
 	defer hs.index.mu.Unlock()
 	hs.suspects = all

@@ -1,19 +1,24 @@
 package statefile
 
 import (
-	"bytes"
 	"encoding/json"
 	"time"
 )
 
-// retryInterval is how often Keep repeats a save that has failed.
+// retryInterval is how often SaveOrRetry repeats a save that has failed.
 const retryInterval = 5 * time.Second
 
-// Keep saves state that stays in effect even if it cannot be saved. After a failure, it retries in the
-// background until it succeeds or is given a newer value. Only Keep may write that file.
+// unsavedFile holds the arguments of store.SaveReserved.
+type unsavedFile struct {
+	data    []byte
+	reserve int
+}
+
+// SaveOrRetry saves state that stays in effect even if it cannot be saved. After a failure, it retries
+// in the background until it succeeds or is given a newer value. Nothing else may write that file.
 //
-// The JSON is padded to reserve bytes. A later value of up to that size can then be saved on a full disk.
-func (d *Dir) Keep(name string, value any, reserve int) {
+// A later value of up to reserve bytes can be saved even on a full disk.
+func (d *Dir) SaveOrRetry(name string, value any, reserve int) {
 	data, err := json.Marshal(value)
 	if err != nil {
 		d.LogSaveError(name, err)
@@ -21,12 +26,12 @@ func (d *Dir) Keep(name string, value any, reserve int) {
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.unsaved[name] = append(data, bytes.Repeat([]byte(" "), max(reserve-len(data), 0))...)
+	d.unsaved[name] = unsavedFile{data, reserve}
 	d.LogSaveError(name, d.saveLocked(name))
 }
 
 func (d *Dir) saveLocked(name string) error {
-	err := d.disk.SaveEvenIfFull(name, d.unsaved[name])
+	err := d.disk.SaveReserved(name, d.unsaved[name].data, d.unsaved[name].reserve)
 	if err == nil {
 		delete(d.unsaved, name)
 	} else if d.retry == nil {

@@ -11,7 +11,7 @@ import (
 	"meridian/node/base/problems"
 )
 
-func TestKeepSavesTheLatestValueOnceTheDiskWorks(t *testing.T) {
+func TestSaveOrRetrySavesTheLatestValueOnceTheDiskWorks(t *testing.T) {
 	path := t.TempDir()
 	clocktest.Bubble(t, func(t *testing.T) {
 		var broken atomic.Bool
@@ -37,10 +37,10 @@ func TestKeepSavesTheLatestValueOnceTheDiskWorks(t *testing.T) {
 			}
 		}
 		d := open()
-		d.Keep("count", 1, 100)
+		d.SaveOrRetry("count", 1, 100)
 		broken.Store(true)
-		d.Keep("count", 2, 100)
-		d.Keep("count", 3, 100)
+		d.SaveOrRetry("count", 2, 100)
+		d.SaveOrRetry("count", 3, 100)
 		time.Sleep(3*retryInterval + time.Second)
 		wantSaved(d, 1)
 		broken.Store(false)
@@ -48,7 +48,7 @@ func TestKeepSavesTheLatestValueOnceTheDiskWorks(t *testing.T) {
 		wantSaved(d, 3)
 
 		broken.Store(true)
-		d.Keep("count", 4, 100)
+		d.SaveOrRetry("count", 4, 100)
 		broken.Store(false)
 		if err := d.Close(); err != nil {
 			t.Fatal(err)
