@@ -25,8 +25,8 @@ type content interface {
 	read(name string, limit int64) ([]byte, error)
 	// create makes a new file with mode 0600; one of that name is an error.
 	create(name string) (handle, error)
-	// reopen sets the size of an existing file, and opens it for overwriting. It fails if the file has
-	// another hard link.
+	// reopen shortens an existing file to at most size bytes, and opens it for overwriting. It fails
+	// if the file has another hard link.
 	reopen(name string, size int64) (handle, error)
 	// remove deletes a file. A missing file is not an error.
 	remove(name string) error
@@ -88,7 +88,7 @@ func (f folder) reopen(name string, size int64) (handle, error) {
 	if info.Nlink != 1 || info.Mode&unix.S_IFMT != unix.S_IFREG {
 		return nil, fmt.Errorf("%s must be a regular file with one link", name)
 	}
-	if err := os.Truncate(path, size); err != nil {
+	if err := os.Truncate(path, min(size, info.Size)); err != nil {
 		return nil, err
 	}
 	return os.OpenFile(path, os.O_WRONLY, 0)

@@ -95,6 +95,12 @@ func TestSaveReserved(t *testing.T) {
 			if g, err := s.Load("active"); err != nil || !bytes.Equal(bytes.TrimSpace(g.Data), want) || g.Previous {
 				t.Errorf("loading: got %.20q, %v, want the last data that was saved", g.Data, err)
 			}
+			for _, later := range []string{"x", "y"} {
+				_ = os.WriteFile(filepath.Join(dir, "ballast"), make([]byte, 1<<20), 0o600) // fails once the disk is full
+				if err := s.SaveReserved("active", []byte(later), reserve); err != nil {
+					t.Errorf("saving %s after a failure: %v", later, err)
+				}
+			}
 		})
 	}
 }

@@ -48,7 +48,11 @@ func (s *Store) saveInPlace(name string, file, data []byte) error {
 	if g, err := s.read(name, currentFile(name)); err == nil && bytes.Equal(g.Data, data) {
 		return s.disk.sync()
 	}
-	return s.write(name, file, data, s.reusePrevious)
+	err := s.write(name, file, data, s.reusePrevious)
+	if err != nil {
+		_ = s.disk.move(newFile(name), previousFile(name)) // its space is needed for the next attempt
+	}
+	return err
 }
 
 // sizeOf returns the length of the data in a file, or 0 if the file cannot be used.
