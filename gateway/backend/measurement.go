@@ -56,6 +56,8 @@ func (x *callState) beginAttempt(m *member, now time.Time) *outboundRequest {
 }
 
 // resultOf classifies an attempt. clientLeft means that the client stopped waiting for a response.
+// For outlier detection, an attempt fails if it times out, cannot connect, or gets a 5xx status other than
+// 501 or the gRPC equivalent of such a status.
 func resultOf(o breaker.Outcome, clientLeft bool) outlier.Result {
 	switch {
 	case o.Ignored && clientLeft:

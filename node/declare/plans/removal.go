@@ -67,7 +67,8 @@ func (rm *remover) startRemoval(ctx context.Context, l *snapshot.Live, name rout
 		out.Notes = append(out.Notes, "Wait until the location has no clients. "+FileRemovalAdvice)
 	} else if err == nil {
 		out.Notes = append(out.Notes, fmt.Sprintf("%s is disabled and will be removed from the plan once it has had "+
-			"no traffic for %s; use --now to remove it immediately", name, SafeQuiet))
+			"no traffic for %s, or immediately with --now. To see what the removal waits for, run: "+
+			"meridian location show %[1]s", name, SafeQuiet))
 	}
 	return out, err
 }
