@@ -40,6 +40,14 @@ func TestPlaces(t *testing.T) {
 	}
 }
 
+func TestRepeatedActivationThatTimesOut(t *testing.T) {
+	var out strings.Builder
+	c := &api.Change{Object: "profileActivation/www", Property: "activeLocation", Value: "westus2"}
+	if writeChange(&out, c); !strings.Contains(out.String(), "already requested") || incomplete(c) == nil {
+		t.Errorf("got %q and %v, want an incomplete change that was already requested", out.String(), incomplete(c))
+	}
+}
+
 func TestDisabledLocationOutput(t *testing.T) {
 	var out strings.Builder
 	writeLocation(&out, &api.Location{ID: "westeurope", Arrivals: &api.Arrivals{

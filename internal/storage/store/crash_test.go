@@ -107,7 +107,7 @@ func TestCrashOnFullDisk(t *testing.T) {
 			d = d.afterKill()
 			d.full = true
 			crashAt(d, second)
-			if (&Store{disk: d}).SaveReserved("plan", []byte("full"), 0) == nil {
+			if (&Store{disk: d}).SaveReserved("plan", []byte("full"), len("full")) == nil {
 				want = want[:1]
 				acknowledged++
 			}
@@ -118,6 +118,17 @@ func TestCrashOnFullDisk(t *testing.T) {
 	}
 	if acknowledged == 0 {
 		t.Error("no save on the full disk succeeded")
+	}
+}
+
+func TestFullDiskKeepsThePreviousGenerationWithoutAReserve(t *testing.T) {
+	s, d := saved(t, false)
+	d.full = true
+	if err := s.SaveReserved("plan", []byte("three"), 0); !errors.Is(err, syscall.ENOSPC) {
+		t.Errorf("got %v, want ENOSPC", err)
+	}
+	if g, err := s.read("plan", previousFile("plan")); err != nil || string(g.Data) != "one" {
+		t.Errorf("previous: got %q, %v, want one", g.Data, err)
 	}
 }
 

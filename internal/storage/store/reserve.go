@@ -11,8 +11,11 @@ import (
 // SaveReserved is like Save, but also works on a full disk, where it overwrites the previous generation
 // instead of creating a file. So that data can grow to reserve bytes meanwhile, it pads both generations
 // with white space, which Load returns too. Copy-on-write file systems cannot reserve space in this way.
-// Failed still reports the full disk.
+// Failed still reports the full disk. If reserve is 0, it is the same as Save.
 func (s *Store) SaveReserved(name string, data []byte, reserve int) error {
+	if reserve == 0 {
+		return s.Save(name, data)
+	}
 	if err := s.checkSave(name, data); err != nil {
 		return err
 	}

@@ -37,8 +37,8 @@ const (
 	recheckInterval = time.Second
 	// unresponsiveTime is longer than a restart.
 	unresponsiveTime = 30 * time.Second
-	// savedSize is the disk space that is reserved for each profile, so that a node with a full disk
-	// still remembers a failover after a restart.
+	// savedSize is the disk space that is reserved for each profile and for the voters, so that a node with a
+	// full disk still remembers a failover after a restart.
 	savedSize = 1024
 )
 
@@ -117,7 +117,7 @@ func (s *Service) Start() error {
 	s.opts.State.Restore(stateFile, "the active locations are taken from the other nodes", statefile.JSON(&s.saved))
 	s.opts.State.Restore(votersFile, "the voters are taken from the other nodes", statefile.JSON(&s.voters))
 	if len(s.saved) > 0 { // a file of an earlier release has no reserved space
-		s.opts.State.SaveOrRetry(stateFile, s.saved, len(s.saved)*savedSize)
+		s.saveRecords()
 	}
 	s.mu.Lock()
 	s.election = election.New(memberOf(s.opts.Cluster.ID(), &s.opts.Self), time.Now(), s.saved, s.voters)
@@ -310,14 +310,16 @@ func (s *Service) stepLocked(
 	}
 	if saved := s.election.Saved(); !maps.Equal(saved, s.saved) {
 		s.saved = saved
-		s.opts.State.SaveOrRetry(stateFile, saved, len(saved)*savedSize)
+		s.saveRecords()
 	}
 	if voters := s.latest.status.Electorates; !reflect.DeepEqual(voters, s.voters) {
 		s.voters = voters
-		s.opts.State.SaveOrRetry(votersFile, voters, 0)
+		s.opts.State.SaveOrRetry(votersFile, voters, savedSize)
 	}
 	return overdue
 }
+
+func (s *Service) saveRecords() { s.opts.State.SaveOrRetry(stateFile, s.saved, len(s.saved)*savedSize) }
 
 func viewsOf(l *snapshot.Live) map[routing.ProfileName]*election.View {
 	out := map[routing.ProfileName]*election.View{}

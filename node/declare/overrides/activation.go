@@ -111,7 +111,7 @@ func (o *Overrides) awaitActive(ctx context.Context, c api.Change, wait string, 
 	defer cancel()
 	for !o.opts.IsActive(profile, location) {
 		if !backoff.Sleep(ctx.Done(), activePollInterval) {
-			c.Reached, c.Noop = false, false // clients take a no-op for success
+			c.Reached, c.Noop = false, false // otherwise clients report a repeated activation as successful
 			c.Notes = append(slices.Clip(c.Notes), fmt.Sprintf("%s is not active yet. Its gateways must be in contact "+
 				"with this node, and they wait for the previous location to stop", location))
 			return c

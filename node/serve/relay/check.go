@@ -40,7 +40,7 @@ func (c Check) Relayable(ctx context.Context, l *snapshot.Live, off routing.Loca
 	if len(relays) == 0 && !canServe {
 		return nil
 	}
-	if reported := c.reportedFailure(off); reported != "" && l.Assess(off).Health != routing.Down {
+	if reported := c.reportedFailure(l, off); reported != "" {
 		return refusal(off, reported)
 	}
 	if canServe {
@@ -58,7 +58,11 @@ func refusal(off routing.LocationName, cause string) error {
 }
 
 // reportedFailure returns the problem that the Monitor of a gateway in a location has found, or "".
-func (c Check) reportedFailure(location routing.LocationName) string {
+// Edition 1 ignores it, and a location that is down has no requests to relay.
+func (c Check) reportedFailure(l *snapshot.Live, location routing.LocationName) string {
+	if !l.Service.Protective || l.Assess(location).Health == routing.Down {
+		return ""
+	}
 	for r, report := range members.InContact(c.Transport, time.Now()) {
 		for _, p := range report.Own {
 			if r.Place == location && p.Code == catalogue.RelayUnreachable {
