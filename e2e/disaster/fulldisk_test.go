@@ -15,9 +15,7 @@ import (
 // failOverWithFullDisks restarts every node that knows of a failover before the deposed region returns.
 func failOverWithFullDisks(t *testing.T, tr *activeTrial) {
 	survivors := []*node{tr.regions[1].nodes[0], tr.regions[2].nodes[0]}
-	for _, n := range survivors {
-		tr.fillDisk(t, n)
-	}
+	tr.fillDisks(t, survivors)
 	restore := powerCut().inject(t, tr.cluster, tr.regions[0])
 	tr.awaitActive(t, 1, takeoverTime)
 	for _, n := range survivors {
@@ -30,19 +28,50 @@ func failOverWithFullDisks(t *testing.T, tr *activeTrial) {
 	tr.wantNoFailback(t, 0)
 }
 
-// fillDisk restarts a node with its data on a small file system, and then uses up the free space.
-func (tr *activeTrial) fillDisk(t *testing.T, n *node) {
+// failOverWithoutSaving does the same with disks on which the reserved space cannot be used. The nodes forget
+// the failover, and their disks have room again when they start.
+func failOverWithoutSaving(t *testing.T, tr *activeTrial) {
+	survivors := []*node{tr.regions[1].nodes[0], tr.regions[2].nodes[0]}
+	tr.fillDisks(t, survivors)
+	for _, n := range survivors {
+		// As on a copy-on-write file system, the file cannot be overwritten in place.
+		hosttest.Run(t, "find", tr.dirOf(n)+"/lib", "-name", "active.*", "-execdir", "ln", "{}", "{}-snapshot", ";")
+	}
+	restore := powerCut().inject(t, tr.cluster, tr.regions[0])
+	tr.awaitActive(t, 1, takeoverTime)
+	for _, n := range survivors {
+		n.Kill()
+		hosttest.Run(t, "rm", tr.dirOf(n)+"/lib/ballast")
+	}
+	for _, n := range survivors {
+		tr.startNode(t, n)
+	}
+	restore()
+	tr.wantStandby(t, 0, failbackTime)
+	tr.awaitProblem(t, true, "no_active_location")
+	for _, location := range []string{tr.regions[1].name, "auto"} {
+		t.Log(tr.nodes[0].run(t, "profile", "activate", "www", location))
+	}
+	tr.wantNoFailback(t, 0)
+}
+
+// fillDisks restarts nodes with their data on small file systems, and then uses up the free space.
+func (tr *activeTrial) fillDisks(t *testing.T, nodes []*node) {
 	const size = 32 << 20
-	lib := tr.dirOf(n) + "/lib"
-	n.Kill()
-	hosttest.Run(t, "mv", lib, lib+".old")
-	hosttest.Run(t, "mount", "--mkdir", "-t", "tmpfs", "-o", "size=32m", "tmpfs", lib)
-	t.Cleanup(func() { hosttest.Run(t, "umount", "--lazy", lib) })
-	hosttest.Run(t, "cp", "-a", lib+".old/.", lib)
-	tr.startNode(t, n)
-	tr.awaitHealthy(t)
+	for _, n := range nodes {
+		lib := tr.dirOf(n) + "/lib"
+		n.Kill()
+		hosttest.Run(t, "mv", lib, lib+".old")
+		hosttest.Run(t, "mount", "--mkdir", "-t", "tmpfs", "-o", "size=32m", "tmpfs", lib)
+		t.Cleanup(func() { hosttest.Run(t, "umount", "--lazy", lib) })
+		hosttest.Run(t, "cp", "-a", lib+".old/.", lib)
+		tr.startNode(t, n)
+		tr.awaitHealthy(t)
+	}
 	tr.awaitServed(t, tr.gateways(), time.Now())
-	if err := os.WriteFile(lib+"/ballast", make([]byte, size), 0o600); !errors.Is(err, syscall.ENOSPC) {
-		t.Fatalf("filling the disk: got %v, want ENOSPC", err)
+	for _, n := range nodes {
+		if err := os.WriteFile(tr.dirOf(n)+"/lib/ballast", make([]byte, size), 0o600); !errors.Is(err, syscall.ENOSPC) {
+			t.Fatalf("filling the disk: got %v, want ENOSPC", err)
+		}
 	}
 }

@@ -80,6 +80,7 @@ func activeRows() []activeRow {
 			tr.awaitActive(t, 1, 20*time.Second)
 		}, []int{0, 1}},
 		{row{setup: witnessed, name: "full-disks"}, failOverWithFullDisks, []int{0, 1}},
+		{row{setup: witnessed, name: "unsaved-failover"}, failOverWithoutSaving, []int{0, 1}},
 		{row{setup: witnessed, name: "planned-switch"}, func(t *testing.T, tr *activeTrial) {
 			start := time.Now()
 			enable := disabled().inject(t, tr.cluster, tr.regions[0])

@@ -17,21 +17,28 @@ type unsavedFile struct {
 // SaveOrRetry saves state that stays in effect even if it cannot be saved. After a failure, it retries
 // in the background until it succeeds or is given a newer value. Nothing else may write that file.
 //
-// A later value of up to reserve bytes can be saved even on a full disk.
-func (d *Dir) SaveOrRetry(name string, value any, reserve int) {
+// A later value of up to reserve bytes can be saved even on a full disk. Unless reserve is 0, the file is
+// marked as outdated until the save succeeds. SaveOrRetry reports whether its first attempt did.
+func (d *Dir) SaveOrRetry(name string, value any, reserve int) (saved bool) {
 	data, err := json.Marshal(value)
 	if err != nil {
 		d.LogSaveError(name, err)
-		return
+		return false
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.unsaved[name] = unsavedFile{data, reserve}
-	d.LogSaveError(name, d.saveLocked(name))
+	err = d.saveLocked(name)
+	d.LogSaveError(name, err)
+	return err == nil
 }
 
 func (d *Dir) saveLocked(name string) error {
-	err := d.disk.SaveReserved(name, d.unsaved[name].data, d.unsaved[name].reserve)
+	file := d.unsaved[name]
+	err := d.disk.SaveReserved(name, file.data, file.reserve)
+	if file.reserve > 0 {
+		_ = d.disk.SetOutdated(name, err != nil) // a disk that fails completely cannot be marked
+	}
 	if err == nil {
 		delete(d.unsaved, name)
 	} else if d.retry == nil {

@@ -129,6 +129,12 @@ func (s *Service) primaryProblems(name routing.ProfileName, r *election.Result) 
 func (o *outcome) electionProblems(name routing.ProfileName, v *election.View) (out []api.Problem) {
 	r, add := o.results[name], problems.Collect(&out)
 	switch {
+	case r.NoMajority && r.Uncertain:
+		add(catalogue.NoActiveLocation, subjectOf(name),
+			"%s is not served here, because nodes in %s restarted after a disk problem and may have forgotten a "+
+				"failover from %s. Check which location has the current data, and run: "+
+				"meridian profile activate %[1]s LOCATION",
+			name, configs.Listed(r.Awaited), r.Location)
 	case r.NoMajority && r.Awaited != nil:
 		add(catalogue.NoActiveLocation, subjectOf(name),
 			"%s is not served here until there is contact with %s, which may have become active in the meantime. "+

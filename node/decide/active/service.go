@@ -5,7 +5,6 @@ import (
 	"context"
 	"log/slog"
 	"maps"
-	"reflect"
 	"slices"
 	"strings"
 	"sync"
@@ -29,17 +28,12 @@ import (
 )
 
 const (
-	stateFile    = "active"
-	votersFile   = "active-voters"
 	stepInterval = 250 * time.Millisecond
 	// recheckInterval is how often a suspect active location is probed, so that neither its failure nor
 	// the end of a restart waits for a scheduled probe.
 	recheckInterval = time.Second
 	// unresponsiveTime is longer than a restart.
 	unresponsiveTime = 30 * time.Second
-	// savedSize is the disk space that is reserved for each profile and for the voters, so that a node with a
-	// full disk still remembers a failover after a restart.
-	savedSize = 1024
 )
 
 // Options configures a Service.
@@ -114,13 +108,12 @@ func New(o Options) *Service {
 
 // Start starts the elections, and waits until the other nodes have been asked who is active.
 func (s *Service) Start() error {
-	s.opts.State.Restore(stateFile, "the active locations are taken from the other nodes", statefile.JSON(&s.saved))
-	s.opts.State.Restore(votersFile, "the voters are taken from the other nodes", statefile.JSON(&s.voters))
-	if len(s.saved) > 0 { // a file of an earlier release has no reserved space
-		s.saveRecords()
-	}
+	outdated := s.restore()
 	s.mu.Lock()
 	s.election = election.New(memberOf(s.opts.Cluster.ID(), &s.opts.Self), time.Now(), s.saved, s.voters)
+	if outdated {
+		s.election.DistrustSaved()
+	}
 	s.mu.Unlock()
 	s.followed.results = map[routing.ProfileName]election.Result{}
 	for name, saved := range s.saved {
@@ -235,7 +228,7 @@ func activeLocations(results map[routing.ProfileName]election.Result) snapshot.A
 		out[name] = snapshot.ActiveLocation{
 			Location: r.Location, ByMajority: r.ByMajority, NoMajority: r.NoMajority,
 			Awaited: strings.Join(r.Awaited, ", "), Deposed: r.Deposed, Preferred: r.Preferred,
-			Switching: r.Phase != election.Complete,
+			Switching: r.Phase != election.Complete, Uncertain: r.Uncertain,
 		}
 	}
 	return out
@@ -308,18 +301,9 @@ func (s *Service) stepLocked(
 			s.Wake()
 		}
 	}
-	if saved := s.election.Saved(); !maps.Equal(saved, s.saved) {
-		s.saved = saved
-		s.saveRecords()
-	}
-	if voters := s.latest.status.Electorates; !reflect.DeepEqual(voters, s.voters) {
-		s.voters = voters
-		s.opts.State.SaveOrRetry(votersFile, voters, savedSize)
-	}
+	s.saveChanges()
 	return overdue
 }
-
-func (s *Service) saveRecords() { s.opts.State.SaveOrRetry(stateFile, s.saved, len(s.saved)*savedSize) }
 
 func viewsOf(l *snapshot.Live) map[routing.ProfileName]*election.View {
 	out := map[routing.ProfileName]*election.View{}

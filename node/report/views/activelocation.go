@@ -19,6 +19,11 @@ func (l liveView) activeLocation(id routing.ProfileID) *api.ActiveLocation {
 	}
 	a := l.Active[p.Name]
 	switch {
+	case a.NoMajority && a.Uncertain:
+		return &api.ActiveLocation{
+			NoMajority: true,
+			Text:       "no location is active here, because nodes in " + a.Awaited + " may have forgotten a failover",
+		}
 	case a.NoMajority:
 		return &api.ActiveLocation{
 			NoMajority: true,

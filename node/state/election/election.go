@@ -13,6 +13,7 @@ type Election struct {
 	self     Member
 	started  time.Time
 	saved    map[routing.ProfileName]Saved // from before the start, until the first Step
+	outdated bool                          // see DistrustSaved
 	profiles map[routing.ProfileName]*profile
 	peers    map[NodeID]*peer
 	status   Status
@@ -101,6 +102,8 @@ type Result struct {
 	Unchecked Locations
 	// Awaited lists the locations that must be heard from before the profile is served again (resume.go).
 	Awaited []string
+	// Uncertain is true if Awaited instead lists locations whose nodes may have forgotten a failover (outdated.go).
+	Uncertain bool
 	// FailedSince is when the active location failed, or the zero time.
 	FailedSince time.Time
 	// Suspect is true if the active location has failed or is not ready, so that probes are urgent.
@@ -124,12 +127,15 @@ func (e *Election) Step(now time.Time, members []Member, views map[routing.Profi
 			p = &profile{name: name, view: v, began: now, since: now, busyAt: map[NodeID]time.Time{}}
 			p.Saved, p.knewOverride = e.saved[name], true
 			p.Record, e.profiles[name] = p.completed(p.Record), p
+			if e.outdated {
+				p.Outdated, p.StandbyLost = true, false
+			}
 		}
 		p.setView(v)
 		e.stepProfile(p)
 		out[name] = e.result(p)
 	}
-	e.saved = nil
+	e.saved, e.outdated = nil, false
 	return out
 }
 
@@ -137,6 +143,7 @@ func (e *Election) stepProfile(p *profile) {
 	e.adopt(p)
 	e.updatePinned(p)
 	e.renewActivation(p)
+	e.trackOutdated(p)
 	e.trackMajority(p)
 	e.deposeLate(p)
 	e.advance(p)
@@ -154,7 +161,7 @@ func (e *Election) result(p *profile) Result {
 	r := Result{
 		Record: p.Record, Since: p.since, Serving: e.serving(p), FailedSince: p.failedSince, Suspect: p.suspect,
 		Deposed: p.deposed(p.view), Preferred: p.preferred(p.view), Primaries: e.primaries(p),
-		NoMajority: e.lacksMajority(p) && p.view.HasGateways(), Awaited: p.awaited,
+		NoMajority: e.lacksMajority(p) && p.view.HasGateways(), Awaited: p.awaited, Uncertain: p.Uncertain,
 		ByMajority: e.byMajority(p), Drained: e.drained(p),
 		StillForced: p.view.Forced == "" && p.Pinned && e.now.Sub(e.lastHeard(p.Location)) >= Lease,
 	}

@@ -167,7 +167,7 @@ func (e *Election) moveTo(p *profile, location routing.LocationName, cause Cause
 		next.Failback.Deposed = ""
 	}
 	if p.Location != "" && p.Phase == Complete { // otherwise it has had no requests
-		next.Failback = next.Failback.after(next, e.hasFailed(p, cause), p.view)
+		next.Failback = next.Failback.after(next, p.Uncertain || e.hasFailed(p, cause), p.view)
 	}
 	if cause == CauseSwitchover || cause == CauseForced && next.Failback.Preferred != "" {
 		next.Failback.prefer(location, p.view)
@@ -213,7 +213,8 @@ func (e *Election) isLost(p *profile, c Candidate) bool {
 }
 
 func (p *profile) setRecord(r Record, now time.Time) {
-	p.Saved, p.failedSince, p.since, p.knewOverride = Saved{Record: p.completed(r)}, time.Time{}, now, false
+	p.Saved = Saved{Record: p.completed(r), Outdated: p.Outdated}
+	p.failedSince, p.since, p.knewOverride = time.Time{}, now, false
 }
 
 // completed adds the Failback to a Record of release 0.5.0.

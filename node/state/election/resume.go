@@ -15,9 +15,9 @@ import (
 // location that had been lost before.
 const maxRestart = time.Minute
 
-// trackMajority sets p.Current and p.awaited.
+// trackMajority sets p.Current, p.Uncertain and p.awaited.
 func (e *Election) trackMajority(p *profile) {
-	p.Current, p.awaited = false, nil
+	p.Current, p.Uncertain, p.awaited = false, false, nil
 	if !e.quorum.hasMajorities() || p.view.FollowsPrimary {
 		e.trackStandby(p)
 		if p.awaited == nil {
@@ -27,6 +27,10 @@ func (e *Election) trackMajority(p *profile) {
 	}
 	p.StandbyLost = false
 	if !e.inQuorum(p, e.present) {
+		return
+	}
+	if e.majorityMayHaveForgotten(p) {
+		e.awaitOperator(p)
 		return
 	}
 	keptRunning := e.self.Gateway && p.Location == e.self.Location && !p.lastMajority.IsZero()
@@ -63,23 +67,25 @@ func (e *Election) majoritySince(p *profile) time.Time {
 func (e *Election) trackStandby(p *profile) {
 	standby, heard, running := e.standbyOf(p)
 	removed := standby == nil && e.knowsAllVoters() && e.now.Sub(e.started) > Lease
-	deposes := p.view.Protective && p.view.ManualFailback && p.view.HasGateways()
+	deposes := p.view.keepsDeposedOut()
 	p.resumed = p.resumed || !deposes || heard || removed || e.mayServeAlone(p)
 
 	isolated := deposes && p.Location == e.self.Location && !running
 	p.StandbyLost = isolated && p.resumed
 	if isolated && !p.resumed {
 		p.awaited = standby
+	} else if deposes && e.standbyMayHaveForgotten(p) {
+		e.awaitOperator(p)
 	}
 }
 
 // standbyOf returns the other of two locations, if it is a candidate and has voters. heard is true if one
-// of them was recently in contact, and running if it has not been seen to stop since.
+// that is not Outdated was recently in contact, and running if one is in contact and has not been seen to stop.
 func (e *Election) standbyOf(p *profile) (standby []string, heard, running bool) {
 	for _, m := range e.members {
 		if m.Location != e.self.Location && m.Voter && p.view.index(m.Location) >= 0 {
 			standby = []string{string(m.Location)}
-			heard, running = heard || e.present(m.ID), running || e.present(m.ID) && !e.gone(m.ID)
+			heard, running = heard || e.remembers(p, m.ID), running || e.present(m.ID) && !e.gone(m.ID)
 		}
 	}
 	return standby, heard, running

@@ -28,6 +28,7 @@ type simNode struct {
 	Member
 	election *Election // nil while it is stopped
 	saved    map[routing.ProfileName]Saved
+	outdated bool // its next start distrusts saved
 	status   *Status
 	result   Result
 	view     View
@@ -97,7 +98,10 @@ func (s *sim) start(n *simNode) {
 		electorates = n.status.Electorates
 	}
 	n.election, n.result, n.nextCall = New(n.Member, s.now, n.saved, electorates), Result{}, map[NodeID]time.Time{}
-	n.lastOpen = time.Time{}
+	if n.outdated {
+		n.election.DistrustSaved()
+	}
+	n.lastOpen, n.outdated = time.Time{}, false
 	s.step(n)
 }
 

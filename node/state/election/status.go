@@ -48,6 +48,8 @@ type Saved struct {
 	Releases uint64 `json:"releases,omitempty"`
 	// StandbyLost is true if this node's location is the active one of two, and was running when it lost contact.
 	StandbyLost bool `json:"standbyLost,omitempty"`
+	// Outdated is true if this node may have lost a later Record in a restart (outdated.go).
+	Outdated bool `json:"outdated,omitempty"`
 }
 
 // Status is what a node tells the others.
@@ -78,6 +80,8 @@ type ProfileStatus struct {
 	CurrentSince time.Time `json:"currentSince,omitzero"`
 	// ActivationEnded is true if the Record is an activation whose override is known to be gone.
 	ActivationEnded bool `json:"activationEnded,omitempty"`
+	// Uncertain is true if the node waits for an operator, because a later Record may have been lost.
+	Uncertain bool `json:"uncertain,omitempty"`
 
 	Current bool `json:"current,omitempty"` // it is part of a majority that knows it was not replaced
 	Ready   bool `json:"ready,omitempty"`   // its gateway has a backend that works

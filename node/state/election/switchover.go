@@ -16,6 +16,9 @@ func (e *Election) CheckChange(name routing.ProfileName) error {
 	switch p := e.profiles[name]; {
 	case p == nil, !e.settled, p.Location == "":
 		return errors.New("no active location has been chosen yet")
+	case p.Uncertain:
+		return errors.New("some nodes may have forgotten a failover. First run: meridian profile activate " +
+			string(name) + " LOCATION")
 	case p.awaited != nil && !p.Forced, e.needsMajority(p) && !e.quorum.reaches(majority, e.present):
 		return errors.New("this node is out of contact with too many locations")
 	}

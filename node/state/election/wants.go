@@ -55,6 +55,9 @@ func (v *View) HasGateways() bool {
 	return slices.ContainsFunc(v.Candidates, func(c Candidate) bool { return c.Gateways })
 }
 
+// keepsDeposedOut reports whether a location must not serve while it may have been deposed. DNS cannot ensure that.
+func (v *View) keepsDeposedOut() bool { return v.Protective && v.ManualFailback && v.HasGateways() }
+
 // HasGatewaysIn reports whether a location serves the profile through gateways.
 func (v *View) HasGatewaysIn(location routing.LocationName) bool {
 	return v.candidate(location).Gateways

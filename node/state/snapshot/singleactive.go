@@ -16,6 +16,7 @@ type ActiveLocation struct {
 	ByMajority bool                 // see election.Result
 	NoMajority bool                 // see election.Result
 	Awaited    string               // election.Result.Awaited, separated by commas
+	Uncertain  bool                 // see election.Result
 
 	Deposed   election.Locations
 	Preferred routing.LocationName // see election.Failback
