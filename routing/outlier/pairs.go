@@ -9,6 +9,10 @@ import (
 const (
 	// Requests follow after minStreak consecutive failures, if the last minPairs second attempts have succeeded.
 	minStreak, minPairs = 3, 2
+	// A streak that ends by itself shows that the errors are random. For streakMemory, its length is added
+	// to minStreak, up to maxStreak.
+	maxStreak    = 2 * minStreak
+	streakMemory = time.Minute
 	// pairMemory is how long a pair counts before the Detector has begun a move.
 	pairMemory = 10 * time.Second
 	// Until such a request has failed at the peer, one in testEvery stays, in case only some reads are affected.
@@ -30,6 +34,7 @@ type Pairs struct {
 	pairedAt                   time.Time
 	nothingToLose              bool // a request of the streak could not be repeated
 	pausedUntil                time.Time
+	ended                      [maxStreak - minStreak]time.Time // when a streak longer than the index last ended
 }
 
 // Served records the result of a request at the peer.
@@ -44,11 +49,14 @@ func (p *Pairs) Served(result Result, repeatable bool, start, now time.Time) {
 	case !failed && start.Before(p.began): // it says nothing about the present
 	case !failed:
 		p.streak.Store(0)
+		for i := range min(int(streak), len(p.ended)) {
+			p.ended[i] = now
+		}
 	case streak == 0:
 		p.began, p.pairs, p.nothingToLose = now, 0, false
 		fallthrough
 	default:
-		p.streak.Store(min(streak+1, minStreak))
+		p.streak.Store(min(streak+1, maxStreak))
 		p.nothingToLose = p.nothingToLose || !repeatable
 	}
 }
@@ -85,11 +93,21 @@ func (p *Pairs) Follows(s *State, now time.Time) bool {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.pairs < minPairs || !s.Moves() && now.Sub(p.pairedAt) >= pairMemory {
+	if p.streak.Load() < p.neededStreak(now) || p.pairs < minPairs || !s.Moves() && now.Sub(p.pairedAt) >= pairMemory {
 		return false
 	}
 	p.followers++
 	return p.nothingToLose || p.followers%testEvery != 0 && !now.Before(p.pausedUntil)
+}
+
+func (p *Pairs) neededStreak(now time.Time) int32 {
+	needed := int32(minStreak)
+	for _, at := range p.ended {
+		if now.Sub(at) < streakMemory {
+			needed++
+		}
+	}
+	return needed
 }
 
 // Rescues reports whether nothing succeeds at the peer, but second attempts do.

@@ -1,0 +1,57 @@
+package outlier
+
+import (
+	"math/rand/v2"
+	"testing"
+	"time"
+)
+
+// pairsRun sends ten requests a second to a peer, and one in five of them is a write.
+type pairsRun struct {
+	Pairs
+	rng *rand.Rand
+	now time.Time
+}
+
+// send returns the number of writes, and how many of them have left the peer.
+func (r *pairsRun) send(requests int, peerErrors, otherErrors float64) (writes, followed int) {
+	result := func(errors float64) Result {
+		if r.rng.Float64() < errors {
+			return Failed
+		}
+		return Succeeded
+	}
+	for i := range requests {
+		r.now = r.now.Add(100 * time.Millisecond)
+		isWrite := i%5 == 4
+		if isWrite {
+			if writes++; r.Follows(&State{}, r.now) {
+				followed++
+				r.Followed(result(otherErrors), r.now)
+				continue
+			}
+		}
+		got := result(peerErrors)
+		if r.Served(got, !isWrite, r.now, r.now); got == Failed && !isWrite {
+			r.Repeated(result(otherErrors), r.now)
+		}
+	}
+	return writes, followed
+}
+
+func TestWritesFollowAnOutageButNotRandomErrors(t *testing.T) {
+	for seed := range uint64(20) {
+		r := &pairsRun{rng: rand.New(rand.NewPCG(seed, 1)), now: time.Unix(1e9, 0)}
+		if writes, followed := r.send(20000, 0.3, 0.3); 400*followed > writes {
+			t.Errorf("seed %d: %d of %d writes follow random errors", seed, followed, writes)
+		}
+		if writes, followed := r.send(100, 1, 0); followed < writes-2 {
+			t.Errorf("seed %d: %d of %d writes follow an outage after random errors", seed, followed, writes)
+		}
+		r.send(1000, 0, 0)
+		r.followers = 0 // otherwise the write may be the one that tests the peer
+		if _, followed := r.send(minStreak+2, 1, 0); followed != 1 {
+			t.Errorf("seed %d: the first write does not follow the outage of a healthy peer", seed)
+		}
+	}
+}
