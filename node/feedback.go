@@ -48,7 +48,7 @@ type gatewaySockets interface {
 
 type gatewayInspector interface {
 	ArrivalsOf(context.Context, *snapshot.Live, routing.LocationName) *api.Arrivals
-	Drained(context.Context, *snapshot.Live, routing.LocationName) bool
+	Drained(ctx context.Context, l *snapshot.Live, name routing.LocationName, deletesBackends bool) bool
 }
 
 type nameServer interface {

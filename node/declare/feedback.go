@@ -37,7 +37,7 @@ type Servers interface {
 	Gateway() *gateway.Gateway // returns nil without the gateway role
 	ListenerCounts() []l4.ListenerStatus
 	Relayable(context.Context, *snapshot.Live, routing.LocationName) error
-	Drained(context.Context, *snapshot.Live, routing.LocationName) bool
+	Drained(ctx context.Context, l *snapshot.Live, name routing.LocationName, deletesBackends bool) bool
 	Delegation() *delegation.Checker
 }
 

@@ -5,11 +5,14 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"meridian/admin/api"
+	"meridian/cluster/intent"
 	"meridian/configs"
 	"meridian/configs/nodefile"
 	"meridian/internal/catalogue"
@@ -30,6 +33,7 @@ type testNode struct {
 	*nodetest.Fixture
 	publisher *publisher.Publisher
 	dir       string
+	marks     *atomic.Pointer[[]intent.Held] // overrides in addition to those of the Fixture
 }
 
 // document returns a service document whose only profile returns address.
@@ -41,7 +45,10 @@ func document(address string) string {
 func newNode(t *testing.T, dir string, edit func(*Options)) *testNode {
 	t.Helper()
 	f := nodetest.Open(t, filepath.Join(dir, "data"))
-	p := f.Publisher(t, "", publisher.Hooks{})
+	marks := &atomic.Pointer[[]intent.Held]{}
+	marks.Store(new([]intent.Held))
+	held := func() []intent.Held { return slices.Concat(f.Overrides.Held(), *marks.Load()) }
+	p := f.Publisher(t, "", publisher.Hooks{Overrides: held})
 	o := Options{
 		Node: nodetest.Name, File: filepath.Join(dir, "service.yaml"), Source: "file",
 		Compiler: nodetest.Compiler(), Heads: f.Heads, Held: f.Overrides.Held, State: f.State, Group: f.Group,
@@ -67,7 +74,7 @@ func newNode(t *testing.T, dir string, edit func(*Options)) *testNode {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &testNode{pl, f, p, dir}
+	return &testNode{pl, f, p, dir, marks}
 }
 
 // startNode starts a node in dir with the given service document.

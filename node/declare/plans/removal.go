@@ -32,6 +32,8 @@ type remover struct {
 
 	lastPlan  *snapshot.Generation // as of the last call of clearRemoved
 	nextCheck time.Time            // of pending removals
+	// heldUntil delays the next attempt at a removal that was held, because each trial can fail requests.
+	heldUntil map[routing.LocationName]time.Time
 }
 
 // SafeQuiet is how long a disabled location must have received no clients before it is
@@ -90,7 +92,13 @@ func (rm *remover) checkImmediate(ctx context.Context, l *snapshot.Live, name ro
 		By: t.By, Reason: t.Reason, Bypass: t.Bypass,
 	}
 	t.DryRun = true
-	_, err := rm.o.Overrides.Execute(ctx, []intent.Command{disable}, t)
+	out, err := rm.o.Overrides.Execute(ctx, []intent.Command{disable}, t)
+	for _, warning := range out.Findings { // unlike disabling, a removal also deletes backends
+		if err == nil && warning.Rule == api.FindingLastRegion {
+			return api.Errorf(api.Conflict, "%s. Repair that first, or add --bypass %s and a reason",
+				warning.Text, catalogue.CheckLiveLocation)
+		}
+	}
 	return err
 }
 
@@ -138,7 +146,7 @@ func (rm *remover) finishRemovals(ctx context.Context) {
 	for t, e := range l.Outcome.Effective {
 		name := routing.LocationName(t.Object.Name())
 		requested := Removing(t, &e) && !rm.fromBackup(e.By) && l.Declares(name) && rm.submits.file.source() != "file"
-		if !requested || !l.Assess(name).Disabled() || !rm.o.SafeToRemove(ctx, l, name) {
+		if !requested || !rm.isDue(ctx, l, name) {
 			continue
 		}
 		p, edit := proposal{source: "api", by: e.By.By, reason: e.By.Reason}, &api.PlanEdit{Remove: string(name)}
@@ -146,13 +154,30 @@ func (rm *remover) finishRemovals(ctx context.Context) {
 		terms := api.ChangeOptions{By: p.by, Reason: p.reason, Wait: api.WaitNone, Timeout: replica.NodeTimeout}
 		if _, err := rm.submits.submit(ctx, p, terms); err != nil {
 			rm.o.Logger.Error("location not removed", "location", string(name), "error", err)
-			if refusal, ok := errors.AsType[*api.Error](err); ok && refusal.Kind == api.Conflict {
-				rm.nextCheck = time.Now().Add(SafeQuiet) // each trial of a held plan can fail requests
-			}
+			rm.delayIfHeld(name, err)
 			continue
 		}
 		rm.o.Event(catalogue.LocationRemoved, string(t.Object),
 			"%s was removed from the plan because it no longer receives clients", name)
+	}
+}
+
+// isDue reports whether to attempt the removal of a marked location now.
+func (rm *remover) isDue(ctx context.Context, l *snapshot.Live, name routing.LocationName) bool {
+	if !l.Assess(name).Disabled() || time.Now().Before(rm.heldUntil[name]) {
+		return false
+	}
+	_, deletions, _ := rm.without(l, name) // the attempt reports the error
+	isBackend := func(c api.ResourceChange) bool { return c.Kind == "backend" }
+	return rm.o.SafeToRemove(ctx, l, name, slices.ContainsFunc(deletions, isBackend))
+}
+
+func (rm *remover) delayIfHeld(name routing.LocationName, err error) {
+	if refusal, ok := errors.AsType[*api.Error](err); ok && refusal.Kind == api.Conflict {
+		if rm.heldUntil == nil {
+			rm.heldUntil = map[routing.LocationName]time.Time{}
+		}
+		rm.heldUntil[name] = time.Now().Add(SafeQuiet)
 	}
 }
 

@@ -1,11 +1,21 @@
 package plans
 
 import (
+	"context"
+	"maps"
 	"strings"
 	"testing"
+	"time"
 
+	"meridian/admin/api"
+	"meridian/cluster/intent"
 	"meridian/configs/plandiff"
+	"meridian/internal/catalogue"
+	"meridian/internal/testing/clocktest"
 	"meridian/node/nodetest"
+	"meridian/node/state/safety"
+	"meridian/node/state/snapshot"
+	"meridian/routing"
 )
 
 func TestRemovalKeepsWhatLocationAddDidNotWrite(t *testing.T) {
@@ -44,6 +54,102 @@ profiles:
 		}
 		if got := strings.Join(names, " "); got != want || err != nil {
 			t.Errorf("%q: got %q, %v, want %q", edition, got, err, want)
+		}
+	}
+}
+
+const threeLocations = nodetest.Header + `
+locations: [{name: westus2, primary: true}, {name: westeurope}, {name: japaneast}]
+profiles: [{name: www, trafficRoutingMethod: Performance}]
+backends:
+  - {name: us, url: "http://192.0.2.1", region: westus2}
+  - {name: eu, url: "http://192.0.2.2", region: westeurope}
+`
+
+// markForRemoval gives a node the overrides that `location remove` writes.
+func (n *testNode) markForRemoval(t *testing.T, locations ...string) {
+	t.Helper()
+	var held []intent.Held
+	for _, name := range locations {
+		for _, property := range []intent.Property{intent.DisableGateway, intent.Removing} {
+			key := intent.Key{Object: intent.LocationObject(name), Property: property}
+			value := intent.Value{Key: key, ID: intent.ID{Time: 1}, Text: snapshot.True, By: "token:alice"}
+			held = append(held, intent.Held{Value: value})
+		}
+	}
+	n.marks.Store(&held)
+	n.publisher.Republish()
+	n.publisher.Flush()
+}
+
+func TestHeldRemovalIsRetriedLaterAndDelaysNoOther(t *testing.T) {
+	clocktest.Bubble(t, func(t *testing.T) {
+		start, attempts, withBackends := time.Now(), 0, map[routing.LocationName]bool{}
+		n := startNode(t, t.TempDir(), "edition: 2\n"+threeLocations, func(o *Options) {
+			o.Source = "api"
+			o.SafeToRemove = func(_ context.Context, _ *snapshot.Live, name routing.LocationName, backends bool) bool {
+				withBackends[name] = backends
+				return name == "westeurope" || time.Since(start) > time.Minute
+			}
+			o.CheckTraffic = func(_ context.Context, _, next *snapshot.Generation) []safety.Violation {
+				if next.Declares("westeurope") {
+					return nil
+				}
+				if attempts++; attempts > 1 {
+					return nil
+				}
+				return []safety.Violation{{Rule: catalogue.CheckLiveLocation, Text: "requests would fail"}}
+			}
+		})
+		n.markForRemoval(t, "westeurope", "japaneast")
+		wantAfter := func(elapsed time.Duration, wantAttempts, wantLocations int) {
+			t.Helper()
+			for ; time.Since(start) < elapsed; time.Sleep(time.Second) {
+				n.removals.finishRemovals(t.Context())
+			}
+			if got := len(n.publisher.Load().Service.Plan.Locations); attempts != wantAttempts || got != wantLocations {
+				t.Errorf("after %v: got %d attempts and %d locations, want %d and %d",
+					elapsed, attempts, got, wantAttempts, wantLocations)
+			}
+		}
+		wantAfter(2*time.Minute, 1, 2)
+		wantAfter(SafeQuiet-time.Second, 1, 2)
+		wantAfter(SafeQuiet+2*removalInterval, 2, 1)
+		if want := map[routing.LocationName]bool{"westeurope": true, "japaneast": false}; !maps.Equal(withBackends, want) {
+			t.Errorf("waited for backends: got %v, want %v", withBackends, want)
+		}
+	})
+}
+
+// warningOverrides accepts every command with a warning.
+type warningOverrides struct {
+	Overrides
+	rule string
+}
+
+func (o warningOverrides) Execute(context.Context, []intent.Command, api.ChangeOptions) (api.Change, error) {
+	return api.Change{Findings: []api.Finding{{Rule: o.rule, Severity: "warning", Text: "clients would fail"}}}, nil
+}
+
+func TestImmediateRemovalOfTheLastWorkingLocation(t *testing.T) {
+	for _, test := range []struct {
+		edition, rule string
+		bypass        []string
+		refused       bool
+	}{
+		{"edition: 2\n", api.FindingLastRegion, nil, true},
+		{"edition: 2\n", api.FindingLastRegion, []string{catalogue.CheckLiveLocation}, false},
+		{"edition: 2\n", api.FindingOutOfContact, nil, false},
+		{"", api.FindingLastRegion, nil, false},
+	} {
+		n := startNode(t, t.TempDir(), test.edition+threeLocations, func(o *Options) {
+			o.Source, o.Overrides = "api", warningOverrides{rule: test.rule}
+		})
+		o := terms()
+		o.Bypass = test.bypass
+		_, err := n.Editor.EditPlan(t.Context(), api.PlanEdit{Remove: "westeurope", Now: true}, "", o)
+		if kept := n.publisher.Load().Declares("westeurope"); kept != test.refused || (err != nil) != test.refused {
+			t.Errorf("%+v: got %v, and the location is kept: %t", test, err, kept)
 		}
 	}
 }

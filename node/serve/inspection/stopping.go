@@ -207,21 +207,13 @@ func (c *stopCheck) result() (safe bool, text string) {
 }
 
 // Drained reports whether a disabled location can be removed from the plan: its gateways
-// have no clients left, and no other gateway uses a backend that the removal would delete.
-func (in *Inspector) Drained(ctx context.Context, l *snapshot.Live, name routing.LocationName) bool {
-	deletesBackends := removalDeletesBackends(l, name)
+// have no clients left, and no other gateway uses its backends, if the removal deletes those.
+func (in *Inspector) Drained(
+	ctx context.Context, l *snapshot.Live, name routing.LocationName, deletesBackends bool,
+) bool {
 	reports := in.fetchCounts(ctx, name, deletesBackends)
 	c := &stopCheck{location: name, hasBackends: deletesBackends, now: time.Now(), quietPeriod: in.opts.QuietPeriod}
 	c.addAll(reports, l.OffSince(name))
 	safe, _ := c.result()
 	return safe && l.Assess(name).OutOfService()
-}
-
-// removalDeletesBackends reports whether resource.LocationRemoval deletes backends with a location.
-// It keeps them in edition 1, and if the plan has no others. Their traffic may then never end.
-func removalDeletesBackends(l *snapshot.Live, name routing.LocationName) bool {
-	inside := func(b backend.Backend) bool { return b.Region == string(name) }
-	outside := func(b backend.Backend) bool { return !inside(b) }
-	all := l.Service.Backends
-	return l.Service.Protective && slices.ContainsFunc(all, inside) && slices.ContainsFunc(all, outside)
 }

@@ -79,39 +79,35 @@ func (g fakeGateway) Call(context.Context, cluster.NodeID, string, []byte) ([]by
 }
 
 func TestRemovalWaitsForBackends(t *testing.T) {
-	const (
-		onlyEU = `
+	const document = `
 name: www
 zone: gtm.test
 nameServers: [{name: ns.example.net}]
 locations: [{name: westus2}, {name: westeurope, disableGateway: true}]
 profiles: [{name: www, trafficRoutingMethod: Performance}]
-backends:
-  - {name: eu, url: "http://192.0.2.1", region: westeurope}
+backends: [{name: eu, url: "http://192.0.2.1", region: westeurope}]
 `
-		both = onlyEU + `  - {name: us, url: "http://192.0.2.2", region: westus2}`
-	)
 	reporting := func(backends ...backendActivity) *activity {
 		return &activity{Uptime: time.Hour, Backends: backends}
 	}
 	used := reporting(backendActivity{Backend: "eu", Used: new(time.Minute)})
 	open := reporting(backendActivity{Backend: "eu", Open: api.OpenTraffic{TCPConnections: 1}})
 	for _, test := range []struct {
-		name, document string
-		activity       *activity
-		want           bool
+		name            string
+		deletesBackends bool
+		activity        *activity
+		want            bool
 	}{
-		{"idle", "edition: 2" + both, reporting(), true},
-		{"recently used", "edition: 2" + both, used, false},
-		{"open connection", "edition: 2" + both, open, false},
-		{"activity not reported", "edition: 2" + both, nil, false},
-		{"edition 1 keeps backends", both, used, true},
-		{"the only backend is kept", "edition: 2" + onlyEU, used, true},
+		{"idle", true, reporting(), true},
+		{"recently used", true, used, false},
+		{"open connection", true, open, false},
+		{"activity not reported", true, nil, false},
+		{"backends are kept", false, used, true},
 	} {
-		l := nodetest.Live(t, test.document)
+		l := nodetest.Live(t, document)
 		l.Applied = time.Now().Add(-time.Hour)
 		in := New(Options{Peers: fakeGateway{activity: test.activity}, RPC: rpc.Mux{}, QuietPeriod: 10 * time.Minute})
-		if got := in.Drained(t.Context(), l, "westeurope"); got != test.want {
+		if got := in.Drained(t.Context(), l, "westeurope", test.deletesBackends); got != test.want {
 			t.Errorf("%s: got %t, want %t", test.name, got, test.want)
 		}
 	}
