@@ -38,7 +38,7 @@ const servingStatuses = {
 };
 
 export function profileStatus(p) {
-  if (p.active?.noMajority) return ["bad", "no majority, so this node answers SERVFAIL"];
+  if (p.active?.noMajority) return ["bad", "no active location, so this node answers SERVFAIL"];
   if (p.failing) return ["bad", "failing"];
   const degraded = p.failingIn || p.profileMonitorStatus === "Degraded";
   return servingStatuses[p.serving] ?? (degraded ? ["warn", "degraded"] : ["good", "healthy"]);

@@ -17,7 +17,7 @@ let search = "";
 // role labels the locations of a service with singleActive.
 function role({ active, locations }, id) {
   if (!active || !locations[id]) return null;
-  if (active.noMajority) return h("span", null, " ", badge("bad", "no majority"));
+  if (active.noMajority) return h("span", null, " ", badge("bad", "no active location"));
   if (active.deposed?.includes(id)) return h("span", null, " ", badge("warn", "deposed"));
   if (active.location !== id) return h("span", null, " ", badge("plain", "standby"));
   if (active.switching) return h("span", null, " ", badge("warn", "switching over"));

@@ -193,7 +193,7 @@ func roleText(a *api.ActiveLocation, location string) string {
 	case a == nil:
 		return ""
 	case a.NoMajority:
-		return "no majority"
+		return "role unknown"
 	case a.Location == location:
 		return "active"
 	case a.Deposed != nil && slices.Contains(*a.Deposed, location):

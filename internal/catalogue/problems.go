@@ -176,8 +176,8 @@ func problems() [problemCount]Problem {
 			Advice: "This node is out of contact with most locations, or with one that may have become active during an " +
 				"outage, so it does not serve a profile with " +
 				"[`singleActive`](../dns/single-active.md#partitions). Restore the connection, or [activate a " +
-				"location](../operate/runbooks.md#an-activepassive-service-has-lost-its-majority). If a switchover is unfinished " +
-				"instead, the text says how to end it.",
+				"location](../operate/runbooks.md#an-activepassive-service-has-lost-its-majority). For other causes, the text " +
+				"gives the next step.",
 		},
 		{
 			Code: ActiveLocationDown, Severity: Critical, Kind: Health,

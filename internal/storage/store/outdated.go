@@ -3,6 +3,7 @@ package store
 import (
 	"errors"
 	"io/fs"
+	"syscall"
 )
 
 func outdatedFile(name string) string { return name + ".outdated" }
@@ -34,3 +35,12 @@ func (s *Store) Outdated(name string) bool {
 	_, err := s.disk.read(outdatedFile(name), 0)
 	return !errors.Is(err, fs.ErrNotExist)
 }
+
+// Broken reports whether the last write has failed for another reason than a lack of space, so that
+// neither SaveReserved nor SetOutdated is likely to work. It does not block.
+func (s *Store) Broken() bool {
+	err := s.Failed()
+	return err != nil && !isFull(err)
+}
+
+func isFull(err error) bool { return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) }

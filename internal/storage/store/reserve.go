@@ -2,9 +2,7 @@ package store
 
 import (
 	"bytes"
-	"errors"
 	"slices"
-	"syscall"
 	"time"
 )
 
@@ -32,7 +30,7 @@ func (s *Store) SaveReserved(name string, data []byte, reserve int) error {
 		for _, filler := range []byte(fillers) {
 			file, content := padded(reserve, filler)
 			err := s.save(name, file, content)
-			if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
+			if isFull(err) {
 				file, content = padded(s.sizeOf(name, previousFile(name)), filler)
 				if s.saveInPlace(name, file, content) == nil {
 					return nil

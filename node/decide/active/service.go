@@ -274,6 +274,7 @@ func (s *Service) stepLocked(
 		}
 	}
 	all := membersOf(known)
+	s.election.SetDiskFails(s.opts.State.Disk().Broken())
 	for changed := true; changed; { // a node's own status is part of its input
 		now := time.Now()
 		for name := range s.views {

@@ -24,6 +24,8 @@ type Election struct {
 	unreachable   time.Time // see Unreachable
 	startupEnd    time.Time // see awaitsStartup
 
+	diskFails bool // see SetDiskFails
+
 	// These fields describe the latest Step.
 	now        time.Time
 	members    []Member
@@ -127,8 +129,8 @@ func (e *Election) Step(now time.Time, members []Member, views map[routing.Profi
 			p = &profile{name: name, view: v, began: now, since: now, busyAt: map[NodeID]time.Time{}}
 			p.Saved, p.knewOverride = e.saved[name], true
 			p.Record, e.profiles[name] = p.completed(p.Record), p
-			if e.outdated {
-				p.Outdated, p.StandbyLost = true, false
+			if p.Restarted = true; e.outdated {
+				p.BadDisks, p.StandbyLost = p.BadDisks.set(e.self.Location, true), false
 			}
 		}
 		p.setView(v)
@@ -143,7 +145,7 @@ func (e *Election) stepProfile(p *profile) {
 	e.adopt(p)
 	e.updatePinned(p)
 	e.renewActivation(p)
-	e.trackOutdated(p)
+	e.trackDisks(p)
 	e.trackMajority(p)
 	e.deposeLate(p)
 	e.advance(p)

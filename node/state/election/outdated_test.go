@@ -73,6 +73,9 @@ func TestForgottenFailoverWaitsForAnOperator(t *testing.T) {
 			s.force(chosen, s.nodes)
 			s.force("", s.nodes)
 			s.expect(time.Minute, string(chosen), string(chosen))
+			if n := s.nodes[0]; len(n.result.Deposed.List()) != len(n.view.Candidates)-1 {
+				s.t.Errorf("got %q deposed, want all but %s", n.result.Deposed, chosen)
+			}
 			for _, n := range s.nodes {
 				s.start(n)
 			}
@@ -103,6 +106,79 @@ func TestBadDisksAloneStopNothing(t *testing.T) {
 		s.breakDisks(outsideA)()
 		s.expect(time.Minute, "a", "a")
 	})
+}
+
+// The disks accept no marker, and are then repaired or replaced. Only the active location has saved the problem.
+func TestFailoverOnDisksThatFailCompletely(t *testing.T) {
+	for _, replaced := range []bool{false, true} {
+		inEachProtectedLayout(t, func(s *sim) {
+			for _, n := range s.nodes {
+				n.election.SetDiskFails(outsideA(n))
+			}
+			s.expect(moment, "a", "a")
+			s.stop("a")() // nobody else has restarted
+			s.expect(moment, "a", "a")
+
+			restore, old := s.stop("a"), map[*simNode]map[routing.ProfileName]Saved{}
+			for _, n := range s.nodes {
+				old[n] = map[routing.ProfileName]Saved{testProfile: {Record: n.saved[testProfile].Record}}
+			}
+			s.set(0, Failed)
+			s.expect(time.Minute, "b", "b")
+			s.set(0, Fit)
+			for _, n := range s.nodes {
+				if outsideA(n) {
+					if n.election, n.saved = nil, old[n]; replaced {
+						n.saved = nil
+					}
+				}
+			}
+			s.run(moment)
+			restore()
+			for _, n := range s.nodes {
+				if outsideA(n) {
+					s.start(n)
+				}
+			}
+			s.expect(time.Minute, "", "")
+			s.force("b", s.nodes)
+			s.force("", s.nodes)
+			s.expect(moment, "b", "b")
+		})
+	}
+}
+
+func TestFirstStartWithBadDisks(t *testing.T) {
+	for _, layout := range [][]int{{1, 1}, {2, 2}, {1, 1, 0}, {2, 3, 0}} {
+		s := newSim(t, 1, layout...)
+		s.eachView(func(v *View) { v.Protective, v.ManualFailback = true, true })
+		for _, n := range s.nodes {
+			n.election.SetDiskFails(true)
+		}
+		s.expect(moment, "a", "a")
+	}
+}
+
+func TestNodeThatMissedAForgottenFailoverIsNotTrusted(t *testing.T) {
+	s := settled(t, 1, 2)
+	s.eachView(func(v *View) { v.Protective, v.ManualFailback = true, true })
+	s.node("b1").election = nil
+	forget, restore := s.breakDisks(func(n *simNode) bool { return n.ID == "b0" }), s.stop("a")
+	s.set(0, Failed)
+	s.expect(time.Minute, "b", "b")
+	s.set(0, Fit)
+	forget()
+	s.start(s.node("b1"))
+	restore()
+	s.expect(time.Minute, "", "")
+}
+
+func TestStandbyThatRemembersRulesOutAFailover(t *testing.T) {
+	s := settled(t, 1, 1, 0)
+	s.eachView(func(v *View) { v.Protective, v.ManualFailback = true, true })
+	s.stop("b")()
+	s.breakDisks(func(n *simNode) bool { return n.Location != "b" })()
+	s.expect(time.Minute, "a", "a")
 }
 
 func TestOneGoodDiskKeepsAFailover(t *testing.T) {

@@ -61,6 +61,13 @@ func (l Locations) set(name routing.LocationName, member bool) Locations {
 	return Locations(strings.Join(names, " "))
 }
 
+func (l Locations) union(other Locations) Locations {
+	for _, name := range other.List() {
+		l = l.set(routing.LocationName(name), true)
+	}
+	return l
+}
+
 // Record names the active location of a profile. The zero Record names none.
 type Record struct {
 	Term     uint64               `json:"term"`
@@ -148,7 +155,7 @@ func (p *profile) setView(v *View) {
 
 // moveTo writes the next Record.
 func (e *Election) moveTo(p *profile, location routing.LocationName, cause Cause) {
-	p.resumed = true
+	p.resumed, p.Restarted = true, false
 	next := Record{
 		Term: p.Term + 1, Location: location, Previous: p.Location, Cause: cause, Decided: e.now.UTC(),
 		ForcedTerm: p.ForcedTerm, ForcedFrom: p.ForcedFrom, Failback: p.Failback,
@@ -167,7 +174,10 @@ func (e *Election) moveTo(p *profile, location routing.LocationName, cause Cause
 		next.Failback.Deposed = ""
 	}
 	if p.Location != "" && p.Phase == Complete { // otherwise it has had no requests
-		next.Failback = next.Failback.after(next, p.Uncertain || e.hasFailed(p, cause), p.view)
+		next.Failback = next.Failback.after(next, e.hasFailed(p, cause), p.view)
+	}
+	if p.Uncertain {
+		next.Failback.deposeAllBut(location, p.view)
 	}
 	if cause == CauseSwitchover || cause == CauseForced && next.Failback.Preferred != "" {
 		next.Failback.prefer(location, p.view)
@@ -197,7 +207,9 @@ func (e *Election) deposeLate(p *profile) {
 		return
 	}
 	failed := e.isLost(p, c) || p.Cause != CauseSwitchover && e.broken(p.name, c.Location)
-	if failed && e.quorum.reaches(majority, e.present) && !p.Failback.Deposed.Has(c.Location) {
+	// A node that is being cut off loses its peers one after the other, so being present is not enough.
+	justHeard := func(id NodeID) bool { return id == e.self.ID || e.now.Sub(e.peer(id).heard) < minSilence }
+	if failed && e.quorum.reaches(majority, justHeard) && !p.Failback.Deposed.Has(c.Location) {
 		p.Failback = p.Failback.after(p.Record, true, p.view)
 		p.Failback.Revision++
 	}
@@ -213,7 +225,7 @@ func (e *Election) isLost(p *profile, c Candidate) bool {
 }
 
 func (p *profile) setRecord(r Record, now time.Time) {
-	p.Saved = Saved{Record: p.completed(r), Outdated: p.Outdated}
+	p.Saved = Saved{Record: p.completed(r), BadDisks: p.BadDisks}
 	p.failedSince, p.since, p.knewOverride = time.Time{}, now, false
 }
 

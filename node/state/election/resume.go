@@ -26,13 +26,17 @@ func (e *Election) trackMajority(p *profile) {
 		return
 	}
 	p.StandbyLost = false
-	if !e.inQuorum(p, e.present) {
-		return
+	switch {
+	case !e.inQuorum(p, e.present):
+	case e.majorityMayHaveForgotten(p):
+		e.awaitUntrusted(p)
+	default:
+		e.resumeWithMajority(p)
 	}
-	if e.majorityMayHaveForgotten(p) {
-		e.awaitOperator(p)
-		return
-	}
+}
+
+// resumeWithMajority sets p.Current, unless an operator may have activated a location that is out of contact.
+func (e *Election) resumeWithMajority(p *profile) {
 	keptRunning := e.self.Gateway && p.Location == e.self.Location && !p.lastMajority.IsZero()
 	vouched := keptRunning || e.anyPeer(p.name, func(theirs ProfileStatus) bool { return theirs.Current })
 	var missing []string
@@ -68,19 +72,19 @@ func (e *Election) trackStandby(p *profile) {
 	standby, heard, running := e.standbyOf(p)
 	removed := standby == nil && e.knowsAllVoters() && e.now.Sub(e.started) > Lease
 	deposes := p.view.keepsDeposedOut()
-	p.resumed = p.resumed || !deposes || heard || removed || e.mayServeAlone(p)
+	p.resumed = p.resumed || !deposes || heard && e.settled || removed || e.mayServeAlone(p)
 
 	isolated := deposes && p.Location == e.self.Location && !running
 	p.StandbyLost = isolated && p.resumed
 	if isolated && !p.resumed {
 		p.awaited = standby
-	} else if deposes && e.standbyMayHaveForgotten(p) {
-		e.awaitOperator(p)
+	} else if deposes && e.activeLocationWaits(p) {
+		e.awaitUntrusted(p)
 	}
 }
 
 // standbyOf returns the other of two locations, if it is a candidate and has voters. heard is true if one
-// that is not Outdated was recently in contact, and running if one is in contact and has not been seen to stop.
+// that remembers its Record is in contact, and running if one is in contact and has not been seen to stop.
 func (e *Election) standbyOf(p *profile) (standby []string, heard, running bool) {
 	for _, m := range e.members {
 		if m.Location != e.self.Location && m.Voter && p.view.index(m.Location) >= 0 {

@@ -48,8 +48,8 @@ type Saved struct {
 	Releases uint64 `json:"releases,omitempty"`
 	// StandbyLost is true if this node's location is the active one of two, and was running when it lost contact.
 	StandbyLost bool `json:"standbyLost,omitempty"`
-	// Outdated is true if this node may have lost a later Record in a restart (outdated.go).
-	Outdated bool `json:"outdated,omitempty"`
+	// BadDisks lists the locations whose nodes may have been unable to save a later Record (outdated.go).
+	BadDisks Locations `json:"badDisks,omitempty"`
 }
 
 // Status is what a node tells the others.
@@ -82,6 +82,10 @@ type ProfileStatus struct {
 	ActivationEnded bool `json:"activationEnded,omitempty"`
 	// Uncertain is true if the node waits for an operator, because a later Record may have been lost.
 	Uncertain bool `json:"uncertain,omitempty"`
+	// Restarted is true until the node has seen the profile served, or has written a Record.
+	Restarted bool `json:"restarted,omitempty"`
+	// DiskFails is true if the node cannot save anything.
+	DiskFails bool `json:"diskFails,omitempty"`
 
 	Current bool `json:"current,omitempty"` // it is part of a majority that knows it was not replaced
 	Ready   bool `json:"ready,omitempty"`   // its gateway has a backend that works
