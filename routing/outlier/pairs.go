@@ -9,8 +9,8 @@ import (
 const (
 	// Requests follow after minStreak consecutive failures, if the last minPairs second attempts have succeeded.
 	minStreak, minPairs = 3, 2
-	// A streak that ends by itself shows that the errors are random. For streakMemory, its length is added
-	// to minStreak, up to maxStreak.
+	// A streak that is followed by a success shows that the errors are random. For streakMemory, its length
+	// is added to minStreak, up to maxStreak.
 	maxStreak    = 2 * minStreak
 	streakMemory = time.Minute
 	// pairMemory is how long a pair counts before the Detector has begun a move.

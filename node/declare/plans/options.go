@@ -60,9 +60,9 @@ type Options struct {
 	CheckDependencies func(ctx context.Context, before, next *snapshot.Generation, dryRun bool) []safety.Violation
 	// CheckProbes is the safety check for replacing a working server with a failing one.
 	CheckProbes func(ctx context.Context, before, next *snapshot.Generation, dryRun bool) []safety.Violation
-	// SafeToRemove reports whether a disabled location has stopped receiving clients. With withBackends,
-	// other locations must have stopped using its backends too.
-	SafeToRemove func(ctx context.Context, l *snapshot.Live, name routing.LocationName, withBackends bool) bool
+	// SafeToRemove reports whether a disabled location has stopped receiving clients. If the removal
+	// deletes backends, other locations must have stopped using them too.
+	SafeToRemove func(ctx context.Context, l *snapshot.Live, name routing.LocationName, deletesBackends bool) bool
 	// Caller returns the admin.Principal.Identity of a request, and LocksOut is access.LocksOut.
 	Caller   func(context.Context) string
 	LocksOut func(caller string, before, next *configs.Service) (name string, locked bool)

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"net/netip"
 	"slices"
 	"strings"
@@ -41,7 +40,9 @@ type remover struct {
 const SafeQuiet = 10 * time.Minute
 
 // FileRemovalAdvice explains the last step of a removal, because a node never edits its service document.
-const FileRemovalAdvice = "With planSource: file, you must finish the removal with: meridian location remove NAME --now"
+func FileRemovalAdvice(location string) string {
+	return "With planSource: file, you must finish the removal with: meridian location remove " + location + " --now"
+}
 
 // removalInterval is how often a location that is being removed is checked.
 const removalInterval = 10 * time.Second
@@ -66,7 +67,8 @@ func (rm *remover) startRemoval(ctx context.Context, l *snapshot.Live, name rout
 		{Object: object, Property: intent.Removing, Text: snapshot.True, By: t.By, Reason: t.Reason, Bypass: t.Bypass},
 	}, t)
 	if out.Deletions = deletions; rm.submits.file.source() == "file" {
-		out.Notes = append(out.Notes, "Wait until the location has no clients. "+FileRemovalAdvice)
+		out.Notes = append(out.Notes, fmt.Sprintf("Wait until meridian location show %s reports no clients. %s",
+			name, FileRemovalAdvice(string(name))))
 	} else if err == nil {
 		out.Notes = append(out.Notes, fmt.Sprintf("%s is disabled and will be removed from the plan once it has had "+
 			"no traffic for %s, or immediately with --now. To see what the removal waits for, run: "+
@@ -75,31 +77,15 @@ func (rm *remover) startRemoval(ctx context.Context, l *snapshot.Live, name rout
 	return out, err
 }
 
-// checkImmediate refuses to remove a location without draining if clients depend on it. The trial of the
-// new plan is not enough, because it needs traffic and would cause a failover. Edition 1 has no such check.
-func (rm *remover) checkImmediate(ctx context.Context, l *snapshot.Live, name routing.LocationName, t api.ChangeOptions) error {
-	if !l.Service.Protective || !l.Declares(name) || slices.Contains(t.Bypass, catalogue.CheckLiveLocation) {
-		return nil
-	}
-	for _, profile := range slices.Sorted(maps.Keys(l.Active)) {
-		if l.Active[profile].Location == name && l.Assess(name).Health != routing.Down {
-			return api.Errorf(api.Conflict, "%s is the active location of profile %s. Switch over to another "+
-				"location first, or add --bypass %s and a reason", name, profile, catalogue.CheckLiveLocation)
+// deletedBackends lists the backends, other than pools, that the removal of a location deletes.
+func (rm *remover) deletedBackends(l *snapshot.Live, name routing.LocationName) (names []string) {
+	_, deletions, _ := rm.without(l, name) // the removal itself reports the error
+	for _, c := range deletions {
+		if c.Kind == "backend" && slices.Contains(l.Index.Backends, strings.ToLower(c.Name)) {
+			names = append(names, c.Name)
 		}
 	}
-	disable := intent.Command{
-		Object: intent.LocationObject(string(name)), Property: intent.DisableGateway, Text: snapshot.True,
-		By: t.By, Reason: t.Reason, Bypass: t.Bypass,
-	}
-	t.DryRun = true
-	out, err := rm.o.Overrides.Execute(ctx, []intent.Command{disable}, t)
-	for _, warning := range out.Findings { // unlike disabling, a removal also deletes backends
-		if err == nil && warning.Rule == api.FindingLastRegion {
-			return api.Errorf(api.Conflict, "%s. Repair that first, or add --bypass %s and a reason",
-				warning.Text, catalogue.CheckLiveLocation)
-		}
-	}
-	return err
+	return names
 }
 
 // without returns the plan without a location and the objects that belong to it, and lists the deletions.
@@ -152,7 +138,11 @@ func (rm *remover) finishRemovals(ctx context.Context) {
 		p, edit := proposal{source: "api", by: e.By.By, reason: e.By.Reason}, &api.PlanEdit{Remove: string(name)}
 		p.amend = func(l *snapshot.Live) (*configs.Bundle, error) { return rm.editLocation(l, edit) }
 		terms := api.ChangeOptions{By: p.by, Reason: p.reason, Wait: api.WaitNone, Timeout: replica.NodeTimeout}
-		if _, err := rm.submits.submit(ctx, p, terms); err != nil {
+		err := rm.checkPools(ctx, l, name, terms)
+		if err == nil {
+			_, err = rm.submits.submit(ctx, p, terms)
+		}
+		if err != nil {
 			rm.o.Logger.Error("location not removed", "location", string(name), "error", err)
 			rm.delayIfHeld(name, err)
 			continue
@@ -167,9 +157,7 @@ func (rm *remover) isDue(ctx context.Context, l *snapshot.Live, name routing.Loc
 	if !l.Assess(name).Disabled() || time.Now().Before(rm.heldUntil[name]) {
 		return false
 	}
-	_, deletions, _ := rm.without(l, name) // the attempt reports the error
-	isBackend := func(c api.ResourceChange) bool { return c.Kind == "backend" }
-	return rm.o.SafeToRemove(ctx, l, name, slices.ContainsFunc(deletions, isBackend))
+	return rm.o.SafeToRemove(ctx, l, name, len(rm.deletedBackends(l, name)) > 0)
 }
 
 func (rm *remover) delayIfHeld(name routing.LocationName, err error) {

@@ -86,7 +86,7 @@ func TestHeldRemovalIsRetriedLaterAndDelaysNoOther(t *testing.T) {
 	clocktest.Bubble(t, func(t *testing.T) {
 		start, attempts, withBackends := time.Now(), 0, map[routing.LocationName]bool{}
 		n := startNode(t, t.TempDir(), "edition: 2\n"+threeLocations, func(o *Options) {
-			o.Source = "api"
+			o.Source, o.Overrides = "api", warningOverrides{}
 			o.SafeToRemove = func(_ context.Context, _ *snapshot.Live, name routing.LocationName, backends bool) bool {
 				withBackends[name] = backends
 				return name == "westeurope" || time.Since(start) > time.Minute
@@ -121,35 +121,54 @@ func TestHeldRemovalIsRetriedLaterAndDelaysNoOther(t *testing.T) {
 	})
 }
 
-// warningOverrides accepts every command with a warning.
+// warningOverrides accepts every command, and warns about those that set one property.
 type warningOverrides struct {
 	Overrides
-	rule string
+	property intent.Property
 }
 
-func (o warningOverrides) Execute(context.Context, []intent.Command, api.ChangeOptions) (api.Change, error) {
-	return api.Change{Findings: []api.Finding{{Rule: o.rule, Severity: "warning", Text: "clients would fail"}}}, nil
+func (o warningOverrides) Execute(_ context.Context, commands []intent.Command, _ api.ChangeOptions) (api.Change, error) {
+	findings := []api.Finding{{Rule: api.FindingOutOfContact}}
+	if commands[0].Property == o.property {
+		findings = append(findings, api.Finding{Rule: api.FindingLastRegion, Text: "clients would fail"})
+	}
+	return api.Change{Findings: findings}, nil
 }
 
-func TestImmediateRemovalOfTheLastWorkingLocation(t *testing.T) {
+func TestRemovalOfTheLastWorkingLocation(t *testing.T) {
+	const edition2 = "edition: 2\n"
 	for _, test := range []struct {
-		edition, rule string
-		bypass        []string
-		refused       bool
+		edition      string
+		harmful      intent.Property
+		bypass       []string
+		now, refused bool
 	}{
-		{"edition: 2\n", api.FindingLastRegion, nil, true},
-		{"edition: 2\n", api.FindingLastRegion, []string{catalogue.CheckLiveLocation}, false},
-		{"edition: 2\n", api.FindingOutOfContact, nil, false},
-		{"", api.FindingLastRegion, nil, false},
+		{edition2, "", nil, true, false},
+		{edition2, intent.DisableGateway, nil, true, true},
+		{edition2, intent.DisableGateway, []string{catalogue.CheckLiveLocation}, true, false},
+		{edition2, intent.DisableGateway, []string{catalogue.CheckMinEnabled}, true, false},
+		{edition2, intent.BackendStatus, nil, true, true},
+		{edition2, intent.BackendStatus, []string{catalogue.CheckLiveLocation}, true, false},
+		{edition2, intent.BackendStatus, nil, false, true},
+		{"", intent.DisableGateway, nil, true, false},
+		{"", intent.BackendStatus, nil, false, false},
 	} {
 		n := startNode(t, t.TempDir(), test.edition+threeLocations, func(o *Options) {
-			o.Source, o.Overrides = "api", warningOverrides{rule: test.rule}
+			o.Source, o.Overrides = "api", warningOverrides{property: test.harmful}
+			o.SafeToRemove = func(context.Context, *snapshot.Live, routing.LocationName, bool) bool { return true }
 		})
-		o := terms()
-		o.Bypass = test.bypass
-		_, err := n.Editor.EditPlan(t.Context(), api.PlanEdit{Remove: "westeurope", Now: true}, "", o)
-		if kept := n.publisher.Load().Declares("westeurope"); kept != test.refused || (err != nil) != test.refused {
-			t.Errorf("%+v: got %v, and the location is kept: %t", test, err, kept)
+		if o := terms(); test.now {
+			o.Bypass = test.bypass
+			_, err := n.Editor.EditPlan(t.Context(), api.PlanEdit{Remove: "westeurope", Now: true}, "", o)
+			if (err != nil) != test.refused {
+				t.Errorf("%+v: got %v", test, err)
+			}
+		} else {
+			n.markForRemoval(t, "westeurope")
+			n.removals.finishRemovals(t.Context())
+		}
+		if kept := n.publisher.Load().Declares("westeurope"); kept != test.refused {
+			t.Errorf("%+v: the location is kept: %t", test, kept)
 		}
 	}
 }

@@ -42,7 +42,7 @@ func (m *Monitor) Poll(ctx context.Context) {
 		m.Problems.Drop(subject)
 	} else if m.failures == failuresToReport {
 		m.Problems.Put(api.NewProblem(catalogue.RelayUnreachable, subject,
-			"gateway %s cannot relay requests to another location (%s). Check that firewalls allow TCP to the peer port",
+			"gateway %s cannot relay requests to another location. Check that firewalls allow TCP to the peer port (%s)",
 			m.Node, strings.Join(errs[:min(len(errs), 2)], "; ")))
 	}
 }
