@@ -61,6 +61,9 @@ func (rm *remover) startRemoval(ctx context.Context, l *snapshot.Live, name rout
 	if err != nil {
 		return api.Change{}, api.Errorf(api.Conflict, "location %s cannot be removed: %v", name, err)
 	}
+	if err := rm.checkPools(ctx, l, name, t); err != nil { // with planSource: file, --now comes here too
+		return api.Change{}, err
+	}
 	object := intent.LocationObject(string(name))
 	out, err := rm.o.Overrides.Execute(ctx, []intent.Command{
 		{Object: object, Property: intent.DisableGateway, Text: snapshot.True, By: t.By, Reason: t.Reason, Bypass: t.Bypass},

@@ -164,7 +164,11 @@ func TestRemovalOfTheLastWorkingLocation(t *testing.T) {
 				t.Errorf("%+v: got %v", test, err)
 			}
 		} else {
-			n.markForRemoval(t, "westeurope")
+			_, err := n.Editor.EditPlan(t.Context(), api.PlanEdit{Remove: "westeurope"}, "", o)
+			if (err != nil) != test.refused {
+				t.Errorf("%+v: starting the removal: got %v", test, err)
+			}
+			n.markForRemoval(t, "westeurope") // as if the pool had failed later
 			n.removals.finishRemovals(t.Context())
 		}
 		if kept := n.publisher.Load().Declares("westeurope"); kept != test.refused {

@@ -49,7 +49,7 @@ func (rm *remover) checkPools(ctx context.Context, l *snapshot.Live, name routin
 			By: t.By, Reason: "removing the location", Bypass: []string{catalogue.CheckEmptyPool}, // makes it a warning
 		})
 	}
-	if len(commands) == 0 {
+	if len(commands) == 0 || slices.Contains(t.Bypass, catalogue.CheckLiveLocation) {
 		return nil
 	}
 	warning, err := rm.dryRun(ctx, commands, t)
