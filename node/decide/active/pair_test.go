@@ -85,7 +85,7 @@ func newPair(t *testing.T) pair {
 		group := lifecycle.New(log)
 		t.Cleanup(func() { group.Cancel(); state.Close() })
 		n := &pairNode{id: r.ID, Service: &Service{wakeUp: make(chan struct{}, 1), viewsOf: l, opts: Options{
-			Cluster: knownPeers{known: known}, Live: func() *snapshot.Live { return l }, State: state,
+			Cluster: knownPeers{known: known}, Live: func() *snapshot.Live { return l }, State: state, Group: group,
 			Leaving:  func() bool { return false },
 			Backends: func(routing.ProfileName) pipeline.Readiness { return pipeline.Ready },
 		}}}

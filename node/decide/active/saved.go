@@ -6,6 +6,7 @@ import (
 
 	"meridian/internal/storage/store"
 	"meridian/node/base/statefile"
+	"meridian/node/state/election"
 )
 
 const (
@@ -29,14 +30,25 @@ func (s *Service) restore() (outdated bool) {
 	if state.Disk().Outdated(stateFile) || state.Exists(stateFile) && !latest {
 		return true
 	}
+	s.toSave.Store(new(s.saved))
 	return len(s.saved) > 0 && !s.saveRecords() // this also reserves space in a file of an earlier release
 }
 
-// saveChanges saves what the latest step has changed.
+// saveChanges saves what the latest step has changed. It does not wait if that is only BadDisks, because a slow
+// disk changes it often, and would keep this node from renewing leases.
 func (s *Service) saveChanges() {
-	if saved := s.election.Saved(); !maps.Equal(saved, s.saved) {
-		s.saved = saved
-		s.saveRecords()
+	before, now := s.saved, s.election.Saved()
+	sameRecord := func(a, b election.Saved) bool {
+		a.BadDisks = b.BadDisks
+		return a == b
+	}
+	if s.saved = now; !maps.Equal(before, now) {
+		s.toSave.Store(&now)
+		if maps.EqualFunc(before, now, sameRecord) {
+			s.opts.Group.Go(func() { s.saveRecords() })
+		} else {
+			s.saveRecords()
+		}
 	}
 	if voters := s.latest.status.Electorates; !reflect.DeepEqual(voters, s.voters) {
 		s.voters = voters
@@ -44,6 +56,10 @@ func (s *Service) saveChanges() {
 	}
 }
 
+// saveRecords writes the latest value of s.toSave.
 func (s *Service) saveRecords() (saved bool) {
-	return s.opts.State.SaveOrRetry(stateFile, s.saved, max(len(s.saved), 1)*savedSize)
+	s.saving.Lock()
+	defer s.saving.Unlock()
+	all := *s.toSave.Load()
+	return s.opts.State.SaveOrRetry(stateFile, all, max(len(all), 1)*savedSize)
 }

@@ -6,7 +6,9 @@ import (
 	"path/filepath"
 	"syscall"
 	"testing"
+	"testing/synctest"
 
+	"meridian/internal/testing/clocktest"
 	"meridian/node/base/problems"
 	"meridian/node/base/statefile"
 	"meridian/node/state/election"
@@ -45,7 +47,7 @@ func TestRestoreNoticesLostRecords(t *testing.T) {
 	var term uint64
 	save := func(s *Service) {
 		term++
-		s.saved = map[routing.ProfileName]election.Saved{"db": {Record: election.Record{Term: term}}}
+		s.toSave.Store(&map[routing.ProfileName]election.Saved{"db": {Record: election.Record{Term: term}}})
 		s.saveRecords()
 	}
 	run("first start", false, save)
@@ -62,4 +64,25 @@ func TestRestoreNoticesLostRecords(t *testing.T) {
 		t.Fatal(err)
 	}
 	run("with the previous generation", true, save)
+}
+
+func TestBadDisksAreSavedWithoutWaiting(t *testing.T) {
+	clocktest.Bubble(t, func(t *testing.T) {
+		p := newPair(t)
+		status := *p.b.outcome().status
+		theirs := status.Profiles["db"]
+		theirs.DiskFails = true
+		status.Sequence, status.Profiles = status.Sequence+1, map[routing.ProfileName]election.ProfileStatus{"db": theirs}
+
+		p.a.saving.Lock() // as during a slow save
+		if _, err := p.a.receive(p.b.id, &status); err != nil {
+			t.Error(err)
+		}
+		p.a.saving.Unlock()
+		synctest.Wait()
+		var saved map[routing.ProfileName]election.Saved
+		if p.a.opts.State.Restore(stateFile, "", statefile.JSON(&saved)); saved["db"].BadDisks != eu {
+			t.Errorf("got %+v on disk, want %s in BadDisks", saved, eu)
+		}
+	})
 }

@@ -68,6 +68,9 @@ type Service struct {
 
 	exchanges exchangeServer
 
+	saving sync.Mutex // orders the saves of toSave
+	toSave atomic.Pointer[map[routing.ProfileName]election.Saved]
+
 	mu       sync.Mutex
 	election *election.Election // nil before Start
 	latest   outcome

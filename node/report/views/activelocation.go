@@ -22,7 +22,8 @@ func (l liveView) activeLocation(id routing.ProfileID) *api.ActiveLocation {
 	case a.NoMajority && a.Uncertain:
 		return &api.ActiveLocation{
 			NoMajority: true,
-			Text:       "no location is active here, because nodes in " + a.Awaited + " may have forgotten a failover. For the next step, run: meridian status",
+			Text: "no location is active here, because nodes in " + a.Awaited + " may have forgotten a failover " +
+				"(see meridian status)",
 		}
 	case a.NoMajority:
 		return &api.ActiveLocation{

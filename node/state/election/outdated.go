@@ -22,13 +22,12 @@ func (e *Election) SetDiskFails(fails bool) { e.diskFails = fails }
 func (e *Election) trackDisks(p *profile) {
 	served := p.Serving || len(e.serving(p)) > 0
 	p.Restarted, p.DiskFails = p.Restarted && !served, e.diskFails
-	var bad, inContact Locations
+	var bad Locations
 	for _, m := range e.members {
 		if !e.present(m.ID) {
 			continue
 		}
 		theirs := e.profileAt(m.ID, p)
-		inContact = inContact.set(m.Location, true)
 		if theirs.DiskFails {
 			bad = bad.set(m.Location, true)
 		}
@@ -37,7 +36,7 @@ func (e *Election) trackDisks(p *profile) {
 		}
 	}
 	for _, m := range e.members {
-		if p.BadDisks.Has(m.Location) && (!served || !inContact.Has(m.Location)) {
+		if p.BadDisks.Has(m.Location) && (!served || e.now.Sub(e.lastHeard(m.Location)) >= Lease) {
 			bad = bad.set(m.Location, true)
 		}
 	}
