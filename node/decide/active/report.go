@@ -132,7 +132,7 @@ func (o *outcome) electionProblems(name routing.ProfileName, v *election.View) (
 	case r.NoMajority && r.Uncertain:
 		add(catalogue.NoActiveLocation, subjectOf(name),
 			"%s is not served here, because nodes in %s restarted after a disk problem and may have forgotten a "+
-				"failover from %s. Check which location has the current data, and run: "+
+				"failover from %s. Reconnect any lost location, or check which has the current data and run: "+
 				"meridian profile activate %[1]s LOCATION",
 			name, configs.Listed(r.Awaited), r.Location)
 	case r.NoMajority && r.Awaited != nil:

@@ -28,7 +28,7 @@ func (e *Election) trackDisks(p *profile) {
 			continue
 		}
 		theirs := e.profileAt(m.ID, p)
-		if theirs.DiskFails {
+		if theirs.DiskFails && !theirs.Restarted { // a failure since the start does not affect what it loaded
 			bad = bad.set(m.Location, true)
 		}
 		if !served {
@@ -51,10 +51,12 @@ func (e *Election) profileAt(id NodeID, p *profile) ProfileStatus {
 	return e.peer(id).status.Profiles[p.name]
 }
 
-// remembers reports whether a node is in contact, and cannot have lost a Record to a bad disk.
+// remembers reports whether a node is in contact, and cannot have lost a Record to a bad disk. If the active
+// location has no gateways, nothing could keep clients away from it, so every node is trusted.
 func (e *Election) remembers(p *profile, id NodeID) bool {
 	m, _ := e.member(id)
-	return e.present(id) && (!p.BadDisks.Has(m.Location) || !e.profileAt(id, p).Restarted)
+	distrusted := p.BadDisks.Has(m.Location) && e.profileAt(id, p).Restarted && p.view.HasGatewaysIn(p.Location)
+	return e.present(id) && !distrusted
 }
 
 // majorityMayHaveForgotten reports whether another location could have served without any trusted node knowing.
@@ -75,7 +77,12 @@ func (e *Election) majorityMayHaveForgotten(p *profile) bool {
 		forgot := func(m Member) bool { return m.Gateway && m.Location == c.Location && !remembers(m.ID) }
 		return c.Location != p.Location && (!c.Gateways || slices.ContainsFunc(e.members, forgot))
 	}
-	return !e.quorum.reaches(half, remembers) && slices.ContainsFunc(p.view.Candidates, mayHaveServed)
+	// As in possiblyActivated, a location that was lost earlier is assumed to stay lost during a restart.
+	castNoVote := func(id NodeID) bool {
+		lostEarlier := !e.present(id) && p.lastMajority.Sub(e.peer(id).heard) > stopTime
+		return remembers(id) || lostEarlier && e.now.Sub(p.lastMajority) < maxRestart+p.view.Delay
+	}
+	return !e.quorum.reaches(half, castNoVote) && slices.ContainsFunc(p.view.Candidates, mayHaveServed)
 }
 
 // activeLocationWaits reports whether the active one of two locations has not resumed since a restart. The

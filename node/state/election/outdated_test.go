@@ -159,6 +159,38 @@ func TestFirstStartWithBadDisks(t *testing.T) {
 	}
 }
 
+func TestDiskThatStallsAfterARestartStopsNothing(t *testing.T) {
+	inEachProtectedLayout(t, func(s *sim) {
+		restore := s.stop("a")
+		s.stop("b")()
+		s.node("b0").election.SetDiskFails(true)
+		s.run(2 * time.Second)
+		restore()
+		s.expect(moment, "a", "a")
+	})
+}
+
+func TestRestartWithABadDiskWhileTheWitnessIsLost(t *testing.T) {
+	s := settled(t, 1, 1, 0)
+	s.eachView(func(v *View) { v.Protective, v.ManualFailback = true, true })
+	s.stop("c")
+	s.run(time.Minute)
+	restart := s.breakDisks(func(n *simNode) bool { return n.Location == "b" })
+	s.stop("b")
+	s.run(2 * stopTime)
+	restart()
+	s.expect(moment, "a", "a")
+}
+
+func TestBadDisksDoNotStopALocationWithoutGateways(t *testing.T) {
+	s := settled(t, 1, 1)
+	s.eachView(func(v *View) { v.Protective, v.ManualFailback, v.Candidates[0].Gateways = true, true, false })
+	s.breakDisks(func(*simNode) bool { return true })()
+	if s.run(time.Minute); s.nodes[0].result.NoMajority || s.nodes[1].result.NoMajority {
+		t.Errorf("got %+v, want DNS to answer", s.nodes[0].result)
+	}
+}
+
 func TestNodeThatMissedAForgottenFailoverIsNotTrusted(t *testing.T) {
 	s := settled(t, 1, 2)
 	s.eachView(func(v *View) { v.Protective, v.ManualFailback = true, true })
