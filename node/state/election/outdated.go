@@ -77,12 +77,15 @@ func (e *Election) majorityMayHaveForgotten(p *profile) bool {
 		forgot := func(m Member) bool { return m.Gateway && m.Location == c.Location && !remembers(m.ID) }
 		return c.Location != p.Location && (!c.Gateways || slices.ContainsFunc(e.members, forgot))
 	}
-	// As in possiblyActivated, a location that was lost earlier is assumed to stay lost during a restart.
-	castNoVote := func(id NodeID) bool {
-		lostEarlier := !e.present(id) && p.lastMajority.Sub(e.peer(id).heard) > stopTime
-		return remembers(id) || lostEarlier && e.now.Sub(p.lastMajority) < maxRestart+p.view.Delay
-	}
+	castNoVote := func(id NodeID) bool { return remembers(id) || e.stayedLost(p, id) }
 	return !e.quorum.reaches(half, castNoVote) && slices.ContainsFunc(p.view.Candidates, mayHaveServed)
+}
+
+// stayedLost reports whether a node was lost before the majority was. As in possiblyActivated, it is assumed
+// not to return within the time of a restart.
+func (e *Election) stayedLost(p *profile, id NodeID) bool {
+	lostEarlier := !e.present(id) && p.lastMajority.Sub(e.peer(id).heard) > stopTime
+	return lostEarlier && e.now.Sub(p.lastMajority) < maxRestart+p.view.Delay
 }
 
 // activeLocationWaits reports whether the active one of two locations has not resumed since a restart. The
