@@ -70,7 +70,7 @@ func (rm *remover) startRemoval(ctx context.Context, l *snapshot.Live, name rout
 		{Object: object, Property: intent.Removing, Text: snapshot.True, By: t.By, Reason: t.Reason, Bypass: t.Bypass},
 	}, t)
 	if out.Deletions = deletions; rm.submits.file.source() == "file" {
-		out.Notes = append(out.Notes, fmt.Sprintf("Wait until meridian location show %s reports no clients. %s",
+		out.Notes = append(out.Notes, fmt.Sprintf("Wait until meridian location show %s says that it is safe to stop. %s",
 			name, FileRemovalAdvice(string(name))))
 	} else if err == nil {
 		out.Notes = append(out.Notes, fmt.Sprintf("%s is disabled and will be removed from the plan once it has had "+

@@ -121,6 +121,20 @@ func TestHeldRemovalIsRetriedLaterAndDelaysNoOther(t *testing.T) {
 	})
 }
 
+func TestRemovalWaitsOnlyForBackendsThatItDeletes(t *testing.T) {
+	onlyEU := strings.Replace(threeLocations, "region: westus2", "region: westeurope", 1)
+	for document, want := range map[string]string{
+		"edition: 2\n" + threeLocations: "eu",
+		"edition: 2\n" + onlyEU:         "", // the last backends are kept
+		threeLocations:                  "",
+	} {
+		n := startNode(t, t.TempDir(), document, nil)
+		if got := strings.Join(n.removals.deletedBackends(n.publisher.Load(), "westeurope"), " "); got != want {
+			t.Errorf("got %q, want %q for:\n%s", got, want, document)
+		}
+	}
+}
+
 // warningOverrides accepts every command, and warns about those that set one property.
 type warningOverrides struct {
 	Overrides

@@ -129,7 +129,8 @@ func (e *Election) Step(now time.Time, members []Member, views map[routing.Profi
 			p = &profile{name: name, view: v, began: now, since: now, busyAt: map[NodeID]time.Time{}}
 			p.Saved, p.knewOverride = e.saved[name], true
 			p.Record, e.profiles[name] = p.completed(p.Record), p
-			if p.Restarted = true; e.outdated {
+			p.Restarted = true
+			if e.outdated {
 				p.BadDisks, p.StandbyLost = p.BadDisks.set(e.self.Location, true), false
 			}
 		}

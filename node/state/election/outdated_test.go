@@ -153,6 +153,8 @@ func TestFirstStartWithBadDisks(t *testing.T) {
 		s := newSim(t, 1, layout...)
 		s.eachView(func(v *View) { v.Protective, v.ManualFailback = true, true })
 		for _, n := range s.nodes {
+			n.saved, n.outdated = nil, true
+			s.start(n)
 			n.election.SetDiskFails(true)
 		}
 		s.expect(moment, "a", "a")
