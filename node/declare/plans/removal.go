@@ -61,7 +61,7 @@ func (rm *remover) startRemoval(ctx context.Context, l *snapshot.Live, name rout
 	if err != nil {
 		return api.Change{}, api.Errorf(api.Conflict, "location %s cannot be removed: %v", name, err)
 	}
-	if err := rm.checkPools(ctx, l, name, t); err != nil { // with planSource: file, --now comes here too
+	if err := rm.checkUsers(ctx, l, name, t); err != nil { // with planSource: file, --now comes here too
 		return api.Change{}, err
 	}
 	object := intent.LocationObject(string(name))
@@ -141,7 +141,7 @@ func (rm *remover) finishRemovals(ctx context.Context) {
 		p, edit := proposal{source: "api", by: e.By.By, reason: e.By.Reason}, &api.PlanEdit{Remove: string(name)}
 		p.amend = func(l *snapshot.Live) (*configs.Bundle, error) { return rm.editLocation(l, edit) }
 		terms := api.ChangeOptions{By: p.by, Reason: p.reason, Wait: api.WaitNone, Timeout: replica.NodeTimeout}
-		err := rm.checkPools(ctx, l, name, api.ChangeOptions{By: p.by, Bypass: e.By.Bypass, Timeout: terms.Timeout})
+		err := rm.checkUsers(ctx, l, name, api.ChangeOptions{By: p.by, Bypass: e.By.Bypass, Timeout: terms.Timeout})
 		if err == nil {
 			_, err = rm.submits.submit(ctx, p, terms)
 		}

@@ -19,13 +19,7 @@ func (rm *remover) checkImmediate(ctx context.Context, l *snapshot.Live, name ro
 	if !l.Service.Protective || !l.Declares(name) || slices.Contains(t.Bypass, catalogue.CheckLiveLocation) {
 		return nil
 	}
-	for _, profile := range slices.Sorted(maps.Keys(l.Active)) {
-		if l.Active[profile].Location == name && l.Assess(name).Health != routing.Down {
-			return api.Errorf(api.Conflict, "%s is the active location of profile %s. Switch over to another "+
-				"location first, or add --bypass %s and a reason", name, profile, catalogue.CheckLiveLocation)
-		}
-	}
-	if err := rm.checkPools(ctx, l, name, t); err != nil {
+	if err := rm.checkUsers(ctx, l, name, t); err != nil {
 		return err
 	}
 	disable := intent.Command{
@@ -39,9 +33,18 @@ func (rm *remover) checkImmediate(ctx context.Context, l *snapshot.Live, name ro
 	return err
 }
 
-// checkPools refuses to delete the last working member of a pool. A pool can be idle for a long time, so
-// neither the wait for its clients nor the trial of the new plan would notice.
-func (rm *remover) checkPools(ctx context.Context, l *snapshot.Live, name routing.LocationName, t api.ChangeOptions) error {
+// checkUsers refuses to remove the active location of a profile, or the last working member of a pool. Either
+// can be idle for a long time, so neither the wait for its clients nor the trial of the new plan would notice.
+func (rm *remover) checkUsers(ctx context.Context, l *snapshot.Live, name routing.LocationName, t api.ChangeOptions) error {
+	if !l.Service.Protective || slices.Contains(t.Bypass, catalogue.CheckLiveLocation) {
+		return nil
+	}
+	for _, profile := range slices.Sorted(maps.Keys(l.Active)) {
+		if l.Active[profile].Location == name && l.Assess(name).Health != routing.Down {
+			return api.Errorf(api.Conflict, "%s is the active location of profile %s. Switch over to another "+
+				"location first, or add --bypass %s and a reason", name, profile, catalogue.CheckLiveLocation)
+		}
+	}
 	var commands []intent.Command
 	for _, backend := range rm.deletedBackends(l, name) {
 		commands = append(commands, intent.Command{
@@ -49,7 +52,7 @@ func (rm *remover) checkPools(ctx context.Context, l *snapshot.Live, name routin
 			By: t.By, Reason: "removing the location", Bypass: []string{catalogue.CheckEmptyPool}, // makes it a warning
 		})
 	}
-	if len(commands) == 0 || slices.Contains(t.Bypass, catalogue.CheckLiveLocation) {
+	if len(commands) == 0 {
 		return nil
 	}
 	warning, err := rm.dryRun(ctx, commands, t)

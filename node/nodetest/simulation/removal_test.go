@@ -23,8 +23,10 @@ func TestRemovingALocationFailsNoRequest(t *testing.T) {
 		}
 		a.check(a.switchover(n, standbyRegion, false))
 		a.expectNoFailures("switchover", 10*time.Second, "0?1")
-		if err := remove(true); err == nil || !strings.Contains(err.Error(), "is the active location") {
-			a.t.Fatalf("removing the active location immediately: got %v, want a refusal", err)
+		for _, now := range []bool{true, false} { // with planSource: file, --now is sent as false
+			if err := remove(now); err == nil || !strings.Contains(err.Error(), "is the active location") {
+				a.t.Fatalf("removing the active location, now %t: got %v, want a refusal", now, err)
+			}
 		}
 		a.check(a.switchover(n, preferredRegion, false))
 		a.expectNoFailures("switch back", 10*time.Second, "1?0")
