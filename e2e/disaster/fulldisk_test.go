@@ -5,10 +5,13 @@ package disaster
 import (
 	"errors"
 	"os"
+	"slices"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
 
+	"meridian/admin/api"
 	"meridian/internal/testing/hosttest"
 )
 
@@ -18,6 +21,11 @@ func failOverWithFullDisks(t *testing.T, tr *activeTrial) {
 	tr.fillDisks(t, survivors)
 	restore := powerCut().inject(t, tr.cluster, tr.regions[0])
 	tr.awaitActive(t, 1, takeoverTime)
+	tr.restartBeforeReturn(t, survivors, restore)
+}
+
+// restartBeforeReturn restarts nodes together, brings the deposed region back, and requires that it stays closed.
+func (tr *activeTrial) restartBeforeReturn(t *testing.T, survivors []*node, restore func()) {
 	for _, n := range survivors {
 		n.Kill()
 	}
@@ -28,8 +36,8 @@ func failOverWithFullDisks(t *testing.T, tr *activeTrial) {
 	tr.wantNoFailback(t, 0)
 }
 
-// failOverWithoutSaving does the same with disks on which the reserved space cannot be used. The nodes forget
-// the failover, and their disks have room again when they start.
+// failOverWithoutSaving does the same with disks on which the reserved space cannot be used. A restart would
+// lose the failover, so the standby opens only once the disks have room.
 func failOverWithoutSaving(t *testing.T, tr *activeTrial) {
 	survivors := []*node{tr.regions[1].nodes[0], tr.regions[2].nodes[0]}
 	tr.fillDisks(t, survivors)
@@ -38,21 +46,19 @@ func failOverWithoutSaving(t *testing.T, tr *activeTrial) {
 		hosttest.Run(t, "find", tr.dirOf(n)+"/lib", "-name", "active.*", "-execdir", "ln", "{}", "{}-snapshot", ";")
 	}
 	restore := powerCut().inject(t, tr.cluster, tr.regions[0])
-	tr.awaitActive(t, 1, takeoverTime)
+	tr.wantStandby(t, 1, takeoverTime)
 	for _, n := range survivors {
-		n.Kill()
+		status, err := n.admin(t).Status(t.Context())
+		explains := func(p api.Problem) bool { return strings.Contains(p.Text, "cannot save its move") }
+		if !slices.ContainsFunc(status.Problems, explains) {
+			t.Errorf("%s: got %+v, %v, want the reason for the wait", n.address, status.Problems, err)
+		}
+	}
+	for _, n := range survivors {
 		hosttest.Run(t, "rm", tr.dirOf(n)+"/lib/ballast")
 	}
-	for _, n := range survivors {
-		tr.startNode(t, n)
-	}
-	restore()
-	tr.wantStandby(t, 0, failbackTime)
-	tr.awaitProblem(t, true, "no_active_location")
-	for _, location := range []string{tr.regions[1].name, "auto"} {
-		t.Log(tr.nodes[0].run(t, "profile", "activate", "www", location))
-	}
-	tr.wantNoFailback(t, 0)
+	tr.awaitActive(t, 1, takeoverTime)
+	tr.restartBeforeReturn(t, survivors, restore)
 }
 
 // fillDisks restarts nodes with their data on small file systems, and then uses up the free space.

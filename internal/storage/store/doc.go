@@ -12,9 +12,7 @@
 // A file that cannot be read, for example because of its permissions, may still be intact.
 // That is a ReadError, not damage, and Preserve keeps such a file from being replaced.
 //
-// SaveReserved is for small state that must be saved even on a full disk (reserve.go). If that
-// fails too, SetOutdated creates the empty file NAME.outdated, so that the next process knows that
-// a change was lost (outdated.go).
+// SaveReserved is for small state that must be saved even on a full disk (reserve.go).
 //
 // State that is too large to rewrite on every change goes into a Database instead.
 //

@@ -2,7 +2,9 @@ package store
 
 import (
 	"bytes"
+	"errors"
 	"slices"
+	"syscall"
 	"time"
 )
 
@@ -74,3 +76,12 @@ func (s *Store) reusePrevious(name string, file []byte) error {
 	reopen := func(path string) (handle, error) { return s.disk.reopen(path, int64(len(file))) }
 	return writeFile(reopen, newFile(name), file)
 }
+
+// Broken reports whether the last write has failed for another reason than a lack of space, so that
+// SaveReserved is unlikely to work. It does not block.
+func (s *Store) Broken() bool {
+	err := s.Failed()
+	return err != nil && !isFull(err)
+}
+
+func isFull(err error) bool { return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) }

@@ -12,35 +12,34 @@ const retryInterval = 5 * time.Second
 type unsavedFile struct {
 	data    []byte
 	reserve int
+	saved   chan struct{}
 }
 
 // SaveOrRetry saves state that stays in effect even if it cannot be saved. After a failure, it retries
 // in the background until it succeeds or is given a newer value. Nothing else may write that file.
 //
-// A later value of up to reserve bytes can be saved even on a full disk. Unless reserve is 0, the file is
-// marked as outdated until the save succeeds. SaveOrRetry reports whether its first attempt did.
-func (d *Dir) SaveOrRetry(name string, value any, reserve int) (saved bool) {
+// A later value of up to reserve bytes can be saved even on a full disk. The channel is closed once this
+// value is saved.
+func (d *Dir) SaveOrRetry(name string, value any, reserve int) (saved <-chan struct{}) {
 	data, err := json.Marshal(value)
 	if err != nil {
 		d.LogSaveError(name, err)
-		return false
+		return nil
 	}
+	file := unsavedFile{data, reserve, make(chan struct{})}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.unsaved[name] = unsavedFile{data, reserve}
-	err = d.saveLocked(name)
-	d.LogSaveError(name, err)
-	return err == nil
+	d.unsaved[name] = file
+	d.LogSaveError(name, d.saveLocked(name))
+	return file.saved
 }
 
 func (d *Dir) saveLocked(name string) error {
 	file := d.unsaved[name]
 	err := d.disk.SaveReserved(name, file.data, file.reserve)
-	if file.reserve > 0 {
-		_ = d.disk.SetOutdated(name, err != nil) // a disk that fails completely cannot be marked
-	}
 	if err == nil {
 		delete(d.unsaved, name)
+		close(file.saved)
 	} else if d.retry == nil {
 		d.retry = time.AfterFunc(retryInterval, d.saveUnsaved)
 	}

@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -39,6 +40,7 @@ type pairNode struct {
 	id        cluster.NodeID
 	status    atomic.Int32 // of its primaryCheck
 	isStalled bool
+	diskFails *atomic.Bool
 }
 
 func (n *pairNode) Probe(context.Context, healthprobe.Target) healthprobe.Result {
@@ -78,7 +80,15 @@ func newPair(t *testing.T) pair {
 	}
 	start := func(r members.Registration, status int32) *pairNode {
 		log := slog.New(slog.DiscardHandler)
-		state, err := statefile.Open(statefile.Options{Path: t.TempDir(), Logger: log, Problems: &problems.List{}})
+		diskFails := &atomic.Bool{}
+		state, err := statefile.Open(statefile.Options{
+			Path: t.TempDir(), Logger: log, Problems: &problems.List{}, Fault: func() error {
+				if diskFails.Load() {
+					return syscall.EIO
+				}
+				return nil
+			},
+		})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -89,6 +99,7 @@ func newPair(t *testing.T) pair {
 			Leaving:  func() bool { return false },
 			Backends: func(routing.ProfileName) pipeline.Readiness { return pipeline.Ready },
 		}}}
+		n.diskFails = diskFails
 		n.status.Store(status)
 		n.views = map[routing.ProfileName]*election.View{"db": {FollowsPrimary: true, Candidates: []election.Candidate{
 			{Location: us, Fitness: election.Fit, Gateways: true}, {Location: eu, Fitness: election.Fit, Gateways: true},

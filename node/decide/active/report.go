@@ -68,6 +68,8 @@ func (s *Service) Problems(l *snapshot.Live) (out []api.Problem) {
 		}
 		r, v := o.results[name], l.ElectionView(id)
 		switch {
+		case r.Unsaved != "":
+			add(catalogue.NoActiveLocation, subjectOf(name), "%s", describeUnsaved(name, &r))
 		case r.Phase != election.Complete && time.Since(r.Since) >= election.PauseTime:
 			add(catalogue.NoActiveLocation, subjectOf(name), "%s", describeSwitchover(name, &r, false, v.FollowsPrimary))
 		case r.Phase != election.Complete:
@@ -94,6 +96,14 @@ func (s *Service) Problems(l *snapshot.Live) (out []api.Problem) {
 		}
 	}
 	return out
+}
+
+// describeUnsaved says what to do about a move that too few nodes have saved.
+func describeUnsaved(name routing.ProfileName, r *election.Result) string {
+	return fmt.Sprintf("%s is not served here, because nodes in %s cannot save its move from %s to %s. Repair their disks. "+
+		"To serve until then, stop the application in the location that you do not want, because a restart would lose "+
+		"the choice, and run: meridian profile activate %[1]s LOCATION",
+		name, configs.Listed(r.Unsaved.List()), r.Previous, r.Location)
 }
 
 // describeContest says how to choose between two databases that have been primary at the same time.
@@ -129,12 +139,6 @@ func (s *Service) primaryProblems(name routing.ProfileName, r *election.Result) 
 func (o *outcome) electionProblems(name routing.ProfileName, v *election.View) (out []api.Problem) {
 	r, add := o.results[name], problems.Collect(&out)
 	switch {
-	case r.NoMajority && r.Uncertain:
-		add(catalogue.NoActiveLocation, subjectOf(name),
-			"%s is not served here, because nodes in %s restarted after a disk problem and may have forgotten a "+
-				"failover from %s. Reconnect any lost location, or check which has the current data and run: "+
-				"meridian profile activate %[1]s LOCATION",
-			name, configs.Listed(r.Awaited), r.Location)
 	case r.NoMajority && r.Awaited != nil:
 		add(catalogue.NoActiveLocation, subjectOf(name),
 			"%s is not served here until there is contact with %s, which may have become active in the meantime. "+

@@ -68,13 +68,11 @@ type Service struct {
 
 	exchanges exchangeServer
 
-	saving sync.Mutex // orders the saves of toSave
-	toSave atomic.Pointer[map[routing.ProfileName]election.Saved]
-
 	mu       sync.Mutex
 	election *election.Election // nil before Start
 	latest   outcome
 	saved    map[routing.ProfileName]election.Saved
+	saveDone <-chan struct{}       // closed once saved is on the disk; nil if the election knows that
 	voters   []election.Electorate // as saved
 	viewsOf  *snapshot.Live
 	views    map[routing.ProfileName]*election.View
@@ -111,12 +109,9 @@ func New(o Options) *Service {
 
 // Start starts the elections, and waits until the other nodes have been asked who is active.
 func (s *Service) Start() error {
-	outdated := s.restore()
+	s.restore()
 	s.mu.Lock()
 	s.election = election.New(memberOf(s.opts.Cluster.ID(), &s.opts.Self), time.Now(), s.saved, s.voters)
-	if outdated {
-		s.election.DistrustSaved()
-	}
 	s.mu.Unlock()
 	s.followed.results = map[routing.ProfileName]election.Result{}
 	for name, saved := range s.saved {
@@ -231,7 +226,7 @@ func activeLocations(results map[routing.ProfileName]election.Result) snapshot.A
 		out[name] = snapshot.ActiveLocation{
 			Location: r.Location, ByMajority: r.ByMajority, NoMajority: r.NoMajority,
 			Awaited: strings.Join(r.Awaited, ", "), Deposed: r.Deposed, Preferred: r.Preferred,
-			Switching: r.Phase != election.Complete, Uncertain: r.Uncertain,
+			Switching: r.Phase != election.Complete, Unsaved: r.Unsaved,
 		}
 	}
 	return out
@@ -278,7 +273,7 @@ func (s *Service) stepLocked(
 	}
 	all := membersOf(known)
 	s.election.SetDiskFails(s.opts.State.Disk().Broken())
-	for changed := true; changed; { // a node's own status is part of its input
+	for changed := true; changed; { // a node's own status and saves are part of its input
 		now := time.Now()
 		for name := range s.views {
 			failure, _ := s.primary.Failure(name)
@@ -303,9 +298,10 @@ func (s *Service) stepLocked(
 		if changed {
 			s.latest.news++
 			s.Wake()
+		} else {
+			changed = s.saveChanges()
 		}
 	}
-	s.saveChanges()
 	return overdue
 }
 

@@ -113,6 +113,8 @@ func describeSwitchover(name routing.ProfileName, r *election.Result, serves, fo
 	switch {
 	case serves:
 		return fmt.Sprintf("%s is the active location of %s%s", r.Location, name, because(r.Record))
+	case r.Unsaved != "":
+		return describeUnsaved(name, r)
 	case !r.Drained:
 		return fmt.Sprintf("%s may still have requests for %s, so do not promote the database in %s yet. To keep waiting, "+
 			"repeat the switchover command", r.Previous, name, r.Location)

@@ -19,11 +19,10 @@ func (l liveView) activeLocation(id routing.ProfileID) *api.ActiveLocation {
 	}
 	a := l.Active[p.Name]
 	switch {
-	case a.NoMajority && a.Uncertain:
+	case a.Unsaved != "":
 		return &api.ActiveLocation{
 			NoMajority: true,
-			Text: "no location is active here, because nodes in " + a.Awaited + " may have forgotten a failover " +
-				"(see meridian status)",
+			Text:       fmt.Sprintf("no location is active here, because too few nodes can save the move to %s", a.Location),
 		}
 	case a.NoMajority:
 		return &api.ActiveLocation{

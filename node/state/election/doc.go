@@ -21,7 +21,7 @@
 // respond although its own network works, so both can be active in a partition. The same rule
 // applies while an operator forces a location to be active. Nodes that were stopped first make sure
 // that this has not happened meanwhile (resume.go). activation.go decides between the Records of
-// locations that were out of contact during an activation, and outdated.go deals with Records that were not saved.
+// locations that were out of contact during an activation, and durable.go says who must have saved a Record.
 //
 // A profile with primaryCheck needs no votes, because its database has elected a primary (primary.go).
 package election

@@ -13,7 +13,6 @@ type Election struct {
 	self     Member
 	started  time.Time
 	saved    map[routing.ProfileName]Saved // from before the start, until the first Step
-	outdated bool                          // see DistrustSaved
 	profiles map[routing.ProfileName]*profile
 	peers    map[NodeID]*peer
 	status   Status
@@ -24,7 +23,8 @@ type Election struct {
 	unreachable   time.Time // see Unreachable
 	startupEnd    time.Time // see awaitsStartup
 
-	diskFails bool // see SetDiskFails
+	onDisk    map[routing.ProfileName]Saved // see SetSaved
+	diskFails bool                          // see SetDiskFails
 
 	// These fields describe the latest Step.
 	now        time.Time
@@ -62,7 +62,7 @@ type profile struct {
 // New returns the Election of a node that starts.
 func New(self Member, now time.Time, saved map[routing.ProfileName]Saved, electorates []Electorate) *Election {
 	e := &Election{
-		self: self, started: now, now: now, saved: saved, status: Status{Started: now},
+		self: self, started: now, now: now, saved: saved, onDisk: saved, status: Status{Started: now},
 		profiles: map[routing.ProfileName]*profile{}, peers: map[NodeID]*peer{}, seen: map[NodeID]bool{},
 	}
 	e.setAgreed(electorates)
@@ -104,8 +104,9 @@ type Result struct {
 	Unchecked Locations
 	// Awaited lists the locations that must be heard from before the profile is served again (resume.go).
 	Awaited []string
-	// Uncertain is true if Awaited instead lists locations whose nodes may have forgotten a failover (outdated.go).
-	Uncertain bool
+	// Unsaved lists the locations whose nodes cannot save the Record, if that keeps its location closed. NoMajority
+	// is then set too.
+	Unsaved Locations
 	// FailedSince is when the active location failed, or the zero time.
 	FailedSince time.Time
 	// Suspect is true if the active location has failed or is not ready, so that probes are urgent.
@@ -129,16 +130,12 @@ func (e *Election) Step(now time.Time, members []Member, views map[routing.Profi
 			p = &profile{name: name, view: v, began: now, since: now, busyAt: map[NodeID]time.Time{}}
 			p.Saved, p.knewOverride = e.saved[name], true
 			p.Record, e.profiles[name] = p.completed(p.Record), p
-			p.Restarted = true
-			if e.outdated {
-				p.BadDisks, p.StandbyLost = p.BadDisks.set(e.self.Location, true), false
-			}
 		}
 		p.setView(v)
 		e.stepProfile(p)
 		out[name] = e.result(p)
 	}
-	e.saved, e.outdated = nil, false
+	e.saved = nil
 	return out
 }
 
@@ -146,7 +143,7 @@ func (e *Election) stepProfile(p *profile) {
 	e.adopt(p)
 	e.updatePinned(p)
 	e.renewActivation(p)
-	e.trackDisks(p)
+	p.DiskFails = e.diskFails
 	e.trackMajority(p)
 	e.deposeLate(p)
 	e.advance(p)
@@ -157,6 +154,7 @@ func (e *Election) stepProfile(p *profile) {
 		e.choose(p)
 	}
 	p.trackActivation()
+	p.Unsaved = e.onDisk[p.name].compare(p.Record) != 0
 	e.confirm(p)
 }
 
@@ -164,7 +162,7 @@ func (e *Election) result(p *profile) Result {
 	r := Result{
 		Record: p.Record, Since: p.since, Serving: e.serving(p), FailedSince: p.failedSince, Suspect: p.suspect,
 		Deposed: p.deposed(p.view), Preferred: p.preferred(p.view), Primaries: e.primaries(p),
-		NoMajority: e.lacksMajority(p) && p.view.HasGateways(), Awaited: p.awaited, Uncertain: p.Uncertain,
+		NoMajority: e.lacksMajority(p) && p.view.HasGateways(), Awaited: p.awaited,
 		ByMajority: e.byMajority(p), Drained: e.drained(p),
 		StillForced: p.view.Forced == "" && p.Pinned && e.now.Sub(e.lastHeard(p.Location)) >= Lease,
 	}
@@ -175,6 +173,9 @@ func (e *Election) result(p *profile) Result {
 	r.Contested = p.Contested && !p.Forced && r.Primaries != "" && !r.Primaries.Has(p.Location)
 	if r.Stranded = !r.NoMajority && e.isStranded(p); r.Stranded {
 		r.NoMajority, r.Awaited = true, []string{string(p.Location)}
+	}
+	if r.Unsaved = e.unsavedIn(p); r.Unsaved != "" {
+		r.NoMajority = true
 	}
 	r.Unchecked = e.unchecked(p)
 	r.OpenUntil, r.Alone = e.lease(p)

@@ -8,7 +8,7 @@ import (
 // confirm sets p.Clear and p.Established.
 func (e *Election) confirm(p *profile) {
 	p.Clear = p.Clear || e.settled && p.Location != "" && e.othersStopped(p, e.started)
-	if p.Established || !p.Clear {
+	if p.Established || !p.Clear || !e.isDurable(p) {
 		return
 	}
 	// The present voters know nothing of the leases that earlier ones have granted.
@@ -65,7 +65,7 @@ func (e *Election) lease(p *profile) (until time.Time, alone bool) {
 	case !p.Clear, !p.Busy && e.busyElsewhere(p): // the other location may have decided alone since
 	case p.Forced:
 		until = e.now.Add(Lease)
-	default:
+	case e.isDurable(p):
 		return e.checkedOthers().Add(Lease), true
 	}
 	return until, false

@@ -61,13 +61,6 @@ func (l Locations) set(name routing.LocationName, member bool) Locations {
 	return Locations(strings.Join(names, " "))
 }
 
-func (l Locations) union(other Locations) Locations {
-	for _, name := range other.List() {
-		l = l.set(routing.LocationName(name), true)
-	}
-	return l
-}
-
 // Record names the active location of a profile. The zero Record names none.
 type Record struct {
 	Term     uint64               `json:"term"`
@@ -155,7 +148,7 @@ func (p *profile) setView(v *View) {
 
 // moveTo writes the next Record.
 func (e *Election) moveTo(p *profile, location routing.LocationName, cause Cause) {
-	p.resumed, p.Restarted = true, false
+	p.resumed = true
 	next := Record{
 		Term: p.Term + 1, Location: location, Previous: p.Location, Cause: cause, Decided: e.now.UTC(),
 		ForcedTerm: p.ForcedTerm, ForcedFrom: p.ForcedFrom, Failback: p.Failback,
@@ -175,9 +168,6 @@ func (e *Election) moveTo(p *profile, location routing.LocationName, cause Cause
 	}
 	if p.Location != "" && p.Phase == Complete { // otherwise it has had no requests
 		next.Failback = next.Failback.after(next, e.hasFailed(p, cause), p.view)
-	}
-	if p.Uncertain {
-		next.Failback.deposeAllBut(location, p.view)
 	}
 	if cause == CauseSwitchover || cause == CauseForced && next.Failback.Preferred != "" {
 		next.Failback.prefer(location, p.view)
@@ -225,8 +215,7 @@ func (e *Election) isLost(p *profile, c Candidate) bool {
 }
 
 func (p *profile) setRecord(r Record, now time.Time) {
-	p.Saved = Saved{Record: p.completed(r), BadDisks: p.BadDisks}
-	p.failedSince, p.since, p.knewOverride = time.Time{}, now, false
+	p.Saved, p.failedSince, p.since, p.knewOverride = Saved{Record: p.completed(r)}, time.Time{}, now, false
 }
 
 // completed adds the Failback to a Record of release 0.5.0.

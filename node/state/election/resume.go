@@ -15,9 +15,9 @@ import (
 // location that had been lost before.
 const maxRestart = time.Minute
 
-// trackMajority sets p.Current, p.Uncertain and p.awaited.
+// trackMajority sets p.Current and p.awaited.
 func (e *Election) trackMajority(p *profile) {
-	p.Current, p.Uncertain, p.awaited = false, false, nil
+	p.Current, p.awaited = false, nil
 	if !e.quorum.hasMajorities() || p.view.FollowsPrimary {
 		e.trackStandby(p)
 		if p.awaited == nil {
@@ -26,17 +26,9 @@ func (e *Election) trackMajority(p *profile) {
 		return
 	}
 	p.StandbyLost = false
-	switch {
-	case !e.inQuorum(p, e.present):
-	case e.majorityMayHaveForgotten(p):
-		e.awaitUntrusted(p)
-	default:
-		e.resumeWithMajority(p)
+	if !e.inQuorum(p, e.present) {
+		return
 	}
-}
-
-// resumeWithMajority sets p.Current, unless an operator may have activated a location that is out of contact.
-func (e *Election) resumeWithMajority(p *profile) {
 	keptRunning := e.self.Gateway && p.Location == e.self.Location && !p.lastMajority.IsZero()
 	vouched := keptRunning || e.anyPeer(p.name, func(theirs ProfileStatus) bool { return theirs.Current })
 	var missing []string
@@ -78,18 +70,16 @@ func (e *Election) trackStandby(p *profile) {
 	p.StandbyLost = isolated && p.resumed
 	if isolated && !p.resumed {
 		p.awaited = standby
-	} else if deposes && e.activeLocationWaits(p) {
-		e.awaitUntrusted(p)
 	}
 }
 
 // standbyOf returns the other of two locations, if it is a candidate and has voters. heard is true if one
-// that remembers its Record is in contact, and running if one is in contact and has not been seen to stop.
+// of them was recently in contact, and running if it has not been seen to stop since.
 func (e *Election) standbyOf(p *profile) (standby []string, heard, running bool) {
 	for _, m := range e.members {
 		if m.Location != e.self.Location && m.Voter && p.view.index(m.Location) >= 0 {
 			standby = []string{string(m.Location)}
-			heard, running = heard || e.remembers(p, m.ID), running || e.present(m.ID) && !e.gone(m.ID)
+			heard, running = heard || e.present(m.ID), running || e.present(m.ID) && !e.gone(m.ID)
 		}
 	}
 	return standby, heard, running

@@ -28,7 +28,7 @@ type simNode struct {
 	Member
 	election *Election // nil while it is stopped
 	saved    map[routing.ProfileName]Saved
-	outdated bool // its next start distrusts saved
+	disk     simDisk
 	status   *Status
 	result   Result
 	view     View
@@ -42,6 +42,15 @@ type simNode struct {
 	lastPublic time.Time
 	unknown    routing.LocationName // it has not learned of this location's nodes
 }
+
+// simDisk is the state of a node's disk.
+type simDisk int
+
+const (
+	good     simDisk = iota
+	bad              // saves fail, but no earlier write has shown that
+	knownBad         // an earlier write has failed too
+)
 
 // message is a call or its reply on the way.
 type message struct {
@@ -98,10 +107,7 @@ func (s *sim) start(n *simNode) {
 		electorates = n.status.Electorates
 	}
 	n.election, n.result, n.nextCall = New(n.Member, s.now, n.saved, electorates), Result{}, map[NodeID]time.Time{}
-	if n.outdated {
-		n.election.DistrustSaved()
-	}
-	n.lastOpen, n.outdated = time.Time{}, false
+	n.lastOpen = time.Time{}
 	s.step(n)
 }
 
@@ -125,6 +131,7 @@ func (s *sim) step(n *simNode) {
 	}
 	for changed := true; changed; {
 		n.election.SetChecks(testProfile, n.primary, n.checkFails)
+		n.election.SetDiskFails(n.disk == knownBad)
 		n.result = n.election.Step(s.now, members, map[routing.ProfileName]*View{testProfile: &n.view})[testProfile]
 		if s.open(n) {
 			n.lastOpen = s.now
@@ -136,9 +143,11 @@ func (s *sim) step(n *simNode) {
 		})
 		if changed {
 			maps.DeleteFunc(n.nextCall, func(_ NodeID, at time.Time) bool { return !at.IsZero() })
+		} else if now := n.election.Saved(); n.disk == good && !maps.Equal(now, n.saved) {
+			n.saved, changed = now, true
+			n.election.SetSaved(now)
 		}
 	}
-	n.saved = n.election.Saved()
 }
 
 func (s *sim) delay() time.Time { return s.now.Add(time.Duration(s.rng.IntN(300)) * time.Millisecond) }

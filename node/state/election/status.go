@@ -48,8 +48,6 @@ type Saved struct {
 	Releases uint64 `json:"releases,omitempty"`
 	// StandbyLost is true if this node's location is the active one of two, and was running when it lost contact.
 	StandbyLost bool `json:"standbyLost,omitempty"`
-	// BadDisks lists the locations whose nodes may have been unable to save a later Record (outdated.go).
-	BadDisks Locations `json:"badDisks,omitempty"`
 }
 
 // Status is what a node tells the others.
@@ -80,11 +78,9 @@ type ProfileStatus struct {
 	CurrentSince time.Time `json:"currentSince,omitzero"`
 	// ActivationEnded is true if the Record is an activation whose override is known to be gone.
 	ActivationEnded bool `json:"activationEnded,omitempty"`
-	// Uncertain is true if the node waits for an operator, because a later Record may have been lost.
-	Uncertain bool `json:"uncertain,omitempty"`
-	// Restarted is true until the node has seen the profile served, or has written a Record.
-	Restarted bool `json:"restarted,omitempty"`
-	// DiskFails is true if the node cannot save anything.
+	// Unsaved is true if the Record is not on the node's disk.
+	Unsaved bool `json:"unsaved,omitempty"`
+	// DiskFails is true if the node is unlikely to save another Record.
 	DiskFails bool `json:"diskFails,omitempty"`
 
 	Current bool `json:"current,omitempty"` // it is part of a majority that knows it was not replaced

@@ -3,6 +3,7 @@ package election
 import (
 	"errors"
 	"slices"
+	"strings"
 	"time"
 
 	"meridian/routing"
@@ -16,9 +17,6 @@ func (e *Election) CheckChange(name routing.ProfileName) error {
 	switch p := e.profiles[name]; {
 	case p == nil, !e.settled, p.Location == "":
 		return errors.New("no active location has been chosen yet")
-	case p.Uncertain:
-		return errors.New("some nodes may have forgotten a failover. First run: meridian profile activate " +
-			string(name) + " LOCATION")
 	case p.awaited != nil && !p.Forced, e.needsMajority(p) && !e.quorum.reaches(majority, e.present):
 		return errors.New("this node is out of contact with too many locations")
 	}
@@ -38,6 +36,9 @@ func (e *Election) CheckSwitchover(name routing.ProfileName, to routing.Location
 			string(name) + " " + string(to))
 	case c.Fitness == Disabled, c.Fitness == Withdrawn, c.Drilled:
 		return errors.New("that location is disabled, forced down or in a drill")
+	case e.cannotSaveMove(p, to) != "":
+		return errors.New("nodes in " + strings.Join(e.cannotSaveMove(p, to).List(), ", ") +
+			" cannot write to their disks, so the change could be lost in a restart. Repair them first")
 	default:
 		return e.checkDestination(p, c, pause)
 	}

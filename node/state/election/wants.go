@@ -97,6 +97,7 @@ func (e *Election) choose(p *profile) {
 	case best.Fitness == Disabled, p.Pinned, p.Phase != Complete, e.forcedElsewhere(p), e.awaitsGateways(p):
 	case p.Location == "":
 		moveTo(CauseFirst)
+	case e.ready(p.name, active) && e.cannotSaveMove(p, best.Location) != "": // it would close a location that works
 	case best.Fitness == Fit && active.Location != "" && p.rank(best) < p.rank(active):
 		moveTo(CausePreferred)
 	case best.Fitness <= active.Fitness:

@@ -16,7 +16,7 @@ type ActiveLocation struct {
 	ByMajority bool                 // see election.Result
 	NoMajority bool                 // see election.Result
 	Awaited    string               // election.Result.Awaited, separated by commas
-	Uncertain  bool                 // see election.Result
+	Unsaved    election.Locations   // see election.Result
 
 	Deposed   election.Locations
 	Preferred routing.LocationName // see election.Failback
@@ -29,7 +29,7 @@ type ActiveLocations map[routing.ProfileName]ActiveLocation
 // WithoutMajority lists the profiles with NoMajority that another location could take over.
 func (all ActiveLocations) WithoutMajority() (names []string) {
 	for name, a := range all {
-		if a.NoMajority && a.Awaited == "" {
+		if a.NoMajority && a.Awaited == "" && a.Unsaved == "" {
 			names = append(names, string(name))
 		}
 	}

@@ -1,0 +1,204 @@
+package election
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"meridian/routing"
+)
+
+func protect(v *View) { v.Protective, v.ManualFailback = true, true }
+
+func inEachProtectedLayout(t *testing.T, test func(*sim)) {
+	for _, layout := range [][]int{{1, 1}, {2, 2}, {1, 1, 0}, {2, 3, 0}, {1, 1, 1, 0, 0}} {
+		t.Run(fmt.Sprint(layout), func(t *testing.T) {
+			s := settled(t, layout...)
+			s.eachView(protect)
+			test(s)
+		})
+	}
+}
+
+// setDisks changes the disks of all nodes outside a location.
+func (s *sim) setDisks(disk simDisk, except routing.LocationName) {
+	for _, n := range s.nodes {
+		if n.Location != except {
+			n.disk = disk
+		}
+	}
+}
+
+// restartAllBut restarts the nodes outside a location at the same moment.
+func (s *sim) restartAllBut(location routing.LocationName) {
+	for _, n := range s.nodes {
+		if n.Location != location {
+			s.start(n)
+		}
+	}
+	for _, m := range s.messages { // they would remind the nodes of what they knew
+		m.status, m.call.Reply = m.from.status, nil
+	}
+}
+
+// loseAWithBadDisks returns a function that brings a back.
+func (s *sim) loseAWithBadDisks() (restore func()) {
+	s.setDisks(bad, "a")
+	restore = s.stop("a")
+	s.set(0, Failed)
+	s.expect(time.Minute, "", "")
+	if r := s.node("b0").result; !r.Unsaved.Has("b") || !r.NoMajority {
+		s.t.Errorf("got %+v, want b in Unsaved", r)
+	}
+	return restore
+}
+
+func TestFailoverWaitsUntilItIsSaved(t *testing.T) {
+	inEachProtectedLayout(t, func(s *sim) {
+		restore := s.loseAWithBadDisks()
+		s.setDisks(good, "")
+		s.expect(moment, "b", "b")
+		s.set(0, Fit)
+		s.restartAllBut("a")
+		restore()
+		s.expect(time.Minute, "b", "b")
+	})
+}
+
+func TestFailoverThatWasNeverSavedDeposesNobody(t *testing.T) {
+	inEachProtectedLayout(t, func(s *sim) {
+		restore := s.loseAWithBadDisks()
+		s.set(0, Fit)
+		s.restartAllBut("a")
+		restore()
+		s.expect(time.Minute, "a", "a")
+	})
+}
+
+func TestActivationNeedsNoDisk(t *testing.T) {
+	for _, chosen := range []routing.LocationName{"b", "a"} {
+		inEachProtectedLayout(t, func(s *sim) {
+			if restore := s.loseAWithBadDisks(); chosen == "a" {
+				s.setDisks(bad, "")
+				s.set(0, Fit)
+				restore()
+			}
+			s.force(chosen, s.nodes)
+			s.expect(moment, string(chosen), string(chosen))
+			s.force("", s.nodes)
+			s.expect(time.Minute, string(chosen), string(chosen))
+		})
+	}
+}
+
+func TestBadDisksAloneStopNothing(t *testing.T) {
+	inEachProtectedLayout(t, func(s *sim) {
+		s.setDisks(knownBad, "")
+		for _, n := range s.nodes {
+			s.start(n)
+			s.expect(moment, "a", "a")
+		}
+		s.restartAllBut("")
+		s.expect(time.Minute, "a", "a")
+
+		s.set(0, Disabled)
+		s.expect(time.Minute, "a", "a")
+		if s.node("a0").election.CheckSwitchover(testProfile, "b", false) == nil {
+			s.t.Error("a switchover that cannot be saved is accepted")
+		}
+		s.setDisks(good, "")
+		s.expect(time.Minute, "ab", "b")
+	})
+}
+
+func TestOneBadDiskPreventsNoPlannedMove(t *testing.T) {
+	for i := range 2 {
+		inEachProtectedLayout(t, func(s *sim) {
+			s.nodes[i].disk = knownBad
+			s.set(0, Disabled)
+			s.expect(time.Minute, "ab", "b")
+		})
+	}
+}
+
+func TestFirstStartWithBadDisks(t *testing.T) {
+	inEachProtectedLayout(t, func(s *sim) {
+		for _, n := range s.nodes {
+			n.saved, n.disk = nil, knownBad
+		}
+		s.restartAllBut("")
+		s.expect(moment, "a", "a")
+	})
+}
+
+func TestOnlyProtectedProfilesWaitForDisks(t *testing.T) {
+	for name, change := range map[string]func(*View){
+		"edition 1":          func(v *View) { v.Protective = false },
+		"automatic failback": func(v *View) { v.ManualFailback = false },
+		"no gateways in b":   func(v *View) { v.Candidates[1].Gateways = false },
+	} {
+		s := settled(t, 1, 1, 0)
+		s.eachView(protect)
+		s.eachView(change)
+		s.setDisks(knownBad, "")
+		s.stop("a")
+		s.set(0, Failed)
+		s.run(time.Minute)
+		if r := s.node("b0").result; r.Location != "b" || !r.Drained || r.NoMajority {
+			t.Errorf("%s: got %+v, want b to be active", name, r)
+		}
+	}
+}
+
+// TestReplacedLocationNeverServesAgain breaks disks, restarts nodes and cuts links at random.
+func TestReplacedLocationNeverServesAgain(t *testing.T) {
+	for _, layout := range [][]int{{1, 1, 0}, {2, 3, 0}, {1, 2, 0, 0, 0}} {
+		for seed := range uint64(*seeds) {
+			t.Run(fmt.Sprint(layout, seed), func(t *testing.T) {
+				s := newSim(t, seed, layout...)
+				s.eachView(protect)
+				s.expect(moment, "a", "a")
+				replaced := false
+				for range 25 {
+					s.randomDiskOrOutage()
+					for _, location := range s.run(time.Duration(s.rng.IntN(30)) * time.Second) {
+						if replaced && location == 'a' {
+							t.Fatal("a serves after b has")
+						}
+						replaced = replaced || location == 'b'
+					}
+				}
+			})
+		}
+	}
+}
+
+// randomDiskOrOutage never makes b fail, so nothing may move the profile back to a.
+func (s *sim) randomDiskOrOutage() {
+	switch n := s.nodes[s.rng.IntN(len(s.nodes))]; s.rng.IntN(8) {
+	case 0:
+		n.disk = simDisk(s.rng.IntN(3))
+	case 1:
+		s.setDisks(simDisk(s.rng.IntN(3)), n.Location)
+	case 2:
+		s.stop("a")
+		s.set(0, Failed)
+	case 3:
+		s.isolate(n.Location)
+		if n.Location == "a" {
+			s.set(0, Failed)
+		}
+	case 4:
+		s.start(n)
+	case 5:
+		s.restartAllBut("a")
+	default:
+		clear(s.cut)
+		s.set(0, Fit)
+		for _, n := range s.nodes {
+			if n.election == nil {
+				s.start(n)
+			}
+		}
+	}
+}
