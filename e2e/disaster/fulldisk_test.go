@@ -49,7 +49,7 @@ func failOverWithoutSaving(t *testing.T, tr *activeTrial) {
 	tr.wantStandby(t, 1, takeoverTime)
 	for _, n := range survivors {
 		status, err := n.admin(t).Status(t.Context())
-		explains := func(p api.Problem) bool { return strings.Contains(p.Text, "cannot save its move") }
+		explains := func(p api.Problem) bool { return strings.Contains(p.Text, "cannot save") }
 		if !slices.ContainsFunc(status.Problems, explains) {
 			t.Errorf("%s: got %+v, %v, want the reason for the wait", n.address, status.Problems, err)
 		}

@@ -77,11 +77,11 @@ func (s *Store) reusePrevious(name string, file []byte) error {
 	return writeFile(reopen, newFile(name), file)
 }
 
-// Broken reports whether the last write has failed for another reason than a lack of space, so that
-// SaveReserved is unlikely to work. It does not block.
-func (s *Store) Broken() bool {
+// Condition reports whether the last write has failed for a lack of space, or for another reason. In that
+// case, SaveReserved is unlikely to work. It does not block.
+func (s *Store) Condition() (full, broken bool) {
 	err := s.Failed()
-	return err != nil && !isFull(err)
+	return isFull(err), err != nil && !isFull(err)
 }
 
 func isFull(err error) bool { return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) }

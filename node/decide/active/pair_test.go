@@ -40,7 +40,7 @@ type pairNode struct {
 	id        cluster.NodeID
 	status    atomic.Int32 // of its primaryCheck
 	isStalled bool
-	diskFails *atomic.Bool
+	diskError *atomic.Uintptr // the syscall.Errno of its writes, or 0
 }
 
 func (n *pairNode) Probe(context.Context, healthprobe.Target) healthprobe.Result {
@@ -80,11 +80,11 @@ func newPair(t *testing.T) pair {
 	}
 	start := func(r members.Registration, status int32) *pairNode {
 		log := slog.New(slog.DiscardHandler)
-		diskFails := &atomic.Bool{}
+		diskError := &atomic.Uintptr{}
 		state, err := statefile.Open(statefile.Options{
 			Path: t.TempDir(), Logger: log, Problems: &problems.List{}, Fault: func() error {
-				if diskFails.Load() {
-					return syscall.EIO
+				if errno := syscall.Errno(diskError.Load()); errno != 0 {
+					return errno
 				}
 				return nil
 			},
@@ -99,7 +99,7 @@ func newPair(t *testing.T) pair {
 			Leaving:  func() bool { return false },
 			Backends: func(routing.ProfileName) pipeline.Readiness { return pipeline.Ready },
 		}}}
-		n.diskFails = diskFails
+		n.diskError = diskError
 		n.status.Store(status)
 		n.views = map[routing.ProfileName]*election.View{"db": {FollowsPrimary: true, Candidates: []election.Candidate{
 			{Location: us, Fitness: election.Fit, Gateways: true}, {Location: eu, Fitness: election.Fit, Gateways: true},

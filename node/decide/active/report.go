@@ -100,10 +100,13 @@ func (s *Service) Problems(l *snapshot.Live) (out []api.Problem) {
 
 // describeUnsaved says what to do about a move that too few nodes have saved.
 func describeUnsaved(name routing.ProfileName, r *election.Result) string {
-	return fmt.Sprintf("%s is not served here, because nodes in %s cannot save its move from %s to %s. Repair their disks. "+
-		"To serve until then, stop the application in the location that you do not want, because a restart would lose "+
-		"the choice, and run: meridian profile activate %[1]s LOCATION",
-		name, configs.Listed(r.Unsaved.List()), r.Previous, r.Location)
+	return fmt.Sprintf("%s is not served here, because nodes in %s cannot save its move from %s to %s. %s",
+		name, configs.Listed(r.Unsaved.List()), r.Previous, r.Location, diskRemedy(name))
+}
+
+func diskRemedy(name routing.ProfileName) string {
+	return "Repair their disks. If that takes too long, run: meridian profile activate " + string(name) + " LOCATION. " +
+		"A restart can lose that choice, so keep the application in the other locations stopped until the disks work"
 }
 
 // describeContest says how to choose between two databases that have been primary at the same time.
@@ -149,6 +152,9 @@ func (o *outcome) electionProblems(name routing.ProfileName, v *election.View) (
 		add(catalogue.NoActiveLocation, subjectOf(name),
 			"%s is not served here, because this node is out of contact with most of the %d locations. "+
 				"If they really are lost, run: meridian profile activate %[1]s LOCATION", name, o.locations)
+	case r.Unsavable != "":
+		add(catalogue.ActiveLocationDown, subjectOf(name), "%s is still the active location of %s, because nodes in %s "+
+			"cannot save a move. %s", r.Location, name, configs.Listed(r.Unsavable.List()), diskRemedy(name))
 	case r.StillForced:
 		add(catalogue.ActiveLocationDown, subjectOf(name),
 			"%s is out of contact and may still serve %s, because an operator had activated it. "+
@@ -217,7 +223,7 @@ func whyNoFailover(v *election.View) string {
 
 func activeDesc() *prometheus.Desc {
 	return prometheus.NewDesc("meridian_active_location",
-		"1 for the active location of each profile with singleActive, or 0 if this node is out of contact with most locations.",
+		"1 for the active location of each profile with singleActive, or 0 if this node lacks a majority to serve it.",
 		[]string{"profile", "location"}, nil)
 }
 

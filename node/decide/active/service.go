@@ -272,9 +272,10 @@ func (s *Service) stepLocked(
 		}
 	}
 	all := membersOf(known)
-	s.election.SetDiskFails(s.opts.State.Disk().Broken())
 	for changed := true; changed; { // a node's own status and saves are part of its input
 		now := time.Now()
+		full, broken := s.opts.State.Disk().Condition()
+		s.election.SetDisk(full, broken || s.saveDone != nil)
 		for name := range s.views {
 			failure, _ := s.primary.Failure(name)
 			s.election.SetChecks(name, election.LocationsOf(s.primary.Passing(name)...), failure != "")

@@ -7,14 +7,21 @@ import (
 )
 
 // If the nodes forgot a Record in a restart, they would return to the earlier location, whose data is stale
-// by then. A new location therefore opens only once a majority has saved its Record, or any node if there are
-// no majorities. A location that is already open needs no further saves.
+// by then. A new location therefore opens only once a majority has saved its Record. Without majorities, those of
+// its own voters that are in contact must have saved it. A move does not begin if the disks are known to fail, and
+// a location that is already open needs no further saves.
 
 // SetSaved says what this node has on its disk. The map must not be modified.
 func (e *Election) SetSaved(saved map[routing.ProfileName]Saved) { e.onDisk = saved }
 
-// SetDiskFails says whether the next save is likely to fail.
-func (e *Election) SetDiskFails(fails bool) { e.diskFails = fails }
+// SetDisk says whether this node's disk is full, and whether its next save is likely to fail.
+func (e *Election) SetDisk(full, fails bool) { e.diskFull, e.diskFails = full, fails }
+
+// trackDisk sets p.DiskFull, p.DiskFails and p.Unsaved.
+func (e *Election) trackDisk(p *profile) {
+	p.DiskFull, p.DiskFails = e.diskFull && p.view.keepsDeposedOut(), e.diskFails
+	p.Unsaved = e.onDisk[p.name].compare(p.Record) != 0
+}
 
 // profileAt returns a node's state of a profile.
 func (e *Election) profileAt(id NodeID, p *profile) ProfileStatus {
@@ -34,31 +41,33 @@ func (p *profile) awaitsSaves() bool {
 	return !p.Established && p.Previous != "" && p.Cause != CauseForced && p.view.mustSave(p.Location)
 }
 
-// enoughDisks reports whether a Record is safe once some nodes have saved it.
-func (e *Election) enoughDisks(saves func(NodeID) bool) bool {
+// enoughDisks reports whether a location may open once some nodes have saved its Record.
+func (e *Election) enoughDisks(p *profile, to routing.LocationName, saves func(NodeID) bool) bool {
 	if e.quorum.hasMajorities() {
 		return e.quorum.reaches(majority, saves)
 	}
-	return slices.ContainsFunc(e.members, func(m Member) bool { return (m.Voter || len(e.voters) == 0) && saves(m.ID) })
+	takesPart := func(id NodeID) bool { return e.present(id) && e.profileAt(id, p).Location != "" }
+	lacks := func(id NodeID) bool { return takesPart(id) && !saves(id) }
+	return e.now.Sub(e.lastHeard(to)) < Lease && !slices.ContainsFunc(e.voters[to], lacks)
 }
 
 // isDurable reports whether the location of the Record may open as far as the disks are concerned.
 func (e *Election) isDurable(p *profile) bool {
-	return !p.awaitsSaves() || e.enoughDisks(func(id NodeID) bool {
+	return !p.awaitsSaves() || e.enoughDisks(p, p.Location, func(id NodeID) bool {
 		theirs := e.profileAt(id, p)
 		return theirs.compare(p.Record) == 0 && !theirs.Unsaved
 	})
 }
 
-// lackingDisks lists the locations of the nodes in contact that fail to save, unless the others are enough.
-func (e *Election) lackingDisks(p *profile, fails func(ProfileStatus) bool) (locations Locations) {
-	if e.enoughDisks(func(id NodeID) bool { return e.present(id) && !fails(e.profileAt(id, p)) }) {
+// cannotSave lists the locations with failing disks, if those are what keeps a location from opening.
+func (e *Election) cannotSave(p *profile, to routing.LocationName) (locations Locations) {
+	fails := func(id NodeID) bool { return e.present(id) && e.profileAt(id, p).DiskFails }
+	works := func(id NodeID) bool { return e.present(id) && !fails(id) }
+	if !p.view.mustSave(to) || e.enoughDisks(p, to, works) || !e.enoughDisks(p, to, e.present) {
 		return ""
 	}
-	for _, m := range e.members {
-		if m.Voter && e.present(m.ID) && fails(e.profileAt(m.ID, p)) {
-			locations = locations.set(m.Location, true)
-		}
+	for location, voters := range e.voters {
+		locations = locations.set(location, slices.ContainsFunc(voters, fails))
 	}
 	return locations
 }
@@ -68,13 +77,15 @@ func (e *Election) unsavedIn(p *profile) Locations {
 	if p.Forced || e.isDurable(p) {
 		return ""
 	}
-	return e.lackingDisks(p, func(s ProfileStatus) bool { return s.Unsaved })
+	return e.cannotSave(p, p.Location)
 }
 
-// cannotSaveMove lists the locations whose disks would keep another location from opening.
-func (e *Election) cannotSaveMove(p *profile, to routing.LocationName) Locations {
-	if p.Location == "" || p.Location == to || !p.view.mustSave(to) {
-		return ""
+// want votes for a move, unless it could not be saved.
+func (e *Election) want(p *profile, to routing.LocationName, why Cause) {
+	if p.Location != "" {
+		p.unsavable = e.cannotSave(p, to)
 	}
-	return e.lackingDisks(p, func(s ProfileStatus) bool { return s.DiskFails })
+	if p.unsavable == "" {
+		p.Wants, p.Why = to, why
+	}
 }

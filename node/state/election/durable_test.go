@@ -111,14 +111,44 @@ func TestBadDisksAloneStopNothing(t *testing.T) {
 	})
 }
 
-func TestOneBadDiskPreventsNoPlannedMove(t *testing.T) {
-	for i := range 2 {
+func TestBadDisksOfTheActiveLocationPreventNoMove(t *testing.T) {
+	for _, fitness := range []Fitness{Disabled, Failed} {
 		inEachProtectedLayout(t, func(s *sim) {
-			s.nodes[i].disk = knownBad
-			s.set(0, Disabled)
+			for _, n := range s.nodes {
+				if n.Location == "a" {
+					n.disk = knownBad
+				}
+			}
+			s.set(0, fitness)
 			s.expect(time.Minute, "ab", "b")
 		})
 	}
+}
+
+func TestPartitionWithBadDisksDeposesNobody(t *testing.T) {
+	inEachProtectedLayout(t, func(s *sim) {
+		s.setDisks(knownBad, "a")
+		s.isolate("a")
+		s.set(0, Failed)
+		if s.run(time.Minute); !s.node("b0").result.Unsavable.Has("b") {
+			s.t.Errorf("got %+v, want b in Unsavable", s.node("b0").result)
+		}
+		clear(s.cut)
+		s.set(0, Fit)
+		s.expect(time.Minute, "a", "a")
+	})
+}
+
+// If b1 could forget the failover, a would resume after hearing only from b1.
+func TestTwoLocationsNeedEveryRunningStandbyNode(t *testing.T) {
+	s := settled(t, 1, 2)
+	s.eachView(protect)
+	s.node("b1").disk = bad
+	s.stop("a")
+	s.set(0, Failed)
+	s.expect(time.Minute, "", "")
+	s.node("b1").election = nil
+	s.expect(time.Minute, "b", "b")
 }
 
 func TestFirstStartWithBadDisks(t *testing.T) {

@@ -24,7 +24,8 @@ type Election struct {
 	startupEnd    time.Time // see awaitsStartup
 
 	onDisk    map[routing.ProfileName]Saved // see SetSaved
-	diskFails bool                          // see SetDiskFails
+	diskFull  bool                          // see SetDisk
+	diskFails bool
 
 	// These fields describe the latest Step.
 	now        time.Time
@@ -55,6 +56,7 @@ type profile struct {
 
 	lastMajority time.Time // when this node last knew that its side had not been replaced
 	awaited      []string  // see Result.Awaited
+	unsavable    Locations // see Result.Unsavable
 	resumed      bool      // see trackStandby
 	knewOverride bool      // see trackActivation
 }
@@ -95,7 +97,7 @@ type Result struct {
 	// ByMajority is true if a majority chooses the active location, unless an operator activates one.
 	ByMajority bool
 	// NoMajority is true if this node needs contact with a majority of the locations or with Awaited, and lacks it.
-	// Without gateways it is false, because DNS cannot prevent overlap anyway.
+	// Without gateways it is false, because DNS cannot prevent overlap anyway. It is also set with Unsaved.
 	NoMajority bool
 	// Stranded is true if NoMajority is set only because this node can neither reach nor replace the active
 	// location. That one may still serve, so resolvers must ask another name server.
@@ -104,9 +106,10 @@ type Result struct {
 	Unchecked Locations
 	// Awaited lists the locations that must be heard from before the profile is served again (resume.go).
 	Awaited []string
-	// Unsaved lists the locations whose nodes cannot save the Record, if that keeps its location closed. NoMajority
-	// is then set too.
+	// Unsaved lists the locations whose nodes cannot save the Record, if that keeps its location closed.
 	Unsaved Locations
+	// Unsavable lists the locations with failing disks, if a move is due and does not begin because of them.
+	Unsavable Locations
 	// FailedSince is when the active location failed, or the zero time.
 	FailedSince time.Time
 	// Suspect is true if the active location has failed or is not ready, so that probes are urgent.
@@ -143,7 +146,6 @@ func (e *Election) stepProfile(p *profile) {
 	e.adopt(p)
 	e.updatePinned(p)
 	e.renewActivation(p)
-	p.DiskFails = e.diskFails
 	e.trackMajority(p)
 	e.deposeLate(p)
 	e.advance(p)
@@ -154,7 +156,7 @@ func (e *Election) stepProfile(p *profile) {
 		e.choose(p)
 	}
 	p.trackActivation()
-	p.Unsaved = e.onDisk[p.name].compare(p.Record) != 0
+	e.trackDisk(p)
 	e.confirm(p)
 }
 
@@ -162,7 +164,7 @@ func (e *Election) result(p *profile) Result {
 	r := Result{
 		Record: p.Record, Since: p.since, Serving: e.serving(p), FailedSince: p.failedSince, Suspect: p.suspect,
 		Deposed: p.deposed(p.view), Preferred: p.preferred(p.view), Primaries: e.primaries(p),
-		NoMajority: e.lacksMajority(p) && p.view.HasGateways(), Awaited: p.awaited,
+		NoMajority: e.lacksMajority(p) && p.view.HasGateways(), Awaited: p.awaited, Unsavable: p.unsavable,
 		ByMajority: e.byMajority(p), Drained: e.drained(p),
 		StillForced: p.view.Forced == "" && p.Pinned && e.now.Sub(e.lastHeard(p.Location)) >= Lease,
 	}

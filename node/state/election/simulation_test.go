@@ -28,12 +28,14 @@ type simNode struct {
 	Member
 	election *Election // nil while it is stopped
 	saved    map[routing.ProfileName]Saved
-	disk     simDisk
 	status   *Status
 	result   Result
 	view     View
 	lastOpen time.Time
 	nextCall map[NodeID]time.Time
+
+	disk       simDisk
+	saveFailed bool
 
 	primary    Locations
 	checkFails bool
@@ -131,7 +133,7 @@ func (s *sim) step(n *simNode) {
 	}
 	for changed := true; changed; {
 		n.election.SetChecks(testProfile, n.primary, n.checkFails)
-		n.election.SetDiskFails(n.disk == knownBad)
+		n.election.SetDisk(false, n.disk == knownBad || n.disk == bad && n.saveFailed)
 		n.result = n.election.Step(s.now, members, map[routing.ProfileName]*View{testProfile: &n.view})[testProfile]
 		if s.open(n) {
 			n.lastOpen = s.now
@@ -143,11 +145,22 @@ func (s *sim) step(n *simNode) {
 		})
 		if changed {
 			maps.DeleteFunc(n.nextCall, func(_ NodeID, at time.Time) bool { return !at.IsZero() })
-		} else if now := n.election.Saved(); n.disk == good && !maps.Equal(now, n.saved) {
-			n.saved, changed = now, true
-			n.election.SetSaved(now)
+		} else {
+			changed = n.save()
 		}
 	}
+}
+
+// save reports whether it has written something.
+func (n *simNode) save() bool {
+	now := n.election.Saved()
+	changed := !maps.Equal(now, n.saved)
+	if n.saveFailed = changed && n.disk != good; !changed || n.saveFailed {
+		return false
+	}
+	n.saved = now
+	n.election.SetSaved(now)
+	return true
 }
 
 func (s *sim) delay() time.Time { return s.now.Add(time.Duration(s.rng.IntN(300)) * time.Millisecond) }

@@ -48,6 +48,8 @@ type Saved struct {
 	Releases uint64 `json:"releases,omitempty"`
 	// StandbyLost is true if this node's location is the active one of two, and was running when it lost contact.
 	StandbyLost bool `json:"standbyLost,omitempty"`
+	// DiskFull is true if the disk is full. Saving this change shows early whether the reserved space can be used.
+	DiskFull bool `json:"diskFull,omitempty"`
 }
 
 // Status is what a node tells the others.

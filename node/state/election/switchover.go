@@ -36,8 +36,8 @@ func (e *Election) CheckSwitchover(name routing.ProfileName, to routing.Location
 			string(name) + " " + string(to))
 	case c.Fitness == Disabled, c.Fitness == Withdrawn, c.Drilled:
 		return errors.New("that location is disabled, forced down or in a drill")
-	case e.cannotSaveMove(p, to) != "":
-		return errors.New("nodes in " + strings.Join(e.cannotSaveMove(p, to).List(), ", ") +
+	case to != p.Location && e.cannotSave(p, to) != "":
+		return errors.New("nodes in " + strings.Join(e.cannotSave(p, to).List(), ", ") +
 			" cannot write to their disks, so the change could be lost in a restart. Repair them first")
 	default:
 		return e.checkDestination(p, c, pause)
