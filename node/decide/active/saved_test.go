@@ -22,8 +22,9 @@ func newElectingPair(t *testing.T, errno syscall.Errno) pair {
 func TestLocationOpensOnceAFailedSaveIsRetried(t *testing.T) {
 	clocktest.Bubble(t, func(t *testing.T) {
 		p := newElectingPair(t, syscall.EIO)
+		p.a.diskError.Store(uintptr(syscall.EIO))
 		p.b.step(func(e *election.Election, _ time.Time) { e.Switchover("db", eu, false) })
-		if p.run(time.Minute); p.b.isOpen() || p.a.result().Unsaved != eu {
+		if p.run(time.Minute); p.b.isOpen() || p.a.result().Unsaved != election.LocationsOf(us, eu) {
 			t.Fatalf("got %+v, want it to wait for the disk", p.a.result())
 		}
 		p.b.diskError.Store(0)

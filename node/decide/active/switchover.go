@@ -98,7 +98,8 @@ func (s *Service) Switchover(ctx context.Context, profile, to string, pause bool
 		return err
 	}, func() bool {
 		r := s.outcome().results[c.profile]
-		return pause && r.Location == c.location && r.Drained || s.IsActive(c.profile, c.location)
+		paused := pause && r.Location == c.location && r.Drained && r.Unsaved == ""
+		return paused || s.IsActive(c.profile, c.location)
 	})
 	if r := s.outcome().results[c.profile]; !t.DryRun {
 		serves := s.IsActive(c.profile, r.Location)

@@ -8,8 +8,10 @@ import (
 
 // If the nodes forgot a Record in a restart, they would return to the earlier location, whose data is stale
 // by then. A new location therefore opens only once a majority has saved its Record. Without majorities, those of
-// its own voters that are in contact must have saved it. A move does not begin if the disks are known to fail, and
-// a location that is already open needs no further saves.
+// its own voters that are in contact must have saved it. A location that is already open needs no further saves.
+//
+// A move does not begin if it is known that the disks fail. If that turns out only after the previous location has
+// closed, it is also enough that all its gateways have saved the Record, because they will then not open again.
 
 // SetSaved says what this node has on its disk. The map must not be modified.
 func (e *Election) SetSaved(saved map[routing.ProfileName]Saved) { e.onDisk = saved }
@@ -53,10 +55,13 @@ func (e *Election) enoughDisks(p *profile, to routing.LocationName, saves func(N
 
 // isDurable reports whether the location of the Record may open as far as the disks are concerned.
 func (e *Election) isDurable(p *profile) bool {
-	return !p.awaitsSaves() || e.enoughDisks(p, p.Location, func(id NodeID) bool {
+	saved := func(id NodeID) bool {
 		theirs := e.profileAt(id, p)
 		return theirs.compare(p.Record) == 0 && !theirs.Unsaved
-	})
+	}
+	mayReopen := func(m Member) bool { return m.Gateway && m.Location == p.Previous && !saved(m.ID) }
+	return !p.awaitsSaves() || e.enoughDisks(p, p.Location, saved) ||
+		p.view.HasGatewaysIn(p.Previous) && !slices.ContainsFunc(e.members, mayReopen)
 }
 
 // cannotSave lists the locations with failing disks, if those are what keeps a location from opening.

@@ -125,6 +125,16 @@ func TestBadDisksOfTheActiveLocationPreventNoMove(t *testing.T) {
 	}
 }
 
+func TestMoveThatFindsBadDisksIsSavedByThePreviousLocation(t *testing.T) {
+	inEachProtectedLayout(t, func(s *sim) {
+		s.setDisks(bad, "a")
+		s.switchover("b", false)
+		s.expect(time.Minute, "ab", "b")
+		s.restartAllBut("")
+		s.expect(time.Minute, "b", "b")
+	})
+}
+
 func TestPartitionWithBadDisksDeposesNobody(t *testing.T) {
 	inEachProtectedLayout(t, func(s *sim) {
 		s.setDisks(knownBad, "a")
