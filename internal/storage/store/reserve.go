@@ -77,8 +77,8 @@ func (s *Store) reusePrevious(name string, file []byte) error {
 	return writeFile(reopen, newFile(name), file)
 }
 
-// Condition reports whether the last write has failed for a lack of space, or for another reason. In that
-// case, SaveReserved is unlikely to work. It does not block.
+// Condition reports whether the last write has failed for a lack of space, or for another reason that is
+// likely to fail SaveReserved too. It does not block.
 func (s *Store) Condition() (full, broken bool) {
 	err := s.Failed()
 	return isFull(err), err != nil && !isFull(err)

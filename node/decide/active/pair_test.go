@@ -40,6 +40,7 @@ type pairNode struct {
 	id        cluster.NodeID
 	status    atomic.Int32 // of its primaryCheck
 	isStalled bool
+	dataDir   string
 	diskError *atomic.Uintptr // the syscall.Errno of its writes, or 0
 }
 
@@ -80,9 +81,10 @@ func newPair(t *testing.T) pair {
 	}
 	start := func(r members.Registration, status int32) *pairNode {
 		log := slog.New(slog.DiscardHandler)
-		diskError := &atomic.Uintptr{}
+		dataDir, diskError := t.TempDir(), &atomic.Uintptr{}
 		state, err := statefile.Open(statefile.Options{
-			Path: t.TempDir(), Logger: log, Problems: &problems.List{}, Fault: func() error {
+			Path: dataDir, Logger: log, Problems: &problems.List{}, Event: func(_, _, _ string, _ ...any) {},
+			Fault: func() error {
 				if errno := syscall.Errno(diskError.Load()); errno != 0 {
 					return errno
 				}
@@ -99,7 +101,7 @@ func newPair(t *testing.T) pair {
 			Leaving:  func() bool { return false },
 			Backends: func(routing.ProfileName) pipeline.Readiness { return pipeline.Ready },
 		}}}
-		n.diskError = diskError
+		n.dataDir, n.diskError = dataDir, diskError
 		n.status.Store(status)
 		n.views = map[routing.ProfileName]*election.View{"db": {FollowsPrimary: true, Candidates: []election.Candidate{
 			{Location: us, Fitness: election.Fit, Gateways: true}, {Location: eu, Fitness: election.Fit, Gateways: true},

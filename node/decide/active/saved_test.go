@@ -1,6 +1,8 @@
 package active
 
 import (
+	"os"
+	"path/filepath"
 	"syscall"
 	"testing"
 	"time"
@@ -45,6 +47,23 @@ func TestUnusableReservedSpaceIsNoticedBeforeAMove(t *testing.T) {
 		p.run(6 * time.Second)
 		if err := p.a.election.CheckSwitchover("db", eu, false); err != nil {
 			t.Errorf("after the repair: %v", err)
+		}
+	})
+}
+
+func TestMoveSurvivesDamageToTheLatestGeneration(t *testing.T) {
+	clocktest.Bubble(t, func(t *testing.T) {
+		p := newElectingPair(t, 0)
+		p.b.step(func(e *election.Election, _ time.Time) { e.Switchover("db", eu, false) })
+		if p.run(time.Second); !p.b.isOpen() {
+			t.Fatalf("got %+v, want it to be open", p.b.result())
+		}
+		if err := os.Truncate(filepath.Join(p.b.dataDir, stateFile+".current"), 10); err != nil {
+			t.Fatal(err)
+		}
+		restarted := &Service{opts: p.b.opts}
+		if restarted.restore(); restarted.saved["db"].Location != eu {
+			t.Errorf("got %+v, want %s", restarted.saved, eu)
 		}
 	})
 }
