@@ -181,8 +181,8 @@ func problems() [problemCount]Problem {
 		},
 		{
 			Code: ActiveLocationDown, Severity: Critical, Kind: Health,
-			Advice: "The active location of a profile with `singleActive` is down, and no other has taken over. The " +
-				"text says why.",
+			Advice: "The active location of a profile with `singleActive` is down or disabled, and no other " +
+				"has taken over. The text says why.",
 		},
 		{
 			Code: MajorityAtRisk, Severity: Warning, Kind: Health, Scope: OwnNode, FromSilence: true,

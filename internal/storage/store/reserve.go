@@ -32,7 +32,7 @@ func (s *Store) SaveReserved(name string, data []byte, reserve int) error {
 		for _, filler := range []byte(fillers) {
 			file, content := padded(reserve, filler)
 			err := s.save(name, file, content)
-			if isFull(err) {
+			if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
 				file, content = padded(s.sizeOf(name, previousFile(name)), filler)
 				if s.saveInPlace(name, file, content) == nil {
 					return nil
@@ -76,12 +76,3 @@ func (s *Store) reusePrevious(name string, file []byte) error {
 	reopen := func(path string) (handle, error) { return s.disk.reopen(path, int64(len(file))) }
 	return writeFile(reopen, newFile(name), file)
 }
-
-// Condition reports whether the last write has failed for a lack of space, or for another reason that is
-// likely to fail SaveReserved too. It does not block.
-func (s *Store) Condition() (full, broken bool) {
-	err := s.Failed()
-	return isFull(err), err != nil && !isFull(err)
-}
-
-func isFull(err error) bool { return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) }

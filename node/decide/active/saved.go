@@ -19,29 +19,28 @@ const (
 func (s *Service) restore() {
 	s.opts.State.Restore(stateFile, "the active locations are taken from the other nodes", statefile.JSON(&s.saved))
 	s.opts.State.Restore(votersFile, "the voters are taken from the other nodes", statefile.JSON(&s.voters))
-	if len(s.saved) > 0 {
+	if s.onDisk = s.saved; len(s.saved) > 0 {
 		s.saveRecords() // this reserves space in a file of an earlier release
 	}
 }
 
-// saveChanges saves what the latest step has changed, and reports whether more is on the disk than before.
-func (s *Service) saveChanges() (progress bool) {
+// saveChanges saves what the latest step has changed, and reports whether a save has ended.
+func (s *Service) saveChanges() (changed bool) {
 	if voters := s.latest.status.Electorates; !reflect.DeepEqual(voters, s.voters) {
 		s.voters = voters
 		s.opts.State.SaveOrRetry(votersFile, voters, savedSize)
 	}
 	if now := s.election.Saved(); !maps.Equal(s.saved, now) {
-		s.saved = now
+		s.saved, changed = now, true
 		s.saveRecords()
 	}
 	select {
 	case <-s.saveDone:
-		s.saveDone = nil
-		s.election.SetSaved(s.saved)
-		return true
+		s.saveDone, s.onDisk, changed = nil, s.saved, true
 	default:
-		return false
 	}
+	s.election.SetDisk(s.onDisk, s.saveDone != nil)
+	return changed
 }
 
 func (s *Service) saveRecords() {

@@ -3,6 +3,7 @@ package active
 import (
 	"os"
 	"path/filepath"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -24,9 +25,8 @@ func newElectingPair(t *testing.T, errno syscall.Errno) pair {
 func TestLocationOpensOnceAFailedSaveIsRetried(t *testing.T) {
 	clocktest.Bubble(t, func(t *testing.T) {
 		p := newElectingPair(t, syscall.EIO)
-		p.a.diskError.Store(uintptr(syscall.EIO))
 		p.b.step(func(e *election.Election, _ time.Time) { e.Switchover("db", eu, false) })
-		if p.run(time.Minute); p.b.isOpen() || p.a.result().Unsaved != election.LocationsOf(us, eu) {
+		if p.run(time.Minute); p.b.isOpen() || p.a.result().Unsaved != eu {
 			t.Fatalf("got %+v, want it to wait for the disk", p.a.result())
 		}
 		p.b.diskError.Store(0)
@@ -36,16 +36,25 @@ func TestLocationOpensOnceAFailedSaveIsRetried(t *testing.T) {
 	})
 }
 
-func TestUnusableReservedSpaceIsNoticedBeforeAMove(t *testing.T) {
+func TestBadDiskIsNoticedBeforeASwitchover(t *testing.T) {
 	clocktest.Bubble(t, func(t *testing.T) {
 		p := newElectingPair(t, syscall.ENOSPC)
-		p.b.opts.State.SaveOrRetry("other", 1, 0)
-		if p.run(time.Second); p.a.election.CheckSwitchover("db", eu, false) == nil || !p.a.isOpen() {
-			t.Errorf("got %+v, want a refused switchover and an open location", p.a.result())
+		check := func() (err error) {
+			var test sync.WaitGroup
+			test.Go(func() {
+				p.a.testDisks(&command{profile: "db", location: eu})
+				p.a.step(func(e *election.Election, _ time.Time) { err = e.CheckSwitchover("db", eu, false) })
+			})
+			p.run(2 * time.Second)
+			test.Wait()
+			return err
+		}
+		if err := check(); err == nil || !p.a.isOpen() {
+			t.Errorf("got %v and %+v, want a refusal and an open location", err, p.a.result())
 		}
 		p.b.diskError.Store(0)
 		p.run(6 * time.Second)
-		if err := p.a.election.CheckSwitchover("db", eu, false); err != nil {
+		if err := check(); err != nil {
 			t.Errorf("after the repair: %v", err)
 		}
 	})

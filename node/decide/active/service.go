@@ -72,6 +72,7 @@ type Service struct {
 	election *election.Election // nil before Start
 	latest   outcome
 	saved    map[routing.ProfileName]election.Saved
+	onDisk   map[routing.ProfileName]election.Saved
 	saveDone <-chan struct{}       // closed once saved is on the disk; nil if the election knows that
 	voters   []election.Electorate // as saved
 	viewsOf  *snapshot.Live
@@ -274,8 +275,6 @@ func (s *Service) stepLocked(
 	all := membersOf(known)
 	for changed := true; changed; { // a node's own status and saves are part of its input
 		now := time.Now()
-		full, broken := s.opts.State.Disk().Condition()
-		s.election.SetDisk(full, broken || s.saveDone != nil)
 		for name := range s.views {
 			failure, _ := s.primary.Failure(name)
 			s.election.SetChecks(name, election.LocationsOf(s.primary.Passing(name)...), failure != "")

@@ -70,6 +70,18 @@ func (s *Service) run(ctx context.Context, c *command, apply func(*election.Elec
 	return nil
 }
 
+// testDisks waits for the test that precedes a move. The election limits how long that takes.
+func (s *Service) testDisks(c *command) {
+	for {
+		done := true
+		s.step(func(e *election.Election, _ time.Time) { done = e.TestDisks(c.profile, c.location) })
+		if done {
+			return
+		}
+		time.Sleep(pollInterval)
+	}
+}
+
 func (s *Service) isShared(name routing.ProfileName) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -90,6 +102,7 @@ func (s *Service) Switchover(ctx context.Context, profile, to string, pause bool
 			Text: "the application in " + to + " fails now. Unless the promotion fixes that, requests will fail",
 		})
 	}
+	s.testDisks(c)
 	err = s.run(ctx, c, func(e *election.Election) error {
 		err := e.CheckSwitchover(c.profile, c.location, pause)
 		if err == nil && !t.DryRun {

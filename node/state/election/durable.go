@@ -2,27 +2,65 @@ package election
 
 import (
 	"slices"
+	"time"
 
 	"meridian/routing"
 )
 
-// If the nodes forgot a Record in a restart, they would return to the earlier location, whose data is stale
-// by then. A new location therefore opens only once a majority has saved its Record. Without majorities, those of
-// its own voters that are in contact must have saved it. A location that is already open needs no further saves.
+// If the nodes forgot a Record in a restart, they would return to the earlier location, whose data is stale by
+// then. A new location therefore opens only once a majority has saved its Record. With only two locations, the new
+// one's voters that are in contact must have saved it. A location that is already open needs no further saves.
 //
-// A move does not begin if it is known that the disks fail. If that turns out only after the previous location has
-// closed, it is also enough that all its gateways have saved the Record, because they will then not open again.
+// So that a location is not closed for one that cannot open, all nodes test their disks before a move begins.
 
-// SetSaved says what this node has on its disk. The map must not be modified.
-func (e *Election) SetSaved(saved map[routing.ProfileName]Saved) { e.onDisk = saved }
+const (
+	// maxDiskTest is how long a move waits for the result of a node that is in contact.
+	maxDiskTest = 1500 * time.Millisecond
+	// diskTestInterval is how often the test is repeated while a move is due. It is longer than any save.
+	diskTestInterval = 30 * time.Second
+)
 
-// SetDisk says whether this node's disk is full, and whether its next save is likely to fail.
-func (e *Election) SetDisk(full, fails bool) { e.diskFull, e.diskFails = full, fails }
+// diskTest is the latest test that this node has started under the present Record.
+type diskTest struct {
+	number  uint64
+	started time.Time
+}
 
-// trackDisk sets p.DiskFull, p.DiskFails and p.Unsaved.
+// SetDisk says what this node has on its disk, and whether it has failed to save something newer.
+// The map must not be modified.
+func (e *Election) SetDisk(saved map[routing.ProfileName]Saved, fails bool) {
+	e.onDisk, e.diskFails = saved, fails
+}
+
+// trackDisk joins the tests of other nodes, and sets p.DiskTested and p.DiskFails.
 func (e *Election) trackDisk(p *profile) {
-	p.DiskFull, p.DiskFails = e.diskFull && p.view.keepsDeposedOut(), e.diskFails
-	p.Unsaved = e.onDisk[p.name].compare(p.Record) != 0
+	for _, other := range e.peers {
+		p.DiskTest = max(p.DiskTest, other.status.Profiles[p.name].DiskTest)
+	}
+	p.DiskTested, p.DiskFails = e.onDisk[p.name].DiskTest, e.diskFails
+}
+
+// TestDisks starts a test of the disks if a move needs one, and reports whether the results are in.
+func (e *Election) TestDisks(name routing.ProfileName, to routing.LocationName) (done bool) {
+	p := e.profiles[name]
+	if p == nil || p.Location == "" || p.Location == to || !p.view.mustSave(to) {
+		return true
+	}
+	if e.now.Sub(p.test.started) >= diskTestInterval {
+		p.DiskTest++
+		p.test = diskTest{number: p.DiskTest, started: e.now}
+	}
+	return e.now.Sub(p.test.started) >= maxDiskTest || !slices.ContainsFunc(e.members, func(m Member) bool {
+		theirs := e.profileAt(m.ID, p)
+		return e.present(m.ID) && theirs.DiskTested < p.test.number && !theirs.DiskFails
+	})
+}
+
+// want votes for a move once it is known that it can be saved.
+func (e *Election) want(p *profile, to routing.LocationName, why Cause) {
+	if p.unsavable = e.cannotSave(p, to); e.TestDisks(p.name, to) && p.unsavable == "" {
+		p.Wants, p.Why = to, why
+	}
 }
 
 // profileAt returns a node's state of a profile.
@@ -38,41 +76,36 @@ func (v *View) mustSave(to routing.LocationName) bool {
 	return v.keepsDeposedOut() && !v.FollowsPrimary && v.HasGatewaysIn(to)
 }
 
-// awaitsSaves reports whether the Record still has to be saved. An operator can activate a location without that.
-func (p *profile) awaitsSaves() bool {
-	return !p.Established && p.Previous != "" && p.Cause != CauseForced && p.view.mustSave(p.Location)
-}
-
 // enoughDisks reports whether a location may open once some nodes have saved its Record.
 func (e *Election) enoughDisks(p *profile, to routing.LocationName, saves func(NodeID) bool) bool {
 	if e.quorum.hasMajorities() {
 		return e.quorum.reaches(majority, saves)
 	}
-	takesPart := func(id NodeID) bool { return e.present(id) && e.profileAt(id, p).Location != "" }
-	lacks := func(id NodeID) bool { return takesPart(id) && !saves(id) }
-	return e.now.Sub(e.lastHeard(to)) < Lease && !slices.ContainsFunc(e.voters[to], lacks)
+	savesThere := func(m Member) bool { return m.Location == to && saves(m.ID) }
+	lacks := func(id NodeID) bool { return e.present(id) && e.profileAt(id, p).Location != "" && !saves(id) }
+	return slices.ContainsFunc(e.members, savesThere) && !slices.ContainsFunc(e.voters[to], lacks)
 }
 
 // isDurable reports whether the location of the Record may open as far as the disks are concerned.
+// An operator can activate a location without them.
 func (e *Election) isDurable(p *profile) bool {
-	saved := func(id NodeID) bool {
+	exempt := p.Established || p.Previous == "" || p.Cause == CauseForced || !p.view.mustSave(p.Location)
+	return exempt || e.enoughDisks(p, p.Location, func(id NodeID) bool {
 		theirs := e.profileAt(id, p)
 		return theirs.compare(p.Record) == 0 && !theirs.Unsaved
-	}
-	mayReopen := func(m Member) bool { return m.Gateway && m.Location == p.Previous && !saved(m.ID) }
-	return !p.awaitsSaves() || e.enoughDisks(p, p.Location, saved) ||
-		p.view.HasGatewaysIn(p.Previous) && !slices.ContainsFunc(e.members, mayReopen)
+	})
 }
 
 // cannotSave lists the locations with failing disks, if those are what keeps a location from opening.
 func (e *Election) cannotSave(p *profile, to routing.LocationName) (locations Locations) {
-	fails := func(id NodeID) bool { return e.present(id) && e.profileAt(id, p).DiskFails }
-	works := func(id NodeID) bool { return e.present(id) && !fails(id) }
-	if !p.view.mustSave(to) || e.enoughDisks(p, to, works) || !e.enoughDisks(p, to, e.present) {
+	works := func(id NodeID) bool { return e.present(id) && !e.profileAt(id, p).DiskFails }
+	if p.Location == "" || !p.view.mustSave(to) || e.enoughDisks(p, to, works) || !e.enoughDisks(p, to, e.present) {
 		return ""
 	}
-	for location, voters := range e.voters {
-		locations = locations.set(location, slices.ContainsFunc(voters, fails))
+	for _, m := range e.members {
+		if e.present(m.ID) && !works(m.ID) {
+			locations = locations.set(m.Location, true)
+		}
 	}
 	return locations
 }
@@ -83,14 +116,4 @@ func (e *Election) unsavedIn(p *profile) Locations {
 		return ""
 	}
 	return e.cannotSave(p, p.Location)
-}
-
-// want votes for a move, unless it could not be saved.
-func (e *Election) want(p *profile, to routing.LocationName, why Cause) {
-	if p.Location != "" {
-		p.unsavable = e.cannotSave(p, to)
-	}
-	if p.unsavable == "" {
-		p.Wants, p.Why = to, why
-	}
 }

@@ -41,9 +41,9 @@ func (s *sim) restartAllBut(location routing.LocationName) {
 	}
 }
 
-// loseAWithBadDisks returns a function that brings a back.
+// loseAWithBadDisks lets the other disks fail during the failover. It returns a function that brings a back.
 func (s *sim) loseAWithBadDisks() (restore func()) {
-	s.setDisks(bad, "a")
+	s.setDisks(failsLate, "a")
 	restore = s.stop("a")
 	s.set(0, Failed)
 	s.expect(time.Minute, "", "")
@@ -93,7 +93,7 @@ func TestActivationNeedsNoDisk(t *testing.T) {
 
 func TestBadDisksAloneStopNothing(t *testing.T) {
 	inEachProtectedLayout(t, func(s *sim) {
-		s.setDisks(knownBad, "")
+		s.setDisks(bad, "")
 		for _, n := range s.nodes {
 			s.start(n)
 			s.expect(moment, "a", "a")
@@ -116,7 +116,7 @@ func TestBadDisksOfTheActiveLocationPreventNoMove(t *testing.T) {
 		inEachProtectedLayout(t, func(s *sim) {
 			for _, n := range s.nodes {
 				if n.Location == "a" {
-					n.disk = knownBad
+					n.disk = bad
 				}
 			}
 			s.set(0, fitness)
@@ -125,19 +125,9 @@ func TestBadDisksOfTheActiveLocationPreventNoMove(t *testing.T) {
 	}
 }
 
-func TestMoveThatFindsBadDisksIsSavedByThePreviousLocation(t *testing.T) {
-	inEachProtectedLayout(t, func(s *sim) {
-		s.setDisks(bad, "a")
-		s.switchover("b", false)
-		s.expect(time.Minute, "ab", "b")
-		s.restartAllBut("")
-		s.expect(time.Minute, "b", "b")
-	})
-}
-
 func TestPartitionWithBadDisksDeposesNobody(t *testing.T) {
 	inEachProtectedLayout(t, func(s *sim) {
-		s.setDisks(knownBad, "a")
+		s.setDisks(bad, "a")
 		s.isolate("a")
 		s.set(0, Failed)
 		if s.run(time.Minute); !s.node("b0").result.Unsavable.Has("b") {
@@ -164,7 +154,7 @@ func TestTwoLocationsNeedEveryRunningStandbyNode(t *testing.T) {
 func TestFirstStartWithBadDisks(t *testing.T) {
 	inEachProtectedLayout(t, func(s *sim) {
 		for _, n := range s.nodes {
-			n.saved, n.disk = nil, knownBad
+			n.saved, n.disk = nil, bad
 		}
 		s.restartAllBut("")
 		s.expect(moment, "a", "a")
@@ -180,7 +170,7 @@ func TestOnlyProtectedProfilesWaitForDisks(t *testing.T) {
 		s := settled(t, 1, 1, 0)
 		s.eachView(protect)
 		s.eachView(change)
-		s.setDisks(knownBad, "")
+		s.setDisks(bad, "")
 		s.stop("a")
 		s.set(0, Failed)
 		s.run(time.Minute)
@@ -240,5 +230,37 @@ func (s *sim) randomDiskOrOutage() {
 				s.start(n)
 			}
 		}
+	}
+}
+
+func TestTwoLocationsNeedADiskWithoutTheStandbysVoter(t *testing.T) {
+	s := settled(t, 1, 2)
+	s.eachView(protect)
+	s.node("b0").election, s.node("b1").Voter, s.node("b1").disk = nil, false, bad
+	s.run(time.Minute)
+	s.set(0, Disabled)
+	s.expect(time.Minute, "a", "a")
+	s.node("b1").disk = good
+	s.expect(time.Minute, "ab", "b")
+}
+
+func TestDiskTestsStopWhileNoMoveIsDue(t *testing.T) {
+	inEachProtectedLayout(t, func(s *sim) {
+		s.set(0, Disabled)
+		s.expect(time.Minute, "ab", "b")
+		if tests := s.node("b0").saved[testProfile].DiskTest; tests == 0 || tests > uint64(len(s.nodes)) {
+			s.t.Errorf("got %d tests for one move, want at most one for each node", tests)
+		}
+	})
+}
+
+func TestSlowDiskDoesNotRestartItsTest(t *testing.T) {
+	s := settled(t, 1, 1)
+	s.eachView(protect)
+	e := s.node("a0").election
+	e.TestDisks(testProfile, "b")
+	s.now = s.now.Add(3 * maxDiskTest)
+	if s.step(s.node("a0")); !e.TestDisks(testProfile, "b") {
+		t.Error("the move still waits for the test")
 	}
 }

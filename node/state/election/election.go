@@ -23,8 +23,7 @@ type Election struct {
 	unreachable   time.Time // see Unreachable
 	startupEnd    time.Time // see awaitsStartup
 
-	onDisk    map[routing.ProfileName]Saved // see SetSaved
-	diskFull  bool                          // see SetDisk
+	onDisk    map[routing.ProfileName]Saved // see SetDisk
 	diskFails bool
 
 	// These fields describe the latest Step.
@@ -57,8 +56,9 @@ type profile struct {
 	lastMajority time.Time // when this node last knew that its side had not been replaced
 	awaited      []string  // see Result.Awaited
 	unsavable    Locations // see Result.Unsavable
-	resumed      bool      // see trackStandby
-	knewOverride bool      // see trackActivation
+	test         diskTest
+	resumed      bool // see trackStandby
+	knewOverride bool // see trackActivation
 }
 
 // New returns the Election of a node that starts.
@@ -146,6 +146,7 @@ func (e *Election) stepProfile(p *profile) {
 	e.adopt(p)
 	e.updatePinned(p)
 	e.renewActivation(p)
+	e.trackDisk(p)
 	e.trackMajority(p)
 	e.deposeLate(p)
 	e.advance(p)
@@ -156,7 +157,6 @@ func (e *Election) stepProfile(p *profile) {
 		e.choose(p)
 	}
 	p.trackActivation()
-	e.trackDisk(p)
 	e.confirm(p)
 }
 

@@ -215,7 +215,8 @@ func (e *Election) isLost(p *profile, c Candidate) bool {
 }
 
 func (p *profile) setRecord(r Record, now time.Time) {
-	p.Saved, p.failedSince, p.since, p.knewOverride = Saved{Record: p.completed(r)}, time.Time{}, now, false
+	p.Saved, p.test = Saved{Record: p.completed(r), DiskTest: p.DiskTest}, diskTest{}
+	p.failedSince, p.since, p.knewOverride = time.Time{}, now, false
 }
 
 // completed adds the Failback to a Record of release 0.5.0.

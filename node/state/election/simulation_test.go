@@ -49,9 +49,9 @@ type simNode struct {
 type simDisk int
 
 const (
-	good     simDisk = iota
-	bad              // saves fail, but no earlier write has shown that
-	knownBad         // an earlier write has failed too
+	good      simDisk = iota
+	bad               // every save fails
+	failsLate         // it passes the test, but cannot save another Record
 )
 
 // message is a call or its reply on the way.
@@ -109,7 +109,7 @@ func (s *sim) start(n *simNode) {
 		electorates = n.status.Electorates
 	}
 	n.election, n.result, n.nextCall = New(n.Member, s.now, n.saved, electorates), Result{}, map[NodeID]time.Time{}
-	n.lastOpen = time.Time{}
+	n.lastOpen, n.saveFailed = time.Time{}, false
 	s.step(n)
 }
 
@@ -133,7 +133,6 @@ func (s *sim) step(n *simNode) {
 	}
 	for changed := true; changed; {
 		n.election.SetChecks(testProfile, n.primary, n.checkFails)
-		n.election.SetDisk(false, n.disk == knownBad || n.disk == bad && n.saveFailed)
 		n.result = n.election.Step(s.now, members, map[routing.ProfileName]*View{testProfile: &n.view})[testProfile]
 		if s.open(n) {
 			n.lastOpen = s.now
@@ -151,16 +150,16 @@ func (s *sim) step(n *simNode) {
 	}
 }
 
-// save reports whether it has written something.
+// save reports whether the node's knowledge of its disk has changed.
 func (n *simNode) save() bool {
-	now := n.election.Saved()
+	now, failed := n.election.Saved(), n.saveFailed
 	changed := !maps.Equal(now, n.saved)
-	if n.saveFailed = changed && n.disk != good; !changed || n.saveFailed {
-		return false
+	newRecord := now[testProfile].compare(n.saved[testProfile].Record) != 0
+	if n.saveFailed = changed && (n.disk == bad || n.disk == failsLate && newRecord); !n.saveFailed {
+		n.saved = now
 	}
-	n.saved = now
-	n.election.SetSaved(now)
-	return true
+	n.election.SetDisk(n.saved, n.saveFailed)
+	return n.saveFailed != failed || changed && !n.saveFailed
 }
 
 func (s *sim) delay() time.Time { return s.now.Add(time.Duration(s.rng.IntN(300)) * time.Millisecond) }

@@ -48,8 +48,8 @@ type Saved struct {
 	Releases uint64 `json:"releases,omitempty"`
 	// StandbyLost is true if this node's location is the active one of two, and was running when it lost contact.
 	StandbyLost bool `json:"standbyLost,omitempty"`
-	// DiskFull is true if the disk is full. Saving this change shows early whether the reserved space can be used.
-	DiskFull bool `json:"diskFull,omitempty"`
+	// DiskTest is the number of the latest test of the disks. Saving it is the test (durable.go).
+	DiskTest uint64 `json:"diskTest,omitempty"`
 }
 
 // Status is what a node tells the others.
@@ -82,7 +82,9 @@ type ProfileStatus struct {
 	ActivationEnded bool `json:"activationEnded,omitempty"`
 	// Unsaved is true if the Record is not on the node's disk.
 	Unsaved bool `json:"unsaved,omitempty"`
-	// DiskFails is true if the node is unlikely to save another Record.
+	// DiskTested is the DiskTest that the node has saved.
+	DiskTested uint64 `json:"diskTested,omitempty"`
+	// DiskFails is true if its latest save has failed.
 	DiskFails bool `json:"diskFails,omitempty"`
 
 	Current bool `json:"current,omitempty"` // it is part of a majority that knows it was not replaced

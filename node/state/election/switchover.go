@@ -23,7 +23,8 @@ func (e *Election) CheckChange(name routing.ProfileName) error {
 	return nil
 }
 
-// CheckSwitchover explains why Switchover must not be called, or returns nil. CheckChange must have passed.
+// CheckSwitchover explains why Switchover must not be called, or returns nil. CheckChange must have passed,
+// and TestDisks should be done.
 func (e *Election) CheckSwitchover(name routing.ProfileName, to routing.LocationName, pause bool) error {
 	p := e.profiles[name]
 	switch c := p.view.candidate(to); {
