@@ -24,7 +24,7 @@ func (s *Service) restore() {
 	}
 }
 
-// saveChanges saves what the latest step has changed, and reports whether a save has ended.
+// saveChanges saves what the latest step has changed, and reports whether it has attempted or completed a save.
 func (s *Service) saveChanges() (changed bool) {
 	if voters := s.latest.status.Electorates; !reflect.DeepEqual(voters, s.voters) {
 		s.voters = voters

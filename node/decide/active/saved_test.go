@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"meridian/admin/api"
 	"meridian/internal/testing/clocktest"
 	"meridian/node/state/election"
 )
@@ -41,10 +42,7 @@ func TestBadDiskIsNoticedBeforeASwitchover(t *testing.T) {
 		p := newElectingPair(t, syscall.ENOSPC)
 		check := func() (err error) {
 			var test sync.WaitGroup
-			test.Go(func() {
-				p.a.testDisks(&command{profile: "db", location: eu})
-				p.a.step(func(e *election.Election, _ time.Time) { err = e.CheckSwitchover("db", eu, false) })
-			})
+			test.Go(func() { _, err = p.a.Switchover(t.Context(), "db", eu, false, api.ChangeOptions{DryRun: true}) })
 			p.run(2 * time.Second)
 			test.Wait()
 			return err

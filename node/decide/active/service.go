@@ -72,9 +72,9 @@ type Service struct {
 	election *election.Election // nil before Start
 	latest   outcome
 	saved    map[routing.ProfileName]election.Saved
-	onDisk   map[routing.ProfileName]election.Saved
-	saveDone <-chan struct{}       // closed once saved is on the disk; nil if the election knows that
-	voters   []election.Electorate // as saved
+	onDisk   map[routing.ProfileName]election.Saved // the last value of saved that reached the disk
+	saveDone <-chan struct{}                        // closed once saved is on the disk; nil if the election knows that
+	voters   []election.Electorate                  // as saved
 	viewsOf  *snapshot.Live
 	views    map[routing.ProfileName]*election.View
 	closing  bool

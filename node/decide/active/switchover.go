@@ -71,15 +71,16 @@ func (s *Service) run(ctx context.Context, c *command, apply func(*election.Elec
 }
 
 // testDisks waits for the test that precedes a move. The election limits how long that takes.
-func (s *Service) testDisks(c *command) {
-	for {
+func (s *Service) testDisks(ctx context.Context, c *command) error {
+	for ctx.Err() == nil {
 		done := true
 		s.step(func(e *election.Election, _ time.Time) { done = e.TestDisks(c.profile, c.location) })
 		if done {
-			return
+			return nil
 		}
 		time.Sleep(pollInterval)
 	}
+	return ctx.Err()
 }
 
 func (s *Service) isShared(name routing.ProfileName) bool {
@@ -102,7 +103,9 @@ func (s *Service) Switchover(ctx context.Context, profile, to string, pause bool
 			Text: "the application in " + to + " fails now. Unless the promotion fixes that, requests will fail",
 		})
 	}
-	s.testDisks(c)
+	if err := s.testDisks(ctx, c); err != nil {
+		return api.Change{}, err
+	}
 	err = s.run(ctx, c, func(e *election.Election) error {
 		err := e.CheckSwitchover(c.profile, c.location, pause)
 		if err == nil && !t.DryRun {

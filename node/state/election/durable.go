@@ -14,13 +14,14 @@ import (
 // So that a location is not closed for one that cannot open, all nodes test their disks before a move begins.
 
 const (
-	// maxDiskTest is how long a move waits for the result of a node that is in contact.
+	// maxDiskTest is how long a move waits for the other nodes' results, once this node has its own.
 	maxDiskTest = 1500 * time.Millisecond
-	// diskTestInterval is how often the test is repeated while a move is due. It is longer than any save.
+	// diskTestInterval is how often the test is repeated while a move is due. It must exceed the time that a
+	// save can take, or a slow save would start the next test.
 	diskTestInterval = 30 * time.Second
 )
 
-// diskTest is the latest test that this node has started under the present Record.
+// diskTest is the latest test that this node has started or joined under the present Record.
 type diskTest struct {
 	number  uint64
 	started time.Time
@@ -35,12 +36,19 @@ func (e *Election) SetDisk(saved map[routing.ProfileName]Saved, fails bool) {
 // trackDisk joins the tests of other nodes, and sets p.DiskTested and p.DiskFails.
 func (e *Election) trackDisk(p *profile) {
 	for _, other := range e.peers {
-		p.DiskTest = max(p.DiskTest, other.status.Profiles[p.name].DiskTest)
+		if number := other.status.Profiles[p.name].DiskTest; number > p.DiskTest {
+			p.DiskTest, p.test = number, diskTest{number: number, started: e.now}
+		}
 	}
-	p.DiskTested, p.DiskFails = e.onDisk[p.name].DiskTest, e.diskFails
+	tested := e.onDisk[p.name].DiskTest
+	if p.DiskTested < p.test.number && tested >= p.test.number {
+		p.test.started = e.now // no status is sent during a save
+	}
+	p.DiskTested, p.DiskFails = tested, e.diskFails
 }
 
-// TestDisks starts a test of the disks if a move needs one, and reports whether the results are in.
+// TestDisks starts a test of the disks if a move needs one, and reports whether the results are in or
+// maxDiskTest has passed.
 func (e *Election) TestDisks(name routing.ProfileName, to routing.LocationName) (done bool) {
 	p := e.profiles[name]
 	if p == nil || p.Location == "" || p.Location == to || !p.view.mustSave(to) {

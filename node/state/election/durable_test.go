@@ -244,23 +244,52 @@ func TestTwoLocationsNeedADiskWithoutTheStandbysVoter(t *testing.T) {
 	s.expect(time.Minute, "ab", "b")
 }
 
-func TestDiskTestsStopWhileNoMoveIsDue(t *testing.T) {
-	inEachProtectedLayout(t, func(s *sim) {
-		s.set(0, Disabled)
-		s.expect(time.Minute, "ab", "b")
-		if tests := s.node("b0").saved[testProfile].DiskTest; tests == 0 || tests > uint64(len(s.nodes)) {
-			s.t.Errorf("got %d tests for one move, want at most one for each node", tests)
-		}
-	})
+func TestNodesShareATestOfTheDisks(t *testing.T) {
+	s := settled(t, 1, 3, 0)
+	s.eachView(protect)
+	for _, id := range []NodeID{"b0", "b1", "b2"} { // their votes are too few for a move
+		s.node(id).view.Candidates[0].Fitness = Disabled
+		s.run(moment)
+	}
+	if tests := s.node("a0").saved[testProfile].DiskTest; tests != 1 {
+		t.Errorf("got %d tests, want 1", tests)
+	}
 }
 
-func TestSlowDiskDoesNotRestartItsTest(t *testing.T) {
-	s := settled(t, 1, 1)
+// testDisks runs a test from a0 whose own save takes some time, and returns how long the others took.
+func (s *sim) testDisks(to routing.LocationName, ownSave time.Duration) time.Duration {
+	n := s.node("a0")
+	n.election.TestDisks(testProfile, to)
+	s.now = s.now.Add(ownSave)
+	s.step(n)
+	start := s.now
+	for !n.election.TestDisks(testProfile, to) && s.now.Sub(start) < time.Minute {
+		s.run(tick)
+	}
+	return s.now.Sub(start)
+}
+
+func TestEachMoveTestsTheDisks(t *testing.T) {
+	for _, ownSave := range []time.Duration{0, 2 * maxDiskTest} {
+		s := settled(t, 1, 1, 0)
+		s.eachView(protect)
+		if took := s.testDisks("b", ownSave); took >= maxDiskTest {
+			t.Errorf("a test of good disks took %v", took)
+		}
+		s.switchover("b", false)
+		s.run(stopTime)
+		s.setDisks(bad, "a")
+		if s.testDisks("a", ownSave); s.node("a0").election.CheckSwitchover(testProfile, "a", false) == nil {
+			t.Errorf("with a save of %v, a move that cannot be saved is accepted", ownSave)
+		}
+	}
+}
+
+func TestSilentNodeDelaysAMoveOnlyBriefly(t *testing.T) {
+	s := settled(t, 1, 1, 0)
 	s.eachView(protect)
-	e := s.node("a0").election
-	e.TestDisks(testProfile, "b")
-	s.now = s.now.Add(3 * maxDiskTest)
-	if s.step(s.node("a0")); !e.TestDisks(testProfile, "b") {
-		t.Error("the move still waits for the test")
+	s.stop("c")
+	if took := s.testDisks("b", 0); took > maxDiskTest+tick {
+		t.Errorf("the test took %v", took)
 	}
 }
