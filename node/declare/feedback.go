@@ -29,6 +29,7 @@ type Probes interface {
 // Elections is implemented by the decide stage.
 type Elections interface {
 	IsActive(routing.ProfileName, routing.LocationName) bool
+	CheckDisks(ctx context.Context, next *snapshot.Live) error
 }
 
 // Servers is implemented by the serve stage.

@@ -43,7 +43,7 @@ func New(b *base.Stage, st *state.Stage, fb Feedback) (*Stage, error) {
 	consumers := subscriptions.New(subscriptions.Options{Node: c.Name, Records: b.Records, Serving: st.Publisher.Serving})
 	switches := overrides.New(overrides.Options{
 		Node: c.Name, Table: b.Overrides, Members: b.Members, Delivery: b.Records, Publisher: st.Publisher,
-		CheckRelay: fb.Relayable, IsActive: fb.IsActive,
+		CheckRelay: fb.Relayable, IsActive: fb.IsActive, CheckDisks: fb.CheckDisks,
 	})
 	texts := newChallenges(b, st)
 	keys, err := newDNSSEC(b, st, fb, values)

@@ -2,6 +2,8 @@ package statefile
 
 import (
 	"encoding/json"
+	"maps"
+	"slices"
 	"time"
 )
 
@@ -12,35 +14,58 @@ const retryInterval = 5 * time.Second
 type unsavedFile struct {
 	data    []byte
 	reserve int
-	saved   chan struct{}
+	onSaved func()
 }
 
 // SaveOrRetry saves state that stays in effect even if it cannot be saved. After a failure, it retries
 // in the background until it succeeds or is given a newer value. Nothing else may write that file.
 //
-// A later value of up to reserve bytes can be saved even on a full disk. The channel is closed once this
-// value is saved.
-func (d *Dir) SaveOrRetry(name string, value any, reserve int) (saved <-chan struct{}) {
+// A later value of up to reserve bytes can be saved even on a full disk.
+func (d *Dir) SaveOrRetry(name string, value any, reserve int) {
+	<-d.StartSave(name, value, reserve, func() {})
+}
+
+// StartSave is like SaveOrRetry, but does not wait for the disk. The channel is closed after the first attempt.
+// onSaved is called if this value reaches the disk, before any later value is written. It must not block.
+func (d *Dir) StartSave(name string, value any, reserve int, onSaved func()) <-chan struct{} {
+	attempted := make(chan struct{})
 	data, err := json.Marshal(value)
 	if err != nil {
 		d.LogSaveError(name, err)
-		return nil
+		close(attempted)
+		return attempted
 	}
-	file := unsavedFile{data, reserve, make(chan struct{})}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.unsaved[name] = file
-	d.LogSaveError(name, d.saveLocked(name))
-	return file.saved
+	d.unsaved[name] = &unsavedFile{data, reserve, onSaved}
+	go func() {
+		defer close(attempted)
+		d.LogSaveError(name, d.saveLatest(name))
+	}()
+	return attempted
 }
 
-func (d *Dir) saveLocked(name string) error {
+// saveLatest writes the latest value of a file, unless that is already saved.
+func (d *Dir) saveLatest(name string) error {
+	d.writing <- struct{}{}
+	defer func() { <-d.writing }()
+	d.mu.Lock()
 	file := d.unsaved[name]
+	d.mu.Unlock()
+	if file == nil {
+		return nil
+	}
 	err := d.disk.SaveReserved(name, file.data, file.reserve)
 	if err == nil {
+		file.onSaved()
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	switch {
+	case d.unsaved[name] != file: // a newer value has its own attempt
+	case err == nil:
 		delete(d.unsaved, name)
-		close(file.saved)
-	} else if d.retry == nil {
+	case d.retry == nil:
 		d.retry = time.AfterFunc(retryInterval, d.saveUnsaved)
 	}
 	return err
@@ -48,12 +73,13 @@ func (d *Dir) saveLocked(name string) error {
 
 func (d *Dir) saveUnsaved() {
 	d.mu.Lock()
-	defer d.mu.Unlock()
 	if d.retry != nil {
 		d.retry.Stop()
 		d.retry = nil
 	}
-	for name := range d.unsaved {
-		_ = d.saveLocked(name) // the first failure was logged, and the status reports the disk
+	names := slices.Collect(maps.Keys(d.unsaved))
+	d.mu.Unlock()
+	for _, name := range names {
+		_ = d.saveLatest(name) // the first failure was logged, and the status reports the disk
 	}
 }

@@ -36,9 +36,11 @@ type Dir struct {
 	o    Options
 	disk *store.Store
 
+	writing chan struct{} // a semaphore that orders the writes of unsaved
+
 	mu      sync.Mutex
-	unsaved map[string]unsavedFile // see SaveOrRetry
-	retry   *time.Timer            // nil unless a retry is scheduled
+	unsaved map[string]*unsavedFile // see SaveOrRetry
+	retry   *time.Timer             // nil unless a retry is scheduled
 }
 
 // Open opens and locks the data directory, creating it if necessary.
@@ -47,7 +49,7 @@ func Open(o Options) (*Dir, error) {
 	if err != nil {
 		return nil, fmt.Errorf("opening the data directory: %w", err)
 	}
-	return &Dir{o: o, disk: disk, unsaved: map[string]unsavedFile{}}, nil
+	return &Dir{o: o, disk: disk, writing: make(chan struct{}, 1), unsaved: map[string]*unsavedFile{}}, nil
 }
 
 // Close makes a last attempt to save what SaveOrRetry could not, and releases the data directory.

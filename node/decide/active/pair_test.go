@@ -42,6 +42,7 @@ type pairNode struct {
 	isStalled bool
 	dataDir   string
 	diskError *atomic.Uintptr // the syscall.Errno of its writes, or 0
+	diskHang  *atomic.Int64   // how long each of its writes takes
 }
 
 func (n *pairNode) Probe(context.Context, healthprobe.Target) healthprobe.Result {
@@ -81,10 +82,11 @@ func newPair(t *testing.T) pair {
 	}
 	start := func(r members.Registration, status int32) *pairNode {
 		log := slog.New(slog.DiscardHandler)
-		dataDir, diskError := t.TempDir(), &atomic.Uintptr{}
+		dataDir, diskError, diskHang := t.TempDir(), &atomic.Uintptr{}, &atomic.Int64{}
 		state, err := statefile.Open(statefile.Options{
 			Path: dataDir, Logger: log, Problems: &problems.List{}, Event: func(_, _, _ string, _ ...any) {},
 			Fault: func() error {
+				time.Sleep(time.Duration(diskHang.Load()))
 				if errno := syscall.Errno(diskError.Load()); errno != 0 {
 					return errno
 				}
@@ -101,7 +103,7 @@ func newPair(t *testing.T) pair {
 			Leaving:  func() bool { return false },
 			Backends: func(routing.ProfileName) pipeline.Readiness { return pipeline.Ready },
 		}}}
-		n.dataDir, n.diskError = dataDir, diskError
+		n.dataDir, n.diskError, n.diskHang = dataDir, diskError, diskHang
 		n.status.Store(status)
 		n.views = map[routing.ProfileName]*election.View{"db": {FollowsPrimary: true, Candidates: []election.Candidate{
 			{Location: us, Fitness: election.Fit, Gateways: true}, {Location: eu, Fitness: election.Fit, Gateways: true},

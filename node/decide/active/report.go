@@ -105,8 +105,8 @@ func describeUnsaved(name routing.ProfileName, r *election.Result) string {
 }
 
 func diskRemedy(name routing.ProfileName) string {
-	return "Repair their disks. If that takes too long, run: meridian profile activate " + string(name) + " LOCATION. " +
-		"A restart can lose that choice, so keep the application in the other locations stopped until the disks work"
+	return "Repair their disks. If that takes too long, run: meridian profile activate " + string(name) + " LOCATION " +
+		"--bypass stored --reason TEXT. A restart can lose that choice, so keep the application in the other locations stopped until the disks work"
 }
 
 // describeContest says how to choose between two databases that have been primary at the same time.
@@ -152,9 +152,9 @@ func (o *outcome) electionProblems(name routing.ProfileName, v *election.View) (
 		add(catalogue.NoActiveLocation, subjectOf(name),
 			"%s is not served here, because this node is out of contact with most of the %d locations. "+
 				"If they really are lost, run: meridian profile activate %[1]s LOCATION", name, o.locations)
-	case r.Unsavable != "":
+	case r.FailedDiskTest != "":
 		add(catalogue.ActiveLocationDown, subjectOf(name), "%s is still the active location of %s, because nodes in %s "+
-			"cannot save a move. %s", r.Location, name, configs.Listed(r.Unsavable.List()), diskRemedy(name))
+			"cannot save a move. %s", r.Location, name, configs.Listed(r.FailedDiskTest.List()), diskRemedy(name))
 	case r.StillForced:
 		add(catalogue.ActiveLocationDown, subjectOf(name),
 			"%s is out of contact and may still serve %s, because an operator had activated it. "+

@@ -43,7 +43,7 @@ func TestBadDiskIsNoticedBeforeASwitchover(t *testing.T) {
 		check := func() (err error) {
 			var test sync.WaitGroup
 			test.Go(func() { _, err = p.a.Switchover(t.Context(), "db", eu, false, api.ChangeOptions{DryRun: true}) })
-			p.run(2 * time.Second)
+			p.run(8 * time.Second)
 			test.Wait()
 			return err
 		}
@@ -54,6 +54,33 @@ func TestBadDiskIsNoticedBeforeASwitchover(t *testing.T) {
 		p.run(6 * time.Second)
 		if err := check(); err != nil {
 			t.Errorf("after the repair: %v", err)
+		}
+	})
+}
+
+func TestHungDiskClosesNoGateway(t *testing.T) {
+	clocktest.Bubble(t, func(t *testing.T) {
+		p := newElectingPair(t, 0)
+		p.run(time.Second)
+		aborted := p.a.connect(t)
+		p.a.diskHang.Store(int64(time.Minute))
+		var paused time.Duration
+		for range 3 {
+			start := time.Now()
+			p.a.step(func(e *election.Election, _ time.Time) { e.TestDisks("db", election.Move{To: eu}) })
+			paused += time.Since(start)
+		}
+		if paused > maxSaveWait || !p.a.isOpen() {
+			t.Errorf("the node paused for %v, and is open: %t", paused, p.a.isOpen())
+		}
+		p.a.diskHang.Store(0)
+		time.Sleep(time.Second)
+		if p.a.step(nil); *aborted {
+			t.Error("a connection was aborted")
+		}
+		time.Sleep(2 * time.Minute)
+		if saved := (*p.a.onDisk.Load())["db"]; saved.DiskTest != 3 {
+			t.Errorf("got %+v on the disk, want the latest test", saved)
 		}
 	})
 }

@@ -66,18 +66,18 @@ type Service struct {
 	wakeUp  chan struct{}
 	looking atomic.Bool // see lookForSuccessors
 
+	onDisk    atomic.Pointer[savedState] // the last value of saved that has reached the disk
 	exchanges exchangeServer
 
-	mu       sync.Mutex
-	election *election.Election // nil before Start
-	latest   outcome
-	saved    map[routing.ProfileName]election.Saved
-	onDisk   map[routing.ProfileName]election.Saved // the last value of saved that reached the disk
-	saveDone <-chan struct{}                        // closed once saved is on the disk; nil if the election knows that
-	voters   []election.Electorate                  // as saved
-	viewsOf  *snapshot.Live
-	views    map[routing.ProfileName]*election.View
-	closing  bool
+	mu          sync.Mutex
+	election    *election.Election // nil before Start
+	latest      outcome
+	saved       savedState
+	overdueSave <-chan struct{}       // see awaitSave
+	voters      []election.Electorate // as saved
+	viewsOf     *snapshot.Live
+	views       map[routing.ProfileName]*election.View
+	closing     bool
 
 	// These fields belong to the goroutine that runs follow.
 	callers   map[cluster.NodeID]*caller

@@ -70,19 +70,6 @@ func (s *Service) run(ctx context.Context, c *command, apply func(*election.Elec
 	return nil
 }
 
-// testDisks waits for the test that precedes a move. The election limits how long that takes.
-func (s *Service) testDisks(ctx context.Context, c *command) error {
-	for ctx.Err() == nil {
-		done := true
-		s.step(func(e *election.Election, _ time.Time) { done = e.TestDisks(c.profile, c.location) })
-		if done {
-			return nil
-		}
-		time.Sleep(pollInterval)
-	}
-	return ctx.Err()
-}
-
 func (s *Service) isShared(name routing.ProfileName) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -103,18 +90,23 @@ func (s *Service) Switchover(ctx context.Context, profile, to string, pause bool
 			Text: "the application in " + to + " fails now. Unless the promotion fixes that, requests will fail",
 		})
 	}
-	if err := s.testDisks(ctx, c); err != nil {
+	failures, err := s.testDisks(ctx, moves{c.profile: {To: c.location, Cause: election.CauseSwitchover}})
+	if err != nil {
 		return api.Change{}, err
 	}
 	err = s.run(ctx, c, func(e *election.Election) error {
 		err := e.CheckSwitchover(c.profile, c.location, pause)
+		if failed := failures[c.profile]; err == nil && failed != "" {
+			err = fmt.Errorf("nodes in %s cannot write to their disks, so the change could be lost in a restart. "+
+				"Repair them first", configs.Listed(failed.List()))
+		}
 		if err == nil && !t.DryRun {
 			e.Switchover(c.profile, c.location, pause)
 		}
 		return err
 	}, func() bool {
 		r := s.outcome().results[c.profile]
-		paused := pause && r.Location == c.location && r.Drained && r.Unsaved == ""
+		paused := pause && r.Location == c.location && r.Drained
 		return paused || s.IsActive(c.profile, c.location)
 	})
 	if r := s.outcome().results[c.profile]; !t.DryRun {

@@ -10,6 +10,7 @@ import (
 	"meridian/cluster/intent"
 	"meridian/configs"
 	"meridian/internal/backoff"
+	"meridian/internal/catalogue"
 	"meridian/node/state/snapshot"
 	"meridian/routing"
 )
@@ -42,6 +43,17 @@ func checkActivation(g *snapshot.Generation, in intent.Input, c intent.Command) 
 		return api.Errorf(kind, "%s cannot be activated for profile %s, because %v", location, c.Object.Name(), err)
 	}
 	return nil
+}
+
+// checkDisks rejects a change that would move a profile with singleActive, if the nodes cannot save the move.
+// Overrides can always be reset.
+func (o *Overrides) checkDisks(ctx context.Context, l, next *snapshot.Live, c intent.Command) error {
+	if !l.Service.Protective || len(l.SingleActiveProfiles()) == 0 || c.Reset || slices.Contains(c.Bypass, catalogue.CheckStored) {
+		return nil
+	}
+	return o.opts.CheckDisks(ctx, &snapshot.Live{
+		Folding: next.Folding, Outcome: next.Outcome, Snapshot: next.SnapshotFrom(l, snapshot.Changes{Nodes: true}),
+	})
 }
 
 // activationNotes qualifies a forecast while a location is activated, because forecasts follow only

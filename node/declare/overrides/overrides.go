@@ -26,6 +26,8 @@ type Options struct {
 	CheckRelay func(ctx context.Context, l *snapshot.Live, off routing.LocationName) error
 	// IsActive reports whether a location has taken over a profile with singleActive.
 	IsActive func(routing.ProfileName, routing.LocationName) bool
+	// CheckDisks returns an error if next would move such a profile, but the nodes cannot save that.
+	CheckDisks func(ctx context.Context, next *snapshot.Live) error
 }
 
 // Overrides accepts overrides and applies them on all nodes. It implements

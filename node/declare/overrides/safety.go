@@ -45,7 +45,11 @@ func (o *Overrides) runSafetyChecks(
 			return nil, err
 		}
 	}
-	return checkApplications(l, next, commands)
+	warnings, err := checkApplications(l, next, commands)
+	if err != nil {
+		return nil, err
+	}
+	return warnings, o.checkDisks(ctx, l, next, commands[0])
 }
 
 // checkLocation rejects enabling a location whose gateways are down, and disabling one

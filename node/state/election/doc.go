@@ -22,6 +22,7 @@
 // applies while an operator forces a location to be active. Nodes that were stopped first make sure
 // that this has not happened meanwhile (resume.go). activation.go decides between the Records of
 // locations that were out of contact during an activation, and durable.go says who must have saved a Record.
+// A move begins only if the disks of those nodes work (disktest.go).
 //
 // A profile with primaryCheck needs no votes, because its database has elected a primary (primary.go).
 package election

@@ -103,9 +103,6 @@ func TestBadDisksAloneStopNothing(t *testing.T) {
 
 		s.set(0, Disabled)
 		s.expect(time.Minute, "a", "a")
-		if s.node("a0").election.CheckSwitchover(testProfile, "b", false) == nil {
-			s.t.Error("a switchover that cannot be saved is accepted")
-		}
 		s.setDisks(good, "")
 		s.expect(time.Minute, "ab", "b")
 	})
@@ -130,8 +127,8 @@ func TestPartitionWithBadDisksDeposesNobody(t *testing.T) {
 		s.setDisks(bad, "a")
 		s.isolate("a")
 		s.set(0, Failed)
-		if s.run(time.Minute); !s.node("b0").result.Unsavable.Has("b") {
-			s.t.Errorf("got %+v, want b in Unsavable", s.node("b0").result)
+		if s.run(time.Minute); !s.node("b0").result.FailedDiskTest.Has("b") {
+			s.t.Errorf("got %+v, want b in FailedDiskTest", s.node("b0").result)
 		}
 		clear(s.cut)
 		s.set(0, Fit)
@@ -244,52 +241,16 @@ func TestTwoLocationsNeedADiskWithoutTheStandbysVoter(t *testing.T) {
 	s.expect(time.Minute, "ab", "b")
 }
 
-func TestNodesShareATestOfTheDisks(t *testing.T) {
-	s := settled(t, 1, 3, 0)
-	s.eachView(protect)
-	for _, id := range []NodeID{"b0", "b1", "b2"} { // their votes are too few for a move
-		s.node(id).view.Candidates[0].Fitness = Disabled
-		s.run(moment)
-	}
-	if tests := s.node("a0").saved[testProfile].DiskTest; tests != 1 {
-		t.Errorf("got %d tests, want 1", tests)
-	}
-}
-
-// testDisks runs a test from a0 whose own save takes some time, and returns how long the others took.
-func (s *sim) testDisks(to routing.LocationName, ownSave time.Duration) time.Duration {
-	n := s.node("a0")
-	n.election.TestDisks(testProfile, to)
-	s.now = s.now.Add(ownSave)
-	s.step(n)
-	start := s.now
-	for !n.election.TestDisks(testProfile, to) && s.now.Sub(start) < time.Minute {
-		s.run(tick)
-	}
-	return s.now.Sub(start)
-}
-
-func TestEachMoveTestsTheDisks(t *testing.T) {
-	for _, ownSave := range []time.Duration{0, 2 * maxDiskTest} {
-		s := settled(t, 1, 1, 0)
-		s.eachView(protect)
-		if took := s.testDisks("b", ownSave); took >= maxDiskTest {
-			t.Errorf("a test of good disks took %v", took)
+func TestPauseIsNotDrainedUntilItIsSaved(t *testing.T) {
+	inEachProtectedLayout(t, func(s *sim) {
+		s.setDisks(failsLate, "a")
+		s.switchover("b", true)
+		if s.run(2 * stopTime); s.node("a0").result.Drained {
+			s.t.Error("the operator may promote the database although the move is not saved")
 		}
-		s.switchover("b", false)
-		s.run(stopTime)
-		s.setDisks(bad, "a")
-		if s.testDisks("a", ownSave); s.node("a0").election.CheckSwitchover(testProfile, "a", false) == nil {
-			t.Errorf("with a save of %v, a move that cannot be saved is accepted", ownSave)
+		s.setDisks(good, "")
+		if s.run(moment); !s.node("a0").result.Drained {
+			s.t.Error("not drained after the repair")
 		}
-	}
-}
-
-func TestSilentNodeDelaysAMoveOnlyBriefly(t *testing.T) {
-	s := settled(t, 1, 1, 0)
-	s.eachView(protect)
-	s.stop("c")
-	if took := s.testDisks("b", 0); took > maxDiskTest+tick {
-		t.Errorf("the test took %v", took)
-	}
+	})
 }

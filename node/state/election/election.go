@@ -12,7 +12,7 @@ import (
 type Election struct {
 	self     Member
 	started  time.Time
-	saved    map[routing.ProfileName]Saved // from before the start, until the first Step
+	onDisk   map[routing.ProfileName]Saved // see SetDisk
 	profiles map[routing.ProfileName]*profile
 	peers    map[NodeID]*peer
 	status   Status
@@ -22,9 +22,6 @@ type Election struct {
 	votersChanged time.Time // when an electorate was last dropped
 	unreachable   time.Time // see Unreachable
 	startupEnd    time.Time // see awaitsStartup
-
-	onDisk    map[routing.ProfileName]Saved // see SetDisk
-	diskFails bool
 
 	// These fields describe the latest Step.
 	now        time.Time
@@ -55,8 +52,7 @@ type profile struct {
 
 	lastMajority time.Time // when this node last knew that its side had not been replaced
 	awaited      []string  // see Result.Awaited
-	unsavable    Locations // see Result.Unsavable
-	test         diskTest
+	due          dueMove
 	resumed      bool // see trackStandby
 	knewOverride bool // see trackActivation
 }
@@ -64,7 +60,7 @@ type profile struct {
 // New returns the Election of a node that starts.
 func New(self Member, now time.Time, saved map[routing.ProfileName]Saved, electorates []Electorate) *Election {
 	e := &Election{
-		self: self, started: now, now: now, saved: saved, onDisk: saved, status: Status{Started: now},
+		self: self, started: now, now: now, onDisk: saved, status: Status{Started: now},
 		profiles: map[routing.ProfileName]*profile{}, peers: map[NodeID]*peer{}, seen: map[NodeID]bool{},
 	}
 	e.setAgreed(electorates)
@@ -108,8 +104,8 @@ type Result struct {
 	Awaited []string
 	// Unsaved lists the locations whose nodes cannot save the Record, if that keeps its location closed.
 	Unsaved Locations
-	// Unsavable lists the locations with failing disks, if a move is due and does not begin because of them.
-	Unsavable Locations
+	// FailedDiskTest lists the locations whose disks keep a move that is due from beginning.
+	FailedDiskTest Locations
 	// FailedSince is when the active location failed, or the zero time.
 	FailedSince time.Time
 	// Suspect is true if the active location has failed or is not ready, so that probes are urgent.
@@ -121,6 +117,10 @@ type Result struct {
 // Step applies what has been received. members lists all nodes, oldest first. The caller must apply
 // each OpenUntil before it calls Publish.
 func (e *Election) Step(now time.Time, members []Member, views map[routing.ProfileName]*View) map[routing.ProfileName]Result {
+	var restored map[routing.ProfileName]Saved
+	if isFirstStep := e.members == nil; isFirstStep {
+		restored = e.onDisk
+	}
 	e.setMembers(now, members)
 	if len(views) > 0 {
 		e.updateQuorum()
@@ -131,14 +131,13 @@ func (e *Election) Step(now time.Time, members []Member, views map[routing.Profi
 		p := e.profiles[name]
 		if p == nil {
 			p = &profile{name: name, view: v, began: now, since: now, busyAt: map[NodeID]time.Time{}}
-			p.Saved, p.knewOverride = e.saved[name], true
+			p.Saved, p.knewOverride = restored[name], true
 			p.Record, e.profiles[name] = p.completed(p.Record), p
 		}
 		p.setView(v)
 		e.stepProfile(p)
 		out[name] = e.result(p)
 	}
-	e.saved = nil
 	return out
 }
 
@@ -146,8 +145,8 @@ func (e *Election) stepProfile(p *profile) {
 	e.adopt(p)
 	e.updatePinned(p)
 	e.renewActivation(p)
-	e.trackDisk(p)
 	e.trackMajority(p)
+	e.trackDisk(p)
 	e.deposeLate(p)
 	e.advance(p)
 	forced := p.view.Forced != ""
@@ -156,6 +155,7 @@ func (e *Election) stepProfile(p *profile) {
 	} else if e.choose(p); e.settled && (p.awaited == nil || forced) && e.elect(p, forced) {
 		e.choose(p)
 	}
+	p.forgetStaleTest()
 	p.trackActivation()
 	e.confirm(p)
 }
@@ -164,7 +164,7 @@ func (e *Election) result(p *profile) Result {
 	r := Result{
 		Record: p.Record, Since: p.since, Serving: e.serving(p), FailedSince: p.failedSince, Suspect: p.suspect,
 		Deposed: p.deposed(p.view), Preferred: p.preferred(p.view), Primaries: e.primaries(p),
-		NoMajority: e.lacksMajority(p) && p.view.HasGateways(), Awaited: p.awaited, Unsavable: p.unsavable,
+		NoMajority: e.lacksMajority(p) && p.view.HasGateways(), Awaited: p.awaited, FailedDiskTest: p.due.failed,
 		ByMajority: e.byMajority(p), Drained: e.drained(p),
 		StillForced: p.view.Forced == "" && p.Pinned && e.now.Sub(e.lastHeard(p.Location)) >= Lease,
 	}
@@ -228,6 +228,14 @@ func (e *Election) statusOf(id NodeID) *Status {
 	return &e.peer(id).status
 }
 
+// profileAt returns a node's state of a profile. Unlike statusOf, it includes what this node has not published yet.
+func (e *Election) profileAt(id NodeID, p *profile) ProfileStatus {
+	if id == e.self.ID {
+		return p.ProfileStatus
+	}
+	return e.peer(id).status.Profiles[p.name]
+}
+
 // Unresponsive lists the voting locations that have not replied to this node for some time.
 func (e *Election) Unresponsive(since time.Duration) (out []string) {
 	for location, voters := range e.voters {
@@ -269,10 +277,7 @@ func (e *Election) adopt(p *profile) {
 // elect writes the next Record if a quorum wants another location, and reports whether it did.
 func (e *Election) elect(p *profile, forced bool) bool {
 	vote := func(id NodeID) ProfileStatus {
-		if id == e.self.ID {
-			return p.ProfileStatus
-		}
-		if theirs := e.peer(id).status.Profiles[p.name]; e.present(id) && theirs.compare(p.Record) == 0 {
+		if theirs := e.profileAt(id, p); e.present(id) && theirs.compare(p.Record) == 0 {
 			return theirs
 		}
 		return ProfileStatus{}
@@ -287,8 +292,11 @@ func (e *Election) elect(p *profile, forced bool) bool {
 		alone := forced && proposal.Why == CauseForced || !e.quorum.hasMajorities()
 		won := e.quorum.hasMajorities() && e.quorum.reaches(majority, yes)
 		if won || alone && e.registered.consensus(e.present, mayIgnore, yes) {
-			e.moveTo(p, proposal.Wants, proposal.Why)
-			return true
+			passes := e.passesDiskTest(p, Move{proposal.Wants, proposal.Why})
+			if passes {
+				e.moveTo(p, proposal.Wants, proposal.Why)
+			}
+			return passes
 		}
 	}
 	return false

@@ -26,7 +26,7 @@ func (e *Election) drained(p *profile) bool {
 	informed := func(s *Status) bool { return s.Profiles[p.name].compare(p.Record) == 0 }
 	busy := func(s *Status) bool { return s.Profiles[p.name].Busy }
 	idle := e.anyGateway(p.Previous, informed) && !e.anyGateway(p.Previous, busy)
-	return p.Clear && (idle || !p.view.HasGatewaysIn(p.Previous))
+	return p.Clear && e.isDurable(p) && (idle || !p.view.HasGatewaysIn(p.Previous))
 }
 
 // othersStopped reports whether no gateway outside the active location can be serving with this

@@ -215,7 +215,7 @@ func (e *Election) isLost(p *profile, c Candidate) bool {
 }
 
 func (p *profile) setRecord(r Record, now time.Time) {
-	p.Saved, p.test = Saved{Record: p.completed(r), DiskTest: p.DiskTest}, diskTest{}
+	p.Saved, p.due = Saved{Record: p.completed(r), DiskTest: p.DiskTest}, dueMove{}
 	p.failedSince, p.since, p.knewOverride = time.Time{}, now, false
 }
 

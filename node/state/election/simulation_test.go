@@ -34,8 +34,7 @@ type simNode struct {
 	lastOpen time.Time
 	nextCall map[NodeID]time.Time
 
-	disk       simDisk
-	saveFailed bool
+	disk simDisk
 
 	primary    Locations
 	checkFails bool
@@ -50,7 +49,7 @@ type simDisk int
 
 const (
 	good      simDisk = iota
-	bad               // every save fails
+	bad               // every save fails or hangs
 	failsLate         // it passes the test, but cannot save another Record
 )
 
@@ -109,7 +108,7 @@ func (s *sim) start(n *simNode) {
 		electorates = n.status.Electorates
 	}
 	n.election, n.result, n.nextCall = New(n.Member, s.now, n.saved, electorates), Result{}, map[NodeID]time.Time{}
-	n.lastOpen, n.saveFailed = time.Time{}, false
+	n.lastOpen = time.Time{}
 	s.step(n)
 }
 
@@ -152,14 +151,12 @@ func (s *sim) step(n *simNode) {
 
 // save reports whether the node's knowledge of its disk has changed.
 func (n *simNode) save() bool {
-	now, failed := n.election.Saved(), n.saveFailed
-	changed := !maps.Equal(now, n.saved)
+	now := n.election.Saved()
 	newRecord := now[testProfile].compare(n.saved[testProfile].Record) != 0
-	if n.saveFailed = changed && (n.disk == bad || n.disk == failsLate && newRecord); !n.saveFailed {
+	if n.disk == good || n.disk == failsLate && !newRecord {
 		n.saved = now
 	}
-	n.election.SetDisk(n.saved, n.saveFailed)
-	return n.saveFailed != failed || changed && !n.saveFailed
+	return n.election.SetDisk(n.saved)
 }
 
 func (s *sim) delay() time.Time { return s.now.Add(time.Duration(s.rng.IntN(300)) * time.Millisecond) }

@@ -48,7 +48,7 @@ type Saved struct {
 	Releases uint64 `json:"releases,omitempty"`
 	// StandbyLost is true if this node's location is the active one of two, and was running when it lost contact.
 	StandbyLost bool `json:"standbyLost,omitempty"`
-	// DiskTest is the number of the latest test of the disks. Saving it is the test (durable.go).
+	// DiskTest is the number of the latest test of the disks. Saving it is the test (disktest.go).
 	DiskTest uint64 `json:"diskTest,omitempty"`
 }
 
@@ -84,8 +84,9 @@ type ProfileStatus struct {
 	Unsaved bool `json:"unsaved,omitempty"`
 	// DiskTested is the DiskTest that the node has saved.
 	DiskTested uint64 `json:"diskTested,omitempty"`
-	// DiskFails is true if its latest save has failed.
-	DiskFails bool `json:"diskFails,omitempty"`
+	// ResumesAlone is true if the node cannot clear StandbyLost on its disk. After a restart, it would serve
+	// without waiting for the standby, so the standby must not take over.
+	ResumesAlone bool `json:"resumesAlone,omitempty"`
 
 	Current bool `json:"current,omitempty"` // it is part of a majority that knows it was not replaced
 	Ready   bool `json:"ready,omitempty"`   // its gateway has a backend that works

@@ -3,7 +3,6 @@ package election
 import (
 	"errors"
 	"slices"
-	"strings"
 	"time"
 
 	"meridian/routing"
@@ -23,8 +22,7 @@ func (e *Election) CheckChange(name routing.ProfileName) error {
 	return nil
 }
 
-// CheckSwitchover explains why Switchover must not be called, or returns nil. CheckChange must have passed,
-// and TestDisks should be done.
+// CheckSwitchover explains why Switchover must not be called, or returns nil. CheckChange must have passed.
 func (e *Election) CheckSwitchover(name routing.ProfileName, to routing.LocationName, pause bool) error {
 	p := e.profiles[name]
 	switch c := p.view.candidate(to); {
@@ -37,9 +35,6 @@ func (e *Election) CheckSwitchover(name routing.ProfileName, to routing.Location
 			string(name) + " " + string(to))
 	case c.Fitness == Disabled, c.Fitness == Withdrawn, c.Drilled:
 		return errors.New("that location is disabled, forced down or in a drill")
-	case to != p.Location && e.cannotSave(p, to) != "":
-		return errors.New("nodes in " + strings.Join(e.cannotSave(p, to).List(), ", ") +
-			" cannot write to their disks, so the change could be lost in a restart. Repair them first")
 	default:
 		return e.checkDestination(p, c, pause)
 	}
@@ -61,7 +56,7 @@ func (e *Election) checkDestination(p *profile, c Candidate, pause bool) error {
 }
 
 // Switchover moves a profile to a location, or continues the move. The location opens when it is ready,
-// but with pause not before another call.
+// but with pause not before another call. The disks should have passed TestDisks.
 func (e *Election) Switchover(name routing.ProfileName, to routing.LocationName, pause bool) {
 	p := e.profiles[name]
 	if p.Location != to {

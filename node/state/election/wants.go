@@ -90,8 +90,8 @@ func (e *Election) choose(p *profile) {
 	e.trackFailure(p, active.Fitness)
 	p.suspect = active.Fitness == Failed || active.Confirmed || !e.ready(p.name, active)
 	best := e.bestOther(p)
-	moveTo := func(why Cause) { e.want(p, best.Location, why) }
-	switch p.Wants, p.Why, p.unsavable = p.Location, "", ""; {
+	moveTo := func(why Cause) { p.Wants, p.Why = best.Location, why }
+	switch p.Wants, p.Why = p.Location, ""; {
 	case v.Forced != "":
 		p.Wants, p.Why = v.Forced, CauseForced
 	case best.Fitness == Disabled, p.Pinned, p.Phase != Complete, e.forcedElsewhere(p), e.awaitsGateways(p):

@@ -1,0 +1,132 @@
+package election
+
+import (
+	"slices"
+	"time"
+
+	"meridian/routing"
+)
+
+// So that a location is not closed for one that cannot open (durable.go), the disks are tested before each move.
+// One node raises Saved.DiskTest, and every node reports when it has saved that number.
+
+const (
+	// maxDiskTest is how long the nodes have to pass a test. By then, a lost node no longer counts as in contact.
+	maxDiskTest = Lease + time.Second
+	// diskTestInterval is how often a failed test is repeated while a move is due, so that its results stay recent.
+	diskTestInterval = 30 * time.Second
+)
+
+// Move is a change of the active location.
+type Move struct {
+	To    routing.LocationName
+	Cause Cause
+}
+
+// DiskTest is a test that this node has started.
+type DiskTest struct {
+	Move
+	number  uint64 // 0 if the move needs no test
+	started time.Time
+}
+
+// dueMove is a move that has won the election, and waits for its DiskTest.
+type dueMove struct {
+	test   DiskTest
+	failed Locations // see Result.FailedDiskTest
+	seen   bool      // it was still due in the latest Step
+}
+
+// trackDisk joins the tests of other nodes, and reports what this node has saved.
+func (e *Election) trackDisk(p *profile) {
+	onDisk := e.onDisk[p.name]
+	p.DiskTested, p.DiskTest = onDisk.DiskTest, max(p.DiskTest, onDisk.DiskTest)
+	for _, other := range e.peers {
+		p.DiskTest = max(p.DiskTest, other.status.Profiles[p.name].DiskTest)
+	}
+	p.ResumesAlone = onDisk.StandbyLost && !p.StandbyLost && !e.quorum.hasMajorities()
+}
+
+// TestDisks starts the test for a move.
+func (e *Election) TestDisks(name routing.ProfileName, m Move) DiskTest {
+	p := e.profiles[name]
+	if p == nil || p.Location == "" || p.Location == m.To && m.Cause != CauseForced || !p.view.mustSave(m.To) {
+		return DiskTest{Move: m}
+	}
+	p.DiskTest++
+	return DiskTest{Move: m, number: p.DiskTest, started: e.now}
+}
+
+// DiskResult lists the locations whose disks prevent a move. A node that has not reported a result has not passed.
+// done is true if the list is empty, or maxDiskTest has passed.
+func (e *Election) DiskResult(name routing.ProfileName, t DiskTest) (failed Locations, done bool) {
+	p := e.profiles[name]
+	if p == nil || t.number == 0 {
+		return "", true
+	}
+	failed = e.blockingDisks(p, t.Move, func(id NodeID) bool {
+		m, _ := e.member(id)
+		return m.Legacy || e.profileAt(id, p).DiskTested >= t.number // earlier releases do not know the test
+	})
+	if t.To != p.Location && e.activeResumesAlone(p) {
+		failed = failed.set(p.Location, true)
+	}
+	return failed, failed == "" || e.now.Sub(t.started) >= maxDiskTest
+}
+
+// activeResumesAlone reports whether a node of the active location had ResumesAlone when that was last in contact.
+func (e *Election) activeResumesAlone(p *profile) bool {
+	last := e.lastHeard(p.Location)
+	return slices.ContainsFunc(e.members, func(m Member) bool {
+		recent := m.ID == e.self.ID || last.Sub(e.peer(m.ID).heard) < Lease
+		return m.Location == p.Location && recent && e.profileAt(m.ID, p).ResumesAlone
+	})
+}
+
+// passesDiskTest runs the test for a move that has won the election. An activation has had its own.
+func (e *Election) passesDiskTest(p *profile, m Move) bool {
+	if m.Cause == CauseForced {
+		return true
+	}
+	if p.due.test.To != m.To || e.now.Sub(p.due.test.started) >= diskTestInterval {
+		p.due.test = e.TestDisks(p.name, m)
+	}
+	failed, done := e.DiskResult(p.name, p.due.test)
+	if p.due.seen = true; done {
+		p.due.failed = failed
+	}
+	return failed == ""
+}
+
+// forgetStaleTest makes sure that the next move gets a test of its own.
+func (p *profile) forgetStaleTest() {
+	if !p.due.seen {
+		p.due = dueMove{}
+	}
+	p.due.seen = false
+}
+
+// MoveUnder returns the move that an operator asks for by changing the View to next, or the zero Move.
+func (e *Election) MoveUnder(name routing.ProfileName, next *View) Move {
+	p := e.profiles[name]
+	if p == nil {
+		return Move{}
+	}
+	if next.Forced != "" {
+		if next.Forced == p.view.Forced {
+			return Move{}
+		}
+		return Move{next.Forced, CauseForced}
+	}
+	withdrawn := func(v *View) bool {
+		fitness := v.candidate(p.Location).Fitness
+		return fitness == Disabled || fitness == Withdrawn
+	}
+	forecast := *p
+	forecast.view = next
+	best := e.bestOther(&forecast)
+	if withdrawn(p.view) || !withdrawn(next) || best.Fitness <= next.candidate(p.Location).Fitness {
+		return Move{}
+	}
+	return Move{best.Location, CauseWithdrawn}
+}
