@@ -128,7 +128,7 @@ func TestAuditWithFrozenDisk(t *testing.T) {
 	harness.Parallel(t)
 	c := harness.NewCluster(t, harness.ClusterOptions{Regions: 2})
 	other, frozen := c.Regions[0], c.Regions[1]
-	harness.MountOwnDisk(t, frozen.Path("state"))
+	hosttest.MountOwnDisk(t, frozen.Path("state"))
 	c.Start(t)
 	auditedChange(t, frozen, "working")
 	hosttest.Run(t, "fsfreeze", "--freeze", frozen.Path("state"))

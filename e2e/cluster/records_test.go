@@ -19,7 +19,7 @@ func TestFrozenDisk(t *testing.T) {
 		Regions: 2, Extra: "apis: [{name: app, path: /app, subscriptionRequired: true}]\n",
 	})
 	other, frozen := c.Regions[0], c.Regions[1]
-	harness.MountOwnDisk(t, frozen.Path("state"))
+	hosttest.MountOwnDisk(t, frozen.Path("state"))
 	c.Start(t)
 	hosttest.Run(t, "fsfreeze", "--freeze", frozen.Path("state"))
 	thaw := func() { exec.Command("fsfreeze", "--unfreeze", frozen.Path("state")).Run() }

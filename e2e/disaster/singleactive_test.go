@@ -81,6 +81,7 @@ func activeRows() []activeRow {
 		}, []int{0, 1}},
 		{row{setup: witnessed, name: "full-disks"}, failOverWithFullDisks, []int{0, 1}},
 		{row{setup: witnessed, name: "unsaved-failover"}, failOverWithoutSaving, []int{0, 1}},
+		{row{setup: witnessed, name: "hung-disks"}, refuseMovesWithHungDisks, []int{0, 1}},
 		{row{setup: witnessed, name: "planned-switch"}, func(t *testing.T, tr *activeTrial) {
 			start := time.Now()
 			enable := disabled().inject(t, tr.cluster, tr.regions[0])

@@ -6,7 +6,6 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"os/exec"
 	"strconv"
 	"strings"
 	"sync"
@@ -81,15 +80,4 @@ func WatchMemory(t *testing.T, p *hosttest.Process) (before int, peak func() int
 		}
 		return highest
 	}
-}
-
-// MountOwnDisk mounts a new file system at dir.
-func MountOwnDisk(t *testing.T, dir string) {
-	hosttest.NeedRoot(t)
-	hosttest.Need(t, "mkfs.ext4", "fsfreeze")
-	hosttest.Run(t, "mkfs.ext4", "-q", dir+".img", "32M")
-	if out, err := hosttest.Attempt(t, "mount", "--mkdir", "-o", "loop", dir+".img", dir); err != nil {
-		t.Skipf("no loop device: %s", out)
-	}
-	t.Cleanup(func() { exec.Command("umount", "--lazy", dir).Run() })
 }

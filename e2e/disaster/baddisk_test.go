@@ -7,6 +7,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -61,20 +62,64 @@ func failOverWithoutSaving(t *testing.T, tr *activeTrial) {
 	tr.restartBeforeReturn(t, survivors, restore)
 }
 
-// fillDisks restarts nodes with their data on small file systems, and then uses up the free space.
-func (tr *activeTrial) fillDisks(t *testing.T, nodes []*node) {
-	const size = 32 << 20
+// refuseMovesWithHungDisks freezes every node's file system just after a successful dry run.
+func refuseMovesWithHungDisks(t *testing.T, tr *activeTrial) {
+	nodes := append(tr.gateways(), tr.regions[2].nodes[0])
+	tr.moveData(t, nodes, func(dir string) { hosttest.MountOwnDisk(t, dir) })
+	admin, from, to := nodes[0].admin(t), tr.regions[0].name, tr.regions[1].name
+	start, terms := time.Now(), api.ChangeOptions{Reason: "maintenance", Timeout: 20 * time.Second}
+	switchover := func(terms api.ChangeOptions) error {
+		_, err := admin.Switchover(t.Context(), "www", api.Switchover{Location: to}, terms)
+		return err
+	}
+	if err := switchover(api.ChangeOptions{DryRun: true}); err != nil {
+		t.Fatal(err)
+	}
+	var thaws []func()
+	for _, n := range nodes {
+		hosttest.Run(t, "fsfreeze", "--freeze", tr.dirOf(n)+"/lib")
+		thaw := sync.OnceFunc(func() { hosttest.Run(t, "fsfreeze", "--unfreeze", tr.dirOf(n)+"/lib") })
+		defer thaw()
+		thaws = append(thaws, thaw)
+	}
+	_, disableErr := admin.PatchLocation(t.Context(), from, api.LocationPatch{DisableGateway: new(true)}, terms)
+	_, activateErr := admin.PatchActivation(t.Context(), "www", api.ActivationPatch{Location: &to}, terms)
+	for _, err := range []error{disableErr, activateErr, switchover(terms)} {
+		if err == nil || !strings.Contains(err.Error(), "disks") {
+			t.Errorf("got %v, want a refusal because of the disks", err)
+		}
+	}
+	for _, thaw := range thaws {
+		thaw()
+	}
+	if err := switchover(terms); err != nil {
+		t.Errorf("after the repair: %v", err)
+	}
+	tr.awaitActive(t, 1, takeoverTime)
+	tr.wantNoFailures(t, tr.endedRequests(t, start))
+}
+
+// moveData restarts nodes with their data on file systems of their own.
+func (tr *activeTrial) moveData(t *testing.T, nodes []*node, mount func(dir string)) {
 	for _, n := range nodes {
 		lib := tr.dirOf(n) + "/lib"
 		n.Kill()
 		hosttest.Run(t, "mv", lib, lib+".old")
-		hosttest.Run(t, "mount", "--mkdir", "-t", "tmpfs", "-o", "size=32m", "tmpfs", lib)
-		t.Cleanup(func() { hosttest.Run(t, "umount", "--lazy", lib) })
+		mount(lib)
 		hosttest.Run(t, "cp", "-a", lib+".old/.", lib)
 		tr.startNode(t, n)
 		tr.awaitHealthy(t)
 	}
 	tr.awaitServed(t, tr.gateways(), time.Now())
+}
+
+// fillDisks moves the data of nodes to small file systems, and then uses up the free space.
+func (tr *activeTrial) fillDisks(t *testing.T, nodes []*node) {
+	const size = 32 << 20
+	tr.moveData(t, nodes, func(dir string) {
+		hosttest.Run(t, "mount", "--mkdir", "-t", "tmpfs", "-o", "size=32m", "tmpfs", dir)
+		t.Cleanup(func() { hosttest.Run(t, "umount", "--lazy", dir) })
+	})
 	for _, n := range nodes {
 		if err := os.WriteFile(tr.dirOf(n)+"/lib/ballast", make([]byte, size), 0o600); !errors.Is(err, syscall.ENOSPC) {
 			t.Fatalf("filling the disk: got %v, want ENOSPC", err)
