@@ -56,7 +56,7 @@ func (s *Service) CheckDisks(ctx context.Context, next *snapshot.Live) error {
 		return err
 	}
 	name := slices.Min(slices.Collect(maps.Keys(failures)))
-	risk := "The active location would stay in use. Repair the disks first. To apply the change without moving the profile,"
+	risk := "The active location would stay in use. Repair the disks first. To apply the change anyway,"
 	if all[name].Cause == election.CauseForced {
 		risk = "After a restart, another location could get requests again. Repair the disks first. To activate it anyway, " +
 			"keep the application in the other locations stopped until the disks work, and"
