@@ -106,7 +106,8 @@ func describeUnsaved(name routing.ProfileName, r *election.Result) string {
 
 func diskRemedy(name routing.ProfileName) string {
 	return "Repair their disks. If that takes too long, run: meridian profile activate " + string(name) + " LOCATION " +
-		"--bypass stored --reason TEXT. A restart can lose that choice, so keep the application in the other locations stopped until the disks work"
+		"--bypass stored --reason TEXT. A restart can lose that choice, " +
+		"so keep the application in the other locations stopped until the disks work"
 }
 
 // describeContest says how to choose between two databases that have been primary at the same time.

@@ -16,8 +16,7 @@ const (
 	// savedSize is the disk space that is reserved for each profile and for the voters, so that a node with a
 	// full disk still remembers a failover after a restart.
 	savedSize = 1024
-	// maxSaveWait limits the wait for a save while no location changes. It is much shorter than a lease,
-	// so that a hung disk closes no gateway.
+	// maxSaveWait is much shorter than a lease, so that a hung disk closes no gateway.
 	maxSaveWait = time.Second
 )
 
@@ -36,12 +35,11 @@ func (s *Service) restore() {
 func (s *Service) saveChanges() (changed bool) {
 	if voters := s.latest.status.Electorates; !reflect.DeepEqual(voters, s.voters) {
 		s.voters = voters
-		s.opts.State.SaveOrRetry(votersFile, voters, savedSize)
+		s.awaitSave(s.opts.State.StartSave(votersFile, voters, savedSize, func() {}))
 	}
-	if before, now := s.saved, s.election.Saved(); !maps.Equal(before, now) {
-		sameRecord := func(a, b election.Saved) bool { return a.Term == b.Term && a.Location == b.Location }
+	if now := s.election.Saved(); !maps.Equal(s.saved, now) {
 		s.saved = now
-		s.awaitSave(s.startSave(), !maps.EqualFunc(before, now, sameRecord))
+		s.awaitSave(s.startSave())
 	}
 	onDisk := s.onDisk.Load()
 	return onDisk != nil && s.election.SetDisk(*onDisk)
@@ -55,13 +53,9 @@ func (s *Service) startSave() (attempted <-chan struct{}) {
 	})
 }
 
-// awaitSave holds back this node's status during a save. It waits for a new Record until the disk counts as
-// stalled. For anything else it waits only briefly, and not at all while the disk is still busy with an overdue save.
-func (s *Service) awaitSave(attempted <-chan struct{}, newRecord bool) {
-	if newRecord {
-		<-attempted
-		return
-	}
+// awaitSave holds back this node's status during a save, for up to maxSaveWait. It does not wait
+// while the disk is still busy with an overdue save.
+func (s *Service) awaitSave(attempted <-chan struct{}) {
 	if s.overdueSave != nil {
 		select {
 		case <-s.overdueSave:

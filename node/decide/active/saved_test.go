@@ -85,6 +85,51 @@ func TestHungDiskClosesNoGateway(t *testing.T) {
 	})
 }
 
+func TestSlowSaveOfOneProfileClosesNoOther(t *testing.T) {
+	for _, delay := range []time.Duration{4 * time.Second, time.Minute} {
+		clocktest.Bubble(t, func(t *testing.T) {
+			p := newElectingPair(t, 0)
+			p.run(time.Second)
+			p.a.diskHang.Store(int64(delay))
+			for _, n := range []*pairNode{p.a, p.b} {
+				n.views["other"] = new(*n.views["db"])
+			}
+			for range 20 * time.Second / stepInterval {
+				start := time.Now()
+				if p.run(stepInterval); time.Since(start) > stepInterval+maxSaveWait || !p.a.isOpen() {
+					t.Errorf("writes of %v: a step took %v, and db is open: %t", delay, time.Since(start), p.a.isOpen())
+				}
+			}
+			if r := p.a.outcome().results["other"]; r.Location != us {
+				t.Errorf("got %+v, want %s", r, us)
+			}
+			p.a.diskHang.Store(0)
+			time.Sleep(2 * time.Minute)
+		})
+	}
+}
+
+func TestSaveThatTimedOutMayBeOnTheDisk(t *testing.T) {
+	clocktest.Bubble(t, func(t *testing.T) {
+		p := newElectingPair(t, 0)
+		p.run(time.Second)
+		p.a.diskHang.Store(int64(8 * time.Second))
+		p.b.isStalled = true
+		p.run(7 * time.Second)
+		p.b.isStalled = false
+		p.run(8 * time.Second)
+		p.a.diskHang.Store(0)
+		p.a.diskError.Store(uintptr(syscall.EIO))
+		p.run(time.Minute)
+		restarted := &Service{opts: p.a.opts}
+		restarted.restore()
+		if !restarted.saved["db"].StandbyLost || !p.a.outcome().status.Profiles["db"].ResumesAlone {
+			t.Errorf("got %+v on the disk, and %+v in the status", restarted.saved, p.a.outcome().status.Profiles)
+		}
+		p.a.diskError.Store(0)
+	})
+}
+
 func TestMoveSurvivesDamageToTheLatestGeneration(t *testing.T) {
 	clocktest.Bubble(t, func(t *testing.T) {
 		p := newElectingPair(t, 0)

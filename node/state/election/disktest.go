@@ -44,7 +44,26 @@ func (e *Election) trackDisk(p *profile) {
 	for _, other := range e.peers {
 		p.DiskTest = max(p.DiskTest, other.status.Profiles[p.name].DiskTest)
 	}
-	p.ResumesAlone = onDisk.StandbyLost && !p.StandbyLost && !e.quorum.hasMajorities()
+	e.trackResumesAlone(p, onDisk)
+}
+
+// trackResumesAlone sets p.ResumesAlone and p.ActiveResumesAlone. A save that has timed out can still reach the disk,
+// so StandbyLost counts as cleared only once a later test has passed.
+func (e *Election) trackResumesAlone(p *profile, onDisk Saved) {
+	if p.hadStandbyLost && !p.StandbyLost {
+		p.DiskTest++
+		p.clearingTest = p.DiskTest
+	}
+	p.hadStandbyLost = p.StandbyLost
+	mayBeOnDisk := onDisk.StandbyLost || onDisk.DiskTest < p.clearingTest
+	p.ResumesAlone = mayBeOnDisk && !p.StandbyLost && !e.quorum.hasMajorities()
+
+	if last := e.lastHeard(p.Location); !last.IsZero() {
+		p.ActiveResumesAlone = slices.ContainsFunc(e.members, func(m Member) bool {
+			recent := m.ID == e.self.ID || last.Sub(e.peer(m.ID).heard) < Lease
+			return m.Location == p.Location && recent && e.profileAt(m.ID, p).ResumesAlone
+		})
+	}
 }
 
 // TestDisks starts the test for a move.
@@ -68,19 +87,10 @@ func (e *Election) DiskResult(name routing.ProfileName, t DiskTest) (failed Loca
 		m, _ := e.member(id)
 		return m.Legacy || e.profileAt(id, p).DiskTested >= t.number // earlier releases do not know the test
 	})
-	if t.To != p.Location && e.activeResumesAlone(p) {
+	if t.To != p.Location && p.ActiveResumesAlone {
 		failed = failed.set(p.Location, true)
 	}
 	return failed, failed == "" || e.now.Sub(t.started) >= maxDiskTest
-}
-
-// activeResumesAlone reports whether a node of the active location had ResumesAlone when that was last in contact.
-func (e *Election) activeResumesAlone(p *profile) bool {
-	last := e.lastHeard(p.Location)
-	return slices.ContainsFunc(e.members, func(m Member) bool {
-		recent := m.ID == e.self.ID || last.Sub(e.peer(m.ID).heard) < Lease
-		return m.Location == p.Location && recent && e.profileAt(m.ID, p).ResumesAlone
-	})
 }
 
 // passesDiskTest runs the test for a move that has won the election. An activation has had its own.
@@ -118,14 +128,14 @@ func (e *Election) MoveUnder(name routing.ProfileName, next *View) Move {
 		}
 		return Move{next.Forced, CauseForced}
 	}
-	withdrawn := func(v *View) bool {
-		fitness := v.candidate(p.Location).Fitness
-		return fitness == Disabled || fitness == Withdrawn
-	}
-	forecast := *p
+	withdrawn := func(c Candidate) bool { return c.Fitness == Disabled || c.Fitness == Withdrawn || c.Drilled }
+	forecast, active := *p, next.candidate(p.Location)
 	forecast.view = next
 	best := e.bestOther(&forecast)
-	if withdrawn(p.view) || !withdrawn(next) || best.Fitness <= next.candidate(p.Location).Fitness {
+	if active.Drilled && active.Fitness > Withdrawn {
+		active.Fitness = Failed // health checks will notice the outage drill
+	}
+	if withdrawn(p.view.candidate(p.Location)) || !withdrawn(active) || best.Fitness <= active.Fitness {
 		return Move{}
 	}
 	return Move{best.Location, CauseWithdrawn}

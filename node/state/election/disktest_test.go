@@ -108,13 +108,15 @@ func TestStandbyWaitsWhileTheActiveLocationWouldResumeAlone(t *testing.T) {
 		s.stop("a")
 		s.set(0, Failed)
 		served := s.run(time.Minute)
-		if failed := s.node("b0").result.FailedDiskTest; (served == "b") != repaired || failed.Has("a") == repaired {
+		s.start(s.node("b0"))
+		served += s.run(time.Minute)
+		if failed := s.node("b0").result.FailedDiskTest; (served != "") != repaired || failed.Has("a") == repaired {
 			t.Errorf("repaired: %t: %q served, and %q failed the test", repaired, served, failed)
 		}
 		s.stop("b")
 		s.set(0, Fit)
 		s.start(s.node("a0"))
-		if served += s.run(time.Minute); served == "ba" {
+		if after := s.run(time.Minute); served != "" && after != "" {
 			t.Error("a serves after b has")
 		}
 	}
@@ -131,6 +133,7 @@ func TestMoveUnder(t *testing.T) {
 		"both disabled":    {func(v *View) { v.Candidates[0].Fitness, v.Candidates[1].Fitness = Disabled, Disabled }, Move{}},
 		"active disabled":  {func(v *View) { v.Candidates[0].Fitness = Disabled }, Move{"b", CauseWithdrawn}},
 		"drill":            {func(v *View) { v.Candidates[0].Fitness = Withdrawn }, Move{"b", CauseWithdrawn}},
+		"outage drill":     {func(v *View) { v.Candidates[0].Drilled = true }, Move{"b", CauseWithdrawn}},
 		"activation":       {func(v *View) { v.Forced = "b" }, Move{"b", CauseForced}},
 	} {
 		next := s.node("a0").view

@@ -55,6 +55,10 @@ type profile struct {
 	due          dueMove
 	resumed      bool // see trackStandby
 	knewOverride bool // see trackActivation
+
+	// See trackResumesAlone.
+	hadStandbyLost bool
+	clearingTest   uint64
 }
 
 // New returns the Election of a node that starts.

@@ -48,6 +48,8 @@ type Saved struct {
 	Releases uint64 `json:"releases,omitempty"`
 	// StandbyLost is true if this node's location is the active one of two, and was running when it lost contact.
 	StandbyLost bool `json:"standbyLost,omitempty"`
+	// ActiveResumesAlone is true if a node of the active location had ResumesAlone when that was last in contact.
+	ActiveResumesAlone bool `json:"activeResumesAlone,omitempty"`
 	// DiskTest is the number of the latest test of the disks. Saving it is the test (disktest.go).
 	DiskTest uint64 `json:"diskTest,omitempty"`
 }
