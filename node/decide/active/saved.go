@@ -16,7 +16,8 @@ const (
 	// savedSize is the disk space that is reserved for each profile and for the voters, so that a node with a
 	// full disk still remembers a failover after a restart.
 	savedSize = 1024
-	// maxSaveWait is much shorter than a lease, so that a hung disk closes no gateway.
+	// maxSaveWait is how long a step waits for the disk. It is much shorter than a lease, so that a hung disk
+	// closes no gateway.
 	maxSaveWait = time.Second
 )
 
@@ -31,18 +32,38 @@ func (s *Service) restore() {
 	}
 }
 
-// saveChanges saves what the latest step has changed, and reports whether the state on the disk has changed.
-func (s *Service) saveChanges() (changed bool) {
-	if voters := s.latest.status.Electorates; !reflect.DeepEqual(voters, s.voters) {
+// saveChanges saves what the latest step has changed, and reports whether the election has to step again.
+// A save that outlasts the deadline continues in the background, and later changes wait for it.
+func (s *Service) saveChanges(deadline time.Time) (changed bool) {
+	if s.saving == nil {
+		if s.saving = s.startNextSave(); s.saving != nil {
+			select {
+			case <-s.saving:
+			case <-time.After(time.Until(deadline)):
+			}
+		}
+	}
+	select {
+	case <-s.saving:
+		s.saving, changed = nil, true
+		s.election.SaveEnded(s.saved, s.voters)
+	default:
+	}
+	onDisk := s.onDisk.Load()
+	return onDisk != nil && s.election.SetDisk(*onDisk) || changed
+}
+
+// startNextSave returns nil if nothing has changed.
+func (s *Service) startNextSave() (attempted <-chan struct{}) {
+	if voters := s.election.Voters(); !reflect.DeepEqual(voters, s.voters) {
 		s.voters = voters
-		s.awaitSave(s.opts.State.StartSave(votersFile, voters, savedSize, func() {}))
+		return s.opts.State.StartSave(votersFile, voters, savedSize, s.Wake)
 	}
 	if now := s.election.Saved(); !maps.Equal(s.saved, now) {
 		s.saved = now
-		s.awaitSave(s.startSave())
+		return s.startSave()
 	}
-	onDisk := s.onDisk.Load()
-	return onDisk != nil && s.election.SetDisk(*onDisk)
+	return nil
 }
 
 func (s *Service) startSave() (attempted <-chan struct{}) {
@@ -51,21 +72,4 @@ func (s *Service) startSave() (attempted <-chan struct{}) {
 		s.onDisk.Store(&value)
 		s.Wake()
 	})
-}
-
-// awaitSave holds back this node's status during a save, for up to maxSaveWait. It does not wait
-// while the disk is still busy with an overdue save.
-func (s *Service) awaitSave(attempted <-chan struct{}) {
-	if s.overdueSave != nil {
-		select {
-		case <-s.overdueSave:
-		default:
-			return
-		}
-	}
-	select {
-	case <-attempted:
-	case <-time.After(maxSaveWait):
-		s.overdueSave = attempted
-	}
 }

@@ -78,7 +78,7 @@ func TestHungDiskClosesNoGateway(t *testing.T) {
 		if p.a.step(nil); *aborted {
 			t.Error("a connection was aborted")
 		}
-		time.Sleep(2 * time.Minute)
+		p.run(2 * time.Minute)
 		if saved := (*p.a.onDisk.Load())["db"]; saved.DiskTest != 3 {
 			t.Errorf("got %+v on the disk, want the latest test", saved)
 		}
@@ -105,6 +105,30 @@ func TestSlowSaveOfOneProfileClosesNoOther(t *testing.T) {
 			}
 			p.a.diskHang.Store(0)
 			time.Sleep(2 * time.Minute)
+		})
+	}
+}
+
+func TestMoveWaitsForASlowDiskWithoutBlamingIt(t *testing.T) {
+	for _, protective := range []bool{false, true} {
+		clocktest.Bubble(t, func(t *testing.T) {
+			p := newElectingPair(t, 0)
+			for _, n := range []*pairNode{p.a, p.b} {
+				n.views["db"].Protective = protective
+			}
+			p.run(time.Second)
+			p.b.diskHang.Store(int64(3 * time.Second))
+			p.a.step(func(e *election.Election, _ time.Time) { e.Switchover("db", eu, false) })
+			for start := time.Now(); !p.b.isOpen() && time.Since(start) < 5*time.Second; p.run(stepInterval) {
+				if r := p.a.result(); r.NoMajority {
+					t.Errorf("got %+v, want no problem", r)
+				}
+			}
+			if saved := (*p.b.onDisk.Load())["db"]; !p.b.isOpen() || saved.Location != eu {
+				t.Errorf("open: %t, with %+v on the disk", p.b.isOpen(), saved)
+			}
+			p.b.diskHang.Store(0)
+			p.run(time.Minute)
 		})
 	}
 }

@@ -69,15 +69,15 @@ type Service struct {
 	onDisk    atomic.Pointer[savedState] // the last value of saved that has reached the disk
 	exchanges exchangeServer
 
-	mu          sync.Mutex
-	election    *election.Election // nil before Start
-	latest      outcome
-	saved       savedState
-	overdueSave <-chan struct{}       // see awaitSave
-	voters      []election.Electorate // as saved
-	viewsOf     *snapshot.Live
-	views       map[routing.ProfileName]*election.View
-	closing     bool
+	mu       sync.Mutex
+	election *election.Election // nil before Start
+	latest   outcome
+	saved    savedState
+	saving   <-chan struct{}       // nil unless a save is in progress
+	voters   []election.Electorate // as saved
+	viewsOf  *snapshot.Live
+	views    map[routing.ProfileName]*election.View
+	closing  bool
 
 	// These fields belong to the goroutine that runs follow.
 	callers   map[cluster.NodeID]*caller
@@ -272,7 +272,7 @@ func (s *Service) stepLocked(
 			}
 		}
 	}
-	all := membersOf(known)
+	all, saveDeadline := membersOf(known), time.Now().Add(maxSaveWait)
 	for changed := true; changed; { // a node's own status and saves are part of its input
 		now := time.Now()
 		for name := range s.views {
@@ -299,7 +299,7 @@ func (s *Service) stepLocked(
 			s.latest.news++
 			s.Wake()
 		} else {
-			changed = s.saveChanges()
+			changed = s.saveChanges(saveDeadline)
 		}
 	}
 	return overdue

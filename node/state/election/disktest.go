@@ -58,7 +58,8 @@ func (e *Election) trackResumesAlone(p *profile, onDisk Saved) {
 	mayBeOnDisk := onDisk.StandbyLost || onDisk.DiskTest < p.clearingTest
 	p.ResumesAlone = mayBeOnDisk && !p.StandbyLost && !e.quorum.hasMajorities()
 
-	if last := e.lastHeard(p.Location); !last.IsZero() {
+	removed := !slices.ContainsFunc(e.members, func(m Member) bool { return m.Location == p.Location })
+	if last := e.lastHeard(p.Location); removed || !last.IsZero() {
 		p.ActiveResumesAlone = slices.ContainsFunc(e.members, func(m Member) bool {
 			recent := m.ID == e.self.ID || last.Sub(e.peer(m.ID).heard) < Lease
 			return m.Location == p.Location && recent && e.profileAt(m.ID, p).ResumesAlone

@@ -122,6 +122,37 @@ func TestStandbyWaitsWhileTheActiveLocationWouldResumeAlone(t *testing.T) {
 	}
 }
 
+func TestRemovedLocationCannotResumeAlone(t *testing.T) {
+	s := settled(t, 1, 1)
+	s.eachView(protect)
+	restore := s.stop("b")
+	s.run(time.Minute)
+	s.node("a0").disk = bad
+	restore()
+	s.run(time.Minute)
+	s.stop("a")
+	s.set(0, Failed)
+	s.expect(time.Minute, "", "")
+	s.node("b0").unknown = "a"
+	s.expect(time.Minute, "b", "b")
+}
+
+func TestVotersAreAnnouncedOnlyAfterTheirSave(t *testing.T) {
+	s := settled(t, 2, 1, 0)
+	before := s.node("b0").status.Electorates
+	s.setDisks(slow, "")
+	s.node("a1").election = nil
+	s.run(time.Minute)
+	if got := s.node("b0").status.Electorates; !slices.EqualFunc(got, before, Electorate.equal) {
+		t.Errorf("got %+v during the save, want %+v", got, before)
+	}
+	s.setDisks(good, "")
+	s.run(moment)
+	if got := s.node("b0").status.Electorates; len(got) != 1 || got[0].equal(before[0]) {
+		t.Errorf("got %+v after the save, want new voters", got)
+	}
+}
+
 func TestMoveUnder(t *testing.T) {
 	s := settled(t, 1, 1, 0)
 	for name, tt := range map[string]struct {

@@ -17,6 +17,19 @@ func (e *Election) SetDisk(saved map[routing.ProfileName]Saved) (changed bool) {
 	return changed
 }
 
+// SaveEnded says that the attempt to save these values of Saved and Voters is over, even if it has failed.
+// They must not be modified.
+func (e *Election) SaveEnded(saved map[routing.ProfileName]Saved, voters []Electorate) {
+	e.attempted, e.attemptedVoters = saved, voters
+}
+
+// awaitsSave reports whether a move is still being saved. The node must not confirm it yet, because after
+// a restart it would confirm the earlier location while the lease of the new one lasts.
+func (e *Election) awaitsSave(p *profile) bool {
+	earlier := e.attempted[p.name].Location
+	return earlier != "" && earlier != p.Location
+}
+
 // mustSave reports whether a move to a location has to be saved first. Without gateways, nothing waits for that.
 func (v *View) mustSave(to routing.LocationName) bool {
 	return v.keepsDeposedOut() && !v.FollowsPrimary && v.HasGatewaysIn(to)
@@ -61,7 +74,7 @@ func (e *Election) isDurable(p *profile) bool {
 
 // unsavedIn returns Result.Unsaved.
 func (e *Election) unsavedIn(p *profile) Locations {
-	if p.Forced || e.isDurable(p) {
+	if mayBeSlow := e.now.Sub(p.since) < maxDiskTest; mayBeSlow || p.Forced || e.isDurable(p) {
 		return ""
 	}
 	return e.blockingDisks(p, Move{p.Location, p.Cause}, func(id NodeID) bool { return !e.profileAt(id, p).Unsaved })

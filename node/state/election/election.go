@@ -23,6 +23,10 @@ type Election struct {
 	unreachable   time.Time // see Unreachable
 	startupEnd    time.Time // see awaitsStartup
 
+	// See SaveEnded.
+	attempted       map[routing.ProfileName]Saved
+	attemptedVoters []Electorate
+
 	// These fields describe the latest Step.
 	now        time.Time
 	members    []Member
@@ -68,6 +72,7 @@ func New(self Member, now time.Time, saved map[routing.ProfileName]Saved, electo
 		profiles: map[routing.ProfileName]*profile{}, peers: map[NodeID]*peer{}, seen: map[NodeID]bool{},
 	}
 	e.setAgreed(electorates)
+	e.SaveEnded(saved, electorates)
 	return e
 }
 
@@ -325,7 +330,7 @@ type Local struct {
 // has changed. After a change, Step may have more to do.
 func (e *Election) Publish(leaving bool, local func(routing.ProfileName) Local) (_ *Status, changed bool) {
 	next := Status{Started: e.status.Started, Sequence: e.status.Sequence + 1, Leaving: leaving}
-	next.Electorates, next.Wanted, next.Silent = e.agreed, e.wanted, e.silentVoters()
+	next.Electorates, next.Wanted, next.Silent = e.attemptedVoters, e.wanted, e.silentVoters()
 	next.Profiles = make(map[routing.ProfileName]ProfileStatus, len(e.profiles))
 	for name, p := range e.profiles {
 		g := local(name)
@@ -337,7 +342,7 @@ func (e *Election) Publish(leaving bool, local func(routing.ProfileName) Local) 
 		next.Profiles[name] = s
 	}
 	sameVoters := e.wanted.equal(e.status.Wanted) && slices.Equal(next.Silent, e.status.Silent) &&
-		slices.EqualFunc(e.agreed, e.status.Electorates, Electorate.equal)
+		slices.EqualFunc(next.Electorates, e.status.Electorates, Electorate.equal)
 	if changed = !sameVoters || leaving != e.status.Leaving || !maps.Equal(next.Profiles, e.status.Profiles); changed {
 		e.status = next
 	}
@@ -355,7 +360,10 @@ func (e *Election) Replied(now time.Time, to NodeID) {
 	}
 }
 
-// Saved returns what must be saved before the published status is sent.
+// Voters returns the list of electorates to save.
+func (e *Election) Voters() []Electorate { return e.agreed }
+
+// Saved returns the state of the profiles to save.
 func (e *Election) Saved() map[routing.ProfileName]Saved {
 	out := make(map[routing.ProfileName]Saved, len(e.profiles))
 	for name, p := range e.profiles {

@@ -8,7 +8,7 @@ import (
 // confirm sets p.Unsaved, p.Clear and p.Established.
 func (e *Election) confirm(p *profile) {
 	p.Unsaved = e.onDisk[p.name].compare(p.Record) != 0
-	p.Clear = p.Clear || e.settled && p.Location != "" && e.othersStopped(p, e.started)
+	p.Clear = p.Clear || e.settled && p.Location != "" && !e.awaitsSave(p) && e.othersStopped(p, e.started)
 	if p.Established || !p.Clear || !e.isDurable(p) {
 		return
 	}

@@ -51,6 +51,7 @@ const (
 	good      simDisk = iota
 	bad               // every save fails or hangs
 	failsLate         // it passes the test, but cannot save another Record
+	slow              // the current save has not ended yet
 )
 
 // message is a call or its reply on the way.
@@ -151,12 +152,17 @@ func (s *sim) step(n *simNode) {
 
 // save reports whether the node's knowledge of its disk has changed.
 func (n *simNode) save() bool {
-	now := n.election.Saved()
+	now, voters := n.election.Saved(), n.election.Voters()
+	if n.disk == slow {
+		return false
+	}
+	ended := !maps.Equal(now, n.election.attempted) || !slices.EqualFunc(voters, n.election.attemptedVoters, Electorate.equal)
+	n.election.SaveEnded(now, voters)
 	newRecord := now[testProfile].compare(n.saved[testProfile].Record) != 0
 	if n.disk == good || n.disk == failsLate && !newRecord {
 		n.saved = now
 	}
-	return n.election.SetDisk(n.saved)
+	return n.election.SetDisk(n.saved) || ended
 }
 
 func (s *sim) delay() time.Time { return s.now.Add(time.Duration(s.rng.IntN(300)) * time.Millisecond) }

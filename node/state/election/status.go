@@ -48,7 +48,7 @@ type Saved struct {
 	Releases uint64 `json:"releases,omitempty"`
 	// StandbyLost is true if this node's location is the active one of two, and was running when it lost contact.
 	StandbyLost bool `json:"standbyLost,omitempty"`
-	// ActiveResumesAlone is true if a node of the active location had ResumesAlone when that was last in contact.
+	// ActiveResumesAlone is true if a node of the active location had ResumesAlone at the last contact.
 	ActiveResumesAlone bool `json:"activeResumesAlone,omitempty"`
 	// DiskTest is the number of the latest test of the disks. Saving it is the test (disktest.go).
 	DiskTest uint64 `json:"diskTest,omitempty"`
@@ -60,7 +60,7 @@ type Status struct {
 	Started  time.Time `json:"started"`
 	Sequence uint64    `json:"sequence"`
 
-	// Electorates must be saved before the status is sent. See voters.go.
+	// Electorates is the latest list that the node has tried to save. See voters.go.
 	Electorates []Electorate `json:"electorates,omitempty"`
 	Wanted      Electorate   `json:"wanted,omitzero"`
 	Silent      []NodeID     `json:"silent,omitempty"`
