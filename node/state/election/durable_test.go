@@ -177,6 +177,17 @@ func TestOnlyProtectedProfilesWaitForDisks(t *testing.T) {
 	}
 }
 
+// In edition 1, nothing else keeps a witness from confirming b, forgetting that in a restart, and confirming a.
+func TestMoveIsNotConfirmedDuringItsSave(t *testing.T) {
+	s := settled(t, 1, 1, 0)
+	s.node("c0").disk = slow
+	s.stop("a")
+	s.set(0, Failed)
+	s.expect(time.Minute, "", "")
+	s.node("c0").disk = bad
+	s.expect(moment, "b", "b")
+}
+
 // TestReplacedLocationNeverServesAgain breaks disks, restarts nodes and cuts links at random.
 func TestReplacedLocationNeverServesAgain(t *testing.T) {
 	for _, layout := range [][]int{{1, 1, 0}, {2, 3, 0}, {1, 2, 0, 0, 0}} {
@@ -204,9 +215,9 @@ func TestReplacedLocationNeverServesAgain(t *testing.T) {
 func (s *sim) randomDiskOrOutage() {
 	switch n := s.nodes[s.rng.IntN(len(s.nodes))]; s.rng.IntN(8) {
 	case 0:
-		n.disk = simDisk(s.rng.IntN(3))
+		n.disk = simDisk(s.rng.IntN(4))
 	case 1:
-		s.setDisks(simDisk(s.rng.IntN(3)), n.Location)
+		s.setDisks(simDisk(s.rng.IntN(4)), n.Location)
 	case 2:
 		s.stop("a")
 		s.set(0, Failed)
