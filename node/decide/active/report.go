@@ -151,11 +151,12 @@ func (o *outcome) electionProblems(name routing.ProfileName, v *election.View) (
 			name, configs.Listed(r.Awaited), r.Location)
 	case r.NoMajority:
 		add(catalogue.NoActiveLocation, subjectOf(name),
-			"%s is not served here, because this node is out of contact with most of the %d locations. "+
+			"%s is not served here, because this node is out of contact with most of the %d locations, "+
+				"or with too many of their nodes. "+
 				"If they really are lost, run: meridian profile activate %[1]s LOCATION", name, o.locations)
 	case r.FailedDiskTest != "":
 		add(catalogue.ActiveLocationDown, subjectOf(name), "%s is still the active location of %s, because nodes in %s "+
-			"cannot save a move. %s", r.Location, name, configs.Listed(r.FailedDiskTest.List()), diskRemedy(name))
+			"cannot save a new one to disk. %s", r.Location, name, configs.Listed(r.FailedDiskTest.List()), diskRemedy(name))
 	case r.StillForced:
 		add(catalogue.ActiveLocationDown, subjectOf(name),
 			"%s is out of contact and may still serve %s, because an operator had activated it. "+

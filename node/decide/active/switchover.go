@@ -97,8 +97,8 @@ func (s *Service) Switchover(ctx context.Context, profile, to string, pause bool
 	err = s.run(ctx, c, func(e *election.Election) error {
 		err := e.CheckSwitchover(c.profile, c.location, pause)
 		if failed := failures[c.profile]; err == nil && failed != "" {
-			err = fmt.Errorf("nodes in %s cannot write to their disks, so the change could be lost in a restart. "+
-				"Repair them first", configs.Listed(failed.List()))
+			err = fmt.Errorf("nodes in %s cannot write to their disks, so the change could be lost in a restart. %s",
+				configs.Listed(failed.List()), diskRemedy(c.profile))
 		}
 		if err == nil && !t.DryRun {
 			e.Switchover(c.profile, c.location, pause)

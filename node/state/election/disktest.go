@@ -35,6 +35,7 @@ type dueMove struct {
 	test   DiskTest
 	failed Locations // see Result.FailedDiskTest
 	seen   bool      // it was still due in the latest Step
+	silent bool      // the active location was out of contact then
 }
 
 // trackDisk joins the tests of other nodes, and reports what this node has saved.
@@ -102,8 +103,9 @@ func (e *Election) passesDiskTest(p *profile, m Move) bool {
 	if p.due.test.To != m.To || e.now.Sub(p.due.test.started) >= diskTestInterval {
 		p.due.test = e.TestDisks(p.name, m)
 	}
+	p.due.seen, p.due.silent = true, e.now.Sub(e.lastHeard(p.Location)) >= Lease
 	failed, done := e.DiskResult(p.name, p.due.test)
-	if p.due.seen = true; done {
+	if done {
 		p.due.failed = failed
 	}
 	return failed == ""

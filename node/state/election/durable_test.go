@@ -136,6 +136,24 @@ func TestPartitionWithBadDisksDeposesNobody(t *testing.T) {
 	})
 }
 
+// The disk of a completes the majority, and its health status recovers later than its contact.
+func TestReturningLocationIsNotDeposedWithItsOwnDisk(t *testing.T) {
+	for fitness, want := range map[Fitness]string{Fit: "a", Failed: "b"} {
+		s := settled(t, 1, 1, 0)
+		s.eachView(protect)
+		s.node("c0").disk = bad
+		s.isolate("a")
+		s.set(0, Failed)
+		s.run(time.Minute)
+		clear(s.cut)
+		s.run(s.node("a0").view.Delay - time.Second)
+		s.set(0, fitness)
+		if s.run(time.Minute); s.locations(s.open) != want {
+			t.Errorf("%q is open, want %s", s.locations(s.open), want)
+		}
+	}
+}
+
 // If b1 could forget the failover, a would resume after hearing only from b1.
 func TestTwoLocationsNeedEveryRunningStandbyNode(t *testing.T) {
 	s := settled(t, 1, 2)

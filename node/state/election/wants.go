@@ -208,6 +208,8 @@ func (e *Election) trackFailure(p *profile, fitness Fitness) {
 		p.failedSince = time.Time{}
 	case e.lacksMajority(p) && !e.anyPeer(p.name, func(theirs ProfileStatus) bool { return theirs.Current }):
 		p.failedSince, p.cutOffAt = e.now, e.now
+	case p.due.silent && e.now.Sub(heard) < Lease: // it has returned while the failover waited for disks
+		p.failedSince, p.cutOffAt = e.now, e.now
 	case leaving:
 		p.failedSince = latest(p.failedSince, heard)
 	case !p.failedSince.IsZero():
