@@ -40,6 +40,7 @@ func (s *Service) saveChanges(deadline time.Time) (changed bool) {
 			select {
 			case <-s.saving:
 			case <-time.After(time.Until(deadline)):
+				go func(saving <-chan struct{}) { <-saving; s.Wake() }(s.saving)
 			}
 		}
 	}
@@ -53,14 +54,24 @@ func (s *Service) saveChanges(deadline time.Time) (changed bool) {
 	return onDisk != nil && s.election.SetDisk(*onDisk) || changed
 }
 
+// flush hands over the changes that still wait for a slow disk, so that closing the data directory saves them.
+func (s *Service) flush() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for next := s.startNextSave(); next != nil; next = s.startNextSave() {
+		s.saving = next
+	}
+}
+
 // startNextSave returns nil if nothing has changed.
 func (s *Service) startNextSave() (attempted <-chan struct{}) {
 	if voters := s.election.Voters(); !reflect.DeepEqual(voters, s.voters) {
 		s.voters = voters
-		return s.opts.State.StartSave(votersFile, voters, savedSize, s.Wake)
+		return s.opts.State.StartSave(votersFile, voters, savedSize, func() {})
 	}
 	if now := s.election.Saved(); !maps.Equal(s.saved, now) {
 		s.saved = now
+		s.election.SaveStarted(now)
 		return s.startSave()
 	}
 	return nil

@@ -133,6 +133,33 @@ func TestMoveWaitsForASlowDiskWithoutBlamingIt(t *testing.T) {
 	}
 }
 
+func TestMoveBehindASlowSave(t *testing.T) {
+	clocktest.Bubble(t, func(t *testing.T) {
+		p := newElectingPair(t, 0)
+		p.run(time.Second)
+		p.b.diskHang.Store(int64(2 * time.Second))
+		for _, n := range []*pairNode{p.a, p.b} {
+			n.views["new"] = new(*n.views["db"])
+		}
+		for start := time.Now(); p.b.saved["new"].Location != us; p.run(stepInterval) {
+			if time.Since(start) > time.Minute {
+				t.Fatal("the first location is never saved")
+			}
+		}
+		p.b.step(func(e *election.Election, _ time.Time) { e.Switchover("new", eu, false) })
+		p.run(2 * stepInterval)
+		if got := p.b.outcome().status.Profiles["new"]; got.Location != eu || got.Clear {
+			t.Errorf("got %+v, want %s but no confirmation yet", got, eu)
+		}
+		p.b.diskHang.Store(0)
+		p.b.flush()
+		time.Sleep(time.Minute)
+		if saved := (*p.b.onDisk.Load())["new"]; saved.Location != eu {
+			t.Errorf("got %+v on the disk after the last step, want %s", saved, eu)
+		}
+	})
+}
+
 func TestSaveThatTimedOutMayBeOnTheDisk(t *testing.T) {
 	clocktest.Bubble(t, func(t *testing.T) {
 		p := newElectingPair(t, 0)

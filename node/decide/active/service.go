@@ -74,7 +74,7 @@ type Service struct {
 	latest   outcome
 	saved    savedState
 	saving   <-chan struct{}       // nil unless a save is in progress
-	voters   []election.Electorate // as saved
+	voters   []election.Electorate // as last handed to the disk
 	viewsOf  *snapshot.Live
 	views    map[routing.ProfileName]*election.View
 	closing  bool
@@ -126,6 +126,7 @@ func (s *Service) Start() error {
 		for ctx.Err() == nil {
 			s.sleep(ctx, s.follow())
 		}
+		s.flush()
 	})
 	return nil
 }

@@ -59,7 +59,8 @@ func (e *Election) trackResumesAlone(p *profile, onDisk Saved) {
 	mayBeOnDisk := onDisk.StandbyLost || onDisk.DiskTest < p.clearingTest
 	p.ResumesAlone = mayBeOnDisk && !p.StandbyLost && !e.quorum.hasMajorities()
 
-	removed := !slices.ContainsFunc(e.members, func(m Member) bool { return m.Location == p.Location })
+	registered := slices.ContainsFunc(e.members, func(m Member) bool { return m.Location == p.Location })
+	removed := !registered && e.now.Sub(e.started) > Lease
 	if last := e.lastHeard(p.Location); removed || !last.IsZero() {
 		p.ActiveResumesAlone = slices.ContainsFunc(e.members, func(m Member) bool {
 			recent := m.ID == e.self.ID || last.Sub(e.peer(m.ID).heard) < Lease
@@ -131,14 +132,21 @@ func (e *Election) MoveUnder(name routing.ProfileName, next *View) Move {
 		}
 		return Move{next.Forced, CauseForced}
 	}
-	withdrawn := func(c Candidate) bool { return c.Fitness == Disabled || c.Fitness == Withdrawn || c.Drilled }
-	forecast, active := *p, next.candidate(p.Location)
+	withdrawn := func(c Candidate) bool { return c.Fitness == Disabled || c.Fitness == Withdrawn }
+	before, after := p.view.candidate(p.Location), next.candidate(p.Location)
+	switch {
+	case withdrawn(before):
+		return Move{}
+	case withdrawn(after):
+	case after.Drilled && !before.Drilled && !next.Frozen:
+		after.Fitness = Failed // health checks will notice the outage drill
+	default:
+		return Move{}
+	}
+	forecast := *p
 	forecast.view = next
 	best := e.bestOther(&forecast)
-	if active.Drilled && active.Fitness > Withdrawn {
-		active.Fitness = Failed // health checks will notice the outage drill
-	}
-	if withdrawn(p.view.candidate(p.Location)) || !withdrawn(active) || best.Fitness <= active.Fitness {
+	if best.Fitness <= after.Fitness {
 		return Move{}
 	}
 	return Move{best.Location, CauseWithdrawn}

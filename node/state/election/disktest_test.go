@@ -108,7 +108,9 @@ func TestStandbyWaitsWhileTheActiveLocationWouldResumeAlone(t *testing.T) {
 		s.stop("a")
 		s.set(0, Failed)
 		served := s.run(time.Minute)
+		s.node("b0").unknown = "a" // its registry is incomplete at first
 		s.start(s.node("b0"))
+		s.node("b0").unknown = ""
 		served += s.run(time.Minute)
 		if failed := s.node("b0").result.FailedDiskTest; (served != "") != repaired || failed.Has("a") == repaired {
 			t.Errorf("repaired: %t: %q served, and %q failed the test", repaired, served, failed)
@@ -165,6 +167,7 @@ func TestMoveUnder(t *testing.T) {
 		"active disabled":  {func(v *View) { v.Candidates[0].Fitness = Disabled }, Move{"b", CauseWithdrawn}},
 		"drill":            {func(v *View) { v.Candidates[0].Fitness = Withdrawn }, Move{"b", CauseWithdrawn}},
 		"outage drill":     {func(v *View) { v.Candidates[0].Drilled = true }, Move{"b", CauseWithdrawn}},
+		"paused failover":  {func(v *View) { v.Candidates[0].Drilled, v.Frozen = true, true }, Move{}},
 		"activation":       {func(v *View) { v.Forced = "b" }, Move{"b", CauseForced}},
 	} {
 		next := s.node("a0").view

@@ -17,6 +17,9 @@ func (e *Election) SetDisk(saved map[routing.ProfileName]Saved) (changed bool) {
 	return changed
 }
 
+// SaveStarted says that this value of Saved is being written. It must not be modified.
+func (e *Election) SaveStarted(saved map[routing.ProfileName]Saved) { e.writing = saved }
+
 // SaveEnded says that the attempt to save these values of Saved and Voters is over, even if it has failed.
 // They must not be modified.
 func (e *Election) SaveEnded(saved map[routing.ProfileName]Saved, voters []Electorate) {
@@ -26,8 +29,8 @@ func (e *Election) SaveEnded(saved map[routing.ProfileName]Saved, voters []Elect
 // awaitsSave reports whether a move is still being saved. The node must not confirm it yet, because after
 // a restart it would confirm the earlier location while the lease of the new one lasts.
 func (e *Election) awaitsSave(p *profile) bool {
-	earlier := e.attempted[p.name].Location
-	return earlier != "" && earlier != p.Location
+	elsewhere := func(s Saved) bool { return s.Location != "" && s.Location != p.Location }
+	return elsewhere(e.attempted[p.name]) || elsewhere(e.writing[p.name])
 }
 
 // mustSave reports whether a move to a location has to be saved first. Without gateways, nothing waits for that.

@@ -23,7 +23,8 @@ type Election struct {
 	unreachable   time.Time // see Unreachable
 	startupEnd    time.Time // see awaitsStartup
 
-	// See SaveEnded.
+	// See SaveStarted and SaveEnded.
+	writing         map[routing.ProfileName]Saved
 	attempted       map[routing.ProfileName]Saved
 	attemptedVoters []Electorate
 
