@@ -83,7 +83,8 @@ users: [{name: admin, user: {token: admin}}]`),
 // startControllers starts the scheduler and the controllers that the chart depends on.
 func (c *controlPlane) startControllers(t *testing.T) {
 	common := []string{"--kubeconfig=" + c.path("kubeconfig"), "--leader-elect=false", "--secure-port=0"}
-	check(t, startDaemon(t, "kube-scheduler", common...))
+	// The scheduler can miss that a claim was bound (kubernetes issue 73216), and by default retries after five minutes.
+	check(t, startDaemon(t, "kube-scheduler", append(common, "--pod-max-in-unschedulable-pods-duration=5s")...))
 	check(t, startDaemon(t, "kube-controller-manager", append(common, "--root-ca-file="+c.path("ca.crt"),
 		"--controllers=deployment,replicaset,statefulset,endpointslice,disruption,serviceaccount,root-ca-cert-publisher,persistentvolume-binder")...))
 }
