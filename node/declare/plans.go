@@ -14,9 +14,9 @@ import (
 	"meridian/node/declare/overrides"
 	"meridian/node/declare/plans"
 	"meridian/node/declare/plans/canary"
+	"meridian/node/declare/plans/crashloop"
 	"meridian/node/declare/plans/preflight"
 	"meridian/node/declare/plans/primary"
-	"meridian/node/declare/plans/trials"
 	"meridian/node/declare/plans/usage"
 	"meridian/node/declare/secretstore"
 	"meridian/node/state"
@@ -28,13 +28,13 @@ func newPlans(
 	b *base.Stage, st *state.Stage, fb Feedback, a *applier, switches *overrides.Overrides, values *secretstore.Values,
 ) (*plans.Plans, error) {
 	c, traffic := b.Config, newUsage(b, st, fb)
-	crashes := trials.Open(trials.Options{
+	crashes := crashloop.Open(crashloop.Options{
 		Disk: b.Files.Disk(), Live: st.Publisher.Load, Group: b.Group, Logger: b.Log, Event: st.Journal.Event,
 	})
 	compiler := &snapshot.Compiler{
 		Atlas: st.Atlas, Databases: c.Geo.Databases, Log: b.Log.With("component", "geo"),
 		Changed: st.Publisher.CheckClientTable, Learned: st.Publisher.Learned, Node: c, Secret: values.Value,
-		Guard: crashes.Guard,
+		Guard: crashes.Compile,
 	}
 	compiler.SetGateways(b.Members.RegisteredGateways()) // from the previous run, for the first answers
 	checks := preflight.New(preflight.Options{

@@ -9,9 +9,9 @@ import (
 	"meridian/internal/catalogue"
 	"meridian/node/base/planhead"
 	"meridian/node/base/statefile"
+	"meridian/node/declare/plans/crashloop"
 	"meridian/node/declare/plans/planstore"
 	"meridian/node/declare/plans/primary"
-	"meridian/node/declare/plans/trials"
 	"meridian/node/state/snapshot"
 )
 
@@ -98,7 +98,7 @@ func (bs *Bootstrap) loadInitial() error {
 // lacksDocument reports whether the node must start without its service document. One that has
 // killed a node without a saved plan counts as missing, because other nodes can send it a plan.
 func (bs *Bootstrap) lacksDocument(saved *snapshot.Generation, err error) bool {
-	return errors.Is(err, errNoDocument) || saved == nil && bs.o.Clustered && trials.IsCrash(err)
+	return errors.Is(err, errNoDocument) || saved == nil && bs.o.Clustered && crashloop.IsCrash(err)
 }
 
 // TakeInitial returns the plan that Open loaded and releases it, so it can be called

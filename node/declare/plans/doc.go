@@ -11,7 +11,7 @@
 // (bootstrap.go).
 //
 // A plan may also kill a node. The primary holds a plan if a node is lost while checking it
-// (peers.go), and a node refuses a plan on which it has died twice (package trials).
+// (peers.go), and a node refuses a plan on which it has died twice (package crashloop).
 //
 // Writing the head commits a plan, so every step that can fail comes before it
 // (commit.go). If a promotion supersedes a plan, all nodes copy and report that plan. The
@@ -30,5 +30,5 @@
 //	loading            Recompiler, Loader, Bootstrap, Follower
 //	steps of a load    committer, Activator, checker, peerCompiler
 //	state              Failures, Ownership, serviceFile, loadLock
-//	packages           plansync, primary, planstore, trials, planhead
+//	packages           plansync, primary, planstore, crashloop, planhead
 package plans

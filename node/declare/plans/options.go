@@ -14,8 +14,8 @@ import (
 	"meridian/node/base/members"
 	"meridian/node/base/planhead"
 	"meridian/node/base/statefile"
+	"meridian/node/declare/plans/crashloop"
 	"meridian/node/declare/plans/plansync"
-	"meridian/node/declare/plans/trials"
 	"meridian/node/state/publisher"
 	"meridian/node/state/safety"
 	"meridian/node/state/snapshot"
@@ -33,7 +33,7 @@ type Options struct {
 	HadPlan   bool   // whether this node has served a plan before
 
 	Compiler   *snapshot.Compiler
-	Crashes    *trials.Log // provides the Guard of Compiler
+	Crashes    *crashloop.Guard // its Compile method is the Guard of Compiler
 	Heads      *planhead.Table
 	Held       func() []intent.Held // returns the overrides
 	Complete   func() bool          // see replica.Set.Complete

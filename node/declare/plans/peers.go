@@ -17,8 +17,8 @@ import (
 	"meridian/internal/catalogue"
 	"meridian/node/base/members"
 	"meridian/node/base/members/rpc"
+	"meridian/node/declare/plans/crashloop"
 	"meridian/node/declare/plans/primary"
-	"meridian/node/declare/plans/trials"
 	"meridian/node/state/safety"
 	"meridian/node/state/snapshot"
 )
@@ -56,10 +56,10 @@ type compileResponse struct {
 // lostNodes are the nodes that were lost while they checked a plan. They hold that plan even
 // if they stay down, because it may be the cause.
 type lostNodes struct {
-	hash   string
-	nodes  map[cluster.NodeID]bool
-	trials int // that have lost a node
-	at     time.Time
+	hash     string
+	nodes    map[cluster.NodeID]bool
+	attempts int // number of checks of this plan that have lost a node
+	at       time.Time
 }
 
 // rollCall returns the other nodes that respond. Gossip takes seconds to notice that one is down, and
@@ -149,12 +149,12 @@ func (pc *peerCompiler) dropDeparted(nodes map[cluster.NodeID]bool) {
 func (pc *peerCompiler) rememberLost(hash string, nodes, running map[cluster.NodeID]bool) {
 	next := &lostNodes{hash: hash, nodes: nodes, at: time.Now()}
 	if earlier := pc.lost.Load(); earlier != nil && earlier.hash == hash {
-		next.trials = earlier.trials
+		next.attempts = earlier.attempts
 	} else if len(nodes) == 0 {
 		return
 	}
 	if slices.ContainsFunc(slices.Collect(maps.Keys(nodes)), func(id cluster.NodeID) bool { return running[id] }) {
-		next.trials++
+		next.attempts++
 	}
 	pc.lost.Store(next)
 }
@@ -189,7 +189,7 @@ func (pc *peerCompiler) handleCompile(_ context.Context, writer cluster.NodeID, 
 		err = cmp.Or(pc.role.CheckTrusted(g, writer), pc.checkProbeValues(pc.o.Publisher.Load().GenerationOrNil(), g))
 	}
 	if err != nil {
-		return compileResponse{peerRejection: peerRejection{Problems: problemsOf(err)}, Crashed: trials.IsCrash(err)}, nil
+		return compileResponse{peerRejection: peerRejection{Problems: problemsOf(err)}, Crashed: crashloop.IsCrash(err)}, nil
 	}
 	pc.precompiled.Store(g)
 	return compileResponse{}, nil

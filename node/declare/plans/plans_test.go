@@ -19,7 +19,7 @@ import (
 	"meridian/node/base/planhead"
 	"meridian/node/base/problems"
 	"meridian/node/declare/plans/canary"
-	"meridian/node/declare/plans/trials"
+	"meridian/node/declare/plans/crashloop"
 	"meridian/node/nodetest"
 	"meridian/node/state/publisher"
 	"meridian/node/state/safety"
@@ -65,8 +65,8 @@ func newNode(t *testing.T, dir string, edit func(*Options)) *testNode {
 		Caller:   func(context.Context) string { return "" },
 		LocksOut: func(caller string, _, _ *configs.Service) (string, bool) { return caller, caller != "" },
 	}
-	o.Crashes = trials.Open(trials.Options{Disk: f.State.Disk(), Live: p.Load, Group: f.Group, Logger: f.Logger, Event: f.Event})
-	o.Compiler.Guard = o.Crashes.Guard
+	o.Crashes = crashloop.Open(crashloop.Options{Disk: f.State.Disk(), Live: p.Load, Group: f.Group, Logger: f.Logger, Event: f.Event})
+	o.Compiler.Guard = o.Crashes.Compile
 	if edit != nil {
 		edit(&o)
 	}

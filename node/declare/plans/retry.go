@@ -9,8 +9,8 @@ import (
 	"meridian/cluster"
 	"meridian/internal/backoff"
 	"meridian/internal/catalogue"
+	"meridian/node/declare/plans/crashloop"
 	"meridian/node/declare/plans/primary"
-	"meridian/node/declare/plans/trials"
 )
 
 // maxDependencyPause limits the time between two checks of the dependencies of a held document.
@@ -46,7 +46,7 @@ func (ld *Loader) retryHeld() {
 // It does so once, because a node of an earlier release would die on every attempt.
 func (ld *Loader) retryAfterLoss() {
 	lost, h, l := ld.peers.lost.Load(), ld.failures.held.Load(), ld.o.Publisher.Load()
-	if lost == nil || lost.trials >= trials.MaxCrashes || time.Since(lost.at) < lostRetryDelay {
+	if lost == nil || lost.attempts >= crashloop.MaxCrashes || time.Since(lost.at) < lostRetryDelay {
 		return
 	}
 	if l == nil || l.Rejected == "" || !h.isHeldBy(catalogue.CheckNodeLost) || !ld.role.IsPrimary() {

@@ -11,7 +11,7 @@ import (
 	"meridian/admin/api"
 	"meridian/node/base/planhead"
 	"meridian/node/base/problems"
-	"meridian/node/declare/plans/trials"
+	"meridian/node/declare/plans/crashloop"
 	"meridian/node/state/snapshot"
 )
 
@@ -34,10 +34,10 @@ func fragileNode(t *testing.T, dir, stage string, then func(*testNode)) *testNod
 	}
 	guard, serve := n.o.Compiler.Guard, n.o.Serve
 	n.o.Compiler.Guard = func(hash string, compile func()) error {
-		return guard(hash, func() { die(trials.Compiling, hash); compile() })
+		return guard(hash, func() { die(crashloop.Compiling, hash); compile() })
 	}
 	n.o.Serve = func(g *snapshot.Generation, durable bool, rejected string) {
-		die(trials.Applying, g.Version.Hash)
+		die(crashloop.Applying, g.Version.Hash)
 		serve(g, durable, rejected)
 	}
 	survived := make(chan bool, 1)
@@ -87,7 +87,7 @@ func dieOnReload(t *testing.T, stage string) (dir string) {
 }
 
 func TestNodeStopsDyingOnAPlan(t *testing.T) {
-	for _, stage := range []string{trials.Compiling, trials.Applying} {
+	for _, stage := range []string{crashloop.Compiling, crashloop.Applying} {
 		dir := dieOnReload(t, stage)
 		if fragileNode(t, dir, stage, nil) != nil {
 			t.Fatalf("%s: the plan was not tried a second time", stage)
@@ -115,7 +115,7 @@ func TestNodeStopsDyingOnAPlan(t *testing.T) {
 }
 
 func TestOneCrashDoesNotCondemnAPlan(t *testing.T) {
-	for _, stage := range []string{trials.Compiling, trials.Applying} {
+	for _, stage := range []string{crashloop.Compiling, crashloop.Applying} {
 		n := fragileNode(t, dieOnReload(t, stage), "", nil)
 		n.wantActive(t, 2, fatalAddress)
 		if got := n.problemText(); got != "" {
@@ -125,8 +125,8 @@ func TestOneCrashDoesNotCondemnAPlan(t *testing.T) {
 }
 
 func TestCleanRestartRetriesARefusedPlan(t *testing.T) {
-	dir := dieOnReload(t, trials.Compiling)
-	fragileNode(t, dir, trials.Compiling, nil)
+	dir := dieOnReload(t, crashloop.Compiling)
+	fragileNode(t, dir, crashloop.Compiling, nil)
 	n := fragileNode(t, dir, "", nil)
 	n.wantActive(t, 1, "192.0.2.1")
 	n.Close(t.Context())
@@ -139,8 +139,8 @@ func TestOnlyPlanIsAlwaysTried(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "service.yaml"), []byte(document(fatalAddress)), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	for range trials.MaxCrashes {
-		fragileNode(t, dir, trials.Compiling, nil)
+	for range crashloop.MaxCrashes {
+		fragileNode(t, dir, crashloop.Compiling, nil)
 	}
 	fragileNode(t, dir, "", nil).wantActive(t, 1, fatalAddress)
 }
@@ -152,10 +152,10 @@ func TestCrashInAPreviewIsReported(t *testing.T) {
 	preview := func(n *testNode) {
 		_, err = n.Status.CompileDraft(api.Bundle{Name: "draft.yaml", Document: document(fatalAddress)})
 	}
-	for range trials.MaxCrashes {
-		fragileNode(t, dir, trials.Compiling, preview)
+	for range crashloop.MaxCrashes {
+		fragileNode(t, dir, crashloop.Compiling, preview)
 	}
-	n := fragileNode(t, dir, trials.Compiling, preview)
+	n := fragileNode(t, dir, crashloop.Compiling, preview)
 	wantError(t, err, api.Invalid, "died 2 times")
 	if got := n.problemText(); !strings.Contains(got, "plan_crashed") {
 		t.Errorf("got %q, want plan_crashed", got)

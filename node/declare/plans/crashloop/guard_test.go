@@ -1,4 +1,4 @@
-package trials
+package crashloop
 
 import (
 	"runtime"
@@ -19,7 +19,7 @@ func TestOnlyTheFatalPlanIsRefused(t *testing.T) {
 	}
 	for hash, refused := range map[string]bool{"fatal": true, "other": false} {
 		compiled := false
-		err := Open(o).Guard(hash, func() { compiled = true })
+		err := Open(o).Compile(hash, func() { compiled = true })
 		if IsCrash(err) != refused || compiled == refused {
 			t.Errorf("%s: got %v and compiled=%t, want refused=%t", hash, err, compiled, refused)
 		}
